@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/coordinator/groups"
-	"weir/internal/coordinator/txn"
 	"weir/internal/protocol/wire"
+	"weir/internal/storage/checkpoint"
 )
 
 // AddOffsetsToTxn makes the offsets of a group part of a producer's transaction,
@@ -27,8 +27,8 @@ func (*AddOffsetsToTxn) Key() kmsg.Key { return kmsg.AddOffsetsToTxn }
 func (h *AddOffsetsToTxn) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.AddOffsetsToTxnRequest](r)
 	res := responseTo[*kmsg.AddOffsetsToTxnResponse](r)
-	p := txn.TopicPartition{Topic: groups.OffsetsTopic, Partition: h.Groups.Partition(req.Group)}
-	err := h.Txns.Add(c.creating(ctx), req.TransactionalID, req.ProducerID, req.ProducerEpoch, []txn.TopicPartition{p}, 0)
+	p := checkpoint.TopicPartition{Topic: groups.OffsetsTopic, Partition: h.Groups.Partition(req.Group)}
+	err := h.Txns.Add(c.creating(ctx), req.TransactionalID, req.ProducerID, req.ProducerEpoch, []checkpoint.TopicPartition{p}, 0)
 	res.ErrorCode = fencedBefore(err, req.Version, 2)
 	return reply(res)
 }

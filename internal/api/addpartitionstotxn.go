@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
-	"weir/internal/coordinator/txn"
 	"weir/internal/protocol/wire"
+	"weir/internal/storage/checkpoint"
 )
 
 // AddPartitionsToTxn makes partitions part of a producer's transaction (API key
@@ -62,13 +62,13 @@ func (h *AddPartitionsToTxn) Handle(ctx context.Context, c *Call, r kmsg.Request
 const addAtOnce = 64
 
 func (h *AddPartitionsToTxn) transaction(ctx context.Context, version int16, q *kmsg.AddPartitionsToTxnRequestTransaction) kmsg.AddPartitionsToTxnResponseTransaction {
-	var ps []txn.TopicPartition
+	var ps []checkpoint.TopicPartition
 	once := once{}
 	for i := range q.Topics {
 		t := &q.Topics[i]
 		t.Partitions = once.of(t.Topic, t.Partitions)
 		for _, p := range t.Partitions {
-			ps = append(ps, txn.TopicPartition{Topic: t.Topic, Partition: p})
+			ps = append(ps, checkpoint.TopicPartition{Topic: t.Topic, Partition: p})
 		}
 	}
 	rows := h.answer(ctx, version, q, ps)
@@ -89,12 +89,12 @@ func (h *AddPartitionsToTxn) transaction(ctx context.Context, version int16, q *
 }
 
 // once is the partitions that a request has named.
-type once map[txn.TopicPartition]struct{}
+type once map[checkpoint.TopicPartition]struct{}
 
 // of drops those partitions of a topic that were named before, in place.
 func (o once) of(topic string, partitions []int32) []int32 {
 	return slices.DeleteFunc(partitions, func(p int32) bool {
-		tp := txn.TopicPartition{Topic: topic, Partition: p}
+		tp := checkpoint.TopicPartition{Topic: topic, Partition: p}
 		_, again := o[tp]
 		o[tp] = struct{}{}
 		return again
@@ -102,7 +102,7 @@ func (o once) of(topic string, partitions []int32) []int32 {
 }
 
 // answer gives the code of each partition.
-func (h *AddPartitionsToTxn) answer(ctx context.Context, version int16, q *kmsg.AddPartitionsToTxnRequestTransaction, ps []txn.TopicPartition) []int16 {
+func (h *AddPartitionsToTxn) answer(ctx context.Context, version int16, q *kmsg.AddPartitionsToTxnRequestTransaction, ps []checkpoint.TopicPartition) []int16 {
 	out := make([]int16, len(ps))
 	img, missing := h.Images.Image(), false
 	for i, p := range ps {

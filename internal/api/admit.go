@@ -6,10 +6,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/limit"
-	"weir/internal/coordinator/txn"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
+	"weir/internal/storage/checkpoint"
 )
 
 // creator returns the client as the limits on lasting state know it.
@@ -34,7 +34,7 @@ func (c *Call) admitProducer(r *partition.Replica, b batch.Batch) error {
 // admitProducer reports whether this node's replicas of the partitions have room for a client's producer. Refusing its
 // batches is not enough: the marker, which cannot be refused, adds the producer to every partition of the transaction.
 func (h *AddPartitionsToTxn) admitProducer(
-	ctx context.Context, img *image.Image, q *kmsg.AddPartitionsToTxnRequestTransaction, ps []txn.TopicPartition,
+	ctx context.Context, img *image.Image, q *kmsg.AddPartitionsToTxnRequestTransaction, ps []checkpoint.TopicPartition,
 ) bool {
 	client, ok := limit.ClientOf(ctx)
 	if !ok {

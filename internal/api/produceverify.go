@@ -13,6 +13,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
+	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/producer"
 )
 
@@ -52,7 +53,7 @@ type verification struct {
 
 // verifying is one partition with a transactional batch.
 type verifying struct {
-	tp    txn.TopicPartition
+	tp    checkpoint.TopicPartition
 	topic *image.Topic
 	batch batch.Batch
 	row   *verified
@@ -105,7 +106,7 @@ func (x *verification) collect() error {
 			x.is = is
 			row := &verified{}
 			x.rows[q] = row
-			x.parts = append(x.parts, verifying{tp: txn.TopicPartition{Topic: topic.Name, Partition: q.Partition}, topic: topic, batch: b, row: row})
+			x.parts = append(x.parts, verifying{tp: checkpoint.TopicPartition{Topic: topic.Name, Partition: q.Partition}, topic: topic, batch: b, row: row})
 		}
 	}
 	return nil
@@ -114,7 +115,7 @@ func (x *verification) collect() error {
 // round starts the verification of each partition and asks the coordinator for
 // those that need it. It tells whether an earlier transaction is in the way.
 func (x *verification) round(ctx context.Context) (concurrent bool) {
-	var ask []txn.TopicPartition
+	var ask []checkpoint.TopicPartition
 	var rows []*verified
 	for i := range x.parts {
 		p := &x.parts[i]

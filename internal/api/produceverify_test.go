@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/config"
-	"weir/internal/coordinator/txn"
 	"weir/internal/protocol/batch"
+	"weir/internal/storage/checkpoint"
 )
 
 // busyTxns is a coordinator with a transaction that is still ending. The first question
@@ -20,7 +20,7 @@ type busyTxns struct {
 	leave context.CancelFunc
 }
 
-func (b *busyTxns) Ask(_ context.Context, _ string, _ int64, _ int16, ps []txn.TopicPartition, _ bool) []*kerr.Error {
+func (b *busyTxns) Ask(_ context.Context, _ string, _ int64, _ int16, ps []checkpoint.TopicPartition, _ bool) []*kerr.Error {
 	b.asked++
 	b.leave()
 	time.Sleep(10 * time.Millisecond) // in a bubble: without end this takes a second

@@ -16,6 +16,7 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/protocol/wire"
 	"weir/internal/security/acl"
+	"weir/internal/storage/checkpoint"
 )
 
 func (r *securedRig) expect(what string, res any, want ...int16) {
@@ -274,7 +275,7 @@ func (twoTopicGroups) DescribeConsumer(_ context.Context, id string) kmsg.Consum
 type twoTopicTxns struct{ Transactions }
 
 func (twoTopicTxns) Describe(context.Context, string) (txns.Described, *kerr.Error) {
-	return txns.Described{Txn: &txn.Txn{}, Partitions: []txn.TopicPartition{{Topic: "t"}, {Topic: hiddenName}}}, nil
+	return txns.Described{Txn: &txn.Txn{}, Partitions: []checkpoint.TopicPartition{{Topic: "t"}, {Topic: hiddenName}}}, nil
 }
 
 func TestGroupsAndTransactionsShowOnlyDescribableTopics(t *testing.T) {

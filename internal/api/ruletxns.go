@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/coordinator/txn"
 	"weir/internal/protocol/wire"
+	"weir/internal/storage/checkpoint"
 )
 
 // Rules of the APIs for idempotence and transactions.
@@ -64,7 +64,7 @@ func (h *AddPartitionsToTxn) refuseAll(req *kmsg.AddPartitionsToTxnRequest, errs
 		for _, p := range seen.of(t.Topic, t.Partitions) {
 			err := errs[i]
 			if err == nil {
-				if err = kerr.OperationNotAttempted; !existing(img, txn.TopicPartition{Topic: t.Topic, Partition: p}) {
+				if err = kerr.OperationNotAttempted; !existing(img, checkpoint.TopicPartition{Topic: t.Topic, Partition: p}) {
 					err = kerr.UnknownTopicOrPartition
 				}
 			}

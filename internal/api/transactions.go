@@ -9,13 +9,14 @@ import (
 	"weir/internal/coordinator/txn"
 	"weir/internal/coordinator/txns"
 	"weir/internal/metadata/image"
+	"weir/internal/storage/checkpoint"
 )
 
 // TxnProducers is the coordinator of transactional ids, for their producers.
 type TxnProducers interface {
 	Init(ctx context.Context, id string, timeoutMs int32, was txn.Identity) (txn.Identity, *kerr.Error)
-	Add(ctx context.Context, id string, producerID int64, epoch int16, partitions []txn.TopicPartition, version int16) *kerr.Error
-	Verify(ctx context.Context, id string, producerID int64, epoch int16, partitions []txn.TopicPartition) ([]*kerr.Error, *kerr.Error)
+	Add(ctx context.Context, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition, version int16) *kerr.Error
+	Verify(ctx context.Context, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition) ([]*kerr.Error, *kerr.Error)
 	End(ctx context.Context, id string, was txn.Identity, commit bool, version int16) (txn.Identity, *kerr.Error)
 }
 
@@ -28,7 +29,7 @@ type TxnViews interface {
 // TxnAsks asks the coordinator of a transactional id, on whatever broker it is; see
 // txns.Coordinator.
 type TxnAsks interface {
-	Ask(ctx context.Context, id string, producerID int64, epoch int16, partitions []txn.TopicPartition, add bool) []*kerr.Error
+	Ask(ctx context.Context, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition, add bool) []*kerr.Error
 }
 
 // Transactions is all of it.
@@ -59,7 +60,7 @@ func fencedBefore(err *kerr.Error, version, first int16) int16 {
 }
 
 // existing tells whether a topic with that partition exists.
-func existing(img *image.Image, p txn.TopicPartition) bool {
+func existing(img *image.Image, p checkpoint.TopicPartition) bool {
 	t, ok := img.Topic(p.Topic)
 	if ok {
 		_, ok = t.Partition(p.Partition)

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
-	"weir/internal/coordinator/txn"
 	"weir/internal/protocol/wire"
+	"weir/internal/storage/checkpoint"
 )
 
 // slowTxns is a coordinator that takes a second for each transaction.
@@ -22,10 +22,10 @@ type slowTxns struct {
 	TxnProducers
 	mu        sync.Mutex
 	now, most int
-	added     []txn.TopicPartition
+	added     []checkpoint.TopicPartition
 }
 
-func (s *slowTxns) Add(_ context.Context, _ string, _ int64, _ int16, ps []txn.TopicPartition, _ int16) *kerr.Error {
+func (s *slowTxns) Add(_ context.Context, _ string, _ int64, _ int16, ps []checkpoint.TopicPartition, _ int16) *kerr.Error {
 	s.mu.Lock()
 	s.now++
 	s.most = max(s.most, s.now)

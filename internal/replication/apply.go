@@ -58,7 +58,7 @@ func (m *Manager) Apply(img *image.Image, d *image.Delta) {
 	}
 	for _, t := range d.DeletedTopics() {
 		for p := range t.Partitions() {
-			m.drop(key{t.ID, p}, "its topic was deleted")
+			m.drop(image.PartitionID{Topic: t.ID, Partition: p}, "its topic was deleted")
 		}
 	}
 	if !m.o.Dirs.AllLoaded() {
@@ -83,17 +83,17 @@ func (m *Manager) stopDeposed(img *image.Image, d *image.Delta) {
 }
 
 // listAffected returns the partitions whose role or verdict a delta may have changed.
-func (m *Manager) listAffected(img *image.Image, d *image.Delta) (keys []key) {
+func (m *Manager) listAffected(img *image.Image, d *image.Delta) (keys []image.PartitionID) {
 	for _, id := range d.ChangedTopics() {
 		for _, p := range d.ChangedPartitions(id) {
-			keys = append(keys, key{id, p})
+			keys = append(keys, image.PartitionID{Topic: id, Partition: p})
 		}
 	}
 	configs := d.ChangedConfigs()
 	for _, res := range configs {
 		if t, ok := img.Topic(res.Name); ok && res.Type == image.ResourceTopic && tiered(img, t.Name) {
 			for p := range t.Partitions() {
-				keys = append(keys, key{t.ID, p})
+				keys = append(keys, image.PartitionID{Topic: t.ID, Partition: p})
 			}
 		}
 	}
@@ -104,13 +104,13 @@ func (m *Manager) listAffected(img *image.Image, d *image.Delta) (keys []key) {
 }
 
 // placeKeys is placeAll for those of the partitions that exist.
-func (m *Manager) placeKeys(img *image.Image, keys []key) {
-	slices.SortFunc(keys, key.compare)
+func (m *Manager) placeKeys(img *image.Image, keys []image.PartitionID) {
+	slices.SortFunc(keys, image.PartitionID.Compare)
 	var list []placement
 	for _, k := range slices.Compact(keys) {
-		if t, ok := img.TopicByID(k.topic); ok {
-			if part, ok := t.Partition(k.partition); ok {
-				list = append(list, placement{topic: t, id: k.partition, part: part})
+		if t, ok := img.TopicByID(k.Topic); ok {
+			if part, ok := t.Partition(k.Partition); ok {
+				list = append(list, placement{topic: t, id: k.Partition, part: part})
 			}
 		}
 	}
@@ -118,7 +118,7 @@ func (m *Manager) placeKeys(img *image.Image, keys []key) {
 }
 
 // placeAgain places partitions although the image has not changed.
-func (m *Manager) placeAgain(keys []key) {
+func (m *Manager) placeAgain(keys []image.PartitionID) {
 	if len(keys) == 0 {
 		return
 	}
@@ -221,7 +221,7 @@ func (m *Manager) rivals(img *image.Image) {
 }
 
 // judge moves a log that the image does not know out of the way. It is kept: the
-// operator decides (pain P16).
+// operator decides.
 func (m *Manager) judge(img *image.Image, p checkpoint.TopicPartition, l *storage.Log, future bool) {
 	if t := m.mine(img, p); t != nil && (l.TopicID() == uuid.Zero || l.TopicID() == t.ID) {
 		return
@@ -251,7 +251,9 @@ type placement struct {
 	err     error
 }
 
-func (p *placement) key() key { return key{p.topic.ID, p.id} }
+func (p *placement) key() image.PartitionID {
+	return image.PartitionID{Topic: p.topic.ID, Partition: p.id}
+}
 
 func (p *placement) name() checkpoint.TopicPartition {
 	return checkpoint.TopicPartition{Topic: p.topic.Name, Partition: p.id}
@@ -446,17 +448,17 @@ func (m *Manager) hasDir(id uuid.UUID) bool {
 }
 
 // offline records why there is no replica to use, and logs that unless it is no news.
-func (m *Manager) offline(k key, topic string, err error) {
+func (m *Manager) offline(k image.PartitionID, topic string, err error) {
 	if storage.Transient(err) {
 		m.ledger.retryLater(k)
 	}
 	m.mu.Lock()
 	old := m.replicas[k]
-	m.replicas[k] = &entry{offline: &OfflineError{Topic: topic, Partition: k.partition, Err: err}}
+	m.replicas[k] = &entry{offline: &OfflineError{Topic: topic, Partition: k.Partition, Err: err}}
 	m.mu.Unlock()
 	repeated := old != nil && old.offline != nil && (old.offline.Err.Error() == err.Error() || storage.Transient(old.offline) && storage.Transient(err))
 	if !repeated && !errors.Is(err, ErrRecovering) {
-		m.o.Logger.Error("replica is offline", "topic", topic, "partition", k.partition, "err", err)
+		m.o.Logger.Error("replica is offline", "topic", topic, "partition", k.Partition, "err", err)
 	}
 }
 
@@ -484,7 +486,7 @@ func (m *Manager) fail(r *partition.Replica, err error, reasons fitness.Reasons)
 
 // drop ends a replica that this broker no longer has, and deletes its log, a
 // copy that is being made of it included.
-func (m *Manager) drop(k key, why string) {
+func (m *Manager) drop(k image.PartitionID, why string) {
 	m.mu.Lock()
 	e := m.replicas[k]
 	delete(m.replicas, k)
@@ -493,15 +495,15 @@ func (m *Manager) drop(k key, why string) {
 		return
 	}
 	m.ledger.remove(k)
-	name := checkpoint.TopicPartition{Partition: k.partition}
+	name := checkpoint.TopicPartition{Partition: k.Partition}
 	if e.replica != nil {
 		name.Topic = e.replica.Topic()
-		e.replica.Retire(&NotHostedError{k.topic, k.partition})
+		e.replica.Retire(&NotHostedError{k.Topic, k.Partition})
 		m.leadsNot(e.replica)
 		m.fetchers.stop(e.replica)
 	} else {
 		name.Topic = e.offline.Topic
-		if log, _ := m.o.Dirs.Log(name); log != nil && log.TopicID() != k.topic {
+		if log, _ := m.o.Dirs.Log(name); log != nil && log.TopicID() != k.Topic {
 			return // it is offline because the log there is another topic's
 		}
 	}
@@ -510,5 +512,5 @@ func (m *Manager) drop(k key, why string) {
 		m.o.Logger.Error("cannot delete a log", "partition", name.String(), "why", why, "err", err)
 		return
 	}
-	m.o.Logger.Info("replica removed", "topic", name.Topic, "partition", k.partition, "because", why)
+	m.o.Logger.Info("replica removed", "topic", name.Topic, "partition", k.Partition, "because", why)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 	"weir/internal/protocol/wire"
 	"weir/internal/replication/fitness"
@@ -63,7 +64,7 @@ func (m *Manager) sendAssignments(ctx context.Context) bool {
 }
 
 // assign sends one request, and reports whether the controller has taken it.
-func (m *Manager) assign(ctx context.Context, pending map[key]uuid.UUID) bool {
+func (m *Manager) assign(ctx context.Context, pending map[image.PartitionID]uuid.UUID) bool {
 	epoch := m.o.Epoch()
 	if epoch < 0 || !m.image.Load().Features().Directories() {
 		return false // not registered, or the cluster does not keep directories yet
@@ -93,20 +94,20 @@ func (m *Manager) assign(ctx context.Context, pending map[key]uuid.UUID) bool {
 	return true
 }
 
-func assignRequest(node int32, epoch int64, pending map[key]uuid.UUID) *kmsg.AssignReplicasToDirsRequest {
-	byDir := map[uuid.UUID][]key{}
+func assignRequest(node int32, epoch int64, pending map[image.PartitionID]uuid.UUID) *kmsg.AssignReplicasToDirsRequest {
+	byDir := map[uuid.UUID][]image.PartitionID{}
 	for k, d := range pending {
 		byDir[d] = append(byDir[d], k)
 	}
 	req := kmsg.NewPtrAssignReplicasToDirsRequest()
 	req.BrokerID, req.BrokerEpoch = node, epoch
 	for _, d := range slices.SortedFunc(maps.Keys(byDir), uuid.UUID.Compare) { // sorted, so that a simulation replays exactly
-		slices.SortFunc(byDir[d], key.compare)
+		slices.SortFunc(byDir[d], image.PartitionID.Compare)
 		var rows wire.ByTopic[kmsg.AssignReplicasToDirsRequestDirectoryTopic]
 		for _, k := range byDir[d] {
-			t := rows.Of(k.topic, kmsg.NewAssignReplicasToDirsRequestDirectoryTopic)
-			t.TopicID = k.topic
-			t.Partitions = append(t.Partitions, kmsg.AssignReplicasToDirsRequestDirectoryTopicPartition{Partition: k.partition})
+			t := rows.Of(k.Topic, kmsg.NewAssignReplicasToDirsRequestDirectoryTopic)
+			t.TopicID = k.Topic
+			t.Partitions = append(t.Partitions, kmsg.AssignReplicasToDirsRequestDirectoryTopicPartition{Partition: k.Partition})
 		}
 		req.Directories = append(req.Directories, kmsg.AssignReplicasToDirsRequestDirectory{ID: d, Topics: rows.Topics})
 	}

@@ -6,6 +6,7 @@ import (
 
 	"weir/internal/base/notice"
 	"weir/internal/base/wake"
+	"weir/internal/metadata/image"
 	"weir/internal/replication/fitness"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
@@ -64,7 +65,7 @@ func (m *Manager) discardCopy(name checkpoint.TopicPartition) error {
 }
 
 func (m *Manager) mayBeDamaged(log *storage.Log) bool {
-	reasons := m.ledger.get(key{log.TopicID(), log.Partition()}).reasons
+	reasons := m.ledger.get(image.PartitionID{Topic: log.TopicID(), Partition: log.Partition()}).reasons
 	const harmless = fitness.HandedOver | fitness.Refilling | fitness.Stale | fitness.Lagging
 	return reasons&^harmless != 0 || log.HasSuspects() || m.repairer.HasDamage(log.Topic(), log.Partition())
 }

@@ -18,7 +18,6 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/network/peer"
 	"weir/internal/network/window"
-	"weir/internal/protocol/uuid"
 	"weir/internal/replication/follower"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
@@ -49,14 +48,14 @@ type fetcher struct {
 	core  *follower.Core
 	peer  Peer
 	size  *window.Window
-	parts map[follower.Key]*copied
+	parts map[image.PartitionID]*copied
 	quiet bool // the leader's silence was told of
 	// astray are partitions whose place is outside of the leader's log. The first is
 	// being asked about: nothing else is asked meanwhile.
 	astray   []inquiry
 	adopting []adoption
 	// unflushed holds the partitions that may not be fetched until Tick has flushed them: a fetch acknowledges the whole log.
-	unflushed map[follower.Key]bool
+	unflushed map[image.PartitionID]bool
 }
 
 // adoption is an append of the current response whose log start is not durable yet.
@@ -67,7 +66,7 @@ type adoption struct {
 
 // change gives a partition to a fetcher, or takes it away (replica nil).
 type change struct {
-	key     follower.Key
+	key     image.PartitionID
 	replica *partition.Replica
 	epoch   int32
 	moving  bool // taken away to be given to another fetcher of this leader
@@ -116,7 +115,7 @@ func (f *fetcher) empty() bool {
 // open prepares the conversation.
 func (f *fetcher) open() {
 	s := f.m.o.Fetch
-	f.parts, f.unflushed = map[follower.Key]*copied{}, map[follower.Key]bool{}
+	f.parts, f.unflushed = map[image.PartitionID]*copied{}, map[image.PartitionID]bool{}
 	f.size = f.m.o.Window.Open(s.PartitionMax)
 	if !s.MaxBytesGrows {
 		f.size.Limit(s.MaxBytes)
@@ -258,24 +257,24 @@ func (f *fetcher) answered(res kmsg.Response) {
 }
 
 // hold tells what a missing flush or the throttle of followers holds back; nil: nothing.
-func (f *fetcher) hold() func(follower.Key) bool {
+func (f *fetcher) hold() func(image.PartitionID) bool {
 	exceeded := f.m.throttles.follower.Exceeded()
 	if !exceeded && len(f.unflushed) == 0 {
 		return nil
 	}
-	maps.DeleteFunc(f.unflushed, func(k follower.Key, _ bool) bool {
+	maps.DeleteFunc(f.unflushed, func(k image.PartitionID, _ bool) bool {
 		return f.parts[k] == nil || !f.parts[k].replica.Log().AwaitsFlush()
 	})
-	return func(k follower.Key) bool { return f.unflushed[k] || exceeded && f.throttled(k) }
+	return func(k image.PartitionID) bool { return f.unflushed[k] || exceeded && f.throttled(k) }
 }
 
-func (f *fetcher) noteUnflushed(k follower.Key, r *partition.Replica) {
+func (f *fetcher) noteUnflushed(k image.PartitionID, r *partition.Replica) {
 	if r.Log().AwaitsFlush() {
 		f.unflushed[k] = true
 	}
 }
 
-func (f *fetcher) throttled(k follower.Key) bool {
+func (f *fetcher) throttled(k image.PartitionID) bool {
 	p := f.parts[k]
 	return p != nil && !p.inSync && p.replica.ThrottledFollower()
 }
@@ -333,7 +332,7 @@ func (f *fetcher) takeChanges() {
 }
 
 // electable reports whether this replica may be in the ISR or the ELR.
-func (f *fetcher) electable(k follower.Key) bool {
+func (f *fetcher) electable(k image.PartitionID) bool {
 	p := f.m.image.Load().Partition(image.PartitionID{Topic: k.Topic, Partition: k.Partition})
 	return p == nil || slices.Contains(p.ISR, f.m.o.NodeID) || slices.Contains(p.ELR, f.m.o.NodeID)
 }
@@ -456,15 +455,4 @@ func (f *fetcher) done(a follower.Action, p *copied, at partition.Place, err err
 	}
 	f.noteUnflushed(a.Key, p.replica)
 	f.core.Done(f.nowMs(), out)
-}
-
-// Following tells where a replica is copied from, for metrics.
-func (m *Manager) Following(topic uuid.UUID, partition int32) (leader int32, ok bool) {
-	m.fetchers.mu.Lock()
-	defer m.fetchers.mu.Unlock()
-	x := m.fetchers.following[follower.Key{Topic: topic, Partition: partition}]
-	if x == nil {
-		return -1, false
-	}
-	return x.fetcher.key.leader, true
 }

@@ -342,7 +342,7 @@ func TestFetchersAreResized(t *testing.T) {
 		e.replay(topic("a", t1), part(t1, 0, 2, 3, dirA, 2, 1))
 		mine := e.get(t1, 0)
 		slots := 2
-		for slotOf(keyOf(mine), slots) == 0 {
+		for slotOf(replicaKey(mine), slots) == 0 {
 			slots++
 		}
 		n := strconv.Itoa(slots)
@@ -352,7 +352,7 @@ func TestFetchersAreResized(t *testing.T) {
 		}{
 			{brokerSetting("1", "num.replica.fetchers", "1"), 0},
 			{brokerSetting("", "num.replica.fetchers", n), 0}, // the broker's own counts
-			{brokerSetting("1", "num.replica.fetchers", n), slotOf(keyOf(mine), slots)},
+			{brokerSetting("1", "num.replica.fetchers", n), slotOf(replicaKey(mine), slots)},
 			{brokerSetting("1", "num.replica.fetchers", "1"), 0},
 		} {
 			e.replay(c.record)

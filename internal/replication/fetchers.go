@@ -11,7 +11,6 @@ import (
 
 	"weir/internal/metadata/image"
 	"weir/internal/network/peer"
-	"weir/internal/replication/follower"
 	"weir/internal/replication/partition"
 )
 
@@ -29,7 +28,7 @@ type fetchers struct {
 	maySpread bool           // the settings allow more of them to a distant leader
 	distant   map[int32]bool // leaders that have sent much over a long link
 	set       map[fetcherKey]*fetcher
-	following map[follower.Key]*following
+	following map[image.PartitionID]*following
 	doubts    map[int32]doubt // leaders that may be gone, as far as their fetchers saw
 }
 
@@ -50,14 +49,10 @@ type following struct {
 func newFetchers(m *Manager) *fetchers {
 	f := &fetchers{
 		m: m, slots: m.o.Fetch.Fetchers, distant: map[int32]bool{},
-		set: map[fetcherKey]*fetcher{}, following: map[follower.Key]*following{}, doubts: map[int32]doubt{},
+		set: map[fetcherKey]*fetcher{}, following: map[image.PartitionID]*following{}, doubts: map[int32]doubt{},
 	}
 	f.life, f.end = context.WithCancel(context.Background())
 	return f
-}
-
-func keyOf(r *partition.Replica) follower.Key {
-	return follower.Key{Topic: r.TopicID(), Partition: r.ID()}
 }
 
 // follow lets r be copied from leader in leaderEpoch, from the next apply on.
@@ -68,7 +63,7 @@ func (f *fetchers) follow(r *partition.Replica, leader, leaderEpoch int32, behin
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	k := keyOf(r)
+	k := replicaKey(r)
 	old := f.following[k]
 	if f.closed {
 		return
@@ -88,7 +83,7 @@ func (f *fetchers) follow(r *partition.Replica, leader, leaderEpoch int32, behin
 
 // slotLocked chooses a partition's connection. Over a long link, a response for replicas that catch up takes most of a second,
 // and writes that wait for the other replicas must not queue behind it.
-func (f *fetchers) slotLocked(k follower.Key, leader int32, behind bool) int {
+func (f *fetchers) slotLocked(k image.PartitionID, leader int32, behind bool) int {
 	switch {
 	case !f.spreadsLocked(leader):
 		return slotOf(k, f.slots)
@@ -99,7 +94,7 @@ func (f *fetchers) slotLocked(k follower.Key, leader int32, behind bool) int {
 }
 
 // placeLocked begins to move a partition that is on the wrong connection.
-func (f *fetchers) placeLocked(k follower.Key, x *following) {
+func (f *fetchers) placeLocked(k image.PartitionID, x *following) {
 	if f.slotLocked(k, x.fetcher.key.leader, x.behind) != x.fetcher.key.slot && !x.moving {
 		x.moving = true
 		x.fetcher.change(change{key: k, moving: true})
@@ -107,7 +102,7 @@ func (f *fetchers) placeLocked(k follower.Key, x *following) {
 }
 
 // slotOf spreads partitions over the connections to one leader.
-func slotOf(k follower.Key, n int) int {
+func slotOf(k image.PartitionID, n int) int {
 	h := uint32(k.Partition)
 	for _, b := range k.Topic {
 		h = h*31 + uint32(b)
@@ -167,7 +162,7 @@ func (f *fetchers) resize() {
 
 // moved hands on a partition that its fetcher has given up. Only then may another one
 // copy it: both would append in the same leader epoch.
-func (f *fetchers) moved(from *fetcher, k follower.Key) {
+func (f *fetchers) moved(from *fetcher, k image.PartitionID) {
 	f.mu.Lock()
 	x := f.following[k]
 	if f.closed || x == nil || x.fetcher != from || !x.moving { // it was stopped, or has another leader, meanwhile
@@ -186,7 +181,7 @@ func (f *fetchers) moved(from *fetcher, k follower.Key) {
 func (f *fetchers) stop(r *partition.Replica) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	k := keyOf(r)
+	k := replicaKey(r)
 	if old := f.following[k]; old != nil && old.replica == r {
 		delete(f.following, k)
 		old.fetcher.change(change{key: k})

@@ -241,15 +241,15 @@ func (m *Manager) altered(list []proposed, res *kmsg.AlterPartitionResponse) {
 		return
 	}
 	m.proposals.open = nil
-	rows := map[key]*kmsg.AlterPartitionResponseTopicPartition{}
+	rows := map[image.PartitionID]*kmsg.AlterPartitionResponseTopicPartition{}
 	for i := range res.Topics {
 		t := &res.Topics[i]
 		for j := range t.Partitions {
-			rows[key{uuid.UUID(t.TopidID), t.Partitions[j].Partition}] = &t.Partitions[j]
+			rows[image.PartitionID{Topic: uuid.UUID(t.TopidID), Partition: t.Partitions[j].Partition}] = &t.Partitions[j]
 		}
 	}
 	for _, p := range list {
-		if row := rows[key{p.replica.TopicID(), p.replica.ID()}]; row == nil || !m.settle(p, row) {
+		if row := rows[image.PartitionID{Topic: p.replica.TopicID(), Partition: p.replica.ID()}]; row == nil || !m.settle(p, row) {
 			m.proposals.open = append(m.proposals.open, p)
 		}
 	}

@@ -1,7 +1,6 @@
 package replication
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -19,10 +18,10 @@ import (
 // so its lock is never held during a file operation, a call of a log or logging.
 type ledger struct {
 	mu       sync.Mutex
-	states   map[key]*state
-	unsent   map[key]struct{} // the controller may have to be told their directories
-	retry    map[key]struct{} // the next Tick places them again
-	assigned chan struct{}    // unsent has grown
+	states   map[image.PartitionID]*state
+	unsent   map[image.PartitionID]struct{} // the controller may have to be told their directories
+	retry    map[image.PartitionID]struct{} // the next Tick places them again
+	assigned chan struct{}                  // unsent has grown
 }
 
 // state is one replica's line in the ledger.
@@ -59,22 +58,18 @@ func (s *state) mustSend(p *image.Partition, self int32) bool {
 	return s.sent != want || s.sentAt != p
 }
 
-func (k key) id() image.PartitionID { return image.PartitionID{Topic: k.topic, Partition: k.partition} }
-
-func (k key) compare(o key) int {
-	return cmp.Or(k.topic.Compare(o.topic), cmp.Compare(k.partition, o.partition))
+func replicaKey(r *partition.Replica) image.PartitionID {
+	return image.PartitionID{Topic: r.TopicID(), Partition: r.ID()}
 }
-
-func replicaKey(r *partition.Replica) key { return key{r.TopicID(), r.ID()} }
 
 // update is the only way to change a replica's state. It applies change, decides again by the latest image and returns the
 // result, which is zero for a replica that this broker does not have.
-func (m *Manager) update(k key, change func(*state)) state {
+func (m *Manager) update(k image.PartitionID, change func(*state)) state {
 	l := &m.ledger
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s, img := l.states[k], m.image.Load()
-	p := img.Partition(k.id())
+	p := img.Partition(k)
 	if s == nil || p == nil {
 		return state{}
 	}
@@ -131,7 +126,7 @@ func (m *Manager) facts(img *image.Image, p *image.Partition, s *state) fitness.
 }
 
 // get returns a copy of a replica's state, which is zero if there is none.
-func (l *ledger) get(k key) state {
+func (l *ledger) get(k image.PartitionID) state {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if s := l.states[k]; s != nil {
@@ -140,7 +135,7 @@ func (l *ledger) get(k key) state {
 	return state{}
 }
 
-func (l *ledger) add(k key, topic string) {
+func (l *ledger) add(k image.PartitionID, topic string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.states[k] == nil {
@@ -148,14 +143,14 @@ func (l *ledger) add(k key, topic string) {
 	}
 }
 
-func (l *ledger) remove(k key) {
+func (l *ledger) remove(k image.PartitionID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.states, k)
 }
 
 // listTroubled returns the replicas that have a reason.
-func (l *ledger) listTroubled() (keys []key) {
+func (l *ledger) listTroubled() (keys []image.PartitionID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for k, s := range l.states {
@@ -166,13 +161,13 @@ func (l *ledger) listTroubled() (keys []key) {
 	return keys
 }
 
-func (l *ledger) retryLater(k key) {
+func (l *ledger) retryLater(k image.PartitionID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.retry[k] = struct{}{}
 }
 
-func (l *ledger) takeRetries() []key {
+func (l *ledger) takeRetries() []image.PartitionID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	keys := slices.Collect(maps.Keys(l.retry))
@@ -181,17 +176,17 @@ func (l *ledger) takeRetries() []key {
 }
 
 // takeUnsent returns at most limit directories to report, and notes them as sent.
-func (m *Manager) takeUnsent(limit int) map[key]uuid.UUID {
+func (m *Manager) takeUnsent(limit int) map[image.PartitionID]uuid.UUID {
 	l := &m.ledger
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	img, dirs := m.image.Load(), map[key]uuid.UUID{}
-	for _, k := range slices.SortedFunc(maps.Keys(l.unsent), key.compare) {
+	img, dirs := m.image.Load(), map[image.PartitionID]uuid.UUID{}
+	for _, k := range slices.SortedFunc(maps.Keys(l.unsent), image.PartitionID.Compare) {
 		if len(dirs) == limit {
 			break
 		}
 		delete(l.unsent, k)
-		if s, p := l.states[k], img.Partition(k.id()); s != nil && p != nil && s.mustSend(p, m.o.NodeID) {
+		if s, p := l.states[k], img.Partition(k); s != nil && p != nil && s.mustSend(p, m.o.NodeID) {
 			s.sent, s.sentAt = s.verdict.Directory, p
 			if dirs[k] = s.sent; s.sent != uuid.DirLost {
 				s.unseen = s.sent
@@ -202,7 +197,7 @@ func (m *Manager) takeUnsent(limit int) map[key]uuid.UUID {
 }
 
 // markUnsent takes back a request that has failed. The next one carries the verdicts of its own time.
-func (l *ledger) markUnsent(dirs map[key]uuid.UUID) {
+func (l *ledger) markUnsent(dirs map[image.PartitionID]uuid.UUID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for k := range dirs {

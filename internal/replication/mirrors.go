@@ -74,7 +74,7 @@ func (m *Manager) abortLeftovers(r *partition.Replica) {
 
 // inISRAt reports whether the image has this replica in the ISR during a leader epoch.
 func (m *Manager) inISRAt(r *partition.Replica, leaderEpoch int32) bool {
-	p := m.image.Load().Partition(replicaKey(r).id())
+	p := m.image.Load().Partition(replicaKey(r))
 	return p != nil && p.LeaderEpoch == leaderEpoch && slices.Contains(p.ISR, m.o.NodeID)
 }
 

@@ -19,8 +19,8 @@ type measurement struct {
 // DamagedReach returns how far the files of a replica reach that damage keeps from leading, if that is known and the partition
 // has no leader in leaderEpoch. The first call reads a whole segment.
 func (m *Manager) DamagedReach(topic uuid.UUID, partition, leaderEpoch int32) (storage.Reach, bool) {
-	k := key{topic, partition}
-	if p := m.image.Load().Partition(k.id()); p == nil || p.Leader != image.NoLeader || p.LeaderEpoch != leaderEpoch {
+	k := image.PartitionID{Topic: topic, Partition: partition}
+	if p := m.image.Load().Partition(k); p == nil || p.Leader != image.NoLeader || p.LeaderEpoch != leaderEpoch {
 		return storage.Reach{}, false
 	}
 	if reach, blocked := m.reachAfterDrop(k); blocked {
@@ -48,7 +48,7 @@ func (m *Manager) DamagedReach(topic uuid.UUID, partition, leaderEpoch int32) (s
 }
 
 // reachAfterDrop returns what a reversal will leave of a replica that takes no role, because it has failed to drop its records.
-func (m *Manager) reachAfterDrop(k key) (reach storage.Reach, blocked bool) {
+func (m *Manager) reachAfterDrop(k image.PartitionID) (reach storage.Reach, blocked bool) {
 	m.drops.mu.Lock()
 	d := m.drops.pending[k]
 	blocked = d != nil && d.err != nil

@@ -60,7 +60,7 @@ func (m *Manager) Ready() bool {
 		if e.offline == nil || !errors.Is(e.offline, ErrRecovering) {
 			continue
 		}
-		if t, ok := img.TopicByID(k.topic); wait || ok && m.shared(img, t, k.partition) {
+		if t, ok := img.TopicByID(k.Topic); wait || ok && m.shared(img, t, k.Partition) {
 			return false
 		}
 	}

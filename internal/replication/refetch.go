@@ -9,7 +9,7 @@ import (
 func (m *Manager) allowRefetch(r *partition.Replica, lagging bool) (allowed bool) {
 	m.updateOpen(r, func(s *state) {
 		img := m.image.Load()
-		p := img.Partition(replicaKey(r).id())
+		p := img.Partition(replicaKey(r))
 		if p == nil {
 			return
 		}

@@ -73,7 +73,7 @@ func (h repairHost) SetDamage(r *partition.Replica, reasons fitness.Reasons) (wi
 // CheckReplacement implements repair.Host.
 func (h repairHost) CheckReplacement(r *partition.Replica, witness int32) error {
 	img, s := h.Image(), h.m.ledger.get(replicaKey(r))
-	p := img.Partition(replicaKey(r).id())
+	p := img.Partition(replicaKey(r))
 	s.witness, s.reasons = witness, s.reasons|fitness.Unpatchable
 	switch {
 	case s.replica != r || p == nil:
@@ -93,7 +93,7 @@ func (h repairHost) BeginReplacement(r *partition.Replica, witness int32, cause 
 	h.m.updateOpen(r, func(s *state) {
 		s.reasons, s.witness, s.cause = s.reasons|fitness.Unpatchable, witness, cause
 	})
-	h.m.placeAgain([]key{replicaKey(r)})
+	h.m.placeAgain([]image.PartitionID{replicaKey(r)})
 }
 
 // CancelReplacement implements repair.Host.

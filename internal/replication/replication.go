@@ -187,7 +187,7 @@ type Manager struct {
 	common partition.Options
 
 	mu       stripedLock
-	replicas map[key]*entry
+	replicas map[image.PartitionID]*entry
 	// preferred is where AlterReplicaLogDirs wants partitions to be created.
 	preferred map[checkpoint.TopicPartition]uuid.UUID
 
@@ -225,11 +225,6 @@ type Manager struct {
 	joined  atomic.Bool // the replicas follow the image, see join
 }
 
-type key struct {
-	topic     uuid.UUID
-	partition int32
-}
-
 // entry is a replica, or the reason why there is none to use.
 type entry struct {
 	replica *partition.Replica
@@ -244,9 +239,9 @@ func New(o Options) *Manager {
 	if o.StampTime == nil {
 		o.StampTime = o.Clock.Now
 	}
-	m := &Manager{o: o, began: o.Clock.Now(), replicas: map[key]*entry{}, moves: make(chan struct{}, 1)}
+	m := &Manager{o: o, began: o.Clock.Now(), replicas: map[image.PartitionID]*entry{}, moves: make(chan struct{}, 1)}
 	m.fullLines = loggers.NewLimiter(1, 1/fullEvery.Seconds())
-	m.ledger = ledger{states: map[key]*state{}, unsent: map[key]struct{}{}, retry: map[key]struct{}{}, assigned: make(chan struct{}, 1)}
+	m.ledger = ledger{states: map[image.PartitionID]*state{}, unsent: map[image.PartitionID]struct{}{}, retry: map[image.PartitionID]struct{}{}, assigned: make(chan struct{}, 1)}
 	m.pausedMoves = map[checkpoint.TopicPartition]string{}
 	m.removed = map[checkpoint.TopicPartition][]uuid.UUID{}
 	m.changed, m.stalls.queue = storage.NewChanges(storage.Upkeep), storage.NewChanges(storage.Stalls)
@@ -278,7 +273,7 @@ func (m *Manager) Effective() *config.Effective { return m.effective.Load() }
 
 // Replica finds a replica. *NotHostedError, *OfflineError.
 func (m *Manager) Replica(topic uuid.UUID, p int32) (*partition.Replica, error) {
-	k := key{topic, p}
+	k := image.PartitionID{Topic: topic, Partition: p}
 	stripe := m.mu.stripeOf(k)
 	stripe.RLock()
 	e := m.replicas[k]
@@ -357,7 +352,7 @@ func (m *Manager) Counts() Counts {
 
 // UnderReplicated reports whether a led partition has fewer replicas in sync than it had before any reassignment (KIP-352).
 func (m *Manager) UnderReplicated(r *partition.Replica, h partition.Health) bool {
-	p := m.image.Load().Partition(replicaKey(r).id())
+	p := m.image.Load().Partition(replicaKey(r))
 	return p != nil && h.InSync < h.Replicas-len(p.Adding)
 }
 

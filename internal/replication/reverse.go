@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/notice"
+	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/partition"
@@ -26,8 +27,8 @@ const dropPause = 10 * time.Second
 // drops are the replicas that have yet to drop records.
 type drops struct {
 	mu      sync.Mutex
-	pending map[key]*drop // nil until the first
-	running bool          // a task works on them
+	pending map[image.PartitionID]*drop // nil until the first
+	running bool                        // a task works on them
 }
 
 // drop is one replica's work. The task alone notes what is kept; drops.mu guards the fields below that.
@@ -63,7 +64,7 @@ func (m *Manager) holdForDrop(r *partition.Replica) bool {
 	}
 	s.mu.Lock()
 	if s.pending == nil {
-		s.pending = map[key]*drop{}
+		s.pending = map[image.PartitionID]*drop{}
 	}
 	s.pending[k] = &drop{replica: r, start: start}
 	s.mu.Unlock()
@@ -77,7 +78,7 @@ func (m *Manager) startDrops() {
 	var due []*drop
 	if !s.running && len(s.pending) > 0 {
 		now := m.o.Clock.Now()
-		for _, k := range slices.SortedFunc(maps.Keys(s.pending), key.compare) {
+		for _, k := range slices.SortedFunc(maps.Keys(s.pending), image.PartitionID.Compare) {
 			if d := s.pending[k]; d.tried != d.replica.Mirror() || !now.Before(d.retryAt) {
 				due = append(due, d)
 			}
@@ -225,12 +226,12 @@ func (m *Manager) MirrorBlocked(topic uuid.UUID) (list []mirror.Status) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for k, d := range s.pending {
-		p, t := img.Partition(k.id()), d.replica.Mirror()
-		if k.topic != topic || p == nil || t == nil || p.Leader != m.o.NodeID || !m.isOpen(d.replica) {
+		p, t := img.Partition(k), d.replica.Mirror()
+		if k.Topic != topic || p == nil || t == nil || p.Leader != m.o.NodeID || !m.isOpen(d.replica) {
 			continue
 		}
 		status := mirror.Status{
-			Topic: d.replica.Topic(), TopicID: topic, Partition: k.partition, LeaderEpoch: p.LeaderEpoch, Counter: t.Counter, State: t.State,
+			Topic: d.replica.Topic(), TopicID: topic, Partition: k.Partition, LeaderEpoch: p.LeaderEpoch, Counter: t.Counter, State: t.State,
 			End: min(d.start.Offset, d.replica.Log().HighWatermark()), SourceStart: -1, SourceEnd: -1, ContactAgeMs: -1,
 		}
 		if errors.Is(d.err, storage.ErrCleaning) {

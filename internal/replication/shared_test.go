@@ -10,11 +10,11 @@ import (
 
 // BenchmarkSharedReplication times the locks of a node that fetches of followers take.
 func BenchmarkSharedReplication(b *testing.B) {
-	m := &Manager{o: Options{Clock: clock.System{}}, replicas: map[key]*entry{}}
+	m := &Manager{o: Options{Clock: clock.System{}}, replicas: map[image.PartitionID]*entry{}}
 	m.image.Store(image.New())
 	m.fetchers = newFetchers(m)
 	for p := range int32(1000) {
-		m.replicas[key{t1, p}] = &entry{}
+		m.replicas[image.PartitionID{Topic: t1, Partition: p}] = &entry{}
 	}
 	m.starts.setLocked(2, begin{at: time.Now(), next: make(chan struct{})})
 	throttle := newThrottle(clock.System{}, 11, 1000)

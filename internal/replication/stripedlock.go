@@ -1,6 +1,10 @@
 package replication
 
-import "sync"
+import (
+	"sync"
+
+	"weir/internal/metadata/image"
+)
 
 // stripedLock is a sync.RWMutex for the map of replicas, in which requests look up each of their partitions. All readers of one
 // RWMutex write to one cache line, and queue behind a writer that waits for a walk over the map. So a lookup takes only the stripe
@@ -13,8 +17,8 @@ type stripedLock struct {
 	}
 }
 
-func (l *stripedLock) stripeOf(k key) *sync.RWMutex {
-	return &l.stripes[(uint(k.topic[15])+uint(k.partition))%uint(len(l.stripes))].RWMutex
+func (l *stripedLock) stripeOf(k image.PartitionID) *sync.RWMutex {
+	return &l.stripes[(uint(k.Topic[15])+uint(k.Partition))%uint(len(l.stripes))].RWMutex
 }
 
 // RLock excludes writers.

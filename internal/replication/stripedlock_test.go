@@ -3,6 +3,8 @@ package replication
 import (
 	"sync"
 	"testing"
+
+	"weir/internal/metadata/image"
 )
 
 func TestStripedLock(t *testing.T) {
@@ -10,7 +12,7 @@ func TestStripedLock(t *testing.T) {
 	l.Lock()
 	seen := map[*sync.RWMutex]bool{}
 	for p := range int32(len(l.stripes)) {
-		stripe := l.stripeOf(key{t1, p})
+		stripe := l.stripeOf(image.PartitionID{Topic: t1, Partition: p})
 		if seen[stripe] || stripe.TryRLock() {
 			t.Fatalf("partition %d shares a stripe, or can be looked up beside a writer", p)
 		}

@@ -251,8 +251,8 @@ func TestTieredLogRestartsClean(t *testing.T) {
 	for _, unloaded := range []bool{true, false} {
 		r.unloaded = unloaded
 		e.Tick(start)
-		if wantTiers(t, mine, 0, 2, 4); mine.Log().Tiers().Settled == unloaded || e.ledger.get(key{t1, 0}).reasons != 0 {
-			t.Errorf("unloaded %v: %+v, state %+v", unloaded, mine.Log().Tiers(), e.ledger.get(key{t1, 0}))
+		if wantTiers(t, mine, 0, 2, 4); mine.Log().Tiers().Settled == unloaded || e.ledger.get(image.PartitionID{Topic: t1, Partition: 0}).reasons != 0 {
+			t.Errorf("unloaded %v: %+v, state %+v", unloaded, mine.Log().Tiers(), e.ledger.get(image.PartitionID{Topic: t1, Partition: 0}))
 		}
 	}
 }
@@ -300,7 +300,7 @@ func TestLostSegmentOfATieredLogIsALossUnlessRemote(t *testing.T) {
 		e.o.Stepped = true
 		e.replay(tieredTopic(part(t1, 0, 2, 1, dirA, 2, 1))...)
 		e.Tick(start)
-		if s := e.ledger.get(key{t1, 0}); s.reasons.Has(fitness.Incomplete) == uploaded {
+		if s := e.ledger.get(image.PartitionID{Topic: t1, Partition: 0}); s.reasons.Has(fitness.Incomplete) == uploaded {
 			t.Errorf("uploaded %v: state %+v", uploaded, s)
 		}
 	}
@@ -312,8 +312,8 @@ func TestAcceptedLossKeepsTheRemoteSegments(t *testing.T) {
 	e.produce(e.get(t1, 0), "x")
 	e.restartTiered(r, func() { e.noError(segment.Remove(e.fs, "/a/a-0", 2, "")) }, part(t1, 0, 1, 1, dirA, 1))
 	e.Tick(start)
-	if wantTiers(t, e.get(t1, 0), 0, 3, 4); e.ledger.get(key{t1, 0}).reasons != 0 {
-		t.Errorf("state %+v", e.ledger.get(key{t1, 0}))
+	if wantTiers(t, e.get(t1, 0), 0, 3, 4); e.ledger.get(image.PartitionID{Topic: t1, Partition: 0}).reasons != 0 {
+		t.Errorf("state %+v", e.ledger.get(image.PartitionID{Topic: t1, Partition: 0}))
 	}
 }
 

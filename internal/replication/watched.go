@@ -49,7 +49,7 @@ func (m *Manager) MinISR(img *image.Image, topic string) int {
 // HandOver gives replicas the reason fitness.HandedOver, and returns those that withdraw. It leaves the others as they were.
 func (m *Manager) HandOver(ids []image.PartitionID) (withdrawn []image.PartitionID) {
 	for _, id := range ids {
-		s := m.update(key{id.Topic, id.Partition}, func(s *state) { s.reasons |= fitness.HandedOver })
+		s := m.update(id, func(s *state) { s.reasons |= fitness.HandedOver })
 		if s.verdict.Lost() {
 			withdrawn = append(withdrawn, id)
 		} else {
@@ -61,11 +61,11 @@ func (m *Manager) HandOver(ids []image.PartitionID) (withdrawn []image.Partition
 
 // TakeBack removes that reason. The replica returns unless it has another.
 func (m *Manager) TakeBack(id image.PartitionID) {
-	m.update(key{id.Topic, id.Partition}, func(s *state) { s.set(fitness.HandedOver, 0) })
+	m.update(id, func(s *state) { s.set(fitness.HandedOver, 0) })
 }
 
 // IsHandedOver reports whether a handover still keeps a replica in the LOST directory.
 func (m *Manager) IsHandedOver(id image.PartitionID) bool {
-	s := m.ledger.get(key{id.Topic, id.Partition})
+	s := m.ledger.get(id)
 	return s.reasons.Has(fitness.HandedOver) && s.verdict.Lost()
 }

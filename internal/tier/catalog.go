@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 )
 
@@ -14,12 +15,7 @@ import (
 // A record may be repeated, or arrive after a later one, when a response was lost or a deposed leader still writes. So a
 // state only rises, and an update of an unknown segment is ignored, as in Apache Kafka.
 type Catalog struct {
-	partitions map[catalogKey]*listing
-}
-
-type catalogKey struct {
-	topic uuid.UUID
-	index int32
+	partitions map[image.PartitionID]*listing
 }
 
 type listing struct {
@@ -31,7 +27,7 @@ type listing struct {
 
 // Apply takes a result of ParseRecord, which it may change and keep, and reports whether it changed the catalog.
 func (c *Catalog) Apply(record *Segment) bool {
-	key := catalogKey{record.Partition.TopicID, record.Partition.Index}
+	key := image.PartitionID{Topic: record.Partition.TopicID, Partition: record.Partition.Index}
 	l := c.partitions[key]
 	if l == nil {
 		l = &listing{partition: record.Partition, segments: map[uuid.UUID]*Segment{}}
@@ -43,7 +39,7 @@ func (c *Catalog) Apply(record *Segment) bool {
 			record.Partition = l.partition // all segments share one copy of the name
 		}
 		if c.partitions == nil {
-			c.partitions = map[catalogKey]*listing{}
+			c.partitions = map[image.PartitionID]*listing{}
 		}
 		c.partitions[key], l.segments[record.ID] = l, record
 	case old == nil || record.State <= old.State:
@@ -73,7 +69,7 @@ func (l *listing) update(old, record *Segment) {
 
 // View returns the segments of a partition. It is never nil.
 func (c *Catalog) View(topicID uuid.UUID, partition int32) *View {
-	l := c.partitions[catalogKey{topicID, partition}]
+	l := c.partitions[image.PartitionID{Topic: topicID, Partition: partition}]
 	if l == nil {
 		return &View{}
 	}

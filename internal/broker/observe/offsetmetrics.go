@@ -13,6 +13,7 @@ import (
 	"weir/internal/metrics"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/partition"
+	"weir/internal/storage/checkpoint"
 )
 
 // offsetMetrics reads this broker's share of the cluster's offsets. So that each series has one source, a partition is reported by
@@ -120,7 +121,7 @@ func (s *offsetScrape) addGroups(states []*group.State) {
 	}
 }
 
-func (s *offsetScrape) addGroup(id string, members int, offsets iter.Seq2[group.TopicPartition, *group.Offset]) {
+func (s *offsetScrape) addGroup(id string, members int, offsets iter.Seq2[checkpoint.TopicPartition, *group.Offset]) {
 	before := len(s.Commits)
 	for tp, o := range offsets {
 		t, ok := s.img.Topic(tp.Topic)

@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
+	"weir/internal/storage/checkpoint"
 )
 
 // Commit answers OffsetCommit. Topics that do not exist were taken out before;
@@ -36,7 +37,7 @@ func (c *Core) Commit(s Step, q *kmsg.OffsetCommitRequest, to classic.Waiter) Re
 			} else {
 				r.Records = append(r.Records, Record{
 					Producer: noProducer, Delta: int32(len(r.Records)),
-					Offset: &OffsetRecord{Key: OffsetKey{q.Group, TopicPartition{t.Topic, p.Partition}}, Value: commitOf(s, q, t, p)},
+					Offset: &OffsetRecord{Key: OffsetKey{q.Group, checkpoint.TopicPartition{Topic: t.Topic, Partition: p.Partition}}, Value: commitOf(s, q, t, p)},
 				})
 			}
 			row.Partitions = append(row.Partitions, e)
@@ -165,7 +166,7 @@ func (c *Core) deleteOffsets(s Step, id string, g reader, t kmsg.OffsetDeleteReq
 	for _, p := range t.Partitions {
 		e := kmsg.NewOffsetDeleteResponseTopicPartition()
 		e.Partition = p.Partition
-		tp := TopicPartition{t.Topic, p.Partition}
+		tp := checkpoint.TopicPartition{Topic: t.Topic, Partition: p.Partition}
 		switch {
 		case g.Subscribed(t.Topic):
 			e.ErrorCode = kerr.GroupSubscribedToTopic.Code
@@ -177,7 +178,7 @@ func (c *Core) deleteOffsets(s Step, id string, g reader, t kmsg.OffsetDeleteReq
 	return row
 }
 
-func (r *Result) tombstone(group string, tp TopicPartition) {
+func (r *Result) tombstone(group string, tp checkpoint.TopicPartition) {
 	r.Records = append(r.Records, Record{
 		Producer: noProducer, Delta: int32(len(r.Records)), Offset: &OffsetRecord{Key: OffsetKey{group, tp}},
 	})

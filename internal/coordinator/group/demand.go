@@ -8,6 +8,7 @@ import (
 	"weir/internal/coordinator/group/share"
 	"weir/internal/coordinator/group/streams"
 	"weir/internal/protocol/records"
+	"weir/internal/storage/checkpoint"
 )
 
 // Demand estimates by how much a request would raise GroupBytes. It is not positive for a request that only replaces what
@@ -18,7 +19,7 @@ func (c *Core) Demand(s Step, id string, request kmsg.Request, clientID string) 
 	case *kmsg.OffsetCommitRequest:
 		for i := range q.Topics {
 			for _, p := range q.Topics[i].Partitions {
-				key := OffsetKey{id, TopicPartition{q.Topics[i].Topic, p.Partition}}
+				key := OffsetKey{id, checkpoint.TopicPartition{Topic: q.Topics[i].Topic, Partition: p.Partition}}
 				old := OffsetRecord{key, s.State.Offset(key.Group, key.TopicPartition)}
 				n += max(newOffsetBytes(key, p.Metadata)-old.bytes(), 0) // a request may name a partition twice
 			}
@@ -26,7 +27,7 @@ func (c *Core) Demand(s Step, id string, request kmsg.Request, clientID string) 
 	case *kmsg.TxnOffsetCommitRequest:
 		for i := range q.Topics {
 			for _, p := range q.Topics[i].Partitions {
-				n += newOffsetBytes(OffsetKey{Group: id, TopicPartition: TopicPartition{Topic: q.Topics[i].Topic}}, p.Metadata)
+				n += newOffsetBytes(OffsetKey{Group: id, TopicPartition: checkpoint.TopicPartition{Topic: q.Topics[i].Topic}}, p.Metadata)
 			}
 		}
 	case *kmsg.JoinGroupRequest:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/base/notice"
+	"weir/internal/storage/checkpoint"
 )
 
 const (
@@ -80,7 +81,7 @@ type offsetList struct {
 	topics, offsets []string
 }
 
-func (l *offsetList) add(tp TopicPartition, offset int64) {
+func (l *offsetList) add(tp checkpoint.TopicPartition, offset int64) {
 	if l.count++; l.count <= namedOffsets {
 		l.offsets = append(l.offsets, fmt.Sprintf("%s-%d:%d", tp.Topic, tp.Partition, offset))
 	}

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/storage/checkpoint"
 )
 
 // What one step of expiry has left over follows at once, but not when the step was
@@ -22,11 +24,11 @@ func TestExpiryRefused(t *testing.T) {
 			var recs []Record
 			for p := range int32(expireAtOnce + 1) {
 				recs = append(recs, Record{Producer: noProducer, Delta: p, Offset: &OffsetRecord{
-					Key: OffsetKey{"g", TopicPartition{"old", p}}, Value: &Offset{Offset: 1, LeaderEpoch: -1, CommitMs: s.now.UnixMilli(), ExpireMs: -1},
+					Key: OffsetKey{"g", checkpoint.TopicPartition{Topic: "old", Partition: p}}, Value: &Offset{Offset: 1, LeaderEpoch: -1, CommitMs: s.now.UnixMilli(), ExpireMs: -1},
 				}})
 			}
 			s.state = s.state.Apply(s.end, append(recs, Record{Producer: noProducer, Offset: &OffsetRecord{
-				Key: OffsetKey{"h", TopicPartition{"old", 0}}, Value: &Offset{Offset: 1, LeaderEpoch: -1, CommitMs: s.now.UnixMilli(), ExpireMs: -1},
+				Key: OffsetKey{"h", checkpoint.TopicPartition{Topic: "old", Partition: 0}}, Value: &Offset{Offset: 1, LeaderEpoch: -1, CommitMs: s.now.UnixMilli(), ExpireMs: -1},
 			}}))
 			s.now = s.now.Add(s.config.Retention + time.Minute)
 			s.core.scheduleExpiry(s.now.Add(-s.config.CheckEvery))

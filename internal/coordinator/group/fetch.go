@@ -5,6 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/metadata/image"
+	"weir/internal/storage/checkpoint"
 )
 
 // Fetch fills in the committed offsets that a group asks for. With stable set,
@@ -22,7 +23,7 @@ func (s *State) Fetch(q *kmsg.OffsetFetchRequestGroup, stable bool, img *image.I
 		row := kmsg.NewOffsetFetchResponseGroupTopic()
 		row.Topic, row.TopicID = t.Topic, t.TopicID
 		for _, p := range t.Partitions {
-			tp := TopicPartition{t.Topic, p}
+			tp := checkpoint.TopicPartition{Topic: t.Topic, Partition: p}
 			o := s.Offset(q.Group, tp)
 			if o != nil && (o.orphaned(img) || t.TopicID != [16]byte{} && o.TopicID != [16]byte{} && t.TopicID != o.TopicID) {
 				o = nil // of an earlier topic of that name
@@ -38,7 +39,7 @@ func (s *State) Fetch(q *kmsg.OffsetFetchRequestGroup, stable bool, img *image.I
 func (s *State) SameOffsets(later *State, q *kmsg.OffsetFetchRequestGroup) bool {
 	for _, t := range q.Topics {
 		for _, p := range t.Partitions {
-			if tp := (TopicPartition{t.Topic, p}); s.Offset(q.Group, tp) != later.Offset(q.Group, tp) {
+			if tp := (checkpoint.TopicPartition{Topic: t.Topic, Partition: p}); s.Offset(q.Group, tp) != later.Offset(q.Group, tp) {
 				return false
 			}
 		}
@@ -63,7 +64,7 @@ func (s *State) fetchAll(group string, stable bool, img *image.Image) []kmsg.Off
 	return out
 }
 
-func (s *State) row(group string, tp TopicPartition, o *Offset, stable bool) kmsg.OffsetFetchResponseGroupTopicPartition {
+func (s *State) row(group string, tp checkpoint.TopicPartition, o *Offset, stable bool) kmsg.OffsetFetchResponseGroupTopicPartition {
 	r := kmsg.NewOffsetFetchResponseGroupTopicPartition()
 	none := ""
 	r.Partition, r.Offset, r.LeaderEpoch, r.Metadata = tp.Partition, -1, -1, &none

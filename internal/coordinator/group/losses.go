@@ -10,6 +10,7 @@ import (
 	"weir/internal/base/sorted"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
+	"weir/internal/storage/checkpoint"
 )
 
 // OffsetsTopic holds the groups and their offsets.
@@ -37,7 +38,7 @@ func (s Step) stampCommit(topic uuid.UUID, partition int32, ms int64) int64 {
 
 // reconcile returns the offset as it must be after the losses since its commit. That is o itself if there were none, and nil while
 // the log's end is unknown. A mirror copies lost records again, so its offsets stay right.
-func (o *Offset) reconcile(img *image.Image, tp TopicPartition, logEnd LogEnd) *Offset {
+func (o *Offset) reconcile(img *image.Image, tp checkpoint.TopicPartition, logEnd LogEnd) *Offset {
 	t, exists := img.Topic(tp.Topic)
 	if !exists || o.orphaned(img) {
 		return o
@@ -92,7 +93,7 @@ func (s *State) ReconcileFetched(res *kmsg.OffsetFetchResponseGroup, img *image.
 			if p.Offset <= 0 {
 				continue
 			}
-			tp := TopicPartition{t.Topic, p.Partition}
+			tp := checkpoint.TopicPartition{Topic: t.Topic, Partition: p.Partition}
 			if o := s.Offset(res.Group, tp).reconcile(img, tp, logEnd); o != nil {
 				p.Offset, p.LeaderEpoch = o.Offset, o.LeaderEpoch
 			} else {

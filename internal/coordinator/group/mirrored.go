@@ -7,6 +7,7 @@ import (
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
+	"weir/internal/storage/checkpoint"
 )
 
 // CommitMirrored stores the offsets that a link has copied from its source, or none of them; see mirror.CommitMember.
@@ -33,7 +34,7 @@ func checkMirrored(s Step, q *kmsg.OffsetCommitRequest, before *State) *kerr.Err
 	for _, t := range q.Topics {
 		m := s.Image.Mirrors().Topic(t.TopicID)
 		for _, p := range t.Partitions {
-			tp := TopicPartition{t.Topic, p.Partition}
+			tp := checkpoint.TopicPartition{Topic: t.Topic, Partition: p.Partition}
 			switch {
 			case m.Writable() || m.Generation() != q.Generation:
 				return kerr.StaleMemberEpoch

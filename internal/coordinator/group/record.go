@@ -9,6 +9,7 @@ import (
 	"weir/internal/coordinator/group/streams"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
+	"weir/internal/storage/checkpoint"
 )
 
 // Record types: the first two bytes of a key.
@@ -76,13 +77,7 @@ type Marker struct {
 // OffsetKey says whose offset of what.
 type OffsetKey struct {
 	Group string
-	TopicPartition
-}
-
-// TopicPartition is a partition by name.
-type TopicPartition struct {
-	Topic     string
-	Partition int32
+	checkpoint.TopicPartition
 }
 
 // Offset is a committed offset; immutable once it is in a State.
@@ -182,7 +177,7 @@ func parseOffset(key, body []byte, version int16) (*OffsetRecord, error) {
 	if err := k.ReadFrom(key, 0); err != nil {
 		return nil, err
 	}
-	r := &OffsetRecord{Key: OffsetKey{Group: k.Group, TopicPartition: TopicPartition{k.Topic, k.Partition}}}
+	r := &OffsetRecord{Key: OffsetKey{Group: k.Group, TopicPartition: checkpoint.TopicPartition{Topic: k.Topic, Partition: k.Partition}}}
 	if body == nil {
 		return r, nil
 	}

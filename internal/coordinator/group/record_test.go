@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"weir/internal/protocol/records"
+	"weir/internal/storage/checkpoint"
 )
 
 // TestRecordBytes compares with what Apache Kafka 4.3.1 writes.
@@ -20,14 +21,14 @@ func TestRecordBytes(t *testing.T) {
 		{"a group that was just made", Record{Group: &GroupRecord{ID: "g1", Value: &created}}, "000200026731", "0003" + "0000" + "00000000" + "ffff" + "ffff" + "0102030405060708" + "00000000"},
 		{"a group that is gone", Record{Group: &GroupRecord{ID: "g1"}}, "000200026731", "-"},
 		{
-			"an offset", Record{Offset: &OffsetRecord{Key: OffsetKey{"g1", TopicPartition{"t", 1}}, Value: &Offset{Offset: 3, LeaderEpoch: 0, CommitMs: 9, ExpireMs: -1, TopicID: [16]byte{15: 7}}}},
+			"an offset", Record{Offset: &OffsetRecord{Key: OffsetKey{"g1", checkpoint.TopicPartition{Topic: "t", Partition: 1}}, Value: &Offset{Offset: 3, LeaderEpoch: 0, CommitMs: 9, ExpireMs: -1, TopicID: [16]byte{15: 7}}}},
 			"0001" + "00026731" + "000174" + "00000001", "0004" + "0000000000000003" + "00000000" + "01" + "0000000000000009" + "01" + "00" + "10" + "00000000000000000000000000000007",
 		},
 		{
-			"an offset with an expiry of its own", Record{Offset: &OffsetRecord{Key: OffsetKey{"g1", TopicPartition{"t", 1}}, Value: &Offset{Offset: 3, LeaderEpoch: 5, Metadata: "m", CommitMs: 9, ExpireMs: 10, TopicID: [16]byte{15: 7}}}},
+			"an offset with an expiry of its own", Record{Offset: &OffsetRecord{Key: OffsetKey{"g1", checkpoint.TopicPartition{Topic: "t", Partition: 1}}, Value: &Offset{Offset: 3, LeaderEpoch: 5, Metadata: "m", CommitMs: 9, ExpireMs: 10, TopicID: [16]byte{15: 7}}}},
 			"0001" + "00026731" + "000174" + "00000001", "0001" + "0000000000000003" + "00016d" + "0000000000000009" + "000000000000000a",
 		},
-		{"an offset that is gone", Record{Offset: &OffsetRecord{Key: OffsetKey{"g1", TopicPartition{"t", 1}}}}, "0001" + "00026731" + "000174" + "00000001", "-"},
+		{"an offset that is gone", Record{Offset: &OffsetRecord{Key: OffsetKey{"g1", checkpoint.TopicPartition{Topic: "t", Partition: 1}}}}, "0001" + "00026731" + "000174" + "00000001", "-"},
 	} {
 		key, value := c.r.Append(nil)
 		got := "-"
@@ -79,7 +80,7 @@ func BenchmarkApplyCommit(b *testing.B) {
 	s := NewState()
 	for i := 0; b.Loop(); i++ {
 		s = s.Apply(int64(i), []Record{{Producer: noProducer, Offset: &OffsetRecord{
-			Key: OffsetKey{"g", TopicPartition{"t", int32(i % 100)}}, Value: &Offset{Offset: int64(i), ExpireMs: -1},
+			Key: OffsetKey{"g", checkpoint.TopicPartition{Topic: "t", Partition: int32(i % 100)}}, Value: &Offset{Offset: int64(i), ExpireMs: -1},
 		}}})
 	}
 }

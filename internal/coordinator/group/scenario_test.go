@@ -18,6 +18,7 @@ import (
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
 	"weir/internal/metadata/image"
+	"weir/internal/storage/checkpoint"
 )
 
 // sim is one partition: a core, its state, and its log, which commits at once.
@@ -530,7 +531,7 @@ func (s *sim) transaction(a args) {
 			a.Fatal(err)
 		}
 		recs = append(recs, Record{Producer: id, Delta: int32(i), Offset: &OffsetRecord{
-			Key: OffsetKey{a.get("group", "g"), TopicPartition{topic, 0}}, Value: &Offset{Offset: n, LeaderEpoch: -1, CommitMs: s.now.UnixMilli(), ExpireMs: -1},
+			Key: OffsetKey{a.get("group", "g"), checkpoint.TopicPartition{Topic: topic, Partition: 0}}, Value: &Offset{Offset: n, LeaderEpoch: -1, CommitMs: s.now.UnixMilli(), ExpireMs: -1},
 		}})
 	}
 	if end := a.get("end", ""); end != "" {

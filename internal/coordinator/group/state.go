@@ -11,6 +11,7 @@ import (
 	"weir/internal/coordinator/group/share"
 	"weir/internal/coordinator/group/streams"
 	"weir/internal/protocol/records"
+	"weir/internal/storage/checkpoint"
 )
 
 // State is the replicated groups and offsets of one partition. What it holds never changes, and any goroutine may read it.
@@ -73,14 +74,14 @@ func (s *State) NumGroups() int { return s.groups.Len() + s.consumers.Len() + s.
 func (s *State) NumOffsets() int { return s.offsets.Len() }
 
 // Offset returns a committed offset, nil when there is none.
-func (s *State) Offset(group string, tp TopicPartition) *Offset {
+func (s *State) Offset(group string, tp checkpoint.TopicPartition) *Offset {
 	o, _ := s.offsets.Get(OffsetKey{group, tp})
 	return o
 }
 
 // Offsets yields the committed offsets of a group by topic and partition.
-func (s *State) Offsets(group string) iter.Seq2[TopicPartition, *Offset] {
-	return func(yield func(TopicPartition, *Offset) bool) {
+func (s *State) Offsets(group string) iter.Seq2[checkpoint.TopicPartition, *Offset] {
+	return func(yield func(checkpoint.TopicPartition, *Offset) bool) {
 		for k, o := range sorted.From(s.offsets, firstOf(group)) {
 			if k.Group != group || !yield(k.TopicPartition, o) {
 				return
@@ -90,7 +91,7 @@ func (s *State) Offsets(group string) iter.Seq2[TopicPartition, *Offset] {
 }
 
 // Unstable tells whether a transaction that has not ended commits this offset.
-func (s *State) Unstable(group string, tp TopicPartition) bool {
+func (s *State) Unstable(group string, tp checkpoint.TopicPartition) bool {
 	return len(s.pending(OffsetKey{group, tp})) > 0
 }
 
@@ -107,8 +108,8 @@ func (s *State) pending(k OffsetKey) []pendingKey {
 }
 
 // unstableIn lists the offsets of a group that open transactions commit.
-func (s *State) unstableIn(group string) []TopicPartition {
-	var out []TopicPartition
+func (s *State) unstableIn(group string) []checkpoint.TopicPartition {
+	var out []checkpoint.TopicPartition
 	for p := range sorted.All(s.open) {
 		if p.Group == group {
 			out = append(out, p.TopicPartition)
@@ -216,7 +217,7 @@ func (s *State) end(producer int64, commit bool) {
 
 // firstOf stands before all offsets of a group.
 func firstOf(group string) OffsetKey {
-	return OffsetKey{group, TopicPartition{Partition: math.MinInt32}}
+	return OffsetKey{group, checkpoint.TopicPartition{Partition: math.MinInt32}}
 }
 
 // compareOffsetKeys orders keys by group, topic and partition.

@@ -6,6 +6,7 @@ import (
 
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
+	"weir/internal/storage/checkpoint"
 )
 
 // TxnCommit answers TxnOffsetCommit: the offsets count once the transaction's
@@ -39,7 +40,7 @@ func (c *Core) TxnCommit(s Step, q *kmsg.TxnOffsetCommitRequest, guard uint64, t
 				}
 				r.Records = append(r.Records, Record{
 					Producer: q.ProducerID, Epoch: q.ProducerEpoch, Guard: guard, Delta: int32(len(r.Records)),
-					Offset: &OffsetRecord{Key: OffsetKey{q.Group, TopicPartition{t.Topic, p.Partition}}, Value: o},
+					Offset: &OffsetRecord{Key: OffsetKey{q.Group, checkpoint.TopicPartition{Topic: t.Topic, Partition: p.Partition}}, Value: o},
 				})
 			}
 			row.Partitions = append(row.Partitions, e)

@@ -26,6 +26,7 @@ import (
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/producer"
 )
 
@@ -167,7 +168,7 @@ func marker(commit bool) (key, value []byte) {
 
 func offsetOf(g, topic string, p int32, n int64) group.Record {
 	return group.Record{Offset: &group.OffsetRecord{
-		Key: group.OffsetKey{Group: g, TopicPartition: group.TopicPartition{Topic: topic, Partition: p}}, Value: &group.Offset{Offset: n, LeaderEpoch: -1, ExpireMs: -1},
+		Key: group.OffsetKey{Group: g, TopicPartition: checkpoint.TopicPartition{Topic: topic, Partition: p}}, Value: &group.Offset{Offset: n, LeaderEpoch: -1, ExpireMs: -1},
 	}}
 }
 

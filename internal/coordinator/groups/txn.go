@@ -10,10 +10,10 @@ import (
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/group"
 	"weir/internal/coordinator/group/classic"
-	"weir/internal/coordinator/txn"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/producer"
 )
 
@@ -22,7 +22,7 @@ import (
 // makes them part of it. The errors are those of the partitions, nil where all is
 // well.
 type Verifier interface {
-	Ask(ctx context.Context, id string, producerID int64, epoch int16, partitions []txn.TopicPartition, add bool) []*kerr.Error
+	Ask(ctx context.Context, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition, add bool) []*kerr.Error
 }
 
 // TxnCommit stores offsets as part of a transaction. The transaction is verified
@@ -73,7 +73,7 @@ func (g *Groups) verify(ctx context.Context, q *kmsg.TxnOffsetCommitRequest, add
 	case guard == producer.NoGuard:
 		return guard, nil // the transaction is open here already
 	}
-	refused := g.o.Txns.Ask(ctx, q.TransactionalID, q.ProducerID, q.ProducerEpoch, []txn.TopicPartition{{Topic: OffsetsTopic, Partition: id}}, add)[0]
+	refused := g.o.Txns.Ask(ctx, q.TransactionalID, q.ProducerID, q.ProducerEpoch, []checkpoint.TopicPartition{{Topic: OffsetsTopic, Partition: id}}, add)[0]
 	switch {
 	case err != nil:
 		return producer.NoGuard, coordinator.KindOf(err)

@@ -11,6 +11,7 @@ import (
 	"weir/internal/base/clockguard"
 	"weir/internal/base/notice"
 	"weir/internal/coordinator/deadline"
+	"weir/internal/storage/checkpoint"
 )
 
 // Config is what the core depends on.
@@ -50,8 +51,8 @@ func newSoft() soft { return soft{marking: map[string]*marking{}, starts: map[st
 type marking struct {
 	producerID int64
 	epoch      int16
-	left       map[TopicPartition]struct{} // partitions without a marker so far
-	overtaken  bool                        // see NoteOvertaken
+	left       map[checkpoint.TopicPartition]struct{} // partitions without a marker so far
+	overtaken  bool                                   // see NoteOvertaken
 }
 
 // timer is one deadline: a sweep over the partition, or an id whose last record
@@ -96,7 +97,7 @@ type Step struct {
 	RetiredBelow int64
 	Losses       Losses
 	// Reversed reports whether a partition has become a mirror since a producer id was handed out; nil if none has.
-	Reversed func(p TopicPartition, producerID int64) bool
+	Reversed func(p checkpoint.TopicPartition, producerID int64) bool
 }
 
 func (s Step) ms() int64 { return s.Wall.StampMs(s.Now) }
@@ -123,7 +124,7 @@ type Ended struct {
 	Epoch      int16 // of its markers
 	Commit     bool
 	Version    int16 // of the client, for the rules by which partitions check markers
-	Partitions []TopicPartition
+	Partitions []checkpoint.TopicPartition
 
 	// For Losses.MayCommitAnother.
 	startMs      int64
@@ -282,7 +283,7 @@ func (c *Core) expire(s Step, r *Result) {
 
 // Begin tells that the outcome of e is committed: its markers are being sent.
 func (c *Core) Begin(s Step, e Ended) {
-	m := &marking{producerID: e.ProducerID, epoch: e.Epoch, left: make(map[TopicPartition]struct{}, len(e.Partitions))}
+	m := &marking{producerID: e.ProducerID, epoch: e.Epoch, left: make(map[checkpoint.TopicPartition]struct{}, len(e.Partitions))}
 	for _, p := range e.Partitions {
 		m.left[p] = struct{}{}
 	}
@@ -321,12 +322,12 @@ func (c *Core) GiveUp(e Ended) {
 
 // Missing lists those partitions of e that have no marker so far; none when the
 // transaction is over, or its markers were given up.
-func (c *Core) Missing(e Ended) []TopicPartition {
+func (c *Core) Missing(e Ended) []checkpoint.TopicPartition {
 	m := c.soft.marking[e.ID]
 	if m == nil || m.producerID != e.ProducerID || m.epoch != e.Epoch {
 		return nil
 	}
-	var out []TopicPartition
+	var out []checkpoint.TopicPartition
 	for _, p := range e.Partitions {
 		if _, ok := m.left[p]; ok {
 			out = append(out, p)
@@ -397,7 +398,7 @@ func (c *Core) completed(t *Txn) {
 }
 
 // Unmarked lists the partitions whose markers are missing, in order.
-func (c *Core) Unmarked(t *Txn) []TopicPartition {
+func (c *Core) Unmarked(t *Txn) []checkpoint.TopicPartition {
 	m := c.soft.marking[t.ID]
 	if m == nil || !t.Status.ending() || m.producerID != t.ProducerID || m.epoch != t.Epoch {
 		return t.Partitions
@@ -438,7 +439,7 @@ func known(s Step, id string, producerID int64) (*Txn, *kerr.Error) {
 
 // Add makes partitions part of the producer's transaction, which begins with the
 // first. version is the client's transaction.version.
-func (c *Core) Add(s Step, id string, producerID int64, epoch int16, partitions []TopicPartition, version int16) (Result, *kerr.Error) {
+func (c *Core) Add(s Step, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition, version int16) (Result, *kerr.Error) {
 	var r Result
 	if busy(s, id) {
 		return r, kerr.ConcurrentTransactions
@@ -449,7 +450,7 @@ func (c *Core) Add(s Step, id string, producerID int64, epoch int16, partitions 
 		return r, err
 	case t.Epoch != epoch:
 		return r, kerr.ProducerFenced
-	case t.Status == Ongoing && !slices.ContainsFunc(partitions, func(p TopicPartition) bool { return !t.has(p) }):
+	case t.Status == Ongoing && !slices.ContainsFunc(partitions, func(p checkpoint.TopicPartition) bool { return !t.has(p) }):
 		return r, nil
 	}
 	n := *t
@@ -467,7 +468,7 @@ func (c *Core) Add(s Step, id string, producerID int64, epoch int16, partitions 
 
 // Verify tells of each partition whether it is part of the producer's transaction:
 // nil, or else TRANSACTION_ABORTABLE (KIP-890). The error is of all of them.
-func (c *Core) Verify(s Step, id string, producerID int64, epoch int16, partitions []TopicPartition) ([]*kerr.Error, *kerr.Error) {
+func (c *Core) Verify(s Step, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition) ([]*kerr.Error, *kerr.Error) {
 	t, err := known(s, id, producerID)
 	switch {
 	case err != nil:

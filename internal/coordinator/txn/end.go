@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/storage/checkpoint"
 )
 
 // End answers EndTxn. version is the client's transaction.version: from 2 on the
@@ -14,7 +16,7 @@ func (c *Core) End(s Step, id string, is Identity, commit bool, version int16) (
 		return Result{}, NoIdentity(), kerr.ConcurrentTransactions
 	}
 	if t := s.State.Txn(id); commit && s.Reversed != nil && t != nil && t.Status == Ongoing && is == (Identity{t.ProducerID, t.Epoch}) {
-		if i := slices.IndexFunc(t.Partitions, func(p TopicPartition) bool { return s.Reversed(p, t.ProducerID) }); i >= 0 {
+		if i := slices.IndexFunc(t.Partitions, func(p checkpoint.TopicPartition) bool { return s.Reversed(p, t.ProducerID) }); i >= 0 {
 			return abortReversed(s, t, t.Partitions[i])
 		}
 	}
@@ -29,7 +31,7 @@ func (c *Core) End(s Step, id string, is Identity, commit bool, version int16) (
 }
 
 // abortReversed ends a transaction as a timeout would. Its records in p are dropped, or the mirror's source has aborted them.
-func abortReversed(s Step, t *Txn, p TopicPartition) (Result, Identity, *kerr.Error) {
+func abortReversed(s Step, t *Txn, p checkpoint.TopicPartition) (Result, Identity, *kerr.Error) {
 	n, ok := fence(s, t)
 	if !ok {
 		return Result{WantID: true}, NoIdentity(), nil

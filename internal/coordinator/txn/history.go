@@ -1,5 +1,7 @@
 package txn
 
+import "weir/internal/storage/checkpoint"
+
 // Verdict is what the coordinators' logs say about a transaction that is open in a partition.
 type Verdict uint8
 
@@ -59,7 +61,7 @@ func (h *History) Add(r Record) {
 }
 
 // Judge returns the verdict on a transaction that was open in p before the log was read to its end.
-func (h *History) Judge(is Identity, p TopicPartition) Verdict {
+func (h *History) Judge(is Identity, p checkpoint.TopicPartition) Verdict {
 	switch t, commit := h.latest[is.ProducerID], h.commits[is]; {
 	case t == nil:
 		return Unmentioned

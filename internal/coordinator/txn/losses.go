@@ -7,6 +7,7 @@ import (
 
 	"weir/internal/base/notice"
 	"weir/internal/metadata/image"
+	"weir/internal/storage/checkpoint"
 )
 
 // A producer id that is older than a loss cannot commit in the partition that had it, or anywhere if the coordinator's own log had
@@ -17,13 +18,13 @@ import (
 type Losses struct {
 	Below int64      // the first producer id after all losses in the cluster
 	Own   image.Loss // the last of the coordinator's partition
-	Of    func(TopicPartition) image.Loss
+	Of    func(checkpoint.TopicPartition) image.Loss
 }
 
 // mayBeDamaged reports whether a loss may have affected the producer's current transaction.
 func (l Losses) mayBeDamaged(t *Txn) bool {
 	return t.ProducerID < l.Own.NextProducerID || t.ProducerID < l.Below &&
-		slices.ContainsFunc(t.Partitions, func(p TopicPartition) bool { return t.ProducerID < l.Of(p).NextProducerID })
+		slices.ContainsFunc(t.Partitions, func(p checkpoint.TopicPartition) bool { return t.ProducerID < l.Of(p).NextProducerID })
 }
 
 // fenceDamaged refuses to end a transaction that may be damaged. Without an open one, the request may be a retry or belong to a
@@ -46,7 +47,7 @@ func fenceDamaged(s Step, t *Txn) (Result, Identity, *kerr.Error) {
 // MayCommitAnother reports whether e's commit marker could cover another transaction in p, and must therefore abort. Before
 // version 2, a producer's transactions share an epoch. If the coordinator's log is short, the open one may be a later one. If p's
 // is, it may be an earlier one, which matters only if that was aborted.
-func (l Losses) MayCommitAnother(e Ended, p TopicPartition) bool {
+func (l Losses) MayCommitAnother(e Ended, p checkpoint.TopicPartition) bool {
 	// The time protects what an Apache Kafka coordinator has let an old producer id commit since.
 	precedes := func(loss image.Loss) bool { return e.ProducerID < loss.NextProducerID && e.startMs <= loss.TimeMs }
 	return e.Commit && e.Version < 2 && e.ProducerID < l.Below && (precedes(l.Own) || e.followsAbort && precedes(l.Of(p)))

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/metadata/image"
+	"weir/internal/storage/checkpoint"
 )
 
 // lossRig has producer 7 in a transaction on the topics a and b. New producer ids begin at 100.
@@ -27,7 +28,7 @@ func newLossRig(t *testing.T, version int16) *lossRig {
 
 func (r *lossRig) lose(topic string) {
 	r.losses[topic] = image.Loss{Epoch: r.losses[topic].Epoch + 1, TimeMs: r.step.Now.UnixMilli(), NextProducerID: 100}
-	r.step.Losses = Losses{Below: 100, Own: r.losses[ownLog], Of: func(p TopicPartition) image.Loss { return r.losses[p.Topic] }}
+	r.step.Losses = Losses{Below: 100, Own: r.losses[ownLog], Of: func(p checkpoint.TopicPartition) image.Loss { return r.losses[p.Topic] }}
 }
 
 // finish commits a result and delivers its markers.
@@ -60,7 +61,7 @@ func (r *lossRig) initialize(was Identity, want *kerr.Error) Identity {
 
 func (r *lossRig) add(is Identity, topic string, want *kerr.Error) {
 	r.Helper()
-	res, err := r.core.Add(r.step, "id", is.ProducerID, is.Epoch, []TopicPartition{{topic, 0}}, r.version)
+	res, err := r.core.Add(r.step, "id", is.ProducerID, is.Epoch, []checkpoint.TopicPartition{{topic, 0}}, r.version)
 	r.finish(res, err, want)
 }
 
@@ -115,7 +116,7 @@ func TestCommitInFlightAcrossALossCoversNoOtherTransaction(t *testing.T) {
 		}
 		res, _, _ := r.core.End(r.step, "id", is, true, x.version)
 		r.lose(x.lost)
-		if got := r.step.Losses.MayCommitAnother(res.Ended[0], TopicPartition{"a", 0}); got != x.doubts {
+		if got := r.step.Losses.MayCommitAnother(res.Ended[0], checkpoint.TopicPartition{Topic: "a", Partition: 0}); got != x.doubts {
 			t.Errorf("%+v: got %t", x, got)
 		}
 	}
@@ -146,7 +147,7 @@ func TestOvertakenProducerIDIsReplacedWithoutAKnownLoss(t *testing.T) {
 
 func TestHistoryJudgesAnOpenTransaction(t *testing.T) {
 	state := func(status Status, epoch, version int16, topic string) *Txn {
-		return &Txn{ProducerID: 7, Status: status, Epoch: epoch, Version: version, Partitions: []TopicPartition{{topic, 0}}}
+		return &Txn{ProducerID: 7, Status: status, Epoch: epoch, Version: version, Partitions: []checkpoint.TopicPartition{{topic, 0}}}
 	}
 	complete, successor := &Txn{ProducerID: 7, Status: CompleteCommit}, &Txn{ProducerID: 100}
 	for name, x := range map[string]struct {
@@ -168,7 +169,7 @@ func TestHistoryJudgesAnOpenTransaction(t *testing.T) {
 		for _, stored := range x.log {
 			h.Add(Record{ID: "id", Txn: stored})
 		}
-		if got := h.Judge(Identity{7, 4}, TopicPartition{"a", 0}); got != x.want {
+		if got := h.Judge(Identity{7, 4}, checkpoint.TopicPartition{Topic: "a", Partition: 0}); got != x.want {
 			t.Errorf("%s: got verdict %d, want %d", name, got, x.want)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/base/rng"
+	"weir/internal/storage/checkpoint"
 	"weir/test/harness/testseed"
 )
 
@@ -32,7 +33,7 @@ func TestRandomSequences(t *testing.T) {
 	}
 	for _, n := range seeds {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
-			w := &world{sim: newSim(), dice: rng.New(n), outcomes: map[Identity]bool{}, added: map[Identity]map[TopicPartition]bool{}, fenced: map[Identity]bool{}}
+			w := &world{sim: newSim(), dice: rng.New(n), outcomes: map[Identity]bool{}, added: map[Identity]map[checkpoint.TopicPartition]bool{}, fenced: map[Identity]bool{}}
 			w.level = int16(w.dice.IntN(3))
 			for i := range 400 {
 				w.out.Reset()
@@ -58,7 +59,7 @@ type world struct {
 	clients []client
 	// By identity that a producer wrote with.
 	outcomes map[Identity]bool // what its markers said, of version 2
-	added    map[Identity]map[TopicPartition]bool
+	added    map[Identity]map[checkpoint.TopicPartition]bool
 	fenced   map[Identity]bool
 	failed   error
 }
@@ -133,14 +134,14 @@ func (w *world) took(id string, is Identity) {
 }
 
 func (w *world) addSome(c *client) string {
-	p := TopicPartition{"t", int32(w.dice.IntN(4))}
-	err := w.add(c.id, c.is, c.version, []TopicPartition{p})
+	p := checkpoint.TopicPartition{Topic: "t", Partition: int32(w.dice.IntN(4))}
+	err := w.add(c.id, c.is, c.version, []checkpoint.TopicPartition{p})
 	if err == nil {
 		if w.fenced[c.is] {
 			w.failed = fmt.Errorf("%s %v is fenced and has added %v", c.id, c.is, p)
 		}
 		if w.added[c.is] == nil {
-			w.added[c.is] = map[TopicPartition]bool{}
+			w.added[c.is] = map[checkpoint.TopicPartition]bool{}
 		}
 		w.added[c.is][p] = true
 	}
@@ -200,7 +201,7 @@ func (w *world) observe() {
 	}
 }
 
-func (w *world) wasAdded(producerID int64, p TopicPartition) bool {
+func (w *world) wasAdded(producerID int64, p checkpoint.TopicPartition) bool {
 	for is, ps := range w.added {
 		if is.ProducerID == producerID && ps[p] {
 			return true

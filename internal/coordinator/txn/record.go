@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"weir/internal/protocol/records"
+	"weir/internal/storage/checkpoint"
 )
 
 // keyType is the first two bytes of a key.
@@ -95,10 +96,10 @@ func parse(id string, v *records.TransactionLogValue) (*Txn, error) {
 	}
 	for _, tp := range v.TransactionPartitions {
 		for _, p := range tp.PartitionIDs {
-			t.Partitions = append(t.Partitions, TopicPartition{tp.Topic, p})
+			t.Partitions = append(t.Partitions, checkpoint.TopicPartition{Topic: tp.Topic, Partition: p})
 		}
 	}
-	slices.SortFunc(t.Partitions, compare)
+	slices.SortFunc(t.Partitions, checkpoint.TopicPartition.Compare)
 	t.Partitions = slices.Compact(t.Partitions)
 	return t, nil
 }

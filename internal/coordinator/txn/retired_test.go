@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/storage/checkpoint"
 )
 
 func TestNewProducerReplacesARetiredID(t *testing.T) {
@@ -32,7 +34,7 @@ func withOpenTransaction(t *testing.T, version int16) (*Core, Step) {
 	s := Step{Now: time.UnixMilli(1_800_000_000_000), State: NewState(), NewID: 7, Level: version}
 	r, _, _ := c.Init(s, "id", 60_000, NoIdentity())
 	s.State = s.State.Apply(r.Records)
-	r, err := c.Add(s, "id", 7, 0, []TopicPartition{{"a", 0}, {"b", 0}}, version)
+	r, err := c.Add(s, "id", 7, 0, []checkpoint.TopicPartition{{"a", 0}, {"b", 0}}, version)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,7 +52,7 @@ func TestReplacedRetiredProducerIsFenced(t *testing.T) {
 			s.State = s.State.Apply(r.Records)
 		}
 		for id, want := range map[int64]*kerr.Error{7: kerr.ProducerFenced, 101: kerr.InvalidProducerIDMapping} {
-			_, added := c.Add(s, "id", id, 0, []TopicPartition{{"a", 0}}, version)
+			_, added := c.Add(s, "id", id, 0, []checkpoint.TopicPartition{{"a", 0}}, version)
 			_, verified := c.Verify(s, "id", id, 0, nil)
 			_, _, ended := c.End(s, "id", Identity{id, 0}, true, version)
 			if added != want || verified != want || ended != want {
@@ -69,7 +71,7 @@ func TestTransactionDoesNotCommitAcrossAReversal(t *testing.T) {
 			status   Status
 		}{{"b", true, kerr.ProducerFenced, PrepareAbort}, {"b", false, nil, PrepareAbort}, {"other", true, nil, PrepareCommit}} {
 			c, s := withOpenTransaction(t, version)
-			s.Reversed = func(p TopicPartition, id int64) bool { return p.Topic == x.reversed && id == 7 }
+			s.Reversed = func(p checkpoint.TopicPartition, id int64) bool { return p.Topic == x.reversed && id == 7 }
 			r, _, err := c.End(s, "id", Identity{7, 0}, x.commit, version)
 			if got := s.State.Apply(r.Records).Txn("id").Status; err != x.want || got != x.status || len(r.Ended) != 1 {
 				t.Errorf("version %d, %+v: got %v and %v", version, x, err, got)

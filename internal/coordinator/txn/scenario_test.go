@@ -10,6 +10,8 @@ import (
 
 	"github.com/cockroachdb/datadriven"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/storage/checkpoint"
 )
 
 // TestScenarios runs the files of testdata/scenarios. Commands:
@@ -75,15 +77,15 @@ func (a args) identity() Identity {
 	return Identity{a.num("producer", NoProducerID), int16(a.num("epoch", int64(NoEpoch)))}
 }
 
-func parsePartitions(words []string) []TopicPartition {
-	var out []TopicPartition
+func parsePartitions(words []string) []checkpoint.TopicPartition {
+	var out []checkpoint.TopicPartition
 	for _, w := range words {
 		i := strings.LastIndex(w, "-")
 		n, err := strconv.ParseInt(w[i+1:], 10, 32)
 		if err != nil {
 			panic(err)
 		}
-		out = append(out, TopicPartition{w[:i], int32(n)})
+		out = append(out, checkpoint.TopicPartition{w[:i], int32(n)})
 	}
 	return out
 }
@@ -173,7 +175,7 @@ func (s *sim) init(id string, timeoutMs int32, was Identity) (is Identity, err *
 	return is, err
 }
 
-func (s *sim) add(id string, is Identity, version int16, ps []TopicPartition) (err *kerr.Error) {
+func (s *sim) add(id string, is Identity, version int16, ps []checkpoint.TopicPartition) (err *kerr.Error) {
 	log := s.do(func(st Step) (r Result) {
 		r, err = s.core.Add(st, id, is.ProducerID, is.Epoch, ps, version)
 		return r

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/storage/checkpoint"
 )
 
 // sim is one partition: a core, its state, and its log, which commits at once
@@ -168,7 +170,7 @@ func describe(t *Txn) string {
 	return text + fmt.Sprintf(" client %d", t.Version)
 }
 
-func show(ps []TopicPartition) string {
+func show(ps []checkpoint.TopicPartition) string {
 	var out []string
 	for _, p := range ps {
 		out = append(out, fmt.Sprintf("%s-%d", p.Topic, p.Partition))

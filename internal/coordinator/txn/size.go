@@ -1,5 +1,7 @@
 package txn
 
+import "weir/internal/storage/checkpoint"
+
 // Estimates of memory, without the bytes of strings.
 const (
 	idBytes        = 256
@@ -30,7 +32,7 @@ func (s *State) InitDemand(id string) int64 {
 }
 
 // AddDemand returns by how much Add would raise Bytes at most.
-func (s *State) AddDemand(id string, partitions []TopicPartition) (n int64) {
+func (s *State) AddDemand(id string, partitions []checkpoint.TopicPartition) (n int64) {
 	t := s.Txn(id)
 	for _, p := range partitions {
 		if t != nil && !t.has(p) {

@@ -1,13 +1,12 @@
 package txn
 
 import (
-	"cmp"
 	"iter"
 	"math"
 	"slices"
-	"strings"
 
 	"weir/internal/base/sorted"
+	"weir/internal/storage/checkpoint"
 )
 
 // Status is where a transactional id stands; the numbers are those of the records.
@@ -47,16 +46,6 @@ const (
 	noTime       int64 = -1
 )
 
-// TopicPartition is a partition by name.
-type TopicPartition struct {
-	Topic     string
-	Partition int32
-}
-
-func compare(a, b TopicPartition) int {
-	return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-}
-
 // Txn is the stored state of one transactional id. It is never changed.
 type Txn struct {
 	ID string
@@ -72,7 +61,7 @@ type Txn struct {
 	TimeoutMs int32
 	Status    Status
 	// Partitions of the transaction, in order.
-	Partitions []TopicPartition
+	Partitions []checkpoint.TopicPartition
 	// StartMs is when the transaction got its first partition, -1 for never;
 	// UpdateMs when this state was made.
 	StartMs, UpdateMs int64
@@ -87,15 +76,15 @@ type Txn struct {
 // fencing.
 func exhausted(epoch int16) bool { return epoch >= math.MaxInt16-1 }
 
-func (t *Txn) has(p TopicPartition) bool {
-	_, ok := slices.BinarySearchFunc(t.Partitions, p, compare)
+func (t *Txn) has(p checkpoint.TopicPartition) bool {
+	_, ok := slices.BinarySearchFunc(t.Partitions, p, checkpoint.TopicPartition.Compare)
 	return ok
 }
 
 // with returns the partitions with more of them.
-func (t *Txn) with(more []TopicPartition) []TopicPartition {
+func (t *Txn) with(more []checkpoint.TopicPartition) []checkpoint.TopicPartition {
 	out := append(slices.Clone(t.Partitions), more...)
-	slices.SortFunc(out, compare)
+	slices.SortFunc(out, checkpoint.TopicPartition.Compare)
 	return slices.Compact(out)
 }
 

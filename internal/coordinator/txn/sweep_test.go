@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"weir/internal/storage/checkpoint"
 )
 
 // A log that refuses appends is asked a few times in a second by a sweep with more to
@@ -24,7 +26,7 @@ func TestSweepsWhileTheLogRefuses(t *testing.T) {
 				n := Txn{ID: fmt.Sprintf("id%04d", i), ProducerID: int64(i), LastEpoch: NoEpoch, Previous: NoProducerID, Next: NoProducerID,
 					TimeoutMs: 1000, StartMs: s.now.UnixMilli(), UpdateMs: s.now.UnixMilli(), Status: CompleteCommit}
 				if c.open {
-					n.Status, n.Partitions = Ongoing, []TopicPartition{{"t", 0}}
+					n.Status, n.Partitions = Ongoing, []checkpoint.TopicPartition{{"t", 0}}
 				}
 				s.append([]Record{{ID: n.ID, Txn: &n, Version: 1}})
 			}

@@ -8,14 +8,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
-	"weir/internal/coordinator/txn"
+	"weir/internal/storage/checkpoint"
 )
 
 // question is about one transaction, to its coordinator on another broker
 // (AddPartitionsToTxnManager).
 type question struct {
 	t          kmsg.AddPartitionsToTxnRequestTransaction
-	partitions []txn.TopicPartition
+	partitions []checkpoint.TopicPartition
 	answer     chan []*kerr.Error
 }
 
@@ -23,8 +23,8 @@ type question struct {
 // partitions are part of the producer's transaction, or with add makes them part of
 // it. The errors are those of the partitions, nil where all is well; when the
 // coordinator cannot be asked, it is COORDINATOR_NOT_AVAILABLE or NETWORK_EXCEPTION.
-func (c *Coordinator) Ask(ctx context.Context, id string, producerID int64, epoch int16, partitions []txn.TopicPartition, add bool) []*kerr.Error {
-	leader, exists := leaderOf(c.o.Image(), txn.TopicPartition{Topic: Topic, Partition: c.Partition(id)})
+func (c *Coordinator) Ask(ctx context.Context, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition, add bool) []*kerr.Error {
+	leader, exists := leaderOf(c.o.Image(), checkpoint.TopicPartition{Topic: Topic, Partition: c.Partition(id)})
 	switch {
 	case !exists || leader < 0:
 		return all(partitions, kerr.CoordinatorNotAvailable)
@@ -61,7 +61,7 @@ func (c *Coordinator) Ask(ctx context.Context, id string, producerID int64, epoc
 }
 
 // all is the same error for each partition.
-func all(partitions []txn.TopicPartition, err *kerr.Error) []*kerr.Error {
+func all(partitions []checkpoint.TopicPartition, err *kerr.Error) []*kerr.Error {
 	out := make([]*kerr.Error, len(partitions))
 	for i := range out {
 		out[i] = err
@@ -111,7 +111,7 @@ func (q *question) rows(res *kmsg.AddPartitionsToTxnResponse) []*kerr.Error {
 		return all(q.partitions, whole)
 	}
 	out := all(q.partitions, kerr.NetworkException) // what is not in the answer
-	index := make(map[txn.TopicPartition]int, len(q.partitions))
+	index := make(map[checkpoint.TopicPartition]int, len(q.partitions))
 	for i, p := range slices.Backward(q.partitions) {
 		index[p] = i
 	}
@@ -121,7 +121,7 @@ func (q *question) rows(res *kmsg.AddPartitionsToTxnResponse) []*kerr.Error {
 		}
 		for _, topic := range t.Topics {
 			for _, p := range topic.Partitions {
-				if i, ok := index[txn.TopicPartition{Topic: topic.Topic, Partition: p.Partition}]; ok {
+				if i, ok := index[checkpoint.TopicPartition{Topic: topic.Topic, Partition: p.Partition}]; ok {
 					out[i] = kindOfCode(p.ErrorCode)
 				}
 			}

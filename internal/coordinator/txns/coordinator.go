@@ -20,6 +20,7 @@ import (
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
 	"weir/internal/statemachine"
+	"weir/internal/storage/checkpoint"
 )
 
 // Topic is where transactional ids are kept.
@@ -170,7 +171,7 @@ func (c *Coordinator) step(m *member, v view, id int64) txn.Step {
 		RetiredBelow: img.Mirrors().RetiredBelow(),
 	}
 	if s.RetiredBelow > 0 {
-		s.Reversed = func(p txn.TopicPartition, producerID int64) bool {
+		s.Reversed = func(p checkpoint.TopicPartition, producerID int64) bool {
 			return img.MirrorOf(p.Topic).ReversedSince(p.Partition, producerID)
 		}
 	}
@@ -184,7 +185,7 @@ func (c *Coordinator) lossesOf(m *member) txn.Losses {
 	if !img.HasLosses() {
 		return txn.Losses{}
 	}
-	return txn.Losses{Below: img.LostBelow(), Own: img.LossesOf(Topic, m.partition).Last(), Of: func(p txn.TopicPartition) image.Loss {
+	return txn.Losses{Below: img.LostBelow(), Own: img.LossesOf(Topic, m.partition).Last(), Of: func(p checkpoint.TopicPartition) image.Loss {
 		return img.LossesOf(p.Topic, p.Partition).Last()
 	}}
 }

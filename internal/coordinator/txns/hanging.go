@@ -15,6 +15,7 @@ import (
 	"weir/internal/coordinator/txn"
 	"weir/internal/metadata/image"
 	"weir/internal/replication/partition"
+	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/producer"
 )
 
@@ -151,7 +152,7 @@ func (h *resolver) resolveAll(ctx context.Context, suspects []suspect, done map[
 	}
 	histories, unread := h.c.readHistories(ctx, h.readers, producers)
 	for i, s := range suspects {
-		verdict := judge(histories, producers[i], txn.TopicPartition{Topic: s.replica.Topic(), Partition: s.replica.ID()})
+		verdict := judge(histories, producers[i], checkpoint.TopicPartition{Topic: s.replica.Topic(), Partition: s.replica.ID()})
 		var err error
 		switch {
 		case verdict == txn.Running || s.hasEnded():
@@ -171,7 +172,7 @@ func (h *resolver) resolveAll(ctx context.Context, suspects []suspect, done map[
 	return failure
 }
 
-func judge(histories []*txn.History, is txn.Identity, p txn.TopicPartition) txn.Verdict {
+func judge(histories []*txn.History, is txn.Identity, p checkpoint.TopicPartition) txn.Verdict {
 	for _, h := range histories {
 		if verdict := h.Judge(is, p); verdict != txn.Unmentioned {
 			return verdict

@@ -14,6 +14,7 @@ import (
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/txn"
 	"weir/internal/metadata/image"
+	"weir/internal/storage/checkpoint"
 )
 
 // marker is the outcome of a transaction on its way to some of its partitions.
@@ -56,8 +57,8 @@ func (k *markers) send(m marker) {
 		return
 	}
 	img := k.c.o.Image()
-	var gone, nobody []txn.TopicPartition
-	leaders := map[int32][]txn.TopicPartition{}
+	var gone, nobody []checkpoint.TopicPartition
+	leaders := map[int32][]checkpoint.TopicPartition{}
 	for _, p := range m.e.Partitions {
 		switch leader, exists := leaderOf(img, p); {
 		case !exists:
@@ -81,13 +82,13 @@ func (k *markers) send(m marker) {
 }
 
 // of is the marker for some of its partitions.
-func (m marker) of(ps []txn.TopicPartition) marker {
+func (m marker) of(ps []checkpoint.TopicPartition) marker {
 	m.e.Partitions = ps
 	return m
 }
 
 // leaderOf finds the broker that leads a partition, -1 while there is none.
-func leaderOf(img *image.Image, p txn.TopicPartition) (leader int32, exists bool) {
+func leaderOf(img *image.Image, p checkpoint.TopicPartition) (leader int32, exists bool) {
 	t, ok := img.Topic(p.Topic)
 	if !ok {
 		return -1, false
@@ -164,14 +165,14 @@ func (k *markers) deliver(n Node, ms []marker) (later []marker) {
 func (k *markers) abortAmbiguous(ms []marker) []marker {
 	for i, m := range ms {
 		losses := k.c.lossesOf(m.mem)
-		isAmbiguous := func(p txn.TopicPartition) bool { return losses.MayCommitAnother(m.e, p) }
+		isAmbiguous := func(p checkpoint.TopicPartition) bool { return losses.MayCommitAnother(m.e, p) }
 		if !slices.ContainsFunc(m.e.Partitions, isAmbiguous) {
 			continue
 		}
 		if rest := slices.DeleteFunc(slices.Clone(m.e.Partitions), isAmbiguous); len(rest) > 0 {
 			ms = append(ms, m.of(rest))
 		}
-		ms[i] = m.of(slices.DeleteFunc(slices.Clone(m.e.Partitions), func(p txn.TopicPartition) bool { return !isAmbiguous(p) }))
+		ms[i] = m.of(slices.DeleteFunc(slices.Clone(m.e.Partitions), func(p checkpoint.TopicPartition) bool { return !isAmbiguous(p) }))
 		ms[i].e.Commit = false
 		notice.New(notice.TransactionInterrupted, m.e.ID, "producer_id", m.e.ProducerID, "aborted_in", ms[i].e.Partitions).Report(k.c.o.Logger)
 	}
@@ -197,15 +198,15 @@ func row(m *marker) kmsg.WriteTxnMarkersRequestMarker {
 // place is a partition of the answer for one producer.
 type place struct {
 	producerID int64
-	txn.TopicPartition
+	checkpoint.TopicPartition
 }
 
 // codes is what became of each marker, by partition: of ms[i] at i. Rows of an answer
 // have no epoch: what belongs to two markers of one producer is told apart by their
 // order. Apache Kafka's answers have one row for each producer, in any order: then a
 // partition that was named twice is not told of.
-func codes(res *kmsg.WriteTxnMarkersResponse, ms []marker) []map[txn.TopicPartition]int16 {
-	out := make([]map[txn.TopicPartition]int16, len(ms))
+func codes(res *kmsg.WriteTxnMarkersResponse, ms []marker) []map[checkpoint.TopicPartition]int16 {
+	out := make([]map[checkpoint.TopicPartition]int16, len(ms))
 	if res == nil {
 		return out
 	}
@@ -219,7 +220,7 @@ func codes(res *kmsg.WriteTxnMarkersResponse, ms []marker) []map[txn.TopicPartit
 		}
 	}
 	for i := range ms {
-		out[i] = map[txn.TopicPartition]int16{}
+		out[i] = map[checkpoint.TopicPartition]int16{}
 		if inOrder {
 			addCodes(out[i], &res.Markers[i])
 			continue
@@ -230,22 +231,22 @@ func codes(res *kmsg.WriteTxnMarkersResponse, ms []marker) []map[txn.TopicPartit
 				addCodes(out[i], &res.Markers[j])
 			}
 		}
-		maps.DeleteFunc(out[i], func(p txn.TopicPartition, _ int16) bool { return named[place{id, p}] > 1 })
+		maps.DeleteFunc(out[i], func(p checkpoint.TopicPartition, _ int16) bool { return named[place{id, p}] > 1 })
 	}
 	return out
 }
 
-func addCodes(out map[txn.TopicPartition]int16, row *kmsg.WriteTxnMarkersResponseMarker) {
+func addCodes(out map[checkpoint.TopicPartition]int16, row *kmsg.WriteTxnMarkersResponseMarker) {
 	for _, t := range row.Topics {
 		for _, p := range t.Partitions {
-			out[txn.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p.ErrorCode
+			out[checkpoint.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p.ErrorCode
 		}
 	}
 }
 
 // outcome looks at what became of each partition of a marker.
-func (k *markers) outcome(m marker, told map[txn.TopicPartition]int16) {
-	var done, again []txn.TopicPartition
+func (k *markers) outcome(m marker, told map[checkpoint.TopicPartition]int16) {
+	var done, again []checkpoint.TopicPartition
 	for _, p := range m.e.Partitions {
 		code, ok := told[p]
 		if !ok {

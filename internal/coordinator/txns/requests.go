@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/coordinator/txn"
+	"weir/internal/storage/checkpoint"
 )
 
 // step is a method of a core with its answer.
@@ -108,7 +109,7 @@ func (c *Coordinator) Init(ctx context.Context, id string, timeoutMs int32, was 
 }
 
 // Add answers AddPartitionsToTxn. version is the client's transaction.version.
-func (c *Coordinator) Add(ctx context.Context, id string, producerID int64, epoch int16, partitions []txn.TopicPartition, version int16) *kerr.Error {
+func (c *Coordinator) Add(ctx context.Context, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition, version int16) *kerr.Error {
 	if id == "" {
 		return kerr.InvalidRequest
 	}
@@ -122,7 +123,7 @@ func (c *Coordinator) Add(ctx context.Context, id string, producerID int64, epoc
 }
 
 // Verify answers AddPartitionsToTxn that only asks; see txn.Core.
-func (c *Coordinator) Verify(ctx context.Context, id string, producerID int64, epoch int16, partitions []txn.TopicPartition) ([]*kerr.Error, *kerr.Error) {
+func (c *Coordinator) Verify(ctx context.Context, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition) ([]*kerr.Error, *kerr.Error) {
 	if id == "" {
 		return nil, kerr.InvalidRequest
 	}
@@ -183,7 +184,7 @@ func look[T any](ctx context.Context, c *Coordinator, part int32, f func(m *memb
 // partitions are those without a marker so far.
 type Described struct {
 	*txn.Txn
-	Partitions []txn.TopicPartition
+	Partitions []checkpoint.TopicPartition
 }
 
 // Describe tells of a transactional id.

@@ -25,6 +25,7 @@ import (
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 )
 
 // rig is a broker (node 1) with one partition of __transaction_state on a file
@@ -246,7 +247,7 @@ func (r *rig) begun(id string) txn.Identity {
 	return is
 }
 
-var both = []txn.TopicPartition{{Topic: "t", Partition: 0}, {Topic: "t", Partition: 1}}
+var both = []checkpoint.TopicPartition{{Topic: "t", Partition: 0}, {Topic: "t", Partition: 1}}
 
 func (r *rig) status(id string) string {
 	r.Helper()

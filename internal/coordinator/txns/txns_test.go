@@ -13,6 +13,7 @@ import (
 
 	"weir/internal/coordinator/txn"
 	"weir/internal/replication/isr"
+	"weir/internal/storage/checkpoint"
 )
 
 func TestOneTransaction(t *testing.T) {
@@ -50,7 +51,7 @@ func TestCrashAtEachStep(t *testing.T) {
 		r.lead(1)
 		is := r.begun("a")
 		r.crash()
-		rows, err := r.c.Verify(r.ctx, "a", is.ProducerID, is.Epoch, append(slices.Clone(both), txn.TopicPartition{Topic: "u"}))
+		rows, err := r.c.Verify(r.ctx, "a", is.ProducerID, is.Epoch, append(slices.Clone(both), checkpoint.TopicPartition{Topic: "u"}))
 		if err != nil || rows[0] != nil || rows[1] != nil || rows[2] != kerr.TransactionAbortable {
 			t.Fatalf("after a crash in the middle: %v %v", rows, err)
 		}
@@ -233,7 +234,7 @@ func TestCodesOfAnAnswer(t *testing.T) {
 	m := func(producer int64, epoch int16, parts ...int32) marker {
 		e := txn.Ended{ProducerID: producer, Epoch: epoch}
 		for _, p := range parts {
-			e.Partitions = append(e.Partitions, txn.TopicPartition{Topic: "t", Partition: p})
+			e.Partitions = append(e.Partitions, checkpoint.TopicPartition{Topic: "t", Partition: p})
 		}
 		return marker{e: e}
 	}
@@ -251,18 +252,18 @@ func TestCodesOfAnAnswer(t *testing.T) {
 		return x
 	}
 	ms := []marker{m(1, 0, 0, 1), m(2, 0, 0), m(1, 1, 0)}
-	at := func(p int32) txn.TopicPartition { return txn.TopicPartition{Topic: "t", Partition: p} }
+	at := func(p int32) checkpoint.TopicPartition { return checkpoint.TopicPartition{Topic: "t", Partition: p} }
 	for name, c := range map[string]struct {
 		rows []kmsg.WriteTxnMarkersResponseMarker
-		want []map[txn.TopicPartition]int16
+		want []map[checkpoint.TopicPartition]int16
 	}{
 		"in order": {
 			[]kmsg.WriteTxnMarkersResponseMarker{row(1, map[int32]int16{0: 5, 1: 6}), row(2, map[int32]int16{0: 0}), row(1, map[int32]int16{0: 0})},
-			[]map[txn.TopicPartition]int16{{at(0): 5, at(1): 6}, {at(0): 0}, {at(0): 0}},
+			[]map[checkpoint.TopicPartition]int16{{at(0): 5, at(1): 6}, {at(0): 0}, {at(0): 0}},
 		},
 		"by producer": {
 			[]kmsg.WriteTxnMarkersResponseMarker{row(2, map[int32]int16{0: 7}), row(1, map[int32]int16{0: 5, 1: 6})},
-			[]map[txn.TopicPartition]int16{{at(1): 6}, {at(0): 7}, {at(1): 6}},
+			[]map[checkpoint.TopicPartition]int16{{at(1): 6}, {at(0): 7}, {at(1): 6}},
 		},
 	} {
 		res := kmsg.NewPtrWriteTxnMarkersResponse()

@@ -14,9 +14,10 @@ package balance
 import (
 	"math"
 	"slices"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/storage/checkpoint"
 )
 
 // Role says what a plan may do with a broker.
@@ -38,12 +39,7 @@ type Broker struct {
 }
 
 // ID names a partition.
-type ID struct {
-	Topic     string
-	Partition int32
-}
-
-func (id ID) String() string { return id.Topic + "-" + strconv.Itoa(int(id.Partition)) }
+type ID = checkpoint.TopicPartition
 
 // Partition is the current state of a partition. The zero value stands for one that does not exist.
 type Partition struct {
@@ -114,7 +110,7 @@ func Sizes(res *kmsg.DescribeLogDirsResponse) map[ID]int64 {
 		for _, t := range d.Topics {
 			for _, p := range t.Partitions {
 				if !p.IsFuture {
-					sizes[ID{t.Topic, p.Partition}] = p.Size
+					sizes[ID{Topic: t.Topic, Partition: p.Partition}] = p.Size
 				}
 			}
 		}

@@ -113,7 +113,7 @@ func (j *Journal) add(f []string) string {
 			return c.key()
 		}
 	case f[0] == "move" && len(f) == 7 && f[2] != "" && f[3] != "" && f[6] != "":
-		e := Entry{Move{ID: ID{f[6], number[0]}, From: parseIDs(f[2]), To: parseIDs(f[3])}, parseIDs(f[4]), parseIDs(f[5])}
+		e := Entry{Move{ID: ID{Topic: f[6], Partition: number[0]}, From: parseIDs(f[2]), To: parseIDs(f[3])}, parseIDs(f[4]), parseIDs(f[5])}
 		j.Moves = append(j.Moves, e)
 		return e.key()
 	}

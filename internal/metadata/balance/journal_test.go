@@ -43,8 +43,8 @@ func (s *store) begin(t *testing.T) {
 	s.apply(s.journal(t).Claim("first", []int32{2}))
 	s.apply(s.journal(t).Throttle(s.values[""], 100))
 	s.apply(Begin([]Move{
-		{ID: ID{"a.b", 0}, From: []int32{1, 2}, To: []int32{1, 3}},
-		{ID: ID{"c", 4}, From: []int32{2}, To: []int32{3}},
+		{ID: ID{Topic: "a.b", Partition: 0}, From: []int32{1, 2}, To: []int32{1, 3}},
+		{ID: ID{Topic: "c", Partition: 4}, From: []int32{2}, To: []int32{3}},
 	}, s.topic))
 	s.apply(s.journal(t).Claim("second", []int32{2}))
 	s.apply(s.journal(t).Throttle(s.values[""], 200))

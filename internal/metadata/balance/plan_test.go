@@ -24,7 +24,7 @@ func newCluster(brokers, racks int) *Cluster {
 
 func (c *Cluster) add(bytes int64, replicas ...int32) *Partition {
 	n := len(c.Partitions)
-	id := ID{fmt.Sprint("t", n/60), int32(n % 60)}
+	id := ID{Topic: fmt.Sprint("t", n/60), Partition: int32(n % 60)}
 	c.Partitions = append(c.Partitions, Partition{ID: id, Bytes: bytes, Leader: replicas[0], Replicas: replicas, ISR: replicas})
 	return &c.Partitions[n]
 }
@@ -142,7 +142,7 @@ func TestObstacles(t *testing.T) {
 		c := newCluster(3, 0)
 		c.Brokers[0].Role = Leaving
 		harm(c, c.add(megabyte, 0, 1))
-		if plan := NewPlan(c, Drain, DefaultTolerance); !reflect.DeepEqual(plan, Plan{Stuck: []Stuck{{ID{"t0", 0}, want}}}) {
+		if plan := NewPlan(c, Drain, DefaultTolerance); !reflect.DeepEqual(plan, Plan{Stuck: []Stuck{{ID{Topic: "t0", Partition: 0}, want}}}) {
 			t.Errorf("%s: %+v", want, plan)
 		}
 	}

@@ -33,7 +33,7 @@ func TestResize(t *testing.T) {
 		"no leader":              {racks("", ""), []Partition{{Leader: -1, Replicas: []int32{1, 2}}}, 1, string(NoLeader)},
 	} {
 		for i := range tc.partitions {
-			tc.partitions[i].ID = ID{"t", int32(i)}
+			tc.partitions[i].ID = ID{Topic: "t", Partition: int32(i)}
 		}
 		plan, got := Resize(&Cluster{Brokers: tc.brokers, Partitions: tc.partitions}, "t", tc.factor), ""
 		for _, m := range plan.Moves {

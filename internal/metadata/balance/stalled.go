@@ -44,7 +44,7 @@ func ReadStalls(defaults map[string]string) (stalls []Stall) {
 		if !ok || len(f) != 3 || len(parseIDs(f[1])) != 1 {
 			continue
 		}
-		s := Stall{ID{f[2], parseIDs(f[1])[0]}, Purpose(f[0])}
+		s := Stall{ID{Topic: f[2], Partition: parseIDs(f[1])[0]}, Purpose(f[0])}
 		if s.key() == key && (s.Purpose == EveningOut || s.Purpose == Replacement) {
 			stalls = append(stalls, s)
 		}

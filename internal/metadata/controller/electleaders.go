@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
+	"weir/internal/storage/checkpoint"
 )
 
 // The election types of KIP-460.
@@ -20,7 +21,7 @@ const (
 func (c *Core) ElectLeaders(s Step, req *kmsg.ElectLeadersRequest) Result {
 	resp := kmsg.NewPtrElectLeadersResponse()
 	resp.Version = req.Version
-	batch := electionBatch{core: c, step: s, kind: req.ElectionType, written: map[partitionName]bool{}}
+	batch := electionBatch{core: c, step: s, kind: req.ElectionType, written: map[checkpoint.TopicPartition]bool{}}
 	topics := req.Topics
 	if batch.kind != electPreferred && batch.kind != electUnclean {
 		batch.refusal = refuse(kerr.InvalidRequest, "Unknown election type %d", batch.kind)
@@ -32,7 +33,7 @@ func (c *Core) ElectLeaders(s Step, req *kmsg.ElectLeadersRequest) Result {
 		out := kmsg.ElectLeadersResponseTopic{Topic: topic.Topic}
 		for _, index := range topic.Partitions {
 			row := kmsg.ElectLeadersResponseTopicPartition{Partition: index}
-			if err := batch.add(partitionName{topic.Topic, index}); err != nil {
+			if err := batch.add(checkpoint.TopicPartition{Topic: topic.Topic, Partition: index}); err != nil {
 				row.ErrorCode, row.ErrorMessage = err.Code, err.text()
 			}
 			out.Partitions = append(out.Partitions, row)
@@ -48,7 +49,7 @@ type electionBatch struct {
 	step    Step
 	kind    int8
 	refusal *Error // of the whole request
-	written map[partitionName]bool
+	written map[checkpoint.TopicPartition]bool
 	recs    []records.Versioned
 }
 
@@ -75,7 +76,7 @@ func (b *electionBatch) wanted() []kmsg.ElectLeadersRequestTopic {
 }
 
 // add applies the table "ElectLeaders" in rules/brokers.md to one partition.
-func (b *electionBatch) add(name partitionName) *Error {
+func (b *electionBatch) add(name checkpoint.TopicPartition) *Error {
 	if b.refusal != nil {
 		return b.refusal
 	}
@@ -83,13 +84,13 @@ func (b *electionBatch) add(name partitionName) *Error {
 		return nil
 	}
 	c, img, nowMs := b.core, b.step.Image, b.step.NowMs
-	t, ok := img.Topic(name.topic)
+	t, ok := img.Topic(name.Topic)
 	if !ok {
-		return refuse(kerr.UnknownTopicOrPartition, "No such topic as %s", name.topic)
+		return refuse(kerr.UnknownTopicOrPartition, "No such topic as %s", name.Topic)
 	}
-	p, ok := t.Partition(name.index)
+	p, ok := t.Partition(name.Partition)
 	if !ok {
-		return refuse(kerr.UnknownTopicOrPartition, "No such partition as %s-%d", name.topic, name.index)
+		return refuse(kerr.UnknownTopicOrPartition, "No such partition as %s-%d", name.Topic, name.Partition)
 	}
 	if !b.needed(p) {
 		return refuse(kerr.ElectionNotNeeded, textElectionNotDone)
@@ -99,11 +100,11 @@ func (b *electionBatch) add(name partitionName) *Error {
 	if unclean {
 		e = uncleanElection{requested: true, winner: nobody}
 	}
-	v, changed := c.change(img, t, name.index, p, e)
+	v, changed := c.change(img, t, name.Partition, p, e)
 	available := func(id int32) bool { return acceptable(img, p, id) }
 	switch {
 	case unclean && leaderIn(v) == nobody && slices.ContainsFunc(p.Replicas, available):
-		c.recoveryOf(image.PartitionID{Topic: t.ID, Partition: name.index}, p, nowMs).forcedUntilMs = nowMs + 2*c.o.SessionTimeoutMs
+		c.recoveryOf(image.PartitionID{Topic: t.ID, Partition: name.Partition}, p, nowMs).forcedUntilMs = nowMs + 2*c.o.SessionTimeoutMs
 		c.recoverSoon()
 		return refuse(kerr.RequestTimedOut, "A live replica has not reported its log end yet; retry the election.")
 	case changed:

@@ -9,19 +9,20 @@ import (
 
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
+	"weir/internal/storage/checkpoint"
 )
 
 // AlterPartitionReassignments starts, redirects and cancels reassignments (KIP-455). Each entry succeeds or fails by itself.
 func (c *Core) AlterPartitionReassignments(s Step, req *kmsg.AlterPartitionAssignmentsRequest) Result {
 	resp := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	resp.Version, resp.AllowReplicationFactorChange = req.Version, req.AllowReplicationFactorChange
-	batch := moveBatch{core: c, img: s.Image, factorMayChange: req.AllowReplicationFactorChange, seen: map[partitionName]bool{}}
+	batch := moveBatch{core: c, img: s.Image, factorMayChange: req.AllowReplicationFactorChange, seen: map[checkpoint.TopicPartition]bool{}}
 	var accepted, rejected int
 	for _, topic := range req.Topics {
 		out := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: topic.Topic}
 		for _, entry := range topic.Partitions {
 			row := kmsg.AlterPartitionAssignmentsResponseTopicPartition{Partition: entry.Partition}
-			if err := batch.add(partitionName{topic.Topic, entry.Partition}, entry.Replicas); err != nil {
+			if err := batch.add(checkpoint.TopicPartition{Topic: topic.Topic, Partition: entry.Partition}, entry.Replicas); err != nil {
 				row.ErrorCode, row.ErrorMessage = err.Code, err.text()
 				rejected++
 			} else {
@@ -35,47 +36,41 @@ func (c *Core) AlterPartitionReassignments(s Step, req *kmsg.AlterPartitionAssig
 	return Result{Records: batch.recs, Response: resp, Atomic: true, Notes: []string{note}}
 }
 
-// partitionName is a partition as a client names it. It need not exist.
-type partitionName struct {
-	topic string
-	index int32
-}
-
 // moveBatch collects the records of one reassignment request.
 type moveBatch struct {
 	core            *Core
 	img             *image.Image
 	factorMayChange bool
-	seen            map[partitionName]bool
+	seen            map[checkpoint.TopicPartition]bool
 	recs            []records.Versioned
 }
 
 // add applies the table "Reassignments" in rules/brokers.md to one entry. A nil target cancels.
-func (m *moveBatch) add(name partitionName, target []int32) *Error {
+func (m *moveBatch) add(name checkpoint.TopicPartition, target []int32) *Error {
 	if m.seen[name] {
 		return refuse(kerr.InvalidRequest, "The request names this partition more than once.")
 	}
 	m.seen[name] = true
-	t, ok := m.img.Topic(name.topic)
+	t, ok := m.img.Topic(name.Topic)
 	if !ok {
-		return refuse(kerr.UnknownTopicOrPartition, "Unable to find a topic named %s.", name.topic)
+		return refuse(kerr.UnknownTopicOrPartition, "Unable to find a topic named %s.", name.Topic)
 	}
-	p, ok := t.Partition(name.index)
+	p, ok := t.Partition(name.Partition)
 	if !ok {
-		return refuse(kerr.UnknownTopicOrPartition, "Unable to find partition %s:%d.", name.topic, name.index)
+		return refuse(kerr.UnknownTopicOrPartition, "Unable to find partition %s:%d.", name.Topic, name.Partition)
 	}
 	m.core.recoverSoon()
 	var e event
 	var err *Error
 	if target == nil {
-		e, err = moveCancelled{}, m.core.checkCancel(m.img, t, name.index, p)
+		e, err = moveCancelled{}, m.core.checkCancel(m.img, t, name.Partition, p)
 	} else {
 		e, err = moveStarted{target}, checkMove(m.img, p, target, m.factorMayChange)
 	}
 	if err != nil {
 		return err
 	}
-	if v, ok := m.core.change(m.img, t, name.index, p, e); ok {
+	if v, ok := m.core.change(m.img, t, name.Partition, p, e); ok {
 		m.recs = append(m.recs, v)
 	}
 	return nil

@@ -167,14 +167,8 @@ func (d *Delta) ChangedConfigs() []Resource {
 // ChangedBrokers returns the ids of brokers that were registered, changed or unregistered, ascending.
 func (d *Delta) ChangedBrokers() []int32 { return slices.Sorted(maps.Keys(d.changed.brokers)) }
 
-// ChangedControllers returns the ids of controllers that registered or were unregistered, ascending.
-func (d *Delta) ChangedControllers() []int32 { return slices.Sorted(maps.Keys(d.changed.controllers)) }
-
 // FeaturesChanged reports whether a finalized level changed.
 func (d *Delta) FeaturesChanged() bool { return d.changed.features }
-
-// ProducerIDsChanged reports whether a block of producer ids was handed out.
-func (d *Delta) ProducerIDsChanged() bool { return d.changed.producerIDs }
 
 func (c *changes) touchTopic(id uuid.UUID) map[int32]struct{} {
 	m, ok := c.topics[id]

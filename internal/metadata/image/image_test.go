@@ -367,3 +367,47 @@ func BenchmarkDelta10000(b *testing.B) {
 		d.Apply(Provenance{})
 	}
 }
+
+// checkIndex compares the index with the partitions it was made from; "" when it is right.
+func (i *Image) checkIndex() string {
+	want := map[int32]map[PartitionID]bool{}
+	add := func(set int32, id PartitionID) {
+		if want[set] == nil {
+			want[set] = map[PartitionID]bool{}
+		}
+		want[set][id] = true
+	}
+	n := 0
+	for t := range i.Topics() {
+		if u, ok := i.TopicByID(t.ID); !ok || u != t {
+			return "topic " + t.Name + " is not found by its id"
+		}
+		for p, part := range t.Partitions() {
+			n++
+			id := PartitionID{t.ID, p}
+			for _, b := range part.Replicas {
+				add(b, id)
+			}
+			for _, set := range []int32{setLeaderless, setImbalanced, setReassigning} {
+				if member(set, part) {
+					add(set, id)
+				}
+			}
+		}
+	}
+	if n != i.partitions || len(want) != i.placed.Len() {
+		return "counts differ"
+	}
+	for set, ids := range want {
+		s, ok := i.placed.Get(set)
+		if !ok || s.size != len(ids) {
+			return "a set has the wrong size"
+		}
+		for id := range ids {
+			if !s.has(id) {
+				return "a set lacks a partition"
+			}
+		}
+	}
+	return ""
+}

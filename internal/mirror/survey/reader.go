@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/uuid"
 )
@@ -82,13 +83,8 @@ type report struct {
 	err       error
 	canMirror bool
 	links     []mirror.LinkStatus
-	statuses  map[partitionID]*mirror.Status
+	statuses  map[image.PartitionID]*mirror.Status
 	refused   map[string]error // by topic
-}
-
-type partitionID struct {
-	topic     uuid.UUID
-	partition int32
 }
 
 // NewReader returns a reader. It sends nothing yet.
@@ -263,7 +259,7 @@ func (r *Reader) collect(ctx context.Context, v *View) {
 }
 
 func readReport(ctx context.Context, o Options, broker int32, topics []string) report {
-	out := report{asked: o.Clock.Now(), statuses: map[partitionID]*mirror.Status{}, refused: map[string]error{}}
+	out := report{asked: o.Clock.Now(), statuses: map[image.PartitionID]*mirror.Status{}, refused: map[string]error{}}
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.Resources = append(req.Resources, describe(kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(broker)), mirror.StatusKey))
 	for _, name := range topics {
@@ -298,7 +294,7 @@ func (r *report) add(resource kmsg.DescribeConfigsResponseResource) error {
 		}
 		for i, s := range statuses {
 			statuses[i].Topic = resource.ResourceName
-			r.statuses[partitionID{s.TopicID, s.Partition}] = &statuses[i]
+			r.statuses[image.PartitionID{Topic: s.TopicID, Partition: s.Partition}] = &statuses[i]
 		}
 	}
 	return refusal(resource.ErrorCode, resource.ErrorMessage)
@@ -345,7 +341,7 @@ func (r *Reader) latest(broker int32) report {
 
 func (r *Reader) joinPartition(t Topic, p *Partition) {
 	reported := r.latest(p.Leader)
-	switch status := reported.statuses[partitionID{t.ID, p.ID}]; {
+	switch status := reported.statuses[image.PartitionID{Topic: t.ID, Partition: p.ID}]; {
 	case status != nil:
 		p.Status, p.Asked = status, reported.asked
 	case t.Mirror.Writable():

@@ -177,14 +177,6 @@ func Supported(key int16) (Range, bool) {
 	return Range{}, false
 }
 
-// SupportedOn is Supported for one kind of listener.
-func SupportedOn(kind Listeners, key int16) (Range, bool) {
-	if api := lookup(key); api != nil && api.Listeners&kind != 0 {
-		return api.Versions, true
-	}
-	return Range{}, false
-}
-
 // Name is Kafka's name of an API, or "Unknown" for a key outside the table.
 func Name(key int16) string {
 	if api := lookup(key); api != nil {

@@ -30,7 +30,7 @@ func TestTableIsApacheKafkas(t *testing.T) {
 			t.Fatal(err)
 		}
 		listed[key] |= kinds[kind]
-		r, ok := SupportedOn(kinds[kind], key)
+		r, ok := supportedOn(kinds[kind], key)
 		if !ok || r.Max != highest || r.Min > lowest {
 			t.Errorf("%s listener, %s (%d): have %v %v, Apache Kafka serves %d to %d", kind, Name(key), key, r, ok, lowest, highest)
 		}
@@ -270,4 +270,12 @@ func FuzzParseHeader(f *testing.F) {
 			t.Fatalf("read %d v%d for %+v", req.Key(), req.GetVersion(), h)
 		}
 	})
+}
+
+// supportedOn is Supported for one kind of listener.
+func supportedOn(kind Listeners, key int16) (Range, bool) {
+	if api := lookup(key); api != nil && api.Listeners&kind != 0 {
+		return api.Versions, true
+	}
+	return Range{}, false
 }

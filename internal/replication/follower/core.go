@@ -1,24 +1,18 @@
 package follower
 
 import (
-	"bytes"
 	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/invariant"
+	"weir/internal/metadata/image"
 	"weir/internal/protocol/wire"
 )
 
 // None is the leader epoch of a log that has none.
 const None int32 = -1
-
-// Key names a partition.
-type Key struct {
-	Topic     [16]byte
-	Partition int32
-}
 
 // Start is where a partition stands when it is given to a leader, or after its
 // log was changed.
@@ -50,14 +44,14 @@ type Options struct {
 // Core is the fetch state of one leader. One goroutine uses it.
 type Core struct {
 	o     Options
-	parts map[Key]*part
+	parts map[image.PartitionID]*part
 
 	// send holds the partitions that the next request names; forget those that it
 	// takes out of the session.
 	send   []*part
 	forget []*part
 	// ignored holds the partitions whose rows were not applied since the last request.
-	ignored map[Key]bool
+	ignored map[image.PartitionID]bool
 
 	session struct {
 		id    int32
@@ -86,7 +80,7 @@ const (
 // Invariant: what is queued is in send, and after pruneSend nothing else; inSession and not queued
 // means that the leader knows place.
 type part struct {
-	key       Key
+	key       image.PartitionID
 	at        Start
 	state     state
 	queued    bool // in Core.send
@@ -99,18 +93,15 @@ type part struct {
 
 // New makes a Core without partitions.
 func New(o Options) *Core {
-	return &Core{o: o, parts: map[Key]*part{}, ignored: map[Key]bool{}}
+	return &Core{o: o, parts: map[image.PartitionID]*part{}, ignored: map[image.PartitionID]bool{}}
 }
 
 // Len is the number of partitions.
 func (c *Core) Len() int { return len(c.parts) }
 
-// Idle reports that no request is under way.
-func (c *Core) Idle() bool { return !c.asked }
-
 // Add begins to fetch a partition, or begins anew in another leader epoch. An
 // outcome that is still due for it is ignored.
-func (c *Core) Add(k Key, at Start) {
+func (c *Core) Add(k image.PartitionID, at Start) {
 	if old := c.parts[k]; old != nil {
 		c.drop(old)
 	}
@@ -120,7 +111,7 @@ func (c *Core) Add(k Key, at Start) {
 }
 
 // Remove ends the fetching of a partition.
-func (c *Core) Remove(k Key) {
+func (c *Core) Remove(k image.PartitionID) {
 	if p := c.parts[k]; p != nil {
 		c.drop(p)
 		delete(c.parts, k)
@@ -156,7 +147,7 @@ type Version struct {
 	BrokerEpoch int64 // of this broker's registration
 	// Hold tells of a partition whether it must not be asked for now, because a
 	// limit is exceeded; it is asked again after holdMs. Nil: none.
-	Hold func(Key) bool
+	Hold func(image.PartitionID) bool
 	// Window is the size of a response that fills the link.
 	Window int32
 	// Spread says that the leader's partitions use more connections than are configured. A response is then no larger than
@@ -164,7 +155,7 @@ type Version struct {
 	Spread bool
 	// Throttled, if set, names the partitions that keep their configured size. A throttle acts between fetches, so a larger
 	// one would overshoot it.
-	Throttled func(Key) bool
+	Throttled func(image.PartitionID) bool
 }
 
 // holdMs is how long a partition is put aside that a limit holds back.
@@ -201,7 +192,7 @@ func (c *Core) Request(nowMs int64, v Version) (req *kmsg.FetchRequest, at int64
 }
 
 // hold puts aside what a limit holds back.
-func (c *Core) hold(nowMs int64, held func(Key) bool) {
+func (c *Core) hold(nowMs int64, held func(image.PartitionID) bool) {
 	if held == nil {
 		return
 	}
@@ -243,7 +234,7 @@ func (c *Core) nameAll() {
 			c.enqueue(p)
 		}
 	}
-	slices.SortFunc(c.send, func(a, b *part) int { return compare(a.key, b.key) }) // the same in every run
+	slices.SortFunc(c.send, func(a, b *part) int { return a.key.Compare(b.key) }) // the same in every run
 }
 
 func (c *Core) build(v Version) *kmsg.FetchRequest {
@@ -354,11 +345,4 @@ func (c *Core) nextRevival() int64 {
 		next = min(next, p.again)
 	}
 	return next
-}
-
-func compare(a, b Key) int {
-	if n := bytes.Compare(a.Topic[:], b.Topic[:]); n != 0 {
-		return n
-	}
-	return int(a.Partition) - int(b.Partition)
 }

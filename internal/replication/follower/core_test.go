@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/metadata/image"
 	"weir/test/harness/testseed"
 )
 
@@ -17,7 +18,7 @@ func options() Options {
 	return Options{Self: 2, MaxWaitMs: 500, MinBytes: 1, MaxBytes: 10 << 20, PartitionMax: 1 << 20, BackoffMs: 10, BackoffMaxMs: 1000}
 }
 
-func k(n byte) Key { return Key{Topic: [16]byte{n}, Partition: 0} }
+func k(n byte) image.PartitionID { return image.PartitionID{Topic: [16]byte{n}, Partition: 0} }
 
 var v18 = Version{Fetch: 18, BrokerEpoch: 7}
 
@@ -466,7 +467,7 @@ func TestHeldPartitions(t *testing.T) {
 	c.Add(k(1), Start{LeaderEpoch: 3, Offset: 10})
 	c.Add(k(2), Start{LeaderEpoch: 3, Offset: 20})
 	held := v18
-	held.Hold = func(x Key) bool { return x == k(1) }
+	held.Hold = func(x image.PartitionID) bool { return x == k(1) }
 	req, _ := c.Request(0, held)
 	if got := named(req); !slices.Equal(got, []string{"2@20"}) {
 		t.Fatalf("names %v", got)
@@ -501,7 +502,7 @@ func TestWindowRaisesDefaultLimits(t *testing.T) {
 		for _, a := range core.Response(0, answer(1, row(0, 0, heavy), row(1, 0, heavy), row(2, 0, "light"))) {
 			core.Done(0, Outcome{Action: a, Offset: 1})
 		}
-		req, _ := core.Request(0, Version{Fetch: 18, Window: 32 * mib, Throttled: func(Key) bool { return c.throttled }})
+		req, _ := core.Request(0, Version{Fetch: 18, Window: 32 * mib, Throttled: func(image.PartitionID) bool { return c.throttled }})
 		if got := req.Topics[0].Partitions[0].PartitionMaxBytes; req.MaxBytes != c.maxBytes || got != c.partitionMax {
 			t.Errorf("%s: asks for %d bytes, and %d of a partition", name, req.MaxBytes, got)
 		}

@@ -3,6 +3,8 @@ package follower
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/metadata/image"
 )
 
 // Kind says what an Action asks for.
@@ -25,7 +27,7 @@ const (
 
 // Action is one thing to do with a partition's log. Its outcome goes to Done.
 type Action struct {
-	Key         Key
+	Key         image.PartitionID
 	Kind        Kind
 	LeaderEpoch int32 // of the request that was answered
 
@@ -75,7 +77,7 @@ func (c *Core) Response(nowMs int64, res *kmsg.FetchResponse) []Action {
 		t := &res.Topics[i]
 		for j := range t.Partitions {
 			rp := &t.Partitions[j]
-			k := Key{t.TopicID, rp.Partition}
+			k := image.PartitionID{Topic: t.TopicID, Partition: rp.Partition}
 			p := c.parts[k]
 			if p == nil || p.state != fetching || p.queued || !p.inSession { // removed, added again or put aside meanwhile
 				if rp.ErrorCode == 0 {

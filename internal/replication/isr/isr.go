@@ -202,11 +202,6 @@ func (l *Leader) recomputeMaximal() {
 // HighWatermark is the offset below which records are committed.
 func (l *Leader) HighWatermark() int64 { return l.highWatermark }
 
-// EpochStart is the leader's log end offset when its epoch began. Until the
-// high watermark has reached it, the latest offset is not known to consumers
-// (KIP-207, OFFSET_NOT_AVAILABLE).
-func (l *Leader) EpochStart() int64 { return l.epochStart }
-
 // ISR is the committed ISR; shared and read-only.
 func (l *Leader) ISR() []int32 { return l.a.ISR }
 

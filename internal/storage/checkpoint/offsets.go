@@ -11,7 +11,7 @@ import (
 	"weir/internal/base/vfs"
 )
 
-// TopicPartition names a partition.
+// TopicPartition is the server's key for a partition by its topic's name. The key by topic id is image.PartitionID.
 type TopicPartition struct {
 	Topic     string
 	Partition int32
