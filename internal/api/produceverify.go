@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/backoff"
 	"weir/internal/base/clock"
 	"weir/internal/coordinator/txn"
 	"weir/internal/metadata/image"
@@ -73,10 +74,9 @@ func (d *produced) verify(ctx context.Context) error {
 		return nil
 	}
 	// The transaction before is mostly complete within a few milliseconds: the first pauses are short.
-	began, pause := x.v.Clock.Now(), x.v.Backoff/8
+	began, pause := x.v.Clock.Now(), backoff.Delay[time.Duration]{}
 	for x.round(ctx) && x.add && ctx.Err() == nil && x.v.Clock.Now().Sub(began) < x.v.BackoffMax {
-		clock.Sleep(ctx, x.v.Clock, pause)
-		pause = min(2*pause, x.v.Backoff)
+		clock.Sleep(ctx, x.v.Clock, pause.Next(x.v.Backoff/8, x.v.Backoff))
 	}
 	for i := range x.parts {
 		x.parts[i].row.explain(x.add, d.req.Version)

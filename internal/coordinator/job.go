@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/base/backoff"
 	"weir/internal/base/clock"
 	"weir/internal/base/wake"
 )
@@ -65,12 +66,12 @@ func (j *Job) Stop() {
 
 func (j *Job) run() {
 	defer j.work.Done()
-	failures := 0
-	for pause := firstPause; ; pause = min(2*pause, max(j.maxPause, firstPause)) {
-		over, stop := clock.After(j.clock, pause)
+	failures, pause := 0, backoff.Delay[time.Duration]{}
+	for {
+		over, stop := clock.After(j.clock, pause.Next(firstPause, max(j.maxPause, firstPause)))
 		if clock.Select(j.life, j.clock, j.woken, over, nil) == j.woken {
-			pause = firstPause
-			clock.Sleep(j.life, j.clock, pause)
+			pause.Reset()
+			clock.Sleep(j.life, j.clock, pause.Next(firstPause, firstPause))
 		}
 		stop()
 		if !j.beginRound() {

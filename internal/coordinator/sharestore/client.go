@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/base/backoff"
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/sharestate"
 )
@@ -87,14 +88,14 @@ type call struct {
 	ctx      context.Context
 	request  sharestate.Request
 	deadline time.Time
-	backoff  time.Duration
+	backoff  backoff.Delay[time.Duration]
 	done     func(sharestate.Result)
 }
 
 func (c *Client) start(ctx context.Context, op sharestate.Op, u sharestate.Update, done func(sharestate.Result)) {
 	k := &call{
 		client: c, ctx: ctx, request: sharestate.Request{Op: op, Update: u},
-		deadline: c.o.Clock.Now().Add(c.o.RetryFor), backoff: firstBackoff, done: done,
+		deadline: c.o.Clock.Now().Add(c.o.RetryFor), done: done,
 	}
 	k.attempt()
 }
@@ -129,14 +130,12 @@ func (k *call) abandoned() bool { return k.ctx.Err() != nil || k.client.life.Err
 // settle ends an attempt: it completes the call or schedules a retry.
 func (k *call) settle(r sharestate.Result) {
 	c := k.client
-	switch {
+	switch pause := k.backoff.Next(firstBackoff, maxBackoff); {
 	case r.Err == nil || !k.retriable(r.Err):
 		k.done(r)
-	case k.abandoned() || c.o.Clock.Now().Add(k.backoff).After(k.deadline):
+	case k.abandoned() || c.o.Clock.Now().Add(pause).After(k.deadline):
 		k.done(unavailable(r.Message))
 	default:
-		pause := k.backoff
-		k.backoff = min(2*pause, maxBackoff)
 		c.o.Clock.AfterFunc(pause, k.attempt)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"weir/internal/base/backoff"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/logend"
 )
@@ -25,7 +26,7 @@ type Probe struct {
 type prober struct {
 	inFlight   bool
 	nextMs     int64
-	backoffMs  int64
+	backoffMs  backoff.Delay[int64]
 	nextWarnMs int64
 	skip       int // where the next probe starts, so that partitions that keep failing do not starve the others
 }
@@ -70,7 +71,7 @@ func (c *Core) Probed(s Step, probe Probe, reports []logend.Report) Result {
 		return Result{}
 	}
 	var res Result
-	pr.backoffMs = min(max(2*pr.backoffMs, firstProbeRetryMs), recoveryCheckMs, c.o.SessionTimeoutMs/4)
+	pr.backoffMs.Next(firstProbeRetryMs, min(recoveryCheckMs, c.o.SessionTimeoutMs/4))
 	for i, report := range reports {
 		r, p := c.soft.recoveries[probe.ids[i]], probe.Partitions[i]
 		if r == nil || r.leaderEpoch != p.LeaderEpoch {
@@ -79,7 +80,8 @@ func (c *Core) Probed(s Step, probe Probe, reports []logend.Report) Result {
 		switch x := r.replicas[b.ID]; {
 		case x == nil || x.brokerEpoch != b.Epoch:
 		case report.Err == nil:
-			x.end, pr.backoffMs = &report.End, 0
+			x.end = &report.End
+			pr.backoffMs.Reset()
 		case report.Damaged:
 			x.bound = &report.End
 		case report.Loading():
@@ -89,7 +91,7 @@ func (c *Core) Probed(s Step, probe Probe, reports []logend.Report) Result {
 				fmt.Sprintf("unclean recovery cannot get the log end of %s-%d from broker %d; retrying: %v", p.Topic, p.ID, b.ID, report.Err))
 		}
 	}
-	pr.inFlight, pr.nextMs = false, s.NowMs+pr.backoffMs
+	pr.inFlight, pr.nextMs = false, s.NowMs+pr.backoffMs.Last()
 	c.recoverSoon()
 	return res
 }

@@ -98,7 +98,7 @@ type peer struct {
 	failures  int   // of those attempts
 	step      int64 // the last in which it was judged
 	delay     peakDelay
-	backoff   backoff
+	extension extension
 }
 
 // Core is one node's detector. It is not safe for concurrent use.
@@ -138,7 +138,7 @@ func (c *Core) Heard(nowMs int64, from Peer) {
 	case p.state == suspect && p.step == c.step:
 		p.delay.observe(c.now, waited)
 	case p.state >= silent && waited < c.outageMs():
-		p.backoff.extend(c.now, waited)
+		p.extension.extend(c.now, waited)
 		c.wrong = append(c.wrong, c.verdict(p))
 	}
 	p.state, p.heardMs = responsive, c.now
@@ -233,7 +233,7 @@ func (c *Core) track(t Target, out *Output) *peer {
 		c.peers[t.Peer] = p
 	}
 	if p.Epoch != t.Epoch {
-		*p = peer{Target: t, held: p.held, probing: p.probing, delay: p.delay, backoff: p.backoff}
+		*p = peer{Target: t, held: p.held, probing: p.probing, delay: p.delay, extension: p.extension}
 	}
 	if p.consent == NoResponse && !p.probing && c.now >= p.retryMs {
 		p.probing = true

@@ -1,6 +1,10 @@
 package detector
 
-import "math"
+import (
+	"math"
+
+	"weir/internal/base/backoff"
+)
 
 // Timing configures a Core.
 type Timing struct {
@@ -60,27 +64,26 @@ func (p *peakDelay) observe(nowMs, delayMs int64) {
 	}
 }
 
-// backoff is a longer timeout after a wrong verdict. It lasts twice as long each time that the mistake recurs.
-type backoff struct {
+// extension is a longer timeout after a wrong verdict. It lasts twice as long each time that the mistake recurs.
+type extension struct {
 	timeoutMs int64
-	lengthMs  int64
+	lengthMs  backoff.Delay[int64]
 	untilMs   int64
 }
 
-func (b *backoff) extend(nowMs, silenceMs int64) {
-	if nowMs-b.untilMs > maxBackoffMs {
-		b.lengthMs = 0
+func (e *extension) extend(nowMs, silenceMs int64) {
+	if nowMs-e.untilMs > maxBackoffMs {
+		e.lengthMs.Reset()
 	}
-	b.lengthMs = min(max(2*b.lengthMs, firstBackoffMs), maxBackoffMs)
-	b.timeoutMs, b.untilMs = 2*silenceMs, nowMs+b.lengthMs
+	e.timeoutMs, e.untilMs = 2*silenceMs, nowMs+e.lengthMs.Next(firstBackoffMs, maxBackoffMs)
 }
 
 // timeout needs no upper bound, because Kafka's timeouts keep running.
 func (c *Core) timeout(p *peer) int64 {
 	delay := max(p.delay.at(c.now), c.ownDelay.at(c.now))
 	timeout := max(c.timing.TimeoutMs, c.timing.TimeoutMs/2+2*delay)
-	if c.now < p.backoff.untilMs {
-		return max(timeout, p.backoff.timeoutMs)
+	if c.now < p.extension.untilMs {
+		return max(timeout, p.extension.timeoutMs)
 	}
 	return timeout
 }

@@ -148,7 +148,7 @@ func (l *link) findDue(parts []*part, now time.Time, all bool, next time.Time) (
 			return true
 		case p.core.StopReason().Cause != "", p.fetcher != nil && !all:
 		case p.fetcher != nil || !now.Before(p.notBefore):
-			due = append(due, lookup{p, p.generation, p.topic.State == mirror.Draining, p.backoff > l.c.o.MinBackoff})
+			due = append(due, lookup{p, p.generation, p.topic.State == mirror.Draining, p.backoff.Last() > l.c.o.MinBackoff})
 		case p.notBefore.Before(next):
 			next = p.notBefore
 		}

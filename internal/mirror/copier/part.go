@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/base/backoff"
 	"weir/internal/base/clock"
 	"weir/internal/base/notice"
 	"weir/internal/base/wake"
@@ -36,7 +37,7 @@ type part struct {
 	watched bool
 	writing bool
 
-	backoff   time.Duration
+	backoff   backoff.Delay[time.Duration]
 	notBefore time.Time
 	lastWrite int64 // bytes
 	ahead     bool  // of its followers, by too much
@@ -62,7 +63,8 @@ func (p *part) configure(t *mirror.Topic, l *link, problem mirror.Problem) {
 	if p.topic, p.problem = t, problem; !changed && l == p.link {
 		return
 	}
-	p.link, p.backoff, p.notBefore, p.route = l, 0, time.Time{}, route{}
+	p.backoff.Reset()
+	p.link, p.notBefore, p.route = l, time.Time{}, route{}
 	p.leaveLocked()
 	// A stop is checked again only by a state that copies, so that a failover still shows it.
 	if l != nil && t.Counter != p.checked {
@@ -112,14 +114,13 @@ func (p *part) unwatchLocked() {
 func (p *part) failLocked(problem mirror.Problem) {
 	p.core.Fail(problem)
 	p.retryLocked()
-	if p.backoff == p.c.o.MaxBackoff { // an election at the source ends sooner
+	if p.backoff.Last() == p.c.o.MaxBackoff { // an election at the source ends sooner
 		p.link.report(p, problem)
 	}
 }
 
 func (p *part) retryLocked() {
-	p.backoff = min(max(2*p.backoff, p.c.o.MinBackoff), p.c.o.MaxBackoff)
-	p.notBefore = p.c.o.Clock.Now().Add(p.backoff)
+	p.notBefore = p.c.o.Clock.Now().Add(p.backoff.Next(p.c.o.MinBackoff, p.c.o.MaxBackoff))
 	p.leaveLocked()
 	if stop := p.core.StopReason(); stop.Cause != "" {
 		clock.Go(p.c.o.Clock, func() { // a log line may wait for a disk

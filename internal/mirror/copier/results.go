@@ -55,7 +55,7 @@ func (f *fetcher) receive(r *track.Result[*member], x exchange) {
 		f.write(m, step, log)
 	default:
 		if p.watched = true; p.core.Verified() && r.HighWatermark == log.End {
-			p.backoff = 0
+			p.backoff.Reset()
 		}
 	}
 	if p.core.DeleteBefore() > log.Start {
@@ -76,7 +76,8 @@ func (f *fetcher) write(m *member, step track.Step, before track.Log) {
 	p.writing = false
 	if err == nil {
 		p.core.NoteAppend(p.log().End)
-		p.backoff, p.lastWrite = 0, int64(len(step.Append))
+		p.backoff.Reset()
+		p.lastWrite = int64(len(step.Append))
 		return
 	}
 	if m.generation != p.generation {

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/base/backoff"
 	"weir/internal/base/clock"
 	"weir/internal/base/notice"
 	"weir/internal/coordinator"
@@ -90,7 +91,7 @@ func (r *runner) hasEnded() bool {
 func (r *runner) run(ctx context.Context, first *mirror.Link) {
 	defer close(r.ended)
 	defer r.close()
-	retry := r.o.RetryInterval
+	var retry backoff.Delay[time.Duration]
 	for ctx.Err() == nil {
 		began := r.o.Clock.Now()
 		x := &round{img: r.o.Image()}
@@ -104,13 +105,13 @@ func (r *runner) run(ctx context.Context, first *mirror.Link) {
 			pause = max(pause, min(pauseFactor*r.o.Clock.Now().Sub(began), maxPause*r.o.Interval))
 		}
 		if x.unfinished {
-			pause, retry = min(retry, pause), min(2*retry, maxPause*r.o.Interval)
+			pause = min(pause, retry.Next(r.o.RetryInterval, maxPause*r.o.Interval))
 		} else {
-			retry = r.o.RetryInterval
+			retry.Reset()
 		}
 		due, stop := clock.After(r.o.Clock, pause)
 		if clock.Select(ctx, r.o.Clock, r.wake, due, nil) == r.wake {
-			retry = r.o.RetryInterval
+			retry.Reset()
 		}
 		stop()
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/base/backoff"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/racks"
 	"weir/internal/protocol/uuid"
@@ -93,7 +94,8 @@ type Verdict struct {
 	// Directory is where the controller is to list the replica. Zero leaves that as it is.
 	Directory uuid.UUID
 	// A Blocking replica gives way again after pauses that grow, or two damaged ones would take turns without rest.
-	pause, pauseEnd time.Duration
+	pause    backoff.Delay[time.Duration]
+	pauseEnd time.Duration
 	// A Lagging replica goes through LOST only once, because an Apache Kafka controller keeps it in the ELR.
 	wasLost bool
 }

@@ -76,8 +76,7 @@ func Decide(f Facts, previous Verdict) Verdict {
 	if f.Reasons.Has(Damaged) {
 		v.pause, v.pauseEnd = previous.pause, previous.pauseEnd
 		if r.reasons == Blocking && f.Uptime >= v.pauseEnd {
-			v.pause = min(max(2*v.pause, firstPause), lastPause)
-			v.pauseEnd = f.Uptime + v.pause
+			v.pauseEnd = f.Uptime + v.pause.Next(firstPause, lastPause)
 		}
 	}
 	v.wasLost = f.Reasons.Has(Lagging) && (previous.wasLost || s.listedLost())

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/backoff"
 	"weir/internal/base/invariant"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/wire"
@@ -57,11 +58,11 @@ type Core struct {
 		id    int32
 		epoch int32 // of the next request; 0 starts a new session
 	}
-	delayed []*part // in no order; revive drops those that are gone
-	asked   bool    // a request is under way
-	retryAt int64   // the leader did not answer: not before
-	pause   int64   // the last pause of the whole conversation
-	round   int64   // responses so far
+	delayed []*part              // in no order; revive drops those that are gone
+	asked   bool                 // a request is under way
+	retryAt int64                // the leader did not answer: not before
+	pause   backoff.Delay[int64] // after a failure of a whole request
+	round   int64                // responses so far
 }
 
 // state is what a partition waits for.
@@ -86,7 +87,7 @@ type part struct {
 	queued    bool // in Core.send
 	inSession bool // the leader's session has it
 	again     int64
-	pause     int64 // the last one, 0 after a success
+	pause     backoff.Delay[int64]
 	// heavyUntil is the round until which it counts as having a backlog.
 	heavyUntil int64
 }
@@ -313,16 +314,8 @@ func (c *Core) forgetIn(req *kmsg.FetchRequest) {
 // delay puts p aside for a pause that doubles while it goes on failing.
 func (c *Core) delay(p *part, nowMs int64) {
 	c.leaveSession(p)
-	p.pause = longer(p.pause, c.o)
-	p.again, p.state = nowMs+p.pause, delayed
+	p.again, p.state = nowMs+p.pause.Next(c.o.BackoffMs, c.o.BackoffMaxMs), delayed
 	c.delayed = append(c.delayed, p)
-}
-
-func longer(pause int64, o Options) int64 {
-	if pause == 0 {
-		return min(o.BackoffMs, o.BackoffMaxMs)
-	}
-	return min(pause*2, o.BackoffMaxMs)
 }
 
 // revive takes up what has been delayed long enough.

@@ -49,8 +49,7 @@ func (c *Core) Lost(nowMs int64, hurry bool) {
 	if hurry {
 		return
 	}
-	c.pause = longer(c.pause, c.o)
-	c.retryAt = nowMs + c.pause
+	c.retryAt = nowMs + c.pause.Next(c.o.BackoffMs, c.o.BackoffMaxMs)
 }
 
 // Response takes the leader's answer to the request under way.
@@ -60,7 +59,8 @@ func (c *Core) Response(nowMs int64, res *kmsg.FetchResponse) []Action {
 		c.refused(nowMs, res.ErrorCode)
 		return nil
 	}
-	c.pause, c.retryAt = 0, 0
+	c.pause.Reset()
+	c.retryAt = 0
 	c.round++
 	switch {
 	case res.SessionID == 0: // none was granted, or it ended because it had become empty
@@ -101,8 +101,7 @@ func (c *Core) refused(nowMs int64, code int16) {
 		c.session.id = 0
 	case kerr.InvalidFetchSessionEpoch.Code, kerr.FetchSessionTopicIDError.Code, kerr.InconsistentTopicID.Code:
 	default:
-		c.pause = longer(c.pause, c.o)
-		c.retryAt = nowMs + c.pause
+		c.retryAt = nowMs + c.pause.Next(c.o.BackoffMs, c.o.BackoffMaxMs)
 	}
 }
 
@@ -166,7 +165,8 @@ func (c *Core) Done(nowMs int64, o Outcome) {
 	case o.Failed:
 		c.delay(p, nowMs)
 	default:
-		p.pause, p.state = 0, fetching
+		p.pause.Reset()
+		p.state = fetching
 		if p.at != was {
 			c.enqueue(p)
 		}

@@ -1,5 +1,7 @@
 package handover
 
+import "weir/internal/base/backoff"
+
 const (
 	firstWait   Ticks = 4
 	longestWait Ticks = 128
@@ -8,20 +10,21 @@ const (
 
 // Backoff delays a broker's return. The wait doubles whenever the broker hands over again soon after a return.
 type Backoff struct {
-	wait     Ticks
+	wait     backoff.Delay[Ticks]
 	troubled Ticks // when the cause was last seen
 }
 
 // Begin records a handover.
 func (b *Backoff) Begin(now Ticks) {
-	if now-b.troubled > b.wait+relapse {
-		b.wait = 0
+	if now-b.troubled > b.wait.Last()+relapse {
+		b.wait.Reset()
 	}
-	b.wait, b.troubled = min(max(2*b.wait, firstWait), longestWait), now
+	b.wait.Next(firstWait, longestWait)
+	b.troubled = now
 }
 
 // Extend records that the cause persists.
 func (b *Backoff) Extend(now Ticks) { b.troubled = now }
 
 // Over reports whether the cause has been absent for long enough.
-func (b *Backoff) Over(now Ticks) bool { return now-b.troubled >= b.wait }
+func (b *Backoff) Over(now Ticks) bool { return now-b.troubled >= b.wait.Last() }

@@ -123,7 +123,7 @@ func TestBackoffDoublesAndIsForgotten(t *testing.T) {
 		now += c.calm + 1000
 		b.Extend(now)
 		if now += c.wait; b.Over(now-1) || !b.Over(now) {
-			t.Fatalf("waits %d ticks, want %d", b.wait, c.wait)
+			t.Fatalf("waits %d ticks, want %d", b.wait.Last(), c.wait)
 		}
 	}
 }

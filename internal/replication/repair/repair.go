@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/base/backoff"
 	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
 	"weir/internal/replication/fitness"
@@ -93,7 +94,7 @@ func (j *job) reasons() (reasons fitness.Reasons) {
 type suspectSegment struct {
 	suspected bool // since the last examination began
 	due       time.Time
-	pause     time.Duration
+	pause     backoff.Delay[time.Duration]
 
 	scan   *storage.Scan
 	damage *storage.Damage // nil unless confirmed
@@ -183,7 +184,8 @@ func (m *Repairer) repairSegment(ctx context.Context, job *job, base int64, s *s
 	}
 	if known == nil || known.Offset != s.damage.Offset {
 		m.o.Logger.Error("damaged records found; they are not served", "partition", job.replica.String(), "err", s.damage.CorruptError)
-		s.state, s.pause, s.shared = errors.New("the repair is under way"), 0, false
+		s.pause.Reset()
+		s.state, s.shared = errors.New("the repair is under way"), false
 		m.publishDamage()
 	}
 	if dropped, err := job.log.DropDamaged(base); dropped {
@@ -207,11 +209,11 @@ func (m *Repairer) repairSegment(ctx context.Context, job *job, base int64, s *s
 		s.state = errPatched
 		return
 	}
-	if s.pause < lastRepairPause && 2*s.pause >= lastRepairPause || len(m.partitionOf(job.replica).Replicas) == 1 && s.pause == 0 {
+	previous, pause := s.pause.Last(), s.pause.Next(firstRepairPause, lastRepairPause)
+	if previous < pause && pause == lastRepairPause || len(m.partitionOf(job.replica).Replicas) == 1 && previous == 0 {
 		m.o.Logger.Warn("cannot repair damaged records; see docs/operate/recovery.md", "partition", job.replica.String(), "offset", s.damage.Offset, "err", err)
 	}
-	s.state, s.pause = err, min(max(2*s.pause, firstRepairPause), lastRepairPause)
-	s.due = m.after(s.pause)
+	s.state, s.due = err, m.after(pause)
 }
 
 // examine sets s.damage. Known damage costs one batch, since its scan stands there.

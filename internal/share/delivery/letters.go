@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/base/backoff"
 	"weir/internal/base/notice"
 	"weir/internal/metadata/image"
 	"weir/internal/share"
@@ -31,8 +32,8 @@ const (
 // letterState is a share partition's progress with its dead letters. It is guarded by queue.mu.
 type letterState struct {
 	sending  bool
-	backoff  time.Duration // 0 unless the latest shipment failed
-	failedAt int64         // the first of the failures in a row
+	backoff  backoff.Delay[time.Duration] // 0 unless the latest shipment failed
+	failedAt int64                        // the first of the failures in a row
 	retryAt  int64
 	reported bool
 }
@@ -51,7 +52,7 @@ func (q *queue) lettersDueLocked() int64 {
 	switch {
 	case q.core == nil || q.letters.sending || !q.core.HasLetters():
 		return share.Never
-	case q.letters.backoff > 0:
+	case q.letters.backoff.Last() > 0:
 		return q.letters.retryAt
 	}
 	return q.now()
@@ -107,11 +108,10 @@ func (s *shipment) finish(n int, err error) {
 		*l = letterState{}
 		return
 	}
-	if l.backoff == 0 {
+	if l.backoff.Last() == 0 {
 		l.failedAt = now
 	}
-	l.backoff = min(max(2*l.backoff, minBackoff), maxLetterBackoff)
-	l.sending, l.retryAt = false, now+l.backoff.Milliseconds()
+	l.sending, l.retryAt = false, now+l.backoff.Next(minBackoff, maxLetterBackoff).Milliseconds()
 	// Nothing else would tell a partition without members that its group was reset or deleted.
 	q.wantsLoad = q.wantsLoad || now-q.verifiedAt > verifyAfterMs
 	if _, lasting := errors.AsType[unusableError](err); q.leads() && (lasting || now-l.failedAt >= reportAfterMs) {

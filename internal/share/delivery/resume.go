@@ -3,7 +3,9 @@ package delivery
 import (
 	"slices"
 	"sync"
+	"time"
 
+	"weir/internal/base/backoff"
 	"weir/internal/base/clock"
 	"weir/internal/coordinator/sharestate"
 	"weir/internal/metadata/image"
@@ -38,8 +40,9 @@ func (*Manager) LeadsNot(*partition.Replica) {}
 // resume runs until the store has responded for every partition that this broker has begun to lead.
 func (m *Manager) resume() {
 	pending := map[string][]*partition.Replica{}
-	for pause := minBackoff; m.ctx.Err() == nil; pause = min(2*pause, maxBackoff) {
-		clock.Sleep(m.ctx, m.o.Clock, pause) // leaderships come in bursts
+	var pause backoff.Delay[time.Duration]
+	for m.ctx.Err() == nil {
+		clock.Sleep(m.ctx, m.o.Clock, pause.Next(minBackoff, maxBackoff)) // leaderships come in bursts
 		img := m.o.Image()
 		gained, running := m.resumer.take(img, len(pending) > 0)
 		if !running {

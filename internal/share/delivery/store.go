@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/base/backoff"
 	"weir/internal/base/clock"
 	"weir/internal/base/escape"
 	"weir/internal/base/notice"
@@ -33,14 +34,14 @@ func (q *queue) run() {
 	}
 	var alarm *clock.Alarm
 	var due <-chan struct{}
-	for backoff := minBackoff; ; {
+	var pause backoff.Delay[time.Duration]
+	for {
 		q.settings.refresh(q.m, q.key.Group)
 		if loaded, stored := q.load(), q.store(); q.leads() && (!loaded || !stored) {
-			clock.Sleep(q.ctx, c, backoff)
-			backoff = min(2*backoff, maxBackoff)
+			clock.Sleep(q.ctx, c, pause.Next(minBackoff, maxBackoff))
 			continue
 		}
-		backoff = minBackoff
+		pause.Reset()
 		q.sendLetters()
 		at, moved, end := q.rest()
 		if end {

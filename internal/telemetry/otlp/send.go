@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"weir/internal/base/backoff"
 	"weir/internal/base/clock"
 )
 
@@ -45,16 +46,17 @@ func refusesContent(err error) bool {
 
 // send posts a body, with retries, and returns how many of its data points the collector rejected.
 func (e *Exporter) send(body []byte) (rejected int64, err error) {
-	for attempt, backoff := 1, firstBackoff; e.ctx.Err() == nil; attempt, backoff = attempt+1, 2*backoff {
+	least, pause := firstBackoff, backoff.Delay[time.Duration]{}
+	for attempt := 1; e.ctx.Err() == nil; attempt++ {
 		rejected, err = e.post(body)
 		status, refused := errors.AsType[*statusError](err)
 		if err == nil || attempt == attempts || refused && !status.retriable() {
 			return rejected, err
 		}
 		if refused {
-			backoff = max(backoff, status.retryAfter)
+			least = max(least, status.retryAfter)
 		}
-		clock.Sleep(e.ctx, e.o.Clock, min(backoff, maxBackoff))
+		clock.Sleep(e.ctx, e.o.Clock, pause.Next(least, maxBackoff))
 	}
 	return 0, errClosed
 }

@@ -246,12 +246,12 @@ func (s *Step) Finish(c *Change) *Error {
 	s.Soft.change = nil
 	failure := c.Failure()
 	if failure == nil {
-		s.Soft.backoff = 0
+		s.Soft.backoff.Reset()
 	} else {
-		s.Soft.backoff = min(max(2*s.Soft.backoff, firstBackoff), s.Config.InitializeRetry)
+		s.Soft.backoff.Next(firstBackoff, s.Config.InitializeRetry)
 		s.note("the share coordinator did not change its state: %v", failure)
 	}
-	s.Soft.retryAt = s.Now.Add(s.Soft.backoff)
+	s.Soft.retryAt = s.Now.Add(s.Soft.backoff.Last())
 	if c.deleteGroup && failure == nil {
 		s.writeTombstones()
 		return nil

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/base/backoff"
 	"weir/internal/base/notice"
 	"weir/internal/coordinator/deadline"
 	"weir/internal/coordinator/group/consumer"
@@ -41,7 +42,7 @@ type Soft struct {
 	uninitialized bool   // that look found partitions without share state
 	change        *Change
 	retryAt       time.Time // no initialization starts before
-	backoff       time.Duration
+	backoff       backoff.Delay[time.Duration]
 
 	restoredLosses int64 // see restoreState
 }

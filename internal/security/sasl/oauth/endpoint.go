@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/base/backoff"
 	"weir/internal/base/clock"
 	"weir/internal/base/textfile"
 	"weir/internal/security/bounded"
@@ -60,14 +61,15 @@ type temporaryError struct{ error }
 
 func (e temporaryError) Unwrap() error { return e.error }
 
-func (e Endpoint) nextBackoff(last time.Duration) time.Duration {
-	return max(min(max(2*last, e.Backoff), e.MaxBackoff), time.Millisecond)
+func (e Endpoint) nextBackoff(d *backoff.Delay[time.Duration]) time.Duration {
+	return d.Next(max(e.Backoff, time.Millisecond), max(e.MaxBackoff, time.Millisecond))
 }
 
 func (e Endpoint) retry(ctx context.Context, attempt func() error) error {
 	deadline := e.Clock.Now().Add(e.MaxBackoff)
-	for pause := e.nextBackoff(0); ; pause = e.nextBackoff(pause) {
-		err := attempt()
+	var delay backoff.Delay[time.Duration]
+	for {
+		pause, err := e.nextBackoff(&delay), attempt()
 		if !errors.As(err, new(temporaryError)) || e.Clock.Now().Add(pause).After(deadline) {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
+	"weir/internal/base/backoff"
 	"weir/internal/base/escape"
 )
 
@@ -36,10 +37,10 @@ type KeySet struct {
 
 	mu        sync.Mutex
 	keys      []jose.JSONWebKey
-	attempted time.Time     // when the last load ended
-	warned    time.Time     // when a failure was last logged
-	backoff   time.Duration // zero if the last load succeeded
-	loading   chan struct{} // closed when the running reload ends; nil if none runs
+	attempted time.Time                    // when the last load ended
+	warned    time.Time                    // when a failure was last logged
+	backoff   backoff.Delay[time.Duration] // zero if the last load succeeded
+	loading   chan struct{}                // closed when the running reload ends; nil if none runs
 }
 
 // LoadKeySet reads the keys at an endpoint. They are read again when they are older than refresh, or lack a token's key id.
@@ -100,7 +101,7 @@ func (k *KeySet) Poll(ctx context.Context) {
 
 // due reports whether interval has passed since the last load, or the backoff if that failed. The caller holds mu.
 func (k *KeySet) due(interval time.Duration) bool {
-	return k.endpoint.Clock.Now().Sub(k.attempted) >= cmp.Or(k.backoff, interval)
+	return k.endpoint.Clock.Now().Sub(k.attempted) >= cmp.Or(k.backoff.Last(), interval)
 }
 
 // reloadIfDue returns the reload that a login should wait for, or nil.
@@ -115,7 +116,7 @@ func (k *KeySet) reloadIfDue(ctx context.Context, id string) <-chan struct{} {
 		return nil
 	}
 	done := k.startReload(context.WithoutCancel(ctx)) // the endpoint's timeout ends it
-	if known && k.backoff > 0 {
+	if known && k.backoff.Last() > 0 {
 		return nil // an outage of the provider must not slow logins down
 	}
 	return done
@@ -137,16 +138,17 @@ func (k *KeySet) reload(ctx context.Context) {
 	k.attempted = k.endpoint.Clock.Now()
 	switch {
 	case err == nil:
-		if k.backoff > 0 {
+		if k.backoff.Last() > 0 {
 			k.logger.Info("reloaded the OAuth key set after a failure")
 		}
-		k.keys, k.backoff = keys, 0
+		k.keys = keys
+		k.backoff.Reset()
 	case ctx.Err() == nil:
-		if k.backoff == 0 || k.attempted.Sub(k.warned) >= warningInterval {
+		if k.backoff.Last() == 0 || k.attempted.Sub(k.warned) >= warningInterval {
 			k.warned = k.attempted
 			k.logger.Warn("cannot reload the OAuth key set; keeping the old keys", "err", err)
 		}
-		k.backoff = k.endpoint.nextBackoff(k.backoff)
+		k.endpoint.nextBackoff(&k.backoff)
 	}
 	close(k.loading)
 	k.loading = nil
