@@ -46,12 +46,5 @@ func nearRacks(s *config.Static) (bool, error) {
 // createdTopics is the form of topics that this broker creates for its clients:
 // what its own file says, else what the active controller's says.
 func createdTopics(s *config.Static) NewTopic {
-	t := NewTopic{Partitions: -1, Replicas: -1}
-	if _, set := s.Raw("num.partitions"); set {
-		t.Partitions = s.Int("num.partitions")
-	}
-	if _, set := s.Raw("default.replication.factor"); set {
-		t.Replicas = int16(s.Int("default.replication.factor"))
-	}
-	return t
+	return NewTopic{Partitions: s.FixedOr("num.partitions", -1), Replicas: int16(s.FixedOr("default.replication.factor", -1))}
 }

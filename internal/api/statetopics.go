@@ -13,7 +13,7 @@ import (
 func offsetsTopic(s *config.Static) InternalTopic {
 	return InternalTopic{
 		Name: groups.OffsetsTopic, Partitions: s.Int("offsets.topic.num.partitions"),
-		Replicas: explicitReplicas(s, "offsets.topic.replication.factor"),
+		Replicas: int16(s.FixedOr("offsets.topic.replication.factor", 0)),
 		Configs: map[string]string{
 			"cleanup.policy": "compact", "compression.type": "producer",
 			"segment.bytes": strconv.Itoa(int(s.Int("offsets.topic.segment.bytes"))),
@@ -25,7 +25,7 @@ func offsetsTopic(s *config.Static) InternalTopic {
 func txnTopic(s *config.Static) InternalTopic {
 	return InternalTopic{
 		Name: txns.Topic, Partitions: s.Int("transaction.state.log.num.partitions"),
-		Replicas: explicitReplicas(s, "transaction.state.log.replication.factor"),
+		Replicas: int16(s.FixedOr("transaction.state.log.replication.factor", 0)),
 		Configs: map[string]string{
 			"cleanup.policy": "compact", "compression.type": "uncompressed", "unclean.leader.election.enable": "false",
 			"min.insync.replicas": strconv.Itoa(int(s.Int("transaction.state.log.min.isr"))),
@@ -38,7 +38,7 @@ func txnTopic(s *config.Static) InternalTopic {
 func ShareStateTopic(s *config.Static) InternalTopic {
 	t := InternalTopic{
 		Name: sharestore.Topic, Partitions: s.Int("share.coordinator.state.topic.num.partitions"),
-		Replicas: explicitReplicas(s, "share.coordinator.state.topic.replication.factor"),
+		Replicas: int16(s.FixedOr("share.coordinator.state.topic.replication.factor", 0)),
 		Configs: map[string]string{
 			"cleanup.policy": "delete", "compression.type": "producer", "retention.ms": "-1",
 			"min.insync.replicas": strconv.Itoa(int(s.Int("share.coordinator.state.topic.min.isr"))),
@@ -49,12 +49,4 @@ func ShareStateTopic(s *config.Static) InternalTopic {
 		t.Configs["retention.bytes"] = "-1"
 	}
 	return t
-}
-
-// explicitReplicas returns the replication factor under key, or 0 if the configuration leaves it at its default.
-func explicitReplicas(s *config.Static, key string) int16 {
-	if _, set := s.Raw(key); !set {
-		return 0
-	}
-	return int16(s.Int(key))
 }

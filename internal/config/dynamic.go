@@ -199,7 +199,7 @@ func (e *Effective) checkThreads(next *Effective) string {
 		was, want := e.Int(key), next.Int(key)
 		var how string
 		switch {
-		case key == keyFetchers && (!e.showsFetchers() || !next.showsFetchers()):
+		case key == keyFetchers && (e.Automatic(key) || next.Automatic(key)):
 			continue
 		case want > 2*was:
 			how = fmt.Sprintf("value should not be greater than double the current value %d", was)

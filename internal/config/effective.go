@@ -70,12 +70,6 @@ func (e *Effective) Value(key string) (string, bool) {
 	return v.text, true
 }
 
-// IsSet reports whether the file or a dynamic config gives a broker key under this name, even with its default value.
-func (e *Effective) IsSet(key string) bool {
-	_, ok := e.current[key]
-	return ok
-}
-
 // topicValue returns what the broker's configuration says about a topic key: the value of its first synonym that has
 // one, in the topic key's unit; the key's own default when there is no synonym. "" with a list means the empty list.
 func (r resolved) topicValue(key string) string {

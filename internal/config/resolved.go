@@ -11,12 +11,13 @@ import (
 // resolved holds the checked value of every broker key, defaults included. The getters are map lookups; asking for a
 // key that is not in the table, or for another type than the key has, is a bug and panics.
 type resolved struct {
-	values map[string]value
+	values    map[string]value
+	automatic map[string]bool
 }
 
 // resolve parses what set says about each key; a value that does not parse counts as not set (it was refused before).
 func resolve(set func(key string) (string, bool)) resolved {
-	r := resolved{values: maps.Clone(builtIn().values)}
+	r := resolved{values: maps.Clone(builtIn().values), automatic: resolveAutomatic(set)}
 	for _, k := range Keys(ScopeBroker) {
 		if raw, ok := set(k.Name); ok {
 			if parsed, f := k.parse(raw); f == nil || f.repeated != "" {

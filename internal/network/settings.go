@@ -18,7 +18,8 @@ func BudgetOf(s *config.Static) int64 {
 func (o Options) WithSettings(c *config.Effective) Options {
 	o.Limits, o.IdleTimeout = limitsOf(c), c.Millis("connections.max.idle.ms")
 	o.MaxRequestBytes, o.QueuedMaxBytes = c.Int("socket.request.max.bytes"), c.Long("queued.max.request.bytes")
-	o.SendBuffer, o.ReceiveBuffer = socketBuffer(c, "socket.send.buffer.bytes"), socketBuffer(c, "socket.receive.buffer.bytes")
+	// 0 leaves a buffer to the kernel. Kafka's default of 100 KiB would turn its tuning off, which slows distant clients.
+	o.SendBuffer, o.ReceiveBuffer = int(c.FixedOr("socket.send.buffer.bytes", 0)), int(c.FixedOr("socket.receive.buffer.bytes", 0))
 	return o
 }
 
@@ -48,13 +49,4 @@ func limitsOf(c *config.Effective) Limits {
 		MaxConnections: int(c.Int("max.connections")), MaxConnectionsPerIP: int(c.Int("max.connections.per.ip")),
 		PerIPOverrides: c.ConnectionOverrides(), MaxCreationRate: int(c.Int("max.connection.creation.rate")),
 	}
-}
-
-// socketBuffer is the size that somebody has set for a buffer of sockets, or 0, which leaves it to the kernel. Kafka's default
-// of 100 KiB would turn the kernel's tuning off: large requests then take many reads, and distant clients are slow.
-func socketBuffer(c *config.Effective, key string) int {
-	if !c.IsSet(key) {
-		return 0
-	}
-	return int(c.Int(key))
 }

@@ -141,7 +141,7 @@ func (f *fetchers) resize() {
 	defer f.mu.Unlock()
 	settings := f.m.effective.Load()
 	// An operator who sets the number of connections, or the size of their responses, has bounded their memory.
-	n, mayGrow := int(settings.Int("num.replica.fetchers")), !settings.IsSet("num.replica.fetchers") && f.m.o.Fetch.MaxBytesGrows
+	n, mayGrow := int(settings.Int("num.replica.fetchers")), settings.Automatic("num.replica.fetchers") && f.m.o.Fetch.MaxBytesGrows
 	if mayGrow {
 		n = defaultSlots(f.m.o.Cores, f.m.image.Load().NumBrokers())
 	}

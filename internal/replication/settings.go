@@ -17,10 +17,8 @@ func (o Options) WithSettings(s *config.Static) Options {
 
 // fetchSettings are those of followers.
 func fetchSettings(s *config.Static) FetchSettings {
-	_, maxBytesSet := s.Raw("replica.fetch.response.max.bytes")
-	_, partitionMaxSet := s.Raw("replica.fetch.max.bytes")
 	return FetchSettings{
-		MaxBytesGrows: !maxBytesSet, PartitionMaxGrows: !partitionMaxSet,
+		MaxBytesGrows: s.Automatic("replica.fetch.response.max.bytes"), PartitionMaxGrows: s.Automatic("replica.fetch.max.bytes"),
 		Fetchers: int(s.Int("num.replica.fetchers")), MaxWait: s.Millis("replica.fetch.wait.max.ms"),
 		MinBytes: s.Int("replica.fetch.min.bytes"), MaxBytes: s.Int("replica.fetch.response.max.bytes"), PartitionMax: s.Int("replica.fetch.max.bytes"),
 		Backoff: s.Millis("replica.fetch.backoff.ms"), Timeout: s.Millis("replica.socket.timeout.ms"),

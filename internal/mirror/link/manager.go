@@ -52,9 +52,7 @@ type Options struct {
 
 // WithSettings returns o with the values from a broker's file.
 func (o Options) WithSettings(s *config.Static) Options {
-	if _, set := s.Raw("default.replication.factor"); set {
-		o.ReplicationFactor = int16(s.Int("default.replication.factor"))
-	}
+	o.ReplicationFactor = int16(s.FixedOr("default.replication.factor", 0))
 	o.OpenWithoutACLs = s.AllowIfNoACL()
 	return o
 }

@@ -15,7 +15,7 @@ func (o Options) WithSettings(s *config.Static) Options {
 
 func diskTimeout(s *config.Static) time.Duration {
 	const key = "weir.disk.timeout.ms"
-	if _, set := s.Raw(key); !set && !s.FastDetection(key) {
+	if s.Automatic(key) && !s.FastDetection(key) {
 		return 0
 	}
 	return s.Millis(key)

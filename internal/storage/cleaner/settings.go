@@ -21,7 +21,7 @@ func ConfigOf(e *config.Effective, cores int) Config {
 	}
 	if n := e.Cleaners(cores); n != c.Threads {
 		c.Threads, c.DedupeBytes = n, c.DedupeBytes*int64(n)
-		if !e.IsSet("log.cleaner.io.buffer.size") {
+		if e.Automatic("log.cleaner.io.buffer.size") {
 			c.IOBufferBytes *= n
 		}
 	}
