@@ -123,9 +123,9 @@ func (s *sim) show(r *Record) string {
 		}
 		return text
 	case r.Offset.Value == nil:
-		return fmt.Sprintf("offset %v: gone", r.Offset.Key)
+		return fmt.Sprintf("offset %s %v: gone", r.Offset.Key.Group, r.Offset.Key.TopicPartition)
 	}
-	return fmt.Sprintf("offset %v: %d %q", r.Offset.Key, r.Offset.Value.Offset, r.Offset.Value.Metadata)
+	return fmt.Sprintf("offset %s %v: %d %q", r.Offset.Key.Group, r.Offset.Key.TopicPartition, r.Offset.Value.Offset, r.Offset.Value.Metadata)
 }
 
 func opt(s *string) string {
