@@ -8,6 +8,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/partition"
+	"weir/internal/storage"
 )
 
 // Images gives the cluster as committed and seen by this node.
@@ -21,6 +22,8 @@ type Images interface {
 // *replication.NotHostedError and *replication.OfflineError.
 type Replicas interface {
 	Replica(topic uuid.UUID, partition int32) (*partition.Replica, error)
+	// DamagedReach measures a log that damage has closed; see replication.Manager.
+	DamagedReach(topic uuid.UUID, partition, leaderEpoch int32) (storage.Reach, bool)
 }
 
 // Controller carries a request to the active controller, on this node or

@@ -11,7 +11,7 @@ func (n *Node) ControllerTable() *Table {
 		versions,
 		envelope,
 		&DescribeCluster{Images: n.Images, ClusterID: n.ClusterID, Leader: n.Leader, Controllers: true},
-		&DescribeConfigs{Images: n.Images, Configs: n.Configs, NodeID: n.NodeID, Loggers: n.Loggers, Obstacles: n.FindObstacles},
+		&DescribeConfigs{Images: n.Images, Configs: n.Configs, NodeID: n.NodeID, Loggers: n.Loggers, Reports: n.ControllerReports},
 		&DescribeQuorum{Quorum: n.Quorum},
 		&MetadataFetch{Raft: n.Raft, ClusterID: n.ClusterID},
 	}

@@ -4,21 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/clockguard"
-	"weir/internal/base/limit"
-	"weir/internal/base/notice"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/network"
-	"weir/internal/protocol/logend"
 	"weir/internal/protocol/wire"
-	"weir/internal/tier"
 )
 
 // Configs gives the broker's configuration as it is now, dynamic values included.
@@ -31,16 +27,11 @@ type Configs interface {
 //	v1  sources and synonyms (KIP-226)
 //	v3  types and documentation (KIP-569); v4 flexible
 type DescribeConfigs struct {
-	Images     Images
-	Configs    Configs
-	Loggers    Loggers
-	NodeID     int32
-	ClockGuard *clockguard.Guard // may be nil
-	Limits     *limit.Set        // may be nil
-	Notices    *notice.Journal   // may be nil
-	Tiers      RemoteReporter    // may be nil
-	Mirrors    MirrorReporter    // may be nil
-	Obstacles  ObstacleFinder    // may be nil
+	Images  Images
+	Configs Configs
+	Loggers Loggers
+	NodeID  int32
+	Reports []Report
 }
 
 // Key is DescribeConfigs.
@@ -51,9 +42,8 @@ func (h *DescribeConfigs) Handle(ctx context.Context, c *Call, r kmsg.Request) w
 	req := as[*kmsg.DescribeConfigsRequest](r)
 	res := responseTo[*kmsg.DescribeConfigsResponse](r)
 	img, eff := h.Images.Image(), h.Configs.Effective()
-	broker := brokerEntries{own: sync.OnceValue(eff.DescribeBroker), defaults: sync.OnceValue(eff.DescribeClusterDefault), call: c}
-	broker.remote = sync.OnceValue(h.remoteUsageByTopic)
-	broker.obstacles = sync.OnceValue(func() []logend.Obstacle { return h.Obstacles(ctx) })
+	broker := brokerEntries{own: sync.OnceValue(eff.DescribeBroker), defaults: sync.OnceValue(eff.DescribeClusterDefault)}
+	broker.reports = bindReports(ctx, c, h.Reports)
 	for i := range req.Resources {
 		q := &req.Resources[i]
 		row := kmsg.NewDescribeConfigsResponseResource()
@@ -84,9 +74,7 @@ func (h *DescribeConfigs) Handle(ctx context.Context, c *Call, r kmsg.Request) w
 // brokerEntries builds the hundreds of broker keys once, however often a request names the broker.
 type brokerEntries struct {
 	own, defaults func() []config.Entry
-	remote        func() map[string][]tier.Usage
-	obstacles     func() []logend.Obstacle
-	call          *Call
+	reports       requestReports
 }
 
 // refuseConfigs responds to a request for which there is not enough memory.
@@ -115,11 +103,8 @@ func (h *DescribeConfigs) entries(img *image.Image, broker brokerEntries, q *kms
 		if !ok {
 			return nil, kerr.UnknownTopicOrPartition
 		}
-		entries, err := h.withMirror(eff.DescribeTopic(img.Configs(image.ResourceTopic, q.ResourceName)), q.ConfigNames, img.Mirrors(), t.ID)
-		if err != nil {
-			return nil, err
-		}
-		return withRemoteUsage(entries, q.ConfigNames, func() []tier.Usage { return broker.remote()[q.ResourceName] })
+		entries := eff.DescribeTopic(img.Configs(image.ResourceTopic, q.ResourceName))
+		return appendReports(entries, append(mirrorSummary(img, t), broker.reports.topic...), q.ConfigNames, t)
 	case kmsg.ConfigResourceTypeBroker:
 		if q.ResourceName == "" {
 			return broker.defaults(), nil
@@ -131,14 +116,7 @@ func (h *DescribeConfigs) entries(img *image.Image, broker brokerEntries, q *kms
 		if int32(id) != h.NodeID {
 			return nil, refuse(kerr.InvalidRequest, fmt.Sprintf("Unexpected broker id, expected %d or empty string, but received %s", h.NodeID, q.ResourceName))
 		}
-		entries, err := h.withLinkStatus(withDetectionKey(eff, broker.own(), q.ConfigNames), q.ConfigNames)
-		if err != nil {
-			return nil, err
-		}
-		if entries, err = h.withObstacles(entries, q.ConfigNames, broker.obstacles); err != nil {
-			return nil, err
-		}
-		return h.withReports(broker.call, entries, q.ConfigNames)
+		return appendReports(withDetectionKey(eff, broker.own(), q.ConfigNames), broker.reports.broker, q.ConfigNames, nil)
 	case kmsg.ConfigResourceTypeGroupConfig:
 		if q.ResourceName == "" {
 			return nil, refuse(kerr.InvalidRequest, "Group name must not be empty")
@@ -173,4 +151,15 @@ func configRow(req *kmsg.DescribeConfigsRequest, e config.Entry) kmsg.DescribeCo
 		}
 	}
 	return row
+}
+
+// withDetectionKey adds the default of the key by which other nodes recognize fast failure detection, if it is requested
+// by name. A full listing shows Weir's own keys only where they are set.
+func withDetectionKey(eff *config.Effective, entries []config.Entry, names []string) []config.Entry {
+	isKey := func(e config.Entry) bool { return e.Name == config.KeyFastDetection }
+	if !slices.Contains(names, config.KeyFastDetection) || slices.ContainsFunc(entries, isKey) {
+		return entries
+	}
+	entry, _ := eff.Describe(config.KeyFastDetection)
+	return append(slices.Clip(entries), entry)
 }

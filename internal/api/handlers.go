@@ -8,10 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
-	"weir/internal/base/clockguard"
-	"weir/internal/base/limit"
 	"weir/internal/base/loggers"
-	"weir/internal/base/notice"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/quota/clients"
@@ -31,23 +28,18 @@ type Node struct {
 	CatchUp    func(context.Context) error // see Forward
 	// Here is the controller of this node alone, and Raft its replica of the
 	// metadata log: for controller listeners, nil without the controller role.
-	Here       Controller
-	Raft       Raft
-	Quorum     Quorum
-	Leader     func() int32 // of the quorum, -1 when unknown
-	LogDirs    LogDirs
-	Epoch      func() int64 // registered broker epoch
-	Supported  []image.FeatureRange
-	KRaft      func() int16 // level of kraft.version
-	Clock      clock.Clock
-	ClockGuard *clockguard.Guard // may be nil
-	Limits     *limit.Set        // may be nil
-	Notices    *notice.Journal   // may be nil
-	Tiers      RemoteReporter
-	Mirrors    MirrorReporter // may be nil
-	Buffers    *batch.Pool
-	Logger     *slog.Logger
-	Loggers    Loggers // whose levels clients may change
+	Here      Controller
+	Raft      Raft
+	Quorum    Quorum
+	Leader    func() int32 // of the quorum, -1 when unknown
+	LogDirs   LogDirs
+	Epoch     func() int64 // registered broker epoch
+	Supported []image.FeatureRange
+	KRaft     func() int16 // level of kraft.version
+	Clock     clock.Clock
+	Buffers   *batch.Pool
+	Logger    *slog.Logger
+	Loggers   Loggers // whose levels clients may change
 
 	// Authorizer is nil if none is configured: then everything is allowed.
 	Authorizer Authorizer
@@ -94,8 +86,8 @@ type Node struct {
 	MaxPartitions    int32                    // max.request.partition.size.limit
 	Unstable         bool                     // unstable.api.versions.enable
 
-	// FindObstacles serves the controller listeners, and CollectObstacles the others. Both may be nil.
-	FindObstacles, CollectObstacles ObstacleFinder
+	// ControllerReports are served on the controller listeners, and Reports on the others.
+	Reports, ControllerReports []Report
 }
 
 // BrokerTable is what the listeners for clients serve.
@@ -122,10 +114,7 @@ func (n *Node) BrokerTable() *Table {
 		&OffsetForLeaderEpoch{Images: n.Images, Replicas: n.Replicas},
 		&DeleteRecords{Images: n.Images, Replicas: n.Replicas, Clock: n.Clock},
 		&DescribeProducers{Images: n.Images, Replicas: n.Replicas},
-		&DescribeConfigs{
-			Images: n.Images, Configs: n.Configs, NodeID: n.NodeID, Loggers: n.Loggers, ClockGuard: n.ClockGuard, Limits: n.Limits, Notices: n.Notices,
-			Tiers: n.Tiers, Mirrors: n.Mirrors, Obstacles: n.CollectObstacles,
-		},
+		&DescribeConfigs{Images: n.Images, Configs: n.Configs, NodeID: n.NodeID, Loggers: n.Loggers, Reports: n.Reports},
 		&ListConfigResources{Images: n.Images},
 		&GetTelemetrySubscriptions{n.Telemetry},
 		&PushTelemetry{n.Telemetry},

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
-	"weir/internal/protocol/uuid"
 	"weir/internal/protocol/wire"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
@@ -36,11 +35,6 @@ type ListOffsets struct {
 	// Remote is nil without tiered storage, and Clock is then not needed.
 	Remote *reader.Reader
 	Clock  clock.Clock
-}
-
-// DamagedLogs is implemented by Replicas that can measure the logs which they have closed; see replication.Manager.
-type DamagedLogs interface {
-	DamagedReach(topic uuid.UUID, partition, leaderEpoch int32) (storage.Reach, bool)
 }
 
 // parallelLookups is how many partitions of one request wait for the store at a time.
@@ -141,9 +135,8 @@ func (l *ListOffsets) addDamagedReach(
 	if rp.ErrorCode == 0 || req.ReplicaID != debuggingReplica || q.Timestamp != tsLatest {
 		return
 	}
-	logs, measures := l.Replicas.(DamagedLogs)
-	if t, ok := l.Images.Image().Topic(topic); ok && measures {
-		if reach, known := logs.DamagedReach(t.ID, q.Partition, q.CurrentLeaderEpoch); known {
+	if t, ok := l.Images.Image().Topic(topic); ok {
+		if reach, known := l.Replicas.DamagedReach(t.ID, q.Partition, q.CurrentLeaderEpoch); known {
 			rp.ErrorCode, rp.Offset, rp.LeaderEpoch = kerr.KafkaStorageError.Code, reach.Offset, reach.Epoch
 		}
 	}

@@ -10,40 +10,15 @@ import (
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
-	"weir/internal/protocol/uuid"
 )
 
-// MirrorReporter describes what a broker does for mirrors.
-type MirrorReporter interface {
-	// MirrorStatus returns the partitions of a mirror topic that the broker leads.
-	MirrorStatus(topic uuid.UUID) []mirror.Status
-	// LinkStatus returns the links that the broker runs.
-	LinkStatus() []mirror.LinkStatus
-}
-
-// withMirror adds a topic's state and the status of its partitions to its entries if the request names them.
-func (h *DescribeConfigs) withMirror(entries []config.Entry, names []string, set mirror.Set, topic uuid.UUID) ([]config.Entry, error) {
-	if summary := set.Summary(topic); summary != nil && slices.Contains(names, mirror.StateKey) {
-		entry, err := jsonEntry(mirror.StateKey, "The link and the state of this mirror.", summary)
-		if err != nil {
-			return nil, err
-		}
-		entries = append(entries, entry)
+// mirrorSummary returns the report of a topic's link and state, if it has any. Every node knows them from the metadata.
+func mirrorSummary(img *image.Image, t *image.Topic) []reportReader {
+	summary := img.Mirrors().Summary(t.ID)
+	if summary == nil {
+		return nil
 	}
-	if h.Mirrors == nil || !slices.Contains(names, mirror.StatusKey) {
-		return entries, nil
-	}
-	entry, err := jsonEntry(mirror.StatusKey, "How the partitions that this broker leads are mirrored.", h.Mirrors.MirrorStatus(topic))
-	return append(entries, entry), err
-}
-
-// withLinkStatus adds the status of a broker's links to its entries if the request names it.
-func (h *DescribeConfigs) withLinkStatus(entries []config.Entry, names []string) ([]config.Entry, error) {
-	if h.Mirrors == nil || !slices.Contains(names, mirror.StatusKey) {
-		return entries, nil
-	}
-	entry, err := jsonEntry(mirror.StatusKey, "The mirror links that this broker runs.", h.Mirrors.LinkStatus())
-	return append(slices.Clip(entries), entry), err
+	return []reportReader{{mirror.StateKey, "The link and the state of this mirror.", func(*image.Topic) (any, error) { return summary, nil }}}
 }
 
 // mirrorState returns the rows that mirror.StateKey stands for, if the request names it.

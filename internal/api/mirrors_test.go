@@ -43,17 +43,14 @@ func mirrorEditRequest(edits ...mirror.Edit) kmsg.Request {
 	return &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
 }
 
-type oneMirrorStatus struct{}
-
-func (oneMirrorStatus) MirrorStatus(id uuid.UUID) []mirror.Status {
-	return []mirror.Status{{TopicID: id}}
-}
-
-func (oneMirrorStatus) LinkStatus() []mirror.LinkStatus { return []mirror.LinkStatus{{Link: "east"}} }
-
 func TestMirrorsAreDescribedByNameAndWithoutCredentials(t *testing.T) {
 	r := newSecuredRig(t)
-	r.node.Mirrors = oneMirrorStatus{}
+	r.node.Reports = []Report{
+		{Key: mirror.StatusKey, Broker: func(context.Context, *Call) (any, error) { return []mirror.LinkStatus{{Link: "east"}}, nil }},
+		{Key: mirror.StatusKey, Topics: func() func(*image.Topic) any {
+			return func(t *image.Topic) any { return []mirror.Status{{TopicID: t.ID}} }
+		}},
+	}
 	link := r.linkEdits("")
 	r.storeMirrorEdits(append(link, rigMirrorEdits(mirror.Paused)...)...)
 	describe := func(kind kmsg.ConfigResourceType, name string, keys ...string) map[string]string {

@@ -45,18 +45,18 @@ func TestGroupRefusalsBecomeNotices(t *testing.T) {
 
 func TestNoticesShowOnlyWhatTheClientMayDescribe(t *testing.T) {
 	r := newSecuredRig(t)
-	h := &DescribeConfigs{Notices: notice.NewJournal(r.clock.Now)}
-	logger := h.Notices.Attach(slog.New(slog.DiscardHandler))
+	journal := notice.NewJournal(r.clock.Now)
+	logger := journal.Attach(slog.New(slog.DiscardHandler))
 	for _, kind := range notice.Kinds() {
 		notice.Report(logger, kind, hiddenName)
 	}
 	notice.Report(logger, notice.GroupCommitRefused, "g", "topic", hiddenName)
 	r.grants.allow("ann", "DESCRIBE_CONFIGS CLUSTER", "DESCRIBE GROUP g")
-	got := h.visibleNotices(r.callAs("ann", kmsg.DescribeConfigs.Request()))
+	got := r.callAs("ann", kmsg.DescribeConfigs.Request()).VisibleNotices(journal)
 	if len(got) != 1 || got[0].Subject != "g" || len(got[0].Details) != 0 {
 		t.Errorf("ann sees %+v", got)
 	}
-	if got, all := h.visibleNotices(r.callAs("root", kmsg.DescribeConfigs.Request())), h.Notices.Notices(); len(got) != len(all) {
+	if got, all := r.callAs("root", kmsg.DescribeConfigs.Request()).VisibleNotices(journal), journal.Notices(); len(got) != len(all) {
 		t.Errorf("root sees %d of %d", len(got), len(all))
 	}
 }

@@ -4,88 +4,77 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/clockguard"
-	"weir/internal/base/limit"
 	"weir/internal/base/notice"
 	"weir/internal/config"
-	"weir/internal/protocol/logend"
-	"weir/internal/storage/salvage"
+	"weir/internal/metadata/image"
 )
 
-// logReporter is what the Configs of a node with replicas can do besides.
-type logReporter interface {
-	Truncations() (salvage.Report, error)
-	Damage() (salvage.DamageReport, error)
+// Report is a read-only key of DescribeConfigs through which a part of the node shows its state to weir doctor and other tools.
+// Only a request that names the key gets it. A string is sent as it is, and any other value as JSON.
+type Report struct {
+	Key, Doc string
+	// Broker reads a report about the node. It is called at most once per request, because it may take seconds.
+	Broker func(context.Context, *Call) (any, error)
+	// Topics is set instead for a report about topics. It is called at most once per request, and its result for each topic.
+	Topics func() func(*image.Topic) any
 }
 
-// withReports adds the reports that weir doctor reads to a broker's entries if the request names them.
-func (h *DescribeConfigs) withReports(c *Call, entries []config.Entry, names []string) ([]config.Entry, error) {
-	reporter, ok := h.Configs.(logReporter)
-	if !ok {
-		return entries, nil
+// requestReports reads the reports for one request.
+type requestReports struct{ broker, topic []reportReader }
+
+type reportReader struct {
+	key, doc string
+	read     func(*image.Topic) (any, error)
+}
+
+func bindReports(ctx context.Context, c *Call, table []Report) (bound requestReports) {
+	for _, r := range table {
+		if r.Topics != nil {
+			once := sync.OnceValue(r.Topics)
+			bound.topic = append(bound.topic, reportReader{r.Key, r.Doc, func(t *image.Topic) (any, error) { return once()(t), nil }})
+		} else {
+			once := sync.OnceValues(func() (any, error) { return r.Broker(ctx, c) })
+			bound.broker = append(bound.broker, reportReader{r.Key, r.Doc, func(*image.Topic) (any, error) { return once() }})
+		}
 	}
-	for _, r := range []struct {
-		key, doc string
-		report   func() (any, error)
-	}{
-		{
-			salvage.ReportKey, "Records that this broker truncated as a follower, and where their copies are.",
-			func() (any, error) { return reporter.Truncations() },
-		},
-		{salvage.DamageKey, "Damage that this broker has found in its logs.", func() (any, error) { return reporter.Damage() }},
-		{clockguard.ReportKey, "This broker's wall clock, and whether it deletes by it.", h.clockReport},
-		{limit.ReportKey, "The limits that clients have filled on this broker.", func() (any, error) { return h.Limits.Pressures(), nil }},
-		{notice.ReportKey, "What has recently held up clients or removed data on this broker.", func() (any, error) { return h.visibleNotices(c), nil }},
-	} {
+	return bound
+}
+
+// appendReports appends the named reports. For those about the node, t is nil.
+func appendReports(entries []config.Entry, reports []reportReader, names []string, t *image.Topic) ([]config.Entry, error) {
+	entries = slices.Clip(entries) // a request's resources share them
+	for _, r := range reports {
 		if !slices.Contains(names, r.key) {
 			continue
 		}
-		report, err := r.report()
+		value, err := r.read(t)
 		if err != nil {
 			return nil, err
 		}
-		entry, err := jsonEntry(r.key, r.doc, report)
-		if err != nil {
-			return nil, err
+		text, isText := value.(string)
+		if !isText {
+			raw, err := json.Marshal(value)
+			if err != nil {
+				return nil, err
+			}
+			text = string(raw)
 		}
-		entries = append(entries, entry)
+		entries = append(entries, reportEntry(r.key, r.doc, text))
 	}
-	return h.withRemoteStore(entries, names), nil
-}
-
-// ObstacleFinder tries whether controllers can ask the brokers for their log ends. It may take seconds.
-type ObstacleFinder func(context.Context) []logend.Obstacle
-
-func (h *DescribeConfigs) withObstacles(entries []config.Entry, names []string, find func() []logend.Obstacle) ([]config.Entry, error) {
-	if h.Obstacles == nil || !slices.Contains(names, logend.ObstaclesKey) {
-		return entries, nil
-	}
-	entry, err := jsonEntry(logend.ObstaclesKey, "Why controllers cannot ask brokers for their log ends.", find())
-	return append(slices.Clip(entries), entry), err
-}
-
-func jsonEntry(key, doc string, report any) (config.Entry, error) {
-	raw, err := json.Marshal(report)
-	return reportEntry(key, doc, string(raw)), err
+	return entries, nil
 }
 
 func reportEntry(key, doc, value string) config.Entry {
 	return config.Entry{Name: key, Value: &value, Source: int8(kmsg.ConfigSourceDefaultConfig), Type: int8(kmsg.ConfigTypeString), ReadOnly: true, Doc: doc}
 }
 
-func (h *DescribeConfigs) clockReport() (any, error) {
-	if h.ClockGuard == nil {
-		return nil, nil
-	}
-	return h.ClockGuard.Verdict(), nil
-}
-
-// visibleNotices leaves out what the client may not describe. Notices about clients and listeners need DESCRIBE on the cluster.
-func (h *DescribeConfigs) visibleNotices(c *Call) []notice.Notice {
-	all := h.Notices.Notices()
+// VisibleNotices leaves out what the client may not describe. Notices about clients and listeners need DESCRIBE on the cluster.
+func (c *Call) VisibleNotices(journal *notice.Journal) []notice.Notice {
+	all := journal.Notices()
 	if c.authorizer == nil {
 		return all
 	}

@@ -190,8 +190,9 @@ func (f *fakeImages) WaitFor(ctx context.Context, ok func(*image.Image) bool) *i
 }
 
 type fakeReplicas struct {
-	mu    sync.Mutex
-	byKey map[partKey]*partition.Replica
+	mu      sync.Mutex
+	byKey   map[partKey]*partition.Replica
+	damaged map[int32]storage.Reach
 }
 
 func (f *fakeReplicas) Replica(topic uuid.UUID, p int32) (*partition.Replica, error) {
@@ -201,6 +202,11 @@ func (f *fakeReplicas) Replica(topic uuid.UUID, p int32) (*partition.Replica, er
 		return r, nil
 	}
 	return nil, &replication.NotHostedError{Topic: topic, Partition: p}
+}
+
+func (f *fakeReplicas) DamagedReach(_ uuid.UUID, p, _ int32) (storage.Reach, bool) {
+	reach, known := f.damaged[p]
+	return reach, known
 }
 
 func (f *fakeReplicas) drop(topic uuid.UUID, p int32) {

@@ -128,8 +128,7 @@ func (b *Broker) openNetwork() error {
 		Here: b.quorum.Here(), Raft: b.quorum,
 		Configs: b.configs, Quorum: b.quorum, Leader: func() int32 { return b.quorum.Leader().ID },
 		Supported: b.served(), KRaft: b.kraftVersion, Clock: b.clock, Buffers: b.buffers, Logger: b.log(loggers.Network), Loggers: b.o.Loggers,
-		Quotas: b.quotas, ClockGuard: b.clockGuard, Limits: b.limits, Notices: b.notices, Cores: b.o.Cores,
-		FindObstacles: b.peers.FindObstacles, CollectObstacles: b.collectObstacles,
+		Quotas: b.quotas, Cores: b.o.Cores, ControllerReports: b.controllerReports(),
 	}
 	if b.authorizer != nil {
 		node.Authorizer = b.authorizer
@@ -151,7 +150,7 @@ func (b *Broker) openNetwork() error {
 	node.Groups, node.ShareGroups = b.groups, b.shareGroupAPIs()
 	node.Txns, node.IDs, node.Markers = b.txns, b.ids, b.markers
 	node.ShareState, node.Delivery = b.shareState, b.delivery
-	node.Remote, node.Tiers, node.Mirrors = b.tiering.reader, &b.tiering, &b.mirroring
+	node.Remote, node.Reports = b.tiering.reader, b.reports()
 	node.Gone, node.Doubted, node.Throttle = served.Gone, b.replicas.Doubted, b.replicas.LeaderThrottle()
 	node.Starts, node.Followers, node.FencedItself = b.replicas, b.watchdog, served.FencedItself
 	if err := b.openTelemetry(node); err != nil {

@@ -26,7 +26,7 @@ func (b *Broker) openMetrics() error {
 		observe.RemoteReader(r, t.reader)
 	}
 	if m := &b.mirroring; m.copier != nil {
-		observe.Mirrors(r, b.image, m.MirrorStatus, m.LinkStatus)
+		observe.Mirrors(r, b.image, m.MirrorStatus, m.links.LinkStatus)
 	}
 	r.RegisterTLS(b.security.TLSMetrics)
 	b.telemetry.registerMetrics(r)

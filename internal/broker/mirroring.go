@@ -24,13 +24,10 @@ type mirroring struct {
 	replicas func() *replication.Manager
 }
 
-// MirrorStatus implements api.MirrorReporter.
+// MirrorStatus returns the partitions of a mirror topic that the broker leads.
 func (m *mirroring) MirrorStatus(topic uuid.UUID) []mirror.Status {
 	return slices.Concat(m.copier.Status(topic), m.replicas().MirrorBlocked(topic), m.replicas().MirrorFailedOver(topic))
 }
-
-// LinkStatus implements api.MirrorReporter.
-func (m *mirroring) LinkStatus() []mirror.LinkStatus { return m.links.LinkStatus() }
 
 func (b *Broker) openMirroring() {
 	m, logger := &b.mirroring, b.log(loggers.Replication)

@@ -28,11 +28,7 @@ type tiering struct {
 	reader  *reader.Reader
 }
 
-// RemoteStore implements api.RemoteReporter.
-func (t *tiering) RemoteStore() string { return t.store }
-
-// RemoteUsage implements api.RemoteReporter.
-func (t *tiering) RemoteUsage() []tier.Usage {
+func (t *tiering) usage() []tier.Usage {
 	if t.manager == nil {
 		return nil
 	}

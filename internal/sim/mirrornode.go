@@ -76,7 +76,13 @@ func (n *node) openMirroring(o *replication.Options) {
 
 // wireMirroring adds what the handlers need for the other cluster, for the command, and for real producer ids.
 func (n *node) wireMirroring(wiring *api.Node) {
-	wiring.ClusterID, wiring.Controller, wiring.IDs, wiring.Mirrors = n.w.clusterID(), forwarder{n}, n.mirroring.ids, reporter{n}
+	wiring.ClusterID, wiring.Controller, wiring.IDs = n.w.clusterID(), forwarder{n}, n.mirroring.ids
+	wiring.Reports = []api.Report{
+		{Key: mirror.StatusKey, Broker: func(context.Context, *api.Call) (any, error) { return n.mirroring.links.LinkStatus(), nil }},
+		{Key: mirror.StatusKey, Topics: func() func(*image.Topic) any {
+			return func(t *image.Topic) any { return reporter{n}.MirrorStatus(t.ID) }
+		}},
+	}
 	wiring.GroupTopic.Name, wiring.TxnTopic.Name = groups.OffsetsTopic, txns.Topic
 }
 
@@ -103,10 +109,10 @@ func (f forwarder) Do(ctx context.Context, req kmsg.Request) (res kmsg.Response,
 	return res, nil
 }
 
-// reporter is a broker's api.MirrorReporter. It checks each stop that it reports.
+// reporter checks each stop that it reports.
 type reporter struct{ n *node }
 
-// MirrorStatus implements api.MirrorReporter.
+// MirrorStatus returns the partitions of a mirror topic that the node leads.
 func (r reporter) MirrorStatus(topic uuid.UUID) []mirror.Status {
 	n := r.n
 	statuses := slices.Concat(n.mirroring.copier.Status(topic), n.replicas.MirrorBlocked(topic), n.replicas.MirrorFailedOver(topic))
@@ -120,9 +126,6 @@ func (r reporter) MirrorStatus(topic uuid.UUID) []mirror.Status {
 	}
 	return statuses
 }
-
-// LinkStatus implements api.MirrorReporter.
-func (r reporter) LinkStatus() []mirror.LinkStatus { return r.n.mirroring.links.LinkStatus() }
 
 // mirrorStatus returns what the node reports about a partition, if it leads it.
 func (n *node) mirrorStatus(l *ledger) (mirror.Status, bool) {

@@ -1,0 +1,29 @@
+package api
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/protocol/wire"
+	"weir/internal/storage"
+)
+
+func latestRequest(replicaID, leaderEpoch int32) *kmsg.ListOffsetsRequest {
+	return &kmsg.ListOffsetsRequest{Version: 5, ReplicaID: replicaID, Topics: []kmsg.ListOffsetsRequestTopic{
+		{Topic: "t", Partitions: []kmsg.ListOffsetsRequestTopicPartition{{CurrentLeaderEpoch: leaderEpoch, Timestamp: tsLatest}}},
+	}}
+}
+
+func TestDamagedLogIsMeasuredBehindAWrapper(t *testing.T) {
+	r := newRig(t, 1, 1)
+	r.replicas.drop(rigTopic, 0)
+	r.replicas.damaged = map[int32]storage.Reach{0: {Offset: 7, Epoch: 3}}
+	h := &ListOffsets{Images: r.images, Replicas: struct{ Replicas }{r.replicas}}
+	message, _ := h.Handle(t.Context(), r.call(), latestRequest(debuggingReplica, 4)).(wire.Message)
+	res, _ := message.Response.(*kmsg.ListOffsetsResponse)
+	if p := res.Topics[0].Partitions[0]; p.ErrorCode != kerr.KafkaStorageError.Code || p.Offset != 7 || p.LeaderEpoch != 3 {
+		t.Errorf("got %+v", p)
+	}
+}

@@ -1,0 +1,80 @@
+package broker
+
+import (
+	"context"
+
+	"weir/internal/api"
+	"weir/internal/base/clockguard"
+	"weir/internal/base/limit"
+	"weir/internal/base/notice"
+	"weir/internal/metadata/image"
+	"weir/internal/metadata/mirror"
+	"weir/internal/protocol/logend"
+	"weir/internal/storage/salvage"
+	"weir/internal/tier"
+)
+
+// reports is the table of what a broker's parts report to the tools, in the order of the response. A new report is one entry.
+func (b *Broker) reports() []api.Report {
+	return []api.Report{
+		report(mirror.StatusKey, "The mirror links that this broker runs.", b.mirroring.links.LinkStatus),
+		{Key: mirror.StatusKey, Doc: "How the partitions that this broker leads are mirrored.", Topics: func() func(*image.Topic) any {
+			return func(t *image.Topic) any { return b.mirroring.MirrorStatus(t.ID) }
+		}},
+		obstacleReport(b.collectObstacles),
+		{
+			Key: salvage.ReportKey, Doc: "Records that this broker truncated as a follower, and where their copies are.",
+			Broker: func(context.Context, *api.Call) (any, error) { return b.replicas.Truncations() },
+		},
+		{
+			Key: salvage.DamageKey, Doc: "Damage that this broker has found in its logs.",
+			Broker: func(context.Context, *api.Call) (any, error) { return b.replicas.Damage() },
+		},
+		report(clockguard.ReportKey, "This broker's wall clock, and whether it deletes by it.", b.clockGuard.Verdict),
+		report(limit.ReportKey, "The limits that clients have filled on this broker.", b.limits.Pressures),
+		{
+			Key: notice.ReportKey, Doc: "What has recently held up clients or removed data on this broker.",
+			Broker: func(_ context.Context, c *api.Call) (any, error) { return c.VisibleNotices(b.notices), nil },
+		},
+		report(tier.StoreKey, "The store of this broker's tiered storage.", func() string { return b.tiering.store }),
+		usageReport(b.tiering.usage),
+	}
+}
+
+// controllerReports is what controller listeners serve. Some keys are null there, as in released versions.
+func (b *Broker) controllerReports() []api.Report {
+	table := []api.Report{obstacleReport(b.peers.FindObstacles), usageReport(func() []tier.Usage { return nil })}
+	if !b.o.Node.Broker {
+		return table
+	}
+	for _, r := range b.reports() {
+		switch r.Key {
+		case salvage.ReportKey, salvage.DamageKey:
+			table = append(table, r)
+		case clockguard.ReportKey, limit.ReportKey, notice.ReportKey:
+			table = append(table, report(r.Key, r.Doc, func() any { return nil }))
+		}
+	}
+	return table
+}
+
+func obstacleReport(find func(context.Context) []logend.Obstacle) api.Report {
+	return api.Report{
+		Key: logend.ObstaclesKey, Doc: "Why controllers cannot ask brokers for their log ends.",
+		Broker: func(ctx context.Context, _ *api.Call) (any, error) { return find(ctx), nil },
+	}
+}
+
+func usageReport(usage func() []tier.Usage) api.Report {
+	return api.Report{Key: tier.UsageKey, Doc: "How the partitions that this broker leads use remote storage.", Topics: func() func(*image.Topic) any {
+		byTopic := map[string][]tier.Usage{}
+		for _, u := range usage() {
+			byTopic[u.Topic] = append(byTopic[u.Topic], u)
+		}
+		return func(t *image.Topic) any { return byTopic[t.Name] }
+	}}
+}
+
+func report[T any](key, doc string, read func() T) api.Report {
+	return api.Report{Key: key, Doc: doc, Broker: func(context.Context, *api.Call) (any, error) { return read(), nil }}
+}
