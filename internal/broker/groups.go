@@ -30,7 +30,7 @@ func (b *Broker) openGroups() error {
 
 func (b *Broker) connectCoordinator(node int32, clientID string) coordinator.Node {
 	if node == b.o.Node.NodeID {
-		return &api.LocalNode{OffsetForLeaderEpoch: api.OffsetForLeaderEpoch{Images: b.quorum.Images(), Replicas: b.replicas}}
+		return &api.LocalNode{Images: b.quorum.Images(), Replicas: b.replicas, Clock: b.clock}
 	}
 	return b.peers.Connect(node, clientID)
 }

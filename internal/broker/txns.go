@@ -14,7 +14,7 @@ func (b *Broker) openTxns() {
 	b.markers = &api.Markers{Images: b.quorum.Images(), Clock: b.clock}
 	b.txns = txns.New(txns.Options{
 		NodeID: b.o.Node.NodeID, Image: b.image, NewID: b.ids.Next,
-		Connect: func(node int32, who string) txns.Node { return b.peers.Connect(node, who) },
+		Connect: b.connectCoordinator,
 		Write:   b.markers.Write, Leaders: b.markers, CatchUp: b.quorum.CatchUp,
 		Buffers: b.buffers, Clock: b.clock, ClockGuard: b.clockGuard, Logger: b.logger,
 		Pool: b.state.txns,

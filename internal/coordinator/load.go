@@ -94,7 +94,7 @@ func (s *shard[C, S, R]) replay(end int64) error {
 		if err != nil {
 			return err
 		}
-		if piece, err = AppendRead(piece[:0], r); err != nil {
+		if piece, err = appendRead(piece[:0], r); err != nil {
 			return err
 		}
 		next, n, err := s.apply(piece, from, buf)
@@ -117,8 +117,8 @@ func (s *shard[C, S, R]) replay(end int64) error {
 	return err
 }
 
-// AppendRead appends the bytes of a read to dst, and releases it.
-func AppendRead(dst []byte, r storage.ReadResult) ([]byte, error) {
+// appendRead appends the bytes of a read to dst, and releases it.
+func appendRead(dst []byte, r storage.ReadResult) ([]byte, error) {
 	defer r.Release()
 	var err error
 	for _, g := range r.Regions {

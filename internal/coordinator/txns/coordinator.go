@@ -42,7 +42,7 @@ type Options struct {
 	// CatchUp waits until Image has all that the controller had committed before the call.
 	CatchUp func(context.Context) error
 	Leaders Leaders
-	// Connect makes a connection to a broker; who is the client id.
+	// Connect makes a connection to a broker, which may be this one; who is the client id.
 	Connect func(node int32, who string) Node
 	// Write writes markers into partitions that this broker leads.
 	Write   func(ctx context.Context, q *kmsg.WriteTxnMarkersRequest) *kmsg.WriteTxnMarkersResponse

@@ -14,7 +14,6 @@ import (
 	"weir/internal/coordinator/txn"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
-	"weir/internal/replication/partition"
 )
 
 const (
@@ -69,9 +68,6 @@ func (r *stateReader) readToEnd(ctx context.Context, leader int32) error {
 	if p := r.c.o.Image().Partition(r.id); leader == image.NoLeader || p == nil || p.Leader != leader {
 		return kerr.LeaderNotAvailable
 	}
-	if leader == r.c.o.NodeID {
-		return r.readLocal(ctx)
-	}
 	node := r.c.connect(leader, "-txn-state")
 	defer node.Close()
 	ctx, cancel := clock.WithTimeout(ctx, r.c.o.Clock, r.c.o.Timeout)
@@ -86,35 +82,6 @@ func (r *stateReader) readToEnd(ctx context.Context, leader int32) error {
 		}
 	}
 	return err
-}
-
-// readLocal needs no connection, which a single broker may be unable to make to itself.
-func (r *stateReader) readLocal(ctx context.Context) error {
-	replica, err := r.c.o.Leaders.Replica(r.id)
-	if err != nil {
-		return err
-	}
-	for ctx.Err() == nil {
-		r.next = max(r.next, replica.Log().LogStart())
-		end, err := replica.Latest(r.epoch, partition.ReadUncommitted)
-		if err != nil || r.next >= end {
-			return err
-		}
-		read, err := replica.Read(partition.ReadRequest{
-			Offset: r.next, MaxBytes: fetchBytes, MinOne: true, CurrentLeaderEpoch: r.epoch, LastFetchedEpoch: partition.None,
-		})
-		if err != nil {
-			return err
-		}
-		raw, err := coordinator.AppendRead(nil, read.ReadResult)
-		if err == nil {
-			err = r.advance(raw, end)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return context.Cause(ctx)
 }
 
 func (r *stateReader) listOffset(ctx context.Context, node Node, timestamp int64) (int64, error) {
