@@ -141,6 +141,9 @@ func (d *produced) appendAll(ctx context.Context, whole error) {
 			d.res.Topics = append(d.res.Topics, rt)
 		}
 	}
+	for _, r := range d.untold {
+		r.Log().WriteExtent()
+	}
 	if len(d.waits) > 0 {
 		d.c.Conn.NotifyAfterBurst(d.tell)
 	} else {
@@ -297,9 +300,7 @@ func (d *produced) appendOne(ctx context.Context, t *image.Topic, q *kmsg.Produc
 		}
 		return
 	}
-	if !a.Duplicate {
-		d.untold = append(d.untold, replica)
-	}
+	d.untold = append(d.untold, replica)
 	rp.BaseOffset, rp.LogAppendTime, rp.LogStartOffset = a.FirstOffset, a.LogAppendTimeMs, a.LogStart
 	if a.FirstOffset > a.LastOffset {
 		rp.BaseOffset = -1 // a message set without a whole message

@@ -39,6 +39,7 @@ type rig struct {
 	replicas    *fakeReplicas
 	sessions    *Sessions
 	remote      *reader.Reader
+	extents     extentCounter
 }
 
 var rigTopic = uuid.UUID{15: 200}
@@ -80,7 +81,7 @@ func (r *rig) open(p int32) *partition.Replica {
 	}
 	log, err := storage.Open(storage.Options{
 		FS: r.fs, Dir: "/data/t-" + string(rune('0'+p)), Topic: "t", Partition: p, HadCleanShutdown: true, Clock: r.clock, Logger: slog.New(slog.DiscardHandler),
-		Producer: producer.Config{Pool: r.producerIDs},
+		Producer: producer.Config{Pool: r.producerIDs}, Extents: &r.extents,
 		Config: &config.Topic{
 			SegmentBytes: 1 << 20, SegmentMs: math.MaxInt64, RetentionMs: -1, RetentionBytes: -1, IndexIntervalBytes: 4096, SegmentIndexBytes: 1 << 20,
 			FlushMessages: math.MaxInt64, FlushMs: math.MaxInt64, CleanupDelete: true, MaxMessageBytes: 1 << 20, FileDeleteDelayMs: 60_000, MinInsyncReplicas: 1,

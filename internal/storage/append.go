@@ -29,7 +29,9 @@ func (l *Log) Append(b []byte, a Append) (Appended, error) {
 		return Appended{}, err
 	}
 	l.mu.Lock()
+	l.extent.deferred = a.DeferExtent
 	r, err := l.appendLocked(b, a)
+	l.extent.deferred = false
 	// A duplicate too: its original may still wait for the fsync.
 	sync := err == nil && r.LastOffset+1-l.recovery.Load() >= l.cfg.Load().FlushMessages
 	l.mu.Unlock()

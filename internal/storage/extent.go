@@ -8,9 +8,12 @@ import (
 // Extent is how much a log holds.
 type Extent = audit.Extent
 
-// ExtentRecorder keeps a log's extent outside the log. It is called with the log locked, before a change can be acknowledged.
+// ExtentRecorder keeps a log's extent outside the log.
 type ExtentRecorder interface {
+	// Record notes the extent in memory. The log is locked.
 	Record(topic uuid.UUID, e Extent)
+	// Write stores what this log and its neighbours have recorded. It must return before a change is acknowledged.
+	Write()
 	// Forget is the last call, for a log that is deleted or set aside.
 	Forget()
 }
@@ -19,6 +22,7 @@ type ExtentRecorder interface {
 type extentState struct {
 	recorder ExtentRecorder // may be nil
 	recorded Extent
+	deferred bool // during an append with DeferExtent
 }
 
 // Extent returns how much the log holds now.
@@ -43,6 +47,19 @@ func (l *Log) recordExtentLocked() {
 	}
 	s.recorded = now
 	s.recorder.Record(l.mu.topicID, now)
+	if !s.deferred {
+		s.recorder.Write()
+	}
+}
+
+// WriteExtent completes an append with DeferExtent.
+func (l *Log) WriteExtent() {
+	l.mu.Lock()
+	recorder := l.extent.recorder
+	l.mu.Unlock()
+	if recorder != nil {
+		recorder.Write()
+	}
 }
 
 func (l *Log) forgetExtentLocked() {

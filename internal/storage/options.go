@@ -122,6 +122,9 @@ type Append struct {
 	Unverified bool
 	// AfterGap accepts any sequence number, because the batches before this one are lost.
 	AfterGap bool
+	// DeferExtent lets appends to several logs share one write of their extents. The caller must call WriteExtent before it
+	// acknowledges the batch, also a duplicate.
+	DeferExtent bool
 }
 
 // Appended is what an append did.

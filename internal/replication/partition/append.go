@@ -33,8 +33,8 @@ type AppendRequest struct {
 	Unverified bool
 	// AfterGap accepts any sequence number; see NoteRefused.
 	AfterGap bool
-	// Quiet leaves it to the caller to tell the watchers, with Tell: one that appends
-	// to several replicas wakes readers once, who find all of it.
+	// Quiet leaves two calls to the caller: the log's WriteExtent, before it responds, and Tell.
+	// A request for several replicas then costs one write of extents, and wakes each reader once.
 	Quiet bool
 	// InEpoch, when set, refuses the append in any other leader epoch. It is for
 	// records that were decided on from what the log held in that epoch.
@@ -108,7 +108,7 @@ func (r *Replica) append(q AppendRequest, checked batch.Checked) (Appended, erro
 	}
 	a, err := r.Log().Append(checked.Batch, storage.Append{
 		LeaderEpoch: s.LeaderEpoch, Origin: q.Origin, Assign: true, Guard: q.Guard, TxnVersion: q.TxnVersion, Unverified: q.Unverified,
-		AfterGap: q.AfterGap,
+		AfterGap: q.AfterGap, DeferExtent: q.Quiet,
 	})
 	if err == nil && a.Duplicate && m != nil {
 		err = r.checkDuplicate(m, checked.Batch.ProducerID(), a.LastOffset)

@@ -115,6 +115,7 @@ func BenchmarkSharedExtents(b *testing.B) {
 		r := x.recorder(checkpoint.TopicPartition{Topic: "t", Partition: logs.Add(1)})
 		for pb.Next() {
 			r.Record(uuid.Zero, storage.Extent{End: 1, Segments: 1})
+			r.Write()
 		}
 	})
 }

@@ -33,6 +33,8 @@ const extentsFile = ".weir-extents"
 const (
 	rowBytes    = 32 // divides the page size, so that a kill cannot tear a row
 	rowKeyBytes = 16
+	// maxWriteBytes bounds a write of several rows, which also copies the unchanged ones between them.
+	maxWriteBytes = 4096
 )
 
 // rowKey is a hash of what a row describes; zero in a free row.
@@ -99,19 +101,18 @@ func extentsIdentity(fsys vfs.FS, dir, name string) ([]string, error) {
 
 // extents writes one extentsFile. Until open it only collects rows, so the previous run's file stays valid.
 type extents struct {
-	part   extentPart
-	mu     sync.RWMutex // shared by logs that rewrite their own rows
-	rows   []byte       // without the header
-	free   []int
-	header row
-	file   vfs.File // nil when not recording
-	fs     vfs.FS
-	log    *slog.Logger
+	part     extentPart
+	mu       sync.Mutex
+	rows     []byte // without the header
+	from, to int    // the part of rows that the file lacks
+	free     []int
+	header   row
+	file     vfs.File // nil when not recording
+	fs       vfs.FS
+	log      *slog.Logger
 }
 
-func (x *extents) open(fsys vfs.FS, log *slog.Logger, dir string, brokerEpoch int64) (err error) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
+func (x *extents) openLocked(fsys vfs.FS, log *slog.Logger, dir string, brokerEpoch int64) error {
 	x.fs, x.log, x.header.offset = fsys, log, brokerEpoch
 	file, err := fsys.Open(filepath.Join(dir, x.part.name()), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
 	if err != nil {
@@ -123,40 +124,52 @@ func (x *extents) open(fsys vfs.FS, log *slog.Logger, dir string, brokerEpoch in
 		return err
 	}
 	x.header.key = keyOf(identity[0] + x.part.label())
-	if _, err := file.WriteAt(x.rows, rowBytes); err != nil {
-		return err
-	}
-	return x.writeHeaderLocked()
+	x.header.count, x.from, x.to = 0, 0, len(x.rows)
+	return x.writeLocked()
 }
 
-func (x *extents) writeHeaderLocked() error {
-	if x.file == nil {
+// writeLocked writes the changed rows, and then the header if their number has grown.
+func (x *extents) writeLocked() error {
+	from, to := x.from, x.to
+	if x.from, x.to = 0, 0; x.file == nil {
+		return nil
+	}
+	if from < to {
+		if _, err := x.file.WriteAt(x.rows[from:to], int64(rowBytes+from)); err != nil {
+			return err
+		}
+	}
+	count := int32(1 + len(x.rows)/rowBytes)
+	if count == x.header.count {
 		return nil
 	}
 	b := make([]byte, rowBytes)
-	x.header.count = int32(1 + len(x.rows)/rowBytes)
+	x.header.count = count
 	x.header.encode(b)
 	_, err := x.file.WriteAt(b, 0)
 	return err
 }
 
-func (x *extents) writeRowLocked(at int, r row) error {
-	b := x.rows[at : at+rowBytes]
-	r.encode(b)
-	if x.file == nil {
-		return nil
+// setLocked changes the row at a position, or adds one at the end.
+func (x *extents) setLocked(at int, r row) {
+	if max(x.to, at+rowBytes)-min(x.from, at) > maxWriteBytes {
+		x.discardOn(x.writeLocked())
 	}
-	_, err := x.file.WriteAt(b, int64(rowBytes+at))
-	return err
+	if at == len(x.rows) {
+		x.rows = append(x.rows, make([]byte, rowBytes)...)
+	}
+	r.encode(x.rows[at : at+rowBytes])
+	if x.from == x.to {
+		x.from = at
+	}
+	x.from, x.to = min(x.from, at), max(x.to, at+rowBytes)
 }
 
-// discardOn removes the file after an error, because a stale row would vouch for too little.
+// discardOn removes the file after an error, because a stale row would vouch for too little. mu is held.
 func (x *extents) discardOn(err error) {
 	if err == nil {
 		return
 	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
 	if x.file != nil {
 		err = errors.Join(err, x.fs.Remove(x.file.Name()), x.file.Close())
 		x.file = nil
@@ -191,34 +204,33 @@ func (r *logRow) Record(topic uuid.UUID, e storage.Extent) {
 	if r.at < 0 || topic != r.topic {
 		r.topic, r.key = topic, keyOfLog(r.partition, topic)
 	}
-	r.of.discardOn(r.write(row{r.key, e.End, e.Segments}))
-}
-
-func (r *logRow) write(content row) error {
 	x := r.of
-	if r.at >= 0 {
-		x.mu.RLock()
-		defer x.mu.RUnlock()
-		return x.writeRowLocked(r.at, content)
-	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if n := len(x.free); n > 0 {
+	if n := len(x.free); r.at < 0 && n > 0 {
 		r.at, x.free = x.free[n-1], x.free[:n-1]
-	} else {
-		r.at, x.rows = len(x.rows), append(x.rows, make([]byte, rowBytes)...)
+	} else if r.at < 0 {
+		r.at = len(x.rows)
 	}
-	return errors.Join(x.writeRowLocked(r.at, content), x.writeHeaderLocked())
+	x.setLocked(r.at, row{r.key, e.End, e.Segments})
+}
+
+func (r *logRow) Write() {
+	r.of.mu.Lock()
+	defer r.of.mu.Unlock()
+	r.of.discardOn(r.of.writeLocked())
 }
 
 func (r *logRow) Forget() {
 	if r.at < 0 {
 		return
 	}
-	r.of.discardOn(r.write(row{}))
-	r.of.mu.Lock()
-	defer r.of.mu.Unlock()
-	r.of.free = append(r.of.free, r.at)
+	x := r.of
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.setLocked(r.at, row{})
+	x.free = append(x.free, r.at)
+	x.discardOn(x.writeLocked())
 }
 
 // RecordExtents starts to keep the evidence for the next Verdict. Call it once the broker is registered, before any log changes.
@@ -231,7 +243,9 @@ func (s *Set) RecordExtents(brokerEpoch int64) {
 			continue
 		}
 		for _, x := range l.dir.extents.files {
-			x.discardOn(x.open(s.o.FS, s.log, l.dir.Path, brokerEpoch))
+			x.mu.Lock()
+			x.discardOn(x.openLocked(s.o.FS, s.log, l.dir.Path, brokerEpoch))
+			x.mu.Unlock()
 		}
 	}
 }

@@ -24,6 +24,7 @@ func BenchmarkRecordExtent(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		r.Record(uuid.Zero, storage.Extent{End: 1, Segments: 1})
+		r.Write()
 	}
 }
 
@@ -74,5 +75,50 @@ func TestKilledBrokerIsTrustedOnlyWithAllItsRecords(t *testing.T) {
 				t.Errorf("epoch %d, want %d\n%s", got, c.want, &n.log)
 			}
 		})
+	}
+}
+
+type countedWrites struct {
+	vfs.File
+	calls int
+}
+
+func (f *countedWrites) WriteAt(b []byte, at int64) (int, error) {
+	f.calls++
+	return f.File.WriteAt(b, at)
+}
+
+func TestNeighbouringExtentsShareOneWrite(t *testing.T) {
+	path := filepath.Join(t.TempDir(), extentsFile)
+	opened, err := vfs.OS().Open(path, os.O_WRONLY|os.O_CREATE, 0o644)
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := &countedWrites{File: opened}
+	x := &extents{file: file}
+	var logs []storage.ExtentRecorder
+	for i := range int32(300) {
+		logs = append(logs, x.recorder(tp("t", i)))
+		logs[i].Record(uuid.Zero, storage.Extent{})
+	}
+	logs[0].Write()
+	for i, changed := range [][]int{{205, 201, 203}, {299, 0, 1}, {0, 150, 299}} {
+		file.calls = 0
+		for _, n := range changed {
+			logs[n].Record(uuid.Zero, storage.Extent{End: int64(i + 1)})
+		}
+		for _, n := range changed {
+			logs[n].Write()
+			raw, err := os.ReadFile(path)
+			if rows := decodeRows(raw); err != nil || len(rows) != 301 || rows[1+n].offset != int64(i+1) {
+				t.Fatalf("the file lacks the change of log %d among %v: %v", n, changed, err)
+			}
+		}
+		if file.calls != i+1 {
+			t.Errorf("logs %v took %d writes, want %d", changed, file.calls, i+1)
+		}
+	}
+	if err := x.close(); err != nil {
+		t.Fatal(err)
 	}
 }

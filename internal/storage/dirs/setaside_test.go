@@ -163,7 +163,7 @@ func TestExtentsRestoredInPlaceAreNotTrusted(t *testing.T) {
 	dir, fsys := t.TempDir(), vfs.OS()
 	noError(t, checkpoint.WriteMetaProperties(fsys, filepath.Join(dir, checkpoint.MetaFile), checkpoint.MetaProperties{Version: 1, ClusterID: cluster, NodeID: 1}))
 	var x extents
-	noError(t, x.open(fsys, nil, dir, 7), x.close())
+	noError(t, x.openLocked(fsys, nil, dir, 7), x.close())
 	if got := readExtents(fsys, dir); got.err != nil || got.brokerEpoch != 7 {
 		t.Fatalf("untouched: %+v", got)
 	}
