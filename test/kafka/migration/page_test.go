@@ -76,18 +76,17 @@ func runShell(t *testing.T, script string, env ...string) string {
 	return string(output)
 }
 
-// TestOperationsPage runs the page as written, except that it uses free ports.
+// TestOperationsPage runs the page's commands, with stand-ins for sudo, systemd and the machines.
 func TestOperationsPage(t *testing.T) {
 	testnode.NeedsInterop(t) // bash, awk, sed and tar
-	var ports []string
-	for _, port := range []string{":9092", ":9093"} {
-		ports = append(ports, port, ":"+strconv.Itoa(testnode.FreePort(t)))
-	}
-	output := runShell(t, strings.NewReplacer(ports...).Replace(strings.Join(readBlocks(t, "routine.md"), "")))
+	script, err := os.ReadFile("testdata/routine.sh")
+	check(t, err)
+	output := runShell(t, string(script), "PAGE="+readPage(t, "operate/routine.md"),
+		"BROKER_PORT="+strconv.Itoa(testnode.FreePort(t)), "CONTROLLER_PORT="+strconv.Itoa(testnode.FreePort(t)))
 	t.Log(output)
 	for _, want := range []string{
 		`Topic: __consumer_offsets.*ReplicationFactor: 3`,
-		`"partition":"orders-0"[^\]]*\][^}]*node4/disk2|node4/disk2[^\]]*"partition":"orders-0"`,
+		`"partition":"orders-0"[^\]]*\][^}]*node4/data/weir|node4/data/weir[^\]]*"partition":"orders-0"`,
 		`(?s)(Added controller 3.*){2}`,
 		`(?s)\n100\n.*\n100\n`, // read before the backup and after the restore
 		`billing +orders +\d +[1-9]\d* +[1-9]\d* +0 `,

@@ -21,9 +21,10 @@ func documentedCommand(t *testing.T, c *testnode.Cluster, n *testnode.Node, suff
 	if err != nil {
 		t.Fatal(err)
 	}
-	fill := strings.NewReplacer("node$n/server.properties", n.Properties(), "$CLUSTER_ID", testnode.ClusterID, "$SERVERS", c.Node(1).Addr)
+	fill := strings.NewReplacer("/etc/weir/server.properties", n.Properties(), "$CLUSTER_ID", testnode.ClusterID, "$SERVERS", c.Node(1).Addr)
 	for text := range strings.FieldsFuncSeq(string(page), func(r rune) bool { return r == '`' || r == '\n' }) {
-		if args, ok := strings.CutPrefix(strings.TrimSpace(text), "weir "); ok && strings.HasSuffix(args, suffix) {
+		text = strings.TrimPrefix(strings.TrimSpace(text), "sudo -u weir ")
+		if args, ok := strings.CutPrefix(text, "weir "); ok && strings.HasSuffix(args, suffix) {
 			return strings.Fields(fill.Replace(args))
 		}
 	}
