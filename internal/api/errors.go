@@ -9,6 +9,7 @@ import (
 	"weir/internal/metadata/quorum"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication"
+	"weir/internal/replication/mirrored"
 	"weir/internal/replication/partition"
 	"weir/internal/statemachine"
 	"weir/internal/storage"
@@ -103,13 +104,13 @@ func kind(err error) *kerr.Error {
 
 // kindOfMirror returns nil unless mirroring has refused a write.
 func kindOfMirror(err error) *kerr.Error {
-	refused, ok := errors.AsType[*partition.MirrorError](err)
+	refused, ok := errors.AsType[*mirrored.StateError](err)
 	switch {
 	case ok && refused.Retriable: // all clients retry this code and know that nothing was written
 		return kerr.NotEnoughReplicas
 	case ok:
 		return kerr.PolicyViolation
-	case errors.As(err, new(*partition.RetiredProducerError)):
+	case errors.As(err, new(*mirrored.RetiredProducerError)):
 		return kerr.ProducerFenced
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/wire"
+	"weir/internal/replication/mirrored"
 )
 
 func TestWritesToAMirrorAreRefused(t *testing.T) {
@@ -17,7 +18,7 @@ func TestWritesToAMirrorAreRefused(t *testing.T) {
 	o.ProducerID, o.ProducerEpoch, o.BaseSequence = 5, 0, 0
 	b := batch.NewBuilder(o)
 	b.Append(1000, nil, nil, nil)
-	mirrored := b.Build()
+	copied := b.Build()
 	for _, x := range []struct {
 		state mirror.State
 		code  *kerr.Error
@@ -28,14 +29,14 @@ func TestWritesToAMirrorAreRefused(t *testing.T) {
 		{mirror.Ended, kerr.ProducerFenced, "restart the producer"},
 	} {
 		r := newRig(t, 1, 1)
-		r.replica(0).SetMirror(&mirror.Topic{State: mirror.Mirroring})
-		if err := r.replica(0).AppendMirrored(4, mirrored); err != nil {
+		mirrored.Set(r.replica(0), &mirror.Topic{State: mirror.Mirroring})
+		if err := mirrored.Of(r.replica(0)).Append(4, copied); err != nil {
 			t.Fatal(err)
 		}
-		r.replica(0).SetMirror(&mirror.Topic{Link: "dc1", State: x.state, RetiredBelow: 6, Cuts: []mirror.Cut{{Offset: 1, Epoch: 4}}})
+		mirrored.Set(r.replica(0), &mirror.Topic{Link: "dc1", State: x.state, RetiredBelow: 6, Cuts: []mirror.Cut{{Offset: 1, Epoch: 4}}})
 
 		req := produceRequest(1, 0)
-		req.Topics[0].Partitions[0].Records = mirrored
+		req.Topics[0].Partitions[0].Records = copied
 		if row := r.rows(r.produce(t.Context(), req))[0]; row.ErrorCode != x.code.Code || row.ErrorMessage == nil || !strings.Contains(*row.ErrorMessage, x.text) {
 			t.Errorf("%s: %+v", x.state, row)
 		}

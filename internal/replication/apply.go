@@ -16,6 +16,7 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/fitness"
 	"weir/internal/replication/isr"
+	"weir/internal/replication/mirrored"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
@@ -411,7 +412,7 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 	o.Topic, o.TopicID, o.ID, o.Log = t.Name, t.ID, id, log
 	r := partition.New(o)
 	m.throttle(img, r)
-	r.SetMirror(img.Mirrors().Topic(t.ID))
+	mirrored.Set(r, img.Mirrors().Topic(t.ID))
 	m.recallDropped(r)
 	m.update(k, func(s *state) { s.replica, s.home, s.reasons = r, dir.ID, s.reasons&^fitness.Unavailable })
 	m.mu.Lock()

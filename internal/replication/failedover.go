@@ -3,6 +3,7 @@ package replication
 import (
 	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/uuid"
+	"weir/internal/replication/mirrored"
 )
 
 // MirrorFailedOver reports which transactions a failover has aborted in the partitions of a topic that this broker leads, so that
@@ -26,7 +27,7 @@ func (m *Manager) MirrorFailedOver(topic uuid.UUID) (list []mirror.Status) {
 			Topic: t.Name, TopicID: topic, Partition: id, LeaderEpoch: p.LeaderEpoch, Counter: state.Counter, State: state.State,
 			End: state.Cuts[id].Offset, SourceStart: -1, SourceEnd: -1, ContactAgeMs: -1, LagMs: -1,
 		}
-		if status.Open, err = r.AbortedAtCut(); err != nil {
+		if status.Open, err = mirrored.Of(r).AbortedAtCut(); err != nil {
 			status.Retry = mirror.Problem{Cause: mirror.Failed, Message: "cannot list the aborted transactions: " + err.Error()}
 		}
 		status.Done = err == nil

@@ -7,6 +7,7 @@ import (
 
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
+	"weir/internal/replication/mirrored"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
 )
@@ -21,7 +22,7 @@ func (m *Manager) setMirrors(img *image.Image, d *image.Delta) {
 		}
 		for p := range t.Partitions() {
 			if r, err := m.Replica(id, p); err == nil {
-				r.SetMirror(img.Mirrors().Topic(id))
+				mirrored.Set(r, img.Mirrors().Topic(id))
 				m.changed.Add(r.Log()) // for trimProducers
 				m.abortLeftovers(r)
 			}
@@ -32,11 +33,11 @@ func (m *Manager) setMirrors(img *image.Image, d *image.Delta) {
 // truncateToCut is for the winner of an unclean election, before it leads. It removes the mirrored records that a failover has
 // reported as lost, as it would have done as a follower. It reports whether the replica may lead now.
 func (m *Manager) truncateToCut(r *partition.Replica) bool {
-	if t := r.Mirror(); t == nil || !t.State.HasCuts() {
+	if t := mirrored.Of(r).Topic(); t == nil || !t.State.HasCuts() {
 		return true
 	}
 	r.Retire(&partition.NotLeaderError{Topic: r.Topic(), Partition: r.ID(), Leader: partition.None, LeaderEpoch: r.Status().LeaderEpoch})
-	from, ok := r.TailBeyondCut()
+	from, ok := mirrored.Of(r).TailBeyondCut()
 	if !ok {
 		return true
 	}
@@ -60,11 +61,11 @@ func (m *Manager) truncateToCut(r *partition.Replica) bool {
 // abortLeftovers is for the leader of a topic whose mirror has ended. After a power cut, an unclean election or a change of state
 // by hand it may lack the markers for the source's open transactions, and no coordinator would ever write them.
 func (m *Manager) abortLeftovers(r *partition.Replica) {
-	t, s := r.Mirror(), r.Status()
+	t, s := mirrored.Of(r).Topic(), r.Status()
 	if t == nil || !s.Leading || t.State != mirror.Syncing && t.State != mirror.Ended || r.Log().FirstUnstable() < 0 {
 		return
 	}
-	aborted, err := r.AbortOpen(s.LeaderEpoch)
+	aborted, err := mirrored.Of(r).AbortOpen(s.LeaderEpoch)
 	if err != nil && !errors.As(err, new(*partition.NotLeaderError)) {
 		m.o.Logger.Error("cannot look for open transactions of an ended mirror", "partition", r.String(), "err", err)
 	} else if len(aborted) > 0 {
@@ -81,7 +82,7 @@ func (m *Manager) inISRAt(r *partition.Replica, leaderEpoch int32) bool {
 // trimProducers expires a mirror's producers ahead of the periodic check. A first copy meets the producers of weeks within minutes,
 // and they would use up weir.producer.ids.max.
 func (m *Manager) trimProducers(r *partition.Replica) {
-	if !r.Mirror().Writable() {
-		r.TrimProducers(m.DeletionTime(), m.Effective().Long("producer.id.expiration.ms"))
+	if !mirrored.Of(r).Topic().Writable() {
+		mirrored.Of(r).TrimProducers(m.DeletionTime(), m.Effective().Long("producer.id.expiration.ms"))
 	}
 }

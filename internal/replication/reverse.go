@@ -13,13 +13,14 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/uuid"
+	"weir/internal/replication/mirrored"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
 	"weir/internal/storage/salvage"
 )
 
 // A replica whose topic has become a mirror takes no role until it has dropped the records that the source lacks; see
-// partition/mirrorcut.go. Their copy can take long, so a task makes it and not the goroutine that applies images.
+// mirrored/reversal.go. Their copy can take long, so a task makes it and not the goroutine that applies images.
 
 // dropPause is how long a replica that could not drop its records waits, unless its topic's state changes.
 const dropPause = 10 * time.Second
@@ -45,7 +46,7 @@ type drop struct {
 
 // holdForDrop reports whether a replica must not take its role yet, and notes the work. It ends a role from before the start.
 func (m *Manager) holdForDrop(r *partition.Replica) bool {
-	start, ok := r.MirrorStart()
+	start, ok := mirrored.Of(r).Start()
 	if !ok || r.Status().LeaderEpoch >= start.Epoch {
 		return false
 	}
@@ -59,7 +60,7 @@ func (m *Manager) holdForDrop(r *partition.Replica) bool {
 	r.Retire(&partition.NotLeaderError{Topic: r.Topic(), Partition: r.ID(), Leader: partition.None, LeaderEpoch: r.Status().LeaderEpoch})
 	m.leadsNot(r)
 	m.fetchers.stop(r)
-	if !r.MustDrop() {
+	if !mirrored.Of(r).MustDrop() {
 		return false
 	}
 	s.mu.Lock()
@@ -79,7 +80,7 @@ func (m *Manager) startDrops() {
 	if !s.running && len(s.pending) > 0 {
 		now := m.o.Clock.Now()
 		for _, k := range slices.SortedFunc(maps.Keys(s.pending), image.PartitionID.Compare) {
-			if d := s.pending[k]; d.tried != d.replica.Mirror() || !now.Before(d.retryAt) {
+			if d := s.pending[k]; d.tried != mirrored.Of(d.replica).Topic() || !now.Before(d.retryAt) {
 				due = append(due, d)
 			}
 		}
@@ -119,8 +120,8 @@ func (m *Manager) runDrops(due []*drop) {
 // attemptDrop reports whether the work is done, or no longer needed.
 func (m *Manager) attemptDrop(d *drop) bool {
 	r := d.replica
-	t := r.Mirror()
-	if start, _ := r.MirrorStart(); start != d.start || t == nil || !m.isOpen(r) {
+	t := mirrored.Of(r).Topic()
+	if start, _ := mirrored.Of(r).Start(); start != d.start || t == nil || !m.isOpen(r) {
 		return true
 	}
 	err := m.dropRecords(d, t.DropWithoutCopy)
@@ -151,7 +152,7 @@ func (m *Manager) dropRecords(d *drop, withoutCopy bool) error {
 			return fmt.Errorf("the records from offset %d on cannot be kept aside: %w", from, err)
 		}
 		if d.keptTail = true; dropped.Offsets > 0 {
-			r.SetDropped(d.start, dropped)
+			mirrored.Of(r).SetDropped(d.start, dropped)
 		}
 	}
 	// A compacted log is emptied: the dropped records may have replaced older values, here or on a leader from which this replica
@@ -176,7 +177,7 @@ func (m *Manager) dropRecords(d *drop, withoutCopy bool) error {
 }
 
 // keepDropped copies the log from an offset on.
-func (m *Manager) keepDropped(r *partition.Replica, from int64, cause string, withoutCopy bool) (dropped partition.Dropped, err error) {
+func (m *Manager) keepDropped(r *partition.Replica, from int64, cause string, withoutCopy bool) (dropped mirrored.Dropped, err error) {
 	log := r.Log()
 	from = max(from, log.LogStart())
 	if from >= log.LogEnd() {
@@ -205,7 +206,7 @@ func dropCause(r *partition.Replica, start mirror.Cut) string {
 
 // recallDropped finds what a replica has dropped in an earlier run.
 func (m *Manager) recallDropped(r *partition.Replica) {
-	start, ok := r.MirrorStart()
+	start, ok := mirrored.Of(r).Start()
 	if !ok {
 		return
 	}
@@ -213,11 +214,11 @@ func (m *Manager) recallDropped(r *partition.Replica) {
 	if err != nil {
 		m.o.Logger.Warn("cannot list the copies of dropped records", "partition", r.String(), "err", err)
 	}
-	dropped := partition.Dropped{Offsets: c.End - c.From}
+	dropped := mirrored.Dropped{Offsets: c.End - c.From}
 	if c.Bytes > 0 {
 		dropped.Path = c.Path
 	}
-	r.SetDropped(start, dropped)
+	mirrored.Of(r).SetDropped(start, dropped)
 }
 
 // MirrorBlocked reports the partitions of a topic that this broker should lead, but that have records to drop first.
@@ -226,7 +227,7 @@ func (m *Manager) MirrorBlocked(topic uuid.UUID) (list []mirror.Status) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for k, d := range s.pending {
-		p, t := img.Partition(k), d.replica.Mirror()
+		p, t := img.Partition(k), mirrored.Of(d.replica).Topic()
 		if k.Topic != topic || p == nil || t == nil || p.Leader != m.o.NodeID || !m.isOpen(d.replica) {
 			continue
 		}

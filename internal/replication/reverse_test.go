@@ -16,6 +16,7 @@ import (
 	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
+	"weir/internal/replication/mirrored"
 	"weir/internal/replication/partition"
 	"weir/internal/storage/checkpoint"
 )
@@ -89,7 +90,7 @@ func (e *env) valuesIn(dir string) (values string) {
 func (e *env) wantDropped(end int64, remain, kept string) *partition.Replica {
 	e.t.Helper()
 	r := e.get(t1, 0)
-	offsets, path := r.Dropped()
+	offsets, path := mirrored.Of(r).Dropped()
 	inCopy := ""
 	if path != "" {
 		inCopy = e.valuesIn(path)
@@ -149,7 +150,7 @@ func TestReplicaThatWasAwayDropsOnce(t *testing.T) {
 		o.BaseOffset = 3
 		b := batch.NewBuilder(o)
 		b.Append(0, nil, []byte("x"), nil)
-		e.noError(e.wantDropped(3, "012", "34").AppendMirrored(4, b.Build()))
+		e.noError(mirrored.Of(e.wantDropped(3, "012", "34")).Append(4, b.Build()))
 		e.restart(e.closeCleanly, func() {}, withMirror(state, topic("a", t1), part(t1, 0, 1, 5, dirA, 1))...)
 		e.wantDropped(4, "012x", "34")
 	})
@@ -257,7 +258,7 @@ func TestReversalDropsTheWholeBatchAtTheCut(t *testing.T) {
 		e.replay(withMirror(reversedAt(6), part(t1, 0, 1, 1, dirA, 1))...)
 		e.finishDrops()
 		r := e.get(t1, 0)
-		if _, path := r.Dropped(); r.Log().LogEnd() != 5 || e.valuesIn(path) != "56" {
+		if _, path := mirrored.Of(r).Dropped(); r.Log().LogEnd() != 5 || e.valuesIn(path) != "56" {
 			t.Errorf("the log ends at %d", r.Log().LogEnd())
 		}
 	})
@@ -406,7 +407,7 @@ func endWithOpenTransaction(t *testing.T, election ...records.Metadata) {
 	b := batch.NewBuilder(o)
 	b.Append(0, nil, nil, nil)
 	r := e.get(t1, 0)
-	e.noError(r.AppendMirrored(0, b.Build()))
+	e.noError(mirrored.Of(r).Append(0, b.Build()))
 	e.replay(withMirror(mirror.Topic{State: mirror.Ended, Cuts: []mirror.Cut{{Offset: 1}}}, election...)...)
 	if e.produce(r, "x"); r.Log().LastStable() != 3 {
 		t.Errorf("%+v", r.Log().Offsets())

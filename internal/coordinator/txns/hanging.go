@@ -14,6 +14,7 @@ import (
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/txn"
 	"weir/internal/metadata/image"
+	"weir/internal/replication/mirrored"
 	"weir/internal/replication/partition"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/producer"
@@ -120,7 +121,7 @@ func (h *resolver) listSuspects(done map[image.PartitionID]*check) (suspects []s
 	for _, id := range slices.SortedFunc(maps.Keys(done), image.PartitionID.Compare) {
 		c := done[id]
 		r, err := h.c.o.Leaders.Replica(id)
-		if err != nil || !r.Status().Leading || !r.Mirror().Writable() { // the next leader checks them, or the mirror's source
+		if err != nil || !r.Status().Leading || !mirrored.Of(r).Topic().Writable() { // the next leader checks them, or the mirror's source
 			continue
 		}
 		epoch, end := r.Status().LeaderEpoch, r.Log().LogEnd()

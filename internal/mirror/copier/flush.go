@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"weir/internal/metadata/mirror"
+	"weir/internal/replication/mirrored"
 )
 
 // flushTasks is how many logs of one promotion are flushed at a time. Its producers are waiting.
@@ -13,7 +14,7 @@ const flushTasks = 16
 // needsFlush reports whether a promotion waits for this log to reach the disk. The source is given up afterwards, so nothing
 // could copy again what a power cut took. A failover does not wait, because it must also work on a slow or full disk.
 func (p *part) needsFlush() bool {
-	t, log := p.replica.Mirror(), p.replica.Log()
+	t, log := mirrored.Of(p.replica).Topic(), p.replica.Log()
 	return t != nil && t.State == mirror.Stopping && t.How == mirror.Promote && log.RecoveryPoint() < log.LogEnd()
 }
 

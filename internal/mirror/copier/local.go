@@ -8,6 +8,7 @@ import (
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/track"
 	"weir/internal/protocol/batch"
+	"weir/internal/replication/mirrored"
 	"weir/internal/replication/partition"
 )
 
@@ -84,14 +85,14 @@ func (p *part) readTail(from, end int64) (*track.Tail, error) {
 func (p *part) write(step track.Step, end int64) error {
 	// An append covers a gap too, but it cannot end the transactions before it, nor be of any length.
 	if step.SkipTo > end && (step.Append == nil || p.hasOpenTransaction() || step.SkipTo-end > batch.MaxSpan) {
-		if err := p.replica.SkipTo(p.epoch, step.SkipTo); err != nil {
+		if err := mirrored.Of(p.replica).SkipTo(p.epoch, step.SkipTo); err != nil {
 			return err
 		}
 	}
 	if step.Append == nil {
 		return nil
 	}
-	return p.replica.AppendMirrored(p.epoch, step.Append)
+	return mirrored.Of(p.replica).Append(p.epoch, step.Append)
 }
 
 // maintain does the writes that need no source, and reports whether none is left for later. A new log start needs commitLogStart.
@@ -101,13 +102,13 @@ func (p *part) maintain() (done bool, err error) {
 	p.mu.Unlock()
 	switch log := p.replica.Log(); {
 	case state.HasCuts():
-		_, err := p.replica.AbortOpen(p.epoch)
+		_, err := mirrored.Of(p.replica).AbortOpen(p.epoch)
 		return err == nil, err
 	case state == mirror.Stopping: // needsFlush is final only once the replica has that state too
-		t := p.replica.Mirror()
+		t := mirrored.Of(p.replica).Topic()
 		return t != nil && t.State == state, nil
 	case copies && start > log.LogStart():
-		return false, p.replica.FollowLogStart(p.epoch, start)
+		return false, mirrored.Of(p.replica).FollowLogStart(p.epoch, start)
 	}
 	return true, nil
 }
@@ -122,7 +123,7 @@ func (p *part) commitLogStart() error {
 // setLocalError sets the result of the last writes that need no source. An error is not shown if it only means that the replica
 // has not seen the same image.
 func (p *part) setLocalError(err error) {
-	if errors.As(err, new(*partition.MirrorError)) || errors.As(err, new(*partition.NotLeaderError)) {
+	if errors.As(err, new(*mirrored.StateError)) || errors.As(err, new(*partition.NotLeaderError)) {
 		err = nil
 	}
 	p.mu.Lock()
@@ -133,7 +134,7 @@ func (p *part) setLocalError(err error) {
 // mustWaitLocked reports whether the followers have to catch up before the next fetch. Once they do, they must have everything:
 // one that is always a little behind would drop out of the ISR.
 func (p *part) mustWaitLocked() bool {
-	progress, err := p.replica.MirrorProgress(p.epoch)
+	progress, err := mirrored.Of(p.replica).Progress(p.epoch)
 	p.ahead = progress.Unreplicated > 0 && (p.ahead || progress.Unreplicated-p.lastWrite > p.c.o.MaxUnreplicated)
 	return err != nil || p.writing || p.ahead || !progress.Enough
 }

@@ -11,6 +11,7 @@ import (
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/track"
 	"weir/internal/protocol/uuid"
+	"weir/internal/replication/mirrored"
 	"weir/internal/replication/partition"
 )
 
@@ -132,7 +133,7 @@ func (p *part) retryLocked() {
 
 // status returns false unless the partition is led here and has a state.
 func (p *part) status() (mirror.Status, bool) {
-	progress, err := p.replica.MirrorProgress(p.epoch)
+	progress, err := mirrored.Of(p.replica).Progress(p.epoch)
 	p.mu.Lock()
 	if err != nil || p.topic == nil {
 		p.mu.Unlock()
@@ -158,14 +159,14 @@ func (p *part) status() (mirror.Status, bool) {
 		s.Retry = mirror.Problem{Cause: mirror.Failed, Message: "too few of the mirror's replicas are in sync"}
 	}
 	if s.State.HasCuts() {
-		s.Open, err = p.replica.AbortedAtCut()
+		s.Open, err = mirrored.Of(p.replica).AbortedAtCut()
 	} else if open {
-		s.Open, err = p.replica.OpenTransactions()
+		s.Open, err = mirrored.Of(p.replica).OpenTransactions()
 	}
 	if err != nil {
 		s.Retry = mirror.Problem{Cause: mirror.Failed, Message: "cannot list the open transactions: " + err.Error()}
 	}
-	s.Dropped, s.DroppedPath = p.replica.Dropped()
+	s.Dropped, s.DroppedPath = mirrored.Of(p.replica).Dropped()
 	if err == nil && progress.Settled && progress.LogEnd == log.End && progress.Topic != nil && progress.Topic.Counter == s.Counter && !p.needsFlush() {
 		s.Done = s.State == mirror.Truncating || s.State == mirror.Stopping || !open && (s.State == mirror.Aborting || s.State == mirror.Draining && drained)
 	}

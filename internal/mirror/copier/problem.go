@@ -8,7 +8,7 @@ import (
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/source"
 	"weir/internal/protocol/batch"
-	"weir/internal/replication/partition"
+	"weir/internal/replication/mirrored"
 	"weir/internal/storage"
 )
 
@@ -30,7 +30,7 @@ func refusal(code int16) mirror.Problem {
 // explainWrite returns the problem that an error of write stands for, and whether a retry is useless.
 func explainWrite(err error) (problem mirror.Problem, lasting bool) {
 	problem = mirror.Problem{Cause: mirror.Failed, Message: source.Text(err.Error())}
-	refused, lasting := errors.AsType[*partition.UnmirrorableError](err)
+	refused, lasting := errors.AsType[*mirrored.UnmirrorableError](err)
 	switch {
 	case lasting && refused.LostMarker:
 		problem.Cause = mirror.Tombstones

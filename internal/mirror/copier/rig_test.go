@@ -22,6 +22,7 @@ import (
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/isr"
+	"weir/internal/replication/mirrored"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
 )
@@ -118,7 +119,7 @@ func (r *rig) edit(edits []mirror.Edit) {
 		r.copier.Apply(r.img, d)
 	}
 	for _, replica := range r.replicas {
-		replica.SetMirror(r.img.Mirrors().Topic(topicID))
+		mirrored.Set(replica, r.img.Mirrors().Topic(topicID))
 	}
 }
 

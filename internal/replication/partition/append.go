@@ -50,7 +50,7 @@ type Appended struct {
 }
 
 // AppendAsLeader validates the batch by the topic's rules and appends it.
-// Errors: *NotLeaderError, *NotEnoughReplicasError, *MirrorError, *RetiredProducerError,
+// Errors: *NotLeaderError, *NotEnoughReplicasError, those of the Gate,
 // *batch.InvalidRecordError, *batch.CorruptError, producer and storage errors. Nothing is appended with an
 // error.
 func (r *Replica) AppendAsLeader(q AppendRequest) (Appended, error) {
@@ -79,10 +79,8 @@ func (r *Replica) StartVerification(id int64, sequence int32, epoch int16, epoch
 	if s := r.status.Load(); !s.Leading {
 		return producer.NoGuard, r.notLeader(s)
 	}
-	if m := r.mirror.Load(); m != nil {
-		if err := r.admit(m, writer{id: id, sequence: sequence, epoch: epoch, transactional: true}); err != nil {
-			return producer.NoGuard, err
-		}
+	if err := r.admit(Write{ProducerID: id, Sequence: sequence, Epoch: epoch, Transactional: true}); err != nil {
+		return producer.NoGuard, err
 	}
 	return r.Log().StartVerification(id, sequence, epoch, epochBump)
 }
@@ -95,14 +93,11 @@ func (r *Replica) append(q AppendRequest, checked batch.Checked) (Appended, erro
 	if !s.Leading || q.InEpoch != nil && *q.InEpoch != s.LeaderEpoch {
 		return Appended{}, r.notLeader(s)
 	}
-	m := r.mirror.Load()
-	if m != nil {
-		if err := r.admit(m, writerOf(checked.Batch)); err != nil {
-			return Appended{}, err
-		}
+	if err := r.CheckWritable(checked.Batch); err != nil {
+		return Appended{}, err
 	}
 	if q.Acks == AcksAll {
-		if err := r.enough(); err != nil {
+		if err := r.CheckMinISR(); err != nil {
 			return Appended{}, err
 		}
 	}
@@ -110,14 +105,14 @@ func (r *Replica) append(q AppendRequest, checked batch.Checked) (Appended, erro
 		LeaderEpoch: s.LeaderEpoch, Origin: q.Origin, Assign: true, Guard: q.Guard, TxnVersion: q.TxnVersion, Unverified: q.Unverified,
 		AfterGap: q.AfterGap, DeferExtent: q.Quiet,
 	})
-	if err == nil && a.Duplicate && m != nil {
-		err = r.checkDuplicate(m, checked.Batch.ProducerID(), a.LastOffset)
+	if err == nil && a.Duplicate {
+		err = r.admit(Write{ProducerID: checked.Batch.ProducerID(), Duplicate: true, Original: a.LastOffset})
 	}
 	if err != nil {
 		return Appended{}, err
 	}
 	if !a.Duplicate {
-		r.appended()
+		r.NoteAppended()
 		if !q.Quiet {
 			r.Tell()
 		}
@@ -180,8 +175,8 @@ func (r *Replica) notLeader(s *Status) error {
 	return &NotLeaderError{Topic: r.topic, Partition: r.id, Leader: s.Leader, LeaderEpoch: s.LeaderEpoch}
 }
 
-// enough checks the ISR before an append with acks=all.
-func (r *Replica) enough() error {
+// CheckMinISR checks the ISR before an append with acks=all. The replica must lead; see RunAsLeader.
+func (r *Replica) CheckMinISR() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.mu.leader.Enough() {
@@ -193,9 +188,9 @@ func (r *Replica) enough() error {
 // Tell lets the watchers know that there is more to read.
 func (r *Replica) Tell() { r.notify(Readable) }
 
-// appended tells the core about the log's new end. The end is read under mu, so
+// NoteAppended tells the core about the log's new end. The end is read under mu, so
 // that concurrent appends report it in order.
-func (r *Replica) appended() {
+func (r *Replica) NoteAppended() {
 	r.mu.Lock()
 	if l := r.mu.leader; l != nil {
 		end := r.Log().LogEnd() // it may include a concurrent append that still waits for its fsync
@@ -210,7 +205,7 @@ func (r *Replica) appended() {
 // CommitFlushed lets a leader count the records whose flush no append has reported. The owner calls it for logs that have changed.
 func (r *Replica) CommitFlushed() {
 	if r.Log().FlushesEveryRecord() && r.status.Load().Leading {
-		r.appended()
+		r.NoteAppended()
 		r.Tell()
 	}
 }

@@ -119,8 +119,10 @@ func (r *Replica) PrepareDeleteRecords(before int64) (int64, error) {
 	if s := r.status.Load(); !s.Leading {
 		return 0, r.notLeader(s)
 	}
-	if t := r.Mirror(); !t.Writable() {
-		return 0, &MirrorError{Topic: r.topic, Link: t.Link, State: t.State}
+	if g := r.Gate(); g != nil {
+		if err := g.AdmitDeletion(); err != nil {
+			return 0, err
+		}
 	}
 	log := r.Log()
 	o := log.Offsets()
@@ -156,8 +158,7 @@ func (r *Replica) CommitLogStart() error {
 }
 
 // AnnounceLogStart implements storage.Replica.
-func (o logOwner) AnnounceLogStart() {
-	r := o.r
+func (r *Replica) AnnounceLogStart() {
 	r.mu.Lock()
 	if r.mu.leader != nil {
 		r.mu.leader.LogStart(r.Log().LogStart())

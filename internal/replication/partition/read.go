@@ -142,8 +142,8 @@ func (r *Replica) readLog(log *storage.Log, q ReadRequest) (Read, error) {
 
 // diverges compares the reader's last epoch with this log, in which it has the given end.
 func (r *Replica) diverges(q ReadRequest, end storage.EpochEnd, o storage.Offsets) (storage.EpochEnd, bool, error) {
-	if q.Isolation != ReadLogEnd {
-		end = r.coverMirrored(end, q.LastFetchedEpoch)
+	if g := r.Gate(); g != nil && q.Isolation != ReadLogEnd {
+		end = g.AdjustEpochEnd(end, q.LastFetchedEpoch)
 	}
 	if end.Epoch == None || end.EndOffset < 0 {
 		// Kafka answers OFFSET_OUT_OF_RANGE: the log was truncated below what the reader knows.

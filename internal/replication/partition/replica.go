@@ -12,7 +12,7 @@
 //   - follow.go: a follower appends what the leader sent, and truncates to it;
 //   - offsets.go: offsets by time and by leader epoch, and deletion of records.
 //
-// The leader of a mirror takes its batches from another cluster: mirror.go.
+// A Gate can refuse writes: gate.go.
 //
 // A Replica has no goroutine and no timer. Who waits for something to change
 // registers a Watcher.
@@ -113,15 +113,14 @@ type Replica struct {
 
 	role   sync.RWMutex
 	status atomic.Pointer[Status] // written under role and mu, read anywhere
-	// mirror is nil unless the topic is or was a mirror; written under role.
-	mirror atomic.Pointer[mirrored]
+	gate   atomic.Pointer[Gate]   // written under role
 
 	mu struct {
 		sync.Mutex
 		leader *isr.Leader // nil unless this replica leads
 		waits  commitQueue
-		gaps   map[int64]writer // see NoteRefused
-		listed bool             // see Options.Unsettled
+		gaps   map[int64]Write // see NoteRefused
+		listed bool            // see Options.Unsettled
 	}
 	watch struct {
 		sync.Mutex
@@ -185,6 +184,12 @@ func (r *Replica) ID() int32 { return r.id }
 
 // Stats counts what happened to the replica.
 func (r *Replica) Stats() *Stats { return &r.stats }
+
+// Buffers returns the pool for work on the replica's batches.
+func (r *Replica) Buffers() *batch.Pool { return r.buffers }
+
+// Now returns the time on the replica's clock.
+func (r *Replica) Now() time.Time { return r.clock.Now() }
 
 // Log is the replica's log.
 func (r *Replica) Log() *storage.Log { return r.log.Load() }
@@ -284,7 +289,7 @@ func (r *Replica) SwapLog(promote func(old *storage.Log) (*storage.Log, error)) 
 	next.SetHighWatermark(r.Log().HighWatermark())
 	next.SetConfig(r.Log().Config())
 	next.SetReplica(logOwner{r})
-	next.SetMirroredEnd(r.mirroredEnd())
+	next.SetMirroredEnd(r.copiedEnd())
 	if s := r.status.Load(); s.Leading { // no batch may have told the copy of this epoch yet
 		next.AssignEpoch(s.LeaderEpoch, s.EpochStart)
 	}
@@ -312,7 +317,7 @@ func (r *Replica) SetConfig(c *config.Topic) {
 		r.notify(Readable)
 	}
 	if r.Log().LogStart() > start { // tiering was turned off
-		logOwner{r}.AnnounceLogStart()
+		r.AnnounceLogStart()
 	}
 }
 

@@ -26,14 +26,14 @@ func (r *Replica) FollowsLostBatches(b batch.Batch, lossEpoch int32) bool {
 func (r *Replica) NoteRefused(b batch.Batch) (again bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	w := writerOf(b)
-	switch first, seen := r.mu.gaps[w.id]; {
+	w := describeWrite(b)
+	switch first, seen := r.mu.gaps[w.ProducerID]; {
 	case seen && first == w:
 		return true
 	case r.mu.gaps == nil:
-		r.mu.gaps = map[int64]writer{w.id: w}
-	case !seen || w.epoch > first.epoch || w.epoch == first.epoch && isLater(first.sequence, w.sequence):
-		r.mu.gaps[w.id] = w
+		r.mu.gaps = map[int64]Write{w.ProducerID: w}
+	case !seen || w.Epoch > first.Epoch || w.Epoch == first.Epoch && isLater(first.Sequence, w.Sequence):
+		r.mu.gaps[w.ProducerID] = w
 	}
 	return false
 }

@@ -23,19 +23,19 @@ import (
 const clockSlack = time.Hour
 
 // logOwner is a Replica as its log sees it.
-type logOwner struct{ r *Replica }
+type logOwner struct{ *Replica }
 
 // Follows implements storage.Replica.
-func (o logOwner) Follows() bool { return !o.r.status.Load().Leading }
+func (o logOwner) Follows() bool { return !o.status.Load().Leading }
 
 // Fetched implements storage.Replica.
 func (o logOwner) Fetched() int64 {
-	o.r.mu.Lock()
-	defer o.r.mu.Unlock()
-	if o.r.mu.leader == nil {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.mu.leader == nil {
 		return math.MaxInt64
 	}
-	return o.r.mu.leader.SlowestFetch()
+	return o.mu.leader.SlowestFetch()
 }
 
 // mayLackDeletions reports whether the fetched records skip offsets that may have held a tombstone or marker for this log.
@@ -44,7 +44,7 @@ func (r *Replica) mayLackDeletions(log *storage.Log, q FollowerAppend) bool {
 		return false
 	}
 	o := log.Offsets()
-	if o.LogStart == o.LogEnd && !hasOpenTransaction(o) || r.keepsUpWithMirror(o, q) {
+	if o.LogStart == o.LogEnd && !hasOpenTransaction(o) || r.keepsUpWithCopy(o, q) {
 		r.protectedIn.Store(q.LeaderEpoch)
 		return false
 	}
@@ -60,11 +60,11 @@ func (r *Replica) mayLackDeletions(log *storage.Log, q FollowerAppend) bool {
 	return err != nil || !isRecent(lastMs, nowMs, log.Config()) // an unreadable batch is not known to be recent
 }
 
-// keepsUpWithMirror reports whether the gaps ahead of a mirror's follower are the source's, which are usual and come with old
+// keepsUpWithCopy reports whether the gaps ahead of a copied log's follower are the source's, which are usual and come with old
 // timestamps. Only committed records are compacted here. A member of the ISR has those of earlier epochs, and within an epoch the
 // high watermark does not fall.
-func (r *Replica) keepsUpWithMirror(o storage.Offsets, q FollowerAppend) bool {
-	return r.Mirror() != nil && o.LogEnd >= q.HighWatermark && r.inISR != nil && r.inISR(r, q.LeaderEpoch)
+func (r *Replica) keepsUpWithCopy(o storage.Offsets, q FollowerAppend) bool {
+	return r.Gate() != nil && o.LogEnd >= q.HighWatermark && r.inISR != nil && r.inISR(r, q.LeaderEpoch)
 }
 
 func hasOpenTransaction(o storage.Offsets) bool { return o.FirstUnstable >= 0 }

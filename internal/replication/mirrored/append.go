@@ -1,4 +1,4 @@
-package partition
+package mirrored
 
 import (
 	"errors"
@@ -29,21 +29,21 @@ func (e *UnmirrorableError) Error() string {
 	return fmt.Sprintf("the source's log cannot be copied from offset %d on: %s", e.Offset, e.Reason)
 }
 
-// AppendMirrored appends what the source returned for a fetch that began at or below the log end. Batches keep their offsets and
+// Append appends what the source returned for a fetch that began at or below the log end. Batches keep their offsets and
 // all that their CRC covers, and get this leader's epoch, patched into records. Message sets become batches v2, and empty batches
 // cover the offsets that the source lacks. What lies below the log end, and a cut entry at the end, are left out.
 //
-// Errors: *NotLeaderError, *MirrorError, *NotEnoughReplicasError, *UnmirrorableError, *batch.CorruptError,
+// Errors: *partition.NotLeaderError, *StateError, *partition.NotEnoughReplicasError, *UnmirrorableError, *batch.CorruptError,
 // *storage.BadBatchError, storage errors. The batches before a bad one may have been appended.
-func (r *Replica) AppendMirrored(epoch int32, records []byte) error {
-	return r.writeAsMirror(epoch, isCopying, func(log *storage.Log, m *mirrored) error {
-		if err := r.enough(); err != nil {
+func (m Mirror) Append(epoch int32, records []byte) error {
+	return m.write(epoch, isCopying, func(log *storage.Log, m Mirror) error {
+		if err := m.replica.CheckMinISR(); err != nil {
 			return err
 		}
 		if err := checkOrder(records); err != nil {
 			return err
 		}
-		w := r.newMirrorWriter(log, m, epoch)
+		w := m.newWriter(log, epoch)
 		if err := w.copy(records); err != nil {
 			return err
 		}
@@ -73,10 +73,9 @@ func checkOrder(records []byte) error {
 	}
 }
 
-// mirrorWriter collects consecutive batches into few writes. It copies none until a batch has to be put between them.
-type mirrorWriter struct {
-	r     *Replica
-	m     *mirrored
+// writer collects consecutive batches into few writes. It copies none until a batch has to be put between them.
+type writer struct {
+	m     Mirror
 	log   *storage.Log
 	epoch int32
 	limit int // bytes of one write
@@ -87,12 +86,12 @@ type mirrorWriter struct {
 	count       int64 // its records
 }
 
-func (r *Replica) newMirrorWriter(log *storage.Log, m *mirrored, epoch int32) mirrorWriter {
+func (m Mirror) newWriter(log *storage.Log, epoch int32) writer {
 	end := log.LogEnd()
-	return mirrorWriter{r: r, m: m, log: log, epoch: epoch, limit: int(log.Config().SegmentBytes), first: end, next: end}
+	return writer{m: m, log: log, epoch: epoch, limit: int(log.Config().SegmentBytes), first: end, next: end}
 }
 
-func (w *mirrorWriter) copy(records []byte) error {
+func (w *writer) copy(records []byte) error {
 	for {
 		e, rest, err := batch.NextEntry(records)
 		if err != nil {
@@ -115,19 +114,19 @@ func (w *mirrorWriter) copy(records []byte) error {
 	}
 }
 
-func (w *mirrorWriter) reframe(records []byte) (batch.Batch, []byte, error) {
-	buf := w.r.buffers.GetFor("the mirror of " + w.r.topic)
-	defer w.r.buffers.Put(buf)
+func (w *writer) reframe(records []byte) (batch.Batch, []byte, error) {
+	buf := w.m.replica.Buffers().GetFor("the mirror of " + w.m.replica.Topic())
+	defer w.m.replica.Buffers().Put(buf)
 	b, rest, err := batch.Reframe(records, w.next, buf)
 	if invalid, ok := errors.AsType[*batch.InvalidRecordError](err); ok {
 		err = &UnmirrorableError{Offset: w.next, Reason: invalid.Message}
 	}
-	w.r.stats.ProduceConversions.Add(1)
+	w.m.replica.Stats().ProduceConversions.Add(1)
 	return b, rest, err
 }
 
 // add takes the next batch. within is the caller's bytes from b on, or nil if b is not a part of them.
-func (w *mirrorWriter) add(b batch.Batch, within []byte) error {
+func (w *writer) add(b batch.Batch, within []byte) error {
 	if b.IsControl() && b.Count() == 0 {
 		if err := w.checkEmptyMarker(b); err != nil {
 			return err
@@ -154,7 +153,7 @@ func (w *mirrorWriter) add(b batch.Batch, within []byte) error {
 }
 
 // checkEmptyMarker refuses what compaction has left of a marker that this log needs: it no longer says commit or abort.
-func (w *mirrorWriter) checkEmptyMarker(b batch.Batch) error {
+func (w *writer) checkEmptyMarker(b batch.Batch) error {
 	if err := w.flush(); err != nil {
 		return err
 	}
@@ -166,7 +165,7 @@ func (w *mirrorWriter) checkEmptyMarker(b batch.Batch) error {
 }
 
 // fill covers the offsets below end with empty batches.
-func (w *mirrorWriter) fill(end int64) error {
+func (w *writer) fill(end int64) error {
 	if end-w.next > maxGap {
 		return &UnmirrorableError{Offset: w.next, Reason: fmt.Sprintf("its next offset is %d, and at most %d may be missing", end, maxGap)}
 	}
@@ -182,14 +181,14 @@ func (w *mirrorWriter) fill(end int64) error {
 	return nil
 }
 
-func (w *mirrorWriter) own() {
+func (w *writer) own() {
 	if !w.owned {
 		w.pending, w.owned = append([]byte(nil), w.pending...), true
 	}
 }
 
 // makeRoom ends the write if one segment could not take it together with the next batch.
-func (w *mirrorWriter) makeRoom(bytes int, last int64) error {
+func (w *writer) makeRoom(bytes int, last int64) error {
 	if len(w.pending)+bytes > w.limit || last-w.first >= batch.MaxSpan {
 		return w.flush()
 	}
@@ -197,43 +196,43 @@ func (w *mirrorWriter) makeRoom(bytes int, last int64) error {
 }
 
 // flush appends as a follower would: the source's leader has applied the rules for producers.
-func (w *mirrorWriter) flush() error {
+func (w *writer) flush() error {
 	if len(w.pending) == 0 {
 		return nil
 	}
-	r, bytes := w.r, int64(len(w.pending))
+	m, bytes := w.m, int64(len(w.pending))
 	_, err := w.log.Append(w.pending, storage.Append{LeaderEpoch: w.epoch, Origin: producer.OriginReplication, TxnVersion: -1})
 	if errors.Is(err, producer.ErrInvalidTxnState) {
 		return &UnmirrorableError{Offset: w.first, Reason: err.Error(), LostMarker: true}
 	}
 	if w.log.LogEnd() == w.next { // also if only the fsync has failed
-		w.m.Lock()
-		w.m.backlog.trim(w.epoch, w.log.HighWatermark())
-		w.m.backlog.add(w.next, bytes)
-		w.m.Unlock()
-		r.appended()
-		r.Tell()
-		r.stats.MessagesIn.Add(w.count)
-		r.stats.BytesIn.Add(bytes)
+		m.mu.Lock()
+		m.backlog.trim(w.epoch, w.log.HighWatermark())
+		m.backlog.add(w.next, bytes)
+		m.mu.Unlock()
+		m.replica.NoteAppended()
+		m.replica.Tell()
+		m.replica.Stats().MessagesIn.Add(w.count)
+		m.replica.Stats().BytesIn.Add(bytes)
 	}
 	w.pending, w.owned, w.first, w.count = nil, false, w.next, 0
 	return err
 }
 
-// SkipTo moves the log end up to the source's log start. The errors are those of AppendMirrored.
+// SkipTo moves the log end up to the source's log start. The errors are those of Append.
 //
 // Empty batches cover the way, so that the new end is committed like any other, and the next leader can take it back. If a
 // transaction is open, whose marker may have been deleted, the log's records are deleted first, which ends it. The log starts over
 // only where neither helps. Both remove only records that the source has deleted.
-func (r *Replica) SkipTo(epoch int32, start int64) error {
-	return r.writeAsMirror(epoch, isCopying, func(log *storage.Log, m *mirrored) error {
+func (m Mirror) SkipTo(epoch int32, start int64) error {
+	return m.write(epoch, isCopying, func(log *storage.Log, m Mirror) error {
 		if start <= log.LogEnd() {
 			return nil
 		}
 		if start > maxOffset {
 			return &UnmirrorableError{Offset: start, Reason: "its log start is too large"}
 		}
-		if err := r.enough(); err != nil {
+		if err := m.replica.CheckMinISR(); err != nil {
 			return err
 		}
 		if err := deleteOpenTransactions(log); err != nil {
@@ -243,8 +242,8 @@ func (r *Replica) SkipTo(epoch int32, start int64) error {
 		if log.LogEnd() == 0 { // a restart costs nothing, and saves segments
 			limit = batch.MaxSpan
 		}
-		if start-log.LogEnd() <= limit && !hasOpenTransaction(log.Offsets()) {
-			w := r.newMirrorWriter(log, m, epoch)
+		if start-log.LogEnd() <= limit && log.FirstUnstable() < 0 {
+			w := m.newWriter(log, epoch)
 			if err := w.fill(start); err != nil {
 				return err
 			}
@@ -254,8 +253,8 @@ func (r *Replica) SkipTo(epoch int32, start int64) error {
 			return err
 		}
 		log.AssignEpoch(epoch, start)
-		r.appended()
-		logOwner{r}.AnnounceLogStart()
+		m.replica.NoteAppended()
+		m.replica.AnnounceLogStart()
 		return nil
 	})
 }
@@ -265,7 +264,7 @@ var errUncommitted = errors.New("a gap cannot be skipped until the followers hav
 // deleteOpenTransactions deletes all records of a log that has an open transaction.
 func deleteOpenTransactions(log *storage.Log) error {
 	o := log.Offsets()
-	if !hasOpenTransaction(o) {
+	if o.FirstUnstable < 0 {
 		return nil
 	}
 	if o.HighWatermark < o.LogEnd {
@@ -276,11 +275,11 @@ func deleteOpenTransactions(log *storage.Log) error {
 }
 
 // FollowLogStart requests the source's log start, as far as the high watermark allows. It takes effect with CommitLogStart.
-func (r *Replica) FollowLogStart(epoch int32, start int64) error {
-	if log := r.Log(); min(start, log.HighWatermark()) <= log.NextLogStart() {
+func (m Mirror) FollowLogStart(epoch int32, start int64) error {
+	if log := m.replica.Log(); min(start, log.HighWatermark()) <= log.NextLogStart() {
 		return nil
 	}
-	return r.writeAsMirror(epoch, isCopying, func(log *storage.Log, _ *mirrored) error {
+	return m.write(epoch, isCopying, func(log *storage.Log, _ Mirror) error {
 		return log.RequestLogStart(min(start, log.HighWatermark()))
 	})
 }

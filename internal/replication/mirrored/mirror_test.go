@@ -1,4 +1,4 @@
-package partition
+package mirrored
 
 import (
 	"bytes"
@@ -13,6 +13,7 @@ import (
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/replication/isr"
+	"weir/internal/replication/partition"
 	"weir/internal/storage"
 )
 
@@ -31,25 +32,25 @@ func newMirror(t *testing.T, change func(*config.Topic)) *env {
 // enter changes the mirror's state. The first one with cuts takes the log end and the leader epoch.
 func (e *env) enter(s mirror.State) {
 	next := mirror.Topic{Link: "dc1", State: s, RetiredBelow: retiredBelow}
-	if was := e.Mirror(); was != nil {
+	if was := Of(e.Replica).Topic(); was != nil {
 		next = was.Next(s)
 	}
 	if s.HasCuts() && next.Cuts == nil {
 		next.Cuts = []mirror.Cut{{Offset: e.Log().LogEnd(), Epoch: e.Status().LeaderEpoch}}
 	}
-	e.SetMirror(&next)
+	Set(e.Replica, &next)
 }
 
 func (e *env) copy(t *testing.T, batches ...[]byte) {
 	t.Helper()
-	if err := e.AppendMirrored(e.Status().LeaderEpoch, slices.Concat(batches...)); err != nil {
+	if err := Of(e.Replica).Append(e.Status().LeaderEpoch, slices.Concat(batches...)); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func (e *env) progress(t *testing.T) MirrorProgress {
+func (e *env) progress(t *testing.T) Progress {
 	t.Helper()
-	p, err := e.MirrorProgress(e.Status().LeaderEpoch)
+	p, err := Of(e.Replica).Progress(e.Status().LeaderEpoch)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -195,7 +196,7 @@ func TestMirrorRefusesDamage(t *testing.T) {
 	} {
 		e := newMirror(t, nil)
 		e.copy(t, stored(0, 0, 1, "a"))
-		if err := e.AppendMirrored(1, x.records); !errors.As(err, x.want) || e.Log().LogEnd() != 1 || len(e.failed) > 0 {
+		if err := Of(e.Replica).Append(1, x.records); !errors.As(err, x.want) || e.Log().LogEnd() != 1 || len(e.failed) > 0 {
 			t.Errorf("%s: %v, log end %d", name, err, e.Log().LogEnd())
 		}
 	}
@@ -218,7 +219,7 @@ func TestSkipToTheSourcesStart(t *testing.T) {
 		e := newReplica(t, nil)
 		e.enter(mirror.Mirroring)
 		e.lead(1, 1, 2)
-		if err := e.SkipTo(1, to); err != nil {
+		if err := Of(e.Replica).SkipTo(1, to); err != nil {
 			t.Fatal(err)
 		}
 		if p := e.progress(t); p.LogEnd != to || p.Committed != 0 || p.Settled || e.Log().NumSegments() != 1 {
@@ -226,7 +227,7 @@ func TestSkipToTheSourcesStart(t *testing.T) {
 		}
 		e.copy(t, stored(to, 0, 1, "a"))
 		e.fetchedBy(2, to)
-		if err := errors.Join(e.FollowLogStart(1, to+1), e.CommitLogStart()); err != nil || e.Log().LogStart() != to {
+		if err := errors.Join(Of(e.Replica).FollowLogStart(1, to+1), e.CommitLogStart()); err != nil || e.Log().LogStart() != to {
 			t.Fatalf("log start %d, %v", e.Log().LogStart(), err)
 		}
 		e.wantLayout(t, fmt.Sprintf("%d-%d:1", to, to))
@@ -236,7 +237,7 @@ func TestSkipToTheSourcesStart(t *testing.T) {
 func TestSkippedOffsetsEndOpenTransactions(t *testing.T) {
 	e := newMirror(t, nil)
 	e.copy(t, produced(0, 5, 0, 0, true))
-	if err := e.SkipTo(1, 2); err != nil {
+	if err := Of(e.Replica).SkipTo(1, 2); err != nil {
 		t.Fatal(err)
 	}
 	e.copy(t, stored(2, 0, 1, "a"))
@@ -247,20 +248,20 @@ func TestSkippedOffsetsEndOpenTransactions(t *testing.T) {
 
 func TestMirrorAppendsOnlyInItsEpochAndState(t *testing.T) {
 	e := newMirror(t, nil)
-	if err := e.AppendMirrored(0, stored(0, 0, 1, "a")); !errors.As(err, new(*NotLeaderError)) {
+	if err := Of(e.Replica).Append(0, stored(0, 0, 1, "a")); !errors.As(err, new(*partition.NotLeaderError)) {
 		t.Errorf("another epoch: %v", err)
 	}
 	for _, s := range []mirror.State{mirror.Truncating, mirror.Paused, mirror.Stopping, mirror.Aborting, mirror.Syncing, mirror.Ended, mirror.Invalid} {
 		e.enter(s)
-		for _, err := range []error{e.AppendMirrored(1, stored(0, 0, 1, "a")), e.SkipTo(1, 5)} {
-			if !errors.As(err, new(*MirrorError)) {
+		for _, err := range []error{Of(e.Replica).Append(1, stored(0, 0, 1, "a")), Of(e.Replica).SkipTo(1, 5)} {
+			if !errors.As(err, new(*StateError)) {
 				t.Errorf("%s: %v", s, err)
 			}
 		}
 	}
-	e.SetMirror(&mirror.Topic{State: mirror.Mirroring, Starts: []mirror.Cut{{Epoch: 2}}})
-	_, err := e.MirrorProgress(1)
-	if !errors.As(err, new(*NotLeaderError)) || !errors.As(e.AppendMirrored(1, stored(0, 0, 1, "a")), new(*NotLeaderError)) {
+	Set(e.Replica, &mirror.Topic{State: mirror.Mirroring, Starts: []mirror.Cut{{Epoch: 2}}})
+	_, err := Of(e.Replica).Progress(1)
+	if !errors.As(err, new(*partition.NotLeaderError)) || !errors.As(Of(e.Replica).Append(1, stored(0, 0, 1, "a")), new(*partition.NotLeaderError)) {
 		t.Errorf("the leadership from before a reversal: %v", err)
 	}
 	e.wantLayout(t, "")
@@ -280,7 +281,7 @@ func TestMirrorReportsBackPressure(t *testing.T) {
 		}
 	}
 	e.Lead(isr.Assignment{Replicas: []int32{1, 2}, ISR: []int32{1}, LeaderEpoch: 2}, start)
-	if err := e.AppendMirrored(2, stored(2, 0, 1, "c")); !errors.As(err, new(*NotEnoughReplicasError)) || e.progress(t).Settled {
+	if err := Of(e.Replica).Append(2, stored(2, 0, 1, "c")); !errors.As(err, new(*partition.NotEnoughReplicasError)) || e.progress(t).Settled {
 		t.Errorf("below min.insync.replicas: %v, %+v", err, e.progress(t))
 	}
 }
@@ -308,8 +309,8 @@ func TestSourcesEpochsDoNotTruncateConsumers(t *testing.T) {
 	check := func(want map[int32]int64) {
 		t.Helper()
 		for epoch, offset := range want {
-			end, err := e.EndOffsetForConsumer(None, epoch)
-			got, readErr := e.Read(ReadRequest{Offset: offset, CurrentLeaderEpoch: None, LastFetchedEpoch: epoch})
+			end, err := e.EndOffsetForConsumer(partition.None, epoch)
+			got, readErr := e.Read(partition.ReadRequest{Offset: offset, CurrentLeaderEpoch: partition.None, LastFetchedEpoch: epoch})
 			got.Release()
 			if err != nil || readErr != nil || end.EndOffset != offset || end.Epoch != epoch || got.Diverging != nil {
 				t.Errorf("epoch %d ends at %+v, want %d; %v, %v, %v", epoch, end, offset, err, readErr, got.Diverging)
@@ -317,13 +318,13 @@ func TestSourcesEpochsDoNotTruncateConsumers(t *testing.T) {
 		}
 	}
 	check(map[int32]int64{0: 5, 1: 5, 2: 5, 3: 5, 70: 5})
-	if end, _ := e.EndOffsetForEpoch(None, 1); end.EndOffset != 2 {
+	if end, _ := e.EndOffsetForEpoch(partition.None, 1); end.EndOffset != 2 {
 		t.Errorf("for a follower epoch 1 ends at %d", end.EndOffset)
 	}
 	e.enter(mirror.Ended)
-	e.produce(t, AcksAll, "c")
+	e.produce(t, partition.AcksAll, "c")
 	check(map[int32]int64{1: 5, 3: 6, 70: 5})
-	e.SetMirror(&mirror.Topic{State: mirror.Mirroring, Starts: []mirror.Cut{{Offset: 6, Epoch: 4}}})
+	Set(e.Replica, &mirror.Topic{State: mirror.Mirroring, Starts: []mirror.Cut{{Offset: 6, Epoch: 4}}})
 	e.lead(4, 1)
 	e.copy(t, stored(6, 0, 3, "d"))
 	check(map[int32]int64{1: 6, 3: 6, 4: 9, 70: 9})
@@ -338,7 +339,7 @@ func TestInSyncFollowerOfAMirrorAcceptsTheSourcesGaps(t *testing.T) {
 		"in sync": {true, true, 1, 4}, "outside the ISR": {true, false, 1, 0}, "behind": {true, true, 4, 0}, "no mirror": {false, true, 1, 0},
 	} {
 		e := newReplica(t, compacted)
-		if e.inISR = func(*Replica, int32) bool { return x.inISR }; x.mirror {
+		if e.inISR = func(*partition.Replica, int32) bool { return x.inISR }; x.mirror {
 			e.enter(mirror.Mirroring)
 		}
 		e.receive(t, 1, 0, stored(0, 1, 1, "a"))
@@ -355,7 +356,7 @@ func FuzzAppendMirrored(f *testing.F) {
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		e := newMirror(t, nil)
 		e.copy(t, stored(0, 0, 1, "a"))
-		_ = e.AppendMirrored(1, raw) // whatever it refuses, the log stays whole
+		_ = Of(e.Replica).Append(1, raw) // whatever it refuses, the log stays whole
 		next := int64(0)
 		for _, b := range split(t, e.contents(t)) {
 			if b.BaseOffset() != next || b.LeaderEpoch() != 1 {

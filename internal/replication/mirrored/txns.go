@@ -1,4 +1,4 @@
-package partition
+package mirrored
 
 import (
 	"cmp"
@@ -13,9 +13,9 @@ import (
 )
 
 // OpenTransactions lists the transactions that have no marker in the log, the oldest first. The list is committed if
-// MirrorProgress is Settled.
-func (r *Replica) OpenTransactions() ([]mirror.Transaction, error) {
-	open, err := r.Log().OpenTransactions()
+// Progress is Settled.
+func (m Mirror) OpenTransactions() ([]mirror.Transaction, error) {
+	open, err := m.replica.Log().OpenTransactions()
 	return transactions(open), err
 }
 
@@ -26,24 +26,11 @@ func transactions(open []producer.Producer) (list []mirror.Transaction) {
 	return list
 }
 
-// followDeletedTransactions applies the leader's log start before its records if that may end a mirrored transaction. Otherwise
-// the producer's next marker would decide about records whose own marker the leader has skipped.
-func (r *Replica) followDeletedTransactions(log *storage.Log, q FollowerAppend) error {
-	o := log.Offsets()
-	if len(q.Records) == 0 || !hasOpenTransaction(o) || o.FirstUnstable >= min(q.LogStart, r.mirroredEnd()) {
-		return nil
-	}
-	if err := followOffsets(log, q.HighWatermark, q.LogStart); err != nil {
-		return err
-	}
-	return log.CommitLogStart()
-}
-
 // AbortOpen appends an abort marker for each mirrored transaction that is still open, and returns those. The topic must have its
-// cuts. Any leader may repeat the call, also once producers write. Errors: *NotLeaderError, *MirrorError, storage errors.
-func (r *Replica) AbortOpen(epoch int32) (aborted []mirror.Transaction, err error) {
-	err = r.writeAsMirror(epoch, mirror.State.HasCuts, func(log *storage.Log, m *mirrored) error {
-		cut, ok := r.cutOf(m.topic.Cuts)
+// cuts. Any leader may repeat the call, also once producers write. Errors: *partition.NotLeaderError, *StateError, storage errors.
+func (m Mirror) AbortOpen(epoch int32) (aborted []mirror.Transaction, err error) {
+	err = m.write(epoch, mirror.State.HasCuts, func(log *storage.Log, m Mirror) error {
+		cut, ok := m.cutOf(m.topic.Cuts)
 		if !ok {
 			return nil
 		}
@@ -56,11 +43,11 @@ func (r *Replica) AbortOpen(epoch int32) (aborted []mirror.Transaction, err erro
 				continue
 			}
 			a := storage.Append{LeaderEpoch: epoch, Origin: producer.OriginCoordinator, Assign: true}
-			if _, err := log.Append(abortMarker(&p, r.clock.Now().UnixMilli()), a); err != nil {
+			if _, err := log.Append(abortMarker(&p, m.replica.Now().UnixMilli()), a); err != nil {
 				return err
 			}
-			r.appended()
-			r.Tell()
+			m.replica.NoteAppended()
+			m.replica.Tell()
 			aborted = append(aborted, transactions([]producer.Producer{p})...)
 		}
 		return nil
@@ -80,16 +67,16 @@ func abortMarker(p *producer.Producer, nowMs int64) []byte {
 
 // AbortedAtCut lists the transactions that were open at the cut, the oldest first, whichever leader aborts them. The epoch of one
 // that is aborted is -1 once its producer has expired.
-func (r *Replica) AbortedAtCut() ([]mirror.Transaction, error) {
-	t, log := r.Mirror(), r.Log()
+func (m Mirror) AbortedAtCut() ([]mirror.Transaction, error) {
+	t, log := m.topic, m.replica.Log()
 	if t == nil {
 		return nil, nil
 	}
-	cut, ok := r.cutOf(t.Cuts)
+	cut, ok := m.cutOf(t.Cuts)
 	if !ok {
 		return nil, nil
 	}
-	list, err := r.OpenTransactions() // first, so that one that is aborted meanwhile is found below
+	list, err := m.OpenTransactions() // first, so that one that is aborted meanwhile is found below
 	if err != nil {
 		return nil, err
 	}
@@ -112,9 +99,9 @@ func (r *Replica) AbortedAtCut() ([]mirror.Transaction, error) {
 const fewProducers = 64
 
 // TrimProducers expires a mirror's producers if their number has doubled since it last did. Open transactions never expire.
-func (r *Replica) TrimProducers(now time.Time, afterMs int64) {
-	m, log := r.mirror.Load(), r.Log()
-	if m == nil {
+func (m Mirror) TrimProducers(now time.Time, afterMs int64) {
+	log := m.replica.Log()
+	if m.topic == nil {
 		return
 	}
 	if int64(log.ProducerCount()) > 2*m.producers.Load()+fewProducers {

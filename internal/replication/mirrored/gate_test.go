@@ -1,4 +1,4 @@
-package partition
+package mirrored
 
 import (
 	"errors"
@@ -8,12 +8,13 @@ import (
 	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
+	"weir/internal/replication/partition"
 	"weir/internal/storage/producer"
 )
 
 // write appends a batch as its producer or coordinator would.
-func (e *env) write(raw []byte) (Appended, error) {
-	q := AppendRequest{Records: raw, Version: 12, Acks: AcksAll, Unverified: true}
+func (e *env) write(raw []byte) (partition.Appended, error) {
+	q := partition.AppendRequest{Records: raw, Version: 12, Acks: partition.AcksAll, Unverified: true}
 	if batch.Batch(raw).IsControl() {
 		q.Origin = producer.OriginCoordinator
 	}
@@ -33,12 +34,12 @@ func TestMirrorRefusesOtherWrites(t *testing.T) {
 		_, control := e.write(marker(0, retiredBelow, new(records.EndTxn)))
 		_, verification := e.StartVerification(retiredBelow, 0, 0, true)
 		for i, err := range []error{plain, idempotent, control, verification, e.CheckWritable(nil)} {
-			if refused, ok := errors.AsType[*MirrorError](err); !ok || refused.Retriable != retriable {
+			if refused, ok := errors.AsType[*StateError](err); !ok || refused.Retriable != retriable {
 				t.Errorf("%s, write %d: %v", state, i, err)
 			}
 		}
 		_, err := e.DeleteRecords(1)
-		if refused, ok := errors.AsType[*MirrorError](err); !ok || refused.Retriable {
+		if refused, ok := errors.AsType[*StateError](err); !ok || refused.Retriable {
 			t.Errorf("%s, deletion: %v", state, err)
 		}
 		e.wantLayout(t, "0-0:1")
@@ -77,7 +78,7 @@ func TestPipelinedBatchDoesNotOvertakeARefusedOne(t *testing.T) {
 			e.enter(mirror.Ended)
 		}
 		_, err := e.write(produced(0, retiredBelow, 0, step.sequence, false))
-		if refused, ok := errors.AsType[*MirrorError](err); (err == nil) != step.accepted || err != nil && (!ok || !refused.Retriable) {
+		if refused, ok := errors.AsType[*StateError](err); (err == nil) != step.accepted || err != nil && (!ok || !refused.Retriable) {
 			t.Fatalf("step %d: %v", i, err)
 		}
 	}

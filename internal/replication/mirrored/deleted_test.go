@@ -1,4 +1,4 @@
-package partition
+package mirrored
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 
 	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/records"
+	"weir/internal/replication/partition"
 	"weir/internal/storage"
 )
 
@@ -20,12 +21,12 @@ func (e *env) deleteBelow(t *testing.T, offset int64) {
 // wantOpen compares the producers that have an open transaction.
 func (e *env) wantOpen(t *testing.T, want ...int64) {
 	t.Helper()
-	open, err := e.OpenTransactions()
+	open, err := Of(e.Replica).OpenTransactions()
 	var got []int64
 	for _, x := range open {
 		got = append(got, x.ProducerID)
 	}
-	if o := e.Log().Offsets(); err != nil || !slices.Equal(got, want) || hasOpenTransaction(o) != (len(want) > 0) {
+	if o := e.Log().Offsets(); err != nil || !slices.Equal(got, want) || (o.FirstUnstable >= 0) != (len(want) > 0) {
 		t.Fatalf("open are %v, want %v; %+v, %v", got, want, o, err)
 	}
 }
@@ -42,7 +43,7 @@ func TestMirroredTransactionEndsWithItsLastRecord(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := newReplica(t, nil)
-			e.SetMirror(c.topic)
+			Set(e.Replica, c.topic)
 			e.receive(t, 1, 4, slices.Concat(
 				produced(0, 5, 0, 0, true), produced(1, 6, 0, 0, true), produced(2, 5, 0, 1, true), produced(3, 7, 0, 0, true)))
 			for i, want := range c.open {
@@ -75,7 +76,7 @@ func TestFollowerEndsADeletedTransactionBeforeTheProducersNext(t *testing.T) {
 	e.enter(mirror.Mirroring)
 	e.receive(t, 1, 0, produced(0, 5, 0, 0, true))
 	next := slices.Concat(stored(1, 1, 1, "a"), produced(2, 5, 0, 7, true), marker(3, 5, &records.EndTxn{}))
-	if _, err := e.AppendAsFollower(FollowerAppend{Records: next, LeaderEpoch: 1, HighWatermark: 4, LogStart: 1}); err != nil {
+	if _, err := e.AppendAsFollower(partition.FollowerAppend{Records: next, LeaderEpoch: 1, HighWatermark: 4, LogStart: 1}); err != nil {
 		t.Fatal(err)
 	}
 	e.wantAborted(t, storage.AbortedTxn{ProducerID: 5, FirstOffset: 2})
@@ -91,11 +92,11 @@ func TestNextLeaderCanTakeBackASkippedGap(t *testing.T) {
 		e.enter(mirror.Mirroring)
 		e.lead(1, 1, 2)
 		e.copy(t, produced(0, 5, 0, 0, true))
-		if err := e.SkipTo(1, to); !errors.Is(err, errUncommitted) {
+		if err := Of(e.Replica).SkipTo(1, to); !errors.Is(err, errUncommitted) {
 			t.Fatalf("before the follower has the transaction: %v", err)
 		}
 		e.fetchedBy(2, 1)
-		if err := e.SkipTo(1, to); err != nil {
+		if err := Of(e.Replica).SkipTo(1, to); err != nil {
 			t.Fatal(err)
 		}
 		if e.wantOpen(t); e.Log().HighWatermark() != 1 || e.Log().LogEnd() != to {

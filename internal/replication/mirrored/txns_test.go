@@ -1,4 +1,4 @@
-package partition
+package mirrored
 
 import (
 	"errors"
@@ -33,7 +33,7 @@ func TestMirrorStopsAtALostMarker(t *testing.T) {
 	for name, next := range map[string][]byte{"emptied": marker(1, 5, nil), "removed": produced(2, 5, 1, 0, false)} {
 		e := newMirror(t, nil)
 		e.copy(t, produced(0, 5, 0, 0, true))
-		if stop, ok := errors.AsType[*UnmirrorableError](e.AppendMirrored(1, next)); !ok || !stop.LostMarker || e.Log().LogEnd() != 1 {
+		if stop, ok := errors.AsType[*UnmirrorableError](Of(e.Replica).Append(1, next)); !ok || !stop.LostMarker || e.Log().LogEnd() != 1 {
 			t.Errorf("%s: %v", name, stop)
 		}
 	}
@@ -49,34 +49,34 @@ func TestAbortOpenIsIdempotent(t *testing.T) {
 			t.Fatalf("got %v, %v", got, err)
 		}
 	}
-	same(e.OpenTransactions())
+	same(Of(e.Replica).OpenTransactions())
 	e.enter(mirror.Stopping)
-	if _, err := e.AbortOpen(1); !errors.As(err, new(*MirrorError)) {
+	if _, err := Of(e.Replica).AbortOpen(1); !errors.As(err, new(*StateError)) {
 		t.Fatalf("while the ending can be cancelled: %v", err)
 	}
 	e.enter(mirror.Aborting)
-	same(e.AbortedAtCut())
-	same(e.AbortOpen(1))
+	same(Of(e.Replica).AbortedAtCut())
+	same(Of(e.Replica).AbortOpen(1))
 	e.enter(mirror.Ended)
 	e.lead(2, 1)
 	if _, err := e.write(produced(0, retiredBelow, 0, 0, true)); err != nil {
 		t.Fatal(err)
 	}
-	if again, err := e.AbortOpen(2); err != nil || len(again) > 0 || e.Log().LastStable() != 5 {
+	if again, err := Of(e.Replica).AbortOpen(2); err != nil || len(again) > 0 || e.Log().LastStable() != 5 {
 		t.Fatalf("aborted %v again, %v; last stable offset %d", again, err, e.Log().LastStable())
 	}
-	same(e.AbortedAtCut())
+	same(Of(e.Replica).AbortedAtCut())
 	e.wantAborted(t, storage.AbortedTxn{ProducerID: 6, FirstOffset: 1}, storage.AbortedTxn{ProducerID: 5, FirstOffset: 2})
 }
 
 func TestAbortOpenSparesOwnTransactionsBelowTheCut(t *testing.T) {
 	e := newMirror(t, nil)
-	e.SetMirror(&mirror.Topic{State: mirror.Ended, Cuts: []mirror.Cut{{Offset: 10, Epoch: 1}}})
+	Set(e.Replica, &mirror.Topic{State: mirror.Ended, Cuts: []mirror.Cut{{Offset: 10, Epoch: 1}}})
 	e.lead(2, 1) // by an unclean election, without the mirrored records
 	if _, err := e.write(produced(0, retiredBelow, 0, 0, true)); err != nil {
 		t.Fatal(err)
 	}
-	if aborted, err := e.AbortOpen(2); err != nil || len(aborted) > 0 {
+	if aborted, err := Of(e.Replica).AbortOpen(2); err != nil || len(aborted) > 0 {
 		t.Fatalf("aborted %v, %v", aborted, err)
 	}
 }
@@ -86,7 +86,7 @@ func TestTrimProducersKeepsOpenTransactions(t *testing.T) {
 	for id := range int64(2 * fewProducers) {
 		e.copy(t, produced(id, id, 0, 0, id == 7))
 	}
-	e.TrimProducers(start.Add(2*day), day.Milliseconds())
+	Of(e.Replica).TrimProducers(start.Add(2*day), day.Milliseconds())
 	if n, stable := e.Log().ProducerCount(), e.Log().LastStable(); n != 1 || stable != 7 {
 		t.Errorf("%d producers, last stable offset %d", n, stable)
 	}

@@ -1,4 +1,4 @@
-package partition
+package mirrored
 
 import (
 	"fmt"
@@ -6,17 +6,18 @@ import (
 
 	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/batch"
+	"weir/internal/replication/partition"
 )
 
-// MirrorError refuses a write that the topic's mirror state does not allow.
-type MirrorError struct {
+// StateError refuses a write that the topic's mirror state does not allow.
+type StateError struct {
 	Topic, Link string
 	State       mirror.State // empty if the topic never was a mirror
 	// Retriable means that the topic is about to take the write.
 	Retriable bool
 }
 
-func (e *MirrorError) Error() string {
+func (e *StateError) Error() string {
 	switch {
 	case e.Retriable:
 		return fmt.Sprintf("topic %s is a mirror of link %s that is being ended; it takes writes when that is done", e.Topic, e.Link)
@@ -27,11 +28,12 @@ func (e *MirrorError) Error() string {
 		e.Topic, e.Link, e.State)
 }
 
-func (r *Replica) mirrorError(t *mirror.Topic) error {
+func (m Mirror) refuse() error {
+	t := m.topic
 	if t == nil {
-		return &MirrorError{Topic: r.topic}
+		return &StateError{Topic: m.replica.Topic()}
 	}
-	return &MirrorError{Topic: r.topic, Link: t.Link, State: t.State, Retriable: t.State.IsEnding()}
+	return &StateError{Topic: m.replica.Topic(), Link: t.Link, State: t.State, Retriable: t.State.IsEnding()}
 }
 
 // RetiredProducerError refuses a producer whose id may belong to another producer in the mirrored records.
@@ -45,64 +47,51 @@ func (e *RetiredProducerError) Error() string {
 		"restart the producer to get a new id", e.Topic, e.ProducerID)
 }
 
-// writer is who sends a batch.
-type writer struct {
-	id                     int64
-	sequence               int32
-	epoch                  int16
-	transactional, control bool
-}
-
-func writerOf(records []byte) writer {
-	b, _, err := batch.Next(records)
-	if err != nil { // a message set, or what validation refuses
-		return writer{id: batch.NoProducerID}
-	}
-	return writer{b.ProducerID(), b.BaseSequence(), b.ProducerEpoch(), b.IsTransactional(), b.IsControl()}
-}
-
-// CheckWritable returns the error that mirroring would give an append of these records now, so that no work is spent on them.
-func (r *Replica) CheckWritable(records []byte) error {
-	if m := r.mirror.Load(); m != nil && r.status.Load().Leading {
-		return r.admit(m, writerOf(records))
+// AdmitDeletion refuses while the log start follows the source's.
+func (m Mirror) AdmitDeletion() error {
+	if t := m.topic; !t.Writable() {
+		return &StateError{Topic: m.replica.Topic(), Link: t.Link, State: t.State}
 	}
 	return nil
 }
 
-// admit decides about a write to a topic that is or was a mirror. The decision holds while role is held.
-func (r *Replica) admit(m *mirrored, w writer) error {
+// Admit decides whether a producer's or a coordinator's batch may be written.
+func (m Mirror) Admit(w partition.Write) error {
+	if w.Duplicate {
+		return m.checkDuplicate(w.ProducerID, w.Original)
+	}
 	t := m.topic
-	if w.id != batch.NoProducerID && !w.control && r.holdBack(m, w) {
-		return &MirrorError{Topic: r.topic, Link: t.Link, State: t.State, Retriable: true}
+	if w.ProducerID != batch.NoProducerID && !w.Control && m.holdBack(w) {
+		return &StateError{Topic: m.replica.Topic(), Link: t.Link, State: t.State, Retriable: true}
 	}
 	if !t.Writable() {
-		return r.mirrorError(t)
+		return m.refuse()
 	}
-	cut, ok := r.cutOf(t.Cuts)
-	if !ok || w.id < 0 || w.id >= t.RetiredBelow {
+	cut, ok := m.cutOf(t.Cuts)
+	if !ok || w.ProducerID < 0 || w.ProducerID >= t.RetiredBelow {
 		return nil
 	}
-	log := r.Log()
-	p, known := log.Producer(w.id)
+	log := m.replica.Log()
+	p, known := log.Producer(w.ProducerID)
 	last, hasData := p.Last()
 	switch {
-	case w.control && p.InTxn() && !isMirrored(log, p.TxnStart, cut):
+	case w.Control && p.InTxn() && !isMirrored(log, p.TxnStart, cut):
 		return nil
 	// The state after a marker does not show whose it is, so no transaction of a retired id may begin.
-	case w.control, w.transactional, known && (!hasData || isMirrored(log, last.LastOffset, cut)):
-		return &RetiredProducerError{r.topic, w.id}
+	case w.Control, w.Transactional, known && (!hasData || isMirrored(log, last.LastOffset, cut)):
+		return &RetiredProducerError{m.replica.Topic(), w.ProducerID}
 	// Followers may know of an open transaction in deleted records, and would refuse the batch for good.
 	case !known && log.LogStart() > 0:
-		return &RetiredProducerError{r.topic, w.id}
+		return &RetiredProducerError{m.replica.Topic(), w.ProducerID}
 	}
 	return nil
 }
 
 // checkDuplicate refuses a retired id's batch that looks like a retry of a mirrored one. A former follower may still know
 // the batches that had expired on the leader that admitted the producer.
-func (r *Replica) checkDuplicate(m *mirrored, id, original int64) error {
-	if cut, ok := r.cutOf(m.topic.Cuts); ok && id < m.topic.RetiredBelow && isMirrored(r.Log(), original, cut) {
-		return &RetiredProducerError{r.topic, id}
+func (m Mirror) checkDuplicate(id, original int64) error {
+	if cut, ok := m.cutOf(m.topic.Cuts); ok && id < m.topic.RetiredBelow && isMirrored(m.replica.Log(), original, cut) {
+		return &RetiredProducerError{m.replica.Topic(), id}
 	}
 	return nil
 }
@@ -119,34 +108,34 @@ const (
 type retries struct {
 	leaderEpoch int32
 	last        time.Time
-	first       map[int64]writer
+	first       map[int64]partition.Write
 }
 
 // holdBack notes a batch, and reports whether it must be retried, because the mirror is ending or an earlier batch has to come first.
-func (r *Replica) holdBack(m *mirrored, w writer) bool {
-	m.Lock()
-	defer m.Unlock()
+func (m Mirror) holdBack(w partition.Write) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	q, ending := &m.retries, m.topic.State.IsEnding()
 	if q.first == nil && !ending {
 		return false
 	}
-	now, epoch := r.clock.Now(), r.status.Load().LeaderEpoch
+	now, epoch := m.replica.Now(), m.replica.Status().LeaderEpoch
 	if q.leaderEpoch != epoch || now.Sub(q.last) > retryWindow || !ending && !m.topic.Writable() {
 		*q = retries{leaderEpoch: epoch}
 	}
-	first, refused := q.first[w.id]
-	overtakes := refused && first.epoch == w.epoch && first.sequence < w.sequence
+	first, refused := q.first[w.ProducerID]
+	overtakes := refused && first.Epoch == w.Epoch && first.Sequence < w.Sequence
 	if !ending {
 		if !overtakes {
-			delete(q.first, w.id)
+			delete(q.first, w.ProducerID)
 		}
 		return overtakes
 	}
 	if q.last = now; q.first == nil {
-		q.first = map[int64]writer{}
+		q.first = map[int64]partition.Write{}
 	}
 	if !overtakes && (refused || len(q.first) < maxRetries) {
-		q.first[w.id] = w
+		q.first[w.ProducerID] = w
 	}
 	return true
 }
