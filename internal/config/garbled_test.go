@@ -23,7 +23,7 @@ func TestGarbledSafetySettingsAreRefused(t *testing.T) {
 			if err == nil || !strings.Contains(err.Error(), key) || strings.Contains(err.Error(), "secret") {
 				t.Errorf("%s, %s: %v", key, name, err)
 			}
-			if _, _, err := LoadOffline("f", []byte(text)); err != nil {
+			if _, _, err := new(Host).LoadOffline("f", []byte(text)); err != nil {
 				t.Errorf("%s, %s, offline: %v", key, name, err)
 			}
 		}

@@ -108,11 +108,6 @@ func (h Host) Load(name string, text []byte, overrides []string) (*Static, []War
 	return new(loader).load(h, name, text, overrides)
 }
 
-// LoadOffline is Host.LoadOffline without config providers.
-func LoadOffline(name string, text []byte) (*Static, []Warning, error) {
-	return Host{}.LoadOffline(name, text)
-}
-
 // LoadOffline is Load for tools that only work on a node's directories. It accepts plug-in classes, because the node may be
 // Apache Kafka, and passwords that cannot be resolved.
 func (h Host) LoadOffline(name string, text []byte) (*Static, []Warning, error) {

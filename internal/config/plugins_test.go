@@ -94,7 +94,7 @@ func TestAssignorsMayBeNamedByClass(t *testing.T) {
 }
 
 func TestOfflineToolsAcceptPlugins(t *testing.T) {
-	if _, _, err := LoadOffline("f", []byte("authorizer.class.name=x.Y")); err != nil {
+	if _, _, err := new(Host).LoadOffline("f", []byte("authorizer.class.name=x.Y")); err != nil {
 		t.Error(err)
 	}
 }

@@ -35,7 +35,7 @@ func TestSecuredListenersAreCheckedAgainstOtherKeys(t *testing.T) {
 		if _, err := s.Node(); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%q: %v; want %q", c.lines, err, c.want)
 		}
-		if s, _, err = LoadOffline("f", []byte(base+c.lines)); err != nil {
+		if s, _, err = new(Host).LoadOffline("f", []byte(base+c.lines)); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := s.Node(); (err != nil) != c.offline {

@@ -15,7 +15,7 @@ func TestTimeoutIgnoresWallClockSteps(t *testing.T) {
 		s := Step{Now: clock.Skew(start, 0), State: NewState(), NewID: 7}
 		r, is, _ := c.Init(s, "id", 60_000, NoIdentity())
 		s.State = s.State.Apply(r.Records)
-		r, err := c.Add(s, "id", 7, is.Epoch, []checkpoint.TopicPartition{{"t", 0}}, 0)
+		r, err := c.Add(s, "id", 7, is.Epoch, []checkpoint.TopicPartition{{Topic: "t"}}, 0)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -61,7 +61,7 @@ func (r *lossRig) initialize(was Identity, want *kerr.Error) Identity {
 
 func (r *lossRig) add(is Identity, topic string, want *kerr.Error) {
 	r.Helper()
-	res, err := r.core.Add(r.step, "id", is.ProducerID, is.Epoch, []checkpoint.TopicPartition{{topic, 0}}, r.version)
+	res, err := r.core.Add(r.step, "id", is.ProducerID, is.Epoch, []checkpoint.TopicPartition{{Topic: topic}}, r.version)
 	r.finish(res, err, want)
 }
 
@@ -147,7 +147,7 @@ func TestOvertakenProducerIDIsReplacedWithoutAKnownLoss(t *testing.T) {
 
 func TestHistoryJudgesAnOpenTransaction(t *testing.T) {
 	state := func(status Status, epoch, version int16, topic string) *Txn {
-		return &Txn{ProducerID: 7, Status: status, Epoch: epoch, Version: version, Partitions: []checkpoint.TopicPartition{{topic, 0}}}
+		return &Txn{ProducerID: 7, Status: status, Epoch: epoch, Version: version, Partitions: []checkpoint.TopicPartition{{Topic: topic}}}
 	}
 	complete, successor := &Txn{ProducerID: 7, Status: CompleteCommit}, &Txn{ProducerID: 100}
 	for name, x := range map[string]struct {

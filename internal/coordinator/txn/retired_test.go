@@ -34,7 +34,7 @@ func withOpenTransaction(t *testing.T, version int16) (*Core, Step) {
 	s := Step{Now: time.UnixMilli(1_800_000_000_000), State: NewState(), NewID: 7, Level: version}
 	r, _, _ := c.Init(s, "id", 60_000, NoIdentity())
 	s.State = s.State.Apply(r.Records)
-	r, err := c.Add(s, "id", 7, 0, []checkpoint.TopicPartition{{"a", 0}, {"b", 0}}, version)
+	r, err := c.Add(s, "id", 7, 0, []checkpoint.TopicPartition{{Topic: "a"}, {Topic: "b"}}, version)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +52,7 @@ func TestReplacedRetiredProducerIsFenced(t *testing.T) {
 			s.State = s.State.Apply(r.Records)
 		}
 		for id, want := range map[int64]*kerr.Error{7: kerr.ProducerFenced, 101: kerr.InvalidProducerIDMapping} {
-			_, added := c.Add(s, "id", id, 0, []checkpoint.TopicPartition{{"a", 0}}, version)
+			_, added := c.Add(s, "id", id, 0, []checkpoint.TopicPartition{{Topic: "a"}}, version)
 			_, verified := c.Verify(s, "id", id, 0, nil)
 			_, _, ended := c.End(s, "id", Identity{id, 0}, true, version)
 			if added != want || verified != want || ended != want {

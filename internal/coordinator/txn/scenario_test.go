@@ -85,7 +85,7 @@ func parsePartitions(words []string) []checkpoint.TopicPartition {
 		if err != nil {
 			panic(err)
 		}
-		out = append(out, checkpoint.TopicPartition{w[:i], int32(n)})
+		out = append(out, checkpoint.TopicPartition{Topic: w[:i], Partition: int32(n)})
 	}
 	return out
 }

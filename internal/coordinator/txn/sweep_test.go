@@ -26,7 +26,7 @@ func TestSweepsWhileTheLogRefuses(t *testing.T) {
 				n := Txn{ID: fmt.Sprintf("id%04d", i), ProducerID: int64(i), LastEpoch: NoEpoch, Previous: NoProducerID, Next: NoProducerID,
 					TimeoutMs: 1000, StartMs: s.now.UnixMilli(), UpdateMs: s.now.UnixMilli(), Status: CompleteCommit}
 				if c.open {
-					n.Status, n.Partitions = Ongoing, []checkpoint.TopicPartition{{"t", 0}}
+					n.Status, n.Partitions = Ongoing, []checkpoint.TopicPartition{{Topic: "t"}}
 				}
 				s.append([]Record{{ID: n.ID, Txn: &n, Version: 1}})
 			}

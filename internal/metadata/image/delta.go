@@ -22,24 +22,21 @@ type Delta struct {
 
 // changes says what differs between a delta's base and its working copy.
 type changes struct {
-	topics      map[uuid.UUID]map[int32]struct{} // topics created or changed, with the partitions that did
-	deleted     map[uuid.UUID]*Topic             // topics of the base that are gone
-	removed     []*Topic                         // by a record
-	configs     map[Resource]struct{}
-	brokers     map[int32]struct{}
-	controllers map[int32]struct{}
-	mirrors     map[string]struct{} // keys; nil without any
-	features    bool
-	producerIDs bool
-	stored      bool // any record that Delta.store takes
-	quotas      bool
+	topics   map[uuid.UUID]map[int32]struct{} // topics created or changed, with the partitions that did
+	deleted  map[uuid.UUID]*Topic             // topics of the base that are gone
+	removed  []*Topic                         // by a record
+	configs  map[Resource]struct{}
+	brokers  map[int32]struct{}
+	mirrors  map[string]struct{} // keys; nil without any
+	features bool
+	quotas   bool
 }
 
 func newChanges() changes {
 	return changes{
 		topics:  map[uuid.UUID]map[int32]struct{}{},
 		deleted: map[uuid.UUID]*Topic{},
-		configs: map[Resource]struct{}{}, brokers: map[int32]struct{}{}, controllers: map[int32]struct{}{},
+		configs: map[Resource]struct{}{}, brokers: map[int32]struct{}{},
 	}
 }
 
@@ -51,7 +48,7 @@ func (c *changes) clone() *changes {
 	}
 	n.removed = slices.Clone(c.removed)
 	n.deleted, n.configs = maps.Clone(c.deleted), maps.Clone(c.configs)
-	n.brokers, n.controllers = maps.Clone(c.brokers), maps.Clone(c.controllers)
+	n.brokers = maps.Clone(c.brokers)
 	n.mirrors = maps.Clone(c.mirrors)
 	return &n
 }
@@ -96,13 +93,11 @@ func (d *Delta) FinishSnapshot() {
 	}
 	diff(d.base.configs, d.next.configs, func(r Resource) { c.configs[r] = struct{}{} }, maps.Equal[map[string]string])
 	diff(d.base.brokers, d.next.brokers, func(id int32) { c.brokers[id] = struct{}{} }, (*Broker).Equal)
-	diff(d.base.controllers, d.next.controllers, func(id int32) { c.controllers[id] = struct{}{} }, (*Controller).Equal)
 	for key := range d.base.mirrors.Diff(d.next.mirrors) {
 		c.touchMirrors(key)
 	}
 	c.features = !d.base.features.Equal(d.next.features)
-	c.producerIDs = d.base.nextProducerID != d.next.nextProducerID
-	c.stored, c.quotas = true, true
+	c.quotas = true
 	d.changed = c
 }
 
@@ -131,13 +126,6 @@ func (d *Delta) Apply(p Provenance) *Image {
 	n := d.freeze()
 	n.Provenance, n.latestMs = p, max(n.latestMs, p.TimestampMs)
 	return n
-}
-
-// IsEmpty reports whether nothing changed.
-func (d *Delta) IsEmpty() bool {
-	c := &d.changed
-	return len(c.topics)+len(c.deleted)+len(c.configs)+len(c.brokers)+len(c.controllers)+len(c.mirrors) == 0 &&
-		!c.features && !c.producerIDs && !c.stored
 }
 
 // ChangedTopics returns the ids of topics that were created or that have a changed partition, ordered by id.

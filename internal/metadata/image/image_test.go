@@ -3,6 +3,7 @@ package image
 import (
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -208,7 +209,7 @@ func TestReplayRefuses(t *testing.T) {
 			t.Errorf("%T was accepted by an empty image", rec)
 		}
 	}
-	if !d.IsEmpty() {
+	if !reflect.DeepEqual(d.changed, newChanges()) || !d.Image().IsEmpty() {
 		t.Error("a refused record left a change")
 	}
 }
@@ -410,4 +411,10 @@ func (i *Image) checkIndex() string {
 		}
 	}
 	return ""
+}
+
+func (s partitionSet) has(id PartitionID) bool {
+	first, bit := locate(id)
+	w, ok := s.words.Get(first)
+	return ok && w.bits&bit != 0
 }

@@ -176,7 +176,6 @@ func (d *Delta) setLosses(id PartitionID, losses Losses) {
 	}
 	sorted.Put(d.openDraft(), &d.next.losses, id, losses)
 	d.next.lostBelow = max(d.next.lostBelow, losses.Last().NextProducerID)
-	d.changed.stored = true
 }
 
 func (i *Image) writeLosses(sink recordSink) bool {

@@ -23,7 +23,7 @@ func TestMirrorsAreKeptApartAndSurviveSnapshots(t *testing.T) {
 	base := mirrorDelta(t, New(), 3, mirror.Mirroring).Image()
 	d := mirrorDelta(t, base, 1, mirror.Paused)
 	img, want := d.Image(), []uuid.UUID{{1}}
-	if d.IsEmpty() || !slices.Equal(d.ChangedMirrorTopics(), want) || len(d.ChangedConfigs()) > 0 || img.Configs(ResourceBroker, "") != nil {
+	if !slices.Equal(d.ChangedMirrorTopics(), want) || len(d.ChangedConfigs()) > 0 || img.Configs(ResourceBroker, "") != nil {
 		t.Errorf("changed %v and %v", d.ChangedMirrorTopics(), d.ChangedConfigs())
 	}
 	loaded := NewSnapshotDelta(base)

@@ -26,12 +26,6 @@ func locate(id PartitionID) (first PartitionID, bit uint64) {
 	return PartitionID{id.Topic, id.Partition &^ (wordBits - 1)}, 1 << (id.Partition & (wordBits - 1))
 }
 
-func (s partitionSet) has(id PartitionID) bool {
-	first, bit := locate(id)
-	w, ok := s.words.Get(first)
-	return ok && w.bits&bit != 0
-}
-
 // with returns the set with or without id. It invalidates s if that was made with the same draft.
 func (s partitionSet) with(id PartitionID, in bool, d *sorted.Draft) partitionSet {
 	if s.size == 0 {

@@ -46,7 +46,6 @@ func (d *Delta) replay(v records.Versioned) error {
 		d.changed.features = true
 	case *records.ProducerIdsRecord:
 		d.next.nextProducerID = r.NextProducerID
-		d.changed.producerIDs = true
 	case *records.NoOpRecord, *records.ZkMigrationStateRecord:
 		// Neither is state: a NoOp moves the high watermark, and the migration from ZooKeeper ended with 4.0.
 	case *records.BeginTransactionRecord, *records.EndTransactionRecord, *records.AbortTransactionRecord:
@@ -97,10 +96,8 @@ func (d *Delta) registration(rec records.Metadata) error {
 		d.next.brokers = d.next.brokers.Delete(r.BrokerID)
 	case *records.RegisterControllerRecord:
 		d.next.controllers = d.next.controllers.Set(r.ControllerID, controllerFromRecord(r))
-		d.changed.controllers[r.ControllerID] = struct{}{}
 	case *records.UnregisterControllerRecord:
 		d.next.controllers = d.next.controllers.Delete(r.ControllerID)
-		d.changed.controllers[r.ControllerID] = struct{}{}
 	}
 	return nil
 }
@@ -281,7 +278,6 @@ func (d *Delta) config(r *records.ConfigRecord) {
 // store applies a record about security or quotas, or one of an unknown type.
 func (d *Delta) store(v records.Versioned) {
 	next := d.next
-	d.changed.stored = true
 	switch r := v.Record.(type) {
 	case *records.AccessControlEntryRecord:
 		next.addACL(r, v)

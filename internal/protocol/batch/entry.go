@@ -6,7 +6,6 @@ import (
 )
 
 const (
-	legacyOverhead  = OverheadLen
 	legacyMinV0     = 14 // crc 4, magic 1, attributes 1, key length 4, value length 4
 	legacyMinV1     = legacyMinV0 + 8
 	entryPrefixLen  = offMagic + 1

@@ -1,7 +1,7 @@
 // Package uuid is Kafka's Uuid (org.apache.kafka.common.Uuid): 16 bytes, written as text in the URL-safe base64 alphabet
 // without padding (22 characters). It names topics, log directories, broker incarnations and cluster members.
 //
-// The ids 0 to 99 are reserved: Zero means "none", One is the topic of the cluster metadata, and log directory ids
+// The ids 0 to 99 are reserved: Zero means "none", 1 is the topic of the cluster metadata, and log directory ids
 // use the first three for directories that have no id of their own. Random never returns a reserved id.
 package uuid
 
@@ -26,8 +26,6 @@ type UUID [Len]byte
 var (
 	// Zero stands for "no id".
 	Zero = UUID{}
-	// One is reserved beside Zero; it is the same value as MetadataTopic.
-	One = fromLow(1)
 	// MetadataTopic is the id of the topic __cluster_metadata.
 	MetadataTopic = fromLow(1)
 

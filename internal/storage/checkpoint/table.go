@@ -4,29 +4,18 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-
-	"weir/internal/base/vfs"
 )
 
 // tableVersion is the only version of the text tables.
 const tableVersion = 0
 
-// readTable reads a text table and hands each entry's fields to add:
+// parseTable parses the lines of a text table and hands each entry's fields to add:
 //
 //	0            version
 //	2            number of entries
 //	topic 0 42   one line for each
 //
 // An empty file is an empty table: Kafka makes such files and reads them so.
-func readTable(fsys vfs.FS, path string, fields int, add func(f []string) error) error {
-	lines, err := readLines(fsys, path)
-	if err != nil {
-		return err
-	}
-	return parseTable(path, lines, fields, add)
-}
-
-// parseTable is readTable for the lines of the file at path.
 func parseTable(path string, lines []string, fields int, add func(f []string) error) error {
 	if len(lines) == 0 {
 		return nil

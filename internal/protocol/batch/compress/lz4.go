@@ -18,7 +18,6 @@ const (
 	lz4FlagIndep    = 0x20
 	lz4FlagBlockSum = 0x10
 	lz4FlagSize     = 0x08
-	lz4FlagSum      = 0x04
 	lz4Stored       = 1 << 31
 	lz4Block64K     = 4 << 4
 	lz4WriteBlock   = 64 << 10
