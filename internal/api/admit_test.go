@@ -50,11 +50,11 @@ func TestAClientThatLeaksProducersIsRefusedAlone(t *testing.T) {
 		t.Errorf("a transaction whose marker would add the producer: code %d", code)
 	}
 
-	r.replica(0).Log().ExpireProducers(time.UnixMilli(2000), 1)
+	r.replica(0).Log().Producers().Expire(time.UnixMilli(2000), 1)
 	produce("leaky", 65, 1, kerr.NotEnoughReplicas) // it was in flight behind the refused batch
 	produce("leaky", 65, 0, nil)
 	produce("leaky", 65, 1, nil)
 	produce("leaky", 67, 0, nil)
-	r.replica(0).Log().ExpireProducers(time.UnixMilli(2000), 1)
+	r.replica(0).Log().Producers().Expire(time.UnixMilli(2000), 1)
 	produce("leaky", 65, 2, nil)
 }

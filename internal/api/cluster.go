@@ -6,9 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/metadata/image"
+	"weir/internal/protocol/logend"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/partition"
-	"weir/internal/storage"
 )
 
 // Images gives the cluster as committed and seen by this node.
@@ -23,7 +23,7 @@ type Images interface {
 type Replicas interface {
 	Replica(topic uuid.UUID, partition int32) (*partition.Replica, error)
 	// DamagedReach measures a log that damage has closed; see replication.Manager.
-	DamagedReach(topic uuid.UUID, partition, leaderEpoch int32) (storage.Reach, bool)
+	DamagedReach(topic uuid.UUID, partition, leaderEpoch int32) (logend.End, bool)
 }
 
 // Controller carries a request to the active controller, on this node or

@@ -57,7 +57,7 @@ func (h *DescribeProducers) one(topic string, id int32, rp *kmsg.DescribeProduce
 	if err != nil {
 		return err
 	}
-	for _, p := range replica.Log().ActiveProducers() {
+	for _, p := range replica.Log().Producers().Active() {
 		n := kmsg.NewDescribeProducersResponseTopicPartitionActiveProducer()
 		n.ProducerID, n.ProducerEpoch, n.LastSequence, n.LastTimestamp = p.ProducerID, p.ProducerEpoch, p.LastSequence, p.LastTimestamp
 		n.CoordinatorEpoch, n.CurrentTxnStartOffset = p.CoordinatorEpoch, p.TxnStartOffset

@@ -33,6 +33,6 @@ func commitsLaterTxn(r *partition.Replica, m *kmsg.WriteTxnMarkersRequestMarker,
 	if m.TransactionVersion >= 2 || requestVersion < 2 {
 		epoch--
 	}
-	p, _ := r.Log().Producer(m.ProducerID)
+	p, _ := r.Log().Producers().Get(m.ProducerID)
 	return m.Committed && p.InTxn() && p.Epoch >= 0 && p.Epoch < epoch
 }

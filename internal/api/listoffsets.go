@@ -268,7 +268,7 @@ func (l *ListOffsets) boundary(r *partition.Replica, which int64) (int64, error)
 		return reader.LogStart(r)
 	case which == tsEarliestLocal:
 		return r.Log().LocalStart(), nil
-	case l.Remote == nil || !r.Log().Tiered():
+	case l.Remote == nil || !r.Log().Prefix().Tiered():
 		return -1, nil
 	}
 	highest, err := l.Remote.Highest(r)

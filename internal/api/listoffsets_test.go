@@ -6,8 +6,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/protocol/logend"
 	"weir/internal/protocol/wire"
-	"weir/internal/storage"
 )
 
 func latestRequest(replicaID, leaderEpoch int32) *kmsg.ListOffsetsRequest {
@@ -19,7 +19,7 @@ func latestRequest(replicaID, leaderEpoch int32) *kmsg.ListOffsetsRequest {
 func TestDamagedLogIsMeasuredBehindAWrapper(t *testing.T) {
 	r := newRig(t, 1, 1)
 	r.replicas.drop(rigTopic, 0)
-	r.replicas.damaged = map[int32]storage.Reach{0: {Offset: 7, Epoch: 3}}
+	r.replicas.damaged = map[int32]logend.End{0: {Offset: 7, Epoch: 3}}
 	h := &ListOffsets{Images: r.images, Replicas: struct{ Replicas }{r.replicas}}
 	message, _ := h.Handle(t.Context(), r.call(), latestRequest(debuggingReplica, 4)).(wire.Message)
 	res, _ := message.Response.(*kmsg.ListOffsetsResponse)

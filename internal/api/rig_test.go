@@ -15,6 +15,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/network"
 	"weir/internal/protocol/batch"
+	"weir/internal/protocol/logend"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 	"weir/internal/protocol/wire"
@@ -80,7 +81,8 @@ func (r *rig) open(p int32) *partition.Replica {
 		r.Fatal(err)
 	}
 	log, err := storage.Open(storage.Options{
-		FS: r.fs, Dir: "/data/t-" + string(rune('0'+p)), Topic: "t", Partition: p, HadCleanShutdown: true, Clock: r.clock, Logger: slog.New(slog.DiscardHandler),
+		FS: r.fs, Dir: "/data/t-" + string(rune('0'+p)), Topic: "t", Partition: p, Clock: r.clock, Logger: slog.New(slog.DiscardHandler),
+		Evidence: storage.Evidence{HadCleanShutdown: true},
 		Producer: producer.Config{Pool: r.producerIDs}, Extents: &r.extents,
 		Config: &config.Topic{
 			SegmentBytes: 1 << 20, SegmentMs: math.MaxInt64, RetentionMs: -1, RetentionBytes: -1, IndexIntervalBytes: 4096, SegmentIndexBytes: 1 << 20,
@@ -193,7 +195,7 @@ func (f *fakeImages) WaitFor(ctx context.Context, ok func(*image.Image) bool) *i
 type fakeReplicas struct {
 	mu      sync.Mutex
 	byKey   map[partKey]*partition.Replica
-	damaged map[int32]storage.Reach
+	damaged map[int32]logend.End
 }
 
 func (f *fakeReplicas) Replica(topic uuid.UUID, p int32) (*partition.Replica, error) {
@@ -205,7 +207,7 @@ func (f *fakeReplicas) Replica(topic uuid.UUID, p int32) (*partition.Replica, er
 	return nil, &replication.NotHostedError{Topic: topic, Partition: p}
 }
 
-func (f *fakeReplicas) DamagedReach(_ uuid.UUID, p, _ int32) (storage.Reach, bool) {
+func (f *fakeReplicas) DamagedReach(_ uuid.UUID, p, _ int32) (logend.End, bool) {
 	reach, known := f.damaged[p]
 	return reach, known
 }

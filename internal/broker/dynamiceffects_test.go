@@ -127,7 +127,7 @@ func (n *node) retained(r *partition.Replica) string {
 }
 
 func numSegments(r *partition.Replica) string {
-	return fmt.Sprintf("%d segments", r.Log().NumSegments())
+	return fmt.Sprintf("%d segments", r.Log().Local().NumSegments())
 }
 
 func late(n *node, r *partition.Replica) string {
@@ -140,11 +140,11 @@ func jittered(n *node, r *partition.Replica) string {
 	for range 40 {
 		n.put(r, message{})
 		n.roll(r) // draws anew
-		before := r.Log().NumSegments()
+		before := r.Log().Local().NumSegments()
 		n.put(r, message{})
 		n.clock.Advance(84 * time.Hour)
 		n.put(r, message{})
-		if r.Log().NumSegments() > before {
+		if r.Log().Local().NumSegments() > before {
 			return "some early"
 		}
 	}
@@ -162,7 +162,7 @@ func indexed(n *node, r *partition.Replica) string {
 	for range 10 {
 		n.put(r, message{size: 200})
 	}
-	s := r.Log().Segments()
+	s := r.Log().Local().Segments()
 	entries, _, err := s[len(s)-1].IndexSizes()
 	if err != nil {
 		n.t.Fatal(err)
@@ -200,7 +200,15 @@ func segmentGoes(n *node, r *partition.Replica) string {
 	n.replicas.Retain(n.clock.Now())
 	n.clock.Advance(2 * time.Second)
 	n.replicas.Tick(n.clock.Now())
-	return fmt.Sprintf("%d waiting", len(r.Log().PendingDeletes()))
+	files, err := n.disk.ReadDir(r.Log().Dir())
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	waiting := 0
+	for _, f := range files {
+		waiting += strings.Count(f.Name(), ".log.deleted")
+	}
+	return fmt.Sprintf("%d waiting", waiting)
 }
 
 // topicGoes: a deleted topic's directories are removed after the delay of the broker.
@@ -353,7 +361,7 @@ func silent(n *node, r *partition.Replica) string {
 	n.put(r, message{producer: true})
 	n.clock.Advance(2 * time.Minute)
 	n.replicas.ExpireProducers(n.clock.Now())
-	return fmt.Sprintf("%d producers", r.Log().ProducerCount())
+	return fmt.Sprintf("%d producers", r.Log().Producers().Count())
 }
 
 // placed: where the logs of a new topic are made.

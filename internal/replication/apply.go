@@ -138,13 +138,13 @@ func (m *Manager) join(img *image.Image) {
 		return
 	}
 	m.o.Dirs.RecordExtents(m.o.Epoch())
-	m.rivals(img)
+	m.resolveDuplicates(img)
 	m.o.Dirs.Logs(func(p checkpoint.TopicPartition, l *storage.Log, _ *dirs.Dir, future bool) bool {
-		m.judge(img, p, l, future)
+		m.markIfStray(img, p, l.TopicID(), future)
 		return true
 	})
 	for _, f := range m.o.Dirs.Failures() {
-		m.judgeFailed(img, f.Partition)
+		m.markIfStray(img, f.Partition, uuid.Zero, false)
 	}
 	m.o.Dirs.First(func(p checkpoint.TopicPartition) bool {
 		t := m.mine(img, p)
@@ -208,8 +208,8 @@ func (m *Manager) mine(img *image.Image, p checkpoint.TopicPartition) *image.Top
 	return t
 }
 
-// rivals decides between logs of several topics that had one name.
-func (m *Manager) rivals(img *image.Image) {
+// resolveDuplicates decides between logs of several topics that had one name.
+func (m *Manager) resolveDuplicates(img *image.Image) {
 	err := m.o.Dirs.Settle(func(p checkpoint.TopicPartition) uuid.UUID {
 		if t := m.mine(img, p); t != nil {
 			return t.ID
@@ -221,23 +221,13 @@ func (m *Manager) rivals(img *image.Image) {
 	}
 }
 
-// judge moves a log that the image does not know out of the way. It is kept: the
-// operator decides.
-func (m *Manager) judge(img *image.Image, p checkpoint.TopicPartition, l *storage.Log, future bool) {
-	if t := m.mine(img, p); t != nil && (l.TopicID() == uuid.Zero || l.TopicID() == t.ID) {
+// markIfStray renames a log that the image does not give this broker, or it would block a later replica. Only the operator
+// deletes it, because it may be the last copy. topicID is zero if the log has none or cannot be opened.
+func (m *Manager) markIfStray(img *image.Image, p checkpoint.TopicPartition, topicID uuid.UUID, future bool) {
+	if t := m.mine(img, p); t != nil && (topicID == uuid.Zero || topicID == t.ID) {
 		return
 	}
 	if err := m.o.Dirs.MarkStray(p, future); err != nil {
-		m.o.Logger.Error("cannot move a stray log", "dir", l.Dir(), "err", err)
-	}
-}
-
-// judgeFailed is judge for a log that cannot be opened. Under its own name nobody may remove it, and it would block a later replica.
-func (m *Manager) judgeFailed(img *image.Image, p checkpoint.TopicPartition) {
-	if m.mine(img, p) != nil {
-		return
-	}
-	if err := m.o.Dirs.MarkStray(p, false); err != nil {
 		m.o.Logger.Error("cannot move a stray log", "partition", p.String(), "err", err)
 	}
 }
@@ -281,7 +271,7 @@ func (m *Manager) placeAll(img *image.Image, list []placement) {
 		case r == nil:
 			fresh = append(fresh, p)
 		default:
-			m.cast(r, p.part)
+			m.assignRole(r, p.part)
 		}
 	}
 	m.openAll(img, fresh)
@@ -291,7 +281,7 @@ func (m *Manager) placeAll(img *image.Image, list []placement) {
 			m.offline(p.key(), p.topic.Name, p.err)
 			continue
 		}
-		m.cast(p.replica, p.part)
+		m.assignRole(p.replica, p.part)
 	}
 	m.starts.tell(m.o.Clock.Now(), img)
 	m.startDrops()
@@ -322,8 +312,8 @@ func (m *Manager) openAll(img *image.Image, list []*placement) {
 	_ = g.Wait() // errors stand in the placements
 }
 
-// cast gives a replica the role that the image says.
-func (m *Manager) cast(r *partition.Replica, p *image.Partition) {
+// assignRole gives a replica the role that the image says.
+func (m *Manager) assignRole(r *partition.Replica, p *image.Partition) {
 	m.racks.recount.Store(true)
 	s := m.updateOpen(r, func(s *state) { s.active = s.active || p.Leader != partition.None })
 	if m.holdForDrop(r) {
@@ -398,11 +388,10 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 	} else if err := log.AssignTopicID(t.ID); err != nil {
 		return nil, err
 	}
-	m.configureLog(log, c)
+	log.Start(c, m.o.Remote)
 	if err := m.checkCopy(name, log, dir); err != nil {
 		return nil, err
 	}
-	log.ConfirmLocal()
 	if log.AwaitsFlush() { // otherwise a new leader hides acknowledged records until the next tick
 		if err := log.Flush(-1); err != nil { // Tick retries, and acts on a failed disk
 			m.o.Logger.Warn("cannot flush a recovered log; retrying", "partition", name.String(), "err", err)
@@ -423,12 +412,6 @@ func (m *Manager) open(img *image.Image, p *placement, c *config.Topic) (*partit
 		wake.Signal(m.moves)
 	}
 	return r, nil
-}
-
-// configureLog gives a log that no replica uses yet its topic's configuration.
-func (m *Manager) configureLog(log *storage.Log, c *config.Topic) {
-	log.SetRemote(m.o.Remote)
-	log.SetConfig(c)
 }
 
 // mayStandOffline refuses to make an empty log for a partition that was here before, when the controller does not know

@@ -67,7 +67,7 @@ func (m *Manager) discardCopy(name checkpoint.TopicPartition) error {
 func (m *Manager) mayBeDamaged(log *storage.Log) bool {
 	reasons := m.ledger.get(image.PartitionID{Topic: log.TopicID(), Partition: log.Partition()}).reasons
 	const harmless = fitness.HandedOver | fitness.Refilling | fitness.Stale | fitness.Lagging
-	return reasons&^harmless != 0 || log.HasSuspects() || m.repairer.HasDamage(log.Topic(), log.Partition())
+	return reasons&^harmless != 0 || log.Health().HasSuspects() || m.repairer.HasDamage(log.Topic(), log.Partition())
 }
 
 // restartCopy begins a move again with an empty copy. An error means that the old copy is still there.

@@ -202,9 +202,9 @@ func TestMoveKeepsProducersAndEpochsWithoutBatches(t *testing.T) {
 	e.produce(r, "y")
 	_, err := r.Log().SetLogStart(1)
 	e.noError(err)
-	guard, err := r.Log().StartVerification(8, 0, 0, false)
+	guard, err := r.Log().Producers().StartVerification(8, 0, 0, false)
 	e.noError(err, e.Move("a", 0, "/b"), e.move(t.Context(), a0))
-	if again, err := r.Log().StartVerification(8, 0, 0, false); err != nil || again != guard {
+	if again, err := r.Log().Producers().StartVerification(8, 0, 0, false); err != nil || again != guard {
 		t.Errorf("the pending verification is gone: %v", err)
 	}
 	for _, when := range []string{"after the move", "after a crash"} {
@@ -243,10 +243,10 @@ func TestMoveDoesNotInheritASuspendedProducerState(t *testing.T) {
 	e.noError(err, f.Close())
 	e.clock.Advance(time.Minute)
 	_, err = r.Log().Truncate(3)
-	if e.noError(err); r.Log().ProducerCount() == 3 {
+	if e.noError(err); r.Log().Producers().Count() == 3 {
 		t.Fatal("the damage went unnoticed")
 	}
-	if e.noError(e.move(t.Context(), a0)); r.Log() != future || future.ProducerCount() != 3 {
-		t.Errorf("%s knows %d producers", r.Log().Dir(), r.Log().ProducerCount())
+	if e.noError(e.move(t.Context(), a0)); r.Log() != future || future.Producers().Count() != 3 {
+		t.Errorf("%s knows %d producers", r.Log().Dir(), r.Log().Producers().Count())
 	}
 }

@@ -79,7 +79,7 @@ type copied struct {
 	inSync  bool // it has all that the leader knows to be committed
 
 	// Of a start from remote storage, see remotestart.go.
-	loading       *headLoad
+	loading       *prefixLoad
 	triedRemote   bool
 	remoteFailure string // the last one that was logged
 	gap           gapWait

@@ -48,7 +48,8 @@ func newLeader(t *testing.T, c clock.Clock) *fakeLeader {
 	}
 	e := newEnv(t)
 	log, err := storage.Open(storage.Options{
-		FS: fs, Dir: "/l/a-0", Topic: "a", Config: e.topicConfig(e.img, "a"), HadCleanShutdown: true, Clock: c, Logger: slog.New(slog.DiscardHandler),
+		FS: fs, Dir: "/l/a-0", Topic: "a", Config: e.topicConfig(e.img, "a"), Clock: c, Logger: slog.New(slog.DiscardHandler),
+		Evidence: storage.Evidence{HadCleanShutdown: true},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -98,7 +99,7 @@ func (l *fakeLeader) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, e
 			p.Offset = l.Log().LocalStart()
 		} else if q.Topics[0].Partitions[0].Timestamp == askLastTiered {
 			view, _ := l.remote.View(t1, 0)
-			p.Offset = view.Highest(l.Log().Tiers().Epochs)
+			p.Offset = view.Highest(l.Log().Prefix().Tiers().Epochs)
 		}
 		res.Topics = append(res.Topics, kmsg.ListOffsetsResponseTopic{Topic: "a", Partitions: []kmsg.ListOffsetsResponseTopicPartition{p}})
 		return res, nil

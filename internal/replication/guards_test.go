@@ -112,7 +112,7 @@ func TestRemovedSegmentFailsOnlyItsReplica(t *testing.T) {
 	e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1, 2), topic("b", t2), part(t2, 0, 1, 0, dirA, 1))
 	r := e.get(t1, 0)
 	e.produce(r, "x")
-	e.noError(r.Log().Roll(), r.Log().CloseIdle(), e.fs.RemoveAll("/a/a-0/00000000000000000000.log"))
+	e.noError(r.Log().Roll(), r.Log().Local().CloseIdle(), e.fs.RemoveAll("/a/a-0/00000000000000000000.log"))
 	_, err := r.Read(partition.ReadRequest{MaxBytes: 100, Isolation: partition.ReadLogEnd, LastFetchedEpoch: partition.None})
 	if err == nil || !strings.Contains(err.Error(), "00000000000000000000.log") {
 		t.Errorf("read: %v", err)

@@ -71,7 +71,7 @@ func TestTickVisitsALogUntilItsWorkIsDone(t *testing.T) {
 	if e.pass(time.Second); queued() != [2]bool{} || r.Log().RecoveryPoint() != 1 {
 		t.Fatalf("after flush.ms: queued %v, recovery point %d", queued(), r.Log().RecoveryPoint())
 	}
-	idle.Log().Suspect(&storage.CorruptError{File: "00000000000000000000.log"})
+	idle.Log().Health().Suspect(&storage.CorruptError{File: "00000000000000000000.log"})
 	if !e.changed.Has(idle.Log()) {
 		t.Fatal("a suspect segment does not queue its log")
 	}

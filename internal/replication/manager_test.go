@@ -639,14 +639,14 @@ func TestSilentProducersAreForgotten(t *testing.T) {
 			}
 		}
 	}
-	if expire(start.Add(23 * time.Hour)); r.Log().ProducerCount() != 1 {
+	if expire(start.Add(23 * time.Hour)); r.Log().Producers().Count() != 1 {
 		t.Fatal("forgotten before its time")
 	}
 	value := "3600000"
 	c := records.NewConfigRecord()
 	c.ResourceType, c.Name, c.Value = image.ResourceBroker, "producer.id.expiration.ms", &value
 	e.replay(&c)
-	if expire(start.Add(time.Hour)); r.Log().ProducerCount() != 0 {
+	if expire(start.Add(time.Hour)); r.Log().Producers().Count() != 0 {
 		t.Fatal("never forgotten")
 	}
 }

@@ -209,11 +209,11 @@ func (m *Manager) move(ctx context.Context, p checkpoint.TopicPartition) error {
 	if s := m.ledger.get(replicaKey(r)); s.reasons.Has(fitness.Partial) { // nothing would show that in the copy
 		return sourceError{s.cause}
 	}
-	if !r.Log().Tiers().Settled { // nor would the copy's head be compared with the remote segments
+	if !r.Log().Prefix().Tiers().Settled { // nor would the copy's prefix be compared with the remote segments
 		return sourceError{errors.New("the metadata of its remote segments is not loaded yet")}
 	}
 	r.Log().AbortCompaction() // see Moving
-	future.SetRemote(m.o.Remote)
+	future.Start(r.Log().Config(), m.o.Remote)
 	// Swapping nothing waits for the end of a truncation that has just restarted the copy.
 	if _, err := r.SwapLog(func(*storage.Log) (*storage.Log, error) { return nil, nil }); err != nil {
 		return err
@@ -353,7 +353,7 @@ func holdsOtherEpoch(from, to *storage.Log) bool {
 // has caught up.
 func copyChunk(from, to *storage.Log, buf *[]byte) (more bool, err error) {
 	cfg := from.Config()
-	if to.Config() != cfg || to.Tiered() != from.Tiered() { // the copy rolls as its topic asks
+	if to.Config() != cfg { // the copy rolls as its topic asks
 		to.SetConfig(cfg)
 	}
 	if err := agree(from, to); err != nil {
@@ -365,7 +365,7 @@ func copyChunk(from, to *storage.Log, buf *[]byte) (more bool, err error) {
 		return true, cutCopy(to, end)
 	}
 	if start > from.LogStart() && (at < start || to.LogStart() > from.LogStart()) {
-		return true, copyHead(from, to)
+		return true, copyPrefix(from, to)
 	}
 	if at < start || at == start && start == from.LogStart() && holdsOtherEpoch(from, to) {
 		if err := to.RestartAt(start); err != nil {
@@ -405,16 +405,16 @@ func copyChunk(from, to *storage.Log, buf *[]byte) (more bool, err error) {
 	return true, err
 }
 
-// copyHead restarts a copy at the local start of a tiered log.
-func copyHead(from, to *storage.Log) error {
-	head, err := from.Head()
+// copyPrefix restarts a copy at the local start of a tiered log.
+func copyPrefix(from, to *storage.Log) error {
+	prefix, err := from.Prefix().State()
 	switch {
 	case errors.Is(err, storage.ErrChanged):
 		return nil
 	case err != nil:
 		return sourceError{err}
 	}
-	return to.RestartAfter(head)
+	return to.RestartAfter(prefix)
 }
 
 // appendCopy appends batches of the present log, which are believed whatever

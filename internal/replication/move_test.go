@@ -386,8 +386,8 @@ func TestCopyFollowsARestartAtItsEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer got.Release()
-	if got.SegmentBase != 4 || future.NumSegments() != 1 {
-		t.Fatalf("the copy has %d segments, and offset 4 is in the one from %d", future.NumSegments(), got.SegmentBase)
+	if got.SegmentBase != 4 || future.Local().NumSegments() != 1 {
+		t.Fatalf("the copy has %d segments, and offset 4 is in the one from %d", future.Local().NumSegments(), got.SegmentBase)
 	}
 }
 

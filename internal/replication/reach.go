@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"weir/internal/metadata/image"
+	"weir/internal/protocol/logend"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/fitness"
 	"weir/internal/storage"
@@ -13,32 +14,32 @@ import (
 // measurement is the reach of a closed replica's files, which do not change during a leader epoch without a leader.
 type measurement struct {
 	leaderEpoch int32
-	result      func() (storage.Reach, error)
+	result      func() (logend.End, error)
 }
 
 // DamagedReach returns how far the files of a replica reach that damage keeps from leading, if that is known and the partition
 // has no leader in leaderEpoch. The first call reads a whole segment.
-func (m *Manager) DamagedReach(topic uuid.UUID, partition, leaderEpoch int32) (storage.Reach, bool) {
+func (m *Manager) DamagedReach(topic uuid.UUID, partition, leaderEpoch int32) (logend.End, bool) {
 	k := image.PartitionID{Topic: topic, Partition: partition}
 	if p := m.image.Load().Partition(k); p == nil || p.Leader != image.NoLeader || p.LeaderEpoch != leaderEpoch {
-		return storage.Reach{}, false
+		return logend.End{}, false
 	}
 	if reach, blocked := m.reachAfterDrop(k); blocked {
 		return reach, true
 	}
-	var measure func() (storage.Reach, error)
+	var measure func() (logend.End, error)
 	m.update(k, func(s *state) {
 		if s.replica != nil || !s.reasons.Has(fitness.Broken|fitness.Unreadable|fitness.Incomplete) {
 			return
 		}
 		if s.reach.result == nil || s.reach.leaderEpoch != leaderEpoch {
 			name := checkpoint.TopicPartition{Topic: s.topic, Partition: partition}
-			s.reach = measurement{leaderEpoch, sync.OnceValues(func() (storage.Reach, error) { return m.measureReach(name) })}
+			s.reach = measurement{leaderEpoch, sync.OnceValues(func() (logend.End, error) { return m.measureReach(name) })}
 		}
 		measure = s.reach.result
 	})
 	if measure == nil {
-		return storage.Reach{}, false
+		return logend.End{}, false
 	}
 	reach, err := measure()
 	if storage.Transient(err) {
@@ -48,7 +49,7 @@ func (m *Manager) DamagedReach(topic uuid.UUID, partition, leaderEpoch int32) (s
 }
 
 // reachAfterDrop returns what a reversal will leave of a replica that takes no role, because it has failed to drop its records.
-func (m *Manager) reachAfterDrop(k image.PartitionID) (reach storage.Reach, blocked bool) {
+func (m *Manager) reachAfterDrop(k image.PartitionID) (reach logend.End, blocked bool) {
 	m.drops.mu.Lock()
 	d := m.drops.pending[k]
 	blocked = d != nil && d.err != nil
@@ -68,7 +69,7 @@ func (m *Manager) reachAfterDrop(k image.PartitionID) (reach storage.Reach, bloc
 }
 
 // measureReach covers every folder of the partition: the copy of a move may hold what the log has lost.
-func (m *Manager) measureReach(name checkpoint.TopicPartition) (storage.Reach, error) {
+func (m *Manager) measureReach(name checkpoint.TopicPartition) (logend.End, error) {
 	var folders []string
 	if log, _ := m.o.Dirs.Log(name); log != nil {
 		folders = append(folders, log.Dir())
@@ -79,19 +80,19 @@ func (m *Manager) measureReach(name checkpoint.TopicPartition) (storage.Reach, e
 		}
 	}
 	if len(folders) == 0 { // its log directory has failed
-		return storage.Reach{}, storage.ErrClosed
+		return logend.End{}, storage.ErrClosed
 	}
 	if future, _ := m.o.Dirs.FutureLog(name); future != nil {
 		folders = append(folders, future.Dir())
 	}
-	all := storage.Reach{Epoch: -1}
+	all := logend.End{Epoch: -1}
 	for _, dir := range folders {
 		reach, err := storage.MeasureReach(m.o.FS, dir)
 		if err != nil {
 			m.o.Logger.Error("cannot find the end of a damaged log; the election waits for it", "partition", name.String(), "err", err)
-			return storage.Reach{}, err
+			return logend.End{}, err
 		}
-		all = storage.Reach{Epoch: max(all.Epoch, reach.Epoch), Offset: max(all.Offset, reach.Offset)}
+		all = logend.End{Epoch: max(all.Epoch, reach.Epoch), Offset: max(all.Offset, reach.Offset)}
 	}
 	return all, nil
 }

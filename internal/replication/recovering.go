@@ -7,6 +7,7 @@ import (
 	"weir/internal/base/wake"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/racks"
+	"weir/internal/protocol/uuid"
 	"weir/internal/replication/fitness"
 	"weir/internal/storage/checkpoint"
 )
@@ -25,14 +26,14 @@ func (m *Manager) Loaded(p checkpoint.TopicPartition) {
 		return // join will find it
 	}
 	img := m.image.Load()
-	m.rivals(img)
+	m.resolveDuplicates(img)
 	if l, _ := m.o.Dirs.FutureLog(p); l != nil {
-		m.judge(img, p, l, true)
+		m.markIfStray(img, p, l.TopicID(), true)
 	}
 	if l, _ := m.o.Dirs.Log(p); l != nil {
-		m.judge(img, p, l, false)
+		m.markIfStray(img, p, l.TopicID(), false)
 	}
-	m.judgeFailed(img, p)
+	m.markIfStray(img, p, uuid.Zero, false)
 	if t := m.mine(img, p); t != nil {
 		part, _ := t.Partition(p.Partition)
 		m.placeAll(img, []placement{{topic: t, id: p.Partition, part: part}})

@@ -33,7 +33,7 @@ type gapWait struct {
 	since      time.Time
 }
 
-// gapStart asks the leader for the epochs of its head, the newest first, then for the aborted transactions at its local
+// gapStart asks the leader for the epochs of its prefix, the newest first, then for the aborted transactions at its local
 // start, and then for its last remote offset.
 type gapStart struct {
 	action follower.Action
@@ -164,7 +164,7 @@ func (x *gapStart) restart(f *fetcher, res *kmsg.ListOffsetsResponse) error {
 	}
 	now := slices.DeleteFunc(view.Copies(), func(s storage.RemoteSegment) bool { return s.End < x.localStart })
 	if !slices.EqualFunc(now, x.rejected, func(a, b storage.RemoteSegment) bool { return a.ID == b.ID }) {
-		return errHeadPending // the next attempt may find a segment
+		return errPrefixPending // the next attempt may find a segment
 	}
 	slices.Reverse(x.entries)
 	history, known := epoch.Build(x.entries), x.logStart
@@ -176,7 +176,7 @@ func (x *gapStart) restart(f *fetcher, res *kmsg.ListOffsetsResponse) error {
 	}
 	f.m.o.Logger.Warn("no remote segment reaches the leader's local start; starting there without the state of earlier producers",
 		"partition", x.part.replica.String(), "leader", f.key.leader, "start", x.localStart, "aborted_transactions_known", x.abortedKnown)
-	f.restartAfter(x.action, x.part, storage.Head{
+	f.restartAfter(x.action, x.part, storage.PrefixState{
 		LogStart: x.logStart, End: x.localStart, Epochs: history.Below(x.localStart), Producers: storage.AbortedSnapshot(x.aborted),
 	})
 	return nil

@@ -28,11 +28,11 @@ import (
 // askLocalStart is the timestamp for which ListOffsets returns the local start.
 const askLocalStart int64 = -4
 
-// defaultHeadTimeout applies to a stepped Manager without a fetch timeout.
-const defaultHeadTimeout = 30 * time.Second
+// defaultPrefixTimeout applies to a stepped Manager without a fetch timeout.
+const defaultPrefixTimeout = 30 * time.Second
 
-// errHeadPending makes a partition back off without a log message.
-var errHeadPending = errors.New("waiting for the state of a remote segment")
+// errPrefixPending makes a partition back off without a log message.
+var errPrefixPending = errors.New("waiting for the state of a remote segment")
 
 // remoteStart is step 1.
 type remoteStart struct {
@@ -46,11 +46,11 @@ type remoteStart struct {
 	epochEnds            map[int32]int64         // in the leader's log; -1 for an epoch that it lacks
 }
 
-// headLoad is step 2.
-type headLoad struct {
+// prefixLoad is step 2.
+type prefixLoad struct {
 	cancel context.CancelFunc
-	done   chan struct{} // closed when head and err are set
-	head   storage.Head
+	done   chan struct{} // closed when prefix and err are set
+	prefix storage.PrefixState
 	err    error
 }
 
@@ -69,7 +69,7 @@ func (f *fetcher) startRemote(a follower.Action, p *copied) {
 	select {
 	case <-p.loading.done:
 	default:
-		f.retryRemote(a, p, errHeadPending)
+		f.retryRemote(a, p, errPrefixPending)
 		return
 	}
 	loaded := p.loading
@@ -77,12 +77,12 @@ func (f *fetcher) startRemote(a follower.Action, p *copied) {
 		f.retryRemote(a, p, loaded.err)
 		return
 	}
-	f.restartAfter(a, p, loaded.head)
+	f.restartAfter(a, p, loaded.prefix)
 }
 
-func (f *fetcher) restartAfter(a follower.Action, p *copied, head storage.Head) {
+func (f *fetcher) restartAfter(a follower.Action, p *copied, prefix storage.PrefixState) {
 	end := p.replica.Log().LogEnd()
-	at, err := p.replica.RestartAfter(a.LeaderEpoch, head)
+	at, err := p.replica.RestartAfter(a.LeaderEpoch, prefix)
 	if err == nil {
 		p.remoteFailure = ""
 		f.m.o.Logger.Info("continuing after the records in remote storage", "partition", p.replica.String(), "leader", f.key.leader,
@@ -94,7 +94,7 @@ func (f *fetcher) restartAfter(a follower.Action, p *copied, head storage.Head) 
 // skipsUploaded reports whether follower.fetch.last.tiered.offset.enable applies to a partition.
 func (f *fetcher) skipsUploaded(p *copied) bool {
 	log := p.replica.Log()
-	return log.Tiered() && log.LogStart() == log.LogEnd() && f.m.Effective().Bool("follower.fetch.last.tiered.offset.enable")
+	return log.Prefix().Tiered() && log.LogStart() == log.LogEnd() && f.m.Effective().Bool("follower.fetch.last.tiered.offset.enable")
 }
 
 // prefersRemote reports whether a partition starts from remote storage although its leader has sent records. It tries that once.
@@ -111,7 +111,7 @@ func (f *fetcher) prefersRemote(a follower.Action, p *copied) bool {
 }
 
 func (f *fetcher) remoteView(r *partition.Replica) (storage.RemoteView, error) {
-	if !r.Log().Tiered() {
+	if !r.Log().Prefix().Tiered() {
 		return nil, errors.New("the topic does not use tiered storage on this broker")
 	}
 	view, loaded := f.m.o.Remote.View(r.TopicID(), r.ID())
@@ -134,7 +134,7 @@ func (f *fetcher) remoteSegments(r *partition.Replica, offset int64) ([]storage.
 
 // retryRemote lets a partition back off, and logs why unless that is no news.
 func (f *fetcher) retryRemote(a follower.Action, p *copied, err error) {
-	if !errors.Is(err, errHeadPending) && err.Error() != p.remoteFailure {
+	if !errors.Is(err, errPrefixPending) && err.Error() != p.remoteFailure {
 		p.remoteFailure = err.Error()
 		f.m.o.Logger.Warn("cannot start a replica from remote storage yet; retrying", "partition", p.replica.String(), "leader", f.key.leader, "err", err)
 	}
@@ -191,7 +191,7 @@ func (x *remoteStart) take(f *fetcher, res kmsg.Response, err error) (more bool)
 			return true
 		}
 		if end >= s.End {
-			x.part.loading, err = f.loadHead(x.part.replica, s, x.logStart), errHeadPending
+			x.part.loading, err = f.loadPrefix(x.part.replica, s, x.logStart), errPrefixPending
 		}
 	}
 	if err == nil && f.skipGap(x) {
@@ -232,7 +232,7 @@ func (x *remoteStart) learn(f *fetcher, res kmsg.Response) error {
 func (x *remoteStart) listCandidates(f *fetcher) (err error) {
 	ours := x.part.replica.Log().LogEnd()
 	if !x.last && x.localStart <= max(ours, x.logStart) {
-		return errHeadPending // the leader's log has changed; the next fetch shows how
+		return errPrefixPending // the leader's log has changed; the next fetch shows how
 	}
 	x.candidates, err = f.remoteSegments(x.part.replica, max(x.localStart-1, x.logStart, ours))
 	x.listed = slices.Clone(x.candidates)
@@ -253,19 +253,21 @@ func (x *remoteStart) listCandidates(f *fetcher) (err error) {
 	return err
 }
 
-func (f *fetcher) headTimeout() time.Duration { return cmp.Or(f.m.o.Fetch.Timeout, defaultHeadTimeout) }
+func (f *fetcher) headTimeout() time.Duration {
+	return cmp.Or(f.m.o.Fetch.Timeout, defaultPrefixTimeout)
+}
 
-// loadHead starts the task that reads a segment's state.
-func (f *fetcher) loadHead(r *partition.Replica, s storage.RemoteSegment, logStart int64) *headLoad {
+// loadPrefix starts the task that reads a segment's state.
+func (f *fetcher) loadPrefix(r *partition.Replica, s storage.RemoteSegment, logStart int64) *prefixLoad {
 	ctx, cancel := clock.WithTimeout(f.all.life, f.m.o.Clock, f.headTimeout())
-	l := &headLoad{cancel: cancel, done: make(chan struct{})}
+	l := &prefixLoad{cancel: cancel, done: make(chan struct{})}
 	clock.Go(f.m.o.Clock, func() {
 		defer cancel()
 		epochs, producers, err := f.m.o.Remote.ReadState(ctx, r.TopicID(), r.ID(), s)
 		if err == nil {
-			l.head, err = storage.NewHead(logStart, s.End, epochs, producers)
+			l.prefix, err = storage.NewPrefixState(logStart, s.End, epochs, producers)
 		}
-		if last, _ := l.head.Epochs.Last(); err == nil && last.Epoch != lastEpoch(s) {
+		if last, _ := l.prefix.Epochs.Last(); err == nil && last.Epoch != lastEpoch(s) {
 			err = fmt.Errorf("its leader epochs end with %d, its metadata with %d", last.Epoch, lastEpoch(s))
 		}
 		if err != nil {

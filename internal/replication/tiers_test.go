@@ -61,7 +61,7 @@ func (r *fakeRemote) state(ctx context.Context, s *tier.Segment) (epochs, produc
 // uploadActive closes the leader's active segment and uploads it.
 func (r *fakeRemote) uploadActive(t *testing.T, leader *partition.Replica) {
 	t.Helper()
-	base := leader.Log().ActiveBase()
+	base := leader.Log().Local().ActiveBase()
 	if err := leader.Roll(true); err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +97,7 @@ func (l *fakeLeader) tier(r *fakeRemote, localBytes int64) {
 	c := *l.Log().Config()
 	c.RemoteStorage, c.LocalRetentionMs, c.LocalRetentionBytes = true, -1, localBytes
 	l.remote = r
-	l.Log().SetRemote(logview.Remote{Source: r})
+	l.Log().Start(&c, logview.Remote{Source: r})
 	l.SetConfig(&c)
 }
 
@@ -127,7 +127,7 @@ func outOfSync(leaderEpoch int32) records.Metadata {
 
 func wantTiers(t *testing.T, r *partition.Replica, logStart, localStart, end int64) {
 	t.Helper()
-	if got := r.Log().Tiers(); got.LogStart != logStart || got.LocalStart != localStart || got.LogEnd != end {
+	if got := r.Log().Prefix().Tiers(); got.LogStart != logStart || got.LocalStart != localStart || got.LogEnd != end {
 		t.Fatalf("%+v, want log start %d, local start %d, end %d", got, logStart, localStart, end)
 	}
 }
@@ -251,8 +251,8 @@ func TestTieredLogRestartsClean(t *testing.T) {
 	for _, unloaded := range []bool{true, false} {
 		r.unloaded = unloaded
 		e.Tick(start)
-		if wantTiers(t, mine, 0, 2, 4); mine.Log().Tiers().Settled == unloaded || e.ledger.get(image.PartitionID{Topic: t1, Partition: 0}).reasons != 0 {
-			t.Errorf("unloaded %v: %+v, state %+v", unloaded, mine.Log().Tiers(), e.ledger.get(image.PartitionID{Topic: t1, Partition: 0}))
+		if wantTiers(t, mine, 0, 2, 4); mine.Log().Prefix().Tiers().Settled == unloaded || e.ledger.get(image.PartitionID{Topic: t1, Partition: 0}).reasons != 0 {
+			t.Errorf("unloaded %v: %+v, state %+v", unloaded, mine.Log().Prefix().Tiers(), e.ledger.get(image.PartitionID{Topic: t1, Partition: 0}))
 		}
 	}
 }
@@ -331,7 +331,7 @@ func TestTurningTieringOffRaisesTheLogStart(t *testing.T) {
 			t.Errorf("the leader's low watermark is %d", low)
 		}
 		e.replay(topicSetting("a", "remote.storage.enable", "true"))
-		if wantTiers(t, e.get(t1, 0), 2, 2, 3); !e.get(t1, 0).Log().Tiered() {
+		if wantTiers(t, e.get(t1, 0), 2, 2, 3); !e.get(t1, 0).Log().Prefix().Tiered() {
 			t.Error("the log is not tiered again")
 		}
 	}

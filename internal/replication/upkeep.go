@@ -85,11 +85,11 @@ func (m *Manager) Tick(now time.Time) {
 	for _, r := range m.takeChanged(m.changed) {
 		m.report(r, r.Log().Tick(now))
 		r.CommitFlushed()
-		if r.Log().HasSuspects() {
+		if r.Log().Health().HasSuspects() {
 			m.repairer.Wake()
 		}
 		m.trimProducers(r)
-		settled, err := r.Log().SettleHead()
+		settled, err := r.Log().SettlePrefix()
 		if m.report(r, err); settled && r.Log().Audit(r.Status().LeaderEpoch).Damage != nil {
 			m.ledger.retryLater(replicaKey(r))
 		}
@@ -120,7 +120,7 @@ func (m *Manager) Retain(now time.Time) {
 func (m *Manager) ExpireProducers(now time.Time) {
 	after := m.Effective().Long("producer.id.expiration.ms")
 	expired := 0
-	m.Each(func(r *partition.Replica) { expired += r.Log().ExpireProducers(now, after) })
+	m.Each(func(r *partition.Replica) { expired += r.Log().Producers().Expire(now, after) })
 	if expired > 0 {
 		m.o.Logger.Info("producer ids have expired", "entries", expired, "setting", fmt.Sprintf("producer.id.expiration.ms=%d", after))
 	}
@@ -152,7 +152,7 @@ func (m *Manager) report(r *partition.Replica, err error) {
 	case errors.Is(err, storage.ErrClosed):
 	case storage.Transient(err):
 		m.full(r, err)
-	case errors.As(err, &corrupt) && !storage.Unusable(err) && r.Log().Suspect(corrupt):
+	case errors.As(err, &corrupt) && !storage.Unusable(err) && r.Log().Health().Suspect(corrupt):
 		m.repairer.Wake()
 	case corrupt != nil:
 		m.withdraw(r, err)

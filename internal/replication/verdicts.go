@@ -84,7 +84,7 @@ func (m *Manager) findReason(img *image.Image, p *placement) (fitness.Reasons, e
 		if r, _ := m.Replica(p.topic.ID, p.id); r == nil && m.o.Remote != nil && log.TopicID() == p.topic.ID {
 			c, _ := m.Effective().StoredTopic(img.Configs(image.ResourceTopic, name.Topic)) // open logs what is skipped
 			c.ProtectState(name.Topic)
-			m.configureLog(log, c) // the audit depends on whether the log is tiered
+			log.Start(c, m.o.Remote) // the audit depends on whether the log is tiered
 		}
 		report := log.Audit(p.part.LeaderEpoch)
 		switch {

@@ -169,7 +169,7 @@ func (l *ledger) pickByte(n *node, name string, raw []byte, bit uint) int {
 	case 1: // producer id, its epoch, sequence
 		at = oneOf(w.random(), 49, 50, 50, 52, 56)
 	}
-	if r := l.replicaOn(n); r != nil && b.BaseOffset() >= r.Log().ActiveBase() || strings.Contains(name, "-future/") && n.up {
+	if r := l.replicaOn(n); r != nil && b.BaseOffset() >= r.Log().Local().ActiveBase() || strings.Contains(name, "-future/") && n.up {
 		if written := l.notes(n).written[b.BaseOffset()]; written.run == n.run && w.clock.Now().Sub(written.at) <= unverifiedFor {
 			return -1
 		}

@@ -54,7 +54,7 @@ func (l *ledger) explainWait(n *node) (reason allowance, blocks bool) {
 	end, intact := l.findIntactEnd(n)
 	n.logger.Info("- damaged replica", "partition", l.t.name, "reach", reach, "known", known, "end", end, "intact", intact)
 	switch {
-	case known && l.isCovered(logend.End(reach)):
+	case known && l.isCovered(reach):
 		return reason, false
 	case intact && l.isCovered(end):
 		l.w.fail("node %d holds up the election of %s with %+v (known: %t), but its files end at %+v", n.id, l.t.name, reach, known, end)

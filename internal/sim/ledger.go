@@ -117,7 +117,7 @@ func (l *ledger) observe(n *node) {
 	w, notes, r := l.w, l.notes(n), l.replicaOn(n)
 	if log := n.logOf(l.t); log != nil { // also while the partition waits for an election
 		notes.flushed = log.RecoveryPoint()
-		if l.t.wild && log.Tiers().Settled {
+		if l.t.wild && log.Prefix().Tiers().Settled {
 			// What retention deletes in a history that an unclean election discards stays deleted up to where the two diverge.
 			l.highestStart = max(l.highestStart, log.LogStart())
 			l.mayStart = max(l.mayStart, min(l.highestStart, l.forkedAt))
@@ -143,7 +143,7 @@ func (l *ledger) observe(n *node) {
 	if l.t.cut < l.t.unclean {
 		return
 	}
-	o := log.Tiers()
+	o := log.Prefix().Tiers()
 	if s.Leading || notes.ledIn == n.run {
 		l.learn(n, o.HighWatermark)
 	}

@@ -81,10 +81,10 @@ func (l *ledger) damageOnlyReplica() {
 	w, n := l.w, l.w.node(1)
 	w.pass(2 * unverifiedFor)
 	r := l.inSync(n)
-	if w.err != nil || r == nil || len(r.Log().Segments()) < 2 {
+	if w.err != nil || r == nil || len(r.Log().Local().Segments()) < 2 {
 		return
 	}
-	oldest, next := r.Log().Segments()[0], r.Log().Segments()[1].BaseOffset()
+	oldest, next := r.Log().Local().Segments()[0], r.Log().Local().Segments()[1].BaseOffset()
 	n.flipAt(oldest.LogPath(), int(oldest.Size())-1, 0)
 	if l.checkReadable(n, r, l.end()) == nil {
 		w.fail("%s is read past the damage before offset %d", l.t.name, next)

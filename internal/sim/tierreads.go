@@ -42,7 +42,7 @@ func (l *ledger) readTiers(n *node, r *partition.Replica, from, end int64, isola
 		if err == nil {
 			err = t.lookUpTime()
 		}
-		if err == nil && t.current() && r.Log().Tiers().Settled {
+		if err == nil && t.current() && r.Log().Prefix().Tiers().Settled {
 			err = l.checkHead(n, r.Log())
 		}
 		if err != nil && !errors.Is(err, errUnreadable) {
@@ -81,7 +81,7 @@ func (t tierRead) consume(from int64, isolation partition.Isolation) error {
 	s.ahead = func(pid int64) visibility { return l.outcomeAhead(t.n, pid, t.r.Log().LogEnd()) }
 	maxBytes := oneOf[int32](w.random(), 300, 1<<16, 1<<16)
 	for empty := 0; empty < maxEmpty; empty++ {
-		offset, before := s.next, t.r.Log().Tiers()
+		offset, before := s.next, t.r.Log().Prefix().Tiers()
 		row := t.fetch(offset, maxBytes, isolation)
 		if row == nil || !t.current() {
 			return errChanged
@@ -137,7 +137,7 @@ func (t tierRead) fetch(offset int64, maxBytes int32, isolation partition.Isolat
 
 // lookUpTime asks a leader for the time of a committed record. The result must be the first record that is not older.
 func (t tierRead) lookUpTime() error {
-	l, o := t.l, t.r.Log().Tiers()
+	l, o := t.l, t.r.Log().Prefix().Tiers()
 	if !t.r.Status().Leading || !o.Settled || o.HighWatermark <= o.LogStart {
 		return nil
 	}

@@ -167,8 +167,8 @@ func (w *World) endureOutage(l *ledger) {
 func (l *ledger) checkTiered(_ *node, r *partition.Replica) error {
 	log, set := r.Log(), l.w.set
 	// A mirror that has stopped may keep a transaction open, and only decided segments are uploaded.
-	decided, undecidedBytes := log.ActiveBase(), int64(0)
-	for _, s := range slices.Backward(log.Segments()) {
+	decided, undecidedBytes := log.Local().ActiveBase(), int64(0)
+	for _, s := range slices.Backward(log.Local().Segments()) {
 		if l.isMirror() && decided > l.lastStable() && s.BaseOffset() < decided {
 			decided, undecidedBytes = s.BaseOffset(), undecidedBytes+s.Size()
 		}
@@ -180,7 +180,7 @@ func (l *ledger) checkTiered(_ *node, r *partition.Replica) error {
 	// A mirror may fill its first segment before the operator has set their size.
 	slack := 3 * int64(set.SegmentBytes)
 	if l.mirror != nil {
-		slack = max(slack, 2*int64(set.SegmentBytes)+log.Segments()[0].Size())
+		slack = max(slack, 2*int64(set.SegmentBytes)+log.Local().Segments()[0].Size())
 	}
 	if log.Size() > set.Tier.LocalBytes+slack+undecidedBytes {
 		return fmt.Errorf("it keeps %d bytes locally, from offset %d on", log.Size(), log.LocalStart())
@@ -204,7 +204,7 @@ func (l *ledger) checkTidy() error {
 	}
 	return l.w.copies.checkGone(func(c *remoteCopy) bool {
 		// A failed copy stays until others hold its records, and one of a discarded history until it expires.
-		failed := c.State == tier.CopyStarted && !l.t.wild && c.EndOffset < leader.ActiveBase()
+		failed := c.State == tier.CopyStarted && !l.t.wild && c.EndOffset < leader.Local().ActiveBase()
 		return c.l == l && (c.EndOffset < leader.LogStart() || c.State == tier.DeleteStarted || failed)
 	})
 }

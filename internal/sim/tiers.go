@@ -131,7 +131,7 @@ func (l *ledger) batchOf(log *storage.Log, offset int64) batch.Batch {
 
 // adoptRemote lets the model learn the remote records of a leader that was elected uncleanly. It returns their first offset.
 func (l *ledger) adoptRemote(n *node, log *storage.Log) (first int64) {
-	o := log.Tiers()
+	o := log.Prefix().Tiers()
 	first, l.remote.neededBelow = o.LogStart, 0
 	if !o.Settled && len(o.Epochs) > 0 { // its log start may still rise to where its epochs begin
 		first = min(max(first, o.Epochs[0].StartOffset), o.LocalStart)
@@ -171,7 +171,7 @@ func (r *remoteTier) overlaps(localStart int64) bool {
 
 // checkHead requires an in-sync replica to know the leader epochs and the producers of records that it may never have had.
 func (l *ledger) checkHead(n *node, log *storage.Log) error {
-	o := log.Tiers()
+	o := log.Prefix().Tiers()
 	for offset := max(o.LogStart, l.mayStart); offset < o.LocalStart; offset++ {
 		r, ok := l.at(offset)
 		if epoch, known := log.EpochAt(offset); ok && (!known || epoch != r.batch.leaderEpoch) {
@@ -181,7 +181,7 @@ func (l *ledger) checkHead(n *node, log *storage.Log) error {
 	if l.notes(n).corrupt { // the producer state may wait for a repair
 		return nil
 	}
-	known := log.ActiveProducers()
+	known := log.Producers().Active()
 	for _, pid := range slices.Sorted(maps.Keys(l.last)) {
 		last := l.last[pid]
 		i := slices.IndexFunc(known, func(p storage.ProducerState) bool { return p.ProducerID == pid })

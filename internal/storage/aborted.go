@@ -138,7 +138,7 @@ func (t *txnScan) compare(entries []indexEntry, unindexed int64) *contradiction 
 }
 
 // indexEntries returns the entries that overlap the offsets from (inclusive) to upTo (exclusive), in order.
-func (l *Log) indexEntries(v *view, from, upTo int64) ([]indexEntry, error) {
+func (ls *Local) indexEntries(v *view, from, upTo int64) ([]indexEntry, error) {
 	var out []indexEntry
 	for i, complete := v.floor(from), false; i < len(v.segments) && !complete; i++ {
 		seg := v.segments[i]
@@ -147,7 +147,7 @@ func (l *Log) indexEntries(v *view, from, upTo int64) ([]indexEntry, error) {
 			return nil, err
 		}
 		if n := len(txns); n > 0 && i+1 < len(v.segments) && txns[n-1].LastOffset >= v.nextOffset(i) {
-			return nil, l.txnIndexError(&contradiction{seg.BaseOffset(), fmt.Sprintf("offset %d is beyond the segment", txns[n-1].LastOffset)})
+			return nil, ls.txnIndexError(&contradiction{seg.BaseOffset(), fmt.Sprintf("offset %d is beyond the segment", txns[n-1].LastOffset)})
 		}
 		for _, t := range txns {
 			out = append(out, indexEntry{t, seg.BaseOffset()})
@@ -157,15 +157,15 @@ func (l *Log) indexEntries(v *view, from, upTo int64) ([]indexEntry, error) {
 	return out, nil
 }
 
-func (l *Log) txnIndexError(c *contradiction) error {
+func (ls *Local) txnIndexError(c *contradiction) error {
 	if c == nil {
 		return nil
 	}
-	return &segment.CorruptIndexError{File: segment.Path(l.Dir(), c.segment, segment.ExtTxnIndex, ""), Reason: c.reason}
+	return &segment.CorruptIndexError{File: segment.Path(ls.dir.Path(), c.segment, segment.ExtTxnIndex, ""), Reason: c.reason}
 }
 
 // checkAborted compares the transaction indexes with the markers that t has collected since the last call.
-func (l *Log) checkAborted(v *view, t *txnScan) error {
+func (ls *Local) checkAborted(v *view, t *txnScan) error {
 	defer func() { t.from, t.ended = max(t.from, t.next), nil }()
 	upTo := t.next
 	if n := len(t.ended); n > 0 {
@@ -175,42 +175,42 @@ func (l *Log) checkAborted(v *view, t *txnScan) error {
 	} else if some, err := anyAborted(v.segments[v.floor(t.from) : v.floor(upTo-1)+1]); err != nil || !some {
 		return err
 	}
-	unindexed, _ := l.producersSuspendedAt()
-	entries, err := l.indexEntries(v, t.from, upTo)
+	unindexed, _ := ls.health.producersSuspendedAt()
+	entries, err := ls.indexEntries(v, t.from, upTo)
 	if err != nil {
 		return err
 	}
-	return l.txnIndexError(t.compare(entries, unindexed))
+	return ls.txnIndexError(t.compare(entries, unindexed))
 }
 
 // checkTransactions is checkAborted for a scan that has read segment i between two positions and ends there. The markers of
 // transactions that are still open are searched for once, and only in bytes from before the start: this process has written
 // the entries of the others. It returns how many bytes the search has read.
-func (l *Log) checkTransactions(v *view, i int, from, to int64, t *txnScan) (searched int64, err error) {
+func (ls *Local) checkTransactions(v *view, i int, from, to int64, t *txnScan) (searched int64, err error) {
 	seg := v.segments[i]
 	if _, old := seg.Unverified(from, to); !old {
 		if len(t.ended) == 0 && len(t.open) == 0 {
 			return 0, nil // no entry can affect these batches
 		}
-		return 0, l.checkAborted(v, t)
+		return 0, ls.checkAborted(v, t)
 	}
-	l.searched.removeKnown(t.open)
+	ls.searched.removeKnown(t.open)
 	before := len(t.ended)
-	w := walk{l: l, i: i, seg: seg, pos: to, next: t.next}
+	w := walk{local: ls, i: i, seg: seg, pos: to, next: t.next}
 	searched, err = w.findMarkers(v, t)
-	_, suspended := l.producersSuspendedAt()
+	_, suspended := ls.health.producersSuspendedAt()
 	_, damaged := corruptFile(err)
 	if damaged { // no reason to doubt the index, or to refuse the intact records before the damage
-		l.suspect(w.seg.BaseOffset())
+		ls.health.suspect(w.seg.BaseOffset())
 	} else if err != nil {
 		return searched, err
 	}
 	found := t.ended[before:]
-	if err := l.checkAborted(v, t); err != nil {
+	if err := ls.checkAborted(v, t); err != nil {
 		return searched, err
 	}
 	if !damaged && !suspended {
-		l.searched.remember(found)
+		ls.searched.remember(found)
 		seg.MarkVerified(from, to)
 	}
 	return searched, nil

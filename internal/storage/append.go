@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"weir/internal/base/invariant"
 	"weir/internal/protocol/batch"
 	"weir/internal/storage/producer"
 )
@@ -25,7 +24,7 @@ import (
 // for want of room, the log is as before. *DiskError otherwise: see Transient
 // and DiskFailed.
 func (l *Log) Append(b []byte, a Append) (Appended, error) {
-	if err := l.saveCut(); err != nil {
+	if err := l.syncTruncation(); err != nil {
 		return Appended{}, err
 	}
 	l.mu.Lock()
@@ -33,15 +32,15 @@ func (l *Log) Append(b []byte, a Append) (Appended, error) {
 	r, err := l.appendLocked(b, a)
 	l.extent.deferred = false
 	// A duplicate too: its original may still wait for the fsync.
-	sync := err == nil && r.LastOffset+1-l.recovery.Load() >= l.cfg.Load().FlushMessages
+	sync := err == nil && r.LastOffset+1-l.flusher.recovery.Load() >= l.cfg.Load().FlushMessages
 	l.mu.Unlock()
 	if err != nil {
-		if err = l.findRetried(b, err); err == nil {
+		if err = l.producers.findRetried(b, err); err == nil {
 			return l.Append(b, a)
 		}
 	}
 	if sync {
-		err = l.flush(r.LastOffset+1, true)
+		err = l.flusher.flush(r.LastOffset+1, true)
 	}
 	return r, err
 }
@@ -55,7 +54,7 @@ type incoming struct {
 }
 
 func (l *Log) appendLocked(b []byte, a Append) (Appended, error) {
-	v := &l.mu.view
+	v := &l.draft
 	if v.gone != nil {
 		return Appended{}, v.gone
 	}
@@ -72,7 +71,7 @@ func (l *Log) appendLocked(b []byte, a Append) (Appended, error) {
 	if a.Assign && len(in.bytes) > int(cfg.SegmentBytes) { // a copy must take what was stored under a larger limit
 		return Appended{}, &TooLargeError{Name: l.name, Size: len(in.bytes), Limit: int(cfg.SegmentBytes)}
 	}
-	original, duplicate, err := l.mu.producers.Check(in.bytes, producer.Writer{
+	original, duplicate, err := l.producers.state.Check(in.bytes, producer.Writer{
 		Origin: a.Origin, Guard: a.Guard, Unverified: a.Unverified, TxnVersion: a.TxnVersion, AfterGap: a.AfterGap,
 	})
 	if err != nil {
@@ -93,10 +92,7 @@ func (l *Log) appendLocked(b []byte, a Append) (Appended, error) {
 	if err := l.writeLocked(&in); err != nil {
 		return Appended{}, err
 	}
-	if !l.mu.produced || in.first < l.mu.producedFrom {
-		l.mu.producedFrom = in.first
-	}
-	l.mu.produced = a.Assign
+	l.retention.noteAppend(in.first, a.Assign)
 	return out, nil
 }
 
@@ -165,20 +161,18 @@ func (l *Log) admit(e batch.Entry, a Append, next int64) (first int64, stop bool
 
 // writeLocked is the one write, and what follows from it.
 func (l *Log) writeLocked(in *incoming) error {
-	v := &l.mu.view
+	v := &l.draft
 	seg := v.active()
 	if _, err := seg.Append(in.bytes, in.last); err != nil {
 		return l.diskLocked("append", err)
 	}
-	if err := l.applyLocked(in.bytes, seg); err != nil {
+	if err := l.producers.applyLocked(in.bytes, seg); err != nil {
 		return l.undoAppendLocked(in, err)
 	}
-	l.assignEpochs(in.bytes, v.logEnd)
+	l.epochs.noteBatches(in.bytes, v.logEnd)
 	v.logEnd = in.last + 1
 	v.activeEnd = seg.Size()
-	l.updateUnstableLocked()
 	l.publishLocked()
-	l.wakeTickLocked()
 	return nil
 }
 
@@ -187,29 +181,14 @@ func (l *Log) writeLocked(in *incoming) error {
 // log is unusable until it is opened again.
 func (l *Log) undoAppendLocked(in *incoming, cause error) error {
 	defer l.beginCritical()()
-	v := &l.mu.view
+	v := &l.draft
 	_, err := v.active().TruncateTo(in.first)
 	if err == nil {
-		err = l.restoreProducersLocked(v.segments, v.logStart, in.last+1, v.logEnd)
+		err = l.producers.restoreLocked(v.segments, v.logStart, in.last+1, v.logEnd)
 	}
 	if err != nil {
 		return l.failLocked("append", errors.Join(cause, err))
 	}
-	// Read again, ended transactions are held to be above the high watermark: the last stable offset would fall to them.
-	l.mu.producers.Release(v.hw)
-	l.updateUnstableLocked()
 	l.publishLocked()
 	return l.diskLocked("append", cause)
-}
-
-// assignEpochs notes the leader epochs of the batches, which follow offset next-1.
-func (l *Log) assignEpochs(b []byte, next int64) {
-	for len(b) > 0 {
-		e, rest, err := batch.NextEntry(b)
-		if err != nil {
-			invariant.Check(false, "%s: batches that were scanned cannot be split: %v", l.name, err)
-		}
-		l.noteEpoch(e, next)
-		b, next = rest, e.LastOffset()+1
-	}
 }

@@ -2,14 +2,35 @@ package storage
 
 import (
 	"errors"
-	"io/fs"
 	"maps"
 	"os"
 	"slices"
+	"sync/atomic"
 
 	"weir/internal/storage/audit"
 	"weir/internal/storage/segment"
 )
+
+// The audit finds records that went missing while the node was down.
+//
+// Recovery only makes the files consistent with each other. A log that lacks a segment, or that an older backup has replaced, is
+// consistent too, and looks like the result of retention or compaction. If that replica stayed in the ISR and were elected,
+// consumers would skip the hole, and the followers would delete their intact copies to match its start and end.
+//
+// So Open compares the recovered log with Evidence from outside its segments; package audit has the rules. Any finding makes
+// the broker register as after a power cut. One that fetching cannot resolve also keeps the replica from leading while
+// another may be intact.
+//
+// A finding must not erase its own evidence, or a second restart would turn a damaged log into a healthy one. The inventory,
+// the listing and the extent therefore go on naming a missing segment, its indexes stay, and the stored log start stays below it.
+// That ends when its offsets are deleted, truncated or found in remote storage, or with AcceptLoss.
+
+// auditor owns the findings. Reading them takes no lock.
+type auditor struct {
+	start   *startState
+	cleaned int64                       // the cleaner's checkpoint at Open
+	result  atomic.Pointer[auditResult] // never nil after Open; replaced under the append lock
+}
 
 // Report is the result of a log's audit.
 type Report struct {
@@ -20,17 +41,15 @@ type Report struct {
 }
 
 // Audit reports how the log differed from its past when it was opened, apart from records that have been deleted or truncated
-// since. leaderEpoch is the partition's current one. It takes no lock and reads no file. The head of a tiered log counts as
-// missing only after SettleHead.
+// since. leaderEpoch is the partition's current one. It takes no lock and reads no file. A remote prefix counts as
+// missing only after SettlePrefix.
 func (l *Log) Audit(leaderEpoch int32) Report {
-	unsettled := l.view.Load().tiering == headUnsettled
-	r := Report{Findings: append(l.openFindings(), l.headStateFindings()...)}
-	if unsettled {
-		r.Findings = slices.DeleteFunc(r.Findings, func(f audit.Finding) bool { return f.Kind == audit.MissingHead })
+	mode := l.prefix.mode()
+	r := Report{Findings: append(l.auditor.findings(), l.prefix.findings()...)}
+	if mode == unsettled {
+		r.Findings = slices.DeleteFunc(r.Findings, func(f audit.Finding) bool { return f.Kind == audit.MissingPrefix })
 	}
-	if a := l.audited.Load(); a != nil {
-		r.Findings = append(r.Findings, audit.CheckEpoch(a.newestEpoch, leaderEpoch)...)
-	}
+	r.Findings = append(r.Findings, audit.CheckEpoch(l.auditor.result.Load().newestEpoch, leaderEpoch)...)
 	if permanent := r.Findings.Permanent(); len(permanent) > 0 {
 		at := permanent[0].Offset
 		base := at
@@ -45,17 +64,18 @@ func (l *Log) Audit(leaderEpoch int32) Report {
 // AcceptLoss makes what the log holds now the measure of later audits. It is for the only usable copy of a partition.
 func (l *Log) AcceptLoss() error {
 	l.mu.Lock()
-	missing := l.missingSegments()
-	l.audited.Store(nil)
-	l.acceptMissingHeadLocked()
+	missing := l.auditor.missingSegments()
+	l.auditor.result.Store(&auditResult{})
+	if l.prefix.isGoneLocked() {
+		l.raiseLogStartLocked(l.draft.localStart())
+	}
 	l.recordExtentLocked()
 	var err error
 	for _, base := range missing {
-		err = errors.Join(err, l.removeOrphanIndexes(&l.mu.view, base))
+		err = errors.Join(err, l.local.removeOrphanIndexes(&l.draft, base))
 	}
 	l.mu.Unlock()
-	l.ConfirmLocal()
-	return errors.Join(diskError(l.Dir(), "open", err), l.acceptLostHeadState())
+	return errors.Join(diskError(l.Dir(), "open", err), l.producers.acceptLostBase())
 }
 
 // auditResult is what Open found. It is immutable.
@@ -64,20 +84,19 @@ type auditResult struct {
 	newestEpoch audit.Epoch // see audit.CheckEpoch
 }
 
-// openFindings returns the findings that a higher log start has not made irrelevant.
-func (l *Log) openFindings() audit.Findings {
-	a := l.audited.Load()
-	if a == nil || len(a.findings) == 0 {
+// findings returns the findings that a higher log start has not made irrelevant.
+func (au *auditor) findings() audit.Findings {
+	a, start := au.result.Load(), au.start.checkpoint.Load()
+	if len(a.findings) == 0 {
 		return nil
 	}
-	start := l.StoredLogStart()
 	return slices.DeleteFunc(slices.Clone(a.findings), func(f audit.Finding) bool { return f.SegmentMissing() && f.End <= start })
 }
 
 // missingSegments returns the base offsets of lost segments. The evidence names them until the loss is accepted, so that the
 // next start finds it again.
-func (l *Log) missingSegments() (bases []int64) {
-	for _, f := range l.openFindings() {
+func (au *auditor) missingSegments() (bases []int64) {
+	for _, f := range au.findings() {
 		if f.SegmentMissing() {
 			bases = append(bases, f.Offset)
 		}
@@ -85,73 +104,62 @@ func (l *Log) missingSegments() (bases []int64) {
 	return bases
 }
 
-// reviseFindingsLocked replaces the findings. revise may change its argument.
-func (l *Log) reviseFindingsLocked(revise func(audit.Findings) audit.Findings) {
-	var result auditResult
-	a := l.audited.Load()
-	if a != nil {
-		result = *a
-	}
-	if result.findings = revise(slices.Clone(result.findings)); a != nil || len(result.findings) > 0 {
-		l.audited.Store(&result)
-	}
+// reviseLocked replaces the findings. revise may change its argument.
+func (au *auditor) reviseLocked(revise func(audit.Findings) audit.Findings) {
+	a := au.result.Load()
+	au.result.Store(&auditResult{findings: revise(slices.Clone(a.findings)), newestEpoch: a.newestEpoch})
 }
 
-// truncateFindingsLocked forgets the findings about offsets from end on, which a truncation removes.
-func (l *Log) truncateFindingsLocked(end int64) {
-	a := l.audited.Load()
-	if a == nil {
-		return
-	}
+// assumeTieredLocked adapts the findings of Open to a tiered topic. That is never compacted, so an empty segment hides a gap.
+func (au *auditor) assumeTieredLocked(v *view) {
+	gaps := audit.EmptySegments(audit.Expected{LogStart: v.logStart, Cleaned: au.cleaned}, v.describe())
+	au.reviseLocked(func(all audit.Findings) audit.Findings { return append(all, gaps...) })
+	au.forgetInferredLocked()
+}
+
+// forgetInferredLocked drops the findings that rest only on leader epochs below the first segment, which tiering explains.
+func (au *auditor) forgetInferredLocked() {
+	au.reviseLocked(func(all audit.Findings) audit.Findings {
+		return slices.DeleteFunc(all, func(f audit.Finding) bool { return f.Inferred })
+	})
+}
+
+// truncateLocked forgets the findings about offsets from end on, which a truncation removes.
+func (au *auditor) truncateLocked(end int64) {
+	a := au.result.Load()
 	kept := auditResult{findings: slices.DeleteFunc(slices.Clone(a.findings), func(f audit.Finding) bool { return f.Offset >= end })}
 	if a.newestEpoch.StartOffset < end {
 		kept.newestEpoch = a.newestEpoch
 	}
-	l.audited.Store(&kept)
-}
-
-// removeOrphanIndexes removes the index files with this base offset, unless they belong to a segment of v.
-func (l *Log) removeOrphanIndexes(v *view, base int64) error {
-	if v.segments[v.floor(base)].BaseOffset() == base {
-		return nil
-	}
-	for _, ext := range []string{segment.ExtIndex, segment.ExtTimeIndex, segment.ExtTxnIndex} {
-		if err := l.fs.Remove(segment.Path(l.Dir(), base, ext, "")); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
-	return nil
+	au.result.Store(&kept)
 }
 
 // audit compares the recovered log with its past, and removes the leftover indexes that are no evidence of a loss.
-func (ld *loader) audit(v *view) (audit.Findings, error) {
+func (ld *loader) audit(v *view) error {
 	l, expected, found := ld.l, ld.expected(), ld.found(v)
 	if audit.NeedsEnds(expected, found) {
 		for i, s := range v.segments[:len(v.segments)-1] {
 			end, err := s.OffsetAfter(s.Size())
 			if _, damaged := corruptFile(err); damaged {
-				l.suspect(s.BaseOffset()) // the repair decides about this segment
+				l.health.suspect(s.BaseOffset()) // the repair decides about this segment
 			} else if err != nil {
-				return nil, err
+				return err
 			}
 			found.Segments[i].End = max(end, s.BaseOffset())
 		}
 	}
 	findings := audit.Compare(expected, found)
-	l.mu.ifTiered = audit.EmptySegments(expected, found)
-	if len(findings) > 0 || l.recoveredEpoch.Epoch > 0 {
-		l.audited.Store(&auditResult{findings: findings, newestEpoch: audit.Epoch(l.recoveredEpoch)})
-	}
+	l.auditor.result.Store(&auditResult{findings: findings, newestEpoch: ld.recoveredEpoch})
 	for _, base := range slices.Compact(ld.orphans) {
 		if slices.ContainsFunc(findings, func(f audit.Finding) bool { return f.SegmentMissing() && f.Offset == base }) {
 			continue
 		}
 		l.logger.Warn("removing an index without its log file", "partition", l.name, "file", segment.Name(base, segment.ExtLog, ""))
-		if err := l.removeOrphanIndexes(v, base); err != nil {
-			return nil, err
+		if err := l.local.removeOrphanIndexes(v, base); err != nil {
+			return err
 		}
 	}
-	return findings, ld.markGaps(findings)
+	return ld.markGaps(findings)
 }
 
 // markGaps leaves an empty index where a segment is missing, as if only its log file had been removed. Unlike the inventory,
@@ -182,28 +190,31 @@ func startsAt(base int64) func(*segment.Segment) bool {
 }
 
 func (ld *loader) expected() audit.Expected {
-	o := ld.o
+	past := ld.past
 	e := audit.Expected{
-		Clean: o.HadCleanShutdown && !o.Unlisted && !o.CheckpointLost, LogStart: o.LogStart, RecoveryPoint: o.RecoveryPoint,
-		HighWatermark: o.HighWatermark, Cleaned: o.Cleaned, Committed: o.Committed, Indexed: ld.orphans, Listing: o.Listing,
+		Clean: past.HadCleanShutdown && !past.Unlisted && !past.CheckpointLost, LogStart: past.LogStart, RecoveryPoint: past.RecoveryPoint,
+		HighWatermark: past.HighWatermark, Cleaned: past.Cleaned, Committed: past.Committed, Indexed: ld.orphans, Listing: past.Listing,
 		Recorded: ld.recorded, Contiguous: ld.keptGap && !ld.holes,
 	}
 	if ld.keptGap && ld.compactionRuledOut() {
-		e.Contiguous, e.Cleaned = true, min(o.Cleaned, o.RecoveryPoint)
+		e.Contiguous, e.Cleaned = true, min(past.Cleaned, past.RecoveryPoint)
 	}
-	if o.Inventory != nil {
-		e.Inventory = append([]int64{}, o.Inventory.Segments...)
+	if past.Inventory != nil {
+		e.Inventory = append([]int64{}, past.Inventory.Segments...)
 	}
 	return e
 }
 
 func (ld *loader) found(v *view) audit.Found {
-	f := audit.Found{End: v.logEnd, EpochFile: ld.firstEpoch, Retiring: slices.Sorted(maps.Keys(ld.retiring))}
+	f := v.describe()
+	f.Epochs, f.EpochFile, f.Retiring = ld.l.epochs.History(), ld.firstEpoch, slices.Sorted(maps.Keys(ld.retiring))
+	return f
+}
+
+func (v *view) describe() audit.Found {
+	f := audit.Found{End: v.logEnd}
 	for _, s := range v.segments {
 		f.Segments = append(f.Segments, audit.Segment{Base: s.BaseOffset(), Empty: s.Size() == 0})
-	}
-	for _, e := range ld.l.epochs.History() {
-		f.Epochs = append(f.Epochs, audit.Epoch(e))
 	}
 	return f
 }

@@ -31,13 +31,13 @@ type BatchInfo struct {
 
 // ReadBatches is Read for a caller that needs to know the batches. It collects their headers in the pass that verifies them,
 // and reuses the memory of list. The region may end with a cut batch, which is not listed.
-func (l *Log) ReadBatches(q BatchQuery, list []BatchInfo) (ReadResult, []BatchInfo, error) {
+func (ls *Local) ReadBatches(q BatchQuery, list []BatchInfo) (ReadResult, []BatchInfo, error) {
 	walk := batchWalk{query: q}
-	r, err := onView(l, func(v *view) (ReadResult, error) {
+	r, err := onView(&ls.view, func(v *view) (ReadResult, error) {
 		walk.list = list[:0]
-		r, err := l.readView(v, q.First, q.MaxBytes, q.UpTo, q.MinOne, &walk)
+		r, err := ls.readView(v, q.First, q.MaxBytes, q.UpTo, q.MinOne, &walk)
 		if err == nil && q.FindAborted {
-			if err = l.markAborted(v, walk.list); err != nil {
+			if err = ls.markAborted(v, walk.list); err != nil {
 				r.Release()
 			}
 		}
@@ -92,7 +92,7 @@ func (w *batchWalk) add(header batch.Entry, pos, size int64) {
 }
 
 // markAborted marks the batches that belong to aborted transactions.
-func (l *Log) markAborted(v *view, list []BatchInfo) error {
+func (ls *Local) markAborted(v *view, list []BatchInfo) error {
 	if !slices.ContainsFunc(list, func(b BatchInfo) bool { return b.producer >= 0 }) {
 		return nil
 	}
@@ -101,7 +101,7 @@ func (l *Log) markAborted(v *view, list []BatchInfo) error {
 	for _, seg := range v.segments[v.floor(from):] {
 		txns, complete, err := seg.Aborted(from, upTo)
 		if err != nil {
-			return l.readError(seg, from, err)
+			return ls.health.readError(seg, from, err)
 		}
 		for _, t := range txns {
 			byProducer[t.ProducerID] = append(byProducer[t.ProducerID], t)

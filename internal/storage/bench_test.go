@@ -90,7 +90,7 @@ func BenchmarkRecover(b *testing.B) {
 	o := Options{FS: l.fs, Dir: l.Dir(), Topic: "t", Config: l.Config(), Clock: l.clock}
 	b.SetBytes(l.Size())
 	for b.Loop() {
-		r, err := Open(o)
+		r, err := openLocal(o)
 		if err != nil {
 			b.Fatal(err)
 		}

@@ -9,7 +9,7 @@ import (
 type Chore uint8
 
 const (
-	// Upkeep is Tick, SettleHead and the look for suspects.
+	// Upkeep is Tick, SettlePrefix and the look for suspects.
 	Upkeep Chore = iota
 	// HighWatermarks is their checkpoint, with the leader epochs below them.
 	HighWatermarks
@@ -76,6 +76,6 @@ func (l *Log) noteChange() {
 
 // NeedsUpkeep reports whether Upkeep has work, now or later, even if the log does not change again.
 func (l *Log) NeedsUpkeep() bool {
-	v := l.view.Load()
-	return v.gone == nil && (l.nextTick.Load() != never || l.HasSuspects() || v.tiering == headUnsettled)
+	return l.view.Load().gone == nil &&
+		(l.flushDue(never) > l.RecoveryPoint() || l.deleter.dueMs.Load() != never || l.health.HasSuspects() || l.prefix.mode() == unsettled)
 }

@@ -87,7 +87,7 @@ func (c *closing) run(logs []*Log) error {
 		for _, name := range staged[i] {
 			renamed = true
 			if err := vfs.CommitStaged(c.fs, filepath.Join(w.dir, name)); err != nil {
-				return logs[i].closeError(w, err)
+				return storageError(w.dir, "close", err)
 			}
 		}
 	}
@@ -98,8 +98,8 @@ func (c *closing) run(logs []*Log) error {
 	}
 	for i, w := range works {
 		if w != nil {
-			logs[i].synced(w)
-			logs[i].recovery.Store(max(logs[i].recovery.Load(), w.end))
+			logs[i].flusher.markSynced(w)
+			logs[i].flusher.recovery.Store(max(logs[i].flusher.recovery.Load(), w.end))
 		}
 	}
 	return nil
@@ -113,10 +113,10 @@ func (l *Log) writeOut() (w *flushWork, staged []string, err error) {
 	} else if err != nil {
 		return nil, nil, err
 	}
-	w = l.captureAll()
+	w = l.flusher.captureAll()
 	for _, s := range w.segments {
 		if err := s.WriteOut(); err != nil {
-			return w, nil, l.closeError(w, err)
+			return w, nil, storageError(w.dir, "close", err)
 		}
 	}
 	if !w.topicID.IsZero() {
@@ -125,11 +125,9 @@ func (l *Log) writeOut() (w *flushWork, staged []string, err error) {
 	}
 	if err == nil && w.epochs != nil {
 		var apart bool
-		if apart, err = checkpoint.StageEpochs(l.fs, filepath.Join(w.dir, checkpoint.LeaderEpochFile), epochLines(w.epochs.History)); apart {
+		if apart, err = checkpoint.StageEpochs(l.fs, filepath.Join(w.dir, checkpoint.LeaderEpochFile), w.epochs.History); apart {
 			staged = append(staged, checkpoint.LeaderEpochFile)
 		}
 	}
-	return w, staged, l.closeError(w, err)
+	return w, staged, storageError(w.dir, "close", err)
 }
-
-func (l *Log) closeError(w *flushWork, err error) error { return storageError(w.dir, "close", err) }

@@ -26,7 +26,7 @@ func crowd(t *testing.T, fsys vfs.FS, epochs ...int) []*Log {
 	for i, n := range epochs {
 		o := e.options()
 		o.FS, o.Partition, o.Dir = fsys, int32(i), path.Join("/data", DirName("t", int32(i)))
-		l, err := Open(o)
+		l, err := openLocal(o)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -51,12 +51,12 @@ func checkClosed(t *testing.T, fsys vfs.FS, partition, epochs int) {
 	e := newEnv(t, nil)
 	e.log.Abandon()
 	o := e.options()
-	o.FS, o.Partition, o.Dir, o.HadCleanShutdown = fsys, int32(partition), path.Join("/data", DirName("t", int32(partition))), true
+	o.FS, o.Partition, o.Dir, o.Evidence.HadCleanShutdown = fsys, int32(partition), path.Join("/data", DirName("t", int32(partition))), true
 	entries, err := checkpoint.ReadEpochs(fsys, path.Join(o.Dir, checkpoint.LeaderEpochFile))
 	if err != nil || len(entries) != epochs {
 		t.Errorf("partition %d: the epoch file has %d entries of %d, error %v", partition, len(entries), epochs, err)
 	}
-	l, err := Open(o)
+	l, err := openLocal(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,7 +112,7 @@ func TestCloseAllFails(t *testing.T) {
 			t.Errorf("sync %d fails: recovery points go from %d to %d", skip, before, after)
 		}
 		for i, l := range logs {
-			if n := l.OpenFiles(); n != 0 {
+			if n := l.Local().OpenFiles(); n != 0 {
 				t.Errorf("sync %d fails: partition %d keeps %d files open", skip, i, n)
 			}
 		}

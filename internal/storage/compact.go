@@ -30,15 +30,15 @@ type Compaction struct {
 func (l *Log) BeginCompaction() (*Compaction, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	v := &l.mu.view
+	v := &l.draft
 	if v.gone != nil {
 		return nil, v.gone
 	}
 	n := len(v.segments) - 1
 	return &Compaction{
-		l: l, dir: l.Dir(), aborts: l.mu.aborts, repairs: l.Repairs(), view: l.view.Load(),
+		l: l, dir: l.Dir(), aborts: l.aborts, repairs: l.health.Repairs(), view: l.view.Load(),
 		segments: v.segments[:n:n], active: v.active().BaseOffset(),
-		offsets: Offsets{LogStart: v.logStart, HighWatermark: v.hw, LastStable: v.lastStable(), LogEnd: v.logEnd, FirstUnstable: v.unstable},
+		offsets: v.offsets(),
 	}, nil
 }
 
@@ -46,7 +46,7 @@ func (l *Log) BeginCompaction() (*Compaction, error) {
 func (l *Log) AbortCompaction() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.mu.aborts++
+	l.aborts++
 }
 
 // Segments are the segments that were not active when the run began, in order. Shared: read-only.
@@ -71,9 +71,9 @@ func (c *Compaction) Check() error {
 func (c *Compaction) checkLocked() error {
 	l := c.l
 	switch {
-	case l.mu.view.gone != nil:
-		return fmt.Errorf("%w: %w", ErrCompactionAborted, l.mu.view.gone)
-	case l.mu.aborts != c.aborts:
+	case l.draft.gone != nil:
+		return fmt.Errorf("%w: %w", ErrCompactionAborted, l.draft.gone)
+	case l.aborts != c.aborts:
 		return fmt.Errorf("%w: it was truncated or repaired, is being moved, or its cleanup policy changed", ErrCompactionAborted)
 	case l.Dir() != c.dir:
 		return fmt.Errorf("%w: it was renamed", ErrCompactionAborted)
@@ -92,8 +92,8 @@ type LastRecord struct {
 func (c *Compaction) LastRecords() map[int64]LastRecord {
 	c.l.mu.Lock()
 	defer c.l.mu.Unlock()
-	out := make(map[int64]LastRecord, c.l.mu.producers.Len())
-	for p := range c.l.mu.producers.All() {
+	out := make(map[int64]LastRecord, c.l.producers.state.Len())
+	for p := range c.l.producers.state.All() {
 		last, _ := p.Last()
 		out[p.ID] = LastRecord{LastDataOffset: last.LastOffset, Epoch: p.Epoch}
 	}
@@ -110,7 +110,7 @@ func (c *Compaction) Epochs() []epoch.Entry { return c.l.Epochs() }
 // them. The list is right for the batches that a Pass has confirmed.
 func (c *Compaction) Aborted(from, upTo int64) ([]segment.AbortedTxn, error) {
 	v := c.view
-	entries, err := c.l.indexEntries(v, from, upTo)
+	entries, err := c.l.local.indexEntries(v, from, upTo)
 	if err != nil {
 		return nil, c.Error(v.segments[v.floor(from)], from, err)
 	}
@@ -129,7 +129,7 @@ func (c *Compaction) Create(base int64) (*segment.Segment, error) {
 	if err := segment.Remove(c.l.fs, c.dir, base, segment.SuffixCleaned); err != nil {
 		return nil, diskError(c.dir, "compact", err)
 	}
-	s, err := segment.Create(c.l.segmentOptions(base, segment.SuffixCleaned))
+	s, err := segment.Create(c.l.local.segmentOptions(base, segment.SuffixCleaned))
 	return s, diskError(c.dir, "compact", err)
 }
 
@@ -156,7 +156,7 @@ func (c *Compaction) Error(seg *segment.Segment, offset int64, err error) error 
 	case seg.Suffix() == segment.SuffixDeleted: // by retention, and perhaps the file is gone by now
 		return fmt.Errorf("%w: segments of it were deleted", ErrCompactionAborted)
 	}
-	return c.l.segmentError(c.dir, "compact", seg, offset, err)
+	return c.l.health.segmentError(c.dir, "compact", seg, offset, err)
 }
 
 // Replace puts a segment made by Create in the place of old, a run of neighbours the first of which has its base offset.
@@ -183,7 +183,7 @@ func (c *Compaction) Replace(old []*segment.Segment, with *segment.Segment, modi
 		return err
 	}
 	l.mu.Lock()
-	if err = l.retryWithRoomLocked(func() error { return with.Rename("") }); err != nil {
+	if err = l.deleter.retryWithRoomLocked(func() error { return with.Rename("") }); err != nil {
 		err = l.failLocked("compact", err)
 	}
 	l.mu.Unlock()
@@ -215,7 +215,7 @@ func (c *Compaction) replaceHeld(old []*segment.Segment, with *segment.Segment) 
 	if err := c.checkLocked(); err != nil {
 		return false, err
 	}
-	v := &l.mu.view
+	v := &l.draft
 	at := slices.Index(v.segments, old[0])
 	if at < 0 || at+len(old) >= len(v.segments) || !slices.Equal(v.segments[at:at+len(old)], old) {
 		return false, fmt.Errorf("%w: segments of it were deleted", ErrCompactionAborted)
@@ -223,7 +223,7 @@ func (c *Compaction) replaceHeld(old []*segment.Segment, with *segment.Segment) 
 	v.segments = slices.Concat(v.segments[:at], []*segment.Segment{with}, v.segments[at+len(old):])
 	cfg := l.cfg.Load()
 	with.SetConfig(cfg.IndexIntervalBytes, cfg.SegmentIndexBytes)
-	if err := l.doomLocked(old, with.BaseOffset()); err != nil {
+	if err := l.deleter.scheduleDeletionLocked(old, with.BaseOffset()); err != nil {
 		return true, l.failLocked("compact", err)
 	}
 	c.segments = slices.DeleteFunc(slices.Clone(c.segments), func(s *segment.Segment) bool { return slices.Contains(old[1:], s) })
@@ -231,6 +231,5 @@ func (c *Compaction) replaceHeld(old []*segment.Segment, with *segment.Segment) 
 		c.segments[i] = with
 	}
 	l.publishLocked()
-	l.wakeTickLocked()
 	return true, nil
 }

@@ -83,10 +83,11 @@ type run struct {
 
 func (r *run) open() error {
 	o := Options{
-		FS: r.fs, Dir: testDir, Topic: "t", Config: r.cfg, RecoveryPoint: r.m.point, HadCleanShutdown: r.clean, LogStart: r.m.start,
-		Clock: fixedClock{}, Lowered: func(p int64) error { r.m.point = min(r.m.point, p); return nil },
+		FS: r.fs, Dir: testDir, Topic: "t", Config: r.cfg,
+		Evidence: Evidence{RecoveryPoint: r.m.point, HadCleanShutdown: r.clean, LogStart: r.m.start},
+		Clock:    fixedClock{}, Lowered: func(p int64) error { r.m.point = min(r.m.point, p); return nil },
 	}
-	l, err := Open(o)
+	l, err := openLocal(o)
 	r.log, r.clean = l, false
 	return err
 }
@@ -130,7 +131,7 @@ func (r *run) truncate(to int64) error {
 	}
 	r.m.before = nil
 	// The producers whose records went start over in a new life of the test.
-	for _, p := range r.log.ActiveProducers() {
+	for _, p := range r.log.Producers().Active() {
 		r.seqs[p.ProducerID] = p.LastSequence + 1
 	}
 	return nil

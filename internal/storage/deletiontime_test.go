@@ -17,10 +17,10 @@ func TestStartWithAFastClockKeepsProducers(t *testing.T) {
 		o := e.options()
 		o.DeletionTime = func() time.Time { return deletion }
 		var err error
-		if e.log, err = Open(o); err != nil {
+		if e.log, err = openLocal(o); err != nil {
 			t.Fatal(err)
 		}
-		if got := e.log.ProducerCount(); got != 1-i {
+		if got := e.log.Producers().Count(); got != 1-i {
 			t.Errorf("%d producers at deletion time %v", got, deletion)
 		}
 	}

@@ -22,7 +22,25 @@
 //
 // logStart and the recovery point are checkpointed by storage/dirs, which hands
 // them back to Open. A log start is stored before it takes effect (logstart.go).
-// The high watermark is set by the partition. localStart differs from logStart only in a tiered log (tiers.go).
+// The high watermark is set by the partition. localStart differs from logStart only in a tiered log (prefix.go).
+//
+// # Parts
+//
+// A log opens in two steps: [Open] recovers the files and audits them against their [Evidence], and [Log.Start] decides where
+// the log starts, once the topic's configuration is known. Only the [Log] changes offsets and the list of segments: append.go,
+// roll.go, retain.go, truncate.go, compact.go. The rest of its state belongs to parts, none of which knows the Log:
+//
+//	Local         local.go      segment files, verified reads and lookups
+//	Producers     producers.go  producer state and its snapshots
+//	RemotePrefix  prefix.go     the offsets that are only in remote storage
+//	Health        health.go     suspected damage and repairs
+//	leaderEpochs  epochs.go     the epoch history
+//	flusher       flush.go      the recovery point, and what awaits an fsync
+//	identity      identity.go   the topic id
+//	deleter       deleter.go    renamed files that await their removal
+//	auditor       audit.go      how the log differs from its past
+//
+// The hardest rules are explained at the top of logstart.go, audit.go and truncate.go.
 //
 // # Damage
 //
@@ -41,8 +59,8 @@
 //
 // mu (the append lock) is held for memory work and page-cache writes: append,
 // roll, truncate, retention. flushMu is held for fsyncs, never while mu is
-// wanted by an append: a flush captures what to sync under mu, syncs without
-// it, and takes mu again to publish the recovery point. Order: flushMu, mu.
+// wanted by an append: a flush captures what to sync under mu, and syncs without
+// it. Order: flushMu, mu. A method named ...Locked needs mu, and ...Held flushMu.
 // Reads take neither: they load one immutable view.
 //
 // A Log starts no goroutine and no timer. What must happen later (flush.ms,

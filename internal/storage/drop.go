@@ -5,14 +5,14 @@ import "errors"
 // ErrCleaning is a failure of Clear that ends by itself.
 var ErrCleaning = errors.New("a compaction of the log has not stopped yet")
 
-// DropFrom is Truncate for records that all replicas give up at once. The cut is durable when it returns nil, and the audit does
+// DropFrom is Truncate for records that all replicas give up at once. The truncation is durable when it returns nil, and the audit does
 // not take an interrupted one for a loss. After an error it may be called again.
 func (l *Log) DropFrom(offset int64) error {
 	l.withdrawExtent()
 	if _, err := l.Truncate(offset); err != nil {
 		return err
 	}
-	return l.saveCut()
+	return l.syncTruncation()
 }
 
 // Clear empties the log and restarts it at offset 0, on the terms of DropFrom. Unlike RestartAt it removes the oldest records
@@ -28,7 +28,7 @@ func (l *Log) Clear() error {
 	if _, err := l.dropBelowStart(retentionPlan{}); err != nil {
 		return err
 	}
-	if l.NumSegments() > 1 {
+	if l.local.NumSegments() > 1 {
 		return ErrCleaning
 	}
 	if err := syncError(l.fs.SyncDir(l.Dir())); err != nil {
@@ -38,7 +38,7 @@ func (l *Log) Clear() error {
 	if err := l.RestartAt(0); err != nil {
 		return err
 	}
-	return l.saveCut()
+	return l.syncTruncation()
 }
 
 // withdrawExtent records that nothing is known about the log, until its next change.
@@ -47,6 +47,6 @@ func (l *Log) withdrawExtent() {
 	defer l.mu.Unlock()
 	if s := &l.extent; s.recorder != nil {
 		s.recorded = Extent{}
-		s.recorder.Record(l.mu.topicID, s.recorded)
+		s.recorder.Record(l.identity.topicID, s.recorded)
 	}
 }

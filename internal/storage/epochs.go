@@ -1,8 +1,11 @@
 package storage
 
 import (
+	"fmt"
+	"hash/crc32"
 	"slices"
 
+	"weir/internal/base/invariant"
 	"weir/internal/protocol/batch"
 	"weir/internal/storage/epoch"
 )
@@ -17,7 +20,7 @@ func (l *Log) LatestEpoch() (int32, bool) {
 // does with its log end before its first append. Nothing is written: the file
 // follows with the next flush, and batches carry their epoch.
 func (l *Log) AssignEpoch(leaderEpoch int32, start int64) {
-	l.updateEpochs(func(h epoch.History) epoch.History {
+	l.epochs.update(func(h epoch.History) epoch.History {
 		return h.Begin(epoch.Entry{Epoch: leaderEpoch, StartOffset: start})
 	})
 }
@@ -37,30 +40,65 @@ func (l *Log) Epochs() []epoch.Entry {
 	return slices.Clone(l.epochs.History().From(start))
 }
 
-// trimEpochs forgets the epochs of deleted records, except the last record's. A follower that ends at the log start shares
+// leaderEpochs keeps the epoch history in step with the batches. It takes no lock.
+type leaderEpochs struct {
+	*shared
+	*epoch.Tracker
+}
+
+// trim forgets the epochs of deleted records, except the last record's. A follower that ends at the log start shares
 // no other record with this log, so only that epoch shows whether it has diverged.
-func (l *Log) trimEpochs(logStart int64) {
-	l.updateEpochs(func(h epoch.History) epoch.History { return h.From(logStart - 1) })
+func (le *leaderEpochs) trim(logStart int64) {
+	le.update(func(h epoch.History) epoch.History { return h.From(logStart - 1) })
 }
 
-// cutEpochs forgets the epochs that start at offset end or later.
-func (l *Log) cutEpochs(end int64) {
-	l.updateEpochs(func(h epoch.History) epoch.History { return h.Below(end) })
+// truncate forgets the epochs that start at offset end or later.
+func (le *leaderEpochs) truncate(end int64) {
+	le.update(func(h epoch.History) epoch.History { return h.Below(end) })
 }
 
-// noteEpoch notes the leader epoch of a batch. from is the offset after the previous batch. A new epoch may have begun anywhere
+// noteBatch notes the leader epoch of a batch. from is the offset after the previous batch. A new epoch may have begun anywhere
 // in a gap before the batch, so it gets the whole gap: a follower may then truncate too much, but never too little.
-func (l *Log) noteEpoch(e batch.Entry, from int64) {
+func (le *leaderEpochs) noteBatch(e batch.Entry, from int64) {
 	b, ok := e.Batch()
 	if !ok || b.LeaderEpoch() < 0 {
 		return
 	}
-	if last, known := l.epochs.History().Last(); !known || last.Epoch != b.LeaderEpoch() {
-		l.AssignEpoch(b.LeaderEpoch(), min(from, b.BaseOffset()))
+	if last, known := le.History().Last(); !known || last.Epoch != b.LeaderEpoch() {
+		entry := epoch.Entry{Epoch: b.LeaderEpoch(), StartOffset: min(from, b.BaseOffset())}
+		le.update(func(h epoch.History) epoch.History { return h.Begin(entry) })
 	}
 }
 
-func (l *Log) updateEpochs(change func(epoch.History) epoch.History) {
-	l.epochs.Update(change)
-	l.noteChange()
+func (le *leaderEpochs) update(change func(epoch.History) epoch.History) {
+	le.Update(change)
+	le.changed()
+}
+
+// noteBatches notes the leader epochs of the batches, which follow offset next-1.
+func (le *leaderEpochs) noteBatches(b []byte, next int64) {
+	for len(b) > 0 {
+		e, rest, err := batch.NextEntry(b)
+		if err != nil {
+			invariant.Check(false, "%s: batches that were scanned cannot be split: %v", le.name, err)
+		}
+		le.noteBatch(e, next)
+		b, next = rest, e.LastOffset()+1
+	}
+}
+
+// checksum covers the epochs of the records between two offsets.
+func (le *leaderEpochs) checksum(start, end int64) uint32 {
+	if start >= end {
+		return 0
+	}
+	history := le.History()
+	first, _ := history.At(start)
+	text := fmt.Append(nil, first)
+	for _, e := range history {
+		if e.StartOffset > start && e.StartOffset < end {
+			text = fmt.Appendf(text, " %d %d", e.Epoch, e.StartOffset)
+		}
+	}
+	return crc32.ChecksumIEEE(text)
 }

@@ -58,19 +58,20 @@ func (s *epochScan) release(following int32) {
 
 // rebuildEpochs replaces the leader epochs with those of the batches. A damaged batch makes its segment a suspect, and is
 // an error only if the next batch cannot be found.
-func (l *Log) rebuildEpochs(log view) error {
+func (ld *loader) rebuildEpochs() error {
+	l, log := ld.l, ld.l.draft
 	l.epochs.Replace(nil) // keeps the walk from comparing with them
 	log.logStart = 0      // the epoch before the log start is needed too
 	scan := epochScan{held: epochBatch{epoch: -1}, start: math.MaxInt64, next: log.segments[0].BaseOffset()}
 	for i, seg := range log.segments {
-		w := walk{l: l, i: i, seg: seg, next: seg.BaseOffset()}
+		w := walk{local: &l.local, i: i, seg: seg, next: seg.BaseOffset()}
 		for w.pos < log.end(i) {
 			err := w.finishSegment(&log, func(e segment.Entry) error {
 				scan.add(e.Entry, seg, true)
 				return nil
 			})
 			if errors.As(err, new(*segment.CorruptError)) {
-				l.suspect(seg.BaseOffset())
+				l.health.suspect(seg.BaseOffset())
 				err = w.stepOver(err, func(e segment.Entry) { scan.add(e.Entry, seg, false) })
 			}
 			if err != nil {
@@ -87,9 +88,8 @@ func (l *Log) rebuildEpochs(log view) error {
 		entries[0].StartOffset = scan.start
 	}
 	l.epochs.Replace(epoch.Build(entries))
-	l.noteChange()
 	for _, base := range scan.odd {
-		l.suspect(base)
+		l.health.suspect(base)
 	}
 	return nil
 }

@@ -3,8 +3,10 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 
 	"weir/internal/storage/producer"
+	"weir/internal/storage/segment"
 )
 
 // Refusals of producer state, see package producer. Nothing was written.
@@ -117,4 +119,43 @@ func diskError(dir, op string, err error) error {
 		err = fmt.Errorf("%w (%w)", ErrNoSpace, err)
 	}
 	return &DiskError{Dir: dir, Op: op, Err: err}
+}
+
+// storageError is segmentError where no single offset is to blame.
+func storageError(dir, op string, err error) error {
+	if file, bad := corruptFile(err); bad {
+		return &CorruptError{Dir: dir, File: file, Offset: -1, Err: err}
+	}
+	return diskError(dir, op, err)
+}
+
+// corruptFile is the name of the file that a segment found damaged.
+func corruptFile(err error) (string, bool) {
+	var bad *segment.CorruptError
+	var index *segment.CorruptIndexError
+	switch {
+	case errors.As(err, &bad):
+		return filepath.Base(bad.File), true
+	case errors.As(err, &index):
+		return filepath.Base(index.File), true
+	}
+	return "", false
+}
+
+// MovedError is a read of an offset that is in the log, but only in remote storage.
+type MovedError struct {
+	Name               string // topic-partition
+	Offset, LocalStart int64
+}
+
+func (e *MovedError) Error() string {
+	return fmt.Sprintf("offset %d of %s has moved to tiered storage; the local log starts at %d", e.Offset, e.Name, e.LocalStart)
+}
+
+// rangeError says why an offset cannot be read from the segments.
+func (v *view) rangeError(name string, offset int64) error {
+	if offset < v.logStart || offset > v.logEnd {
+		return &OutOfRangeError{Name: name, Offset: offset, Start: v.logStart, End: v.logEnd}
+	}
+	return &MovedError{Name: name, Offset: offset, LocalStart: v.localStart()}
 }

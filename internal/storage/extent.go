@@ -37,16 +37,16 @@ func (v *view) extent() Extent {
 }
 
 func (l *Log) recordExtentLocked() {
-	s, now := &l.extent, l.mu.view.extent()
+	s, now := &l.extent, l.draft.extent()
 	if s.recorder == nil {
 		return
 	}
-	now.Segments += int32(len(l.missingSegments())) // the next start must miss them too
-	if l.mu.view.gone != nil || now == s.recorded {
+	now.Segments += int32(len(l.auditor.missingSegments())) // the next start must miss them too
+	if l.draft.gone != nil || now == s.recorded {
 		return
 	}
 	s.recorded = now
-	s.recorder.Record(l.mu.topicID, now)
+	s.recorder.Record(l.identity.topicID, now)
 	if !s.deferred {
 		s.recorder.Write()
 	}
@@ -62,9 +62,9 @@ func (l *Log) WriteExtent() {
 	}
 }
 
-func (l *Log) forgetExtentLocked() {
-	if l.extent.recorder != nil {
-		l.extent.recorder.Forget()
-		l.extent.recorder = nil
+func (s *extentState) forget() {
+	if s.recorder != nil {
+		s.recorder.Forget()
+		s.recorder = nil
 	}
 }

@@ -185,8 +185,8 @@ func TestDeletionDuringAFlush(t *testing.T) {
 	if err := <-deleted; err != nil {
 		t.Error(err)
 	}
-	if e.log.RecoveryPoint() != 4 || len(e.log.PendingDeletes()) != 0 {
-		t.Errorf("recovery point %d, %v", e.log.RecoveryPoint(), e.log.PendingDeletes())
+	if e.log.RecoveryPoint() != 4 || len(e.log.deleter.pending) != 0 {
+		t.Errorf("recovery point %d, %v", e.log.RecoveryPoint(), e.log.deleter.pending)
 	}
 }
 
@@ -194,7 +194,7 @@ func TestTxnIndexFailureTakesTheMarkerBack(t *testing.T) {
 	e, f := faulty(t, nil)
 	abortOne(e, 0) // an earlier one of the same producer
 	e.log.SetHighWatermark(2)
-	g, err := e.log.StartVerification(0, 1, 0, false)
+	g, err := e.log.Producers().StartVerification(0, 1, 0, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -214,7 +214,7 @@ func TestTxnIndexFailureTakesTheMarkerBack(t *testing.T) {
 	if r, err := e.log.Append(marker(1, 0, true, 0), end); err != nil || r.FirstOffset != 4 {
 		t.Fatalf("%+v, %v", r, err)
 	}
-	if a, err := e.log.AbortedTransactions(0, 5); err != nil || len(a) != 2 {
+	if a, err := e.log.Local().AbortedTransactions(0, 5); err != nil || len(a) != 2 {
 		t.Fatalf("%+v, %v", a, err)
 	}
 }
@@ -248,7 +248,7 @@ func TestCorruptDataBelowTheRecoveryPoint(t *testing.T) {
 	}
 	flip(2*one - 1)
 	var corrupt *CorruptError
-	if _, err := Open(e.options()); !errors.As(err, &corrupt) || corrupt.Offset != 1 || corrupt.File != "00000000000000000000.log" || corrupt.Dir != testDir {
+	if _, err := openLocal(e.options()); !errors.As(err, &corrupt) || corrupt.Offset != 1 || corrupt.File != "00000000000000000000.log" || corrupt.Dir != testDir {
 		t.Fatalf("got %v", err)
 	}
 	flip(2*one - 1)
@@ -373,7 +373,7 @@ func TestReadersAndWriters(t *testing.T) {
 				t.Fatal(err)
 			}
 		case 15:
-			if err := e.log.CloseIdle(); err != nil {
+			if err := e.log.Local().CloseIdle(); err != nil {
 				t.Fatal(err)
 			}
 		}

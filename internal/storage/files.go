@@ -2,6 +2,7 @@ package storage
 
 import (
 	"container/list"
+	"errors"
 	"sync"
 
 	"weir/internal/storage/segment"
@@ -91,4 +92,13 @@ func (f *FileLimiter) dropLocked(s *segment.Segment) {
 		f.mu.order.Remove(e)
 		delete(f.mu.places, s)
 	}
+}
+
+// abandon closes the files of segments permanently, without writing anything.
+func (f *FileLimiter) abandon(segments []*segment.Segment) (err error) {
+	for _, s := range segments {
+		f.closed(s)
+		err = errors.Join(err, s.Abandon())
+	}
+	return err
 }

@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"math"
+	"os"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/vfs"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/epoch"
@@ -30,7 +33,7 @@ func (l *Log) CommitLimit() int64 {
 	if !l.FlushesEveryRecord() {
 		return math.MaxInt64
 	}
-	return max(l.recovery.Load(), l.syncedEnd.Load(), l.LocalStart())
+	return max(l.flusher.recovery.Load(), l.flusher.syncedEnd.Load(), l.LocalStart())
 }
 
 // AwaitsFlush reports whether there are records beyond CommitLimit. Outside an append, they are left by a killed process, a failed
@@ -53,19 +56,36 @@ func (l *Log) Flush(upTo int64) error {
 	if end := l.LogEnd(); upTo < 0 || upTo > end {
 		upTo = end
 	}
-	return l.flush(upTo, false)
+	return l.flusher.flush(upTo, false)
+}
+
+// flusher owns the recovery point, below which everything survives a power cut, and the list of what is not synced yet.
+type flusher struct {
+	*shared
+	epochs   *leaderEpochs
+	identity *identity
+
+	// Written under flushMu.
+	recovery    atomic.Int64
+	syncedEnd   atomic.Int64 // passes the recovery point on a full disk; see syncRecords
+	lastFlushMs atomic.Int64
+	syncErr     error // the first failed fsync, which every later flush returns
+
+	// Guarded by mu. Other parts add to them when they write a snapshot, or create or rename a file.
+	unsyncedSnapshots []int64
+	unsyncedNames     bool
 }
 
 // flush waits for its turn and then finds that the one before has often
 // already done its work. group flushes all there is and not only what was asked
 // for, so that those who wait behind have nothing left to do.
-func (l *Log) flush(upTo int64, group bool) error {
-	if l.recovery.Load() >= upTo {
+func (fl *flusher) flush(upTo int64, group bool) error {
+	if fl.recovery.Load() >= upTo {
 		return nil
 	}
-	l.flushMu.Lock()
-	defer l.flushMu.Unlock()
-	return l.flushHeld(upTo, group)
+	fl.flushMu.Lock()
+	defer fl.flushMu.Unlock()
+	return fl.flushHeld(upTo, group)
 }
 
 // flushWork is what a flush has to sync, captured under mu.
@@ -81,38 +101,33 @@ type flushWork struct {
 }
 
 // flushHeld is flush by the holder of flushMu.
-func (l *Log) flushHeld(upTo int64, group bool) error {
-	w, err := l.captureFlush(upTo, group)
+func (fl *flusher) flushHeld(upTo int64, group bool) error {
+	w, err := fl.capture(upTo, group)
 	if err != nil || w == nil {
 		return err
 	}
-	if err := l.sync(w); err != nil {
-		l.restoreFlush(w)
-		if gone := l.view.Load().gone; gone != nil {
+	if err := fl.sync(w); err != nil {
+		fl.restore(w)
+		if gone := fl.view.Load().gone; gone != nil {
 			return gone // given up meanwhile, its files with it
 		}
 		return storageError(w.dir, "flush", err)
 	}
-	l.synced(w)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	// Nobody cuts the log while flushMu is held.
-	if w.end > l.recovery.Load() {
-		l.recovery.Store(w.end)
-	}
-	l.lastFlushMs.Store(clock.Millis(l.clock.Now()))
-	l.wakeTickLocked()
+	fl.markSynced(w)
+	fl.recovery.Store(w.end) // the log cannot be truncated while flushMu is held
+	fl.lastFlushMs.Store(clock.Millis(fl.clock.Now()))
+	fl.changed()
 	return nil
 }
 
-func (l *Log) captureFlush(upTo int64, group bool) (*flushWork, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	v := &l.mu.view
+func (fl *flusher) capture(upTo int64, group bool) (*flushWork, error) {
+	fl.mu.Lock()
+	defer fl.mu.Unlock()
+	v := fl.view.Load()
 	if v.gone != nil {
 		return nil, v.gone
 	}
-	from := l.recovery.Load()
+	from := fl.recovery.Load()
 	if group {
 		upTo = v.logEnd
 	}
@@ -120,55 +135,55 @@ func (l *Log) captureFlush(upTo int64, group bool) (*flushWork, error) {
 	if from >= upTo {
 		return nil, nil
 	}
-	w := &flushWork{dir: l.Dir(), end: upTo, names: l.mu.unsyncedNames}
+	w := &flushWork{dir: fl.dir.Path(), end: upTo, names: fl.unsyncedNames}
 	for _, s := range v.segments[v.floor(from):] {
 		if s.BaseOffset() < upTo {
 			w.segments = append(w.segments, s)
 		}
 	}
-	w.snapshots, l.mu.unsyncedSnapshots = l.mu.unsyncedSnapshots, nil
-	w.topicID, w.newDir = l.unsecuredLocked()
-	l.mu.unsyncedNames = false
-	w.epochs = l.epochs.PendingWrite(upTo)
+	w.snapshots, fl.unsyncedSnapshots = fl.unsyncedSnapshots, nil
+	w.topicID, w.newDir = fl.identity.unsyncedLocked()
+	fl.unsyncedNames = false
+	w.epochs = fl.epochs.PendingWrite(upTo)
 	return w, nil
 }
 
-// restoreFlush gives back what a failed flush has not synced.
-func (l *Log) restoreFlush(w *flushWork) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.mu.unsyncedSnapshots = append(w.snapshots, l.mu.unsyncedSnapshots...)
-	l.mu.unsyncedNames = l.mu.unsyncedNames || w.names
-	l.wakeTickLocked() // syncedEnd may have risen all the same
+// restore gives back what a failed flush has not synced.
+func (fl *flusher) restore(w *flushWork) {
+	fl.mu.Lock()
+	defer fl.mu.Unlock()
+	fl.unsyncedSnapshots = append(w.snapshots, fl.unsyncedSnapshots...)
+	fl.unsyncedNames = fl.unsyncedNames || w.names
+	fl.changed() // syncedEnd may have risen all the same
 }
 
-// synced notes what sync has made sure.
-func (l *Log) synced(w *flushWork) {
+// markSynced notes what sync has made durable.
+func (fl *flusher) markSynced(w *flushWork) {
 	if w.epochs != nil {
 		w.epochs.Done()
 	}
-	l.secured(w.topicID, w.newDir)
+	fl.identity.markSynced(w.topicID, w.newDir)
 }
 
 // sync runs syncFiles unless an fsync has failed before: callers that waited behind it must fail too.
-func (l *Log) sync(w *flushWork) error {
-	if l.syncErr != nil {
-		return l.syncErr
+func (fl *flusher) sync(w *flushWork) error {
+	if fl.syncErr != nil {
+		return fl.syncErr
 	}
-	err := l.syncFiles(w)
-	if diskFull(err) && l.FlushesEveryRecord() {
-		err = cmp.Or(l.syncRecords(w), err)
+	err := fl.syncFiles(w)
+	if diskFull(err) && fl.cfg.Load().FlushMessages == 1 {
+		err = cmp.Or(fl.syncRecords(w), err)
 	}
 	if errors.Is(err, segment.ErrWriteback) {
-		l.syncErr = err
+		fl.syncErr = err
 	}
 	return err
 }
 
 // syncRecords syncs what recovery cannot rebuild, when there is no room for an index or the epochs. Replication must go on
 // then, because a follower learns by fetching what it may delete.
-func (l *Log) syncRecords(w *flushWork) error {
-	if err := l.syncIdentity(w); err != nil {
+func (fl *flusher) syncRecords(w *flushWork) error {
+	if err := fl.identity.sync(w); err != nil {
 		return err
 	}
 	for _, s := range w.segments {
@@ -176,30 +191,17 @@ func (l *Log) syncRecords(w *flushWork) error {
 			return err
 		}
 	}
-	if err := l.fs.SyncDir(w.dir); err != nil {
+	if err := fl.fs.SyncDir(w.dir); err != nil {
 		return syncError(err)
 	}
-	l.syncedEnd.Store(max(l.syncedEnd.Load(), w.end))
-	return nil
-}
-
-// syncIdentity syncs the topic id and the name of the log's directory.
-func (l *Log) syncIdentity(w *flushWork) error {
-	if !w.topicID.IsZero() {
-		if err := l.saveTopicID(w.dir, w.topicID); err != nil {
-			return err
-		}
-	}
-	if w.newDir {
-		return syncError(l.fs.SyncDir(filepath.Dir(w.dir)))
-	}
+	fl.syncedEnd.Store(max(fl.syncedEnd.Load(), w.end))
 	return nil
 }
 
 // syncFiles does the fsyncs of a flush: whose log it is, the data, then what describes
 // it, and the directory that names it all.
-func (l *Log) syncFiles(w *flushWork) error {
-	if err := l.syncIdentity(w); err != nil {
+func (fl *flusher) syncFiles(w *flushWork) error {
+	if err := fl.identity.sync(w); err != nil {
 		return err
 	}
 	for _, s := range w.segments {
@@ -208,77 +210,78 @@ func (l *Log) syncFiles(w *flushWork) error {
 		}
 	}
 	for _, o := range w.snapshots {
-		if err := l.syncSnapshot(w.dir, o); err != nil {
+		if err := fl.syncSnapshot(w.dir, o); err != nil {
 			return syncError(err)
 		}
 	}
 	if w.names { // before the epochs, whose replacement syncs the directory too but may be retried
-		if err := l.fs.SyncDir(w.dir); err != nil {
+		if err := fl.fs.SyncDir(w.dir); err != nil {
 			return syncError(err)
 		}
 	}
 	if w.epochs != nil {
-		return writeEpochs(l, w.dir, w.epochs.History)
+		return writeEpochs(fl.fs, w.dir, w.epochs.History)
 	}
 	return nil
 }
 
-func writeEpochs(l *Log, dir string, entries []epoch.Entry) error {
-	return checkpoint.WriteEpochs(l.fs, filepath.Join(dir, checkpoint.LeaderEpochFile), epochLines(entries))
-}
-
-func epochLines(entries []epoch.Entry) []checkpoint.EpochEntry {
-	out := make([]checkpoint.EpochEntry, len(entries))
-	for i, e := range entries {
-		out[i] = checkpoint.EpochEntry{Epoch: e.Epoch, StartOffset: e.StartOffset}
+// syncRest makes durable what a flush that had no new records has passed over:
+// trimmed indexes, a last snapshot, epochs assigned since.
+func (fl *flusher) syncRest() error {
+	w := fl.captureAll()
+	err := fl.sync(w)
+	if err == nil {
+		fl.markSynced(w)
 	}
-	return out
+	return storageError(w.dir, "close", err)
 }
 
-// wakeTickLocked plans the next time Tick has something to do: at once when a
-// rolled segment is not flushed, after flush.ms when there are unflushed
-// records, and when renamed files are due for deletion.
-func (l *Log) wakeTickLocked() {
-	v := &l.mu.view
-	at := int64(never)
-	switch from := l.recovery.Load(); {
-	case v.gone != nil:
-	case from < min(v.active().BaseOffset(), v.logEnd):
-		at = 0
-	case from < v.logEnd:
-		if ms := l.flushMs(); ms < never-l.lastFlushMs.Load() {
-			at = l.lastFlushMs.Load() + ms
+func (fl *flusher) captureAll() *flushWork {
+	fl.mu.Lock()
+	defer fl.mu.Unlock()
+	v := fl.view.Load()
+	w := &flushWork{dir: fl.dir.Path(), end: v.logEnd, names: fl.unsyncedNames, snapshots: fl.unsyncedSnapshots}
+	for _, s := range v.segments {
+		if s.Dirty() {
+			w.segments = append(w.segments, s)
 		}
 	}
-	for _, p := range l.mu.doomed {
-		at = min(at, clock.Millis(p.due))
-	}
-	l.nextTick.Store(at)
-	l.noteChange()
+	w.epochs = fl.epochs.PendingWrite(v.logEnd)
+	w.topicID, w.newDir = fl.identity.unsyncedLocked()
+	return w
 }
 
-// Tick does what is due at now: it flushes rolled segments and, by flushMs,
-// the active one, and deletes renamed files after file.delete.delay.ms. The
-// owner calls it once in a while for as long as NeedsUpkeep says; when nothing
-// is due it costs one atomic load.
-func (l *Log) Tick(now time.Time) error {
-	if clock.Millis(now) < l.nextTick.Load() {
-		return nil
+// syncSnapshot runs without mu, so the file may have been removed since the flush began.
+func (fl *flusher) syncSnapshot(dir string, offset int64) error {
+	f, err := fl.fs.Open(snapshotPath(dir, offset, ""), os.O_RDWR, 0)
+	if err != nil {
+		return ignoreMissing(err)
 	}
-	var err error
-	if upTo := l.flushDue(now); upTo > 0 {
-		err = l.flush(upTo, false)
+	return errors.Join(f.Sync(), f.Close())
+}
+
+func writeEpochs(fsys vfs.FS, dir string, entries []epoch.Entry) error {
+	return checkpoint.WriteEpochs(fsys, filepath.Join(dir, checkpoint.LeaderEpochFile), entries)
+}
+
+// Tick flushes rolled segments and, by flushMs, the active one, and deletes renamed files after file.delete.delay.ms. The owner
+// calls it periodically for as long as NeedsUpkeep says. It takes no lock when nothing is due.
+func (l *Log) Tick(now time.Time) error {
+	nowMs := clock.Millis(now)
+	err := l.flusher.flush(l.flushDue(nowMs), false)
+	if nowMs < l.deleter.dueMs.Load() {
+		return err
 	}
 	return errors.Join(err, l.RunDeletes(now)) // deletions are what a full disk needs
 }
 
-// flushDue is the offset up to which Tick is to flush.
-func (l *Log) flushDue(now time.Time) int64 {
-	v, from := l.view.Load(), l.recovery.Load()
-	if v.gone != nil {
+// flushDue returns the offset up to which the log has to be flushed at a time.
+func (l *Log) flushDue(nowMs int64) int64 {
+	v, ms, lastMs := l.view.Load(), l.flushMs(), l.flusher.lastFlushMs.Load()
+	switch {
+	case v.gone != nil:
 		return 0
-	}
-	if ms := l.flushMs(); from < v.logEnd && clock.Millis(now)-l.lastFlushMs.Load() >= ms {
+	case ms < never-max(lastMs, 0) && nowMs >= lastMs+ms:
 		return v.logEnd
 	}
 	return min(v.active().BaseOffset(), v.logEnd)

@@ -18,7 +18,7 @@ func FuzzFollowerAppend(f *testing.F) {
 	f.Add(build(spec{})[:40], int32(0))
 	f.Fuzz(func(t *testing.T, b []byte, leader int32) {
 		o := Options{FS: memfs.New(), Dir: testDir, Topic: "t", Config: topicConfig(), Clock: fixedClock{}, Logger: slog.New(slog.DiscardHandler)}
-		l, err := Open(o)
+		l, err := openLocal(o)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -31,7 +31,7 @@ func FuzzFollowerAppend(f *testing.F) {
 			t.Fatalf("log end %d after %+v, %v", l.LogEnd(), r, err)
 		}
 		l.Abandon()
-		if l, err = Open(o); err != nil {
+		if l, err = openLocal(o); err != nil {
 			t.Fatal(err)
 		}
 		if l.LogEnd() != end {

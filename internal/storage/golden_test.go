@@ -80,14 +80,14 @@ func TestGoldenClean(t *testing.T) {
 	mem, was := load(t, dir)
 	c := inTheTimeOf(t, was)
 	o := goldenOptions(mem, c)
-	o.HadCleanShutdown = true
-	l, err := Open(o)
+	o.Evidence.HadCleanShutdown = true
+	l, err := openLocal(o)
 	if err != nil {
 		t.Fatal(err)
 	}
 	end := l.LogEnd()
-	if *kafkaDir == "" && (end != 504 || l.TopicID().IsZero() || l.ProducerCount() != 1) {
-		t.Fatalf("log end %d, topic id %s, %d producers", end, l.TopicID(), l.ProducerCount())
+	if *kafkaDir == "" && (end != 504 || l.TopicID().IsZero() || l.Producers().Count() != 1) {
+		t.Fatalf("log end %d, topic id %s, %d producers", end, l.TopicID(), l.Producers().Count())
 	}
 	same(t, "offsets", readOffsets(t, l, 0), seq(0, end))
 	if err := l.Close(); err != nil {
@@ -148,10 +148,10 @@ func TestGoldenKilled(t *testing.T) {
 		f.Close()
 	}
 	o := goldenOptions(mem, inTheTimeOf(t, was))
-	o.RecoveryPoint = 504
+	o.Evidence.RecoveryPoint = 504
 	var told []Progress
 	o.Progress = func(p Progress) { told = append(told, p) }
-	l, err := Open(o)
+	l, err := openLocal(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -160,10 +160,10 @@ func TestGoldenKilled(t *testing.T) {
 		t.Fatalf("log end %d, progress %+v", l.LogEnd(), told)
 	}
 	l.SetHighWatermark(l.LogEnd())
-	if l.FirstUnstable() != -1 || l.ProducerCount() != 1 {
-		t.Fatalf("first unstable %d, %d producers", l.FirstUnstable(), l.ProducerCount())
+	if l.FirstUnstable() != -1 || l.Producers().Count() != 1 {
+		t.Fatalf("first unstable %d, %d producers", l.FirstUnstable(), l.Producers().Count())
 	}
-	if p := l.ActiveProducers()[0]; p.TxnStartOffset != -1 || p.LastSequence < 0 && p.ProducerEpoch == 0 {
+	if p := l.Producers().Active()[0]; p.TxnStartOffset != -1 || p.LastSequence < 0 && p.ProducerEpoch == 0 {
 		t.Fatalf("producer %+v", p)
 	}
 	if e := l.Epochs(); len(e) != 2 || e[0].StartOffset != 0 || e[1].StartOffset != 504 {

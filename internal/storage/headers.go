@@ -23,7 +23,7 @@ import (
 // high watermark. Compaction does not touch that segment.
 func (ld *loader) checkBaseOffset(e segment.Entry, next int64) error {
 	b, ok := e.Batch()
-	last, hw := ld.segments[len(ld.segments)-1], ld.o.HighWatermark
+	last, hw := ld.segments[len(ld.segments)-1], ld.past.HighWatermark
 	if !ok || next < last.BaseOffset() || hw <= next || hw >= b.BaseOffset() || bits.OnesCount64(uint64(next^b.BaseOffset())) != 1 {
 		return nil
 	}
@@ -35,7 +35,7 @@ const checkedEpochs = 4
 
 // epochsMisplaced reports whether an epoch does not begin or end where the epoch file says.
 func (ld *loader) epochsMisplaced(v *view) bool {
-	if ld.o.HadCleanShutdown && ld.o.Inventory != nil && v.logEnd == ld.o.RecoveryPoint { // see epochsChanged
+	if ld.past.HadCleanShutdown && ld.past.Inventory != nil && v.logEnd == ld.past.RecoveryPoint { // see epochsChanged
 		return false
 	}
 	entries, end := ld.l.epochs.History(), v.logEnd
@@ -51,7 +51,7 @@ func (ld *loader) epochsMisplaced(v *view) bool {
 
 // beginsElsewhere reports whether the batches around the start of e contradict it.
 func (v *view) beginsElsewhere(e epoch.Entry) bool {
-	if e.StartOffset <= v.logStart || e.StartOffset >= v.logEnd {
+	if e.StartOffset <= v.localStart() || e.StartOffset >= v.logEnd {
 		return false
 	}
 	at := v.epochAt(e.StartOffset)
@@ -61,7 +61,7 @@ func (v *view) beginsElsewhere(e epoch.Entry) bool {
 // endsInOtherEpoch reports whether the last batch that the file assigns to e, which ends at end, belongs to another epoch.
 // The batch itself may be the damaged one, so the batch before it or the inventory must confirm it.
 func (ld *loader) endsInOtherEpoch(v *view, e epoch.Entry, end int64) bool {
-	first := max(e.StartOffset, v.logStart)
+	first := max(e.StartOffset, v.localStart())
 	if end <= first {
 		return false
 	}
@@ -69,7 +69,7 @@ func (ld *loader) endsInOtherEpoch(v *view, e epoch.Entry, end int64) bool {
 	switch {
 	case last < 0 || last == e.Epoch:
 		return false
-	case slices.Contains(ld.o.Committed, audit.Epoch{Epoch: last, StartOffset: base}):
+	case slices.Contains(ld.past.Committed, audit.Epoch{Epoch: last, StartOffset: base}):
 		return true
 	case base <= first: // nothing can confirm it, and a log must not win an election by an epoch that it may not have
 		return end == v.logEnd && last < e.Epoch
@@ -147,21 +147,21 @@ func (ld *loader) setAsideFrom(s *segment.Segment, from, to int64) error {
 // bit away from the expected one. The batches that could confirm it are gone. If the gap is real, the leader that compacted it has
 // flushed the batch. The inventory says which epoch is expected only if no other program has run since it was written.
 func (ld *loader) cutUnconfirmed(s *segment.Segment, last placedBatch) error {
-	if last.end == 0 || last.expected < ld.o.RecoveryPoint || last.end >= ld.o.HighWatermark {
+	if last.end == 0 || last.expected < ld.past.RecoveryPoint || last.end >= ld.past.HighWatermark {
 		return nil
 	}
 	if bits.OnesCount64(uint64(last.base^last.expected)) == 1 {
 		return ld.cutBefore(s, last, s.Size(), last.offsetDamage())
 	}
 	committed := last.epoch
-	for _, c := range ld.o.Committed {
+	for _, c := range ld.past.Committed {
 		if c.StartOffset <= last.base {
 			committed = c.Epoch
 		}
 	}
 	// Until the first checkpoint after a lost tail, the inventory still describes the records that new ones have replaced.
-	confirmed := last.continuesEpoch || last.listed || ld.o.Intact
-	if ld.o.RanUnderWeir && !confirmed && bits.OnesCount32(uint32(last.epoch^committed)) == 1 {
+	confirmed := last.continuesEpoch || last.listed || ld.past.Intact
+	if ld.past.RanUnderWeir && !confirmed && bits.OnesCount32(uint32(last.epoch^committed)) == 1 {
 		return ld.cutBefore(s, last, s.Size(), fmt.Sprintf("it has leader epoch %d instead of %d", last.epoch, committed))
 	}
 	return nil
@@ -169,7 +169,7 @@ func (ld *loader) cutUnconfirmed(s *segment.Segment, last placedBatch) error {
 
 // cutBefore sets aside and cuts the bytes from last, whose header is wrong, up to position to. It returns errCutEarlier.
 func (ld *loader) cutBefore(s *segment.Segment, last placedBatch, to int64, reason string) error {
-	if last.expected < ld.o.RecoveryPoint {
+	if last.expected < ld.past.RecoveryPoint {
 		return &segment.CorruptError{File: s.LogPath(), Pos: last.pos, Reason: reason}
 	}
 	ld.l.logger.Warn("cutting a segment before a damaged batch", "partition", ld.l.name, "segment", s.BaseOffset(), "logEnd", last.expected, "reason", reason)

@@ -63,8 +63,9 @@ func newEnv(t testing.TB, change func(*config.Topic)) *env {
 
 func (e *env) options() Options {
 	return Options{
-		FS: e.fs, Dir: testDir, Topic: "t", Config: e.cfg, RecoveryPoint: e.point, LogStart: e.start, HadCleanShutdown: e.clean,
-		Clock: e.clock, Rand: rng.New(1), Logger: slog.New(slog.DiscardHandler),
+		FS: e.fs, Dir: testDir, Topic: "t", Config: e.cfg,
+		Evidence: Evidence{RecoveryPoint: e.point, LogStart: e.start, HadCleanShutdown: e.clean},
+		Clock:    e.clock, Rand: rng.New(1), Logger: slog.New(slog.DiscardHandler),
 		Producer: producer.Config{Pool: e.producerIDs},
 		Lowered:  func(p int64) error { e.point = min(e.point, p); return nil },
 	}
@@ -72,7 +73,7 @@ func (e *env) options() Options {
 
 func (e *env) open() {
 	e.t.Helper()
-	l, err := Open(e.options())
+	l, err := openLocal(e.options())
 	if err != nil {
 		e.t.Fatalf("open: %v", err)
 	}
@@ -198,3 +199,12 @@ func readOffsets(t testing.TB, l *Log, from int64) []int64 {
 type noTimers struct{}
 
 func (noTimers) AfterFunc(time.Duration, func()) clock.Timer { panic("a log starts no timer") }
+
+// openLocal takes both steps of opening a log, but leaves the second to a test of tiering.
+func openLocal(o Options) (*Log, error) {
+	l, err := Open(o)
+	if err == nil && !o.Config.RemoteStorage {
+		l.Start(o.Config, nil)
+	}
+	return l, err
+}

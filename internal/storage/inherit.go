@@ -17,12 +17,12 @@ func (l *Log) Inherit(source *Log) error {
 	defer l.flushMu.Unlock()
 	changed, err := l.inheritFrom(source)
 	if err == nil && changed {
-		err = l.flushHeld(l.LogEnd(), true)
+		err = l.flusher.flushHeld(l.LogEnd(), true)
 	}
 	if err != nil {
 		return err
 	}
-	return l.syncRest()
+	return l.flusher.syncRest()
 }
 
 // inheritFrom reports whether the producers have changed.
@@ -31,33 +31,31 @@ func (l *Log) inheritFrom(source *Log) (bool, error) {
 	defer source.mu.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	end := l.mu.view.logEnd
+	end := l.draft.logEnd
 	switch {
-	case l.mu.view.gone != nil:
-		return false, l.mu.view.gone
-	case l.mu.producers.Suspended():
+	case l.draft.gone != nil:
+		return false, l.draft.gone
+	case l.producers.state.Suspended():
 		return false, fmt.Errorf("%s: the copy in %s is damaged", l.name, l.Dir())
-	case source.mu.view.logEnd != end:
-		return false, fmt.Errorf("%s: the copy ends at %d, its source at %d", l.name, end, source.mu.view.logEnd)
+	case source.draft.logEnd != end:
+		return false, fmt.Errorf("%s: the copy ends at %d, its source at %d", l.name, end, source.draft.logEnd)
 	}
 	l.epochs.Replace(source.epochs.History())
-	l.mu.oldCopies = source.mu.oldCopies
-	producers := source.mu.producers.Sorted()
+	l.prefix.oldCopies = source.prefix.oldCopies
+	producers := source.producers.state.Sorted()
 	// A suspended state ends at damage that the copy does not have.
-	if source.mu.producers.Suspended() || bytes.Equal(producer.Encode(producers), producer.Encode(l.mu.producers.Sorted())) {
+	if source.producers.state.Suspended() || bytes.Equal(producer.Encode(producers), producer.Encode(l.producers.state.Sorted())) {
 		return false, nil
 	}
 	// Recovery keeps only the snapshots at the base of a segment.
 	if err := l.rollLocked(end, "moved"); err != nil {
 		return false, err
 	}
-	l.mu.producers.Load(producers, l.producerExpiryMs(0))
-	l.mu.snapshots.loaded = end
-	l.updateUnstableLocked()
+	l.producers.loadLocked(producers, end)
 	l.publishLocked()
-	err := l.removeSnapshotsLocked(func(offset int64) bool { return offset >= end })
+	err := l.producers.removeSnapshotsLocked(func(offset int64) bool { return offset >= end })
 	if err == nil {
-		err = l.writeSnapshotLocked(end)
+		err = l.producers.writeSnapshotLocked(end)
 	}
 	return true, l.diskLocked("inherit producers", err)
 }
@@ -69,12 +67,11 @@ func (l *Log) Succeed(source *Log) {
 	defer source.mu.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if source.mu.producers.Suspended() {
+	if source.producers.state.Suspended() {
 		return
 	}
-	l.mu.producers, source.mu.producers = source.mu.producers, l.mu.producers
-	l.mu.producers.SwapPools(source.mu.producers)
-	l.mu.snapshots.loaded = source.mu.snapshots.loaded
-	l.updateUnstableLocked()
+	l.producers.state, source.producers.state = source.producers.state, l.producers.state
+	l.producers.state.SwapPools(source.producers.state)
+	l.producers.snapshots.loaded = source.producers.snapshots.loaded
 	l.publishLocked()
 }

@@ -190,7 +190,7 @@ func TestVerifiedBatchesAreCheckedAgainAfterDamage(t *testing.T) {
 		"read from the disk":         func(c *cachedLog) { c.rot(c.inValue(damaged)) },
 		"loaded by a lookup": func(c *cachedLog) {
 			c.rot(damaged*c.batchLen + batch.HeaderLen + 100)
-			_, _, err := c.log.Segments()[0].Position(damaged)
+			_, _, err := c.log.Local().Segments()[0].Position(damaged)
 			check(c.t, err)
 		},
 		"in the cache, and found by the scrub": func(c *cachedLog) {
@@ -239,9 +239,9 @@ func TestChangesOfTheLogEndChecks(t *testing.T) {
 		},
 		"truncation and new batches": func(c *cachedLog) { c.replaceFrom(2) },
 		"repair": func(c *cachedLog) {
-			check(c.t, c.log.Segments()[0].Overwrite(0, c.content(firstFile(segment.ExtLog))[:c.batchLen]))
+			check(c.t, c.log.Local().Segments()[0].Overwrite(0, c.content(firstFile(segment.ExtLog))[:c.batchLen]))
 		},
-		"closed file": func(c *cachedLog) { check(c.t, c.log.Segments()[0].CloseHandles()) },
+		"closed file": func(c *cachedLog) { check(c.t, c.log.Local().Segments()[0].CloseHandles()) },
 		"restart":     func(c *cachedLog) { c.reopen(false) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -333,9 +333,9 @@ func TestSharedChecksReturnTheSameBatchesAndTransactions(t *testing.T) {
 	end := c.log.LogEnd()
 	c.expectVerified(0, 4, 4)
 	for _, checked := range []string{"some", "all"} {
-		r, list, err := c.log.ReadBatches(BatchQuery{Last: end, UpTo: end, MaxBytes: 1 << 20, FindAborted: true}, nil)
+		r, list, err := c.log.Local().ReadBatches(BatchQuery{Last: end, UpTo: end, MaxBytes: 1 << 20, FindAborted: true}, nil)
 		check(t, err)
-		txns, err := c.log.AbortedInRead(r, 0, end)
+		txns, err := c.log.Local().AbortedInRead(r, 0, end)
 		r.Release()
 		if want := []AbortedTxn{{0, cachedBatches}, {2, cachedBatches + 4}}; err != nil || !slices.Equal(txns, want) || int64(len(list)) != end {
 			t.Fatalf("%s checked: %d batches, aborted %v, error %v", checked, len(list), txns, err)

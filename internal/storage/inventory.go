@@ -2,9 +2,10 @@ package storage
 
 import (
 	"fmt"
-	"hash/crc32"
+	"slices"
 
 	"weir/internal/protocol/uuid"
+	"weir/internal/storage/audit"
 	"weir/internal/storage/checkpoint"
 )
 
@@ -23,7 +24,7 @@ type Inventory struct {
 func (l *Log) Inventory() Inventory {
 	v := l.view.Load()
 	inv := Inventory{
-		TopicID: l.TopicID(), LogStart: l.StoredLogStart(), Epochs: l.epochsChecksum(l.StoredLogStart(), v.logEnd), Segments: l.missingSegments(),
+		TopicID: l.TopicID(), LogStart: l.StoredLogStart(), Epochs: l.epochs.checksum(l.StoredLogStart(), v.logEnd), Segments: l.auditor.missingSegments(),
 	}
 	for _, s := range v.segments {
 		if s.Size() > 0 {
@@ -33,25 +34,9 @@ func (l *Log) Inventory() Inventory {
 	return inv
 }
 
-// epochsChecksum covers the epochs of the records between two offsets.
-func (l *Log) epochsChecksum(start, end int64) uint32 {
-	if start >= end {
-		return 0
-	}
-	history := l.epochs.History()
-	first, _ := history.At(start)
-	text := fmt.Append(nil, first)
-	for _, e := range history {
-		if e.StartOffset > start && e.StartOffset < end {
-			text = fmt.Appendf(text, " %d %d", e.Epoch, e.StartOffset)
-		}
-	}
-	return crc32.ChecksumIEEE(text)
-}
-
 // checkInventory compares the topic id and the log start with those of the clean shutdown.
 func (ld *loader) checkInventory() error {
-	inv, id := ld.o.Inventory, ld.l.mu.topicID
+	inv, id := ld.past.Inventory, ld.l.identity.topicID
 	if inv == nil {
 		return nil
 	}
@@ -59,26 +44,42 @@ func (ld *loader) checkInventory() error {
 		err := fmt.Errorf("the topic id is %s, at the last shutdown it was %s; restart again if that is intended", id, inv.TopicID)
 		return &CorruptError{Dir: ld.o.Dir, File: checkpoint.PartitionFile, Offset: -1, Err: err}
 	}
-	ld.o.LogStartCopy = inv.LogStart
-	if ld.o.LogStart != inv.LogStart {
+	ld.past.LogStartCopy = inv.LogStart
+	if ld.past.LogStart != inv.LogStart {
 		ld.l.logger.Error("log start has changed since the clean shutdown; ignoring the change",
-			"partition", ld.l.name, "file", checkpoint.LogStartFile, "was", inv.LogStart, "now", ld.o.LogStart,
+			"partition", ld.l.name, "file", checkpoint.LogStartFile, "was", inv.LogStart, "now", ld.past.LogStart,
 			"hint", "to remove a partition's oldest records, use weir delete-records")
-		ld.o.LogStart = inv.LogStart
+		ld.past.LogStart = inv.LogStart
 	}
 	return nil
 }
 
 // epochsChanged reports whether the epoch file is no longer that of the clean shutdown, although the log is.
 func (ld *loader) epochsChanged(first, end int64) bool {
-	inv := ld.o.Inventory
-	if inv == nil || end != ld.o.RecoveryPoint || ld.o.LogStart != inv.LogStart || inv.Epochs == ld.l.epochsChecksum(inv.LogStart, end) {
+	inv := ld.past.Inventory
+	if inv == nil || end != ld.past.RecoveryPoint || ld.past.LogStart != inv.LogStart || inv.Epochs == ld.l.epochs.checksum(inv.LogStart, end) {
 		return false
 	}
-	if inv.Epochs == ld.l.epochsChecksum(first, end) { // releases without tiered storage left the head out
+	if inv.Epochs == ld.l.epochs.checksum(first, end) { // releases without tiered storage left the prefix out
 		return false
 	}
 	ld.l.logger.Warn("rebuilding leader epochs that changed since the clean shutdown",
 		"partition", ld.l.name, "file", checkpoint.LeaderEpochFile)
 	return true
+}
+
+// Listing names the closed segments of a running log. It is withdrawn before the log deletes any of them; see Options.Deleting.
+type Listing = audit.Listing
+
+// ClosedSegments returns the ascending base offsets of the segments before the active one, with missing ones and without
+// empty ones. It takes no lock.
+func (l *Log) ClosedSegments() []int64 {
+	bases, v := l.auditor.missingSegments(), l.view.Load()
+	for _, s := range v.segments[:len(v.segments)-1] {
+		if s.Size() > 0 {
+			bases = append(bases, s.BaseOffset())
+		}
+	}
+	slices.Sort(bases)
+	return bases
 }

@@ -113,7 +113,7 @@ func (ld *loader) settleLeftovers(entries []fs.DirEntry) error {
 }
 
 func (ld *loader) readSwapEnd(base int64) (int64, error) {
-	s, err := segment.Open(ld.l.segmentOptions(base, segment.SuffixSwap))
+	s, err := segment.Open(ld.l.local.segmentOptions(base, segment.SuffixSwap))
 	if err != nil {
 		return 0, err
 	}

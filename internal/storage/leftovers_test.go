@@ -37,7 +37,7 @@ func TestInterruptedOpenDoesNotInstallAnUnfinishedSwap(t *testing.T) {
 		faults, o := errfs.Wrap(e.fs), e.options()
 		faults.Set(errfs.Rule{Op: errfs.Remove, Skip: removed, Err: syscall.EIO})
 		o.FS = faults
-		if _, err := Open(o); err == nil {
+		if _, err := openLocal(o); err == nil {
 			t.Fatal("the open did not fail")
 		}
 		e.open()

@@ -40,7 +40,7 @@ func TestAppendAssignsOffsetsAndSurvivesBothStops(t *testing.T) {
 			t.Fatalf("appended %+v", r)
 		}
 		e.reopen(clean)
-		if n := e.log.OpenFiles(); n != 0 {
+		if n := e.log.Local().OpenFiles(); n != 0 {
 			t.Fatalf("%d files open in a log that nobody uses", n)
 		}
 		same(t, "offsets", e.offsets(), seq(0, 5))
@@ -183,11 +183,11 @@ func TestRoll(t *testing.T) {
 		for i := range int64(4) {
 			e.append(spec{ts: start.UnixMilli() + i*c.step})
 		}
-		if got := e.log.NumSegments(); got != c.want {
+		if got := e.log.Local().NumSegments(); got != c.want {
 			t.Errorf("%s: %d segments, want %d", name, got, c.want)
 		}
 		same(t, name, e.offsets(), seq(0, 4))
-		if e.log.NumSegments() > 1 {
+		if e.log.Local().NumSegments() > 1 {
 			// A roll leaves flushing to the ticker, and a producer snapshot at the new base.
 			if e.log.RecoveryPoint() != 0 {
 				t.Errorf("%s: recovery point %d before the tick", name, e.log.RecoveryPoint())
@@ -195,8 +195,8 @@ func TestRoll(t *testing.T) {
 			if err := e.log.Tick(start); err != nil {
 				t.Fatal(err)
 			}
-			if e.log.RecoveryPoint() != e.log.ActiveBase() {
-				t.Errorf("%s: recovery point %d after the tick, want %d", name, e.log.RecoveryPoint(), e.log.ActiveBase())
+			if e.log.RecoveryPoint() != e.log.Local().ActiveBase() {
+				t.Errorf("%s: recovery point %d after the tick, want %d", name, e.log.RecoveryPoint(), e.log.Local().ActiveBase())
 			}
 		}
 	}
@@ -208,7 +208,7 @@ func TestOffsetOverflowRolls(t *testing.T) {
 		if _, err := e.log.Append(build(spec{at: at}), Append{Origin: producer.OriginReplication}); err != nil {
 			t.Fatal(err)
 		}
-		if got, want := e.log.NumSegments(), []int{1, 1, 2}[i]; got != want {
+		if got, want := e.log.Local().NumSegments(), []int{1, 1, 2}[i]; got != want {
 			t.Fatalf("%d segments after offset %d", got, at)
 		}
 	}
@@ -257,7 +257,7 @@ func TestTransactions(t *testing.T) {
 	e := newEnv(t, nil)
 	coordinator := Append{Assign: true, Origin: producer.OriginCoordinator, TxnVersion: 1}
 	write := func(s spec) error {
-		g, err := e.log.StartVerification(s.id-1, s.seq, s.epoch, false)
+		g, err := e.log.Producers().StartVerification(s.id-1, s.seq, s.epoch, false)
 		if err != nil {
 			return err
 		}
@@ -300,11 +300,11 @@ func TestTransactions(t *testing.T) {
 			e.log.SetHighWatermark(5)
 		}
 		check(stop, Offsets{HighWatermark: 5, LastStable: 3, LogEnd: 5, FirstUnstable: 3})
-		aborted, err := e.log.AbortedTransactions(0, 5)
+		aborted, err := e.log.Local().AbortedTransactions(0, 5)
 		if err != nil || len(aborted) != 1 || aborted[0] != (AbortedTxn{ProducerID: 0, FirstOffset: 2}) {
 			t.Fatalf("%s: aborted %+v, %v", stop, aborted, err)
 		}
-		active := e.log.ActiveProducers()
+		active := e.log.Producers().Active()
 		if len(active) != 2 || active[0].TxnStartOffset != -1 || active[0].CoordinatorEpoch != 3 || active[1].TxnStartOffset != 3 {
 			t.Fatalf("%s: producers %+v", stop, active)
 		}
@@ -314,10 +314,10 @@ func TestTransactions(t *testing.T) {
 	}
 	end(2, false)
 	check("all ended", Offsets{HighWatermark: 6, LastStable: 6, LogEnd: 6, FirstUnstable: -1})
-	if aborted, _ := e.log.AbortedTransactions(3, 6); len(aborted) != 1 {
+	if aborted, _ := e.log.Local().AbortedTransactions(3, 6); len(aborted) != 1 {
 		t.Fatalf("aborted from 3: %+v", aborted)
 	}
-	if aborted, _ := e.log.AbortedTransactions(5, 6); len(aborted) != 0 {
+	if aborted, _ := e.log.Local().AbortedTransactions(5, 6); len(aborted) != 0 {
 		t.Fatalf("aborted from 5: %+v", aborted)
 	}
 }
@@ -325,10 +325,10 @@ func TestTransactions(t *testing.T) {
 func TestExpiry(t *testing.T) {
 	e := newEnv(t, nil)
 	e.append(spec{id: 1})
-	if n := e.log.ExpireProducers(start.Add(23*time.Hour), 24*3600_000); n != 0 {
+	if n := e.log.Producers().Expire(start.Add(23*time.Hour), 24*3600_000); n != 0 {
 		t.Fatalf("%d expired early", n)
 	}
-	if n := e.log.ExpireProducers(start.Add(24*time.Hour), 24*3600_000); n != 1 || e.log.ProducerCount() != 0 {
+	if n := e.log.Producers().Expire(start.Add(24*time.Hour), 24*3600_000); n != 1 || e.log.Producers().Count() != 0 {
 		t.Fatalf("%d expired", n)
 	}
 	e.append(spec{id: 1, seq: 7}) // nothing known: any sequence
@@ -368,8 +368,8 @@ func TestRetention(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if e.log.NumSegments() != c.segments || e.log.LogStart() != c.first {
-				t.Fatalf("%d removed: %d segments from %d, want %d from %d", n, e.log.NumSegments(), e.log.LogStart(), c.segments, c.first)
+			if e.log.Local().NumSegments() != c.segments || e.log.LogStart() != c.first {
+				t.Fatalf("%d removed: %d segments from %d, want %d from %d", n, e.log.Local().NumSegments(), e.log.LogStart(), c.segments, c.first)
 			}
 			same(t, "left", e.offsets(), seq(c.first, 5))
 			checkDeletes(t, e, n)
@@ -401,7 +401,7 @@ func checkDeletes(t *testing.T, e *env, n int) {
 	if err := e.log.Tick(start.Add(59 * time.Second)); err != nil || deleted() != n {
 		t.Fatalf("gone too early: %d left, %v", deleted(), err)
 	}
-	if err := e.log.Tick(start.Add(61 * time.Second)); err != nil || deleted() != 0 || len(e.log.PendingDeletes()) != 0 {
+	if err := e.log.Tick(start.Add(61 * time.Second)); err != nil || deleted() != 0 || len(e.log.deleter.pending) != 0 {
 		t.Fatalf("%d .deleted logs after the delay, %v", deleted(), err)
 	}
 }
@@ -449,7 +449,7 @@ func TestTruncateFully(t *testing.T) {
 	if err := e.log.RestartAt(100); err != nil {
 		t.Fatal(err)
 	}
-	if o := e.log.Offsets(); o != (Offsets{100, 100, 100, 100, -1}) || len(e.log.Epochs()) != 0 || e.log.ProducerCount() != 0 {
+	if o := e.log.Offsets(); o != (Offsets{100, 100, 100, 100, -1}) || len(e.log.Epochs()) != 0 || e.log.Producers().Count() != 0 {
 		t.Fatalf("%+v %+v", o, e.log.Epochs())
 	}
 	e.append(spec{leader: 2})
@@ -468,16 +468,16 @@ func TestTimes(t *testing.T) {
 		e.append(spec{ts: ts, leader: int32(i)})
 	}
 	for ts, want := range map[int64]int64{1: 0, 2: 0, 3: 1, 8: 3, 9: -1} {
-		r, ok, err := e.log.OffsetForTimestamp(ts)
+		r, ok, err := e.log.Local().OffsetForTimestamp(ts)
 		if err != nil || ok != (want >= 0) || ok && (r.Offset != want || r.LeaderEpoch != int32(want) || r.Timestamp != 2*want+2) {
 			t.Errorf("%d: %+v %v %v, want %d", ts, r, ok, err, want)
 		}
 	}
-	if r, ok, err := e.log.MaxTimestamp(); err != nil || !ok || r.Offset != 3 || r.Timestamp != 8 {
+	if r, ok, err := e.log.Local().MaxTimestamp(); err != nil || !ok || r.Offset != 3 || r.Timestamp != 8 {
 		t.Errorf("max: %+v %v %v", r, ok, err)
 	}
 	for ts, want := range map[int64][]int64{-1: {4, 2, 0}, -2: {0}, 1: nil, math.MaxInt64: {4, 2, 0}} {
-		got, err := e.log.OffsetsBefore(ts, 10)
+		got, err := e.log.Local().OffsetsBefore(ts, 10)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -508,7 +508,7 @@ func TestTopicID(t *testing.T) {
 	}
 	o := e.options()
 	o.TopicID = uuid.Random(rng.New(8))
-	if _, err := Open(o); !errors.As(err, &other) {
+	if _, err := openLocal(o); !errors.As(err, &other) {
 		t.Fatalf("got %v", err)
 	}
 }
@@ -529,7 +529,7 @@ func TestRenameAndDelete(t *testing.T) {
 		if err != nil || topic != "t" || p != 0 || k != kind {
 			t.Fatalf("%s: %s %d %v %v", dir, topic, p, k, err)
 		}
-		if err := e.log.CloseIdle(); err != nil || e.log.OpenFiles() != 0 {
+		if err := e.log.Local().CloseIdle(); err != nil || e.log.Local().OpenFiles() != 0 {
 			t.Fatal(err)
 		}
 		same(t, kind.String(), e.offsets(), seq(0, 2))
@@ -579,7 +579,7 @@ func TestFileLimiter(t *testing.T) {
 	for i := range 5 {
 		o := e.options()
 		o.Dir, o.Partition, o.Files = DirName("/data/u", int32(i)), int32(i), files
-		l, err := Open(o)
+		l, err := openLocal(o)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -593,7 +593,7 @@ func TestFileLimiter(t *testing.T) {
 			same(t, "offsets", readOffsets(t, l, 0), seq(0, round+1))
 			open := 0
 			for _, o := range logs {
-				open += o.OpenFiles()
+				open += o.Local().OpenFiles()
 			}
 			if open > 6 || files.Open() > 6 {
 				t.Fatalf("%d files open, the limiter counts %d", open, files.Open())
@@ -601,7 +601,7 @@ func TestFileLimiter(t *testing.T) {
 		}
 	}
 	for _, l := range logs {
-		if err := l.CloseIdle(); err != nil {
+		if err := l.Local().CloseIdle(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -624,7 +624,7 @@ func TestOldMessageSets(t *testing.T) {
 		e.reopen(clean)
 		same(t, "offsets", e.offsets(), seq(0, 5))
 	}
-	if r, ok, err := e.log.OffsetForTimestamp(1); err != nil || !ok || r.Offset != 2 || r.LeaderEpoch != -1 {
+	if r, ok, err := e.log.Local().OffsetForTimestamp(1); err != nil || !ok || r.Offset != 2 || r.LeaderEpoch != -1 {
 		t.Errorf("time lookup in magic 1: %+v %v %v", r, ok, err)
 	}
 }

@@ -2,22 +2,62 @@ package storage
 
 import (
 	"slices"
+	"sync/atomic"
 
+	"weir/internal/config"
 	"weir/internal/storage/audit"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/segment"
 )
 
-// A log start rises in two steps. RequestLogStart makes it part of the next checkpoint; CommitLogStart waits for that
-// checkpoint and only then shows the new start to readers. Whoever changes many logs requests all starts first, so that they
-// share one write.
+// The log start is an order to delete: followers adopt their leader's, and Weir and Apache Kafka both remove the segments below
+// it, remote ones included. Two rules protect it.
+//
+// It is stored before it takes effect. The other way round, a crash would bring back records whose deletion was acknowledged,
+// and the audit would take deleted segments for lost ones. RequestLogStart makes an offset part of the next checkpoint, and
+// CommitLogStart waits for that checkpoint before readers see it. Many logs can so share one write.
+//
+// It is never taken from the files alone. If the first segment begins above the checkpoint, the records in between were deleted
+// (Apache Kafka does not store every log start), are in remote storage, or are lost. Storing the segment's offset would destroy
+// them in the second case and hide the loss in the third. Logs are opened before their topics' configurations are known, so
+// Open keeps the checkpoint's offset, and Start decides:
+//
+//	topic    audit            readers see         the checkpoint gets
+//	tiered   any              the checkpoint      the same
+//	local    nothing missing  the first segment   the first segment
+//	local    missing prefix   the first segment   its old entry, until AcceptLoss or a deletion
+//
+// So the start only rises, unless a truncation empties the log, and a checkpoint may be written at any moment.
 
-// inferredStart is a log start that was taken from the name of the first segment, above the checkpointed one. The older
-// segments were deleted, lost, or are in tiered storage. Apache Kafka deletes remote segments below the checkpoint, so the
-// higher offset is stored only once the topic is known to be local.
-type inferredStart struct {
-	offset       int64
-	checkpointed int64
+// startState is what a log knows of its start besides the offset in the view. It is written under the append lock.
+type startState struct {
+	save       func(start int64) error // see Options.SaveLogStart
+	checkpoint atomic.Int64            // the entry for the next checkpoint
+	durable    atomic.Pointer[int64]   // the last stored start while a full disk keeps a higher one in memory only; else nil
+}
+
+// Start is the second step of opening a log: it takes the topic's configuration, and decides where the log starts. Without a
+// remote the log stays local, whatever its configuration. Later calls are SetConfig.
+func (l *Log) Start(c *config.Topic, remote Remote) {
+	l.SetConfig(c)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	v := &l.draft
+	if v.gone != nil || l.prefix.mode() != undecided {
+		return
+	}
+	if remote != nil {
+		l.onPublish = l.prefix.wakeLocked
+	}
+	if tiered := l.prefix.startLocked(remote); !tiered {
+		l.producers.baseLost.Store(false) // there is no prefix for that snapshot to describe
+		if l.auditor.findings().Has(audit.MissingPrefix) {
+			v.logStart = v.localStart()
+		} else {
+			l.raiseLogStartLocked(v.localStart())
+		}
+	}
+	l.publishLocked()
 }
 
 // SetLogStart raises the log start offset durably, and reports whether it moved. Segments below it go with the next retention
@@ -35,7 +75,7 @@ func (l *Log) SetLogStart(offset int64) (bool, error) {
 func (l *Log) RequestLogStart(offset int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	v := &l.mu.view
+	v := &l.draft
 	if v.gone != nil {
 		return v.gone
 	}
@@ -50,22 +90,22 @@ func (l *Log) requestLogStartLocked(offset int64) {
 	if offset <= l.NextLogStart() {
 		return
 	}
-	l.requestedStart.Store(offset)
-	if l.saveLogStart == nil {
+	l.start.checkpoint.Store(offset)
+	if l.start.save == nil {
 		l.raiseLogStartLocked(offset)
 	}
 }
 
 // NextLogStart returns the log start after the next CommitLogStart.
-func (l *Log) NextLogStart() int64 { return max(l.LogStart(), l.requestedStart.Load()) }
+func (l *Log) NextLogStart() int64 { return max(l.LogStart(), l.start.checkpoint.Load()) }
 
 // LogStartPending reports whether a requested log start has not been stored and applied yet.
-func (l *Log) LogStartPending() bool { return l.requestedStart.Load() > l.DurableLogStart() }
+func (l *Log) LogStartPending() bool { return l.start.checkpoint.Load() > l.DurableLogStart() }
 
 // DurableLogStart returns the log start that a crash cannot lower. It is below LogStart only after CommitLogStart met a full disk.
 func (l *Log) DurableLogStart() int64 {
 	start := l.LogStart()
-	if stored := l.durableStart.Load(); stored != nil {
+	if stored := l.start.durable.Load(); stored != nil {
 		return min(start, *stored)
 	}
 	return start
@@ -89,26 +129,28 @@ func (l *Log) CommitLogStart() error {
 // applyLogStart stores the requested log start and applies it, also if the disk is too full to store it.
 func (l *Log) applyLogStart() error {
 	defer l.currentReplica().AnnounceLogStart()
-	for l.saveLogStart != nil {
+	for l.start.save != nil {
 		l.mu.Lock()
-		start, stored, cuts, gone := l.NextLogStart(), l.StoredLogStart(), l.mu.cuts, l.mu.view.gone
+		start, truncations, gone := l.StoredLogStart(), l.draft.truncations, l.draft.gone
 		l.mu.Unlock()
 		if gone != nil {
 			return gone
 		}
-		err := diskError(l.Dir(), "checkpoint", l.saveLogStart(stored))
+		err := diskError(l.Dir(), "checkpoint", l.start.save(start))
 		if err != nil && !diskFull(err) {
 			return err
 		}
 		l.mu.Lock()
-		current := cuts == l.mu.cuts && l.mu.view.gone == nil
+		current := truncations == l.draft.truncations && l.draft.gone == nil
 		if current {
 			if err == nil {
-				l.durableStart.Store(nil)
+				l.start.durable.Store(nil)
 			} else {
-				l.durableStart.CompareAndSwap(nil, new(l.mu.view.logStart))
+				l.start.durable.CompareAndSwap(nil, new(l.draft.logStart))
 			}
-			l.raiseLogStartLocked(start)
+			if start > l.draft.logStart {
+				l.raiseLogStartLocked(start)
+			}
 		}
 		l.mu.Unlock()
 		if current {
@@ -118,68 +160,45 @@ func (l *Log) applyLogStart() error {
 	return nil
 }
 
+// raiseLogStartLocked applies an offset that is not below the log start.
 func (l *Log) raiseLogStartLocked(offset int64) {
-	v := &l.mu.view
-	if offset <= v.logStart {
-		return
-	}
+	v := &l.draft
+	l.start.checkpoint.Store(max(l.StoredLogStart(), offset))
 	v.logStart, v.hw = offset, max(v.hw, offset) // the high watermark may have fallen since the request
-	l.mu.producers.Release(offset)
-	if at, suspended := l.producersSuspendedAt(); suspended && at < offset {
-		l.resumeProducersLocked()
+	if at, suspended := l.health.producersSuspendedAt(); suspended && at < offset {
+		l.producers.resumeLocked(v)
 	}
-	l.updateUnstableLocked()
 	l.publishLocked()
-	l.trimEpochs(offset) // afterwards, so that a reader of the trimmed epochs also sees the new log start
+	l.epochs.trim(offset) // afterwards, so that a reader of the trimmed epochs also sees the new log start
 }
 
 // StoredLogStart returns the offset that belongs in the log start checkpoint.
-func (l *Log) StoredLogStart() int64 {
-	inferred := l.inferred.Load() // first: a log that becomes tiered lowers its start, and then forgets this
-	return inferred.stored(l.NextLogStart())
-}
-
-func (i *inferredStart) stored(start int64) int64 {
-	if i != nil && i.offset == start {
-		return i.checkpointed
-	}
-	return start
-}
-
-// ConfirmLocal records that the topic does not use tiered storage; see Options.MaybeTiered. It does nothing while the
-// audit reports a missing head, whose evidence it would erase.
-func (l *Log) ConfirmLocal() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !l.openFindings().Has(audit.MissingHead) && l.inferred.Swap(nil) != nil {
-		l.trimEpochs(l.mu.view.logStart)
-	}
-}
+func (l *Log) StoredLogStart() int64 { return l.start.checkpoint.Load() }
 
 // settleLogStart decides about a checkpointed log start beyond end, the end of the recovered log. If the log never reached
 // that offset, the entry is outdated or damaged, and gives way to its checksummed copy or to the first segment's name.
 func (ld *loader) settleLogStart(end int64) {
-	o := ld.o
-	for _, fallback := range []int64{o.LogStartCopy, 0} {
-		if o.LogStart <= end || ld.reached(o.LogStart) {
+	past := ld.past
+	for _, fallback := range []int64{past.LogStartCopy, 0} {
+		if past.LogStart <= end || ld.reached(past.LogStart) {
 			return
 		}
-		if fallback < o.LogStart {
+		if fallback < past.LogStart {
 			ld.l.logger.Error("ignoring a log start beyond the end of the log",
-				"partition", ld.l.name, "file", checkpoint.LogStartFile, "logStart", o.LogStart, "logEnd", end)
-			o.LogStart = fallback
+				"partition", ld.l.name, "file", checkpoint.LogStartFile, "logStart", past.LogStart, "logEnd", end)
+			past.LogStart = fallback
 		}
 	}
 }
 
 // reached reports whether there is evidence, other than the log start checkpoint, that the log once ended at or above start.
 func (ld *loader) reached(start int64) bool {
-	o := ld.o
-	if o.Intact && !ld.changed && !slices.ContainsFunc(ld.segments, holdsBytes) {
+	past := ld.past
+	if past.Intact && !ld.changed && !slices.ContainsFunc(ld.segments, holdsBytes) {
 		return false // a kill interrupted the truncation that emptied the log
 	}
-	mayHaveLostTail := ld.changed || !o.HadCleanShutdown && !o.Intact
-	return max(o.RecoveryPoint, o.HighWatermark, ld.recorded.End) >= start || mayHaveLostTail && start == o.LogStartCopy
+	mayHaveLostTail := ld.changed || !past.HadCleanShutdown && !past.Intact
+	return max(past.RecoveryPoint, past.HighWatermark, ld.recorded.End) >= start || mayHaveLostTail && start == past.LogStartCopy
 }
 
 func holdsBytes(s *segment.Segment) bool { return s.Size() > 0 }

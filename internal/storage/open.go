@@ -1,18 +1,17 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"log/slog"
 	"path/filepath"
 	"slices"
 
-	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
 	"weir/internal/storage/audit"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/epoch"
-	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
 )
 
@@ -22,44 +21,34 @@ import (
 // anew. Errors: *CorruptError (data below the recovery point), *DiskError,
 // *TopicIDError.
 //
-// A full disk does not keep a log from being opened.
+// A full disk does not keep a log from being opened. The log keeps its checkpointed start until Start, which must precede serving it.
 func Open(o Options) (*Log, error) {
-	l := &Log{
-		fs: o.FS, dir: segment.NewDir(o.Dir), topic: o.Topic, partition: o.Partition, name: DirName(o.Topic, o.Partition),
-		clock: o.Clock, rand: o.Rand, logger: o.Logger, buffers: o.Buffers, files: o.Files, lowered: o.Lowered, deleting: o.Deleting,
-		saveLogStart: o.SaveLogStart, deletionTime: o.DeletionTime, producerIDs: o.Producer.Pool, batches: o.Batches, gate: o.Gate,
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	if l.logger == nil {
-		l.logger = slog.New(slog.DiscardHandler)
+	if o.Buffers == nil {
+		o.Buffers = segment.NewBuffers()
 	}
-	if l.buffers == nil {
-		l.buffers = segment.NewBuffers()
+	if o.Deleting == nil {
+		o.Deleting = func([]int64) error { return nil }
 	}
-	l.fs = vfs.Retrying(o.FS, l.awaitDescriptor)
-	if !o.HadCleanShutdown { // recovery runs while the node accepts connections
+	l, past := newLog(&o), &o.Evidence
+	if !past.HadCleanShutdown { // recovery runs while the node accepts connections
 		defer l.beginCritical()()
 	}
-	l.cfg.Store(o.Config)
-	l.lastFlushMs.Store(clock.Millis(l.clock.Now()))
-	ld := &loader{l: l, o: &o, retiring: map[int64]bool{}}
+	ld := &loader{l: l, o: &o, past: past, retiring: map[int64]bool{}}
 	if err := ld.load(); err != nil {
-		if l.mu.producers != nil {
-			l.mu.producers.Close()
-		}
-		for _, s := range ld.segments {
-			l.files.closed(s)
-			err = errors.Join(err, s.Abandon())
-		}
-		return nil, diskError(o.Dir, "open", err)
+		l.producers.state.Close()
+		return nil, diskError(o.Dir, "open", errors.Join(err, l.files.abandon(ld.segments)))
 	}
 	// The next checkpoint must lie above the gaps that were kept, or the next recovery would cut there.
-	if o.CheckpointLost || ld.keptGap || o.Unlisted && len(ld.segments) > 1 {
+	if past.CheckpointLost || ld.keptGap || past.Unlisted && len(ld.segments) > 1 {
 		if err := l.Flush(-1); err != nil && !Transient(err) {
 			return nil, errors.Join(err, l.drop())
 		}
 	}
 	// Many logs are opened and few are used at once.
-	if err := l.CloseIdle(); err != nil {
+	if err := l.local.CloseIdle(); err != nil {
 		return nil, errors.Join(err, l.drop())
 	}
 	return l, nil
@@ -69,6 +58,7 @@ func Open(o Options) (*Log, error) {
 type loader struct {
 	l        *Log
 	o        *Options
+	past     *Evidence
 	segments []*segment.Segment // ascending
 	changed  bool               // recovery cut or removed something
 	holes    bool               // recovery has found offsets missing within a segment
@@ -90,19 +80,20 @@ type loader struct {
 	lastEpochEnd int64
 	epochsFall   bool // a batch has a lower epoch than the one before it, so one of the two may be damaged
 
-	producersAt int64 // the offset that the producer state has reached; -1: unknown
+	recoveredEpoch audit.Epoch // the highest that was found in a batch but not in the epoch file
+	producersAt    int64       // the offset that the producer state has reached; -1: unknown
 }
 
 func (ld *loader) load() error {
-	l, o := ld.l, ld.o
+	l, past := ld.l, ld.past
 	if err := ld.openDir(); err != nil {
 		return err
 	}
 	if err := ld.loadTopicID(); err != nil {
 		return err
 	}
-	if o.Recorded != nil {
-		ld.recorded = o.Recorded(l.mu.topicID)
+	if past.Recorded != nil {
+		ld.recorded = past.Recorded(l.identity.topicID)
 	}
 	if err := ld.checkInventory(); err != nil {
 		return err
@@ -114,9 +105,7 @@ func (ld *loader) load() error {
 	if err := ld.openSegments(files); err != nil {
 		return err
 	}
-	l.mu.producers = producer.New(o.Producer)
-	l.mu.snapshots.headPossible = ld.o.MaybeTiered
-	l.listSnapshotsLocked(files)
+	l.producers.listSnapshotsLocked(files)
 	rebuildEpochs, err := ld.loadEpochs()
 	if err != nil {
 		return err
@@ -136,7 +125,7 @@ func (ld *loader) openDir() error {
 	if err != nil || there {
 		return err
 	}
-	ld.l.mu.unsyncedDir, ld.made = true, true
+	ld.l.identity.unsyncedDir, ld.made = true, true
 	return ld.l.fs.MkdirAll(ld.o.Dir, 0o755)
 }
 
@@ -144,7 +133,7 @@ func (ld *loader) openDir() error {
 func (ld *loader) loadTopicID() error {
 	l, id := ld.l, ld.o.TopicID
 	if ld.made && !id.IsZero() {
-		return l.stageTopicID(id)
+		return l.identity.stage(id)
 	}
 	file := filepath.Join(ld.o.Dir, checkpoint.PartitionFile)
 	m, err := checkpoint.ReadPartitionMetadata(l.fs, file)
@@ -152,11 +141,11 @@ func (ld *loader) loadTopicID() error {
 	case errors.Is(err, fs.ErrNotExist) && id.IsZero():
 		// The process before may have died before it put the file in place. Whole, it is right.
 		if m, err = checkpoint.ReadPartitionMetadata(l.fs, vfs.StagedName(file)); err == nil {
-			l.mu.topicID, l.mu.topicIDUnsaved = m.TopicID, true
+			l.identity.topicID, l.identity.topicIDUnsaved = m.TopicID, true
 		}
 		return nil
 	case errors.Is(err, fs.ErrNotExist):
-		return l.stageTopicID(id)
+		return l.identity.stage(id)
 	case err != nil:
 		var bad *checkpoint.Error
 		if errors.As(err, &bad) {
@@ -166,7 +155,7 @@ func (ld *loader) loadTopicID() error {
 	case !id.IsZero() && id != m.TopicID:
 		return &TopicIDError{Dir: ld.o.Dir, Stored: m.TopicID.String(), Assigned: id.String()}
 	}
-	l.mu.topicID = m.TopicID
+	l.identity.topicID = m.TopicID
 	return nil
 }
 
@@ -198,7 +187,7 @@ func (ld *loader) openSegments(files []fs.DirEntry) error {
 		switch {
 		case !ok || suffix != "" || ext == segment.ExtSnapshot:
 		case ext == segment.ExtLog:
-			s, err := segment.Open(ld.l.segmentOptions(base, ""))
+			s, err := segment.Open(ld.l.local.segmentOptions(base, ""))
 			if err != nil {
 				return err
 			}
@@ -207,12 +196,7 @@ func (ld *loader) openSegments(files []fs.DirEntry) error {
 			ld.orphans = append(ld.orphans, base)
 		}
 	}
-	slices.SortFunc(ld.segments, func(a, b *segment.Segment) int {
-		if a.BaseOffset() < b.BaseOffset() {
-			return -1
-		}
-		return 1
-	})
+	slices.SortFunc(ld.segments, func(a, b *segment.Segment) int { return cmp.Compare(a.BaseOffset(), b.BaseOffset()) })
 	return nil
 }
 
@@ -232,14 +216,10 @@ func (ld *loader) loadEpochs() (rebuild bool, err error) {
 	case len(entries) == 0: // an emptied file reads as an empty table
 		rebuild = slices.ContainsFunc(ld.segments, holdsBytes)
 	default:
-		ld.firstEpoch = new(audit.Epoch(entries[0]))
+		ld.firstEpoch = &entries[0]
 	}
-	list := make([]epoch.Entry, len(entries))
-	for i, e := range entries {
-		list[i] = epoch.Entry{Epoch: e.Epoch, StartOffset: e.StartOffset}
-	}
-	ld.l.epochs = epoch.NewTracker(epoch.Build(list))
-	if !ascending(list) {
+	ld.l.epochs.Tracker = epoch.NewTracker(epoch.Build(entries))
+	if !ascending(entries) {
 		ld.l.logger.Warn("the leader epoch file is out of order; rebuilding it", "partition", ld.l.name)
 		rebuild = true
 	}
@@ -266,81 +246,76 @@ func (ld *loader) findEnd() (int64, error) {
 			err = ld.checkLastBatch(ld.segments[n-1], end)
 		}
 		if err != nil {
-			return 0, l.segmentError(ld.o.Dir, "open", ld.segments[n-1], ld.segments[n-1].BaseOffset(), err)
+			return 0, l.health.segmentError(ld.o.Dir, "open", ld.segments[n-1], ld.segments[n-1].BaseOffset(), err)
 		}
-		if ld.settleLogStart(end); end >= ld.o.LogStart {
+		if ld.settleLogStart(end); end >= ld.past.LogStart {
 			return end, nil
 		}
-		l.logger.Warn("the log start offset is beyond the log end; starting there", "partition", l.name, "logStart", ld.o.LogStart, "logEnd", end)
+		l.logger.Warn("the log start offset is beyond the log end; starting there", "partition", l.name, "logStart", ld.past.LogStart, "logEnd", end)
 		if err := ld.dropFrom(0); err != nil {
 			return 0, err
 		}
-		l.cutEpochs(0)
-		ld.producersAt = ld.o.LogStart
-		if err := l.resetProducersLocked(ld.o.LogStart); err != nil {
+		l.epochs.truncate(0)
+		ld.producersAt = ld.past.LogStart
+		if err := l.producers.resetLocked(ld.past.LogStart); err != nil {
 			return 0, err
 		}
 	}
-	start := ld.o.LogStart
-	s, err := l.createSegment(start)
+	start := ld.past.LogStart
+	s, err := l.local.createSegment(start)
 	if err != nil {
 		return 0, err
 	}
 	ld.segments = []*segment.Segment{s}
-	l.mu.unsyncedNames = true
+	l.flusher.unsyncedNames = true
 	return start, nil
 }
 
 // finish makes the view and brings epochs and producer state to the log end.
 func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 	l := ld.l
-	v := &l.mu.view
+	v := &l.draft
 	v.segments = ld.segments
 	v.activeEnd = v.active().Size()
-	v.logEnd, l.endAtOpen = end, end
-	v.logStart = max(ld.o.LogStart, v.segments[0].BaseOffset())
-	v.hw = v.logStart
-	point := min(ld.o.RecoveryPoint, end)
-	if ld.o.HadCleanShutdown && !ld.changed {
+	v.logEnd, l.prefix.endAtOpen = end, end
+	v.logStart = ld.past.LogStart
+	v.hw = v.localStart()
+	l.start.checkpoint.Store(v.logStart)
+	point := min(ld.past.RecoveryPoint, end)
+	if ld.past.HadCleanShutdown && !ld.changed {
 		point = end
 	}
-	l.recovery.Store(point)
-	if rebuildEpochs || ld.epochsFall || ld.epochsChanged(v.logStart, end) || ld.epochsMisplaced(v) {
-		if err := l.rebuildEpochs(*v); err != nil {
+	l.flusher.recovery.Store(point)
+	if rebuildEpochs || ld.epochsFall || ld.epochsChanged(v.localStart(), end) || ld.epochsMisplaced(v) {
+		if err := ld.rebuildEpochs(); err != nil {
 			return err
 		}
 	}
-	l.cutEpochs(end)
-	findings, err := ld.audit(v)
-	if err != nil {
+	l.epochs.truncate(end)
+	if err := ld.audit(v); err != nil {
 		return err
 	}
-	if ld.o.MaybeTiered && v.logStart > ld.o.LogStart || findings.Has(audit.MissingHead) {
-		l.inferred.Store(&inferredStart{offset: v.logStart, checkpointed: ld.o.LogStart})
-	} else {
-		l.trimEpochs(v.logStart)
+	if v.logStart == v.localStart() { // otherwise the earlier epochs may be evidence of a loss
+		l.epochs.trim(v.logStart)
 	}
-	if err := ld.finishProducers(l.inferred.Load().stored(v.logStart), end); err != nil {
+	if err := ld.finishProducers(v.logStart, end); err != nil {
 		return err
 	}
-	l.mu.jitterMs = l.dice()
-	l.updateUnstableLocked()
+	l.local.drawJitterLocked()
+	l.extent.recorder = ld.o.Extents
 	l.publishLocked()
-	l.extent.recorder = ld.o.Extents // only now: the extent counts missing segments, which takes a published view
-	l.recordExtentLocked()
-	l.wakeTickLocked()
 	return nil
 }
 
 // finishProducers brings the producer state to the log end. A clean close
 // leaves a snapshot there; if that is missing, the log may still have producers.
 func (ld *loader) finishProducers(logStart, end int64) error {
-	l, v := ld.l, &ld.l.mu.view
-	if err := l.removeInnerSnapshotsLocked(v.segments); err != nil {
+	l, v := ld.l, &ld.l.draft
+	if err := l.producers.removeInnerSnapshotsLocked(v.segments); err != nil {
 		return err
 	}
 	if ld.resumed {
 		return nil
 	}
-	return l.restoreProducersLocked(v.segments, logStart, ld.producersAt, end)
+	return l.producers.restoreLocked(v.segments, logStart, ld.producersAt, end)
 }

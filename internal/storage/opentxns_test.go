@@ -12,10 +12,10 @@ func TestMirroredTransactionInTheHeadStaysOpen(t *testing.T) {
 	check(t, err)
 	e.stop()
 	o := e.options()
-	o.Config, o.MaybeTiered = topicConfig(), true
+	o.Config = topicConfig()
 	e.log, err = Open(o)
 	check(t, err)
-	e.log.SetMirroredEnd(math.MaxInt64) // while the log takes its first segment for its start
+	e.log.SetMirroredEnd(math.MaxInt64) // before Start
 	if e.attach(); e.log.LastStable() != 1 {
 		t.Fatalf("with its record in remote storage: %+v", e.log.Offsets())
 	}

@@ -16,8 +16,8 @@ import (
 	"weir/internal/storage/segment"
 )
 
-// Dice is the randomness a log needs: the jitter of segment.ms.
-type Dice interface {
+// Rand is the randomness a log needs: the jitter of segment.ms.
+type Rand interface {
 	Int64N(n int64) int64
 }
 
@@ -27,50 +27,15 @@ type Options struct {
 	Dir       string // the log's directory; created when missing
 	Topic     string
 	Partition int32
-	TopicID   uuid.UUID // Zero when unknown; else stored in, or compared with, partition.metadata
-	Config    *config.Topic
-	Batches   *batch.Pool // bounds decompression; may be nil
-
-	// Checkpointed by storage/dirs; 0 when the checkpoint has no entry.
-	RecoveryPoint int64
-	LogStart      int64
-	// LogStartCopy is the log start in the checksummed copy of its checkpoint; 0 when unknown.
-	LogStartCopy int64
-	// Unlisted means that the recovery point checkpoint has no entry for the log, which may have been copied here with gaps
-	// that compaction left.
-	Unlisted bool
-	// RanUnderWeir means that the directory holds the hints of a running Weir. Weir stores the recovery point before it
-	// compacts, and a follower keeps gaps within its segments, so compaction cannot explain a gap above that point.
-	RanUnderWeir bool
-	// CheckpointLost means that the recovery point checkpoint is missing or unreadable. Any segment may then have been
-	// flushed or compacted, so recovery cuts only the last one.
-	CheckpointLost bool
-	// MaybeTiered means that the topic's configuration is not known yet; see ConfirmLocal.
-	MaybeTiered bool
-	// Cleaned is the cleaner's checkpoint: below it offsets may be missing
-	// between segments.
-	Cleaned int64
-	// HighWatermark is the checkpointed one, as evidence for recovery. Open does not apply it.
-	HighWatermark int64
-	// Committed are the last leader epochs below HighWatermark; nil when unknown.
-	Committed []audit.Epoch
-	// Recorded returns the extent that a killed process recorded for this log, given its topic id. May be nil.
-	Recorded func(topic uuid.UUID) Extent
-	// Inventory is that of the clean shutdown before, nil when unknown.
-	Inventory *Inventory
-	// Listing is the last one before a crash, zero when unknown.
-	Listing Listing
-	// HadCleanShutdown: the directory's clean-shutdown marker was there, so
-	// nothing needs recovery.
-	HadCleanShutdown bool
-	// Intact: no write of the process that had the log before has been lost (vfs.FS.Session), so that after an unclean stop
-	// only its last one may be torn. It makes recovery faster and changes nothing else.
-	Intact bool
+	TopicID   uuid.UUID     // Zero when unknown; else stored in, or compared with, partition.metadata
+	Config    *config.Topic // for recovery, and until Start; may be the defaults
+	Batches   *batch.Pool   // bounds decompression; may be nil
+	Evidence  Evidence
 
 	// DeletionTime is the time by which producers expire while their state is loaded; nil: that of Clock.
 	DeletionTime func() time.Time
 	Clock        clock.Clock
-	Rand         Dice // nil: no jitter
+	Rand         Rand // nil: no jitter
 	Logger       *slog.Logger
 	Producer     producer.Config
 	Files        *FileLimiter // open files shared by all logs; nil: files stay open until CloseIdle
@@ -93,6 +58,43 @@ type Options struct {
 
 	// Progress is told during recovery, from the goroutine that opens.
 	Progress func(Progress)
+}
+
+// Evidence is what is known of a log's past from outside its directory. Recovery and the audit rely on it.
+type Evidence struct {
+	// Checkpointed by storage/dirs; 0 when the checkpoint has no entry.
+	RecoveryPoint int64
+	LogStart      int64
+	// LogStartCopy is the log start in the checksummed copy of its checkpoint; 0 when unknown.
+	LogStartCopy int64
+	// Unlisted means that the recovery point checkpoint has no entry for the log, which may have been copied here with gaps
+	// that compaction left.
+	Unlisted bool
+	// RanUnderWeir means that the directory holds the hints of a running Weir. Weir stores the recovery point before it
+	// compacts, and a follower keeps gaps within its segments, so compaction cannot explain a gap above that point.
+	RanUnderWeir bool
+	// CheckpointLost means that the recovery point checkpoint is missing or unreadable. Any segment may then have been
+	// flushed or compacted, so recovery cuts only the last one.
+	CheckpointLost bool
+	// Cleaned is the cleaner's checkpoint: below it offsets may be missing
+	// between segments.
+	Cleaned int64
+	// HighWatermark is the checkpointed one, as evidence for recovery. Open does not apply it.
+	HighWatermark int64
+	// Committed are the last leader epochs below HighWatermark; nil when unknown.
+	Committed []audit.Epoch
+	// Recorded returns the extent that a killed process recorded for this log, given its topic id. May be nil.
+	Recorded func(topic uuid.UUID) Extent
+	// Inventory is that of the clean shutdown before, nil when unknown.
+	Inventory *Inventory
+	// Listing is the last one before a crash, zero when unknown.
+	Listing Listing
+	// HadCleanShutdown: the directory's clean-shutdown marker was there, so
+	// nothing needs recovery.
+	HadCleanShutdown bool
+	// Intact: no write of the process that had the log before has been lost (vfs.FS.Session), so that after an unclean stop
+	// only its last one may be torn. It makes recovery faster and changes nothing else.
+	Intact bool
 }
 
 // Progress is a step of recovery.
@@ -199,10 +201,4 @@ type ProducerState struct {
 	LastTimestamp    int64
 	CoordinatorEpoch int32
 	TxnStartOffset   int64 // -1 when no transaction is open
-}
-
-// PendingDelete is a set of renamed files that may be removed from Due on.
-type PendingDelete struct {
-	Due   time.Time
-	Paths []string
 }

@@ -33,7 +33,7 @@ func (c *Compaction) NewPass(from int64, pace func(bytes int) error) (*Pass, err
 			return nil, err
 		}
 	}
-	p.txns = txnScan{from: p.from, next: p.from, deleted: c.l.deletedMirroredEnd(c.view)}
+	p.txns = txnScan{from: p.from, next: p.from, deleted: c.l.producers.deletedMirroredEnd(c.view)}
 	return p, nil
 }
 
@@ -41,7 +41,7 @@ type visitor = func(segment.Entry) error
 
 // drive runs a walk from an offset on. It returns the errors of pace and visit unchanged, and the walk's as Compaction.Error does.
 func (p *Pass) drive(from int64, run func(*walk, visitor) error, visit func(*walk, segment.Entry) error) error {
-	w, err := p.c.l.walkFrom(p.c.view, from)
+	w, err := p.c.l.local.walkFrom(p.c.view, from)
 	var own error
 	w.skipped = func(next int64) {
 		if next > from {
@@ -102,7 +102,7 @@ func (p *Pass) follow(w *walk, e segment.Entry) error {
 
 func (p *Pass) check() error {
 	v, from := p.c.view, p.txns.from
-	return p.c.Error(v.segments[v.floor(from)], from, p.c.l.checkAborted(v, &p.txns))
+	return p.c.Error(v.segments[v.floor(from)], from, p.c.l.local.checkAborted(v, &p.txns))
 }
 
 // Confirm returns an error unless the markers agree with Compaction.Aborted about every batch that was visited. It reads

@@ -18,12 +18,12 @@ func TestCountOfProducerIDsDoesNotDrift(t *testing.T) {
 		e.reopen(true)
 		var pending int
 		for id := int64(1); id <= 200; id++ {
-			admitted := e.log.AdmitProducer(func() limit.Client { return limit.Client{Address: fmt.Sprint(id % 3)} }, id-1, 0, 0) == nil
+			admitted := e.log.Producers().Admit(func() limit.Client { return limit.Client{Address: fmt.Sprint(id % 3)} }, id-1, 0, 0) == nil
 			var err error
 			switch k := random.IntN(40); {
 			case k == 0:
 				e.clock.Advance(time.Second)
-				e.log.ExpireProducers(e.clock.Now(), 1)
+				e.log.Producers().Expire(e.clock.Now(), 1)
 				if pending = 0; pool.Lent() != 0 {
 					t.Fatalf("seed %d: %d is lent to expired producers", seed, pool.Lent())
 				}
@@ -41,11 +41,11 @@ func TestCountOfProducerIDsDoesNotDrift(t *testing.T) {
 			case !admitted:
 			case k < 15:
 				pending++
-				_, err = e.log.StartVerification(id-1, 0, 0, false)
+				_, err = e.log.Producers().StartVerification(id-1, 0, 0, false)
 			default:
 				e.append(spec{id: id})
 			}
-			if want := int64(e.log.ProducerCount() + pending); err != nil || pool.Used() != want {
+			if want := int64(e.log.Producers().Count() + pending); err != nil || pool.Used() != want {
 				t.Fatalf("seed %d, step %d: counted %d of %d, %v", seed, id, pool.Used(), want, err)
 			}
 		}
@@ -76,7 +76,7 @@ func TestAKnownProducerIsAdmittedWithoutNamingItsClient(t *testing.T) {
 	e.append(spec{id: 1})
 	for id, want := range []bool{false, true} { // the batch's producer id is 0
 		named := false
-		err := e.log.AdmitProducer(func() limit.Client { named = true; return limit.Client{} }, int64(id), 0, 1)
+		err := e.log.Producers().Admit(func() limit.Client { named = true; return limit.Client{} }, int64(id), 0, 1)
 		if err != nil || named != want {
 			t.Errorf("producer %d: named %v, %v", id, named, err)
 		}

@@ -68,9 +68,9 @@ func (s *producerScript) check(err error) {
 func (s *producerScript) load(after string) {
 	o := s.options()
 	o.Buffers = s.buffers
-	o.HadCleanShutdown = after == "close"
-	o.Intact = after == "kill"
-	l, err := Open(o)
+	o.Evidence.HadCleanShutdown = after == "close"
+	o.Evidence.Intact = after == "kill"
+	l, err := openLocal(o)
 	s.check(err)
 	s.log = l
 	s.guards = []producer.Guard{producer.NoGuard}
@@ -107,7 +107,7 @@ func (s *producerScript) run(command string) string {
 		defer s.faults.Set()
 		return s.run(inner)
 	case "expire":
-		return strconv.Itoa(s.log.ExpireProducers(s.clock.Now(), ms))
+		return strconv.Itoa(s.log.Producers().Expire(s.clock.Now(), ms))
 	case "advance":
 		s.clock.Advance(time.Duration(ms) * time.Millisecond)
 	case "hw":
@@ -146,13 +146,13 @@ func (s *producerScript) query(verb, command string) string {
 	case "unstable":
 		return fmt.Sprint(s.log.FirstUnstable())
 	case "late":
-		return fmt.Sprint(s.log.HasLateTransaction(s.clock.Now().UnixMilli()))
+		return fmt.Sprint(s.log.Producers().HasLateTransaction(s.clock.Now().UnixMilli()))
 	case "bytes":
 		b, err := vfs.ReadFile(s.fs, fmt.Sprintf("%s/%020d.snapshot", testDir, s.arg(command, "at")))
 		s.check(err)
 		return fmt.Sprintf("%x", b)
 	case "producers":
-		for _, p := range s.log.ActiveProducers() {
+		for _, p := range s.log.Producers().Active() {
 			rows = append(rows, fmt.Sprintf("p=%d e=%d seq=%d c=%d txn=%d",
 				p.ProducerID, p.ProducerEpoch, p.LastSequence, p.CoordinatorEpoch, p.TxnStartOffset))
 		}
@@ -179,7 +179,7 @@ func (s *producerScript) query(verb, command string) string {
 }
 
 func (s *producerScript) verify(command string) string {
-	g, err := s.log.StartVerification(
+	g, err := s.log.Producers().StartVerification(
 		s.arg(command, "p"), int32(s.arg(command, "seq")), int16(s.arg(command, "e")), s.arg(command, "tv") == 2)
 	if err != nil {
 		return producerOutcome(err)

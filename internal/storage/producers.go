@@ -1,74 +1,53 @@
 package storage
 
 import (
+	"sync/atomic"
 	"time"
 
 	"weir/internal/base/limit"
 	"weir/internal/storage/producer"
-	"weir/internal/storage/segment"
 )
 
-// AbortedTransactions lists the aborted transactions that overlap offsets
-// from (inclusive) to upTo (exclusive), by their markers' order, for a
-// read-committed fetch. Takes no lock.
-func (l *Log) AbortedTransactions(from, upTo int64) ([]AbortedTxn, error) {
-	return onView(l, func(v *view) ([]AbortedTxn, error) { return l.abortedIn(v, from, upTo) })
+// Producers owns the producer state of a log and its snapshot files. It rebuilds the state from them and the segments (restore.go).
+type Producers struct {
+	*shared
+	health  *Health
+	flusher *flusher
+	local   *Local
+
+	pool         *limit.Pool      // may be nil
+	deletionTime func() time.Time // may be nil
+	onBaseLost   func()           // called with mu held
+
+	// Written under mu.
+	state       *producer.State
+	snapshots   snapshotFiles
+	mirroredEnd atomic.Int64 // see Log.SetMirroredEnd
+	baseLost    atomic.Bool  // see snapshotat.go
 }
 
-// AbortedInRead is AbortedTransactions for only the batches that a Read(from, …, upTo) returned.
-func (l *Log) AbortedInRead(r ReadResult, from, upTo int64) ([]AbortedTxn, error) {
-	return onView(l, func(v *view) ([]AbortedTxn, error) {
-		if r.verifiedEnd > 0 { // entries beyond it were not compared with the markers
-			return l.abortedIn(v, from, min(upTo, r.verifiedEnd))
-		}
-		// If compaction or retention has replaced the segment, its positions mean nothing: keep the wider bound.
-		if i := v.floor(r.SegmentBase); v.segments[i] == r.segment {
-			if some, err := anyAborted(v.segments[i:]); err != nil || !some {
-				return nil, diskError(l.Dir(), "read", err)
-			}
-			end, err := r.segment.OffsetAfter(r.Position + r.Size)
-			if err != nil {
-				return nil, l.readError(r.segment, from, err)
-			}
-			upTo = min(upTo, end)
-		}
-		return l.abortedIn(v, from, upTo)
-	})
-}
-
-// anyAborted spares a log without aborted transactions the index lookup.
-func anyAborted(segments []*segment.Segment) (bool, error) {
-	for _, s := range segments {
-		if some, err := s.HasAborted(); some || err != nil {
-			return some, err
-		}
+// advanceLocked applies the offsets of a view that is about to be published, and returns its first unstable offset, or -1.
+func (ps *Producers) advanceLocked(v *view) int64 {
+	ps.state.Release(v.hw)
+	ps.state.EndBelow(ps.deletedMirroredEnd(v))
+	if offset, ok := ps.state.FirstUnstable(); ok {
+		return max(offset, v.logStart)
 	}
-	return false, nil
+	return -1
 }
 
-func (l *Log) abortedIn(v *view, from, upTo int64) ([]AbortedTxn, error) {
-	var out []AbortedTxn
-	for _, seg := range v.segments[v.floor(from):] {
-		txns, complete, err := seg.Aborted(from, upTo)
-		if err != nil {
-			return nil, l.readError(seg, from, err)
-		}
-		for _, t := range txns {
-			out = append(out, AbortedTxn{ProducerID: t.ProducerID, FirstOffset: t.FirstOffset})
-		}
-		if complete {
-			break
-		}
-	}
-	return out, nil
+// loadLocked replaces the state with the one at an offset.
+func (ps *Producers) loadLocked(producers []*producer.Producer, offset int64) {
+	ps.state.Load(producers, ps.expiryMs(0))
+	ps.snapshots.loaded = offset
 }
 
-// ActiveProducers lists the known producers in producer id order.
-func (l *Log) ActiveProducers() []ProducerState {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	out := make([]ProducerState, 0, l.mu.producers.Len())
-	for _, p := range l.mu.producers.Sorted() {
+// Active lists the known producers in producer id order.
+func (ps *Producers) Active() []ProducerState {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	out := make([]ProducerState, 0, ps.state.Len())
+	for _, p := range ps.state.Sorted() {
 		last, _ := p.Last()
 		out = append(out, ProducerState{
 			ProducerID: p.ID, ProducerEpoch: int32(p.Epoch), LastSequence: last.LastSequence, LastTimestamp: p.TimestampMs,
@@ -78,47 +57,77 @@ func (l *Log) ActiveProducers() []ProducerState {
 	return out
 }
 
-// ProducerCount is the number of known producer ids.
-func (l *Log) ProducerCount() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.mu.producers.Len()
+// Count is the number of known producer ids.
+func (ps *Producers) Count() int {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	return ps.state.Len()
 }
 
 // HasLateTransaction reports a transaction that has been open for longer than
 // transaction.max.timeout.ms and five minutes.
-func (l *Log) HasLateTransaction(nowMs int64) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.mu.producers.HasLateTransaction(nowMs)
+func (ps *Producers) HasLateTransaction(nowMs int64) bool {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	return ps.state.HasLateTransaction(nowMs)
 }
 
-// AdmitProducer decides whether a client may append a batch of a producer, or start its verification; see producer.State.Admit.
+// Admit decides whether a client may append a batch of a producer, or start its verification; see producer.State.Admit.
 // It takes no lock until the node's limit has been reached.
-func (l *Log) AdmitProducer(client func() limit.Client, id int64, epoch int16, sequence int32) error {
-	if !l.producerIDs.HasFilled() {
+func (ps *Producers) Admit(client func() limit.Client, id int64, epoch int16, sequence int32) error {
+	if !ps.pool.HasFilled() {
 		return nil
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.mu.producers.Admit(client, id, epoch, sequence)
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	return ps.state.Admit(client, id, epoch, sequence)
 }
 
 // StartVerification begins the verification of a transactional batch and
 // returns the guard that its append presents; NoGuard when the transaction is
 // open here already. ErrInvalidEpoch: the producer was fenced.
-func (l *Log) StartVerification(id int64, sequence int32, epoch int16, epochBump bool) (producer.Guard, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.mu.producers.Verify(id, sequence, epoch, epochBump, l.nowMs())
+func (ps *Producers) StartVerification(id int64, sequence int32, epoch int16, epochBump bool) (producer.Guard, error) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	return ps.state.Verify(id, sequence, epoch, epochBump, ps.clock.Now().UnixMilli())
 }
 
-// ExpireProducers forgets producers that have been silent for afterMs
+// Expire forgets producers that have been silent for afterMs
 // (producer.id.expiration.ms, which may have changed since the log was opened)
 // and returns how many. The owner calls it every
 // producer.id.expiration.check.interval.ms.
-func (l *Log) ExpireProducers(now time.Time, afterMs int64) int {
+func (ps *Producers) Expire(now time.Time, afterMs int64) int {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	return ps.state.Expire(now.UnixMilli(), afterMs)
+}
+
+// Get returns what the log knows of a producer id.
+func (ps *Producers) Get(id int64) (producer.Producer, bool) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	return ps.state.Get(id)
+}
+
+// OpenTransactions lists the producers whose transaction has no marker in the log, the oldest first. It fails while damage
+// hides batches from the producer state.
+func (ps *Producers) OpenTransactions() ([]producer.Producer, error) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	return ps.state.Open()
+}
+
+// SetMirroredEnd says that the records below an offset are copies from another cluster. A transaction among them ends when its
+// last record is deleted. No coordinator is bound to write its marker, and the leader cannot be relied on for that, because
+// a replica that restarts or joins after the deletion does not know the transaction.
+func (l *Log) SetMirroredEnd(offset int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.mu.producers.Expire(now.UnixMilli(), afterMs)
+	l.producers.mirroredEnd.Store(offset)
+	if v := &l.draft; v.unstable >= 0 && v.gone == nil {
+		l.publishLocked()
+	}
 }
+
+// deletedMirroredEnd returns the offset below which records are mirrored and deleted.
+func (ps *Producers) deletedMirroredEnd(v *view) int64 { return min(ps.mirroredEnd.Load(), v.logStart) }

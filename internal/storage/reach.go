@@ -13,23 +13,18 @@ import (
 
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/batch"
+	"weir/internal/protocol/logend"
 	"weir/internal/storage/segment"
 )
 
-// Reach is an upper bound on the end of a damaged log.
-type Reach struct {
-	Epoch  int32 // the last leader epoch; -1 without an intact batch
-	Offset int64
-}
-
-// MeasureReach reads the newest segments of a log that is not in use, past any damage. It changes nothing, and returns an error
-// if the files do not show where the log ends.
-func MeasureReach(fsys vfs.FS, dir string) (Reach, error) {
+// MeasureReach returns an upper bound on the end of a log that is not in use. It reads the newest segments, past any damage, and
+// changes nothing. It fails if the files do not show where the log ends.
+func MeasureReach(fsys vfs.FS, dir string) (logend.End, error) {
 	files, err := fsys.ReadDir(dir)
 	if err != nil {
-		return Reach{}, err
+		return logend.End{}, err
 	}
-	reach := Reach{Epoch: -1}
+	reach := logend.End{Epoch: -1}
 	for _, file := range slices.Backward(files) {
 		base, ext, suffix, ok := segment.ParseName(file.Name())
 		if !ok || ext != segment.ExtLog || suffix != "" && suffix != segment.SuffixSwap {
@@ -37,18 +32,18 @@ func MeasureReach(fsys vfs.FS, dir string) (Reach, error) {
 		}
 		info, err := file.Info()
 		if err != nil {
-			return Reach{}, err
+			return logend.End{}, err
 		}
 		path := filepath.Join(dir, file.Name())
 		f, err := fsys.Open(path, os.O_RDONLY, 0)
 		if err != nil {
-			return Reach{}, err
+			return logend.End{}, err
 		}
-		own := Reach{Epoch: -1, Offset: base}
+		own := endBound{Epoch: -1, Offset: base}
 		if err := errors.Join(own.addSegment(f, info.Size()), f.Close()); err != nil {
-			return Reach{}, fmt.Errorf("%s: %w", path, err)
+			return logend.End{}, fmt.Errorf("%s: %w", path, err)
 		}
-		reach = Reach{max(reach.Epoch, own.Epoch), max(reach.Offset, own.Offset)}
+		reach = logend.End{Epoch: max(reach.Epoch, own.Epoch), Offset: max(reach.Offset, own.Offset)}
 		if own.Epoch >= 0 && suffix == "" {
 			break
 		}
@@ -56,7 +51,10 @@ func MeasureReach(fsys vfs.FS, dir string) (Reach, error) {
 	return reach, nil
 }
 
-func (r *Reach) addSegment(f io.ReaderAt, size int64) error {
+// endBound is an upper bound on the end of a damaged segment.
+type endBound logend.End
+
+func (r *endBound) addSegment(f io.ReaderAt, size int64) error {
 	for pos := int64(0); ; {
 		end, err := r.addIntact(f, pos, size)
 		if err != nil || size-end < batch.HeaderLen {
@@ -72,7 +70,7 @@ func (r *Reach) addSegment(f io.ReaderAt, size int64) error {
 }
 
 // addIntact takes the batches from pos on, and returns the position after the last intact one.
-func (r *Reach) addIntact(f io.ReaderAt, pos, size int64) (int64, error) {
+func (r *endBound) addIntact(f io.ReaderAt, pos, size int64) (int64, error) {
 	const bufferBytes = 64 << 10
 	in, buf := bufio.NewReaderSize(io.NewSectionReader(f, pos, size-pos), bufferBytes), make([]byte, bufferBytes)
 	header, sum := make(batch.Batch, batch.HeaderLen), crc32.New(crc32.MakeTable(crc32.Castagnoli))
@@ -98,7 +96,7 @@ func (r *Reach) addIntact(f io.ReaderAt, pos, size int64) (int64, error) {
 }
 
 // addDamagedEnd takes the rest of a file, which has no intact batch.
-func (r *Reach) addDamagedEnd(f io.ReaderAt, pos, size int64) error {
+func (r *endBound) addDamagedEnd(f io.ReaderAt, pos, size int64) error {
 	var raw [batch.HeaderLen]byte
 	if n, err := f.ReadAt(raw[:], pos); n < len(raw) {
 		return err

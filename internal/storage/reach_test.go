@@ -8,6 +8,7 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/protocol/batch"
+	"weir/internal/protocol/logend"
 	"weir/internal/storage/segment"
 )
 
@@ -25,19 +26,19 @@ func TestReachOfADamagedLog(t *testing.T) {
 	const inMagic, inRecords = 16, batch.HeaderLen + 2
 	for name, c := range map[string]struct {
 		last [][]byte
-		want Reach // zero: unknown
+		want logend.End // zero: unknown
 	}{
-		"empty last segment":  {nil, Reach{1, 2}},
-		"damaged records":     {[][]byte{flip(pair(2, 1), inRecords), pair(4, 3)}, Reach{3, 6}},
-		"damaged length":      {[][]byte{flip(pair(2, 1), headerLength), pair(4, 3)}, Reach{3, 6}},
-		"lowered header":      {[][]byte{pair(2, 3), pair(0, 2)}, Reach{3, 6}},
-		"damaged last batch":  {[][]byte{pair(2, 1), flip(pair(4, 3), inRecords)}, Reach{3, 5}},
-		"damaged last magic":  {[][]byte{pair(2, 1), flip(pair(4, 3), inMagic)}, Reach{3, 5}},
-		"lowered last length": {[][]byte{pair(2, 1), flip(pair(4, 3), headerLength+3)}, Reach{3, 5}},
-		"preallocated":        {[][]byte{pair(2, 1), make([]byte, 500)}, Reach{1, 4}},
-		"records after zeros": {[][]byte{make([]byte, 500), pair(8, 2)}, Reach{2, 10}},
-		"two damaged batches": {[][]byte{flip(pair(2, 1), inRecords), flip(pair(4, 1), inRecords)}, Reach{}},
-		"another format":      {[][]byte{bytes.Repeat([]byte{1}, 500)}, Reach{}},
+		"empty last segment":  {nil, logend.End{1, 2}},
+		"damaged records":     {[][]byte{flip(pair(2, 1), inRecords), pair(4, 3)}, logend.End{3, 6}},
+		"damaged length":      {[][]byte{flip(pair(2, 1), headerLength), pair(4, 3)}, logend.End{3, 6}},
+		"lowered header":      {[][]byte{pair(2, 3), pair(0, 2)}, logend.End{3, 6}},
+		"damaged last batch":  {[][]byte{pair(2, 1), flip(pair(4, 3), inRecords)}, logend.End{3, 5}},
+		"damaged last magic":  {[][]byte{pair(2, 1), flip(pair(4, 3), inMagic)}, logend.End{3, 5}},
+		"lowered last length": {[][]byte{pair(2, 1), flip(pair(4, 3), headerLength+3)}, logend.End{3, 5}},
+		"preallocated":        {[][]byte{pair(2, 1), make([]byte, 500)}, logend.End{1, 4}},
+		"records after zeros": {[][]byte{make([]byte, 500), pair(8, 2)}, logend.End{2, 10}},
+		"two damaged batches": {[][]byte{flip(pair(2, 1), inRecords), flip(pair(4, 1), inRecords)}, logend.End{}},
+		"another format":      {[][]byte{bytes.Repeat([]byte{1}, 500)}, logend.End{}},
 	} {
 		disk := memfs.New()
 		for base, raw := range map[int64][]byte{0: pair(0, 1), 2: slices.Concat(c.last...)} {
@@ -45,7 +46,7 @@ func TestReachOfADamagedLog(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if got, err := MeasureReach(disk, "/"); got != c.want || (err != nil) != (c.want == Reach{}) {
+		if got, err := MeasureReach(disk, "/"); got != c.want || (err != nil) != (c.want == logend.End{}) {
 			t.Errorf("%s: %+v, %v; want %+v", name, got, err, c.want)
 		}
 	}

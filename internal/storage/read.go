@@ -2,6 +2,7 @@ package storage
 
 import (
 	"cmp"
+	"sync/atomic"
 
 	"weir/internal/base/vfs"
 	"weir/internal/storage/segment"
@@ -18,32 +19,29 @@ import (
 // over. A read ends before a damaged batch, and one that begins there gets a
 // *CorruptError. Read takes none of the locks that writers hold.
 func (l *Log) Read(from int64, maxBytes int, upTo int64, minOne bool) (ReadResult, error) {
-	return onView(l, func(v *view) (ReadResult, error) { return l.readView(v, from, maxBytes, upTo, minOne, nil) })
+	return onView(&l.view, func(v *view) (ReadResult, error) { return l.local.readView(v, from, maxBytes, upTo, minOne, nil) })
 }
 
 // onView reads from the latest view. Retention, a truncation or the log's end
 // may take away files meanwhile: then there is a newer view, which says how
 // things are now.
-func onView[T any](l *Log, read func(v *view) (T, error)) (T, error) {
+func onView[T any](latest *atomic.Pointer[view], read func(v *view) (T, error)) (T, error) {
 	for {
-		v := l.view.Load()
+		v := latest.Load()
 		if v.gone != nil {
 			var none T
 			return none, v.gone
 		}
 		r, err := read(v)
-		if err == nil || l.view.Load() == v {
+		if err == nil || latest.Load() == v {
 			return r, err
 		}
 	}
 }
 
-func (l *Log) readView(v *view, from int64, maxBytes int, upTo int64, minOne bool, walk *batchWalk) (ReadResult, error) {
-	if from < v.logStart || from > v.logEnd {
-		return ReadResult{}, &OutOfRangeError{Name: l.name, Offset: from, Start: v.logStart, End: v.logEnd}
-	}
-	if from < v.localStart() {
-		return ReadResult{}, &MovedError{Name: l.name, Offset: from, LocalStart: v.localStart()}
+func (ls *Local) readView(v *view, from int64, maxBytes int, upTo int64, minOne bool, walk *batchWalk) (ReadResult, error) {
+	if from < v.localStart() || from > v.logEnd {
+		return ReadResult{}, v.rangeError(ls.name, from)
 	}
 	empty := ReadResult{FirstBatchOffset: from}
 	upTo = min(upTo, v.logEnd)
@@ -52,29 +50,29 @@ func (l *Log) readView(v *view, from int64, maxBytes int, upTo int64, minOne boo
 	}
 	for i := v.floor(from); i < len(v.segments); i++ {
 		seg := v.segments[i]
-		limit, err := l.limit(v, i, upTo)
+		limit, err := ls.limit(v, i, upTo)
 		if err != nil {
 			return ReadResult{}, err
 		}
 		if limit, err = walk.shorten(seg, limit); err != nil {
-			return ReadResult{}, l.readError(seg, from, err)
+			return ReadResult{}, ls.health.readError(seg, from, err)
 		}
 		r, found, err := seg.Read(from, int64(max(maxBytes, 0)), limit, minOne)
 		if err != nil {
-			return ReadResult{}, l.readError(seg, from, err)
+			return ReadResult{}, ls.health.readError(seg, from, err)
 		}
 		if !found {
 			r.Region.Release()
-			if err := cmp.Or(l.verifySkipped(v, i, from, v.end(i)), l.checkEnd(v, i)); err != nil {
-				return ReadResult{}, l.readError(seg, from, err)
+			if err := cmp.Or(ls.verifySkipped(v, i, from, v.end(i)), ls.checkEnd(v, i)); err != nil {
+				return ReadResult{}, ls.health.readError(seg, from, err)
 			}
 			continue
 		}
 		if r.Region.N == 0 {
 			r.Region.Release()
 			if r.First.Pos >= limit { // damaged offsets can make a batch seem to reach upTo, and its readers wait
-				if err := l.verifySkipped(v, i, from, r.First.Pos); err != nil {
-					return ReadResult{}, l.readError(seg, from, err)
+				if err := ls.verifySkipped(v, i, from, r.First.Pos); err != nil {
+					return ReadResult{}, ls.health.readError(seg, from, err)
 				}
 			}
 			empty.SegmentBase, empty.Position = seg.BaseOffset(), r.First.Pos
@@ -83,9 +81,9 @@ func (l *Log) readView(v *view, from int64, maxBytes int, upTo int64, minOne boo
 			return empty, nil
 		}
 		var verified int64
-		if r.Region.N, verified, err = l.verifyRead(v, i, from, r, walk); err != nil {
+		if r.Region.N, verified, err = ls.verifyRead(v, i, from, r, walk); err != nil {
 			r.Region.Release()
-			return ReadResult{}, l.readError(seg, from, err)
+			return ReadResult{}, ls.health.readError(seg, from, err)
 		}
 		return ReadResult{
 			Regions: []vfs.Region{r.Region}, FirstBatchOffset: r.First.BaseOffset, Size: r.Region.N,
@@ -99,14 +97,14 @@ func (l *Log) readView(v *view, from int64, maxBytes int, upTo int64, minOne boo
 
 // limit is the position in segment i at which reading must end so that nothing
 // at upTo or above is read.
-func (l *Log) limit(v *view, i int, upTo int64) (int64, error) {
+func (ls *Local) limit(v *view, i int, upTo int64) (int64, error) {
 	end := v.end(i)
 	if upTo >= v.logEnd || i+1 < len(v.segments) && upTo >= v.segments[i+1].BaseOffset() {
 		return end, nil
 	}
 	p, found, err := v.segments[i].Position(upTo)
 	if err != nil {
-		return 0, l.readError(v.segments[i], upTo, err)
+		return 0, ls.health.readError(v.segments[i], upTo, err)
 	}
 	if found {
 		end = min(end, p.Pos)
@@ -114,6 +112,57 @@ func (l *Log) limit(v *view, i int, upTo int64) (int64, error) {
 	return end, nil
 }
 
-func (l *Log) readError(seg *segment.Segment, offset int64, err error) error {
-	return l.segmentError(l.Dir(), "read", seg, offset, err)
+// AbortedTransactions lists the aborted transactions that overlap offsets
+// from (inclusive) to upTo (exclusive), by their markers' order, for a
+// read-committed fetch. Takes no lock.
+func (ls *Local) AbortedTransactions(from, upTo int64) ([]AbortedTxn, error) {
+	return onView(&ls.view, func(v *view) ([]AbortedTxn, error) { return ls.abortedIn(v, from, upTo) })
+}
+
+// AbortedInRead is AbortedTransactions for only the batches that a Read(from, …, upTo) returned.
+func (ls *Local) AbortedInRead(r ReadResult, from, upTo int64) ([]AbortedTxn, error) {
+	return onView(&ls.view, func(v *view) ([]AbortedTxn, error) {
+		if r.verifiedEnd > 0 { // entries beyond it were not compared with the markers
+			return ls.abortedIn(v, from, min(upTo, r.verifiedEnd))
+		}
+		// If compaction or retention has replaced the segment, its positions mean nothing: keep the wider bound.
+		if i := v.floor(r.SegmentBase); v.segments[i] == r.segment {
+			if some, err := anyAborted(v.segments[i:]); err != nil || !some {
+				return nil, diskError(ls.dir.Path(), "read", err)
+			}
+			end, err := r.segment.OffsetAfter(r.Position + r.Size)
+			if err != nil {
+				return nil, ls.health.readError(r.segment, from, err)
+			}
+			upTo = min(upTo, end)
+		}
+		return ls.abortedIn(v, from, upTo)
+	})
+}
+
+// anyAborted spares a log without aborted transactions the index lookup.
+func anyAborted(segments []*segment.Segment) (bool, error) {
+	for _, s := range segments {
+		if some, err := s.HasAborted(); some || err != nil {
+			return some, err
+		}
+	}
+	return false, nil
+}
+
+func (ls *Local) abortedIn(v *view, from, upTo int64) ([]AbortedTxn, error) {
+	var out []AbortedTxn
+	for _, seg := range v.segments[v.floor(from):] {
+		txns, complete, err := seg.Aborted(from, upTo)
+		if err != nil {
+			return nil, ls.health.readError(seg, from, err)
+		}
+		for _, t := range txns {
+			out = append(out, AbortedTxn{ProducerID: t.ProducerID, FirstOffset: t.FirstOffset})
+		}
+		if complete {
+			break
+		}
+	}
+	return out, nil
 }

@@ -14,7 +14,7 @@ import (
 // whole after an unclean stop; of the others only the indexes are looked at,
 // and made anew when they are broken.
 func (ld *loader) recover() error {
-	if ld.o.Intact && !ld.o.HadCleanShutdown {
+	if ld.past.Intact && !ld.past.HadCleanShutdown {
 		done, err := ld.resume()
 		if done || err != nil {
 			return err
@@ -24,7 +24,7 @@ func (ld *loader) recover() error {
 	failed := make([]bool, len(ld.segments))
 	remaining := len(ld.segments) - unsafe
 	for i, s := range ld.segments[:unsafe] {
-		err := s.SanityCheck(!ld.o.HadCleanShutdown || i == len(ld.segments)-1)
+		err := s.SanityCheck(!ld.past.HadCleanShutdown || i == len(ld.segments)-1)
 		if err == nil && i == len(ld.segments)-1 {
 			err = checkAbortedWithin(s)
 		}
@@ -36,7 +36,7 @@ func (ld *loader) recover() error {
 			continue
 		}
 		if err != nil {
-			return ld.l.segmentError(ld.o.Dir, "open", s, s.BaseOffset(), err)
+			return ld.l.health.segmentError(ld.o.Dir, "open", s, s.BaseOffset(), err)
 		}
 	}
 	for i := 0; i < len(ld.segments); i++ {
@@ -72,11 +72,11 @@ func checkAbortedWithin(s *segment.Segment) error {
 // firstUnsafe is the index of the first segment that an unclean stop may have
 // torn: the one that holds the recovery point.
 func (ld *loader) firstUnsafe() int {
-	if ld.o.HadCleanShutdown || len(ld.segments) == 0 {
+	if ld.past.HadCleanShutdown || len(ld.segments) == 0 {
 		return len(ld.segments)
 	}
 	v := view{segments: ld.segments}
-	return v.floor(ld.o.RecoveryPoint)
+	return v.floor(ld.past.RecoveryPoint)
 }
 
 // recoverSegment makes the indexes of one segment anew and replays its batches
@@ -90,11 +90,11 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 	if err := ld.verify(s, i, unsafe); err != nil {
 		return false, err
 	}
-	restore := l.restoreProducersLocked
+	restore := l.producers.restoreLocked
 	if !unsafe { // its records stay, and so do the later snapshots, which may spare a replay over damage
-		restore = l.revisitProducersLocked
+		restore = l.producers.revisitLocked
 	}
-	if err := restore(ld.segments[:i], ld.o.LogStart, ld.producersAt, base); err != nil {
+	if err := restore(ld.segments[:i], ld.past.LogStart, ld.producersAt, base); err != nil {
 		return false, err
 	}
 	next, last := base, placedBatch{}
@@ -114,7 +114,7 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 			ld.agreeOnEpoch(e.Entry, next)
 		}
 		next = e.LastOffset() + 1
-		return l.replayOne(e.Entry, s)
+		return l.producers.replayOne(e.Entry, s)
 	}
 	size := s.Size()
 	r, err := s.Recover(func(from, to int64) error { return ld.prepareCut(s, last, from, to) }, visit)
@@ -130,10 +130,10 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 		err = syncRebuiltIndexes(s)
 	}
 	if err != nil {
-		return false, l.segmentError(ld.o.Dir, "recover", s, base, err)
+		return false, l.health.segmentError(ld.o.Dir, "recover", s, base, err)
 	}
 	ld.producersAt = r.NextOffset
-	l.snapshotIfRoomLocked(r.NextOffset)
+	l.producers.snapshotIfRoomLocked(r.NextOffset)
 	if r.Cut > 0 {
 		l.logger.Warn("cut the torn end of a segment", "partition", l.name, "segment", base, "bytes", r.Cut, "logEnd", r.NextOffset, "reason", r.Reason)
 		ld.changed = true
@@ -142,7 +142,7 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 		return false, nil
 	}
 	// The process that made the files may have died before it synced their names.
-	l.mu.unsyncedNames = true
+	l.flusher.unsyncedNames = true
 	ld.progress(Progress{Dir: ld.o.Dir, Remaining: remaining - 1, Segment: base, Size: s.Size(), Offset: r.NextOffset, Read: size})
 	return r.Cut > 0 || ld.overlapsNext(i, last) || ld.endsAtGap(i, r.NextOffset), nil
 }
@@ -162,7 +162,7 @@ func syncRebuiltIndexes(s *segment.Segment) error {
 // overlapsNext reports whether the last batch of segment i reaches into the next segment, although the batch before it confirms its
 // offsets. The segments are then from two histories, as when a backup was copied over a log that had been truncated since.
 func (ld *loader) overlapsNext(i int, last placedBatch) bool {
-	if i+1 == len(ld.segments) || ld.o.CheckpointLost || last.base != last.expected || last.end <= ld.segments[i+1].BaseOffset() {
+	if i+1 == len(ld.segments) || ld.past.CheckpointLost || last.base != last.expected || last.end <= ld.segments[i+1].BaseOffset() {
 		return false
 	}
 	ld.l.logger.Warn("two segments hold the same offsets", "partition", ld.l.name, "from", ld.segments[i+1].BaseOffset(), "to", last.end)
@@ -172,38 +172,38 @@ func (ld *loader) overlapsNext(i int, last placedBatch) bool {
 // endsAtGap reports whether the log ends with segment i, whose records end at offset end, because a power cut has taken whole
 // batches from it. Compaction leaves such gaps too, and the topic's own configuration is not known yet when logs are loaded.
 func (ld *loader) endsAtGap(i int, end int64) bool {
-	l, o := ld.l, ld.o
-	if i+1 == len(ld.segments) || o.CheckpointLost {
+	l, past := ld.l, ld.past
+	if i+1 == len(ld.segments) || past.CheckpointLost {
 		return false
 	}
 	next := ld.segments[i+1].BaseOffset()
 	if next <= end || next-ld.segments[i].BaseOffset() > math.MaxInt32 { // too far apart for one segment
 		return false
 	}
-	cleaned := next <= o.Cleaned
+	cleaned := next <= past.Cleaned
 	if !ld.compactionRuledOut() && (cleaned || l.cfg.Load().CleanupCompact || ld.holes) {
 		return false
 	}
 	l.logger.Warn("records are missing between two segments", "partition", l.name, "from", end, "to", next)
 	// The checkpoints contradict each other, or the log may have been compacted elsewhere. The audit reports the gap.
-	if cleaned || o.Unlisted && !ld.neverFlushed {
+	if cleaned || past.Unlisted && !ld.neverFlushed {
 		ld.keptGap = true
 		return false
 	}
 	return true
 }
 
-// compactionRuledOut reports whether compaction cannot have left a gap above the recovery point; see Options.RanUnderWeir.
+// compactionRuledOut reports whether compaction cannot have left a gap above the recovery point; see Evidence.RanUnderWeir.
 // A log whose writes all survived may have one from a truncation into compacted offsets.
 func (ld *loader) compactionRuledOut() bool {
-	return ld.o.RanUnderWeir && !ld.o.Unlisted && !ld.o.Intact
+	return ld.past.RanUnderWeir && !ld.past.Unlisted && !ld.past.Intact
 }
 
 // verify reads, before anything is cut, what must be whole: in a segment below
 // the recovery point everything, in the one that holds it the records below.
 func (ld *loader) verify(s *segment.Segment, i int, unsafe bool) error {
-	below := ld.o.RecoveryPoint
-	if !unsafe || ld.o.CheckpointLost {
+	below := ld.past.RecoveryPoint
+	if !unsafe || ld.past.CheckpointLost {
 		below = s.BaseOffset()
 		if i+1 < len(ld.segments) {
 			below = ld.segments[i+1].BaseOffset()
@@ -219,24 +219,24 @@ func (ld *loader) verify(s *segment.Segment, i int, unsafe bool) error {
 			return nil
 		}
 		if err != nil {
-			return ld.l.segmentError(ld.o.Dir, "recover", s, next, err)
+			return ld.l.health.segmentError(ld.o.Dir, "recover", s, next, err)
 		}
 		if !e.CheckCRC() {
 			err := &segment.CorruptError{File: s.LogPath(), Pos: e.Pos, Reason: "the CRC is wrong"}
-			return ld.l.segmentError(ld.o.Dir, "recover", s, next, err)
+			return ld.l.health.segmentError(ld.o.Dir, "recover", s, next, err)
 		}
 		if !unsafe && (e.LastOffset() < next || e.LastOffset() >= below) {
 			err := &segment.CorruptError{File: s.LogPath(), Pos: e.Pos, Reason: "its offsets are out of order"}
-			return ld.l.segmentError(ld.o.Dir, "recover", s, next, err)
+			return ld.l.health.segmentError(ld.o.Dir, "recover", s, next, err)
 		}
 		next, pos = e.LastOffset()+1, e.Pos+int64(e.Len())
 	}
 	if pos < size && next < below {
 		err := &segment.CorruptError{File: s.LogPath(), Pos: pos, Reason: "the file ends within it"}
-		return ld.l.segmentError(ld.o.Dir, "recover", s, next, err)
+		return ld.l.health.segmentError(ld.o.Dir, "recover", s, next, err)
 	}
 	if !unsafe { // rebuilding the indexes would erase the evidence
-		return ld.l.segmentError(ld.o.Dir, "recover", s, next, s.CheckGap(next, below))
+		return ld.l.health.segmentError(ld.o.Dir, "recover", s, next, s.CheckGap(next, below))
 	}
 	return nil
 }
@@ -279,10 +279,10 @@ func (ld *loader) agreeOnEpoch(e batch.Entry, from int64) {
 	first, known := l.epochs.History().At(b.BaseOffset())
 	last, _ := l.epochs.History().At(b.LastOffset())
 	if !known || first != b.LeaderEpoch() || last != b.LeaderEpoch() {
-		l.cutEpochs(b.BaseOffset())
-		l.noteEpoch(e, from)
-		if b.LeaderEpoch() > l.recoveredEpoch.Epoch {
-			l.recoveredEpoch.Epoch, l.recoveredEpoch.StartOffset = b.LeaderEpoch(), b.BaseOffset()
+		l.epochs.truncate(b.BaseOffset())
+		l.epochs.noteBatch(e, from)
+		if b.LeaderEpoch() > ld.recoveredEpoch.Epoch {
+			ld.recoveredEpoch.Epoch, ld.recoveredEpoch.StartOffset = b.LeaderEpoch(), b.BaseOffset()
 		}
 	}
 }

@@ -143,8 +143,8 @@ func TestWrongOffsetBeforeALostTailIsCut(t *testing.T) {
 		raw[len(raw)/2+7] ^= 1 // 2 becomes 3
 		e.write("00000000000000000000.log", string(raw)+string(make([]byte, torn)))
 		o := e.options()
-		o.HighWatermark = 10
-		l, err := Open(o)
+		o.Evidence.HighWatermark = 10
+		l, err := openLocal(o)
 		check(t, err)
 		if l.LogEnd() != 2 {
 			t.Errorf("with %d torn bytes the log ends at %d", torn, l.LogEnd())
@@ -188,8 +188,8 @@ func TestWrongEpochBeforeALostTailIsCut(t *testing.T) {
 		e.log.Abandon()
 		o := e.options()
 		check(t, vfs.WriteFileAtomic(o.FS, o.Dir+"/"+checkpoint.LeaderEpochFile, []byte(c.epochFile)))
-		o.HighWatermark, o.RanUnderWeir, o.Committed = 10, c.current, []audit.Epoch{{Epoch: c.committed, StartOffset: int64(c.committed)}}
-		l, err := Open(o)
+		o.Evidence.HighWatermark, o.Evidence.RanUnderWeir, o.Evidence.Committed = 10, c.current, []audit.Epoch{{Epoch: c.committed, StartOffset: int64(c.committed)}}
+		l, err := openLocal(o)
 		check(t, err)
 		if last, _ := l.LatestEpoch(); l.LogEnd() != c.end || last != c.last {
 			t.Errorf("with %+v the log ends at %d in epoch %d", c, l.LogEnd(), last)
@@ -221,8 +221,8 @@ func TestWrongEpochIsRebuiltIfTheRecoveryPointIsWrongToo(t *testing.T) {
 	check(t, e.log.Close())
 	e.write("leader-epoch-checkpoint", "0\n1\n1 0\n")
 	o := e.options()
-	o.HadCleanShutdown, o.RecoveryPoint, o.Inventory = true, 0, new(e.log.Inventory())
-	l, err := Open(o)
+	o.Evidence.HadCleanShutdown, o.Evidence.RecoveryPoint, o.Evidence.Inventory = true, 0, new(e.log.Inventory())
+	l, err := openLocal(o)
 	if check(t, err); !slices.Equal(l.Epochs(), []epoch.Entry{{}}) {
 		t.Errorf("epochs %v", l.Epochs())
 	}
@@ -236,8 +236,8 @@ func TestWrongEpochIsRebuiltAfterACleanStopWithoutInventory(t *testing.T) {
 	check(t, e.log.Close())
 	e.write("leader-epoch-checkpoint", "0\n2\n0 0\n9 1\n")
 	o := e.options()
-	o.HadCleanShutdown, o.RecoveryPoint, o.Inventory = true, 2, nil
-	l, err := Open(o)
+	o.Evidence.HadCleanShutdown, o.Evidence.RecoveryPoint, o.Evidence.Inventory = true, 2, nil
+	l, err := openLocal(o)
 	if check(t, err); !slices.Equal(l.Epochs(), []epoch.Entry{{}, {Epoch: 1, StartOffset: 1}}) {
 		t.Errorf("epochs %v", l.Epochs())
 	}
@@ -333,12 +333,12 @@ func TestLogStartBeyondTheEnd(t *testing.T) {
 	e.append(spec{n: 3, leader: 1, id: 1})
 	e.log.Abandon()
 	options := e.options()
-	options.LogStart, options.LogStartCopy = 10, 10
+	options.Evidence.LogStart, options.Evidence.LogStartCopy = 10, 10
 	var err error
-	if e.log, err = Open(options); err != nil {
+	if e.log, err = openLocal(options); err != nil {
 		t.Fatal(err)
 	}
-	if o := e.log.Offsets(); o.LogStart != 10 || o.LogEnd != 10 || len(e.log.Epochs()) != 0 || e.log.ProducerCount() != 0 {
+	if o := e.log.Offsets(); o.LogStart != 10 || o.LogEnd != 10 || len(e.log.Epochs()) != 0 || e.log.Producers().Count() != 0 {
 		t.Fatalf("%+v", o)
 	}
 	if r := e.append(spec{}); r.FirstOffset != 10 {
@@ -372,7 +372,7 @@ func TestBrokenIndexes(t *testing.T) {
 		damage(e, "00000000000000000000.index")
 		e.open()
 		same(t, "offsets", e.offsets(), seq(0, end))
-		if a, err := e.log.AbortedTransactions(0, end); err != nil || len(a) != 1 {
+		if a, err := e.log.Local().AbortedTransactions(0, end); err != nil || len(a) != 1 {
 			t.Errorf("aborted: %+v, %v", a, err)
 		}
 	}
@@ -381,7 +381,7 @@ func TestBrokenIndexes(t *testing.T) {
 // abortOne writes a transaction of one record, which is aborted.
 func abortOne(e *env, seq int32) {
 	e.t.Helper()
-	g, err := e.log.StartVerification(0, seq, 0, false)
+	g, err := e.log.Producers().StartVerification(0, seq, 0, false)
 	if err != nil {
 		e.t.Fatal(err)
 	}
@@ -467,7 +467,7 @@ func TestDamageAfterACleanStop(t *testing.T) {
 	var told strings.Builder
 	o := e.options()
 	o.Logger = slog.New(slog.NewTextHandler(&told, nil))
-	if e.log, err = Open(o); err != nil {
+	if e.log, err = openLocal(o); err != nil {
 		t.Fatal(err)
 	}
 	if e.log.LogEnd() != 3 || e.log.RecoveryPoint() != 2 || !strings.Contains(told.String(), "cut the torn end") {
@@ -499,7 +499,7 @@ func TestTransactionIndexBeyondTheRecordsIsRebuilt(t *testing.T) {
 	}
 	e.open()
 	abortOne(e, 0)
-	if aborted, err := e.log.AbortedTransactions(0, e.log.LogEnd()); err != nil || len(aborted) != 1 {
+	if aborted, err := e.log.Local().AbortedTransactions(0, e.log.LogEnd()); err != nil || len(aborted) != 1 {
 		t.Errorf("aborted: %+v, %v", aborted, err)
 	}
 }

@@ -57,17 +57,17 @@ func (s *Scan) rebuildAborted(ctx context.Context) error {
 		return err
 	}
 	var txns txnScan
-	if txns.open, err = s.l.openInHead(v); err != nil {
+	if txns.open, err = s.l.producers.openAtLocalStart(v); err != nil {
 		return err
 	}
 	s.skipped = func(int64) { clear(txns.open) }
-	earlier := walk{l: s.l, seg: v.segments[0], next: v.segments[0].BaseOffset(), skipped: s.skipped}
+	earlier := walk{local: &s.l.local, seg: v.segments[0], next: v.segments[0].BaseOffset(), skipped: s.skipped}
 	err = earlier.until(v, s.seg.BaseOffset(), func(e segment.Entry) error {
 		txns.add(e.Entry, earlier.seg)
 		txns.ended = txns.ended[:0]
 		return ctx.Err()
 	})
-	if err != nil && !slices.Contains(s.l.Segments(), earlier.seg) {
+	if err != nil && !slices.Contains(s.local.Segments(), earlier.seg) {
 		return ErrChanged
 	}
 	if err != nil {
@@ -81,21 +81,28 @@ func (s *Scan) rebuildAborted(ctx context.Context) error {
 		}
 	}
 	return s.rebuild(ctx, add, func() error {
-		defer s.l.suspects.setTxnIndex(s.seg.BaseOffset(), nil)
+		defer s.l.health.setTxnIndex(s.seg.BaseOffset(), nil)
 		defer s.l.publishLocked() // reads that failed meanwhile start over
 		return s.seg.ReplaceAborted(entries)
 	})
 }
 
-// finishRepairLocked lets what damage has stopped go on.
-func (l *Log) finishRepairLocked() {
-	l.repairs.Add(1)
-	l.mu.aborts++ // a running compaction may have used the damaged bytes
-	l.resumeProducersLocked()
+func (l *Log) resumeProducers() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.producers.resumeLocked(&l.draft) {
+		l.publishLocked()
+	}
 }
 
-// Repairs counts the patches, rebuilt indexes and truncations. Work that has met damage is worth another try when it has risen.
-func (l *Log) Repairs() int64 { return l.repairs.Load() }
+// finishRepairLocked lets what damage has stopped go on.
+func (l *Log) finishRepairLocked() {
+	l.health.repairs.Add(1)
+	l.aborts++ // a running compaction may have used the damaged bytes
+	if l.producers.resumeLocked(&l.draft) {
+		l.publishLocked()
+	}
+}
 
 // takeAborted returns the index entry for the batch that was added last, if that has aborted a transaction. It must be
 // called after every batch.

@@ -39,7 +39,7 @@ func TestRebuiltIndexOfFlushedRecordsSurvivesAPowerCut(t *testing.T) {
 			for seed := range uint64(20) {
 				e.fs = disk.Crash(rng.New(seed))
 				e.open()
-				if aborted, err := e.log.AbortedTransactions(0, e.log.LogEnd()); err != nil || len(aborted) != 1 {
+				if aborted, err := e.log.Local().AbortedTransactions(0, e.log.LogEnd()); err != nil || len(aborted) != 1 {
 					t.Fatalf("seed %d: aborted transactions %v, error %v", seed, aborted, err)
 				}
 				e.log.Abandon()

@@ -37,23 +37,23 @@ func TestReadersMeetARename(t *testing.T) {
 			defer r.Release()
 			return [2]int64{r.FirstBatchOffset, r.Size}, err
 		},
-		"aborted transactions": func(l *Log) (any, error) { return l.AbortedTransactions(0, l.LogEnd()) },
+		"aborted transactions": func(l *Log) (any, error) { return l.Local().AbortedTransactions(0, l.LogEnd()) },
 		"offset by time": func(l *Log) (any, error) {
-			o, ok, err := l.OffsetForTimestamp(start.UnixMilli() + 25)
+			o, ok, err := l.Local().OffsetForTimestamp(start.UnixMilli() + 25)
 			return []any{o, ok}, err
 		},
 		"largest timestamp": func(l *Log) (any, error) {
-			o, ok, err := l.MaxTimestamp()
+			o, ok, err := l.Local().MaxTimestamp()
 			return []any{o, ok}, err
 		},
-		"offsets by age": func(l *Log) (any, error) { return l.OffsetsBefore(start.UnixMilli()+1, 100) },
+		"offsets by age": func(l *Log) (any, error) { return l.Local().OffsetsBefore(start.UnixMilli()+1, 100) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := newEnv(t, func(c *config.Topic) { c.SegmentBytes, c.IndexIntervalBytes = 300, 0 })
 			for i := range 10 {
 				e.append(spec{n: 3, ts: start.UnixMilli() + 3*int64(i)})
 			}
-			g, err := e.log.StartVerification(4, 0, 0, false)
+			g, err := e.log.Producers().StartVerification(4, 0, 0, false)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -123,9 +123,9 @@ func TestReadersMeetADeletion(t *testing.T) {
 		t.Fatal(err)
 	}
 	calls := 0
-	if _, err := onView(e.log, func(v *view) (ReadResult, error) {
+	if _, err := onView(&e.log.view, func(v *view) (ReadResult, error) {
 		if calls++; calls == 1 {
-			return e.log.readView(old, 0, 100, 30, true, nil) // as if the view had been loaded before the deletion
+			return e.log.local.readView(old, 0, 100, 30, true, nil) // as if the view had been loaded before the deletion
 		}
 		return ReadResult{}, nil
 	}); calls != 1 || err == nil {
@@ -137,7 +137,7 @@ func TestReadersMeetADeletion(t *testing.T) {
 			t.Errorf("segment %d opens its files after the log is closed", i)
 		}
 	}
-	if n := e.log.OpenFiles(); n != 0 {
+	if n := e.log.Local().OpenFiles(); n != 0 {
 		t.Errorf("%d files are open after the log is closed", n)
 	}
 	if _, err := e.log.Read(20, 100, 30, true); err != ErrClosed {

@@ -102,7 +102,7 @@ func TestEveryFlippedBitIsRefusedAndRepaired(t *testing.T) {
 						}
 					}
 					d, _ := e.examine(0)
-					if d == nil || !slices.Equal(e.log.TakeSuspects(), []int64{0}) {
+					if d == nil || !slices.Equal(e.log.Health().TakeSuspects(), []int64{0}) {
 						t.Fatalf("bit %d of batch %d is not found", bit%(8*size), damaged)
 					}
 					if again, err := d.scan.Examine(t.Context(), func(*CorruptError) {}); again == nil || again.Offset != d.Offset {
@@ -303,7 +303,7 @@ func TestTimeLookupDoesNotSkipADamagedBatch(t *testing.T) {
 	e := rotting(t, 6, 4096)
 	size := len(e.content(firstFile(segment.ExtLog))) / 6
 	e.flipBit(firstFile(segment.ExtLog), 8*(3*size+42)) // its largest timestamp falls by one
-	if got, _, err := e.log.OffsetForTimestamp(start.UnixMilli() + 3); !errors.As(err, new(*CorruptError)) {
+	if got, _, err := e.log.Local().OffsetForTimestamp(start.UnixMilli() + 3); !errors.As(err, new(*CorruptError)) {
 		t.Errorf("offset %d, error %v", got.Offset, err)
 	}
 }
@@ -321,7 +321,7 @@ func TestBadIndexesAreRebuiltInUse(t *testing.T) {
 	for ext, bit := range map[string]int{segment.ExtIndex: 8 * 15, segment.ExtTimeIndex: 8 * 19, segment.ExtTxnIndex: 8*43 + 6} {
 		for name, harm := range map[string]func(){
 			"flipped": func() { e.flipBit(firstFile(ext), bit) },
-			"removed": func() { check(t, errors.Join(e.log.CloseIdle(), e.fs.Remove(firstFile(ext)))) },
+			"removed": func() { check(t, errors.Join(e.log.Local().CloseIdle(), e.fs.Remove(firstFile(ext)))) },
 		} {
 			want := e.content(firstFile(ext))
 			harm()
@@ -346,7 +346,7 @@ func TestIndexOfATransactionAcrossSegmentsIsRebuilt(t *testing.T) {
 	want := e.content(index)
 	e.reopen(true)
 	e.flipBit(index, 8*9)
-	if _, err := e.fetch(0); !errors.As(err, new(*CorruptError)) || !slices.Equal(e.log.TakeSuspects(), []int64{1}) {
+	if _, err := e.fetch(0); !errors.As(err, new(*CorruptError)) || !slices.Equal(e.log.Health().TakeSuspects(), []int64{1}) {
 		t.Fatalf("an aborted record would pass for committed: %v", err)
 	}
 	e.examine(1)
@@ -379,7 +379,7 @@ func TestEveryFlippedBitOfATransactionIndexLeavesTheLogReadable(t *testing.T) {
 		e.flipBit(firstFile(segment.ExtTxnIndex), bit)
 		for offset := range e.log.LogEnd() {
 			_, first := e.fetch(offset)
-			for _, base := range e.log.TakeSuspects() {
+			for _, base := range e.log.Health().TakeSuspects() {
 				if scan := e.log.NewScan(base); scan != nil {
 					e.examine(base)
 				}
@@ -397,7 +397,7 @@ func TestDamageWithinATransactionFailsOnlyItsOwnReads(t *testing.T) {
 	for name, at := range map[string]int{"value": size - 2, "length": 9} {
 		e := transactional(t, [][]byte{data(0), data(1), data(2), data(3), marker(1, 0, true, 0)})
 		e.flipBit(firstFile(segment.ExtLog), 8*(2*size+at))
-		if r, err := e.log.Read(0, size, e.log.LogEnd(), true); err != nil || !slices.Equal(e.log.TakeSuspects(), []int64{0}) {
+		if r, err := e.log.Read(0, size, e.log.LogEnd(), true); err != nil || !slices.Equal(e.log.Health().TakeSuspects(), []int64{0}) {
 			t.Errorf("%s: the first batch: %v", name, err)
 		} else {
 			r.Release()
@@ -413,13 +413,13 @@ func TestDamageWithinATransactionFailsOnlyItsOwnReads(t *testing.T) {
 
 func TestScanKeepsNoIdleFileOpen(t *testing.T) {
 	e := rotting(t, 6, 1)
-	check(t, e.log.CloseIdle())
+	check(t, e.log.Local().CloseIdle())
 	scan, steps := e.log.NewScan(0), 0
 	for done := false; !done; steps++ {
 		var err error
 		_, done, err = scan.Step(1)
-		if err != nil || e.log.OpenFiles() > 0 {
-			t.Fatalf("step %d: %d open files, error %v", steps, e.log.OpenFiles(), err)
+		if err != nil || e.log.Local().OpenFiles() > 0 {
+			t.Fatalf("step %d: %d open files, error %v", steps, e.log.Local().OpenFiles(), err)
 		}
 	}
 	if steps != 6 {
@@ -430,11 +430,11 @@ func TestScanKeepsNoIdleFileOpen(t *testing.T) {
 func TestScanAcceptsApacheKafkasFiles(t *testing.T) {
 	mem, files := load(t, golden+"clean/txn-0")
 	o := goldenOptions(mem, inTheTimeOf(t, files))
-	o.HadCleanShutdown = true
-	l, err := Open(o)
+	o.Evidence.HadCleanShutdown = true
+	l, err := openLocal(o)
 	check(t, err)
 	e := env{t: t, log: l}
-	for _, seg := range l.Segments() {
+	for _, seg := range l.Local().Segments() {
 		if d, rebuilt := e.examine(seg.BaseOffset()); d != nil || rebuilt != nil {
 			t.Errorf("segment %d: damage %v, rebuilt %v", seg.BaseOffset(), d, rebuilt)
 		}
@@ -447,7 +447,7 @@ func TestScanFindsNoDamageInALogThatChanges(t *testing.T) {
 	var stop atomic.Bool
 	scans.Go(func() {
 		for !stop.Load() {
-			for _, seg := range e.log.Segments() {
+			for _, seg := range e.log.Local().Segments() {
 				scan := e.log.NewScan(seg.BaseOffset())
 				if scan == nil {
 					continue

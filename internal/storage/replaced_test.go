@@ -18,7 +18,7 @@ func openWithRecord(t *testing.T, fsys vfs.FS, dir string) *env {
 	e.log.Abandon()
 	o := e.options()
 	o.FS, o.Dir = fsys, filepath.Join(dir, "t-0")
-	l, err := Open(o)
+	l, err := openLocal(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func TestOpenSegmentRemovedOrReplaced(t *testing.T) {
 			for fsName, fsys := range map[string]vfs.FS{"memory": memfs.New(), "disk": vfs.OS()} {
 				t.Run(changeName+"/"+checkName+"/"+fsName, func(t *testing.T) {
 					e := openWithRecord(t, fsys, t.TempDir())
-					if err := change(fsys, e.log.Segments()[0].LogPath()); err != nil {
+					if err := change(fsys, e.log.Local().Segments()[0].LogPath()); err != nil {
 						t.Fatal(err)
 					}
 					e.append(spec{})
@@ -85,7 +85,7 @@ func TestSegmentDeletedDuringFlushIsNotMissing(t *testing.T) {
 	mem := memfs.New()
 	disk := errfs.Wrap(mem)
 	e := openWithRecord(t, disk, "/data")
-	s, deleted := e.log.Segments()[0], false
+	s, deleted := e.log.Local().Segments()[0], false
 	disk.Set(errfs.Rule{Op: errfs.Sync, Count: 1, Before: func() {
 		deleted = errors.Join(s.Rename(segment.SuffixDeleted), mem.Remove(s.LogPath())) == nil
 	}})

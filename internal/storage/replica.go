@@ -17,16 +17,16 @@ type Replica interface {
 func (l *Log) SetReplica(r Replica) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.mu.replica = r
+	l.replica = r
 }
 
 func (l *Log) currentReplica() Replica {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.mu.replica == nil {
+	if l.replica == nil {
 		return unreplicated{}
 	}
-	return l.mu.replica
+	return l.replica
 }
 
 type unreplicated struct{}

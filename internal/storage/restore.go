@@ -9,34 +9,34 @@ import (
 	"weir/internal/storage/segment"
 )
 
-// restoreProducersLocked takes the producer state from offset at to offset end, and leaves a snapshot there. Damage on the
+// restoreLocked takes the producer state from offset at to offset end, and leaves a snapshot there. Damage on the
 // way is no error: the state stays before it, suspended, until the damage is repaired or deleted.
-func (l *Log) restoreProducersLocked(segs []*segment.Segment, logStart, at, end int64) error {
-	if err := l.removeSnapshotsLocked(func(offset int64) bool { return offset > end }); err != nil {
+func (ps *Producers) restoreLocked(segs []*segment.Segment, logStart, at, end int64) error {
+	if err := ps.removeSnapshotsLocked(func(offset int64) bool { return offset > end }); err != nil {
 		return err
 	}
-	return l.revisitProducersLocked(segs, logStart, at, end)
+	return ps.revisitLocked(segs, logStart, at, end)
 }
 
-// revisitProducersLocked is restoreProducersLocked for a log that keeps its batches after end, and their snapshots.
-func (l *Log) revisitProducersLocked(segs []*segment.Segment, logStart, at, end int64) error {
-	l.mu.snapshots.floor = logStart
-	if err := l.removeSnapshotsLocked(func(offset int64) bool { return offset <= logStart }); err != nil {
+// revisitLocked is restoreLocked for a log that keeps its batches after end, and their snapshots.
+func (ps *Producers) revisitLocked(segs []*segment.Segment, logStart, at, end int64) error {
+	ps.snapshots.floor = logStart
+	if err := ps.removeSnapshotsLocked(func(offset int64) bool { return offset <= logStart }); err != nil {
 		return err
 	}
-	if _, suspended := l.producersSuspendedAt(); suspended || at != end {
-		if err := l.rebuildProducersLocked(segs, logStart, end); err != nil {
+	if _, suspended := ps.health.producersSuspendedAt(); suspended || at != end {
+		if err := ps.rebuildLocked(segs, logStart, end); err != nil {
 			return err
 		}
 	}
-	l.mu.producers.Release(logStart) // recovery replays whole segments, also below the log start
-	l.snapshotIfRoomLocked(end)
+	ps.state.Release(logStart) // recovery replays whole segments, also below the log start
+	ps.snapshotIfRoomLocked(end)
 	return nil
 }
 
-// rebuildProducersLocked loads the newest snapshot and applies the batches between it and end.
-func (l *Log) rebuildProducersLocked(segs []*segment.Segment, logStart, end int64) error {
-	from, producers, err := l.readSnapshotLocked(end)
+// rebuildLocked loads the newest snapshot and applies the batches between it and end.
+func (ps *Producers) rebuildLocked(segs []*segment.Segment, logStart, end int64) error {
+	from, producers, err := ps.readSnapshotLocked(end)
 	if err != nil {
 		return err
 	}
@@ -44,51 +44,50 @@ func (l *Log) rebuildProducersLocked(segs []*segment.Segment, logStart, end int6
 		if len(segs) > 0 {
 			first = segs[0].BaseOffset()
 		}
-		l.missHeadStateLocked(logStart, first)
+		ps.noteMissingBaseLocked(logStart, first)
 	}
-	l.mu.producers.Load(producers, l.producerExpiryMs(0))
-	l.mu.snapshots.loaded = from
+	ps.loadLocked(producers, from)
 	if len(segs) > 0 && from < end {
 		v := &view{segments: segs, logStart: logStart, logEnd: end, activeEnd: segs[len(segs)-1].Size()}
-		if w, err := l.replayLocked(v, from); err != nil {
+		if w, err := ps.replayLocked(v, from); err != nil {
 			err = w.place("load producers", err)
-			l.suspendProducersLocked(w.offset(), err)
+			ps.suspendLocked(w.offset(), err)
 			if errors.As(err, new(*CorruptError)) {
 				return nil
 			}
 			return err
 		}
 	}
-	l.suspendedAt.Store(nil)
+	ps.health.suspendedAt.Store(nil)
 	return nil
 }
 
-// producerExpiryMs returns the time by which a rebuild forgets producers. A starting node does not trust its clock yet,
+// expiryMs returns the time by which a rebuild forgets producers. A starting node does not trust its clock yet,
 // but the newest timestamp replayed shows that so much time has passed.
-func (l *Log) producerExpiryMs(newestMs int64) int64 {
-	if l.deletionTime == nil {
-		return l.nowMs()
+func (ps *Producers) expiryMs(newestMs int64) int64 {
+	if ps.deletionTime == nil {
+		return ps.clock.Now().UnixMilli()
 	}
-	return min(l.nowMs(), max(l.deletionTime().UnixMilli(), newestMs))
+	return min(ps.clock.Now().UnixMilli(), max(ps.deletionTime().UnixMilli(), newestMs))
 }
 
 // replayLocked applies the batches from an offset on, and returns the walk that has read them.
-func (l *Log) replayLocked(v *view, from int64) (*walk, error) {
-	unindexed, _ := l.producersSuspendedAt()
-	w, err := l.walkFrom(v, from)
+func (ps *Producers) replayLocked(v *view, from int64) (*walk, error) {
+	unindexed, _ := ps.health.producersSuspendedAt()
+	w, err := ps.local.walkFrom(v, from)
 	var newestMs int64
 	for err == nil && w.offset() < v.logEnd {
-		l.mu.producers.DropExpired(l.producerExpiryMs(newestMs)) // or each snapshot would hold every producer that the log has had
-		l.snapshotIfRoomLocked(w.offset())                       // as at the roll, so that no later rebuild reads more than one segment
+		ps.state.DropExpired(ps.expiryMs(newestMs)) // or each snapshot would hold every producer that the log has had
+		ps.snapshotIfRoomLocked(w.offset())         // as at the roll, so that no later rebuild reads more than one segment
 		err = w.finishSegment(v, func(e segment.Entry) error {
 			if e.LastOffset() >= v.logEnd {
 				return errStop
 			}
 			newestMs = max(newestMs, e.MaxTimestamp())
 			if e.LastOffset() < unindexed {
-				return l.replayOne(e.Entry, nil)
+				return ps.replayOne(e.Entry, nil)
 			}
-			return l.replayUnindexed(e.Entry, w.seg)
+			return ps.replayUnindexed(e.Entry, w.seg)
 		})
 		if errors.Is(err, errStop) || err == nil && w.i+1 == len(v.segments) {
 			return w, nil
@@ -101,72 +100,54 @@ func (l *Log) replayLocked(v *view, from int64) (*walk, error) {
 }
 
 // replayUnindexed applies a batch that may have been appended while the state was suspended, and so lacks its index entry.
-func (l *Log) replayUnindexed(e batch.Entry, s *segment.Segment) error {
+func (ps *Producers) replayUnindexed(e batch.Entry, s *segment.Segment) error {
 	if b, ok := e.Batch(); !ok || !b.IsControl() {
-		return l.replayOne(e, nil)
+		return ps.replayOne(e, nil)
 	}
 	later, _, err := s.Aborted(e.LastOffset(), math.MaxInt64)
 	if errors.As(err, new(*segment.CorruptIndexError)) {
-		l.suspect(s.BaseOffset()) // its rebuild adds the entry
+		ps.health.suspect(s.BaseOffset()) // its rebuild adds the entry
 	} else if err != nil {
 		return err
 	}
 	if err != nil || len(later) > 0 {
 		s = nil
 	}
-	return l.replayOne(e, s)
+	return ps.replayOne(e, s)
 }
 
-// suspendProducersLocked stops the producer state at an offset, whose batch cannot be read.
-func (l *Log) suspendProducersLocked(at int64, cause error) {
-	l.mu.producers.Suspend(at, cause)
-	if before := l.suspendedAt.Swap(&at); before == nil || *before != at {
-		l.logger.Error("cannot rebuild the producer state; idempotent writes and read_committed wait for the repair",
-			"partition", l.name, "offset", at, "err", cause)
+// suspendLocked stops the producer state at an offset, whose batch cannot be read.
+func (ps *Producers) suspendLocked(at int64, cause error) {
+	ps.state.Suspend(at, cause)
+	if before := ps.health.suspendedAt.Swap(&at); before == nil || *before != at {
+		ps.logger.Error("cannot rebuild the producer state; idempotent writes and read_committed wait for the repair",
+			"partition", ps.name, "offset", at, "err", cause)
 	}
 }
 
-// producersSuspendedAt returns the offset from which batches are missing from the producer state, and may be missing from the
-// transaction indexes. It is math.MaxInt64 if the state is complete.
-func (l *Log) producersSuspendedAt() (offset int64, suspended bool) {
-	if at := l.suspendedAt.Load(); at != nil {
-		return *at, true
-	}
-	return math.MaxInt64, false
-}
-
-func (l *Log) resumeProducers() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.resumeProducersLocked()
-}
-
-// resumeProducersLocked tries to complete a suspended producer state.
-func (l *Log) resumeProducersLocked() {
-	v := &l.mu.view
-	at, suspended := l.producersSuspendedAt()
+// resumeLocked tries to complete a suspended producer state, and reports whether v has to be published again.
+func (ps *Producers) resumeLocked(v *view) bool {
+	at, suspended := ps.health.producersSuspendedAt()
 	if !suspended || v.gone != nil {
-		return
+		return false
 	}
-	if err := l.restoreProducersLocked(v.segments, v.logStart, at, v.logEnd); err != nil {
-		l.logger.Warn("cannot complete the producer state; retrying", "partition", l.name, "err", err)
-		l.suspect(v.active().BaseOffset()) // its examination comes back here
-	} else if _, still := l.producersSuspendedAt(); !still {
-		l.logger.Info("rebuilt the producer state", "partition", l.name, "from", at)
+	if err := ps.restoreLocked(v.segments, v.logStart, at, v.logEnd); err != nil {
+		ps.logger.Warn("cannot complete the producer state; retrying", "partition", ps.name, "err", err)
+		ps.health.suspect(v.active().BaseOffset()) // its examination comes back here
+	} else if _, still := ps.health.producersSuspendedAt(); !still {
+		ps.logger.Info("rebuilt the producer state", "partition", ps.name, "from", at)
 	}
-	l.mu.producers.Release(v.hw)
-	l.updateUnstableLocked()
-	l.publishLocked()
+	return true
 }
 
-// producersUnchangedLocked reports whether no batch from offset on has a producer id, so that the state there is the current one.
-func (l *Log) producersUnchangedLocked(offset int64) bool {
-	if l.mu.producers.LastOffset() >= offset {
+// unchangedLocked reports whether no batch from offset on has a producer id, so that the state there is the current one.
+func (ps *Producers) unchangedLocked(offset int64) bool {
+	if ps.state.LastOffset() >= offset {
 		return false
 	}
 	// The state has seen every batch after its snapshot. Only earlier ones have to be read.
-	seen := l.mu.snapshots.loaded
-	v := l.mu.view
+	seen := ps.snapshots.loaded
+	v := *ps.view.Load()
 	if offset >= seen {
 		return true
 	}
@@ -175,7 +156,7 @@ func (l *Log) producersUnchangedLocked(offset int64) bool {
 	}
 	v.logStart = min(v.logStart, offset)
 	unchanged := true
-	_, err := l.walkRange(&v, offset, seen, func(e segment.Entry) error {
+	_, err := ps.local.walkRange(&v, offset, seen, func(e segment.Entry) error {
 		if b, ok := e.Batch(); ok && b.HasProducerID() {
 			unchanged = false
 			return errStop
@@ -183,42 +164,42 @@ func (l *Log) producersUnchangedLocked(offset int64) bool {
 		return nil
 	})
 	if err != nil {
-		l.logger.Warn("cannot read the batches to truncate; rebuilding the producer state", "partition", l.name, "err", err)
+		ps.logger.Warn("cannot read the batches to truncate; rebuilding the producer state", "partition", ps.name, "err", err)
 	}
 	return unchanged && err == nil
 }
 
-// resetProducersLocked empties the producer state of a log that restarts at offset start.
-func (l *Log) resetProducersLocked(start int64) error {
-	l.mu.producers.Load(nil, l.nowMs())
-	l.suspendedAt.Store(nil)
-	l.headStateLost.Store(false)
-	l.mu.snapshots.floor, l.mu.snapshots.loaded, l.mu.unsyncedSnapshots = start, start, nil
-	return l.removeSnapshotsLocked(func(int64) bool { return true })
+// resetLocked empties the producer state of a log that restarts at offset start.
+func (ps *Producers) resetLocked(start int64) error {
+	ps.loadLocked(nil, start)
+	ps.health.suspendedAt.Store(nil)
+	ps.baseLost.Store(false)
+	ps.snapshots.floor = start
+	return ps.removeSnapshotsLocked(func(int64) bool { return true })
 }
 
 // replayUnchecked is replayOne for a batch of s, after offset next-1, whose CRC nobody has checked.
-func (l *Log) replayUnchecked(e segment.Entry, s *segment.Segment, next int64) error {
-	_, suspended := l.producersSuspendedAt()
+func (ps *Producers) replayUnchecked(e segment.Entry, s *segment.Segment, next int64) error {
+	_, suspended := ps.health.producersSuspendedAt()
 	if b, ok := e.Batch(); ok && b.ProducerID() != batch.NoProducerID && !suspended && !e.CheckCRC() {
 		err := &segment.CorruptError{File: s.LogPath(), Pos: e.Pos, Reason: "the CRC is wrong"}
-		l.suspendProducersLocked(next, l.segmentError(l.Dir(), "load producers", s, next, err))
+		ps.suspendLocked(next, ps.health.segmentError(ps.dir.Path(), "load producers", s, next, err))
 	}
-	return l.replayOne(e.Entry, nil)
+	return ps.replayOne(e.Entry, nil)
 }
 
 // replayOne applies one batch that is in the log. With a segment it also adds an aborted transaction to that segment's index.
-func (l *Log) replayOne(e batch.Entry, s *segment.Segment) error {
-	if _, _, err := l.mu.producers.Check(e, producer.Writer{Origin: producer.OriginReplication}); err != nil {
-		l.logger.Warn("a batch in the log contradicts its producer's state", "partition", l.name, "lastOffset", e.LastOffset(), "err", err)
+func (ps *Producers) replayOne(e batch.Entry, s *segment.Segment) error {
+	if _, _, err := ps.state.Check(e, producer.Writer{Origin: producer.OriginReplication}); err != nil {
+		ps.logger.Warn("a batch in the log contradicts its producer's state", "partition", ps.name, "lastOffset", e.LastOffset(), "err", err)
 		return nil
 	}
-	return l.applyLocked(e, s)
+	return ps.applyLocked(e, s)
 }
 
 // applyLocked takes written batches into the producer state, and their aborted transactions into the index of s, unless nil.
-func (l *Log) applyLocked(records []byte, s *segment.Segment) error {
-	return l.mu.producers.Apply(records, func(t producer.Aborted) error {
+func (ps *Producers) applyLocked(records []byte, s *segment.Segment) error {
+	return ps.state.Apply(records, func(t producer.Aborted) error {
 		if s == nil {
 			return nil
 		}

@@ -15,7 +15,7 @@ import (
 func (e *env) repairFrom(healthy *env) {
 	e.t.Helper()
 	for range 5 {
-		for _, base := range e.log.TakeSuspects() {
+		for _, base := range e.log.Health().TakeSuspects() {
 			if e.log.NewScan(base) == nil {
 				continue
 			}
@@ -61,8 +61,8 @@ func TestProducerStateWaitsForTheRepair(t *testing.T) {
 			}
 			meanwhile(e)
 			e.log.SetHighWatermark(5)
-			if _, err := e.tryAppend(spec{id: 2}); !errors.As(err, new(*CorruptError)) || e.log.LastStable() != 1 || e.log.ProducerCount() != 0 {
-				t.Errorf("before the repair: append %v, last stable offset %d, producers %v", err, e.log.LastStable(), e.log.ActiveProducers())
+			if _, err := e.tryAppend(spec{id: 2}); !errors.As(err, new(*CorruptError)) || e.log.LastStable() != 1 || e.log.Producers().Count() != 0 {
+				t.Errorf("before the repair: append %v, last stable offset %d, producers %v", err, e.log.LastStable(), e.log.Producers().Active())
 			}
 			if got := readOffsets(t, e.log, 4); len(got) != 1 {
 				t.Errorf("read %v after the damage", got)
@@ -70,10 +70,10 @@ func TestProducerStateWaitsForTheRepair(t *testing.T) {
 			e.repairFrom(healthy)
 			for range 2 {
 				e.log.SetHighWatermark(5)
-				aborted, err := e.log.AbortedTransactions(0, 5)
+				aborted, err := e.log.Local().AbortedTransactions(0, 5)
 				if err != nil || !slices.Equal(aborted, []AbortedTxn{{ProducerID: 2, FirstOffset: 3}}) || e.log.LastStable() != 5 ||
-					!slices.Equal(e.log.ActiveProducers(), healthy.log.ActiveProducers()) {
-					t.Errorf("last stable offset %d, producers %v, aborted %v, error %v", e.log.LastStable(), e.log.ActiveProducers(), aborted, err)
+					!slices.Equal(e.log.Producers().Active(), healthy.log.Producers().Active()) {
+					t.Errorf("last stable offset %d, producers %v, aborted %v, error %v", e.log.LastStable(), e.log.Producers().Active(), aborted, err)
 				}
 				e.reopen(true)
 			}
@@ -98,16 +98,16 @@ func TestResumedLogTakesNoDamagedBatchIntoItsProducerState(t *testing.T) {
 		e.append(spec{id: 1, seq: seq})
 		healthy.append(spec{id: 1, seq: seq})
 	}
-	check(t, e.log.Segments()[0].WriteOut())
+	check(t, e.log.Local().Segments()[0].WriteOut())
 	e.log.Abandon()
 	e.flipBit(firstFile(segment.ExtLog), 8*46)
 	o := e.options()
-	o.Intact = true
+	o.Evidence.Intact = true
 	var err error
-	e.log, err = Open(o)
+	e.log, err = openLocal(o)
 	check(t, err)
 	e.repairFrom(healthy)
-	if got := e.log.ActiveProducers(); !slices.Equal(got, healthy.log.ActiveProducers()) {
+	if got := e.log.Producers().Active(); !slices.Equal(got, healthy.log.Producers().Active()) {
 		t.Errorf("producers %v", got)
 	}
 }
@@ -122,8 +122,8 @@ func TestLostIndexDoesNotCostTheLaterSnapshots(t *testing.T) {
 	check(t, e.fs.Remove(firstFile(segment.ExtIndex)))
 	e.flipBit(segment.Path(testDir, 1, segment.ExtLog, ""), 8*46)
 	e.reopen(true)
-	if e.append(spec{id: 1, seq: 3}); e.log.ProducerCount() != 1 {
-		t.Errorf("producers %v", e.log.ActiveProducers())
+	if e.append(spec{id: 1, seq: 3}); e.log.Producers().Count() != 1 {
+		t.Errorf("producers %v", e.log.Producers().Active())
 	}
 }
 
@@ -141,8 +141,8 @@ func TestEpochsAreNotRebuiltFromADamagedHeader(t *testing.T) {
 			if name == "leader epoch" && len(got) == len(want) && damaged%2 == 0 { // nothing shows to which epoch that batch belonged
 				got[damaged/2].StartOffset = want[damaged/2].StartOffset
 			}
-			if !slices.Equal(got, want) || !e.log.HasSuspects() {
-				t.Errorf("%s of batch %d: epochs %v, want %v; suspects: %t", name, damaged, got, want, e.log.HasSuspects())
+			if !slices.Equal(got, want) || !e.log.Health().HasSuspects() {
+				t.Errorf("%s of batch %d: epochs %v, want %v; suspects: %t", name, damaged, got, want, e.log.Health().HasSuspects())
 			}
 		}
 	}

@@ -9,7 +9,7 @@ import (
 // errControl ends a resumption: markers may have to be entered in a transaction index.
 var errControl = errors.New("there are transaction markers")
 
-// resume takes the log as a process that died left it, whose writes are all there (Options.Intact). It reports false when
+// resume takes the log as a process that died left it, whose writes are all there (Evidence.Intact). It reports false when
 // something is torn or not simple: then the log is recovered as after a power cut.
 func (ld *loader) resume() (bool, error) {
 	l, unsafe := ld.l, ld.firstUnsafe()
@@ -22,13 +22,13 @@ func (ld *loader) resume() (bool, error) {
 		return true, nil
 	}
 	base := ld.segments[unsafe].BaseOffset()
-	if err := l.restoreProducersLocked(ld.segments[:unsafe], ld.o.LogStart, ld.producersAt, base); err != nil {
+	if err := l.producers.restoreLocked(ld.segments[:unsafe], ld.past.LogStart, ld.producersAt, base); err != nil {
 		return false, err
 	}
 	next := base
 	for i, s := range ld.segments[unsafe:] {
 		if i > 0 { // as at the roll; the restore has removed the one that was there
-			l.snapshotIfRoomLocked(s.BaseOffset())
+			l.producers.snapshotIfRoomLocked(s.BaseOffset())
 		}
 		if s.BaseOffset() < next {
 			return ld.notResumed(&segment.CorruptError{File: s.LogPath(), Reason: "it begins below the end of the one before"})
@@ -47,11 +47,11 @@ func (ld *loader) resume() (bool, error) {
 			return ld.notResumed(err)
 		}
 	}
-	if next < ld.o.RecoveryPoint {
+	if next < ld.past.RecoveryPoint {
 		return ld.notResumed(&segment.CorruptError{File: ld.segments[len(ld.segments)-1].LogPath(), Reason: "it ends below the recovery point"})
 	}
 	// Neither files nor names were synced by the process that died.
-	l.mu.unsyncedNames = true
+	l.flusher.unsyncedNames = true
 	ld.resumed = true
 	return true, nil
 }
@@ -61,7 +61,7 @@ func (ld *loader) visitResumed(e segment.Entry, s *segment.Segment, from int64) 
 		return errControl
 	}
 	ld.agreeOnEpoch(e.Entry, from)
-	return ld.l.replayUnchecked(e, s, from)
+	return ld.l.producers.replayUnchecked(e, s, from)
 }
 
 // notResumed leaves the log to recovery, unless the disk has failed.

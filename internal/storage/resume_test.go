@@ -57,8 +57,8 @@ func TestInterruptedRecoveryLeavesNoGap(t *testing.T) {
 			return nil
 		}
 		o := e.options()
-		o.FS, o.Intact = faults, true
-		_, err := Open(o)
+		o.FS, o.Evidence.Intact = faults, true
+		_, err := openLocal(o)
 		finished = err == nil
 		if got := e.openWith(true); got.offsets.LogEnd != 1 {
 			t.Fatalf("stopped after %d file operations: the log has offsets %v", fatal, got.records)
@@ -78,17 +78,17 @@ type opened struct {
 func (e *env) openWith(intact bool) opened {
 	e.t.Helper()
 	o := e.options()
-	o.Intact = intact
-	l, err := Open(o)
+	o.Evidence.Intact = intact
+	l, err := openLocal(o)
 	if err != nil {
 		e.t.Fatal(err)
 	}
 	e.log = l
-	largest, err := l.Segments()[len(l.Segments())-1].LargestTimestamp()
+	largest, err := l.Local().Segments()[len(l.Local().Segments())-1].LargestTimestamp()
 	if err != nil {
 		e.t.Fatal(err)
 	}
-	return opened{offsets: l.Offsets(), records: e.offsets(), epochs: l.epochs.History(), largest: largest, producers: l.ActiveProducers()}
+	return opened{offsets: l.Offsets(), records: e.offsets(), epochs: l.epochs.History(), largest: largest, producers: l.Producers().Active()}
 }
 
 // fork copies the disk as the next process finds it: nothing is lost.
@@ -113,9 +113,9 @@ func TestResumeIsRecovery(t *testing.T) {
 			if !reflect.DeepEqual(resumed, recovered) {
 				t.Fatalf("resumed\n%+v\nrecovered\n%+v", resumed, recovered)
 			}
-			for i, s := range e.log.Segments() {
+			for i, s := range e.log.Local().Segments() {
 				a, at, err := s.IndexSizes()
-				b, bt, err2 := other.log.Segments()[i].IndexSizes()
+				b, bt, err2 := other.log.Local().Segments()[i].IndexSizes()
 				// Recovery ends a segment's time index with its largest timestamp, as a roll does.
 				if err != nil || err2 != nil || a != b || bt-at > 12 || bt < at {
 					t.Errorf("segment %d: indexes of %d and %d bytes, recovered %d and %d (%v, %v)", i, a, at, b, bt, err, err2)
@@ -211,7 +211,7 @@ func TestResumeMarkers(t *testing.T) {
 		t.Fatal(err)
 	}
 	e.openWith(true)
-	aborted, err := e.log.AbortedTransactions(0, e.log.LogEnd())
+	aborted, err := e.log.Local().AbortedTransactions(0, e.log.LogEnd())
 	if err != nil || len(aborted) != 1 {
 		t.Errorf("aborted transactions %v, error %v", aborted, err)
 	}

@@ -2,8 +2,6 @@ package storage
 
 import (
 	"cmp"
-	"errors"
-	"math"
 	"slices"
 	"time"
 
@@ -11,23 +9,21 @@ import (
 	"weir/internal/storage/segment"
 )
 
-// doomed are renamed files that are removed when file.delete.delay.ms has
-// passed, so that reads under way can end.
-type doomed struct {
-	due       time.Time
-	segments  []*segment.Segment
-	snapshots []int64
+// retentionState is guarded by the append lock.
+type retentionState struct {
+	*shared
+	paused bool // by a running compaction
+	due    bool // Retain was called during the pause
+	// producedFrom is the offset from which every batch came from a producer since Open, if produced is set.
+	producedFrom int64
+	produced     bool
 }
 
-func (d *doomed) paths(dir string) []string {
-	var out []string
-	for _, s := range d.segments {
-		out = append(out, s.LogPath())
+func (r *retentionState) noteAppend(first int64, produced bool) {
+	if !r.produced || first < r.producedFrom {
+		r.producedFrom = first
 	}
-	for _, o := range d.snapshots {
-		out = append(out, snapshotPath(dir, o, segment.SuffixDeleted))
-	}
-	return out
+	r.produced = produced
 }
 
 // Retain removes segments that lie below the log start and, when the cleanup
@@ -73,16 +69,16 @@ func (l *Log) requestRetention(now time.Time) (retentionPlan, error) {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	v := &l.mu.view
+	v := &l.draft
 	if v.gone != nil {
 		return retentionPlan{}, v.gone
 	}
-	if l.mu.retentionDue = l.mu.retentionPaused; l.mu.retentionDue {
+	if l.retention.due = l.retention.paused; l.retention.due {
 		return retentionPlan{}, nil
 	}
 	plan, unreadable, err := v.planRetention(l.cfg.Load(), now.UnixMilli(), follows)
 	if err != nil {
-		err = l.segmentError(l.Dir(), "retention", unreadable, unreadable.BaseOffset(), err)
+		err = l.health.segmentError(l.Dir(), "retention", unreadable, unreadable.BaseOffset(), err)
 	}
 	if plan.total() == len(v.segments) { // a log has at least one segment
 		if err = l.rollLocked(v.logEnd, rollForRetention); diskFull(err) {
@@ -105,11 +101,11 @@ func (l *Log) requestRetention(now time.Time) (retentionPlan, error) {
 func (l *Log) PauseRetention() (resume func(now time.Time) error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.mu.retentionPaused = true
+	l.retention.paused = true
 	return func(now time.Time) (err error) {
 		l.mu.Lock()
-		due := l.mu.retentionDue
-		l.mu.retentionPaused = false
+		due := l.retention.due
+		l.retention.paused = false
 		l.mu.Unlock()
 		if due {
 			_, err = l.Retain(now)
@@ -201,13 +197,13 @@ func retentionTimestamp(s *segment.Segment) (int64, error) {
 func (l *Log) dropBelowStart(plan retentionPlan) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	v := &l.mu.view
+	v := &l.draft
 	n := v.floor(v.logStart)
 	if v.gone != nil || n == 0 {
 		return 0, v.gone
 	}
-	if l.mu.retentionPaused {
-		l.mu.retentionDue = true
+	if l.retention.paused {
+		l.retention.due = true
 		return 0, nil
 	}
 	removed := v.segments[:n]
@@ -215,124 +211,9 @@ func (l *Log) dropBelowStart(plan retentionPlan) (int, error) {
 	l.publishLocked()
 	l.logger.Info("deleting old segments", "partition", l.name, "segments", n, "logStart", v.logStart,
 		"belowLogStart", max(0, n-plan.overSize-plan.expired), "overSize", plan.overSize, "expired", plan.expired)
-	l.reportEarlyDeletionLocked(plan, removed)
-	if err := l.doomLocked(removed, noSnapshot); err != nil {
+	l.retention.reportEarlyDeletionLocked(plan, removed)
+	if err := l.deleter.scheduleDeletionLocked(removed, noSnapshot); err != nil {
 		return 0, l.failLocked("retention", err)
 	}
-	l.wakeTickLocked()
 	return n, nil
-}
-
-// noSnapshot is for doomLocked: no snapshot is to be kept.
-const noSnapshot = -1
-
-// doomLocked renames segments and the snapshots at their base to be deleted, but for the snapshot at offset keep.
-// It needs no disk space: what cannot be renamed is deleted at once.
-func (l *Log) doomLocked(segs []*segment.Segment, keep int64) error {
-	if len(segs) == 0 {
-		return nil
-	}
-	delay := l.cfg.Load().FileDeleteDelayMs
-	d := doomed{due: l.clock.Now().Add(time.Duration(min(delay, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond)}
-	l.mu.unsyncedNames = true
-	for _, s := range segs {
-		err := s.Rename(segment.SuffixDeleted)
-		if diskFull(err) {
-			d.due, err = l.clock.Now(), l.unlinkLocked(s)
-		} else {
-			d.segments = append(d.segments, s)
-		}
-		if err != nil {
-			return err
-		}
-		base := s.BaseOffset()
-		if base == keep {
-			continue
-		}
-		marked, err := l.doomSnapshotLocked(base)
-		if err != nil {
-			return err
-		}
-		if marked {
-			d.snapshots = append(d.snapshots, base)
-		}
-	}
-	l.mu.doomed = append(l.mu.doomed, d)
-	return nil
-}
-
-// PendingDeletes are the renamed files that wait for their deletion.
-func (l *Log) PendingDeletes() []PendingDelete {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	out := make([]PendingDelete, len(l.mu.doomed))
-	for i := range l.mu.doomed {
-		out[i] = PendingDelete{Due: l.mu.doomed[i].due, Paths: l.mu.doomed[i].paths(l.Dir())}
-	}
-	return out
-}
-
-// RunDeletes deletes the renamed files that are due at now. Tick calls it.
-func (l *Log) RunDeletes(now time.Time) error {
-	dir, due := l.takeDue(now)
-	if len(due) == 0 {
-		return nil
-	}
-	// A flush under way may have captured them before they were renamed.
-	l.flushMu.Lock()
-	defer l.flushMu.Unlock()
-	if l.deleting != nil {
-		if err := l.deleting(l.ClosedSegments()); err != nil {
-			l.mu.Lock()
-			defer l.mu.Unlock()
-			l.mu.doomed = append(due, l.mu.doomed...)
-			return storageError(dir, "delete", err)
-		}
-	}
-	var errs []error
-	for i := range due {
-		errs = append(errs, l.remove(dir, &due[i]))
-	}
-	return storageError(dir, "delete", errors.Join(errs...))
-}
-
-// deleteAllLocked deletes the renamed files without the delay; flushMu is held.
-func (l *Log) deleteAllLocked() error {
-	if l.deleting != nil {
-		if err := l.deleting(nil); err != nil {
-			return err
-		}
-	}
-	var err error
-	for i := range l.mu.doomed {
-		err = errors.Join(err, l.remove(l.Dir(), &l.mu.doomed[i]))
-	}
-	l.mu.doomed = nil
-	return err
-}
-
-func (l *Log) takeDue(now time.Time) (dir string, due []doomed) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.mu.doomed = slices.DeleteFunc(l.mu.doomed, func(d doomed) bool {
-		if d.due.After(now) {
-			return false
-		}
-		due = append(due, d)
-		return true
-	})
-	l.wakeTickLocked()
-	return l.Dir(), due
-}
-
-func (l *Log) remove(dir string, d *doomed) error {
-	var errs []error
-	for _, s := range d.segments {
-		l.files.closed(s)
-		errs = append(errs, s.Delete())
-	}
-	for _, o := range d.snapshots {
-		errs = append(errs, ignoreMissing(l.fs.Remove(snapshotPath(dir, o, segment.SuffixDeleted))))
-	}
-	return errors.Join(errs...)
 }

@@ -18,10 +18,10 @@ import (
 // too, that is closed, so that it can be uploaded.
 func (l *Log) retainLocal(now time.Time) (int, error) {
 	v, cfg := l.view.Load(), l.cfg.Load()
-	if v.gone != nil || v.tiering != headSettled || cfg.CleanupSuspended {
+	if v.gone != nil || l.prefix.mode() != settled || cfg.CleanupSuspended {
 		return 0, nil
 	}
-	due, err := l.countLocallyDue(v, cfg, now.UnixMilli())
+	due, err := l.prefix.countLocallyDue(v, cfg, now.UnixMilli())
 	if due == 0 {
 		return 0, err
 	}
@@ -33,7 +33,7 @@ func (l *Log) retainLocal(now time.Time) (int, error) {
 }
 
 // countLocallyDue returns how many of the oldest segments exceed local retention. With an error it may still be some.
-func (l *Log) countLocallyDue(v *view, cfg *config.Topic, nowMs int64) (int, error) {
+func (rp *RemotePrefix) countLocallyDue(v *view, cfg *config.Topic, nowMs int64) (int, error) {
 	excess := v.size() - cfg.LocalRetentionBytes
 	for i, s := range v.segments {
 		if i+1 == len(v.segments) && v.activeEnd == 0 {
@@ -49,8 +49,8 @@ func (l *Log) countLocallyDue(v *view, cfg *config.Topic, nowMs int64) (int, err
 		if err == nil && ts > nowMs { // the records stay readable, so a producer's wrong clock need not fill the disk
 			ts, err = s.LastModifiedMs()
 		}
-		if err != nil && slices.Contains(l.Segments(), s) {
-			return i, l.segmentError(l.Dir(), "retention", s, s.BaseOffset(), err)
+		if err != nil && slices.Contains(rp.local.Segments(), s) {
+			return i, rp.health.segmentError(rp.dir.Path(), "retention", s, s.BaseOffset(), err)
 		}
 		if err != nil || nowMs-ts <= cfg.LocalRetentionMs {
 			return i, nil
@@ -64,7 +64,7 @@ func (l *Log) countLocallyDue(v *view, cfg *config.Topic, nowMs int64) (int, err
 func (l *Log) DropDamaged(base int64) (bool, error) {
 	v := l.view.Load()
 	i := v.floor(base)
-	if i+1 == len(v.segments) || l.deletableBelow() < v.nextOffset(i) {
+	if i+1 == len(v.segments) || l.prefix.deletableBelow() < v.nextOffset(i) {
 		return false, nil
 	}
 	_, err := l.dropCopied(v.nextOffset(i), "damage")
@@ -72,20 +72,20 @@ func (l *Log) DropDamaged(base int64) (bool, error) {
 }
 
 // deletableBelow returns the offset below which segments are not needed locally.
-func (l *Log) deletableBelow() int64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.deletableBelowLocked()
+func (rp *RemotePrefix) deletableBelow() int64 {
+	rp.mu.Lock()
+	defer rp.mu.Unlock()
+	return rp.deletableBelowLocked()
 }
 
-func (l *Log) deletableBelowLocked() int64 {
-	v, remote := &l.mu.view, l.remoteViewLocked()
-	if remote == nil || v.tiering != headSettled || l.mu.retentionPaused || l.awaitsOldCopiesLocked(remote) {
+func (rp *RemotePrefix) deletableBelowLocked() int64 {
+	v, remote := rp.view.Load(), rp.remoteViewLocked()
+	if remote == nil || rp.mode() != settled || rp.awaitsOldCopiesLocked(remote) {
 		return 0
 	}
 	// Below the recovery point the leader epochs and snapshots that replace the records are durable.
-	unindexed, _ := l.producersSuspendedAt()
-	return min(remote.Covered(l.epochs.History(), v.localStart()), v.hw, l.recovery.Load(), unindexed)
+	unindexed, _ := rp.health.producersSuspendedAt()
+	return min(remote.Covered(rp.epochs.History(), v.localStart()), v.hw, rp.flusher.recovery.Load(), unindexed)
 }
 
 // oldCopies is what a log knows after its topic gave up the remote segments (KIP-950). If tiering is turned on again, copies that
@@ -96,23 +96,23 @@ type oldCopies struct {
 }
 
 // noteOldCopiesLocked notes the copies that are left from before tiering was turned off.
-func (l *Log) noteOldCopiesLocked() {
-	if l.mu.oldCopies == nil {
+func (rp *RemotePrefix) noteOldCopiesLocked() {
+	if rp.oldCopies == nil {
 		return
 	}
-	d := &oldCopies{ids: map[uuid.UUID]bool{}, until: l.clock.Now().Add(l.mu.remote.DeletionDelay())}
-	if remote, loaded := l.mu.remote.View(l.mu.topicID, l.partition); loaded {
+	d := &oldCopies{ids: map[uuid.UUID]bool{}, until: rp.clock.Now().Add(rp.remote.DeletionDelay())}
+	if remote, loaded := rp.remote.View(rp.identity.topicID, rp.partition); loaded {
 		for _, s := range remote.Copies() {
 			d.ids[s.ID] = true
 		}
 	}
-	l.mu.oldCopies = d
+	rp.oldCopies = d
 }
 
 // awaitsOldCopiesLocked reports whether any copy may still be deleted because tiering was off. That ends when those copies are gone,
 // or when the delay has passed and a newer copy shows that the view is not stuck in that time.
-func (l *Log) awaitsOldCopiesLocked(remote RemoteView) bool {
-	d := l.mu.oldCopies
+func (rp *RemotePrefix) awaitsOldCopiesLocked(remote RemoteView) bool {
+	d := rp.oldCopies
 	if d == nil {
 		return false
 	}
@@ -120,10 +120,10 @@ func (l *Log) awaitsOldCopiesLocked(remote RemoteView) bool {
 	for _, s := range remote.Copies() {
 		old, newer = old || d.ids[s.ID], newer || !d.ids[s.ID]
 	}
-	if old && (!newer || l.clock.Now().Before(d.until)) {
+	if old && (!newer || rp.clock.Now().Before(d.until)) {
 		return true
 	}
-	l.mu.oldCopies = nil
+	rp.oldCopies = nil
 	return false
 }
 
@@ -132,9 +132,9 @@ func (l *Log) dropCopied(below int64, why string) (int, error) {
 	v := l.view.Load()
 	var failed error
 	// The new first segment needs its producer snapshot. If a full disk has no room for it, an earlier one makes room.
-	for n := v.floor(min(below, l.deletableBelow())); n > 0; n-- {
+	for n := v.floor(min(below, l.prefix.deletableBelow())); n > 0; n-- {
 		first := v.segments[n]
-		_, err := l.snapshotAt(first.BaseOffset())
+		_, err := l.producers.snapshotAt(first.BaseOffset())
 		switch {
 		case err == nil:
 			dropped, err := l.dropBefore(first, why)
@@ -152,13 +152,16 @@ func (l *Log) dropCopied(below int64, why string) (int, error) {
 // dropBefore removes the segments before first, one at a time: a power cut that undid only an earlier removal would leave a gap.
 func (l *Log) dropBefore(first *segment.Segment, why string) (n int, err error) {
 	l.mu.Lock()
-	allowed, cuts := first.BaseOffset() <= l.deletableBelowLocked() && slices.Contains(l.mu.view.segments, first), l.mu.cuts
+	v := l.view.Load()
+	allowed := !l.retention.paused && first.BaseOffset() <= l.prefix.deletableBelowLocked() && slices.Contains(v.segments, first)
 	l.mu.Unlock()
 	if allowed { // the last removal may not be durable, if its fsync met a shortage
-		err = l.syncNames()
+		l.flushMu.Lock()
+		err = l.syncNamesHeld()
+		l.flushMu.Unlock()
 	}
 	for allowed && err == nil {
-		if allowed, err = l.dropOldest(first, cuts); allowed {
+		if allowed, err = l.dropOldest(first, v.truncations); allowed {
 			n++
 		}
 	}
@@ -166,12 +169,6 @@ func (l *Log) dropBefore(first *segment.Segment, why string) (n int, err error) 
 		l.logger.Info("deleting local segments that are in remote storage", "partition", l.name, "segments", n, "localStart", l.LocalStart(), "reason", why)
 	}
 	return n, err
-}
-
-func (l *Log) syncNames() error {
-	l.flushMu.Lock()
-	defer l.flushMu.Unlock()
-	return l.syncNamesHeld()
 }
 
 // syncNamesHeld syncs the directory; flushMu is held. Any error but a shortage makes the log unusable.
@@ -188,11 +185,11 @@ func (l *Log) syncNamesHeld() error {
 	return l.failLocked("retention", err)
 }
 
-// dropOldest durably removes the oldest segment if that is before first, and the log has not been truncated since it had that many cuts.
-func (l *Log) dropOldest(first *segment.Segment, cuts uint64) (bool, error) {
+// dropOldest durably removes the oldest segment if that is before first, and the log has not been truncated meanwhile.
+func (l *Log) dropOldest(first *segment.Segment, truncations uint64) (bool, error) {
 	l.flushMu.Lock()
 	defer l.flushMu.Unlock()
-	if dropped, err := l.doomOldest(first, cuts); !dropped {
+	if dropped, err := l.detachOldest(first, truncations); !dropped {
 		return false, err
 	}
 	if err := l.syncNamesHeld(); err != nil {
@@ -201,23 +198,22 @@ func (l *Log) dropOldest(first *segment.Segment, cuts uint64) (bool, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	// Only now, because a segment that came back would need its snapshot.
-	err := l.removeSnapshotsLocked(func(offset int64) bool { return offset < l.mu.view.segments[0].BaseOffset() })
+	err := l.producers.removeSnapshotsLocked(func(offset int64) bool { return offset < l.draft.segments[0].BaseOffset() })
 	return true, l.diskLocked("retention", err)
 }
 
-func (l *Log) doomOldest(first *segment.Segment, cuts uint64) (bool, error) {
+func (l *Log) detachOldest(first *segment.Segment, truncations uint64) (bool, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	v := &l.mu.view
+	v := &l.draft
 	oldest := v.segments[:1]
-	if v.gone != nil || v.tiering != headSettled || l.mu.cuts != cuts || oldest[0].BaseOffset() >= first.BaseOffset() {
+	if v.gone != nil || l.prefix.mode() != settled || l.draft.truncations != truncations || oldest[0].BaseOffset() >= first.BaseOffset() {
 		return false, v.gone
 	}
 	v.segments = slices.Clone(v.segments[1:])
 	l.publishLocked()
-	if err := l.doomLocked(oldest, oldest[0].BaseOffset()); err != nil {
+	if err := l.deleter.scheduleDeletionLocked(oldest, oldest[0].BaseOffset()); err != nil {
 		return false, l.failLocked("retention", err)
 	}
-	l.wakeTickLocked()
 	return true, nil
 }

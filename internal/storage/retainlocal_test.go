@@ -45,9 +45,9 @@ func TestInventoryOfAReleaseWithoutTieringKeepsTheEpochsOfTheHead(t *testing.T) 
 	e.offload(0, 2)
 	e.stop()
 	inventory := e.log.Inventory()
-	inventory.Epochs = e.log.epochsChecksum(4, 6)
+	inventory.Epochs = e.log.epochs.checksum(4, 6)
 	o := e.options()
-	o.Inventory, o.MaybeTiered = &inventory, true
+	o.Evidence.Inventory = &inventory
 	l, err := Open(o)
 	if check(t, err); !slices.Equal(l.epochs.History(), allEpochs()) {
 		t.Errorf("epochs %v", l.epochs.History())

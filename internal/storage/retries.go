@@ -21,22 +21,22 @@ const (
 // findRetried takes the error of a refused append. If the batch may be a retry whose original the producer state has
 // forgotten, it reads the log backwards and returns nil once the append is worth another try. A producer's part of the log
 // is read once.
-func (l *Log) findRetried(b []byte, refusal error) error {
+func (ps *Producers) findRetried(b []byte, refusal error) error {
 	forgotten, ok := errors.AsType[*producer.ForgottenError](refusal)
 	if !ok {
 		return refusal
 	}
 	for span, read := int64(firstRetrySpan), int64(0); read < retrySearchBytes; {
-		n, err := l.recall(forgotten, span)
+		n, err := ps.recall(forgotten, span)
 		if err != nil {
 			return err
 		}
 		if read += n; n < retrySearchBytes/8 {
 			span = min(2*span, forgotten.Below)
 		}
-		l.mu.Lock()
-		_, _, err = l.mu.producers.Check(b, producer.Writer{Origin: producer.OriginClient})
-		l.mu.Unlock()
+		ps.mu.Lock()
+		_, _, err = ps.state.Check(b, producer.Writer{Origin: producer.OriginClient})
+		ps.mu.Unlock()
 		if forgotten, ok = errors.AsType[*producer.ForgottenError](err); !ok {
 			return nil
 		}
@@ -45,10 +45,10 @@ func (l *Log) findRetried(b []byte, refusal error) error {
 }
 
 // recall gives the producer state the batches in the last span offsets that it has not read, and returns the bytes read.
-func (l *Log) recall(forgotten *producer.ForgottenError, span int64) (read int64, err error) {
-	l.mu.Lock()
-	v, changes := l.view.Load(), l.mu.aborts
-	l.mu.Unlock()
+func (ps *Producers) recall(forgotten *producer.ForgottenError, span int64) (read int64, err error) {
+	ps.mu.Lock()
+	v, changes := ps.view.Load(), ps.health.Repairs()
+	ps.mu.Unlock()
 	if v.gone != nil {
 		return 0, v.gone
 	}
@@ -56,19 +56,19 @@ func (l *Log) recall(forgotten *producer.ForgottenError, span int64) (read int64
 	if from <= v.segments[0].BaseOffset() {
 		from = 0
 	}
-	w, err := l.walkRange(v, from, forgotten.Below, func(e segment.Entry) error {
+	w, err := ps.local.walkRange(v, from, forgotten.Below, func(e segment.Entry) error {
 		read += int64(e.Len())
 		found.Add(e.Entry)
 		return nil
 	})
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	switch now := &l.mu.view; {
-	case l.mu.aborts != changes, err != nil && now.segments[now.floor(w.seg.BaseOffset())] != w.seg: // truncated, compacted or deleted
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	switch now := ps.view.Load(); {
+	case ps.health.Repairs() != changes, err != nil && now.segments[now.floor(w.seg.BaseOffset())] != w.seg: // truncated, compacted or deleted
 		return 0, ErrStillSearching
 	case err != nil:
 		return 0, w.place("find a retried batch", err)
 	}
-	l.mu.producers.Recall(found, from)
+	ps.state.Recall(found, from)
 	return read, nil
 }

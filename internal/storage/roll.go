@@ -30,18 +30,18 @@ func rollReason(cfg *config.Topic, active segment.Usage, in *incoming, jitterMs,
 // maybeRollLocked starts a new segment when the active one must not take the
 // append.
 func (l *Log) maybeRollLocked(in *incoming) error {
-	active, err := l.mu.view.active().Usage()
+	active, err := l.draft.active().Usage()
 	if err != nil {
 		return l.diskLocked("roll", err)
 	}
-	why := rollReason(l.cfg.Load(), active, in, l.mu.jitterMs, l.nowMs())
+	why := rollReason(l.cfg.Load(), active, in, l.local.jitterMs, l.clock.Now().UnixMilli())
 	if why == "" {
 		return nil
 	}
 	// A follower may get a first offset above the log end (its leader has holes
 	// from compaction). The hole then lies within the new segment: a hole between
 	// segments is what a power cut leaves, see recoverSegment.
-	base := l.mu.view.logEnd
+	base := l.draft.logEnd
 	if in.last-base > math.MaxInt32 {
 		base = in.first
 	}
@@ -68,11 +68,11 @@ func (l *Log) RollAged() error {
 			return false, nil
 		}
 		active, err := v.active().Usage()
-		since, nowMs := active.CreatedMs, l.nowMs()
+		since, nowMs := active.CreatedMs, l.clock.Now().UnixMilli()
 		if active.FirstTimestamp <= nowMs {
 			since = max(since, active.FirstTimestamp)
 		}
-		return err == nil && nowMs-since > segmentMs(l.cfg.Load())-l.mu.jitterMs, l.diskLocked("roll", err)
+		return err == nil && nowMs-since > segmentMs(l.cfg.Load())-l.local.jitterMs, l.diskLocked("roll", err)
 	})
 }
 
@@ -80,7 +80,7 @@ func (l *Log) RollAged() error {
 func (l *Log) rollIf(why string, due func(*view) (bool, error)) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	v := &l.mu.view
+	v := &l.draft
 	if v.gone != nil {
 		return v.gone
 	}
@@ -97,17 +97,17 @@ const rollForRetention = "retention"
 // that already starts there stays; one that starts lower is kept too, as
 // Kafka does. The old one is flushed by the next Tick.
 func (l *Log) rollLocked(base int64, why string) error {
-	v := &l.mu.view
+	v := &l.draft
 	old := v.active()
 	if old.BaseOffset() == base && v.activeEnd == 0 {
 		return nil
 	}
-	if l.recovery.Load() >= v.logEnd {
+	if l.flusher.recovery.Load() >= v.logEnd {
 		if err := syncRebuiltIndexes(old); err != nil {
 			return l.diskLocked("roll", err)
 		}
 	}
-	next, err := l.createSegment(base)
+	next, err := l.local.createSegment(base)
 	if err != nil {
 		return l.diskLocked("roll", err)
 	}
@@ -115,47 +115,14 @@ func (l *Log) rollLocked(base int64, why string) error {
 	if err := old.Deactivate(); err != nil && (why != rollForRetention || !diskFull(err)) {
 		return l.diskLocked("roll", errors.Join(err, next.Delete()))
 	}
-	l.snapshotLocked(base)
+	l.producers.snapshotLocked(base)
 	segs := make([]*segment.Segment, len(v.segments)+1)
 	copy(segs, v.segments)
 	segs[len(segs)-1] = next
 	v.segments, v.activeEnd = segs, 0
-	l.mu.unsyncedNames = true
-	l.mu.jitterMs = l.dice()
+	l.flusher.unsyncedNames = true
+	l.local.drawJitterLocked()
 	l.publishLocked()
-	l.wakeTickLocked()
 	l.logger.Info("started the next segment", "partition", l.name, "offset", base, "reason", why)
 	return nil
-}
-
-// createSegment makes an empty segment, in place of files that a crash may
-// have left under its name.
-func (l *Log) createSegment(base int64) (*segment.Segment, error) {
-	if err := segment.Remove(l.fs, l.Dir(), base, ""); err != nil {
-		return nil, err
-	}
-	return segment.Create(l.segmentOptions(base, ""))
-}
-
-func (l *Log) segmentOptions(base int64, suffix string) segment.Options {
-	cfg := l.cfg.Load()
-	return segment.Options{
-		FS: l.fs, Dir: l.dir, BaseOffset: base, Suffix: suffix,
-		IndexIntervalBytes: cfg.IndexIntervalBytes, MaxIndexBytes: cfg.SegmentIndexBytes,
-		CreatedMs: l.nowMs(), Buffers: l.buffers, Opened: l.files.opened,
-		BadIndex: func(err error) {
-			l.logger.Warn("scanning a segment in place of its index until that is rebuilt", "partition", l.name, "err", err)
-			l.suspect(base)
-		},
-	}
-}
-
-// dice draws the jitter of a new active segment, so that the logs of a topic
-// do not all roll at once.
-func (l *Log) dice() int64 {
-	cfg := l.cfg.Load()
-	if j := min(cfg.SegmentJitterMs, segmentMs(cfg)); l.rand != nil && j > 0 {
-		return l.rand.Int64N(j)
-	}
-	return 0
 }

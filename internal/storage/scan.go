@@ -4,10 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
-	"slices"
-	"sync"
-	"sync/atomic"
 
 	"weir/internal/storage/segment"
 )
@@ -15,76 +11,12 @@ import (
 // ErrChanged means that the segment was truncated, compacted or deleted during a scan or repair, which therefore proves nothing.
 var ErrChanged = errors.New("the segment has changed meanwhile")
 
-// suspects are the base offsets of segments in which something looked damaged. A concurrent truncation can look the same.
-type suspects struct {
-	any   atomic.Bool
-	mu    sync.Mutex
-	bases map[int64]bool
-	// txnIndexes holds what reads have found wrong with transaction indexes. A scan may not see it: the records can be in an earlier segment.
-	txnIndexes map[int64]*CorruptError
-}
-
-// Suspect notes the file that an error blames, and reports whether it belongs to a segment.
-func (l *Log) Suspect(err *CorruptError) bool {
-	base, ext, _, ok := segment.ParseName(err.File)
-	if ext == segment.ExtTxnIndex {
-		l.suspects.setTxnIndex(base, err)
-	}
-	if ok {
-		l.suspect(base)
-	}
-	return ok
-}
-
-// setTxnIndex notes what is wrong with a transaction index; nil: nothing.
-func (s *suspects) setTxnIndex(base int64, err *CorruptError) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if delete(s.txnIndexes, base); err != nil {
-		if s.txnIndexes == nil {
-			s.txnIndexes = map[int64]*CorruptError{}
-		}
-		s.txnIndexes[base] = err
-	}
-}
-
-func (s *suspects) txnIndex(base int64) *CorruptError {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.txnIndexes[base]
-}
-
-func (l *Log) suspect(base int64) {
-	s := &l.suspects
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.bases == nil {
-		s.bases = map[int64]bool{}
-	}
-	s.bases[base] = true
-	s.any.Store(true)
-	l.noteChange()
-}
-
-// HasSuspects reports whether TakeSuspects would return any.
-func (l *Log) HasSuspects() bool { return l.suspects.any.Load() }
-
-// TakeSuspects returns and forgets the base offsets of the segments that should be examined.
-func (l *Log) TakeSuspects() []int64 {
-	s := &l.suspects
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	bases := slices.Sorted(maps.Keys(s.bases))
-	s.bases = nil
-	s.any.Store(false)
-	return bases
-}
-
 // Scan verifies one segment and its indexes step by step, up to where it ended at the first step. It blocks neither
 // readers nor writers, and leaves no file open that was closed.
 type Scan struct {
 	walk
-	cuts int64 // the segment's truncations at the first step
+	l           *Log
+	truncations int64 // the segment's truncations at the first step
 
 	started bool
 	end     int64
@@ -102,7 +34,7 @@ type batchPlace struct{ pos, from int64 }
 func (l *Log) NewScan(base int64) *Scan {
 	v := l.view.Load()
 	if i := v.floor(base); v.gone == nil && v.segments[i].BaseOffset() == base && v.nextOffset(i) > v.logStart {
-		s := &Scan{walk: walk{l: l, seg: v.segments[i], next: base}, txns: txnScan{from: base}, last: batchPlace{from: base}}
+		s := &Scan{l: l, walk: walk{local: &l.local, seg: v.segments[i], next: base}, txns: txnScan{from: base}, last: batchPlace{from: base}}
 		s.skipped = func(next int64) { s.indexes, s.txns = nil, txnScan{from: next} }
 		return s
 	}
@@ -120,9 +52,9 @@ func (s *Scan) locateLocked() (*view, int, error) {
 	v := s.l.view.Load()
 	i := v.floor(s.seg.BaseOffset())
 	if !s.started {
-		s.started, s.cuts, s.end = true, s.seg.Truncations(), v.end(i)
+		s.started, s.truncations, s.end = true, s.seg.Truncations(), v.end(i)
 	}
-	if v.gone != nil || v.segments[i] != s.seg || s.cuts != s.seg.Truncations() || v.nextOffset(i) <= v.logStart {
+	if v.gone != nil || v.segments[i] != s.seg || s.truncations != s.seg.Truncations() || v.nextOffset(i) <= v.logStart {
 		return nil, 0, ErrChanged
 	}
 	s.i = i
@@ -137,13 +69,13 @@ func (s *Scan) classify(op string, err error) error {
 	if _, _, changed := s.locate(); changed != nil {
 		return changed
 	}
-	return s.l.segmentError(s.l.Dir(), op, s.seg, s.next, err)
+	return s.l.health.segmentError(s.l.Dir(), op, s.seg, s.next, err)
 }
 
 // Step verifies about maxBytes, at least one batch, and returns how many. Any error ends the scan; a *CorruptError also
 // makes its segment a suspect. The last step may also read on to the markers of transactions that end in later segments.
 func (s *Scan) Step(maxBytes int64) (read int64, done bool, err error) {
-	defer s.l.closeAgain([]*segment.Segment{s.seg})()
+	defer s.local.closeAgain([]*segment.Segment{s.seg})()
 	from := s.pos
 	if !s.started {
 		if err = s.seg.CheckPresent(); err == nil {
@@ -156,26 +88,13 @@ func (s *Scan) Step(maxBytes int64) (read int64, done bool, err error) {
 	return read + s.pos - from, err != nil || s.pos >= s.end, s.classify("verify", err)
 }
 
-// closeAgain returns a function that closes the files of those segments that have none open now.
-func (l *Log) closeAgain(segments []*segment.Segment) func() {
-	idle := slices.DeleteFunc(slices.Clone(segments), func(s *segment.Segment) bool { return s.OpenFiles() > 0 })
-	return func() {
-		for _, s := range idle {
-			l.files.closed(s)
-			if err := s.CloseHandles(); err != nil {
-				l.logger.Warn("cannot close the files of a segment", "partition", l.name, "err", err)
-			}
-		}
-	}
-}
-
 // verify returns how many bytes it has read beyond the scan's end.
 func (s *Scan) verify(maxBytes int64) (searched int64, err error) {
 	v, i, err := s.locate()
 	if err != nil {
 		return 0, err
 	}
-	s.txns.deleted = s.l.deletedMirroredEnd(v)
+	s.txns.deleted = s.l.producers.deletedMirroredEnd(v)
 	err = s.advance(v, min(s.pos+maxBytes, s.end), func(e segment.Entry) error {
 		if s.indexes != nil {
 			s.indexes.Add(e)
@@ -191,12 +110,12 @@ func (s *Scan) verify(maxBytes int64) (searched int64, err error) {
 		return 0, err
 	}
 	if len(s.txns.ended) > 0 || len(s.txns.open) > 0 {
-		defer s.l.closeAgain(v.segments[i+1:])()
+		defer s.local.closeAgain(v.segments[i+1:])()
 	}
-	if err := s.l.checkAborted(v, &s.txns); err != nil || s.pos < s.end {
+	if err := s.local.checkAborted(v, &s.txns); err != nil || s.pos < s.end {
 		return 0, err
 	}
-	if searched, err = s.l.checkTransactions(v, i, 0, s.pos, &s.txns); err == nil && s.indexes != nil {
+	if searched, err = s.local.checkTransactions(v, i, 0, s.pos, &s.txns); err == nil && s.indexes != nil {
 		err = s.indexes.Result()
 	}
 	return searched, err
@@ -216,7 +135,7 @@ func (s *Scan) Examine(ctx context.Context, rebuilt func(*CorruptError)) (*Damag
 			}
 		}
 	}
-	if bad := s.l.suspects.txnIndex(s.seg.BaseOffset()); bad != nil {
+	if bad := s.l.health.txnIndex(s.seg.BaseOffset()); bad != nil {
 		rebuild(bad)
 	}
 	for ctx.Err() == nil {

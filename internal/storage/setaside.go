@@ -72,7 +72,7 @@ func (ld *loader) keepFile(base int64, create func(path string) error) error {
 		err = create(path)
 	}
 	if diskFull(err) || errors.Is(err, syscall.EXDEV) { // the log may be a link to another volume
-		path = fmt.Sprintf("%s.%d%s", segment.Path(ld.o.Dir, base, segment.ExtLog, ""), ld.l.nowMs(), suffixStray)
+		path = fmt.Sprintf("%s.%d%s", segment.Path(ld.o.Dir, base, segment.ExtLog, ""), ld.l.clock.Now().UnixMilli(), suffixStray)
 		err = create(path)
 	}
 	if err != nil {
@@ -86,7 +86,7 @@ func (ld *loader) keepFile(base int64, create func(path string) error) error {
 // strayPath returns an unused path for a segment in the folder of this recovery, which it creates when needed.
 func (ld *loader) strayPath(base int64) (string, error) {
 	l := ld.l
-	names := rng.New(crc64.Checksum(fmt.Append(nil, ld.o.Dir, l.nowMs()), crc64.MakeTable(crc64.ISO)))
+	names := rng.New(crc64.Checksum(fmt.Append(nil, ld.o.Dir, l.clock.Now().UnixMilli()), crc64.MakeTable(crc64.ISO)))
 	for {
 		if ld.strayDir != "" {
 			path := segment.Path(ld.strayDir, base, segment.ExtLog, "")

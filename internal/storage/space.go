@@ -83,33 +83,10 @@ func (l *Log) deleteBelowStart() error {
 	return l.RunDeletes(time.UnixMilli(never))
 }
 
-// unlinkLocked deletes a segment at once, because the disk has no space for its longer name.
-func (l *Log) unlinkLocked(s *segment.Segment) error {
-	if l.deleting != nil {
-		if err := l.deleting(nil); err != nil {
-			return err
-		}
-	}
-	l.files.closed(s)
-	return s.Evict()
-}
-
-// retryWithRoomLocked runs a step that cannot be left out, and repeats it without the renamed files if the disk is full.
-// flushMu is held.
-func (l *Log) retryWithRoomLocked(step func() error) error {
-	if err := step(); !diskFull(err) {
-		return err
-	}
-	if err := l.deleteAllLocked(); err != nil {
-		return err
-	}
-	return step()
-}
-
 // createOnlySegmentLocked creates the segment of a log whose others were all removed; flushMu is held.
 func (l *Log) createOnlySegmentLocked(base int64) (s *segment.Segment, err error) {
-	err = l.retryWithRoomLocked(func() error {
-		s, err = l.createSegment(base)
+	err = l.deleter.retryWithRoomLocked(func() error {
+		s, err = l.local.createSegment(base)
 		return err
 	})
 	return s, err
@@ -122,7 +99,7 @@ func (l *Log) Discard() {
 	l.Abandon()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.forgetExtentLocked()
+	l.extent.forget()
 }
 
 // RemoveInPlace deletes the folder of a closed log without renaming it. The newest segments go first and the topic id goes last, so

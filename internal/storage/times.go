@@ -7,28 +7,28 @@ import (
 
 // OffsetForTimestamp finds the first record with a timestamp of at least ts
 // (ms); false when there is none. Takes no lock.
-func (l *Log) OffsetForTimestamp(ts int64) (TimestampOffset, bool, error) {
-	found, err := onView(l, func(v *view) (*TimestampOffset, error) { return l.offsetFor(v, ts) })
+func (ls *Local) OffsetForTimestamp(ts int64) (TimestampOffset, bool, error) {
+	found, err := onView(&ls.view, func(v *view) (*TimestampOffset, error) { return ls.offsetFor(v, ts) })
 	return deref(found), found != nil, err
 }
 
 // offsetFor is OffsetForTimestamp in one view; nil when there is none.
-func (l *Log) offsetFor(v *view, ts int64) (*TimestampOffset, error) {
+func (ls *Local) offsetFor(v *view, ts int64) (*TimestampOffset, error) {
 	for i, seg := range v.segments {
-		largest, err := l.largestTimestamp(seg)
+		largest, err := ls.largestTimestamp(seg)
 		if err != nil {
 			return nil, err
 		}
 		if seg.IndexBypassed() || seg.Size() == 0 {
-			if err := l.checkEnd(v, i); err != nil {
-				return nil, l.readError(seg, seg.BaseOffset(), err)
+			if err := ls.checkEnd(v, i); err != nil {
+				return nil, ls.health.readError(seg, seg.BaseOffset(), err)
 			}
 		}
 		if largest < ts {
 			continue
 		}
 		// The segment's newest record may lie below the log start.
-		if found, err := l.findTimestamp(v, seg, ts, v.logStart); found != nil || err != nil {
+		if found, err := ls.findTimestamp(v, seg, ts, v.logStart); found != nil || err != nil {
 			return found, err
 		}
 	}
@@ -45,19 +45,19 @@ func deref(t *TimestampOffset) TimestampOffset {
 // MaxTimestamp finds the (first) record with the largest timestamp; false when
 // no record has one. As in Kafka it may lie below the log start, in a segment
 // that DeleteRecords has cut in two. Takes no lock.
-func (l *Log) MaxTimestamp() (TimestampOffset, bool, error) {
-	found, err := onView(l, l.maxTimestamp)
+func (ls *Local) MaxTimestamp() (TimestampOffset, bool, error) {
+	found, err := onView(&ls.view, ls.maxTimestamp)
 	return deref(found), found != nil, err
 }
 
 // maxTimestamp is MaxTimestamp in one view; nil when there is none.
-func (l *Log) maxTimestamp(v *view) (*TimestampOffset, error) {
+func (ls *Local) maxTimestamp(v *view) (*TimestampOffset, error) {
 	var best *segment.Segment
 	largest := batch.NoTimestamp
 	for _, seg := range v.segments {
 		t, err := seg.LargestTimestamp()
 		if err != nil {
-			return nil, l.readError(seg, seg.BaseOffset(), err)
+			return nil, ls.health.readError(seg, seg.BaseOffset(), err)
 		}
 		if t.Timestamp > largest {
 			best, largest = seg, t.Timestamp
@@ -66,17 +66,17 @@ func (l *Log) maxTimestamp(v *view) (*TimestampOffset, error) {
 	if best == nil {
 		return nil, nil
 	}
-	return l.findTimestamp(v, best, largest, best.BaseOffset())
+	return ls.findTimestamp(v, best, largest, best.BaseOffset())
 }
 
 // findTimestamp looks in one segment, from an offset on, as Kafka does; nil when
 // nothing is found there.
-func (l *Log) findTimestamp(v *view, seg *segment.Segment, ts, from int64) (*TimestampOffset, error) {
-	buf := l.batches.GetFor("a lookup by time in " + l.topic)
-	defer l.batches.Put(buf)
+func (ls *Local) findTimestamp(v *view, seg *segment.Segment, ts, from int64) (*TimestampOffset, error) {
+	buf := ls.batches.GetFor("a lookup by time in " + ls.topic)
+	defer ls.batches.Put(buf)
 	f, found, err := seg.FindTimestamp(ts, from, buf)
 	if err != nil {
-		return nil, l.readError(seg, seg.BaseOffset(), err)
+		return nil, ls.health.readError(seg, seg.BaseOffset(), err)
 	}
 	if found {
 		p, ok, err := seg.Position(f.Offset)
@@ -84,10 +84,10 @@ func (l *Log) findTimestamp(v *view, seg *segment.Segment, ts, from int64) (*Tim
 			err = &segment.CorruptError{File: seg.LogPath(), Pos: seg.Size(), Reason: "its offsets are out of order"}
 		}
 		if i := v.floor(seg.BaseOffset()); err == nil && p.Pos < v.end(i) {
-			err = l.verifySkipped(v, i, f.Offset, p.Pos) // a damaged timestamp hides its batch
+			err = ls.verifySkipped(v, i, f.Offset, p.Pos) // a damaged timestamp hides its batch
 		}
 		if err != nil {
-			return nil, l.readError(seg, seg.BaseOffset(), err)
+			return nil, ls.health.readError(seg, seg.BaseOffset(), err)
 		}
 	}
 	if !found || f.Offset >= v.logEnd {
@@ -98,13 +98,13 @@ func (l *Log) findTimestamp(v *view, seg *segment.Segment, ts, from int64) (*Tim
 
 // largestTimestamp is the largest timestamp in a segment or, when its records
 // have none, the time of its last change.
-func (l *Log) largestTimestamp(seg *segment.Segment) (int64, error) {
+func (ls *Local) largestTimestamp(seg *segment.Segment) (int64, error) {
 	t, err := seg.LargestTimestamp()
 	if err == nil && t.Timestamp < 0 {
 		t.Timestamp, err = seg.LastModifiedMs()
 	}
 	if err != nil {
-		return 0, l.readError(seg, seg.BaseOffset(), err)
+		return 0, ls.health.readError(seg, seg.BaseOffset(), err)
 	}
 	return t.Timestamp, nil
 }
@@ -118,11 +118,11 @@ const (
 // OffsetsBefore answers ListOffsets v0: up to limit offsets, the largest
 // first, at which segments last changed before ts (ms) start; -1 starts at the
 // log end and -2 at the log start.
-func (l *Log) OffsetsBefore(ts int64, limit int) ([]int64, error) {
-	return onView(l, func(v *view) ([]int64, error) { return l.offsetsBefore(v, ts, limit) })
+func (ls *Local) OffsetsBefore(ts int64, limit int) ([]int64, error) {
+	return onView(&ls.view, func(v *view) ([]int64, error) { return ls.offsetsBefore(v, ts, limit) })
 }
 
-func (l *Log) offsetsBefore(v *view, ts int64, limit int) ([]int64, error) {
+func (ls *Local) offsetsBefore(v *view, ts int64, limit int) ([]int64, error) {
 	offsets := make([]int64, 0, len(v.segments)+1)
 	start := -1
 	for i, seg := range v.segments {
@@ -130,7 +130,7 @@ func (l *Log) offsetsBefore(v *view, ts int64, limit int) ([]int64, error) {
 		if ts >= 0 {
 			changed, err := seg.LastModifiedMs()
 			if err != nil {
-				return nil, l.readError(seg, seg.BaseOffset(), err)
+				return nil, ls.health.readError(seg, seg.BaseOffset(), err)
 			}
 			if changed <= ts {
 				start = i
@@ -139,7 +139,7 @@ func (l *Log) offsetsBefore(v *view, ts int64, limit int) ([]int64, error) {
 	}
 	if v.activeEnd > 0 {
 		offsets = append(offsets, v.logEnd)
-		if l.nowMs() <= ts {
+		if ls.clock.Now().UnixMilli() <= ts {
 			start = len(offsets) - 1
 		}
 	}
@@ -157,13 +157,13 @@ func (l *Log) offsetsBefore(v *view, ts int64, limit int) ([]int64, error) {
 }
 
 // LastTimestamp returns the largest timestamp of the last batch, or -1 if it has none or the log is empty.
-func (l *Log) LastTimestamp() (int64, error) {
-	return onView(l, func(v *view) (int64, error) {
+func (ls *Local) LastTimestamp() (int64, error) {
+	return onView(&ls.view, func(v *view) (int64, error) {
 		timestamp := int64(-1)
 		if v.logStart == v.logEnd {
 			return timestamp, nil
 		}
-		w, err := l.walkRange(v, v.logEnd-1, v.logEnd, func(e segment.Entry) error {
+		w, err := ls.walkRange(v, v.logEnd-1, v.logEnd, func(e segment.Entry) error {
 			timestamp = e.MaxTimestamp()
 			return nil
 		})

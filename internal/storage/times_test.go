@@ -13,7 +13,7 @@ func TestTimeLookupPassesALaterRecordBelowTheLogStart(t *testing.T) {
 	e.log.SetHighWatermark(3)
 	_, err := e.log.SetLogStart(1)
 	check(t, err)
-	if got, ok, err := e.log.OffsetForTimestamp(ms + 10); err != nil || !ok || got.Offset != 2 {
+	if got, ok, err := e.log.Local().OffsetForTimestamp(ms + 10); err != nil || !ok || got.Offset != 2 {
 		t.Errorf("%+v, found %t, error %v", got, ok, err)
 	}
 }

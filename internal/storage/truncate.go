@@ -8,66 +8,79 @@ import (
 	"weir/internal/storage/segment"
 )
 
+// After a truncation the same offsets get other records. Whatever a power cut brings back from before it would then describe
+// the wrong ones:
+//
+//   - A removed segment or tail would follow the new batches. The log would mix two histories, with every CRC intact.
+//   - The old recovery point would pass the new batches as synced, so recovery would not look for a torn one.
+//   - The old log start would hide the new records, and have them deleted.
+//
+// So nothing is appended until the files and both checkpoints are synced. If a full disk prevents that, the truncation holds
+// in memory, and each append retries the sync and fails with it. flushMu is held throughout, or a flush that began earlier
+// would raise the recovery point again.
+//
+// The truncation itself may be interrupted. It removes the newest segments first, and syncs that before it shortens the last
+// one, because a follower completes a shorter log by fetching but never fills a gap. It finds its position with a verified walk
+// before it changes anything, since a damaged length or offset would make it remove committed records.
+
 // Truncate removes every batch that holds offset to or a later one, and
 // reports whether there were any. When the log starts above to it is emptied
-// and starts there. A cut within the head of a tiered log empties it at its log start.
+// and starts there. A truncation within the prefix of a tiered log empties it at its log start.
 //
-// The cut is durable when Truncate returns, and so are a recovery point and a
+// The truncation is durable when Truncate returns, and so are a recovery point and a
 // log start that fell with it; on a full disk, before the next append. The caller sees to it that nothing is
 // appended meanwhile. An error leaves the log unusable until it is opened
-// again, except for a *CorruptError about damage that hides where to cut: then
+// again, except for a *CorruptError about damage that hides the position: then
 // nothing has changed, and the call succeeds after the repair.
 func (l *Log) Truncate(to int64) (bool, error) {
 	if to < 0 {
 		return false, fmt.Errorf("%s: truncation offset %d is below 0", l.name, to)
 	}
-	return l.cut(to, false)
+	return l.truncate(to, false)
 }
 
 // RestartAt removes everything, on Truncate's terms; the next record gets offset at.
 func (l *Log) RestartAt(at int64) error {
-	_, err := l.cut(at, true)
+	_, err := l.truncate(at, true)
 	return err
 }
 
-// cut runs a truncation and makes it durable before anything is appended: new
-// batches must not be able to survive a power cut together with parts of the
-// old ones.
-func (l *Log) cut(end int64, all bool) (bool, error) {
+// truncate ends the log at an offset, or with all restarts it there, and syncs that.
+func (l *Log) truncate(end int64, all bool) (bool, error) {
 	l.flushMu.Lock()
 	defer l.flushMu.Unlock()
 	defer l.beginCritical()()
-	before, startBefore := l.recovery.Load(), l.StoredLogStart()
-	if done, err := l.cutLocked(end, all); err != nil || !done {
+	before, startBefore := l.flusher.recovery.Load(), l.StoredLogStart()
+	if done, err := l.truncateHeld(end, all); err != nil || !done {
 		return done, err
 	}
-	l.checkpointsHigh = l.checkpointsHigh || l.recovery.Load() < before || l.StoredLogStart() < startBefore ||
-		l.Tiered() && l.StoredLogStart() > startBefore // the name of a tiered log's first segment does not show its start
-	l.cutUnsaved.Store(true)
-	if err := l.saveCutHeld(); !Transient(err) {
+	l.checkpointsHigh = l.checkpointsHigh || l.flusher.recovery.Load() < before || l.StoredLogStart() < startBefore ||
+		l.prefix.Tiered() && l.StoredLogStart() > startBefore // the name of a tiered log's first segment does not show its start
+	l.truncationUnsynced.Store(true)
+	if err := l.syncTruncationHeld(); !Transient(err) {
 		return true, err
 	}
 	return true, nil // appends retry it, and fail until it succeeds
 }
 
-// saveCut finishes a truncation that a full disk kept from becoming durable.
-func (l *Log) saveCut() error {
-	if !l.cutUnsaved.Load() {
+// syncTruncation finishes a truncation that a full disk kept from becoming durable.
+func (l *Log) syncTruncation() error {
+	if !l.truncationUnsynced.Load() {
 		return nil
 	}
 	l.flushMu.Lock()
 	defer l.flushMu.Unlock()
-	return l.saveCutHeld()
+	return l.syncTruncationHeld()
 }
 
-// saveCutHeld makes the last truncation durable; flushMu is held. Any error but a shortage makes the log unusable.
-func (l *Log) saveCutHeld() error {
+// syncTruncationHeld makes the last truncation durable; flushMu is held. Any error but a shortage makes the log unusable.
+func (l *Log) syncTruncationHeld() error {
 	v := l.view.Load()
-	if v.gone != nil || !l.cutUnsaved.Load() {
+	if v.gone != nil || !l.truncationUnsynced.Load() {
 		return v.gone
 	}
 	var err error
-	for _, s := range v.segments[v.floor(v.logEnd-1):] { // retention may have rolled since the cut
+	for _, s := range v.segments[v.floor(v.logEnd-1):] { // retention may have rolled since
 		err = errors.Join(err, s.Flush())
 	}
 	if err == nil {
@@ -79,7 +92,7 @@ func (l *Log) saveCutHeld() error {
 	switch {
 	case err == nil:
 		l.checkpointsHigh = false
-		l.cutUnsaved.Store(false)
+		l.truncationUnsynced.Store(false)
 		return nil
 	case shortage(err):
 		return diskError(l.Dir(), "truncate", err)
@@ -92,25 +105,25 @@ func (l *Log) saveCutHeld() error {
 // lowerCheckpoints stores the log start and the recovery point. After a crash the old entries would hide new records, or pass
 // them as flushed.
 func (l *Log) lowerCheckpoints() error {
-	if l.saveLogStart != nil {
-		if err := l.saveLogStart(l.StoredLogStart()); err != nil {
+	if l.start.save != nil {
+		if err := l.start.save(l.StoredLogStart()); err != nil {
 			return err
 		}
 	}
 	if l.lowered == nil {
 		return nil
 	}
-	return l.lowered(l.recovery.Load())
+	return l.lowered(l.flusher.recovery.Load())
 }
 
-func (l *Log) cutLocked(end int64, all bool) (bool, error) {
+func (l *Log) truncateHeld(end int64, all bool) (bool, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if err := l.mu.view.gone; err != nil {
+	if err := l.draft.gone; err != nil {
 		return false, err
 	}
-	l.mu.aborts++
-	v := &l.mu.view
+	l.aborts++
+	v := &l.draft
 	keep := 0
 	if !all && end >= l.NextLogStart() && end < v.localStart() { // the producer state there is unknown
 		end, all = l.NextLogStart(), true
@@ -121,15 +134,15 @@ func (l *Log) cutLocked(end int64, all bool) (bool, error) {
 	var size int64
 	if keep > 0 && end < v.logEnd {
 		var err error
-		if size, err = l.findCut(*v, end); err != nil {
+		if size, err = l.local.findTruncation(*v, end); err != nil {
 			return false, err
 		}
 	}
-	l.cutEpochs(end) // even if no record goes, an epoch may conflict with the leader's
+	l.epochs.truncate(end) // even if no record goes, an epoch may conflict with the leader's
 	if keep > 0 && end >= v.logEnd {
 		return false, nil
 	}
-	l.repairs.Add(1) // the damage may go with the records
+	l.health.repairs.Add(1) // the damage may go with the records
 	l.logger.Info("truncating", "partition", l.name, "from", v.logEnd, "to", end, "segmentsKept", keep)
 	if err := l.endAtLocked(end, keep, size); err != nil {
 		return true, l.failLocked("truncate", err)
@@ -141,8 +154,8 @@ func (l *Log) cutLocked(end int64, all bool) (bool, error) {
 // differ.
 func (l *Log) failLocked(op string, err error) error {
 	err = fmt.Errorf("%w; %w", l.diskLocked(op, err), errUnusable)
-	l.mu.view.gone = err
-	v := l.mu.view
+	l.draft.gone = err
+	v := l.draft
 	l.view.Store(&v)
 	l.noteChange()
 	return err
@@ -151,9 +164,9 @@ func (l *Log) failLocked(op string, err error) error {
 // endAtLocked makes end the log end, with the first keep segments or, if that is none, a new one. size bytes of
 // the last one stay.
 func (l *Log) endAtLocked(end int64, keep int, size int64) error {
-	v := &l.mu.view
+	v := &l.draft
 	producersAt := v.logEnd
-	if keep > 0 && l.producersUnchangedLocked(end) {
+	if keep > 0 && l.producers.unchangedLocked(end) {
 		producersAt = end
 	}
 	removed := slices.Clone(v.segments[keep:])
@@ -161,7 +174,7 @@ func (l *Log) endAtLocked(end int64, keep int, size int64) error {
 	if keep > 0 {
 		v.segments = slices.Clone(v.segments[:keep])
 	}
-	if err := l.doomLocked(removed, noSnapshot); err != nil {
+	if err := l.deleter.scheduleDeletionLocked(removed, noSnapshot); err != nil {
 		return err
 	}
 	if keep > 0 && len(removed) > 0 { // a power cut must not bring them back after a shortened segment
@@ -170,36 +183,32 @@ func (l *Log) endAtLocked(end int64, keep int, size int64) error {
 		}
 	}
 	v.logStart, v.hw, v.logEnd = min(v.logStart, end), min(v.hw, end), end
-	l.recovery.Store(min(l.recovery.Load(), end))
-	l.syncedEnd.Store(min(l.syncedEnd.Load(), end))
-	l.mu.cuts++
+	l.flusher.recovery.Store(min(l.flusher.recovery.Load(), end))
+	l.flusher.syncedEnd.Store(min(l.flusher.syncedEnd.Load(), end))
+	l.draft.truncations++
 	if keep == 0 {
-		l.requestedStart.Store(0)
-		l.durableStart.Store(nil)
-		l.inferred.Store(nil)
-		l.audited.Store(nil)
-		if v.tiering == headUnsettled {
-			v.tiering = headSettled
-		}
+		l.start.checkpoint.Store(min(l.StoredLogStart(), v.logStart))
+		l.start.durable.Store(nil)
+		l.auditor.result.Store(&auditResult{})
 	}
-	l.truncateFindingsLocked(end)
+	l.auditor.truncateLocked(end)
 
 	var err error
 	if keep == 0 {
 		err = l.startEmptyLocked(end)
 	} else if _, err = v.active().TruncateAt(end, size); err == nil {
-		err = l.restoreProducersLocked(v.segments, v.logStart, producersAt, end)
+		err = l.producers.restoreLocked(v.segments, v.logStart, producersAt, end)
 	}
 	if err != nil {
 		return err
 	}
 	if v.activeEnd = v.active().Size(); v.activeEnd == 0 {
-		v.active().ResetCreated(l.nowMs())
+		v.active().ResetCreated(l.clock.Now().UnixMilli())
 	}
-	l.mu.producers.Release(v.hw)
-	l.updateUnstableLocked()
 	l.publishLocked()
-	l.wakeTickLocked()
+	if keep == 0 { // no prefix is left to compare
+		l.prefix.settleLocked()
+	}
 	return nil
 }
 
@@ -209,9 +218,10 @@ func (l *Log) startEmptyLocked(start int64) error {
 	if err != nil {
 		return err
 	}
-	v := &l.mu.view
+	v := &l.draft
 	v.segments, v.logStart, v.hw = []*segment.Segment{fresh}, start, start
-	l.cutEpochs(0)
-	l.mu.jitterMs = l.dice()
-	return l.resetProducersLocked(start)
+	l.start.checkpoint.Store(start)
+	l.epochs.truncate(0)
+	l.local.drawJitterLocked()
+	return l.producers.resetLocked(start)
 }

@@ -20,32 +20,6 @@ import (
 var ErrNoEpochs = errors.New("its records have no leader epochs (formats v0 and v1), so it and all later segments " +
 	"stay local until retention or weir delete-records removes it")
 
-// LocalSegment describes one local segment.
-type LocalSegment struct {
-	Base, End int64 // End is the next segment's base offset, or the log end
-	Size      int64
-	// TimestampMs is the one that retention goes by. It is math.MaxInt64 while damage hides it.
-	TimestampMs int64
-}
-
-// LocalSegments lists the segments that reach above the log start, and always the active one, which is last.
-func (l *Log) LocalSegments() ([]LocalSegment, error) {
-	return onView(l, func(v *view) (list []LocalSegment, err error) {
-		for i := v.floor(v.logStart); i < len(v.segments); i++ {
-			seg := v.segments[i]
-			ts, err := retentionTimestamp(seg)
-			if err != nil {
-				if err = l.readError(seg, seg.BaseOffset(), err); !errors.As(err, new(*CorruptError)) {
-					return nil, err
-				}
-				ts = math.MaxInt64
-			}
-			list = append(list, LocalSegment{Base: seg.BaseOffset(), End: v.nextOffset(i), Size: v.end(i), TimestampMs: ts})
-		}
-		return list, nil
-	})
-}
-
 // Upload is a closed segment that has been verified for a copy to remote storage. It reads as the log file, even if the segment
 // is deleted or moved meanwhile. If the bytes are no longer the verified ones, the last Read fails instead of returning them.
 // If the segment is damaged below the log start, which nothing repairs, the upload begins after the damage.
@@ -88,7 +62,7 @@ func (l *Log) OpenUpload(ctx context.Context, base int64) (*Upload, error) {
 	if err != nil || i+1 == len(v.segments) || v.nextOffset(i) > v.lastStable() {
 		return nil, ErrChanged
 	}
-	defer l.closeAgain(v.segments[i : i+1])()
+	defer l.local.closeAgain(v.segments[i : i+1])()
 	u := &Upload{LocalSegment: LocalSegment{Base: base, End: v.nextOffset(i), Size: v.end(i)}, scan: s}
 	history := l.epochs.History().Below(u.End)
 	if _, known := history.At(max(base, v.logStart)); !known {
@@ -100,8 +74,8 @@ func (l *Log) OpenUpload(ctx context.Context, base int64) (*Upload, error) {
 	if err := u.verify(ctx); err != nil {
 		return nil, err
 	}
-	u.Epochs, u.EpochCheckpoint = history.From(u.Base), checkpoint.EncodeEpochs(epochLines(history))
-	if u.ProducerSnapshot, err = l.snapshotAt(u.End); u.ProducerSnapshot == nil || err != nil && !Transient(err) {
+	u.Epochs, u.EpochCheckpoint = history.From(u.Base), checkpoint.EncodeEpochs(history)
+	if u.ProducerSnapshot, err = l.producers.snapshotAt(u.End); u.ProducerSnapshot == nil || err != nil && !Transient(err) {
 		return nil, s.classify("upload", err)
 	}
 	if u.file, err = s.seg.Region(u.from, u.Size); err == nil {
@@ -130,7 +104,7 @@ func (u *Upload) verify(ctx context.Context) error {
 			return cmp.Or(err, context.Cause(ctx))
 		}
 	}
-	if bad := s.l.suspects.txnIndex(s.seg.BaseOffset()); bad != nil {
+	if bad := s.l.health.txnIndex(s.seg.BaseOffset()); bad != nil {
 		return bad
 	}
 	if u.from+u.verified.bytes < s.end { // the log start has passed the segment

@@ -20,39 +20,39 @@ const freshMs = 1000
 type appendMark struct{ pos, untilMs int64 }
 
 // markAppend brings v.fresh up to date. before is the view that v replaces, nil for the first.
-func (l *Log) markAppend(v, before *view) {
+func (ls *Local) markAppend(v, before *view) {
 	switch {
 	case before == nil || before.active() != v.active() || before.activeEnd > v.activeEnd:
 		v.fresh = [2]appendMark{}
 	case before.activeEnd < v.activeEnd:
-		if now := clock.Millis(l.clock.Now()); v.fresh[1].untilMs-now <= freshMs/2 {
+		if now := clock.Millis(ls.clock.Now()); v.fresh[1].untilMs-now <= freshMs/2 {
 			v.fresh = [2]appendMark{v.fresh[1], {before.activeEnd, now + freshMs}}
 		}
 	}
 }
 
-func (l *Log) isFresh(v *view, i int, pos int64) bool {
+func (ls *Local) isFresh(v *view, i int, pos int64) bool {
 	if i+1 < len(v.segments) {
 		return false
 	}
-	now := clock.Millis(l.clock.Now())
+	now := clock.Millis(ls.clock.Now())
 	return slices.ContainsFunc(v.fresh[:], func(m appendMark) bool { return now < m.untilMs && pos >= m.pos })
 }
 
 // verifyRead checks the bytes that a read from an offset found in segment i, and returns how many of them may be served.
 // Damage after the first batch shortens the read; the next one reports it. next is the offset after the batches whose
 // transactions have been compared with the indexes, or 0 if it has verified nothing.
-func (l *Log) verifyRead(v *view, i int, offset int64, r segment.ReadResult, walk *batchWalk) (size, next int64, err error) {
+func (ls *Local) verifyRead(v *view, i int, offset int64, r segment.ReadResult, walk *batchWalk) (size, next int64, err error) {
 	seg, first, to := v.segments[i], r.First, r.First.Pos+r.Region.N
 	if first.BaseOffset > offset { // even if that batch is fresh, the skipped ones need not be
-		if err := l.verifySkipped(v, i, offset, first.Pos); err != nil {
+		if err := ls.verifySkipped(v, i, offset, first.Pos); err != nil {
 			return 0, 0, err
 		}
 	}
-	if l.isFresh(v, i, first.Pos) {
+	if ls.isFresh(v, i, first.Pos) {
 		return r.Region.N, 0, walk.scan(seg, first.Pos, to)
 	}
-	check := seg.BeginCheck(r, clock.Millis(l.clock.Now()))
+	check := seg.BeginCheck(r, clock.Millis(ls.clock.Now()))
 	txns := txnScan{from: offset}
 	if check.From > first.Pos {
 		if err := walk.scan(seg, first.Pos, min(check.From, to)); err != nil || check.From >= to {
@@ -60,7 +60,7 @@ func (l *Log) verifyRead(v *view, i int, offset int64, r segment.ReadResult, wal
 		}
 		txns = txnScan{from: check.Next, next: check.Next}
 	}
-	end, err := l.verifyBatches(v, i, check.From, to, func(e segment.Entry) error {
+	end, err := ls.verifyBatches(v, i, check.From, to, func(e segment.Entry) error {
 		if e.Pos == first.Pos && (e.LastOffset() != first.LastOffset || int64(e.Len()) != first.Size) {
 			return &segment.CorruptError{File: seg.LogPath(), Pos: e.Pos, Reason: "its header has changed since it was written"}
 		}
@@ -77,10 +77,10 @@ func (l *Log) verifyRead(v *view, i int, offset int64, r segment.ReadResult, wal
 		if _, damaged := corruptFile(err); !damaged || end == first.Pos {
 			return 0, 0, err
 		}
-		l.suspect(seg.BaseOffset())
+		ls.health.suspect(seg.BaseOffset())
 		to = end
 	}
-	if _, err := l.checkTransactions(v, i, check.From, end, &txns); err != nil {
+	if _, err := ls.checkTransactions(v, i, check.From, end, &txns); err != nil {
 		return 0, 0, err
 	}
 	if _, again := seg.Unverified(check.From, end); !again {
@@ -91,7 +91,7 @@ func (l *Log) verifyRead(v *view, i int, offset int64, r segment.ReadResult, wal
 
 // checkLastBatch detects damaged offsets in the last batch of a cleanly closed log, which no successor would show.
 func (ld *loader) checkLastBatch(s *segment.Segment, end int64) error {
-	if !ld.o.HadCleanShutdown || end == ld.o.RecoveryPoint {
+	if !ld.past.HadCleanShutdown || end == ld.past.RecoveryPoint {
 		return nil
 	}
 	pos, err := s.IndexedBefore(math.MaxInt64)
@@ -110,7 +110,7 @@ func (ld *loader) checkLastBatch(s *segment.Segment, end int64) error {
 		return &segment.CorruptError{File: s.LogPath(), Pos: pos, Reason: "the CRC is wrong"}
 	}
 	next, err := s.OffsetAfter(pos)
-	if err == nil && found && next+end-base == ld.o.RecoveryPoint {
+	if err == nil && found && next+end-base == ld.past.RecoveryPoint {
 		return &segment.CorruptError{File: s.LogPath(), Pos: pos, Reason: fmt.Sprintf("it has offset %d instead of %d", base, next)}
 	}
 	return err

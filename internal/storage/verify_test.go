@@ -76,7 +76,7 @@ func TestDamagedLastOffsetDoesNotBecomeTheLogEnd(t *testing.T) {
 		e.checkpoint()
 		e.clean = true
 		e.flipBit(firstFile(".log"), 8*len(build(spec{}))+bit)
-		if _, err := Open(e.options()); !errors.As(err, new(*CorruptError)) {
+		if _, err := openLocal(e.options()); !errors.As(err, new(*CorruptError)) {
 			t.Errorf("bit %d: %v", bit, err)
 		}
 	}

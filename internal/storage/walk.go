@@ -17,8 +17,8 @@ var errStop = errors.New("the walk has reached its end")
 //
 // A walk passes damage only if that is known to lie below its first offset or the log start.
 type walk struct {
-	l    *Log
-	from int64 // batches that end below it are not visited
+	local *Local
+	from  int64 // batches that end below it are not visited
 	// skipped, if set, is called when the walk has passed damage and goes on at offset next.
 	skipped func(next int64)
 
@@ -31,8 +31,8 @@ type walk struct {
 }
 
 // walkFrom returns a walk that is at or shortly before the batch that holds an offset.
-func (l *Log) walkFrom(v *view, from int64) (*walk, error) {
-	w := &walk{l: l, from: from}
+func (ls *Local) walkFrom(v *view, from int64) (*walk, error) {
+	w := &walk{local: ls, from: from}
 	return w, w.enter(v, v.floor(from))
 }
 
@@ -50,7 +50,7 @@ func (w *walk) enter(v *view, i int) (err error) {
 // caused it. The entry is valid only during the call.
 func (w *walk) advance(v *view, to int64, visit func(segment.Entry) error) error {
 	var visitErr error
-	_, err := w.l.verifyBatches(v, w.i, w.pos, to, func(e segment.Entry) error {
+	_, err := w.local.verifyBatches(v, w.i, w.pos, to, func(e segment.Entry) error {
 		if err := checkFollows(w.seg, e, w.next); err != nil {
 			return err
 		}
@@ -98,7 +98,7 @@ func (w *walk) skipTo(v *view, offset int64) bool {
 	if err != nil || !ok || p.Pos <= w.pos {
 		return false // the walk's own error stands
 	}
-	if p.BaseOffset > offset && w.l.verifySkipped(v, w.i, offset, p.Pos-1) != nil {
+	if p.BaseOffset > offset && w.local.verifySkipped(v, w.i, offset, p.Pos-1) != nil {
 		return false
 	}
 	w.pos, w.next = p.Pos, min(p.BaseOffset, offset)
@@ -140,8 +140,8 @@ func (w *walk) until(v *view, end int64, visit func(segment.Entry) error) error 
 }
 
 // walkRange visits the batches whose last offset is in [from, end). The walk that it returns shows where an error occurred.
-func (l *Log) walkRange(v *view, from, end int64, visit func(segment.Entry) error) (*walk, error) {
-	w, err := l.walkFrom(v, from)
+func (ls *Local) walkRange(v *view, from, end int64, visit func(segment.Entry) error) (*walk, error) {
+	w, err := ls.walkFrom(v, from)
 	if err != nil {
 		return w, err
 	}
@@ -153,16 +153,16 @@ func (w *walk) offset() int64 { return max(w.next, w.from) }
 
 // place returns an error of the walk as the log's methods do, and makes a damaged file a suspect.
 func (w *walk) place(op string, err error) error {
-	return w.l.segmentError(w.l.Dir(), op, w.seg, w.offset(), err)
+	return w.local.health.segmentError(w.local.dir.Path(), op, w.seg, w.offset(), err)
 }
 
-// findCut returns how many bytes of its segment stay when the log is cut at offset end. Damage after that place is cut off
+// findTruncation returns how many bytes of its segment stay when the log is truncated at offset end. Damage after that place is cut off
 // with the rest. Damage that hides the place is a *CorruptError: a wrong cut would leave a hole or a stray batch.
-func (l *Log) findCut(log view, end int64) (int64, error) {
+func (ls *Local) findTruncation(log view, end int64) (int64, error) {
 	nothingStays := end <= max(log.logStart, log.segments[log.floor(end)].BaseOffset()) // of this segment, for readers
 	log.logStart = min(log.logStart, end)
 	cut := int64(-1)
-	w, err := l.walkFrom(&log, end)
+	w, err := ls.walkFrom(&log, end)
 	if err == nil {
 		err = w.finishSegment(&log, func(e segment.Entry) error {
 			cut = e.Pos
@@ -181,19 +181,19 @@ func (l *Log) findCut(log view, end int64) (int64, error) {
 
 // verifySkipped checks the batch at position end, if there is one, and those that a lookup of an offset skipped on its
 // way there. A damaged header looks like a gap that compaction left.
-func (l *Log) verifySkipped(v *view, i int, offset, end int64) error {
+func (ls *Local) verifySkipped(v *view, i int, offset, end int64) error {
 	from, err := v.segments[i].IndexedBefore(offset)
 	for err == nil && from <= end && from < v.end(i) {
-		from, err = l.verifyBatches(v, i, from, min(end+1, v.end(i)), func(segment.Entry) error { return nil })
+		from, err = ls.verifyBatches(v, i, from, min(end+1, v.end(i)), func(segment.Entry) error { return nil })
 	}
 	return err
 }
 
 // verifyBatches is segment.Verify for segment i, and also checks leader epochs.
-func (l *Log) verifyBatches(v *view, i int, from, to int64, visit func(segment.Entry) error) (int64, error) {
+func (ls *Local) verifyBatches(v *view, i int, from, to int64, visit func(segment.Entry) error) (int64, error) {
 	seg, previousDiffers := v.segments[i], false
 	differs := func(offset int64, epoch int32) bool {
-		want, known := l.epochs.History().At(offset)
+		want, known := ls.epochs.History().At(offset)
 		return known && epoch != -1 && epoch != want
 	}
 	return seg.Verify(from, to, v.nextOffset(i), func(e segment.Entry, next segment.Successor) error {
@@ -203,7 +203,7 @@ func (l *Log) verifyBatches(v *view, i int, from, to int64, visit func(segment.E
 		if wrong && !previousDiffers && !differs(next.Offset, next.Epoch) {
 			before := batch.Batch(e.Entry).BaseOffset() - 1
 			if !differs(before, v.epochAt(before)) && !differs(last+1, v.epochAt(last+1)) {
-				want, _ := l.epochs.History().At(last)
+				want, _ := ls.epochs.History().At(last)
 				reason := fmt.Sprintf("its leader epoch is %d, leader-epoch-checkpoint has %d", epoch, want)
 				return &segment.CorruptError{File: seg.LogPath(), Pos: e.Pos, Reason: reason}
 			}
@@ -222,7 +222,7 @@ func (v *view) nextOffset(i int) int64 {
 }
 
 // checkEnd is called before a reader goes on from segment i to the next: that must not skip records that were lost.
-func (l *Log) checkEnd(v *view, i int) error {
+func (ls *Local) checkEnd(v *view, i int) error {
 	if i+1 == len(v.segments) {
 		return nil
 	}

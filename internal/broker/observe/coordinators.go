@@ -55,7 +55,7 @@ func (node *Node) txnMetrics(r *metrics.Registry) {
 			t.OldestOpen = now - s.Oldest.StartMs
 		}
 		node.Replicas.Each(func(r *partition.Replica) {
-			if r.Log().HasLateTransaction(now) && mirrored.Of(r).Topic().Writable() { // a mirror's transactions are the source's to end
+			if r.Log().Producers().HasLateTransaction(now) && mirrored.Of(r).Topic().Writable() { // a mirror's transactions are the source's to end
 				t.Late++
 			}
 		})

@@ -144,7 +144,7 @@ func (node *Node) logs() iter.Seq[metrics.Log] {
 			l := r.Log()
 			h, leads := r.Health()
 			more = more && yield(metrics.Log{
-				Topic: r.Topic(), Partition: r.ID(), Size: l.Size(), StartOffset: l.LogStart(), EndOffset: l.LogEnd(), Num: int64(l.NumSegments()),
+				Topic: r.Topic(), Partition: r.ID(), Size: l.Size(), StartOffset: l.LogStart(), EndOffset: l.LogEnd(), Num: int64(l.Local().NumSegments()),
 				Leads: leads, Replicas: int32(h.Replicas), InSync: int32(h.InSync), MinISR: int32(h.Need),
 				UnderReplicated: leads && node.Replicas.UnderReplicated(r, h),
 			})

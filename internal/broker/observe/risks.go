@@ -27,7 +27,7 @@ func (s *RiskReporter) CheckPartitions(replicas *replication.Manager, now time.T
 	var hanging, weak partitionCount
 	replicas.Each(func(r *partition.Replica) {
 		h, leads := r.Health()
-		if leads && r.Log().HasLateTransaction(now.UnixMilli()) && mirrored.Of(r).Topic().Writable() {
+		if leads && r.Log().Producers().HasLateTransaction(now.UnixMilli()) && mirrored.Of(r).Topic().Writable() {
 			hanging.add(r)
 		}
 		if leads && h.Replicas >= 3 && h.Need == 1 {

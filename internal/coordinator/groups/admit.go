@@ -58,7 +58,7 @@ func (g *Groups) admitProducer(ctx context.Context, q *kmsg.TxnOffsetCommitReque
 	if err != nil {
 		return coordinator.KindOf(err)
 	}
-	if r.Log().AdmitProducer(func() limit.Client { return client }, q.ProducerID, q.ProducerEpoch, batch.NoSequence) != nil {
+	if r.Log().Producers().Admit(func() limit.Client { return client }, q.ProducerID, q.ProducerEpoch, batch.NoSequence) != nil {
 		return kerr.CoordinatorLoadInProgress
 	}
 	return nil

@@ -90,8 +90,9 @@ func (r *rig) replica(id int32) *partition.Replica {
 		return p
 	}
 	log, err := storage.Open(storage.Options{
-		FS: r.fs, Dir: fmt.Sprintf("/data/%s-%d", OffsetsTopic, id), Topic: OffsetsTopic, Partition: id, HadCleanShutdown: true,
-		Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler),
+		FS: r.fs, Dir: fmt.Sprintf("/data/%s-%d", OffsetsTopic, id), Topic: OffsetsTopic, Partition: id,
+		Evidence: storage.Evidence{HadCleanShutdown: true},
+		Clock:    clock.System{}, Logger: slog.New(slog.DiscardHandler),
 		Config: &config.Topic{
 			SegmentBytes: 1 << 20, SegmentMs: math.MaxInt64, RetentionMs: -1, RetentionBytes: -1, IndexIntervalBytes: 4096, SegmentIndexBytes: 1 << 20,
 			FlushMessages: math.MaxInt64, FlushMs: math.MaxInt64, CleanupCompact: true, MaxMessageBytes: r.max, FileDeleteDelayMs: 60_000, MinInsyncReplicas: r.minISR,

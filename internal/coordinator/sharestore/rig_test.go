@@ -79,7 +79,8 @@ func (r *rig) openReplica() {
 	fs := memfs.New()
 	r.must(fs.MkdirAll("/data", 0o755))
 	log, err := storage.Open(storage.Options{
-		FS: fs, Dir: "/data/" + Topic + "-0", Topic: Topic, HadCleanShutdown: true, Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler),
+		FS: fs, Dir: "/data/" + Topic + "-0", Topic: Topic, Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler),
+		Evidence: storage.Evidence{HadCleanShutdown: true},
 		Config: &config.Topic{
 			SegmentBytes: 1 << 20, SegmentMs: math.MaxInt64, RetentionMs: -1, RetentionBytes: -1, IndexIntervalBytes: 4096, SegmentIndexBytes: 1 << 20,
 			FlushMessages: math.MaxInt64, FlushMs: math.MaxInt64, CleanupDelete: true, MaxMessageBytes: 1 << 20, MinInsyncReplicas: 1,

@@ -125,7 +125,7 @@ func (h *resolver) listSuspects(done map[image.PartitionID]*check) (suspects []s
 			continue
 		}
 		epoch, end := r.Status().LeaderEpoch, r.Log().LogEnd()
-		open, err := r.Log().OpenTransactions()
+		open, err := r.Log().Producers().OpenTransactions()
 		if err != nil {
 			failure = err
 		}
@@ -184,7 +184,7 @@ func judge(histories []*txn.History, is txn.Identity, p checkpoint.TopicPartitio
 
 // hasEnded reports whether the transaction or the leadership is over.
 func (s *suspect) hasEnded() bool {
-	p, _ := s.replica.Log().Producer(s.ID)
+	p, _ := s.replica.Log().Producers().Get(s.ID)
 	return p.TxnStart != s.TxnStart || s.replica.CheckEpoch(s.leaderEpoch) != nil
 }
 

@@ -105,7 +105,8 @@ func (r *rig) setImage(leaders ...int32) {
 
 func (r *rig) open() {
 	log, err := storage.Open(storage.Options{
-		FS: r.fs, Dir: "/data/" + Topic + "-0", Topic: Topic, HadCleanShutdown: true, Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler),
+		FS: r.fs, Dir: "/data/" + Topic + "-0", Topic: Topic, Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler),
+		Evidence: storage.Evidence{HadCleanShutdown: true},
 		Config: &config.Topic{
 			SegmentBytes: 1 << 20, SegmentMs: math.MaxInt64, RetentionMs: -1, RetentionBytes: -1, IndexIntervalBytes: 4096, SegmentIndexBytes: 1 << 20,
 			FlushMessages: math.MaxInt64, FlushMs: math.MaxInt64, CleanupCompact: true, MaxMessageBytes: 1 << 20, FileDeleteDelayMs: 60_000, MinInsyncReplicas: r.minISR,

@@ -22,7 +22,7 @@ func TestDescriptorShortageIsWaitedOut(t *testing.T) {
 		n = open(t, disk, nil)
 		disk.Set(errfs.Rule{Op: errfs.Open, Skip: skip, Err: syscall.EMFILE})
 		for range 3 {
-			if err := n.store.CloseIdle(); err != nil {
+			if err := n.store.Local().CloseIdle(); err != nil {
 				t.Fatal(err)
 			}
 			n.poll()

@@ -80,6 +80,7 @@ func (l *Log) openStore() error {
 	if err != nil {
 		return err
 	}
+	store.Start(store.Config(), nil)
 	l.store = store
 	l.opened.Store(store)
 	if err := l.fitStore(); err != nil {

@@ -33,7 +33,7 @@ func (p *part) logWithTransactions() (track.Log, error) {
 	if !p.hasOpenTransaction() {
 		return log, nil
 	}
-	open, err := p.replica.Log().OpenTransactions()
+	open, err := p.replica.Log().Producers().OpenTransactions()
 	if len(open) > 0 {
 		log.InTransaction, log.TransactionStart = true, open[0].TxnStart
 	}

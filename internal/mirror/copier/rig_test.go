@@ -65,7 +65,8 @@ func withRig(t *testing.T, v release, partitions int, test func(r *rig)) {
 		r.check(fs.MkdirAll("/data", 0o755))
 		for i := range partitions {
 			l, err := storage.Open(storage.Options{
-				FS: fs, Dir: fmt.Sprint("/data/t-", i), Topic: "t", Partition: int32(i), HadCleanShutdown: true, Clock: clock.System{},
+				FS: fs, Dir: fmt.Sprint("/data/t-", i), Topic: "t", Partition: int32(i), Clock: clock.System{},
+				Evidence: storage.Evidence{HadCleanShutdown: true},
 				SaveLogStart: func(int64) error {
 					if r.diskFull.Load() {
 						return syscall.ENOSPC

@@ -157,7 +157,7 @@ func (w *writer) checkEmptyMarker(b batch.Batch) error {
 	if err := w.flush(); err != nil {
 		return err
 	}
-	if p, _ := w.log.Producer(b.ProducerID()); p.InTxn() && b.CheckCRC() {
+	if p, _ := w.log.Producers().Get(b.ProducerID()); p.InTxn() && b.CheckCRC() {
 		reason := fmt.Sprintf("compaction has removed the marker of the transaction that producer %d began at offset %d", p.ID, p.TxnStart)
 		return &UnmirrorableError{Offset: b.BaseOffset(), Reason: reason, LostMarker: true}
 	}

@@ -55,7 +55,8 @@ func (e *env) openLog(t *testing.T, dir string, cfg *config.Topic) *storage.Log 
 		t.Fatal(err)
 	}
 	l, err := storage.Open(storage.Options{
-		FS: e.fs, Dir: dir, Topic: "t", Config: cfg, HadCleanShutdown: true, Clock: e.clock, Logger: slog.New(slog.DiscardHandler),
+		FS: e.fs, Dir: dir, Topic: "t", Config: cfg, Clock: e.clock, Logger: slog.New(slog.DiscardHandler),
+		Evidence: storage.Evidence{HadCleanShutdown: true},
 	})
 	if err != nil {
 		t.Fatal(err)

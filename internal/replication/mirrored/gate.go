@@ -72,7 +72,7 @@ func (m Mirror) Admit(w partition.Write) error {
 		return nil
 	}
 	log := m.replica.Log()
-	p, known := log.Producer(w.ProducerID)
+	p, known := log.Producers().Get(w.ProducerID)
 	last, hasData := p.Last()
 	switch {
 	case w.Control && p.InTxn() && !isMirrored(log, p.TxnStart, cut):

@@ -176,8 +176,8 @@ func TestMirrorIgnoresTheRulesForProducers(t *testing.T) {
 	large := stored(0, 1, 1, strings.Repeat("x", 1000))
 	e.copy(t, large, produced(1, 5, 9, 40, false), produced(2, 5, 9, 40, false), produced(3, 5, 2, 7, false))
 	e.wantLayout(t, "0-0:1 1-1:1 2-2:1 3-3:1")
-	if !bytes.HasPrefix(e.contents(t), large) || e.Log().NumSegments() != 3 {
-		t.Errorf("the large batch has changed, or there are %d segments", e.Log().NumSegments())
+	if !bytes.HasPrefix(e.contents(t), large) || e.Log().Local().NumSegments() != 3 {
+		t.Errorf("the large batch has changed, or there are %d segments", e.Log().Local().NumSegments())
 	}
 }
 
@@ -222,7 +222,7 @@ func TestSkipToTheSourcesStart(t *testing.T) {
 		if err := Of(e.Replica).SkipTo(1, to); err != nil {
 			t.Fatal(err)
 		}
-		if p := e.progress(t); p.LogEnd != to || p.Committed != 0 || p.Settled || e.Log().NumSegments() != 1 {
+		if p := e.progress(t); p.LogEnd != to || p.Committed != 0 || p.Settled || e.Log().Local().NumSegments() != 1 {
 			t.Fatalf("before the follower has it: %+v", p)
 		}
 		e.copy(t, stored(to, 0, 1, "a"))

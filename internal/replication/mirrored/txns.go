@@ -15,7 +15,7 @@ import (
 // OpenTransactions lists the transactions that have no marker in the log, the oldest first. The list is committed if
 // Progress is Settled.
 func (m Mirror) OpenTransactions() ([]mirror.Transaction, error) {
-	open, err := m.replica.Log().OpenTransactions()
+	open, err := m.replica.Log().Producers().OpenTransactions()
 	return transactions(open), err
 }
 
@@ -34,7 +34,7 @@ func (m Mirror) AbortOpen(epoch int32) (aborted []mirror.Transaction, err error)
 		if !ok {
 			return nil
 		}
-		open, err := log.OpenTransactions()
+		open, err := log.Producers().OpenTransactions()
 		if err != nil {
 			return err
 		}
@@ -81,12 +81,12 @@ func (m Mirror) AbortedAtCut() ([]mirror.Transaction, error) {
 		return nil, err
 	}
 	if from := max(cut.Offset, log.LocalStart()); from < log.LogEnd() {
-		aborted, err := log.AbortedTransactions(from, from+1)
+		aborted, err := log.Local().AbortedTransactions(from, from+1)
 		if err != nil {
 			return nil, err
 		}
 		for _, a := range aborted {
-			p, _ := log.Producer(a.ProducerID)
+			p, _ := log.Producers().Get(a.ProducerID)
 			list = append(list, mirror.Transaction{ProducerID: a.ProducerID, ProducerEpoch: p.Epoch, FirstOffset: a.FirstOffset})
 		}
 	}
@@ -104,8 +104,8 @@ func (m Mirror) TrimProducers(now time.Time, afterMs int64) {
 	if m.topic == nil {
 		return
 	}
-	if int64(log.ProducerCount()) > 2*m.producers.Load()+fewProducers {
-		log.ExpireProducers(now, afterMs)
-		m.producers.Store(int64(log.ProducerCount()))
+	if int64(log.Producers().Count()) > 2*m.producers.Load()+fewProducers {
+		log.Producers().Expire(now, afterMs)
+		m.producers.Store(int64(log.Producers().Count()))
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 func (e *env) wantAborted(t *testing.T, want ...storage.AbortedTxn) {
 	t.Helper()
-	if got, err := e.Log().AbortedTransactions(0, e.Log().LogEnd()); err != nil || !slices.Equal(got, want) {
+	if got, err := e.Log().Local().AbortedTransactions(0, e.Log().LogEnd()); err != nil || !slices.Equal(got, want) {
 		t.Fatalf("aborted %v, want %v; %v", got, want, err)
 	}
 }
@@ -87,7 +87,7 @@ func TestTrimProducersKeepsOpenTransactions(t *testing.T) {
 		e.copy(t, produced(id, id, 0, 0, id == 7))
 	}
 	Of(e.Replica).TrimProducers(start.Add(2*day), day.Milliseconds())
-	if n, stable := e.Log().ProducerCount(), e.Log().LastStable(); n != 1 || stable != 7 {
+	if n, stable := e.Log().Producers().Count(), e.Log().LastStable(); n != 1 || stable != 7 {
 		t.Errorf("%d producers, last stable offset %d", n, stable)
 	}
 }

@@ -74,7 +74,7 @@ func (r *Replica) AppendAsLeader(q AppendRequest) (Appended, error) {
 }
 
 // StartVerification begins the verification of a transactional batch; see
-// storage.Log.StartVerification. *NotLeaderError where it cannot be appended.
+// storage.Producers.StartVerification. *NotLeaderError where it cannot be appended.
 func (r *Replica) StartVerification(id int64, sequence int32, epoch int16, epochBump bool) (producer.Guard, error) {
 	if s := r.status.Load(); !s.Leading {
 		return producer.NoGuard, r.notLeader(s)
@@ -82,7 +82,7 @@ func (r *Replica) StartVerification(id int64, sequence int32, epoch int16, epoch
 	if err := r.admit(Write{ProducerID: id, Sequence: sequence, Epoch: epoch, Transactional: true}); err != nil {
 		return producer.NoGuard, err
 	}
-	return r.Log().StartVerification(id, sequence, epoch, epochBump)
+	return r.Log().Producers().StartVerification(id, sequence, epoch, epochBump)
 }
 
 // append writes a validated batch as the leader.

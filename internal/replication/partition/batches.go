@@ -2,12 +2,12 @@ package partition
 
 import "weir/internal/storage"
 
-// ReadBatches is storage.Log.ReadBatches on the log of the leader in the given epoch. Errors are those of Read.
+// ReadBatches is storage.Local.ReadBatches on the log of the leader in the given epoch. Errors are those of Read.
 func (r *Replica) ReadBatches(
 	epoch int32, q storage.BatchQuery, list []storage.BatchInfo,
 ) (storage.ReadResult, []storage.BatchInfo, error) {
 	read, err := onLog(r, func(log *storage.Log) (read storage.ReadResult, err error) {
-		read, list, err = log.ReadBatches(q, list)
+		read, list, err = log.Local().ReadBatches(q, list)
 		return read, err
 	})
 	if err != nil {

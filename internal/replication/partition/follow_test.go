@@ -85,8 +85,8 @@ func TestFollowerCopies(t *testing.T) {
 	}
 	// Two batches fill a segment of 200 bytes: the six arrive as several appends.
 	at, did := f.copyOnce(t, leader, 4, at)
-	if did != "end 6 hw 0" || at.LastEpoch != 4 || f.Log().NumSegments() < 3 {
-		t.Fatalf("%s, last epoch %d, %d segments", did, at.LastEpoch, f.Log().NumSegments())
+	if did != "end 6 hw 0" || at.LastEpoch != 4 || f.Log().Local().NumSegments() < 3 {
+		t.Fatalf("%s, last epoch %d, %d segments", did, at.LastEpoch, f.Log().Local().NumSegments())
 	}
 	// The next fetch tells the leader, and brings its high watermark.
 	if _, did = f.copyOnce(t, leader, 4, at); did != "end 6 hw 6" || leader.Log().HighWatermark() != 6 {
@@ -220,7 +220,7 @@ func TestFollowerCopiesABatchLargerThanItsSegments(t *testing.T) {
 	f := newReplica(t, func(c *config.Topic) { c.SegmentBytes = 100 })
 	large := fmt.Sprintf("%0200d", 1)
 	f.receive(t, 1, 3, append(append(stored(0, 1, 1, large), stored(1, 1, 1, large)...), stored(2, 1, 1, "a")...))
-	if got := f.values(t); got != large+large+"a" || f.Log().NumSegments() != 3 {
-		t.Fatalf("%q in %d segments", got, f.Log().NumSegments())
+	if got := f.values(t); got != large+large+"a" || f.Log().Local().NumSegments() != 3 {
+		t.Fatalf("%q in %d segments", got, f.Log().Local().NumSegments())
 	}
 }

@@ -41,8 +41,8 @@ func TestFollowerDropsDivergedRecordsBelowTheLeadersStart(t *testing.T) {
 			t.Fatal(err)
 		}
 		read.Release()
-		if got := f.values(t); got != "yz" || read.SegmentBase != 4 || f.Log().NumSegments() != 1 {
-			t.Errorf("tail %s: the follower has %q in %d segments, the last from offset %d", tail, got, f.Log().NumSegments(), read.SegmentBase)
+		if got := f.values(t); got != "yz" || read.SegmentBase != 4 || f.Log().Local().NumSegments() != 1 {
+			t.Errorf("tail %s: the follower has %q in %d segments, the last from offset %d", tail, got, f.Log().Local().NumSegments(), read.SegmentBase)
 		}
 	}
 }

@@ -29,8 +29,9 @@ func BenchmarkReplicaMemory(b *testing.B) {
 		var replicas []*Replica
 		for id := range int32(count) {
 			log, err := storage.Open(storage.Options{
-				FS: vfs.OS(), Dir: filepath.Join(dir, storage.DirName("t", id)), Topic: "t", Partition: id, HadCleanShutdown: true,
-				Clock: clock.System{}, Config: topic,
+				FS: vfs.OS(), Dir: filepath.Join(dir, storage.DirName("t", id)), Topic: "t", Partition: id,
+				Evidence: storage.Evidence{HadCleanShutdown: true},
+				Clock:    clock.System{}, Config: topic,
 			})
 			if err != nil {
 				b.Fatal(err)

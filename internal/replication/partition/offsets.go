@@ -45,13 +45,15 @@ func (r *Replica) Latest(currentEpoch int32, i Isolation) (int64, error) {
 // OffsetForTimestamp finds the first record whose timestamp is at least ts (ms).
 // ok is false when there is none below the bound of the isolation.
 func (r *Replica) OffsetForTimestamp(ts int64, currentEpoch int32, i Isolation) (t storage.TimestampOffset, ok bool, err error) {
-	return r.below(currentEpoch, i, func(log *storage.Log) (storage.TimestampOffset, bool, error) { return log.OffsetForTimestamp(ts) })
+	return r.below(currentEpoch, i, func(log *storage.Log) (storage.TimestampOffset, bool, error) {
+		return log.Local().OffsetForTimestamp(ts)
+	})
 }
 
 // MaxTimestamp finds the (first) record with the largest timestamp; false when
 // no record has one, or it is not below the bound of the isolation.
 func (r *Replica) MaxTimestamp(currentEpoch int32, i Isolation) (t storage.TimestampOffset, ok bool, err error) {
-	return r.below(currentEpoch, i, (*storage.Log).MaxTimestamp)
+	return r.below(currentEpoch, i, func(log *storage.Log) (storage.TimestampOffset, bool, error) { return log.Local().MaxTimestamp() })
 }
 
 // below finds a record below the bound of the isolation. A new leader that does not
@@ -93,9 +95,9 @@ func (r *Replica) lookUp(find func(log *storage.Log) (storage.TimestampOffset, b
 	return f.t, f.ok, nil
 }
 
-// OffsetsBefore answers ListOffsets v0, see storage.Log.OffsetsBefore.
+// OffsetsBefore answers ListOffsets v0, see storage.Local.OffsetsBefore.
 func (r *Replica) OffsetsBefore(ts int64, limit int) ([]int64, error) {
-	out, err := onLog(r, func(log *storage.Log) ([]int64, error) { return log.OffsetsBefore(ts, limit) })
+	out, err := onLog(r, func(log *storage.Log) ([]int64, error) { return log.Local().OffsetsBefore(ts, limit) })
 	if err != nil {
 		r.report(err)
 	}

@@ -132,7 +132,7 @@ func (r *Replica) readLog(log *storage.Log, q ReadRequest) (Read, error) {
 		return Read{}, err
 	}
 	if q.Isolation == ReadCommitted && out.Size > 0 {
-		if out.Aborted, err = log.AbortedInRead(out.ReadResult, q.Offset, upTo); err != nil {
+		if out.Aborted, err = log.Local().AbortedInRead(out.ReadResult, q.Offset, upTo); err != nil {
 			out.Release()
 			return Read{}, err
 		}

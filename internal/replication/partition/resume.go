@@ -13,7 +13,7 @@ var ErrGapUnconfirmed = errors.New("the producer's earlier batches may have been
 // FollowsLostBatches reports whether a refused batch comes from an idempotent producer whose latest batches may have
 // been lost at the election of lossEpoch. Some clients never recover from the usual error.
 func (r *Replica) FollowsLostBatches(b batch.Batch, lossEpoch int32) bool {
-	p, _ := r.Log().Producer(b.ProducerID())
+	p, _ := r.Log().Producers().Get(b.ProducerID())
 	last, ok := p.Last()
 	if written, known := r.Log().EpochAt(last.LastOffset); !ok || !known || written >= lossEpoch || b.IsTransactional() {
 		return false

@@ -56,7 +56,7 @@ func (r *Replica) mayLackDeletions(log *storage.Log, q FollowerAppend) bool {
 	if before != nil {
 		return !isRecent(before.MaxTimestamp(), nowMs, log.Config())
 	}
-	lastMs, err := log.LastTimestamp()
+	lastMs, err := log.Local().LastTimestamp()
 	return err != nil || !isRecent(lastMs, nowMs, log.Config()) // an unreadable batch is not known to be recent
 }
 

@@ -173,7 +173,8 @@ func TestFollowerAtTheLeadersStartKeepsItsProducersUnlessItDiverged(t *testing.T
 			t.Fatal(err)
 		}
 		log, err := storage.Open(storage.Options{
-			FS: leader.fs, Dir: "/data/t-0", Topic: "t", Config: topicConfig(), HadCleanShutdown: true, Clock: leader.clock, LogStart: 1, RecoveryPoint: 1,
+			FS: leader.fs, Dir: "/data/t-0", Topic: "t", Config: topicConfig(), Clock: leader.clock,
+			Evidence: storage.Evidence{HadCleanShutdown: true, LogStart: 1, RecoveryPoint: 1},
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -61,12 +61,12 @@ func (r *Replica) Roll(force bool) error {
 
 // RestartAfter empties a follower's log and continues it after records that are in remote storage. Local records that are not
 // known to be there are treated as in a truncation.
-func (r *Replica) RestartAfter(leaderEpoch int32, h storage.Head) (Place, error) {
+func (r *Replica) RestartAfter(leaderEpoch int32, h storage.PrefixState) (Place, error) {
 	return r.following(leaderEpoch, func(log *storage.Log) error {
 		if h.End <= log.LogEnd() {
 			return nil
 		}
-		if err := r.keep(log, log.CopiedFrom(max(log.LocalStart(), h.LogStart)), false); err != nil {
+		if err := r.keep(log, log.Prefix().CopiedFrom(max(log.LocalStart(), h.LogStart)), false); err != nil {
 			return err
 		}
 		defer r.notify(Readable)

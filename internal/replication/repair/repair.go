@@ -146,7 +146,7 @@ func (m *Repairer) collectSuspects() {
 	}
 	for _, r := range m.o.Host.Replicas() {
 		log := r.Log()
-		if !log.HasSuspects() {
+		if !log.Health().HasSuspects() {
 			continue
 		}
 		i := slices.IndexFunc(m.jobs, func(j *job) bool { return j.replica == r })
@@ -157,7 +157,7 @@ func (m *Repairer) collectSuspects() {
 		if job.log != log { // it is new, or has moved to another directory
 			job.log, job.segments = log, map[int64]*suspectSegment{}
 		}
-		for _, base := range log.TakeSuspects() {
+		for _, base := range log.Health().TakeSuspects() {
 			if job.segments[base] == nil {
 				job.segments[base] = &suspectSegment{}
 			}

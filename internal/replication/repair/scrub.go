@@ -83,7 +83,7 @@ func (s *Scrubber) plan(now time.Time) {
 	var all []scrubTarget
 	var total int64
 	for _, r := range replicas {
-		for _, seg := range r.Log().Segments() {
+		for _, seg := range r.Log().Local().Segments() {
 			if size := seg.Size(); size > 0 {
 				all, total = append(all, scrubTarget{r, seg.BaseOffset(), size + scrubOpenCost}), total+size+scrubOpenCost
 			}

@@ -46,7 +46,7 @@ func newIntactHost(t *testing.T, c clock.Clock, partitions int32) *intactHost {
 		b := batch.NewBuilder(batch.NewOptions())
 		b.Append(c.Now().UnixMilli(), nil, []byte("x"), nil)
 		_, err = log.Append(b.Build(), storage.Append{Assign: true, Origin: producer.OriginReplication, TxnVersion: -1})
-		if err = errors.Join(err, log.CloseIdle()); err != nil {
+		if err = errors.Join(err, log.Local().CloseIdle()); err != nil {
 			t.Fatal(err)
 		}
 		h.replicas = append(h.replicas, partition.New(partition.Options{Topic: "a", ID: p, Log: log, Clock: c}))
@@ -68,7 +68,7 @@ func TestScrubKeepsItsRateAndItsPlace(t *testing.T) {
 		now.Advance(time.Second)
 	}
 	for _, r := range host.replicas {
-		if open := r.Log().OpenFiles(); open > 0 {
+		if open := r.Log().Local().OpenFiles(); open > 0 {
 			t.Errorf("%d files are left open", open)
 		}
 	}

@@ -3,13 +3,12 @@ package audit
 import (
 	"cmp"
 	"slices"
+
+	"weir/internal/storage/epoch"
 )
 
 // Epoch is a leader epoch and the offset at which it begins.
-type Epoch struct {
-	Epoch       int32
-	StartOffset int64
-}
+type Epoch = epoch.Entry
 
 // Extent is how much a log holds.
 type Extent struct {

@@ -16,10 +16,10 @@ const (
 	ShortTail Kind = "short tail"
 	// Diverged means that the log has other records below its high watermark than were committed.
 	Diverged Kind = "diverged"
-	// MissingHead means that the oldest segments are gone, although no deletion explains it. For a tiered log see SettleHead.
-	MissingHead Kind = "missing head"
-	// HeadState means that a tiered log has lost the producer state of the records that it has left to remote storage.
-	HeadState Kind = "missing producer state"
+	// MissingPrefix means that the oldest segments are gone, although no deletion explains it. For a tiered log see SettlePrefix.
+	MissingPrefix Kind = "missing head"
+	// PrefixState means that a tiered log has lost the producer state of the records that it has left to remote storage.
+	PrefixState Kind = "missing producer state"
 	// Gap means that records are missing between two segments, although compaction does not explain it.
 	Gap Kind = "gap"
 	// Surplus means that the log holds more than it can have held: files of two different times were mixed.
@@ -38,7 +38,7 @@ type Finding struct {
 }
 
 // SegmentMissing reports whether Offset is the base offset of a segment that is gone.
-func (f Finding) SegmentMissing() bool { return f.Kind == MissingHead || f.Kind == Gap }
+func (f Finding) SegmentMissing() bool { return f.Kind == MissingPrefix || f.Kind == Gap }
 
 // Findings are the results of an audit.
 type Findings []Finding

@@ -10,7 +10,7 @@ import (
 //	finding        evidence                                        explained by
 //	ShortTail      the extent, a clean shutdown's checkpoints
 //	Diverged       the committed epochs
-//	MissingHead    the inventory, leftover indexes                 the log start, an interrupted deletion
+//	MissingPrefix    the inventory, leftover indexes                 the log start, an interrupted deletion
 //	               a clean shutdown, the listing, the extent       also an epoch file that was shortened
 //	Gap            the inventory, leftover indexes                 the log start, an interrupted compaction
 //	               the listing, the extent, Contiguous             also the cleaner's checkpoint
@@ -95,22 +95,22 @@ func missingHead(e *Expected, f *Found) Findings {
 	case fewerSegments(e, f) && f.epochsBeginBelow(f.first()):
 		bases = []int64{e.LogStart}
 	case e.Clean && e.Inventory == nil && f.epochsBeginBelow(f.first()-1): // an inventory would have named them
-		found := missing(MissingHead, []int64{e.LogStart}, f.first())
+		found := missing(MissingPrefix, []int64{e.LogStart}, f.first())
 		found[0].Inferred = true
 		return found
 	}
-	return missing(MissingHead, bases, f.first())
+	return missing(MissingPrefix, bases, f.first())
 }
 
-// SettleHead judges the missing head of a tiered log whose first segment starts at localStart. If some of the offsets below
+// SettlePrefix judges the missing head of a tiered log whose first segment starts at localStart. If some of the offsets below
 // that are remote, remoteEnd is the offset after the last of them. Remote offsets are no loss, and neither are those before
 // them, which have expired. Offsets between the two tiers are.
-func SettleHead(all Findings, remoteEnd int64, some bool, localStart int64) Findings {
+func SettlePrefix(all Findings, remoteEnd int64, some bool, localStart int64) Findings {
 	switch {
 	case some && remoteEnd >= localStart:
-		return slices.DeleteFunc(all, func(f Finding) bool { return f.Kind == MissingHead })
-	case some && !all.Has(MissingHead):
-		found := missing(MissingHead, []int64{remoteEnd}, localStart)
+		return slices.DeleteFunc(all, func(f Finding) bool { return f.Kind == MissingPrefix })
+	case some && !all.Has(MissingPrefix):
+		found := missing(MissingPrefix, []int64{remoteEnd}, localStart)
 		found[0].Inferred = true
 		return append(found, all...)
 	}

@@ -13,6 +13,7 @@ import (
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
+	"weir/internal/storage/epoch"
 )
 
 const path = "/data/file"
@@ -66,7 +67,7 @@ func kinds() map[string]kind {
 			func(f vfs.FS, v any) error { return WriteOffsets(f, path, v.(Offsets)) }},
 		"epochs": {
 			func(f vfs.FS) (any, error) { return ReadEpochs(f, path) },
-			func(f vfs.FS, v any) error { return WriteEpochs(f, path, v.([]EpochEntry)) }},
+			func(f vfs.FS, v any) error { return WriteEpochs(f, path, v.([]epoch.Entry)) }},
 		"meta": {
 			func(f vfs.FS) (any, error) { return ReadMetaProperties(f, path) },
 			func(f vfs.FS, v any) error { return WriteMetaProperties(f, path, v.(MetaProperties)) }},
@@ -107,7 +108,7 @@ func TestRead(t *testing.T) {
 		{"empty file", "offsets", "", Offsets{}, "0\n0\n"},
 		{"no last line end", "offsets", "0\n1\nfoo 1 5", Offsets{{"foo", 1}: 5}, "0\n1\nfoo 1 5\n"},
 		{"edited by hand", "offsets", "0 \n1 \n  \nfoo 1 5 \n\n", Offsets{{"foo", 1}: 5}, "0\n1\nfoo 1 5\n"},
-		{"epochs", "epochs", "0\n2\n0 0\n3 17\n", []EpochEntry{{0, 0}, {3, 17}}, "="},
+		{"epochs", "epochs", "0\n2\n0 0\n3 17\n", []epoch.Entry{{0, 0}, {3, 17}}, "="},
 		{"partition", "partition", "version: 0\ntopic_id: XsHPqpKCh99Eddk85DvZxA", PartitionMetadata{0, dir}, "="},
 		{"clean stop", "clean", `{"version":0,"brokerEpoch":12}`, CleanShutdown{12}, "="},
 		{"clean stop, other order", "clean", " {\"brokerEpoch\": 12, \"x\":1, \"version\" :0}\n", CleanShutdown{12}, `{"version":0,"brokerEpoch":12}`},

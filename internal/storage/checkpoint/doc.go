@@ -9,7 +9,7 @@
 //	  cleaner-offset-checkpoint          Offsets: where compaction goes on
 //	  TOPIC-N/
 //	    partition.metadata               PartitionMetadata: the topic id
-//	    leader-epoch-checkpoint          []EpochEntry: where each leader epoch starts
+//	    leader-epoch-checkpoint          []epoch.Entry: where each leader epoch starts
 //	  __cluster_metadata-0/
 //	    quorum-state                     QuorumState: vote and leader of the metadata quorum
 //

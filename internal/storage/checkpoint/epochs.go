@@ -9,17 +9,12 @@ import (
 	"strings"
 
 	"weir/internal/base/vfs"
+	"weir/internal/storage/epoch"
 )
-
-// EpochEntry says that the records of leader epoch Epoch start at StartOffset.
-type EpochEntry struct {
-	Epoch       int32
-	StartOffset int64
-}
 
 // ReadEpochs reads a leader-epoch-checkpoint, entries in the order of the file. Whether they make sense together is
 // for the log to judge.
-func ReadEpochs(fsys vfs.FS, path string) ([]EpochEntry, error) {
+func ReadEpochs(fsys vfs.FS, path string) ([]epoch.Entry, error) {
 	lines, err := readLines(fsys, path)
 	if err != nil {
 		return nil, err
@@ -28,14 +23,14 @@ func ReadEpochs(fsys vfs.FS, path string) ([]EpochEntry, error) {
 }
 
 // DecodeEpochs is ReadEpochs for the content of such a file.
-func DecodeEpochs(data []byte) ([]EpochEntry, error) {
+func DecodeEpochs(data []byte) ([]epoch.Entry, error) {
 	return parseEpochs(LeaderEpochFile, strings.Split(string(data), "\n"))
 }
 
-func parseEpochs(path string, lines []string) ([]EpochEntry, error) {
-	var out []EpochEntry
+func parseEpochs(path string, lines []string) ([]epoch.Entry, error) {
+	var out []epoch.Entry
 	err := parseTable(path, lines, 2, func(f []string) error {
-		epoch, err := strconv.ParseInt(f[0], 10, 32)
+		leaderEpoch, err := strconv.ParseInt(f[0], 10, 32)
 		if err != nil {
 			return errors.New("no valid leader epoch")
 		}
@@ -43,7 +38,7 @@ func parseEpochs(path string, lines []string) ([]EpochEntry, error) {
 		if err != nil {
 			return errors.New("no valid offset")
 		}
-		out = append(out, EpochEntry{int32(epoch), start})
+		out = append(out, epoch.Entry{Epoch: int32(leaderEpoch), StartOffset: start})
 		return nil
 	})
 	if err != nil {
@@ -53,7 +48,7 @@ func parseEpochs(path string, lines []string) ([]EpochEntry, error) {
 }
 
 // WriteEpochs replaces a leader-epoch-checkpoint.
-func WriteEpochs(fsys vfs.FS, path string, entries []EpochEntry) error {
+func WriteEpochs(fsys vfs.FS, path string, entries []epoch.Entry) error {
 	return vfs.WriteFileAtomic(fsys, path, EncodeEpochs(entries))
 }
 
@@ -64,7 +59,7 @@ const sector = 512
 // written over the old one, which saves a new file: a power cut leaves the old table, the new one, or one whose number of
 // entries is wrong, which is refused by ReadEpochs and then made anew from the log. A larger one (staged) waits for
 // vfs.CommitStaged and another sync.
-func StageEpochs(fsys vfs.FS, path string, entries []EpochEntry) (staged bool, err error) {
+func StageEpochs(fsys vfs.FS, path string, entries []epoch.Entry) (staged bool, err error) {
 	data := EncodeEpochs(entries)
 	f, err := fsys.Open(path, os.O_RDWR, 0)
 	if len(data) > sector || errors.Is(err, fs.ErrNotExist) {
@@ -94,7 +89,7 @@ func notMissing(err error) error {
 }
 
 // EncodeEpochs returns the content of a leader-epoch-checkpoint.
-func EncodeEpochs(entries []EpochEntry) []byte {
+func EncodeEpochs(entries []epoch.Entry) []byte {
 	var b []byte
 	for _, e := range entries {
 		b = fmt.Appendf(b, "%d %d\n", e.Epoch, e.StartOffset)

@@ -39,8 +39,8 @@ func TestLastValueStays(t *testing.T) {
 	e.clean()
 	// The two small segments became one; the last batch of the run stays.
 	e.expect("3-3[3:c=1] 4-4[4:b=2] 5-5[5:a=3]")
-	if e.cleaned != 6 || e.log.NumSegments() != 2 || e.log.Segments()[0].BaseOffset() != 0 {
-		t.Errorf("checkpoint %d, segments %d", e.cleaned, e.log.NumSegments())
+	if e.cleaned != 6 || e.log.Local().NumSegments() != 2 || e.log.Local().Segments()[0].BaseOffset() != 0 {
+		t.Errorf("checkpoint %d, segments %d", e.cleaned, e.log.Local().NumSegments())
 	}
 	if e.cleaner.Step(context.Background()) {
 		t.Error("cleaned again although nothing is dirty")
@@ -66,7 +66,7 @@ func TestWithinABatch(t *testing.T) {
 			e.clock.Advance(time.Second)
 			e.puts("d=2", "z=1")
 			e.roll()
-			before := e.log.Segments()[0]
+			before := e.log.Local().Segments()[0]
 			var ts int64
 			for b, err := range before.Batches(0, before.Size()) {
 				if err != nil {
@@ -138,12 +138,12 @@ func TestNewestBatchOfAProducerStays(t *testing.T) {
 		}
 	}
 	e.open(false)
-	for _, p := range e.log.ActiveProducers() {
+	for _, p := range e.log.Producers().Active() {
 		if want := map[int64]int32{6: 2, 7: 0}[p.ProducerID]; p.LastSequence != want {
 			t.Errorf("producer %d goes on at %d, want %d", p.ProducerID, p.LastSequence, want)
 		}
 	}
-	if n := e.log.ProducerCount(); n != 2 {
+	if n := e.log.Producers().Count(); n != 2 {
 		t.Errorf("%d producers", n)
 	}
 }
@@ -173,7 +173,7 @@ func TestTransactions(t *testing.T) {
 	e.clean()
 	// The aborted record is gone; its marker stays for this run, for a batch of it was there.
 	e.expect("1-1[1:b=committed] 2-2(control)[2:abort] 3-3(control)[3:commit] 4-4[4:c=1] 5-5(control)[5:commit] 6-6[6:z=1]")
-	if a, err := e.log.AbortedTransactions(0, 7); err != nil || len(a) != 1 || a[0].FirstOffset != 0 {
+	if a, err := e.log.Local().AbortedTransactions(0, 7); err != nil || len(a) != 1 || a[0].FirstOffset != 0 {
 		t.Errorf("aborted %v %v", a, err)
 	}
 	e.puts("b=2") // 7
@@ -181,7 +181,7 @@ func TestTransactions(t *testing.T) {
 	e.clean()
 	// Now nothing of the aborted transaction is left: its marker gets a horizon. b's transaction is emptied.
 	e.expect("1-1[] 2-2(control,horizon+10000)[2:abort] 3-3(control)[3:commit] 4-4[4:c=1] 5-5(control)[5:commit] 6-6[6:z=1] 7-7[7:b=2]")
-	if a, err := e.log.AbortedTransactions(0, 7); err != nil || len(a) != 0 {
+	if a, err := e.log.Local().AbortedTransactions(0, 7); err != nil || len(a) != 0 {
 		t.Errorf("aborted %v %v", a, err)
 	}
 	e.clock.Advance(11 * time.Second)
@@ -316,7 +316,7 @@ func TestTombstonesOfMessageSets(t *testing.T) {
 	}
 	e.puts("b=1")
 	e.roll()
-	segs := e.log.Segments()
+	segs := e.log.Local().Segments()
 	// The first segment is clean and young, the second is old.
 	if err := segs[0].SetLastModifiedMs(start.UnixMilli() + 11_000); err != nil {
 		t.Fatal(err)
@@ -333,7 +333,7 @@ func TestUncleanableLogIsNamedAndPassedOver(t *testing.T) {
 	e := newEnv(t, nil)
 	e.puts("a=1", "a=2")
 	e.roll()
-	f, err := e.disk.Open(e.log.Segments()[0].LogPath(), os.O_RDWR, 0)
+	f, err := e.disk.Open(e.log.Local().Segments()[0].LogPath(), os.O_RDWR, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -275,7 +275,7 @@ func (c *Cleaner) recordOutcome(log *storage.Log, err error) {
 // look finds what there is to do for one log; false: nothing. A log without new segments costs no lock.
 func (c *Cleaner) look(p checkpoint.TopicPartition, log *storage.Log, now int64) (job, bool) {
 	at, known := c.o.Checkpoints.Cleaned(p)
-	if known && at == log.ActiveBase() || !known && log.ActiveBase() <= log.LogStart() {
+	if known && at == log.Local().ActiveBase() || !known && log.Local().ActiveBase() <= log.LogStart() {
 		return job{}, false
 	}
 	run, err := log.BeginCompaction()
@@ -399,7 +399,7 @@ func (c *Cleaner) readmit(log *storage.Log) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	u, bad := c.mu.bad[log]
-	if bad && (log.Repairs() != u.repairs || log.LogStart() != u.logStart || c.o.Clock.Now().Sub(u.since) >= retryUncleanable) {
+	if bad && (log.Health().Repairs() != u.repairs || log.LogStart() != u.logStart || c.o.Clock.Now().Sub(u.since) >= retryUncleanable) {
 		delete(c.mu.bad, log)
 	}
 }

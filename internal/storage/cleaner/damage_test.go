@@ -53,12 +53,12 @@ func TestEveryFlippedBitOfATransactionIndexCostsNoValue(t *testing.T) {
 		return e
 	}
 	healthy := write()
-	index := segment.Path(testDir, healthy.log.Segments()[1].BaseOffset(), segment.ExtTxnIndex, "")
+	index := segment.Path(testDir, healthy.log.Local().Segments()[1].BaseOffset(), segment.ExtTxnIndex, "")
 	for bit := -1; bit < 8*34; bit++ {
 		for _, use := range []string{"read", "read after a restart", "compact", "compact after a restart", "scrub after a restart"} {
 			e := write()
 			if bit < 0 {
-				e.check(errors.Join(e.log.CloseIdle(), e.disk.Remove(index)))
+				e.check(errors.Join(e.log.Local().CloseIdle(), e.disk.Remove(index)))
 			} else {
 				e.flip(index, bit)
 			}
@@ -79,7 +79,7 @@ func TestEveryFlippedBitOfATransactionIndexCostsNoValue(t *testing.T) {
 				e.retry(healthy, read)
 				continue
 			}
-			for _, seg := range e.log.Segments() {
+			for _, seg := range e.log.Local().Segments() {
 				e.retry(healthy, func() error { _, _, err := e.log.NewScan(seg.BaseOffset()).Step(1 << 20); return err })
 			}
 			if err := read(); err != nil {
@@ -103,13 +103,13 @@ func TestSegmentThatLostItsEndIsNotCompacted(t *testing.T) {
 		last(e)
 		e.roll()
 		e.check(e.log.Close())
-		f, err := e.disk.Open(e.log.Segments()[0].LogPath(), os.O_RDWR, 0)
+		f, err := e.disk.Open(e.log.Local().Segments()[0].LogPath(), os.O_RDWR, 0)
 		e.check(err)
 		e.check(errors.Join(f.Truncate(size), f.Close()))
 		e.point = e.log.RecoveryPoint()
 		e.open(true)
 		e.log.SetHighWatermark(e.log.LogEnd())
-		if bad, ok := errors.AsType[*storage.CorruptError](e.compact()); !ok || !strings.HasSuffix(bad.File, segment.ExtLog) || !e.log.HasSuspects() {
+		if bad, ok := errors.AsType[*storage.CorruptError](e.compact()); !ok || !strings.HasSuffix(bad.File, segment.ExtLog) || !e.log.Health().HasSuspects() {
 			t.Errorf("%s: error %v", name, bad)
 		}
 	}

@@ -68,7 +68,7 @@ func readCommitted(l *storage.Log, from int64, maxBytes int) ([]string, error) {
 			return out, err
 		}
 		raw, err := r.Regions[0].AppendTo(nil)
-		listed, listErr := l.AbortedInRead(r, from, upTo)
+		listed, listErr := l.Local().AbortedInRead(r, from, upTo)
 		if r.Release(); err != nil || listErr != nil {
 			return out, errors.Join(err, listErr)
 		}
@@ -120,7 +120,7 @@ func (e *env) repairFrom(healthy *env) bool {
 		defer r.Release()
 		return r.Regions[0].AppendTo(nil)
 	}
-	suspects := e.log.TakeSuspects()
+	suspects := e.log.Health().TakeSuspects()
 	for _, base := range suspects {
 		if scan := e.log.NewScan(base); scan != nil {
 			d, err := scan.Examine(e.t.Context(), func(*storage.CorruptError) {})
@@ -179,7 +179,7 @@ func (e *env) flip(path string, bit int) {
 // harm damages one file of a closed segment, and returns what it has done. movesBatch means that a base offset has changed.
 func (e *env) harm(random *rand.Rand) (what string, movesBatch bool) {
 	for {
-		segments := e.log.Segments()
+		segments := e.log.Local().Segments()
 		seg := segments[random.IntN(len(segments)-1)]
 		ext := []string{segment.ExtLog, segment.ExtLog, segment.ExtTxnIndex, segment.ExtTxnIndex, segment.ExtIndex, segment.ExtSnapshot}[random.IntN(6)]
 		path := segment.Path(testDir, seg.BaseOffset(), ext, "")
@@ -190,7 +190,7 @@ func (e *env) harm(random *rand.Rand) (what string, movesBatch bool) {
 		at := random.IntN(len(raw))
 		switch {
 		case ext == segment.ExtTxnIndex && random.IntN(8) == 0:
-			e.check(errors.Join(e.log.CloseIdle(), e.disk.Remove(path)))
+			e.check(errors.Join(e.log.Local().CloseIdle(), e.disk.Remove(path)))
 			return "removed " + path, false
 		case ext == segment.ExtTxnIndex && random.IntN(4) > 0: // the low byte of a field, where the result is plausible
 			at = at/34*34 + 9 + 8*random.IntN(4)
@@ -268,7 +268,7 @@ func compareTruncation(e, healthy, twin *env, random *rand.Rand) {
 		e.t.Errorf("cut at %d: last stable offset %d before the repair, want at most %d", end, got, want)
 	}
 	e.repairFrom(healthy)
-	if got, want := e.log.ActiveProducers(), twin.log.ActiveProducers(); !slices.Equal(got, want) || e.log.Size() != twin.log.Size() {
+	if got, want := e.log.Producers().Active(), twin.log.Producers().Active(); !slices.Equal(got, want) || e.log.Size() != twin.log.Size() {
 		e.t.Errorf("cut at %d: producers %v and %d bytes, want %v and %d", end, got, e.log.Size(), want, twin.log.Size())
 	}
 	want, err := readCommitted(twin.log, 0, 1<<20)

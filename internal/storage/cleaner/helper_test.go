@@ -80,7 +80,8 @@ func (e *env) open(clean bool) {
 
 func (e *env) tryOpen(clean bool) error {
 	l, err := storage.Open(storage.Options{
-		FS: e.fs, Dir: testDir, Topic: "t", Config: e.cfg, RecoveryPoint: e.point, HadCleanShutdown: clean, Clock: e.clock, Cleaned: e.cleaned,
+		FS: e.fs, Dir: testDir, Topic: "t", Config: e.cfg, Clock: e.clock,
+		Evidence: storage.Evidence{RecoveryPoint: e.point, HadCleanShutdown: clean, Cleaned: e.cleaned},
 		Lowered: func(p int64) error {
 			e.point = min(e.point, p)
 			if e.known {
@@ -218,7 +219,7 @@ func (e *env) dump() string {
 }
 
 func entries(l *storage.Log, visit func(batch.Entry) error) error {
-	for _, s := range l.Segments() {
+	for _, s := range l.Local().Segments() {
 		for b, err := range s.Batches(0, s.Size()) {
 			if err != nil {
 				return err

@@ -100,7 +100,7 @@ func (m *model) latest() map[string]int64 {
 
 // consume reads the log as a read-committed consumer does, and checks each record against what was produced.
 func (m *model) consume(l *storage.Log) (map[string]int64, error) {
-	list, err := l.AbortedTransactions(l.LogStart(), l.LogEnd())
+	list, err := l.Local().AbortedTransactions(l.LogStart(), l.LogEnd())
 	if err != nil {
 		return nil, err
 	}
@@ -163,7 +163,7 @@ func (m *model) check(l *storage.Log) error {
 			return fmt.Errorf("the last record of %q is %d (there: %v), want %d", key, got, there, at)
 		}
 	}
-	for _, p := range l.ActiveProducers() {
+	for _, p := range l.Producers().Active() {
 		if want := m.seqs[p.ProducerID+1] - 1; p.LastSequence != want {
 			return fmt.Errorf("producer %d goes on behind %d, want %d", p.ProducerID, p.LastSequence, want)
 		}
@@ -174,7 +174,7 @@ func (m *model) check(l *storage.Log) error {
 			want++
 		}
 	}
-	if n := l.ProducerCount(); n != want {
+	if n := l.Producers().Count(); n != want {
 		return fmt.Errorf("%d producers are known, want %d", n, want)
 	}
 	return checkNoDamage(l)

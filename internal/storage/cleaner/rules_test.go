@@ -93,7 +93,7 @@ func TestEmptySegmentsMergeAtAnyDistance(t *testing.T) {
 	}
 	e.clean()
 	e.cleanAfter(0)
-	if s := e.log.Segments(); len(s) != 3 || s[0].BaseOffset() != 0 || s[1].BaseOffset() != 2*math.MaxInt32+1 {
+	if s := e.log.Local().Segments(); len(s) != 3 || s[0].BaseOffset() != 0 || s[1].BaseOffset() != 2*math.MaxInt32+1 {
 		t.Errorf("%d segments, the second at %d", len(s), s[1].BaseOffset())
 	}
 }
@@ -106,7 +106,7 @@ func TestMergedSegmentIsAsOldAsItsLastSource(t *testing.T) {
 		e.clock.Advance(time.Second)
 	}
 	e.clean()
-	if ms, err := e.log.Segments()[0].LastModifiedMs(); err != nil || ms != start.UnixMilli()+1000 {
+	if ms, err := e.log.Local().Segments()[0].LastModifiedMs(); err != nil || ms != start.UnixMilli()+1000 {
 		t.Errorf("modified at %d: %v", ms, err)
 	}
 	if e.point != 2 {
@@ -150,7 +150,7 @@ func TestCommitMarkerOutlivesItsData(t *testing.T) {
 	e.expect("1-1(control,horizon+10000)[1:commit] 4-4[4:z=1]")
 	e.cleanAfter(time.Millisecond)
 	e.expect("1-1(control)[] 5-5[5:z=1]")
-	e.log.ExpireProducers(e.clock.Now(), 1)
+	e.log.Producers().Expire(e.clock.Now(), 1)
 	e.cleanAfter(0)
 	e.expect("6-6[6:z=1]")
 }
@@ -168,7 +168,7 @@ func TestAbortedTransactionAcrossSegments(t *testing.T) {
 		e.cleanAfter(time.Minute)
 	}
 	e.expect("0-0[0:a=1] 2-2[] 3-3(control)[3:abort] 6-6[6:z=1]")
-	if got, err := e.log.AbortedTransactions(3, 4); err != nil || len(got) != 1 || got[0].FirstOffset != 1 {
+	if got, err := e.log.Local().AbortedTransactions(3, 4); err != nil || len(got) != 1 || got[0].FirstOffset != 1 {
 		t.Errorf("aborted %v: %v", got, err)
 	}
 }
@@ -224,7 +224,7 @@ func TestDamagedDirtySegmentDeletesNothing(t *testing.T) {
 
 // damage changes the bytes of a segment in place.
 func (e *env) damage(segment int, change func([]byte)) {
-	path := e.log.Segments()[segment].LogPath()
+	path := e.log.Local().Segments()[segment].LogPath()
 	b, err := vfs.ReadFile(e.disk, path)
 	e.check(err)
 	change(b)

@@ -9,6 +9,7 @@ import (
 	"weir/internal/storage"
 	"weir/internal/storage/audit"
 	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/epoch"
 )
 
 // committedEpochs are the last leader epochs below a checkpointed high watermark, in ascending order. The checkpoint is only an
@@ -19,12 +20,7 @@ type committedEpochs []audit.Epoch
 const maxCommittedEpochs = 4
 
 func epochsBelow(log *storage.Log, high int64) committedEpochs {
-	var c committedEpochs
-	for _, e := range log.Epochs() {
-		if e.StartOffset < high {
-			c = append(c, audit.Epoch(e))
-		}
-	}
+	c := committedEpochs(epoch.History(log.Epochs()).Below(high))
 	return slices.Clone(c[max(0, len(c)-maxCommittedEpochs):])
 }
 

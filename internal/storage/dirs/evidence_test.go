@@ -10,6 +10,7 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/epoch"
 )
 
 func noError(t *testing.T, errs ...error) {
@@ -79,7 +80,7 @@ func TestLoadingAloneDoesNotRaiseTheStoredLogStart(t *testing.T) {
 	n.start()
 	n.threeSegments()
 	noError(t, n.set.Close(1), n.disk.Remove("/a/t-0/00000000000000000000.log"))
-	noError(t, checkpoint.WriteEpochs(n.disk, "/a/t-0/"+checkpoint.LeaderEpochFile, []checkpoint.EpochEntry{{}}), n.start().Close(1))
+	noError(t, checkpoint.WriteEpochs(n.disk, "/a/t-0/"+checkpoint.LeaderEpochFile, []epoch.Entry{{}}), n.start().Close(1))
 	starts, err := checkpoint.ReadOffsets(n.disk, "/a/"+checkpoint.LogStartFile)
 	noError(t, err)
 	epochs, err := checkpoint.ReadEpochs(n.disk, "/a/t-0/"+checkpoint.LeaderEpochFile)

@@ -102,7 +102,7 @@ func (l *loading) openAll(ctx context.Context) error {
 	if err := s.tidyCleaned(d); err != nil {
 		return err
 	}
-	// A process that was killed may not have come to Secure.
+	// A process that was killed may not have come to SyncNames.
 	if err := s.o.FS.SyncDir(d.Path); err != nil {
 		return err
 	}
@@ -175,7 +175,7 @@ func (s *Set) loaded(p checkpoint.TopicPartition) {
 // open opens one log. An error means that the directory has failed.
 func (l *loading) open(f found) error {
 	s := l.set
-	err := l.openAndEnter(f, l.options(f))
+	err := l.openAndEnter(f, l.evidence(f), l.recovered)
 	if storage.DiskFailed(err) {
 		return err
 	}
@@ -190,24 +190,25 @@ func (l *loading) open(f found) error {
 	return nil
 }
 
-// options returns the options of a log that was found, with all that the directory knows about it.
-func (l *loading) options(f found) storage.Options {
-	o := l.set.logOptions(f.p, l.dir, f.path)
-	o.RecoveryPoint, o.LogStart, o.HadCleanShutdown, o.Intact = l.recovery[f.p], l.starts[f.p], l.clean, l.resumed
-	if f.kind == storage.Current {
-		o.Cleaned, o.HighWatermark, o.Listing = l.cleaned[f.p], l.highs[f.p], l.listings[f.p.String()]
-		_, listed := l.recovery[f.p]
-		o.Unlisted, o.Committed = !listed, l.committed[f.p.String()]
+// evidence returns all that the directory knows about a log that was found.
+func (l *loading) evidence(f found) storage.Evidence {
+	e := storage.Evidence{
+		RecoveryPoint: l.recovery[f.p], LogStart: l.starts[f.p], LogStartCopy: l.startsCopy[f.p], CheckpointLost: l.pointsLost,
+		HadCleanShutdown: l.clean, Intact: l.resumed, RanUnderWeir: l.ranUnderWeir, Inventory: l.inventory[filepath.Base(f.path)],
+		Recorded: func(topic uuid.UUID) storage.Extent { return l.recorded.rows[keyOfLog(f.p, topic)] },
 	}
-	o.LogStartCopy = l.startsCopy[f.p]
-	o.Recorded = func(topic uuid.UUID) storage.Extent { return l.recorded.rows[keyOfLog(f.p, topic)] }
-	o.Progress, o.Inventory = l.recovered, l.inventory[filepath.Base(f.path)]
-	o.CheckpointLost, o.RanUnderWeir, o.MaybeTiered = l.pointsLost, l.ranUnderWeir, true
-	return o
+	if f.kind == storage.Current {
+		e.Cleaned, e.HighWatermark, e.Listing = l.cleaned[f.p], l.highs[f.p], l.listings[f.p.String()]
+		_, listed := l.recovery[f.p]
+		e.Unlisted, e.Committed = !listed, l.committed[f.p.String()]
+	}
+	return e
 }
 
 // openAndEnter opens a log and puts it into the registry.
-func (l *loading) openAndEnter(f found, o storage.Options) error {
+func (l *loading) openAndEnter(f found, past storage.Evidence, progress func(storage.Progress)) error {
+	o := l.set.logOptions(f.p, l.dir, f.path)
+	o.Evidence, o.Progress = past, progress
 	log, err := l.openLog(o)
 	if err != nil || log.RecoveryPoint() < log.LogEnd() {
 		l.unflushed.Store(true)
@@ -215,11 +216,11 @@ func (l *loading) openAndEnter(f found, o storage.Options) error {
 	if err != nil {
 		return err
 	}
-	if log.RecoveryPoint() > o.RecoveryPoint {
+	if log.RecoveryPoint() > past.RecoveryPoint {
 		l.pointsBehind.Store(true)
 	}
 	l.restoreHighWatermark(f, log)
-	if o.Cleaned > log.LogEnd() {
+	if past.Cleaned > log.LogEnd() {
 		if err := l.set.distrustCleaned(f.p, l.dir); err != nil && !storage.Transient(err) {
 			return giveUp(log, err)
 		}
@@ -251,7 +252,7 @@ func (l *loading) openLog(o storage.Options) (*storage.Log, error) {
 		if _, err := o.FS.ReadDir(o.Dir); err != nil {
 			return nil, fmt.Errorf("cannot follow the symbolic link: %w", err)
 		}
-		o.Intact = false // the session hint covers only the log directory's own volume
+		o.Evidence.Intact = false // the session hint covers only the log directory's own volume
 	}
 	return storage.Open(o)
 }
@@ -290,7 +291,7 @@ func (s *Set) enter(f found, log *storage.Log, d *Dir) error {
 	case other == nil:
 		putLocked(into, f.p, e)
 		d.forgetKeptLocked(f.p)
-		if log.Unsecured() {
+		if log.IsNew() {
 			s.fresh = append(s.fresh, fresh{f.p, e})
 		}
 		s.mu.Unlock()

@@ -24,7 +24,7 @@ func committedLog(t *testing.T) (*node, *storage.Log) {
 	n.disk.SetNow(n.clock.Now)
 	n.start().RecordExtents(7)
 	n.threeSegments()
-	n.set.Secure()
+	n.set.SyncNames()
 	n.mustLog().SetHighWatermark(6)
 	return n, n.mustLog()
 }
@@ -40,6 +40,7 @@ func (n *node) restartsWith(start, end int64) {
 	n.t.Helper()
 	noError(n.t, n.set.Crash())
 	n.start()
+	n.mustLog().Start(n.mustLog().Config(), nil)
 	if o := n.mustLog().Offsets(); o.LogStart != start || o.LogEnd != end {
 		n.t.Fatalf("offsets %d to %d, want %d to %d\n%s", o.LogStart, o.LogEnd, start, end, &n.log)
 	}

@@ -75,9 +75,9 @@ func TestNewLogsGetRecoveryPointsWithoutReadingOthers(t *testing.T) {
 	n := newNode(t)
 	s := n.start()
 	_, d := n.create(tp("foo", 0), uuid.Zero)
-	s.Secure()
+	s.SyncNames()
 	n.create(tp("bar", 0), d.ID)
-	s.Secure()
+	s.SyncNames()
 	if got, want := n.read("/a/"+checkpoint.RecoveryPointFile), "0\n2\nbar 0 0\nfoo 0 0\n"; got != want {
 		t.Fatalf("the checkpoint is %q, want %q", got, want)
 	}

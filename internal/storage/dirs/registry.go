@@ -87,7 +87,7 @@ func (s *Set) Failures() []Failure {
 // Create makes a partition's log in the directory with the id; with uuid.DirUnassigned or zero in the live directory that
 // has the fewest logs and is not cordoned. With future it makes the partition's copy, whose directory must be named and
 // another than the current one's. A partition that has the log already gets ErrExists. A power cut may take the log until
-// Secure has been called.
+// SyncNames has been called.
 func (s *Set) Create(p checkpoint.TopicPartition, topicID, dirID uuid.UUID, future bool) (*storage.Log, *Dir, error) {
 	candidates, e, err := s.reserve(p, dirID, future)
 	if e != nil {
@@ -163,7 +163,7 @@ func (s *Set) createIn(candidates []*Dir, p checkpoint.TopicPartition, topicID u
 	var err error
 	for _, d := range candidates {
 		o := s.logOptions(p, d, filepath.Join(d.Path, name))
-		o.TopicID, o.HadCleanShutdown = topicID, true
+		o.TopicID, o.Evidence.HadCleanShutdown = topicID, true
 		if err = d.admitLog(p); err != nil {
 			continue
 		}
@@ -235,7 +235,7 @@ func (s *Set) candidatesLocked(p checkpoint.TopicPartition, dirID uuid.UUID, fut
 }
 
 // Delete takes the partition's log (or its future copy) out of the registry and renames its directory; the files are
-// removed by Tick after file.delete.delay.ms. Without such a log it does nothing. After a power cut before Secure the log
+// removed by Tick after file.delete.delay.ms. Without such a log it does nothing. After a power cut before SyncNames the log
 // may be back, and is known to no metadata then.
 func (s *Set) Delete(p checkpoint.TopicPartition, future bool) error {
 	return s.retire(p, future, storage.Deleted)
@@ -423,10 +423,10 @@ func (s *Set) doom(d doomed) {
 // deleteFor is how long one Tick may remove logs; the others wait for the next.
 const deleteFor = 200 * time.Millisecond
 
-// Tick secures what was made and renamed, removes the logs whose time has come, and retries those that a shortage kept closed.
+// Tick syncs what was made and renamed, removes the logs whose time has come, and retries those that a shortage kept closed.
 // The owner calls it every second or so.
 func (s *Set) Tick(now time.Time) {
-	s.Secure()
+	s.SyncNames()
 	defer s.retryFailures(now) // after the removals, which make room
 	defer s.refillReserves()
 	due, start := s.takeDue(now), s.o.Clock.Now()

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/base/backoff"
 	"weir/internal/storage"
 )
 
@@ -19,7 +20,7 @@ const (
 type retries struct {
 	sync.Mutex
 	due   time.Time
-	pause time.Duration
+	pause backoff.Delay[time.Duration]
 }
 
 // retryFailures opens the logs again that a full disk or a lack of file descriptors kept closed.
@@ -45,8 +46,7 @@ func (s *Set) reopenFailures(now time.Time) (opened []Failure) {
 	if len(waiting) == 0 || now.Before(r.due) {
 		return nil
 	}
-	r.pause = min(max(minRetryPause, 2*r.pause), maxRetryPause)
-	r.due = now.Add(r.pause)
+	r.due = now.Add(r.pause.Next(minRetryPause, maxRetryPause))
 	for _, f := range waiting {
 		if loads[slices.IndexFunc(loads, func(l *loading) bool { return l.dir == f.Dir })].retry(f) {
 			opened = append(opened, f)
@@ -58,9 +58,9 @@ func (s *Set) reopenFailures(now time.Time) (opened []Failure) {
 // retry makes one attempt and reports whether it succeeded. The failure stays listed meanwhile, so that nobody creates the log.
 func (l *loading) retry(failure Failure) bool {
 	s, f := l.set, l.found[slices.IndexFunc(l.found, func(f found) bool { return f.path == failure.Path })]
-	o := l.options(f)
-	o.HadCleanShutdown, o.Intact, o.Progress = false, false, nil // the first attempt may have left indexes half rebuilt
-	err := l.openAndEnter(f, o)
+	past := l.evidence(f)
+	past.HadCleanShutdown, past.Intact = false, false // the first attempt may have left indexes half rebuilt
+	err := l.openAndEnter(f, past, nil)
 	s.mu.Lock()
 	i := slices.IndexFunc(s.failures, func(other Failure) bool { return other.Path == f.path })
 	if i >= 0 && err == nil {

@@ -76,13 +76,13 @@ func (s *Set) serveRival(f Failure) error {
 // reopen opens a rival again, which enter has closed.
 func (s *Set) reopen(f Failure) error {
 	o := s.logOptions(f.Partition, f.Dir, f.Path)
-	o.HadCleanShutdown, o.MaybeTiered = true, true
 	s.mu.Lock()
-	o.Unlisted = true // the entries are from before enter closed it
-	o.RecoveryPoint = f.Dir.kept[checkpoint.RecoveryPointFile][f.Partition]
-	o.LogStart = f.Dir.kept[checkpoint.LogStartFile][f.Partition]
-	o.Cleaned = f.Dir.kept[checkpoint.CleanerOffsetFile][f.Partition]
-	high := f.Dir.kept[checkpoint.HighWatermarkFile][f.Partition]
+	kept := func(file string) int64 { return f.Dir.kept[file][f.Partition] }
+	o.Evidence = storage.Evidence{
+		HadCleanShutdown: true, Unlisted: true, // the entries are from before enter closed it
+		RecoveryPoint: kept(checkpoint.RecoveryPointFile), LogStart: kept(checkpoint.LogStartFile), Cleaned: kept(checkpoint.CleanerOffsetFile),
+	}
+	high := kept(checkpoint.HighWatermarkFile)
 	s.mu.Unlock()
 	log, err := storage.Open(o)
 	if err != nil {

@@ -69,12 +69,12 @@ type Dir struct {
 
 	// failed is why the directory is offline; nil while it is live. Guarded by Set.mu.
 	failed error
-	// renamed says that logs were renamed since the last Secure. Guarded by Set.mu.
+	// renamed says that logs were renamed since the last SyncNames. Guarded by Set.mu.
 	renamed bool
-	// unsure says that the last Secure met a full disk. Guarded by Set.mu.
-	unsure bool
-	lock   io.Closer // nil when offline from the start
-	data   bool      // one of log.dirs; false for a metadata directory of its own
+	// unsynced says that the last SyncNames met a full disk. Guarded by Set.mu.
+	unsynced bool
+	lock     io.Closer // nil when offline from the start
+	data     bool      // one of log.dirs; false for a metadata directory of its own
 	// kept holds checkpoint entries of partitions that are not loaded yet, or failed to, so that a repair finds them.
 	// Guarded by Set.mu.
 	kept map[string]checkpoint.Offsets // by file name
@@ -118,7 +118,7 @@ type Set struct {
 	current  map[checkpoint.TopicPartition]*entry
 	future   map[checkpoint.TopicPartition]*entry
 	creating map[slot]*Dir                     // taken by a Create that is at work, with where it tries first
-	fresh    []fresh                           // made since the last Secure
+	fresh    []fresh                           // made since the last SyncNames
 	created  sync.Cond                         // on mu: creating has lost an element
 	loads    []*loading                        // what Find has found, nil before
 	loading  map[checkpoint.TopicPartition]int // how many logs of each Load has still to open

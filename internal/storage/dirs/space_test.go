@@ -268,8 +268,8 @@ func TestCoordinatorsLogCanBeCompactedOnTheDiskThatItFilled(t *testing.T) {
 			liveBytes = 2000
 		}
 		noError(t, errors.Join(l.Reclaim(), l.Reclaim()))
-		if l.NumSegments() != 2 {
-			t.Fatalf("%d segments", l.NumSegments())
+		if l.Local().NumSegments() != 2 {
+			t.Fatalf("%d segments", l.Local().NumSegments())
 		}
 		c, err := l.BeginCompaction()
 		noError(t, err)

@@ -6,7 +6,7 @@ import (
 )
 
 // Recovery takes a gap above a log's recovery point for a write that a power cut has lost. A log without an entry may have
-// been copied here by hand, with gaps that compaction left, so recovery keeps its segments (storage.Options.Unlisted). Logs
+// been copied here by hand, with gaps that compaction left, so recovery keeps its segments (storage.Evidence.Unlisted). Logs
 // therefore get their entries early.
 
 // savePoints writes the recovery point checkpoint if a log was opened above its entry, as one that was copied here

@@ -68,7 +68,7 @@ func TestNewLogIsCutAtAGapAndTheRestIsSetAside(t *testing.T) {
 			n.start()
 			l, _ := n.create(tp("t", 0), uuid.Zero)
 			if name == "secured" {
-				n.set.Secure()
+				n.set.SyncNames()
 			}
 			n.shorten("/a"+firstSegment, n.fill(l))
 			before(n)

@@ -13,7 +13,7 @@ import (
 // fails unless the copy is whole. With partial it keeps what it can, as Keep does. The copy gets the cause, and counts no
 // committed records, because they are not lost by a fault.
 func (s *Store) KeepDropped(log *storage.Log, from int64, cause string, partial bool) (Copy, error) {
-	dir, o := filepath.Dir(log.Dir()), log.Tiers()
+	dir, o := filepath.Dir(log.Dir()), log.Prefix().Tiers()
 	if max(from, o.LogStart) < o.LocalStart && !partial {
 		return Copy{}, fmt.Errorf("those below offset %d are only in tiered storage", o.LocalStart)
 	}
@@ -58,7 +58,7 @@ func checkRoom(log *storage.Log, from, room int64) error {
 	}
 	at.Release()
 	need := -at.Position
-	for _, s := range log.Segments() {
+	for _, s := range log.Local().Segments() {
 		if s.BaseOffset() >= at.SegmentBase {
 			need += s.Size()
 		}

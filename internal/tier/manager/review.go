@@ -37,12 +37,12 @@ func (m *Manager) snapshot(j *job) (*snapshot, error) {
 	}
 	log := j.replica.Log()
 	s.config = log.Config()
-	local, err := log.LocalSegments()
+	local, err := log.Local().Describe()
 	if err != nil {
 		return nil, err
 	}
 	// Taken after the segments: the other way round, one that was deleted in between would look like a gap.
-	t := log.Tiers()
+	t := log.Prefix().Tiers()
 	if !t.Settled || t.Tiered != s.config.RemoteStorage {
 		return nil, errUnsettled
 	}
@@ -183,7 +183,7 @@ func (m *Manager) visit(j *job, now time.Time) {
 	if j.nextVisit = now.Add(m.visitInterval(c)); !c.RemoteStorage {
 		return
 	}
-	if end > log.ActiveBase() && copies(c) {
+	if end > log.Local().ActiveBase() && copies(c) {
 		_ = j.replica.Roll(false) // the replica reports a failure, and the next visit tries again
 	}
 	if end != j.logEnd || log.HighWatermark() != end {

@@ -76,10 +76,10 @@ func run(t *testing.T, settings string, test func(r *rig)) {
 			DeletionTime: r.deletionTime,
 		}.WithSettings(r.static))
 		defaults, _ := r.effective.StoredTopic(nil)
-		log, err := storage.Open(storage.Options{FS: fs, Dir: "/t-0", Topic: "t", Config: defaults, HadCleanShutdown: true, Clock: clock.System{}, Logger: logger})
+		log, err := storage.Open(storage.Options{Evidence: storage.Evidence{HadCleanShutdown: true}, FS: fs, Dir: "/t-0", Topic: "t", Config: defaults, Clock: clock.System{}, Logger: logger})
 		r.check(err)
 		r.check(log.AssignTopicID(topicID))
-		log.SetRemote(logview.Remote{Source: r.Manager})
+		log.Start(defaults, logview.Remote{Source: r.Manager})
 		r.replica = partition.New(partition.Options{
 			Topic: "t", TopicID: topicID, Self: 1, Log: log, Clock: clock.System{}, Buffers: new(batch.Pool), Failed: func(*partition.Replica, error) {},
 		})

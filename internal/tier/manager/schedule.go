@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/base/backoff"
 	"weir/internal/base/clock"
 	"weir/internal/base/wake"
 	"weir/internal/config"
@@ -64,6 +65,7 @@ type job struct {
 // retry is the state of a backoff. The zero value has not failed.
 type retry struct {
 	failures  int
+	pause     backoff.Delay[time.Duration]
 	since, at time.Time
 }
 
@@ -78,8 +80,7 @@ func (m *Manager) postponeLocked(r *retry, first, most time.Duration) {
 	if r.failures == 0 {
 		r.since = now
 	}
-	pause := min(float64(first)*float64(uint64(1)<<min(r.failures, 30)), float64(most))
-	r.at = now.Add(time.Duration(pause * (1 - m.o.Jitter*m.o.Rand.Float64())))
+	r.at = now.Add(backoff.Jitter(r.pause.Next(first, most), m.o.Jitter, m.o.Rand))
 	r.failures++
 }
 

@@ -13,7 +13,7 @@ import (
 
 // LogStart returns the first offset of a replica's log in either tier, or ErrNotLoaded.
 func LogStart(replica *partition.Replica) (int64, error) {
-	t := replica.Log().Tiers()
+	t := replica.Log().Prefix().Tiers()
 	if !t.Settled {
 		return -1, ErrNotLoaded
 	}

@@ -28,7 +28,7 @@ func (r *Reader) sourceOf(replica *partition.Replica) (source, error) {
 	if r == nil {
 		return source{}, fmt.Errorf("%w: remote.log.storage.system.enable is false on this broker", ErrUnavailable)
 	}
-	status, t := replica.Status(), replica.Log().Tiers()
+	status, t := replica.Status(), replica.Log().Prefix().Tiers()
 	src := source{replica: replica, history: t.Epochs, localStart: t.LocalStart, leaderEpoch: status.LeaderEpoch, leading: status.Leading}
 	var loaded bool
 	if src.view, loaded = r.o.View(replica.TopicID(), replica.ID()); !loaded || !t.Settled {

@@ -16,7 +16,7 @@ import (
 
 // HasRemote reports whether a replica has offsets below its local log, so that a lookup may have to wait for the store.
 func HasRemote(replica *partition.Replica) bool {
-	t := replica.Log().Tiers()
+	t := replica.Log().Prefix().Tiers()
 	return t.LogStart < t.LocalStart
 }
 

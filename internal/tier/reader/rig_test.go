@@ -111,7 +111,8 @@ func (r *rig) newLog() *testLog {
 	r.logs++
 	check(r, fs.MkdirAll("/data", 0o755))
 	log, err := storage.Open(storage.Options{
-		FS: fs, Dir: fmt.Sprint("/data/t-", id), Topic: "t", Partition: id, HadCleanShutdown: true, Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler),
+		FS: fs, Dir: fmt.Sprint("/data/t-", id), Topic: "t", Partition: id, Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler),
+		Evidence: storage.Evidence{HadCleanShutdown: true},
 		Config: &config.Topic{
 			SegmentBytes: 1 << 20, SegmentMs: math.MaxInt64, RetentionMs: -1, RetentionBytes: -1, IndexIntervalBytes: 200, SegmentIndexBytes: 1 << 20,
 			FlushMessages: math.MaxInt64, FlushMs: math.MaxInt64, CleanupDelete: true, MaxMessageBytes: 1 << 20, MinInsyncReplicas: 1,

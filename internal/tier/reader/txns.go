@@ -184,7 +184,7 @@ var errMoved = errors.New("the local log start has moved")
 // complete looks up the open transactions, which began below the local start, in the local log, and returns all aborted ones by first offset.
 func (o outcomes) complete(log *storage.Log) ([]abortedRange, error) {
 	if len(o.open) > 0 {
-		start, local, err := log.AbortedInHead()
+		start, local, err := log.Prefix().Aborted()
 		switch {
 		case start > o.next || start != log.LocalStart():
 			return nil, errMoved

@@ -16,6 +16,7 @@ import (
 	"weir/internal/metadata/metalog"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/epoch"
 	"weir/internal/storage/segment"
 	"weir/internal/zookeeper/convert"
 )
@@ -153,7 +154,7 @@ func (c *census) addAssigned(p *plan, d *directory, l replicaLog) error {
 		return fmt.Errorf("%w; without this file, the node rebuilds the epochs from the log", err)
 	}
 	// The export has raised ZooKeeper's epoch by one.
-	if slices.ContainsFunc(epochs, func(e checkpoint.EpochEntry) bool { return e.Epoch >= l.partition.LeaderEpoch }) {
+	if slices.ContainsFunc(epochs, func(e epoch.Entry) bool { return e.Epoch >= l.partition.LeaderEpoch }) {
 		c.newer = append(c.newer, path)
 	}
 	return nil

@@ -105,11 +105,8 @@ func (l *localLog) write(fsys vfs.FS, dir string) error {
 	if err := fsys.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	var lines []checkpoint.EpochEntry
-	for _, e := range l.epochs.From(l.start) {
-		lines = append(lines, checkpoint.EpochEntry(e))
-	}
-	files := map[string][]byte{segment.Name(l.base, segment.ExtLog, ""): l.batches, checkpoint.LeaderEpochFile: checkpoint.EncodeEpochs(lines)}
+	epochs := checkpoint.EncodeEpochs(l.epochs.From(l.start))
+	files := map[string][]byte{segment.Name(l.base, segment.ExtLog, ""): l.batches, checkpoint.LeaderEpochFile: epochs}
 	if l.base > 0 {
 		files[segment.Name(l.base, segment.ExtSnapshot, "")] = producer.Encode(l.producers)
 	}

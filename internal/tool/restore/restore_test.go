@@ -76,11 +76,9 @@ func (r *rig) format() *memfs.FS {
 
 // upload stores the offsets from start to end of a log whose history is given as pairs of epoch and offset.
 func (r *rig) upload(start, end int64, pairs ...int64) *tier.Segment {
-	var lines []checkpoint.EpochEntry
 	var history epoch.History
 	for ; len(pairs) > 0; pairs = pairs[2:] {
 		history = append(history, epoch.Entry{Epoch: int32(pairs[0]), StartOffset: pairs[1]})
-		lines = append(lines, checkpoint.EpochEntry(history[len(history)-1]))
 	}
 	var log []byte
 	for offset := start; offset <= end; offset++ {
@@ -93,7 +91,7 @@ func (r *rig) upload(start, end int64, pairs ...int64) *tier.Segment {
 	s := &tier.Segment{Partition: r.partition, ID: uuid.Random(r.random), StartOffset: start, EndOffset: end, MaxTimestamp: 5000,
 		Epochs: history.From(start), Size: int64(len(log))}
 	_, err := r.Archive.Copy(r.Context(), s, archive.Data{Log: bytes.NewReader(log),
-		Indexes: archive.Indexes{archive.LeaderEpochs: checkpoint.EncodeEpochs(lines), archive.ProducerSnapshot: producer.Encode(nil)}})
+		Indexes: archive.Indexes{archive.LeaderEpochs: checkpoint.EncodeEpochs(history), archive.ProducerSnapshot: producer.Encode(nil)}})
 	must(r.T, err)
 	return s
 }

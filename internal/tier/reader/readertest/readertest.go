@@ -111,8 +111,7 @@ func (x *Tier) Put(ctx context.Context, key string, body io.Reader) (int64, erro
 func (x *Tier) Attach(r *partition.Replica) {
 	c := *r.Log().Config()
 	c.RemoteStorage, c.LocalRetentionMs, c.LocalRetentionBytes = true, 0, -1
-	r.Log().SetRemote(logview.Remote{Source: x})
-	r.Log().SetConfig(&c)
+	r.Log().Start(&c, logview.Remote{Source: x})
 }
 
 // Upload copies the closed segment with a base offset, even if it has a copy.
@@ -141,7 +140,7 @@ func (x *Tier) Upload(r *partition.Replica, base int64) *tier.Segment {
 // Offload copies all closed segments, deletes them locally, and returns the copies.
 func (x *Tier) Offload(r *partition.Replica) (copies []*tier.Segment) {
 	x.t.Helper()
-	local, err := r.Log().LocalSegments()
+	local, err := r.Log().Local().Describe()
 	x.check(err)
 	active := local[len(local)-1].Base
 	for _, s := range local[:len(local)-1] {

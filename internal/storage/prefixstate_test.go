@@ -23,7 +23,7 @@ func lostHeadState(t *testing.T) *tieredEnv {
 
 func (e *tieredEnv) wantHeadStateLost(want bool) {
 	e.t.Helper()
-	if r := e.log.Audit(3); r.Findings.Has(audit.HeadState) != want || (r.Damage != nil) != want {
+	if r := e.log.Audit(3); r.Findings.Has(audit.PrefixState) != want || (r.Damage != nil) != want {
 		e.t.Fatalf("the audit reports %+v", r)
 	}
 }
@@ -49,8 +49,8 @@ func TestLostHeadStateIsReportedAtEachStartUntilAccepted(t *testing.T) {
 func TestLostHeadStateIsNotMadeUp(t *testing.T) {
 	e := lostHeadState(t)
 	e.wantHeadStateLost(false)
-	if _, err := e.log.Head(); !errors.Is(err, ErrChanged) || e.log.Tiers().Settled {
-		t.Fatalf("error %v, %+v", err, e.log.Tiers())
+	if _, err := e.log.Prefix().State(); !errors.Is(err, ErrChanged) || e.log.Prefix().Tiers().Settled {
+		t.Fatalf("error %v, %+v", err, e.log.Prefix().Tiers())
 	}
 	e.wantHeadStateLost(true)
 }
@@ -94,7 +94,7 @@ func TestUploadBeginsAfterDamageBelowTheLogStart(t *testing.T) {
 
 func (e *tieredEnv) wantAbortFromTheHead() {
 	e.t.Helper()
-	if start, got, err := e.log.AbortedInHead(); start != 4 || err != nil || !slices.Equal(got, []AbortedTxn{{FirstOffset: 1}}) {
+	if start, got, err := e.log.Prefix().Aborted(); start != 4 || err != nil || !slices.Equal(got, []AbortedTxn{{FirstOffset: 1}}) {
 		e.t.Fatalf("at offset %d: %v, %v", start, got, err)
 	}
 }
@@ -119,7 +119,7 @@ func TestAbortFromTheHeadIsForgottenWithItsMarker(t *testing.T) {
 	e.wantAbortFromTheHead()
 	_, err := e.log.Truncate(4)
 	check(t, err)
-	if _, got, err := e.log.AbortedInHead(); err != nil || len(got) > 0 {
+	if _, got, err := e.log.Prefix().Aborted(); err != nil || len(got) > 0 {
 		t.Errorf("%v, %v", got, err)
 	}
 }
@@ -128,7 +128,7 @@ func TestAbortFromTheHeadOutlastsTheLossOfItsSnapshot(t *testing.T) {
 	e := lostHeadState(t)
 	e.stop()
 	e.restart(e.fs)
-	if _, _, err := e.log.AbortedInHead(); !errors.Is(err, ErrChanged) {
+	if _, _, err := e.log.Prefix().Aborted(); !errors.Is(err, ErrChanged) {
 		t.Fatalf("error %v", err)
 	}
 	check(t, e.log.AcceptLoss())
@@ -140,7 +140,7 @@ func TestSnapshotThatWentWithItsSegmentIsNoLoss(t *testing.T) {
 	e.offload(0)
 	before := e.log.view.Load()
 	e.offload(2)
-	if _, err := e.log.openInHead(before); !errors.Is(err, ErrChanged) {
+	if _, err := e.log.producers.openAtLocalStart(before); !errors.Is(err, ErrChanged) {
 		t.Fatalf("error %v", err)
 	}
 	e.wantHeadStateLost(false)

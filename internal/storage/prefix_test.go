@@ -81,15 +81,14 @@ func newTieredEnv(t *testing.T) *tieredEnv {
 }
 
 func (e *tieredEnv) attach() {
-	e.log.SetRemote(e)
-	e.log.SetConfig(e.cfg)
+	e.log.Start(e.cfg, e)
 }
 
 // restart opens the log as package dirs does: without its topic's configuration, which follows.
 func (e *tieredEnv) restart(fs vfs.FS) {
 	e.t.Helper()
 	o := e.options()
-	o.FS, o.Config, o.MaybeTiered = fs, topicConfig(), true
+	o.FS, o.Config = fs, topicConfig()
 	o.SaveLogStart = func(start int64) error { e.start = start; return nil }
 	l, err := Open(o)
 	check(e.t, err)
@@ -104,7 +103,7 @@ func (e *tieredEnv) stop() {
 
 func (e *tieredEnv) settle() {
 	e.t.Helper()
-	_, err := e.log.SettleHead()
+	_, err := e.log.SettlePrefix()
 	check(e.t, err)
 }
 
@@ -135,7 +134,7 @@ func (e *tieredEnv) offload(bases ...int64) {
 
 func (e *tieredEnv) want(logStart, localStart int64) {
 	e.t.Helper()
-	if got := e.log.Tiers(); got.LogStart != logStart || got.LocalStart != localStart {
+	if got := e.log.Prefix().Tiers(); got.LogStart != logStart || got.LocalStart != localStart {
 		e.t.Fatalf("%+v, want log start %d and local start %d", got, logStart, localStart)
 	}
 }
@@ -189,8 +188,8 @@ func TestIdleTieredSegmentRolls(t *testing.T) {
 		wakes := e.wakes
 		for _, want := range []int64{6, 7, 7} {
 			e.clock.Advance(600 * time.Millisecond)
-			if roll(e); e.log.ActiveBase() != want || e.wakes-wakes != int(want-6) {
-				t.Fatalf("%s: the active segment starts at %d, want %d; %d wakes", name, e.log.ActiveBase(), want, e.wakes-wakes)
+			if roll(e); e.log.Local().ActiveBase() != want || e.wakes-wakes != int(want-6) {
+				t.Fatalf("%s: the active segment starts at %d, want %d; %d wakes", name, e.log.Local().ActiveBase(), want, e.wakes-wakes)
 			}
 		}
 	}
@@ -218,7 +217,7 @@ func TestDamageIsNotUploaded(t *testing.T) {
 		path := segment.Path(testDir, 4, ext, "")
 		e.flipBit(path, map[string]int{segment.ExtLog: 8 * 65, segment.ExtIndex: 8 * 7, segment.ExtTxnIndex: 8 * 9}[ext])
 		e.log.SetHighWatermark(6)
-		if _, err := e.log.OpenUpload(t.Context(), 4); !errors.As(err, new(*CorruptError)) || !e.log.HasSuspects() {
+		if _, err := e.log.OpenUpload(t.Context(), 4); !errors.As(err, new(*CorruptError)) || !e.log.Health().HasSuspects() {
 			t.Errorf("%s: %v", ext, err)
 		}
 	}
@@ -296,17 +295,17 @@ func TestLogStartWithoutACheckpointEntryIsThatOfTheRemoteSegments(t *testing.T) 
 	e := newTieredEnv(t)
 	e.offload(0, 2)
 	e.stop()
-	check(t, writeEpochs(e.log, testDir, allEpochs()[1:])) // as Apache Kafka leaves them with a log start of 2
+	check(t, writeEpochs(e.log.fs, testDir, allEpochs()[1:])) // as Apache Kafka leaves them with a log start of 2
 	e.segments = e.segments[1:]
 	e.unloaded = true
 	e.restart(e.fs)
-	if e.settle(); e.log.Tiers().Settled {
+	if e.settle(); e.log.Prefix().Tiers().Settled {
 		t.Fatal("settled without the remote segments")
 	}
 	e.unloaded = false
 	e.settle()
-	if e.want(2, 4); e.start != 2 || !e.log.Tiers().Settled {
-		t.Errorf("stored log start %d, %+v", e.start, e.log.Tiers())
+	if e.want(2, 4); e.start != 2 || !e.log.Prefix().Tiers().Settled {
+		t.Errorf("stored log start %d, %+v", e.start, e.log.Prefix().Tiers())
 	}
 }
 
@@ -324,7 +323,7 @@ func TestTruncationIntoTheHeadKeepsTheLogStart(t *testing.T) {
 // never starts above the leader's log start.
 func TestPowerCutDuringARestartAfterAHead(t *testing.T) {
 	u := newTieredEnv(t).upload(2)
-	head, err := NewHead(1, u.End, u.EpochCheckpoint, u.ProducerSnapshot)
+	head, err := NewPrefixState(1, u.End, u.EpochCheckpoint, u.ProducerSnapshot)
 	check(t, err)
 	for seed := range uint64(20) {
 		for at, finished := int64(0), false; !finished; at++ {
@@ -341,7 +340,7 @@ func TestPowerCutDuringARestartAfterAHead(t *testing.T) {
 			}
 			e.clean = false
 			e.restart(left)
-			got := e.log.Tiers()
+			got := e.log.Prefix().Tiers()
 			whole := got.LogEnd == 4 && got.LocalStart == 4 && got.LastStable == 1 && slices.Equal(got.Epochs, allEpochs()[:2])
 			if got.LogStart > 1 || !whole && (finished || got.LogEnd > 1) {
 				t.Fatalf("seed %d, operation %d: %+v\n%s", seed, at, got, listing(left))
@@ -371,7 +370,7 @@ func TestPowerCutDuringLocalRetentionLeavesNoGap(t *testing.T) {
 			e.restart(left)
 			e.settle()
 			local := e.log.LocalStart()
-			aborted, err := e.log.AbortedTransactions(0, 2)
+			aborted, err := e.log.Local().AbortedTransactions(0, 2)
 			if got := readOffsets(t, e.log, local); len(got) != int(6-local) || e.log.LogStart() != 0 || len(aborted) != 1 || err != nil {
 				t.Fatalf("seed %d, operation %d: offsets %v, aborted %v, %v\n%s", seed, at, got, aborted, err, listing(left))
 			}

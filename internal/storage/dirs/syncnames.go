@@ -11,9 +11,9 @@ type fresh struct {
 	e *entry
 }
 
-// Secure makes what Create and Delete have done since the last call survive a power cut, many logs at once. It waits for
+// SyncNames makes what Create and Delete have done since the last call survive a power cut, many logs at once. It waits for
 // the disk, which neither of them does. What a full disk did not allow is left to the next call.
-func (s *Set) Secure() {
+func (s *Set) SyncNames() {
 	s.mu.Lock()
 	made := map[*Dir][]fresh{}
 	for _, f := range s.fresh {
@@ -31,13 +31,13 @@ func (s *Set) Secure() {
 	}
 	s.mu.Unlock()
 	for _, d := range list {
-		var unsure []*storage.Log
+		var unsynced []*storage.Log
 		for _, f := range made[d] {
-			if f.e.log.Unsecured() {
-				unsure = append(unsure, f.e.log)
+			if f.e.log.IsNew() {
+				unsynced = append(unsynced, f.e.log)
 			}
 		}
-		err := s.judge(d, storage.SecureAll(s.o.FS, d.Path, unsure))
+		err := s.judge(d, storage.SyncNewLogs(s.o.FS, d.Path, unsynced))
 		if err == nil {
 			if err = s.listNew(d, made[d]); err != nil && !storage.Transient(err) {
 				s.Fail(d, err)
@@ -49,8 +49,8 @@ func (s *Set) Secure() {
 			s.fresh = append(s.fresh, made[d]...)
 			d.renamed = true
 		}
-		told := d.unsure
-		d.unsure = full
+		told := d.unsynced
+		d.unsynced = full
 		s.mu.Unlock()
 		if full && !told {
 			s.log.Warn("new logs are not yet durable; retrying", "dir", d.Path, "err", err)

@@ -13,7 +13,7 @@ func TestSecureDoesNotRetryAFailedFsync(t *testing.T) {
 	s := n.start()
 	n.create(tp("foo", 0), uuid.Zero)
 	n.fs.Set(errfs.Rule{Op: errfs.SyncDir, Path: "/a", Err: syscall.EDQUOT})
-	s.Secure()
+	s.SyncNames()
 	if len(s.OfflineDirs()) != 1 {
 		t.Error("the directory is still online")
 	}
@@ -25,13 +25,13 @@ func TestSecureOnAFullDisk(t *testing.T) {
 	s := n.start()
 	l, _ := n.create(tp("foo", 0), uuid.Zero)
 	n.fs.Set(errfs.Rule{Op: errfs.SyncDir, Err: syscall.ENOSPC})
-	s.Secure()
-	if !l.Unsecured() || len(s.Dirs()) != 2 {
-		t.Fatalf("unsecured %t, %d directories", l.Unsecured(), len(s.Dirs()))
+	s.SyncNames()
+	if !l.IsNew() || len(s.Dirs()) != 2 {
+		t.Fatalf("unsecured %t, %d directories", l.IsNew(), len(s.Dirs()))
 	}
 	n.fs.Set()
-	s.Secure()
-	if l.Unsecured() {
+	s.SyncNames()
+	if l.IsNew() {
 		t.Error("the log is not sure with space on the disk")
 	}
 	synced := 0
@@ -39,10 +39,10 @@ func TestSecureOnAFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.fs.Set(errfs.Rule{Op: errfs.SyncDir, Err: syscall.EMFILE})
-	s.Secure()
+	s.SyncNames()
 	n.fs.Set(errfs.Rule{Op: errfs.SyncDir, Before: func() { synced++ }})
-	s.Secure()
-	s.Secure()
+	s.SyncNames()
+	s.SyncNames()
 	if synced != 1 {
 		t.Errorf("the directory with a renamed log was synced %d times", synced)
 	}

@@ -34,22 +34,22 @@ func openFresh(t *testing.T, fsys vfs.FS, partition int, id uuid.UUID) *Log {
 	e := newEnv(t, nil)
 	e.log.Abandon()
 	o := e.options()
-	o.FS, o.Partition, o.Dir, o.TopicID, o.HadCleanShutdown = fsys, int32(partition), path.Join("/data", DirName("t", int32(partition))), id, true
-	l, err := Open(o)
+	o.FS, o.Partition, o.Dir, o.TopicID, o.Evidence.HadCleanShutdown = fsys, int32(partition), path.Join("/data", DirName("t", int32(partition))), id, true
+	l, err := openLocal(o)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return l
 }
 
-// New logs wait for no sync; SecureAll takes few for many, and then nothing of them is lost with the power.
+// New logs wait for no sync; SyncNewLogs takes few for many, and then nothing of them is lost with the power.
 func TestSecureAll(t *testing.T) {
 	for n, most := range map[int]int{3: 3*2 + 1, 200: 2} {
 		mem, logs, id, syncs := fresh(t, n)
 		if *syncs != 0 {
 			t.Errorf("making %d logs took %d syncs", n, *syncs)
 		}
-		if err := SecureAll(logs[0].fs, "/data", logs); err != nil {
+		if err := SyncNewLogs(logs[0].fs, "/data", logs); err != nil {
 			t.Fatal(err)
 		}
 		if *syncs > most {
@@ -57,7 +57,7 @@ func TestSecureAll(t *testing.T) {
 		}
 		after := mem.Crash(nil)
 		for i, l := range logs {
-			if l.Unsecured() {
+			if l.IsNew() {
 				t.Fatalf("log %d is not secured", i)
 			}
 			m, err := checkpoint.ReadPartitionMetadata(after, path.Join("/data", DirName("t", int32(i)), checkpoint.PartitionFile))
@@ -71,9 +71,9 @@ func TestSecureAll(t *testing.T) {
 // At whatever call the power fails while logs are secured, each can be made or completed afterwards.
 func TestPowerCutWhileSecuring(t *testing.T) {
 	for at := range 120 {
-		mem, logs, id, _ := fresh(t, manyFresh+at%2) // an odd one has no room for its id at first
+		mem, logs, id, _ := fresh(t, manyNewLogs+at%2) // an odd one has no room for its id at first
 		if at%2 == 1 {
-			if err := mem.Remove(vfs.StagedName(path.Join(logs[manyFresh].Dir(), checkpoint.PartitionFile))); err != nil {
+			if err := mem.Remove(vfs.StagedName(path.Join(logs[manyNewLogs].Dir(), checkpoint.PartitionFile))); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -83,7 +83,7 @@ func TestPowerCutWhileSecuring(t *testing.T) {
 			l.fs = disk
 		}
 		disk.Set(errfs.Rule{Skip: at, Count: 1, Before: func() { cut = mem.Crash(rng.New(uint64(at))) }})
-		if err := SecureAll(disk, "/data", logs); err != nil {
+		if err := SyncNewLogs(disk, "/data", logs); err != nil {
 			t.Fatal(err)
 		}
 		if cut == mem {
@@ -103,22 +103,22 @@ func TestKilledBeforeSecuring(t *testing.T) {
 	mem, logs, id, _ := fresh(t, 1)
 	logs[0].Abandon()
 	l := openFresh(t, mem, 0, uuid.Zero)
-	if l.TopicID() != id || !l.Unsecured() {
-		t.Fatalf("topic id %s, unsecured %t", l.TopicID(), l.Unsecured())
+	if l.TopicID() != id || !l.IsNew() {
+		t.Fatalf("topic id %s, unsecured %t", l.TopicID(), l.IsNew())
 	}
 	if err := l.AssignTopicID(uuid.Random(rng.New(4))); !errors.As(err, new(*TopicIDError)) {
 		t.Fatalf("another topic's id: %v", err)
 	}
-	if err := SecureAll(mem, "/data", []*Log{l}); err != nil || l.Unsecured() {
-		t.Fatalf("%v, unsecured %t", err, l.Unsecured())
+	if err := SyncNewLogs(mem, "/data", []*Log{l}); err != nil || l.IsNew() {
+		t.Fatalf("%v, unsecured %t", err, l.IsNew())
 	}
 }
 
 // The staged file is the only copy of the id, so it must be whole between any two operations that write it again.
 func TestKilledWhileSecuring(t *testing.T) {
 	for name, secure := range map[string]func(*Log) error{
-		"SecureAll": func(l *Log) error { return SecureAll(l.fs, "/data", []*Log{l}) },
-		"CloseAll":  func(l *Log) error { return (&closing{fs: l.fs, dir: "/data", threads: 1}).together([]*Log{l}) },
+		"SyncNewLogs": func(l *Log) error { return SyncNewLogs(l.fs, "/data", []*Log{l}) },
+		"CloseAll":    func(l *Log) error { return (&closing{fs: l.fs, dir: "/data", threads: 1}).together([]*Log{l}) },
 	} {
 		mem, logs, id, _ := fresh(t, 1)
 		file, operations := path.Join(logs[0].Dir(), checkpoint.PartitionFile), 0
@@ -141,7 +141,7 @@ func TestKilledWhileSecuring(t *testing.T) {
 func TestTopicIDReplacesLongerStagedFile(t *testing.T) {
 	mem, logs, id, _ := fresh(t, 1)
 	file := path.Join(logs[0].Dir(), checkpoint.PartitionFile)
-	if err := errors.Join(vfs.WriteStaged(mem, file, make([]byte, 100)), SecureAll(mem, "/data", logs)); err != nil {
+	if err := errors.Join(vfs.WriteStaged(mem, file, make([]byte, 100)), SyncNewLogs(mem, "/data", logs)); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := vfs.ReadFile(mem, file); err != nil || string(got) != "version: 0\ntopic_id: "+id.String() {
@@ -158,7 +158,7 @@ func TestFlushSecures(t *testing.T) {
 	if err := logs[0].Flush(-1); err != nil {
 		t.Fatal(err)
 	}
-	if logs[0].Unsecured() {
+	if logs[0].IsNew() {
 		t.Error("the flush did not secure the log")
 	}
 	l := openFresh(t, mem.Crash(nil), 0, uuid.Zero)
@@ -187,11 +187,11 @@ func TestSecureOnFullDisk(t *testing.T) {
 	logs[0].Abandon()
 	mem.SetCapacity(1)
 	l := openFresh(t, mem, 1, id)
-	if err := SecureAll(mem, "/data", []*Log{l}); !errors.Is(err, ErrNoSpace) {
+	if err := SyncNewLogs(mem, "/data", []*Log{l}); !errors.Is(err, ErrNoSpace) {
 		t.Fatalf("on a full disk: %v", err)
 	}
 	mem.SetCapacity(1 << 20)
-	if err := SecureAll(mem, "/data", []*Log{l}); err != nil || l.Unsecured() {
-		t.Fatalf("with room: %v, unsecured %t", err, l.Unsecured())
+	if err := SyncNewLogs(mem, "/data", []*Log{l}); err != nil || l.IsNew() {
+		t.Fatalf("with room: %v, unsecured %t", err, l.IsNew())
 	}
 }

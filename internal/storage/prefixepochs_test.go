@@ -13,9 +13,9 @@ func withEpochs(t *testing.T, change func([]epoch.Entry)) *tieredEnv {
 	e.offload(0, 2)
 	e.stop()
 	change(epochs)
-	check(t, writeEpochs(e.log, testDir, epochs))
+	check(t, writeEpochs(e.log.fs, testDir, epochs))
 	o := e.options()
-	o.Config, o.MaybeTiered = topicConfig(), true
+	o.Config = topicConfig()
 	var err error
 	e.log, err = Open(o)
 	check(t, err)
