@@ -116,7 +116,11 @@ func (h *DescribeConfigs) entries(img *image.Image, broker brokerEntries, q *kms
 		if int32(id) != h.NodeID {
 			return nil, refuse(kerr.InvalidRequest, fmt.Sprintf("Unexpected broker id, expected %d or empty string, but received %s", h.NodeID, q.ResourceName))
 		}
-		return appendReports(withDetectionKey(eff, broker.own(), q.ConfigNames), broker.reports.broker, q.ConfigNames, nil)
+		own := eff.DescribeBrokerKeys(q.ConfigNames) // each connection between nodes asks for two
+		if len(q.ConfigNames) == 0 {
+			own = broker.own()
+		}
+		return appendReports(withDetectionKey(eff, own, q.ConfigNames), broker.reports.broker, q.ConfigNames, nil)
 	case kmsg.ConfigResourceTypeGroupConfig:
 		if q.ResourceName == "" {
 			return nil, refuse(kerr.InvalidRequest, "Group name must not be empty")

@@ -87,17 +87,23 @@ func (e *Effective) DescribeGroup(overrides map[string]string) []Entry {
 // DescribeBroker returns the rows of this broker, ordered by name: every key that is not internal, and whatever else
 // was set, the values of unknown names hidden.
 func (e *Effective) DescribeBroker() []Entry {
-	names := map[string]bool{}
+	names := slices.Collect(maps.Keys(e.current))
 	for _, k := range Keys(ScopeBroker) {
-		if _, set := e.current[k.Name]; set || !k.Internal && !k.DynamicOnly && !isOwn(k.Name) {
-			names[k.Name] = true
-		}
+		names = append(names, k.Name)
 	}
-	for name := range e.current {
-		names[name] = true
-	}
-	out := make([]Entry, 0, len(names))
-	for _, name := range slices.Sorted(maps.Keys(names)) {
+	return e.DescribeBrokerKeys(names)
+}
+
+// DescribeBrokerKeys returns those rows of DescribeBroker that have one of the names.
+func (e *Effective) DescribeBrokerKeys(names []string) []Entry {
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		_, set := e.current[name]
+		k, known := Lookup(ScopeBroker, name)
+		return !set && (!known || k.Internal || k.DynamicOnly || isOwn(name))
+	})
+	slices.Sort(names)
+	var out []Entry
+	for _, name := range slices.Compact(names) {
 		entry, _ := e.Describe(name)
 		out = append(out, entry)
 	}
