@@ -20,12 +20,12 @@ type Admin struct {
 // Admin needs only NodeID, Images, Controller, Authorizer and Logger, so it works on any kind of node. Broker configurations
 // are validated by the controller alone, as with --bootstrap-controller.
 func (n *Node) Admin(clientID string) *Admin {
-	configs := &AlterConfigs{Forward: Forward{API: kmsg.IncrementalAlterConfigs, Controller: n.Controller, Images: n.Images}, NodeID: n.NodeID}
+	configs := &AlterConfigs{Forward: Forward{API: kmsg.IncrementalAlterConfigs, Clock: n.Clock, Controller: n.Controller, Images: n.Images}, NodeID: n.NodeID}
 	handlers := []Handler{configs}
 	for _, k := range []kmsg.Key{
 		kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.CreatePartitions, kmsg.AlterClientQuotas, kmsg.AlterPartitionAssignments, kmsg.ElectLeaders,
 	} {
-		handlers = append(handlers, &Forward{API: k, Controller: n.Controller, Images: n.Images})
+		handlers = append(handlers, &Forward{API: k, Clock: n.Clock, Controller: n.Controller, Images: n.Images})
 	}
 	t := NewTable(n.Logger, handlers...)
 	t.authorizer = n.Authorizer

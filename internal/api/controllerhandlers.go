@@ -29,7 +29,7 @@ func (n *Node) ControllerTable() *Table {
 		kmsg.AssignReplicasToDirs, kmsg.ControllerRegistration,
 		kmsg.UpdateRaftVoter,
 	} {
-		handlers = append(handlers, &Forward{API: k, Controller: n.Here})
+		handlers = append(handlers, &Forward{API: k, Clock: n.Clock, Controller: n.Here})
 	}
 	t := n.table(versions, append(handlers, n.administration(n.Here)...))
 	envelope.Bind(t)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
 )
 
@@ -16,13 +17,13 @@ const doubtLook = 5 * time.Millisecond
 // settled returns an image in which no partition of the topics has a leader that is
 // doubted, as soon as there is one, and the present one when the doubt has ended
 // otherwise. Nil for doubted: nobody is. The topics of an image are looked at once.
-func settled(ctx context.Context, images Images, doubted func(*image.Broker) bool, topics func(*image.Image) iter.Seq[*image.Topic]) *image.Image {
+func settled(ctx context.Context, c clock.Clock, images Images, doubted func(*image.Broker) bool, topics func(*image.Image) iter.Seq[*image.Topic]) *image.Image {
 	img := images.Image()
 	for doubted != nil {
 		leaders := doubtedLeaders(img, doubted, topics)
 		old := img
 		for img == old && ctx.Err() == nil && slices.ContainsFunc(leaders, doubted) {
-			look, cancel := context.WithTimeout(ctx, doubtLook)
+			look, cancel := clock.WithTimeout(ctx, c, doubtLook)
 			img = images.WaitFor(look, func(i *image.Image) bool { return i != old })
 			cancel()
 		}

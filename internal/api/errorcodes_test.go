@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
@@ -50,7 +51,7 @@ func TestAutoCreatedTopicAppearsInTheNextResponse(t *testing.T) {
 	for _, version := range []int16{0, 3, 12} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newRig(t, 1, 1)
-			m := &Metadata{Images: r.images, AutoCreate: true, Controller: topicCreator(func(name string) int16 {
+			m := &Metadata{Images: r.images, Clock: clock.System{}, AutoCreate: true, Controller: topicCreator(func(name string) int16 {
 				time.AfterFunc(50*time.Millisecond, func() { r.addLedTopic(name) })
 				return 0
 			})}

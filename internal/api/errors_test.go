@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
@@ -120,7 +121,7 @@ func TestNoController(t *testing.T) {
 			return []int16{c, c}
 		}},
 	} {
-		f := &Forward{API: kmsg.Key(x.req.Key()), Controller: deaf{}}
+		f := &Forward{Clock: clock.System{}, API: kmsg.Key(x.req.Key()), Controller: deaf{}}
 		res := f.Handle(t.Context(), nil, x.req).(wire.Message).Response
 		want := kerr.NotController.Code
 		if got := x.codes(res); len(got) != 2 || got[0] != want || got[1] != want {
@@ -158,7 +159,7 @@ func TestConfigsOfOtherBrokers(t *testing.T) {
 	}
 	o := new(obedient)
 	h := &AlterConfigs{
-		Forward: Forward{API: kmsg.IncrementalAlterConfigs, Controller: o, Images: new(fakeImages)}, NodeID: 1, Configs: brokerConfigs(t, nil),
+		Forward: Forward{Clock: clock.System{}, API: kmsg.IncrementalAlterConfigs, Controller: o, Images: new(fakeImages)}, NodeID: 1, Configs: brokerConfigs(t, nil),
 	}
 	res := h.Handle(t.Context(), nil, req).(wire.Message).Response.(*kmsg.IncrementalAlterConfigsResponse)
 	var got []string
@@ -213,7 +214,7 @@ func TestConfigsAreJudgedByTheirBroker(t *testing.T) {
 			ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "1", Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{op},
 		})
 		h := &AlterConfigs{
-			Forward: Forward{API: kmsg.IncrementalAlterConfigs, Controller: new(obedient), Images: &fakeImages{img: d.Image()}},
+			Forward: Forward{Clock: clock.System{}, API: kmsg.IncrementalAlterConfigs, Controller: new(obedient), Images: &fakeImages{img: d.Image()}},
 			NodeID:  1, Configs: brokerConfigs(t, map[string]string{"num.io.threads": "16"}),
 		}
 		row := h.Handle(t.Context(), nil, req).(wire.Message).Response.(*kmsg.IncrementalAlterConfigsResponse).Resources[0]

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/base/notice"
 	"weir/internal/coordinator/sharestate"
 	"weir/internal/metadata/image"
@@ -35,6 +36,7 @@ const (
 // The topic that a coordinator keeps its state in is created by the first request;
 // until it has leaders the answer is COORDINATOR_NOT_AVAILABLE.
 type FindCoordinator struct {
+	Clock        clock.Clock
 	Images       Images
 	Controller   Controller
 	Groups, Txns Coordinated
@@ -122,7 +124,7 @@ func (h *FindCoordinator) find(key string, req *kmsg.FindCoordinatorRequest, lis
 	img := h.Images.Image()
 	t, ok := img.Topic(of.Topic.Name)
 	if !ok {
-		of.CreateTopic(h.Images, h.Controller, h.Logger)
+		of.CreateTopic(h.Clock, h.Images, h.Controller, h.Logger)
 		return fail(kerr.CoordinatorNotAvailable, notAvailable)
 	}
 	p, ok := t.Partition(of.Keys.Partition(key))
@@ -161,13 +163,13 @@ func cutLast(s, sep string) (before, after string, found bool) {
 
 // CreateTopic asks the controller for the topic. The client asks again, and is not
 // made to wait here: it may name several keys.
-func (of Coordinated) CreateTopic(images Images, controller Controller, logger *slog.Logger) {
+func (of Coordinated) CreateTopic(c clock.Clock, images Images, controller Controller, logger *slog.Logger) {
 	if !of.creating.CompareAndSwap(false, true) {
 		return
 	}
-	go func() {
+	clock.Go(c, func() {
 		defer of.creating.Store(false)
-		ctx, cancel := context.WithTimeout(context.Background(), internalTopicWait)
+		ctx, cancel := clock.WithTimeout(context.Background(), c, internalTopicWait)
 		defer cancel()
 		res, err := controller.Do(ctx, of.Topic.request(images.Image()))
 		if err != nil {
@@ -187,7 +189,7 @@ func (of Coordinated) CreateTopic(images Images, controller Controller, logger *
 		if exists(images.WaitFor(ctx, exists)) {
 			notice.Forget(logger, notice.InternalTopicMissing, of.Topic.Name)
 		}
-	}()
+	})
 }
 
 // internalTopicWait bounds one attempt to create an internal topic.

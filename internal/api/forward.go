@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/quorum"
 	"weir/internal/protocol/wire"
@@ -43,6 +44,7 @@ type Forward struct {
 	API        kmsg.Key
 	Controller Controller
 	Images     Images
+	Clock      clock.Clock
 	// CatchUp, when set, returns once this node has applied what the controller has committed. The response to a change waits
 	// for it, so that the client's next request finds the change.
 	CatchUp func(context.Context) error
@@ -71,7 +73,7 @@ func (f *Forward) Handle(ctx context.Context, _ *Call, req kmsg.Request) wire.Re
 // ask carries the request to the controller. A controller that does not answer
 // is an error in every row.
 func (f *Forward) ask(ctx context.Context, req kmsg.Request) kmsg.Response {
-	asked, cancel := context.WithTimeout(ctx, timeoutOf(req))
+	asked, cancel := clock.WithTimeout(ctx, f.Clock, timeoutOf(req))
 	defer cancel()
 	res, err := f.Controller.Do(asked, req)
 	if err != nil {
@@ -97,7 +99,7 @@ func (f *Forward) committedImage(ctx context.Context, req kmsg.Request) func() *
 
 // awaitCommitted gives the image a part of the request's time to catch up, and logs the warning if it does not.
 func (f *Forward) awaitCommitted(ctx context.Context, req kmsg.Request, warning string) {
-	wait, cancel := context.WithTimeout(ctx, min(max(timeoutOf(req)/2, minCatchUpWait), maxCatchUpWait))
+	wait, cancel := clock.WithTimeout(ctx, f.Clock, min(max(timeoutOf(req)/2, minCatchUpWait), maxCatchUpWait))
 	defer cancel()
 	if err := f.CatchUp(wait); err != nil && ctx.Err() == nil {
 		f.Logger.Warn(warning, "api", wire.Name(req.Key()), "err", err)

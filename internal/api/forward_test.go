@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/metadata/quorum"
 	"weir/internal/protocol/wire"
 )
@@ -31,7 +32,7 @@ func TestChangesWaitUntilTheNodeShowsThem(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			var log strings.Builder
 			f := &Forward{
-				Controller: topicCreator(func(string) int16 { return 0 }), Logger: slog.New(slog.NewTextHandler(&log, nil)),
+				Clock: clock.System{}, Controller: topicCreator(func(string) int16 { return 0 }), Logger: slog.New(slog.NewTextHandler(&log, nil)),
 				CatchUp: func(ctx context.Context) error {
 					select {
 					case <-time.After(c.lag):

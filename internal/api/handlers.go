@@ -136,7 +136,7 @@ func (n *Node) BrokerTable() *Table {
 	handlers = append(handlers, n.consumers()...)
 	handlers = append(handlers, n.shareGroups()...)
 	handlers = append(handlers, n.streamsGroups()...)
-	handlers = append(handlers, &Forward{API: kmsg.DescribeQuorum, Controller: n.Controller})
+	handlers = append(handlers, &Forward{API: kmsg.DescribeQuorum, Clock: n.Clock, Controller: n.Controller})
 	return n.table(versions, append(handlers, n.administration(n.Controller)...))
 }
 
@@ -144,7 +144,7 @@ func (n *Node) BrokerTable() *Table {
 func (n *Node) groups() []Handler {
 	return []Handler{
 		&FindCoordinator{
-			Images: n.Images, Controller: n.Controller, Logger: n.Logger,
+			Images: n.Images, Clock: n.Clock, Controller: n.Controller, Logger: n.Logger,
 			Groups: NewCoordinated(n.Groups, n.GroupTopic), Txns: NewCoordinated(n.Txns, n.TxnTopic),
 			Shares: NewCoordinated(n.ShareState, n.ShareStateTopic),
 		},
@@ -185,7 +185,7 @@ func (n *Node) table(versions *ApiVersions, handlers []Handler) *Table {
 
 // administration is what both kinds of listener serve, of the given controller.
 func (n *Node) administration(c Controller) []Handler {
-	handlers := []Handler{&Forward{API: kmsg.ListPartitionReassignments, Controller: c}}
+	handlers := []Handler{&Forward{API: kmsg.ListPartitionReassignments, Clock: n.Clock, Controller: c}}
 	for _, k := range []kmsg.Key{
 		kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.CreatePartitions, kmsg.UpdateFeatures, kmsg.ElectLeaders,
 		kmsg.AlterPartitionAssignments, kmsg.UnregisterBroker, kmsg.UnregisterController, kmsg.AddRaftVoter, kmsg.RemoveRaftVoter,
@@ -197,5 +197,5 @@ func (n *Node) administration(c Controller) []Handler {
 
 // forwardChange returns the handler of an API that changes the metadata.
 func (n *Node) forwardChange(k kmsg.Key, c Controller) *Forward {
-	return &Forward{API: k, Controller: c, Images: n.Images, CatchUp: n.CatchUp, Logger: n.Logger}
+	return &Forward{API: k, Clock: n.Clock, Controller: c, Images: n.Images, CatchUp: n.CatchUp, Logger: n.Logger}
 }

@@ -87,7 +87,7 @@ func (m *Metadata) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Res
 		return reply(invalidMetadata(req, res))
 	}
 	missing := m.create(ctx, c, req, m.Images.Image())
-	img := settled(ctx, m.Images, m.Doubted, func(i *image.Image) iter.Seq[*image.Topic] { return topicsOf(i, req) })
+	img := settled(ctx, m.Clock, m.Images, m.Doubted, func(i *image.Image) iter.Seq[*image.Topic] { return topicsOf(i, req) })
 	d := describing{img: img, listener: c.Conn.Listener(), version: req.Version, gone: m.Gone}
 	d.cluster(res, m.ClusterID)
 	res.AuthorizedOperations = c.operationsOnCluster(req.IncludeClusterAuthorizedOperations)
@@ -208,7 +208,7 @@ func (m *Metadata) create(ctx context.Context, c *Call, req *kmsg.MetadataReques
 	if len(want.Topics) == 0 {
 		return missing
 	}
-	ctx, cancel := context.WithTimeout(quorum.OnBehalf(ctx, c.origin()), createWait) // with the client's rights, not this broker's
+	ctx, cancel := clock.WithTimeout(quorum.OnBehalf(ctx, c.origin()), m.Clock, createWait) // with the client's rights, not this broker's
 	defer cancel()
 	res, err := m.Controller.Do(ctx, want)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/wire"
@@ -39,7 +40,7 @@ func TestMetadataWaitsForAnotherLeader(t *testing.T) {
 					r.change(records.Versioned{Record: &b})
 				}
 				began := time.Now()
-				m := &Metadata{Images: r.images, Doubted: func(b *image.Broker) bool { return b.ID == 1 && time.Since(began) < x.doubt }}
+				m := &Metadata{Images: r.images, Clock: clock.System{}, Doubted: func(b *image.Broker) bool { return b.ID == 1 && time.Since(began) < x.doubt }}
 				if x.elected > 0 {
 					time.AfterFunc(x.elected, func() {
 						c := records.NewPartitionChangeRecord()
@@ -77,7 +78,7 @@ func TestDoubtLooksAtTopicsOnce(t *testing.T) {
 		began, looks := time.Now(), 0
 		topics := func(i *image.Image) iter.Seq[*image.Topic] { looks++; return i.Topics() }
 		time.AfterFunc(300*time.Millisecond, func() { r.register(3) })
-		img := settled(t.Context(), r.images, func(b *image.Broker) bool { return b.ID == 1 && time.Since(began) < time.Second }, topics)
+		img := settled(t.Context(), clock.System{}, r.images, func(b *image.Broker) bool { return b.ID == 1 && time.Since(began) < time.Second }, topics)
 		if took := time.Since(began); took < time.Second || took > time.Second+doubtLook || looks != 2 || img != r.images.Image() {
 			t.Errorf("after %v, looked %d times", took, looks)
 		}

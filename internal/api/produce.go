@@ -337,7 +337,7 @@ func (d *produced) early(ctx context.Context, t *image.Topic, err error) bool {
 		}
 	}
 	old := d.img
-	d.img = settled(ctx, d.p.Images, d.p.Doubted, topic)
+	d.img = settled(ctx, d.p.Clock, d.p.Images, d.p.Doubted, topic)
 	return d.img != old
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
 	"weir/internal/replication/partition"
 )
@@ -48,7 +49,7 @@ func (p *Produce) catchUp(ctx context.Context) error {
 	case p.QuorumLeader() < 0: // waiting for an election would hold up the connection's other writes
 		return errors.New("it knows no leader of the metadata quorum")
 	}
-	wait, cancel := context.WithTimeout(ctx, confirmTimeout)
+	wait, cancel := clock.WithTimeout(ctx, p.Clock, confirmTimeout)
 	defer cancel()
 	return p.CatchUp(wait)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/kraft/rpc"
@@ -91,7 +92,7 @@ func TestEnvelope(t *testing.T) {
 	o := new(obedient)
 	h := &Envelope{}
 	h.Bind(NewTable(slog.New(slog.DiscardHandler), h,
-		&AlterConfigs{Forward: Forward{API: kmsg.IncrementalAlterConfigs, Controller: o}}, &Forward{API: kmsg.CreateTopics, Controller: deaf{}}))
+		&AlterConfigs{Forward: Forward{Clock: clock.System{}, API: kmsg.IncrementalAlterConfigs, Controller: o}}, &Forward{Clock: clock.System{}, API: kmsg.CreateTopics, Controller: deaf{}}))
 	send := func(req kmsg.Request) *kmsg.EnvelopeResponse {
 		return h.Handle(t.Context(), raftCall(), enveloped(req)).(wire.Message).Response.(*kmsg.EnvelopeResponse)
 	}

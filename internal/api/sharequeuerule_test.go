@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/wire"
@@ -30,7 +31,7 @@ func TestADeadLetterQueueGivesNoAccessToTopics(t *testing.T) {
 	}
 	r.grants.allow("reader", "READ TOPIC *")
 	r.grants.allow("admin", "ALTER CLUSTER")
-	h := &AlterConfigs{Forward: Forward{Images: r.images}, OnController: true}
+	h := &AlterConfigs{Forward: Forward{Clock: clock.System{}, Images: r.images}, OnController: true}
 	for _, c := range []struct {
 		user, group, queue, copies string // an empty value is not sent
 		allowed                    bool

@@ -14,8 +14,6 @@ import (
 	"log/slog"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"weir/internal/api"
 	"weir/internal/base/clock"
 	"weir/internal/base/clockguard"
@@ -75,12 +73,15 @@ type Options struct {
 	Version string
 	// Waiting, if set, is called every few seconds with the reason why Start has not returned yet.
 	Waiting func(reason string)
+
+	Environment
 }
 
 // Broker is one running node. A node that is only a controller has no cleaner,
 // replicas, groups, lifecycle and clients; one that is only a broker no control.
 type Broker struct {
 	o       Options
+	tuning  Tuning
 	clock   clock.Clock
 	logger  *slog.Logger
 	buffers *batch.Pool
@@ -113,8 +114,8 @@ type Broker struct {
 	watchdog   *watchdog.Watchdog
 	clockGuard *clockguard.Guard
 	maxSkew    maxSkew
-	clients    *network.Server
-	control    *network.Server
+	clients    network.Service
+	control    network.Service
 	metrics    *metrics.Server
 	quotas     *clients.Quotas
 	peers      *peers.Dialer
@@ -126,10 +127,11 @@ type Broker struct {
 	authorizer *authorizer.Authorizer // nil without authorizer.class.name
 	zooKeeper  *zklistener.Listener   // nil without weir.zookeeper.listener
 
-	started []part // those whose start was called, in order
-	cancel  context.CancelFunc
-	tasks   *errgroup.Group
-	failed  chan struct{} // closed when a part has failed
+	started      []part // those whose start was called, in order
+	tasksStarted bool
+	cancel       context.CancelFunc
+	tasks        *clock.Group
+	life         context.Context // of the tasks; it also ends when one has failed
 
 	recovers bool // logs are opened while the node runs, see recover
 	// cleanEpoch is the broker epoch of the last shutdown if that was clean and all logs were found complete; otherwise nil.
@@ -144,9 +146,12 @@ func (b *Broker) image() *image.Image { return b.quorum.Images().Image() }
 
 // newBroker returns a node that has opened nothing.
 func newBroker(o Options) *Broker {
+	o.Environment = o.withDefaults()
 	b := &Broker{
-		o: o, clock: o.Clock, notices: notice.NewJournal(o.Clock.Now), buffers: new(batch.Pool), failed: make(chan struct{}), lastEpoch: -1,
+		o: o, clock: o.Clock, notices: notice.NewJournal(o.Clock.Now), buffers: new(batch.Pool), lastEpoch: -1,
 	}
+	b.tuning = adjust(b, Tuning{ClockCheck: time.Second, ReserveBytes: 1 << 20})
+	b.prepareTasks()
 	b.logger = b.log(loggers.Broker)
 	b.limits = cmp.Or(o.Limits, limit.NewSet(b.clock.Now, b.logger))
 	b.state = newStateLimits(b.limits, o.Static, o.Node)
@@ -162,7 +167,7 @@ func newBroker(o Options) *Broker {
 	})
 	b.peers = peers.New(peers.Options{
 		Static: o.Static, Node: o.Node, Logins: b.security, Image: b.image, Refused: func(node int32) { b.metalog.Refused(node) },
-		Clock: b.clock, Logger: b.logger, PeerLogger: b.log(loggers.Peer),
+		Clock: b.clock, Logger: b.logger, PeerLogger: b.log(loggers.Peer), Dial: o.Dial,
 	})
 	return b
 }
@@ -172,7 +177,7 @@ func newBroker(o Options) *Broker {
 func Start(ctx context.Context, o Options) (*Broker, error) {
 	b := newBroker(o)
 	if err := b.start(ctx, b.parts()); err != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), abandonTimeout)
+		ctx, cancel := clock.WithTimeout(context.Background(), b.clock, abandonTimeout)
 		defer cancel()
 		return nil, errors.Join(err, b.stop(ctx, abandoned))
 	}
@@ -188,7 +193,7 @@ const abandonTimeout = 5 * time.Second
 func (b *Broker) Shutdown(ctx context.Context) error { return b.stop(ctx, shutDown) }
 
 // Failed is closed when a part of the node has failed, or after Shutdown.
-func (b *Broker) Failed() <-chan struct{} { return b.failed }
+func (b *Broker) Failed() <-chan struct{} { return b.life.Done() }
 
 // Addresses are where clients connect, by listener; none for a controller alone.
 func (b *Broker) Addresses() []image.Endpoint {

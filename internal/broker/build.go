@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"weir/internal/api"
+	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
-	"weir/internal/base/rng"
 	"weir/internal/config"
 	"weir/internal/coordinator/statetopics"
 	"weir/internal/metadata/format"
@@ -34,8 +34,8 @@ func (b *Broker) openDirs(ctx context.Context) error {
 		return err
 	}
 	files, buffers := storage.NewFileLimiter(b.o.OpenFiles), segment.NewBuffers()
-	b.dirs, err = dirs.Open(dirs.Options{
-		FS: b.o.FS, Clock: b.clock, Rand: rng.System(), Logger: b.log(loggers.Storage), Tiering: b.o.Static.Tiering(),
+	b.dirs, err = dirs.Open(adjust(b, dirs.Options{
+		FS: b.o.FS, Clock: b.clock, Rand: b.o.Rand(), Logger: b.log(loggers.Storage), Tiering: b.o.Static.Tiering(),
 		Log: func(checkpoint.TopicPartition) storage.Options {
 			now, current := defaults, initial
 			if b.replicas != nil { // dynamic values are known by now, and none was while logs were loaded
@@ -44,13 +44,13 @@ func (b *Broker) openDirs(ctx context.Context) error {
 			producers := producer.ConfigOf(current)
 			producers.Pool = b.state.producers
 			return storage.Options{
-				Config: now, Files: files, Buffers: buffers, Batches: b.buffers, Rand: rng.System(), DeletionTime: b.deletionTime,
+				Config: now, Files: files, Buffers: buffers, Batches: b.buffers, Rand: b.o.Rand(), DeletionTime: b.deletionTime,
 				Producer: producers,
 			}
 		},
 		Offline: b.dirOffline, Loaded: b.logLoaded, Adopted: adoption != nil, Cores: b.o.Cores,
 		ReserveBytes: dirs.DefaultReserveBytes, Full: b.disks.NoteFull,
-	}.WithSettings(initial, b.o.Node))
+	}.WithSettings(initial, b.o.Node)))
 	if err != nil {
 		return err
 	}
@@ -72,6 +72,7 @@ func (b *Broker) recover(ctx context.Context) error {
 	if !b.recovers {
 		return nil
 	}
+	clock.Sleep(ctx, b.clock, b.tuning.RecoveryDelay)
 	err := b.dirs.Load(ctx)
 	if ctx.Err() != nil {
 		return nil // logs that are left are recovered by the next start
@@ -96,7 +97,7 @@ func (b *Broker) dirOffline(d *dirs.Dir, logs []*storage.Log, err error) {
 
 // openReplicas makes the replica manager follow the image.
 func (b *Broker) openReplicas() {
-	b.replicas = replication.New(b.withMirroring(b.withTiering(b.replicaOptions())))
+	b.replicas = replication.New(adjust(b, b.withMirroring(b.withTiering(b.replicaOptions()))))
 	b.configs = b.replicas
 	b.quorum.Subscribe(b.replicas)
 	b.openMarkers()
@@ -157,6 +158,7 @@ func (b *Broker) openNetwork() error {
 		return err
 	}
 	node.ValidateSecurity = b.security.Validate
+	*node = adjust(b, *node)
 	b.clients, err = b.listen(n.DataListeners(), n.InterBroker, node.BrokerTable())
 	return err
 }
@@ -168,8 +170,8 @@ func (b *Broker) openLifecycle() {
 	for _, d := range b.dirs.Dirs() {
 		ids = append(ids, d.ID)
 	}
-	incarnation := uuid.Random(rng.System())
-	b.lifecycle = lifecycle.New(lifecycle.Options{
+	incarnation := uuid.Random(b.o.Rand())
+	b.lifecycle = lifecycle.New(adjust(b, lifecycle.Options{
 		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), Incarnation: incarnation, Before: b.dirs.TakeOver(incarnation),
 		Endpoints: reachable(n.Advertised, b.clients), Rack: n.Rack,
 		Features: func() []image.FeatureRange { return format.Registered(b.served(), b.image()) },
@@ -179,7 +181,7 @@ func (b *Broker) openLifecycle() {
 		Answers:   func(ctx context.Context, r *image.Broker) bool { return b.peers.Answers(ctx, r, b.Addresses()) },
 		WantFence: b.watchdog.WantFence,
 		GiveUp:    func(err error) bool { return errors.Is(err, storage.ErrNoSpace) },
-	}.WithSettings(b.o.Static))
+	}.WithSettings(b.o.Static)))
 }
 
 func (b *Broker) offlineDirs() []uuid.UUID {

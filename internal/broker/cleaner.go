@@ -12,7 +12,7 @@ import (
 
 // openCleaner makes the log cleaner. It cleans the logs of replicas: their topics' configurations are known.
 func (b *Broker) openCleaner() {
-	b.cleaner = cleaner.New(cleaner.Options{
+	b.cleaner = cleaner.New(adjust(b, cleaner.Options{
 		Clock: b.clock, Logger: b.log(loggers.Storage), Checkpoints: b.dirs, Batches: b.buffers, Paused: b.replicas.Moving,
 		DeletionTime: b.deletionTime, StampTime: b.stampTime,
 		Config: func() cleaner.Config { return cleaner.ConfigOf(b.replicas.Effective(), b.o.Cores) },
@@ -22,7 +22,7 @@ func (b *Broker) openCleaner() {
 			})
 		},
 		Failed: func(_ checkpoint.TopicPartition, _ *storage.Log, err error) { b.dirs.Report(err) },
-	})
+	}))
 }
 
 // runCleaner compacts logs until ctx ends.

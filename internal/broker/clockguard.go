@@ -33,7 +33,7 @@ func (b *Broker) stampTime() time.Time {
 func (b *Broker) watchClock(ctx context.Context) error {
 	for ctx.Err() == nil {
 		b.quorum.CheckClock()
-		clock.Sleep(ctx, b.clock, time.Second)
+		clock.Sleep(ctx, b.clock, b.tuning.ClockCheck)
 	}
 	return nil
 }

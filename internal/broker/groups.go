@@ -6,7 +6,6 @@ import (
 
 	"weir/internal/api"
 	"weir/internal/base/loggers"
-	"weir/internal/base/rng"
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/groups"
 	"weir/internal/metadata/image"
@@ -17,14 +16,14 @@ func (b *Broker) openGroups() error {
 	clientID := fmt.Sprintf("broker-%d-offsets", b.o.Node.NodeID)
 	o, err := groups.Options{
 		Image: b.image, CatchUp: b.quorum.CatchUp, Txns: b.txns, ShareState: b.shareState.Client,
-		Buffers: b.buffers, Clock: b.clock, ClockGuard: b.clockGuard, Rand: rng.System(), Logger: b.log(loggers.Coordinator),
+		Buffers: b.buffers, Clock: b.clock, ClockGuard: b.clockGuard, Rand: b.o.Rand(), Logger: b.log(loggers.Coordinator),
 		Pool: b.state.groups, Limits: b.limits,
 		Connect: func(node int32) coordinator.Node { return b.connectCoordinator(node, clientID) },
 	}.WithSettings(b.o.Static, b.eff)
 	if err != nil {
 		return err
 	}
-	b.groups = groups.New(o)
+	b.groups = groups.New(adjust(b, o))
 	return nil
 }
 

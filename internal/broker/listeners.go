@@ -15,7 +15,7 @@ import (
 )
 
 // listen binds the listeners that serve a table; they do not accept yet.
-func (b *Broker) listen(list []config.Listener, interBroker string, h network.Handler) (*network.Server, error) {
+func (b *Broker) listen(list []config.Listener, interBroker string, h network.Handler) (network.Service, error) {
 	eff := b.eff()
 	o := network.Options{Handler: h, Logger: b.log(loggers.Network), Clock: b.clock}.WithSettings(eff)
 	for _, l := range list {
@@ -33,11 +33,8 @@ func (b *Broker) listen(list []config.Listener, interBroker string, h network.Ha
 	controller := slices.Equal(list, controllerListeners(b.o.Node))
 	b.boundConnections(&o, controller)
 	b.logShare(&o, controller)
-	s, err := network.New(o)
+	s, err := b.o.Listen(o)
 	if err != nil {
-		return nil, err
-	}
-	if err := s.Listen(); err != nil {
 		return s, err
 	}
 	for _, l := range o.Listeners {
@@ -48,7 +45,7 @@ func (b *Broker) listen(list []config.Listener, interBroker string, h network.Ha
 
 // reachable makes endpoints of what is told to others: a port that was left to
 // the system is the one it chose, and an empty host is this machine's name.
-func reachable(list []config.Listener, s *network.Server) []image.Endpoint {
+func reachable(list []config.Listener, s network.Service) []image.Endpoint {
 	var out []image.Endpoint
 	for _, l := range list {
 		e := image.Endpoint{Name: l.Name, Host: strings.Trim(l.Host, "[]"), Port: uint16(l.Port), Protocol: int16(secure.ProtocolOf(l))}
@@ -78,9 +75,9 @@ func controllerListeners(n *config.Node) []config.Listener {
 }
 
 // servers are those of this node's roles.
-func (b *Broker) servers() []*network.Server {
-	var out []*network.Server
-	for _, s := range []*network.Server{b.clients, b.control} {
+func (b *Broker) servers() []network.Service {
+	var out []network.Service
+	for _, s := range []network.Service{b.clients, b.control} {
 		if s != nil {
 			out = append(out, s)
 		}

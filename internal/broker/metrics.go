@@ -38,9 +38,9 @@ func (b *Broker) openMetrics() error {
 // observed must not be called before the parts are opened.
 func (b *Broker) observed() *observe.Node {
 	node := &observe.Node{
-		ID: b.o.Node.NodeID, Broker: b.o.Node.Broker, Failed: b.failed, Clock: b.clock, Logger: b.logger,
+		ID: b.o.Node.NodeID, Broker: b.o.Node.Broker, Failed: b.Failed(), Clock: b.clock, Logger: b.logger,
 		ClockGuard: b.clockGuard, Counters: b.counters, Dirs: b.dirs, Metalog: b.metalog, Transport: b.transport, Quorum: b.quorum,
-		Peers: b.peers, Quotas: b.quotas, Watchdog: b.watchdog, Servers: b.servers(),
+		Peers: b.peers, Quotas: b.quotas, Watchdog: b.watchdog, Silence: b.silence, Servers: b.servers(),
 		Replicas: b.replicas, Cleaner: b.cleaner, Groups: b.groups, Txns: b.txns, ShareState: b.shareState, Delivery: b.delivery,
 		Lifecycle: b.lifecycle, Limits: b.limits, MaxConnections: b.sockets().Metrics,
 	}

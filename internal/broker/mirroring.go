@@ -32,20 +32,20 @@ func (m *mirroring) MirrorStatus(topic uuid.UUID) []mirror.Status {
 func (b *Broker) openMirroring() {
 	m, logger := &b.mirroring, b.log(loggers.Replication)
 	m.replicas = func() *replication.Manager { return b.replicas }
-	m.copier = copier.New(copier.Options{
+	m.copier = copier.New(adjust(b, copier.Options{
 		ClusterID: b.dirs.ClusterID(), Connect: b.connectToSource, Windows: b.windows, Buffers: b.buffers,
 		Read: func(r *partition.Replica, q partition.ReadRequest) (partition.Read, error) {
 			return b.tiering.reader.Read(r, q)
 		},
 		Clock: b.clock, Logger: logger, Tuning: copier.DefaultTuning(),
-	})
-	m.links = link.New(link.Options{
+	}))
+	m.links = link.New(adjust(b, link.Options{
 		NodeID: b.o.Node.NodeID, ClusterID: b.dirs.ClusterID(), Dial: b.connectToSource, Controller: b.quorum, Image: b.image, CatchUp: b.quorum.CatchUp,
 		Connect: func(node int32) coordinator.Node {
 			return b.peers.Connect(node, fmt.Sprintf("broker-%d-mirror", b.o.Node.NodeID))
 		},
 		Clock: b.clock, Logger: logger,
-	}.WithSettings(b.o.Static))
+	}.WithSettings(b.o.Static)))
 	b.quorum.Subscribe(m.copier)
 	b.quorum.Subscribe(m.links)
 }
@@ -56,7 +56,7 @@ func (b *Broker) stopLinks(ctx context.Context, _ ending) error {
 }
 
 func (b *Broker) connectToSource(s mirror.Source) (source.Dialer, error) {
-	o := connect.Options{JavaProperties: b.o.JavaProperties, Clock: b.clock, Logger: b.log(loggers.Peer)}
+	o := connect.Options{JavaProperties: b.o.JavaProperties, Dial: b.o.Dial, Clock: b.clock, Logger: b.log(loggers.Peer)}
 	return connect.NewDialer(s.Properties(), o.WithSettings(b.o.Static))
 }
 

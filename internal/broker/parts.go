@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 
+	"weir/internal/base/clock"
 	"weir/internal/broker/observe"
 	"weir/internal/coordinator/statetopics"
 	"weir/internal/metadata/format"
@@ -59,6 +60,7 @@ func (b *Broker) parts() []part {
 		{start: try(b.openMetrics), stop: stops{detaching: b.closeMetrics}},
 
 		// Everything is built, so the tasks may run and other nodes may reach the controller.
+		{skip: b.o.Inspect == nil, start: do(func() { b.o.Inspect(b.observed()) })},
 		{start: do(b.startTasks), stop: stops{endingTasks: b.stopTasks}},
 		{skip: !controller, start: do(func() { b.control.Start() })},
 		{skip: !broker, start: b.awaitUnfenced},
@@ -77,10 +79,8 @@ func (b *Broker) parts() []part {
 
 // runOnceCaughtUp runs a task that must not act on an old image.
 func (b *Broker) runOnceCaughtUp(ctx context.Context, task func(context.Context)) error {
-	select {
-	case <-b.caughtUp:
+	if clock.Wait(ctx, b.clock, b.caughtUp) {
 		task(ctx)
-	case <-ctx.Done():
 	}
 	return nil
 }

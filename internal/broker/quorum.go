@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
-	"weir/internal/base/rng"
 	"weir/internal/broker/quotas"
 	"weir/internal/config"
 	"weir/internal/coordinator/statetopics"
@@ -33,14 +33,17 @@ func (b *Broker) openQuorum() error {
 	voters := quorum.StaticVoters(n)
 	book := quorum.NewBook(n.ControllerListeners[0], voters)
 	b.peers.SetCluster(b.dirs.ClusterID())
-	b.silence = b.peers.NewSilenceMonitor(book, func() {
-		if b.running() { // other phases have their own pace
-			b.lifecycle.Wake()
-		}
-	}, b.log(loggers.Lifecycle))
+	b.silence = b.peers.NewSilenceMonitor(book, adjust(b, liveness.MonitorOptions{
+		Clock: b.clock, Logger: b.log(loggers.Lifecycle),
+		Heartbeat: func() {
+			if b.running() { // other phases have their own pace
+				b.lifecycle.Wake()
+			}
+		},
+	}.WithSettings(s, n)))
 	b.transport = quorum.NewTransport(quorum.TransportOptions{
 		Contacts: b.silence,
-		Dial:     b.counters.QuorumDialer(),
+		Dial:     b.counters.QuorumDialer(b.o.Dial),
 		NodeID:   n.NodeID, ClusterID: b.dirs.ClusterID(), Book: book,
 		Endpoints: ControllerEndpoints(n),
 		Security:  b.peers.Controllers().Security,
@@ -48,12 +51,12 @@ func (b *Broker) openQuorum() error {
 		Clock:     b.clock, Logger: b.log(loggers.Controller),
 	}.WithSettings(s, n))
 	var err error
-	b.metalog, err = metalog.Open(metalog.Options{
+	b.metalog, err = metalog.Open(adjust(b, metalog.Options{
 		FS: b.o.FS, Dir: meta.Path, Self: kraft.Replica{ID: n.NodeID, Dir: meta.ID},
 		Endpoints: ControllerEndpoints(n), Voters: voters,
-		Clock: b.clock, Rand: rng.System(), Logger: b.log(loggers.Controller), Transport: b.transport, DeletionTime: b.deletionTime,
+		Clock: b.clock, Rand: b.o.Rand(), Logger: b.log(loggers.Controller), Transport: b.transport, DeletionTime: b.deletionTime,
 		CheckLevels: func(levels metalog.Levels) error { return format.CheckLevels(b.served(), levels) },
-	}.WithSettings(s))
+	}.WithSettings(s)))
 	if err != nil {
 		return fmt.Errorf("metadata log in %s: %w", filepath.Join(meta.Path, metalog.PartitionDir), err)
 	}
@@ -61,8 +64,8 @@ func (b *Broker) openQuorum() error {
 	b.dirs.BorrowFrom(b.metalog.Reserve())
 	b.transport.Bind(b.metalog)
 	o := quorum.Options{
-		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), Log: b.metalog, Book: book, Transport: b.transport,
-		Rand: rng.System(), Clock: b.clock, Logger: b.log(loggers.Controller),
+		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), Log: b.metalog, Book: book, Transport: b.transport, Dial: b.o.Dial,
+		Rand: b.o.Rand(), Clock: b.clock, Logger: b.log(loggers.Controller),
 		Security: b.peers.Controllers().Security,
 		Failures: b.peers.Controllers().Failures,
 	}
@@ -72,7 +75,7 @@ func (b *Broker) openQuorum() error {
 			return err
 		}
 		b.liveness = liveness.New(liveness.Options{
-			NodeID: n.NodeID, Routes: b.peers.LivenessRoutes, Active: func() bool { return b.quorum.Active() },
+			NodeID: n.NodeID, Dial: b.o.Dial, Routes: b.peers.LivenessRoutes, Active: func() bool { return b.quorum.Active() },
 			Fence: func(ctx context.Context, dead []controller.BrokerRef) error { return b.quorum.FenceDead(ctx, dead) },
 			Clock: b.clock, Logger: b.log(loggers.Lifecycle),
 			ClusterID: b.dirs.ClusterID(),
@@ -84,7 +87,7 @@ func (b *Broker) openQuorum() error {
 	b.quotas = clients.New(b.clock, clients.ClientWindow(s), clients.MutationWindow(s))
 	o.Contacts, o.Quotas, o.ClockGuard = b.silence, b.quotas, b.clockGuard
 	o.SharedClock = b.o.SharedClock
-	b.quorum = quorum.New(o.WithSettings(s))
+	b.quorum = quorum.New(adjust(b, o.WithSettings(s)))
 	b.security.Attach(b.dirs.ClusterID(), b.metalog, b.quorum.Images())
 	b.quorum.Subscribe(quotas.Updater{Quotas: b.quotas, Logger: b.logger})
 	b.quorum.Subscribe(b.silence)
@@ -105,11 +108,11 @@ func (b *Broker) controllerCore() (*controller.Core, error) {
 	if err != nil {
 		return nil, err
 	}
-	return controller.New(quorum.WithCoreSettings(controller.Options{
+	return controller.New(adjust(b, quorum.WithCoreSettings(controller.Options{
 		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), BrokerHere: n.Broker,
 		Supported: b.served(), Bootstrap: bootstrap, BootstrapSource: "the formatted directory", BootstrapLost: lost,
 		Tokens: controller.TokenOptions{Random: rand.Reader, Limit: b.state.tokens.Limit}, Raise: statetopics.Raised(s),
-	}, s)), nil
+	}, s))), nil
 }
 
 // resignFor is how long a leader of the quorum that stops waits for its successor.
@@ -121,15 +124,9 @@ func (b *Broker) resign(ctx context.Context, how ending) error {
 	if how != shutDown {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, resignFor)
+	ctx, cancel := clock.WithTimeout(ctx, b.clock, resignFor)
 	defer cancel()
-	go func() {
-		select {
-		case <-b.failed:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
+	defer clock.OnDone(b.life, b.clock, cancel)()
 	if err := b.quorum.Resign(ctx); err != nil && !errors.Is(err, context.Canceled) {
 		b.logger.Warn("stopping before the quorum has elected a new leader", "err", err)
 	}
@@ -152,7 +149,7 @@ func ControllerEndpoints(n *config.Node) []kraft.Endpoint {
 // controllerRegistration is what this node's controller tells of itself.
 func (b *Broker) controllerRegistration() lifecycle.ControllerOptions {
 	return lifecycle.ControllerOptions{
-		NodeID: b.o.Node.NodeID, Incarnation: uuid.Random(rng.System()), Endpoints: reachable(b.o.Node.ControllerAddresses, b.control),
+		NodeID: b.o.Node.NodeID, Incarnation: uuid.Random(b.o.Rand()), Endpoints: reachable(b.o.Node.ControllerAddresses, b.control),
 		Features: b.served(), Controller: b.quorum, Images: b.quorum.Images(), Clock: b.clock, Logger: b.log(loggers.Lifecycle),
 	}
 }

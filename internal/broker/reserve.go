@@ -9,8 +9,8 @@ import (
 
 // resizeReserve sets the disk space that is kept for the metadata log. A start after a crash stores records for each partition.
 func (b *Broker) resizeReserve() {
-	const baseBytes, bytesPerLog = 1 << 20, 512
-	b.metalog.KeepReserve(baseBytes + bytesPerLog*int64(b.dirs.CountLogs()))
+	const bytesPerLog = 512
+	b.metalog.KeepReserve(b.tuning.ReserveBytes + bytesPerLog*int64(b.dirs.CountLogs()))
 }
 
 // keepReserve follows the number of logs, and restores a reserve that another program has removed.

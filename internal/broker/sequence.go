@@ -5,8 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
+	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
 )
 
@@ -83,7 +82,7 @@ func (b *Broker) start(ctx context.Context, parts []part) error {
 		if p.skip {
 			continue
 		}
-		if p.run != nil && b.tasks != nil {
+		if p.run != nil && b.tasksStarted {
 			panic("BUG: a part with a task comes after startTasks")
 		}
 		b.started = append(b.started, p)
@@ -110,17 +109,19 @@ func (b *Broker) stop(ctx context.Context, how ending) error {
 	return errors.Join(errs...)
 }
 
+func (b *Broker) prepareTasks() {
+	b.life, b.cancel = context.WithCancel(context.Background())
+	b.tasks, b.life = clock.NewGroup(b.life, b.clock)
+}
+
 // startTasks runs the tasks of the parts started so far. The first that fails ends the others.
 func (b *Broker) startTasks() {
-	ctx, cancel := context.WithCancel(context.Background())
-	b.cancel = cancel
-	b.tasks, ctx = errgroup.WithContext(ctx)
+	b.tasksStarted = true
 	for _, p := range b.started {
 		if p.run != nil {
-			b.tasks.Go(func() error { return p.run(ctx) })
+			b.tasks.Go(func() error { return p.run(b.life) })
 		}
 	}
-	context.AfterFunc(ctx, func() { close(b.failed) })
 }
 
 func (b *Broker) stopTasks(_ context.Context, how ending) error {

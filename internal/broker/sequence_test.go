@@ -40,7 +40,8 @@ func TestFailedStartStopsWhatItReached(t *testing.T) {
 func TestFailedTaskEndsTheOthers(t *testing.T) {
 	errTask := errors.New("task")
 	for how, want := range map[ending]error{shutDown: errTask, killed: errTask, abandoned: nil} {
-		b := &Broker{logger: slog.New(slog.DiscardHandler), failed: make(chan struct{})}
+		b := &Broker{logger: slog.New(slog.DiscardHandler)}
+		b.prepareTasks()
 		if err := b.start(t.Context(), []part{
 			{run: func(ctx context.Context) error { <-ctx.Done(); return nil }},
 			{run: func(context.Context) error { return errTask }},

@@ -16,7 +16,7 @@ func (b *Broker) openShareState() {
 	topic := api.NewCoordinated(nil, api.ShareStateTopic(s))
 	b.shareState = sharestore.New(sharestore.Options{
 		NodeID: b.o.Node.NodeID, Image: b.image, CatchUp: b.quorum.CatchUp,
-		CreateTopic: func() { topic.CreateTopic(b.quorum.Images(), b.quorum, logger) },
+		CreateTopic: func() { topic.CreateTopic(b.clock, b.quorum.Images(), b.quorum, logger) },
 		Connect:     b.connectCoordinator,
 		Buffers:     b.buffers, Clock: b.clock, Logger: logger,
 	}.WithSettings(s))

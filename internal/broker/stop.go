@@ -18,7 +18,8 @@ func (b *Broker) leave(ctx context.Context, how ending) error {
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	go b.watchLeaving(ctx, cancel)
+	defer clock.OnDone(b.life, b.clock, func() { cancel(errors.New("a part of the node has failed")) })()
+	clock.Go(b.clock, func() { b.cancelWhenLeaderless(ctx, cancel) })
 	if err := b.lifecycle.Shutdown(ctx); err != nil {
 		b.logger.Warn("controlled shutdown failed; stopping anyway", "err", err)
 	}
@@ -29,27 +30,14 @@ func (b *Broker) leave(ctx context.Context, how ending) error {
 // is none: the last nodes of a cluster that is stopped never get one.
 const leaderlessFor = 5 * time.Second
 
-// watchLeaving ends the wait for the controller's consent when nothing can come of it.
-func (b *Broker) watchLeaving(ctx context.Context, cancel context.CancelCauseFunc) {
-	const look = 250 * time.Millisecond
-	for leaderless := time.Duration(0); ; leaderless += look {
-		if b.quorum.Leader().ID != kraft.None {
+// cancelWhenLeaderless ends a controlled shutdown that has no controller to ask.
+func (b *Broker) cancelWhenLeaderless(ctx context.Context, cancel context.CancelCauseFunc) {
+	const interval = 250 * time.Millisecond
+	for leaderless := time.Duration(0); clock.WaitAtMost(ctx, b.clock, nil, interval); {
+		if leaderless += interval; b.quorum.Leader().ID != kraft.None {
 			leaderless = 0
-		}
-		if leaderless >= leaderlessFor {
+		} else if leaderless >= leaderlessFor {
 			cancel(errors.New("the metadata quorum has no leader"))
-			return
-		}
-		over, stop := clock.After(b.clock, look)
-		select {
-		case <-b.failed:
-			stop()
-			cancel(errors.New("a part of the node has failed"))
-			return
-		case <-ctx.Done():
-			stop()
-			return
-		case <-over:
 		}
 	}
 }

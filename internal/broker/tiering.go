@@ -6,7 +6,6 @@ import (
 
 	"weir/internal/api"
 	"weir/internal/base/loggers"
-	"weir/internal/base/rng"
 	"weir/internal/coordinator"
 	"weir/internal/metadata/image"
 	"weir/internal/network"
@@ -57,18 +56,18 @@ func (b *Broker) openTiering() {
 	topic := api.NewCoordinated(nil, api.InternalTopic{
 		Name: tier.MetadataTopic, Partitions: t.topic.Partitions, Replicas: t.topic.Replicas, Configs: t.topic.Configs,
 	})
-	t.manager = manager.New(manager.Options{
+	t.manager = manager.New(adjust(b, manager.Options{
 		NodeID: b.o.Node.NodeID, Archive: t.archive, Store: t.store, Config: b.eff, CatchUp: b.quorum.CatchUp, DeletionTime: b.deletionTime,
 		Connect:     func(node int32, clientID string) coordinator.Node { return b.peers.Connect(node, clientID) },
-		CreateTopic: func() { topic.CreateTopic(b.quorum.Images(), b.quorum, logger) },
-		Clock:       b.clock, Rand: rng.System(), Logger: logger, Buffers: b.buffers,
-	}.WithSettings(b.o.Static))
+		CreateTopic: func() { topic.CreateTopic(b.clock, b.quorum.Images(), b.quorum, logger) },
+		Clock:       b.clock, Rand: b.o.Rand(), Logger: logger, Buffers: b.buffers,
+	}.WithSettings(b.o.Static)))
 	b.quorum.Subscribe(t.manager)
 
 	o := reader.DefaultOptions(network.BudgetOf(b.o.Static))
 	o.Archive, o.View, o.Config = t.archive, t.manager.View, b.currentConfig
 	o.Clock, o.Buffers, o.Logger, o.Charge = b.clock, b.buffers, logger, func(n int64) { b.clients.Charge(n) }
-	t.reader = reader.New(o)
+	t.reader = reader.New(adjust(b, o))
 	logger.Info("tiered storage is on", "store", t.store)
 }
 

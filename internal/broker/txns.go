@@ -12,13 +12,13 @@ func (b *Broker) openTxns() {
 		Clock: b.clock,
 	}
 	b.markers = &api.Markers{Images: b.quorum.Images(), Clock: b.clock}
-	b.txns = txns.New(txns.Options{
+	b.txns = txns.New(adjust(b, txns.Options{
 		NodeID: b.o.Node.NodeID, Image: b.image, NewID: b.ids.Next,
 		Connect: b.connectCoordinator,
 		Write:   b.markers.Write, Leaders: b.markers, CatchUp: b.quorum.CatchUp,
 		Buffers: b.buffers, Clock: b.clock, ClockGuard: b.clockGuard, Logger: b.logger,
 		Pool: b.state.txns,
-	}.WithSettings(b.o.Static))
+	}.WithSettings(b.o.Static)))
 	b.quorum.Subscribe(b.txns)
 }
 

@@ -26,16 +26,15 @@ func (b *Broker) awaitUnfenced(ctx context.Context) error {
 	alarm := clock.NewAlarm(b.clock, reportInterval)
 	defer alarm.Stop()
 	for {
-		select {
-		case <-b.lifecycle.Running():
+		switch clock.Select(ctx, b.clock, b.lifecycle.Running(), b.Failed(), alarm.C) {
+		case b.lifecycle.Running():
 			return nil
-		case <-b.failed:
+		case b.Failed():
 			return b.tasks.Wait()
-		case <-ctx.Done():
+		case nil:
 			return context.Cause(ctx)
-		case <-alarm.C:
-			alarm.Set(reportInterval)
 		}
+		alarm.Set(reportInterval)
 		waited, level, reason := b.clock.Now().Sub(began), slog.LevelInfo, b.lifecycle.Waiting()
 		if !b.transport.HasLeader() {
 			reason = "this node has not reached a leader of the metadata quorum"

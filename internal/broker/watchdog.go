@@ -45,7 +45,7 @@ func (b *Broker) openWatchdog() {
 			}
 		}
 	}
-	b.watchdog = watchdog.New(o.WithSettings(b.o.Static))
+	b.watchdog = watchdog.New(adjust(b, o.WithSettings(b.o.Static)))
 }
 
 func (b *Broker) servedReplicas() served.Replicas {

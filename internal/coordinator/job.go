@@ -26,7 +26,7 @@ type Job struct {
 	life     context.Context
 	cancel   context.CancelFunc
 	woken    chan struct{}
-	work     sync.WaitGroup
+	work     clock.WaitGroup
 
 	mu              sync.Mutex
 	wanted, running bool
@@ -51,8 +51,7 @@ func (j *Job) Retry() {
 	j.wanted = true
 	if !j.running && j.life.Err() == nil {
 		j.running = true
-		j.work.Add(1)
-		clock.Go(j.clock, j.run)
+		j.work.Go(j.clock, j.run)
 	}
 }
 
@@ -61,11 +60,10 @@ func (j *Job) Stop() {
 	j.mu.Lock()
 	j.cancel()
 	j.mu.Unlock()
-	j.work.Wait()
+	j.work.Wait(j.clock)
 }
 
 func (j *Job) run() {
-	defer j.work.Done()
 	failures, pause := 0, backoff.Delay[time.Duration]{}
 	for {
 		over, stop := clock.After(j.clock, pause.Next(firstPause, max(j.maxPause, firstPause)))

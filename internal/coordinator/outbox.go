@@ -3,6 +3,8 @@ package coordinator
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -28,7 +30,7 @@ type Outbox[T any] struct {
 	mu    sync.Mutex
 	boxes map[int32]*box[T]
 	ended bool
-	work  sync.WaitGroup // boxes that are busy
+	work  clock.WaitGroup // boxes that are busy
 }
 
 // box is what is to go to one broker.
@@ -58,11 +60,7 @@ func (o *Outbox[T]) Put(to int32, item T) bool {
 	b.waiting = append(b.waiting, item)
 	if !b.busy {
 		b.busy = true
-		o.work.Add(1)
-		clock.Go(o.clock, func() {
-			defer o.work.Done()
-			o.run(b)
-		})
+		o.work.Go(o.clock, func() { o.run(b) })
 	}
 	return true
 }
@@ -90,12 +88,12 @@ func (o *Outbox[T]) Stop() {
 	boxes := o.boxes
 	o.boxes = nil
 	o.mu.Unlock()
-	for _, b := range boxes {
-		if b.node != nil {
+	for _, id := range slices.Sorted(maps.Keys(boxes)) {
+		if b := boxes[id]; b.node != nil {
 			b.node.Close()
 		}
 	}
-	o.work.Wait()
+	o.work.Wait(o.clock)
 }
 
 // Call sends a request whose response has type T.

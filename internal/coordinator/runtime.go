@@ -84,7 +84,7 @@ type Options[C, S, R any] struct {
 // methods may be called from any goroutine.
 type Runtime[C, S, R any] struct {
 	o    Options[C, S, R]
-	work sync.WaitGroup // shards that have not come to their end
+	work clock.WaitGroup // shards that have not come to their end
 
 	mu     sync.RWMutex
 	shards map[int32]*shard[C, S, R]
@@ -117,7 +117,7 @@ func (rt *Runtime[C, S, R]) Leads(r *partition.Replica, epoch int32) {
 
 // startLocked begins to load a partition.
 func (rt *Runtime[C, S, R]) startLocked(r *partition.Replica, epoch int32) {
-	rt.work.Add(1)
+	rt.work.Add()
 	s := newShard(rt, r, epoch)
 	rt.shards[r.ID()] = s
 	s.kick(false)
@@ -176,7 +176,7 @@ func (rt *Runtime[C, S, R]) Stop() {
 	for _, s := range shards {
 		s.close()
 	}
-	rt.work.Wait()
+	rt.work.Wait(rt.o.Clock)
 }
 
 func (rt *Runtime[C, S, R]) shard(id int32) (*shard[C, S, R], error) {

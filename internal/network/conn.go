@@ -133,7 +133,7 @@ func newConn(s *Server, l *boundListener, nc net.Conn) (*Conn, error) {
 // advertised for it.
 func (c *Conn) Listener() string { return c.listener }
 
-// RemoteAddr is the peer's address. It is nil for a zero Conn, which the simulation uses.
+// RemoteAddr is the peer's address. It is nil for a zero Conn.
 func (c *Conn) RemoteAddr() net.Addr {
 	if c.nc == nil {
 		return nil

@@ -3,7 +3,7 @@ package network
 import "context"
 
 // OnClose calls f in a goroutine of its own once the connection has closed, unless stop is called first.
-// The zero Conn, with which simulations call handlers, never closes.
+// A Conn without a Server never closes.
 func (c *Conn) OnClose(f func()) (stop func() bool) {
 	if c.life == nil {
 		return func() bool { return true }

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"weir/internal/base/clock"
 	"weir/internal/base/wake"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
@@ -299,10 +300,7 @@ func (m *Manager) openAll(img *image.Image, list []*placement) {
 		}
 	}
 	var g errgroup.Group
-	g.SetLimit(openers)
-	if m.o.Stepped {
-		g.SetLimit(1)
-	}
+	g.SetLimit(clock.Parallelism(m.o.Clock, openers))
 	for _, p := range list {
 		g.Go(func() error {
 			p.replica, p.err = m.open(img, p, configs[p.topic.Name])

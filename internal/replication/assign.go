@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/backoff"
 	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
@@ -25,26 +26,16 @@ const assignTimeout = 5 * time.Second
 // maxAssignments bounds a request, since a controller limits the records of one operation.
 const maxAssignments = 1000
 
-// runAssignments tells the controller of directories until ctx ends. What it
-// does not take is sent again, after pauses that grow.
-func (m *Manager) runAssignments(ctx context.Context) error {
-	const first, last = 50 * time.Millisecond, 10 * time.Second
-	pause := first
-	for {
+// runAssignments reports the directories of replicas to the controller until ctx ends, and retries what it does not accept.
+func (m *Manager) runAssignments(ctx context.Context) {
+	var retry backoff.Delay[time.Duration]
+	for ctx.Err() == nil {
 		if m.sendAssignments(ctx) {
-			pause = first
-			select {
-			case <-m.ledger.assigned:
-			case <-ctx.Done():
-				return nil
-			}
-			continue
+			retry.Reset()
+			clock.Wait(ctx, m.o.Clock, m.ledger.assigned)
+		} else {
+			clock.Sleep(ctx, m.o.Clock, retry.Next(50*time.Millisecond, m.paced(10*time.Second)))
 		}
-		clock.Sleep(ctx, m.o.Clock, pause)
-		if ctx.Err() != nil {
-			return nil
-		}
-		pause = min(2*pause, last)
 	}
 }
 

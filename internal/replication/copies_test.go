@@ -25,7 +25,6 @@ var a0 = checkpoint.TopicPartition{Topic: "a"}
 // halfMoved returns a sole replica in /a with three records, of which the first two are in its copy in /b, and those two.
 func halfMoved(t *testing.T) (e *env, copied string) {
 	e = newEnv(t)
-	e.o.Stepped = true
 	e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1))
 	r := e.get(t1, 0)
 	e.produce(r, "first")
@@ -45,7 +44,6 @@ func (e *env) restart(stop func() error, change func(), recs ...records.Metadata
 	change()
 	e.img = registered(e.epoch)
 	e.open()
-	e.o.Stepped = true
 	e.replay(recs...)
 }
 

@@ -287,13 +287,7 @@ func (f *fetcher) wait(ctx context.Context, atMs int64) {
 	if atMs != math.MaxInt64 {
 		d = time.Duration(max(atMs-f.nowMs(), 1)) * time.Millisecond
 	}
-	over, stop := clock.After(f.m.o.Clock, d)
-	defer stop()
-	select {
-	case <-ctx.Done():
-	case <-f.wake:
-	case <-over:
-	}
+	clock.WaitAtMost(ctx, f.m.o.Clock, f.wake, d)
 }
 
 // takeChanges brings the core up to what the image says. A log is prepared here
@@ -339,7 +333,7 @@ func (f *fetcher) electable(k image.PartitionID) bool {
 
 // ask sends a request and waits for its answer.
 func (f *fetcher) ask(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	ctx, stop := context.WithTimeout(ctx, f.m.o.Fetch.Timeout)
+	ctx, stop := clock.WithTimeout(ctx, f.m.o.Clock, f.m.o.Fetch.Timeout)
 	defer stop()
 	return f.peer.Do(ctx, req)
 }

@@ -200,14 +200,10 @@ func followAfter(t *testing.T, prepare func(*env), test func(t *testing.T, e *en
 		e.o.Connect = func(int32, string) Peer { return l }
 		e.o.Fetch = FetchSettings{Fetchers: 1, MaxWait: 500 * time.Millisecond, MinBytes: 1, MaxBytes: 1 << 20, PartitionMax: 1 << 20, Backoff: time.Second, Timeout: 30 * time.Second}
 		ctx, cancel := context.WithCancel(t.Context())
-		done := make(chan error, 1)
-		go func() { done <- e.fetchers.run(ctx) }()
-		defer func() {
-			cancel()
-			if err := <-done; err != nil {
-				t.Error(err)
-			}
-		}()
+		var running sync.WaitGroup
+		running.Go(func() { e.fetchers.run(ctx) })
+		defer running.Wait()
+		defer cancel()
 		test(t, e, l)
 	})
 }

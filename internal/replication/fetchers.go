@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
 	"weir/internal/network/peer"
 	"weir/internal/replication/partition"
@@ -18,11 +19,10 @@ import (
 // and slot (num.replica.fetchers).
 type fetchers struct {
 	m    *Manager
-	life context.Context // ends them all
-	end  context.CancelFunc
-	work sync.WaitGroup
+	work clock.WaitGroup
 
 	mu        sync.Mutex
+	life      context.Context // of all fetchers; nil before run
 	closed    bool
 	slots     int            // connections to each leader
 	maySpread bool           // the settings allow more of them to a distant leader
@@ -47,12 +47,10 @@ type following struct {
 }
 
 func newFetchers(m *Manager) *fetchers {
-	f := &fetchers{
+	return &fetchers{
 		m: m, slots: m.o.Fetch.Fetchers, distant: map[int32]bool{},
 		set: map[fetcherKey]*fetcher{}, following: map[image.PartitionID]*following{}, doubts: map[int32]doubt{},
 	}
-	f.life, f.end = context.WithCancel(context.Background())
-	return f
 }
 
 // follow lets r be copied from leader in leaderEpoch, from the next apply on.
@@ -218,11 +216,13 @@ func (f *fetchers) fetcherLocked(k fetcherKey) *fetcher {
 	x.open()
 	f.set[k] = x
 	delete(f.doubts, k.leader) // of an earlier fetcher
-	if !f.m.o.Stepped {
-		f.work.Go(func() { x.run(f.life) })
+	if f.life != nil {
+		f.startLocked(x)
 	}
 	return x
 }
+
+func (f *fetchers) startLocked(x *fetcher) { f.work.Go(f.m.o.Clock, func() { x.run(f.life) }) }
 
 // leave ends x when it has no partition any more and no change waits for it.
 func (f *fetchers) leave(x *fetcher) bool {
@@ -305,13 +305,18 @@ func (m *Manager) doubt(leader *image.Broker) (doubt, bool) {
 	return d, ok && d.epoch == leader.Epoch
 }
 
-// run waits for ctx, then ends every fetcher.
-func (f *fetchers) run(ctx context.Context) error {
-	<-ctx.Done()
+// run runs the present and future fetchers until ctx ends.
+func (f *fetchers) run(ctx context.Context) {
+	c := f.m.o.Clock
+	f.mu.Lock()
+	f.life = ctx
+	for _, x := range f.listLocked() {
+		f.startLocked(x)
+	}
+	f.mu.Unlock()
+	clock.Wait(ctx, c, nil)
 	f.mu.Lock()
 	f.closed = true
 	f.mu.Unlock()
-	f.end()
-	f.work.Wait()
-	return nil
+	f.work.Wait(c)
 }

@@ -65,11 +65,11 @@ func (e *env) wantCommitted(highWatermark, logEnd int64) {
 func (e *env) wantFetchAfterFlush() {
 	e.t.Helper()
 	e.clock.Advance(time.Minute)
-	if req, _ := e.Fetchers()[0].Next(); req != nil {
+	if req, _, _ := e.fetchers.listLocked()[0].next(); req != nil {
 		e.t.Fatalf("a fetch acknowledges an unflushed record: %+v", req)
 	}
 	e.pass(time.Second)
-	req, _ := e.Fetchers()[0].Next()
+	req, _, _ := e.fetchers.listLocked()[0].next()
 	if q, ok := req.(*kmsg.FetchRequest); !ok || q.Topics[0].Partitions[0].FetchOffset != 1 {
 		e.t.Fatalf("after the flush, the request is %+v", req)
 	}
@@ -142,13 +142,13 @@ func TestRestartedFollowerFlushesBeforeItFetches(t *testing.T) {
 
 func TestFollowerRepeatsAFailedFlushBeforeItFetches(t *testing.T) {
 	e, faults := newFlushedEnv(t, 2, 1)
-	req, _ := e.Fetchers()[0].Next()
+	req, _, _ := e.fetchers.listLocked()[0].next()
 	p := kmsg.NewFetchResponseTopicPartition()
 	p.RecordBatches = singleRecord()
 	res := req.ResponseKind().(*kmsg.FetchResponse)
 	res.Topics = []kmsg.FetchResponseTopic{{Topic: "a", TopicID: t1, Partitions: []kmsg.FetchResponseTopicPartition{p}}}
 	faults.Set(errfs.Rule{Op: errfs.SyncDir, Count: 1, Err: syscall.EMFILE})
-	e.Fetchers()[0].Answered(res)
+	e.fetchers.listLocked()[0].answered(res)
 	e.wantCommitted(0, 1)
 	e.wantFetchAfterFlush()
 }

@@ -108,7 +108,6 @@ func TestMoveOfALongTopicNameIsRefused(t *testing.T) {
 
 func TestRemovedSegmentFailsOnlyItsReplica(t *testing.T) {
 	e := newEnv(t)
-	e.o.Stepped = true
 	e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1, 2), topic("b", t2), part(t2, 0, 1, 0, dirA, 1))
 	r := e.get(t1, 0)
 	e.produce(r, "x")
@@ -182,7 +181,6 @@ func TestFetchListsOnlyTheAbortedTransactionsItReturns(t *testing.T) {
 
 func TestFollowerDoesNotTruncateToAnUnknownOffset(t *testing.T) {
 	e := newEnv(t)
-	e.o.Stepped = true
 	e.replay(topic("a", t1), part(t1, 0, 2, 0, dirA, 2, 1))
 	r := e.get(t1, 0)
 	add := func() {
@@ -225,7 +223,6 @@ func TestReplicaWithoutItsOldestSegmentIsFetchedAgain(t *testing.T) {
 		e.noError(e.fs.Remove("/a/log-start-offset-checkpoint")) // Kafka lists no log that starts at its first segment
 		e.img = registered(e.epoch)
 		e.open()
-		e.o.Stepped = true
 		if e.dirs.Verdict().Clean == c.removed {
 			t.Errorf("%s: the directory counts as complete: %t", name, c.removed)
 		}

@@ -2,6 +2,7 @@ package replication
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"weir/internal/replication/partition"
@@ -50,7 +51,8 @@ func (m *Manager) takeChanged(queue *storage.Changes) (list []*partition.Replica
 			}
 		}
 	}
-	return m.ordered(list)
+	slices.SortFunc(list, compareNames)
+	return list
 }
 
 // CheckIdle returns an error if a replica has work that nothing will visit it for. It visits every replica, and is for tests

@@ -1,7 +1,6 @@
 package replication
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -93,7 +92,7 @@ func (d *dueSet) take() (set map[*partition.Replica]struct{}, all bool) {
 // runProposals sends the ISR changes that are due until ctx ends: expansions as
 // soon as a follower has come far enough, shrinks when one lags for too long, and
 // the end of a recovery after an unclean election.
-func (m *Manager) runProposals(ctx context.Context) error {
+func (m *Manager) runProposals(ctx context.Context) {
 	for {
 		if list := m.proposals.next(m); len(list) > 0 {
 			m.alter(ctx, list)
@@ -102,8 +101,8 @@ func (m *Manager) runProposals(ctx context.Context) error {
 		if len(m.proposals.open) > 0 {
 			pause = retryAlter
 		}
-		if !m.sleep(ctx, pause) {
-			return nil
+		if !clock.WaitAtMost(ctx, m.o.Clock, m.isrs.wake, pause) {
+			return
 		}
 	}
 }
@@ -160,19 +159,6 @@ const (
 	refusedPause = 200 * time.Millisecond
 )
 
-// sleep waits for d, or until a replica is due; false when ctx ended.
-func (m *Manager) sleep(ctx context.Context, d time.Duration) bool {
-	fired, stop := clock.After(m.o.Clock, max(d, 0))
-	defer stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-m.isrs.wake:
-	case <-fired:
-	}
-	return true
-}
-
 // due collects those of the replicas that are due.
 func (m *Manager) due() (out []proposed) {
 	set, all := m.isrs.take()
@@ -184,26 +170,15 @@ func (m *Manager) due() (out []proposed) {
 			out = append(out, proposed{r, p})
 		}
 	}
-	list := slices.Collect(maps.Keys(set))
 	if all {
 		m.reportRacks()
 	}
-	for _, r := range m.ordered(list) {
+	for _, r := range slices.SortedFunc(maps.Keys(set), compareNames) {
 		if ask(r); all {
 			r.Relist()
 		}
 	}
 	return out
-}
-
-// ordered sorts replicas by name if the Manager is stepped, so that a simulation's seed replays exactly.
-func (m *Manager) ordered(list []*partition.Replica) []*partition.Replica {
-	if m.o.Stepped {
-		slices.SortFunc(list, func(a, b *partition.Replica) int {
-			return cmp.Or(cmp.Compare(a.Topic(), b.Topic()), cmp.Compare(a.ID(), b.ID()))
-		})
-	}
-	return list
 }
 
 // brokersOf returns the brokers' state for r's partition, by the image that was applied last.
@@ -226,7 +201,7 @@ func (m *Manager) brokersOf(r *partition.Replica) isr.Brokers {
 
 // alter sends the open proposals. Without an answer they stay open.
 func (m *Manager) alter(ctx context.Context, list []proposed) {
-	ctx, cancel := context.WithTimeout(ctx, alterTimeout)
+	ctx, cancel := clock.WithTimeout(ctx, m.o.Clock, alterTimeout)
 	defer cancel()
 	if r, err := m.o.Controller.Do(ctx, m.alterRequest(list)); err == nil {
 		m.altered(list, r.(*kmsg.AlterPartitionResponse))

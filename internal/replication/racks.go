@@ -28,7 +28,7 @@ type RackCounts struct {
 // setRackRule gives the leaders an image's rule. It runs before they get the image's ISRs, which the controller chose by it.
 func (m *Manager) setRackRule(rule racks.Rule) {
 	m.racks.rule = rule
-	for _, r := range m.ordered(m.list()) {
+	for _, r := range m.list() {
 		r.SetRacks(rule)
 	}
 	m.racks.recount.Store(true)

@@ -20,7 +20,6 @@ type staleEnv struct {
 
 func newStaleEnv(t *testing.T, isr, elr []int32) *staleEnv {
 	e := &staleEnv{env: newEnv(t), state: *part(t1, 0, 2, 1, dirA, 1, 2, 3).(*records.PartitionRecord)}
-	e.o.Stepped = true
 	e.replay(topic("a", t1), topicSetting("a", "cleanup.policy", "compact"), topicSetting("a", "min.insync.replicas", "2"))
 	e.list(dirA, isr, elr)
 	_, err := e.get(t1, 0).Log().Append(rotBatch(0), storage.Append{Origin: producer.OriginReplication})

@@ -73,7 +73,7 @@ func (c controllerClock) AfterFunc(d time.Duration, f func()) clock.Timer {
 
 func newRotEnv(t *testing.T, minISR string, isr ...int32) *rotEnv {
 	e := &rotEnv{env: newEnv(t), others: map[int64][]byte{}}
-	e.o.Stepped, e.o.Clock = true, controllerClock{e.clock, e}
+	e.o.Clock = controllerClock{e.clock, e}
 	e.o.Connect = func(int32, string) Peer { return e }
 	e.repairer = e.newRepairer()
 	e.state = part(t1, 0, 2, 0, dirA, 1, 2, 3).(*records.PartitionRecord)

@@ -18,10 +18,13 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -97,9 +100,6 @@ type Options struct {
 	Window *window.Budget
 	// Contact reports how recently a follower has fetched; nil: only MaxLag applies.
 	Contact func(broker int32) isr.Contact
-	// Stepped starts no goroutine for what copies from leaders: the owner steps
-	// Fetchers itself, from the goroutine that calls Apply. Run is not called.
-	Stepped bool
 	// DeletionTime returns the wall time by which records, producers and kept copies expire; nil: the Clock's.
 	DeletionTime func() time.Time
 	// StampTime returns the wall time from which a kept copy's age counts; nil: the Clock's.
@@ -112,9 +112,15 @@ type Options struct {
 
 // Pace fits background work into the short runs of a simulation. A broker uses the zero value.
 type Pace struct {
+	Tick      time.Duration // between two rounds of periodic tasks; 0: 500 ms
 	Speedup   int           // divides the pauses and timeouts of the repair and the scrub; 0 counts as 1
 	MoveChunk int           // bytes that a move copies at a time; 0: 1 MiB
 	MovePause time.Duration // after each chunk, and before the copy replaces its log
+}
+
+// paced shortens a pause as Options.Pace asks.
+func (m *Manager) paced(d time.Duration) time.Duration {
+	return d / time.Duration(max(m.o.Pace.Speedup, 1))
 }
 
 // Peer is a connection to another broker; *peer.Client. A request whose ctx ends
@@ -188,6 +194,7 @@ type Manager struct {
 
 	mu       stripedLock
 	replicas map[image.PartitionID]*entry
+	sorted   atomic.Pointer[replicaList] // see list
 	// preferred is where AlterReplicaLogDirs wants partitions to be created.
 	preferred map[checkpoint.TopicPartition]uuid.UUID
 
@@ -293,23 +300,41 @@ func (m *Manager) isOpen(r *partition.Replica) bool {
 	return err == nil && current == r
 }
 
-// Each calls f for every usable replica, in no order.
+// Each calls f for every usable replica, in the order of their names.
 func (m *Manager) Each(f func(r *partition.Replica)) {
 	for _, r := range m.list() {
 		f(r)
 	}
 }
 
+// replicaList is the usable replicas as they were after so many writes under Manager.mu.
+type replicaList struct {
+	writes   uint64
+	replicas []*partition.Replica
+}
+
+// list returns the usable replicas. It sorts them only after a change.
 func (m *Manager) list() []*partition.Replica {
 	m.mu.RLock()
-	defer m.mu.RUnlock()
-	out := make([]*partition.Replica, 0, len(m.replicas))
+	if l := m.sorted.Load(); l != nil && l.writes == m.mu.writes {
+		m.mu.RUnlock()
+		return slices.Clone(l.replicas)
+	}
+	l := &replicaList{writes: m.mu.writes}
 	for _, e := range m.replicas {
 		if e.replica != nil {
-			out = append(out, e.replica)
+			l.replicas = append(l.replicas, e.replica)
 		}
 	}
-	return m.ordered(out)
+	m.mu.RUnlock()
+	slices.SortFunc(l.replicas, compareNames)
+	m.sorted.Store(l)
+	return slices.Clone(l.replicas)
+}
+
+// compareNames orders replicas, so that no behaviour depends on the order of a map.
+func compareNames(a, b *partition.Replica) int {
+	return cmp.Or(strings.Compare(a.Topic(), b.Topic()), cmp.Compare(a.ID(), b.ID()))
 }
 
 // Counts is a summary for metrics.

@@ -39,7 +39,6 @@ func reversedAt(offset int64) mirror.Topic {
 
 // fill writes the values 0 to 4 to the only replica of a new topic, two in each segment, and stores the checkpoints.
 func (e *env) fill(settings ...records.Metadata) *partition.Replica {
-	e.o.Stepped = true
 	e.replay(append([]records.Metadata{topic("a", t1), part(t1, 0, 1, 0, dirA, 1)}, settings...)...)
 	r := e.get(t1, 0)
 	for i := range 5 {

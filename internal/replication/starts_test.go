@@ -19,7 +19,6 @@ func begun(next <-chan struct{}) bool {
 // replica of, once for each leadership; for a second after that its fetches wait shortly.
 func TestStarts(t *testing.T) {
 	e := newEnv(t)
-	e.o.Stepped = true // nobody copies
 	e.register(2, 3)
 	theirs, just := e.Starts(2)
 	others, _ := e.Starts(3)
@@ -57,7 +56,6 @@ func TestStarts(t *testing.T) {
 // What is noted of a broker goes when it is registered no more, and lets go of its fetch.
 func TestStartsForgetsBrokers(t *testing.T) {
 	e := newEnv(t)
-	e.o.Stepped = true
 	e.register(2, 3)
 	theirs, _ := e.Starts(3)
 	gone := records.NewUnregisterBrokerRecord()

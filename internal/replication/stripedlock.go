@@ -11,6 +11,7 @@ import (
 // of its key, and a writer takes all.
 type stripedLock struct {
 	walks   sync.RWMutex // for the other readers; a writer takes it first
+	writes  uint64       // counts calls of Lock; RLock suffices to read it
 	stripes [64]struct {
 		_ [104]byte // processors fetch cache lines in pairs
 		sync.RWMutex
@@ -30,6 +31,7 @@ func (l *stripedLock) RUnlock() { l.walks.RUnlock() }
 // Lock excludes everyone else.
 func (l *stripedLock) Lock() {
 	l.walks.Lock()
+	l.writes++
 	for i := range l.stripes {
 		l.stripes[i].Lock()
 	}

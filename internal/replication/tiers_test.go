@@ -297,7 +297,6 @@ func TestLostSegmentOfATieredLogIsALossUnlessRemote(t *testing.T) {
 		e.img = registered(e.epoch)
 		e.open()
 		e.useRemote(r)
-		e.o.Stepped = true
 		e.replay(tieredTopic(part(t1, 0, 2, 1, dirA, 2, 1))...)
 		e.Tick(start)
 		if s := e.ledger.get(image.PartitionID{Topic: t1, Partition: 0}); s.reasons.Has(fitness.Incomplete) == uploaded {

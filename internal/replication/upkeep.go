@@ -1,12 +1,11 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"weir/internal/base/clock"
 	"weir/internal/replication/fitness"
@@ -17,6 +16,9 @@ import (
 // upkeepEvery is how often the logs that have changed, or wait for something, are asked what is due.
 const upkeepEvery = 500 * time.Millisecond
 
+// CheckpointFailed is logged when a periodic checkpoint is not written. The next one is the retry.
+const CheckpointFailed = "cannot write a checkpoint"
+
 // duty is something that is done every so often.
 type duty struct {
 	every time.Duration
@@ -24,30 +26,21 @@ type duty struct {
 	do    func(now time.Time)
 }
 
-// Run does what time asks of the logs, moves replicas between directories,
-// and proposes ISR changes, until ctx ends.
+// Run fetches from leaders, proposes ISR changes, and maintains, moves and repairs the logs, until ctx ends.
 func (m *Manager) Run(ctx context.Context) error {
-	g, ctx := errgroup.WithContext(ctx)
-	for _, task := range m.Tasks() {
-		g.Go(func() error { task(ctx); return nil })
+	var tasks clock.WaitGroup
+	for _, task := range []func(context.Context){
+		m.fetchers.run, m.runProposals, m.runAssignments, m.runDuties, m.runMoves, m.repairer.Run, m.repairer.RunScrub,
+	} {
+		tasks.Go(m.o.Clock, func() { task(ctx) })
 	}
-	g.Go(func() error { return m.runDuties(ctx) })
-	g.Go(func() error { return m.runProposals(ctx) })
-	g.Go(func() error { return m.runAssignments(ctx) })
-	g.Go(func() error { return m.fetchers.run(ctx) })
-	return g.Wait()
+	tasks.Wait(m.o.Clock)
+	return nil
 }
 
-func (m *Manager) runDuties(ctx context.Context) error {
+func (m *Manager) runDuties(ctx context.Context) {
 	duties := m.duties(m.o.Clock.Now())
-	alarm := clock.NewAlarm(m.o.Clock, upkeepEvery)
-	defer alarm.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-alarm.C:
-		}
+	for clock.WaitAtMost(ctx, m.o.Clock, nil, cmp.Or(m.o.Pace.Tick, upkeepEvery)) {
 		now := m.o.Clock.Now()
 		for i := range duties {
 			if d := &duties[i]; !now.Before(d.next) {
@@ -55,7 +48,6 @@ func (m *Manager) runDuties(ctx context.Context) error {
 				d.do(now)
 			}
 		}
-		alarm.Set(upkeepEvery)
 	}
 }
 
@@ -63,13 +55,13 @@ func (m *Manager) duties(now time.Time) []duty {
 	write := func(f func() error) func(time.Time) {
 		return func(time.Time) {
 			if err := f(); err != nil && !errors.Is(err, storage.ErrClosed) {
-				m.o.Logger.Error("cannot write a checkpoint", "err", err)
+				m.o.Logger.Error(CheckpointFailed, "err", err)
 			}
 		}
 	}
 	i := m.o.Intervals
 	return []duty{
-		{every: upkeepEvery, do: m.Tick},
+		{do: m.Tick},
 		{every: i.Retention, next: now.Add(i.InitialDelay), do: func(time.Time) { m.Retain(m.DeletionTime()) }},
 		{every: i.Retention, next: now.Add(i.InitialDelay), do: func(time.Time) { m.ExpireCopies() }},
 		{every: i.HighWatermarks, next: now.Add(i.HighWatermarks), do: write(m.o.Dirs.WriteHighWatermarks)},

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/tier/archive"
 	"weir/internal/tier/store"
 )
 
@@ -208,3 +209,16 @@ func (s storeLink) List(ctx context.Context, prefix string, visit func(store.Obj
 
 // Probe implements store.Store.
 func (s storeLink) Probe(ctx context.Context) error { return s.send(ctx, func() error { return nil }) }
+
+func (w *World) openBucket() {
+	w.bucket = newBucket(w)
+	w.copies = &copies{w: w, archive: w.newArchive(w.bucket), byID: map[string]*remoteCopy{}}
+}
+
+func (w *World) newArchive(s store.Store) *archive.Archive {
+	o := archive.Options{Layout: archive.Aiven, ChunkBytes: w.set.Tier.ChunkBytes, Compress: w.set.Tier.Compress}
+	if w.set.Tier.LocalLayout {
+		o.Layout = archive.Local
+	}
+	return archive.New(s, o)
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"weir/internal/base/vfs"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
@@ -431,4 +432,23 @@ func (c *checker) consumed(who *consumer, p part, b batch.Batch, want int64) {
 	if at := t.at(e.base); at != any(e) {
 		c.w.fail("consumer %d got of %s: %s; committed is %v", who.index, t.name, e, at)
 	}
+}
+
+// bytesOf reads regions and lets go of them.
+func (n *node) bytesOf(regions []vfs.Region) []byte {
+	raw := n.readRegions(regions)
+	for _, r := range regions {
+		r.Release()
+	}
+	return raw
+}
+
+func (n *node) readRegions(regions []vfs.Region) (raw []byte) {
+	for _, r := range regions {
+		var err error
+		if raw, err = r.AppendTo(raw); err != nil && !n.faulty && !n.metadataFlipped {
+			n.w.fail("node %d: reading a region: %v", n.id, err)
+		}
+	}
+	return raw
 }

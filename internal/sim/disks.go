@@ -10,6 +10,8 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/errfs"
 	"weir/internal/base/vfs/memfs"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/checkpoint"
 )
@@ -103,4 +105,14 @@ func copyFile(to, from *memfs.FS, name string) error {
 	}
 	_, err = f.WriteAt(raw, 0)
 	return errors.Join(err, f.Close())
+}
+
+func bootstrap(txnVersion int16) []records.Versioned {
+	level := func(name string, l int16) records.Versioned {
+		return records.Versioned{Record: &records.FeatureLevelRecord{Name: name, FeatureLevel: l}}
+	}
+	return []records.Versioned{
+		level(image.FeatureMetadata, image.MetadataLatest), level(image.FeatureELR, 1), level(image.FeatureGroup, 1),
+		level(image.FeatureTransaction, txnVersion), level(image.FeatureShare, image.ShareDeadLetters),
+	}
 }

@@ -3,20 +3,20 @@
 //
 //	seed ─▶ Settings, dice
 //	World: one clock, one queue of events
-//	  node.go     a node: metalog, quorum, controller core, replication, logs — the real
-//	              ones, stepped — on a memfs that can lose power, behind an errfs
-//	  network.go  connections: what is sent on one arrives in order or not at all; a
+//	  node.go     a machine with a memfs that can lose power, and its process: broker.Start and Shutdown
+//	  properties.go  its server.properties; scale.go: the sizes and times that have no key
+//	  hooks.go    checks between the broker's parts; traffic.go: checks of requests between nodes
+//	  network.go  lanes: what is sent on one arrives in order or not at all; a
 //	              connection can be cut at any point, so an answer may be lost and its
 //	              request be asked again; links can be slow, or cut in either direction
-//	  serve.go    requests go to the real handlers of package api
-//	  member.go   the real registration, heartbeats and controlled shutdown
+//	  conn.go     the connections that a broker dials; server.go: its listeners
+//	  requests.go the requests of clients
 //	  clients.go  producers, and consumers that read below the high watermark
 //	  worker.go   in some runs: applications that read, transform and write in transactions,
 //	              as members of a group (workergroup.go, workertxn.go)
 //	  visitor.go  beside them, a consumer that commits bare offsets and is sometimes away
 //	  shares.go   in other runs: a share group (sharer.go); deliveries.go and letters.go check its promises
-//	  coordinators.go  the brokers' side of that: the real coordinators
-//	  tasks.go    who waits, and goes on when it may
+//	  tasks.go    the scheduler, and the clock of a process
 //	  faults.go   crashes, power cuts, network faults, pauses, failing disks, wall clock steps
 //	  blackouts.go  power cuts of the whole cluster; disks.go: wiped and rolled-back disks
 //	  voters.go   a single node, or voters that are added and removed
@@ -39,7 +39,6 @@
 // directories. Each draws a few topics and a few kinds of fault, which then overlap.
 //
 //	storagerun.go  the settings, the topics, and the progress that is required once faults end
-//	background.go  the background tasks of a process
 //	writer.go      idempotent and transactional producers of keys and tombstones, and DeleteRecords
 //	hazards.go     the faults, and the budget that keeps one complete replica; flips.go, backups.go
 //	volumes.go     dead disks, and kills between two file operations
@@ -56,7 +55,7 @@
 //
 // Every sixteenth seed is a storage run with tiered topics, the real manager, archive and reader, and the real metadata topic.
 //
-//	tiersettings.go  the settings; tiernode.go: the wiring
+//	tiersettings.go  the settings
 //	bucket.go     the store: it fails, hangs, is slow, loses responses and applies requests late
 //	copies.go     checks the metadata topic and the objects against each other and the model
 //	tiers.go      what leaves a disk has a finished copy; epochs and producers survive a start from the remote tier
@@ -68,8 +67,9 @@
 // Seeds from [FirstMirrorSeed] on run two clusters on one timeline, each with the faults of a storage run, real coordinators and
 // real producer ids. The second mirrors the first with the real copier and link, and an operator runs the real cutover.
 //
-//	mirrorsettings.go  the settings and the cases that must occur; mirrornode.go: the wiring
-//	mirrorlink.go      connections to the other cluster, with the API versions of old releases, and their faults
+//	mirrorsettings.go  the settings and the cases that must occur
+//	mirrorlink.go      faults between the clusters, and the API versions of old releases
+//	mirrorstops.go     checks each stop that a broker reports
 //	mirrorrun.go       the story, changes of the source's topics, and the progress that is required once faults end
 //	operator.go        promote, failover and reverse, also killed midway or run twice; pauses and accepted gaps
 //	publishers.go      producers whose ids collide, transactions over several partitions, and writes that a mirror must refuse
@@ -81,9 +81,9 @@
 //
 // # What stands in for the product
 //
-// The connections (packages peer and network) and the wiring of package broker are this
-// package's own. Handlers and the lifecycle wait through package clock: here a wait ends
-// the step of a task. Changes of voters go straight to the metadata log.
+// A node is the real broker. Its goroutines start and wait through package clock, so they run here as coroutines, one at a time.
+// Only network.Server is replaced, because it waits in the kernel. The operator's requests go straight to the controller.
+// Changes of voters go straight to the metadata log.
 // A voter loses its metadata only while no other
 // fault is active. In a storage run, producers write their own transaction markers.
 //

@@ -234,7 +234,9 @@ func (n *node) kill(power bool) {
 	w := n.w
 	n.logger.Info("- killed", "power", power)
 	n.cut = w.set.Storage // nothing that unwinds may touch the disk
-	n.observeLogs()
+	if !n.exited {
+		n.observeLogs()
+	}
 	n.countBackgroundWork()
 	n.up = false
 	n.run++
@@ -244,7 +246,7 @@ func (n *node) kill(power bool) {
 		w.count.Cuts++
 		w.check.notePowerCut(n)
 	}
-	if n.dirs != nil { // nil after an early end of the start
+	if n.dirs != nil && !n.exited { // nil after an early end of the start
 		if power {
 			n.remember()
 		}
@@ -286,27 +288,15 @@ func (n *node) restartIn(d time.Duration) {
 	n.w.after(d, n.start)
 }
 
-// leave is the end of a controlled shutdown.
+// leave follows the exit of a process that was asked to stop.
 func (n *node) leave() {
-	w := n.w
-	n.observeLogs()
+	n.logger.Info("- stopped", "err", n.exitErr)
 	n.countBackgroundWork()
-	n.up = false
+	n.up, n.cut = false, n.w.set.Storage
 	n.run++
-	w.count.Stopped++
-	if err := n.dirs.Close(n.member.Epoch()); err != nil && !n.faulty && !n.diskTrouble() && !storage.Transient(err) && !n.metDamage(err) {
-		w.fail("node %d: clean stop: %v", n.id, err)
-	}
-	if err := n.log.Close(); err != nil && !n.faulty {
-		w.fail("node %d: closing the metadata log: %v", n.id, err)
-	}
-	if n.cut { // killed during the shutdown
-		n.halt(n.dark, n.downtime())
-		return
-	}
-	n.cut = w.set.Storage
+	n.w.count.Stopped++
 	n.tasks.kill()
-	w.disconnect(n.id)
+	n.w.disconnect(n.id)
 	n.restartIn(n.downtime())
 }
 

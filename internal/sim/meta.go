@@ -142,7 +142,7 @@ func (c *checker) metaBatch(b metalog.Batch) error {
 	return nil
 }
 
-// watcher sees every image of a node before its replicas do.
+// watcher sees every image of a node .
 type watcher struct{ n *node }
 
 // Apply implements quorum.Subscriber. Images of one offset are equal, wherever they were
@@ -159,11 +159,7 @@ func (x watcher) Apply(img *image.Image, d *image.Delta) {
 	} else if !truth.Equal(img) {
 		n.w.fail("node %d: its image of offset %d is not what the records below make", n.id, at)
 	}
-	a := n.altering
-	if a == nil {
-		return
-	}
-	for id := range a.of {
+	for _, id := range n.altering {
 		was, now := d.Base().Partition(id), img.Partition(id)
 		if was == nil || now == nil || was.Leader != n.id || now.Leader != n.id {
 			continue

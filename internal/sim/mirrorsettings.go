@@ -13,6 +13,12 @@ import (
 // FirstMirrorSeed is the first seed with two clusters. All later ones have two as well.
 const FirstMirrorSeed = 1_000_000_001
 
+// graceMs is how long a source must look shorter before its mirror stops. As in the product, it outlasts an election.
+const graceMs = 600
+
+// mirrorTimeout replaces recoveryTimeout. A link takes 150 rounds to replace an offset that a late commit has overwritten.
+const mirrorTimeout = 30 * time.Second
+
 // The coordinators' topics in a mirror run.
 const (
 	offsetsTopic topicKind = groups.OffsetsTopic

@@ -42,14 +42,15 @@ const (
 	copyKind   = "fetch"
 	joinKind   = "join"
 	deleteKind = "delete"
-	// markersKind ends the kinds of lanes that carry markers of transactions.
-	markersKind = "-txn-markers"
+	// markersKind is the kind of lanes that carry markers of transactions.
+	markersKind = "txn-markers"
 )
 
 // call is one request and its answer.
 type call struct {
 	w    *World
 	key  laneKey
+	lane *lane
 	run  int // the asker's process
 	done bool
 	kept bool // the answer was kept back, or the request
@@ -88,7 +89,7 @@ func (w *World) ask(key laneKey, deliver func(dst *node, reply func(any)), then 
 		l = &lane{}
 		w.lanes[key] = l
 	}
-	c := &call{w: w, key: key, then: then}
+	c := &call{w: w, key: key, lane: l, then: then}
 	if key.from > 0 {
 		c.run = w.node(key.from).run
 	}
@@ -147,7 +148,7 @@ func (c *call) arrive(deliver func(*node, func(any))) {
 			return
 		}
 	}
-	if c.done && !c.kept && strings.HasSuffix(key.kind, markersKind) && w.node(key.from).run != c.run {
+	if c.done && !c.kept && purpose(key.kind) == markersKind && w.node(key.from).run != c.run {
 		// What a coordinator has sent before it died may come when its successor has done the same already.
 		c.kept = true
 		w.after(w.between(50, 500), func() { c.arrive(deliver) })
@@ -157,7 +158,7 @@ func (c *call) arrive(deliver func(*node, func(any))) {
 		return
 	}
 	n := w.node(key.to)
-	if !n.up {
+	if !n.up || key.from < 0 && key.kind != "admin" && !n.servers[brokerPort].accepts() {
 		w.after(time.Millisecond, func() { w.cut(key, errRefused) })
 		return
 	}
@@ -174,7 +175,7 @@ func (c *call) arrive(deliver func(*node, func(any))) {
 		if answered = true; n.cut {
 			return
 		}
-		l := w.lanes[key]
+		l := c.lane
 		l.aft = w.arrival(l.aft, laneKey{key.to, key.from, key.kind})
 		w.at(l.aft, func() { c.back(res, run) })
 	})
@@ -233,7 +234,7 @@ func (c *call) end(res any, err error) {
 		return
 	}
 	c.done = true
-	l := c.w.lanes[c.key]
+	l := c.lane
 	l.open = slices.DeleteFunc(l.open, func(o *call) bool { return o == c })
 	if c.key.from < 0 {
 		c.then(res, err)
@@ -264,6 +265,12 @@ func (w *World) cut(key laneKey, err error) {
 
 // disconnect ends the connections to and from a process that has ended.
 func (w *World) disconnect(id int32) {
+	for _, port := range []int{brokerPort, controllerPort} {
+		if s := w.node(id).servers[port]; s != nil {
+			s.closed = true
+			s.DisconnectAll()
+		}
+	}
 	var keys []laneKey
 	for k := range w.lanes {
 		if k.to == id || k.from == id {
@@ -279,7 +286,7 @@ func (w *World) disconnect(id int32) {
 		for _, c := range w.lanes[k].open {
 			c.done = true
 		}
-		w.lanes[k].open = nil
+		delete(w.lanes, k)
 	}
 }
 

@@ -85,7 +85,7 @@ func (o *operator) until(what string, ready func() bool) {
 func (o *operator) createLink() {
 	s := o.target
 	o.doing = "creating the link"
-	address := func(id int) string { return fmt.Sprintf("%s:%d", o.source.name, basePort+id) }
+	address := func(id int) string { return fmt.Sprintf("%s:%d", o.source.w.host(int32(id)), brokerPort) }
 	source, err := mirror.NewSource([]string{address(1), address(2), address(3)}, nil)
 	s.w.must(err)
 	link := mirror.Link{Name: linkName, Counter: 1, Topics: ".*", ExcludeTopics: bulkPrefix + ".*", Groups: ".*", Source: source}
@@ -390,9 +390,6 @@ func (s *side) newReader(goal cutover.Goal) *survey.Reader {
 		}
 		if broker == survey.AnyBroker {
 			broker = w.anyNode().id
-		}
-		if n := w.node(broker); n.up && !n.mirroring.listens {
-			return nil, errRefused
 		}
 		req.SetVersion(req.MaxVersion())
 		a, err := w.wait(ctx, &w.clients, laneKey{lanes, broker, "command"}, req)

@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"weir/internal/storage/salvage"
@@ -65,4 +66,18 @@ func (l *ledger) removeDamagedLog(n *node) bool {
 	n.halt(false, time.Millisecond)
 	w.must(n.disk.RemoveAll(log.Dir()))
 	return true
+}
+
+// needsRestart also covers a directory that stays offline, because its damaged identity could not be written on a full disk.
+func (n *node) needsRestart() bool {
+	return n.waitsToReplace() || n.up && n.identityFlipped && len(n.dirs.OfflineDirs()) > 0
+}
+
+// waitsToReplace reports whether the process has damage that it will repair by fetching the whole log, but not yet.
+func (n *node) waitsToReplace() bool {
+	if !n.up || n.replicas.RepairCounts().Repaired == 0 {
+		return false
+	}
+	report, err := n.replicas.Damage()
+	return err == nil && strings.Contains(fmt.Sprint(report), "is not tried again before")
 }

@@ -51,6 +51,7 @@ type Settings struct {
 	Flushed      bool // log.flush.interval.messages=1
 	Cores        int  // what a broker sizes its fetchers, cleaners and files of extents for
 
+	Refuses       bool // the port of a dead broker refuses connections, so that it is fenced at once
 	DynamicQuorum bool // kraft.version 1: voters are added and removed
 	LastReplica   bool // power cuts and failing disks also hit the last in-sync replica
 	Unclean       uncleanTopics
@@ -97,6 +98,7 @@ func draw(seed uint64) (s Settings, d *rng.Source) {
 	}
 	s.Voters = cmp.Or(s.Voters, s.controllers())
 	s.Cores = oneOf(rng.New(^seed), 1, 1, 1, 1, 1, 1, 8, 16) // from a source of its own, which leaves the other choices as they are
+	s.Refuses = seed%3 == 0
 	s.Flushed = seed%flushedEvery == 0
 	s.drawSingleStorage(seed)
 	return s, d
@@ -186,20 +188,19 @@ const recoveryTimeout = 20 * time.Second
 // The settings of the product that matter, in milliseconds: an hour of a cluster is to
 // pass within seconds.
 const (
-	electionMs   = 100
-	fetchMs      = 200
-	sessionMs    = 300
-	heartbeatMs  = 60
-	lagMs        = 250
-	uncleanMs    = 100
-	noOpMs       = 100
-	fetchWaitMs  = 60
-	requestMs    = 150 // patience of who asks
-	patientMs    = 450 // that of a follower in Settings.Late: longer than a session, as in the product
-	overtakenMs  = 300 // how long an answer may be kept back
-	upkeepMs     = 90
-	distantMs    = 30 // added each way for Settings.Distant
-	retryAlterMs = 50
-	memberMs     = 400  // session of a group's member
-	txnMs        = 1000 // a transaction may take as long
+	electionMs  = 100
+	fetchMs     = 200
+	sessionMs   = 300
+	heartbeatMs = 60
+	lagMs       = 250
+	uncleanMs   = 100
+	noOpMs      = 100
+	fetchWaitMs = 60
+	requestMs   = 150 // patience of who asks
+	patientMs   = 450 // that of a follower in Settings.Late: longer than a session, as in the product
+	overtakenMs = 300 // how long an answer may be kept back
+	upkeepMs    = 90
+	distantMs   = 30   // added each way for Settings.Distant
+	memberMs    = 400  // session of a group's member
+	txnMs       = 1000 // a transaction may take as long
 )

@@ -7,11 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/rng"
-	"weir/internal/config"
-	"weir/internal/coordinator"
-	"weir/internal/coordinator/sharestore"
 	"weir/internal/metadata/image"
-	"weir/internal/share/delivery"
 )
 
 const (
@@ -62,24 +58,4 @@ func (w *World) startSharers(parts []part) {
 		w.clients.Go(c.run)
 	}
 	w.clients.Go(w.watchStartOffsets)
-}
-
-// openShares makes the share coordinator and the share partitions, as package broker does.
-func (n *node) openShares(c *coordinators) {
-	w, images := n.w, steppedImages{n}
-	c.shareState = sharestore.New(sharestore.Options{
-		Config: sharestore.Config{
-			Partitions: 1, LoadBuffer: 300, UpdatesPerSnapshot: w.set.SnapshotEvery, WriteTimeout: requestMs * time.Millisecond,
-			PruneInterval: 400 * time.Millisecond, ColdSnapshotInterval: 300 * time.Millisecond,
-		},
-		NodeID: n.id, RetryFor: 2 * requestMs * time.Millisecond, Image: images.Image, CatchUp: n.catchUp,
-		CreateTopic: func() {}, // the simulation's admin creates it
-		Connect:     func(to int32, who string) coordinator.Node { return link{n, to, who} },
-		Buffers:     w.batches, Clock: n.clock, Logger: n.logger,
-	})
-	c.delivery = delivery.New(delivery.Options{
-		Store: c.shareState.Client, Image: images.Image, Config: func() *config.Effective { return w.effective },
-		Connect: func(to int32) coordinator.Node { return link{n, to, "dead-letters"} }, Buffers: w.batches,
-		MaxSessions: 1000, Clock: n.clock, Logger: n.logger,
-	})
 }

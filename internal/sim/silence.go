@@ -1,15 +1,9 @@
 package sim
 
 import (
-	"context"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"weir/internal/base/rng"
-	"weir/internal/metadata/detector"
-	"weir/internal/metadata/lifecycle"
-	"weir/internal/metadata/liveness"
 )
 
 // detection is how a run uses the detector of silent nodes. The empty value leaves it off.
@@ -62,41 +56,6 @@ func (w *World) timeoutMs(simulated, product int64) int64 {
 
 func (w *World) timeout(simulatedMs, productMs int64) time.Duration {
 	return time.Duration(w.timeoutMs(simulatedMs, productMs)) * time.Millisecond
-}
-
-func (n *node) newMonitor() *liveness.Monitor {
-	timing := detector.DefaultTiming()
-	if n.w.set.Detection == detectEagerly {
-		timing = detector.Timing{IntervalMs: 25, TimeoutMs: 48}
-	}
-	return liveness.NewMonitor(liveness.MonitorOptions{
-		NodeID:       n.id,
-		Timing:       timing,
-		FenceBrokers: n.id <= voters,
-		DeposeLeader: true,
-		Ask:          n.probePeer,
-		Clock:        n.clock,
-		Logger:       n.logger,
-		Heartbeat: func() {
-			if n.member.Phase() == lifecycle.Running {
-				n.member.Wake()
-			}
-		},
-	})
-}
-
-func (n *node) startMonitor() {
-	if n.w.set.Detection != "" {
-		n.q.Subscribe(n.monitor)
-		n.tasks.Go(func() { n.monitor.Run(context.Background(), n.q) })
-	}
-}
-
-func (n *node) probePeer(_ context.Context, to detector.Peer, req kmsg.Request) (res kmsg.Response, err error) {
-	done := false
-	n.w.request(laneKey{n.id, to.ID, string(to.Role)}, req, func(a answer, e error) { res, err, done = a.res, e, true })
-	n.tasks.Until(func() bool { return done })
-	return res, err
 }
 
 func (w *World) pass(d time.Duration) { w.run(w.clock.Now().Add(d), nil) }

@@ -69,14 +69,6 @@ func (s Settings) replicas() int16 {
 
 func (n *node) site() byte { return n.w.set.Sites[n.id-1] }
 
-// rack returns the node's broker.rack.
-func (n *node) rack() *string {
-	if n.w.set.Sites == "" || n.site() == noRack {
-		return nil
-	}
-	return new(string(n.site()))
-}
-
 func (w *World) nodesIn(site byte) []*node {
 	return slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n.site() != site })
 }

@@ -15,6 +15,7 @@ import (
 // the tasks have begun to wait, so that a seed stays one run.
 type tasks struct {
 	idle    *[]*task // of the world
+	halted  *bool    // once it is true, no further task runs; may be nil
 	fresh   []func()
 	waiting []*task
 	running *task
@@ -83,15 +84,16 @@ func (ts *tasks) die() {
 
 // step lets every task go on that can, until none can, and tells whether one did.
 func (ts *tasks) step() (some bool) {
-	for again := true; again; {
+	runs := func() bool { return ts.halted == nil || !*ts.halted }
+	for again := true; again && runs(); {
 		again = false
-		for len(ts.fresh) > 0 {
+		for len(ts.fresh) > 0 && runs() {
 			f := ts.fresh[0]
 			some = true
 			ts.fresh = ts.fresh[1:]
 			ts.begin(f)
 		}
-		for i := 0; i < len(ts.waiting); {
+		for i := 0; i < len(ts.waiting) && runs(); {
 			t := ts.waiting[i]
 			if !t.ready() {
 				i++

@@ -96,6 +96,11 @@ func (s Settings) tierConfigs(mode tierMode) [][2]string {
 // properties returns the brokers' keys.
 func (s TierSettings) properties() string {
 	return fmt.Sprintf(`remote.log.storage.system.enable=true
+weir.remote.storage.url=file:///bucket
+rlmm.config.remote.log.metadata.topic.num.partitions=1
+remote.log.manager.task.interval.ms=300
+remote.log.manager.task.retry.backoff.ms=60
+remote.log.manager.task.retry.backoff.max.ms=300
 follower.fetch.last.tiered.offset.enable=%t
 remote.log.manager.copier.thread.pool.size=%d
 remote.log.manager.expiration.thread.pool.size=%[2]d

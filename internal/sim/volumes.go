@@ -64,7 +64,7 @@ func (n *node) writeIdentity(dir string, id uuid.UUID) error {
 }
 
 // intercept decides about each file operation in a storage run. A process that is killed between two operations cannot be
-// stopped there. It runs to the end of its step, but changes no file and sends nothing.
+// stopped there. It runs to its next wait, but changes no file and sends nothing.
 func (n *node) intercept(op errfs.Op, name string) error {
 	v := n.volumeOf(name)
 	if t := n.tripwire; t != nil && !n.cut && op.Changes() && (t.op == errfs.Any || t.op == op && v != nil && !strings.HasSuffix(name, ".tmp")) {
@@ -82,7 +82,7 @@ func (n *node) intercept(op errfs.Op, name string) error {
 
 // cutOff kills the process at this very point.
 func (n *node) cutOff(power bool) {
-	n.cut, n.faulty, n.dark, n.failed = true, true, power, errPowerOff
+	n.cut, n.faulty, n.dark = true, true, power
 	n.w.count.Tripped++
 	n.w.touch(n)
 }

@@ -5,9 +5,12 @@ import (
 	"slices"
 
 	"weir/internal/base/rng"
+	"weir/internal/base/vfs"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/metalog"
 )
+
+const voters = 3 // at most
 
 // drawQuorum gives some clusters a single node, and others voters that change.
 func (s *Settings) drawQuorum(d *rng.Source) {
@@ -29,28 +32,32 @@ func (s *Settings) dropVoterEndings() {
 	}
 }
 
-func voterOf(id int32) kraft.Voter {
+func (w *World) voterOf(id int32) kraft.Voter {
 	return kraft.Voter{
 		Replica:    kraft.Replica{ID: id, Dir: dirOf(id)},
-		Endpoints:  []kraft.Endpoint{{Name: "C", Host: fmt.Sprintf("node-%d", id), Port: 9093}},
+		Endpoints:  []kraft.Endpoint{{Name: controllerListener, Host: w.host(id), Port: controllerPort}},
 		MaxVersion: kraft.MaxVersion,
 	}
 }
 
-// formatQuorum stores the first voters of a dynamic quorum on each of them.
+// formatQuorum stores the feature levels on a controller, and the first voters of a dynamic quorum on each of them.
 func (n *node) formatQuorum() error {
-	if !n.w.set.DynamicQuorum || int(n.id) > n.w.set.Voters {
+	if n.id > voters {
 		return nil
+	}
+	levels := bootstrap(n.w.set.TxnVersion)
+	if !n.w.set.DynamicQuorum || int(n.id) > n.w.set.Voters {
+		return metalog.WriteFirstSnapshot(n.disk, logDir, nil, levels, n.wall.Now().UnixMilli())
 	}
 	var first []kraft.Voter
 	for i := range int32(n.w.set.Voters) {
-		first = append(first, voterOf(i+1))
+		first = append(first, n.w.voterOf(i+1))
 	}
 	set, err := kraft.NewVoterSet(first)
 	if err != nil {
 		return err
 	}
-	return metalog.WriteFirstSnapshot(n.disk, logDir, &set, nil, n.wall.Now().UnixMilli())
+	return metalog.WriteFirstSnapshot(n.disk, logDir, &set, levels, n.wall.Now().UnixMilli())
 }
 
 // changeVoters adds and removes voters while faults last. A further fault often hits while the change is uncommitted.
@@ -66,7 +73,7 @@ func (w *World) changeVoters() {
 	change, kind := w.drawVoterChange(w.nodes[i])
 	w.logger.Info("- changing voters", "kind", kind, "request", change)
 	w.ask(laneKey{-3, w.nodes[i].id, "admin"}, func(dst *node, reply func(any)) {
-		dst.serveQuorum(kraft.None, change, reply)
+		dst.log.Request(kraft.None, change, func(res kraft.ResponseBody, _ []vfs.Region) { reply(res) })
 		w.after(w.between(0, w.set.DelayMs), w.disturbVoterChange)
 	}, func(res any, _ error) {
 		if r, ok := res.(kraft.ChangeResponse); ok && r.Code == kraft.OK {
@@ -77,7 +84,7 @@ func (w *World) changeVoters() {
 
 func (w *World) drawVoterChange(leader *node) (change kraft.ChangeRequest, kind string) {
 	set, _ := leader.log.Voters()
-	switch v := voterOf(int32(1 + w.random().IntN(voters))); {
+	switch v := w.voterOf(int32(1 + w.random().IntN(voters))); {
 	case !set.Has(v.Replica):
 		return kraft.AddVoterRequest{Voter: v, AckEarly: w.random().IntN(4) == 0}, "voters added"
 	case v.ID == leader.id:

@@ -10,13 +10,8 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/rng"
-	"weir/internal/config"
 	"weir/internal/metadata/image"
-	"weir/internal/metadata/quorum"
-	"weir/internal/network"
-	"weir/internal/protocol/batch"
 	"weir/internal/protocol/wire"
-	"weir/internal/storage/segment"
 )
 
 // timeline is the time and the outcome of a run, which its clusters share.
@@ -24,6 +19,7 @@ type timeline struct {
 	clock   *clock.Manual
 	queue   events
 	seq     uint64
+	conns   int // opened so far
 	worlds  []*World
 	idle    []*task // coroutines that nobody uses
 	clients tasks   // that are not on a node
@@ -33,18 +29,11 @@ type timeline struct {
 // World is one cluster, its network and its clients.
 type World struct {
 	*timeline
-	seed      uint64
-	set       Settings
-	dice      *rng.Source
-	static    *config.Static
-	effective *config.Effective
-	topic     *config.Topic
-	rules     *quorum.ConfigRules
-	logger    *slog.Logger
-	buffers   *segment.Buffers
-	batches   *batch.Pool
-	frame     wire.Gather
-	conn      network.Conn // stands for every connection
+	seed   uint64
+	set    Settings
+	dice   *rng.Source
+	logger *slog.Logger
+	frame  wire.Gather
 
 	nodes   []*node // node i has id i+1
 	dirty   []bool  // by index of node
@@ -241,9 +230,9 @@ func newWorld(seed uint64, logger *slog.Logger) (*World, error) {
 
 func (t *timeline) addWorld(seed uint64, set Settings, source *rng.Source, logger *slog.Logger, s *side) (*World, error) {
 	w := &World{
-		timeline: t, side: s, seed: seed, set: set, dice: source, buffers: segment.NewBuffers(),
+		timeline: t, side: s, seed: seed, set: set, dice: source,
 		lanes: map[laneKey]*lane{}, blocked: map[route]bool{}, severed: map[route]bool{},
-		slow: map[route]time.Duration{}, batches: new(batch.Pool),
+		slow: map[route]time.Duration{},
 	}
 	if s != nil {
 		s.w = w
@@ -251,8 +240,8 @@ func (t *timeline) addWorld(seed uint64, set Settings, source *rng.Source, logge
 	w.clients.idle, t.worlds = &w.idle, append(t.worlds, w)
 	w.logger = slog.New(timed{logger.Handler(), w.clock})
 	w.check = newChecker(w)
-	if err := w.configure(); err != nil {
-		return nil, err
+	if set.Tiered {
+		w.openBucket()
 	}
 	for id := int32(1); id <= int32(w.set.Nodes); id++ {
 		n, err := newNode(w, id)
@@ -361,30 +350,4 @@ func (w *World) newest() *node {
 		}
 	}
 	return best
-}
-
-func (w *World) configure() (err error) {
-	text := "process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=C\nreplication.quota.window.num=2\n" +
-		fmt.Sprintf("group.share.record.lock.duration.ms=%d\ngroup.share.min.record.lock.duration.ms=%[1]d\n", shareLockMs)
-	if w.set.Storage { // a segment counts as 128 KiB, and the scrub's second is shortened by speedup
-		text += fmt.Sprintf("transaction.partition.verification.enable=false\nweir.scrub.bytes.per.second=%d\n", (128<<10)*time.Second/speedup/w.set.Logs.ScrubEvery)
-	}
-	if w.set.Flushed {
-		text += "log.flush.interval.messages=1\n"
-	}
-	if w.set.Mirrored { // for the topics that a link creates
-		text += fmt.Sprintf("min.insync.replicas=%d\nlog.index.interval.bytes=150\nlog.segment.delete.delay.ms=%d\nlog.cleaner.min.cleanable.ratio=0.01\n",
-			w.set.MinISR, w.set.Logs.FileDeleteDelay.Milliseconds())
-	}
-	if w.set.Tiered {
-		text += w.set.Tier.properties()
-		w.openBucket()
-	}
-	if w.static, _, err = config.Load("sim", []byte(text+w.set.siteProperties()), nil); err != nil {
-		return err
-	}
-	w.rules = quorum.NewConfigRules(w.static)
-	w.effective = config.NewEffective(w.static, nil, nil)
-	w.topic, err = w.effective.Topic(nil)
-	return err
 }

@@ -1,6 +1,7 @@
 package statemachine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/invariant"
+	"weir/internal/base/wake"
 )
 
 var (
@@ -173,12 +175,8 @@ func (m *Machine[S, R]) Do(ctx context.Context, name string, w Write[S, R]) (any
 	}
 	c := make(chan answer, 1)
 	m.Submit(name, w, func(response any, err error) { c <- answer{response, err} })
-	select {
-	case a := <-c:
-		return a.response, a.err
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	}
+	a, err := clock.Receive(ctx, m.o.Clock, c, nil)
+	return a.response, cmp.Or(err, a.err)
 }
 
 // After runs a write in d, if this node then still leads the epoch it leads now.
@@ -251,10 +249,7 @@ func (m *Machine[S, R]) post(e event[S, R]) {
 		e.stop()
 		return
 	}
-	select {
-	case m.wake <- struct{}{}:
-	default:
-	}
+	wake.Signal(m.wake)
 }
 
 // Run polls until ctx ends or the machine fails. Whatever still waits is then
@@ -271,11 +266,8 @@ func (m *Machine[S, R]) Run(ctx context.Context) error {
 		if !next.IsZero() {
 			alarm.Set(next.Sub(m.o.Clock.Now()))
 		}
-		select {
-		case <-ctx.Done():
+		if clock.Select(ctx, m.o.Clock, m.wake, alarm.C, nil) == nil {
 			return nil
-		case <-m.wake:
-		case <-alarm.C:
 		}
 	}
 }

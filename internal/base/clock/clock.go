@@ -62,12 +62,9 @@ func (a *Alarm) Stop() { a.t.Stop() }
 
 // Sleep returns after d, or when ctx ends.
 func Sleep(ctx context.Context, c Clock, d time.Duration) {
-	if d <= 0 {
-		return
+	if d > 0 {
+		WaitAtMost(ctx, c, nil, d)
 	}
-	over, stop := After(c, d)
-	defer stop()
-	_, _ = Receive(ctx, c, over, nil) // either way it is over
 }
 
 // System is the machine's clock.

@@ -1,6 +1,9 @@
 package clock
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // Select receives from one of three channels and returns that channel, or nil when ctx ends. A nil channel is never ready.
 // Unlike a select statement, it can be stepped by a clock that implements Tasks; the first ready channel wins there.
@@ -33,4 +36,16 @@ func selectStepped(ctx context.Context, t Tasks, channels [3]<-chan struct{}) (r
 		return ctx.Err() != nil
 	})
 	return ready
+}
+
+// Wait receives from a channel, and reports false if ctx ends first. With a nil channel it waits for ctx.
+func Wait(ctx context.Context, c Clock, from <-chan struct{}) bool {
+	return Select(ctx, c, from, nil, nil) != nil
+}
+
+// WaitAtMost is Wait, but also returns true once d has passed.
+func WaitAtMost(ctx context.Context, c Clock, from <-chan struct{}, d time.Duration) bool {
+	over, stop := After(c, d)
+	defer stop()
+	return Select(ctx, c, from, over, nil) != nil
 }

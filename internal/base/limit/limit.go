@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/base/clock"
 	"weir/internal/base/escape"
 )
 
@@ -90,6 +91,11 @@ func (l *Limit) TryAcquire(client string, n int64) bool {
 // holds least goes first, then the order of arrival, and the last quarter is only for clients that hold nothing. An amount above the
 // maximum is granted when nothing else is held. A caller must not wait while it holds a part of the same limit.
 func (l *Limit) Acquire(ctx context.Context, client string, n int64) error {
+	return l.AcquireOn(ctx, clock.System{}, client, n)
+}
+
+// AcquireOn is Acquire, waiting through the given clock.
+func (l *Limit) AcquireOn(ctx context.Context, c clock.Clock, client string, n int64) error {
 	if l == nil {
 		return nil
 	}
@@ -103,10 +109,8 @@ func (l *Limit) Acquire(ctx context.Context, client string, n int64) error {
 	l.waiters = append(l.waiters, w)
 	l.mu.Unlock()
 	l.Report(client)
-	select {
-	case <-w.granted:
+	if clock.Wait(ctx, c, w.granted) {
 		return nil
-	case <-ctx.Done():
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // MemoryLimit is the memory that a process may use, and what says so.
@@ -15,8 +16,10 @@ type MemoryLimit struct {
 	Source string
 }
 
-// Memory returns the bytes of FindMemoryLimit, or 1 GiB if they are unknown.
-func Memory() int64 { return cmp.Or(FindMemoryLimit().Bytes, 1<<30) }
+// Memory returns the bytes of FindMemoryLimit at the first call, or 1 GiB if they are unknown.
+func Memory() int64 { return firstMemory() }
+
+var firstMemory = sync.OnceValue(func() int64 { return cmp.Or(FindMemoryLimit().Bytes, 1<<30) })
 
 func (m *MemoryLimit) lower(bytes int64, source string) {
 	if bytes > 0 && (m.Bytes == 0 || bytes < m.Bytes) {

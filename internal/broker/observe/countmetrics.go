@@ -10,9 +10,9 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/metalog"
-	"weir/internal/metadata/quorum"
 	"weir/internal/metrics"
 	"weir/internal/network"
+	"weir/internal/network/peer"
 	"weir/internal/replication/watchdog"
 )
 
@@ -23,13 +23,13 @@ type Counters struct {
 	quorumBytesOut atomic.Int64
 }
 
-// QuorumDialer counts the quorum's traffic. Without Counters it returns nil, which means plain TCP.
-func (c *Counters) QuorumDialer() quorum.DialFunc {
+// QuorumDialer counts the quorum's traffic. Without Counters it returns dial.
+func (c *Counters) QuorumDialer(dial peer.DialFunc) peer.DialFunc {
 	if c == nil {
-		return nil
+		return dial
 	}
 	return func(ctx context.Context, address string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+		conn, err := dial(ctx, address)
 		if err != nil {
 			return nil, err
 		}

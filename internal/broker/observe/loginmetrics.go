@@ -8,7 +8,7 @@ import (
 )
 
 func (node *Node) registerLoginMetrics(r *metrics.Registry) {
-	sum := func(of func(*network.Server) int64) func() float64 {
+	sum := func(of func(network.Service) int64) func() float64 {
 		return func() (total float64) {
 			for _, s := range node.Servers {
 				total += float64(of(s))
@@ -17,7 +17,7 @@ func (node *Node) registerLoginMetrics(r *metrics.Registry) {
 		}
 	}
 	count := func(name, help string, field func(*network.Stats) *atomic.Int64) {
-		r.Counter(name, help, sum(func(s *network.Server) int64 { return field(s.Stats()).Load() }))
+		r.Counter(name, help, sum(func(s network.Service) int64 { return field(s.Stats()).Load() }))
 	}
 	const kafka = "kafka_server_socket_server_metrics_"
 	count(kafka+"successful_authentication_total", "Connections that completed TLS and SASL.",
@@ -35,5 +35,5 @@ func (node *Node) registerLoginMetrics(r *metrics.Registry) {
 	count("weir_network_rate_refused_total", "Connections closed for the connection_creation_rate quota of their address.",
 		func(s *network.Stats) *atomic.Int64 { return &s.RefusedRate })
 	r.Gauge("weir_network_logins_pending", "Connections that have not finished TLS or SASL.",
-		sum(func(s *network.Server) int64 { return int64(s.HalfOpen()) }))
+		sum(func(s network.Service) int64 { return int64(s.HalfOpen()) }))
 }

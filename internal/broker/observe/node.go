@@ -47,7 +47,8 @@ type Node struct {
 	Peers      *peers.Dialer
 	Quotas     *clients.Quotas
 	Watchdog   *watchdog.Watchdog
-	Servers    []*network.Server
+	Silence    *peers.SilenceMonitor
+	Servers    []network.Service
 
 	// Only a broker has the rest.
 	Replicas   *replication.Manager

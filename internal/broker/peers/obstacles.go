@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,7 +27,7 @@ func (d *Dialer) FindObstacles(ctx context.Context) []logend.Obstacle {
 	ctx, cancel := clock.WithTimeout(ctx, d.o.Clock, trialTimeout)
 	defer cancel()
 	img := d.o.Image()
-	return gather(slices.Collect(img.Brokers()), func(b *image.Broker) []logend.Obstacle {
+	return gather(d.o.Clock, slices.Collect(img.Brokers()), func(b *image.Broker) []logend.Obstacle {
 		if b.Fenced {
 			return nil
 		}
@@ -70,14 +69,14 @@ func (d *Dialer) tryLogEnds(ctx context.Context, img *image.Image, b *image.Brok
 func (d *Dialer) CollectObstacles(ctx context.Context, voters []int32, addresses func(int32) []string) []logend.Obstacle {
 	ctx, cancel := clock.WithTimeout(ctx, d.o.Clock, trialTimeout+time.Second)
 	defer cancel()
-	return gather(voters, func(id int32) (found []logend.Obstacle) {
+	return gather(d.o.Clock, voters, func(id int32) (found []logend.Obstacle) {
 		if _, combined := d.o.Image().Broker(id); combined { // replication uses the same login
 			return nil
 		}
-		c := peer.New(peer.Options{
-			Node: id, Cluster: d.cluster, ClientID: fmt.Sprintf("broker-%d-recovery", d.o.Node.NodeID),
+		c := d.newClient(peer.Options{
+			Node: id, ClientID: fmt.Sprintf("broker-%d-recovery", d.o.Node.NodeID),
 			Addresses: func() []string { return addresses(id) },
-			Security:  d.controllers.Security, Failures: d.controllers.Failures, Clock: d.o.Clock, Logger: d.o.PeerLogger,
+			Security:  d.controllers.Security, Failures: d.controllers.Failures,
 		})
 		defer c.Close()
 		res, err := c.Do(ctx, logend.NewObstaclesRequest(id))
@@ -92,12 +91,8 @@ func (d *Dialer) CollectObstacles(ctx context.Context, voters []int32, addresses
 }
 
 // gather asks all nodes at once, so that a silent one does not use up the others' time.
-func gather[Node any](nodes []Node, ask func(Node) []logend.Obstacle) []logend.Obstacle {
+func gather[Node any](c clock.Clock, nodes []Node, ask func(Node) []logend.Obstacle) []logend.Obstacle {
 	found := make([][]logend.Obstacle, len(nodes))
-	var requests sync.WaitGroup
-	for i, n := range nodes {
-		requests.Go(func() { found[i] = ask(n) })
-	}
-	requests.Wait()
+	clock.All(c, len(nodes), len(nodes), func(i int) { found[i] = ask(nodes[i]) })
 	return slices.Concat(found...)
 }

@@ -3,6 +3,7 @@
 package peers
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -30,6 +31,7 @@ type Options struct {
 	Image  func() *image.Image
 	// Refused is called when a broker's address refuses a connection.
 	Refused    func(node int32)
+	Dial       peer.DialFunc
 	Clock      clock.Clock
 	Logger     *slog.Logger
 	PeerLogger *slog.Logger // for the connections themselves
@@ -65,20 +67,26 @@ func (d *Dialer) Apply(img *image.Image, delta *image.Delta) { d.tracked.Apply(i
 // Connect makes a connection to the listener that brokers use among themselves.
 // Its address is looked up in the image at each dial.
 func (d *Dialer) Connect(node int32, who string) replication.Peer {
-	return d.tracked.open(d.peerOptions(node, who))
+	return d.tracked.add(node, d.newClient(d.peerOptions(node, who)))
 }
 
 // ConnectToLeader is Connect for a fetcher, which is done with an answer before it asks again.
 func (d *Dialer) ConnectToLeader(node int32, who string) replication.Peer {
 	o := d.peerOptions(node, who)
 	o.Lend = true
-	return d.tracked.open(o)
+	return d.tracked.add(node, d.newClient(o))
 }
 
 // ConnectForMetrics returns a connection whose failure is not reported: a scrape must not start an election.
 func (d *Dialer) ConnectForMetrics(node int32) *peer.Client {
 	o := d.peerOptions(node, fmt.Sprintf("broker-%d-metrics", d.o.Node.NodeID))
 	o.Gone = nil
+	return d.newClient(o)
+}
+
+// newClient adds what all connections of this node share.
+func (d *Dialer) newClient(o peer.Options) *peer.Client {
+	o.Cluster, o.Dial, o.Clock, o.Logger = d.cluster, d.o.Dial, d.o.Clock, cmp.Or(o.Logger, d.o.PeerLogger)
 	return peer.New(o)
 }
 
@@ -94,7 +102,7 @@ func (d *Dialer) peerOptions(node int32, who string) peer.Options {
 	}
 	d.mu.Unlock()
 	return peer.Options{
-		Node: node, Cluster: d.cluster, ClientID: who, Answered: seen, Clock: d.o.Clock, Logger: d.o.PeerLogger,
+		Node: node, ClientID: who, Answered: seen,
 		Addresses: func() []string { return d.Addresses(node) },
 		Gone:      func() { d.o.Refused(node) }, // it may be a voter as well
 		Security:  d.brokers.Security,
@@ -132,15 +140,12 @@ func (d *Dialer) Answers(ctx context.Context, r *image.Broker, own []image.Endpo
 	others := slices.DeleteFunc(slices.Clone(r.Endpoints), func(e image.Endpoint) bool {
 		return slices.ContainsFunc(own, func(o image.Endpoint) bool { return o.Host == e.Host && o.Port == e.Port })
 	})
-	c := peer.New(peer.Options{
+	c := d.newClient(peer.Options{
 		Node:        r.ID,
-		Cluster:     d.cluster,
 		ClientID:    "broker-" + strconv.Itoa(int(r.ID)) + "-probe",
 		Routes:      func() []peer.Route { return d.probeRoutes(others) },
 		Failures:    d.brokers.Failures,
 		DialTimeout: probeTimeout,
-		Clock:       d.o.Clock,
-		Logger:      d.o.PeerLogger,
 	})
 	defer c.Close()
 	return c.Connect(ctx) == nil
@@ -152,14 +157,12 @@ const probeTimeout = 500 * time.Millisecond
 // ForWatchdog makes connections that call neither the metadata log nor the logger, since both may be blocked.
 func (d *Dialer) ForWatchdog(addresses func(int32) []string, via Listener) func(int32) watchdog.Conn {
 	return func(node int32) watchdog.Conn {
-		return peer.New(peer.Options{
+		return d.newClient(peer.Options{
 			Node:      node,
-			Cluster:   d.cluster,
 			ClientID:  fmt.Sprintf("broker-%d-watchdog", d.o.Node.NodeID),
 			Addresses: func() []string { return addresses(node) },
 			Security:  via.Security,
 			Failures:  via.Failures,
-			Clock:     d.o.Clock,
 			Logger:    slog.New(slog.DiscardHandler),
 		})
 	}

@@ -46,7 +46,7 @@ func (d *Dialer) Brokers() Listener { return d.brokers }
 // LoadCredentials loads the keys and logins for the listeners of other nodes.
 func (d *Dialer) LoadCredentials() (err error) {
 	n, p, logger := d.o.Node, &d.peerSecurity, d.o.PeerLogger
-	p.controllers.Failures = peer.NewFailures(logger, handshakeBackoff)
+	p.controllers.Failures = peer.NewFailures(d.o.Clock, logger, handshakeBackoff)
 	controllers := config.Listener{Name: n.ControllerListeners[0], Protocol: n.ControllerProtocol}
 	if p.controllers.Security, err = d.securityFor(controllers, "sasl.mechanism.controller.protocol"); err != nil {
 		return err
@@ -56,7 +56,7 @@ func (d *Dialer) LoadCredentials() (err error) {
 		p.brokers.Failures = p.controllers.Failures
 		return err
 	}
-	p.brokers.Failures, p.noBrokerLogin = peer.NewFailures(logger, optionalHandshakeBackoff), err
+	p.brokers.Failures, p.noBrokerLogin = peer.NewFailures(d.o.Clock, logger, optionalHandshakeBackoff), err
 	if err == nil && p.brokers.Security.Plaintext() {
 		p.noBrokerLogin = errors.New("inter.broker.listener.name names no secured listener")
 	}

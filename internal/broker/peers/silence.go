@@ -2,7 +2,6 @@ package peers
 
 import (
 	"context"
-	"log/slog"
 	"slices"
 	"strconv"
 	"sync"
@@ -32,22 +31,10 @@ type silenceLink struct {
 	probing bool
 }
 
-// NewSilenceMonitor returns a detector that calls heartbeat to have a broker send its heartbeat early.
-func (d *Dialer) NewSilenceMonitor(book *quorum.Book, heartbeat func(), logger *slog.Logger) *SilenceMonitor {
-	s, n := d.o.Static, d.o.Node
+// NewSilenceMonitor returns a detector that probes on connections of d.
+func (d *Dialer) NewSilenceMonitor(book *quorum.Book, o liveness.MonitorOptions) *SilenceMonitor {
 	m := &SilenceMonitor{d: d, book: book, clients: map[silenceLink]*peer.Client{}}
-	o := liveness.MonitorOptions{
-		NodeID:       n.NodeID,
-		Timing:       detector.DefaultTiming(),
-		FenceBrokers: n.Controller && s.FastDetection("broker.session.timeout.ms"),
-		DeposeLeader: s.FastDetection("controller.quorum.fetch.timeout.ms"),
-		Ask:          m.ask,
-		Clock:        d.o.Clock,
-		Logger:       logger,
-	}
-	if n.Broker && s.FastDetection("broker.heartbeat.interval.ms") && s.FastDetection("broker.session.timeout.ms") {
-		o.Heartbeat = heartbeat
-	}
+	o.Ask = m.ask
 	m.Monitor = liveness.NewMonitor(o)
 	return m
 }
@@ -56,11 +43,10 @@ func (d *Dialer) NewSilenceMonitor(book *quorum.Book, heartbeat func(), logger *
 func (m *SilenceMonitor) Watch(ctx context.Context, q *quorum.Node) error {
 	m.Run(ctx, q) // until ctx ends, unless detection is off
 	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, c := range m.clients {
-		c.Close()
-	}
+	clients := m.clients
 	m.clients = nil
+	m.mu.Unlock()
+	peer.CloseAll(clients)
 	return nil
 }
 
@@ -100,12 +86,9 @@ func (m *SilenceMonitor) client(link silenceLink) *peer.Client {
 	}
 	o := peer.Options{
 		Node:        link.to.ID,
-		Cluster:     m.d.cluster,
 		ClientID:    "node-" + strconv.Itoa(int(m.d.o.Node.NodeID)) + "-detector",
 		Routes:      func() []peer.Route { return m.routes(link) },
 		DialTimeout: liveness.ProbeTimeout,
-		Clock:       m.d.o.Clock,
-		Logger:      m.d.o.PeerLogger,
 	}
 	switch {
 	case link.probing || !m.secured(link.to): // a backoff would pass for silence too
@@ -114,7 +97,7 @@ func (m *SilenceMonitor) client(link silenceLink) *peer.Client {
 	default:
 		o.Failures = m.d.brokers.Failures
 	}
-	m.clients[link] = peer.New(o)
+	m.clients[link] = m.d.newClient(o)
 	return m.clients[link]
 }
 

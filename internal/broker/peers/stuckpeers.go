@@ -26,14 +26,13 @@ type trackedPeer struct {
 	all *openPeers
 }
 
-func (p *openPeers) open(o peer.Options) trackedPeer {
-	c := peer.New(o)
+func (p *openPeers) add(node int32, c *peer.Client) trackedPeer {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.clients == nil {
 		p.clients = map[*peer.Client]int32{}
 	}
-	p.clients[c] = o.Node
+	p.clients[c] = node
 	return trackedPeer{c, p}
 }
 

@@ -19,7 +19,7 @@ func (sec *Security) BuildListener(c *config.Effective, l config.Listener) (netw
 // relisten opens and closes the listeners of clients as the configuration names them, and reopens one whose protocol has changed.
 // The registration stays as it is. A listener that cannot be opened is logged, and retried at the next change.
 // The caller holds logins.mu.
-func (sec *Security) relisten(c *config.Effective, clients *network.Server) {
+func (sec *Security) relisten(c *config.Effective, clients network.Service) {
 	if clients == nil {
 		return
 	}

@@ -47,7 +47,7 @@ func (sec *Security) Attach(clusterID string, log *metalog.Log, images *quorum.I
 
 // Reconfigure takes a changed dynamic configuration. It opens and closes the listeners of clients, and calls warn for each
 // setting that does not take effect. Clients is nil on a controller.
-func (sec *Security) Reconfigure(c *config.Effective, clients *network.Server, warn func(key, value, why string)) {
+func (sec *Security) Reconfigure(c *config.Effective, clients network.Service, warn func(key, value, why string)) {
 	sec.logins.mu.Lock()
 	defer sec.logins.mu.Unlock()
 	sec.relisten(c, clients)

@@ -45,7 +45,7 @@ func (sec *Security) betweenNodes(listener string) bool {
 
 // ApplyStored runs once the broker has caught up, before it accepts clients. Serving with the file's settings instead of
 // stored ones could admit a client that was locked out, so that needs the operator's consent.
-func (sec *Security) ApplyStored(clients *network.Server) error {
+func (sec *Security) ApplyStored(clients network.Service) error {
 	if !sec.o.Static.Bool(config.KeyDynamicSecurity) {
 		sec.o.Logger.Warn("stored TLS and SASL configs are ignored", "reason", config.KeyDynamicSecurity+"=false")
 	}
@@ -112,7 +112,7 @@ func withRepairHint(err error) error {
 }
 
 // warnOfLoginChanges logs the login settings that differ from those in use. The caller holds logins.mu.
-func (sec *Security) warnOfLoginChanges(c *config.Effective, clients *network.Server, warn func(key, value, why string)) {
+func (sec *Security) warnOfLoginChanges(c *config.Effective, clients network.Service, warn func(key, value, why string)) {
 	open := slices.Clone(sec.o.Node.ControllerListeners)
 	if clients != nil {
 		open = append(open, clients.Listeners()...)

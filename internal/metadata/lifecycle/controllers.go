@@ -75,7 +75,7 @@ func (o *ControllerOptions) register(ctx context.Context) (pause time.Duration, 
 		n.Name, n.MinSupportedVersion, n.MaxSupportedVersion = f.Name, f.Min, f.Max
 		req.Features = append(req.Features, n)
 	}
-	ctx, cancel := context.WithTimeout(ctx, registerTimeout)
+	ctx, cancel := clock.WithTimeout(ctx, o.Clock, registerTimeout)
 	defer cancel()
 	r, err := o.Controller.Do(ctx, req)
 	if err != nil {

@@ -44,6 +44,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/wake"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 )
@@ -157,10 +158,7 @@ const catchingUp = "this node is catching up with the metadata log"
 
 // Wake sends a heartbeat at once: something that it tells has changed.
 func (l *Lifecycle) Wake() {
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
+	wake.Signal(l.wake)
 }
 
 // Shutdown asks the controller to move leaderships away and waits until it has,

@@ -17,14 +17,16 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
+	"maps"
 	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"weir/internal/base/backoff"
 	"weir/internal/base/clock"
+	"weir/internal/base/wake"
 	"weir/internal/metadata/controller"
 	"weir/internal/metadata/image"
 	"weir/internal/network/peer"
@@ -43,7 +45,7 @@ type Options struct {
 	// Fence fences brokers as the active controller, and returns when that is
 	// committed.
 	Fence  func(ctx context.Context, dead []controller.BrokerRef) error
-	Dial   func(ctx context.Context, address string) (net.Conn, error) // nil: TCP
+	Dial   peer.DialFunc // nil: TCP
 	Clock  clock.Clock
 	Logger *slog.Logger
 }
@@ -69,7 +71,7 @@ type Watch struct {
 	o      Options
 	wrong  atomic.Int64
 	wake   chan struct{}
-	probes sync.WaitGroup
+	probes clock.WaitGroup
 
 	mu       sync.Mutex
 	brokers  map[int32]*watched
@@ -87,29 +89,19 @@ type watched struct {
 	gone    bool // its process has ended
 	probing bool
 	next    time.Time
-	pause   time.Duration
+	retry   backoff.Delay[time.Duration]
 }
 
 // New makes a Watch that knows no broker.
 func New(o Options) *Watch {
 	if o.Dial == nil {
-		o.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-			var d net.Dialer
-			return d.DialContext(ctx, "tcp", address)
-		}
+		o.Dial = peer.DialTCP
 	}
 	return &Watch{o: o, wake: make(chan struct{}, 1), brokers: map[int32]*watched{}, fenced: map[int32]int64{}, distrust: map[int32]time.Time{}}
 }
 
 // Wrong counts brokers that were fenced as dead and were alive.
 func (w *Watch) Wrong() int64 { return w.wrong.Load() }
-
-func (w *Watch) poke() {
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
-}
 
 // Apply takes a new image; see quorum.Subscriber.
 func (w *Watch) Apply(img *image.Image, d *image.Delta) {
@@ -140,7 +132,7 @@ func (w *Watch) Apply(img *image.Image, d *image.Delta) {
 	for _, c := range closed {
 		c.Close()
 	}
-	w.poke()
+	wake.Signal(w.wake)
 }
 
 func (w *Watch) watchLocked(b *image.Broker) {
@@ -187,10 +179,11 @@ func (c *told) Close() error {
 func (w *Watch) lost(x *watched) {
 	w.mu.Lock()
 	if x.up {
-		x.up, x.next, x.pause = false, time.Time{}, 0
+		x.up, x.next = false, time.Time{}
+		x.retry.Reset()
 	}
 	w.mu.Unlock()
-	w.poke()
+	wake.Signal(w.wake)
 }
 
 // Lead lets everything that is not connected be looked at anew: this node has
@@ -200,40 +193,31 @@ func (w *Watch) Lead() {
 	w.mu.Lock()
 	for _, x := range w.brokers {
 		if !x.up {
-			x.gone, x.next, x.pause = false, time.Time{}, 0
+			x.gone, x.next = false, time.Time{}
+			x.retry.Reset()
 		}
 	}
 	w.mu.Unlock()
-	w.poke()
+	wake.Signal(w.wake)
 }
 
 // Run watches until ctx ends.
 func (w *Watch) Run(ctx context.Context) error {
 	defer w.close()
-	for {
-		over, stop := clock.After(w.o.Clock, w.step(ctx))
-		select {
-		case <-ctx.Done():
-			stop()
-			return nil
-		case <-w.wake:
-		case <-over:
-		}
-		stop()
+	for clock.WaitAtMost(ctx, w.o.Clock, w.wake, w.step(ctx)) {
 	}
+	return nil
 }
 
 func (w *Watch) close() {
 	w.mu.Lock()
-	clients := make([]*peer.Client, 0, len(w.brokers))
-	for _, x := range w.brokers {
-		clients = append(clients, x.client)
+	clients := map[int32]*peer.Client{}
+	for id, x := range w.brokers {
+		clients[id] = x.client
 	}
 	w.mu.Unlock()
-	for _, c := range clients {
-		c.Close()
-	}
-	w.probes.Wait()
+	peer.CloseAll(clients)
+	w.probes.Wait(w.o.Clock)
 }
 
 // step starts what is due and returns when to look again.
@@ -241,9 +225,10 @@ func (w *Watch) step(ctx context.Context) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	now := w.o.Clock.Now()
-	next := time.Duration(math.MaxInt64)
+	next := time.Hour
 	var dead []controller.BrokerRef
-	for _, x := range w.brokers {
+	for _, id := range slices.Sorted(maps.Keys(w.brokers)) {
+		x := w.brokers[id]
 		if wait := w.distrust[x.ref.ID].Sub(now); wait > 0 {
 			next = min(next, wait)
 			continue
@@ -253,7 +238,7 @@ func (w *Watch) step(ctx context.Context) time.Duration {
 				next = min(next, wait)
 			} else {
 				x.probing = true
-				w.probes.Go(func() { w.probe(ctx, x) })
+				w.probes.Go(w.o.Clock, func() { w.probe(ctx, x) })
 			}
 		}
 		if x.gone {
@@ -271,8 +256,7 @@ func (w *Watch) step(ctx context.Context) time.Duration {
 		for _, ref := range dead { // before the image can say so, and that they are back
 			w.fenced[ref.ID] = ref.Epoch
 		}
-		slices.SortFunc(dead, func(a, b controller.BrokerRef) int { return int(a.ID) - int(b.ID) })
-		w.probes.Go(func() { w.fence(ctx, dead) })
+		w.probes.Go(w.o.Clock, func() { w.fence(ctx, dead) })
 	}
 	return next
 }
@@ -282,7 +266,7 @@ func (w *Watch) probe(ctx context.Context, x *watched) {
 	err := x.client.Connect(ctx)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	defer w.poke()
+	defer wake.Signal(w.wake)
 	x.probing = false
 	switch now := w.o.Clock.Now(); {
 	case err == nil && x.client.Connected():
@@ -294,15 +278,14 @@ func (w *Watch) probe(ctx context.Context, x *watched) {
 		}
 		w.o.Logger.Info("a broker's process has ended", "broker", x.ref.ID, "broker_epoch", x.ref.Epoch, "err", err)
 	default:
-		x.pause = min(max(x.pause*2, firstPause), lastPause)
-		x.next = now.Add(x.pause)
+		x.next = now.Add(x.retry.Next(firstPause, lastPause))
 	}
 }
 
 // fence has the dead fenced. When that fails, as while another controller takes
 // over, it is tried again by who is active then.
 func (w *Watch) fence(ctx context.Context, dead []controller.BrokerRef) {
-	limited, cancel := context.WithTimeout(ctx, fenceTimeout)
+	limited, cancel := clock.WithTimeout(ctx, w.o.Clock, fenceTimeout)
 	defer cancel()
 	err := w.o.Fence(limited, dead)
 	if err != nil && ctx.Err() == nil && !errors.Is(err, context.Canceled) {
@@ -310,7 +293,7 @@ func (w *Watch) fence(ctx context.Context, dead []controller.BrokerRef) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	defer w.poke()
+	defer wake.Signal(w.wake)
 	w.fencing = false
 	for _, ref := range dead {
 		x := w.brokers[ref.ID]
@@ -318,8 +301,7 @@ func (w *Watch) fence(ctx context.Context, dead []controller.BrokerRef) {
 			delete(w.fenced, ref.ID)
 		}
 		if x != nil && x.ref == ref { // look again before it is said a second time
-			x.gone, x.pause = false, fencedPause
-			x.next = w.o.Clock.Now().Add(fencedPause)
+			x.gone, x.next = false, w.o.Clock.Now().Add(x.retry.Next(fencedPause, fencedPause))
 		}
 	}
 }

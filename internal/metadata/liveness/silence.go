@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/wake"
 	"weir/internal/metadata/controller"
 	"weir/internal/metadata/detector"
 	"weir/internal/metadata/image"
@@ -102,10 +103,7 @@ func (m *Monitor) Apply(img *image.Image, d *image.Delta) {
 	m.mu.Lock()
 	m.brokers, m.sites = brokers, sites
 	m.mu.Unlock()
-	select {
-	case m.wake <- struct{}{}:
-	default:
-	}
+	wake.Signal(m.wake)
 }
 
 // ControllerResponded implements quorum.Contacts.

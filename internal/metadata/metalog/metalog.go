@@ -63,9 +63,6 @@ func (e *NotLeaderError) Error() string {
 	return fmt.Sprintf("metadata log: not the leader of epoch %d: the leader is %d in epoch %d", e.Epoch, e.Leader.ID, e.Leader.Epoch)
 }
 
-// ErrNoSpace is wrapped by an Append's error when the disk is full.
-var ErrNoSpace = storage.ErrNoSpace
-
 // TooLargeError refuses records that do not fit into one batch. Nothing was written.
 type TooLargeError struct{ Size, Limit int }
 
@@ -191,11 +188,8 @@ func (l *Log) Run(ctx context.Context) error {
 			return err
 		}
 		alarm.Set(next.Sub(l.o.Clock.Now()))
-		select {
-		case <-ctx.Done():
+		if clock.Select(ctx, l.o.Clock, l.wake, alarm.C, nil) == nil {
 			return nil
-		case <-l.wake:
-		case <-alarm.C:
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
+	"weir/internal/base/wake"
 	"weir/internal/metadata/kraft"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
@@ -46,10 +47,7 @@ func (l *Log) release() {
 }
 
 func (l *Log) poke() {
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
+	wake.Signal(l.wake)
 }
 
 func (l *Log) publish() {

@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/base/backoff"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/kraft/rpc"
@@ -14,7 +16,8 @@ import (
 
 // CatchUp returns when the image and all subscribers have applied everything that was committed before the call.
 func (n *Node) CatchUp(ctx context.Context) error {
-	for wait := retryFirst; ; wait = min(2*wait, retryMost) {
+	var retry backoff.Delay[time.Duration]
+	for {
 		changed, leader := n.leaderChanged(), n.Leader()
 		end, err := n.fetchCommittedEnd(ctx, leader)
 		if err == nil {
@@ -23,7 +26,7 @@ func (n *Node) CatchUp(ctx context.Context) error {
 		if !again(err) && !n.wasReplaced(err) {
 			return fmt.Errorf("read the end of the metadata log: %w", err)
 		}
-		if n.pause(ctx, changed, leader.ID, wait); ctx.Err() != nil {
+		if n.pause(ctx, changed, leader.ID, retry.Next(retryFirst, retryMost)); ctx.Err() != nil {
 			return fmt.Errorf("read the end of the metadata log: %w: %w", context.Cause(ctx), err)
 		}
 	}

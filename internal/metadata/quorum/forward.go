@@ -42,12 +42,12 @@ type forwardingLanes struct {
 }
 
 // acquire returns the lowest free lane, so that a quiet node keeps one connection.
-func (f *forwardingLanes) acquire(ctx context.Context) (l lane, release func(), err error) {
+func (f *forwardingLanes) acquire(ctx context.Context, c clock.Clock) (l lane, release func(), err error) {
 	var client string
 	if from, ok := originOf(ctx); ok {
 		client = from.Principal.String() + " " + string(from.Host)
 	}
-	if err := f.turns.Acquire(ctx, client, 1); err != nil {
+	if err := f.turns.AcquireOn(ctx, c, client, 1); err != nil {
 		return 0, nil, fmt.Errorf("%w while other requests were waiting for the controller", err)
 	}
 	f.mu.Lock()
@@ -64,7 +64,7 @@ func (f *forwardingLanes) acquire(ctx context.Context) (l lane, release func(), 
 
 // forward sends a request to the leader on a lane of its own, in an Envelope if it is a client's.
 func (n *Node) forward(ctx context.Context, leader int32, req kmsg.Request) (kmsg.Response, error) {
-	l, release, err := n.lanes.acquire(ctx)
+	l, release, err := n.lanes.acquire(ctx, n.o.Clock)
 	if err != nil {
 		return nil, err
 	}
@@ -109,22 +109,17 @@ func (n *Node) sendOnLane(ctx context.Context, c *peer.Client, req kmsg.Request,
 	var err error
 	sending, finish := context.WithCancel(context.WithoutCancel(ctx))
 	done := make(chan struct{})
-	go func() {
+	clock.Go(n.o.Clock, func() {
 		defer close(done)
 		defer finish()
 		defer release()
 		res, err = c.Do(sending, req)
-	}()
-	select {
-	case <-done:
+	})
+	if clock.Wait(ctx, n.o.Clock, done) {
 		return res, err
-	case <-ctx.Done():
-		go func() {
-			clock.Sleep(sending, n.o.Clock, abandonedWait)
-			finish()
-		}()
-		return nil, fmt.Errorf("%w while waiting for the controller's response", ctx.Err())
 	}
+	n.o.Clock.AfterFunc(abandonedWait, finish)
+	return nil, fmt.Errorf("%w while waiting for the controller's response", ctx.Err())
 }
 
 // innerVersion is the version of the request inside an envelope: the client's,

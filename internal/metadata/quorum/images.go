@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"weir/internal/base/clock"
+	"weir/internal/base/wake"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 )
@@ -19,6 +21,7 @@ type Subscriber interface {
 // Images is the cluster as this node has applied it. It is safe for use by many
 // goroutines.
 type Images struct {
+	clock     clock.Clock
 	current   atomic.Pointer[image.Image]
 	committed func() int64 // the offset below which the metadata log is committed, -1 while unknown
 
@@ -26,8 +29,8 @@ type Images struct {
 	changed chan struct{} // closed at the next publish; nil while nobody waits
 }
 
-func newImages(committed func() int64) *Images {
-	i := &Images{committed: committed}
+func newImages(c clock.Clock, committed func() int64) *Images {
+	i := &Images{clock: c, committed: committed}
 	i.current.Store(image.New())
 	return i
 }
@@ -58,9 +61,7 @@ func (i *Images) WaitFor(ctx context.Context, ok func(*image.Image) bool) *image
 		}
 		c := i.changed
 		i.mu.Unlock()
-		select {
-		case <-c:
-		case <-ctx.Done():
+		if !clock.Wait(ctx, i.clock, c) {
 			return i.current.Load()
 		}
 	}
@@ -96,10 +97,7 @@ func (f *feed) put(c committed) {
 	f.mu.Lock()
 	f.queue = append(f.queue, c)
 	f.mu.Unlock()
-	select {
-	case f.wake <- struct{}{}:
-	default:
-	}
+	wake.Signal(f.wake)
 }
 
 func (f *feed) take() []committed {

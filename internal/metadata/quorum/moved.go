@@ -1,11 +1,11 @@
 package quorum
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"time"
 
+	"weir/internal/base/clock"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/kraft/rpc"
 	"weir/internal/protocol/uuid"
@@ -115,7 +115,7 @@ func (t *Transport) offerVote(addr string, q kraft.VoteRequest) (kraft.VoteRespo
 	if c == nil {
 		return kraft.VoteResponse{}, false
 	}
-	ctx, cancel := context.WithTimeout(t.life, t.o.RequestTimeout)
+	ctx, cancel := clock.WithTimeout(t.life, t.o.Clock, t.o.RequestTimeout)
 	defer cancel()
 	version, err := c.Version(ctx, int16(rpc.KeyOf(q)), 0)
 	var body kraft.ResponseBody

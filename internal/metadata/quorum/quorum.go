@@ -19,7 +19,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"golang.org/x/sync/errgroup"
 
 	"weir/internal/base/clock"
 	"weir/internal/base/clockguard"
@@ -46,7 +45,7 @@ type Options struct {
 	// Transport is what the log was opened with; nil: a quorum of this node alone.
 	Transport *Transport
 	// Dial opens connections to controllers; nil: TCP.
-	Dial DialFunc
+	Dial peer.DialFunc
 	// Security is that of the controller listener. Failures may be nil.
 	Security peer.Security
 	Failures *peer.Failures
@@ -123,7 +122,7 @@ func New(o Options) *Node {
 	if o.AtomicBytes == 0 {
 		o.AtomicBytes = 1 << 20
 	}
-	n := &Node{o: o, images: newImages(o.Log.HighWatermark), loader: image.NewLoader(image.New())}
+	n := &Node{o: o, images: newImages(o.Clock, o.Log.HighWatermark), loader: image.NewLoader(image.New())}
 	n.lanes.turns = (*limit.Set)(nil).Register(limit.Spec{Max: maxForwarded}) // not reported: waiting here is ordinary
 	n.feed.wake = make(chan struct{}, 1)
 	n.snapshot.due = make(chan *image.Image, 1)
@@ -177,9 +176,7 @@ func (n *Node) Resign(ctx context.Context) error {
 		if now := n.Leader(); now.Epoch > l.Epoch && now.ID != kraft.None {
 			return nil
 		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
+		if !clock.Wait(ctx, n.o.Clock, changed) {
 			return context.Cause(ctx)
 		}
 	}
@@ -194,7 +191,7 @@ func (n *Node) Quorum() (kraft.Quorum, bool) { return n.o.Log.Quorum() }
 // Run runs the log, the controller and the applying of images until ctx ends or
 // one of them fails.
 func (n *Node) Run(ctx context.Context) error {
-	g, ctx := errgroup.WithContext(ctx)
+	g, ctx := clock.NewGroup(ctx, n.o.Clock)
 	g.Go(func() error { return n.o.Log.Run(ctx) })
 	if n.machine != nil {
 		g.Go(func() error { return n.machine.Run(ctx) })
@@ -210,16 +207,12 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	if n.o.Transport != nil {
 		g.Go(func() error {
-			select {
-			case err := <-n.o.Transport.Wrong():
-				return err
-			case <-ctx.Done():
-				return nil
-			}
+			wrong, _ := clock.Receive(ctx, n.o.Clock, n.o.Transport.Wrong(), nil) // the end of ctx is no failure
+			return wrong
 		})
 	}
 	g.Go(func() error { return n.follow(ctx) })
-	g.Go(func() error { return n.writeSnapshots(ctx) })
+	g.Go(func() error { n.writeSnapshots(ctx); return nil })
 	return g.Wait()
 }
 
@@ -327,34 +320,23 @@ func each(recs []records.Versioned) func(func(records.Versioned) bool) {
 // meanwhile is applied in one step.
 func (n *Node) follow(ctx context.Context) error {
 	for {
-		if _, err := n.applyFed(); err != nil {
-			return err
+		for _, c := range n.feed.take() {
+			if err := n.replay(c); err != nil {
+				return err
+			}
 		}
-		select {
-		case <-n.feed.wake:
-		case <-ctx.Done():
+		if img, d, ok := n.loader.Publish(); ok {
+			n.tellLeaders(img, d)
+			for _, s := range n.subs {
+				s.Apply(img, d)
+			}
+			n.images.publish(img)
+			n.maybeSnapshot(img)
+		}
+		if !clock.Wait(ctx, n.o.Clock, n.feed.wake) {
 			return nil
 		}
 	}
-}
-
-// applyFed applies what has queued up; false: nothing had.
-func (n *Node) applyFed() (some bool, err error) {
-	for _, c := range n.feed.take() {
-		if err := n.replay(c); err != nil {
-			return true, err
-		}
-		some = true
-	}
-	if img, d, ok := n.loader.Publish(); ok {
-		n.tellLeaders(img, d)
-		for _, s := range n.subs {
-			s.Apply(img, d)
-		}
-		n.images.publish(img)
-		n.maybeSnapshot(img)
-	}
-	return some, nil
 }
 
 func (n *Node) replay(c committed) error {
@@ -392,14 +374,13 @@ func (n *Node) maybeSnapshot(img *image.Image) {
 	}
 }
 
-func (n *Node) writeSnapshots(ctx context.Context) error {
+func (n *Node) writeSnapshots(ctx context.Context) {
 	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case img := <-n.snapshot.due:
-			n.writeSnapshot(img)
+		img, err := clock.Receive(ctx, n.o.Clock, n.snapshot.due, nil)
+		if err != nil {
+			return
 		}
+		n.writeSnapshot(img)
 	}
 }
 

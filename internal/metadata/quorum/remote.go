@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/backoff"
 	"weir/internal/base/clock"
 	"weir/internal/metadata/kraft"
 	"weir/internal/network/peer"
@@ -76,7 +77,7 @@ func (n *Node) controllerClient(node int32, l lane) *peer.Client {
 		if old.stored == stored || old.stored == "" || stored == "" {
 			return old.Client
 		}
-		old.Close()
+		clock.Go(n.o.Clock, old.Close) // it waits, and the lock is held
 	}
 	c := peer.New(peer.Options{
 		Node: node, ClientID: strconv.Itoa(int(n.o.NodeID)), Dial: n.o.Dial, DialTimeout: n.o.RequestTimeout,
@@ -109,9 +110,7 @@ func (n *Node) closePeers() {
 	all := n.peers.m
 	n.peers.m = nil // requests that still come get clients of their own, closed
 	n.peers.Unlock()
-	for _, c := range all {
-		c.Close()
-	}
+	peer.CloseAll(all)
 }
 
 // Waits between attempts: the first is short, since a leader that stops says so
@@ -135,7 +134,8 @@ const (
 func (n *Node) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	var last error
 	hangUps := map[kraft.LeaderAndEpoch]int{}
-	for wait := retryFirst; ; wait = min(2*wait, retryMost) {
+	var retry backoff.Delay[time.Duration]
+	for {
 		changed := n.leaderChanged()
 		asked := n.Leader()
 		leader := asked.ID
@@ -171,7 +171,7 @@ func (n *Node) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) 
 		if last = err; ctx.Err() != nil {
 			return nil, fmt.Errorf("%w: %v", context.Cause(ctx), last)
 		}
-		n.pause(ctx, changed, leader, wait)
+		n.pause(ctx, changed, leader, retry.Next(retryFirst, retryMost))
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("%w: %v", context.Cause(ctx), last)
 		}
@@ -193,16 +193,10 @@ func again(err error) bool {
 
 // pause waits for another leader, or for a moment when there is one to ask.
 func (n *Node) pause(ctx context.Context, changed <-chan struct{}, leader int32, d time.Duration) {
-	var over <-chan struct{}
-	if leader != kraft.None {
-		fired, stop := clock.After(n.o.Clock, d)
-		defer stop()
-		over = fired
-	}
-	select {
-	case <-changed:
-	case <-over:
-	case <-ctx.Done():
+	if leader == kraft.None {
+		clock.Wait(ctx, n.o.Clock, changed)
+	} else {
+		clock.WaitAtMost(ctx, n.o.Clock, changed, d)
 	}
 }
 
@@ -216,9 +210,7 @@ func (n *Node) awaitActive(ctx context.Context) error {
 		if l := n.Leader().ID; l != n.o.NodeID {
 			return &NotControllerError{Leader: l}
 		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
+		if !clock.Wait(ctx, n.o.Clock, changed) {
 			return &NotControllerError{Leader: kraft.None}
 		}
 	}
@@ -228,7 +220,7 @@ func (n *Node) awaitActive(ctx context.Context) error {
 func (n *Node) remote(ctx context.Context, leader int32, req kmsg.Request) (kmsg.Response, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	go n.leaveOld(ctx, leader, laneOf(req), cancel)
+	clock.Go(n.o.Clock, func() { n.leaveOld(ctx, leader, laneOf(req), cancel) })
 	if l := laneOf(req); l != forwarding {
 		return n.controllerClient(leader, l).Do(ctx, req)
 	}
@@ -247,9 +239,7 @@ func (n *Node) leaveOld(ctx context.Context, leader int32, on lane, cancel conte
 			cancel()
 			return
 		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
+		if !clock.Wait(ctx, n.o.Clock, changed) {
 			return
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
 	"weir/internal/metadata/kraft"
 )
@@ -29,10 +30,7 @@ func (n *Node) Answer(ctx context.Context, from int32, body kraft.RequestBody) (
 		a.body, a.regions = r, regions
 		close(done)
 	})
-	select {
-	case <-done:
-	case <-ctx.Done():
-	}
+	clock.Wait(ctx, n.o.Clock, done)
 	a.Lock()
 	defer a.Unlock()
 	a.left = true

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -19,9 +18,6 @@ import (
 	"weir/internal/metadata/metalog"
 	"weir/internal/network/peer"
 )
-
-// DialFunc opens a connection; see peer.Options.
-type DialFunc func(ctx context.Context, address string) (net.Conn, error)
 
 // TransportOptions is what a Transport is made of.
 type TransportOptions struct {
@@ -43,7 +39,7 @@ type TransportOptions struct {
 	Security peer.Security
 	Failures *peer.Failures
 	// Dial and Resolve are peer.Options'; nil: TCP and the system's.
-	Dial   DialFunc
+	Dial   peer.DialFunc
 	Clock  clock.Clock
 	Logger *slog.Logger
 }
@@ -56,7 +52,7 @@ type Transport struct {
 	log  *metalog.Log
 	life context.Context
 	end  context.CancelFunc
-	work sync.WaitGroup
+	work clock.WaitGroup
 
 	mu     sync.Mutex
 	links  map[linkKey]*peer.Client
@@ -100,10 +96,8 @@ func (t *Transport) Close() {
 	t.links = map[linkKey]*peer.Client{}
 	t.mu.Unlock()
 	t.end()
-	for _, c := range links {
-		c.Close()
-	}
-	t.work.Wait()
+	peer.CloseAll(links)
+	t.work.Wait(t.o.Clock)
 }
 
 // Send implements metalog.Transport.
@@ -113,7 +107,7 @@ func (t *Transport) Send(s kraft.Send) {
 	if t.closed {
 		return
 	}
-	t.work.Go(func() {
+	t.work.Go(t.o.Clock, func() {
 		body := t.ask(s)
 		if t.life.Err() == nil {
 			t.log.Response(kraft.Response{From: s.To, ID: s.ID, Body: body})
@@ -133,7 +127,7 @@ func (t *Transport) ask(s kraft.Send) kraft.ResponseBody {
 	if c == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(t.life, t.o.RequestTimeout)
+	ctx, cancel := clock.WithTimeout(t.life, t.o.Clock, t.o.RequestTimeout)
 	defer cancel()
 	body, nodes, err := t.exchange(ctx, c, s.Body)
 	if err == nil && k.node != kraft.None && fromAnotherNode(k.node, body) {

@@ -146,7 +146,7 @@ func (n *Node) keepPlace(ctx context.Context, o JoinOptions) error {
 		if l.ID == kraft.None || l.ID == n.o.NodeID && !(level > 0 && set.Has(o.Self) && dialable(o.Endpoints)) {
 			continue
 		}
-		asked, cancel := context.WithTimeout(ctx, o.Every)
+		asked, cancel := clock.WithTimeout(ctx, n.o.Clock, o.Every)
 		mine, known := set.Get(o.Self.ID)
 		switch {
 		case level == 0 && known && told != l.Epoch, level > 0 && set.Has(o.Self) && !sameVoter(mine, o):

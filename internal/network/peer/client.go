@@ -3,8 +3,12 @@ package peer
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"maps"
 	"net"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -39,7 +43,7 @@ type Options struct {
 	// ([Error.Gone]); nil: nobody. It is called from the dialing goroutine.
 	Gone func()
 	// Dial opens a connection to an address (ip:port); nil: TCP. TLS and SASL run over it.
-	Dial func(ctx context.Context, address string) (net.Conn, error)
+	Dial DialFunc
 	// Resolve finds the addresses of a host name; nil: the system's resolver.
 	Resolve func(ctx context.Context, host string) ([]string, error)
 	// DialTimeout bounds the dial of one address and the handshakes after
@@ -70,7 +74,7 @@ type Client struct {
 	format *kmsg.RequestFormatter
 	life   context.Context // ends with Close
 	end    context.CancelFunc
-	work   sync.WaitGroup // the dial and the reader
+	work   clock.WaitGroup // the dial and the reader
 
 	mu     sync.Mutex
 	conn   *conn // the last one made; may have died
@@ -95,7 +99,7 @@ func New(o Options) *Client {
 		o.Answered = new(Answered)
 	}
 	if o.Dial == nil {
-		o.Dial = dialTCP
+		o.Dial = DialTCP
 	}
 	if o.Resolve == nil {
 		o.Resolve = net.DefaultResolver.LookupHost
@@ -111,7 +115,11 @@ func New(o Options) *Client {
 	return c
 }
 
-func dialTCP(ctx context.Context, address string) (net.Conn, error) {
+// DialFunc opens a connection to an ip:port.
+type DialFunc = func(ctx context.Context, address string) (net.Conn, error)
+
+// DialTCP is the default DialFunc.
+func DialTCP(ctx context.Context, address string) (net.Conn, error) {
 	var d net.Dialer
 	return d.DialContext(ctx, "tcp", address)
 }
@@ -199,7 +207,15 @@ func (c *Client) Close() {
 	if n != nil {
 		n.fail(ClientClosed, nil)
 	}
-	c.work.Wait()
+	c.work.Wait(c.o.Clock)
+}
+
+// CloseAll closes the clients in a map. Each Close waits, so their order must not be the map's random one.
+func CloseAll[K comparable, C interface{ Close() }](clients map[K]C) {
+	byText := func(a, b K) int { return strings.Compare(fmt.Sprintf("%#v", a), fmt.Sprintf("%#v", b)) }
+	for _, k := range slices.SortedFunc(maps.Keys(clients), byText) {
+		clients[k].Close()
+	}
 }
 
 // connect returns a connection that is alive as far as is known.
@@ -218,15 +234,13 @@ func (c *Client) connect(ctx context.Context) (*conn, error) {
 		dialing, cancel := context.WithCancelCause(c.life)
 		d = &dial{done: make(chan struct{}), started: c.o.Clock.Now(), cancel: cancel}
 		c.dial = d
-		c.work.Go(func() { c.runDial(dialing, d) })
+		c.work.Go(c.o.Clock, func() { c.runDial(dialing, d) })
 	}
 	c.mu.Unlock()
-	select {
-	case <-d.done:
-		return d.conn, d.err
-	case <-ctx.Done():
+	if !clock.Wait(ctx, c.o.Clock, d.done) {
 		return nil, c.fail(ended(ctx), "", errors.New("while connecting"))
 	}
+	return d.conn, d.err
 }
 
 func (c *Client) runDial(ctx context.Context, d *dial) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/protocol/wire"
 )
 
@@ -139,9 +140,7 @@ func (n *conn) do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) 
 	if err != nil {
 		return nil, err
 	}
-	select {
-	case <-n.turn:
-	case <-ctx.Done(): // the connection is whole: nothing of this request was written
+	if !clock.Wait(ctx, n.client.o.Clock, n.turn) { // the connection is whole: nothing of this request was written
 		return nil, n.client.fail(ended(ctx), n.addr, errors.New("while others were sending"))
 	}
 	if n.session.renewAt.IsZero() {
@@ -194,20 +193,17 @@ func (n *conn) pipeline(ctx context.Context, reqs []kmsg.Request) (responses []k
 			return nil, err
 		}
 	}
-	stop := context.AfterFunc(ctx, func() { n.fail(ended(ctx), errors.New("no response to the first requests in time")) })
+	stop := clock.OnDone(ctx, n.client.o.Clock, func() { n.fail(ended(ctx), errors.New("no response to the first requests in time")) })
 	defer stop()
-	var writer sync.WaitGroup // the peer may not read on until its first response is read
-	defer writer.Wait()
-	writer.Go(func() {
+	var writer clock.WaitGroup // the peer may not read on until its first response is read
+	defer writer.Wait(n.client.o.Clock)
+	writer.Go(n.client.o.Clock, func() {
 		for i, q := range calls {
 			n.write(q, frames[i])
 		}
 	})
 	for _, q := range calls {
-		if n.client.o.Lend {
-			n.readOne()
-		}
-		if <-q.done; q.err != nil {
+		if n.await(q); q.err != nil {
 			return nil, q.err
 		}
 		responses = append(responses, q.res)
@@ -218,20 +214,24 @@ func (n *conn) pipeline(ctx context.Context, reqs []kmsg.Request) (responses []k
 // exchange writes a request, calls written and waits for the response. The end of ctx is the end of the connection.
 func (n *conn) exchange(ctx context.Context, q *call, frame []byte, written func()) (kmsg.Response, error) {
 	key, v := q.res.Key(), q.res.GetVersion()
-	stop := context.AfterFunc(ctx, func() {
+	stop := clock.OnDone(ctx, n.client.o.Clock, func() {
 		n.fail(ended(ctx), fmt.Errorf("no response to %s v%d in time", wire.Name(key), v))
 	})
 	defer stop()
 	n.write(q, frame)
 	written()
-	if n.client.o.Lend {
-		n.readOne()
-	}
-	<-q.done
-	if q.err != nil {
+	if n.await(q); q.err != nil {
 		return nil, q.err
 	}
 	return q.res, nil
+}
+
+// await returns when q has its response or has failed.
+func (n *conn) await(q *call) {
+	if n.client.o.Lend {
+		n.readOne()
+	}
+	clock.Wait(context.Background(), n.client.o.Clock, q.done)
 }
 
 // write puts one request on the wire. What fails, fails q.

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/protocol/wire"
 )
 
@@ -146,13 +147,13 @@ func (c *Client) resolve(ctx context.Context, host string) ([]string, error) {
 	if net.ParseIP(host) != nil {
 		return []string{host}, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.o.DialTimeout)
+	ctx, cancel := clock.WithTimeout(ctx, c.o.Clock, c.o.DialTimeout)
 	defer cancel()
 	return c.o.Resolve(ctx, host)
 }
 
 func (c *Client) openOne(ctx context.Context, route Route, host, addr string) (*conn, *Error) {
-	ctx, cancel := context.WithTimeout(ctx, c.o.DialTimeout)
+	ctx, cancel := clock.WithTimeout(ctx, c.o.Clock, c.o.DialTimeout)
 	defer cancel()
 	nc, err := c.o.Dial(ctx, addr)
 	if err != nil {
@@ -206,10 +207,10 @@ func (c *Client) tlsError(ctx context.Context, addr string, err error) *Error {
 func (n *conn) begin(ctx context.Context, abandoned bool) error {
 	c, s := n.client, n.route.Security
 	if abandoned {
-		c.work.Go(n.discard)
+		c.work.Go(c.o.Clock, n.discard)
 	} else {
 		if !c.o.Lend {
-			c.work.Go(n.read)
+			c.work.Go(c.o.Clock, n.read)
 		}
 		if err := n.hello(ctx); err != nil {
 			return err

@@ -5,6 +5,9 @@ import (
 	"maps"
 	"sync"
 	"time"
+
+	"weir/internal/base/backoff"
+	"weir/internal/base/clock"
 )
 
 const (
@@ -24,6 +27,7 @@ const (
 // Failures spaces out the handshakes at addresses where they fail, and logs each cause once. The clients of one process
 // share it. It is safe for concurrent use, and a nil Failures does nothing.
 type Failures struct {
+	clock      clock.Clock
 	logger     *slog.Logger
 	maxBackoff time.Duration
 
@@ -51,14 +55,14 @@ type failure struct {
 	first   time.Time
 	last    time.Time
 	retryAt time.Time
-	backoff time.Duration
+	retry   backoff.Delay[time.Duration]
 	logged  string // the cause
 }
 
 // NewFailures returns a Failures that logs to logger, and whose backoff doubles up to maxBackoff.
-func NewFailures(logger *slog.Logger, maxBackoff time.Duration) *Failures {
+func NewFailures(c clock.Clock, logger *slog.Logger, maxBackoff time.Duration) *Failures {
 	return &Failures{
-		logger:     logger,
+		clock: c, logger: logger,
 		maxBackoff: maxBackoff,
 		failing:    map[target]*failure{},
 		wrong:      map[misdirection]*failure{},
@@ -68,7 +72,9 @@ func NewFailures(logger *slog.Logger, maxBackoff time.Duration) *Failures {
 }
 
 // warn does not wait: clients are used while the log's disk hangs.
-func (f *Failures) warn(message string, args ...any) { go f.logger.Warn(message, args...) }
+func (f *Failures) warn(message string, args ...any) {
+	clock.Go(f.clock, func() { f.logger.Warn(message, args...) })
+}
 
 // admit returns the last failure at a target if it is too early for another attempt.
 func (f *Failures) admit(node int32, to target, now time.Time) *Error {
@@ -88,7 +94,7 @@ func (f *Failures) admit(node int32, to target, now time.Time) *Error {
 		return new(x.err)
 	}
 	if x.err.Kind == Rejected { // one attempt for all clients
-		x.retryAt = now.Add(x.backoff)
+		x.retryAt = now.Add(x.retry.Last())
 	}
 	return nil
 }
@@ -107,7 +113,8 @@ func (f *Failures) record(to target, e *Error, now time.Time) {
 	x := f.failing[to]
 	if e.Kind != Rejected && e.Kind != Disconnected {
 		if x != nil && e.Kind == Refused { // the next process may have other settings
-			x.first, x.retryAt, x.backoff = time.Time{}, time.Time{}, 0
+			x.first, x.retryAt = time.Time{}, time.Time{}
+			x.retry.Reset()
 		}
 		return
 	}
@@ -117,16 +124,16 @@ func (f *Failures) record(to target, e *Error, now time.Time) {
 		f.failing[to] = x
 	}
 	if x.first.IsZero() || now.Sub(x.last) > 2*f.maxBackoff {
-		x.first, x.backoff = now, 0
+		x.first = now
+		x.retry.Reset()
 	}
 	x.last = now
 	switch {
-	case e.Kind == Rejected || x.backoff > 0: // a rejection may arrive as a reset
+	case e.Kind == Rejected || x.retry.Last() > 0: // a rejection may arrive as a reset
 		if e.Kind == Rejected {
 			x.err = *e
 		}
-		x.backoff = min(max(2*x.backoff, firstBackoff), f.maxBackoff)
-		x.retryAt = now.Add(x.backoff)
+		x.retryAt = now.Add(x.retry.Next(firstBackoff, f.maxBackoff))
 		if cause := causeOf(x.err.Err); cause != x.logged {
 			x.logged = cause
 			f.warn("cannot authenticate with another node; retrying", "node", e.Node, "address", e.Addr, "err", x.err.Err)
@@ -152,8 +159,7 @@ func (f *Failures) recordWrongLocked(to target, e *Error, now time.Time) {
 		x = &failure{}
 		f.wrong[key] = x
 	}
-	x.backoff = min(max(2*x.backoff, firstBackoff), wrongBackoff)
-	x.err, x.last, x.retryAt = *e, now, now.Add(x.backoff)
+	x.err, x.last, x.retryAt = *e, now, now.Add(x.retry.Next(firstBackoff, wrongBackoff))
 	if cause := e.Err.Error(); cause != x.logged {
 		x.logged = cause
 		f.warn("a connection reached the wrong node; dropping it and resolving the name again",

@@ -46,19 +46,14 @@ const identityWait = 100 * time.Millisecond
 // another node there. A login that fails or takes long changes nothing, so that it does not pass for silence.
 func (c *Client) ProbeVerified(ctx context.Context, loggedIn *Client) error {
 	checked := make(chan struct{})
-	go func() {
+	clock.Go(c.o.Clock, func() {
 		defer close(checked)
 		loggedIn.refresh()
-	}()
+	})
 	if err := c.Probe(ctx); err != nil {
 		return err
 	}
-	over, stop := clock.After(c.o.Clock, identityWait)
-	defer stop()
-	select {
-	case <-checked:
-	case <-over:
-	}
+	clock.WaitAtMost(context.Background(), c.o.Clock, checked, identityWait)
 	loggedIn.mu.Lock()
 	defer loggedIn.mu.Unlock()
 	return loggedIn.wrong
@@ -79,12 +74,10 @@ func (c *Client) refresh() {
 func (n *conn) holdProbe() {
 	n.versions = nil
 	over, stop := clock.After(n.client.o.Clock, probeLifetime)
-	n.client.work.Go(func() {
+	n.client.work.Go(n.client.o.Clock, func() {
 		defer stop()
-		select {
-		case <-over:
+		if clock.Select(context.Background(), n.client.o.Clock, n.ended, over, nil) == over {
 			n.fail(Canceled, errProbeEnded)
-		case <-n.ended:
 		}
 	})
 }

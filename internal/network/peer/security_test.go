@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"weir/internal/base/clock"
 	"weir/internal/network/peer/peertest"
 	"weir/internal/protocol/wire"
 )
@@ -96,7 +97,7 @@ func (w *warnings) Write(line []byte) (int, error) {
 
 func watchFailures() (*warnings, func(*Options)) {
 	w := new(warnings)
-	f := NewFailures(slog.New(slog.NewTextHandler(w, nil)), 5*time.Second)
+	f := NewFailures(clock.System{}, slog.New(slog.NewTextHandler(w, nil)), 5*time.Second)
 	return w, func(o *Options) { o.Failures = f }
 }
 

@@ -53,7 +53,7 @@ func newCluster(t *testing.T) *cluster {
 		{Dir: Dir{ID: fullDir, Data: true}, Fault: handover.Full},
 		{Dir: Dir{ID: goodDir, Data: true, Metadata: true}},
 	}})
-	t.Cleanup(c.actor.tasks.Wait)
+	t.Cleanup(func() { c.actor.tasks.Wait(c.actor.o.Clock) })
 	return c
 }
 

@@ -17,7 +17,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -123,7 +122,7 @@ type Watchdog struct {
 	links  atomic.Pointer[links]
 	health atomic.Pointer[Health]
 	state  atomic.Pointer[State]
-	tasks  sync.WaitGroup
+	tasks  clock.WaitGroup
 }
 
 // New returns a Watchdog that does nothing before Run.
@@ -189,16 +188,10 @@ func (w *Watchdog) Run(ctx context.Context) {
 		}
 		alarm.Set(w.o.Interval)
 	}
-	w.tasks.Wait()
+	w.tasks.Wait(w.o.Clock)
 }
 
-func (w *Watchdog) spawn(f func()) {
-	w.tasks.Add(1)
-	clock.Go(w.o.Clock, func() {
-		defer w.tasks.Done()
-		f()
-	})
-}
+func (w *Watchdog) spawn(f func()) { w.tasks.Go(w.o.Clock, f) }
 
 // log does not wait for the logger, whose output may be on the hung disk.
 func (w *Watchdog) log(level slog.Level, msg string, attrs ...slog.Attr) {

@@ -9,10 +9,12 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/internal/base/clock"
 	"weir/internal/base/notice"
+	"weir/internal/base/wake"
 	"weir/internal/protocol/batch"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
@@ -122,71 +124,44 @@ func New(o Options) *Cleaner {
 
 // Wake ends the present backoff: more threads or a shorter backoff count at once. It does not block.
 func (c *Cleaner) Wake() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
+	wake.Signal(c.wake)
 }
 
 // Run cleans what is due until ctx ends, Config.Threads logs at a time. One goroutine looks for work, the runs have
 // their own; none is left when Run returns.
 func (c *Cleaner) Run(ctx context.Context) error {
-	var runs sync.WaitGroup
-	defer runs.Wait()
-	ended := make(chan bool, 1) // whether the run was worth looking for more at once
-	active, threads := 0, 1
+	var runs clock.WaitGroup
+	defer runs.Wait(c.o.Clock)
+	var active atomic.Int64
+	threads := 1
 	for ctx.Err() == nil {
 		cfg := c.o.Config().sane()
 		if cfg.Threads != threads { // the description of the key does not show a default that follows the cores
 			threads = cfg.Threads
 			c.o.Logger.Info("number of log cleaners", "cleaners", threads, "table_bytes", cfg.tableBytes())
 		}
-		for active < cfg.Threads {
+		for active.Load() < int64(cfg.Threads) {
 			j, ok := c.next()
 			if !ok {
 				break
 			}
-			active++
-			runs.Go(func() {
-				good := c.do(ctx, cfg, j)
-				select {
-				case ended <- good:
-				case <-ctx.Done():
+			active.Add(1)
+			runs.Go(c.o.Clock, func() {
+				progressed := c.do(ctx, cfg, j)
+				if active.Add(-1); progressed { // after a failure the next search waits for the backoff
+					c.Wake()
 				}
 			})
 		}
-		if active == 0 {
+		if active.Load() == 0 {
 			c.rest()
 		}
-		if !c.await(ctx, cfg.Backoff, ended, &active) {
-			return nil
-		}
+		clock.WaitAtMost(ctx, c.o.Clock, c.wake, cfg.Backoff)
 	}
 	return nil
 }
 
-// await waits for a run to end well, for the backoff, or for Wake. false: ctx has ended.
-func (c *Cleaner) await(ctx context.Context, backoff time.Duration, ended <-chan bool, active *int) bool {
-	tick, stop := clock.After(c.o.Clock, backoff)
-	defer stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return false
-		case <-tick:
-			return true
-		case <-c.wake:
-			return true
-		case good := <-ended:
-			if *active--; good {
-				return true
-			}
-		}
-	}
-}
-
-// Step cleans the log that needs it most; false: none does, or the run failed. It starts no goroutine, waits only through
-// package clock, and does not depend on the order of Options.Each when it chooses, so a simulation can call it from a task.
+// Step cleans the log that needs it most; false: none does, or the run failed. It lets tests clean without Run.
 func (c *Cleaner) Step(ctx context.Context) bool {
 	j, ok := c.next()
 	if !ok {

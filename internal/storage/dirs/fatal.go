@@ -3,16 +3,14 @@ package dirs
 import (
 	"context"
 	"fmt"
+
+	"weir/internal/base/clock"
 )
 
 // Watch returns an error once the metadata directory or the last log directory has failed, and nil when ctx ends.
 func (s *Set) Watch(ctx context.Context) error {
-	select {
-	case err := <-s.fatal:
-		return err
-	case <-ctx.Done():
-		return nil
-	}
+	fatal, _ := clock.Receive(ctx, s.o.Clock, s.fatal, nil) // the end of ctx is no failure
+	return fatal
 }
 
 // checkFatalLocked wakes Watch if the node cannot run without d, which has just failed.

@@ -33,8 +33,6 @@ type Options struct {
 	RecoveryThreads int
 	// Cores sizes what the appends of a directory share.
 	Cores int
-	// Sequential loads and closes one directory after another, so that a simulation replays exactly.
-	Sequential bool
 	// Tiering means that the node has tiered storage, so that leader epochs may begin before a log's first segment.
 	Tiering bool
 	// Adopted is set on a node that was converted from ZooKeeper mode. Its clean shutdown there counts as one in broker epoch 0.
@@ -133,9 +131,7 @@ type Set struct {
 // dirGroup returns a group that runs one function for each directory.
 func (s *Set) dirGroup() *errgroup.Group {
 	g := new(errgroup.Group)
-	if s.o.Sequential {
-		g.SetLimit(1)
-	}
+	g.SetLimit(clock.Parallelism(s.o.Clock, -1))
 	return g
 }
 

@@ -1,0 +1,122 @@
+package sim
+
+import (
+	"time"
+
+	"weir/internal/broker"
+	"weir/internal/coordinator/groups"
+	"weir/internal/coordinator/txns"
+	"weir/internal/metadata/controller"
+	"weir/internal/metadata/detector"
+	"weir/internal/metadata/lifecycle"
+	"weir/internal/metadata/liveness"
+	"weir/internal/metadata/metalog"
+	"weir/internal/metadata/quorum"
+	"weir/internal/mirror/copier"
+	"weir/internal/mirror/link"
+	"weir/internal/replication"
+	"weir/internal/replication/watchdog"
+	"weir/internal/storage/cleaner"
+	"weir/internal/storage/dirs"
+	"weir/internal/tier/logview"
+	"weir/internal/tier/manager"
+	"weir/internal/tier/reader"
+)
+
+// speedup divides the pauses of repair and scrub.
+const speedup = 20
+
+// scaleDown fits the sizes and times that no key can set into a run of a few seconds and kilobytes.
+func (n *node) scaleDown(options any) {
+	const ms = time.Millisecond
+	w, s := n.w, &n.w.set
+	switch o := options.(type) {
+	case *broker.Tuning:
+		o.ClockCheck, o.ReserveBytes = upkeepMs*ms, 64<<10
+		if s.Storage {
+			o.RecoveryDelay = w.between(0, 150)
+		}
+	case *dirs.Options:
+		o.ReserveBytes = logReserveBytes
+	case *metalog.Options:
+		o.Limits.CleanIntervalMs = 200
+	case *quorum.Options:
+		o.AtomicBytes = s.AtomicBytes
+	case *controller.Options:
+		o.RebalanceIntervalMs, o.RebalanceAfterReturnMs, o.Balancer = 400, 200, s.balancerOptions()
+	case *replication.Options:
+		n.scaleReplication(o)
+	case *cleaner.Options:
+		configured := o.Config
+		o.Config = func() cleaner.Config { return w.scaleCleaner(configured()) }
+	case *txns.Options:
+		o.Timeout += s.stallAllowance()
+	case *groups.Options:
+		o.Timeout += s.stallAllowance()
+	case *manager.Options:
+		o.Archive, o.CreateTopic = w.newArchive(storeLink{n}), func() {} // the admin creates it, with small segments
+		o.RequestTimeout, o.FetchWait, o.StoreTimeout, o.Tick, o.Grace = requestMs*2/3*ms, fetchWaitMs*ms, storeMs*ms, 100*ms, 400*ms
+	case *reader.Options:
+		o.Archive, o.CacheBytes, o.PieceBytes, o.ReadAhead = w.newArchive(storeLink{n}), s.Tier.CacheBytes, 400, 4
+		o.Timeout, o.Backoff, o.Hold, o.Idle = storeMs*ms, 50*ms, 100*ms, time.Second
+	case *copier.Options:
+		o.Tuning = copier.Tuning{
+			Timeout: requestMs * ms, MaxWait: fetchWaitMs * ms, MinBackoff: 10 * ms, MaxBackoff: 100 * ms, Refresh: 400 * ms, Grace: graceMs * ms,
+			MinFetch: s.Mirror.FetchSize, MaxUnreplicated: 1000,
+		}
+	case *link.Options:
+		o.Interval, o.RetryInterval, o.Timeout = 150*ms, 20*ms, requestMs*ms
+	}
+	if s.Detection == detectEagerly {
+		detectEarly(options)
+	}
+}
+
+// detectEarly shortens the timeouts whose keys would turn early detection off, and the detection with them.
+func detectEarly(options any) {
+	switch o := options.(type) {
+	case *metalog.Options:
+		o.Timeouts.FetchMs, o.Timeouts.MaxWaitMs = fetchMs, fetchWaitMs
+	case *controller.Options:
+		o.SessionTimeoutMs = sessionMs
+	case *lifecycle.Options:
+		o.Interval = heartbeatMs * time.Millisecond
+	case *replication.Options:
+		o.MaxLag = lagMs * time.Millisecond
+	case *liveness.MonitorOptions:
+		o.Timing = detector.Timing{IntervalMs: 25, TimeoutMs: 48}
+	case *watchdog.Options:
+		o.Interval = eagerTickMs * time.Millisecond
+	}
+}
+
+func (n *node) scaleReplication(o *replication.Options) {
+	o.Pace.Tick = upkeepMs * time.Millisecond
+	if n.w.set.Storage {
+		o.Pace.Speedup, o.Pace.MoveChunk, o.Pace.MovePause = speedup, 300, 20*time.Millisecond
+		o.Fetch.PartitionMax, o.Fetch.PartitionMaxGrows = oneOf[int32](n.w.random(), 400, 1<<20), false
+	}
+	if remote, ok := o.Remote.(logview.Remote); ok {
+		remote.Delay = 800 * time.Millisecond
+		o.Remote = remote
+		o.Pace.MoveChunk = 900 // a move must be faster than the writes to the metadata topic, which reach 11 KB/s
+	}
+}
+
+// scaleCleaner sets no keys, because a configured buffer would fix the number of threads.
+func (w *World) scaleCleaner(c cleaner.Config) cleaner.Config {
+	keys, rate := w.set.Logs.CleanerKeys, w.set.Logs.CleanerRate
+	if w.healed { // slow settings cannot keep up with the writers
+		keys, rate = 256, 0
+	}
+	c.DedupeBytes, c.IOBufferBytes, c.MaxBytesPerSecond = int64(24*keys*c.Threads), 1024*c.Threads, float64(rate)
+	return c
+}
+
+// stallAllowance keeps a request waiting until its stalled coordinator goes on.
+func (s *Settings) stallAllowance() time.Duration {
+	if s.Depose {
+		return maxStall
+	}
+	return 0
+}

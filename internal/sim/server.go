@@ -1,0 +1,118 @@
+package sim
+
+import (
+	"context"
+	"net"
+
+	"weir/internal/base/clock"
+	"weir/internal/network"
+	"weir/internal/protocol/wire"
+)
+
+// server takes the place of a listener's sockets. It passes requests to the broker's own table of handlers.
+type server struct {
+	*network.Server // never bound; it keeps the limits and counters
+
+	n          *node
+	listener   network.Listener
+	handler    network.Handler
+	conns      []*conn       // from other nodes
+	clientConn *network.Conn // stands for the connections of all clients
+
+	started, closed bool
+	handlers        context.Context // ends when a shutdown begins
+	stopHandlers    context.CancelFunc
+	responses       context.Context // ends when a shutdown has waited long enough
+	stopResponses   context.CancelFunc
+	running         int // requests
+}
+
+// listen is the node's broker.Environment.Listen.
+func (n *node) listen(o network.Options) (network.Service, error) {
+	unbound, err := network.New(o)
+	if err != nil {
+		return nil, err
+	}
+	s := &server{Server: unbound, n: n, listener: o.Listeners[0], handler: o.Handler}
+	s.clientConn = network.NewDetachedConn(s.listener.Name, new(conn))
+	s.handlers, s.stopHandlers = context.WithCancel(context.Background())
+	s.responses, s.stopResponses = context.WithCancel(context.Background())
+	n.servers[s.listener.Port] = s
+	return s, nil
+}
+
+func (s *server) accepts() bool { return s.started && !s.closed }
+
+// Start implements network.Service.
+func (s *server) Start() { s.started = true }
+
+// Listeners implements network.Service.
+func (s *server) Listeners() []string { return []string{s.listener.Name} }
+
+// Addr implements network.Service.
+func (s *server) Addr(string) net.Addr {
+	return &net.TCPAddr{IP: net.ParseIP(s.listener.Host), Port: s.listener.Port}
+}
+
+// DisconnectAll implements network.Service. Responses that are on their way may still arrive.
+func (s *server) DisconnectAll() {
+	w := s.n.w
+	for _, c := range s.conns {
+		w.after(w.between(0, w.set.DelayMs), func() { c.fail(errCut) })
+	}
+	s.conns = nil
+}
+
+// Shutdown implements network.Service.
+func (s *server) Shutdown(ctx context.Context) error {
+	n := s.n
+	s.closed = true
+	s.stopHandlers()
+	defer clock.OnDone(ctx, n.clock, s.stopResponses)()
+	n.tasks.Until(func() bool { return s.running == 0 })
+	s.DisconnectAll()
+	if n.up { // the logs may be closed by the end of this step
+		n.w.check.node(n)
+	}
+	return nil
+}
+
+// handle runs a request until its response is ready.
+func (s *server) handle(c *network.Conn, h wire.Header, body []byte) wire.Response {
+	s.running++
+	defer func() { s.running-- }()
+	res := s.handler.Handle(s.handlers, c, h, body)
+	if p, ok := res.(wire.Pending); ok {
+		clock.WaitAtMost(s.responses, s.n.clock, p.Done, p.Deadline.Sub(s.n.clock.Now()))
+		return p.Finish()
+	}
+	return res
+}
+
+const sizeLen = 4 // of the prefix of a frame
+
+// encode returns the frame of a response. It returns nil if the handler closes the connection, or if the records cannot be read
+// any more because the log was truncated meanwhile.
+func (w *World) encode(h wire.Header, res wire.Response) []byte {
+	if m, ok := res.(wire.Message); ok {
+		return wire.AppendResponse(nil, h, m.Response)
+	}
+	r, ok := res.(wire.RegionResponse)
+	if !ok {
+		return nil
+	}
+	defer r.Release()
+	g := &w.frame
+	w.must(r.Encode(g, h))
+	raw, at := make([]byte, 0, sizeLen+g.Size), 0
+	for _, p := range g.Parts {
+		raw, at = append(append(raw, g.Buf[at:p.Meta]...), p.Bytes...), p.Meta
+		if p.Region.N > 0 {
+			var err error
+			if raw, err = p.Region.AppendTo(raw); err != nil {
+				return nil
+			}
+		}
+	}
+	return append(raw, g.Buf[at:]...)
+}
