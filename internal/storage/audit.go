@@ -17,7 +17,7 @@ import (
 // consistent too, and looks like the result of retention or compaction. If that replica stayed in the ISR and were elected,
 // consumers would skip the hole, and the followers would delete their intact copies to match its start and end.
 //
-// So Open compares the recovered log with Evidence from outside its segments; package audit has the rules. Any finding makes
+// So Open compares the recovered log with Evidence from outside its segments; package audit has the rules. A finding makes
 // the broker register as after a power cut. One that fetching cannot resolve also keeps the replica from leading while
 // another may be intact.
 //

@@ -22,24 +22,18 @@ type Compaction struct {
 	repairs  int64
 	view     *view
 	segments []*segment.Segment // without the active one
-	offsets  Offsets
-	active   int64
 }
 
 // BeginCompaction takes a picture of the log for a run of the cleaner.
 func (l *Log) BeginCompaction() (*Compaction, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	v := &l.draft
+	v := l.view.Load()
 	if v.gone != nil {
 		return nil, v.gone
 	}
 	n := len(v.segments) - 1
-	return &Compaction{
-		l: l, dir: l.Dir(), aborts: l.aborts, repairs: l.health.Repairs(), view: l.view.Load(),
-		segments: v.segments[:n:n], active: v.active().BaseOffset(),
-		offsets: v.offsets(),
-	}, nil
+	return &Compaction{l: l, dir: l.Dir(), aborts: l.aborts, repairs: l.health.Repairs(), view: v, segments: v.segments[:n:n]}, nil
 }
 
 // AbortCompaction ends the runs that have begun: none of them replaces a segment after it has returned.
@@ -53,10 +47,10 @@ func (l *Log) AbortCompaction() {
 func (c *Compaction) Segments() []*segment.Segment { return c.segments }
 
 // Offsets are the log's offsets when the run began.
-func (c *Compaction) Offsets() Offsets { return c.offsets }
+func (c *Compaction) Offsets() Offsets { return c.view.offsets() }
 
 // ActiveBase is where the active segment began then.
-func (c *Compaction) ActiveBase() int64 { return c.active }
+func (c *Compaction) ActiveBase() int64 { return c.view.active().BaseOffset() }
 
 // Repairs is what Log.Repairs returned when the run began.
 func (c *Compaction) Repairs() int64 { return c.repairs }

@@ -145,3 +145,12 @@ func (dl *deleter) retryWithRoomLocked(step func() error) error {
 	}
 	return step()
 }
+
+// abandonLocked leaves the renamed files to the next Open.
+func (dl *deleter) abandonLocked() (err error) {
+	for _, d := range dl.pending {
+		err = errors.Join(err, dl.files.abandon(d.segments))
+	}
+	dl.dueMs.Store(never)
+	return err
+}

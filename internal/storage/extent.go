@@ -25,9 +25,6 @@ type extentState struct {
 	deferred bool // during an append with DeferExtent
 }
 
-// Extent returns how much the log holds now.
-func (l *Log) Extent() Extent { return l.view.Load().extent() }
-
 func (v *view) extent() Extent {
 	e := Extent{End: v.logEnd, Segments: int32(len(v.segments))}
 	if v.activeEnd == 0 {

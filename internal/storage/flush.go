@@ -157,6 +157,12 @@ func (fl *flusher) restore(w *flushWork) {
 	fl.changed() // syncedEnd may have risen all the same
 }
 
+// truncateHeld forgets that the offsets from end on were synced.
+func (fl *flusher) truncateHeld(end int64) {
+	fl.recovery.Store(min(fl.recovery.Load(), end))
+	fl.syncedEnd.Store(min(fl.syncedEnd.Load(), end))
+}
+
 // markSynced notes what sync has made durable.
 func (fl *flusher) markSynced(w *flushWork) {
 	if w.epochs != nil {

@@ -208,3 +208,12 @@ func openLocal(o Options) (*Log, error) {
 	}
 	return l, err
 }
+
+// OpenFiles is the number of files that the log holds open.
+func (ls *Local) OpenFiles() int {
+	n := 0
+	for _, s := range ls.view.Load().segments {
+		n += s.OpenFiles()
+	}
+	return n
+}

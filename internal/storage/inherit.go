@@ -67,11 +67,14 @@ func (l *Log) Succeed(source *Log) {
 	defer source.mu.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if source.producers.state.Suspended() {
-		return
-	}
-	l.producers.state, source.producers.state = source.producers.state, l.producers.state
-	l.producers.state.SwapPools(source.producers.state)
-	l.producers.snapshots.loaded = source.producers.snapshots.loaded
+	l.producers.takeOverLocked(&source.producers)
 	l.publishLocked()
+}
+
+func (ps *Producers) takeOverLocked(source *Producers) {
+	if !source.state.Suspended() {
+		ps.state, source.state = source.state, ps.state
+		ps.state.SwapPools(source.state)
+		ps.snapshots.loaded = source.snapshots.loaded
+	}
 }

@@ -87,14 +87,10 @@ func (l *Log) drop() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	v := &l.draft
-	err := l.files.abandon(v.segments)
-	for _, d := range l.deleter.pending {
-		err = errors.Join(err, l.files.abandon(d.segments))
-	}
+	err := errors.Join(l.files.abandon(v.segments), l.deleter.abandonLocked())
 	l.producers.state.Close()
 	v.gone = ErrClosed
 	gone := *v
 	l.view.Store(&gone)
-	l.deleter.dueMs.Store(never)
 	return err
 }

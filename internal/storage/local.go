@@ -90,15 +90,6 @@ func (ls *Local) CloseIdle() error {
 	return storageError(ls.dir.Path(), "close files", err)
 }
 
-// OpenFiles is the number of files that the log holds open.
-func (ls *Local) OpenFiles() int {
-	n := 0
-	for _, s := range ls.view.Load().segments {
-		n += s.OpenFiles()
-	}
-	return n
-}
-
 // closeAgain returns a function that closes the files of those segments that have none open now.
 func (ls *Local) closeAgain(segments []*segment.Segment) func() {
 	idle := slices.DeleteFunc(slices.Clone(segments), func(s *segment.Segment) bool { return s.OpenFiles() > 0 })

@@ -44,8 +44,8 @@ type Log struct {
 	onPublish func(before, after *view) // may be nil
 	extent    extentState
 	retention retentionState
-	replica   Replica // nil until SetReplica
-	aborts    uint64  // truncations and calls of AbortCompaction so far, see Compaction
+	replica   Replica
+	aborts    uint64 // truncations and calls of AbortCompaction so far, see Compaction
 }
 
 // shared is what all parts of a log may use: its surroundings, its two locks, and the values that only the Log replaces.
@@ -69,7 +69,7 @@ type shared struct {
 
 // newLog connects the parts of a log that has no segments yet.
 func newLog(o *Options) *Log {
-	l := &Log{start: startState{save: o.SaveLogStart}, lowered: o.Lowered}
+	l := &Log{start: startState{save: o.SaveLogStart}, lowered: o.Lowered, replica: unreplicated{}}
 	l.shared = shared{
 		fs: vfs.Retrying(o.FS, l.awaitDescriptor), dir: segment.NewDir(o.Dir), topic: o.Topic, partition: o.Partition,
 		name: DirName(o.Topic, o.Partition), clock: o.Clock, logger: o.Logger, files: o.Files, gate: o.Gate, changed: l.noteChange,

@@ -79,7 +79,7 @@ func (l *Log) RestartAfter(p PrefixState) error {
 	return l.flusher.flushHeld(p.End, false)
 }
 
-// storePrefixHeld writes the files of a prefix. While the log ends below it, Open discards them. flushMu is held.
+// storePrefixHeld writes the files of a prefix. While the log ends below it, Open discards them.
 func (l *Log) storePrefixHeld(p PrefixState) error {
 	l.epochs.Replace(nil) // after a failure the next flush overwrites the file
 	path := snapshotPath(l.Dir(), p.End, "")

@@ -3,8 +3,10 @@ package storage
 import (
 	"errors"
 	"math"
+	"path/filepath"
 	"slices"
 
+	"weir/internal/base/vfs"
 	"weir/internal/protocol/batch"
 	"weir/internal/storage/epoch"
 	"weir/internal/storage/segment"
@@ -285,4 +287,29 @@ func (ld *loader) agreeOnEpoch(e batch.Entry, from int64) {
 			ld.recoveredEpoch.Epoch, ld.recoveredEpoch.StartOffset = b.LeaderEpoch(), b.BaseOffset()
 		}
 	}
+}
+
+// RecoverySize is how many bytes Open has to read of a log's directory after an unclean stop: those of the segments from the
+// one that holds the recovery point on. It is an estimate, to tell how long that takes; what is not to be understood counts
+// for nothing.
+func RecoverySize(fsys vfs.FS, dir string, recoveryPoint int64) (int64, error) {
+	files, err := fsys.ReadDir(dir)
+	if err != nil {
+		return 0, err
+	}
+	var sum int64
+	for _, f := range slices.Backward(files) { // name order is offset order
+		base, ext, suffix, ok := segment.ParseName(f.Name())
+		if !ok || ext != segment.ExtLog || suffix != "" {
+			continue
+		}
+		info, err := fsys.Stat(filepath.Join(dir, f.Name()))
+		if err != nil {
+			return 0, err
+		}
+		if sum += info.Size(); base <= recoveryPoint {
+			break
+		}
+	}
+	return sum, nil
 }

@@ -23,9 +23,6 @@ func (l *Log) SetReplica(r Replica) {
 func (l *Log) currentReplica() Replica {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.replica == nil {
-		return unreplicated{}
-	}
 	return l.replica
 }
 

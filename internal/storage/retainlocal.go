@@ -171,7 +171,7 @@ func (l *Log) dropBefore(first *segment.Segment, why string) (n int, err error) 
 	return n, err
 }
 
-// syncNamesHeld syncs the directory; flushMu is held. Any error but a shortage makes the log unusable.
+// syncNamesHeld syncs the directory. Any error but a shortage makes the log unusable.
 func (l *Log) syncNamesHeld() error {
 	if gone := l.view.Load().gone; gone != nil {
 		return gone

@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"math"
+	"slices"
 
 	"weir/internal/config"
 	"weir/internal/storage/segment"
@@ -116,10 +117,7 @@ func (l *Log) rollLocked(base int64, why string) error {
 		return l.diskLocked("roll", errors.Join(err, next.Delete()))
 	}
 	l.producers.snapshotLocked(base)
-	segs := make([]*segment.Segment, len(v.segments)+1)
-	copy(segs, v.segments)
-	segs[len(segs)-1] = next
-	v.segments, v.activeEnd = segs, 0
+	v.segments, v.activeEnd = append(slices.Clip(v.segments), next), 0
 	l.flusher.unsyncedNames = true
 	l.local.drawJitterLocked()
 	l.publishLocked()

@@ -8,65 +8,59 @@ import (
 // OffsetForTimestamp finds the first record with a timestamp of at least ts
 // (ms); false when there is none. Takes no lock.
 func (ls *Local) OffsetForTimestamp(ts int64) (TimestampOffset, bool, error) {
-	found, err := onView(&ls.view, func(v *view) (*TimestampOffset, error) { return ls.offsetFor(v, ts) })
-	return deref(found), found != nil, err
-}
-
-// offsetFor is OffsetForTimestamp in one view; nil when there is none.
-func (ls *Local) offsetFor(v *view, ts int64) (*TimestampOffset, error) {
-	for i, seg := range v.segments {
-		largest, err := ls.largestTimestamp(seg)
-		if err != nil {
-			return nil, err
-		}
-		if seg.IndexBypassed() || seg.Size() == 0 {
-			if err := ls.checkEnd(v, i); err != nil {
-				return nil, ls.health.readError(seg, seg.BaseOffset(), err)
+	return ls.lookUp(func(v *view) (*TimestampOffset, error) {
+		for i, seg := range v.segments {
+			largest, err := ls.largestTimestamp(seg)
+			if err != nil {
+				return nil, err
+			}
+			if seg.IndexBypassed() || seg.Size() == 0 {
+				if err := ls.checkEnd(v, i); err != nil {
+					return nil, ls.health.readError(seg, seg.BaseOffset(), err)
+				}
+			}
+			if largest < ts {
+				continue
+			}
+			// The segment's newest record may lie below the log start.
+			if found, err := ls.findTimestamp(v, seg, ts, v.logStart); found != nil || err != nil {
+				return found, err
 			}
 		}
-		if largest < ts {
-			continue
-		}
-		// The segment's newest record may lie below the log start.
-		if found, err := ls.findTimestamp(v, seg, ts, v.logStart); found != nil || err != nil {
-			return found, err
-		}
-	}
-	return nil, nil
-}
-
-func deref(t *TimestampOffset) TimestampOffset {
-	if t == nil {
-		return TimestampOffset{}
-	}
-	return *t
+		return nil, nil
+	})
 }
 
 // MaxTimestamp finds the (first) record with the largest timestamp; false when
 // no record has one. As in Kafka it may lie below the log start, in a segment
 // that DeleteRecords has cut in two. Takes no lock.
 func (ls *Local) MaxTimestamp() (TimestampOffset, bool, error) {
-	found, err := onView(&ls.view, ls.maxTimestamp)
-	return deref(found), found != nil, err
+	return ls.lookUp(func(v *view) (*TimestampOffset, error) {
+		var best *segment.Segment
+		largest := batch.NoTimestamp
+		for _, seg := range v.segments {
+			t, err := seg.LargestTimestamp()
+			if err != nil {
+				return nil, ls.health.readError(seg, seg.BaseOffset(), err)
+			}
+			if t.Timestamp > largest {
+				best, largest = seg, t.Timestamp
+			}
+		}
+		if best == nil {
+			return nil, nil
+		}
+		return ls.findTimestamp(v, best, largest, best.BaseOffset())
+	})
 }
 
-// maxTimestamp is MaxTimestamp in one view; nil when there is none.
-func (ls *Local) maxTimestamp(v *view) (*TimestampOffset, error) {
-	var best *segment.Segment
-	largest := batch.NoTimestamp
-	for _, seg := range v.segments {
-		t, err := seg.LargestTimestamp()
-		if err != nil {
-			return nil, ls.health.readError(seg, seg.BaseOffset(), err)
-		}
-		if t.Timestamp > largest {
-			best, largest = seg, t.Timestamp
-		}
+// lookUp runs a search, which returns nil if it finds nothing, on the latest view.
+func (ls *Local) lookUp(search func(*view) (*TimestampOffset, error)) (TimestampOffset, bool, error) {
+	found, err := onView(&ls.view, search)
+	if found == nil {
+		return TimestampOffset{}, false, err
 	}
-	if best == nil {
-		return nil, nil
-	}
-	return ls.findTimestamp(v, best, largest, best.BaseOffset())
+	return *found, true, err
 }
 
 // findTimestamp looks in one segment, from an offset on, as Kafka does; nil when
@@ -119,41 +113,39 @@ const (
 // first, at which segments last changed before ts (ms) start; -1 starts at the
 // log end and -2 at the log start.
 func (ls *Local) OffsetsBefore(ts int64, limit int) ([]int64, error) {
-	return onView(&ls.view, func(v *view) ([]int64, error) { return ls.offsetsBefore(v, ts, limit) })
-}
-
-func (ls *Local) offsetsBefore(v *view, ts int64, limit int) ([]int64, error) {
-	offsets := make([]int64, 0, len(v.segments)+1)
-	start := -1
-	for i, seg := range v.segments {
-		offsets = append(offsets, max(seg.BaseOffset(), v.logStart))
-		if ts >= 0 {
-			changed, err := seg.LastModifiedMs()
-			if err != nil {
-				return nil, ls.health.readError(seg, seg.BaseOffset(), err)
-			}
-			if changed <= ts {
-				start = i
+	return onView(&ls.view, func(v *view) ([]int64, error) {
+		offsets := make([]int64, 0, len(v.segments)+1)
+		start := -1
+		for i, seg := range v.segments {
+			offsets = append(offsets, max(seg.BaseOffset(), v.logStart))
+			if ts >= 0 {
+				changed, err := seg.LastModifiedMs()
+				if err != nil {
+					return nil, ls.health.readError(seg, seg.BaseOffset(), err)
+				}
+				if changed <= ts {
+					start = i
+				}
 			}
 		}
-	}
-	if v.activeEnd > 0 {
-		offsets = append(offsets, v.logEnd)
-		if ls.clock.Now().UnixMilli() <= ts {
+		if v.activeEnd > 0 {
+			offsets = append(offsets, v.logEnd)
+			if ls.clock.Now().UnixMilli() <= ts {
+				start = len(offsets) - 1
+			}
+		}
+		switch ts {
+		case latestTime:
 			start = len(offsets) - 1
+		case earliestTime:
+			start = 0
 		}
-	}
-	switch ts {
-	case latestTime:
-		start = len(offsets) - 1
-	case earliestTime:
-		start = 0
-	}
-	var out []int64
-	for i := start; i >= 0 && len(out) < limit; i-- {
-		out = append(out, offsets[i])
-	}
-	return out, nil
+		var out []int64
+		for i := start; i >= 0 && len(out) < limit; i-- {
+			out = append(out, offsets[i])
+		}
+		return out, nil
+	})
 }
 
 // LastTimestamp returns the largest timestamp of the last batch, or -1 if it has none or the log is empty.

@@ -73,7 +73,7 @@ func (l *Log) syncTruncation() error {
 	return l.syncTruncationHeld()
 }
 
-// syncTruncationHeld makes the last truncation durable; flushMu is held. Any error but a shortage makes the log unusable.
+// syncTruncationHeld makes the last truncation durable. Any error but a shortage makes the log unusable.
 func (l *Log) syncTruncationHeld() error {
 	v := l.view.Load()
 	if v.gone != nil || !l.truncationUnsynced.Load() {
@@ -102,8 +102,7 @@ func (l *Log) syncTruncationHeld() error {
 	return l.failLocked("truncate", err)
 }
 
-// lowerCheckpoints stores the log start and the recovery point. After a crash the old entries would hide new records, or pass
-// them as flushed.
+// lowerCheckpoints stores the log start and the recovery point.
 func (l *Log) lowerCheckpoints() error {
 	if l.start.save != nil {
 		if err := l.start.save(l.StoredLogStart()); err != nil {
@@ -170,22 +169,21 @@ func (l *Log) endAtLocked(end int64, keep int, size int64) error {
 		producersAt = end
 	}
 	removed := slices.Clone(v.segments[keep:])
-	slices.Reverse(removed) // the newest first: a kill must leave a shorter log, not one with a gap or a later start
+	slices.Reverse(removed)
 	if keep > 0 {
 		v.segments = slices.Clone(v.segments[:keep])
 	}
 	if err := l.deleter.scheduleDeletionLocked(removed, noSnapshot); err != nil {
 		return err
 	}
-	if keep > 0 && len(removed) > 0 { // a power cut must not bring them back after a shortened segment
+	if keep > 0 && len(removed) > 0 {
 		if err := syncError(l.fs.SyncDir(l.Dir())); err != nil {
 			return err
 		}
 	}
 	v.logStart, v.hw, v.logEnd = min(v.logStart, end), min(v.hw, end), end
-	l.flusher.recovery.Store(min(l.flusher.recovery.Load(), end))
-	l.flusher.syncedEnd.Store(min(l.flusher.syncedEnd.Load(), end))
-	l.draft.truncations++
+	v.truncations++
+	l.flusher.truncateHeld(end)
 	if keep == 0 {
 		l.start.checkpoint.Store(min(l.StoredLogStart(), v.logStart))
 		l.start.durable.Store(nil)

@@ -68,8 +68,10 @@ func TestScrubKeepsItsRateAndItsPlace(t *testing.T) {
 		now.Advance(time.Second)
 	}
 	for _, r := range host.replicas {
-		if open := r.Log().Local().OpenFiles(); open > 0 {
-			t.Errorf("%d files are left open", open)
+		for _, seg := range r.Log().Local().Segments() {
+			if open := seg.OpenFiles(); open > 0 {
+				t.Errorf("%d files are left open", open)
+			}
 		}
 	}
 	if got := m.Counts().ScrubbedBytes; got != 20*size {

@@ -33,7 +33,7 @@ type Finding struct {
 	Kind        Kind
 	Offset, End int64 // the range that differs; End is exclusive
 	Detail      string
-	// Inferred means that only the leader epoch file or the remote segments show a missing head, as after a removal on purpose.
+	// Inferred means that only the leader epoch file or the remote segments show a missing prefix, as after a removal on purpose.
 	Inferred bool
 }
 

@@ -10,14 +10,14 @@ import (
 //	finding        evidence                                        explained by
 //	ShortTail      the extent, a clean shutdown's checkpoints
 //	Diverged       the committed epochs
-//	MissingPrefix    the inventory, leftover indexes                 the log start, an interrupted deletion
+//	MissingPrefix  the inventory, leftover indexes                 the log start, an interrupted deletion
 //	               a clean shutdown, the listing, the extent       also an epoch file that was shortened
 //	Gap            the inventory, leftover indexes                 the log start, an interrupted compaction
 //	               the listing, the extent, Contiguous             also the cleaner's checkpoint
 //	Surplus        segments that a clean shutdown did not leave
 func Compare(expected Expected, found Found) Findings {
 	var all Findings
-	for _, rule := range []func(*Expected, *Found) Findings{shortTail, diverged, missingHead, gaps, surplus} {
+	for _, rule := range []func(*Expected, *Found) Findings{shortTail, diverged, missingPrefix, gaps, surplus} {
 		all = append(all, rule(&expected, &found)...)
 	}
 	return all
@@ -85,7 +85,7 @@ func agreedBelow(committed, found []Epoch, high int64) int64 {
 	return 0
 }
 
-func missingHead(e *Expected, f *Found) Findings {
+func missingPrefix(e *Expected, f *Found) Findings {
 	if f.first() <= e.LogStart {
 		return nil
 	}
@@ -102,7 +102,7 @@ func missingHead(e *Expected, f *Found) Findings {
 	return missing(MissingPrefix, bases, f.first())
 }
 
-// SettlePrefix judges the missing head of a tiered log whose first segment starts at localStart. If some of the offsets below
+// SettlePrefix judges the missing prefix of a tiered log whose first segment starts at localStart. If some of the offsets below
 // that are remote, remoteEnd is the offset after the last of them. Remote offsets are no loss, and neither are those before
 // them, which have expired. Offsets between the two tiers are.
 func SettlePrefix(all Findings, remoteEnd int64, some bool, localStart int64) Findings {

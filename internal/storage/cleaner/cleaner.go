@@ -229,12 +229,8 @@ func (c *Cleaner) precedes(a, b job) bool {
 	return cmp.Or(
 		cmp.Compare(c.mu.setbacks[a.log], c.mu.setbacks[b.log]),
 		cmp.Compare(b.backlog.dirtyRatio(), a.backlog.dirtyRatio()),
-		comparePartitions(a.p, b.p),
+		a.p.Compare(b.p),
 	) < 0
-}
-
-func comparePartitions(a, b checkpoint.TopicPartition) int {
-	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 
 func (c *Cleaner) recordOutcome(log *storage.Log, err error) {
@@ -366,7 +362,7 @@ func (c *Cleaner) failed(j job, err error) {
 func (c *Cleaner) Uncleanable() []Uncleanable {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return slices.SortedFunc(maps.Values(c.mu.bad), func(a, b Uncleanable) int { return comparePartitions(a.Partition, b.Partition) })
+	return slices.SortedFunc(maps.Values(c.mu.bad), func(a, b Uncleanable) int { return a.Partition.Compare(b.Partition) })
 }
 
 // readmit ends a log's time as uncleanable if another run may succeed.
