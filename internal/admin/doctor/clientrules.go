@@ -8,8 +8,8 @@ import (
 
 var clientRules = []noticeRule{
 	{
-		kind: notice.TransactionInterrupted, title: "a transaction of %s was aborted after a power cut or an unclean election",
-		effect: "it may have lost records, so its producer is fenced",
+		kind: notice.TransactionInterrupted, title: "the producer of %s was fenced after a power cut or an unclean election",
+		effect: "its transaction may have lost records, so it cannot commit",
 		fix:    "restart the application if it has not continued by itself",
 	},
 	{
