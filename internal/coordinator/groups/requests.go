@@ -3,6 +3,7 @@ package groups
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,6 +15,7 @@ import (
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
 	"weir/internal/coordinator/group/streams"
+	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
 )
 
@@ -90,38 +92,15 @@ func (g *Groups) Fetch(ctx context.Context, q *kmsg.OffsetFetchRequestGroup, sta
 		epoch, epochErr := g.rt.Epoch(id)
 		if err = cmp.Or(err, epochErr); err != nil {
 			g.rt.ReadOnly(id, func(_ *member, v groupView, appended *group.State) {
-				// A consumer names its partitions, and must not resume before a commit that may have been acknowledged.
-				if v.State.SameOffsets(appended, q) {
-					s, epoch, err = v.State, v.Epoch, nil
-				}
-			})
+				// No consumer may resume in a lost tail, and some list all offsets to do so. But tools must work while a partition has no leader.
+	logEnd := func(id image.PartitionID, losses image.Losses) (int64, bool) {
+		end, known := g.reconciler.End(id, losses)
+		if !known && q.Topics == nil && img.Partition(id).Leader == image.NoLeader {
+			return math.MaxInt64, true
 		}
-		if err != nil {
-			return kmsg.OffsetFetchResponseGroup{}, coordinator.KindOf(err)
-		}
-		return g.fetchFrom(s, id, epoch, q, false)
+		return end, known
 	}
-	return inLoop(ctx, g, id, func(m *member, v groupView, to func(kmsg.OffsetFetchResponseGroup, error)) (groupResult, error) {
-		r, refused := g.fetchFrom(v.State, id, v.Epoch, q, true)
-		if refused != nil {
-			return groupResult{}, refused
-		}
-		return groupResult{Done: g.await(m, v, func(err error) { to(r, err) })}, nil
-	})
-}
-
-// fetchFrom reads offsets from the state of a partition that this broker leads in epoch.
-func (g *Groups) fetchFrom(s *group.State, id, epoch int32, q *kmsg.OffsetFetchRequestGroup, stable bool) (kmsg.OffsetFetchResponseGroup, *kerr.Error) {
-	img, behind := g.imageSince(id, epoch)
-	if behind { // it cannot tell the offsets of a deleted topic from those of a new one yet
-		return kmsg.OffsetFetchResponseGroup{}, kerr.CoordinatorLoadInProgress
-	}
-	if err := s.MayFetch(q); err != nil {
-		return kmsg.OffsetFetchResponseGroup{}, err
-	}
-	res := s.Fetch(q, stable, img)
-	// A consumer names its partitions, and must not resume in a lost tail. A tool that lists all offsets need not wait.
-	if img != nil && img.HasLosses() && !s.ReconcileFetched(&res, img, g.reconciler.End) && q.Topics != nil {
+	if img != nil && img.HasLosses() && !s.ReconcileFetched(&res, img, logEnd) {
 		return kmsg.OffsetFetchResponseGroup{}, kerr.CoordinatorLoadInProgress
 	}
 	return res, nil
