@@ -92,7 +92,37 @@ func (g *Groups) Fetch(ctx context.Context, q *kmsg.OffsetFetchRequestGroup, sta
 		epoch, epochErr := g.rt.Epoch(id)
 		if err = cmp.Or(err, epochErr); err != nil {
 			g.rt.ReadOnly(id, func(_ *member, v groupView, appended *group.State) {
-				// No consumer may resume in a lost tail, and some list all offsets to do so. But tools must work while a partition has no leader.
+				// A consumer names its partitions, and must not resume before a commit that may have been acknowledged.
+				if v.State.SameOffsets(appended, q) {
+					s, epoch, err = v.State, v.Epoch, nil
+				}
+			})
+		}
+		if err != nil {
+			return kmsg.OffsetFetchResponseGroup{}, coordinator.KindOf(err)
+		}
+		return g.fetchFrom(s, id, epoch, q, false)
+	}
+	return inLoop(ctx, g, id, func(m *member, v groupView, to func(kmsg.OffsetFetchResponseGroup, error)) (groupResult, error) {
+		r, refused := g.fetchFrom(v.State, id, v.Epoch, q, true)
+		if refused != nil {
+			return groupResult{}, refused
+		}
+		return groupResult{Done: g.await(m, v, func(err error) { to(r, err) })}, nil
+	})
+}
+
+// fetchFrom reads offsets from the state of a partition that this broker leads in epoch.
+func (g *Groups) fetchFrom(s *group.State, id, epoch int32, q *kmsg.OffsetFetchRequestGroup, stable bool) (kmsg.OffsetFetchResponseGroup, *kerr.Error) {
+	img, behind := g.imageSince(id, epoch)
+	if behind { // it cannot tell the offsets of a deleted topic from those of a new one yet
+		return kmsg.OffsetFetchResponseGroup{}, kerr.CoordinatorLoadInProgress
+	}
+	if err := s.MayFetch(q); err != nil {
+		return kmsg.OffsetFetchResponseGroup{}, err
+	}
+	res := s.Fetch(q, stable, img)
+	// No consumer may resume in a lost tail, and some list all offsets to do so. But tools must work while a partition has no leader.
 	logEnd := func(id image.PartitionID, losses image.Losses) (int64, bool) {
 		end, known := g.reconciler.End(id, losses)
 		if !known && q.Topics == nil && img.Partition(id).Leader == image.NoLeader {
