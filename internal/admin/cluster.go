@@ -174,15 +174,6 @@ func (c *Cluster) Partition(topic string, id int32) *Partition {
 	return nil
 }
 
-// EachPartition calls f with every partition and its topic.
-func (c *Cluster) EachPartition(f func(Topic, Partition)) {
-	for _, t := range c.Topics {
-		for _, p := range t.Partitions {
-			f(t, p)
-		}
-	}
-}
-
 // Clock is a broker's wall clock. It is zero for a broker that does not report it.
 type Clock struct {
 	clockguard.Verdict

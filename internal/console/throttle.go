@@ -5,6 +5,8 @@ import (
 	"maps"
 	"sync"
 	"time"
+
+	"weir/internal/base/backoff"
 )
 
 // A failed sign-in holds one of maxSignIns slots for failureDelay. That bounds the rate of guesses over all names,
@@ -27,6 +29,7 @@ func newAttemptKey(address, user string) attemptKey {
 
 type attempts struct {
 	count int
+	delay backoff.Delay[time.Duration]
 	last  time.Time
 }
 
@@ -45,13 +48,13 @@ func (t *throttle) begin(key attemptKey, now time.Time) (wait time.Duration) {
 	defer t.mu.Unlock()
 	maps.DeleteFunc(t.byKey, func(_ attemptKey, a attempts) bool { return now.Sub(a.last) > attemptMemory })
 	a := t.byKey[key]
-	if a.count >= freeAttempts {
-		backoff := min(2*time.Second<<min(a.count-freeAttempts, 10), maxBackoff)
-		if wait := backoff - now.Sub(a.last); wait > 0 {
-			return wait
-		}
+	if wait := a.delay.Last() - now.Sub(a.last); a.count >= freeAttempts && wait > 0 {
+		return wait
 	}
-	t.byKey[key] = attempts{count: a.count + 1, last: now}
+	if a.count, a.last = a.count+1, now; a.count >= freeAttempts {
+		a.delay.Next(2*time.Second, maxBackoff)
+	}
+	t.byKey[key] = a
 	return 0
 }
 

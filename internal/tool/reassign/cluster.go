@@ -65,11 +65,6 @@ type move struct {
 	replicas, adding, removing []int32
 }
 
-// target is where the partition will stand.
-func (m move) target() []int32 {
-	return slices.DeleteFunc(slices.Clone(m.replicas), func(id int32) bool { return slices.Contains(m.removing, id) })
-}
-
 func (t *tool) moves(ctx context.Context) ([]move, error) {
 	topics, err := t.Reassignments(ctx, nil)
 	if err != nil {
