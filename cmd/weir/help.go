@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/cli"
-
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"weir/internal/cli"
 )
 
 // commandGroup is a group of commands in `weir --help`.
@@ -86,7 +86,7 @@ func hintAtFlag(cmd *cobra.Command, err error) error {
 		return unknownCommand(cmd, words[0]) // the flag may be right for the command that was meant
 	}
 	if bad, ok := errors.AsType[*strconv.NumError](err); ok {
-		flag, _, _ := strings.Cut(err.Error(), ": strconv.")
+		flag := strings.TrimSuffix(err.Error(), ": "+bad.Error())
 		if errors.Is(bad, strconv.ErrRange) {
 			return fmt.Errorf("%s: it is out of range", flag)
 		}
@@ -94,7 +94,7 @@ func hintAtFlag(cmd *cobra.Command, err error) error {
 			"ParseBool": "true or false", "ParseFloat": "a number", "ParseUint": "a whole number, 0 or more",
 		}[bad.Func], "a whole number"))
 	}
-	name, ok := strings.CutPrefix(err.Error(), "unknown flag: --")
+	name, ok := unknownLongFlag(err)
 	if !ok {
 		return err
 	}
@@ -111,4 +111,11 @@ func hintAtFlag(cmd *cobra.Command, err error) error {
 		hint = "the " + name + " needs no flag: " + cmd.UseLine()
 	}
 	return fmt.Errorf("%w\nhint: %s", err, hint)
+}
+
+func unknownLongFlag(err error) (string, bool) {
+	if missing, ok := errors.AsType[*pflag.NotExistError](err); ok && missing.GetSpecifiedShortnames() == "" {
+		return missing.GetSpecifiedName(), true
+	}
+	return "", false
 }

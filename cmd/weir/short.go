@@ -48,7 +48,7 @@ func toShortCommand(args []string) []string {
 // pointToTool explains a flag of Apache Kafka's tool that was given to the short command with a similar name.
 func pointToTool(parent *cobra.Command, tool string) {
 	parent.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		flag, unknown := strings.CutPrefix(err.Error(), "unknown flag: --")
+		flag, unknown := unknownLongFlag(err)
 		if cmd != parent || !unknown || cmd.Flags().NArg() > 0 {
 			return hintAtFlag(cmd, err)
 		}
@@ -130,7 +130,6 @@ func newAdminCommand(cmd *cobra.Command, s *session, run action) *cobra.Command 
 	addOutputFlag(cmd, (*string)(&s.Output), "json, yaml or table", "json", "yaml", "table")
 	cmd.Run = func(cmd *cobra.Command, args []string) {
 		runOnCluster(cmd, func(ctx context.Context, e *cli.Env, o client.Options) (err error) {
-			o.AvoidSilent = true
 			if s.Client, err = client.Connect(o); err != nil {
 				return err
 			}

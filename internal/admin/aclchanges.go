@@ -31,7 +31,7 @@ func CreateACLs(ctx context.Context, c *client.Client, entries []acl.Entry) (ref
 			Principal: e.Principal, Host: e.Host, Operation: e.Operation, PermissionType: e.Permission,
 		})
 	}
-	resp, err := client.Ask[*kmsg.CreateACLsResponse](ctx, c, "createAcls", req)
+	resp, err := client.Send[*kmsg.CreateACLsResponse](ctx, c, "createAcls", req)
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +61,7 @@ func DeleteACLs(ctx context.Context, c *client.Client, filters ...acl.Filter) er
 			Principal: f.Principal, Host: f.Host, Operation: f.Operation, PermissionType: f.Permission,
 		})
 	}
-	resp, err := client.Ask[*kmsg.DeleteACLsResponse](ctx, c, "deleteAcls", req)
+	resp, err := client.Send[*kmsg.DeleteACLsResponse](ctx, c, "deleteAcls", req)
 	if err != nil {
 		return err
 	}

@@ -61,11 +61,11 @@ func DescribeACLs(ctx context.Context, c *client.Client, kind kmsg.ACLResourceTy
 		req.ResourceName = &name
 	}
 	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
-	resp, err := client.Ask[*kmsg.DescribeACLsResponse](ctx, c, "describeAcls", req)
+	resp, err := client.Send[*kmsg.DescribeACLsResponse](ctx, c, "describeAcls", req)
 	if err != nil {
 		return nil, err
 	}
-	return resp.Resources, client.Refused(resp.ErrorCode, resp.ErrorMessage)
+	return resp.Resources, nil
 }
 
 // AllACLs returns every ACL of the cluster.

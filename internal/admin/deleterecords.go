@@ -38,11 +38,11 @@ func DeleteRecords(ctx context.Context, c *client.Client, before map[client.Part
 	add := func(topic string, partition int32, start int64, err error) {
 		out = append(out, Deletion{client.Partition{Topic: topic, Partition: partition}, start, err})
 	}
-	for _, shard := range c.RequestSharded(ctx, req) {
+	for _, shard := range c.SendSharded(ctx, "deleteRecords", req) {
 		if shard.Err != nil {
 			for _, t := range shard.Req.(*kmsg.DeleteRecordsRequest).Topics {
 				for _, p := range t.Partitions {
-					add(t.Topic, p.Partition, 0, c.Explain("deleteRecords", shard.Err))
+					add(t.Topic, p.Partition, 0, shard.Err)
 				}
 			}
 			continue

@@ -16,7 +16,7 @@ type LogDirs = *kmsg.DescribeLogDirsResponse
 // A refusal returns the response as well as the error; the response is nil if none arrived.
 func ReadLogDirs(ctx context.Context, c *client.Client, broker int32, only map[string][]int32) (LogDirs, error) {
 	return ReadLogDirsWith(only, func(req kmsg.Request) (LogDirs, error) {
-		return client.AskNode[LogDirs](ctx, c, "describeLogDirs", broker, req)
+		return client.SendTo[LogDirs](ctx, c, "describeLogDirs", broker, req)
 	})
 }
 
@@ -31,7 +31,7 @@ func ReadLogDirsWith(only map[string][]int32, send func(kmsg.Request) (LogDirs, 
 	}
 	resp, err := send(req)
 	if err != nil {
-		return nil, err
+		return resp, err
 	}
 	return resp, client.Refused(resp.ErrorCode, nil)
 }

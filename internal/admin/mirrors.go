@@ -23,16 +23,10 @@ func MirrorReader(c *client.Client, wait time.Duration) *survey.Reader {
 // MirrorOptions returns the options of MirrorReader.
 func MirrorOptions(c *client.Client, wait time.Duration) survey.Options {
 	do := func(ctx context.Context, broker int32, req kmsg.Request) (kmsg.Response, error) {
-		call := kmsg.NameForKey(req.Key())
-		if broker != survey.AnyBroker {
-			return client.AskNode[kmsg.Response](ctx, c, call, broker, req)
+		if broker == survey.AnyBroker {
+			broker = client.AnyNode
 		}
-		return client.AskFirst[kmsg.Response](ctx, c, call, func() kmsg.Request {
-			if describe, ok := req.(*kmsg.DescribeConfigsRequest); ok { // each attempt sets the version in its own copy
-				return new(*describe)
-			}
-			return new(*req.(*kmsg.MetadataRequest))
-		})
+		return client.SendTo[kmsg.Response](ctx, c, kmsg.NameForKey(req.Key()), broker, req)
 	}
 	timeout := c.Props.Duration("request.timeout.ms", 10*time.Second)
 	return survey.Options{Do: do, Clock: clock.System{}, Timeout: timeout, Wait: wait}
@@ -59,7 +53,7 @@ func ReadMirrors(ctx context.Context, c *client.Client, topics ...string) (map[s
 			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: []string{mirror.StateKey},
 		})
 	}
-	resp, err := client.Ask[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", req)
+	resp, err := client.Send[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", req)
 	if err != nil {
 		return nil, err
 	}

@@ -83,7 +83,7 @@ func ListOffsets(ctx context.Context, c *client.Client, byBroker map[int32][]cli
 		result := make(map[int32]Offset, len(partitions))
 		results[broker] = result
 		wg.Go(func() {
-			resp, err := client.AskNode[*kmsg.ListOffsetsResponse](ctx, c, "listOffsets", broker, offsetsRequest(partitions, as, q))
+			resp, err := client.SendTo[*kmsg.ListOffsetsResponse](ctx, c, "listOffsets", broker, offsetsRequest(partitions, as, q))
 			missing := Offset{-1, errNoResult}
 			if err != nil {
 				resp, missing.Err = &kmsg.ListOffsetsResponse{}, BrokerError{broker, err}

@@ -1,7 +1,9 @@
 package admin
 
 import (
+	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -57,4 +59,62 @@ func MovesFile(moves []balance.Move) string {
 		assignments[i] = Assignment{client.Partition(m.ID), m.To, slices.Repeat([]string{AnyDir}, len(m.To))}
 	}
 	return ReassignmentFile(assignments)
+}
+
+// PartitionResult is the outcome of a change for one partition.
+type PartitionResult struct {
+	Partition client.Partition
+	Err       error
+}
+
+// Reassign starts moves. Nil replicas cancel a move; original has the replicas that this restores, if the caller knows them.
+func Reassign(ctx context.Context, c *client.Client, replicas map[client.Partition][]int32, original map[client.Partition][]int32) (results []PartitionResult, _ error) {
+	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	req.TimeoutMillis = c.TimeoutMs()
+	for _, p := range slices.SortedFunc(maps.Keys(replicas), client.Partition.Compare) {
+		one := []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: p.Partition, Replicas: replicas[p]}}
+		req.Topics = append(req.Topics, kmsg.AlterPartitionAssignmentsRequestTopic{Topic: p.Topic, Partitions: one})
+	}
+	resp, delivery, err := client.Exchange[*kmsg.AlterPartitionAssignmentsResponse](ctx, c, "alterPartitionReassignments", client.Routed, req)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			at := client.Partition{Topic: t.Topic, Partition: p.Partition}
+			cancelled := delivery.Repeated && p.ErrorCode != 0 && wasCancelled(ctx, c, at, original[at])
+			results = append(results, PartitionResult{at, delivery.Refused(p.ErrorCode, p.ErrorMessage, cancelled)})
+		}
+	}
+	return results, client.Refused(resp.ErrorCode, resp.ErrorMessage)
+}
+
+// wasCancelled tells a move that has been reverted from one that has completed.
+func wasCancelled(ctx context.Context, c *client.Client, at client.Partition, original []int32) bool {
+	t, err := DescribeTopic(ctx, c, at.Topic)
+	return err == nil && slices.ContainsFunc(t.Partitions, func(p Partition) bool { return p.ID == at.Partition && slices.Equal(p.Replicas, original) })
+}
+
+// ElectLeaders holds preferred or unclean elections, for all partitions with nil.
+func ElectLeaders(ctx context.Context, c *client.Client, unclean bool, partitions []client.Partition) (results []PartitionResult, _ error) {
+	req := &kmsg.ElectLeadersRequest{TimeoutMillis: c.TimeoutMs()}
+	if partitions != nil {
+		req.Topics = []kmsg.ElectLeadersRequestTopic{}
+	}
+	if unclean {
+		req.ElectionType = 1
+	}
+	for _, p := range partitions {
+		req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: p.Topic, Partitions: []int32{p.Partition}})
+	}
+	resp, err := client.Send[*kmsg.ElectLeadersResponse](ctx, c, "electLeaders", req)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			results = append(results, PartitionResult{client.Partition{Topic: t.Topic, Partition: p.Partition}, client.Refused(p.ErrorCode, p.ErrorMessage)})
+		}
+	}
+	return results, nil
 }

@@ -37,7 +37,7 @@ func ReadRemoteUsage(ctx context.Context, c *client.Client, partitions []Partiti
 	var wg sync.WaitGroup
 	for broker, req := range requests {
 		wg.Go(func() {
-			resp, err := client.AskNode[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", broker, req)
+			resp, err := client.SendTo[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", broker, req)
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil {

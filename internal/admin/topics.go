@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
-	"weir/internal/protocol/uuid"
 	"weir/internal/tier"
 )
 
@@ -22,7 +21,7 @@ var ErrRecreated = errors.New("the topic was deleted and created again in the me
 
 // DescribeTopic returns a topic without its settings. It never creates one.
 func DescribeTopic(ctx context.Context, c *client.Client, name string) (Topic, error) {
-	resp, err := c.QuickMetadata(ctx, name)
+	resp, err := c.Metadata(ctx, "listTopics", name)
 	if err != nil {
 		return Topic{}, err
 	}
@@ -51,50 +50,6 @@ func ReloadTopic(ctx context.Context, c *client.Client, old Topic) (Topic, error
 		return Topic{}, ErrRecreated
 	}
 	return t, err
-}
-
-// CreateTopic creates a topic, or only checks that it could.
-func CreateTopic(ctx context.Context, c *client.Client, topic kmsg.CreateTopicsRequestTopic, validateOnly bool) (kmsg.CreateTopicsResponseTopic, error) {
-	req := &kmsg.CreateTopicsRequest{TimeoutMillis: c.TimeoutMs(), ValidateOnly: validateOnly}
-	req.Topics = append(req.Topics, topic)
-	resp, err := client.Ask[*kmsg.CreateTopicsResponse](ctx, c, "createTopics", req)
-	if err != nil {
-		return kmsg.CreateTopicsResponseTopic{}, err
-	}
-	result, err := client.Single(resp.Topics)
-	if err != nil {
-		return result, err
-	}
-	return result, client.Refused(result.ErrorCode, result.ErrorMessage)
-}
-
-// AddPartitions raises a topic's number of partitions to total, or only checks that it could.
-func AddPartitions(ctx context.Context, c *client.Client, topic string, total int32, validateOnly bool) error {
-	req := &kmsg.CreatePartitionsRequest{TimeoutMillis: c.TimeoutMs(), ValidateOnly: validateOnly}
-	req.Topics = append(req.Topics, kmsg.CreatePartitionsRequestTopic{Topic: topic, Count: total})
-	resp, err := client.Ask[*kmsg.CreatePartitionsResponse](ctx, c, "createPartitions", req)
-	if err != nil {
-		return err
-	}
-	result, err := client.Single(resp.Topics)
-	if err != nil {
-		return err
-	}
-	return client.Refused(result.ErrorCode, result.ErrorMessage)
-}
-
-// DeleteTopic deletes by id, so that it cannot hit a later topic of the same name.
-func DeleteTopic(ctx context.Context, c *client.Client, id uuid.UUID) error {
-	req := &kmsg.DeleteTopicsRequest{TimeoutMillis: c.TimeoutMs(), Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}}
-	resp, err := client.Ask[*kmsg.DeleteTopicsResponse](ctx, c, "deleteTopics", req)
-	if err != nil {
-		return err
-	}
-	result, err := client.Single(resp.Topics)
-	if err != nil {
-		return err
-	}
-	return client.Refused(result.ErrorCode, result.ErrorMessage)
 }
 
 // NewTopic returns the topic that a Metadata response describes, without its settings.

@@ -37,11 +37,8 @@ func SCRAMUsers(ctx context.Context, c *client.Client, names ...string) ([]SCRAM
 	for _, name := range names {
 		req.Users = append(req.Users, kmsg.DescribeUserSCRAMCredentialsRequestUser{Name: name})
 	}
-	resp, err := client.Ask[*kmsg.DescribeUserSCRAMCredentialsResponse](ctx, c, "describeUserScramCredentials", req)
+	resp, err := client.Send[*kmsg.DescribeUserSCRAMCredentialsResponse](ctx, c, "describeUserScramCredentials", req)
 	if err != nil {
-		return nil, err
-	}
-	if err := client.Refused(resp.ErrorCode, resp.ErrorMessage); err != nil {
 		return nil, err
 	}
 	var users []SCRAMUser
@@ -100,16 +97,25 @@ func AlterSCRAM(ctx context.Context, c *client.Client, user string, set []SCRAMP
 	for _, mechanism := range remove {
 		req.Deletions = append(req.Deletions, kmsg.AlterUserSCRAMCredentialsRequestDeletion{Name: user, Mechanism: number(mechanism)})
 	}
-	resp, err := client.Ask[*kmsg.AlterUserSCRAMCredentialsResponse](ctx, c, "alterUserScramCredentials", req)
+	existed := len(remove) > 0 && hasCredentials(ctx, c, user, remove)
+	resp, delivery, err := client.Exchange[*kmsg.AlterUserSCRAMCredentialsResponse](ctx, c, "alterUserScramCredentials", client.Routed, req)
 	if err != nil {
 		return err
 	}
 	for _, r := range resp.Results {
-		if err := client.Refused(r.ErrorCode, r.ErrorMessage); err != nil {
+		if err := delivery.Refused(r.ErrorCode, r.ErrorMessage, existed); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// hasCredentials reports whether a user is seen to have a password for each of the mechanisms.
+func hasCredentials(ctx context.Context, c *client.Client, user string, mechanisms []string) bool {
+	users, err := SCRAMUsers(ctx, c, user)
+	return err == nil && len(users) == 1 && !slices.ContainsFunc(mechanisms, func(m string) bool {
+		return !slices.ContainsFunc(users[0].Credentials, func(has SCRAMCredential) bool { return has.Mechanism == m })
+	})
 }
 
 // The quotas of users and client ids, and those of IP addresses.
@@ -121,7 +127,7 @@ var (
 // AlterQuotas sets or removes quotas of one entity.
 func AlterQuotas(ctx context.Context, c *client.Client, entry kmsg.AlterClientQuotasRequestEntry, validateOnly bool) error {
 	req := &kmsg.AlterClientQuotasRequest{Entries: []kmsg.AlterClientQuotasRequestEntry{entry}, ValidateOnly: validateOnly}
-	resp, err := client.Ask[*kmsg.AlterClientQuotasResponse](ctx, c, "alterClientQuotas", req)
+	resp, err := client.Send[*kmsg.AlterClientQuotasResponse](ctx, c, "alterClientQuotas", req)
 	if err != nil {
 		return err
 	}
@@ -134,9 +140,9 @@ func AlterQuotas(ctx context.Context, c *client.Client, entry kmsg.AlterClientQu
 
 // Quotas returns the quotas that a request matches. One without components matches all.
 func Quotas(ctx context.Context, c *client.Client, req *kmsg.DescribeClientQuotasRequest) ([]kmsg.DescribeClientQuotasResponseEntry, error) {
-	resp, err := client.Ask[*kmsg.DescribeClientQuotasResponse](ctx, c, "describeClientQuotas", req)
+	resp, err := client.Send[*kmsg.DescribeClientQuotasResponse](ctx, c, "describeClientQuotas", req)
 	if err != nil {
 		return nil, err
 	}
-	return resp.Entries, client.Refused(resp.ErrorCode, resp.ErrorMessage)
+	return resp.Entries, nil
 }

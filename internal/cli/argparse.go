@@ -72,7 +72,7 @@ func (f Flag) parses(v string) string {
 	if err == nil {
 		return ""
 	}
-	return fmt.Sprintf("argument %s: could not convert '%s' to %s (For input string: \"%s\")", f.name(), v, kind, v)
+	return fmt.Sprintf("argument %s: could not convert '%s' to %s", f.name(), v, kind)
 }
 
 // Parsed is a command line: the sub-command, and all values of each flag by its long name (a switch has one empty value).
@@ -196,7 +196,7 @@ func (a *Argparse) read(e *Env, p *Parsed, args []string) error {
 			return Exit(0)
 		}
 		var err error
-		if args, err = a.flag(p, flags, sub, args); err != nil {
+		if args, err = a.flag(e, p, flags, sub, args); err != nil {
 			return err
 		}
 	}
@@ -207,7 +207,7 @@ func (a *Argparse) read(e *Env, p *Parsed, args []string) error {
 }
 
 // flag takes one flag with its values from the line, and returns the rest.
-func (a *Argparse) flag(p *Parsed, flags []Flag, sub *Sub, args []string) ([]string, error) {
+func (a *Argparse) flag(e *Env, p *Parsed, flags []Flag, sub *Sub, args []string) ([]string, error) {
 	arg := args[0]
 	f, value, attached, why := findFlag(flags, arg)
 	if why != "" {
@@ -242,7 +242,7 @@ func (a *Argparse) flag(p *Parsed, flags []Flag, sub *Sub, args []string) ([]str
 	}
 	for _, v := range values {
 		if why := f.parses(v); why != "" {
-			return nil, a.refuse(sub, why)
+			return nil, a.refuse(sub, why+e.Wording(` (For input string: "`+v+`")`, ""))
 		}
 	}
 	for _, other := range flags {

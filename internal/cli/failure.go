@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -9,9 +10,10 @@ import (
 
 // Failure ends a tool.
 type Failure struct {
-	Text string // for standard error; "" when all has been said
-	Hint string // one more line that helps, ours
-	Code int
+	Text  string // for standard error; "" when all has been said
+	Plain string // replaces Text in a Native tool, unless ""
+	Hint  string // one more line that helps, ours
+	Code  int
 	// Said is for standard output, where some of Apache Kafka's tools tell their failures as well. A Native tool omits it.
 	Said  string
 	Cause error // nil when the failure begins here
@@ -36,7 +38,7 @@ func (f *Failure) report(e *Env) int {
 		e.Println(escape.Lines(f.Said))
 	}
 	if f.Text != "" && !(said && e.merged) {
-		e.Errorf("%s", escape.Lines(f.Text))
+		e.Errorf("%s", escape.Lines(e.Wording(f.Text, cmp.Or(f.Plain, f.Text))))
 	}
 	if f.Hint != "" {
 		e.Hint("%s", escape.Lines(f.Hint))
@@ -66,15 +68,15 @@ func Misusef(format string, args ...any) error { return Misuse(fmt.Sprintf(forma
 
 // Wrap puts a prefix before an error's text and keeps its hint and its cause. Nil stays nil.
 func Wrap(prefix string, err error) error {
-	return wrap(err, &Failure{Text: prefix + fmt.Sprint(err), Code: 1})
+	return wrap(prefix, err, &Failure{Code: 1})
 }
 
 // WrapStdout is Wrap for tools that tell a failure twice: behind the prefix on standard output, and bare on standard error.
 func WrapStdout(prefix string, err error, code int) error {
-	return wrap(err, &Failure{Said: prefix + fmt.Sprint(err), Text: fmt.Sprint(err), Code: code})
+	return wrap("", err, &Failure{Said: prefix + fmt.Sprint(err), Code: code})
 }
 
-func wrap(err error, outer *Failure) error {
+func wrap(prefix string, err error, outer *Failure) error {
 	var inner *Failure
 	switch {
 	case err == nil, errors.As(err, new(Misuse)):
@@ -83,8 +85,10 @@ func wrap(err error, outer *Failure) error {
 		if inner.Text == "" { // all has been said
 			return err
 		}
-		outer.Hint = inner.Hint
+		if outer.Hint = inner.Hint; inner.Plain != "" && err == error(inner) {
+			outer.Plain = prefix + inner.Plain
+		}
 	}
-	outer.Cause = err
+	outer.Text, outer.Cause = prefix+err.Error(), err
 	return outer
 }

@@ -21,8 +21,12 @@ func TestResultDependsOnTheName(t *testing.T) {
 		"help":            {func(*Env) error { return Exit(0) }, "0||", "0||"},
 		"notice":          {func(e *Env) error { e.KafkaOnly().Println("old"); return nil }, "0|old\n|", "0||"},
 		"wording": {
-			func(*Env) error { return Wrap("Failed to create new KafkaAdminClient\n", Failf("no")) },
+			func(e *Env) error { return Wrap(e.Wording("Failed to create new KafkaAdminClient\n", ""), Failf("no")) },
 			"1||Failed to create new KafkaAdminClient\nno\n", "1||no\n",
+		},
+		"wrapped wording": {
+			func(*Env) error { return Wrap("in ", NotANumber("x", "")) },
+			"1||in For input string: \"x\"\n", "1||in \"x\" is not a valid number\n",
 		},
 		"unknown flag": {
 			func(e *Env) error { _, err := new(Jopt).Parse(e, []string{"--xyzzy=secret"}); return err },
@@ -43,12 +47,11 @@ func TestResultDependsOnTheName(t *testing.T) {
 
 func TestReword(t *testing.T) {
 	for java, want := range map[string]string{
-		"Error occurred: Timed out waiting for a node assignment. Call: listTopics": "No response from the cluster to listTopics",
-		"t-0: org.apache.kafka.common.errors.PolicyViolationException: no":          "t-0: no",
-		`For input string: "x"`:                              `"x" is not a valid number`,
-		"requirement failed: Invalid topic config":           "Invalid topic config",
-		"Group 'MyException: ERROR ' does not exist":         "Group 'MyException: ERROR ' does not exist",
-		"ERROR Unknown error when running consumer:\nreason": "reason",
+		"t-0: org.apache.kafka.common.errors.PolicyViolationException: no": "t-0: no",
+		`For input string: "x"`:                      `"x" is not a valid number`,
+		"requirement failed: Invalid topic config":   "Invalid topic config",
+		"Group 'MyException: ERROR ' does not exist": "Group 'MyException: ERROR ' does not exist",
+		"ERROR is the name of a topic":               "ERROR is the name of a topic",
 	} {
 		if got := (&Env{Name: "weir tool"}).Reword(java); got != want {
 			t.Errorf("%q became %q", java, got)

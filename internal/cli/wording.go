@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"regexp"
 	"sync"
 )
@@ -10,35 +11,21 @@ type rewording struct {
 	plain string
 }
 
-// rewordings apply in this order. They work on finished text because brokers send such phrases too.
+// rewordings are for the Java phrases that brokers send. A tool's own messages use Wording.
 // lint: a table that is built once and never changed
 var rewordings = sync.OnceValue(func() []rewording {
 	var all []rewording
 	for _, pair := range [][2]string{
-		{`(?m)^Failed to create new KafkaAdminClient\n`, ""},
-		{`(?m)^Error while executing config command with args '.*'\n`, ""},
-		{`^Error occurred: `, ""},
-		{`^ERROR Unknown error when running consumer:\n`, ""},
-		{`^ERROR Error (?:processing message|during processing), terminating consumer process:\n`, "Cannot read records: "},
-		{`^ERROR Error processing message, (\w+) this message:\n`, "Cannot print a record, $1 it: "},
-		{`^ERROR Error when sending message to topic (\S+) with (key: .*) with error:\n`, "A record for topic $1 ($2) failed: "},
-		{`^WARN Got error produce response, retrying\. Error: (\w+)\n`, "Retrying after $1: "},
-		{`^WARN: (No action will be performed as the --execute option is missing\.).*`, "$1"},
-		{`^ERROR:? `, ""},
-		{`Timed out waiting for a node assignment\. Call: (\w+)`, "No response from the cluster to $1"},
 		{`\b(?:org\.apache\.kafka|java)\.[\w.]+Exception: `, ""},
-		{`(?m)(^|: )NotEnoughReplicasException: `, "$1"},
 		{`(?m)(^|: )requirement failed: `, "$1"},
-		{`(?m) \(For input string: ".*"\)$`, ""},
 		{`(?m)(^|: )For input string: (".*")$`, "$1$2 is not a valid number"},
-		{`^No enum constant \S+\.GroupProtocol\.(.*)`, "The group protocol can be classic or consumer, not $1"},
 	} {
 		all = append(all, rewording{regexp.MustCompile(pair[0]), pair[1]})
 	}
 	return all
 })
 
-// Reword returns a message of Apache Kafka's without its Java class names and log prefixes if the tool is Native.
+// Reword removes the Java phrases from a broker's message if the tool is Native.
 // Errorf applies it to every line on standard error.
 func (e *Env) Reword(message string) string {
 	if !e.Native() {
@@ -48,4 +35,17 @@ func (e *Env) Reword(message string) string {
 		message = r.java.ReplaceAllString(message, r.plain)
 	}
 	return message
+}
+
+// Wording chooses between the text of Apache Kafka's tool and the plain one, which is also that of a nil Env.
+func (e *Env) Wording(kafka, plain string) string {
+	if e == nil || e.Native() {
+		return plain
+	}
+	return kafka
+}
+
+// NotANumber is the failure for text that should be an integer.
+func NotANumber(text, hint string) *Failure {
+	return &Failure{Text: fmt.Sprintf("For input string: %q", text), Plain: fmt.Sprintf("%q is not a valid number", text), Hint: hint, Code: 1}
 }

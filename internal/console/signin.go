@@ -200,7 +200,7 @@ func checkLogin(ctx context.Context, id *web.Identity) error {
 	defer c.Close()
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{}
-	_, err = client.AskSeed[*kmsg.MetadataResponse](ctx, c, "describeCluster", req)
+	_, err = client.SendTo[*kmsg.MetadataResponse](ctx, c, "describeCluster", client.AnyNode, req)
 	return err
 }
 

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -9,18 +10,22 @@ import (
 	"weir/internal/cli"
 )
 
-// changeAnnouncer names the cluster at a command's first request that changes it, so that no command can forget to.
-type changeAnnouncer struct {
+// changeTracker counts the changes that were sent. It names the cluster at the first, so that no command can forget to.
+type changeTracker struct {
+	sent     atomic.Int64
 	env      *cli.Env
 	consumer bool // its commits and its leaving are part of reading
 }
 
 // OnBrokerWrite implements kgo.HookBrokerWrite.
-func (a changeAnnouncer) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
-	if a.env != nil && !a.consumer && changesCluster(kmsg.Key(key)) {
+func (a *changeTracker) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if changesCluster(kmsg.Key(key)) && a.sent.Add(1) == 1 && a.env != nil && !a.consumer {
 		a.env.AnnounceCluster()
 	}
 }
+
+// ChangesSent counts the requests that may have changed the cluster, retries included.
+func (c *Client) ChangesSent() int64 { return c.changes.sent.Load() }
 
 func changesCluster(key kmsg.Key) bool {
 	switch key {

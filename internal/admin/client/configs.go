@@ -22,19 +22,9 @@ func (c *Client) Configs(ctx context.Context, synonyms bool, resources ...Resour
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.IncludeSynonyms = synonyms
 	for _, r := range resources {
-		one := kmsg.NewDescribeConfigsRequestResource()
-		one.ResourceType, one.ResourceName = r.Type, r.Name
-		req.Resources = append(req.Resources, one)
+		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: r.Type, ResourceName: r.Name})
 	}
-	var resp *kmsg.DescribeConfigsResponse
-	var err error
-	if id, ok := c.owner(resources[0]); ok {
-		resp, err = AskNode[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", id, req)
-	} else if c.controllers {
-		resp, err = AskSeed[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", req)
-	} else {
-		resp, err = Ask[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", req)
-	}
+	resp, err := SendTo[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", resources[0].ownerOr(AnyNode), req)
 	if err != nil {
 		return nil, err
 	}
@@ -49,13 +39,13 @@ func (c *Client) Configs(ctx context.Context, synonyms bool, resources ...Resour
 	return resp.Resources, nil
 }
 
-// owner is the broker that alone knows the settings of a resource.
-func (c *Client) owner(r Resource) (int32, bool) {
-	if r.Name == "" || r.Type != kmsg.ConfigResourceTypeBroker && r.Type != kmsg.ConfigResourceTypeBrokerLogger {
-		return 0, false
-	}
+// ownerOr returns the node that alone knows the settings of a resource, or else other.
+func (r Resource) ownerOr(other int32) int32 {
 	id, err := strconv.ParseInt(r.Name, 10, 32)
-	return int32(id), err == nil
+	if err != nil || r.Type != kmsg.ConfigResourceTypeBroker && r.Type != kmsg.ConfigResourceTypeBrokerLogger {
+		return other
+	}
+	return int32(id)
 }
 
 // Set and Unset are changes for Alter.
@@ -87,13 +77,11 @@ func (c *Client) alter(ctx context.Context, of Resource, validateOnly bool, chan
 	one.ResourceType, one.ResourceName, one.Configs = of.Type, of.Name, changes
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.ValidateOnly, req.Resources = validateOnly, append(req.Resources, one)
-	var resp *kmsg.IncrementalAlterConfigsResponse
-	var err error
-	if id, ok := c.owner(of); ok && !(c.controllers && of.Type == kmsg.ConfigResourceTypeBroker) {
-		resp, err = AskNode[*kmsg.IncrementalAlterConfigsResponse](ctx, c, "incrementalAlterConfigs", id, req)
-	} else {
-		resp, err = Ask[*kmsg.IncrementalAlterConfigsResponse](ctx, c, "incrementalAlterConfigs", req)
+	node := of.ownerOr(Routed)
+	if c.controllers && of.Type == kmsg.ConfigResourceTypeBroker {
+		node = Routed
 	}
+	resp, err := SendTo[*kmsg.IncrementalAlterConfigsResponse](ctx, c, "incrementalAlterConfigs", node, req)
 	if err != nil {
 		return err
 	}

@@ -20,17 +20,18 @@ import (
 
 const dialTimeout = 10 * time.Second
 
-// dialer opens a client's connections. The client library picks a random bootstrap server and would wait for a frozen one until
-// its request fails. So all are probed first, and while one has responded, a dial to a silent one fails with an error that makes
-// the library try the next.
+// dialer opens a client's connections. For its own lookups of leaders and coordinators the library picks a random server, and
+// would wait for a frozen one. So all bootstrap servers are probed first, and once one has responded, a dial to a silent one fails
+// quickly.
 type dialer struct {
-	open  func(ctx context.Context, address string) (net.Conn, error)
-	waits *waitReporter
+	open    func(ctx context.Context, address string) (net.Conn, error)
+	waits   *waitReporter
+	observe func(string, kmsg.Response) // see Options.Observe
 
 	mu     sync.Mutex
 	probed map[string]chan struct{} // by bootstrap address; closed when it is no longer silent
 
-	responded  chan struct{} // closed when any of them has responded
+	responded  chan struct{} // closed headStart after any of them has responded
 	start      func()
 	startProbe func(address string, done chan struct{})
 	stop       context.CancelFunc
@@ -51,7 +52,7 @@ func newDialer(conf *tls.Config, seeds []string, waits *waitReporter) *dialer {
 		go func() {
 			defer close(done)
 			if d.probe(ctx, address) == nil {
-				announce()
+				time.AfterFunc(headStart, announce)
 			}
 		}()
 	}
@@ -68,7 +69,7 @@ func newDialer(conf *tls.Config, seeds []string, waits *waitReporter) *dialer {
 // OnBrokerConnect implements kgo.HookBrokerConnect. It probes a bootstrap server again that has frozen since its last probe:
 // the library keeps using bootstrap servers, even one that the cluster has fenced.
 func (d *dialer) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
-	if failure, ok := errors.AsType[net.Error](err); !ok || !failure.Timeout() {
+	if !isTimeout(err) {
 		return
 	}
 	address := hostPort(broker.Host, broker.Port)
@@ -100,25 +101,40 @@ func (d *dialer) dial(ctx context.Context, _, address string) (net.Conn, error) 
 			return nil, err
 		}
 	}
-	return d.open(ctx, address)
+	conn, err := d.open(ctx, address)
+	switch {
+	case errors.As(err, new(net.Error)) && ok:
+		return nil, bootstrapError{err}
+	case err == nil && d.observe != nil:
+		return &observedConn{Conn: conn, observe: d.observe}, nil
+	}
+	return conn, err
+}
+
+// bootstrapError is a failed connection to one of several bootstrap servers.
+type bootstrapError struct{ error }
+
+func (e bootstrapError) Unwrap() error { return e.error }
+
+func isBootstrapDown(err error) bool {
+	return errors.As(err, new(bootstrapError)) || errors.As(err, new(*silentError))
 }
 
 func (d *dialer) awaitProbe(ctx context.Context, address string, done <-chan struct{}) error {
-	responded, limit := d.responded, time.After(dialTimeout)
-	for {
-		select {
-		case <-done:
-			return nil
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-responded:
-			responded, limit = nil, time.After(seedHeadStart)
-		case <-limit:
-			if responded == nil {
-				d.waits.hint("%s does not respond; using the other bootstrap servers", address)
-			}
-			return &silentError{address}
-		}
+	select {
+	case <-done:
+	case <-d.responded:
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(dialTimeout):
+		return &silentError{address}
+	}
+	select {
+	case <-done:
+		return nil
+	default:
+		d.waits.hint("%s does not respond; using the other bootstrap servers", address)
+		return &silentError{address}
 	}
 }
 
@@ -131,7 +147,7 @@ func (e *silentError) Unwrap() error { return os.ErrDeadlineExceeded }
 // probe returns when the server has responded or failed, however long that takes.
 func (d *dialer) probe(ctx context.Context, address string) error {
 	conn, err := d.open(ctx, address)
-	for timeout := net.Error(nil); errors.As(err, &timeout) && timeout.Timeout() && ctx.Err() == nil; {
+	for isTimeout(err) && ctx.Err() == nil {
 		conn, err = d.open(ctx, address)
 	}
 	if err != nil {

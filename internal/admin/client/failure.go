@@ -4,14 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
-	"os"
 	"strings"
 	"syscall"
 	"unicode"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/cli"
 )
@@ -51,52 +52,89 @@ func Meaning(code int16) string {
 	return fmt.Sprintf("error code %d", code)
 }
 
-// Explain turns a request that got no answer into the message of Apache Kafka's admin client, with a hint at what is wrong.
-// Other errors, and nil, it gives back as they are.
+// NoResponseError is the cause of the failure of a request that got no response.
+type NoResponseError struct{ error }
+
+func (e NoResponseError) Unwrap() error { return e.error }
+
+// Explain turns an error of the library into an *Error, or a *cli.Failure with a hint. It returns unknown errors and nil unchanged.
 func (c *Client) Explain(call string, err error) error {
-	var network net.Error
-	var refused *kerr.Error
-	var dial *net.OpError
-	var silent *silentError
-	var hint string
-	address := c.bootstrap
-	if errors.As(err, &dial) && dial.Addr != nil { // it may be another node than the one that was named
-		address = dial.Addr.String()
-	}
+	refused, isRefusal := errors.AsType[*kerr.Error](err)
 	switch {
-	case err == nil:
-		return nil
+	case errors.As(err, new(*cli.Failure)):
+		return err
 	case IsRejection(err):
 		text := err.Error()
-		if errors.As(err, &refused) {
+		if isRefusal {
 			text = refused.Description
 		}
 		return &cli.Failure{Text: text, Hint: c.Props.handshakeHint(err), Code: 1, Cause: err}
-	case errors.As(err, &refused): // the client library has asked for metadata on the way
+	case isRefusal: // of a lookup on the way
 		return &Error{refused.Code, refused.Description}
-	case errors.As(err, &silent):
-		hint = silent.Error() + ": the node may be starting, frozen or unreachable"
-	case errors.Is(err, syscall.ECONNREFUSED) && c.waits.served.Load():
-		hint = c.waits.formatHint("nothing listens on %s (connection refused), where the cluster sent this request: "+
-			"that node is down or its advertised.listeners is wrong; weir doctor shows more", address)
-	case errors.Is(err, syscall.ECONNREFUSED):
-		hint = fmt.Sprintf("nothing listens on %s (connection refused): is the node running, and is this its address?", address)
-	case errors.As(err, new(*kgo.ErrFirstReadEOF)):
-		if hint = c.Props.protocolHint(); !c.controllers {
-			hint += fmt.Sprintf(". Or is %s the port of a controller instead of a broker's?", address)
-		}
-		return &cli.Failure{Text: err.Error(), Hint: hint, Code: 1, Cause: err}
-	case errors.As(err, &network), errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, context.DeadlineExceeded):
-		hint = fmt.Sprintf("%s: %v", address, err)
-	case strings.Contains(err.Error(), "broker is too old"), strings.Contains(err.Error(), "request key is unknown"): // the client has no type for it
-		return &Error{kerr.UnsupportedVersion.Code, "The node does not support " + constant(call)}
-	default:
-		return err
+	case errors.As(err, new(*kgo.ErrFirstReadEOF)) && !c.waits.served.Load():
+		return &cli.Failure{Text: err.Error(), Hint: c.connectionHint(err), Code: 1, Cause: NoResponseError{err}}
+	case errors.Is(err, io.EOF) && !c.waits.served.Load(): // after our probe, the library does not take it for a first request
+		const text = "broker closed the connection immediately after a request was issued, " +
+			"which often happens when SASL is required but not provided: is SASL missing?"
+		return &cli.Failure{Text: text, Hint: c.connectionHint(err), Code: 1, Cause: NoResponseError{err}}
+	case isConnectionError(err), errors.Is(err, errNoController):
+		text := c.waits.env.Wording("Timed out waiting for a node assignment. Call: "+call, "No response from the cluster")
+		return &cli.Failure{Text: text, Hint: c.connectionHint(err), Code: 1, Cause: NoResponseError{err}}
 	}
-	return &cli.Failure{Text: unassigned + call, Hint: hint, Code: 1, Cause: err}
+	return err
 }
 
-const unassigned = "Timed out waiting for a node assignment. Call: "
+func (c *Client) connectionHint(err error) string {
+	address := c.bootstrap
+	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Addr != nil { // it may be another node than the one that was named
+		address = dial.Addr.String()
+	}
+	silent, isSilent := errors.AsType[*silentError](err)
+	closed := errors.Is(err, io.EOF) || errors.As(err, new(*kgo.ErrFirstReadEOF))
+	switch served := c.waits.served.Load(); {
+	case isSilent:
+		return silent.Error() + ": the node may be starting, frozen or unreachable"
+	case errors.Is(err, errNoController):
+		return err.Error()
+	case errors.Is(err, syscall.ECONNREFUSED) && served && !isBootstrapDown(err):
+		return c.waits.formatHint("nothing listens on %s (connection refused), where the cluster sent this request: "+
+			"that node is down or its advertised.listeners is wrong; weir doctor shows more", address)
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return fmt.Sprintf("nothing listens on %s (connection refused): is the node running, and is this its address?", address)
+	case closed && served:
+		return "the node has closed the connection"
+	case closed && c.controllers:
+		return c.Props.protocolHint()
+	case closed:
+		return fmt.Sprintf("%s. Or is %s the port of a controller instead of a broker's?", c.Props.protocolHint(), address)
+	}
+	return fmt.Sprintf("%s: %v", address, err)
+}
+
+// explainAttempt is Explain for the last attempt of a request. changeSent says that a change may have reached the cluster.
+func (c *Client) explainAttempt(ctx context.Context, call string, req kmsg.Request, err error, changeSent bool) error {
+	err = c.Explain(call, err)
+	switch f, explained := errors.AsType[*cli.Failure](err); {
+	case explained && changeSent:
+		f.Hint += "; the change may have been made, so check before you repeat it"
+	case err != nil && !explained && !errors.As(err, new(*Error)) && c.anyServerLacks(ctx, req):
+		return &Error{kerr.UnsupportedVersion.Code, "The node does not support " + constant(call)}
+	}
+	return err
+}
+
+// anyServerLacks asks for the servers' versions, because the library's error for an unsupported request has no type.
+func (c *Client) anyServerLacks(ctx context.Context, req kmsg.Request) bool {
+	ctx, cancel := context.WithTimeout(ctx, reconnectTimeout)
+	defer cancel()
+	_, _, err := FirstSuccess(ctx, c.servers(), headStart, func(ctx context.Context, server kmsg.Requestor) (bool, error) {
+		if versions, err := readVersions(ctx, server); err != nil || supports(versions, req) {
+			return false, errors.New("not this server")
+		}
+		return true, nil
+	})
+	return err == nil
+}
 
 // constant writes the name of a call as Apache Kafka writes that of its request: listGroups is LIST_GROUPS.
 func constant(call string) string {

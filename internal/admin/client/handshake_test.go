@@ -32,7 +32,7 @@ func TestHintsNameTheSecuritySetting(t *testing.T) {
 		{kerr.SaslAuthenticationFailed, Properties{"sasl.jaas.config": "password=“x”"}, "typographic quotes"},
 		{&tls.CertificateVerificationError{Err: x509.UnknownAuthorityError{}}, nil, "ssl.truststore.location"},
 	} {
-		f, ok := errors.AsType[*cli.Failure]((&Client{Props: c.props}).Explain("call", fmt.Errorf("dial: %w", c.err)))
+		f, ok := errors.AsType[*cli.Failure]((&Client{Props: c.props, waits: newWaitReporter(nil, nil)}).Explain("call", fmt.Errorf("dial: %w", c.err)))
 		if !ok || !strings.Contains(f.Hint, c.want) || !errors.Is(f, c.err) {
 			t.Errorf("%v: %#v", c.err, f)
 		}

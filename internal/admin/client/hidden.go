@@ -28,7 +28,7 @@ func (c *Client) CheckTopicsVisible(ctx context.Context, broker int32) error {
 	for name := range patterns {
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
-	res, err := AskNode[*kmsg.MetadataResponse](ctx, c, "describeTopics", broker, req)
+	res, err := SendTo[*kmsg.MetadataResponse](ctx, c, "describeTopics", broker, req)
 	if err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func (c *Client) CheckTransactionsVisible(ctx context.Context, broker int32) err
 	req := kmsg.NewPtrDescribeTransactionsRequest()
 	req.TransactionalIDs = slices.Sorted(maps.Keys(patterns))
 	// Any broker will do: it checks the right before it checks that it is the coordinator.
-	res, err := AskNode[*kmsg.DescribeTransactionsResponse](ctx, c, "describeTransactions", broker, req)
+	res, err := SendTo[*kmsg.DescribeTransactionsResponse](ctx, c, "describeTransactions", broker, req)
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (c *Client) aclPatterns(ctx context.Context, broker int32, kind kmsg.ACLRes
 	filter := kmsg.NewPtrDescribeACLsRequest()
 	filter.ResourceType, filter.ResourcePatternType = kind, kmsg.ACLResourcePatternTypeAny
 	filter.Operation, filter.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
-	acls, err := AskNode[*kmsg.DescribeACLsResponse](ctx, c, "describeAcls", broker, filter)
+	acls, _, err := Exchange[*kmsg.DescribeACLsResponse](ctx, c, "describeAcls", broker, filter)
 	if err == nil {
 		err = Refused(acls.ErrorCode, nil)
 	}

@@ -84,10 +84,11 @@ func TestDialAvoidsFrozenSeedUntilItResponds(t *testing.T) {
 			return conn.Close()
 		}
 		start := time.Now()
-		if err := dial("frozen:1"); !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(start) != seedHeadStart {
+		if err := dial("frozen:1"); !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(start) != headStart {
 			t.Errorf("frozen: %v after %v", err, time.Since(start))
 		}
 		close(thaw)
+		synctest.Wait()
 		if err := errors.Join(dial("healthy:1"), dial("frozen:1")); err != nil {
 			t.Error(err)
 		}

@@ -179,19 +179,17 @@ func (p *Producer) Find(ctx context.Context, topic string) error {
 	}
 	limit, cancel := context.WithTimeout(ctx, p.MaxBlock)
 	defer cancel()
-	req := kmsg.NewPtrMetadataRequest()
-	t := kmsg.NewMetadataRequestTopic()
-	t.Topic = &topic
-	req.Topics, req.AllowAutoTopicCreation = append(req.Topics, t), true
+	req := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}, AllowAutoTopicCreation: true}
 	c := p.Client
 	slow := time.AfterFunc(hintDelay, func() { c.hintTopic(limit, topic) })
 	defer slow.Stop()
 	for {
-		resp, err := req.RequestWith(limit, p.Client)
+		resp, err := Send[*kmsg.MetadataResponse](limit, c, "listTopics", req)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case IsRejection(err):
+			err = errors.Unwrap(err) // with the broker's reason
 			if hint := p.props.handshakeHint(err); hint != "" {
 				p.env.Hint("%s", hint)
 			}

@@ -47,6 +47,7 @@ func TestSeedThatFreezesLaterIsPassedOverUntilItResponds(t *testing.T) {
 			t.Errorf("while frozen: %v", err)
 		}
 		close(thaw)
+		synctest.Wait()
 		if err := dial(); err != nil {
 			t.Errorf("after the thaw: %v", err)
 		}

@@ -45,7 +45,7 @@ func (c *Consumer) hintFailedAcks(_ *kgo.Client, results kgo.ShareAckResults) {
 func (c *Consumer) hintGroupType() {
 	ctx, cancel := context.WithTimeout(c.Context(), hintDelay)
 	defer cancel()
-	listed, _ := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, c.Client) // a partial list will do
+	listed, _ := Send[*kmsg.ListGroupsResponse](ctx, c.Client, "listGroups", kmsg.NewPtrListGroupsRequest()) // a partial list will do
 	if listed == nil {
 		return
 	}

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,9 +11,18 @@ import (
 	"weir/internal/cli"
 )
 
+// Metadata describes the named topics, or all for none, and creates none.
+func (c *Client) Metadata(ctx context.Context, call string, topics ...string) (*kmsg.MetadataResponse, error) {
+	req := &kmsg.MetadataRequest{}
+	for _, name := range topics {
+		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	return Send[*kmsg.MetadataResponse](ctx, c, call, req)
+}
+
 // AllTopics are the topics of the cluster with their partitions, sorted by name.
 func (c *Client) AllTopics(ctx context.Context, internal bool) ([]kmsg.MetadataResponseTopic, error) {
-	resp, err := Ask[*kmsg.MetadataResponse](ctx, c, "listTopics", kmsg.NewPtrMetadataRequest())
+	resp, err := c.Metadata(ctx, "listTopics")
 	if err != nil {
 		return nil, err
 	}
@@ -29,11 +37,11 @@ func (c *Client) AllTopics(ctx context.Context, internal bool) ([]kmsg.MetadataR
 func (c *Client) Reassignments(ctx context.Context, of []kmsg.ListPartitionReassignmentsRequestTopic) ([]kmsg.ListPartitionReassignmentsResponseTopic, error) {
 	req := kmsg.NewPtrListPartitionReassignmentsRequest()
 	req.TimeoutMillis, req.Topics = c.TimeoutMs(), of
-	resp, err := Ask[*kmsg.ListPartitionReassignmentsResponse](ctx, c, "listPartitionReassignments", req)
+	resp, err := Send[*kmsg.ListPartitionReassignmentsResponse](ctx, c, "listPartitionReassignments", req)
 	if err != nil {
 		return nil, err
 	}
-	return resp.Topics, Refused(resp.ErrorCode, resp.ErrorMessage)
+	return resp.Topics, nil
 }
 
 // Pattern understands which names are meant: regular expressions, which have to match a whole name, separated by commas.
@@ -46,21 +54,4 @@ func Pattern(text string) (func(name string) bool, error) {
 		return nil, &cli.Failure{Text: text + " is an invalid regex.", Hint: err.Error(), Code: 1}
 	}
 	return re.MatchString, nil
-}
-
-// DeleteTopics deletes topics, each on its own. The error is that of the first one that is refused.
-func (c *Client) DeleteTopics(ctx context.Context, topics []string) error {
-	if len(topics) == 0 {
-		return nil
-	}
-	done, err := Admin(c).DeleteTopics(ctx, topics...)
-	if err != nil {
-		return c.Explain("deleteTopics", err)
-	}
-	for _, t := range done.Sorted() {
-		if t.Err != nil {
-			return fmt.Errorf("deletion of topic %s: %w", t.Topic, t.Err)
-		}
-	}
-	return nil
 }

@@ -26,7 +26,7 @@ type waitReporter struct {
 	env       *cli.Env // nil for no hints
 	doctor    bool     // see Options.Doctor
 	fetchWait time.Duration
-	served    atomic.Bool // a node has responded
+	served    atomic.Bool // a node has responded to a request that needs a login
 
 	mu      sync.Mutex
 	printed map[string]bool
@@ -111,7 +111,7 @@ func (w *waitReporter) OnBrokerWrite(b kgo.BrokerMetadata, key int16, _ int, _, 
 
 // OnBrokerE2E implements kgo.HookBrokerE2E, which follows every write.
 func (w *waitReporter) OnBrokerE2E(b kgo.BrokerMetadata, key int16, e2e kgo.BrokerE2E) {
-	if e2e.Err() == nil {
+	if k := kmsg.Key(key); e2e.Err() == nil && k != kmsg.ApiVersions && k != kmsg.SASLHandshake {
 		w.served.Store(true)
 	}
 	w.track(requestKind{b.Host, b.Port, kmsg.Key(key)}, -1)
@@ -167,9 +167,7 @@ func (c *Client) watchTopic(topic string, stalled func() bool) {
 }
 
 func (c *Client) hintTopic(ctx context.Context, topic string) {
-	req := kmsg.NewPtrMetadataRequest()
-	req.Topics, req.AllowAutoTopicCreation = []kmsg.MetadataRequestTopic{{Topic: &topic}}, false
-	resp, err := req.RequestWith(ctx, c.library)
+	resp, err := c.Metadata(ctx, "listTopics", topic)
 	if err != nil || len(resp.Topics) != 1 { // failed connections have hints of their own
 		return
 	}
@@ -193,5 +191,5 @@ func (c *Client) hintTopic(ctx context.Context, topic string) {
 
 // lacksCoordinator reports whether a member's error means that it cannot reach a coordinator.
 func lacksCoordinator(err error) bool {
-	return errors.As(err, new(*kgo.ErrGroupSession)) && (passes(err) || errors.As(err, new(net.Error)))
+	return errors.As(err, new(*kgo.ErrGroupSession)) && (isCoordinatorChange(err) || errors.As(err, new(net.Error)))
 }

@@ -25,7 +25,7 @@ func (r *reader) access(ctx context.Context) error {
 	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
 	var failed failures
 	for _, id := range r.Living() {
-		resp, err := client.AskNode[*kmsg.DescribeACLsResponse](ctx, r.Client, "describeAcls", id, req)
+		resp, _, err := client.Exchange[*kmsg.DescribeACLsResponse](ctx, r.Client, "describeAcls", id, req)
 		if err == nil {
 			err = client.Refused(resp.ErrorCode, nil)
 		}

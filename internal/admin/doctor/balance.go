@@ -15,7 +15,7 @@ import (
 func (r *reader) readBalancing(ctx context.Context) error {
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: brokerEntity}}
-	res, err := askLiving[*kmsg.DescribeConfigsResponse](ctx, r, "describeConfigs", req)
+	res, err := sendToLiving[*kmsg.DescribeConfigsResponse](ctx, r, "describeConfigs", req)
 	if err != nil {
 		return err
 	}

@@ -123,15 +123,12 @@ func (r *reader) metadata(ctx context.Context) error {
 	return r.topics(ctx)
 }
 
-// askLiving sends what any broker answers or forwards to one that lives: the client's own choice may be a dead one.
-func askLiving[R kmsg.Response](ctx context.Context, r *reader, call string, req kmsg.Request) (R, error) {
+// sendToLiving prefers a broker that has passed the probe: the bootstrap server may be fenced, with old metadata.
+func sendToLiving[R kmsg.Response](ctx context.Context, r *reader, call string, req kmsg.Request) (R, error) {
 	if ids := r.Living(); len(ids) > 0 {
-		return client.AskNode[R](ctx, r.Client, call, ids[0], req)
+		return client.SendTo[R](ctx, r.Client, call, ids[0], req)
 	}
-	if r.ControllersOnly {
-		return client.Ask[R](ctx, r.Client, call, req)
-	}
-	return client.AskSeed[R](ctx, r.Client, call, req)
+	return client.Send[R](ctx, r.Client, call, req)
 }
 
 func (r *reader) brokers(ctx context.Context) error {
@@ -160,7 +157,7 @@ func (r *reader) broker(id int32) *Broker {
 }
 
 func (r *reader) topics(ctx context.Context) error {
-	resp, err := askLiving[*kmsg.MetadataResponse](ctx, r, "listTopics", kmsg.NewPtrMetadataRequest())
+	resp, err := sendToLiving[*kmsg.MetadataResponse](ctx, r, "listTopics", kmsg.NewPtrMetadataRequest())
 	if err != nil {
 		return err
 	}
@@ -202,7 +199,7 @@ func stamp(ms int64) time.Time {
 }
 
 func (r *reader) reassignments(ctx context.Context) error {
-	resp, err := askLiving[*kmsg.ListPartitionReassignmentsResponse](ctx, r, "listPartitionReassignments", kmsg.NewPtrListPartitionReassignmentsRequest())
+	resp, err := sendToLiving[*kmsg.ListPartitionReassignmentsResponse](ctx, r, "listPartitionReassignments", kmsg.NewPtrListPartitionReassignmentsRequest())
 	if err != nil {
 		return err
 	}
@@ -212,7 +209,7 @@ func (r *reader) reassignments(ctx context.Context) error {
 			r.broker(id)
 		}
 	}
-	return client.Refused(resp.ErrorCode, resp.ErrorMessage)
+	return nil
 }
 
 func (r *reader) disks(ctx context.Context) error {

@@ -32,7 +32,7 @@ func (r *reader) damage(ctx context.Context) error {
 			continue
 		}
 		q := logend.NewQuery(asked) // its first request shows the error; the ends do not matter here
-		res, err := client.AskNode[kmsg.Response](ctx, r.Client, "listOffsets", id, q.Next())
+		res, err := client.SendTo[kmsg.Response](ctx, r.Client, "listOffsets", id, q.Next())
 		if err != nil {
 			errs = append(errs, fmt.Errorf("broker %d: %w", id, err))
 			continue

@@ -22,13 +22,9 @@ var groupFeatures = [...]struct{ name, enables string }{
 func (r *reader) features(ctx context.Context) error {
 	available := map[string]int{} // brokers by feature
 	for _, id := range r.Living() {
-		req := kmsg.NewPtrApiVersionsRequest()
-		req.ClientSoftwareName, req.ClientSoftwareVersion = "weir", "doctor"
-		res, err := client.AskNode[*kmsg.ApiVersionsResponse](ctx, r.Client, "describeFeatures", id, req)
+		req := client.VersionsRequest()
+		res, err := client.SendTo[*kmsg.ApiVersionsResponse](ctx, r.Client, "describeFeatures", id, req)
 		if err != nil {
-			return err
-		}
-		if err := client.Refused(res.ErrorCode, nil); err != nil {
 			return err
 		}
 		for _, f := range res.SupportedFeatures {

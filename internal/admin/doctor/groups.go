@@ -84,7 +84,7 @@ func (c *Cluster) hasSilentBroker() bool {
 func (r *reader) surveyGroups(ctx context.Context) error {
 	listCtx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
-	listed, listErr := client.Retry(listCtx, r.Client, func() ([]group.Listed, error) { return group.ListAvailable(listCtx, r.Client) })
+	listed, listErr := group.ListAvailable(listCtx, r.Client)
 	listed = slices.DeleteFunc(listed, func(g group.Listed) bool { return !g.Consumes() || g.State == "Dead" })
 	if len(listed) == 0 {
 		return listErr

@@ -32,7 +32,7 @@ func (r *reader) readDisksDirectly(ctx context.Context, b *Broker) error {
 	}
 	defer c.Close()
 	resp, err := admin.ReadLogDirsWith(nil, func(req kmsg.Request) (admin.LogDirs, error) {
-		return client.AskSeed[admin.LogDirs](ctx, c, "describeLogDirs", req)
+		return client.SendTo[admin.LogDirs](ctx, c, "describeLogDirs", client.AnyNode, req)
 	})
 	if resp != nil {
 		b.AddDirs(resp)

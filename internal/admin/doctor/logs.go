@@ -103,7 +103,7 @@ func (r *reader) listOffsets(ctx context.Context, ps []client.Partition, at func
 				t.Partitions[i].Timestamp = when
 			}
 		}
-		res, err := client.AskNode[*kmsg.ListOffsetsResponse](ctx, r.Client, "listOffsets", leader, req)
+		res, err := client.SendTo[*kmsg.ListOffsetsResponse](ctx, r.Client, "listOffsets", leader, req)
 		if err != nil {
 			failed.add(fmt.Sprintf("broker %d", leader), err)
 			continue
@@ -214,10 +214,7 @@ func (r *reader) findMarkers(ctx context.Context, offsets map[client.Partition]i
 			p.Partition, p.FetchOffset, p.PartitionMaxBytes = at.Partition, offsets[at], markerBytes
 			t.Partitions = append(t.Partitions, p)
 		}
-		res, err := client.AskNode[*kmsg.FetchResponse](ctx, r.Client, "fetch", leader, req)
-		if err == nil {
-			err = client.Refused(res.ErrorCode, nil)
-		}
+		res, err := client.SendTo[*kmsg.FetchResponse](ctx, r.Client, "fetch", leader, req)
 		if err != nil {
 			failed.add(fmt.Sprintf("broker %d", leader), err)
 			continue

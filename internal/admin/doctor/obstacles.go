@@ -21,7 +21,7 @@ func (r *reader) readObstacles(ctx context.Context) error {
 		return nil
 	}
 	for _, id := range r.Living() {
-		resp, err := client.AskNode[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", id, logend.NewObstaclesRequest(id))
+		resp, err := client.SendTo[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", id, logend.NewObstaclesRequest(id))
 		if err != nil {
 			return err
 		}

@@ -156,7 +156,7 @@ func (r *reader) ends(ctx context.Context, p Partition, c *Replica) error {
 	for _, timestamp := range []int64{-1, -3} { // the end; the newest record
 		req := admin.OffsetsRequest([]client.Partition{p.Name()}, timestamp)
 		req.ReplicaID = admin.AnyReplica
-		resp, err := client.AskNode[*kmsg.ListOffsetsResponse](ctx, r.Client, "listOffsets", c.Broker, req)
+		resp, err := client.SendTo[*kmsg.ListOffsetsResponse](ctx, r.Client, "listOffsets", c.Broker, req)
 		if err != nil {
 			return err
 		}

@@ -43,7 +43,7 @@ func (r *reader) controllerRacks(ctx context.Context) error {
 		name := strconv.Itoa(int(v.ID))
 		req := kmsg.NewPtrDescribeConfigsRequest()
 		req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: brokerEntity, ResourceName: name, ConfigNames: rackKeys}}
-		resp, err := client.AskNode[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", v.ID, req)
+		resp, err := client.SendTo[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", v.ID, req)
 		if err != nil {
 			failed.add(name, err)
 			continue

@@ -98,7 +98,7 @@ var errNoLeader = errors.New("the controllers have no leader")
 func (r *reader) describeQuorum(ctx context.Context) (*kmsg.DescribeQuorumResponse, error) {
 	wait, cancel := context.WithTimeout(ctx, quorumTimeout)
 	defer cancel()
-	resp, err := askLiving[*kmsg.DescribeQuorumResponse](wait, r, "describeMetadataQuorum", admin.QuorumRequest())
+	resp, err := sendToLiving[*kmsg.DescribeQuorumResponse](wait, r, "describeMetadataQuorum", admin.QuorumRequest())
 	if err == nil {
 		_, err = admin.QuorumState(resp)
 	}

@@ -41,7 +41,7 @@ func (r *reader) settings(ctx context.Context) error {
 			}
 		}
 		add(brokerEntity, strconv.Itoa(int(id)), slices.Concat(brokerKeys(), brokerThrottles))
-		resp, err := client.AskNode[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", id, req)
+		resp, err := client.SendTo[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", id, req)
 		if err != nil {
 			return err
 		}

@@ -29,7 +29,7 @@ func (r *reader) logEnds(ctx context.Context) error {
 		}
 		q := logend.NewQuery(asked)
 		for req := q.Next(); req != nil; req = q.Next() {
-			q.Handle(client.AskNode[kmsg.Response](ctx, r.Client, "listOffsets", id, req))
+			q.Handle(client.SendTo[kmsg.Response](ctx, r.Client, "listOffsets", id, req))
 		}
 		var failed error
 		for i, report := range q.Reports() {

@@ -26,7 +26,7 @@ func (r *reader) truncations(ctx context.Context) error {
 		x.ResourceType, x.ResourceName = brokerEntity, strconv.Itoa(int(id))
 		x.ConfigNames = []string{salvage.ReportKey, salvage.DamageKey, clockguard.ReportKey, limit.ReportKey, notice.ReportKey}
 		req.Resources = append(req.Resources, x)
-		resp, err := client.AskNode[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", id, req)
+		resp, err := client.SendTo[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", id, req)
 		if err != nil {
 			return err
 		}

@@ -33,7 +33,7 @@ const (
 // views compares the metadata of the live brokers.
 func (r *reader) views(ctx context.Context) (err error) {
 	r.Disputes, err = lastingDisputes(ctx, r.Living(), func(id int32) (*kmsg.MetadataResponse, error) {
-		return client.AskNode[*kmsg.MetadataResponse](ctx, r.Client, "listTopics", id, kmsg.NewPtrMetadataRequest())
+		return client.SendTo[*kmsg.MetadataResponse](ctx, r.Client, "listTopics", id, kmsg.NewPtrMetadataRequest())
 	})
 	return err
 }

@@ -43,7 +43,7 @@ func (r *reader) openTransactions(ctx context.Context) (err error) {
 	if t := r.latest().Topic("__transaction_state"); t == nil || r.hasSilentBroker() {
 		return nil // there are none, or the examination is incomplete already and the request would wait
 	}
-	r.Open, err = client.Retry(ctx, r.Client, func() ([]txn.Open, error) { return txn.ListOpen(ctx, r.Client, surveyTimeout) })
+	r.Open, err = txn.ListOpen(ctx, r.Client, surveyTimeout)
 	return err
 }
 
@@ -79,7 +79,7 @@ func (r *reader) eligible(ctx context.Context, topic string, id int32) error {
 	t.Topic = topic
 	req.Topics = append(req.Topics, t)
 	req.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: topic, Partition: id} // a response holds only so many partitions
-	resp, err := askLiving[*kmsg.DescribeTopicPartitionsResponse](ctx, r, "describeTopicPartitions", req)
+	resp, err := sendToLiving[*kmsg.DescribeTopicPartitionsResponse](ctx, r, "describeTopicPartitions", req)
 	if err != nil {
 		return err
 	}

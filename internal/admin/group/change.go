@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
 )
@@ -49,8 +52,24 @@ func (s *Status) Reset(ctx context.Context, c *client.Client, before, after Offs
 	return Store(ctx, c, s.ID, after)
 }
 
-// Delete deletes a group of any kind that has no members.
+// Delete deletes a group of any kind that the caller has seen without members.
 func Delete(ctx context.Context, c *client.Client, id string) error {
-	resp, err := client.Admin(c).DeleteGroup(ctx, id)
-	return c.Explain("deleteGroups", cmp.Or(err, resp.Err))
+	refused, err := DeleteEach(ctx, c, []string{id}, []Listed{{ID: id}})
+	return cmp.Or(err, refused[id])
+}
+
+// DeleteEach deletes groups, and returns why each was refused, or nil. existing are the groups that the caller has seen.
+func DeleteEach(ctx context.Context, c *client.Client, ids []string, existing []Listed) (map[string]error, error) {
+	resp, delivery, err := client.Exchange[*kmsg.DeleteGroupsResponse](ctx, c, "deleteConsumerGroups", client.Routed, &kmsg.DeleteGroupsRequest{Groups: ids})
+	if err != nil {
+		return nil, err
+	}
+	refused := map[string]error{}
+	for _, id := range ids {
+		refused[id] = fmt.Errorf("the response says nothing about group '%s'", id)
+	}
+	for _, g := range resp.Groups {
+		refused[g.Group] = delivery.Refused(g.ErrorCode, g.ErrorMessage, slices.ContainsFunc(existing, func(l Listed) bool { return l.ID == g.Group }))
+	}
+	return refused, nil
 }

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,16 +57,15 @@ func (g *Consumer) Active() bool { return g.State != "Empty" && g.State != "Dead
 
 // DescribeConsumers describes groups in the given order. The first one that cannot be described is the error.
 func DescribeConsumers(ctx context.Context, c *client.Client, ids []string) ([]Consumer, error) {
-	return client.Retry(ctx, c, func() ([]Consumer, error) { return describeConsumers(ctx, c, ids) })
-}
-
-func describeConsumers(ctx context.Context, c *client.Client, ids []string) ([]Consumer, error) {
+	if len(ids) == 0 {
+		return nil, nil
+	}
 	modern := map[string]*kmsg.ConsumerGroupDescribeResponseGroup{}
 	refused := map[string]error{} // why a group is none of the consumer protocol
 	req := kmsg.NewPtrConsumerGroupDescribeRequest()
 	req.Groups = ids
 	// Brokers before 4.0 refuse this request, and know classic groups only. Whatever else is wrong, the next request tells.
-	if resp, err := client.Ask[*kmsg.ConsumerGroupDescribeResponse](ctx, c, "describeConsumerGroups", req); err == nil {
+	if resp, err := client.Send[*kmsg.ConsumerGroupDescribeResponse](ctx, c, "describeConsumerGroups", req); err == nil {
 		for i, g := range resp.Groups {
 			if g.ErrorCode == 0 {
 				modern[g.Group] = &resp.Groups[i]
@@ -73,6 +73,8 @@ func describeConsumers(ctx context.Context, c *client.Client, ids []string) ([]C
 				refused[g.Group] = client.Refused(g.ErrorCode, g.ErrorMessage)
 			}
 		}
+	} else if errors.As(err, new(client.NoResponseError)) || errors.Is(err, kerr.CoordinatorNotAvailable) { // do not wait twice
+		return nil, err
 	}
 	classic, err := describeClassic(ctx, c, slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return modern[id] != nil }))
 	if err != nil {
@@ -102,13 +104,11 @@ func describeConsumers(ctx context.Context, c *client.Client, ids []string) ([]C
 // Coordinators finds the brokers that coordinate groups.
 func Coordinators(ctx context.Context, c *client.Client, ids []string) (map[string]Node, error) {
 	out := map[string]Node{}
-	for id, at := range client.Admin(c).FindGroupCoordinators(ctx, ids...) {
-		if at.Err != nil {
-			return nil, c.Explain("findCoordinator", at.Err)
-		}
-		out[id] = Node{at.NodeID, at.Host, at.Port}
+	found, err := c.Coordinators(ctx, client.GroupCoordinator, ids...)
+	for _, at := range found {
+		out[at.Key], err = Node{at.NodeID, at.Host, at.Port}, cmp.Or(err, client.Refused(at.ErrorCode, nil))
 	}
-	return out, nil
+	return out, err
 }
 
 func describeClassic(ctx context.Context, c *client.Client, ids []string) (map[string]kmsg.DescribeGroupsResponseGroup, error) {
@@ -118,7 +118,7 @@ func describeClassic(ctx context.Context, c *client.Client, ids []string) (map[s
 	}
 	req := kmsg.NewPtrDescribeGroupsRequest()
 	req.Groups = ids
-	resp, err := client.Ask[*kmsg.DescribeGroupsResponse](ctx, c, "describeConsumerGroups", req)
+	resp, err := client.Send[*kmsg.DescribeGroupsResponse](ctx, c, "describeConsumerGroups", req)
 	if err != nil {
 		return nil, err
 	}

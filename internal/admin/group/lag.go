@@ -85,7 +85,7 @@ func (s survey) addPartitions(ctx context.Context) {
 		return
 	}
 	counts, failed := map[string]int{}, map[string]error{}
-	resp, err := s.c.QuickMetadata(ctx, slices.Collect(maps.Keys(names))...)
+	resp, err := s.c.Metadata(ctx, "listTopics", slices.Collect(maps.Keys(names))...)
 	if err == nil {
 		for _, t := range resp.Topics {
 			if t.Topic != nil {

@@ -27,7 +27,7 @@ func TestLagCoversPartitionsWithoutACommit(t *testing.T) {
 		}
 	}
 	store := func(id string, offsets group.Offsets) {
-		if _, err := client.Retry(ctx, c, func() (bool, error) { return true, group.Store(ctx, c, id, offsets) }); err != nil {
+		if err := group.Store(ctx, c, id, offsets); err != nil {
 			t.Fatal(err)
 		}
 	}

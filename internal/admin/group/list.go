@@ -23,11 +23,8 @@ type Filter struct {
 
 // List lists groups by name. Brokers before 3.8 name no types: their groups are classic.
 func List(ctx context.Context, c *client.Client, f Filter) ([]Listed, error) {
-	resp, err := client.Ask[*kmsg.ListGroupsResponse](ctx, c, "listGroups", kmsg.NewPtrListGroupsRequest())
+	resp, err := client.Send[*kmsg.ListGroupsResponse](ctx, c, "listGroups", kmsg.NewPtrListGroupsRequest())
 	if err != nil {
-		return nil, err
-	}
-	if err := client.Refused(resp.ErrorCode, nil); err != nil {
 		return nil, err
 	}
 	return f.apply(resp.Groups), nil

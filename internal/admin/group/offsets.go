@@ -1,11 +1,14 @@
 package group
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin"
@@ -31,11 +34,11 @@ func ListOffsets(ctx context.Context, c *client.Client, ps []client.Partition, a
 	req := admin.OffsetsRequest(ps, at)
 	req.TimeoutMillis = c.TimeoutMs()
 	out, failed := Offsets{}, map[client.Partition]error{}
-	for _, shard := range c.RequestSharded(ctx, req) {
+	for _, shard := range c.SendSharded(ctx, "listOffsets", req) {
 		if shard.Err != nil {
 			for _, t := range shard.Req.(*kmsg.ListOffsetsRequest).Topics {
 				for _, p := range t.Partitions {
-					failed[client.Partition{Topic: t.Topic, Partition: p.Partition}] = c.Explain("listOffsets", shard.Err)
+					failed[client.Partition{Topic: t.Topic, Partition: p.Partition}] = shard.Err
 				}
 			}
 			continue
@@ -75,27 +78,39 @@ type Commit struct {
 }
 
 // Committed are the offsets that a group has committed.
-func Committed(ctx context.Context, c *client.Client, group string) (map[client.Partition]Commit, error) {
-	all, err := client.Admin(c).FetchOffsets(ctx, group)
-	if err != nil {
-		return nil, c.Explain("listConsumerGroupOffsets", err)
-	}
-	return commitsOf(all)
+func Committed(ctx context.Context, c *client.Client, group string) (commits map[client.Partition]Commit, _ error) {
+	refusal := errNoResponse
+	err := fetchCommits(ctx, c, []string{group}, func(_ string, found map[client.Partition]Commit, err error) { commits, refusal = found, err })
+	return commits, cmp.Or(err, refusal)
 }
 
-func commitsOf(all kadm.OffsetResponses) (map[client.Partition]Commit, error) {
+// fetchCommits calls use for each group whose coordinator responds.
+func fetchCommits(ctx context.Context, c *client.Client, ids []string, use func(string, map[client.Partition]Commit, error)) error {
+	req := kmsg.NewPtrOffsetFetchRequest()
+	for _, id := range ids {
+		req.Groups = append(req.Groups, kmsg.OffsetFetchRequestGroup{Group: id, MemberEpoch: -1})
+	}
+	return eachShard(ctx, c, "listConsumerGroupOffsets", req, func(resp *kmsg.OffsetFetchResponse) {
+		for _, g := range resp.Groups {
+			commits, err := commitsOf(g)
+			use(g.Group, commits, err)
+		}
+	})
+}
+
+func commitsOf(g kmsg.OffsetFetchResponseGroup) (map[client.Partition]Commit, error) {
 	out := map[client.Partition]Commit{}
-	for topic, ps := range all {
-		for n, o := range ps {
-			if o.Err != nil {
-				return nil, fmt.Errorf("%s-%d: %w", topic, n, o.Err)
+	for _, t := range g.Topics {
+		for _, p := range t.Partitions {
+			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+				return nil, fmt.Errorf("%s-%d: %w", t.Topic, p.Partition, err)
 			}
-			if o.At >= 0 {
-				out[client.Partition{Topic: topic, Partition: n}] = Commit{o.At, o.LeaderEpoch}
+			if p.Offset >= 0 {
+				out[client.Partition{Topic: t.Topic, Partition: p.Partition}] = Commit{p.Offset, p.LeaderEpoch}
 			}
 		}
 	}
-	return out, nil
+	return out, client.Refused(g.ErrorCode, nil)
 }
 
 // Store commits offsets for a group that has no members.
@@ -103,20 +118,41 @@ func Store(ctx context.Context, c *client.Client, group string, offsets Offsets)
 	if len(offsets) == 0 {
 		return nil
 	}
-	commit := kadm.Offsets{}
-	for p, o := range offsets {
-		commit.AddOffset(p.Topic, p.Partition, o, -1)
+	commits := map[string][]kmsg.OffsetCommitRequestTopicPartition{}
+	results := map[client.Partition]error{}
+	for p, offset := range offsets {
+		commits[p.Topic] = append(commits[p.Topic], kmsg.OffsetCommitRequestTopicPartition{Partition: p.Partition, Offset: offset, Timestamp: -1, LeaderEpoch: -1})
+		results[p] = kerr.UnknownTopicOrPartition // unless the response has it
 	}
-	done, err := client.Admin(c).CommitOffsets(ctx, group, commit)
+	described, err := c.Metadata(ctx, "alterConsumerGroupOffsets", slices.Collect(maps.Keys(commits))...)
 	if err != nil {
-		return c.Explain("alterConsumerGroupOffsets", err)
+		return err
+	}
+	req, names := kmsg.NewPtrOffsetCommitRequest(), map[[16]byte]string{} // newer versions have only the topics' ids
+	req.Group = group
+	for _, t := range described.Topics {
+		if t.ErrorCode == 0 {
+			names[t.TopicID] = *t.Topic
+			req.Topics = append(req.Topics, kmsg.OffsetCommitRequestTopic{Topic: *t.Topic, TopicID: t.TopicID, Partitions: commits[*t.Topic]})
+		}
+	}
+	resp, err := client.Send[*kmsg.OffsetCommitResponse](ctx, c, "alterConsumerGroupOffsets", req)
+	if err != nil {
+		return err
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			results[client.Partition{Topic: cmp.Or(t.Topic, names[t.TopicID]), Partition: p.Partition}] = kerr.ErrorForCode(p.ErrorCode)
+		}
 	}
 	var failed []string
-	done.EachError(func(o kadm.OffsetResponse) {
-		failed = append(failed, fmt.Sprintf("%s-%d: %v", o.Topic, o.Partition, o.Err))
-	})
+	for _, p := range Sorted(results) {
+		if results[p] != nil {
+			failed, err = append(failed, fmt.Sprintf("%s: %v", p, results[p])), cmp.Or(err, results[p])
+		}
+	}
 	if failed != nil {
-		return &cli.Failure{Text: "not committed: " + strings.Join(failed, "; "), Code: 1, Cause: done.Error()}
+		return &cli.Failure{Text: "not committed: " + strings.Join(failed, "; "), Code: 1, Cause: err}
 	}
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
 	"weir/internal/cli"
@@ -77,17 +76,15 @@ func Scope(ctx context.Context, c *client.Client, topics []Topic) ([]client.Part
 
 // Counts says how many partitions topics have; topics that do not exist are missing.
 func Counts(ctx context.Context, c *client.Client, topics []Topic) (map[string]int32, error) {
-	req := kmsg.NewPtrMetadataRequest()
+	var names []string
 	for _, t := range topics {
-		one := kmsg.NewMetadataRequestTopic()
-		one.Topic = kmsg.StringPtr(t.Name)
-		req.Topics = append(req.Topics, one)
+		names = append(names, t.Name)
 	}
 	out := map[string]int32{}
-	if req.Topics == nil { // this would ask for all
+	if names == nil { // this would ask for all
 		return out, nil
 	}
-	resp, err := client.Ask[*kmsg.MetadataResponse](ctx, c, "describeTopics", req)
+	resp, err := c.Metadata(ctx, "describeTopics", names...)
 	if err != nil {
 		return nil, err
 	}

@@ -17,13 +17,9 @@ type ShareOffset = kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition
 
 // DescribeShared describes groups in the given order. The first one that cannot be described is the error.
 func DescribeShared(ctx context.Context, c *client.Client, ids []string) ([]Shared, error) {
-	return client.Retry(ctx, c, func() ([]Shared, error) { return describeSharedOnce(ctx, c, ids) })
-}
-
-func describeSharedOnce(ctx context.Context, c *client.Client, ids []string) ([]Shared, error) {
 	req := kmsg.NewPtrShareGroupDescribeRequest()
 	req.GroupIDs = ids
-	resp, err := client.Ask[*kmsg.ShareGroupDescribeResponse](ctx, c, "describeShareGroups", req)
+	resp, err := client.Send[*kmsg.ShareGroupDescribeResponse](ctx, c, "describeShareGroups", req)
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +43,7 @@ func ShareOffsets(ctx context.Context, c *client.Client, id string) (map[client.
 	one := kmsg.NewDescribeShareGroupOffsetsRequestGroup()
 	one.GroupID = id // without topics: all
 	req.Groups = append(req.Groups, one)
-	resp, err := client.Ask[*kmsg.DescribeShareGroupOffsetsResponse](ctx, c, "listShareGroupOffsets", req)
+	resp, err := client.Send[*kmsg.DescribeShareGroupOffsetsResponse](ctx, c, "listShareGroupOffsets", req)
 	if err != nil {
 		return nil, err
 	}
@@ -83,11 +79,8 @@ func StoreShared(ctx context.Context, c *client.Client, id string, offsets Offse
 		t := &req.Topics[len(req.Topics)-1]
 		t.Partitions = append(t.Partitions, one)
 	}
-	resp, err := client.Ask[*kmsg.AlterShareGroupOffsetsResponse](ctx, c, "alterShareGroupOffsets", req)
+	resp, err := client.Send[*kmsg.AlterShareGroupOffsetsResponse](ctx, c, "alterShareGroupOffsets", req)
 	if err != nil {
-		return err
-	}
-	if err := client.Refused(resp.ErrorCode, resp.ErrorMessage); err != nil {
 		return err
 	}
 	for _, t := range resp.Topics {

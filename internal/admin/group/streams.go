@@ -1,8 +1,8 @@
 package group
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -31,26 +31,14 @@ func DescribeStreamsProcessors(ctx context.Context, c *client.Client, id string)
 }
 
 func describeStreams(ctx context.Context, c *client.Client, id string, processors bool) (*kmsg.StreamsGroupDescribeResponseGroup, error) {
-	return client.Retry(ctx, c, func() (*kmsg.StreamsGroupDescribeResponseGroup, error) {
-		at, err := Coordinators(ctx, c, []string{id}) // the client library does not route this request
-		if err != nil {
-			return nil, err
-		}
-		req := kmsg.NewPtrStreamsGroupDescribeRequest()
-		req.Groups, req.IncludeTopologyDescription = []string{id}, processors
-		resp, err := client.AskNode[*kmsg.StreamsGroupDescribeResponse](ctx, c, "describeStreamsGroups", at[id].ID, req)
-		if err != nil {
-			return nil, err
-		}
-		if len(resp.Groups) != 1 {
-			return nil, fmt.Errorf("the response says nothing about group '%s'", id)
-		}
-		app := &resp.Groups[0]
-		if app.Topology == nil {
-			app.Topology = new(kmsg.StreamsGroupDescribeResponseGroupTopology)
-		}
-		return app, client.Refused(app.ErrorCode, app.ErrorMessage)
-	})
+	req := &kmsg.StreamsGroupDescribeRequest{Groups: []string{id}, IncludeTopologyDescription: processors}
+	resp, err := client.Send[*kmsg.StreamsGroupDescribeResponse](ctx, c, "describeStreamsGroups", req)
+	if err != nil {
+		return nil, err
+	}
+	app, err := client.Single(resp.Groups)
+	app.Topology = cmp.Or(app.Topology, new(kmsg.StreamsGroupDescribeResponseGroupTopology))
+	return &app, cmp.Or(err, client.Refused(app.ErrorCode, app.ErrorMessage))
 }
 
 // ActivePartitions returns what the active tasks of members read.

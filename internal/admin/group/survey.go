@@ -110,13 +110,13 @@ func (s survey) read(ctx context.Context, listed []Listed, timeout time.Duration
 
 // eachShard passes on the responses of the brokers that a request concerns, and returns the first failure.
 func eachShard[R kmsg.Response](ctx context.Context, c *client.Client, call string, req kmsg.Request, use func(R)) (err error) {
-	for _, shard := range c.RequestSharded(ctx, req) {
+	for _, shard := range c.SendSharded(ctx, call, req) {
 		if shard.Err == nil {
 			use(shard.Resp.(R))
 		}
 		err = cmp.Or(err, shard.Err)
 	}
-	return c.Explain(call, err)
+	return err
 }
 
 // get returns a throwaway for a group that was not asked for.
@@ -181,12 +181,13 @@ func (s survey) readShare(ctx context.Context, ids []string) error {
 
 func (s survey) readStreams(ctx context.Context, ids []string) (failure error) {
 	coordinated := map[int32][]string{} // the client library does not route this request
-	for id, at := range client.Admin(s.c).FindGroupCoordinators(ctx, ids...) {
-		if at.Err != nil {
-			s.get(id).MembersErr = s.c.Explain("findCoordinator", at.Err)
+	found, failure := s.c.Coordinators(ctx, client.GroupCoordinator, ids...)
+	for _, at := range found {
+		if at.ErrorCode != 0 {
+			s.get(at.Key).MembersErr = client.Refused(at.ErrorCode, nil)
 			continue
 		}
-		coordinated[at.NodeID] = append(coordinated[at.NodeID], id)
+		coordinated[at.NodeID] = append(coordinated[at.NodeID], at.Key)
 	}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
@@ -194,7 +195,7 @@ func (s survey) readStreams(ctx context.Context, ids []string) (failure error) {
 		wg.Go(func() {
 			req := kmsg.NewPtrStreamsGroupDescribeRequest()
 			req.Groups = ids
-			resp, err := client.AskNode[*kmsg.StreamsGroupDescribeResponse](ctx, s.c, "describeStreamsGroups", broker, req)
+			resp, err := client.SendTo[*kmsg.StreamsGroupDescribeResponse](ctx, s.c, "describeStreamsGroups", broker, req)
 			mu.Lock()
 			defer mu.Unlock()
 			if failure = cmp.Or(failure, err); err == nil {
@@ -224,15 +225,13 @@ func (s survey) describeStreams(app kmsg.StreamsGroupDescribeResponseGroup) {
 }
 
 func (s survey) readCommits(ctx context.Context, ids []string) error {
-	for id, fetched := range client.Admin(s.c).FetchManyOffsets(ctx, ids...) {
-		commits, err := commitsOf(fetched.Fetched)
+	return fetchCommits(ctx, s.c, ids, func(id string, commits map[client.Partition]Commit, err error) {
 		g := s.get(id)
-		g.OffsetsErr = cmp.Or(s.c.Explain("listConsumerGroupOffsets", fetched.Err), err)
+		g.OffsetsErr = err
 		for p, commit := range commits {
 			g.Positions[p] = Position{Offset: commit.Offset, End: -1, Lag: -1}
 		}
-	}
-	return ctx.Err()
+	})
 }
 
 func (s survey) readStarts(ctx context.Context, ids []string) error {

@@ -187,10 +187,7 @@ func (rd *Reader) fetch(ctx context.Context, leader int32, spans []*Span, visit 
 	}
 	limited, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	resp, err := client.AskNode[*kmsg.FetchResponse](limited, rd.Client, "fetch", leader, rd.request(spans))
-	if err == nil {
-		err = client.Refused(resp.ErrorCode, nil)
-	}
+	resp, err := client.SendTo[*kmsg.FetchResponse](limited, rd.Client, "fetch", leader, rd.request(spans))
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -51,12 +50,7 @@ func retry(ctx context.Context, step func() error) error {
 
 // readBrokers returns all registered brokers and the ids of the live ones, of which there is at least one.
 func (r *runner) readBrokers(ctx context.Context) (all []balance.Broker, live []int32, err error) {
-	req := kmsg.NewPtrDescribeClusterRequest()
-	req.IncludeFencedBrokers = true
-	res, err := client.Ask[*kmsg.DescribeClusterResponse](ctx, r.Client, "describeCluster", req)
-	if err != nil && ctx.Err() == nil {
-		res, err = r.Cluster(ctx, "describeCluster", true) // tries the other bootstrap servers
-	}
+	res, err := r.Cluster(ctx, "describeCluster", true)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -67,7 +61,7 @@ func (r *runner) readBrokers(ctx context.Context) (all []balance.Broker, live []
 		}
 	}
 	if len(live) == 0 {
-		err = cmp.Or(client.Refused(res.ErrorCode, res.ErrorMessage), errors.New("no broker is available"))
+		err = errors.New("no broker is available")
 	}
 	return all, live, err
 }
@@ -78,7 +72,7 @@ func ask[R kmsg.Response](ctx context.Context, r *runner, req kmsg.Request) (res
 	if err != nil {
 		return res, err
 	}
-	return client.AskNode[R](ctx, r.Client, kmsg.NameForKey(req.Key()), live[0], req)
+	return client.SendTo[R](ctx, r.Client, kmsg.NameForKey(req.Key()), live[0], req)
 }
 
 func (r *runner) readCluster(ctx context.Context) (*balance.Cluster, []int32, error) {
@@ -169,26 +163,24 @@ func ignoreDeleted(err error) error {
 
 // reassign starts moves, or cancels those whose To is nil.
 func (r *runner) reassign(ctx context.Context, moves []balance.Move) error {
-	var req kadm.AlterPartitionAssignmentsReq
+	targets := map[client.Partition][]int32{}
 	for _, m := range moves {
-		req.Assign(m.Topic, m.Partition, m.To)
+		targets[client.Partition{Topic: m.Topic, Partition: m.Partition}] = m.To
 	}
-	res, err := client.Admin(r.Client).AlterPartitionAssignments(ctx, req)
-	for _, p := range res.Sorted() {
+	results, err := admin.Reassign(ctx, r.Client, targets, nil)
+	for _, p := range results {
 		if ignoreDeleted(p.Err) != nil && !errors.Is(p.Err, kerr.NoReassignmentInProgress) {
-			return fmt.Errorf("cannot reassign %s-%d: %w %s", p.Topic, p.Partition, r.Explain("", p.Err), p.ErrMessage)
+			return fmt.Errorf("cannot reassign %s: %w", p.Partition, p.Err)
 		}
 	}
-	return r.Explain("alterPartitionReassignments", err)
+	return err
 }
 
-func (r *runner) elect(ctx context.Context, partitions kadm.TopicsSet) error {
-	res, err := client.Admin(r.Client).ElectLeaders(ctx, kadm.ElectPreferredReplica, partitions)
-	for _, topic := range res {
-		for _, p := range topic {
-			if p.Err != nil && !errors.Is(p.Err, kerr.ElectionNotNeeded) {
-				return fmt.Errorf("cannot elect the leader of %s-%d: %w", p.Topic, p.Partition, p.Err)
-			}
+func (r *runner) elect(ctx context.Context, partitions []client.Partition) error {
+	results, err := admin.ElectLeaders(ctx, r.Client, false, partitions)
+	for _, p := range results {
+		if p.Err != nil && !errors.Is(p.Err, kerr.ElectionNotNeeded) {
+			return fmt.Errorf("cannot elect the leader of %s: %w", p.Partition, p.Err)
 		}
 	}
 	return err

@@ -6,8 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
+	"weir/internal/admin/client"
 	"weir/internal/metadata/balance"
 )
 
@@ -165,7 +164,7 @@ func (r *runner) poll(ctx context.Context, moves []balance.Move, progress *progr
 		return moves, err
 	}
 	var left []balance.Move
-	var elect kadm.TopicsSet
+	var elect []client.Partition
 	var problem error
 	for _, m := range moves {
 		switch p, exists := now[m.ID]; {
@@ -173,7 +172,7 @@ func (r *runner) poll(ctx context.Context, moves []balance.Move, progress *progr
 			progress.complete(m)
 			continue
 		case m.Done(p):
-			elect.Add(m.Topic, m.Partition)
+			elect = append(elect, client.Partition{Topic: m.Topic, Partition: m.Partition})
 		case !m.Running(p):
 			problem = fmt.Errorf("someone else has reassigned %s to %v", m.ID, p.Target())
 		case p.Leader < 0:

@@ -4,17 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
-)
-
-const (
-	terminateTimeout = 25 * time.Second
-	terminateBackoff = 50 * time.Millisecond
 )
 
 // Abort writes an abort marker to the transaction's partition. Its coordinator and its other partitions do not learn of it.
@@ -32,7 +26,7 @@ func WriteMarker(ctx context.Context, c *client.Client, at client.Partition, mar
 	marker.Topics = append(marker.Topics, topic)
 	req := kmsg.NewPtrWriteTxnMarkersRequest()
 	req.Markers = append(req.Markers, marker)
-	resp, err := client.Ask[*kmsg.WriteTxnMarkersResponse](ctx, c, "abortTransaction", req)
+	resp, err := client.Send[*kmsg.WriteTxnMarkersResponse](ctx, c, "abortTransaction", req)
 	if err != nil {
 		return err
 	}
@@ -53,21 +47,9 @@ func Terminate(ctx context.Context, c *client.Client, id string) error {
 	req := kmsg.NewPtrInitProducerIDRequest()
 	req.TransactionalID = kmsg.StringPtr(id)
 	req.TransactionTimeoutMillis = 1
-	ctx, cancel := context.WithTimeout(ctx, terminateTimeout)
-	defer cancel()
-	for {
-		resp, err := client.Ask[*kmsg.InitProducerIDResponse](ctx, c, "fenceProducer", req)
-		if err != nil {
-			return err
-		}
-		// This is the response until the markers of the abort are written.
-		if err = client.Refused(resp.ErrorCode, nil); !errors.Is(err, kerr.ConcurrentTransactions) {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("the coordinator has not finished ending the transaction: %w", err)
-		case <-time.After(terminateBackoff):
-		}
+	_, err := client.Send[*kmsg.InitProducerIDResponse](ctx, c, "fenceProducer", req)
+	if errors.Is(err, kerr.ConcurrentTransactions) {
+		return fmt.Errorf("the coordinator has not finished ending the transaction: %w", err)
 	}
+	return err
 }

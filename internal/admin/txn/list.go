@@ -23,9 +23,9 @@ type Listed struct {
 func List(ctx context.Context, c *client.Client, req *kmsg.ListTransactionsRequest) ([]Listed, error) {
 	var out []Listed
 	var failure error
-	for _, shard := range c.RequestSharded(ctx, req) {
+	for _, shard := range c.SendSharded(ctx, "listTransactions", req) {
 		if shard.Err != nil {
-			failure = cmp.Or(failure, c.Explain("listTransactions", shard.Err))
+			failure = cmp.Or(failure, shard.Err)
 			continue
 		}
 		resp := shard.Resp.(*kmsg.ListTransactionsResponse)
@@ -46,7 +46,7 @@ func Describe(ctx context.Context, c *client.Client, ids []string) (map[string]k
 	}
 	req := kmsg.NewPtrDescribeTransactionsRequest()
 	req.TransactionalIDs = ids
-	resp, err := client.Ask[*kmsg.DescribeTransactionsResponse](ctx, c, "describeTransactions", req)
+	resp, err := client.Send[*kmsg.DescribeTransactionsResponse](ctx, c, "describeTransactions", req)
 	if err != nil {
 		return nil, err
 	}

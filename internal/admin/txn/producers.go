@@ -31,13 +31,10 @@ func Producers(ctx context.Context, c *client.Client, broker int32, ps []client.
 		}
 		req.Topics[i].Partitions = append(req.Topics[i].Partitions, p.Partition)
 	}
-	var resp *kmsg.DescribeProducersResponse
-	var err error
-	if broker >= 0 {
-		resp, err = client.AskNode[*kmsg.DescribeProducersResponse](ctx, c, "describeProducers", broker, req)
-	} else {
-		resp, err = client.Ask[*kmsg.DescribeProducersResponse](ctx, c, "describeProducers", req)
+	if broker < 0 {
+		broker = client.Routed
 	}
+	resp, err := client.SendTo[*kmsg.DescribeProducersResponse](ctx, c, "describeProducers", broker, req)
 	if err != nil {
 		return nil, err
 	}

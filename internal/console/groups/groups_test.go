@@ -29,8 +29,7 @@ func TestLagOfAGroupThatSkipsAPartition(t *testing.T) {
 		"<billing>": {{Topic: "orders", Partition: 1}: 0, {Topic: "other"}: 0},
 		"elsewhere": {{Topic: "other"}: 0},
 	} {
-		store := func() (bool, error) { return true, group.Store(t.Context(), c.Client, id, offsets) }
-		if _, err := client.Retry(t.Context(), c.Client, store); err != nil {
+		if err := group.Store(t.Context(), c.Client, id, offsets); err != nil {
 			t.Fatal(err)
 		}
 	}

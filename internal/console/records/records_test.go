@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/admin/client"
@@ -137,7 +138,7 @@ func TestBrowseAndSearch(t *testing.T) {
 		t.Errorf("the search found %d and then %d records, %d distinct", len(listed(first)), len(listed(rest)), len(all))
 	}
 
-	topics, err := client.Admin(r.Client).ListTopicsWithInternal(t.Context())
+	topics, err := kadm.NewClient(client.Library(r.Client)).ListTopicsWithInternal(t.Context())
 	if r.check(err); len(topics) != 1 {
 		t.Errorf("browsing has created topics: %v", topics.Names())
 	}

@@ -35,14 +35,11 @@ func (o Owner) isTopic() bool { return o.Type == kmsg.ConfigResourceTypeTopic }
 
 // Load returns all keys, sorted. The values of secrets are nil.
 func (o Owner) Load(r *web.Request) ([]Entry, error) {
-	var result kmsg.DescribeConfigsResponseResource
-	described, err := o.describe(r)
-	if err == nil {
-		result, err = client.Single(described)
-	}
-	if err := cmp.Or(err, client.Refused(result.ErrorCode, result.ErrorMessage)); err != nil {
+	described, err := r.Client.Configs(r.Ctx, true, o.Resource)
+	if err != nil {
 		return nil, web.Needs(err, "DESCRIBE_CONFIGS on %s", o.aclResource())
 	}
+	result := described[0]
 	for i, e := range result.Configs {
 		if key := o.key(e.Name); e.IsSensitive || key != nil && key.Sensitive {
 			result.Configs[i] = Entry{Name: e.Name, Source: e.Source, ReadOnly: e.ReadOnly, IsSensitive: true}
@@ -50,20 +47,6 @@ func (o Owner) Load(r *web.Request) ([]Entry, error) {
 	}
 	slices.SortFunc(result.Configs, ui.By(func(e Entry) string { return e.Name }))
 	return result.Configs, nil
-}
-
-func (o Owner) describe(r *web.Request) ([]kmsg.DescribeConfigsResponseResource, error) {
-	if !o.isTopic() {
-		return r.Client.Configs(r.Ctx, true, o.Resource)
-	}
-	resp, err := client.AskFirst[*kmsg.DescribeConfigsResponse](r.Ctx, r.Client, "describeConfigs", func() kmsg.Request {
-		resource := kmsg.DescribeConfigsRequestResource{ResourceType: o.Type, ResourceName: o.Name}
-		return &kmsg.DescribeConfigsRequest{IncludeSynonyms: true, Resources: []kmsg.DescribeConfigsRequestResource{resource}}
-	})
-	if err != nil {
-		return nil, err
-	}
-	return resp.Resources, nil
 }
 
 func (o Owner) aclResource() string {
@@ -135,7 +118,7 @@ func (o Owner) mayRunKafka(r *web.Request) bool {
 
 // runsWeir asks for a key that only Weir has. A refusal is a result, so that it is cached and not logged by the broker each time.
 func runsWeir(ctx context.Context, c *client.Client, broker int32) (bool, error) {
-	resp, err := client.AskNode[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", broker, &kmsg.DescribeConfigsRequest{
+	resp, err := client.SendTo[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", broker, &kmsg.DescribeConfigsRequest{
 		Resources: []kmsg.DescribeConfigsRequestResource{
 			{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: ui.ID(broker), ConfigNames: []string{config.KeyFastDetection}},
 		},

@@ -109,15 +109,13 @@ func readDetails(ctx context.Context, c *client.Client, topics []*Topic, meter *
 }
 
 func readRetention(ctx context.Context, c *client.Client, topics []*Topic) map[string]map[string]string {
-	resp, err := client.AskFirst[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", func() kmsg.Request {
-		req := kmsg.NewPtrDescribeConfigsRequest()
-		for _, t := range topics {
-			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
-				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.Name, ConfigNames: []string{retentionTime, retentionSize, cleanupPolicy},
-			})
-		}
-		return req
-	})
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	for _, t := range topics {
+		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.Name, ConfigNames: []string{retentionTime, retentionSize, cleanupPolicy},
+		})
+	}
+	resp, err := client.Send[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", req)
 	if err != nil {
 		return nil
 	}

@@ -21,7 +21,7 @@ import (
 func TestPagesAndDoctorAgreeWhileATopicGrows(t *testing.T) {
 	cluster := weirtest.Start(t, weirtest.Nodes(3))
 	c := pagetest.New(t, cluster.Bootstrap(), Register)
-	ctx, adm := t.Context(), client.Admin(c.Client)
+	ctx, adm := t.Context(), kadm.NewClient(client.Library(c.Client))
 	must := func(_ any, err error) {
 		t.Helper()
 		if err != nil {

@@ -22,7 +22,7 @@ type topicRow struct {
 }
 
 func loadAll(ctx context.Context, c *client.Client) ([]*Topic, error) {
-	resp, err := c.QuickMetadata(ctx)
+	resp, err := c.Metadata(ctx, "listTopics")
 	if err != nil {
 		return nil, err
 	}

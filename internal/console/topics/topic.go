@@ -32,7 +32,7 @@ func Load(ctx context.Context, c *client.Client, name string) (*Topic, error) {
 	if name == "" || len(name) > maxNameLength {
 		return nil, web.NotFound("The address does not name a topic.")
 	}
-	resp, err := c.QuickMetadata(ctx, name)
+	resp, err := c.Metadata(ctx, "listTopics", name)
 	if err != nil {
 		return nil, err
 	}

@@ -226,7 +226,7 @@ func askWithin[T any](ctx context.Context, p *pool, addresses []string, headStar
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	return askAny(ctx, addresses, headStart, ask)
+	return client.FirstSuccess(ctx, addresses, headStart, ask)
 }
 
 // startProbes gives every unfenced broker a loop. The lock is held.

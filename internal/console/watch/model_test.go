@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin"
+	"weir/internal/admin/client"
 )
 
 type described = kmsg.MetadataResponseTopicPartition
@@ -109,7 +110,7 @@ func TestThroughput(t *testing.T) {
 func TestAskAnyPassesFrozenAndDeadBrokers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		_, address, err := askAny(t.Context(), []string{"frozen", "dead", "up", "spare"}, time.Second,
+		_, address, err := client.FirstSuccess(t.Context(), []string{"frozen", "dead", "up", "spare"}, time.Second,
 			func(ctx context.Context, address string) (int, error) {
 				switch address {
 				case "frozen":

@@ -2,10 +2,8 @@ package watch
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -54,44 +52,4 @@ func send[R kmsg.Response](ctx context.Context, p *pool, address string, req kms
 		return none, err
 	}
 	return resp.(R), nil
-}
-
-// askAny asks the addresses in order, the next one when the last has failed or has taken headStart. It returns the first success,
-// or else the first error.
-func askAny[T any](ctx context.Context, addresses []string, headStart time.Duration,
-	ask func(context.Context, string) (T, error),
-) (value T, address string, err error) {
-	type result struct {
-		value   T
-		address string
-		err     error
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	results := make(chan result, len(addresses))
-	for running := 0; running > 0 || len(addresses) > 0; {
-		var next <-chan time.Time
-		if len(addresses) > 0 {
-			go func(address string) {
-				value, err := ask(ctx, address)
-				results <- result{value, address, err}
-			}(addresses[0])
-			addresses, running, next = addresses[1:], running+1, time.After(headStart)
-		}
-		select {
-		case r := <-results:
-			if running--; r.err == nil {
-				return r.value, r.address, nil
-			} else if err == nil {
-				err = r.err
-			}
-		case <-next:
-		case <-ctx.Done(): // the library ignores the context while an earlier request holds the connection
-			return value, "", ctx.Err()
-		}
-	}
-	if err == nil {
-		err = errors.New("no broker's address is known")
-	}
-	return value, "", err
 }

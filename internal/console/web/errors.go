@@ -106,7 +106,7 @@ func describeError(err error) problem {
 		p.status, p.title = http.StatusNotFound, "Not found"
 	case errors.As(err, new(cli.Misuse)):
 		p.status, p.title = http.StatusBadRequest, "Check your input"
-	case errors.Is(err, context.DeadlineExceeded), errors.As(err, new(net.Error)):
+	case errors.Is(err, context.DeadlineExceeded), errors.As(err, new(net.Error)), errors.As(err, new(client.NoResponseError)):
 		p.status, p.title = http.StatusGatewayTimeout, "The cluster does not respond"
 		p.text, p.hint = cmp.Or(p.hint, p.text), ""
 	}

@@ -82,7 +82,7 @@ func (id *Identity) Bootstrap() string { return id.access.Bootstrap }
 
 // Open returns a separate client with the same rights, to consume or produce with. The caller closes it.
 func (id *Identity) Open(more ...kgo.Opt) (*client.Client, error) {
-	o := client.Options{Bootstrap: id.access.Bootstrap, Name: clientID, Login: id.access.Login, AvoidSilent: true}
+	o := client.Options{Bootstrap: id.access.Bootstrap, Name: clientID, Login: id.access.Login}
 	return client.Open(o, maps.Clone(id.access.Properties), slices.Concat([]kgo.Opt{kgo.DisableClientMetrics()}, more)...)
 }
 

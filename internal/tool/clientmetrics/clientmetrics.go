@@ -131,7 +131,7 @@ func execute(ctx context.Context, e *cli.Env, g *cli.Given, c *client.Client) er
 func all(ctx context.Context, c *client.Client) ([]string, error) {
 	req := kmsg.NewPtrListConfigResourcesRequest()
 	req.ResourceTypes = []int8{int8(kmsg.ConfigResourceTypeClientMetrics)}
-	resp, err := client.Ask[*kmsg.ListConfigResourcesResponse](ctx, c, "listConfigResources", req)
+	resp, err := client.Send[*kmsg.ListConfigResourcesResponse](ctx, c, "listConfigResources", req)
 	if err != nil {
 		return nil, err
 	}
@@ -139,7 +139,7 @@ func all(ctx context.Context, c *client.Client) ([]string, error) {
 	for _, r := range resp.ConfigResources {
 		out = append(out, r.Name)
 	}
-	return out, client.Refused(resp.ErrorCode, nil)
+	return out, nil
 }
 
 func describe(ctx context.Context, e *cli.Env, g *cli.Given, c *client.Client, names []string) error {

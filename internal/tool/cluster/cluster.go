@@ -5,8 +5,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"weir/internal/admin/client"
 	"weir/internal/cli"
 	"weir/internal/tool/internal/apilist"
@@ -89,13 +87,7 @@ func clusterID(ctx context.Context, e *cli.Env, c *client.Client, f cli.Format) 
 }
 
 func unregister(ctx context.Context, e *cli.Env, c *client.Client, id int32) error {
-	req := kmsg.NewPtrUnregisterBrokerRequest()
-	req.BrokerID = id
-	resp, err := client.Ask[*kmsg.UnregisterBrokerResponse](ctx, c, "unregisterBroker", req)
-	if err != nil {
-		return err
-	}
-	if err := client.Refused(resp.ErrorCode, resp.ErrorMessage); err != nil {
+	if err := c.UnregisterBroker(ctx, id); err != nil {
 		return err
 	}
 	e.Printf("Broker %d is no longer registered.\n", id)

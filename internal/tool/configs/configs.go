@@ -83,7 +83,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	if err := t.check(args); err != nil {
 		return err
 	}
-	return cli.Wrap("Error while executing config command with args '"+cli.HideSecrets(args)+"'\n", t.execute(ctx))
+	return cli.Wrap(e.Wording("Error while executing config command with args '"+cli.HideSecrets(args)+"'\n", ""), t.execute(ctx))
 }
 
 // check reads everything that the command line says, before anything is asked.

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
+	"weir/internal/admin/group"
 	"weir/internal/cli"
 )
 
@@ -148,11 +149,13 @@ func (t *tool) names(ctx context.Context, kind string) ([]string, error) {
 		slices.SortFunc(out, func(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) })
 		return out, nil
 	case "groups":
-		groups, err := client.Admin(t.Client).ListGroups(ctx)
+		groups, err := group.ListAvailable(ctx, t.Client)
 		if err != nil {
-			return nil, t.Explain("listGroups", err)
+			return nil, err
 		}
-		out = groups.Groups()
+		for _, g := range groups {
+			out = append(out, g.ID)
+		}
 	}
 	configured, err := t.configured(ctx, resourceTypes[kind])
 	if err != nil {
@@ -170,7 +173,7 @@ func (t *tool) names(ctx context.Context, kind string) ([]string, error) {
 func (t *tool) configured(ctx context.Context, of kmsg.ConfigResourceType) ([]string, error) {
 	req := kmsg.NewPtrListConfigResourcesRequest()
 	req.ResourceTypes = []int8{int8(of)}
-	resp, err := client.Ask[*kmsg.ListConfigResourcesResponse](ctx, t.Client, "listConfigResources", req)
+	resp, err := client.Send[*kmsg.ListConfigResourcesResponse](ctx, t.Client, "listConfigResources", req)
 	if err != nil {
 		return nil, err
 	}
@@ -180,7 +183,7 @@ func (t *tool) configured(ctx context.Context, of kmsg.ConfigResourceType) ([]st
 			out = append(out, r.Name)
 		}
 	}
-	return out, client.Refused(resp.ErrorCode, nil)
+	return out, nil
 }
 
 func (t *tool) alterResource(ctx context.Context) error {

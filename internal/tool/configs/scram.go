@@ -70,7 +70,9 @@ func parsePassword(s setting) (admin.SCRAMPassword, error) {
 	if m[1] != "" {
 		n, err := strconv.Atoi(m[1])
 		if err != nil {
-			return none, cli.Misusef("For input string: %q", m[1])
+			f := cli.NotANumber(m[1], "")
+			f.Cause = cli.Misuse(f.Text)
+			return none, f
 		}
 		iterations = n
 	}

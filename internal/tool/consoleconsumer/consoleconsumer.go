@@ -69,10 +69,11 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	if err != nil {
 		return err
 	}
-	p.skip, p.skipping = g.Has("skip-message-on-error"), "skipping this message"
-	c, err := client.NewConsumer(e, client.Options{Bootstrap: g.Value("bootstrap-server"), Name: "console-consumer"}, props, what, p.progress.options()...)
+	p.skip, p.skipping = g.Has("skip-message-on-error"), "skipping"
+	options := client.Options{Bootstrap: g.Value("bootstrap-server"), Name: "console-consumer", Observe: p.progress.observe}
+	c, err := client.NewConsumer(e, options, props, what, kgo.WithHooks(p.progress))
 	if err != nil {
-		return unknown(err)
+		return unknown(e, err)
 	}
 	if c.Classic {
 		e.KafkaOnly().Errorf("The consumer rebalance protocol (KIP-848) is production-ready! Set group.protocol=consumer to try it out. See https://kafka.apache.org/documentation/#consumer_rebalance_protocol")

@@ -38,7 +38,7 @@ func newPrinter(e *cli.Env, g *cli.Given) (*printer, error) {
 	}
 	most, err := g.Int("max-messages", math.MaxInt)
 	if err != nil {
-		return nil, unknown(err)
+		return nil, unknown(e, err)
 	}
 	if most < 0 { // as many as there are
 		most = math.MaxInt
@@ -52,8 +52,8 @@ func newPrinter(e *cli.Env, g *cli.Given) (*printer, error) {
 }
 
 // unknown is how Apache Kafka's tools begin to tell of a failure that nobody has foreseen.
-func unknown(err error) error {
-	return cli.Wrap("ERROR Unknown error when running consumer:\n", err)
+func unknown(e *cli.Env, err error) error {
+	return cli.Wrap(e.Wording("ERROR Unknown error when running consumer:\n", ""), err)
 }
 
 // run reads and prints. done is told of each record that has reached standard output, and of each that the formatter refuses.
@@ -93,7 +93,7 @@ func (p *printer) read(ctx context.Context, c *client.Consumer, done func(*kgo.R
 			return nil
 		case err != nil:
 			p.e.MarkFailed()
-			p.e.Errorf(stopping, err)
+			p.e.Errorf(p.e.Wording(stopping, "Cannot read records: %v"), err)
 			return nil
 		case len(records) == 0:
 			return nil
@@ -143,10 +143,10 @@ func (p *printer) print(records []*kgo.Record, done func(*kgo.Record, error)) er
 			continue
 		}
 		if !p.skip {
-			fatal = unknown(err)
+			fatal = unknown(p.e, err)
 			break
 		}
-		p.e.Errorf("ERROR Error processing message, %s:\n%v", p.skipping, err)
+		p.e.Errorf(p.e.Wording("ERROR Error processing message, %s this message:\n%v", "Cannot print a record, %s it: %v"), p.skipping, err)
 	}
 	if _, err := p.e.Stdout.Write(p.buf); err != nil {
 		return errClosed

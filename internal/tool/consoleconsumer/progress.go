@@ -1,7 +1,10 @@
 package consoleconsumer
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,25 +13,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/lazy"
 	"weir/internal/cli"
 )
 
-// progress tells a consumer that has read everything from one that cannot read. It is a kgo.Logger because the client retries
-// a refused fetch forever and has no hook for it.
+// progress tells a consumer that has read everything from one that cannot read.
 type progress struct {
 	env      *cli.Env
 	served   atomic.Bool // a broker has responded
 	fetching atomic.Bool // a fetch was sent
 
 	mu      sync.Mutex
-	refusal string          // the last one since records arrived
-	hinted  map[string]bool // by refusal
+	refusal string              // the last one since records arrived
+	hinted  map[string]bool     // by refusal
+	names   map[[16]byte]string // of topics, by id
 }
 
-func newProgress(e *cli.Env) *progress { return &progress{env: e, hinted: map[string]bool{}} }
-
-func (p *progress) options() []kgo.Opt { return []kgo.Opt{kgo.WithLogger(p), kgo.WithHooks(p)} }
+func newProgress(e *cli.Env) *progress {
+	return &progress{env: e, hinted: map[string]bool{}, names: map[[16]byte]string{}}
+}
 
 // OnBrokerWrite implements kgo.HookBrokerWrite.
 func (p *progress) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
@@ -44,25 +46,34 @@ func (p *progress) OnBrokerE2E(_ kgo.BrokerMetadata, _ int16, e2e kgo.BrokerE2E)
 	}
 }
 
-// Level implements kgo.Logger.
-func (*progress) Level() kgo.LogLevel { return kgo.LogLevelDebug }
-
-// unreadable finds the errors of a leader that cannot read its log, each with its partitions: KAFKA_STORAGE_ERROR{orders[0 3]}.
-var unreadable = lazy.Regexp(`(` + kerr.KafkaStorageError.Message + `|` + kerr.CorruptMessage.Message + `)\{(.*?)\}`)
-
-// Log implements kgo.Logger. It reads the summary of a fetch response's errors.
-func (p *progress) Log(_ kgo.LogLevel, message string, fields ...any) {
-	if message != "fetch stripped partitions" || len(fields) != 2 {
-		return
-	}
-	summary, _ := fields[1].(string)
-	m := unreadable().FindStringSubmatch(summary)
-	if m == nil {
-		return
-	}
+// observe finds the errors of a leader that cannot read its log, which the library retries forever.
+func (p *progress) observe(_ string, resp kmsg.Response) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.refusal = "the leader cannot read " + m[2] + " (" + m[1] + ")"
+	switch resp := resp.(type) {
+	case *kmsg.MetadataResponse:
+		for _, t := range resp.Topics {
+			p.names[t.TopicID] = *cmp.Or(t.Topic, new(""))
+		}
+	case *kmsg.FetchResponse:
+		for _, t := range resp.Topics {
+			p.checkLocked(t, kerr.KafkaStorageError)
+			p.checkLocked(t, kerr.CorruptMessage)
+		}
+	}
+}
+
+func (p *progress) checkLocked(t kmsg.FetchResponseTopic, failure *kerr.Error) {
+	var unreadable []int32
+	for _, one := range t.Partitions {
+		if one.ErrorCode == failure.Code {
+			unreadable = append(unreadable, one.Partition)
+		}
+	}
+	if slices.Sort(unreadable); unreadable == nil {
+		return
+	}
+	p.refusal = fmt.Sprintf("the leader cannot read %s%v (%s)", cmp.Or(t.Topic, p.names[t.TopicID]), unreadable, failure.Message)
 	if !p.hinted[p.refusal] {
 		p.hinted[p.refusal] = true
 		p.env.Hint("%s: the next records are damaged, or its disk has failed; still trying. weir doctor shows which", p.refusal)

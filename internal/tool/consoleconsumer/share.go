@@ -60,13 +60,13 @@ func runShare(ctx context.Context, e *cli.Env, args []string) error {
 	if err != nil {
 		return err
 	}
-	p.skip, p.skipping = g.Has("reject-message-on-error"), "rejecting this message"
+	p.skip, p.skipping = g.Has("reject-message-on-error"), "rejecting"
 	records := &acquired{}
 	p.source = records.read
 	c, err := client.NewConsumer(e, client.Options{Bootstrap: g.Value("bootstrap-server"), Name: "console-share-consumer"}, props,
-		client.Subscription{Topic: g.Value("topic"), Share: true}, append(p.progress.options(), kgo.WithHooks(records))...)
+		client.Subscription{Topic: g.Value("topic"), Share: true}, kgo.WithHooks(p.progress, records))
 	if err != nil {
-		return unknown(err)
+		return unknown(e, err)
 	}
 	var handled int64
 	err = p.run(ctx, c, func(r *kgo.Record, err error) {

@@ -92,8 +92,8 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 		lines.ask = func() { e.Printf(">") }
 	}
 	warning := &replicaWarning{env: e, refused: map[string]bool{}}
-	options := client.Options{Bootstrap: g.Value("bootstrap-server"), Name: "console-producer"}
-	more := []kgo.Opt{kgo.WithLogger(warning)}
+	options := client.Options{Bootstrap: g.Value("bootstrap-server"), Name: "console-producer", Observe: warning.observe}
+	var more []kgo.Opt
 	if g.Has("partition") {
 		partition, err := g.Int("partition", 0)
 		if err != nil || partition < 0 {
@@ -186,7 +186,8 @@ func send(ctx context.Context, e *cli.Env, lines *reader, p *client.Producer, wa
 		}
 		err = warning.explain(err)
 		e.MarkFailed()
-		e.Errorf("ERROR Error when sending message to topic %s with key: %s, value: %s with error:\n%v", r.Topic, size(r.Key), size(r.Value), err)
+		e.Errorf(e.Wording("ERROR Error when sending message to topic %s with key: %s, value: %s with error:\n%v",
+			"A record for topic %s (key: %s, value: %s) failed: %v"), r.Topic, size(r.Key), size(r.Value), err)
 	}
 	sending, cancel := client.WithGrace(ctx)
 	defer cancel()

@@ -3,19 +3,16 @@ package consoleproducer
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/cli"
 )
 
-const notEnoughReplicas = "NotEnoughReplicasException: Messages are rejected since there are fewer in-sync replicas than required."
-
 // replicaWarning reports that brokers refuse records for lack of in-sync replicas, while the client is still retrying them.
-// It is a kgo.Logger because the client has no hook for a retried batch.
 type replicaWarning struct {
 	env *cli.Env
 
@@ -23,17 +20,21 @@ type replicaWarning struct {
 	refused map[string]bool // by broker: its last response had a refusal
 }
 
-// Level implements kgo.Logger.
-func (*replicaWarning) Level() kgo.LogLevel { return kgo.LogLevelDebug }
+func (w *replicaWarning) text() string {
+	return w.env.Wording("NotEnoughReplicasException: ", "") + "Messages are rejected since there are fewer in-sync replicas than required."
+}
 
-// Log implements kgo.Logger. It reads the summary of each produce response.
-func (w *replicaWarning) Log(_ kgo.LogLevel, message string, fields ...any) {
-	if message != "produced" || len(fields) != 4 {
+func (w *replicaWarning) observe(broker string, resp kmsg.Response) {
+	produced, ok := resp.(*kmsg.ProduceResponse)
+	if !ok {
 		return
 	}
-	broker, _ := fields[1].(string)
-	summary, _ := fields[3].(string)
-	refused := strings.Contains(summary, "("+kerr.NotEnoughReplicas.Message)
+	refused := false
+	for _, t := range produced.Topics {
+		for _, p := range t.Partitions {
+			refused = refused || p.ErrorCode == kerr.NotEnoughReplicas.Code || p.ErrorCode == kerr.NotEnoughReplicasAfterAppend.Code
+		}
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !refused {
@@ -41,7 +42,7 @@ func (w *replicaWarning) Log(_ kgo.LogLevel, message string, fields ...any) {
 		return
 	}
 	if len(w.refused) == 0 {
-		w.env.Errorf("WARN Got error produce response, retrying. Error: NOT_ENOUGH_REPLICAS\n%s", notEnoughReplicas)
+		w.env.Errorf(w.env.Wording("WARN Got error produce response, retrying. Error: NOT_ENOUGH_REPLICAS\n%s", "Retrying after NOT_ENOUGH_REPLICAS: %s"), w.text())
 		w.env.Hint("fewer replicas are in sync than min.insync.replicas, or the broker has reached its limit on producer ids " +
 			"('weir doctor' shows which); records are retried until delivery.timeout.ms or --message-send-max-retries is reached")
 	}
@@ -55,9 +56,9 @@ func (w *replicaWarning) explain(err error) error {
 	expired := errors.Is(err, kgo.ErrRecordTimeout) || errors.Is(err, kgo.ErrRecordRetries)
 	switch {
 	case errors.Is(err, kerr.NotEnoughReplicas):
-		return &cli.Failure{Text: notEnoughReplicas, Code: 1, Cause: err}
+		return &cli.Failure{Text: w.text(), Code: 1, Cause: err}
 	case expired && len(w.refused) > 0:
-		return fmt.Errorf("%s (%w)", notEnoughReplicas, err)
+		return fmt.Errorf("%s (%w)", w.text(), err)
 	}
 	return err
 }

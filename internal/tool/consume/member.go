@@ -140,10 +140,7 @@ func (m *member) apply(ctx context.Context, c change) error {
 	var commits map[client.Partition]group.Commit
 	if c.kind == assigned && len(c.partitions) > 0 {
 		var err error
-		commits, err = client.Retry(ctx, m.reader, func() (map[client.Partition]group.Commit, error) {
-			return group.Committed(ctx, m.reader, m.out.Group)
-		})
-		if err != nil {
+		if commits, err = group.Committed(ctx, m.reader, m.out.Group); err != nil {
 			return err
 		}
 	}

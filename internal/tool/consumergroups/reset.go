@@ -23,7 +23,7 @@ func checkReset(e *cli.Env, g *cli.Given) error {
 		return cli.Failf("Option [reset-offsets] only accepts one of [execute] and [dry-run]")
 	}
 	if !g.Has("dry-run") && !g.Has("execute") {
-		e.Errorf("%s", withoutExecute)
+		e.Errorf("%s", e.Wording(withoutExecute, "No action will be performed as the --execute option is missing."))
 	}
 	if !g.Has("group") && !g.Has("all-groups") {
 		return cli.Failf("Option [reset-offsets] takes one of these options: [group], [all-groups]")

@@ -3,8 +3,10 @@
 package delegationtokens
 
 import (
+	"bytes"
 	"context"
 	"encoding/base64"
+	"slices"
 	"strings"
 	"time"
 
@@ -105,12 +107,15 @@ func create(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) err
 		kind, name, _ := strings.Cut(g.Value("owner-principal"), ":")
 		req.OwnerPrincipalType, req.OwnerPrincipalName = kmsg.StringPtr(kind), kmsg.StringPtr(name)
 	}
-	resp, err := client.Ask[*kmsg.CreateDelegationTokenResponse](ctx, c, "createDelegationToken", req)
+	resp, delivery, err := client.Exchange[*kmsg.CreateDelegationTokenResponse](ctx, c, "createDelegationToken", client.Routed, req)
 	if err != nil {
 		return err
 	}
 	if err := client.Refused(resp.ErrorCode, nil); err != nil {
 		return err
+	}
+	if delivery.Repeated {
+		e.Hint("a response was lost, so a second token may have been created; --describe lists them")
 	}
 	e.Noticef("Created delegation token with tokenId : %s\n\n", resp.TokenID)
 	return show(e, g, []token{{
@@ -140,11 +145,8 @@ func renew(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) erro
 	e.Noticef("Calling renew token operation with hmac :%s , renew-time-period :%d\n", g.Value("hmac"), ms)
 	req := kmsg.NewPtrRenewDelegationTokenRequest()
 	req.HMAC, req.RenewTimeMillis = hmac, ms
-	resp, err := client.Ask[*kmsg.RenewDelegationTokenResponse](ctx, c, "renewDelegationToken", req)
+	resp, err := client.Send[*kmsg.RenewDelegationTokenResponse](ctx, c, "renewDelegationToken", req)
 	if err != nil {
-		return err
-	}
-	if err := client.Refused(resp.ErrorCode, nil); err != nil {
 		return err
 	}
 	return showExpiry(e, g, "renew", resp.ExpiryTimestamp)
@@ -158,12 +160,19 @@ func expire(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) err
 	e.Noticef("Calling expire token operation with hmac :%s , expire-time-period :%d\n", g.Value("hmac"), ms)
 	req := kmsg.NewPtrExpireDelegationTokenRequest()
 	req.HMAC, req.ExpiryPeriodMillis = hmac, ms
-	resp, err := client.Ask[*kmsg.ExpireDelegationTokenResponse](ctx, c, "expireDelegationToken", req)
+	before, err := client.Send[*kmsg.DescribeDelegationTokenResponse](ctx, c, "describeDelegationToken", kmsg.NewPtrDescribeDelegationTokenRequest())
+	wasValid := err == nil && slices.ContainsFunc(before.TokenDetails, func(t kmsg.DescribeDelegationTokenResponseTokenDetail) bool {
+		return bytes.Equal(t.HMAC, hmac) && t.ExpiryTimestamp > time.Now().UnixMilli()
+	})
+	resp, delivery, err := client.Exchange[*kmsg.ExpireDelegationTokenResponse](ctx, c, "expireDelegationToken", client.Routed, req)
 	if err != nil {
 		return err
 	}
-	if err := client.Refused(resp.ErrorCode, nil); err != nil {
+	if err := delivery.Refused(resp.ErrorCode, nil, wasValid); err != nil {
 		return err
+	}
+	if resp.ErrorCode != 0 { // the exact time was in the lost response
+		resp.ExpiryTimestamp = time.Now().UnixMilli()
 	}
 	return showExpiry(e, g, "expire", resp.ExpiryTimestamp)
 }
@@ -180,11 +189,8 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) e
 			req.Owners = append(req.Owners, one)
 		}
 	}
-	resp, err := client.Ask[*kmsg.DescribeDelegationTokenResponse](ctx, c, "describeDelegationToken", req)
+	resp, err := client.Send[*kmsg.DescribeDelegationTokenResponse](ctx, c, "describeDelegationToken", req)
 	if err != nil {
-		return err
-	}
-	if err := client.Refused(resp.ErrorCode, nil); err != nil {
 		return err
 	}
 	var tokens []token

@@ -148,7 +148,7 @@ func (d *dump) snapshot(path, stem string) error {
 }
 
 func notOffset(name, text string) error {
-	return &cli.Failure{Text: fmt.Sprintf("For input string: %q", text), Hint: name + " is not a Kafka file name: a 20-digit offset comes before the dot", Code: 1}
+	return cli.NotANumber(text, name+" is not a Kafka file name: a 20-digit offset comes before the dot")
 }
 
 // size is the value of a flag that limits bytes. Apache Kafka's tool looks at it only when a file needs it.

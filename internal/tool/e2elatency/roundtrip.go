@@ -11,8 +11,11 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/admin/group"
 	"weir/internal/cli"
 )
 
@@ -41,16 +44,21 @@ func (r *roundTrips) run(ctx context.Context, e *cli.Env, bootstrap string, prop
 	if err := r.create(ctx, e, p); err != nil {
 		return err
 	}
-	ends, err := client.Admin(p.Client).ListEndOffsets(ctx, r.topic)
+	topic, err := admin.DescribeTopic(ctx, p.Client, r.topic)
 	if err != nil {
-		return p.Explain("listOffsets", err)
+		return err
+	}
+	var partitions []client.Partition
+	for _, one := range topic.Partitions {
+		partitions = append(partitions, client.Partition{Topic: r.topic, Partition: one.ID})
+	}
+	ends, err := group.Known(ctx, p.Client, partitions, group.Latest)
+	if err != nil {
+		return err
 	}
 	from := map[int32]kgo.Offset{}
-	for partition, end := range ends[r.topic] {
-		if end.Err != nil {
-			return end.Err
-		}
-		from[partition] = kgo.NewOffset().At(end.Offset)
+	for at, end := range ends {
+		from[at.Partition] = kgo.NewOffset().At(end)
 	}
 	c, err := client.NewConsumer(e, o, props, client.Subscription{Partitions: map[string]map[int32]kgo.Offset{r.topic: from}})
 	if err != nil {
@@ -62,16 +70,12 @@ func (r *roundTrips) run(ctx context.Context, e *cli.Env, bootstrap string, prop
 
 // create makes the topic if it is not there.
 func (r *roundTrips) create(ctx context.Context, e *cli.Env, p *client.Producer) error {
-	topics, err := client.Admin(p.Client).ListTopics(ctx, r.topic)
-	if err != nil {
-		return p.Explain("listTopics", err)
-	}
-	if topics.Has(r.topic) {
-		return nil
+	if _, err := admin.DescribeTopic(ctx, p.Client, r.topic); !errors.Is(err, admin.ErrNoTopic) {
+		return err
 	}
 	e.Printf("Topic \"%s\" does not exist. Will create topic with 1 partition(s) and replication factor = 1\n", r.topic)
-	if _, err := client.Admin(p.Client).CreateTopic(ctx, 1, 1, nil, r.topic); err != nil {
-		return p.Explain("createTopics", err)
+	if _, err := admin.CreateTopic(ctx, p.Client, kmsg.CreateTopicsRequestTopic{Topic: r.topic, NumPartitions: 1, ReplicationFactor: 1}, false); err != nil {
+		return err
 	}
 	return p.Find(ctx, r.topic)
 }

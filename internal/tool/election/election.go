@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/base/escape"
 	"weir/internal/cli"
@@ -135,40 +135,24 @@ func partitions(e *cli.Env, g *cli.Given) ([]client.Partition, error) {
 }
 
 func elect(ctx context.Context, e *cli.Env, c *client.Client, unclean bool, meant []client.Partition) error {
-	req := kmsg.NewPtrElectLeadersRequest()
 	kind := "PREFERRED"
-	if req.TimeoutMillis = c.TimeoutMs(); unclean {
-		kind, req.ElectionType = "UNCLEAN", 1
+	if unclean {
+		kind = "UNCLEAN"
 	}
-	if meant != nil {
-		req.Topics = []kmsg.ElectLeadersRequestTopic{}
-	}
-	for _, p := range meant {
-		t := kmsg.NewElectLeadersRequestTopic()
-		t.Topic, t.Partitions = p.Topic, []int32{p.Partition}
-		req.Topics = append(req.Topics, t)
-	}
-	resp, err := client.Ask[*kmsg.ElectLeadersResponse](ctx, c, "electLeaders", req)
+	results, err := admin.ElectLeaders(ctx, c, unclean, meant)
 	if err != nil {
-		return err
-	}
-	if err := client.Refused(resp.ErrorCode, nil); err != nil {
 		return err
 	}
 	var done, needless []client.Partition
 	var failed []string
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			id := client.Partition{Topic: t.Topic, Partition: p.Partition}
-			err := client.Refused(p.ErrorCode, p.ErrorMessage)
-			switch {
-			case err == nil:
-				done = append(done, id)
-			case errors.Is(err, kerr.ElectionNotNeeded):
-				needless = append(needless, id)
-			default:
-				failed = append(failed, fmt.Sprintf("Error completing leader election (%s) for partition: %s: %v", kind, id, err))
-			}
+	for _, r := range results {
+		switch {
+		case r.Err == nil:
+			done = append(done, r.Partition)
+		case errors.Is(r.Err, kerr.ElectionNotNeeded):
+			needless = append(needless, r.Partition)
+		default:
+			failed = append(failed, fmt.Sprintf("Error completing leader election (%s) for partition: %s: %v", kind, r.Partition, r.Err))
 		}
 	}
 	if done != nil {

@@ -98,19 +98,12 @@ func shown(name string, level int16) string {
 }
 
 func describe(ctx context.Context, e *cli.Env, c *client.Client, p *cli.Parsed) error {
-	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = "weir", "1"
-	var resp *kmsg.ApiVersionsResponse
-	var err error
+	node := client.AnyNode
 	if p.Has("node-id") {
-		resp, err = client.AskNode[*kmsg.ApiVersionsResponse](ctx, c, "describeFeatures", p.Number("node-id"), req)
-	} else {
-		resp, err = client.AskSeed[*kmsg.ApiVersionsResponse](ctx, c, "describeFeatures", req)
+		node = p.Number("node-id")
 	}
+	resp, err := client.SendTo[*kmsg.ApiVersionsResponse](ctx, c, "describeFeatures", node, client.VersionsRequest())
 	if err != nil {
-		return err
-	}
-	if err := client.Refused(resp.ErrorCode, nil); err != nil {
 		return err
 	}
 	slices.SortFunc(resp.SupportedFeatures, func(a, b kmsg.ApiVersionsResponseSupportedFeature) int { return strings.Compare(a.Name, b.Name) })
@@ -247,7 +240,7 @@ func change(ctx context.Context, e *cli.Env, c *client.Client, p *cli.Parsed, up
 		one.Feature, one.MaxVersionLevel, one.UpgradeType, one.AllowDowngrade = u.name, u.level, how, how != upward
 		req.FeatureUpdates = append(req.FeatureUpdates, one)
 	}
-	resp, err := client.Ask[*kmsg.UpdateFeaturesResponse](ctx, c, "updateFeatures", req)
+	resp, _, err := client.Exchange[*kmsg.UpdateFeaturesResponse](ctx, c, "updateFeatures", client.Routed, req)
 	if err != nil {
 		return err
 	}

@@ -27,10 +27,7 @@ func start(t *testing.T) *shorttest.Cluster {
 }
 
 func commit(t *testing.T, c *shorttest.Cluster, id string, offset int64) {
-	_, err := client.Retry(t.Context(), c.Client, func() (bool, error) {
-		return true, group.Store(t.Context(), c.Client, id, group.Offsets{{Topic: "t"}: offset})
-	})
-	c.Check(err)
+	c.Check(group.Store(t.Context(), c.Client, id, group.Offsets{{Topic: "t"}: offset}))
 }
 
 func describe(id string) shorttest.Command {

@@ -18,11 +18,9 @@ import (
 const brokerTimeout = 15 * time.Second
 
 func listAvailable(ctx context.Context, c *client.Client) ([]group.Listed, error) {
-	return client.Retry(ctx, c, func() ([]group.Listed, error) {
-		ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
-		defer cancel()
-		return group.ListAvailable(ctx, c)
-	})
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+	return group.ListAvailable(ctx, c)
 }
 
 // find returns groups by their exact ids. It fails unless all exist.

@@ -76,7 +76,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 	for _, word := range cli.Items(g.Value("broker-list")) {
 		id, err := strconv.ParseInt(strings.TrimSpace(word), 10, 32)
 		if err != nil {
-			return &cli.Failure{Text: fmt.Sprintf("For input string: %q", word), Hint: "--broker-list takes ids of brokers: 1,2,3", Code: 1}
+			return cli.NotANumber(word, "--broker-list takes ids of brokers: 1,2,3")
 		}
 		ids = append(ids, int32(id))
 	}
@@ -128,7 +128,8 @@ func existing(ctx context.Context, c *client.Client, ids []int32) ([]int32, erro
 	ids = slices.Compact(ids)
 	missing := slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(all, id) })
 	if len(missing) > 0 {
-		return nil, cli.Failf("ERROR: The given brokers do not exist from --broker-list: %s. Current existent brokers: %s", cli.Join(missing, ","), cli.Join(all, ","))
+		text := fmt.Sprintf("The given brokers do not exist from --broker-list: %s. Current existent brokers: %s", cli.Join(missing, ","), cli.Join(all, ","))
+		return nil, &cli.Failure{Text: "ERROR: " + text, Plain: text, Code: 1}
 	}
 	return ids, nil
 }

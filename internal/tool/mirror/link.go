@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"weir/internal/admin/client"
 	"weir/internal/cli"
 	"weir/internal/metadata/mirror"
@@ -42,7 +44,7 @@ func (s *session) alter(ctx context.Context) error {
 	if s.o.Topics != nil {
 		link.Closed = false
 	}
-	if err := s.reader.Write(ctx, link.Edits()); err != nil {
+	if err := s.writeLink(ctx, link); err != nil {
 		return err
 	}
 	s.Reportf("Changed link %s.", link.Name)
@@ -107,7 +109,7 @@ func (s *session) storeLink(ctx context.Context, link mirror.Link) error {
 		return withHint(fmt.Errorf("these brokers cannot mirror, and would let producers write to the copies: %s", cli.Join(unable, ", ")),
 			"upgrade them to this release of Weir first")
 	}
-	if err := s.reader.Write(ctx, link.Edits()); err != nil {
+	if err := s.writeLink(ctx, link); err != nil {
 		return err
 	}
 	err := s.awaitContact(ctx, link)
@@ -119,6 +121,24 @@ func (s *session) storeLink(ctx context.Context, link mirror.Link) error {
 		return withHint(err, "the link remains; --describe shows it, and --alter corrects it")
 	}
 	return withHint(err, "no link was created; "+s.contactAdvice())
+}
+
+// writeLink stores a link. The retry after a lost response is refused as stale, so it then checks whether this link is stored.
+func (s *session) writeLink(ctx context.Context, link mirror.Link) error {
+	sentBefore := s.Client.ChangesSent()
+	err := s.reader.Write(ctx, link.Edits())
+	if !errors.Is(err, kerr.InvalidUpdateVersion) || s.Client.ChangesSent() == sentBefore+1 || s.read(ctx) != nil {
+		return err
+	}
+	if stored := s.view.State.Link(link.Name); stored != nil && stored.Counter >= link.Counter &&
+		(link.Source == mirror.Source{} || stored.Bootstrap == strings.Join(link.Source.Bootstrap(), ",")) {
+		// The cluster sets these.
+		link.Counter, link.Bootstrap, link.SourceClusterID, link.FirstProducerID = stored.Counter, stored.Bootstrap, stored.SourceClusterID, stored.FirstProducerID
+		if *link.Edits()[0].Value == *stored.Edits()[0].Value {
+			return nil
+		}
+	}
+	return err
 }
 
 // awaitContact waits for the link's first round.

@@ -55,7 +55,7 @@ func (s *session) setPaused(ctx context.Context, link *mirror.Link, paused bool)
 func (s *session) changeLink(ctx context.Context, link *mirror.Link, change func(*mirror.Link)) error {
 	next := link.Next()
 	change(&next)
-	if err := s.reader.Write(ctx, next.Edits()); err != nil {
+	if err := s.writeLink(ctx, next); err != nil {
 		return err
 	}
 	return s.await(ctx, func() bool {

@@ -82,7 +82,7 @@ func parseRule(word string) (rule, error) {
 		}
 		var n int64
 		if n, err = strconv.ParseInt(text, 10, 32); err != nil {
-			err = cli.Failf("For input string: %q", text)
+			err = cli.NotANumber(text, "")
 		}
 		return int32(n)
 	}

@@ -46,7 +46,7 @@ func Command() cli.Command {
 }
 
 func run(ctx context.Context, e *cli.Env, args []string) error {
-	return cli.Wrap("Error occurred: ", get(ctx, e, args))
+	return cli.Wrap(e.Wording("Error occurred: ", ""), get(ctx, e, args))
 }
 
 func get(ctx context.Context, e *cli.Env, args []string) error {

@@ -35,7 +35,7 @@ type (
 )
 
 func ask(ctx context.Context, c *client.Client) (*kmsg.DescribeQuorumResponse, partition, error) {
-	resp, err := client.Ask[*kmsg.DescribeQuorumResponse](ctx, c, "describeMetadataQuorum", admin.QuorumRequest())
+	resp, err := client.Send[*kmsg.DescribeQuorumResponse](ctx, c, "describeMetadataQuorum", admin.QuorumRequest())
 	if err != nil {
 		return nil, partition{}, err
 	}

@@ -43,11 +43,8 @@ func remove(p *cli.Parsed) (func(context.Context, *cli.Env, *client.Client) erro
 		}
 		req := kmsg.NewPtrRemoveRaftVoterRequest()
 		req.VoterID, req.VoterDirectoryID = id, dir
-		resp, err := client.Ask[*kmsg.RemoveRaftVoterResponse](ctx, c, "removeRaftVoter", req)
-		if err != nil {
-			return err
-		}
-		if err := client.Refused(resp.ErrorCode, resp.ErrorMessage); err != nil {
+		before, known := findVoter(ctx, c, id)
+		if err := c.Change(ctx, "removeRaftVoter", req, known && before != nil && before.ReplicaDirectoryID == dir); err != nil {
 			return err
 		}
 		e.Printf("Removed  KRaft controller %d with directory id %s\n", id, dir)
@@ -61,6 +58,17 @@ func remove(p *cli.Parsed) (func(context.Context, *cli.Env, *client.Client) erro
 		e.Printf("Unregistered KRaft controller %d\n", id)
 		return nil
 	}, nil
+}
+
+// findVoter returns nil if no voter has the id, and false if the voters cannot be read.
+func findVoter(ctx context.Context, c *client.Client, id int32) (_ *kmsg.DescribeQuorumResponseTopicPartitionReplicaState, known bool) {
+	_, state, err := ask(ctx, c)
+	for _, v := range state.CurrentVoters {
+		if v.ReplicaID == id {
+			return &v, err == nil
+		}
+	}
+	return nil, err == nil
 }
 
 // voter is a controller as its own settings describe it.
@@ -90,12 +98,11 @@ func add(p *cli.Parsed) (func(context.Context, *cli.Env, *client.Client) error, 
 		}
 		req := kmsg.NewPtrAddRaftVoterRequest()
 		req.TimeoutMillis, req.VoterID, req.VoterDirectoryID, req.Listeners = c.TimeoutMs(), v.id, v.dir, v.listeners
-		resp, err := client.Ask[*kmsg.AddRaftVoterResponse](ctx, c, "addRaftVoter", req)
-		if err != nil {
-			return err
-		}
-		if err := client.Refused(resp.ErrorCode, resp.ErrorMessage); err != nil {
+		before, known := findVoter(ctx, c, v.id)
+		if err := c.Change(ctx, "addRaftVoter", req, known && before == nil); errors.As(err, new(*client.Error)) {
 			return explainAdd(err)
+		} else if err != nil {
+			return err
 		}
 		e.Println("Added " + told)
 		return nil
@@ -131,7 +138,7 @@ func readVoter(path string) (voter, error) {
 	}
 	id, err := strconv.ParseInt(config.Trim(text), 10, 32)
 	if err != nil {
-		return v, cli.Failf("For input string: %q", text)
+		return v, cli.NotANumber(text, "")
 	}
 	v.id = int32(id)
 	dir := props.Or("metadata.log.dir", strings.TrimSpace(cli.First(props["log.dirs"])))

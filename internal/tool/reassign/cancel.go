@@ -3,8 +3,10 @@ package reassign
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
+	"weir/internal/admin/client"
 	"weir/internal/base/escape"
 	"weir/internal/cli"
 )
@@ -20,15 +22,17 @@ func (t *tool) cancel(ctx context.Context) error {
 		return err
 	}
 	var active []assignment
+	original := map[client.Partition][]int32{}
 	for _, p := range wanted {
-		if _, ok := find(moves, p.Partition); ok {
+		if m, ok := find(moves, p.Partition); ok {
+			original[p.Partition] = slices.DeleteFunc(slices.Clone(m.replicas), func(id int32) bool { return slices.Contains(m.adding, id) })
 			active = append(active, assignment{Partition: p.Partition})
 		}
 	}
 	if active == nil {
 		t.Println("None of the specified partition reassignments are active.")
 	} else {
-		if err := t.reassign(ctx, active); err != nil {
+		if err := t.reassign(ctx, active, original); err != nil {
 			return err
 		}
 		t.Printf("Successfully cancelled partition reassignment%s for: %s\n", plural(active), cli.Join(partitions(active), ","))

@@ -1,6 +1,7 @@
 package reassign
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/cli"
 )
@@ -66,7 +68,7 @@ func (t *tool) execute(ctx context.Context) error {
 		}
 		t.Printf("The replica-alter-dir throttle limit was set to %d B/s\n", dirs)
 	}
-	if err := t.reassign(ctx, wanted); err != nil {
+	if err := t.reassign(ctx, wanted, nil); err != nil {
 		return err
 	}
 	t.Printf("Successfully started partition reassignment%s for %s\n", plural(wanted), cli.Join(partitions(wanted), ","))
@@ -115,33 +117,20 @@ func partitions(assignments []assignment) []client.Partition {
 }
 
 // reassign starts the moves; assignments without replicas cancel theirs.
-func (t *tool) reassign(ctx context.Context, assignments []assignment) error {
-	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
-	req.TimeoutMillis = t.TimeoutMs()
+func (t *tool) reassign(ctx context.Context, assignments []assignment, original map[client.Partition][]int32) error {
+	targets := map[client.Partition][]int32{}
 	for _, p := range assignments {
-		one := kmsg.NewAlterPartitionAssignmentsRequestTopicPartition()
-		one.Partition, one.Replicas = p.Partition.Partition, p.replicas
-		topic := kmsg.NewAlterPartitionAssignmentsRequestTopic()
-		topic.Topic, topic.Partitions = p.Topic, append(topic.Partitions, one)
-		req.Topics = append(req.Topics, topic)
+		targets[p.Partition] = p.replicas
 	}
-	resp, err := client.Ask[*kmsg.AlterPartitionAssignmentsResponse](ctx, t.Client, "alterPartitionReassignments", req)
-	if err != nil {
-		return err
-	}
-	if err := client.Refused(resp.ErrorCode, resp.ErrorMessage); err != nil {
-		return err
-	}
+	results, err := admin.Reassign(ctx, t.Client, targets, original)
 	var failed []string
-	for _, topic := range resp.Topics {
-		for _, p := range topic.Partitions {
-			if err := client.Refused(p.ErrorCode, p.ErrorMessage); err != nil {
-				failed = append(failed, fmt.Sprintf("%s-%d: %v", topic.Topic, p.Partition, err))
-			}
+	for _, r := range results {
+		if r.Err != nil {
+			failed = append(failed, fmt.Sprintf("%s: %v", r.Partition, r.Err))
 		}
 	}
 	slices.Sort(failed)
-	return refused(failed)
+	return cmp.Or(err, refused(failed))
 }
 
 func refused(partitions []string) error {
@@ -218,7 +207,7 @@ func (t *tool) moveDir(ctx context.Context, s logDirMove) error {
 	dir.Dir, dir.Topics = s.dir, append(dir.Topics, topic)
 	req := kmsg.NewPtrAlterReplicaLogDirsRequest()
 	req.Dirs = append(req.Dirs, dir)
-	resp, err := client.AskNode[*kmsg.AlterReplicaLogDirsResponse](ctx, t.Client, "alterReplicaLogDirs", s.broker, req)
+	resp, err := client.SendTo[*kmsg.AlterReplicaLogDirsResponse](ctx, t.Client, "alterReplicaLogDirs", s.broker, req)
 	if err != nil {
 		return err
 	}

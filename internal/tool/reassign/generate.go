@@ -2,7 +2,6 @@ package reassign
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -66,7 +65,7 @@ func brokerList(list string) ([]int32, error) {
 	for _, word := range cli.Items(list) {
 		id, err := strconv.ParseInt(word, 10, 32)
 		if err != nil {
-			return nil, &cli.Failure{Text: fmt.Sprintf("For input string: %q", word), Hint: "--broker-list takes ids of brokers: 1,2,3", Code: 1}
+			return nil, cli.NotANumber(word, "--broker-list takes ids of brokers: 1,2,3")
 		}
 		if slices.Contains(out, int32(id)) {
 			return nil, cli.Failf("Broker list contains duplicate entries: [%d]", id)

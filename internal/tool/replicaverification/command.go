@@ -106,7 +106,8 @@ func choose(ctx context.Context, c *client.Client, wanted func(topic string) boo
 		}
 	}
 	if out == nil {
-		return nil, cli.Failf("ERROR No topics found. [topics-include] if specified, is either filtering out all topics or there is no topic.")
+		const text = "No topics found. [topics-include] if specified, is either filtering out all topics or there is no topic."
+		return nil, &cli.Failure{Text: "ERROR " + text, Plain: text, Code: 1}
 	}
 	ends, err := group.Known(ctx, c, names, group.Latest)
 	if err != nil {

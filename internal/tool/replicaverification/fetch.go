@@ -48,10 +48,7 @@ type answerKey struct {
 }
 
 func (v *verifier) fetchFrom(ctx context.Context, broker int32, replicas []hosted) {
-	resp, err := client.AskNode[*kmsg.FetchResponse](ctx, v.client, "fetch", broker, v.request(replicas))
-	if err == nil {
-		err = client.Refused(resp.ErrorCode, nil)
-	}
+	resp, err := client.SendTo[*kmsg.FetchResponse](ctx, v.client, "fetch", broker, v.request(replicas))
 	if err != nil {
 		for _, r := range replicas {
 			*r.replica = replica{broker: broker, err: err}

@@ -53,7 +53,12 @@ func removeOffsets(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Giv
 		t.Topic = name
 		req.Topics = append(req.Topics, t)
 	}
-	resp, err := client.Ask[*kmsg.DeleteShareGroupOffsetsResponse](ctx, c, "deleteShareGroupOffsets", req)
+	before, _ := group.ShareOffsets(ctx, c, req.GroupID) // the deletion reports any failure
+	hadOffsets := map[string]bool{}
+	for p := range before {
+		hadOffsets[p.Topic] = true
+	}
+	resp, delivery, err := client.Exchange[*kmsg.DeleteShareGroupOffsetsResponse](ctx, c, "deleteShareGroupOffsets", client.Routed, req)
 	if err != nil {
 		return err
 	}
@@ -61,7 +66,7 @@ func removeOffsets(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Giv
 	v := groupcli.View{Columns: []groupcli.Column{{Title: "TOPIC", Width: 15}, {Title: "STATUS"}}, Data: cli.Table{Columns: []string{"topic", "error"}}}
 	answers := map[string]error{}
 	for _, t := range resp.Topics {
-		answers[t.Topic] = client.Refused(t.ErrorCode, t.ErrorMessage)
+		answers[t.Topic] = delivery.Refused(t.ErrorCode, t.ErrorMessage, hadOffsets[t.Topic])
 	}
 	for _, name := range g.Values("topic") {
 		err := errors.Join(refused, answers[name])

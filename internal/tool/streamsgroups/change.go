@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/base/escape"
@@ -40,7 +41,7 @@ func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids
 	var cleared, failures []string
 	for _, id := range gone {
 		topics := internalTopics(e, apps[id])
-		if err := c.DeleteTopics(ctx, topics); err != nil {
+		if err := admin.DeleteAllOf(ctx, c, topics); err != nil {
 			failures = append(failures, fmt.Sprintf("* Internal topics of the streams group '%s' could not be deleted due to: %v", id, err))
 		} else if topics != nil {
 			cleared = append(cleared, id)
@@ -182,7 +183,7 @@ func deleteInternalTopics(ctx context.Context, e *cli.Env, c *client.Client, g *
 	} else {
 		topics, err = namedInternalTopics(ctx, e, c, app, g.Values("delete-internal-topic"))
 	}
-	switch err := cmp.Or(c.DeleteTopics(ctx, topics), err); {
+	switch err := cmp.Or(admin.DeleteAllOf(ctx, c, topics), err); {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
 		e.Problemf("\nError: Deleting internal topics for group '%s' failed because the topics do not exist.\n", app.Group)
 	case err != nil:

@@ -16,6 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/cli"
@@ -108,7 +109,7 @@ func work(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error
 	}
 	e.Printf("Deleting %s internal topics %s\n", kind, list(internal))
 	if !g.Has("dry-run") {
-		if err := c.DeleteTopics(ctx, internal); err != nil {
+		if err := admin.DeleteAllOf(ctx, c, internal); err != nil {
 			return err
 		}
 	}

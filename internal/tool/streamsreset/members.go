@@ -45,7 +45,7 @@ func evict(ctx context.Context, c *client.Client, id string, members []group.Mem
 		one.MemberID, one.InstanceID, one.Reason = m.ID, m.Instance, kmsg.StringPtr("its application is reset")
 		req.Members = append(req.Members, one)
 	}
-	resp, err := client.Ask[*kmsg.LeaveGroupResponse](ctx, c, "removeMembersFromConsumerGroup", req)
+	resp, delivery, err := client.Exchange[*kmsg.LeaveGroupResponse](ctx, c, "removeMembersFromConsumerGroup", client.Routed, req)
 	if err != nil {
 		return err
 	}
@@ -53,7 +53,7 @@ func evict(ctx context.Context, c *client.Client, id string, members []group.Mem
 		return err
 	}
 	for _, m := range resp.Members {
-		if err := client.Refused(m.ErrorCode, nil); err != nil {
+		if err := delivery.Refused(m.ErrorCode, nil, true); err != nil {
 			return fmt.Errorf("member %s: %w", m.MemberID, err)
 		}
 	}

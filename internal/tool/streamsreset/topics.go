@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/cli"
@@ -15,7 +13,7 @@ import (
 
 // existing are all topics, with how many partitions they have.
 func existing(ctx context.Context, c *client.Client) (map[string]int32, error) {
-	resp, err := client.Ask[*kmsg.MetadataResponse](ctx, c, "listTopics", kmsg.NewPtrMetadataRequest())
+	resp, err := c.Metadata(ctx, "listTopics")
 	if err != nil {
 		return nil, err
 	}

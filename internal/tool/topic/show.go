@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
 	"weir/internal/admin/reader"
 	"weir/internal/cli"
 	"weir/internal/config"
@@ -110,17 +112,34 @@ func partitionTable(ctx context.Context, s *short.Session, t admin.Topic) (cli.T
 	return table, failure
 }
 
-// locate retries briefly, because the leaders of a new topic refuse requests until they have opened their logs.
+// locate retries briefly, because the leaders of a new topic refuse requests until they have opened their logs. After a failover
+// it updates partitions.
 func locate(ctx context.Context, s *short.Session, t admin.Topic, partitions []admin.Partition, at reader.Position) (extents []reader.Extent) {
 	rd := reader.Reader{Client: s.Client, Topic: t}
-	await(ctx, func() bool {
-		extents = rd.Locate(ctx, partitions, at)
+	var failed []client.Partition
+	read := func() bool {
+		extents, failed = rd.Locate(ctx, partitions, at), nil
 		for i, e := range extents {
 			if e.Err != nil && partitions[i].Leader >= 0 {
-				return false
+				failed = append(failed, partitions[i].Name())
 			}
 		}
-		return true
+		return failed == nil
+	}
+	if await(ctx, read); failed == nil {
+		return extents
+	}
+	if _, err := group.Known(ctx, s.Client, failed, group.Latest); err != nil { // this request follows the leaders
+		return extents
+	}
+	await(ctx, func() bool {
+		now, err := admin.ReloadTopic(ctx, s.Client, t)
+		for i, p := range partitions {
+			if int(p.ID) < len(now.Partitions) {
+				partitions[i] = now.Partitions[p.ID]
+			}
+		}
+		return err == nil && read()
 	})
 	return extents
 }

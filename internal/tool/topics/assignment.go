@@ -1,7 +1,6 @@
 package topics
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,10 +20,7 @@ func parseAssignment(text string) ([][]int32, error) {
 		for _, word := range strings.Split(strings.TrimSpace(partition), ":") {
 			id, err := strconv.ParseInt(word, 10, 32)
 			if err != nil {
-				return nil, &cli.Failure{
-					Text: fmt.Sprintf("For input string: %q", word), Code: 1,
-					Hint: "brokers are given by their ids: 1:2,2:3 puts partition 0 on brokers 1 and 2, and partition 1 on 2 and 3",
-				}
+				return nil, cli.NotANumber(word, "brokers are given by their ids: 1:2,2:3 puts partition 0 on brokers 1 and 2, and partition 1 on 2 and 3")
 			}
 			if slices.Contains(replicas, int32(id)) {
 				return nil, cli.Failf("Partition replica lists may not contain duplicate entries: %d", id)

@@ -1,6 +1,7 @@
 package topics
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -10,11 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin"
-	"weir/internal/admin/client"
 	"weir/internal/base/lazy"
 	"weir/internal/cli"
 	"weir/internal/config"
-	"weir/internal/protocol/uuid"
 )
 
 // create checks everything before it asks.
@@ -99,7 +98,7 @@ func configs(e *cli.Env, given []string) ([]kmsg.CreateTopicsRequestTopicConfig,
 	for _, text := range given {
 		parts := equals().Split(text, -1)
 		if len(parts) != 2 || parts[1] == "" {
-			return nil, cli.Failf(`requirement failed: Invalid topic config: all configs to be added must be in the format "key=val".`)
+			return nil, cli.Failf(`%sInvalid topic config: all configs to be added must be in the format "key=val".`, e.Wording("requirement failed: ", ""))
 		}
 		name := strings.TrimSpace(parts[0])
 		if _, ok := values[name]; !ok {
@@ -134,90 +133,41 @@ func (t *tool) alter(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	req := kmsg.NewPtrCreatePartitionsRequest()
-	req.TimeoutMillis = t.TimeoutMs()
-	for _, f := range found {
-		one := kmsg.NewCreatePartitionsRequestTopic()
-		one.Topic, one.Count = *f.Topic, int32(count)
-		for i, replicas := range assignment {
-			if one.Assignment == nil {
-				one.Assignment = []kmsg.CreatePartitionsRequestTopicAssignment{}
-			}
-			if i >= len(f.Partitions) { // those before exist and stay where they are
-				a := kmsg.NewCreatePartitionsRequestTopicAssignment()
-				a.Replicas = replicas
-				one.Assignment = append(one.Assignment, a)
-			}
-		}
-		req.Topics = append(req.Topics, one)
-	}
-	resp, err := client.Ask[*kmsg.CreatePartitionsResponse](ctx, t.Client, "createPartitions", req)
-	if err != nil {
-		return err
-	}
-	refused := refusals{}
-	for _, r := range resp.Topics {
-		refused.add(r.Topic, client.Refused(r.ErrorCode, r.ErrorMessage))
-	}
-	return refused.err(len(found))
+	results, err := admin.GrowTopics(ctx, t.Client, namesOf(found), int32(count), assignment, false)
+	return cmp.Or(err, firstRefusal(results))
 }
 
 func (t *tool) delete(ctx context.Context) error {
 	found, err := t.find(ctx)
-	if err != nil || found == nil {
-		return err
-	}
-	req := kmsg.NewPtrDeleteTopicsRequest()
-	req.TimeoutMillis = t.TimeoutMs()
-	for _, f := range found {
-		one := kmsg.NewDeleteTopicsRequestTopic()
-		one.Topic = f.Topic
-		req.Topics, req.TopicNames = append(req.Topics, one), append(req.TopicNames, *f.Topic)
-	}
-	resp, err := client.Ask[*kmsg.DeleteTopicsResponse](ctx, t.Client, "deleteTopics", req)
 	if err != nil {
 		return err
 	}
-	for _, r := range resp.Topics {
-		if r.ErrorCode == 0 && r.Topic != nil && admin.InternalContent(*r.Topic) != "" {
-			t.Hint("%s was an internal topic: %s", *r.Topic, admin.InternalContent(*r.Topic))
-		}
-	}
-	return deletionError(resp.Topics)
-}
-
-// deletionError names topics as the results do: they come in any order.
-func deletionError(results []kmsg.DeleteTopicsResponseTopic) error {
-	refused := refusals{}
+	results, err := admin.DeleteTopics(ctx, t.Client, namesOf(found))
 	for _, r := range results {
-		name := uuid.UUID(r.TopicID).String()
-		if r.Topic != nil {
-			name = *r.Topic
+		if r.Err == nil && admin.InternalContent(r.Topic) != "" {
+			t.Hint("%s was an internal topic: %s", r.Topic, admin.InternalContent(r.Topic))
 		}
-		refused.add(name, client.Refused(r.ErrorCode, r.ErrorMessage))
 	}
-	return refused.err(len(results))
+	return cmp.Or(err, firstRefusal(results))
 }
 
-// refusals are the topics of a request that were left as they are.
-type refusals struct {
-	topics []string
-	first  error
+func namesOf(topics []kmsg.MetadataResponseTopic) (names []string) {
+	for _, t := range topics {
+		names = append(names, *t.Topic)
+	}
+	return names
 }
 
-func (r *refusals) add(topic string, err error) {
-	if err == nil {
-		return
+// firstRefusal adds a hint that says which of several topics were refused.
+func firstRefusal(results []admin.TopicResult) (first error) {
+	var refused []string
+	for _, r := range results {
+		if r.Err != nil {
+			refused, first = append(refused, r.Topic), cmp.Or(first, r.Err)
+		}
 	}
-	if r.topics = append(r.topics, topic); r.first == nil {
-		r.first = err
+	if first == nil || len(results) == 1 {
+		return first
 	}
-}
-
-// err is the first refusal; a hint says which of several topics were refused.
-func (r *refusals) err(asked int) error {
-	if r.first == nil || asked == 1 {
-		return r.first
-	}
-	return &cli.Failure{Text: r.first.Error(), Hint: "refused for " + strings.Join(r.topics, ", "), Code: 1}
+	return &cli.Failure{Text: first.Error(), Hint: "refused for " + strings.Join(refused, ", "), Code: 1}
 }

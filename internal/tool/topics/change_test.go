@@ -5,15 +5,13 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
 	"weir/internal/cli"
 )
 
 func TestRefusedDeletionIsNamed(t *testing.T) {
-	err := deletionError([]kmsg.DeleteTopicsResponseTopic{
-		{Topic: kmsg.StringPtr("b"), ErrorCode: kerr.TopicAuthorizationFailed.Code}, {Topic: kmsg.StringPtr("a")},
-	})
+	err := firstRefusal([]admin.TopicResult{{Topic: "b", Err: kerr.TopicAuthorizationFailed}, {Topic: "a"}})
 	var f *cli.Failure
 	if !errors.As(err, &f) || f.Hint != "refused for b" {
 		t.Errorf("%#v", err)

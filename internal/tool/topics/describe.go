@@ -47,7 +47,6 @@ type topic struct {
 }
 
 func (t *tool) describe(ctx context.Context) error {
-	t.AvoidSilentBrokers()
 	topics, err := t.read(ctx)
 	if err != nil {
 		return err
@@ -170,7 +169,7 @@ func (t *tool) partitions(ctx context.Context, found []kmsg.MetadataResponseTopi
 	}
 	var out []*topic
 	for {
-		resp, err := client.Ask[*kmsg.DescribeTopicPartitionsResponse](ctx, t.Client, "describeTopics", req)
+		resp, err := client.Send[*kmsg.DescribeTopicPartitionsResponse](ctx, t.Client, "describeTopics", req)
 		if err != nil {
 			return nil, err
 		}

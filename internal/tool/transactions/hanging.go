@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"weir/internal/admin/client"
 	"weir/internal/admin/txn"
 	"weir/internal/cli"
@@ -49,13 +47,11 @@ func findHanging(ctx context.Context, e *cli.Env, c *client.Client, p *cli.Parse
 
 // hosted are the partitions to look at: of one topic or of all, those that a broker (-1: any) has.
 func hosted(ctx context.Context, c *client.Client, p *cli.Parsed, broker int32) ([]client.Partition, error) {
-	req := kmsg.NewPtrMetadataRequest()
+	var topics []string
 	if p.Has("topic") {
-		t := kmsg.NewMetadataRequestTopic()
-		t.Topic = kmsg.StringPtr(p.Value("topic"))
-		req.Topics = append(req.Topics, t)
+		topics = []string{p.Value("topic")}
 	}
-	resp, err := client.Ask[*kmsg.MetadataResponse](ctx, c, "describeTopics", req)
+	resp, err := c.Metadata(ctx, "describeTopics", topics...)
 	if err != nil {
 		return nil, err
 	}

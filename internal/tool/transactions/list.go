@@ -49,9 +49,9 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, p *cli.Parsed) 
 		return cli.Failf("Failed to describe transaction state of transactional-id `%s`: DescribeTransactions request for transactionalId `%s` "+
 			"failed because the ID could not be found", id, id)
 	}
-	at := client.Admin(c).FindTxnCoordinators(ctx, id)[id]
-	if at.Err != nil {
-		return c.Explain("findCoordinator", at.Err)
+	at, err := c.Coordinator(ctx, client.TransactionCoordinator, id)
+	if err != nil {
+		return err
 	}
 	var started, lasts any
 	if s.StartTimestamp >= 0 {

@@ -98,7 +98,7 @@ func consume(ctx context.Context, e *cli.Env, args []string) error {
 	}
 	protocol := strings.ToUpper(p.Or("group-protocol", "classic"))
 	if protocol != "CLASSIC" && protocol != "CONSUMER" {
-		return cli.Failf("No enum constant org.apache.kafka.clients.consumer.GroupProtocol.%s", protocol)
+		return cli.Failf(e.Wording("No enum constant org.apache.kafka.clients.consumer.GroupProtocol.%s", "The group protocol can be classic or consumer, not %s"), protocol)
 	}
 	closeTimeout := time.Duration(p.LongOr("close-timeout", 30000)) * time.Millisecond
 	if closeTimeout < 0 {
@@ -125,7 +125,7 @@ func consume(ctx context.Context, e *cli.Env, args []string) error {
 	m.out.say("startup_complete", nil)
 	if err = m.read(ctx); err != nil {
 		e.MarkFailed()
-		e.Errorf("ERROR Error during processing, terminating consumer process:\n%v", err)
+		e.Errorf(e.Wording("ERROR Error during processing, terminating consumer process:\n%v", "Cannot read records: %v"), err)
 		err = nil
 	}
 	if ctx.Err() != nil {

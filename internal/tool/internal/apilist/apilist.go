@@ -23,13 +23,9 @@ func Print(ctx context.Context, e *cli.Env, c *client.Client, output cli.Format)
 	}
 	t := cli.Table{Columns: []string{"broker", "key", "name", "min", "max", "usable"}}
 	for _, b := range cluster.Brokers {
-		req := kmsg.NewPtrApiVersionsRequest()
-		req.ClientSoftwareName, req.ClientSoftwareVersion = "weir", "1"
-		resp, err := client.AskNode[*kmsg.ApiVersionsResponse](ctx, c, "apiVersions", b.NodeID, req)
+		req := client.VersionsRequest()
+		resp, err := client.SendTo[*kmsg.ApiVersionsResponse](ctx, c, "apiVersions", b.NodeID, req)
 		if err != nil {
-			return err
-		}
-		if err := client.Refused(resp.ErrorCode, nil); err != nil {
 			return err
 		}
 		lines := describe(resp.ApiKeys, func(a kmsg.ApiVersionsResponseApiKey, name string, usable any) {

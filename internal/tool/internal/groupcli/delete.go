@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
+	"time"
 
 	"weir/internal/admin/client"
+	"weir/internal/admin/group"
 	"weir/internal/base/escape"
 	"weir/internal/cli"
 )
@@ -26,18 +26,15 @@ func Delete(ctx context.Context, e *cli.Env, c *client.Client, f cli.Format, kin
 	}
 	ids = slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return not[id] != nil })
 	if len(ids) > 0 {
-		req := kmsg.NewPtrDeleteGroupsRequest()
-		req.Groups = ids
-		resp, err := client.Ask[*kmsg.DeleteGroupsResponse](ctx, c, "deleteConsumerGroups", req)
+		listing, cancel := context.WithTimeout(ctx, 2*time.Second)
+		defer cancel()
+		existing, _ := group.ListAvailable(listing, c) // it matters only after a lost response, so a partial list will do
+		refused, err := group.DeleteEach(ctx, c, ids, existing)
 		if err != nil {
 			return nil, err
 		}
 		for _, id := range ids {
-			i := slices.IndexFunc(resp.Groups, func(g kmsg.DeleteGroupsResponseGroup) bool { return g.Group == id })
-			if i < 0 {
-				return nil, fmt.Errorf("the response says nothing about group '%s'", id)
-			}
-			if err := client.Refused(resp.Groups[i].ErrorCode, resp.Groups[i].ErrorMessage); err != nil {
+			if err := refused[id]; err != nil {
 				kept = append(kept, notDeleted(id, err))
 				table.Add(id, err.Error())
 			} else {

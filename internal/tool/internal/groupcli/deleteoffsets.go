@@ -97,7 +97,7 @@ func deleteOffsets(ctx context.Context, c *client.Client, id string, topics []gr
 	if req.Topics == nil {
 		return out, nil, nil
 	}
-	resp, err := client.Ask[*kmsg.OffsetDeleteResponse](ctx, c, "deleteConsumerGroupOffsets", req)
+	resp, _, err := client.Exchange[*kmsg.OffsetDeleteResponse](ctx, c, "deleteConsumerGroupOffsets", client.Routed, req)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -1,0 +1,170 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Destinations besides a node id.
+const (
+	Routed  int32 = math.MinInt32 + iota // the leaders, coordinators or active controller if the request needs them, or else AnyNode
+	AnyNode                              // the first that responds
+)
+
+// headStart is how long a server may be silent before the next one is tried as well.
+const headStart = 250 * time.Millisecond
+
+// route makes one attempt to send a request.
+func (c *Client) route(ctx context.Context, node int32, req kmsg.Request) (kmsg.Response, error) {
+	switch {
+	case node == AnyNode:
+		return c.sendToAny(ctx, req)
+	case c.controllers:
+		return c.sendToController(ctx, node, req)
+	case node != Routed:
+		return Library(c).Broker(int(node)).Request(ctx, req)
+	}
+	switch req := req.(type) {
+	case *kmsg.StreamsGroupDescribeRequest: // the library does not route it; its groups must have one coordinator
+		at, err := c.Coordinator(ctx, GroupCoordinator, req.Groups[0])
+		if err != nil {
+			return nil, err
+		}
+		return c.route(ctx, at.NodeID, req)
+	case kmsg.GroupCoordinatorRequest, kmsg.TxnCoordinatorRequest, *kmsg.FindCoordinatorRequest, *kmsg.ConsumerGroupDescribeRequest,
+		*kmsg.DescribeTransactionsRequest, *kmsg.ListGroupsRequest, *kmsg.ListTransactionsRequest,
+		*kmsg.ListOffsetsRequest, *kmsg.DeleteRecordsRequest, *kmsg.DescribeProducersRequest, *kmsg.WriteTxnMarkersRequest:
+		return Library(c).Request(ctx, req)
+	}
+	return c.sendToAny(ctx, req)
+}
+
+// servers returns the bootstrap servers and then the known brokers.
+func (c *Client) servers() (all []kmsg.Requestor) {
+	for _, b := range slices.Concat(Library(c).SeedBrokers(), Library(c).DiscoveredBrokers()) {
+		all = append(all, b)
+	}
+	return all
+}
+
+// sendToAny chooses a server with a probe, because a change that was sent to a frozen one could take effect much later. It
+// prefers the last choice, so that a command does not see metadata go back in time.
+func (c *Client) sendToAny(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	all := c.servers()
+	_, forController := req.(kmsg.AdminRequest)
+	if len(all) == 1 && !forController {
+		return all[0].Request(ctx, req)
+	}
+	first := int(c.preferred.Load()) % len(all)
+	versions, server, err := FirstSuccess(ctx, slices.Concat(all[first:], all[:first]), headStart, readVersions)
+	if err != nil {
+		return nil, noServerError{err}
+	}
+	chosen := slices.Index(all, server)
+	// Only the brokers of a KRaft cluster forward requests.
+	if forController && !(supports(versions, kmsg.NewPtrDescribeQuorumRequest()) && supports(versions, kmsg.NewPtrMetadataRequest())) {
+		server = Library(c)
+	}
+	resp, err := server.Request(ctx, req)
+	if err != nil {
+		chosen++
+	}
+	c.preferred.Store(int32(chosen))
+	return resp, err
+}
+
+// noServerError means that every server has failed, so no failover is worth waiting for.
+type noServerError struct{ error }
+
+func (e noServerError) Unwrap() error { return e.error }
+
+var errNoController = errors.New("there is no controller")
+
+// sendToController needs a client of its own, because the library learns addresses only from brokers.
+func (c *Client) sendToController(ctx context.Context, id int32, req kmsg.Request) (kmsg.Response, error) {
+	resp, err := c.sendToAny(ctx, c.clusterRequest(false))
+	if err != nil {
+		return nil, err
+	}
+	cluster := resp.(*kmsg.DescribeClusterResponse)
+	if id == Routed {
+		id = cluster.ControllerID
+	}
+	i := slices.IndexFunc(cluster.Brokers, func(n kmsg.DescribeClusterResponseBroker) bool { return n.NodeID == id })
+	if i < 0 {
+		return nil, cmp.Or(Refused(cluster.ErrorCode, cluster.ErrorMessage), fmt.Errorf("%w %d", errNoController, id))
+	}
+	o := Options{Bootstrap: hostPort(cluster.Brokers[i].Host, cluster.Brokers[i].Port), Name: c.name, Env: c.waits.env, Login: c.login}
+	direct, err := Open(o, c.Props, kgo.WithHooks(c.changes))
+	if err != nil {
+		return nil, err
+	}
+	defer direct.Close()
+	if resp, err = direct.servers()[0].Request(ctx, req); isConnectionError(err) && len(c.seeds) > 1 && slices.Contains(c.seeds, o.Bootstrap) {
+		err = bootstrapError{err}
+	}
+	return resp, err
+}
+
+// VersionsRequest returns an ApiVersions request that brokers accept.
+func VersionsRequest() *kmsg.ApiVersionsRequest {
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName, req.ClientSoftwareVersion = "weir", "1"
+	return req
+}
+
+func readVersions(ctx context.Context, server kmsg.Requestor) (*kmsg.ApiVersionsResponse, error) {
+	return VersionsRequest().RequestWith(ctx, server)
+}
+
+func supports(versions *kmsg.ApiVersionsResponse, req kmsg.Request) bool {
+	return slices.ContainsFunc(versions.ApiKeys, func(api kmsg.ApiVersionsResponseApiKey) bool {
+		return api.ApiKey == req.Key() && api.MinVersion <= req.MaxVersion()
+	})
+}
+
+// FirstSuccess tries servers in order, the next one when the last has failed or has taken headStart. If all fail, the error is
+// from one that could be reached, if any.
+func FirstSuccess[S, T any](ctx context.Context, servers []S, headStart time.Duration,
+	try func(context.Context, S) (T, error),
+) (value T, server S, err error) {
+	type result struct {
+		value  T
+		server S
+		err    error
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results := make(chan result, len(servers))
+	for running := 0; running > 0 || len(servers) > 0; {
+		var next <-chan time.Time
+		if len(servers) > 0 {
+			go func(server S) {
+				value, err := try(ctx, server)
+				results <- result{value, server, err}
+			}(servers[0])
+			servers, running, next = servers[1:], running+1, time.After(headStart)
+		}
+		select {
+		case r := <-results:
+			if running--; r.err == nil {
+				return r.value, r.server, nil
+			} else if err == nil || errors.As(err, new(net.Error)) && !errors.As(r.err, new(net.Error)) {
+				err = r.err
+			}
+		case <-next:
+		case <-ctx.Done(): // the library ignores the context while an earlier request holds the connection
+			return value, server, ctx.Err()
+		}
+	}
+	return value, server, cmp.Or(err, errors.New("no broker's address is known"))
+}
