@@ -110,11 +110,10 @@ func (au *auditor) reviseLocked(revise func(audit.Findings) audit.Findings) {
 	au.result.Store(&auditResult{findings: revise(slices.Clone(a.findings)), newestEpoch: a.newestEpoch})
 }
 
-// assumeTieredLocked adapts the findings of Open to a tiered topic. That is never compacted, so an empty segment hides a gap.
-func (au *auditor) assumeTieredLocked(v *view) {
+// noteEmptySegmentsLocked adapts the findings of Open to a tiered topic. That is never compacted, so an empty segment hides a gap.
+func (au *auditor) noteEmptySegmentsLocked(v *view) {
 	gaps := audit.EmptySegments(audit.Expected{LogStart: v.logStart, Cleaned: au.cleaned}, v.describe())
 	au.reviseLocked(func(all audit.Findings) audit.Findings { return append(all, gaps...) })
-	au.forgetInferredLocked()
 }
 
 // forgetInferredLocked drops the findings that rest only on leader epochs below the first segment, which tiering explains.

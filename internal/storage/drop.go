@@ -45,8 +45,5 @@ func (l *Log) Clear() error {
 func (l *Log) withdrawExtent() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if s := &l.extent; s.recorder != nil {
-		s.recorded = Extent{}
-		s.recorder.Record(l.identity.topicID, s.recorded)
-	}
+	l.extent.set(l.identity.topicID, Extent{})
 }

@@ -34,16 +34,19 @@ func (v *view) extent() Extent {
 }
 
 func (l *Log) recordExtentLocked() {
-	s, now := &l.extent, l.draft.extent()
+	now := l.draft.extent()
+	now.Segments += int32(len(l.auditor.missingSegments())) // the next start must miss them too
+	if l.draft.gone == nil && now != l.extent.recorded {
+		l.extent.set(l.identity.topicID, now)
+	}
+}
+
+func (s *extentState) set(topic uuid.UUID, e Extent) {
 	if s.recorder == nil {
 		return
 	}
-	now.Segments += int32(len(l.auditor.missingSegments())) // the next start must miss them too
-	if l.draft.gone != nil || now == s.recorded {
-		return
-	}
-	s.recorded = now
-	s.recorder.Record(l.identity.topicID, now)
+	s.recorded = e
+	s.recorder.Record(topic, e)
 	if !s.deferred {
 		s.recorder.Write()
 	}

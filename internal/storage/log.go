@@ -79,7 +79,7 @@ func newLog(o *Options) *Log {
 	l.flusher = flusher{shared: s, epochs: &l.epochs, identity: &l.identity}
 	l.local = Local{shared: s, health: &l.health, epochs: &l.epochs, buffers: o.Buffers, batches: o.Batches, rand: o.Rand}
 	l.producers = Producers{
-		shared: s, health: &l.health, flusher: &l.flusher, local: &l.local, state: producer.New(o.Producer),
+		shared: s, health: &l.health, flusher: &l.flusher, local: &l.local, start: &l.start, state: producer.New(o.Producer),
 		pool: o.Producer.Pool, deletionTime: o.DeletionTime, onBaseLost: l.prefix.unsettleLocked,
 	}
 	l.deleter = deleter{shared: s, flusher: &l.flusher, producers: &l.producers, deleting: o.Deleting}
@@ -240,7 +240,9 @@ func (l *Log) SetConfig(c *config.Topic) {
 	for _, s := range l.draft.segments {
 		s.SetConfig(c.IndexIntervalBytes, c.SegmentIndexBytes)
 	}
-	l.switchTieringLocked(c)
+	if l.prefix.mode() != undecided {
+		l.decideStartLocked()
+	}
 	l.noteChange()
 }
 

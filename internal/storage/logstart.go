@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 
 	"weir/internal/config"
-	"weir/internal/storage/audit"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/segment"
 )
@@ -20,14 +19,14 @@ import (
 // It is never taken from the files alone. If the first segment begins above the checkpoint, the records in between were deleted
 // (Apache Kafka does not store every log start), are in remote storage, or are lost. Storing the segment's offset would destroy
 // them in the second case and hide the loss in the third. Logs are opened before their topics' configurations are known, so
-// Open keeps the checkpoint's offset, and Start decides:
+// Open keeps the checkpoint's offset. Start decides, and so does every SetConfig after it:
 //
 //	topic    audit            readers see         the checkpoint gets
 //	tiered   any              the checkpoint      the same
 //	local    nothing missing  the first segment   the first segment
 //	local    missing prefix   the first segment   its old entry, until AcceptLoss or a deletion
 //
-// So the start only rises, unless a truncation empties the log, and a checkpoint may be written at any moment.
+// So the stored start only rises, unless a truncation empties the log, and a checkpoint may be written at any moment.
 
 // startState is what a log knows of its start besides the offset in the view. It is written under the append lock.
 type startState struct {
@@ -42,20 +41,30 @@ func (l *Log) Start(c *config.Topic, remote Remote) {
 	l.SetConfig(c)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	v := &l.draft
-	if v.gone != nil || l.prefix.mode() != undecided {
+	if l.prefix.mode() == undecided {
+		if l.prefix.remote = remote; remote != nil {
+			l.onPublish = l.prefix.wakeLocked
+		}
+		l.decideStartLocked()
+	}
+}
+
+// decideStartLocked applies the table above to the current configuration.
+func (l *Log) decideStartLocked() {
+	v, rp := &l.draft, &l.prefix
+	switch tiered := l.cfg.Load().RemoteStorage && rp.remote != nil; {
+	case v.gone != nil, tiered && rp.Tiered():
 		return
-	}
-	if remote != nil {
-		l.onPublish = l.prefix.wakeLocked
-	}
-	if tiered := l.prefix.startLocked(remote); !tiered {
-		l.producers.baseLost.Store(false) // there is no prefix for that snapshot to describe
-		if l.auditor.findings().Has(audit.MissingPrefix) {
+	case tiered:
+		v.logStart = min(v.logStart, l.StoredLogStart()) // another replica may upload a prefix that is missing here
+		rp.enableLocked(v.logStart)
+	default:
+		if lost := rp.forgetLocked(); lost {
 			v.logStart = v.localStart()
 		} else {
 			l.raiseLogStartLocked(v.localStart())
 		}
+		rp.setModeLocked(localOnly)
 	}
 	l.publishLocked()
 }

@@ -50,3 +50,43 @@ func TestOnlyStartDecidesWhereALogStarts(t *testing.T) {
 		})
 	}
 }
+
+// Another replica has uploaded the records that this one has lost. A log start above them would have them deleted.
+func TestTieringThatIsTurnedOnLaterKeepsAMissingPrefix(t *testing.T) {
+	e := newTieredEnv(t)
+	e.offload(0, 2)
+	e.stop()
+	l, err := Open(e.options())
+	check(t, err)
+	e.log = l
+	l.Start(topicConfig(), e)
+	e.want(4, 4)
+	l.SetConfig(e.cfg)
+	e.settle()
+	if damage := l.Audit(3).Damage; damage != nil {
+		t.Errorf("the audit reports remote records: %v", damage)
+	}
+	check(t, l.AcceptLoss())
+	if stored := l.StoredLogStart(); stored != 0 {
+		t.Errorf("the checkpoint gets log start %d", stored)
+	}
+	e.want(0, 4)
+}
+
+func TestAMissingPrefixEndsNoMirroredTransaction(t *testing.T) {
+	e := newTieredEnv(t)
+	e.offload(0, 2)
+	_, err := e.log.Truncate(4) // removes the marker
+	check(t, err)
+	e.append(spec{leader: 3})
+	e.stop()
+	l, err := Open(e.options())
+	check(t, err)
+	l.Start(topicConfig(), e)
+	if l.SetMirroredEnd(5); l.FirstUnstable() != 4 {
+		t.Errorf("the first unstable offset is %d, want 4", l.FirstUnstable())
+	}
+	if check(t, l.AcceptLoss()); l.FirstUnstable() != -1 {
+		t.Errorf("the first unstable offset is %d after the loss was accepted", l.FirstUnstable())
+	}
+}

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/config"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/audit"
 	"weir/internal/storage/epoch"
@@ -78,7 +77,7 @@ const (
 
 func (rp *RemotePrefix) mode() tiering { return tiering(rp.tiering.Load()) }
 
-// setModeLocked follows the publication of the offsets that the mode describes.
+// setModeLocked follows the publication of the offsets that the mode describes. Only unsettled, which promises nothing, precedes it.
 func (rp *RemotePrefix) setModeLocked(mode tiering) {
 	if before := tiering(rp.tiering.Swap(uint32(mode))); max(before, mode) >= unsettled {
 		rp.remote.Wake(rp.identity.topicID, rp.partition)
@@ -127,41 +126,30 @@ func (rp *RemotePrefix) Tiers() Tiers {
 // Tiered reports whether the log may have records in remote storage.
 func (rp *RemotePrefix) Tiered() bool { return rp.mode() >= unsettled }
 
-// startLocked sets the first mode, and reports whether the log is tiered.
-func (rp *RemotePrefix) startLocked(remote Remote) bool {
-	v, c, mode := rp.view.Load(), rp.cfg.Load(), localOnly
-	switch {
-	case c.RemoteStorage && remote != nil:
-		rp.auditor.assumeTieredLocked(v)
-		if mode = settled; v.logStart < v.localStart() {
-			mode = unsettled
-		}
-	case c.RemoteDeleteOnDisable: // tiering may have been turned off while this node was down
+// enableLocked makes a log tiered whose records begin at logStart.
+func (rp *RemotePrefix) enableLocked(logStart int64) {
+	v := rp.view.Load()
+	if rp.mode() == undecided { // later, compaction may have emptied segments
+		rp.auditor.noteEmptySegmentsLocked(v)
+	}
+	rp.auditor.forgetInferredLocked()
+	rp.noteOldCopiesLocked()
+	if logStart < v.localStart() {
+		rp.setModeLocked(unsettled)
+	} else {
+		rp.setModeLocked(settled)
+	}
+}
+
+// forgetLocked gives up the prefix of a log that is to be local, and reports whether its records are lost rather than deleted.
+func (rp *RemotePrefix) forgetLocked() (lost bool) {
+	// The controller lets tiering end only with that setting. It may have ended while this node was down.
+	if rp.Tiered() || rp.cfg.Load().RemoteDeleteOnDisable {
 		rp.auditor.forgetInferredLocked()
 		rp.oldCopies = &oldCopies{}
 	}
-	rp.remote = remote
-	rp.setModeLocked(mode)
-	return mode != localOnly
-}
-
-// switchTieringLocked follows remote.storage.enable after Start.
-func (l *Log) switchTieringLocked(c *config.Topic) {
-	rp := &l.prefix
-	switch wanted := c.RemoteStorage && rp.remote != nil; {
-	case l.draft.gone != nil, rp.mode() == undecided:
-	case wanted && !rp.Tiered():
-		rp.noteOldCopiesLocked()
-		rp.setModeLocked(settled)
-	case !wanted && (rp.Tiered() || c.RemoteDeleteOnDisable): // the controller lets tiering end only with that setting
-		l.auditor.forgetInferredLocked()
-		l.producers.baseLost.Store(false)
-		if rp.Tiered() {
-			l.raiseLogStartLocked(l.draft.localStart())
-		}
-		rp.oldCopies = &oldCopies{}
-		rp.setModeLocked(localOnly)
-	}
+	rp.producers.baseLost.Store(false) // there is no prefix for that snapshot to describe
+	return !rp.Tiered() && rp.auditor.findings().Has(audit.MissingPrefix)
 }
 
 // remoteViewLocked returns the log's remote segments, or nil if it is not tiered or they are not known yet.

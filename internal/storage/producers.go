@@ -14,6 +14,7 @@ type Producers struct {
 	health  *Health
 	flusher *flusher
 	local   *Local
+	start   *startState
 
 	pool         *limit.Pool      // may be nil
 	deletionTime func() time.Time // may be nil
@@ -129,5 +130,7 @@ func (l *Log) SetMirroredEnd(offset int64) {
 	}
 }
 
-// deletedMirroredEnd returns the offset below which records are mirrored and deleted.
-func (ps *Producers) deletedMirroredEnd(v *view) int64 { return min(ps.mirroredEnd.Load(), v.logStart) }
+// deletedMirroredEnd returns the offset below which records are mirrored and deleted. A missing prefix is not deleted.
+func (ps *Producers) deletedMirroredEnd(v *view) int64 {
+	return min(ps.mirroredEnd.Load(), v.logStart, ps.start.checkpoint.Load())
+}
