@@ -68,8 +68,8 @@ func TestFollowerWithoutASegmentToStartAfterIndexesAnAbortFromTheHead(t *testing
 		mine := e.get(t1, 0)
 		wantTiers(t, mine, 0, 7, 9)
 		_, got, err := mine.Log().Prefix().Aborted()
-		if err != nil || !slices.Equal(got, []storage.AbortedTxn{{ProducerID: 7, FirstOffset: 6}}) || mine.Log().LastStable() != 9 {
-			t.Errorf("aborted %v, last stable offset %d, %v", got, mine.Log().LastStable(), err)
+		if err != nil || !slices.Equal(got, []storage.AbortedTxn{{ProducerID: 7, FirstOffset: 6}}) || mine.Log().Offsets().LastStable != 9 {
+			t.Errorf("aborted %v, last stable offset %d, %v", got, mine.Log().Offsets().LastStable, err)
 		}
 	})
 }

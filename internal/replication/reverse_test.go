@@ -408,7 +408,7 @@ func endWithOpenTransaction(t *testing.T, election ...records.Metadata) {
 	r := e.get(t1, 0)
 	e.noError(mirrored.Of(r).Append(0, b.Build()))
 	e.replay(withMirror(mirror.Topic{State: mirror.Ended, Cuts: []mirror.Cut{{Offset: 1}}}, election...)...)
-	if e.produce(r, "x"); r.Log().LastStable() != 3 {
+	if e.produce(r, "x"); r.Log().Offsets().LastStable != 3 {
 		t.Errorf("%+v", r.Log().Offsets())
 	}
 }

@@ -52,7 +52,7 @@ func (c *Compaction) Offsets() Offsets { return c.view.offsets() }
 // ActiveBase is where the active segment began then.
 func (c *Compaction) ActiveBase() int64 { return c.view.active().BaseOffset() }
 
-// Repairs is what Log.Repairs returned when the run began.
+// Repairs is what Health.Repairs returned when the run began.
 func (c *Compaction) Repairs() int64 { return c.repairs }
 
 // Check returns ErrCompactionAborted when the run must end.

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"io/fs"
 	"path/filepath"
 
 	"weir/internal/base/vfs"
@@ -22,6 +23,40 @@ type identity struct {
 
 // manyNewLogs is the number of new logs at which the whole volume is synced; see manyLogs.
 const manyNewLogs = 64
+
+// open creates the directory if it is missing. It reads partition.metadata, or prepares that file when the id is known.
+func (i *identity) open(id uuid.UUID) error {
+	there, err := vfs.Exists(i.fs, i.dir.Path())
+	if err != nil {
+		return err
+	}
+	if i.unsyncedDir = !there; !there {
+		if err := i.fs.MkdirAll(i.dir.Path(), 0o755); err != nil || id.IsZero() {
+			return err
+		}
+		return i.stage(id)
+	}
+	file := filepath.Join(i.dir.Path(), checkpoint.PartitionFile)
+	m, err := checkpoint.ReadPartitionMetadata(i.fs, file)
+	switch {
+	case errors.Is(err, fs.ErrNotExist) && id.IsZero():
+		// The process before may have died before it put the file in place. Whole, it is right.
+		if m, err = checkpoint.ReadPartitionMetadata(i.fs, vfs.StagedName(file)); err == nil {
+			i.topicID, i.topicIDUnsaved = m.TopicID, true
+		}
+		return nil
+	case errors.Is(err, fs.ErrNotExist):
+		return i.stage(id)
+	case errors.As(err, new(*checkpoint.Error)):
+		return &CorruptError{Dir: i.dir.Path(), File: checkpoint.PartitionFile, Offset: -1, Err: err}
+	case err != nil:
+		return err
+	case !id.IsZero() && id != m.TopicID:
+		return &TopicIDError{Dir: i.dir.Path(), Stored: m.TopicID.String(), Assigned: id.String()}
+	}
+	i.topicID = m.TopicID
+	return nil
+}
 
 // stage takes the id of a new log, whose file is put in place later. A full disk
 // does not keep a log from being made.

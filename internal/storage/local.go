@@ -2,7 +2,6 @@ package storage
 
 import (
 	"errors"
-	"io/fs"
 	"math"
 	"slices"
 
@@ -71,7 +70,7 @@ func (ls *Local) removeOrphanIndexes(v *view, base int64) error {
 		return nil
 	}
 	for _, ext := range []string{segment.ExtIndex, segment.ExtTimeIndex, segment.ExtTxnIndex} {
-		if err := ls.fs.Remove(segment.Path(ls.dir.Path(), base, ext, "")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := ls.fs.Remove(segment.Path(ls.dir.Path(), base, ext, "")); ignoreMissing(err) != nil {
 			return err
 		}
 	}

@@ -217,9 +217,6 @@ func (l *Log) HighWatermark() int64 { return l.view.Load().hw }
 // FirstUnstable is the first offset of the oldest undecided transaction, -1 when none.
 func (l *Log) FirstUnstable() int64 { return l.view.Load().unstable }
 
-// LastStable is the offset below which a read-committed consumer may read.
-func (l *Log) LastStable() int64 { return l.view.Load().lastStable() }
-
 // RecoveryPoint is the offset below which everything is fsynced.
 func (l *Log) RecoveryPoint() int64 { return l.flusher.recovery.Load() }
 

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"weir/internal/base/vfs"
 	"weir/internal/storage/audit"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/epoch"
@@ -64,7 +63,6 @@ type loader struct {
 	holes    bool               // recovery has found offsets missing within a segment
 	resumed  bool               // the producer state is that of the log end already
 	retiring map[int64]bool     // segments whose deletion or replacement was interrupted
-	made     bool               // the directory is new: there is nothing to be read
 	keptGap  bool               // recovery has kept the segments after a gap that nothing explains
 	strayDir string             // where this recovery sets records aside; "" until it does
 
@@ -86,10 +84,7 @@ type loader struct {
 
 func (ld *loader) load() error {
 	l, past := ld.l, ld.past
-	if err := ld.openDir(); err != nil {
-		return err
-	}
-	if err := ld.loadTopicID(); err != nil {
+	if err := l.identity.open(ld.o.TopicID); err != nil {
 		return err
 	}
 	if past.Recorded != nil {
@@ -120,48 +115,9 @@ func (ld *loader) load() error {
 	return ld.finish(end, rebuildEpochs)
 }
 
-func (ld *loader) openDir() error {
-	there, err := vfs.Exists(ld.l.fs, ld.o.Dir)
-	if err != nil || there {
-		return err
-	}
-	ld.l.identity.unsyncedDir, ld.made = true, true
-	return ld.l.fs.MkdirAll(ld.o.Dir, 0o755)
-}
-
-// loadTopicID reads partition.metadata, or prepares it when the id is known.
-func (ld *loader) loadTopicID() error {
-	l, id := ld.l, ld.o.TopicID
-	if ld.made && !id.IsZero() {
-		return l.identity.stage(id)
-	}
-	file := filepath.Join(ld.o.Dir, checkpoint.PartitionFile)
-	m, err := checkpoint.ReadPartitionMetadata(l.fs, file)
-	switch {
-	case errors.Is(err, fs.ErrNotExist) && id.IsZero():
-		// The process before may have died before it put the file in place. Whole, it is right.
-		if m, err = checkpoint.ReadPartitionMetadata(l.fs, vfs.StagedName(file)); err == nil {
-			l.identity.topicID, l.identity.topicIDUnsaved = m.TopicID, true
-		}
-		return nil
-	case errors.Is(err, fs.ErrNotExist):
-		return l.identity.stage(id)
-	case err != nil:
-		var bad *checkpoint.Error
-		if errors.As(err, &bad) {
-			return &CorruptError{Dir: ld.o.Dir, File: checkpoint.PartitionFile, Offset: -1, Err: err}
-		}
-		return err
-	case !id.IsZero() && id != m.TopicID:
-		return &TopicIDError{Dir: ld.o.Dir, Stored: m.TopicID.String(), Assigned: id.String()}
-	}
-	l.identity.topicID = m.TopicID
-	return nil
-}
-
 // listFiles cleans up what an interrupted deletion or compaction has left, and returns the files that remain.
 func (ld *loader) listFiles() ([]fs.DirEntry, error) {
-	if ld.made {
+	if ld.l.identity.unsyncedDir { // it has just been created
 		return nil, nil
 	}
 	files, err := ld.l.fs.ReadDir(ld.o.Dir)

@@ -16,12 +16,12 @@ func TestMirroredTransactionInTheHeadStaysOpen(t *testing.T) {
 	e.log, err = Open(o)
 	check(t, err)
 	e.log.SetMirroredEnd(math.MaxInt64) // before Start
-	if e.attach(); e.log.LastStable() != 1 {
+	if e.attach(); e.log.Offsets().LastStable != 1 {
 		t.Fatalf("with its record in remote storage: %+v", e.log.Offsets())
 	}
 	e.settle()
 	_, err = e.log.SetLogStart(2)
-	if check(t, err); e.log.LastStable() != 4 {
+	if check(t, err); e.log.Offsets().LastStable != 4 {
 		t.Errorf("after the deletion: %+v", e.log.Offsets())
 	}
 }

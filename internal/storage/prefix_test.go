@@ -266,8 +266,8 @@ func TestTransactionFromTheHeadSurvives(t *testing.T) {
 			t.Fatalf("clean %v: %v, stored log start %d", clean, e.log.Audit(3).Findings, e.log.StoredLogStart())
 		}
 		_, err := e.log.Truncate(4)
-		if check(t, err); e.log.LastStable() != 1 {
-			t.Errorf("clean %v: last stable offset %d without the marker", clean, e.log.LastStable())
+		if check(t, err); e.log.Offsets().LastStable != 1 {
+			t.Errorf("clean %v: last stable offset %d without the marker", clean, e.log.Offsets().LastStable)
 		}
 	}
 }

@@ -5,7 +5,7 @@ import "slices"
 // A transaction may begin in the prefix of a tiered log and end in its segments. A local read compares the transaction indexes
 // with the markers, but a remote read sees no local batch. So it asks here.
 
-// aborts is the result of a search for the markers of such transactions. It is immutable.
+// prefixAborts is the result of a search for the markers of such transactions. It is immutable.
 type prefixAborts struct {
 	first       int64  // the base offset of the first segment
 	truncations uint64 // the log's truncations before the search

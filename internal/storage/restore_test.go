@@ -61,8 +61,8 @@ func TestProducerStateWaitsForTheRepair(t *testing.T) {
 			}
 			meanwhile(e)
 			e.log.SetHighWatermark(5)
-			if _, err := e.tryAppend(spec{id: 2}); !errors.As(err, new(*CorruptError)) || e.log.LastStable() != 1 || e.log.Producers().Count() != 0 {
-				t.Errorf("before the repair: append %v, last stable offset %d, producers %v", err, e.log.LastStable(), e.log.Producers().Active())
+			if _, err := e.tryAppend(spec{id: 2}); !errors.As(err, new(*CorruptError)) || e.log.Offsets().LastStable != 1 || e.log.Producers().Count() != 0 {
+				t.Errorf("before the repair: append %v, last stable offset %d, producers %v", err, e.log.Offsets().LastStable, e.log.Producers().Active())
 			}
 			if got := readOffsets(t, e.log, 4); len(got) != 1 {
 				t.Errorf("read %v after the damage", got)
@@ -71,9 +71,9 @@ func TestProducerStateWaitsForTheRepair(t *testing.T) {
 			for range 2 {
 				e.log.SetHighWatermark(5)
 				aborted, err := e.log.Local().AbortedTransactions(0, 5)
-				if err != nil || !slices.Equal(aborted, []AbortedTxn{{ProducerID: 2, FirstOffset: 3}}) || e.log.LastStable() != 5 ||
+				if err != nil || !slices.Equal(aborted, []AbortedTxn{{ProducerID: 2, FirstOffset: 3}}) || e.log.Offsets().LastStable != 5 ||
 					!slices.Equal(e.log.Producers().Active(), healthy.log.Producers().Active()) {
-					t.Errorf("last stable offset %d, producers %v, aborted %v, error %v", e.log.LastStable(), e.log.Producers().Active(), aborted, err)
+					t.Errorf("last stable offset %d, producers %v, aborted %v, error %v", e.log.Offsets().LastStable, e.log.Producers().Active(), aborted, err)
 				}
 				e.reopen(true)
 			}
@@ -86,8 +86,8 @@ func TestDeletingTheDamageCompletesTheProducerState(t *testing.T) {
 	e.append(spec{}) // needs no producer state
 	_, err := e.log.SetLogStart(2)
 	check(t, err)
-	if e.append(spec{id: 2}); e.log.SetHighWatermark(5) != e.log.LastStable() {
-		t.Errorf("last stable offset %d", e.log.LastStable())
+	if e.append(spec{id: 2}); e.log.SetHighWatermark(5) != e.log.Offsets().LastStable {
+		t.Errorf("last stable offset %d", e.log.Offsets().LastStable)
 	}
 }
 

@@ -27,7 +27,7 @@ type Mirror struct {
 	*runtime // nil like topic
 }
 
-// Of returns the mirror of a replica. For an ordinary one, its Topic is nil.
+// Of returns the mirror of a replica. For an ordinary one, its Topic is nil, and it is no Gate.
 func Of(r *partition.Replica) Mirror {
 	if m, ok := r.Gate().(Mirror); ok {
 		return m
@@ -63,10 +63,7 @@ type runtime struct {
 
 // CopiedEnd returns the offset from which no record is a copy.
 func (m Mirror) CopiedEnd() int64 {
-	switch t := m.topic; {
-	case t == nil:
-		return 0
-	case t.State.HasCuts():
+	if t := m.topic; t.State.HasCuts() {
 		cut, _ := m.cutOf(t.Cuts)
 		return cut.Offset
 	}
@@ -168,7 +165,7 @@ func (b *backlog) add(end, bytes int64) {
 // clusters, so no epoch shows that a consumer has diverged within them. One that has read beyond them returns to their end.
 func (m Mirror) AdjustEpochEnd(end storage.EpochEnd, asked int32) storage.EpochEnd {
 	t := m.topic
-	if t == nil || asked == partition.None {
+	if asked == partition.None {
 		return end
 	}
 	o := m.replica.Log().Offsets()

@@ -21,11 +21,11 @@ func TestMirrorTracksTransactions(t *testing.T) {
 	e := newMirror(t, nil)
 	abort, commit := &records.EndTxn{CoordinatorEpoch: 9}, &records.EndTxn{Commit: true}
 	e.copy(t, marker(0, 4, abort), marker(1, 4, nil), produced(3, 5, 0, 17, true), produced(7, 6, 0, 0, true), marker(9, 5, abort))
-	if e.wantAborted(t, storage.AbortedTxn{ProducerID: 5, FirstOffset: 3}); e.Log().LastStable() != 7 {
-		t.Fatalf("last stable offset %d", e.Log().LastStable())
+	if e.wantAborted(t, storage.AbortedTxn{ProducerID: 5, FirstOffset: 3}); e.Log().Offsets().LastStable != 7 {
+		t.Fatalf("last stable offset %d", e.Log().Offsets().LastStable)
 	}
-	if e.copy(t, marker(10, 6, commit)); e.Log().LastStable() != 11 {
-		t.Fatalf("last stable offset %d", e.Log().LastStable())
+	if e.copy(t, marker(10, 6, commit)); e.Log().Offsets().LastStable != 11 {
+		t.Fatalf("last stable offset %d", e.Log().Offsets().LastStable)
 	}
 }
 
@@ -62,8 +62,8 @@ func TestAbortOpenIsIdempotent(t *testing.T) {
 	if _, err := e.write(produced(0, retiredBelow, 0, 0, true)); err != nil {
 		t.Fatal(err)
 	}
-	if again, err := Of(e.Replica).AbortOpen(2); err != nil || len(again) > 0 || e.Log().LastStable() != 5 {
-		t.Fatalf("aborted %v again, %v; last stable offset %d", again, err, e.Log().LastStable())
+	if again, err := Of(e.Replica).AbortOpen(2); err != nil || len(again) > 0 || e.Log().Offsets().LastStable != 5 {
+		t.Fatalf("aborted %v again, %v; last stable offset %d", again, err, e.Log().Offsets().LastStable)
 	}
 	same(Of(e.Replica).AbortedAtCut())
 	e.wantAborted(t, storage.AbortedTxn{ProducerID: 6, FirstOffset: 1}, storage.AbortedTxn{ProducerID: 5, FirstOffset: 2})
@@ -87,7 +87,7 @@ func TestTrimProducersKeepsOpenTransactions(t *testing.T) {
 		e.copy(t, produced(id, id, 0, 0, id == 7))
 	}
 	Of(e.Replica).TrimProducers(start.Add(2*day), day.Milliseconds())
-	if n, stable := e.Log().Producers().Count(), e.Log().LastStable(); n != 1 || stable != 7 {
+	if n, stable := e.Log().Producers().Count(), e.Log().Offsets().LastStable; n != 1 || stable != 7 {
 		t.Errorf("%d producers, last stable offset %d", n, stable)
 	}
 }

@@ -62,7 +62,7 @@ func history(t *testing.T, seed uint64, gaps bool) *env {
 // readCommitted returns the key=value pairs that a read_committed consumer gets from an offset on, up to an error.
 func readCommitted(l *storage.Log, from int64, maxBytes int) ([]string, error) {
 	var out []string
-	for upTo := l.LastStable(); from < upTo; {
+	for upTo := l.Offsets().LastStable; from < upTo; {
 		r, err := l.Read(from, maxBytes, upTo, true)
 		if err != nil || r.Size == 0 {
 			return out, err
@@ -264,7 +264,7 @@ func compareTruncation(e, healthy, twin *env, random *rand.Rand) {
 	_, err := twin.log.Truncate(end)
 	e.check(err)
 	e.retry(healthy, func() error { _, err := e.log.Truncate(end); return err })
-	if got, want := e.log.LastStable(), twin.log.LastStable(); got > want {
+	if got, want := e.log.Offsets().LastStable, twin.log.Offsets().LastStable; got > want {
 		e.t.Errorf("cut at %d: last stable offset %d before the repair, want at most %d", end, got, want)
 	}
 	e.repairFrom(healthy)
