@@ -108,8 +108,9 @@ func (a *ApiVersions) finalized(res *kmsg.ApiVersionsResponse) {
 }
 
 func (t *Table) versions() []kmsg.ApiVersionsResponseApiKey {
-	var out []kmsg.ApiVersionsResponseApiKey
-	for _, h := range t.Handlers() {
+	handlers := t.Handlers()
+	out := make([]kmsg.ApiVersionsResponseApiKey, 0, len(handlers))
+	for _, h := range handlers {
 		if optional, ok := h.(hideable); ok && optional.hidden() {
 			continue
 		}

@@ -99,7 +99,7 @@ func (t *Table) Keys() []int16 {
 
 // Handlers lists the handlers, in the order of API keys.
 func (t *Table) Handlers() []Handler {
-	var list []Handler
+	list := make([]Handler, 0, len(t.handlers))
 	for _, h := range t.handlers {
 		if h != nil {
 			list = append(list, h)

@@ -90,17 +90,18 @@ type Broker struct {
 	notices *notice.Journal
 	state   stateLimits
 
-	cleaner   *cleaner.Cleaner
-	dirs      *dirs.Set
-	metalog   *metalog.Log
-	transport *quorum.Transport
-	quorum    *quorum.Node
-	configs   api.Configs
-	replicas  *replication.Manager
-	groups    *groups.Groups
-	txns      *txns.Coordinator
-	ids       *api.ProducerIDs
-	markers   *api.Markers
+	cleaner    *cleaner.Cleaner
+	dirs       *dirs.Set
+	metalog    *metalog.Log
+	transport  *quorum.Transport
+	quorum     *quorum.Node
+	fileConfig *config.Effective // without dynamic values
+	configs    api.Configs
+	replicas   *replication.Manager
+	groups     *groups.Groups
+	txns       *txns.Coordinator
+	ids        *api.ProducerIDs
+	markers    *api.Markers
 
 	shareState *sharestore.Coordinator
 	delivery   *delivery.Manager
@@ -151,6 +152,7 @@ func newBroker(o Options) *Broker {
 		o: o, clock: o.Clock, notices: notice.NewJournal(o.Clock.Now), buffers: new(batch.Pool), lastEpoch: -1,
 	}
 	b.tuning = adjust(b, Tuning{ClockCheck: time.Second, ReserveBytes: 1 << 20})
+	b.fileConfig = config.NewEffective(o.Static, nil, nil)
 	b.prepareTasks()
 	b.logger = b.log(loggers.Broker)
 	b.limits = cmp.Or(o.Limits, limit.NewSet(b.clock.Now, b.logger))

@@ -7,7 +7,6 @@ import (
 	"weir/internal/api"
 	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
-	"weir/internal/config"
 	"weir/internal/coordinator/statetopics"
 	"weir/internal/metadata/format"
 	"weir/internal/metadata/image"
@@ -24,7 +23,7 @@ import (
 
 // openDirs locks the log directories and opens every log, but for those that have to be recovered: recover does that.
 func (b *Broker) openDirs(ctx context.Context) error {
-	initial := config.NewEffective(b.o.Static, nil, nil)
+	initial := b.fileConfig
 	defaults, err := initial.Topic(nil)
 	if err != nil {
 		return err

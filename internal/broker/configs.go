@@ -39,7 +39,7 @@ func (c *nodeConfigs) Apply(img *image.Image, d *image.Delta) {
 // currentConfig is eff, also before the part that follows the dynamic configuration exists.
 func (b *Broker) currentConfig() *config.Effective {
 	if b.configs == nil {
-		return config.NewEffective(b.o.Static, nil, nil)
+		return b.fileConfig
 	}
 	return b.eff()
 }

@@ -4,7 +4,6 @@ import (
 	"weir/internal/api"
 	"weir/internal/broker/authorizer"
 	"weir/internal/broker/preflight"
-	"weir/internal/config"
 	"weir/internal/coordinator/groups"
 	"weir/internal/metadata/image"
 	"weir/internal/storage/dirs"
@@ -35,7 +34,7 @@ func (b *Broker) checkDirs() error {
 func errorOf[T any](_ T, err error) error { return err }
 
 func (b *Broker) checkStorage(*image.Image) []error {
-	return []error{b.checkDirs(), errorOf(config.NewEffective(b.o.Static, nil, nil).Topic(nil))}
+	return []error{b.checkDirs(), errorOf(b.fileConfig.Topic(nil))}
 }
 
 func (b *Broker) checkAuthorizer(*image.Image) []error {

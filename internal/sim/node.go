@@ -2,8 +2,10 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log/slog"
+	"strings"
 	"time"
 
 	"weir/internal/base/clock"
@@ -85,15 +87,16 @@ type node struct {
 
 // process is the state of one run of the broker.
 type process struct {
-	clock     *processClock
-	servers   map[int]*server    // by port
-	terminate context.CancelFunc // as SIGTERM does
-	broker    *broker.Broker     // nil until Start has returned
-	stopping  bool               // terminate was called
-	exited    bool
-	exitErr   error
-	writer    *task               // has just begun a request that a coordinator writes for
-	altering  []image.PartitionID // in the AlterPartition that is under way
+	clock      *processClock
+	servers    map[int]*server    // by port
+	terminate  context.CancelFunc // as SIGTERM does
+	broker     *broker.Broker     // nil until Start has returned
+	stopping   bool               // terminate was called
+	partFailed bool
+	exited     bool
+	exitErr    error
+	writer     *task               // has just begun a request that a coordinator writes for
+	altering   []image.PartitionID // in the AlterPartition that is under way
 }
 
 // parts are what the checks read of the latest broker.
@@ -255,8 +258,13 @@ func (n *node) checkLoaded() {
 
 // isCleanExit reports whether a process that was asked to stop has had no error but those that its disk explains.
 func (n *node) isCleanExit(err error) bool {
-	interrupted := n.broker == nil && err.Error() == context.Canceled.Error()
-	return err == nil || interrupted || n.faulty || n.diskTrouble() || storage.Transient(err) || n.metDamage(err)
+	if err == nil || n.broker == nil && err.Error() == context.Canceled.Error() { // an interrupted start, and no error of its stop
+		return true
+	}
+	if n.partFailed || n.broker == nil && !errors.Is(err, context.Canceled) || strings.Contains(err.Error(), metalog.PartitionDir) {
+		return false
+	}
+	return n.faulty || n.diskTrouble() || storage.Transient(err) || n.metDamage(err)
 }
 
 // die is a process that stops because its disk fails, or because it has met another metadata history.

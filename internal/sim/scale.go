@@ -16,6 +16,8 @@ import (
 	"weir/internal/mirror/link"
 	"weir/internal/replication"
 	"weir/internal/replication/watchdog"
+	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/cleaner"
 	"weir/internal/storage/dirs"
 	"weir/internal/tier/logview"
@@ -38,6 +40,12 @@ func (n *node) scaleDown(options any) {
 		}
 	case *dirs.Options:
 		o.ReserveBytes = logReserveBytes
+		configured := o.Log
+		o.Log = func(p checkpoint.TopicPartition) storage.Options {
+			log := configured(p)
+			log.Buffers = w.buffers // new ones for each start would outweigh the logs
+			return log
+		}
 	case *metalog.Options:
 		o.Limits.CleanIntervalMs = 200
 	case *quorum.Options:

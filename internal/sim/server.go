@@ -2,16 +2,18 @@ package sim
 
 import (
 	"context"
+	"log/slog"
 	"net"
 
 	"weir/internal/base/clock"
+	"weir/internal/config"
 	"weir/internal/network"
 	"weir/internal/protocol/wire"
 )
 
 // server takes the place of a listener's sockets. It passes requests to the broker's own table of handlers.
 type server struct {
-	*network.Server // never bound; it keeps the limits and counters
+	network.Service // nil: no run has metrics, or changes its listeners
 
 	n          *node
 	listener   network.Listener
@@ -29,11 +31,7 @@ type server struct {
 
 // listen is the node's broker.Environment.Listen.
 func (n *node) listen(o network.Options) (network.Service, error) {
-	unbound, err := network.New(o)
-	if err != nil {
-		return nil, err
-	}
-	s := &server{Server: unbound, n: n, listener: o.Listeners[0], handler: o.Handler}
+	s := &server{n: n, listener: o.Listeners[0], handler: o.Handler}
 	s.clientConn = network.NewDetachedConn(s.listener.Name, new(conn))
 	s.handlers, s.stopHandlers = context.WithCancel(context.Background())
 	s.responses, s.stopResponses = context.WithCancel(context.Background())
@@ -45,6 +43,12 @@ func (s *server) accepts() bool { return s.started && !s.closed }
 
 // Start implements network.Service.
 func (s *server) Start() { s.started = true }
+
+// UpdateLimits implements network.Service. There are no limits.
+func (*server) UpdateLimits(*config.Effective, *slog.Logger) {}
+
+// Charge implements network.Service. There is no memory budget.
+func (*server) Charge(int64) {}
 
 // Listeners implements network.Service.
 func (s *server) Listeners() []string { return []string{s.listener.Name} }
@@ -66,6 +70,9 @@ func (s *server) DisconnectAll() {
 // Shutdown implements network.Service.
 func (s *server) Shutdown(ctx context.Context) error {
 	n := s.n
+	if s.accepts() && s.listener.Port == brokerPort && !n.isRunning() { // a stop drains this listener before it ends the tasks
+		n.partFailed = true
+	}
 	s.closed = true
 	s.stopHandlers()
 	defer clock.OnDone(ctx, n.clock, s.stopResponses)()

@@ -79,7 +79,7 @@ func measureSeeds(t *testing.T, seeds []uint64, name string) Counters {
 	if len(seeds) == 0 {
 		t.Fatalf("no seed matches %q", *onlyFlag)
 	}
-	defer debug.SetGCPercent(debug.SetGCPercent(400)) // worlds are small, and thrown away
+	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // worlds are small, and thrown away
 	began, before := time.Now(), cputime.Read(t)
 	total := runSeeds(t, seeds)
 	each := ((cputime.Read(t) - before) / time.Duration(len(seeds))).Round(10 * time.Microsecond)

@@ -12,6 +12,7 @@ import (
 	"weir/internal/base/rng"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/wire"
+	"weir/internal/storage/segment"
 )
 
 // timeline is the time and the outcome of a run, which its clusters share.
@@ -29,11 +30,12 @@ type timeline struct {
 // World is one cluster, its network and its clients.
 type World struct {
 	*timeline
-	seed   uint64
-	set    Settings
-	dice   *rng.Source
-	logger *slog.Logger
-	frame  wire.Gather
+	seed    uint64
+	set     Settings
+	dice    *rng.Source
+	logger  *slog.Logger
+	buffers *segment.Buffers
+	frame   wire.Gather
 
 	nodes   []*node // node i has id i+1
 	dirty   []bool  // by index of node
@@ -230,7 +232,7 @@ func newWorld(seed uint64, logger *slog.Logger) (*World, error) {
 
 func (t *timeline) addWorld(seed uint64, set Settings, source *rng.Source, logger *slog.Logger, s *side) (*World, error) {
 	w := &World{
-		timeline: t, side: s, seed: seed, set: set, dice: source,
+		timeline: t, side: s, seed: seed, set: set, dice: source, buffers: segment.NewBuffers(),
 		lanes: map[laneKey]*lane{}, blocked: map[route]bool{}, severed: map[route]bool{},
 		slow: map[route]time.Duration{},
 	}
