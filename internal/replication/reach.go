@@ -27,6 +27,9 @@ func (m *Manager) DamagedReach(topic uuid.UUID, partition, leaderEpoch int32) (l
 	if reach, blocked := m.reachAfterDrop(k); blocked {
 		return reach, true
 	}
+	if m.mayBeInOfflineDir(k) { // what can be measured may be an old copy
+		return logend.End{}, false
+	}
 	var measure func() (logend.End, error)
 	m.update(k, func(s *state) {
 		if s.replica != nil || !s.reasons.Has(fitness.Broken|fitness.Unreadable|fitness.Incomplete) {
@@ -46,6 +49,18 @@ func (m *Manager) DamagedReach(topic uuid.UUID, partition, leaderEpoch int32) (l
 		m.update(k, func(s *state) { s.reach = measurement{} })
 	}
 	return reach, err == nil
+}
+
+// mayBeInOfflineDir reports whether the controller lists a replica in a directory that may be one of the failed ones.
+func (m *Manager) mayBeInOfflineDir(k image.PartitionID) bool {
+	img := m.image.Load()
+	self, registered := img.Broker(m.o.NodeID)
+	p := img.Partition(k)
+	if !registered || p == nil {
+		return false
+	}
+	dir := p.Directory(self.ID)
+	return dir != uuid.DirLost && !self.HasOnlineDir(dir) && len(m.o.Dirs.OfflineDirs()) > 0
 }
 
 // reachAfterDrop returns what a reversal will leave of a replica that takes no role, because it has failed to drop its records.

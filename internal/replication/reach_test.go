@@ -1,10 +1,12 @@
 package replication
 
 import (
+	"errors"
 	"testing"
 	"testing/synctest"
 
 	"weir/internal/protocol/logend"
+	"weir/internal/protocol/records"
 	"weir/internal/replication/partition"
 	"weir/internal/storage/segment"
 )
@@ -22,4 +24,19 @@ func TestReplicaThatCannotDropReportsWhatWillRemain(t *testing.T) {
 			t.Error("it reports for a leader epoch that it has not seen")
 		}
 	})
+}
+
+func TestDamagedCopyDoesNotStandForALogInAnOfflineDirectory(t *testing.T) {
+	e := newEnv(t)
+	e.withdraw(e.fill(), errors.New("a file is missing"))
+	registration := records.NewRegisterBrokerRecord()
+	registration.BrokerID, registration.LogDirs = self, append(registration.LogDirs, dirA)
+	e.replay(&registration, part(t1, 0, partition.None, 1, dirB, 1, 2))
+	if _, known := e.DamagedReach(t1, 0, 1); !known {
+		t.Error("no report although all directories are online")
+	}
+	e.dirs.Fail(e.dirs.ByID(dirB), errors.New("i/o error"))
+	if got, known := e.DamagedReach(t1, 0, 1); known {
+		t.Errorf("it reports %+v", got)
+	}
 }

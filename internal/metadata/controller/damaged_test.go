@@ -12,14 +12,16 @@ import (
 )
 
 // withdraw puts a broker's replica of t-0 into the LOST directory.
-func (e *recoveryEnv) withdraw(broker int32) {
+func (e *recoveryEnv) withdraw(broker int32) { e.listIn(broker, uuid.DirLost) }
+
+func (e *recoveryEnv) listIn(broker int32, dir uuid.UUID) {
 	b, _ := e.img.Broker(broker)
 	topic, _ := e.img.Topic("t")
 	partitions := make([]kmsg.AssignReplicasToDirsRequestDirectoryTopicPartition, 1)
 	e.apply(e.core.AssignReplicasToDirs(e.step(), &kmsg.AssignReplicasToDirsRequest{
 		BrokerID: broker, BrokerEpoch: b.Epoch,
 		Directories: []kmsg.AssignReplicasToDirsRequestDirectory{
-			{ID: uuid.DirLost, Topics: []kmsg.AssignReplicasToDirsRequestDirectoryTopic{{TopicID: topic.ID, Partitions: partitions}}},
+			{ID: dir, Topics: []kmsg.AssignReplicasToDirsRequestDirectoryTopic{{TopicID: topic.ID, Partitions: partitions}}},
 		},
 	}))
 }
@@ -39,15 +41,15 @@ func TestElectionWaitsForADamagedReplicaOnlyIfItMayHoldMore(t *testing.T) {
 		"longer, no epoch": {damaged(logend.NoEpoch, 21), -1},
 		"unknown":          {logend.Report{Err: kerr.KafkaStorageError}, -1},
 	} {
-		for _, withdrawn := range []bool{false, true} {
-			t.Run(fmt.Sprint(name, " ", withdrawn), func(t *testing.T) {
+		for place, dir := range map[string]uuid.UUID{"online": {}, "lost": uuid.DirLost, "unregistered": {0: 99, 15: 99}} {
+			t.Run(fmt.Sprint(name, " ", place), func(t *testing.T) {
 				e := newRecoveryEnv(t, "")
 				e.do(createThree, killAll)
 				e.logs[1] = c.report
 				e.holds(2, 1, 10)
 				e.holds(3, 1, 20)
-				if e.start(1, 2, 3); withdrawn {
-					e.withdraw(1)
+				if e.start(1, 2, 3); dir != uuid.Zero {
+					e.listIn(1, dir)
 				}
 				e.expect(longMs, c.leader)
 				e.do("elect unclean t-0")

@@ -9,7 +9,6 @@ import (
 
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/logend"
-	"weir/internal/protocol/uuid"
 )
 
 // Unclean recovery (KIP-966) elects a leader when no member of the ISR or ELR can lead. The replicas report where their logs end
@@ -39,7 +38,7 @@ type recovery struct {
 // candidate is a replica on a live broker.
 type candidate struct {
 	brokerEpoch   int64
-	withdrawn     bool // it is in the LOST directory
+	withdrawn     bool // it is listed in the LOST directory, or in another that its broker does not have online
 	silentSinceMs int64
 	end           *logend.End // nil until it has reported
 	bound         *logend.End // in place of end, if it is damaged
@@ -118,15 +117,14 @@ func (c *Core) count(img *image.Image, p *image.Partition, r *recovery, nowMs in
 	var t tally
 	for _, id := range p.Replicas {
 		b, registered := img.Broker(id)
-		withdrawn := active(img, id) && p.Directory(id) == uuid.DirLost
-		if !acceptable(img, p, id) && !withdrawn {
+		if !active(img, id) {
 			delete(r.replicas, id)
 			if registered || awaitsArrival(img, p, id) {
 				t.absent, t.expected = append(t.absent, id), t.expected || c.starting(id)
 			}
 			continue
 		}
-		x := r.replicas[id]
+		x, withdrawn := r.replicas[id], !acceptable(img, p, id)
 		if x == nil || x.brokerEpoch != b.Epoch || x.withdrawn != withdrawn {
 			x = &candidate{brokerEpoch: b.Epoch, withdrawn: withdrawn, silentSinceMs: nowMs}
 			r.replicas[id] = x
