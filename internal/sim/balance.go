@@ -29,6 +29,8 @@ func (w *World) replaceBroker() {
 	n := w.node(voters + 1)
 	filled := func() bool { return w.check.meta.image.NumReplicasOn(n.id) > 0 && !w.balancing() && w.fullISRs() }
 	emptied := func() bool { return w.check.meta.image.NumReplicasOn(n.id) == 0 && !w.balancing() }
+	w.await(filled, "balancing has not settled")
+	w.deleteLateBulk() // its only replica could not be moved off a dead broker
 	if !w.await(filled, "balancing has not settled") {
 		return
 	}

@@ -86,9 +86,7 @@ func (w *World) fillDisk(n *node) {
 			s.shortenChecked()
 			s.free()
 		}
-		for ; s.partition() != nil; w.pause(40, 80) {
-			s.deleteTopic()
-		}
+		s.removeTopic()
 		n.shortage = nil
 	})
 }
@@ -99,6 +97,22 @@ func (w *World) awaitFreedDisks() {
 		if s := n.shortage; s != nil {
 			w.await(func() bool { return n.shortage == nil }, fmt.Sprintf("node %d does not free %s (%s)", n.id, s.topic, s.remedy))
 		}
+	}
+}
+
+// deleteLateBulk deletes the topics whose creation was committed after their shortage had ended.
+func (w *World) deleteLateBulk() {
+	for t := range w.check.meta.image.Topics() {
+		if s := (&shortage{n: w.nodes[0], topic: t.Name}); isBulk(t.Name) {
+			w.clients.Go(s.removeTopic)
+			w.await(func() bool { return s.partition() == nil }, t.Name+" is not deleted")
+		}
+	}
+}
+
+func (s *shortage) removeTopic() {
+	for ; s.partition() != nil; s.n.w.pause(40, 80) {
+		s.deleteTopic()
 	}
 }
 
