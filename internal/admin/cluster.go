@@ -3,7 +3,7 @@
 //
 //	cluster.go        the model: plain data
 //	health.go         the health of a partition, and the roles of its replicas
-//	topics.go, logdirs.go, offsets.go, remote.go, mirrors.go, reassignments.go, quorum.go, acls.go, users.go    small operations
+//	topics.go, logdirs.go, offsets.go, remote.go, mirrors.go, reassignments.go, acls.go, users.go    small operations
 //
 // Larger operations are packages below it: client (connections), doctor, group, reader, rebalance and txn.
 package admin

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -20,25 +21,25 @@ type TopicResult struct {
 	Err   error
 }
 
-// countPartitions has 0 for a topic that does not exist, and leaves out those that cannot be described. Changes call it first, to
-// recognize their own work after a lost response.
-func countPartitions(ctx context.Context, c *client.Client, call string, topics ...string) (map[string]int32, error) {
-	resp, err := c.Metadata(ctx, call, topics...)
+// readTopics has a topic without partitions for one that does not exist, and leaves out those that cannot be described.
+// Changes call it first, to recognize their own work after a lost response.
+func readTopics(ctx context.Context, c *client.Client, call string, names ...string) (map[string]Topic, error) {
+	resp, err := c.Metadata(ctx, call, names...)
 	if err != nil {
 		return nil, err
 	}
-	counts := map[string]int32{}
+	topics := map[string]Topic{}
 	for _, t := range resp.Topics {
 		if t.Topic != nil && (t.ErrorCode == 0 || t.ErrorCode == kerr.UnknownTopicOrPartition.Code) {
-			counts[*t.Topic] = int32(len(t.Partitions))
+			topics[*t.Topic] = NewTopic(*t.Topic, t)
 		}
 	}
-	return counts, nil
+	return topics, nil
 }
 
 // CreateTopic creates a topic, or only checks that it could.
 func CreateTopic(ctx context.Context, c *client.Client, topic kmsg.CreateTopicsRequestTopic, validateOnly bool) (result kmsg.CreateTopicsResponseTopic, _ error) {
-	before, err := countPartitions(ctx, c, "createTopics", topic.Topic)
+	before, err := readTopics(ctx, c, "createTopics", topic.Topic)
 	if err != nil {
 		return result, err
 	}
@@ -48,13 +49,31 @@ func CreateTopic(ctx context.Context, c *client.Client, topic kmsg.CreateTopicsR
 		result, err = client.Single(resp.Topics)
 	}
 	ours := false
-	if count, known := before[topic.Topic]; known && count == 0 && !validateOnly && delivery.Repeated && result.ErrorCode != 0 {
+	if old, known := before[topic.Topic]; known && old.Partitions == nil && !validateOnly && delivery.Repeated && result.ErrorCode != 0 {
 		t, unread := DescribeTopic(ctx, c, topic.Topic) // a producer may have created it meanwhile, with the defaults
 		result.TopicID, result.NumPartitions, result.ReplicationFactor = t.ID, int32(len(t.Partitions)), int16(t.ReplicationFactor())
-		ours = unread == nil && (topic.NumPartitions < 0 || topic.NumPartitions == result.NumPartitions) &&
-			(topic.ReplicationFactor < 0 || topic.ReplicationFactor == result.ReplicationFactor)
+		ours = unread == nil && isAsRequested(ctx, c, t, topic)
 	}
 	return result, cmp.Or(err, delivery.Refused(result.ErrorCode, result.ErrorMessage, ours))
+}
+
+// isAsRequested reports whether a topic is seen to have the size, replicas and settings of a request.
+func isAsRequested(ctx context.Context, c *client.Client, t Topic, want kmsg.CreateTopicsRequestTopic) bool {
+	same := (want.NumPartitions < 0 || int(want.NumPartitions) == len(t.Partitions)) &&
+		(want.ReplicationFactor < 0 || int(want.ReplicationFactor) == t.ReplicationFactor()) &&
+		(want.ReplicaAssignment == nil || slices.EqualFunc(t.Partitions, want.ReplicaAssignment,
+			func(p Partition, a kmsg.CreateTopicsRequestTopicReplicaAssignment) bool {
+				return slices.Equal(p.Replicas, a.Replicas)
+			}))
+	if !same || len(want.Configs) == 0 {
+		return same
+	}
+	described, err := c.Configs(ctx, false, client.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: t.Name})
+	return err == nil && !slices.ContainsFunc(want.Configs, func(w kmsg.CreateTopicsRequestTopicConfig) bool {
+		return !slices.ContainsFunc(described[0].Configs, func(has kmsg.DescribeConfigsResponseResourceConfig) bool {
+			return has.Name == w.Name && reflect.DeepEqual(has.Value, w.Value)
+		})
+	})
 }
 
 // AddPartitions raises a topic's number of partitions to total, or only checks that it could.
@@ -64,7 +83,7 @@ func AddPartitions(ctx context.Context, c *client.Client, topic string, total in
 
 // GrowTopics is AddPartitions for several topics. replicas is empty, or lists those of all partitions; the existing ones stay.
 func GrowTopics(ctx context.Context, c *client.Client, topics []string, total int32, replicas [][]int32, validateOnly bool) (results []TopicResult, _ error) {
-	before, err := countPartitions(ctx, c, "createPartitions", topics...)
+	before, err := readTopics(ctx, c, "createPartitions", topics...)
 	if err != nil {
 		return nil, err
 	}
@@ -74,18 +93,21 @@ func GrowTopics(ctx context.Context, c *client.Client, topics []string, total in
 		all = append(all, kmsg.CreatePartitionsRequestTopicAssignment{Replicas: ids})
 	}
 	for _, name := range topics {
-		req.Topics = append(req.Topics, kmsg.CreatePartitionsRequestTopic{Topic: name, Count: total, Assignment: all[min(len(all), int(before[name])):]})
+		req.Topics = append(req.Topics, kmsg.CreatePartitionsRequestTopic{Topic: name, Count: total, Assignment: all[min(len(all), len(before[name].Partitions)):]})
 	}
 	resp, delivery, err := client.Exchange[*kmsg.CreatePartitionsResponse](ctx, c, "createPartitions", client.Routed, req)
 	if err != nil {
 		return nil, err
 	}
-	var after map[string]int32
+	var after map[string]Topic
 	if delivery.Repeated && !validateOnly {
-		after, _ = countPartitions(ctx, c, "createPartitions", topics...) // without it, a refusal stands
+		after, _ = readTopics(ctx, c, "createPartitions", topics...) // without it, a refusal stands
 	}
 	for _, r := range resp.Topics {
-		results = append(results, TopicResult{r.Topic, delivery.Refused(r.ErrorCode, r.ErrorMessage, before[r.Topic] < total && after[r.Topic] == total)})
+		had, now := len(before[r.Topic].Partitions), after[r.Topic].Partitions
+		ours := had < int(total) && len(now) == int(total) && (len(replicas) == 0 ||
+			slices.EqualFunc(now, replicas, func(p Partition, ids []int32) bool { return int(p.ID) < had || slices.Equal(p.Replicas, ids) }))
+		results = append(results, TopicResult{r.Topic, delivery.Refused(r.ErrorCode, r.ErrorMessage, ours)})
 	}
 	return results, nil
 }
@@ -93,23 +115,27 @@ func GrowTopics(ctx context.Context, c *client.Client, topics []string, total in
 // DeleteTopic deletes by id, so that it cannot hit a later topic of the same name.
 func DeleteTopic(ctx context.Context, c *client.Client, id uuid.UUID) error {
 	req := &kmsg.DeleteTopicsRequest{Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: id}}}
-	return onlyError(deleteTopics(ctx, c, req, func(string) bool { return true }))
+	return onlyError(deleteTopics(ctx, c, req, map[uuid.UUID]string{id: id.String()}))
 }
 
-// DeleteTopics deletes topics by name. The results come in any order.
+// DeleteTopics deletes the topics that have these names now, by id where it can. The results come in any order.
 func DeleteTopics(ctx context.Context, c *client.Client, topics []string) ([]TopicResult, error) {
 	if len(topics) == 0 {
 		return nil, nil
 	}
-	before, err := countPartitions(ctx, c, "deleteTopics", topics...)
+	before, err := readTopics(ctx, c, "deleteTopics", topics...)
 	if err != nil {
 		return nil, err
 	}
-	req := &kmsg.DeleteTopicsRequest{TopicNames: topics}
+	req, names := &kmsg.DeleteTopicsRequest{TopicNames: topics}, map[uuid.UUID]string{}
 	for _, name := range topics {
-		req.Topics = append(req.Topics, kmsg.DeleteTopicsRequestTopic{Topic: &name})
+		one := kmsg.DeleteTopicsRequestTopic{Topic: &name}
+		if id := before[name].ID; !id.IsZero() {
+			one, names[id] = kmsg.DeleteTopicsRequestTopic{TopicID: id}, name
+		}
+		req.Topics = append(req.Topics, one)
 	}
-	return deleteTopics(ctx, c, req, func(name string) bool { return before[name] > 0 })
+	return deleteTopics(ctx, c, req, names)
 }
 
 // DeleteAllOf is DeleteTopics with one error, that of the first name that is refused.
@@ -124,15 +150,15 @@ func DeleteAllOf(ctx context.Context, c *client.Client, topics []string) error {
 	return err
 }
 
-func deleteTopics(ctx context.Context, c *client.Client, req *kmsg.DeleteTopicsRequest, existed func(string) bool) (results []TopicResult, _ error) {
+func deleteTopics(ctx context.Context, c *client.Client, req *kmsg.DeleteTopicsRequest, names map[uuid.UUID]string) (results []TopicResult, _ error) {
 	req.TimeoutMillis = c.TimeoutMs()
 	resp, delivery, err := client.Exchange[*kmsg.DeleteTopicsResponse](ctx, c, "deleteTopics", client.Routed, req)
 	if err != nil {
 		return nil, err
 	}
 	for _, r := range resp.Topics {
-		name := *cmp.Or(r.Topic, new(uuid.UUID(r.TopicID).String()))
-		results = append(results, TopicResult{name, delivery.Refused(r.ErrorCode, r.ErrorMessage, existed(name))})
+		name, existed := names[r.TopicID]
+		results = append(results, TopicResult{*cmp.Or(r.Topic, &name), delivery.Refused(r.ErrorCode, r.ErrorMessage, existed)})
 	}
 	return results, nil
 }

@@ -11,7 +11,7 @@
 //	keys.go        hints about unknown settings
 //	observe.go     the responses that producers and consumers get
 //	topics.go      topics, patterns of names, reassignments; partition.go: the name of a partition
-//	nodes.go       brokers, controllers and coordinators
+//	nodes.go       brokers, controllers and coordinators; quorum.go: the metadata quorum and its failovers
 //	hidden.go      whether ACLs hide topics from this client
 //	configs.go     settings of topics, brokers and others
 //	properties.go  --command-config: the keys of Apache Kafka's clients, as settings of ours

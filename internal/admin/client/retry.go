@@ -27,7 +27,7 @@ const (
 func (c *Client) retryLimit(node int32, key kmsg.Key, err error) time.Duration {
 	failover := c.Props.Duration("default.api.timeout.ms", failoverTimeout)
 	switch served := c.waits.served.Load(); {
-	case err == nil, IsRejection(err):
+	case err == nil, IsRejection(err), !served && isUnreachable(err) && (len(c.seeds) == 1 || errors.As(err, new(noServerError))):
 		return 0
 	case node == Routed && isCoordinatorChange(err),
 		key == kmsg.InitProducerID && errors.Is(err, kerr.ConcurrentTransactions),               // until the markers of the abort are written
@@ -115,16 +115,16 @@ func (c *Client) findRetry(node int32, key kmsg.Key, shards []kgo.ResponseShard)
 	}
 	for _, shard := range shards {
 		if consider(shard.Err); shard.Err == nil && node == Routed && key != kmsg.Metadata && key != kmsg.DescribeConfigs {
-			eachErrorCode(reflect.ValueOf(shard.Resp).Elem(), 2, consider) // those two are large, and have no code to retry
+			eachErrorCode(reflect.ValueOf(shard.Resp).Elem(), 2, func(err *Error) { consider(err) }) // those two are large, and have no code to retry
 		}
 	}
 	return limit, cause
 }
 
 // eachErrorCode visits the errors of a response and of its lists, down to a depth. Responses have no common type for them.
-func eachErrorCode(v reflect.Value, depth int, visit func(error)) {
-	if code := v.FieldByName("ErrorCode"); code.IsValid() && code.Int() != 0 {
-		visit(kerr.ErrorForCode(int16(code.Int())))
+func eachErrorCode(v reflect.Value, depth int, visit func(*Error)) {
+	if err, ok := errors.AsType[*Error](Refused(errorFields(v))); ok {
+		visit(err)
 	}
 	for _, list := range v.Fields() {
 		if depth > 0 && list.Kind() == reflect.Slice && list.Type().Elem().Kind() == reflect.Struct {
@@ -135,8 +135,7 @@ func eachErrorCode(v reflect.Value, depth int, visit func(error)) {
 	}
 }
 
-func topLevelError(resp kmsg.Response) (code int16, message *string) {
-	v := reflect.ValueOf(resp).Elem()
+func errorFields(v reflect.Value) (code int16, message *string) {
 	if f := v.FieldByName("ErrorCode"); f.IsValid() {
 		code = int16(f.Int())
 	}
@@ -163,4 +162,10 @@ func isConnectionError(err error) bool {
 func isTimeout(err error) bool {
 	failure, ok := errors.AsType[net.Error](err)
 	return ok && failure.Timeout()
+}
+
+// isUnreachable reports whether a dial has failed at once, as with a refused connection or an unknown host.
+func isUnreachable(err error) bool {
+	dial, ok := errors.AsType[*net.OpError](err)
+	return ok && dial.Op == "dial" && !dial.Timeout()
 }

@@ -43,6 +43,9 @@ func (c *Client) route(ctx context.Context, node int32, req kmsg.Request) (kmsg.
 	case kmsg.GroupCoordinatorRequest, kmsg.TxnCoordinatorRequest, *kmsg.FindCoordinatorRequest, *kmsg.ConsumerGroupDescribeRequest,
 		*kmsg.DescribeTransactionsRequest, *kmsg.ListGroupsRequest, *kmsg.ListTransactionsRequest,
 		*kmsg.ListOffsetsRequest, *kmsg.DeleteRecordsRequest, *kmsg.DescribeProducersRequest, *kmsg.WriteTxnMarkersRequest:
+		if err := c.checkBootstrap(ctx); err != nil {
+			return nil, err
+		}
 		return Library(c).Request(ctx, req)
 	}
 	return c.sendToAny(ctx, req)
@@ -56,29 +59,45 @@ func (c *Client) servers() (all []kmsg.Requestor) {
 	return all
 }
 
-// sendToAny chooses a server with a probe, because a change that was sent to a frozen one could take effect much later. It
-// prefers the last choice, so that a command does not see metadata go back in time.
+// chooseServer probes the servers. It prefers the last choice, so that a command does not see metadata go back in time.
+func (c *Client) chooseServer(ctx context.Context) (*kmsg.ApiVersionsResponse, kmsg.Requestor, error) {
+	all := c.servers()
+	first := int(c.preferred.Load()) % len(all)
+	versions, server, err := FirstSuccess(ctx, slices.Concat(all[first:], all[:first]), headStart, readVersions)
+	if err != nil {
+		return nil, nil, noServerError{err}
+	}
+	c.preferred.Store(int32(slices.Index(all, server)))
+	return versions, server, nil
+}
+
+// checkBootstrap fails if no bootstrap server responds. The library would keep trying one after another.
+func (c *Client) checkBootstrap(ctx context.Context) (err error) {
+	if len(c.seeds) > 1 && !c.waits.served.Load() {
+		_, _, err = c.chooseServer(ctx)
+	}
+	return err
+}
+
+// sendToAny chooses the server with a probe, because a change that was sent to a frozen one could take effect much later.
 func (c *Client) sendToAny(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	all := c.servers()
 	_, forController := req.(kmsg.AdminRequest)
 	if len(all) == 1 && !forController {
 		return all[0].Request(ctx, req)
 	}
-	first := int(c.preferred.Load()) % len(all)
-	versions, server, err := FirstSuccess(ctx, slices.Concat(all[first:], all[:first]), headStart, readVersions)
+	versions, server, err := c.chooseServer(ctx)
 	if err != nil {
-		return nil, noServerError{err}
+		return nil, err
 	}
-	chosen := slices.Index(all, server)
 	// Only the brokers of a KRaft cluster forward requests.
 	if forController && !(supports(versions, kmsg.NewPtrDescribeQuorumRequest()) && supports(versions, kmsg.NewPtrMetadataRequest())) {
 		server = Library(c)
 	}
 	resp, err := server.Request(ctx, req)
 	if err != nil {
-		chosen++
+		c.preferred.Add(1)
 	}
-	c.preferred.Store(int32(chosen))
 	return resp, err
 }
 

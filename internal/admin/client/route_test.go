@@ -84,3 +84,27 @@ func TestUnsupportedRequestHasATypedError(t *testing.T) {
 		t.Errorf("%#v", err)
 	}
 }
+
+func TestRefusingClusterFailsAtOnce(t *testing.T) {
+	refuse := kgo.Dialer(func(context.Context, string, string) (net.Conn, error) {
+		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	})
+	for _, o := range []Options{{Bootstrap: "a:1"}, {Bootstrap: "a:1,b:1,c:1"}, {Bootstrap: "a:1,b:1", Controllers: true}} {
+		synctest.Test(t, func(t *testing.T) {
+			c, err := Connect(o, refuse)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer c.Close()
+			start := time.Now()
+			_, toAny := c.Metadata(t.Context(), "listTopics")
+			_, routed := c.Coordinator(t.Context(), GroupCoordinator, "g")
+			sharded := c.SendSharded(t.Context(), "listGroups", kmsg.NewPtrListGroupsRequest())[0].Err
+			for _, err := range []error{toAny, routed, sharded, c.UnregisterBroker(t.Context(), 1)} {
+				if took := time.Since(start); !errors.Is(err, syscall.ECONNREFUSED) || took >= reconnectTimeout/2 {
+					t.Errorf("%s: %v after %v", o.Bootstrap, err, took)
+				}
+			}
+		})
+	}
+}

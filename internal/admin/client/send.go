@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"reflect"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,22 +21,29 @@ func SendTo[R kmsg.Response](ctx context.Context, c *Client, call string, node i
 	if err != nil {
 		return resp, err
 	}
-	return resp, Refused(topLevelError(resp))
+	return resp, Refused(errorFields(reflect.ValueOf(resp).Elem()))
 }
 
 // Exchange is SendTo that leaves all error codes to the caller. Changes that are not idempotent need its Delivery.
 func Exchange[R kmsg.Response](ctx context.Context, c *Client, call string, node int32, req kmsg.Request) (R, Delivery, error) {
+	mayBeRepeat := c.watchController(ctx, req)
 	shards, delivery := c.retry(ctx, call, node, req, func() []kgo.ResponseShard {
 		resp, err := c.route(ctx, node, req)
 		return []kgo.ResponseShard{{Resp: resp, Err: err}}
 	})
 	resp, _ := shards[0].Resp.(R)
+	delivery.Repeated = delivery.Repeated || shards[0].Err == nil && mayBeRepeat(resp)
 	return resp, delivery, shards[0].Err
 }
 
 // SendSharded splits a request among the leaders, coordinators or brokers that it concerns, and returns the result of each.
 func (c *Client) SendSharded(ctx context.Context, call string, req kmsg.Request) []kgo.ResponseShard {
-	shards, _ := c.retry(ctx, call, Routed, req, func() []kgo.ResponseShard { return Library(c).RequestSharded(ctx, req) })
+	shards, _ := c.retry(ctx, call, Routed, req, func() []kgo.ResponseShard {
+		if err := c.checkBootstrap(ctx); err != nil {
+			return []kgo.ResponseShard{{Req: req, Err: err}}
+		}
+		return Library(c).RequestSharded(ctx, req)
+	})
 	return shards
 }
 
@@ -45,7 +53,7 @@ func (c *Client) Change(ctx context.Context, call string, req kmsg.Request, wasN
 	if err != nil {
 		return err
 	}
-	code, message := topLevelError(resp)
+	code, message := errorFields(reflect.ValueOf(resp).Elem())
 	return delivery.Refused(code, message, wasNeeded)
 }
 

@@ -98,9 +98,9 @@ var errNoLeader = errors.New("the controllers have no leader")
 func (r *reader) describeQuorum(ctx context.Context) (*kmsg.DescribeQuorumResponse, error) {
 	wait, cancel := context.WithTimeout(ctx, quorumTimeout)
 	defer cancel()
-	resp, err := sendToLiving[*kmsg.DescribeQuorumResponse](wait, r, "describeMetadataQuorum", admin.QuorumRequest())
+	resp, err := sendToLiving[*kmsg.DescribeQuorumResponse](wait, r, "describeMetadataQuorum", client.QuorumRequest())
 	if err == nil {
-		_, err = admin.QuorumState(resp)
+		_, err = client.QuorumState(resp)
 	}
 	if err != nil && ctx.Err() == nil && (wait.Err() != nil || meansNoLeader(err)) {
 		return nil, errNoLeader
@@ -117,7 +117,7 @@ func (r *reader) setQuorum(resp *kmsg.DescribeQuorumResponse, err error) error {
 	if err != nil {
 		return err
 	}
-	p, err := admin.QuorumState(resp)
+	p, err := client.QuorumState(resp)
 	if err != nil {
 		return err
 	}

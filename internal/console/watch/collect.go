@@ -347,11 +347,11 @@ func (r *run) watchQuorum(ctx context.Context) {
 		r.update(func(*model, time.Time) { source = r.source })
 		resp, _, err := askWithin(ctx, &r.quorum, r.candidates(source, false), quorumInterval,
 			func(ctx context.Context, address string) (*kmsg.DescribeQuorumResponse, error) {
-				return send[*kmsg.DescribeQuorumResponse](ctx, &r.quorum, address, admin.QuorumRequest())
+				return send[*kmsg.DescribeQuorumResponse](ctx, &r.quorum, address, client.QuorumRequest())
 			})
 		var state kmsg.DescribeQuorumResponseTopicPartition
 		if err == nil {
-			state, err = admin.QuorumState(resp)
+			state, err = client.QuorumState(resp)
 		}
 		r.update(func(m *model, now time.Time) { m.applyQuorum(now, state, err) })
 		if web.IsDenied(err) || !sleep(ctx, quorumInterval) {

@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/admin"
+	"weir/internal/admin/client"
 )
 
 const (
@@ -160,7 +160,7 @@ func (l *load) consume(ctx context.Context) {
 
 // controller is the leader of the metadata quorum, -1 while there is none.
 func (l *load) controller(ctx context.Context) int32 {
-	res, err := admin.QuorumRequest().RequestWith(ctx, l.client)
+	res, err := client.QuorumRequest().RequestWith(ctx, l.client)
 	if err != nil || len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1 {
 		return -1
 	}

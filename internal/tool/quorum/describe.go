@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/cli"
 	"weir/internal/protocol/uuid"
@@ -35,11 +34,11 @@ type (
 )
 
 func ask(ctx context.Context, c *client.Client) (*kmsg.DescribeQuorumResponse, partition, error) {
-	resp, err := client.Send[*kmsg.DescribeQuorumResponse](ctx, c, "describeMetadataQuorum", admin.QuorumRequest())
+	resp, err := client.Send[*kmsg.DescribeQuorumResponse](ctx, c, "describeMetadataQuorum", client.QuorumRequest())
 	if err != nil {
 		return nil, partition{}, err
 	}
-	p, err := admin.QuorumState(resp)
+	p, err := client.QuorumState(resp)
 	return resp, p, err
 }
 

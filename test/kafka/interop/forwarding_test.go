@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"testing"
 
-	"weir/internal/admin"
+	"weir/internal/admin/client"
 	"weir/test/harness/testnode"
 )
 
@@ -19,14 +19,14 @@ func (s *stage) refreshForwarding(t *testing.T) {
 		if !n.Running() {
 			continue
 		}
-		client := n.Client(t)
+		kc := n.Client(t)
 		testnode.Until(t, testnode.Patience, "DescribeQuorum through "+n.Addr, func() error {
-			res, err := admin.QuorumRequest().RequestWith(t.Context(), client.SeedBrokers()[0])
+			res, err := client.QuorumRequest().RequestWith(t.Context(), kc.SeedBrokers()[0])
 			if err == nil {
-				_, err = admin.QuorumState(res)
+				_, err = client.QuorumState(res)
 			}
 			return err
 		})
-		client.Close()
+		kc.Close()
 	}
 }

@@ -106,3 +106,12 @@ func TestCommandsAwaitTheFailoverOfABootstrapServer(t *testing.T) {
 		})
 	}
 }
+
+// The library has no type for this error, so the tool depends on its text.
+func TestConsumerWithoutAResetPolicy(t *testing.T) {
+	t.Parallel()
+	n := testnode.New(t, testnode.Options{Props: map[string]string{"group.initial.rebalance.delay.ms": "0"}})
+	n.Start(t)
+	wantCommand(t, "topic create t -b "+n.Addr, 0, "")
+	wantCommand(t, "console-consumer --topic t --group g --command-property auto.offset.reset=none -b "+n.Addr, 1, "Undefined offset")
+}

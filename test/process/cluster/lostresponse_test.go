@@ -17,7 +17,11 @@ import (
 )
 
 // lossyProxy closes the connection in place of the next responses to one kind of request.
-type lossyProxy struct{ key, toLose atomic.Int32 }
+type lossyProxy struct {
+	key, toLose atomic.Int32
+	naming      string      // what the request must contain
+	held        chan func() // unless nil, receives the function that closes the connection
+}
 
 func (p *lossyProxy) serve(l net.Listener, target string) {
 	for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
@@ -37,7 +41,11 @@ func (p *lossyProxy) relay(tool net.Conn, target string) {
 		if copyFrame(io.MultiWriter(node, &request), tool) != nil || copyFrame(&response, node) != nil {
 			return
 		}
-		if int32(binary.BigEndian.Uint16(request.Bytes()[4:])) == p.key.Load() && p.toLose.Add(-1) >= 0 {
+		if int32(binary.BigEndian.Uint16(request.Bytes()[4:])) == p.key.Load() && bytes.Contains(request.Bytes(), []byte(p.naming)) && p.toLose.Add(-1) >= 0 {
+			if released := make(chan struct{}); p.held != nil {
+				p.held <- func() { close(released) }
+				<-released
+			}
 			return
 		}
 		response.WriteTo(tool)
@@ -120,4 +128,60 @@ func TestCommandsAfterALostResponse(t *testing.T) {
 	proxy.key.Store(int32(kmsg.CreateTopics))
 	proxy.toLose.Store(1000)
 	wantCommand(t, "topic create v -r 1"+flag, 1, "the change may have been made")
+}
+
+// interrupt runs a command, and calls meanwhile between the first execution of its request and the retry.
+func (p *lossyProxy) interrupt(t *testing.T, key kmsg.Key, line string, code int, output string, meanwhile func()) {
+	p.key.Store(int32(key))
+	p.toLose.Store(1)
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		wantCommand(t, line, code, output)
+	}()
+	select {
+	case release := <-p.held:
+		meanwhile()
+		release()
+		<-ended
+	case <-ended:
+		t.Errorf("%s: no response was lost", line)
+	}
+}
+
+func TestRetryDoesNotMistakeAnotherTopicForItsOwn(t *testing.T) {
+	t.Parallel()
+	l, proxy := listenLocally(t), &lossyProxy{held: make(chan func())}
+	n := testnode.New(t, testnode.Options{})
+	n.Start(t)
+	go proxy.serve(l, n.Addr)
+	flag := " -b " + l.Addr().String()
+	recreate := func() {
+		wantCommand(t, "topics --delete --if-exists --topic t -b "+n.Addr, 0, "")
+		wantCommand(t, "topics --create --topic t -b "+n.Addr, 0, "")
+	}
+	proxy.interrupt(t, kmsg.CreateTopics, "topics --create --topic t --config cleanup.policy=compact"+flag, 1, "already exists", recreate)
+	proxy.interrupt(t, kmsg.DeleteTopics, "topics --delete --topic t"+flag, 0, "", recreate)
+	wantCommand(t, "topics --describe --topic t"+flag, 0, "Topic: t")
+}
+
+// Here the broker repeats the request, and the command gets only the second response.
+func TestCommandsWhenTheControllerFailsAfterTheCommit(t *testing.T) {
+	t.Parallel()
+	l, proxy := listenLocally(t), &lossyProxy{naming: "orders", held: make(chan func())}
+	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: []testnode.Member{{Roles: testnode.ControllerOnly}, {Roles: testnode.BrokerOnly}}})
+	controller, broker := c.Node(1), c.Node(2)
+	broker.SetProp(t, "controller.quorum.voters", "1@"+l.Addr().String())
+	controller.SetProp(t, "controller.quorum.voters", "1@"+l.Addr().String())
+	controller.SetProp(t, "advertised.listeners", "CONTROLLER://"+l.Addr().String())
+	go proxy.serve(l, controller.Controller)
+	c.Start(t)
+	flag := " -b " + broker.Addr
+	restart := func() {
+		controller.Kill(t)
+		controller.Start(t)
+	}
+	proxy.interrupt(t, kmsg.Envelope, "topics --create --topic orders --replica-assignment 2 --config retention.ms=5000"+flag, 0, "Created", restart)
+	proxy.interrupt(t, kmsg.Envelope, "topics --alter --topic orders --partitions 2"+flag, 0, "", restart)
+	proxy.interrupt(t, kmsg.Envelope, "topics --create --topic orders"+flag, 1, "already exists", restart)
 }

@@ -1,0 +1,64 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// QuorumRequest asks for the state of the metadata quorum.
+func QuorumRequest() *kmsg.DescribeQuorumRequest {
+	topic := kmsg.DescribeQuorumRequestTopic{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{Partition: 0}}}
+	return &kmsg.DescribeQuorumRequest{Topics: []kmsg.DescribeQuorumRequestTopic{topic}}
+}
+
+// QuorumState is what the answer to QuorumRequest says, or its error.
+func QuorumState(resp *kmsg.DescribeQuorumResponse) (kmsg.DescribeQuorumResponseTopicPartition, error) {
+	if err := Refused(resp.ErrorCode, resp.ErrorMessage); err != nil {
+		return kmsg.DescribeQuorumResponseTopicPartition{}, err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return kmsg.DescribeQuorumResponseTopicPartition{}, errors.New("the response to DescribeQuorum does not have exactly one partition")
+	}
+	p := resp.Topics[0].Partitions[0]
+	return p, Refused(p.ErrorCode, p.ErrorMessage)
+}
+
+// watchController is called before a request is sent. Its result reports whether the response may be that to a broker's own
+// retry: a broker forwards a change again when the controller fails, and does not say so. Only the quorum's epoch shows that.
+func (c *Client) watchController(ctx context.Context, req kmsg.Request) func(kmsg.Response) bool {
+	done, before := alreadyDone(kmsg.Key(req.Key())), int32(0)
+	if _, forGroup := req.(kmsg.GroupCoordinatorRequest); done != nil && !forGroup && !c.controllers {
+		before = c.readQuorumEpoch(ctx)
+	}
+	return func(resp kmsg.Response) (isDone bool) {
+		if before > 0 {
+			eachErrorCode(reflect.ValueOf(resp).Elem(), 2, func(err *Error) { isDone = isDone || slices.ContainsFunc(done, err.Is) })
+		}
+		return isDone && c.readQuorumEpoch(ctx) > before
+	}
+}
+
+// readQuorumEpoch returns 0 if the epoch cannot be read soon. It checks its right first, because brokers log each denial.
+func (c *Client) readQuorumEpoch(ctx context.Context) int32 {
+	ctx, cancel := context.WithTimeout(ctx, reconnectTimeout)
+	defer cancel()
+	resp, err := c.sendToAny(ctx, &kmsg.DescribeClusterRequest{EndpointType: 1, IncludeClusterAuthorizedOperations: true})
+	if err != nil || resp.(*kmsg.DescribeClusterResponse).ClusterAuthorizedOperations&(1<<kmsg.ACLOperationDescribe) == 0 {
+		return 0
+	}
+	// Without a controller the broker holds this request, and with it the connection that the change needs.
+	other, err := c.OpenAt(c.bootstrap)
+	if err != nil {
+		return 0
+	}
+	defer other.Close()
+	if resp, err = other.sendToAny(ctx, QuorumRequest()); err != nil {
+		return 0
+	}
+	state, _ := QuorumState(resp.(*kmsg.DescribeQuorumResponse)) // a refusal has no epoch
+	return state.LeaderEpoch
+}
