@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
+	"weir/internal/base/clock"
 	"weir/internal/config"
 	"weir/internal/container"
 )
@@ -84,10 +85,8 @@ func createTopics(ctx context.Context, broker kmsg.Requestor, topics []kmsg.Crea
 		if len(topics) == 0 {
 			return
 		}
-		select {
-		case <-ctx.Done():
+		if !clock.WaitAtMost(ctx, clock.System{}, nil, retryInterval) {
 			return
-		case <-time.After(retryInterval):
 		}
 	}
 }

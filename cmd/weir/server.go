@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -311,12 +312,7 @@ func addresses(list []image.Endpoint) string {
 	return strings.Join(out, ",")
 }
 
-func hostPort(e image.Endpoint) string {
-	if strings.Contains(e.Host, ":") {
-		return fmt.Sprintf("[%s]:%d", e.Host, e.Port)
-	}
-	return fmt.Sprintf("%s:%d", e.Host, e.Port)
-}
+func hostPort(e image.Endpoint) string { return net.JoinHostPort(e.Host, fmt.Sprint(e.Port)) }
 
 // greet tells a newcomer what to do next.
 func greet(list []image.Endpoint) {

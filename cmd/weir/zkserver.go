@@ -30,14 +30,10 @@ func zkServerSyntax() *cli.Jopt {
 }
 
 func zkServerCommand() cli.Command {
-	return cli.Command{Name: "zkServer", About: "Start, stop or ask a controller in ZooKeeper's place", Syntax: zkServerSyntax(), Run: runZKServer}
+	return cli.NewCommand("zkServer", "Start, stop or ask a controller in ZooKeeper's place", zkServerSyntax, runZKServer)
 }
 
-func runZKServer(ctx context.Context, e *cli.Env, args []string) error {
-	g, err := zkServerSyntax().Parse(e, args)
-	if err != nil {
-		return err
-	}
+func runZKServer(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	usage := cli.Failf("Usage: %s [--config <conf-dir>] {start|start-foreground|stop|restart|status} [file]", e.Name)
 	if len(g.Args) == 0 || len(g.Args) > 2 {
 		return usage
@@ -109,7 +105,7 @@ func startZKServer(ctx context.Context, e *cli.Env, file string) error {
 			return err
 		}
 	}
-	if err := runZooKeeperStart(ctx, e, []string{"-daemon", "--", file}); err != nil {
+	if err := zooKeeperStartCommand().Run(ctx, e, []string{"-daemon", "--", file}); err != nil {
 		e.Println("Starting zookeeper ... FAILED TO START")
 		return err
 	}

@@ -103,17 +103,10 @@ func zooKeeperStartSyntax() *cli.Jopt {
 }
 
 func zooKeeperStartCommand() cli.Command {
-	return cli.Command{
-		Name: "zookeeper-server-start", About: "Run a controller in ZooKeeper's place; -daemon in the background",
-		Syntax: zooKeeperStartSyntax(), Run: runZooKeeperStart,
-	}
+	return cli.NewCommand("zookeeper-server-start", "Run a controller in ZooKeeper's place; -daemon in the background", zooKeeperStartSyntax, runZooKeeperStart)
 }
 
-func runZooKeeperStart(ctx context.Context, e *cli.Env, args []string) error {
-	g, err := zooKeeperStartSyntax().Parse(e, args)
-	if err != nil {
-		return err
-	}
+func runZooKeeperStart(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	if len(g.Args) != 1 {
 		return &cli.Failure{Text: fmt.Sprintf("usage: %s [-daemon] zookeeper.properties", e.Name), Code: 1}
 	}

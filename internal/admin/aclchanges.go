@@ -61,21 +61,8 @@ func DeleteACLs(ctx context.Context, c *client.Client, filters ...acl.Filter) er
 			Principal: f.Principal, Host: f.Host, Operation: f.Operation, PermissionType: f.Permission,
 		})
 	}
-	resp, err := client.Send[*kmsg.DeleteACLsResponse](ctx, c, "deleteAcls", req)
-	if err != nil {
-		return err
-	}
-	for _, r := range resp.Results {
-		if err := client.Refused(r.ErrorCode, r.ErrorMessage); err != nil {
-			return err
-		}
-		for _, match := range r.MatchingACLs {
-			if err := client.Refused(match.ErrorCode, match.ErrorMessage); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	_, err := client.SendWhole[kmsg.Response](ctx, c, "deleteAcls", client.Routed, req)
+	return err
 }
 
 // ACLMistakes describes the parts of an ACL that are valid but match no request. That is worst in a DENY.

@@ -15,13 +15,6 @@ type LogDirs = *kmsg.DescribeLogDirsResponse
 // ReadLogDirs describes a broker's log directories with the given partitions of each topic, or with all for nil.
 // A refusal returns the response as well as the error; the response is nil if none arrived.
 func ReadLogDirs(ctx context.Context, c *client.Client, broker int32, only map[string][]int32) (LogDirs, error) {
-	return ReadLogDirsWith(only, func(req kmsg.Request) (LogDirs, error) {
-		return client.SendTo[LogDirs](ctx, c, "describeLogDirs", broker, req)
-	})
-}
-
-// ReadLogDirsWith is ReadLogDirs for a caller that reaches the broker by its address.
-func ReadLogDirsWith(only map[string][]int32, send func(kmsg.Request) (LogDirs, error)) (LogDirs, error) {
 	req := kmsg.NewPtrDescribeLogDirsRequest()
 	if only != nil {
 		req.Topics = []kmsg.DescribeLogDirsRequestTopic{} // null would mean all
@@ -29,11 +22,7 @@ func ReadLogDirsWith(only map[string][]int32, send func(kmsg.Request) (LogDirs, 
 	for topic, partitions := range only {
 		req.Topics = append(req.Topics, kmsg.DescribeLogDirsRequestTopic{Topic: topic, Partitions: partitions})
 	}
-	resp, err := send(req)
-	if err != nil {
-		return resp, err
-	}
-	return resp, client.Refused(resp.ErrorCode, nil)
+	return client.SendTo[LogDirs](ctx, c, "describeLogDirs", broker, req)
 }
 
 // AddDirs records the directories that the broker has described.

@@ -47,27 +47,24 @@ func ReadMirrors(ctx context.Context, c *client.Client, topics ...string) (map[s
 	if len(topics) == 0 {
 		return nil, nil
 	}
-	req := kmsg.NewPtrDescribeConfigsRequest()
-	for _, name := range topics {
-		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
-			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: []string{mirror.StateKey},
-		})
-	}
-	resp, err := client.Send[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", req)
-	if err != nil {
+	configs, err := c.TopicConfigs(ctx, client.AnyNode, topics, mirror.StateKey)
+	if configs == nil {
 		return nil, err
 	}
-	mirrors := map[string]*mirror.Summary{}
-	for _, topic := range resp.Resources {
-		for _, entry := range topic.Configs {
-			if entry.Name != mirror.StateKey || entry.Value == nil {
-				continue
+	return decodeReports[*mirror.Summary](configs, mirror.StateKey)
+}
+
+// decodeReports returns the JSON values of a key, for the topics that have one.
+func decodeReports[T any](configs map[string]client.ConfigValues, key string) (map[string]T, error) {
+	reports := map[string]T{}
+	for topic, values := range configs {
+		if text, ok := values[key]; ok {
+			var report T
+			if err := json.Unmarshal([]byte(text), &report); err != nil {
+				return nil, fmt.Errorf("%s of topic %s: %w", key, topic, err)
 			}
-			mirrors[topic.ResourceName] = new(mirror.Summary)
-			if err := json.Unmarshal([]byte(*entry.Value), mirrors[topic.ResourceName]); err != nil {
-				return nil, fmt.Errorf("%s of topic %s: %w", mirror.StateKey, topic.ResourceName, err)
-			}
+			reports[topic] = report
 		}
 	}
-	return mirrors, nil
+	return reports, nil
 }

@@ -104,8 +104,8 @@ func ElectLeaders(ctx context.Context, c *client.Client, unclean bool, partition
 	if unclean {
 		req.ElectionType = 1
 	}
-	for _, p := range partitions {
-		req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: p.Topic, Partitions: []int32{p.Partition}})
+	for _, t := range client.ByTopic(partitions) {
+		req.Topics = append(req.Topics, kmsg.ElectLeadersRequestTopic{Topic: t.Name, Partitions: t.Partitions})
 	}
 	resp, err := client.Send[*kmsg.ElectLeadersResponse](ctx, c, "electLeaders", req)
 	if err != nil {

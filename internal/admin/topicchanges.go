@@ -68,7 +68,7 @@ func isAsRequested(ctx context.Context, c *client.Client, t Topic, want kmsg.Cre
 	if !same || len(want.Configs) == 0 {
 		return same
 	}
-	described, err := c.Configs(ctx, false, client.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: t.Name})
+	described, err := c.Configs(ctx, false, client.TopicResource(t.Name))
 	return err == nil && !slices.ContainsFunc(want.Configs, func(w kmsg.CreateTopicsRequestTopicConfig) bool {
 		return !slices.ContainsFunc(described[0].Configs, func(has kmsg.DescribeConfigsResponseResourceConfig) bool {
 			return has.Name == w.Name && reflect.DeepEqual(has.Value, w.Value)

@@ -127,15 +127,8 @@ var (
 // AlterQuotas sets or removes quotas of one entity.
 func AlterQuotas(ctx context.Context, c *client.Client, entry kmsg.AlterClientQuotasRequestEntry, validateOnly bool) error {
 	req := &kmsg.AlterClientQuotasRequest{Entries: []kmsg.AlterClientQuotasRequestEntry{entry}, ValidateOnly: validateOnly}
-	resp, err := client.Send[*kmsg.AlterClientQuotasResponse](ctx, c, "alterClientQuotas", req)
-	if err != nil {
-		return err
-	}
-	result, err := client.Single(resp.Entries)
-	if err != nil {
-		return err
-	}
-	return client.Refused(result.ErrorCode, result.ErrorMessage)
+	_, err := client.SendWhole[kmsg.Response](ctx, c, "alterClientQuotas", client.Routed, req)
+	return err
 }
 
 // Quotas returns the quotas that a request matches. One without components matches all.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,11 +9,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
-
-	"cmp"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"golang.org/x/term"
 
@@ -27,6 +26,23 @@ type Command struct {
 	Syntax Syntax
 	// Run does the work. It prints its results itself; an error ends the tool as Failed says.
 	Run func(ctx context.Context, e *Env, args []string) error
+}
+
+// Parser is a Syntax that reads a command line into P.
+type Parser[P any] interface {
+	Syntax
+	Parse(e *Env, args []string) (P, error)
+}
+
+// NewCommand returns a command that parses its line and then calls run. Each run gets a new syntax, because parsing may change it.
+func NewCommand[S Parser[P], P any](name, about string, syntax func() S, run func(context.Context, *Env, P) error) Command {
+	return Command{Name: name, About: about, Syntax: syntax(), Run: func(ctx context.Context, e *Env, args []string) error {
+		parsed, err := syntax().Parse(e, args)
+		if err != nil {
+			return err
+		}
+		return run(ctx, e, parsed)
+	}}
 }
 
 // Syntax knows a command's flags: a *Jopt or an *Argparse.

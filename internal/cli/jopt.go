@@ -15,6 +15,8 @@ type Jopt struct {
 	About    string   // first line of the help
 	Options  []Option // --help and --version are always there
 	Examples []string // command lines without the tool's name
+	// Needs are the flags that Parse demands last, with the message of Given.Need.
+	Needs []string
 	// TakesArgs says that the tool reads Given.Args. Otherwise Parse reports them as ignored.
 	TakesArgs bool
 	// LocalDefault says that Apache Kafka's tool, too, uses the local broker when it gets no address.
@@ -22,6 +24,14 @@ type Jopt struct {
 	// Changes are the flags with which the tool changes something; AlwaysChanges is for a tool that needs none for that.
 	Changes       []string
 	AlwaysChanges bool
+}
+
+// WithConnection puts --bootstrap-server and --command-config before a tool's own flags.
+func WithConnection(own []Option) []Option {
+	return append([]Option{
+		{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to"},
+		{Name: "command-config", Arg: "file", Help: "settings of the client, for example for TLS and SASL"},
+	}, own...)
 }
 
 // Option is one flag.
@@ -94,7 +104,7 @@ func (j *Jopt) Parse(e *Env, args []string) (*Given, error) {
 	if err := g.Output.Valid(); err != nil {
 		return g, err
 	}
-	return g, j.findCluster(e, g)
+	return g, cmp.Or(j.findCluster(e, g), g.Need(j.Needs...))
 }
 
 // read takes one flag, with its value from the rest of the line.

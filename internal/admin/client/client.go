@@ -59,6 +59,18 @@ type Options struct {
 	consumer bool // set by NewConsumer
 }
 
+// Flags returns the flags with which another command reaches the same cluster.
+func (o Options) Flags() string {
+	flags := "--bootstrap-server " + cli.Quote(o.Bootstrap)
+	if o.Controllers {
+		flags = "--bootstrap-controller " + cli.Quote(o.Bootstrap)
+	}
+	if o.Config != "" {
+		flags += " --command-config " + cli.Quote(o.Config)
+	}
+	return flags
+}
+
 // Client is a connection to a cluster. Close it.
 type Client struct {
 	library

@@ -14,24 +14,69 @@ type Resource struct {
 	Name string
 }
 
+// BrokerResource returns the resource of a node's own settings.
+func BrokerResource(id int32) Resource {
+	return Resource{kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(id))}
+}
+
+// TopicResource returns the resource of a topic's settings.
+func TopicResource(name string) Resource { return Resource{kmsg.ConfigResourceTypeTopic, name} }
+
+// ConfigsRequest asks for some keys of resources, or for all with nil.
+func ConfigsRequest(keys []string, resources ...Resource) *kmsg.DescribeConfigsRequest {
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	for _, r := range resources {
+		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: r.Type, ResourceName: r.Name, ConfigNames: keys})
+	}
+	return req
+}
+
+// ConfigValues are values by key. A hidden value is missing.
+type ConfigValues map[string]string
+
+// TopicConfigs reads some keys of topics from a node, or from AnyNode. It leaves out the topics that are refused, and returns one
+// such refusal beside the others. The map is nil if no response has arrived.
+func (c *Client) TopicConfigs(ctx context.Context, node int32, topics []string, keys ...string) (map[string]ConfigValues, error) {
+	var resources []Resource
+	for _, name := range topics {
+		resources = append(resources, TopicResource(name))
+	}
+	resp, err := SendTo[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", node, ConfigsRequest(keys, resources...))
+	if err != nil {
+		return nil, err
+	}
+	all := map[string]ConfigValues{}
+	for _, r := range resp.Resources {
+		if r.ErrorCode != 0 {
+			err = fmt.Errorf("topic %s: %w", r.ResourceName, Refused(r.ErrorCode, r.ErrorMessage))
+		} else {
+			all[r.ResourceName] = ValuesOf(r)
+		}
+	}
+	return all, err
+}
+
+// ValuesOf returns the values that a response has for a resource.
+func ValuesOf(r kmsg.DescribeConfigsResponseResource) ConfigValues {
+	values := ConfigValues{}
+	for _, entry := range r.Configs {
+		if entry.Value != nil {
+			values[entry.Name] = *entry.Value
+		}
+	}
+	return values
+}
+
 // Configs asks for the settings of resources: of a broker, or its loggers, that broker itself, of others any one.
 func (c *Client) Configs(ctx context.Context, synonyms bool, resources ...Resource) ([]kmsg.DescribeConfigsResponseResource, error) {
 	if len(resources) == 0 {
 		return nil, nil
 	}
-	req := kmsg.NewPtrDescribeConfigsRequest()
+	req := ConfigsRequest(nil, resources...)
 	req.IncludeSynonyms = synonyms
-	for _, r := range resources {
-		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: r.Type, ResourceName: r.Name})
-	}
-	resp, err := SendTo[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", resources[0].ownerOr(AnyNode), req)
+	resp, err := SendWhole[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", resources[0].ownerOr(AnyNode), req)
 	if err != nil {
 		return nil, err
-	}
-	for _, r := range resp.Resources {
-		if err := Refused(r.ErrorCode, r.ErrorMessage); err != nil {
-			return nil, err
-		}
 	}
 	if len(resp.Resources) != len(resources) {
 		return nil, fmt.Errorf("the response describes %d of %d resources", len(resp.Resources), len(resources))
@@ -81,13 +126,23 @@ func (c *Client) alter(ctx context.Context, of Resource, validateOnly bool, chan
 	if c.controllers && of.Type == kmsg.ConfigResourceTypeBroker {
 		node = Routed
 	}
-	resp, err := SendTo[*kmsg.IncrementalAlterConfigsResponse](ctx, c, "incrementalAlterConfigs", node, req)
+	_, err := SendWhole[kmsg.Response](ctx, c, "incrementalAlterConfigs", node, req)
+	return err
+}
+
+// ListConfigured returns the resources of a type that have settings.
+func (c *Client) ListConfigured(ctx context.Context, of kmsg.ConfigResourceType) ([]string, error) {
+	req := kmsg.NewPtrListConfigResourcesRequest()
+	req.ResourceTypes = []int8{int8(of)}
+	resp, err := Send[*kmsg.ListConfigResourcesResponse](ctx, c, "listConfigResources", req)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	result, err := Single(resp.Resources)
-	if err != nil {
-		return err
+	var out []string
+	for _, r := range resp.ConfigResources {
+		if r.Type == int8(of) {
+			out = append(out, r.Name)
+		}
 	}
-	return Refused(result.ErrorCode, result.ErrorMessage)
+	return out, nil
 }

@@ -63,7 +63,7 @@ func (c *Client) Explain(call string, err error) error {
 	switch {
 	case errors.As(err, new(*cli.Failure)):
 		return err
-	case IsRejection(err):
+	case IsRejection(err), errors.Is(err, kerr.IllegalSaslState):
 		text := err.Error()
 		if isRefusal {
 			text = refused.Description

@@ -20,7 +20,7 @@ func IsRejection(err error) bool {
 // handshakeHint names the client settings to check after a failed TLS handshake or login. It returns "" for other errors.
 func (p Properties) handshakeHint(err error) string {
 	switch {
-	case errors.As(err, new(*kgo.ErrFirstReadEOF)):
+	case errors.As(err, new(*kgo.ErrFirstReadEOF)), errors.Is(err, kerr.IllegalSaslState):
 		return p.protocolHint()
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):
 		return fmt.Sprintf("sasl.mechanism is %s here, and the listener's sasl.enabled.mechanisms lacks it", p.Or("sasl.mechanism", "GSSAPI"))

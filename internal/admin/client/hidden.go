@@ -23,11 +23,7 @@ func (c *Client) CheckTopicsVisible(ctx context.Context, broker int32) error {
 	if patterns == nil {
 		return err
 	}
-	req := kmsg.NewPtrMetadataRequest()
-	req.AllowAutoTopicCreation = false
-	for name := range patterns {
-		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
-	}
+	req := MetadataRequest(slices.Collect(maps.Keys(patterns))...)
 	res, err := SendTo[*kmsg.MetadataResponse](ctx, c, "describeTopics", broker, req)
 	if err != nil {
 		return err

@@ -17,6 +17,19 @@ func (c *Client) Cluster(ctx context.Context, call string, fenced bool) (*kmsg.D
 	return SendTo[*kmsg.DescribeClusterResponse](ctx, c, call, AnyNode, c.clusterRequest(fenced))
 }
 
+// NodeIDs returns the sorted ids of the nodes that Cluster describes, without the fenced ones.
+func (c *Client) NodeIDs(ctx context.Context, call string) (ids []int32, _ error) {
+	cluster, err := c.Cluster(ctx, call, false)
+	if err != nil {
+		return nil, err
+	}
+	for _, b := range cluster.Brokers {
+		ids = append(ids, b.NodeID)
+	}
+	slices.Sort(ids)
+	return ids, nil
+}
+
 func (c *Client) clusterRequest(fenced bool) *kmsg.DescribeClusterRequest {
 	req := &kmsg.DescribeClusterRequest{IncludeFencedBrokers: fenced, EndpointType: 1}
 	if c.controllers {

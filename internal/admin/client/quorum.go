@@ -3,8 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"reflect"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -34,11 +32,8 @@ func (c *Client) watchController(ctx context.Context, req kmsg.Request) func(kms
 	if _, forGroup := req.(kmsg.GroupCoordinatorRequest); done != nil && !forGroup && !c.controllers {
 		before = c.readQuorumEpoch(ctx)
 	}
-	return func(resp kmsg.Response) (isDone bool) {
-		if before > 0 {
-			eachErrorCode(reflect.ValueOf(resp).Elem(), 2, func(err *Error) { isDone = isDone || slices.ContainsFunc(done, err.Is) })
-		}
-		return isDone && c.readQuorumEpoch(ctx) > before
+	return func(resp kmsg.Response) bool {
+		return before > 0 && hasErrorCode(resp, done...) && c.readQuorumEpoch(ctx) > before
 	}
 }
 

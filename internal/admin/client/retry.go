@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -122,17 +123,27 @@ func (c *Client) findRetry(node int32, key kmsg.Key, shards []kgo.ResponseShard)
 }
 
 // eachErrorCode visits the errors of a response and of its lists, down to a depth. Responses have no common type for them.
-func eachErrorCode(v reflect.Value, depth int, visit func(*Error)) {
+// It returns the number of codes, zeros included.
+func eachErrorCode(v reflect.Value, depth int, visit func(*Error)) (codes int) {
+	if v.FieldByName("ErrorCode").IsValid() {
+		codes++
+	}
 	if err, ok := errors.AsType[*Error](Refused(errorFields(v))); ok {
 		visit(err)
 	}
 	for _, list := range v.Fields() {
 		if depth > 0 && list.Kind() == reflect.Slice && list.Type().Elem().Kind() == reflect.Struct {
 			for i := range list.Len() {
-				eachErrorCode(list.Index(i), depth-1, visit)
+				codes += eachErrorCode(list.Index(i), depth-1, visit)
 			}
 		}
 	}
+	return codes
+}
+
+func hasErrorCode(resp kmsg.Response, codes ...error) (found bool) {
+	eachErrorCode(reflect.ValueOf(resp).Elem(), 2, func(err *Error) { found = found || slices.ContainsFunc(codes, err.Is) })
+	return found
 }
 
 func errorFields(v reflect.Value) (code int16, message *string) {

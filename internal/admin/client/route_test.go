@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -106,5 +107,12 @@ func TestRefusingClusterFailsAtOnce(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestLoginWithoutSASLGetsAHint(t *testing.T) {
+	f, ok := errors.AsType[*cli.Failure](new(Client).Explain("listTopics", kerr.IllegalSaslState))
+	if !ok || !strings.Contains(f.Hint, "security.protocol") {
+		t.Errorf("%#v", f)
 	}
 }

@@ -1,10 +1,12 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"reflect"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -24,6 +26,15 @@ func SendTo[R kmsg.Response](ctx context.Context, c *Client, call string, node i
 	return resp, Refused(errorFields(reflect.ValueOf(resp).Elem()))
 }
 
+// SendWhole is SendTo for a request that fails if any of its parts does. It returns the first error code at any depth.
+func SendWhole[R kmsg.Response](ctx context.Context, c *Client, call string, node int32, req kmsg.Request) (R, error) {
+	resp, err := SendTo[R](ctx, c, call, node, req)
+	if err == nil && eachErrorCode(reflect.ValueOf(resp).Elem(), 3, func(e *Error) { err = cmp.Or(err, error(e)) }) == 0 {
+		err = errors.New("the response has no results")
+	}
+	return resp, err
+}
+
 // Exchange is SendTo that leaves all error codes to the caller. Changes that are not idempotent need its Delivery.
 func Exchange[R kmsg.Response](ctx context.Context, c *Client, call string, node int32, req kmsg.Request) (R, Delivery, error) {
 	mayBeRepeat := c.watchController(ctx, req)
@@ -33,6 +44,9 @@ func Exchange[R kmsg.Response](ctx context.Context, c *Client, call string, node
 	})
 	resp, _ := shards[0].Resp.(R)
 	delivery.Repeated = delivery.Repeated || shards[0].Err == nil && mayBeRepeat(resp)
+	if shards[0].Err == nil && changesCluster(delivery.key) && hasErrorCode(resp, kerr.RequestTimedOut) {
+		c.waits.hint("the change may still take effect, so check before you repeat it")
+	}
 	return resp, delivery, shards[0].Err
 }
 

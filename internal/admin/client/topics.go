@@ -13,11 +13,16 @@ import (
 
 // Metadata describes the named topics, or all for none, and creates none.
 func (c *Client) Metadata(ctx context.Context, call string, topics ...string) (*kmsg.MetadataResponse, error) {
+	return Send[*kmsg.MetadataResponse](ctx, c, call, MetadataRequest(topics...))
+}
+
+// MetadataRequest returns the request of Metadata.
+func MetadataRequest(topics ...string) *kmsg.MetadataRequest {
 	req := &kmsg.MetadataRequest{}
 	for _, name := range topics {
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
-	return Send[*kmsg.MetadataResponse](ctx, c, call, req)
+	return req
 }
 
 // AllTopics are the topics of the cluster with their partitions, sorted by name.
@@ -33,10 +38,10 @@ func (c *Client) AllTopics(ctx context.Context, internal bool) ([]kmsg.MetadataR
 	return topics, nil
 }
 
-// Reassignments are the reassignments under way: of these partitions, or of all with nil.
-func (c *Client) Reassignments(ctx context.Context, of []kmsg.ListPartitionReassignmentsRequestTopic) ([]kmsg.ListPartitionReassignmentsResponseTopic, error) {
+// Reassignments are the reassignments under way.
+func (c *Client) Reassignments(ctx context.Context) ([]kmsg.ListPartitionReassignmentsResponseTopic, error) {
 	req := kmsg.NewPtrListPartitionReassignmentsRequest()
-	req.TimeoutMillis, req.Topics = c.TimeoutMs(), of
+	req.TimeoutMillis = c.TimeoutMs()
 	resp, err := Send[*kmsg.ListPartitionReassignmentsResponse](ctx, c, "listPartitionReassignments", req)
 	if err != nil {
 		return nil, err

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/cli"
 )
 
@@ -154,12 +155,7 @@ func (w *waitReporter) close() {
 // watchTopic explains a stall that the topic's state causes, until the client is closed. The client library retries in silence.
 func (c *Client) watchTopic(topic string, stalled func() bool) {
 	ctx := c.Context()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(hintDelay):
-		}
+	for clock.WaitAtMost(ctx, clock.System{}, nil, hintDelay) {
 		if stalled() {
 			c.hintTopic(ctx, topic)
 		}

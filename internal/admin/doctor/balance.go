@@ -13,20 +13,14 @@ import (
 )
 
 func (r *reader) readBalancing(ctx context.Context) error {
-	req := kmsg.NewPtrDescribeConfigsRequest()
-	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: brokerEntity}}
-	res, err := sendToLiving[*kmsg.DescribeConfigsResponse](ctx, r, "describeConfigs", req)
+	req := client.ConfigsRequest(nil, client.Resource{Type: brokerEntity})
+	res, err := client.SendWhole[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", r.source(), req)
 	if err != nil {
 		return err
 	}
 	defaults := map[string]string{}
-	for _, x := range res.Resources {
-		if err := client.Refused(x.ErrorCode, x.ErrorMessage); err != nil {
-			return err
-		}
-		for _, c := range x.Configs {
-			defaults[c.Name] = ""
-		}
+	for _, c := range res.Resources[0].Configs {
+		defaults[c.Name] = ""
 	}
 	r.Balancing, err = balance.ReadJournal(defaults)
 	return err

@@ -123,13 +123,8 @@ func (r *reader) metadata(ctx context.Context) error {
 	return r.topics(ctx)
 }
 
-// sendToLiving prefers a broker that has passed the probe: the bootstrap server may be fenced, with old metadata.
-func sendToLiving[R kmsg.Response](ctx context.Context, r *reader, call string, req kmsg.Request) (R, error) {
-	if ids := r.Living(); len(ids) > 0 {
-		return client.SendTo[R](ctx, r.Client, call, ids[0], req)
-	}
-	return client.Send[R](ctx, r.Client, call, req)
-}
+// source prefers a broker that has passed the probe: the bootstrap server may be fenced, with old metadata.
+func (r *reader) source() int32 { return append(r.Living(), client.Routed)[0] }
 
 func (r *reader) brokers(ctx context.Context) error {
 	resp, err := r.Client.Cluster(ctx, "describeCluster", true)
@@ -157,7 +152,7 @@ func (r *reader) broker(id int32) *Broker {
 }
 
 func (r *reader) topics(ctx context.Context) error {
-	resp, err := sendToLiving[*kmsg.MetadataResponse](ctx, r, "listTopics", kmsg.NewPtrMetadataRequest())
+	resp, err := client.SendTo[*kmsg.MetadataResponse](ctx, r.Client, "listTopics", r.source(), kmsg.NewPtrMetadataRequest())
 	if err != nil {
 		return err
 	}
@@ -199,7 +194,7 @@ func stamp(ms int64) time.Time {
 }
 
 func (r *reader) reassignments(ctx context.Context) error {
-	resp, err := sendToLiving[*kmsg.ListPartitionReassignmentsResponse](ctx, r, "listPartitionReassignments", kmsg.NewPtrListPartitionReassignmentsRequest())
+	resp, err := client.SendTo[*kmsg.ListPartitionReassignmentsResponse](ctx, r.Client, "listPartitionReassignments", r.source(), kmsg.NewPtrListPartitionReassignmentsRequest())
 	if err != nil {
 		return err
 	}

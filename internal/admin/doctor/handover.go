@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 )
@@ -31,9 +29,7 @@ func (r *reader) readDisksDirectly(ctx context.Context, b *Broker) error {
 		return err
 	}
 	defer c.Close()
-	resp, err := admin.ReadLogDirsWith(nil, func(req kmsg.Request) (admin.LogDirs, error) {
-		return client.SendTo[admin.LogDirs](ctx, c, "describeLogDirs", client.AnyNode, req)
-	})
+	resp, err := admin.ReadLogDirs(ctx, c, client.AnyNode, nil)
 	if resp != nil {
 		b.AddDirs(resp)
 	}

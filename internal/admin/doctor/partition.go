@@ -156,15 +156,12 @@ func (r *reader) ends(ctx context.Context, p Partition, c *Replica) error {
 	for _, timestamp := range []int64{-1, -3} { // the end; the newest record
 		req := admin.OffsetsRequest([]client.Partition{p.Name()}, timestamp)
 		req.ReplicaID = admin.AnyReplica
-		resp, err := client.SendTo[*kmsg.ListOffsetsResponse](ctx, r.Client, "listOffsets", c.Broker, req)
+		resp, err := client.SendWhole[*kmsg.ListOffsetsResponse](ctx, r.Client, "listOffsets", c.Broker, req)
 		if err != nil {
 			return err
 		}
 		if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 			return errors.New("the response lacks the partition")
-		}
-		if err := client.Refused(resp.Topics[0].Partitions[0].ErrorCode, nil); err != nil {
-			return err
 		}
 		if a := resp.Topics[0].Partitions[0]; timestamp == -1 {
 			c.End, c.Epoch = a.Offset, a.LeaderEpoch

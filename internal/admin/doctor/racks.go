@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -40,19 +39,11 @@ func (r *reader) controllerRacks(ctx context.Context) error {
 		if slices.Contains(r.deadVoters(), v) {
 			continue
 		}
-		name := strconv.Itoa(int(v.ID))
-		req := kmsg.NewPtrDescribeConfigsRequest()
-		req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: brokerEntity, ResourceName: name, ConfigNames: rackKeys}}
-		resp, err := client.SendTo[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", v.ID, req)
-		if err != nil {
-			failed.add(name, err)
-			continue
-		}
-		for _, x := range resp.Resources {
-			if err := client.Refused(x.ErrorCode, x.ErrorMessage); err != nil {
-				failed.add(name, err)
-			}
-			r.Settings[v.ID] = settingsOf(x)
+		req := client.ConfigsRequest(rackKeys, client.BrokerResource(v.ID))
+		if resp, err := client.SendWhole[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", v.ID, req); err != nil {
+			failed.add(v.ID, err)
+		} else {
+			r.Settings[v.ID] = settingsOf(resp.Resources[0])
 		}
 	}
 	return failed.err()

@@ -23,32 +23,22 @@ func (r *reader) surveyQuorum(ctx context.Context) error {
 	if len(living) == 0 {
 		return r.quorum(ctx)
 	}
-	type result struct {
-		resp *kmsg.DescribeQuorumResponse
-		err  error
+	var addresses []string
+	for _, id := range living[:min(len(living), maxAsked)] {
+		addresses = append(addresses, r.broker(id).Address)
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	asked := living[:min(len(living), maxAsked)]
-	results := make(chan result, len(asked))
-	for _, id := range asked {
-		address := r.broker(id).Address
-		go func() {
-			resp, err := describeQuorumAt(ctx, r.Client, address)
-			results <- result{resp, err}
-		}()
-	}
-	var failed error
-	for range asked {
-		got := <-results
-		if got.err == nil {
-			return r.setQuorum(got.resp, nil)
-		}
-		if failed == nil || rankFailure(got.err) > rankFailure(failed) {
-			failed = got.err
+	failures := make(chan error, maxAsked)
+	resp, _, err := client.FirstSuccess(ctx, addresses, 0, func(ctx context.Context, address string) (*kmsg.DescribeQuorumResponse, error) {
+		resp, err := describeQuorumAt(ctx, r.Client, address)
+		failures <- err
+		return resp, err
+	})
+	for err != nil && len(failures) > 0 {
+		if other := <-failures; rankFailure(other) > rankFailure(err) {
+			err = other
 		}
 	}
-	return r.setQuorum(nil, failed)
+	return r.setQuorum(resp, err)
 }
 
 // rankFailure is higher for an error that says more about the cluster as a whole.
@@ -98,7 +88,7 @@ var errNoLeader = errors.New("the controllers have no leader")
 func (r *reader) describeQuorum(ctx context.Context) (*kmsg.DescribeQuorumResponse, error) {
 	wait, cancel := context.WithTimeout(ctx, quorumTimeout)
 	defer cancel()
-	resp, err := sendToLiving[*kmsg.DescribeQuorumResponse](wait, r, "describeMetadataQuorum", client.QuorumRequest())
+	resp, err := client.SendTo[*kmsg.DescribeQuorumResponse](wait, r.Client, "describeMetadataQuorum", r.source(), client.QuorumRequest())
 	if err == nil {
 		_, err = client.QuorumState(resp)
 	}

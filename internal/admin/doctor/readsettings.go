@@ -13,7 +13,6 @@ import (
 )
 
 const (
-	topicEntity  = kmsg.ConfigResourceTypeTopic
 	brokerEntity = kmsg.ConfigResourceTypeBroker
 	byTopic      = kmsg.ConfigSourceDynamicTopicConfig
 )
@@ -28,19 +27,15 @@ func (r *reader) settings(ctx context.Context) error {
 	var failed failures
 	r.Settings, r.TopicSettings = map[int32]Settings{}, map[string]Settings{}
 	for i, id := range r.Living() {
-		req := kmsg.NewPtrDescribeConfigsRequest()
-		add := func(kind kmsg.ConfigResourceType, name string, keys []string) {
-			x := kmsg.NewDescribeConfigsRequestResource()
-			x.ResourceType, x.ResourceName, x.ConfigNames = kind, name, keys
-			req.Resources = append(req.Resources, x)
-		}
+		var topics []client.Resource
 		if i == 0 { // every broker knows those of topics
-			keys := slices.Concat(topicKeys, cleanupKeys, topicThrottles)
 			for _, t := range r.Topics {
-				add(topicEntity, t.Name, keys)
+				topics = append(topics, client.TopicResource(t.Name))
 			}
 		}
-		add(brokerEntity, strconv.Itoa(int(id)), slices.Concat(brokerKeys(), brokerThrottles))
+		req := client.ConfigsRequest(slices.Concat(topicKeys, cleanupKeys, topicThrottles), topics...)
+		own := client.ConfigsRequest(slices.Concat(brokerKeys(), brokerThrottles), client.BrokerResource(id))
+		req.Resources = append(req.Resources, own.Resources...)
 		resp, err := client.SendTo[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", id, req)
 		if err != nil {
 			return err

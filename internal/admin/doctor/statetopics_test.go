@@ -21,7 +21,7 @@ func TestDestructiveSettingsOfInternalTopicsAreFound(t *testing.T) {
 		c.Topics[0].Name = x.topic
 		c.TopicSettings = map[string]Settings{}
 		c.addTopicSettings(&c.Topics[0], kmsg.DescribeConfigsResponseResource{
-			ResourceType: topicEntity, ResourceName: x.topic, Configs: []kmsg.DescribeConfigsResponseResourceConfig{
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: x.topic, Configs: []kmsg.DescribeConfigsResponseResourceConfig{
 				{Name: "cleanup.policy", Value: &x.policy}, {Name: "retention.ms", Value: &x.ms}, {Name: "retention.bytes", Value: new("-1")},
 			},
 		})

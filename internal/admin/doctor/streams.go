@@ -31,7 +31,7 @@ func (r *reader) findUnready(ctx context.Context) error {
 		if g.Before == nil || g.Before.State != notReady || g.State != notReady {
 			continue
 		}
-		described, err := group.DescribeStreams(ctx, r.Client, g.ID)
+		described, err := group.DescribeStreams(ctx, r.Client, g.ID, false)
 		if errors.Is(err, kerr.UnsupportedVersion) { // a feature that is off has its own finding
 			continue
 		}

@@ -4,8 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -22,39 +22,26 @@ import (
 // Apache Kafka does not know the keys and returns nothing.
 func (r *reader) truncations(ctx context.Context) error {
 	for _, id := range r.Living() {
-		req, x := kmsg.NewPtrDescribeConfigsRequest(), kmsg.NewDescribeConfigsRequestResource()
-		x.ResourceType, x.ResourceName = brokerEntity, strconv.Itoa(int(id))
-		x.ConfigNames = []string{salvage.ReportKey, salvage.DamageKey, clockguard.ReportKey, limit.ReportKey, notice.ReportKey}
-		req.Resources = append(req.Resources, x)
-		resp, err := client.SendTo[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", id, req)
-		if err != nil {
-			return err
+		b := r.broker(id)
+		var notices []notice.Notice
+		reports := map[string]any{
+			salvage.ReportKey: &b.Truncated, salvage.DamageKey: &b.Damage, clockguard.ReportKey: &b.Clock.Verdict,
+			limit.ReportKey: &b.Limits, notice.ReportKey: &notices,
 		}
-		for _, res := range resp.Resources {
-			err := client.Refused(res.ErrorCode, res.ErrorMessage)
-			for _, c := range res.Configs {
-				switch {
-				case err != nil || c.Value == nil:
-				case c.Name == salvage.ReportKey:
-					err = json.Unmarshal([]byte(*c.Value), &r.broker(id).Truncated)
-				case c.Name == salvage.DamageKey:
-					err = json.Unmarshal([]byte(*c.Value), &r.broker(id).Damage)
-				case c.Name == limit.ReportKey:
-					err = json.Unmarshal([]byte(*c.Value), &r.broker(id).Limits)
-				case c.Name == notice.ReportKey:
-					var notices []notice.Notice
-					err = json.Unmarshal([]byte(*c.Value), &notices)
-					r.addNotices(id, notices)
-				case c.Name == clockguard.ReportKey:
-					theirs := &r.broker(id).Clock
-					err = json.Unmarshal([]byte(*c.Value), &theirs.Verdict)
-					theirs.OffsetMs = theirs.WallMs - clock.System{}.Now().UnixMilli()
-				}
-			}
-			if err != nil {
+		req := client.ConfigsRequest(slices.Sorted(maps.Keys(reports)), client.BrokerResource(id))
+		resp, err := client.SendWhole[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", id, req)
+		if err != nil {
+			return fmt.Errorf("broker %d: %w", id, err)
+		}
+		for key, text := range client.ValuesOf(resp.Resources[0]) {
+			if err := json.Unmarshal([]byte(text), reports[key]); err != nil && reports[key] != nil {
 				return fmt.Errorf("broker %d: %w", id, err)
 			}
+			if key == clockguard.ReportKey {
+				b.Clock.OffsetMs = b.Clock.WallMs - clock.System{}.Now().UnixMilli()
+			}
 		}
+		r.addNotices(id, notices)
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/txn"
+	"weir/internal/base/clock"
 )
 
 // transactions finds those that hang, as kafka-transactions find-hanging does.
@@ -64,9 +65,7 @@ func (r *reader) watchVoters(ctx context.Context) error {
 		if len(r.deadVoters()) == 0 || time.Now().After(end) {
 			return nil
 		}
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
+		if !clock.WaitAtMost(ctx, clock.System{}, nil, 100*time.Millisecond) {
 			return ctx.Err()
 		}
 	}
@@ -79,7 +78,7 @@ func (r *reader) eligible(ctx context.Context, topic string, id int32) error {
 	t.Topic = topic
 	req.Topics = append(req.Topics, t)
 	req.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: topic, Partition: id} // a response holds only so many partitions
-	resp, err := sendToLiving[*kmsg.DescribeTopicPartitionsResponse](ctx, r, "describeTopicPartitions", req)
+	resp, err := client.SendTo[*kmsg.DescribeTopicPartitionsResponse](ctx, r.Client, "describeTopicPartitions", r.source(), req)
 	if err != nil {
 		return err
 	}

@@ -13,11 +13,8 @@ import (
 	"weir/internal/cli"
 )
 
-// Topic is a value of --topic: a topic, or some of its partitions.
-type Topic struct {
-	Name       string
-	Partitions []int32 // nil: all
-}
+// Topic is a value of --topic: some partitions of a topic, or all for nil.
+type Topic = client.TopicPartitions
 
 // ParseTopics reads values of --topic: "t" or "t:0,1".
 func ParseTopics(values []string) ([]Topic, error) {

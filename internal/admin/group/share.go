@@ -68,16 +68,13 @@ func ShareOffsets(ctx context.Context, c *client.Client, id string) (map[client.
 func StoreShared(ctx context.Context, c *client.Client, id string, offsets Offsets) error {
 	req := kmsg.NewPtrAlterShareGroupOffsetsRequest()
 	req.GroupID = id
-	for _, p := range Sorted(offsets) {
-		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != p.Topic {
-			t := kmsg.NewAlterShareGroupOffsetsRequestTopic()
-			t.Topic = p.Topic
-			req.Topics = append(req.Topics, t)
+	for _, t := range client.ByTopic(Sorted(offsets)) {
+		topic := kmsg.AlterShareGroupOffsetsRequestTopic{Topic: t.Name}
+		for _, n := range t.Partitions {
+			start := offsets[client.Partition{Topic: t.Name, Partition: n}]
+			topic.Partitions = append(topic.Partitions, kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: n, StartOffset: start})
 		}
-		one := kmsg.NewAlterShareGroupOffsetsRequestTopicPartition()
-		one.Partition, one.StartOffset = p.Partition, offsets[p]
-		t := &req.Topics[len(req.Topics)-1]
-		t.Partitions = append(t.Partitions, one)
+		req.Topics = append(req.Topics, topic)
 	}
 	resp, err := client.Send[*kmsg.AlterShareGroupOffsetsResponse](ctx, c, "alterShareGroupOffsets", req)
 	if err != nil {

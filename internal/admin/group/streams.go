@@ -20,17 +20,8 @@ func IsInternalTopic(id, topic string) bool {
 	return strings.HasPrefix(topic, id+"-") && internalEnding().MatchString(topic)
 }
 
-// DescribeStreams describes a streams group. Its Topology is never nil.
-func DescribeStreams(ctx context.Context, c *client.Client, id string) (*kmsg.StreamsGroupDescribeResponseGroup, error) {
-	return describeStreams(ctx, c, id, false)
-}
-
-// DescribeStreamsProcessors is DescribeStreams with the description of the topology, if the broker stores one.
-func DescribeStreamsProcessors(ctx context.Context, c *client.Client, id string) (*kmsg.StreamsGroupDescribeResponseGroup, error) {
-	return describeStreams(ctx, c, id, true)
-}
-
-func describeStreams(ctx context.Context, c *client.Client, id string, processors bool) (*kmsg.StreamsGroupDescribeResponseGroup, error) {
+// DescribeStreams describes a streams group, with its processors if wanted and the broker stores them. Its Topology is never nil.
+func DescribeStreams(ctx context.Context, c *client.Client, id string, processors bool) (*kmsg.StreamsGroupDescribeResponseGroup, error) {
 	req := &kmsg.StreamsGroupDescribeRequest{Groups: []string{id}, IncludeTopologyDescription: processors}
 	resp, err := client.Send[*kmsg.StreamsGroupDescribeResponse](ctx, c, "describeStreamsGroups", req)
 	if err != nil {

@@ -33,11 +33,7 @@ func (t *Target) FromFile() bool { return t.plan != nil }
 // Resolve finds the new offsets for partitions of a group; from a file, those of the partitions that it names.
 func (t *Target) Resolve(ctx context.Context, c *client.Client, group string, ps []client.Partition) (Offsets, error) {
 	if t.FromFile() {
-		ps = nil
-		for p := range t.plan[group] {
-			ps = append(ps, p)
-		}
-		return t.bounded(ctx, c, t.plan[group], ps)
+		return t.bounded(ctx, c, t.plan[group], Sorted(t.plan[group]))
 	}
 	switch t.name {
 	case "to-earliest":

@@ -40,7 +40,7 @@ func (r *runner) cancel(ctx context.Context) error {
 	err := r.owned(ctx, func(s state) error {
 		left = nil
 		for _, c := range s.Cordons {
-			if err := r.Alter(ctx, brokerResource(c.Broker), change(cordonKey, c.Before)); err != nil {
+			if err := r.Alter(ctx, client.BrokerResource(c.Broker), change(cordonKey, c.Before)); err != nil {
 				left = append(left, fmt.Sprintf("broker %d stays cordoned (%v); once it runs:\n  %s", c.Broker, err, r.uncordonCommand(c)))
 			}
 		}
@@ -63,11 +63,7 @@ func (c cordonsLeft) Error() string { return strings.Join(c, "\n") }
 
 // uncordonCommand returns the command line that undoes a cordon.
 func (r *runner) uncordonCommand(c balance.Cordon) string {
-	line := "weir configs --bootstrap-server " + cli.Quote(r.o.Bootstrap)
-	if r.o.Config != "" {
-		line += " --command-config " + cli.Quote(r.o.Config)
-	}
-	line += fmt.Sprintf(" --alter --entity-type brokers --entity-name %d", c.Broker)
+	line := fmt.Sprintf("weir configs %s --alter --entity-type brokers --entity-name %d", r.o.Flags(), c.Broker)
 	if c.Before == "" {
 		return line + " --delete-config " + cordonKey
 	}

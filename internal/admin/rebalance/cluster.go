@@ -14,6 +14,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/base/clock"
 	"weir/internal/metadata/balance"
 )
 
@@ -25,12 +26,8 @@ const (
 var errTakenOver = errors.New("another process has cancelled or taken over this run")
 
 func pause(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(pollInterval):
-		return nil
-	}
+	clock.Sleep(ctx, clock.System{}, pollInterval)
+	return ctx.Err()
 }
 
 // retry repeats an idempotent step until it succeeds, is refused permanently or has failed for retryTimeout.
@@ -87,9 +84,7 @@ func (r *runner) readCluster(ctx context.Context) (*balance.Cluster, []int32, er
 	if err != nil {
 		return nil, nil, err
 	}
-	order := func(a, b balance.Partition) int {
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), int(a.Partition-b.Partition))
-	}
+	order := func(a, b balance.Partition) int { return a.Compare(b.ID) }
 	c := &balance.Cluster{Brokers: brokers, Partitions: slices.SortedFunc(maps.Values(partitions), order), MinRacks: r.minRacks}
 	dirs := map[int32]*kmsg.DescribeLogDirsResponse{}
 	for _, id := range live {
@@ -124,12 +119,7 @@ func (r *runner) readPartitions(ctx context.Context, moves []balance.Move) (map[
 	if err != nil {
 		return nil, err
 	}
-	req := kmsg.NewPtrMetadataRequest()
-	req.AllowAutoTopicCreation = false
-	for _, topic := range topicsOf(moves) {
-		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
-	}
-	res, err := ask[*kmsg.MetadataResponse](ctx, r, req)
+	res, err := ask[*kmsg.MetadataResponse](ctx, r, client.MetadataRequest(topicsOf(moves)...))
 	if err != nil {
 		return nil, err
 	}
@@ -143,15 +133,13 @@ func (r *runner) readPartitions(ctx context.Context, moves []balance.Move) (map[
 			out[id] = balance.Partition{ID: id, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR}
 		}
 	}
-	for _, t := range running.Topics {
-		for _, m := range t.Partitions {
-			if p, ok := out[balance.ID{Topic: t.Topic, Partition: m.Partition}]; ok {
-				p.Replicas, p.Adding, p.Removing = m.Replicas, m.AddingReplicas, m.RemovingReplicas
-				out[p.ID] = p
-			}
+	for _, m := range admin.NewReassignments(running.Topics) {
+		if p, ok := out[m.Name()]; ok {
+			p.Replicas, p.Adding, p.Removing = m.Replicas, m.Adding, m.Removing
+			out[p.ID] = p
 		}
 	}
-	return out, client.Refused(running.ErrorCode, running.ErrorMessage)
+	return out, nil
 }
 
 func ignoreDeleted(err error) error {

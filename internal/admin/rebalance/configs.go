@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -24,7 +23,7 @@ func resourceOf(topic string) client.Resource {
 	if topic == "" {
 		return client.Resource{Type: kmsg.ConfigResourceTypeBroker}
 	}
-	return client.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: topic}
+	return client.TopicResource(topic)
 }
 
 func (r *runner) readConfigs(ctx context.Context, topics ...string) (configs, error) {
@@ -121,13 +120,9 @@ func (r *runner) apply(ctx context.Context, edits []balance.Edit) error {
 	})
 }
 
-func brokerResource(id int32) client.Resource {
-	return client.Resource{Type: kmsg.ConfigResourceTypeBroker, Name: strconv.Itoa(int(id))}
-}
-
 // cordon keeps new partitions off a live broker.
 func (r *runner) cordon(ctx context.Context, s state, id int32) error {
-	res, err := r.Configs(ctx, false, brokerResource(id))
+	res, err := r.Configs(ctx, false, client.BrokerResource(id))
 	if err != nil {
 		return err
 	}
@@ -144,7 +139,7 @@ func (r *runner) cordon(ctx context.Context, s state, id int32) error {
 				return err
 			}
 		}
-		return r.Alter(ctx, brokerResource(id), client.Set(cordonKey, "*"))
+		return r.Alter(ctx, client.BrokerResource(id), client.Set(cordonKey, "*"))
 	}
 	return fmt.Errorf("it does not support %s", cordonKey)
 }

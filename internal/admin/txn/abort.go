@@ -26,20 +26,11 @@ func WriteMarker(ctx context.Context, c *client.Client, at client.Partition, mar
 	marker.Topics = append(marker.Topics, topic)
 	req := kmsg.NewPtrWriteTxnMarkersRequest()
 	req.Markers = append(req.Markers, marker)
-	resp, err := client.Send[*kmsg.WriteTxnMarkersResponse](ctx, c, "abortTransaction", req)
-	if err != nil {
-		return err
+	resp, err := client.SendWhole[kmsg.Response](ctx, c, "abortTransaction", client.Routed, req)
+	if resp != nil && errors.As(err, new(*client.Error)) {
+		return fmt.Errorf("%s: %w", at, err)
 	}
-	for _, m := range resp.Markers {
-		for _, t := range m.Topics {
-			for _, one := range t.Partitions {
-				if err := client.Refused(one.ErrorCode, nil); err != nil {
-					return fmt.Errorf("%s: %w", at, err)
-				}
-			}
-		}
-	}
-	return nil
+	return err
 }
 
 // Terminate takes a transactional id over, as a new producer would: its coordinator aborts what is open and fences the old one.

@@ -19,17 +19,8 @@ func Producers(ctx context.Context, c *client.Client, broker int32, ps []client.
 		return out, nil
 	}
 	req := kmsg.NewPtrDescribeProducersRequest()
-	at := map[string]int{}
-	for _, p := range ps {
-		i, ok := at[p.Topic]
-		if !ok {
-			i = len(req.Topics)
-			at[p.Topic] = i
-			t := kmsg.NewDescribeProducersRequestTopic()
-			t.Topic = p.Topic
-			req.Topics = append(req.Topics, t)
-		}
-		req.Topics[i].Partitions = append(req.Topics[i].Partitions, p.Partition)
+	for _, t := range client.ByTopic(ps) {
+		req.Topics = append(req.Topics, kmsg.DescribeProducersRequestTopic{Topic: t.Name, Partitions: t.Partitions})
 	}
 	if broker < 0 {
 		broker = client.Routed

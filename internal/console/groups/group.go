@@ -3,7 +3,6 @@ package groups
 import (
 	"cmp"
 	"context"
-	"slices"
 	"strings"
 	"time"
 
@@ -80,7 +79,7 @@ func stats(s *group.Status) g.Node {
 	if s.Assignor != "" {
 		members.Note = s.Assignor + " assignor"
 	}
-	topics := topicsOf(group.Sorted(s.Positions))
+	topics := client.ByTopic(group.Sorted(s.Positions))
 	return ui.Stats(lag, members,
 		ui.Stat{Label: "Partitions", Value: ui.Number(len(s.Positions)), Note: "of " + ui.Count(len(topics), "topic")})
 }
@@ -184,7 +183,7 @@ func memberCell(m group.Member) g.Node {
 const maxListed = 16 // partitions or tasks in a cell
 
 func assignmentCell(m group.Member) g.Node {
-	topics := topicsOf(slices.SortedFunc(slices.Values(m.Assigned), client.Partition.Compare))
+	topics := client.ByTopic(m.Assigned)
 	return firstFew(topics, 4, func(t group.Topic) g.Node {
 		numbers := firstFew(t.Partitions, maxListed, func(n int32) g.Node { return g.Text(ui.ID(n)) })
 		return g.Group{topicLink(t.Name), g.Text(" ["), numbers, g.Text("]")}

@@ -150,19 +150,6 @@ func number(n int64) g.Node {
 	return ui.Text(ui.Number(n))
 }
 
-// topicsOf returns the topics of sorted partitions, each with its partitions.
-func topicsOf(ps []client.Partition) []group.Topic {
-	var out []group.Topic
-	for _, p := range ps {
-		if len(out) == 0 || out[len(out)-1].Name != p.Topic {
-			out = append(out, group.Topic{Name: p.Topic})
-		}
-		t := &out[len(out)-1]
-		t.Partitions = append(t.Partitions, p.Partition)
-	}
-	return out
-}
-
 func topicLink(name string) g.Node { return ui.NameLink(web.TopicURL(name), name) }
 
 // firstFew shows the beginning of a list that may be long.

@@ -103,7 +103,7 @@ func listTable(r *web.Request, all statuses) ui.Table[group.Listed] {
 }
 
 func topicsCell(s *group.Status) g.Node {
-	return firstFew(topicsOf(group.Sorted(s.Positions)), 2, func(t group.Topic) g.Node { return ui.Name(t.Name) })
+	return firstFew(client.ByTopic(group.Sorted(s.Positions)), 2, func(t group.Topic) g.Node { return ui.Name(t.Name) })
 }
 
 func membersCell(s *group.Status) g.Node {

@@ -40,7 +40,7 @@ func targets(l group.Listed) []ui.Option {
 
 // resettable returns the topics that a group has a position in; of a streams group, only the input with committed offsets.
 func resettable(s *group.Status) []group.Topic {
-	return slices.DeleteFunc(topicsOf(group.Sorted(s.Positions)), func(t group.Topic) bool {
+	return slices.DeleteFunc(client.ByTopic(group.Sorted(s.Positions)), func(t group.Topic) bool {
 		return s.Kind() == group.StreamsKind && !slices.Contains(s.Inputs, t.Name)
 	})
 }

@@ -118,11 +118,8 @@ func (o Owner) mayRunKafka(r *web.Request) bool {
 
 // runsWeir asks for a key that only Weir has. A refusal is a result, so that it is cached and not logged by the broker each time.
 func runsWeir(ctx context.Context, c *client.Client, broker int32) (bool, error) {
-	resp, err := client.SendTo[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", broker, &kmsg.DescribeConfigsRequest{
-		Resources: []kmsg.DescribeConfigsRequestResource{
-			{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: ui.ID(broker), ConfigNames: []string{config.KeyFastDetection}},
-		},
-	})
+	req := client.ConfigsRequest([]string{config.KeyFastDetection}, client.BrokerResource(broker))
+	resp, err := client.SendTo[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", broker, req)
 	if err != nil {
 		return false, err
 	}

@@ -3,7 +3,6 @@ package topics
 import (
 	"strconv"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
 	g "maragu.dev/gomponents"
 
 	"weir/internal/admin/client"
@@ -13,7 +12,7 @@ import (
 
 func (t *Topic) settings() settings.Owner {
 	return settings.Owner{
-		Resource: client.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: t.Name}, Brokers: t.Live, ListURL: t.link("/topics/config"),
+		Resource: client.TopicResource(t.Name), Brokers: t.Live, ListURL: t.link("/topics/config"),
 		EditURL: func(key string) string { return t.link("/topics/configure", "key", key) },
 	}
 }

@@ -12,14 +12,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/cli/amount"
-	"weir/internal/console/settings"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
 	"weir/internal/protocol/uuid"
@@ -69,7 +67,9 @@ func loadDetails(r *web.Request, rows []topicRow) (details, error) {
 // readDetails leaves out what cannot be read. The pages of a topic say why.
 func readDetails(ctx context.Context, c *client.Client, topics []*Topic, meter *rateMeter) details {
 	var led []client.Partition
+	var names []string
 	for _, t := range topics {
+		names = append(names, t.Name)
 		for _, p := range t.Partitions {
 			if p.Leader >= 0 {
 				led = append(led, p.Name())
@@ -77,10 +77,12 @@ func readDetails(ctx context.Context, c *client.Client, topics []*Topic, meter *
 		}
 	}
 	var starts group.Offsets
-	var configs map[string]map[string]string
+	var configs map[string]client.ConfigValues
 	var wg sync.WaitGroup
 	wg.Go(func() { starts, _, _ = group.ListOffsets(ctx, c, led, group.Earliest) })
-	wg.Go(func() { configs = readRetention(ctx, c, topics) })
+	wg.Go(func() {
+		configs, _ = c.TopicConfigs(ctx, client.AnyNode, names, retentionTime, retentionSize, cleanupPolicy)
+	})
 	now := time.Now()
 	ends, _, _ := group.ListOffsets(ctx, c, led, group.Latest)
 	wg.Wait()
@@ -106,27 +108,6 @@ func readDetails(ctx context.Context, c *client.Client, topics []*Topic, meter *
 		all[name] = d
 	}
 	return all
-}
-
-func readRetention(ctx context.Context, c *client.Client, topics []*Topic) map[string]map[string]string {
-	req := kmsg.NewPtrDescribeConfigsRequest()
-	for _, t := range topics {
-		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
-			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.Name, ConfigNames: []string{retentionTime, retentionSize, cleanupPolicy},
-		})
-	}
-	resp, err := client.Send[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", req)
-	if err != nil {
-		return nil
-	}
-	configs := map[string]map[string]string{}
-	for _, topic := range resp.Resources {
-		configs[topic.ResourceName] = map[string]string{}
-		for _, e := range topic.Configs {
-			configs[topic.ResourceName][e.Name] = settings.Value(e)
-		}
-	}
-	return configs
 }
 
 // reading is the sum of a topic's end offsets.

@@ -68,7 +68,7 @@ func readStorage(ctx context.Context, c *client.Client, brokers []int32, only *T
 			}
 		})
 	}
-	moving, err := c.Reassignments(ctx, nil)
+	moving, err := c.Reassignments(ctx)
 	s.moves.Reassignments = admin.NewReassignments(moving)
 	wg.Wait()
 	s.err = cmp.Or(s.err, err)

@@ -13,6 +13,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/base/clock"
 	"weir/internal/console/web"
 )
 
@@ -128,7 +129,7 @@ func (r *run) collect(ctx context.Context) {
 			sampled = now
 		}
 	}) && !r.ended { // only this goroutine writes it
-		sleep(ctx, pollInterval/2)
+		clock.Sleep(ctx, clock.System{}, pollInterval/2)
 	}
 	cancel()
 	r.close()
@@ -138,15 +139,6 @@ func (r *run) collect(ctx context.Context) {
 // measureInterval grows with the cluster, because offsets and sizes cost a broker more than metadata does.
 func (m *model) measureInterval() time.Duration {
 	return min(MaxSampleInterval, time.Second+time.Duration(len(m.partitions))*time.Second/5000)
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // candidates returns the addresses to ask, beginning with the working broker at or after first.
@@ -212,7 +204,7 @@ func (r *run) watchMetadata(ctx context.Context) {
 				r.startProbes(ctx)
 			}
 		})
-		if announce(); !sleep(ctx, pause) {
+		if announce(); !clock.WaitAtMost(ctx, clock.System{}, nil, pause) {
 			return
 		}
 	}
@@ -281,7 +273,7 @@ func (r *run) watchBroker(ctx context.Context, id int32, all []string) {
 			measured = time.Now()
 			r.measure(ctx, b, address)
 		}
-		if !sleep(ctx, pollInterval) {
+		if !clock.WaitAtMost(ctx, clock.System{}, nil, pollInterval) {
 			return
 		}
 	}
@@ -330,9 +322,10 @@ func (r *run) measure(ctx context.Context, b *brokerModel, address string) {
 	if denied { // every refusal is a line in the broker's audit log
 		return
 	}
-	sizes, err := admin.ReadLogDirsWith(nil, func(req kmsg.Request) (admin.LogDirs, error) {
-		return send[admin.LogDirs](ctx, &r.probes, address, req)
-	})
+	sizes, err := send[admin.LogDirs](ctx, &r.probes, address, kmsg.NewPtrDescribeLogDirsRequest())
+	if err == nil {
+		err = client.Refused(sizes.ErrorCode, nil)
+	}
 	r.update(func(m *model, now time.Time) { m.applySizes(now, b, sizes, err) })
 }
 
@@ -354,7 +347,7 @@ func (r *run) watchQuorum(ctx context.Context) {
 			state, err = client.QuorumState(resp)
 		}
 		r.update(func(m *model, now time.Time) { m.applyQuorum(now, state, err) })
-		if web.IsDenied(err) || !sleep(ctx, quorumInterval) {
+		if web.IsDenied(err) || !clock.WaitAtMost(ctx, clock.System{}, nil, quorumInterval) {
 			return
 		}
 	}

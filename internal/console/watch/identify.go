@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin"
+	"weir/internal/base/clock"
 )
 
 // recheckPause is added between the probes of an address that leads to another node, because each one is a refused request.
@@ -37,7 +38,7 @@ func (r *run) identify(ctx context.Context, b *brokerModel, address string) erro
 		}
 	})
 	if other != "" {
-		sleep(ctx, recheckPause)
+		clock.Sleep(ctx, clock.System{}, recheckPause)
 		return fmt.Errorf("%s leads to %s", address, other)
 	}
 	return err

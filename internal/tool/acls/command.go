@@ -60,14 +60,10 @@ func flags() *cli.Jopt {
 
 // Command is kafka-acls.
 func Command() cli.Command {
-	return cli.Command{Name: "acls", About: "List, add and remove ACLs", Syntax: flags(), Run: run}
+	return cli.NewCommand("acls", "List, add and remove ACLs", flags, run)
 }
 
-func run(ctx context.Context, e *cli.Env, args []string) error {
-	g, err := flags().Parse(e, args)
-	if err != nil {
-		return err
-	}
+func run(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	if err := check(g); err != nil {
 		return err
 	}

@@ -12,28 +12,20 @@ import (
 func syntax() *cli.Jopt {
 	return &cli.Jopt{
 		About: "Prints which requests each broker understands, in which versions, and which of them a client of Apache Kafka 4.4 uses.",
-		Options: []cli.Option{
-			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to"},
-			{Name: "command-config", Arg: "file", Help: "settings of the client, for example for TLS and SASL"},
+		Needs: []string{"bootstrap-server"},
+		Options: cli.WithConnection([]cli.Option{
 			cli.OutputOption,
-		},
+		}),
 		Examples: []string{"--bootstrap-server 127.0.0.1:9092"},
 	}
 }
 
 // Command is kafka-broker-api-versions.
 func Command() cli.Command {
-	return cli.Command{Name: "broker-api-versions", About: "Show which requests brokers understand", Syntax: syntax(), Run: run}
+	return cli.NewCommand("broker-api-versions", "Show which requests brokers understand", syntax, run)
 }
 
-func run(ctx context.Context, e *cli.Env, args []string) error {
-	g, err := syntax().Parse(e, args)
-	if err != nil {
-		return err
-	}
-	if err := g.Need("bootstrap-server"); err != nil {
-		return err
-	}
+func run(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	c, err := client.ConnectWith(e, g)
 	if err != nil {
 		return err

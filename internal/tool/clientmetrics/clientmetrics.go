@@ -20,9 +20,7 @@ func syntax() *cli.Jopt {
 	return &cli.Jopt{
 		About:   "Shows and changes subscriptions: which metrics clients send to the brokers, and how often.",
 		Changes: []string{"alter", "delete"},
-		Options: []cli.Option{
-			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to"},
-			{Name: "command-config", Arg: "file", Help: "settings of the client, for example for TLS and SASL"},
+		Options: cli.WithConnection([]cli.Option{
 			{Name: "list", Help: "print the names of subscriptions"},
 			{Name: "describe", Help: "print subscriptions"},
 			{Name: "alter", Help: "create or change a subscription"},
@@ -33,7 +31,7 @@ func syntax() *cli.Jopt {
 			{Name: "metrics", Arg: "prefix,…", Many: true, Help: "beginnings of the names of metrics; empty for none, * for all"},
 			{Name: "match", Arg: "label=pattern,…", Many: true, Help: "which clients, by client_id, client_instance_id, client_software_name, client_software_version, client_source_address or client_source_port; empty for all"},
 			cli.OutputOption,
-		},
+		}),
 		Examples: []string{
 			"--bootstrap-server 127.0.0.1:9092 --alter --name producers --metrics org.apache.kafka.producer. --interval 60000",
 			"--bootstrap-server 127.0.0.1:9092 --describe",
@@ -43,14 +41,10 @@ func syntax() *cli.Jopt {
 
 // Command is kafka-client-metrics.
 func Command() cli.Command {
-	return cli.Command{Name: "client-metrics", About: "Show and change which metrics clients send", Syntax: syntax(), Run: run}
+	return cli.NewCommand("client-metrics", "Show and change which metrics clients send", syntax, run)
 }
 
-func run(ctx context.Context, e *cli.Env, args []string) error {
-	g, err := syntax().Parse(e, args)
-	if err != nil {
-		return err
-	}
+func run(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	if err := check(g); err != nil {
 		return err
 	}
@@ -103,7 +97,7 @@ func execute(ctx context.Context, e *cli.Env, g *cli.Given, c *client.Client) er
 	case g.Has("delete"):
 		return remove(ctx, e, c, name)
 	}
-	names, err := all(ctx, c)
+	names, err := c.ListConfigured(ctx, kmsg.ConfigResourceTypeClientMetrics)
 	if err != nil {
 		return err
 	}
@@ -128,20 +122,6 @@ func execute(ctx context.Context, e *cli.Env, g *cli.Given, c *client.Client) er
 	return describe(ctx, e, g, c, names)
 }
 
-func all(ctx context.Context, c *client.Client) ([]string, error) {
-	req := kmsg.NewPtrListConfigResourcesRequest()
-	req.ResourceTypes = []int8{int8(kmsg.ConfigResourceTypeClientMetrics)}
-	resp, err := client.Send[*kmsg.ListConfigResourcesResponse](ctx, c, "listConfigResources", req)
-	if err != nil {
-		return nil, err
-	}
-	var out []string
-	for _, r := range resp.ConfigResources {
-		out = append(out, r.Name)
-	}
-	return out, nil
-}
-
 func describe(ctx context.Context, e *cli.Env, g *cli.Given, c *client.Client, names []string) error {
 	t := cli.Table{Columns: []string{"name", "interval.ms", "match", "metrics"}}
 	for _, name := range names {
@@ -149,12 +129,7 @@ func describe(ctx context.Context, e *cli.Env, g *cli.Given, c *client.Client, n
 		if err != nil {
 			return err
 		}
-		values := map[string]string{}
-		for _, entry := range answers[0].Configs {
-			if entry.Value != nil {
-				values[entry.Name] = *entry.Value
-			}
-		}
+		values := client.ValuesOf(answers[0])
 		t.Add(name, values["interval.ms"], values["match"], values["metrics"])
 		if g.Output != "" {
 			continue

@@ -38,14 +38,10 @@ var syntax = func() *cli.Argparse {
 
 // Command is kafka-cluster.
 func Command() cli.Command {
-	return cli.Command{Name: "cluster", About: "Show a cluster's brokers, health and settings; unregister a broker", Syntax: syntax(), Run: run}
+	return cli.NewCommand("cluster", "Show a cluster's brokers, health and settings; unregister a broker", syntax, run)
 }
 
-func run(ctx context.Context, e *cli.Env, args []string) error {
-	p, err := syntax().Parse(e, args)
-	if err != nil {
-		return err
-	}
+func run(ctx context.Context, e *cli.Env, p *cli.Parsed) error {
 	if p.Has("config") {
 		e.KafkaOnly().Noticef("Option --config has been deprecated and will be removed in a future version. Use --command-config instead.\n")
 	}

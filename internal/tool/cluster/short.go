@@ -125,15 +125,9 @@ func Health(ctx context.Context, s *short.Session) error {
 
 // brokerSettings reads one broker's settings, or for AllBrokers those of the first that is up.
 func brokerSettings(ctx context.Context, c *client.Client, broker int32) ([]short.Setting, int32, error) {
-	resp, err := c.Cluster(ctx, "describeCluster", false)
-	if err != nil {
+	switch up, err := c.NodeIDs(ctx, "describeCluster"); {
+	case err != nil:
 		return nil, 0, err
-	}
-	var up []int32
-	for _, b := range resp.Brokers {
-		up = append(up, b.NodeID)
-	}
-	switch slices.Sort(up); {
 	case len(up) == 0:
 		return nil, 0, errors.New("no broker is up")
 	case broker == AllBrokers:

@@ -1,7 +1,6 @@
 package configs
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strconv"
@@ -139,15 +138,11 @@ func (t *tool) names(ctx context.Context, kind string) ([]string, error) {
 		}
 		return slices.Sorted(slices.Values(out)), err
 	case "brokers", "broker-loggers":
-		cluster, err := t.Cluster(ctx, "listNodes", false)
-		if err != nil {
-			return nil, err
+		ids, err := t.NodeIDs(ctx, "listNodes")
+		for _, id := range ids {
+			out = append(out, strconv.Itoa(int(id)))
 		}
-		for _, b := range cluster.Brokers {
-			out = append(out, strconv.Itoa(int(b.NodeID)))
-		}
-		slices.SortFunc(out, func(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) })
-		return out, nil
+		return out, err
 	case "groups":
 		groups, err := group.ListAvailable(ctx, t.Client)
 		if err != nil {
@@ -157,7 +152,7 @@ func (t *tool) names(ctx context.Context, kind string) ([]string, error) {
 			out = append(out, g.ID)
 		}
 	}
-	configured, err := t.configured(ctx, resourceTypes[kind])
+	configured, err := t.ListConfigured(ctx, resourceTypes[kind])
 	if err != nil {
 		return nil, err
 	}
@@ -167,23 +162,6 @@ func (t *tool) names(ctx context.Context, kind string) ([]string, error) {
 		}
 	}
 	return slices.Sorted(slices.Values(out)), nil
-}
-
-// configured are the resources of a type that have settings.
-func (t *tool) configured(ctx context.Context, of kmsg.ConfigResourceType) ([]string, error) {
-	req := kmsg.NewPtrListConfigResourcesRequest()
-	req.ResourceTypes = []int8{int8(of)}
-	resp, err := client.Send[*kmsg.ListConfigResourcesResponse](ctx, t.Client, "listConfigResources", req)
-	if err != nil {
-		return nil, err
-	}
-	var out []string
-	for _, r := range resp.ConfigResources {
-		if r.Type == int8(of) {
-			out = append(out, r.Name)
-		}
-	}
-	return out, nil
 }
 
 func (t *tool) alterResource(ctx context.Context) error {

@@ -46,14 +46,10 @@ func syntax() *cli.Jopt {
 
 // Command is kafka-console-consumer.
 func Command() cli.Command {
-	return cli.Command{Name: "console-consumer", About: "Print the records of topics", Syntax: syntax(), Run: run}
+	return cli.NewCommand("console-consumer", "Print the records of topics", syntax, run)
 }
 
-func run(ctx context.Context, e *cli.Env, args []string) error {
-	g, err := syntax().Parse(e, args)
-	if err != nil {
-		return err
-	}
+func run(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	if err := check(g); err != nil {
 		return err
 	}

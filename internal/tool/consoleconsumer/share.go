@@ -32,14 +32,10 @@ func shareSyntax() *cli.Jopt {
 
 // ShareCommand is kafka-console-share-consumer.
 func ShareCommand() cli.Command {
-	return cli.Command{Name: "console-share-consumer", About: "Print records as a member of a share group", Syntax: shareSyntax(), Run: runShare}
+	return cli.NewCommand("console-share-consumer", "Print records as a member of a share group", shareSyntax, runShare)
 }
 
-func runShare(ctx context.Context, e *cli.Env, args []string) error {
-	g, err := shareSyntax().Parse(e, args)
-	if err != nil {
-		return err
-	}
+func runShare(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	switch {
 	case !g.Has("topic"):
 		return cli.Failf("--topic is a required argument")

@@ -25,6 +25,7 @@ func syntax() *cli.Jopt {
 	return &cli.Jopt{
 		About:         "Writes each line of standard input to a topic.",
 		AlwaysChanges: true,
+		Needs:         []string{"topic"},
 		Options: []cli.Option{
 			{Name: "bootstrap-server", Arg: "host:port,…", Help: "(required) brokers to connect to"},
 			{Name: "topic", Arg: "topic", Help: "(required) where the records go"},
@@ -62,14 +63,10 @@ func syntax() *cli.Jopt {
 
 // Command is kafka-console-producer.
 func Command() cli.Command {
-	return cli.Command{Name: "console-producer", About: "Write lines of text to a topic", Syntax: syntax(), Run: run}
+	return cli.NewCommand("console-producer", "Write lines of text to a topic", syntax, run)
 }
 
-func run(ctx context.Context, e *cli.Env, args []string) error {
-	g, err := syntax().Parse(e, args)
-	if err != nil {
-		return err
-	}
+func run(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	if err := checkFlags(e, g); err != nil {
 		return err
 	}
@@ -113,9 +110,6 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 }
 
 func checkFlags(e *cli.Env, g *cli.Given) error {
-	if err := g.Need("topic"); err != nil {
-		return err
-	}
 	if !g.Has("bootstrap-server") {
 		return cli.Failf("Error while validating the bootstrap address")
 	}

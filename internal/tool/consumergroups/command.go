@@ -4,7 +4,7 @@
 //	command.go   flags, and which of them go together
 //	list.go      --list
 //	describe.go  --describe, with offsets, members or state
-//	delete.go    --delete and --delete-offsets
+//	delete.go    --delete-offsets
 //	reset.go     --reset-offsets
 package consumergroups
 
@@ -14,7 +14,6 @@ import (
 	"errors"
 	"regexp"
 	"regexp/syntax"
-	"slices"
 	"strings"
 
 	"weir/internal/admin/client"
@@ -29,16 +28,13 @@ func flags() *cli.Jopt {
 	return &cli.Jopt{
 		About:   "Lists, describes and deletes groups of consumers, and moves their offsets.",
 		Changes: []string{"delete", "delete-offsets", "execute"},
-		Options: slices.Concat([]cli.Option{
-			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to; needed for all but --validate-regex"},
-			{Name: "command-config", Arg: "file", Help: "settings of the client, for example for TLS and SASL"},
-			{Name: "timeout", Arg: "ms", Help: "timeout for requests to the cluster"},
+		Options: groupcli.Options([]cli.Option{
 			{Name: "list", Help: "names of all groups"},
 			{Name: "describe", Help: "offsets and lag of --group or --all-groups; or --members, or --state"},
 			{Name: "delete", Help: "delete --group or --all-groups, with their offsets. Groups with members are refused"},
 			{Name: "delete-offsets", Help: "delete the offsets that --group has committed for --topic"},
 			{Name: "reset-offsets", Help: "move the offsets of groups without members: see the flags --to-…, --shift-by, --by-duration, --from-file. Nothing changes without --execute"},
-			{Name: "validate-regex", Arg: "pattern", Help: "say whether brokers understand the pattern of a subscription"},
+			{Name: "validate-regex", Arg: "pattern", Help: "say whether brokers understand the pattern of a subscription; needs no cluster"},
 			{Name: "group", Arg: "name", Many: true, Help: "a group; may be given several times"},
 			{Name: "all-groups", Help: "all groups"},
 			{Name: "topic", Arg: "name[:partition,…]", Many: true, Help: "a topic, or some of its partitions; may be given several times"},
@@ -48,11 +44,7 @@ func flags() *cli.Jopt {
 			{Name: "state", Arg: "state,…", Optional: true, With: []string{"describe", "list"}, Help: "with --describe: state and coordinator; with --list: the states, or only groups in these"},
 			{Name: "type", Arg: "type,…", Optional: true, With: []string{"list"}, Help: "with --list: the types, or only groups of these: classic, consumer"},
 			{Name: "verbose", With: []string{"describe"}, Help: "with --describe: epochs, assignments"},
-			{Name: "dry-run", Help: "with --reset-offsets: show what would change"},
-			{Name: "execute", Help: "with --reset-offsets: do it"},
-			{Name: "export", Help: "with --reset-offsets: print the new offsets as CSV, for --from-file"},
-			cli.OutputOption,
-		}, groupcli.TargetOptions(groupcli.Targets...)),
+		}, groupcli.Targets),
 		Examples: []string{
 			"--bootstrap-server 127.0.0.1:9092 --list --state",
 			"--bootstrap-server 127.0.0.1:9092 --describe --group orders",
@@ -65,14 +57,10 @@ func flags() *cli.Jopt {
 
 // Command is kafka-consumer-groups.
 func Command() cli.Command {
-	return cli.Command{Name: "consumer-groups", About: "Consumer groups: lag, members, state; reset their offsets", Syntax: flags(), Run: run}
+	return cli.NewCommand("consumer-groups", "Consumer groups: lag, members, state; reset their offsets", flags, run)
 }
 
-func run(ctx context.Context, e *cli.Env, args []string) error {
-	g, err := flags().Parse(e, args)
-	if err != nil {
-		return err
-	}
+func run(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	if err := check(e, g); err != nil {
 		return err
 	}
@@ -80,27 +68,27 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 		validate(e, g.Value("validate-regex"))
 		return nil
 	}
-	return groupcli.Told(act(ctx, e, g), "consumer", 0)
+	return groupcli.Run(ctx, e, g, act, "consumer", 0)
 }
 
 // act does what is asked for. kafka-consumer-groups prints a failure from here on to standard output and exits with 0.
-func act(ctx context.Context, e *cli.Env, g *cli.Given) error {
-	c, err := groupcli.Connect(e, g)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	switch {
-	case g.Has("list"):
+func act(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
+	if g.Has("list") {
 		return list(ctx, e, c, g)
+	}
+	ids, err := groupcli.Chosen(ctx, c, g, group.Filter{Types: types, Protocols: []string{"", "consumer"}})
+	switch {
+	case err != nil:
+		return err
 	case g.Has("describe"):
-		return describe(ctx, e, c, g)
+		return describe(ctx, e, c, g, ids)
 	case g.Has("delete"):
-		return remove(ctx, e, c, g)
+		_, err = groupcli.Delete(ctx, e, c, g.Output, "consumer", ids, nil)
+		return err
 	case g.Has("delete-offsets"):
 		return removeOffsets(ctx, e, c, g)
 	}
-	return reset(ctx, e, c, g)
+	return reset(ctx, e, c, g, ids)
 }
 
 // check refuses flags that do not go together, in the order of Apache Kafka's tool.
@@ -129,10 +117,8 @@ func check(e *cli.Env, g *cli.Given) error {
 			return err
 		}
 	}
-	for _, rule := range [][]string{{"group", "all-groups", "list"}, {"topic", "delete", "describe", "list"}} {
-		if err := g.Alone(rule[0], rule[1:]...); err != nil {
-			return err
-		}
+	if err := groupcli.CheckScope(g); err != nil {
+		return err
 	}
 	if len(g.Given(actions...)) != 1 {
 		return cli.Failf("Command must include exactly one action: --%s", strings.Join(actions, ", --"))
@@ -149,9 +135,4 @@ func validate(e *cli.Env, pattern string) {
 		return
 	}
 	e.Printf("The regular expression `%s` is valid.\n", pattern)
-}
-
-// chosen are the groups that a command means.
-func chosen(ctx context.Context, c *client.Client, g *cli.Given) ([]string, error) {
-	return groupcli.Chosen(ctx, c, g, group.Filter{Types: types, Protocols: []string{"", "consumer"}})
 }

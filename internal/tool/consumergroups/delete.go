@@ -9,16 +9,6 @@ import (
 	"weir/internal/tool/internal/groupcli"
 )
 
-// remove deletes groups, each on its own: those without members go.
-func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
-	ids, err := chosen(ctx, c, g)
-	if err != nil {
-		return err
-	}
-	_, err = groupcli.Delete(ctx, e, c, g.Output, "consumer", ids, nil)
-	return err
-}
-
 // removeOffsets forgets what a group has committed for topics.
 func removeOffsets(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
 	topics, err := group.ParseTopics(g.Values("topic"))

@@ -11,14 +11,7 @@ import (
 	"weir/internal/tool/internal/groupcli"
 )
 
-func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
-	ids, err := chosen(ctx, c, g)
-	if err != nil {
-		return err
-	}
-	if len(ids) == 0 {
-		return groupcli.Show(e, g.Output, "Consumer", nil)
-	}
+func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids []string) error {
 	groups, err := group.DescribeConsumers(ctx, c, ids)
 	if err != nil {
 		return err
@@ -30,9 +23,9 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) e
 		case g.Has("members"):
 			v = members(one, g.Has("verbose"))
 		case g.Has("state"):
-			v = state(one, g.Has("verbose"))
+			v = state(one)
 		default:
-			if v, err = offsets(ctx, e, c, one, g.Has("verbose")); err != nil {
+			if v, err = offsets(ctx, e, c, one); err != nil {
 				return err
 			}
 			v.Filled = true
@@ -40,18 +33,19 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) e
 		v.Group, v.State = one.ID, one.State
 		views = append(views, v)
 	}
-	return groupcli.Show(e, g.Output, "Consumer", views)
+	return groupcli.Show(e, g, "Consumer", views)
 }
 
 // offsets shows what has been read of each partition: those of members first, then the rest of what is committed.
-func offsets(ctx context.Context, e *cli.Env, c *client.Client, g group.Consumer, verbose bool) (groupcli.View, error) {
+func offsets(ctx context.Context, e *cli.Env, c *client.Client, g group.Consumer) (groupcli.View, error) {
 	v := groupcli.View{
 		Columns: []groupcli.Column{
 			{Title: "GROUP", Width: 15}, {Title: "TOPIC", Width: 15}, {Title: "PARTITION", Width: 10}, {Title: "LEADER-EPOCH", Width: 15},
 			{Title: "CURRENT-OFFSET", Width: 15}, {Title: "LOG-END-OFFSET", Width: 15}, {Title: "LAG", Width: 15}, {Title: "CONSUMER-ID", Width: 15},
 			{Title: "HOST", Width: 15}, {Title: "CLIENT-ID"},
 		},
-		Data: cli.Table{Columns: []string{"group", "topic", "partition", "leaderEpoch", "currentOffset", "logEndOffset", "lag", "consumerId", "host", "clientId"}},
+		Verbose: []string{"LEADER-EPOCH"},
+		Data:    cli.Table{Columns: []string{"group", "topic", "partition", "leaderEpoch", "currentOffset", "logEndOffset", "lag", "consumerId", "host", "clientId"}},
 	}
 	committed, err := group.Committed(ctx, c, g.ID)
 	if err != nil {
@@ -68,18 +62,12 @@ func offsets(ctx context.Context, e *cli.Env, c *client.Client, g group.Consumer
 			rows, seen[p] = append(rows, row{p, &m}), true
 		}
 	}
-	rest := len(rows)
-	for p := range committed {
+	for _, p := range group.Sorted(committed) {
 		if !seen[p] {
 			rows, seen[p] = append(rows, row{Partition: p}), true
 		}
 	}
-	slices.SortFunc(rows[rest:], func(a, b row) int { return a.Compare(b.Partition) })
-	var ps []client.Partition
-	for p := range seen {
-		ps = append(ps, p)
-	}
-	ends, err := groupcli.Available(ctx, e, c, ps, group.Latest)
+	ends, err := groupcli.Available(ctx, e, c, group.Sorted(seen), group.Latest)
 	if err != nil {
 		return v, err
 	}
@@ -103,9 +91,6 @@ func offsets(ctx context.Context, e *cli.Env, c *client.Client, g group.Consumer
 			line[7], line[8], line[9] = r.member.ID, r.member.Host, r.member.Client
 		}
 		v.Add(line...)
-	}
-	if !verbose {
-		v.Drop("LEADER-EPOCH")
 	}
 	return v, nil
 }
@@ -149,13 +134,14 @@ func members(g group.Consumer, verbose bool) groupcli.View {
 }
 
 // state shows a group in one line.
-func state(g group.Consumer, verbose bool) groupcli.View {
+func state(g group.Consumer) groupcli.View {
 	v := groupcli.View{
 		Columns: []groupcli.Column{
 			{Title: "GROUP", Width: 15}, {Title: "COORDINATOR (ID)", Width: 25}, {Title: "ASSIGNMENT-STRATEGY", Width: 20}, {Title: "STATE", Width: 20},
 			{Title: "GROUP-EPOCH", Width: 15}, {Title: "TARGET-ASSIGNMENT-EPOCH", Width: 25}, {Title: "#MEMBERS"},
 		},
-		Data: cli.Table{Columns: []string{"group", "coordinator", "assignmentStrategy", "state", "groupEpoch", "targetAssignmentEpoch", "members"}},
+		Verbose: []string{"GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH"},
+		Data:    cli.Table{Columns: []string{"group", "coordinator", "assignmentStrategy", "state", "groupEpoch", "targetAssignmentEpoch", "members"}},
 	}
 	line := []any{g.ID, g.Coordinator.String(), nil, g.State, nil, nil, len(g.Members)}
 	if g.Assignor != "" {
@@ -165,9 +151,6 @@ func state(g group.Consumer, verbose bool) groupcli.View {
 		line[4], line[5] = g.Epoch, g.TargetEpoch
 	}
 	v.Add(line...)
-	if !verbose {
-		v.Drop("GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH")
-	}
 	return v
 }
 

@@ -32,11 +32,7 @@ func checkReset(e *cli.Env, g *cli.Given) error {
 }
 
 // reset moves offsets, or shows where they would go. Everything is read, checked and asked for before the first commit.
-func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
-	ids, err := chosen(ctx, c, g)
-	if err != nil {
-		return err
-	}
+func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids []string) error {
 	target, topics, err := what(e, g, ids)
 	if err != nil {
 		return err
@@ -109,9 +105,5 @@ func scope(ctx context.Context, c *client.Client, g *cli.Given, target *group.Ta
 		return group.Scope(ctx, c, topics)
 	}
 	committed, err := group.Committed(ctx, c, id)
-	var out []client.Partition
-	for p := range committed {
-		out = append(out, p)
-	}
-	return out, err
+	return group.Sorted(committed), err
 }

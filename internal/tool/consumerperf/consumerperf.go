@@ -24,6 +24,7 @@ func syntax() *cli.Jopt {
 	return &cli.Jopt{
 		About:   "Measures how fast records are read.",
 		Changes: []string{"group"},
+		Needs:   []string{"bootstrap-server"},
 		Options: slices.Concat(shared(), []cli.Option{
 			{Name: "topic", Arg: "topic", Help: "the topic to read"},
 			{Name: "include", Arg: "regex", Help: "read all topics whose whole name matches"},
@@ -35,19 +36,12 @@ func syntax() *cli.Jopt {
 
 // Command is kafka-consumer-perf-test.
 func Command() cli.Command {
-	return cli.Command{Name: "consumer-perf-test", About: "Measure how fast records are read", Syntax: syntax(), Run: run}
+	return cli.NewCommand("consumer-perf-test", "Measure how fast records are read", syntax, run)
 }
 
 const clientID = "perf-consumer-client"
 
-func run(ctx context.Context, e *cli.Env, args []string) error {
-	g, err := syntax().Parse(e, args)
-	if err != nil {
-		return err
-	}
-	if err := g.Need("bootstrap-server"); err != nil {
-		return err
-	}
+func run(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	if g.Has("topic") == g.Has("include") {
 		return cli.Failf("Exactly one of the following arguments is required: [topic], [include]")
 	}

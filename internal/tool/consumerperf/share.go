@@ -20,6 +20,7 @@ func shareSyntax() *cli.Jopt {
 	return &cli.Jopt{
 		About:         "Measures how fast records are read by members of a share group.",
 		AlwaysChanges: true,
+		Needs:         []string{"bootstrap-server", "topic"},
 		Options: slices.Concat(shared(), []cli.Option{
 			{Name: "topic", Arg: "topic", Help: "(required) the topic to read"},
 			{Name: "threads", Arg: "n", Help: "how many members share the work (1)"},
@@ -31,17 +32,10 @@ func shareSyntax() *cli.Jopt {
 
 // ShareCommand is kafka-share-consumer-perf-test.
 func ShareCommand() cli.Command {
-	return cli.Command{Name: "share-consumer-perf-test", About: "Measure how fast records are read by a share group", Syntax: shareSyntax(), Run: runShare}
+	return cli.NewCommand("share-consumer-perf-test", "Measure how fast records are read by a share group", shareSyntax, runShare)
 }
 
-func runShare(ctx context.Context, e *cli.Env, args []string) error {
-	g, err := shareSyntax().Parse(e, args)
-	if err != nil {
-		return err
-	}
-	if err := g.Need("bootstrap-server", "topic"); err != nil {
-		return err
-	}
+func runShare(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	o, err := read(e, g, "group.id", g.Or("group", "perf-share-consumer"))
 	if err != nil {
 		return err

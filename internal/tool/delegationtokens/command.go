@@ -45,14 +45,10 @@ func flags() *cli.Jopt {
 
 // Command is kafka-delegation-tokens.
 func Command() cli.Command {
-	return cli.Command{Name: "delegation-tokens", About: "Create, renew, expire and describe delegation tokens", Syntax: flags(), Run: run}
+	return cli.NewCommand("delegation-tokens", "Create, renew, expire and describe delegation tokens", flags, run)
 }
 
-func run(ctx context.Context, e *cli.Env, args []string) error {
-	g, err := flags().Parse(e, args)
-	if err != nil {
-		return err
-	}
+func run(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	if err := check(g); err != nil {
 		return err
 	}

@@ -19,29 +19,21 @@ func syntax() *cli.Jopt {
 	return &cli.Jopt{
 		About:         "Deletes the records of partitions up to an offset. The deletion is immediate and permanent.",
 		AlwaysChanges: true,
-		Options: []cli.Option{
-			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to"},
-			{Name: "command-config", Arg: "file", Help: "settings of the client, for example for TLS and SASL"},
+		Needs:         []string{"bootstrap-server", "offset-json-file"},
+		Options: cli.WithConnection([]cli.Option{
 			{Name: "offset-json-file", Arg: "file", Help: `the new log start offsets: {"partitions": [{"topic": "orders", "partition": 0, "offset": 1000}], "version": 1}; the record at the offset stays, -1 means the end`},
 			cli.OutputOption,
-		},
+		}),
 		Examples: []string{"--bootstrap-server 127.0.0.1:9092 --offset-json-file offsets.json"},
 	}
 }
 
 // Command is kafka-delete-records.
 func Command() cli.Command {
-	return cli.Command{Name: "delete-records", About: "Delete the records of partitions before an offset", Syntax: syntax(), Run: run}
+	return cli.NewCommand("delete-records", "Delete the records of partitions before an offset", syntax, run)
 }
 
-func run(ctx context.Context, e *cli.Env, args []string) error {
-	g, err := syntax().Parse(e, args)
-	if err != nil {
-		return err
-	}
-	if err := g.Need("bootstrap-server", "offset-json-file"); err != nil {
-		return err
-	}
+func run(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	offsets, err := read(e, g.Value("offset-json-file"))
 	if err != nil {
 		return err
@@ -76,17 +68,7 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 }
 
 func read(e *cli.Env, path string) (map[client.Partition]int64, error) {
-	file, err := partitionfile.Read(e, path, "partitions", "topic", "partition", "offset")
-	if errors.Is(err, partitionfile.ErrJSON) {
-		return nil, &cli.Failure{Text: "The input string is not a valid JSON", Hint: err.Error(), Code: 1}
-	}
-	if err != nil {
-		return nil, err
-	}
-	if err := file.Version(); err != nil {
-		return nil, err
-	}
-	list, ok, err := file.Objects("partitions")
+	list, ok, err := partitionfile.ReadList(e, path, "partitions", "topic", "partition", "offset")
 	if err != nil {
 		return nil, err
 	}

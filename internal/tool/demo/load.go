@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
+	"weir/internal/base/clock"
 )
 
 const (
@@ -80,10 +81,8 @@ func (l *load) prepare(ctx context.Context) error {
 		if err == nil || errors.Is(err, kerr.TopicAlreadyExists) {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !clock.WaitAtMost(ctx, clock.System{}, nil, 100*time.Millisecond) { // not all of the nodes are there yet
 			return fmt.Errorf("the cluster has not come up within %s: %w", startTimeout, err)
-		case <-time.After(100 * time.Millisecond): // not all of the nodes are there yet
 		}
 	}
 }
@@ -187,11 +186,7 @@ type topicView struct {
 
 func (l *load) look(ctx context.Context) topicView {
 	v := topicView{controller: -1}
-	req := kmsg.NewPtrMetadataRequest()
-	rt := kmsg.NewMetadataRequestTopic()
-	name := topic
-	rt.Topic = &name
-	req.Topics = append(req.Topics, rt)
+	req := client.MetadataRequest(topic)
 	ctx, cancel := context.WithTimeout(ctx, refresh)
 	defer cancel()
 	if res, err := req.RequestWith(ctx, l.client); err == nil && len(res.Topics) == 1 {

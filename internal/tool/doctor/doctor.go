@@ -29,7 +29,7 @@ func Run(ctx context.Context, e *cli.Env, o Options) error {
 	}
 	defer c.Close()
 	cluster, err := doctor.Collect(ctx, c, doctor.Options{
-		ConnectFlags: o.connectFlags(), Controllers: o.Controllers, Quick: o.Quick, Status: e.Status,
+		ConnectFlags: o.Flags(), Controllers: o.Controllers, Quick: o.Quick, Status: e.Status,
 	})
 	e.Status("")
 	if err != nil {
@@ -64,18 +64,6 @@ func broken(ctx context.Context, err error) error {
 	}
 	f.Code = int(doctor.Broken)
 	return f
-}
-
-// connectFlags let a cure reach the cluster as the doctor did.
-func (o Options) connectFlags() string {
-	flags := "--bootstrap-server " + cli.Quote(o.Bootstrap)
-	if o.Controllers {
-		flags = "--bootstrap-controller " + cli.Quote(o.Bootstrap)
-	}
-	if o.Config != "" {
-		flags += " --command-config " + cli.Quote(o.Config)
-	}
-	return flags
 }
 
 func exitCode(found []doctor.Finding) int {

@@ -10,6 +10,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/admin/doctor"
 	"weir/internal/cli"
+	"weir/internal/tool/internal/short"
 )
 
 // RunPartition shows the replicas of one partition, and what each as its leader would lose.
@@ -24,7 +25,7 @@ func RunPartition(ctx context.Context, e *cli.Env, o Options, name string) error
 		return err
 	}
 	defer c.Close()
-	cluster, replicas, err := doctor.ReadPartition(ctx, c, o.connectFlags(), topic, id)
+	cluster, replicas, err := doctor.ReadPartition(ctx, c, o.Flags(), topic, id)
 	if cluster == nil {
 		return broken(ctx, err)
 	}
@@ -56,16 +57,9 @@ func parsePartition(name string) (string, int32, error) {
 func replicaTable(replicas []doctor.Replica) cli.Table {
 	t := cli.Table{Columns: []string{"broker", "alive", "inSync", "mayLead", "logEnd", "leaderEpoch", "newestRecord", "lastSeen", "lacks"}}
 	for _, c := range replicas {
-		t.Add(c.Broker, c.Alive, c.InSync, c.Safe, known(c.End), known(int64(c.Epoch)), when(c.Newest), when(c.Seen), known(c.Missing))
+		t.Add(c.Broker, c.Alive, c.InSync, c.Safe, short.Number(c.End), short.Number(int64(c.Epoch)), when(c.Newest), when(c.Seen), short.Number(c.Missing))
 	}
 	return t
-}
-
-func known(n int64) any {
-	if n < 0 {
-		return nil
-	}
-	return n
 }
 
 func when(t time.Time) any {

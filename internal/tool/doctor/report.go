@@ -7,6 +7,7 @@ import (
 	"weir/internal/admin"
 	"weir/internal/admin/doctor"
 	"weir/internal/cli"
+	"weir/internal/tool/internal/short"
 )
 
 // colours of a terminal by severity.
@@ -24,8 +25,8 @@ func report(e *cli.Env, c *doctor.Cluster, found []doctor.Finding) {
 	if c.ControllersOnly {
 		e.Printf("cluster %s: controllers only\n", c.ID)
 	} else {
-		e.Printf("cluster %s: %d of %s alive%s, %s, %s\n", c.ID, len(c.Living()), count(len(c.Brokers), "broker"), unreached(c),
-			count(len(c.Topics), "topic"), count(partitions, "partition"))
+		e.Printf("cluster %s: %d of %s alive%s, %s, %s\n", c.ID, len(c.Living()), short.Count(len(c.Brokers), "broker"), unreached(c),
+			short.Count(len(c.Topics), "topic"), short.Count(partitions, "partition"))
 	}
 	if len(found) == 0 {
 		e.Printf("\nNothing is wrong that can be seen from outside.\n")
@@ -84,11 +85,4 @@ func table(found []doctor.Finding, format cli.Format) cli.Table {
 		t.Add(f.Severity.String(), f.Title, f.Why, cures)
 	}
 	return t
-}
-
-func count(n int, what string) string {
-	if n != 1 {
-		what += "s"
-	}
-	return strconv.Itoa(n) + " " + what
 }

@@ -30,7 +30,7 @@ func TestClientIDCannotAddLinesToTheReport(t *testing.T) {
 func TestConnectFlags(t *testing.T) {
 	var o Options
 	o.Bootstrap, o.Config = "here:9092", "my client.properties"
-	if got := o.connectFlags(); got != "--bootstrap-server here:9092 --command-config 'my client.properties'" {
+	if got := o.Flags(); got != "--bootstrap-server here:9092 --command-config 'my client.properties'" {
 		t.Error(got)
 	}
 }

@@ -15,6 +15,7 @@ import (
 func syntax() *cli.Jopt {
 	return &cli.Jopt{
 		About: "Prints the contents of files in a log directory: segments, indexes, snapshots. Nothing is changed; the node may run.",
+		Needs: []string{"files"},
 		Options: []cli.Option{
 			{Name: "files", Arg: "file1,file2,...", Help: "(required) what to print: .log, .index, .timeindex, .txnindex, .snapshot, .checkpoint"},
 			{Name: "print-data-log", Help: "keys and values too, as text; credentials in the metadata log are hidden"},
@@ -42,7 +43,7 @@ func syntax() *cli.Jopt {
 
 // Command is kafka-dump-log.
 func Command() cli.Command {
-	return cli.Command{Name: "dump-log", About: "Print the contents of segments, indexes and snapshots", Syntax: syntax(), Run: run}
+	return cli.NewCommand("dump-log", "Print the contents of segments, indexes and snapshots", syntax, run)
 }
 
 // defaultMaxMessage is how many bytes behind an index entry's position its batch is looked for.
@@ -58,14 +59,7 @@ type dump struct {
 	found   findings
 }
 
-func run(ctx context.Context, e *cli.Env, args []string) error {
-	g, err := syntax().Parse(e, args)
-	if err != nil {
-		return err
-	}
-	if err := g.Need("files"); err != nil {
-		return err
-	}
+func run(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	files, err := g.One("files")
 	if err != nil {
 		return err

@@ -21,9 +21,7 @@ func syntax() *cli.Jopt {
 	return &cli.Jopt{
 		About:         "Has leaders of partitions elected: the preferred ones, or any replica when none in sync is left, which loses records.",
 		AlwaysChanges: true,
-		Options: []cli.Option{
-			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to"},
-			{Name: "command-config", Arg: "file", Help: "settings of the client, for example for TLS and SASL"},
+		Options: cli.WithConnection([]cli.Option{
 			{Name: "admin.config", Arg: "file", Help: "the old name of --command-config"},
 			{Name: "election-type", Arg: "type", Help: "preferred: the first replica leads again, when it is in sync. " +
 				"unclean: in a partition without a leader the most complete live replica is elected (by Apache Kafka, the first live one), " +
@@ -32,7 +30,7 @@ func syntax() *cli.Jopt {
 			{Name: "partition", Arg: "number", Help: "the number of a partition of --topic"},
 			{Name: "path-to-json-file", Arg: "file", Help: `the partitions that are meant: {"partitions": [{"topic": "orders", "partition": 0}]}`},
 			{Name: "all-topic-partitions", Help: "all partitions that need it"},
-		},
+		}),
 		Examples: []string{
 			"--bootstrap-server 127.0.0.1:9092 --election-type preferred --all-topic-partitions",
 			"--bootstrap-server 127.0.0.1:9092 --election-type unclean --topic orders --partition 3",
@@ -42,14 +40,10 @@ func syntax() *cli.Jopt {
 
 // Command is kafka-leader-election.
 func Command() cli.Command {
-	return cli.Command{Name: "leader-election", About: "Trigger a preferred or unclean leader election", Syntax: syntax(), Run: run}
+	return cli.NewCommand("leader-election", "Trigger a preferred or unclean leader election", syntax, run)
 }
 
-func run(ctx context.Context, e *cli.Env, args []string) error {
-	g, err := syntax().Parse(e, args)
-	if err != nil {
-		return err
-	}
+func run(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	unclean, err := check(g)
 	if err != nil {
 		return err
@@ -169,9 +163,5 @@ func elect(ctx context.Context, e *cli.Env, c *client.Client, unclean bool, mean
 }
 
 func join(list []client.Partition) string {
-	var out []string
-	for _, p := range slices.SortedFunc(slices.Values(list), client.Partition.Compare) {
-		out = append(out, p.String())
-	}
-	return strings.Join(out, ", ")
+	return cli.Join(slices.SortedFunc(slices.Values(list), client.Partition.Compare), ", ")
 }

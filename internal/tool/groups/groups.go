@@ -35,17 +35,13 @@ func flags() *cli.Jopt {
 
 // Command is kafka-groups.
 func Command() cli.Command {
-	return cli.Command{Name: "groups", About: "List groups of every type", Syntax: flags(), Run: run}
+	return cli.NewCommand("groups", "List groups of every type", flags, run)
 }
 
 // types are those that there are, in the protocol's words.
 var types = []string{"classic", "consumer", "share", "streams"}
 
-func run(ctx context.Context, e *cli.Env, args []string) error {
-	g, err := flags().Parse(e, args)
-	if err != nil {
-		return err
-	}
+func run(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	if !g.Has("list") {
 		return cli.Failf("Command must include exactly one action: --list")
 	}

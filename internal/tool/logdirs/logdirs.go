@@ -19,14 +19,13 @@ import (
 func syntax() *cli.Jopt {
 	return &cli.Jopt{
 		About: "Shows which partitions are in which log directories of the brokers, and how large they are.",
-		Options: []cli.Option{
-			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to"},
-			{Name: "command-config", Arg: "file", Help: "settings of the client, for example for TLS and SASL"},
+		Needs: []string{"bootstrap-server", "describe"},
+		Options: cli.WithConnection([]cli.Option{
 			{Name: "describe", Help: "has to be there: there is nothing else to do"},
 			{Name: "broker-list", Arg: "id,…", Help: "only these brokers"},
 			{Name: "topic-list", Arg: "name,…", Help: "only these topics"},
 			cli.OutputOption,
-		},
+		}),
 		Examples: []string{
 			"--bootstrap-server 127.0.0.1:9092 --describe --topic-list orders",
 			"--bootstrap-server 127.0.0.1:9092 --describe --output table",
@@ -36,7 +35,7 @@ func syntax() *cli.Jopt {
 
 // Command is kafka-log-dirs.
 func Command() cli.Command {
-	return cli.Command{Name: "log-dirs", About: "Show log directories of brokers and the partitions in them", Syntax: syntax(), Run: run}
+	return cli.NewCommand("log-dirs", "Show log directories of brokers and the partitions in them", syntax, run)
 }
 
 // What is printed, in the order of Apache Kafka's tool.
@@ -64,14 +63,7 @@ type (
 	}
 )
 
-func run(ctx context.Context, e *cli.Env, args []string) error {
-	g, err := syntax().Parse(e, args)
-	if err != nil {
-		return err
-	}
-	if err := g.Need("bootstrap-server", "describe"); err != nil {
-		return err
-	}
+func run(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	var ids []int32
 	for _, word := range cli.Items(g.Value("broker-list")) {
 		id, err := strconv.ParseInt(strings.TrimSpace(word), 10, 32)
@@ -112,17 +104,9 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 
 // existing are the brokers that were asked for, or all.
 func existing(ctx context.Context, c *client.Client, ids []int32) ([]int32, error) {
-	cluster, err := c.Cluster(ctx, "describeCluster", false)
-	if err != nil {
-		return nil, err
-	}
-	var all []int32
-	for _, b := range cluster.Brokers {
-		all = append(all, b.NodeID)
-	}
-	slices.Sort(all)
-	if ids == nil {
-		return all, nil
+	all, err := c.NodeIDs(ctx, "describeCluster")
+	if err != nil || ids == nil {
+		return all, err
 	}
 	slices.Sort(ids)
 	ids = slices.Compact(ids)

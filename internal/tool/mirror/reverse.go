@@ -148,7 +148,7 @@ func (s *session) readTails(ctx context.Context, plan []cutover.Reversal) (tails
 		for _, p := range s.view.Topic(r.Topic).Partitions {
 			partitions = append(partitions, admin.Partition{Topic: r.Topic, ID: p.ID, Leader: p.Leader})
 		}
-		settings, err := short.Settings(ctx, s.Client, short.TopicResource(r.Topic))
+		settings, err := short.Settings(ctx, s.Client, client.TopicResource(r.Topic))
 		has := func(key, word string) bool {
 			return slices.ContainsFunc(settings, func(x short.Setting) bool {
 				return x.Name == key && x.Value != nil && strings.Contains(strings.ToLower(*x.Value), word)

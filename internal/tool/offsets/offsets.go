@@ -22,16 +22,15 @@ import (
 func syntax() *cli.Jopt {
 	return &cli.Jopt{
 		About: "Prints offsets of partitions: the end of their logs, their beginning, or where they stood at some time.",
-		Options: []cli.Option{
-			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to"},
-			{Name: "command-config", Arg: "file", Help: "settings of the client, for example for TLS and SASL"},
+		Needs: []string{"bootstrap-server"},
+		Options: cli.WithConnection([]cli.Option{
 			{Name: "topic", Arg: "name", Help: "the topic, or a regular expression that matches whole names (default: all topics)"},
 			{Name: "partitions", Arg: "number,…", Help: "only these partitions"},
 			{Name: "topic-partitions", Arg: "pattern,…", Help: "instead of --topic and --partitions: topic:partition, where the topic is a regular expression or missing, and the partition a number, 2-5 (without 5), 2- or -5"},
 			{Name: "time", Arg: "time", Help: "latest (the default), earliest, max-timestamp, earliest-local, latest-tiered, earliest-pending-upload, or milliseconds since 1970: the first record at that time or later"},
 			{Name: "exclude-internal-topics", Help: "leave out the topics in which the brokers keep their own state"},
 			cli.OutputOption,
-		},
+		}),
 		Examples: []string{
 			"--bootstrap-server 127.0.0.1:9092 --topic orders",
 			"--bootstrap-server 127.0.0.1:9092 --topic orders --time earliest",
@@ -52,9 +51,6 @@ func run(ctx context.Context, e *cli.Env, args []string) error {
 func get(ctx context.Context, e *cli.Env, args []string) error {
 	g, err := syntax().Parse(e, args)
 	if err != nil {
-		return err
-	}
-	if err := g.Need("bootstrap-server"); err != nil {
 		return err
 	}
 	if err := client.CheckAddresses(g.Value("bootstrap-server")); err != nil {

@@ -19,6 +19,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/base/clock"
 	"weir/internal/cli"
 	"weir/internal/tool/internal/short"
 )
@@ -89,7 +90,7 @@ func prepare(ctx context.Context, cluster client.Options, o Options) (admin.Topi
 	}
 	props := client.Properties{}
 	// A producer need not be allowed to read the settings. It then keeps the clients' default limit.
-	if settings, err := short.Settings(ctx, c, short.TopicResource(topic.Name)); err == nil {
+	if settings, err := short.Settings(ctx, c, client.TopicResource(topic.Name)); err == nil {
 		if limit, err := short.FindSetting(settings, "max.message.bytes"); err == nil && limit.Value != nil {
 			props["max.request.size"] = *limit.Value
 			if n, err := strconv.Atoi(*limit.Value); err == nil {
@@ -169,10 +170,8 @@ func (t *tally) done(line int64, r *kgo.Record, err error) {
 // watch explains a stall, because the client library retries in silence.
 func (t *tally) watch(ctx context.Context, topic string) {
 	for waiting := int64(-1); ; {
-		select {
-		case <-ctx.Done():
+		if !clock.WaitAtMost(ctx, clock.System{}, nil, hintDelay) {
 			return
-		case <-time.After(hintDelay):
 		}
 		t.mu.Lock()
 		sent, settled := t.sent, t.settled

@@ -47,14 +47,10 @@ func syntax() *cli.Argparse {
 
 // Command is kafka-metadata-quorum.
 func Command() cli.Command {
-	return cli.Command{Name: "metadata-quorum", About: "Show the controllers, and change which of them vote", Syntax: syntax(), Run: run}
+	return cli.NewCommand("metadata-quorum", "Show the controllers, and change which of them vote", syntax, run)
 }
 
-func run(ctx context.Context, e *cli.Env, args []string) error {
-	p, err := syntax().Parse(e, args)
-	if err != nil {
-		return err
-	}
+func run(ctx context.Context, e *cli.Env, p *cli.Parsed) (err error) {
 	if file := p.Value("command-config"); file != "" {
 		if _, err := os.Stat(file); err != nil {
 			return &cli.Failure{Text: "Properties file " + file + " does not exist.", Hint: err.Error(), Code: 1}

@@ -25,7 +25,7 @@ func (t *tool) cancel(ctx context.Context) error {
 	original := map[client.Partition][]int32{}
 	for _, p := range wanted {
 		if m, ok := find(moves, p.Partition); ok {
-			original[p.Partition] = slices.DeleteFunc(slices.Clone(m.replicas), func(id int32) bool { return slices.Contains(m.adding, id) })
+			original[p.Partition] = slices.DeleteFunc(slices.Clone(m.Replicas), func(id int32) bool { return slices.Contains(m.Adding, id) })
 			active = append(active, assignment{Partition: p.Partition})
 		}
 	}
@@ -77,7 +77,7 @@ func (t *tool) list(ctx context.Context) error {
 	if t.Output != "" {
 		table := cli.Table{Columns: []string{"topic", "partition", "replicas", "adding", "removing"}}
 		for _, m := range moves {
-			table.Add(m.Topic, m.Partition.Partition, m.replicas, append([]int32{}, m.adding...), append([]int32{}, m.removing...))
+			table.Add(m.Topic, m.ID, m.Replicas, append([]int32{}, m.Adding...), append([]int32{}, m.Removing...))
 		}
 		return t.Show(t.Output, table)
 	}
@@ -88,12 +88,12 @@ func (t *tool) list(ctx context.Context) error {
 	var b strings.Builder
 	b.WriteString("Current partition reassignments:\n")
 	for _, m := range moves {
-		fmt.Fprintf(&b, "%s: replicas: %s.", m.Partition, cli.Join(m.replicas, ","))
-		if len(m.adding) > 0 {
-			fmt.Fprintf(&b, " adding: %s.", cli.Join(m.adding, ","))
+		fmt.Fprintf(&b, "%s: replicas: %s.", m.Name(), cli.Join(m.Replicas, ","))
+		if len(m.Adding) > 0 {
+			fmt.Fprintf(&b, " adding: %s.", cli.Join(m.Adding, ","))
 		}
-		if len(m.removing) > 0 {
-			fmt.Fprintf(&b, " removing: %s.", cli.Join(m.removing, ","))
+		if len(m.Removing) > 0 {
+			fmt.Fprintf(&b, " removing: %s.", cli.Join(m.Removing, ","))
 		}
 		b.WriteString("\n")
 	}

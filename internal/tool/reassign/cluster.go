@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -12,24 +11,6 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/cli"
 )
-
-// brokers are those that live, sorted by id.
-func (t *tool) brokers(ctx context.Context) ([]kmsg.DescribeClusterResponseBroker, error) {
-	cluster, err := t.Cluster(ctx, "describeCluster", false)
-	if err != nil {
-		return nil, err
-	}
-	slices.SortFunc(cluster.Brokers, func(a, b kmsg.DescribeClusterResponseBroker) int { return cmp.Compare(a.NodeID, b.NodeID) })
-	return cluster.Brokers, nil
-}
-
-func ids(brokers []kmsg.DescribeClusterResponseBroker) []int32 {
-	var out []int32
-	for _, b := range brokers {
-		out = append(out, b.NodeID)
-	}
-	return out
-}
 
 // now says where the partitions of these topics stand; an unknown topic is an error.
 func (t *tool) now(ctx context.Context, topics []string) (map[client.Partition][]int32, error) {
@@ -60,30 +41,15 @@ func topicsOf(assignments []assignment) []string {
 }
 
 // move is a reassignment under way.
-type move struct {
-	client.Partition
-	replicas, adding, removing []int32
-}
+type move = admin.Reassignment
 
 func (t *tool) moves(ctx context.Context) ([]move, error) {
-	topics, err := t.Reassignments(ctx, nil)
-	if err != nil {
-		return nil, err
-	}
-	var out []move
-	for _, m := range topics {
-		for _, p := range m.Partitions {
-			out = append(out, move{client.Partition{Topic: m.Topic, Partition: p.Partition}, p.Replicas, p.AddingReplicas, p.RemovingReplicas})
-		}
-	}
-	slices.SortFunc(out, func(a, b move) int {
-		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition.Partition, b.Partition.Partition))
-	})
-	return out, nil
+	topics, err := t.Reassignments(ctx)
+	return admin.NewReassignments(topics), err
 }
 
 func find(moves []move, of client.Partition) (move, bool) {
-	i := slices.IndexFunc(moves, func(m move) bool { return m.Partition == of })
+	i := slices.IndexFunc(moves, func(m move) bool { return m.Name() == of })
 	if i < 0 {
 		return move{}, false
 	}
@@ -130,12 +96,12 @@ func (t *tool) logDirStates(ctx context.Context, brokers []int32) (map[replica]l
 
 // assignments says where partitions stand, with directories.
 func (t *tool) assignments(ctx context.Context, now map[client.Partition][]int32, of []client.Partition) ([]assignment, error) {
-	live, err := t.brokers(ctx)
+	live, err := t.NodeIDs(ctx, "describeCluster")
 	if err != nil {
 		return nil, err
 	}
 	var involved []int32
-	for _, id := range ids(live) {
+	for _, id := range live {
 		if slices.ContainsFunc(of, func(p client.Partition) bool { return slices.Contains(now[p], id) }) {
 			involved = append(involved, id)
 		}
@@ -146,9 +112,9 @@ func (t *tool) assignments(ctx context.Context, now map[client.Partition][]int32
 	}
 	var out []assignment
 	for _, id := range of {
-		p := assignment{Partition: id, replicas: now[id]}
-		for _, broker := range p.replicas {
-			p.dirs = append(p.dirs, cmp.Or(dirs[replica{id, broker}].now, anywhere))
+		p := assignment{Partition: id, Replicas: now[id]}
+		for _, broker := range p.Replicas {
+			p.Dirs = append(p.Dirs, cmp.Or(dirs[replica{id, broker}].now, anywhere))
 		}
 		out = append(out, p)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/base/clock"
 	"weir/internal/cli"
 )
 
@@ -44,7 +45,7 @@ func (t *tool) execute(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.Printf("Current partition replica assignment\n\n%s\n\nSave this to use as the --reassignment-json-file option during rollback\n", text(now))
+	t.Printf("Current partition replica assignment\n\n%s\n\nSave this to use as the --reassignment-json-file option during rollback\n", admin.ReassignmentFile(now))
 	if err := t.sameFactor(now, wanted); err != nil {
 		return err
 	}
@@ -77,14 +78,14 @@ func (t *tool) execute(ctx context.Context) error {
 
 // before checks the file against the cluster, and says where everything stands.
 func (t *tool) before(ctx context.Context, wanted []assignment) ([]assignment, []move, error) {
-	live, err := t.brokers(ctx)
+	live, err := t.NodeIDs(ctx, "describeCluster")
 	if err != nil {
 		return nil, nil, err
 	}
 	for _, p := range wanted {
-		for _, id := range p.replicas {
-			if !slices.Contains(ids(live), id) {
-				return nil, nil, &cli.Failure{Text: fmt.Sprintf("Unknown broker id %d", id), Hint: "live brokers: " + cli.Join(ids(live), ", "), Code: 1}
+		for _, id := range p.Replicas {
+			if !slices.Contains(live, id) {
+				return nil, nil, &cli.Failure{Text: fmt.Sprintf("Unknown broker id %d", id), Hint: "live brokers: " + cli.Join(live, ", "), Code: 1}
 			}
 		}
 	}
@@ -120,7 +121,7 @@ func partitions(assignments []assignment) []client.Partition {
 func (t *tool) reassign(ctx context.Context, assignments []assignment, original map[client.Partition][]int32) error {
 	targets := map[client.Partition][]int32{}
 	for _, p := range assignments {
-		targets[p.Partition] = p.replicas
+		targets[p.Partition] = p.Replicas
 	}
 	results, err := admin.Reassign(ctx, t.Client, targets, original)
 	var failed []string
@@ -147,8 +148,8 @@ func (t *tool) sameFactor(now, wanted []assignment) error {
 	}
 	var other []string
 	for i, p := range wanted { // both sorted
-		if have := len(now[i].replicas); have != len(p.replicas) {
-			other = append(other, fmt.Sprintf("%s: The replication factor is changed from %d to %d", p.Partition, have, len(p.replicas)))
+		if have := len(now[i].Replicas); have != len(p.Replicas) {
+			other = append(other, fmt.Sprintf("%s: The replication factor is changed from %d to %d", p.Partition, have, len(p.Replicas)))
 		}
 	}
 	return refused(other)
@@ -165,9 +166,9 @@ func (s logDirMove) String() string { return fmt.Sprintf("%s-%d", s.Partition, s
 func logDirMoves(assignments []assignment) []logDirMove {
 	var out []logDirMove
 	for _, p := range assignments {
-		for i, dir := range p.dirs {
+		for i, dir := range p.Dirs {
 			if dir != anywhere {
-				out = append(out, logDirMove{replica{p.Partition, p.replicas[i]}, dir})
+				out = append(out, logDirMove{replica{p.Partition, p.Replicas[i]}, dir})
 			}
 		}
 	}
@@ -190,10 +191,8 @@ func (t *tool) moveDirs(ctx context.Context, all []logDirMove, timeout time.Dura
 			if !errors.Is(err, kerr.ReplicaNotAvailable) && !errors.Is(err, kerr.UnknownTopicOrPartition) || time.Now().After(end) {
 				return &cli.Failure{Text: fmt.Sprintf("Failed to alter dir for %s\n%v", s, err), Hint: "--verify shows what has moved; the file can be executed again with --additional", Code: 1}
 			}
-			select {
-			case <-ctx.Done():
+			if !clock.WaitAtMost(ctx, clock.System{}, nil, retryDirs) {
 				return ctx.Err()
-			case <-time.After(retryDirs):
 			}
 		}
 	}
@@ -207,17 +206,6 @@ func (t *tool) moveDir(ctx context.Context, s logDirMove) error {
 	dir.Dir, dir.Topics = s.dir, append(dir.Topics, topic)
 	req := kmsg.NewPtrAlterReplicaLogDirsRequest()
 	req.Dirs = append(req.Dirs, dir)
-	resp, err := client.SendTo[*kmsg.AlterReplicaLogDirsResponse](ctx, t.Client, "alterReplicaLogDirs", s.broker, req)
-	if err != nil {
-		return err
-	}
-	topicResult, err := client.Single(resp.Topics)
-	if err != nil {
-		return err
-	}
-	result, err := client.Single(topicResult.Partitions)
-	if err != nil {
-		return err
-	}
-	return client.Refused(result.ErrorCode, nil)
+	_, err := client.SendWhole[kmsg.Response](ctx, t.Client, "alterReplicaLogDirs", s.broker, req)
+	return err
 }

@@ -1,7 +1,6 @@
 package reassign
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -16,26 +15,15 @@ import (
 // anywhere leaves the directory to the broker.
 const anywhere = admin.AnyDir
 
-// assignment is where a partition stands or is to stand. Each replica has a directory, when they are known.
-type assignment struct {
-	client.Partition
-	replicas []int32
-	dirs     []string
-}
+// assignment is where a partition is or should be.
+type assignment = admin.Assignment
 
 // readAssignments reads a reassignment file, and refuses what cannot be meant.
 func readAssignments(e *cli.Env, path string) ([]assignment, error) {
-	file, err := partitionfile.Read(e, path, "partitions", "topic", "partition", "replicas", "log_dirs")
+	list, _, err := partitionfile.ReadList(e, path, "partitions", "topic", "partition", "replicas", "log_dirs")
 	if errors.Is(err, partitionfile.ErrJSON) {
-		return nil, &cli.Failure{Text: err.Error(), Hint: "--generate --output json prints a file of the right form", Code: 1}
+		return nil, &cli.Failure{Text: errors.Unwrap(err).Error(), Hint: "--generate --output json prints a file of the right form", Code: 1}
 	}
-	if err != nil {
-		return nil, err
-	}
-	if err := file.Version(); err != nil {
-		return nil, err
-	}
-	list, _, err := file.Objects("partitions")
 	if err != nil {
 		return nil, err
 	}
@@ -61,17 +49,17 @@ func readAssignment(o partitionfile.Object) (assignment, error) {
 		return assignment{}, err
 	}
 	p := assignment{Partition: id}
-	if p.replicas, err = o.Ints("replicas"); err != nil {
+	if p.Replicas, err = o.Ints("replicas"); err != nil {
 		return p, err
 	}
-	if p.dirs, err = o.Texts("log_dirs"); err != nil {
+	if p.Dirs, err = o.Texts("log_dirs"); err != nil {
 		return p, err
 	}
-	if p.dirs == nil {
-		p.dirs = slices.Repeat([]string{anywhere}, len(p.replicas))
+	if p.Dirs == nil {
+		p.Dirs = slices.Repeat([]string{anywhere}, len(p.Replicas))
 	}
-	if len(p.dirs) != len(p.replicas) {
-		return p, cli.Failf("Size of replicas list [%s] is different from size of log dirs list [%s] for partition %s", cli.Join(p.replicas, ", "), strings.Join(p.dirs, ", "), p.Partition)
+	if len(p.Dirs) != len(p.Replicas) {
+		return p, cli.Failf("Size of replicas list [%s] is different from size of log dirs list [%s] for partition %s", cli.Join(p.Replicas, ", "), strings.Join(p.Dirs, ", "), p.Partition)
 	}
 	return p, nil
 }
@@ -83,11 +71,11 @@ func checkAssignments(assignments []assignment) error {
 	}
 	var twice []string
 	for _, p := range assignments {
-		if len(p.replicas) == 0 {
+		if len(p.Replicas) == 0 {
 			return cli.Failf("Partition replica list cannot be empty")
 		}
-		for i, id := range p.replicas {
-			if slices.Contains(p.replicas[:i], id) {
+		for i, id := range p.Replicas {
+			if slices.Contains(p.Replicas[:i], id) {
 				twice = append(twice, fmt.Sprintf("%s contains multiple entries for %d", p.Partition, id))
 			}
 		}
@@ -100,17 +88,7 @@ func checkAssignments(assignments []assignment) error {
 
 // readTopics reads a file of topics to move.
 func readTopics(e *cli.Env, path string) ([]string, error) {
-	file, err := partitionfile.Read(e, path, "topics", "topic")
-	if errors.Is(err, partitionfile.ErrJSON) {
-		return nil, &cli.Failure{Text: "The input string is not a valid JSON", Hint: err.Error(), Code: 1}
-	}
-	if err != nil {
-		return nil, err
-	}
-	if err := file.Version(); err != nil {
-		return nil, err
-	}
-	list, _, err := file.Objects("topics")
+	list, _, err := partitionfile.ReadList(e, path, "topics", "topic")
 	if err != nil {
 		return nil, err
 	}
@@ -129,16 +107,5 @@ func readTopics(e *cli.Env, path string) ([]string, error) {
 }
 
 func sortAssignments(assignments []assignment) {
-	slices.SortFunc(assignments, func(a, b assignment) int {
-		return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition.Partition, b.Partition.Partition))
-	})
-}
-
-// text is the content of a reassignment file.
-func text(assignments []assignment) string {
-	rows := make([]admin.Assignment, len(assignments))
-	for i, p := range assignments {
-		rows[i] = admin.Assignment{Partition: p.Partition, Replicas: p.replicas, Dirs: p.dirs}
-	}
-	return admin.ReassignmentFile(rows)
+	slices.SortFunc(assignments, func(a, b assignment) int { return a.Compare(b.Partition) })
 }

@@ -1,6 +1,7 @@
 package reassign
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/base/rng"
 	"weir/internal/cli"
@@ -28,11 +30,12 @@ func (t *tool) generate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	live, err := t.brokers(ctx)
+	live, err := t.Cluster(ctx, "describeCluster", false)
 	if err != nil {
 		return err
 	}
-	targets, err := t.targets(live, wanted)
+	slices.SortFunc(live.Brokers, func(a, b kmsg.DescribeClusterResponseBroker) int { return cmp.Compare(a.NodeID, b.NodeID) })
+	targets, err := t.targets(live.Brokers, wanted)
 	if err != nil {
 		return err
 	}
@@ -46,14 +49,14 @@ func (t *tool) generate(ctx context.Context) error {
 	}
 	switch t.Output {
 	case "":
-		t.Printf("Current partition replica assignment\n%s\n\n", text(current))
-		t.Printf("Proposed partition reassignment configuration\n%s\n", text(proposed))
+		t.Printf("Current partition replica assignment\n%s\n\n", admin.ReassignmentFile(current))
+		t.Printf("Proposed partition reassignment configuration\n%s\n", admin.ReassignmentFile(proposed))
 	case "json": // a file for --execute
-		t.Println(text(proposed))
+		t.Println(admin.ReassignmentFile(proposed))
 	default:
 		rows := cli.Table{Columns: []string{"topic", "partition", "replicas"}}
 		for _, p := range proposed {
-			rows.Add(p.Topic, p.Partition.Partition, p.replicas)
+			rows.Add(p.Topic, p.Partition.Partition, p.Replicas)
 		}
 		return t.Show(t.Output, rows)
 	}
@@ -92,7 +95,6 @@ func (t *tool) targets(live []kmsg.DescribeClusterResponseBroker, wanted []int32
 		}
 		out = append(out, one)
 	}
-	slices.Sort(ids)
 	for _, id := range wanted {
 		if !slices.Contains(ids, id) {
 			t.Hint("there is no running broker %d, so it gets no replicas; brokers: %s", id, cli.Join(ids, ","))
@@ -107,29 +109,24 @@ func (t *tool) targets(live []kmsg.DescribeClusterResponseBroker, wanted []int32
 // propose places topic after topic; what an earlier one got counts for the next.
 func propose(current []assignment, targets []placement.Broker) ([]assignment, error) {
 	var out []assignment
-	for start := 0; start < len(current); {
-		end := start
-		for end < len(current) && current[end].Topic == current[start].Topic {
-			end++
-		}
-		factor := len(current[start].replicas)
+	for _, topic := range client.ByTopic(partitions(current)) {
+		factor := len(current[len(out)].Replicas) // both are sorted
 		if factor > len(targets) {
 			return nil, cli.Failf("The target replication factor of %d cannot be reached because only %d broker(s) are registered or some brokers have all their log directories cordoned.", factor, len(targets))
 		}
-		placed, err := placement.Place(placement.Request{Partitions: end - start, ReplicationFactor: factor}, targets, rng.System())
+		placed, err := placement.Place(placement.Request{Partitions: len(topic.Partitions), ReplicationFactor: factor}, targets, rng.System())
 		if err != nil {
 			return nil, err
 		}
 		for i, replicas := range placed {
-			id := client.Partition{Topic: current[start].Topic, Partition: current[start+i].Partition.Partition}
-			out = append(out, assignment{id, replicas, slices.Repeat([]string{anywhere}, factor)})
+			id := client.Partition{Topic: topic.Name, Partition: topic.Partitions[i]}
+			out = append(out, assignment{Partition: id, Replicas: replicas, Dirs: slices.Repeat([]string{anywhere}, factor)})
 			for j := range targets {
 				if slices.Contains(replicas, targets[j].ID) {
 					targets[j].Replicas++
 				}
 			}
 		}
-		start = end
 	}
 	return out, nil
 }

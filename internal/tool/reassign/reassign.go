@@ -55,7 +55,7 @@ func syntax() *cli.Jopt {
 
 // Command is kafka-reassign-partitions.
 func Command() cli.Command {
-	return cli.Command{Name: "reassign-partitions", About: "Move partitions between brokers and directories", Syntax: syntax(), Run: run}
+	return cli.NewCommand("reassign-partitions", "Move partitions between brokers and directories", syntax, run)
 }
 
 // tool is one call.
@@ -83,11 +83,7 @@ func actions() []action {
 	}
 }
 
-func run(ctx context.Context, e *cli.Env, args []string) error {
-	g, err := syntax().Parse(e, args)
-	if err != nil {
-		return err
-	}
+func run(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	act, err := check(g)
 	if err != nil {
 		return err

@@ -33,16 +33,16 @@ type copying struct {
 func copies(now []assignment, wanted []assignment, moves []move) []copying {
 	var out []copying
 	for _, m := range moves {
-		if !slices.ContainsFunc(wanted, func(p assignment) bool { return p.Partition == m.Partition }) {
-			out = append(out, copying{assignment{Partition: m.Partition}, without(m.replicas, m.adding), m.adding})
+		if !slices.ContainsFunc(wanted, func(p assignment) bool { return p.Partition == m.Name() }) {
+			out = append(out, copying{assignment{Partition: m.Name()}, without(m.Replicas, m.Adding), m.Adding})
 		}
 	}
 	for i, p := range wanted { // both sorted
-		from := now[i].replicas
+		from := now[i].Replicas
 		if m, ok := find(moves, p.Partition); ok {
-			from = without(m.replicas, m.adding)
+			from = without(m.Replicas, m.Adding)
 		}
-		out = append(out, copying{p, from, without(p.replicas, from)})
+		out = append(out, copying{p, from, without(p.Replicas, from)})
 	}
 	return out
 }
@@ -67,7 +67,7 @@ func (t *tool) throttle(ctx context.Context, all []copying, rate int64) error {
 		brokers = append(brokers, slices.Concat(c.from, c.to)...)
 	}
 	for _, name := range topics {
-		topic := client.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: name}
+		topic := client.TopicResource(name)
 		err := t.Alter(ctx, topic, client.Set(leaderReplicas, strings.Join(replicas[name][0], ",")), client.Set(followerReplicas, strings.Join(replicas[name][1], ",")))
 		if err != nil {
 			return err
@@ -96,7 +96,7 @@ func (t *tool) alterBrokers(ctx context.Context, ids []int32, changes ...kmsg.In
 
 // unthrottle takes the limits away again, from all brokers and those of the file.
 func (t *tool) unthrottle(ctx context.Context, assignments []assignment) error {
-	live, err := t.brokers(ctx)
+	live, err := t.NodeIDs(ctx, "describeCluster")
 	if err != nil {
 		return err
 	}
@@ -104,27 +104,26 @@ func (t *tool) unthrottle(ctx context.Context, assignments []assignment) error {
 	if t.Output != "" {
 		out = t.Stderr
 	}
-	brokers := ids(live)
+	brokers := slices.Clone(live)
 	for _, p := range assignments {
-		brokers = append(brokers, p.replicas...)
+		brokers = append(brokers, p.Replicas...)
 	}
 	slices.Sort(brokers)
 	brokers = slices.Compact(brokers)
 	fmt.Fprintf(out, "Clearing broker-level throttles on broker%s %s\n", plural(brokers), cli.Join(brokers, ","))
 	// A dead broker's own settings can only be changed by itself: it must not keep the others slow.
-	there := ids(live)
-	dead := slices.DeleteFunc(slices.Clone(brokers), func(id int32) bool { return slices.Contains(there, id) })
+	dead := slices.DeleteFunc(slices.Clone(brokers), func(id int32) bool { return slices.Contains(live, id) })
 	if len(dead) > 0 {
 		t.MarkFailed()
 		t.Hint("not cleared on broker%s %s, which cannot be reached: run --verify again when it is back", plural(dead), cli.Join(dead, ","))
 	}
-	if err := t.alterBrokers(ctx, there, client.Unset(leaderRate), client.Unset(followerRate), client.Unset(dirRate)); err != nil {
+	if err := t.alterBrokers(ctx, live, client.Unset(leaderRate), client.Unset(followerRate), client.Unset(dirRate)); err != nil {
 		return err
 	}
 	topics := topicsOf(assignments)
 	fmt.Fprintf(out, "Clearing topic-level throttles on topic%s %s\n", plural(topics), cli.Join(topics, ","))
 	for _, name := range topics {
-		if err := t.Alter(ctx, client.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: name}, client.Unset(leaderReplicas), client.Unset(followerReplicas)); err != nil {
+		if err := t.Alter(ctx, client.TopicResource(name), client.Unset(leaderReplicas), client.Unset(followerReplicas)); err != nil {
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/internal/admin/client"
+	"weir/internal/base/clock"
 	"weir/internal/base/escape"
 	"weir/internal/cli"
 )
@@ -66,10 +67,8 @@ func (t *tool) wait(ctx context.Context, wanted []assignment, s status) (status,
 				progress.At(total - left)
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !clock.WaitAtMost(ctx, clock.System{}, nil, every) {
 			return s, nil
-		case <-time.After(every):
 		}
 		next, err := t.status(ctx, wanted)
 		if ctx.Err() != nil {
@@ -84,11 +83,11 @@ func (t *tool) wait(ctx context.Context, wanted []assignment, s status) (status,
 }
 
 func (t *tool) liveLogDirStates(ctx context.Context) (map[replica]logDirState, error) {
-	live, err := t.brokers(ctx)
+	live, err := t.NodeIDs(ctx, "describeCluster")
 	if err != nil {
 		return nil, err
 	}
-	return t.logDirStates(ctx, ids(live))
+	return t.logDirStates(ctx, live)
 }
 
 // bytesLeft is what new replicas lack of the largest one, and what copies in other directories lack of their originals.
@@ -97,10 +96,10 @@ func bytesLeft(wanted []assignment, moves []move, dirs map[replica]logDirState) 
 	for _, p := range wanted {
 		m, _ := find(moves, p.Partition)
 		var largest int64
-		for _, id := range m.replicas {
+		for _, id := range m.Replicas {
 			largest = max(largest, dirs[replica{p.Partition, id}].size)
 		}
-		for _, id := range m.adding {
+		for _, id := range m.Adding {
 			left += largest - dirs[replica{p.Partition, id}].size
 		}
 	}
@@ -163,13 +162,13 @@ func (t *tool) status(ctx context.Context, wanted []assignment) (status, error) 
 		replicas := now[p.Partition.String()]
 		if _, ok := find(moves, p.Partition); ok {
 			s.add(p.Partition, nil, inProgress, "Reassignment of partition %s is still in progress.", p.Partition)
-		} else if slices.Equal(replicas, p.replicas) {
+		} else if slices.Equal(replicas, p.Replicas) {
 			s.add(p.Partition, nil, completed, "Reassignment of partition %s is completed.", p.Partition)
 		} else {
 			if replicas == nil {
 				s.unknown = append(s.unknown, p.Partition)
 			}
-			s.add(p.Partition, nil, notMoving, "There is no active reassignment of partition %s, but replica set is %s rather than %s.", p.Partition, cli.Join(replicas, ","), cli.Join(p.replicas, ","))
+			s.add(p.Partition, nil, notMoving, "There is no active reassignment of partition %s, but replica set is %s rather than %s.", p.Partition, cli.Join(replicas, ","), cli.Join(p.Replicas, ","))
 		}
 	}
 	err = t.dirStatus(ctx, wanted, &s)

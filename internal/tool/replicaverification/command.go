@@ -22,6 +22,7 @@ import (
 func flags() *cli.Jopt {
 	return &cli.Jopt{
 		About: "Reads all replicas of topics and says where they differ, until Ctrl-C.",
+		Needs: []string{"broker-list"},
 		Options: []cli.Option{
 			{Name: "broker-list", Arg: "host:port,…", Help: "brokers to connect to"},
 			{Name: "command-config", Arg: "file", Help: "client properties, such as those for TLS and SASL"},
@@ -37,7 +38,7 @@ func flags() *cli.Jopt {
 
 // Command is kafka-replica-verification.
 func Command() cli.Command {
-	return cli.Command{Name: "replica-verification", About: "Check that all replicas hold the same records", Syntax: flags(), Run: run}
+	return cli.NewCommand("replica-verification", "Check that all replicas hold the same records", flags, run)
 }
 
 // verifier is one run of the tool.
@@ -50,14 +51,7 @@ type verifier struct {
 	reportEvery time.Duration
 }
 
-func run(ctx context.Context, e *cli.Env, args []string) error {
-	g, err := flags().Parse(e, args)
-	if err != nil {
-		return err
-	}
-	if err := g.Need("broker-list"); err != nil {
-		return err
-	}
+func run(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	pattern := g.Or("topics-include", ".*")
 	wanted, err := client.Pattern(pattern)
 	if err != nil {

@@ -17,11 +17,7 @@ import (
 )
 
 // remove deletes groups, each on its own: those without members go.
-func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
-	ids, err := chosen(ctx, c, g)
-	if err != nil {
-		return err
-	}
+func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids []string) error {
 	all, err := group.List(ctx, c, group.Filter{Types: []string{"share"}})
 	if err != nil {
 		return err

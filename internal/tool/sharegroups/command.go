@@ -1,14 +1,13 @@
 // Package sharegroups is the command kafka-share-groups: groups whose members share the records of a partition.
 //
 //	command.go   flags, and which of them go together
-//	describe.go  --list and --describe
+//	describe.go  --describe
 //	change.go    --delete, --delete-offsets and --reset-offsets
 package sharegroups
 
 import (
 	"cmp"
 	"context"
-	"slices"
 	"strings"
 
 	"weir/internal/admin/client"
@@ -27,10 +26,8 @@ func flags() *cli.Jopt {
 	return &cli.Jopt{
 		About:   "Lists, describes and deletes share groups, and moves their start offsets.",
 		Changes: []string{"delete", "delete-offsets", "execute"},
-		Options: slices.Concat([]cli.Option{
-			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to"},
-			{Name: "command-config", Arg: "file", Help: "settings of the client, for example for TLS and SASL"},
-			{Name: "timeout", Arg: "ms", Help: "timeout for requests to the cluster"},
+		Needs:   []string{"bootstrap-server"},
+		Options: groupcli.Options([]cli.Option{
 			{Name: "list", Help: "names of all share groups"},
 			{Name: "describe", Help: "start offsets and lag of --group or --all-groups; or --members, or --state"},
 			{Name: "delete", Help: "delete --group or --all-groups. Groups with members are refused"},
@@ -44,11 +41,7 @@ func flags() *cli.Jopt {
 			{Name: "members", With: []string{"describe"}, Help: "with --describe: the members"},
 			{Name: "state", Arg: "state,…", Optional: true, With: []string{"describe", "list"}, Help: "with --describe: state and coordinator; with --list: the states, or only groups in these: Empty, Stable, Dead"},
 			{Name: "verbose", With: []string{"describe"}, Help: "with --describe: epochs"},
-			{Name: "dry-run", Help: "with --reset-offsets: show what would change"},
-			{Name: "execute", Help: "with --reset-offsets: do it"},
-			{Name: "export", Help: "with --reset-offsets: print the new offsets as CSV, for --from-file"},
-			cli.OutputOption,
-		}, groupcli.TargetOptions(targets...)),
+		}, targets),
 		Examples: []string{
 			"--bootstrap-server 127.0.0.1:9092 --list --state",
 			"--bootstrap-server 127.0.0.1:9092 --describe --group jobs --members",
@@ -59,33 +52,28 @@ func flags() *cli.Jopt {
 
 // Command is kafka-share-groups.
 func Command() cli.Command {
-	return cli.Command{Name: "share-groups", About: "Share groups: offsets, members, state", Syntax: flags(), Run: run}
+	return cli.NewCommand("share-groups", "Share groups: offsets, members, state", flags, run)
 }
 
-func run(ctx context.Context, e *cli.Env, args []string) error {
-	g, err := flags().Parse(e, args)
-	if err != nil {
-		return err
-	}
+func run(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	if err := check(g); err != nil {
 		return err
 	}
-	return groupcli.Told(act(ctx, e, g), "share", 0)
+	return groupcli.Run(ctx, e, g, act, "share", 0)
 }
 
-func act(ctx context.Context, e *cli.Env, g *cli.Given) error {
-	c, err := groupcli.Connect(e, g)
-	if err != nil {
-		return err
+func act(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
+	if g.Has("list") {
+		return groupcli.List(ctx, e, c, g, "share", "Dead", "Empty", "Stable")
 	}
-	defer c.Close()
+	ids, err := groupcli.Chosen(ctx, c, g, group.Filter{Types: []string{"share"}})
 	switch {
-	case g.Has("list"):
-		return list(ctx, e, c, g)
+	case err != nil:
+		return err
 	case g.Has("describe"):
-		return describe(ctx, e, c, g)
+		return describe(ctx, e, c, g, ids)
 	case g.Has("delete"):
-		return remove(ctx, e, c, g)
+		return remove(ctx, e, c, g, ids)
 	case g.Has("delete-offsets"):
 		return removeOffsets(ctx, e, c, g)
 	}
@@ -94,9 +82,6 @@ func act(ctx context.Context, e *cli.Env, g *cli.Given) error {
 
 // check refuses flags that do not go together, in the order of Apache Kafka's tool.
 func check(g *cli.Given) error {
-	if err := g.Need("bootstrap-server"); err != nil {
-		return err
-	}
 	if err := cmp.Or(groupcli.CheckDescribe(g), groupcli.CheckDryRun(g)); err != nil {
 		return err
 	}
@@ -113,10 +98,8 @@ func check(g *cli.Given) error {
 			return err
 		}
 	}
-	for _, rule := range [][]string{{"group", "all-groups", "list"}, {"topic", "delete", "describe", "list"}} {
-		if err := g.Alone(rule[0], rule[1:]...); err != nil {
-			return err
-		}
+	if err := groupcli.CheckScope(g); err != nil {
+		return err
 	}
 	if len(g.Given(actions...)) != 1 {
 		return cli.Failf("Command must include exactly one action: --%s.", strings.Join(actions, ", --"))
@@ -150,9 +133,4 @@ func checkReset(g *cli.Given) error {
 		return cli.Failf("Option [reset-offsets] takes one of these options: [%s]", strings.Join(targets, "], ["))
 	}
 	return cmp.Or(groupcli.CheckTargets(g, targets), g.Alone("topic", "from-file"), g.Alone("all-topics", "from-file"))
-}
-
-// chosen are the groups that a command means.
-func chosen(ctx context.Context, c *client.Client, g *cli.Given) ([]string, error) {
-	return groupcli.Chosen(ctx, c, g, group.Filter{Types: []string{"share"}})
 }

@@ -7,28 +7,12 @@ import (
 	"weir/internal/admin/group"
 	"weir/internal/cli"
 	"weir/internal/tool/internal/groupcli"
+	"weir/internal/tool/internal/short"
 )
 
-func list(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
-	f := group.Filter{Types: []string{"share"}}
-	var err error
-	if f.States, err = groupcli.Choices("state", g.Value("state"), []string{"Dead", "Empty", "Stable"}); err != nil {
-		return err
-	}
-	all, err := group.List(ctx, c, f)
-	if err != nil {
-		return err
-	}
-	return groupcli.PrintStates(e, g, all)
-}
-
-func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
-	ids, err := chosen(ctx, c, g)
-	if err != nil {
-		return err
-	}
+func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids []string) error {
 	if len(ids) == 0 {
-		return groupcli.Show(e, g.Output, "Share", nil)
+		return groupcli.Show(e, g, "Share", nil)
 	}
 	groups, err := group.DescribeShared(ctx, c, ids)
 	if err != nil {
@@ -39,12 +23,12 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) e
 		var v groupcli.View
 		switch {
 		case g.Has("members"):
-			v = members(one, g.Has("verbose"))
+			v = members(one)
 			v.Filled = true
 		case g.Has("state"):
-			v, err = state(ctx, c, one, g.Has("verbose"))
+			v, err = state(ctx, c, one)
 		default:
-			v, err = offsets(ctx, c, one.GroupID, g.Has("verbose"))
+			v, err = offsets(ctx, c, one.GroupID)
 			v.Silent = true
 		}
 		if err != nil {
@@ -53,16 +37,17 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) e
 		v.Group, v.State = one.GroupID, one.GroupState
 		views = append(views, v)
 	}
-	return groupcli.Show(e, g.Output, "Share", views)
+	return groupcli.Show(e, g, "Share", views)
 }
 
-func offsets(ctx context.Context, c *client.Client, id string, verbose bool) (groupcli.View, error) {
+func offsets(ctx context.Context, c *client.Client, id string) (groupcli.View, error) {
 	v := groupcli.View{
 		Columns: []groupcli.Column{
 			{Title: "GROUP", Width: 15}, {Title: "TOPIC", Width: 15}, {Title: "PARTITION", Width: 10}, {Title: "LEADER-EPOCH", Width: 13},
 			{Title: "START-OFFSET", Width: 13}, {Title: "LAG"},
 		},
-		Data: cli.Table{Columns: []string{"group", "topic", "partition", "leaderEpoch", "startOffset", "lag"}},
+		Verbose: []string{"LEADER-EPOCH"},
+		Data:    cli.Table{Columns: []string{"group", "topic", "partition", "leaderEpoch", "startOffset", "lag"}},
 	}
 	starts, err := group.ShareOffsets(ctx, c, id)
 	if err != nil {
@@ -70,47 +55,40 @@ func offsets(ctx context.Context, c *client.Client, id string, verbose bool) (gr
 	}
 	for _, p := range group.Sorted(starts) {
 		s := starts[p]
-		v.Add(id, p.Topic, p.Partition, groupcli.IfKnown(s.LeaderEpoch), groupcli.IfKnown(s.StartOffset), groupcli.IfKnown(s.Lag))
-	}
-	if !verbose {
-		v.Drop("LEADER-EPOCH")
+		v.Add(id, p.Topic, p.Partition, short.Number(s.LeaderEpoch), short.Number(s.StartOffset), short.Number(s.Lag))
 	}
 	return v, nil
 }
 
-func members(g group.Shared, verbose bool) groupcli.View {
+func members(g group.Shared) groupcli.View {
 	v := groupcli.View{
 		Columns: []groupcli.Column{
 			{Title: "GROUP", Width: 15}, {Title: "CONSUMER-ID", Width: 15}, {Title: "HOST", Width: 15}, {Title: "CLIENT-ID", Width: 15},
 			{Title: "#PARTITIONS", Width: 12}, {Title: "MEMBER-EPOCH", Width: 13}, {Title: "ASSIGNMENT"},
 		},
-		Data: cli.Table{Columns: []string{"group", "consumerId", "host", "clientId", "partitions", "memberEpoch", "assignment"}},
+		Verbose: []string{"MEMBER-EPOCH"},
+		Data:    cli.Table{Columns: []string{"group", "consumerId", "host", "clientId", "partitions", "memberEpoch", "assignment"}},
 	}
 	for _, m := range g.Members {
 		ps := group.SharedPartitions(m)
 		v.Add(g.GroupID, m.MemberID, m.ClientHost, m.ClientID, len(ps), m.MemberEpoch, groupcli.Assignment(ps))
 	}
-	if !verbose {
-		v.Drop("MEMBER-EPOCH")
-	}
 	return v
 }
 
-func state(ctx context.Context, c *client.Client, g group.Shared, verbose bool) (groupcli.View, error) {
+func state(ctx context.Context, c *client.Client, g group.Shared) (groupcli.View, error) {
 	v := groupcli.View{
 		Columns: []groupcli.Column{
 			{Title: "GROUP", Width: 15}, {Title: "COORDINATOR (ID)", Width: 25}, {Title: "STATE", Width: 15}, {Title: "GROUP-EPOCH", Width: 12},
 			{Title: "ASSIGNMENT-EPOCH", Width: 17}, {Title: "#MEMBERS"},
 		},
-		Data: cli.Table{Columns: []string{"group", "coordinator", "state", "groupEpoch", "assignmentEpoch", "members"}},
+		Verbose: []string{"GROUP-EPOCH", "ASSIGNMENT-EPOCH"},
+		Data:    cli.Table{Columns: []string{"group", "coordinator", "state", "groupEpoch", "assignmentEpoch", "members"}},
 	}
 	at, err := group.Coordinators(ctx, c, []string{g.GroupID})
 	if err != nil {
 		return v, err
 	}
 	v.Add(g.GroupID, at[g.GroupID].String(), g.GroupState, g.GroupEpoch, g.AssignmentEpoch, len(g.Members))
-	if !verbose {
-		v.Drop("GROUP-EPOCH", "ASSIGNMENT-EPOCH")
-	}
 	return v, nil
 }

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"weir/internal/base/clock"
 	"weir/internal/cli"
 )
 
@@ -35,10 +36,8 @@ func EndZooKeepers(ctx context.Context, e *cli.Env, file string) (bool, error) {
 		if err != nil || !slices.ContainsFunc(running, func(n node) bool { return slices.Contains(found, n) }) {
 			return true, err
 		}
-		select {
-		case <-ctx.Done():
+		if !clock.WaitAtMost(ctx, clock.System{}, nil, 50*time.Millisecond) {
 			return true, ctx.Err()
-		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }

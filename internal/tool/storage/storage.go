@@ -83,14 +83,10 @@ func syntax() *cli.Argparse {
 func Command() cli.Command { return machine{vfs.OS(), time.Now, rng.System()}.command() }
 
 func (m machine) command() cli.Command {
-	return cli.Command{Name: "storage", About: "Format or describe log directories", Syntax: syntax(), Run: m.run}
+	return cli.NewCommand("storage", "Format or describe log directories", syntax, m.run)
 }
 
-func (m machine) run(_ context.Context, e *cli.Env, args []string) error {
-	p, err := syntax().Parse(e, args)
-	if err != nil {
-		return err
-	}
+func (m machine) run(_ context.Context, e *cli.Env, p *cli.Parsed) error {
 	j := &job{m, e, p}
 	switch p.Command {
 	case "info":

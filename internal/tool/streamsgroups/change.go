@@ -23,7 +23,7 @@ import (
 func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids []string) error {
 	apps, kept := map[string]*application{}, map[string]error{}
 	for _, id := range ids {
-		switch app, err := group.DescribeStreams(ctx, c, id); {
+		switch app, err := group.DescribeStreams(ctx, c, id, false); {
 		case errors.Is(err, kerr.GroupIDNotFound):
 			kept[id] = fmt.Errorf("Group '%s' does not exist or is not a streams group.", id) //nolint:staticcheck // Apache Kafka's words
 		case err != nil:
@@ -92,7 +92,7 @@ func removeOffsets(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Giv
 		return err
 	}
 	if g.Has("all-input-topics") {
-		app, err := group.DescribeStreams(ctx, c, id)
+		app, err := group.DescribeStreams(ctx, c, id, false)
 		if err != nil {
 			return err
 		}
@@ -100,14 +100,7 @@ func removeOffsets(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Giv
 		if err != nil {
 			return err
 		}
-		topics = nil
-		for _, p := range ps { // sorted by topic
-			if n := len(topics); n == 0 || topics[n-1].Name != p.Topic {
-				topics = append(topics, group.Topic{Name: p.Topic})
-			}
-			last := &topics[len(topics)-1]
-			last.Partitions = append(last.Partitions, p.Partition)
-		}
+		topics = client.ByTopic(ps)
 	}
 	return groupcli.DeleteOffsets(ctx, e, c, g.Output, id, topics)
 }
@@ -121,7 +114,7 @@ func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids 
 	plan := group.Plan{}
 	var planned []*application
 	for _, id := range ids {
-		app, err := group.DescribeStreams(ctx, c, id)
+		app, err := group.DescribeStreams(ctx, c, id, false)
 		if app == nil || err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
 			return err
 		}

@@ -2,7 +2,7 @@
 // assign (KIP-1071).
 //
 //	command.go   flags, and which of them go together
-//	describe.go  --list and --describe
+//	describe.go  --describe
 //	topology.go  --describe --topology
 //	change.go    --delete, --delete-offsets and --reset-offsets
 package streamsgroups
@@ -10,9 +10,9 @@ package streamsgroups
 import (
 	"cmp"
 	"context"
-	"slices"
 	"strings"
 
+	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/cli"
 	"weir/internal/tool/internal/groupcli"
@@ -24,10 +24,7 @@ func flags() *cli.Jopt {
 	return &cli.Jopt{
 		About:   "Lists, describes and deletes streams groups, and moves the offsets of their input.",
 		Changes: []string{"delete", "delete-offsets", "execute"},
-		Options: slices.Concat([]cli.Option{
-			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to"},
-			{Name: "command-config", Arg: "file", Help: "settings of the client, for example for TLS and SASL"},
-			{Name: "timeout", Arg: "ms", Help: "timeout for requests to the cluster"},
+		Options: groupcli.Options([]cli.Option{
 			{Name: "list", Help: "names of all streams groups"},
 			{Name: "describe", Help: "lag of the active tasks of --group or --all-groups; or --members, --state or --topology"},
 			{Name: "delete", Help: "delete --group or --all-groups. Groups with members are refused"},
@@ -44,11 +41,7 @@ func flags() *cli.Jopt {
 			{Name: "state", Arg: "state,…", Optional: true, With: []string{"describe", "list"}, Help: "with --describe: state and coordinator; with --list: the states, or only groups in these"},
 			{Name: "topology", With: []string{"describe"}, Help: "with --describe: the processors, which only Apache Kafka with a plug-in stores"},
 			{Name: "verbose", With: []string{"describe"}, Help: "with --describe: epochs, offsets, target assignments"},
-			{Name: "dry-run", Help: "with --reset-offsets: show what would change"},
-			{Name: "execute", Help: "with --reset-offsets: do it"},
-			{Name: "export", Help: "with --reset-offsets: print the new offsets as CSV, for --from-file"},
-			cli.OutputOption,
-		}, groupcli.TargetOptions(groupcli.Targets...)),
+		}, groupcli.Targets),
 		Examples: []string{
 			"--bootstrap-server 127.0.0.1:9092 --describe --group word-count --members",
 			"--bootstrap-server 127.0.0.1:9092 --reset-offsets --group word-count --all-input-topics --to-earliest --dry-run",
@@ -59,31 +52,22 @@ func flags() *cli.Jopt {
 
 // Command is kafka-streams-groups.
 func Command() cli.Command {
-	return cli.Command{Name: "streams-groups", About: "Streams groups: lag, tasks, state; reset their offsets", Syntax: flags(), Run: run}
+	return cli.NewCommand("streams-groups", "Streams groups: lag, tasks, state; reset their offsets", flags, run)
 }
 
-func run(ctx context.Context, e *cli.Env, args []string) error {
-	g, err := flags().Parse(e, args)
-	if err != nil {
-		return err
-	}
+func run(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	if err := cmp.Or(g.Need("bootstrap-server"), checkDescribe(g), checkReset(g), checkDeletions(g), g.Alone("group", "all-groups", "list")); err != nil {
 		return err
 	}
 	if len(g.Given("list", "describe", "delete", "reset-offsets", "delete-offsets")) != 1 {
 		return cli.Failf("Command must include exactly one action: --list, --describe, --delete, --reset-offsets, or --delete-offsets.")
 	}
-	return groupcli.Told(act(ctx, e, g), "streams", 1)
+	return groupcli.Run(ctx, e, g, act, "streams", 1)
 }
 
-func act(ctx context.Context, e *cli.Env, g *cli.Given) error {
-	c, err := groupcli.Connect(e, g)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
+func act(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
 	if g.Has("list") {
-		return list(ctx, e, c, g)
+		return groupcli.List(ctx, e, c, g, "streams", "Assigning", "Dead", "Empty", "NotReady", "Reconciling", "Stable")
 	}
 	ids, err := groupcli.Chosen(ctx, c, g, streamsOnly)
 	switch {

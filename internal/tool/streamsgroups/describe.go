@@ -11,19 +11,8 @@ import (
 	"weir/internal/admin/group"
 	"weir/internal/cli"
 	"weir/internal/tool/internal/groupcli"
+	"weir/internal/tool/internal/short"
 )
-
-func list(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error {
-	states, err := groupcli.Choices("state", g.Value("state"), []string{"Assigning", "Dead", "Empty", "NotReady", "Reconciling", "Stable"})
-	if err != nil {
-		return err
-	}
-	all, err := group.List(ctx, c, group.Filter{Types: streamsOnly.Types, States: states})
-	if err != nil {
-		return err
-	}
-	return groupcli.PrintStates(e, g, all)
-}
 
 // application is a streams group as its coordinator describes it. Its Topology is never nil.
 type application = kmsg.StreamsGroupDescribeResponseGroup
@@ -31,7 +20,7 @@ type application = kmsg.StreamsGroupDescribeResponseGroup
 func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids []string) error {
 	var views []groupcli.View
 	for _, id := range ids {
-		app, err := group.DescribeStreams(ctx, c, id)
+		app, err := group.DescribeStreams(ctx, c, id, false)
 		if err != nil {
 			return err
 		}
@@ -43,7 +32,7 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, i
 			if app.State == "Empty" && g.Output == "" {
 				e.KafkaOnly().Printf("\nError: Streams group '%s' has no active members.\n", id)
 			}
-			v, err = state(ctx, c, app, g.Has("verbose"))
+			v, err = state(ctx, c, app)
 		default:
 			v, err = lags(ctx, e, c, app, g.Has("verbose"))
 		}
@@ -56,7 +45,7 @@ func describe(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, i
 		v.Silent, v.Tight, v.Filled = true, true, true
 		views = append(views, v)
 	}
-	return groupcli.Show(e, g.Output, "Streams", views)
+	return groupcli.Show(e, g, "Streams", views)
 }
 
 // lags counts from the committed offset, without one from the start of the log.
@@ -85,7 +74,7 @@ func lags(ctx context.Context, e *cli.Env, c *client.Client, app *application, v
 		var offset, epoch, end, lag any
 		from := starts[p]
 		if commit, ok := committed[p]; ok {
-			from, offset, epoch = commit.Offset, commit.Offset, groupcli.IfKnown(commit.LeaderEpoch)
+			from, offset, epoch = commit.Offset, commit.Offset, short.Number(commit.LeaderEpoch)
 		}
 		if at, ok := ends[p]; ok {
 			end, lag = at, at-from
@@ -114,7 +103,8 @@ func members(app *application, verbose bool) groupcli.View {
 			{Title: "MEMBER-PROTOCOL", Width: 15}, {Title: "MEMBER-EPOCH", Width: 15}, {Title: "PROCESS", Width: 15}, {Title: "CLIENT-ID", Width: 15},
 			{Title: "ASSIGNMENTS"},
 		},
-		Data: cli.Table{Columns: []string{"group", "assignmentEpoch", "topologyEpoch", "memberId", "protocol", "memberEpoch", "processId", "clientId", "assignment"}},
+		Verbose: []string{"TARGET-ASSIGNMENT-EPOCH", "TOPOLOGY-EPOCH", "MEMBER-PROTOCOL", "MEMBER-EPOCH"},
+		Data:    cli.Table{Columns: []string{"group", "assignmentEpoch", "topologyEpoch", "memberId", "protocol", "memberEpoch", "processId", "clientId", "assignment"}},
 	}
 	for _, m := range app.Members {
 		protocol, tasks := "streams", assignment("", m.Assignment)
@@ -125,9 +115,6 @@ func members(app *application, verbose bool) groupcli.View {
 			tasks += assignment("TARGET-", m.TargetAssignment)
 		}
 		v.Add(app.Group, app.AssignmentEpoch, app.Topology.Epoch, m.MemberID, protocol, m.MemberEpoch, m.ProcessID, m.ClientID, tasks)
-	}
-	if !verbose {
-		v.Drop("TARGET-ASSIGNMENT-EPOCH", "TOPOLOGY-EPOCH", "MEMBER-PROTOCOL", "MEMBER-EPOCH")
 	}
 	return v
 }
@@ -149,13 +136,14 @@ func assignment(prefix string, a kmsg.StreamsAssignment) string {
 	return b.String()
 }
 
-func state(ctx context.Context, c *client.Client, app *application, verbose bool) (groupcli.View, error) {
+func state(ctx context.Context, c *client.Client, app *application) (groupcli.View, error) {
 	v := groupcli.View{
 		Columns: []groupcli.Column{
 			{Title: "GROUP", Width: 15}, {Title: "COORDINATOR (ID)", Width: 25}, {Title: "STATE", Width: 25}, {Title: "GROUP-EPOCH", Width: 15},
 			{Title: "TARGET-ASSIGNMENT-EPOCH", Width: 25}, {Title: "#MEMBERS"}, {Title: "ASSIGNOR"},
 		},
-		Data: cli.Table{Columns: []string{"group", "coordinator", "state", "groupEpoch", "assignmentEpoch", "members", "assignor"}},
+		Verbose: []string{"GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH"},
+		Data:    cli.Table{Columns: []string{"group", "coordinator", "state", "groupEpoch", "assignmentEpoch", "members", "assignor"}},
 	}
 	at, err := group.Coordinators(ctx, c, []string{app.Group})
 	if err != nil {
@@ -168,8 +156,5 @@ func state(ctx context.Context, c *client.Client, app *application, verbose bool
 	}
 	v.Add(app.Group, fmt.Sprintf("%s:%d (%d)", node.Host, node.Port, node.ID), app.State, app.Epoch, app.AssignmentEpoch, len(app.Members), assignor)
 	v.Drop("ASSIGNOR") // Kafka 4.4 inserts this column, which would break scripts that count columns
-	if !verbose {
-		v.Drop("GROUP-EPOCH", "TARGET-ASSIGNMENT-EPOCH")
-	}
 	return v, nil
 }

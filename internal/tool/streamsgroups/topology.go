@@ -23,7 +23,7 @@ const (
 
 func printTopologies(ctx context.Context, e *cli.Env, c *client.Client, ids []string) (failure error) {
 	for _, id := range ids {
-		app, err := group.DescribeStreamsProcessors(ctx, c, id)
+		app, err := group.DescribeStreams(ctx, c, id, true)
 		switch {
 		case err != nil:
 			return err

@@ -51,14 +51,10 @@ func flags() *cli.Jopt {
 
 // Command is kafka-streams-application-reset.
 func Command() cli.Command {
-	return cli.Command{Name: "streams-application-reset", About: "Reset a Kafka Streams application", Syntax: flags(), Run: run}
+	return cli.NewCommand("streams-application-reset", "Reset a Kafka Streams application", flags, run)
 }
 
-func run(ctx context.Context, e *cli.Env, args []string) error {
-	g, err := flags().Parse(e, args)
-	if err != nil {
-		return err
-	}
+func run(ctx context.Context, e *cli.Env, g *cli.Given) error {
 	if len(g.Given(targets...)) > 1 {
 		if err := groupcli.CheckTargets(g, targets); err != nil {
 			return err

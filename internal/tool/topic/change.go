@@ -107,7 +107,7 @@ func configure(ctx context.Context, s *short.Session, name string, edits []short
 	if err != nil {
 		return err
 	}
-	return s.Configure(ctx, short.TopicResource(name), "topic "+name, current, edits)
+	return s.Configure(ctx, client.TopicResource(name), "topic "+name, current, edits)
 }
 
 // findOwn finds topics and refuses the internal ones.

@@ -12,6 +12,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/admin/reader"
+	"weir/internal/base/clock"
 	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/metadata/mirror"
@@ -45,7 +46,7 @@ func Describe(ctx context.Context, s *short.Session, names []string) error {
 	failures := []error{err}
 	data := cli.Table{Columns: []string{"topic", "id", "replicas", "partitions", "settings", "tiers", "mirror"}}
 	for i, t := range topics {
-		all, err := short.Settings(ctx, s.Client, short.TopicResource(t.Name))
+		all, err := short.Settings(ctx, s.Client, client.TopicResource(t.Name))
 		if err != nil {
 			failures = append(failures, fmt.Errorf("the settings of %s are unknown: %w", t.Name, err))
 		}
@@ -148,10 +149,8 @@ func locate(ctx context.Context, s *short.Session, t admin.Topic, partitions []a
 func await(ctx context.Context, done func() bool) {
 	const timeout, interval = 3 * time.Second, 20 * time.Millisecond
 	for deadline := time.Now().Add(timeout); !done() && time.Now().Before(deadline); {
-		select {
-		case <-ctx.Done():
+		if !clock.WaitAtMost(ctx, clock.System{}, nil, interval) {
 			return
-		case <-time.After(interval):
 		}
 	}
 }
@@ -176,5 +175,5 @@ func loadSettings(ctx context.Context, s *short.Session, name string) ([]short.S
 	if _, err := short.FindTopic(ctx, s.Client, name); err != nil {
 		return nil, err
 	}
-	return short.Settings(ctx, s.Client, short.TopicResource(name))
+	return short.Settings(ctx, s.Client, client.TopicResource(name))
 }

@@ -200,7 +200,7 @@ func (t *tool) partitions(ctx context.Context, found []kmsg.MetadataResponseTopi
 func (t *tool) addConfigs(ctx context.Context, topics []*topic) error {
 	var resources []client.Resource
 	for _, one := range topics {
-		resources = append(resources, client.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: one.name})
+		resources = append(resources, client.TopicResource(one.name))
 	}
 	answers, err := t.Configs(ctx, false, resources...)
 	if err != nil {
@@ -221,7 +221,7 @@ func (t *tool) addMoves(ctx context.Context, topics []*topic) error {
 	if len(topics) == 0 {
 		return nil
 	}
-	moves, err := t.Reassignments(ctx, nil)
+	moves, err := t.Reassignments(ctx)
 	if client.IsUnauthorized(err) {
 		t.Hint("reassignments are not shown: %v", err)
 		return nil
@@ -280,23 +280,18 @@ func (t *topic) minISR() int {
 
 // filter is what the flags leave of the partitions.
 func (t *tool) filter(ctx context.Context) (func(*topic, kmsg.DescribeTopicPartitionsResponseTopicPartition) bool, error) {
-	alive := map[int32]bool{}
+	var alive []int32
+	var err error
 	if t.Has("unavailable-partitions") {
-		cluster, err := t.Cluster(ctx, "describeCluster", false)
-		if err != nil {
-			return nil, err
-		}
-		for _, b := range cluster.Brokers {
-			alive[b.NodeID] = true
-		}
+		alive, err = t.NodeIDs(ctx, "describeCluster")
 	}
 	return func(one *topic, p kmsg.DescribeTopicPartitionsResponseTopicPartition) bool {
 		return len(t.Given.Given(filters...)) == 0 ||
 			t.Has("under-replicated-partitions") && len(p.ISR) < one.replication(p) ||
-			t.Has("unavailable-partitions") && !alive[p.LeaderID] ||
+			t.Has("unavailable-partitions") && !slices.Contains(alive, p.LeaderID) ||
 			t.Has("under-min-isr-partitions") && (p.LeaderID < 0 || len(p.ISR) < one.minISR()) ||
 			t.Has("at-min-isr-partitions") && len(p.ISR) == one.minISR()
-	}, nil
+	}, err
 }
 
 // line is what is told of a partition.

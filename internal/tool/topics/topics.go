@@ -21,9 +21,7 @@ func syntax() *cli.Jopt {
 	return &cli.Jopt{
 		About:   "Lists, describes, creates, changes and deletes topics.",
 		Changes: []string{"create", "alter", "delete"},
-		Options: []cli.Option{
-			{Name: "bootstrap-server", Arg: "host:port,…", Help: "brokers to connect to"},
-			{Name: "command-config", Arg: "file", Help: "settings of the client, for example for TLS and SASL"},
+		Options: cli.WithConnection([]cli.Option{
 			{Name: "list", Help: "print the names of topics"},
 			{Name: "describe", Help: "print topics with their partitions: leader, replicas, and which of them are in sync"},
 			{Name: "create", Help: "create a topic"},
@@ -46,7 +44,7 @@ func syntax() *cli.Jopt {
 			{Name: "topics-with-overrides", Help: "only topics with settings of their own, without partitions"},
 			{Name: "partition-size-limit-per-response", Arg: "number", Help: "how many partitions a broker is asked for at once"},
 			cli.OutputOption,
-		},
+		}),
 		Examples: []string{
 			"--bootstrap-server 127.0.0.1:9092 --list",
 			"--bootstrap-server 127.0.0.1:9092 --create --topic orders --partitions 6 --replication-factor 3",

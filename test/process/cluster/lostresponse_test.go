@@ -184,4 +184,13 @@ func TestCommandsWhenTheControllerFailsAfterTheCommit(t *testing.T) {
 	proxy.interrupt(t, kmsg.Envelope, "topics --create --topic orders --replica-assignment 2 --config retention.ms=5000"+flag, 0, "Created", restart)
 	proxy.interrupt(t, kmsg.Envelope, "topics --alter --topic orders --partitions 2"+flag, 0, "", restart)
 	proxy.interrupt(t, kmsg.Envelope, "topics --create --topic orders"+flag, 1, "already exists", restart)
+
+	controller.Pause(t)
+	defer broker.Kill(t)
+	defer controller.Kill(t)
+	config := filepath.Join(t.TempDir(), "client.properties")
+	if err := os.WriteFile(config, []byte("request.timeout.ms=1000"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	wantCommand(t, "topic create late --command-config "+config+flag, 1, "may still take effect")
 }

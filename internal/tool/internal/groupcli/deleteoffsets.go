@@ -1,6 +1,7 @@
 package groupcli
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -9,6 +10,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/cli"
+	"weir/internal/tool/internal/short"
 )
 
 // DeleteOffsets forgets what a group has committed for topics, and tells what became of each partition.
@@ -24,14 +26,11 @@ func DeleteOffsets(ctx context.Context, e *cli.Env, c *client.Client, f cli.Form
 	if f != "" {
 		t := cli.Table{Columns: []string{"topic", "partition", "error"}}
 		for _, d := range done {
-			var number, reason any
-			if d.Partition.Partition >= 0 {
-				number = d.Partition.Partition
-			}
+			var reason any
 			if d.err != nil {
 				reason = d.err.Error()
 			}
-			t.Add(d.Topic, number, reason)
+			t.Add(d.Topic, short.Number(d.Partition.Partition), reason)
 		}
 		return e.Show(f, t)
 	}
@@ -109,13 +108,7 @@ func deleteOffsets(ctx context.Context, c *client.Client, id string, topics []gr
 		}
 	}
 	for i := range out {
-		switch {
-		case out[i].err != nil:
-		case refused != nil:
-			out[i].err = refused
-		default:
-			out[i].err = answers[out[i].Partition]
-		}
+		out[i].err = cmp.Or(out[i].err, refused, answers[out[i].Partition])
 	}
 	return out, refused, nil
 }

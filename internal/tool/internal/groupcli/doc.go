@@ -6,5 +6,5 @@
 //	target.go   --to-earliest and the like; resetfile.go: --from-file; when.go: dates in Java's forms
 //	csv.go      new offsets, and --export
 //	delete.go   --delete; deleteoffsets.go: --delete-offsets
-//	failure.go  how these tools fail
+//	failure.go  how these tools run and fail
 package groupcli

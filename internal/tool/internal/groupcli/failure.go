@@ -1,6 +1,7 @@
 package groupcli
 
 import (
+	"context"
 	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -9,9 +10,14 @@ import (
 	"weir/internal/cli"
 )
 
-// Told ends a tool in the way of Apache Kafka's tools for groups: what fails at work is told on standard output, too, and the
-// exit code of the kafka-* name is code. kind is the kind of groups.
-func Told(err error, kind string, code int) error {
+// Run connects and acts. Like Apache Kafka's tools for groups, it prints a failure on standard output too, and the exit code of
+// the kafka-* name is then code. kind is the kind of groups.
+func Run(ctx context.Context, e *cli.Env, g *cli.Given, act func(context.Context, *cli.Env, *client.Client, *cli.Given) error, kind string, code int) error {
+	c, err := Connect(e, g)
+	if err == nil {
+		defer c.Close()
+		err = act(ctx, e, c, g)
+	}
 	if kind != "consumer" && errors.Is(err, kerr.UnsupportedVersion) {
 		err = &cli.Failure{Text: err.Error(), Hint: client.FeatureHint(kind), Cause: err}
 	}

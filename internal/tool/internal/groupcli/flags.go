@@ -1,13 +1,31 @@
 package groupcli
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/cli"
+	"weir/internal/tool/internal/short"
 )
+
+// Options surrounds a tool's own flags with those that all have, and with some of Targets.
+func Options(own []cli.Option, targets []string) []cli.Option {
+	connection := cli.WithConnection([]cli.Option{{Name: "timeout", Arg: "ms", Help: "timeout for requests to the cluster"}})
+	return slices.Concat(connection, own, []cli.Option{
+		{Name: "dry-run", Help: "with --reset-offsets: show what would change"},
+		{Name: "execute", Help: "with --reset-offsets: do it"},
+		{Name: "export", Help: "with --reset-offsets: print the new offsets as CSV, for --from-file"},
+		cli.OutputOption,
+	}, TargetOptions(targets...))
+}
+
+// CheckScope refuses --group and --topic where they mean nothing.
+func CheckScope(g *cli.Given) error {
+	return cmp.Or(g.Alone("group", "all-groups", "list"), g.Alone("topic", "delete", "describe", "list"))
+}
 
 // CheckDescribe refuses flags of --describe that do not go together.
 func CheckDescribe(g *cli.Given) error {
@@ -39,18 +57,13 @@ func CheckDryRun(g *cli.Given) error { return g.Alone("dry-run", "delete", "dele
 
 // Chosen are the groups of --group, each once, or with --all-groups those that pass the filter.
 func Chosen(ctx context.Context, c *client.Client, g *cli.Given, f group.Filter) ([]string, error) {
+	if !g.Has("all-groups") {
+		return short.Unique(g.Values("group")), nil
+	}
 	var ids []string
-	if g.Has("all-groups") {
-		all, err := group.List(ctx, c, f)
-		for _, l := range all {
-			ids = append(ids, l.ID)
-		}
-		return ids, err
+	all, err := group.List(ctx, c, f)
+	for _, l := range all {
+		ids = append(ids, l.ID)
 	}
-	for _, id := range g.Values("group") {
-		if !slices.Contains(ids, id) {
-			ids = append(ids, id)
-		}
-	}
-	return ids, nil
+	return ids, err
 }

@@ -1,6 +1,7 @@
 package groupcli
 
 import (
+	"context"
 	"math"
 	"slices"
 	"strconv"
@@ -36,8 +37,16 @@ func Choices(what, list string, valid []string) ([]string, error) {
 	return out, nil
 }
 
-// PrintStates prints the list of a kind of groups: names, with --state also their states.
-func PrintStates(e *cli.Env, g *cli.Given, all []group.Listed) error {
+// List prints the groups of a type: names, with --state also their states, which are among the known ones.
+func List(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, kind string, known ...string) error {
+	states, err := Choices("state", g.Value("state"), known)
+	if err != nil {
+		return err
+	}
+	all, err := group.List(ctx, c, group.Filter{Types: []string{kind}, States: states})
+	if err != nil {
+		return err
+	}
 	t := cli.Table{Columns: []string{"group", "state"}}
 	var rows [][]string
 	for _, l := range all {

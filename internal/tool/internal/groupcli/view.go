@@ -3,7 +3,6 @@ package groupcli
 import (
 	"context"
 	"slices"
-	"strconv"
 	"strings"
 
 	"weir/internal/admin/client"
@@ -17,9 +16,10 @@ type View struct {
 	Columns      []Column
 	Rows         [][]string
 	Data         cli.Table
-	Tight        bool // no empty line before the table
-	Silent       bool // the state of the group is not told
-	Filled       bool // no table without rows
+	Verbose      []string // the titles of the columns that the text has only with --verbose
+	Tight        bool     // no empty line before the table
+	Silent       bool     // the state of the group is not told
+	Filled       bool     // no table without rows
 }
 
 // Add adds a line to both forms; what is unknown is a dash, or null in data.
@@ -29,14 +29,6 @@ func (v *View) Add(line ...any) {
 		row[i] = Or(value, value != nil)
 	}
 	v.Rows, v.Data.Rows = append(v.Rows, row), append(v.Data.Rows, line)
-}
-
-// IfKnown is a number for Add, where a negative one stands for unknown.
-func IfKnown[N int32 | int64](n N) any {
-	if n < 0 {
-		return nil
-	}
-	return n
 }
 
 // Drop takes the columns with these titles out of the text; data keeps them.
@@ -51,41 +43,34 @@ func (v *View) Drop(titles ...string) {
 }
 
 // Show prints the same view of several groups of a kind ("Consumer").
-func Show(e *cli.Env, f cli.Format, kind string, views []View) error {
+func Show(e *cli.Env, g *cli.Given, kind string, views []View) error {
 	var all cli.Table
 	for _, v := range views {
 		all.Columns, all.Rows = v.Data.Columns, append(all.Rows, v.Data.Rows...)
+		if !g.Has("verbose") {
+			v.Drop(v.Verbose...)
+		}
 		there := v.Silent || TellState(e, kind, v.Group, v.State)
-		if there && f == "" && !(v.Filled && v.Rows == nil) {
+		if there && g.Output == "" && !(v.Filled && v.Rows == nil) {
 			if !v.Tight {
 				e.Println()
 			}
 			Print(e, v.Columns, v.Rows)
 		}
 	}
-	if f != "" {
-		return e.Show(f, all)
+	if g.Output != "" {
+		return e.Show(g.Output, all)
 	}
 	return nil
 }
 
 // Assignment writes partitions as "a:0,1;b:0".
 func Assignment(ps []client.Partition) string {
-	var b strings.Builder
-	topic := ""
-	for i, p := range slices.SortedFunc(slices.Values(ps), client.Partition.Compare) {
-		switch {
-		case i == 0:
-			b.WriteString(p.Topic + ":")
-		case p.Topic != topic:
-			b.WriteString(";" + p.Topic + ":")
-		default:
-			b.WriteString(",")
-		}
-		topic = p.Topic
-		b.WriteString(strconv.Itoa(int(p.Partition)))
+	var topics []string
+	for _, t := range client.ByTopic(ps) {
+		topics = append(topics, t.Name+":"+cli.Join(t.Partitions, ","))
 	}
-	return b.String()
+	return strings.Join(topics, ";")
 }
 
 // Available is ListOffsets for those who show what there is: a hint says why some are missing.

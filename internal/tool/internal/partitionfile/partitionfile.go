@@ -2,6 +2,7 @@
 package partitionfile
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -63,6 +64,18 @@ func Read(e *cli.Env, path, list string, fields ...string) (Object, error) {
 		e.Hint("%s has no \"%s\"", path, list)
 	}
 	return out, nil
+}
+
+// ReadList is Read for a file of version 1, and returns the entries of its list; ok is false if that is missing.
+func ReadList(e *cli.Env, path, list string, fields ...string) (entries []Object, ok bool, _ error) {
+	file, err := Read(e, path, list, fields...)
+	if errors.Is(err, ErrJSON) {
+		err = &cli.Failure{Text: "The input string is not a valid JSON", Hint: err.Error(), Code: 1, Cause: err}
+	}
+	if err := cmp.Or(err, file.Version()); err != nil {
+		return nil, false, err
+	}
+	return file.Objects(list)
 }
 
 func parse(data []byte) (out Object, repeated []string, err error) {

@@ -62,11 +62,6 @@ func Settings(ctx context.Context, c *client.Client, of client.Resource) ([]Sett
 	return slices.SortedFunc(slices.Values(described[0].Configs), func(a, b Setting) int { return cmp.Compare(a.Name, b.Name) }), nil
 }
 
-// TopicResource names the settings of a topic.
-func TopicResource(name string) client.Resource {
-	return client.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: name}
-}
-
 // FindSetting returns the setting with a key, or an error with a suggestion.
 func FindSetting(all []Setting, key string) (Setting, error) {
 	keys := make([]string, len(all))
