@@ -171,7 +171,7 @@ func (n *Node) transactions() []Handler {
 		&TxnOffsetCommit{n.Images, n.Groups, n.Configs},
 		&WriteTxnMarkers{n.Markers},
 		&DescribeTransactions{n.Txns},
-		&ListTransactions{n.Txns},
+		&ListTransactions{n.Txns, n.Clock},
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/base/pattern"
 	"weir/internal/coordinator/txn"
 	"weir/internal/protocol/wire"
@@ -23,7 +24,8 @@ import (
 // Not implemented: look-around and back references in the regular expression are
 // refused with INVALID_REGULAR_EXPRESSION.
 type ListTransactions struct {
-	Txns TxnViews
+	Txns  Transactions
+	Clock clock.Clock
 }
 
 // matchTimeout limits the time for matching a pattern against all transactional ids.
@@ -62,7 +64,7 @@ func (h *ListTransactions) Handle(ctx context.Context, c *Call, r kmsg.Request) 
 		return reply(res)
 	}
 	if re != nil { // here, since matching in the coordinator would hold up transactions
-		ctx, cancel := context.WithTimeout(ctx, matchTimeout)
+		ctx, cancel := clock.WithTimeout(ctx, h.Clock, matchTimeout)
 		defer cancel()
 		list = slices.DeleteFunc(list, func(t *txn.Txn) bool { return !pattern.Match(ctx, re, t.ID) })
 		if ctx.Err() != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/coordinator/group/streams/topology"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
@@ -132,7 +133,7 @@ func TestPermissionsForMirrors(t *testing.T) {
 func TestStreamsTopologyNeedsTheRightToCreateAMirror(t *testing.T) {
 	r := newSecuredRig(t)
 	r.grants.allow("alice", "CREATE CLUSTER")
-	h := &StreamsGroupHeartbeat{Controller: halfRefusingController{}}
+	h := &StreamsGroupHeartbeat{Clock: clock.System{}, Controller: halfRefusingController{}}
 	create := records.StreamsGroupTopologyValueTopicConfig{Key: mirror.CreateKey, Value: mirror.CreateValue("east", uuid.Zero)}
 	topic := topology.InternalTopic{Name: "a"}
 	topic.TopicConfigs = append(topic.TopicConfigs, create)

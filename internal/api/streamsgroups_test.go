@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/coordinator/group/streams/topology"
 )
 
@@ -38,7 +39,7 @@ func (halfRefusingController) Do(_ context.Context, req kmsg.Request) (kmsg.Resp
 
 func TestInternalTopicsNeedTheClientsRights(t *testing.T) {
 	r := newSecuredRig(t)
-	h := &StreamsGroupHeartbeat{}
+	h := &StreamsGroupHeartbeat{Clock: clock.System{}}
 	detail := func() string {
 		return h.createTopics(t.Context(), r.callAs("alice", h.Key().Request()), []topology.InternalTopic{{Name: "a"}, {Name: "b"}})
 	}

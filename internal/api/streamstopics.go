@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/coordinator/group/streams/topology"
 	"weir/internal/metadata/quorum"
 )
@@ -75,7 +76,7 @@ func (h *StreamsGroupHeartbeat) createTopics(ctx context.Context, c *Call, missi
 		return "; Unauthorized to CREATE on topics " + strings.Join(forbidden, ", ") + "."
 	}
 	req := internalTopicsRequest(missing)
-	ctx, cancel := context.WithTimeout(quorum.OnBehalf(ctx, c.origin()), internalTopicsWait)
+	ctx, cancel := clock.WithTimeout(quorum.OnBehalf(ctx, c.origin()), h.Clock, internalTopicsWait)
 	defer cancel()
 	res, err := h.Controller.Do(ctx, req)
 	if err != nil {

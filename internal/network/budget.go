@@ -86,7 +86,7 @@ func (c *Conn) chargeWork(ctx context.Context, ch *charge, work int64) error {
 
 // Reserve charges n more bytes to the running request until its response is written, and may wait for them. A handler calls it,
 // on the goroutine of Handle, while it builds a response that can be much larger than the request.
-// The zero Conn, with which simulations call handlers, has no budget.
+// A Conn without a Server has no budget.
 func (c *Conn) Reserve(n int64) error {
 	if c.srv == nil {
 		return nil

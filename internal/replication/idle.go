@@ -2,7 +2,6 @@ package replication
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"weir/internal/replication/partition"
@@ -51,7 +50,6 @@ func (m *Manager) takeChanged(queue *storage.Changes) (list []*partition.Replica
 			}
 		}
 	}
-	slices.SortFunc(list, compareNames)
 	return list
 }
 

@@ -173,11 +173,12 @@ func (m *Manager) due() (out []proposed) {
 	if all {
 		m.reportRacks()
 	}
-	for _, r := range slices.SortedFunc(maps.Keys(set), compareNames) {
+	for r := range set {
 		if ask(r); all {
 			r.Relist()
 		}
 	}
+	slices.SortFunc(out, func(a, b proposed) int { return compareNames(a.replica, b.replica) })
 	return out
 }
 

@@ -59,7 +59,7 @@ func (f *fetcher) skipGap(x *remoteStart) bool {
 	if p.gap.localStart != x.localStart {
 		p.gap = gapWait{x.localStart, now}
 	}
-	if now.Sub(p.gap.since) < f.headTimeout() || f.m.image.Load().Features().ListOffsetsVersion() < lastTieredVersion {
+	if now.Sub(p.gap.since) < f.m.o.Fetch.Timeout || f.m.image.Load().Features().ListOffsetsVersion() < lastTieredVersion {
 		return false
 	}
 	p.gap.since = now

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -27,9 +26,6 @@ import (
 
 // askLocalStart is the timestamp for which ListOffsets returns the local start.
 const askLocalStart int64 = -4
-
-// defaultPrefixTimeout applies to a stepped Manager without a fetch timeout.
-const defaultPrefixTimeout = 30 * time.Second
 
 // errPrefixPending makes a partition back off without a log message.
 var errPrefixPending = errors.New("waiting for the state of a remote segment")
@@ -253,13 +249,9 @@ func (x *remoteStart) listCandidates(f *fetcher) (err error) {
 	return err
 }
 
-func (f *fetcher) headTimeout() time.Duration {
-	return cmp.Or(f.m.o.Fetch.Timeout, defaultPrefixTimeout)
-}
-
 // loadPrefix starts the task that reads a segment's state.
 func (f *fetcher) loadPrefix(r *partition.Replica, s storage.RemoteSegment, logStart int64) *prefixLoad {
-	ctx, cancel := clock.WithTimeout(f.all.life, f.m.o.Clock, f.headTimeout())
+	ctx, cancel := clock.WithTimeout(f.all.life, f.m.o.Clock, f.m.o.Fetch.Timeout)
 	l := &prefixLoad{cancel: cancel, done: make(chan struct{})}
 	clock.Go(f.m.o.Clock, func() {
 		defer cancel()

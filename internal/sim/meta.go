@@ -142,7 +142,7 @@ func (c *checker) metaBatch(b metalog.Batch) error {
 	return nil
 }
 
-// watcher sees every image of a node .
+// watcher sees every image of a node.
 type watcher struct{ n *node }
 
 // Apply implements quorum.Subscriber. Images of one offset are equal, wherever they were

@@ -1,10 +1,12 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -235,7 +237,7 @@ func (n *node) poll() {
 	switch {
 	case n.cut:
 		n.die(errPowerOff)
-	case n.exited && n.stopping && n.isCleanExit(n.exitErr):
+	case n.exited && n.stopping && n.exitedCleanly():
 		n.leave()
 	case n.exited:
 		n.die(n.exitErr)
@@ -256,15 +258,27 @@ func (n *node) checkLoaded() {
 	}
 }
 
-// isCleanExit reports whether a process that was asked to stop has had no error but those that its disk explains.
-func (n *node) isCleanExit(err error) bool {
-	if err == nil || n.broker == nil && err.Error() == context.Canceled.Error() { // an interrupted start, and no error of its stop
-		return true
+// exitedCleanly reports whether each step of a requested stop has succeeded, or has failed on a troubled log directory.
+func (n *node) exitedCleanly() bool {
+	steps := splitJoined(n.exitErr)
+	if n.broker == nil { // Start joins its own error with that of its stop
+		if !errors.Is(steps[0], context.Canceled) {
+			return false
+		}
+		steps = splitJoined(cmp.Or(steps[1:]...))
 	}
-	if n.partFailed || n.broker == nil && !errors.Is(err, context.Canceled) || strings.Contains(err.Error(), metalog.PartitionDir) {
-		return false
+	return !n.partFailed && !slices.ContainsFunc(steps, func(err error) bool {
+		excused := n.faulty || n.diskTrouble() || storage.Transient(err) || n.metDamage(err)
+		return !excused || strings.Contains(err.Error(), metalog.PartitionDir)
+	})
+}
+
+// splitJoined undoes errors.Join.
+func splitJoined(err error) []error {
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		return joined.Unwrap()
 	}
-	return n.faulty || n.diskTrouble() || storage.Transient(err) || n.metDamage(err)
+	return slices.DeleteFunc([]error{err}, func(e error) bool { return e == nil })
 }
 
 // die is a process that stops because its disk fails, or because it has met another metadata history.

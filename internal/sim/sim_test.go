@@ -79,7 +79,8 @@ func measureSeeds(t *testing.T, seeds []uint64, name string) Counters {
 	if len(seeds) == 0 {
 		t.Fatalf("no seed matches %q", *onlyFlag)
 	}
-	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // worlds are small, and thrown away
+	// A sync.Pool keeps its ended world alive for two collections, so a much higher value lets the heap grow without bound.
+	defer debug.SetGCPercent(debug.SetGCPercent(250))
 	began, before := time.Now(), cputime.Read(t)
 	total := runSeeds(t, seeds)
 	each := ((cputime.Read(t) - before) / time.Duration(len(seeds))).Round(10 * time.Microsecond)
@@ -128,21 +129,30 @@ func TestMirrorSeeds(t *testing.T) {
 }
 
 // requireEveryCase fails if something that the simulation counts no longer happens. Any change of the product moves the
-// rare cases to other seeds, so it runs some more after the last one while a case is missing.
+// rare cases to other seeds, so it runs more seeds with suitable settings while a case is missing.
 func requireEveryCase(t *testing.T, total Counters, last uint64) {
 	t.Helper()
-	for seed := last + 1; ; seed += 2 {
+	for round := 0; ; round++ {
 		counts := total.clusterCounts()
 		i := slices.IndexFunc(counts, func(x named) bool { return *x.n == 0 })
 		if i < 0 {
 			return
 		}
-		if seed > last+2*defaultSeeds {
+		if round == defaultSeeds {
 			t.Fatalf("no seed had any %s: the simulation has lost that case", counts[i].name)
 		}
-		more := []uint64{seed, seed + 1}
-		if i >= slices.IndexFunc(counts, func(x named) bool { return x.n == &total.Uploads }) { // the cases of tiered runs come last
-			more = []uint64{seed * tieredEvery}
+		tiered := i >= slices.IndexFunc(counts, func(x named) bool { return x.n == &total.Uploads }) // their cases come last
+		var more []uint64
+		for len(more) < 2 {
+			last++
+			switch s, missing := settingsOf(last), counts[i].n; {
+			case tiered && !s.Tiered:
+			case missing == &total.LateUploads && s.Tier.FailPercent == 0:
+			case missing == &total.LettersLeft && !s.DeadLetters:
+			case missing == &total.Overlapping && (s.Cores == 1 || len(s.Logs.Topics) < 2):
+			default:
+				more = append(more, last)
+			}
 		}
 		total.Add(runSeeds(t, more))
 	}

@@ -36,5 +36,5 @@
 // # Running
 //
 // [Machine.Poll] does all that is due, in the calling goroutine; [Machine.Run]
-// is the loop around it. A simulation calls Poll itself.
+// is the loop around it. A coordinator's shard calls Poll itself.
 package statemachine

@@ -99,10 +99,21 @@ func WithTimeout(ctx context.Context, c Clock, d time.Duration) (context.Context
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	t := c.AfterFunc(d, func() { cancel(context.DeadlineExceeded) })
-	return ctx, func() {
+	return timeoutContext{ctx}, func() {
 		t.Stop()
 		cancel(context.Canceled)
 	}
+}
+
+// timeoutContext reports its timeout as context.WithTimeout does. Contexts derived from it show that only in their cause.
+type timeoutContext struct{ context.Context }
+
+func (c timeoutContext) Err() error {
+	err := c.Context.Err()
+	if err != nil && errors.Is(context.Cause(c.Context), context.DeadlineExceeded) {
+		return context.DeadlineExceeded
+	}
+	return err
 }
 
 // All runs f for each number below n, at most limit of them at a time, and returns when

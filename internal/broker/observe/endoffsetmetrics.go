@@ -2,6 +2,7 @@ package observe
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -38,12 +39,12 @@ func (node *Node) fillEndOffsets(ctx context.Context, img *image.Image, ends end
 	ctx, cancel := clock.WithTimeout(ctx, node.Clock, endOffsetsTimeout)
 	defer cancel()
 	var mu sync.Mutex
-	var all sync.WaitGroup
-	for leader, ids := range remote {
-		all.Go(func() {
+	var all clock.WaitGroup
+	for _, leader := range slices.Sorted(maps.Keys(remote)) {
+		all.Go(node.Clock, func() {
 			c := node.Peers.ConnectForMetrics(leader)
 			defer c.Close()
-			for some := range slices.Chunk(ids, endOffsetsPerRequest) {
+			for some := range slices.Chunk(remote[leader], endOffsetsPerRequest) {
 				res, err := c.Do(ctx, endOffsetsRequest(img, some))
 				if err != nil {
 					node.Logger.Debug("no end offsets for the metrics", "leader", leader, "err", err)
@@ -55,7 +56,7 @@ func (node *Node) fillEndOffsets(ctx context.Context, img *image.Image, ends end
 			}
 		})
 	}
-	all.Wait()
+	all.Wait(node.Clock)
 }
 
 func endOffsetsRequest(img *image.Image, ids []image.PartitionID) *kmsg.ListOffsetsRequest {

@@ -69,6 +69,8 @@ type controllerLink struct {
 // controllerClient is the connection to a controller for one kind of requests. It is replaced when the voter's address changes,
 // since the old address may belong to another controller by now.
 func (n *Node) controllerClient(node int32, l lane) *peer.Client {
+	closeOld := func() {}
+	defer func() { closeOld() }() // it waits, so the lock is released first
 	n.peers.Lock()
 	defer n.peers.Unlock()
 	k := controllerKey{node, l}
@@ -77,7 +79,7 @@ func (n *Node) controllerClient(node int32, l lane) *peer.Client {
 		if old.stored == stored || old.stored == "" || stored == "" {
 			return old.Client
 		}
-		clock.Go(n.o.Clock, old.Close) // it waits, and the lock is held
+		closeOld = old.Close
 	}
 	c := peer.New(peer.Options{
 		Node: node, ClientID: strconv.Itoa(int(n.o.NodeID)), Dial: n.o.Dial, DialTimeout: n.o.RequestTimeout,
