@@ -75,7 +75,7 @@ func unwrittenDefaults() []unwrittenDefault {
 		{"broker.session.timeout.ms", "A silent broker is fenced early.", "This controller fences no silent broker early, and this broker is not fenced early for silence."},
 		{"broker.heartbeat.interval.ms", "The broker sends about four heartbeats a second.", "It sends them at this interval, and is not fenced early for silence."},
 		{"controller.quorum.fetch.timeout.ms", "A silent quorum leader is replaced early.", "This node waits the full time for a silent quorum leader."},
-		{"replica.lag.time.max.ms", "A follower that stops fetching leaves the ISR early.", "Only this timeout removes followers, and a leader that is cut off from them keeps its partitions."},
+		{"replica.lag.time.max.ms", "A follower that stops fetching leaves the ISR early.", "Only this timeout removes followers, and a leader that is cut off from them keeps its partitions. A cut between sites pauses writes for this long."},
 		{"weir.disk.timeout.ms", "~weir.fast.failure.detection.enable=false~ also turns off the detection of hung disks.", "Hung disks are always detected."},
 		{"socket.send.buffer.bytes", kernel, fixed},
 		{"socket.receive.buffer.bytes", kernel, fixed},

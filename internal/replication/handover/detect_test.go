@@ -127,3 +127,29 @@ func TestBackoffDoublesAndIsForgotten(t *testing.T) {
 		}
 	}
 }
+
+func TestLinkTimesOutOnlyWhileFetchesAreDue(t *testing.T) {
+	for _, fixed := range []bool{false, true} {
+		l := Link{Timeout: 20, NoEarlyVerdict: fixed}
+		for i, phase := range []struct {
+			traffic Traffic
+			ticks   int
+			want    isr.Contact
+		}{
+			{Traffic{KeepaliveReceived: fixed}, 1, isr.Heard},
+			{Traffic{}, 100, isr.Heard},
+			{Traffic{FetchDue: true}, 19, isr.Heard},
+			{Traffic{FetchDue: true}, 1, isr.Silent},
+			{Traffic{FetchDue: true, FetchReceived: true}, 1, isr.Heard},
+			{Traffic{FetchDue: true}, 20, isr.Silent},
+			{Traffic{}, 1, isr.Heard},
+		} {
+			for range phase.ticks {
+				l.Step(phase.traffic)
+			}
+			if got := l.Contact(); got != phase.want {
+				t.Errorf("fixed %t, phase %d: got %v, want %v", fixed, i, got, phase.want)
+			}
+		}
+	}
+}

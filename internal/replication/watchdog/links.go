@@ -3,6 +3,7 @@ package watchdog
 import (
 	"context"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -24,6 +25,8 @@ type link struct {
 	fetchReceived      atomic.Bool
 	keepaliveReceived  atomic.Bool
 	keepaliveDelivered atomic.Bool
+
+	unreachable atomic.Bool // the last keepalive got no response
 
 	contact atomic.Uint32 // an isr.Contact
 	due     chan struct{} // a keepalive
@@ -62,10 +65,12 @@ func (w *Watchdog) Contact(broker int32) isr.Contact {
 	return isr.Contact(l.contact.Load())
 }
 
-// checkLinks steps the link to every other broker and returns the active ones that are silent.
-func (w *Watchdog) checkLinks(ctx context.Context, img *image.Image) (silent []int32) {
+// checkLinks steps the link to every other broker and returns the active ones that are silent. With sites, no leader may
+// remove the last follower of a site, so only a verdict here ends a cut.
+func (w *Watchdog) checkLinks(ctx context.Context, img *image.Image, sites bool) (silent []int32) {
 	old, next := *w.links.Load(), links{}
 	epoch, fetched := w.o.Epoch(), w.o.Replicas.TakeFetched()
+	followers := sync.OnceValue(func() handover.Brokers { return w.listFollowers(img) })
 	for b := range img.Brokers() {
 		if b.ID == w.o.NodeID || epoch < 0 {
 			continue
@@ -76,7 +81,8 @@ func (w *Watchdog) checkLinks(ctx context.Context, img *image.Image) (silent []i
 		}
 		next[b.ID] = l
 		watched := l.core.Watched()
-		if l.step(fetched[b.ID]); l.core.Watched() != watched {
+		due := sites && b.Active() && !l.fetchReceived.Load() && (watched || l.unreachable.Load() || followers()[b.ID])
+		if l.step(fetched[b.ID], due); l.core.Watched() != watched {
 			w.log(slog.LevelInfo, "watching link for cuts", slog.Int("broker", int(b.ID)))
 		}
 		cut := l.core.Contact() == isr.Silent && b.Active()
@@ -98,11 +104,25 @@ func (w *Watchdog) checkLinks(ctx context.Context, img *image.Image) (silent []i
 	return silent
 }
 
-func (l *link) step(fetchSent bool) {
+// listFollowers returns the brokers for which writes to this one wait.
+func (w *Watchdog) listFollowers(img *image.Image) handover.Brokers {
+	followers := handover.Brokers{}
+	for _, p := range img.PartitionsOn(w.o.NodeID) {
+		if p.Leader == w.o.NodeID {
+			for _, id := range p.ISR {
+				followers[id] = true
+			}
+		}
+	}
+	return followers
+}
+
+func (l *link) step(fetchSent, fetchDue bool) {
 	received := l.fetchReceived.Load()
 	keepalive := l.core.Step(handover.Traffic{
 		FetchReceived:      received,
 		FetchSent:          fetchSent,
+		FetchDue:           fetchDue,
 		KeepaliveReceived:  l.keepaliveReceived.Swap(false),
 		KeepaliveDelivered: l.keepaliveDelivered.Swap(false),
 	})
@@ -117,6 +137,7 @@ func (l *link) step(fetchSent bool) {
 
 func (w *Watchdog) openLink(ctx context.Context, b *image.Broker) *link {
 	l := &link{id: b.ID, epoch: b.Epoch, due: make(chan struct{}, 1)}
+	l.core = handover.Link{NoEarlyVerdict: !w.o.DetectCuts, Timeout: handover.Ticks(w.o.MaxLag / w.o.Interval)}
 	ctx, l.stop = context.WithCancel(ctx)
 	w.spawn(func() { w.sendKeepalives(ctx, l) })
 	return l
@@ -134,17 +155,17 @@ func (w *Watchdog) sendKeepalive(ctx context.Context, conn Conn) (kmsg.Response,
 }
 
 func (w *Watchdog) sendKeepalives(ctx context.Context, l *link) {
-	conn, failed := w.o.ConnectBroker(l.id), false
+	conn := w.o.ConnectBroker(l.id)
 	defer func() { conn.Close() }()
 	for w.await(ctx, l.due) {
 		res, err := w.sendKeepalive(ctx, conn)
+		failed := l.unreachable.Swap(err != nil)
 		if err != nil { // the other side reports the silence
 			conn.Close()
-			conn, failed = w.o.ConnectBroker(l.id), true
+			conn = w.o.ConnectBroker(l.id)
 			continue
 		}
 		if failed {
-			failed = false
 			w.o.Replicas.Reconnect(l.id)
 		}
 		l.keepaliveDelivered.Store(res.(*kmsg.FetchResponse).ErrorCode == 0)

@@ -10,6 +10,7 @@ import (
 func (o Options) WithSettings(s *config.Static) Options {
 	o.DiskTimeout = diskTimeout(s)
 	o.DetectCuts = o.Replicas != nil && s.FastDetection("replica.lag.time.max.ms")
+	o.MaxLag = s.Millis("replica.lag.time.max.ms")
 	return o
 }
 

@@ -72,7 +72,8 @@ type Options struct {
 	ConnectController func(id int32) Conn
 
 	// The rest is unset on a node that is only a controller.
-	DetectCuts bool
+	DetectCuts bool          // within seconds
+	MaxLag     time.Duration // after which a cut between sites is detected in any case
 	Replicas   Replicas
 	Epoch      func() int64
 	OnChange   func() // called when the controller has confirmed a handover, and when one ends
@@ -175,9 +176,12 @@ func (w *Watchdog) Run(ctx context.Context) {
 		for _, d := range w.disks {
 			h.Dirs = append(h.Dirs, w.checkDisk(d))
 		}
-		if w.o.DetectCuts {
+		if w.o.Replicas != nil {
 			img := w.o.Image()
-			h.Silent, h.sites = w.checkLinks(ctx, img), racks.Of(img).On()
+			// Keepalives never stop once they have begun, because other brokers then expect them.
+			if h.sites = racks.Of(img).On(); w.o.DetectCuts || h.sites || len(*w.links.Load()) > 0 {
+				h.Silent = w.checkLinks(ctx, img, h.sites)
+			}
 		}
 		w.health.Store(h)
 		if len(h.Silent) > 0 {
