@@ -119,8 +119,8 @@ type Replica struct {
 		sync.Mutex
 		leader *isr.Leader // nil unless this replica leads
 		waits  commitQueue
-		gaps   map[int64]Write // see NoteRefused
-		listed bool            // see Options.Unsettled
+		gaps   map[int64]refusedBatch // see NoteRefused
+		listed bool                   // see Options.Unsettled
 	}
 	watch struct {
 		sync.Mutex

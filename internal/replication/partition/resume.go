@@ -3,6 +3,7 @@ package partition
 import (
 	"errors"
 	"math"
+	"time"
 
 	"weir/internal/protocol/batch"
 )
@@ -21,18 +22,29 @@ func (r *Replica) FollowsLostBatches(b batch.Batch, lossEpoch int32) bool {
 	return b.ProducerEpoch() > p.Epoch || b.ProducerEpoch() == p.Epoch && isLater(b.BaseSequence(), last.LastSequence)
 }
 
+// gapRetryTimeout is how long later batches wait for the retry of a refused one. It may never come: the batch may be a late copy
+// of one that the former leader has acknowledged.
+const gapRetryTimeout = 5 * time.Second
+
+// refusedBatch is the earliest batch of a producer that was refused for a gap.
+type refusedBatch struct {
+	Write
+	at time.Time
+}
+
 // NoteRefused reports whether b is the producer's earliest such batch, and has been refused before. Only then may it skip a gap.
 // The first to arrive may have overtaken another, but a producer retries from its oldest unacknowledged batch on.
 func (r *Replica) NoteRefused(b batch.Batch) (again bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	w := describeWrite(b)
+	w := refusedBatch{describeWrite(b), r.clock.Now()}
 	switch first, seen := r.mu.gaps[w.ProducerID]; {
-	case seen && first == w:
+	case seen && first.Write == w.Write:
 		return true
 	case r.mu.gaps == nil:
-		r.mu.gaps = map[int64]Write{w.ProducerID: w}
-	case !seen || w.Epoch > first.Epoch || w.Epoch == first.Epoch && isLater(first.Sequence, w.Sequence):
+		r.mu.gaps = map[int64]refusedBatch{w.ProducerID: w}
+	case !seen, w.at.Sub(first.at) > gapRetryTimeout,
+		w.Epoch > first.Epoch || w.Epoch == first.Epoch && isLater(first.Sequence, w.Sequence):
 		r.mu.gaps[w.ProducerID] = w
 	}
 	return false

@@ -38,3 +38,15 @@ func produced(offset, id int64, epoch int16, sequence int32, transactional bool)
 	b.Append(start.UnixMilli(), []byte("k"), []byte("v"), nil)
 	return b.Build()
 }
+
+func TestLateCopyOfABatchDoesNotBlockItsProducer(t *testing.T) {
+	e := newReplica(t, nil)
+	late, current := produced(0, 7, 0, 5, false), produced(0, 7, 0, 9, false)
+	if e.NoteRefused(late) || e.NoteRefused(current) || e.NoteRefused(current) {
+		t.Fatal("a batch has overtaken an earlier one")
+	}
+	e.clock.Advance(2 * gapRetryTimeout)
+	if e.NoteRefused(current) || !e.NoteRefused(current) {
+		t.Fatal("the batch must pass at its first retry after the timeout")
+	}
+}
