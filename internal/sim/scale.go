@@ -94,7 +94,7 @@ func detectEarly(options any) {
 	case *liveness.MonitorOptions:
 		o.Timing = detector.Timing{IntervalMs: 25, TimeoutMs: 48}
 	case *watchdog.Options:
-		o.Interval = eagerTickMs * time.Millisecond
+		o.Interval, o.MaxLag = eagerTickMs*time.Millisecond, lagMs*time.Millisecond
 	}
 }
 

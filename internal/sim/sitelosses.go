@@ -15,6 +15,9 @@ func (w *World) loseSite() {
 	}
 	w.pass(3 * requestMs * time.Millisecond) // for a late request of the operator
 	w.awaitFullISRs()
+	if w.set.Sites == twoAndAHalf && !w.strict() && !w.set.Detection.scripted() {
+		w.outlastCut()
+	}
 	lost, other := w.anyNode().site(), byte('a')
 	if lost == 'a' {
 		other = 'b'
@@ -38,6 +41,21 @@ func (w *World) loseSite() {
 	if w.countUncleanOfSafeTopics() > unclean {
 		w.fail("the loss of site %c has caused an unclean election", lost)
 	}
+	w.heal()
+	w.awaitFullISRs()
+}
+
+// outlastCut requires that writes resume during a cut between the data sites, also without early detection. With a restart, the
+// brokers have never heard from each other.
+func (w *World) outlastCut() {
+	w.cutOff(w.routes('a', 'b', copyKind, keepaliveKind))
+	if w.random().IntN(2) == 0 {
+		for _, n := range w.nodesIn(oneOf[byte](w.random(), 'a', 'b')) {
+			w.crash(n, false)
+		}
+	}
+	w.pass(requestMs * time.Millisecond)
+	w.awaitCommits(recoveryTimeout, "a lasting cut between the data sites")
 	w.heal()
 	w.awaitFullISRs()
 }

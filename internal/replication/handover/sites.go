@@ -65,5 +65,7 @@ func (s *Situation) yields(r Replica, healthy Brokers) bool {
 		far[id] = healthy[id]
 	}
 	later := slices.ContainsFunc(d.far, func(id int32) bool { return s.Silent[id] && s.Racks.Rack(id) < s.Racks.Rack(s.Self) })
-	return s.others(r, far).TakeWrites() && (later || s.Waited >= SiteTimeout || s.Racks.Keeps(d.all, d.far))
+	// One in-sync replica there is enough. Its neighbours may have left the ISR during the cut, and can only catch up from it.
+	others := s.others(r, far)
+	return others.InSync > 0 && others.CouldTakeWrites() && (later || s.Waited >= SiteTimeout || s.Racks.Keeps(d.all, d.far))
 }

@@ -26,6 +26,7 @@ func TestCutBetweenSites(t *testing.T) {
 		"but not for ever":                 {1, both, "34", SiteTimeout, false, "fence"},
 		"a strict cluster waits":           {3, both, "12", SiteTimeout, true, ""},
 		"not to a site that is behind":     {3, one("3412", "34"), "12", SiteTimeout, false, ""},
+		"but to one that is half in sync":  {3, one("3412", "31"), "12", 0, false, "fence"},
 		"nor to one replica":               {3, one("341", "341"), "12", SiteTimeout, false, ""},
 		"one replica yields in its turn":   {1, one("134", "134"), "34", 0, false, ""},
 		"one broker of the other site":     {3, both, "1", SiteTimeout, false, ""},

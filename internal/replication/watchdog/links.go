@@ -82,7 +82,8 @@ func (w *Watchdog) checkLinks(ctx context.Context, img *image.Image, sites bool)
 		next[b.ID] = l
 		watched := l.core.Watched()
 		due := sites && b.Active() && !l.fetchReceived.Load() && (watched || l.unreachable.Load() || followers()[b.ID])
-		if l.step(fetched[b.ID], due); l.core.Watched() != watched {
+		probe := sites && !watched // only keepalives show whether it is unreachable, so fetches must not replace them
+		if l.step(fetched[b.ID] && !probe, due); l.core.Watched() != watched {
 			w.log(slog.LevelInfo, "watching link for cuts", slog.Int("broker", int(b.ID)))
 		}
 		cut := l.core.Contact() == isr.Silent && b.Active()
