@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"reflect"
 	"slices"
 
@@ -40,7 +41,7 @@ func readTopics(ctx context.Context, c *client.Client, call string, names ...str
 // CreateTopic creates a topic, or only checks that it could.
 func CreateTopic(ctx context.Context, c *client.Client, topic kmsg.CreateTopicsRequestTopic, validateOnly bool) (result kmsg.CreateTopicsResponseTopic, _ error) {
 	before, err := readTopics(ctx, c, "createTopics", topic.Topic)
-	if err != nil {
+	if err != nil && !errors.Is(err, io.EOF) { // a controller's port closes on that request, but creates topics
 		return result, err
 	}
 	req := &kmsg.CreateTopicsRequest{TimeoutMillis: c.TimeoutMs(), ValidateOnly: validateOnly, Topics: []kmsg.CreateTopicsRequestTopic{topic}}

@@ -90,8 +90,9 @@ func (c *Client) sendToAny(ctx context.Context, req kmsg.Request) (kmsg.Response
 	if err != nil {
 		return nil, err
 	}
-	// Only the brokers of a KRaft cluster forward requests.
-	if forController && !(supports(versions, kmsg.NewPtrDescribeQuorumRequest()) && supports(versions, kmsg.NewPtrMetadataRequest())) {
+	// Only the brokers of a KRaft cluster forward requests. Apache Kafka's tools also refuse a controller's port.
+	accepted := supports(versions, kmsg.NewPtrMetadataRequest()) || c.waits.env != nil && c.waits.env.Native()
+	if forController && (!accepted || !supports(versions, kmsg.NewPtrDescribeQuorumRequest())) {
 		server = Library(c)
 	}
 	resp, err := server.Request(ctx, req)

@@ -115,3 +115,12 @@ func TestConsumerWithoutAResetPolicy(t *testing.T) {
 	wantCommand(t, "topic create t -b "+n.Addr, 0, "")
 	wantCommand(t, "console-consumer --topic t --group g --command-property auto.offset.reset=none -b "+n.Addr, 1, "Undefined offset")
 }
+
+// Released versions accept this, so scripts may rely on it.
+func TestTopicIsCreatedAtTheControllersPort(t *testing.T) {
+	t.Parallel()
+	n := testnode.New(t, testnode.Options{})
+	n.Start(t)
+	wantCommand(t, "topic create t -p 1 -r 1 -b "+n.Controller, 0, "")
+	wantCommand(t, "topics --list -b "+n.Addr, 0, "t\n")
+}
