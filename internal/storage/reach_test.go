@@ -28,15 +28,15 @@ func TestReachOfADamagedLog(t *testing.T) {
 		last [][]byte
 		want logend.End // zero: unknown
 	}{
-		"empty last segment":  {nil, logend.End{1, 2}},
-		"damaged records":     {[][]byte{flip(pair(2, 1), inRecords), pair(4, 3)}, logend.End{3, 6}},
-		"damaged length":      {[][]byte{flip(pair(2, 1), headerLength), pair(4, 3)}, logend.End{3, 6}},
-		"lowered header":      {[][]byte{pair(2, 3), pair(0, 2)}, logend.End{3, 6}},
-		"damaged last batch":  {[][]byte{pair(2, 1), flip(pair(4, 3), inRecords)}, logend.End{3, 5}},
-		"damaged last magic":  {[][]byte{pair(2, 1), flip(pair(4, 3), inMagic)}, logend.End{3, 5}},
-		"lowered last length": {[][]byte{pair(2, 1), flip(pair(4, 3), headerLength+3)}, logend.End{3, 5}},
-		"preallocated":        {[][]byte{pair(2, 1), make([]byte, 500)}, logend.End{1, 4}},
-		"records after zeros": {[][]byte{make([]byte, 500), pair(8, 2)}, logend.End{2, 10}},
+		"empty last segment":  {nil, logend.End{Epoch: 1, Offset: 2}},
+		"damaged records":     {[][]byte{flip(pair(2, 1), inRecords), pair(4, 3)}, logend.End{Epoch: 3, Offset: 6}},
+		"damaged length":      {[][]byte{flip(pair(2, 1), headerLength), pair(4, 3)}, logend.End{Epoch: 3, Offset: 6}},
+		"lowered header":      {[][]byte{pair(2, 3), pair(0, 2)}, logend.End{Epoch: 3, Offset: 6}},
+		"damaged last batch":  {[][]byte{pair(2, 1), flip(pair(4, 3), inRecords)}, logend.End{Epoch: 3, Offset: 5}},
+		"damaged last magic":  {[][]byte{pair(2, 1), flip(pair(4, 3), inMagic)}, logend.End{Epoch: 3, Offset: 5}},
+		"lowered last length": {[][]byte{pair(2, 1), flip(pair(4, 3), headerLength+3)}, logend.End{Epoch: 3, Offset: 5}},
+		"preallocated":        {[][]byte{pair(2, 1), make([]byte, 500)}, logend.End{Epoch: 1, Offset: 4}},
+		"records after zeros": {[][]byte{make([]byte, 500), pair(8, 2)}, logend.End{Epoch: 2, Offset: 10}},
 		"two damaged batches": {[][]byte{flip(pair(2, 1), inRecords), flip(pair(4, 1), inRecords)}, logend.End{}},
 		"another format":      {[][]byte{bytes.Repeat([]byte{1}, 500)}, logend.End{}},
 	} {

@@ -8,7 +8,7 @@ import (
 
 // logOf returns a log that ends at 40, with these segments of ten records each.
 func logOf(bases ...int64) Found {
-	f := Found{End: 40, Epochs: []Epoch{{1, 0}, {3, 20}}, EpochFile: &Epoch{1, 0}}
+	f := Found{End: 40, Epochs: []Epoch{{Epoch: 1, StartOffset: 0}, {Epoch: 3, StartOffset: 20}}, EpochFile: &Epoch{Epoch: 1, StartOffset: 0}}
 	for _, base := range bases {
 		f.Segments = append(f.Segments, Segment{Base: base, End: base + 10})
 	}
@@ -34,10 +34,10 @@ func TestCompare(t *testing.T) {
 		"short after a stop": {Expected{Clean: true, RecoveryPoint: 41}, whole, []string{"short tail 40"}},
 		"short after a kill": {Expected{Recorded: Extent{41, 4}}, whole, []string{"short tail 40"}},
 
-		"same epochs":                {Expected{HighWatermark: 40, Committed: []Epoch{{1, 0}, {3, 20}}}, whole, nil},
-		"other last epoch":           {Expected{HighWatermark: 40, Committed: []Epoch{{1, 0}, {2, 15}}}, whole, []string{"diverged 15"}},
-		"no common epoch":            {Expected{HighWatermark: 40, LogStart: 5, Committed: []Epoch{{2, 0}}}, whole, []string{"diverged 5"}},
-		"committed epochs are gone":  {Expected{HighWatermark: 30, LogStart: 30, Committed: []Epoch{{2, 0}}}, whole, nil},
+		"same epochs":                {Expected{HighWatermark: 40, Committed: []Epoch{{Epoch: 1, StartOffset: 0}, {Epoch: 3, StartOffset: 20}}}, whole, nil},
+		"other last epoch":           {Expected{HighWatermark: 40, Committed: []Epoch{{Epoch: 1, StartOffset: 0}, {Epoch: 2, StartOffset: 15}}}, whole, []string{"diverged 15"}},
+		"no common epoch":            {Expected{HighWatermark: 40, LogStart: 5, Committed: []Epoch{{Epoch: 2, StartOffset: 0}}}, whole, []string{"diverged 5"}},
+		"committed epochs are gone":  {Expected{HighWatermark: 30, LogStart: 30, Committed: []Epoch{{Epoch: 2, StartOffset: 0}}}, whole, nil},
 		"no committed epoch to tell": {Expected{HighWatermark: 40, Committed: []Epoch{}}, whole, nil},
 
 		"head by the epochs":         {clean, headless, []string{"missing head 0"}},
@@ -83,10 +83,10 @@ func TestCompare(t *testing.T) {
 }
 
 func TestEpochIsCheckedAgainstThePartition(t *testing.T) {
-	if got := CheckEpoch(Epoch{5, 7}, 5); got != nil {
+	if got := CheckEpoch(Epoch{Epoch: 5, StartOffset: 7}, 5); got != nil {
 		t.Errorf("current epoch: %v", got)
 	}
-	if got := CheckEpoch(Epoch{6, 7}, 5).Permanent(); !got.Has(FutureEpoch) {
+	if got := CheckEpoch(Epoch{Epoch: 6, StartOffset: 7}, 5).Permanent(); !got.Has(FutureEpoch) {
 		t.Errorf("later epoch: %v", got)
 	}
 }

@@ -108,7 +108,7 @@ func TestRead(t *testing.T) {
 		{"empty file", "offsets", "", Offsets{}, "0\n0\n"},
 		{"no last line end", "offsets", "0\n1\nfoo 1 5", Offsets{{"foo", 1}: 5}, "0\n1\nfoo 1 5\n"},
 		{"edited by hand", "offsets", "0 \n1 \n  \nfoo 1 5 \n\n", Offsets{{"foo", 1}: 5}, "0\n1\nfoo 1 5\n"},
-		{"epochs", "epochs", "0\n2\n0 0\n3 17\n", []epoch.Entry{{0, 0}, {3, 17}}, "="},
+		{"epochs", "epochs", "0\n2\n0 0\n3 17\n", []epoch.Entry{{Epoch: 0, StartOffset: 0}, {Epoch: 3, StartOffset: 17}}, "="},
 		{"partition", "partition", "version: 0\ntopic_id: XsHPqpKCh99Eddk85DvZxA", PartitionMetadata{0, dir}, "="},
 		{"clean stop", "clean", `{"version":0,"brokerEpoch":12}`, CleanShutdown{12}, "="},
 		{"clean stop, other order", "clean", " {\"brokerEpoch\": 12, \"x\":1, \"version\" :0}\n", CleanShutdown{12}, `{"version":0,"brokerEpoch":12}`},

@@ -108,7 +108,7 @@ type Cleaner struct {
 	}
 }
 
-// New makes a Cleaner; Run does the work.
+// New makes a Cleaner; Run or Step does the work.
 func New(o Options) *Cleaner {
 	if o.DeletionTime == nil {
 		o.DeletionTime = o.Clock.Now
@@ -159,6 +159,16 @@ func (c *Cleaner) Run(ctx context.Context) error {
 		clock.WaitAtMost(ctx, c.o.Clock, c.wake, cfg.Backoff)
 	}
 	return nil
+}
+
+// Step cleans the log that needs it most; false: none does, or the run failed. It lets tests clean without Run.
+func (c *Cleaner) Step(ctx context.Context) bool {
+	j, ok := c.next()
+	if !ok {
+		c.rest()
+		return false
+	}
+	return c.do(ctx, c.o.Config().sane(), j)
 }
 
 // job is a log to be cleaned.

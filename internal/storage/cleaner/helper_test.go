@@ -288,13 +288,3 @@ func (e *env) expect(want string) {
 		e.t.Errorf("log:\n %s\nwant:\n %s", got, want)
 	}
 }
-
-// Step cleans the log that needs it most; false: none does, or the run failed. It lets tests clean without Run.
-func (c *Cleaner) Step(ctx context.Context) bool {
-	j, ok := c.next()
-	if !ok {
-		c.rest()
-		return false
-	}
-	return c.do(ctx, c.o.Config().sane(), j)
-}
