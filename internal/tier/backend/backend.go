@@ -96,6 +96,9 @@ func (s *Settings) Open(fsys vfs.FS) (*archive.Archive, error) {
 	}
 	bucket := s.bucket
 	bucket.Prefix = o.Prefix
+	if bucket.Authorities, err = readAuthorities(); err != nil {
+		return nil, err
+	}
 	objects, err := s3.New(bucket)
 	if err != nil {
 		return nil, errors.New(s.String() + ": " + err.Error())

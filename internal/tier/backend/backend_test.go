@@ -6,6 +6,8 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -21,7 +23,7 @@ const (
 	byAiven = "remote.log.storage.system.enable=true " + keyClass + "=" + aivenClass + " +storage.backend.class="
 )
 
-// parse takes settings separated by spaces, in which + stands for rsm.config. No test here sends a request.
+// parse takes settings separated by spaces, in which + stands for rsm.config.
 func parse(t *testing.T, settings string) (*Settings, error) {
 	t.Helper()
 	t.Setenv("AWS_ENDPOINT_URL", "")
@@ -116,5 +118,27 @@ func TestKeyPairsMustMatch(t *testing.T) {
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: %v", public, err)
 		}
+	}
+}
+
+func TestPrivateAuthorityIsTrusted(t *testing.T) {
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<ListBucketResult/>") }))
+	defer server.Close()
+	s, err := parse(t, byURL+"s3://bkt?region=r&endpoint="+server.URL+" +storage.aws.access.key.id=a +storage.aws.secret.access.key=s")
+	if err != nil {
+		t.Fatal(err)
+	}
+	bundle := filepath.Join(t.TempDir(), "ca.pem")
+	t.Setenv("AWS_CA_BUNDLE", bundle)
+	if _, err := s.Open(nil); !strings.Contains(fmt.Sprint(err), "AWS_CA_BUNDLE") {
+		t.Errorf("without the file: %v", err)
+	}
+	os.WriteFile(bundle, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600)
+	a, err := s.Open(nil)
+	if err == nil {
+		err = a.Probe(t.Context())
+	}
+	if err != nil {
+		t.Error(err)
 	}
 }

@@ -89,7 +89,7 @@ func (k *keys) refuseOtherPlace() {
 // isHarmless reports the keys that tune parts of the plug-ins which Weir does not have, or that ask for what it always does.
 func isHarmless(name string) bool {
 	return strings.HasPrefix(name, "fetch.") || strings.HasPrefix(name, "metrics.") || slices.Contains([]string{"broker.id",
-		"storage.overwrite.enabled", "storage.aws.checksum.check.enabled", "storage.s3.legacy.md5.plugin.enabled", "storage.s3.api.call.attempt.timeout"}, name)
+		"storage.overwrite.enabled", "storage.aws.checksum.check.enabled", "storage.s3.legacy.md5.plugin.enabled"}, name)
 }
 
 func (s *Settings) readLocalPlace(k *keys) {
@@ -163,5 +163,6 @@ func (s *Settings) readAccess(k *keys) {
 	b.StorageClass = k.text("storage.s3.storage.class")
 	b.PartBytes = int(k.number("storage.s3.multipart.upload.part.size", s3.MinPartBytes, math.MaxInt32))
 	b.RequestTimeout = time.Duration(min(k.number("storage.s3.api.call.timeout", 1, math.MaxInt64), math.MaxInt32)) * time.Millisecond
+	b.AttemptTimeout = time.Duration(min(k.number("storage.s3.api.call.attempt.timeout", 1, math.MaxInt64), math.MaxInt32)) * time.Millisecond
 	b.Credentials = readCredentials(k)
 }

@@ -7,6 +7,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
+	"os"
 	"strings"
 
 	"weir/internal/base/textfile"
@@ -70,6 +71,25 @@ func readCredentialsFile(path string) (s3.Keys, error) {
 		return s3.Keys{}, fmt.Errorf("the credentials file %s must have the lines %s=... and %s=...", path, accessKey, secretKey)
 	}
 	return s3.Keys{AccessKey: get(accessKey), SecretKey: get(secretKey), SessionToken: get(sessionToken)}, nil
+}
+
+// readAuthorities returns the system's certificate authorities and those of AWS_CA_BUNDLE, or nil without that variable.
+func readAuthorities() (pool *x509.CertPool, err error) {
+	path := os.Getenv("AWS_CA_BUNDLE")
+	if path == "" {
+		return pool, nil
+	}
+	data, err := bounded.ReadFile(path, maxSecretBytes)
+	if err == nil {
+		pool, err = x509.SystemCertPool()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("AWS_CA_BUNDLE: %w", err)
+	}
+	if !pool.AppendCertsFromPEM(data) {
+		return nil, fmt.Errorf("AWS_CA_BUNDLE: %s has no certificate in PEM form", path)
+	}
+	return pool, nil
 }
 
 // keyPairs names the files of encryption keys. It is empty if encryption is off.

@@ -1,6 +1,6 @@
 // Package store keeps objects under keys, for tiered storage. Directory keeps them in files, and package s3 in a bucket.
 //
-// A call that fails or times out may still take effect, also later. Callers therefore never put two contents under one key.
+// A call that fails or times out may still take effect, also later. Callers therefore never put two segments under one key.
 package store
 
 import (
@@ -16,6 +16,7 @@ import (
 var (
 	ErrNotFound    = errors.New("no such object")
 	ErrNoBucket    = errors.New("the bucket or directory does not exist")
+	ErrArchived    = errors.New("the object is archived, and must be retrieved before it can be read")
 	ErrDenied      = errors.New("the store denies access")
 	ErrUnreachable = errors.New("the store is unreachable")
 )
@@ -28,7 +29,7 @@ type Store interface {
 	Get(ctx context.Context, key string, offset, length int64) ([]byte, error)
 	// Delete removes an object, and what an unfinished Put left of it. A missing object is no error.
 	Delete(ctx context.Context, key string) error
-	// List visits the objects whose keys start with prefix, in the order of their keys, until visit fails.
+	// List visits the objects whose keys start with prefix, in any order, until visit fails.
 	List(ctx context.Context, prefix string, visit func(Object) error) error
 	// Probe checks that the store exists and accepts the credentials. It changes nothing.
 	Probe(ctx context.Context) error

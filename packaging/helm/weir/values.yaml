@@ -32,6 +32,8 @@ goMemLimit: 1GiB
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
+# An existing service account, such as one whose role may use the bucket of tiered storage.
+serviceAccountName: ""
 
 podAnnotations: {}
 nodeSelector: {}

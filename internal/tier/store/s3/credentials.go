@@ -14,6 +14,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"weir/internal/base/clock"
 	"weir/internal/tier/store"
 )
 
@@ -58,13 +59,17 @@ type chain struct {
 	sources []Source
 	region  string
 	current credentials.Provider
+	value   credentials.Value // from current
+	retryAt time.Time         // of a renewal that has failed
 }
 
 func (c Credentials) newChain(endpoint *url.URL, region string) *chain {
 	return &chain{keys: c.Keys, sources: c.sources(endpoint), region: region}
 }
 
-func (c *chain) IsExpired() bool { return c.current == nil || c.current.IsExpired() }
+func (c *chain) IsExpired() bool {
+	return c.current == nil || c.current.IsExpired() && !clock.System{}.Now().Before(c.retryAt)
+}
 
 func (c *chain) Retrieve() (credentials.Value, error) {
 	return c.RetrieveWithCredContext(&credentials.CredContext{})
@@ -91,7 +96,7 @@ func (c *chain) RetrieveWithCredContext(cc *credentials.CredContext) (credential
 		value, err := provider.RetrieveWithCredContext(&limited)
 		switch {
 		case err == nil && value.AccessKeyID != "" && value.SecretAccessKey != "":
-			c.current = provider
+			c.current, c.value = provider, value
 			return value, nil
 		case err == nil || source == Profile && errors.Is(err, fs.ErrNotExist):
 			tried = append(tried, string(source))
@@ -100,6 +105,11 @@ func (c *chain) RetrieveWithCredContext(cc *credentials.CredContext) (credential
 		default:
 			tried = append(tried, fmt.Sprintf("%s (%.300q)", source, err.Error()))
 		}
+	}
+	// Renewal begins well before the keys expire. If it keeps failing, requests report that shortly before they do.
+	if next := (clock.System{}).Now().Add(30 * time.Second); next.Before(c.value.Expiration) {
+		c.retryAt = next
+		return c.value, nil
 	}
 	return credentials.Value{}, fmt.Errorf("%w: there are no credentials in %s", store.ErrDenied, strings.Join(tried, ", nor in "))
 }
@@ -111,5 +121,9 @@ func (c *chain) newProvider(source Source) credentials.Provider {
 	case Profile:
 		return &credentials.FileAWSCredentials{}
 	}
-	return &credentials.IAM{Region: c.region}
+	role := &credentials.IAM{Region: c.region}
+	if os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "" { // for other roles, minio takes the endpoint for a metadata service
+		role.Endpoint = os.Getenv("AWS_ENDPOINT_URL_STS")
+	}
+	return role
 }

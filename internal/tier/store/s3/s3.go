@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/md5"
+	"crypto/x509"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -40,8 +41,10 @@ type Options struct {
 	PathStyle      *bool
 	SkipTLSVerify  bool
 	StorageClass   string
-	PartBytes      int           // 0: DefaultPartBytes
-	RequestTimeout time.Duration // of one request with its retries; 0: two minutes
+	PartBytes      int            // 0: DefaultPartBytes
+	RequestTimeout time.Duration  // of one request with its retries; 0: two minutes
+	AttemptTimeout time.Duration  // of its first attempt; 0: defaultReadAttempt for reads
+	Authorities    *x509.CertPool // nil: those of the system
 	Credentials    Credentials
 }
 
@@ -63,6 +66,7 @@ func New(o Options) (*Store, error) {
 	transport.MaxIdleConnsPerHost = 64 // readers keep many requests in flight
 	if secure {
 		transport.TLSClientConfig.InsecureSkipVerify = o.SkipTLSVerify
+		transport.TLSClientConfig.RootCAs = cmp.Or(o.Authorities, transport.TLSClientConfig.RootCAs)
 	}
 	options := &minio.Options{Secure: secure, Transport: transport, Region: o.Region, MaxRetries: 3,
 		Creds: credentials.New(o.Credentials.newChain(endpoint, o.Region))}
@@ -77,13 +81,6 @@ func New(o Options) (*Store, error) {
 	}
 	client.SetS3EnableDualstack(false) // as Amazon's own clients; private endpoints may not serve those names
 	return &Store{o: o, client: client}, nil
-}
-
-// request runs one request under its timeout, and gives its error a cause of package store.
-func (s *Store) request(ctx context.Context, key string, do func(context.Context) error) error {
-	limited, cancel := context.WithTimeout(ctx, s.o.RequestTimeout)
-	defer cancel()
-	return s.explain(ctx, key, do(limited))
 }
 
 func (s *Store) explain(ctx context.Context, key string, err error) error {
@@ -106,6 +103,8 @@ func (s *Store) explain(ctx context.Context, key string, err error) error {
 		return fmt.Errorf("s3://%s: %w", s.o.Bucket, store.ErrNoBucket)
 	case response.Code == minio.NoSuchKey:
 		return fmt.Errorf("%s: %w", where, store.ErrNotFound)
+	case response.Code == "InvalidObjectState":
+		return fmt.Errorf("%s: %w", where, store.ErrArchived)
 	case response.StatusCode == http.StatusForbidden, response.StatusCode == http.StatusUnauthorized,
 		response.Code == "ExpiredToken", response.Code == "InvalidToken":
 		return fmt.Errorf("%s: %w; check the credentials and their permissions (%s)", where, store.ErrDenied, said)
@@ -155,7 +154,7 @@ func (s *Store) Get(ctx context.Context, key string, offset, length int64) (data
 	if err := options.SetRange(offset, offset+length-1); err != nil {
 		return nil, err
 	}
-	err = s.request(ctx, key, func(ctx context.Context) error {
+	err = s.retry(ctx, key, defaultReadAttempt, func(ctx context.Context, progress func()) error {
 		body, info, header, err := s.client.GetObject(ctx, s.o.Bucket, key, options)
 		if minio.ToErrorResponse(err).StatusCode == http.StatusRequestedRangeNotSatisfiable {
 			return nil
@@ -167,11 +166,11 @@ func (s *Store) Get(ctx context.Context, key string, offset, length int64) (data
 			return errors.New("the server ignores the range of a read")
 		}
 		if info.Size < 0 {
-			data, err = io.ReadAll(io.LimitReader(body, length))
+			data, err = io.ReadAll(io.LimitReader(progressReader{body, progress}, length))
 			return err
 		}
 		data = make([]byte, info.Size)
-		_, err = io.ReadFull(body, data)
+		_, err = io.ReadFull(progressReader{body, progress}, data)
 		return err
 	})
 	if err != nil {
@@ -222,6 +221,10 @@ func (s *Store) Put(ctx context.Context, key string, body io.Reader) (size int64
 	}
 	return parts.total, s.request(ctx, key, func(ctx context.Context) error {
 		info, err := s.client.StatObject(ctx, s.o.Bucket, key, minio.StatObjectOptions{})
+		if response := minio.ToErrorResponse(err); response.StatusCode == http.StatusServiceUnavailable {
+			response.Code = slowDown // the response to a HEAD has no body that could say so
+			return response
+		}
 		if err == nil && info.Size != parts.total {
 			return fmt.Errorf("%d bytes were sent, but the object has %d", parts.total, info.Size)
 		}
@@ -243,7 +246,9 @@ func (s *Store) putParts(ctx context.Context, key string, parts *partReader, opt
 		err = s.request(ctx, key, func(ctx context.Context) error {
 			part, err := s.client.PutObjectPart(ctx, s.o.Bucket, key, id, len(sent)+1, bytes.NewReader(parts.part), int64(len(parts.part)),
 				minio.PutObjectPartOptions{Md5Base64: parts.checksum(), DisableContentSha256: true})
-			sent = append(sent, minio.CompletePart{PartNumber: len(sent) + 1, ETag: part.ETag})
+			if err == nil {
+				sent = append(sent, minio.CompletePart{PartNumber: len(sent) + 1, ETag: part.ETag})
+			}
 			return err
 		})
 		if err == nil {

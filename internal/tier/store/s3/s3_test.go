@@ -12,8 +12,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"weir/internal/tier/store"
 )
@@ -125,5 +128,83 @@ func TestListingThatStandsStillEnds(t *testing.T) {
 	s.o.RequestTimeout = 50 * time.Millisecond
 	if err := s.List(t.Context(), "", nil); !errors.Is(err, store.ErrUnreachable) {
 		t.Error(err)
+	}
+}
+
+func refuse(w http.ResponseWriter, status int, code string) {
+	w.WriteHeader(status)
+	fmt.Fprintf(w, "<Error><Code>%s</Code></Error>", code)
+}
+
+func TestArchivedObjectDoesNotBlameTheCredentials(t *testing.T) {
+	s := serve(t, staticKeys(), func(w http.ResponseWriter, _ *http.Request) { refuse(w, http.StatusForbidden, "InvalidObjectState") })
+	if _, err := s.Get(t.Context(), "k", 0, 1); !errors.Is(err, store.ErrArchived) {
+		t.Error(err)
+	}
+}
+
+func TestSilentReadIsRepeated(t *testing.T) {
+	var requests atomic.Int32
+	s := serve(t, staticKeys(), func(w http.ResponseWriter, r *http.Request) {
+		switch requests.Add(1) {
+		case 1:
+		case 2:
+			io.WriteString(w, "he")
+			http.NewResponseController(w).Flush()
+		default:
+			io.WriteString(w, "hello")
+			return
+		}
+		<-r.Context().Done()
+	})
+	s.o.AttemptTimeout = 20 * time.Millisecond
+	if data, err := s.Get(t.Context(), "k", 0, 9); string(data) != "hello" {
+		t.Errorf("%q, %v", data, err)
+	}
+}
+
+func TestThrottledPartIsRepeated(t *testing.T) {
+	var puts atomic.Int32
+	s := serve(t, staticKeys(), func(w http.ResponseWriter, r *http.Request) {
+		switch body, _ := io.ReadAll(r.Body); {
+		case r.URL.Query().Has("uploads"):
+			io.WriteString(w, "<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>")
+		case r.Method == http.MethodPut && puts.Add(1) <= 3:
+			refuse(w, http.StatusServiceUnavailable, slowDown)
+		case r.Method == http.MethodPost:
+			if strings.Count(string(body), "<PartNumber>") != 2 {
+				t.Errorf("the parts are %s", body)
+			}
+			io.WriteString(w, "<CompleteMultipartUploadResult><Bucket>bucket</Bucket></CompleteMultipartUploadResult>")
+		case r.Method == http.MethodHead:
+			w.Header().Set("Content-Length", "5")
+		}
+	})
+	s.o.PartBytes = 3
+	if _, err := s.Put(t.Context(), "k", strings.NewReader("hello")); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestValidKeysOutlastAFailedRenewal(t *testing.T) {
+	c := &chain{} // without sources, every renewal fails
+	c.value.AccessKeyID, c.value.Expiration = "old", time.Now().Add(time.Hour)
+	if value, err := c.Retrieve(); err != nil || value.AccessKeyID != "old" {
+		t.Error(value, err)
+	}
+	c.value.Expiration = time.Now()
+	if _, err := c.Retrieve(); !errors.Is(err, store.ErrDenied) {
+		t.Error(err)
+	}
+}
+
+// This test only builds the provider, and sends nothing.
+func TestOnlyAWebIdentityUsesTheSTSEndpoint(t *testing.T) {
+	t.Setenv("AWS_ENDPOINT_URL_STS", "https://sts.example")
+	for file, want := range map[string]string{"token": "https://sts.example", "": ""} {
+		t.Setenv("AWS_WEB_IDENTITY_TOKEN_FILE", file)
+		if role, ok := new(chain).newProvider(Role).(*credentials.IAM); !ok || role.Endpoint != want {
+			t.Errorf("with the token file %q: %+v", file, role)
+		}
 	}
 }
