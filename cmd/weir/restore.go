@@ -29,8 +29,12 @@ them to a node that is formatted and has never started. It only reads the store.
 Stop the old cluster for good. Then run the same command on every node of the new one, as
 the user that runs the node, before any of them starts. Records that were never uploaded,
 topic settings, ACLs and the offsets of groups are not restored.
+
+To practise while the old cluster runs, add --rehearse. The new cluster then never changes
+the store, and read-only credentials are enough.
 See docs/operate/recovery.md, "Restore from the bucket".`,
 		Example: `  weir restore -c server.properties
+  weir restore -c server.properties --rehearse --execute
   weir restore -c server.properties --execute
   weir restore -c server.properties --topic orders --replicas 1,2,3 --execute`,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -51,8 +55,10 @@ See docs/operate/recovery.md, "Restore from the bucket".`,
 	f.StringSliceVar(&o.Exclude, "exclude", nil, "leave these topics out, by name or id (repeatable)")
 	f.Int32SliceVar(&o.Replicas, "replicas", nil, "the brokers that get every partition; not needed for a single node")
 	f.BoolVar(&o.Execute, "execute", false, "run the plan")
+	f.BoolVar(&o.Rehearse, "rehearse", false, "make a cluster that only reads the store, so the old one may keep running")
+	f.StringSliceVar(&o.Histories, "history", nil, "where a partition has several histories, restore this one: an id, or newest (repeatable)")
 	f.BoolVar(&o.AllowGaps, "allow-gaps", false, "continue although segments are missing or damaged")
-	f.BoolVar(&o.Force, "force", false, "continue although the store has uploads of the last 15 minutes")
+	f.BoolVar(&o.Force, "force", false, "continue although the old cluster used the store in the last 15 minutes")
 	return cmd
 }
 

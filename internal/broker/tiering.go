@@ -58,6 +58,7 @@ func (b *Broker) openTiering() {
 	})
 	t.manager = manager.New(adjust(b, manager.Options{
 		NodeID: b.o.Node.NodeID, Archive: t.archive, Store: t.store, Config: b.eff, CatchUp: b.quorum.CatchUp, DeletionTime: b.deletionTime,
+		ClusterID:   b.dirs.ClusterID(),
 		Connect:     func(node int32, clientID string) coordinator.Node { return b.peers.Connect(node, clientID) },
 		CreateTopic: func() { topic.CreateTopic(b.clock, b.quorum.Images(), b.quorum, logger) },
 		Clock:       b.clock, Rand: b.o.Rand(), Logger: logger, Buffers: b.buffers,

@@ -49,11 +49,14 @@ func newBucket(w *World) *bucket {
 // Put implements store.Store.
 func (b *bucket) Put(_ context.Context, key string, body io.Reader) (int64, error) {
 	raw, err := io.ReadAll(body)
-	if err == nil {
-		b.w.copies.checkPut(key, raw)
-		b.objects[key] = raw
+	if err != nil {
+		return 0, err
 	}
-	return int64(len(raw)), err
+	if isSegmentKey(key) {
+		b.w.copies.checkPut(key, raw)
+	}
+	b.objects[key] = raw
+	return int64(len(raw)), nil
 }
 
 // Get implements store.Store.
@@ -68,16 +71,16 @@ func (b *bucket) Get(_ context.Context, key string, offset, length int64) ([]byt
 
 // Delete implements store.Store.
 func (b *bucket) Delete(_ context.Context, key string) error {
-	if _, ok := b.objects[key]; ok {
+	if _, ok := b.objects[key]; ok && isSegmentKey(key) {
 		b.w.copies.checkDelete(key)
-		delete(b.objects, key)
 	}
+	delete(b.objects, key)
 	return nil
 }
 
 // List implements store.Store.
 func (b *bucket) List(_ context.Context, prefix string, visit func(store.Object) error) error {
-	for _, key := range b.keys() {
+	for _, key := range slices.Sorted(maps.Keys(b.objects)) {
 		if !strings.HasPrefix(key, prefix) {
 			continue
 		}
@@ -91,7 +94,12 @@ func (b *bucket) List(_ context.Context, prefix string, visit func(store.Object)
 // Probe implements store.Store.
 func (*bucket) Probe(context.Context) error { return nil }
 
-func (b *bucket) keys() []string { return slices.Sorted(maps.Keys(b.objects)) }
+func isSegmentKey(key string) bool { return !strings.HasPrefix(key, archive.ClustersFolder) }
+
+// keys returns the keys of the segments' objects.
+func (b *bucket) keys() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(b.objects)), func(key string) bool { return !isSegmentKey(key) })
+}
 
 // disturb gives the requests of one node, or with nil of all, a fate for a while.
 func (b *bucket) disturb(only *node, f storeFate, d time.Duration) {

@@ -30,7 +30,7 @@ type Upload struct {
 	OffsetIndex, TimeIndex []byte
 	TxnIndex               []byte // nil if no transaction was aborted in the segment
 	ProducerSnapshot       []byte // the state at End
-	EpochCheckpoint        []byte // all leader epochs below End, in the format of leader-epoch-checkpoint
+	EpochCheckpoint        []byte // the leader epochs from the log start to End, in the format of leader-epoch-checkpoint
 
 	scan     *Scan
 	from     int64            // the position of the first byte in the log file
@@ -74,7 +74,7 @@ func (l *Log) OpenUpload(ctx context.Context, base int64) (*Upload, error) {
 	if err := u.verify(ctx); err != nil {
 		return nil, err
 	}
-	u.Epochs, u.EpochCheckpoint = history.From(u.Base), checkpoint.EncodeEpochs(history)
+	u.Epochs, u.EpochCheckpoint = history.From(u.Base), checkpoint.EncodeEpochs(history.From(min(v.logStart, u.End-1)))
 	if u.ProducerSnapshot, err = l.producers.snapshotAt(u.End); u.ProducerSnapshot == nil || err != nil && !Transient(err) {
 		return nil, s.classify("upload", err)
 	}

@@ -26,12 +26,12 @@ var tierNoticeRules = []noticeRule{
 	{
 		kind: notice.RemoteMetadataDamaged, severity: Risk, lasting: true, title: "%s has lost records or has invalid ones",
 		effect: "remote segments may be unknown; their objects are kept",
-		fix:    "let only brokers write to it; weir restore can rebuild topics from the store",
+		fix:    "let only brokers write to it; weir restore --rehearse can read the topics on a spare node",
 	},
 	{
 		kind: notice.RemoteSegmentsUnknown, severity: Risk, state: true, title: "old records of %s are in neither tier",
 		effect: "consumers cannot read past them; their objects may still be in the store",
-		fix:    "rebuild the topic with weir restore, or give the records up with kafka-delete-records",
+		fix:    "read them on a spare node with weir restore --rehearse, or give them up with kafka-delete-records",
 	},
 	{
 		kind: notice.RemoteOrphans, state: true, title: "remote segments of a deleted topic are left over: %s",

@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -26,6 +27,11 @@ const (
 
 // ErrCorrupt marks stored bytes that do not follow the format or contradict the metadata.
 var ErrCorrupt = layout.ErrCorrupt
+
+// IsUnreadable reports whether an error is due to a segment's objects or their key, so that a retry cannot help.
+func IsUnreadable(err error) bool {
+	return errors.Is(err, ErrCorrupt) || errors.Is(err, store.ErrNotFound) || errors.Is(err, layout.ErrNoKey)
+}
 
 // DefaultChunkBytes is the chunk size that the plug-in recommends.
 const DefaultChunkBytes = 4 << 20
@@ -120,16 +126,39 @@ func (a *Archive) locate(s *tier.Segment) (string, error) {
 // Probe checks that the store exists and accepts the credentials.
 func (a *Archive) Probe(ctx context.Context) error { return a.store.Probe(ctx) }
 
-// Has reports whether the store holds a segment's log.
+// Has reports whether the store holds all objects that a segment must have, if only in an archive such as Glacier.
 func (a *Archive) Has(ctx context.Context, s *tier.Segment) (bool, error) {
+	return a.hasObjects(ctx, s, slices.DeleteFunc(a.suffixes(), func(suffix string) bool { return suffix == TxnIndex.suffix() }))
+}
+
+// IsComplete reports whether the store holds the object that is written last and deleted first.
+func (a *Archive) IsComplete(ctx context.Context, s *tier.Segment) (bool, error) {
+	return a.hasObjects(ctx, s, a.suffixes()[:1])
+}
+
+func (a *Archive) hasObjects(ctx context.Context, s *tier.Segment, suffixes []string) (bool, error) {
 	stem, err := a.locate(s)
-	if err == nil {
-		_, err = a.store.Get(ctx, stem+logSuffix, 0, 1)
+	if err != nil {
+		return false, err
 	}
-	if errors.Is(err, store.ErrNotFound) {
+	for _, suffix := range suffixes {
+		if found, err := a.exists(ctx, stem+suffix); !found {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// exists reads a byte, because the response to a HEAD does not tell a missing object from a missing bucket.
+func (a *Archive) exists(ctx context.Context, key string) (bool, error) {
+	_, err := a.store.Get(ctx, key, 0, 1)
+	switch {
+	case err == nil, errors.Is(err, store.ErrArchived):
+		return true, nil
+	case errors.Is(err, store.ErrNotFound):
 		return false, nil
 	}
-	return err == nil, err
+	return false, err
 }
 
 // Delete removes what exists of a segment.
@@ -152,6 +181,8 @@ type Listed struct {
 	Segment *tier.Segment
 	// Complete is false while the segment is being copied or deleted, and after either was interrupted.
 	Complete bool
+	// Missing is the suffix of an object that a complete segment has lost, or empty.
+	Missing string
 	// Bytes counts all objects, and LogBytes the stored log.
 	Bytes, LogBytes int64
 	Modified        time.Time
@@ -160,41 +191,44 @@ type Listed struct {
 // List visits every segment that has an object, partition by partition, by rising offset. It skips other objects.
 func (a *Archive) List(ctx context.Context, visit func(Listed) error) error {
 	suffixes := a.suffixes()
-	required := slices.DeleteFunc(slices.Clone(suffixes), func(s string) bool { return s == TxnIndex.suffix() })
-	var current Listed
-	var stem string
-	var found int
-	flush := func() error {
-		if current.Segment == nil {
-			return nil
-		}
-		current.Complete = found == len(required)
-		return visit(current)
+	type entry struct {
+		Listed
+		found uint8 // a bit for each suffix
 	}
+	byStem := map[string]*entry{}
 	err := a.store.List(ctx, a.o.Prefix, func(o store.Object) error {
 		s, suffix := a.o.Layout.ParseKey(strings.TrimPrefix(o.Key, a.o.Prefix))
 		if s == nil || !slices.Contains(suffixes, suffix) {
 			return nil
 		}
-		if next := strings.TrimSuffix(o.Key, suffix); next != stem {
-			if err := flush(); err != nil {
-				return err
-			}
-			current, stem, found = Listed{Segment: s}, next, 0
+		stem := strings.TrimSuffix(o.Key, suffix)
+		if byStem[stem] == nil {
+			byStem[stem] = &entry{Listed: Listed{Segment: s}}
 		}
-		if slices.Contains(required, suffix) {
-			found++
+		e := byStem[stem]
+		e.found |= 1 << slices.Index(suffixes, suffix)
+		if e.Bytes += o.Size; suffix == logSuffix {
+			e.LogBytes = o.Size
 		}
-		if current.Bytes += o.Size; suffix == logSuffix {
-			current.LogBytes = o.Size
-		}
-		if o.Modified.After(current.Modified) {
-			current.Modified = o.Modified
+		if o.Modified.After(e.Modified) {
+			e.Modified = o.Modified
 		}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	return flush()
+	for _, stem := range slices.Sorted(maps.Keys(byStem)) {
+		e := byStem[stem]
+		e.Complete = e.found&1 != 0
+		for i, suffix := range suffixes {
+			if e.Complete && e.found&(1<<i) == 0 && suffix != TxnIndex.suffix() {
+				e.Missing = suffix
+			}
+		}
+		if err := visit(e.Listed); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -7,7 +7,9 @@ import (
 	"crypto/rsa"
 	"errors"
 	"io"
+	"path"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -191,4 +193,80 @@ func TestCompressedBatchesAreNotCompressedAgain(t *testing.T) {
 			t.Errorf("codec %d: %+v, %v", codec, r, err)
 		}
 	}
+}
+
+func TestAnotherKeyPairOfTheSameNameIsRefused(t *testing.T) {
+	key, err := rsa.GenerateKey(rand.Reader, 2048)
+	if err != nil {
+		t.Fatal(err)
+	}
+	objects := store.NewDirectory(memfs.New(), "/")
+	ring := &layout.Keyring{Active: "k:1", Pairs: map[string]*rsa.PrivateKey{"k:1": key, "new": key}, Random: rand.Reader}
+	right, wrong := New(objects, Options{Keys: keyring()}), New(objects, Options{Keys: ring})
+	s, _, _ := mustCopy(t, right, 10)
+	expect := func(want error, a *Archive, cluster string, earlier ...*tier.Segment) {
+		t.Helper()
+		if err := a.CheckKeyPair(t.Context(), cluster, func() []*tier.Segment { return earlier }); !errors.Is(err, want) {
+			t.Errorf("got %v, want %v", err, want)
+		}
+	}
+	expect(layout.ErrOtherKey, wrong, "a", s) // a bucket without fingerprints
+	expect(nil, right, "a", s)
+	expect(layout.ErrOtherKey, wrong, "a")
+	expect(nil, right, "a")
+	expect(nil, wrong, "b")
+	if _, err := wrong.Open(t.Context(), s); !IsUnreadable(err) {
+		t.Error(err)
+	}
+	ring.Active = "new"
+	expect(nil, wrong, "a", s)
+}
+
+type archived struct{ store.Store }
+
+func (archived) Get(context.Context, string, int64, int64) ([]byte, error) {
+	return nil, store.ErrArchived
+}
+
+func TestArchivedSegmentExists(t *testing.T) {
+	s, _, _ := sample(1)
+	if found, err := New(archived{}, Options{}).Has(t.Context(), s); !found || err != nil {
+		t.Error(found, err)
+	}
+}
+
+// unsorted lists by suffix, so that the objects of a segment are apart.
+type unsorted struct{ store.Store }
+
+func (u unsorted) List(ctx context.Context, prefix string, visit func(store.Object) error) error {
+	var all []store.Object
+	err := u.Store.List(ctx, prefix, func(o store.Object) error { all = append(all, o); return nil })
+	slices.SortFunc(all, func(a, b store.Object) int { return strings.Compare(path.Ext(b.Key)+b.Key, path.Ext(a.Key)+a.Key) })
+	for _, o := range all {
+		err = errors.Join(err, visit(o))
+	}
+	return err
+}
+
+func TestListingNeedNotBeSorted(t *testing.T) {
+	eachLayout(t, func(t *testing.T, a *Archive) {
+		mustCopy(t, a, 1)
+		mustCopy(t, a, 2)
+		if got := listAll(t, New(unsorted{a.store}, a.o)); len(got) != 2 || !reflect.DeepEqual(got, listAll(t, a)) {
+			t.Errorf("%+v", got)
+		}
+	})
+}
+
+func TestHasNeedsEveryRequiredObject(t *testing.T) {
+	eachLayout(t, func(t *testing.T, a *Archive) {
+		for _, suffix := range a.suffixes() {
+			s, _, _ := mustCopy(t, a, 2)
+			stem, _ := a.locate(s)
+			a.store.Delete(t.Context(), stem+suffix)
+			if found, err := a.Has(t.Context(), s); err != nil || found != (suffix == TxnIndex.suffix()) {
+				t.Errorf("without %s: %v, %v", suffix, found, err)
+			}
+		}
+	})
 }

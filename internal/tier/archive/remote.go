@@ -23,7 +23,7 @@ type Remote struct {
 
 // Open reads a segment's manifest, if its layout has one.
 func (a *Archive) Open(ctx context.Context, s *tier.Segment) (*Remote, error) {
-	r, err := a.open(ctx, s)
+	r, err := a.open(ctx, s, a.o.Keys)
 	if err == nil && r.size != s.Size {
 		return nil, fmt.Errorf("%s: %w: the log has %d bytes, but its metadata says %d", r.stem+manifestSuffix, ErrCorrupt, r.size, s.Size)
 	}
@@ -32,9 +32,12 @@ func (a *Archive) Open(ctx context.Context, s *tier.Segment) (*Remote, error) {
 
 // OpenListed is Open for a segment without metadata. It also returns what the manifest says of the segment, or nil.
 func (a *Archive) OpenListed(ctx context.Context, l Listed) (*Remote, *tier.Segment, error) {
+	if l.Missing != "" {
+		return nil, nil, fmt.Errorf("its %s: %w", l.Missing, store.ErrNotFound)
+	}
 	s := *l.Segment
 	s.Size = l.LogBytes
-	r, err := a.open(ctx, &s)
+	r, err := a.open(ctx, &s, a.o.Keys)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -44,7 +47,7 @@ func (a *Archive) OpenListed(ctx context.Context, l Listed) (*Remote, *tier.Segm
 	return r, r.described, nil
 }
 
-func (a *Archive) open(ctx context.Context, s *tier.Segment) (*Remote, error) {
+func (a *Archive) open(ctx context.Context, s *tier.Segment, keys *layout.Keyring) (*Remote, error) {
 	stem, err := a.locate(s)
 	if err != nil {
 		return nil, err
@@ -59,7 +62,7 @@ func (a *Archive) open(ctx context.Context, s *tier.Segment) (*Remote, error) {
 	}
 	m, err := layout.ParseManifest(text, &a.zstd)
 	if err == nil && m.Encryption != nil {
-		r.cipher, err = a.o.Keys.OpenCipher(m.Encryption)
+		r.cipher, err = keys.OpenCipher(m.Encryption)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", stem+manifestSuffix, err)

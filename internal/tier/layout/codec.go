@@ -60,11 +60,24 @@ const (
 // ErrNoKey means that a segment is encrypted under a key pair that the node does not have.
 var ErrNoKey = errors.New("the segment cannot be decrypted")
 
+// ErrOtherKey means that two key pairs have the same name.
+var ErrOtherKey = errors.New("the cluster has used another key pair under the name")
+
 // Keyring holds the RSA key pairs that protect each segment's own key.
 type Keyring struct {
 	Active string // the pair for new segments
 	Pairs  map[string]*rsa.PrivateKey
 	Random io.Reader // must be cryptographically secure
+}
+
+// Fingerprint identifies the active pair without revealing a secret.
+func (k *Keyring) Fingerprint() string {
+	return fmt.Sprintf("%x", sha3.Sum256(k.Pairs[k.Active].N.Bytes()))
+}
+
+// Only returns a keyring with one of the pairs.
+func (k *Keyring) Only(id string) *Keyring {
+	return &Keyring{Active: id, Pairs: map[string]*rsa.PrivateKey{id: k.Pairs[id]}, Random: k.Random}
 }
 
 // Encryption is a segment's key as the manifest holds it.
@@ -107,7 +120,7 @@ func (k *Keyring) OpenCipher(e *Encryption) (*Cipher, error) {
 	}
 	key, err := rsa.DecryptOAEP(sha3.New512(), nil, k.Pairs[id], wrapped, nil)
 	if err != nil {
-		return nil, fmt.Errorf("%w: key pair %.100q is not the one that encrypted it", ErrNoKey, id)
+		return nil, fmt.Errorf("%w: %w %.100q", ErrNoKey, ErrOtherKey, id)
 	}
 	return k.newCipher(key, e.AAD)
 }

@@ -64,6 +64,9 @@ func (m *Manager) copyNext(ctx context.Context, j *job) error {
 	}
 	var u *storage.Upload
 	if err = m.checkSameStore(ctx, j, s); err == nil {
+		err = m.checkMayUpload(j.ctx)
+	}
+	if err == nil {
 		u, err = j.replica.OpenUpload(j.ctx, j.epoch, ready[0].Base)
 	}
 	rehearsal := uuid.Zero

@@ -6,6 +6,7 @@
 //	Wake ──▶ schedule.go ─▶ review.go: roll, raise the log start, find work; never calls the store
 //	                     ├─▶ copy.go, purge.go: bounded workers ─▶ samestore.go, the store, write.go
 //	                     └─▶ health.go: probes a failing store; usage.go: counters
+//	owner.go: leases, and the guard that every upload and deletion passes
 //
 // Three rules keep records safe from lost responses and deposed leaders:
 //

@@ -25,6 +25,7 @@ type Manager struct {
 	tasks   atomic.Int64
 	ended   chan struct{} // a task has ended
 	running atomic.Bool
+	lease   leaseState
 
 	// These belong to Run.
 	followers    map[int32]*follower
@@ -80,6 +81,7 @@ func New(o Options) *Manager {
 	m.mu.image, m.mu.members, m.mu.feeds = image.New(), map[image.PartitionID]*member{}, map[image.PartitionID]*feed{}
 	m.mu.leading, m.mu.jobs = map[image.PartitionID]leadership{}, map[image.PartitionID]*job{}
 	m.mu.writers, m.mu.activity = map[int32][]coordinator.Node{}, map[string]tier.Activity{}
+	m.o.Archive = &guardedArchive{Archive: o.Archive, m: m, rivals: map[uuid.UUID]rival{}}
 	return m
 }
 

@@ -68,7 +68,8 @@ func run(t *testing.T, settings string, test func(r *rig)) {
 		r.check(fs.MkdirAll("/bucket", 0o755))
 		r.Store = store.NewDirectory(fs, "/bucket")
 		r.Manager = New(Options{
-			NodeID: 1, Archive: archive.New(r, archive.Options{}), Store: "bucket", Clock: clock.System{}, Rand: rng.New(1), Logger: logger,
+			ClusterID: "own", NodeID: 1, Archive: unlisted{archive.New(r, archive.Options{}), r},
+			Store: "bucket", Clock: clock.System{}, Rand: rng.New(1), Logger: logger,
 			Buffers: new(batch.Pool), Connect: func(int32, string) coordinator.Node { return r },
 			Config:       func() (e *config.Effective) { r.locked(func() { e = r.effective }); return e },
 			CreateTopic:  func() { r.locked(func() { r.created++ }) },
@@ -201,7 +202,12 @@ func (r *rig) want(starts ...int64) {
 }
 
 func (r *rig) objects() (n int) {
-	r.check(r.List(r.Context(), "", func(store.Object) error { n++; return nil }))
+	r.check(r.List(r.Context(), "", func(o store.Object) error {
+		if !strings.HasPrefix(o.Key, archive.ClustersFolder) {
+			n++
+		}
+		return nil
+	}))
 	return n
 }
 

@@ -29,6 +29,9 @@ func (m *Manager) checkSameStore(ctx context.Context, j *job, s *snapshot) error
 		}
 	}
 	newest := known[0]
+	if marked, err := m.o.Archive.HasMarker(asking, m.clusterName(), newest.Broker); marked || err != nil {
+		return err // the store is the right one, and has lost the objects
+	}
 	m.mu.Lock()
 	view := owner.view
 	m.mu.Unlock()

@@ -141,6 +141,7 @@ func (m *Manager) step(ctx context.Context) bool {
 	if now := m.o.Clock.Now(); !now.Before(m.nextTick) {
 		m.nextTick = now.Add(m.o.Tick)
 		m.tick(now)
+		m.renewLease(ctx, now)
 	}
 	m.createTopic()
 	m.mu.Lock()

@@ -22,10 +22,17 @@ type Archive interface {
 	Delete(ctx context.Context, s *tier.Segment) error
 	Has(ctx context.Context, s *tier.Segment) (bool, error)
 	Probe(ctx context.Context) error
+	PutMarker(ctx context.Context, cluster string, broker int32) error
+	HasMarker(ctx context.Context, cluster string, broker int32) (bool, error)
+	PutLease(ctx context.Context, l archive.Lease) error
+	ReadLeases(ctx context.Context, except string) ([]archive.Lease, error)
+	CheckKeyPair(ctx context.Context, cluster string, earlier func() []*tier.Segment) error
 }
 
 // Options configure a Manager. WithSettings fills in the numbers.
 type Options struct {
+	ClusterID string
+
 	NodeID  int32
 	Archive Archive
 	Store   string // names the store in notices

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"time"
 
 	"weir/internal/protocol/batch"
 	"weir/internal/storage/checkpoint"
@@ -16,9 +17,21 @@ import (
 
 // candidate is a complete segment in the store. After describe it has either segment or damage.
 type candidate struct {
-	listed  archive.Listed
-	segment *tier.Segment
-	damage  error
+	listed    archive.Listed
+	segment   *tier.Segment
+	damage    error
+	deleted   bool         // since it was listed
+	conflicts []*candidate // have other records under the same offsets and leader epochs
+}
+
+func (c *candidate) isDamaged() bool { return c.damage != nil }
+
+// uploaded prefers the manifest's time, which survives a copy of the bucket.
+func (c *candidate) uploaded() time.Time {
+	if c.segment.EventTime > 0 {
+		return time.UnixMilli(c.segment.EventTime)
+	}
+	return c.listed.Modified
 }
 
 // state is what a log knows at the end of a segment.
@@ -51,25 +64,21 @@ func (c *candidate) describe(ctx context.Context, a *archive.Archive) error {
 
 // scan describes a segment that has no manifest, from its indexes and the batches after the last indexed one.
 func (c *candidate) scan(ctx context.Context, r *archive.Remote) (*tier.Segment, error) {
-	const offsetEntry, timeEntry = 8, 12
+	const timeEntry = 12
 	s := *c.listed.Segment
 	s.Size, s.EndOffset, s.MaxTimestamp = r.Size(), -1, -1
-	offsets, err := r.Index(ctx, archive.OffsetIndex)
-	if err != nil {
-		return nil, err
-	}
 	times, err := r.Index(ctx, archive.TimeIndex)
 	if err != nil {
 		return nil, err
 	}
-	var position int64
-	for ; len(offsets) >= offsetEntry; offsets = offsets[offsetEntry:] { // an index may end in unused zeros
-		position = max(position, int64(binary.BigEndian.Uint32(offsets[4:])))
-	}
 	for ; len(times) >= timeEntry; times = times[timeEntry:] {
 		s.MaxTimestamp = max(s.MaxTimestamp, int64(binary.BigEndian.Uint64(times)))
 	}
-	if err := scanBatches(ctx, r, position, &s); err != nil {
+	err = scanBatches(ctx, r, math.MaxInt64, func(b batch.Batch) bool {
+		s.EndOffset, s.MaxTimestamp = b.LastOffset(), max(s.MaxTimestamp, b.MaxTimestamp())
+		return true
+	})
+	if err != nil {
 		return nil, err
 	}
 	if s.MaxTimestamp <= 0 { // retention then goes by the age of the file
@@ -80,11 +89,36 @@ func (c *candidate) scan(ctx context.Context, r *archive.Remote) (*tier.Segment,
 	return &s, err
 }
 
-// scanBatches raises the end offset and the largest timestamp of s by the batches from a position on.
-func scanBatches(ctx context.Context, r *archive.Remote, position int64, s *tier.Segment) error {
-	const window, largestBatch = 1 << 20, 256 << 20
+// readBatch returns the batch that holds an offset, or nil.
+func (c *candidate) readBatch(ctx context.Context, a *archive.Archive, offset int64) (found batch.Batch, err error) {
+	r, err := a.Open(ctx, c.segment)
+	if err != nil {
+		return nil, err
+	}
+	err = scanBatches(ctx, r, offset-c.segment.StartOffset, func(b batch.Batch) bool {
+		if b.BaseOffset() <= offset && offset <= b.LastOffset() {
+			found = b
+		}
+		return b.LastOffset() < offset
+	})
+	return found, err
+}
+
+// scanBatches visits batches while visit returns true. It begins at the last indexed one at or below a relative offset.
+func scanBatches(ctx context.Context, r *archive.Remote, relative int64, visit func(batch.Batch) bool) error {
+	const offsetEntry, window, largestBatch = 8, 1 << 20, 256 << 20
+	offsets, err := r.Index(ctx, archive.OffsetIndex)
+	if err != nil {
+		return err
+	}
+	var position int64
+	for ; len(offsets) >= offsetEntry; offsets = offsets[offsetEntry:] { // an index may end in unused zeros
+		if int64(binary.BigEndian.Uint32(offsets)) <= relative {
+			position = max(position, int64(binary.BigEndian.Uint32(offsets[4:])))
+		}
+	}
 	var data []byte
-	for position < s.Size {
+	for position < r.Size() {
 		size, _, err := batch.EntryLen(data)
 		if err != nil || size > len(data) {
 			if data, err = r.ReadLog(ctx, position, int64(min(max(window, size), largestBatch))); err != nil {
@@ -98,7 +132,9 @@ func scanBatches(ctx context.Context, r *archive.Remote, position int64, s *tier
 		if err != nil || !b.CheckCRC() {
 			return damaged("its log has no intact batch at position %d", position)
 		}
-		s.EndOffset, s.MaxTimestamp = b.NextOffset()-1, max(s.MaxTimestamp, b.MaxTimestamp())
+		if !visit(b) {
+			break
+		}
 		position, data = position+int64(b.Len()), rest
 	}
 	return nil

@@ -17,6 +17,7 @@ import (
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 	"weir/internal/tier"
+	"weir/internal/tier/manager"
 )
 
 // Clients and records beyond the copies may hold later epochs and producer ids than the store shows, so these many are skipped.
@@ -34,6 +35,9 @@ var formatted = kraft.Position{}
 func (p *plan) digest() [sha256.Size]byte {
 	h := sha256.New()
 	fmt.Fprintln(h, p.replicas, p.metadataTopic.Partitions)
+	if p.rehearsal {
+		fmt.Fprintln(h, manager.RehearsalOrigin)
+	}
 	for _, t := range p.topics {
 		for _, part := range t.partitions {
 			fmt.Fprintln(h, t.id, part.Partition, part.start, part.end)
@@ -125,7 +129,11 @@ func (p *plan) records(f image.Features) (recs []records.Versioned) {
 		addTopic(t.name, t.id, keepAll, leaderEpochs)
 	}
 	// As after a conversion from ZooKeeper mode, this makes elections wait for replicas whose brokers have never registered.
-	origin := "restore-" + p.metadataTopicID().String()
+	origin := manager.RestoreOrigin
+	if p.rehearsal {
+		origin = manager.RehearsalOrigin
+	}
+	origin += p.metadataTopicID().String()
 	recs = append(recs, image.ConfigRecord(image.Resource{Type: image.ResourceBroker}, config.KeyAdoptedExport, &origin))
 	return append(recs, records.Versioned{Record: &records.ProducerIdsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: usedID + producerIDGap}})
 }

@@ -4,7 +4,8 @@
 // of the replicas it writes the topic of remote segments, and for each partition a log that begins where the copies end.
 // That broker is the only one in sync, and its logs are the most complete if the controller compares them.
 //
-//	survey.go    chooses topics and segments
+//	survey.go    chooses topics, and finds what is lost
+//	history.go   finds the logs that a partition's segments can form
 //	describe.go  reads what one segment holds
 //	node.go      checks that the node is new, and keeps it from starting while it is half written
 //	metadata.go  the snapshot
@@ -25,9 +26,6 @@ import (
 	"weir/internal/tier/manager"
 )
 
-// quietPeriod is how long nothing must have been uploaded before the old cluster is taken for stopped.
-const quietPeriod = 15 * time.Minute
-
 // Options are the command's flags and the node that it works on.
 type Options struct {
 	FS      vfs.FS
@@ -39,21 +37,24 @@ type Options struct {
 
 	Topics, Exclude []string // names or ids
 	Replicas        []int32  // empty: this node, if it is the whole cluster
+	Histories       []string // ids, or "newest"
+	Rehearse        bool     // the new cluster only reads the store
 	Execute         bool
 	AllowGaps       bool
-	Force           bool // go on although the store has recent uploads
+	Force           bool // go on although the old cluster may still run
 }
 
 // plan is everything that the nodes must agree on.
 type plan struct {
 	*survey
+	rehearsal     bool
 	replicas      []int32
 	metadataTopic manager.Topic
 }
 
 // Run shows the plan and, with Options.Execute, carries it out.
 func Run(ctx context.Context, e *cli.Env, o Options) (err error) {
-	p := new(plan)
+	p := &plan{rehearsal: o.Rehearse}
 	if p.metadataTopic, err = manager.TopicOf(o.Static); err != nil {
 		return err
 	}
@@ -78,16 +79,16 @@ func Run(ctx context.Context, e *cli.Env, o Options) (err error) {
 		return err
 	}
 	if !o.Execute {
-		e.Hint("nothing was changed; stop the old cluster for good, then add --execute")
+		e.Hint("nothing was changed; to practise, use --rehearse --execute; to recover, stop the old cluster permanently and use --execute")
 		return nil
 	}
 	if err := p.check(o); err != nil {
 		return err
 	}
-	if again, err := list(ctx, o); err != nil {
-		return err
-	} else if !reflect.DeepEqual(again, listed) {
-		return cli.Failf("the store changed while it was read, so a running cluster uses it; stop that cluster. Nothing was changed")
+	if !o.Rehearse {
+		if err := p.checkStopped(ctx, o, listed); err != nil {
+			return err
+		}
 	}
 	if err := n.restore(p, o); err != nil {
 		return cli.Failf("the restore is incomplete; remove the cause and run it again: %v", err)
@@ -124,12 +125,42 @@ func (p *plan) check(o Options) error {
 		return cli.Failf("with %s, an empty replica would lead if broker %d starts late; remove that setting until all replicas are in sync",
 			recoveryTimeout, p.replicas[0])
 	}
+	for _, t := range p.topics {
+		if i := slices.IndexFunc(t.partitions, func(p *partition) bool { return p.undecided }); i >= 0 {
+			return cli.Failf("%s has several histories, as listed above; choose one for each such partition with --history ID, "+
+				"or those that were uploaded last with --history %s", t.partitions[i].Partition, newestHistory)
+		}
+	}
 	if len(p.losses) > 0 && !o.AllowGaps {
 		return cli.Failf("records are missing or damaged, as listed above; to restore the rest, add --allow-gaps")
 	}
-	if o.Now.Sub(p.lastUpload) < quietPeriod && !o.Force {
-		return cli.Failf("the last upload was less than %.0f minutes ago, so the old cluster may still run, and the two would delete "+
-			"each other's segments; if it is stopped for good, add --force", quietPeriod.Minutes())
+	return nil
+}
+
+// checkStopped looks for signs that a running cluster uses the chosen topics.
+func (p *plan) checkStopped(ctx context.Context, o Options, listed []archive.Listed) error {
+	if again, err := list(ctx, o); err != nil {
+		return err
+	} else if !reflect.DeepEqual(again, listed) {
+		return cli.Failf("the store changed while it was read, so a running cluster uses it; stop that cluster, or add --rehearse. Nothing was changed")
+	}
+	if o.Force {
+		return nil
+	}
+	const advice = "less than %.0f minutes ago, so the old cluster may still run; to practise, add --rehearse; if it is stopped permanently, add --force"
+	if o.Now.Sub(p.lastUpload) < archive.LeaseTerm { // Apache Kafka and older releases write no leases
+		return cli.Failf("the last upload was "+advice, archive.LeaseTerm.Minutes())
+	}
+	leases, err := o.Archive.ReadLeases(ctx, "")
+	if err != nil {
+		return cli.Failf("cannot tell whether the old cluster still runs: %v", err)
+	}
+	for _, l := range leases {
+		for _, t := range p.topics {
+			if o.Now.Sub(l.Modified) < archive.LeaseTerm && slices.Contains(l.Topics, t.id) {
+				return cli.Failf("broker %d of cluster %q renewed its lease on %s "+advice, l.Broker, l.Cluster, t.name, archive.LeaseTerm.Minutes())
+			}
+		}
 	}
 	return nil
 }

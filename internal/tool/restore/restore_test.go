@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -43,6 +44,8 @@ type rig struct {
 	objects   store.Store
 	random    *rng.Source
 	partition tier.Partition
+	key       []byte // of the uploaded records
+	uploads   int64
 }
 
 func must(t *testing.T, err error) {
@@ -85,11 +88,12 @@ func (r *rig) upload(start, end int64, pairs ...int64) *tier.Segment {
 		o := batch.NewOptions()
 		o.BaseOffset = offset
 		b := batch.NewBuilder(o)
-		b.Append(5000, nil, make([]byte, offset/100*700_000), nil)
+		b.Append(5000, r.key, make([]byte, offset/100*700_000), nil)
 		log = append(log, b.Build()...)
 	}
+	r.uploads++
 	s := &tier.Segment{Partition: r.partition, ID: uuid.Random(r.random), StartOffset: start, EndOffset: end, MaxTimestamp: 5000,
-		Epochs: history.From(start), Size: int64(len(log))}
+		Epochs: history.From(start), Size: int64(len(log)), EventTime: r.uploads}
 	_, err := r.Archive.Copy(r.Context(), s, archive.Data{Log: bytes.NewReader(log),
 		Indexes: archive.Indexes{archive.LeaderEpochs: checkpoint.EncodeEpochs(history), archive.ProducerSnapshot: producer.Encode(nil)}})
 	must(r.T, err)
@@ -109,12 +113,17 @@ func (r *rig) expect(want string) {
 	}
 }
 
-// chosen returns the log's range and its segments.
-func (r *rig) chosen() string {
+func (r *rig) survey() *survey {
 	listed, err := list(r.Context(), r.Options)
 	must(r.T, err)
 	s, err := newSurvey(r.Context(), r.Options, listed)
 	must(r.T, err)
+	return s
+}
+
+// chosen returns the log's range and its segments.
+func (r *rig) chosen() string {
+	s := r.survey()
 	p := s.topics[0].partitions[1]
 	text := fmt.Sprintf("[%d,%d)", p.start, p.end)
 	for _, segment := range p.segments {
@@ -193,6 +202,8 @@ func TestRunningClusterIsNoticed(t *testing.T) {
 	r.expect("may still run")
 	r.Force, r.Archive = true, archive.New(busy{r.objects, func() { r.upload(2, 3, 0, 0) }}, archive.Options{})
 	r.expect("the store changed")
+	r.Force, r.Rehearse = false, true
+	r.expect("This is a rehearsal")
 }
 
 func contents(t *testing.T, fsys vfs.FS, dir string) (text string) {
@@ -260,4 +271,82 @@ func TestRepeatedRestoreKeepsTheLogsOfAnotherCluster(t *testing.T) {
 	r.expect("different clusters")
 	_, err := r.FS.Stat("/old/orders-0")
 	must(t, err)
+}
+
+func TestLeaseCountsOnlyForItsTopicsAndTerm(t *testing.T) {
+	r, bucket, now := newRig(t, archive.Aiven), memfs.New(), time.Unix(1000, 0)
+	bucket.SetNow(func() time.Time { return now })
+	r.Archive = archive.New(store.NewDirectory(bucket, "/"), archive.Options{})
+	r.upload(0, 1, 0, 0)
+	now = r.Now
+	must(t, r.Archive.PutLease(t.Context(), archive.Lease{Cluster: "idle", Topics: []uuid.UUID{r.partition.TopicID}}))
+	r.expect(`cluster "idle" renewed its lease on t`)
+	r.Now = r.Now.Add(archive.LeaseTerm)
+	now = r.Now
+	must(t, r.Archive.PutLease(t.Context(), archive.Lease{Cluster: "neighbour", Topics: []uuid.UUID{{9}}}))
+	r.expect("is ready")
+}
+
+func TestLostObjectAtEitherEndNeedsConsent(t *testing.T) {
+	for kind, index := range map[layout.Kind]string{archive.Aiven: ".indexes", archive.Local: ".timeindex"} {
+		r := newRig(t, kind)
+		first, _ := kind.Stem(r.upload(0, 1, 0, 0))
+		r.upload(2, 3, 0, 0)
+		last, _ := kind.Stem(r.upload(4, 5, 0, 0))
+		must(t, r.objects.Delete(t.Context(), first+".log"))
+		must(t, r.objects.Delete(t.Context(), last+index))
+		if got := r.chosen(); got != "[2,4) 2-3 lost 2" {
+			t.Errorf("layout %d: %s", kind, got)
+		}
+		r.expect("--allow-gaps")
+	}
+}
+
+func TestRetentionDuringARehearsalIsNoDamage(t *testing.T) {
+	r := newRig(t, archive.Aiven)
+	oldest := r.upload(0, 1, 0, 0)
+	r.upload(2, 3, 0, 0)
+	r.Rehearse, r.Archive = true, archive.New(busy{r.objects, func() { must(t, r.Archive.Delete(t.Context(), oldest)) }}, archive.Options{})
+	r.expect("is ready")
+}
+
+func TestTwoHistoriesNeedAChoice(t *testing.T) {
+	for name, uploads := range map[string][2][][]int64{
+		"a trial restore":       {{{2, 2, 0, 0, 10_001, 2}}, {{2, 3, 0, 0}, {4, 5, 0, 0}}},
+		"an unclean election":   {{{2, 9, 0, 0}}, {{2, 3, 0, 0, 1, 2}}},
+		"a backup":              {{{2, 3, 0, 0}, {4, 5, 0, 0}, {6, 7, 0, 0}}, {{2, 3, 0, 0}, {4, 5, 0, 0}, {6, 7, 0, 0}}},
+		"other segment borders": {{{2, 4, 0, 0}, {5, 6, 0, 0}}, {{2, 3, 0, 0}, {4, 7, 0, 0}, {8, 9, 0, 0}}},
+		"a longer old history":  {{{2, 3, 0, 0}, {4, 7, 0, 0}, {8, 9, 0, 0}}, {{2, 4, 0, 0}, {5, 6, 0, 0}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, archive.Aiven)
+			shared := r.upload(0, 1, 0, 0).ID.String()
+			want := [2][]string{{shared}, {shared}}
+			for i := range uploads {
+				r.key = []byte{byte(i)}
+				for _, u := range uploads[i] {
+					want[i] = append(want[i], r.upload(u[0], u[1], u[2:]...).ID.String())
+				}
+			}
+			r.expect("several histories")
+			r.Histories = []string{"typo"}
+			r.expect("no history has the id typo")
+			for choice, ids := range map[string][]string{want[0][len(want[0])-1]: want[0], "newest": want[1]} {
+				r.Histories = []string{choice}
+				p := r.survey().topics[0].partitions[1]
+				if len(p.histories) != 2 || !slices.EqualFunc(p.segments, ids, func(s *tier.Segment, id string) bool { return s.ID.String() == id }) {
+					t.Errorf("%s of %d histories has other segments: %s", choice, len(p.histories), r.chosen())
+				}
+			}
+			r.expect("is ready")
+		})
+	}
+}
+
+func TestRepeatedAndExpiredSegmentsAreOneHistory(t *testing.T) {
+	r := newRig(t, archive.Aiven)
+	for _, u := range [][]int64{{0, 1, 0, 0}, {2, 5, 0, 0}, {2, 5, 0, 0}, {4, 7, 0, 2, 1, 7}, {6, 6, 0, 0}} {
+		r.upload(u[0], u[1], u[2:]...)
+	}
+	r.expect("is ready")
 }

@@ -32,7 +32,7 @@ type survey struct {
 	topics     []*topic // by name and id; never empty
 	losses     []string // gaps and damaged segments
 	incomplete int      // segments whose copy or deletion was interrupted
-	unused     int      // complete segments that are expired, truncated or repeated
+	unused     int      // complete segments that are expired, repeated or of another history
 	lastUpload time.Time
 }
 
@@ -44,9 +44,9 @@ type topic struct {
 
 type partition struct {
 	tier.Partition
-	segments   []*tier.Segment // by offset
-	start, end int64
-	state
+	history   // the chosen one
+	histories []history
+	undecided bool
 }
 
 // list returns the segments of the chosen topics.
@@ -102,6 +102,9 @@ func newSurvey(ctx context.Context, o Options, listed []archive.Listed) (*survey
 	if err != nil {
 		return nil, err
 	}
+	if !slices.ContainsFunc(all, func(c candidate) bool { return !c.isDamaged() }) { // most likely the keys are wrong
+		return nil, cli.Failf("no segment in %s can be read: %v", o.Store, all[0].damage)
+	}
 	partitions, err := s.arrange(all)
 	if err != nil {
 		return nil, err
@@ -110,8 +113,13 @@ func newSurvey(ctx context.Context, o Options, listed []archive.Listed) (*survey
 	for i, c := range all {
 		byPartition[c.listed.Segment.Partition] = append(byPartition[c.listed.Segment.Partition], &all[i])
 	}
-	err = inParallel(ctx, len(partitions), func(ctx context.Context, i int) error {
-		return partitions[i].choose(ctx, o.Archive, byPartition[partitions[i].Partition])
+	err = inParallel(ctx, len(partitions), func(ctx context.Context, i int) (err error) {
+		p := partitions[i]
+		if p.histories, err = findHistories(ctx, o.Archive, byPartition[p.Partition]); err != nil {
+			return err
+		}
+		p.choose(o.Histories)
+		return markDeleted(ctx, o.Archive, byPartition[p.Partition])
 	})
 	if err != nil {
 		return nil, err
@@ -119,7 +127,21 @@ func newSurvey(ctx context.Context, o Options, listed []archive.Listed) (*survey
 	for _, p := range partitions {
 		s.account(p, byPartition[p.Partition])
 	}
-	return s, nil
+	return s, checkChoices(o.Histories, partitions)
+}
+
+// markDeleted finds the segments that only seem damaged, because a running cluster has deleted them since the listing.
+func markDeleted(ctx context.Context, a *archive.Archive, all []*candidate) error {
+	for _, c := range all {
+		if errors.Is(c.damage, store.ErrNotFound) {
+			complete, err := a.IsComplete(ctx, c.listed.Segment)
+			if err != nil {
+				return err
+			}
+			c.deleted = !complete
+		}
+	}
+	return nil
 }
 
 func inParallel(ctx context.Context, n int, do func(context.Context, int) error) error {
@@ -161,35 +183,19 @@ func (s *survey) arrange(all []candidate) (partitions []*partition, err error) {
 	return partitions, nil
 }
 
-// choose follows the last leader: the segment with the newest epoch ends the log, and its history tells which of the
-// others belong to it. That history also begins at the log start, so deleted records stay deleted.
-func (p *partition) choose(ctx context.Context, a *archive.Archive, all []*candidate) error {
-	usable := slices.DeleteFunc(slices.Clone(all), func(c *candidate) bool { return c.damage != nil })
-	slices.SortFunc(usable, func(a, b *candidate) int {
-		return cmp.Or(cmp.Compare(lastEpoch(b.segment.Epochs), lastEpoch(a.segment.Epochs)),
-			cmp.Compare(b.segment.EndOffset, a.segment.EndOffset), a.segment.ID.Compare(b.segment.ID))
-	})
-	for ; len(usable) > 0; usable = usable[1:] {
-		last := usable[0]
-		state, err := last.readState(ctx, a)
-		if err = last.noteDamage(err); err != nil {
-			return err
-		} else if last.damage == nil {
-			p.state, p.end = state, last.segment.EndOffset+1
-			break
+// checkChoices refuses an id that names no history.
+func checkChoices(choices []string, partitions []*partition) error {
+	known := map[string]bool{newestHistory: true}
+	for _, p := range partitions {
+		for _, h := range p.histories {
+			known[h.name()] = true
 		}
 	}
-	if len(usable) == 0 {
-		return nil
+	for _, choice := range choices {
+		if !known[choice] {
+			return cli.Failf("no history has the id %s; run the command without --history to list them", choice)
+		}
 	}
-	var segments []*tier.Segment
-	for _, c := range usable {
-		segments = append(segments, c.segment)
-	}
-	for span := range tier.NewView(segments...).From(p.epochs, p.epochs[0].StartOffset) {
-		p.segments = append(p.segments, span.Segment)
-	}
-	p.start = max(p.epochs[0].StartOffset, p.segments[0].StartOffset)
 	return nil
 }
 
@@ -202,7 +208,7 @@ func lastEpoch(h epoch.History) int32 {
 func (s *survey) account(p *partition, all []*candidate) {
 	s.unused += len(all) - len(p.segments)
 	for _, c := range all {
-		if c.damage != nil {
+		if c.isDamaged() && !c.deleted {
 			s.losses, s.unused = append(s.losses, fmt.Sprintf("%s: the segment at offset %d is left out: %v", p.Partition, c.listed.Segment.StartOffset, c.damage)), s.unused-1
 		}
 	}
@@ -217,7 +223,7 @@ func (s *survey) account(p *partition, all []*candidate) {
 
 // noteDamage keeps an error that is due to the segment's objects, and returns any other.
 func (c *candidate) noteDamage(err error) error {
-	if errors.Is(err, archive.ErrCorrupt) || errors.Is(err, store.ErrNotFound) {
+	if archive.IsUnreadable(err) {
 		c.damage = err
 		return nil
 	}

@@ -92,9 +92,30 @@ func expect(t *testing.T, n *testnode.Node, want []string) {
 	}
 }
 
+// rehearse reads and writes the topic in a rehearsal, and then deletes its records there.
+func rehearse(t *testing.T, o testnode.Options, want []string) {
+	t.Helper()
+	n := testnode.New(t, o)
+	restore(t, n, 0, "This is a rehearsal", "--rehearse", "--execute")
+	n.Start(t)
+	defer n.Kill(t)
+	expect(t, n, want)
+	var all kadm.Offsets
+	all.AddOffset("t", 0, -1, -1)
+	deleted, err := kadm.NewClient(n.Client(t)).DeleteRecords(t.Context(), all)
+	check(t, err, deleted.Error())
+	testnode.Until(t, testnode.Patience, "the rehearsal gives its segments up", func() error {
+		if !strings.Contains(n.LogText(t), "deleted remote segments") {
+			return errors.New("not logged")
+		}
+		return nil
+	})
+}
+
 func restoreOneNode(t *testing.T, o testnode.Options) {
 	want := fill(t, o.Props)
 	o.Props["log.retention.ms"], o.Props["log.retention.check.interval.ms"] = "1", "50"
+	rehearse(t, o, want)
 	n := testnode.New(t, o)
 	restore(t, n, 0, "nothing was changed")
 	restore(t, n, 1, "may still run", "--execute")

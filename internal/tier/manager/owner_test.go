@@ -1,0 +1,117 @@
+package manager
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/internal/base/notice"
+	"weir/internal/config"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
+	"weir/internal/tier/archive"
+	"weir/internal/tier/store"
+)
+
+// unlisted is an archive whose leases cannot be read while the rig fails the operation "list".
+type unlisted struct {
+	Archive
+	r *rig
+}
+
+func (u unlisted) ReadLeases(ctx context.Context, except string) ([]archive.Lease, error) {
+	if err := u.r.fault(ctx, "list"); err != nil {
+		return nil, err
+	}
+	return u.Archive.ReadLeases(ctx, except)
+}
+
+func (r *rig) leaseAs(cluster string, topic uuid.UUID) {
+	r.check(r.o.Archive.PutLease(r.Context(), archive.Lease{Cluster: cluster, Broker: 2, Topics: []uuid.UUID{topic}, Renewed: time.Now()}))
+}
+
+func (r *rig) setOrigin(origin string) {
+	r.replay(&records.ConfigRecord{ResourceType: image.ResourceBroker, Name: config.KeyAdoptedExport, Value: &origin})
+}
+
+func TestIdleBrokerRenewsItsLeaseWhileItHasSegments(t *testing.T) {
+	run(t, "", func(r *rig) {
+		r.fill(1)
+		r.pass(20 * time.Minute)
+		leases, err := r.o.Archive.ReadLeases(r.Context(), "")
+		if err != nil || len(leases) != 1 || leases[0].Topics[0] != topicID || time.Since(leases[0].Renewed) > leaseRenewal {
+			r.Fatalf("%+v, %v", leases, err)
+		}
+		r.check(r.replica.RaiseLogStart(0, 1))
+		r.pass(time.Minute)
+		if leases, err = r.o.Archive.ReadLeases(r.Context(), ""); err != nil || len(leases) > 0 {
+			r.Fatalf("%+v, %v", leases, err)
+		}
+	})
+}
+
+func TestObjectsOfARunningClusterAreKept(t *testing.T) {
+	run(t, "", func(r *rig) {
+		r.setOrigin(RestoreOrigin + "plan")
+		r.fill(2)
+		r.leaseAs(r.o.ClusterID, topicID)
+		r.check(r.replica.RaiseLogStart(0, 1))
+		r.pass(time.Minute)
+		r.failStore(failing(store.ErrUnreachable, "list"))
+		r.pass(2 * archive.LeaseTerm)
+		r.failStore(nil)
+		if r.pass(leaseRenewal); r.objects() != 6 || !r.noticed(notice.RemoteDeleteFailed, "also uses") {
+			r.Fatalf("%d objects, notices %v", r.objects(), r.notices.Notices())
+		}
+		r.pass(archive.LeaseTerm)
+		r.want(1)
+	})
+}
+
+func TestDeletionGoesOnWithoutARival(t *testing.T) {
+	for name, prepare := range map[string]func(*rig){
+		"another cluster's topic": func(r *rig) { r.leaseAs("other", uuid.UUID{9}) },
+		"another broker":          func(r *rig) { r.leaseAs(r.o.ClusterID, topicID) },
+		"no right to list":        func(r *rig) { r.failStore(failing(store.ErrDenied, "list")) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, "", func(r *rig) {
+				prepare(r)
+				r.fill(2)
+				r.check(r.replica.RaiseLogStart(0, 1))
+				r.pass(time.Minute)
+				r.want(1)
+			})
+		})
+	}
+}
+
+func TestRehearsalOnlyReads(t *testing.T) {
+	run(t, "", func(r *rig) {
+		r.fill(2)
+		r.setOrigin(RehearsalOrigin + "plan")
+		r.failStore(func(_ context.Context, op string) error {
+			if op == "delete" || strings.HasPrefix(op, "put") {
+				r.Errorf("the store got a %s", op)
+			}
+			return nil
+		})
+		r.fill(1)
+		r.check(r.replica.RaiseLogStart(0, 1))
+		if r.pass(10 * time.Minute); r.objects() != 6 || !r.noticed(notice.RemoteCopyFailed, "--rehearse") {
+			r.Fatalf("%d objects, notices %v", r.objects(), r.notices.Notices())
+		}
+	})
+}
+
+func TestUploadsGoOnInAMarkedStoreThatLostItsSegments(t *testing.T) {
+	run(t, "", func(r *rig) {
+		r.fill(2)
+		r.hide(topicID.String())
+		if r.fill(1); r.objects() == 0 {
+			r.Fatalf("notices %v", r.notices.Notices())
+		}
+	})
+}
