@@ -201,9 +201,14 @@ func (m *Metadata) create(ctx context.Context, c *Call, req *kmsg.MetadataReques
 			continue
 		}
 		missing[name] = c.checkCreate(name)
-		if missing[name] == nil && validTopicName(name) && len(want.Topics) <= maxCreated { // one more is enough to be refused
-			want.Topics = append(want.Topics, m.created(name, img))
+		if missing[name] != nil || !validTopicName(name) || len(want.Topics) > maxCreated { // one more is enough to be refused
+			continue
 		}
+		if err := img.Mirrors().CheckUnreserved(name); err != nil {
+			m.logCreateFailure(name, err, nil)
+			continue
+		}
+		want.Topics = append(want.Topics, m.created(name, img))
 	}
 	if len(want.Topics) == 0 {
 		return missing

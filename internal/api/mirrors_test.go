@@ -105,15 +105,23 @@ func TestPermissionsForMirrors(t *testing.T) {
 		}
 		return &kmsg.CreateTopicsRequest{ValidateOnly: true, Topics: []kmsg.CreateTopicsRequestTopic{topic}}
 	}
+	r.storeMirrorEdits(r.linkEdits("")...)
+	change := func(f func(*mirror.Link)) kmsg.Request {
+		next := r.images.Image().Mirrors().Link("east").Next()
+		f(&next)
+		return mirrorEditRequest(next.Edits()...)
+	}
 	mixed := append(r.linkEdits(""), mirror.Edit{Key: "log.retention.ms", Value: new("1")})
 	for i, user := range []string{"owner", "operator", "admin", "broker"} {
 		for what, x := range map[string]struct {
 			req     kmsg.Request
 			allowed string // for each user
 		}{
-			"a link":                   {mirrorEditRequest(r.linkEdits("")...), "-+++"},
+			"a link":                   {mirrorEditRequest(r.linkEdits("")...), "--++"},
+			"closing a link":           {change(func(l *mirror.Link) { l.Closed = true }), "-+++"},
+			"other topics for a link":  {change(func(l *mirror.Link) { l.Topics = ".*" }), "--++"},
 			"a link with ACLs":         {mirrorEditRequest(r.linkEdits(".*")...), "--++"},
-			"a link and another key":   {mirrorEditRequest(mixed...), "-++-"},
+			"a link and another key":   {mirrorEditRequest(mixed...), "--+-"},
 			"a reversal":               {mirrorEditRequest(rigMirrorEdits(mirror.Truncating)...), "--++"},
 			"configs of a mirror":      {topicConfigs("t"), "+--+"},
 			"configs of another topic": {topicConfigs(hiddenName), "----"},
@@ -196,5 +204,20 @@ func TestMirrorConfigsAreAuthorizedWithCommittedMirrors(t *testing.T) {
 	}}
 	if codes := errorCodes(r.ask("broker", req)); len(codes) != 0 {
 		t.Errorf("codes %v", codes)
+	}
+}
+
+func TestAutomaticCreationLeavesAnOpenLinkItsNames(t *testing.T) {
+	for closed, want := range map[bool]string{false: "other ", true: "orders other "} {
+		r, created := newSecuredRig(t), ""
+		r.storeMirrorEdits((&mirror.Link{Name: "east", Counter: 1, Topics: "orders", Closed: closed}).Edits()...)
+		r.node.AutoCreateTopics = true
+		r.node.Controller = topicCreator(func(name string) int16 { created += name + " "; return kerr.PolicyViolation.Code })
+		r.ask("root", &kmsg.MetadataRequest{
+			Version: 12, AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: new("orders")}, {Topic: new("other")}},
+		})
+		if created != want {
+			t.Errorf("closed %t: created %q", closed, created)
+		}
 	}
 }

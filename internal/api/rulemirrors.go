@@ -38,8 +38,8 @@ func (c *Call) isLinkWork(committed func() *image.Image, q *kmsg.IncrementalAlte
 	return only && c.isBroker()
 }
 
-// checkMirrorEdits asks for the permissions that an edit would otherwise bypass: a link that copies ACLs can grant anything,
-// and a reversal deletes records.
+// checkMirrorEdits asks for the permissions that an edit would otherwise bypass: a link creates topics, one that copies ACLs can
+// grant anything, and a reversal deletes records.
 func (c *Call) checkMirrorEdits(committed func() *image.Image, q *kmsg.IncrementalAlterConfigsRequestResource) error {
 	edits, _ := mirrorEdits(q)
 	if len(edits) == 0 {
@@ -53,8 +53,20 @@ func (c *Call) checkMirrorEdits(committed func() *image.Image, q *kmsg.Increment
 		if l.ACLs != "" && c.checkCluster(kmsg.ACLOperationAlter) != nil {
 			return refuse(kerr.ClusterAuthorizationFailed, "A link that copies ACLs needs ALTER on the cluster.")
 		}
+		if !c.permitsCluster(kmsg.ACLOperationCreate) && maySelectMore(committed().Mirrors().Link(l.Name), l) {
+			return refuse(kerr.ClusterAuthorizationFailed, "Creating or reopening a link, or changing its topics, needs CREATE on the cluster.")
+		}
 	}
 	return c.checkReversals(committed, p.Topics)
+}
+
+// maySelectMore reports whether next may create topics that old would not. An outdated change is left to the controller, whose
+// refusal makes the tool read the link again.
+func maySelectMore(old, next *mirror.Link) bool {
+	if old == nil || next.Counter == 1 {
+		return true
+	}
+	return next.Counter > old.Counter && (next.Topics != old.Topics || next.ExcludeTopics != old.ExcludeTopics || old.Closed && !next.Closed)
 }
 
 func (c *Call) checkReversals(committed func() *image.Image, topics []*mirror.Topic) error {

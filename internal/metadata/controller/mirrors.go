@@ -349,3 +349,17 @@ func checkOwnConfigs(img *image.Image, res image.Resource, changes []records.Ver
 	}
 	return nil
 }
+
+// finishDeletion deletes topics together with the links' claims on those that have ended, or refuses to delete any.
+func finishDeletion(set mirror.Set, deleted map[string]*mirror.Topic, recs []records.Versioned, resp *kmsg.DeleteTopicsResponse) Result {
+	edits, err := set.ExcludeEnded(deleted)
+	if err == nil {
+		return Result{Records: append(recs, mirrorRecords(edits)...), Response: resp, Atomic: true}
+	}
+	for i := range resp.Topics {
+		if t := &resp.Topics[i]; t.ErrorCode == 0 {
+			t.ErrorCode, t.ErrorMessage = kerr.PolicyViolation.Code, new(err.Error())
+		}
+	}
+	return Result{Response: resp}
+}

@@ -12,6 +12,7 @@ import (
 	"weir/internal/config"
 	"weir/internal/metadata/controller/placement"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/mirror"
 	"weir/internal/metadata/racks"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
@@ -383,7 +384,7 @@ func (c *Core) DeleteTopics(s Step, req *kmsg.DeleteTopicsRequest) Result {
 		}
 		ids[w.TopicID]++
 	}
-	refused := map[deletionKey]bool{}
+	refused, mirrors := map[deletionKey]bool{}, map[string]*mirror.Topic{}
 	var recs []records.Versioned
 	for _, w := range wanted {
 		answer := kmsg.NewDeleteTopicsResponseTopic()
@@ -416,8 +417,9 @@ func (c *Core) DeleteTopics(s Step, req *kmsg.DeleteTopicsRequest) Result {
 		r.TopicID = t.ID
 		recs = append(recs, records.Versioned{Record: &r})
 		recs = append(recs, mirrorRecords(s.Image.Mirrors().DeleteTopic(t.ID))...)
+		mirrors[t.Name] = s.Image.Mirrors().Topic(t.ID)
 	}
-	return Result{Records: recs, Response: resp, Atomic: true}
+	return finishDeletion(s.Image.Mirrors(), mirrors, recs, resp)
 }
 
 // deletionDisabled answers under delete.topic.enable=false, as ControllerApis.deleteTopics does: by versions that do not

@@ -40,7 +40,7 @@ func CopiesACLs(img *image.Image, l *mirror.Link) bool {
 	}
 	set := img.Mirrors()
 	for t := range set.Topics() {
-		if belongs(t, l) && set.Copies(t) {
+		if l.Mirrored(t) && set.Copies(t) {
 			return true
 		}
 	}
@@ -53,11 +53,11 @@ func CompareACLs(img *image.Image, l *mirror.Link, source []acl.Entry, local Loc
 	var p ACLs
 	here, cover := img.ACLs(), newCoverage(img, l, local)
 	wanted := map[acl.Entry]bool{}
-	for _, e := range p.selectACLs(l, source) {
+	for _, e := range cover.narrowDenials(p.selectACLs(l, source)) {
 		wanted[e] = true
 		switch {
 		case here.Contains(e):
-		case isDeny(e):
+		case isDeny(e) && !cover.of(e).taken:
 			p.AddDeny = append(p.AddDeny, e)
 		case cover.of(e).foreign != "":
 			p.skip(e, "is not added, because "+cover.of(e).foreign)
@@ -74,7 +74,7 @@ func CompareACLs(img *image.Image, l *mirror.Link, source []acl.Entry, local Loc
 			continue
 		}
 		switch c := cover.of(e); {
-		case c.unsure, c.foreign != "" && c.mirror && isDeny(e):
+		case c.unsure, c.foreign != "" && c.mirror && (isDeny(e) || c.taken):
 			p.skip(e, "is not removed, because "+c.foreign)
 		case c.foreign != "" && !c.mirror: // this cluster's own
 		case local.OpenWithoutACLs && left[spanOf(e)] == 1:

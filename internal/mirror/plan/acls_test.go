@@ -80,6 +80,7 @@ func TestCompareACLs(t *testing.T) {
 	type list = []string
 	for name, c := range map[string]struct {
 		principals, second string // of this link, and of another
+		ended, deleted     bool   // shop.local and payroll were mirrors; shop.gone was one
 		open, unlisted     bool
 		source, here, want list
 		skipped            int
@@ -135,6 +136,18 @@ func TestCompareACLs(t *testing.T) {
 		"ACLs that guard local topics stay": {
 			here: list{"allow app topic payroll", "deny app topic pay+", "deny app topic shop.+"}, skipped: 1,
 		},
+		"the source no longer controls what has moved": {
+			ended: true, skipped: 5,
+			source: list{"allow app topic shop.local", "deny app topic shop.local", "deny app group own.mixed", "deny app transactional_id own.tx"},
+			here:   list{"allow app topic payroll", "allow app group own.payroll", "allow app topic shop.+"},
+		},
+		"a denial is narrowed to what has not moved": {
+			ended: true, source: list{"deny app topic shop.+", "allow app topic shop.new"},
+			want: list{"+deny app shop.new", "+deny app shop.orders", "+allow app shop.new"}, skipped: 1,
+		},
+		"a name stays taken after its topic is deleted": {
+			deleted: true, source: list{"deny app topic shop.gone"}, here: list{"allow app topic shop.gone"}, skipped: 1,
+		},
 		"the last ACL keeps a resource closed": {
 			open: true, here: list{"allow app group g", "deny app group g"}, want: list{"-deny app g"}, skipped: 1,
 		},
@@ -142,10 +155,18 @@ func TestCompareACLs(t *testing.T) {
 		if c.principals == "" {
 			c.principals = "User:app"
 		}
-		img := shopImage(t, mirror.Mirroring, parseACLs(t, c.here), (&mirror.Link{Name: "second", Counter: 1, ACLs: c.second}).Edits()...)
+		link, edits := aclLink(t, c.principals), (&mirror.Link{Name: "second", Counter: 1, ACLs: c.second}).Edits()
+		for i := byte(1); c.ended && i <= 2; i++ {
+			m := mirror.Topic{ID: uuid.UUID{0: 2, 15: i}, Link: "dr", State: mirror.Ended, Counter: 1, Cuts: []mirror.Cut{{}}}
+			edits = append(edits, m.Edits()...)
+		}
+		if c.deleted {
+			link.ExcludeTopics = `\Qshop.gone\E`
+		}
+		img := shopImage(t, mirror.Mirroring, parseACLs(t, c.here), edits...)
 		local := shopClients
 		local.Listed, local.OpenWithoutACLs = !c.unlisted, c.open
-		p := CompareACLs(img, aclLink(t, c.principals), parseACLs(t, c.source), local)
+		p := CompareACLs(img, link, parseACLs(t, c.source), local)
 		var got list
 		for i, step := range [][]acl.Entry{p.AddDeny, p.RemoveAllow, p.AddAllow, p.RemoveDeny} {
 			for _, e := range step {

@@ -29,7 +29,7 @@ type Local struct {
 // LocalGroup is a group that exists in this cluster.
 type LocalGroup struct {
 	Name string
-	// InUse is set if it has members, or is a share group.
+	// InUse is set if it has members.
 	InUse bool
 	// Topics are those in which it has offsets.
 	Topics []string
@@ -84,8 +84,10 @@ func (s span) overlapping(sorted []span) []span {
 
 // covered describes the resources of this cluster that an ACL applies to.
 type covered struct {
-	// mirror is set if one is or was a mirror of the link, or is a group with offsets in such a topic.
+	// mirror is set if one is a mirror of the link, or is a group with offsets in such a topic.
 	mirror bool
+	// taken is set if this cluster may have taken one over, so that the link may not restrict access either.
+	taken bool
 	// foreign says why the link may not grant access to all of them, or is empty.
 	foreign string
 	// unsure is set if foreign is only a possibility.
@@ -97,43 +99,85 @@ type coverage struct {
 	img    *image.Image
 	link   *mirror.Link
 	listed bool
-	// mirrors and locals are sorted. A group can be in both.
-	mirrors, locals []span
-	known           map[span]covered
+	// These are sorted. A group can be in all of them, and locals includes taken.
+	mirrors, locals, taken []span
+	known                  map[span]covered
 }
 
 func newCoverage(img *image.Image, l *mirror.Link, local Local) *coverage {
 	c := &coverage{img: img, link: l, listed: local.Listed, known: map[span]covered{}}
+	isMirror := func(topic string) bool { m := img.MirrorOf(topic); return l.Mirrored(m) && !m.Writable() }
+	deleted, _ := l.SplitExclusions()
+	takenTopics := map[string]bool{}
+	for _, name := range slices.DeleteFunc(deleted, isMirror) {
+		c.taken, takenTopics[name] = append(c.taken, span{kind: kmsg.ACLResourceTypeTopic, name: name}), true
+	}
 	var internal []span
 	for t := range img.TopicsFrom("") {
 		switch s := (span{kind: kmsg.ACLResourceTypeTopic, name: t.Name}); {
 		case mirror.IsInternal(t.Name):
 			internal = append(internal, s)
-		case belongs(img.Mirrors().Topic(t.ID), l):
+		case isMirror(t.Name):
 			c.mirrors = append(c.mirrors, s)
+		case l.Mirrored(img.Mirrors().Topic(t.ID)):
+			c.taken, takenTopics[t.Name] = append(c.taken, s), true
 		default:
 			c.locals = append(c.locals, s)
 		}
 	}
 	for _, g := range local.Groups {
 		s := span{kind: kmsg.ACLResourceTypeGroup, name: g.Name}
-		others := slices.DeleteFunc(slices.Clone(g.Topics), func(topic string) bool { return belongs(img.MirrorOf(topic), l) })
+		others := slices.DeleteFunc(slices.Clone(g.Topics), isMirror)
 		if len(others) < len(g.Topics) {
 			c.mirrors = append(c.mirrors, s)
 		}
-		if g.InUse || len(others) > 0 || local.Copied[g.Name] == nil {
+		if slices.ContainsFunc(others, func(topic string) bool { return takenTopics[topic] }) {
+			c.taken = append(c.taken, s)
+		} else if g.InUse || len(others) > 0 || local.Copied[g.Name] == nil {
 			c.locals = append(c.locals, s)
 		}
 	}
 	for _, id := range local.TransactionalIDs {
-		c.locals = append(c.locals, span{kind: kmsg.ACLResourceTypeTransactionalId, name: id})
+		// Nothing shows which topics an id writes to.
+		if s := (span{kind: kmsg.ACLResourceTypeTransactionalId, name: id}); len(takenTopics) > 0 {
+			c.taken = append(c.taken, s)
+		} else {
+			c.locals = append(c.locals, s)
+		}
 	}
+	c.locals = append(c.locals, c.taken...)
 	if len(c.locals) > 0 || !local.Listed { // internal topics hold the state of the local resources
 		c.locals = append(c.locals, internal...)
 	}
 	slices.SortFunc(c.mirrors, span.compare)
 	slices.SortFunc(c.locals, span.compare)
+	slices.SortFunc(c.taken, span.compare)
 	return c
+}
+
+// narrowDenials adds, for each new DENY that covers something taken over, DENYs for the link's own part of it: its mirrors, and
+// the names that it allows the principal.
+func (c *coverage) narrowDenials(selected []acl.Entry) []acl.Entry {
+	var parts []acl.Entry
+	for _, deny := range selected {
+		whole := spanOf(deny)
+		if !isDeny(deny) || !whole.prefix || !c.of(deny).taken || c.img.ACLs().Contains(deny) {
+			continue
+		}
+		part := deny
+		for _, s := range whole.within(c.mirrors) {
+			part.ResourceName, part.Pattern = s.name, kmsg.ACLResourcePatternTypeLiteral
+			parts = append(parts, part)
+		}
+		for _, e := range selected {
+			if !isDeny(e) && whole.has(spanOf(e)) && (e.Principal == deny.Principal || e.Principal == everyone || deny.Principal == everyone) {
+				part.ResourceName, part.Pattern = e.ResourceName, e.Pattern
+				parts = append(parts, part)
+			}
+		}
+	}
+	parts = slices.DeleteFunc(parts, func(e acl.Entry) bool { return c.of(e).taken })
+	return sortedACLs(append(parts, selected...))
 }
 
 func (c *coverage) of(e acl.Entry) covered {
@@ -161,6 +205,7 @@ var resourceWords = map[kmsg.ACLResourceType]string{
 
 func (c *coverage) find(s span) covered {
 	out, isTopic := covered{mirror: len(s.within(c.mirrors)) > 0}, s.kind == kmsg.ACLResourceTypeTopic
+	out.taken = len(s.within(c.taken)) > 0 || !isTopic && !c.listed && len(c.taken) > 0
 	switch locals := s.within(c.locals); {
 	case !isTopic && !c.listed:
 		out.foreign, out.unsure = "this cluster's groups and transactional ids could not be listed", true

@@ -49,7 +49,7 @@ func CompareTopics(img *image.Image, l *mirror.Link, source []kmsg.MetadataRespo
 		if exists {
 			state = set.Topic(t.ID)
 		}
-		own := belongs(state, l)
+		own := l.Mirrored(state)
 		if l.SelectsTopic(name) {
 			p.Matched++
 			switch {
@@ -71,7 +71,7 @@ func CompareTopics(img *image.Image, l *mirror.Link, source []kmsg.MetadataRespo
 		}
 	}
 	for state := range set.Topics() {
-		if t, ok := img.TopicByID(state.ID); ok && belongs(state, l) && waitsForLink(state) && !found[t.ID] {
+		if t, ok := img.TopicByID(state.ID); ok && l.Mirrored(state) && waitsForLink(state) && !found[t.ID] {
 			p.Absent = append(p.Absent, t.Name)
 		}
 	}
@@ -89,11 +89,6 @@ func usableTopics(source []kmsg.MetadataResponseTopic) []*kmsg.MetadataResponseT
 	}
 	slices.SortStableFunc(out, func(a, b *kmsg.MetadataResponseTopic) int { return cmp.Compare(*a.Topic, *b.Topic) })
 	return slices.CompactFunc(out, func(a, b *kmsg.MetadataResponseTopic) bool { return *a.Topic == *b.Topic })
-}
-
-// belongs reports whether a topic is or was a mirror of l. An ended one may be from an earlier link of the same name.
-func belongs(t *mirror.Topic, l *mirror.Link) bool {
-	return t != nil && t.Link == l.Name && (t.SourceClusterID == "" || t.SourceClusterID == l.SourceClusterID)
 }
 
 // SameTopic reports whether s can be the topic that t copies. Without ids, only the partitions' leaders can find out.

@@ -91,7 +91,8 @@ func (s *session) reverseLink(remote *survey.View) (mirror.Link, error) {
 	link := mirror.Link{Name: s.o.Name, Counter: 1, Groups: ".*"}
 	for theirs := range remote.State.Links() {
 		if theirs.SourceClusterID == s.view.ClusterID && (link.Topics == "" || theirs.Name == link.Name) {
-			link.Topics, link.ExcludeTopics, link.Groups, link.ExcludeGroups = theirs.Topics, theirs.ExcludeTopics, theirs.Groups, theirs.ExcludeGroups
+			link.Topics, link.Groups, link.ExcludeGroups = theirs.Topics, theirs.Groups, theirs.ExcludeGroups
+			_, link.ExcludeTopics = theirs.SplitExclusions()
 		}
 	}
 	if old := s.view.State.Link(link.Name); old != nil {
