@@ -37,11 +37,13 @@ func (c *Core) expireOffsetsOf(s Step, g offsetOwner, r *Result) (left bool) {
 		if g.sinceMs >= 0 {
 			base = g.sinceMs
 		}
-		// Consumers cannot move to a mirror before it ends, so the retention counts from then.
-		if m := mirrorOf(s.Image, tp.Topic); !m.Writable() {
+		if s.awaitsRelease(OffsetKey{g.id, tp}, o) {
 			left = true
 			continue
-		} else if m != nil {
+		}
+		if m := mirrorOf(s.Image, tp.Topic); !m.Writable() {
+			base = max(base, o.CommitMs)
+		} else if m != nil { // most consumers move to a mirror when it ends, so the retention counts from then
 			base = max(base, m.EndedMs)
 		}
 		remaining := retention - (now - base)
@@ -60,8 +62,7 @@ func (c *Core) expireOffsetsOf(s Step, g offsetOwner, r *Result) (left bool) {
 		expired.add(tp, o.Offset)
 	}
 	if expired.count > 0 {
-		r.expired = append(r.expired, notice.New(notice.GroupOffsetsExpired, g.id, "partitions", expired.count,
-			"topics", strings.Join(expired.topics, ","), "offsets", notice.LogOnly(strings.Join(expired.offsets, " ")), "setting", c.retentionSetting()))
+		r.expired = append(r.expired, c.expiredNotice(g.id, expired))
 	}
 	if g.empty && nextMs <= min(expiryWarning.Milliseconds(), retention/2) {
 		r.Notices = append(r.Notices, notice.New(notice.GroupOffsetsExpiring, g.id, "expires_at_ms", now+nextMs, "setting", c.retentionSetting()))
@@ -69,6 +70,11 @@ func (c *Core) expireOffsetsOf(s Step, g offsetOwner, r *Result) (left bool) {
 		r.NotExpiring = append(r.NotExpiring, g.id)
 	}
 	return left
+}
+
+func (c *Core) expiredNotice(group string, expired offsetList) notice.Event {
+	return notice.New(notice.GroupOffsetsExpired, group, "partitions", expired.count, "topics", strings.Join(expired.topics, ","),
+		"offsets", notice.LogOnly(strings.Join(expired.offsets, " ")), "setting", c.retentionSetting())
 }
 
 func (c *Core) retentionSetting() string {

@@ -30,7 +30,7 @@ func inMirrorRig(t *testing.T, f func(r *rig, catchUp *func() error)) {
 				return image.New()
 			}
 		})
-		r.publish(&records.TopicRecord{Name: "t", TopicID: firstID})
+		r.publish(&records.TopicRecord{Name: "t", TopicID: firstID}, &records.PartitionRecord{TopicID: firstID, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1})
 		r.publishMirror(mirror.Mirroring, 1)
 		r.lead(1)
 		f(r, &catchUp)
@@ -42,8 +42,12 @@ func (r *rig) publishMirror(state mirror.State, counter int64) {
 	if state.HasCuts() {
 		m.Cuts = []mirror.Cut{{Offset: 1000}}
 	}
+	r.publishEdits(m.Edits())
+}
+
+func (r *rig) publishEdits(edits []mirror.Edit) {
 	var changes []records.Metadata
-	for _, e := range m.Edits() {
+	for _, e := range edits {
 		changes = append(changes, &records.ConfigRecord{ResourceType: image.ResourceBroker, Name: e.Key, Value: e.Value})
 	}
 	r.publish(changes...)
@@ -51,8 +55,13 @@ func (r *rig) publishMirror(state mirror.State, counter int64) {
 
 func (r *rig) wantMirrorCommit(offset int64, counter int32, want error) {
 	r.Helper()
+	r.wantCommitAs(mirror.CommitMember, offset, counter, want)
+}
+
+func (r *rig) wantCommitAs(member string, offset int64, counter int32, want error) {
+	r.Helper()
 	q := commitRequest(offset)
-	q.MemberID, q.Generation = mirror.CommitMember, counter
+	q.MemberID, q.Generation = member, counter
 	q.Topics[0].TopicID, q.Topics[0].Partitions[0].LeaderEpoch = firstID, -1
 	if got := kerr.ErrorForCode(r.groups.Commit(r.ctx, q).Topics[0].Partitions[0].ErrorCode); got != want {
 		r.Errorf("offset %d for counter %d: got %v, want %v", offset, counter, got, want)
@@ -125,4 +134,46 @@ func TestOffsetsOfAMirrorExpireOnlyAfterItsEnd(t *testing.T) {
 			r.wantOffset(0, -1)
 		})
 	}
+}
+
+func TestClientOwnsItsOffsetUntilAReversal(t *testing.T) {
+	inMirrorRig(t, func(r *rig, _ *func() error) {
+		r.wantMirrorCommit(100, 1, nil)
+		r.wantCommitAs("", 900, -1, nil)
+		r.follow()
+		r.lead(1)
+		r.publishMirror(mirror.Syncing, 2)
+		r.wantMirrorCommit(100, 2, kerr.NonEmptyGroup)
+		r.wantCommitAs(mirror.ReleaseMember, 900, 2, kerr.NonEmptyGroup)
+		r.wantOffset(0, 900)
+
+		r.publishEdits((&mirror.Topic{ID: firstID, Link: "dr", State: mirror.Mirroring, Counter: 5, Starts: []mirror.Cut{{Offset: 500, Epoch: 1}}}).Edits())
+		r.wantCommitAs(mirror.ReleaseMember, 900, 5, nil)
+		r.wantOffset(0, 500)
+		r.wantMirrorCommit(100, 5, nil)
+		r.wantOffset(0, 100)
+	})
+}
+
+func TestReleasedOffsetExpiresAfterTheRetention(t *testing.T) {
+	inMirrorRig(t, func(r *rig, _ *func() error) {
+		r.wantMirrorCommit(10, 1, nil)
+		for _, want := range []int64{10, -1} {
+			time.Sleep(40 * time.Minute)
+			r.wantCommitAs(mirror.ReleaseMember, 10, 1, nil)
+			r.wantOffset(0, want)
+		}
+	})
+}
+
+func TestOffsetsThatTheLinkDoesNotOwnExpire(t *testing.T) {
+	inMirrorRig(t, func(r *rig, _ *func() error) {
+		r.wantCommitAs("", 20, -1, nil)
+		time.Sleep(2 * time.Hour)
+		r.wantOffset(0, -1)
+		r.wantMirrorCommit(10, 1, nil)
+		r.publishEdits((&mirror.Link{Name: "dr", Counter: 1, Groups: "other"}).Edits())
+		time.Sleep(2 * time.Hour)
+		r.wantOffset(0, -1)
+	})
 }

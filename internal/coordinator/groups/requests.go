@@ -63,7 +63,7 @@ func (g *Groups) Leave(ctx context.Context, q *kmsg.LeaveGroupRequest) kmsg.Resp
 func (g *Groups) Commit(ctx context.Context, q *kmsg.OffsetCommitRequest) *kmsg.OffsetCommitResponse {
 	var r kmsg.Response
 	var err *kerr.Error
-	if q.MemberID == mirror.CommitMember {
+	if q.MemberID == mirror.CommitMember || q.MemberID == mirror.ReleaseMember {
 		r, err = g.commitMirrored(ctx, q)
 	} else {
 		r, err = g.ask(ctx, q.Group, q, "commit", func(c *group.Core, s group.Step, to classic.Waiter) group.Result { return c.Commit(s, q, to) })

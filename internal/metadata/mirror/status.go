@@ -96,9 +96,9 @@ type LinkStatus struct {
 	Conflicts []string `json:"conflicts,omitempty"`
 	// Denied are selected topics that the source does not let the link read.
 	Denied []string `json:"denied,omitempty"`
-	// ActiveGroups are not copied, because they have members here.
+	// ActiveGroups are not copied, or only in part, because they have members or their own offsets here.
 	ActiveGroups []string `json:"activeGroups,omitempty"`
-	// ShareGroups are selected groups of the source whose positions are not copied.
+	// ShareGroups are selected groups of the source whose positions could not be stored.
 	ShareGroups []string `json:"shareGroups,omitempty"`
 	// Skipped describes the configs and ACLs that are left out, with the reason.
 	Skipped []string `json:"skipped,omitempty"`

@@ -14,6 +14,10 @@
 //	topics.go     topics and partitions
 //	configs.go    topic configs
 //	groups.go     the groups' offsets in this cluster
+//	commit.go     the requests that store them
+//	hold.go       offsets that wait for records
+//	release.go    offsets that the source no longer has
+//	shares.go     the positions of share groups
 //	read.go       the groups' offsets and the log ends at the source
 //	agree.go      whether the source's brokers agree on the coordinators
 //	hidden.go     whether the source's ACLs hide groups

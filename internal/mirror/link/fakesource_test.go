@@ -98,6 +98,16 @@ func (s *fakeSource) respond(req kmsg.Request) (kmsg.Response, error) {
 		return &kmsg.FindCoordinatorResponse{NodeID: cmp.Or(s.coordinator, 7)}, nil
 	case *kmsg.OffsetFetchRequest:
 		return s.offsets(req), nil
+	case *kmsg.DescribeShareGroupOffsetsRequest:
+		res := &kmsg.DescribeShareGroupOffsetsResponse{}
+		for _, q := range req.Groups {
+			row := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: q.GroupID}
+			for topic, offset := range s.group(q.GroupID).offsets {
+				row.Topics = append(row.Topics, shareTopic(topic, uuid.Zero, offset))
+			}
+			res.Groups = append(res.Groups, row)
+		}
+		return res, nil
 	case *kmsg.ListOffsetsRequest:
 		res := &kmsg.ListOffsetsResponse{}
 		for _, t := range req.Topics {
@@ -188,4 +198,10 @@ func (s *fakeSource) offsets(req *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResp
 		res.Groups = append(res.Groups, row)
 	}
 	return res
+}
+
+func shareTopic(name string, id uuid.UUID, offset int64) kmsg.DescribeShareGroupOffsetsResponseGroupTopic {
+	return kmsg.DescribeShareGroupOffsetsResponseGroupTopic{
+		Topic: name, TopicID: id, Partitions: []kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition{{StartOffset: offset}},
+	}
 }

@@ -7,18 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"weir/internal/base/clock"
-	"weir/internal/coordinator"
-	"weir/internal/coordinator/groups"
-	"weir/internal/metadata/image"
+	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/plan"
-	"weir/internal/protocol/uuid"
 )
 
-// resendRounds is after how many intervals unchanged offsets are committed again, in case someone has changed them here.
+// resendRounds is after how many intervals unchanged offsets are committed again, in case someone has deleted them here.
 const resendRounds = 150
 
 // groupMemory is what a runner knows about groups from earlier rounds. Without it, it only does more work.
@@ -29,6 +22,35 @@ type groupMemory struct {
 	offsetsOffline bool
 	probed         int64 // the link's counter at the last check for hidden groups
 	probeAt        time.Time
+	shares         map[string]bool // of the last round
+	barrier        plan.Barrier
+	heldSince      time.Time // zero unless the barrier holds offsets back
+	retrySince     time.Time // zero unless the last round ended with errAgain
+	releaseAt      time.Time
+	reversedMs     int64 // the time of the latest reversal at the last release
+}
+
+// runGroupStep copies the offsets, and reports how old the copies are and why.
+func (r *runner) runGroupStep(ctx context.Context, x *round) {
+	err := r.copyGroups(ctx, x)
+	s, g, now := &r.next, &r.groups, r.o.Clock.Now()
+	r.recordStep(x, &s.Groups, &s.groups, err)
+	switch {
+	case !errors.Is(err, errAgain):
+		g.retrySince = time.Time{}
+	case g.retrySince.IsZero():
+		g.retrySince = now
+	case now.Sub(g.retrySince) >= slowRounds*r.o.Interval:
+		s.Groups.Problem = problemOf(err)
+	}
+	if s.skippedShares = nil; slices.Contains(slices.Collect(maps.Values(x.shares)), true) {
+		s.skippedShares = []string{"the configs of share groups, such as share.auto.offset.reset"}
+	}
+	if g.heldSince.IsZero() {
+		s.heldGroups = nil
+	} else if err == nil {
+		s.groups = g.barrier.PassedAt
+	}
 }
 
 // copyGroups copies the groups' offsets, and reports the Final topics for which that is complete.
@@ -70,66 +92,54 @@ func (r *runner) copyGroups(ctx context.Context, x *round) error {
 }
 
 func (r *runner) copyOffsets(ctx context.Context, x *round, pass plan.Pass) error {
-	topics := map[string]plan.Mirror{}
+	x.mirrors = map[string]plan.Mirror{}
 	for _, m := range slices.Concat(x.topics.Copying, x.topics.Final) {
-		topics[m.Topic.Name] = m
+		x.mirrors[m.Topic.Name] = m
 	}
 	var failed failures
-	offsets := r.readOffsets(ctx, x, topics, &failed)
+	offsets := r.readOffsets(ctx, x, &failed)
+	complete := failed.err() == nil
 	r.groups.prepare(x, offsets, r.o.Clock.Now(), resendRounds*r.o.Interval)
-	if len(x.topics.Final) == 0 { // a pass needs all offsets; otherwise an idle group needs no end
-		for name, some := range offsets {
-			offsets[name] = r.groups.committed[name].Changed(some)
-		}
-	}
-	ends, err := r.readEnds(ctx, x, offsets)
-	failed.add(err)
+	ready := r.selectReady(ctx, x, offsets, &failed)
 
 	var commits []commit
-	for _, name := range slices.Sorted(maps.Keys(offsets)) {
-		limited := ends.Limit(offsets[name])
-		pass.Add(name, limited)
-		for _, part := range plan.SplitCommit(name, r.groups.committed[name].Changed(limited)) {
-			commits = append(commits, commit{group: name, offsets: part})
+	for _, name := range slices.Sorted(maps.Keys(ready)) {
+		pass.Add(name, ready[name])
+		for _, part := range plan.SplitCommit(name, r.groups.committed[name].Changed(ready[name])) {
+			commits = append(commits, commit{group: name, member: mirror.CommitMember, offsets: part})
 		}
 	}
 	r.sendCommits(ctx, x, commits)
-	var active []string
+	r.recordCommits(x, commits, &failed)
+	if complete && len(x.topics.Final) == 0 { // a pass leaves out unstable offsets
+		failed.add(r.releaseOffsets(ctx, x, offsets))
+	}
+	return failed.err()
+}
+
+// recordCommits remembers what was stored, and reports the rest.
+func (r *runner) recordCommits(x *round, commits []commit, failed *failures) {
+	var active, shares []string
 	for _, c := range commits {
-		switch committed := r.groups.committed[c.group]; {
-		case c.err == nil:
-			for _, o := range c.offsets {
+		failed.addFor("commit the offsets of group", c.group, c.err)
+		if c.err != nil && x.shares[c.group] {
+			shares = append(shares, c.group)
+		}
+		if len(c.kept) > 0 {
+			active = append(active, c.group)
+		}
+		committed := r.groups.committed[c.group]
+		for _, o := range c.offsets {
+			if c.kept[o.PartitionID] {
+				delete(committed, o.PartitionID)
+			} else if c.err == nil {
 				committed[o.PartitionID] = o
 			}
-		case errors.Is(c.err, kerr.NonEmptyGroup):
-			active = append(active, c.group)
-			clear(committed)
-		default:
-			failed.addFor("commit the offsets of group", c.group, c.err)
 		}
 	}
 	active = slices.Compact(active)
 	r.next.Groups.Count, r.next.ActiveGroups = len(r.groups.committed)-len(active), sanitize(active)
-	return failed.err()
-}
-
-// commit is some of a group's changed offsets, and the result of storing them.
-type commit struct {
-	group   string
-	offsets []plan.Offset
-	err     error
-}
-
-// sendCommits uses more connections as the groups get more, because each commit waits for the controller and for replication.
-func (r *runner) sendCommits(ctx context.Context, x *round, commits []commit) {
-	const leastPerLane = 4
-	lanes := min(concurrency, (len(commits)+leastPerLane-1)/leastPerLane)
-	clock.All(r.o.Clock, lanes, lanes, func(lane int) {
-		unreachable := map[int32]bool{}
-		for i := lane; i < len(commits); i += lanes {
-			commits[i].err = r.sendCommit(ctx, x, lane, commits[i], unreachable)
-		}
-	})
+	r.next.ShareGroups = sanitize(slices.Compact(shares))
 }
 
 // prepare makes committed list the groups that have offsets now, or had some and could not be read.
@@ -153,20 +163,14 @@ func (g *groupMemory) prepare(x *round, offsets map[string][]plan.Offset, now ti
 			g.committed[name] = plan.Committed{}
 		}
 	}
+	g.shares = x.shares
 }
 
-// readEnds returns the ends of the topics in which groups have offsets. A partition without a leader has none, and waits.
-func (r *runner) readEnds(ctx context.Context, x *round, offsets map[string][]plan.Offset) (plan.Ends, error) {
-	used := map[uuid.UUID]bool{}
-	for _, some := range offsets {
-		for _, o := range some {
-			used[o.Topic] = true
-		}
-	}
-	asked := slices.DeleteFunc(slices.Concat(x.topics.Copying, x.topics.Final), func(m plan.Mirror) bool { return !used[m.Topic.ID] })
+// readEnds returns the ends of the mirrors, and their leaders' reports. A partition without a leader has none, and waits.
+func (r *runner) readEnds(ctx context.Context, asked []plan.Mirror) (plan.Ends, map[string][]mirror.Status, error) {
 	same, err := r.keepSameID(ctx, asked)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	ends := plan.Ends{}
 	var copying []plan.Mirror
@@ -184,63 +188,5 @@ func (r *runner) readEnds(ctx context.Context, x *round, offsets map[string][]pl
 	if err == nil && len(same) < len(asked) {
 		err = errAgain
 	}
-	return ends, err
-}
-
-// sendCommit stores offsets in this cluster. It skips the brokers that have failed in this round, and adds to them.
-func (r *runner) sendCommit(ctx context.Context, x *round, lane int, c commit, unreachable map[int32]bool) error {
-	broker, exists := coordinatorOf(r.o.Image(), c.group)
-	switch {
-	case unreachable[broker]:
-		return errAgain
-	case !exists:
-		unreachable[broker] = true
-		return r.createOffsetsTopic(ctx, lane, c.group)
-	case broker == image.NoLeader:
-		return kerr.CoordinatorNotAvailable
-	}
-	res, err := callLocal[*kmsg.OffsetCommitResponse](ctx, r, r.nodeOn(lane, broker), plan.CommitRequest(x.img, c.group, c.offsets))
-	if err != nil {
-		unreachable[broker] = true
-		return err
-	}
-	for _, t := range res.Topics {
-		for _, p := range t.Partitions {
-			switch err := kerr.ErrorForCode(p.ErrorCode); err {
-			case nil:
-			case kerr.StaleMemberEpoch, kerr.UnknownTopicID, kerr.NotCoordinator, kerr.CoordinatorLoadInProgress:
-				return errAgain
-			default:
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-func coordinatorOf(img *image.Image, group string) (broker int32, exists bool) {
-	t, ok := img.Topic(groups.OffsetsTopic)
-	if !ok {
-		return image.NoLeader, false
-	}
-	p, ok := t.Partition(coordinator.PartitionOf(group, int32(t.NumPartitions())))
-	if !ok {
-		return image.NoLeader, true
-	}
-	return p.Leader, true
-}
-
-// createOffsetsTopic looks for a coordinator as a consumer would, which makes the broker create the topic.
-func (r *runner) createOffsetsTopic(ctx context.Context, lane int, group string) error {
-	req := &kmsg.FindCoordinatorRequest{CoordinatorKeys: []string{group}}
-	res, err := callLocal[*kmsg.FindCoordinatorResponse](ctx, r, r.nodeOn(lane, r.o.NodeID), req)
-	if err != nil {
-		return err
-	}
-	for _, c := range res.Coordinators {
-		if err := errorOf(c.ErrorCode, c.ErrorMessage); isDenied(err) {
-			return err
-		}
-	}
-	return errAgain
+	return ends, statuses, err
 }

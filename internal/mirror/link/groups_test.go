@@ -2,6 +2,7 @@ package link
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -23,7 +24,7 @@ func TestOffsetsFollowUpToWhatIsCommittedHere(t *testing.T) {
 		r.src.groups = map[string]*sourceGroup{"behind": at(40), "ahead": at(150), "busy": at(1), "excluded": at(1), "queue": {protocol: "share"}}
 		r.src.groups["behind"].unstable, r.active = true, "busy"
 		s := r.start(mirror.Link{Topics: ".*", Groups: ".*", ExcludeGroups: "excluded"})
-		if got := fmt.Sprint(s.Groups.Count, s.ActiveGroups, s.ShareGroups); got != "2 [busy] [queue]" || s.Groups.AgeMs < 0 {
+		if got := fmt.Sprint(s.Groups.Count, s.ActiveGroups, s.ShareGroups); got != "2 [busy] []" || s.Groups.AgeMs < 0 {
 			t.Errorf("the status is %+v", s)
 		}
 		r.wantOffsets("ahead orders:100 behind orders:40 note")
@@ -213,4 +214,78 @@ func TestOffsetsOfACutOffCoordinatorAreNotTaken(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestOffsetsWaitForTheRecordsWrittenBeforeThem(t *testing.T) {
+	inRig(t, func(r *rig) {
+		results := &sourceTopic{id: uuid.UUID{0: 8}, partitions: 1, end: 200, retention: "5000"}
+		r.src.topics["results"], r.src.groups["new"], r.src.groups["old"] = results, at(40), at(40)
+		r.offsets["old orders"] = "30 earlier"
+		s := r.start(mirror.Link{Topics: ".*", Groups: ".*"})
+		if s.Groups.AgeMs >= 0 || !strings.Contains(fmt.Sprint(s.Skipped), "results-0") {
+			t.Errorf("the status is %+v", s)
+		}
+		r.wantOffsets("new orders:0 old orders:30 earlier")
+		r.change(func() { r.logStart = 35 })
+		r.wantOffsets("new orders:35 old orders:35")
+
+		// A mirror that always lags still gets offsets.
+		r.src.change(func() { results.end, r.src.groups["old"] = 300, at(60) })
+		r.change(func() { r.end = 200 })
+		r.wantOffsets("new orders:40 note old orders:40 note")
+
+		// Neither a stopped partition nor a topic outside a promotion holds them up.
+		r.change(func() { r.stop.Cause = mirror.Corrupt })
+		r.wantOffsets("new orders:40 note old orders:60 note")
+		r.change(func() { r.stop.Cause = "" })
+		r.src.change(func() { r.src.groups["old"] = at(70) })
+		r.wantOffsets("new orders:40 note old orders:60 note")
+		r.enter(mirror.Syncing)
+		r.wantOffsets("new orders:40 note old orders:70 note")
+	})
+}
+
+func TestOnlyOffsetsThatTheSourceLacksAreReleased(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.src.groups = map[string]*sourceGroup{"brief": at(1), "g": at(2)}
+		r.offsets["earlier orders"], r.offsets["excluded orders"] = "3", "4"
+		r.start(mirror.Link{Topics: ".*", Groups: ".*", ExcludeGroups: "excluded"})
+		r.src.change(func() { delete(r.src.groups, "brief"); r.src.listErr = kerr.CoordinatorLoadInProgress.Code })
+		elapse(11 * time.Minute)
+		r.wantOffsets("brief orders:1 note excluded orders:4 g orders:2 note")
+
+		r.change(func() { r.full = true })
+		r.src.change(func() { r.src.listErr, r.src.groups["new"] = 0, at(5) })
+		r.wantOffsets("excluded orders:4 g orders:2 note")
+		if s := r.status(); !strings.Contains(s.FirstProblem().Message, "weir.groups.max.bytes") {
+			t.Errorf("the status is %+v", s)
+		}
+	})
+}
+
+func TestShareGroupsFollowUntilTheyGetFurtherHere(t *testing.T) {
+	inRig(t, func(r *rig) {
+		queue := &sourceGroup{protocol: shareProtocol, offsets: map[string]int64{"orders": 20}}
+		r.src.groups["queue"] = queue
+		r.start(mirror.Link{Topics: ".*", Groups: ".*"})
+		r.wantOffsets("queue orders:20 shared")
+		r.src.change(func() { queue.offsets["orders"] = 10 })
+		r.wantOffsets("queue orders:10 shared")
+
+		r.change(func() { r.offsets["queue orders"] = "90" })
+		id, _ := r.enter(mirror.Draining)
+		r.wantOffsets("queue orders:90")
+
+		r.change(func() {
+			reversed := r.img.Mirrors().Topic(id).Next(mirror.Mirroring)
+			reversed.Starts, r.full = []mirror.Cut{{Offset: 50, Epoch: 1}}, true
+			r.editLocked(reversed.Edits()...)
+		})
+		r.enter(mirror.Syncing)
+		if s := r.status(); len(s.Synced) > 0 || len(s.ShareGroups) != 1 {
+			t.Errorf("while the position cannot be stored, the status is %+v", s)
+		}
+		r.change(func() { r.full = false })
+		r.wantOffsets("queue orders:10 shared")
+	})
 }

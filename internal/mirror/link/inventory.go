@@ -2,6 +2,7 @@ package link
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -22,8 +23,17 @@ const probeName = "weir-mirror-probe"
 func (r *runner) listLocal(ctx context.Context) (plan.Local, error) {
 	local, img := plan.Local{Listed: true}, r.o.Image()
 	err := eachLeader(img, groups.OffsetsTopic, func(broker int32) error {
-		some, err := r.listLocalGroups(ctx, broker)
-		local.Groups = append(local.Groups, some...)
+		some, err := r.listLocalGroups(ctx, broker, func(kmsg.ListGroupsResponseGroup) bool { return true })
+		for _, g := range some {
+			if g.err != nil && !errors.Is(g.err, kerr.UnsupportedVersion) { // share groups outlast their feature
+				return g.err
+			}
+			group := plan.LocalGroup{Name: g.name, InUse: g.inUse}
+			for _, t := range g.topics {
+				group.Topics = append(group.Topics, t.Topic)
+			}
+			local.Groups = append(local.Groups, group)
+		}
 		return err
 	})
 	if err == nil {
@@ -61,37 +71,55 @@ func eachLeader(img *image.Image, topic string, f func(broker int32) error) erro
 	return nil
 }
 
-func (r *runner) listLocalGroups(ctx context.Context, broker int32) (out []plan.LocalGroup, err error) {
+// localGroup is a group of this cluster with its offsets.
+type localGroup struct {
+	name   string
+	inUse  bool
+	topics []kmsg.OffsetFetchResponseGroupTopic
+	err    error // of reading the offsets
+}
+
+func (r *runner) listLocalGroups(ctx context.Context, broker int32, wanted func(kmsg.ListGroupsResponseGroup) bool) (out []localGroup, err error) {
 	listed, err := callLocal[*kmsg.ListGroupsResponse](ctx, r, r.node(broker), kmsg.NewPtrListGroupsRequest())
 	if err != nil {
 		return nil, err
 	}
 	var names []string
-	inUse := map[string]bool{}
+	inUse, shares := map[string]bool{}, map[string]bool{}
 	for _, g := range listed.Groups {
-		if g.ProtocolType == shareProtocol {
-			out = append(out, plan.LocalGroup{Name: g.Group, InUse: true})
-		} else {
-			names, inUse[g.Group] = append(names, g.Group), g.GroupState != "Empty"
+		if wanted(g) {
+			names, inUse[g.Group], shares[g.Group] = append(names, g.Group), g.GroupState != "Empty", g.ProtocolType == shareProtocol
 		}
 	}
-	for some := range slices.Chunk(names, groupsPerRequest) {
-		res, err := callLocal[*kmsg.OffsetFetchResponse](ctx, r, r.node(broker), offsetsRequest(some, false))
+	rows, err := r.fetchLocalOffsets(ctx, r.node(broker), names, shares)
+	if err != nil {
+		return nil, err
+	}
+	for _, g := range rows {
+		out = append(out, localGroup{name: g.Group, inUse: inUse[g.Group], topics: g.Topics, err: checkGroup(&g, nil)})
+	}
+	return out, kerr.ErrorForCode(listed.ErrorCode)
+}
+
+// fetchLocalOffsets returns a row for each of some groups with the same coordinator in this cluster.
+func (r *runner) fetchLocalOffsets(ctx context.Context, to Controller, names []string, shares map[string]bool) ([]kmsg.OffsetFetchResponseGroup, error) {
+	var rows []kmsg.OffsetFetchResponseGroup
+	plain, shared := splitShares(names, shares)
+	for some := range slices.Chunk(plain, groupsPerRequest) {
+		res, err := callLocal[*kmsg.OffsetFetchResponse](ctx, r, to, offsetsRequest(some, false))
 		if err != nil {
 			return nil, err
 		}
-		for _, g := range res.Groups {
-			if g.ErrorCode != 0 && g.ErrorCode != kerr.GroupIDNotFound.Code {
-				return nil, kerr.ErrorForCode(g.ErrorCode)
-			}
-			group := plan.LocalGroup{Name: g.Group, InUse: inUse[g.Group]}
-			for _, t := range g.Topics {
-				group.Topics = append(group.Topics, t.Topic)
-			}
-			out = append(out, group)
-		}
+		rows = append(rows, res.Groups...)
 	}
-	return out, kerr.ErrorForCode(listed.ErrorCode)
+	for some := range slices.Chunk(shared, groupsPerRequest) {
+		res, err := callLocal[*kmsg.DescribeShareGroupOffsetsResponse](ctx, r, to, shareOffsetsRequest(some))
+		if err != nil {
+			return nil, err
+		}
+		rows = append(rows, shareRows(res)...)
+	}
+	return rows, nil
 }
 
 func (r *runner) listTransactionalIDs(ctx context.Context, broker int32) (ids []string, err error) {

@@ -44,6 +44,8 @@ type Options struct {
 	// Interval is the pause between rounds, RetryInterval the first pause while something is unfinished, and Timeout bounds a
 	// request. Zero selects the default.
 	Interval, RetryInterval, Timeout time.Duration
+	// ReleaseInterval is the pause between searches for offsets that the source lacks. Zero selects the default.
+	ReleaseInterval time.Duration
 	// ReplicationFactor is default.replication.factor if the broker's file sets it, and otherwise 0.
 	ReplicationFactor int16
 	// OpenWithoutACLs is allow.everyone.if.no.acl.found.
@@ -54,6 +56,7 @@ type Options struct {
 func (o Options) WithSettings(s *config.Static) Options {
 	o.ReplicationFactor = int16(s.FixedOr("default.replication.factor", 0))
 	o.OpenWithoutACLs = s.AllowIfNoACL()
+	o.ReleaseInterval = s.Millis("offsets.retention.check.interval.ms")
 	return o
 }
 
@@ -71,7 +74,7 @@ type Manager struct {
 // New returns a Manager, which starts with the first Apply.
 func New(o Options) *Manager {
 	o.Interval, o.RetryInterval = cmp.Or(o.Interval, 2*time.Second), cmp.Or(o.RetryInterval, 100*time.Millisecond)
-	o.Timeout = cmp.Or(o.Timeout, 15*time.Second)
+	o.Timeout, o.ReleaseInterval = cmp.Or(o.Timeout, 15*time.Second), cmp.Or(o.ReleaseInterval, 10*time.Minute)
 	return &Manager{o: o, runners: map[string]*runner{}}
 }
 

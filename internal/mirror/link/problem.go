@@ -1,6 +1,7 @@
 package link
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -13,6 +14,11 @@ import (
 
 // errAgain ends a step that the next round will complete, and is no failure.
 var errAgain = errors.New("the state has changed")
+
+// retryError is errAgain with a cause, which is reported if it lasts.
+type retryError struct{ error }
+
+func (retryError) Unwrap() error { return errAgain }
 
 // sourceError is a failure of the source, or of the way to it.
 type sourceError struct{ error }
@@ -78,14 +84,14 @@ func causeOf(err error) mirror.Cause {
 type failures struct {
 	first error
 	count int
-	again bool
+	again error
 }
 
 func (f *failures) add(err error) {
 	switch {
 	case err == nil:
 	case errors.Is(err, errAgain):
-		f.again = true
+		f.again = cmp.Or(f.again, err)
 	default:
 		if f.count++; f.first == nil {
 			f.first = err
@@ -104,8 +110,8 @@ func (f *failures) err() error {
 	switch {
 	case f.count > 1:
 		return fmt.Errorf("%w (and %d more failures)", f.first, f.count-1)
-	case f.count == 0 && f.again:
-		return errAgain
+	case f.count == 0:
+		return f.again
 	}
 	return f.first
 }

@@ -13,6 +13,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/coordinator/groups"
+	"weir/internal/metadata/image"
 	"weir/internal/mirror/plan"
 	"weir/internal/mirror/source"
 	"weir/internal/protocol/uuid"
@@ -53,7 +54,10 @@ func hasOfflineOffsets(meta *kmsg.MetadataResponse) bool {
 // listGroups returns the source's brokers that list each selected group. A group that moves can be listed twice.
 func (r *runner) listGroups(ctx context.Context, x *round, failed *failures) map[string][]int32 {
 	listed := map[string][]int32{}
-	var shareGroups []string
+	x.shares = map[string]bool{}
+	for name := range r.groups.committed { // no broker may list it now
+		x.shares[name] = r.groups.shares[name]
+	}
 	brokers := r.client.Brokers()
 	responses, errs := make([]*kmsg.ListGroupsResponse, len(brokers)), make([]error, len(brokers))
 	clock.All(r.o.Clock, len(brokers), concurrency, func(i int) {
@@ -69,22 +73,16 @@ func (r *runner) listGroups(ctx context.Context, x *round, failed *failures) map
 			continue
 		}
 		for _, g := range res.Groups {
-			switch {
-			case !x.link.SelectsGroup(g.Group):
-			case g.ProtocolType == shareProtocol:
-				shareGroups = append(shareGroups, g.Group)
-			default:
-				listed[g.Group] = append(listed[g.Group], broker)
+			if x.link.SelectsGroup(g.Group) {
+				listed[g.Group], x.shares[g.Group] = append(listed[g.Group], broker), g.ProtocolType == shareProtocol
 			}
 		}
 	}
-	slices.Sort(shareGroups)
-	r.next.ShareGroups = sanitize(slices.Compact(shareGroups))
 	if r.groups.offsetsOffline {
 		failed.add(errors.New("a partition of the source's " + groups.OffsetsTopic + " has no leader"))
 	}
 	if failed.err() == nil {
-		failed.add(r.checkHidden(ctx, x, len(listed)+len(shareGroups)))
+		failed.add(r.checkHidden(ctx, x, len(listed)))
 	}
 	if failed.err() == nil && len(x.topics.Final) > 0 {
 		failed.add(r.confirmBrokers(ctx, brokers))
@@ -125,21 +123,26 @@ func (r *runner) findGroups(ctx context.Context, x *round, failed *failures) map
 
 // readOffsets returns the offsets in mirrors of each group whose offsets could be read. For final topics they must be stable, which
 // means that no transaction is about to change them. Otherwise the last committed ones do, or a busy group would never be copied.
-func (r *runner) readOffsets(ctx context.Context, x *round, topics map[string]plan.Mirror, failed *failures) map[string][]plan.Offset {
+func (r *runner) readOffsets(ctx context.Context, x *round, failed *failures) map[string][]plan.Offset {
 	out := map[string][]plan.Offset{}
 	byBroker := r.findGroups(ctx, x, failed)
 	brokers := slices.Sorted(maps.Keys(byBroker))
 	rows, errs := make([][]kmsg.OffsetFetchResponseGroup, len(brokers)), make([]error, len(brokers))
 	clock.All(r.o.Clock, len(brokers), concurrency, func(i int) {
-		rows[i], errs[i] = r.fetchAllOffsets(ctx, brokers[i], byBroker[brokers[i]], len(x.topics.Final) > 0)
+		plain, shared := splitShares(byBroker[brokers[i]], x.shares)
+		if len(plain) > 0 {
+			rows[i], errs[i] = r.fetchAllOffsets(ctx, brokers[i], plain, len(x.topics.Final) > 0)
+		}
+		more, err := r.fetchShareOffsets(ctx, brokers[i], shared)
+		rows[i], errs[i] = append(rows[i], more...), cmp.Or(errs[i], err)
 	})
 	for i := range brokers {
 		failed.add(errs[i])
 		for _, g := range rows[i] {
-			if err := checkGroup(&g, topics); err != nil {
+			if err := checkGroup(&g, x.mirrors); err != nil {
 				failed.addFor("read the offsets of group", g.Group, sourceError{err})
 			} else {
-				out[g.Group] = plan.MirroredOffsets(topics, g.Topics)
+				out[g.Group] = plan.MirroredOffsets(x.mirrors, g.Topics)
 			}
 		}
 	}
@@ -231,8 +234,20 @@ func (r *runner) fetchOffsets(ctx context.Context, broker int32, names []string,
 
 // readOverrun counts the offsets that the source has beyond the cuts, which are there if its producers were not stopped.
 func (r *runner) readOverrun(ctx context.Context, final []plan.Mirror) (map[uuid.UUID]int64, error) {
-	requests, topics, missing := map[int32]*kmsg.ListOffsetsRequest{}, map[string]plan.Mirror{}, 0
+	ends, err := r.readSourceEnds(ctx, final)
+	overrun := map[uuid.UUID]int64{}
 	for _, m := range final {
+		for _, p := range m.Source.Partitions {
+			overrun[m.Topic.ID] += m.Beyond(p.Partition, ends[image.PartitionID{Topic: m.Topic.ID, Partition: p.Partition}])
+		}
+	}
+	return overrun, err
+}
+
+// readSourceEnds returns the source's high watermarks, keyed by the partitions of the mirrors.
+func (r *runner) readSourceEnds(ctx context.Context, mirrors []plan.Mirror) (plan.Ends, error) {
+	requests, topics, missing := map[int32]*kmsg.ListOffsetsRequest{}, map[string]plan.Mirror{}, 0
+	for _, m := range mirrors {
 		topics[m.Topic.Name] = m
 		for _, p := range m.Source.Partitions {
 			if p.Leader < 0 {
@@ -252,9 +267,14 @@ func (r *runner) readOverrun(ctx context.Context, final []plan.Mirror) (map[uuid
 			missing++
 		}
 	}
-	overrun := map[uuid.UUID]int64{}
-	for _, leader := range slices.Sorted(maps.Keys(requests)) {
-		res, err := callSource[*kmsg.ListOffsetsResponse](ctx, r, leader, requests[leader])
+	ends := plan.Ends{}
+	leaders := slices.Sorted(maps.Keys(requests))
+	responses, errs := make([]*kmsg.ListOffsetsResponse, len(leaders)), make([]error, len(leaders))
+	clock.All(r.o.Clock, len(leaders), concurrency, func(i int) {
+		responses[i], errs[i] = callSource[*kmsg.ListOffsetsResponse](ctx, r, leaders[i], requests[leaders[i]])
+	})
+	for i, res := range responses {
+		err := errs[i]
 		if err != nil {
 			return nil, err
 		}
@@ -267,7 +287,7 @@ func (r *runner) readOverrun(ctx context.Context, final []plan.Mirror) (map[uuid
 				}
 				if asked {
 					missing--
-					overrun[m.Topic.ID] += m.Beyond(p.Partition, p.Offset)
+					ends[image.PartitionID{Topic: m.Topic.ID, Partition: p.Partition}] = p.Offset
 				}
 			}
 		}
@@ -275,5 +295,5 @@ func (r *runner) readOverrun(ctx context.Context, final []plan.Mirror) (map[uuid
 	if missing != 0 {
 		return nil, errors.New("the source's response to ListOffsets does not match the request")
 	}
-	return overrun, nil
+	return ends, nil
 }

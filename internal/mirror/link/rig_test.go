@@ -37,11 +37,13 @@ type rig struct {
 	img      *image.Image
 	ids      byte
 	end      int64 // of each partition
+	logStart int64
 	silentMs int64 // since each partition has heard from the source
 	stop     mirror.Problem
 	active   string            // a group with members
 	offsets  map[string]string // "GROUP TOPIC" has "OFFSET METADATA"
 	commits  int
+	full     bool // the coordinator has no room
 	aclLog   []string
 	aclErr   int16         // of added DENYs
 	catchUp  func()        // runs once
@@ -200,6 +202,17 @@ func (r *rig) Do(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
 		return r.describeLocked(req), nil
 	case *kmsg.OffsetCommitRequest:
 		return r.commitLocked(req), nil
+	case *kmsg.DescribeShareGroupOffsetsRequest:
+		row := kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: req.Groups[0].GroupID}
+		for _, t := range r.fetchLocked(offsetsRequest([]string{row.GroupID}, false)).Groups[0].Topics {
+			row.Topics = append(row.Topics, shareTopic(t.Topic, r.img.MirrorOf(t.Topic).ID, t.Partitions[0].Offset))
+		}
+		return &kmsg.DescribeShareGroupOffsetsResponse{Groups: []kmsg.DescribeShareGroupOffsetsResponseGroup{row}}, nil
+	case *kmsg.AlterShareGroupOffsetsRequest:
+		if r.full {
+			return &kmsg.AlterShareGroupOffsetsResponse{ErrorCode: kerr.CoordinatorLoadInProgress.Code}, nil
+		}
+		r.offsets[req.GroupID+" "+req.Topics[0].Topic] = fmt.Sprint(req.Topics[0].Partitions[0].StartOffset, " shared")
 	case *kmsg.CreateACLsRequest:
 		return r.addACLsLocked(req), nil
 	case *kmsg.DeleteACLsRequest:
@@ -254,6 +267,7 @@ func (r *rig) describeLocked(req *kmsg.DescribeConfigsRequest) kmsg.Response {
 		for p := range t.Partitions() {
 			all = append(all, mirror.Status{
 				TopicID: t.ID, Partition: p, Counter: r.img.Mirrors().Topic(t.ID).Counter, End: r.end, Stop: r.stop, ContactAgeMs: r.silentMs,
+				SourceStart: r.logStart,
 			})
 		}
 		text, _ := json.Marshal(all)
@@ -266,12 +280,21 @@ func (r *rig) describeLocked(req *kmsg.DescribeConfigsRequest) kmsg.Response {
 
 func (r *rig) commitLocked(req *kmsg.OffsetCommitRequest) kmsg.Response {
 	refuse := func(err *kerr.Error) kmsg.Response {
-		return &kmsg.OffsetCommitResponse{Topics: []kmsg.OffsetCommitResponseTopic{{Partitions: []kmsg.OffsetCommitResponseTopicPartition{{ErrorCode: err.Code}}}}}
+		return &kmsg.OffsetCommitResponse{Topics: []kmsg.OffsetCommitResponseTopic{
+			{TopicID: req.Topics[0].TopicID, Partitions: []kmsg.OffsetCommitResponseTopicPartition{{ErrorCode: err.Code}}},
+		}}
 	}
 	if req.Group == r.active {
 		return refuse(kerr.NonEmptyGroup)
 	}
 	for _, t := range req.Topics {
+		if req.MemberID == mirror.ReleaseMember {
+			delete(r.offsets, req.Group+" "+t.Topic)
+			continue
+		}
+		if r.full {
+			return refuse(kerr.CoordinatorLoadInProgress)
+		}
 		p := t.Partitions[0]
 		if req.MemberID != mirror.CommitMember || p.LeaderEpoch != -1 || req.Generation != r.img.Mirrors().Topic(t.TopicID).Generation() {
 			return refuse(kerr.StaleMemberEpoch)
@@ -293,13 +316,17 @@ func (r *rig) listGroupsLocked() kmsg.Response {
 	return res
 }
 
-func (r *rig) fetchLocked(req *kmsg.OffsetFetchRequest) kmsg.Response {
+func (r *rig) fetchLocked(req *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
 	res := &kmsg.OffsetFetchResponse{}
 	for _, g := range req.Groups {
 		row := kmsg.OffsetFetchResponseGroup{Group: g.Group}
 		for key := range r.offsets {
 			if topic, ok := strings.CutPrefix(key, g.Group+" "); ok {
-				row.Topics = append(row.Topics, kmsg.OffsetFetchResponseGroupTopic{Topic: topic})
+				text, metadata, _ := strings.Cut(r.offsets[key], " ")
+				offset, _ := strconv.ParseInt(text, 10, 64)
+				row.Topics = append(row.Topics, kmsg.OffsetFetchResponseGroupTopic{
+					Topic: topic, Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{{Offset: offset, Metadata: &metadata}},
+				})
 			}
 		}
 		res.Groups = append(res.Groups, row)

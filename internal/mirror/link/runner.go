@@ -58,6 +58,9 @@ type round struct {
 	img    *image.Image
 	link   *mirror.Link
 	topics plan.Topics
+	// mirrors has the Copying and Final topics by name, and shares the source's selected share groups.
+	mirrors map[string]plan.Mirror
+	shares  map[string]bool
 	// unfinished asks for the next round soon.
 	unfinished bool
 }
@@ -165,7 +168,7 @@ func (r *runner) runRound(ctx context.Context, x *round) {
 	}
 	r.markDrainable(x)
 	r.publish()
-	r.recordStep(x, &s.Groups, &s.groups, r.copyGroups(ctx, x))
+	r.runGroupStep(ctx, x)
 	r.publish()
 }
 

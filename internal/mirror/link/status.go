@@ -18,6 +18,7 @@ type report struct {
 	mirror.LinkStatus
 	contact, topics, configs, groups, acls     time.Time
 	skippedGroups, skippedConfigs, skippedACLs []string
+	heldGroups, skippedShares                  []string
 	deniedNew, deniedMirrors                   []string
 }
 
@@ -41,7 +42,7 @@ func (r *runner) status() mirror.LinkStatus {
 	s := p.LinkStatus
 	s.ContactAgeMs, s.Topics.AgeMs, s.Configs.AgeMs = age(p.contact), age(p.topics), age(p.configs)
 	s.Groups.AgeMs, s.ACLs.AgeMs = age(p.groups), age(p.acls)
-	s.Skipped = slices.Concat(p.skippedGroups, p.skippedConfigs, p.skippedACLs)
+	s.Skipped = slices.Concat(p.heldGroups, p.skippedGroups, p.skippedShares, p.skippedConfigs, p.skippedACLs)
 	s.Denied = slices.Concat(p.deniedNew, p.deniedMirrors)
 	s.Skipped, s.Denied = s.Skipped[:min(len(s.Skipped), maxNames)], s.Denied[:min(len(s.Denied), maxNames)]
 	return s

@@ -23,7 +23,8 @@ type Offset struct {
 	Metadata   string
 }
 
-// Ends has the offset up to which this cluster has committed the source's records, for the partitions that may take offsets.
+// Ends has the offsets up to which a cluster has committed the source's records. This cluster's include only the partitions that
+// may take offsets.
 type Ends map[image.PartitionID]int64
 
 // AddStatus adds what a partition's leader reports, unless the source's offsets may mean other records.
@@ -84,6 +85,15 @@ func (e Ends) Limit(offsets []Offset) []Offset {
 // Committed remembers what a link has committed for one group, so that it sends only changes.
 type Committed map[image.PartitionID]Offset
 
+// Index returns offsets by their partitions.
+func Index(offsets []Offset) Committed {
+	c := make(Committed, len(offsets))
+	for _, o := range offsets {
+		c[o.PartitionID] = o
+	}
+	return c
+}
+
 // Changed returns the offsets that were not committed yet. A new state of a topic changes all of its offsets.
 func (c Committed) Changed(offsets []Offset) []Offset {
 	return slices.DeleteFunc(slices.Clone(offsets), func(o Offset) bool { old, ok := c[o.PartitionID]; return ok && old == o })
@@ -107,10 +117,10 @@ func SplitCommit(group string, offsets []Offset) (parts [][]Offset) {
 	return parts
 }
 
-// CommitRequest returns the request that stores one part from SplitCommit, whose topics are in img.
-func CommitRequest(img *image.Image, group string, offsets []Offset) *kmsg.OffsetCommitRequest {
+// CommitRequest returns the request for one part from SplitCommit, whose topics are in img.
+func CommitRequest(img *image.Image, group, member string, offsets []Offset) *kmsg.OffsetCommitRequest {
 	req := kmsg.NewPtrOffsetCommitRequest()
-	req.Version, req.Group, req.MemberID, req.Generation = req.MaxVersion(), group, mirror.CommitMember, offsets[0].Generation
+	req.Version, req.Group, req.MemberID, req.Generation = req.MaxVersion(), group, member, offsets[0].Generation
 	for i, o := range offsets {
 		if i == 0 || offsets[i-1].Topic != o.Topic {
 			t, _ := img.TopicByID(o.Topic)

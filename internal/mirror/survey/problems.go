@@ -35,7 +35,7 @@ func (v *View) Problems(link *mirror.Link) (problems []string) {
 // Omissions returns, as clauses, what a link leaves out by design.
 func Omissions(status mirror.LinkStatus) (clauses []string) {
 	if len(status.ActiveGroups) > 0 {
-		clauses = append(clauses, "groups that have members here keep their own offsets: "+firstFew(status.ActiveGroups))
+		clauses = append(clauses, "groups that are used here keep their own offsets: "+firstFew(status.ActiveGroups))
 	}
 	if len(status.ShareGroups) > 0 {
 		clauses = append(clauses, "the positions of share groups are not copied: "+firstFew(status.ShareGroups))
