@@ -33,7 +33,7 @@ func (s *side) group(partition string) *groupOffset {
 // commitOffsets is a consumer without membership. It commits rising offsets with a leader epoch, which mirrored ones lack.
 func (s *side) commitOffsets() {
 	w := s.w
-	c := &client{w: w, lanes: s.newLanes()}
+	c, far := &client{w: w, lanes: s.newLanes()}, &client{w: s.other.w, lanes: s.other.newLanes()}
 	for ; s.writing; w.pause(60, 200) {
 		targets := s.writable()
 		if len(targets) == 0 {
@@ -48,6 +48,9 @@ func (s *side) commitOffsets() {
 		req.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: l.t.topic, Partitions: []kmsg.OffsetCommitRequestTopicPartition{p}}}
 		g.sent = p.Offset
 		_, _ = c.ask(w.offsets, "group", req) // the checks read the outcome from the log
+		if w.oneIn(3) {
+			s.commitMovingGroup(c, far, l, p.Offset)
+		}
 	}
 }
 
@@ -70,11 +73,14 @@ func (s *side) learnOffsets(b batch.Batch) error {
 
 func (s *side) learnOffset(at int64, r *group.OffsetRecord) error {
 	name := fmt.Sprintf("%s-%d", r.Key.Topic, r.Key.Partition)
+	if r.Key.Group == movingGroup {
+		return s.learnMovingOffset(at, name, r.Value)
+	}
 	g, l, v := s.group(name), s.ledger(name), r.Value
 	s.stored = append(s.stored, storedOffset{at, g, *g})
 	if v == nil {
-		g.stored = -1
-		return nil
+		g.stored, g.lowest = -1, -1
+		return s.checkExpiry(l, g)
 	}
 	// After a possible loss the coordinator stores each offset again, lowered to where the log ended.
 	reconciled := l != nil && len(l.electedAt) > 0 && v.LeaderEpoch < 0 &&

@@ -43,6 +43,7 @@ type MirrorSettings struct {
 	SkipGaps  bool          // the operator lets partitions continue after a gap
 	OldTxnID  bool          // a transactional id of the destination is older than the link
 	Resolves  bool          // both clusters have __transaction_state, so their leaders end hanging transactions
+	Expiry    bool          // committed offsets expire within the run
 	FetchSize int32
 
 	MirrorHazards []hazard // of the destination
@@ -81,6 +82,7 @@ func drawMirrored(d *rng.Source) Settings {
 	if m.Resolves = slices.ContainsFunc(s.Logs.Topics, topicKind.transactional) && oneIn(2); m.Resolves {
 		s.Logs.Topics = append(s.Logs.Topics, statesTopic)
 	}
+	m.Expiry = oneIn(4)
 	s.Logs.Topics, s.Mirror = append(s.Logs.Topics, offsetsTopic), m
 	return s
 }
@@ -105,6 +107,7 @@ type MirrorCounters struct {
 	Reversals, Dropped, Recopied, Returns                       int
 	ToolCrashes, ToolsTwice, Intrusions, LaterWrites            int
 	Collisions, RenewedIDs, SyncedOffsets, LaterCommits         int
+	EarlyCommits, ExpiredCopies                                 int
 	Resolved, ResolvedCompacted, Reconciled                     int
 	TieredMirrors                                               int
 }
@@ -139,6 +142,8 @@ func (c *MirrorCounters) mirrorCounts() []named {
 		{"writes with a colliding producer id", &c.Collisions},
 		{"old transactional ids with a new producer id", &c.RenewedIDs},
 		{"mirrored group offsets", &c.SyncedOffsets},
+		{"offset commits before the end of a mirror", &c.EarlyCommits},
+		{"mirrored offsets that expired", &c.ExpiredCopies},
 		{"offset commits after the end of a mirror", &c.LaterCommits},
 		{"transactions ended by their leader", &c.Resolved},
 		{"of those, in compacted logs", &c.ResolvedCompacted},

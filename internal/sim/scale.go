@@ -61,6 +61,9 @@ func (n *node) scaleDown(options any) {
 		o.Timeout += s.stallAllowance()
 	case *groups.Options:
 		o.Timeout += s.stallAllowance()
+		if s.Mirror.Expiry {
+			o.Config.Retention, o.Config.CheckEvery = 300*ms, 100*ms
+		}
 	case *manager.Options:
 		o.Archive, o.CreateTopic = w.newArchive(storeLink{n}), func() {} // the admin creates it, with small segments
 		o.RequestTimeout, o.FetchWait, o.StoreTimeout, o.Tick, o.Grace = requestMs*2/3*ms, fetchWaitMs*ms, storeMs*ms, 100*ms, 400*ms
@@ -73,7 +76,7 @@ func (n *node) scaleDown(options any) {
 			MinFetch: s.Mirror.FetchSize, MaxUnreplicated: 1000,
 		}
 	case *link.Options:
-		o.Interval, o.RetryInterval, o.Timeout = 150*ms, 20*ms, requestMs*ms
+		o.Interval, o.RetryInterval, o.Timeout, o.ReleaseInterval = 150*ms, 20*ms, requestMs*ms, 300*ms
 	}
 	if s.Detection == detectEagerly {
 		detectEarly(options)
