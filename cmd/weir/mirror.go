@@ -36,8 +36,10 @@ func mirrorActions() []mirrorAction {
 		{mirror.Resume, "name", "topics accept-gaps execute timeout", "continue after a pause, and check stopped partitions again"},
 		{mirror.Promote, "name", "topics quiet-period cancel execute timeout", "wait until the source's producers have stopped and all is copied, then take writes"},
 		{mirror.Failover, "name", "topics cancel execute timeout", "take writes now, without the source; what is not copied is missing"},
-		{mirror.Reverse, "name source-bootstrap-server", linkFlags + " drop-without-copy execute timeout",
-			"on the old source: drop what the other cluster lacks, and mirror from it"},
+		{mirror.Reverse, "name source-bootstrap-server", linkFlags + " quiet-period drop-without-copy execute timeout",
+			"on the old source, once the clients have left it: drop what the other cluster lacks, and mirror from it"},
+		{mirror.Rejoin, "name", "source-bootstrap-server source-command-config topics quiet-period drop-without-copy execute timeout",
+			"undo a failover if the clients stayed on the source: drop what was written here, and mirror again"},
 		{mirror.Delete, "name", "execute timeout", "delete a link whose mirrors have all ended"},
 	}
 }
@@ -49,7 +51,7 @@ func mirrorCommand() *cobra.Command {
 		Long: `Copy topics from another cluster at the same offsets, and take them over.
 
 --bootstrap-server names the Weir cluster that has the copies. The source can be any Kafka from 0.11.
---promote, --failover, --reverse, --delete and --accept-gaps show a preview; --execute carries it out.
+--promote, --failover, --reverse, --rejoin, --delete and --accept-gaps show a preview; --execute carries it out.
 After an interruption, the same command continues. A pattern is a regular expression for whole names,
 and commas separate several.`,
 		Example: `  weir mirror -b backup:9092 --create --name dr --source-bootstrap-server main:9092 --topics '.*'
@@ -90,8 +92,8 @@ func addMirrorFlags(cmd *cobra.Command, o *mirror.Options, throttle *amount.Byte
 	f.BoolVar(&o.Execute, "execute", false, "carry out the preview, or continue an unfinished run")
 	f.BoolVar(&o.Cancel, "cancel", false, "with --promote or --failover: go back to mirroring, unless the topics are already cut")
 	f.BoolVar(&o.AcceptGaps, "accept-gaps", false, "with --resume: continue without the records and tombstones that the source has deleted")
-	f.BoolVar(&o.DropWithoutCopy, "drop-without-copy", false, "with --reverse: also drop records that cannot be kept aside, such as those only in remote storage")
-	f.DurationVar(&o.Quiet, "quiet-period", 5*time.Second, "with --promote: how long the source must have no new records")
+	f.BoolVar(&o.DropWithoutCopy, "drop-without-copy", false, "with --reverse or --rejoin: also drop records that cannot be kept aside, such as those only in remote storage")
+	f.DurationVar(&o.Quiet, "quiet-period", 5*time.Second, "with --promote: how long the source must have no new records; with --reverse or --rejoin: how long this cluster must have none")
 	f.DurationVar(&o.Timeout, "timeout", 0, "how long to wait; 0 for no limit (default: 1m, and no limit for --promote)")
 	addClusterFlags(cmd)
 	outputFlag(cmd, &o.Output)

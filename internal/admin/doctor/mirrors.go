@@ -79,7 +79,7 @@ func (c *Cluster) unfinishedCutover(link *mirror.Link, topics []survey.Topic, no
 	}
 	if topics[0].Mirror.State == mirror.Truncating {
 		f.Severity = Risk
-		f.Cures = []Cure{{What: "run the same weir mirror --reverse --execute again"}}
+		f.Cures = []Cure{{What: "run the same weir mirror --reverse or --rejoin again"}}
 		return f
 	}
 	if all := survey.Summarize(c.Mirrors.Mirrors(link.Name)...); all.Partitions > survey.Summarize(topics...).Partitions {

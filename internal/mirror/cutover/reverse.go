@@ -1,13 +1,11 @@
 package cutover
 
 import (
-	"fmt"
-
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/survey"
 )
 
-// Reversal is the plan for one topic that the other cluster has mirrored from this one.
+// Reversal is the plan for one topic that becomes a mirror although it has records.
 type Reversal struct {
 	Topic string
 	// Refusal says why the topic cannot be reversed.
@@ -44,18 +42,15 @@ func planTopic(ours, theirs survey.Topic, link string) Reversal {
 	case theirs.Mirror.SourceID != ours.ID:
 		r.Refusal = "the other cluster has not recorded this topic's id as its source; delete the topic here to have it copied whole"
 	case len(ours.Partitions) > len(theirs.Partitions):
-		r.Refusal = fmt.Sprintf("it has %d partitions here and %d there; add the others there first", len(ours.Partitions), len(theirs.Partitions))
+		r.Refusal = describeExtraPartitions(ours, theirs)
 	case old != nil && old.SourceID == theirs.ID && old.Reversals >= theirs.Mirror.Reversals:
-		r.Refusal = "this cluster took it over last, so it is the other cluster that must be reversed"
+		r.Refusal = "this cluster took it over last; if the clients are here, it is the other cluster that must be reversed"
 	default:
 		r.Next = mirror.Topic{ID: ours.ID, Link: link, SourceID: theirs.ID, State: mirror.Truncating, Counter: 1, Reversals: theirs.Mirror.Reversals + 1}
 		if old != nil {
 			r.Next.Counter = old.Counter + 1
 		}
-		r.Next.Starts = make([]mirror.Cut, len(ours.Partitions)) // a partition without a cut has nothing in common
-		for i := range min(len(cuts), len(ours.Partitions)) {
-			r.Next.Starts[i].Offset = cuts[i].Offset
-		}
+		r.Next.Starts = startsAt(cuts, len(ours.Partitions))
 	}
 	return r
 }

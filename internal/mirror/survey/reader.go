@@ -161,6 +161,19 @@ func (r *Reader) readStored(ctx context.Context) (*View, error) {
 	if err != nil {
 		return nil, err
 	}
+	return r.readMetadata(ctx, state)
+}
+
+// ReadSource returns the topics and the stored state of a cluster that may be unable to mirror. It has no reports.
+func (r *Reader) ReadSource(ctx context.Context) (*View, error) {
+	v, err := r.readStored(ctx)
+	if errors.Is(err, ErrUnsupported) {
+		return r.readMetadata(ctx, mirror.Set{})
+	}
+	return v, err
+}
+
+func (r *Reader) readMetadata(ctx context.Context, state mirror.Set) (*View, error) {
 	metadata, err := ask[*kmsg.MetadataResponse](ctx, r.o, r.home, kmsg.NewPtrMetadataRequest())
 	if err != nil {
 		return nil, err

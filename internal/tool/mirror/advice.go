@@ -69,6 +69,17 @@ func (s *session) checkDirection(remote *survey.View) error {
 	if mirrors(remote, s.view.ClusterID) || !mirrors(s.view, remote.ClusterID) {
 		return nil
 	}
-	return withHint(errors.New("this cluster has mirrored the other one, so it is the other cluster that must be reversed"),
-		"swap the addresses: --bootstrap-server names the old source, and --source-bootstrap-server the cluster that took over")
+	return withHint(errors.New("this cluster has mirrored the other one, so it cannot be reversed"), endedAdvice)
+}
+
+// endedAdvice names both ways to mirror again after a takeover. Each truncates one cluster, so the operator has to choose.
+const endedAdvice = "where are the clients? If they stayed on the source, as in a rehearsal, run --rejoin on this cluster; " +
+	"if they have moved here, run --reverse on the old source"
+
+// directionAdvice names the right command for an operator who is about to truncate the live cluster.
+func (s *session) directionAdvice() string {
+	if s.o.Action == Rejoin {
+		return "where are the clients? If they have moved to this cluster, run --reverse on the old source instead"
+	}
+	return "where are the clients? If they stayed on this cluster, as in a rehearsal, run --rejoin on the other one instead"
 }

@@ -53,7 +53,7 @@ func (s *session) end(ctx context.Context) error {
 	case countActive(topics) == 0:
 		s.Hint("these topics had ended before this command; what the source has got since then is neither copied nor counted")
 	case s.o.Action == Failover && s.sourceResponds(link):
-		s.Hint("the source responded a moment ago; stop its clients, because what they write there is not copied")
+		s.Hint("the source responded a moment ago, and what its clients write is no longer copied; move them here, or end a rehearsal with --rejoin")
 	}
 	return short.Failures(shown, s.explain(report, err))
 }
@@ -107,8 +107,7 @@ func (s *session) cancel(ctx context.Context, o cutover.Options) error {
 	}
 	ended := countEnded(report)
 	if ended > 0 && ended == len(report.Topics) {
-		return withHint(errors.New("it is too late to cancel: the topics have ended, and take writes here"),
-			"to move back, --reverse on the old source and --promote there")
+		return withHint(errors.New("it is too late to cancel: the topics have ended, and take writes here"), endedAdvice)
 	}
 	if err := s.read(ctx); err != nil {
 		return err
@@ -219,7 +218,7 @@ func (s *session) explain(report cutover.Report, err error) error {
 	switch {
 	case s.o.Cancel:
 		hint = "finish those topics with --promote or --failover"
-	case s.o.Action == Reverse && errors.Is(err, cutover.ErrBlocked):
+	case (s.o.Action == Reverse || s.o.Action == Rejoin) && errors.Is(err, cutover.ErrBlocked):
 		hint += "; --drop-without-copy gives up records that cannot be kept"
 	case s.o.Action == Promote && errors.Is(err, cutover.ErrBlocked):
 		hint = "remove the cause, or end those topics as they are with --failover --topics, and run the command again; --promote --cancel goes back to mirroring"

@@ -7,6 +7,8 @@
 //	end.go      --promote, --failover and --cancel
 //	advice.go   the likely mistakes behind a result
 //	reverse.go  --reverse
+//	rejoin.go   --rejoin
+//	quiet.go    the check that topics are not written before they are truncated
 package mirror
 
 import (
@@ -41,6 +43,7 @@ const (
 	Promote  Action = "promote"
 	Failover Action = "failover"
 	Reverse  Action = "reverse"
+	Rejoin   Action = "rejoin"
 	Delete   Action = "delete"
 )
 
@@ -92,7 +95,7 @@ func Run(ctx context.Context, e *cli.Env, cluster client.Options, o Options) err
 	if err = s.read(ctx); err == nil {
 		err = map[Action]func(context.Context) error{
 			Create: s.create, List: s.list, Describe: s.describe, Alter: s.alter, Pause: s.pause, Resume: s.resume,
-			Promote: s.end, Failover: s.end, Reverse: s.reverse, Delete: s.delete,
+			Promote: s.end, Failover: s.end, Reverse: s.reverse, Rejoin: s.rejoin, Delete: s.delete,
 		}[o.Action](ctx)
 	}
 	switch {

@@ -90,8 +90,7 @@ func (s *session) resume(ctx context.Context) error {
 		return withHint(errors.New("the whole link is paused"), "resume it without --topics")
 	}
 	if !link.Paused && len(topics) > 0 && countActive(topics) == 0 {
-		return withHint(errors.New("the topics have ended, and cannot mirror again"),
-			"--describe shows their cuts; --reverse on the old source copies in the other direction")
+		return withHint(errors.New("the topics have ended, and take writes here"), endedAdvice)
 	}
 	if s.o.AcceptGaps {
 		gaps := gapTable(topics)

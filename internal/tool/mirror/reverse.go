@@ -20,9 +20,9 @@ import (
 	"weir/internal/tool/internal/short"
 )
 
-// reverse runs on the old source. It drops nothing before the brokers have reached the new one.
+// reverse runs on the old source.
 func (s *session) reverse(ctx context.Context) error {
-	remote, err := s.readRemote(ctx)
+	remote, err := s.readRemote(ctx, *s.o.Source)
 	if err != nil {
 		return err
 	}
@@ -37,15 +37,30 @@ func (s *session) reverse(ctx context.Context) error {
 	if err := s.checkPlan(plan, remote); err != nil {
 		return err
 	}
+	return s.truncateAndMirror(ctx, link, plan)
+}
+
+// truncateAndMirror previews a plan, or carries it out. It drops nothing before the brokers have reached the link's source.
+func (s *session) truncateAndMirror(ctx context.Context, link mirror.Link, plan []cutover.Reversal) error {
+	noun, verb := "reversal", "Reversed"
+	if s.o.Action == Rejoin {
+		noun, verb = "rejoin", "Rejoined"
+	}
+	if err := s.checkRefusals(plan); err != nil {
+		return err
+	}
 	tails, err := s.readTails(ctx, plan)
 	if !s.o.Execute {
 		if len(tails) == 0 && err == nil {
-			s.Reportf("The reversal is complete: link %s mirrors %s from %s.", link.Name, short.Count(len(plan), "topic"), link.Bootstrap)
+			s.Reportf("The %s is complete: link %s mirrors %s from %s.", noun, link.Name, short.Count(len(plan), "topic"), link.Bootstrap)
 			return nil
 		}
 		return short.Failures(s.previewReverse(&link, len(plan), tails), err, s.checkTails(tails))
 	}
 	if err := cmp.Or(err, s.checkTails(tails)); err != nil {
+		return err
+	}
+	if err := s.checkQuiet(ctx, plan); err != nil {
 		return err
 	}
 	if err := s.storeLink(ctx, link); err != nil {
@@ -61,23 +76,21 @@ func (s *session) reverse(ctx context.Context) error {
 	if err := short.Failures(s.Print(table), s.explain(report, err)); err != nil {
 		return err
 	}
-	s.Reportf("\nReversed %s: link %s now mirrors from %s.", short.Count(len(plan), "topic"), link.Name, link.Bootstrap)
+	s.Reportf("\n%s %s: link %s now mirrors from %s.", verb, short.Count(len(plan), "topic"), link.Name, link.Bootstrap)
 	s.Reportf("weir dump-log reads the dropped records, which are deleted after %d days.", salvage.Retention/(24*time.Hour))
 	return nil
 }
 
-// readRemote reads where the other cluster's mirrors have ended.
-func (s *session) readRemote(ctx context.Context) (*survey.View, error) {
-	const prefix = "the cluster at --source-bootstrap-server: "
-	c, err := client.Connect(client.Options{Bootstrap: *s.o.Source, Config: *cmp.Or(s.o.SourceConfig, new("")), Name: s.ClientID()})
+// readRemote reads the other cluster's topics and mirrors.
+func (s *session) readRemote(ctx context.Context, bootstrap string) (*survey.View, error) {
+	prefix := "the other cluster, at " + bootstrap + ": "
+	c, err := client.Connect(client.Options{Bootstrap: bootstrap, Config: *cmp.Or(s.o.SourceConfig, new("")), Name: s.ClientID()})
 	if err != nil {
 		return nil, cli.Wrap(prefix, err)
 	}
 	defer c.Close()
-	remote, err := admin.MirrorReader(c, cutoverWait).Read(ctx)
+	remote, err := admin.MirrorReader(c, cutoverWait).ReadSource(ctx)
 	switch {
-	case errors.Is(err, survey.ErrUnsupported):
-		return nil, errors.New(prefix + "it cannot mirror, so it has not taken topics over from this one")
 	case err != nil:
 		return nil, cli.Wrap(prefix, err)
 	case remote.ClusterID == s.view.ClusterID:
@@ -116,6 +129,10 @@ func (s *session) checkPlan(plan []cutover.Reversal, remote *survey.View) error 
 	if len(plan) == 0 {
 		return withHint(errors.New("the other cluster has mirrored none of the selected topics from this one"), "--create makes a link for other topics")
 	}
+	return nil
+}
+
+func (s *session) checkRefusals(plan []cutover.Reversal) error {
 	var refusals []string
 	for _, r := range plan {
 		if r.Refusal != "" {
@@ -123,8 +140,8 @@ func (s *session) checkPlan(plan []cutover.Reversal, remote *survey.View) error 
 		}
 	}
 	if s.warnOfFirst(refusals); refusals != nil {
-		return withHint(fmt.Errorf("%s cannot be reversed, and nothing was changed", short.Count(len(refusals), "topic")),
-			"check that --bootstrap-server names the cluster that the clients have left; --topics or --exclude-topics leaves topics out")
+		return withHint(fmt.Errorf("%s cannot mirror from the other cluster, and nothing was changed", short.Count(len(refusals), "topic")),
+			"check that --bootstrap-server names the cluster that the clients do not use; --topics chooses among the topics")
 	}
 	return nil
 }
@@ -145,10 +162,7 @@ func (s *session) readTails(ctx context.Context, plan []cutover.Reversal) (tails
 		if r.Begun && r.Next.State != mirror.Truncating {
 			continue
 		}
-		var partitions []admin.Partition
-		for _, p := range s.view.Topic(r.Topic).Partitions {
-			partitions = append(partitions, admin.Partition{Topic: r.Topic, ID: p.ID, Leader: p.Leader})
-		}
+		partitions := s.listPartitions(r.Topic)
 		settings, err := short.Settings(ctx, s.Client, client.TopicResource(r.Topic))
 		has := func(key, word string) bool {
 			return slices.ContainsFunc(settings, func(x short.Setting) bool {
@@ -202,8 +216,9 @@ func (s *session) previewReverse(link *mirror.Link, topics int, tails []tail) er
 	}
 	s.Reportf("\n%s here will refuse producers and mirror from %s.", short.Count(topics, "topic"), link.Bootstrap)
 	s.printSelection(link)
-	s.Reportf("To be dropped: %s that the other cluster never got, and any that are written until then.", short.Count(total, "record"))
+	s.Reportf("To be dropped: %s that only this cluster has, and any that are written until then.", short.Count(total, "record"))
 	s.Reportf("Each replica keeps them for %d days in a folder TOPIC-PARTITION.ID-stray of its log directory.", salvage.Retention/(24*time.Hour))
-	s.announcePreview("reverse")
+	s.Hint("%s", s.directionAdvice())
+	s.announcePreview(string(s.o.Action))
 	return nil
 }

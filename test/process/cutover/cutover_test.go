@@ -41,11 +41,12 @@ func TestFailoverReverseAndPromote(t *testing.T) {
 
 	main.Start(t)
 	main.WaitLeaders(t)
-	reverse := dr + "--reverse --source-bootstrap-server " + backup.Addr
+	reverse := dr + "--reverse --quiet-period 10ms --source-bootstrap-server " + backup.Addr
 	main.eventually(reverse, "orders 0 3 4 1", "nothing was changed")
 	main.ok(reverse+" --execute", "orders 0 1 1 "+main.LogDirs[0])
 	main.ok(reverse+" --execute", "Reversed 1 topic")
 	main.wantRecords("orders", "0:a 1:b 4:c")
+	backup.fails(dr+"--rejoin --execute", "the source was reversed")
 	kept, err := filepath.Glob(filepath.Join(main.LogDirs[0], "orders-0.*-stray", "*.log"))
 	if err != nil || len(kept) != 1 || !strings.Contains(testnode.Weir(t, "", "dump-log", "--print-data-log", "--files", kept[0]).Stdout, "lost") {
 		t.Fatalf("the dropped record is not in %v: %v", kept, err)

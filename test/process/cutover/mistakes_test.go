@@ -46,8 +46,8 @@ func TestMistakesOfDirectionAndOrder(t *testing.T) {
 	backup.fails(dr+"--pause", "its state is ended")
 	backup.fails(dr+"--resume", "have ended")
 
-	backup.fails(dr+"--reverse --execute --source-bootstrap-server "+main.Addr, "swap the addresses")
-	main.ok(dr+"--reverse --execute --source-bootstrap-server "+backup.Addr, "Reversed 2 topics")
+	backup.fails(dr+"--reverse --execute --source-bootstrap-server "+main.Addr, "where are the clients?")
+	main.ok(dr+"--reverse --execute --quiet-period 10ms --source-bootstrap-server "+backup.Addr, "Reversed 2 topics")
 	main.ok(dr+"--reverse --source-bootstrap-server "+backup.Addr, "The reversal is complete")
 }
 

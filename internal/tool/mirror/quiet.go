@@ -1,0 +1,68 @@
+package mirror
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"time"
+
+	"weir/internal/admin"
+	"weir/internal/base/clock"
+	"weir/internal/mirror/cutover"
+	"weir/internal/tool/internal/short"
+)
+
+// checkQuiet refuses a plan if one of the topics that it would truncate gets a record within the quiet period.
+func (s *session) checkQuiet(ctx context.Context, plan []cutover.Reversal) error {
+	if s.o.Quiet == 0 {
+		return nil
+	}
+	s.Status("checking that the topics are not being written …")
+	defer s.Status("")
+	before, err := s.readEnds(ctx, plan)
+	if err != nil || len(before) == 0 {
+		return err
+	}
+	for left, pause := s.o.Quiet, 250*time.Millisecond; left > 0; left, pause = left-pause, 2*pause {
+		clock.Sleep(ctx, clock.System{}, min(pause, left))
+		ends, err := s.readEnds(ctx, plan)
+		if err != nil {
+			return err
+		}
+		var written []string
+		for _, r := range plan {
+			if !maps.Equal(before[r.Topic], ends[r.Topic]) {
+				written = append(written, r.Topic+": it is being written")
+			}
+		}
+		if s.warnOfFirst(written); written != nil {
+			return withHint(fmt.Errorf("clients still write to %s here, so nothing was changed", short.Count(len(written), "topic")),
+				s.directionAdvice()+"; otherwise stop the producers here, and run the command again")
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// readEnds returns the high watermarks of the planned topics that still take writes.
+func (s *session) readEnds(ctx context.Context, plan []cutover.Reversal) (map[string]map[int32]admin.Offset, error) {
+	ends := map[string]map[int32]admin.Offset{}
+	for _, r := range plan {
+		if r.Begun {
+			continue
+		}
+		ends[r.Topic] = admin.LeaderOffsets(ctx, s.Client, s.listPartitions(r.Topic), admin.HighWatermark)
+		for id, end := range ends[r.Topic] {
+			if end.Err != nil {
+				return nil, fmt.Errorf("it is not known whether %s-%d is being written: %w", r.Topic, id, end.Err)
+			}
+		}
+	}
+	return ends, nil
+}
+
+func (s *session) listPartitions(topic string) (partitions []admin.Partition) {
+	for _, p := range s.view.Topic(topic).Partitions {
+		partitions = append(partitions, admin.Partition{Topic: topic, ID: p.ID, Leader: p.Leader})
+	}
+	return partitions
+}
