@@ -91,7 +91,7 @@ func addMirrorFlags(cmd *cobra.Command, o *mirror.Options, throttle *amount.Byte
 	f.Var(throttle, "throttle", "what each broker may copy per second; 0 for no limit")
 	f.BoolVar(&o.Execute, "execute", false, "carry out the preview, or continue an unfinished run")
 	f.BoolVar(&o.Cancel, "cancel", false, "with --promote or --failover: go back to mirroring, unless the topics are already cut")
-	f.BoolVar(&o.AcceptGaps, "accept-gaps", false, "with --resume: continue without the records and tombstones that the source has deleted")
+	f.BoolVar(&o.AcceptGaps, "accept-gaps", false, "with --resume: continue without the tombstones that the source has removed")
 	f.BoolVar(&o.DropWithoutCopy, "drop-without-copy", false, "with --reverse or --rejoin: also drop records that cannot be kept aside, such as those only in remote storage")
 	f.DurationVar(&o.Quiet, "quiet-period", 5*time.Second, "with --promote: how long the source must have no new records; with --reverse or --rejoin: how long this cluster must have none")
 	f.DurationVar(&o.Timeout, "timeout", 0, "how long to wait; 0 for no limit (default: 1m, and no limit for --promote)")

@@ -22,6 +22,8 @@ type Topic struct {
 
 	// CleanupSuspended stops retention and compaction: a stored value that governs them is invalid.
 	CleanupSuspended bool
+	// Mirrored stops retention, but not local retention: the log start follows that of another cluster.
+	Mirrored bool
 
 	DeleteRetentionMs      int64 // how long compaction keeps tombstones
 	MinCompactionLagMs     int64

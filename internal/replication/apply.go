@@ -174,6 +174,11 @@ func (m *Manager) configure(img *image.Image, d *image.Delta) {
 			topics[r.Name] = true
 		}
 	}
+	for _, id := range d.ChangedMirrorTopics() {
+		if t, ok := img.TopicByID(id); ok {
+			topics[t.Name] = true
+		}
+	}
 	if all {
 		m.setEffective(config.NewEffective(m.o.Static, img.Configs(image.ResourceBroker, ""), img.Configs(image.ResourceBroker, node)))
 		m.limit()

@@ -78,3 +78,21 @@ func TestUncleanLeaderThatCannotTruncateToTheCutGoesOffline(t *testing.T) {
 		})
 	}
 }
+
+func TestRetentionWaitsUntilAMirrorHasEnded(t *testing.T) {
+	e := newEnv(t)
+	log := e.fill().Log()
+	log.SetHighWatermark(log.LogEnd())
+	startAfterRetention := func(state mirror.Topic) int64 {
+		e.replay(withMirror(state)...)
+		_, err := log.Retain(e.clock.Now().AddDate(100, 0, 0))
+		e.noError(err)
+		return log.LogStart()
+	}
+	if start := startAfterRetention(mirror.Topic{State: mirror.Paused}); start != 0 {
+		t.Errorf("the mirror starts at %d", start)
+	}
+	if start := startAfterRetention(mirror.Topic{State: mirror.Ended, Cuts: []mirror.Cut{{Offset: 5}}}); start != 5 {
+		t.Errorf("the ended mirror starts at %d", start)
+	}
+}

@@ -402,6 +402,7 @@ func (m *Manager) topicConfig(img *image.Image, topic string) *config.Topic {
 		m.o.Logger.Warn("ignoring a destructive setting of an internal topic", "topic", topic, "key", w.Key, "reason", w.Message,
 			"fix", config.SafeStateSettings(topic))
 	}
+	c.Mirrored = !img.MirrorOf(topic).Writable()
 	if c.CleanupSuspended {
 		m.o.Logger.Error("retention and compaction are suspended until the ignored setting is corrected", "topic", topic)
 	}

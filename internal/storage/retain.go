@@ -138,7 +138,7 @@ func (p *retentionPlan) keepLast() {
 // planRetention changes nothing. If a segment's age cannot be read, it returns that segment and a plan without expired ones.
 func (v *view) planRetention(cfg *config.Topic, nowMs int64, follows bool) (retentionPlan, *segment.Segment, error) {
 	p := retentionPlan{belowStart: v.floor(v.logStart)}
-	if !cfg.CleanupDelete || cfg.CleanupSuspended || cfg.RemoteStorage {
+	if !cfg.CleanupDelete || cfg.CleanupSuspended || cfg.RemoteStorage || cfg.Mirrored && !v.holdsOnlyDeleted() {
 		return p, nil, nil
 	}
 	committed := v.floor(v.hw) // how many segments lie wholly below the high watermark

@@ -14,6 +14,8 @@ type Status struct {
 	// Done is set when the work of Truncating, Draining, Stopping or Aborting is complete and committed.
 	Done bool `json:"done,omitempty"`
 
+	// Start is the log start. Older releases do not report it.
+	Start int64 `json:"start,omitempty"`
 	// End is the offset after the last committed record. In Stopping, with Done, it is the cut.
 	End int64 `json:"end"`
 	// SourceStart and SourceEnd are the source's log start and high watermark as last seen, or -1.
@@ -67,7 +69,7 @@ const (
 	Diverged   Cause = "diverged"   // the source has other records, or fewer
 	Recreated  Cause = "recreated"  // the source's topic has another id
 	Missing    Cause = "missing"    // the source has no such topic or partition
-	Gap        Cause = "gap"        // the source has deleted the next records
+	Gap        Cause = "gap"        // the source has deleted the next records; only older releases stop for that
 	Tombstones Cause = "tombstones" // the source may have removed tombstones or markers that were not copied
 	Corrupt    Cause = "corrupt"    // the source sent an invalid batch
 

@@ -143,15 +143,8 @@ func TestAbortedRecordsMayVanish(t *testing.T) {
 	})
 }
 
-func TestDeletedRecordsStopUntilAccepted(t *testing.T) {
-	eachInterruption(t, func(r *rig) { r.fill(20); r.log.start = 110 }, func(r *rig) {
-		r.wantStop(mirror.Gap, 100)
-		r.change(func() { r.log.start = 115 })
-		r.accept()
-		r.wantStop(mirror.Gap, 100) // more than the operator saw
-		r.accept()
-		r.wantSame()
-	})
+func TestDeletedRecordsAreSkipped(t *testing.T) {
+	eachInterruption(t, func(r *rig) { r.fill(20); r.log.start = 110 }, (*rig).wantSame)
 }
 
 func TestDeletionUpToTheEndContinues(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"weir/internal/protocol/uuid"
 )
 
-// expire empties the mirror, as its own retention does.
+// expire empties the mirror, as its own retention can during a rehearsal.
 func (r *rig) expire() {
 	log := r.replicas[0].Log()
 	r.check(log.RequestLogStart(log.LogEnd()))

@@ -85,11 +85,9 @@ func TestRecordsUpToTheMarkerAreCopiedBeforeAHole(t *testing.T) {
 	})
 }
 
-func TestAcceptedGapDropsATransactionWhoseMarkerWasDeleted(t *testing.T) {
+func TestGapDropsATransactionWhoseMarkerWasDeleted(t *testing.T) {
 	eachRelease(t, func(r *rig) {
 		r.pauseInTransaction(func() { r.log.addMarker(7, false); r.fill(3) }, func() { r.log.start = 5; r.log.compact(0, 6) })
-		r.wantStop(mirror.Gap, 4)
-		r.accept()
 		r.wantSame()
 		r.wantNoOpenTransaction()
 	})

@@ -145,6 +145,7 @@ func (p *part) status() (mirror.Status, bool) {
 		Counter: p.topic.Counter, State: p.topic.State, End: progress.Committed,
 	}
 	open, log := p.hasOpenTransaction(), p.log()
+	s.Start = log.Start
 	p.core.Describe(p.c.o.Clock.Now(), log, 4*p.c.o.MaxWait, &s)
 	if p.problem.Cause != "" || p.link == nil {
 		s.Retry = p.problem

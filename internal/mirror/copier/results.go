@@ -69,7 +69,7 @@ func (f *fetcher) write(m *member, step track.Step, before track.Log) {
 	p.writing = true
 	p.mu.Unlock()
 	err := p.write(step, before.End)
-	if err == nil && step.SkipTo > before.End && before.End > 0 {
+	if err == nil && step.SkipTo > before.End && step.Missed {
 		notice.Report(f.o.Logger, notice.MirrorGapSkipped, p.replica.Topic(), "partition", p.replica.ID(), "from", before.End, "to", step.SkipTo-1)
 	}
 	p.mu.Lock()

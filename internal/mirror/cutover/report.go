@@ -2,6 +2,7 @@ package cutover
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"weir/internal/metadata/mirror"
@@ -36,6 +37,8 @@ type PartitionReport struct {
 	// SourceEnd is the source's end ContactAgeMs before the status was read. What was written later is in no report.
 	SourceEnd    int64
 	ContactAgeMs int64
+	// MissingHead describes the older records that only the source has, if any.
+	MissingHead string
 	// Open are the transactions that are open at Cut, and that a failover aborts.
 	Open      []mirror.Transaction
 	OpenKnown bool
@@ -73,6 +76,18 @@ func (r Report) Splits() (splits []Split) {
 	}
 	slices.SortStableFunc(splits, func(a, b Split) int { return cmp.Compare(a.ProducerID, b.ProducerID) })
 	return splits
+}
+
+// ListMissingHeads returns a line for each partition that lacks older records of the source.
+func (r Report) ListMissingHeads() (lines []string) {
+	for _, t := range r.Topics {
+		for _, p := range t.Partitions {
+			if p.MissingHead != "" {
+				lines = append(lines, fmt.Sprintf("%s-%d: %s", t.Name, p.Partition, p.MissingHead))
+			}
+		}
+	}
+	return lines
 }
 
 // Preview returns the report for topics as they are now.
@@ -124,6 +139,9 @@ func (r *PartitionReport) addStatus(t *mirror.Topic, p survey.Partition) {
 	}
 	if s.SourceEnd >= 0 {
 		r.SourceEnd, r.ContactAgeMs = s.SourceEnd, s.ContactAgeMs
+	}
+	if s.SourceStart >= 0 && !s.State.HasCuts() { // retention resumes when the mirror ends
+		r.MissingHead = p.DescribeMissingHead()
 	}
 	if s.Dropped > 0 {
 		r.Leader, r.Dropped, r.DroppedPath = p.Leader, s.Dropped, s.DroppedPath

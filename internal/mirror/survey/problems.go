@@ -70,6 +70,16 @@ func (p Partition) Trouble() string {
 	}
 }
 
+// DescribeMissingHead returns a clause if the source has older records than the mirror, or else "". They were deleted here
+// during a rehearsal, or by the retention of an older release.
+func (p Partition) DescribeMissingHead() string {
+	s := p.Status
+	if s == nil || s.SourceStart < 0 || s.Start <= s.SourceStart {
+		return ""
+	}
+	return fmt.Sprintf("offsets %d to %d are deleted here, but not on the source", s.SourceStart, s.Start-1)
+}
+
 func firstFew[T any](all []T) string {
 	const shown = 10
 	var names []string

@@ -11,10 +11,12 @@
 // new records has to show the anchor.
 //
 // If the anchor is unknown, as on a new leader, or compaction has changed it, the last batches are compared record by record
-// (compare.go). Nothing is stored: a new leader finds each stop again from the two logs. A log that retention has emptied has
+// (compare.go). Nothing is stored: a new leader finds each stop again from the two logs. A log without records has
 // less to go by (empty.go).
 //
 // # Missed deletions
+//
+// Records below the source's log start are skipped, because a mirror that had copied them would have deleted them too.
 //
 // Compaction removes a tombstone or marker no earlier than delete.retention.ms after it was written. A hole in the source is
 // therefore harmless if it was written more recently, or if the copy began more recently (holes.go). An operator

@@ -7,7 +7,7 @@ import (
 	"weir/internal/metadata/mirror"
 )
 
-// checkEmptyLog returns why a log that has lost all its records to retention cannot continue after the source's entry at its
+// checkEmptyLog returns why a log whose records are all deleted cannot continue after the source's entry at its
 // last offset, which is not the anchor. The cause is empty if it can.
 //
 // Without topic ids it may be of another topic, so the partition stops, unless retention would delete the entry here too:

@@ -57,12 +57,13 @@ type Response struct {
 // Step is what to do with the log. If it is not zero, NoteAppend or Fail follows.
 type Step struct {
 	SkipTo int64  // the source has deleted what lies between the log's end and this offset
+	Missed bool   // it has done so after the copy began
 	Append []byte // whole entries, of which the first may begin below the log's end
 }
 
 // Settings is what the operator has decided for a partition.
 type Settings struct {
-	// Accepted is the offset below which missing records are accepted.
+	// Accepted is the offset below which missing tombstones are accepted.
 	Accepted int64
 	// HasTopicID is set if the driver stops the partition when the source's topic has another id.
 	HasTopicID bool
@@ -228,7 +229,6 @@ func (p *Partition) ReceiveOutOfRange(query Query) {
 // ReceiveLogStart takes the source's log start. It returns false if the driver should find the leader again and retry after a pause.
 func (p *Partition) ReceiveLogStart(now time.Time, log Log, start int64) bool {
 	p.sourceStart, p.contact, p.located = start, now, true
-	firstCopy := log.End == 0 && !p.followed
 	switch {
 	case p.probeRefused && start <= log.End: // only a leader says where its log begins, but a follower may refuse a fetch too
 		p.probedAt, p.floor, p.phase = log.End, start, unverified
@@ -236,10 +236,6 @@ func (p *Partition) ReceiveLogStart(now time.Time, log Log, start int64) bool {
 		p.Suspect(now, mirror.Problem{Cause: mirror.Diverged, Message: fmt.Sprintf(
 			"the source's log ends before offset %d, where the mirror's does: it has lost records, or the topic was created again", log.End)})
 		return false
-	case start > log.End && start > p.settings.Accepted && !firstCopy:
-		p.sourceEnd = max(p.sourceEnd, start)
-		p.Stop(mirror.Problem{Cause: mirror.Gap, Offset: start, Message: fmt.Sprintf(
-			"the source has deleted offsets %d to %d, which were not copied", log.End, start-1)})
 	default:
 		p.floor, p.phase = start, unverified
 	}
@@ -336,16 +332,17 @@ func (p *Partition) accept(now time.Time, log Log, r Response, got entries, buf 
 	} else if !inTransaction { // the log keeps nothing that a missed deletion could affect
 		p.history.markCaughtUp(r.AskedAt)
 	}
+	missed := log.End > 0 || p.followed
 	p.phase, p.verified, p.followed, p.deleteBefore = following, true, true, p.sourceStart
 	p.retry, p.suspectSince = mirror.Problem{}, time.Time{}
 	switch {
 	case len(got.bytes) > 0:
 		p.appending = got.last
 		p.noteCopy(r.AskedAt, log)
-		return Step{SkipTo: min(p.floor, got.base()), Append: got.bytes}, nil
+		return Step{SkipTo: min(p.floor, got.base()), Missed: missed, Append: got.bytes}, nil
 	case p.floor > log.End && r.HighWatermark == p.floor:
 		p.appending = fingerprint{}
-		return Step{SkipTo: p.floor}, nil
+		return Step{SkipTo: p.floor, Missed: missed}, nil
 	case r.HighWatermark == log.End && p.probedAt == log.End:
 		p.drainedAt = log.End
 	}

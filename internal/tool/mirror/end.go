@@ -134,7 +134,7 @@ func (s *session) previewEnd(link *mirror.Link, topics []survey.Topic) error {
 		return err
 	}
 	s.printOmissions(report.Link)
-	s.warnOfFirst(slices.Concat(s.view.Problems(link), partitionProblems(topics)))
+	s.warnOfFirst(slices.Concat(s.view.Problems(link), partitionProblems(topics), report.ListMissingHeads()))
 	if n == 0 {
 		s.Reportf("\nThese topics have ended, and take writes here.")
 		if s.o.Action == Failover {
@@ -238,6 +238,7 @@ func (s *session) showEnd(link *mirror.Link, report cutover.Report, missed []str
 		s.Reportf("\nDone: %s of link %s can be written. Point the clients at this cluster.", short.Count(n, "topic"), link.Name)
 	}
 	s.printOmissions(report.Link)
+	missed = append(missed, report.ListMissingHeads()...)
 	if s.o.Action == Failover {
 		s.reportLosses(report, "are")
 		s.warnOfFirst(missed)

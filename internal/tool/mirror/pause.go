@@ -119,7 +119,7 @@ func (s *session) resume(ctx context.Context) error {
 		s.Reportf("Resumed %s.", short.Count(len(changes), "topic"))
 	}
 	if slices.ContainsFunc(topics, func(t survey.Topic) bool { return slices.ContainsFunc(t.Partitions, cutover.HasGap) }) && !s.o.AcceptGaps {
-		s.Hint("a partition whose records the source has deleted stops again; --accept-gaps lets it continue without them")
+		s.Hint("a partition whose tombstones the source may have removed stops again; --accept-gaps lets it continue without them")
 	} else if survey.Summarize(topics...).Stopped > 0 {
 		s.Hint("a partition stops again if its cause remains; --describe shows that")
 	}

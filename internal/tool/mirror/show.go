@@ -107,7 +107,7 @@ func (s *session) partitionTable(topics []survey.Topic) cli.Table {
 			if i < len(t.Mirror.Cuts) {
 				status.End = t.Mirror.Cuts[i].Offset
 			}
-			state, trouble := s.view.State.Summarize(t.Mirror).Phase(), p.Trouble()
+			state, trouble := s.view.State.Summarize(t.Mirror).Phase(), cmp.Or(p.Trouble(), p.DescribeMissingHead())
 			if _, stopped := p.Problem(); stopped && slices.Contains([]mirror.State{mirror.Mirroring, mirror.Paused}, t.Mirror.State) {
 				state = "stopped"
 			} else if t.Mirror.Err != nil {

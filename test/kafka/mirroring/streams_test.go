@@ -32,8 +32,8 @@ type wordCount struct {
 func startWordCount(t *testing.T, s *site) *wordCount {
 	dir := testnode.TempDir(t)
 	file := filepath.Join(dir, "streams.properties")
-	// The timeout suits a busy machine. A purge could overtake the mirror there, which stops the partition.
-	const properties = "replication.factor=1\nnum.stream.threads=1\ntransaction.timeout.ms=120000\nrepartition.purge.interval.ms=3600000\n"
+	// The timeout suits a busy machine.
+	const properties = "replication.factor=1\nnum.stream.threads=1\ntransaction.timeout.ms=120000\n"
 	check(t, os.WriteFile(file, []byte(properties), 0o600))
 	w := &wordCount{gone: make(chan struct{})}
 	w.cmd = clientlib.JavaProgram(t, clientlib.JavaLibrary(t, "kafka-streams", clientlib.JavaVersion), "WordCount",

@@ -1,6 +1,7 @@
 package cutover
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -88,7 +89,7 @@ func promoteInterrupted(t *testing.T, source, target site) {
 	}
 }
 
-func TestGapNeedsConsent(t *testing.T) {
+func TestDeletedRecordsAreReported(t *testing.T) {
 	t.Parallel()
 	main, backup := startSites(t, testnode.Options{})
 	main.create("orders")
@@ -98,20 +99,33 @@ func TestGapNeedsConsent(t *testing.T) {
 	backup.wantRecords("orders", "0:a")
 	backup.ok(dr+"--pause --topics orders", "Paused 1 topic")
 	main.send(producer, "orders", "b", "c")
-	var before kadm.Offsets
-	before.AddOffset("orders", 0, 2, -1)
-	deleted, err := main.Admin(t).DeleteRecords(t.Context(), before)
-	check(t, err, deleted.Error())
+	main.deleteBefore("orders", 2)
 	backup.ok(dr + "--pause")
 	backup.ok("mirror --list --output json", `"state": "paused"`)
 	backup.fails(dr+"--promote --execute", "the link is paused")
 	backup.ok(dr+"--resume", "Resumed link dr")
-	backup.eventually(dr+"--describe", "stopped (gap)")
-	backup.fails(dr+"--promote --execute", "orders-0: it has stopped")
-	backup.ok(dr + "--promote --cancel")
-	backup.eventually(dr+"--resume --accept-gaps", "orders 0 1 2 gap", "nothing was changed")
-	backup.ok(dr+"--resume --accept-gaps --execute", "Resumed 1 topic")
 	backup.eventually(dr+"--describe", "orders 0 mirroring 3 3 0")
+	backup.ok(dr+"--resume --accept-gaps --execute", "No partition has stopped")
+	testnode.Until(t, testnode.Patience, "a report of the gap", func() error {
+		if !strings.Contains(backup.LogText(t), "a mirror skipped records") {
+			return errors.New("it is not logged")
+		}
+		return nil
+	})
+
+	backup.ok(dr + "--failover --execute")
+	backup.deleteBefore("orders", 3)
+	backup.ok(dr + "--rejoin --execute --quiet-period 0s")
+	const missing = "offsets 2 to 2 are deleted here, but not on the source"
+	backup.eventually(dr+"--describe", missing)
+	backup.fails(dr+"--promote --execute --quiet-period 0s", missing)
+}
+
+func (s site) deleteBefore(topic string, offset int64) {
+	var before kadm.Offsets
+	before.AddOffset(topic, 0, offset, -1)
+	deleted, err := s.Admin(s.t).DeleteRecords(s.t.Context(), before)
+	check(s.t, err, deleted.Error())
 }
 
 func TestCreateNamesWhatIsWrong(t *testing.T) {
