@@ -27,16 +27,14 @@ func (p *part) log() track.Log {
 // hasOpenTransaction also counts one whose marker is not committed yet.
 func (p *part) hasOpenTransaction() bool { return p.replica.Log().FirstUnstable() >= 0 }
 
-// logWithTransactions is log for a response, which needs to know the oldest transaction without a marker.
+// logWithTransactions is log for a response, which needs to know the transactions without a marker.
 func (p *part) logWithTransactions() (track.Log, error) {
 	log := p.log()
 	if !p.hasOpenTransaction() {
 		return log, nil
 	}
-	open, err := p.replica.Log().Producers().OpenTransactions()
-	if len(open) > 0 {
-		log.InTransaction, log.TransactionStart = true, open[0].TxnStart
-	}
+	var err error
+	log.Open, err = mirrored.Of(p.replica).OpenTransactions()
 	return log, err
 }
 

@@ -92,3 +92,35 @@ func TestGapDropsATransactionWhoseMarkerWasDeleted(t *testing.T) {
 		r.wantNoOpenTransaction()
 	})
 }
+
+func TestHoleInATransactionThatTheSourceStillHasCanBeAccepted(t *testing.T) {
+	for _, fetchBytes := range []int32{1, 1 << 16} {
+		eachRelease(t, func(r *rig) {
+			r.tuning.MinFetch = fetchBytes
+			r.pauseInTransaction(func() {
+				for _, record := range []string{"b=1", "c=1", "b=2", "b=3"} {
+					r.log.addAs(transactional(7), record)
+				}
+				r.log.addMarker(7, true)
+			}, func() { r.log.compact(4, 5); r.log.compact(6, 7) })
+			r.wantStop(mirror.Tombstones, 4)
+			r.accept()
+			r.wantSame()
+			r.wantNoOpenTransaction()
+		})
+	}
+}
+
+func TestEveryOpenTransactionMustRemainAtTheSource(t *testing.T) {
+	eachRelease(t, func(r *rig) {
+		r.log.addAs(transactional(8), "older=1")
+		r.pauseInTransaction(func() {
+			r.log.addMarker(7, false)
+			r.log.addMarker(8, true)
+		}, func() { r.log.compact(4, 6) })
+		r.wantStop(mirror.Tombstones, 5)
+		if stop := r.status().Stop; stop.Offset != 0 || !strings.Contains(stop.Message, "began at offset 4") {
+			r.Fatalf("%+v", stop)
+		}
+	})
+}

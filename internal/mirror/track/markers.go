@@ -13,7 +13,8 @@ import (
 // may make aborted records visible. Nothing shows afterwards which marker it was, so an operator cannot accept such a hole.
 //
 // Compaction keeps a marker for delete.retention.ms after it has removed the last record of its transaction. A marker is
-// therefore safe while the records of its transaction were fetched more recently.
+// therefore safe while the records of its transaction were fetched more recently, or if the source still has one of them after the
+// hole was seen.
 
 // copiesPerRetention is how many marks cover delete.retention.ms.
 const copiesPerRetention = 16
@@ -28,8 +29,8 @@ func (p *Partition) noteCopy(at time.Time, log Log) {
 
 // hasOldTransaction reports whether the source may have removed the marker of a transaction that is open in the log.
 func (p *Partition) hasOldTransaction(now time.Time, log Log) bool {
-	return log.InTransaction && !slices.ContainsFunc(p.copies, func(m mark) bool {
-		return m.end <= log.TransactionStart && !log.isTooOld(now.Sub(m.at))
+	return len(log.Open) > 0 && !slices.ContainsFunc(p.copies, func(m mark) bool {
+		return m.end <= log.Open[0].FirstOffset && !log.isTooOld(now.Sub(m.at))
 	})
 }
 
@@ -39,7 +40,7 @@ func (p *Partition) beforeLostMarker(now time.Time, log Log, got entries) entrie
 	next, stampMs, size := log.End, p.history.lastStampMs, 0
 	var last batch.Entry
 	for e := range each(got.bytes) {
-		if skipsBatches(e, next) && p.isLate(now, log, next, stampMs) {
+		if skipsBatches(e, next) && p.isLate(now, log, next, stampMs) && !p.search.hasCleared(hole{next, e.LastOffset()}) {
 			if got.bytes = got.bytes[:size]; last != nil {
 				got.last = fingerprintOf(last)
 			}
@@ -59,8 +60,52 @@ func skipsBatches(e batch.Entry, next int64) bool {
 	return e.LastOffset() > next
 }
 
-func lostMarker(log Log) mirror.Problem {
+// hole stands for the missing batches from an offset up to the entry that ends at nextLast.
+type hole struct{ from, nextLast int64 }
+
+// markerSearch reads the source again from the start of the open transactions, to show that some holes held none of their markers.
+type markerSearch struct {
+	holes  map[hole]bool
+	unseen []mirror.Transaction // of which the source has shown no batch yet
+	cursor int64
+}
+
+// hasCleared reports whether a finished search covers a hole. s may be nil.
+func (s *markerSearch) hasCleared(h hole) bool { return s != nil && len(s.unseen) == 0 && s.holes[h] }
+
+// beginSearch notes the holes of a response. Its entries are fetched again afterwards, so that no partition holds on to them.
+func (p *Partition) beginSearch(log Log, got entries) {
+	p.phase, p.search = searching, &markerSearch{holes: map[hole]bool{}, unseen: slices.Clone(log.Open)}
+	next := log.End
+	for e := range each(got.bytes) {
+		if skipsBatches(e, next) {
+			p.search.holes[hole{next, e.LastOffset()}] = true
+		}
+		next = e.LastOffset() + 1
+	}
+	p.continueSearch(log, entries{})
+}
+
+// continueSearch takes the entries at the cursor. Those beyond the log's end may belong to a producer's next transaction.
+func (p *Partition) continueSearch(log Log, got entries) {
+	s := p.search
+	for e := range each(got.bytes) {
+		s.cursor = e.LastOffset() + 1
+		if b, ok := e.Batch(); ok && s.cursor <= log.End && b.IsTransactional() && b.Count() > 0 {
+			s.unseen = slices.DeleteFunc(s.unseen, func(t mirror.Transaction) bool {
+				return t.ProducerID == b.ProducerID() && t.FirstOffset <= b.LastOffset()
+			})
+		}
+	}
+	if len(s.unseen) == 0 {
+		p.unverify()
+	} else if s.cursor = max(s.cursor, s.unseen[0].FirstOffset, p.sourceStart); s.cursor >= log.End {
+		p.Stop(lostMarker(log, s.unseen[0]))
+	}
+}
+
+func lostMarker(log Log, t mirror.Transaction) mirror.Problem {
 	return mirror.Problem{Cause: mirror.Tombstones, Message: fmt.Sprintf(
 		"the source has compacted offsets from %d on, which may have held the marker of the transaction that began at offset %d; "+
-			"this gap cannot be accepted, so copy the topic again", log.End, log.TransactionStart)}
+			"this gap cannot be accepted, so raise delete.retention.ms on the source and copy the topic again", log.End, t.FirstOffset)}
 }

@@ -17,9 +17,8 @@ type Log struct {
 	// DeleteRetention is the topic's delete.retention.ms, which the link copies from the source.
 	DeleteRetention time.Duration
 	RetentionMs     int64 // the topic's retention.ms
-	// InTransaction is set if a transaction has no marker in the log. TransactionStart is the first offset of the oldest one.
-	InTransaction    bool
-	TransactionStart int64
+	// Open lists the transactions that have no marker in the log, the oldest first.
+	Open []mirror.Transaction
 }
 
 func (l Log) isEmpty() bool { return l.Start >= l.End }
@@ -81,9 +80,10 @@ const (
 	comparing
 	anchoring
 	following
-	waiting  // for the source's high watermark to reach the log's end
-	locating // for an empty log, or after an offset was out of range
-	probing  // beyond the log's end, where the source must have nothing
+	waiting   // for the source's high watermark to reach the log's end
+	locating  // for an empty log, or after an offset was out of range
+	probing   // beyond the log's end, where the source must have nothing
+	searching // for the records of the open transactions; see markers.go
 )
 
 // never is an offset at which no log ends.
@@ -104,6 +104,7 @@ type Partition struct {
 	span         int64 // offsets in the tail to compare
 	remote       bool  // the tail may reach into remote storage
 	compare      *comparison
+	search       *markerSearch
 
 	anchor        fingerprint
 	anchorAt      int64       // the log's end that anchor belongs to
@@ -142,7 +143,7 @@ func (p *Partition) Configure(s Settings) {
 
 // Reset notes that the source may have changed. Results of earlier queries must not be handed in afterwards.
 func (p *Partition) Reset() {
-	p.floor, p.located, p.probedAt, p.peeked = 0, false, never, fingerprint{}
+	p.floor, p.located, p.probedAt, p.peeked, p.search = 0, false, never, fingerprint{}, nil
 	p.unverify()
 }
 
@@ -207,6 +208,8 @@ func (p *Partition) Next(log Log) Query {
 		return Query{Kind: ReadLocal, Offset: p.tailStart(log)}
 	case comparing:
 		return Query{Kind: Fetch, Offset: p.compare.cursor}
+	case searching:
+		return Query{Kind: Fetch, Offset: p.search.cursor}
 	case anchoring:
 		return Query{Kind: Fetch, Offset: log.End - 1}
 	case waiting:
@@ -272,6 +275,8 @@ func (p *Partition) Receive(now time.Time, log Log, r Response, buf *batch.Buffe
 		}
 	case comparing:
 		return Step{}, p.compareWith(now, log, got, buf)
+	case searching:
+		p.continueSearch(log, got)
 	case anchoring:
 		// The response is empty if other partitions have filled it.
 		if len(got.bytes) > 0 && p.checkAnchor(now, log, r, got) {
@@ -315,12 +320,14 @@ func (p *Partition) setAnchor(f fingerprint, end int64) {
 // accept takes entries that are known to continue the log.
 func (p *Partition) accept(now time.Time, log Log, r Response, got entries, buf *batch.Buffers) (Step, error) {
 	// Skipping to the source's log start empties a log that has open transactions.
-	inTransaction := log.InTransaction && min(p.floor, got.base()) <= log.End
+	inTransaction := len(log.Open) > 0 && min(p.floor, got.base()) <= log.End
 	if len(got.bytes) > 0 && inTransaction && p.hasOldTransaction(now, log) {
-		if got = p.beforeLostMarker(now, log, got); len(got.bytes) == 0 {
-			p.Stop(lostMarker(log))
+		safe := p.beforeLostMarker(now, log, got)
+		if len(safe.bytes) == 0 {
+			p.beginSearch(log, got)
 			return Step{}, nil
 		}
+		got = safe
 	}
 	if !p.sourceLacksHistory(log) && !log.isEmpty() {
 		if at, err := p.findLateHole(now, log, got.bytes, buf); err != nil {
@@ -351,7 +358,7 @@ func (p *Partition) accept(now time.Time, log Log, r Response, got entries, buf 
 
 // NoteAppend records that a Step has succeeded, and the log now ends at end. It may follow a Reset.
 func (p *Partition) NoteAppend(end int64) {
-	p.anchorAt, p.peeked, p.proven = never, fingerprint{}, false
+	p.anchorAt, p.peeked, p.proven, p.search = never, fingerprint{}, false, nil
 	if p.appending.size > 0 {
 		p.setAnchor(p.appending, end)
 		p.history.setLastStamp(p.appending.stampMs, p.contact)
