@@ -169,11 +169,16 @@ func refineLinkFailure(c *Cluster, n Notice, f *Finding) bool {
 	missing := slices.DeleteFunc(c.Mirrors.Mirrors(n.Subject), func(t survey.Topic) bool {
 		return !slices.ContainsFunc(t.Partitions, func(p survey.Partition) bool { return p.Status != nil && p.Status.Retry.Cause == mirror.Missing })
 	})
+	failing := survey.Summarize(c.Mirrors.Mirrors(n.Subject)...).Failing
 	if len(missing) > 0 && n.Kind == notice.MirrorSourceFailing {
+		if survey.Summarize(missing...).Failing == failing {
+			f.Title = fmt.Sprintf("the source of link %s lacks %s", n.Subject, count(len(missing), "mirrored topic"))
+			f.Why, f.Cures = "this cluster keeps the records of "+some(missing)+", and the link's other topics are not affected", nil
+		}
 		f.Cures = append(f.Cures, Cure{
 			What:    "if the source has deleted " + some(missing) + ", delete the mirror too, or keep it as an ordinary topic; this shows a preview",
 			Command: c.mirrorCommand(n.Subject, "--failover"+topicsFlag(missing)),
 		})
 	}
-	return link != nil && len(c.Mirrors.Problems(link))+survey.Summarize(c.Mirrors.Mirrors(n.Subject)...).Failing > 0
+	return link != nil && len(c.Mirrors.Problems(link))+failing > 0
 }

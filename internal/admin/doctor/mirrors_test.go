@@ -83,4 +83,8 @@ func TestTopicThatTheSourceLacksCanBeKept(t *testing.T) {
 	if cures := fmt.Sprint(f.Cures); !shown || !strings.Contains(cures, `--failover --topics='t\.2'`) {
 		t.Errorf("shown=%t, with the cures %s", shown, cures)
 	}
+	c.Mirrors.Topics[1].Partitions[0].Status.LagMs = 90_000
+	if sum := survey.Summarize(c.Mirrors.Topics...); f.Title != "the source of link dr lacks 1 mirrored topic" || sum.LagMs != 0 {
+		t.Errorf("the whole link is blamed: %q, %+v", f.Title, sum)
+	}
 }

@@ -321,3 +321,21 @@ func TestWaitsForATailInRemoteStorage(t *testing.T) {
 		r.wantSame()
 	})
 }
+
+func TestNewCredentialsClearTheLastFailure(t *testing.T) {
+	withRig(t, kafka4, 1, func(r *rig) {
+		r.source.down = true
+		if r.start(); r.status().Retry.Cause == "" {
+			r.Fatalf("%+v", r.status())
+		}
+		link := r.img.Mirrors().Link("l").Next()
+		var err error
+		link.Source, err = mirror.NewSource(link.Source.Bootstrap(), map[string]string{"sasl.mechanism": "PLAIN"})
+		r.check(err)
+		r.source.change(func() { r.source.down, r.source.hung = false, 1 }) // no response can clear it
+		r.edit(link.Edits())
+		if r.settle(); r.status().Retry.Cause != "" {
+			r.Fatalf("%+v", r.status())
+		}
+	})
+}

@@ -65,6 +65,7 @@ func (p *part) configure(t *mirror.Topic, l *link, problem mirror.Problem) {
 		return
 	}
 	p.backoff.Reset()
+	p.core.ClearRetry() // it may be about other credentials
 	p.link, p.notBefore, p.route = l, time.Time{}, route{}
 	p.leaveLocked()
 	// A stop is checked again only by a state that copies, so that a failover still shows it.

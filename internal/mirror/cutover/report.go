@@ -37,6 +37,8 @@ type PartitionReport struct {
 	// SourceEnd is the source's end ContactAgeMs before the status was read. What was written later is in no report.
 	SourceEnd    int64
 	ContactAgeMs int64
+	// Stop is why the partition had stopped copying, if it had.
+	Stop mirror.Problem
 	// MissingHead describes the older records that only the source has, if any.
 	MissingHead string
 	// Open are the transactions that are open at Cut, and that a failover aborts.
@@ -48,9 +50,9 @@ type PartitionReport struct {
 	DroppedPath string
 }
 
-// Missing returns how many offsets of the source are known to be missing, or -1.
+// Missing returns how many offsets of the source are known to be missing, or -1. The ends of logs that differ do not tell.
 func (p PartitionReport) Missing() int64 {
-	if p.Cut < 0 || p.SourceEnd < 0 {
+	if p.Cut < 0 || p.SourceEnd < 0 || p.Stop.Cause == mirror.Diverged || p.Stop.Cause == mirror.Recreated {
 		return -1
 	}
 	return max(0, p.SourceEnd-p.Cut)
@@ -142,6 +144,9 @@ func (r *PartitionReport) addStatus(t *mirror.Topic, p survey.Partition) {
 	}
 	if s.SourceStart >= 0 && !s.State.HasCuts() { // retention resumes when the mirror ends
 		r.MissingHead = p.DescribeMissingHead()
+	}
+	if s.Stop.Cause != "" || s.State == mirror.Draining { // a drain checks a stop again
+		r.Stop = s.Stop
 	}
 	if s.Dropped > 0 {
 		r.Leader, r.Dropped, r.DroppedPath = p.Leader, s.Dropped, s.DroppedPath

@@ -154,10 +154,10 @@ func Summarize(topics ...Topic) (s Summary) {
 			if s.Lag += max(0, p.Lag()); p.Lag() < 0 {
 				s.Unknown++
 			}
-			if p.Status != nil {
-				s.LagMs = max(s.LagMs, p.Status.LagMs)
-			} else {
+			if p.Status == nil {
 				s.Unreported++
+			} else if p.Status.Retry.Cause != mirror.Missing { // a deleted topic would hide the lag of the others
+				s.LagMs = max(s.LagMs, p.Status.LagMs)
 			}
 		}
 	}

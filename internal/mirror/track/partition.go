@@ -157,6 +157,9 @@ func (p *Partition) Fail(problem mirror.Problem) {
 	p.Reset()
 }
 
+// ClearRetry forgets the last failure, but not a stop.
+func (p *Partition) ClearRetry() { p.retry = mirror.Problem{} }
+
 // Suspect is Fail for evidence that also stale metadata or a deposed leader could give. If it lasts, the partition stops.
 func (p *Partition) Suspect(now time.Time, problem mirror.Problem) {
 	if p.suspectSince.IsZero() {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"weir/internal/metadata/mirror"
+	"weir/internal/mirror/cutover"
 	"weir/internal/mirror/survey"
 	"weir/internal/tool/internal/short"
 )
@@ -82,4 +83,14 @@ func (s *session) directionAdvice() string {
 		return "where are the clients? If they have moved to this cluster, run --reverse on the old source instead"
 	}
 	return "where are the clients? If they stayed on this cluster, as in a rehearsal, run --rejoin on the other one instead"
+}
+
+// warnOfSkippedInputs names the topics that were not being copied when the command began. The groups' offsets did not wait for them.
+func (s *session) warnOfSkippedInputs(report cutover.Report) {
+	for _, reported := range report.Topics {
+		t := s.view.Topic(reported.Name)
+		if t != nil && t.Mirror != nil && (t.Mirror.State == mirror.Paused || survey.Summarize(*t).Stopped > 0) {
+			s.Reportf("%s was paused or had stopped. An application that writes to it may skip inputs; reset its group to a time before its last record.", t)
+		}
+	}
 }

@@ -282,8 +282,11 @@ func (s *session) reportLosses(report cutover.Report, tense string) {
 	var missing, unknown, unlisted int64
 	for _, t := range report.Topics {
 		for _, p := range t.Partitions {
-			if missing += max(0, p.Missing()); p.Missing() < 0 {
+			if missing += max(0, p.Missing()); p.Cut < 0 || p.SourceEnd < 0 {
 				unknown++
+			}
+			if p.Stop.Cause != "" {
+				s.Reportf("%s-%d had stopped (%s), so it may lack more records than are counted: %s", t.Name, p.Partition, p.Stop.Cause, p.Stop.Message)
 			}
 			if !p.OpenKnown {
 				unlisted++
@@ -297,6 +300,7 @@ func (s *session) reportLosses(report cutover.Report, tense string) {
 	if unlisted > 0 {
 		s.Reportf("For %s it is not known which transactions were open.", short.Count(unlisted, "partition"))
 	}
+	s.warnOfSkippedInputs(report)
 	splits := report.Splits()
 	if len(splits) > 0 {
 		s.Reportf("These open transactions %s aborted here. The source may have committed them, and other partitions may have the commit:", tense)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
 	"weir/internal/cli"
@@ -41,6 +42,9 @@ func (s *session) alter(ctx context.Context) error {
 	if err := s.applyFlags(&link); err != nil {
 		return err
 	}
+	if err := s.checkLogin(ctx, link.Bootstrap); err != nil {
+		return err
+	}
 	if s.o.Topics != nil {
 		link.Closed = false
 	}
@@ -55,6 +59,28 @@ func (s *session) alter(ctx context.Context) error {
 		return withHint(fmt.Errorf("the change is stored, but %w", err), "nothing is copied until another --alter corrects it; "+s.contactAdvice())
 	}
 	return s.reportStart(ctx)
+}
+
+// checkLogin keeps credentials that the source rejects from replacing the stored ones, which nobody can read back. Any other
+// failure is left to the brokers, because this machine may lack their route to the source, or their files.
+func (s *session) checkLogin(ctx context.Context, bootstrap string) error {
+	if s.o.SourceConfig == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, reportWait)
+	defer cancel()
+	c, err := client.Connect(client.Options{Bootstrap: bootstrap, Config: *s.o.SourceConfig, Name: s.ClientID()})
+	if err == nil {
+		defer c.Close()
+		_, err = client.Send[*kmsg.MetadataResponse](ctx, c, "metadata", &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}})
+	}
+	if errors.Is(err, kerr.SaslAuthenticationFailed) {
+		return withHint(fmt.Errorf("the source rejects the new credentials: %w", err), "nothing was changed; correct --source-command-config")
+	}
+	if err != nil {
+		s.Reportf("The new settings could not be tested from this machine, so the brokers will try them.")
+	}
+	return nil
 }
 
 // applyFlags changes a link as the command line says.
@@ -94,7 +120,17 @@ func (s *session) loadSource(bootstrap string) (mirror.Source, error) {
 	if err != nil {
 		return mirror.Source{}, cli.Wrap("--source-command-config: ", err)
 	}
-	return mirror.NewSource(addresses, properties)
+	return newSource(addresses, properties)
+}
+
+// newSource names the truststore if that takes most of the room.
+func newSource(addresses []string, properties client.Properties) (mirror.Source, error) {
+	source, err := mirror.NewSource(addresses, properties)
+	if size := len(properties["ssl.truststore.certificates"]); err != nil && size > mirror.MaxValueBytes/2 {
+		return source, withHint(fmt.Errorf("%w; the truststore takes %d bytes", err, size),
+			"use a truststore with only the source's authority, or none to trust the authorities of the brokers' machines")
+	}
+	return source, err
 }
 
 // storeLink stores a link and waits until the brokers have used it. It removes a new one that does not work, so that the corrected

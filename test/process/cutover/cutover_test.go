@@ -35,7 +35,7 @@ func TestFailoverReverseAndPromote(t *testing.T) {
 	main.send(producer, "orders", "lost")
 	main.Kill(t)
 	backup.ok(dr+"--failover", "on orders-0 from offset 2", "nothing was changed")
-	backup.ok(dr+"--failover --execute", "orders 0 failed-over 3 ", "on orders-0 from offset 2")
+	backup.ok(dr+"--failover --execute", "orders 0 failed-over 3 ", "on orders-0 from offset 2", "may skip inputs")
 	backup.send(backup.client(), "orders", "c")
 	backup.eventually(dr+"--failover --execute", "on orders-0 from offset 2", "the source's end is not known")
 	backup.wantRecords("orders", "0:a 1:b 4:c")
@@ -154,6 +154,8 @@ func TestCreateNamesWhatIsWrong(t *testing.T) {
 		return backup.try(dr+"--alter --throttle 1MB/s", 1, "does not copy all", "orders")
 	})
 	backup.ok(dr+"--alter"+settings(testnode.AdminUser, testnode.Password(testnode.AdminUser)), "It mirrors 1 topic")
+	backup.fails(dr+"--alter"+settings(testnode.AdminUser, "wrong"), "rejects the new credentials", "nothing was changed")
+	backup.ok(dr+"--alter --throttle 1MB/s", "It mirrors 1 topic")
 	backup.fails(dr+"--alter --topics orders,both", "exist here already are not mirrored: both")
 	out := testnode.Weir(t, "", strings.Fields(dr+"--describe --output json -b "+backup.Addr)...)
 	if all := out.Stdout + backup.LogText(t); !strings.Contains(out.Stdout, `"throttle": 1000000`) || strings.Contains(all, testnode.Password(testnode.AdminUser)) {
