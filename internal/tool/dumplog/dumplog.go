@@ -19,6 +19,7 @@ func syntax() *cli.Jopt {
 		Options: []cli.Option{
 			{Name: "files", Arg: "file1,file2,...", Help: "(required) what to print: .log, .index, .timeindex, .txnindex, .snapshot, .checkpoint"},
 			{Name: "print-data-log", Help: "keys and values too, as text; credentials in the metadata log are hidden"},
+			{Name: "json", Help: "only the committed records of one partition's .log files, as lines for weir produce --json"},
 			{Name: "deep-iteration", Help: "each record, not only each batch"},
 			{Name: "skip-record-metadata", Help: "of records only keys and values, no offsets and sizes"},
 			{Name: "cluster-metadata-decoder", Help: "the file is of __cluster_metadata: show its records"},
@@ -65,6 +66,9 @@ func run(ctx context.Context, e *cli.Env, g *cli.Given) error {
 		return err
 	}
 	d := &dump{ctx: ctx, e: e, given: g, out: bufio.NewWriterSize(e.Stdout, 64<<10)}
+	if g.Has("json") {
+		return d.end(d.export(cli.Items(files)))
+	}
 	for _, file := range cli.Items(files) {
 		fmt.Fprintf(d.out, "Dumping %s\n", file)
 		if err := d.file(file); err != nil {
