@@ -148,7 +148,7 @@ func (l *ledger) observe(n *node) {
 		l.learn(n, o.HighWatermark)
 	}
 	if l.isMirror() {
-		l.mirror.allowStart()
+		l.mirror.allowStart(o.LogEnd)
 	}
 	if notes.ledIn = 0; s.Leading {
 		notes.ledIn = n.run
@@ -187,6 +187,9 @@ func (l *ledger) justify(n *node, log *storage.Log) bool {
 	o := log.Offsets()
 	if o.LogStart <= l.mayStart {
 		return true
+	}
+	if l.mirror.followsOnlySource() {
+		return false
 	}
 	if l.remote == nil {
 		return l.allowStart(o.LogStart, l.notes(n).bytes(o.LogStart, o.LogEnd), l.w.clock.Now())

@@ -63,15 +63,18 @@ func (l *ledger) observeMirroring(n *node) {
 }
 
 // allowStart lets the mirror delete what the source may have deleted.
-func (m *mirrored) allowStart() {
-	m.l.mayStart = max(m.l.mayStart, min(m.deletedBelow(), max(m.l.end(), m.accepted)))
+func (m *mirrored) allowStart(logEnd int64) {
+	m.l.mayStart = max(m.l.mayStart, min(m.deletedBelow(), max(m.l.end(), logEnd)))
 }
+
+// followsOnlySource reports whether no replica has ever been allowed its own retention. m may be nil.
+func (m *mirrored) followsOnlySource() bool { return m.active() && m.start == nil && !m.source.retired }
 
 // followRestart handles a leader that has emptied its log to continue after a gap. That is committed once the other replicas
 // have done the same. It reports whether the model has reached the leader's log.
 func (m *mirrored) followRestart(n *node, highWatermark int64) bool {
 	l, start := m.l, n.logOf(m.l.t).LogStart()
-	if _, written := l.notes(n).written[l.end()]; start <= l.end() || written && start > m.accepted {
+	if _, written := l.notes(n).written[l.end()]; start <= l.end() || written && start > m.deletedBelow() {
 		return true
 	}
 	if highWatermark == start && slices.ContainsFunc(l.t.newest.ISR, func(id int32) bool {
@@ -131,11 +134,11 @@ func (m *model) begins(b batch.Batch) bool {
 }
 
 // followRecreation lets a mirror continue with a new topic of the same name, if the source has no topic ids and no record is left
-// to compare: retention has emptied the mirror, or the operator has accepted a gap. The manual lists this limit.
+// to compare: the mirror is empty, or the new topic begins beyond it. The manual lists this limit.
 func (m *mirrored) followRecreation() {
 	l := m.l
 	next := l.w.side.other.ledger(l.t.name)
-	if m.source.retired && next != nil && l.w.set.Mirror.Kafka != "" && (l.mayStart >= l.end() || m.accepted > l.end()) {
+	if m.source.retired && next != nil && l.w.set.Mirror.Kafka != "" && (l.mayStart >= l.end() || max(next.mayStart, next.highestStart) >= l.end()) {
 		m.source, m.batches, m.switched = next, nil, true
 	}
 }
@@ -210,10 +213,10 @@ func (m *mirrored) allowHoles(from, end int64) error {
 			if offset == 0 {
 				count.LateStarts++
 			}
-		case deleted && offset < m.accepted:
+		case deleted:
 			count.Skipped++
 		case !known || m.source.branches != nil || !m.source.mayLack(offset, m.l.w.clock.Now()):
-			return fmt.Errorf("offset %d is left out; the source may have deleted below %d, and nobody accepted a gap", offset, m.deleted)
+			return fmt.Errorf("offset %d is left out; the source may have deleted below %d", offset, m.deleted)
 		default:
 			count.Holes++
 			if err := m.checkHarmless(offset, r); err != nil && (offset >= m.accepted || !r.tombstone) {
@@ -330,7 +333,7 @@ func (m *mirrored) checkEnded() error {
 	switch {
 	case m.state.How == mirror.Failover:
 		count.Failovers++
-	case m.state.Starts != nil:
+	case m.state.Reversals > 0:
 		count.Returns++
 	default:
 		count.Promotions++
@@ -350,8 +353,6 @@ func (m *mirrored) checkStop(s mirror.Status, logEnd int64) error {
 		counter = &count.Recreated
 	case cause == mirror.Diverged && m.mayDiverge(logEnd):
 		counter = &count.Diverged
-	case cause == mirror.Gap && m.deletedBelow() > s.End:
-		counter = &count.Gaps
 	case cause == mirror.Tombstones && m.mayMissTombstones(s.End):
 		counter = &count.Outwaited
 	default:

@@ -119,8 +119,9 @@ func (s *side) beginMirror(l *ledger, state *mirror.Topic) {
 func (s *side) followState(l *ledger, state *mirror.Topic) error {
 	switch {
 	case !state.Writable() && !l.mirror.active():
+		earlier := l.mirror
 		if s.beginMirror(l, state); l.mirror != nil {
-			return l.mirror.beginReversal()
+			return l.mirror.beginReversal(earlier)
 		}
 	case l.mirror != nil && l.mirror.state.Counter != state.Counter:
 		s.w.logger.Info("- mirror", "partition", l.t.name, "state", state.State, "counter", state.Counter, "cuts", state.Cuts, "end", l.end())
@@ -305,7 +306,7 @@ func (m *mirrored) checkCaughtUp() error {
 	}
 	if cause := s.Stop.Cause; cause != "" {
 		// A gap cannot be accepted if it may hide the marker of an open transaction.
-		acceptable := s.Stop.Offset > 0 || cause == mirror.Gap || cause == mirror.Tombstones && len(l.open) == 0
+		acceptable := s.Stop.Offset > 0 || cause == mirror.Tombstones && len(l.open) == 0
 		if acceptable && l.w.set.Mirror.SkipGaps && !source.retired {
 			return fmt.Errorf("it does not continue after the gap: %+v", s)
 		}

@@ -46,6 +46,9 @@ type MirrorSettings struct {
 	Expiry    bool          // committed offsets expire within the run
 	FetchSize int32
 
+	Rehearsals int  // failovers that are undone before the cutover
+	Staged     bool // the first topic is promoted before the other
+
 	MirrorHazards []hazard // of the destination
 	MirrorDirs    int
 	MirrorTiered  bool // the destination keeps its mirrors in both tiers, as Settings.Tier describes
@@ -79,6 +82,11 @@ func drawMirrored(d *rng.Source) Settings {
 	if m.MirrorTiered = oneIn(5) && !s.policy(s.Logs.Topics[0]).compacted; m.MirrorTiered {
 		s.Tier, s.SegmentBytes, m.MirrorHazards = drawTiered(d).Tier, min(s.SegmentBytes, 1500), append(m.MirrorHazards, storeHazard)
 	}
+	// The model cannot rewind a remote tier, or follow a second mirror of a source with several histories.
+	if !m.Recreate && !m.MirrorTiered && !slices.Contains(s.Logs.Topics, lossyTopic) {
+		m.Rehearsals = oneOf(d, 0, 0, 1, 2)
+	}
+	m.Staged = m.Cutover == mirror.Promote && len(s.Logs.Topics) > 1 && !m.Recreate && !m.Return
 	if m.Resolves = slices.ContainsFunc(s.Logs.Topics, topicKind.transactional) && oneIn(2); m.Resolves {
 		s.Logs.Topics = append(s.Logs.Topics, statesTopic)
 	}
@@ -101,15 +109,15 @@ func (s Settings) destination() Settings {
 
 // MirrorCounters is how often what happened in runs with two clusters.
 type MirrorCounters struct {
-	Copied, Holes, LateStarts, LinkCuts, Pauses, Grown          int
-	SourceLosses, Diverged, Recreated, Gaps, Skipped, Outwaited int
-	Promotions, Failovers, Aborted, Split, LostRecords          int
-	Reversals, Dropped, Recopied, Returns                       int
-	ToolCrashes, ToolsTwice, Intrusions, LaterWrites            int
-	Collisions, RenewedIDs, SyncedOffsets, LaterCommits         int
-	EarlyCommits, ExpiredCopies                                 int
-	Resolved, ResolvedCompacted, Reconciled                     int
-	TieredMirrors                                               int
+	Copied, Holes, LateStarts, LinkCuts, Pauses, Grown     int
+	SourceLosses, Diverged, Recreated, Skipped, Outwaited  int
+	Promotions, Failovers, Aborted, Split, LostRecords     int
+	Reversals, Dropped, Recopied, Returns, Rejoins, Stages int
+	ToolCrashes, ToolsTwice, Intrusions, LaterWrites       int
+	Collisions, RenewedIDs, SyncedOffsets, LaterCommits    int
+	EarlyCommits, ExpiredCopies                            int
+	Resolved, ResolvedCompacted, Reconciled                int
+	TieredMirrors                                          int
 }
 
 func (c *MirrorCounters) mirrorCounts() []named {
@@ -123,8 +131,7 @@ func (c *MirrorCounters) mirrorCounts() []named {
 		{"sources that lost committed records", &c.SourceLosses},
 		{"stops: the source diverged", &c.Diverged},
 		{"stops: the source was created again", &c.Recreated},
-		{"stops: the source deleted too much", &c.Gaps},
-		{"offsets skipped in accepted gaps", &c.Skipped},
+		{"offsets deleted before they were mirrored", &c.Skipped},
 		{"stops: tombstones may be gone", &c.Outwaited},
 		{"promoted partitions", &c.Promotions},
 		{"partitions failed over", &c.Failovers},
@@ -135,6 +142,8 @@ func (c *MirrorCounters) mirrorCounts() []named {
 		{"records dropped and kept by a reversal", &c.Dropped},
 		{"reversed logs that were copied whole", &c.Recopied},
 		{"partitions promoted after a reversal", &c.Returns},
+		{"partitions rejoined after a rehearsal", &c.Rejoins},
+		{"promotions in stages", &c.Stages},
 		{"commands killed midway", &c.ToolCrashes},
 		{"commands run twice at once", &c.ToolsTwice},
 		{"writes refused by a mirror", &c.Intrusions},

@@ -40,6 +40,9 @@ func (o *operator) run() {
 	o.source.startPublishers()
 	o.wait(set.LinkAfter)
 	o.createLink()
+	for range set.Rehearsals {
+		o.rehearse()
+	}
 	if set.Cutover != "" {
 		o.awaitMoment()
 		o.end(set.Cutover)
@@ -118,6 +121,9 @@ func (o *operator) end(how mirror.Ending) {
 	w, set := o.source.w, o.source.w.set
 	o.until("the clients of the mirror", func() bool { return o.target.busy == 0 })
 	o.target.startPublishers() // they wait for partitions that they can write to
+	if how == mirror.Promote && set.Mirror.Staged {
+		o.promoteFirstTopic()
+	}
 	switch {
 	case how == mirror.Failover:
 		o.target.severed = !w.oneIn(3)
@@ -129,18 +135,22 @@ func (o *operator) end(how mirror.Ending) {
 		o.source.writing = false
 		o.until("the clients of the source", func() bool { return o.source.busy == 0 })
 	}
-	if how == mirror.Promote {
-		err := o.command(cutover.Options{Goal: cutover.Promote, Quiet: oneOf(w.random(), 0, 100*time.Millisecond)})
-		if err == nil {
-			return
-		}
-		if !o.target.hasMirror(func(m *mirrored) bool { return len(m.stops) > 0 || m.sourceGone() }) {
-			w.fail("a promotion gives up although no partition has stopped: %v: %v", err, o.last.Waits)
-		}
+	if how == mirror.Promote && o.promote(nil) {
+		return
 	}
 	if err := o.command(cutover.Options{Goal: cutover.Failover}); err != nil {
 		w.fail("a failover gives up: %v: %v", err, o.last.Waits)
 	}
+}
+
+// promote reports whether a promotion has succeeded. selects is nil for all topics.
+func (o *operator) promote(selects func(topic string) bool) bool {
+	w := o.source.w
+	err := o.command(cutover.Options{Goal: cutover.Promote, Selects: selects, Quiet: oneOf(w.random(), 0, 100*time.Millisecond)})
+	if err != nil && !o.target.hasMirror(func(m *mirrored) bool { return len(m.stops) > 0 || m.sourceGone() }) {
+		w.fail("a promotion gives up although no partition has stopped: %v: %v", err, o.last.Waits)
+	}
+	return err == nil
 }
 
 var droppedWithoutCopy = allowance{name: "reversed without a copy", perMirrorSeed: 0.02}
@@ -153,10 +163,17 @@ func (o *operator) reverse() {
 	}
 	o.source, o.target = o.target, old
 	o.createLink()
+	o.truncate(o.planReversal)
+	old.writing = false
+}
+
+// truncate carries out plans until the target's topics are mirrors.
+func (o *operator) truncate(makePlan func() []cutover.Reversal) {
+	old, w := o.target, o.target.w
 	for attempt := 0; ; attempt++ {
 		// Damaged records cannot be kept aside, so the operator accepts their loss in the end.
 		damaged := old.hasMirror(func(m *mirrored) bool { return m.l.isDamaged() })
-		plan := o.planReversal()
+		plan := makePlan()
 		withoutCopy := damaged && attempt > 1 && old.w.healed
 		if withoutCopy {
 			w.countAct(droppedWithoutCopy, old.name)
@@ -171,7 +188,6 @@ func (o *operator) reverse() {
 		}
 		w.pause(100, 300)
 	}
-	old.writing = false
 }
 
 // planReversal waits for a plan that has every topic. It adds the partitions that the new source lacks, as the refusal advises.
@@ -261,7 +277,7 @@ func (s *side) runCommand(ctx context.Context, options cutover.Options) (cutover
 		return report, err
 	}
 	for _, l := range s.w.ledgers {
-		if l.mirror == nil {
+		if l.mirror == nil || options.Selects != nil && !options.Selects(l.t.topic) {
 			continue
 		}
 		if state := l.mirror.state.State; state == mirror.Truncating || options.Goal != cutover.Reverse && state != mirror.Ended {

@@ -16,8 +16,8 @@ import (
 )
 
 // beginReversal suspends the checks of a partition that becomes a mirror, as an unclean election does, until a leader has dropped
-// the records beyond the cut.
-func (m *mirrored) beginReversal() error {
+// the records beyond the cut. earlier is nil unless the partition has been a mirror before.
+func (m *mirrored) beginReversal(earlier *mirrored) error {
 	l, starts := m.l, m.state.Starts
 	if m.state.State != mirror.Truncating || int(l.t.id.Partition) >= len(starts) {
 		return fmt.Errorf("it becomes a mirror in the state %s with the starts %v", m.state.State, starts)
@@ -25,6 +25,9 @@ func (m *mirrored) beginReversal() error {
 	start, common := starts[l.t.id.Partition], int64(0)
 	if theirs := m.source.mirror; theirs != nil {
 		common = theirs.state.Cuts[l.t.id.Partition].Offset
+	} else if earlier != nil {
+		common, m.accepted, m.deleted = earlier.state.Cuts[l.t.id.Partition].Offset, earlier.accepted, earlier.deleted
+		l.w.count.Rejoins++
 	}
 	if start.Offset != common {
 		return fmt.Errorf("it is reversed from offset %d, but the clusters agree below %d", start.Offset, common)
