@@ -17,7 +17,10 @@ func logOf(bases ...int64) Found {
 
 func (f Found) retiring(bases ...int64) Found { f.Retiring = bases; return f }
 
-func (f Found) epochsFrom(offset int64) Found { f.EpochFile = &Epoch{1, offset}; return f }
+func (f Found) epochsFrom(offset int64) Found {
+	f.EpochFile = &Epoch{Epoch: 1, StartOffset: offset}
+	return f
+}
 
 func TestCompare(t *testing.T) {
 	all, listing := []int64{0, 10, 20, 30}, Listing{Segments: []int64{0, 10, 20}}
