@@ -175,5 +175,6 @@ func (c *worker) round() bool {
 		c.pause(10, 40)
 		return true
 	}
+	c.mishap(6) // a member that is replaced now holds input which its successor reads too
 	return c.transact(w.check.outcomes.begin(ranges, began))
 }
