@@ -39,7 +39,7 @@ func MeasureReach(fsys vfs.FS, dir string) (logend.End, error) {
 		if err != nil {
 			return logend.End{}, err
 		}
-		own := endBound{Epoch: -1, Offset: base}
+		own := endBound{End: logend.End{Epoch: -1, Offset: base}, confirmed: base}
 		if err := errors.Join(own.addSegment(f, info.Size()), f.Close()); err != nil {
 			return logend.End{}, fmt.Errorf("%s: %w", path, err)
 		}
@@ -52,7 +52,10 @@ func MeasureReach(fsys vfs.FS, dir string) (logend.End, error) {
 }
 
 // endBound is an upper bound on the end of a damaged segment.
-type endBound logend.End
+type endBound struct {
+	logend.End
+	confirmed int64 // the last offset on which two neighbouring batches agree
+}
 
 func (r *endBound) addSegment(f io.ReaderAt, size int64) error {
 	for pos := int64(0); ; {
@@ -74,6 +77,7 @@ func (r *endBound) addIntact(f io.ReaderAt, pos, size int64) (int64, error) {
 	const bufferBytes = 64 << 10
 	in, buf := bufio.NewReaderSize(io.NewSectionReader(f, pos, size-pos), bufferBytes), make([]byte, bufferBytes)
 	header, sum := make(batch.Batch, batch.HeaderLen), crc32.New(crc32.MakeTable(crc32.Castagnoli))
+	previous := logend.End{Offset: -1}
 	for size-pos >= batch.HeaderLen {
 		if _, err := io.ReadFull(in, header); err != nil {
 			return pos, err
@@ -87,7 +91,12 @@ func (r *endBound) addIntact(f io.ReaderAt, pos, size int64) (int64, error) {
 		if _, err := io.CopyBuffer(sum, io.LimitReader(in, length-batch.HeaderLen), buf); err != nil || sum.Sum32() != header.CRC() {
 			return pos, err
 		}
-		// The CRC covers neither the epoch nor the base offset, so they may only raise the bound.
+		// The CRC covers neither the epoch nor the base offset, so they may only raise the bound. But two neighbours that agree
+		// outweigh a flipped bit before them, which would otherwise hold up an election.
+		if header.BaseOffset() == previous.Offset && previous.Offset > r.confirmed {
+			r.End, r.confirmed = previous, previous.Offset
+		}
+		previous = logend.End{Epoch: header.LeaderEpoch(), Offset: header.NextOffset()}
 		r.Epoch = max(r.Epoch, header.LeaderEpoch())
 		r.Offset = max(r.Offset, header.BaseOffset()) + int64(header.LastOffsetDelta()) + 1
 		pos += length
