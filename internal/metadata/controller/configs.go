@@ -147,7 +147,8 @@ func (c *Core) replaceAll(s Step, res image.Resource, configs []kmsg.AlterConfig
 	slices.SortFunc(ops, func(a, b configOp) int { return strings.Compare(a.key, b.key) })
 	var dropped []string
 	for key := range s.Image.Configs(res.Type, res.Name) {
-		if !named[key] {
+		// Clients cannot read this value to send it back, and without it the rehearsal of a restore would change the store.
+		if !named[key] && key != config.KeyAdoptedExport {
 			dropped = append(dropped, key)
 		}
 	}

@@ -100,6 +100,10 @@ func rehearse(t *testing.T, o testnode.Options, want []string) {
 	n.Start(t)
 	defer n.Kill(t)
 	expect(t, n, want)
+	// It stays a rehearsal when a tool replaces all cluster-wide settings.
+	replaced, err := n.Admin(t).AlterBrokerConfigsState(t.Context(), []kadm.AlterConfig{{Name: "min.insync.replicas", Value: new("1")}})
+	check(t, err)
+	check(t, replaced[0].Err)
 	var all kadm.Offsets
 	all.AddOffset("t", 0, -1, -1)
 	deleted, err := kadm.NewClient(n.Client(t)).DeleteRecords(t.Context(), all)
