@@ -43,11 +43,11 @@ func (b *Broker) openStore() error {
 	if err := errors.Join(err, topicErr); err != nil {
 		return err
 	}
+	b.tiering = tiering{store: settings.String(), topic: topic}
+	b.tiering.archive, err = settings.Open(b.o.FS)
 	for _, w := range settings.Warnings {
 		b.logger.Warn("a setting of tiered storage has no effect", "key", w.Key, "reason", w.Message)
 	}
-	b.tiering = tiering{store: settings.String(), topic: topic}
-	b.tiering.archive, err = settings.Open(b.o.FS)
 	return err
 }
 

@@ -270,3 +270,31 @@ func TestHasNeedsEveryRequiredObject(t *testing.T) {
 		}
 	})
 }
+
+// topicsOnly has no rights to the folder of the clusters.
+type topicsOnly struct{ store.Store }
+
+func (s topicsOnly) Get(ctx context.Context, key string, offset, length int64) ([]byte, error) {
+	if strings.HasPrefix(key, ClustersFolder) {
+		return nil, store.ErrDenied
+	}
+	return s.Store.Get(ctx, key, offset, length)
+}
+
+func (s topicsOnly) Put(ctx context.Context, key string, body io.Reader) (int64, error) {
+	if strings.HasPrefix(key, ClustersFolder) {
+		return 0, store.ErrDenied
+	}
+	return s.Store.Put(ctx, key, body)
+}
+
+func TestChecksBeforeAnUploadNeedOnlyRightsToSegments(t *testing.T) {
+	a := New(topicsOnly{store.NewDirectory(memfs.New(), "/")}, Options{Keys: keyring()})
+	s, _, _ := mustCopy(t, a, 10)
+	if err := a.CheckKeyPair(t.Context(), "a", func() []*tier.Segment { return []*tier.Segment{s} }); err != nil {
+		t.Error(err)
+	}
+	if found, err := a.HasMarker(t.Context(), "a", 1); found || err != nil {
+		t.Error(found, err)
+	}
+}

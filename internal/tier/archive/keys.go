@@ -25,6 +25,9 @@ func (a *Archive) CheckKeyPair(ctx context.Context, cluster string, earlier func
 	case errors.Is(err, store.ErrNotFound), errors.Is(err, store.ErrDenied), errors.Is(err, store.ErrArchived):
 		if err = a.checkDecrypts(ctx, earlier()); err == nil {
 			_, err = a.store.Put(ctx, key, strings.NewReader(own))
+			if errors.Is(err, store.ErrDenied) { // the rights may cover only the topics' folders; then each call checks the uploads
+				return nil
+			}
 		}
 	case err == nil && string(stored) != own:
 		err = fmt.Errorf("%w %q, according to %s", layout.ErrOtherKey, a.o.Keys.Active, key)

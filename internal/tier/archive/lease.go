@@ -91,5 +91,9 @@ func (a *Archive) PutMarker(ctx context.Context, cluster string, broker int32) e
 
 // HasMarker reports whether the store holds a broker's marker.
 func (a *Archive) HasMarker(ctx context.Context, cluster string, broker int32) (bool, error) {
-	return a.exists(ctx, a.markerKey(cluster, broker))
+	found, err := a.exists(ctx, a.markerKey(cluster, broker))
+	if errors.Is(err, store.ErrDenied) { // S3 denies the read of a missing object to credentials that may not list
+		return false, nil
+	}
+	return found, err
 }

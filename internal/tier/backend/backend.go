@@ -32,7 +32,7 @@ const (
 
 // Settings describe a store and the layout in it.
 type Settings struct {
-	// Warnings name the keys behind rsm.config. that have no effect.
+	// Warnings name the settings that have no effect. Open may add to them.
 	Warnings []config.Warning
 
 	archive   archive.Options
@@ -96,8 +96,8 @@ func (s *Settings) Open(fsys vfs.FS) (*archive.Archive, error) {
 	}
 	bucket := s.bucket
 	bucket.Prefix = o.Prefix
-	if bucket.Authorities, err = readAuthorities(); err != nil {
-		return nil, err
+	if bucket.Authorities, err = readAuthorities(); err != nil { // the variable may be meant for another program
+		s.Warnings = append(s.Warnings, config.Warning{Key: "AWS_CA_BUNDLE", Ignored: true, Message: err.Error()})
 	}
 	objects, err := s3.New(bucket)
 	if err != nil {

@@ -130,8 +130,8 @@ func TestPrivateAuthorityIsTrusted(t *testing.T) {
 	}
 	bundle := filepath.Join(t.TempDir(), "ca.pem")
 	t.Setenv("AWS_CA_BUNDLE", bundle)
-	if _, err := s.Open(nil); !strings.Contains(fmt.Sprint(err), "AWS_CA_BUNDLE") {
-		t.Errorf("without the file: %v", err)
+	if _, err := s.Open(nil); err != nil || len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0].Message, bundle) {
+		t.Errorf("without the file: %v, warnings %v", err, s.Warnings)
 	}
 	os.WriteFile(bundle, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600)
 	a, err := s.Open(nil)
