@@ -81,7 +81,7 @@ func New(o Options) *Manager {
 	m.mu.image, m.mu.members, m.mu.feeds = image.New(), map[image.PartitionID]*member{}, map[image.PartitionID]*feed{}
 	m.mu.leading, m.mu.jobs = map[image.PartitionID]leadership{}, map[image.PartitionID]*job{}
 	m.mu.writers, m.mu.activity = map[int32][]coordinator.Node{}, map[string]tier.Activity{}
-	m.o.Archive = &guardedArchive{Archive: o.Archive, m: m, rivals: map[uuid.UUID]rival{}}
+	m.o.Archive = &guardedArchive{Archive: o.Archive, m: m}
 	return m
 }
 

@@ -119,15 +119,16 @@ type guardedArchive struct {
 	marked atomic.Bool
 
 	mu       sync.Mutex
-	rivals   map[uuid.UUID]rival // by topic
+	rivals   []rival // replaced, never changed
 	nextRead time.Time
 	denied   bool // the last read of the leases
 }
 
-// rival is another cluster that has a topic with the same id, because one was restored from the other.
+// rival is another cluster's lease. Its age proves nothing, because clocks differ and nobody can renew during an outage of
+// the store. So it expires only when this broker has watched it stay unchanged for a whole term.
 type rival struct {
-	cluster string
-	until   time.Time
+	archive.Lease
+	firstSeen, lastSeen time.Time
 }
 
 // Copy checks the key pair again at its end, because brokers that begin together may each have recorded their own.
@@ -154,56 +155,72 @@ func (g *guardedArchive) Delete(ctx context.Context, s *tier.Segment) error {
 		g.m.o.Logger.Info("this cluster is a rehearsal, so a deleted segment's objects stay in the store", "partition", s.Partition, "start", s.StartOffset)
 		return nil
 	}
-	if err := g.readRivals(ctx); err != nil {
-		return err
+	rivals, err := g.readRivals(ctx)
+	if err != nil {
+		return fmt.Errorf("cannot tell whether another cluster uses the objects: %w", err)
 	}
-	g.mu.Lock()
-	r, shared := g.rivals[s.Partition.TopicID]
-	g.mu.Unlock()
-	if shared {
-		return fmt.Errorf("cluster %s also uses this topic's objects; they are kept until it has been stopped for %.0f minutes",
-			r.cluster, archive.LeaseTerm.Minutes())
+	for _, r := range rivals {
+		if !slices.Contains(r.Topics, s.Partition.TopicID) {
+			continue
+		}
+		if r.lastSeen.Sub(r.firstSeen) < archive.LeaseTerm {
+			return fmt.Errorf("cluster %s also uses this topic's objects, or did; they are kept until its lease has stayed unchanged for %.0f minutes",
+				r.Cluster, archive.LeaseTerm.Minutes())
+		}
+		g.removeLease(ctx, r)
 	}
 	return g.Archive.Delete(ctx, s)
 }
 
-// readRivals reads the other clusters' leases, at most once in an interval while that succeeds.
-func (g *guardedArchive) readRivals(ctx context.Context) error {
-	o, now := &g.m.o, g.m.o.Clock.Now()
-	g.mu.Lock()
-	fresh := now.Before(g.nextRead)
-	g.mu.Unlock()
-	if fresh {
-		return nil
+// removeLease spares the other brokers, and this one after a restart, the wait for an expired lease.
+func (g *guardedArchive) removeLease(ctx context.Context, r rival) {
+	if err := g.PutLease(ctx, archive.Lease{Cluster: r.Cluster, Broker: r.Broker}); err != nil {
+		g.m.o.Logger.Warn("cannot remove an expired lease from the store", "cluster", r.Cluster, "broker", r.Broker, "err", err)
 	}
-	leases, err := g.ReadLeases(ctx, g.m.clusterName())
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if err != nil { // in an outage the rivals cannot renew either
-		for id, r := range g.rivals {
-			g.rivals[id] = rival{r.cluster, now.Add(archive.LeaseTerm)}
-		}
+	g.nextRead = time.Time{}
+}
+
+// readRivals reads the other clusters' leases, at most once in an interval while that succeeds.
+func (g *guardedArchive) readRivals(ctx context.Context) ([]rival, error) {
+	o, now := &g.m.o, g.m.o.Clock.Now()
+	g.mu.Lock()
+	known, fresh := g.rivals, now.Before(g.nextRead)
+	g.mu.Unlock()
+	if fresh {
+		return known, nil
 	}
-	// Aiven's plug-in needs no right to list, and retention must go on with its credentials.
-	denied := errors.Is(err, store.ErrDenied)
+	leases, err := g.ReadLeases(ctx, g.m.clusterName())
+	// Aiven's plug-in needs no right to list, and retention must go on with its credentials. A restored cluster gets no such
+	// exception, because its objects are known to come from another one.
+	denied := errors.Is(err, store.ErrDenied) && !strings.HasPrefix(g.m.origin(), RestoreOrigin)
+	if err != nil && !denied {
+		return nil, err
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
 	if denied && !g.denied {
 		o.Logger.Warn("cannot read the leases in the store; deleting without checking for other clusters", "store", o.Store, "err", err)
 	}
-	if g.denied = denied; err != nil && !denied {
-		return err
-	}
+	var rivals []rival
+	unseen := slices.Clone(g.rivals)
 	for _, l := range leases {
-		// Either clock may be slow, so the later one counts.
-		until := slices.MaxFunc([]time.Time{l.Renewed, l.Modified}, time.Time.Compare).Add(archive.LeaseTerm)
-		for _, id := range l.Topics {
-			if until.After(g.rivals[id].until) {
-				g.rivals[id] = rival{l.Cluster, until}
+		r := rival{Lease: l, firstSeen: now, lastSeen: now}
+		if i := slices.IndexFunc(unseen, func(old rival) bool { return old.Cluster == l.Cluster && old.Broker == l.Broker }); i >= 0 {
+			// A long pause between two reads may hide an outage.
+			if old := unseen[i]; old.Renewed.Equal(l.Renewed) && now.Sub(old.lastSeen) < leaseRenewal+2*o.MaxBackoff {
+				r.firstSeen = old.firstSeen
 			}
+			unseen = slices.Delete(unseen, i, i+1)
 		}
+		rivals = append(rivals, r)
 	}
-	maps.DeleteFunc(g.rivals, func(_ uuid.UUID, r rival) bool { return now.After(r.until) })
-	if !denied {
+	if g.denied = denied; denied {
+		rivals = append(rivals, unseen...)
+	} else {
 		g.nextRead = now.Add(min(o.Interval, time.Minute))
 	}
-	return nil
+	g.rivals = rivals
+	return rivals, nil
 }

@@ -32,7 +32,9 @@ func (r *rig) leaseAs(cluster string, topic uuid.UUID) {
 	r.check(r.o.Archive.PutLease(r.Context(), archive.Lease{Cluster: cluster, Broker: 2, Topics: []uuid.UUID{topic}, Renewed: time.Now()}))
 }
 
+// setOrigin also removes the lease that the rig wrote before. A real cluster has its origin from the start.
 func (r *rig) setOrigin(origin string) {
+	r.check(r.o.Archive.PutLease(r.Context(), archive.Lease{Cluster: r.o.ClusterID, Broker: r.o.NodeID}))
 	r.replay(&records.ConfigRecord{ResourceType: image.ResourceBroker, Name: config.KeyAdoptedExport, Value: &origin})
 }
 
@@ -113,5 +115,46 @@ func TestUploadsGoOnInAMarkedStoreThatLostItsSegments(t *testing.T) {
 		if r.fill(1); r.objects() == 0 {
 			r.Fatalf("notices %v", r.notices.Notices())
 		}
+	})
+}
+
+// The lease is old, as after an outage of the store, and its broker's clock is far ahead or behind.
+func TestLeaseExpiresOnlyWhileItIsWatched(t *testing.T) {
+	for _, skew := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {
+		run(t, "", func(r *rig) {
+			renew := func() {
+				r.check(r.o.Archive.PutLease(r.Context(), archive.Lease{Cluster: "live", Topics: []uuid.UUID{topicID}, Renewed: time.Now().Add(skew)}))
+			}
+			r.fill(2)
+			renew()
+			r.pass(archive.LeaseTerm + time.Minute)
+			r.check(r.replica.RaiseLogStart(0, 1))
+			for range 4 {
+				if r.pass(leaseRenewal); r.objects() != 6 {
+					r.Fatalf("%d objects are left", r.objects())
+				}
+				renew()
+			}
+			r.pass(archive.LeaseTerm + leaseRenewal)
+			r.want(1)
+			if leases, err := r.o.Archive.ReadLeases(r.Context(), r.o.ClusterID); err != nil || len(leases) > 0 {
+				r.Fatalf("%+v, %v", leases, err)
+			}
+		})
+	}
+}
+
+func TestRestoredClusterMustReadTheLeasesToDelete(t *testing.T) {
+	run(t, "", func(r *rig) {
+		r.setOrigin(RestoreOrigin + "plan")
+		r.failStore(failing(store.ErrDenied, "list"))
+		r.fill(2)
+		r.check(r.replica.RaiseLogStart(0, 1))
+		if r.pass(time.Minute); r.objects() != 6 || !r.noticed(notice.RemoteDeleteFailed, "cannot tell") {
+			r.Fatalf("%d objects, notices %v", r.objects(), r.notices.Notices())
+		}
+		r.failStore(nil)
+		r.pass(time.Minute)
+		r.want(1)
 	})
 }
