@@ -7,6 +7,7 @@
 //	survey.go    chooses topics, and finds what is lost
 //	history.go   finds the logs that a partition's segments can form
 //	describe.go  reads what one segment holds
+//	stopped.go   checks that the old cluster no longer runs
 //	node.go      checks that the node is new, and keeps it from starting while it is half written
 //	metadata.go  the snapshot
 //	logs.go      the logs
@@ -15,7 +16,6 @@ package restore
 
 import (
 	"context"
-	"reflect"
 	"slices"
 	"time"
 
@@ -86,7 +86,7 @@ func Run(ctx context.Context, e *cli.Env, o Options) (err error) {
 		return err
 	}
 	if !o.Rehearse {
-		if err := p.checkStopped(ctx, o, listed); err != nil {
+		if err := p.checkStopped(ctx, e, o, listed); err != nil {
 			return err
 		}
 	}
@@ -133,34 +133,6 @@ func (p *plan) check(o Options) error {
 	}
 	if len(p.losses) > 0 && !o.AllowGaps {
 		return cli.Failf("records are missing or damaged, as listed above; to restore the rest, add --allow-gaps")
-	}
-	return nil
-}
-
-// checkStopped looks for signs that a running cluster uses the chosen topics.
-func (p *plan) checkStopped(ctx context.Context, o Options, listed []archive.Listed) error {
-	if again, err := list(ctx, o); err != nil {
-		return err
-	} else if !reflect.DeepEqual(again, listed) {
-		return cli.Failf("the store changed while it was read, so a running cluster uses it; stop that cluster, or add --rehearse. Nothing was changed")
-	}
-	if o.Force {
-		return nil
-	}
-	const advice = "less than %.0f minutes ago, so the old cluster may still run; to practise, add --rehearse; if it is stopped permanently, add --force"
-	if o.Now.Sub(p.lastUpload) < archive.LeaseTerm { // Apache Kafka and older releases write no leases
-		return cli.Failf("the last upload was "+advice, archive.LeaseTerm.Minutes())
-	}
-	leases, err := o.Archive.ReadLeases(ctx, "")
-	if err != nil {
-		return cli.Failf("cannot tell whether the old cluster still runs: %v", err)
-	}
-	for _, l := range leases {
-		for _, t := range p.topics {
-			if o.Now.Sub(l.Modified) < archive.LeaseTerm && slices.Contains(l.Topics, t.id) {
-				return cli.Failf("broker %d of cluster %q renewed its lease on %s "+advice, l.Broker, l.Cluster, t.name, archive.LeaseTerm.Minutes())
-			}
-		}
 	}
 	return nil
 }

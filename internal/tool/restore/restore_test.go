@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/base/rng"
@@ -273,18 +274,38 @@ func TestRepeatedRestoreKeepsTheLogsOfAnotherCluster(t *testing.T) {
 	must(t, err)
 }
 
-func TestLeaseCountsOnlyForItsTopicsAndTerm(t *testing.T) {
-	r, bucket, now := newRig(t, archive.Aiven), memfs.New(), time.Unix(1000, 0)
-	bucket.SetNow(func() time.Time { return now })
-	r.Archive = archive.New(store.NewDirectory(bucket, "/"), archive.Options{})
-	r.upload(0, 1, 0, 0)
-	now = r.Now
-	must(t, r.Archive.PutLease(t.Context(), archive.Lease{Cluster: "idle", Topics: []uuid.UUID{r.partition.TopicID}}))
-	r.expect(`cluster "idle" renewed its lease on t`)
-	r.Now = r.Now.Add(archive.LeaseTerm)
-	now = r.Now
-	must(t, r.Archive.PutLease(t.Context(), archive.Lease{Cluster: "neighbour", Topics: []uuid.UUID{{9}}}))
-	r.expect("is ready")
+func TestRestoreWaitsForTheLeaseOfAnIdleCluster(t *testing.T) {
+	other := tier.Partition{Topic: "other", TopicID: uuid.UUID{9}}
+	lease := func(r *rig, cluster string, topics ...uuid.UUID) {
+		must(r.T, r.Archive.PutLease(r.Context(), archive.Lease{Cluster: cluster, Topics: topics}))
+	}
+	for name, c := range map[string]struct {
+		prepare func(*rig)
+		want    string
+		wait    time.Duration
+	}{
+		"dead":      {func(*rig) { time.Sleep(time.Minute) }, "is ready", archive.LeaseTerm - time.Minute},
+		"forced":    {func(r *rig) { r.Force = true }, "is ready", 0},
+		"neighbour": {func(r *rig) { time.Sleep(archive.LeaseTerm); lease(r, "neighbour", other.TopicID) }, "is ready", 0},
+		"busy":      {func(r *rig) { r.Topics, r.partition = []string{"t"}, other; r.upload(0, 1, 0, 0) }, "the last upload", 0},
+		"alive": {func(r *rig) {
+			time.AfterFunc(time.Minute-time.Second, func() { lease(r, "idle", r.partition.TopicID) })
+		}, `cluster "idle" renewed its lease`, time.Minute},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r, bucket := newRig(t, archive.Aiven), memfs.New()
+			bucket.SetNow(time.Now)
+			r.Archive = archive.New(store.NewDirectory(bucket, "/"), archive.Options{})
+			r.upload(0, 1, 0, 0)
+			time.Sleep(time.Hour)
+			lease(r, "idle", r.partition.TopicID, other.TopicID)
+			c.prepare(r)
+			r.Now = time.Now()
+			if r.expect(c.want); time.Since(r.Now) != c.wait {
+				t.Errorf("%s: waited for %v", name, time.Since(r.Now))
+			}
+		})
+	}
 }
 
 func TestLostObjectAtEitherEndNeedsConsent(t *testing.T) {
