@@ -36,6 +36,15 @@ func (o *Offset) isLocal(m *mirror.Topic, partition int32) bool {
 	return o != nil && o.CommitMs >= m.SinceMs && (o.ExpireMs >= 0 || o.TopicID == m.ID && o.LeaderEpoch >= m.Start(partition).Epoch)
 }
 
+// visibleEpoch returns the leader epoch for OffsetFetch, which is none if markLocal may have filled it in. That epoch can be later
+// than those of the next records, and librdkafka commits no position with an earlier epoch than the one it has fetched.
+func (o *Offset) visibleEpoch(img *image.Image, tp checkpoint.TopicPartition) int32 {
+	if m := mirrorOf(img, tp.Topic); m != nil && o.isLocal(m, tp.Partition) && (!m.Writable() || o.CommitMs <= m.EndedMs) {
+		return -1
+	}
+	return o.LeaderEpoch
+}
+
 // awaitsRelease reports whether an offset may expire only when a link has released it. The source may be unreachable for long.
 func (s Step) awaitsRelease(key OffsetKey, o *Offset) bool {
 	m := mirrorOf(s.Image, key.Topic)

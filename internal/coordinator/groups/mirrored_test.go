@@ -177,3 +177,30 @@ func TestOffsetsThatTheLinkDoesNotOwnExpire(t *testing.T) {
 		r.wantOffset(0, -1)
 	})
 }
+
+func TestClientsDoNotSeeAnEpochThatWasFilledIn(t *testing.T) {
+	inMirrorRig(t, func(r *rig, _ *func() error) {
+		r.publishEpoch(r.epoch)
+		wantEpoch := func(want int32) {
+			r.Helper()
+			res, err := r.groups.Fetch(r.ctx, &kmsg.OffsetFetchRequestGroup{Group: "g"}, false)
+			if err != nil || res.Topics[0].Partitions[0].LeaderEpoch != want {
+				r.Errorf("got %+v, %v; want epoch %d", res, err, want)
+			}
+		}
+		r.wantCommitAs("", 20, -1, nil)
+		wantEpoch(-1)
+		r.publishMirror(mirror.Ended, 2)
+		wantEpoch(-1)
+
+		time.Sleep(time.Second)
+		q := commitRequest(30)
+		q.Topics[0].TopicID, q.Topics[0].Partitions[0].LeaderEpoch = firstID, 0
+		r.groups.Commit(r.ctx, q)
+		wantEpoch(0)
+
+		// After a reversal, the epoch lets a consumer notice that its position was truncated.
+		r.publishEdits((&mirror.Topic{ID: firstID, Link: "dr", State: mirror.Mirroring, Counter: 5, Starts: []mirror.Cut{{Offset: 25, Epoch: 1}}}).Edits())
+		wantEpoch(0)
+	})
+}
