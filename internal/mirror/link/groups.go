@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/plan"
+	"weir/internal/protocol/uuid"
 )
 
 // resendRounds is after how many intervals unchanged offsets are committed again, in case someone has deleted them here.
@@ -27,7 +28,7 @@ type groupMemory struct {
 	heldSince      time.Time // zero unless the barrier holds offsets back
 	retrySince     time.Time // zero unless the last round ended with errAgain
 	releaseAt      time.Time
-	reversedMs     int64 // the time of the latest reversal at the last release
+	reversedMs     map[uuid.UUID]int64 // when each topic was reversed, as of the last release
 }
 
 // runGroupStep copies the offsets, and reports how old the copies are and why.

@@ -289,3 +289,20 @@ func TestShareGroupsFollowUntilTheyGetFurtherHere(t *testing.T) {
 		r.wantOffsets("queue orders:10 shared")
 	})
 }
+
+func TestEachTopicOfAReversalIsReleasedWhenItMirrorsAgain(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.src.topics["results"] = &sourceTopic{id: uuid.UUID{0: 8}, partitions: 1, retention: "5000"}
+		r.src.groups["g"] = at(2)
+		r.start(mirror.Link{Topics: ".*", Groups: ".*"})
+		for _, topic := range []string{"orders", "results"} {
+			r.change(func() {
+				reversed := r.img.MirrorOf(topic).Next(mirror.Mirroring)
+				reversed.Starts, reversed.SinceMs = []mirror.Cut{{Offset: 50, Epoch: 1}}, 1000
+				r.offsets["rehearsal "+topic] = "90"
+				r.editLocked(reversed.Edits()...)
+			})
+			r.wantOffsets("g orders:2 note")
+		}
+	})
+}
