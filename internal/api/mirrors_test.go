@@ -111,6 +111,10 @@ func TestPermissionsForMirrors(t *testing.T) {
 		f(&next)
 		return mirrorEditRequest(next.Edits()...)
 	}
+	closed := mirror.Link{Name: "west", Counter: 1, Topics: "w", Closed: true}
+	r.storeMirrorEdits(closed.Edits()...)
+	reopened := closed.Next()
+	reopened.Closed = false
 	mixed := append(r.linkEdits(""), mirror.Edit{Key: "log.retention.ms", Value: new("1")})
 	for i, user := range []string{"owner", "operator", "admin", "broker"} {
 		for what, x := range map[string]struct {
@@ -119,6 +123,7 @@ func TestPermissionsForMirrors(t *testing.T) {
 		}{
 			"a link":                   {mirrorEditRequest(r.linkEdits("")...), "--++"},
 			"closing a link":           {change(func(l *mirror.Link) { l.Closed = true }), "-+++"},
+			"reopening a link":         {mirrorEditRequest(reopened.Edits()...), "-+++"},
 			"other topics for a link":  {change(func(l *mirror.Link) { l.Topics = ".*" }), "--++"},
 			"a link with ACLs":         {mirrorEditRequest(r.linkEdits(".*")...), "--++"},
 			"a link and another key":   {mirrorEditRequest(mixed...), "--+-"},

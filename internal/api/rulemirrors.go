@@ -54,19 +54,19 @@ func (c *Call) checkMirrorEdits(committed func() *image.Image, q *kmsg.Increment
 			return refuse(kerr.ClusterAuthorizationFailed, "A link that copies ACLs needs ALTER on the cluster.")
 		}
 		if !c.permitsCluster(kmsg.ACLOperationCreate) && maySelectMore(committed().Mirrors().Link(l.Name), l) {
-			return refuse(kerr.ClusterAuthorizationFailed, "Creating or reopening a link, or changing its topics, needs CREATE on the cluster.")
+			return refuse(kerr.ClusterAuthorizationFailed, "Creating a link or changing its topics needs CREATE on the cluster.")
 		}
 	}
 	return c.checkReversals(committed, p.Topics)
 }
 
-// maySelectMore reports whether next may create topics that old would not. An outdated change is left to the controller, whose
+// maySelectMore reports whether next may select topics that old does not. An outdated change is left to the controller, whose
 // refusal makes the tool read the link again.
 func maySelectMore(old, next *mirror.Link) bool {
 	if old == nil || next.Counter == 1 {
 		return true
 	}
-	return next.Counter > old.Counter && (next.Topics != old.Topics || next.ExcludeTopics != old.ExcludeTopics || old.Closed && !next.Closed)
+	return next.Counter > old.Counter && (next.Topics != old.Topics || next.ExcludeTopics != old.ExcludeTopics)
 }
 
 func (c *Call) checkReversals(committed func() *image.Image, topics []*mirror.Topic) error {
