@@ -228,6 +228,8 @@ func TestOffsetsWaitForTheRecordsWrittenBeforeThem(t *testing.T) {
 		r.wantOffsets("new orders:0 old orders:30 earlier")
 		r.change(func() { r.logStart = 35 })
 		r.wantOffsets("new orders:35 old orders:35")
+		r.change(func() { r.ownStart = 37 })
+		r.wantOffsets("new orders:37 old orders:37")
 
 		// A mirror that always lags still gets offsets.
 		r.src.change(func() { results.end, r.src.groups["old"] = 300, at(60) })

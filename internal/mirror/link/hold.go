@@ -43,7 +43,7 @@ func (r *runner) selectReady(ctx context.Context, x *round, offsets map[string][
 	for _, some := range statuses {
 		for _, s := range some {
 			id := image.PartitionID{Topic: s.TopicID, Partition: s.Partition}
-			starts[id] = max(starts[id], s.SourceStart)
+			starts[id] = max(starts[id], s.SourceStart, s.Start) // a rehearsal may have deleted more here
 		}
 	}
 	ready := map[string][]plan.Offset{}

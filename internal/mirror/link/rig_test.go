@@ -38,6 +38,7 @@ type rig struct {
 	ids      byte
 	end      int64 // of each partition
 	logStart int64
+	ownStart int64
 	silentMs int64 // since each partition has heard from the source
 	stop     mirror.Problem
 	active   string            // a group with members
@@ -267,7 +268,7 @@ func (r *rig) describeLocked(req *kmsg.DescribeConfigsRequest) kmsg.Response {
 		for p := range t.Partitions() {
 			all = append(all, mirror.Status{
 				TopicID: t.ID, Partition: p, Counter: r.img.Mirrors().Topic(t.ID).Counter, End: r.end, Stop: r.stop, ContactAgeMs: r.silentMs,
-				SourceStart: r.logStart,
+				SourceStart: r.logStart, Start: r.ownStart,
 			})
 		}
 		text, _ := json.Marshal(all)
