@@ -75,7 +75,8 @@ func (b *Broker) openTiering() {
 // withTiering lets the replicas see the remote segments, and the manager their leaderships.
 func (b *Broker) withTiering(o replication.Options) replication.Options {
 	if t := &b.tiering; t.manager != nil {
-		o.Remote, o.Leaderships = logview.Remote{Source: t.manager, State: t.reader.State}, replication.AllLeaderships{o.Leaderships, t.manager}
+		o.Remote = logview.Remote{Source: t.manager, State: t.reader.State, Batches: t.reader.Batches}
+		o.Leaderships = replication.AllLeaderships{o.Leaderships, t.manager}
 	}
 	return o
 }

@@ -333,6 +333,9 @@ func (m *Manager) assignRole(r *partition.Replica, p *image.Partition) {
 		return
 	}
 	before := r.Status()
+	if before.LeaderEpoch < p.LeaderEpoch && !m.resumeAfterRemote(r, p) {
+		return
+	}
 	if p.Recovering && before.LeaderEpoch < p.LeaderEpoch && !m.truncateToCut(r) {
 		return
 	}

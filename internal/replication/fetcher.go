@@ -18,6 +18,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/network/peer"
 	"weir/internal/network/window"
+	"weir/internal/protocol/uuid"
 	"weir/internal/replication/follower"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
@@ -81,7 +82,8 @@ type copied struct {
 	// Of a start from remote storage, see remotestart.go.
 	loading       *prefixLoad
 	triedRemote   bool
-	remoteFailure string // the last one that was logged
+	lostCopy      uuid.UUID // the last remote segment that could not be started from
+	remoteFailure string    // the last one that was logged
 	gap           gapWait
 }
 

@@ -36,6 +36,9 @@ type state struct {
 	verdict fitness.Verdict
 	reach   measurement
 
+	download      *download
+	remoteFailure string // the last one that was logged
+
 	staleEpoch int32 // the leader epoch for which Stale and Lagging hold
 
 	sent   uuid.UUID        // the directory that was last sent to the controller

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/protocol/uuid"
 	"weir/internal/replication/follower"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
@@ -44,10 +45,11 @@ type remoteStart struct {
 
 // prefixLoad is step 2.
 type prefixLoad struct {
-	cancel context.CancelFunc
-	done   chan struct{} // closed when prefix and err are set
-	prefix storage.PrefixState
-	err    error
+	segment uuid.UUID
+	cancel  context.CancelFunc
+	done    chan struct{} // closed when prefix and err are set
+	prefix  storage.PrefixState
+	err     error
 }
 
 // startRemote takes a response after which the partition has to start from remote storage.
@@ -70,6 +72,9 @@ func (f *fetcher) startRemote(a follower.Action, p *copied) {
 	}
 	loaded := p.loading
 	if p.loading = nil; loaded.err != nil {
+		if errors.Is(loaded.err, storage.ErrNoCopy) {
+			p.lostCopy = loaded.segment
+		}
 		f.retryRemote(a, p, loaded.err)
 		return
 	}
@@ -112,7 +117,7 @@ func (f *fetcher) remoteView(r *partition.Replica) (storage.RemoteView, error) {
 	}
 	view, loaded := f.m.o.Remote.View(r.TopicID(), r.ID())
 	if !loaded {
-		return nil, errors.New("the metadata of remote segments is not loaded yet")
+		return nil, storage.ErrRemoteUnknown
 	}
 	return view, nil
 }
@@ -138,11 +143,6 @@ func (f *fetcher) retryRemote(a follower.Action, p *copied, err error) {
 	f.core.Done(f.nowMs(), follower.Outcome{Action: a, Offset: at.Offset, LastEpoch: at.LastEpoch, LogStart: at.LogStart, Failed: true})
 }
 
-func lastEpoch(s storage.RemoteSegment) int32 {
-	e, _ := s.Epochs.Last()
-	return e.Epoch
-}
-
 func (x *remoteStart) request(f *fetcher) kmsg.Request {
 	switch {
 	case x.logStart < 0:
@@ -150,7 +150,7 @@ func (x *remoteStart) request(f *fetcher) kmsg.Request {
 	case x.localStart < 0:
 		return f.listOffsets(x.part, askLocalStart)
 	}
-	return f.epochEnd(x.part, lastEpoch(x.candidates[0]))
+	return f.epochEnd(x.part, x.candidates[0].LastEpoch())
 }
 
 func (f *fetcher) epochEnd(p *copied, leaderEpoch int32) kmsg.Request {
@@ -182,7 +182,7 @@ func (x *remoteStart) take(f *fetcher, res kmsg.Response, err error) (more bool)
 	// Two logs that have a record of the same epoch at the same offset are equal up to it.
 	for ; err == nil && len(x.candidates) > 0; x.candidates = x.candidates[1:] {
 		s := x.candidates[0]
-		end, known := x.epochEnds[lastEpoch(s)]
+		end, known := x.epochEnds[s.LastEpoch()]
 		if !known {
 			return true
 		}
@@ -215,7 +215,7 @@ func (x *remoteStart) learn(f *fetcher, res kmsg.Response) error {
 		return x.listCandidates(f)
 	case *kmsg.OffsetForLeaderEpochResponse:
 		got, err := epochEndIn(res)
-		asked := lastEpoch(x.candidates[0])
+		asked := x.candidates[0].LastEpoch()
 		if x.epochEnds[asked] = got.EndOffset; got.Epoch != asked {
 			x.epochEnds[asked] = -1
 		}
@@ -246,21 +246,21 @@ func (x *remoteStart) listCandidates(f *fetcher) (err error) {
 	if x.last {
 		slices.Reverse(x.candidates)
 	}
+	// A copy that the store has lost may have been uploaded again, so the others get their turn.
+	next := 1 + slices.IndexFunc(x.candidates, func(s storage.RemoteSegment) bool { return s.ID == x.part.lostCopy })
+	x.candidates = slices.Concat(x.candidates[next:], x.candidates[:next])
 	return err
 }
 
 // loadPrefix starts the task that reads a segment's state.
 func (f *fetcher) loadPrefix(r *partition.Replica, s storage.RemoteSegment, logStart int64) *prefixLoad {
 	ctx, cancel := clock.WithTimeout(f.all.life, f.m.o.Clock, f.m.o.Fetch.Timeout)
-	l := &prefixLoad{cancel: cancel, done: make(chan struct{})}
+	l := &prefixLoad{segment: s.ID, cancel: cancel, done: make(chan struct{})}
 	clock.Go(f.m.o.Clock, func() {
 		defer cancel()
 		epochs, producers, err := f.m.o.Remote.ReadState(ctx, r.TopicID(), r.ID(), s)
 		if err == nil {
-			l.prefix, err = storage.NewPrefixState(logStart, s.End, epochs, producers)
-		}
-		if last, _ := l.prefix.Epochs.Last(); err == nil && last.Epoch != lastEpoch(s) {
-			err = fmt.Errorf("its leader epochs end with %d, its metadata with %d", last.Epoch, lastEpoch(s))
+			l.prefix, err = storage.NewPrefixState(logStart, s, epochs, producers)
 		}
 		if err != nil {
 			l.err = fmt.Errorf("reading the state of remote segment %d: %w", s.Base, err)

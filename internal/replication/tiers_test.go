@@ -41,6 +41,8 @@ func (r *fakeRemote) View(uuid.UUID, int32) (*tier.View, bool) {
 
 func (r *fakeRemote) Wake(uuid.UUID, int32) {}
 
+func (*fakeRemote) Confirm(_ uuid.UUID, _ int32, _ epoch.History, _, to int64) int64 { return to }
+
 func (r *fakeRemote) set(change func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

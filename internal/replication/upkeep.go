@@ -81,7 +81,8 @@ func (m *Manager) Tick(now time.Time) {
 			m.repairer.Wake()
 		}
 		m.trimProducers(r)
-		settled, err := r.Log().SettlePrefix()
+		m.report(r, r.Log().ResumeRetention(m.DeletionTime))
+		settled, err := m.settlePrefix(replicaKey(r), r.Log())
 		if m.report(r, err); settled && r.Log().Audit(r.Status().LeaderEpoch).Damage != nil {
 			m.ledger.retryLater(replicaKey(r))
 		}

@@ -38,7 +38,7 @@ func (m *Manager) enforce(img *image.Image, p *placement) error {
 	case fitness.SetAside:
 		return m.setAside(p, s)
 	case fitness.AcceptLoss:
-		return m.acceptLoss(p, s.cause)
+		return m.repairOrAccept(img, p, s)
 	}
 	return nil
 }
@@ -145,8 +145,12 @@ func (m *Manager) acceptLoss(p *placement, cause error) error {
 	if err := log.AcceptLoss(); err != nil {
 		return err
 	}
-	m.update(p.key(), func(s *state) { s.set(fitness.Incomplete|fitness.Partial, 0) })
+	m.forgetLoss(p)
 	return nil
+}
+
+func (m *Manager) forgetLoss(p *placement) {
+	m.update(p.key(), func(s *state) { s.set(fitness.Incomplete|fitness.Partial, 0) })
 }
 
 // setAside keeps a replica's log, and the copy of a move, as strays. The replica is then opened with an empty log.

@@ -77,5 +77,6 @@ func (l *Log) noteChange() {
 // NeedsUpkeep reports whether Upkeep has work, now or later, even if the log does not change again.
 func (l *Log) NeedsUpkeep() bool {
 	return l.view.Load().gone == nil &&
-		(l.flushDue(never) > l.RecoveryPoint() || l.deleter.dueMs.Load() != never || l.health.HasSuspects() || l.prefix.mode() == unsettled)
+		(l.flushDue(never) > l.RecoveryPoint() || l.deleter.dueMs.Load() != never || l.health.HasSuspects() ||
+			l.prefix.mode() == unsettled || l.prefix.awaitsStore.Load())
 }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/audit"
 	"weir/internal/storage/epoch"
@@ -27,8 +28,9 @@ type RemotePrefix struct {
 	producers *Producers
 	auditor   *auditor
 
-	endAtOpen int64
-	aborts    atomic.Pointer[prefixAborts]
+	endAtOpen   int64
+	aborts      atomic.Pointer[prefixAborts]
+	awaitsStore atomic.Bool // local retention waits for Remote.Confirm
 
 	// Written under mu.
 	tiering   atomic.Uint32 // see mode
@@ -36,14 +38,19 @@ type RemotePrefix struct {
 	oldCopies *oldCopies    // nil unless tiering has been turned off
 }
 
-// Remote knows the remote segments of all partitions. View and Wake must not block, and may be called with a log's locks held.
+// Remote knows the remote segments of all partitions. View, Wake and Confirm must not block, and may be called with a log's locks held.
 type Remote interface {
 	// View returns the remote segments of a partition, and whether their metadata has been read to its end.
 	View(topicID uuid.UUID, partition int32) (view RemoteView, loaded bool)
 	// Wake is called when a log has a new closed segment below its last stable offset, a new log start, or a settled prefix.
 	Wake(topicID uuid.UUID, partition int32)
+	// Confirm returns how far, from one offset up to another, the store has lately shown that it holds a log's records.
+	// It has the rest checked, so a later call may get further.
+	Confirm(topicID uuid.UUID, partition int32, h epoch.History, from, to int64) int64
 	// ReadState returns the leader epoch checkpoint and the producer snapshot of a segment. It may block until ctx ends.
 	ReadState(ctx context.Context, topicID uuid.UUID, partition int32, s RemoteSegment) (epochs, producers []byte, err error)
+	// ReadBatches passes the batches of a segment to visit, until that fails. It may block until ctx ends.
+	ReadBatches(ctx context.Context, topicID uuid.UUID, partition int32, s RemoteSegment, visit func(batch.Entry) error) error
 	// DeletionDelay is how long the record of a deletion that a leader has decided on may take to reach the metadata.
 	DeletionDelay() time.Duration
 }
@@ -63,6 +70,12 @@ type RemoteSegment struct {
 	ID        uuid.UUID
 	Base, End int64
 	Epochs    epoch.History
+}
+
+// LastEpoch returns the leader epoch of the segment's last record, or -1.
+func (s RemoteSegment) LastEpoch() int32 {
+	e, _ := s.Epochs.Last()
+	return e.Epoch
 }
 
 // tiering is whether a log is tiered, and whether its prefix has been compared with the remote segments.
@@ -166,12 +179,14 @@ func (rp *RemotePrefix) remoteViewLocked() RemoteView {
 
 // SettlePrefix compares the prefix of a log that has just become tiered with the remote segments, once those are known, and
 // reports whether it did. Audit may then report a missing prefix. With nothing to do it costs one atomic load.
-func (l *Log) SettlePrefix() (bool, error) {
+//
+// A partition's only replica corrects its leader epochs by the remote segments. Any other may be left from a discarded history.
+func (l *Log) SettlePrefix(onlyReplica bool) (bool, error) {
 	if l.prefix.mode() != unsettled {
 		return false, nil
 	}
 	l.mu.Lock()
-	start, known := l.prefix.compareLocked()
+	start, known := l.prefix.compareLocked(onlyReplica)
 	l.recordExtentLocked()
 	l.requestLogStartLocked(start)
 	l.mu.Unlock()
@@ -190,7 +205,7 @@ func (l *Log) SettlePrefix() (bool, error) {
 }
 
 // compareLocked revises the epochs and the findings by the remote segments, if those are known, and returns where the log starts.
-func (rp *RemotePrefix) compareLocked() (logStart int64, known bool) {
+func (rp *RemotePrefix) compareLocked(onlyReplica bool) (logStart int64, known bool) {
 	remote, v := rp.remoteViewLocked(), rp.view.Load()
 	local := v.localStart()
 	if remote == nil || local == v.logStart {
@@ -199,6 +214,10 @@ func (rp *RemotePrefix) compareLocked() (logStart int64, known bool) {
 	// The epoch file has no checksum. If it begins above the stored log start, that must not let remote records go.
 	if h := rp.epochs.History(); len(h) == 0 || h[0].StartOffset > v.logStart {
 		rp.epochs.update(func(h epoch.History) epoch.History { return restoreEpochs(h, remote, local).From(v.logStart - 1) })
+	}
+	if before := rp.epochs.History(); onlyReplica && !slices.Equal(before, correctEpochs(before, remote, v)) {
+		rp.logger.Warn("rebuilding leader epochs that contradict the remote segments", "partition", rp.name)
+		rp.epochs.update(func(h epoch.History) epoch.History { return correctEpochs(h, remote, v) })
 	}
 	h := rp.epochs.History()
 	end, some := remoteEnd(remote, h, v.logStart, local)
@@ -266,14 +285,14 @@ func restoreEpochs(local epoch.History, remote RemoteView, localStart int64) epo
 	return epoch.Build(append(entries, local...))
 }
 
-// isGoneLocked reports whether it is certain that no record below the local start is in remote storage.
+// isGoneLocked reports whether it is certain that no record below the local start is in remote storage. Copies of
+// any history count, because the log's own epochs may be wrong.
 func (rp *RemotePrefix) isGoneLocked() bool {
 	v, remote := rp.view.Load(), rp.remoteViewLocked()
 	if remote == nil || rp.mode() != settled {
 		return v.gone == nil && rp.mode() == localOnly
 	}
-	_, some := remoteEnd(remote, rp.epochs.History(), v.logStart, v.localStart())
-	return !some
+	return !slices.ContainsFunc(remote.Copies(), func(s RemoteSegment) bool { return s.Base < v.localStart() && s.End > v.logStart })
 }
 
 // CopiedFrom returns the first offset at or after from whose record is not known to be in remote storage.

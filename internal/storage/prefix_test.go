@@ -15,6 +15,7 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/config"
+	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/epoch"
@@ -27,6 +28,7 @@ import (
 type tieredEnv struct {
 	*env
 	segments []*tier.Segment
+	uploads  map[int64]storedUpload
 	unloaded bool
 	wakes    int
 }
@@ -39,8 +41,25 @@ func (e *tieredEnv) Wake(uuid.UUID, int32) { e.wakes++ }
 
 func (e *tieredEnv) DeletionDelay() time.Duration { return time.Minute }
 
-func (e *tieredEnv) ReadState(context.Context, uuid.UUID, int32, RemoteSegment) (epochs, producers []byte, err error) {
-	panic("a log does not read from the store")
+func (*tieredEnv) Confirm(_ uuid.UUID, _ int32, _ epoch.History, _, to int64) int64 { return to }
+
+func (e *tieredEnv) ReadState(_ context.Context, _ uuid.UUID, _ int32, s RemoteSegment) (epochs, producers []byte, err error) {
+	return e.uploads[s.Base].EpochCheckpoint, e.uploads[s.Base].ProducerSnapshot, nil
+}
+
+func (e *tieredEnv) ReadBatches(_ context.Context, _ uuid.UUID, _ int32, s RemoteSegment, visit func(batch.Entry) error) (err error) {
+	for rest := e.uploads[s.Base].batches; len(rest) > 0 && err == nil; {
+		var b batch.Entry
+		if b, rest, err = batch.NextEntry(rest); err == nil {
+			err = visit(b)
+		}
+	}
+	return err
+}
+
+type storedUpload struct {
+	*Upload
+	batches []byte
 }
 
 // testView stands in for package tier/logview, which imports this one.
@@ -103,7 +122,7 @@ func (e *tieredEnv) stop() {
 
 func (e *tieredEnv) settle() {
 	e.t.Helper()
-	_, err := e.log.SettlePrefix()
+	_, err := e.log.SettlePrefix(false)
 	check(e.t, err)
 }
 
@@ -116,6 +135,10 @@ func (e *tieredEnv) upload(base int64) *Upload {
 	if check(e.t, err); !bytes.Equal(raw, e.content(segment.Path(testDir, base, segment.ExtLog, ""))) {
 		e.t.Fatalf("segment %d reads as %d other bytes", base, len(raw))
 	}
+	if e.uploads == nil {
+		e.uploads = map[int64]storedUpload{}
+	}
+	e.uploads[base] = storedUpload{u, raw}
 	e.segments = append(e.segments, &tier.Segment{
 		ID: uuid.Random(rng.New(uint64(base))), StartOffset: base, EndOffset: u.End - 1, Epochs: u.Epochs, State: tier.CopyFinished,
 	})
@@ -323,7 +346,7 @@ func TestTruncationIntoTheHeadKeepsTheLogStart(t *testing.T) {
 // never starts above the leader's log start.
 func TestPowerCutDuringARestartAfterAHead(t *testing.T) {
 	u := newTieredEnv(t).upload(2)
-	head, err := NewPrefixState(1, u.End, u.EpochCheckpoint, u.ProducerSnapshot)
+	head, err := NewPrefixState(1, RemoteSegment{End: u.End, Epochs: u.Epochs}, u.EpochCheckpoint, u.ProducerSnapshot)
 	check(t, err)
 	for seed := range uint64(20) {
 		for at, finished := int64(0), false; !finished; at++ {

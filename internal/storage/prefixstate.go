@@ -20,14 +20,17 @@ type PrefixState struct {
 }
 
 // NewPrefixState returns the prefix that ends with a remote segment, given that segment's leader epoch checkpoint and producer snapshot.
-func NewPrefixState(logStart, end int64, epochs, producers []byte) (PrefixState, error) {
+func NewPrefixState(logStart int64, s RemoteSegment, epochs, producers []byte) (PrefixState, error) {
 	entries, err := checkpoint.DecodeEpochs(epochs)
 	if err != nil {
 		return PrefixState{}, err
 	}
-	p := PrefixState{LogStart: logStart, End: end, Epochs: epoch.Build(entries).Below(end), Producers: producers}
+	p := PrefixState{LogStart: logStart, End: s.End, Epochs: epoch.Build(entries).Below(s.End), Producers: producers}
 	if len(p.Epochs) == 0 || !ascending(entries) {
 		return PrefixState{}, errors.New("the leader epochs are missing or out of order")
+	}
+	if last, _ := p.Epochs.Last(); last.Epoch != s.LastEpoch() {
+		return PrefixState{}, fmt.Errorf("its leader epochs end with %d, its metadata with %d", last.Epoch, s.LastEpoch())
 	}
 	_, err = producer.Decode(producers)
 	return p, err

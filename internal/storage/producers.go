@@ -25,6 +25,7 @@ type Producers struct {
 	snapshots   snapshotFiles
 	mirroredEnd atomic.Int64 // see Log.SetMirroredEnd
 	baseLost    atomic.Bool  // see snapshotat.go
+	lacksBase   bool         // the state was rebuilt without that snapshot
 }
 
 // advanceLocked applies the offsets of a view that is about to be published, and returns its first unstable offset, or -1.

@@ -44,7 +44,7 @@ func (ps *Producers) rebuildLocked(segs []*segment.Segment, logStart, end int64)
 		if len(segs) > 0 {
 			first = segs[0].BaseOffset()
 		}
-		ps.noteMissingBaseLocked(logStart, first)
+		ps.lacksBase = ps.noteMissingBaseLocked(logStart, first)
 	}
 	ps.loadLocked(producers, from)
 	if len(segs) > 0 && from < end {

@@ -12,11 +12,12 @@ import (
 )
 
 // A tiered log has two retentions. The leader applies retention.ms and retention.bytes to both tiers by raising the log start
-// (package tier/manager). Every replica applies local.retention.* to the segments that have a remote copy.
+// (package tier/manager). Every replica applies local.retention.* to the segments whose copy the store confirms.
 
 // retainLocal removes the segments that local retention lets go, and returns their number. If it would let the active one go
 // too, that is closed, so that it can be uploaded.
 func (l *Log) retainLocal(now time.Time) (int, error) {
+	l.prefix.awaitsStore.Store(false)
 	v, cfg := l.view.Load(), l.cfg.Load()
 	if v.gone != nil || l.prefix.mode() != settled || cfg.CleanupSuspended {
 		return 0, nil
@@ -25,11 +26,34 @@ func (l *Log) retainLocal(now time.Time) (int, error) {
 	if due == 0 {
 		return 0, err
 	}
-	n, dropErr := l.dropCopied(v.segments[min(due, len(v.segments)-1)].BaseOffset(), "local retention")
+	copied := v.segments[min(due, v.floor(l.prefix.deletableBelow()))].BaseOffset()
+	confirmed := l.prefix.confirm(v, copied)
+	if confirmed < copied {
+		l.prefix.awaitsStore.Store(true)
+		l.noteChange()
+	}
+	n, dropErr := l.dropCopied(v, confirmed, "local retention")
 	if dropErr == nil && due == len(v.segments) && n == due-1 && !cfg.RemoteCopyDisabled {
 		dropErr = l.rollIf("local retention", func(current *view) (bool, error) { return current.logEnd == v.logEnd, nil })
 	}
 	return n, cmp.Or(dropErr, err)
+}
+
+// ResumeRetention continues a local retention that waits for the store. Otherwise it costs one atomic load.
+func (l *Log) ResumeRetention(now func() time.Time) error {
+	if !l.prefix.awaitsStore.Load() {
+		return nil
+	}
+	_, err := l.retainLocal(now())
+	return err
+}
+
+// confirm returns the offset, at most to, below which the store is known to hold the local records.
+func (rp *RemotePrefix) confirm(v *view, to int64) int64 {
+	if to <= v.localStart() {
+		return to
+	}
+	return rp.remote.Confirm(rp.identity.topicID, rp.partition, rp.epochs.History(), v.localStart(), to)
 }
 
 // countLocallyDue returns how many of the oldest segments exceed local retention. With an error it may still be some.
@@ -60,14 +84,14 @@ func (rp *RemotePrefix) countLocallyDue(v *view, cfg *config.Topic, nowMs int64)
 }
 
 // DropDamaged removes the closed segment that holds a damaged offset, and all before it, if they all have a remote copy.
-// It reports whether it did.
+// It reports whether it did. The first call only starts the check of those copies.
 func (l *Log) DropDamaged(base int64) (bool, error) {
 	v := l.view.Load()
 	i := v.floor(base)
-	if i+1 == len(v.segments) || l.prefix.deletableBelow() < v.nextOffset(i) {
+	if i+1 == len(v.segments) || l.prefix.deletableBelow() < v.nextOffset(i) || l.prefix.confirm(v, v.nextOffset(i)) < v.nextOffset(i) {
 		return false, nil
 	}
-	_, err := l.dropCopied(v.nextOffset(i), "damage")
+	_, err := l.dropCopied(v, v.nextOffset(i), "damage")
 	return l.LocalStart() > base, err
 }
 
@@ -128,8 +152,7 @@ func (rp *RemotePrefix) awaitsOldCopiesLocked(remote RemoteView) bool {
 }
 
 // dropCopied removes those segments below an offset that have a remote copy. It leaves the log start and the leader epochs alone.
-func (l *Log) dropCopied(below int64, why string) (int, error) {
-	v := l.view.Load()
+func (l *Log) dropCopied(v *view, below int64, why string) (int, error) {
 	var failed error
 	// The new first segment needs its producer snapshot. If a full disk has no room for it, an earlier one makes room.
 	for n := v.floor(min(below, l.prefix.deletableBelow())); n > 0; n-- {

@@ -16,7 +16,7 @@ import (
 //
 // The base snapshot, at a tiered log's first segment, is the only trace of the producers and open transactions of its remote
 // prefix. Without it the log would store duplicates and show aborted records, and its uploads would pass that on. Audit reports
-// the loss, so that the replica is fetched again. Meanwhile no snapshot is written, so that the next start finds the same.
+// the loss, so that the replica is fetched again or repaired. Meanwhile no snapshot is written, so that the next start finds the same.
 
 // snapshotAt returns the producer snapshot at the base of a segment. A missing or invalid one is derived from the log, and
 // stored. If only storing it fails, it is returned together with the error.

@@ -35,6 +35,13 @@ func NewView(segments ...*Segment) *View {
 	return v
 }
 
+// Merge returns the view of the segments of two views.
+func (v *View) Merge(other *View) *View {
+	merged := NewView(slices.Concat(v.segments, other.segments)...)
+	merged.expired = max(v.expired, other.expired)
+	return merged
+}
+
 // Segments returns all segments by start offset. The caller must not change the slice.
 func (v *View) Segments() []*Segment { return v.segments }
 

@@ -30,7 +30,7 @@ var tierNoticeRules = []noticeRule{
 	},
 	{
 		kind: notice.RemoteSegmentsUnknown, severity: Risk, state: true, title: "old records of %s are in neither tier",
-		effect: "consumers cannot read past them; their objects may still be in the store",
+		effect: "consumers skip them, or wait if they are the oldest; their objects may still be in the store",
 		fix:    "read them on a spare node with weir restore --rehearse, or give them up with kafka-delete-records",
 	},
 	{

@@ -77,3 +77,15 @@ func (r *Replica) RestartAfter(leaderEpoch int32, h storage.PrefixState) (Place,
 		return nil
 	})
 }
+
+// ResumeAfter continues the empty log of a retired replica after records that are in remote storage.
+func (r *Replica) ResumeAfter(p storage.PrefixState) error {
+	err := storage.ErrChanged
+	r.role.Lock()
+	if log := r.Log(); log.LogEnd() == log.LogStart() && log.LogEnd() <= p.LogStart {
+		err = log.RestartAfter(p)
+	}
+	r.role.Unlock()
+	r.report(err)
+	return err
+}

@@ -8,6 +8,7 @@ import (
 	"iter"
 	"time"
 
+	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
 	"weir/internal/storage/epoch"
@@ -18,13 +19,16 @@ import (
 type Source interface {
 	View(topicID uuid.UUID, partition int32) (view *tier.View, loaded bool)
 	Wake(topicID uuid.UUID, partition int32)
+	Confirm(topicID uuid.UUID, partition int32, h epoch.History, from, to int64) int64
 }
 
 // Remote implements storage.Remote.
 type Remote struct {
 	Source
-	// State returns the leader epoch checkpoint and the producer snapshot of a segment. Only followers need it.
+	// State returns the leader epoch checkpoint and the producer snapshot of a segment.
 	State func(ctx context.Context, s *tier.Segment) (epochs, producers []byte, err error)
+	// Batches passes the batches of a segment to visit.
+	Batches func(ctx context.Context, s *tier.Segment, visit func(batch.Entry) error) error
 	// Delay replaces defaultDelay in a simulation.
 	Delay time.Duration
 }
@@ -50,12 +54,29 @@ func (r Remote) load(topicID uuid.UUID, partition int32) (view, bool) {
 
 // ReadState implements storage.Remote.
 func (r Remote) ReadState(ctx context.Context, topicID uuid.UUID, partition int32, s storage.RemoteSegment) (epochs, producers []byte, err error) {
+	found, err := r.find(topicID, partition, s)
+	if err != nil {
+		return nil, nil, err
+	}
+	return r.State(ctx, found)
+}
+
+// ReadBatches implements storage.Remote.
+func (r Remote) ReadBatches(ctx context.Context, topicID uuid.UUID, partition int32, s storage.RemoteSegment, visit func(batch.Entry) error) error {
+	found, err := r.find(topicID, partition, s)
+	if err != nil {
+		return err
+	}
+	return r.Batches(ctx, found, visit)
+}
+
+func (r Remote) find(topicID uuid.UUID, partition int32, s storage.RemoteSegment) (*tier.Segment, error) {
 	v, _ := r.load(topicID, partition)
 	found := v.Lookup(s.Base, s.ID)
 	if found == nil || found.State != tier.CopyFinished {
-		return nil, nil, errors.New("it has been deleted")
+		return nil, errors.New("it has been deleted")
 	}
-	return r.State(ctx, found)
+	return found, nil
 }
 
 type view struct{ *tier.View }

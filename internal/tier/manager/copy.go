@@ -59,7 +59,7 @@ func (m *Manager) copyNext(ctx context.Context, j *job) error {
 		return err
 	}
 	ready, _ := s.copyable(m.o.Clock.Now())
-	if len(ready) == 0 {
+	if len(ready) == 0 || m.forgetReturned(j, s, ready[0].Base) {
 		return nil
 	}
 	var u *storage.Upload
@@ -71,8 +71,8 @@ func (m *Manager) copyNext(ctx context.Context, j *job) error {
 	}
 	rehearsal := uuid.Zero
 	if err == nil {
-		rehearsal = m.findRehearsal(j, s.feed, u)
-		err = m.copySegment(ctx, j, s.feed, u, rehearsal)
+		rehearsal = m.findRehearsal(j, s.feeds[0], u)
+		err = m.copySegment(ctx, j, s.feeds[0], u, rehearsal)
 		u.Close()
 	}
 	switch {

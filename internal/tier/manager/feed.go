@@ -65,6 +65,25 @@ func (f *feed) view(id image.PartitionID) *tier.View {
 	return f.mu.catalog.View(id.Topic, id.Partition)
 }
 
+// feeds are the metadata partitions that describe one partition. New segments go to the first, which the topic's partition count
+// chooses. A lower configured count chooses a second: earlier releases wrote there, and so did a cluster whose topic has grown.
+type feeds []*feed
+
+// view returns the segments of a partition, or nil unless there are feeds and all are loaded.
+func (all feeds) view(id image.PartitionID) (merged *tier.View) {
+	for _, f := range all {
+		switch v := f.view(id); {
+		case v == nil:
+			return nil
+		case merged == nil:
+			merged = v
+		default:
+			merged = merged.Merge(v)
+		}
+	}
+	return merged
+}
+
 func (f *feed) partitions() []tier.Partition {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -40,6 +40,7 @@ type follower struct {
 // assignFollowers gives each leader of needed feeds a follower. Only Run calls it.
 func (m *Manager) assignFollowers(ctx context.Context) {
 	m.mu.Lock()
+	m.updateFeedsLocked()
 	img, feeds := m.mu.image, sortedValues(m.mu.feeds)
 	m.topicMissing = m.mu.topic.partitions == 0 && slices.ContainsFunc(slices.Collect(maps.Values(m.mu.members)), func(p *member) bool {
 		return config.Tiered(img.Configs(image.ResourceTopic, p.name.Topic))

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -42,6 +43,8 @@ func (r *rig) dropLocal() int64 {
 	r.pass(time.Second)
 	_, err := r.replica.Log().Retain(time.Now())
 	r.check(err)
+	synctest.Wait()
+	r.check(r.replica.Log().ResumeRetention(time.Now))
 	return r.replica.Log().LocalStart()
 }
 
@@ -303,7 +306,7 @@ func TestTurningTieringOffAndOnAgain(t *testing.T) {
 }
 
 func TestAnyReplicaDeletesTheSegmentsOfADeletedTopic(t *testing.T) {
-	for leader, wait := range map[int32]time.Duration{1: 0, 2: time.Minute} {
+	for leader, wait := range map[int32]time.Duration{1: time.Minute, 2: 2 * time.Minute} {
 		run(t, "", func(r *rig) {
 			r.fill(2)
 			change := records.NewPartitionChangeRecord()
@@ -311,12 +314,13 @@ func TestAnyReplicaDeletesTheSegmentsOfADeletedTopic(t *testing.T) {
 			r.replay(&change)
 			r.replay(&records.RemoveTopicRecord{TopicID: topicID})
 			r.follow(1)
-			if wait > 0 {
-				r.pass(wait - time.Second)
-				r.want(0, 1)
+			if r.pass(wait - time.Second); r.objects() != 6 {
+				r.Fatalf("%d objects within the delay", r.objects())
 			}
 			r.pass(2 * time.Second)
 			r.want()
+			change.TopicID, change.Leader = metadataID, 2
+			r.replay(&change)
 			r.pass(2 * time.Minute)
 			r.mu.Lock()
 			defer r.mu.Unlock()

@@ -32,7 +32,6 @@ type Manager struct {
 	topicMissing bool
 	creation     retry
 	nextTick     time.Time
-	nextOrphans  time.Time
 
 	// publishing keeps an older view from replacing a newer one. It is taken before mu and a feed's lock.
 	publishing sync.Mutex
@@ -40,32 +39,37 @@ type Manager struct {
 	// mu is taken with a log's locks held, so nothing that takes those is called under it.
 	mu struct {
 		sync.Mutex
-		image     *image.Image
-		topic     metadataTopic
-		members   map[image.PartitionID]*member
-		feeds     map[image.PartitionID]*feed
-		reassign  bool // the feeds or their leaders may have changed
-		leading   map[image.PartitionID]leadership
-		jobs      map[image.PartitionID]*job
-		dirty     []*job
-		pools     [lanes]pool
-		health    health
-		quota     debt
-		writers   map[int32][]coordinator.Node
-		activity  map[string]tier.Activity
-		unfetched []*member // have joined a feed, and lack its view
-		witness   *member   // the last to have been seen with a finished copy
+		image       *image.Image
+		topic       metadataTopic
+		members     map[image.PartitionID]*member
+		feeds       map[image.PartitionID]*feed
+		reassign    bool // the feeds or their leaders may have changed
+		leading     map[image.PartitionID]leadership
+		jobs        map[image.PartitionID]*job
+		dirty       []*job
+		pools       [lanes]pool
+		health      health
+		quota       debt
+		writers     map[int32][]coordinator.Node
+		activity    map[string]tier.Activity
+		unfetched   []*member // have joined a feed, and lack its view
+		unchecked   []*member // wait for a worker that checks their copies
+		checkers    int
+		nextOrphans time.Time
 	}
 }
 
 // member is a local replica that may have remote segments. Its fields are guarded by Manager.mu.
 type member struct {
-	id   image.PartitionID
-	name tier.Partition
-	feed *feed      // nil while the metadata topic does not exist
-	view *tier.View // nil until the feed is loaded
+	id     image.PartitionID
+	name   tier.Partition
+	feeds  feeds      // empty while the metadata topic does not exist
+	view   *tier.View // nil until they are loaded
+	checks checks
 	// removed is set when the topic has been deleted. The member then stays until its segments are gone.
 	removed bool
+	// adopted means that this broker has not seen that deletion, and so may delete no finished copy.
+	adopted bool
 	// rank is the replica's place in the order in which the replicas try to delete them. The last leader has 0.
 	rank int
 }
@@ -168,18 +172,18 @@ func (m *Manager) image() *image.Image {
 func (m *Manager) followTopicLocked(d *image.Delta) {
 	var now metadataTopic
 	if t, ok := m.mu.image.Topic(tier.MetadataTopic); ok {
-		now = metadataTopic{t.ID, min(int32(t.NumPartitions()), m.o.Partitions)}
-		changed := slices.Contains(d.ChangedTopics(), t.ID)
-		if m.mu.reassign = m.mu.reassign || changed; changed && t.NumPartitions() > int(now.partitions) {
-			notice.Report(m.o.Logger, notice.RemoteMetadataDamaged, tier.MetadataTopic, "partitions", t.NumPartitions(), "used", now.partitions,
-				"cause", "it has more partitions than rlmm.config.remote.log.metadata.topic.num.partitions")
-		}
+		now = metadataTopic{t.ID, int32(t.NumPartitions())}
+		m.mu.reassign = m.mu.reassign || slices.Contains(d.ChangedTopics(), t.ID)
 	}
 	if now == m.mu.topic {
 		return
 	}
-	if m.running.Load() && len(m.mu.feeds) > 0 {
+	if m.running.Load() && m.mu.topic.partitions > 0 && len(m.mu.members) > 0 {
 		notice.Report(m.o.Logger, notice.RemoteMetadataDamaged, tier.MetadataTopic, "cause", "it was deleted or has got more partitions")
+	}
+	if now.partitions > m.o.Partitions {
+		m.o.Logger.Warn("the list of remote segments has more partitions than rlmm.config.remote.log.metadata.topic.num.partitions; using all of them",
+			"partitions", now.partitions, "configured", m.o.Partitions)
 	}
 	m.mu.topic, m.mu.reassign = now, true
 	clear(m.mu.feeds)
@@ -211,11 +215,11 @@ func (m *Manager) updateMemberLocked(id image.PartitionID) {
 	case state == nil || !slices.Contains(state.Replicas, m.o.NodeID):
 		m.dropMemberLocked(p)
 	case p != nil:
-		p.removed = false // a restore may bring a topic id back
-		m.mu.reassign = m.mu.reassign || p.feed == nil
+		p.removed, p.adopted = false, false // a restore may bring a topic id back
+		m.mu.reassign = m.mu.reassign || len(p.feeds) == 0
 	default:
 		if t, _ := img.TopicByID(id.Topic); mayHaveSegments(img, t.Name) {
-			m.addMemberLocked(t, id.Partition)
+			m.addMemberLocked(tier.Partition{TopicID: t.ID, Topic: t.Name, Index: id.Partition})
 		}
 	}
 	m.assignJobLocked(id)
@@ -232,7 +236,7 @@ func (m *Manager) removeTopicLocked(t *image.Topic, before *image.Image) {
 		id := image.PartitionID{Topic: t.ID, Partition: index}
 		p, place := m.mu.members[id], slices.Index(state.Replicas, m.o.NodeID)
 		if p == nil && place >= 0 && !known && m.mu.topic.partitions > 0 {
-			p = m.addMemberLocked(t, index)
+			p = m.addMemberLocked(tier.Partition{TopicID: t.ID, Topic: t.Name, Index: index})
 		}
 		if p == nil {
 			continue
@@ -244,26 +248,49 @@ func (m *Manager) removeTopicLocked(t *image.Topic, before *image.Image) {
 	}
 }
 
-func (m *Manager) addMemberLocked(t *image.Topic, index int32) *member {
-	p := &member{id: image.PartitionID{Topic: t.ID, Partition: index}, name: tier.Partition{TopicID: t.ID, Topic: t.Name, Index: index}}
-	m.mu.members[p.id] = p
+func (m *Manager) addMemberLocked(name tier.Partition) *member {
+	p := &member{id: image.PartitionID{Topic: name.TopicID, Partition: name.Index}, name: name}
+	m.mu.members[p.id], p.checks.results = p, map[*tier.Segment]checkResult{}
 	m.joinFeedLocked(p)
 	return p
 }
 
 func (m *Manager) joinFeedLocked(p *member) {
-	p.feed, p.view, m.mu.reassign = nil, nil, true
+	p.feeds, p.view, m.mu.reassign = nil, nil, true
 	m.noteViewLocked(p)
 	if m.mu.topic.partitions == 0 {
 		return
 	}
-	id := image.PartitionID{Topic: m.mu.topic.id, Partition: tier.MetadataPartition(p.id.Topic, p.id.Partition, m.mu.topic.partitions)}
-	if p.feed = m.mu.feeds[id]; p.feed == nil {
-		p.feed = newFeed(id)
-		m.mu.feeds[id] = p.feed
+	for _, count := range []int32{m.mu.topic.partitions, min(m.mu.topic.partitions, m.o.Partitions)} {
+		f := m.openFeedLocked(tier.MetadataPartition(p.id.Topic, p.id.Partition, count))
+		f.members[p.id], p.feeds = p, slices.Compact(append(p.feeds, f))
 	}
-	p.feed.members[p.id] = p
 	m.mu.unfetched = append(m.mu.unfetched, p)
+}
+
+func (m *Manager) openFeedLocked(index int32) *feed {
+	id := image.PartitionID{Topic: m.mu.topic.id, Partition: index}
+	if m.mu.feeds[id] == nil {
+		m.mu.feeds[id] = newFeed(id)
+	}
+	return m.mu.feeds[id]
+}
+
+// updateFeedsLocked keeps the feeds that have members, and those that this broker leads, in which it looks for orphans.
+func (m *Manager) updateFeedsLocked() {
+	for index := range m.mu.topic.partitions {
+		id := image.PartitionID{Topic: m.mu.topic.id, Partition: index}
+		if f := m.mu.feeds[id]; m.leadsLocked(id) {
+			m.openFeedLocked(index)
+		} else if f != nil && len(f.members) == 0 {
+			delete(m.mu.feeds, id)
+		}
+	}
+}
+
+func (m *Manager) leadsLocked(id image.PartitionID) bool {
+	p := m.mu.image.Partition(id)
+	return p != nil && p.Leader == m.o.NodeID
 }
 
 func (m *Manager) dropMemberLocked(p *member) {
@@ -272,10 +299,8 @@ func (m *Manager) dropMemberLocked(p *member) {
 	}
 	delete(m.mu.members, p.id)
 	m.mu.reassign = true
-	if f := p.feed; f != nil {
-		if delete(f.members, p.id); len(f.members) == 0 {
-			delete(m.mu.feeds, f.id)
-		}
+	for _, f := range p.feeds {
+		delete(f.members, p.id)
 	}
 }
 
@@ -295,7 +320,8 @@ func (m *Manager) assignJobLocked(id image.PartitionID) {
 		delete(m.mu.jobs, id)
 	}
 	if wanted {
-		j := &job{member: p, leadership: lead, changed: m.o.Clock.Now(), expiresMs: tier.Never, attempts: map[uuid.UUID]attempt{}}
+		now := m.o.Clock.Now()
+		j := &job{member: p, leadership: lead, began: now, changed: now, expiresMs: tier.Never, attempts: map[uuid.UUID]attempt{}}
 		j.ctx, j.cancel = context.WithCancel(context.Background())
 		m.mu.jobs[id] = j
 		m.markLocked(j)
@@ -307,7 +333,7 @@ func (m *Manager) publish(f *feed, ids []image.PartitionID, all bool) {
 	var members []*member
 	m.mu.Lock()
 	if all {
-		members = sortedValues(f.members)
+		members, m.mu.nextOrphans = sortedValues(f.members), time.Time{}
 	}
 	for _, id := range ids {
 		if p := f.members[id]; p != nil {
@@ -324,19 +350,14 @@ func (m *Manager) publish(f *feed, ids []image.PartitionID, all bool) {
 func (m *Manager) refresh(p *member) {
 	m.publishing.Lock()
 	defer m.publishing.Unlock()
-	f := m.feedOf(p)
-	if f == nil {
-		return
-	}
+	f := m.feedsOf(p)
 	view := f.view(p.id)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if p.feed != f || p.view == view {
+	if !slices.Equal(p.feeds, f) || p.view == view {
 		return
 	}
-	if p.view = view; newestCopy(view) != nil {
-		m.mu.witness = p
-	}
+	p.view = view
 	m.noteViewLocked(p)
 }
 
@@ -348,9 +369,9 @@ func (m *Manager) noteViewLocked(p *member) {
 	}
 }
 
-// feedOf returns nil while the metadata topic does not exist.
-func (m *Manager) feedOf(p *member) *feed {
+// feedsOf returns nil while the metadata topic does not exist.
+func (m *Manager) feedsOf(p *member) feeds {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return p.feed
+	return p.feeds
 }

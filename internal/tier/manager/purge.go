@@ -12,12 +12,16 @@ import (
 	"weir/internal/tier"
 )
 
-// purgeBatch is how many segments share one write to the metadata topic.
-const purgeBatch = 64
+const (
+	purgeBatch  = 64  // segments that a worker deletes in one turn
+	recordBatch = 512 // segments that share one write to the metadata topic
+)
 
 // garbage is the remote segments of a job that may be deleted now.
 type garbage struct {
 	segments []*tier.Segment
+	// unmarked are the finished copies of a deleted topic. Their deletion is recorded first, so that it outlasts a restart.
+	unmarked []*tier.Segment
 	// When there may be more.
 	dueAt     time.Time
 	expiresMs int64
@@ -46,18 +50,15 @@ func (m *Manager) findGarbage(j *job, s *snapshot, now time.Time) garbage {
 		unneeded, g.expiresMs = s.Garbage(start, retentionOf(s.config).Ms, m.o.DeletionTime().UnixMilli())
 	}
 	isUnneeded := make(map[*tier.Segment]bool, len(unneeded))
-	for _, x := range unneeded {
+	for _, x := range slices.Concat(unneeded, s.replaced) {
 		isUnneeded[x] = true
 	}
 
+	delay := m.o.DeleteDelay()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	// The other replicas of a deleted topic take over one by one, when the deletion stands still.
-	if turn := j.changed.Add(time.Duration(j.rank) * m.o.Grace); j.replica == nil && !j.tookOver && len(all) > 0 {
-		if j.tookOver = !now.Before(turn); !j.tookOver {
-			g.postpone(turn)
-			return g
-		}
+	if j.replica == nil && len(all) > 0 && m.holdsDeletedTopicLocked(j, all, j.began.Add(delay), now, &g) {
+		return g
 	}
 	unfinished := map[uuid.UUID]bool{}
 	for _, x := range all {
@@ -88,13 +89,55 @@ func (m *Manager) findGarbage(j *job, s *snapshot, now time.Time) garbage {
 	return g
 }
 
+// holdsDeletedTopicLocked reports whether the objects of a deleted topic must stay for now, and notes in g what comes first.
+func (m *Manager) holdsDeletedTopicLocked(j *job, all []*tier.Segment, due, now time.Time, g *garbage) bool {
+	finished := slices.DeleteFunc(slices.Clone(all), func(s *tier.Segment) bool { return s.State != tier.CopyFinished })
+	since := j.changed
+	if len(finished) == 0 && since.Before(due) {
+		since = due
+	}
+	// The other replicas take over one by one, when the deletion stands still.
+	switch turn := since.Add(time.Duration(j.rank) * m.o.Grace); {
+	case !j.tookOver && now.Before(turn):
+		g.postpone(turn)
+	case len(finished) > 0 && j.adopted:
+	case len(finished) > 0:
+		g.unmarked = finished
+	case now.Before(due):
+		g.postpone(due)
+	default:
+		j.tookOver = true
+		return false
+	}
+	return true
+}
+
+// record moves segments to a state, each in the feed that lists it.
+func (m *Manager) record(j *job, s *snapshot, state tier.State, segments []*tier.Segment) error {
+	for _, f := range s.feeds {
+		for some := range slices.Chunk(segments, recordBatch) {
+			if err := m.update(j, f, state, some...); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // purge deletes some of the job's garbage. ctx is the manager's.
 func (m *Manager) purge(ctx context.Context, j *job) error {
 	s, err := m.snapshot(j)
 	if err != nil {
 		return err
 	}
-	due := m.findGarbage(j, s, m.o.Clock.Now()).segments
+	g := m.findGarbage(j, s, m.o.Clock.Now())
+	if len(g.unmarked) > 0 {
+		if err := m.confirm(j, s); err != nil {
+			return err
+		}
+		return m.record(j, s, tier.DeleteStarted, g.unmarked)
+	}
+	due := g.segments
 	if len(due) == 0 {
 		return nil
 	}
@@ -106,7 +149,7 @@ func (m *Manager) purge(ctx context.Context, j *job) error {
 	if err := m.confirm(j, s); err != nil {
 		return err
 	}
-	if err := m.update(j, s.feed, tier.DeleteStarted, due...); err != nil {
+	if err := m.record(j, s, tier.DeleteStarted, due); err != nil {
 		return err
 	}
 	done := 0
@@ -125,7 +168,7 @@ func (m *Manager) purge(ctx context.Context, j *job) error {
 		return err
 	}
 	m.o.Logger.Info("deleted remote segments", "partition", j.name, "segments", done, "logStart", s.Start, "all", s.givesUpAll())
-	if err := m.update(j, s.feed, tier.DeleteFinished, due[:done]...); err != nil {
+	if err := m.record(j, s, tier.DeleteFinished, due[:done]); err != nil {
 		return err
 	}
 	return err

@@ -16,20 +16,20 @@ import (
 // snapshot is what a job's decisions are made from. After the deletion of a topic it has only the remote segments.
 type snapshot struct {
 	tier.Log
-	feed   *feed
+	feeds  feeds
 	config *config.Topic
 	end    int64
+
+	stored   tier.Log        // without the copies that the store has lost
+	replaced []*tier.Segment // lost copies whose records are in the store again
 }
 
 var errUnsettled = errors.New("the log is not ready for tiered storage")
 
 // snapshot may read files, so mu must not be held.
 func (m *Manager) snapshot(j *job) (*snapshot, error) {
-	s := &snapshot{feed: m.feedOf(j.member)}
-	if s.feed != nil {
-		s.Remote = s.feed.view(j.id)
-	}
-	if s.Remote == nil {
+	s := &snapshot{feeds: m.feedsOf(j.member)}
+	if s.Remote = s.feeds.view(j.id); s.Remote == nil {
 		return nil, errNotLoaded
 	}
 	if j.replica == nil {
@@ -46,7 +46,7 @@ func (m *Manager) snapshot(j *job) (*snapshot, error) {
 	if !t.Settled || t.Tiered != s.config.RemoteStorage {
 		return nil, errUnsettled
 	}
-	if s.Remote = s.feed.view(j.id); s.Remote == nil {
+	if s.Remote = s.feeds.view(j.id); s.Remote == nil {
 		return nil, errNotLoaded
 	}
 	s.Start, s.LastStable, s.HighWatermark, s.end = t.LogStart, t.LastStable, t.HighWatermark, t.LogEnd
@@ -54,6 +54,7 @@ func (m *Manager) snapshot(j *job) (*snapshot, error) {
 	for _, l := range local {
 		s.Local = append(s.Local, tier.Local{Base: l.Base, Next: l.End, Size: l.Size, Timestamp: l.TimestampMs})
 	}
+	m.applyChecks(j.member, s)
 	return s, j.replica.CheckEpoch(j.epoch)
 }
 
@@ -61,7 +62,7 @@ func (s *snapshot) copyable(now time.Time) (ready []tier.Local, dueMs int64) {
 	if s.config == nil || !copies(s.config) {
 		return nil, tier.Never
 	}
-	return s.Copyable(tier.Limits{Ms: s.config.RemoteCopyLagMs, Bytes: s.config.RemoteCopyLagBytes}, now.UnixMilli())
+	return s.stored.Copyable(tier.Limits{Ms: s.config.RemoteCopyLagMs, Bytes: s.config.RemoteCopyLagBytes}, now.UnixMilli())
 }
 
 // reviewAt asks for a review no later than at the given time. The zero time is never.
@@ -106,7 +107,7 @@ func (m *Manager) review(j *job) {
 	if len(ready) > 0 {
 		j.reviewAt(m.enqueueLocked(j, copying, now))
 	}
-	if len(g.segments) > 0 {
+	if len(g.segments)+len(g.unmarked) > 0 {
 		j.reviewAt(m.enqueueLocked(j, purging, now))
 	}
 	if j.replica == nil && len(s.Remote.Segments()) == 0 {
@@ -124,13 +125,13 @@ func (m *Manager) wait(j *job, now time.Time, cause error) {
 	}
 	j.usage = nil
 	switch late := j.changed.Add(m.reportDelay()); {
-	case j.feed == nil && j.replica == nil:
+	case len(j.feeds) == 0 && j.replica == nil:
 		m.retireLocked(j, now)
-	case j.feed == nil: // its creation reports for itself
+	case len(j.feeds) == 0: // its creation reports for itself
 	case now.Before(late):
 		j.reviewAt(late)
 	default:
-		notice.Report(m.o.Logger, notice.RemoteMetadataUnavailable, tier.MetadataTopic, "partition", j.feed.id.Partition, "operation", "load")
+		notice.Report(m.o.Logger, notice.RemoteMetadataUnavailable, tier.MetadataTopic, "partition", j.feeds[0].id.Partition, "operation", "load")
 		j.reviewAt(now.Add(m.o.MaxBackoff))
 	}
 }

@@ -1,8 +1,10 @@
 package manager
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 
 	"weir/internal/base/clock"
@@ -10,56 +12,71 @@ import (
 	"weir/internal/tier"
 )
 
-// checkSameStore fails if the store has none of the earlier uploads that it is asked for. A wrong URL or an empty mount
+// checkSameStore fails if the store has no trace of the earlier uploads that it is asked for. A wrong URL or an empty mount
 // point looks like a new store, and a copy in it would let the local segment go although no other broker can read it.
 func (m *Manager) checkSameStore(ctx context.Context, j *job, s *snapshot) error {
-	owner, known := m.pickEarlierCopies(j, s)
-	if len(known) == 0 {
-		return nil
-	}
 	asking, cancel := clock.WithTimeout(j.ctx, m.o.Clock, m.o.StoreTimeout)
 	defer cancel()
-	for _, x := range known {
-		found, err := m.o.Archive.Has(asking, x)
+	var missing *tier.Segment
+	for x := range m.pickEarlierCopies(j, s) {
+		found, err := m.o.Archive.HasMarker(asking, m.clusterName(), x.Broker)
+		if !found && err == nil { // Apache Kafka and earlier releases leave no marker
+			found, err = m.o.Archive.Has(asking, x)
+		}
 		if err != nil && j.ctx.Err() == nil {
 			m.suspectStore(ctx)
 		}
 		if found || err != nil {
 			return err
 		}
+		missing = cmp.Or(missing, x)
 	}
-	newest := known[0]
-	if marked, err := m.o.Archive.HasMarker(asking, m.clusterName(), newest.Broker); marked || err != nil {
-		return err // the store is the right one, and has lost the objects
+	if missing == nil {
+		return nil
 	}
-	m.mu.Lock()
-	view := owner.view
-	m.mu.Unlock()
-	if view == nil || view.Lookup(newest.StartOffset, newest.ID) != newest {
+	if view, loaded := m.View(missing.Partition.TopicID, missing.Partition.Index); !loaded || view.Lookup(missing.StartOffset, missing.ID) != missing {
 		return storage.ErrChanged // it has expired meanwhile
 	}
 	return fmt.Errorf("the store lacks earlier uploads of %s, so it may be the wrong one or not mounted; "+
-		"if they are lost, delete that partition's records below offset %d", owner.name, newest.EndOffset+1)
+		"the local records are kept (see docs/operate/tiering.md)", missing.Partition)
 }
 
-// pickEarlierCopies returns the newest and the oldest copy of a job's log, so that one lost object does not stop the
-// uploads. A log that has none relies on the newest copy of another partition.
-func (m *Manager) pickEarlierCopies(j *job, s *snapshot) (*member, []*tier.Segment) {
-	if oldest, ok := s.Remote.Next(s.Epochs, s.Start); ok {
-		newest, ok := s.Remote.Find(s.Epochs, s.Remote.Highest(s.Epochs))
-		if !ok {
-			newest = oldest
+// pickEarlierCopies yields the newest and the oldest copy of a job's log, and then the latest upload of another partition,
+// if possible of another topic. So the loss of some objects does not stop the uploads that replace them.
+func (m *Manager) pickEarlierCopies(j *job, s *snapshot) iter.Seq[*tier.Segment] {
+	return func(yield func(*tier.Segment) bool) {
+		for _, offset := range []int64{max(s.Start, s.Remote.Highest(s.Epochs)), s.Start} {
+			x, ok := s.stored.Remote.Next(s.Epochs, offset)
+			if !ok {
+				x, ok = s.Remote.Next(s.Epochs, offset)
+			}
+			if ok && !yield(x.Segment) {
+				return
+			}
 		}
-		return j.member, slices.Compact([]*tier.Segment{newest.Segment, oldest.Segment})
+		x := m.findLatestCopy(func(p *member) bool { return p.id.Topic != j.id.Topic })
+		if x == nil {
+			x = m.findLatestCopy(func(p *member) bool { return p != j.member })
+		}
+		if x != nil {
+			yield(x)
+		}
 	}
+}
+
+// findLatestCopy returns nil if none of the chosen members has a finished copy.
+func (m *Manager) findLatestCopy(chosen func(*member) bool) (latest *tier.Segment) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if p := m.mu.witness; p != nil && p != j.member && !p.removed && m.mu.members[p.id] == p {
-		if x := newestCopy(p.view); x != nil {
-			return p, []*tier.Segment{x}
+	for _, p := range m.mu.members {
+		if p.removed || !chosen(p) {
+			continue
+		}
+		if x := newestCopy(p.view); x != nil && (latest == nil || cmp.Or(cmp.Compare(x.EventTime, latest.EventTime), x.ID.Compare(latest.ID)) > 0) {
+			latest = x
 		}
 	}
-	return nil, nil
+	return latest
 }
 
 // newestCopy returns nil if the view is nil or has no finished copy.

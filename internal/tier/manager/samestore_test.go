@@ -42,7 +42,7 @@ func TestNothingIsUploadedToAnotherStore(t *testing.T) {
 		restore, records := r.hide(""), r.records()
 		r.fill(1)
 		r.pass(time.Hour)
-		if r.objects() != 0 || r.records() != records || !r.noticed(notice.RemoteCopyFailed, "below offset 2") {
+		if r.objects() != 0 || r.records() != records || !r.noticed(notice.RemoteCopyFailed, "earlier uploads of t-0") {
 			r.Fatalf("%d objects, %d new records, notices %v", r.objects(), r.records()-records, r.notices.Notices())
 		}
 		restore()
@@ -83,7 +83,7 @@ func TestFirstUploadChecksAnotherPartition(t *testing.T) {
 		}
 		r.pass(time.Second)
 		r.fill(1)
-		if r.objects() != 0 || !r.noticed(notice.RemoteCopyFailed, "below offset 7") {
+		if r.objects() != 0 || !r.noticed(notice.RemoteCopyFailed, "earlier uploads of u-0") {
 			r.Fatalf("%d objects, notices %v", r.objects(), r.notices.Notices())
 		}
 	})

@@ -39,6 +39,7 @@ type job struct {
 	leadership
 	ctx    context.Context
 	cancel context.CancelFunc
+	began  time.Time
 
 	// Guarded by Manager.mu.
 	dirty     bool
@@ -160,7 +161,8 @@ func (m *Manager) step(ctx context.Context) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.dispatchLocked(ctx, limits)
-	return len(m.mu.members) > 0
+	m.dispatchChecksLocked(ctx, limits.purgers)
+	return len(m.mu.members)+len(m.mu.feeds) > 0
 }
 
 // tick marks the jobs whose time has come. For the others it costs a few comparisons.
@@ -186,10 +188,7 @@ func (m *Manager) tick(now time.Time) {
 	for _, j := range visits {
 		m.visit(j, now)
 	}
-	if !now.Before(m.nextOrphans) {
-		m.nextOrphans = now.Add(orphanGraces * m.o.Grace)
-		m.reportOrphans(now)
-	}
+	m.findOrphans(now)
 }
 
 // createTopic asks for the metadata topic while a tiered partition lacks it.

@@ -48,8 +48,10 @@ type Options struct {
 	CatchUp func(ctx context.Context) error
 	// DeletionTime returns the wall time by which segments expire.
 	DeletionTime func() time.Time
+	// DeleteDelay returns how long the objects of a deleted topic stay.
+	DeleteDelay func() time.Duration
 
-	// Partitions is the configured number of metadata partitions. Those that the topic has beyond it are not used.
+	// Partitions is the configured number of metadata partitions. See feeds.
 	Partitions int32
 
 	Tick           time.Duration // how often the times below are compared with the clock
@@ -72,6 +74,9 @@ func (o Options) WithSettings(s *config.Static) Options {
 	o.Jitter = s.Double("remote.log.manager.task.retry.jitter")
 	o.Tick, o.FetchWait = min(o.Interval, 500*time.Millisecond), 500*time.Millisecond
 	o.RequestTimeout, o.StoreTimeout, o.Grace = 5*time.Second, 2*time.Minute, time.Minute
+	o.DeleteDelay = func() time.Duration {
+		return clock.Duration(o.Config().Long("log.segment.delete.delay.ms"), time.Millisecond)
+	}
 	topic, _ := TopicOf(s)
 	o.Partitions = topic.Partitions
 	return o

@@ -38,7 +38,7 @@ func (s *snapshot) usage(p tier.Partition, g garbage) *tier.Usage {
 			u.OnlyBytes += span.Size
 		}
 	}
-	uncopied := s.Uncopied()
+	uncopied := s.stored.Uncopied()
 	for _, l := range uncopied[:len(uncopied)-1] {
 		add(&u.Pending, l.Size)
 	}

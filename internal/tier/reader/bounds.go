@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"weir/internal/base/clock"
+	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
 	"weir/internal/tier"
 	"weir/internal/tier/archive"
@@ -54,6 +56,8 @@ func (r *Reader) OffsetsBefore(replica *partition.Replica, timestamp int64, limi
 // State returns the leader epoch checkpoint and the producer snapshot of a segment, for a follower that starts after it.
 // It calls the store itself, so that a follower never waits behind consumers.
 func (r *Reader) State(ctx context.Context, s *tier.Segment) (epochs, producers []byte, err error) {
+	ctx, cancel := clock.WithTimeout(ctx, r.o.Clock, r.o.Timeout)
+	defer cancel()
 	remote, err := r.o.Archive.Open(ctx, s)
 	if err == nil {
 		epochs, err = remote.Index(ctx, archive.LeaderEpochs)
@@ -68,4 +72,34 @@ func (r *Reader) State(ctx context.Context, s *tier.Segment) (epochs, producers 
 		return nil, nil, fmt.Errorf("%w: %s: %w", ErrUnavailable, describe(s), err)
 	}
 	return epochs, producers, nil
+}
+
+// Batches passes the verified batches of a segment to visit, until that fails. It bypasses the cache.
+func (r *Reader) Batches(ctx context.Context, s *tier.Segment, visit func(batch.Entry) error) error {
+	opening, cancel := clock.WithTimeout(ctx, r.o.Clock, r.o.Timeout)
+	remote, err := r.o.Archive.Open(opening, s)
+	if cancel(); err != nil {
+		return classify("manifest", err)
+	}
+	for m := (mark{offset: s.StartOffset}); m.position < s.Size; {
+		reading, cancel := clock.WithTimeout(ctx, r.o.Clock, r.o.Timeout)
+		data, err := remote.ReadLog(reading, m.position, max(r.o.PieceBytes, remote.ChunkBytes(), m.need)+peekLen)
+		if cancel(); err != nil {
+			return classify("log", err)
+		}
+		p, err := parsePiece(s, m, data)
+		if long, ok := errors.AsType[*longBatchError](err); ok && long.size <= maxBatchBytes {
+			m.need = long.size
+			continue
+		} else if err != nil {
+			return &damageError{describe(s), err}
+		}
+		for i := range p.count() {
+			if err := visit(p.batch(i)); err != nil {
+				return err
+			}
+		}
+		m = mark{offset: p.next, position: p.end}
+	}
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/base/notice"
+	"weir/internal/storage"
 	"weir/internal/tier"
 	"weir/internal/tier/archive"
 	"weir/internal/tier/store"
@@ -29,7 +30,7 @@ func (e *damageError) Error() string {
 	return fmt.Sprintf("damaged %s: %v", e.part, e.err)
 }
 
-func (e *damageError) Unwrap() error { return e.err }
+func (e *damageError) Unwrap() []error { return []error{e.err, storage.ErrNoCopy} }
 
 // classify tells damage from a store that fails.
 func classify(part string, err error) error {

@@ -33,7 +33,7 @@ func Props(replicas int) map[string]string {
 	return map[string]string{
 		metadata + "num.partitions": "3", metadata + "replication.factor": strconv.Itoa(replicas), metadata + "min.isr": strconv.Itoa(max(replicas-1, 1)),
 		"remote.log.manager.task.interval.ms": "200", "log.retention.check.interval.ms": "200", "log.initial.task.delay.ms": "200",
-		"transaction.state.log.num.partitions": "1",
+		"transaction.state.log.num.partitions": "1", "log.segment.delete.delay.ms": "1000",
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/partition"
+	"weir/internal/storage/epoch"
 	"weir/internal/tier"
 	"weir/internal/tier/archive"
 	"weir/internal/tier/logview"
@@ -59,6 +60,9 @@ func (x *Tier) View(_ uuid.UUID, partition int32) (*tier.View, bool) {
 
 // Wake implements logview.Source.
 func (*Tier) Wake(uuid.UUID, int32) {}
+
+// Confirm implements logview.Source.
+func (*Tier) Confirm(_ uuid.UUID, _ int32, _ epoch.History, _, to int64) int64 { return to }
 
 // SetLoaded decides whether the metadata counts as read.
 func (x *Tier) SetLoaded(loaded bool) {
