@@ -44,16 +44,18 @@ type content struct {
 type entry struct {
 	key     key
 	segment *tier.Segment
-	parent  *entry // the segment's outline, which stays while it has children
+	parent  *entry     // the segment's outline, which stays while it has children
+	rest    *remainder // of a piece of a chunked log
 	load    func(context.Context) (content, error)
 	content // size is an estimate until the load has ended
 
 	children  int
 	loaded    *list.Element // its place in cache.byUse; nil until the load has ended
 	err       error
-	retry     bool      // an earlier load has failed
-	urgent    bool      // see source.urgent
-	asker     *asker    // is woken by the load's end; nil for read-ahead, and once the entry was used
+	retry     bool   // an earlier load has failed
+	urgent    bool   // see source.urgent
+	asker     *asker // is woken by the load's end; nil for read-ahead, and once the entry was used
+	queuedAt  time.Time
 	usedAt    time.Time // when it was last asked for
 	heldUntil time.Time // it is not evicted, or after a failure not loaded again, before this time
 	unread    bool      // a piece that no reader has finished
@@ -115,7 +117,7 @@ func (r *Reader) demand(src source, k key, create func() *entry) (*entry, error)
 			return nil, ErrPending
 		}
 		e = r.insert(create(), now)
-		e.asker, e.retry = a, retry
+		e.asker, e.retry, e.queuedAt = a, retry, now
 		a.queued++
 		r.queue = append(r.queue, e)
 	}

@@ -3,11 +3,13 @@ package reader
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"weir/internal/storage"
 	"weir/internal/tier/archive"
 	"weir/internal/tier/reader/readertest"
 )
@@ -178,6 +180,34 @@ func TestOneReaderLeavesMostOfTheCacheFree(t *testing.T) {
 		l.offload()
 		if l.wantAll(0); r.peak.Load() > cacheBytes/2 {
 			t.Errorf("the cache took %d bytes", r.peak.Load())
+		}
+	})
+}
+
+func TestPieceThatASearchHasLoadedStaysForItsReader(t *testing.T) {
+	withRig(t, setup{change: func(o *Options) { o.CacheBytes = 20_000 }}, func(t *testing.T, r *rig) {
+		logs := make([]*testLog, 12)
+		for i := range logs {
+			logs[i] = r.newLog()
+			for range 15 {
+				logs[i].transact(1)
+				logs[i].fill(3).end(1, false)
+			}
+			logs[i].offload()
+		}
+		// One consumer fetches from all partitions in turn.
+		next := make([]int64, len(logs))
+		for range 200 {
+			for i, l := range logs {
+				q := storage.BatchQuery{First: next[i], Last: next[i] + 2, UpTo: l.Log().LogEnd(), MaxBytes: 1000, FindAborted: true}
+				found, _ := r.reader.readRemote(l.Replica, q) // a failure shows in next
+				next[i] += int64(len(found.describe(next[i], nil)))
+				found.Release()
+			}
+			pause(latency)
+		}
+		if slices.Min(next) != 75 || r.Downloads() > 1.1 {
+			t.Errorf("read up to %v; each byte was downloaded %.2f times", next, r.Downloads())
 		}
 	})
 }

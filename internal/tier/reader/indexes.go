@@ -45,7 +45,8 @@ type mark struct {
 type marks []mark
 
 // parseMarks takes a hint about every pieceSize bytes from an offset index. With an error it returns those before the bad entry.
-func parseMarks(s *tier.Segment, index []byte, pieceSize int64) (marks, error) {
+// In a chunked log it takes the last one before each multiple of pieceSize; see chunks.go.
+func parseMarks(s *tier.Segment, index []byte, pieceSize int64, chunked bool) (marks, error) {
 	m := marks{{offset: s.StartOffset}}
 	before := mark{offset: s.StartOffset - 1, position: -1}
 	for at := 0; at+offsetEntryLen <= len(index); at += offsetEntryLen {
@@ -56,7 +57,13 @@ func parseMarks(s *tier.Segment, index []byte, pieceSize int64) (marks, error) {
 		if e.offset <= before.offset || e.position <= before.position || e.offset > s.EndOffset || e.position >= s.Size {
 			return m, fmt.Errorf("entry %d is impossible: offset %d at position %d", at/offsetEntryLen, e.offset, e.position)
 		}
-		if last := m[len(m)-1]; e.position >= last.position+pieceSize && e.offset > last.offset {
+		last := m[len(m)-1]
+		due := e.position >= last.position+pieceSize
+		if next := at + offsetEntryLen; chunked {
+			due = e.position > last.position && next+offsetEntryLen <= len(index) &&
+				int32At(index, next+4)+peekLen > roundUp(e.position+peekLen, pieceSize)
+		}
+		if due && e.offset > last.offset {
 			m = append(m, e)
 		}
 		before = e

@@ -45,11 +45,12 @@ func isDamage(err error) bool {
 	return is
 }
 
-// outline is an opened segment. Only marks changes.
+// outline is an opened segment. Only marks and rest change.
 type outline struct {
 	remote     *archive.Remote
 	pieceBytes int64
 	marks      marks
+	rest       *remainder // of the piece that was finished last
 }
 
 func (r *Reader) newOutline(s *tier.Segment) *entry {
@@ -60,14 +61,14 @@ func (r *Reader) newOutline(s *tier.Segment) *entry {
 		if err != nil {
 			return content{}, classify("manifest", err)
 		}
-		o := &outline{remote: remote, pieceBytes: max(r.o.PieceBytes, remote.ChunkBytes())}
+		o := &outline{remote: remote, pieceBytes: roundUp(r.o.PieceBytes, remote.ChunkBytes())}
 		var index []byte
 		if s.Size > o.pieceBytes {
 			if index, err = r.loadHints(ctx, s, remote, archive.OffsetIndex, "offset index"); err != nil {
 				return content{}, err
 			}
 		}
-		if o.marks, err = parseMarks(s, index, o.pieceBytes); err != nil {
+		if o.marks, err = parseMarks(s, index, o.pieceBytes, remote.ChunkBytes() > 1); err != nil {
 			r.report(s, &damageError{"offset index", err})
 		}
 		const markBytes = 32
@@ -100,19 +101,26 @@ func (r *Reader) newPiece(opened *entry, i int) *entry {
 	n = min(n+peekLen, s.Size-m.position)
 	e := &entry{key: key{s.ID, pieceKind, m.position}, segment: s, parent: opened}
 	e.size = n
-	e.load = func(ctx context.Context) (content, error) {
-		data, err := o.remote.ReadLog(ctx, m.position, n)
+	if o.remote.ChunkBytes() > 1 {
+		e.rest = &remainder{position: m.position + max(n-peekLen, 0), done: make(chan struct{})}
+	}
+	before := r.findRemainder(opened, i)
+	e.load = func(ctx context.Context) (_ content, err error) {
+		var data, rest []byte
+		if e.rest == nil {
+			data, err = o.remote.ReadLog(ctx, m.position, n)
+		} else {
+			data, err = r.readChunks(ctx, o.remote, m.position, n, before, e.rest)
+			rest = e.rest.data
+		}
 		if err != nil {
 			return content{}, classify("log", err)
-		}
-		if o.remote.ChunkBytes() > 1 {
-			data = slices.Clone(data) // or it would keep the rest of its first and last chunk in memory
 		}
 		p, err := parsePiece(s, m, data)
 		if err != nil {
 			return content{}, err
 		}
-		return content{piece: p, size: int64(cap(data) + 4*cap(p.starts))}, nil
+		return content{piece: p, size: int64(cap(data) + cap(rest) + 4*cap(p.starts))}, nil
 	}
 	return e
 }

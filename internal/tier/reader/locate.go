@@ -141,6 +141,7 @@ func (r *Reader) locateIn(src source, s tier.Span, offset int64) (place, error) 
 func (r *Reader) advance(src source, at place) {
 	r.markUsed(at.entry)
 	r.release(at.entry)
+	r.keepRemainder(at.entry)
 	window := at.window
 	if !r.isLoaded(src, at.next) {
 		window = min(max(2*window, 2), r.o.ReadAhead)

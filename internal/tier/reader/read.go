@@ -174,7 +174,7 @@ func (r *Reader) selectBatches(src source, q storage.BatchQuery) (selection, err
 		firstOffset: firstOffset(p.batch(at.first)), next: p.batch(end-1).LastOffset() + 1,
 	}
 	if q.FindAborted {
-		t, err := r.searchRemote(src, at)
+		t, err := r.searchRemote(src, at, sel.next)
 		if err != nil {
 			return selection{}, err
 		}

@@ -242,7 +242,7 @@ func FuzzParse(f *testing.F) {
 			}
 		}
 		s.Size = 1 << 20
-		m, _ := parseMarks(s, data, 10)
+		m, _ := parseMarks(s, data, 10, len(data)%2 == 1)
 		for i := 1; i < len(m); i++ {
 			if m[i].offset <= m[i-1].offset || m[i].position <= m[i-1].position || m[i].position >= s.Size {
 				t.Error(fmt.Sprint(m))

@@ -8,7 +8,7 @@
 //	locate.go  from an offset to a piece of a segment; read-ahead
 //	load.go    the calls of the store, and their failures
 //	cache.go   the queue of loads, and the memory
-//	piece.go   verifies batches; indexes.go parses indexes
+//	piece.go   verifies batches; indexes.go parses indexes; chunks.go shares a chunk between two pieces
 //
 // A segment is loaded in pieces of whole batches, each verified once. The offset index says where pieces begin, so that several
 // can be loaded at a time. It is only a hint: where the batches do not confirm it, reading continues from the piece before.

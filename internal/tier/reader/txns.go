@@ -65,8 +65,18 @@ func (t *txnSearch) abort(producer, marker int64) {
 	delete(t.open, producer)
 }
 
-// searchRemote continues a piece's search up to the local log. mu is held.
-func (r *Reader) searchRemote(src source, at place) (*txnSearch, error) {
+func (t *txnSearch) hasOpenBelow(offset int64) bool {
+	for _, first := range t.open {
+		if first < offset {
+			return true
+		}
+	}
+	return false
+}
+
+// searchRemote continues a piece's search up to the local log, for the transactions that begin below upTo. So the next piece is
+// mostly loaded only when the reader is about to need it. mu is held.
+func (r *Reader) searchRemote(src source, at place, upTo int64) (*txnSearch, error) {
 	t := at.piece.txns
 	if t == nil || t.leaderEpoch != src.leaderEpoch {
 		t = &txnSearch{leaderEpoch: src.leaderEpoch, open: map[int64]int64{}, last: map[int64]int64{}}
@@ -74,7 +84,7 @@ func (r *Reader) searchRemote(src source, at place) (*txnSearch, error) {
 		at.piece.txns = t
 	}
 	src.urgent = true
-	for len(t.open) > 0 && t.next < src.localStart {
+	for t.hasOpenBelow(upTo) && t.next < src.localStart {
 		if end, isGap := src.gapEnd(t.next); isGap {
 			if t.scanned == t.next {
 				t.scanned = end
@@ -105,7 +115,10 @@ func (r *Reader) searchPiece(src source, t *txnSearch) error {
 		return err
 	}
 	t.scan(later, later.first, false)
-	if t.pieces++; later.urgent && later.asker != nil { // it was loaded for this search
+	// A piece that was loaded for this search has jumped the queue. It stays only if it comes next and ends the search,
+	// and others have not waited too long.
+	overdue := len(r.queue) > 0 && r.o.Clock.Now().Sub(r.queue[0].queuedAt) > r.o.Hold
+	if t.pieces++; later.urgent && later.asker != nil && (t.pieces > 1 || len(t.open) > 0 || overdue) {
 		later.asker, later.heldUntil = nil, time.Time{}
 	}
 	return nil

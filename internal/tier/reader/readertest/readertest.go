@@ -32,6 +32,8 @@ type Tier struct {
 	unloaded bool
 	onGet    func(ctx context.Context, key string) error
 	gets     int
+	logBytes int64 // downloaded
+	stored   int64
 	uploads  uint16
 }
 
@@ -94,7 +96,9 @@ func (x *Tier) Gets() int {
 // Get implements store.Store.
 func (x *Tier) Get(ctx context.Context, key string, offset, length int64) ([]byte, error) {
 	x.mu.Lock()
-	x.gets++
+	if x.gets++; strings.HasSuffix(key, ".log") {
+		x.logBytes += length
+	}
 	before := x.onGet
 	x.mu.Unlock()
 	if before != nil {
@@ -108,7 +112,20 @@ func (x *Tier) Get(ctx context.Context, key string, offset, length int64) ([]byt
 // Put implements store.Store.
 func (x *Tier) Put(ctx context.Context, key string, body io.Reader) (int64, error) {
 	x.keys = append(x.keys, key)
-	return x.Store.Put(ctx, key, body)
+	n, err := x.Store.Put(ctx, key, body)
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if strings.HasSuffix(key, ".log") {
+		x.stored += n
+	}
+	return n, err
+}
+
+// Downloads returns how often the average byte of the logs has been requested.
+func (x *Tier) Downloads() float64 {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return float64(x.logBytes) / float64(x.stored)
 }
 
 // Attach makes a replica's log a tiered one that keeps nothing locally that is remote.
