@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"math/bits"
 	"path"
@@ -40,6 +41,8 @@ type remoteCopy struct {
 	orphaned bool
 	// rewritten means that a rehearsal has given one of its objects another content.
 	rewritten bool
+	// lost means that its objects were removed behind the brokers' backs.
+	lost bool
 }
 
 func (c *remoteCopy) String() string {
@@ -94,6 +97,7 @@ func (cs *copies) apply(s *tier.Segment) error {
 		if err := cs.checkFinished(c); err != nil {
 			return fmt.Errorf("%v: %w", c, err)
 		}
+		cs.maybeLose(c)
 	case c.State == tier.DeleteStarted && was == tier.CopyFinished:
 		w.count.RemoteDeletions++
 		return c.l.checkCovered()
@@ -101,6 +105,23 @@ func (cs *copies) apply(s *tier.Segment) error {
 		w.count.FailedCopies++
 	}
 	return nil
+}
+
+// maybeLose removes the objects of some copies before any replica has seen them. Their records must stay on the disks until
+// they are uploaded again. A follower that skips all uploads, or a replica that is elected uncleanly, may never have had them.
+func (cs *copies) maybeLose(c *remoteCopy) {
+	w := cs.w
+	if w.healed || w.set.Mirrored || w.set.Tier.SkipCopied || c.l.t.wild || !w.oneIn(12) {
+		return
+	}
+	marked, err := cs.archive.HasMarker(context.Background(), w.clusterID(), c.Broker)
+	if w.must(err); !marked { // the store could not be told from a wrong one
+		return
+	}
+	w.logger.Info("- copy lost", "id", c.ID)
+	w.count.Events.add("tiering: lost copies")
+	c.lost = true
+	maps.DeleteFunc(w.bucket.objects, func(key string, _ []byte) bool { return cs.ownerOf(key) == c })
 }
 
 func (cs *copies) checkFinished(c *remoteCopy) error {

@@ -29,8 +29,6 @@ func (w *World) survivesAlone(name string) bool {
 	switch file := path.Base(name); {
 	case file == checkpoint.RecoveryPointFile: // without it, a torn write looks like damaged records
 		return false
-	case path.Ext(file) == ".snapshot", file == checkpoint.LeaderEpochFile: // neither is rebuilt from the remote tier
-		return !w.set.Tiered
 	default:
 		return !strings.Contains(file, ".log") && file != "partition.metadata"
 	}

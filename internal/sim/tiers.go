@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"weir/internal/metadata/image"
@@ -53,7 +54,7 @@ func (w *World) ledgerByID(topic uuid.UUID, partition int32) *ledger {
 // copiedFrom returns the first offset at or after from that no finished copy holds.
 func (l *ledger) copiedFrom(from int64) int64 {
 	for _, c := range l.remote.copies {
-		if c.State == tier.CopyFinished && c.StartOffset <= from && c.EndOffset >= from {
+		if c.State == tier.CopyFinished && !c.lost && c.StartOffset <= from && c.EndOffset >= from {
 			from = max(from, c.agreesUpTo(l.model))
 		}
 	}
@@ -188,7 +189,23 @@ func (l *ledger) checkHead(n *node, log *storage.Log) error {
 		if l.mayForget(pid) || i >= 0 && cmp.Or(cmp.Compare(known[i].ProducerEpoch, int32(last.epoch)), cmp.Compare(known[i].LastSequence, last.seq)) >= 0 {
 			continue
 		}
+		if l.mayHaveExpired(pid) {
+			continue
+		}
 		return fmt.Errorf("it has forgotten %+v of offset %d; its local log starts at %d", last.sentBatch, last.base, o.LocalStart)
 	}
 	return nil
+}
+
+// mayHaveExpired reports whether a slow clock has dated a marker after a producer's last records beyond producer.id.expiration.ms.
+func (l *ledger) mayHaveExpired(pid int64) bool {
+	for offset := l.last[pid].last + 1; offset < l.end(); offset++ {
+		if r, ok := l.at(offset); ok {
+			b := l.remote.written[epochOffset{r.batch.leaderEpoch, offset}]
+			if b != nil && b.ProducerID() == pid && b.MaxTimestamp() <= l.w.clock.Now().UnixMilli()-math.MaxInt32 {
+				return true
+			}
+		}
+	}
+	return false
 }
