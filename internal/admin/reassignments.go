@@ -56,7 +56,7 @@ func ReassignmentFile(assignments []Assignment) string {
 func MovesFile(moves []balance.Move) string {
 	assignments := make([]Assignment, len(moves))
 	for i, m := range moves {
-		assignments[i] = Assignment{client.Partition(m.ID), m.To, slices.Repeat([]string{AnyDir}, len(m.To))}
+		assignments[i] = Assignment{m.ID, m.To, slices.Repeat([]string{AnyDir}, len(m.To))}
 	}
 	return ReassignmentFile(assignments)
 }

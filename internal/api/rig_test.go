@@ -81,7 +81,7 @@ func (r *rig) open(p int32) *partition.Replica {
 		r.Fatal(err)
 	}
 	log, err := storage.Open(storage.Options{
-		FS: r.fs, Dir: "/data/t-" + string(rune('0'+p)), Topic: "t", Partition: p, Clock: r.clock, Logger: slog.New(slog.DiscardHandler),
+		FS: r.fs, Dir: "/data/t-" + string('0'+p), Topic: "t", Partition: p, Clock: r.clock, Logger: slog.New(slog.DiscardHandler),
 		Evidence: storage.Evidence{HadCleanShutdown: true},
 		Producer: producer.Config{Pool: r.producerIDs}, Extents: &r.extents,
 		Config: &config.Topic{

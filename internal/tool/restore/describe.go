@@ -149,11 +149,7 @@ func readEpochs(ctx context.Context, r *archive.Remote) (epoch.History, error) {
 	if err != nil {
 		return nil, damaged("its leader epochs: %v", err)
 	}
-	entries := make([]epoch.Entry, len(lines))
-	for i, line := range lines {
-		entries[i] = epoch.Entry(line)
-	}
-	return epoch.Build(entries), nil
+	return epoch.Build(lines), nil
 }
 
 // readState returns a history that is not empty and that the segment fits as a whole.
