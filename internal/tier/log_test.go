@@ -176,3 +176,11 @@ func TestGarbage(t *testing.T) {
 		}
 	}
 }
+
+func TestAReplacedCopyClosesNoGap(t *testing.T) {
+	l := logOf([]int64{30, 35}, segment(20, 29, 0, 20))
+	l.Remote.expired = 30
+	if start := l.Expire(Limits{-1, -1}, 0).Start; start != 0 {
+		t.Errorf("the log start has risen to %d", start)
+	}
+}

@@ -68,7 +68,11 @@ func (l *Log) pieces() []Local {
 // are merely unknown raise nothing.
 func (l *Log) startAfterDeletions() int64 {
 	if from, to, found := l.Gap(); found && from == l.Start {
-		return max(from, min(to, max(l.Remote.expired, l.HighestStart), l.HighWatermark))
+		expired := l.Remote.expired
+		if _, held := l.Remote.Find(l.Epochs, expired-1); held { // that copy was replaced, and has not expired
+			expired = 0
+		}
+		return max(from, min(to, max(expired, l.HighestStart), l.HighWatermark))
 	}
 	return l.Start
 }

@@ -182,7 +182,8 @@ func (m *Manager) followTopicLocked(d *image.Delta) {
 		notice.Report(m.o.Logger, notice.RemoteMetadataDamaged, tier.MetadataTopic, "cause", "it was deleted or has got more partitions")
 	}
 	if now.partitions > m.o.Partitions {
-		m.o.Logger.Warn("the list of remote segments has more partitions than rlmm.config.remote.log.metadata.topic.num.partitions; using all of them",
+		m.o.Logger.Warn("the list of remote segments has more partitions than rlmm.config.remote.log.metadata.topic.num.partitions; using all of them; "+
+			"keep that setting while segments remain that an older release has uploaded",
 			"partitions", now.partitions, "configured", m.o.Partitions)
 	}
 	m.mu.topic, m.mu.reassign = now, true

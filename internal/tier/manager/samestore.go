@@ -19,6 +19,9 @@ func (m *Manager) checkSameStore(ctx context.Context, j *job, s *snapshot) error
 	defer cancel()
 	var missing *tier.Segment
 	for x := range m.pickEarlierCopies(j, s) {
+		if missing != nil && missing.Broker != m.o.NodeID && x.Broker == m.o.NodeID {
+			continue // a broker with the wrong store finds its own uploads there
+		}
 		found, err := m.o.Archive.HasMarker(asking, m.clusterName(), x.Broker)
 		if !found && err == nil { // Apache Kafka and earlier releases leave no marker
 			found, err = m.o.Archive.Has(asking, x)
@@ -41,10 +44,17 @@ func (m *Manager) checkSameStore(ctx context.Context, j *job, s *snapshot) error
 		"the local records are kept (see docs/operate/tiering.md)", missing.Partition)
 }
 
-// pickEarlierCopies yields the newest and the oldest copy of a job's log, and then the latest upload of another partition,
-// if possible of another topic. So the loss of some objects does not stop the uploads that replace them.
+// pickEarlierCopies yields another broker's lost copy, the newest and the oldest copy of a job's log, and then the latest upload of
+// another partition, if possible of another topic. So the loss of some objects does not stop the uploads that replace them.
 func (m *Manager) pickEarlierCopies(j *job, s *snapshot) iter.Seq[*tier.Segment] {
 	return func(yield func(*tier.Segment) bool) {
+		all := s.Remote.Segments()
+		lost := func(x *tier.Segment) bool {
+			return x.Broker != m.o.NodeID && s.stored.Remote.Lookup(x.StartOffset, x.ID) == nil
+		}
+		if i := slices.IndexFunc(all, lost); i >= 0 && !yield(all[i]) {
+			return
+		}
 		for _, offset := range []int64{max(s.Start, s.Remote.Highest(s.Epochs)), s.Start} {
 			x, ok := s.stored.Remote.Next(s.Epochs, offset)
 			if !ok {

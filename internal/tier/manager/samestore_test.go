@@ -88,3 +88,22 @@ func TestFirstUploadChecksAnotherPartition(t *testing.T) {
 		}
 	})
 }
+
+func TestOwnUploadsDoNotVouchForTheStoreOfAnotherBroker(t *testing.T) {
+	run(t, "local.retention.ms=1", func(r *rig) {
+		r.fill(1)
+		s := tier.Segment{
+			Partition: tier.Partition{TopicID: topicID, Topic: "t"}, ID: uuid.UUID{4}, Broker: 7,
+			StartOffset: 1, EndOffset: 1, Size: 1, Epochs: epoch.History{{StartOffset: 1}},
+		}
+		for _, s.State = range []tier.State{tier.CopyStarted, tier.CopyFinished} {
+			r.appendRecord(tier.AppendRecord(nil, &s))
+		}
+		r.pass(time.Second)
+		before := r.records()
+		r.fill(2)
+		if r.dropLocal(); r.dropLocal() != 1 || r.records() != before || !r.noticed(notice.RemoteCopyFailed, "earlier uploads of t-0") {
+			r.Fatalf("local start %d, %d new records, notices %v", r.dropLocal(), r.records()-before, r.notices.Notices())
+		}
+	})
+}
