@@ -118,6 +118,17 @@ func (ld *loader) readSwapEnd(base int64) (int64, error) {
 		return 0, err
 	}
 	end, err := s.NextOffset()
+	if errors.As(err, new(*segment.CorruptIndexError)) { // it is rebuilt later, like any other
+		end, err = base, nil
+		for e, failure := range s.Batches(0, s.Size()) {
+			if err = failure; err == nil {
+				end = e.LastOffset() + 1
+			}
+		}
+	}
+	if err != nil { // damage fails this log, and not its directory
+		err = ld.l.health.segmentError(ld.o.Dir, "open", s, base, err)
+	}
 	ld.l.files.closed(s)
 	return end, errors.Join(err, s.CloseHandles())
 }

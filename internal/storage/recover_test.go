@@ -308,6 +308,11 @@ func TestOpenCleansUp(t *testing.T) {
 
 // Finished output of a compaction takes the place of the segments it was made from.
 func TestOpenCompletesASwap(t *testing.T) {
+	completeSwap(t, "")
+	completeSwap(t, "\x00\x00\x00\x03\x00\x01\x00\x00") // a position beyond the file
+}
+
+func completeSwap(t *testing.T, index string) {
 	one := int32(len(build(spec{})))
 	e := newEnv(t, func(c *config.Topic) { c.SegmentBytes, c.CleanupCompact = 2*one, true })
 	for range 6 {
@@ -320,6 +325,9 @@ func TestOpenCompletesASwap(t *testing.T) {
 		compacted = append(compacted, build(spec{at: at})...)
 	}
 	e.write("00000000000000000000.log.swap", string(compacted))
+	if index != "" {
+		e.write("00000000000000000000.index.swap", index)
+	}
 	e.open()
 	same(t, "offsets", readOffsets(t, e.log, 1), []int64{1, 3, 4, 5})
 	if logs := e.names(".log"); !slices.Equal(logs, []string{"00000000000000000000.log", "00000000000000000004.log"}) {
