@@ -268,7 +268,13 @@ func (w *World) live() {
 	if !w.set.Storage {
 		w.startClients()
 	}
-	w.run(begin.Add(5*time.Second), func() bool { return w.admin.ready })
+	ready, faulty := func() bool { return w.admin.ready }, w.set
+	if w.run(begin.Add(3*time.Second), ready); !ready() {
+		// With tiny fetches, lost and stalled messages can keep a node behind the metadata log for as long as they last.
+		w.set.LossPercent, w.set.StallPercent = 0, 0
+		w.run(begin.Add(5*time.Second), ready)
+		w.set = faulty
+	}
 	if w.err != nil || !w.admin.ready {
 		w.fail("no topics after 5 s")
 		return
