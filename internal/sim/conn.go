@@ -114,6 +114,8 @@ func (c *conn) Write(frame []byte) (int, error) {
 			c.received++
 			c.unread = append(c.unread, frame...)
 			n.w.touch(n)
+		} else { // it has overtaken a late frame and is lost, so it times out like any other
+			w.after(w.timeout(patientMs, 2000), func() { c.fail(errTimeout) })
 		}
 	})
 	return len(frame), nil

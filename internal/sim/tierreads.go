@@ -77,6 +77,9 @@ func (t tierRead) current() bool {
 func (t tierRead) consume(from int64, isolation partition.Isolation) error {
 	const maxEmpty = 3 // responses in a row while the store is slow
 	l, w := t.l, t.l.w
+	if l.rewound { // the model begins where the new leader's log will start, and a follower may still have older records
+		from = max(from, t.model.first)
+	}
 	s := scan{model: t.model, isolation: isolation, next: from, latest: map[string]int64{}}
 	s.ahead = func(pid int64) visibility { return l.outcomeAhead(t.n, pid, t.r.Log().LogEnd()) }
 	maxBytes := oneOf[int32](w.random(), 300, 1<<16, 1<<16)
