@@ -272,7 +272,9 @@ func (s *Set) take(d *Dir) error {
 			return nil
 		}
 		meta.DirectoryID = uuid.Random(s.o.Rand)
-		if err := checkpoint.WriteMetaProperties(fsys, file, meta); err != nil {
+		claim := space.Claim{Reserve: space.NewReserve(fsys, filepath.Join(d.Path, ReserveFile)), Percent: 100}
+		lending := space.Lend(fsys, func(string) (name, content space.Claim) { return claim, claim })
+		if err := checkpoint.WriteMetaProperties(lending, file, meta); err != nil {
 			return err
 		}
 		s.log.Info("log directory got its id", "dir", d.Path, "id", meta.DirectoryID)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/base/rng"
+	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/errfs"
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/base/vfs/space"
@@ -319,5 +320,16 @@ func TestReserveOfAnotherUserLeavesTheDirectoryOnline(t *testing.T) {
 		}
 		l, _ := n.create(tp("t", 0), uuid.Zero)
 		noError(t, n.tryAppend(l, recordBytes))
+	}
+}
+
+func TestFullDirectoryGetsItsMissingID(t *testing.T) {
+	n := newSmallNode(t, DefaultReserveBytes)
+	file := n.set.Dirs()[0].Path + "/" + checkpoint.MetaFile
+	noError(t, vfs.WriteFileAtomic(n.disk, file, []byte(strings.Replace(n.read(file), "directory.id", "eirectory.id", 1))))
+	disk := n.disk.Crash(rng.New(1))
+	n.volume.Foreign += disk.Room(&n.volume)
+	if n.boot(disk); !strings.Contains(n.read(file), "directory.id") {
+		t.Error(n.read(file))
 	}
 }
