@@ -32,7 +32,10 @@ const claimFile = ".weir-volume"
 // NoNodeID is the id of a node that takes its id from its directory, or has one generated.
 const NoNodeID = -1
 
-var errTaken = errors.New("another node uses it; give each node a volume of its own")
+var (
+	errTaken       = errors.New("another node uses it; give each node a volume of its own")
+	errCannotWrite = errors.New("this user cannot write")
+)
 
 // location is where some image stores its data.
 type location struct {
@@ -86,6 +89,7 @@ func (v Volumes) choose(variable string, claim func(dir string) error, all []loc
 		}
 	}
 	dir := first.dir
+	var err error
 	switch {
 	case v.IsFormatted(dir) || CheckEmpty(v.FS, dir) != nil: // the start reports what is wrong with it
 		if withData != nil {
@@ -99,14 +103,16 @@ func (v Volumes) choose(variable string, claim func(dir string) error, all []loc
 			return "", fmt.Errorf("%s holds a node's data, but %s is not set; set it to that directory, or to %s to start without that data",
 				dir, variable, first.dir)
 		}
-		if err := claim(dir); errors.Is(err, errTaken) {
-			dir = v.firstUsable(all, claim)
-		} else if err != nil {
-			return "", err
+		if err = claim(dir); errors.Is(err, errTaken) {
+			dir, err = v.firstUsable(variable, all, claim)
 		}
 	default:
-		dir = v.firstUsable(all, claim)
+		dir, err = v.firstUsable(variable, all, claim)
 	}
+	if err != nil {
+		return "", err
+	}
+	v.warnOfUnwritable(all, dir)
 	if v.isOnVolume(all, dir) {
 		v.Logger.Info(variable+" is not set, so the data is stored in a mounted volume", "dir", dir)
 	} else {
@@ -115,7 +121,19 @@ func (v Volumes) choose(variable string, claim func(dir string) error, all []loc
 	return dir, nil
 }
 
-func (v Volumes) firstUsable(all []location, claim func(dir string) error) string {
+func (v Volumes) warnOfUnwritable(all []location, used string) {
+	for _, l := range all {
+		if l.dir == used || !v.isVolume(l) {
+			continue
+		}
+		if err := v.checkWritable(l.dir); err != nil {
+			v.Logger.Warn("a mounted volume does not hold this node's data", "used", used, "err", err)
+		}
+	}
+}
+
+// firstUsable does not skip a volume that it cannot write, because the user expects the data there.
+func (v Volumes) firstUsable(variable string, all []location, claim func(dir string) error) (string, error) {
 	for _, l := range all {
 		if !v.isVolume(l) {
 			continue
@@ -128,11 +146,14 @@ func (v Volumes) firstUsable(all []location, claim func(dir string) error) strin
 			err = claim(l.dir)
 		}
 		if err == nil {
-			return l.dir
+			return l.dir, nil
+		}
+		if errors.Is(err, errCannotWrite) {
+			return "", fmt.Errorf("the mounted volume is unusable: %w, or set %s to another directory", err, variable)
 		}
 		v.Logger.Warn("a mounted volume cannot be used for the data", "dir", l.dir, "err", err)
 	}
-	return all[0].dir
+	return all[0].dir, nil
 }
 
 // claim takes a volume, or returns errTaken. Data that no node has claimed, or that has this node's id, is never ignored:
@@ -214,7 +235,7 @@ func (v Volumes) checkWritable(dir string) error {
 		return v.checkWritable(path.Dir(dir))
 	}
 	if !v.CanWrite(dir) {
-		return fmt.Errorf("this user cannot write to %s; change its owner", dir)
+		return fmt.Errorf("%w to %s; change its owner", errCannotWrite, dir)
 	}
 	return nil
 }
