@@ -108,6 +108,7 @@ func (sec *Security) tlsOptions(listener string, serves bool) tlsconfig.Options 
 		Serves:      serves,
 		InterBroker: sec.o.Node.Broker && listener == sec.o.Node.InterBroker,
 		ClientsOnly: serves && !sec.betweenNodes(listener),
+		Reread:      sec.o.Static.Reread,
 		Clock:       sec.o.Clock,
 		Environment: tlsconfig.Environment{JavaProperties: sec.o.JavaProperties, Logger: sec.o.TLSLogger.With("listener", listener)},
 	}

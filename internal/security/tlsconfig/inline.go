@@ -32,7 +32,7 @@ func Inline(properties map[string]string) (map[string]string, error) {
 	}
 	delete(s, keyInlineKey)
 	delete(s, keyInlineChain)
-	keys, _, err := s.loadKeys(f.keystore)
+	keys, _, err := s.loadKeys(f.keystore, f.chain)
 	if err != nil {
 		return nil, err
 	}

@@ -38,7 +38,9 @@ type Options struct {
 	InterBroker bool
 	// ClientsOnly is set if the node never connects to the listener. Without ssl.client.auth it then verifies no certificate.
 	ClientsOnly bool
-	Clock       clock.Clock
+	// Reread, if set, returns the present value of a PEM setting that a config provider has read from a file.
+	Reread func(listener, key, value string) (string, error)
+	Clock  clock.Clock
 	Environment
 }
 
@@ -71,7 +73,7 @@ type state struct {
 func NewSource(all map[string]string, o Options) (*Source, error) {
 	s := &Source{o: o}
 	wanted := o.selectSettings(all)
-	f := wanted.readFiles()
+	f := o.readStores(wanted)
 	next, err := o.load(wanted, f)
 	if err != nil {
 		return nil, err
@@ -86,7 +88,7 @@ func NewSource(all map[string]string, o Options) (*Source, error) {
 // Check returns the error that NewSource would return.
 func Check(all map[string]string, o Options) error {
 	wanted := o.selectSettings(all)
-	_, err := o.load(wanted, wanted.readFiles())
+	_, err := o.load(wanted, o.readStores(wanted))
 	return err
 }
 
@@ -143,7 +145,7 @@ func (s *Source) Validate(all map[string]string) error {
 	if maps.Equal(wanted, *s.wanted.Load()) {
 		return nil
 	}
-	next, err := s.o.load(wanted, wanted.readFiles())
+	next, err := s.o.load(wanted, s.o.readStores(wanted))
 	if err != nil {
 		return err
 	}
@@ -169,7 +171,7 @@ func (s *Source) Update(all map[string]string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.wanted.Store(&wanted)
-	f := wanted.readFiles()
+	f := s.o.readStores(wanted)
 	s.seen = f.digest()
 	s.report(s.reload(wanted, f), true)
 }
@@ -180,7 +182,7 @@ func (s *Source) Poll() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	wanted := *s.wanted.Load()
-	f := wanted.readFiles()
+	f := s.o.readStores(wanted)
 	previous := s.seen
 	s.seen = f.digest()
 	changed := s.seen != s.tried

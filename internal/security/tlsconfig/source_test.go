@@ -264,3 +264,24 @@ func TestEveryDynamicKeyTakesEffect(t *testing.T) {
 		}
 	}
 }
+
+func TestProvidedValuesAreReloaded(t *testing.T) {
+	ca := testcert.NewCA(t, "ca")
+	old, next := ca.Issue(testcert.Spec{}), ca.Issue(testcert.Spec{})
+	provided := props{keyInlineKey: string(old.KeyPEM()), keyInlineChain: string(old.ChainPEM()), keyInlineTrust: string(old.ChainPEM())}
+	l := newListener(t, false, provided)
+	var readErr error
+	l.o.Reread = func(_, key, _ string) (string, error) { return provided[key], readErr }
+	provided[keyInlineKey] = string(next.KeyPEM())
+	l.settle()
+	l.uses(t, "only the key is new", old, 1)
+	provided[keyInlineChain] = string(next.ChainPEM())
+	l.settle()
+	l.uses(t, "both are new", next, 1)
+	provided[keyInlineTrust] = ""
+	l.settle()
+	l.uses(t, "an empty truststore must not select the system's", next, 2)
+	readErr = os.ErrNotExist
+	l.settle()
+	l.uses(t, "the files are gone", next, 3)
+}

@@ -33,7 +33,7 @@ type stores struct {
 	skippedTrusted []string
 }
 
-// file is the result of reading a store; the zero value if it has no location.
+// file is the result of reading a store; the zero value if it is not configured.
 type file struct {
 	content []byte
 	err     error
@@ -41,13 +41,16 @@ type file struct {
 
 type files struct {
 	keystore   file
+	chain      file // if the keystore is only the key
 	truststore file
 }
 
-// digest identifies the state of both files.
-type digest [2][sha256.Size]byte
+// digest identifies the state of the files.
+type digest [3][sha256.Size]byte
 
-func (f files) digest() digest { return digest{f.keystore.digest(), f.truststore.digest()} }
+func (f files) digest() digest {
+	return digest{f.keystore.digest(), f.chain.digest(), f.truststore.digest()}
+}
 
 func (f file) digest() [sha256.Size]byte {
 	if f.err != nil {
@@ -56,8 +59,21 @@ func (f file) digest() [sha256.Size]byte {
 	return sha256.Sum256(f.content)
 }
 
-func (s settings) readFiles() files {
-	return files{keystore: readFile(s[keyKeystore]), truststore: readFile(s[keyTruststore])}
+func (s settings) readFiles() files { return Options{}.readStores(s) }
+
+func (o Options) readStores(s settings) files {
+	read := func(path, inlineKey string) file {
+		switch value := s[inlineKey]; {
+		case path != "" || value == "":
+			return readFile(path)
+		case o.Reread == nil:
+			return file{content: []byte(value)}
+		default:
+			now, err := o.Reread(o.Listener, inlineKey, value)
+			return file{content: []byte(now), err: err}
+		}
+	}
+	return files{keystore: read(s[keyKeystore], keyInlineKey), chain: read("", keyInlineChain), truststore: read(s[keyTruststore], keyInlineTrust)}
 }
 
 func readFile(path string) file {
@@ -72,7 +88,7 @@ func readFile(path string) file {
 func (s settings) loadStores(f files) (stores, error) {
 	var st stores
 	var keyErr, trustErr error
-	st.keys, st.skippedKeys, keyErr = s.loadKeys(f.keystore)
+	st.keys, st.skippedKeys, keyErr = s.loadKeys(f.keystore, f.chain)
 	st.trusted, st.skippedTrusted, trustErr = s.loadTrusted(f.truststore)
 	if st.trusted != nil {
 		st.pool = newPool(st.trusted)
@@ -80,7 +96,7 @@ func (s settings) loadStores(f files) (stores, error) {
 	return st, errors.Join(keyErr, trustErr)
 }
 
-func (s settings) loadKeys(f file) (keys []tls.Certificate, skipped []string, err error) {
+func (s settings) loadKeys(f, chainFile file) (keys []tls.Certificate, skipped []string, err error) {
 	path, key, chain := s[keyKeystore], s[keyInlineKey], s[keyInlineChain]
 	origin := s.origin(keyKeystore)
 	switch {
@@ -90,7 +106,9 @@ func (s settings) loadKeys(f file) (keys []tls.Certificate, skipped []string, er
 		return nil, nil, errors.New(keyInlineKey + " and " + keyInlineChain + " must be set together")
 	case key != "":
 		origin = keyInlineKey + " and " + keyInlineChain
-		keys, skipped, err = keystore.Pairs([]byte(chain), []byte(key), s[keyKeyPassword])
+		if err = cmp.Or(f.err, chainFile.err); err == nil {
+			keys, skipped, err = keystore.Pairs(chainFile.content, f.content, s[keyKeyPassword])
+		}
 	case path == "" || f.err != nil:
 		err = f.err
 	default:
@@ -113,7 +131,9 @@ func (s settings) loadTrusted(f file) (certs []*x509.Certificate, skipped []stri
 		return nil, nil, errors.New("set " + keyTruststore + " or " + keyInlineTrust + ", but not both")
 	case inline != "":
 		origin = keyInlineTrust
-		certs, skipped, err = keystore.Certificates([]byte(inline))
+		if err = f.err; err == nil {
+			certs, skipped, err = keystore.Certificates(f.content)
+		}
 	case path == "" || f.err != nil:
 		err = f.err
 	default:
