@@ -22,7 +22,29 @@ func (b *Broker) leave(ctx context.Context, how ending) error {
 	if err := b.lifecycle.Shutdown(ctx); err != nil {
 		b.logger.Warn("controlled shutdown failed; stopping anyway", "err", err)
 	}
+	b.linger(ctx, redirectFor)
 	return nil
+}
+
+// A pod's address goes silent when its process exits, and a client that connects to it then waits for 10 s or more.
+const (
+	// redirectFor lets each client learn the new leaders and coordinators here. Consumers send a heartbeat every 3 or 5 s.
+	redirectFor = 6 * time.Second
+	// refuseFor lets the kernel refuse the clients that reconnect at once.
+	refuseFor = time.Second
+)
+
+// linger delays the stop of a pod whose clients can go to another broker.
+func (b *Broker) linger(ctx context.Context, d time.Duration) {
+	if !b.o.Static.IsPod() {
+		return
+	}
+	for other := range b.image().Brokers() {
+		if other.ID != b.o.Node.NodeID && other.Active() {
+			clock.Sleep(ctx, b.clock, d)
+			return
+		}
+	}
 }
 
 // leaderlessFor is how long a broker that stops waits for a controller while there
@@ -64,6 +86,9 @@ func (b *Broker) closeListeners(ctx context.Context, how ending) error {
 func (b *Broker) disconnect(ctx context.Context, how ending) error {
 	err := b.closeListeners(ctx, how)
 	b.telemetry.close(ctx)
+	if how == shutDown {
+		b.linger(ctx, refuseFor)
+	}
 	return err
 }
 

@@ -94,7 +94,7 @@ func (node *Node) Serve(address string, r *metrics.Registry, s *config.Static) (
 		offsets := &offsetMetrics{node: node, limit: int(s.Int("weir.metrics.offsets.limit"))}
 		r.RegisterOffsets(metrics.ShareRead(offsets.read))
 	}
-	routes := metrics.Routes{Live: node.live, Ready: node.ready, InSync: node.checkInSync, Pprof: s.Bool("weir.metrics.pprof.enable")}
+	routes := metrics.Routes{Live: node.live, Ready: node.ready, InSync: node.newInSyncCheck(s.AddressWait()), Pprof: s.Bool("weir.metrics.pprof.enable")}
 	routes.Limits, routes.MaxConnections = node.Limits, node.MaxConnections
 	return metrics.Serve(address, r, routes)
 }

@@ -57,6 +57,7 @@ type Options struct {
 	RecoveryTimeoutMs      int64 // weir.unclean.recovery.timeout.ms: when a majority of the replicas is enough to elect from
 	RebalanceIntervalMs    int64 // leader.imbalance.check.interval.seconds; off unless auto.leader.rebalance.enable
 	RebalanceAfterReturnMs int64 // how long after a broker is in sync again it gets its leaders back; needs RebalanceIntervalMs > 0
+	AddressWaitMs          int64 // how long after a registration clients may still have the broker's old address
 
 	DefaultPartitions        int32 // num.partitions
 	DefaultReplicationFactor int16 // default.replication.factor

@@ -265,3 +265,14 @@ func TestElectionsContinueAfterAFullBatch(t *testing.T) {
 		})
 	}
 }
+
+func TestLeadershipWaitsForTheNewAddress(t *testing.T) {
+	e := newRecoveryEnv(t, "")
+	e.core.o.AddressWaitMs = 45_000
+	e.do("create t assign0=(1,2,3)", "dead brokers=1")
+	e.start(1)
+	e.do("isr t-0 isr=(1,2,3)")
+	e.core.soft.nextBalanceMs = e.nowMs + 20_000
+	e.expect(44_000, 2)
+	e.expect(2_000, 1)
+}

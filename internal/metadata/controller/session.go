@@ -12,6 +12,7 @@ type session struct {
 	barred         bool // alive, but its heartbeats cannot unfence it
 	presence       presence
 	unfencedMs     int64 // when it was last unfenced by this controller
+	reachableMs    int64 // when clients can know its address; 0 if it registered with an earlier controller
 	returnDueMs    int64 // when it gets its preferred leaderships back; 0: not waiting
 	returnWaitMs   int64 // the wait, doubled while the broker keeps dying
 	diedMs         int64 // when its session last ended without its consent, in this epoch or an earlier one; 0: never
@@ -40,6 +41,7 @@ func (c *Core) renew(id int32, epoch, nowMs int64) {
 	old := c.soft.brokers[id]
 	delete(c.soft.brokers, id)
 	c.register(id, epoch, true, nowMs)
+	c.soft.brokers[id].reachableMs = nowMs + c.o.AddressWaitMs
 	if old != nil {
 		c.soft.brokers[id].diedMs, c.soft.brokers[id].returnWaitMs = old.diedMs, old.returnWaitMs
 	}

@@ -34,7 +34,7 @@ func (c *Core) Tick(s Step) Result {
 	}
 	res.Records = c.giveBack(s, d, res.Records)
 	if due(&c.soft.nextBalanceMs, c.o.RebalanceIntervalMs, s.NowMs) {
-		moved := c.balance(d.Image(), nobody)
+		moved := c.balance(d.Image(), nobody, s.NowMs)
 		if len(moved) == maxElectionsPerTick {
 			c.soft.nextBalanceMs = s.NowMs + nextRoundMs
 		}
@@ -113,7 +113,7 @@ func (c *Core) returned(ses *session, nowMs int64) {
 		return
 	}
 	ses.returnWaitMs = max(ses.returnWaitMs, c.o.RebalanceAfterReturnMs)
-	ses.returnDueMs = nowMs + ses.returnWaitMs
+	ses.returnDueMs = max(nowMs+ses.returnWaitMs, ses.reachableMs)
 }
 
 // giveBack elects returned brokers where they are preferred and in sync again. While one is not in sync everywhere its wait starts
@@ -133,7 +133,7 @@ func (c *Core) giveBack(s Step, d *image.Delta, recs []records.Versioned) []reco
 			continue
 		}
 		b.returnDueMs = 0
-		moved := c.balance(img, id)
+		moved := c.balance(img, id, s.NowMs)
 		if len(moved) == maxElectionsPerTick {
 			b.returnDueMs = s.NowMs + nextRoundMs
 		}

@@ -1,6 +1,7 @@
 package metalog
 
 import (
+	"math"
 	"slices"
 	"time"
 )
@@ -23,6 +24,8 @@ func (l *Log) reportFormation() {
 	case timedOut && !was.timedOut:
 		l.o.Logger.Warn("starting a new, empty cluster although some voter has not responded; if the cluster exists, "+
 			"stop this node and check that its volume is mounted (docs/operate/recovery.md)", "dir", l.dir)
+	case waiting && !was.waiting && l.o.Timeouts.FormationMs == math.MaxInt64:
+		l.o.Logger.Info("a majority of the voters has no metadata; waiting for all others, because " + keyWaitForAll + " is set")
 	case waiting && !was.waiting && l.o.Timeouts.FormationMs > 0:
 		l.o.Logger.Info("a majority of the voters has no metadata; waiting for the others before starting a new cluster",
 			"limit", time.Duration(l.o.Timeouts.FormationMs)*time.Millisecond)

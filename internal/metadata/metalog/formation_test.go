@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"weir/internal/base/vfs"
+	"weir/internal/config"
 	"weir/internal/metadata/kraft"
 )
 
@@ -79,5 +80,24 @@ func TestNewClusterWaitsOnlyForAnAbsentVoter(t *testing.T) {
 		if warned := q.nodes[1].formation.timedOut || q.nodes[2].formation.timedOut; warned != (len(ids) < 3) {
 			t.Errorf("voters %v warned of an empty cluster: %v", ids, warned)
 		}
+	}
+}
+
+func TestWaitForAllVoters(t *testing.T) {
+	s, _, err := config.Host{}.Load("f", nil, []string{keyWaitForAll + "=true"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	q := newQuorum(t, 3)
+	q.stop(1, 2, 3)
+	q.formationMs = timeouts(s).FormationMs
+	q.start(1)
+	q.start(2)
+	if q.run(60_000); q.nodes[1].HighWatermark() > 0 {
+		t.Fatal("two of three voters formed a cluster")
+	}
+	q.start(3)
+	if q.run(10_000); q.nodes[1].HighWatermark() <= 0 {
+		t.Fatal("all three formed no cluster")
 	}
 }
