@@ -61,7 +61,7 @@ func rootCommand() *cobra.Command {
 	root.AddCommand(toolCommands()...)
 	root.AddCommand(serverCommand(), demoCommand(), doctorCommand(), safeCommand(), planCommand(), installCommand(), completionCommand())
 	root.AddCommand(rebalanceCommand(), decommissionCommand(), recoverQuorumCommand(), restoreCommand(), zooKeeperServerCommand())
-	root.AddCommand(versionCommand(), adoptCommand(), consoleCommand(), mirrorCommand())
+	root.AddCommand(versionCommand(), adoptCommand(), consoleCommand(), mirrorCommand(), provisionCommand())
 	root.AddCommand(profileCommand(), manPagesCommand())
 	addShortCommands(root)
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { pageOf(cmd).WriteHelp(cmd.OutOrStdout()) })

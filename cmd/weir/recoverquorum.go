@@ -38,14 +38,16 @@ the highest epoch, then offset; that takes a backup first. See docs/operate/reco
 			if len(args) > 0 {
 				return fmt.Errorf("unexpected argument %q: name the node's server.properties with -c", args[0])
 			}
-			if file == "" {
+			if file == "" && !server.fromEnv {
 				return errors.New("--config is missing: the server.properties of the surviving node")
 			}
-			text, err := os.ReadFile(file)
-			if err != nil { // readConfig would suggest starting a new node
-				return fmt.Errorf("--config: %w", err)
+			if file != "" {
+				text, err := os.ReadFile(file)
+				if err != nil { // readConfig would suggest starting a new node
+					return fmt.Errorf("--config: %w", err)
+				}
+				o.Ensemble = isEnsemble(text)
 			}
-			o.Ensemble = isEnsemble(text)
 			if o.Node, err = readSurvivor(server, file, o.Ensemble); err != nil {
 				return err
 			}
@@ -61,6 +63,7 @@ the highest epoch, then offset; that takes a backup first. See docs/operate/reco
 	}
 	f := cmd.Flags()
 	f.StringVarP(&file, "config", "c", "", "the node's server.properties or zookeeper.properties")
+	f.BoolVar(&server.fromEnv, "from-env", false, "read the settings of a container or pod, as weir server --from-env does")
 	f.StringArrayVar(&server.overrides, "override", nil, "set one key, as for weir server: key=value (repeatable)")
 	f.StringVar(&o.From, "from", "", "take the metadata from this copy of another node's metadata log directory")
 	f.BoolVar(&o.Execute, "execute", false, "run the plan")
@@ -73,7 +76,12 @@ the highest epoch, then offset; that takes a backup first. See docs/operate/reco
 func readSurvivor(f serverFlags, file string, ensemble bool) (*config.Node, error) {
 	quiet := slog.New(slog.DiscardHandler) // warnings about unrelated keys are for the server's log
 	if !ensemble {
-		_, node, err := readConfig(f, []string{file}, quiet)
+		var args []string
+		if file != "" {
+			args = []string{file}
+		}
+		f.check = "settings" // so that no volume is claimed
+		_, node, err := readConfig(f, args, quiet)
 		return node, err
 	}
 	_, node, err := readEnsemble(file, f.overrides, quiet)

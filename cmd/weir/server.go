@@ -144,7 +144,9 @@ func runServer(ctx context.Context, f serverFlags, args []string) error {
 		case static.JoinsByZooKeeper():
 			return newBootstrap(fsys, release, logger).Broker(ctx, static)
 		case f.fromEnv:
-			err = formatEmpty(fsys, static, node, os.Getenv(clusterIDVariable), release, logger)
+			if err = formatEmpty(fsys, static, node, os.Getenv(clusterIDVariable), release, logger); err == nil {
+				err = awaitPodLimit(ctx, container.Read(os.Environ()), logger)
+			}
 		case len(args) == 0:
 			err = formatFresh(fsys, node, release, logger)
 		}

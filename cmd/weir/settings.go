@@ -12,6 +12,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/base/vfs"
 	"weir/internal/config"
+	"weir/internal/container"
 	"weir/internal/metadata/format"
 )
 
@@ -79,7 +80,11 @@ func readInput(f serverFlags, args []string) (in config.Input, err error) {
 	if f.fromEnv {
 		in.Environ = append([]string{}, os.Environ()...)
 	}
-	switch {
+	switch variables := container.Read(in.Environ); {
+	case variables[container.PodPropertiesVariable] != "": // the chart also names a file, for images that lack this case
+		in.Name = container.PodPropertiesVariable
+		in.Text, err = variables.PodProperties()
+		return in, err
 	case f.usesDefaults(args):
 		if f.port < 1 || f.port >= math.MaxUint16 {
 			return in, fmt.Errorf("--port %d: use 1 to %d", f.port, math.MaxUint16-1)

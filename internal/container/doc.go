@@ -5,5 +5,6 @@
 //	volumes.go   which directory holds the data when no variable names one
 //	zookeeper.go the variables of a ZooKeeper service, as the settings of a controller
 //	topics.go    KAFKA_CREATE_TOPICS
+//	pod.go       the settings of a pod of the Helm chart
 //	ready.go     the phrases that scripts wait for in the log
 package container

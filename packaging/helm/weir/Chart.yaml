@@ -2,4 +2,4 @@ apiVersion: v2
 name: weir
 description: Event streaming server compatible with Apache Kafka
 type: application
-version: 0.1.0
+version: 0.2.0

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -27,6 +28,15 @@ type podContainer struct {
 	Startup   probe `yaml:"startupProbe"`
 	Liveness  probe `yaml:"livenessProbe"`
 	Readiness probe `yaml:"readinessProbe"`
+}
+
+func (c podContainer) variable(name string) string {
+	for _, e := range c.Env {
+		if e.Name == name {
+			return e.Value
+		}
+	}
+	return ""
 }
 
 // renderChart returns the ConfigMap's data and the pods' container, for the release "weir" in the namespace "ns".
@@ -61,21 +71,75 @@ func TestChartValues(t *testing.T) {
 	needsSandbox(t)
 	chart := source(t, "packaging/helm/weir")
 	local.run(t, "helm", "lint", "--strict", chart)
-	data, _ := renderChart(t, "--set-json", `config={"log.retention.bytes":10737418240,"log.cleanup.policy":["compact","delete"]}`)
-	wantText(t, data["weir-0.properties"], "log.retention.bytes=10737418240\n")
-	wantText(t, data["weir-0.properties"], "log.cleanup.policy=compact,delete\n")
+	local.run(t, "helm", "lint", "--strict", chart, "-f", chart+"/samples/secured.yaml", "--set", allFeatures)
+	data, pod := renderChart(t, "--set-json", `config={"log.retention.bytes":10737418240,"log.cleanup.policy":["compact","delete"],"x":"$$$(A)"}`)
+	for _, text := range []string{data["weir-0.properties"], pod.variable("WEIR_POD_PROPERTIES")} {
+		wantText(t, text, "log.retention.bytes=10737418240\n")
+		wantText(t, text, "log.cleanup.policy=compact,delete\n")
+	}
+	wantText(t, pod.variable("WEIR_POD_PROPERTIES"), `x=\u0024\u0024\u0024(A)`)
 	// Installed clusters depend on this derivation.
 	if want := local.sh(t, "printf ns/weir | sha256sum")[:21] + "A"; data["clusterId"] != want {
 		t.Errorf("cluster id %s, want %s", data["clusterId"], want)
 	}
+}
+
+const (
+	secured     = "tls.secretName=t,auth.adminSecretName=a,"
+	allFeatures = secured + "stableAddresses=true,rackFromZone=true,topics.t.partitions=2,external.type=NodePort,console.enabled=true," +
+		"console.url=https://c,podMonitor.enabled=true,serviceAccount.create=true,commonLabels.a=b,podLabels.c=d"
+)
+
+func TestChartRefusesValuesWithoutEffect(t *testing.T) {
+	needsSandbox(t)
+	chart := source(t, "packaging/helm/weir")
 	for value, want := range map[string]string{
-		"replicas=1":              "at most replicas",
-		`config.node\.id=1`:       "sets node.id itself",
-		"config.num.partitions=3": "escape the dots",
+		"replicaCount=5":                               "schema",
+		"tls.enabled=true":                             "schema",
+		"auth.sasl.enabled=true":                       "schema",
+		"persistence.size=1Ti":                         "schema",
+		"image.tag=1":                                  "schema",
+		"topics.t.partition=1":                         "schema",
+		"topics.t.replicas=4":                          "more replicas than there are pods",
+		"auth.adminSecretName=a":                       "needs tls.secretName",
+		"auth.adminName=root":                          "needs auth.adminSecretName",
+		"external.host=h":                              "need external.type",
+		"external.type=NodePort":                       "or external.allowAnonymous",
+		secured + "external.type=LoadBalancer":         "each load balancer needs a name",
+		secured + "config.listeners=A://:1":            "listeners is already set",
+		secured + "extraEnv[0].name=KAFKA_SUPER_USERS": "super.users is already set",
+		`rackFromZone=true,config.broker\.rack=a`:      "broker.rack is already set",
+		"console.enabled=true,console.url=https://c":   "so that users sign in",
+		"console.enabled=true,config.listeners=A://:1": "only with the chart's own listeners",
+		"serviceAccount.annotations.a=b":               "needs serviceAccount.create",
+		`podLabels.app\.kubernetes\.io/name=x`:         "sets the label",
+		"replicas=1":                                   "at most replicas",
+		`config.node\.id=1`:                            "sets node.id itself",
+		"config.num.partitions=3":                      "escape the dots",
 	} {
 		_, err := local.try("helm", "template", chart, "--set", value)
 		wantText(t, fmt.Sprint(err), want)
 	}
+}
+
+func TestChartKeepsItsPodsWhenOnlyOtherObjectsChange(t *testing.T) {
+	needsSandbox(t)
+	_, before := renderChart(t, "--set", allFeatures)
+	for change, limit := range map[string]string{"replicas=5": "5", "maintenance=true": "0", "topics.u.partitions=1": "3"} {
+		data, after := renderChart(t, "--set", allFeatures, "--set", change)
+		if !reflect.DeepEqual(before, after) || data["podLimit"] != limit {
+			t.Errorf("%s: podLimit %q, want %q; container %+v, want %+v", change, data["podLimit"], limit, after, before)
+		}
+	}
+}
+
+func TestChartKeepsTheFilesOfReleasedPods(t *testing.T) {
+	needsSandbox(t)
+	data, _ := renderChart(t, "--set", "replicas=4,stableAddresses=true")
+	wantText(t, data["weir-2.properties"], "\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n")
+	wantText(t, data["weir-2.properties"], "\nprocess.roles=broker,controller\n")
+	wantText(t, data["weir-3.properties"], "\nprocess.roles=broker\n")
+	wantText(t, data["weir-3.properties"], "=PLAINTEXT://weir-3.weir.ns.svc.cluster.local:9092\n")
 }
 
 // test/process/compat records the values of each release.
@@ -87,6 +151,16 @@ func TestChartRendersReleasedValues(t *testing.T) {
 	}
 	samples := map[string]string{"string": `"sample"`, "list": `[{"name":"sample"}]`, "map": `{"key":"sample"}`, "int": "4"}
 	for _, file := range files {
+		// --reuse-values puts the released defaults in the place of today's.
+		reused := newDir(t) + "/weir"
+		local.run(t, "cp", "-r", source(t, "packaging/helm/weir"), reused)
+		write(t, reused+"/values.yaml", read(t, file))
+		for _, values := range []string{"replicas=3", allFeatures} {
+			want := local.run(t, "helm", "template", source(t, "packaging/helm/weir"), "-f", file, "--set", values)
+			if local.run(t, "helm", "template", reused, "--set", values) != want {
+				t.Errorf("%s: with %s, the manifests depend on a newer default", file, values)
+			}
+		}
 		// With five replicas, the sample is valid for both numbers.
 		helm := []string{"helm", "template", "weir", source(t, "packaging/helm/weir"), "-f", file, "--set-json", "replicas=5"}
 		unchanged := local.run(t, helm...)
@@ -100,17 +174,20 @@ func TestChartRendersReleasedValues(t *testing.T) {
 	}
 }
 
-// Without an API server, the test puts the installed ConfigMap in the place of the lookup.
+// Without an API server, the test puts the installed objects in the place of the lookups.
 func TestChartKeepsItsQuorum(t *testing.T) {
 	needsSandbox(t)
 	chart := newDir(t) + "/weir"
 	local.run(t, "cp", "-r", source(t, "packaging/helm/weir"), chart)
-	path := chart + "/templates/configmap.yaml"
-	write(t, path, strings.Replace(read(t, path), `lookup "v1" "ConfigMap" .Release.Namespace (include "weir.name" .)`,
-		`dict "data" (dict "clusterId" "old" "controllers" "3")`, 1))
+	path := chart + "/templates/_checks.tpl"
+	write(t, path, strings.NewReplacer(
+		`lookup "v1" "ConfigMap" .Release.Namespace $name`, `dict "data" (dict "clusterId" "old" "controllers" "3")`,
+		`lookup "apps/v1" "StatefulSet" $.Release.Namespace $name`, "true",
+	).Replace(read(t, path)))
 	for values, want := range map[string]string{
 		"clusterId=old,replicas=5":               "<nil>",
 		"clusterId=old,replicas=5,controllers=5": "controllers cannot change from 3 to 5",
+		"clusterId=old,tls.secretName=t":         "cannot be turned on or off",
 		"clusterId=new":                          "clusterId cannot change from old to new",
 	} {
 		_, err := local.try("helm", "template", chart, "--set", values)
@@ -120,7 +197,8 @@ func TestChartKeepsItsQuorum(t *testing.T) {
 
 func TestChartCluster(t *testing.T) {
 	needsSandbox(t)
-	data, spec := renderChart(t, "--set", "replicas=4", "--set-json", `config={"broker.rack":"${env:POD_NAME}"}`)
+	// The fourth pod is one that kubectl scale has added.
+	data, spec := renderChart(t, "--set-json", `config={"broker.rack":"${env:POD_NAME}"}`)
 	var names []string
 	for i := range 4 {
 		names = append(names, fmt.Sprintf("weir-%d.weir.ns.svc.cluster.local", i))

@@ -1,3 +1,5 @@
+{{/* With --reuse-values, the defaults of newer values are absent. Hence (.Values.a).b and `default` in all templates. */}}
+
 {{/* Short enough for the labels that Kubernetes derives from a StatefulSet's name. */}}
 {{- define "weir.name" -}}
 {{- contains "weir" .Release.Name | ternary .Release.Name (printf "%s-weir" .Release.Name) | trunc 52 | trimSuffix "-" -}}
@@ -7,6 +9,7 @@
 {{ include "weir.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end -}}
 
+{{/* The selector of the nodes' pods. */}}
 {{- define "weir.labels" -}}
 app.kubernetes.io/name: weir
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
@@ -17,49 +20,46 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- .Values.clusterId | default (printf "%s/%s" .Release.Namespace .Release.Name | sha256sum | trunc 21 | printf "%sA") -}}
 {{- end -}}
 
-{{- define "weir.voters" -}}
-{{- range $i := until (int .Values.controllers) -}}
-{{ if $i }},{{ end }}{{ $i }}@{{ include "weir.name" $ }}-{{ $i }}.{{ include "weir.domain" $ }}:9093
-{{- end -}}
+{{- define "weir.objectLabels" -}}
+{{ merge (include "weir.labels" . | fromYaml) (.Values.commonLabels | default dict) | toYaml }}
 {{- end -}}
 
-{{/* The server.properties of the pod .index; .root is the chart's context. */}}
-{{- define "weir.properties" -}}
-{{- $values := .root.Values -}}
-{{- $controller := lt .index (int $values.controllers) -}}
-{{- $factor := min 3 $values.replicas -}}
-{{- $minISR := ternary 2 1 (eq $factor 3) -}}
-{{- $settings := dict
-  "node.id" .index
-  "process.roles" (ternary "broker,controller" "broker" $controller)
-  "controller.quorum.voters" (include "weir.voters" .root)
-  "controller.listener.names" "CONTROLLER"
-  "listeners" "PLAINTEXT://:9092"
-  "advertised.listeners" (printf "PLAINTEXT://%s-%d.%s:9092" (include "weir.name" .root) .index (include "weir.domain" .root))
-  "log.dirs" "/var/lib/kafka/data/log"
-  "weir.metrics.listener" "[::]:9404"
-  "config.providers" "env"
-  "config.providers.env.class" "org.apache.kafka.common.config.provider.EnvVarConfigProvider"
-  "default.replication.factor" $factor
-  "offsets.topic.replication.factor" $factor
-  "transaction.state.log.replication.factor" $factor
-  "min.insync.replicas" $minISR
-  "transaction.state.log.min.isr" $minISR
--}}
-{{- range $key, $value := $values.config -}}
-  {{- if has $key (list "node.id" "broker.id" "process.roles" "controller.quorum.voters" "controller.listener.names" "weir.metrics.listener") -}}
-    {{- fail (printf "config: the chart sets %s itself" $key) -}}
-  {{- else if or (kindIs "map" $value) (kindIs "invalid" $value) -}}
-    {{- fail (printf "config: %s needs a value; with --set, escape the dots in a key: config.num\\.partitions=3" $key) -}}
-  {{- end -}}
-  {{- $_ := set $settings $key $value -}}
+{{- define "weir.podLabels" -}}
+{{ merge (include "weir.labels" . | fromYaml) (.Values.podLabels | default dict) (.Values.commonLabels | default dict) | toYaml }}
 {{- end -}}
-{{- if $controller -}}
-  {{- $_ := set $settings "listeners" (printf "%s,CONTROLLER://:9093" $settings.listeners) -}}
+
+{{/* The labels of a pod that is no node, given the context and the pod's job. The nodes' selector must not match them. */}}
+{{- define "weir.helperLabels" -}}
+{{ set (include "weir.podLabels" (first .) | fromYaml) "app.kubernetes.io/name" (printf "weir-%s" (last .)) | toYaml }}
 {{- end -}}
-{{- range $key, $value := $settings -}}
-  {{- /* toJson keeps large numbers out of exponent notation. */ -}}
-  {{- $text := kindIs "string" $value | ternary $value (kindIs "slice" $value | ternary (join "," $value) (toJson $value)) -}}
-{{ $key }}={{ $text | replace "\\" "\\\\" | replace "\n" "\\n" }}
-{{ end -}}
+
+{{- define "weir.serviceAccount" -}}
+{{ .Values.serviceAccountName | default ((.Values.serviceAccount).create | default false | ternary (include "weir.name" .) "") }}
+{{- end -}}
+
+{{/* What all pods of the chart share. */}}
+{{- define "weir.podSpec" -}}
+# A service named kafka would add KAFKA_* variables.
+enableServiceLinks: false
+securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
+{{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" }}
+{{- with get $.Values $key }}
+{{ $key }}: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "weir.container" -}}
+image: {{ .Values.image | quote }}
+imagePullPolicy: {{ .Values.imagePullPolicy }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end -}}
+
+{{/* The certificate, and the ConfigMap's client settings as profiles of the tools. */}}
+{{- define "weir.tlsMounts" -}}
+- {name: weir-tls, mountPath: /run/weir/tls, readOnly: true}
+- {name: config, mountPath: /run/weir/profiles, readOnly: true}
 {{- end -}}

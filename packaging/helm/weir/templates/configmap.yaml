@@ -1,24 +1,32 @@
-{{- if or (lt (int .Values.controllers) 1) (gt (int .Values.controllers) (int .Values.replicas)) }}
-  {{- fail "controllers must be at least 1 and at most replicas" }}
-{{- end }}
-{{- $fixed := dict "clusterId" (include "weir.clusterId" .) "controllers" (toString .Values.controllers) }}
-{{- /* New, empty voters could form a majority and start an empty cluster. */}}
-{{- with lookup "v1" "ConfigMap" .Release.Namespace (include "weir.name" .) }}
-  {{- $installed := .data }}
-  {{- range $key, $value := $fixed }}
-    {{- if ne $value (get $installed $key) }}
-      {{- fail (printf "%s cannot change from %s to %s after the installation" $key (get $installed $key) $value) }}
-    {{- end }}
-  {{- end }}
-{{- end }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "weir.name" . }}
-  labels: {{- include "weir.labels" . | nindent 4 }}
+  labels: {{- include "weir.objectLabels" . | nindent 4 }}
 data:
-  {{- toYaml $fixed | nindent 2 }}
+  {{- include "weir.fixed" . | nindent 2 }}
+  {{- if .Values.maintenance }}
+  podLimit: "0"
+  {{- else if or .Values.stableAddresses (.Values.external).type }}
+  # A pod that kubectl scale adds has no Service, so its node must wait.
+  podLimit: {{ int .Values.replicas | quote }}
+  {{- end }}
+  {{- if (.Values.tls).secretName }}
+  node.properties: |
+    bootstrap.servers: {{ include "weir.domain" . }}:9094
+    security.protocol: SSL
+    config.providers: dir
+    {{- include "weir.truststore" . | nindent 4 }}
+    {{- include "weir.keystore" . | nindent 4 }}
+  client.properties: |
+    security.protocol: {{ include "weir.protocol" . }}
+    {{- include "weir.truststore" . | nindent 4 }}
+  {{- else }}
+  # Pods and images of chart 0.1 read these files, and may restart during an upgrade or a rollback.
+  {{- $text := include "weir.properties" (dict "Release" .Release "Values" (pick .Values "replicas" "controllers" "clusterDomain" "config")) }}
   {{- range $i := until (int .Values.replicas) }}
+  {{- $ifController := lt $i (int $.Values.controllers) | ternary "${1}" "" }}
   {{ include "weir.name" $ }}-{{ $i }}.properties: |
-    {{- include "weir.properties" (dict "root" $ "index" $i) | trim | nindent 4 }}
+    {{- regexReplaceAll "\\$\\{pod:controller:([^}]*)}" $text $ifController | replace "${pod:number}" (toString $i) | trim | nindent 4 }}
+  {{- end }}
   {{- end }}

@@ -2,7 +2,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "weir.name" . }}
-  labels: {{- include "weir.labels" . | nindent 4 }}
+  labels: {{- include "weir.objectLabels" . | nindent 4 }}
 spec:
   clusterIP: None
   # Nodes must find each other before any of them can be ready.
@@ -11,4 +11,7 @@ spec:
   ports:
     - {name: kafka, port: 9092}
     - {name: controller, port: 9093}
+    {{- if (.Values.tls).secretName }}
+    - {name: broker, port: 9094}
+    {{- end }}
     - {name: metrics, port: 9404}

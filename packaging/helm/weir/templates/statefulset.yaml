@@ -1,8 +1,10 @@
+{{- include "weir.checkValues" . }}
+{{- include "weir.checkChange" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ include "weir.name" . }}
-  labels: {{- include "weir.labels" . | nindent 4 }}
+  labels: {{- include "weir.objectLabels" . | nindent 4 }}
 spec:
   serviceName: {{ include "weir.name" . }}
   replicas: {{ int .Values.replicas }}
@@ -13,25 +15,29 @@ spec:
     matchLabels: {{- include "weir.labels" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "weir.labels" . | nindent 8 }}
-      annotations:
-        checksum/config: {{ include "weir.properties" (dict "root" . "index" 0) | sha256sum | quote }}
-        {{- with .Values.podAnnotations }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+      labels: {{- include "weir.podLabels" . | nindent 8 }}
+      {{- with .Values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
     spec:
-      {{- with .Values.serviceAccountName }}
+      {{- with include "weir.serviceAccount" . }}
       serviceAccountName: {{ quote . }}
       {{- end }}
       automountServiceAccountToken: false
-      # A service named kafka would add KAFKA_* variables.
-      enableServiceLinks: false
       terminationGracePeriodSeconds: 90
-      securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
-      {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" }}
+      {{- include "weir.podSpec" . | nindent 6 }}
+      {{- range $key := list "affinity" "topologySpreadConstraints" }}
       {{- with get $.Values $key }}
       {{ $key }}: {{- toYaml . | nindent 8 }}
       {{- end }}
+      {{- end }}
+      {{- if and .Values.rackFromZone (not .Values.topologySpreadConstraints) }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{- include "weir.labels" . | nindent 14 }}
       {{- end }}
       {{- if not .Values.affinity }}
       affinity:
@@ -45,23 +51,57 @@ spec:
       {{- end }}
       containers:
         - name: weir
-          image: {{ .Values.image | quote }}
-          imagePullPolicy: {{ .Values.imagePullPolicy }}
+          {{- include "weir.container" . | nindent 10 }}
+          # Only images older than this chart read the file. Newer ones read WEIR_POD_PROPERTIES, which is part of the pod's revision.
+          {{- if or (.Values.tls).secretName (.Values.external).type .Values.stableAddresses .Values.rackFromZone }}
+          command: [/usr/bin/weir, server, --from-env, /these-values-need-a-newer-image]
+          {{- else }}
           command: [/usr/bin/weir, server, --from-env, /etc/weir/$(POD_NAME).properties]
+          {{- end }}
           env:
             - name: POD_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
             - name: CLUSTER_ID
               value: {{ include "weir.clusterId" . | quote }}
+            - name: WEIR_POD_CONTROLLERS
+              value: {{ int .Values.controllers | quote }}
+            - name: WEIR_POD_LIMIT_FILE
+              value: /etc/weir/podLimit
+            - name: WEIR_POD_PROPERTIES
+              {{- /* Kubernetes would expand $$ and $(NAME). */}}
+              value: |
+                {{- include "weir.properties" . | replace "$$" "\\u0024$" | replace "$$" "\\u0024$" | replace "$(" "\\u0024(" | trim | nindent 16 }}
+            {{- if (.Values.external).type }}
+            - name: WEIR_POD_HOST_IP
+              valueFrom:
+                fieldRef: {fieldPath: status.hostIP}
+            {{- end }}
+            {{- if .Values.rackFromZone }}
+            - name: WEIR_POD_ZONE
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
+            {{- end }}
+            {{- if (.Values.tls).secretName }}
+            - {name: WEIR_CONFIG_DIR, value: /run/weir}
+            - {name: WEIR_PROFILE, value: node}
+            {{- end }}
+            {{- with .Values.goMemLimit }}
             - name: GOMEMLIMIT
-              value: {{ .Values.goMemLimit | quote }}
+              value: {{ include "weir.text" . | quote }}
+            {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
           ports:
             - {name: kafka, containerPort: 9092}
             - {name: controller, containerPort: 9093}
+            {{- if (.Values.tls).secretName }}
+            - {name: broker, containerPort: 9094}
+            {{- end }}
+            {{- if (.Values.external).type }}
+            - {name: external, containerPort: 9095}
+            {{- end }}
             - {name: metrics, containerPort: 9404}
           # /livez does not depend on other nodes. It responds once the logs are loaded, which may take an hour here.
           startupProbe:
@@ -81,14 +121,13 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 2
           resources: {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/kafka/data}
             - {name: config, mountPath: /etc/weir, readOnly: true}
             - {name: tmp, mountPath: /tmp}
+            {{- if (.Values.tls).secretName }}
+            {{- include "weir.tlsMounts" . | nindent 12 }}
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -98,6 +137,10 @@ spec:
             name: {{ include "weir.name" . }}
         - name: tmp
           emptyDir: {}
+        {{- with (.Values.tls).secretName }}
+        - name: weir-tls
+          secret: {secretName: {{ quote . }}}
+        {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

@@ -1,0 +1,52 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"weir/internal/base/clock"
+	"weir/internal/container"
+)
+
+// awaitPodLimit keeps a pod of the Helm chart up without its node, until the chart's ConfigMap lets the node start.
+func awaitPodLimit(ctx context.Context, variables container.Variables, logger *slog.Logger) error {
+	file := variables[container.PodLimitVariable]
+	if file == "" {
+		return nil
+	}
+	number, err := variables.PodNumber()
+	if err != nil {
+		return err
+	}
+	for reported := -1; ; {
+		text, err := os.ReadFile(file)
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		limit, err := strconv.Atoi(strings.TrimSpace(string(text)))
+		switch {
+		case err != nil:
+			return fmt.Errorf("%s: %w", file, err)
+		case number < limit:
+			return nil
+		case limit == reported:
+		case limit == 0:
+			logger.Warn("the node does not start while the chart's value maintenance is true")
+		default:
+			logger.Warn("the node does not start until its pod has a Service; raise the chart's value replicas", "replicas", limit)
+		}
+		reported = limit
+		if !clock.WaitAtMost(ctx, clock.System{}, nil, time.Second) {
+			return ctx.Err()
+		}
+	}
+}

@@ -1,0 +1,94 @@
+{{/* Refuses values that contradict each other or would have no effect. values.schema.json checks names and types. */}}
+{{- define "weir.checkValues" -}}
+{{- if or (lt (int .Values.controllers) 1) (gt (int .Values.controllers) (int .Values.replicas)) }}
+  {{- fail "controllers must be at least 1 and at most replicas" }}
+{{- end }}
+{{- include "weir.checkSettings" . }}
+
+{{- $auth := .Values.auth | default dict }}
+{{- $external := .Values.external | default dict }}
+{{- $console := .Values.console | default dict }}
+{{- $balanced := eq ($external.type | default "") "LoadBalancer" }}
+{{- /* Each row has a message, whether a value is set, and whether that value has what it needs. */}}
+{{- range list
+  (list "auth needs tls.secretName, because the nodes identify each other by certificate" $auth.adminSecretName (.Values.tls).secretName)
+  (list "auth.adminName needs auth.adminSecretName" (ne (include "weir.adminName" .) "admin") $auth.adminSecretName)
+  (list "auth.nodeSubject needs auth.adminSecretName" (ne ($auth.nodeSubject | default "CN=weir") "CN=weir") $auth.adminSecretName)
+  (list "the values of external need external.type" (or $external.host $external.annotations $external.allowAnonymous) $external.type)
+  (list "external.firstNodePort needs external.type=NodePort" (ne (include "weir.firstNodePort" .) "30090") (and $external.type (not $balanced)))
+  (list "external.sourceRanges needs external.type=LoadBalancer" $external.sourceRanges $balanced)
+  (list "each load balancer needs a name: set external.host, such as kafka-{n}.example.com" $balanced (contains "{n}" ($external.host | default "")))
+  (list "external needs auth.adminSecretName, or external.allowAnonymous to give everyone full access" $external.type (or $auth.adminSecretName $external.allowAnonymous))
+  (list "external.allowAnonymous has no effect with auth" $external.allowAnonymous (not $auth.adminSecretName))
+  (list "the values of console need console.enabled" (or $console.url $console.readOnly $console.resources) $console.enabled)
+  (list "console.url needs auth.adminSecretName, so that users sign in" $console.url $auth.adminSecretName)
+  (list "podMonitor.labels needs podMonitor.enabled" (.Values.podMonitor).labels (.Values.podMonitor).enabled)
+  (list "serviceAccount.annotations needs serviceAccount.create" (.Values.serviceAccount).annotations (.Values.serviceAccount).create)
+}}
+  {{- if and (index . 1) (not (index . 2)) }}
+    {{- fail (first .) }}
+  {{- end }}
+{{- end }}
+
+{{- range $key, $_ := include "weir.labels" . | fromYaml }}
+  {{- if or (hasKey ($.Values.commonLabels | default dict) $key) (hasKey ($.Values.podLabels | default dict) $key) }}
+    {{- fail (printf "the chart sets the label %s itself" $key) }}
+  {{- end }}
+{{- end }}
+{{- range $name, $topic := .Values.topics }}
+  {{- if gt (int $topic.replicas) (int $.Values.replicas) }}
+    {{- fail (printf "topics: %s has more replicas than there are pods" $name) }}
+  {{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "weir.checkSettings" -}}
+{{- $features := include "weir.featureSettings" . | fromYaml }}
+{{- $given := dict }}
+{{- range $key, $value := .Values.config }}
+  {{- if or (eq $key "broker.id") (hasKey (include "weir.identitySettings" $ | fromYaml) $key) }}
+    {{- fail (printf "config: the chart sets %s itself" $key) }}
+  {{- else if or (kindIs "map" $value) (kindIs "invalid" $value) }}
+    {{- fail (printf "config: %s needs a value; with --set, escape the dots in a key: config.num\\.partitions=3" $key) }}
+  {{- end }}
+  {{- $_ := set $given $key "config" }}
+{{- end }}
+{{- range .Values.extraEnv }}
+  {{- if hasPrefix "KAFKA_" .name }}
+    {{- $_ := set $given (trimPrefix "KAFKA_" .name | lower | replace "___" "-" | replace "_" ".") "extraEnv" }}
+  {{- end }}
+{{- end }}
+{{- range $key, $place := $given }}
+  {{- if or (hasKey $features $key) (and (eq $place "extraEnv") (hasKey (include "weir.addedSettings" $ | fromYaml) $key)) }}
+    {{- fail (printf "%s: %s is already set by tls, auth, external, stableAddresses or rackFromZone" $place $key) }}
+  {{- else if and (has $key (list "listeners" "listener.security.protocol.map")) (or $.Values.topics ($.Values.console).enabled) }}
+    {{- fail (printf "%s: topics and console work only with the chart's own %s" $place $key) }}
+  {{- end }}
+{{- end }}
+{{- end -}}
+
+{{/* What a running release cannot change. The ConfigMap records it. */}}
+{{- define "weir.fixed" -}}
+clusterId: {{ include "weir.clusterId" . | quote }}
+controllers: {{ int .Values.controllers | quote }}
+protocol: {{ include "weir.protocol" . }}
+{{- end -}}
+
+{{/* This only refuses, and renders nothing. Where lookup finds nothing, as in Argo CD, the check Job refuses instead. */}}
+{{- define "weir.checkChange" -}}
+{{- $name := include "weir.name" . }}
+{{- $new := include "weir.fixed" . | fromYaml }}
+{{- with lookup "v1" "ConfigMap" .Release.Namespace $name }}
+  {{- $old := .data }}
+  {{- /* New, empty voters could form a majority and start an empty cluster. */}}
+  {{- range $key := list "clusterId" "controllers" }}
+    {{- if ne (get $old $key) (get $new $key) }}
+      {{- fail (printf "%s cannot change from %s to %s after the installation" $key (get $old $key) (get $new $key)) }}
+    {{- end }}
+  {{- end }}
+  {{- if and (ne ($old.protocol | default "PLAINTEXT") $new.protocol) (lookup "apps/v1" "StatefulSet" $.Release.Namespace $name) }}
+    {{- $stop := printf "kubectl -n %s delete statefulset %s --cascade=foreground" $.Release.Namespace $name }}
+    {{- fail (printf "tls and auth cannot be turned on or off while the cluster runs. This stops it and keeps its volumes: %s" $stop) }}
+  {{- end }}
+{{- end }}
+{{- end -}}

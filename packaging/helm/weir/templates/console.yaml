@@ -1,0 +1,66 @@
+{{- if (.Values.console).enabled }}
+{{- $labels := include "weir.helperLabels" (list . "console") }}
+{{- $selector := pick (fromYaml $labels) "app.kubernetes.io/name" "app.kubernetes.io/instance" | toYaml }}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ include "weir.name" . }}-console
+  labels: {{- include "weir.objectLabels" . | nindent 4 }}
+spec:
+  # Sessions are kept in memory.
+  replicas: 1
+  selector:
+    matchLabels: {{- $selector | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- $labels | nindent 8 }}
+    spec:
+      automountServiceAccountToken: false
+      {{- include "weir.podSpec" . | nindent 6 }}
+      containers:
+        - name: console
+          {{- include "weir.container" . | nindent 10 }}
+          command:
+            - /usr/bin/weir
+            - console
+            - --bootstrap-server={{ include "weir.domain" . }}:9092
+            {{- if (.Values.tls).secretName }}
+            - --command-config=/run/weir/profiles/client.properties
+            {{- end }}
+            {{- if (.Values.auth).adminSecretName }}
+            - --sign-in
+            {{- end }}
+            {{- if .Values.console.readOnly }}
+            - --read-only
+            {{- end }}
+            {{- with .Values.console.url }}
+            - --listen=:9080
+            - {{ print "--proxy-url=" . | quote }}
+            {{- end }}
+          {{- with .Values.console.resources }}
+          resources: {{- toYaml . | nindent 12 }}
+          {{- end }}
+      {{- with (.Values.tls).secretName }}
+          volumeMounts: {{- include "weir.tlsMounts" $ | nindent 12 }}
+      volumes:
+        - name: config
+          configMap: {name: {{ include "weir.name" $ }}}
+        - name: weir-tls
+          secret:
+            secretName: {{ quote . }}
+            # The nodes' key would give it all rights.
+            items: [{key: ca.crt, path: ca.crt}]
+      {{- end }}
+{{- if .Values.console.url }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "weir.name" . }}-console
+  labels: {{- include "weir.objectLabels" . | nindent 4 }}
+spec:
+  selector: {{- $selector | nindent 4 }}
+  ports:
+    - {name: http, port: 9080}
+{{- end }}
+{{- end }}

@@ -1,0 +1,62 @@
+{{- if and (or .Values.topics (.Values.auth).adminSecretName) (not .Values.maintenance) }}
+{{- $topics := dict }}
+{{- range $name, $topic := .Values.topics }}
+  {{- $settings := list }}
+  {{- range $key, $value := $topic.config }}
+    {{- $settings = append $settings (printf "%s=%s" $key (include "weir.text" $value)) }}
+  {{- end }}
+  {{- $_ := set $topics $name (dict "partitions" ($topic.partitions | default -1) "replicas" ($topic.replicas | default -1) "settings" $settings) }}
+{{- end }}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ include "weir.name" . }}-provision
+  labels: {{- include "weir.objectLabels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: post-install,post-upgrade
+    helm.sh/hook-weight: "10"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    argocd.argoproj.io/hook: PostSync
+    argocd.argoproj.io/hook-delete-policy: BeforeHookCreation,HookSucceeded
+spec:
+  backoffLimit: 1
+  activeDeadlineSeconds: {{ (.Values.hooks).stallSeconds | default 1800 | int }}
+  template:
+    metadata:
+      labels: {{- include "weir.helperLabels" (list . "provision") | nindent 8 }}
+    spec:
+      restartPolicy: Never
+      automountServiceAccountToken: false
+      {{- include "weir.podSpec" . | nindent 6 }}
+      containers:
+        - name: provision
+          {{- set (include "weir.container" . | fromYaml) "image" ((.Values.hooks).image | default .Values.image) | toYaml | nindent 10 }}
+          command:
+            - /usr/bin/weir
+            - provision
+            - --brokers={{ int .Values.replicas }}
+            - {{ print "--topics=" (toJson $topics) | quote }}
+            {{- if (.Values.tls).secretName }}
+            - --command-config=/run/weir/profiles/node.properties
+            {{- else }}
+            - --bootstrap-server={{ include "weir.domain" . }}:9092
+            {{- end }}
+          {{- with (.Values.auth).adminSecretName }}
+            - --admin={{ include "weir.adminName" $ }}
+          env:
+            - name: WEIR_ADMIN_PASSWORD
+              valueFrom:
+                secretKeyRef: {name: {{ quote . }}, key: password}
+          {{- end }}
+          resources:
+            requests: {cpu: 50m, memory: 64Mi}
+            limits: {memory: 256Mi}
+      {{- with (.Values.tls).secretName }}
+          volumeMounts: {{- include "weir.tlsMounts" $ | nindent 12 }}
+      volumes:
+        - name: config
+          configMap: {name: {{ include "weir.name" $ }}}
+        - name: weir-tls
+          secret: {secretName: {{ quote . }}}
+      {{- end }}
+{{- end }}
