@@ -28,10 +28,8 @@ The kafka-go producer has ´acks=all´, because by default it awaits no acknowle
 Apache Kafka has no ´/livez´, so HAProxy checks it with ApiVersions, at the same intervals. Its JVMs use only
 the quick compiler, so that compiling does not delay them.
 
-The proxy adds a hop. Here franz-go writes records of 1 KiB to Weir, and HAProxy shares the cores with both.
-
-| median of %d rounds | direct | behind HAProxy |
-|---|---:|---:|
+The proxy adds a hop. With franz-go writing records of 1 KiB to Weir, and HAProxy on the same cores, it changed the latency of single writes
+by %+.0f %% and the rate at full speed by %+.0f %% (medians of %d rounds).
 `
 )
 
@@ -76,11 +74,9 @@ func (f failoverFile) render() string {
 		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n", first.Client,
 			cell(testnode.Ours, false), cell(testnode.Ours, true), cell(testnode.Apache, false), cell(testnode.Apache, true))
 	}
-	fmt.Fprintf(&b, clientPausesMethod, f.Commit, f.Machine.CPUs, f.Machine.CPU, r.HAProxy, r.OutageSeconds, len(r.Proxied))
 	direct, proxied := medianCost(r.Direct), medianCost(r.Proxied)
-	fmt.Fprintf(&b, "| median latency of single writes, ms | %s | %s |\n", readable(direct.LatencyMs), readable(proxied.LatencyMs))
-	fmt.Fprintf(&b, "| rate at full speed, MB/s | %s | %s |\n", readable(direct.MBPerSecond), readable(proxied.MBPerSecond))
-	fmt.Fprintf(&b, "| HAProxy's CPU, s/GB | | %s |\n", readable(proxied.ProxySecondsPerGB))
+	fmt.Fprintf(&b, clientPausesMethod, f.Commit, f.Machine.CPUs, f.Machine.CPU, r.HAProxy, r.OutageSeconds,
+		100*(proxied.LatencyMs/direct.LatencyMs-1), 100*(proxied.MBPerSecond/direct.MBPerSecond-1), len(r.Proxied))
 	return b.String()
 }
 
@@ -104,9 +100,9 @@ func formatPauses(pauses []clientlib.Pause) string {
 }
 
 func medianCost(rounds []clientlib.WriteCost) clientlib.WriteCost {
-	var latencies, rates, seconds []float64
+	var latencies, rates []float64
 	for _, r := range rounds {
-		latencies, rates, seconds = append(latencies, r.LatencyMs), append(rates, r.MBPerSecond), append(seconds, r.ProxySecondsPerGB)
+		latencies, rates = append(latencies, r.LatencyMs), append(rates, r.MBPerSecond)
 	}
-	return clientlib.WriteCost{LatencyMs: median(latencies), MBPerSecond: median(rates), ProxySecondsPerGB: median(seconds)}
+	return clientlib.WriteCost{LatencyMs: median(latencies), MBPerSecond: median(rates)}
 }

@@ -28,19 +28,12 @@ type conn struct {
 	in   []byte // the last answer
 	// limit is how long an answer may take.
 	limit time.Duration
-	// scheme goes before the addresses that this connection learns.
-	scheme string
 }
 
-// dial connects to host:port, which securedScheme may precede.
 func dial(addr string) (*conn, error) {
-	hostPort, secured := strings.CutPrefix(addr, securedScheme)
-	nc, err := net.DialTimeout("tcp", hostPort, patience)
+	nc, err := net.DialTimeout("tcp", addr, patience)
 	if err != nil {
 		return nil, err
-	}
-	if secured {
-		return logIn(nc)
 	}
 	return newConn(nc), nil
 }
@@ -200,7 +193,7 @@ func (c *conn) leaders(name string) (topic, error) {
 	}
 	brokers := map[int32]string{}
 	for _, b := range m.Brokers {
-		brokers[b.NodeID] = c.scheme + address(b)
+		brokers[b.NodeID] = address(b)
 	}
 	n := len(mt.Partitions)
 	tp := topic{name: name, id: mt.TopicID, partitions: int32(n), leaders: make([]string, n), isr: make([]int, n), preferred: make([]bool, n)}

@@ -22,12 +22,13 @@ const (
 // consumer reads some partitions of a topic, which one broker leads, over one connection, in a fetch session.
 type consumer struct {
 	*conn
-	topic   topic
-	offsets map[int32]int64
-	changed []int32 // partitions whose offset the broker does not know yet
-	session int32
-	epoch   int32
-	records int64
+	topic    topic
+	offsets  map[int32]int64
+	changed  []int32 // partitions whose offset the broker does not know yet
+	session  int32
+	epoch    int32
+	records  int64
+	maxBytes int32 // of a response
 	// progressed is when records last arrived.
 	progressed time.Time
 }
@@ -37,7 +38,7 @@ func newConsumer(tp topic, partitions []int32) (*consumer, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &consumer{conn: c, topic: tp, offsets: map[int32]int64{}, changed: partitions, progressed: time.Now()}
+	f := &consumer{conn: c, topic: tp, offsets: map[int32]int64{}, changed: partitions, maxBytes: fetchBytes, progressed: time.Now()}
 	for _, p := range partitions {
 		f.offsets[p] = 0
 	}
@@ -47,7 +48,7 @@ func newConsumer(tp topic, partitions []int32) (*consumer, error) {
 // fetch reads once and returns how many records came.
 func (f *consumer) fetch() (int64, error) {
 	req := kmsg.NewFetchRequest()
-	req.Version, req.MaxWaitMillis, req.MinBytes, req.MaxBytes = fetchVersion, fetchWaitMs, 1, fetchBytes
+	req.Version, req.MaxWaitMillis, req.MinBytes, req.MaxBytes = fetchVersion, fetchWaitMs, 1, f.maxBytes
 	req.SessionID, req.SessionEpoch = f.session, f.epoch
 	if len(f.changed) > 0 {
 		rt := kmsg.NewFetchRequestTopic()
@@ -106,11 +107,11 @@ func walk(b []byte, from int64) (records, next int64) {
 }
 
 // consume reads a topic from the beginning up to ends, with n consumers that share the partitions.
-func consume(tp topic, n int, ends []int64) (records int64, err error) {
+func consume(tp topic, n int, ends []int64, maxBytes int32) (records int64, err error) {
 	errs, counts := make([]error, n), make([]int64, n)
 	var wg sync.WaitGroup
 	for i := range n {
-		wg.Go(func() { counts[i], errs[i] = consumeShare(tp, i, n, ends) })
+		wg.Go(func() { counts[i], errs[i] = consumeShare(tp, i, n, ends, maxBytes) })
 	}
 	wg.Wait()
 	return sum(counts), errors.Join(errs...)
@@ -124,7 +125,7 @@ func sum(values []int64) (total int64) {
 }
 
 // consumeShare reads every n-th partition up to its end.
-func consumeShare(tp topic, i, n int, ends []int64) (int64, error) {
+func consumeShare(tp topic, i, n int, ends []int64, maxBytes int32) (int64, error) {
 	var mine []int32
 	var want int64
 	for p := int32(i); p < tp.partitions; p += int32(n) {
@@ -136,6 +137,7 @@ func consumeShare(tp topic, i, n int, ends []int64) (int64, error) {
 		return 0, err
 	}
 	defer f.close()
+	f.maxBytes = maxBytes
 	for f.records < want {
 		if _, err := f.fetch(); err != nil {
 			return f.records, err

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,15 +19,21 @@ import (
 
 // The floor is a server that only copies. It reads requests of a fixed size, appends each batch to a file, passes it to the
 // followers with sendfile, and responds with one byte when they have done the same. It parses, checks and indexes nothing.
+// A durable floor also syncs the files before it responds.
 
 // floorVariable makes the benchmark's binary a floor server.
 const floorVariable = "WEIR_BENCH_FLOOR"
+
+// floorFiles begins the names of the files that it appends to.
+const floorFiles = "weir-floor"
 
 // floorSetup is the first line on a connection.
 type floorSetup struct {
 	Batches    int // per request
 	BatchBytes int
 	Followers  []string
+	InFlight   int
+	Durable    bool
 }
 
 // serveFloor prints its address and serves until it is killed.
@@ -73,7 +80,7 @@ func copyRequests(client net.Conn) (err error) {
 	}
 	var files []*os.File
 	for range setup.Batches {
-		f, createErr := os.CreateTemp("", "weir-floor-")
+		f, createErr := os.CreateTemp("", floorFiles+"-")
 		if createErr != nil {
 			return createErr
 		}
@@ -81,11 +88,18 @@ func copyRequests(client net.Conn) (err error) {
 		if err := os.Remove(f.Name()); err != nil {
 			return err
 		}
+		if setup.Durable {
+			if err := f.Sync(); err != nil {
+				return err
+			}
+		}
 		files = append(files, f)
 	}
 	var followers []net.Conn
+	following := setup
+	following.Followers = nil
 	for _, addr := range setup.Followers {
-		nc, err := dialFloor(addr, floorSetup{Batches: setup.Batches, BatchBytes: setup.BatchBytes})
+		nc, err := dialFloor(addr, following)
 		if err != nil {
 			return err
 		}
@@ -95,13 +109,26 @@ func copyRequests(client net.Conn) (err error) {
 	if _, err := client.Write([]byte{0}); err != nil {
 		return err
 	}
-	if len(followers) > 0 {
-		go relayResponses(client, followers)
+	var replicas []io.Reader // each has one byte for every request that is complete there
+	for _, nc := range followers {
+		replicas = append(replicas, nc)
 	}
-	return appendRequests(client, files, followers, setup.BatchBytes)
+	done := io.Discard
+	if setup.Durable {
+		s := startSyncer(files, setup.InFlight)
+		defer func() { err = cmp.Or(s.stop(), err) }()
+		done, replicas = s, append(replicas, s)
+	}
+	if len(replicas) == 0 {
+		done = client
+	} else {
+		go relayResponses(client, replicas, setup.InFlight)
+	}
+	return appendRequests(client, files, followers, setup.BatchBytes, done)
 }
 
-func appendRequests(client net.Conn, files []*os.File, followers []net.Conn, batchBytes int) error {
+// appendRequests writes one byte to done for each request that it has appended and passed on.
+func appendRequests(client net.Conn, files []*os.File, followers []net.Conn, batchBytes int, done io.Writer) error {
 	request := make([]byte, len(files)*batchBytes)
 	for offset := int64(0); ; offset += int64(batchBytes) {
 		if _, err := io.ReadFull(client, request); err != nil {
@@ -119,10 +146,8 @@ func appendRequests(client net.Conn, files []*os.File, followers []net.Conn, bat
 				}
 			}
 		}
-		if len(followers) == 0 {
-			if _, err := client.Write(request[:1]); err != nil {
-				return err
-			}
+		if _, err := done.Write(request[:1]); err != nil {
+			return err
 		}
 	}
 }
@@ -146,22 +171,25 @@ func sendFile(to net.Conn, f *os.File, offset int64, size int) error {
 	return errors.Join(err, sendErr)
 }
 
-// relayResponses acknowledges the requests that all followers have. A failure closes the client's connection.
-func relayResponses(client net.Conn, followers []net.Conn) {
+// relayResponses acknowledges the requests that all replicas have. A failure closes the client's connection.
+func relayResponses(client net.Conn, replicas []io.Reader, depth int) {
 	defer client.Close()
-	buf := make([]byte, inFlight)
+	buf, ahead := make([]byte, depth), make([]int, len(replicas))
 	for {
-		n, err := followers[0].Read(buf)
-		for _, nc := range followers[1:] {
-			if err == nil {
-				_, err = io.ReadFull(nc, buf[:n])
-			}
-		}
-		if err == nil {
-			_, err = client.Write(buf[:n])
-		}
+		slowest := slices.Index(ahead, 0)
+		n, err := replicas[slowest].Read(buf)
 		if err != nil {
 			return
+		}
+		ahead[slowest] = n
+		if n = slices.Min(ahead); n == 0 {
+			continue
+		}
+		if _, err := client.Write(buf[:n]); err != nil {
+			return
+		}
+		for i := range ahead {
+			ahead[i] -= n
 		}
 	}
 }
@@ -186,9 +214,9 @@ func (p production) onFloor(b *Bench) func() {
 	connections := p.shape.clients * len(b.floor.addrs)
 	// The length of a real batch: appends that are aligned to pages cost the kernel about half as much.
 	batchBytes := len(p.sized(b).buildBatch(rand.New(rand.NewPCG(1, 1)), 0, 0))
-	setup := floorSetup{Batches: p.shape.partitions / connections, BatchBytes: batchBytes}
+	setup := floorSetup{Batches: p.shape.partitions / connections, BatchBytes: batchBytes, InFlight: cmp.Or(p.floorInFlight, inFlight), Durable: p.durable}
 	request := make([]byte, setup.Batches*setup.BatchBytes)
-	each := max(1, int(volume(b, p.bytes, 2<<20))/connections/len(request))
+	each := max(1, int(amount(b, p.bytes, 2<<20))/connections/len(request))
 	return func() {
 		var conns []net.Conn
 		for i := range connections {
@@ -196,27 +224,28 @@ func (p production) onFloor(b *Bench) func() {
 			setup.Followers = slices.Delete(slices.Clone(b.floor.addrs), leader, leader+1)
 			nc, err := dialFloor(b.floor.addrs[leader], setup)
 			b.check(err)
-			defer nc.Close()
 			conns = append(conns, nc)
 		}
-		b.throughput(goals{}, func() work {
+		b.throughput(func() work {
 			start := time.Now()
 			var senders errgroup.Group
 			for _, nc := range conns {
-				senders.Go(func() error { return sendToFloor(nc, request, each) })
+				senders.Go(func() error { return sendToFloor(nc, request, each, setup.InFlight) })
 			}
 			b.check(senders.Wait())
-			requests := int64(each * connections)
-			bytes := requests * int64(len(request))
-			return work{bytes: bytes, records: bytes / int64(p.load.valueBytes), requests: requests, took: time.Since(start)}
+			return work{bytes: int64(each * connections * setup.Batches * p.sized(b).batchBytes), took: time.Since(start)}
 		})
+		for _, nc := range conns {
+			nc.Close()
+		}
+		pollEvery(b.T, askEvery, patience, "deletion of the floor's files", func() error { return holdsOpen(b.pids(), floorFiles) })
 	}
 }
 
-func sendToFloor(nc net.Conn, request []byte, count int) error {
-	responses := make([]byte, inFlight)
+func sendToFloor(nc net.Conn, request []byte, count, depth int) error {
+	responses := make([]byte, depth)
 	for sent, acked := 0, 0; acked < count; {
-		for ; sent < min(count, acked+inFlight); sent++ {
+		for ; sent < min(count, acked+depth); sent++ {
 			if _, err := nc.Write(request); err != nil {
 				return err
 			}

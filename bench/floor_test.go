@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"golang.org/x/sync/errgroup"
@@ -45,4 +46,29 @@ func TestFloorSendsExactRangeThroughFullSocket(t *testing.T) {
 		t.Fatalf("received %d bytes, want the file's first %d", len(got), size)
 	}
 	must(sending.Wait())
+}
+
+func TestFloorAcknowledgesOnlyWhatAllReplicasHave(t *testing.T) {
+	client, server := net.Pipe()
+	go relayResponses(server, []io.Reader{strings.NewReader("12345"), strings.NewReader("12"), strings.NewReader("123")}, inFlight)
+	if got, err := io.ReadAll(client); len(got) != 2 || err != nil {
+		t.Errorf("%d requests were acknowledged (%v), want 2", len(got), err)
+	}
+}
+
+func TestFloorDoesNotAcknowledgeFailedSync(t *testing.T) {
+	f, err := os.Create(filepath.Join(t.TempDir(), "data"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, buf := startSyncer([]*os.File{f}, inFlight), make([]byte, inFlight)
+	s.Write(buf[:1])
+	if n, err := s.Read(buf); n != 1 || err != nil {
+		t.Errorf("%d requests are synced (%v), want 1", n, err)
+	}
+	f.Close()
+	s.Write(buf[:1])
+	if n, _ := s.Read(buf); n != 0 || s.stop() == nil {
+		t.Errorf("after a failed sync, %d requests are synced or the error is lost", n)
+	}
 }

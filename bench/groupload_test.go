@@ -78,7 +78,7 @@ func startCoordinator(t *testing.T, node oneNode, system testnode.System) {
 	node.Become(t, system)
 	node.Launch(t)
 	node.Ready(t)
-	(&Bench{T: t, System: node}).coordinator(ofGroups, wideGroupID)
+	(&Bench{T: t, System: node}).coordinator(wideGroupID)
 	c := mustDial(t, node)
 	defer c.close()
 	pollEvery(t, 50*time.Millisecond, 10*time.Minute, "the coordinator has loaded", func() error {

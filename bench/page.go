@@ -1,334 +1,219 @@
 package bench
 
 import (
-	"errors"
 	"fmt"
-	"math"
 	"slices"
-	"strconv"
 	"strings"
 )
 
-// highlight is a row of a workload that the summary shows.
-type highlight struct {
-	label    string
-	workload string
-	row      string
-}
-
-// stockClients are charted with their rate and CPU.
-var stockClients = []highlight{
-	{label: "Java producer, three nodes", workload: "cluster-java"},
-	{label: "librdkafka producer, three nodes", workload: "kcat"},
-	{label: "franz-go producer, three nodes", workload: "franz"},
-	{label: "Java producer, one node", workload: "java"},
-	{label: "Java consumer, one node", workload: "java-consumer"},
-	{label: "librdkafka consumer, one node", workload: "kcat-consumer"},
-}
-
-var otherHighlights = []highlight{
-	{"Latency (p99) of franz-go at 1,000 records/s", "franz-latency", "Acknowledged, p99"},
-	{"Peak memory of three nodes under load", "franz", memoryRow},
-	{"Memory of three idle nodes", "cluster-idle", "Memory"},
-	{"Memory with 10,000 partitions, after a write to each", "many", "Memory after the writes"},
-	{"Memory with 10,000 partitions, after a node's restart", "many", "Memory at the end"},
-	{"Start to first response", "start", "Start to first response"},
-	{"Writing small JSON records with zstd, one node: CPU", "json-zstd", cpuRow},
-	{"Compaction: CPU", "compaction", cpuRow},
-	{"Reading records for the first time, one node: CPU", "consume-first", cpuRow},
-	{"Rereading small compressed records, one node: rate", "consume-lz4", rateRow},
-	{"Rereading small compressed records, one node: CPU", "consume-lz4", cpuRow},
-}
-
-func (f resultFile) row(workload, name string) *row {
-	if res := f.find(workload); res != nil {
-		return res.row(name)
-	}
-	return nil
-}
-
-// The files that renderDocs returns, relative to the repository.
+// Pages that renderDocs returns, relative to the repository.
 const (
 	summaryFile = "docs/reference/performance.md"
-	chartFile   = "docs/reference/performance.svg"
+	pausesFile  = "docs/reference/pauses.md"
 	tablesFile  = "bench/RESULTS.md"
 )
 
-// renderDocs returns the manual's summary, its chart and the full tables by file name.
-func renderDocs(f resultFile) (map[string]string, error) {
-	results := f.Figures.Workloads
-	if len(results) == 0 {
-		return nil, errors.New("there are no results")
-	}
-	for _, r := range results {
-		if r.Product != results[0].Product || r.Product == uncommitted {
-			return nil, fmt.Errorf("%s measured product code %s and %s measured %s: the page shows only one committed version",
-				results[0].Name, results[0].Product, r.Name, r.Product)
-		}
-		if r.Kafka != results[0].Kafka || r.Kafka == "" {
-			return nil, fmt.Errorf("%s measured Apache Kafka %q and %s measured %q: the page names one release",
-				results[0].Name, results[0].Kafka, r.Name, r.Kafka)
-		}
-	}
-	conditions := fmt.Sprintf(conditionsText, results[0].Commit, results[0].Kafka, results[0].Date,
-		f.Machine.CPUs, f.Machine.CPU, f.Machine.MemoryGB, f.Machine.Kernel)
+// renderDocs returns every page that shows results, by file name. It reads the other text of the READMEs from root.
+func renderDocs(root string, f resultFile) (map[string]string, error) {
 	clientPauses, err := readClientPauses()
 	if err != nil {
 		return nil, err
 	}
-	var summary, b strings.Builder
-	fmt.Fprintf(&summary, introduction, conditions)
-	writeSummary(&summary, f)
-	summary.WriteString(strings.ReplaceAll(caveats+fmt.Sprintf(writePauses, clientPauses), "´", "`"))
+	pages := map[string]string{
+		summaryFile: fmt.Sprintf(summaryPage, f.conditions(), summarizeKafka(f.Results), summarizeOthers(f.Results)),
+		tablesFile:  fmt.Sprintf(tablesPage, f.conditions(), markdown(goalTable(groups(), f.Results, side.title), 4), renderTables(f.Results)),
+		pausesFile:  fmt.Sprintf(pausesPage, clientPauses),
+	}
+	for name, text := range pages {
+		pages[name] = strings.ReplaceAll(text, "´", "`")
+	}
+	for _, r := range readmes {
+		if pages[r.file], err = r.render(root, f); err != nil {
+			return nil, err
+		}
+	}
+	return pages, nil
+}
 
-	fmt.Fprintf(&b, tablesIntroduction, conditions)
-	b.WriteString(strings.ReplaceAll(method, "´", "`"))
-	for _, g := range groups() {
-		if g.privileged && !slices.ContainsFunc(g.workloads, func(w workload) bool { return f.find(w.name) != nil }) {
+func (s side) title() string {
+	return map[side]string{
+		weirSide: "Weir", kafkaSide: "Apache Kafka", baselineSide: "Weir " + baselineRelease, unsyncedSide: "Weir without fsync", floorSide: "the floor",
+	}[s]
+}
+
+// list joins the different values of a field. There are several if a load was repeated later.
+func (all results) list(field func(*result) string) string {
+	var values []string
+	for _, r := range all {
+		if v := field(r); v != "" && !slices.Contains(values, v) {
+			values = append(values, v)
+		}
+	}
+	return strings.Join(values, " and ")
+}
+
+func (all results) kafkaTitle() string {
+	return strings.TrimSpace(kafkaSide.title() + " " + all.list(func(r *result) string { return r.Kafka }))
+}
+
+func (f resultFile) conditions() string {
+	if len(f.Results) == 0 {
+		return "No run has been recorded. ´make bench´ fills in this page."
+	}
+	return fmt.Sprintf(conditionsText, f.Results.list(func(r *result) string { return r.Commit }), f.Results.kafkaTitle(),
+		f.Results.list(func(r *result) string { return r.Date }), f.Machine.CPUs, f.Machine.CPU, f.Machine.MemoryGB, f.Machine.Kernel)
+}
+
+// markdown returns a table whose columns after the first textColumns are set flush right, or nothing if there is only a header.
+func markdown(lines [][]string, textColumns int) string {
+	if len(lines) == 1 {
+		return ""
+	}
+	var b strings.Builder
+	b.WriteString("\n")
+	for i, cells := range lines {
+		fmt.Fprintf(&b, "| %s |\n", strings.Join(cells, " | "))
+		if i == 0 {
+			fmt.Fprintf(&b, "|%s%s\n", strings.Repeat("---|", textColumns), strings.Repeat("---:|", len(cells)-textColumns))
+		}
+	}
+	return b.String()
+}
+
+func (r *row) medianCell(s side) string { return readable(median(r.Samples[s])) + " " + r.Unit }
+
+// summaryRows returns the rows that the manual shows of the comparison with a side.
+func (w workload) summaryRows(res *result, other side) (rows []*row) {
+	for _, name := range w.summary {
+		if r := res.row(name); r != nil && len(r.Samples[other]) > 0 {
+			rows = append(rows, r)
+		}
+	}
+	return rows
+}
+
+// summarizeKafka tabulates the loads in which Apache Kafka was warm. Of the others it shows only where Weir lost even so.
+func summarizeKafka(all results) string {
+	lines := [][]string{{"load", "measure", "Weir", "Apache Kafka", "ratio"}}
+	var cold strings.Builder
+	for _, w := range slices.Concat(clusterWorkloads(), singleWorkloads()) {
+		res := all.find(w.name)
+		rows := w.summaryRows(res, kafkaSide)
+		if res == nil || !res.KafkaCPU.cold() {
+			for _, r := range rows {
+				lines = append(lines, []string{w.title, r.Name, r.medianCell(weirSide), r.medianCell(kafkaSide), r.ratioCell(kafkaSide)})
+			}
 			continue
 		}
-		fmt.Fprintf(&b, "\n## %s\n", g.title)
-		for _, w := range g.workloads {
-			if res := f.find(w.name); res != nil || !w.optional {
-				writeWorkload(&b, w, res)
+		fmt.Fprintf(&cold, "- %s: %.1f %%.", w.title, res.KafkaCPU.compilerPercent())
+		for _, r := range rows {
+			if ratio, _ := r.ratio(kafkaSide); !r.tied(kafkaSide) && r.More == (ratio < 1) {
+				fmt.Fprintf(&cold, " %s was worse with Weir even so (ratio %s).", r.Name, readable(ratio))
 			}
 		}
+		cold.WriteString("\n")
 	}
-	b.WriteString(strings.ReplaceAll(fmt.Sprintf(instructions, strings.Join(optionalNames(), "´, ´")), "´", "`"))
-	return map[string]string{summaryFile: summary.String(), chartFile: chart(f), tablesFile: b.String()}, nil
+	if cold.Len() == 0 {
+		return markdown(lines, 2)
+	}
+	return markdown(lines, 2) + "\nThese loads are only in the full results, because compiling took too much of Apache Kafka's CPU time:\n\n" + cold.String()
 }
 
-func optionalNames() (names []string) {
-	for _, g := range groups() {
-		for _, w := range g.workloads {
-			if w.optional {
-				names = append(names, w.name)
-			}
-		}
-	}
-	return names
-}
-
-const conditionsText = `Weir at commit %s and Apache Kafka %s ran under the same loads on %s.
-The machine had %d cores (%s), %d GB of memory and Linux %s.
-Brokers and clients all ran on it and talked over loopback, so the ratios say more than the absolute figures.
-`
-
-const introduction = `# Performance
-
-<!-- Generated by "go test ./bench -run TestPage -page" from bench/results, bench/page.go, bench/pauses.go and bench/clientpauses.go. -->
-
-This page compares speed and memory, and then [how long writes pause after a failure](#write-pauses-after-a-failure).
-Tiered storage, sites and mirrors have [their own benchmarks](../../bench/README.md), as do [60,000 partitions](../../bench/RESULTS.md#60000-partitions).
-
-## Speed and memory
-
-%s
-A ratio is Weir's median divided by Apache Kafka's. For rates higher is better, and for the rest lower.
-
-![Weir's rate and CPU time with stock clients, relative to Apache Kafka](performance.svg)
-`
-
-const tablesIntroduction = `# Benchmark results
-
-<!-- Generated by "go test ./bench -run TestPage -page" from bench/results/bench.json. -->
-
-These are all the tables behind the manual's [summary](../docs/reference/performance.md).
-
-%s`
-
-// In these texts ´ stands for a backquote.
-const (
-	caveats = `
-The first read of records that are older than a second costs Weir more: it [verifies their checksums](../internals/damage.md#detection), which
-takes one more copy. Reads in the next 30 to 60 s [share that check](../internals/damage.md#shared-checks). Apache Kafka sends records unchecked.
-
-´make bench´ measures these figures. The two systems take turns, with the same ´server.properties´, and Apache Kafka is warmed up first.
-Unless a row says otherwise, records have 1 KiB and are written with ´acks=all´. CPU is the brokers' time for each GB of record values.
-The Java and librdkafka consumers read cached records that have been read before.
-[The full results](../../bench/RESULTS.md) have the exact method, every load and the spread of its rounds. Keep these limits in mind:
-
-- Up to three JVMs and the clients share the cores. The ratios may differ on larger machines, which were not measured.
-- The machine is virtual, and its speed varies. With the same broker code, a ratio of rates has been 0.8 in one run and 1.3 in another.
-- In some loads the JVM was still compiling, which favours Weir. The full results say where.
-- Apache Kafka's memory is mostly its heap of 1 GiB per node, which can be set lower.
-`
-	method = `
-## Method
-
-- **Rounds.** Both systems stay up while they take turns, and the order is reversed every round. A cell shows the median, with the
-  lowest and highest round in parentheses.
-- **Warm-up.** Apache Kafka first runs a write load of 3 GB or more, and then each table's own load. Each ends when its CPU time stops
-  falling by 5 % and the JIT compilers take less than a tenth of it, or after the round that passes a time limit. That is 30–160 s for
-  the write load. For a table it is 7 s, or 20 s for the stock producers, compaction, offset commits, and the 16 KiB and latency loads on three nodes.
-  Weir gets one round of the write load.
-- **Between rounds** the topic is deleted, its files leave the disk and the page cache, and the system comes to rest. Up to 8 GiB of
-  memory are written once before the run, because the first use of a page is slow on a virtual machine.
-- **Settings.** Both have the same ´server.properties´ and otherwise their defaults, with which neither syncs each write to the disk.
-  Apache Kafka has the heap (1 GiB) and the JVM options of its start script. Unless a table says otherwise, records have 1 KiB, are not
-  compressed and are written with ´acks=all´, and on three nodes they have three replicas. The shared settings shorten the delays of
-  deletion and of a group's first rebalance, and give the transaction log one replica. Except under "Large sizes", three nodes have
-  one partition of offsets and no automatic leader balancing.
-- **CPU** is the user and system time of all brokers, per 10⁹ bytes of values before compression. **Memory** is their resident size,
-  without the page cache.
-- **Clients.** Stock clients (Java, librdkafka and franz-go) take much of a small machine, which limits the rate of both systems.
-  The benchmark's built-in client takes little: it sends batches that were encoded in advance, as an idempotent producer with up to
-  five requests in flight.
-- **Latency** at a fixed rate counts from when a record was due, so a stall counts for every record that it delays.
-- **The floor** is a small Go server without a protocol. It reads requests of the same size from sockets, appends them to files and
-  passes them to its replicas with ´sendfile´. It shows what the copies alone cost. It handles each request on its own, so a broker
-  that replicates several at once can cost less. For JSON records the floor only decompresses the batches that the client
-  sent, in memory and with Weir's decompressors.
-- **Separate cores.** In the tables of that name, the node has half of the cores and the clients have the others. The rate is the node's
-  capacity only if its cores were close to fully used. Everywhere else, brokers and clients share all cores.
-`
-	instructions = `
-## Running the benchmark
-
-´make bench´ needs Linux, Java 17, Maven, kcat, 15 GB of free disk and an idle machine. It takes about 45 minutes on two cores.
-It writes this page, the summary in the manual, and the value of every round to ´bench/results/bench.json´.
-These loads run only when they are named: ´%s´.
-
-| option | effect |
-|---|---|
-| ´QUICK=1´ | the stock clients on three nodes in three shorter rounds, about 5 minutes; too short to warm Apache Kafka up |
-| ´ONLY=franz,commits´ | only these loads or groups (´three´, ´one´, ´tls´, ´cores´, ´large´); updates this page if Weir's code and Apache Kafka's release are the same |
-| ´ONLY=… REPLACE=1´ | starts a new page with only these |
-| ´BASELINE=path/to/weir´ | compares with another Weir binary instead of Apache Kafka |
-| ´SYSTEM=weir´, ´ROUNDS=9´, ´SET=key=value,key=value´ | one system; a number of rounds; more broker settings, whose values cannot contain commas |
-| ´KAFKA_VERSION=4.3.1´ | another release of Apache Kafka than 4.4.0 |
-| ´SMALL=1´ | one tiny round of each load, to check that it runs |
-| ´LOCK=file´ | holds a ´flock´ on the file while a group runs, so that other jobs can wait for it |
-
-Other runs print their results and save them in the ignored folder test/out.
-`
-)
-
-func writeSummary(b *strings.Builder, f resultFile) {
-	var shown []highlight
-	for _, h := range stockClients {
-		shown = append(shown, highlight{h.label + ": rate", h.workload, rateRow}, highlight{h.label + ": CPU", h.workload, cpuRow})
-	}
-	b.WriteString("\n| | unit | Weir | Apache Kafka | ratio |\n|---|---|---:|---:|---:|\n")
-	for _, h := range append(shown, otherHighlights...) {
-		if r := f.row(h.workload, h.row); r != nil {
-			fmt.Fprintf(b, "| %s | %s | %s | %s | %s |\n",
-				h.label, r.Unit, readable(median(r.Samples[weirSide])), readable(median(r.Samples[kafkaSide])), r.ratioCell())
-		}
-	}
-	var behind []string
-	for _, g := range groups() {
-		for _, w := range g.workloads {
-			if rows := rowsBehind(f.find(w.name)); len(rows) > 0 {
-				behind = append(behind, fmt.Sprintf("- %s: %s\n", w.title, strings.Join(rows, "; ")))
-			}
-		}
-	}
-	if len(behind) > 0 {
-		b.WriteString("\nWeir's median is worse than Apache Kafka's in these rows of the full results:\n\n" + strings.Join(behind, ""))
-	}
-}
-
-func rowsBehind(res *result) (names []string) {
-	if res == nil {
-		return nil
-	}
-	for _, r := range res.Rows {
-		if ratio, ok := r.ratio(kafkaSide); ok && !r.Neutral && (r.More && ratio < 1 || !r.More && ratio > 1) {
-			names = append(names, fmt.Sprintf("%s (ratio %s)", r.Name, r.ratioCell()))
-		}
-	}
-	return names
-}
-
-func writeWorkload(b *strings.Builder, w workload, res *result) {
-	fmt.Fprintf(b, "\n### %s\n\n%s\n", w.title, w.about)
-	if res == nil {
-		fmt.Fprintf(b, "Not measured in this run (`ONLY=%s`).\n", w.name)
-		return
-	}
-	fmt.Fprintf(b, "%s (`ONLY=%s`).\n\n", describeRounds(w, res), w.name)
-	header := "| | unit | Weir |"
-	if !w.weirOnly {
-		header += " Apache Kafka | ratio |"
-	}
-	if w.floor != nil {
-		header += " floor |"
-	}
-	fmt.Fprintf(b, "%s\n|---|---|%s\n", header, strings.Repeat("---:|", strings.Count(header, "|")-3))
-	var counts []string
-	for _, r := range res.Rows {
-		if r.Unit == perRequest {
-			counts = append(counts, readable(median(r.Samples[weirSide]))+" "+strings.ToLower(r.Name))
+// summarizeOthers tabulates the loads without Apache Kafka.
+func summarizeOthers(all results) string {
+	lines := [][]string{{"load", "measure", "compared with", "Weir", "the other", "ratio"}}
+	for _, w := range defaultWorkloads() {
+		res := all.find(w.name)
+		if res == nil || slices.Contains(res.others(), kafkaSide) {
 			continue
 		}
-		cells := []string{r.Name, r.Unit, r.cell(weirSide, readable)}
-		if !w.weirOnly {
-			cells = append(cells, r.cell(kafkaSide, readable), r.ratioCell())
+		for _, s := range res.others() {
+			for _, r := range w.summaryRows(res, s) {
+				lines = append(lines, []string{w.title, r.Name, s.title(), r.medianCell(weirSide), r.medianCell(s), r.ratioCell(s)})
+			}
 		}
-		if w.floor != nil {
-			cells = append(cells, r.cell(floorSide, readable))
-		}
-		fmt.Fprintf(b, "| %s |\n", strings.Join(cells, " | "))
 	}
-	if len(counts) > 0 {
-		fmt.Fprintf(b, "\nWeir per client request: %s.\n", strings.Join(counts, ", "))
-	}
+	return markdown(lines, 3)
 }
 
 // disturbedPercent is the share of CPU time in other processes above which the page mentions it.
 const disturbedPercent = 15
 
-func describeRounds(w workload, res *result) string {
-	rounds := func(n int) string {
-		if n == 1 {
-			return "1 round"
+func renderTables(all results) string {
+	var b strings.Builder
+	for _, g := range groups() {
+		fmt.Fprintf(&b, "\n## %s\n", g.title)
+		for _, w := range g.workloads {
+			fmt.Fprintf(&b, "\n### %s\n\n%s\n\n", w.title, w.about)
+			res := all.find(w.name)
+			if res == nil {
+				fmt.Fprintf(&b, "Not measured (´ONLY=%s´).\n", w.name)
+				continue
+			}
+			rounds := 0
+			for _, r := range res.Rows {
+				rounds = max(rounds, len(r.Samples[weirSide]))
+			}
+			fmt.Fprintf(&b, "%d rounds at commit %s (´ONLY=%s´).\n%s", rounds, res.Commit, w.name, res.compilerNote())
+			if res.OthersPercent > disturbedPercent {
+				fmt.Fprintf(&b, "The kernel and other processes took %.0f %% of the CPU time.\n", res.OthersPercent)
+			}
+			b.WriteString(markdown(res.table(side.title), 2))
 		}
-		return fmt.Sprint(n, " rounds")
 	}
-	text := rounds(res.Rounds)
-	switch {
-	case w.weirOnly:
-		text += ", Weir only"
-	case res.WarmUpRounds == 0:
-		text += " without a warm-up"
-	case res.Steady:
-		text += "; Apache Kafka stopped improving after " + rounds(res.WarmUpRounds) + " of warm-up"
-	default:
-		text += "; the time limit ended Apache Kafka's warm-up after " + rounds(res.WarmUpRounds)
-	}
-	if note := res.compilerNote(); note != "" {
-		text += "; " + note
-	}
-	if res.OthersPercent > disturbedPercent {
-		text += fmt.Sprintf("; the kernel and other processes took %.0f %% of the CPU time", res.OthersPercent)
-	}
-	return text
+	return b.String()
 }
 
-func (r *row) ratioCell() string {
-	if ratio, ok := r.ratio(kafkaSide); ok && !r.Neutral {
-		return readable(ratio)
-	}
-	return ""
-}
+// In these texts ´ stands for a backquote.
+const (
+	conditionsText = `´make bench´ measured Weir at commit %s, and %s, on %s.
+The machine had %d cores (%s), %d GB of memory and Linux %s.
+Brokers and clients shared it and talked over loopback, so the ratios say more than the absolute figures.`
 
-// readable formats a value with thousands separators and three significant digits, or two below 1.
-func readable(v float64) string {
-	if v <= 0 {
-		return "0"
-	}
-	magnitude := int(math.Floor(math.Log10(v)))
-	if v < 1 {
-		return strconv.FormatFloat(v, 'f', 1-magnitude, 64)
-	}
-	if v < 100 {
-		return strconv.FormatFloat(v, 'f', 2-magnitude, 64)
-	}
-	step := math.Pow10(magnitude - 2)
-	digits := []byte(strconv.FormatFloat(math.Round(v/step)*step, 'f', 0, 64))
-	for i := len(digits) - 3; i > 0; i -= 3 {
-		digits = slices.Insert(digits, i, ',')
-	}
-	return string(digits)
-}
+	summaryPage = `# Performance
+
+<!-- Generated by "go test ./bench -run TestPage -page" from bench/results/bench.json and bench/page.go. -->
+
+%s
+
+Unless a row says otherwise, three nodes keep three replicas, and records have 1 KiB and are written with ´acks=all´.
+CPU is the brokers' time for each GB of record values. A ratio is Weir's median divided by the other's: for rates higher is better, and for
+the rest lower. It is a tie if the rounds of the two overlap.
+
+[The full results](../../bench/RESULTS.md) have the method, the spread of the rounds and the goals. [Pauses after a failure](pauses.md) have their own page.
+
+## Compared with Apache Kafka
+
+The two systems take turns, with the same ´server.properties´. The rows that name Java or librdkafka use those clients' default settings.
+Except at its start, Apache Kafka is warm: its JVM spends less than 5 %% of its CPU time on compiling.
+%s
+When records are first read, Weir [verifies their checksums](../internals/damage.md#detection), and reads soon afterwards
+[share that check](../internals/damage.md#shared-checks). Apache Kafka sends records unchecked.
+
+## Durable writes, replication, tiering and many partitions
+
+A durable write is synced on every replica before it is acknowledged (´flush.messages=1´). The floor is a server without a protocol or checks,
+which only appends and replicates, and for durable writes also syncs. Weir ` + baselineRelease + ` is an earlier release.
+%s
+## Limits of these figures
+
+- All nodes and clients share the cores and one disk. The ratios may differ on larger machines, so measure your own load.
+- Stock clients take much of a small machine, which limits the rate of both systems.
+- The speed of a virtual machine varies, so two runs can differ by more than the rounds of one.
+- Apache Kafka's memory depends on its heap, which has the default of 1 GiB per node and can be set lower.
+`
+
+	tablesPage = `# Benchmark results
+
+<!-- Generated by "go test ./bench -run TestPage -page" from bench/results/bench.json and bench/page.go. -->
+
+These are all the tables behind the manual's [summary](../docs/reference/performance.md). [Benchmarks](README.md) has the method and the commands.
+
+%s
+
+A cell shows the median, with the lowest and highest round in parentheses. A ratio is Weir's median divided by the one to its left, or a tie if
+their rounds overlap.
+
+## Goals
+%s%s`
+)

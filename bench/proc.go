@@ -30,27 +30,30 @@ func cpuSeconds(pids []int) (float64, error) {
 	return float64(sum) / 1e9, nil
 }
 
-// compilerSeconds returns the CPU time so far of the just-in-time compiler threads of JVMs.
-func compilerSeconds(pids []int) (float64, error) {
-	var ticks int64
+// readCompilers returns the CPU seconds so far of the just-in-time compiler threads of JVMs, by thread id.
+func readCompilers(pids []int) (map[int]float64, error) {
+	seconds := map[int]float64{}
 	for _, pid := range pids {
 		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", pid))
 		if err != nil {
-			return 0, err
+			return nil, err
 		}
 		for _, path := range threads {
 			stat, err := os.ReadFile(path)
 			if errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ESRCH) {
 				continue // the thread has ended
 			}
-			n, parseErr := compilerTicks(string(stat))
-			if err := errors.Join(err, parseErr); err != nil {
-				return 0, fmt.Errorf("%s: %w", path, err)
+			ticks, parseErr := compilerTicks(string(stat))
+			id, idErr := strconv.Atoi(filepath.Base(filepath.Dir(path)))
+			if err := errors.Join(err, parseErr, idErr); err != nil {
+				return nil, fmt.Errorf("%s: %w", path, err)
 			}
-			ticks += n
+			if ticks > 0 {
+				seconds[id] = float64(ticks) / ticksPerSecond
+			}
 		}
 	}
-	return float64(ticks) / ticksPerSecond, nil
+	return seconds, nil
 }
 
 // compilerTicks returns the user and system time in a thread's stat file, or 0 if it is not a compiler thread.
@@ -105,29 +108,6 @@ func resetPeaks(pids []int) error {
 		}
 	}
 	return nil
-}
-
-// readCounters returns the context switches and the input and output of the processes so far.
-func readCounters(pids []int) (cost, error) {
-	var c cost
-	for _, pid := range pids {
-		reads, readErr := sumFields(fmt.Sprintf("/proc/%d/io", pid), "syscr")
-		writes, writeErr := sumFields(fmt.Sprintf("/proc/%d/io", pid), "syscw")
-		disk, diskErr := sumFields(fmt.Sprintf("/proc/%d/io", pid), "read_bytes")
-		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
-		if err := errors.Join(readErr, writeErr, diskErr, err); err != nil {
-			return cost{}, err
-		}
-		c.reads, c.writes, c.diskBytes = c.reads+reads, c.writes+writes, c.diskBytes+disk
-		for _, path := range threads {
-			n, err := sumFields(path, "voluntary_ctxt_switches", "nonvoluntary_ctxt_switches")
-			if ended := errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ESRCH); err != nil && !ended {
-				return cost{}, err
-			}
-			c.switches += n
-		}
-	}
-	return c, nil
 }
 
 // holdsOpen returns an error while a process has a file of the topic open, which keeps its pages in memory.

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -24,8 +23,6 @@ type producer struct {
 	requests []*request
 	turn     int
 	sequence map[int32]int32 // by partition
-	// delays are those of acknowledged requests, from when they were due.
-	delays []time.Duration
 }
 
 // newProducer connects and makes its requests. partitions are those it writes to, all in each
@@ -70,56 +67,22 @@ func (p *producer) next() []byte {
 	return r.frame
 }
 
-// pace says when the i-th request of a run is due; nil sends as fast as requests are acknowledged.
-type pace func(i int) time.Time
-
-// run sends n requests with at most depth unanswered and waits for all answers.
-func (p *producer) run(n, depth int, due pace) error {
-	slots, sent := make(chan struct{}, depth), make(chan time.Time, depth)
-	failed := make(chan error, 1)
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		for range n {
-			err := p.acknowledged()
-			at, more := <-sent
-			if !more {
-				return
-			}
-			delay := time.Since(at)
-			<-slots
-			if err != nil {
-				failed <- err
-				p.close()
-				for range sent { // let the sender run into the closed connection
-					<-slots
-				}
-				return
-			}
-			p.delays = append(p.delays, delay)
+// run sends n requests with at most inFlight of them unacknowledged, and waits for all responses.
+func (p *producer) run(n int) error {
+	for sent, acked := 0, 0; acked < n; acked++ {
+		if err := p.nc.SetWriteDeadline(time.Now().Add(patience)); err != nil {
+			return err
 		}
-	})
-	var err error
-	for i := range n {
-		frame := p.next()
-		slots <- struct{}{}
-		at := time.Now() // after the wait for a slot, which is the latency of an earlier request
-		if due != nil {
-			at = due(i)
-			sleepUntil(at)
+		for ; sent < min(n, acked+inFlight); sent++ {
+			if _, err := p.nc.Write(p.next()); err != nil {
+				return err
+			}
 		}
-		sent <- at
-		if _, err = p.nc.Write(frame); err != nil {
-			p.close()
-			break
+		if err := p.acknowledged(); err != nil {
+			return err
 		}
 	}
-	close(sent)
-	wg.Wait()
-	select {
-	case err = <-failed:
-	default:
-	}
-	return err
+	return nil
 }
 
 // acknowledged reads one answer and looks for errors in it.
@@ -177,34 +140,25 @@ func (ps producers) close() {
 	}
 }
 
-// sent is what a run did.
-type sent struct {
-	work
-	delays []time.Duration // ascending
-}
-
 // run sends about so many bytes.
-func (ps producers) run(t testing.TB, bytes int64, depth int, due pace) sent {
+func (ps producers) run(t testing.TB, bytes int64) work {
 	t.Helper()
 	each := int(max(1, bytes/int64(len(ps))/ps[0].bytes()))
 	var wg sync.WaitGroup
 	errs := make([]error, len(ps))
 	start := time.Now()
 	for i, p := range ps {
-		p.delays = p.delays[:0]
-		wg.Go(func() { errs[i] = p.run(each, depth, due) })
+		wg.Go(func() { errs[i] = p.run(each) })
 	}
 	wg.Wait()
-	out := sent{work: work{took: time.Since(start), requests: int64(each * len(ps))}}
+	out := work{took: time.Since(start)}
 	for i, p := range ps {
 		if errs[i] != nil {
 			t.Fatal(errs[i])
 		}
 		out.bytes += int64(each) * p.bytes()
-		out.delays = append(out.delays, p.delays...)
 	}
 	out.records = out.bytes / int64(ps[0].load.valueBytes)
-	slices.Sort(out.delays)
 	return out
 }
 

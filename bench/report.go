@@ -5,6 +5,7 @@ import (
 	"io"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -15,12 +16,6 @@ type figure struct {
 	More bool   `json:"more_is_better,omitempty"`
 	// Neutral marks a figure that describes the load, so that neither more nor less is better.
 	Neutral bool `json:"neutral,omitempty"`
-	// goal is the ratio of Weir to Apache Kafka to reach; 0 means none. Only the terminal shows it.
-	goal float64
-	// floorGoal is the largest ratio of Weir to the floor that is good enough; 0 means none.
-	floorGoal float64
-	// limit is the largest value of Weir's that is good enough; 0 means none.
-	limit float64
 }
 
 // row is a figure with the value of each round.
@@ -31,23 +26,38 @@ type row struct {
 
 // result is what one workload measured.
 type result struct {
-	Name    string `json:"name"`
-	Commit  string `json:"commit"`
-	Product string `json:"product"`         // see productHash
-	Kafka   string `json:"kafka,omitempty"` // the release of Apache Kafka, if the run included it
-	Date    string `json:"date"`
-	Rounds  int    `json:"rounds"`
-	// WarmUpRounds are those of Apache Kafka. Steady is false if the time limit ended them.
-	WarmUpRounds  int     `json:"warm_up_rounds"`
-	Steady        bool    `json:"steady"`
+	Name          string  `json:"name"`
+	Commit        string  `json:"commit"`
+	Kafka         string  `json:"kafka,omitempty"` // the release of Apache Kafka, if the run included it
+	Date          string  `json:"date"`
 	Seconds       float64 `json:"seconds"`
 	OthersPercent float64 `json:"other_processes_cpu_percent"`
-	// CompilerPercent is the part of Apache Kafka's CPU time that its compilers took after the warm-up.
-	CompilerPercent float64 `json:"compiler_cpu_percent"`
-	Rows            []*row  `json:"rows"`
+	KafkaCPU      usages  `json:"kafka_cpu,omitempty"` // of the rounds in Rows
+	Rows          []*row  `json:"rows"`
 }
 
+// dropOldestRound makes the first round of every side part of the warm-up.
+func (r *result) dropOldestRound() {
+	r.KafkaCPU = r.KafkaCPU[1:]
+	for _, row := range r.Rows {
+		for s, values := range row.Samples {
+			row.Samples[s] = values[1:]
+		}
+	}
+}
+
+// others returns the sides that Weir was compared with.
+func (r *result) others() []side {
+	return slices.DeleteFunc([]side{kafkaSide, baselineSide, unsyncedSide, floorSide}, func(s side) bool {
+		return !slices.ContainsFunc(r.Rows, func(w *row) bool { return len(w.Samples[s]) > 0 })
+	})
+}
+
+// row returns nil if the row or the whole result is missing.
 func (r *result) row(name string) *row {
+	if r == nil {
+		return nil
+	}
 	if i := slices.IndexFunc(r.Rows, func(w *row) bool { return w.Name == name }); i >= 0 {
 		return r.Rows[i]
 	}
@@ -69,9 +79,7 @@ func (b *Bench) put(f figure, v float64) {
 		b.result.Rows = append(b.result.Rows, r)
 	}
 	r.Samples[b.side] = append(r.Samples[b.side], rounded(v))
-	if f.Unit != perRequest {
-		b.progress("%s: %s %s", f.Name, number(v), f.Unit)
-	}
+	b.progress("%s: %s %s", f.Name, readable(v), f.Unit)
 }
 
 func median(values []float64) float64 {
@@ -89,80 +97,126 @@ func (r *row) ratio(other side) (float64, bool) {
 }
 
 // cell formats a side's median and the range of its rounds.
-func (r *row) cell(s side, format func(float64) string) string {
+func (r *row) cell(s side) string {
 	switch v := r.Samples[s]; len(v) {
 	case 0:
 		return ""
 	case 1:
-		return format(v[0])
+		return readable(v[0])
 	default:
-		return fmt.Sprintf("%s (%s–%s)", format(median(v)), format(slices.Min(v)), format(slices.Max(v)))
+		return fmt.Sprintf("%s (%s–%s)", readable(median(v)), readable(slices.Min(v)), readable(slices.Max(v)))
 	}
 }
 
-// verdict returns the row's goal and whether it is met.
-func (r *row) verdict() (goal, outcome string) {
-	value, ok := r.ratio(kafkaSide)
-	bound := r.goal
-	if r.limit > 0 && len(r.Samples[weirSide]) > 0 {
-		value, bound, ok = median(r.Samples[weirSide]), r.limit, true
-	}
-	if !ok || bound == 0 {
-		return "", ""
-	}
-	return r.compare(value, bound)
+// tied reports whether the range of Weir's rounds overlaps that of another side's.
+func (r *row) tied(other side) bool {
+	ours, theirs := r.Samples[weirSide], r.Samples[other]
+	return slices.Min(ours) <= slices.Max(theirs) && slices.Min(theirs) <= slices.Max(ours)
 }
 
-func (r *row) compare(value, bound float64) (goal, outcome string) {
-	goal, met := "≤ "+number(bound), value <= bound
-	if r.More {
-		goal, met = "≥ "+number(bound), value >= bound
+func (r *row) ratioCell(other side) string {
+	switch ratio, ok := r.ratio(other); {
+	case !ok || r.Neutral:
+		return ""
+	case r.tied(other):
+		return "tie"
+	default:
+		return readable(ratio)
 	}
-	if met {
-		return goal, "met"
-	}
-	return goal, "missed"
 }
 
-// printTable compares Weir with the other side.
-func printTable(w io.Writer, results []*result, other side) error {
-	lines := [][]string{{"", "unit", "weir", string(other), "ratio", "goal", "", "floor"}}
-	for _, res := range results {
-		lines = append(lines, []string{res.Name})
-		for _, r := range res.Rows {
-			ratio := ""
-			if v, ok := r.ratio(other); ok {
-				ratio = number(v)
-			}
-			goal, outcome := r.verdict()
-			lines = append(lines, []string{
-				"  " + r.Name, r.Unit, r.cell(weirSide, number), r.cell(other, number), ratio, goal, outcome, r.cell(floorSide, number),
-			})
-			if v, ok := r.ratio(floorSide); ok && r.floorGoal > 0 {
-				goal, outcome = r.compare(v, r.floorGoal)
-				lines = append(lines, []string{"  " + r.Name + " ÷ the floor's", "", "", "", number(v), goal, outcome})
+// table returns a header and the result's rows. name labels a side.
+func (r *result) table(name func(side) string) [][]string {
+	lines := [][]string{{"", "unit", name(weirSide)}}
+	for _, s := range r.others() {
+		lines[0] = append(lines[0], name(s), "ratio")
+	}
+	for _, row := range r.Rows {
+		cells := []string{row.Name, row.Unit, row.cell(weirSide)}
+		for _, s := range r.others() {
+			cells = append(cells, row.cell(s), row.ratioCell(s))
+		}
+		lines = append(lines, cells)
+	}
+	return lines
+}
+
+// judge returns the goal's ratios beside their bounds, and the outcome.
+func (g goal) judge(res *result, name func(side) string) (ratios, outcome string) {
+	r := res.row(g.row)
+	if r == nil {
+		return "", notMeasured
+	}
+	var parts []string
+	outcome = "missed"
+	for _, s := range res.others() {
+		ratio, ok := r.ratio(s)
+		if !ok || g.bounds[s] == 0 {
+			continue
+		}
+		sign, met, tie := "≤", ratio <= g.bounds[s], ""
+		if r.More {
+			sign, met = "≥", ratio >= g.bounds[s]
+		}
+		if met {
+			outcome = "met"
+		}
+		if r.tied(s) {
+			tie = ", a tie"
+		}
+		parts = append(parts, fmt.Sprintf("%s × %s%s (goal %s %g)", readable(ratio), name(s), tie, sign, g.bounds[s]))
+	}
+	if len(parts) == 0 {
+		return "", notMeasured
+	}
+	if res.KafkaCPU.cold() {
+		outcome += ", but Apache Kafka was not warm"
+	}
+	return strings.Join(parts, ", or "), outcome
+}
+
+const notMeasured = "not measured"
+
+// goalTable returns a header and the goals of the groups.
+func goalTable(groups []group, all results, name func(side) string) [][]string {
+	lines := [][]string{{"load", "measure", "Weir's median", "outcome"}}
+	for _, g := range groups {
+		for _, w := range g.workloads {
+			for _, goal := range w.goals {
+				ratios, outcome := goal.judge(all.find(w.name), name)
+				lines = append(lines, []string{w.title, goal.row, ratios, outcome})
 			}
 		}
 	}
-	if err := writeColumns(w, lines); err != nil {
-		return err
-	}
-	for _, res := range results {
-		if note := res.compilerNote(); note != "" {
-			if _, err := fmt.Fprintf(w, "%s: %s.\n", res.Name, note); err != nil {
-				return err
-			}
+	return lines
+}
+
+// printResults writes each result's table, and then the goals.
+func printResults(w io.Writer, selected []group, all results) error {
+	name := func(s side) string { return string(s) }
+	for _, res := range all {
+		fmt.Fprintf(w, "\n%s\n%s", res.Name, res.compilerNote())
+		if err := writeColumns(w, res.table(name)); err != nil {
+			return err
 		}
+	}
+	if goals := goalTable(selected, all, name); len(goals) > 1 {
+		fmt.Fprintln(w)
+		return writeColumns(w, goals)
 	}
 	return nil
 }
 
-// compilerNote warns if Apache Kafka was measured before it was warm.
+// compilerNote returns a line that says how warm Apache Kafka was, if that was measured.
 func (r *result) compilerNote() string {
-	if r.CompilerPercent <= 100*compilingShare {
+	if len(r.KafkaCPU) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("compiling still took %.0f %% of Apache Kafka's CPU time, so the ratios favour Weir", r.CompilerPercent)
+	note := fmt.Sprintf("Compiling took %.1f %% of Apache Kafka's CPU time in the measured rounds", r.KafkaCPU.compilerPercent())
+	if r.KafkaCPU.cold() {
+		note += ", so it was not warm, and the ratios favour Weir"
+	}
+	return note + ".\n"
 }
 
 // writeColumns pads each column to its widest cell; the first one is set flush left, the others flush right.
@@ -190,17 +244,24 @@ func writeColumns(w io.Writer, lines [][]string) error {
 	return nil
 }
 
-// number writes three significant digits, or whole numbers.
-func number(v float64) string {
-	switch a := math.Abs(v); {
-	case a >= 100:
-		return fmt.Sprintf("%.0f", v)
-	case a >= 10:
-		return fmt.Sprintf("%.1f", v)
-	case a >= 1:
-		return fmt.Sprintf("%.2f", v)
+// readable formats a value with thousands separators and three significant digits, or two below 1.
+func readable(v float64) string {
+	if v <= 0 {
+		return "0"
 	}
-	return fmt.Sprintf("%.3f", v)
+	magnitude := int(math.Floor(math.Log10(v)))
+	if v < 1 {
+		return strconv.FormatFloat(v, 'f', 1-magnitude, 64)
+	}
+	if v < 100 {
+		return strconv.FormatFloat(v, 'f', 2-magnitude, 64)
+	}
+	step := math.Pow10(magnitude - 2)
+	digits := []byte(strconv.FormatFloat(math.Round(v/step)*step, 'f', 0, 64))
+	for i := len(digits) - 3; i > 0; i -= 3 {
+		digits = slices.Insert(digits, i, ',')
+	}
+	return string(digits)
 }
 
 // rounded keeps four significant digits, so that a file of results shows what changed and not noise.

@@ -11,8 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sys/unix"
-
+	"weir/test/harness/released"
 	"weir/test/harness/testnode"
 )
 
@@ -22,23 +21,23 @@ type side string
 const (
 	weirSide     side = "weir"
 	kafkaSide    side = "kafka"
-	baselineSide side = "baseline" // another Weir binary
+	baselineSide side = "baseline" // another Weir binary: baselineRelease, unless the options name one
+	unsyncedSide side = "unsynced" // the nodes of weirSide, on a topic without flush.messages
 	floorSide    side = "floor"
 )
 
+// baselineRelease is the commit against which goals are set where Apache Kafka does not run.
+const baselineRelease = "90783bea"
+
 // options select what to run.
 type options struct {
-	only     []string // names of groups and workloads; all when empty
-	sides    []side
-	baseline string            // the binary of baselineSide
-	weir     string            // the binary of weirSide, if there is a baseline
+	only     []string          // names of groups and workloads; the default ones when empty
+	alone    bool              // runs neither Apache Kafka nor another Weir binary
+	baseline string            // a Weir binary that is the rival in every group
 	props    map[string]string // added to every server.properties
 	rounds   int               // replaces each workload's number, unless 0
-	quick    bool              // the stock clients on three nodes, in three rounds of a third of the size
 	short    bool              // one tiny round: shows that a workload runs, measures nothing
-	smoke    bool              // leaves out variants, and workloads that need Java or kcat
-	lock     string            // a file that is held exclusively while a group runs
-	cores    unix.CPUSet       // those that the run may use
+	smoke    bool              // leaves out workloads that need more than Go
 }
 
 // Bench is one side of a group. T is the test of the workload that is running.
@@ -46,46 +45,46 @@ type Bench struct {
 	*testing.T
 	options
 	side   side
+	binary string // Apache Kafka's side does not run it
 	System System
-	floor  *floor // only on floorSide, which has no System
-	// brokerCores is how many cores the node has to itself; 0 if it shares all with the clients.
-	brokerCores int
+	floor  *floor  // only on floorSide, which has no System
+	bucket *bucket // only with tiered storage
 
 	workload string
 	result   *result // nil while warming up
-	topics   int     // created so far
+	// smallRequests makes a round of the warm-up send many small requests. A JVM compiles code only after thousands of calls.
+	smallRequests bool
+	usage         usages // of each metered round
+	topics        int    // created so far
 }
 
 // runner runs groups and passes each finished workload to save.
 type runner struct {
 	options
-	save func(*testing.T, *result)
+	save     func(*testing.T, *result)
+	binaries map[side]string
 }
 
 // run measures the selected workloads. One that fails loses only its own rows, and fails the test.
-func (r *runner) run(t *testing.T) {
-	selected, err := r.selectGroups()
-	if err == nil {
-		err = checkPrograms(selected, r.baseline)
-	}
-	if err == nil {
-		err = unix.SchedGetaffinity(0, &r.cores)
-	}
-	if err != nil {
+func (r *runner) run(t *testing.T, selected []group) {
+	if err := checkPrograms(selected); err != nil {
 		t.Fatal(err)
 	}
+	r.binaries = map[side]string{weirSide: copyBinary(t, testnode.Binary(t))}
 	if r.baseline != "" {
-		r.weir, r.baseline = copyBinary(t, testnode.Binary(t)), copyBinary(t, r.baseline)
+		r.binaries[baselineSide] = copyBinary(t, r.baseline)
+	} else if hasRival(selected, baselineSide) {
+		r.binaries[baselineSide] = copyBinary(t, released.Binary(t, baselineRelease))
 	}
 	if !r.short {
 		reserveMemory(t)
 	}
 	for _, g := range selected {
 		start := time.Now()
-		for pending := g.workloads; len(pending) > 0; {
-			rest := []workload{} // stays empty if the nodes do not start, or -run excludes the group
-			t.Run(g.name, func(t *testing.T) { r.runGroup(t, g, pending, &rest) })
-			pending = rest
+		for len(g.workloads) > 0 {
+			var rest []workload // stays empty if the nodes do not start, or -run excludes the group
+			t.Run(g.name, func(t *testing.T) { r.runGroup(t, g, &rest) })
+			g.workloads = rest
 		}
 		logf("group %s took %.0f s", g.name, time.Since(start).Seconds())
 	}
@@ -109,60 +108,48 @@ func copyBinary(t *testing.T, name string) string {
 }
 
 // checkPrograms finds a missing program before the first measurement.
-func checkPrograms(selected []group, baseline string) error {
-	var programs []string
-	if baseline != "" {
-		programs = append(programs, baseline)
-	}
+func checkPrograms(selected []group) error {
 	for _, g := range selected {
 		for _, w := range g.workloads {
-			if w.needs != "" {
-				programs = append(programs, w.needs)
+			if _, err := exec.LookPath(w.needs); w.needs != "" && err != nil {
+				return fmt.Errorf("the load %s needs %s: %w", w.name, w.needs, err)
 			}
-		}
-	}
-	for _, name := range programs {
-		if _, err := exec.LookPath(name); err != nil {
-			return fmt.Errorf("this run needs %s: %w", name, err)
 		}
 	}
 	return nil
 }
 
 // runGroup starts the nodes and runs workloads until one fails. It leaves those after that one in rest, for fresh nodes.
-func (r *runner) runGroup(t *testing.T, g group, pending []workload, rest *[]workload) {
-	lock(t, r.lock)
+func (r *runner) runGroup(t *testing.T, g group, rest *[]workload) {
+	defer failOnPanic(t)
 	var all []*Bench
-	for _, s := range r.sides {
-		if s == kafkaSide && !slices.ContainsFunc(pending, func(w workload) bool { return !w.weirOnly }) {
-			continue
-		}
-		b := &Bench{T: t, options: r.options, side: s, workload: g.name}
+	for _, s := range g.sides() {
+		b := &Bench{T: t, options: r.options, side: s, binary: r.binaries[s], workload: g.name}
 		if g.start != nil {
 			g.start(b)
 			b.progress("started: pids %v, %v", b.pids(), b.System.Bootstrap())
 		}
 		all = append(all, b)
 	}
-	warm := r.short
-	for i, w := range pending {
-		*rest = pending[i+1:]
-		ok := t.Run(w.name, func(t *testing.T) {
+	step := func(name string, run func(*testing.T)) bool {
+		return t.Run(name, func(t *testing.T) {
 			defer failOnPanic(t)
 			for _, b := range all {
-				b.T, b.workload = t, w.name
+				b.T, b.workload = t, name
 			}
-			if !warm && !w.noWarmUp && g.warmUp.bytes > 0 {
-				for _, b := range all {
-					b.warmUp(func() { g.warmUp.round(b) }, g.warming())
-				}
-				warm = true
-			}
-			if res := r.measure(t, w, all, g.start == nil); len(res.Rows) > 0 {
-				r.save(t, res)
-			}
+			run(t)
 		})
-		if !ok {
+	}
+	cold := g.rival == kafkaSide
+	for i, w := range g.workloads {
+		*rest = g.workloads[i+1:]
+		if cold && !w.noWarmUp {
+			// If this fails, the workloads still run, and show which of them is at fault.
+			step("warm-up", func(*testing.T) { all[1].warmUpGroup(g.workloads[i:], g.warmLimit) })
+			cold = false
+		}
+		if !step(w.name, func(t *testing.T) { r.save(t, r.measure(t, w, all, g.start == nil)) }) {
+			logf("%s failed; ONLY=%[1]s repeats it", w.name)
 			return
 		}
 	}
@@ -173,32 +160,40 @@ func (r *runner) measure(t *testing.T, w workload, all []*Bench, ownNodes bool) 
 	res, start := &result{Name: w.name}, time.Now()
 	others := watchOthers(t, all)
 	var turns []func()
-	compilerPercent := func() float64 { return 0 }
-	for _, b := range all {
-		if w.weirOnly && b.side == kafkaSide {
-			continue
-		}
-		round := b.prepare(w, ownNodes)
+	add := func(b *Bench, round func()) {
 		b.quiesce()
-		if b.side == kafkaSide && !r.short && !w.noWarmUp {
-			res.WarmUpRounds, res.Steady = b.warmUp(round, w.warming())
-			compilerPercent = b.watchCompilers()
+		if !w.noWarmUp && !r.short {
+			b.warmUp(round, workloadWarmLimit)
 		}
 		turns = append(turns, func() { b.record(res, round) })
 	}
-	if w.floor != nil && r.baseline == "" {
-		b := &Bench{T: t, options: r.options, side: floorSide, workload: w.name}
-		round := w.floor(b)
-		turns, all = append(turns, func() { b.record(res, round) }), append(slices.Clone(all), b)
+	for _, b := range all {
+		add(b, b.prepare(w, ownNodes))
 	}
-	for ; res.Rounds < r.roundsOf(w); res.Rounds++ {
+	if w.durable {
+		b := &Bench{T: t, options: r.options, side: unsyncedSide, workload: w.name, System: all[0].System}
+		add(b, w.prepare(b))
+	}
+	if w.floor != nil {
+		b := &Bench{T: t, options: r.options, side: floorSide, workload: w.name}
+		add(b, w.floor(b))
+		all = append(slices.Clone(all), b)
+	}
+	runRound := func() {
 		for _, turn := range turns {
 			turn()
 		}
 		slices.Reverse(turns)
 	}
+	for range r.roundsOf(w) {
+		runRound()
+	}
+	for deadline := time.Now().Add(workloadWarmLimit); !r.short && res.KafkaCPU.cold() && time.Now().Before(deadline); {
+		logf("%s: compiling took %.1f %%, so a new round replaces the oldest", w.name, res.KafkaCPU.compilerPercent())
+		runRound()
+		res.dropOldestRound()
+	}
 	res.Seconds, res.OthersPercent = rounded(time.Since(start).Seconds()), rounded(100*others.share(t, all))
-	res.CompilerPercent = max(res.CompilerPercent, compilerPercent()) // a workload with its own nodes may have set it
 	logf("%s took %.0f s; other processes used %.0f %% of the CPU time", w.name, res.Seconds, res.OthersPercent)
 	return res
 }
@@ -223,9 +218,12 @@ func (b *Bench) prepare(w workload, ownNodes bool) func() {
 }
 
 func (b *Bench) record(res *result, round func()) {
-	b.result = res
+	b.result, b.usage = res, nil
 	defer func() { b.result = nil }()
 	round()
+	if b.side == kafkaSide {
+		res.KafkaCPU = append(res.KafkaCPU, b.usage...)
+	}
 	if c, ok := b.System.(trio); ok {
 		for _, n := range c.Nodes {
 			mustRun(b.T, n) // two nodes would cost less
@@ -249,30 +247,8 @@ func (o options) roundsOf(w workload) int {
 		return 1
 	case w.rounds > 0:
 		return w.rounds
-	case o.quick:
-		return 3
 	}
 	return 5
-}
-
-// lock holds a file until the test and its nodes have ended.
-func lock(t testing.TB, path string) {
-	t.Helper()
-	if path == "" {
-		return
-	}
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o666)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := f.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX); err != nil {
-		t.Fatal(err)
-	}
 }
 
 func logf(format string, args ...any) {
@@ -288,17 +264,6 @@ func (b *Bench) kind() testnode.System {
 		return testnode.Apache
 	}
 	return testnode.Ours
-}
-
-// binary returns the weir of this side. On Apache Kafka's side it is not run.
-func (b *Bench) binary() string {
-	if b.side == baselineSide {
-		return b.baseline
-	}
-	if b.weir != "" {
-		return b.weir
-	}
-	return testnode.Binary(b.T)
 }
 
 func (b *Bench) pids() []int {
@@ -319,10 +284,10 @@ func (b *Bench) properties(extra map[string]string) map[string]string {
 }
 
 // startNode formats and starts one combined node.
-func (b *Bench) startNode(extra map[string]string, security *testnode.Security) {
+func (b *Bench) startNode() {
 	b.Helper()
 	b.System = oneNode{testnode.New(b.T, testnode.Options{
-		System: b.kind(), Binary: b.binary(), Props: b.properties(extra), Stock: !b.short, Security: security,
+		System: b.kind(), Binary: b.binary, Props: b.properties(nil), Stock: !b.short,
 	})}
 	b.start()
 }
@@ -334,7 +299,7 @@ func (b *Bench) startTrio(extra map[string]string) trio {
 		Members: testnode.Nodes(members, testnode.Member{System: b.kind()}), Props: b.properties(extra), Stock: !b.short,
 	})}
 	for _, n := range c.Nodes {
-		n.SetBinary(b.binary())
+		n.SetBinary(b.binary)
 	}
 	b.System = c
 	b.start()
@@ -364,9 +329,9 @@ func amount[N ~int | ~int64](b *Bench, full, short N) N {
 	return full
 }
 
-// volume is amount for the length of a round, which the quick form cuts to a third.
+// volume is amount for the length of a long round, which is cut to a third while warming up.
 func volume[N ~int | ~int64](b *Bench, full, short N) N {
-	if b.quick {
+	if b.result == nil {
 		full /= 3
 	}
 	return amount(b, full, short)

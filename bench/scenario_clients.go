@@ -75,77 +75,51 @@ func payloads() [][]byte {
 	return values
 }
 
-// atRate converts the rate that a tool reports, which leaves out the start of its JVM.
-func atRate(records, size int64, perSecond float64) work {
-	return work{bytes: records * size, records: records, took: time.Duration(float64(records) / perSecond * float64(time.Second))}
-}
-
-// javaProduce runs kafka-producer-perf-test with its defaults against a new topic.
-func (b *Bench) javaProduce(replicas int16, records, size int64, g goals, payload ...string) {
-	tp := b.topic(partitions, replicas)
-	written := b.fill(tp, defaultLoad, 1) // returns when the followers fetch the new topic
-	cmd := b.javaTool("kafka-producer-perf-test", append(payload,
-		"--topic", tp.name, "--num-records", fmt.Sprint(records), "--throughput", "-1", "--print-metrics",
-		"--producer-props", "bootstrap.servers="+b.System.Bootstrap()[0])...)
-	b.throughput(g, func() work {
-		out := b.output(cmd)
-		w := atRate(records, size, b.find(out, `([\d.]+) records/sec \([\d.]+ MB/sec\), [\d.]+ ms avg.*95th`))
-		w.requests = int64(b.find(out, `producer-metrics:request-total:\S+\s*: ([\d.]+)`))
-		return w
-	})
-	b.ends(tp, written.records+records)
-	b.drop(tp)
-}
-
-func javaProducer(b *Bench) {
-	b.javaProduce(1, volume[int64](b, 1_000_000, 2000), 1000, goals{rate: 1.1, cpu: 0.5}, "--record-size", "1000")
-}
-
-func javaClusterProducer(b *Bench) func() {
+// javaProducer runs kafka-producer-perf-test with its defaults. The rate that it reports leaves out the start of its JVM.
+func javaProducer(b *Bench) func() {
 	path := b.payloadFile(1000)
 	return func() {
-		b.javaProduce(members, volume[int64](b, 300_000, 2000), 1<<10, goals{rate: 3, cpu: 0.2}, "--payload-file", path)
-	}
-}
-
-func javaConsumer(b *Bench) func() {
-	tp := b.keptTopic(partitions, 1)
-	written := b.fill(tp, load{valueBytes: 1000, batchBytes: javaBatch, acks: -1}, volume[int64](b, gb, 2<<20))
-	b.coordinator(ofGroups, "any")
-	round := 0
-	return func() {
-		round++
-		cmd := b.javaTool("kafka-consumer-perf-test", "--topic", tp.name, "--group", fmt.Sprint(tp.name, "-", round),
-			"--num-records", fmt.Sprint(written.records), "--timeout", "60000", "--bootstrap-server", b.System.Bootstrap()[0])
-		b.throughput(goals{rate: 1, cpu: 0.75}, func() work {
-			const columns = `(?m)^[^,]+, [^,]+, [\d.]+, [\d.]+, ` // start, end, MB, MB/s; then records and records/s
-			out := b.output(cmd)
-			if read := int64(b.find(out, columns+`(\d+),`)); read != written.records {
-				b.Fatalf("read %d records, want %d", read, written.records)
-			}
-			return atRate(written.records, 1000, b.find(out, columns+`\d+, ([\d.]+),`))
+		records := volume[int64](b, 300_000, 2000)
+		tp := b.topic(partitions, members)
+		written := b.fill(tp, defaultLoad, 1) // returns when the followers fetch the new topic
+		cmd := b.javaTool("kafka-producer-perf-test", "--payload-file", path, "--topic", tp.name, "--num-records", fmt.Sprint(records),
+			"--throughput", "-1", "--producer-props", "bootstrap.servers="+b.System.Bootstrap()[0])
+		b.throughput(func() work {
+			rate := b.find(b.output(cmd), `([\d.]+) records/sec \([\d.]+ MB/sec\), [\d.]+ ms avg.*95th`)
+			return work{bytes: records << 10, took: time.Duration(float64(records) / rate * float64(time.Second))}
 		})
+		b.ends(tp, written.records+records)
+		b.drop(tp)
 	}
 }
 
-// kcat runs librdkafka with its defaults. The time includes the start of the process, which takes milliseconds.
-func (b *Bench) kcat(tp topic, records int64, args ...string) (out []byte) {
+// kcat measures librdkafka. The time includes the start of the process, which takes milliseconds.
+func (b *Bench) kcat(tp topic, bytes int64, args ...string) (out []byte) {
 	cmd := exec.Command("kcat", append([]string{"-b", b.System.Bootstrap()[0], "-t", tp.name}, args...)...)
-	b.throughput(goals{rate: 1, cpu: 1}, func() work {
+	b.throughput(func() work {
 		start := time.Now()
 		out = b.output(cmd)
-		return work{bytes: records << 10, records: records, took: time.Since(start)}
+		return work{bytes: bytes, took: time.Since(start)}
 	})
 	return out
 }
 
-func kcatProducer(b *Bench) func() {
-	records := volume[int64](b, 300_000, 2000)
-	path := b.payloadFile(records)
+// withKcat has kcat write the production's bytes. Its batches have the default size unless the load has one.
+func (p production) withKcat(b *Bench) func() {
+	lines := amount(b, p.bytes>>10, 2000)
+	path := b.payloadFile(lines)
 	return func() {
-		tp := b.topic(partitions, members)
+		tp := b.topic(p.shape.partitions, p.shape.replicas, p.topicConfigs(b)...)
 		written := b.fill(tp, defaultLoad, 1) // returns when the followers fetch the new topic
-		b.kcat(tp, records, "-P", "-l", path)
+		records, args := lines, []string{"-P"}
+		if p.load.batchBytes > 0 {
+			args = append(args, "-X", fmt.Sprint("batch.size=", p.load.batchBytes))
+		}
+		if b.smallRequests {
+			records /= 20
+			args = append(args, "-c", fmt.Sprint(records), "-X", "batch.num.messages=2", "-X", "sticky.partitioning.linger.ms=0")
+		}
+		b.kcat(tp, records<<10, append(args, "-l", path)...)
 		b.ends(tp, written.records+records)
 		b.drop(tp)
 	}
@@ -153,11 +127,15 @@ func kcatProducer(b *Bench) func() {
 
 func kcatConsumer(b *Bench) func() {
 	tp := b.keptTopic(partitions, 1)
-	written := b.fill(tp, defaultLoad, volume[int64](b, gb/2, 2<<20))
+	written := b.fill(tp, defaultLoad, amount[int64](b, gb/2, 2<<20))
 	return func() {
-		out := b.kcat(tp, written.records, "-C", "-q", "-o", "beginning", "-c", fmt.Sprint(written.records), "-f", ".")
-		if int64(len(out)) != written.records {
-			b.Fatalf("read %d records, want %d", len(out), written.records)
+		records, args := written.records, []string{"-C", "-q", "-o", "beginning", "-f", "."}
+		if b.smallRequests {
+			records /= 3
+			args = append(args, "-X", "message.max.bytes=1000", "-X", fmt.Sprint("fetch.max.bytes=", smallFetchBytes))
+		}
+		if out := b.kcat(tp, records<<10, append(args, "-c", fmt.Sprint(records))...); int64(len(out)) != records {
+			b.Fatalf("read %d records, want %d", len(out), records)
 		}
 	}
 }

@@ -7,9 +7,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"time"
 
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/batch/compress"
@@ -32,8 +30,8 @@ type eventFile struct {
 	bytes   int64 // of values
 }
 
-// writeEvents writes the same records for every side. If key is not nil, a line starts with its result and a tab.
-func (b *Bench) writeEvents(records int, key func(line int) string) eventFile {
+// writeEvents writes the same records for every side.
+func (b *Bench) writeEvents(records int) eventFile {
 	b.Helper()
 	f, err := os.Create(filepath.Join(testnode.TempDir(b.T), "events"))
 	b.check(err)
@@ -41,24 +39,12 @@ func (b *Bench) writeEvents(records int, key func(line int) string) eventFile {
 	w, random := bufio.NewWriterSize(f, 1<<20), rand.New(rand.NewPCG(1, 1))
 	var value []byte
 	for i := range records {
-		if key != nil {
-			fmt.Fprintf(w, "%s\t", key(i))
-		}
 		value = appendEvent(value[:0], i, random)
 		events.bytes += int64(len(value))
 		fmt.Fprintf(w, "%s\n", value) // Flush returns the first error
 	}
 	b.check(errors.Join(w.Flush(), f.Close()))
 	return events
-}
-
-// sendEvents has kcat write the file in compressed batches of up to 64 KiB.
-func (b *Bench) sendEvents(tp topic, events eventFile, codec batch.Codec) work {
-	b.Helper()
-	start := time.Now()
-	b.output(exec.Command("kcat", "-b", b.System.Bootstrap()[0], "-t", tp.name, "-P", "-K", `\t`,
-		"-X", "compression.codec="+codec.String(), "-X", "batch.size=65536", "-l", events.path))
-	return work{bytes: events.bytes, records: events.records, took: time.Since(start)}
 }
 
 // storedBatches reads a topic's batches from the disk of a single node.
@@ -111,11 +97,15 @@ type jsonProduction struct {
 }
 
 func (p *jsonProduction) prepare(b *Bench) func() {
-	events := b.writeEvents(volume(b, 600_000, 5000), nil)
+	events := b.writeEvents(amount(b, 600_000, 5000))
 	b.Cleanup(func() { p.batches = nil })
 	return func() {
 		tp := b.topic(partitions, 1)
-		b.throughput(goals{rate: 1, cpu: 0.5}, func() work { return b.sendEvents(tp, events, p.codec) })
+		batchBytes := 64 << 10
+		if b.smallRequests {
+			batchBytes = 8 << 10
+		}
+		b.kcat(tp, events.bytes, "-P", "-z", p.codec.String(), "-X", fmt.Sprint("batch.size=", batchBytes), "-l", events.path)
 		b.ends(tp, events.records)
 		p.batches, p.bytes = b.storedBatches(tp), events.bytes
 		b.check(checkCodec(p.batches, p.codec))

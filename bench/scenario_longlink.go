@@ -44,7 +44,7 @@ func (b *Bench) fillAt(c trio, name string, partitions int) (tp topic, bytes int
 	})
 	ps := newProducers(b.T, tp, defaultLoad, 1)
 	defer ps.close()
-	ps.run(b.T, b.backlogBytes(), inFlight, nil)
+	ps.run(b.T, b.backlogBytes())
 	dirs, err := admin.DescribeBrokerLogDirs(b.Context(), 1, nil)
 	b.check(err)
 	dirs.EachPartition(func(p kadm.DescribedLogDirPartition) {
@@ -78,7 +78,7 @@ func (b *Bench) assign(admin *kadm.Client, tp topic, brokers ...int32) {
 const linkShare = "% of the link"
 
 func (b *Bench) putLinkShare(name string, bytes int64, seconds float64) {
-	b.put(figure{Name: name, Unit: linkShare, More: true, limit: 75}, 100*float64(bytes)/seconds/siteRate)
+	b.put(figure{Name: name, Unit: linkShare, More: true}, 100*float64(bytes)/seconds/siteRate)
 }
 
 // longLinkFollowers also requires that the full link causes no verdict, election or change of an ISR.
@@ -133,39 +133,25 @@ func (m mirrored) command(b *Bench, name string, args ...string) {
 	ctx, cancel := context.WithTimeout(b.Context(), patience)
 	defer cancel()
 	args = append([]string{"mirror", "--bootstrap-server", m.destination.Nodes[0].Addr, "--name", name}, args...)
-	if out, err := exec.CommandContext(ctx, b.binary(), args...).CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(ctx, b.binary, args...).CombinedOutput(); err != nil {
 		b.Fatalf("weir %v: %v\n%s", args, err, out)
 	}
 }
 
-// copy mirrors a topic, and returns the time from when the destination has the topic until it has all records.
-func (m mirrored) copy(b *Bench, tp topic) (seconds float64) {
+// copy mirrors a topic, and waits until the destination has all records.
+func (m mirrored) copy(b *Bench, tp topic) {
 	ends, err := tp.ends()
 	b.check(err)
 	m.command(b, tp.name, "--create", "--source-bootstrap-server", m.source.Nodes[0].Addr, "--topics", tp.name)
-	var start time.Time
-	var before int64
 	pollEvery(b.T, askEvery, clusterLimit, "the copy of "+tp.name, func() error {
 		topics, err := m.destination.topics([]string{tp.name})
 		if err != nil {
 			return err
 		}
 		copied, err := topics[0].ends()
-		if err == nil && start.IsZero() {
-			start, before = time.Now(), sum(copied)
-		}
 		if err == nil && sum(copied) < sum(ends) {
 			err = fmt.Errorf("%d of %d records", sum(copied), sum(ends))
 		}
 		return err
 	})
-	return time.Since(start).Seconds() * float64(sum(ends)) / float64(max(sum(ends)-before, 1))
-}
-
-func longLinkMirrors(b *Bench) {
-	m := b.startMirrored()
-	for i, shape := range backlogs {
-		tp, bytes := b.fillAt(m.source, fmt.Sprint("backlog", i), shape.partitions)
-		b.putLinkShare("Mirror, "+shape.name, bytes, m.copy(b, tp))
-	}
 }

@@ -12,14 +12,6 @@ import (
 	"weir/test/harness/testnode"
 )
 
-// The goals hold for goalPartitions, and grow in proportion to the number of partitions.
-const (
-	goalPartitions      = 60_000
-	idlePercentGoal     = 10
-	failoverSecondsGoal = 1.5
-	rejoinSecondsGoal   = 10
-)
-
 // largeTopicPoll is the time between two requests about a topic with thousands of partitions, each of which takes milliseconds.
 const largeTopicPoll = 50 * time.Millisecond
 
@@ -28,34 +20,25 @@ type largeCluster struct {
 	*Bench
 	sys   trio
 	names []string
-	scale float64 // of the goals
 }
 
-// idlePartitions measures what empty partitions cost while nothing happens, and when a node dies and returns.
-func idlePartitions(count int) func(*Bench) func() {
-	const perTopic = 5000
-	return eachRound(func(b *Bench) {
-		c := largeCluster{Bench: b, sys: b.startTrio(nil), scale: float64(count) / goalPartitions}
-		b.put(figure{Name: "Create them", Unit: "s"}, timed(func() { c.create(amount(b, count/perTopic, 2), amount(b, perTopic, 3)) }))
-
-		sleepUntil(time.Now().Add(volume(b, 30*time.Second, 0)))
-		before := b.cpu()
-		took := timed(func() { sleepUntil(time.Now().Add(volume(b, time.Minute, 10*time.Millisecond))) }) // the longest interval of checkpoints
-		b.put(figure{Name: "Idle CPU", Unit: "% of a core", limit: c.scale * idlePercentGoal}, 100*(b.cpu()-before)/took)
-		b.putMemory("Idle memory", 0)
-
-		for range volume(b, 3, 0) {
-			c.killAndRestart("Another node", c.sys.victim(b.T, false))
-			b.preferred(c.sys, c.names)
-			b.settle()
-		}
-		c.killAndRestart("The active controller", c.sys.victim(b.T, true))
-		b.putMemory("Memory at the end", 0)
-		c.sys.Kill(b.T)
-		if os.Getenv("WEIR_KEEP") == "" {
-			b.check(removeLogs(c.sys))
-		}
-	})
+// manyPartitions measures what 60,000 empty partitions cost when a node dies and returns.
+func manyPartitions(b *Bench) {
+	c := largeCluster{Bench: b, sys: b.startTrio(nil)}
+	b.put(figure{Name: "Creating them", Unit: "s"}, timed(func() { c.create(amount(b, 12, 2), amount(b, 5000, 3)) }))
+	sleepUntil(time.Now().Add(amount(b, 30*time.Second, 0)))
+	b.putMemory(idleRow, "VmRSS")
+	for range amount(b, 2, 1) {
+		c.killAndRestart(c.sys.victim(b.T, false))
+		b.preferred(c.sys, c.names)
+		b.settle()
+	}
+	c.killAndRestart(c.sys.victim(b.T, true))
+	b.putMemory("Memory at the end", "VmRSS")
+	c.sys.Kill(b.T)
+	if os.Getenv("WEIR_KEEP") == "" {
+		b.check(removeLogs(c.sys))
+	}
 }
 
 // removeLogs empties the log directories in parallel. On a file system that waits for the disk at each deletion, the test's own
@@ -106,21 +89,19 @@ func (c *largeCluster) awaitPartitions(what string, done func(tp topic, partitio
 	}
 }
 
-func (c *largeCluster) killAndRestart(role string, n *testnode.Node) {
+func (c *largeCluster) killAndRestart(n *testnode.Node) {
 	start := time.Now()
-	putElapsed := func(what string, goal float64) {
-		c.put(figure{Name: role + ": " + what, Unit: "s", limit: c.scale * goal}, time.Since(start).Seconds())
-	}
+	putElapsed := func(name string) { c.put(figure{Name: name, Unit: "s"}, time.Since(start).Seconds()) }
 	n.Kill(c.T)
 	c.awaitPartitions("others lead", func(tp topic, p int) bool { return tp.leaders[p] != n.Addr && tp.isr[p] < members })
-	putElapsed("kill -9 until the metadata shows live leaders", failoverSecondsGoal)
+	putElapsed(failoverRow)
 	c.awaitLeaders(c.names...)
-	putElapsed("kill -9 until all leaders have responded", failoverSecondsGoal)
+	putElapsed("Failover, until every leader has responded")
 	c.settle()
 
 	start = time.Now()
 	n.Launch(c.T)
 	c.sys.ready(c.T, n)
 	c.awaitPartitions("all replicas are in sync", func(tp topic, p int) bool { return tp.isr[p] == members })
-	putElapsed("restart until it is in every ISR", rejoinSecondsGoal)
+	putElapsed(rejoinRow)
 }

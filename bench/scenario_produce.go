@@ -16,17 +16,18 @@ type shape struct {
 }
 
 var (
-	oneBroker   = shape{partitions, 1, clients}
 	defaultLoad = load{valueBytes: 1 << 10, batchBytes: javaBatch, acks: -1}
 	largeLoad   = load{valueBytes: 1 << 10, batchBytes: 512 << 10, acks: -1}
 )
 
 // production is a round of producers that send as fast as they are acknowledged.
 type production struct {
-	shape shape
-	load  load
-	bytes int64 // all replicas of it stay below the kernel's threshold for writing back
-	goals goals
+	shape   shape
+	load    load
+	bytes   int64 // all replicas of it stay below the kernel's threshold for writing back
+	durable bool
+	// floorInFlight replaces inFlight on the floor, to match a client that sends more.
+	floorInFlight int
 }
 
 // sized returns the load, in the short form with batches that are quick to build.
@@ -35,24 +36,32 @@ func (p production) sized(b *Bench) load {
 	return p.load
 }
 
-func (p production) round(b *Bench) { p.roundWith(b) }
-
-func (p production) durableRound(b *Bench) { p.roundWith(b, "flush.messages=1") }
-
-func (p production) roundWith(b *Bench, topicConfigs ...string) {
-	tp := b.topic(p.shape.partitions, p.shape.replicas, topicConfigs...)
+func (p production) round(b *Bench) {
+	tp := b.topic(p.shape.partitions, p.shape.replicas, p.topicConfigs(b)...)
 	ps := newProducers(b.T, tp, p.sized(b), p.shape.clients)
-	ps.run(b.T, 1, 1, nil) // returns when the followers fetch the new topic, which can take half a second
-	b.throughput(p.goals, func() work { return ps.run(b.T, volume(b, p.bytes, 2<<20), inFlight, nil).work })
-	ps.close()
+	defer ps.close()
+	first := ps.run(b.T, 1) // returns when the followers fetch the new topic, which can take half a second
+	var w work
+	b.throughput(func() work {
+		w = ps.run(b.T, amount(b, p.bytes, 2<<20))
+		return w
+	})
+	b.ends(tp, first.records+w.records)
 	b.drop(tp)
+}
+
+func (p production) topicConfigs(b *Bench) []string {
+	if p.durable && b.side != unsyncedSide {
+		return []string{"flush.messages=1"}
+	}
+	return nil
 }
 
 // topic creates a topic with a new name. Each of configs is KEY=VALUE.
 func (b *Bench) topic(partitions int, replicas int16, configs ...string) topic {
 	b.Helper()
 	b.topics++
-	return createTopic(b.T, b.System, fmt.Sprint("bench", b.topics), int32(partitions), replicas, configs...)
+	return createTopic(b.T, b.System, fmt.Sprint(string(b.side), b.topics), int32(partitions), replicas, configs...)
 }
 
 // keptTopic creates a topic that lasts for all rounds of the workload.
@@ -73,7 +82,7 @@ func (b *Bench) fill(tp topic, l load, bytes int64) work {
 	b.Helper()
 	ps := newProducers(b.T, tp, l, clients)
 	defer ps.close()
-	return ps.run(b.T, bytes, inFlight, nil).work
+	return ps.run(b.T, bytes)
 }
 
 // ends returns the log end offsets of a topic, which must hold the given number of records.

@@ -47,12 +47,7 @@ func (n oneNode) Name() testnode.System { return n.Node.System() }
 func (n oneNode) Launch(t testing.TB)   { n.Node.Launch(t) }
 func (n oneNode) Pids() []int           { return []int{n.PID()} }
 
-func (n oneNode) Bootstrap() []string {
-	if n.Secured != nil {
-		return []string{securedScheme + n.Addr}
-	}
-	return []string{n.Addr}
-}
+func (n oneNode) Bootstrap() []string { return []string{n.Addr} }
 
 func (n oneNode) Holds(topic string) error { return holds(n.Node, topic) }
 

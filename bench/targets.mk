@@ -1,14 +1,14 @@
 # The benchmarks, and the tests that hold durations to limits. All need an idle machine. The Makefile includes this file.
 .PHONY: bench bench-limits bench-console bench-faults bench-clients soak-detector bench-go
 
-# make bench QUICK=1 ONLY=franz,commits REPLACE=1 BASELINE=FILE SYSTEM=weir ROUNDS=9 SET=KEY=VALUE SMALL=1 LOCK=FILE
-bench: build $(if $(BASELINE)$(filter weir,$(SYSTEM)),,kafka) ## run the same loads on Weir and Apache Kafka (45 minutes, or five with QUICK=1)
+# make bench ONLY=java,durable BASELINE=FILE SYSTEM=weir ROUNDS=9 SET=KEY=VALUE SMALL=1
+bench: build $(if $(BASELINE)$(filter weir,$(SYSTEM)),,kafka) ## run the same loads on Weir and Apache Kafka (about half an hour)
 	@mkdir -p bin && $(GO) test -c -o bin/weir-bench ./bench
 	@data=$$(mktemp -d) && trap 'rm -rf "$$data"' EXIT && trap 'exit 130' INT TERM HUP && cd bench && \
 	  TMPDIR=$$data WEIR_BIN='$(abspath $(BIN))' $(if $(findstring site,$(ONLY)),WEIR_NAMESPACES=1 unshare --net --mount) \
-	  ../bin/weir-bench -test.run '^TestBench$$' -test.timeout 120m -full \
-	  -only '$(ONLY)' -system '$(SYSTEM)' -lock '$(LOCK)' -baseline '$(abspath $(BASELINE))' -set '$(SET)' \
-	  $(if $(SMALL),-small='$(SMALL)') $(if $(QUICK),-quick='$(QUICK)') $(if $(REPLACE),-replace='$(REPLACE)') $(if $(ROUNDS),-rounds '$(ROUNDS)')
+	  ../bin/weir-bench -test.run '^TestBench$$' -test.v -test.timeout 120m -full \
+	  -only '$(ONLY)' -system '$(SYSTEM)' -baseline '$(abspath $(BASELINE))' -set '$(SET)' \
+	  $(if $(SMALL),-small='$(SMALL)') $(if $(ROUNDS),-rounds '$(ROUNDS)')
 
 # Failover and stop times against their promised values, and a group's load against Apache Kafka's; wants an idle machine.
 bench-limits: interop-deps
@@ -28,7 +28,7 @@ bench-faults: interop-deps
 	$(IN_NAMESPACES) -parallel 4 ./bench -run '^Test(Faults|SlowDisk|IdleCPU)$$'
 	$(IN_NAMESPACES) ./test/kafka/clients -run '^TestDeadMachine$$'
 
-# The pauses of seven client libraries, directly and behind HAProxy. It needs the same, and updates the manual's performance page.
+# The pauses of seven client libraries, directly and behind HAProxy. It needs the same, and updates docs/reference/pauses.md.
 bench-clients: build interop-deps
 	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/kafka/clients -run '^TestClientPauses$$'
 	cp test/out/client-pauses.json bench/results/

@@ -1,7 +1,8 @@
 package bench
 
 import (
-	"math"
+	"errors"
+	"io/fs"
 	"os"
 	"testing"
 	"time"
@@ -12,78 +13,103 @@ import (
 const gb = 1e9
 
 const (
-	// A round improves on the earlier ones if it takes less than this share of the least CPU time so far.
-	improvement = 0.95
-	// compilingShare is the share of a JVM's CPU time in its compilers above which it is not warm. CPU time alone does not show
-	// that: it stays flat while the compilers are saturated.
-	compilingShare = 0.10
-	// warmBytes is the least that a group's warm-up writes. Code that runs once per request is compiled only after many requests.
-	warmBytes = 3 * gb
-
-	workloadWarmLimit = 7 * time.Second
-	longWarmLimit     = 20 * time.Second
+	// coldPercent is the compilers' share of Apache Kafka's CPU time from which a result is no headline.
+	coldPercent = 5
+	// warmPercent ends a warm-up. It is lower, because compiling comes in bursts.
+	warmPercent = 3
+	// workloadWarmLimit bounds a workload's own warm-up, and also the rounds that replace cold ones.
+	workloadWarmLimit = 30 * time.Second
 )
 
-// warming decides when a JVM is warm.
-type warming struct {
-	minRounds int
-	flat      int // rounds in a row without improvement
-	limit     time.Duration
-
-	rounds int
-	streak int
-	best   float64
+// usage is the brokers' CPU time in the metered part of a round.
+type usage struct {
+	Seconds   float64 `json:"seconds"`
+	Compiling float64 `json:"compiling"` // the part of it in a JVM's compilers
 }
 
-// add takes a round's CPU seconds and the compilers' part of them, and reports whether the JVM is warm.
-func (w *warming) add(used, compiling float64) bool {
-	w.rounds, w.streak = w.rounds+1, w.streak+1
-	if w.rounds == 1 || used < improvement*w.best {
-		w.streak = 0
+type usages []usage
+
+func (rounds usages) compilerPercent() float64 {
+	var all, compiling float64
+	for _, u := range rounds {
+		all, compiling = all+u.Seconds, compiling+u.Compiling
 	}
-	if w.rounds == 1 || used < w.best {
-		w.best = used
+	if all == 0 {
+		return 0
 	}
-	return w.rounds >= w.minRounds && w.streak >= w.flat && compiling <= compilingShare*used
+	return 100 * compiling / all
 }
 
-func (g group) warming() warming {
-	return warming{minRounds: int(math.Ceil(warmBytes / float64(g.warmUp.bytes))), flat: 2, limit: g.warmLimit}
-}
+func (rounds usages) cold() bool { return rounds.compilerPercent() >= coldPercent }
 
-func (w workload) warming() warming {
-	if w.longWarmUp {
-		return warming{flat: 1, limit: longWarmLimit}
+// warmUpGroup runs all workloads in turn, because a JVM discards compiled code whenever a new client takes a new path through it.
+func (b *Bench) warmUpGroup(workloads []workload, limit time.Duration) {
+	var rounds []func()
+	for _, w := range workloads {
+		round := w.prepare(b)
+		rounds = append(rounds, round)
+		if w.fewRequests {
+			rounds = append(rounds, func() {
+				b.smallRequests = true
+				defer func() { b.smallRequests = false }()
+				round()
+			})
+		}
 	}
-	return warming{flat: 1, limit: workloadWarmLimit}
+	b.warmUp(func() {
+		for _, round := range rounds {
+			round()
+		}
+	}, amount(b, limit, 0))
 }
 
-// warmUp runs rounds until Apache Kafka is warm or the limit has passed. Weir compiles nothing at run time, and gets one round of
-// each group's warm-up.
-func (b *Bench) warmUp(round func(), w warming) (rounds int, steady bool) {
-	for deadline := time.Now().Add(volume(b, w.limit, 0)); ; {
-		before, compiledBefore := b.cpu(), b.compilerCPU()
+// warmUp runs rounds until the compilers are nearly idle or the limit has passed. A side without compilers gets one round.
+func (b *Bench) warmUp(round func(), limit time.Duration) {
+	defer b.favourCompilers()()
+	for deadline := time.Now().Add(limit); ; {
+		b.usage = nil
 		round()
-		used, compiling := b.cpu()-before, b.compilerCPU()-compiledBefore
-		b.quiesce()
-		b.progress("warming up: %.2f CPU s, %.2f of them in compilers", used, compiling)
-		if steady = w.add(used, compiling); steady || b.side != kafkaSide || time.Now().After(deadline) {
-			return w.rounds, steady
+		percent := b.usage.compilerPercent()
+		b.progress("warming up: compiling took %.1f %% of the CPU time", percent)
+		if percent < warmPercent || time.Now().After(deadline) {
+			b.quiesce()
+			return
 		}
 	}
 }
 
-func (b *Bench) compilerCPU() float64 {
-	b.Helper()
-	seconds, err := compilerSeconds(b.pids())
+// favourCompilers raises the priority of the compiler threads, which otherwise wait behind a hundred others on a small machine.
+func (b *Bench) favourCompilers() (restore func()) {
+	own, err := unix.Getpriority(unix.PRIO_PROCESS, 0)
 	b.check(err)
-	return seconds
+	nice := 20 - own // the system call's encoding
+	threads := b.compilers()
+	set := func(nice int) {
+		for id := range threads {
+			err := unix.Setpriority(unix.PRIO_PROCESS, id, nice)
+			if errors.Is(err, fs.ErrPermission) {
+				b.progress("warming up takes longer without the permission to raise priorities")
+				return
+			}
+			b.check(err)
+		}
+	}
+	set(nice - 5)
+	return func() { set(nice) }
 }
 
-// watchCompilers returns a function that returns the compilers' percentage of the side's CPU time since this call.
-func (b *Bench) watchCompilers() func() float64 {
-	before, compiledBefore := b.cpu(), b.compilerCPU()
-	return func() float64 { return rounded(100 * max(0, b.compilerCPU()-compiledBefore) / (b.cpu() - before)) }
+// compilers returns the CPU seconds so far of each of the side's compiler threads, by thread id.
+func (b *Bench) compilers() map[int]float64 {
+	b.Helper()
+	if b.side != kafkaSide {
+		return nil
+	}
+	threads, err := readCompilers(b.pids())
+	b.check(err)
+	if len(threads) == 0 {
+		b.Fatal("found no compiler threads in Apache Kafka's JVM, so it is unknown whether it is warm")
+	}
+	return threads
 }
 
 // quiesce waits for the work that a round leaves behind (the file system's journal, compilers, garbage collection), so that
@@ -92,7 +118,9 @@ func (b *Bench) quiesce() {
 	if b.short {
 		return
 	}
-	unix.Sync()
+	dir, err := os.Open(os.TempDir())
+	b.check(err)
+	b.check(errors.Join(unix.Syncfs(int(dir.Fd())), dir.Close()))
 	const window, idleShare, mostWindows = 50 * time.Millisecond, 0.15, 20
 	for range mostWindows {
 		before := b.cpu()

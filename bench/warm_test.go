@@ -1,27 +1,6 @@
 package bench
 
-import (
-	"strings"
-	"testing"
-)
-
-func TestWarming(t *testing.T) {
-	for _, c := range []struct {
-		name   string
-		w      warming
-		rounds [][2]float64 // CPU seconds and the compilers' part; only the last round is warm
-	}{
-		{"still improving", warming{flat: 2}, [][2]float64{{9, 0}, {9, 0}, {5, 0}, {5, 0}, {6, 0}}},
-		{"flat while compiling", warming{flat: 1}, [][2]float64{{9, 4}, {9, 4}, {9, 1}, {9, 0.5}}},
-		{"too few rounds", warming{minRounds: 4, flat: 1}, [][2]float64{{5, 0}, {5, 0}, {5, 0}, {5, 0}}},
-	} {
-		for i, r := range c.rounds {
-			if warm := c.w.add(r[0], r[1]); warm != (i == len(c.rounds)-1) {
-				t.Errorf("%s: warm is %v after round %d", c.name, warm, i+1)
-			}
-		}
-	}
-}
+import "testing"
 
 func TestCompilerTicks(t *testing.T) {
 	const rest = " S 1 7 7 0 -1 4194368 15929 0 3 0 2170 29 0 0 20 0 95 0 100"
@@ -35,20 +14,14 @@ func TestCompilerTicks(t *testing.T) {
 	}
 }
 
-func TestColdKafkaIsReported(t *testing.T) {
-	f := exampleResults()
-	f.Figures.Workloads[0].CompilerPercent = 40
-	var table strings.Builder
-	if err := printTable(&table, f.Figures.Workloads, kafkaSide); err != nil {
-		t.Fatal(err)
+func TestDroppedRoundCountsNowhere(t *testing.T) {
+	res := exampleResult(0)
+	res.KafkaCPU[0].Compiling = 50
+	if !res.KafkaCPU.cold() {
+		t.Error("a JVM that compiled for half a round counts as warm")
 	}
-	files, err := renderDocs(f)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, text := range []string{table.String(), files[tablesFile]} {
-		if !strings.Contains(text, "compiling still took 40 %") {
-			t.Errorf("no warning in:\n%s", text)
-		}
+	res.dropOldestRound()
+	if r := res.row(rateRow); res.KafkaCPU.cold() || r.cell(weirSide) != "30.0" || r.cell(kafkaSide) != "50.0" {
+		t.Errorf("got %v and %v", res.KafkaCPU, r.Samples)
 	}
 }

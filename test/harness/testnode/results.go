@@ -50,7 +50,7 @@ func SaveResult(name string, took time.Duration, figures map[string]any) error {
 	if r.Commit, err = commit(root); err != nil {
 		return err
 	}
-	if r.Machine, err = machine(); err != nil {
+	if r.Machine, err = ReadMachine(); err != nil {
 		return err
 	}
 	text, err := json.MarshalIndent(r, "", "  ")
@@ -87,7 +87,8 @@ func commit(root string) (string, error) {
 	return strings.TrimSpace(string(out)), nil
 }
 
-func machine() (Machine, error) {
+// ReadMachine describes this machine.
+func ReadMachine() (Machine, error) {
 	var info unix.Sysinfo_t
 	if err := unix.Sysinfo(&info); err != nil {
 		return Machine{}, err

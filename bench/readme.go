@@ -1,0 +1,71 @@
+package bench
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// These lines enclose the generated part of a README.
+const (
+	readmeBegin = "<!-- Generated from bench/results by bench/readme.go. -->\n"
+	readmeEnd   = "\n<!-- End of the generated part. -->\n"
+)
+
+// headline is a row of the READMEs. The choice is fixed, so that it does not depend on which system wins.
+type headline struct {
+	workload string
+	row      string
+	english  string
+	chinese  string
+}
+
+var headlines = []headline{
+	{"start", startRow, "time from a node's start to its first response", "节点从启动到首次响应的时间"},
+	{"start", idleRow, "memory of an idle node", "一个空闲节点的内存"},
+	{"java", rateRow, "write rate of a Java producer, with three replicas", "Java 生产者的写入速率（三副本）"},
+	{"java", cpuRow, "the brokers' CPU time for those writes", "broker 处理这些写入的 CPU 时间"},
+	{"kcat", rateRow, "write rate of a librdkafka producer, with three replicas", "librdkafka 生产者的写入速率（三副本）"},
+	{"kcat-consumer", rateRow, "rate of a librdkafka consumer that rereads cached records", "librdkafka 消费者重读缓存消息的速率"},
+}
+
+// readme is the front page in one language.
+type readme struct {
+	file    string
+	measure string // heads the first column
+	tie     string
+	label   func(headline) string
+}
+
+var readmes = []readme{
+	{"README.md", "measure", " (a tie)", func(h headline) string { return h.english }},
+	{"README.zh-CN.md", "指标", "（持平）", func(h headline) string { return h.chinese }},
+}
+
+// render returns the page with the headlines, except those for which Apache Kafka was not warm.
+func (m readme) render(root string, f resultFile) (string, error) {
+	text, err := os.ReadFile(filepath.Join(root, m.file))
+	if err != nil {
+		return "", err
+	}
+	before, rest, _ := strings.Cut(string(text), readmeBegin)
+	_, after, found := strings.Cut(rest, readmeEnd)
+	if !found {
+		return "", fmt.Errorf("%s must have %q and then %q", m.file, readmeBegin, readmeEnd)
+	}
+	lines := [][]string{{m.measure, weirSide.title(), f.Results.kafkaTitle()}}
+	for _, h := range headlines {
+		res := f.Results.find(h.workload)
+		r := res.row(h.row)
+		if r == nil || len(r.Samples[kafkaSide]) == 0 || res.KafkaCPU.cold() {
+			continue
+		}
+		label := m.label(h)
+		if r.tied(kafkaSide) {
+			label += m.tie
+		}
+		lines = append(lines, []string{label, r.medianCell(weirSide), r.medianCell(kafkaSide)})
+	}
+	return before + readmeBegin + markdown(lines, 1) + readmeEnd + after, nil
+}
