@@ -34,7 +34,7 @@ func commandGroups() []commandGroup {
 		{"Access and clients:", []string{"acls", "delegation-tokens", "client-metrics"}},
 		{"Files of a node:", []string{"storage", "dump-log", "metadata-shell", "recover-quorum", "restore", "adopt"}},
 		{"Measure and test:", []string{"producer-perf-test", "consumer-perf-test", "share-consumer-perf-test", "e2e-latency", "verifiable-producer", "verifiable-consumer", "jmx"}},
-		{"This program:", []string{"profile", "install-tools", "run-class", "completion", "man-pages", "version", "help"}},
+		{"This program:", []string{"profile", "install-tools", "run-class", "helm-hook", "completion", "man-pages", "version", "help"}},
 	}
 }
 

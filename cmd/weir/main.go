@@ -62,7 +62,7 @@ func rootCommand() *cobra.Command {
 	root.AddCommand(serverCommand(), demoCommand(), doctorCommand(), safeCommand(), planCommand(), installCommand(), completionCommand())
 	root.AddCommand(rebalanceCommand(), decommissionCommand(), recoverQuorumCommand(), restoreCommand(), zooKeeperServerCommand())
 	root.AddCommand(versionCommand(), adoptCommand(), consoleCommand(), mirrorCommand(), provisionCommand())
-	root.AddCommand(profileCommand(), manPagesCommand())
+	root.AddCommand(profileCommand(), manPagesCommand(), helmHookCommand())
 	addShortCommands(root)
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { pageOf(cmd).WriteHelp(cmd.OutOrStdout()) })
 	root.SetHelpCommand(helpCommand())

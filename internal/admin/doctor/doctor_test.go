@@ -117,15 +117,15 @@ func TestReplace(t *testing.T) {
 
 func TestSafeToStop(t *testing.T) {
 	c := healthy()
-	if r := c.without(2); r != nil {
+	if r := c.RisksWithout(2); r != nil {
 		t.Errorf("a healthy cluster can spare a node: %v", r)
 	}
 	kill(c, 3, false)
 	c.Quorum.Voters[2].Seen = time.Now().Add(-time.Hour)
-	if r := c.without(2); len(r) != 2 || !strings.Contains(r[0], "3 partitions would refuse acks=all") || !strings.Contains(r[1], "1 of 3 controllers would be left") {
+	if r := c.RisksWithout(2); len(r) != 2 || !strings.Contains(r[0], "3 partitions would refuse acks=all") || !strings.Contains(r[1], "1 of 3 controllers would be left") {
 		t.Errorf("got %q", r)
 	}
-	if r := c.without(3); r != nil {
+	if r := c.RisksWithout(3); r != nil {
 		t.Errorf("stopping a dead node takes nothing: %v", r)
 	}
 }
@@ -134,7 +134,7 @@ func TestSafeToStop(t *testing.T) {
 func TestSafeToStopBeforeFencing(t *testing.T) {
 	c := healthy()
 	c.Brokers[2].State, c.Quorum.Voters[2].Stalled = admin.Silent, true
-	if r := c.without(2); len(r) != 2 {
+	if r := c.RisksWithout(2); len(r) != 2 {
 		t.Errorf("got %q, want partitions and controllers", r)
 	}
 }

@@ -23,7 +23,7 @@ func TestIncompleteExaminationIsARisk(t *testing.T) {
 	if len(found) != 2 || found[0].Severity != Risk || !strings.Contains(found[0].Why, "disks: one; two") {
 		t.Fatalf("%+v", found)
 	}
-	if c.PartitionSeverity(c.Topics[0].Partitions[0]) != Risk || len(c.without(1)) != 1 {
+	if c.PartitionSeverity(c.Topics[0].Partitions[0]) != Risk || len(c.RisksWithout(1)) != 1 {
 		t.Error("weir doctor partition or weir safe-to-stop succeeds")
 	}
 }

@@ -65,10 +65,10 @@ func TestFindingsAboutRacks(t *testing.T) {
 func TestLastBrokerOfASiteIsNotSafeToStop(t *testing.T) {
 	c := stretched(false)
 	c.Topics[0].Partitions[0].InSync = []int32{1, 3, 4}
-	if risks := c.without(3); len(risks) > 0 {
+	if risks := c.RisksWithout(3); len(risks) > 0 {
 		t.Errorf("broker 3: %q", risks)
 	}
-	if risks := c.without(4); len(risks) != 1 || !strings.Contains(risks[0], "acknowledged by too few sites") {
+	if risks := c.RisksWithout(4); len(risks) != 1 || !strings.Contains(risks[0], "acknowledged by too few sites") {
 		t.Errorf("broker 4: %q", risks)
 	}
 }

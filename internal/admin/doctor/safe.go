@@ -20,11 +20,11 @@ func StopRisks(ctx context.Context, c *client.Client, id int32) ([]string, error
 	if !r.Quorum.Lost && !slices.ContainsFunc(r.Brokers, func(b Broker) bool { return b.ID == id }) && !slices.ContainsFunc(r.Quorum.Voters, func(v Voter) bool { return v.ID == id }) {
 		return nil, cli.Failf("there is no node %d", id)
 	}
-	return r.without(id), nil
+	return r.RisksWithout(id), nil
 }
 
-// without says what would stop when a node does.
-func (c *Cluster) without(id int32) []string {
+// RisksWithout returns what would fail if a node stopped.
+func (c *Cluster) RisksWithout(id int32) []string {
 	if c.Quorum.Lost {
 		return []string{"the controllers have no leader: no other node could take over"}
 	}

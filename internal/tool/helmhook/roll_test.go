@@ -1,0 +1,112 @@
+package helmhook
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weir/internal/container"
+)
+
+// fakeRelease is the API server and three pods. A stopped pod returns at once, and works unless its revision is "bad".
+type fakeRelease struct {
+	revision string
+	pods     map[string]string // revisions
+	pausedBy string
+	stops    []string
+	onStop   func()
+}
+
+func newFake(revision string) (*fakeRelease, *release) {
+	f := &fakeRelease{revision: revision, pods: map[string]string{"weir-0": "old", "weir-1": "old", "weir-2": "old"}, onStop: func() {}}
+	return f, &release{name: "weir", server: "http://api", client: &http.Client{Transport: f}, readToken: func() ([]byte, error) { return nil, nil }}
+}
+
+func (f *fakeRelease) RoundTrip(req *http.Request) (*http.Response, error) {
+	w, name := httptest.NewRecorder(), path.Base(strings.TrimSuffix(req.URL.Path, "/eviction"))
+	switch {
+	case f.pods[req.URL.Hostname()] == "bad":
+		return nil, errors.New("connection refused")
+	case req.URL.Port() == metricsPort:
+		fmt.Fprint(w, "weir_quorum_has_leader 1\n", `kafka_log_log_size{partition="0",topic="a"} 1e+06`)
+	case req.Method == http.MethodPatch:
+		var patch statefulSet
+		if err := json.NewDecoder(req.Body).Decode(&patch); err != nil {
+			return nil, err
+		}
+		f.pausedBy = patch.Metadata.Annotations[pausedBy]
+	case req.Method != http.MethodGet:
+		f.pods[name], f.stops = f.revision, append(f.stops, req.Method+" "+name)
+		f.onStop()
+	case strings.Contains(req.URL.Path, "configmaps"):
+		fmt.Fprint(w, `{"data": {"controllers": "3", "weir-0.properties": "listeners=PLAINTEXT://:9092"}}`)
+	case name == "weir":
+		fmt.Fprintf(w, `{"metadata": {"resourceVersion": "1", "annotations": {%q: %q}}, "spec": {"replicas": 3, "minReadySeconds": 10},
+			"status": {"updateRevision": %q}}`, pausedBy, f.pausedBy, f.revision)
+	default:
+		ready := map[bool]string{true: "True", false: "False"}[f.pods[name] != "bad"]
+		fmt.Fprintf(w, `{"metadata": {"uid": %q, "labels": {"controller-revision-hash": %q}},
+			"status": {"podIP": %q, "conditions": [{"type": "Ready", "status": %q}]}}`, name, f.pods[name], name, ready)
+	}
+	return w.Result(), nil
+}
+
+func TestRoll(t *testing.T) {
+	for name, c := range map[string]struct {
+		revision     string
+		onStop       func(*fakeRelease)
+		stops, error string
+	}{
+		"update":         {"new", nil, "POST weir-2,POST weir-1,POST weir-0", ""},
+		"no change":      {"old", nil, "", ""},
+		"bad revision":   {"bad", nil, "POST weir-2", "unfinished: not healthy: weir-2"},
+		"rollback":       {"bad", func(f *fakeRelease) { f.revision = "old" }, "POST weir-2,DELETE weir-2", ""},
+		"second upgrade": {"new", func(f *fakeRelease) { f.pausedBy = "second" }, "POST weir-2", "another upgrade"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f, r := newFake(c.revision)
+			if c.onStop != nil {
+				f.onStop = func() { c.onStop(f) }
+			}
+			start := time.Now()
+			err := (&roller{release: r, printf: t.Logf}).run(t.Context(), time.Minute)
+			if fails := c.error != ""; (err != nil) != fails || !strings.Contains(fmt.Sprint(err), c.error) || (f.pausedBy != "") != fails {
+				t.Errorf("%s: error %v, paused by %q", name, err, f.pausedBy)
+			}
+			if took := time.Since(start); took < time.Duration(len(f.stops))*10*time.Second {
+				t.Errorf("%s: %d stops in %v, despite minReadySeconds", name, len(f.stops), took)
+			}
+			if got := strings.Join(f.stops, ","); got != c.stops {
+				t.Errorf("%s: got %s, want %s", name, got, c.stops)
+			}
+		})
+	}
+}
+
+func TestCheckPausesOnlyIfItPasses(t *testing.T) {
+	for want, edit := range map[string]func(*Change, map[string]string){
+		"<nil>":                     func(*Change, map[string]string) {},
+		"controllers cannot change": func(c *Change, _ map[string]string) { c.Fixed = []string{"controllers=1"} },
+		"weir-2 still has replicas": func(c *Change, _ map[string]string) { c.Replicas = 2 },
+		"weir-0 would not work":     func(c *Change, _ map[string]string) { c.CheckSettings = errors.New },
+		"weir-0 does not accept":    func(_ *Change, env map[string]string) { env["KAFKA_LISTENER_SECURITY_PROTOCOL_MAP"] = "CONTROLLER:SSL" },
+	} {
+		f, r := newFake("old")
+		env := map[string]string{container.PodPropertiesVariable: "listeners=PLAINTEXT://:9092"}
+		change := Change{
+			Replicas: 3, Fixed: []string{"controllers=3"},
+			Getenv: func(name string) string { return env[name] }, CheckSettings: func(string) error { return nil },
+		}
+		edit(&change, env)
+		if err := r.check(t.Context(), change); !strings.Contains(fmt.Sprint(err), want) || (f.pausedBy != "") != (err == nil) {
+			t.Errorf("want %s: error %v, paused by %q", want, err, f.pausedBy)
+		}
+	}
+}
