@@ -181,6 +181,9 @@ func (a *Argparse) read(e *Env, p *Parsed, args []string) error {
 				return err
 			}
 			flags = sub.Flags
+			if hasFlag(a.Flags, ProfileFlag) { // users append it to any command
+				flags = append(slices.Clone(flags), Flag{Long: ProfileFlag, Value: "NAME"})
+			}
 			continue
 		}
 		if a.Rest != "" && !strings.HasPrefix(arg, "-") {

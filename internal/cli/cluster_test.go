@@ -64,3 +64,11 @@ func TestArgparseFindsCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestProfileMayFollowTheSubcommand(t *testing.T) {
+	syntax := &Argparse{Flags: Where("c"), Commands: []Sub{{Name: "describe"}}}
+	p, err := syntax.Parse(findingEnv("weir x", io.Discard), strings.Fields("describe --profile p"))
+	if err != nil || p.Value(ConfigFlag) != "p" {
+		t.Errorf("%+v, %v", p, err)
+	}
+}
