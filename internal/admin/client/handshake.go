@@ -35,6 +35,6 @@ func (p Properties) handshakeHint(err error) string {
 }
 
 func (p Properties) protocolHint() string {
-	return fmt.Sprintf("this client uses security.protocol=%s; set the listener's protocol in a file given with --command-config",
+	return fmt.Sprintf("this client uses security.protocol=%s; set the listener's protocol in a file given with --command-config, or add --profile",
 		p.Or("security.protocol", "PLAINTEXT"))
 }
