@@ -14,6 +14,7 @@ import (
 	"weir/internal/broker"
 	"weir/internal/cli"
 	"weir/internal/config"
+	"weir/internal/container"
 	"weir/internal/tool/recoverquorum"
 )
 
@@ -56,6 +57,7 @@ the highest epoch, then offset; that takes a backup first. See docs/operate/reco
 					return err
 				}
 			}
+			o.Pod = server.fromEnv && os.Getenv(container.PodPropertiesVariable) != ""
 			o.FS, o.Endpoints, o.NowMs = openDisk(), broker.ControllerEndpoints(o.Node), time.Now().UnixMilli()
 			runAndExit(cmd, func(ctx context.Context, e *cli.Env) error { return recoverquorum.Run(ctx, e, o) })
 			return nil

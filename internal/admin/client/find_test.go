@@ -127,3 +127,11 @@ func TestRegistrySettingsAreKnown(t *testing.T) {
 		t.Errorf("got %q", &stderr)
 	}
 }
+
+func TestCertificatesGetNoHint(t *testing.T) {
+	var stderr strings.Builder
+	Properties{"ssl.keystore.certificate.chain": "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"}.HintUnknown(&cli.Env{Stderr: &stderr})
+	if stderr.Len() > 0 {
+		t.Errorf("got %q", &stderr)
+	}
+}

@@ -50,7 +50,8 @@ func (p Properties) hintUnknown(e *cli.Env, known []string) {
 			continue
 		}
 		if slices.Contains(known, key) {
-			if found := config.Pasted(p[key]); found != "" && !cli.HasSecret(key+"=") {
+			isPEM := strings.Contains(p[key], "-----BEGIN ") // its line breaks are no mistake
+			if found := config.Pasted(p[key]); found != "" && !isPEM && !cli.HasSecret(key+"=") {
 				e.Hint("the value of %s has %s; it is taken literally", key, found)
 			}
 			continue

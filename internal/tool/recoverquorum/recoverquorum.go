@@ -30,6 +30,7 @@ type Options struct {
 	Endpoints []kraft.Endpoint // the node's controller listeners, as other nodes reach them
 	From      string           // another node's metadata directory to recover from; "" for this node's
 	Ensemble  bool             // the node starts from a zookeeper.properties
+	Pod       bool             // the node belongs to the Helm chart, whose voters cannot change
 	Execute   bool
 	Undo      bool // restore the backup of an earlier run
 	Force     bool // go on although other nodes accept connections

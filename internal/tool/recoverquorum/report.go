@@ -58,6 +58,17 @@ What may be lost
 }
 
 func (r *recovery) printNextSteps() {
+	if r.Pod {
+		r.e.Printf(`
+Next steps (docs/reference/containers.md, "Lost quorum on Kubernetes")
+  1. Move the old metadata away on any other surviving controller. Do not run --execute there.
+  2. Give the lost pods new volumes.
+  3. Set the chart's value maintenance to false, and run weir doctor.
+
+Until this node has led, --undo restores the backup.
+`)
+		return
+	}
 	address := net.JoinHostPort(r.Endpoints[0].Host, strconv.Itoa(int(r.Endpoints[0].Port)))
 	setting := fmt.Sprintf("On every node, set controller.quorum.voters=%d@%s.", r.Node.NodeID, address)
 	switch {

@@ -16,6 +16,7 @@ metadata:
     helm.sh/hook: post-install,post-upgrade
     helm.sh/hook-weight: "10"
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
     argocd.argoproj.io/hook: PostSync
     argocd.argoproj.io/hook-delete-policy: BeforeHookCreation,HookSucceeded
 spec:
@@ -24,6 +25,7 @@ spec:
   template:
     metadata:
       labels: {{- include "weir.helperLabels" (list . "provision") | nindent 8 }}
+      annotations: {{ .Values.podAnnotations | default dict | toJson }}
     spec:
       restartPolicy: Never
       automountServiceAccountToken: false
