@@ -20,7 +20,9 @@ import (
 	"weir/internal/broker"
 	"weir/internal/cli"
 	"weir/internal/config"
+	"weir/internal/container"
 	"weir/internal/metadata/format"
+	"weir/internal/metadata/image"
 	"weir/internal/metadata/metalog"
 	"weir/internal/tool/adopt"
 	"weir/internal/zookeeper/bootstrap"
@@ -78,7 +80,11 @@ func checkServer(f serverFlags, args []string, depth broker.Depth) broker.Verdic
 	o := checkOptions(static, node, slog.DiscardHandler)
 	o.Loggers = logs
 	if depth < broker.CheckData {
-		return broker.Check(o, broker.Scope{Depth: depth})
+		scope := broker.Scope{Depth: depth}
+		if os.Getenv(container.PodSuperUserVariable) != "" {
+			scope.Metadata = image.New()
+		}
+		return broker.Check(o, scope)
 	}
 	switch {
 	case isMember || static.JoinsByZooKeeper():

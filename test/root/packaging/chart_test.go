@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -130,6 +131,23 @@ func TestChartKeepsItsPodsWhenOnlyOtherObjectsChange(t *testing.T) {
 		if !reflect.DeepEqual(before, after) || data["podLimit"] != limit {
 			t.Errorf("%s: podLimit %q, want %q; container %+v, want %+v", change, data["podLimit"], limit, after, before)
 		}
+	}
+}
+
+// Pods that refuse the other nodes can still become ready, so only the check can stop such an update.
+func TestChartRefusesAnotherNodeSubject(t *testing.T) {
+	needsSandbox(t)
+	local.sh(t, `mkdir -p /run/weir/tls; cd /run/weir/tls
+		openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=weir -addext 'subjectAltName=DNS:*.weir.ns.svc.cluster.local' -keyout tls.key -out tls.crt
+		cp tls.crt ca.crt`)
+	for subject, want := range map[string]string{"CN=weir": "<nil>", "CN=other": "User:CN=weir lacks CLUSTER_ACTION"} {
+		_, pod := renderChart(t, "--set", secured+"auth.nodeSubject="+subject)
+		command := []string{"env"}
+		for _, e := range pod.Env {
+			command = append(command, e.Name+"="+e.Value)
+		}
+		out, err := local.try(append(command, "POD_NAME=weir-0", os.Getenv("WEIR_BIN"), "server", "--from-env", "--check=keys")...)
+		wantText(t, fmt.Sprint(out, err), want)
 	}
 }
 

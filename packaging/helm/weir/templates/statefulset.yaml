@@ -86,6 +86,9 @@ spec:
             - {name: WEIR_CONFIG_DIR, value: /run/weir}
             - {name: WEIR_PROFILE, value: node}
             {{- end }}
+            {{- if (.Values.auth).adminSecretName }}
+            - {name: WEIR_POD_SUPER_USER, value: "true"}
+            {{- end }}
             {{- with .Values.goMemLimit }}
             - name: GOMEMLIMIT
               value: {{ include "weir.text" . | quote }}
