@@ -104,7 +104,10 @@ func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Resp
 	// The records are no longer charged to the memory budget, so nothing may keep them while the commit is awaited.
 	d.req, d.verified = nil, nil
 	d.c = &Call{Conn: c.Conn, Header: c.Header}
-	deadline := p.Clock.Now().Add(time.Duration(req.TimeoutMillis) * time.Millisecond)
+	var deadline time.Time
+	if d.acks == partition.AcksAll { // the timeout is for replication, so clients may send 0 with acks=1
+		deadline = p.Clock.Now().Add(time.Duration(req.TimeoutMillis) * time.Millisecond)
+	}
 	return wire.Pending{Done: d.commits.Seal(), Canceled: ctx.Done(), Deadline: deadline, Finish: d.answer}
 }
 
@@ -152,7 +155,7 @@ func (d *produced) appendAll(ctx context.Context, whole error) {
 	}
 }
 
-// tell wakes those who wait for what was appended quietly.
+// tell wakes those who wait for what was appended quietly, and starts its sync.
 func (d *produced) tell() {
 	for _, r := range d.untold {
 		r.Tell()
@@ -308,7 +311,7 @@ func (d *produced) appendOne(ctx context.Context, t *image.Topic, q *kmsg.Produc
 		rp.BaseOffset = -1 // a message set without a whole message
 		return
 	}
-	if d.acks != partition.AcksAll {
+	if d.acks != partition.AcksAll && !a.AwaitsSync {
 		return
 	}
 	commit, err := d.commits.Add(replica, a)

@@ -55,8 +55,9 @@ type fetcher struct {
 	// being asked about: nothing else is asked meanwhile.
 	astray   []inquiry
 	adopting []adoption
-	// unflushed holds the partitions that may not be fetched until Tick has flushed them: a fetch acknowledges the whole log.
+	// unflushed holds the partitions that may not be fetched until they are synced: a fetch acknowledges the whole log.
 	unflushed map[image.PartitionID]bool
+	toSync    []*partition.Replica // before the next fetch; if that fails, Tick retries
 }
 
 // adoption is an append of the current response whose log start is not durable yet.
@@ -224,6 +225,10 @@ func (f *fetcher) next() (req kmsg.Request, atMs int64, ended bool) {
 		return f.astray[0].request(f), f.nowMs(), false
 	}
 	f.takeChanges()
+	if len(f.toSync) > 0 {
+		partition.SyncAll(f.m.o.Clock, f.toSync)
+		f.toSync = nil
+	}
 	if len(f.parts) == 0 && f.all.leave(f) {
 		return nil, 0, true
 	}
@@ -261,18 +266,18 @@ func (f *fetcher) answered(res kmsg.Response) {
 // hold tells what a missing flush or the throttle of followers holds back; nil: nothing.
 func (f *fetcher) hold() func(image.PartitionID) bool {
 	exceeded := f.m.throttles.follower.Exceeded()
-	if !exceeded && len(f.unflushed) == 0 {
-		return nil
-	}
 	maps.DeleteFunc(f.unflushed, func(k image.PartitionID, _ bool) bool {
 		return f.parts[k] == nil || !f.parts[k].replica.Log().AwaitsFlush()
 	})
+	if !exceeded && len(f.unflushed) == 0 {
+		return nil
+	}
 	return func(k image.PartitionID) bool { return f.unflushed[k] || exceeded && f.throttled(k) }
 }
 
 func (f *fetcher) noteUnflushed(k image.PartitionID, r *partition.Replica) {
 	if r.Log().AwaitsFlush() {
-		f.unflushed[k] = true
+		f.unflushed[k], f.toSync = true, append(f.toSync, r)
 	}
 }
 

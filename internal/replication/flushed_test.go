@@ -75,25 +75,6 @@ func (e *env) wantFetchAfterFlush() {
 	}
 }
 
-func TestFsyncCommitsNoRecordThatArrivesDuringIt(t *testing.T) {
-	e, faults := newFlushedEnv(t, 1)
-	r := e.get(t1, 0)
-	faults.Set(errfs.Rule{Op: errfs.SyncDir, Path: "a-0", Count: 1, Before: func() {
-		// This leaves the log as a second producer does that waits for its turn to flush.
-		log := r.Log()
-		defer log.SetConfig(log.Config())
-		lazy := *log.Config()
-		lazy.FlushMessages = 1000
-		log.SetConfig(&lazy)
-		_, err := log.Append(singleRecord(), storage.Append{Assign: true})
-		e.noError(err)
-	}})
-	e.produce(r, "first")
-	e.wantCommitted(1, 2)
-	e.produce(r, "third")
-	e.wantCommitted(3, 3)
-}
-
 func TestRestartedLeaderCommitsOnlyWhatSurvivesAPowerCut(t *testing.T) {
 	e := killedBeforeFlush(t, 1)
 	e.wantCommitted(0, 1)
@@ -123,21 +104,35 @@ func TestRecordsAreCommittedWithoutRoomForWhatDescribesThem(t *testing.T) {
 		e, faults := newFlushedEnv(t, 1)
 		e.replay(topicSetting("a", "index.interval.bytes", "1"))
 		faults.Set(errfs.Rule{Op: errfs.Write, Path: file, Err: syscall.ENOSPC})
-		var err error
+		r := e.get(t1, 0)
 		for range 2 {
-			_, err = e.get(t1, 0).AppendAsLeader(partition.AppendRequest{Records: singleRecord(), Version: 9})
+			a, err := r.AppendAsLeader(partition.AppendRequest{Records: singleRecord(), Version: 9, Quiet: true})
+			e.noError(err)
+			commit, err := r.WaitCommitted(a)
+			e.noError(err)
+			e.clock.Advance(time.Minute) // the indexes are due
+			if partition.SyncAll(e.clock, []*partition.Replica{r}); !commit.Decided() || commit.Err() != nil {
+				t.Fatalf("%s: the record is not acknowledged: %v", file, commit.Err())
+			}
 		}
-		if !storage.Transient(err) {
-			t.Fatalf("%s: the append ends with %v", file, err)
+		if err := r.Log().Flush(-1); !storage.Transient(err) {
+			t.Fatalf("%s: a flush ends with %v", file, err)
 		}
-		e.pass(time.Second)
 		e.wantCommitted(2, 2)
 		e.wantAfterPowerCut(2)
 	}
 }
 
 func TestRestartedFollowerFlushesBeforeItFetches(t *testing.T) {
-	killedBeforeFlush(t, 2, 1).wantFetchAfterFlush()
+	e := killedBeforeFlush(t, 2, 1)
+	if req, _, _ := e.fetchers.listLocked()[0].next(); req == nil {
+		t.Fatal("the follower waits for a tick")
+	}
+	e.noError(e.fs.SyncDir("/"))
+	e.restart(e.dirs.Crash, func() { e.disk = e.fs.Crash(nil) }, flushedTopic(2, 2, 1)...)
+	if end := e.get(t1, 0).Log().LogEnd(); end != 1 {
+		t.Fatalf("after a power cut, the log ends at %d", end)
+	}
 }
 
 func TestFollowerRepeatsAFailedFlushBeforeItFetches(t *testing.T) {

@@ -117,6 +117,7 @@ type Pace struct {
 	Speedup   int           // divides the pauses and timeouts of the repair and the scrub; 0 counts as 1
 	MoveChunk int           // bytes that a move copies at a time; 0: 1 MiB
 	MovePause time.Duration // after each chunk, and before the copy replaces its log
+	SyncDelay func()        // see partition.Syncer
 }
 
 // paced shortens a pause as Options.Pace asks.
@@ -265,7 +266,7 @@ func New(o Options) *Manager {
 	m.setEffective(config.NewEffective(o.Static, nil, nil))
 	m.common = partition.Options{
 		Self: o.NodeID, Clock: o.Clock, Buffers: o.Buffers, Failed: m.report, Due: m.isrs.add, Truncating: m.prepareTruncation, AllowRefetch: m.allowRefetch,
-		InISR: m.inISRAt, Unsettled: m.isrs.addUnsettled,
+		InISR: m.inISRAt, Unsettled: m.isrs.addUnsettled, Syncer: &partition.Syncer{Delay: o.Pace.SyncDelay},
 	}
 	return m
 }

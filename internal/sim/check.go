@@ -200,6 +200,9 @@ func (c *checker) replica(n *node, t *truth, r *partition.Replica) {
 	if s.Leading && v.log == log && o.HighWatermark > max(v.hw, log.CommitLimit()) {
 		c.w.fail("node %d: %s is committed up to %d, but flushed only up to %d", n.id, t.name, o.HighWatermark, log.CommitLimit())
 	}
+	if c.w.set.Flushed && s.Leading && v.log == log && v.epoch == s.LeaderEpoch && o.HighWatermark > v.hw {
+		c.checkFollowersSynced(t, r)
+	}
 	v.stable = o.LastStable
 	begins := s.Leading && (v.epoch != s.LeaderEpoch || v.run != n.run)
 	v.run, v.log, v.epoch, v.hw, v.end = n.run, log, s.LeaderEpoch, o.HighWatermark, o.LogEnd
@@ -213,6 +216,23 @@ func (c *checker) replica(n *node, t *truth, r *partition.Replica) {
 		return
 	}
 	c.compare(n, t, log, o.HighWatermark, true)
+}
+
+// checkFollowersSynced follows a rise of the high watermark. A blackout would not show this fault, since the longest log is elected.
+func (c *checker) checkFollowersSynced(t *truth, leader *partition.Replica) {
+	for _, id := range leader.ISR() {
+		n := c.w.node(id)
+		if !n.up || n.faulty {
+			continue
+		}
+		r, err := n.replicas.Replica(t.id.Topic, t.id.Partition)
+		if err != nil || r.Status().LeaderEpoch != leader.Status().LeaderEpoch {
+			continue
+		}
+		if log, hw := r.Log(), leader.Log().HighWatermark(); log.AwaitsFlush() && log.CommitLimit() < hw {
+			c.w.fail("node %d: %s is committed up to %d, but this follower has synced only up to %d", id, t.name, hw, log.CommitLimit())
+		}
+	}
 }
 
 // follows: what a follower appends in a leader epoch stands in the log of that epoch's leader, which only grows.

@@ -1,8 +1,10 @@
 package sim
 
 import (
+	"context"
 	"time"
 
+	"weir/internal/base/clock"
 	"weir/internal/broker"
 	"weir/internal/coordinator/groups"
 	"weir/internal/coordinator/txns"
@@ -105,6 +107,9 @@ func detectEarly(options any) {
 
 func (n *node) scaleReplication(o *replication.Options) {
 	o.Pace.Tick = upkeepMs * time.Millisecond
+	if n.w.set.Flushed { // faults and other nodes get their turn between an append and its fsync
+		o.Pace.SyncDelay = func() { clock.Sleep(context.Background(), o.Clock, n.w.between(0, oneOf(n.w.random(), 2, 2, 2, 20))) }
+	}
 	if n.w.set.Storage {
 		o.Pace.Speedup, o.Pace.MoveChunk, o.Pace.MovePause = speedup, 300, 20*time.Millisecond
 		o.Fetch.PartitionMax, o.Fetch.PartitionMaxGrows = oneOf[int32](n.w.random(), 400, 1<<20), false

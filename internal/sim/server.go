@@ -90,7 +90,11 @@ func (s *server) handle(c *network.Conn, h wire.Header, body []byte) wire.Respon
 	defer func() { s.running-- }()
 	res := s.handler.Handle(s.handlers, c, h, body)
 	if p, ok := res.(wire.Pending); ok {
-		clock.WaitAtMost(s.responses, s.n.clock, p.Done, p.Deadline.Sub(s.n.clock.Now()))
+		if p.Deadline.IsZero() {
+			clock.Wait(s.responses, s.n.clock, p.Done)
+		} else {
+			clock.WaitAtMost(s.responses, s.n.clock, p.Done, p.Deadline.Sub(s.n.clock.Now()))
+		}
 		return p.Finish()
 	}
 	return res

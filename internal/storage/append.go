@@ -17,7 +17,7 @@ import (
 // caller owns b again when Append returns.
 //
 // When flush.messages asks for it, Append returns after an fsync, which
-// appends that wait at the same time share.
+// appends that wait at the same time share; but see DeferSync.
 //
 // Errors: the refusals of package producer, *UnexpectedOffsetError,
 // *BadBatchError, *TooLargeError: refused. *DiskError with ErrNoSpace: refused
@@ -41,8 +41,12 @@ func (l *Log) Append(b []byte, a Append) (Appended, error) {
 		r = duplicateOf(*original, l.LogStart())
 	}
 	// A duplicate too: its original may still wait for the fsync.
-	if r.LastOffset+1-l.flusher.recovery.Load() >= l.cfg.Load().FlushMessages {
-		return r, l.flusher.flush(r.LastOffset+1, true)
+	switch end, interval := r.LastOffset+1, l.cfg.Load().FlushMessages; {
+	case interval == 1 && a.DeferSync:
+	case interval == 1:
+		return r, l.flusher.flush(end, allRecords)
+	case end-l.flusher.recovery.Load() >= interval:
+		return r, l.flusher.flush(end, wholeLog)
 	}
 	return r, nil
 }

@@ -19,6 +19,7 @@
 //	logStart <= localStart <= highWatermark <= logEnd
 //	logStart <= lastStable    <= highWatermark
 //	recoveryPoint <= what is fsynced in log, indexes, snapshots, epoch file
+//	recoveryPoint <= CommitLimit, up to which flush.messages=1 has fsynced the records
 //
 // logStart and the recovery point are checkpointed by storage/dirs, which hands
 // them back to Open. A log start is stored before it takes effect (logstart.go).

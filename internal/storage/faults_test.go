@@ -106,8 +106,8 @@ func TestFailedFlush(t *testing.T) {
 	if _, err := e.tryAppend(spec{}); !errors.As(err, &disk) || !errors.Is(err, syscall.EIO) || errors.Is(err, ErrNoSpace) {
 		t.Fatalf("got %v", err)
 	}
-	if p := e.log.RecoveryPoint(); p != 1 {
-		t.Fatalf("recovery point %d after a failed fsync", p)
+	if p := e.log.CommitLimit(); p != 1 {
+		t.Fatalf("synced up to %d after a failed fsync", p)
 	}
 }
 
@@ -301,8 +301,8 @@ func TestGroupCommit(t *testing.T) {
 			if err != nil {
 				t.Error(err)
 			}
-			if e.log.RecoveryPoint() <= r.LastOffset {
-				t.Errorf("offset %d is acked, but only %d are fsynced", r.LastOffset, e.log.RecoveryPoint())
+			if e.log.CommitLimit() <= r.LastOffset {
+				t.Errorf("offset %d is acked, but only %d are fsynced", r.LastOffset, e.log.CommitLimit())
 			}
 			mu.Lock()
 			got = append(got, r.FirstOffset)

@@ -20,9 +20,24 @@ import (
 // never is a time that Tick does not reach.
 const never = math.MaxInt64
 
-// tailFlushMs is how long after the last flush Tick takes over the records that AwaitsFlush reports. Under load, appends flush
-// more often, so Tick does not queue behind them.
-const tailFlushMs = 50
+const (
+	// tailFlushMs is how long after the last sync Tick takes over the records that AwaitsFlush reports. Under load, they are synced
+	// more often, so Tick does not queue behind that.
+	tailFlushMs = 50
+	// busyFlushMs is how often SyncRecords flushes everything. Only below the recovery point can damage be told from a torn write.
+	busyFlushMs = 10_000
+	// idleFlushMs is when Tick does so instead. It is later, because Tick flushes one log at a time.
+	idleFlushMs = 30_000
+)
+
+// flushScope says how much a flush covers.
+type flushScope uint8
+
+const (
+	upToOffset flushScope = iota // all files, as far as requested
+	wholeLog                     // all files up to the log end, so that the callers in line have nothing left to do
+	allRecords                   // like wholeLog, but the indexes may be left out
+)
 
 // FlushesEveryRecord reports whether flush.messages is 1.
 func (l *Log) FlushesEveryRecord() bool { return l.cfg.Load().FlushMessages == 1 }
@@ -33,21 +48,28 @@ func (l *Log) CommitLimit() int64 {
 	if !l.FlushesEveryRecord() {
 		return math.MaxInt64
 	}
-	return max(l.flusher.recovery.Load(), l.flusher.syncedEnd.Load(), l.LocalStart())
+	return max(l.flusher.reached(allRecords), l.LocalStart())
 }
 
-// AwaitsFlush reports whether there are records beyond CommitLimit. Outside an append, they are left by a killed process, a failed
-// flush or an earlier setting.
+// AwaitsFlush reports whether there are records beyond CommitLimit. Their sync is under way, or they are left by a killed process,
+// a failed flush or an earlier setting.
 func (l *Log) AwaitsFlush() bool { return l.CommitLimit() < l.LogEnd() }
 
 // flushMs is how long after the last flush Tick flushes the active segment.
 func (l *Log) flushMs() int64 {
-	ms := l.cfg.Load().FlushMs
+	ms, fl := l.cfg.Load().FlushMs, &l.flusher
+	if fl.syncedEnd.Load() > fl.recovery.Load() {
+		ms = min(ms, idleFlushMs)
+	}
 	if l.AwaitsFlush() {
-		return min(ms, tailFlushMs)
+		ms = min(ms, max(fl.lastSyncMs.Load()-fl.lastFlushMs.Load(), 0)+tailFlushMs)
 	}
 	return ms
 }
+
+// SyncRecords makes all records survive a power cut, usually with one fsync. It need not raise the recovery point, above which
+// Weir and Apache Kafka rebuild the indexes and the producer state.
+func (l *Log) SyncRecords() error { return l.flusher.flush(l.LogEnd(), allRecords) }
 
 // Flush makes everything below upTo survive a power cut, and raises the
 // recovery point; upTo < 0 or above the log end means the log end. Many callers
@@ -56,7 +78,7 @@ func (l *Log) Flush(upTo int64) error {
 	if end := l.LogEnd(); upTo < 0 || upTo > end {
 		upTo = end
 	}
-	return l.flusher.flush(upTo, false)
+	return l.flusher.flush(upTo, upToOffset)
 }
 
 // flusher owns the recovery point, below which everything survives a power cut, and the list of what is not synced yet.
@@ -67,25 +89,32 @@ type flusher struct {
 
 	// Written under flushMu.
 	recovery    atomic.Int64
-	syncedEnd   atomic.Int64 // passes the recovery point on a full disk; see syncRecords
+	syncedEnd   atomic.Int64 // of the records alone; see syncRecords
 	lastFlushMs atomic.Int64
-	syncErr     error // the first failed fsync, which every later flush returns
+	lastSyncMs  atomic.Int64 // of the records alone
+	syncErr     error        // the first failed fsync, which every later flush returns
 
 	// Guarded by mu. Other parts add to them when they write a snapshot, or create or rename a file.
 	unsyncedSnapshots []int64
 	unsyncedNames     bool
 }
 
-// flush waits for its turn and then finds that the one before has often
-// already done its work. group flushes all there is and not only what was asked
-// for, so that those who wait behind have nothing left to do.
-func (fl *flusher) flush(upTo int64, group bool) error {
-	if fl.recovery.Load() >= upTo {
+// reached returns the offset below which a flush has nothing to do.
+func (fl *flusher) reached(scope flushScope) int64 {
+	if scope == allRecords {
+		return max(fl.recovery.Load(), fl.syncedEnd.Load())
+	}
+	return fl.recovery.Load()
+}
+
+// flush waits for its turn, and often finds that the one before has done its work.
+func (fl *flusher) flush(upTo int64, scope flushScope) error {
+	if fl.reached(scope) >= upTo {
 		return nil
 	}
 	fl.flushMu.Lock()
 	defer fl.flushMu.Unlock()
-	return fl.flushHeld(upTo, group)
+	return fl.flushHeld(upTo, scope)
 }
 
 // flushWork is what a flush has to sync, captured under mu.
@@ -98,11 +127,18 @@ type flushWork struct {
 	epochs    *epoch.Write // nil if the file is up to date
 	topicID   uuid.UUID    // to be written; Zero when it is
 	newDir    bool         // the directory's own name is to be synced
+
+	recordsOnly bool // the indexes are left out
+}
+
+// onlyAppends reports whether nothing has changed but the ends of the segments' files.
+func (w *flushWork) onlyAppends() bool {
+	return !w.names && !w.newDir && w.topicID.IsZero() && w.epochs == nil && len(w.snapshots) == 0
 }
 
 // flushHeld is flush by the holder of flushMu.
-func (fl *flusher) flushHeld(upTo int64, group bool) error {
-	w, err := fl.capture(upTo, group)
+func (fl *flusher) flushHeld(upTo int64, scope flushScope) error {
+	w, err := fl.capture(upTo, scope)
 	if err != nil || w == nil {
 		return err
 	}
@@ -113,14 +149,16 @@ func (fl *flusher) flushHeld(upTo int64, group bool) error {
 		}
 		return storageError(w.dir, "flush", err)
 	}
-	fl.markSynced(w)
-	fl.recovery.Store(w.end) // the log cannot be truncated while flushMu is held
-	fl.lastFlushMs.Store(clock.Millis(fl.clock.Now()))
+	if !w.recordsOnly {
+		fl.markSynced(w)
+		fl.recovery.Store(w.end) // the log cannot be truncated while flushMu is held
+		fl.lastFlushMs.Store(clock.Millis(fl.clock.Now()))
+	}
 	fl.changed()
 	return nil
 }
 
-func (fl *flusher) capture(upTo int64, group bool) (*flushWork, error) {
+func (fl *flusher) capture(upTo int64, scope flushScope) (*flushWork, error) {
 	fl.mu.Lock()
 	defer fl.mu.Unlock()
 	v := fl.view.Load()
@@ -128,15 +166,19 @@ func (fl *flusher) capture(upTo int64, group bool) (*flushWork, error) {
 		return nil, v.gone
 	}
 	from := fl.recovery.Load()
-	if group {
+	if scope != upToOffset {
 		upTo = v.logEnd
 	}
 	upTo = min(upTo, v.logEnd)
-	if from >= upTo {
+	if fl.reached(scope) >= upTo {
 		return nil, nil
 	}
 	w := &flushWork{dir: fl.dir.Path(), end: upTo, names: fl.unsyncedNames}
-	for _, s := range v.segments[v.floor(from):] {
+	first := v.floor(from)
+	if before := v.floor(from - 1); v.segments[before].Dirty() { // a roll at the recovery point has completed its indexes
+		first = before
+	}
+	for _, s := range v.segments[first:] {
 		if s.BaseOffset() < upTo {
 			w.segments = append(w.segments, s)
 		}
@@ -145,6 +187,7 @@ func (fl *flusher) capture(upTo int64, group bool) (*flushWork, error) {
 	w.topicID, w.newDir = fl.identity.unsyncedLocked()
 	fl.unsyncedNames = false
 	w.epochs = fl.epochs.PendingWrite(upTo)
+	w.recordsOnly = scope == allRecords && w.onlyAppends() && clock.Millis(fl.clock.Now()) < fl.lastFlushMs.Load()+busyFlushMs
 	return w, nil
 }
 
@@ -171,13 +214,17 @@ func (fl *flusher) markSynced(w *flushWork) {
 	fl.identity.markSynced(w.topicID, w.newDir)
 }
 
-// sync runs syncFiles unless an fsync has failed before: callers that waited behind it must fail too.
+// sync does the work unless an fsync has failed before: callers that waited behind it must fail too.
 func (fl *flusher) sync(w *flushWork) error {
 	if fl.syncErr != nil {
 		return fl.syncErr
 	}
-	err := fl.syncFiles(w)
-	if diskFull(err) && fl.cfg.Load().FlushMessages == 1 {
+	var err error
+	if !w.recordsOnly {
+		err = fl.syncFiles(w)
+	}
+	// Replication must go on without room for an index or the epochs, because a follower learns by fetching what it may delete.
+	if w.recordsOnly || diskFull(err) && fl.cfg.Load().FlushMessages == 1 {
 		err = cmp.Or(fl.syncRecords(w), err)
 	}
 	if errors.Is(err, segment.ErrWriteback) {
@@ -186,8 +233,7 @@ func (fl *flusher) sync(w *flushWork) error {
 	return err
 }
 
-// syncRecords syncs what recovery cannot rebuild, when there is no room for an index or the epochs. Replication must go on
-// then, because a follower learns by fetching what it may delete.
+// syncRecords syncs what recovery cannot rebuild.
 func (fl *flusher) syncRecords(w *flushWork) error {
 	if err := fl.identity.sync(w); err != nil {
 		return err
@@ -197,10 +243,13 @@ func (fl *flusher) syncRecords(w *flushWork) error {
 			return err
 		}
 	}
-	if err := fl.fs.SyncDir(w.dir); err != nil {
-		return syncError(err)
+	if !w.recordsOnly {
+		if err := fl.fs.SyncDir(w.dir); err != nil {
+			return syncError(err)
+		}
 	}
 	fl.syncedEnd.Store(max(fl.syncedEnd.Load(), w.end))
+	fl.lastSyncMs.Store(clock.Millis(fl.clock.Now()))
 	return nil
 }
 
@@ -274,7 +323,7 @@ func writeEpochs(fsys vfs.FS, dir string, entries []epoch.Entry) error {
 // calls it periodically for as long as NeedsUpkeep says. It takes no lock when nothing is due.
 func (l *Log) Tick(now time.Time) error {
 	nowMs := clock.Millis(now)
-	err := l.flusher.flush(l.flushDue(nowMs), false)
+	err := l.flusher.flush(l.flushDue(nowMs), upToOffset)
 	if nowMs < l.deleter.dueMs.Load() {
 		return err
 	}

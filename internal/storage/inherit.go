@@ -17,7 +17,7 @@ func (l *Log) Inherit(source *Log) error {
 	defer l.flushMu.Unlock()
 	changed, err := l.inheritFrom(source)
 	if err == nil && changed {
-		err = l.flusher.flushHeld(l.LogEnd(), true)
+		err = l.flusher.flushHeld(l.LogEnd(), wholeLog)
 	}
 	if err != nil {
 		return err

@@ -56,7 +56,7 @@ func (l *Log) Close() error {
 		}
 		return errors.Join(err, l.drop())
 	}
-	err := l.flusher.flushHeld(l.LogEnd(), true)
+	err := l.flusher.flushHeld(l.LogEnd(), wholeLog)
 	if err == nil {
 		err = l.flusher.syncRest()
 	}

@@ -127,6 +127,8 @@ type Append struct {
 	// DeferExtent lets appends to several logs share one write of their extents. The caller must call WriteExtent before it
 	// acknowledges the batch, also a duplicate.
 	DeferExtent bool
+	// DeferSync leaves the fsync of flush.messages=1 to the caller, which must acknowledge nothing beyond CommitLimit; see SyncRecords.
+	DeferSync bool
 }
 
 // Appended is what an append did.

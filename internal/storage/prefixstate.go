@@ -79,7 +79,7 @@ func (l *Log) RestartAfter(p PrefixState) error {
 	if err := l.enterPrefix(p, producers, err); err != nil {
 		return err
 	}
-	return l.flusher.flushHeld(p.End, false)
+	return l.flusher.flushHeld(p.End, upToOffset)
 }
 
 // storePrefixHeld writes the files of a prefix. While the log ends below it, Open discards them.

@@ -47,6 +47,8 @@ type AppendRequest struct {
 type Appended struct {
 	storage.Appended
 	LeaderEpoch int32
+	// AwaitsSync means that the response to acks=1 must wait for the leader's fsync; see CommitGroup.Add.
+	AwaitsSync bool
 }
 
 // AppendAsLeader validates the batch by the topic's rules and appends it.
@@ -103,7 +105,7 @@ func (r *Replica) append(q AppendRequest, checked batch.Checked) (Appended, erro
 	}
 	a, err := r.Log().Append(checked.Batch, storage.Append{
 		LeaderEpoch: s.LeaderEpoch, Origin: q.Origin, Assign: true, Guard: q.Guard, TxnVersion: q.TxnVersion, Unverified: q.Unverified,
-		AfterGap: q.AfterGap, DeferExtent: q.Quiet,
+		AfterGap: q.AfterGap, DeferExtent: q.Quiet, DeferSync: true,
 	})
 	if err == nil && a.Duplicate {
 		err = r.admit(Write{ProducerID: checked.Batch.ProducerID(), Duplicate: true, Original: a.LastOffset})
@@ -111,21 +113,22 @@ func (r *Replica) append(q AppendRequest, checked batch.Checked) (Appended, erro
 	if err != nil {
 		return Appended{}, err
 	}
-	if q.Acks == AcksLeader {
+	awaitsSync := q.Acks == AcksLeader && a.LastOffset >= r.Log().CommitLimit()
+	if q.Acks == AcksLeader && !awaitsSync {
 		r.raiseAckedEnd(a.LastOffset + 1)
 	}
 	if !a.Duplicate {
 		r.NoteAppended()
-		if !q.Quiet {
-			r.Tell()
-		}
 		r.stats.MessagesIn.Add(int64(checked.Count))
 		r.stats.BytesIn.Add(int64(len(checked.Batch)))
 		if checked.Recompressed {
 			r.stats.Recompressed.Add(1)
 		}
 	}
-	return Appended{Appended: a, LeaderEpoch: s.LeaderEpoch}, nil
+	if !q.Quiet { // for a duplicate too: the sync of its original may have failed
+		r.Tell()
+	}
+	return Appended{Appended: a, LeaderEpoch: s.LeaderEpoch, AwaitsSync: awaitsSync}, nil
 }
 
 func (r *Replica) raiseAckedEnd(end int64) {
@@ -202,27 +205,40 @@ func (r *Replica) CheckMinISR() error {
 	return r.notEnoughLocked(false)
 }
 
-// Tell lets the watchers know that there is more to read.
-func (r *Replica) Tell() { r.notify(Readable) }
+// Tell lets the watchers know that there is more to read, and starts the sync that flush.messages=1 asks for.
+func (r *Replica) Tell() {
+	if r.Log().AwaitsFlush() {
+		r.syncer.request(r)
+	}
+	r.notify(Readable)
+}
 
 // NoteAppended tells the core about the log's new end. The end is read under mu, so
 // that concurrent appends report it in order.
 func (r *Replica) NoteAppended() {
 	r.mu.Lock()
-	if l := r.mu.leader; l != nil {
-		end := r.Log().LogEnd() // it may include a concurrent append that still waits for its fsync
-		moved := l.SetCommitLimit(r.Log().CommitLimit())
-		if l.Appended(end, r.clock.Now()) || moved {
-			r.publishLocked()
-		}
-	}
+	r.advanceLocked()
 	r.unlockChanged()
 }
 
-// CommitFlushed lets a leader count the records whose flush no append has reported. The owner calls it for logs that have changed.
+// advanceLocked brings a leader up to date with its log, and reports whether the high watermark has moved.
+func (r *Replica) advanceLocked() bool {
+	l := r.mu.leader
+	if l == nil {
+		return false
+	}
+	end := r.Log().LogEnd()
+	moved := r.applyCommitLimitLocked()
+	if moved = l.Appended(end, r.clock.Now()) || moved; moved {
+		r.publishLocked()
+	}
+	return moved
+}
+
+// CommitFlushed lets a leader count the records that others have flushed. The owner calls it for logs that have changed.
 func (r *Replica) CommitFlushed() {
 	if r.Log().FlushesEveryRecord() && r.status.Load().Leading {
 		r.NoteAppended()
-		r.Tell()
+		r.notify(Readable)
 	}
 }

@@ -26,7 +26,7 @@ func (g *CommitGroup) countDown() {
 	}
 }
 
-// Add is like Replica.WaitCommitted, but the commit shares the group's channel.
+// Add is like Replica.WaitCommitted, but the commit shares the group's channel. With a.AwaitsSync it waits only for that.
 func (g *CommitGroup) Add(r *Replica, a Appended) (*Commit, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -34,7 +34,14 @@ func (g *CommitGroup) Add(r *Replica, a Appended) (*Commit, error) {
 	if s := r.status.Load(); l == nil || s.LeaderEpoch != a.LeaderEpoch {
 		return nil, r.notLeader(s)
 	}
-	if l.HighWatermark() > a.LastOffset {
+	queue := &r.mu.waits
+	switch {
+	case a.AwaitsSync && r.Log().CommitLimit() > a.LastOffset:
+		r.raiseAckedEnd(a.LastOffset + 1)
+		return nil, nil
+	case a.AwaitsSync:
+		queue = &r.mu.syncWaits
+	case l.HighWatermark() > a.LastOffset:
 		if !l.Enough() {
 			return nil, r.notEnoughLocked(true)
 		}
@@ -45,13 +52,13 @@ func (g *CommitGroup) Add(r *Replica, a Appended) (*Commit, error) {
 	}
 	g.undecided.Add(1)
 	c := &Commit{until: a.LastOffset + 1, group: g}
-	heap.Push(&r.mu.waits, c)
+	heap.Push(queue, c)
 	return c, nil
 }
 
-// Commit is the wait of one acks=all append.
+// Commit is the wait of one append: for the high watermark with acks=all, or for the leader's fsync with acks=1.
 type Commit struct {
-	until   int64 // high watermark at which it is committed
+	until   int64 // the offset after its records
 	index   int
 	group   *CommitGroup
 	decided atomic.Bool
@@ -70,8 +77,8 @@ func (c *Commit) Done() <-chan struct{} { return c.group.done }
 // Decided reports whether the outcome is known.
 func (c *Commit) Decided() bool { return c.decided.Load() }
 
-// Err is the outcome, valid once it is decided: nil, *NotLeaderError or
-// *NotEnoughReplicasError.
+// Err is the outcome, valid once it is decided: nil, *NotLeaderError,
+// *NotEnoughReplicasError or the error of a failed sync.
 func (c *Commit) Err() error { return c.err }
 
 // WaitCommitted returns nil when the records of a are committed already, else
@@ -86,9 +93,8 @@ func (r *Replica) WaitCommitted(a Appended) (*Commit, error) {
 func (r *Replica) Forget(c *Commit) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if c.index >= 0 && c.index < len(r.mu.waits) && r.mu.waits[c.index] == c {
-		heap.Remove(&r.mu.waits, c.index)
-	}
+	r.mu.waits.remove(c)
+	r.mu.syncWaits.remove(c)
 }
 
 // commitQueue is a heap by offset.
@@ -119,3 +125,9 @@ func (q *commitQueue) Pop() any {
 }
 
 func (q *commitQueue) pop() *Commit { return heap.Pop(q).(*Commit) }
+
+func (q *commitQueue) remove(c *Commit) {
+	if c.index >= 0 && c.index < len(*q) && (*q)[c.index] == c {
+		heap.Remove(q, c.index)
+	}
+}

@@ -70,6 +70,7 @@ func (r *Replica) following(leaderEpoch int32, f func(*storage.Log) error) (at P
 // as far as the log reaches, and requests its log start, which takes effect with
 // CommitLogStart. *EpochError when the replica's role has changed since; storage errors.
 // Both offsets are also taken if the records do not fit, since a higher log start is what frees a follower's disk.
+// The caller must not fetch while the log reports AwaitsFlush; see SyncAll.
 func (r *Replica) AppendAsFollower(q FollowerAppend) (Place, error) {
 	return r.following(q.LeaderEpoch, func(log *storage.Log) error {
 		if err := r.followDeletedTransactions(log, q); err != nil {
@@ -130,7 +131,7 @@ func (r *Replica) appendFetched(log *storage.Log, q FollowerAppend) error {
 	r.noteCutBatch(log, q)
 	for rest := q.Records; len(rest) > 0; {
 		n := fit(rest, int(log.Config().SegmentBytes))
-		_, err := log.Append(rest[:n], storage.Append{LeaderEpoch: q.LeaderEpoch, Origin: producer.OriginReplication, TxnVersion: -1})
+		_, err := log.Append(rest[:n], storage.Append{LeaderEpoch: q.LeaderEpoch, Origin: producer.OriginReplication, TxnVersion: -1, DeferSync: true})
 		if err != nil {
 			return err
 		}

@@ -12,7 +12,7 @@
 //   - follow.go: a follower appends what the leader sent, and truncates to it;
 //   - offsets.go: offsets by time and by leader epoch, and deletion of records.
 //
-// A Gate can refuse writes: gate.go.
+// A Gate can refuse writes: gate.go. Appends share their fsyncs: sync.go.
 //
 // A Replica has no goroutine and no timer. Who waits for something to change
 // registers a Watcher.
@@ -60,6 +60,7 @@ type Options struct {
 	Log     *storage.Log
 	Clock   clock.Clock
 	Buffers *batch.Pool // shared by all replicas
+	Syncer  *Syncer     // shared too; nil makes one for this replica
 	// Failed is told of errors of the log's disk or data, with no lock held.
 	Failed func(r *Replica, err error)
 	// Due is told that an ISR change may be due now, with no lock held; nil: nobody.
@@ -96,6 +97,7 @@ type Replica struct {
 	log     atomic.Pointer[storage.Log] // replaced by SwapLog, under role and mu
 	clock   clock.Clock
 	buffers *batch.Pool
+	syncer  *Syncer
 	stats   Stats
 	failed  func(*Replica, error)
 	due     func(*Replica)
@@ -109,6 +111,8 @@ type Replica struct {
 	protectedIn atomic.Int32
 	// ackedEnd is the offset after the last record that this process has acknowledged with acks=1.
 	ackedEnd atomic.Int64
+	// syncRequests counts the requests that the Syncer has yet to serve.
+	syncRequests atomic.Int64
 
 	// Whether replication throttles hold for this replica, as leader and as follower.
 	throttledLeader, throttledFollower atomic.Bool
@@ -123,6 +127,8 @@ type Replica struct {
 		waits  commitQueue
 		gaps   map[int64]refusedBatch // see NoteRefused
 		listed bool                   // see Options.Unsettled
+
+		syncWaits commitQueue // see Appended.AwaitsSync
 	}
 	watch struct {
 		sync.Mutex
@@ -166,7 +172,10 @@ func New(o Options) *Replica {
 	r := &Replica{
 		topic: o.Topic, topicID: o.TopicID, id: o.ID, self: o.Self,
 		clock: o.Clock, buffers: o.Buffers, failed: o.Failed, due: o.Due, truncating: o.Truncating, allowRefetch: o.AllowRefetch,
-		inISR: o.InISR, unsettled: o.Unsettled,
+		inISR: o.InISR, unsettled: o.Unsettled, syncer: o.Syncer,
+	}
+	if r.syncer == nil {
+		r.syncer = new(Syncer)
 	}
 	r.log.Store(o.Log)
 	r.protectedIn.Store(None)
@@ -308,7 +317,7 @@ func (r *Replica) SetConfig(c *config.Topic) {
 	r.mu.Lock()
 	moved := false
 	if l := r.mu.leader; l != nil {
-		moved = l.SetCommitLimit(r.Log().CommitLimit())
+		moved = r.applyCommitLimitLocked()
 		moved = l.SetMinISR(c.MinInsyncReplicas) || moved
 	}
 	if moved {
@@ -471,10 +480,10 @@ func (r *Replica) publishLocked() {
 }
 
 func (r *Replica) failWaitsLocked(err error) {
-	for _, w := range r.mu.waits {
+	for _, w := range slices.Concat(r.mu.waits, r.mu.syncWaits) {
 		w.decide(err)
 	}
-	r.mu.waits = nil
+	r.mu.waits, r.mu.syncWaits = nil, nil
 }
 
 func (r *Replica) notEnoughLocked(after bool) error {

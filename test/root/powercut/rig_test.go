@@ -35,7 +35,9 @@ type rig struct {
 	admin   *kadm.Client
 }
 
-func newRig(t *testing.T, nodes int) *rig {
+func newRig(t *testing.T, nodes int) *rig { return newRigOn(t, nodes, loopfs.Ext4) }
+
+func newRigOn(t *testing.T, nodes int, kind loopfs.Kind) *rig {
 	testnode.NeedsNamespaces(t)
 	props := map[string]string{
 		"transaction.abort.timed.out.transaction.cleanup.interval.ms": "1000",
@@ -49,7 +51,7 @@ func newRig(t *testing.T, nodes int) *rig {
 	}
 	r := &rig{T: t, cluster: testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(nodes, testnode.Member{}), Props: props})}
 	for _, n := range r.cluster.Nodes {
-		r.volumes = append(r.volumes, n.MoveToVolume(t, loopfs.Ext4, 300<<20))
+		r.volumes = append(r.volumes, n.MoveToVolume(t, kind, 300<<20))
 	}
 	r.writeBack() // the move does not sync
 	return r
