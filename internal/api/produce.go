@@ -108,7 +108,11 @@ func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Resp
 	if d.acks == partition.AcksAll { // the timeout is for replication, so clients may send 0 with acks=1
 		deadline = p.Clock.Now().Add(time.Duration(req.TimeoutMillis) * time.Millisecond)
 	}
-	return wire.Pending{Done: d.commits.Seal(), Canceled: ctx.Done(), Deadline: deadline, Finish: d.answer}
+	done := d.commits.Seal()
+	if d.waits[0].replica.Log().FlushesEveryRecord() {
+		c.Conn.NoteSync(done)
+	}
+	return wire.Pending{Done: done, Canceled: ctx.Done(), Deadline: deadline, Finish: d.answer}
 }
 
 // appendAll appends every partition's batch, or refuses them all when whole is an

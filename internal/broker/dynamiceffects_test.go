@@ -184,6 +184,13 @@ func fullIndex(n *node, r *partition.Replica) string {
 func flushed(after time.Duration) func(*node, *partition.Replica) string {
 	return func(n *node, r *partition.Replica) string {
 		n.put(r, message{})
+		last := partition.Appended{LeaderEpoch: r.Status().LeaderEpoch}
+		last.LastOffset = r.Log().LogEnd() - 1
+		if commit, err := r.WaitCommitted(last); err != nil {
+			n.t.Fatal(err)
+		} else if commit != nil {
+			<-commit.Done()
+		}
 		n.clock.Advance(after)
 		n.replicas.Tick(n.clock.Now())
 		return fmt.Sprintf("durable: %t", r.Log().RecoveryPoint() == r.Log().LogEnd())

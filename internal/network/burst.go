@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/protocol/wire"
 )
 
 // A producer that is limited by its requests in flight sends a request for each response it gets. If followers fetch each of
@@ -20,6 +21,11 @@ const (
 	burstMinCount = 3
 	// burstMaxDelay is the longest that a notification is held.
 	burstMaxDelay = 2 * time.Millisecond
+
+	// producerWindow is the most requests that an idempotent producer may have in flight.
+	producerWindow = 5
+	// rejoinMaxDelay is the longest that a response is held; see rejoinBurst.
+	rejoinMaxDelay = 50 * time.Millisecond
 )
 
 // burst holds back the notifications of a connection's requests while more requests are expected.
@@ -32,6 +38,30 @@ type burst struct {
 	held  []func()
 	bytes int
 	timer clock.Timer // nil until the first burst
+
+	newest <-chan struct{} // see NoteSync; nil if that request does not belong in a burst
+}
+
+// NoteSync is for the handler of a Produce whose commit waits for an fsync. done is its wire.Pending.Done.
+func (c *Conn) NoteSync(done <-chan struct{}) {
+	b := &c.burst
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.newest = done; b.requestSize < burstMinRequest || b.requestSize >= burstMaxBytes {
+		b.newest = nil
+	}
+}
+
+// rejoinBurst holds a response of a full window until the rest is committed, at most as long again as its own commit took.
+// A burst that one fsync has split would otherwise stay split, and each part would cost an fsync on every replica.
+func (c *Conn) rejoinBurst(w *pendingWaiter, started time.Time) {
+	c.burst.mu.Lock()
+	newest := c.burst.newest
+	c.burst.mu.Unlock()
+	if newest != nil && c.owed.Load() == producerWindow {
+		now := w.clock.Now()
+		w.wait(wire.Pending{Done: newest, Deadline: now.Add(min(now.Sub(started), rejoinMaxDelay))})
+	}
 }
 
 func (b *burst) countResponse() { b.released.Add(1) }

@@ -32,6 +32,7 @@ func (c *Conn) writeOwed() {
 			if !isClosed(p.Done) {
 				c.settleError(a, c.flush())
 				waiter.wait(p)
+				c.rejoinBurst(&waiter, a.started)
 			}
 			resp = p.Finish()
 			c.burst.countResponse()

@@ -114,3 +114,43 @@ func TestBurstHoldsNotificationsOnlyForExpectedRequests(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyAFullWindowOfDurableWritesIsRejoined(t *testing.T) {
+	for _, x := range []struct {
+		name          string
+		durable       bool
+		size, sent    int
+		commit, delay time.Duration // of the first response
+	}{
+		{"no fsync", false, burstMinRequest, producerWindow, time.Second, 0},
+		{"small requests", true, burstMinRequest - 1, producerWindow, time.Second, 0},
+		{"room in the window", true, burstMinRequest, producerWindow - 1, time.Second, 0},
+		{"a fast disk", true, burstMinRequest, producerWindow, time.Millisecond, time.Millisecond},
+		{"a slow disk", true, burstMinRequest, producerWindow, time.Second, rejoinMaxDelay},
+	} {
+		t.Run(x.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b := newBubble(t)
+				defer stop(t, b.s)
+				b.s.o.Handler = handlerFunc(func(ctx context.Context, c *Conn, h wire.Header, _ []byte) wire.Response {
+					p := b.hold(ctx, h).(wire.Pending)
+					if p.Canceled = ctx.Done(); x.durable {
+						c.NoteSync(p.Done)
+					}
+					return p
+				})
+				for id := range int32(x.sent) {
+					b.send(request(0, 3, id, x.size))
+				}
+				b.pass(x.commit)
+				b.commit(0)
+				if x.delay > 0 {
+					b.pass(x.delay - 1)
+					b.want("during the delay", b.answers)
+					b.pass(1)
+				}
+				b.want("responses", b.answers, 0)
+			})
+		})
+	}
+}
