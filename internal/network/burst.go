@@ -32,7 +32,8 @@ const (
 type burst struct {
 	// released counts the responses that have waited for a commit and were not yet followed by a request.
 	released    atomic.Int32
-	requestSize int // of the running request; the reader's
+	requestSize int  // of the running request; the reader's
+	durable     bool // NoteSync was called; the reader's
 
 	mu    sync.Mutex
 	held  []func()
@@ -47,6 +48,7 @@ func (c *Conn) NoteSync(done <-chan struct{}) {
 	b := &c.burst
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.durable = true
 	if b.newest = done; b.requestSize < burstMinRequest || b.requestSize >= burstMaxBytes {
 		b.newest = nil
 	}

@@ -224,7 +224,7 @@ func (c *Conn) loop() error {
 		return err
 	}
 	for {
-		if err := c.awaitOwed(maxPending - 1); err != nil {
+		if err := c.awaitOwed(int32(max(cap(c.queue), maxPending)) - 1); err != nil {
 			return err
 		}
 		c.awaitThrottle()

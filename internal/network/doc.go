@@ -7,7 +7,7 @@
 // A goroutine per connection reads a frame, executes it and, as a rule, writes the answer. Only when a Produce is
 // answered with wire.Pending (everything appended, waiting for the commit) a second goroutine starts that completes and
 // writes the answers still owed, in order; meanwhile the first may read and execute a following Produce. Any other
-// request waits until nothing is owed. At most maxPending answers are owed; then reading stops.
+// request waits until nothing is owed. At most maxPending or maxPendingSyncs answers are owed; then reading stops.
 //
 //	socket → frame.go   size check, memory budget, pooled buffer
 //	       → conn.go    header, order, Handler.Handle

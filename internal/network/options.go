@@ -18,6 +18,9 @@ import (
 const (
 	// maxPending is how many answers of one connection may be owed at once (rule 8).
 	maxPending = 64
+	// maxPendingSyncs replaces it if the first of them waits for an fsync. librdkafka sends a request for each batch, so the limit
+	// decides how many batches share an fsync.
+	maxPendingSyncs = 512
 	// sendfileMin is the smallest region worth a system call of its own.
 	sendfileMin = 32 << 10
 	// defaultWriteTimeout is how long a peer may take to accept the next writeChunk bytes of an answer.

@@ -11,7 +11,11 @@ import (
 // owe hands an answer to the writer goroutine, which is started with the first.
 func (c *Conn) owe(a answer) {
 	if c.queue == nil {
-		c.queue = make(chan answer, maxPending)
+		limit := maxPending
+		if c.burst.durable {
+			limit = maxPendingSyncs
+		}
+		c.queue = make(chan answer, limit)
 		c.written = make(chan struct{})
 		go c.writeOwed()
 	}

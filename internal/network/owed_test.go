@@ -154,3 +154,27 @@ func TestOnlyAFullWindowOfDurableWritesIsRejoined(t *testing.T) {
 		})
 	}
 }
+
+func TestMoreRequestsMayWaitForAnFsync(t *testing.T) {
+	for durable, limit := range map[bool]int32{false: maxPending, true: maxPendingSyncs} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newBubble(t)
+			defer stop(t, b.s)
+			var handled atomic.Int32
+			b.s.o.Handler = handlerFunc(func(ctx context.Context, c *Conn, h wire.Header, _ []byte) wire.Response {
+				handled.Add(1)
+				p := b.hold(ctx, h).(wire.Pending)
+				if p.Canceled = ctx.Done(); durable {
+					c.NoteSync(p.Done)
+				}
+				return p
+			})
+			for id := range limit + 1 {
+				b.send(produce(id))
+			}
+			if got := handled.Load(); got != limit {
+				t.Errorf("%d requests have run, want %d", got, limit)
+			}
+		})
+	}
+}
