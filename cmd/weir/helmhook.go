@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -20,11 +19,18 @@ func helmHookCommand() *cobra.Command {
 		Short:   "The steps of an upgrade, which the Helm chart runs",
 		Long:    "The Helm chart runs these commands in Jobs, before and after an upgrade or a rollback.",
 		Example: "  weir helm-hook roll weir",
-		// The check runs under this name, so that the "unknown command" of an older image says what to do.
-		Aliases: []string{"set-image-or-hooks.image-to-a-newer-weir"},
 	}
 	cmd.AddCommand(helmCheckCommand(), helmRollCommand())
 	return cmd
+}
+
+// unwrapHelmHook turns "help helm-hook -- ARGS" into "helm-hook ARGS". The chart uses that form because an image without the command
+// then says so and succeeds, which leaves the update to Kubernetes.
+func unwrapHelmHook(args []string) []string {
+	if len(args) > 3 && slices.Equal(args[:3], []string{"help", "helm-hook", "--"}) {
+		return slices.Concat(args[1:2], args[3:])
+	}
+	return args
 }
 
 func helmCheckCommand() *cobra.Command {
@@ -42,23 +48,20 @@ If the change is safe, stop Kubernetes from replacing pods until weir helm-hook 
 	}
 	cmd.Flags().Int32Var(&change.Replicas, "replicas", 0, "the new number of pods")
 	cmd.Flags().StringArrayVar(&change.Fixed, "fixed", nil, "an entry of the release's ConfigMap that must not change: `key=value` (repeatable)")
-	cmd.Flags().StringVar(&change.Claims, "claims", "", "the new volumeClaimTemplates, as `JSON`")
+	cmd.Flags().StringVar(&change.Patch, "patch", "", "a `JSON` patch of the StatefulSet that Kubernetes must accept")
 	return cmd
 }
 
 func helmRollCommand() *cobra.Command {
-	var stall time.Duration
-	cmd := &cobra.Command{
+	return &cobra.Command{
 		Use:     "roll STATEFULSET",
 		Short:   "Replace the outdated pods, each when it is safe to stop",
-		Example: "  weir helm-hook roll weir --stall 1h",
+		Example: "  weir helm-hook roll weir",
 		Args:    oneArg,
 		Run: func(cmd *cobra.Command, args []string) {
-			runAndExit(cmd, func(ctx context.Context, e *cli.Env) error { return helmhook.Roll(ctx, e, args[0], stall) })
+			runAndExit(cmd, func(ctx context.Context, e *cli.Env) error { return helmhook.Roll(ctx, e, args[0]) })
 		},
 	}
-	cmd.Flags().DurationVar(&stall, "stall", 30*time.Minute, "give up when no pod could be replaced for this long")
-	return cmd
 }
 
 // checkPodSettings is weir server --check=keys, as the named pod would run it.

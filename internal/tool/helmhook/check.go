@@ -20,7 +20,7 @@ import (
 type Change struct {
 	Replicas      int32
 	Fixed         []string            // key=value, of the release's ConfigMap
-	Claims        string              // volumeClaimTemplates, as JSON
+	Patch         string              // of the StatefulSet, as a JSON patch
 	Getenv        func(string) string // the new pods' environment
 	CheckSettings func(pod string) error
 }
@@ -55,7 +55,7 @@ func (r *release) check(ctx context.Context, change Change) error {
 	if err != nil || o.set == nil {
 		return err
 	}
-	if err := r.checkClaims(ctx, change.Claims); err != nil {
+	if err := r.checkPatch(ctx, change.Patch); err != nil {
 		return err
 	}
 	return r.pause(ctx, rand.Text())
@@ -105,7 +105,7 @@ func (r *release) checkPeers(o observation, change Change) error {
 		}
 		if err := checkLinks(p.name, running, next); err != nil {
 			return fmt.Errorf("%w.\nAdd a listener or mechanism, switch to it, and remove the old one in three upgrades. "+
-				"Or stop the cluster first, which keeps its volumes:\n  kubectl -n %s delete statefulset %s", err, r.namespace, r.name)
+				"Or stop the cluster first, which keeps its volumes:\n  kubectl -n %s delete statefulset %s --cascade=foreground", err, r.namespace, r.name)
 		}
 	}
 	return nil
@@ -124,14 +124,14 @@ func (p podObject) environment(own func(string) string) func(string) string {
 	return func(name string) string { return values[name] }
 }
 
-// checkClaims asks Kubernetes now. Its refusal of Helm's own request would leave the StatefulSet paused.
-func (r *release) checkClaims(ctx context.Context, claims string) error {
-	if claims == "" {
+// checkPatch asks Kubernetes now. Its refusal of Helm's own request would leave the StatefulSet paused.
+func (r *release) checkPatch(ctx context.Context, patch string) error {
+	if patch == "" {
 		return nil
 	}
-	err := r.call(ctx, http.MethodPatch, r.setPath()+"?dryRun=All", object{"spec": object{"volumeClaimTemplates": json.RawMessage(claims)}}, nil)
+	err := r.call(ctx, http.MethodPatch, r.setPath()+"?dryRun=All", json.RawMessage(patch), nil)
 	if hasStatus(err, http.StatusUnprocessableEntity) {
-		return fmt.Errorf("storage cannot change in place; the manual on Kubernetes says how to grow a volume\n%w", err)
+		return fmt.Errorf("%w\nIf you changed storage, see the manual on Kubernetes for how to grow a volume", err)
 	}
 	return err
 }

@@ -108,7 +108,7 @@ func (r *release) setPath() string {
 	return "/apis/apps/v1/namespaces/" + r.namespace + "/statefulsets/" + r.name
 }
 
-func (r *release) call(ctx context.Context, method, path string, body object, result any) error {
+func (r *release) call(ctx context.Context, method, path string, body, result any) error {
 	token, err := r.readToken()
 	if err != nil {
 		return err
@@ -125,8 +125,12 @@ func (r *release) call(ctx context.Context, method, path string, body object, re
 	}
 	req.Header.Set("Authorization", "Bearer "+string(bytes.TrimSpace(token)))
 	req.Header.Set("User-Agent", "weir-helm-hook")
-	req.Header.Set("Content-Type", "application/json")
-	if method == http.MethodPatch {
+	switch {
+	case method != http.MethodPatch:
+		req.Header.Set("Content-Type", "application/json")
+	case bytes.HasPrefix(data, []byte("[")):
+		req.Header.Set("Content-Type", "application/json-patch+json")
+	default:
 		req.Header.Set("Content-Type", "application/merge-patch+json")
 	}
 	code, data, err := r.send(req)
@@ -167,6 +171,11 @@ func (r *release) resume(ctx context.Context, set *statefulSet) error {
 		"metadata": object{"annotations": object{pausedBy: nil}, "resourceVersion": set.Metadata.ResourceVersion},
 		"spec":     object{"updateStrategy": nil},
 	}, nil)
+}
+
+// revokeAccess deletes the roll's own binding, because whoever may patch a StatefulSet can read every secret in its namespace.
+func (r *release) revokeAccess(ctx context.Context) error {
+	return r.call(ctx, http.MethodDelete, "/apis/rbac.authorization.k8s.io/v1/namespaces/"+r.namespace+"/rolebindings/"+r.name+"-roll", nil, nil)
 }
 
 func (r *release) stop(ctx context.Context, p pod, how action) error {

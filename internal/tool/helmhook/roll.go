@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"time"
 
@@ -17,51 +16,52 @@ const (
 	repairDelay = 15 * time.Second
 )
 
-var errSuperseded = errors.New("another upgrade has begun, or the StatefulSet was deleted")
+var (
+	errSuperseded = errors.New("another upgrade has begun")
+	errDeleted    = errors.New("the StatefulSet was deleted")
+)
 
-// Roll replaces the outdated pods, and then resumes the StatefulSet. It follows the latest revision, so after Helm's timeout it also
-// completes a rollback to a chart without hooks.
-func Roll(ctx context.Context, e *cli.Env, name string, stall time.Duration) error {
+// Roll replaces the outdated pods, and then resumes the StatefulSet. It has no time limit and follows the latest revision, because
+// nothing else would carry out a restart, or a rollback without hooks, while the StatefulSet is paused.
+func Roll(ctx context.Context, e *cli.Env, name string) error {
 	r, err := connect(name)
 	if err != nil {
 		return err
 	}
-	return (&roller{release: r, printf: e.Printf}).run(ctx, stall)
+	return (&roller{release: r, printf: e.Printf}).run(ctx)
 }
 
 type roller struct {
 	*release
 	printf func(format string, args ...any)
 
-	upgrade    string // the first value of pausedBy that was seen
-	progressAt time.Time
-	planned    step
-	plannedAt  time.Time // since when every observation has led to that step
+	upgrade   string // the first value of pausedBy that was seen
+	planned   step
+	plannedAt time.Time // since when every observation has led to that step
 }
 
-func (r *roller) run(ctx context.Context, stall time.Duration) error {
-	r.progressAt = time.Now()
+func (r *roller) run(ctx context.Context) error {
 	for shown := ""; ; {
 		waiting, err := r.advance(ctx)
 		switch {
-		case errors.Is(err, errSuperseded):
-			return err
-		case hasStatus(err, http.StatusUnauthorized) && r.upgrade != "": // each upgrade recreates the service account
-			return fmt.Errorf("%w: %w", errSuperseded, err)
+		case errors.Is(err, errSuperseded): // not a failure, which would start this Job again
+			r.printf("stopping: %v\n", err)
+			return nil
+		case errors.Is(err, errDeleted):
+			r.printf("stopping: %v\n", err)
+			return r.revokeAccess(ctx)
 		case err != nil:
 			waiting = err.Error()
 		case waiting == "":
 			r.printf("All pods are up to date.\n")
-			return nil
+			return r.revokeAccess(ctx)
 		}
 		if waiting != shown {
 			r.printf("waiting: %s\n", waiting)
 			shown = waiting
 		}
-		if time.Since(r.progressAt) > stall || awaitPoll(ctx) != nil {
-			return cli.Failf("the update is unfinished: %s\nNo more pods are replaced until the next upgrade or rollback. "+
-				"To let Kubernetes replace them without checks:\n  kubectl -n %s patch statefulset %s -p '%s'",
-				waiting, r.namespace, r.name, `{"spec":{"updateStrategy":null}}`)
+		if awaitPoll(ctx) != nil {
+			return cli.Failf("the update is unfinished: %s", waiting)
 		}
 	}
 }
@@ -72,7 +72,9 @@ func (r *roller) advance(ctx context.Context) (waiting string, err error) {
 	switch {
 	case err != nil:
 		return "", err
-	case o.set == nil || r.upgrade != "" && r.upgrade != o.set.Metadata.Annotations[pausedBy]:
+	case o.set == nil:
+		return "", errDeleted
+	case r.upgrade != "" && r.upgrade != o.set.Metadata.Annotations[pausedBy]:
 		return "", errSuperseded
 	case o.installed == nil:
 		return "the ConfigMap " + r.name + " is missing", nil
@@ -103,7 +105,6 @@ func (r *roller) advance(ctx context.Context) (waiting string, err error) {
 			r.printf("warning: this restart interrupts %s\n", what)
 		}
 	}
-	r.progressAt = time.Now()
 	return "stopping " + cli.Join(next.pods, ", "), nil
 }
 

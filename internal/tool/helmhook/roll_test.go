@@ -1,6 +1,7 @@
 package helmhook
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,11 +18,13 @@ import (
 
 // fakeRelease is the API server and three pods. A stopped pod returns at once, and works unless its revision is "bad".
 type fakeRelease struct {
-	revision string
-	pods     map[string]string // revisions
-	pausedBy string
-	stops    []string
-	onStop   func()
+	revision         string
+	pods             map[string]string // revisions
+	pausedBy         string
+	stops            []string
+	onStop           func()
+	revoked, deleted bool
+	undoAt           time.Time // when the revision becomes "old" again
 }
 
 func newFake(revision string) (*fakeRelease, *release) {
@@ -31,7 +34,16 @@ func newFake(revision string) (*fakeRelease, *release) {
 
 func (f *fakeRelease) RoundTrip(req *http.Request) (*http.Response, error) {
 	w, name := httptest.NewRecorder(), path.Base(strings.TrimSuffix(req.URL.Path, "/eviction"))
+	if !f.undoAt.IsZero() && time.Now().After(f.undoAt) {
+		f.revision = "old"
+	}
 	switch {
+	case strings.HasSuffix(req.URL.Path, "/rolebindings/weir-roll"):
+		f.revoked = req.Method == http.MethodDelete
+	case f.deleted:
+		w.WriteHeader(http.StatusNotFound)
+	case req.URL.Query().Has("dryRun") && req.Header.Get("Content-Type") == "application/json-patch+json":
+		http.Error(w, "invalid resources", http.StatusUnprocessableEntity)
 	case f.pods[req.URL.Hostname()] == "bad":
 		return nil, errors.New("connection refused")
 	case req.URL.Port() == metricsPort:
@@ -60,15 +72,20 @@ func (f *fakeRelease) RoundTrip(req *http.Request) (*http.Response, error) {
 
 func TestRoll(t *testing.T) {
 	for name, c := range map[string]struct {
-		revision     string
-		onStop       func(*fakeRelease)
-		stops, error string
+		revision        string
+		onStop          func(*fakeRelease)
+		stops, error    string
+		paused, revoked bool
 	}{
-		"update":         {"new", nil, "POST weir-2,POST weir-1,POST weir-0", ""},
-		"no change":      {"old", nil, "", ""},
-		"bad revision":   {"bad", nil, "POST weir-2", "unfinished: not healthy: weir-2"},
-		"rollback":       {"bad", func(f *fakeRelease) { f.revision = "old" }, "POST weir-2,DELETE weir-2", ""},
-		"second upgrade": {"new", func(f *fakeRelease) { f.pausedBy = "second" }, "POST weir-2", "another upgrade"},
+		"update":       {revision: "new", stops: "POST weir-2,POST weir-1,POST weir-0", revoked: true},
+		"no change":    {revision: "old", revoked: true},
+		"bad revision": {revision: "bad", stops: "POST weir-2", error: "unfinished: not healthy: weir-2", paused: true},
+		"late rollback without hooks": {
+			revision: "bad", onStop: func(f *fakeRelease) { f.undoAt = time.Now().Add(2 * time.Minute) },
+			stops: "POST weir-2,DELETE weir-2", revoked: true,
+		},
+		"second upgrade": {revision: "new", onStop: func(f *fakeRelease) { f.pausedBy = "second" }, stops: "POST weir-2", paused: true},
+		"uninstalled":    {revision: "new", onStop: func(f *fakeRelease) { f.deleted = true }, stops: "POST weir-2", paused: true, revoked: true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f, r := newFake(c.revision)
@@ -76,9 +93,14 @@ func TestRoll(t *testing.T) {
 				f.onStop = func() { c.onStop(f) }
 			}
 			start := time.Now()
-			err := (&roller{release: r, printf: t.Logf}).run(t.Context(), time.Minute)
-			if fails := c.error != ""; (err != nil) != fails || !strings.Contains(fmt.Sprint(err), c.error) || (f.pausedBy != "") != fails {
-				t.Errorf("%s: error %v, paused by %q", name, err, f.pausedBy)
+			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute+time.Second)
+			defer cancel()
+			err := (&roller{release: r, printf: t.Logf}).run(ctx)
+			if (err != nil) != (c.error != "") || !strings.Contains(fmt.Sprint(err), c.error) {
+				t.Errorf("%s: error %v, want %q", name, err, c.error)
+			}
+			if (f.pausedBy != "") != c.paused || f.revoked != c.revoked {
+				t.Errorf("%s: paused by %q, access revoked: %v", name, f.pausedBy, f.revoked)
 			}
 			if took := time.Since(start); took < time.Duration(len(f.stops))*10*time.Second {
 				t.Errorf("%s: %d stops in %v, despite minReadySeconds", name, len(f.stops), took)
@@ -94,6 +116,7 @@ func TestCheckPausesOnlyIfItPasses(t *testing.T) {
 	for want, edit := range map[string]func(*Change, map[string]string){
 		"<nil>":                     func(*Change, map[string]string) {},
 		"controllers cannot change": func(c *Change, _ map[string]string) { c.Fixed = []string{"controllers=1"} },
+		"invalid resources":         func(c *Change, _ map[string]string) { c.Patch = "[]" },
 		"weir-2 still has replicas": func(c *Change, _ map[string]string) { c.Replicas = 2 },
 		"weir-0 would not work":     func(c *Change, _ map[string]string) { c.CheckSettings = errors.New },
 		"weir-0 does not accept":    func(_ *Change, env map[string]string) { env["KAFKA_LISTENER_SECURITY_PROTOCOL_MAP"] = "CONTROLLER:SSL" },

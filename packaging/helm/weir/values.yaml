@@ -79,10 +79,8 @@ podMonitor:
 # The Jobs that check an upgrade or rollback, and then replace the pods one by one.
 hooks:
   enabled: true
-  # Their image, if `image` is older than this chart.
+  # Their image. Set it if `image` is older than this chart, or nothing is checked.
   image: ""
-  # They give up after this long without progress.
-  stallSeconds: 1800
 
 # While this is true, a pod that starts waits without its node, so that tools can work on its volume. Running nodes stay up.
 maintenance: false

@@ -1,18 +1,37 @@
 {{- /* The Jobs that check an upgrade or a rollback, and then replace the pods. See go doc ./internal/tool/helmhook. */}}
 
-{{- /* These outlast Helm's timeout, so that an update can finish without Helm. */}}
+{{- /* A Job's account, with the rules that both Jobs need. The caller may append more. */}}
 {{- define "weir.hookAccess" -}}
-name: {{ include "weir.name" . }}-hooks
-labels: {{- include "weir.objectLabels" . | nindent 2 }}
-annotations:
-  helm.sh/hook: pre-upgrade,pre-rollback
-  helm.sh/hook-weight: "-1"
-  argocd.argoproj.io/hook: PreSync
-  argocd.argoproj.io/sync-wave: "-1"
+{{- $name := include "weir.name" .root }}
+{{- $metadata := dict "name" (print $name "-" .job) "labels" (include "weir.objectLabels" .root | fromYaml) "annotations" .annotations -}}
+apiVersion: v1
+kind: ServiceAccount
+metadata: {{- toYaml $metadata | nindent 2 }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: {{- toYaml $metadata | nindent 2 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $metadata.name }}}
+subjects:
+  - {kind: ServiceAccount, name: {{ $metadata.name }}, namespace: {{ quote .root.Release.Namespace }}}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: {{- toYaml $metadata | nindent 2 }}
+rules:
+  - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $name }}], verbs: [get, patch]}
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ $name }}], verbs: [get]}
+  # The new values do not tell which pods a change removes.
+  - {apiGroups: [""], resources: [pods], verbs: [get]}
+{{- end }}
+
+{{- /* A Job with an injected sidecar never ends. */}}
+{{- define "weir.jobAnnotations" -}}
+{{ merge (dict "sidecar.istio.io/inject" "false" "linkerd.io/inject" "disabled" "vault.hashicorp.com/agent-pre-populate-only" "true")
+  (.Values.podAnnotations | default dict) | toJson }}
 {{- end }}
 
 {{- define "weir.hookPod" -}}
-serviceAccountName: {{ include "weir.name" . }}-hooks
 restartPolicy: Never
 {{ include "weir.podSpec" . }}
 {{- with (.Values.affinity).nodeAffinity }}
@@ -36,27 +55,29 @@ resources:
 {{- range until (int .Values.replicas) }}
   {{- $pods = append $pods (printf "%s-%d" $name .) }}
 {{- end }}
-apiVersion: v1
-kind: ServiceAccount
-metadata: {{- include "weir.hookAccess" . | nindent 2 }}
+{{- /* An image without helm-hook succeeds at the first form, and Kubernetes then replaces the pods. */}}
+{{- $command := list "/usr/bin/weir" "help" "helm-hook" "--" }}
+{{- if has "/these-values-need-a-newer-image" $node.command }}
+  {{- $command = list "/usr/bin/weir" "helm-hook" }}
+{{- end }}
+{{- $patch := list
+  (dict "op" "replace" "path" "/spec/template/spec" "value" $set.template.spec)
+  (dict "op" "replace" "path" "/spec/volumeClaimTemplates" "value" $set.volumeClaimTemplates)
+}}
+{{ include "weir.hookAccess" (dict "root" . "job" "check" "annotations" (dict
+  "helm.sh/hook" "pre-upgrade,pre-rollback" "helm.sh/hook-weight" "-1"
+  "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded,hook-failed"
+  "argocd.argoproj.io/hook" "PreSync" "argocd.argoproj.io/sync-wave" "-1"
+)) }}
 ---
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata: {{- include "weir.hookAccess" . | nindent 2 }}
-rules:
-  - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $name }}], verbs: [get, patch]}
-  - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ $name }}], verbs: [get]}
-  # The new values do not tell which pods a change removes.
-  - {apiGroups: [""], resources: [pods], verbs: [get]}
+# This access must outlast Helm's timeout, so the Job itself deletes the binding.
+{{ include "weir.hookAccess" (dict "root" . "job" "roll" "annotations" (dict
+  "helm.sh/hook" "post-upgrade,post-rollback" "helm.sh/hook-weight" "-1"
+  "argocd.argoproj.io/hook" "Sync" "argocd.argoproj.io/sync-wave" "-1"
+)) }}
   - {apiGroups: [""], resources: [pods], resourceNames: {{ toJson $pods }}, verbs: [delete]}
   - {apiGroups: [""], resources: [pods/eviction], resourceNames: {{ toJson $pods }}, verbs: [create]}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata: {{- include "weir.hookAccess" . | nindent 2 }}
-roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-hooks}
-subjects:
-  - {kind: ServiceAccount, name: {{ $name }}-hooks, namespace: {{ quote .Release.Namespace }}}
+  - {apiGroups: [rbac.authorization.k8s.io], resources: [rolebindings], resourceNames: [{{ $name }}-roll], verbs: [delete]}
 ---
 apiVersion: batch/v1
 kind: Job
@@ -75,20 +96,20 @@ spec:
   template:
     metadata:
       labels: {{- include "weir.helperLabels" (list . "check") | nindent 8 }}
-      annotations: {{ .Values.podAnnotations | default dict | toJson }}
+      annotations: {{ include "weir.jobAnnotations" . }}
     spec:
+      serviceAccountName: {{ $name }}-check
       {{- include "weir.hookPod" . | nindent 6 }}
       containers:
         - name: weir
           {{- include "weir.hookContainer" . | nindent 10 }}
           command:
-            - /usr/bin/weir
-            # An alias of helm-hook, which an older image prints in its error.
-            - set-image-or-hooks.image-to-a-newer-weir
+            {{- toYaml $command | nindent 12 }}
             - check
             - {{ $name }}
             - --replicas={{ int .Values.replicas }}
-            - {{ print "--claims=" (toJson $set.volumeClaimTemplates) | quote }}
+            {{- /* Kubernetes would expand $(NAME). */}}
+            - {{ print "--patch=" (toJson $patch | replace "$" "\\u0024") | quote }}
             {{- range $key, $value := include "weir.fixed" . | fromYaml }}
             - {{ print "--fixed=" $key "=" $value | quote }}
             {{- end }}
@@ -131,19 +152,16 @@ metadata:
     # PostSync would wait for healthy pods, and so never repair one.
     argocd.argoproj.io/hook: Sync
 spec:
-  backoffLimit: 0
-  podFailurePolicy:
-    rules:
-      - {action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}
   ttlSecondsAfterFinished: 86400
   template:
     metadata:
       labels: {{- include "weir.helperLabels" (list . "roll") | nindent 8 }}
-      annotations: {{ .Values.podAnnotations | default dict | toJson }}
+      annotations: {{ include "weir.jobAnnotations" . }}
     spec:
+      serviceAccountName: {{ $name }}-roll
       {{- include "weir.hookPod" . | nindent 6 }}
       containers:
         - name: weir
           {{- include "weir.hookContainer" . | nindent 10 }}
-          command: [/usr/bin/weir, helm-hook, roll, {{ $name }}, --stall={{ (.Values.hooks).stallSeconds | default 1800 | int }}s]
+          command: {{ concat $command (list "roll" $name) | toJson }}
 {{- end }}

@@ -21,11 +21,11 @@ metadata:
     argocd.argoproj.io/hook-delete-policy: BeforeHookCreation,HookSucceeded
 spec:
   backoffLimit: 1
-  activeDeadlineSeconds: {{ (.Values.hooks).stallSeconds | default 1800 | int }}
+  activeDeadlineSeconds: 1800
   template:
     metadata:
       labels: {{- include "weir.helperLabels" (list . "provision") | nindent 8 }}
-      annotations: {{ .Values.podAnnotations | default dict | toJson }}
+      annotations: {{ include "weir.jobAnnotations" . }}
     spec:
       restartPolicy: Never
       automountServiceAccountToken: false
