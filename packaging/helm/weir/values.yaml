@@ -33,8 +33,8 @@ tls:
   secretName: ""
 
 auth:
-  # A secret with the key `password`, which each upgrade gives to the administrator. It needs `tls`.
-  # Clients then log in with SCRAM-SHA-512, and may do only what an ACL allows.
+  # A secret with the key `password`, which each upgrade gives to the administrator. Line breaks at its end are dropped.
+  # It needs `tls`. Clients then log in with SCRAM-SHA-512, and may do only what an ACL allows.
   adminSecretName: ""
   adminName: admin
   # The subject of the certificate in `tls`. Whoever gets this subject from the same authority has all rights.
@@ -95,7 +95,7 @@ resources:
     memory: 1536Mi
   limits:
     memory: 1536Mi
-# GOMEMLIMIT. If empty, the node derives it from the memory limit.
+# GOMEMLIMIT, such as 1GiB. If empty, the node derives it from the memory limit.
 goMemLimit: ""
 
 # For secrets and certificates. Variables named KAFKA_* are settings and override `config`.

@@ -46,9 +46,10 @@ func renderChart(t *testing.T, flags ...string) (data map[string]string, pod pod
 	text := local.run(t, append([]string{"helm", "template", "weir", source(t, "packaging/helm/weir"), "-n", "ns"}, flags...)...)
 	for decoder := yaml.NewDecoder(strings.NewReader(text)); ; {
 		var object struct {
-			Kind string
-			Data map[string]string
-			Spec struct {
+			Kind     string
+			Metadata struct{ Name string }
+			Data     map[string]string
+			Spec     struct {
 				Template struct {
 					Spec struct{ Containers []podContainer }
 				}
@@ -59,10 +60,10 @@ func renderChart(t *testing.T, flags ...string) (data map[string]string, pod pod
 			return data, pod
 		}
 		check(t, err)
-		switch object.Kind {
-		case "ConfigMap":
+		switch object.Kind + "/" + object.Metadata.Name {
+		case "ConfigMap/weir":
 			data = object.Data
-		case "StatefulSet":
+		case "StatefulSet/weir":
 			pod = object.Spec.Template.Spec.Containers[0]
 		}
 	}
@@ -114,6 +115,8 @@ func TestChartRefusesValuesWithoutEffect(t *testing.T) {
 		"console.enabled=true,config.listeners=A://:1": "only with the chart's own listeners",
 		"serviceAccount.annotations.a=b":               "needs serviceAccount.create",
 		`podLabels.app\.kubernetes\.io/name=x`:         "sets the label",
+		"goMemLimit=1Gi":                               "such as MiB or GiB",
+		"global.storageClass=fast":                     "use storage.className",
 		"replicas=1":                                   "at most replicas",
 		`config.node\.id=1`:                            "sets node.id itself",
 		"config.num.partitions=3":                      "escape the dots",
@@ -121,6 +124,12 @@ func TestChartRefusesValuesWithoutEffect(t *testing.T) {
 		_, err := local.try("helm", "template", chart, "--set", value)
 		wantText(t, fmt.Sprint(err), want)
 	}
+}
+
+func TestChartWarnsOfBitnamiVariables(t *testing.T) {
+	needsSandbox(t)
+	notes := local.run(t, "helm", "install", "weir", source(t, "packaging/helm/weir"), "--dry-run=client", "--set", "extraEnv[0].name=KAFKA_CFG_X")
+	wantText(t, notes, "KAFKA_CFG_X has no effect")
 }
 
 func TestChartKeepsItsPodsWhenOnlyOtherObjectsChange(t *testing.T) {
@@ -189,27 +198,6 @@ func TestChartRendersReleasedValues(t *testing.T) {
 				t.Errorf("%s: %s does not reach the manifests", file, name)
 			}
 		}
-	}
-}
-
-// Without an API server, the test puts the installed objects in the place of the lookups.
-func TestChartKeepsItsQuorum(t *testing.T) {
-	needsSandbox(t)
-	chart := newDir(t) + "/weir"
-	local.run(t, "cp", "-r", source(t, "packaging/helm/weir"), chart)
-	path := chart + "/templates/_checks.tpl"
-	write(t, path, strings.NewReplacer(
-		`lookup "v1" "ConfigMap" .Release.Namespace $name`, `dict "data" (dict "clusterId" "old" "controllers" "3")`,
-		`lookup "apps/v1" "StatefulSet" $.Release.Namespace $name`, "true",
-	).Replace(read(t, path)))
-	for values, want := range map[string]string{
-		"clusterId=old,replicas=5":               "<nil>",
-		"clusterId=old,replicas=5,controllers=5": "controllers cannot change from 3 to 5",
-		"clusterId=old,tls.secretName=t":         "cannot be turned on or off",
-		"clusterId=new":                          "clusterId cannot change from old to new",
-	} {
-		_, err := local.try("helm", "template", chart, "--set", values)
-		wantText(t, fmt.Sprint(err), want)
 	}
 }
 

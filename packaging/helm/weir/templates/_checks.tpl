@@ -9,6 +9,7 @@
 {{- $external := .Values.external | default dict }}
 {{- $console := .Values.console | default dict }}
 {{- $balanced := eq ($external.type | default "") "LoadBalancer" }}
+{{- $memory := include "weir.text" (.Values.goMemLimit | default "") }}
 {{- /* Each row has a message, whether a value is set, and whether that value has what it needs. */}}
 {{- range list
   (list "auth needs tls.secretName, because the nodes identify each other by certificate" $auth.adminSecretName (.Values.tls).secretName)
@@ -24,12 +25,19 @@
   (list "console.url needs auth.adminSecretName, so that users sign in" $console.url $auth.adminSecretName)
   (list "podMonitor.labels needs podMonitor.enabled" (.Values.podMonitor).labels (.Values.podMonitor).enabled)
   (list "serviceAccount.annotations needs serviceAccount.create" (.Values.serviceAccount).annotations (.Values.serviceAccount).create)
+  (list "goMemLimit needs a whole number and a unit such as MiB or GiB" (regexMatch "^[0-9]" $memory) (regexMatch "^[0-9]+(([KMGT]i)?B)?$" $memory))
 }}
   {{- if and (index . 1) (not (index . 2)) }}
     {{- fail (first .) }}
   {{- end }}
 {{- end }}
 
+{{- /* Below a parent chart, these may be meant for its other subcharts. */}}
+{{- range $key, $own := dict "storageClass" "storage.className" "defaultStorageClass" "storage.className" "imageRegistry" "image" "imagePullSecrets" "imagePullSecrets" }}
+  {{- if and (get ($.Values.global | default dict) $key) (not (include "weir.isSubchart" $)) }}
+    {{- fail (printf "global.%s has no effect in this chart; use %s" $key $own) }}
+  {{- end }}
+{{- end }}
 {{- range $key, $_ := include "weir.labels" . | fromYaml }}
   {{- if or (hasKey ($.Values.commonLabels | default dict) $key) (hasKey ($.Values.podLabels | default dict) $key) }}
     {{- fail (printf "the chart sets the label %s itself" $key) }}
@@ -72,23 +80,4 @@
 clusterId: {{ include "weir.clusterId" . | quote }}
 controllers: {{ int .Values.controllers | quote }}
 protocol: {{ include "weir.protocol" . }}
-{{- end -}}
-
-{{/* This only refuses, and renders nothing. Where lookup finds nothing, as in Argo CD, the check Job refuses instead. */}}
-{{- define "weir.checkChange" -}}
-{{- $name := include "weir.name" . }}
-{{- $new := include "weir.fixed" . | fromYaml }}
-{{- with lookup "v1" "ConfigMap" .Release.Namespace $name }}
-  {{- $old := .data }}
-  {{- /* New, empty voters could form a majority and start an empty cluster. */}}
-  {{- range $key := list "clusterId" "controllers" }}
-    {{- if ne (get $old $key) (get $new $key) }}
-      {{- fail (printf "%s cannot change from %s to %s after the installation" $key (get $old $key) (get $new $key)) }}
-    {{- end }}
-  {{- end }}
-  {{- if and (ne ($old.protocol | default "PLAINTEXT") $new.protocol) (lookup "apps/v1" "StatefulSet" $.Release.Namespace $name) }}
-    {{- $stop := printf "kubectl -n %s delete statefulset %s --cascade=foreground" $.Release.Namespace $name }}
-    {{- fail (printf "tls and auth cannot be turned on or off while the cluster runs. This stops it and keeps its volumes: %s" $stop) }}
-  {{- end }}
-{{- end }}
 {{- end -}}

@@ -9,6 +9,10 @@
 {{ include "weir.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end -}}
 
+{{- define "weir.isSubchart" -}}
+{{ if contains "/charts/" .Template.BasePath }}true{{ end }}
+{{- end -}}
+
 {{/* The selector of the nodes' pods. */}}
 {{- define "weir.labels" -}}
 app.kubernetes.io/name: weir

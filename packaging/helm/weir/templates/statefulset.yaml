@@ -1,4 +1,6 @@
 {{- include "weir.checkValues" . }}
+{{- include "weir.checkSecrets" . }}
+{{- include "weir.checkAuthority" . }}
 {{- include "weir.checkChange" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
