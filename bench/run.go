@@ -300,6 +300,9 @@ func (b *Bench) startTrio(extra map[string]string) trio {
 	})}
 	for _, n := range c.Nodes {
 		n.SetBinary(b.binary)
+		if b.side == baselineSide {
+			n.Wipe(b.T) // formats with that binary
+		}
 	}
 	b.System = c
 	b.start()

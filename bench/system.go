@@ -13,7 +13,6 @@ import (
 
 // System is a cluster under test. Its methods fail the test when they cannot do what they say.
 type System interface {
-	Name() testnode.System
 	// Launch starts the processes and does not wait; Ready waits until every broker is a member of the cluster.
 	Launch(t testing.TB)
 	Ready(t testing.TB)
@@ -43,9 +42,8 @@ func Properties() map[string]string {
 // oneNode is a combined broker and controller.
 type oneNode struct{ *testnode.Node }
 
-func (n oneNode) Name() testnode.System { return n.Node.System() }
-func (n oneNode) Launch(t testing.TB)   { n.Node.Launch(t) }
-func (n oneNode) Pids() []int           { return []int{n.PID()} }
+func (n oneNode) Launch(t testing.TB) { n.Node.Launch(t) }
+func (n oneNode) Pids() []int         { return []int{n.PID()} }
 
 func (n oneNode) Bootstrap() []string { return []string{n.Addr} }
 

@@ -15,8 +15,6 @@ type trio struct{ *testnode.Cluster }
 // members is how many nodes a trio has: each partition may have a replica on every one.
 const members = 3
 
-func (c trio) Name() testnode.System { return c.Nodes[0].System() }
-
 func (c trio) Launch(t testing.TB) {
 	for _, n := range c.Nodes {
 		n.Launch(t)

@@ -72,7 +72,7 @@ func groups() []group {
 		start: (*Bench).startNode, warmLimit: 100 * time.Second, workloads: singleWorkloads(),
 	}, {
 		name: "three", title: "Three nodes, against Apache Kafka", rival: kafkaSide,
-		start: startTrio, warmLimit: 270 * time.Second, workloads: clusterWorkloads(),
+		start: startTrio, warmLimit: 300 * time.Second, workloads: clusterWorkloads(),
 	}, {
 		name: "store", title: "Tiered storage, against an earlier release", rival: baselineSide,
 		start: (*Bench).startTiered,
