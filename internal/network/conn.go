@@ -65,7 +65,7 @@ type Conn struct {
 	owed    atomic.Int32
 	settled sync.Cond // on mu: owed fell or the connection was cut
 	mu      sync.Mutex
-	queue   chan answer   // to the writer goroutine; nil until the first owed answer
+	queue   chan *answer  // to the writer goroutine; nil until the first owed answer
 	written chan struct{} // closed when the writer goroutine has ended
 	refused *failure      // the writer's: an owed answer that turned out to be a wire.Fail; read after written
 
@@ -224,7 +224,11 @@ func (c *Conn) loop() error {
 		return err
 	}
 	for {
-		if err := c.awaitOwed(int32(max(cap(c.queue), maxPending)) - 1); err != nil {
+		limit := int32(maxPending)
+		if c.burst.durable {
+			limit = maxPendingSyncs
+		}
+		if err := c.awaitOwed(limit - 1); err != nil {
 			return err
 		}
 		c.awaitThrottle()

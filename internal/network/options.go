@@ -18,7 +18,7 @@ import (
 const (
 	// maxPending is how many answers of one connection may be owed at once (rule 8).
 	maxPending = 64
-	// maxPendingSyncs replaces it if the first of them waits for an fsync. librdkafka sends a request for each batch, so the limit
+	// maxPendingSyncs replaces it once one of them has waited for an fsync. librdkafka sends a request for each batch, so the limit
 	// decides how many batches share an fsync.
 	maxPendingSyncs = 512
 	// sendfileMin is the smallest region worth a system call of its own.

@@ -11,17 +11,13 @@ import (
 // owe hands an answer to the writer goroutine, which is started with the first.
 func (c *Conn) owe(a answer) {
 	if c.queue == nil {
-		limit := maxPending
-		if c.burst.durable {
-			limit = maxPendingSyncs
-		}
-		c.queue = make(chan answer, limit)
+		c.queue = make(chan *answer, maxPendingSyncs)
 		c.written = make(chan struct{})
 		go c.writeOwed()
 	}
 	c.owed.Add(1)
 	c.srv.stats.Pending.Add(1)
-	c.queue <- a
+	c.queue <- &a
 }
 
 // writeOwed is the writer goroutine. Responses leave in the order of their requests, and those that are ready together
@@ -45,7 +41,7 @@ func (c *Conn) writeOwed() {
 			c.settleError(a, c.flush())
 		}
 		c.more = len(c.queue) > 0
-		c.settleError(a, c.complete(a, resp))
+		c.settleError(a, c.complete(*a, resp))
 		c.srv.stats.Pending.Add(-1)
 		c.mu.Lock()
 		c.owed.Add(-1)
@@ -113,7 +109,7 @@ func (w *pendingWaiter) stop() {
 
 // settleError deals with an error of writing an owed answer. The reader has already stopped for an answer that was a
 // wire.Fail from the start; for one that became it, it is stopped here and closes the connection.
-func (c *Conn) settleError(a answer, err error) {
+func (c *Conn) settleError(a *answer, err error) {
 	if err == nil || c.life.Err() != nil || c.refused != nil {
 		return
 	}

@@ -162,9 +162,9 @@ func TestMoreRequestsMayWaitForAnFsync(t *testing.T) {
 			defer stop(t, b.s)
 			var handled atomic.Int32
 			b.s.o.Handler = handlerFunc(func(ctx context.Context, c *Conn, h wire.Header, _ []byte) wire.Response {
-				handled.Add(1)
 				p := b.hold(ctx, h).(wire.Pending)
-				if p.Canceled = ctx.Done(); durable {
+				p.Canceled = ctx.Done()
+				if handled.Add(1) > 1 && durable { // flush.messages is set while the connection is in use
 					c.NoteSync(p.Done)
 				}
 				return p

@@ -173,3 +173,15 @@ func TestSyncsAreLimitedForEachDirectory(t *testing.T) {
 		d.wantStarted(maxSyncs + 2)
 	})
 }
+
+// A response to acks=1 has no timeout, and no later sync would come.
+func TestEndOfFlushingReleasesWaitingProducers(t *testing.T) {
+	onSlowDisk(t, nil, func(d *slowDisk) {
+		e := d.newLeader("/a/t-0", 1)
+		commits := []*Commit{d.send(e, AcksAll, 0), d.send(e, AcksLeader, 1)}
+		cfg := topicConfig()
+		cfg.FlushMessages = 1000
+		e.SetConfig(cfg)
+		d.wantAcked(true, commits...)
+	})
+}
