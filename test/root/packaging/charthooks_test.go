@@ -9,6 +9,8 @@ func TestChartHooks(t *testing.T) {
 	needsSandbox(t)
 	for values, c := range map[string]struct{ want, unwanted string }{
 		"replicas=3":           {`"help","helm-hook","--","roll"`, "podFailurePolicy"}, // older Kubernetes refuses that field
+		"tls.secretName=t":     {"hook: pre-install,pre-upgrade", "hook: pre-upgrade"},
+		"tls.secretName=":      {"hook: pre-upgrade", "pre-install"},
 		"stableAddresses=true": {`"/usr/bin/weir","helm-hook","roll"`, "- help"},
 		`podAnnotations.linkerd\.io/inject=enabled`: {`"linkerd.io/inject":"disabled"`, `"enabled"`},
 		"resources.limits.memory=1Gi":               {`\"limits\":{\"memory\":\"1Gi\"}`, "$(POD_NAME)"},

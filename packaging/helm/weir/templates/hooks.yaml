@@ -60,12 +60,17 @@ resources:
 {{- if has "/these-values-need-a-newer-image" $node.command }}
   {{- $command = list "/usr/bin/weir" "helm-hook" }}
 {{- end }}
+{{- $checkEvents := "pre-upgrade,pre-rollback" }}
+{{- /* A wrong certificate would only make the installation time out. A parent chart may not have created the secrets yet. */}}
+{{- if and (.Values.tls).secretName (not (include "weir.isSubchart" .)) }}
+  {{- $checkEvents = print "pre-install," $checkEvents }}
+{{- end }}
 {{- $patch := list
   (dict "op" "replace" "path" "/spec/template/spec" "value" $set.template.spec)
   (dict "op" "replace" "path" "/spec/volumeClaimTemplates" "value" $set.volumeClaimTemplates)
 }}
 {{ include "weir.hookAccess" (dict "root" . "job" "check" "annotations" (dict
-  "helm.sh/hook" "pre-upgrade,pre-rollback" "helm.sh/hook-weight" "-1"
+  "helm.sh/hook" $checkEvents "helm.sh/hook-weight" "-1"
   "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded,hook-failed"
   "argocd.argoproj.io/hook" "PreSync" "argocd.argoproj.io/sync-wave" "-1"
 )) }}
@@ -85,7 +90,7 @@ metadata:
   name: {{ $name }}-check
   labels: {{- include "weir.objectLabels" . | nindent 4 }}
   annotations:
-    helm.sh/hook: pre-upgrade,pre-rollback
+    helm.sh/hook: {{ $checkEvents }}
     helm.sh/hook-output-log-policy: hook-failed
     argocd.argoproj.io/hook: PreSync
 spec:

@@ -2,7 +2,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ include "weir.name" . }}
-  labels: {{- include "weir.labels" . | nindent 4 }}
+  labels: {{- include "weir.objectLabels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
   selector:
