@@ -316,6 +316,9 @@ func (d *fetching) read(p *fetchPart) readOutcome {
 	}
 	d.spent = d.spent || got.FirstBatchCut && limit == d.left
 	d.spent = d.spent || got.LaterSegment && !throttled
+	if got.Size == int64(limit) && d.req.Version >= 4 { // a conversion changes the size
+		got.DropCutBatch(int64(d.need) - d.size)
+	}
 	outcome := d.take(p, got)
 	if d.follower >= 0 {
 		d.countReplication(p, d.results[p].Size()-counted)

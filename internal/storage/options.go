@@ -161,6 +161,7 @@ type ReadResult struct {
 	SegmentBase, Position int64
 
 	segment     *segment.Segment // that Regions are in
+	firstSize   int64            // of the first batch
 	verifiedEnd int64            // the offset after the verified batches; 0 if the read verified none
 }
 

@@ -89,10 +89,21 @@ func (ls *Local) readView(v *view, from int64, maxBytes int, upTo int64, minOne 
 			Regions: []vfs.Region{r.Region}, FirstBatchOffset: r.First.BaseOffset, Size: r.Region.N,
 			LaterSegment:  i+1 < len(v.segments) && upTo > v.segments[i+1].BaseOffset(),
 			FirstBatchCut: r.First.Size > r.Region.N, SegmentBase: seg.BaseOffset(), Position: r.First.Pos, segment: seg,
-			verifiedEnd: verified,
+			firstSize: r.First.Size, verifiedEnd: verified,
 		}, nil
 	}
 	return empty, nil
+}
+
+// DropCutBatch removes a large part of a batch from the end of a local read, unless fewer than minBytes would remain.
+// A client discards that part and fetches it again, so large batches would be sent almost twice.
+func (r *ReadResult) DropCutBatch(minBytes int64) {
+	if r.segment == nil || len(r.Regions) == 0 {
+		return
+	}
+	if size := r.Size - r.segment.MeasureCut(r.Regions[0], r.firstSize); size >= minBytes {
+		r.Size, r.Regions[0].N = size, size
+	}
 }
 
 // limit is the position in segment i at which reading must end so that nothing

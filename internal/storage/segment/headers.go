@@ -1,6 +1,9 @@
 package segment
 
-import "weir/internal/protocol/batch"
+import (
+	"weir/internal/base/vfs"
+	"weir/internal/protocol/batch"
+)
 
 // Headers passes to visit the header of each batch from position from on that ends by position to. It reads no records and
 // verifies nothing: it is for batches that were just appended or that a Check has covered.
@@ -26,4 +29,33 @@ func (s *Segment) Headers(from, to int64, visit func(header batch.Entry, pos, si
 			w.stop = 0
 		}
 	}
+}
+
+// Sending part of a small batch costs less than finding where it begins.
+const (
+	minCutBytes   = 32 << 10
+	maxCutHeaders = 8
+)
+
+// MeasureCut returns how many bytes at the end of a region belong to a batch that it cuts, if they are many and quickly found.
+// Otherwise it returns 0. The region begins with a batch of firstSize bytes, which never counts.
+func (s *Segment) MeasureCut(r vfs.Region, firstSize int64) int64 {
+	if firstSize < minCutBytes {
+		return 0
+	}
+	w := newWindow(s, r.File)
+	defer w.free()
+	pos, end := r.Off+firstSize, r.Off+r.N
+	for n := 0; n < maxCutHeaders && end-pos >= minCutBytes; n++ {
+		w.stop = pos + batch.HeaderLen
+		h, whole, err := w.header(pos, end)
+		if err != nil {
+			return 0 // the region stays as it is, so its reader meets the same error
+		}
+		if !whole {
+			return end - pos
+		}
+		pos = h.End()
+	}
+	return 0
 }
