@@ -142,6 +142,9 @@ func (c *Conn) staged(g *wire.Gather) int64 {
 // fder is a file with a descriptor, unlike those of memfs.
 type fder interface{ Fd() uintptr }
 
+// inMemory is a file whose content can be written without reading it first.
+type inMemory interface{ Bytes() []byte }
+
 func (c *Conn) canSendfile(r vfs.Region) bool {
 	if r.N < sendfileMin || c.raw == nil {
 		return false
@@ -180,6 +183,9 @@ func (w *stager) bytes(b []byte) error {
 func (w *stager) region(r vfs.Region) error {
 	if r.N == 0 {
 		return nil
+	}
+	if f, ok := r.File.File().(inMemory); ok {
+		return w.bytes(f.Bytes()[r.Off : r.Off+r.N])
 	}
 	if w.c.canSendfile(r) {
 		if err := w.flush(); err != nil {

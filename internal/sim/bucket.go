@@ -60,13 +60,13 @@ func (b *bucket) Put(_ context.Context, key string, body io.Reader) (int64, erro
 }
 
 // Get implements store.Store.
-func (b *bucket) Get(_ context.Context, key string, offset, length int64) ([]byte, error) {
+func (b *bucket) Get(_ context.Context, key string, offset, length int64, buf []byte) ([]byte, error) {
 	raw, ok := b.objects[key]
 	if !ok {
 		return nil, store.ErrNotFound
 	}
 	raw = raw[min(offset, int64(len(raw))):]
-	return slices.Clone(raw[:min(length, int64(len(raw)))]), nil
+	return append(buf[:0], raw[:min(length, int64(len(raw)))]...), nil
 }
 
 // Delete implements store.Store.
@@ -191,15 +191,15 @@ func (s storeLink) Put(ctx context.Context, key string, body io.Reader) (int64, 
 }
 
 // Get implements store.Store.
-func (s storeLink) Get(ctx context.Context, key string, offset, length int64) ([]byte, error) {
+func (s storeLink) Get(ctx context.Context, key string, offset, length int64, buf []byte) ([]byte, error) {
 	var raw []byte
 	if err := s.send(ctx, func() (err error) {
-		raw, err = s.n.w.bucket.Get(ctx, key, offset, length)
+		raw, err = s.n.w.bucket.Get(ctx, key, offset, length, nil) // may run after the call has failed
 		return err
 	}); err != nil {
 		return nil, err
 	}
-	return raw, nil
+	return append(buf[:0], raw...), nil
 }
 
 // Delete implements store.Store.

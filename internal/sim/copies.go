@@ -202,7 +202,7 @@ func (cs *copies) download(c *remoteCopy) ([]byte, error) {
 			return nil, err
 		}
 	}
-	return remote.ReadLog(ctx, 0, c.Size)
+	return remote.ReadLog(ctx, 0, c.Size, nil)
 }
 
 // agreesUpTo returns the first offset of a finished copy that holds another record than the model, or else its end.

@@ -151,7 +151,7 @@ func (a *Archive) hasObjects(ctx context.Context, s *tier.Segment, suffixes []st
 
 // exists reads a byte, because the response to a HEAD does not tell a missing object from a missing bucket.
 func (a *Archive) exists(ctx context.Context, key string) (bool, error) {
-	_, err := a.store.Get(ctx, key, 0, 1)
+	_, err := a.store.Get(ctx, key, 0, 1, nil)
 	switch {
 	case err == nil, errors.Is(err, store.ErrArchived):
 		return true, nil

@@ -78,7 +78,7 @@ func TestSegmentsReadBack(t *testing.T) {
 			}
 			for from := 0; from <= size; from += 50 {
 				for _, n := range []int{1, 100, 251, 9999} {
-					if got, err := r.ReadLog(t.Context(), int64(from), int64(n)); err != nil || !bytes.Equal(got, log[from:min(from+n, size)]) {
+					if got, err := r.ReadLog(t.Context(), int64(from), int64(n), nil); err != nil || !bytes.Equal(got, log[from:min(from+n, size)]) {
 						t.Fatalf("%d bytes at %d of %d: %v", n, from, size, err)
 					}
 				}
@@ -146,7 +146,7 @@ func TestDamagedLogIsCorrupt(t *testing.T) {
 	eachLayout(t, func(t *testing.T, a *Archive) {
 		s, _, _ := mustCopy(t, a, 400)
 		r, _ := a.Open(t.Context(), s)
-		stored, _ := a.store.Get(t.Context(), r.stem+logSuffix, 0, 9999)
+		stored, _ := a.store.Get(t.Context(), r.stem+logSuffix, 0, 9999, nil)
 		damaged := [][]byte{stored[:len(stored)-1]}
 		if r.isTransformed() { // otherwise the batches' CRCs tell
 			damaged = append(damaged, bytes.Clone(stored))
@@ -154,7 +154,7 @@ func TestDamagedLogIsCorrupt(t *testing.T) {
 		}
 		for _, content := range damaged {
 			a.store.Put(t.Context(), r.stem+logSuffix, bytes.NewReader(content))
-			if _, err := r.ReadLog(t.Context(), 0, 400); !errors.Is(err, ErrCorrupt) {
+			if _, err := r.ReadLog(t.Context(), 0, 400, nil); !errors.Is(err, ErrCorrupt) {
 				t.Error(err)
 			}
 		}
@@ -224,7 +224,7 @@ func TestAnotherKeyPairOfTheSameNameIsRefused(t *testing.T) {
 
 type archived struct{ store.Store }
 
-func (archived) Get(context.Context, string, int64, int64) ([]byte, error) {
+func (archived) Get(context.Context, string, int64, int64, []byte) ([]byte, error) {
 	return nil, store.ErrArchived
 }
 
@@ -274,11 +274,11 @@ func TestHasNeedsEveryRequiredObject(t *testing.T) {
 // topicsOnly has no rights to the folder of the clusters.
 type topicsOnly struct{ store.Store }
 
-func (s topicsOnly) Get(ctx context.Context, key string, offset, length int64) ([]byte, error) {
+func (s topicsOnly) Get(ctx context.Context, key string, offset, length int64, buf []byte) ([]byte, error) {
 	if strings.HasPrefix(key, ClustersFolder) {
 		return nil, store.ErrDenied
 	}
-	return s.Store.Get(ctx, key, offset, length)
+	return s.Store.Get(ctx, key, offset, length, buf)
 }
 
 func (s topicsOnly) Put(ctx context.Context, key string, body io.Reader) (int64, error) {

@@ -19,7 +19,7 @@ func (a *Archive) CheckKeyPair(ctx context.Context, cluster string, earlier func
 		return nil
 	}
 	key, own := a.clusterFolder(cluster)+url.PathEscape(a.o.Keys.Active)+".fingerprint", a.o.Keys.Fingerprint()
-	stored, err := a.store.Get(ctx, key, 0, int64(len(own)))
+	stored, err := a.store.Get(ctx, key, 0, int64(len(own)), nil)
 	switch {
 	// S3 denies the read of a missing object to credentials that may not list.
 	case errors.Is(err, store.ErrNotFound), errors.Is(err, store.ErrDenied), errors.Is(err, store.ErrArchived):

@@ -73,7 +73,7 @@ func (a *Archive) PutLease(ctx context.Context, l Lease) error {
 // readLeaseIndex returns the names of the leases. It serves credentials that may not list, such as those of Aiven's plug-in.
 func (a *Archive) readLeaseIndex(ctx context.Context) ([]string, error) {
 	key := a.o.Prefix + ClustersFolder + leaseIndex
-	text, err := a.store.Get(ctx, key, 0, maxLeaseBytes)
+	text, err := a.store.Get(ctx, key, 0, maxLeaseBytes, nil)
 	if errors.Is(err, store.ErrDenied) {
 		// S3 denies them the read of a missing object. Only an object that exists shows whether they have the right.
 		if _, err = a.store.Put(ctx, key+".probe", strings.NewReader("\n")); errors.Is(err, store.ErrDenied) {
@@ -81,7 +81,7 @@ func (a *Archive) readLeaseIndex(ctx context.Context) ([]string, error) {
 		} else if err != nil {
 			return nil, err
 		}
-		text, err = a.store.Get(ctx, key, 0, maxLeaseBytes)
+		text, err = a.store.Get(ctx, key, 0, maxLeaseBytes, nil)
 	}
 	if errors.Is(err, store.ErrDenied) || errors.Is(err, store.ErrNotFound) || errors.Is(err, store.ErrArchived) {
 		return nil, nil
@@ -114,7 +114,7 @@ func (a *Archive) ReadLeases(ctx context.Context) (leases []Lease, err error) {
 		return nil, err
 	}
 	for _, o := range objects {
-		text, err := a.store.Get(ctx, o.Key, 0, maxLeaseBytes)
+		text, err := a.store.Get(ctx, o.Key, 0, maxLeaseBytes, nil)
 		if errors.Is(err, store.ErrNotFound) || errors.Is(err, store.ErrArchived) { // long expired
 			continue
 		} else if err != nil {

@@ -102,7 +102,8 @@ func (r *Remote) Memory() int64 {
 }
 
 // ReadLog returns n bytes of the log from a position, or fewer at its end, with one request to the store.
-func (r *Remote) ReadLog(ctx context.Context, position, n int64) ([]byte, error) {
+// They are in buf if its capacity suffices for their whole chunks.
+func (r *Remote) ReadLog(ctx context.Context, position, n int64, buf []byte) ([]byte, error) {
 	if position < 0 {
 		return nil, fmt.Errorf("%s: %w: read at position %d", r.stem+logSuffix, ErrCorrupt, position)
 	}
@@ -110,15 +111,15 @@ func (r *Remote) ReadLog(ctx context.Context, position, n int64) ([]byte, error)
 		return nil, nil
 	}
 	if !r.isTransformed() {
-		return r.getExactly(ctx, logSuffix, position, n)
+		return r.getExactly(ctx, logSuffix, position, n, buf)
 	}
 	c := &r.manifest.Chunks
 	first, end := position/c.ChunkBytes, (position+n-1)/c.ChunkBytes+1
-	stored, err := r.getExactly(ctx, logSuffix, c.Start(first), c.Start(end)-c.Start(first))
+	stored, err := r.getExactly(ctx, logSuffix, c.Start(first), c.Start(end)-c.Start(first), nil)
 	if err != nil {
 		return nil, err
 	}
-	log := make([]byte, 0, min(end*c.ChunkBytes, r.size)-first*c.ChunkBytes)
+	log := store.Resize(buf, min(end*c.ChunkBytes, r.size)-first*c.ChunkBytes)[:0]
 	for i := first; i < end; i++ {
 		size := c.Start(i+1) - c.Start(i)
 		if log, err = r.appendChunk(log, stored[:size], c.Plain(i)); err != nil {
@@ -153,7 +154,7 @@ func (r *Remote) Index(ctx context.Context, kind IndexKind) ([]byte, error) {
 		index, err := r.getWhole(ctx, kind.suffix(), layout.MaxIndexBytes)
 		if kind == TxnIndex && errors.Is(err, store.ErrNotFound) {
 			// The absence means "nothing aborted" only in a segment that is still complete.
-			_, err = r.a.store.Get(ctx, r.stem+ProducerSnapshot.suffix(), 0, 1)
+			_, err = r.a.store.Get(ctx, r.stem+ProducerSnapshot.suffix(), 0, 1, nil)
 		}
 		return index, err
 	}
@@ -161,7 +162,7 @@ func (r *Remote) Index(ctx context.Context, kind IndexKind) ([]byte, error) {
 	if span == nil || span.Size == 0 {
 		return nil, nil
 	}
-	index, err := r.getExactly(ctx, indexesSuffix, span.Position, span.Size)
+	index, err := r.getExactly(ctx, indexesSuffix, span.Position, span.Size, nil)
 	if err != nil || r.cipher == nil {
 		return index, err
 	}
@@ -171,8 +172,8 @@ func (r *Remote) Index(ctx context.Context, kind IndexKind) ([]byte, error) {
 	return index, nil
 }
 
-func (r *Remote) getExactly(ctx context.Context, suffix string, offset, n int64) ([]byte, error) {
-	data, err := r.a.store.Get(ctx, r.stem+suffix, offset, n)
+func (r *Remote) getExactly(ctx context.Context, suffix string, offset, n int64, buf []byte) ([]byte, error) {
+	data, err := r.a.store.Get(ctx, r.stem+suffix, offset, n, buf)
 	if err != nil {
 		return nil, err
 	}
@@ -183,7 +184,7 @@ func (r *Remote) getExactly(ctx context.Context, suffix string, offset, n int64)
 }
 
 func (r *Remote) getWhole(ctx context.Context, suffix string, limit int64) ([]byte, error) {
-	data, err := r.a.store.Get(ctx, r.stem+suffix, 0, limit+1)
+	data, err := r.a.store.Get(ctx, r.stem+suffix, 0, limit+1, nil)
 	if err != nil {
 		return nil, err
 	}

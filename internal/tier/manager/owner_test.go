@@ -26,8 +26,8 @@ func (r restricted) List(ctx context.Context, prefix string, visit func(store.Ob
 	return r.Store.List(ctx, prefix, visit)
 }
 
-func (r restricted) Get(ctx context.Context, key string, offset, length int64) ([]byte, error) {
-	data, err := r.Store.Get(ctx, key, offset, length)
+func (r restricted) Get(ctx context.Context, key string, offset, length int64, buf []byte) ([]byte, error) {
+	data, err := r.Store.Get(ctx, key, offset, length, buf)
 	switch {
 	case !strings.HasPrefix(key, archive.ClustersFolder):
 		return data, err

@@ -20,7 +20,7 @@ import (
 func (r *rig) hide(text string) (restore func()) {
 	hidden := map[string]string{}
 	r.check(r.List(r.Context(), "", func(o store.Object) error {
-		data, err := r.Get(r.Context(), o.Key, 0, o.Size)
+		data, err := r.Get(r.Context(), o.Key, 0, o.Size, nil)
 		if strings.Contains(o.Key, text) {
 			hidden[o.Key] = string(data)
 		}

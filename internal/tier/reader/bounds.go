@@ -83,7 +83,7 @@ func (r *Reader) Batches(ctx context.Context, s *tier.Segment, visit func(batch.
 	}
 	for m := (mark{offset: s.StartOffset}); m.position < s.Size; {
 		reading, cancel := clock.WithTimeout(ctx, r.o.Clock, r.o.Timeout)
-		data, err := remote.ReadLog(reading, m.position, max(r.o.PieceBytes, remote.ChunkBytes(), m.need)+peekLen)
+		data, err := remote.ReadLog(reading, m.position, max(r.o.PieceBytes, remote.ChunkBytes(), m.need)+peekLen, nil)
 		if cancel(); err != nil {
 			return classify("log", err)
 		}

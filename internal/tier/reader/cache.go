@@ -198,6 +198,9 @@ func (r *Reader) remove(e *entry) {
 		r.byUse.Remove(e.loaded)
 		r.charge(e, -e.size)
 	}
+	if e.piece != nil {
+		e.piece.buffer.release()
+	}
 }
 
 // release lets an entry be evicted, because its reader has gone past it.

@@ -51,14 +51,17 @@ func (r *Reader) keepRemainder(e *entry) {
 	}
 }
 
-// readChunks returns n bytes from a position, and fills in what they leave. before may be nil.
-func (r *Reader) readChunks(ctx context.Context, remote *archive.Remote, position, n int64, before, after *remainder) ([]byte, error) {
+// readChunks returns n bytes from a position in buf, and fills in what they leave. before may be nil.
+func (r *Reader) readChunks(ctx context.Context, remote *archive.Remote, position, n int64, before, after *remainder, buf []byte) ([]byte, error) {
 	defer close(after.done)
 	from, end := roundUp(position, remote.ChunkBytes()), position+n
 	if before == nil || from > after.position {
 		from = position
 	}
-	own, err := remote.ReadLog(ctx, from, roundUp(end, remote.ChunkBytes())-from)
+	length := min(roundUp(end, remote.ChunkBytes()), remote.Size()) - from
+	chunks := r.pool.get(length + from%remote.ChunkBytes())
+	defer chunks.release()
+	own, err := remote.ReadLog(ctx, from, length, chunks.bytes)
 	if err != nil {
 		return nil, err
 	}
@@ -68,12 +71,12 @@ func (r *Reader) readChunks(ctx context.Context, remote *archive.Remote, positio
 			return nil, err
 		}
 		if head = before.data; int64(len(head)) != from-position {
-			if head, err = remote.ReadLog(ctx, position, from-position); err != nil {
+			if head, err = remote.ReadLog(ctx, position, from-position, nil); err != nil {
 				return nil, err
 			}
 		}
 	}
 	// Copies, or each would keep the whole chunks in memory.
 	after.data = slices.Clone(own[after.position-from:])
-	return slices.Concat(head, own[:end-from]), nil
+	return append(append(buf[:0], head...), own[:end-from]...), nil
 }

@@ -106,11 +106,12 @@ func (r *Reader) newPiece(opened *entry, i int) *entry {
 	}
 	before := r.findRemainder(opened, i)
 	e.load = func(ctx context.Context) (_ content, err error) {
+		buf := r.pool.get(n) // a failed load leaves it to the garbage collector
 		var data, rest []byte
 		if e.rest == nil {
-			data, err = o.remote.ReadLog(ctx, m.position, n)
+			data, err = o.remote.ReadLog(ctx, m.position, n, buf.bytes)
 		} else {
-			data, err = r.readChunks(ctx, o.remote, m.position, n, before, e.rest)
+			data, err = r.readChunks(ctx, o.remote, m.position, n, before, e.rest, buf.bytes)
 			rest = e.rest.data
 		}
 		if err != nil {
@@ -120,6 +121,7 @@ func (r *Reader) newPiece(opened *entry, i int) *entry {
 		if err != nil {
 			return content{}, err
 		}
+		p.buffer = buf
 		return content{piece: p, size: int64(cap(data) + cap(rest) + 4*cap(p.starts))}, nil
 	}
 	return e

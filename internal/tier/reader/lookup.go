@@ -140,16 +140,20 @@ func (l *lookup) scan(from, last int64, visit func(batch.Entry) bool) error {
 			if at, err = l.r.locate(l.src, from); err == nil {
 				l.r.markUsed(at.entry)
 				l.r.release(at.entry)
+				at.piece.buffer.retain()
 			}
 			return err
 		})
 		if err != nil {
 			return err
 		}
-		for i := at.first; i < at.end; i++ {
-			if e := at.piece.batch(i); e.LastOffset() > last || !visit(e) {
-				return nil
-			}
+		more := true
+		for i := at.first; more && i < at.end; i++ {
+			e := at.piece.batch(i)
+			more = e.LastOffset() <= last && visit(e)
+		}
+		if at.piece.buffer.release(); !more {
+			return nil
 		}
 		from = at.next
 	}

@@ -23,6 +23,7 @@ func (e *longBatchError) Error() string { return fmt.Sprintf("the batch has %d b
 // piece is a run of whole, verified batches of a segment. Only txns changes.
 type piece struct {
 	data   []byte
+	buffer *buffer // holds the data of a cached piece; retain it to read them after a possible eviction
 	starts []int32 // where each batch begins in data, and then the end of data
 	end    int64   // the position in the segment after it
 	next   int64   // the offset after its last batch

@@ -105,6 +105,9 @@ func (r *Reader) readRemote(replica *partition.Replica, q storage.BatchQuery) (r
 	r.mu.Lock()
 	sel, err := r.selectBatches(src, q)
 	r.unlock()
+	if sel.buffer != nil {
+		defer sel.buffer.release()
+	}
 	if err == nil && q.FindAborted {
 		found.aborted, err = sel.outcomes.complete(replica.Log())
 	}
@@ -119,8 +122,9 @@ func (r *Reader) readRemote(replica *partition.Replica, q storage.BatchQuery) (r
 	case len(sel.batches) == 0:
 		found.retry, found.next, found.FirstBatchCut = sel.next > q.First, sel.next, sel.cut
 	default:
-		found.batches, found.Size, found.LaterSegment = sel.batches, int64(len(sel.batches)), true
-		found.Regions, found.FirstBatchOffset = []vfs.Region{newRegion(sel.batches, sel.pieceSize)}, sel.firstOffset
+		file := newMemoryFile(sel)
+		found.batches, found.Size, found.LaterSegment = file.batches, int64(len(sel.batches)), true
+		found.Regions, found.FirstBatchOffset = []vfs.Region{{File: vfs.NewShared(file), N: found.Size}}, sel.firstOffset
 	}
 	return found, nil
 }
@@ -128,6 +132,7 @@ func (r *Reader) readRemote(replica *partition.Replica, q storage.BatchQuery) (r
 // selection is the batches of a piece that a read returns.
 type selection struct {
 	batches     []byte
+	buffer      *buffer // holds batches, if there are any; the caller releases it
 	firstOffset int64
 	next        int64 // the offset after them, or after a gap
 	cut         bool  // the first batch is too large
@@ -169,13 +174,15 @@ func (r *Reader) selectBatches(src source, q storage.BatchQuery) (selection, err
 	if end <= at.first {
 		return selection{next: q.First, cut: wanted > at.first}, nil
 	}
+	p.buffer.retain() // the search and the read-ahead below may evict the piece
 	sel := selection{
-		batches: p.data[p.starts[at.first]:p.starts[end]], pieceSize: at.size,
+		batches: p.data[p.starts[at.first]:p.starts[end]], buffer: p.buffer, pieceSize: at.size,
 		firstOffset: firstOffset(p.batch(at.first)), next: p.batch(end-1).LastOffset() + 1,
 	}
 	if q.FindAborted {
 		t, err := r.searchRemote(src, at, sel.next)
 		if err != nil {
+			p.buffer.release()
 			return selection{}, err
 		}
 		sel.outcomes = t.overlapping(q.First, sel.next)

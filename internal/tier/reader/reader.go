@@ -7,7 +7,7 @@
 //	bounds.go  where the tiers begin and end, and what a follower needs to start after a remote segment
 //	locate.go  from an offset to a piece of a segment; read-ahead
 //	load.go    the calls of the store, and their failures
-//	cache.go   the queue of loads, and the memory
+//	cache.go   the queue of loads, and the memory; buffers.go reuses that of pieces
 //	piece.go   verifies batches; indexes.go parses indexes; chunks.go shares a chunk between two pieces
 //
 // A segment is loaded in pieces of whole batches, each verified once. The offset index says where pieces begin, so that several
@@ -88,6 +88,7 @@ type Reader struct {
 	o    Options
 	ctx  context.Context
 	stop context.CancelFunc
+	pool bufferPool
 
 	mu sync.Mutex // guards all below, and all entries; never held across a call of the store or the log
 	cache
@@ -102,6 +103,7 @@ func New(o Options) *Reader {
 	r := &Reader{o: o, topics: map[string]TopicStats{}}
 	r.entries, r.askers = map[key]*entry{}, map[*partition.Replica]*asker{}
 	r.ctx, r.stop = context.WithCancel(context.Background())
+	r.pool.step = max(o.PieceBytes/classesPerPiece, 1)
 	r.rate = newFetchRate(o.Config())
 	return r
 }

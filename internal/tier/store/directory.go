@@ -110,7 +110,7 @@ func (c cancellable) Read(p []byte) (int, error) {
 }
 
 // Get implements Store.
-func (d *Directory) Get(ctx context.Context, key string, offset, length int64) ([]byte, error) {
+func (d *Directory) Get(ctx context.Context, key string, offset, length int64, buf []byte) ([]byte, error) {
 	name, err := d.locate(ctx, key)
 	if err != nil {
 		return nil, err
@@ -126,7 +126,7 @@ func (d *Directory) Get(ctx context.Context, key string, offset, length int64) (
 	if err != nil {
 		return nil, err
 	}
-	data := make([]byte, max(0, min(length, info.Size()-offset)))
+	data := Resize(buf, max(0, min(length, info.Size()-offset)))
 	if n, err := f.ReadAt(data, offset); n < len(data) {
 		return nil, fmt.Errorf("read %s: %w", name, err)
 	}

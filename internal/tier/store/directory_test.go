@@ -37,7 +37,7 @@ func TestPutSurvivesPowerCut(t *testing.T) {
 		if n, err := d.Put(t.Context(), "a/b/c", strings.NewReader("hello")); n != 5 || err != nil {
 			t.Fatal(n, err)
 		}
-		got, err := NewDirectory(disk.Crash(rng.New(seed)), "/b").Get(t.Context(), "a/b/c", 1, 1<<40)
+		got, err := NewDirectory(disk.Crash(rng.New(seed)), "/b").Get(t.Context(), "a/b/c", 1, 1<<40, nil)
 		if string(got) != "ello" || err != nil {
 			t.Fatalf("seed %d: %q, %v", seed, got, err)
 		}
@@ -79,7 +79,7 @@ func TestListAndDelete(t *testing.T) {
 	if entries, err := disk.ReadDir("/b"); len(entries) > 0 || err != nil {
 		t.Error(entries, err)
 	}
-	if _, err := d.Get(t.Context(), "q", 0, 1); !errors.Is(err, ErrNotFound) {
+	if _, err := d.Get(t.Context(), "q", 0, 1, nil); !errors.Is(err, ErrNotFound) {
 		t.Error(err)
 	}
 }
@@ -87,7 +87,7 @@ func TestListAndDelete(t *testing.T) {
 func TestMissingRootIsNoEmptyStore(t *testing.T) {
 	d, ctx := NewDirectory(memfs.New(), "/b"), t.Context()
 	_, put := d.Put(ctx, "k", strings.NewReader(""))
-	_, get := d.Get(ctx, "k", 0, 1)
+	_, get := d.Get(ctx, "k", 0, 1, nil)
 	for _, err := range []error{put, get, d.Delete(ctx, "k"), d.List(ctx, "", nil), d.Probe(ctx)} {
 		if !errors.Is(err, ErrNoBucket) {
 			t.Error(err)

@@ -25,8 +25,9 @@ var (
 type Store interface {
 	// Put stores all of body and returns its size. After a success the object is durable. It never appears in part.
 	Put(ctx context.Context, key string, body io.Reader) (int64, error)
-	// Get returns length bytes from offset, or fewer if the object ends before. It allocates only what it returns.
-	Get(ctx context.Context, key string, offset, length int64) ([]byte, error)
+	// Get returns length bytes from offset, or fewer if the object ends before. They are in buf if its capacity suffices.
+	// Otherwise it allocates only what it returns.
+	Get(ctx context.Context, key string, offset, length int64, buf []byte) ([]byte, error)
 	// Delete removes an object, and what an unfinished Put left of it. A missing object is no error.
 	Delete(ctx context.Context, key string) error
 	// List visits the objects whose keys start with prefix, in any order, until visit fails.
@@ -40,6 +41,14 @@ type Object struct {
 	Key      string
 	Size     int64
 	Modified time.Time
+}
+
+// Resize returns n bytes of arbitrary content, in buf if its capacity suffices.
+func Resize(buf []byte, n int64) []byte {
+	if buf == nil || int64(cap(buf)) < n {
+		return make([]byte, n)
+	}
+	return buf[:n]
 }
 
 // CheckKey refuses a key that a file system or a proxy could resolve to another place.

@@ -121,7 +121,7 @@ func scanBatches(ctx context.Context, r *archive.Remote, relative int64, visit f
 	for position < r.Size() {
 		size, _, err := batch.EntryLen(data)
 		if err != nil || size > len(data) {
-			if data, err = r.ReadLog(ctx, position, int64(min(max(window, size), largestBatch))); err != nil {
+			if data, err = r.ReadLog(ctx, position, int64(min(max(window, size), largestBatch)), nil); err != nil {
 				return err
 			}
 			if again, _, err := batch.EntryLen(data); err == nil && again > len(data) && again > size && again <= largestBatch {

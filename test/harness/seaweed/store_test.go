@@ -52,7 +52,7 @@ func checkObjects(t *testing.T, s store.Store, content []byte) {
 			t.Fatal(key, n, err)
 		}
 		for _, r := range [][2]int{{0, 1}, {0, 1 << 28}, {size / 2, 100}, {size, 1}, {size + 5, 1}} {
-			got, err := s.Get(ctx, key, int64(r[0]), int64(r[1]))
+			got, err := s.Get(ctx, key, int64(r[0]), int64(r[1]), nil)
 			if err != nil || !bytes.Equal(got, content[min(r[0], size):min(r[0]+r[1], size)]) {
 				t.Errorf("%s, range %v: %d bytes, %v", key, r, len(got), err)
 			}
@@ -65,7 +65,7 @@ func checkObjects(t *testing.T, s store.Store, content []byte) {
 		if err := errors.Join(s.Probe(ctx), s.Delete(ctx, key), s.Delete(ctx, key)); err != nil {
 			t.Error(err)
 		}
-		if _, err := s.Get(ctx, key, 0, 1); !errors.Is(err, store.ErrNotFound) {
+		if _, err := s.Get(ctx, key, 0, 1, nil); !errors.Is(err, store.ErrNotFound) {
 			t.Error(err)
 		}
 	}
@@ -76,7 +76,7 @@ func checkUnfinished(t *testing.T, s store.Store, client minio.Core, content []b
 	if _, err := s.Put(ctx, "failed", io.MultiReader(bytes.NewReader(content), iotest.ErrReader(broken))); !errors.Is(err, broken) {
 		t.Error(err)
 	}
-	if _, err := s.Get(ctx, "failed", 0, 1); !errors.Is(err, store.ErrNotFound) {
+	if _, err := s.Get(ctx, "failed", 0, 1, nil); !errors.Is(err, store.ErrNotFound) {
 		t.Error(err)
 	}
 	_, err := client.NewMultipartUpload(ctx, Bucket, "crashed", minio.PutObjectOptions{})
@@ -91,7 +91,7 @@ func checkUnfinished(t *testing.T, s store.Store, client minio.Core, content []b
 func checkCause(t *testing.T, s store.Store, want error) {
 	ctx := t.Context()
 	_, put := s.Put(ctx, "k", strings.NewReader("x"))
-	_, get := s.Get(ctx, "k", 0, 1)
+	_, get := s.Get(ctx, "k", 0, 1, nil)
 	for _, err := range []error{s.Probe(ctx), put, get, s.Delete(ctx, "k"), s.List(ctx, "", func(store.Object) error { return nil })} {
 		if !errors.Is(err, want) || strings.Contains(err.Error(), "hush") {
 			t.Errorf("got %v, want %v", err, want)

@@ -94,7 +94,7 @@ func (x *Tier) Gets() int {
 }
 
 // Get implements store.Store.
-func (x *Tier) Get(ctx context.Context, key string, offset, length int64) ([]byte, error) {
+func (x *Tier) Get(ctx context.Context, key string, offset, length int64, buf []byte) ([]byte, error) {
 	x.mu.Lock()
 	if x.gets++; strings.HasSuffix(key, ".log") {
 		x.logBytes += length
@@ -106,7 +106,7 @@ func (x *Tier) Get(ctx context.Context, key string, offset, length int64) ([]byt
 			return nil, err
 		}
 	}
-	return x.Store.Get(ctx, key, offset, length)
+	return x.Store.Get(ctx, key, offset, length, buf)
 }
 
 // Put implements store.Store.
@@ -189,7 +189,7 @@ func (x *Tier) Change(s *tier.Segment, suffix string, change func([]byte) []byte
 		x.t.Fatalf("segment %d has no %s among %q", s.StartOffset, suffix, x.keys)
 	}
 	ctx := x.t.Context()
-	old, err := x.Store.Get(ctx, x.keys[i], 0, 1<<30)
+	old, err := x.Store.Get(ctx, x.keys[i], 0, 1<<30, nil)
 	x.check(err)
 	x.check(x.Delete(ctx, x.keys[i]))
 	if content := change(old); content != nil {

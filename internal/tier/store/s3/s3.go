@@ -151,7 +151,7 @@ func (s *Store) List(ctx context.Context, prefix string, visit func(store.Object
 }
 
 // Get implements store.Store.
-func (s *Store) Get(ctx context.Context, key string, offset, length int64) (data []byte, err error) {
+func (s *Store) Get(ctx context.Context, key string, offset, length int64, buf []byte) (data []byte, err error) {
 	if err := store.CheckKey(key); err != nil || length <= 0 {
 		return nil, err
 	}
@@ -172,9 +172,10 @@ func (s *Store) Get(ctx context.Context, key string, offset, length int64) (data
 		}
 		if info.Size < 0 {
 			data, err = io.ReadAll(io.LimitReader(progressReader{body, progress}, length))
+			data = append(buf[:0], data...)
 			return err
 		}
-		data = make([]byte, info.Size)
+		data = store.Resize(buf, info.Size)
 		_, err = io.ReadFull(progressReader{body, progress}, data)
 		return err
 	})

@@ -58,10 +58,10 @@ func TestWrongBytesAreNotReturned(t *testing.T) {
 		w.Header().Set("Content-Length", "5")
 		io.WriteString(w, "he")
 	})
-	if _, err := s.Get(t.Context(), "k", 1, 9); !strings.Contains(fmt.Sprint(err), "ignores the range") {
+	if _, err := s.Get(t.Context(), "k", 1, 9, nil); !strings.Contains(fmt.Sprint(err), "ignores the range") {
 		t.Error(err)
 	}
-	if _, err := s.Get(t.Context(), "k", 0, 9); !errors.Is(err, store.ErrUnreachable) {
+	if _, err := s.Get(t.Context(), "k", 0, 9, nil); !errors.Is(err, store.ErrUnreachable) {
 		t.Error(err)
 	}
 }
@@ -91,7 +91,7 @@ func TestCredentialsComeFromEnvironmentThenFile(t *testing.T) {
 	signer := func() (string, error) {
 		data, err := serve(t, Credentials{}, func(w http.ResponseWriter, r *http.Request) {
 			io.WriteString(w, r.Header.Get("Authorization"))
-		}).Get(t.Context(), "k", 0, 999)
+		}).Get(t.Context(), "k", 0, 999, nil)
 		return string(data), err
 	}
 	if _, err := signer(); !errors.Is(err, store.ErrDenied) || !strings.Contains(err.Error(), "no credentials") {
@@ -138,7 +138,7 @@ func refuse(w http.ResponseWriter, status int, code string) {
 
 func TestArchivedObjectDoesNotBlameTheCredentials(t *testing.T) {
 	s := serve(t, staticKeys(), func(w http.ResponseWriter, _ *http.Request) { refuse(w, http.StatusForbidden, "InvalidObjectState") })
-	if _, err := s.Get(t.Context(), "k", 0, 1); !errors.Is(err, store.ErrArchived) {
+	if _, err := s.Get(t.Context(), "k", 0, 1, nil); !errors.Is(err, store.ErrArchived) {
 		t.Error(err)
 	}
 }
@@ -158,7 +158,7 @@ func TestSilentReadIsRepeated(t *testing.T) {
 		<-r.Context().Done()
 	})
 	s.o.AttemptTimeout = 20 * time.Millisecond
-	if data, err := s.Get(t.Context(), "k", 0, 9); string(data) != "hello" {
+	if data, err := s.Get(t.Context(), "k", 0, 9, nil); string(data) != "hello" {
 		t.Errorf("%q, %v", data, err)
 	}
 }
