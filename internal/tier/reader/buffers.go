@@ -10,7 +10,7 @@ import (
 // classesPerPiece is the number of buffer sizes up to that of an ordinary piece.
 const classesPerPiece = 16
 
-// bufferPool reuses the memory of pieces, because the page faults of new memory cost more than the download.
+// bufferPool reuses the memory of pieces, because new memory must be cleared, faulted in and collected.
 type bufferPool struct {
 	step    int64                          // between two sizes
 	classes [5 * classesPerPiece]sync.Pool // of *buffer

@@ -38,7 +38,7 @@ func (f *memoryFile) Bytes() []byte { return f.batches }
 // newMemoryFile returns the selected batches. A small part of a piece is copied, so that it does not keep the piece
 // in memory after its eviction.
 func newMemoryFile(sel selection) *memoryFile {
-	if size := int64(len(sel.batches)); size < sel.pieceSize/4 {
+	if size := int64(len(sel.batches)); size < sel.pieceSize/8 {
 		own := bytes.Clone(sel.batches)
 		return &memoryFile{Reader: bytes.NewReader(own), batches: own, held: size}
 	}

@@ -78,7 +78,7 @@ type Options struct {
 func DefaultOptions(budget int64) Options {
 	cache := min(max(budget/4, 8<<20), 256<<20)
 	return Options{
-		CacheBytes: cache, PieceBytes: min(cache/16, 2<<20), ReadAhead: 8,
+		CacheBytes: cache, PieceBytes: min(cache/16, 4<<20), ReadAhead: 8,
 		Timeout: 30 * time.Second, Backoff: time.Second, Hold: 2 * time.Second, Idle: 20 * time.Second,
 	}
 }
