@@ -142,6 +142,7 @@ func (f *Fetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Respon
 		d.left = d.account.CapResponse(d.left)
 	}
 	d.need = min(int(req.MinBytes), d.left)
+	s.replicaID.Store(follower)
 	s.update(req)
 	if !full && len(s.parts) == 0 {
 		f.Sessions.remove(s.id, owner) // as Kafka: a session that has become empty ends

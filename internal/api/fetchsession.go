@@ -3,6 +3,7 @@ package api
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -62,10 +63,11 @@ type fetchPart struct {
 //
 // Lock order: busy, then a replica's watch lock, then newsMu.
 type fetchSession struct {
-	id       int32
-	usesIDs  bool
-	follower bool // replicas' sessions outlive consumers' when the cache is full; fixed
-	created  time.Time
+	id        int32
+	usesIDs   bool
+	follower  bool // replicas' sessions outlive consumers' when the cache is full; fixed
+	created   time.Time
+	replicaID atomic.Int32 // of the latest request
 	// owner is the only client that can use or end the session; zero without an authorizer. Errors in a response would show
 	// another client which topics it holds.
 	owner acl.Subject
@@ -95,6 +97,9 @@ func (p *fetchPart) Changed(_ *partition.Replica, n partition.News) {
 		p.s.rouse()
 	}
 }
+
+// Follower implements partition.FollowerWatcher.
+func (p *fetchPart) Follower() int32 { return p.s.replicaID.Load() }
 
 func (s *fetchSession) enqueue(p *fetchPart) {
 	s.newsMu.Lock()

@@ -324,7 +324,14 @@ func (d *describing) topic(t *image.Topic) kmsg.MetadataResponseTopic {
 	r := kmsg.NewMetadataResponseTopic()
 	r.Topic, r.TopicID, r.IsInternal = &t.Name, t.ID, internal(t.Name)
 	r.Partitions = make([]kmsg.MetadataResponseTopicPartition, 0, t.NumPartitions())
+	rows := map[*image.Partition]int{} // many partitions share their state
 	for id, p := range t.Partitions() {
+		if i, ok := rows[p]; ok {
+			r.Partitions = append(r.Partitions, r.Partitions[i])
+			r.Partitions[len(r.Partitions)-1].Partition = id
+			continue
+		}
+		rows[p] = len(r.Partitions)
 		r.Partitions = append(r.Partitions, d.partition(id, p))
 	}
 	return r

@@ -105,7 +105,7 @@ func (m *Manager) listAffected(img *image.Image, d *image.Delta) (keys []image.P
 // placeKeys is placeAll for those of the partitions that exist.
 func (m *Manager) placeKeys(img *image.Image, keys []image.PartitionID) {
 	slices.SortFunc(keys, image.PartitionID.Compare)
-	var list []placement
+	list := make([]placement, 0, len(keys))
 	for _, k := range slices.Compact(keys) {
 		if t, ok := img.TopicByID(k.Topic); ok {
 			if part, ok := t.Partition(k.Partition); ok {
@@ -263,6 +263,10 @@ func (m *Manager) placeAll(img *image.Image, list []placement) {
 			m.drop(p.key(), "the partition moved to other brokers")
 			continue
 		}
+		if r := m.findHealthy(img, p); r != nil {
+			m.assignRole(r, p.part)
+			continue
+		}
 		err := m.enforce(img, p)
 		r, _ := m.Replica(p.topic.ID, p.id)
 		switch {
@@ -302,10 +306,12 @@ func (m *Manager) openAll(img *image.Image, list []*placement) {
 		}
 	}
 	var g errgroup.Group
-	g.SetLimit(clock.Parallelism(m.o.Clock, openers))
-	for _, p := range list {
+	workers := clock.Parallelism(m.o.Clock, openers)
+	for share := range slices.Chunk(list, len(list)/workers+1) {
 		g.Go(func() error {
-			p.replica, p.err = m.open(img, p, configs[p.topic.Name])
+			for _, p := range share {
+				p.replica, p.err = m.open(img, p, configs[p.topic.Name])
+			}
 			return nil
 		})
 	}
@@ -330,7 +336,7 @@ func (m *Manager) assignRole(r *partition.Replica, p *image.Partition) {
 		m.fetchers.follow(r, p.Leader, p.LeaderEpoch, !slices.Contains(p.ISR, m.o.NodeID))
 		return
 	}
-	m.fetchers.stop(r)
+	m.fetchers.unfollow(r)
 	if s.verdict.Action == fitness.Refill { // an earlier assignment has overtaken LOST, which is sent again
 		return
 	}
@@ -349,7 +355,11 @@ func (m *Manager) assignRole(r *partition.Replica, p *image.Partition) {
 		Replicas: p.Replicas, ISR: p.ISR, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch, Recovering: p.Recovering,
 		Racks: m.racks.rule,
 	}, m.o.Clock.Now())
-	m.isrs.add(r)
+	// A new leader has nothing to propose before its followers have fetched, or have lagged until a sweep.
+	awaitsFetches := before.LeaderEpoch != p.LeaderEpoch && !p.Recovering && !slices.ContainsFunc(p.ISR, m.isSilent)
+	if !awaitsFetches && !r.Settled() {
+		m.isrs.add(r)
+	}
 	if before.LeaderEpoch != p.LeaderEpoch {
 		m.abortLeftovers(r)
 	}

@@ -151,6 +151,7 @@ func (f *fetcher) runConnection(ctx context.Context) bool {
 	f.peer, f.abandon = p, abandon
 	f.all.mu.Unlock()
 	for ctx.Err() == nil {
+		f.redial(ctx)
 		req, at, ended := f.next()
 		if ended {
 			return true
@@ -174,6 +175,29 @@ func (f *fetcher) runConnection(ctx context.Context) bool {
 		}
 	}
 	return false
+}
+
+// dialingPeer is a Peer that can connect before it has a request.
+type dialingPeer interface {
+	Connect(ctx context.Context) error
+}
+
+// redial connects to a leader that has failed, once a retry is due. That retry names every partition, which is too much work
+// for a leader that is still dead.
+func (f *fetcher) redial(ctx context.Context) {
+	p, ok := f.peer.(dialingPeer)
+	if !ok || !f.quiet || len(f.astray) > 0 || f.core.Paused(f.nowMs()) {
+		return
+	}
+	if f.takeChanges(); len(f.parts) == 0 {
+		return
+	}
+	f.fetched.Store(true)
+	dialing, stop := clock.WithTimeout(ctx, f.m.o.Clock, f.m.o.Fetch.Timeout)
+	defer stop()
+	if err := p.Connect(dialing); err != nil && ctx.Err() == nil {
+		f.lost(err)
+	}
 }
 
 // measure adapts the size of fetches to the link.

@@ -177,14 +177,23 @@ func (f *fetchers) moved(from *fetcher, k image.PartitionID) {
 // stop ends the copying of r soon; what is still appended meanwhile belongs to the
 // leader epoch that r is in.
 func (f *fetchers) stop(r *partition.Replica) {
+	if x := f.unfollow(r); x != nil {
+		x.apply()
+	}
+}
+
+// unfollow is stop from the next apply on. It returns the fetcher that had r, or nil.
+func (f *fetchers) unfollow(r *partition.Replica) *fetcher {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	k := replicaKey(r)
-	if old := f.following[k]; old != nil && old.replica == r {
-		delete(f.following, k)
-		old.fetcher.change(change{key: k})
-		old.fetcher.apply()
+	old := f.following[k]
+	if old == nil || old.replica != r {
+		return nil
 	}
+	delete(f.following, k)
+	old.fetcher.change(change{key: k})
+	return old.fetcher
 }
 
 // apply lets the fetchers take up what follow and stop have said.

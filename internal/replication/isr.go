@@ -3,6 +3,7 @@ package replication
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -115,6 +116,7 @@ type proposals struct {
 	// before again, or each fetch of a follower would bring another attempt.
 	refused map[*partition.Replica]struct{}
 	again   time.Time
+	joins   int // ISRs that only grew with the current response
 }
 
 // next lists the changes to send now: those whose outcome is not known, and new ones.
@@ -157,6 +159,8 @@ const (
 	retryAlter = 50 * time.Millisecond
 	// refusedPause is how long a replica keeps quiet whose proposal was turned down.
 	refusedPause = 200 * time.Millisecond
+	// maxJoinLines bounds the lines at level INFO for one response. A broker that returns joins thousands of ISRs.
+	maxJoinLines = 100
 )
 
 // due collects those of the replicas that are due.
@@ -200,6 +204,10 @@ func (m *Manager) brokersOf(r *partition.Replica) isr.Brokers {
 	}
 }
 
+func (m *Manager) isSilent(broker int32) bool {
+	return m.o.Contact != nil && m.o.Contact(broker) == isr.Silent
+}
+
 // alter sends the open proposals. Without an answer they stay open.
 func (m *Manager) alter(ctx context.Context, list []proposed) {
 	ctx, cancel := clock.WithTimeout(ctx, m.o.Clock, alterTimeout)
@@ -224,10 +232,14 @@ func (m *Manager) altered(list []proposed, res *kmsg.AlterPartitionResponse) {
 			rows[image.PartitionID{Topic: uuid.UUID(t.TopidID), Partition: t.Partitions[j].Partition}] = &t.Partitions[j]
 		}
 	}
+	m.proposals.joins = 0
 	for _, p := range list {
 		if row := rows[image.PartitionID{Topic: p.replica.TopicID(), Partition: p.replica.ID()}]; row == nil || !m.settle(p, row) {
 			m.proposals.open = append(m.proposals.open, p)
 		}
+	}
+	if more := m.proposals.joins - maxJoinLines; more > 0 {
+		m.o.Logger.Info("followers have joined more ISRs; level DEBUG lists them", "partitions", more)
 	}
 }
 
@@ -264,13 +276,23 @@ func (m *Manager) tell(p proposed, row *kmsg.AlterPartitionResponseTopicPartitio
 		m.o.Logger.Debug("leader has recovered from an unclean leader election", "partition", p.replica.String(), "leader_epoch", row.LeaderEpoch)
 		return
 	}
+	level := slog.LevelInfo
+	if slices.ContainsFunc(p.proposal.Changes, func(c isr.Change) bool { return c.Joins }) {
+		m.stats.Expands.Add(1)
+	}
+	if slices.ContainsFunc(p.proposal.Changes, func(c isr.Change) bool { return !c.Joins }) {
+		m.stats.Shrinks.Add(1)
+	} else if m.proposals.joins++; m.proposals.joins > maxJoinLines {
+		level = slog.LevelDebug
+	}
+	if !m.o.Logger.Enabled(context.Background(), level) {
+		return
+	}
 	var why []string
-	shrinks, expands := int64(0), int64(0)
 	for _, c := range p.proposal.Changes {
 		if c.Joins {
-			expands = 1
 			why = append(why, fmt.Sprintf("%d has caught up at %d", c.ID, c.LogEnd))
-		} else if shrinks = 1; c.Silent {
+		} else if c.Silent {
 			why = append(why, fmt.Sprintf("%d has stopped fetching", c.ID))
 		} else if c.LogEnd < 0 {
 			why = append(why, fmt.Sprintf("%d has not fetched from this leader, for %s", c.ID, c.Lacking.Round(time.Millisecond)))
@@ -278,9 +300,8 @@ func (m *Manager) tell(p proposed, row *kmsg.AlterPartitionResponseTopicPartitio
 			why = append(why, fmt.Sprintf("%d is at offset %d and has lagged for %s", c.ID, c.LogEnd, c.Lacking.Round(time.Millisecond)))
 		}
 	}
-	m.stats.Shrinks.Add(shrinks)
-	m.stats.Expands.Add(expands)
-	m.o.Logger.Info("ISR changed", "partition", p.replica.String(), "isr", row.ISR, "because", strings.Join(why, "; "), "log_end", p.replica.Log().LogEnd())
+	m.o.Logger.Log(context.Background(), level, "ISR changed",
+		"partition", p.replica.String(), "isr", row.ISR, "because", strings.Join(why, "; "), "log_end", p.replica.Log().LogEnd())
 }
 
 func (m *Manager) alterRequest(list []proposed) *kmsg.AlterPartitionRequest {

@@ -44,6 +44,16 @@ func (m *Manager) enforce(img *image.Image, p *placement) error {
 	return nil
 }
 
+// findHealthy returns a replica that is open and leaves enforce nothing to do, or nil. It spares a failover most lookups.
+func (m *Manager) findHealthy(img *image.Image, p *placement) *partition.Replica {
+	s := m.ledger.get(p.key())
+	if s.replica == nil || s.reasons != 0 || m.o.Remote == nil && tiered(img, p.topic.Name) ||
+		s.replica.Log().Audit(p.part.LeaderEpoch).Damage != nil {
+		return nil
+	}
+	return s.replica
+}
+
 // explain says why a replica is closed.
 func (s *state) explain() error {
 	switch {

@@ -26,19 +26,21 @@ const manyNewLogs = 64
 
 // open creates the directory if it is missing. It reads partition.metadata, or prepares that file when the id is known.
 func (i *identity) open(id uuid.UUID) error {
-	there, err := vfs.Exists(i.fs, i.dir.Path())
+	file := filepath.Join(i.dir.Path(), checkpoint.PartitionFile)
+	m, err := checkpoint.ReadPartitionMetadata(i.fs, file)
 	if err != nil {
-		return err
+		there, err := vfs.Exists(i.fs, i.dir.Path())
+		if err != nil {
+			return err
+		}
+		i.unsyncedDir = !there
 	}
-	if i.unsyncedDir = !there; !there {
+	switch {
+	case i.unsyncedDir:
 		if err := i.fs.MkdirAll(i.dir.Path(), 0o755); err != nil || id.IsZero() {
 			return err
 		}
 		return i.stage(id)
-	}
-	file := filepath.Join(i.dir.Path(), checkpoint.PartitionFile)
-	m, err := checkpoint.ReadPartitionMetadata(i.fs, file)
-	switch {
 	case errors.Is(err, fs.ErrNotExist) && id.IsZero():
 		// The process before may have died before it put the file in place. Whole, it is right.
 		if m, err = checkpoint.ReadPartitionMetadata(i.fs, vfs.StagedName(file)); err == nil {

@@ -101,7 +101,7 @@ func (ld *loader) load() error {
 		return err
 	}
 	l.producers.listSnapshotsLocked(files)
-	rebuildEpochs, err := ld.loadEpochs()
+	rebuildEpochs, err := ld.loadEpochs(files)
 	if err != nil {
 		return err
 	}
@@ -132,10 +132,12 @@ func (ld *loader) listFiles() ([]fs.DirEntry, error) {
 
 // openSegments opens the segments. Files of names that no log has are left alone.
 func (ld *loader) openSegments(files []fs.DirEntry) error {
-	logs := map[int64]bool{}
+	logs, txnIndexes := map[int64]bool{}, map[int64]bool{}
 	for _, f := range files {
 		if base, ext, suffix, ok := segment.ParseName(f.Name()); ok && ext == segment.ExtLog && suffix == "" {
 			logs[base] = true
+		} else if ext == segment.ExtTxnIndex {
+			txnIndexes[base] = true
 		}
 	}
 	for _, f := range files {
@@ -143,7 +145,9 @@ func (ld *loader) openSegments(files []fs.DirEntry) error {
 		switch {
 		case !ok || suffix != "" || ext == segment.ExtSnapshot:
 		case ext == segment.ExtLog:
-			s, err := segment.Open(ld.l.local.segmentOptions(base, ""))
+			o := ld.l.local.segmentOptions(base, "")
+			o.NoTxnIndex = !txnIndexes[base]
+			s, err := segment.Open(o)
 			if err != nil {
 				return err
 			}
@@ -158,8 +162,12 @@ func (ld *loader) openSegments(files []fs.DirEntry) error {
 
 // loadEpochs reads the epoch file and reports whether it has to be made anew
 // from all batches: it is damaged, or missing although there are records.
-func (ld *loader) loadEpochs() (rebuild bool, err error) {
-	entries, err := checkpoint.ReadEpochs(ld.l.fs, filepath.Join(ld.o.Dir, checkpoint.LeaderEpochFile))
+func (ld *loader) loadEpochs(files []fs.DirEntry) (rebuild bool, err error) {
+	var entries []epoch.Entry
+	err = fs.ErrNotExist
+	if slices.ContainsFunc(files, func(f fs.DirEntry) bool { return f.Name() == checkpoint.LeaderEpochFile }) {
+		entries, err = checkpoint.ReadEpochs(ld.l.fs, filepath.Join(ld.o.Dir, checkpoint.LeaderEpochFile))
+	}
 	var bad *checkpoint.Error
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

@@ -16,13 +16,27 @@ const nobody int32 = -1
 func (c *Core) changeAll(img *image.Image, e event, partitions []image.PartitionID) []records.Versioned {
 	c.recoverSoon()
 	var recs []records.Versioned
+	var t *image.Topic
+	decided := map[*image.Partition]records.Versioned{} // within a topic, partitions that share a state change alike
 	for _, id := range partitions {
-		t, ok := img.TopicByID(id.Topic)
-		invariant.Check(ok, "the index names topic %s, which does not exist", id.Topic)
+		if t == nil || t.ID != id.Topic {
+			t, _ = img.TopicByID(id.Topic)
+			invariant.Check(t != nil, "the index names topic %s, which does not exist", id.Topic)
+			clear(decided)
+		}
 		p, ok := t.Partition(id.Partition)
-		invariant.Check(ok, "the index names partition %s-%d, which does not exist", t.Name, id.Partition)
-		if v, ok := c.change(img, t, id.Partition, p, e); ok {
-			recs = append(recs, v)
+		if !ok {
+			invariant.Check(false, "the index names partition %s-%d, which does not exist", t.Name, id.Partition)
+		}
+		v, ok := decided[p]
+		if !ok {
+			v, _ = c.change(img, t, id.Partition, p, e)
+			decided[p] = v
+		}
+		if shared, changed := v.Record.(*records.PartitionChangeRecord); changed {
+			r := *shared
+			r.PartitionID = id.Partition
+			recs = append(recs, records.Versioned{Record: &r, Version: v.Version})
 		}
 	}
 	return recs

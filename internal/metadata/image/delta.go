@@ -2,9 +2,11 @@ package image
 
 import (
 	"maps"
+	"math/bits"
 	"slices"
 
 	"weir/internal/base/sorted"
+	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 )
 
@@ -17,14 +19,15 @@ type Delta struct {
 
 	draft    *sorted.Draft // nil until a topic changes after freeze
 	snapshot bool
-	shared   map[uint64]*Partition // see share
+	shared   map[uint64]*Partition       // see share
+	merged   map[*Partition]*mergeResult // by the state before
 }
 
 // changes says what differs between a delta's base and its working copy.
 type changes struct {
-	topics   map[uuid.UUID]map[int32]struct{} // topics created or changed, with the partitions that did
-	deleted  map[uuid.UUID]*Topic             // topics of the base that are gone
-	removed  []*Topic                         // by a record
+	topics   map[uuid.UUID]bitmap // topics created or changed, with the partitions that did
+	deleted  map[uuid.UUID]*Topic // topics of the base that are gone
+	removed  []*Topic             // by a record
 	configs  map[Resource]struct{}
 	brokers  map[int32]struct{}
 	mirrors  map[string]struct{} // keys; nil without any
@@ -32,9 +35,12 @@ type changes struct {
 	quotas   bool
 }
 
+// bitmap is a set of partition numbers. A key is the first number that its word covers.
+type bitmap map[int32]uint64
+
 func newChanges() changes {
 	return changes{
-		topics:  map[uuid.UUID]map[int32]struct{}{},
+		topics:  map[uuid.UUID]bitmap{},
 		deleted: map[uuid.UUID]*Topic{},
 		configs: map[Resource]struct{}{}, brokers: map[int32]struct{}{},
 	}
@@ -42,7 +48,7 @@ func newChanges() changes {
 
 func (c *changes) clone() *changes {
 	n := *c
-	n.topics = make(map[uuid.UUID]map[int32]struct{}, len(c.topics))
+	n.topics = make(map[uuid.UUID]bitmap, len(c.topics))
 	for id, m := range c.topics {
 		n.topics[id] = maps.Clone(m)
 	}
@@ -135,7 +141,14 @@ func (d *Delta) ChangedTopics() []uuid.UUID {
 
 // ChangedPartitions returns the partitions of a topic that were created or changed, ascending.
 func (d *Delta) ChangedPartitions(id uuid.UUID) []int32 {
-	return slices.Sorted(maps.Keys(d.changed.topics[id]))
+	var list []int32
+	words := d.changed.topics[id]
+	for _, first := range slices.Sorted(maps.Keys(words)) {
+		for rest := words[first]; rest != 0; rest &= rest - 1 {
+			list = append(list, first+int32(bits.TrailingZeros64(rest)))
+		}
+	}
+	return list
 }
 
 // DeletedTopics returns the topics of the base image that are gone, ordered by id.
@@ -158,20 +171,22 @@ func (d *Delta) ChangedBrokers() []int32 { return slices.Sorted(maps.Keys(d.chan
 // FeaturesChanged reports whether a finalized level changed.
 func (d *Delta) FeaturesChanged() bool { return d.changed.features }
 
-func (c *changes) touchTopic(id uuid.UUID) map[int32]struct{} {
+func (c *changes) touchTopic(id uuid.UUID) bitmap {
 	m, ok := c.topics[id]
 	if !ok {
-		m = map[int32]struct{}{}
+		m = bitmap{}
 		c.topics[id] = m
 	}
 	return m
 }
 
-func (c *changes) touch(id uuid.UUID, partition int32) { c.touchTopic(id)[partition] = struct{}{} }
+func (c *changes) touch(id uuid.UUID, partition int32) {
+	first, bit := locate(PartitionID{id, partition})
+	c.touchTopic(id)[first.Partition] |= bit
+}
 
 // setPartition puts a partition's new state into the working copy.
 func (d *Delta) setPartition(t *Topic, i int32, p *Partition) {
-	p = d.share(p)
 	before := d.putPartition(t, i, p)
 	if before == nil {
 		d.next.partitions++
@@ -205,7 +220,7 @@ func (d *Delta) abort() {
 	d.atBegin = nil
 }
 
-// maxShared bounds the states that a delta remembers for share.
+// maxShared bounds the states that a delta remembers for share and merge.
 const maxShared = 4096
 
 // share returns an equal state that this delta has stored before, or else p. Partitions that are created or changed together
@@ -225,4 +240,27 @@ func (d *Delta) share(p *Partition) *Partition {
 	}
 	d.shared[hash] = p
 	return p
+}
+
+// mergeResult is the last change that was applied to a state.
+type mergeResult struct {
+	change records.PartitionChangeRecord
+	after  *Partition
+}
+
+// merge is Partition.Merge and share. A failover applies the same change to all partitions that share a state.
+func (d *Delta) merge(before *Partition, r *records.PartitionChangeRecord) (*Partition, error) {
+	if last := d.merged[before]; last != nil && sameChange(&last.change, r) {
+		return last.after, nil
+	}
+	after, err := before.Merge(r)
+	if err != nil {
+		return nil, err
+	}
+	if d.merged == nil || len(d.merged) >= maxShared {
+		d.merged = map[*Partition]*mergeResult{}
+	}
+	after = d.share(after)
+	d.merged[before] = &mergeResult{*r, after}
+	return after, nil
 }

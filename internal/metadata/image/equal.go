@@ -59,10 +59,9 @@ func (i *Image) Equal(j *Image) bool {
 		tByID, _ := i.TopicByID(t.ID)
 		uByID, _ := j.TopicByID(u.ID)
 		ok := tByID == t && uByID == u && t.ID == u.ID && t.Name == u.Name && t.NumPartitions() == u.NumPartitions()
-		diff(t.chunks, u.chunks, func(int32) { ok = false }, func(a, b *chunk) bool {
-			return slices.EqualFunc(a.partitions, b.partitions, (*Partition).Equal)
+		return ok && slices.EqualFunc(t.chunks, u.chunks, func(a, b *chunk) bool {
+			return a.number == b.number && slices.EqualFunc(a.partitions, b.partitions, (*Partition).Equal)
 		})
-		return ok
 	})
 	return same && i.equalIndex(j) && equalStored(i.quotas, j.quotas) && equalStored(i.aclRecords, j.aclRecords) &&
 		equalStored(i.scram, j.scram) && equalStored(i.tokens, j.tokens) && equalStored(i.unknown, j.unknown)

@@ -17,6 +17,7 @@ type LeaderChange struct {
 // partition. New partitions, and those that are gone, are not among them.
 func (d *Delta) LeaderChanges(img *Image) []LeaderChange {
 	var out []LeaderChange
+	reasons := map[[2]*Partition]string{} // many partitions share their states
 	for _, id := range d.ChangedTopics() {
 		before, ok := d.base.TopicByID(id)
 		after, still := img.TopicByID(id)
@@ -27,7 +28,11 @@ func (d *Delta) LeaderChanges(img *Image) []LeaderChange {
 			old, ok := before.Partition(i)
 			now, still := after.Partition(i)
 			if ok && still && old.Leader != now.Leader {
-				out = append(out, LeaderChange{Topic: after.Name, Partition: i, To: now.Leader, Because: d.because(img, old, now)})
+				states := [2]*Partition{old, now}
+				if reasons[states] == "" {
+					reasons[states] = d.because(img, old, now)
+				}
+				out = append(out, LeaderChange{Topic: after.Name, Partition: i, To: now.Leader, Because: reasons[states]})
 			}
 		}
 	}

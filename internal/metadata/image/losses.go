@@ -100,7 +100,7 @@ func (d *Delta) AddsLoss(topic uuid.UUID) bool {
 	if !d.next.HasLosses() {
 		return false
 	}
-	for p := range d.changed.topics[topic] {
+	for _, p := range d.ChangedPartitions(topic) {
 		if id := (PartitionID{topic, p}); d.next.Losses(id).Last() != d.base.Losses(id).Last() {
 			return true
 		}

@@ -1,6 +1,7 @@
 package image
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 
@@ -15,16 +16,26 @@ const chunkSize = 64
 // chunk holds up to chunkSize partitions with consecutive numbers. Missing ones are nil.
 type chunk struct {
 	draft      *sorted.Draft
+	number     int32 // of its first partition, divided by chunkSize
 	partitions []*Partition
+}
+
+// findChunk returns the place in t.chunks of the chunk for partition i. It searches only while earlier chunks are missing.
+func (t *Topic) findChunk(i int32) (at int, found bool) {
+	n := i / chunkSize
+	if uint(n) < uint(len(t.chunks)) && t.chunks[n].number == n {
+		return int(n), true
+	}
+	return slices.BinarySearchFunc(t.chunks, n, func(c *chunk, n int32) int { return cmp.Compare(c.number, n) })
 }
 
 // Partition returns a partition by number.
 func (t *Topic) Partition(i int32) (*Partition, bool) {
-	c, ok := t.chunks.Get(i / chunkSize)
-	if !ok || i < 0 || int(i%chunkSize) >= len(c.partitions) {
+	n, ok := t.findChunk(i)
+	if !ok || i < 0 || int(i%chunkSize) >= len(t.chunks[n].partitions) {
 		return nil, false
 	}
-	p := c.partitions[i%chunkSize]
+	p := t.chunks[n].partitions[i%chunkSize]
 	return p, p != nil
 }
 
@@ -34,9 +45,9 @@ func (t *Topic) NumPartitions() int { return t.count }
 // Partitions yields the partitions by ascending number.
 func (t *Topic) Partitions() iter.Seq2[int32, *Partition] {
 	return func(yield func(int32, *Partition) bool) {
-		for n, c := range sorted.All(t.chunks) {
+		for _, c := range t.chunks {
 			for i, p := range c.partitions {
-				if p != nil && !yield(n*chunkSize+int32(i), p) {
+				if p != nil && !yield(c.number*chunkSize+int32(i), p) {
 					return
 				}
 			}
@@ -52,17 +63,17 @@ func (d *Delta) putTopic(t *Topic) {
 // putPartition stores a partition in t, which is a topic of the working copy, and returns the one that it replaces.
 func (d *Delta) putPartition(t *Topic, i int32, p *Partition) (before *Partition) {
 	if t.draft != d.openDraft() {
-		t = &Topic{Name: t.Name, ID: t.ID, chunks: t.chunks, count: t.count, draft: d.draft}
+		t = &Topic{Name: t.Name, ID: t.ID, chunks: slices.Clone(t.chunks), count: t.count, draft: d.draft}
 		d.putTopic(t)
 	}
-	c, ok := t.chunks.Get(i / chunkSize)
-	if !ok || c.draft != d.draft {
-		copied := &chunk{draft: d.draft}
-		if ok {
-			copied.partitions = slices.Clone(c.partitions)
-		}
-		c = copied
-		sorted.Put(d.draft, &t.chunks, i/chunkSize, c)
+	n, ok := t.findChunk(i)
+	if !ok {
+		t.chunks = slices.Insert(t.chunks, n, &chunk{draft: d.draft, number: i / chunkSize})
+	}
+	c := t.chunks[n]
+	if c.draft != d.draft {
+		c = &chunk{draft: d.draft, number: c.number, partitions: slices.Clone(c.partitions)}
+		t.chunks[n] = c
 	}
 	at := int(i % chunkSize)
 	for len(c.partitions) <= at {

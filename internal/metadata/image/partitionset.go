@@ -10,6 +10,9 @@ import (
 type partitionSet struct {
 	words sorted.Map[PartitionID, *word] // by the first partition that a word covers; no word is zero
 	size  int
+	// last is the word that was last changed in place, and lastKey its key. Most changes come in order.
+	last    *word
+	lastKey PartitionID
 }
 
 // word is changed in place by the delta that holds its draft.
@@ -32,7 +35,12 @@ func (s partitionSet) with(id PartitionID, in bool, d *sorted.Draft) partitionSe
 		s.words = noWords
 	}
 	first, bit := locate(id)
-	switch w, ok := s.words.Get(first); {
+	w, ok := s.last, true
+	if w == nil || s.lastKey != first {
+		w, ok = s.words.Get(first)
+	}
+	s.last = nil
+	switch {
 	case in == (ok && w.bits&bit != 0):
 		return s
 	case !ok:
@@ -41,6 +49,7 @@ func (s partitionSet) with(id PartitionID, in bool, d *sorted.Draft) partitionSe
 		sorted.Remove(d, &s.words, first)
 	case w.draft == d:
 		w.bits ^= bit
+		s.last, s.lastKey = w, first
 	default:
 		sorted.Put(d, &s.words, first, &word{d, w.bits ^ bit})
 	}

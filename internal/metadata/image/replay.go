@@ -196,7 +196,7 @@ func (d *Delta) partition(r *records.PartitionRecord) error {
 	if err != nil {
 		return err
 	}
-	d.setPartition(t, r.PartitionID, p)
+	d.setPartition(t, r.PartitionID, d.share(p))
 	return nil
 }
 
@@ -209,7 +209,7 @@ func (d *Delta) partitionChange(r *records.PartitionChangeRecord) error {
 	if !ok {
 		return fmt.Errorf("topic %s has no partition %d", t.Name, r.PartitionID)
 	}
-	p, err := old.Merge(r)
+	p, err := d.merge(old, r)
 	if err != nil {
 		return err
 	}
@@ -241,7 +241,7 @@ func (d *Delta) clearELR(r *records.ClearElrRecord) error {
 			n.ELR, n.LastKnownELR = nil, nil
 			n.PartitionEpoch++
 			now, _ := d.next.TopicByID(t.ID)
-			d.setPartition(now, i, &n)
+			d.setPartition(now, i, d.share(&n))
 		}
 	}
 	return nil

@@ -26,7 +26,7 @@ type Topic struct {
 	Name string
 	ID   uuid.UUID
 
-	chunks sorted.Map[int32, *chunk] // by partition number divided by chunkSize
+	chunks []*chunk // ascending
 	count  int
 	draft  *sorted.Draft
 }
@@ -188,3 +188,14 @@ func own(v []int32) []int32 {
 	}
 	return slices.Clone(v)
 }
+
+// sameChange reports whether Merge treats two records alike.
+func sameChange(a, b *records.PartitionChangeRecord) bool {
+	return a.Leader == b.Leader && a.LeaderRecoveryState == b.LeaderRecoveryState && sameField(a.ISR, b.ISR) &&
+		sameField(a.Replicas, b.Replicas) && sameField(a.Directories, b.Directories) &&
+		sameField(a.AddingReplicas, b.AddingReplicas) && sameField(a.RemovingReplicas, b.RemovingReplicas) &&
+		sameField(a.EligibleLeaderReplicas, b.EligibleLeaderReplicas) && sameField(a.LastKnownELR, b.LastKnownELR)
+}
+
+// sameField tells an absent list from an empty one.
+func sameField[T comparable](a, b []T) bool { return (a == nil) == (b == nil) && slices.Equal(a, b) }

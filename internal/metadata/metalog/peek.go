@@ -14,6 +14,7 @@ import (
 )
 
 // Peek visits the records of the newest snapshot and of the log after it, committed or not, without writing anything.
+// It leaves out those of partitions, which are nearly all in a large cluster.
 // dir is the metadata directory. It stops with an error at the first unreadable batch, such as a torn tail.
 func Peek(fsys vfs.FS, dir string, visit func(records.Versioned)) error {
 	dir = filepath.Join(dir, PartitionDir)
@@ -65,16 +66,29 @@ func peekFile(fsys vfs.FS, path string, from int64, visit func(records.Versioned
 	}
 	var buf batch.Buffers
 	for b, err := range batches(fileFrom(f, start)) {
-		var recs []records.Versioned
 		if err == nil && !b.IsControl() && b.LastOffset() >= from {
-			recs, err = parse(b, &buf)
+			err = peekBatch(b, &buf, visit)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", path, err)
 		}
-		for _, r := range recs {
-			visit(r)
+	}
+	return nil
+}
+
+func peekBatch(b batch.Batch, buf *batch.Buffers, visit func(records.Versioned)) error {
+	for r, err := range b.Records(buf) {
+		if err != nil {
+			return err
 		}
+		if records.IsPartitionState(r.Value) {
+			continue
+		}
+		v, err := records.ParseMetadata(r.Value)
+		if err != nil {
+			return fmt.Errorf("offset %d: %w", r.Offset, err)
+		}
+		visit(v)
 	}
 	return nil
 }

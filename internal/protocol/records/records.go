@@ -129,3 +129,9 @@ var errUnknownRead = errors.New("records.Unknown is made by ParseMetadata alone"
 
 // ReadFrom always fails: without the frame the type of the record is lost.
 func (u *Unknown) ReadFrom([]byte, int16) error { return errUnknownRead }
+
+// IsPartitionState reports, without decoding it, whether a metadata record creates or changes a partition.
+func IsPartitionState(value []byte) bool {
+	return len(value) > 1 && value[0] == metadataFrame &&
+		(int16(value[1]) == (*PartitionRecord)(nil).APIKey() || int16(value[1]) == (*PartitionChangeRecord)(nil).APIKey())
+}

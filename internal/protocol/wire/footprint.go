@@ -3,6 +3,8 @@ package wire
 import (
 	"reflect"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // maxPrefix is the size of the longest length prefix.
@@ -46,6 +48,11 @@ func (f *Footprint) prepare(v reflect.Value) {
 			f.Encoded += int64(v.Len()) * int64(elem.Size())
 			return
 		}
+		if elem == reflect.TypeFor[kmsg.MetadataResponseTopicPartition]() {
+			rows, _ := reflect.TypeAssert[[]kmsg.MetadataResponseTopicPartition](v)
+			f.addPartitions(rows)
+			return
+		}
 		for i := range v.Len() {
 			f.prepare(v.Index(i))
 		}
@@ -59,6 +66,18 @@ func (f *Footprint) prepare(v reflect.Value) {
 		}
 	default:
 		f.Encoded += int64(v.Type().Size())
+	}
+}
+
+// addPartitions is prepare for the most numerous rows, for which reflection would cost more than building and encoding them.
+func (f *Footprint) addPartitions(rows []kmsg.MetadataResponseTopicPartition) {
+	const idSize = 4
+	f.Encoded += int64(len(rows)) * PrepareResponse(&kmsg.MetadataResponseTopicPartition{}).Encoded
+	for i := range rows {
+		for _, ids := range [...][]int32{rows[i].Replicas, rows[i].ISR, rows[i].OfflineReplicas} {
+			f.Decoded += int64(min(cap(ids), 2*len(ids))) * idSize
+			f.Encoded += int64(len(ids)) * idSize
+		}
 	}
 }
 

@@ -169,7 +169,7 @@ func (c *Core) Request(nowMs int64, v Version) (req *kmsg.FetchRequest, at int64
 	invariant.Check(!c.asked, "follower: a request while another is under way")
 	c.pruneSend()
 	c.revive(nowMs)
-	if nowMs < c.retryAt {
+	if c.Paused(nowMs) {
 		return nil, c.retryAt
 	}
 	for k := range c.ignored { // a session sends a high watermark or log start only once
@@ -191,6 +191,9 @@ func (c *Core) Request(nowMs int64, v Version) (req *kmsg.FetchRequest, at int64
 	}
 	return req, nowMs
 }
+
+// Paused reports whether the pause after a failed request still lasts.
+func (c *Core) Paused(nowMs int64) bool { return nowMs < c.retryAt }
 
 // hold puts aside what a limit holds back.
 func (c *Core) hold(nowMs int64, held func(image.PartitionID) bool) {

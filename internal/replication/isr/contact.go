@@ -19,7 +19,7 @@ const (
 func (l *Leader) silentFollowers(brokers Brokers) (silent []int32) {
 	remaining := 1
 	for _, id := range l.a.ISR {
-		p := l.followers[id]
+		p := l.follower(id)
 		switch b, _ := brokers(id); {
 		case p == nil:
 		case b.Contact == Heard:
@@ -46,8 +46,8 @@ func (l *Leader) listHeard(brokers Brokers) []int32 {
 }
 
 func (l *Leader) countUnheard(brokers Brokers) (n int) {
-	for id := range l.followers {
-		if b, _ := brokers(id); b.Contact != Heard && !b.Fenced {
+	for _, p := range l.followers {
+		if b, _ := brokers(p.id); b.Contact != Heard && !b.Fenced {
 			n++
 		}
 	}

@@ -96,6 +96,7 @@ type Change struct {
 // Invariant: start <= end <= the leader's log end at the time of the last fetch,
 // or both are -1 when the follower has not fetched in this leader epoch.
 type progress struct {
+	id    int32
 	start int64 // the follower's log start offset
 	end   int64 // the follower's log end offset
 	epoch int64 // broker epoch of the last fetch, -1 for fetches that carry none
@@ -128,7 +129,7 @@ type Leader struct {
 	// candidates are the followers outside the ISR that the high watermark waits for.
 	candidates []*progress
 
-	followers     map[int32]*progress
+	followers     []*progress
 	logStart      int64
 	logEnd        int64
 	commitLimit   int64 // see SetCommitLimit
@@ -156,7 +157,7 @@ type Start struct {
 func NewLeader(s Start) *Leader {
 	l := &Leader{
 		self: s.Self, a: s.Assignment,
-		followers: make(map[int32]*progress, len(s.Assignment.Replicas)),
+		followers: make([]*progress, 0, len(s.Assignment.Replicas)),
 		logStart:  s.LogStart, logEnd: s.LogEnd, epochStart: s.LogEnd, commitLimit: math.MaxInt64,
 		highWatermark: min(s.HighWatermark, s.LogEnd), minISR: s.MinISR, racks: s.Assignment.Racks,
 	}
@@ -169,22 +170,28 @@ func NewLeader(s Start) *Leader {
 	return l
 }
 
-// trackFollowers makes the followers map agree with the replica list.
+// trackFollowers makes the followers agree with the replica list.
 func (l *Leader) trackFollowers(now time.Time) {
 	for _, id := range l.a.Replicas {
-		if id != l.self && l.followers[id] == nil {
-			p := &progress{start: -1, end: -1, epoch: -1}
+		if id != l.self && l.follower(id) == nil {
+			p := &progress{id: id, start: -1, end: -1, epoch: -1}
 			if slices.Contains(l.a.ISR, id) {
 				p.caughtUp = now
 			}
-			l.followers[id] = p
+			l.followers = append(l.followers, p)
 		}
 	}
-	for id := range l.followers {
-		if !slices.Contains(l.a.Replicas, id) {
-			delete(l.followers, id)
+	l.followers = slices.DeleteFunc(l.followers, func(p *progress) bool { return !slices.Contains(l.a.Replicas, p.id) })
+}
+
+// follower returns nil for the leader itself, and for a broker without a replica.
+func (l *Leader) follower(id int32) *progress {
+	for _, p := range l.followers {
+		if p.id == id {
+			return p
 		}
 	}
+	return nil
 }
 
 func (l *Leader) recomputeMaximal() {
@@ -256,8 +263,8 @@ func (l *Leader) LogStart(off int64) { l.logStart = max(l.logStart, off) }
 // have fetched and the leader itself: what DeleteRecords waits for and answers.
 func (l *Leader) LowWatermark(brokers Brokers) int64 {
 	low := l.logStart
-	for id, p := range l.followers {
-		if b, ok := brokers(id); ok && !b.Fenced && p.start < low {
+	for _, p := range l.followers {
+		if b, ok := brokers(p.id); ok && !b.Fenced && p.start < low {
 			low = p.start
 		}
 	}
@@ -268,7 +275,7 @@ func (l *Leader) LowWatermark(brokers Brokers) int64 {
 func (l *Leader) HighestStart() int64 {
 	highest := l.logStart
 	for _, id := range l.a.ISR {
-		if p := l.followers[id]; p != nil {
+		if p := l.follower(id); p != nil {
 			highest = max(highest, p.start)
 		}
 	}
@@ -297,7 +304,7 @@ func (l *Leader) advance() bool {
 		if id == l.self {
 			continue
 		}
-		p := l.followers[id]
+		p := l.follower(id)
 		if p == nil {
 			return false
 		}
@@ -328,7 +335,7 @@ type Fetch struct {
 // ok is false when the fetch comes from no replica of the partition, from a
 // stale incarnation of it, or was validated in another leader epoch.
 func (l *Leader) Fetched(f Fetch) (moved, ok bool) {
-	p := l.followers[f.Follower]
+	p := l.follower(f.Follower)
 	if p == nil || f.LeaderEpoch != l.a.LeaderEpoch || (f.BrokerEpoch >= 0 && f.BrokerEpoch < p.epoch) {
 		return false, false
 	}
@@ -359,11 +366,11 @@ func later(a, b time.Time) time.Time {
 func (l *Leader) Holders(offset int64) []int32 {
 	var out []int32
 	for _, id := range l.a.ISR {
-		if p := l.followers[id]; p != nil && p.start <= offset && offset <= p.end {
+		if p := l.follower(id); p != nil && p.start <= offset && offset <= p.end {
 			out = append(out, id)
 		}
 	}
-	slices.SortStableFunc(out, func(a, b int32) int { return cmp.Compare(l.followers[b].end, l.followers[a].end) })
+	slices.SortStableFunc(out, func(a, b int32) int { return cmp.Compare(l.follower(b).end, l.follower(a).end) })
 	return out
 }
 
@@ -412,7 +419,7 @@ func (l *Leader) Propose(now time.Time, maxLag time.Duration, brokers Brokers) *
 
 func (l *Leader) change(id int32, joins bool, now time.Time) Change {
 	c := Change{ID: id, Joins: joins, LogEnd: -1}
-	if p := l.followers[id]; p != nil {
+	if p := l.follower(id); p != nil {
 		c.LogEnd, c.Lacking = p.end, now.Sub(p.caughtUp)
 	}
 	return c
@@ -425,19 +432,19 @@ func (l *Leader) member(id int32, brokers Brokers) Member {
 		}
 		return Member{ID: id, Epoch: -1}
 	}
-	return Member{ID: id, Epoch: l.followers[id].epoch}
+	return Member{ID: id, Epoch: l.follower(id).epoch}
 }
 
 // outOfSync: the follower lacks records and has lacked some for too long.
 func (l *Leader) outOfSync(id int32, now time.Time, maxLag time.Duration) bool {
-	p := l.followers[id]
+	p := l.follower(id)
 	return p == nil || (p.end != l.logEnd && now.Sub(p.caughtUp) > maxLag)
 }
 
 // eligible reports whether a follower outside the ISR may join once it has reached the
 // high watermark. The incarnation that fetched must be registered, unfenced and staying.
 func (l *Leader) eligible(id int32, now time.Time, maxLag time.Duration, brokers Brokers) bool {
-	p := l.followers[id]
+	p := l.follower(id)
 	if p == nil || slices.Contains(l.a.ISR, id) {
 		return false
 	}
@@ -453,7 +460,7 @@ func (l *Leader) eligible(id int32, now time.Time, maxLag time.Duration, brokers
 func (l *Leader) chooseCandidates(now time.Time, maxLag time.Duration, brokers Brokers) {
 	l.candidates = l.candidates[:0]
 	for _, id := range l.a.Replicas {
-		if p := l.followers[id]; l.eligible(id, now, maxLag, brokers) && p.keepsUp {
+		if p := l.follower(id); l.eligible(id, now, maxLag, brokers) && p.keepsUp {
 			l.candidates = append(l.candidates, p)
 		}
 	}
@@ -462,7 +469,7 @@ func (l *Leader) chooseCandidates(now time.Time, maxLag time.Duration, brokers B
 // reached reports whether the follower can lack no committed record, and has stored the log start: as leader it would
 // otherwise serve deleted records. Old fetch versions report no log start.
 func (l *Leader) reached(id int32) bool {
-	p := l.followers[id]
+	p := l.follower(id)
 	return p != nil && p.end >= l.highWatermark && p.end >= l.epochStart && (p.start < 0 || p.start >= l.logStart)
 }
 
@@ -472,7 +479,7 @@ func (l *Leader) Wants(follower int32) bool {
 	if l.pending != nil || slices.Contains(l.a.ISR, follower) {
 		return false
 	}
-	p := l.followers[follower]
+	p := l.follower(follower)
 	return p != nil && p.keepsUp || l.reached(follower)
 }
 
@@ -488,7 +495,7 @@ func (l *Leader) Committed(a Assignment, now time.Time) (taken, moved bool) {
 	switch {
 	case a.PartitionEpoch > l.a.PartitionEpoch:
 		for _, id := range l.maximal {
-			if p := l.followers[id]; p != nil && !slices.Contains(a.ISR, id) {
+			if p := l.follower(id); p != nil && !slices.Contains(a.ISR, id) {
 				p.removed, p.keepsUp = true, false
 			}
 		}

@@ -24,11 +24,11 @@ func (l *Leader) keepRacks(leaving, joining []int32, brokers Brokers) []int32 {
 		return leaving
 	}
 	next := slices.DeleteFunc(slices.Concat(l.a.ISR, joining), func(id int32) bool { return slices.Contains(leaving, id) })
-	best := slices.DeleteFunc(slices.Clone(leaving), func(id int32) bool { return l.followers[id] == nil })
+	best := slices.DeleteFunc(slices.Clone(leaving), func(id int32) bool { return l.follower(id) == nil })
 	slices.SortStableFunc(best, func(x, y int32) int {
 		a, _ := brokers(x)
 		b, _ := brokers(y)
-		return cmp.Or(cmp.Compare(a.Contact, b.Contact), cmp.Compare(l.followers[y].end, l.followers[x].end))
+		return cmp.Or(cmp.Compare(a.Contact, b.Contact), cmp.Compare(l.follower(y).end, l.follower(x).end))
 	})
 	for _, id := range best {
 		if !l.racks.Met(next) && l.racks.Adds(id, next) {

@@ -9,12 +9,12 @@ func (l *Leader) Settled() bool {
 		return false
 	}
 	for _, id := range l.a.ISR {
-		if p := l.followers[id]; id != l.self && (p == nil || p.end != l.logEnd) {
+		if p := l.follower(id); id != l.self && (p == nil || p.end != l.logEnd) {
 			return false
 		}
 	}
 	for _, id := range l.a.Replicas {
-		if p := l.followers[id]; p != nil && !p.removed && p.end >= 0 && !slices.Contains(l.a.ISR, id) {
+		if p := l.follower(id); p != nil && !p.removed && p.end >= 0 && !slices.Contains(l.a.ISR, id) {
 			return false
 		}
 	}

@@ -242,14 +242,19 @@ func (r *Replica) Lead(a isr.Assignment, now time.Time) {
 // take hands a newer partition epoch to the running leader; role is held.
 func (r *Replica) take(a isr.Assignment, now time.Time) {
 	r.mu.Lock()
+	before := r.Log().HighWatermark()
 	if taken, _ := r.mu.leader.Committed(a, now); taken {
 		s := *r.status.Load()
 		s.PartitionEpoch = a.PartitionEpoch
 		r.status.Store(&s)
 		r.publishLocked()
 	}
+	var unaffected []int32
+	if r.Log().HighWatermark() == before {
+		unaffected = r.mu.leader.ISR()
+	}
 	r.unlockChanged()
-	r.notify(Readable)
+	r.notifyExcept(unaffected)
 }
 
 // Follow makes this replica a follower of leader (None: of nobody for now).

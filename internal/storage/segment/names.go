@@ -1,7 +1,6 @@
 package segment
 
 import (
-	"fmt"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -31,7 +30,8 @@ const digits = 20
 
 // Name is the file name for an offset, an ending and a suffix.
 func Name(offset int64, ext, suffix string) string {
-	return fmt.Sprintf("%0*d%s%s", digits, offset, ext, suffix)
+	number := strconv.FormatInt(offset, 10)
+	return strings.Repeat("0", digits-len(number)) + number + ext + suffix
 }
 
 // Path is Name in a directory.

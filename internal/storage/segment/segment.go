@@ -28,6 +28,8 @@ type Options struct {
 	Opened func(*Segment)
 	// BadIndex is called once when a damaged index makes lookups scan the log file. May be nil.
 	BadIndex func(error)
+	// NoTxnIndex tells Open that the directory was just listed and has none, which spares the first check a lookup.
+	NoTxnIndex bool
 }
 
 // Segment is one segment. See the package documentation for who may call what.
@@ -121,6 +123,7 @@ func Open(o Options) (*Segment, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.txns.unlisted = o.NoTxnIndex
 	s.size.Store(min(info.Size(), math.MaxInt32))
 	s.unverified.ranges = []byteRange{{0, s.Size()}}
 	s.unverified.end.Store(s.Size())

@@ -47,8 +47,9 @@ func decodeTxn(b []byte) (t AbortedTxn, version int16) {
 
 // txnIndex is the .txnindex file. Entries are rare and are written at once.
 type txnIndex struct {
-	h       handle
-	summary atomic.Pointer[txnSummary] // nil until the file was read; then replaced under Segment.mu
+	unlisted bool // see Options.NoTxnIndex
+	h        handle
+	summary  atomic.Pointer[txnSummary] // nil until the file was read; then replaced under Segment.mu
 }
 
 // txnSummary describes the entries as this process first read or wrote them. The file has no checksum, so this is what shows
@@ -284,6 +285,9 @@ func (x *txnIndex) reset() error {
 
 // check looks for entries that cannot be right.
 func (x *txnIndex) check(deep bool) error {
+	if x.unlisted && x.summary.CompareAndSwap(nil, &txnSummary{}) {
+		return nil
+	}
 	info, err := x.h.stat()
 	if errors.Is(err, fs.ErrNotExist) {
 		x.summary.CompareAndSwap(nil, &txnSummary{})
