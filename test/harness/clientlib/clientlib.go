@@ -19,6 +19,9 @@ import (
 // JavaVersion is the current release of Apache Kafka's Java libraries.
 const JavaVersion = "4.4.0"
 
+// LibrdkafkaVersion is the current release of librdkafka and of its Python package.
+const LibrdkafkaVersion = "2.16.1"
+
 // Dir is a folder below SUITES_HOME or the user's cache for one client.
 func Dir(t *testing.T, name string) string {
 	t.Helper()

@@ -10,12 +10,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/test/harness/gauge"
 	"weir/test/harness/testnode"
 )
 
 var deadMachineRuns = flag.Int("runs", 10, "how often TestDeadMachine disconnects a node under clients with short timeouts")
-
-const idempotence = "enable.idempotence=true"
 
 // The settings that docs/reference/clients.md recommends.
 var (
@@ -35,13 +34,13 @@ var (
 // TestDeadMachine measures how long clients with short timeouts stall when a node's host drops all packets.
 func TestDeadMachine(t *testing.T) {
 	m := newMeter(t, gapPartitions, testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{}), Hosts: true}))
-	for _, spec := range []gaugeSpec{
-		{library: java, role: producer, settings: javaTimeouts},
-		{library: java, role: consumer, settings: javaTimeouts},
-		{library: librdkafka, role: producer, settings: append(librdkafkaTimeouts, idempotence)},
-		{library: librdkafka, role: consumer, settings: append(librdkafkaTimeouts, "fetch.wait.max.ms=100")},
-		{library: franzGo, role: producer, options: franzTimeouts},
-		{library: franzGo, role: consumer, options: franzTimeouts},
+	for _, spec := range []gauge.Spec{
+		{Library: gauge.Java, Role: gauge.Producer, Settings: javaTimeouts},
+		{Library: gauge.Java, Role: gauge.Consumer, Settings: javaTimeouts},
+		{Library: gauge.Librdkafka, Role: gauge.Producer, Settings: append(librdkafkaTimeouts, gauge.Idempotence)},
+		{Library: gauge.Librdkafka, Role: gauge.Consumer, Settings: append(librdkafkaTimeouts, "fetch.wait.max.ms=100")},
+		{Library: gauge.FranzGo, Role: gauge.Producer, Options: franzTimeouts},
+		{Library: gauge.FranzGo, Role: gauge.Consumer, Options: franzTimeouts},
 	} {
 		m.add(t, spec)
 	}

@@ -11,11 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/test/harness/clientlib"
+	"weir/test/harness/gauge"
 	"weir/test/harness/testnode"
 )
 
 const (
-	confluentKafka = "confluent-kafka==2.16.1"
+	confluentKafka = "confluent-kafka==" + clientlib.LibrdkafkaVersion
 
 	gapTopic      = "gaps"
 	gapPartitions = 6
@@ -40,11 +42,11 @@ func TestGaps(t *testing.T) {
 			}
 			m := newMeter(t, gapPartitions, testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{System: system})}))
 			if measuring() {
-				for _, l := range []library{franzGo, java, librdkafka} {
-					m.add(t, gaugeSpec{library: l, role: producer})
+				for _, l := range []gauge.Library{gauge.FranzGo, gauge.Java, gauge.Librdkafka} {
+					m.add(t, gauge.Spec{Library: l, Role: gauge.Producer})
 				}
 			} else {
-				m.add(t, gaugeSpec{library: franzGo, role: producer, options: []kgo.Opt{kgo.MetadataMinAge(250 * time.Millisecond)}})
+				m.add(t, gauge.Spec{Library: gauge.FranzGo, Role: gauge.Producer, Options: []kgo.Opt{kgo.MetadataMinAge(250 * time.Millisecond)}})
 			}
 			pauses := []time.Duration{0}
 			if measuring() {
@@ -74,7 +76,7 @@ type meter struct {
 	admin          *kadm.Client
 	addrs          []string
 	partitionCount int32 // of each topic
-	gauges         []*gauge
+	gauges         []*gauge.Gauge
 	pause          time.Duration // between faults
 	// gaps are the longest of each strike in milliseconds: by fault, client, and whether the node struck had led the partition.
 	gaps map[string]map[string][]int64
@@ -101,9 +103,9 @@ func (m *meter) createTopic(t *testing.T, name string) {
 }
 
 // add starts a client for lookAll.
-func (m *meter) add(t *testing.T, spec gaugeSpec) {
-	spec.servers, spec.topic, spec.partitionCount, spec.interval = m.addrs, gapTopic, m.partitionCount, 10*time.Millisecond
-	spec.name = fmt.Sprintf("%s-%s", spec.library, spec.role)
+func (m *meter) add(t *testing.T, spec gauge.Spec) {
+	spec.Servers, spec.Topic, spec.Partitions, spec.Interval = m.addrs, gapTopic, m.partitionCount, 10*time.Millisecond
+	spec.Name = fmt.Sprintf("%s-%s", spec.Library, spec.Role)
 	m.gauges = append(m.gauges, startGauge(t, spec))
 }
 
@@ -218,12 +220,12 @@ func (m *meter) strike(t *testing.T, fault string, id int32, how func()) {
 // lookAll waits for all clients, and returns their longest pauses since the last call, by partition.
 func (m *meter) lookAll(t *testing.T) map[string][]time.Duration {
 	t.Helper()
-	awaitProgress(t, gapPatience, m.gauges)
+	gauge.AwaitProgress(t, gapPatience, m.gauges)
 	gaps := map[string][]time.Duration{}
 	for _, g := range m.gauges {
-		gaps[g.name] = g.takeGaps()
-		if g.role == producer {
-			g.checkNoErrors(t)
+		gaps[g.Name] = g.TakeGaps()
+		if g.Role == gauge.Producer {
+			g.CheckNoErrors(t)
 		}
 	}
 	return gaps

@@ -46,7 +46,7 @@ func TestDownload(t *testing.T) {
 		clientlib.RunWithRetries(t, filepath.Join("testdata", module), "go", "mod", "download")
 	}
 	for _, l := range libraries {
-		l.command(t)
+		gaugeProgram(t, l)
 	}
 	for _, version := range []string{"4.3.1", "4.0.0", olderApache, "1.0.2"} {
 		oracleVersion(t, version)

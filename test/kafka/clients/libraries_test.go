@@ -5,44 +5,31 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
-	"strings"
 	"testing"
 
 	"weir/test/harness/clientlib"
-)
-
-// library is a client library that has a gauge.
-type library string
-
-const (
-	java       library = "Java"
-	librdkafka library = "librdkafka"
-	franzGo    library = "franz-go"
-	sarama     library = "Sarama"
-	kafkaGo    library = "kafka-go"
-	kafkaJS    library = "KafkaJS"
-	purePython library = "kafka-python"
+	"weir/test/harness/gauge"
 )
 
 var (
-	libraries = []library{java, librdkafka, franzGo, sarama, kafkaGo, kafkaJS, purePython}
+	libraries = []gauge.Library{gauge.Java, gauge.Librdkafka, gauge.FranzGo, gauge.Sarama, gauge.KafkaGo, gauge.KafkaJS, gauge.KafkaPython}
 
 	javaRelease       = flag.String("java", javaNow, "the release of kafka-clients in the tests of pauses")
-	librdkafkaRelease = flag.String("librdkafka", strings.TrimPrefix(confluentKafka, "confluent-kafka=="), "the same for confluent-kafka")
+	librdkafkaRelease = flag.String("librdkafka", clientlib.LibrdkafkaVersion, "the same for confluent-kafka")
 )
 
-func (l library) release(t *testing.T) string {
+func findRelease(t *testing.T, l gauge.Library) string {
 	modules := "testdata/gaps/go.mod"
 	switch l {
-	case java:
+	case gauge.Java:
 		return *javaRelease
-	case librdkafka:
+	case gauge.Librdkafka:
 		return *librdkafkaRelease
-	case kafkaJS:
+	case gauge.KafkaJS:
 		return "2.2.4"
-	case purePython:
+	case gauge.KafkaPython:
 		return "3.0.12"
-	case franzGo:
+	case gauge.FranzGo:
 		modules = "../../../go.mod"
 	}
 	text, err := os.ReadFile(modules)
@@ -50,19 +37,31 @@ func (l library) release(t *testing.T) string {
 	return string(regexp.MustCompile(`(?i)/` + string(l) + ` v(\S+)`).FindSubmatch(text)[1])
 }
 
-// command returns the gauge's program. franz-go has none, because it runs in the test's process.
-func (l library) command(t *testing.T) *exec.Cmd {
+// gaugeProgram returns the gauge's program. franz-go has none, because it runs in the test's process.
+func gaugeProgram(t *testing.T, l gauge.Library) *exec.Cmd {
 	switch l {
-	case java:
-		return clientlib.JavaProgram(t, javaLibrary(t, "kafka-clients", l.release(t)), "Gaps", []string{"testdata/java/Gaps.java"})
-	case librdkafka:
-		return exec.Command(python(t, "confluent-kafka=="+l.release(t)), "testdata/gaps.py")
-	case purePython:
-		return exec.Command(python(t, "kafka-python=="+l.release(t)), "testdata/gaps.py")
-	case kafkaJS:
-		return node(t, "gaps.js", "kafkajs", l.release(t))
-	case sarama, kafkaGo:
+	case gauge.Java:
+		return clientlib.JavaProgram(t, javaLibrary(t, "kafka-clients", findRelease(t, l)), "Gaps", []string{"testdata/java/Gaps.java"})
+	case gauge.Librdkafka:
+		return exec.Command(python(t, "confluent-kafka=="+findRelease(t, l)), "testdata/gaps.py")
+	case gauge.KafkaPython:
+		return exec.Command(python(t, "kafka-python=="+findRelease(t, l)), "testdata/gaps.py")
+	case gauge.KafkaJS:
+		return node(t, "gaps.js", "kafkajs", findRelease(t, l))
+	case gauge.Sarama, gauge.KafkaGo:
 		return goClient(t, "gaps")
 	}
 	return nil
+}
+
+func startGauge(t *testing.T, spec gauge.Spec) *gauge.Gauge {
+	t.Helper()
+	return gauge.Start(t, spec, gaugeProgram(t, spec.Library))
+}
+
+func failOn(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }

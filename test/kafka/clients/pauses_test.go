@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/test/harness/clientlib"
+	"weir/test/harness/gauge"
 	"weir/test/harness/testnode"
 )
 
@@ -49,12 +50,12 @@ func TestClientPauses(t *testing.T) {
 
 func (c *proxiedCluster) measurePauses(t *testing.T, victim *testnode.Node) (pauses []clientlib.Pause) {
 	c.settle(t)
-	var gauges []*gauge
+	var gauges []*gauge.Gauge
 	for _, l := range libraries {
-		for _, r := range []role{producer, consumer} {
+		for _, r := range []gauge.Role{gauge.Producer, gauge.Consumer} {
 			for _, proxied := range []bool{false, true} {
 				gauges = append(gauges, c.startClient(t, l, r, proxied))
-				pauses = append(pauses, clientlib.Pause{Client: fmt.Sprintf("%s %s %s", l, l.release(t), r), System: victim.System(), Proxied: proxied})
+				pauses = append(pauses, clientlib.Pause{Client: fmt.Sprintf("%s %s %s", l, findRelease(t, l), r), System: victim.System(), Proxied: proxied})
 			}
 		}
 	}
@@ -66,8 +67,8 @@ func (c *proxiedCluster) measurePauses(t *testing.T, victim *testnode.Node) (pau
 		return nil
 	})
 	for _, g := range gauges {
-		if errs := g.takeErrors(); len(errs) > 0 {
-			t.Logf("%s, before the fault: %s", g.name, errs[0])
+		if errs := g.TakeErrors(); len(errs) > 0 {
+			t.Logf("%s, before the fault: %s", g.Name, errs[0])
 		}
 	}
 	t.Logf("node %d leads the quorum", c.WaitLeader(t, testnode.Patience, -1).Leader)
@@ -75,7 +76,7 @@ func (c *proxiedCluster) measurePauses(t *testing.T, victim *testnode.Node) (pau
 	defer c.Hosts.Heal(t)
 	time.Sleep(*outage) // a client that has resumed can pause again, so all are watched to the end
 	for i, g := range gauges {
-		ended, ongoing, errs := slices.Max(g.takeGaps()), min(g.ongoingPause(), *outage), g.takeErrors()
+		ended, ongoing, errs := slices.Max(g.TakeGaps()), min(g.OngoingPause(), *outage), g.TakeErrors()
 		p := &pauses[i]
 		p.Seconds, p.Unfinished, p.Errors = float64(max(ended, ongoing).Milliseconds())/1000, ongoing > ended, len(errs)
 		t.Logf("%+v %.200q", *p, errs[:min(1, len(errs))])

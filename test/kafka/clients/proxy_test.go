@@ -21,6 +21,7 @@ import (
 	"weir/internal/config"
 	"weir/internal/protocol/batch"
 	"weir/internal/tool/haproxy"
+	"weir/test/harness/gauge"
 	"weir/test/harness/testnode"
 )
 
@@ -84,7 +85,7 @@ func (c *proxiedCluster) startProxy(t *testing.T, configuration string) {
 	file := filepath.Join(t.TempDir(), "weir.cfg")
 	failOn(t, os.WriteFile(file, []byte(configuration), 0o644))
 	c.proxy = exec.Command("haproxy", "-db", "-dW", "-f", file) // in the foreground, and a warning is an error
-	c.proxyLog = startProcess(t, "haproxy", c.proxy)
+	c.proxyLog = gauge.StartProcess(t, "haproxy", c.proxy)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("end of HAProxy's log:\n%s", c.proxyLog())
@@ -122,27 +123,27 @@ func (c *proxiedCluster) startFeed(t *testing.T) {
 }
 
 // startClient starts a producer, or the only consumer of a new group.
-func (c *proxiedCluster) startClient(t *testing.T, l library, r role, proxied bool, settings ...string) *gauge {
+func (c *proxiedCluster) startClient(t *testing.T, l gauge.Library, r gauge.Role, proxied bool, settings ...string) *gauge.Gauge {
 	c.started++
-	spec := gaugeSpec{
-		library: l, role: r, servers: c.addrs, topic: gapTopic, interval: recordInterval, settings: settings,
-		name: fmt.Sprintf("%s-%s-%d", l, r, c.started), partitionCount: c.partitionCount,
+	spec := gauge.Spec{
+		Library: l, Role: r, Servers: c.addrs, Topic: gapTopic, Interval: recordInterval, Settings: settings,
+		Name: fmt.Sprintf("%s-%s-%d", l, r, c.started), Partitions: c.partitionCount,
 	}
 	if proxied {
-		spec.servers, spec.name = c.proxyAddrs, spec.name+"-proxied"
+		spec.Servers, spec.Name = c.proxyAddrs, spec.Name+"-proxied"
 	}
-	if r == consumer {
-		spec.topic = feedTopic
+	if r == gauge.Consumer {
+		spec.Topic = feedTopic
 	}
 	return startGauge(t, spec)
 }
 
 // awaitSteady lets the clients run on a whole cluster for a while. It returns their longest pause meanwhile, and forgets all pauses.
-func (c *proxiedCluster) awaitSteady(t *testing.T, gauges []*gauge) time.Duration {
+func (c *proxiedCluster) awaitSteady(t *testing.T, gauges []*gauge.Gauge) time.Duration {
 	takeLongest := func() (longest time.Duration) {
-		awaitProgress(t, gapPatience, gauges)
+		gauge.AwaitProgress(t, gapPatience, gauges)
 		for _, g := range gauges {
-			longest = max(longest, slices.Max(g.takeGaps()))
+			longest = max(longest, slices.Max(g.TakeGaps()))
 		}
 		return longest
 	}

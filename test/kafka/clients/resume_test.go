@@ -1,16 +1,13 @@
 package clients
 
 import (
-	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
+	"weir/test/harness/gauge"
 	"weir/test/harness/testnode"
 )
 
@@ -21,22 +18,22 @@ const beforeTimeouts = 20 * time.Second
 func TestResumeAfterPrompts(t *testing.T) {
 	c := startProxiedCluster(t, testnode.Ours)
 	c.startFeed(t)
-	freed := []*gauge{
-		c.startClient(t, java, consumer, false),
-		c.startClient(t, librdkafka, consumer, false),
-		c.startClient(t, librdkafka, producer, false),
-		c.startClient(t, librdkafka, producer, false, idempotence, "batch.num.messages=1"), // fills its pipeline
+	freed := []*gauge.Gauge{
+		c.startClient(t, gauge.Java, gauge.Consumer, false),
+		c.startClient(t, gauge.Librdkafka, gauge.Consumer, false),
+		c.startClient(t, gauge.Librdkafka, gauge.Producer, false),
+		c.startClient(t, gauge.Librdkafka, gauge.Producer, false, gauge.Idempotence, "batch.num.messages=1"), // fills its pipeline
 	}
-	c.checkFaults(t, append(freed, c.startClient(t, java, producer, false)), freed)
+	c.checkFaults(t, append(freed, c.startClient(t, gauge.Java, gauge.Producer, false)), freed)
 }
 
 // TestResumeBehindProxy runs all libraries behind the output of `weir cluster haproxy`.
 func TestResumeBehindProxy(t *testing.T) {
 	c := startProxiedCluster(t, testnode.Ours)
 	c.startFeed(t)
-	all := []*gauge{c.startClient(t, librdkafka, producer, true, idempotence)}
+	all := []*gauge.Gauge{c.startClient(t, gauge.Librdkafka, gauge.Producer, true, gauge.Idempotence)}
 	for _, l := range libraries {
-		all = append(all, c.startClient(t, l, producer, true), c.startClient(t, l, consumer, true))
+		all = append(all, c.startClient(t, l, gauge.Producer, true), c.startClient(t, l, gauge.Consumer, true))
 	}
 	c.checkFaults(t, all, all)
 }
@@ -51,25 +48,25 @@ func TestResumeWithoutHealthChecks(t *testing.T) {
 		}
 		return nil
 	})
-	g := c.startClient(t, franzGo, producer, true)
-	awaitProgress(t, gapPatience, []*gauge{g})
-	g.checkNoErrors(t)
+	g := c.startClient(t, gauge.FranzGo, gauge.Producer, true)
+	gauge.AwaitProgress(t, gapPatience, []*gauge.Gauge{g})
+	g.CheckNoErrors(t)
 }
 
 // checkFaults requires that no fault harms any client, and that the freed ones resume while a machine is dead.
-func (c *proxiedCluster) checkFaults(t *testing.T, all, freed []*gauge) {
+func (c *proxiedCluster) checkFaults(t *testing.T, all, freed []*gauge.Gauge) {
 	finish := func(fault string, n *testnode.Node) {
 		c.settle(t)
-		awaitProgress(t, gapPatience, all)
+		gauge.AwaitProgress(t, gapPatience, all)
 		var pauses []string
 		for _, g := range all {
-			pauses = append(pauses, fmt.Sprintf("%s %.1f", g.name, slices.Max(g.takeGaps()).Seconds()))
-			for _, text := range g.takeErrors() {
+			pauses = append(pauses, fmt.Sprintf("%s %.1f", g.Name, slices.Max(g.TakeGaps()).Seconds()))
+			for _, text := range g.TakeErrors() {
 				report := t.Errorf
-				if isLeftToApplication(g.library, text) {
+				if isLeftToApplication(g.Library, text) {
 					report = t.Logf
 				}
-				report("%s: %s", g.name, text)
+				report("%s: %s", g.Name, text)
 			}
 		}
 		t.Logf("%s of node %d, pauses in seconds: %s", fault, n.ID, strings.Join(pauses, ", "))
@@ -81,7 +78,7 @@ func (c *proxiedCluster) checkFaults(t *testing.T, all, freed []*gauge) {
 		time.Sleep(2 * recordInterval) // the node stores records whose acknowledgements are lost
 		c.Hosts.Disconnect(t, n.ID)
 		restore()
-		awaitProgress(t, beforeTimeouts, freed)
+		gauge.AwaitProgress(t, beforeTimeouts, freed)
 		c.Hosts.Heal(t)
 		finish("death", n)
 	}
@@ -93,17 +90,17 @@ func (c *proxiedCluster) checkFaults(t *testing.T, all, freed []*gauge) {
 	for _, n := range c.Nodes {
 		c.awaitSteady(t, all)
 		n.Stop(t)
-		awaitProgress(t, gapPatience, all)
+		gauge.AwaitProgress(t, gapPatience, all)
 		n.Start(t)
 		finish("restart", n)
 	}
-	c.checkStored(t, all)
+	gauge.CheckStored(t, gapPatience, all, c.Client(t).Opts()...)
 }
 
 // isLeftToApplication reports whether a library's few retries let this error through when leaders or coordinators move.
-func isLeftToApplication(l library, text string) bool {
-	return l == sarama && strings.HasPrefix(text, "failed") && strings.Contains(text, "not the leader") ||
-		l == kafkaGo && strings.HasPrefix(text, "error committing message")
+func isLeftToApplication(l gauge.Library, text string) bool {
+	return l == gauge.Sarama && strings.HasPrefix(text, "failed") && strings.Contains(text, "not the leader") ||
+		l == gauge.KafkaGo && strings.HasPrefix(text, "error committing message")
 }
 
 // dropResponses drops what some ports of hosts send to the clients and the proxy. Other nodes still receive it.
@@ -113,50 +110,4 @@ func dropResponses(t *testing.T, hosts string, ports ...int) (restore func()) {
 			"table ip responses { chain arriving { type filter hook input priority 0; ip saddr %s tcp sport %d drop; }; }", hosts, port))
 	}
 	return func() { client(t, nil, "nft", "delete table ip responses") }
-}
-
-// checkStored requires that the log has every acknowledged record, and those of idempotent producers once and in order.
-func (c *proxiedCluster) checkStored(t *testing.T, gauges []*gauge) {
-	acked := map[*gauge][]stamp{}
-	for _, g := range gauges {
-		g.mu.Lock()
-		acked[g] = slices.Clone(g.acked)
-		g.mu.Unlock()
-	}
-	stored := c.readStored(t)
-	for _, g := range gauges {
-		idempotent := slices.Contains([]library{java, franzGo, purePython}, g.library) || slices.Contains(g.settings, idempotence)
-		last := map[int32]int64{}
-		for _, s := range stored[g.name] {
-			if idempotent && s.value <= last[s.partition] {
-				t.Errorf("%s: record %v is repeated or out of order", g.name, s)
-			}
-			last[s.partition] = s.value
-		}
-		lost := slices.DeleteFunc(acked[g], func(s stamp) bool { return slices.Contains(stored[g.name], s) })
-		if len(lost) > 0 && g.library != sarama { // its default is acks=1
-			t.Errorf("%s: acknowledged records are lost: %v", g.name, lost)
-		}
-	}
-}
-
-// readStored returns the records of each producer, up to a marker that it writes to each partition.
-func (c *proxiedCluster) readStored(t *testing.T) map[string][]stamp {
-	ctx, cancel := context.WithTimeout(t.Context(), gapPatience)
-	defer cancel()
-	reader := c.Client(t, kgo.ConsumeTopics(gapTopic), kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	for p := range c.partitionCount {
-		failOn(t, reader.ProduceSync(ctx, &kgo.Record{Topic: gapTopic, Partition: p, Key: []byte("end"), Value: []byte("0")}).FirstErr())
-	}
-	stored := map[string][]stamp{}
-	for len(stored["end"]) < int(c.partitionCount) {
-		fetches := reader.PollFetches(ctx)
-		failOn(t, fetches.Err())
-		for _, r := range fetches.Records() {
-			value, err := strconv.ParseInt(string(r.Value), 10, 64)
-			failOn(t, err)
-			stored[string(r.Key)] = append(stored[string(r.Key)], stamp{r.Partition, value})
-		}
-	}
-	return stored
 }

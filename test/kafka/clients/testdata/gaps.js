@@ -1,4 +1,4 @@
-// A gauge for KafkaJS. gauge_test.go describes its arguments, input and output.
+// A gauge for KafkaJS. test/harness/gauge describes its arguments, input and output.
 const { Kafka } = require('kafkajs')
 const readline = require('readline')
 

@@ -1,4 +1,4 @@
-"""A gauge for librdkafka and kafka-python. gauge_test.go describes its arguments, input and output."""
+"""A gauge for librdkafka and kafka-python. test/harness/gauge describes its arguments, input and output."""
 import os
 import sys
 import threading

@@ -1,4 +1,4 @@
-// Command gaps is a gauge for Sarama and kafka-go. gauge_test.go describes its arguments, input and output.
+// Command gaps is a gauge for Sarama and kafka-go. test/harness/gauge describes its arguments, input and output.
 package main
 
 import (

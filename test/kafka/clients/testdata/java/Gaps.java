@@ -8,7 +8,7 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** A gauge for the Java client. gauge_test.go describes its arguments, input and output. */
+/** A gauge for the Java client. test/harness/gauge describes its arguments, input and output. */
 public class Gaps {
     public static void main(String[] args) throws InterruptedException {
         Properties p = new Properties();

@@ -1,4 +1,6 @@
-package clients
+// Package gauge runs producers and consumers of several libraries, and records their pauses and errors.
+// The programs that drive the libraries are in test/kafka/clients/testdata.
+package gauge
 
 import (
 	"bufio"
@@ -20,24 +22,46 @@ import (
 	"weir/test/harness/testnode"
 )
 
-type role string
+// Library is a client library that has a gauge.
+type Library string
 
 const (
-	producer role = "producer"
-	consumer role = "consumer"
+	Java        Library = "Java"
+	Librdkafka  Library = "librdkafka"
+	FranzGo     Library = "franz-go"
+	Sarama      Library = "Sarama"
+	KafkaGo     Library = "kafka-go"
+	KafkaJS     Library = "KafkaJS"
+	KafkaPython Library = "kafka-python"
 )
 
-// gaugeSpec describes a client.
-type gaugeSpec struct {
-	library        library
-	role           role
-	servers        []string
-	topic          string
-	partitionCount int32
-	name           string        // a producer's record key, or a consumer's group
-	interval       time.Duration // between a producer's records to each partition
-	settings       []string      // KEY=VALUE, for Java and librdkafka
-	options        []kgo.Opt     // for franz-go
+// Idempotence is the setting that makes a producer of librdkafka idempotent.
+const Idempotence = "enable.idempotence=true"
+
+const startLimit = 90 * time.Second
+
+// Role is what a client does.
+type Role string
+
+const (
+	Producer Role = "producer"
+	Consumer Role = "consumer"
+)
+
+// Spec describes a client.
+type Spec struct {
+	Library    Library
+	Role       Role
+	Servers    []string
+	Topic      string
+	Partitions int32
+	Name       string        // a producer's record key, or a consumer's group
+	Interval   time.Duration // between a producer's records to each partition
+	Settings   []string      // KEY=VALUE, for Java and librdkafka
+	Options    []kgo.Opt     // for franz-go
+
+	// OnPause, if set, is called when a partition resumes after more than a second.
+	OnPause func(name string, partition int32, pause time.Duration)
 }
 
 // stamp identifies a record. Its value is when it was sent, in Unix microseconds.
@@ -53,10 +77,10 @@ type partitionProgress struct {
 	gap    time.Duration
 }
 
-// gauge runs one client, and records its pauses and its errors.
-type gauge struct {
-	gaugeSpec
-	begin func() // lets a producer send; awaitProgress calls it, so that no load slows the start of other clients
+// Gauge runs one client, and records its pauses and its errors.
+type Gauge struct {
+	Spec
+	begin func() // lets a producer send; AwaitProgress calls it, so that no load slows the start of other clients
 
 	mu         sync.Mutex
 	partitions []partitionProgress
@@ -65,28 +89,30 @@ type gauge struct {
 	errs       []string
 }
 
-func startGauge(t *testing.T, spec gaugeSpec) *gauge {
+// Start runs a client until the test ends. program is nil for franz-go, which runs in the test's process.
+func Start(t *testing.T, spec Spec, program *exec.Cmd) *Gauge {
 	t.Helper()
-	g := &gauge{gaugeSpec: spec, partitions: make([]partitionProgress, spec.partitionCount), pending: map[stamp]bool{}}
+	g := &Gauge{Spec: spec, partitions: make([]partitionProgress, spec.Partitions), pending: map[stamp]bool{}}
 	var work sync.WaitGroup
 	t.Cleanup(work.Wait)
-	start := g.startProgram
-	if spec.library == franzGo {
-		start = g.startFranz
+	var send func(stamp)
+	if spec.Library == FranzGo {
+		send = g.startFranz(t, &work)
+	} else {
+		send = g.startProgram(t, &work, program)
 	}
-	send := start(t, &work)
 	g.begin = sync.OnceFunc(func() {
-		if spec.role == producer {
+		if spec.Role == Producer {
 			work.Go(func() { g.produce(t.Context(), send) })
 		}
 	})
 	return g
 }
 
-func (g *gauge) produce(ctx context.Context, send func(stamp)) {
-	time.Sleep(time.Until(time.Now().Truncate(g.interval).Add(g.interval))) // producers in step share the work of replication
-	for tick := time.Tick(g.interval); ctx.Err() == nil; <-tick {
-		for p := range g.partitionCount {
+func (g *Gauge) produce(ctx context.Context, send func(stamp)) {
+	time.Sleep(time.Until(time.Now().Truncate(g.Interval).Add(g.Interval))) // producers in step share the work of replication
+	for tick := time.Tick(g.Interval); ctx.Err() == nil; <-tick {
+		for p := range g.Partitions {
 			s := stamp{p, time.Now().UnixMicro()}
 			g.mu.Lock()
 			g.pending[s] = true
@@ -96,21 +122,20 @@ func (g *gauge) produce(ctx context.Context, send func(stamp)) {
 	}
 }
 
-// startProgram runs a program of testdata with the arguments LIBRARY ROLE SERVERS TOPIC NAME [KEY=VALUE ...].
+// startProgram runs a program with the arguments LIBRARY ROLE SERVERS TOPIC NAME [KEY=VALUE ...].
 // It prints "ready", and then the lines that observe reads. A producer sends a record for each line PARTITION VALUE of its input.
-func (g *gauge) startProgram(t *testing.T, work *sync.WaitGroup) (send func(stamp)) {
-	cmd := g.library.command(t)
-	cmd.Args = slices.Concat(cmd.Args, []string{string(g.library), string(g.role), strings.Join(g.servers, ","), g.topic, g.name}, g.settings)
+func (g *Gauge) startProgram(t *testing.T, work *sync.WaitGroup, cmd *exec.Cmd) (send func(stamp)) {
+	cmd.Args = slices.Concat(cmd.Args, []string{string(g.Library), string(g.Role), strings.Join(g.Servers, ","), g.Topic, g.Name}, g.Settings)
 	in, err := cmd.StdinPipe()
 	failOn(t, err)
 	out, err := cmd.StdoutPipe()
 	failOn(t, err)
-	log := startProcess(t, g.name, cmd)
+	log := StartProcess(t, g.Name, cmd)
 	lines := bufio.NewScanner(out)
-	timeout := time.AfterFunc(gapPatience, func() { out.Close() })
+	timeout := time.AfterFunc(startLimit, func() { _ = out.Close() }) // makes Scan fail
 	defer timeout.Stop()
 	if !lines.Scan() || lines.Text() != "ready" {
-		t.Fatalf("%s did not start: %s\n%s", g.name, lines.Text(), log())
+		t.Fatalf("%s did not start: %s\n%s", g.Name, lines.Text(), log())
 	}
 	work.Go(func() {
 		for lines.Scan() {
@@ -121,17 +146,17 @@ func (g *gauge) startProgram(t *testing.T, work *sync.WaitGroup) (send func(stam
 	return func(s stamp) { fmt.Fprintln(in, s.partition, s.value) } // fails only if the program has ended
 }
 
-// startProcess runs cmd until the test ends. log returns the end of its standard error.
-func startProcess(t *testing.T, name string, cmd *exec.Cmd) (log func() string) {
+// StartProcess runs cmd until the test ends. log returns the end of its standard error.
+func StartProcess(t *testing.T, name string, cmd *exec.Cmd) (log func() string) {
 	file, err := os.Create(filepath.Join(testnode.TempDir(t), name+".log"))
 	failOn(t, err)
-	defer file.Close()
 	cmd.Stderr, cmd.SysProcAttr = file, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	failOn(t, cmd.Start())
 	t.Cleanup(func() {
 		failOn(t, cmd.Process.Kill())
 		_ = cmd.Wait() // it was killed
 	})
+	failOn(t, file.Close())
 	return func() string {
 		text, err := os.ReadFile(file.Name())
 		if err != nil {
@@ -148,24 +173,24 @@ func failOn(t *testing.T, err error) {
 	}
 }
 
-func (g *gauge) startFranz(t *testing.T, work *sync.WaitGroup) (send func(stamp)) {
+func (g *Gauge) startFranz(t *testing.T, work *sync.WaitGroup) (send func(stamp)) {
 	ctx := t.Context()
-	options := append([]kgo.Opt{kgo.SeedBrokers(g.servers...), kgo.WithContext(ctx), kgo.RecordPartitioner(kgo.ManualPartitioner())}, g.options...)
-	if g.role == consumer {
-		options = append(options, kgo.ConsumerGroup(g.name), kgo.ConsumeTopics(g.topic))
+	options := append([]kgo.Opt{kgo.SeedBrokers(g.Servers...), kgo.WithContext(ctx), kgo.RecordPartitioner(kgo.ManualPartitioner())}, g.Options...)
+	if g.Role == Consumer {
+		options = append(options, kgo.ConsumerGroup(g.Name), kgo.ConsumeTopics(g.Topic))
 	}
 	c, err := kgo.NewClient(options...)
 	failOn(t, err)
 	t.Cleanup(c.Close)
 	work.Go(func() {
-		for g.role == consumer && ctx.Err() == nil {
+		for g.Role == Consumer && ctx.Err() == nil {
 			fetches := c.PollFetches(ctx)
 			fetches.EachError(func(_ string, _ int32, err error) { g.observe("error " + err.Error()) })
 			fetches.EachRecord(func(r *kgo.Record) { g.observe(fmt.Sprintf("read %d %s %d", r.Partition, r.Value, r.Offset)) })
 		}
 	})
 	return func(s stamp) {
-		r := &kgo.Record{Topic: g.topic, Partition: s.partition, Key: []byte(g.name), Value: strconv.AppendInt(nil, s.value, 10)}
+		r := &kgo.Record{Topic: g.Topic, Partition: s.partition, Key: []byte(g.Name), Value: strconv.AppendInt(nil, s.value, 10)}
 		c.Produce(ctx, r, func(_ *kgo.Record, err error) {
 			if err != nil {
 				g.observe(fmt.Sprintf("failed %d %d %v", s.partition, s.value, err))
@@ -177,7 +202,7 @@ func (g *gauge) startFranz(t *testing.T, work *sync.WaitGroup) (send func(stamp)
 }
 
 // observe takes "acked PARTITION VALUE", "failed PARTITION VALUE TEXT" or "read PARTITION VALUE OFFSET". Any other line is an error.
-func (g *gauge) observe(line string) {
+func (g *Gauge) observe(line string) {
 	var event string
 	var s stamp
 	var offset int64
@@ -200,13 +225,17 @@ func (g *gauge) observe(line string) {
 		p.next = max(p.next, offset+1)
 	}
 	if !p.last.IsZero() {
-		p.gap = max(p.gap, time.Since(p.last))
+		pause := time.Since(p.last)
+		p.gap = max(p.gap, pause)
+		if pause > time.Second && g.OnPause != nil {
+			g.OnPause(g.Name, s.partition, pause)
+		}
 	}
 	p.last, p.newest = time.Now(), max(p.newest, s.value)
 }
 
 // reached returns the time up to which the client has dealt with the records of all partitions.
-func (g *gauge) reached() time.Time {
+func (g *Gauge) reached() time.Time {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	oldest := time.Now().UnixMicro()
@@ -219,8 +248,8 @@ func (g *gauge) reached() time.Time {
 	return time.UnixMicro(oldest)
 }
 
-// ongoingPause returns the longest wait that has not ended.
-func (g *gauge) ongoingPause() (longest time.Duration) {
+// OngoingPause returns the longest wait that has not ended.
+func (g *Gauge) OngoingPause() (longest time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, p := range g.partitions {
@@ -232,8 +261,8 @@ func (g *gauge) ongoingPause() (longest time.Duration) {
 	return longest
 }
 
-// takeGaps returns each partition's longest pause that has ended since the last call.
-func (g *gauge) takeGaps() (gaps []time.Duration) {
+// TakeGaps returns each partition's longest pause that has ended since the last call.
+func (g *Gauge) TakeGaps() (gaps []time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for i := range g.partitions {
@@ -242,23 +271,24 @@ func (g *gauge) takeGaps() (gaps []time.Duration) {
 	return gaps
 }
 
-// takeErrors returns the errors that have reached the application since the last call.
-func (g *gauge) takeErrors() (errs []string) {
+// TakeErrors returns the errors that have reached the application since the last call.
+func (g *Gauge) TakeErrors() (errs []string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	errs, g.errs = g.errs, nil
 	return errs
 }
 
-func (g *gauge) checkNoErrors(t *testing.T) {
+// CheckNoErrors fails the test if TakeErrors returns any.
+func (g *Gauge) CheckNoErrors(t *testing.T) {
 	t.Helper()
-	if errs := g.takeErrors(); len(errs) > 0 {
-		t.Errorf("%s had %d errors; the first: %s", g.name, len(errs), errs[0])
+	if errs := g.TakeErrors(); len(errs) > 0 {
+		t.Errorf("%s had %d errors; the first: %s", g.Name, len(errs), errs[0])
 	}
 }
 
-// awaitProgress waits until the clients have dealt with all records that were sent before the call.
-func awaitProgress(t *testing.T, limit time.Duration, gauges []*gauge) {
+// AwaitProgress waits until the clients have dealt with all records that were sent before the call.
+func AwaitProgress(t *testing.T, limit time.Duration, gauges []*Gauge) {
 	t.Helper()
 	for _, g := range gauges {
 		g.begin()
@@ -269,7 +299,7 @@ func awaitProgress(t *testing.T, limit time.Duration, gauges []*gauge) {
 		for _, g := range gauges {
 			if g.reached().Before(now) {
 				g.mu.Lock()
-				stalled = append(stalled, fmt.Sprint(g.name, g.errs[max(0, len(g.errs)-1):]))
+				stalled = append(stalled, fmt.Sprint(g.Name, g.errs[max(0, len(g.errs)-1):]))
 				g.mu.Unlock()
 			}
 		}
