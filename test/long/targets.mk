@@ -6,7 +6,7 @@ PACKAGES := $(patsubst %/,./%,$(sort $(dir $(wildcard test/*/*/*_test.go))))
 AS_ROOT  := $(notdir $(filter ./test/root/%,$(PACKAGES)))
 NAMES    := $(filter-out $(AS_ROOT),$(notdir $(PACKAGES)))
 # These need no outside program.
-ONLY_GO  := compat cutover damage endurance fixes fuzz load overload telemetry
+ONLY_GO  := compat cutover damage endurance fixes fuzz kube load overload telemetry
 # These have parts of their own in the release check. Every other package, also a new one, runs there in its exhaustive form.
 SHORTENED := clients cluster endurance fuzz interop migration overload suites
 
@@ -81,6 +81,10 @@ test-powercut: build kafka
 # Nodes in network namespaces that swap addresses under late DNS; needs root, iproute2 and nftables.
 test-addresses: build
 	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 13 ./test/root/addresses
+
+# The Helm chart on Kubernetes' control plane; needs root (go doc ./test/root/kubernetes).
+test-kubernetes: build interop-deps
+	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 4 ./test/root/kubernetes
 
 # Clients on a cluster whose machines die, with prompts and behind HAProxy; needs root (go doc ./test/kafka/clients).
 test-resume: build interop-deps

@@ -33,7 +33,7 @@ type Hosts struct {
 func NeedsNamespaces(t testing.TB) {
 	t.Helper()
 	if os.Getenv("WEIR_NAMESPACES") == "" {
-		t.Skip("needs root: make bench-faults, bench-clients, test-addresses or test-resume")
+		t.Skip("needs root: make bench-faults, bench-clients, test-addresses, test-kubernetes or test-resume")
 	}
 	if err := setUpRouter(); err != nil {
 		t.Fatal(err)
@@ -52,15 +52,15 @@ var setUpRouter = sync.OnceValue(func() error {
 			return fmt.Errorf("the test shares its %s namespace: run it with -exec 'unshare --net --mount'", kind)
 		}
 	}
-	return runShell(`mount -t tmpfs tmpfs /run
+	return RunShell(`mount -t tmpfs tmpfs /run
 		ip link set lo up
 		cd /proc/sys/net/ipv4
 		echo 1 > ip_forward
 		echo 0 | tee conf/all/rp_filter conf/default/rp_filter`)
 })
 
-// runShell runs a script with args as its positional parameters.
-func runShell(script string, args ...string) error {
+// RunShell runs a script with args as its positional parameters.
+func RunShell(script string, args ...string) error {
 	out, err := exec.Command("sh", append([]string{"-ec", script, "sh"}, args...)...).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("%s %q: %w\n%s", script, args, err, out)
@@ -70,7 +70,7 @@ func runShell(script string, args ...string) error {
 
 func mustRunShell(t testing.TB, script string, args ...string) {
 	t.Helper()
-	if err := runShell(script, args...); err != nil {
+	if err := RunShell(script, args...); err != nil {
 		t.Fatal(err)
 	}
 }
