@@ -509,6 +509,10 @@ func (d *fetching) fail(p *fetchPart, err error) {
 	case errors.As(err, &epoch) && epoch.Fenced() && p.replica != nil:
 		s := p.replica.Status()
 		fp.CurrentLeader = wire.LeaderAndEpoch{LeaderID: s.Leader, LeaderEpoch: s.LeaderEpoch}
+		// franz-go follows the hint only with this code. Otherwise it may get the old leader from a broker that lags, and then waits 5 s.
+		if d.follower < 0 && !s.Leading && s.Leader != image.NoLeader && d.c.Conn.Software().Name == "kgo" {
+			fp.ErrorCode = kerr.NotLeaderForPartition.Code
+		}
 	default:
 		return
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/network"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/wire"
 	"weir/internal/replication/isr"
@@ -72,6 +73,35 @@ func TestConsumersReadFromFollowers(t *testing.T) {
 	res := r.fetcher().Handle(t.Context(), r.call(), q).(*wire.FetchResponse)
 	if c := res.Topics[0].Partitions[0].ErrorCode; c != kerr.NotLeaderForPartition.Code {
 		t.Fatalf("a follower's fetch: %d", c)
+	}
+}
+
+func TestFormerLeaderRedirectsFranzGo(t *testing.T) {
+	for name, c := range map[string]struct {
+		software       string
+		version        int16
+		sender, leader int32
+		want           *kerr.Error
+	}{
+		"consumer":              {"kgo", 16, -1, 2, kerr.NotLeaderForPartition},
+		"version without hints": {"kgo", 15, -1, 2, kerr.FencedLeaderEpoch},
+		"other library":         {"apache-kafka-java", 16, -1, 2, kerr.FencedLeaderEpoch},
+		"follower":              {"kgo", 16, 3, 2, kerr.FencedLeaderEpoch},
+		"same leader":           {"kgo", 16, -1, 1, kerr.FencedLeaderEpoch},
+		"no leader":             {"kgo", 16, -1, -1, kerr.FencedLeaderEpoch},
+	} {
+		r := newRig(t, 1, 1)
+		if c.leader != 1 {
+			r.replica(0).Follow(c.leader, 5, 5)
+		}
+		q := fetchQuery{order: []int32{0}}.request()
+		q.Version, q.ReplicaState.ID, q.Topics[0].Partitions[0].CurrentLeaderEpoch = c.version, c.sender, 3
+		call := r.call()
+		call.Conn.SetSoftware(network.Software{Name: c.software})
+		row := r.fetcher().Handle(t.Context(), call, q).(*wire.FetchResponse).Topics[0].Partitions[0]
+		if row.ErrorCode != c.want.Code || c.version >= 16 && row.CurrentLeader.LeaderID != c.leader {
+			t.Errorf("%s: got %v and leader %d, want %v", name, kerr.ErrorForCode(row.ErrorCode), row.CurrentLeader.LeaderID, c.want)
+		}
 	}
 }
 
