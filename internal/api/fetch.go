@@ -42,6 +42,7 @@ import (
 //	v16     addresses of new leaders (KIP-951)
 //	v18     follower's high watermark (KIP-1166)
 type Fetch struct {
+	NodeID   int32
 	Images   Images
 	Replicas Replicas
 	Sessions *Sessions
@@ -212,11 +213,10 @@ func (d *fetching) settled(ctx context.Context) *image.Image {
 		if _, err := d.f.Replicas.Replica(p.topicID, p.key.partition); !errors.As(err, &retired) {
 			continue
 		}
-		old := partitionOf(img, p)
 		wait, cancel := clock.WithTimeout(ctx, d.f.Clock, settleWait)
 		img = d.f.Images.WaitFor(wait, func(i *image.Image) bool {
 			now := partitionOf(i, p)
-			return now == nil || now != old
+			return now == nil || !slices.Contains(now.Replicas, d.f.NodeID)
 		})
 		cancel()
 	}

@@ -223,6 +223,26 @@ func TestFetchOfDeletedTopic(t *testing.T) {
 	})
 }
 
+func TestFetchEndsAtOnceWhenItsPartitionsMoveAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, start := newRig(t, 3, 1), time.Now()
+		done := make(chan *wire.FetchResponse, 1)
+		go func() { done <- r.fetch(t.Context(), fetchQuery{wait: time.Minute, order: all(3)}) }()
+		synctest.Wait()
+		for _, p := range all(3) { // the fetch may wake only after the image is published
+			moved := records.NewPartitionChangeRecord()
+			moved.TopicID, moved.PartitionID, moved.Replicas, moved.ISR, moved.Leader = rigTopic, p, []int32{2, 3}, []int32{2}, 2
+			r.change(records.Versioned{Record: &moved})
+		}
+		for _, p := range all(3) {
+			r.replicas.drop(rigTopic, p)
+		}
+		if p := rows(<-done)[0]; p.ErrorCode != kerr.NotLeaderForPartition.Code || time.Since(start) > 0 {
+			t.Errorf("got %v after %v", kerr.ErrorForCode(p.ErrorCode), time.Since(start))
+		}
+	})
+}
+
 // Case K12: offsets that compaction has removed answer with what follows.
 func TestFetchInHoles(t *testing.T) {
 	r := newRig(t, 1, 1)

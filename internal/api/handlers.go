@@ -104,6 +104,7 @@ func (n *Node) BrokerTable() *Table {
 			Verification: Verification{Txns: n.Txns, Configs: n.Configs, Backoff: n.TxnBackoff, BackoffMax: n.TxnBackoffMax, Clock: n.Clock},
 		},
 		&Fetch{
+			NodeID: n.NodeID,
 			Images: n.Images, Replicas: n.Replicas, Sessions: NewSessions(n.Clock, n.SessionSlots),
 			Clock: n.Clock, Buffers: n.Buffers, MaxBytes: n.FetchMaxBytes, NearRacks: n.NearRacks, Throttle: n.Throttle, Starts: n.Starts,
 			Followers: n.Followers, Remote: n.Remote, Prompts: prompts,

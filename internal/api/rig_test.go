@@ -136,7 +136,7 @@ func records1() []byte {
 }
 
 func (r *rig) fetcher() *Fetch {
-	return &Fetch{Images: r.images, Replicas: r.replicas, Sessions: r.sessions, Clock: r.clock, Buffers: new(batch.Pool), MaxBytes: 50 << 20, Remote: r.remote}
+	return &Fetch{NodeID: 1, Images: r.images, Replicas: r.replicas, Sessions: r.sessions, Clock: r.clock, Buffers: new(batch.Pool), MaxBytes: 50 << 20, Remote: r.remote}
 }
 
 func (r *rig) call() *Call {
