@@ -306,7 +306,7 @@ func newNode(t *testing.T, from time.Time) *node {
 	const registered = 9
 	n.img = d.Apply(image.Provenance{Offset: registered})
 	o := n.replicaOptions()
-	o.Leaderships, o.Epoch = nil, func() int64 { return registered }
+	o.Leaderships, o.Contact, o.Epoch = nil, nil, func() int64 { return registered }
 	n.replicas = replication.New(o)
 	n.configs = n.replicas
 	n.openCleaner()
