@@ -1,0 +1,166 @@
+// Package avro parses, prints and compares Avro schemas as Apache Avro's Java library does, and encodes JSON by them.
+//
+// It has its own parser because a schema's GUID depends on the order of its attributes, which twmb/avro does not keep.
+// That library also copies every reference into each schema that uses it, so a chain of references takes quadratic time.
+package avro
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+
+	"weir/internal/registry/schema"
+)
+
+// Kind is one of Avro's types. An error is a Record.
+type Kind string
+
+// The kinds.
+const (
+	Null    Kind = "null"
+	Boolean Kind = "boolean"
+	Int     Kind = "int"
+	Long    Kind = "long"
+	Float   Kind = "float"
+	Double  Kind = "double"
+	Bytes   Kind = "bytes"
+	String  Kind = "string"
+	Record  Kind = "record"
+	Enum    Kind = "enum"
+	Fixed   Kind = "fixed"
+	Array   Kind = "array"
+	Map     Kind = "map"
+	Union   Kind = "union"
+)
+
+func (k Kind) isPrimitive() bool {
+	return k == Null || k == Boolean || k == Int || k == Long || k == Float || k == Double || k == Bytes || k == String
+}
+
+func (k Kind) isNamed() bool { return k == Record || k == Enum || k == Fixed }
+
+func (k Kind) isValid() bool {
+	return k.isPrimitive() || k.isNamed() || k == Array || k == Map || k == Union
+}
+
+// Type is a node of a schema. Names are resolved, so the nodes may form cycles. It must not be changed.
+type Type struct {
+	Kind     Kind
+	Logical  string   // empty unless the specification defines it for this type
+	Fields   []Field  // of a record
+	Symbols  []string // of an enum
+	Branches []*Type  // of a union
+	Items    *Type    // of an array or a map
+	Size     int      // of a fixed
+	Scale    int      // of a decimal
+
+	precision        int
+	name             name
+	aliases          []name
+	positions        map[string]int // in Fields or Symbols
+	hasDefaultSymbol bool
+}
+
+func (t *Type) String() string {
+	if t.Kind.isNamed() {
+		return fmt.Sprintf("%s %.100s", t.Kind, t.name)
+	}
+	return string(t.Kind)
+}
+
+// Field is a field of a record.
+type Field struct {
+	Name string
+	Type *Type
+
+	aliases     []string
+	defaultJSON string // empty if there is no default
+}
+
+// Catalog parses schemas for decoding only. It accepts the invalid names and the dialects that some writers use.
+type Catalog struct{ types map[name]*Type }
+
+// Add parses a schema, which may use the types of those before it. After an error the catalog is unchanged.
+func (c *Catalog) Add(text string) (*Type, error) { return c.add(&parser{lenient: true}, text) }
+
+func (c *Catalog) add(p *parser, text string) (*Type, error) {
+	depth := schema.MaxDepth
+	if p.lenient {
+		depth = maxTypeDepth
+	} else {
+		text = blankComments(text)
+	}
+	tree, err := parseJSON(text, depth)
+	if err != nil {
+		return nil, err
+	}
+	if c.types == nil {
+		c.types = map[name]*Type{}
+	}
+	p.imported, p.defined = c.types, map[name]*Type{}
+	root, err := p.parseType(tree, "")
+	if err == nil {
+		maps.Copy(c.types, p.defined)
+	}
+	return root, err
+}
+
+type parsed struct {
+	root             *Type
+	text, normalized string
+}
+
+func (s *parsed) Text() string       { return s.text }
+func (s *parsed) Normalized() string { return s.normalized }
+
+// Parse is a schema.Parser. It accepts a default of the wrong type and any namespace, since existing registries hold both.
+func Parse(source schema.Source) (schema.Schema, error) {
+	if err := source.CheckSize(); err != nil {
+		return nil, err
+	}
+	var c Catalog
+	for _, r := range source.References {
+		if _, err := c.add(&parser{}, r.Text); err != nil {
+			return nil, fmt.Errorf("the reference %.100q: %w", r.Name, err)
+		}
+	}
+	out := &printer{}
+	root, err := c.add(&parser{out: out}, source.Text)
+	if err != nil {
+		return nil, err
+	}
+	if len(out.text) > schema.MaxBytes {
+		return nil, fmt.Errorf("%w: the schema has more than %d bytes in its standard form", schema.ErrLimit, schema.MaxBytes)
+	}
+	return &parsed{root, string(out.text), string(out.normalized)}, nil
+}
+
+// fieldError is an error with the path of the field that caused it.
+type fieldError struct {
+	path  string
+	cause error
+}
+
+func (e *fieldError) Error() string { return fmt.Sprintf("field %q: %v", e.path, e.cause) }
+func (e *fieldError) Unwrap() error { return e.cause }
+
+func wrapInField(field string, err error) error {
+	if inner, ok := errors.AsType[*fieldError](err); ok {
+		return &fieldError{joinPath(field, inner.path), inner.cause}
+	}
+	return &fieldError{joinPath(field, ""), err}
+}
+
+// joinPath keeps only the end of a long path.
+func joinPath(outer, inner string) string {
+	const maxPathBytes = 300
+	if outer != "" && inner != "" && inner[0] != '[' {
+		outer += "."
+	}
+	path := outer + inner
+	if len(path) > maxPathBytes {
+		return "..." + strings.ToValidUTF8(path[len(path)-maxPathBytes:], "")
+	}
+	return path
+}

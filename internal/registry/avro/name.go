@@ -1,0 +1,52 @@
+package avro
+
+import (
+	"fmt"
+	"strings"
+	"unicode"
+
+	"weir/internal/registry/schema"
+)
+
+// maxNameBytes bounds the cost of a name or namespace that is written once and used often.
+const maxNameBytes = 1000
+
+// name is the full name of a record, an enum or a fixed.
+type name struct{ space, short string }
+
+// resolveName returns the name that text stands for within a namespace.
+func resolveName(text, space string) name {
+	if dot := strings.LastIndexByte(text, '.'); dot >= 0 {
+		return name{text[:dot], text[dot+1:]}
+	}
+	return name{space, text}
+}
+
+func (n name) String() string {
+	if n.space == "" {
+		return n.short
+	}
+	return n.space + "." + n.short
+}
+
+// relativeTo is the inverse of resolveName.
+func (n name) relativeTo(space string) string {
+	if n.space == space && (space == "" || !Kind(n.short).isValid()) {
+		return n.short
+	}
+	return n.space + "." + n.short
+}
+
+func (p *parser) checkName(n name) error {
+	if len(n.space)+len(n.short) > maxNameBytes {
+		return fmt.Errorf("%w: the name %.100q has more than %d bytes", schema.ErrLimit, n, maxNameBytes)
+	}
+	valid := n.short != ""
+	for i, r := range n.short {
+		valid = valid && (r == '_' || unicode.IsLetter(r) || i > 0 && unicode.IsDigit(r))
+	}
+	if !valid && !p.lenient {
+		return fmt.Errorf("the name %.100q must consist of letters, digits and underscores, and not begin with a digit", n.short)
+	}
+	return nil
+}
