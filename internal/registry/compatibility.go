@@ -1,0 +1,76 @@
+package registry
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"weir/internal/registry/schema"
+)
+
+// Test returns the reasons why the request's schema is incompatible under the subject's level. It compares with one version,
+// or for the number 0 with those that a registration would.
+func (s *State) Test(r Request, number int32) ([]string, error) {
+	versions := s.history(r.Subject, false)
+	if number > 0 {
+		v, err := s.Version(r.Subject, number, false)
+		if err != nil {
+			return nil, Errorf(VersionNotFound, "Version %d not found.", number)
+		}
+		versions = []*Version{v}
+	} else if number == Latest && len(versions) > 0 {
+		versions = versions[len(versions)-1:]
+	}
+	c, err := s.prepare(r)
+	if err != nil {
+		return nil, err
+	}
+	return c.compare(versions)
+}
+
+// compare returns the reasons against the newest version that the candidate is incompatible with. It may overwrite versions.
+func (c *candidate) compare(versions []*Version) ([]string, error) {
+	if err := cmp.Or(c.parseErr, c.config.Level.validate()); err != nil || c.config.Level == None {
+		return nil, err
+	}
+	if group := c.config.Group; group != nil {
+		own := c.stored.Properties()[*group]
+		versions = slices.DeleteFunc(versions, func(v *Version) bool { return v.Properties()[*group] != own })
+	}
+	direction, transitive := strings.CutSuffix(string(c.config.Level), "_TRANSITIVE")
+	for _, v := range slices.Backward(versions) {
+		if reasons := c.compareWith(v, Level(direction)); len(reasons) > 0 || !transitive {
+			return reasons, nil
+		}
+	}
+	return nil, nil
+}
+
+func (c *candidate) compareWith(v *Version, direction Level) []string {
+	old, err := c.state.Parse(v, c.request.Formats)
+	if err != nil {
+		return []string{fmt.Sprintf("version %d cannot be compared, because it does not parse: %v", v.Number, err)}
+	}
+	var reasons []string
+	if direction != Forward {
+		for _, reason := range c.parsed.CheckReads(old) {
+			reasons = append(reasons, fmt.Sprintf("the new schema cannot read data of version %d: %s", v.Number, reason))
+		}
+	}
+	if direction != Backward {
+		for _, reason := range old.CheckReads(c.parsed) {
+			reasons = append(reasons, fmt.Sprintf("version %d cannot read data of the new schema: %s", v.Number, reason))
+		}
+	}
+	return reasons
+}
+
+// Parse parses a stored version.
+func (s *State) Parse(v *Version, formats Formats) (schema.Schema, error) {
+	source, err := s.Source(v)
+	if err != nil {
+		return nil, err
+	}
+	return formats.Parse(v.Format(), source)
+}

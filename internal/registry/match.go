@@ -1,0 +1,166 @@
+package registry
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"slices"
+
+	"weir/internal/registry/schema"
+)
+
+// Formats parses schemas of every type.
+type Formats interface {
+	Parse(schema.Type, schema.Source) (schema.Schema, error)
+	// Fingerprint returns NewFingerprint of what Parse returns, or the zero value if Parse fails. One request may need it for
+	// every version of a subject, so it is worth caching.
+	Fingerprint(schema.Type, schema.Source) Fingerprint
+}
+
+// Fingerprint identifies a schema, however its text was laid out.
+type Fingerprint struct{ text, normalized [sha256.Size]byte }
+
+// NewFingerprint returns the fingerprint of a schema.
+func NewFingerprint(s schema.Schema) Fingerprint {
+	return Fingerprint{sha256.Sum256([]byte(s.Text())), sha256.Sum256([]byte(s.Normalized()))}
+}
+
+// Request is a schema that a caller registers, looks up or tests.
+type Request struct {
+	Subject Subject
+	Definition
+	ID, Version int32 // chosen by the caller, if positive
+	Normalize   bool
+	Access      Access // for the references and a chosen id; the subject is already authorized
+	Formats     Formats
+}
+
+// candidate is a request, completed from the subject's configuration and latest version.
+type candidate struct {
+	state   *State
+	request Request
+	config  Config
+	stored  Definition // as it would be stored
+	// A schema that does not parse can still match one that another registry stored.
+	parsed   schema.Schema
+	parseErr error
+}
+
+func (s *State) prepare(r Request) (*candidate, error) {
+	c := &candidate{state: s, config: s.Config(r.Subject)}
+	if err := validateMetadata(r.Metadata, r.RuleSet); err != nil {
+		return nil, err
+	}
+	c.stored = r.Definition
+	if s.Mode(r.Subject) != Import {
+		r.Normalize = r.Normalize || c.config.Normalize != nil && *c.config.Normalize
+		c.stored = c.config.complete(r.Definition, s.history(r.Subject, false))
+		r.Text = c.stored.Text
+	}
+	c.request = r
+	c.stored.canonicalize()
+	if r.Text == "" {
+		return nil, Errorf(InvalidSchema, "Invalid schema: the field \"schema\" is missing or empty")
+	}
+	var err error
+	if c.stored.References, err = s.pinReferences(r.Subject.Context, c.stored.References, r.Access); err != nil {
+		return nil, err
+	}
+	source, err := s.resolve(r.Subject.Context, c.stored, r.Access)
+	if err != nil {
+		return nil, err
+	}
+	if c.parsed, err = r.Formats.Parse(c.stored.Format(), source); err == nil {
+		if c.stored.Text = c.parsed.Text(); r.Normalize {
+			c.stored.Text = c.parsed.Normalized()
+		}
+		source.Text = c.stored.Text
+		err = source.CheckSize() // printing may have made it too long to be parsed again
+	}
+	if err != nil {
+		c.parseErr = Errorf(InvalidSchema, "Invalid schema: %v", err)
+	}
+	return c, nil
+}
+
+// complete adds the metadata and rules that a new version inherits. A request with nothing but these keeps the latest text.
+func (c Config) complete(d Definition, history []*Version) Definition {
+	var latest Definition
+	if len(history) > 0 {
+		latest = history[len(history)-1].Definition
+	}
+	if d.Text == "" && !(isAbsent(d.Metadata) && isAbsent(d.RuleSet)) {
+		d.Type, d.Text, d.References = latest.Type, latest.Text, latest.References
+	}
+	d.Metadata = mergeLayers(c.DefaultMetadata, presentOr(d.Metadata, latest.Metadata), c.OverrideMetadata)
+	d.RuleSet = mergeLayers(c.DefaultRuleSet, presentOr(d.RuleSet, latest.RuleSet), c.OverrideRuleSet)
+	return d
+}
+
+// match returns the last of the versions that has the candidate's schema, or nil. It prefers one with the same text.
+// Serializers send neither metadata nor rules, so a request without them matches any.
+func (c *candidate) match(versions []*Version) *Version {
+	r := c.request
+	metadata, rules := mergeLayers(r.Metadata), mergeLayers(r.RuleSet)
+	var similar []*Version
+	for _, v := range slices.Backward(versions) {
+		if v.Type == c.stored.Type && c.hasReferencesOf(v) &&
+			(isAbsent(r.Metadata) || bytes.Equal(v.Metadata, metadata) || bytes.Equal(v.Metadata, c.stored.Metadata)) &&
+			(isAbsent(r.RuleSet) || bytes.Equal(v.RuleSet, rules) || bytes.Equal(v.RuleSet, c.stored.RuleSet)) {
+			if v.Text == c.stored.Text || v.Text == r.Text {
+				return v
+			}
+			similar = append(similar, v)
+		}
+	}
+	if c.parseErr != nil || len(similar) == 0 {
+		return nil
+	}
+	want := NewFingerprint(c.parsed)
+	for _, v := range similar {
+		source, err := c.state.Source(v)
+		if err != nil {
+			continue // without its references it can match only by its text
+		}
+		if got := r.Formats.Fingerprint(v.Format(), source); got.text == want.text || r.Normalize && got.normalized == want.normalized {
+			return v
+		}
+	}
+	return nil
+}
+
+// hasReferencesOf ignores their order, which some clients take from a hash table, and whether they spell out their context.
+func (c *candidate) hasReferencesOf(v *Version) bool {
+	if len(v.References) != len(c.stored.References) {
+		return false
+	}
+	byName := func(references []Reference) []Reference {
+		return slices.SortedStableFunc(slices.Values(references), func(a, b Reference) int { return cmp.Compare(a.Name, b.Name) })
+	}
+	return slices.EqualFunc(byName(v.References), byName(c.stored.References), func(a, b Reference) bool {
+		context := v.Subject.Context
+		return a.Name == b.Name && a.Version == b.Version && ParseSubjectIn(context, a.Subject) == ParseSubjectIn(context, b.Subject)
+	})
+}
+
+// Lookup returns the version of a subject that has the request's schema.
+func (s *State) Lookup(r Request, withDeleted bool) (*Version, error) {
+	versions, err := s.Versions(r.Subject, withDeleted)
+	if err != nil {
+		return nil, err
+	}
+	c, err := s.prepare(r)
+	if err != nil {
+		return nil, err
+	}
+	v := c.match(versions)
+	if v == nil && r.Type == schema.Protobuf {
+		// A serializer sends a descriptor, which spells out the type names that the registered file may have abbreviated.
+		c.request.Normalize = true
+		v = c.match(versions)
+	}
+	if v != nil {
+		return v, nil
+	}
+	return nil, cmp.Or(c.parseErr, Errorf(SchemaNotFound, "Schema not found"))
+}

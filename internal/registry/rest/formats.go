@@ -1,0 +1,71 @@
+package rest
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"runtime"
+	"sync"
+
+	"weir/internal/registry"
+	"weir/internal/registry/avro"
+	"weir/internal/registry/jsonschema"
+	"weir/internal/registry/proto"
+	"weir/internal/registry/schema"
+)
+
+// maxFingerprints keeps the cache at about 4 MB.
+const maxFingerprints = 25_000
+
+// formats implements registry.Formats.
+type formats struct {
+	parsing chan struct{} // limits the processors and the memory that parsers take from the broker
+
+	mu           sync.Mutex
+	fingerprints map[[sha256.Size]byte]registry.Fingerprint // by the hash of type and source
+}
+
+func newFormats() *formats {
+	return &formats{
+		parsing:      make(chan struct{}, max(2, runtime.GOMAXPROCS(0)/2)),
+		fingerprints: map[[sha256.Size]byte]registry.Fingerprint{},
+	}
+}
+
+func (f *formats) Parse(t schema.Type, source schema.Source) (schema.Schema, error) {
+	f.parsing <- struct{}{}
+	defer func() { <-f.parsing }()
+	switch t {
+	case schema.Avro:
+		return avro.Parse(source)
+	case schema.Protobuf:
+		return proto.Parse(source)
+	case schema.JSON:
+		return jsonschema.Parse(source)
+	}
+	return nil, fmt.Errorf("unknown schemaType %.50q; use AVRO, PROTOBUF or JSON", t)
+}
+
+func (f *formats) Fingerprint(t schema.Type, source schema.Source) registry.Fingerprint {
+	hash := sha256.New()
+	fmt.Fprintf(hash, "%q%d:%s", t, len(source.Text), source.Text)
+	for _, r := range source.References {
+		fmt.Fprintf(hash, "%q%d:%s", r.Name, len(r.Text), r.Text)
+	}
+	key := [sha256.Size]byte(hash.Sum(nil))
+	f.mu.Lock()
+	fingerprint, ok := f.fingerprints[key]
+	f.mu.Unlock()
+	if ok {
+		return fingerprint
+	}
+	if parsed, err := f.Parse(t, source); err == nil {
+		fingerprint = registry.NewFingerprint(parsed)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.fingerprints) >= maxFingerprints {
+		clear(f.fingerprints)
+	}
+	f.fingerprints[key] = fingerprint
+	return fingerprint
+}

@@ -1,0 +1,114 @@
+package rest
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"weir/internal/registry"
+	"weir/internal/registry/proto"
+	"weir/internal/registry/schema"
+)
+
+const (
+	contentType     = "application/vnd.schemaregistry.v1+json"
+	unversionedType = "application/vnd.schemaregistry+json"
+	plainJSONType   = "application/json"
+)
+
+// The responses that are not encoded as one JSON value.
+type (
+	rawText     string
+	noContent   struct{}
+	versionList []*registry.Version // may hold the whole registry, so it is streamed
+)
+
+type versionBody struct {
+	Subject string `json:"subject"`
+	Version int32  `json:"version"`
+	ID      int32  `json:"id"`
+	GUID    string `json:"guid,omitempty"`
+	registry.Definition
+	Deleted bool `json:"deleted,omitempty"`
+}
+
+// WriteError responds with an error. One that is not a *registry.Error gets the code StoreFailed.
+func WriteError(w http.ResponseWriter, err error) {
+	body := registry.Error{Code: cmp.Or(codeOf(err), registry.StoreFailed), Message: err.Error()}
+	w.Header().Set("Content-Type", contentType)
+	w.WriteHeader(body.Code.Status())
+	_ = writeJSON(w, body) // fails only if the client has gone
+}
+
+func writeJSON(w io.Writer, value any) error {
+	encoder := json.NewEncoder(withoutNewline{w})
+	encoder.SetEscapeHTML(false)
+	return encoder.Encode(value)
+}
+
+// withoutNewline drops the newline that a json.Encoder adds, so that a script can compare the whole body.
+type withoutNewline struct{ w io.Writer }
+
+func (t withoutNewline) Write(p []byte) (int, error) {
+	_, err := t.w.Write(bytes.TrimSuffix(p, []byte("\n")))
+	return len(p), err
+}
+
+func (c *call) respond(w http.ResponseWriter) {
+	mediaType := contentType
+	if accepted := c.request.Header.Get("Accept"); accepted == plainJSONType || accepted == unversionedType {
+		mediaType = accepted
+	}
+	w.Header().Set("Content-Type", mediaType)
+	// Writing fails only if the client has gone.
+	switch response := c.response.(type) {
+	case noContent:
+		w.WriteHeader(http.StatusNoContent)
+	case rawText:
+		fmt.Fprint(w, response)
+	case versionList:
+		fmt.Fprint(w, "[")
+		for i, v := range response {
+			if i > 0 {
+				fmt.Fprint(w, ",")
+			}
+			if writeJSON(w, c.newVersionBody(v, v.Definition)) != nil {
+				return
+			}
+		}
+		fmt.Fprint(w, "]")
+	default:
+		_ = writeJSON(w, response)
+	}
+}
+
+// acceptsNewFields reports whether the client says that it skips fields which it does not know.
+func (c *call) acceptsNewFields() bool {
+	return c.request.Header.Get("Confluent-Accept-Unknown-Properties") != ""
+}
+
+func (c *call) newVersionBody(v *registry.Version, d registry.Definition) versionBody {
+	body := versionBody{Subject: v.Subject.String(), Version: v.Number, ID: v.ID, Definition: d}
+	// Old Java clients fail on the newer fields. Other clients need the GUID, but do not send the header with a GET.
+	if c.acceptsNewFields() || !strings.HasPrefix(c.request.UserAgent(), "Java/") {
+		body.GUID, body.Deleted = v.GUID, v.Deleted
+	}
+	return body
+}
+
+// render returns the definition of a version in the requested format.
+func (c *call) render(v *registry.Version) registry.Definition {
+	d := v.Definition
+	if d.Type != schema.Protobuf || !strings.EqualFold(c.query.Get("format"), "serialized") {
+		return d
+	}
+	// A schema of another registry that does not parse here is served as it was stored.
+	if parsed, err := c.state.Parse(v, c.formats); err == nil {
+		d.Text = parsed.(*proto.Schema).Serialized()
+	}
+	return d
+}

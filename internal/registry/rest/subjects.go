@@ -1,0 +1,156 @@
+package rest
+
+import (
+	"slices"
+
+	"weir/internal/registry"
+)
+
+func listSubjects(c *call) (any, error) {
+	prefix := registry.ParseSubjectIn(c.named.Context, c.query.Get("subjectPrefix"))
+	if c.named.Context == "" && !c.query.Has("subjectPrefix") {
+		prefix.Name = registry.AnyContext
+	}
+	var names []string
+	var previous registry.Subject
+	for v := range c.state.WithPrefix(prefix) {
+		if v.Subject != previous && c.lists(!c.state.IsLive(v.Subject)) && c.access(registry.Describe, v.Subject) {
+			names = append(names, v.Subject.String())
+		}
+		previous = v.Subject
+	}
+	return paginate(c, names), nil
+}
+
+func numbersOf(versions []*registry.Version) []int32 {
+	numbers := make([]int32, len(versions))
+	for i, v := range versions {
+		numbers[i] = v.Number
+	}
+	return numbers
+}
+
+func listVersions(c *call) (any, error) {
+	versions, err := c.state.Versions(c.subject, c.lists(true))
+	versions = slices.DeleteFunc(versions, func(v *registry.Version) bool { return !c.lists(v.Deleted) })
+	return paginate(c, numbersOf(versions)), err
+}
+
+func (c *call) describe(v *registry.Version, err error) (any, error) {
+	if err != nil {
+		return nil, err
+	}
+	return c.newVersionBody(v, c.render(v)), nil
+}
+
+func getVersion(c *call) (any, error) {
+	return c.describe(c.state.Version(c.subject, c.version, c.flag("deleted")))
+}
+
+func getVersionText(c *call) (any, error) {
+	v, err := c.state.Version(c.subject, c.version, c.flag("deleted"))
+	if err != nil {
+		return nil, err
+	}
+	return rawText(c.render(v).Text), nil
+}
+
+// getVersionByMetadata returns the latest version that has all the given properties.
+func getVersionByMetadata(c *call) (any, error) {
+	keys, values := c.query["key"], c.query["value"]
+	if len(keys) != len(values) {
+		return nil, registry.Errorf(registry.BadRequest, "Each parameter \"key\" needs a parameter \"value\"")
+	}
+	versions, err := c.state.Versions(c.subject, c.flag("deleted"))
+	if err != nil {
+		return nil, err
+	}
+	for _, v := range slices.Backward(versions) {
+		properties := v.Properties()
+		if slices.EqualFunc(keys, values, func(key, value string) bool { return properties[key] == value }) {
+			return c.describe(v, nil)
+		}
+	}
+	return nil, registry.Errorf(registry.SchemaNotFound, "Schema not found")
+}
+
+func listReferrers(c *call) (any, error) {
+	v, err := c.state.Version(c.subject, c.version, c.version != registry.Latest)
+	if err != nil {
+		return nil, err
+	}
+	return listDistinct(c, c.state.Referrers(v), func(v *registry.Version) int32 { return v.ID }), nil
+}
+
+func (c *call) decodeSchema() (registry.Request, error) {
+	var body struct {
+		registry.Definition
+		ID      int32 `json:"id"`
+		Version int32 `json:"version"`
+	}
+	err := c.decode(&body)
+	return registry.Request{
+		Subject: c.subject, Definition: body.Definition, ID: body.ID, Version: body.Version,
+		Normalize: c.flag("normalize"), Access: c.access, Formats: c.formats,
+	}, err
+}
+
+func register(c *call) (any, error) {
+	request, err := c.decodeSchema()
+	if err != nil {
+		return nil, err
+	}
+	var v *registry.Version
+	if v, c.records, err = c.state.Register(request); err != nil {
+		return nil, err
+	}
+	// It has no schema, which clients would cache in place of the one that they sent.
+	body := struct {
+		ID      int32  `json:"id"`
+		Version int32  `json:"version,omitempty"`
+		GUID    string `json:"guid,omitempty"`
+	}{ID: v.ID}
+	if c.acceptsNewFields() {
+		body.Version, body.GUID = v.Number, v.GUID
+	}
+	return body, nil
+}
+
+func lookUp(c *call) (any, error) {
+	request, err := c.decodeSchema()
+	if err != nil {
+		return nil, err
+	}
+	return c.describe(c.state.Lookup(request, c.flag("deleted")))
+}
+
+func testCompatibility(c *call) (any, error) {
+	request, err := c.decodeSchema()
+	if err != nil {
+		return nil, err
+	}
+	reasons, err := c.state.Test(request, c.version)
+	body := struct {
+		Compatible bool     `json:"is_compatible"`
+		Messages   []string `json:"messages,omitzero"`
+	}{Compatible: len(reasons) == 0}
+	if c.flag("verbose") {
+		body.Messages = append([]string{}, reasons...)
+	}
+	return body, err
+}
+
+func deleteSubject(c *call) (any, error) {
+	versions, records, err := c.state.DeleteSubject(c.subject, c.flag("permanent"))
+	c.records = records
+	return numbersOf(versions), err
+}
+
+func deleteVersion(c *call) (any, error) {
+	v, records, err := c.state.DeleteVersion(c.subject, c.version, c.flag("permanent"))
+	if err != nil {
+		return nil, err
+	}
+	c.records = records
+	return v.Number, nil
+}
