@@ -11,6 +11,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
+
+	protoschema "weir/internal/registry/proto"
 )
 
 // A message of two bytes takes hundreds in memory, so a payload's parts are counted before they are built.
@@ -123,20 +125,15 @@ func (w *protoWriter) writeMessage(m protoreflect.Message, depth int) error {
 func (w *protoWriter) writeWellKnown(m protoreflect.Message, depth int) (done bool, err error) {
 	descriptor := m.Descriptor()
 	fields := descriptor.Fields()
-	if descriptor.FullName() == "confluent.type.Decimal" {
-		value, scale := fields.ByName("value"), fields.ByName("scale")
-		if value == nil || scale == nil || value.Kind() != protoreflect.BytesKind || scale.Kind() != protoreflect.Int32Kind ||
-			value.IsList() || scale.IsList() {
-			return false, nil
-		}
+	if value, scale, ok := protoschema.DecimalFields(descriptor); ok {
 		w.json, err = appendDecimal(w.json, m.Get(value).Bytes(), int(m.Get(scale).Int()))
 		return true, err
 	}
-	switch file := descriptor.ParentFile(); {
-	case !slices.Contains(standardFiles, file):
-	case file.Path() == "google/protobuf/wrappers.proto":
+	switch {
+	case !protoschema.HasJSONForm(descriptor):
+	case descriptor.ParentFile().Path() == "google/protobuf/wrappers.proto":
 		return true, w.writeValue(fields.Get(0), m.Get(fields.Get(0)), depth)
-	case file.Path() != "google/protobuf/any.proto" && file.Path() != "google/protobuf/descriptor.proto":
+	default:
 		text, err := protojson.Marshal(m.Interface())
 		if err != nil { // such as a time out of range, which is shown by its fields
 			w.limit -= proto.Size(m.Interface())

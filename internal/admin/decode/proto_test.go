@@ -1,0 +1,50 @@
+package decode
+
+import (
+	"strings"
+	"testing"
+
+	"weir/internal/registry/proto"
+	formats "weir/internal/registry/schema"
+)
+
+func TestProtobufEncodesWhatIsDecoded(t *testing.T) {
+	const text = `import "google/protobuf/any.proto"; import "google/protobuf/struct.proto"; import "google/protobuf/timestamp.proto";
+		import "google/protobuf/wrappers.proto"; import "confluent/type/decimal.proto";
+		enum Status { OK = 0; }
+		message Lists { repeated confluent.type.Decimal prices = 1; map<bool, float> flags = 2; map<sint64, bytes> raw = 3; }
+		message Strict { required int32 n = 1; }
+		message M { optional uint64 order_id = 1; optional Status Status = 2; optional Lists lists = 3; optional google.protobuf.Any any = 4;
+			optional google.protobuf.Value value = 5; optional google.protobuf.Timestamp at = 6; optional google.protobuf.Int64Value count = 7;
+			oneof o { M next = 8; string note = 9; } optional Strict strict = 10; }`
+	s, err := proto.Parse(formats.Source{Text: text})
+	if err != nil {
+		t.Fatal(err)
+	}
+	d := withSchema(t, "s.proto", text, "")
+	for _, c := range [][2]string{
+		{`{"order_id":18446744073709551615,"Status":"OK","value":null,"at":"2026-01-31T14:00:00Z","count":7,"note":"é"}`},
+		{`{"lists":{"prices":[100.50,-1.28,128,0,-0.001],"flags":{"false":0.1,"true":"NaN"},"raw":{"-1":"/w==","0":""}}}`},
+		{`{"any":{"type_url":"a/B","value":"CAE="},"value":{"a":[1]},"at":{"seconds":999999999999,"nanos":0},"@unknown":"+AEB"}`},
+		{`{"orderId":"1","Status":0,"note":null}`, `protobuf {"order_id":1,"Status":"OK"}`},
+		{`{"next":{"order_id":-1}}`, "error: next: order_id: -1 is not a valid uint64"},
+		{`{"order_id":1,"orderId":2}`, "error: given twice"},
+		{`{"nmae":1}`, "error: nmae: M has no such field"},
+		{`{"Status":5}`, "error: has no value"},
+		{`{"next":{},"note":""}`, "error: in the oneof o"},
+		{`{"strict":{}}`, "error: Strict.n"},
+		{`{"lists":{"prices":[1e9999]}}`, "error: not a decimal number"},
+		{`{"lists":{"flags":{"true":null}}}`, "error: null is not a valid float"},
+		{`{} }`, "error: text follows"},
+		{strings.Repeat(`{"next":`, 300) + "{}" + strings.Repeat("}", 300), "error: levels of nesting"},
+	} {
+		if c[1] == "" {
+			c[1] = "protobuf " + c[0]
+		}
+		if data, err := s.Encode([]byte(c[0]), "M"); err != nil {
+			expect(t, Value{Raw: []byte(c[0]), Err: err}, c[1])
+		} else {
+			expect(t, decodeValue(d, "\x00\x00\x00\x00\x01"+string(data)), c[1])
+		}
+	}
+}
