@@ -1,9 +1,7 @@
 package decode
 
 import (
-	"cmp"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -11,33 +9,23 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/avro"
+	avrolib "github.com/twmb/avro"
+
+	"weir/internal/registry/avro"
 )
 
-// avroType is a node of an Avro schema, with names resolved. The library parses schemas, but its decoder has no budget for a
-// whole value, which nested arrays of nulls exploit, and loses the order of fields. So values are read here.
-type avroType struct {
-	kind     string
-	logical  string
-	names    []string    // of a record's fields, or an enum's symbols
-	children []*avroType // a record's fields, a union's branches, or the one type of an array's or a map's items
-	size     int         // of a fixed
-	scale    int         // of a decimal
-}
+// avroSchema reads values itself. The library's decoder has no budget for a whole value, which nested arrays of nulls exploit,
+// and loses the order of fields.
+type avroSchema struct{ root *avro.Type }
 
 func compileAvro(main source, references []source) (schema, error) {
-	var cache avro.SchemaCache
-	named := map[string]*avroType{}
-	parse := func(s source) (*avroType, error) {
-		text, err := simplifyAvro(s.text)
-		var parsed *avro.Schema
-		if err == nil {
-			parsed, err = cache.Parse(text, avro.WithLaxNames(nil))
-		}
+	var catalog avro.Catalog
+	parse := func(s source) (*avro.Type, error) {
+		t, err := catalog.Add(s.text)
 		if err != nil {
 			return nil, explain(s, fmt.Errorf("%s: %w", s.name, err))
 		}
-		return resolveAvro(parsed.Root(), "", named)
+		return t, nil
 	}
 	// A registry's references come in order. Files may not, so those that fail are retried while others succeed.
 	for len(references) > 0 {
@@ -57,127 +45,14 @@ func compileAvro(main source, references []source) (schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	return root, nil
+	return avroSchema{root}, nil
 }
 
-// simplifyAvro removes what reading does not need and the parser may refuse although registries accept it, such as a default of the wrong type.
-func simplifyAvro(text string) (string, error) {
-	var tree any
-	err := json.Unmarshal([]byte(text), &tree)
-	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return "", fmt.Errorf("line %d is not JSON: %w", 1+strings.Count(text[:max(0, syntax.Offset-1)], "\n"), err)
-	} else if err != nil {
-		return "", err
-	}
-	removeUnneeded(tree)
-	stripped, err := json.Marshal(tree)
-	return string(stripped), err
-}
+func (avroSchema) format() Format { return Avro }
 
-func removeUnneeded(node any) {
-	switch node := node.(type) {
-	case map[string]any:
-		for _, name := range []string{"default", "aliases", "order", "doc"} {
-			delete(node, name)
-		}
-		if node["namespace"] == nil {
-			delete(node, "namespace")
-		}
-		if !isValidDecimal(node) { // the specification has readers ignore an invalid logical type
-			delete(node, "precision")
-			delete(node, "scale")
-			if node["logicalType"] == "decimal" {
-				delete(node, "logicalType")
-			}
-		}
-		for _, child := range node {
-			removeUnneeded(child)
-		}
-	case []any:
-		for _, child := range node {
-			removeUnneeded(child)
-		}
-	}
-}
-
-func isValidDecimal(node map[string]any) bool {
-	precision, _ := node["precision"].(float64)
-	scale, hasScale := node["scale"].(float64)
-	if size, ok := node["size"].(float64); ok && node["type"] == "fixed" && precision > (8*size-1)*math.Log10(2) {
-		return false
-	}
-	return precision >= 1 && (hasScale || node["scale"] == nil) && scale >= 0 && scale <= precision
-}
-
-// isReference reports whether a node only names a type. That name may be "map" or "error".
-func isReference(n *avro.SchemaNode) bool {
-	switch n.Type {
-	case "null", "boolean", "int", "long", "float", "double", "string", "bytes", "union":
-		return false
-	case "array":
-		return n.Items == nil
-	case "map":
-		return n.Values == nil
-	case "record", "error", "enum", "fixed":
-		return n.Name == ""
-	}
-	return true
-}
-
-func resolveAvro(n *avro.SchemaNode, namespace string, named map[string]*avroType) (*avroType, error) {
-	if isReference(n) {
-		if found := cmp.Or(named[qualify(namespace, n.Type)], named[n.Type]); found != nil {
-			return found, nil
-		}
-		return nil, fmt.Errorf("the type %.100q is used before its definition", n.Type)
-	}
-	t := &avroType{kind: n.Type, size: n.Size, scale: n.Scale}
-	if n.OkLogicalType() {
-		t.logical = n.LogicalType
-	}
-	var children []*avro.SchemaNode
-	switch n.Type {
-	case "array":
-		children = append(children, n.Items)
-	case "map":
-		children = append(children, n.Values)
-	case "union":
-		for i := range n.Branches {
-			children = append(children, &n.Branches[i])
-		}
-	case "record", "error", "enum", "fixed":
-		name := qualify(n.Namespace, n.Name)
-		named[name], namespace = t, name[:max(0, strings.LastIndexByte(name, '.'))]
-		if n.Type == "enum" {
-			t.names = n.Symbols
-		} else if n.Type != "fixed" {
-			for i := range n.Fields {
-				t.names, children = append(t.names, n.Fields[i].Name), append(children, &n.Fields[i].Type)
-			}
-		}
-	}
-	for _, child := range children {
-		resolved, err := resolveAvro(child, namespace, named)
-		if err != nil {
-			return nil, err
-		}
-		t.children = append(t.children, resolved)
-	}
-	return t, nil
-}
-
-func qualify(namespace, name string) string {
-	if namespace == "" || strings.Contains(name, ".") {
-		return strings.TrimPrefix(name, ".")
-	}
-	return namespace + "." + name
-}
-
-func (*avroType) format() Format { return Avro }
-
-func (t *avroType) decode(payload []byte, which selector) ([]byte, error) {
-	r := avroReader{output: newOutput(payload), rest: payload}
-	if which.framed && t.kind == "bytes" { // Confluent's wire format has them without their length
+func (s avroSchema) decode(payload []byte, which selector) ([]byte, error) {
+	t, r := s.root, avroReader{output: newOutput(payload), rest: payload}
+	if which.framed && t.Kind == avro.Bytes { // Confluent's wire format has them without their length
 		r.writeBytes(t, payload)
 		return r.json, r.err
 	}
@@ -233,56 +108,56 @@ func (r *avroReader) readIndex(what string, count int) (int, bool) {
 	return int(i), r.err == nil
 }
 
-func (r *avroReader) readValue(t *avroType, depth int) {
+func (r *avroReader) readValue(t *avro.Type, depth int) {
 	if r.fail(r.check(depth)); r.err != nil {
 		return
 	}
-	switch t.kind {
-	case "null":
+	switch t.Kind {
+	case avro.Null:
 		r.json = append(r.json, "null"...)
-	case "boolean":
+	case avro.Boolean:
 		b := r.take(1)[0]
 		if r.json = strconv.AppendBool(r.json, b == 1); b > 1 {
 			r.fail(fmt.Errorf("a boolean has the value %d", b))
 		}
-	case "int", "long":
+	case avro.Int, avro.Long:
 		v := r.readLong()
-		if r.json = appendAvroInteger(r.json, v, t.logical); t.kind == "int" && int64(int32(v)) != v {
+		if r.json = appendAvroInteger(r.json, v, t.Logical); t.Kind == avro.Int && int64(int32(v)) != v {
 			r.fail(fmt.Errorf("an int has the value %d", v))
 		}
-	case "float":
+	case avro.Float:
 		r.json = appendFloat(r.json, float64(math.Float32frombits(binary.LittleEndian.Uint32(r.take(4)))), 32)
-	case "double":
+	case avro.Double:
 		r.json = appendFloat(r.json, math.Float64frombits(binary.LittleEndian.Uint64(r.take(8))), 64)
-	case "string":
+	case avro.String:
 		r.json = AppendString(r.json, string(r.take(r.readLong())))
-	case "bytes":
+	case avro.Bytes:
 		r.writeBytes(t, r.take(r.readLong()))
-	case "fixed":
-		r.writeBytes(t, r.take(int64(t.size)))
-	case "enum":
-		if i, ok := r.readIndex("enum symbol", len(t.names)); ok {
-			r.json = AppendString(r.json, t.names[i])
+	case avro.Fixed:
+		r.writeBytes(t, r.take(int64(t.Size)))
+	case avro.Enum:
+		if i, ok := r.readIndex("enum symbol", len(t.Symbols)); ok {
+			r.json = AppendString(r.json, t.Symbols[i])
 		}
-	case "union":
-		if i, ok := r.readIndex("union branch", len(t.children)); ok {
-			r.readValue(t.children[i], depth)
+	case avro.Union:
+		if i, ok := r.readIndex("union branch", len(t.Branches)); ok {
+			r.readValue(t.Branches[i], depth)
 		}
-	case "array":
+	case avro.Array:
 		r.readBlocks(t, '[', ']', depth)
-	case "map":
+	case avro.Map:
 		r.readBlocks(t, '{', '}', depth)
 	default:
 		r.json = append(r.json, '{')
-		for i := 0; i < len(t.children) && r.err == nil; i++ {
-			r.json = appendName(r.json, t.names[i])
-			r.readValue(t.children[i], depth+1)
+		for i := 0; i < len(t.Fields) && r.err == nil; i++ {
+			r.json = appendName(r.json, t.Fields[i].Name)
+			r.readValue(t.Fields[i].Type, depth+1)
 		}
 		r.json = append(r.json, '}')
 	}
 }
 
-func (r *avroReader) readBlocks(t *avroType, opening, closing byte, depth int) {
+func (r *avroReader) readBlocks(t *avro.Type, opening, closing byte, depth int) {
 	r.json = append(r.json, opening)
 	for count := r.readLong(); count != 0 && r.err == nil; count = r.readLong() {
 		if count < 0 { // the block's size in bytes follows
@@ -290,26 +165,26 @@ func (r *avroReader) readBlocks(t *avroType, opening, closing byte, depth int) {
 			r.readLong()
 		}
 		for ; count > 0 && r.err == nil; count-- {
-			if t.kind == "map" {
+			if t.Kind == avro.Map {
 				r.json = appendName(r.json, string(r.take(r.readLong())))
 			} else {
 				r.json = appendComma(r.json)
 			}
-			r.readValue(t.children[0], depth+1)
+			r.readValue(t.Items, depth+1)
 		}
 	}
 	r.json = append(r.json, closing)
 }
 
-func (r *avroReader) writeBytes(t *avroType, data []byte) {
+func (r *avroReader) writeBytes(t *avro.Type, data []byte) {
 	switch {
 	case r.err != nil:
-	case t.logical == "decimal":
-		r.json, r.err = appendDecimal(r.json, data, t.scale)
-	case t.logical == "uuid" && len(data) == 16:
+	case t.Logical == "decimal":
+		r.json, r.err = appendDecimal(r.json, data, t.Scale)
+	case t.Logical == "uuid" && len(data) == 16:
 		r.json = fmt.Appendf(r.json, `"%x-%x-%x-%x-%x"`, data[:4], data[4:6], data[6:8], data[8:10], data[10:])
-	case t.logical == "duration":
-		r.json = AppendString(r.json, avro.DurationFromBytes(data).String())
+	case t.Logical == "duration":
+		r.json = AppendString(r.json, avrolib.DurationFromBytes(data).String())
 	default:
 		r.json = appendBase64(r.json, data)
 	}
