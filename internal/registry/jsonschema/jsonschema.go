@@ -1,0 +1,121 @@
+// Package jsonschema parses and compares JSON Schemas of the drafts 4 to 2020-12, and validates records against them.
+// A schema without $schema is read as draft 7.
+//
+// A reader is compatible with a writer if it accepts every value that the writer accepts. The comparison searches for a
+// proof of that, so it can refuse a harmless change but does not pass a harmful one.
+//
+// A library compiles and validates. It has no limits of its own, so load.go and validate.go weigh its input first.
+package jsonschema
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode/utf8"
+
+	lib "github.com/santhosh-tekuri/jsonschema/v6"
+
+	"weir/internal/registry/schema"
+)
+
+// parsed does not change after Parse.
+type parsed struct {
+	text, normalized string
+	root             *node
+}
+
+// Parse is the schema.Parser of JSON Schema.
+func Parse(source schema.Source) (schema.Schema, error) {
+	if err := source.CheckSize(); err != nil {
+		return nil, err
+	}
+	document, err := decode(source.Text)
+	if err != nil {
+		return nil, err
+	}
+	var text, sorted bytes.Buffer
+	encoder := json.NewEncoder(&sorted)
+	encoder.SetEscapeHTML(false)
+	if err := errors.Join(json.Compact(&text, []byte(source.Text)), encoder.Encode(document)); err != nil {
+		return nil, err
+	}
+	normalized := strings.TrimSpace(sorted.String())
+	if err := (schema.Source{Text: normalized}).CheckSize(); err != nil { // escapes can make it longer
+		return nil, err
+	}
+	compiled, err := compile(document, source.References)
+	if err != nil {
+		return nil, err
+	}
+	root, err := buildGraph(compiled)
+	if err != nil {
+		return nil, err
+	}
+	return &parsed{text: text.String(), normalized: normalized, root: root}, nil
+}
+
+// Text returns the schema without white space.
+func (p *parsed) Text() string { return p.text }
+
+// Normalized returns the schema without white space and with sorted keys.
+func (p *parsed) Normalized() string { return p.normalized }
+
+// CheckReads implements schema.Schema.
+func (p *parsed) CheckReads(writer schema.Schema) []schema.Reason {
+	w, ok := writer.(*parsed)
+	if !ok {
+		return []schema.Reason{schema.OtherFormat}
+	}
+	c := comparison{budget: schema.MaxSteps, results: map[string]reasons{}, equal: map[pair]bool{}}
+	found := c.checkChild("", []*node{w.root}, p.root)
+	if c.budget < 0 {
+		return []schema.Reason{schema.TooComplex}
+	}
+	for i := range found {
+		found[i].Path = strings.TrimPrefix(found[i].Path, ".")
+	}
+	return found
+}
+
+// Encode validates a value and returns it without white space.
+func (p *parsed) Encode(value []byte, _ string) ([]byte, error) {
+	v, err := decode(string(value))
+	if err != nil {
+		return nil, err
+	}
+	if countColons(value) != countColons(appendCanonical(nil, v)) {
+		return nil, errors.New("an object has the same key twice") // only the last would be validated
+	}
+	steps := budget(schema.MaxSteps + stepsPerByte*len(value))
+	if err := steps.chargeValidation(p.root, v, 0); err != nil {
+		return nil, fmt.Errorf("cannot validate the value: %w", err)
+	}
+	if err := p.root.Validate(v); err != nil {
+		return nil, shortenError(err)
+	}
+	var out bytes.Buffer
+	err = json.Compact(&out, value)
+	return out.Bytes(), err
+}
+
+func decode(text string) (any, error) {
+	if !utf8.ValidString(text) {
+		return nil, errors.New("invalid JSON: the text is not UTF-8")
+	}
+	v, err := lib.UnmarshalJSON(strings.NewReader(text))
+	if err != nil {
+		return nil, fmt.Errorf("invalid JSON: %w", err)
+	}
+	return v, checkValue(v, 0)
+}
+
+// clip shortens a text that is built from the user's input.
+func clip(text string) string {
+	const maxBytes = 300
+	if len(text) <= maxBytes {
+		return text
+	}
+	return strings.ToValidUTF8(text[:maxBytes], "") + "..."
+}
