@@ -6,11 +6,10 @@ import (
 	"fmt"
 
 	"weir/internal/base/sorted"
-	"weir/internal/config"
 )
 
 // Topic has one compacted partition with the registry's records.
-const Topic = config.RegistryTopic
+const Topic = "_schemas"
 
 // Record is a record of the topic.
 type Record struct {
