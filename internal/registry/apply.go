@@ -122,6 +122,8 @@ func (b builder) applySchema(k key, r Record, inSequence bool) error {
 	switch {
 	case err != nil:
 		return err
+	case !inSequence && b.byID.first(k.subject.Context, value.ID) == nil: // the winner of a race would have the id
+		return fmt.Errorf("the seq of schema %d is not its offset; a copy of Redpanda's topic must keep the offsets", value.ID)
 	case !inSequence:
 		return errOutOfSequence
 	case value.ID < 0:

@@ -1,6 +1,11 @@
 package registry
 
-import "fmt"
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+)
 
 // Code is an error code of the REST API. Its first three digits are the HTTP status.
 type Code int
@@ -60,4 +65,17 @@ func (e *Error) Error() string { return e.Message }
 // Errorf returns an *Error.
 func Errorf(code Code, format string, args ...any) error {
 	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
+}
+
+// Unmarshal decodes a JSON object of a request. Its errors name fields, not Go's types.
+func Unmarshal(data []byte, into any) error {
+	err := json.Unmarshal(data, into)
+	wrong, ok := errors.AsType[*json.UnmarshalTypeError](err)
+	switch {
+	case !ok:
+		return err
+	case wrong.Field == "":
+		return errors.New("expected a JSON object")
+	}
+	return fmt.Errorf("unexpected %.50s in the field %q", wrong.Value, wrong.Field[strings.LastIndexByte(wrong.Field, '.')+1:])
 }

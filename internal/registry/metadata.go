@@ -25,7 +25,7 @@ func validateMetadata(metadata, ruleSet json.RawMessage) error {
 			Sensitive                                  []string
 			MigrationRules, DomainRules, EncodingRules []struct{ Name string }
 		}
-		if err := json.Unmarshal(raw, &known); err != nil {
+		if err := Unmarshal(raw, &known); err != nil {
 			return Errorf(InvalidSchema, "Invalid metadata or ruleSet: %v", err)
 		}
 	}

@@ -142,6 +142,17 @@ func TestIDThatAnotherRegistryGaveTwice(t *testing.T) {
 	}
 }
 
+func TestShiftedOffsetsCountAsUnreadable(t *testing.T) {
+	l := newTopic(t)
+	skipped := l.appendAny(parseRecords(`
+{"keytype":"SCHEMA","subject":"a","version":1,"seq":0,"node":0} => {"id":1,"schema":"a"}
+{"keytype":"SCHEMA","subject":"b","version":1,"seq":0,"node":1} => {"id":1,"schema":"lost a race"}
+{"keytype":"SCHEMA","subject":"c","version":1,"seq":9,"node":1} => {"id":2,"schema":"shifted"}`))
+	if len(skipped) != 2 || l.Stats().Unreadable != 1 {
+		t.Errorf("skipped %v, with %+v", skipped, l.Stats())
+	}
+}
+
 func FuzzRecords(f *testing.F) {
 	f.Add(standardRecords)
 	f.Add(`{"keytype":"SCHEMA","subject":"a","version":1} => {"id":1,"schema":"a","references":[{"name":"a","subject":"a","version":1}]}`)

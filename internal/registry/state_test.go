@@ -186,6 +186,14 @@ func TestEmptiedKeepsIDs(t *testing.T) {
 	}
 }
 
+func TestUnmarshalNamesTheField(t *testing.T) {
+	for body, want := range map[string]string{`1`: "expected a JSON object", `{"schema":1}`: `unexpected number in the field "schema"`} {
+		if err := Unmarshal([]byte(body), new(schemaValue)); fmt.Sprint(err) != want {
+			t.Errorf("%s: got %v, want %s", body, err, want)
+		}
+	}
+}
+
 func BenchmarkLoad100000(b *testing.B) {
 	records := make([]Record, 100_000)
 	fields := strings.Repeat(`{"name":"field","type":"string"},`, 15)

@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
@@ -153,6 +152,14 @@ func (c *call) run(s *registry.State) error {
 			}
 		}
 	}
+	if c.route.method == http.MethodPost || c.wantsSerialized() {
+		select {
+		case c.formats.parsing <- struct{}{}:
+			defer func() { <-c.formats.parsing }()
+		case <-c.request.Context().Done():
+			return registry.Errorf(registry.Timeout, "The request ended while other schemas were being parsed")
+		}
+	}
 	response, err := c.route.handle(c)
 	if err == nil {
 		c.response = response
@@ -162,13 +169,15 @@ func (c *call) run(s *registry.State) error {
 
 // decode accepts unknown fields, because newer clients send some.
 func (c *call) decode(into any) error {
-	if err := json.Unmarshal(c.body, into); err != nil {
+	if err := registry.Unmarshal(c.body, into); err != nil {
 		return registry.Errorf(registry.BadRequest, "Invalid request body: %v", err)
 	}
 	return nil
 }
 
 func (c *call) flag(name string) bool { return strings.EqualFold(c.query.Get(name), "true") }
+
+func (c *call) wantsSerialized() bool { return strings.EqualFold(c.query.Get("format"), "serialized") }
 
 // deletedOnly also accepts the spelling of the Python client.
 func (c *call) deletedOnly() bool { return c.flag("deletedOnly") || c.flag("deleted_only") }

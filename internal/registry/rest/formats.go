@@ -3,7 +3,6 @@ package rest
 import (
 	"crypto/sha256"
 	"fmt"
-	"runtime"
 	"sync"
 
 	"weir/internal/registry"
@@ -16,9 +15,12 @@ import (
 // maxFingerprints keeps the cache at about 4 MB.
 const maxFingerprints = 25_000
 
+// maxParsing limits the processors and the memory that parsed schemas take from the broker.
+const maxParsing = 2
+
 // formats implements registry.Formats.
 type formats struct {
-	parsing chan struct{} // limits the processors and the memory that parsers take from the broker
+	parsing chan struct{} // has an element for each request that holds parsed schemas
 
 	mu           sync.Mutex
 	fingerprints map[[sha256.Size]byte]registry.Fingerprint // by the hash of type and source
@@ -26,14 +28,12 @@ type formats struct {
 
 func newFormats() *formats {
 	return &formats{
-		parsing:      make(chan struct{}, max(2, runtime.GOMAXPROCS(0)/2)),
+		parsing:      make(chan struct{}, maxParsing),
 		fingerprints: map[[sha256.Size]byte]registry.Fingerprint{},
 	}
 }
 
 func (f *formats) Parse(t schema.Type, source schema.Source) (schema.Schema, error) {
-	f.parsing <- struct{}{}
-	defer func() { <-f.parsing }()
 	switch t {
 	case schema.Avro:
 		return avro.Parse(source)

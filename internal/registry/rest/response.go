@@ -103,7 +103,7 @@ func (c *call) newVersionBody(v *registry.Version, d registry.Definition) versio
 // render returns the definition of a version in the requested format.
 func (c *call) render(v *registry.Version) registry.Definition {
 	d := v.Definition
-	if d.Type != schema.Protobuf || !strings.EqualFold(c.query.Get("format"), "serialized") {
+	if d.Type != schema.Protobuf || !c.wantsSerialized() {
 		return d
 	}
 	// A schema of another registry that does not parse here is served as it was stored.
