@@ -210,6 +210,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot compute the lag of {{ $value }} committed offsets."
           action: "Check that the partitions have leaders, that this broker reaches them, and that its principal may describe the topics."
+      - alert: WeirSchemaRegistryImpaired
+        expr: weir_registry_healthy == 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The schema registry of {{ $labels.instance }} cannot read or write its schemas."
+          action: "Run weir doctor, which names the cause."
       - alert: WeirMetricsOmitted
         expr: weir_metrics_omitted > 0
         for: 10m

@@ -66,6 +66,9 @@ func Start(t testing.TB, opts ...Option) *Cluster {
 			internalAddr:   reserveAddr(t),
 			controllerAddr: reserveAddr(t),
 		}
+		if o.registry {
+			n.registryAddr = reserveAddr(t)
+		}
 		c.nodes = append(c.nodes, n)
 		voters = append(voters, fmt.Sprintf("%d@%s", id, n.controllerAddr))
 	}
@@ -102,6 +105,12 @@ func (c *Cluster) Addrs() []string {
 // Bootstrap returns Addrs as a value for bootstrap.servers.
 func (c *Cluster) Bootstrap() string { return strings.Join(c.Addrs(), ",") }
 
+// RegistryURL returns the URL of the first node's schema registry, as a value for schema.registry.url.
+func (c *Cluster) RegistryURL() string {
+	c.t.Helper()
+	return c.nodes[0].RegistryURL()
+}
+
 // Node returns the node with the id that Kafka clients see. Ids start at 1.
 func (c *Cluster) Node(id int32) *Node {
 	c.t.Helper()
@@ -131,6 +140,9 @@ func (c *Cluster) start(o *options, voters string) error {
 	defer cancel()
 	if err := c.awaitNodes(ctx); err != nil {
 		return err
+	}
+	for _, n := range c.nodes {
+		n.registryURL = n.run.broker.RegistryURL()
 	}
 	return c.createTopics(ctx, o.topics)
 }

@@ -32,6 +32,8 @@ type Node struct {
 	clientAddr     string
 	internalAddr   string
 	controllerAddr string
+	registryAddr   string
+	registryURL    string
 	static         *config.Static
 	config         *config.Node
 	run            *run // nil while the node is down
@@ -47,6 +49,15 @@ type run struct {
 
 // Addr returns the host:port for clients. It stays the same across restarts.
 func (n *Node) Addr() string { return n.clientAddr }
+
+// RegistryURL returns the URL of the node's schema registry. It stays the same across restarts.
+func (n *Node) RegistryURL() string {
+	n.cluster.t.Helper()
+	if n.registryURL == "" {
+		n.cluster.t.Fatalf("weirtest: there is no schema registry: pass weirtest.Registry() to Start")
+	}
+	return n.registryURL
+}
 
 // Stop shuts the node down as SIGTERM would: it hands its partitions to other nodes and marks its data as clean.
 // It does nothing if the node is down.

@@ -20,6 +20,7 @@ type Option func(*options) error
 
 type options struct {
 	nodes    int
+	registry bool
 	settings map[string]string
 	topics   []kmsg.CreateTopicsRequestTopic
 }
@@ -32,6 +33,14 @@ func Nodes(n int) Option {
 			return fmt.Errorf("Nodes(%d): a cluster has 1 to %d nodes", n, maxNodes)
 		}
 		o.nodes = n
+		return nil
+	}
+}
+
+// Registry serves the schema registry on every node; see Cluster.RegistryURL.
+func Registry() Option {
+	return func(o *options) error {
+		o.registry = true
 		return nil
 	}
 }
@@ -92,6 +101,9 @@ func (n *Node) configure(o *options, voters string) error {
 		"group.initial.rebalance.delay.ms":     "0",
 		"offsets.topic.num.partitions":         "3",
 		"transaction.state.log.num.partitions": "3",
+	}
+	if o.registry {
+		settings[config.KeyRegistryListener] = n.registryAddr
 	}
 	maps.Copy(settings, o.settings)
 	var overrides []string

@@ -22,7 +22,8 @@ that all of them replicate, writes to it and reads it, and shows each partition'
 Type k 2 to kill node 2 (really), s 2 to start it again, q to end. The web console,
 whose address is shown, draws the cluster live and can also freeze a node. The data
 is in a temporary directory, removed at the end, unless --data says otherwise.
-Data that is kept can be used by one demo at a time, always with the same --nodes.`,
+Data that is kept can be used by one demo at a time, always with the same --nodes.
+Each node serves the schema registry, the first on port 8081 if that is free.`,
 		Example: "  weir demo\n  weir demo --nodes 5 --data ./demo-data",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -42,6 +42,7 @@ type serverFlags struct {
 	check     string
 	fromEnv   bool
 	port      int
+	registry  string
 	console   consoleFlags
 }
 
@@ -69,7 +70,7 @@ node can start, 1 if its cluster may not serve, and 2 if it would not start.
 The log goes to standard error. SIGINT and SIGTERM start a controlled shutdown;
 a second signal ends the process at once.`,
 		Example: `  weir server
-  weir server --console
+  weir server --console --registry
   weir server --check /etc/weir/server.properties
   weir server --port 19092 --override log.dirs=/var/lib/weir
   weir server /etc/weir/server.properties --log-level debug`,
@@ -85,6 +86,9 @@ a second signal ends the process at once.`,
 			}
 			if err := f.console.check(cmd); err != nil {
 				return err
+			}
+			if cmd.Flags().Changed("registry") {
+				f.overrides = append(f.overrides, config.KeyRegistryListener+"="+f.registry)
 			}
 			if level := os.Getenv("KAFKA_LOG4J_ROOT_LOGLEVEL"); f.fromEnv && level != "" && !cmd.Flags().Changed("log-level") {
 				if f.logLevel, err = levelOfLog4j(level); err != nil {
@@ -103,6 +107,8 @@ a second signal ends the process at once.`,
 	}
 	f.addTo(c)
 	f.console.addTo(c)
+	c.Flags().StringVar(&f.registry, "registry", "", "serve the schema registry at this `address`; sets "+config.KeyRegistryListener)
+	c.Flags().Lookup("registry").NoOptDefVal = "127.0.0.1:8081"
 	c.Flags().StringVar(&f.check, "check", "", "only check the node, to this `depth`: settings, keys (also key stores and logins) or all")
 	c.Flags().Lookup("check").NoOptDefVal = "all"
 	c.Flags().BoolVar(&f.fromEnv, "from-env", false, "read KAFKA_* and CLUSTER_ID, and format empty directories")
@@ -207,6 +213,9 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 	service.ready(fmt.Sprintf("serving as node %d of cluster %s", node.NodeID, b.ClusterID()))
 	if f.usesDefaults(args) {
 		greet(b.Addresses())
+		if url := b.RegistryURL(); url != "" {
+			fmt.Printf("Serializers use schema.registry.url=%s\n\n", url)
+		}
 	} else if node.NodeID < config.EnsembleBaseID { // a controller in ZooKeeper's place may share its log with the broker
 		logger.Info(container.ReadyPhrases(node))
 	}
@@ -246,6 +255,8 @@ func advise(err error, node *config.Node, args []string) error {
 	switch {
 	case errors.Is(err, syscall.EROFS) && os.Getenv("INVOCATION_ID") != "":
 		return fmt.Errorf("%w\nhint: Weir's systemd unit can write only to /var/lib/weir; add ReadWritePaths= with systemctl edit", err)
+	case errors.Is(err, syscall.EADDRINUSE) && strings.Contains(err.Error(), config.KeyRegistryListener):
+		return fmt.Errorf("%w\nhint: choose another address with --registry=HOST:PORT", err)
 	case !errors.As(err, &unformatted):
 		return err
 	case len(args) == 1:

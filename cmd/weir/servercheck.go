@@ -102,7 +102,7 @@ func checkServer(f serverFlags, args []string, depth broker.Depth) broker.Verdic
 	if err != nil {
 		v.Errors = append(v.Errors, err)
 	}
-	checkMachine(&v, node)
+	checkMachine(&v, static, node)
 	if static.JoinsByZooKeeper() {
 		v.Unchecked = append(v.Unchecked, "the controllers at zookeeper.connect, and the login there")
 	}
@@ -128,7 +128,7 @@ func readAnyNode(f serverFlags, args []string, logger *slog.Logger) (static *con
 }
 
 // checkMachine covers what a start learns by writing and binding.
-func checkMachine(v *broker.Verdict, node *config.Node) {
+func checkMachine(v *broker.Verdict, static *config.Static, node *config.Node) {
 	if err := checkWritable(node.MetadataDir); err != nil {
 		v.Errors = append(v.Errors, err)
 	}
@@ -143,6 +143,9 @@ func checkMachine(v *broker.Verdict, node *config.Node) {
 	listeners := slices.Clone(node.Listeners)
 	if l := node.MetricsListener; l != nil {
 		listeners = append(listeners, config.Listener{Name: "for metrics", Host: l.Host, Port: l.Port})
+	}
+	if l, _ := static.RegistryListener(); l != nil && node.Broker { // reading the settings has reported the error
+		listeners = append(listeners, config.Listener{Name: "for the schema registry", Host: l.Host, Port: l.Port})
 	}
 	var inUse []string
 	for _, l := range listeners {

@@ -103,6 +103,9 @@ func readInput(f serverFlags, args []string) (in config.Input, err error) {
 		if key, _, ok := strings.Cut(in.Name, "="); ok { // the value may be a password
 			return in, fmt.Errorf("%s=…: no such file; a single key is set by --override key=value", key)
 		}
+		if f.registry != "" && strings.Contains(in.Name, ":") {
+			return in, fmt.Errorf("%s: no such file; for the registry's address, write --registry=%[1]s", in.Name)
+		}
 		return in, fmt.Errorf("%s: no such file; run `weir server` without one for a node with defaults", in.Name)
 	}
 	if err == nil && isEnsemble(in.Text) && len(f.overrides) == 0 {

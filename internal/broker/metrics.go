@@ -21,6 +21,9 @@ func (b *Broker) openMetrics() error {
 	if b.zooKeeper != nil {
 		b.zooKeeper.RegisterMetrics(r)
 	}
+	if b.registryPort != nil {
+		b.registryPort.RegisterMetrics(r, b.registry.Status)
+	}
 	if t := &b.tiering; t.manager != nil {
 		r.RegisterTiering(func() []metrics.TieredTopic { return observe.TieredTopics(b.image(), t.manager, t.reader) })
 		observe.RemoteReader(r, t.reader)

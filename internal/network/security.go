@@ -40,6 +40,11 @@ func (s *Security) validate() error {
 	return nil
 }
 
+// RequiresLogin reports whether every client must authenticate, with SASL or a certificate.
+func (s *Security) RequiresLogin() bool {
+	return len(s.Mechanisms) > 0 || s.TLS != nil && s.TLS().ClientAuth == tls.RequireAnyClientCert
+}
+
 func (s *Security) maxSASLBytes() int32 { return cmp.Or(s.MaxSASLBytes, defaultMaxSASLBytes) }
 
 func (s *Security) maxSession(mechanism string) time.Duration {

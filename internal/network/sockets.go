@@ -8,8 +8,11 @@ import (
 
 // Sockets is how many connections each kind of port may accept. Zero means that the open file limit sets no bound.
 type Sockets struct {
-	Clients, Controller, Metrics, ZooKeeper, Console int
+	Clients, Controller, Metrics, ZooKeeper, Console, Registry int
 }
+
+// RegistryForwards is how many connections a schema registry opens to that of the leader.
+const RegistryForwards = 8
 
 // DivideSockets divides total connections among the ports that a node opens. The shares are separate, so that no port can
 // lock out another.
@@ -32,6 +35,10 @@ func DivideSockets(total int, s *config.Static, n *config.Node, console bool) So
 	}
 	if zooKeeper, _ := s.ZooKeeperListener(); zooKeeper != nil { // the start reports the error
 		out.ZooKeeper = take(4, 16, 1000)
+	}
+	if n.Broker && s.Registry() {
+		out.Registry = take(8, 16, 4096)
+		take(1, RegistryForwards, RegistryForwards)
 	}
 	if console {
 		out.Console = take(8, 16, 512)

@@ -225,7 +225,7 @@ func (x cause) isEffectIn(f Finding) bool {
 }
 
 func TestEachCauseIsNamedWithItsEvidence(t *testing.T) {
-	for _, x := range slices.Concat(groupCauses, dataCauses, nodeCauses, settingCauses, tierCauses, mirrorCauses) {
+	for _, x := range slices.Concat(groupCauses, dataCauses, nodeCauses, settingCauses, tierCauses, mirrorCauses, registryCauses) {
 		c := healthy()
 		x.harm(c)
 		if found := Check(c); len(found) != 1 || !x.matches(found[0]) {

@@ -18,6 +18,7 @@ import (
 	"weir/internal/mirror/survey"
 	"weir/internal/protocol/logend"
 	"weir/internal/protocol/software"
+	"weir/internal/registry"
 )
 
 // The model's types, which every check uses.
@@ -56,6 +57,7 @@ type Cluster struct {
 	Listeners     inforce.Listeners
 	Notices       map[notice.Kind]map[string]Notice // by kind and subject
 	Libraries     software.Connections              // of all brokers
+	Registries    map[int32]*registry.Health
 	Unready       []Unready
 	Disabled      []string // features that are off although every live broker supports them
 	Disputes      []Dispute

@@ -8,7 +8,7 @@
 //	brokers.go, unlisted.go, nodes.go, addresses.go, votes.go, clocks.go, obstacles.go    checks of brokers, controllers and disks
 //	replicas.go, durability.go, flushing.go, reassignments.go, damage.go, rack*.go    checks of partitions
 //	membership.go, progress.go, positions.go, share.go, streams.go    checks of groups: who reads, how fast, and what may be missed
-//	coordinators.go, statetopics.go, transactions.go, settings.go, features.go, tiering.go, mirrors.go    other checks
+//	coordinators.go, statetopics.go, transactions.go, settings.go, features.go, tiering.go, mirrors.go, schemas.go    other checks
 //	inforce.go, listeners.go    lines of files that are not in force, and nodes that differ
 //	notices.go    events that brokers report;  grouprules.go, recordrules.go, clientrules.go  what each kind means
 //	libraries.go  the timeouts that connected clients need for a quick failover
@@ -33,7 +33,7 @@ var checks = []func(*Cluster) []Finding{
 	sharedAddresses, deadBrokers, silentBrokers, differingListeners, damagedRecords,
 	leaderless, orphanThrottles, shortOfInSync, shortOfRacks, stoppedCoordinators, lagging, deadControllers, laggingControllers,
 	unequalClocks, doubtedClocks, endangeredState, reachedLimits,
-	unequalStores, unsafeRemoteMetadata, lateUploads, troubledMirrors,
+	unequalStores, unsafeRemoteMetadata, lateUploads, troubledMirrors, expiringSchemas, troubledRegistries,
 	hangingTransactions, openTransactions, shareGroupsWithoutState, unreadyStreamsGroups,
 	blockedGroups, stalledGroups, wrongAssignments, commitsBeyondEnd, expiringUnread, crowdedOutUnread,
 	votersByRack, replicasByRack, brokersWithoutRack, misspeltRacks,

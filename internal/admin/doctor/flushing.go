@@ -9,7 +9,7 @@ const flushKey = "flush.messages"
 func unflushedState(c *Cluster) []Finding {
 	flushed := c.userTopics(func(t Topic) bool {
 		every, _ := c.TopicSettings[t.Name].number(flushKey)
-		return every == 1
+		return every == 1 && t.Name != config.RegistryTopic // no offsets or transactions refer to schemas
 	})
 	var unflushed []string
 	for _, t := range c.Topics {

@@ -58,7 +58,7 @@ func TestPageOfCausesAgreesWithTheFindings(t *testing.T) {
 			t.Errorf("%s has no row with the line %q and the finding %q", causesPage, kind.Message(), title)
 		}
 	}
-	for _, x := range slices.Concat(groupCauses, dataCauses, nodeCauses, settingCauses, tierCauses, mirrorCauses, consequences) {
+	for _, x := range slices.Concat(groupCauses, dataCauses, nodeCauses, settingCauses, tierCauses, mirrorCauses, registryCauses, consequences) {
 		titles = append(titles, x.title)
 		if !slices.ContainsFunc(rows, func(r row) bool { return r.names(x.title) }) {
 			t.Errorf("%s has no row with the finding %q", causesPage, x.title)

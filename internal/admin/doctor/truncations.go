@@ -16,20 +16,22 @@ import (
 	"weir/internal/base/limit"
 	"weir/internal/base/notice"
 	"weir/internal/protocol/software"
+	"weir/internal/registry"
 	"weir/internal/storage/salvage"
 )
 
-// truncations reads what each broker has truncated or found damaged, its clock, limits, notices and clients.
+// truncations reads what each broker has truncated or found damaged, its clock, limits, notices, clients and schema registry.
 // Apache Kafka does not know the keys and returns nothing.
 func (r *reader) truncations(ctx context.Context) error {
-	r.Libraries = software.Connections{}
+	r.Libraries, r.Registries = software.Connections{}, map[int32]*registry.Health{}
 	for _, id := range r.Living() {
 		b := r.broker(id)
 		var notices []notice.Notice
 		var libraries software.Connections
+		r.Registries[id] = new(registry.Health)
 		reports := map[string]any{
 			salvage.ReportKey: &b.Truncated, salvage.DamageKey: &b.Damage, clockguard.ReportKey: &b.Clock.Verdict,
-			limit.ReportKey: &b.Limits, notice.ReportKey: &notices, software.ReportKey: &libraries,
+			limit.ReportKey: &b.Limits, notice.ReportKey: &notices, software.ReportKey: &libraries, registry.HealthKey: r.Registries[id],
 		}
 		req := client.ConfigsRequest(slices.Sorted(maps.Keys(reports)), client.BrokerResource(id))
 		resp, err := client.SendWhole[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", id, req)

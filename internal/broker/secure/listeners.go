@@ -6,17 +6,19 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"weir/internal/config"
+	"weir/internal/network"
 	"weir/internal/security/sasl"
 )
 
 // openListener is what a listener was last built with.
 type openListener struct {
 	config.Listener
-	login      map[string]string // its loginSettings
-	mechanisms []sasl.Mechanism
+	login    map[string]string // its loginSettings
+	security network.Security
 }
 
 type openListeners struct {
@@ -51,10 +53,27 @@ func (o *openListeners) remove(name string) {
 	delete(o.byName, name)
 }
 
+// SecurityOf returns the encryption and authentication of an open listener.
+func (sec *Security) SecurityOf(listener string) (network.Security, bool) {
+	l := sec.open.get(listener)
+	return l.security, l.Name != ""
+}
+
+// ClientListeners returns the name and security of each open listener for clients. They are sorted by name, so that all brokers agree.
+func (sec *Security) ClientListeners() (out []network.Listener) {
+	for _, l := range sec.open.all() {
+		if !slices.Contains(sec.o.Node.ControllerListeners, l.Name) {
+			out = append(out, network.Listener{Name: l.Name, Security: l.security})
+		}
+	}
+	slices.SortFunc(out, func(a, b network.Listener) int { return strings.Compare(a.Name, b.Name) })
+	return out
+}
+
 // pollLogins lets the mechanisms in use reload their keys.
 func (sec *Security) pollLogins(ctx context.Context) {
 	for _, l := range sec.open.all() {
-		for _, m := range l.mechanisms {
+		for _, m := range l.security.Mechanisms {
 			if p, ok := m.(sasl.Poller); ok {
 				p.Poll(ctx)
 			}

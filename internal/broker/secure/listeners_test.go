@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/config"
+	"weir/internal/network"
 	"weir/internal/security/sasl"
 	"weir/internal/security/tlsconfig"
 )
@@ -24,7 +25,7 @@ func TestMechanismsArePolledUntilTheirListenerCloses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, m := clock.NewManual(time.Now()), polledMechanism{polls: make(chan struct{}, 10)}
 		sec := New(Options{Clock: c, TLSLogger: slog.New(slog.DiscardHandler)})
-		sec.open.set(openListener{Listener: config.Listener{Name: "A"}, mechanisms: []sasl.Mechanism{m}})
+		sec.open.set(openListener{Listener: config.Listener{Name: "A"}, security: network.Security{Mechanisms: []sasl.Mechanism{m}}})
 		go sec.WatchFiles(t.Context())
 		for range 2 {
 			synctest.Wait()

@@ -2,7 +2,6 @@ package secure
 
 import (
 	"crypto/rand"
-	"crypto/tls"
 	"fmt"
 	"net"
 	"strconv"
@@ -50,7 +49,7 @@ func (sec *Security) buildSecurity(c *config.Effective, l config.Listener) (netw
 	if l.TLS() || l.SASL() {
 		s.FailureDelay = ms(int64(c.Int("connection.failed.authentication.delay.ms")))
 	}
-	sec.open.set(openListener{Listener: l, login: loginSettings(c, l), mechanisms: s.Mechanisms})
+	sec.open.set(openListener{Listener: l, login: loginSettings(c, l), security: s})
 	return s, nil
 }
 
@@ -129,7 +128,7 @@ func (sec *Security) WarnIfOpen(l network.Listener, bound net.Addr) {
 		return
 	}
 	s := l.Security
-	if len(s.Mechanisms) > 0 || s.TLS != nil && s.TLS().ClientAuth == tls.RequireAnyClientCert {
+	if s.RequiresLogin() {
 		return
 	}
 	sec.o.Logger.Warn("this listener accepts connections from other machines without authentication; use SASL_SSL, or SSL with "+

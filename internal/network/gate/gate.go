@@ -1,4 +1,4 @@
-// Package gate bounds the connections of the ports that do not speak Kafka's protocol: metrics, console and ZooKeeper.
+// Package gate bounds the connections of the ports that do not speak Kafka's protocol: metrics, console, schema registry and ZooKeeper.
 //
 // A full listener keeps accepting, so that a health probe never queues behind idle connections. A new connection displaces the
 // oldest idle one of the address that holds most. A connection that is doing work (see Hold) gives way only to an address

@@ -19,6 +19,9 @@ import (
 // firstPort is where node 1 listens if that is free, as a Kafka client expects.
 const firstPort = 9092
 
+// firstRegistryPort is the same for its schema registry.
+const firstRegistryPort = 8081
+
 // clusterID is as good as any: the cluster never meets another one.
 const clusterID = "d2Vpci1kZW1vLWNsdXN0ZQ"
 
@@ -35,8 +38,8 @@ type cluster struct {
 }
 
 type node struct {
-	id, port, control int
-	dir               string
+	id, port, control, registry int
+	dir                         string
 
 	process *os.Process   // nil: not running
 	gone    chan struct{} // closed when the process has ended
@@ -62,7 +65,13 @@ func newCluster(exe, dir string, n int, tiered bool) (*cluster, error) {
 		if err != nil {
 			return nil, err
 		}
-		c.nodes = append(c.nodes, &node{id: i, port: port, control: control, dir: filepath.Join(dir, "node-"+strconv.Itoa(i)), state: "stopped"})
+		registry, err := freePort(firstRegistryPort + i - 1)
+		if err != nil {
+			return nil, err
+		}
+		c.nodes = append(c.nodes, &node{
+			id: i, port: port, control: control, registry: registry, dir: filepath.Join(dir, "node-"+strconv.Itoa(i)), state: "stopped",
+		})
 		voters = append(voters, fmt.Sprintf("%d@127.0.0.1:%d", i, control))
 	}
 	for _, x := range c.nodes {
@@ -100,7 +109,8 @@ default.replication.factor=%d
 offsets.topic.replication.factor=%d
 min.insync.replicas=%d
 group.initial.rebalance.delay.ms=0
-`, x.id, x.port, x.control, strings.Join(voters, ","), filepath.Join(x.dir, "data"), factor, factor, max(factor-1, 1))
+weir.registry.listener=127.0.0.1:%d
+`, x.id, x.port, x.control, strings.Join(voters, ","), filepath.Join(x.dir, "data"), factor, factor, max(factor-1, 1), x.registry)
 	if c.store != "" {
 		properties += tieringProperties(c.store, factor)
 	}
@@ -127,6 +137,15 @@ func (c *cluster) bootstrap() []string {
 		out = append(out, net.JoinHostPort("127.0.0.1", strconv.Itoa(x.port)))
 	}
 	return out
+}
+
+// registryURLs lists two nodes' registries, which is enough for a failover and fits into 80 columns.
+func (c *cluster) registryURLs() string {
+	var urls []string
+	for _, x := range c.nodes[:min(len(c.nodes), 2)] {
+		urls = append(urls, "http://127.0.0.1:"+strconv.Itoa(x.registry))
+	}
+	return strings.Join(urls, ",")
 }
 
 func (c *cluster) node(id int) (*node, error) {

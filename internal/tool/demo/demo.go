@@ -133,7 +133,7 @@ func loop(ctx context.Context, o Options, c *cluster, l *load, consoleURL string
 		defer fmt.Fprint(o.Out, belowAll)
 	}
 	for {
-		show(o, view{bootstrap: c.bootstrap(), dir: o.Dir, nodes: c.look(), topic: l.look(ctx), said: said})
+		show(o, view{bootstrap: c.bootstrap(), registry: c.registryURLs(), dir: o.Dir, nodes: c.look(), topic: l.look(ctx), said: said})
 		select {
 		case <-ctx.Done():
 			return nil

@@ -12,6 +12,7 @@ import (
 // view is everything that is shown.
 type view struct {
 	bootstrap []string
+	registry  string
 	dir       string
 	nodes     []nodeView
 	topic     topicView
@@ -80,6 +81,7 @@ func (v view) write(out io.Writer) {
 	w := v.topic
 	fmt.Fprintf(out, "\n%.0f records/s written (acks=all), %.0f/s read by group %s\n%d acknowledged, %d failed; longest write gap since the last command: %s\n",
 		w.writes, w.reads, group, w.acked, w.failed, w.gap.Round(time.Millisecond))
+	fmt.Fprintln(out, "schema.registry.url="+v.registry)
 	if w.err != "" {
 		fmt.Fprintln(out, "last error:", w.err)
 	}

@@ -30,6 +30,7 @@ tls:
   #   NAME.NAMESPACE.svc.cluster.local
   #   *.NAME.NAMESPACE.svc.cluster.local, or with stableAddresses each NAME-node-N.NAMESPACE.svc.cluster.local
   #   the hosts of `external`
+  #   with schemaRegistry, NAME-registry.NAMESPACE.svc.cluster.local
   secretName: ""
 
 auth:
@@ -61,6 +62,10 @@ external:
   sourceRanges: []
   # Needed without `auth`, because everyone who can connect then has full access.
   allowAnonymous: false
+
+# The schema registry, at port 8081 of the Service NAME-registry. It uses `tls` and `auth` as the clients' listener does.
+schemaRegistry:
+  enabled: false
 
 # The web console. It holds no credentials: with `auth`, users sign in with their own.
 console:

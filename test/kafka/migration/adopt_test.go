@@ -134,6 +134,8 @@ func verdictCases() []verdictCase {
 		{"plug-ins", all(inFile("authorizer.class.name", "example.Rules", "create.topic.policy.class.name", "example.Policy"),
 			onTopic("message.format.version", "2.8")), 2, []string{"example.Rules", "example.Policy", "retired key"}},
 		{"stored plug-in", onBroker("principal.builder.class", "example.Names"), 2, []string{"example.Names"}},
+		{"registry without logins", inFile("weir.registry.listener", "127.0.0.1:0", "super.users", "User:ANONYMOUS",
+			"authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"), 2, []string{"no listener requires a login"}},
 		{"replica selector", inFile("replica.selector.class", "example.Near"), 2, []string{"example.Near"}},
 		{"keystore", inFile("listener.security.protocol.map", tls, "ssl.keystore.location", "gone.jks", "ssl.keystore.password", "x"),
 			2, []string{"gone.jks"}},

@@ -18,7 +18,8 @@ const offsetsLimit = 20
 // TestMetrics uses one secured cluster, whose steps build on each other. Only node 1 is a controller, and no timeout fences a broker.
 func TestMetrics(t *testing.T) {
 	members := []testnode.Member{
-		{Props: map[string]string{"weir.zookeeper.listener": freeAddress(t)}}, {Roles: testnode.BrokerOnly}, {Roles: testnode.BrokerOnly},
+		{Props: map[string]string{"weir.zookeeper.listener": freeAddress(t), "weir.registry.listener": freeAddress(t)}},
+		{Roles: testnode.BrokerOnly}, {Roles: testnode.BrokerOnly},
 	}
 	c := startCluster(t, testnode.ClusterOptions{Members: members, Security: &testnode.Security{}, Props: map[string]string{
 		"weir.metrics.offsets.limit": strconv.Itoa(offsetsLimit), "offsets.topic.num.partitions": "1", "replica.fetch.max.bytes": "1024",

@@ -86,10 +86,33 @@ func TestChartValues(t *testing.T) {
 	}
 }
 
+func TestChartSchemaRegistry(t *testing.T) {
+	needsSandbox(t)
+	const on, listener = "schemaRegistry.enabled=true", "weir.registry.listener=[::]:8081\n"
+	for values, want := range map[string]string{
+		"replicas=3":             "",
+		on:                       listener,
+		secured + on:             listener,
+		"tls.secretName=t," + on: listener + "weir.registry.security.listener.name=CLIENT\n",
+		`tls.secretName=t,config.authorizer\.class\.name=a,` + on: listener,
+	} {
+		_, pod := renderChart(t, "--set", values)
+		got := ""
+		for line := range strings.SplitSeq(pod.variable("WEIR_POD_PROPERTIES"), "\n") {
+			if strings.HasPrefix(line, "weir.registry.") {
+				got += line + "\n"
+			}
+		}
+		if got != want {
+			t.Errorf("%s: got %q, want %q", values, got, want)
+		}
+	}
+}
+
 const (
 	secured     = "tls.secretName=t,auth.adminSecretName=a,"
 	allFeatures = secured + "stableAddresses=true,rackFromZone=true,topics.t.partitions=2,external.type=NodePort,console.enabled=true," +
-		"console.url=https://c,podMonitor.enabled=true,serviceAccount.create=true,commonLabels.a=b,podLabels.c=d"
+		"console.url=https://c,podMonitor.enabled=true,serviceAccount.create=true,commonLabels.a=b,podLabels.c=d,schemaRegistry.enabled=true"
 )
 
 func TestChartRefusesValuesWithoutEffect(t *testing.T) {

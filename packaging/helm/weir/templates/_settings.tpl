@@ -62,6 +62,10 @@ weir.address.change.wait.ms: 0
 {{- end }}
 {{- if (.Values.tls).secretName }}
 config.providers.dir.param.allowed.paths: /run/weir/tls
+{{- /* Without logins, the node would choose BROKER, which admits only the nodes' certificates. */}}
+{{- if and (.Values.schemaRegistry).enabled (not (.Values.auth).adminSecretName) (not (get (.Values.config | default dict) "authorizer.class.name")) }}
+weir.registry.security.listener.name: CLIENT
+{{- end }}
 {{- end }}
 {{- end -}}
 
@@ -104,6 +108,9 @@ listener.name.client.scram-sha-512.sasl.jaas.config: org.apache.kafka.common.sec
 {{- if $external }}
 listener.name.external.scram-sha-512.sasl.jaas.config: org.apache.kafka.common.security.scram.ScramLoginModule required;
 {{- end }}
+{{- end }}
+{{- if (.Values.schemaRegistry).enabled }}
+weir.registry.listener: "[::]:8081"
 {{- end }}
 {{- if .Values.rackFromZone }}
 broker.rack: ${pod:zone}

@@ -15,3 +15,16 @@ spec:
     - {name: broker, port: 9094}
     {{- end }}
     - {name: metrics, port: 9404}
+{{- if (.Values.schemaRegistry).enabled }}
+---
+# HTTP clients try one address, so this Service leads only to ready pods.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "weir.name" . }}-registry
+  labels: {{- include "weir.objectLabels" . | nindent 4 }}
+spec:
+  selector: {{- include "weir.labels" . | nindent 4 }}
+  ports:
+    - {name: registry, port: 8081, targetPort: registry}
+{{- end }}

@@ -107,6 +107,9 @@ spec:
             {{- if (.Values.external).type }}
             - {name: external, containerPort: 9095}
             {{- end }}
+            {{- if (.Values.schemaRegistry).enabled }}
+            - {name: registry, containerPort: 8081}
+            {{- end }}
             - {name: metrics, containerPort: 9404}
           # /livez does not depend on other nodes. It responds once the logs are loaded, which may take an hour here.
           startupProbe:

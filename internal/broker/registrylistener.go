@@ -1,0 +1,67 @@
+package broker
+
+import (
+	"context"
+
+	"weir/internal/base/loggers"
+	"weir/internal/broker/registryport"
+	"weir/internal/registry"
+	"weir/internal/registry/rest"
+)
+
+func (b *Broker) bindRegistry() error {
+	address, err := b.o.Static.RegistryListener()
+	if err != nil {
+		return err
+	}
+	o := registryport.Options{
+		Address: *address, Choice: registryport.ReadChoice(b.o.Static, b.o.Node), Listeners: b.security, Hosts: b.advertisedHosts,
+		Handler: rest.New(b.registry).Serve, Logger: b.log(loggers.Network), Limits: b.limits, MaxConnections: b.sockets().Registry,
+	}
+	if b.authorizer != nil {
+		o.Authorizer = b.authorizer
+	}
+	b.registryPort, err = registryport.Bind(o)
+	return err
+}
+
+// checkRegistryPort needs the listeners that checkSecurity builds. If some are missing, that has failed or was out of scope.
+func (b *Broker) checkRegistryPort(Scope) []error {
+	listeners := b.security.ClientListeners()
+	if len(listeners) < len(b.o.Node.DataListeners()) {
+		return nil
+	}
+	_, err := registryport.ReadChoice(b.o.Static, b.o.Node).Choose(listeners)
+	return []error{err}
+}
+
+func (b *Broker) closeRegistryPort(ctx context.Context, _ ending) error {
+	if b.registryPort == nil {
+		return nil
+	}
+	return b.registryPort.Close(ctx)
+}
+
+// RegistryURL returns where the schema registry listens, or "" if it is off.
+func (b *Broker) RegistryURL() string {
+	if b.registryPort == nil {
+		return ""
+	}
+	return b.registryPort.URL()
+}
+
+func (b *Broker) advertisedHosts(listener string) (hosts []string) {
+	for broker := range b.image().Brokers() {
+		if e, ok := broker.Endpoint(listener); ok {
+			hosts = append(hosts, e.Host)
+		}
+	}
+	return hosts
+}
+
+func (b *Broker) registryHealth() registry.Health {
+	if b.registryPort == nil {
+		return registry.Health{}
+	}
+	return b.registryPort.Health(b.registry.Status())
+}

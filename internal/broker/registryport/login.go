@@ -1,0 +1,206 @@
+package registryport
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	kgosasl "github.com/twmb/franz-go/pkg/sasl"
+	kgooauth "github.com/twmb/franz-go/pkg/sasl/oauth"
+	kgoplain "github.com/twmb/franz-go/pkg/sasl/plain"
+	kgoscram "github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"weir/internal/base/clock"
+	"weir/internal/base/escape"
+	"weir/internal/base/limit"
+	"weir/internal/base/loggers"
+	"weir/internal/network"
+	"weir/internal/registry"
+	"weir/internal/security/principal"
+	"weir/internal/security/sasl"
+	"weir/internal/security/sasl/oauth"
+	"weir/internal/security/sasl/plain"
+	"weir/internal/security/sasl/scram"
+)
+
+const (
+	maxLogins   = 4 // at a time
+	maxSessions = 10_000
+	// sessionTime is how long accepted credentials are not checked again, and so how long a revoked password still works.
+	sessionTime = 10 * time.Second
+	// refusalTime is the same for wrong ones, so that many clients with one old password do not take all turns.
+	refusalTime = time.Second
+
+	failureLogBurst     = 20
+	failureLogPerSecond = 1
+)
+
+// logins checks Authorization headers. Every request has one, and a SCRAM password takes milliseconds to check.
+type logins struct {
+	turns    *limit.Limit
+	salt     string
+	logger   *slog.Logger
+	limiter  *loggers.Limiter
+	failures atomic.Int64
+
+	mu       sync.Mutex
+	sessions map[[sha256.Size]byte]sasl.Result // by the salted hash of the header
+}
+
+func newLogins(limits *limit.Set, logger *slog.Logger) *logins {
+	return &logins{
+		turns: limits.Register(limit.Spec{Name: "registry_logins", Max: maxLogins, Effect: "logins at the schema registry wait"}),
+		salt:  rand.Text(), logger: logger, limiter: loggers.NewLimiter(failureLogBurst, failureLogPerSecond),
+		sessions: map[[sha256.Size]byte]sasl.Result{},
+	}
+}
+
+func (l *logins) authenticate(r *http.Request, s network.Security, host netip.Addr) (principal.Principal, error) {
+	header := r.Header.Get("Authorization")
+	if header == "" {
+		return principal.Principal{}, registry.Errorf(registry.Unauthenticated, "Log in as a user of the cluster")
+	}
+	session, err := l.check(r, s, host, sha256.Sum256([]byte(l.salt+header)))
+	if err == nil && !session.Done {
+		err = registry.Errorf(registry.Unauthenticated, "Invalid credentials")
+	}
+	return session.Principal, err
+}
+
+// check returns a result that is not done if the credentials are wrong.
+func (l *logins) check(r *http.Request, s network.Security, host netip.Addr, key [sha256.Size]byte) (sasl.Result, error) {
+	if session, ok := l.recall(key); ok {
+		return session, nil
+	}
+	release, err := acquire(r.Context(), l.turns, host, 1)
+	if err != nil {
+		return sasl.Result{}, err
+	}
+	defer release()
+	if session, ok := l.recall(key); ok {
+		return session, nil
+	}
+	session, err := verify(r, s.Mechanisms)
+	if err != nil {
+		l.recordFailure(host, err)
+		// The turn stays taken even if the client hangs up, which bounds the rate of guesses.
+		clock.Sleep(context.Background(), clock.System{}, s.FailureDelay)
+		session = sasl.Result{Expires: time.Now().Add(refusalTime)}
+	}
+	l.remember(key, session)
+	return session, nil
+}
+
+func (l *logins) recall(key [sha256.Size]byte) (sasl.Result, bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	session := l.sessions[key]
+	return session, time.Now().Before(session.Expires)
+}
+
+func (l *logins) remember(key [sha256.Size]byte, session sasl.Result) {
+	if end := time.Now().Add(sessionTime); session.Expires.IsZero() || end.Before(session.Expires) {
+		session.Expires = end
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.sessions) >= maxSessions {
+		clear(l.sessions)
+	}
+	l.sessions[key] = session
+}
+
+func (l *logins) recordFailure(host netip.Addr, cause error) {
+	l.failures.Add(1)
+	if dropped, ok := l.limiter.Admit(time.Now()); ok {
+		l.logger.Info("a login at the schema registry failed", "host", host.String(), "reason", escape.Text(cause.Error()),
+			"similar_lines_left_out", dropped)
+	}
+}
+
+// schemeOf returns the HTTP authentication scheme that carries a mechanism's credentials, or "".
+func schemeOf(m sasl.Mechanism) string {
+	switch m.Name() {
+	case plain.Name, scram.SHA256, scram.SHA512:
+		return "Basic"
+	case oauth.Name:
+		return "Bearer"
+	}
+	return ""
+}
+
+func challenges(mechanisms []sasl.Mechanism) (out []string) {
+	for _, m := range mechanisms {
+		if challenge := schemeOf(m) + ` realm="schema registry"`; schemeOf(m) != "" && !slices.Contains(out, challenge) {
+			out = append(out, challenge)
+		}
+	}
+	return out
+}
+
+// verify plays the client's part with each mechanism that fits, so it accepts exactly what the listener does.
+func verify(r *http.Request, mechanisms []sasl.Mechanism) (sasl.Result, error) {
+	var reasons []string
+	for _, m := range mechanisms {
+		client := clientOf(r, m.Name())
+		if client == nil {
+			continue
+		}
+		result, err := exchange(r.Context(), client, m.Begin())
+		if err == nil {
+			return result, nil
+		}
+		reasons = append(reasons, fmt.Sprintf("%s: %v", m.Name(), err))
+	}
+	if reasons == nil {
+		return sasl.Result{}, errors.New("the Authorization header fits none of the listener's mechanisms")
+	}
+	return sasl.Result{}, errors.New(strings.Join(reasons, "; "))
+}
+
+// clientOf returns nil if the request has no credentials for the mechanism.
+func clientOf(r *http.Request, mechanism string) kgosasl.Mechanism {
+	user, password, basic := r.BasicAuth()
+	switch scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); {
+	case basic && mechanism == plain.Name:
+		return kgoplain.Auth{User: user, Pass: password}.AsMechanism()
+	case basic && mechanism == scram.SHA256:
+		return kgoscram.Auth{User: user, Pass: password}.AsSha256Mechanism()
+	case basic && mechanism == scram.SHA512:
+		return kgoscram.Auth{User: user, Pass: password}.AsSha512Mechanism()
+	case strings.EqualFold(scheme, "Bearer") && mechanism == oauth.Name:
+		return kgooauth.Auth{Token: token}.AsMechanism()
+	}
+	return nil
+}
+
+// exchange takes at most two steps, as all these mechanisms do.
+func exchange(ctx context.Context, client kgosasl.Mechanism, server sasl.Exchange) (sasl.Result, error) {
+	session, message, err := client.Authenticate(ctx, "")
+	if err != nil {
+		return sasl.Result{}, err
+	}
+	result, err := server.Step(ctx, message)
+	if err != nil || result.Done {
+		return result, err
+	}
+	if client.Name() == oauth.Name {
+		message = []byte{1} // acknowledges the refusal, whose reason follows
+	} else if _, message, err = session.Challenge(result.Reply); err != nil {
+		return result, err
+	}
+	if result, err = server.Step(ctx, message); err == nil && !result.Done {
+		err = errors.New("the exchange did not finish")
+	}
+	return result, err
+}

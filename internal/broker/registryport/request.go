@@ -1,0 +1,126 @@
+package registryport
+
+import (
+	"context"
+	"net/http"
+	"net/netip"
+	"runtime/debug"
+	"time"
+
+	"weir/internal/base/limit"
+	"weir/internal/network/gate"
+	"weir/internal/registry"
+	"weir/internal/registry/rest"
+	"weir/internal/security/acl"
+	"weir/internal/security/principal"
+)
+
+const (
+	bodyBudgetBytes = 16 << 20
+	minBodyBytes    = 128 << 10 // what a smaller body counts as, since parsing it takes memory too
+	queueTimeout    = 10 * time.Second
+)
+
+// response remembers the status.
+type response struct {
+	http.ResponseWriter
+	status int
+}
+
+func (r *response) WriteHeader(status int) {
+	r.status = status
+	r.ResponseWriter.WriteHeader(status)
+}
+
+func (p *Port) handle(plain http.ResponseWriter, r *http.Request) {
+	w := &response{ResponseWriter: plain}
+	p.requests.Add(1)
+	defer func() {
+		if cause := recover(); cause != nil { // the server's own log is at debug level
+			p.o.Logger.Error("a request to the schema registry panicked", "err", cause, "stack", string(debug.Stack()))
+			rest.WriteError(w, registry.Errorf(http.StatusInternalServerError, "Internal error; the broker's log has the cause"))
+		}
+		if w.status >= http.StatusInternalServerError {
+			p.failed.Add(1)
+		} else if w.status >= http.StatusBadRequest {
+			p.refused.Add(1)
+		}
+	}()
+	if err := p.admit(w, r); err != nil {
+		rest.WriteError(w, err)
+	}
+}
+
+// admit passes a request to the handler, or returns why not. It reads no body.
+func (p *Port) admit(w *response, r *http.Request) error {
+	// Browsers send Origin with every other method. Even our own origin is refused: a page can point its host name at this port.
+	if _, fromPage := r.Header["Origin"]; fromPage && r.Method != http.MethodGet && r.Method != http.MethodHead {
+		return registry.Errorf(registry.Forbidden, "Web pages cannot write to the registry, and this request has an Origin header")
+	}
+	remote, err := netip.ParseAddrPort(r.RemoteAddr)
+	if err != nil {
+		return err
+	}
+	who := acl.Subject{Host: remote.Addr().Unmap().WithZone("")}
+	if who.Principal, err = p.identify(w, r, who.Host); err != nil {
+		return err
+	}
+	defer gate.HoldRequest(r)()
+	if size := r.ContentLength; size != 0 {
+		if size > rest.MaxBodyBytes {
+			return registry.Errorf(registry.RequestTooLarge, "The request has %d bytes, more than the limit of %d", size, rest.MaxBodyBytes)
+		} else if size < 0 {
+			size = rest.MaxBodyBytes
+		}
+		release, err := acquire(r.Context(), p.bodies, who.Host, max(size, minBodyBytes))
+		if err != nil {
+			return err
+		}
+		defer release()
+	}
+	if p.o.Authorizer == nil {
+		p.o.Handler(w, r, registry.AllowAll)
+		return nil
+	}
+	c := &caller{authorizer: p.o.Authorizer, who: who}
+	if p.o.Handler(w, r, c.may); w.status == http.StatusForbidden {
+		c.logDenial()
+	}
+	return nil
+}
+
+// identify returns the principal that the same credentials have at the listener.
+func (p *Port) identify(w http.ResponseWriter, r *http.Request, host netip.Addr) (who principal.Principal, err error) {
+	s, err := p.security()
+	switch {
+	case err != nil:
+		return who, err
+	case (s.TLS != nil) != (r.TLS != nil):
+		w.Header().Set("Connection", "close")
+		return who, registry.Errorf(http.StatusServiceUnavailable, "The registry's security protocol has changed")
+	case len(s.Mechanisms) > 0:
+		if who, err = p.logins.authenticate(r, s, host); err != nil {
+			w.Header()["Www-Authenticate"] = challenges(s.Mechanisms)
+		}
+		return who, err
+	case r.TLS != nil && len(r.TLS.PeerCertificates) > 0 && s.TLSVerifiesClients:
+		if who, err = s.CertificatePrincipal(r.TLS.PeerCertificates[0]); err != nil {
+			p.logins.recordFailure(host, err)
+			return who, registry.Errorf(registry.Unauthenticated, "The client certificate maps to no user")
+		}
+		return who, nil
+	case s.RequiresLogin() || !p.o.Choice.admitsAnonymous():
+		return who, registry.Errorf(registry.Unauthenticated, "The registry does not serve anonymous clients")
+	}
+	return principal.Anonymous(), nil
+}
+
+func acquire(ctx context.Context, l *limit.Limit, host netip.Addr, n int64) (release func(), err error) {
+	ctx, cancel := context.WithTimeout(ctx, queueTimeout)
+	defer cancel()
+	client := host.String()
+	if l.Acquire(ctx, client, n) != nil {
+		return nil, registry.Errorf(http.StatusServiceUnavailable, "The limit %s is reached; retry later", l.Status().Name)
+	}
+	return func() { l.Release(client, n) }, nil
+}
