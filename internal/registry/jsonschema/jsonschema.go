@@ -35,14 +35,15 @@ func Parse(source schema.Source) (schema.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	var text, sorted bytes.Buffer
-	encoder := json.NewEncoder(&sorted)
-	encoder.SetEscapeHTML(false)
-	if err := errors.Join(json.Compact(&text, []byte(source.Text)), encoder.Encode(document)); err != nil {
+	text, err := compact(source.Text)
+	if err != nil {
 		return nil, err
 	}
-	normalized := strings.TrimSpace(sorted.String())
-	if err := (schema.Source{Text: normalized}).CheckSize(); err != nil { // escapes can make it longer
+	if err := (schema.Source{Text: text}).CheckSize(); err != nil { // escapes can make it longer
+		return nil, err
+	}
+	normalized, err := marshal(document)
+	if err != nil {
 		return nil, err
 	}
 	compiled, err := compile(document, source.References)
@@ -53,7 +54,7 @@ func Parse(source schema.Source) (schema.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &parsed{text: text.String(), normalized: normalized, root: root}, nil
+	return &parsed{text: text, normalized: normalized, root: root}, nil
 }
 
 // Text returns the schema without white space.
@@ -98,6 +99,37 @@ func (p *parsed) Encode(value []byte, _ string) ([]byte, error) {
 	var out bytes.Buffer
 	err = json.Compact(&out, value)
 	return out.Bytes(), err
+}
+
+func marshal(v any) (string, error) {
+	var out strings.Builder
+	encoder := json.NewEncoder(&out)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(v)
+	return strings.TrimSpace(out.String()), err
+}
+
+// compact removes the white space from valid JSON. It also rewrites the strings, since clients differ in what they escape.
+func compact(text string) (string, error) {
+	var out strings.Builder
+	for i := 0; i < len(text); i++ {
+		if text[i] == '"' {
+			var value string
+			decoder := json.NewDecoder(strings.NewReader(text[i:]))
+			if err := decoder.Decode(&value); err != nil {
+				return "", err
+			}
+			quoted, err := marshal(value)
+			if err != nil {
+				return "", err
+			}
+			out.WriteString(quoted)
+			i += int(decoder.InputOffset()) - 1
+		} else if text[i] > ' ' {
+			out.WriteByte(text[i])
+		}
+	}
+	return out.String(), nil
 }
 
 func decode(text string) (any, error) {

@@ -60,7 +60,7 @@ const (
 )
 
 func TestText(t *testing.T) {
-	s := mustParse(t, `{ title: "<é>", maximum: 1.50, items: { $ref: "a.json" } }`, "a.json", `{}`)
+	s := mustParse(t, `{ title: "\u003c\u00e9>", maximum: 1.50, items: { $ref: "a.json" } }`, "a.json", `{}`)
 	if want := `{"title":"<é>","maximum":1.50,"items":{"$ref":"a.json"}}`; s.Text() != want {
 		t.Errorf("Text = %s, want %s", s.Text(), want)
 	}
