@@ -44,7 +44,7 @@ func (n *LocalNode) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, er
 	return nil, fmt.Errorf("a coordinator cannot send %s to its own broker", kmsg.NameForKey(req.Key()))
 }
 
-// loadRecords reads the records of a response into memory, with their high watermarks, and releases it.
+// loadRecords reads the records of a response into memory, with their offsets, and releases it.
 func loadRecords(r *wire.FetchResponse) (res *kmsg.FetchResponse, err error) {
 	defer r.Release()
 	res = &kmsg.FetchResponse{ErrorCode: r.ErrorCode, Topics: make([]kmsg.FetchResponseTopic, len(r.Topics))}
@@ -52,6 +52,7 @@ func loadRecords(r *wire.FetchResponse) (res *kmsg.FetchResponse, err error) {
 		res.Topics[i].TopicID = t.TopicID
 		for _, p := range t.Partitions {
 			row := kmsg.FetchResponseTopicPartition{Partition: p.Partition, ErrorCode: p.ErrorCode, HighWatermark: p.HighWatermark}
+			row.LogStartOffset, row.DivergingEpoch.Epoch, row.DivergingEpoch.EndOffset = p.LogStartOffset, p.DivergingEpoch.Epoch, p.DivergingEpoch.EndOffset
 			for _, region := range p.Regions {
 				if row.RecordBatches, err = region.AppendTo(row.RecordBatches); err != nil {
 					return nil, err

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/config"
 	"weir/internal/network/peer"
 	"weir/internal/protocol/wire"
 )
@@ -37,6 +39,9 @@ func (*DescribeConfigs) rule() rule {
 	}
 	return guarded(func(ctx context.Context, c *Call, req *kmsg.DescribeConfigsRequest, next executor) wire.Response {
 		refused := withhold(&req.Resources, func(q *kmsg.DescribeConfigsRequestResource) error {
+			if q.ResourceType == kmsg.ConfigResourceTypeBroker && slices.Equal(q.ConfigNames, []string{config.RegistryURLReport}) {
+				return nil // as public as the addresses in Metadata
+			}
 			return c.checkConfig(kmsg.ACLOperationDescribeConfigs, q.ResourceType, q.ResourceName)
 		})
 		return handleRest(ctx, c, req, len(req.Resources), next, func(res *kmsg.DescribeConfigsResponse) {

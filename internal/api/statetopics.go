@@ -50,3 +50,8 @@ func ShareStateTopic(s *config.Static) InternalTopic {
 	}
 	return t
 }
+
+// RegistryTopic returns how _schemas is created. It is replicated like __consumer_offsets.
+func RegistryTopic(s *config.Static, configs map[string]string) InternalTopic {
+	return InternalTopic{Name: config.RegistryTopic, Partitions: 1, Replicas: offsetsTopic(s).Replicas, Configs: configs}
+}

@@ -24,6 +24,7 @@ import (
 	"weir/internal/broker/authorizer"
 	"weir/internal/broker/observe"
 	"weir/internal/broker/peers"
+	"weir/internal/broker/registryport"
 	"weir/internal/broker/secure"
 	"weir/internal/broker/zklistener"
 	"weir/internal/config"
@@ -40,6 +41,7 @@ import (
 	"weir/internal/network/window"
 	"weir/internal/protocol/batch"
 	"weir/internal/quota/clients"
+	"weir/internal/registry/service"
 	"weir/internal/replication"
 	"weir/internal/replication/watchdog"
 	"weir/internal/share/delivery"
@@ -127,6 +129,9 @@ type Broker struct {
 
 	authorizer *authorizer.Authorizer // nil without authorizer.class.name
 	zooKeeper  *zklistener.Listener   // nil without weir.zookeeper.listener
+
+	registry     *service.Service // nil without weir.registry.listener
+	registryPort *registryport.Port
 
 	started      []part // those whose start was called, in order
 	tasksStarted bool

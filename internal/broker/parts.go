@@ -15,6 +15,7 @@ import (
 func (b *Broker) parts() []part {
 	broker, controller := b.o.Node.Broker, b.o.Node.Controller
 	tiered := broker && b.o.Static.Tiering()
+	registry := broker && b.o.Static.Registry()
 	return []part{
 		// Data that Weir would damage is refused before any file changes.
 		{check: b.checkData, start: try(func() error { return b.data().Refuse() })},
@@ -47,10 +48,12 @@ func (b *Broker) parts() []part {
 		{skip: !broker, start: do(b.openMirroring), run: b.runCopier, stop: stops{endingTasks: b.stopLinks}},
 		{skip: !broker, start: do(b.openReplicas), run: func(ctx context.Context) error { return b.replicas.Run(ctx) }},
 		{skip: !broker, start: do(b.openCleaner), run: b.runCleaner},
+		{skip: !registry, start: do(b.openRegistry), run: b.runRegistry},
 		{run: func(ctx context.Context) error { b.watchProblems(ctx); return nil }},
 		{start: do(b.openWatchdog), run: func(ctx context.Context) error { b.watchdog.Run(ctx); return nil }},
 		// Listeners are bound before the registration, which needs their ports. They accept nothing yet.
 		{check: b.checkHandlers, start: try(b.openNetwork), stop: stops{draining: b.drainListeners, disconnecting: b.disconnect}},
+		{skip: !registry, start: try(b.bindRegistry), stop: stops{draining: b.closeRegistryPort}},
 		{
 			skip: !broker, start: do(b.openLifecycle), run: func(ctx context.Context) error { return b.lifecycle.Run(ctx) },
 			stop: stops{draining: b.leave},
@@ -72,6 +75,7 @@ func (b *Broker) parts() []part {
 		{skip: !broker, start: try(func() error { return b.security.ApplyStored(b.clients) })},
 		{skip: !broker, start: do(func() { format.WarnOfUnserved(b.served(), b.image(), b.logger) })},
 		{skip: !broker, start: do(func() { statetopics.WarnOfFragile(b.image(), b.logger) })},
+		{skip: !registry, check: b.checkRegistryPort, start: try(func() error { return b.registryPort.Serve() })},
 		{skip: !broker, start: do(func() { b.clients.Start() })},
 		{skip: !broker, start: do(func() { close(b.caughtUp) })},
 	}

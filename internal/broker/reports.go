@@ -7,12 +7,15 @@ import (
 	"weir/internal/base/clockguard"
 	"weir/internal/base/limit"
 	"weir/internal/base/notice"
+	"weir/internal/config"
 	"weir/internal/config/inforce"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
 	"weir/internal/network"
 	"weir/internal/protocol/logend"
 	"weir/internal/protocol/software"
+	"weir/internal/registry"
+	"weir/internal/registry/service"
 	"weir/internal/storage/salvage"
 	"weir/internal/tier"
 )
@@ -43,6 +46,11 @@ func (b *Broker) reports() []api.Report {
 		usageReport(b.tiering.usage),
 		report(software.ReportKey, "The client libraries that are connected to this broker.", b.countLibraries),
 		{Key: inforce.ControllersKey, Doc: "The dedicated controllers' settings that concern brokers too.", Broker: b.collectControllerSettings},
+		{Key: config.RegistryURLReport, Doc: "The URL of this broker's schema registry.", Broker: b.reportRegistryURL},
+		report(service.DeletedKey, "Whether this broker serves the schemas of a deleted topic.", func() bool {
+			return b.registry != nil && b.registry.WasDeleted()
+		}),
+		report(registry.HealthKey, "What impairs this broker's schema registry.", b.registryHealth),
 		report(inforce.ListenersKey, "The listeners that the unfenced brokers have registered.", b.registeredListeners),
 	}
 }

@@ -225,3 +225,12 @@ func parseHostPort(s string) (HostPort, bool) {
 	}
 	return HostPort{Host: host, Port: int(port)}, true
 }
+
+// parseBindAddress is parseHostPort, but the host may be empty.
+func parseBindAddress(s string) (HostPort, bool) {
+	if !strings.HasPrefix(s, ":") {
+		return parseHostPort(s)
+	}
+	address, ok := parseHostPort("localhost" + s)
+	return HostPort{Port: address.Port}, ok
+}

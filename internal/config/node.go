@@ -256,14 +256,7 @@ func (s *Static) nodeEarlyStart(n *Node) error {
 func (s *Static) nodeMetrics(n *Node) error {
 	const key = "weir.metrics.listener"
 	if text := s.String(key); text != "" {
-		rest, everywhere := strings.CutPrefix(text, ":")
-		if everywhere {
-			text = "localhost:" + rest
-		}
-		a, ok := parseHostPort(text)
-		if everywhere {
-			a.Host = ""
-		}
+		a, ok := parseBindAddress(text)
 		if !ok {
 			return s.errorAt(key, "not of the form host:port; example: "+key+"=127.0.0.1:9404")
 		}

@@ -90,6 +90,8 @@ func (h Host) Check(in Input) *Report {
 	node, err := view()
 	var combined problems
 	combined.add(err)
+	_, err = static.RegistryListener()
+	combined.add(err)
 	_, err = static.ZooKeeperListener()
 	combined.add(err)
 	r := &Report{Problems: append(l.problems, slices.DeleteFunc(combined, static.followsFromRefused)...)}

@@ -28,16 +28,9 @@ func (s *Static) ZooKeeperListener() (*ZooKeeperListener, error) {
 	if text == "" {
 		return nil, nil
 	}
-	everywhere := strings.HasPrefix(text, ":")
-	if everywhere {
-		text = "localhost" + text
-	}
 	var ok bool
-	if l.Address, ok = parseHostPort(text); !ok {
+	if l.Address, ok = parseBindAddress(text); !ok {
 		return nil, s.errorAt(KeyZooKeeperListener, "not of the form host:port; example: "+KeyZooKeeperListener+"=127.0.0.1:2181")
-	}
-	if everywhere {
-		l.Address.Host = ""
 	}
 	if !s.Null(KeyZooKeeperWrites) {
 		l.Writes = new(s.Bool(KeyZooKeeperWrites))

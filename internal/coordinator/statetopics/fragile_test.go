@@ -65,7 +65,7 @@ func TestInternalTopicsRiseToTheConfiguredFactor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := []controller.RaisedTopic{{Name: "__consumer_offsets", Target: 2}, {Name: "__transaction_state", Target: 3}}
+	want := []controller.RaisedTopic{{Name: "__consumer_offsets", Target: 2}, {Name: "__transaction_state", Target: 3}, {Name: "_schemas", Target: 2, IfFlushed: true}}
 	if got := Raised(s); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}

@@ -32,6 +32,10 @@ func Raised(s *config.Static) []controller.RaisedTopic {
 	if factor := remoteLogReplicas(s); factor > 1 {
 		out = append(out, controller.RaisedTopic{Name: "__remote_log_metadata", Target: factor})
 	}
+	// A controller does not know whether brokers serve a registry. Ours sets flush.messages=1 on its topic, and others do not.
+	if factor := int(s.Int("offsets.topic.replication.factor")); factor > 1 {
+		out = append(out, controller.RaisedTopic{Name: config.RegistryTopic, Target: factor, IfFlushed: true})
+	}
 	return out
 }
 

@@ -18,6 +18,8 @@ import (
 type RaisedTopic struct {
 	Name   string
 	Target int // replicas that it should have in the end
+	// IfFlushed leaves the topic alone unless it has flush.messages=1.
+	IfFlushed bool
 }
 
 const (
@@ -37,7 +39,7 @@ func (c *Core) raise(s Step, img *image.Image) (recs []records.Versioned, notes 
 	}
 	for _, want := range c.o.Raise {
 		t, ok := img.Topic(want.Name)
-		if !ok {
+		if !ok || want.IfFlushed && img.Configs(image.ResourceTopic, t.Name)["flush.messages"] != "1" {
 			continue
 		}
 		factor := min(want.Target, len(brokers))
