@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -19,6 +20,8 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/admin/decode"
 	"weir/internal/admin/filter"
+	"weir/internal/admin/schemas"
+	"weir/internal/base/textfile"
 	"weir/internal/cli"
 	"weir/internal/security/bounded"
 	"weir/internal/tool/consume"
@@ -31,6 +34,7 @@ type produceFlags struct {
 	key, file, output string
 	headers           []string
 	partition         int32
+	encode            bool
 }
 
 func produceCommand() *cobra.Command {
@@ -45,6 +49,7 @@ record. The exit code is 0 only if every record was acknowledged.`,
 		Example: `  weir produce orders tea -k alice -H source=shop
   weir produce orders -K : < keys-and-values.txt
   weir produce users -k alice --tombstone
+  weir produce orders --encode '{"id":1,"item":"tea"}'
   weir consume orders -o json | weir produce copy --json`,
 		Args: arguments(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -66,6 +71,13 @@ record. The exit code is 0 only if every record was acknowledged.`,
 	f.StringVar(&p.file, "file", "", "write this whole `file` as one value")
 	f.BoolVar(&p.JSON, "json", false, "read lines as weir consume -o json prints them, with keys, headers and timestamps")
 	f.BoolVar(&p.KeepPartitions, "keep-partitions", false, "with --json, write each record to the partition that its line names")
+	f.BoolVarP(&p.encode, "encode", "e", false, "take values as JSON, and encode them by the schema of the subject TOPIC-value")
+	f.StringVar(&p.Registry, decode.RegistryFlag.Name, "", decode.RegistryFlag.Help)
+	for name, c := range map[string]*schemas.Choice{"key": &p.KeySchema, "value": &p.ValueSchema} {
+		f.StringVar(&c.Subject, name+"-subject", "", "take "+name+"s as JSON, and encode them by the schema of this `subject`")
+		f.Var((*positiveFlag)(&c.Version), name+"-version", "encode "+name+"s by the version with this `number`, instead of the latest")
+		f.StringVar(&c.Message, name+"-message", "", "the `name` of the Protobuf message of "+name+"s, instead of the schema's first")
+	}
 	addOutputFlag(cmd, &p.output, "json prints the partition and offset of each acknowledged record", "json")
 	addClusterFlags(cmd)
 	return cmd
@@ -77,6 +89,7 @@ func (p *produceFlags) complete(cmd *cobra.Command, args []string) error {
 		rejectTogether(cmd, "key-separator", "key", "file"),
 		rejectTogether(cmd, "file", "tombstone"),
 		rejectTogether(cmd, "partition", "keep-partitions"),
+		p.chooseSchemas(args[0]),
 	); err != nil {
 		return err
 	}
@@ -102,9 +115,30 @@ func (p *produceFlags) complete(cmd *cobra.Command, args []string) error {
 	case len(args) == 2:
 		p.Value = append([]byte{}, args[1]...)
 	case p.file != "":
-		var err error
-		p.Value, err = bounded.ReadFile(p.file, produce.MaxInput)
-		return err
+		return p.readFile()
+	}
+	return nil
+}
+
+func (p *produceFlags) readFile() (err error) {
+	if p.Value, err = bounded.ReadFile(p.file, produce.MaxInput); err == nil && p.ValueSchema.Subject != "" {
+		p.Value = bytes.TrimPrefix(p.Value, []byte(textfile.BOM))
+	}
+	return err
+}
+
+// chooseSchemas refuses flags without a subject, with which plain JSON would be written among encoded records.
+func (p *produceFlags) chooseSchemas(topic string) error {
+	if p.encode {
+		p.ValueSchema.Subject = cmp.Or(p.ValueSchema.Subject, topic+"-value")
+	}
+	switch none := (schemas.Choice{}); {
+	case p.KeySchema.Subject == "" && p.KeySchema != none:
+		return errors.New("--key-version and --key-message need --key-subject")
+	case p.ValueSchema.Subject == "" && p.ValueSchema != none:
+		return errors.New("--value-version and --value-message need --encode or --value-subject")
+	case p.Registry != "" && p.KeySchema == none && p.ValueSchema == none:
+		return errors.New("--schema-registry needs --encode, --value-subject or --key-subject")
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ type session = topic.Session
 
 // addShortCommands adds Weir's own commands for everyday work. weir cluster keeps the sub-commands of Apache Kafka's tool.
 func addShortCommands(root *cobra.Command) {
-	root.AddCommand(produceCommand(), consumeCommand(), topicCommand(), groupCommand())
+	root.AddCommand(produceCommand(), consumeCommand(), topicCommand(), groupCommand(), schemaCommand())
 	for _, cmd := range root.Commands() {
 		if cmd.Name() == "cluster" {
 			cmd.Long, cmd.Example = cmd.Short+".", "  weir cluster info\n  weir cluster health\n  weir cluster set min.insync.replicas=2"

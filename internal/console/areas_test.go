@@ -1,22 +1,28 @@
 package console
 
 import (
-	"fmt"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"weir/internal/registry/registrytest"
 )
 
 func TestRegistrySettingsReachTheDecoder(t *testing.T) {
+	var lastUser atomic.Value
+	handler := registrytest.NewHandler()
 	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		user, _, _ := r.BasicAuth()
-		fmt.Fprintf(w, `{"schema":%q}`, `{"type":"enum","name":"User","symbols":["`+user+`"]}`)
+		lastUser.Store(user)
+		handler.ServeHTTP(w, r)
 	}))
 	defer registry.Close()
 	write := func(lines ...string) string {
@@ -32,16 +38,19 @@ func TestRegistrySettingsReachTheDecoder(t *testing.T) {
 		t.Fatal(err)
 	}
 	own := write("basic.auth.user.info=own:x")
-	for want, o := range map[string]Options{`"tool"`: {}, `"own"`: {SchemaRegistry: registry.URL, RegistryConfig: own}} {
-		d, err := newDecoder(o, signInCluster)
+	for want, o := range map[string]Options{"tool": {}, "own": {SchemaRegistry: registry.URL, RegistryConfig: own}} {
+		s, err := newRegistrySource(o, signInCluster)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if v := d.Decode(t.Context(), &kgo.Record{Value: []byte{0, 0, 0, 0, 1, 0}}).Value; string(v.Text) != want {
-			t.Errorf("the registry saw the user %s, want %s: %v", v.Text, want, v.Err)
+		if _, err := s.client.CreateSchema(t.Context(), "s", sr.Schema{Schema: `"int"`}); err != nil || lastUser.Swap("") != want {
+			t.Fatalf("the client is not %s: %v", want, err)
+		}
+		if v := s.decoder.Decode(t.Context(), &kgo.Record{Value: []byte{0, 0, 0, 0, 1, 0}}).Value; v.Err != nil || lastUser.Load() != want {
+			t.Errorf("the registry saw the user %s, want %s: %v", lastUser.Load(), want, v.Err)
 		}
 	}
-	if _, err := newDecoder(Options{RegistryConfig: own}, Cluster{}); err == nil || !strings.Contains(err.Error(), "needs schema.registry.url") {
+	if _, err := newRegistrySource(Options{RegistryConfig: own}, Cluster{}); err == nil || !strings.Contains(err.Error(), "needs schema.registry.url") {
 		t.Errorf("a file without a URL gives %v", err)
 	}
 }

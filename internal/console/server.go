@@ -67,14 +67,14 @@ func Listen(o Options, c Cluster) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	decoder, err := newDecoder(o, c)
+	registry, err := newRegistrySource(o, c)
 	if err != nil {
 		return nil, err
 	}
 	o.Limits = cmp.Or(o.Limits, limit.NewSet(time.Now, o.Logger))
 	s := &Server{
 		options: o, cluster: c, exposure: e, origins: http.NewCrossOriginProtection(),
-		router:   newRouter(web.Options{ReadOnly: o.ReadOnly, Demo: o.Demo, Logger: o.Logger, Limits: o.Limits}, decoder),
+		router:   newRouter(web.Options{ReadOnly: o.ReadOnly, Demo: o.Demo, Logger: o.Logger, Limits: o.Limits}, registry),
 		requests: make(slots, maxRequests), posts: make(slots, maxPosts),
 		visitors: make(slots, maxVisitors), signIns: make(slots, maxSignIns),
 		sessions: newSessions(), throttle: newThrottle(),

@@ -110,6 +110,9 @@ func (s *Server) signIn(w http.ResponseWriter, r *http.Request) {
 		s.showSignIn(w, form, refusal{http.StatusTooManyRequests, "Too many failed attempts. Retry in " + seconds + " s."})
 		return
 	}
+	if form.mechanism != oauthBearer {
+		login = client.PasswordLogin{Mechanism: login, User: form.user, Password: form.secret}
+	}
 	cookie, err := s.startSession(r.Context(), login, principal)
 	if err != nil {
 		// The name is left out: a failed attempt may have the password in its place.

@@ -20,7 +20,7 @@
 //	settings.go    reads such settings one by one, checks them, and knows those that mean nothing to us
 //	producer.go    a producer with the settings and defaults of Apache Kafka's
 //	consumer.go    the same for consumers, share groups included; balancer.go: who gets which partition
-//	sasl.go        PLAIN, SCRAM and OAUTHBEARER
+//	sasl.go        PLAIN, SCRAM and OAUTHBEARER; httplogin.go: the same credentials for the schema registry
 package client
 
 import (

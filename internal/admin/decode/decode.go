@@ -11,7 +11,7 @@
 //	schema.go    what the schema formats share, and schema files
 //	registry.go  fetches and caches schemas
 //	avro.go      Avro as JSON
-//	proto.go     compiles Protobuf schemas;  protojson.go  messages as JSON;  prototypes.go  built-in imports
+//	proto.go     chooses a Protobuf message;  protojson.go  messages as JSON
 package decode
 
 import (
@@ -29,6 +29,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
+
+	"weir/internal/admin/schemas"
 )
 
 // Format is how a key or value is encoded.
@@ -75,6 +77,7 @@ func ParseFormat(name string) (Format, error) {
 // Decoder decodes records. It is safe for concurrent use, and its zero value decodes all that needs no schema.
 type Decoder struct {
 	registry   *registry // nil for none
+	discovered bool      // the user has not named the registry, so data that only seems to have a schema id must stay readable
 	key, value part
 }
 
@@ -87,7 +90,7 @@ type part struct {
 
 // WithFormats returns a decoder that takes keys and values to have these formats. It shares d's schemas.
 func (d *Decoder) WithFormats(key, value Format) *Decoder {
-	return &Decoder{registry: d.registry, key: part{format: key}, value: part{format: value}}
+	return &Decoder{registry: d.registry, discovered: d.discovered, key: part{format: key}, value: part{format: value}}
 }
 
 // Decode decodes a record. The result refers to r's bytes.
@@ -146,14 +149,13 @@ func result(format Format, schema string, data, text []byte, err error) Value {
 	return v
 }
 
-var errNoRegistry = errors.New("no schema registry is configured")
-
 func (d *Decoder) detect(ctx context.Context, data, idHeader []byte) Value {
 	f, ok := parseFrame(data, idHeader)
 	if !ok {
 		return guess(data)
 	}
-	if d.registry == nil {
+	s, err := d.registry.lookup(ctx, f.id)
+	if errors.Is(err, schemas.ErrNoRegistry) || err != nil && d.discovered {
 		text, err := normalizeJSON(f.payload)
 		switch v := guess(data); {
 		case err == nil && (text[0] == '{' || text[0] == '['):
@@ -161,16 +163,17 @@ func (d *Decoder) detect(ctx context.Context, data, idHeader []byte) Value {
 		case !f.inHeader && (v.Format == Int64 || data[1] != 0): // more likely a number, or other binary data
 			return v
 		}
-		return result("", f.id.String(), data, nil, errNoRegistry)
 	}
-	s, err := d.registry.lookup(ctx, f.id)
-	if errors.Is(err, errUnknownSchema) && !f.inHeader && len(data) == 8 {
+	if errors.Is(err, schemas.ErrNotFound) && !f.inHeader && len(data) == 8 {
 		return guess(data)
 	}
 	if err != nil {
 		return result("", f.id.String(), data, nil, err)
 	}
 	text, err := decodeFramed(s, f, "")
+	if err != nil && d.discovered && !f.inHeader && len(data) == 8 {
+		return guess(data)
+	}
 	return result(s.format(), f.id.String(), data, text, err)
 }
 

@@ -1,26 +1,21 @@
 package decode
 
 import (
-	"cmp"
+	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"net/http"
-	"net/url"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"weir/internal/admin/client"
-	"weir/internal/base/textfile"
+	"weir/internal/admin/schemas"
 	"weir/internal/cli"
-	"weir/internal/security/tlsconfig"
 )
 
 // RegistryFlag names the schema registry. It is one of Flags.
-var RegistryFlag = cli.Option{Name: "schema-registry", Arg: "url", Help: "the schema registry (default: schema.registry.url of the client properties)"}
+var RegistryFlag = cli.Option{Name: "schema-registry", Arg: "url", Help: "the schema registry (default: schema.registry.url of the client properties, or else the cluster's own)"}
 
 // Flags are the flags that FromFlags reads.
 var Flags = slices.Concat([]cli.Option{RegistryFlag}, partFlags("key"), partFlags("value"))
@@ -77,75 +72,21 @@ func parsePart(prefix string, value func(string) string) (p part, err error) {
 // New returns a decoder that uses the registry at urls, or else the one in the client properties, if any. Both must come
 // from the operator. Properties are shared with other programs, so an error in them fails only the records that need a schema.
 func New(urls string, props client.Properties) (*Decoder, error) {
-	configured := strings.TrimSpace(props["schema.registry.url"])
-	if urls == "" && configured == "" {
+	c, err := schemas.Connect(urls, props, requestLimits())
+	switch {
+	case errors.Is(err, schemas.ErrNoRegistry):
 		return &Decoder{}, nil
-	}
-	if urls != "" && configured != "" && strings.TrimRight(urls, "/") != strings.TrimRight(configured, "/") {
-		props = nil // their credentials are for another registry
-	}
-	c, err := newClient(cmp.Or(urls, configured), props)
-	if err != nil {
-		if err = fmt.Errorf("the schema registry's settings: %w", err); urls != "" {
-			return nil, err
-		}
-	}
-	return &Decoder{registry: &registry{client: c, unusable: err, fetching: make(chan struct{}, 1), cache: map[schemaID]*cached{}}}, nil
-}
-
-// newClient's errors quote no setting, since any of them may hold a password.
-func newClient(list string, props client.Properties) (*sr.Client, error) {
-	var urls []string
-	var user *url.Userinfo
-	for text := range strings.SplitSeq(list, ",") {
-		if found := textfile.Lookalike(text); found != "" {
-			return nil, fmt.Errorf("the URL has %s", found)
-		}
-		u, err := url.Parse(strings.TrimSpace(text))
-		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") {
-			return nil, errors.New("the URL must look like http://host:8081 or https://host, with any password in it percent-encoded")
-		}
-		user, u.User = cmp.Or(user, u.User), nil
-		urls = append(urls, u.String())
-	}
-	auth, err := authentication(user, props)
-	if err != nil {
+	case err != nil && urls != "":
 		return nil, err
 	}
-	tlsSettings := map[string]string{}
-	for key, value := range props {
-		if name, ok := strings.CutPrefix(key, "schema.registry.ssl."); ok {
-			tlsSettings["ssl."+name] = value
-		}
-	}
-	tls, err := tlsconfig.Tool(tlsSettings, tlsconfig.Environment{JavaProperties: client.Host().Properties, HTTPS: true, Logger: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		return nil, err
-	}
-	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: tls, IdleConnTimeout: time.Minute}
-	return sr.NewClient(append(auth, sr.URLs(urls...), sr.UserAgent("weir"), sr.HTTPClient(newHTTPClient(transport)))...)
+	return &Decoder{registry: newRegistry(func(context.Context) (*sr.Client, error) { return c, err })}, nil
 }
 
-func authentication(inURL *url.Userinfo, props client.Properties) ([]sr.ClientOpt, error) {
-	setting := func(key string) string { return strings.TrimSpace(cmp.Or(props[key], props["schema.registry."+key])) }
-	if !slices.Contains([]string{"", "URL", "USER_INFO"}, strings.ToUpper(setting("basic.auth.credentials.source"))) {
-		return nil, errors.New("basic.auth.credentials.source can be USER_INFO or URL")
+// WithCluster returns a decoder that uses the cluster's own registry if d has none. It looks for it once a record has a schema id.
+func (d *Decoder) WithCluster(c *client.Client) *Decoder {
+	if d.registry != nil {
+		return d
 	}
-	if !slices.Contains([]string{"", "STATIC_TOKEN"}, strings.ToUpper(setting("bearer.auth.credentials.source"))) {
-		return nil, errors.New("bearer.auth.credentials.source can only be STATIC_TOKEN")
-	}
-	switch info, token := setting("basic.auth.user.info"), setting("bearer.auth.token"); {
-	case inURL != nil:
-		password, _ := inURL.Password()
-		return []sr.ClientOpt{sr.BasicAuth(inURL.Username(), password)}, nil
-	case token != "":
-		return []sr.ClientOpt{sr.BearerToken(token)}, nil
-	case info != "":
-		name, password, ok := strings.Cut(info, ":")
-		if !ok {
-			return nil, errors.New("basic.auth.user.info must be user:password")
-		}
-		return []sr.ClientOpt{sr.BasicAuth(name, password)}, nil
-	}
-	return nil, nil
+	discover := func(ctx context.Context) (*sr.Client, error) { return schemas.Discover(ctx, c, requestLimits()) }
+	return &Decoder{registry: newRegistry(discover), discovered: true, key: d.key, value: d.value}
 }

@@ -4,39 +4,42 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
+
+	"weir/internal/admin/schemas"
 )
 
 const (
 	requestTimeout = 3 * time.Second
 	lookupTimeout  = 15 * time.Second // for a schema with all its references
 	retryAfter     = 10 * time.Second // how long a failure is remembered
+	discoverAfter  = 5 * time.Minute  // the same for a cluster without a registry
 	maxCached      = 1000
 	maxCachedBytes = 8 << 20 // of the schemas' text
-	maxRedirects   = 3
 )
 
-var errUnknownSchema = errors.New("the schema registry does not have it")
-
-// ErrUnavailable is the cause for a record that may be decoded later, or with other settings.
-var ErrUnavailable = errors.New("the schema registry is unavailable")
+func requestLimits() schemas.Limits {
+	return schemas.Limits{Timeout: requestTimeout, ResponseBytes: 2 * maxSchemaBytes} // the schema is quoted
+}
 
 // registry fetches schemas, one at a time, so that a topic full of unknown ids cannot flood the server.
 type registry struct {
-	client   *sr.Client
-	unusable error // why the settings give no client
+	connect  func(context.Context) (*sr.Client, error)
 	fetching chan struct{}
+	client   *sr.Client // guarded by fetching; nil before the first fetch
 
 	mu     sync.Mutex
 	cache  map[schemaID]*cached
 	bytes  int
 	uses   int64
 	outage cached // stands for every schema that is not cached, until it expires
+}
+
+func newRegistry(connect func(context.Context) (*sr.Client, error)) *registry {
+	return &registry{connect: connect, fetching: make(chan struct{}, 1), cache: map[schemaID]*cached{}}
 }
 
 type cached struct {
@@ -48,8 +51,8 @@ type cached struct {
 }
 
 func (r *registry) lookup(ctx context.Context, id schemaID) (schema, error) {
-	if r.unusable != nil {
-		return nil, fmt.Errorf("%w: %w", ErrUnavailable, r.unusable)
+	if r == nil {
+		return nil, schemas.ErrNoRegistry
 	}
 	if c, ok := r.get(id); ok {
 		return c.schema, c.err
@@ -95,7 +98,11 @@ func (r *registry) put(id schemaID, c cached) {
 	if c.err != nil {
 		c.expires, c.bytes = time.Now().Add(retryAfter), len(c.err.Error())
 	}
-	if errors.Is(c.err, ErrUnavailable) {
+	switch {
+	case errors.Is(c.err, schemas.ErrNoRegistry):
+		r.outage = cached{err: c.err, expires: time.Now().Add(discoverAfter)}
+		return
+	case errors.Is(c.err, schemas.ErrUnavailable):
 		r.outage = c
 		return
 	}
@@ -131,114 +138,33 @@ func (r *registry) fetch(ctx context.Context, id schemaID) cached {
 	defer cancel()
 	var main sr.SubjectSchema
 	var err error
+	if r.client == nil {
+		if r.client, err = r.connect(ctx); errors.Is(err, schemas.ErrNoRegistry) {
+			return cached{err: err}
+		} else if err != nil {
+			return cached{err: fmt.Errorf("%w: %w", schemas.ErrUnavailable, err)}
+		}
+	}
 	if id.guid != "" {
 		main, err = r.client.SchemaByGUID(ctx, id.guid)
 	} else {
 		main.Schema, err = r.client.SchemaByID(ctx, id.number)
 	}
 	if err != nil {
-		return cached{err: describeFailure(err)}
+		return cached{err: schemas.Explain(err)}
 	}
 	if main.Type == sr.TypeJSON {
 		return cached{schema: jsonSchema{}}
 	}
-	refs := references{client: r.client, seen: map[sr.SchemaReference]bool{}}
-	if err := refs.collect(ctx, main.Schema); err != nil {
+	resolved, err := schemas.Resolve(ctx, r.client, main)
+	if err != nil {
 		return cached{err: err}
 	}
-	format := Avro
-	if main.Type == sr.TypeProtobuf {
-		format = Protobuf
+	var references []source
+	size := len(resolved.Text)
+	for _, ref := range resolved.References {
+		references, size = append(references, source{ref.Name, ref.Text}), size+len(ref.Text)
 	}
-	s, err := compile(format, source{"the schema", main.Schema.Schema}, refs.sources)
-	return cached{schema: s, err: err, bytes: refs.bytes}
-}
-
-// references collects what a schema refers to, each after its own references.
-type references struct {
-	client  *sr.Client
-	seen    map[sr.SchemaReference]bool
-	sources []source
-	bytes   int
-}
-
-func (c *references) collect(ctx context.Context, s sr.Schema) error {
-	if c.bytes += len(s.Schema); c.bytes > maxSchemaBytes {
-		return errSchemaTooLarge
-	}
-	for _, ref := range s.References {
-		if c.seen[ref] {
-			continue
-		}
-		if c.seen[ref] = true; len(c.seen) > maxReferences {
-			return errTooManyReferences
-		}
-		if ref.Subject == "" || ref.Subject == "." || ref.Subject == ".." {
-			return fmt.Errorf("the reference %.100q has no valid subject", ref.Name)
-		}
-		found, err := c.client.SchemaByVersion(sr.WithParams(ctx, sr.ShowDeleted), ref.Subject, ref.Version)
-		if err = describeFailure(err); errors.Is(err, ErrUnavailable) {
-			return err
-		} else if err != nil {
-			return fmt.Errorf("version %d of the referenced subject %.100q: %s", ref.Version, ref.Subject, err.Error())
-		}
-		if err := c.collect(ctx, found.Schema); err != nil {
-			return err
-		}
-		c.sources = append(c.sources, source{ref.Name, found.Schema.Schema})
-	}
-	return nil
-}
-
-// describeFailure never repeats a response's body, in which a proxy may echo credentials.
-func describeFailure(err error) error {
-	if response, ok := errors.AsType[*sr.ResponseError](err); ok {
-		status := fmt.Sprintf("status %d %s", response.StatusCode, http.StatusText(response.StatusCode))
-		switch code := response.StatusCode; {
-		case code == http.StatusNotFound && response.ErrorCode != 0 && response.ErrorCode != http.StatusNotFound:
-			return errUnknownSchema
-		case code == http.StatusNotFound:
-			return fmt.Errorf("%w (%s; is the URL right?)", errUnknownSchema, status)
-		case code == http.StatusUnauthorized:
-			return fmt.Errorf("%w: %s; check basic.auth.user.info or bearer.auth.token", ErrUnavailable, status)
-		case code < http.StatusBadRequest:
-			return fmt.Errorf("%w: %s; redirects to other hosts are not followed", ErrUnavailable, status)
-		case code >= http.StatusInternalServerError, code == http.StatusTooManyRequests:
-			return fmt.Errorf("%w: %s", ErrUnavailable, status)
-		}
-		return fmt.Errorf("the schema registry responds with %s", status)
-	}
-	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return errSchemaTooLarge
-	}
-	if failure, ok := errors.AsType[*url.Error](err); ok {
-		return fmt.Errorf("%w: %w", ErrUnavailable, failure.Err)
-	}
-	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("%w: it did not respond in time", ErrUnavailable)
-	}
-	if err != nil {
-		return fmt.Errorf("the schema registry's response is not a schema: %w", err)
-	}
-	return nil
-}
-
-func newHTTPClient(transport http.RoundTripper) *http.Client {
-	return &http.Client{Timeout: requestTimeout, Transport: boundedTransport{transport},
-		CheckRedirect: func(next *http.Request, via []*http.Request) error {
-			if first := via[0].URL; len(via) > maxRedirects || next.URL.Host != first.Host || next.URL.Scheme != first.Scheme {
-				return http.ErrUseLastResponse
-			}
-			return nil
-		}}
-}
-
-type boundedTransport struct{ next http.RoundTripper }
-
-func (t boundedTransport) RoundTrip(req *http.Request) (*http.Response, error) {
-	resp, err := t.next.RoundTrip(req)
-	if err == nil {
-		resp.Body = http.MaxBytesReader(nil, resp.Body, 2*maxSchemaBytes) // the schema is quoted
-	}
-	return resp, err
+	s, err := compile(formatOf(main.Type), source{"the schema", resolved.Text}, references)
+	return cached{schema: s, err: err, bytes: size}
 }

@@ -2,6 +2,7 @@ package decode
 
 import (
 	"encoding/binary"
+	"encoding/hex"
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
@@ -16,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"weir/internal/admin/client"
+	"weir/internal/admin/schemas"
+	"weir/internal/registry/registrytest"
 )
 
 func framed(id uint32, payload string) string {
@@ -42,14 +45,25 @@ func serve(t *testing.T, handler http.HandlerFunc) (string, *atomic.Int64) {
 	return server.URL, requests
 }
 
-func schemas(byPath map[string]sr.Schema) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		if s, ok := byPath[r.URL.EscapedPath()]; ok {
-			json.NewEncoder(w).Encode(s)
-		} else {
-			http.Error(w, `{"error_code":40403}`, http.StatusNotFound)
-		}
+func register(t *testing.T, url, subject string, s sr.Schema) sr.SubjectSchema {
+	t.Helper()
+	c, err := sr.NewClient(sr.URLs(url))
+	if err != nil {
+		t.Fatal(err)
 	}
+	created, err := c.CreateSchema(t.Context(), subject, s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return created
+}
+
+// intRegistry returns a registry whose schema 1 is an Avro int.
+func intRegistry(t *testing.T) http.Handler {
+	handler := registrytest.NewHandler()
+	url, _ := serve(t, handler.ServeHTTP)
+	register(t, url, "int", sr.Schema{Schema: `"int"`})
+	return handler
 }
 
 func refer(name, subject string) []sr.SchemaReference {
@@ -59,28 +73,27 @@ func refer(name, subject string) []sr.SchemaReference {
 func TestRegistry(t *testing.T) {
 	protobuf := sr.Schema{Type: sr.TypeProtobuf, References: refer("dir/order.proto", "dir/order.proto"),
 		Schema: `syntax = "proto3"; import "dir/order.proto"; message A {} message B { shop.Other.Inner inner = 1; }`}
-	url, requests := serve(t, schemas(map[string]sr.Schema{
-		"/schemas/ids/1":                         {Schema: `["null","shop.Order"]`, References: refer("shop.Order", "order")},
-		"/subjects/order/versions/1":             {Schema: avroOrder},
-		"/schemas/ids/2":                         protobuf,
-		"/subjects/dir%2Forder.proto/versions/1": {Type: sr.TypeProtobuf, Schema: protoOrder},
-		"/schemas/ids/3":                         {Type: sr.TypeJSON, Schema: `{"$ref":"other.json"}`},
-		"/schemas/ids/4":                         {Schema: `"Gone"`, References: refer("Gone", "gone")},
-		"/schemas/guids/30313233-3435-3637-3839-616263646566": protobuf,
-	}))
+	url, requests := serve(t, registrytest.NewHandler().ServeHTTP)
+	register(t, url, "order", sr.Schema{Schema: avroOrder})
+	register(t, url, "dir/order.proto", sr.Schema{Type: sr.TypeProtobuf, Schema: protoOrder})
+	register(t, url, "json", sr.Schema{Type: sr.TypeJSON, Schema: `{"type":"object"}`})
+	register(t, url, "avro", sr.Schema{Schema: `["null","shop.Order"]`, References: refer("shop.Order", "order")})
+	guid, err := hex.DecodeString(strings.ReplaceAll(register(t, url, "protobuf", protobuf).GUID, "-", ""))
+	if err != nil {
+		t.Fatal(err)
+	}
 	d := newDecoder(t, "", client.Properties{"schema.registry.url": url})
 	var first int64
 	for round := range 2 {
-		expect(t, decodeValue(d, framed(1, "\x02"+string(encodeAvroOrder(t)))), decodedAvroOrder)
-		expect(t, decodeValue(d, framed(2, "\x02\x02\x0a\x03\x0a\x01a")), `protobuf {"inner":{"name":"a"}}`)
-		expect(t, decodeValue(d, framed(2, "\x00")), `protobuf {}`)
-		expect(t, decodeValue(d, "\x0a\x00", kgo.RecordHeader{Key: "__value_schema_id", Value: []byte("\x010123456789abcdef\x02\x02")}),
+		expect(t, decodeValue(d, framed(4, "\x02"+string(encodeAvroOrder(t)))), decodedAvroOrder)
+		expect(t, decodeValue(d, framed(5, "\x02\x02\x0a\x03\x0a\x01a")), `protobuf {"inner":{"name":"a"}}`)
+		expect(t, decodeValue(d, framed(5, "\x00")), `protobuf {}`)
+		expect(t, decodeValue(d, "\x0a\x00", kgo.RecordHeader{Key: "__value_schema_id", Value: []byte("\x01" + string(guid) + "\x02\x02")}),
 			`protobuf {"inner":{"name":""}}`)
 		expect(t, decodeValue(d, framed(3, `{"a": "\u00e9"}`)), `json-schema {"a":"é"}`)
 		expect(t, decodeValue(d, framed(3, `{`)), "error: schema 3: it is not JSON")
-		expect(t, decodeValue(d, framed(4, "abc")), `error: version 1 of the referenced subject "gone"`)
-		expect(t, decodeValue(d, framed(5, "")), "error: schema 5: the schema registry does not have it")
-		expect(t, decodeValue(d, framed(5, "\x00\x00\x00")), "int64 83886080")
+		expect(t, decodeValue(d, framed(6, "")), "error: schema 6: the schema registry does not have it")
+		expect(t, decodeValue(d, framed(6, "\x00\x00\x00")), "int64 100663296")
 		if round == 0 {
 			first = requests.Load()
 			setExpiry(d.registry, time.Now().Add(time.Hour))
@@ -102,11 +115,13 @@ func setExpiry(r *registry, at time.Time) {
 
 func TestOutageIsRememberedAndEnds(t *testing.T) {
 	var up atomic.Bool
-	url, requests := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+	handler := intRegistry(t)
+	url, requests := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		if !up.Load() {
 			w.WriteHeader(http.StatusServiceUnavailable)
+			return
 		}
-		fmt.Fprint(w, `{"schema":"\"int\""}`)
+		handler.ServeHTTP(w, r)
 	})
 	d := newDecoder(t, url, nil)
 	for id := range uint32(10) {
@@ -125,7 +140,7 @@ func TestCacheIsBoundedAndKeepsSchemas(t *testing.T) {
 	r := newDecoder(t, "http://127.0.0.1:1", nil).registry
 	r.put(schemaID{number: 1}, cached{schema: jsonSchema{}})
 	for n := range 2 * maxCached {
-		r.put(schemaID{number: 2 + n}, cached{err: errUnknownSchema})
+		r.put(schemaID{number: 2 + n}, cached{err: schemas.ErrNotFound})
 	}
 	if _, ok := r.get(schemaID{number: 1}); !ok || len(r.cache) != maxCached {
 		t.Errorf("%d entries; the schema is among them: %t", len(r.cache), ok)
@@ -139,7 +154,8 @@ func TestCacheIsBoundedAndKeepsSchemas(t *testing.T) {
 }
 
 func TestRegistryCannotMisleadTheDecoder(t *testing.T) {
-	other, otherRequests := serve(t, schemas(nil))
+	var links atomic.Int64
+	other, otherRequests := serve(t, http.NotFound)
 	url, _ := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/schemas/ids/1":
@@ -147,13 +163,18 @@ func TestRegistryCannotMisleadTheDecoder(t *testing.T) {
 		case "/schemas/ids/2":
 			json.NewEncoder(w).Encode(sr.Schema{Schema: `"int"`, References: refer("up", "..")})
 		case "/schemas/ids/4":
+			json.NewEncoder(w).Encode(sr.Schema{Schema: `"Gone"`, References: refer("Gone", "gone")})
+		case "/subjects/gone/versions/1":
+			http.NotFound(w, r)
+		case "/schemas/ids/5":
 			http.Redirect(w, r, other+r.URL.Path, http.StatusFound)
 		default: // an endless chain of references
-			json.NewEncoder(w).Encode(sr.Schema{Schema: `"int"`, References: refer("next", fmt.Sprint(len(r.URL.Path), strings.Repeat("x", len(r.URL.Path))))})
+			next := fmt.Sprint(links.Add(1))
+			json.NewEncoder(w).Encode(sr.Schema{Schema: `"int"`, References: refer(next, next)})
 		}
 	})
 	d := newDecoder(t, url, nil)
-	for i, want := range []string{"more than 2 MiB", "no valid subject", "more than 100 references", "redirects to other hosts"} {
+	for i, want := range []string{"more than 4 MiB", "no valid subject", "more than 1000 references", `referenced subject "gone"`, "redirects to other hosts"} {
 		expect(t, decodeValue(d, framed(uint32(i+1), "")), "error: "+want)
 	}
 	if otherRequests.Load() != 0 {
@@ -162,12 +183,13 @@ func TestRegistryCannotMisleadTheDecoder(t *testing.T) {
 }
 
 func TestCredentialsAreSentAndNeverShown(t *testing.T) {
+	handler := intRegistry(t)
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if _, password, _ := r.BasicAuth(); password != "s3cret" && r.Header.Get("Authorization") != "Bearer s3cret" {
 			http.Error(w, `{"message":"refused `+password+`"}`, http.StatusUnauthorized)
 			return
 		}
-		fmt.Fprint(w, `{"schema":"\"int\""}`)
+		handler.ServeHTTP(w, r)
 	}))
 	defer server.Close()
 	host := server.Listener.Addr().String()

@@ -1,19 +1,17 @@
 package decode
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"path/filepath"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"weir/internal/admin/schemas"
 	"weir/internal/base/textfile"
-	"weir/internal/security/bounded"
 )
 
-// Limits of one schema together with all that it refers to.
+// Limits of one schema file together with all that it refers to.
 const (
 	maxSchemaBytes = 2 << 20
 	maxReferences  = 100
@@ -106,43 +104,21 @@ func loadFiles(paths []string) (schema, error) {
 	var sources []source
 	size := 0
 	for _, path := range paths {
-		data, err := bounded.ReadFile(path, maxSchemaBytes)
+		text, err := schemas.ReadFile(path)
 		if err != nil {
 			return nil, err
-		}
-		text, err := textfile.Decode(data)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", path, err)
 		}
 		if size += len(text); size > maxSchemaBytes {
 			return nil, errSchemaTooLarge
 		}
-		if strings.TrimSpace(text) == "" {
-			return nil, fmt.Errorf("%s is empty", path)
-		}
 		sources = append(sources, source{filepath.ToSlash(path), text})
 	}
-	return compile(fileFormat(sources[0]), sources[0], sources[1:])
+	guessed, _ := schemas.GuessType(sources[0].name, sources[0].text)
+	return compile(formatOf(guessed), sources[0], sources[1:])
 }
 
-func fileFormat(file source) Format {
-	switch extension := strings.ToLower(filepath.Ext(file.name)); {
-	case extension == ".avsc":
-		return Avro
-	case extension == ".proto", extension != ".json" && !startsLikeJSON([]byte(file.text)):
-		return Protobuf
-	case isJSONSchema(file.text):
-		return JSONSchema
-	}
-	return Avro
-}
-
-func isJSONSchema(text string) bool {
-	var top struct {
-		Schema string `json:"$schema"`
-		Type   string `json:"type"`
-	}
-	return json.Unmarshal([]byte(text), &top) == nil && (top.Schema != "" || top.Type == "object")
+func formatOf(t sr.SchemaType) Format {
+	return [...]Format{sr.TypeAvro: Avro, sr.TypeProtobuf: Protobuf, sr.TypeJSON: JSONSchema}[t]
 }
 
 // explain adds to a syntax error the first character that only looks like ASCII.

@@ -12,6 +12,8 @@ import (
 
 	"github.com/twmb/avro"
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"weir/internal/admin/schemas"
 )
 
 const avroOrder = `{"type":"record","name":"Order","namespace":"shop","fields":[
@@ -128,7 +130,7 @@ func TestAvroAsSpecified(t *testing.T) {
 
 func TestCommonTypesNeedNoReference(t *testing.T) {
 	text := `syntax = "proto3";`
-	for path := range commonTypes {
+	for _, path := range []string{"google/type/dayofweek.proto", "google/type/interval.proto"} {
 		text += `import "` + path + `";`
 	}
 	d := withSchema(t, "s.proto", text+"message M { google.type.DayOfWeek day = 1; google.type.Interval open = 2; }", "")
@@ -212,8 +214,8 @@ func FuzzSchema(f *testing.F) {
 	f.Add(protoOrder, []byte(protoPayload))
 	f.Add(`message A { extensions 5 to 9; } message B { optional group G = 1 { required A a = 2; } oneof o { float f = 3; } }`, []byte("\x0b\x12\x00\x0c"))
 	f.Fuzz(func(t *testing.T, text string, data []byte) {
-		file := source{"file", text}
-		if s, err := compile(fileFormat(file), file, nil); err == nil {
+		guessed, _ := schemas.GuessType("file", text)
+		if s, err := compile(formatOf(guessed), source{"file", text}, nil); err == nil {
 			fuzzPayload(t, s, data)
 		}
 	})

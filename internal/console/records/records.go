@@ -37,7 +37,7 @@ const (
 const maxDecompressionBytes = 24 << 20
 
 type area struct {
-	decoder   *decode.Decoder
+	decoder   func(*web.Request) (*decode.Decoder, error)
 	fetches   semaphore
 	searches  semaphore
 	downloads semaphore
@@ -53,7 +53,7 @@ func newArea(limits *limit.Set) *area {
 }
 
 // Register adds the area's pages.
-func Register(r *web.Router, decoder *decode.Decoder) {
+func Register(r *web.Router, decoder func(*web.Request) (*decode.Decoder, error)) {
 	a := newArea(r.Limits())
 	a.decoder = decoder
 	r.Asset("/assets/records.css", stylesheet)

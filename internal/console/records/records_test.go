@@ -28,7 +28,9 @@ type rig struct {
 	bootstrap string
 }
 
-func register(r *web.Router) { Register(r, new(decode.Decoder)) }
+func register(r *web.Router) {
+	Register(r, func(*web.Request) (*decode.Decoder, error) { return new(decode.Decoder), nil })
+}
 
 func newRig(t *testing.T, partitions int32) rig {
 	cluster := weirtest.Start(t, weirtest.Topic("t", partitions), weirtest.Setting("transaction.state.log.num.partitions", "1"))

@@ -30,8 +30,12 @@ func (a *area) newView(r *web.Request) (view, error) {
 	if err := cmp.Or(keyErr, valueErr); err != nil {
 		return view{}, web.Invalid("Choose another format: %v.", err)
 	}
+	decoder, err := a.decoder(r)
+	if err != nil {
+		return view{}, err
+	}
 	params := []string{"topic", r.Value("topic"), "key-as", r.Value("key-as"), "value-as", r.Value("value-as")}
-	return view{topic: r.Value("topic"), decoder: a.decoder.WithFormats(key, value), params: params}, nil
+	return view{topic: r.Value("topic"), decoder: decoder.WithFormats(key, value), params: params}, nil
 }
 
 func formatFields(r *web.Request) g.Node {

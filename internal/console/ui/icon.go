@@ -14,6 +14,7 @@ const circle = "M8 1.75a6.25 6.25 0 1 0 0 12.5a6.25 6.25 0 0 0 0-12.5z"
 const (
 	IconOverview     IconName = "M1.5 8.5h3l2-5.5l3 10l2-4.5h3"
 	IconTopics       IconName = "M8 2l6 3l-6 3l-6-3zM2 8l6 3l6-3M2 11l6 3l6-3"
+	IconSchemas      IconName = "M6 2.5c-4 0 0 5.5-4 5.5c4 0 0 5.5 4 5.5M10 2.5c4 0 0 5.5 4 5.5c-4 0 0 5.5-4 5.5"
 	IconGroups       IconName = "M6 3a2.2 2.2 0 1 0 .01 0zM1.5 13.5c0-5 9-5 9 0M11 3.2c2 .8 2 3.3 0 4.1M12.5 10q2 1 2 3.5"
 	IconTransactions IconName = "M2.5 5h11l-3-3M13.5 11h-11l3 3"
 	IconMirrors      IconName = "M8 1.5v13M5.5 4.5v7h-4zM10.5 4.5v7h4z"

@@ -26,6 +26,7 @@ func sections() []ui.Section {
 	return []ui.Section{
 		{Label: "Overview", URL: "/", Icon: ui.IconOverview, Key: "o"},
 		{Label: "Topics", URL: "/topics", Icon: ui.IconTopics, Key: "t"},
+		{Label: "Schemas", URL: "/schemas", Icon: ui.IconSchemas, Key: "c"},
 		{Label: "Groups", URL: "/groups", Icon: ui.IconGroups, Key: "g"},
 		{Label: "Transactions", URL: "/transactions", Icon: ui.IconTransactions, Key: "x"},
 		{Label: "Mirrors", URL: "/mirrors", Icon: ui.IconMirrors, Key: "m"},

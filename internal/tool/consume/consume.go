@@ -53,7 +53,7 @@ func Run(ctx context.Context, e *cli.Env, cluster client.Options, o Options) err
 		return err
 	}
 	defer c.Close()
-	out, err := newPrinter(e, o, c.Props)
+	out, err := newPrinter(e, o, c)
 	if err != nil {
 		return err
 	}

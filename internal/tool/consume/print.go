@@ -12,6 +12,7 @@ import (
 	"weir/internal/admin/decode"
 	"weir/internal/admin/filter"
 	"weir/internal/admin/reader"
+	"weir/internal/admin/schemas"
 	"weir/internal/base/escape"
 	"weir/internal/cli"
 	"weir/internal/tool/internal/short"
@@ -46,8 +47,8 @@ type line struct {
 	err  error // why it could not be decoded
 }
 
-func newPrinter(e *cli.Env, o Options, props client.Properties) (*printer, error) {
-	decoder, err := decode.FromFlags(o.Decoding, props)
+func newPrinter(e *cli.Env, o Options, c *client.Client) (*printer, error) {
+	decoder, err := decode.FromFlags(o.Decoding, c.Props)
 	if err != nil {
 		return nil, cli.Misuse(err.Error())
 	}
@@ -55,7 +56,7 @@ func newPrinter(e *cli.Env, o Options, props client.Properties) (*printer, error
 	if err != nil {
 		return nil, cli.Misusef("--filter: %v", err)
 	}
-	return &printer{Options: o, env: e, decoder: decoder, filter: f, out: bufio.NewWriterSize(e.Stdout, 64<<10), undecodable: map[place]bool{}}, nil
+	return &printer{Options: o, env: e, decoder: decoder.WithCluster(c), filter: f, out: bufio.NewWriterSize(e.Stdout, 64<<10), undecodable: map[place]bool{}}, nil
 }
 
 func (p *printer) full() bool { return p.Count > 0 && p.printed >= p.Count }
@@ -97,7 +98,7 @@ func (p *printer) format(ctx context.Context, dst []byte, r *reader.Record) (lin
 		switch l.err = p.filter.Undecided(rec); {
 		case ctx.Err() != nil:
 			return l, false
-		case errors.Is(l.err, decode.ErrUnavailable): // a match would be dropped, and a group would commit it as read
+		case errors.Is(l.err, schemas.ErrUnavailable), errors.Is(l.err, schemas.ErrForbidden): // a match would be dropped, and a group would commit it as read
 			p.failure = cli.Failf("the filter cannot test %s at offset %d: %v", l.at.Partition, l.at.offset, l.err)
 			return l, false
 		case !p.filter.Match(rec):

@@ -99,17 +99,17 @@ func (o Options) readLine(e *cli.Env, lines *bufio.Scanner, number int64, topic 
 		}
 		return nil, cmp.Or(lines.Err(), io.EOF)
 	}
-	text := lines.Bytes()
+	text, isJSON := lines.Bytes(), o.JSON || o.encoders.value != nil
 	switch {
 	case number > 1:
-	case textfile.WideEncoding(text) != "" && (o.JSON || o.KeySeparator != "" && text[0] >= 0xfe): // without a byte order mark, a key may be binary
+	case textfile.WideEncoding(text) != "" && (isJSON || o.KeySeparator != "" && text[0] >= 0xfe): // without a byte order mark, a key may be binary
 		return nil, fmt.Errorf("the input looks like %s; convert it first: iconv -f %[1]s -t UTF-8", textfile.WideEncoding(text))
-	case !o.JSON:
+	case !isJSON:
 		e.HintEncoding("standard input", text)
 	default:
 		text = bytes.TrimPrefix(text, []byte(textfile.BOM))
 	}
-	if len(bytes.TrimSpace(text)) == 0 && (o.JSON || !bytes.Contains(text, []byte(o.KeySeparator))) {
+	if len(bytes.TrimSpace(text)) == 0 && (isJSON || !bytes.Contains(text, []byte(o.KeySeparator))) {
 		return nil, nil
 	}
 	r, err := o.parse(text)
@@ -124,7 +124,7 @@ func (o Options) readLine(e *cli.Env, lines *bufio.Scanner, number int64, topic 
 
 func (o Options) parse(text []byte) (*kgo.Record, error) {
 	if o.JSON {
-		return parseJSON(text)
+		return parseJSON(text, o.encoders)
 	}
 	r := &kgo.Record{Value: append([]byte{}, text...)}
 	if o.KeySeparator != "" {
@@ -156,7 +156,7 @@ func (o Options) complete(r *kgo.Record, topic admin.Topic) error {
 	case o.KeepPartitions && int(r.Partition) >= len(topic.Partitions):
 		return fmt.Errorf("topic %s has no partition %d", topic.Name, r.Partition)
 	}
-	return nil
+	return o.encoders.encode(r)
 }
 
 // pair is the key and value of a record or a header, as weir consume prints them.
@@ -183,7 +183,7 @@ type jsonRecord struct {
 // maxTimestamp is in the year 2262, beyond which the client library overflows.
 const maxTimestamp = math.MaxInt64 / int64(time.Millisecond)
 
-func parseJSON(text []byte) (r *kgo.Record, err error) {
+func parseJSON(text []byte, e encoders) (r *kgo.Record, err error) {
 	if !utf8.Valid(text) {
 		return nil, errors.New("it is not UTF-8")
 	}
@@ -207,11 +207,11 @@ func parseJSON(text []byte) (r *kgo.Record, err error) {
 	default:
 		r.Timestamp = time.UnixMilli(*ms)
 	}
-	if r.Key, r.Value, err = in.bytes(); err != nil {
+	if r.Key, r.Value, err = in.bytes(e); err != nil {
 		return nil, err
 	}
 	for _, h := range in.Headers {
-		key, value, err := h.bytes()
+		key, value, err := h.bytes(encoders{})
 		if err != nil || key == nil {
 			return nil, fmt.Errorf("a header: %w", cmp.Or(err, errors.New(`it has no "key"`)))
 		}
@@ -236,11 +236,18 @@ func explainJSON(text []byte, err error) string {
 	return strings.TrimPrefix(err.Error(), "json: ")
 }
 
-func (p pair) bytes() (key, value []byte, err error) {
-	if key, err = exactBytes("key", p.Key, p.KeyBase64, p.KeyFormat); err != nil {
+func (p pair) bytes(e encoders) (key, value []byte, err error) {
+	readKey, readValue := exactBytes, exactBytes
+	if e.key != nil {
+		readKey = shownJSON
+	}
+	if e.value != nil {
+		readValue = shownJSON
+	}
+	if key, err = readKey("key", p.Key, p.KeyBase64, p.KeyFormat); err != nil {
 		return nil, nil, err
 	}
-	value, err = exactBytes("value", p.Value, p.ValueBase64, p.ValueFormat)
+	value, err = readValue("value", p.Value, p.ValueBase64, p.ValueFormat)
 	return key, value, err
 }
 
@@ -254,7 +261,7 @@ func exactBytes(name string, shown json.RawMessage, exact []byte, format string)
 	case shown == nil || string(shown) == "null":
 		return nil, nil
 	case format != "":
-		return nil, fmt.Errorf("%q is decoded from %.20q and cannot be encoded again; it needs %q", name, format, name+"Base64")
+		return nil, fmt.Errorf("%q is decoded from %.20q and cannot be encoded again; it needs %q, or --%s-subject", name, format, name+"Base64", name)
 	case shown[0] != '"':
 		return shown, nil
 	}

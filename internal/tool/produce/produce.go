@@ -2,6 +2,7 @@
 //
 //	produce.go  sends records and counts their acknowledgements
 //	input.go    turns lines into records
+//	encode.go   encodes their JSON by a schema
 package produce
 
 import (
@@ -19,6 +20,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/admin/schemas"
 	"weir/internal/base/clock"
 	"weir/internal/cli"
 	"weir/internal/tool/internal/short"
@@ -42,11 +44,15 @@ type Options struct {
 	KeepPartitions bool // of the JSON lines
 	Acknowledge    bool // print a JSON line for each record that was written
 	Typed          bool // standard input is a terminal
+
+	KeySchema, ValueSchema schemas.Choice // without a subject, the bytes are written as they are
+	Registry               string         // URLs; "" for those of the settings or the cluster
+	encoders               encoders
 }
 
 // Run writes records. It stops reading at the first bad line or refused record, and fails unless all were acknowledged.
 func Run(ctx context.Context, e *cli.Env, cluster client.Options, o Options) error {
-	topic, props, err := prepare(ctx, cluster, o)
+	topic, props, err := o.prepare(ctx, cluster)
 	if err != nil {
 		return err
 	}
@@ -75,7 +81,7 @@ func Run(ctx context.Context, e *cli.Env, cluster client.Options, o Options) err
 	return t.result(topic.Name, inputErr)
 }
 
-func prepare(ctx context.Context, cluster client.Options, o Options) (admin.Topic, client.Properties, error) {
+func (o *Options) prepare(ctx context.Context, cluster client.Options) (admin.Topic, client.Properties, error) {
 	c, err := client.Connect(cluster)
 	if err != nil {
 		return admin.Topic{}, nil, err
@@ -84,6 +90,9 @@ func prepare(ctx context.Context, cluster client.Options, o Options) (admin.Topi
 	topic, err := short.FindTopic(ctx, c, o.Topic)
 	if err == nil && o.Partition != nil {
 		_, err = short.Partitions(topic, []int32{*o.Partition})
+	}
+	if err == nil {
+		o.encoders, err = newEncoders(ctx, c, *o)
 	}
 	if err != nil {
 		return topic, nil, err

@@ -36,10 +36,10 @@ func FuzzJSONRoundTrip(f *testing.F) {
 		}
 		want.Headers = []kgo.RecordHeader{{Key: string(data), Value: want.Value}, {Key: "h"}, {Key: "h", Value: []byte{}}}
 		line := new(decode.Decoder).Decode(t.Context(), want).AppendJSON(nil)
-		if got, err := parseJSON(line); err != nil || !reflect.DeepEqual(got, want) {
+		if got, err := parseJSON(line, encoders{}); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s gives %+v, %v", line, got, err)
 		}
-		if r, err := parseJSON(data); (r == nil) == (err == nil) {
+		if r, err := parseJSON(data, encoders{}); (r == nil) == (err == nil) {
 			t.Errorf("%q as a line gives %+v, %v", data, r, err)
 		}
 	})
@@ -58,7 +58,7 @@ func TestBadJSONLines(t *testing.T) {
 		`{"value":{"a":2},"valueBase64":"eyJhIjogMX0="}`: "was edited",
 		`{"value":"a","headers":[{"value":"b"}]}`:        `no "key"`,
 	} {
-		if _, err := parseJSON([]byte(line)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := parseJSON([]byte(line), encoders{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", line, err, want)
 		}
 	}

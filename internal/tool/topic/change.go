@@ -132,6 +132,9 @@ func findOwn(ctx context.Context, s *short.Session, names ...string) ([]admin.To
 		if t.Internal || admin.InternalContent(t.Name) != "" {
 			return nil, cli.Failf("%s holds the state of the brokers, so this command does not change it", t.Name)
 		}
+		if t.Name == config.RegistryTopic {
+			s.Errorf("%s holds the schema registry's schemas. Without them, Avro and Protobuf records cannot be decoded.", t.Name)
+		}
 	}
 	return topics, err
 }

@@ -13,7 +13,6 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/sr/srfake"
 
 	"weir/test/harness/testnode"
 )
@@ -42,23 +41,59 @@ func (f *fixture) output(program string, args ...string) string {
 	return string(out)
 }
 
-// The registry is franz-go's fake. Each topic gets three orders with the schema id before the payload, and three with it in a header.
+func registryNodes(t *testing.T, count int) []testnode.Member {
+	members := make([]testnode.Member, count)
+	for i := range members {
+		members[i].Props = map[string]string{"weir.registry.listener": fmt.Sprint("127.0.0.1:", testnode.FreePort(t))}
+	}
+	return members
+}
+
+// Commands and viewers find the registry, and log in there with their Kafka credentials.
+func TestSchemasHaveTheViewersRights(t *testing.T) {
+	f := start(t, testnode.ClusterOptions{
+		Members:  registryNodes(t, 1),
+		Security: &testnode.Security{Protocol: "SASL_SSL", Mechanisms: []string{"SCRAM-SHA-512"}, Users: []string{"alice"}},
+	})
+	weir := func(line string) string {
+		settings := f.cluster.Secured.ClientProperties(testnode.AdminUser)
+		return f.output(testnode.Binary(t), append(strings.Fields(line), "-b", bootstrap(f.cluster), "--command-config", settings)...)
+	}
+	file := filepath.Join(t.TempDir(), "order.avsc")
+	for _, more := range []string{"", fmt.Sprintf(`,{"name":"note","type":"string","default":"none","doc":%q}`, markup)} {
+		f.check(os.WriteFile(file, []byte(`{"type":"record","name":"Order","fields":[{"name":"item","type":"string"}`+more+`]}`), 0o600))
+		weir("schema register orders-value " + file)
+	}
+	weir("topic create orders")
+	weir(`produce orders --encode {"item":"tea"}`)
+	const order = `{"item":"tea","note":"none"}`
+	if got := weir("consume orders"); got != order+"\n" {
+		t.Errorf("consumed %q", got)
+	}
+	f.open("/schemas")
+	f.signIn(testnode.AdminUser)
+	f.click("orders-value")
+	f.waitText("Changes from version 1 to 2", `"name": "note"`, "BACKWARD")
+	f.screenshot("schema-versions")
+	f.open("/records?topic=orders")
+	f.waitText(order)
+	f.click("Sign out")
+	f.signIn("alice")
+	f.open("/schemas")
+	f.waitText("No subjects")
+}
+
+// Each topic gets three orders with the schema id before the payload, and three with it in a header.
 func TestRecordsOfConfluentSerializers(t *testing.T) {
 	chromium(t)
 	python := serializersPython(t)
-	registry := srfake.New(srfake.WithAuth("Basic bWU6czNjcmV0"))
-	t.Cleanup(registry.Close)
-	settings := filepath.Join(t.TempDir(), "client.properties")
-	if err := os.WriteFile(settings, []byte("schema.registry.url="+registry.URL()+"\nbasic.auth.user.info=me:s3cret\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	f := start(t, testnode.ClusterOptions{}, "--command-config", settings)
+	f := start(t, testnode.ClusterOptions{Members: registryNodes(t, 3)})
 	formats := []string{"avro", "protobuf", "json-schema"}
 	for _, topic := range formats {
 		f.createTopic(topic, 1)
 		f.waitShape(topic, 1, 3)
 	}
-	f.output(python, "testdata/schemas/produce.py", bootstrap(f.cluster), strings.Replace(registry.URL(), "//", "//me:s3cret@", 1), t.TempDir())
+	f.output(python, "testdata/schemas/produce.py", bootstrap(f.cluster), "http://"+f.cluster.Node(1).RegistryAddr(), t.TempDir())
 
 	const filter = `status = "FAILED" and amount > 100 and customer.name = 张伟`
 	const order = `{"id":9007199254740995,"status":"FAILED","amount":100.25,"customer":{"name":"张伟"},"at":"2026-01-31T14:00:00`
@@ -100,7 +135,7 @@ func TestRecordsOfConfluentSerializers(t *testing.T) {
 		f.waitText("2 matches in 6 offsets", order, "Export 2 records")
 		f.screenshot("records-filter-" + topic)
 		expectOrders(eval[string](f.browser, `fetch(document.querySelector('a[href*="jsonl"]').href).then(r => r.text())`), topic, 5, 2)
-		expectOrders(consume(topic, "--command-config", settings), topic, 2, 5)
+		expectOrders(consume(topic), topic, 2, 5)
 		command := eval[string](f.browser, `document.querySelector("#outcome .command code").textContent`)
 		expectOrders(f.output("bash", "-c", testnode.Binary(t)+strings.TrimPrefix(command, "weir")), topic, 2, 5)
 

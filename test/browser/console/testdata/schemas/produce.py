@@ -59,9 +59,7 @@ FORMATS = {
 failures = []
 producer = Producer({"bootstrap.servers": bootstrap, "on_delivery": lambda err, _: err and failures.append(err)})
 for topic, (serializer, convert) in FORMATS.items():
-    # The fake registry returns a GUID only for a lookup, which a new client does not have in its cache.
-    for conf in ({}, {"schema.id.serializer": header_schema_id_serializer, "auto.register.schemas": False}):
-        registry = SchemaRegistryClient({"url": url})
+    for conf in ({}, {"schema.id.serializer": header_schema_id_serializer}):
         serialize = serializer(conf)
         for order in ORDERS:
             context = SerializationContext(topic, MessageField.VALUE, [])

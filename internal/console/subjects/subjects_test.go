@@ -1,0 +1,55 @@
+package subjects
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"weir/internal/admin/schemas"
+	"weir/internal/console/pagetest"
+	"weir/internal/console/web"
+	"weir/internal/registry/registrytest"
+)
+
+func FuzzDiffKeepsBothSides(f *testing.F) {
+	f.Add("", "a")
+	f.Add("abcabba", "cbabac")
+	f.Add("x"+strings.Repeat("ab", 600)+"y", "x"+strings.Repeat("ba", 600)+"y")
+	f.Fuzz(func(t *testing.T, a, b string) {
+		var before, after string
+		for _, r := range diff(strings.Split(a, ""), strings.Split(b, "")) {
+			if r.change != added {
+				before += strings.Join(r.lines, "")
+			}
+			if r.change != removed {
+				after += strings.Join(r.lines, "")
+			}
+		}
+		if before != a || after != b {
+			t.Errorf("got %q and %q", before, after)
+		}
+	})
+}
+
+func TestPages(t *testing.T) {
+	registry, failure := sr.NewClient(sr.URLs(registrytest.Start(t)))
+	c := pagetest.New(t, "127.0.0.1:1", func(r *web.Router) {
+		Register(r, func(*web.Request) (*sr.Client, error) { return registry, failure })
+	})
+	c.Expect(c.Get(listPath), "No subjects")
+	for _, fields := range []string{"int32 a = 1; int32 b = 2;", "int32 b = 2; int32 c = 3;"} {
+		s := sr.Schema{Type: sr.TypeProtobuf, Schema: `syntax = "proto3"; message M {` + fields + `}`}
+		if _, err := registry.CreateSchema(t.Context(), "a/b", s); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const page = subjectPath + "?name=a%2Fb"
+	c.Expect(c.Get(listPath), page)
+	c.Expect(c.Get(page), "2 versions", "BACKWARD", "from version 1 to 2", "<del>-   int32 a = 1;</del><span>    int32 b = 2;</span><ins>+   int32 c = 3;</ins>")
+	c.Expect(c.Get(page+"&version=1&base=2"), "<ins>+   int32 a = 1;</ins>")
+	c.Expect(c.Get(page+"&base=2"), "are the same")
+	c.Expect(c.Get(page+"&version=3"), "Not found")
+	failure = schemas.ErrNoRegistry
+	c.Expect(c.Get(listPath), "weir.registry.listener")
+}
