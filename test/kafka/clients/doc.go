@@ -9,6 +9,8 @@
 // failover_test.go): groups of both protocols, exactly-once copies, Kafka Streams, Kafka Connect. A share group and a streams
 // group also run while Apache Kafka is replaced in place, and back (replace_test.go).
 //
+// Confluent's serializers for Python, Go and JavaScript use the schema registry (serializers_test.go).
+//
 // `make test-resume` lets machines die under seven libraries, and `make bench-clients` measures their pauses. Both need root. To qualify
 // a release for prompts, add it to the ranges in internal/prompt, and run:
 //

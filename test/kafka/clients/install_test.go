@@ -34,15 +34,16 @@ func TestDownload(t *testing.T) {
 	for _, packages := range [][]string{kafkaPython, pykafka, {confluentKafka}, {confluentKafkaTxn}} {
 		python(t, packages...)
 	}
-	python(t, "kazoo==2.10.0")                                                       // for test/process/zookeeper
-	python(t, "confluent-kafka[avro,json,protobuf]==2.16.1", "grpcio-tools==1.85.1") // for test/browser/console
+	python(t, "kazoo==2.10.0")      // for test/process/zookeeper
+	python(t, pythonSerializers...) // also for test/browser/console
+	javaScriptSerializers(t)
 	node(t, "kafkajs.js", "kafkajs", "2.2.4")
 	javaLibrary(t, "kafka-clients", javaOld)
 	javaLibrary(t, "connect-file", connectVersion)
 	for _, artifact := range []string{"kafka-clients", "kafka-streams"} {
 		javaLibrary(t, artifact, javaNow)
 	}
-	for _, module := range []string{"sarama", "librdkafka", "gaps"} {
+	for _, module := range []string{"sarama", "librdkafka", "gaps", "serializers"} {
 		clientlib.RunWithRetries(t, filepath.Join("testdata", module), "go", "mod", "download")
 	}
 	for _, l := range libraries {
@@ -110,7 +111,7 @@ func goClient(t *testing.T, module string) *exec.Cmd {
 	build := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", bin, ".")
 	build.Dir = filepath.Join("testdata", module)
 	build.Env = append(os.Environ(), "GOWORK=off", "GOPROXY=off")
-	if module == "librdkafka" {
+	if module == "librdkafka" || module == "serializers" {
 		build.Env = append(build.Env, "CGO_ENABLED=1")
 	}
 	if out, err := build.CombinedOutput(); err != nil {

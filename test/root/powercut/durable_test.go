@@ -149,6 +149,18 @@ func (r *rig) cutPowerUnder(streams []*stream) {
 			return nil
 		})
 	}
+	r.cutAllPower()
+	cancel()
+	writers.Wait()
+	for _, s := range streams {
+		if s.topic != "" {
+			r.expectOnEveryDisk(s.topic, s.acked.Load())
+		}
+	}
+}
+
+// cutAllPower drops all that is not synced, and leaves the nodes down.
+func (r *rig) cutAllPower() {
 	// The nodes run on, so a response that does not wait for its fsync still gets out.
 	for _, v := range r.volumes {
 		v.LosePower(r)
@@ -161,13 +173,6 @@ func (r *rig) cutPowerUnder(streams []*stream) {
 		}
 		<-n.Gone()
 		r.volumes[i].Remount(r)
-	}
-	cancel()
-	writers.Wait()
-	for _, s := range streams {
-		if s.topic != "" {
-			r.expectOnEveryDisk(s.topic, s.acked.Load())
-		}
 	}
 }
 
