@@ -156,11 +156,14 @@ func (d *Decoder) detect(ctx context.Context, data, idHeader []byte) Value {
 	}
 	s, err := d.registry.lookup(ctx, f.id)
 	if errors.Is(err, schemas.ErrNoRegistry) || err != nil && d.discovered {
-		text, err := normalizeJSON(f.payload)
+		text, jsonErr := normalizeJSON(f.payload)
 		switch v := guess(data); {
-		case err == nil && (text[0] == '{' || text[0] == '['):
+		case jsonErr == nil && (text[0] == '{' || text[0] == '['):
 			return result(JSONSchema, f.id.String(), data, text, nil)
 		case !f.inHeader && (v.Format == Int64 || data[1] != 0): // more likely a number, or other binary data
+			if errors.Is(err, schemas.ErrUnavailable) || errors.Is(err, schemas.ErrForbidden) {
+				v.Err = fmt.Errorf("%s: %w", f.id, err) // it may have a schema after all, so a filter must not drop it
+			}
 			return v
 		}
 	}

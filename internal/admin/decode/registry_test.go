@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -101,6 +102,19 @@ func TestRegistry(t *testing.T) {
 	}
 	if requests.Load() != first {
 		t.Errorf("%d requests repeated what was cached", requests.Load()-first)
+	}
+}
+
+func TestGuessKeepsTheRegistrysFailure(t *testing.T) {
+	for status, want := range map[int]error{
+		http.StatusForbidden: schemas.ErrForbidden, http.StatusServiceUnavailable: schemas.ErrUnavailable, http.StatusNotFound: nil,
+	} {
+		url, _ := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
+		d := newDecoder(t, url, nil)
+		d.discovered = true
+		if v := d.detect(t.Context(), []byte(framed(1, "\x04ab")), nil); v.Format != Int64 || !errors.Is(v.Err, want) {
+			t.Errorf("status %d: got %s with error %v, want int64 with %v", status, v.Format, v.Err, want)
+		}
 	}
 }
 
