@@ -27,7 +27,8 @@ func (v *view) hasSchemasOutside(topic uuid.UUID) bool {
 
 func refuseDeleted(node int32) error {
 	return refuse("topic %s was deleted, and its schemas are only in the memory of broker %d. Save them from its "+
-		"/schemas?deleted=true, then restart the brokers and import them", registry.Topic, node)
+		"/schemas?deleted=true. Stop the clients that register schemas, or they will get old ids. "+
+		"Then restart the brokers and import the schemas", registry.Topic, node)
 }
 
 // checkFirstWrite keeps a restarted broker from starting again at id 1 while others know the schemas of a deleted topic.

@@ -141,6 +141,7 @@ func TestDeletedTopic(t *testing.T) {
 	_, err := n.Admin(t).DeleteTopic(t.Context(), topic)
 	must(t, err)
 	wantReadOnly(t, n, "was deleted")
+	wantReadOnly(t, n, "Stop the clients that register schemas")
 	must(t, checkSchema(t, n, 1, "a"))
 	createTopic(t, n, 1)
 	wantReadOnly(t, n, "was deleted")
