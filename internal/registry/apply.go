@@ -220,14 +220,14 @@ func (b builder) remove(v *Version) {
 }
 
 func (b builder) updateIndexes(v *Version, digest string, update func(*index, *sorted.Draft, entry)) {
-	update(&b.versions, b.draft, entry{v.Subject.String(), v.Number, v})
-	update(&b.byID, b.draft, entry{v.Subject.Context, v.ID, v})
-	update(&b.byGUID, b.draft, entry{v.GUID, 0, v})
+	update(&b.versions, b.draft, entry{subjectPlace, v})
+	update(&b.byID, b.draft, entry{idPlace, v})
+	update(&b.byGUID, b.draft, entry{guidPlace, v})
 	if digest != v.GUID {
-		update(&b.byGUID, b.draft, entry{digest, 0, v})
+		update(&b.byGUID, b.draft, entry{fixedPlace(digest, 0), v})
 	}
 	for _, r := range v.References {
-		update(&b.referrers, b.draft, entry{ParseSubjectIn(v.Subject.Context, r.Subject).String(), r.Version, v})
+		update(&b.referrers, b.draft, entry{fixedPlace(ParseSubjectIn(v.Subject.Context, r.Subject).String(), r.Version), v})
 	}
 }
 

@@ -107,7 +107,7 @@ func (s *State) WithPrefix(prefix Subject) iter.Seq[*Version] {
 		start = ""
 	}
 	return func(yield func(*Version) bool) {
-		for v := range s.versions.scan(start, 0, func(e entry) bool { return strings.HasPrefix(e.name, start) }) {
+		for v := range s.versions.scan(start, 0, func(p place) bool { return strings.HasPrefix(p.name, start) }) {
 			if (anyContext || v.Subject.Context == prefix.Context) && strings.HasPrefix(v.Subject.Name, name) && !yield(v) {
 				return
 			}
@@ -120,8 +120,8 @@ func (s *State) WithID(context string, id int32) iter.Seq[*Version] { return s.b
 
 // VersionWithID returns the first version of a subject that has an id, or nil.
 func (s *State) VersionWithID(subject Subject, id int32) *Version {
-	for e := range sorted.From(s.byID.entries, entry{subject.Context, id, &Version{Subject: subject}}) {
-		if e.number == id && e.version.Subject == subject {
+	for e := range sorted.From(s.byID.entries, entry{idPlace, &Version{Subject: subject, ID: id}}) {
+		if e.version.ID == id && e.version.Subject == subject {
 			return e.version
 		}
 		break

@@ -112,7 +112,7 @@ func dump(s *State) string {
 	var out strings.Builder
 	for i, x := range []index{s.versions, s.byID, s.byGUID, s.referrers} {
 		for e := range sorted.All(x.entries) {
-			fmt.Fprintln(&out, i, e.name, e.number, *e.version)
+			fmt.Fprintln(&out, i, e.place().name, e.place().number, *e.version)
 		}
 	}
 	for context, ids := range sorted.All(s.ids) {

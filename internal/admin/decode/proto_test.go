@@ -29,7 +29,7 @@ func TestProtobufEncodesWhatIsDecoded(t *testing.T) {
 		{`{"orderId":"1","Status":0,"note":null}`, `protobuf {"order_id":1,"Status":"OK"}`},
 		{`{"next":{"order_id":-1}}`, "error: next: order_id: -1 is not a valid uint64"},
 		{`{"order_id":1,"orderId":2}`, "error: given twice"},
-		{`{"nmae":1}`, "error: nmae: M has no such field"},
+		{`{"absent":1}`, "error: absent: M has no such field"},
 		{`{"Status":5}`, "error: has no value"},
 		{`{"next":{},"note":""}`, "error: in the oneof o"},
 		{`{"strict":{}}`, "error: Strict.n"},

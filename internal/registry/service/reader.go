@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	fetchBytes = 4 << 20
+	fetchBytes = 1 << 20
 	fetchWait  = 5 * time.Second
 )
 
