@@ -25,6 +25,10 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, "floor:", serveFloor())
 		os.Exit(1)
 	}
+	if response := os.Getenv(bareHTTPVariable); response != "" {
+		fmt.Fprintln(os.Stderr, "bare HTTP server:", serveBareHTTP(response))
+		os.Exit(1)
+	}
 	m.Run()
 }
 

@@ -1,5 +1,5 @@
 # The benchmarks, and the tests that hold durations to limits. All need an idle machine. The Makefile includes this file.
-.PHONY: bench bench-limits bench-console bench-faults bench-clients soak-detector bench-go
+.PHONY: bench bench-limits bench-console bench-registry bench-faults bench-clients soak-detector bench-go
 
 # make bench ONLY=java,durable BASELINE=FILE SYSTEM=weir ROUNDS=9 SET=KEY=VALUE SMALL=1
 bench: build $(if $(BASELINE)$(filter weir,$(SYSTEM)),,kafka) ## run the same loads on Weir and Apache Kafka (about half an hour)
@@ -22,6 +22,10 @@ bench-limits: interop-deps
 # The web console's pages with 10,000 partitions and 1,000 groups, and its idle load; needs Chromium and an idle machine.
 bench-console: build
 	WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(GO) test -count=1 -v -timeout 30m ./test/browser/console -run '^TestPagesAndIdleLoad$$' -partitions 10000 -groups 1000
+
+# The schema registry's failover, its loading of 100,000 schemas, and its lookups beside a bare HTTP server's.
+bench-registry: build
+	WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(GO) test -count=1 -vet=off -v ./bench -run '^TestRegistry' -registry
 
 # Write gaps after silent faults, beside Apache Kafka's; needs root, iproute2, nftables and an idle machine.
 bench-faults: interop-deps
