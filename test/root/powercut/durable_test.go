@@ -26,8 +26,8 @@ func TestDurableWrites(t *testing.T) {
 		recoverer string
 		kind      loopfs.Kind
 		nodes     int
-	}{{"weir", loopfs.Ext4, 3}, {"weir", loopfs.XFS, 1}, {"kafka", loopfs.Ext4, 1}, {"release", loopfs.Ext4, 1}} {
-		t.Run(fmt.Sprint(c.recoverer, "-", c.kind), func(t *testing.T) {
+	}{{"weir", loopfs.Ext4, 3}, {"weir", loopfs.XFS, 3}, {"weir", loopfs.XFS, 1}, {"kafka", loopfs.Ext4, 1}, {"release", loopfs.Ext4, 1}} {
+		t.Run(fmt.Sprint(c.recoverer, "-", c.kind, "-", c.nodes), func(t *testing.T) {
 			r := newRigOn(t, c.nodes, c.kind)
 			for _, n := range r.cluster.Nodes {
 				n.SetProp(t, "log.flush.interval.messages", "1")
@@ -161,7 +161,13 @@ func (r *rig) cutPowerUnder(streams []*stream) {
 
 // cutAllPower drops all that is not synced, and leaves the nodes down.
 func (r *rig) cutAllPower() {
-	// The nodes run on, so a response that does not wait for its fsync still gets out.
+	// On XFS the nodes run on, so a response that does not wait for its fsync still gets out. On ext4 they must not: an fsync that
+	// overlaps the shutdown can succeed although its data is dropped, whereas in a real power cut it never returns.
+	for _, n := range r.cluster.Nodes {
+		if r.kind == loopfs.Ext4 && n.Running() {
+			n.Pause(r)
+		}
+	}
 	for _, v := range r.volumes {
 		v.LosePower(r)
 	}

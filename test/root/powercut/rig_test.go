@@ -32,6 +32,7 @@ type rig struct {
 	*testing.T
 	cluster *testnode.Cluster
 	volumes []*testnode.Volume
+	kind    loopfs.Kind
 	admin   *kadm.Client
 }
 
@@ -49,7 +50,7 @@ func newRigOn(t *testing.T, nodes int, kind loopfs.Kind) *rig {
 	for _, topic := range []string{"offsets.topic", "transaction.state.log", "share.coordinator.state.topic"} {
 		props[topic+".num.partitions"], props[topic+".replication.factor"] = "1", strconv.Itoa(nodes)
 	}
-	r := &rig{T: t, cluster: testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(nodes, testnode.Member{}), Props: props})}
+	r := &rig{T: t, kind: kind, cluster: testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(nodes, testnode.Member{}), Props: props})}
 	for _, n := range r.cluster.Nodes {
 		r.volumes = append(r.volumes, n.MoveToVolume(t, kind, 300<<20))
 	}
