@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"path"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,6 +19,7 @@ import (
 
 // fakeRelease is the API server and three pods. A stopped pod returns at once, and works unless its revision is "bad".
 type fakeRelease struct {
+	mu               sync.Mutex // the pods are probed concurrently
 	revision         string
 	pods             map[string]string // revisions
 	pausedBy         string
@@ -33,6 +35,8 @@ func newFake(revision string) (*fakeRelease, *release) {
 }
 
 func (f *fakeRelease) RoundTrip(req *http.Request) (*http.Response, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	w, name := httptest.NewRecorder(), path.Base(strings.TrimSuffix(req.URL.Path, "/eviction"))
 	if !f.undoAt.IsZero() && time.Now().After(f.undoAt) {
 		f.revision = "old"
