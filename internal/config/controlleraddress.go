@@ -1,10 +1,14 @@
 package config
 
 import (
+	"net"
 	"net/netip"
 	"slices"
 	"strings"
 )
+
+// IsLoopback reports whether a host is localhost or a loopback address. It does not resolve names.
+func IsLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
 
 // LocalOnly reports whether a host leads to a different place on each machine: a loopback address, or that of all interfaces.
 func LocalOnly(host string) bool {

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"net"
 	"slices"
 	"time"
 )
@@ -26,7 +25,7 @@ func (s *Static) IsPod() bool {
 	if !n.Broker {
 		advertised = n.ControllerAddresses
 	}
-	return slices.ContainsFunc(advertised, func(l Listener) bool { return l.Host != "localhost" && !net.ParseIP(l.Host).IsLoopback() })
+	return slices.ContainsFunc(advertised, func(l Listener) bool { return !IsLoopback(l.Host) })
 }
 
 // AddressWait returns for how long after a broker's start others may still connect to its previous IP address.

@@ -132,7 +132,7 @@ func readURL(ctx context.Context, c *client.Client, b kmsg.MetadataResponseBroke
 
 func isLoopback(address string) bool {
 	u, err := url.Parse(address)
-	return err == nil && (u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback())
+	return err == nil && config.IsLoopback(u.Hostname())
 }
 
 // isThisMachine returns false if it cannot tell.

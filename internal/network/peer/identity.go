@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/escape"
+	"weir/internal/config"
 )
 
 // A name can lead to another node, as when pods swap addresses and DNS follows later, and most requests do not name their
@@ -247,7 +248,7 @@ func reachedAnother(err error) bool {
 // wrongPeerHint says what to do about a dial of address, a host:port, that reached another node.
 func wrongPeerHint(address string) string {
 	host, _, _ := net.SplitHostPort(address)
-	if host == "localhost" || net.ParseIP(host).IsLoopback() {
+	if config.IsLoopback(host) {
 		return "a loopback address is valid only on its own machine; check advertised.listeners of that node and the controllers' addresses"
 	}
 	return "this ends when DNS catches up with a node that has moved; otherwise check advertised.listeners and the controllers' addresses"

@@ -37,10 +37,8 @@ func advertisedHost(img *image.Image, node int32, listener string) string {
 // checkReachable refuses another machine's loopback address, where a local program would get the caller's credentials.
 func checkReachable(address, leaderHost, ownHost string) error {
 	u, err := url.Parse(address)
-	if err == nil && isLoopback(u.Hostname()) && !isLoopback(leaderHost) && leaderHost != ownHost {
+	if err == nil && config.IsLoopback(u.Hostname()) && !config.IsLoopback(leaderHost) && leaderHost != ownHost {
 		return fmt.Errorf("its leader on %s listens only on %s; set %s to an address that other brokers can reach", leaderHost, u.Host, config.KeyRegistryListener)
 	}
 	return err
 }
-
-func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }

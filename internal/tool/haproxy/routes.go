@@ -136,7 +136,7 @@ func parseAddress(key, text, machine string) (config.HostPort, error) {
 		problem = "names no host; set one"
 	case net.ParseIP(host) == nil && !hostName().MatchString(host):
 		problem = fmt.Sprintf("leads to the host %q; set a plain host name, or an IP address without a zone", host)
-	case isLoopback(host) && !isWildcard(machine) && !isLoopback(machine):
+	case config.IsLoopback(host) && !isWildcard(machine) && !config.IsLoopback(machine):
 		problem = fmt.Sprintf("cannot be reached from other machines; set its host to %q", machine)
 	default:
 		return config.HostPort{Host: host, Port: port}, nil
@@ -145,4 +145,3 @@ func parseAddress(key, text, machine string) (config.HostPort, error) {
 }
 
 func isWildcard(host string) bool { return host == "" || net.ParseIP(host).IsUnspecified() }
-func isLoopback(host string) bool { return host == "localhost" || net.ParseIP(host).IsLoopback() }
