@@ -171,6 +171,16 @@ func TestLimits(t *testing.T) {
 	}
 }
 
+func TestDecoderAcceptsLongNames(t *testing.T) {
+	long := strings.Repeat("n", 1<<18)
+	if _, err := new(Catalog).Add(record(long+".R", field(long, `"int"`))); err != nil {
+		t.Error(err)
+	}
+	if _, err := new(Catalog).Add(record(long+".R", series(1<<13, field("f#", `"int"`))...)); !errors.Is(err, schema.ErrLimit) {
+		t.Errorf("got %v", err)
+	}
+}
+
 // Allocated bytes and steps stand in for time.
 func TestCostIsLinear(t *testing.T) {
 	for shape, build := range map[string]func(n int) []string{

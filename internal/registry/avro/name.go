@@ -11,6 +11,9 @@ import (
 // maxNameBytes bounds the cost of a name or namespace that is written once and used often.
 const maxNameBytes = 1000
 
+// maxNamespaceWork does that for the decoder, which accepts longer names. It counts a namespace once for each type within it.
+const maxNamespaceWork = 1 << 30
+
 // name is the full name of a record, an enum or a fixed.
 type name struct{ space, short string }
 
@@ -38,6 +41,9 @@ func (n name) relativeTo(space string) string {
 }
 
 func (p *parser) checkName(n name) error {
+	if p.lenient {
+		return nil
+	}
 	if len(n.space)+len(n.short) > maxNameBytes {
 		return fmt.Errorf("%w: the name %.100q has more than %d bytes", schema.ErrLimit, n, maxNameBytes)
 	}
@@ -45,7 +51,7 @@ func (p *parser) checkName(n name) error {
 	for i, r := range n.short {
 		valid = valid && (r == '_' || unicode.IsLetter(r) || i > 0 && unicode.IsDigit(r))
 	}
-	if !valid && !p.lenient {
+	if !valid {
 		return fmt.Errorf("the name %.100q must consist of letters, digits and underscores, and not begin with a digit", n.short)
 	}
 	return nil

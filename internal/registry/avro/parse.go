@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"weir/internal/registry/schema"
 )
 
 // parser turns the JSON of one schema into types. It visits attributes in the order in which Java prints them, and prints as it goes.
@@ -15,6 +17,7 @@ type parser struct {
 	lenient           bool
 	imported, defined map[name]*Type
 	out               *printer
+	namespaceWork     int
 }
 
 // Every other attribute is a property.
@@ -50,6 +53,9 @@ func definingAttribute(word string) string {
 }
 
 func (p *parser) parseType(n node, space string) (*Type, error) {
+	if p.namespaceWork += len(space); p.namespaceWork > maxNamespaceWork {
+		return nil, fmt.Errorf("%w: the namespace %.100q is too long for so many types", schema.ErrLimit, space)
+	}
 	if n.isArray() {
 		return p.parseUnion(n, space)
 	}
