@@ -21,9 +21,9 @@ type Admin struct {
 // are validated by the controller alone, as with --bootstrap-controller.
 func (n *Node) Admin(clientID string) *Admin {
 	configs := &AlterConfigs{Forward: Forward{API: kmsg.IncrementalAlterConfigs, Clock: n.Clock, Controller: n.Controller, Images: n.Images}, NodeID: n.NodeID}
-	handlers := []Handler{configs}
+	handlers := []Handler{configs, n.newDeleteTopics(n.Controller)}
 	for _, k := range []kmsg.Key{
-		kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.CreatePartitions, kmsg.AlterClientQuotas, kmsg.AlterPartitionAssignments, kmsg.ElectLeaders,
+		kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.AlterClientQuotas, kmsg.AlterPartitionAssignments, kmsg.ElectLeaders,
 	} {
 		handlers = append(handlers, &Forward{API: k, Clock: n.Clock, Controller: n.Controller, Images: n.Images})
 	}

@@ -51,6 +51,8 @@ type Node struct {
 	Cores int
 	// ValidateSecurity, see AlterConfigs.
 	ValidateSecurity func(values map[string]string, perBroker bool) error
+	// CheckRegistryDeletion is nil without a schema registry; see DeleteTopics.
+	CheckRegistryDeletion func(context.Context) error
 	// Quotas may be nil.
 	Quotas *clients.Quotas
 	// TokenSecret is delegation.token.secret.key, empty if tokens are disabled.
@@ -190,9 +192,9 @@ func (n *Node) table(versions *ApiVersions, handlers []Handler) *Table {
 
 // administration is what both kinds of listener serve, of the given controller.
 func (n *Node) administration(c Controller) []Handler {
-	handlers := []Handler{&Forward{API: kmsg.ListPartitionReassignments, Clock: n.Clock, Controller: c}}
+	handlers := []Handler{&Forward{API: kmsg.ListPartitionReassignments, Clock: n.Clock, Controller: c}, n.newDeleteTopics(c)}
 	for _, k := range []kmsg.Key{
-		kmsg.CreateTopics, kmsg.DeleteTopics, kmsg.CreatePartitions, kmsg.UpdateFeatures, kmsg.ElectLeaders,
+		kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.UpdateFeatures, kmsg.ElectLeaders,
 		kmsg.AlterPartitionAssignments, kmsg.UnregisterBroker, kmsg.UnregisterController, kmsg.AddRaftVoter, kmsg.RemoveRaftVoter,
 	} {
 		handlers = append(handlers, n.forwardChange(k, c))

@@ -78,8 +78,18 @@ func (f *Forward) guardDeleteTopics(ctx context.Context, c *Call, req *kmsg.Dele
 		return next.Handle(ctx, c, req)
 	}
 	img := f.committedImage(ctx, req)
-	refused := withhold(&req.Topics, func(t *kmsg.DeleteTopicsRequestTopic) error { return c.checkDeletion(img, t) })
-	for _, d := range withhold(&req.TopicNames, func(name *string) error { return c.checkDeletionByName(img, *name) }) {
+	return f.deleteAllowed(ctx, c, req, next,
+		func(name *string) error { return c.checkDeletionByName(img, *name) },
+		func(t *kmsg.DeleteTopicsRequestTopic) error { return c.checkDeletion(img, t) })
+}
+
+// deleteAllowed passes on the topics that the checks allow. Requests have names before version 6, and rows from then on.
+func (f *Forward) deleteAllowed(
+	ctx context.Context, c *Call, req *kmsg.DeleteTopicsRequest, next executor,
+	checkName func(*string) error, checkRow func(*kmsg.DeleteTopicsRequestTopic) error,
+) wire.Response {
+	refused := withhold(&req.Topics, checkRow)
+	for _, d := range withhold(&req.TopicNames, checkName) {
 		refused = append(refused, denied[kmsg.DeleteTopicsRequestTopic]{kmsg.DeleteTopicsRequestTopic{Topic: &d.row}, d.err})
 	}
 	key := func(t *kmsg.DeleteTopicsRequestTopic) partKey {

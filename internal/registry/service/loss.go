@@ -2,10 +2,12 @@ package service
 
 import (
 	"context"
+	"fmt"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 	"weir/internal/registry"
@@ -13,6 +15,20 @@ import (
 
 // DeletedKey is the name under which DescribeConfigs returns WasDeleted.
 const DeletedKey = "weir.registry.topic.deleted"
+
+// CheckDeletion refuses the deletion of the topic, unless it is known to hold no schemas, or is a mirror.
+func (s *Service) CheckDeletion(ctx context.Context) error {
+	const advice = "To delete it anyway, first restart the brokers without " + config.KeyRegistryListener
+	switch state, err := s.CatchUp(ctx); {
+	case isMirror(s.o.Images.Image()):
+		return nil
+	case err != nil:
+		return fmt.Errorf("the schema registry cannot tell whether topic %s holds schemas: %w. %s", registry.Topic, err, advice)
+	case state.Stats().Schemas > 0 && !s.WasDeleted():
+		return fmt.Errorf("topic %s holds the registry's schemas, without which records cannot be decoded. %s", registry.Topic, advice)
+	}
+	return nil
+}
 
 // WasDeleted reports whether this broker serves the schemas of a deleted topic. It does so until a new topic has records,
 // because any client may create an empty one.

@@ -134,76 +134,11 @@ func TestTakeover(t *testing.T) {
 	wantSetting(t, n, "flush.messages", "1")
 }
 
-func TestDeletedTopic(t *testing.T) {
-	t.Parallel()
-	n := start(t, testnode.New(t, testnode.Options{}))
-	wantID(t, n, "a", 1)
-	_, err := n.Admin(t).DeleteTopic(t.Context(), topic)
-	must(t, err)
-	wantReadOnly(t, n, "was deleted")
-	wantReadOnly(t, n, "Stop the clients that register schemas")
-	must(t, checkSchema(t, n, 1, "a"))
-	createTopic(t, n, 1)
-	wantReadOnly(t, n, "was deleted")
-	must(t, checkSchema(t, n, 1, "a"))
-	must(t, n.Client(t, kgo.DefaultProduceTopic(topic)).ProduceSync(t.Context(), stored("a", 1)).FirstErr())
-	wantID(t, n, "b", 2)
-}
-
-func TestRestartedBrokerLearnsOfDeletion(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, testnode.Member{}, testnode.Member{Roles: testnode.BrokerOnly})
-	first := start(t, c.Node(1))
-	wantID(t, first, "a", 1)
-	_, err := first.Admin(t).DeleteTopic(t.Context(), topic)
-	must(t, err)
-	second := start(t, c.Node(2))
-	assignTopic(t, second, "2")
-	wantReadOnly(t, second, "memory of broker 1")
-	must(t, checkSchema(t, first, 1, "a"))
-}
-
 func assignTopic(t *testing.T, n *testnode.Node, replicas string) {
 	t.Helper()
 	if out := testnode.Weir(t, "", "topics", "--bootstrap-server", n.Addr, "--create", "--topic", topic, "--replica-assignment", replicas); out.Code != 0 {
 		t.Fatalf("%+v", out)
 	}
-}
-
-func TestEmptiedTopicGetsTheHighestID(t *testing.T) {
-	t.Parallel()
-	n := start(t, testnode.New(t, testnode.Options{}))
-	createTopic(t, n, 1, stored("a", 50))
-	must(t, checkSchema(t, n, 50, "a"))
-	admin := n.Admin(t)
-	testnode.Until(t, testnode.Patience, "the deletion", func() error { // the registry may restore the policy in between
-		_, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("delete")}}, topic)
-		must(t, err)
-		res, err := admin.DeleteRecords(t.Context(), kadm.Offsets{topic: {0: {Topic: topic, At: 1}}})
-		return errors.Join(err, res.Error())
-	})
-	testnode.Until(t, testnode.Patience, "a new record", func() error {
-		ends, err := admin.ListEndOffsets(t.Context(), topic)
-		if err == nil && ends[topic][0].Offset < 2 {
-			return fmt.Errorf("got %v", ends)
-		}
-		return err
-	})
-	n.Restart(t)
-	wantID(t, n, "b", 51)
-}
-
-func TestDeletedRecordsKeepTheirIDs(t *testing.T) {
-	t.Parallel()
-	n := startOnOldTopic(t, func(n *testnode.Node) {
-		createTopic(t, n, 1, stored("a", 1), stored("b", 2))
-		var offsets kadm.Offsets
-		offsets.AddOffset(topic, 0, 2, -1)
-		res, err := n.Admin(t).DeleteRecords(t.Context(), offsets)
-		must(t, errors.Join(err, res.Error()))
-	})
-	wantError(t, checkSchema(t, n, 1, "a"), 40403, "")
-	wantID(t, n, "c", 3)
 }
 
 func TestUnsuitableTopicIsLeftAlone(t *testing.T) {

@@ -1,0 +1,118 @@
+package registry
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"weir/test/harness/testnode"
+)
+
+func TestDeletionIsRefused(t *testing.T) {
+	t.Parallel()
+	n := start(t, testnode.New(t, testnode.Options{}))
+	admin := n.Admin(t)
+	createTopic(t, n, 1)
+	_, err := admin.DeleteTopic(t.Context(), topic) // it has no schemas yet
+	must(t, err)
+	wantID(t, n, "a", 1)
+	for _, version := range []int16{1, 6} {
+		_, err = admin.CreateTopic(t.Context(), 1, 1, nil, "other")
+		must(t, err)
+		versions := kversion.Stable()
+		versions.SetMaxKeyVersion(kmsg.DeleteTopics.Int16(), version)
+		res, err := kadm.NewClient(n.Client(t, kgo.MaxVersions(versions))).DeleteTopics(t.Context(), topic, "other")
+		if must(t, err); len(res) != 2 || res["other"].Err != nil || !errors.Is(res[topic].Err, kerr.PolicyViolation) {
+			t.Fatalf("version %d: got %+v", version, res)
+		}
+	}
+	n.Restart(t)
+	topics, err := n.Admin(t).ListTopics(t.Context(), topic)
+	must(t, err)
+	byID := kmsg.DeleteTopicsRequest{Topics: []kmsg.DeleteTopicsRequestTopic{{TopicID: topics[topic].ID}}}
+	res, err := byID.RequestWith(t.Context(), n.Client(t))
+	if must(t, err); res.Topics[0].ErrorCode != kerr.PolicyViolation.Code || !strings.Contains(*res.Topics[0].ErrorMessage, "weir.registry.listener") {
+		t.Fatalf("got %+v", res)
+	}
+	wantID(t, n, "b", 2)
+}
+
+// startAndDelete returns a cluster whose broker 2 has served schema 1 until broker 3, which had no registry, deleted the topic.
+func startAndDelete(t *testing.T) *testnode.Cluster {
+	broker := testnode.Member{Roles: testnode.BrokerOnly}
+	c := newCluster(t, testnode.Member{Roles: testnode.ControllerOnly}, broker, broker)
+	c.Node(1).Start(t)
+	wantID(t, start(t, c.Node(2)), "a", 1)
+	c.Node(3).Start(t)
+	req := kmsg.DeleteTopicsRequest{Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: new(topic)}}}
+	res, err := req.RequestWith(t.Context(), c.Node(3).Client(t).SeedBrokers()[0])
+	must(t, err)
+	must(t, kerr.ErrorForCode(res.Topics[0].ErrorCode))
+	c.Node(3).Stop(t)
+	return c
+}
+
+func TestDeletedTopic(t *testing.T) {
+	t.Parallel()
+	n := startAndDelete(t).Node(2)
+	wantReadOnly(t, n, "was deleted")
+	wantReadOnly(t, n, "Stop the clients that register schemas")
+	must(t, checkSchema(t, n, 1, "a"))
+	createTopic(t, n, 1)
+	wantReadOnly(t, n, "was deleted")
+	must(t, checkSchema(t, n, 1, "a"))
+	must(t, n.Client(t, kgo.DefaultProduceTopic(topic)).ProduceSync(t.Context(), stored("a", 1)).FirstErr())
+	wantID(t, n, "b", 2)
+}
+
+func TestRestartedBrokerLearnsOfDeletion(t *testing.T) {
+	t.Parallel()
+	c := startAndDelete(t)
+	first, second := c.Node(2), start(t, c.Node(3))
+	assignTopic(t, second, "3")
+	wantReadOnly(t, second, "memory of broker 2")
+	must(t, checkSchema(t, first, 1, "a"))
+}
+
+func TestEmptiedTopicGetsTheHighestID(t *testing.T) {
+	t.Parallel()
+	n := start(t, testnode.New(t, testnode.Options{}))
+	createTopic(t, n, 1, stored("a", 50))
+	must(t, checkSchema(t, n, 50, "a"))
+	admin := n.Admin(t)
+	testnode.Until(t, testnode.Patience, "the deletion", func() error { // the registry may restore the policy in between
+		_, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("delete")}}, topic)
+		must(t, err)
+		res, err := admin.DeleteRecords(t.Context(), kadm.Offsets{topic: {0: {Topic: topic, At: 1}}})
+		return errors.Join(err, res.Error())
+	})
+	testnode.Until(t, testnode.Patience, "a new record", func() error {
+		ends, err := admin.ListEndOffsets(t.Context(), topic)
+		if err == nil && ends[topic][0].Offset < 2 {
+			return fmt.Errorf("got %v", ends)
+		}
+		return err
+	})
+	n.Restart(t)
+	wantID(t, n, "b", 51)
+}
+
+func TestDeletedRecordsKeepTheirIDs(t *testing.T) {
+	t.Parallel()
+	n := startOnOldTopic(t, func(n *testnode.Node) {
+		createTopic(t, n, 1, stored("a", 1), stored("b", 2))
+		var offsets kadm.Offsets
+		offsets.AddOffset(topic, 0, 2, -1)
+		res, err := n.Admin(t).DeleteRecords(t.Context(), offsets)
+		must(t, errors.Join(err, res.Error()))
+	})
+	wantError(t, checkSchema(t, n, 1, "a"), 40403, "")
+	wantID(t, n, "c", 3)
+}
