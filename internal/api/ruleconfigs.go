@@ -32,6 +32,7 @@ func (c *Call) checkConfig(op kmsg.ACLOperation, kind kmsg.ConfigResourceType, n
 var errUnknownConfigType = refuse(kerr.InvalidRequest, textMalformed)
 
 func (*DescribeConfigs) rule() rule {
+	needsRights := func(key string) bool { return key != config.RegistryURLReport && key != config.RegistryServerReport }
 	row := func(q *kmsg.DescribeConfigsRequestResource, err error) kmsg.DescribeConfigsResponseResource {
 		return kmsg.DescribeConfigsResponseResource{
 			ResourceType: q.ResourceType, ResourceName: q.ResourceName, ErrorCode: code(err), ErrorMessage: messageOf(err),
@@ -39,7 +40,7 @@ func (*DescribeConfigs) rule() rule {
 	}
 	return guarded(func(ctx context.Context, c *Call, req *kmsg.DescribeConfigsRequest, next executor) wire.Response {
 		refused := withhold(&req.Resources, func(q *kmsg.DescribeConfigsRequestResource) error {
-			if q.ResourceType == kmsg.ConfigResourceTypeBroker && slices.Equal(q.ConfigNames, []string{config.RegistryURLReport}) {
+			if q.ResourceType == kmsg.ConfigResourceTypeBroker && len(q.ConfigNames) > 0 && !slices.ContainsFunc(q.ConfigNames, needsRights) {
 				return nil // as public as the addresses in Metadata
 			}
 			return c.checkConfig(kmsg.ACLOperationDescribeConfigs, q.ResourceType, q.ResourceName)

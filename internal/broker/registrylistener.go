@@ -18,6 +18,9 @@ func (b *Broker) bindRegistry() error {
 		Address: *address, Choice: registryport.ReadChoice(b.o.Static, b.o.Node), Listeners: b.security, Hosts: b.advertisedHosts,
 		Handler: rest.New(b.registry).Serve, Logger: b.log(loggers.Network), Limits: b.limits, MaxConnections: b.sockets().Registry,
 	}
+	if dirs := b.dirs.Dirs(); len(dirs) > 0 { // unrelated containers have the same cluster id
+		o.Server = "weir (" + dirs[0].ID.String() + ")"
+	}
 	if b.authorizer != nil {
 		o.Authorizer = b.authorizer
 	}
@@ -57,6 +60,13 @@ func (b *Broker) advertisedHosts(listener string) (hosts []string) {
 		}
 	}
 	return hosts
+}
+
+func (b *Broker) registryServer() string {
+	if b.registryPort == nil {
+		return ""
+	}
+	return b.registryPort.Server()
 }
 
 func (b *Broker) registryHealth() registry.Health {

@@ -47,6 +47,7 @@ func (b *Broker) reports() []api.Report {
 		report(software.ReportKey, "The client libraries that are connected to this broker.", b.countLibraries),
 		{Key: inforce.ControllersKey, Doc: "The dedicated controllers' settings that concern brokers too.", Broker: b.collectControllerSettings},
 		{Key: config.RegistryURLReport, Doc: "The URL of this broker's schema registry.", Broker: b.reportRegistryURL},
+		report(config.RegistryServerReport, "The Server header of this broker's schema registry.", b.registryServer),
 		report(service.DeletedKey, "Whether this broker serves the schemas of a deleted topic.", func() bool {
 			return b.registry != nil && b.registry.WasDeleted()
 		}),

@@ -5,7 +5,9 @@ const (
 	KeyRegistryListener = "weir.registry.listener"
 	// RegistryURLReport is the name under which DescribeConfigs returns a broker's registry URL, or "" if it has none.
 	RegistryURLReport = "weir.registry.url"
-	RegistryTopic     = "_schemas"
+	// RegistryServerReport is that for the Server header of its responses, which tells it from other registries.
+	RegistryServerReport = "weir.registry.server"
+	RegistryTopic        = "_schemas"
 )
 
 // Registry reports whether weir.registry.listener is set.

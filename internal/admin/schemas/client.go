@@ -84,15 +84,23 @@ func newNamedClient(list string, props client.Properties, limits Limits) (*sr.Cl
 	if err != nil {
 		return nil, err
 	}
-	return newClient(&http.Transport{Proxy: http.ProxyFromEnvironment}, tlsSettings(props), limits, append(auth, sr.URLs(urls...)))
+	transport, err := newTransport(tlsSettings(props))
+	if err != nil {
+		return nil, err
+	}
+	transport.Proxy = http.ProxyFromEnvironment
+	return newClient(transport, limits, append(auth, sr.URLs(urls...)))
 }
 
-func newClient(transport *http.Transport, ssl map[string]string, limits Limits, options []sr.ClientOpt) (*sr.Client, error) {
+func newTransport(ssl map[string]string) (*http.Transport, error) {
 	tls, err := tlsconfig.Tool(ssl, tlsconfig.Environment{JavaProperties: client.Host().Properties, HTTPS: true, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return nil, err
 	}
-	transport.TLSClientConfig, transport.IdleConnTimeout = tls, time.Minute
+	return &http.Transport{TLSClientConfig: tls, IdleConnTimeout: time.Minute}, nil
+}
+
+func newClient(transport http.RoundTripper, limits Limits, options []sr.ClientOpt) (*sr.Client, error) {
 	return sr.NewClient(append(options, sr.UserAgent("weir"), sr.HTTPClient(newHTTPClient(transport, limits)))...)
 }
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -32,7 +31,7 @@ var ErrNoRegistry = errors.New("no schema registry is configured")
 // Discover returns a client of the cluster's own registry. It has c's login and TLS settings, and like c uses no proxy.
 // The registry's keys in c's properties are ignored, since they may be meant for another one.
 func Discover(ctx context.Context, c *client.Client, limits Limits) (*sr.Client, error) {
-	urls, err := findURLs(ctx, c)
+	urls, servers, err := findURLs(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +47,11 @@ func Discover(ctx context.Context, c *client.Client, limits Limits) (*sr.Client,
 	if strings.HasSuffix(c.Props.Protocol(), "SSL") {
 		ssl = c.Props
 	}
-	return newClient(new(http.Transport), ssl, limits, append(login, sr.URLs(urls...)))
+	transport, err := newTransport(ssl)
+	if err != nil {
+		return nil, err
+	}
+	return newClient(&ownTransport{next: transport, servers: servers}, limits, append(login, sr.URLs(urls...)))
 }
 
 // exposesLogin reports whether sending a password or token to a URL would protect it less than the Kafka connection does.
@@ -62,30 +65,29 @@ func exposesLogin(address, protocol, mechanism string) bool {
 	return strings.HasPrefix(mechanism, "SCRAM") // even with https, since the URL arrived unprotected
 }
 
-func findURLs(ctx context.Context, c *client.Client) ([]string, error) {
+func findURLs(ctx context.Context, c *client.Client) (urls, servers []string, err error) {
 	noTopics := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}
 	cluster, err := client.SendTo[*kmsg.MetadataResponse](ctx, c, "describeCluster", client.AnyNode, noTopics)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type result struct {
-		url string
-		err error
+		url, server string
+		err         error
 	}
 	results := make(chan result)
 	for _, b := range cluster.Brokers {
 		go func() {
-			address, err := readURL(ctx, c, b)
-			results <- result{address, err}
+			address, server, err := readURL(ctx, c, b)
+			results <- result{address, server, err}
 		}()
 	}
-	var urls []string
 	for range cluster.Brokers {
 		switch r := <-results; {
 		case r.err == nil:
-			urls = append(urls, r.url)
+			urls, servers = append(urls, r.url), append(servers, r.server)
 			time.AfterFunc(waitWithURL, cancel)
 		case errors.Is(r.err, ErrNoRegistry):
 			err = cmp.Or(err, r.err)
@@ -98,35 +100,36 @@ func findURLs(ctx context.Context, c *client.Client) ([]string, error) {
 	}
 	switch {
 	case len(urls) > 0:
-		return urls, nil
+		return urls, servers, nil
 	case err == nil:
-		return nil, errors.New("the cluster has no live broker")
+		return nil, nil, errors.New("the cluster has no live broker")
 	}
-	return nil, err
+	return nil, nil, err
 }
 
-func readURL(ctx context.Context, c *client.Client, b kmsg.MetadataResponseBroker) (string, error) {
-	req := client.ConfigsRequest([]string{config.RegistryURLReport}, client.BrokerResource(b.NodeID))
+func readURL(ctx context.Context, c *client.Client, b kmsg.MetadataResponseBroker) (address, server string, err error) {
+	req := client.ConfigsRequest([]string{config.RegistryURLReport, config.RegistryServerReport}, client.BrokerResource(b.NodeID))
 	resp, err := client.SendTo[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", b.NodeID, req)
 	if errors.Is(err, kerr.UnsupportedVersion) {
-		return "", ErrNoRegistry
+		return "", "", ErrNoRegistry
 	} else if err != nil {
-		return "", err
+		return "", "", err
 	}
 	resource, err := client.Single(resp.Resources)
 	if err != nil {
-		return "", err
+		return "", "", err
 	}
-	switch address := client.ValuesOf(resource)[config.RegistryURLReport]; {
+	values := client.ValuesOf(resource)
+	switch address = values[config.RegistryURLReport]; {
 	case resource.ErrorCode != 0:
-		return "", fmt.Errorf("%w, and broker %d does not say whether it has one: %s", ErrNoRegistry, b.NodeID,
+		return "", "", fmt.Errorf("%w, and broker %d does not say whether it has one: %s", ErrNoRegistry, b.NodeID,
 			client.Refused(resource.ErrorCode, resource.ErrorMessage).Error())
 	case address == "":
-		return "", ErrNoRegistry
+		return "", "", ErrNoRegistry
 	case isLoopback(address) && !isThisMachine(ctx, b.Host): // the same port here may be another registry, with other ids
-		return "", fmt.Errorf("%w, and that of broker %d listens only on its own machine", ErrNoRegistry, b.NodeID)
+		return "", "", fmt.Errorf("%w, and that of broker %d listens only on its own machine", ErrNoRegistry, b.NodeID)
 	default:
-		return address, nil
+		return address, values[config.RegistryServerReport], nil
 	}
 }
 

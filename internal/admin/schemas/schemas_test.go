@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
+	"github.com/twmb/franz-go/pkg/sr"
 
 	"weir/internal/admin/client"
 )
@@ -40,6 +41,34 @@ func TestTokenIsInherited(t *testing.T) {
 	req := httptest.NewRequest(http.MethodGet, "/", nil)
 	if err := authorize(req); err != nil || req.Header.Get("Authorization") != "Bearer t" {
 		t.Errorf("got %v, %v", req.Header, err)
+	}
+}
+
+func TestOtherServerGetsNoRequest(t *testing.T) {
+	serve := func(name string) string {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if name != "own" && (r.Method != http.MethodOptions || r.Header.Get("Authorization") != "") {
+				t.Errorf("the other server got %s with %v", r.Method, r.Header)
+			}
+			w.Header().Set("Server", name)
+			_, _ = w.Write([]byte(`{"id":7}`))
+		}))
+		t.Cleanup(s.Close)
+		return s.URL
+	}
+	register := func(urls ...string) (int, error) {
+		transport := &ownTransport{next: new(http.Transport), servers: []string{"own"}}
+		c, err := newClient(transport, Limits{ResponseBytes: 100}, []sr.ClientOpt{sr.URLs(urls...), sr.BasicAuth("a", "b")})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return c.RegisterSchema(t.Context(), "s", sr.Schema{Schema: `"int"`}, -1, -1)
+	}
+	if _, err := register(serve("other")); err == nil || !strings.Contains(Explain(err).Error(), "--schema-registry") {
+		t.Errorf("got %v", err)
+	}
+	if id, err := register(serve(""), serve("own")); id != 7 || err != nil {
+		t.Errorf("got %d, %v", id, err)
 	}
 }
 

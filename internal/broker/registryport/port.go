@@ -44,6 +44,7 @@ type Options struct {
 	Address   config.HostPort
 	Choice    Choice
 	Listeners Listeners
+	Server    string // see Port.Server
 	// Hosts returns the names that the brokers advertise for a listener.
 	Hosts      func(listener string) []string
 	Authorizer Authorizer // nil allows everything
@@ -130,6 +131,9 @@ func (p *Port) security() (network.Security, error) {
 func (p *Port) URL() string {
 	return p.scheme() + "://" + net.JoinHostPort(p.o.Address.Host, strconv.Itoa(p.socket.Addr().(*net.TCPAddr).Port))
 }
+
+// Server returns the header with which the port responds to OPTIONS /. That needs no login.
+func (p *Port) Server() string { return p.o.Server }
 
 func (p *Port) scheme() string {
 	if s, err := p.security(); err == nil && s.TLS == nil {

@@ -57,6 +57,10 @@ func (p *Port) admit(w *response, r *http.Request) error {
 	if _, fromPage := r.Header["Origin"]; fromPage && r.Method != http.MethodGet && r.Method != http.MethodHead {
 		return registry.Errorf(registry.Forbidden, "Web pages cannot write to the registry, and this request has an Origin header")
 	}
+	if r.Method == http.MethodOptions && r.URL.Path == "/" {
+		w.Header().Set("Server", p.Server())
+		return nil
+	}
 	remote, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {
 		return err

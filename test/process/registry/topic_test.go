@@ -288,6 +288,12 @@ func TestOnlyTheURLNeedsNoRights(t *testing.T) {
 		}
 		return nil
 	})
+	if got := describe(); got.ErrorCode == 0 {
+		t.Fatal("all keys are readable")
+	}
+	if got := describe("weir.registry.url", "weir.registry.server"); len(got.Configs) != 2 {
+		t.Fatalf("got %+v", got)
+	}
 	if got := describe("weir.registry.url"); len(got.Configs) != 1 || *got.Configs[0].Value != "http://"+n.RegistryAddr() {
 		t.Fatalf("got %+v", got)
 	}
