@@ -67,7 +67,7 @@ func TestFollowerWithoutASegmentToStartAfterIndexesAnAbortFromTheHead(t *testing
 		time.Sleep(time.Minute) // virtual
 		mine := e.get(t1, 0)
 		wantTiers(t, mine, 0, 7, 9)
-		_, got, err := mine.Log().Prefix().Aborted()
+		_, got, err := mine.Log().Prefix().Aborted(storage.OpenTxns{})
 		if err != nil || !slices.Equal(got, []storage.AbortedTxn{{ProducerID: 7, FirstOffset: 6}}) || mine.Log().Offsets().LastStable != 9 {
 			t.Errorf("aborted %v, last stable offset %d, %v", got, mine.Log().Offsets().LastStable, err)
 		}

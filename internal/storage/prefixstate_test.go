@@ -94,7 +94,7 @@ func TestUploadBeginsAfterDamageBelowTheLogStart(t *testing.T) {
 
 func (e *tieredEnv) wantAbortFromTheHead() {
 	e.t.Helper()
-	if start, got, err := e.log.Prefix().Aborted(); start != 4 || err != nil || !slices.Equal(got, []AbortedTxn{{FirstOffset: 1}}) {
+	if start, got, err := e.log.Prefix().Aborted(OpenTxns{}); start != 4 || err != nil || !slices.Equal(got, []AbortedTxn{{FirstOffset: 1}}) {
 		e.t.Fatalf("at offset %d: %v, %v", start, got, err)
 	}
 }
@@ -119,7 +119,7 @@ func TestAbortFromTheHeadIsForgottenWithItsMarker(t *testing.T) {
 	e.wantAbortFromTheHead()
 	_, err := e.log.Truncate(4)
 	check(t, err)
-	if _, got, err := e.log.Prefix().Aborted(); err != nil || len(got) > 0 {
+	if _, got, err := e.log.Prefix().Aborted(OpenTxns{}); err != nil || len(got) > 0 {
 		t.Errorf("%v, %v", got, err)
 	}
 }
@@ -128,7 +128,7 @@ func TestAbortFromTheHeadOutlastsTheLossOfItsSnapshot(t *testing.T) {
 	e := lostHeadState(t)
 	e.stop()
 	e.restart(e.fs)
-	if _, _, err := e.log.Prefix().Aborted(); !errors.Is(err, ErrChanged) {
+	if _, _, err := e.log.Prefix().Aborted(OpenTxns{}); !errors.Is(err, ErrChanged) {
 		t.Fatalf("error %v", err)
 	}
 	check(t, e.log.AcceptLoss())

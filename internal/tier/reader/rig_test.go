@@ -107,8 +107,11 @@ type testLog struct {
 }
 
 func (r *rig) newLog() *testLog {
-	fs, id := memfs.New(), r.logs
 	r.logs++
+	return r.openLog(memfs.New(), r.logs-1)
+}
+
+func (r *rig) openLog(fs *memfs.FS, id int32) *testLog {
 	check(r, fs.MkdirAll("/data", 0o755))
 	log, err := storage.Open(storage.Options{
 		FS: fs, Dir: fmt.Sprint("/data/t-", id), Topic: "t", Partition: id, Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler),

@@ -31,6 +31,7 @@ type txnSearch struct {
 	open        map[int64]int64 // first offsets by producer, of those without a marker below next
 	next        int64
 	scanned     int64 // all markers below it were seen; next may be further, because an index shows only aborts
+	gap         bool  // offsets below scanned are lost, perhaps with markers
 	pieces      int   // searched after its own
 	// last has the offset of each one's last batch in the piece. An index is compared with that, because a replica that began at
 	// the log start knows no earlier batch, while the piece may have one.
@@ -87,7 +88,7 @@ func (r *Reader) searchRemote(src source, at place, upTo int64) (*txnSearch, err
 	for t.hasOpenBelow(upTo) && t.next < src.localStart {
 		if end, isGap := src.gapEnd(t.next); isGap {
 			if t.scanned == t.next {
-				t.scanned = end
+				t.scanned, t.gap = end, true
 			}
 			t.next = end
 			continue
@@ -177,11 +178,15 @@ type outcomes struct {
 	open    map[int64]int64
 	last    map[int64]int64 // not changed any more
 	next    int64
+	certain int64 // the open transactions have no marker below it
 }
 
 // overlapping returns what concerns the offsets from (inclusive) to upTo (exclusive).
 func (t *txnSearch) overlapping(from, upTo int64) outcomes {
 	o := outcomes{open: maps.Clone(t.open), last: t.last, next: t.next}
+	if !t.gap {
+		o.certain = t.scanned
+	}
 	maps.DeleteFunc(o.open, func(_, first int64) bool { return first >= upTo })
 	for _, a := range t.aborted {
 		if a.first < upTo && a.marker >= from {
@@ -191,13 +196,22 @@ func (t *txnSearch) overlapping(from, upTo int64) outcomes {
 	return o
 }
 
+// openAt returns the transactions that are certainly open at the local start. One whose records are deleted may have no marker.
+func (o outcomes) openAt(logStart, localStart int64) storage.OpenTxns {
+	open := maps.Clone(o.open)
+	maps.DeleteFunc(open, func(id, first int64) bool {
+		return o.certain < localStart || first >= localStart || o.last[id] < logStart
+	})
+	return storage.OpenTxns{At: localStart, First: open}
+}
+
 // errMoved means that the local log has lost segments during a read, which must begin again.
 var errMoved = errors.New("the local log start has moved")
 
 // complete looks up the open transactions, which began below the local start, in the local log, and returns all aborted ones by first offset.
 func (o outcomes) complete(log *storage.Log) ([]abortedRange, error) {
 	if len(o.open) > 0 {
-		start, local, err := log.Prefix().Aborted()
+		start, local, err := log.Prefix().Aborted(o.openAt(log.LogStart(), log.LocalStart()))
 		switch {
 		case start > o.next || start != log.LocalStart():
 			return nil, errMoved

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/memfs"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
@@ -180,6 +182,42 @@ func TestAbortThatIsIndexedFromTheLogStart(t *testing.T) {
 		check(t, err)
 		if got, err := l.consumeCommitted(1); err != nil || len(got) == 0 || got[0] != 2 {
 			t.Errorf("%v, %v", got, err)
+		}
+	})
+}
+
+// Apache Kafka 4.4.0 starts a new replica with an empty producer snapshot, so its index lacks the transactions that were open.
+func TestAbortThatTheReplicaHasForgotten(t *testing.T) {
+	withRig(t, setup{}, func(t *testing.T, r *rig) {
+		fs := memfs.New()
+		l := r.openLog(fs, 0)
+		finish := func() {
+			l.transact(2)
+			for id := range int64(3) {
+				l.end(id, id != 1)
+			}
+			l.transact(1)
+			l.end(1, true)
+		}
+		for id := range int64(3) {
+			l.transact(id)
+		}
+		l.roll()
+		finish()
+		r.Offload(l.Replica)
+		_, err := l.Log().Truncate(3)
+		check(t, errors.Join(err, l.Log().Close()))
+		check(t, vfs.WriteFileAtomic(fs, "/data/t-0/00000000000000000003.snapshot", producer.Encode(nil)))
+		l = r.openLog(fs, 0)
+		_, err = l.Log().SettlePrefix(false)
+		check(t, err)
+		finish()
+		for _, from := range []int64{1, 0} {
+			for _, read := range []func(int64) ([]int64, error){l.shareCommitted, l.consumeCommitted} {
+				if got, err := read(from); err != nil || !slices.Equal(got, []int64{1}) {
+					t.Errorf("from %d: %v, %v", from, got, err)
+				}
+			}
 		}
 	})
 }
