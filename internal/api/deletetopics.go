@@ -32,13 +32,17 @@ func (h *DeleteTopics) Handle(ctx context.Context, c *Call, r kmsg.Request) wire
 	req := as[*kmsg.DeleteTopicsRequest](r)
 	img := h.committedImage(ctx, req)
 	refusal := sync.OnceValue(func() error {
-		if err := c.checkDeletionByName(img, config.RegistryTopic); err != nil { // the controller will not see this row
-			return err
+		reason := h.CheckRegistry(ctx)
+		if reason == nil {
+			return nil
 		}
-		if err := h.CheckRegistry(ctx); err != nil {
-			return refuse(kerr.PolicyViolation, err.Error())
+		// The controller will not authorize this row, and the reason is only for those who could delete the topic.
+		if !c.permitsCluster(kmsg.ACLOperationDelete) {
+			if err := c.checkDeletionByName(img, config.RegistryTopic); err != nil {
+				return err
+			}
 		}
-		return nil
+		return refuse(kerr.PolicyViolation, reason.Error())
 	})
 	checkName := func(name *string) error {
 		if *name != config.RegistryTopic {

@@ -18,7 +18,7 @@ const DeletedKey = "weir.registry.topic.deleted"
 
 // CheckDeletion refuses the deletion of the topic, unless it is known to hold no schemas, or is a mirror.
 func (s *Service) CheckDeletion(ctx context.Context) error {
-	const advice = "To delete it anyway, first restart the brokers without " + config.KeyRegistryListener
+	const advice = "To delete it anyway, first delete all subjects permanently, or restart the brokers without " + config.KeyRegistryListener
 	switch state, err := s.CatchUp(ctx); {
 	case isMirror(s.o.Images.Image()):
 		return nil

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+	"github.com/twmb/franz-go/pkg/sr"
 
 	"weir/test/harness/testnode"
 )
@@ -42,6 +43,14 @@ func TestDeletionIsRefused(t *testing.T) {
 		t.Fatalf("got %+v", res)
 	}
 	wantID(t, n, "b", 2)
+	for _, subject := range []string{"a", "b"} {
+		for _, how := range []sr.DeleteHow{sr.SoftDelete, sr.HardDelete} {
+			_, err = n.Registry(t).DeleteSubject(t.Context(), subject, how)
+			must(t, err)
+		}
+	}
+	_, err = n.Admin(t).DeleteTopic(t.Context(), topic)
+	must(t, err)
 }
 
 // startAndDelete returns a cluster whose broker 2 has served schema 1 until broker 3, which had no registry, deleted the topic.
