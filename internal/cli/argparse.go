@@ -181,8 +181,8 @@ func (a *Argparse) read(e *Env, p *Parsed, args []string) error {
 				return err
 			}
 			flags = sub.Flags
-			if hasFlag(a.Flags, ProfileFlag) { // users append it to any command
-				flags = append(slices.Clone(flags), Flag{Long: ProfileFlag, Value: "NAME"})
+			if hasFlag(a.Flags, ProfileFlag) { // users append these to any command
+				flags = slices.Concat(flags, selectClusterFlags(a.Flags))
 			}
 			continue
 		}

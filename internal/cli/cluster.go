@@ -114,6 +114,17 @@ func hasFlag(flags []Flag, long string) bool {
 	return slices.ContainsFunc(flags, func(f Flag) bool { return f.Long == long })
 }
 
+// selectClusterFlags returns the flags that name a cluster. They take no abbreviation from a subcommand's own flags.
+func selectClusterFlags(flags []Flag) (selected []Flag) {
+	for _, f := range flags {
+		if slices.Contains([]string{BootstrapFlag, ControllerFlag, ConfigFlag, ProfileFlag}, f.Long) {
+			f.Yields = true
+			selected = append(selected, f)
+		}
+	}
+	return selected
+}
+
 func withProfile(flags []Flag) []Flag {
 	if !hasFlag(flags, BootstrapFlag) || hasFlag(flags, ProfileFlag) {
 		return flags

@@ -72,3 +72,18 @@ func TestProfileMayFollowTheSubcommand(t *testing.T) {
 		t.Errorf("%+v, %v", p, err)
 	}
 }
+
+func TestAddressMayFollowTheSubcommand(t *testing.T) {
+	parse := func(name, line string) (*Parsed, error) {
+		syntax := &Argparse{Flags: Where("c"), Commands: []Sub{{Name: "list", Flags: []Flag{{Long: "broker-id", Value: "ID"}}}}}
+		return syntax.Parse(findingEnv(name, io.Discard), strings.Fields(line))
+	}
+	if p, err := parse("weir x", "list -b h:1 --b 7"); err != nil || p.Value(BootstrapFlag) != "h:1" || p.Value("broker-id") != "7" {
+		t.Errorf("%+v, %v", p, err)
+	}
+	for name, line := range map[string]string{"weir x": "-C c:1 list -b h:1", "kafka-x": "list -b h:1"} {
+		if _, err := parse(name, line); err == nil {
+			t.Errorf("%s %s is accepted", name, line)
+		}
+	}
+}
