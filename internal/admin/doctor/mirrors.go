@@ -67,6 +67,12 @@ func troubledMirrors(c *Cluster) (out []Finding) {
 			}
 		}
 		out = append(out, c.stalledMirrors(link, groups)...)
+		if c.Mirrors.LacksSchemas(link.Name) {
+			out = append(out, Finding{
+				Severity: Advice, Title: "link " + link.Name + " copies records without their schemas",
+				Why: survey.SchemaRisk, Cures: []Cure{{What: survey.SchemaAdvice}},
+			})
+		}
 	}
 	return out
 }

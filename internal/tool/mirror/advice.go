@@ -63,6 +63,24 @@ func selectionNotes(link *mirror.Link, topics []survey.Topic) (notes []string) {
 	return notes
 }
 
+// missingNotes returns, as clauses, what the operator probably expects a link to copy, although it does not.
+func (s *session) missingNotes(link *mirror.Link, planned ...string) (notes []string) {
+	var absent []string
+	for name := range strings.SplitSeq(strings.ReplaceAll(link.Topics, `\.`, "."), "|") {
+		if link.Err == nil && !strings.ContainsAny(name, `*+?()[]{}^$\`) && link.SelectsTopic(name) && s.view.Topic(name) == nil {
+			absent = append(absent, name)
+		}
+	}
+	if absent != nil && !link.Closed && planned == nil {
+		notes = append(notes, fmt.Sprintf("this cluster lacks %s that the link names, such as %s; check the spelling, and the link's rights on the source",
+			short.Count(len(absent), "topic"), absent[0]))
+	}
+	if s.view.LacksSchemas(link.Name, planned...) {
+		notes = append(notes, survey.SchemaRisk+"; "+survey.SchemaAdvice)
+	}
+	return notes
+}
+
 // checkDirection refuses a reversal on the cluster that has the mirrors.
 func (s *session) checkDirection(remote *survey.View) error {
 	mirrors := func(v *survey.View, source string) bool {

@@ -133,7 +133,7 @@ func (s *session) previewEnd(link *mirror.Link, topics []survey.Topic) error {
 	if err := s.Print(s.cutTable(report)); err != nil {
 		return err
 	}
-	s.printOmissions(report.Link)
+	s.printNotes(survey.Omissions(report.Link), s.missingNotes(link))
 	s.warnOfFirst(slices.Concat(s.view.Problems(link), partitionProblems(topics), report.ListMissingHeads()))
 	if n == 0 {
 		s.Reportf("\nThese topics have ended, and take writes here.")
@@ -237,7 +237,7 @@ func (s *session) showEnd(link *mirror.Link, report cutover.Report, missed []str
 	} else {
 		s.Reportf("\nDone: %s of link %s can be written. Point the clients at this cluster.", short.Count(n, "topic"), link.Name)
 	}
-	s.printOmissions(report.Link)
+	s.printNotes(survey.Omissions(report.Link))
 	missed = append(missed, report.ListMissingHeads()...)
 	if s.o.Action == Failover {
 		s.reportLosses(report, "are")

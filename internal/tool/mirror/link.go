@@ -230,10 +230,7 @@ func (s *session) reportStart(ctx context.Context) error {
 		s.Errorf("The selection %s matches no topic that the link may describe on the source. Later ones will be mirrored.",
 			cli.Quote(selection(link.Topics, link.ExcludeTopics)))
 	}
-	s.printOmissions(status)
-	for _, note := range selectionNotes(link, topics) {
-		s.Reportf("Note: %s", note)
-	}
+	s.printNotes(survey.Omissions(status), selectionNotes(link, topics), s.missingNotes(link))
 	problems := slices.Concat(s.view.Problems(link), partitionProblems(topics))
 	s.warnOfFirst(problems)
 	if advice := s.emptyLinkAdvice(link, status); advice != "" {

@@ -37,7 +37,7 @@ func (s *session) describe(context.Context) error {
 		status.Groups.AgeMs = -1
 	}
 	partitions, problems := s.partitionTable(topics), s.view.Problems(link)
-	notes := slices.Concat(survey.Omissions(status), selectionNotes(link, topics))
+	notes := slices.Concat(survey.Omissions(status), selectionNotes(link, topics), s.missingNotes(link))
 	if s.IsData() {
 		t := cli.Table{Columns: []string{
 			"name", "source", "sourceClusterId", "state", "topics", "excludeTopics", "groups", "excludeGroups", "acls", "throttle",
@@ -51,9 +51,7 @@ func (s *session) describe(context.Context) error {
 	s.Printf("Link %s from %s (cluster %s): %s\n", link.Name, link.Bootstrap, cmp.Or(link.SourceClusterID, "unknown"), s.view.LinkPhase(link))
 	s.printSelection(link)
 	s.reportGroups(link, status)
-	for _, note := range notes {
-		s.Reportf("Note: %s", note)
-	}
+	s.printNotes(notes)
 	for _, problem := range problems {
 		s.Printf("Problem: %s\n", problem)
 	}
@@ -68,14 +66,14 @@ func (s *session) reportGroups(link *mirror.Link, status mirror.LinkStatus) {
 	}
 	age := (time.Duration(status.Groups.AgeMs) * time.Millisecond).Round(100 * time.Millisecond)
 	s.Reportf("The offsets of %s were copied %s ago.", short.Count(status.Groups.Count, "group"), age)
-	if status.Groups.Count == 0 && link.Groups != "" {
+	if status.Groups.Count == 0 && len(status.ActiveGroups) == 0 && link.Groups != "" {
 		s.Hint("the link sees only the groups on which it has DESCRIBE")
 	}
 }
 
-func (s *session) printOmissions(status mirror.LinkStatus) {
-	for _, omission := range survey.Omissions(status) {
-		s.Reportf("Note: %s", omission)
+func (s *session) printNotes(notes ...[]string) {
+	for _, note := range slices.Concat(notes...) {
+		s.Reportf("Note: %s", note)
 	}
 }
 

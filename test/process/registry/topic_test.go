@@ -153,27 +153,6 @@ func TestUnsuitableTopicIsLeftAlone(t *testing.T) {
 	}
 }
 
-func TestMirror(t *testing.T) {
-	t.Parallel()
-	source := start(t, testnode.New(t, testnode.Options{}))
-	backup := start(t, testnode.New(t, testnode.Options{ClusterID: "YmFja3VwLWNsdXN0ZXItMQ"}))
-	mirror := func(args ...string) {
-		t.Helper()
-		if out := testnode.Weir(t, "", append([]string{"mirror", "--bootstrap-server", backup.Addr, "--name", "dr"}, args...)...); out.Code != 0 {
-			t.Fatalf("%+v", out)
-		}
-	}
-	wantID(t, source, "a", 1)
-	source.Restart(t) // its leader epochs are then ahead of the mirror's
-	wantID(t, source, "b", 2)
-	mirror("--create", "--source-bootstrap-server", source.Addr, "--topics", topic)
-	testnode.Until(t, testnode.Patience, "the mirrored schema", func() error { return checkSchema(t, backup, 2, "b") })
-	wantReadOnly(t, backup, "mirror")
-	mirror("--promote", "--execute")
-	wantID(t, backup, "c", 3)
-	wantSetting(t, backup, "flush.messages", "1")
-}
-
 func newCluster(t *testing.T, members ...testnode.Member) *testnode.Cluster {
 	return testnode.NewCluster(t, testnode.ClusterOptions{Members: members, Unset: []string{"offsets.topic.replication.factor"}})
 }

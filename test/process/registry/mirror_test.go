@@ -1,0 +1,61 @@
+package registry
+
+import (
+	"strings"
+	"testing"
+
+	"weir/test/harness/testnode"
+)
+
+func TestMirrorWithoutSchemasIsReported(t *testing.T) {
+	t.Parallel()
+	source := start(t, testnode.New(t, testnode.Options{}))
+	backup := start(t, testnode.New(t, testnode.Options{ClusterID: "YmFja3VwLWNsdXN0ZXItMQ"}))
+	wantID(t, source, "a", 1)
+	_, err := source.Admin(t).CreateTopic(t.Context(), 1, 1, nil, "orders")
+	must(t, err)
+	run := func(warns bool, line string) string {
+		t.Helper()
+		out := testnode.Weir(t, "", append(strings.Fields(line), "-b", backup.Addr)...)
+		text := strings.Join(strings.Fields(out.Stdout), " ")
+		if out.Code != 0 && line != "doctor" || strings.Contains(text, "the wrong schema") != warns {
+			t.Fatalf("%s: %+v", line, out)
+		}
+		return text
+	}
+	const mirror = "mirror --name dr "
+	if out := run(true, mirror+"--create --topics orders,_shemas --source-bootstrap-server "+source.Addr); !strings.Contains(out, "such as _shemas") {
+		t.Error(out)
+	}
+	run(true, "doctor")
+	run(true, mirror+"--failover")
+	run(false, mirror+"--alter --topics orders,_schemas")
+	run(false, mirror+"--failover --execute")
+	run(false, "doctor")
+	run(false, mirror+"--rejoin --topics .*")
+	run(true, mirror+"--rejoin --topics orders --execute")
+	run(true, "doctor")
+	run(false, mirror+"--rejoin --topics _schemas --execute")
+	run(false, "doctor")
+}
+
+func TestMirror(t *testing.T) {
+	t.Parallel()
+	source := start(t, testnode.New(t, testnode.Options{}))
+	backup := start(t, testnode.New(t, testnode.Options{ClusterID: "YmFja3VwLWNsdXN0ZXItMQ"}))
+	mirror := func(args ...string) {
+		t.Helper()
+		if out := testnode.Weir(t, "", append([]string{"mirror", "--bootstrap-server", backup.Addr, "--name", "dr"}, args...)...); out.Code != 0 {
+			t.Fatalf("%+v", out)
+		}
+	}
+	wantID(t, source, "a", 1)
+	source.Restart(t) // its leader epochs are then ahead of the mirror's
+	wantID(t, source, "b", 2)
+	mirror("--create", "--source-bootstrap-server", source.Addr, "--topics", topic)
+	testnode.Until(t, testnode.Patience, "the mirrored schema", func() error { return checkSchema(t, backup, 2, "b") })
+	wantReadOnly(t, backup, "mirror")
+	mirror("--promote", "--execute")
+	wantID(t, backup, "c", 3)
+	wantSetting(t, backup, "flush.messages", "1")
+}
