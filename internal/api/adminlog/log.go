@@ -98,6 +98,11 @@ func (l *Log) Write(ctx context.Context, from Client, req kmsg.Request, res kmsg
 	}
 }
 
+// WriteSchemaChange logs a request that has changed the schema registry, or may have. Producers register schemas too.
+func (l *Log) WriteSchemaChange(ctx context.Context, from Client, method, target string, unknown bool) {
+	l.write(ctx, from, change{action: "alter_schemas", attrs: []any{"request", method + " " + target}, unknown: unknown, byUser: method == "POST"})
+}
+
 // findSeries reports whether running applications send such a request again and again, and for which group, if any.
 func findSeries(req kmsg.Request) (group string, routine bool) {
 	switch q := req.(type) {

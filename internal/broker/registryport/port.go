@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/api/adminlog"
 	"weir/internal/base/limit"
 	"weir/internal/config"
 	"weir/internal/network"
@@ -48,7 +49,8 @@ type Options struct {
 	// Hosts returns the names that the brokers advertise for a listener.
 	Hosts      func(listener string) []string
 	Authorizer Authorizer // nil allows everything
-	Handler    func(http.ResponseWriter, *http.Request, registry.Access)
+	Handler    func(http.ResponseWriter, *http.Request, registry.Access) (isChange bool)
+	Changes    *adminlog.Log
 	Logger     *slog.Logger
 
 	Limits         *limit.Set // may be nil

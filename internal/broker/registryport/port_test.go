@@ -82,7 +82,7 @@ func bind(t *testing.T, l *oneListener, hosts ...string) *Port {
 	t.Helper()
 	p, err := Bind(Options{
 		Address: config.HostPort{Host: "127.0.0.1"}, Listeners: l, Logger: slog.New(slog.DiscardHandler),
-		Handler: func(http.ResponseWriter, *http.Request, registry.Access) {}, Hosts: func(string) []string { return hosts },
+		Handler: func(http.ResponseWriter, *http.Request, registry.Access) bool { return false }, Hosts: func(string) []string { return hosts },
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"time"
 
+	"weir/internal/api/adminlog"
 	"weir/internal/base/limit"
 	"weir/internal/network/gate"
 	"weir/internal/registry"
@@ -83,14 +84,23 @@ func (p *Port) admit(w *response, r *http.Request) error {
 		defer release()
 	}
 	if p.o.Authorizer == nil {
-		p.o.Handler(w, r, registry.AllowAll)
+		p.execute(w, r, who, registry.AllowAll)
 		return nil
 	}
 	c := &caller{authorizer: p.o.Authorizer, who: who}
-	if p.o.Handler(w, r, c.may); w.status == http.StatusForbidden {
+	if p.execute(w, r, who, c.may); w.status == http.StatusForbidden {
 		c.logDenial()
 	}
 	return nil
+}
+
+// execute runs the handler, and logs a change unless it was refused.
+func (p *Port) execute(w *response, r *http.Request, who acl.Subject, access registry.Access) {
+	isChange := p.o.Handler(w, r, access)
+	if failed := w.status >= http.StatusInternalServerError; isChange && (failed || w.status < http.StatusBadRequest) {
+		from := adminlog.Client{Principal: who.Principal, ID: r.UserAgent(), Host: who.Host}
+		p.o.Changes.WriteSchemaChange(r.Context(), from, r.Method, r.URL.RequestURI(), failed)
+	}
 }
 
 // identify returns the principal that the same credentials have at the listener.

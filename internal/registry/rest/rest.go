@@ -23,12 +23,13 @@ func New(store Store) *Handler {
 	return &Handler{store: store, routes: newRoutes(), formats: newFormats()}
 }
 
-// Serve responds to the request of a caller with the given rights.
-func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, access registry.Access) {
+// Serve responds to the request of a caller with the given rights. It reports whether the request was passed on as a change.
+func (h *Handler) Serve(w http.ResponseWriter, r *http.Request, access registry.Access) (isChange bool) {
 	c := &call{request: r, access: access, formats: h.formats}
 	if err := h.serve(w, c); err != nil {
 		WriteError(w, err)
 	}
+	return len(c.records) > 0
 }
 
 func (h *Handler) serve(w http.ResponseWriter, c *call) error {
