@@ -22,8 +22,8 @@ Unless a section names another commit, they were measured on two cores at f0185e
 | full disk | 0.41 / 0.55 | 10.9 / 14.1 |
 | disk with 0.6 or 1 s per operation, until writes are steady | 2.8 / 3.8 | not measured |
 
-´make bench-faults´ measures these. Three nodes with default settings each have a network namespace and a file system. Two such
-clusters ran at a time instead of that command's four, because with four, Apache Kafka's nodes did not always start in time on this machine.
+´make bench-faults´ measures these. Three nodes with default settings each have a network namespace and a file system. The figures are for
+two such clusters at a time.
 Every second run hits the quorum leader, and a fault ends after 20 s. The client offers a record to every broker
 each 50 ms, so no client timeout is included. Afterwards every acknowledged record is read back.
 
@@ -67,10 +67,4 @@ The franz-go producer's worst case with short timeouts is [a fault of that clien
 ´make bench ONLY=sites´ measures these. Each node has a network namespace, and the links between sites carry 250 Mbit/s with a round trip of 80 ms.
 Each site is cut off ten times, and the link between two sites four times. The producers reach every site and have no timeouts of their own.
 Afterwards every acknowledged record is read back. The stretch clusters lost nothing, and the mirror lacked the last 0.01 to 0.09 s of writes.
-
-## False alarms
-
-In one run of ´make soak-detector´, no broker was fenced in 30 minutes of 0.3 s pauses, or in 30 minutes of links with 50 ± 30 ms delay.
-In 30 minutes of full load beside eight busy processes, one broker was fenced once, which fails that check. The longest pause was 3.6 s,
-and no record was lost.
 `

@@ -28,8 +28,9 @@ bench-registry: build
 	WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(GO) test -count=1 -vet=off -v ./bench -run '^TestRegistry' -registry
 
 # Write gaps after silent faults, beside Apache Kafka's; needs root, iproute2, nftables and an idle machine.
+# With more than two clusters at a time, Apache Kafka's nodes do not always start in time on two cores.
 bench-faults: interop-deps
-	$(IN_NAMESPACES) -parallel 4 ./bench -run '^Test(Faults|SlowDisk|IdleCPU)$$'
+	$(IN_NAMESPACES) -parallel 2 ./bench -run '^Test(Faults|SlowDisk|IdleCPU)$$'
 	$(IN_NAMESPACES) ./test/kafka/clients -run '^TestDeadMachine$$'
 
 # The pauses of seven client libraries, directly and behind HAProxy. It needs the same, and updates docs/reference/pauses.md.
