@@ -171,33 +171,6 @@ func (s *Segment) IndexedBefore(offset int64) (int64, error) {
 	return from.value, err
 }
 
-// CheckGap is for a segment that has no record from one offset up to another. Compaction leaves such gaps, but it
-// rewrites the indexes: an index entry within the gap shows that the log file has lost its end.
-func (s *Segment) CheckGap(from, to int64) error {
-	if from >= to {
-		return nil
-	}
-	offsets, err := s.offsets.load()
-	if err != nil {
-		return err
-	}
-	times, err := s.times.load()
-	if err != nil {
-		return err
-	}
-	txns, err := s.txns.load()
-	if err != nil {
-		return err
-	}
-	inGap := func(offset int64) bool { return offset >= from && offset < to }
-	// Two fields must name the marker, so that one damaged field does not put the blame on the log file.
-	lostMarker := txns.last.LastStableOffset == txns.last.LastOffset+1 && inGap(txns.last.LastOffset)
-	if lostMarker || offsets.entries(offsetEntry) > 0 && inGap(offsets.last.key) || times.entries(timeEntry) > 0 && inGap(times.last.value) {
-		return s.corruptLog(s.size.Load(), fmt.Errorf("the file ends before offset %d, but its indexes reach further", from))
-	}
-	return nil
-}
-
 // trusted returns an offset index entry if it leads to its batch, and otherwise the segment's start.
 func (w *window) trusted(from pair, end int64) (pair, error) {
 	err := w.lead(from, end)
