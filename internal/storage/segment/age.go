@@ -24,16 +24,21 @@ func (s *Segment) findNewer(known TimestampOffset, end int64) (int64, error) {
 	if err != nil || !ok || from.End() >= end {
 		return -1, err
 	}
-	f, err := s.log.acquire(false)
-	if err != nil {
-		return -1, err
-	}
-	defer f.Release()
-	w := newWindow(s, f)
-	defer w.free()
-	found, err := w.largestFrom(from.End(), end, known)
+	found, err := s.scanLargest(from.End(), end, known)
 	if err != nil || found == known {
 		return -1, err
 	}
 	return found.Timestamp, nil
+}
+
+// scanLargest returns the larger of known and the timestamps of the batches between two positions.
+func (s *Segment) scanLargest(pos, end int64, known TimestampOffset) (TimestampOffset, error) {
+	f, err := s.log.acquire(false)
+	if err != nil {
+		return known, err
+	}
+	defer f.Release()
+	w := newWindow(s, f)
+	defer w.free()
+	return w.largestFrom(pos, end, known)
 }

@@ -1,6 +1,7 @@
 package segment
 
 import (
+	"errors"
 	"testing"
 
 	"weir/internal/base/vfs"
@@ -20,7 +21,7 @@ func TestGapBlamesTheLogUnlessTheIndexIsRefuted(t *testing.T) {
 		from     int64
 		damaged  bool
 	}{
-		"offset index":                   {1, 30, ExtIndex, flip(5, 1), 7, false},
+		"cut within an append by Kafka":  {1, 30, ExtIndex, flip(5, 1), 7, true},
 		"time index":                     {1, 30, ExtTimeIndex, flip(1, 1), 7, false},
 		"time index of an earlier batch": {4096, 5, ExtTimeIndex, flip(1, 8), 7, false},
 		"cut":                            {1, 30, ExtLog, cut, 2, true},
@@ -39,7 +40,8 @@ func TestGapBlamesTheLogUnlessTheIndexIsRefuted(t *testing.T) {
 		must(t, s.Deactivate())
 		must(t, s.Close())
 		must(t, vfs.WriteFileAtomic(fs, Path(dir, 0, c.ext, ""), c.change(file(t, fs, 0, c.ext))))
-		if err := open(t, options(fs, 0)).CheckGap(c.from, 16); (err != nil) != c.damaged {
+		s = open(t, options(fs, 0))
+		if err := s.CheckGap(c.from, 16); errors.As(err, new(*CorruptError)) != c.damaged || s.IndexBypassed() == c.damaged {
 			t.Errorf("%s: got %v", name, err)
 		}
 	}
