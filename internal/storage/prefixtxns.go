@@ -14,6 +14,8 @@ type prefixAborts struct {
 	truncations uint64          // the log's truncations before the search
 	open        map[int64]int64 // the transactions that were searched for: first offsets by producer
 	txns        []AbortedTxn
+	pending     map[int64]int64 // those of open without a marker below next
+	next        int64
 }
 
 // OpenTxns are transactions that the remote batches show to be open at an offset.
@@ -42,8 +44,7 @@ func (rp *RemotePrefix) Aborted(seen OpenTxns) (localStart int64, txns []Aborted
 	if seen.At != first {
 		seen.First = nil
 	}
-	open := map[int64]int64{}
-	switch known := rp.aborts.Load(); {
+	switch {
 	case v.gone != nil:
 		return first, nil, v.gone
 	case first <= v.logStart:
@@ -51,41 +52,55 @@ func (rp *RemotePrefix) Aborted(seen OpenTxns) (localStart int64, txns []Aborted
 	case first > rp.endAtOpen: // this process has written the index entries
 		txns, err = rp.local.abortedIn(v, first, first)
 		return first, txns, err
-	case known != nil && known.first == first && known.truncations == v.truncations:
-		if maps.Copy(open, known.open); !mergeOpen(open, seen.First) {
-			return first, known.txns, nil
-		}
-	default:
-		if open, err = rp.producers.openAtLocalStart(v); err != nil {
+	}
+	known := rp.aborts.Load()
+	if known == nil || known.first != first || known.truncations != v.truncations {
+		open, err := rp.producers.openAtLocalStart(v)
+		if err != nil {
 			return first, nil, err
 		}
-		mergeOpen(open, seen.First)
+		known = newPrefixAborts(v, open)
 	}
-	txns, final, err := rp.searchAborts(v, open)
-	if final {
-		rp.aborts.Store(&prefixAborts{first: first, truncations: v.truncations, open: open, txns: txns})
+	if open := maps.Clone(known.open); mergeOpen(open, seen.First) {
+		known = newPrefixAborts(v, open)
 	}
+	txns, err = rp.searchAborts(v, *known)
 	return first, txns, err
 }
 
-// searchAborts also reports whether it has found the marker of every transaction.
-func (rp *RemotePrefix) searchAborts(v *view, open map[int64]int64) (txns []AbortedTxn, final bool, err error) {
-	scan := txnScan{open: maps.Clone(open)}
-	defer rp.local.closeAgain(v.segments)()
-	first := v.segments[0].BaseOffset()
-	w := walk{local: rp.local, seg: v.segments[0], next: first}
-	if _, err := w.findMarkers(v, &scan); err != nil {
-		if _, damaged := corruptFile(err); !damaged {
-			return nil, false, w.place("read", err)
+func newPrefixAborts(v *view, open map[int64]int64) *prefixAborts {
+	return &prefixAborts{first: v.localStart(), truncations: v.truncations, open: open, pending: open, next: v.localStart()}
+}
+
+// searchAborts continues a search, and stores how far it has come.
+func (rp *RemotePrefix) searchAborts(v *view, a prefixAborts) ([]AbortedTxn, error) {
+	if len(a.pending) > 0 && a.next < v.logEnd {
+		defer rp.local.closeAgain(v.segments)()
+		scan := txnScan{open: maps.Clone(a.pending)}
+		w, err := rp.local.walkFrom(v, a.next)
+		if err == nil {
+			_, err = w.findMarkers(v, &scan)
 		}
-		rp.health.suspect(w.seg.BaseOffset())
-		txns, err = rp.local.abortedIn(v, first, first) // as a local read does until the repair
-		return txns, false, err
-	}
-	for _, s := range scan.ended {
-		if s.outcome == aborted {
-			txns = append(txns, AbortedTxn{ProducerID: s.producer, FirstOffset: s.first})
+		if _, damaged := corruptFile(err); damaged {
+			rp.health.suspect(w.seg.BaseOffset())
+			return rp.local.abortedIn(v, a.first, a.first) // as a local read does until the repair
+		} else if err != nil {
+			return nil, w.place("read", err)
+		}
+		if len(scan.ended) < len(a.pending) && a.next > a.first { // it has skipped damage, and so dropped them
+			return rp.searchAborts(v, *newPrefixAborts(v, a.open))
+		}
+		a.txns, a.pending, a.next = slices.Clone(a.txns), map[int64]int64{}, v.logEnd
+		for _, s := range scan.ended {
+			switch s.outcome {
+			case aborted:
+				a.txns = append(a.txns, AbortedTxn{ProducerID: s.producer, FirstOffset: s.first})
+			case unfinished:
+				a.pending[s.producer] = s.first
+			case committed:
+			}
 		}
 	}
-	return txns, !slices.ContainsFunc(scan.ended, func(s txnSpan) bool { return s.outcome == unfinished }), nil
+	rp.aborts.Store(&a)
+	return a.txns, nil
 }

@@ -198,9 +198,12 @@ func (t *txnSearch) overlapping(from, upTo int64) outcomes {
 
 // openAt returns the transactions that are certainly open at the local start. One whose records are deleted may have no marker.
 func (o outcomes) openAt(logStart, localStart int64) storage.OpenTxns {
+	if o.certain < localStart {
+		return storage.OpenTxns{}
+	}
 	open := maps.Clone(o.open)
 	maps.DeleteFunc(open, func(id, first int64) bool {
-		return o.certain < localStart || first >= localStart || o.last[id] < logStart
+		return first >= localStart || o.last[id] < logStart
 	})
 	return storage.OpenTxns{At: localStart, First: open}
 }

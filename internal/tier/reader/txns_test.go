@@ -211,6 +211,9 @@ func TestAbortThatTheReplicaHasForgotten(t *testing.T) {
 		l = r.openLog(fs, 0)
 		_, err = l.Log().SettlePrefix(false)
 		check(t, err)
+		l.end(9, true)
+		_, err = l.consumeCommitted(0) // before the markers arrive
+		check(t, err)
 		finish()
 		for _, from := range []int64{1, 0} {
 			for _, read := range []func(int64) ([]int64, error){l.shareCommitted, l.consumeCommitted} {
@@ -220,4 +223,27 @@ func TestAbortThatTheReplicaHasForgotten(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestLocalAbortDoesNotHideATransactionWhoseCommitWasNotRead(t *testing.T) {
+	for _, between := range []int{0, 40} {
+		withRig(t, setup{}, func(t *testing.T, r *rig) {
+			fs := memfs.New()
+			l := r.openLog(fs, 0)
+			l.transact(1)
+			l.fill(between).roll().end(1, false)
+			l.roll().transact(1)
+			l.end(1, true)
+			if segments := r.Offload(l.Replica); between == 0 { // otherwise the commit is too far away
+				r.Forget(segments[1])
+			}
+			check(t, l.Log().Close())
+			l = r.openLog(fs, 0)
+			_, err := l.Log().SettlePrefix(false)
+			check(t, err)
+			if got, err := l.consumeCommitted(0); err != nil || len(got) != between+1 || got[0] != 0 {
+				t.Errorf("%d batches between: %v, %v", between, got, err)
+			}
+		})
+	}
 }
