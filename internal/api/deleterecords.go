@@ -20,6 +20,8 @@ type DeleteRecords struct {
 	Images   Images
 	Replicas Replicas
 	Clock    clock.Clock
+	// HasRegistry means that this node serves the schema registry.
+	HasRegistry bool
 }
 
 // Key is DeleteRecords.
@@ -76,7 +78,7 @@ func (h *DeleteRecords) prepare(topic string, q *kmsg.DeleteRecordsRequestTopicP
 	if !ok {
 		return nil, 0, errUnknownPartition
 	}
-	if config.HoldsState(topic) {
+	if config.HoldsState(topic) || h.HasRegistry && topic == config.RegistryTopic {
 		return nil, 0, kerr.InvalidTopicException // brokers rebuild their state from these records
 	}
 	replica, err := find(img, h.Replicas, t, q.Partition)

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/config"
 	"weir/internal/protocol/wire"
 )
@@ -32,7 +33,9 @@ func (h *DeleteTopics) Handle(ctx context.Context, c *Call, r kmsg.Request) wire
 	req := as[*kmsg.DeleteTopicsRequest](r)
 	img := h.committedImage(ctx, req)
 	refusal := sync.OnceValue(func() error {
-		reason := h.CheckRegistry(ctx)
+		wait, cancel := clock.WithTimeout(ctx, h.Clock, catchUpWait(req))
+		defer cancel()
+		reason := h.CheckRegistry(wait)
 		if reason == nil {
 			return nil
 		}

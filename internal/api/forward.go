@@ -99,11 +99,15 @@ func (f *Forward) committedImage(ctx context.Context, req kmsg.Request) func() *
 
 // awaitCommitted gives the image a part of the request's time to catch up, and logs the warning if it does not.
 func (f *Forward) awaitCommitted(ctx context.Context, req kmsg.Request, warning string) {
-	wait, cancel := clock.WithTimeout(ctx, f.Clock, min(max(timeoutOf(req)/2, minCatchUpWait), maxCatchUpWait))
+	wait, cancel := clock.WithTimeout(ctx, f.Clock, catchUpWait(req))
 	defer cancel()
 	if err := f.CatchUp(wait); err != nil && ctx.Err() == nil {
 		f.Logger.Warn(warning, "api", wire.Name(req.Key()), "err", err)
 	}
+}
+
+func catchUpWait(req kmsg.Request) time.Duration {
+	return min(max(timeoutOf(req)/2, minCatchUpWait), maxCatchUpWait)
 }
 
 func validatesOnly(req kmsg.Request) bool {

@@ -119,7 +119,7 @@ func (n *Node) BrokerTable() *Table {
 		},
 		&DescribeTopicPartitions{Images: n.Images, MaxPartitions: n.MaxPartitions},
 		&OffsetForLeaderEpoch{Images: n.Images, Replicas: n.Replicas},
-		&DeleteRecords{Images: n.Images, Replicas: n.Replicas, Clock: n.Clock},
+		&DeleteRecords{Images: n.Images, Replicas: n.Replicas, Clock: n.Clock, HasRegistry: n.CheckRegistryDeletion != nil},
 		&DescribeProducers{Images: n.Images, Replicas: n.Replicas},
 		&DescribeConfigs{Images: n.Images, Configs: n.Configs, NodeID: n.NodeID, Loggers: n.Loggers, Reports: n.Reports},
 		&ListConfigResources{Images: n.Images},

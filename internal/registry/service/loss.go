@@ -16,12 +16,16 @@ import (
 // DeletedKey is the name under which DescribeConfigs returns WasDeleted.
 const DeletedKey = "weir.registry.topic.deleted"
 
-// CheckDeletion refuses the deletion of the topic, unless it is known to hold no schemas, or is a mirror.
+// CheckDeletion refuses the deletion of the topic, unless it is known to hold no schemas, or is a paused mirror.
 func (s *Service) CheckDeletion(ctx context.Context) error {
-	const advice = "To delete it anyway, first delete all subjects permanently, or restart the brokers without " + config.KeyRegistryListener
+	advice := "To delete it anyway, first delete all subjects permanently, or restart the brokers without " + config.KeyRegistryListener
+	if img := s.o.Images.Image(); isMirror(img) {
+		if !img.Mirrors().Copies(img.MirrorOf(registry.Topic)) {
+			return nil
+		}
+		advice = "If the source still has them, pause this mirror with weir mirror --pause, and then delete it"
+	}
 	switch state, err := s.CatchUp(ctx); {
-	case isMirror(s.o.Images.Image()):
-		return nil
 	case err != nil:
 		return fmt.Errorf("the schema registry cannot tell whether topic %s holds schemas: %w. %s", registry.Topic, err, advice)
 	case state.Stats().Schemas > 0 && !s.WasDeleted():

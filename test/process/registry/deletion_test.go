@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -92,15 +93,26 @@ func TestRestartedBrokerLearnsOfDeletion(t *testing.T) {
 
 func TestEmptiedTopicGetsTheHighestID(t *testing.T) {
 	t.Parallel()
-	n := start(t, testnode.New(t, testnode.Options{}))
-	createTopic(t, n, 1, stored("a", 50))
+	n := start(t, testnode.New(t, testnode.Options{Props: map[string]string{"log.retention.check.interval.ms": "100", "log.initial.task.delay.ms": "0"}}))
+	old := stored("a", 50)
+	old.Timestamp = time.Now().Add(-2 * time.Hour)
+	createTopic(t, n, 1, old)
 	must(t, checkSchema(t, n, 50, "a"))
 	admin := n.Admin(t)
 	testnode.Until(t, testnode.Patience, "the deletion", func() error { // the registry may restore the policy in between
-		_, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("delete")}}, topic)
+		_, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{
+			{Name: "cleanup.policy", Value: new("delete")}, {Name: "retention.ms", Value: new("3600000")},
+		}, topic)
 		must(t, err)
 		res, err := admin.DeleteRecords(t.Context(), kadm.Offsets{topic: {0: {Topic: topic, At: 1}}})
-		return errors.Join(err, res.Error())
+		if must(t, err); !errors.Is(res.Error(), kerr.InvalidTopicException) {
+			t.Fatalf("DeleteRecords returned %v", res)
+		}
+		starts, err := admin.ListStartOffsets(t.Context(), topic)
+		if err == nil && starts[topic][0].Offset < 1 {
+			return fmt.Errorf("got %v", starts)
+		}
+		return err
 	})
 	testnode.Until(t, testnode.Patience, "a new record", func() error {
 		ends, err := admin.ListEndOffsets(t.Context(), topic)
@@ -124,4 +136,27 @@ func TestDeletedRecordsKeepTheirIDs(t *testing.T) {
 	})
 	wantError(t, checkSchema(t, n, 1, "a"), 40403, "")
 	wantID(t, n, "c", 3)
+}
+
+func TestRefusalIsOnlyForThoseWhoMayDelete(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, testnode.Member{Roles: testnode.ControllerOnly}, testnode.Member{Roles: testnode.BrokerOnly})
+	for _, n := range c.Nodes {
+		n.SetProp(t, "authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")
+		n.SetProp(t, "allow.everyone.if.no.acl.found", "true")
+	}
+	c.Node(1).Start(t)
+	n := c.Node(2)
+	n.SetProp(t, "weir.registry.security.listener.name", "PLAINTEXT")
+	wantID(t, start(t, n), "a", 1)
+	admin := n.Admin(t)
+	_, err := admin.CreateACLs(t.Context(), kadm.NewACLs().Clusters().Topics(topic).Allow("User:ANONYMOUS").
+		Operations(kadm.OpClusterAction, kadm.OpDescribe, kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral))
+	must(t, err)
+	testnode.Until(t, testnode.Patience, "the ACLs", func() error {
+		if res, err := admin.DeleteTopic(t.Context(), topic); !errors.Is(err, kerr.TopicAuthorizationFailed) {
+			return fmt.Errorf("got %+v", res)
+		}
+		return nil
+	})
 }

@@ -37,6 +37,14 @@ func TestMirrorWithoutSchemasIsReported(t *testing.T) {
 	run(true, "doctor")
 	run(false, mirror+"--rejoin --topics _schemas --execute")
 	run(false, "doctor")
+
+	testnode.Until(t, testnode.Patience, "the mirrored schema", func() error { return checkSchema(t, backup, 1, "a") })
+	if res, _ := backup.Admin(t).DeleteTopic(t.Context(), topic); !strings.Contains(res.ErrMessage, "--pause") {
+		t.Fatalf("got %+v", res)
+	}
+	run(false, mirror+"--pause")
+	_, err = backup.Admin(t).DeleteTopic(t.Context(), topic)
+	must(t, err)
 }
 
 func TestMirror(t *testing.T) {
