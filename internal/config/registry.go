@@ -5,7 +5,7 @@ const (
 	KeyRegistryListener = "weir.registry.listener"
 	// RegistryURLReport is the name under which DescribeConfigs returns a broker's registry URL, or "" if it has none.
 	RegistryURLReport = "weir.registry.url"
-	// RegistryServerReport is that for the Server header of its responses, which tells it from other registries.
+	// RegistryServerReport is the DescribeConfigs key for the Server header that identifies a broker's registry.
 	RegistryServerReport = "weir.registry.server"
 	RegistryTopic        = "_schemas"
 )

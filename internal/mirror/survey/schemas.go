@@ -9,7 +9,7 @@ import (
 // SchemaRisk is the consequence of LacksSchemas, and SchemaAdvice its remedy.
 const (
 	SchemaRisk   = "this cluster's schema registry does not follow the source's, so copied records may be decoded with the wrong schema, or not at all"
-	SchemaAdvice = "if they use schemas, add " + config.RegistryTopic + " to --topics of --alter, or after a takeover to that of --rejoin or --reverse"
+	SchemaAdvice = "if the records use schemas, mirror " + config.RegistryTopic + " too, as docs/use/schemas.md describes"
 )
 
 // LacksSchemas reports whether the cluster has a registry, and a link copies records but not the schemas that their ids refer to.
@@ -19,9 +19,10 @@ func (v *View) LacksSchemas(link string, planned ...string) bool {
 		return false
 	}
 	copied := slices.DeleteFunc(v.Mirrors(link), func(t Topic) bool { return t.Mirror.Writable() })
-	if t, l := v.Topic(config.RegistryTopic), v.State.Link(link); t != nil && !t.Mirror.Writable() {
+	switch t, l := v.Topic(config.RegistryTopic), v.State.Link(link); {
+	case t != nil && !t.Mirror.Writable(): // the schemas may come from another source
 		return len(copied) > 0 && copied[0].Mirror.SourceClusterID != t.Mirror.SourceClusterID
-	} else if t == nil && l != nil && l.Err == nil && l.SelectsTopic(config.RegistryTopic) {
+	case t == nil && l != nil && l.Err == nil && l.SelectsTopic(config.RegistryTopic):
 		return false // the source has no schemas yet
 	}
 	return len(copied)+len(planned) > 0

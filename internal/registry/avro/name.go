@@ -11,7 +11,7 @@ import (
 // maxNameBytes bounds the cost of a name or namespace that is written once and used often.
 const maxNameBytes = 1000
 
-// maxNamespaceWork does that for the decoder, which accepts longer names. It counts a namespace once for each type within it.
+// maxNamespaceWork bounds a namespace's length times its types, since the decoder accepts names of any length.
 const maxNamespaceWork = 1 << 30
 
 // name is the full name of a record, an enum or a fixed.

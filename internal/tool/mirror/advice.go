@@ -64,21 +64,24 @@ func selectionNotes(link *mirror.Link, topics []survey.Topic) (notes []string) {
 }
 
 // missingNotes returns, as clauses, what the operator probably expects a link to copy, although it does not.
-func (s *session) missingNotes(link *mirror.Link, planned ...string) (notes []string) {
-	var absent []string
+func (s *session) missingNotes(link *mirror.Link) []string {
+	notes := s.schemaNotes(link)
+	if link.Err != nil || link.Closed {
+		return notes
+	}
 	for name := range strings.SplitSeq(strings.ReplaceAll(link.Topics, `\.`, "."), "|") {
-		if link.Err == nil && !strings.ContainsAny(name, `*+?()[]{}^$\`) && link.SelectsTopic(name) && s.view.Topic(name) == nil {
-			absent = append(absent, name)
+		if !strings.ContainsAny(name, `*+?()[]{}^$\`) && link.SelectsTopic(name) && s.view.Topic(name) == nil {
+			return append(notes, "the link has not copied a topic named "+name+"; the source may not have it yet, or may hide it for lack of rights")
 		}
 	}
-	if absent != nil && !link.Closed && planned == nil {
-		notes = append(notes, fmt.Sprintf("this cluster lacks %s that the link names, such as %s; check the spelling, and the link's rights on the source",
-			short.Count(len(absent), "topic"), absent[0]))
-	}
-	if s.view.LacksSchemas(link.Name, planned...) {
-		notes = append(notes, survey.SchemaRisk+"; "+survey.SchemaAdvice)
-	}
 	return notes
+}
+
+func (s *session) schemaNotes(link *mirror.Link, planned ...string) []string {
+	if !s.view.LacksSchemas(link.Name, planned...) {
+		return nil
+	}
+	return []string{survey.SchemaRisk + "; " + survey.SchemaAdvice}
 }
 
 // checkDirection refuses a reversal on the cluster that has the mirrors.

@@ -39,6 +39,7 @@ func (s *session) end(ctx context.Context) error {
 	if err := s.checkPromotion(link); err != nil {
 		return err
 	}
+	s.printNotes(s.missingNotes(link))
 	// A link stops reporting the topics that it leaves out once it is closed, which a cutover does before it ends.
 	status := s.view.Links[link.Name]
 	o.Progress = func(r cutover.Report) {

@@ -64,7 +64,7 @@ func (s *session) truncateAndMirror(ctx context.Context, link mirror.Link, plan 
 	for _, r := range plan {
 		planned = append(planned, r.Topic)
 	}
-	s.printNotes(s.missingNotes(&link, planned...))
+	s.printNotes(s.schemaNotes(&link, planned...))
 	tails, err := s.readTails(ctx, plan)
 	if !s.o.Execute {
 		if len(tails) == 0 && err == nil {

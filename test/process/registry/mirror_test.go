@@ -24,11 +24,13 @@ func TestMirrorWithoutSchemasIsReported(t *testing.T) {
 		return text
 	}
 	const mirror = "mirror --name dr "
-	if out := run(true, mirror+"--create --topics orders,_shemas --source-bootstrap-server "+source.Addr); !strings.Contains(out, "such as _shemas") {
+	if out := run(true, mirror+"--create --topics orders,_shemas --source-bootstrap-server "+source.Addr); !strings.Contains(out, "named _shemas") {
 		t.Error(out)
 	}
 	run(true, "doctor")
 	run(true, mirror+"--failover")
+	run(true, mirror+"--failover --execute")
+	run(true, mirror+"--rejoin --topics orders --execute")
 	run(false, mirror+"--alter --topics orders,_schemas")
 	run(false, mirror+"--failover --execute")
 	run(false, "doctor")
