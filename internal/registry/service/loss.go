@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/config"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/uuid"
 	"weir/internal/registry"
 )
@@ -20,7 +21,7 @@ const DeletedKey = "weir.registry.topic.deleted"
 func (s *Service) CheckDeletion(ctx context.Context) error {
 	advice := "To delete it anyway, first delete all subjects permanently, or restart the brokers without " + config.KeyRegistryListener
 	if img := s.o.Images.Image(); isMirror(img) {
-		if !img.Mirrors().Copies(img.MirrorOf(registry.Topic)) {
+		if m := img.MirrorOf(registry.Topic); m.State == mirror.Paused || m.State == mirror.Mirroring && !img.Mirrors().Copies(m) {
 			return nil
 		}
 		advice = "If the source still has them, pause this mirror with weir mirror --pause, and then delete it"
