@@ -125,7 +125,9 @@ func (l *Log) scan(b []byte, a Append, logEnd int64) (incoming, error) {
 				in.appendMs = e.MaxTimestamp()
 			}
 		}
-		in.last = e.LastOffset()
+		if in.last = e.LastOffset(); in.last-in.first > batch.MaxSpan { // a leader sends from one segment
+			return in, &BadBatchError{l.name, fmt.Errorf("offsets %d to %d do not fit into one segment", in.first, in.last)}
+		}
 		in.maxTs = max(in.maxTs, e.MaxTimestamp())
 		next = in.last + 1
 		rest = after
