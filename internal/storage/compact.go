@@ -20,6 +20,7 @@ type Compaction struct {
 	dir      string
 	aborts   uint64
 	repairs  int64
+	decided  int64
 	view     *view
 	segments []*segment.Segment // without the active one
 }
@@ -33,7 +34,9 @@ func (l *Log) BeginCompaction() (*Compaction, error) {
 		return nil, v.gone
 	}
 	n := len(v.segments) - 1
-	return &Compaction{l: l, dir: l.Dir(), aborts: l.aborts, repairs: l.health.Repairs(), view: v, segments: v.segments[:n:n]}, nil
+	return &Compaction{
+		l: l, dir: l.Dir(), aborts: l.aborts, repairs: l.health.Repairs(), decided: l.producers.decidedLocked(v), view: v, segments: v.segments[:n:n],
+	}, nil
 }
 
 // AbortCompaction ends the runs that have begun: none of them replaces a segment after it has returned.
@@ -48,6 +51,9 @@ func (c *Compaction) Segments() []*segment.Segment { return c.segments }
 
 // Offsets are the log's offsets when the run began.
 func (c *Compaction) Offsets() Offsets { return c.view.offsets() }
+
+// Decided is the offset below which records, and the markers of their transactions, were known to be committed then.
+func (c *Compaction) Decided() int64 { return c.decided }
 
 // ActiveBase is where the active segment began then.
 func (c *Compaction) ActiveBase() int64 { return c.view.active().BaseOffset() }

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -42,6 +43,16 @@ func (ps *Producers) advanceLocked(v *view) int64 {
 func (ps *Producers) loadLocked(producers []*producer.Producer, offset int64) {
 	ps.state.Load(producers, ps.expiryMs(0))
 	ps.snapshots.loaded = offset
+}
+
+// decidedLocked returns the last stable offset, or the log start if that may rest on an uncommitted marker. A snapshot counts
+// such a transaction as ended, and does not say where it began.
+func (ps *Producers) decidedLocked(v *view) int64 {
+	hasMarker := func(p *producer.Producer) bool { return p.CoordinatorEpoch >= 0 }
+	if v.hw < min(ps.snapshots.loaded, v.logEnd) && slices.ContainsFunc(ps.state.Sorted(), hasMarker) {
+		return v.logStart
+	}
+	return v.lastStable()
 }
 
 // Active lists the known producers in producer id order.

@@ -257,7 +257,7 @@ func (c *Cleaner) look(p checkpoint.TopicPartition, log *storage.Log, now int64)
 		return job{}, false
 	}
 	o, segs := run.Offsets(), run.Segments()
-	s := survey{topic: log.Config(), nowMs: now, dirty: o.LogStart, settled: min(o.LastStable, log.RecoveryPoint()), active: run.ActiveBase()}
+	s := survey{topic: log.Config(), nowMs: now, dirty: o.LogStart, settled: min(run.Decided(), log.RecoveryPoint()), active: run.ActiveBase()}
 	usable := known && withinLog(at, o)
 	if usable {
 		s.dirty = at

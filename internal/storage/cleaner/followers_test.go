@@ -52,3 +52,23 @@ func TestEpochChangesKeepTheirOffsets(t *testing.T) {
 	e.clean()
 	e.expect("2-2[] 3-3[] 6-6[6:k=v]")
 }
+
+func TestUncommittedMarkerRemovesNothingAfterARestart(t *testing.T) {
+	e := newEnv(t, nil)
+	e.produce(spec{recs: []kv{{"t", "open"}}, id: 8, txn: true})
+	e.puts("a=1")
+	e.roll()
+	e.marker(8, 0, true)
+	if err := e.log.Close(); err != nil {
+		t.Fatal(err)
+	}
+	e.point = 3
+	e.open(true)
+	e.log.SetHighWatermark(2)
+	if e.cleaner.Step(t.Context()) {
+		t.Fatalf("compacted to %s", e.dump())
+	}
+	e.log.SetHighWatermark(3)
+	e.clean()
+	e.expect("0-0[] 1-1[1:a=1] 2-2(control)[2:abort]")
+}
