@@ -51,7 +51,7 @@ func (r *release) check(ctx context.Context, change Change) error {
 	if err != nil {
 		return err
 	}
-	err = errors.Join(o.checkFixed(change.Fixed), r.checkPeers(o, change), o.checkScaleDown(change.Replicas, r.namespace))
+	err = errors.Join(o.checkFixed(change.Fixed), r.checkSecurity(ctx, change.Fixed), r.checkPeers(o, change), o.checkScaleDown(change.Replicas, r.namespace))
 	if err != nil || o.set == nil {
 		return err
 	}
@@ -82,6 +82,23 @@ func (o observation) checkFixed(fixed []string) error {
 		}
 		if old, found := o.installed[key]; found && old != value {
 			return fmt.Errorf("%s cannot change from %s to %s; see the manual on Kubernetes", key, old, value)
+		}
+	}
+	return nil
+}
+
+// checkSecurity refuses weaker security for existing volumes. The chart's own check finds nothing under Argo CD.
+func (r *release) checkSecurity(ctx context.Context, fixed []string) error {
+	var kept struct{ Data map[string]string }
+	if err := r.find(ctx, r.corePath("configmaps/"+r.name+"-volumes"), &kept); err != nil {
+		return err
+	}
+	byStrength := []string{"PLAINTEXT", "SSL", "SASL_SSL"}
+	old := kept.Data["protocol"]
+	for _, entry := range fixed {
+		if next, ok := strings.CutPrefix(entry, "protocol="); ok && slices.Index(byStrength, next) < slices.Index(byStrength, old) {
+			return fmt.Errorf("these values turn off tls or auth for the existing data (%s instead of %s). "+
+				"If you mean it, first run: kubectl -n %s delete configmap %s-volumes", next, old, r.namespace, r.name)
 		}
 	}
 	return nil

@@ -61,6 +61,8 @@ func (f *fakeRelease) RoundTrip(req *http.Request) (*http.Response, error) {
 	case req.Method != http.MethodGet:
 		f.pods[name], f.stops = f.revision, append(f.stops, req.Method+" "+name)
 		f.onStop()
+	case name == "weir-volumes":
+		fmt.Fprint(w, `{"data": {"protocol": "SSL"}}`)
 	case strings.Contains(req.URL.Path, "configmaps"):
 		fmt.Fprint(w, `{"data": {"controllers": "3", "weir-0.properties": "listeners=PLAINTEXT://:9092"}}`)
 	case name == "weir":
@@ -120,6 +122,7 @@ func TestCheckPausesOnlyIfItPasses(t *testing.T) {
 	for want, edit := range map[string]func(*Change, map[string]string){
 		"<nil>":                     func(*Change, map[string]string) {},
 		"controllers cannot change": func(c *Change, _ map[string]string) { c.Fixed = []string{"controllers=1"} },
+		"turn off tls or auth":      func(c *Change, _ map[string]string) { c.Fixed = []string{"protocol=PLAINTEXT"} },
 		"invalid resources":         func(c *Change, _ map[string]string) { c.Patch = "[]" },
 		"weir-2 still has replicas": func(c *Change, _ map[string]string) { c.Replicas = 2 },
 		"weir-0 would not work":     func(c *Change, _ map[string]string) { c.CheckSettings = errors.New },
@@ -128,7 +131,7 @@ func TestCheckPausesOnlyIfItPasses(t *testing.T) {
 		f, r := newFake("old")
 		env := map[string]string{container.PodPropertiesVariable: "listeners=PLAINTEXT://:9092"}
 		change := Change{
-			Replicas: 3, Fixed: []string{"controllers=3"},
+			Replicas: 3, Fixed: []string{"controllers=3", "protocol=SSL"},
 			Getenv: func(name string) string { return env[name] }, CheckSettings: func(string) error { return nil },
 		}
 		edit(&change, env)

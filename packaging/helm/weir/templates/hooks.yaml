@@ -20,7 +20,7 @@ kind: Role
 metadata: {{- toYaml $metadata | nindent 2 }}
 rules:
   - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $name }}], verbs: [get, patch]}
-  - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ $name }}], verbs: [get]}
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ $name }}, {{ $name }}-volumes], verbs: [get]}
   # The new values do not tell which pods a change removes.
   - {apiGroups: [""], resources: [pods], verbs: [get]}
 {{- end }}
