@@ -13,7 +13,7 @@ SHORTENED := clients cluster endurance fuzz interop migration overload suites
 # The lanes of the release check run side by side. The third mostly computes, in the processor time that the others leave.
 LANE_1 := release-cluster $(addprefix full-,$(filter-out $(SHORTENED),$(NAMES))) full-internal release-endurance
 LANE_2 := kafka-diff $(AS_ROOT:%=test-%) release-interop test-clients test-resume test-migration release-overload release-fuzz $(if $(WEIR_SUITES),test-suites)
-LANE_3 := release-sim fuzz race-faults
+LANE_3 := release-sim release-sim-mirror fuzz race-faults
 IDLE   := nice -n 19
 
 FUZZTIME ?= 10000x
@@ -66,6 +66,7 @@ release-fuzz: full-fuzz
 
 release-sim:
 	$(SIM) -run 'TestSeeds$$' -seeds 1000
+release-sim-mirror:
 	$(SIM) -run 'TestMirrorSeeds$$' -seeds 200
 
 # Installs and runs the packages, image, samples, compose file and chart; needs root (go doc ./test/root/packaging).
@@ -111,7 +112,8 @@ race-faults:
 fuzz:
 	@grep -roE --include='*_test.go' '^func Fuzz\w+' $(UNITS:/...=) | sort | while IFS=': ' read -r file _ name; do \
 	  echo "== $$file $$name"; \
-	  $(IDLE) $(GO) test -vet=off -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x "$${file%/*}" || exit 1; done
+	  $(IDLE) $(GO) test -vet=off -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x "$${file%/*}" || failed=1; \
+	  test -z "$$failed"; done
 
 # 2,000 seeds of a whole cluster, and 200 of the power-cut and scenario tests.
 sim:
