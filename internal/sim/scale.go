@@ -111,7 +111,7 @@ func (n *node) scaleReplication(o *replication.Options) {
 		o.Pace.SyncDelay = func() { clock.Sleep(context.Background(), o.Clock, n.w.between(0, oneOf(n.w.random(), 2, 2, 2, 20))) }
 	}
 	if n.w.set.Storage {
-		o.Pace.Speedup, o.Pace.MoveChunk, o.Pace.MovePause = speedup, 300, 20*time.Millisecond
+		o.Pace.Speedup, o.Pace.MoveChunk, o.Pace.MovePause = speedup, 150*(1+n.w.set.Window), 20*time.Millisecond // grows with the writes
 		o.Fetch.PartitionMax, o.Fetch.PartitionMaxGrows = oneOf[int32](n.w.random(), 400, 1<<20), false
 	}
 	if remote, ok := o.Remote.(logview.Remote); ok {
