@@ -66,6 +66,8 @@ broker.rack=rack-1
 socket.request.max.bytes=20000000
 message.max.bytes=1048588
 log.cleaner.backoff.ms=200
+# The records are from 1970, so retention would delete them in the middle of a case.
+log.initial.task.delay.ms=86400000
 offsets.topic.replication.factor=1
 group.initial.rebalance.delay.ms=200
 group.min.session.timeout.ms=1000
