@@ -240,10 +240,11 @@ func (s *shortage) free() {
 	s.disk = nil
 }
 
-// isDamaged reports whether a flipped bit keeps the node's log closed, and no other replica leads.
+// isDamaged reports whether a flipped bit keeps the node's log closed. Fetching it again needs another leader, and room for a
+// second copy, which only another fault could free.
 func (s *shortage) isDamaged() bool {
 	p := s.partition()
-	return s.n.up && p != nil && (p.Leader == image.NoLeader || p.Leader == s.n.id) &&
+	return s.n.up && p != nil && (p.Leader == image.NoLeader || p.Leader == s.n.id || s.n.w.healed) &&
 		slices.ContainsFunc(s.n.dirs.Failures(), func(f dirs.Failure) bool {
 			return f.Partition.Topic == s.topic && errors.As(f.Err, new(*storage.CorruptError))
 		})
