@@ -38,6 +38,7 @@ func TestSurvivorOfAnotherHistoryStops(t *testing.T) {
 	wipe()
 	fresh[0].Launch(t)
 	fresh[1].Start(t)
+	survivor.SetProp(t, "controller.quorum.election.timeout.ms", "10000") // it waits half of that to learn who leads
 	survivor.Launch(t)
 	testnode.Until(t, testnode.Patience, "the survivor stops", func() error {
 		if survivor.Running() {
@@ -50,6 +51,7 @@ func TestSurvivorOfAnotherHistoryStops(t *testing.T) {
 	}
 
 	wipe()
+	survivor.SetProp(t, "controller.quorum.election.timeout.ms", "300")
 	survivor.Launch(t)
 	for _, n := range fresh {
 		n.Start(t)

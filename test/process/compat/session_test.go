@@ -34,6 +34,7 @@ func connect(t *testing.T, n *testnode.Node) *session {
 
 func (s *session) newClient(opts ...kgo.Opt) *kgo.Client {
 	return s.node.Client(s.t, append([]kgo.Opt{
+		kgo.ConnIdleTimeout(10 * time.Minute), // a share session, and so its metrics, end with the connection
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.ProducerLinger(0),
