@@ -30,10 +30,15 @@ func (s *Static) IsPod() bool {
 
 // AddressWait returns for how long after a broker's start others may still connect to its previous IP address.
 func (s *Static) AddressWait() time.Duration {
-	switch wait := s.Millis("weir.address.change.wait.ms"); {
-	case wait >= 0:
+	if wait := s.Millis("weir.address.change.wait.ms"); wait >= 0 {
 		return wait
-	case s.IsPod():
+	}
+	return s.DNSWait()
+}
+
+// DNSWait returns for how long after a broker's start DNS caches may lack its name, or have it wrong.
+func (s *Static) DNSWait() time.Duration {
+	if s.IsPod() {
 		return podAddressWait
 	}
 	return 0

@@ -33,7 +33,10 @@ func (c *Core) RegisterBroker(s Step, req *kmsg.BrokerRegistrationRequest) Resul
 		c.register(b.ID, b.Epoch, b.Fenced, s.NowMs)
 	} else {
 		b.Epoch, b.Fenced = s.NextOffset, true
-		c.renew(b.ID, b.Epoch, s.NowMs)
+		c.renew(b.ID, b.Epoch, s.NowMs, known && slices.ContainsFunc(b.Endpoints, func(e image.Endpoint) bool {
+			old, ok := stored.Endpoint(e.Name)
+			return ok && old.Host != e.Host
+		}))
 		c.soft.registeredMs[b.ID] = s.NowMs
 		if !arrivesComplete(img, req) {
 			lossy := !stoppedCleanly(req, stored)

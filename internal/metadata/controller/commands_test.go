@@ -68,7 +68,7 @@ var commands = map[string]func(e *env, t *testing.T, d *datadriven.TestData){
 			r.Features = append(r.Features, kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MaxSupportedVersion: f.Max})
 		}
 		l := kmsg.NewBrokerRegistrationRequestListener()
-		l.Name, l.Host, l.Port = "PLAINTEXT", fmt.Sprintf("host%d", id), 9092
+		l.Name, l.Host, l.Port = "PLAINTEXT", a.str("host", fmt.Sprintf("host%d", id)), 9092
 		r.Listeners = append(r.Listeners, l)
 		e.apply(e.core.RegisterBroker(e.step(), r))
 	},

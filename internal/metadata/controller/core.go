@@ -58,6 +58,7 @@ type Options struct {
 	RebalanceIntervalMs    int64 // leader.imbalance.check.interval.seconds; off unless auto.leader.rebalance.enable
 	RebalanceAfterReturnMs int64 // how long after a broker is in sync again it gets its leaders back; needs RebalanceIntervalMs > 0
 	AddressWaitMs          int64 // how long after a registration clients may still have the broker's old address
+	NewHostWaitMs          int64 // the least such wait for a broker that advertises another host than before
 
 	DefaultPartitions        int32 // num.partitions
 	DefaultReplicationFactor int16 // default.replication.factor

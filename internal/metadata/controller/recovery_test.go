@@ -276,3 +276,13 @@ func TestLeadershipWaitsForTheNewAddress(t *testing.T) {
 	e.expect(44_000, 2)
 	e.expect(2_000, 1)
 }
+
+func TestLeadershipWaitsForANewHostName(t *testing.T) {
+	for host, early := range map[string]int32{"host1": 1, "other": 2} {
+		e := newRecoveryEnv(t, "")
+		e.core.o.NewHostWaitMs = 45_000
+		e.do("create t assign0=(1,2,3)", "dead brokers=1", "register 1 incarnation=9 host="+host, "heartbeat brokers=1", "isr t-0 isr=(1,2,3)")
+		e.expect(44_000, early)
+		e.expect(2_000, 1)
+	}
+}

@@ -37,11 +37,14 @@ func (c *Core) register(id int32, epoch int64, fenced bool, nowMs int64) {
 }
 
 // renew begins the session of a new incarnation. How often the earlier ones died is remembered.
-func (c *Core) renew(id int32, epoch, nowMs int64) {
+func (c *Core) renew(id int32, epoch, nowMs int64, newHost bool) {
 	old := c.soft.brokers[id]
 	delete(c.soft.brokers, id)
 	c.register(id, epoch, true, nowMs)
 	c.soft.brokers[id].reachableMs = nowMs + c.o.AddressWaitMs
+	if newHost { // the setting was chosen for the old names
+		c.soft.brokers[id].reachableMs = nowMs + max(c.o.AddressWaitMs, c.o.NewHostWaitMs)
+	}
 	if old != nil {
 		c.soft.brokers[id].diedMs, c.soft.brokers[id].returnWaitMs = old.diedMs, old.returnWaitMs
 	}

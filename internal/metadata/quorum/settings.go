@@ -72,7 +72,7 @@ func WithCoreSettings(o controller.Options, s *config.Static) controller.Options
 	o.SessionTimeoutMs, o.FastDetection = s.Long("broker.session.timeout.ms"), s.FastDetection("broker.session.timeout.ms")
 	o.NoOpIntervalMs, o.RecoveryTimeoutMs = s.Long("metadata.max.idle.interval.ms"), s.Long("weir.unclean.recovery.timeout.ms")
 	o.UncleanIntervalMs, o.RebalanceIntervalMs, o.RebalanceAfterReturnMs = uncleanEvery(s), rebalanceEvery(s), 10_000
-	o.AddressWaitMs = s.AddressWait().Milliseconds()
+	o.AddressWaitMs, o.NewHostWaitMs = s.AddressWait().Milliseconds(), s.DNSWait().Milliseconds()
 	o.DefaultPartitions, o.DefaultReplicationFactor = s.Int("num.partitions"), int16(s.Int("default.replication.factor"))
 	o.NoTopicDeletion = !s.Bool("delete.topic.enable")
 	o.Balancer, o.Config = balancerOptions(s), NewConfigRules(s)
