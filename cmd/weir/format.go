@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -109,7 +110,8 @@ func isOwnQuorum(node *config.Node) bool {
 		return false
 	}
 	server := node.QuorumBootstrap[0]
-	return config.IsLoopback(server.Host) && slices.ContainsFunc(node.Listeners, func(l config.Listener) bool {
+	ip, err := netip.ParseAddr(server.Host)
+	return (server.Host == "localhost" || err == nil && ip.IsLoopback()) && slices.ContainsFunc(node.Listeners, func(l config.Listener) bool {
 		return l.Port == server.Port && slices.Contains([]string{server.Host, "", "0.0.0.0", "::"}, l.Host)
 	})
 }
