@@ -47,7 +47,7 @@ func (r *rig) describeTopic(m *Metadata, version int16, topic kmsg.MetadataReque
 	return m.Handle(r.Context(), r.call(), req).(wire.Message).Response.(*kmsg.MetadataResponse).Topics[0]
 }
 
-func TestAutoCreatedTopicAppearsInTheNextResponse(t *testing.T) {
+func TestAutoCreatedTopicAppearsInTheFirstResponse(t *testing.T) {
 	for _, version := range []int16{0, 3, 12} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newRig(t, 1, 1)
@@ -56,11 +56,8 @@ func TestAutoCreatedTopicAppearsInTheNextResponse(t *testing.T) {
 				return 0
 			})}
 			topic := kmsg.MetadataRequestTopic{Topic: new("new")}
-			if got := r.describeTopic(m, version, topic); got.ErrorCode != kerr.UnknownTopicOrPartition.Code || len(got.Partitions) != 0 {
-				t.Errorf("v%d, first response: %+v", version, got)
-			}
 			if got := r.describeTopic(m, version, topic); got.ErrorCode != 0 || len(got.Partitions) != 1 {
-				t.Errorf("v%d, second response: %+v", version, got)
+				t.Errorf("v%d: %+v", version, got)
 			}
 		})
 	}

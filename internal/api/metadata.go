@@ -31,9 +31,9 @@ import (
 //	v10     topic ids; v12 topics asked by id
 //	v13     an error of the whole answer
 //
-// A missing topic is created when auto.create.topics.enable says so. As in Kafka, that response reports
-// UNKNOWN_TOPIC_OR_PARTITION whether or not the creation succeeds; a failure is logged. The response is
-// held until the topic has leaders, so the first retry finds them. It also waits a moment when a leader that it would name
+// A missing topic is created when auto.create.topics.enable says so. The response waits until the topic has leaders,
+// and describes it. Kafka reports UNKNOWN_TOPIC_OR_PARTITION, which some clients do not retry. A failed creation gets
+// that error, and is logged. The response also waits a moment when a leader that it would name
 // has just died: clients ask at once when a connection ends, and some not again for
 // seconds (franz-go: five) when they are told of the leader that they know.
 type Metadata struct {
@@ -311,12 +311,11 @@ func (d *describing) asked(c *Call, q *kmsg.MetadataRequestTopic, missing map[st
 		r.ErrorCode = code(err)
 		return r
 	}
-	denial, wasMissing := missing[name]
-	if t, ok := d.img.Topic(name); ok && !wasMissing {
+	if t, ok := d.img.Topic(name); ok {
 		return d.topic(t)
 	}
 	r.IsInternal = internal(name)
-	r.ErrorCode = code(cmp.Or(denial, checkTopicName(name), errUnknownPartition))
+	r.ErrorCode = code(cmp.Or(missing[name], checkTopicName(name), errUnknownPartition))
 	return r
 }
 
