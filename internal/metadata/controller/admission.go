@@ -11,7 +11,7 @@ import (
 
 const directoryLimit = 1000
 
-// admit returns the reason why a broker may not register, if there is one: the table "BrokerRegistration" in rules/brokers.md.
+// admit returns the reason why a broker may not register, if there is one.
 func (c *Core) admit(s Step, clusterID string, b *image.Broker) *Error {
 	stored, known := s.Image.Broker(b.ID)
 	contested := known && stored.Incarnation != b.Incarnation && c.validSession(b.ID, stored.Epoch, s.NowMs)

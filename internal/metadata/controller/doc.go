@@ -13,7 +13,7 @@
 // Where records go by the finalized metadata.version, Features of the image decides. Error codes and texts are Kafka's.
 //
 // Files: brokers.go, admission.go, session.go, heartbeat.go, status.go, directories.go, electleaders.go and reassign.go
-// (rules/brokers.md), features.go (rules/features.md), events.go and transition.go (how a partition changes; README.md),
+// (rules/brokers.md), features.go, events.go and transition.go (how a partition changes; README.md),
 // elections.go, alterpartition.go, topics.go, partitions.go, configs.go, producerids.go, tick.go, activate.go,
 // acls.go, scram.go, tokens.go, quotas.go; automatic balancing: autobalance.go, survey.go, progress.go, replacement.go.
 package controller

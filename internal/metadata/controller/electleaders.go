@@ -75,7 +75,7 @@ func (b *electionBatch) wanted() []kmsg.ElectLeadersRequestTopic {
 	return topics
 }
 
-// add applies the table "ElectLeaders" in rules/brokers.md to one partition.
+// add holds the election of one partition, or returns why there is none.
 func (b *electionBatch) add(name checkpoint.TopicPartition) *Error {
 	if b.refusal != nil {
 		return b.refusal

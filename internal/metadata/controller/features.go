@@ -30,7 +30,7 @@ type levelChange struct {
 	direction direction
 }
 
-// UpdateFeatures changes finalized feature levels, all or none, by the tables in rules/features.md.
+// UpdateFeatures changes finalized feature levels, all or none. Each entry is judged against the stored levels.
 func (c *Core) UpdateFeatures(s Step, req *kmsg.UpdateFeaturesRequest) Result {
 	resp := kmsg.NewPtrUpdateFeaturesResponse()
 	resp.Version = req.Version
@@ -123,7 +123,7 @@ func (c *Core) newFeatureScope(s Step, changes []levelChange) featureScope {
 	return f
 }
 
-// objection returns why a change is refused, or "" if it is allowed. The cases are the rows of the table, in order.
+// objection returns why a change is refused, or "" if it is allowed.
 func (f featureScope) objection(l levelChange) string {
 	invalid := func(format string, args ...any) string {
 		return fmt.Sprintf("Invalid update version %d for feature %s. ", l.to, l.name) + fmt.Sprintf(format, args...)

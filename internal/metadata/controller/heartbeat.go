@@ -43,7 +43,7 @@ type heartbeatRule struct {
 	change statusChange
 }
 
-// heartbeatRules is the table "BrokerHeartbeat" in rules/brokers.md. The first match applies, and each phase has a default.
+// heartbeatRules are the transitions of KIP-631. The first match applies, and each phase has a default.
 var heartbeatRules = []heartbeatRule{
 	{fenced, wantsShutdown, stopped, fencing},
 	{fenced, wantsFence, fenced, noChange},

@@ -39,7 +39,7 @@ type moveBatch struct {
 	recs            []records.Versioned
 }
 
-// add applies the table "Reassignments" in rules/brokers.md to one entry. A nil target cancels.
+// add checks and applies one entry. A nil target cancels.
 func (m *moveBatch) add(name checkpoint.TopicPartition, target []int32) *Error {
 	if m.seen[name] {
 		return refuse(kerr.InvalidRequest, "The request names this partition more than once.")

@@ -8,7 +8,7 @@ import (
 	"weir/internal/protocol/records"
 )
 
-// statusChange is a row of the table "Records of a change of state" in rules/brokers.md.
+// statusChange is a change of a broker's registration, with the partition events that it causes.
 type statusChange uint8
 
 const (
