@@ -10,7 +10,7 @@ import (
 	"weir/internal/storage/epoch"
 )
 
-// sieve decides what stays. Its fields are fixed once a run has learned its keys, and its methods are README.md's tables.
+// sieve decides what stays. Its fields are fixed once a run has learned its keys.
 type sieve struct {
 	nowMs, retentionMs     int64 // retentionMs is delete.retention.ms
 	dirty, frontier, limit int64
