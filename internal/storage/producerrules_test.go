@@ -21,7 +21,7 @@ import (
 	"weir/internal/storage/segment"
 )
 
-// TestProducerRules pins the tables of producer/README.md. The scenario file explains its commands.
+// TestProducerRules pins the rules of producer/README.md. The scenario file explains its commands.
 func TestProducerRules(t *testing.T) {
 	text, err := os.ReadFile("producer/testdata/rules.txt")
 	if err != nil {
