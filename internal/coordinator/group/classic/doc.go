@@ -1,6 +1,6 @@
 // Package classic is the rules of one classic group (the rebalance protocol of
 // JoinGroup and SyncGroup): who is a member, when a rebalance begins and ends,
-// who leads, and what is written down. README.md has the rules as tables.
+// who leads, and what is written down. README.md has the terms and phases.
 //
 //	          first member joins                  all have joined, or the time is up
 //	Empty ──────────────────────▶ PreparingRebalance ──────────▶ CompletingRebalance
