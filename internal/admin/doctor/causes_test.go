@@ -44,17 +44,19 @@ func (c *Cluster) readOnce(committed int64) *group.Status {
 	return c.Groups[0].Status
 }
 
-// watch adds the group g, which was the same in both readings.
+// watch adds the group g, which was the same in both readings. All records of t-0 are old.
 func (c *Cluster) watch(committed int64) *group.Status {
 	s := c.readOnce(committed)
 	c.Groups[0].Before = s
+	c.setLog(Log{Overdue: 100})
 	return s
 }
 
 func (c *Cluster) setLog(log Log) { c.Logs = map[client.Partition]Log{part(0): log} }
 
 func (c *Cluster) holdAt(offset int64, age time.Duration) {
-	c.setLog(Log{Open: &txn.Producer{ProducerID: 7, CurrentTxnStartOffset: offset}})
+	producer := txn.Producer{ProducerID: 7, CurrentTxnStartOffset: offset, LastTimestamp: c.Now.Add(-age).UnixMilli()}
+	c.updateLog(part(0), func(l *Log) { l.Open = &producer })
 	c.Open = []txn.Open{{ID: "job 17", State: txn.Ongoing, ProducerID: 7, Started: c.Now.Add(-age), Timeout: time.Hour}}
 }
 
@@ -88,14 +90,16 @@ var groupCauses = []cause{
 	{func(c *Cluster) { c.watch(5) }, Risk, "group g makes no progress on 1 partition", "member app at /10.0.0.7 has t-0, and stayed at offset 5 of 100"},
 	{func(c *Cluster) { c.watch(5); c.holdAt(2, time.Minute) }, Risk, "group g makes no progress on 1 partition", "a record that it cannot process"},
 	{func(c *Cluster) { c.watch(5).Type = "streams" }, Advice, "streams group g makes no progress on 1 partition", "commit.interval.ms"},
-	{func(c *Cluster) { c.watch(5); c.holdAt(5, time.Minute) }, Risk, "group g waits for an open transaction on 1 partition",
-		"the transaction of job 17 is Ongoing, began 1m0s ago and has a timeout of 1h0m0s"},
+	{func(c *Cluster) { c.watch(5); c.holdAt(5, 9*time.Minute) },
+		Risk, "group g waits for an open transaction on 1 partition",
+		"the transaction of job 17 is Ongoing, began 9m0s ago and has a timeout of 1h0m0s"},
 	{func(c *Cluster) {
 		c.watch(4)
 		c.holdAt(5, time.Hour)
-		c.updateLog(part(0), func(l *Log) { l.Markers = []int64{4} })
+		c.updateLog(part(0), func(l *Log) { l.AfterMarkers = map[int64]int64{4: 5} })
 	}, Risk, "group g waits for an open transaction on 1 partition", "forceTerminateTransaction --transactionalId='job 17'"},
-	{func(c *Cluster) { c.watch(5); c.holdAt(5, 0); c.Open = nil }, Risk, "group g waits for an open transaction on 1 partition", "producer 7"},
+	{func(c *Cluster) { c.watch(5); c.holdAt(5, time.Hour); c.Open = nil },
+		Risk, "group g waits for an open transaction on 1 partition", "producer 7"},
 	{func(c *Cluster) { c.holdAt(5, time.Hour) }, Advice, "the transaction of job 17 has been open for long", "began 1h0m0s ago"},
 	{func(c *Cluster) { c.Hanging = []Hanging{{Partition: c.Topics[0].Partitions[0]}} }, Broken, "t-0 has a hanging transaction", "abort"},
 	{func(c *Cluster) {
@@ -245,7 +249,7 @@ func TestNormalStatesAreNoFinding(t *testing.T) {
 	for name, prepare := range map[string]func(c *Cluster){
 		"a group at the end":  func(c *Cluster) { c.watch(100) },
 		"a group read once":   func(c *Cluster) { c.readOnce(5) },
-		"a marker at the end": func(c *Cluster) { c.watch(99); c.setLog(Log{Markers: []int64{99}}) },
+		"a marker at the end": func(c *Cluster) { c.watch(99); c.setLog(Log{AfterMarkers: map[int64]int64{99: 100}}) },
 		"a new owner": func(c *Cluster) {
 			c.readOnce(5).Members[0].ID = "n"
 			c.Groups[0].Before = readerOf("classic", new(int64(5)))

@@ -151,7 +151,7 @@ func holdReader(p *patient) {
 	p.backlog(10, 0)
 	job := p.cluster.Client(p.T, kgo.TransactionalID("-job 17"), kgo.TransactionTimeout(10*time.Minute))
 	p.check(job.BeginTransaction())
-	p.check(job.ProduceSync(p.Context(), &kgo.Record{Topic: p.name}).FirstErr())
+	p.check(job.ProduceSync(p.Context(), oldRecord(p.name)).FirstErr())
 	p.check(p.produce(&kgo.Record{}))
 	member := p.member(kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	go func() {

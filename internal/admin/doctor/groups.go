@@ -116,7 +116,7 @@ func (c *Cluster) usable(listed []group.Listed, found map[string]*group.Status) 
 				err = cmp.Or(err, s.LagErr)
 			}
 		}
-		if err != nil {
+		if err != nil && !client.HasMoved(err) && !errors.Is(err, group.ErrNoPartition) {
 			failed.add(Group{Status: s}, err)
 		}
 		if s.MembersErr == nil {

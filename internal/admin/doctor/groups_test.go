@@ -12,6 +12,10 @@ import (
 	"weir/test/harness/testnode"
 )
 
+func oldRecord(topic string) *kgo.Record {
+	return &kgo.Record{Topic: topic, Timestamp: time.Now().Add(-time.Hour)}
+}
+
 func TestStuckGroupsOfBothProtocolsAreFound(t *testing.T) {
 	t.Parallel()
 	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(1, testnode.Member{}), Props: map[string]string{
@@ -33,7 +37,9 @@ func TestStuckGroupsOfBothProtocolsAreFound(t *testing.T) {
 			t.Fatalf("%s: %+v", line, out)
 		}
 	}
-	must(n.Client(t).ProduceSync(t.Context(), &kgo.Record{Topic: "plain"}, &kgo.Record{Topic: "plain"}).FirstErr())
+	must(n.Client(t).ProduceSync(t.Context(), oldRecord("plain"), oldRecord("plain")).FirstErr())
+	creator := n.Client(t, kgo.AllowAutoTopicCreation())
+	must(creator.ProduceSync(t.Context(), oldRecord("fresh"), &kgo.Record{Topic: "fresh"}).FirstErr())
 	p := n.Client(t, kgo.TransactionalID("id"))
 	must(p.BeginTransaction())
 	must(p.ProduceSync(t.Context(), &kgo.Record{Topic: "txn"}).FirstErr())
@@ -47,7 +53,7 @@ func TestStuckGroupsOfBothProtocolsAreFound(t *testing.T) {
 	must(n.Client(t).ProduceSync(t.Context(), &kgo.Record{Topic: "held"}).FirstErr())
 	open := n.Client(t, kgo.TransactionalID("job-17"), kgo.TransactionTimeout(10*time.Minute))
 	must(open.BeginTransaction())
-	must(open.ProduceSync(t.Context(), &kgo.Record{Topic: "held"}).FirstErr())
+	must(open.ProduceSync(t.Context(), oldRecord("held")).FirstErr())
 	// Each group commits offset 1 of 2.
 	readOne := func(group, topic string, more ...kgo.Opt) {
 		member := n.Client(t, append(more, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit())...)
@@ -60,11 +66,21 @@ func TestStuckGroupsOfBothProtocolsAreFound(t *testing.T) {
 	readOne("classic", "plain")
 	readOne("modern", "plain", kgo.ServerSideBalancer(), kgo.Balancers(kgo.RangeBalancer()))
 	readOne("finished", "txn")
+	readOne("seldom", "fresh")
+	for id, want := range map[string]bool{"finished": true, "classic": false} {
+		out := run("group describe " + id)
+		if out.Code != 0 || strings.Contains(out.Stdout, "1 transaction marker") != want {
+			t.Errorf("%+v", out)
+		}
+	}
 	readOne("patient", "held", kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	if out := run("groups --list --group-type consumer"); !strings.Contains(out.Stdout, "modern") {
 		t.Fatalf("%+v", out)
 	}
 	out := run("doctor")
+	if strings.Contains(out.Stdout, "seldom") {
+		t.Errorf("a group between two commits is reported: %+v", out)
+	}
 	if out.Code != 1 || out.Stderr != "" || strings.Contains(out.Stdout, "finished") ||
 		!strings.Contains(out.Stdout, "group classic makes no progress") || !strings.Contains(out.Stdout, "group modern makes no progress") {
 		t.Errorf("%+v", out)

@@ -1,34 +1,37 @@
 package doctor
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/admin/txn"
-	"weir/internal/protocol/batch"
 )
 
 // Log is what the checks of groups know of a partition's records. What was not read is zero.
 type Log struct {
-	Start   int64
-	Bytes   int64         // of its largest replica, and of what is only in remote storage
-	Markers []int64       // offsets that are known to hold a transaction marker
-	Open    *txn.Producer // has the earliest open transaction, which begins at the last stable offset
-	Oldest  time.Time     // the timestamp of its first record
+	Start  int64
+	Bytes  int64         // of its largest replica, and of what is only in remote storage
+	Open   *txn.Producer // has the earliest open transaction, which begins at the last stable offset
+	Oldest time.Time     // the timestamp of its first record
 
 	// The records before these offsets are close to retention.ms, and older than delete.retention.ms.
 	Expiring, PastTombstones int64
+	// The records before this offset are older than farBehind.
+	Overdue int64
+	// Undated is set if timestamps are missing or in the future, so that they do not tell the age of records.
+	Undated bool
+	// AfterMarkers maps an offset that holds a transaction marker to the offset after the markers there.
+	AfterMarkers map[int64]int64
 }
 
 func (c *Cluster) updateLog(p client.Partition, change func(*Log)) {
@@ -78,7 +81,7 @@ func (c *Cluster) backlog(s *group.Status, p client.Partition) int64 {
 // reaches reports whether no record lies between two offsets. Some clients commit the offset after the last record, and so
 // stay before the marker that ends a transaction.
 func (c *Cluster) reaches(p client.Partition, from, to int64) bool {
-	return from == to || from+1 == to && slices.Contains(c.Logs[p].Markers, from)
+	return from == to || from < to && to <= c.Logs[p].AfterMarkers[from]
 }
 
 func (r *reader) logStarts(ctx context.Context) error {
@@ -113,18 +116,13 @@ func (r *reader) listOffsets(ctx context.Context, ps []client.Partition, at func
 				name := client.Partition{Topic: t.Topic, Partition: p.Partition}
 				if err := client.Refused(p.ErrorCode, nil); err == nil {
 					r.updateLog(name, func(l *Log) { use(l, p.Offset, p.Timestamp) })
-				} else if !hasMoved(err) {
+				} else if !client.HasMoved(err) {
 					failed.add(name, err)
 				}
 			}
 		}
 	}
 	return failed.err()
-}
-
-// hasMoved reports whether a partition was deleted or got another leader during the examination.
-func hasMoved(err error) bool {
-	return errors.Is(err, kerr.NotLeaderForPartition) || errors.Is(err, kerr.UnknownTopicOrPartition)
 }
 
 func (c *Cluster) byLeader(ps []client.Partition) map[int32][]client.Partition {
@@ -139,35 +137,71 @@ func (c *Cluster) byLeader(ps []client.Partition) map[int32][]client.Partition {
 // unreadRecords reads what explains or endangers the records that groups have not read.
 func (r *reader) unreadRecords(ctx context.Context) error {
 	unread, stalled := map[client.Partition]bool{}, map[client.Partition]bool{}
-	beforeEnd := map[client.Partition]int64{}
+	positions := map[client.Partition]map[int64]bool{}
 	for _, g := range r.Groups {
 		for p, at := range g.Positions {
-			if r.readable(p) && at.Offset >= 0 && r.backlog(g.Status, p) > 0 {
-				if unread[p] = true; at.Offset+1 == at.End {
-					beforeEnd[p] = at.Offset
-				}
+			if !r.readable(p) || at.Offset < 0 || r.backlog(g.Status, p) == 0 {
+				continue
+			}
+			unread[p] = true
+			if at.End-r.next(g.Status, p) <= group.MaxMarkers {
+				addOffset(positions, p, r.next(g.Status, p))
 			}
 		}
 		for _, s := range r.stalls(g) {
 			stalled[s.Partition] = true
+			addOffset(positions, s.Partition, r.next(g.Status, s.Partition))
 		}
 	}
-	errs := []error{r.findMarkers(ctx, beforeEnd), r.recordAges(ctx, group.Sorted(unread))}
-	producers, err := txn.Producers(ctx, r.Client, -1, group.Sorted(stalled))
-	beforeOpen := map[client.Partition]int64{}
+	return errors.Join(
+		r.findMarkers(ctx, positions),
+		r.recordAges(ctx, group.Sorted(unread)),
+		r.findOverdue(ctx, group.Sorted(stalled)),
+		r.findOpen(ctx, group.Sorted(stalled)),
+	)
+}
+
+func addOffset(offsets map[client.Partition]map[int64]bool, p client.Partition, offset int64) {
+	if offsets[p] == nil {
+		offsets[p] = map[int64]bool{}
+	}
+	offsets[p][offset] = true
+}
+
+// findOpen records the earliest open transaction of each partition.
+func (r *reader) findOpen(ctx context.Context, ps []client.Partition) error {
+	producers, err := txn.Producers(ctx, r.Client, -1, ps)
 	for p, active := range producers {
 		r.updateLog(p, func(l *Log) {
 			for i, one := range active {
-				if start := one.CurrentTxnStartOffset; start >= 0 && (l.Open == nil || start < l.Open.CurrentTxnStartOffset) {
+				start := one.CurrentTxnStartOffset
+				if start >= 0 && (l.Open == nil || start < l.Open.CurrentTxnStartOffset) {
 					l.Open = &active[i]
 				}
 			}
-			if l.Open != nil && l.Open.CurrentTxnStartOffset > l.Start {
-				beforeOpen[p] = l.Open.CurrentTxnStartOffset - 1
-			}
 		})
 	}
-	return errors.Join(append(errs, err, r.findMarkers(ctx, beforeOpen))...)
+	if client.HasMoved(err) {
+		return nil
+	}
+	return err
+}
+
+// findOverdue must run after recordAges.
+func (r *reader) findOverdue(ctx context.Context, ps []client.Partition) error {
+	limit := func(Topic) int64 { return r.Now.Add(-farBehind).UnixMilli() }
+	return r.listOffsets(ctx, ps, limit, func(l *Log, offset, ms int64) {
+		l.Overdue = orAll(offset)
+		l.Undated = l.Oldest.IsZero() || stamp(ms).After(r.Now.Add(farBehind))
+	})
+}
+
+// orAll interprets the result of a search by time, which is negative if all records are older.
+func orAll(offset int64) int64 {
+	if offset < 0 {
+		return math.MaxInt64
+	}
+	return offset
 }
 
 // recordAges finds the records that are old enough for retention or compaction.
@@ -183,12 +217,6 @@ func (r *reader) recordAges(ctx context.Context, ps []client.Partition) error {
 		}
 	}
 	ago := func(ms int64) int64 { return max(r.Now.UnixMilli()-ms, 0) }
-	orAll := func(offset int64) int64 {
-		if offset < 0 { // no record is that young
-			return math.MaxInt64
-		}
-		return offset
-	}
 	return errors.Join(
 		r.listOffsets(ctx, ps, func(Topic) int64 { return 0 }, func(l *Log, _, ms int64) { l.Oldest = stamp(ms) }),
 		r.listOffsets(ctx, expiring, func(t Topic) int64 { return ago(t.Cleanup.RetentionMs - warningMs(t.Cleanup)) },
@@ -198,37 +226,31 @@ func (r *reader) recordAges(ctx context.Context, ps []client.Partition) error {
 	)
 }
 
-// markerBytes is more than a batch with a marker takes. A larger batch arrives incomplete or not at all.
-const markerBytes = 256
-
-// findMarkers records which of the given offsets hold a transaction marker.
-func (r *reader) findMarkers(ctx context.Context, offsets map[client.Partition]int64) error {
-	var failed failures
-	for leader, ps := range r.byLeader(group.Sorted(offsets)) {
-		req, names := kmsg.NewPtrFetchRequest(), map[[16]byte]string{}
-		for i, at := range ps {
-			if id := r.Topic(at.Topic).ID; i == 0 || ps[i-1].Topic != at.Topic {
-				req.Topics, names[id] = append(req.Topics, kmsg.FetchRequestTopic{Topic: at.Topic, TopicID: id}), at.Topic
+// findMarkers records which of the given offsets hold transaction markers. It takes several rounds if groups are at
+// different offsets, because a request names each partition once.
+func (r *reader) findMarkers(ctx context.Context, offsets map[client.Partition]map[int64]bool) error {
+	var rounds []group.Offsets
+	for p, set := range offsets {
+		for i, offset := range slices.Sorted(maps.Keys(set)) {
+			if i == len(rounds) {
+				rounds = append(rounds, group.Offsets{})
 			}
-			p, t := kmsg.NewFetchRequestTopicPartition(), &req.Topics[len(req.Topics)-1]
-			p.Partition, p.FetchOffset, p.PartitionMaxBytes = at.Partition, offsets[at], markerBytes
-			t.Partitions = append(t.Partitions, p)
-		}
-		res, err := client.SendTo[*kmsg.FetchResponse](ctx, r.Client, "fetch", leader, req)
-		if err != nil {
-			failed.add(fmt.Sprintf("broker %d", leader), err)
-			continue
-		}
-		for _, t := range res.Topics {
-			for _, p := range t.Partitions {
-				at := client.Partition{Topic: cmp.Or(t.Topic, names[t.TopicID]), Partition: p.Partition}
-				if err := client.Refused(p.ErrorCode, nil); err != nil && !hasMoved(err) {
-					failed.add(at, err)
-				} else if b, _, malformed := batch.Next(p.RecordBatches); malformed == nil && b.IsControl() {
-					r.updateLog(at, func(l *Log) { l.Markers = append(l.Markers, offsets[at]) })
-				}
-			}
+			rounds[i][p] = offset
 		}
 	}
-	return failed.err()
+	for _, from := range rounds {
+		next, err := group.SkipMarkers(ctx, r.Client, from)
+		for p, offset := range next {
+			r.updateLog(p, func(l *Log) {
+				if l.AfterMarkers == nil {
+					l.AfterMarkers = map[int64]int64{}
+				}
+				l.AfterMarkers[from[p]] = offset
+			})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

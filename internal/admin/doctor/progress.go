@@ -11,7 +11,7 @@ import (
 	"weir/internal/coordinator"
 )
 
-// farBehind is the backlog, at a group's present rate, from which a growing lag is reported.
+// farBehind is how long records may wait for a group. Healthy applications commit as seldom as once a minute.
 const farBehind = 5 * time.Minute
 
 // stall is a partition with unread records on which a member made no progress while it was watched.
@@ -50,7 +50,7 @@ func stalledGroups(c *Cluster) (out []Finding) {
 		stalls := slices.DeleteFunc(c.stalls(g), func(s stall) bool { return c.waitsForTransaction(g, s.Partition) })
 		committed := slices.DeleteFunc(slices.Clone(stalls), func(s stall) bool { return s.At.Offset < 0 })
 		if len(committed) > 0 {
-			out = append(out, c.stalled(g, committed))
+			out = append(out, c.judgeStalls(g, committed)...)
 		} else if len(stalls) > 0 {
 			s := stalls[0]
 			out = append(out, Finding{
@@ -65,16 +65,55 @@ func stalledGroups(c *Cluster) (out []Finding) {
 	return out
 }
 
-func (c *Cluster) stalled(g Group, stalls []stall) Finding {
-	s := stalls[0]
-	f := Finding{
-		Severity: Risk, Title: fmt.Sprintf("%s makes no progress on %s", g, count(len(stalls), "partition")),
-		Why: fmt.Sprintf("%s has %s, and stayed at offset %d of %d for %s", describeMember(s.Member), s.Partition, s.At.Offset, s.At.End, watched),
+// judgeStalls reports the stalls that are more than the pause between two commits.
+func (c *Cluster) judgeStalls(g Group, stalls []stall) []Finding {
+	active := findActiveMembers(g)
+	var found []Finding
+	for _, s := range stalls {
+		if f, ok := c.judgeStall(g, s, active[s.Member.ID]); ok {
+			found = append(found, f)
+		}
 	}
+	if len(found) == 0 {
+		return nil
+	}
+	worst := slices.MinFunc(found, worstFirst)
+	worst.Title = fmt.Sprintf("%s makes no progress on %s", g, count(len(found), "partition"))
+	return []Finding{worst}
+}
+
+// findActiveMembers returns the ids of the members that advanced an offset while they were watched.
+func findActiveMembers(g Group) map[string]bool {
+	active := map[string]bool{}
+	for p, m := range owners(g.Status) {
+		if was, known := g.Before.Positions[p]; known && g.Positions[p].Offset > was.Offset {
+			active[m.ID] = true
+		}
+	}
+	return active
+}
+
+func (c *Cluster) judgeStall(g Group, s stall, memberIsActive bool) (Finding, bool) {
+	f := Finding{Why: fmt.Sprintf("%s has %s, and stayed at offset %d of %d for %s",
+		describeMember(s.Member), s.Partition, s.At.Offset, s.At.End, watched)}
 	if cause := c.obstacle(g, s); cause != "" {
+		f.Severity = Risk
 		f.Why += "; " + cause
 		f.Cures = []Cure{{What: "fix the finding about that first"}}
-		return f
+		return f, true
+	}
+	log, next := c.Logs[s.Partition], c.next(g.Status, s.Partition)
+	switch {
+	case log.Undated:
+		f.Why += "; the timestamps do not tell how long its records have waited"
+	case max(next, log.AfterMarkers[next]) < log.Overdue:
+		f.Severity = Risk
+		f.Why += fmt.Sprintf("; its next record is more than %.0f minutes old", farBehind.Minutes())
+	case !memberIsActive:
+		return f, false
+	}
+	if memberIsActive {
+		f.Why += "; meanwhile it advanced on other partitions"
 	}
 	f.Why += c.seeAlso(g)
 	f.Cures = []Cure{{What: "check the member's log for a record that it cannot process, or a call that never returns; " +
@@ -83,11 +122,11 @@ func (c *Cluster) stalled(g Group, stalls []stall) Finding {
 	case g.Kind() == group.ShareKind:
 		f.Cures = []Cure{{What: "check the logs of its members: they do not poll, or hold records without acknowledging them; " +
 			"a held record is delivered again after share.record.lock.duration.ms"}}
-	case g.Kind() == group.StreamsKind || g.Assignor == "stream":
+	case g.Kind() == group.StreamsKind || g.Assignor == "stream": // its own topics keep the timestamps of old input
 		f.Severity = Advice
 		f.Why += "; Kafka Streams commits only every commit.interval.ms (30 s), and not while it restores its state"
 	}
-	return f
+	return f, true
 }
 
 // obstacle returns the fault of the cluster that keeps a member from reading or committing, if there is one.

@@ -41,7 +41,9 @@ func (r *reader) settings(ctx context.Context) error {
 			return err
 		}
 		for _, x := range resp.Resources {
-			if err := client.Refused(x.ErrorCode, x.ErrorMessage); err != nil {
+			if err := client.Refused(x.ErrorCode, x.ErrorMessage); client.HasMoved(err) {
+				r.Topics = slices.DeleteFunc(r.Topics, func(t Topic) bool { return t.Name == x.ResourceName })
+			} else if err != nil {
 				failed.add(x.ResourceName, err)
 			} else if x.ResourceType == brokerEntity {
 				r.addBrokerSettings(id, x)

@@ -38,6 +38,7 @@ func TestShareGroupFindings(t *testing.T) {
 	} {
 		c := healthy()
 		c.Later = healthy()
+		c.Logs = map[client.Partition]Log{part(0): {Overdue: 100}, part(1): {Overdue: 100}, part(2): {Overdue: 100}}
 		if x.stateLeader != 0 {
 			state := Topic{Name: shareStateTopic, Partitions: []Partition{{Topic: shareStateTopic, Leader: x.stateLeader}}}
 			c.Later.Topics = append([]Topic{state}, c.Topics...)

@@ -33,7 +33,7 @@ func TestShareGroupsStreamsGroupsAndFeaturesAreExamined(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), testnode.Patience)
 	defer cancel()
 	client := n.Client(t)
-	if err := client.ProduceSync(ctx, &kgo.Record{Topic: "jobs"}).FirstErr(); err != nil {
+	if err := client.ProduceSync(ctx, oldRecord("jobs")).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
 	// This member holds its record and never acknowledges it.

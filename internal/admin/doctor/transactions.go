@@ -10,7 +10,7 @@ import (
 	"weir/internal/base/escape"
 )
 
-// longTransaction is the age from which a transaction is reported although no group is known to wait for it.
+// longTransaction is the age from which a transaction is reported. Flink keeps one open between two checkpoints.
 const longTransaction = 5 * time.Minute
 
 func hangingTransactions(c *Cluster) []Finding {
@@ -44,6 +44,11 @@ func openTransactions(c *Cluster) (out []Finding) {
 	}
 	for _, g := range c.Groups {
 		held := slices.DeleteFunc(c.stalls(g), func(s stall) bool { return !c.waitsForTransaction(g, s.Partition) })
+		held = slices.DeleteFunc(held, func(s stall) bool {
+			producer := c.Logs[s.Partition].Open
+			o, listed := byProducer[producer.ProducerID]
+			return !c.isIdle(producer) && (!listed || !c.isLong(o))
+		})
 		if len(held) == 0 {
 			continue
 		}
@@ -55,6 +60,9 @@ func openTransactions(c *Cluster) (out []Finding) {
 		}
 		if o, ok := byProducer[producer.ProducerID]; ok {
 			named[o.ProducerID] = true
+			if !c.isLong(o) || !c.isIdle(producer) { // its producer may well be alive
+				f.Severity = Advice
+			}
 			f.Why += fmt.Sprintf("the transaction of %s %s", escape.Name(o.ID), c.describeOpen(o))
 			f.Cures = c.endTransaction(o)
 		} else {
@@ -64,7 +72,7 @@ func openTransactions(c *Cluster) (out []Finding) {
 		out = append(out, f)
 	}
 	for _, o := range c.Open {
-		if named[o.ProducerID] || c.Now.Sub(o.Started) < longTransaction {
+		if named[o.ProducerID] || !c.isLong(o) {
 			continue
 		}
 		f := Finding{
@@ -78,6 +86,12 @@ func openTransactions(c *Cluster) (out []Finding) {
 		out = append(out, f)
 	}
 	return out
+}
+
+func (c *Cluster) isLong(o txn.Open) bool { return c.Now.Sub(o.Started) >= longTransaction }
+
+func (c *Cluster) isIdle(p *txn.Producer) bool {
+	return c.Now.Sub(time.UnixMilli(p.LastTimestamp)) >= longTransaction
 }
 
 func (c *Cluster) describeOpen(o txn.Open) string {

@@ -30,7 +30,7 @@ func (r *reader) transactions(ctx context.Context) error {
 	}
 	for _, id := range r.Living() {
 		found, err := txn.FindHanging(ctx, r.Client, id, led[id], txn.DefaultMaxTimeout)
-		if err != nil {
+		if err != nil && !client.HasMoved(err) {
 			r.skip(fmt.Sprintf("transactions on broker %d", id), err)
 		}
 		for _, h := range found {

@@ -23,10 +23,11 @@ type Hanging struct {
 
 // FindHanging asks a broker (-1: the leaders) for transactions that have been idle for longer than limit, and returns those that
 // no coordinator will end. Coordinators are asked last, so they know of every live transaction that was seen.
+// If some partitions have moved, it returns what it has found in the others along with the error.
 func FindHanging(ctx context.Context, c *client.Client, broker int32, ps []client.Partition, limit time.Duration) ([]Hanging, error) {
-	found, err := Producers(ctx, c, broker, ps)
-	if err != nil {
-		return nil, err
+	found, incomplete := Producers(ctx, c, broker, ps)
+	if found == nil {
+		return nil, incomplete
 	}
 	now := time.Now()
 	var old []Hanging
@@ -49,7 +50,23 @@ func FindHanging(ctx context.Context, c *client.Client, broker int32, ps []clien
 	slices.SortFunc(old, func(a, b Hanging) int {
 		return cmp.Or(a.Compare(b.Partition), cmp.Compare(a.CurrentTxnStartOffset, b.CurrentTxnStartOffset))
 	})
-	return old, nil
+	old, err = keepOpen(ctx, c, broker, old)
+	return old, cmp.Or(err, incomplete)
+}
+
+// keepOpen leaves out the transactions that ended before their coordinator was asked. A healthy transaction looks idle
+// if its records carry the times of old events.
+func keepOpen(ctx context.Context, c *client.Client, broker int32, found []Hanging) ([]Hanging, error) {
+	var ps []client.Partition
+	for _, h := range found {
+		ps = append(ps, h.Partition)
+	}
+	now, err := Producers(ctx, c, broker, slices.Compact(ps))
+	return slices.DeleteFunc(found, func(h Hanging) bool {
+		return !slices.ContainsFunc(now[h.Partition], func(p Producer) bool {
+			return p.ProducerID == h.ProducerID && p.CurrentTxnStartOffset == h.CurrentTxnStartOffset
+		})
+	}), err
 }
 
 // withoutMirrors leaves out the transactions of mirror topics, which only their source or a failover ends. A client that may not

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -13,6 +14,7 @@ import (
 type Producer = kmsg.DescribeProducersResponseTopicPartitionActiveProducer
 
 // Producers asks the leaders of partitions, or one broker (-1: the leaders), which producers they remember.
+// If some partitions have moved, it returns the others along with the error.
 func Producers(ctx context.Context, c *client.Client, broker int32, ps []client.Partition) (map[client.Partition][]Producer, error) {
 	out := map[client.Partition][]Producer{}
 	if len(ps) == 0 {
@@ -29,13 +31,19 @@ func Producers(ctx context.Context, c *client.Client, broker int32, ps []client.
 	if err != nil {
 		return nil, err
 	}
+	var moved error
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			if err := client.Refused(p.ErrorCode, p.ErrorMessage); err != nil {
-				return nil, fmt.Errorf("%s-%d: %w", t.Topic, p.Partition, err)
+			at := client.Partition{Topic: t.Topic, Partition: p.Partition}
+			switch err := client.Refused(p.ErrorCode, p.ErrorMessage); {
+			case err == nil:
+				out[at] = p.ActiveProducers
+			case client.HasMoved(err):
+				moved = cmp.Or(moved, fmt.Errorf("%s: %w", at, err))
+			default:
+				return nil, fmt.Errorf("%s: %w", at, err)
 			}
-			out[client.Partition{Topic: t.Topic, Partition: p.Partition}] = p.ActiveProducers
 		}
 	}
-	return out, nil
+	return out, moved
 }

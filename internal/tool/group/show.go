@@ -122,6 +122,7 @@ func Describe(ctx context.Context, s *short.Session, ids []string) error {
 		if n, records := g.Uncommitted(); n > 0 {
 			s.Printf("The lag leaves out %s in %s without an offset.\n", short.Count(records, "record"), short.Count(n, "partition"))
 		}
+		explainMarkers(ctx, s, g)
 		for _, table := range []cli.Table{partitions, members} {
 			if len(table.Rows) > 0 {
 				s.Println()
@@ -133,6 +134,19 @@ func Describe(ctx context.Context, s *short.Session, ids []string) error {
 		failures = append(failures, s.Print(data))
 	}
 	return short.Failures(failures...)
+}
+
+// explainMarkers says why a group that has read everything still shows a lag.
+func explainMarkers(ctx context.Context, s *short.Session, g *group.Status) {
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+	markers, err := group.CountMarkerLag(ctx, s.Client, g)
+	if err != nil {
+		s.Hint("the lag could not be checked for transaction markers: %v", err)
+	}
+	if markers > 0 {
+		s.Printf("The lag includes %s, which consumers never receive.\n", short.Count(markers, "transaction marker"))
+	}
 }
 
 func tables(g *group.Status) (partitions, members cli.Table) {

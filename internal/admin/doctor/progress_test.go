@@ -1,0 +1,68 @@
+package doctor
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/internal/admin/group"
+)
+
+// expectOnly checks that a cluster has one finding, with the given words. For "" it must have none.
+func expectOnly(t *testing.T, c *Cluster, severity Severity, words string) {
+	t.Helper()
+	found := Check(c)
+	if words == "" && len(found) == 0 {
+		return
+	}
+	if words == "" || len(found) != 1 || found[0].Severity != severity || !strings.Contains(fmt.Sprint(found), words) {
+		t.Errorf("want %s %q, got %+v", severity, words, found)
+	}
+}
+
+func TestStallIsJudgedByTheAgeOfItsNextRecord(t *testing.T) {
+	c := healthy()
+	c.watch(5)
+	c.setLog(Log{Overdue: 5})
+	expectOnly(t, c, Advice, "")
+	c.setLog(Log{Overdue: 6})
+	expectOnly(t, c, Risk, "more than 5 minutes old")
+	c.setLog(Log{Overdue: 8, AfterMarkers: map[int64]int64{5: 8}})
+	expectOnly(t, c, Advice, "")
+	c.setLog(Log{Overdue: 100, AfterMarkers: map[int64]int64{5: 100}})
+	expectOnly(t, c, Advice, "")
+	c.setLog(Log{Overdue: 100, Undated: true})
+	expectOnly(t, c, Advice, "timestamps do not tell")
+}
+
+func TestOneStuckPartitionOfAnActiveMemberIsNamedAtOnce(t *testing.T) {
+	c := healthy()
+	now, before := c.readOnce(5), readerOf("classic", new(int64(5)))
+	c.Groups[0].Before = before
+	before.Positions[part(1)] = group.Position{Offset: 1, End: 9}
+	now.Positions[part(1)] = group.Position{Offset: 9, End: 9}
+	expectOnly(t, c, Advice, "advanced on other partitions")
+
+	// Another member commits at other times.
+	now.Members = append(now.Members, group.Member{ID: "n", Assigned: now.Members[0].Assigned[1:]})
+	now.Members[0].Assigned = now.Members[0].Assigned[:1]
+	expectOnly(t, c, Advice, "")
+}
+
+func TestWaitingForACheckpointIsNoRisk(t *testing.T) {
+	c := healthy()
+	c.watch(5)
+	c.holdAt(5, 3*time.Minute)
+	expectOnly(t, c, Advice, "")
+	c.Open = nil // it has just ended
+	expectOnly(t, c, Advice, "")
+
+	c.holdAt(5, 20*time.Minute)
+	c.Logs[part(0)].Open.LastTimestamp = c.Now.UnixMilli()
+	expectOnly(t, c, Advice, "waits for an open transaction")
+
+	c.holdAt(5, time.Minute)
+	c.Logs[part(0)].Open.LastTimestamp = 1 // the time of an old event
+	expectOnly(t, c, Advice, "waits for an open transaction")
+}
