@@ -53,5 +53,5 @@ func (h *ConsumerGroupHeartbeat) Handle(ctx context.Context, c *Call, r kmsg.Req
 		res.ErrorCode = kerr.UnsupportedVersion.Code
 		return reply(res)
 	}
-	return reply(h.Groups.ConsumerHeartbeat(c.creating(ctx), req, member(c)))
+	return reply(h.Groups.ConsumerHeartbeat(c.asMember(ctx), req, member(c)))
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/coordinator/group/classic"
+	"weir/internal/coordinator/groups"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 )
@@ -58,6 +59,11 @@ func member(c *Call) classic.Client {
 		from.MayDescribe = later.seesTopic
 	}
 	return from
+}
+
+// asMember returns the context for a request with which a group's member may add to the group.
+func (c *Call) asMember(ctx context.Context) context.Context {
+	return groups.WithConn(c.creating(ctx), c.Conn)
 }
 
 // named finds the topic of a request by id (when the version has ids) or by name,

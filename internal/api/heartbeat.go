@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/coordinator/groups"
 	"weir/internal/protocol/wire"
 )
 
@@ -16,6 +17,6 @@ type Heartbeat struct{ Groups Members }
 func (*Heartbeat) Key() kmsg.Key { return kmsg.Heartbeat }
 
 // Handle asks the coordinator.
-func (h *Heartbeat) Handle(ctx context.Context, _ *Call, r kmsg.Request) wire.Response {
-	return reply(h.Groups.Heartbeat(ctx, as[*kmsg.HeartbeatRequest](r)))
+func (h *Heartbeat) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
+	return reply(h.Groups.Heartbeat(groups.WithConn(ctx, c.Conn), as[*kmsg.HeartbeatRequest](r)))
 }

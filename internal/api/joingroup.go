@@ -38,5 +38,5 @@ func (h *JoinGroup) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Re
 	if len(req.Protocols) > maxProtocols || size > maxMemberMetadata {
 		return reply(classic.RefusedJoin(req.Version, req.MemberID, kerr.InvalidRequest))
 	}
-	return reply(h.Groups.Join(c.creating(ctx), req, member(c)))
+	return reply(h.Groups.Join(c.asMember(ctx), req, member(c)))
 }

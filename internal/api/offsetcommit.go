@@ -30,7 +30,7 @@ func (h *OffsetCommit) Handle(ctx context.Context, c *Call, r kmsg.Request) wire
 	req := as[*kmsg.OffsetCommitRequest](r)
 	img := h.Images.Image()
 	if len(req.Topics) == 1 && resolveCommitTopic(img, req.Version, &req.Topics[0]) {
-		return reply(h.Groups.Commit(c.creating(ctx), req)) // there are no rows to refuse or merge
+		return reply(h.Groups.Commit(c.asMember(ctx), req)) // there are no rows to refuse or merge
 	}
 	res := responseTo[*kmsg.OffsetCommitResponse](r)
 	res.Topics = []kmsg.OffsetCommitResponseTopic{}
@@ -66,7 +66,7 @@ func (h *OffsetCommit) Handle(ctx context.Context, c *Call, r kmsg.Request) wire
 	}
 	if len(known) > 0 {
 		req.Topics = known // the request is ours alone
-		for _, row := range h.Groups.Commit(c.creating(ctx), req).Topics {
+		for _, row := range h.Groups.Commit(c.asMember(ctx), req).Topics {
 			add(row)
 		}
 	}

@@ -57,7 +57,7 @@ func (h *StreamsGroupHeartbeat) Handle(ctx context.Context, c *Call, r kmsg.Requ
 	if err := checkTopologyNames(topologyTopics(req.Topology)); err != nil {
 		return reply(refusedStreamsHeartbeat(req, err))
 	}
-	res, missing := h.Groups.StreamsHeartbeat(c.creating(ctx), req, member(c))
+	res, missing := h.Groups.StreamsHeartbeat(c.asMember(ctx), req, member(c))
 	for i := range res.Status {
 		s := &res.Status[i]
 		if s.StatusCode == int8(topology.MissingInternalTopics) {

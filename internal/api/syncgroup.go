@@ -25,7 +25,7 @@ func (h *SyncGroup) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Re
 	if lacksProtocol(req) {
 		return reply(refusedSync(req, kerr.InconsistentGroupProtocol))
 	}
-	return reply(h.Groups.Sync(c.creating(ctx), req))
+	return reply(h.Groups.Sync(c.asMember(ctx), req))
 }
 
 func lacksProtocol(req *kmsg.SyncGroupRequest) bool {

@@ -56,6 +56,7 @@ func elsewhere() map[string]string {
 		"listeners":                                      "listeners_test.go",
 		"weir.clock.max.skew.ms":                         "clockguard_test.go",
 		"weir.zookeeper.chroot":                          "zookeeper_test.go",
+		"weir.group.disconnect.timeout.ms":               "disconnects_test.go",
 		"weir.failover.prompts.enable":                   "../api/prompts_test.go",
 		"listener.security.protocol.map":                 "listeners_test.go",
 		"ssl.cipher.suites":                              tls,

@@ -10,3 +10,8 @@ func (c *Conn) OnClose(f func()) (stop func() bool) {
 	}
 	return context.AfterFunc(c.life, f)
 }
+
+// ClosedByPeer reports whether the other side has ended the connection, as opposed to this node.
+func (c *Conn) ClosedByPeer() bool {
+	return c.life != nil && isDisconnect(context.Cause(c.life))
+}

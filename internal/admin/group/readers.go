@@ -27,6 +27,24 @@ func Readers(ctx context.Context, c *client.Client, topics ...string) (readers [
 	return readers, err
 }
 
+// SplitIdle separates the groups without members from the others.
+func SplitIdle(groups []*Status) (idle, running []*Status) {
+	for _, g := range groups {
+		if len(g.Members) == 0 {
+			idle = append(idle, g)
+		} else {
+			running = append(running, g)
+		}
+	}
+	return idle, running
+}
+
+// RunningNote says what new partitions mean for groups with members. The tools also work with other clusters.
+func RunningNote(groups []*Status) string {
+	return "these running groups read a new partition from its first record " +
+		"(with Apache Kafka or an older Weir, auto.offset.reset decides): " + cli.Some(IDs(groups))
+}
+
 // SkipWarning says what new partitions mean for groups that have no offset there.
 func SkipWarning(groups []*Status) string {
 	return "with auto.offset.reset=latest, the clients' default, these groups skip what is written to a new partition before they find it: " +

@@ -204,9 +204,13 @@ func planAddPartitions(r *web.Request) (*web.Change, error) {
 
 func renderSkippingGroups(r *web.Request, topic string) (notices g.Group) {
 	readers, err := group.Readers(r.Ctx, r.Client, topic)
-	if len(readers) > 0 {
+	idle, running := group.SplitIdle(readers)
+	if len(running) > 0 {
+		notices = append(notices, h.P(g.Text("Note that "+group.RunningNote(running)+".")))
+	}
+	if len(idle) > 0 {
 		notices = append(notices, ui.Notice(ui.Warn, "Groups can miss records",
-			h.P(g.Text("Note that "+group.SkipWarning(readers)+". The command weir topic add-partitions prevents that for stopped groups."))))
+			h.P(g.Text("Note that "+group.SkipWarning(idle)+". The command weir topic add-partitions prevents that."))))
 	}
 	if err != nil {
 		notices = append(notices, ui.Notice(ui.Warn, "Not all groups could be checked", h.P(g.Text(err.Error()))))

@@ -58,6 +58,7 @@ type soft struct {
 	hashes    consumer.Hashes
 	shares    softShares
 	streams   softStreams
+	starts    softStarts
 	timers    deadline.Queue[classic.Timer]
 	members   deadline.Queue[consumer.Timer]
 	expiry    time.Time // when offsets and groups are to be checked for their age, zero for never

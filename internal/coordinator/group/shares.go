@@ -55,8 +55,10 @@ func (c *Core) StepShare(s Step, id string, lookup ShareLookup, decide func(*sha
 	default:
 		g = share.New(id)
 	}
+	c.DropIdleStarts(s, id)
 	var r Result
 	st := c.shareStep(s, g)
+	st.StartsAtZero = func(topic uuid.UUID, partition int32) bool { return c.soft.starts.covers(id, topic, partition) }
 	err := decide(st)
 	r.takeShare(c, id, st)
 	r.Atomic = len(r.Records) > 0

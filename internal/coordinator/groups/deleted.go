@@ -17,6 +17,7 @@ func (g *Groups) Apply(img *image.Image, d *image.Delta) {
 		_, reused := img.Topic(t.Name)
 		goneAfterLoad = append(goneAfterLoad, group.DeletedTopic{Name: t.Name, ID: t.ID, OnlyByID: reused})
 	}
+	g.applyGrowths(img, d)
 	g.seen.Store(g.seen.Load().next(img, d))
 	g.reconciler.Apply(img, d)
 	if len(gone) > 0 {

@@ -52,6 +52,8 @@ type Options struct {
 	// Pool limits the bytes of all groups and offsets; nil is unlimited.
 	Pool   *limit.Pool
 	Limits *limit.Set // may be nil
+	// DisconnectTimeout returns weir.group.disconnect.timeout.ms. With 0 or nil, closed connections evict nobody.
+	DisconnectTimeout func() time.Duration
 }
 
 // Groups is the group coordinator of this broker: the groups whose partition of
@@ -82,6 +84,7 @@ func New(o Options) *Groups {
 			own := source.Split()
 			dice <- source
 			m := &member{core: group.New(o.Config, own), partition: id, post: post}
+			m.presence.groups = map[string]*groupPresence{}
 			m.ledger = limit.NewLedger(o.Pool, func(id string) int64 { return m.core.GroupBytes(m.newest, id) })
 			m.leading, m.resign = context.WithCancel(context.Background())
 			return g.program(m)
@@ -104,6 +107,8 @@ type member struct {
 	resign  context.CancelFunc
 	ledger  *limit.Ledger
 	newest  *group.State // for the ledger
+
+	presence presence
 }
 
 // awaited is a write that waits for its commit, for offsets.commit.timeout.ms at
@@ -157,6 +162,8 @@ type (
 func (g *Groups) program(m *member) coordinator.Program[*member, *group.State, group.Record] {
 	timeout := func(v groupView) (groupResult, error) { m.giveUp(v.Now); return groupResult{}, nil }
 	deadline := func(v groupView) (groupResult, error) { return g.decide(m, v, m.core.Due) }
+	reviewStart := func(v groupView) (groupResult, error) { return g.reviewStart(m, v) }
+	checkPresence := func(v groupView) (groupResult, error) { return g.checkPresence(m, v) }
 	return coordinator.Program[*member, *group.State, group.Record]{
 		Core: m, Initial: group.NewState(),
 		Apply: func(s *group.State, b statemachine.Batch[group.Record]) (*group.State, error) {
@@ -170,21 +177,39 @@ func (g *Groups) program(m *member) coordinator.Program[*member, *group.State, g
 			if g.image().HasLosses() {
 				g.reconciler.Wake()
 			}
-			return g.decide(m, v, m.core.Activate)
+			return g.decide(m, v, func(s group.Step) group.Result {
+				r := m.core.Activate(s)
+				m.core.AddStarts(s, g.topics().recentGrowths(), false)
+				return r
+			})
 		},
-		Lost: func() { m.resign(); m.ledger.Close(); give(m.core.Lost()) },
+		Lost: func() {
+			m.resign()
+			m.ledger.Close()
+			m.presence.forgetAll()
+			give(m.core.Lost())
+		},
 		Due: func() (time.Time, string, groupWrite) {
 			at, name, write := m.core.Next(), "deadline", deadline
-			if w := m.next(); !w.IsZero() && (at.IsZero() || w.Before(at)) {
+			if w := m.next(); isSooner(w, at) {
 				at, name, write = w, "commit timeout", timeout
 			}
-			if w := m.ledger.Next(); !w.IsZero() && (at.IsZero() || w.Before(at)) {
+			if w := m.core.NextStartReview(); isSooner(w, at) {
+				at, name, write = w, "review the start of added partitions", reviewStart
+			}
+			if w := m.presence.checks.Next(); isSooner(w, at) {
+				at, name, write = w, "check a member's connections", checkPresence
+			}
+			if w := m.ledger.Next(); isSooner(w, at) {
 				return w, "settle the ledger", m.settleLedger
 			}
 			return at, name, write
 		},
 	}
 }
+
+// isSooner compares two deadlines, of which zero is never.
+func isSooner(a, b time.Time) bool { return !a.IsZero() && (b.IsZero() || a.Before(b)) }
 
 // decide takes one step of a core. When its records are committed, or are not in
 // time, the answers are given and the step that follows is taken.
@@ -298,7 +323,12 @@ func (g *Groups) ask(
 			out.give(nil, err)
 			return groupResult{}, nil
 		}
-		return g.decide(m, v, func(s group.Step) group.Result { return step(m.core, s, to) })
+		return g.decide(m, v, func(s group.Step) group.Result {
+			m.core.DropIdleStarts(s, id)
+			r := step(m.core, s, to)
+			g.trackSender(ctx, m, s, id, q, &r)
+			return r
+		})
 	}, func(_ any, err error) {
 		if err != nil {
 			out.give(nil, err)

@@ -86,6 +86,19 @@ func (g *Groups) DeleteOffsets(ctx context.Context, q *kmsg.OffsetDeleteRequest)
 // Fetch tells committed offsets. With stable set it sees all that was appended
 // before, and leaves out what open transactions are about to change.
 func (g *Groups) Fetch(ctx context.Context, q *kmsg.OffsetFetchRequestGroup, stable bool) (kmsg.OffsetFetchResponseGroup, *kerr.Error) {
+	res, err := g.fetchStored(ctx, q, stable)
+	if err == nil {
+		err = g.fillStarts(ctx, &res)
+	}
+	if err != nil {
+		return kmsg.OffsetFetchResponseGroup{}, err
+	}
+	return res, nil
+}
+
+func (g *Groups) fetchStored(
+	ctx context.Context, q *kmsg.OffsetFetchRequestGroup, stable bool,
+) (kmsg.OffsetFetchResponseGroup, *kerr.Error) {
 	id := g.Partition(q.Group)
 	if !stable {
 		s, err := g.rt.Committed(id)

@@ -34,6 +34,7 @@ func (o Options) WithSettings(s *config.Static, current func() *config.Effective
 	}
 	o.Partitions, o.Timeout = s.Int("offsets.topic.num.partitions"), s.Millis("offsets.commit.timeout.ms")
 	o.LoadBuffer = int(s.Int("offsets.load.buffer.size"))
+	o.DisconnectTimeout = func() time.Duration { return current().Millis("weir.group.disconnect.timeout.ms") }
 	var err error
 	o.Compression, err = offsetsCodec(s.Int("offsets.topic.compression.codec"))
 	return o, err

@@ -21,6 +21,7 @@ type topicView struct {
 	// created lists the topics that were created after the offset createdSince, oldest first.
 	created      []createdTopic
 	createdSince int64
+	grown        []pastGrowth // oldest first
 }
 
 type createdTopic struct {
@@ -62,6 +63,10 @@ func (v *topicView) next(img *image.Image, d *image.Delta) *topicView {
 	if changed {
 		n.changedAt = max(img.Offset, v.changedAt+1)
 	}
+	for _, added := range findGrowths(img, d) {
+		n.grown = append(n.grown, pastGrowth{added, d.Base().TimestampMs})
+	}
+	n.grown = n.grown[max(len(n.grown)-maxGrowths, 0):]
 	if keep := max(minCreated, img.NumTopics()); len(n.created) > 2*keep {
 		drop := len(n.created) - keep
 		n.createdSince, n.created = n.created[drop-1].offset, slices.Clone(n.created[drop:])

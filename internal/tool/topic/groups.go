@@ -108,23 +108,22 @@ func (gr growth) seekCommand(id string) string {
 	return fmt.Sprintf("weir group seek %s start --topic %s:%s", cli.Quote(id), gr.topic, cli.Join(gr.ids(), ","))
 }
 
-// previewGroups returns the groups that are to get offsets. Only its members can commit for a running group.
-func (gr growth) previewGroups(ctx context.Context, s *short.Session, leave bool) (idle []*group.Status) {
-	var exposed []*group.Status
-	for _, g := range findReaders(ctx, s, gr.topic) {
-		if leave || len(g.Members) > 0 {
-			exposed = append(exposed, g)
-		} else {
-			idle = append(idle, g)
-		}
+// previewGroups returns the groups that are to get offsets. A running group gets them from its coordinator.
+func (gr growth) previewGroups(ctx context.Context, s *short.Session, leave bool) []*group.Status {
+	idle, running := group.SplitIdle(findReaders(ctx, s, gr.topic))
+	if len(running) > 0 {
+		s.Errorf("Note that %s.", group.RunningNote(running))
 	}
-	if len(idle) > 0 {
-		s.Errorf("These groups get offset 0 in the new partitions, so that they skip no records: %s.", cli.Some(group.IDs(idle)))
+	if len(idle) == 0 {
+		return nil
 	}
-	if len(exposed) > 0 {
-		s.Errorf("Warning: %s.", group.SkipWarning(exposed))
-		s.Hint("to read those records, stop the group afterwards and run: %s", gr.seekCommand(exposed[0].ID))
+	if leave {
+		s.Errorf("Warning: %s.", group.SkipWarning(idle))
+		s.Hint("to read those records, run afterwards: %s", gr.seekCommand(idle[0].ID))
+		return nil
 	}
+	const note = "These groups get offset 0 in the new partitions, so that they skip no records: %s."
+	s.Errorf(note, cli.Some(group.IDs(idle)))
 	return idle
 }
 

@@ -43,5 +43,5 @@ func TestPreviewsNameTheGroups(t *testing.T) {
 		t.Errorf("the offsets are %v (%v), want %v", got, err, want)
 	}
 	c.NewClient(kgo.ConsumerGroup("live"), kgo.ConsumeTopics("t"))
-	c.Await(dryRun, grow(false), 0, `before they find it: live`)
+	c.Await(dryRun, grow(false), 0, `from its first record .*: live`)
 }

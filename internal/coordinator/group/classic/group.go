@@ -59,6 +59,9 @@ func (g *Group) SinceMs() int64 { return g.sinceMs }
 // Size returns the number of members.
 func (g *Group) Size() int { return g.members.size() }
 
+// Member returns a member, or nil. The caller must not change it.
+func (g *Group) Member(id string) *Member { return g.members.byID[id] }
+
 // Members returns the members in order. The caller must not change them.
 func (g *Group) Members() []*Member {
 	return slices.AppendSeq(make([]*Member, 0, g.Size()), g.members.all())

@@ -25,10 +25,15 @@ func (g *Group) sessionEnded(s *Step, id string) {
 		g.react(s, event{kind: reservationExpired, member: id})
 	case m == nil: // the timer of an earlier group with this id
 	case m.newcomer || m.join == nil && m.sync == nil: // a member cannot send heartbeats while its request is held
-		g.reportMember(s, notice.GroupMemberExpired, m, "session_timeout_ms", m.SessionTimeout)
-		g.remove(s, m, "its session timed out")
-		g.react(s, event{kind: memberExpired, member: id})
+		g.Expire(s, m)
 	}
+}
+
+// Expire ends a member's session.
+func (g *Group) Expire(s *Step, m *Member) {
+	g.reportMember(s, notice.GroupMemberExpired, m, "session_timeout_ms", m.SessionTimeout)
+	g.remove(s, m, "its session timed out")
+	g.react(s, event{kind: memberExpired, member: m.ID})
 }
 
 func (g *Group) reserve(s *Step, id string, timeout time.Duration) {

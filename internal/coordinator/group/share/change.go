@@ -58,12 +58,16 @@ func (s *Step) begin(c *Change, l *ledger) {
 	s.Change, s.Soft.change = c, c
 }
 
-// beginInitialization creates share state whose start offsets the partition leaders choose.
+// beginInitialization creates share state whose start offsets the partition leaders choose, except in added partitions.
 func (s *Step) beginInitialization(missing Partitions) {
 	c := &Change{}
 	for topic, ps := range missing.sorted() {
 		for _, p := range ps {
-			c.Initialize = append(c.Initialize, s.initAt(topic, p, sharestate.Unset))
+			in := s.initAt(topic, p, sharestate.Unset)
+			if s.StartsAtZero != nil && s.StartsAtZero(topic, p) {
+				in.StartOffset = 0
+			}
+			c.Initialize = append(c.Initialize, in)
 		}
 	}
 	s.begin(c, s.ledgerInitializing(missing))

@@ -7,6 +7,7 @@ import (
 
 	"weir/internal/base/sorted"
 	"weir/internal/coordinator/group/subscription"
+	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 )
@@ -67,6 +68,18 @@ func (g *Group) Initialized() Partitions { return g.ledger.initialized }
 // StateTopics lists the topics for which the share coordinator may hold state of the group.
 func (g *Group) StateTopics() []uuid.UUID {
 	return slices.SortedFunc(maps.Keys(g.ledger.names), uuid.UUID.Compare)
+}
+
+// Subscribed reports whether any member reads a topic.
+func (g *Group) Subscribed(topic string) bool { return g.names.Has(topic) }
+
+// KnownPartitions returns the number after the last partition of a topic that has share state, or 0.
+func (g *Group) KnownPartitions(t *image.Topic) int32 {
+	partitions := g.ledger.initialized[t.ID]
+	if len(partitions) == 0 {
+		return 0
+	}
+	return partitions[len(partitions)-1] + 1
 }
 
 func (g *Group) member(id string) *member {

@@ -12,6 +12,7 @@ import (
 	"weir/internal/coordinator/group/consumer"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
 )
 
 // Config holds the broker's settings for share groups.
@@ -64,6 +65,8 @@ type Step struct {
 	Hashes   *consumer.Hashes
 	Timers   *deadline.Queue[Timer]
 	Soft     *Soft
+	// StartsAtZero reports whether a partition was added while the group was reading its topic. It may be nil.
+	StartsAtZero func(topic uuid.UUID, partition int32) bool
 	// Group is the working copy, with Records applied. It is nil once the group is deleted.
 	Group *Group
 

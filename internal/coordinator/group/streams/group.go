@@ -7,6 +7,7 @@ import (
 
 	"weir/internal/base/sorted"
 	"weir/internal/coordinator/group/streams/topology"
+	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 )
 
@@ -117,6 +118,29 @@ func (g *Group) State() State {
 func (g *Group) Subscribed(topic string) bool {
 	_, ok := g.reader(topic)
 	return ok && g.Size() > 0
+}
+
+// KnownPartitions returns for how many partitions of a topic the targets were computed. It returns 0 while they are out
+// of date, because those of a removed member are then missing.
+func (g *Group) KnownPartitions(t *image.Topic) (count int32) {
+	subtopology, ok := g.reader(t.Name)
+	if !ok || g.assignmentEpoch < g.meta.Epoch {
+		return 0
+	}
+	for _, target := range sorted.All(g.targets) {
+		for _, assigned := range target {
+			if assigned.subtopology == subtopology {
+				count = max(count, assigned.partition+1)
+			}
+		}
+	}
+	return count
+}
+
+// FindMember reports whether the group has a member, and whether that is static.
+func (g *Group) FindMember(id string) (found, static bool) {
+	m := g.member(id)
+	return m != nil, m != nil && m.instance() != nil
 }
 
 func (g *Group) reader(topic string) (subtopology string, ok bool) {
