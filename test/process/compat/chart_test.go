@@ -41,7 +41,7 @@ func (f *facts) addValues(prefix string, values map[string]any, used map[string]
 		name := prefix + key
 		children, isMap := value.(map[string]any)
 		switch _, isList := value.([]any); {
-		case !used[name]:
+		case !used[name] || usesEach(name, children, used):
 			f.addValues(name+".", children, used)
 		case isMap:
 			f.addf("%s map", name)
@@ -53,7 +53,21 @@ func (f *facts) addValues(prefix string, values map[string]any, used map[string]
 	}
 }
 
+// usesEach reports whether a map is a group of values that the templates name one by one.
+func usesEach(name string, children map[string]any, used map[string]bool) bool {
+	for key := range children {
+		if !used[name+"."+key] {
+			return false
+		}
+	}
+	return len(children) > 0
+}
+
 var (
+	// These are other ways to write .Values.a.b, for a group that may be absent.
+	optionalValue = regexp.MustCompile(`(?:\.Values\.(\w+)\)|\$(\w+))\.(\w+)`)
+	dugValue      = regexp.MustCompile(`dig "(\w+)" \w+ \(\.Values\.(\w+)`)
+
 	templateComment = regexp.MustCompile(`(?s)\{\{-? ?/\*.*?\*/`)
 	// A template names a value, or loops over a list of names.
 	valueUse = regexp.MustCompile(`(?:\.Values|\$values)\.([\w.]+)|range \$key := list ([^}]+)\}\}\s*\{\{- with get \$\.Values \$key`)
@@ -66,7 +80,14 @@ func usedValues(t *testing.T, dir string) map[string]bool {
 	for _, path := range templates {
 		text, err := os.ReadFile(path)
 		check(t, err)
-		for _, m := range valueUse.FindAllStringSubmatch(templateComment.ReplaceAllString(string(text), ""), -1) {
+		code := templateComment.ReplaceAllString(string(text), "")
+		for _, m := range optionalValue.FindAllStringSubmatch(code, -1) {
+			used[m[1]+m[2]+"."+m[3]] = true
+		}
+		for _, m := range dugValue.FindAllStringSubmatch(code, -1) {
+			used[m[2]+"."+m[1]] = true
+		}
+		for _, m := range valueUse.FindAllStringSubmatch(code, -1) {
 			for _, name := range strings.Fields(m[1] + m[2]) {
 				used[strings.Trim(name, `"`)] = true
 			}

@@ -10,18 +10,32 @@ import (
 	"weir/test/harness/testnode"
 )
 
-// features are the kinds of stored data that format version 3 added. write stores one with the release's binary. Each use
+// A feature is a kind of stored data beyond the common fixtures. write stores it with the release's binary. Each use
 // goes on from there, and must observe at least what it observed with that binary (NAME.txt).
-var features = []struct {
+type feature struct {
 	name  string
 	write func(r release, t *testing.T, binary string)
 	uses  map[string]use
-}{
+}
+
+var format3Features = []feature{
 	{"bucket", release.writeBucket, map[string]use{"tiered": release.resumeTiering, "restored": release.restoreFromBucket}},
 	{"link", release.writeLink, map[string]use{"promoted": release.resumeAndPromote, "failed-over": release.failOver}},
 	{"export", release.writeExport, map[string]use{"converted-broker": release.convertBroker, "converted-controller": release.convertController}},
 	{"profiles", release.writeProfiles, map[string]use{"profiles": release.useProfiles}},
 	{"dead-letters", release.writeDeadLetter, map[string]use{"dead-letters": release.deliverDeadLetter}},
+}
+
+var format4Features = []feature{
+	{"schemas", release.writeSchemas, map[string]use{"schemas": release.useSchemas}},
+	{"losses", release.writeLoss, map[string]use{"losses": release.addLoss}},
+}
+
+func (r release) features() []feature {
+	if r.hasFormat4() {
+		return slices.Concat(format3Features, format4Features)
+	}
+	return format3Features
 }
 
 type use func(r release, t *testing.T, binary string) facts
@@ -35,7 +49,7 @@ func TestReleasedFeaturesContinue(t *testing.T) {
 		if r.generating() {
 			r.recordFeatures(t)
 		}
-		for _, feature := range features {
+		for _, feature := range r.features() {
 			for name, observe := range feature.uses {
 				t.Run(r.commit+"/"+name, func(t *testing.T) {
 					t.Parallel()
@@ -48,7 +62,7 @@ func TestReleasedFeaturesContinue(t *testing.T) {
 
 func (r release) recordFeatures(t *testing.T) {
 	binary := r.binary(t)
-	for _, feature := range features {
+	for _, feature := range r.features() {
 		if !t.Run("generate/"+feature.name, func(t *testing.T) { feature.write(r, t, binary) }) {
 			continue
 		}

@@ -33,6 +33,8 @@ const (
 	mirroring   layout = "mirror"
 	converted   layout = "converted"
 	deadLetters layout = "dead-letters"
+	registry    layout = "registry"
+	lostTail    layout = "lost-tail"
 )
 
 func (r release) fixtures() (all []fixture) {
@@ -194,7 +196,7 @@ func (c *cluster) save(t *testing.T) {
 	var out bytes.Buffer
 	archive := zip.NewWriter(&out)
 	for _, dir := range c.dirs() {
-		boot, files := bootSession(t, dir), os.DirFS(filepath.Dir(dir))
+		boot, files := c.bootSession(t, dir), os.DirFS(filepath.Dir(dir))
 		check(t, fs.WalkDir(files, filepath.Base(dir), func(path string, entry fs.DirEntry, err error) error {
 			if err != nil {
 				return err

@@ -19,10 +19,15 @@ import (
 // earlierBoot replaces the boot id and inode in a fixture's hint files. A restored node therefore recovers as after a power cut.
 const earlierBoot = "an earlier boot"
 
-func bootSession(t *testing.T, path string) []byte {
+// bootSession returns the name of this boot that the release stores.
+func (r release) bootSession(t *testing.T, path string) []byte {
 	id, err := vfs.OS().Session(path)
 	check(t, err)
-	return []byte(id[strings.LastIndexByte(id, '\n')+1:]) // the name that the releases stored
+	names := strings.Split(id, "\n")
+	if r.hasFormat4() {
+		return []byte(names[0])
+	}
+	return []byte(names[len(names)-1])
 }
 
 // adoptHints makes restored directories look as if they had been written in place since the machine booted. It returns false
@@ -35,21 +40,21 @@ func (c *cluster) adoptHints(t *testing.T) bool {
 			data, err := os.ReadFile(path)
 			check(t, err)
 			if filepath.Base(path) == ".weir-extents" {
-				adoptExtents(t, path, data)
+				c.adoptExtents(t, path, data)
 			}
-			check(t, os.WriteFile(path, bytes.ReplaceAll(data, []byte(earlierBoot), bootSession(t, dir)), 0o644))
+			check(t, os.WriteFile(path, bytes.ReplaceAll(data, []byte(earlierBoot), c.bootSession(t, dir)), 0o644))
 		}
 	}
-	return len(bootSession(t, c.broker.LogDirs[0])) > 0
+	return len(c.bootSession(t, c.broker.LogDirs[0])) > 0
 }
 
 // adoptExtents rewrites the identity in the file's header, which exists to expose a copy. It follows format version 2 and not
 // the current code, so that a change of the format fails the test.
-func adoptExtents(t *testing.T, path string, data []byte) {
+func (r release) adoptExtents(t *testing.T, path string, data []byte) {
 	const identityBytes, crcAt = 16, 28
 	info, err := os.Stat(filepath.Join(filepath.Dir(path), "meta.properties"))
 	check(t, err)
-	identity := sha256.Sum256(fmt.Append(bootSession(t, path), platform.ChangeTime(info.Sys().(*syscall.Stat_t))))
+	identity := sha256.Sum256(fmt.Append(r.bootSession(t, path), platform.ChangeTime(info.Sys().(*syscall.Stat_t))))
 	copy(data, identity[:identityBytes])
 	binary.BigEndian.PutUint32(data[crcAt:], crc32.ChecksumIEEE(data[:crcAt]))
 }

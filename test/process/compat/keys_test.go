@@ -67,6 +67,15 @@ func (c *cluster) setWeirKeys(t *testing.T) {
 			"weir.transactional.ids.max.bytes": "8388608",
 		})
 	}
+	if c.hasFormat4() {
+		maps.Copy(props, map[string]string{
+			"weir.address.change.wait.ms":          "0",
+			"weir.failover.prompts.enable":         "true",
+			"weir.quorum.wait.for.all.voters":      "false",
+			"weir.registry.listener":               freeAddress(t),
+			"weir.registry.security.listener.name": "PLAINTEXT",
+		})
+	}
 	for key, value := range props {
 		n.SetProp(t, key, value)
 	}

@@ -16,6 +16,7 @@ const (
 	convertedPorts        = 21850
 	mirrorSourcePorts     = 21860
 	profilePorts          = 21862
+	format4ZooKeeperPorts = 21870 // and ten higher
 )
 
 // firstPort returns the range of a fixture with ZooKeeper-era files.
@@ -26,6 +27,9 @@ func (f fixture) firstPort() int {
 	port := zooKeeperPorts
 	if f.hasFormat3() {
 		port = format3ZooKeeperPorts
+	}
+	if f.hasFormat4() {
+		port = format4ZooKeeperPorts
 	}
 	if f.killed {
 		port += 10

@@ -23,6 +23,7 @@ var releases = []release{
 	{commit: "0b27501", format: 1},
 	{commit: "d75e5c74", format: 2},
 	{commit: "90783bea", format: 3},
+	{commit: "c8268af1", format: 4},
 }
 
 // extended reports whether the release has format version 2: security, share and streams state, ZooKeeper-era clusters and
@@ -32,6 +33,9 @@ func (r release) extended() bool { return r.format >= 2 }
 // hasFormat3 reports whether the release has Kafka 4.4's levels, tiered buckets, mirror links, ZooKeeper exports and profiles.
 // The short commands and the promise about the chart's values came with them.
 func (r release) hasFormat3() bool { return r.format >= 3 }
+
+// hasFormat4 reports whether the release stores schemas, losses, and leases in a bucket.
+func (r release) hasFormat4() bool { return r.format >= 4 }
 
 var generate = flag.String("generate", "", "rewrite the testdata of this release with its binary")
 

@@ -8,7 +8,9 @@ import (
 	"encoding/pem"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -119,13 +121,30 @@ func (r release) resumeTiering(t *testing.T, binary string) facts {
 // restoreFromBucket reads the topic in a new cluster that has only the release's bucket and keys.
 func (r release) restoreFromBucket(t *testing.T, binary string) facts {
 	c := fixture{release: r, layout: tiered}.restore(t, binary)
-	for _, dir := range c.broker.LogDirs {
-		check(t, os.RemoveAll(dir))
+	if r.hasFormat4() {
+		c.expectLease(t)
 	}
-	mustRun(t, binary, "storage", "format", "--config", c.broker.Properties(), "--cluster-id", otherClusterID)
+	c.reformat(t, otherClusterID)
 	mustRun(t, binary, "restore", "--config", c.broker.Properties(), "--execute", "--force") // the copies look like recent uploads
 	s := c.start(t)
 	return s.readTiered(s.produce(s.client, tieredTopic, "new", []byte("v")))
+}
+
+func (c *cluster) reformat(t *testing.T, clusterID string) {
+	for _, dir := range c.broker.LogDirs {
+		check(t, os.RemoveAll(dir))
+	}
+	mustRun(t, c.binary, "storage", "format", "--config", c.broker.Properties(), "--cluster-id", clusterID)
+}
+
+// expectLease tries a rehearsal under the id of the bucket's owner, which only the release's lease can reveal.
+func (c *cluster) expectLease(t *testing.T) {
+	c.reformat(t, testnode.ClusterID)
+	args := []string{"restore", "--config", c.broker.Properties(), "--rehearse", "--execute"}
+	out, err := exec.CommandContext(t.Context(), c.binary, args...).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), testnode.ClusterID+" uses this store") {
+		t.Errorf("the release's lease did not stop the rehearsal: %v\n%s", err, out)
+	}
 }
 
 // readTiered describes the records before the one at an offset. Unlike read, it retries while the remote segments load.

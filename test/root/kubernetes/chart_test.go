@@ -22,24 +22,27 @@ import (
 )
 
 const (
-	chartFolder    = "packaging/helm/weir"
-	chart          = "../../../" + chartFolder
-	releasedCommit = "90783bea"
-	currentImage   = "weir:current"
-	releasedImage  = "weir:released"
-	pauseLimit     = 3 * time.Second
+	chartFolder  = "packaging/helm/weir"
+	chart        = "../../../" + chartFolder
+	currentImage = "weir:current"
+	pauseLimit   = 3 * time.Second
 )
 
 func TestChart(t *testing.T) {
 	testnode.NeedsNamespaces(t)
-	images := map[string]string{currentImage: testnode.Binary(t), releasedImage: released.Binary(t, releasedCommit)}
-	cluster := kube.Start(t, images, "../../out/kubernetes")
-	for name, scenario := range map[string]func(*release){
+	images := map[string]string{currentImage: testnode.Binary(t)}
+	scenarios := map[string]func(*release){
 		"secured":            operateSecuredSample,
-		"released":           upgradeReleasedChart,
 		"changing-addresses": func(r *release) { measureUpdates(r, false) },
 		"stable-addresses":   func(r *release) { measureUpdates(r, true) },
-	} {
+	}
+	for _, commit := range []string{"90783bea", "c8268af1"} {
+		image := "weir:" + commit
+		images[image] = released.Binary(t, commit)
+		scenarios["released-"+commit] = func(r *release) { upgradeReleasedChart(r, commit, image) }
+	}
+	cluster := kube.Start(t, images, "../../out/kubernetes")
+	for name, scenario := range scenarios {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := &release{t: t, cluster: cluster, namespace: name}
@@ -84,7 +87,7 @@ func operateSecuredSample(r *release) {
 	r.weir("doctor")
 }
 
-func upgradeReleasedChart(r *release) {
+func upgradeReleasedChart(r *release, releasedCommit, releasedImage string) {
 	r.ca = testcert.NewCA(r.t, "authority")
 	cert := r.issueCertificate(r.domain(), "*."+r.domain())
 	oldChart := filepath.Join(released.Source(r.t, releasedCommit, chartFolder), chartFolder)

@@ -1,6 +1,7 @@
 package packaging
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -192,6 +194,30 @@ func TestChartKeepsTheFilesOfReleasedPods(t *testing.T) {
 	wantText(t, data["weir-3.properties"], "=PLAINTEXT://weir-3.weir.ns.svc.cluster.local:9092\n")
 }
 
+const loadBalancers = secured + "external.type=LoadBalancer,external.host=k{n}"
+
+// valueSamples has the values for which the sample of their type is invalid, or has no effect without other values.
+var valueSamples = map[string]struct{ json, needs string }{
+	"auth.adminName":             {needs: secured},
+	"auth.adminSecretName":       {needs: "tls.secretName=t"},
+	"auth.nodeSubject":           {json: `"CN=sample"`, needs: secured},
+	"console.readOnly":           {needs: allFeatures},
+	"console.resources":          {needs: allFeatures},
+	"console.url":                {json: `"https://sample"`, needs: secured + "console.enabled=true"},
+	"external.annotations":       {needs: allFeatures},
+	"external.firstNodePort":     {needs: allFeatures},
+	"external.host":              {needs: allFeatures},
+	"external.sourceRanges":      {json: `["sample"]`, needs: loadBalancers},
+	"external.type":              {json: `"NodePort"`, needs: secured},
+	"hooks.enabled":              {json: "false"},
+	"podMonitor.labels":          {needs: allFeatures},
+	"serviceAccount.annotations": {needs: allFeatures},
+	"topics":                     {json: `{"sample":{"partitions":1}}`},
+
+	// Neither of these two is valid without the other.
+	"external.allowAnonymous": {json: `true,external.type="NodePort"`},
+}
+
 // test/process/compat records the values of each release.
 func TestChartRendersReleasedValues(t *testing.T) {
 	needsSandbox(t)
@@ -199,7 +225,9 @@ func TestChartRendersReleasedValues(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no released values: %v", err)
 	}
-	samples := map[string]string{"string": `"sample"`, "list": `[{"name":"sample"}]`, "map": `{"key":"sample"}`, "int": "4"}
+	samples := map[string]string{
+		"string": `"sample"`, "list": `[{"name":"sample"}]`, "map": `{"key":"sample"}`, "int": "4", "bool": "true",
+	}
 	for _, file := range files {
 		// --reuse-values puts the released defaults in the place of today's.
 		reused := newDir(t) + "/weir"
@@ -213,11 +241,13 @@ func TestChartRendersReleasedValues(t *testing.T) {
 		}
 		// With five replicas, the sample is valid for both numbers.
 		helm := []string{"helm", "template", "weir", source(t, "packaging/helm/weir"), "-f", file, "--set-json", "replicas=5"}
-		unchanged := local.run(t, helm...)
 		for line := range strings.Lines(read(t, filepath.Join(filepath.Dir(file), "chart.txt"))) {
 			name, kind, _ := strings.Cut(strings.TrimSpace(line), " ")
-			text := local.run(t, append(helm, "--set-json", name+"="+samples[kind])...)
-			if text == unchanged || kind != "int" && !strings.Contains(text, "sample") {
+			sample := cmp.Or(valueSamples[name].json, samples[kind])
+			base := append(slices.Clone(helm), "--set="+valueSamples[name].needs)
+			unchanged := local.run(t, base...)
+			text := local.run(t, append(base, "--set-json", name+"="+sample)...)
+			if text == unchanged || strings.Contains(sample, "sample") && !strings.Contains(text, "sample") {
 				t.Errorf("%s: %s does not reach the manifests", file, name)
 			}
 		}
