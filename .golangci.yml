@@ -57,6 +57,9 @@ linters:
       disable:
         - fieldalignment # fields stand in the order in which a reader needs them
         - shadow         # err in an inner block is clear
+    lll: # applies from a later commit than the others, so `make lint` runs it separately; it needs no type checking
+      line-length: 120
+      tab-width: 4
     nolintlint:
       require-explanation: true # say why, for the next reader
       require-specific: true

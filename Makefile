@@ -89,6 +89,7 @@ lint: ## check the formatting, and run go vet and golangci-lint
 	@command -v $(GOLANGCI_LINT) >/dev/null || { echo "install golangci-lint $$(sed -n 's/^lint_version=//p' .ci/run)"; exit 1; }
 	@test "$$(git rev-parse --is-shallow-repository)" = false || { echo 'lint needs the whole history: git fetch --unshallow'; exit 1; }
 	$(GOLANGCI_LINT) run --build-tags $(TAGS) --new-from-rev "$$(git log --format=%H -- internal/base | tail -1)" ./...
+	$(GOLANGCI_LINT) run --build-tags $(TAGS),faults --enable-only lll --new-from-rev c8268af1 ./...
 
 # Every package that starts goroutines, under the race detector; needs a C compiler.
 # Large records and the simulation take minutes there; the part race-faults of the release check has the simulation.
