@@ -37,7 +37,8 @@ func renderDocs(root string, f resultFile) (map[string]string, error) {
 
 func (s side) title() string {
 	return map[side]string{
-		weirSide: "Weir", kafkaSide: "Apache Kafka", baselineSide: "Weir " + baselineRelease, unsyncedSide: "Weir without fsync", floorSide: "the floor",
+		weirSide: "Weir", kafkaSide: "Apache Kafka", baselineSide: "Weir " + baselineRelease,
+		unsyncedSide: "Weir without fsync", floorSide: "the minimal server",
 	}[s]
 }
 
@@ -192,8 +193,9 @@ When records are first read, Weir [verifies their checksums](../internals/damage
 
 ## Durable writes, replication, tiering and many partitions
 
-A durable write is synced on every replica before it is acknowledged (´flush.messages=1´). The floor is a server without a protocol or checks,
-which only appends and replicates, and for durable writes also syncs. Weir ` + baselineRelease + ` is an earlier release.
+A durable write is synced on every replica before it is acknowledged (´flush.messages=1´).
+The minimal server has no protocol or checks.
+It only appends and replicates, and for durable writes also syncs. Weir ` + baselineRelease + ` is an earlier release.
 %s
 ## Limits of these figures
 

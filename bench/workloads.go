@@ -65,7 +65,7 @@ func eachRound(round func(*Bench)) func(*Bench) func() {
 func groups() []group {
 	startTrio := func(b *Bench) { b.startTrio(nil) }
 	return []group{{
-		name: "floors", title: "Three nodes, against a floor",
+		name: "floors", title: "Three nodes, against a minimal server",
 		start: startTrio, workloads: floorWorkloads(),
 	}, {
 		name: "one", title: "One node, against Apache Kafka", rival: kafkaSide,
@@ -112,7 +112,8 @@ func floorWorkloads() []workload {
 	}, {
 		name: "durable-kcat", title: "Durable writes with librdkafka", needs: "kcat",
 		prepare: kcat.withKcat, floor: kcat.onFloor, durable: true, goals: durableGoals, summary: []string{rateRow},
-		about: "`kcat` with `batch.size=16384` writes 0.25 GB to 12 such partitions. It cannot talk to the floor, so a lighter client does, " +
+		about: "`kcat` with `batch.size=16384` writes 0.25 GB to 12 such partitions. " +
+			"It cannot talk to the minimal server, so a lighter client does, " +
 			"with as many connections, partitions and records in flight, but four batches per request instead of one.",
 	}, {
 		name: "cluster", title: "Replicating 16 KiB batches",
@@ -136,7 +137,7 @@ func singleWorkloads() []workload {
 		name: "json-zstd", title: "Small JSON records with zstd, one node", needs: "kcat", fewRequests: true,
 		prepare: zstd.prepare, floor: zstd.onFloor, goals: []goal{{cpuRow, bounds{kafkaSide: 0.5}}}, summary: summary,
 		about: "`kcat` writes 600,000 JSON records of about 185 bytes to 12 partitions, in batches of up to 64 KiB before compression. " +
-			"The floor only decompresses these batches, in memory and with Weir's decompressor.",
+			"The minimal server only decompresses these batches, in memory and with Weir's decompressor.",
 	}, {
 		name: "consume-first", title: "First read of cached records, one node", fewRequests: true,
 		prepare: eachRound(firstRead), rounds: 7, goals: []goal{{rateRow, bounds{kafkaSide: 1}}}, summary: summary,
