@@ -359,8 +359,11 @@ func (d *fetching) refuse(p *fetchPart) error {
 	if d.req.Version < 4 && p.replica.Log().Config().CompressionType == "zstd" {
 		return kerr.UnsupportedCompressionType
 	}
-	if d.follower >= 0 {
-		return d.refuseFollower(p)
+	if d.follower < 0 {
+		return nil
+	}
+	if err := d.refuseFollower(p); err != nil && !p.replica.ServesTail(d.follower, p.leaderEpoch) {
+		return err
 	}
 	return nil
 }
@@ -383,9 +386,11 @@ func (d *fetching) refuseFollower(p *fetchPart) error {
 // which happens whenever a leader changes: the fetch is held until the metadata
 // has come here too, rather than refused (availability C3(f)). In a session the
 // partition stays on watch; a full answer needs a row for it in the end.
+// A consumer is held only by a replica that is about to lead.
 func (d *fetching) early(p *fetchPart, err error) bool {
 	var epoch *partition.EpochError
-	if d.follower < 0 || !errors.As(err, &epoch) || epoch.Fenced() {
+	mayWait := d.follower >= 0 || p.replica.TakingOver()
+	if !mayWait || !errors.As(err, &epoch) || epoch.Fenced() {
 		return false
 	}
 	if d.held == nil {

@@ -29,7 +29,7 @@ type remoteFetch struct {
 // readTiers reads a partition from the tiers that the client may use. A follower copies only the local one.
 func (d *fetching) readTiers(p *fetchPart, q partition.ReadRequest) (partition.Read, error) {
 	if d.follower >= 0 {
-		return p.replica.Read(q)
+		return p.replica.ReadForFollower(d.follower, q)
 	}
 	got, err := d.f.Remote.Read(p.replica, q)
 	if held := reader.Held(got.Regions); held > 0 {

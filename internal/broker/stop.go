@@ -21,6 +21,8 @@ func (b *Broker) leave(ctx context.Context, how ending) error {
 	clock.Go(b.clock, func() { b.cancelWhenLeaderless(ctx, cancel) })
 	if err := b.lifecycle.Shutdown(ctx); err != nil {
 		b.logger.Warn("controlled shutdown failed; stopping anyway", "err", err)
+	} else {
+		b.replicas.AwaitSuccessors(ctx)
 	}
 	b.linger(ctx, redirectFor)
 	return nil

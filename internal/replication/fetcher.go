@@ -42,6 +42,7 @@ type fetcher struct {
 
 	fetched   atomic.Bool             // see TakeFetched
 	spread    atomic.Bool             // see fetchers.spreadsLocked
+	failing   atomic.Bool             // the last fetch had no response
 	abandoned atomic.Bool             // see Reconnect
 	abandon   context.CancelCauseFunc // ends the current connection; guarded by all.mu
 
@@ -50,7 +51,6 @@ type fetcher struct {
 	peer  Peer
 	size  *window.Window
 	parts map[image.PartitionID]*copied
-	quiet bool // the leader's silence was told of
 	// astray are partitions whose place is outside of the leader's log. The first is
 	// being asked about: nothing else is asked meanwhile.
 	astray   []inquiry
@@ -79,6 +79,7 @@ type copied struct {
 	replica *partition.Replica
 	epoch   int32
 	inSync  bool // it has all that the leader knows to be committed
+	refused bool // see noteRefusals
 
 	// Of a start from remote storage, see remotestart.go.
 	loading       *prefixLoad
@@ -186,7 +187,7 @@ type dialingPeer interface {
 // for a leader that is still dead.
 func (f *fetcher) redial(ctx context.Context) {
 	p, ok := f.peer.(dialingPeer)
-	if !ok || !f.quiet || len(f.astray) > 0 || f.core.Paused(f.nowMs()) {
+	if !ok || !f.failing.Load() || len(f.astray) > 0 || f.core.Paused(f.nowMs()) {
 		return
 	}
 	if f.takeChanges(); len(f.parts) == 0 {
@@ -274,6 +275,7 @@ func (f *fetcher) answered(res kmsg.Response) {
 		return
 	}
 	f.heard()
+	f.noteRefusals(res.(*kmsg.FetchResponse))
 	for _, a := range f.core.Response(f.nowMs(), res.(*kmsg.FetchResponse)) {
 		f.do(a)
 	}
@@ -375,19 +377,19 @@ func (f *fetcher) lost(err error) {
 		f.placed(nil, err)
 		return
 	}
-	closed := !f.quiet && peer.KindOf(err) == peer.Disconnected
+	closed := !f.failing.Load() && peer.KindOf(err) == peer.Disconnected
 	f.size.Close()                 // the response may have been too large for the timeout
 	f.core.Lost(f.nowMs(), closed) // a dial tells at once whether the process is there
 	f.all.see(f.key.leader, err)
-	if !f.quiet {
-		f.quiet = true
+	if !f.failing.Load() {
+		f.failing.Store(true)
 		f.m.o.Logger.Info("fetch from leader failed; retrying", "leader", f.key.leader, "partitions", len(f.parts), "err", err)
 	}
 }
 
 func (f *fetcher) heard() {
-	if f.quiet {
-		f.quiet = false
+	if f.failing.Load() {
+		f.failing.Store(false)
 		f.m.o.Logger.Info("fetching from the leader again", "leader", f.key.leader)
 	}
 	f.all.see(f.key.leader, nil)

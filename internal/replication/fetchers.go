@@ -44,6 +44,7 @@ type following struct {
 	fetcher *fetcher
 	behind  bool // it is outside the ISR
 	moving  bool // its fetcher is to give it up for another of the same leader
+	refused bool // see noteRefusals
 }
 
 func newFetchers(m *Manager) *fetchers {
@@ -169,6 +170,7 @@ func (f *fetchers) moved(from *fetcher, k image.PartitionID) {
 	}
 	x.fetcher, x.moving = f.fetcherLocked(fetcherKey{from.key.leader, f.slotLocked(k, from.key.leader, x.behind)}), false
 	x.fetcher.change(change{key: k, replica: x.replica, epoch: x.epoch})
+	x.refused = false
 	to := x.fetcher
 	f.mu.Unlock()
 	to.apply()
@@ -285,7 +287,11 @@ func (m *Manager) Gone(leader *image.Broker) bool {
 
 // Doubted tells whether a leader that this node copies from has ended, or closed its
 // connection, a moment ago: who asks for leaders does well to wait a little.
+// The same holds while this node takes part in a transfer from that leader.
 func (m *Manager) Doubted(leader *image.Broker) bool {
+	if m.isOutgoing(leader.ID) {
+		return true
+	}
 	m.fetchers.look(leader)
 	d, ok := m.doubt(leader)
 	return ok && m.o.Clock.Now().Sub(d.since) < doubtLasts
@@ -312,6 +318,13 @@ func (m *Manager) doubt(leader *image.Broker) (doubt, bool) {
 	defer m.fetchers.mu.Unlock()
 	d, ok := m.fetchers.doubts[leader.ID]
 	return d, ok && d.epoch == leader.Epoch
+}
+
+// lifetime returns the context of all fetchers, or nil before they run.
+func (f *fetchers) lifetime() context.Context {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.life
 }
 
 // run runs the present and future fetchers until ctx ends.

@@ -3,6 +3,7 @@
 // followers, deleted topics go away, configurations take effect.
 //
 //	image delta ─▶ apply.go ─▶ storage/dirs (create, delete)
+//	                       ├─▶ transfer.go: a planned change of leader waits for the last records
 //	                       ├─▶ verdicts.go, ledger.go ─▶ fitness: may it serve? ─▶ assign.go: to the controller
 //	                       ├─▶ partition.Replica (Lead, Follow, Retire, SetConfig)
 //	                       └─▶ fetchers.go: which leader to copy each partition from
@@ -118,6 +119,8 @@ type Pace struct {
 	MoveChunk int           // bytes that a move copies at a time; 0: 1 MiB
 	MovePause time.Duration // after each chunk, and before the copy replaces its log
 	SyncDelay func()        // see partition.Syncer
+
+	TransferSpeedup int // divides the timeouts of a leadership transfer; 0 counts as 1
 }
 
 // paced shortens a pause as Options.Pace asks.
@@ -215,6 +218,7 @@ type Manager struct {
 	// proposals belongs to the goroutine that sends ISR changes.
 	proposals proposals
 	racks     rackState
+	transfers transfers
 	// throttles bound what is copied while replicas catch up.
 	throttles struct{ leader, follower, logDirs *Throttle }
 	image     atomic.Pointer[image.Image]
@@ -254,6 +258,7 @@ func New(o Options) *Manager {
 	m.pausedMoves = map[checkpoint.TopicPartition]string{}
 	m.removed = map[checkpoint.TopicPartition][]uuid.UUID{}
 	m.changed, m.stalls.queue = storage.NewChanges(storage.Upkeep), storage.NewChanges(storage.Stalls)
+	m.transfers = transfers{outgoing: map[int32]time.Time{}, skipped: map[int32]time.Time{}}
 	m.isrs.wake = make(chan struct{}, 1)
 	m.salvage = &salvage.Store{FS: o.FS, Now: o.StampTime, Logger: o.Logger, Limit: o.Static.Long("weir.truncated.retention.bytes")}
 	m.repairer = m.newRepairer()

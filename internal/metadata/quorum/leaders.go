@@ -2,9 +2,26 @@ package quorum
 
 import (
 	"fmt"
+	"slices"
 
 	"weir/internal/metadata/image"
+	"weir/internal/protocol/records"
 )
+
+// recentElectionMs is longer than a broker waits for a leadership transfer.
+const recentElectionMs = 10_000
+
+// hasRecentElection reports whether a batch begins a leader epoch that brokers must not skip: in a transfer, the old
+// and the new leader have to see the same change.
+func (c committed) hasRecentElection(newestMs int64) bool {
+	if newestMs-c.prov.TimestampMs > recentElectionMs {
+		return false
+	}
+	return slices.ContainsFunc(c.records, func(v records.Versioned) bool {
+		change, ok := v.Record.(*records.PartitionChangeRecord)
+		return ok && change.Leader >= 0
+	})
+}
 
 // tellLeaders logs why partitions have other leaders than before, a line for each
 // reason: the active controller of all partitions, another node of those that it

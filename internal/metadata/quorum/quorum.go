@@ -317,26 +317,36 @@ func each(recs []records.Versioned) func(func(records.Versioned) bool) {
 }
 
 // follow applies what is committed, in the order of the log. What has queued up
-// meanwhile is applied in one step.
+// meanwhile is applied in one step, except for recent elections.
 func (n *Node) follow(ctx context.Context) error {
 	for {
-		for _, c := range n.feed.take() {
+		queue := n.feed.take()
+		for _, c := range queue {
 			if err := n.replay(c); err != nil {
 				return err
 			}
-		}
-		if img, d, ok := n.loader.Publish(); ok {
-			n.tellLeaders(img, d)
-			for _, s := range n.subs {
-				s.Apply(img, d)
+			if c.hasRecentElection(queue[len(queue)-1].prov.TimestampMs) {
+				n.publishImage()
 			}
-			n.images.publish(img)
-			n.maybeSnapshot(img)
 		}
+		n.publishImage()
 		if !clock.Wait(ctx, n.o.Clock, n.feed.wake) {
 			return nil
 		}
 	}
+}
+
+func (n *Node) publishImage() {
+	img, d, ok := n.loader.Publish()
+	if !ok {
+		return
+	}
+	n.tellLeaders(img, d)
+	for _, s := range n.subs {
+		s.Apply(img, d)
+	}
+	n.images.publish(img)
+	n.maybeSnapshot(img)
 }
 
 func (n *Node) replay(c committed) error {

@@ -88,6 +88,10 @@ func (r *Replica) Read(q ReadRequest) (Read, error) {
 	if err != nil {
 		return Read{}, err
 	}
+	return r.readInEpoch(epoch, q)
+}
+
+func (r *Replica) readInEpoch(epoch int32, q ReadRequest) (Read, error) {
 	out, err := onLog(r, func(log *storage.Log) (Read, error) { return r.readLog(log, q) })
 	out.LeaderEpoch = epoch
 	if err != nil {
@@ -172,7 +176,7 @@ func (r *Replica) Fetched(f isr.Fetch) bool {
 	l := r.mu.leader
 	if l == nil {
 		r.mu.Unlock()
-		return false
+		return r.ServesTail(f.Follower, f.LeaderEpoch)
 	}
 	moved, ok := l.Fetched(f)
 	if moved {

@@ -13,6 +13,7 @@
 //   - offsets.go: offsets by time and by leader epoch, and deletion of records.
 //
 // A Gate can refuse writes: gate.go. Appends share their fsyncs: sync.go.
+// A former leader serves its successor: transfer.go.
 //
 // A Replica has no goroutine and no timer. Who waits for something to change
 // registers a Watcher.
@@ -109,8 +110,11 @@ type Replica struct {
 	announced    atomic.Pointer[announced] // see checkHole
 	// protectedIn is the leader epoch whose leader keeps every tombstone and marker that this follower lacks; see stale.go.
 	protectedIn atomic.Int32
+	takingOver  atomic.Bool
 	// ackedEnd is the offset after the last record that this process has acknowledged with acks=1.
 	ackedEnd atomic.Int64
+	// tail is nil unless a successor has yet to fetch such records.
+	tail atomic.Pointer[tail]
 	// syncRequests counts the requests that the Syncer has yet to serve.
 	syncRequests atomic.Int64
 
@@ -224,6 +228,7 @@ func (r *Replica) Lead(a isr.Assignment, now time.Time) {
 	if a.LeaderEpoch < was.LeaderEpoch || (a.LeaderEpoch == was.LeaderEpoch && a.PartitionEpoch <= was.PartitionEpoch) {
 		return
 	}
+	r.tail.Store(nil)
 	end := r.Log().LogEnd()
 	r.Log().AssignEpoch(a.LeaderEpoch, end)
 	leader := isr.NewLeader(isr.Start{
@@ -266,11 +271,16 @@ func (r *Replica) Follow(leader, leaderEpoch, partitionEpoch int32) {
 		return
 	}
 	r.mu.Lock()
+	r.followLocked(leader, leaderEpoch, partitionEpoch)
+	r.mu.Unlock()
+	r.notify(Readable)
+}
+
+// followLocked needs both role and mu.
+func (r *Replica) followLocked(leader, leaderEpoch, partitionEpoch int32) {
 	r.mu.leader = nil
 	r.status.Store(&Status{Leader: leader, LeaderEpoch: leaderEpoch, PartitionEpoch: partitionEpoch})
 	r.failWaitsLocked(&NotLeaderError{Topic: r.topic, Partition: r.id, Leader: leader, LeaderEpoch: leaderEpoch})
-	r.mu.Unlock()
-	r.notify(Readable)
 }
 
 // Retire ends the replica's life here: the topic was deleted, the partition
@@ -280,6 +290,7 @@ func (r *Replica) Retire(err error) {
 	defer r.role.Unlock()
 	r.mu.Lock()
 	r.mu.leader = nil
+	r.tail.Store(nil)
 	s := *r.status.Load()
 	s.Leading, s.Leader = false, None
 	r.status.Store(&s)
@@ -356,7 +367,11 @@ func (r *Replica) ThrottledLeader() bool { return r.throttledLeader.Load() }
 // ThrottledFor tells whether the limit for leaders holds for what a follower gets
 // from this one: it does until the follower is in sync.
 func (r *Replica) ThrottledFor(follower int32) bool {
-	return r.throttledLeader.Load() && !slices.Contains(r.ISR(), follower)
+	if !r.throttledLeader.Load() || slices.Contains(r.ISR(), follower) {
+		return false
+	}
+	successor, _, pending := r.PendingTail()
+	return !pending || follower != successor
 }
 
 // Propose returns the ISR change that is due, or nil. Its outcome goes to

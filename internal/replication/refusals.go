@@ -1,0 +1,42 @@
+package replication
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/metadata/image"
+	"weir/internal/replication/partition"
+)
+
+// noteRefusals records which partitions the leader no longer serves. A transfer waits for that.
+func (f *fetcher) noteRefusals(res *kmsg.FetchResponse) {
+	for i := range res.Topics {
+		t := &res.Topics[i]
+		for j := range t.Partitions {
+			row := &t.Partitions[j]
+			// A leader that does not know the epoch yet is still going to lead in it.
+			refused := row.ErrorCode != 0 && row.ErrorCode != kerr.UnknownLeaderEpoch.Code
+			p := f.parts[image.PartitionID{Topic: t.TopicID, Partition: row.Partition}]
+			if p != nil && p.refused != refused {
+				p.refused = refused
+				f.all.publishRefusal(p)
+			}
+		}
+	}
+}
+
+func (f *fetchers) publishRefusal(p *copied) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if x := f.following[replicaKey(p.replica)]; x != nil && x.replica == p.replica && x.epoch == p.epoch {
+		x.refused = p.refused
+	}
+}
+
+// isServed reports whether a follower can expect more records from its leader.
+func (f *fetchers) isServed(r *partition.Replica) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	x := f.following[replicaKey(r)]
+	return x != nil && !x.refused && !x.fetcher.failing.Load()
+}
