@@ -69,8 +69,8 @@ func TestAuthorizationWeir(t *testing.T) {
 			})
 			if !c.kind.open {
 				want.checkCovers(t, served)
-				want.override(t, readTable(t, "testdata/authorization-weir.txt", c.kind.users))
 			}
+			want.override(t, readTable(t, strings.TrimSuffix(c.kind.path, ".txt")+"-weir.txt", c.kind.users))
 			compareTables(t, c.kind.users, got, want)
 		})
 	}

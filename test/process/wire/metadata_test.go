@@ -10,7 +10,7 @@ import (
 func metadataCases() []testCase {
 	return []testCase{
 		{name: "metadata-versions", run: metadataVersions},
-		{name: "metadata-auto-create", run: metadataAutoCreate},
+		{name: "metadata-auto-create", run: metadataAutoCreate, differs: "the first response describes the new topic"},
 		{name: "K29-null-and-empty", run: nullAndEmpty},
 		{name: "K29-unknown-tags", run: unknownTags},
 		{name: "K34-two-listeners", run: twoListeners},
