@@ -79,6 +79,11 @@ test-packaging: build
 test-powercut: build kafka
 	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/root/powercut
 
+# Flink, Streams, Connect and librdkafka through routine work and crashes; needs root (go doc ./test/root/applications).
+test-applications: build
+	$(TEST) -timeout 30m ./test/root/applications -run '^TestInstall$$'
+	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 2 ./test/root/applications -run '$(ONLY)'
+
 # Nodes in network namespaces that swap addresses under late DNS; needs root, iproute2 and nftables.
 test-addresses: build
 	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 13 ./test/root/addresses

@@ -97,13 +97,30 @@ func RunWithRetries(t *testing.T, dir string, args ...string) {
 
 const pom = `<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0</modelVersion>
 <groupId>weir</groupId><artifactId>clients</artifactId><version>1</version><packaging>pom</packaging>
-<dependencies><dependency><groupId>org.apache.kafka</groupId><artifactId>%s</artifactId><version>%s</version></dependency></dependencies></project>
+<dependencies>%s</dependencies></project>
 `
+
+const dependency = `<dependency><groupId>%s</groupId><artifactId>%s</artifactId><version>%s</version></dependency>`
+
+// Artifact names a library in Maven's repository.
+type Artifact struct{ Group, Name, Version string }
 
 // JavaLibrary downloads one of Apache Kafka's libraries and all that it needs, and returns their folder.
 func JavaLibrary(t *testing.T, artifact, version string) string {
 	t.Helper()
-	return Install(t, artifact+"-"+version, map[string]string{"pom.xml": fmt.Sprintf(pom, artifact, version)},
+	return JavaLibraries(t, Artifact{"org.apache.kafka", artifact, version})
+}
+
+// JavaLibraries downloads libraries and all that they need into one folder, and returns it.
+func JavaLibraries(t *testing.T, artifacts ...Artifact) string {
+	t.Helper()
+	var names []string
+	var dependencies strings.Builder
+	for _, a := range artifacts {
+		names = append(names, a.Name+"-"+a.Version)
+		fmt.Fprintf(&dependencies, dependency, a.Group, a.Name, a.Version)
+	}
+	return Install(t, strings.Join(names, "+"), map[string]string{"pom.xml": fmt.Sprintf(pom, dependencies.String())},
 		[]string{"mvn", "-q", "-B", "-U", "dependency:copy-dependencies", "-DoutputDirectory=.", "-DincludeScope=runtime"})
 }
 
