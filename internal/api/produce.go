@@ -80,7 +80,8 @@ type produceWait struct {
 // Handle appends each partition's batch in turn.
 func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.ProduceRequest](r)
-	d := &produced{p: p, c: c, req: req, res: responseTo[*kmsg.ProduceResponse](r), img: p.Images.Image(), acks: partition.Acks(req.Acks)}
+	d := &produced{p: p, c: c, req: req, res: responseTo[*kmsg.ProduceResponse](r), acks: partition.Acks(req.Acks)}
+	d.img = p.awaitPartitions(ctx, req)
 	var whole error
 	switch {
 	case req.TransactionID != nil:

@@ -22,7 +22,10 @@ func (p *Produce) guard(ctx context.Context, c *Call, req *kmsg.ProduceRequest, 
 			txnErr = c.checkTxn(kmsg.ACLOperationWrite, *req.TransactionID)
 		}
 	}
-	img := p.Images.Image()
+	var img *image.Image
+	if req.Version >= 13 {
+		img = p.awaitPartitions(ctx, req)
+	}
 	refused := withhold(&req.Topics, func(t *kmsg.ProduceRequestTopic) error {
 		switch {
 		case txnErr != nil:
