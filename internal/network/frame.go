@@ -101,38 +101,35 @@ func (c *Conn) readBody(b []byte) error {
 	if c.transport != nil {
 		defer func() { c.transport.expected = 0 }()
 	}
-	whole := c.srv.o.Clock.Now().Add(frameTimeout(int64(len(b))))
+	began := c.srv.o.Clock.Now()
 	for n < len(b) {
-		part := b[n:min(n+partLen, len(b))]
-		left := whole.Sub(c.srv.o.Clock.Now())
-		if err := c.setReadDeadline(max(min(frameTimeout(int64(len(part))), left), 1)); err != nil {
+		// A late frame counts as stalled, so a trickle of bytes cannot hold memory that other requests wait for.
+		if c.srv.o.Clock.Now().Sub(began) <= transferTime(n) {
+			c.progress.Add(1)
+		}
+		if err := c.extendReadDeadline(); err != nil {
 			return err
 		}
-		m, err := io.ReadFull(progressReader{c}, part)
-		if n += m; err != nil {
+		if c.transport != nil && c.principal.Load() != nil {
+			c.transport.expected = len(b) - n
+		}
+		m, err := c.nc.Read(b[n:])
+		n += m
+		if err != nil && n < len(b) {
 			return c.cutInFrame(err, n, len(b))
 		}
 	}
-	c.readDeadline = time.Time{}
+	c.progress.Add(1)
 	return nil
 }
 
-// progressReader reads from a connection and counts that as progress.
-type progressReader struct{ c *Conn }
-
-func (r progressReader) Read(b []byte) (int, error) {
-	r.c.progress.Add(1)
-	if r.c.transport != nil && r.c.principal.Load() != nil {
-		r.c.transport.expected = len(b)
-	}
-	return r.c.nc.Read(b)
+// transferTime is how long the first n bytes of a frame may take while other requests wait for its memory.
+func transferTime(n int) time.Duration {
+	const grace, bytesPerSecond = 14 * time.Second, 256 << 10
+	return grace + time.Duration(n)*time.Second/bytesPerSecond
 }
 
-// partLen is how much of a large frame has a deadline of its own, so that a peer that stalls is noticed long before the
-// whole frame is late: it holds memory that others wait for.
-const partLen = 1 << 20
-
-// fill reads until at least n bytes are in the input buffer. While it is empty, the peer may take its time.
+// fill reads until at least n bytes are in the input buffer.
 func (c *Conn) fill(n int) error {
 	have := c.in.w - c.in.r
 	if have >= n {
@@ -143,7 +140,7 @@ func (c *Conn) fill(n int) error {
 		c.in.r = 0
 	}
 	for have < n {
-		if err := c.setFillDeadline(have); err != nil {
+		if err := c.extendReadDeadline(); err != nil {
 			return err
 		}
 		if have == 0 {
@@ -185,12 +182,9 @@ func (c *Conn) cutInFrame(err error, have, want int) error {
 	return err
 }
 
-// setFillDeadline allows for the idle time before a frame's first byte, and for a short time inside its head. The idle
-// deadline is moved only when a sixteenth of it has passed, so it may be late by that much.
-func (c *Conn) setFillDeadline(have int) error {
-	if have > 0 {
-		return c.setReadDeadline(frameTimeout(0))
-	}
+// extendReadDeadline gives the peer the idle time for its next byte. The deadline is moved only when a sixteenth of
+// that has passed, so it may be late by that much.
+func (c *Conn) extendReadDeadline() error {
 	idle := c.srv.o.IdleTimeout
 	if idle <= 0 {
 		if c.readDeadline.IsZero() {

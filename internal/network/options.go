@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"net/netip"
 	"time"
 
@@ -121,11 +120,4 @@ func (o *Options) validate() error {
 		o.MaxHalfOpen = int(min(files.Cur/8, defaultMaxHalfOpen))
 	}
 	return nil
-}
-
-// frameTimeout is how long a frame of this size may take from its first byte to its last. It keeps a peer that stops in
-// the middle from holding the memory budget.
-func frameTimeout(size int64) time.Duration {
-	const slowest = 256 << 10 // bytes per second
-	return 10*time.Second + time.Duration(min(size, math.MaxInt32))*time.Second/slowest
 }

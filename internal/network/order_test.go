@@ -425,7 +425,11 @@ func TestHalfAFrameTimesOut(t *testing.T) {
 		if b.s.stats.BudgetUsed.Load() < 1<<20 {
 			t.Fatal("the frame's memory is not accounted for")
 		}
-		b.pass(15 * time.Second)
+		b.pass(9 * time.Minute)
+		if b.closed {
+			t.Fatal("closed within the idle time, although no request waits for memory")
+		}
+		b.pass(2 * time.Minute)
 		if !b.closed || b.s.stats.SlowClosed.Load() != 1 || b.s.stats.BudgetUsed.Load() != 0 {
 			t.Fatalf("closed %v, log %s", b.closed, b.logs.String())
 		}
