@@ -41,6 +41,12 @@ type scrubTarget struct {
 	base, cost int64
 }
 
+// isActive reports whether the segment is the one that takes appends.
+func (t scrubTarget) isActive() bool {
+	segments := t.replica.Log().Local().Segments()
+	return len(segments) > 0 && segments[len(segments)-1].BaseOffset() == t.base
+}
+
 // NewScrubber returns a Scrubber that verifies rate bytes in each step.
 func (m *Repairer) NewScrubber(rate int64) *Scrubber { return &Scrubber{m: m, rate: rate} }
 
@@ -116,9 +122,10 @@ func (s *Scrubber) advance(t scrubTarget) bool {
 	case err == nil, errors.Is(err, storage.ErrChanged), storage.Transient(err): // the next pass comes back
 	case errors.As(err, new(*storage.CorruptError)):
 		s.m.o.Host.Report(t.replica, err)
-	case errors.Is(err, segment.ErrMissing) && len(s.m.partitionOf(t.replica).ISR) > 1:
-		s.m.o.Host.Report(t.replica, err)
-	case errors.Is(err, segment.ErrMissing): // a read that nobody has asked for must not take the only replica offline
+	case errors.Is(err, segment.ErrMissing) && t.isActive() && len(s.m.partitionOf(t.replica).ISR) > 1:
+		s.m.o.Host.Report(t.replica, err) // it would lose new records too
+	case errors.Is(err, segment.ErrMissing):
+		// A job that removes old files runs on every broker, and the scrub must not take all replicas offline.
 		notice.Report(s.m.o.Logger, notice.SegmentMissing, t.replica.Topic(), "partition", t.replica.String(), "segment", t.base, "err", notice.LogOnly(err.Error()))
 	default: // nor a whole directory
 		s.m.o.Logger.Error("cannot scrub a segment", "partition", t.replica.String(), "segment", t.base, "err", err)

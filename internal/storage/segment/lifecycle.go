@@ -76,7 +76,8 @@ func (s *Segment) settleLocked() error {
 // Rename gives the files another suffix; open files and regions stay valid. Index files that are missing are passed
 // over. After an error some files may have the new suffix and some the old one.
 func (s *Segment) Rename(suffix string) error {
-	if err := s.log.rename(suffix, false); err != nil {
+	mayBeMissing := suffix == SuffixDeleted // nothing is lost if another program has deleted it first
+	if err := s.log.rename(suffix, mayBeMissing); err != nil {
 		return err
 	}
 	indexes := s.handles()
