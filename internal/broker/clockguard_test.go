@@ -35,3 +35,24 @@ func TestRetentionWaitsWhileTheClockHasJumped(t *testing.T) {
 	n.replay(setting(image.ResourceBroker, "", "weir.clock.max.skew.ms", new("9223372036854775807")))
 	wantStart(3)
 }
+
+func TestLoweredRetentionEmptiesATopicAfterASleep(t *testing.T) {
+	n := newNode(t, begin)
+	wall := &clock.Skewed{Clock: n.clock}
+	wall.StepWall(-14 * time.Hour)
+	n.Broker.clock = wall
+	n.openClockGuard()
+	n.clockGuard.ObserveBatch(clockguard.NoAuthor, wall.Now().UnixMilli())
+	wall.StepWall(14 * time.Hour)
+	r := n.topic("t", nil)
+	for range 2 {
+		n.put(r, message{size: 2000})
+		n.replicas.Retain(n.replicas.DeletionTime())
+		n.clock.Advance(time.Minute)
+	}
+	n.replay(setting(image.ResourceTopic, "t", "retention.ms", new("1000")))
+	n.replicas.Retain(n.replicas.DeletionTime())
+	if state, start := n.clockGuard.Verdict().State, r.Log().LogStart(); state != clockguard.Stepped || start != 2 {
+		t.Fatalf("the clock is %s and the log starts at %d, want stepped and 2", state, start)
+	}
+}

@@ -254,6 +254,7 @@ func (l *ledger) checkEach(check func(*node, *partition.Replica) error) error {
 func (l *ledger) checkBackgroundWork(n *node, r *partition.Replica, offset int64) error {
 	name, log := l.t.key(), r.Log()
 	cleaned, _ := n.dirs.Cleaned(name)
+	mayWaitForClock := l.w.badClock != nil || l.w.set.Tiered && l.w.controllerAwaitsWitness()
 	switch future, _ := n.dirs.FutureLog(name); {
 	case future != nil:
 		return errors.New("its move does not end")
@@ -261,14 +262,14 @@ func (l *ledger) checkBackgroundWork(n *node, r *partition.Replica, offset int64
 		return fmt.Errorf("it is compacted up to offset %d, not %d", cleaned, offset)
 	case l.retentionBytes > 0 && log.Size() > l.retentionBytes+2*int64(l.w.set.SegmentBytes):
 		return fmt.Errorf("retention leaves %d bytes", log.Size())
-	case l.retention > 0 && l.w.badClock == nil && !l.w.controllerAwaitsWitness() && log.LogStart() == 0 && offset > 0:
+	case l.retention > 0 && !mayWaitForClock && log.LogStart() == 0 && offset > 0:
 		return errors.New("retention deletes nothing")
 	}
 	return l.checkReadable(n, r, offset)
 }
 
 // controllerAwaitsWitness reports whether the active controller was elected again after a restart and has heard no other clock.
-// It then deletes nothing by time until it resigns, which is later than a run ends.
+// It then deletes no tiered segment by time until it resigns, which is later than a run ends.
 func (w *World) controllerAwaitsWitness() bool {
 	return slices.ContainsFunc(w.nodes, func(n *node) bool {
 		return n.up && n.log.Leader().ID == n.id && n.guard.Verdict().State == clockguard.Unconfirmed

@@ -17,6 +17,7 @@ type retentionState struct {
 	// producedFrom is the offset from which every batch came from a producer since Open, if produced is set.
 	producedFrom int64
 	produced     bool
+	arrivals     arrivals
 }
 
 func (r *retentionState) noteAppend(first int64, produced bool) {
@@ -24,6 +25,7 @@ func (r *retentionState) noteAppend(first int64, produced bool) {
 		r.producedFrom = first
 	}
 	r.produced = produced
+	r.arrivals.noteAppend(first)
 }
 
 // Retain removes segments that lie below the log start and, when the cleanup
@@ -62,10 +64,11 @@ func (l *Log) PrepareRetention(now time.Time) {
 // requestRetention requests the log start above the segments that may go. With an error the plan may still have some.
 func (l *Log) requestRetention(now time.Time) (retentionPlan, error) {
 	follows := l.currentReplica().Follows()
+	times := l.observeTimes(now)
 	// Segments remember their age, so a first pass without the lock keeps appends from waiting for the reads.
 	// A read that fails is repeated, and reported, below.
 	if v := l.view.Load(); v.gone == nil {
-		_, _, _ = v.planRetention(l.cfg.Load(), now.UnixMilli(), follows)
+		_, _, _ = v.planRetention(l.cfg.Load(), times, follows)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -76,7 +79,8 @@ func (l *Log) requestRetention(now time.Time) (retentionPlan, error) {
 	if l.retention.due = l.retention.paused; l.retention.due {
 		return retentionPlan{}, nil
 	}
-	plan, unreadable, err := v.planRetention(l.cfg.Load(), now.UnixMilli(), follows)
+	cfg := l.cfg.Load()
+	plan, unreadable, err := v.planRetention(cfg, l.retention.timesLocked(now, cfg), follows)
 	if err != nil {
 		err = l.health.segmentError(l.Dir(), "retention", unreadable, unreadable.BaseOffset(), err)
 	}
@@ -136,7 +140,9 @@ func (p *retentionPlan) keepLast() {
 }
 
 // planRetention changes nothing. If a segment's age cannot be read, it returns that segment and a plan without expired ones.
-func (v *view) planRetention(cfg *config.Topic, nowMs int64, follows bool) (retentionPlan, *segment.Segment, error) {
+func (v *view) planRetention(
+	cfg *config.Topic, now retentionTimes, follows bool,
+) (retentionPlan, *segment.Segment, error) {
 	p := retentionPlan{belowStart: v.floor(v.logStart)}
 	if !cfg.CleanupDelete || cfg.CleanupSuspended || cfg.RemoteStorage || cfg.Mirrored && !v.holdsOnlyDeleted() {
 		return p, nil, nil
@@ -160,7 +166,11 @@ func (v *view) planRetention(cfg *config.Topic, nowMs int64, follows bool) (rete
 			if partial && v.hw <= max(v.logStart, s.BaseOffset()) {
 				break
 			}
-			old, err := segmentExpired(s, nowMs, cfg.RetentionMs)
+			end := v.logEnd
+			if next := p.total() + 1; next < len(v.segments) {
+				end = v.segments[next].BaseOffset()
+			}
+			old, err := segmentExpired(s, now.forRecordsBelow(end), cfg.RetentionMs)
 			if err != nil {
 				p.expired = 0
 				return p, s, err
