@@ -46,6 +46,9 @@ func printVerdict(e *cli.Env, v broker.Verdict, depth broker.Depth) error {
 	for _, risk := range v.Risks {
 		e.Printf("risk: %v\n", risk)
 	}
+	for _, err := range v.WrongHosts {
+		e.Printf("warning: %v\n", err)
+	}
 	for _, what := range v.Unchecked {
 		e.Printf("not checked: %s\n", what)
 	}
@@ -56,6 +59,8 @@ func printVerdict(e *cli.Env, v broker.Verdict, depth broker.Depth) error {
 	case len(v.Risks) > 0:
 		e.Println("Caution: this node would start, but the cluster may not serve.")
 		return cli.Exit(int(adopt.Risk))
+	case len(v.WrongHosts) > 0 && depth == broker.CheckData:
+		e.Println("This node can start, but clients that verify host names will refuse its certificate.")
 	case depth == broker.CheckSettings:
 		e.Println("The settings are valid. Keys, logins, directories and addresses were not checked.")
 	case depth == broker.CheckKeys:

@@ -257,3 +257,27 @@ log.dirs=/data`)
 		t.Errorf("%+v", v)
 	}
 }
+
+func TestCheckComparesCertificatesWithAdvertisedHosts(t *testing.T) {
+	file := needsClient + `process.roles=broker
+node.id=1
+controller.listener.names=C
+listener.security.protocol.map=SSL:SSL,C:PLAINTEXT,PLAINTEXT:PLAINTEXT
+listeners=PLAINTEXT://127.0.0.1:1,SSL://127.0.0.1:2
+controller.quorum.voters=2@127.0.0.1:3
+log.dirs=/data
+`
+	spec := testcert.Spec{Name: "node", Hosts: []string{"right.test"}}
+	for key, value := range testcert.NewCA(t, "ca").Settings(testcert.JKS, spec) {
+		file += key + "=" + value + "\n"
+	}
+	for host, want := range map[string]int{"right.test": 0, "wrong.test": 1} {
+		o := broker.Options{FS: memfs.New(), Clock: clock.System{}}
+		o.Loggers = loggers.New(slog.DiscardHandler, slog.LevelWarn)
+		o.Static, o.Node = settings(t, file+"advertised.listeners=PLAINTEXT://127.0.0.1:1,SSL://"+host+":2")
+		v := broker.Check(o, broker.Scope{Depth: broker.CheckKeys})
+		if len(v.Errors)+len(v.Risks) > 0 || len(v.WrongHosts) != want {
+			t.Errorf("%s: %+v", host, v)
+		}
+	}
+}

@@ -41,6 +41,9 @@ type Verdict struct {
 	Errors    []error  // why the node would not start
 	Risks     []error  // why a cluster of such nodes would not serve, now or after a restart
 	Unchecked []string // what only a running cluster can show
+	// WrongHosts are the advertised hosts that certificates do not cover. They are no risk, because clients may skip
+	// that check, or reach a proxy with its own certificate.
+	WrongHosts []error
 }
 
 // Check runs the checks of every part of Start, and logs their warnings. It takes no lock, writes nothing and contacts no node.

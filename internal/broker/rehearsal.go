@@ -59,6 +59,10 @@ func (b *Broker) rehearse(scope Scope, v *Verdict) {
 		if l.Name == n.InterBroker {
 			r.connect(l, b.peers.Brokers().Security, severalVoters)
 		}
+		l.Host = cmp.Or(strings.Trim(l.Host, "[]"), hostName())
+		if err := b.security.CheckAdvertisedHost(l); err != nil {
+			v.WrongHosts = append(v.WrongHosts, fmt.Errorf("listener %s advertises %s: %w", l.Name, l.Host, err))
+		}
 	}
 }
 

@@ -65,6 +65,15 @@ func (sec *Security) Rehearse(l config.Listener, as peer.Security, users func() 
 	return who, err
 }
 
+// CheckAdvertisedHost returns an error if a listener's certificate does not cover its host. It follows CheckListeners.
+func (sec *Security) CheckAdvertisedHost(l config.Listener) error {
+	server, served := sec.checked[l.Name]
+	if !served || !l.TLS() {
+		return nil
+	}
+	return tlsconfig.CheckHost(server.TLS(), l.Host)
+}
+
 func logIn(client kgosasl.Mechanism, server sasl.Exchange, host string) (principal.Principal, error) {
 	ctx := context.Background()
 	session, message, err := client.Authenticate(ctx, host)

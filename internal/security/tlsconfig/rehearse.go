@@ -23,6 +23,18 @@ func Rehearse(client, server *tls.Config) ([]*x509.Certificate, error) {
 	return accepted.ConnectionState().PeerCertificates, cmp.Or(<-dialed, err)
 }
 
+// CheckHost returns why a client that dials a host would refuse the name in the server's certificate.
+func CheckHost(server *tls.Config, host string) error {
+	var mismatch error
+	client := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12}
+	verifyWith(client, func(state tls.ConnectionState) error {
+		mismatch = verifyHost(state.PeerCertificates[0], host)
+		return nil
+	})
+	_, _ = Rehearse(client, server) // it may fail later, because this client has no certificate
+	return mismatch
+}
+
 // queuedConn has what a handshake uses of a connection. A net.Pipe would block when an alert crosses the other side's write.
 type queuedConn struct {
 	net.Conn
