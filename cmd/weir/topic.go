@@ -48,7 +48,7 @@ func topicCommand() *cobra.Command {
 			func(ctx context.Context, s *session, args []string) error {
 				return topic.Unset(ctx, s, args[0], args[1:])
 			}),
-		addPartitionsCommand(), trimCommand(), emptyCommand(),
+		addPartitionsCommand(), setReplicasCommand(), trimCommand(), emptyCommand(),
 		askingCommand(&cobra.Command{Use: "delete TOPIC...", Short: "Delete topics with all their records", Args: arguments(1, -1)}, topic.Delete),
 	)
 	for _, alias := range []*cobra.Command{produceCommand(), consumeCommand()} { // where users of other tools look for them

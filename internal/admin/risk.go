@@ -24,7 +24,8 @@ func TopicKey(key string) string {
 func DataLossRisk(key, old string, value *string) string {
 	switch key {
 	case "retention.ms":
-		return riskIf(isLower(old, value), "Records older than the new retention will be deleted.")
+		return riskIf(isLower(old, value),
+			"Records older than the new retention will be deleted, some of them up to segment.ms later.")
 	case "retention.bytes":
 		return riskIf(isLower(old, value), "The oldest records of partitions above the new size will be deleted.")
 	case "delete.retention.ms":

@@ -152,7 +152,7 @@ func (c *Call) operations(asked bool, all int32, kind kmsg.ACLResourceType, name
 
 // operationsOnCluster reports no operations to a client that may not describe the cluster.
 func (c *Call) operationsOnCluster(asked bool) int32 {
-	if asked && c.checkCluster(kmsg.ACLOperationDescribe) != nil {
+	if asked && !c.permitsCluster(kmsg.ACLOperationDescribe) { // asking for one's rights is no denied request
 		return 0
 	}
 	return c.operations(asked, clusterOperations, kmsg.ACLResourceTypeCluster, acl.ClusterName)

@@ -37,12 +37,22 @@ func (c *Client) watchController(ctx context.Context, req kmsg.Request) func(kms
 	}
 }
 
-// readQuorumEpoch returns 0 if the epoch cannot be read soon. It checks its right first, because brokers log each denial.
+// MayDescribeCluster reports whether this client is known to have that right. Optional requests check it first, because
+// brokers log each denial.
+func (c *Client) MayDescribeCluster(ctx context.Context) bool {
+	req := &kmsg.DescribeClusterRequest{EndpointType: 1, IncludeClusterAuthorizedOperations: true}
+	resp, err := c.sendToAny(ctx, req)
+	if err != nil {
+		return false
+	}
+	return resp.(*kmsg.DescribeClusterResponse).ClusterAuthorizedOperations&(1<<kmsg.ACLOperationDescribe) != 0
+}
+
+// readQuorumEpoch returns 0 if the epoch cannot be read soon.
 func (c *Client) readQuorumEpoch(ctx context.Context) int32 {
 	ctx, cancel := context.WithTimeout(ctx, reconnectTimeout)
 	defer cancel()
-	resp, err := c.sendToAny(ctx, &kmsg.DescribeClusterRequest{EndpointType: 1, IncludeClusterAuthorizedOperations: true})
-	if err != nil || resp.(*kmsg.DescribeClusterResponse).ClusterAuthorizedOperations&(1<<kmsg.ACLOperationDescribe) == 0 {
+	if !c.MayDescribeCluster(ctx) {
 		return 0
 	}
 	// Without a controller the broker holds this request, and with it the connection that the change needs.
@@ -51,7 +61,8 @@ func (c *Client) readQuorumEpoch(ctx context.Context) int32 {
 		return 0
 	}
 	defer other.Close()
-	if resp, err = other.sendToAny(ctx, QuorumRequest()); err != nil {
+	resp, err := other.sendToAny(ctx, QuorumRequest())
+	if err != nil {
 		return 0
 	}
 	state, _ := QuorumState(resp.(*kmsg.DescribeQuorumResponse)) // a refusal has no epoch

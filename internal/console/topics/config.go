@@ -1,12 +1,17 @@
 package topics
 
 import (
+	"maps"
+	"slices"
 	"strconv"
 
 	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/console/settings"
+	"weir/internal/console/ui"
 	"weir/internal/console/web"
 )
 
@@ -28,7 +33,22 @@ func configPage(r *web.Request) (web.Page, error) {
 	if err != nil {
 		return web.Page{}, err
 	}
-	return t.Page(r, t.settings().Table(r)), nil
+	return t.Page(r, g.Group{renderRetention(r, t, nil), t.settings().Table(r)}), nil
+}
+
+// renderRetention warns if, after some edits, records can stay much longer than retention.ms says.
+func renderRetention(r *web.Request, t *Topic, edits map[string]string) g.Node {
+	configs, err := r.Client.TopicConfigs(r.Ctx, client.AnyNode, []string{t.Name}, admin.RetentionKeys()...)
+	values := configs[t.Name]
+	if err != nil || values == nil { // the table or the form shows why settings cannot be read
+		return nil
+	}
+	maps.Copy(values, edits)
+	retention, expires := admin.ReadRetention(values)
+	if !expires || !retention.IsMisleading() {
+		return nil
+	}
+	return ui.Notice(ui.Info, "Records can outlast the retention", h.P(ui.Text(retention.Explain())))
 }
 
 func loadTopicEntry(r *web.Request) (*Topic, settings.Entry, error) {
@@ -61,6 +81,9 @@ func planConfigure(r *web.Request) (*web.Change, error) {
 		if minISR, err := strconv.Atoi(*value); err == nil {
 			change.Preview = g.Group{change.Preview, renderNoSpare(t.ReplicationFactor(), minISR)}
 		}
+	}
+	if value != nil && slices.Contains(admin.RetentionKeys(), e.Name) {
+		change.Preview = g.Group{change.Preview, renderRetention(r, t, map[string]string{e.Name: *value})}
 	}
 	alter := change.Run
 	change.Run = func(r *web.Request) (web.Result, error) {

@@ -66,6 +66,7 @@ func Create(ctx context.Context, s *short.Session, names []string, n New) error 
 		} else {
 			s.Reportf("Created topic %s with %s and %s.", topic.Topic, short.Count(partitions, "partition"), short.Count(replicas, "replica"))
 		}
+		explainRetention(s, listCreatedSettings(created.Configs), edits)
 	}
 	return s.PrintData(table)
 }
@@ -122,6 +123,7 @@ func configure(ctx context.Context, s *short.Session, name string, edits []short
 	if err := previewRetention(ctx, s, name, current, edits); err != nil {
 		return err
 	}
+	explainRetention(s, current, edits)
 	return s.Configure(ctx, client.TopicResource(name), "topic "+name, current, edits)
 }
 

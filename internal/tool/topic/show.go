@@ -49,6 +49,10 @@ func readMoves(ctx context.Context, s *short.Session, topics []admin.Topic) []ad
 	}
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
+	if !s.Client.MayDescribeCluster(ctx) {
+		s.Hint("running moves are unknown without DESCRIBE on the cluster, so their old and new replicas both count")
+		return nil
+	}
 	listed, err := s.Client.Reassignments(ctx)
 	if err != nil {
 		s.Hint("running moves are unknown, so their old and new replicas both count: %v", err)
@@ -95,6 +99,9 @@ func Describe(ctx context.Context, s *short.Session, names []string) error {
 		s.Printf("Topic %s (id %s): %s, %s\n", t.Name, t.ID, short.Count(len(t.Partitions), "partition"), short.Count(t.ReplicationFactor(moves...), "replica"))
 		if m := mirrors[t.Name]; m != nil {
 			s.Printf("It is a mirror (%s) and refuses producers: see weir mirror --describe --name %s\n", m.Phase(), m.Link)
+		}
+		if retention, expires := readRetention(all, nil); expires && retention.IsMisleading() {
+			s.Println(retention.Explain())
 		}
 		s.Println()
 		failures = append(failures, s.Print(partitions))

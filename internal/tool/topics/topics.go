@@ -139,6 +139,9 @@ func check(e *cli.Env, g *cli.Given) error {
 	if g.Has("alter") && g.Has("config") {
 		return cli.Failf(`Option combination "[[bootstrap-server], [config]]" can't be used with option "[alter]" (To alter topic configurations, the kafka-configs tool can be used.)`)
 	}
+	if g.Has("alter") && g.Has("replication-factor") {
+		e.Hint("weir topic set-replicas TOPIC NUMBER changes the replication factor")
+	}
 	needed := map[string][]string{"create": {"topic"}, "delete": {"topic"}, "alter": {"topic", "partitions"}}
 	if err := g.Need(needed[actions[0]]...); err != nil {
 		return err

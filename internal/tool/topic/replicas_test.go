@@ -1,0 +1,26 @@
+package topic
+
+import (
+	"context"
+	"testing"
+
+	"weir/internal/tool/internal/short/shorttest"
+	"weir/weirtest"
+)
+
+func TestSetReplicas(t *testing.T) {
+	t.Parallel()
+	c := shorttest.Connect(t, weirtest.Start(t, weirtest.Nodes(3)).Bootstrap())
+	set := func(factor int) shorttest.Command {
+		return func(ctx context.Context, s *Session) error { return SetReplicas(ctx, s, "t", factor) }
+	}
+	c.Expect(plain, create(New{Partitions: 1, Replicas: 1}, "t"), 0, `Created`)
+	c.Write("t", 0, 3)
+	c.Expect(yes, set(4), 1, `cannot change`)
+	c.Expect(shorttest.Answer("n\n", func() {}), set(3), 1, `without a throttle`)
+	c.Expect(yes, set(1), 0, `1 replica already`)
+	c.Expect(yes, set(3), 0, `has started`)
+	c.Await(asJSON, describe("t"), 0, `"isr": ?\[\d, ?\d, ?\d\]`)
+	c.Await(yes, set(1), 0, `fewer failures`)
+	c.Await(plain, describe("t"), 0, `1 partition, 1 replica`)
+}
