@@ -22,6 +22,7 @@ import (
 // report makes a notice that names the client.
 func (c *Call) report(kind notice.Kind, subject string, attrs ...any) {
 	if c.logger != nil {
+		c.reported = true
 		id := c.ClientID()
 		notice.Report(c.logger, kind, subject, append(attrs, "client_id", id[:min(len(id), maxReportedID)], "host", c.Conn.Address())...)
 	}
@@ -34,6 +35,8 @@ func errorName(code int16) string { return kerr.TypedErrorForCode(code).Message 
 // reportResponse looks at a coordinator's response.
 func (t *Table) reportResponse(c *Call, req kmsg.Request, response kmsg.Response) {
 	switch res := response.(type) {
+	case *kmsg.MetadataResponse:
+		reportMissingTopics(c, as[*kmsg.MetadataRequest](req), res)
 	case *kmsg.JoinGroupResponse:
 		t.reportJoin(c, as[*kmsg.JoinGroupRequest](req), res.ErrorCode)
 	case *kmsg.SyncGroupResponse:

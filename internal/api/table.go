@@ -34,6 +34,7 @@ type Call struct {
 	quotas       *clients.Quotas // nil: none
 	work         *workTimer      // nil unless a request_percentage applies
 	fromFollower bool            // set by Fetch
+	reported     bool            // a notice explains why the request was refused
 }
 
 // ClientID is what the client calls itself, empty for null.
@@ -65,6 +66,7 @@ type Table struct {
 	configs    Configs
 	images     Images
 	absences   absences
+	errorCodes network.ErrorCodes
 	authorizer Authorizer
 	brokerOnly bool // see Node.BrokerOnly
 
@@ -165,8 +167,12 @@ func (t *Table) serve(ctx context.Context, c *Call, req kmsg.Request) wire.Respo
 		ctx = quorum.InEnvelope(ctx, c.origin())
 	}
 	res := t.execute(ctx, c, req)
-	if m, ok := res.(wire.Message); ok {
-		t.reportResponse(c, req, m.Response)
+	switch r := res.(type) {
+	case wire.Message:
+		t.reportResponse(c, req, r.Response)
+		t.reportOtherError(c, req, r.Response)
+	case *wire.FetchResponse:
+		t.reportOtherError(c, req, r)
 	}
 	return res
 }

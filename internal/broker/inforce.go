@@ -23,10 +23,11 @@ func (b *Broker) collectControllerSettings(ctx context.Context, _ *api.Call) (an
 	voters := set.Voters()
 	nodes := make([]inforce.Node, len(voters))
 	clock.All(b.clock, len(voters), len(voters), func(i int) {
-		if _, combined := b.image().Broker(voters[i].ID); combined {
+		// A fenced broker may have restarted without its broker role.
+		if r, combined := b.image().Broker(voters[i].ID); combined && !r.Fenced {
 			return
 		}
-		if n, err := b.readControllerSettings(ctx, voters[i].ID); err == nil {
+		if n, err := b.readControllerSettings(ctx, voters[i].ID); err == nil && !n.Broker {
 			nodes[i] = n
 		}
 	})

@@ -23,7 +23,7 @@ type codeCounts [maxErrorCode - minErrorCode + 1]atomic.Int64
 // It allocates only for the first response of a type and the first error of an API.
 type ErrorStats struct {
 	enabled atomic.Bool
-	layouts sync.Map // reflect.Type to *errorLayout
+	codes   ErrorCodes
 	apis    [maxKey]atomic.Pointer[codeCounts]
 }
 
@@ -71,12 +71,22 @@ func (s *ErrorStats) countMessage(key int16, r kmsg.Response) {
 	if !s.enabled.Load() {
 		return
 	}
-	v := reflect.Indirect(reflect.ValueOf(r))
-	layout, ok := s.layouts.Load(v.Type())
+	s.codes.Visit(r, func(code int16) { s.add(key, code) })
+}
+
+// ErrorCodes finds the error codes in responses of any type. It is safe for concurrent use.
+type ErrorCodes struct {
+	layouts sync.Map // reflect.Type to *errorLayout
+}
+
+// Visit calls visit with each code other than 0, at every level of a response.
+func (e *ErrorCodes) Visit(response any, visit func(code int16)) {
+	v := reflect.Indirect(reflect.ValueOf(response))
+	layout, ok := e.layouts.Load(v.Type())
 	if !ok {
-		layout, _ = s.layouts.LoadOrStore(v.Type(), findErrorCodes(v.Type()))
+		layout, _ = e.layouts.LoadOrStore(v.Type(), findErrorCodes(v.Type()))
 	}
-	s.walk(key, layout.(*errorLayout), v)
+	layout.(*errorLayout).walk(v, visit)
 }
 
 // errorLayout lists the fields of a struct that are error codes, and those that are arrays of structs with error codes.
@@ -105,14 +115,16 @@ func findErrorCodes(t reflect.Type) *errorLayout {
 	return l
 }
 
-func (s *ErrorStats) walk(key int16, l *errorLayout, v reflect.Value) {
+func (l *errorLayout) walk(v reflect.Value, visit func(code int16)) {
 	for _, i := range l.codes {
-		s.add(key, int16(v.Field(i).Int()))
+		if code := int16(v.Field(i).Int()); code != 0 {
+			visit(code)
+		}
 	}
 	for _, a := range l.arrays {
 		array := v.Field(a.field)
 		for i := range array.Len() {
-			s.walk(key, a.element, array.Index(i))
+			a.element.walk(array.Index(i), visit)
 		}
 	}
 }

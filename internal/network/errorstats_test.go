@@ -44,7 +44,7 @@ func TestEveryResponseHasErrorCodesThatAreFound(t *testing.T) {
 			s.countMessage(key, kmsg.ResponseForKey(key))
 		}
 	}
-	for typ, layout := range s.layouts.Range {
+	for typ, layout := range s.codes.layouts.Range {
 		if l := layout.(*errorLayout); len(l.codes)+len(l.arrays) == 0 {
 			t.Errorf("no error code found in %v", typ)
 		}

@@ -14,3 +14,6 @@ func (s *Server) CountLibraries() software.Connections {
 	}
 	return counts
 }
+
+// HasNodeClientID reports whether the connection's first request had the client id of a broker or a controller.
+func (c *Conn) HasNodeClientID() bool { return c.fromNode.Load() }

@@ -17,6 +17,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/escape"
+	"weir/internal/base/notice"
 	"weir/internal/protocol/wire"
 	"weir/internal/security/principal"
 )
@@ -285,6 +286,8 @@ func (c *Conn) reportLogin(err error) (refused bool) {
 	default:
 		s.stats.FailedAuthentications.Add(1)
 		s.loginLog.warn("Authentication failed", args...)
+		notice.Remember(s.o.Logger, notice.ClientError, c.Address(),
+			"error", notice.LoginFailed, "listener", c.listener)
 		return true
 	}
 	s.o.Logger.Debug("Connection ended before authentication", args...)

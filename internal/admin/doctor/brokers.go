@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/config"
+	"weir/internal/config/inforce"
 )
 
 // deadBrokers has one finding for each broker that does not serve this client. It calls a broker down only if nothing shows that
@@ -114,10 +115,18 @@ func (c *Cluster) fencedBroker(b Broker) Finding {
 	if b.Unreachable {
 		f.Cures[0] = silenceFix(b.ID)
 	}
+	if c.runsOnlyAsController(b.ID) {
+		f.Why += fmt.Sprintf("; node %d runs, but its process.roles lacks broker", b.ID)
+		f.Cures[0] = Cure{What: fmt.Sprintf("restart node %d with process.roles=broker,controller", b.ID)}
+	}
 	if !b.Seen.IsZero() {
 		f.Why += "; it was last seen at " + b.Seen.Format(time.DateTime)
 	}
 	return f
+}
+
+func (c *Cluster) runsOnlyAsController(id int32) bool {
+	return slices.ContainsFunc(c.NodeSettings, func(n inforce.Node) bool { return n.ID == id && !n.Broker })
 }
 
 // abandonDisk lists the ways to go on when a broker's disk will never return.

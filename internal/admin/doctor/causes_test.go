@@ -136,6 +136,10 @@ var groupCauses = []cause{
 }
 
 var dataCauses = []cause{
+	{func(c *Cluster) { c.keepFor(time.Hour, 3*time.Hour) },
+		Advice, "t keeps records much longer than its retention.ms", "--add-config segment.ms=900000"},
+	{func(c *Cluster) { c.setWritten(9000, 500, 500) }, Advice, "the writes to t are uneven", "t-0 got 90 %"},
+	{func(c *Cluster) { c.addIdleMember("t") }, Advice, "group g leaves members without partitions", "has 3"},
 	{func(c *Cluster) { c.readOnce(5); c.setLog(Log{Start: 20}) }, Advice, "group g has missed deleted records on 1 partition", "offset 5 of t-0, which now starts at 20"},
 	{func(c *Cluster) { c.readOnce(500) }, Risk, "group g has an offset beyond the end on 1 partition", "offset 500 of t-0, which ends at 100"},
 	{func(c *Cluster) { c.readOnce(500).Members = nil }, Advice, "group g has an offset beyond the end on 1 partition", "--delete --group=g"},
@@ -295,10 +299,10 @@ func findingFor(t *testing.T, kind notice.Kind) Finding {
 	c, subject := healthy(), "g"
 	c.readOnce(5).Members = nil
 	c.Topics[0].Cleanup = admin.Cleanup{Delete: true, Compact: true, RetentionMs: week, RetentionBytes: -1}
-	if kind.Scope() == notice.Topic && kind != notice.InternalTopicMissing {
+	if kind.Scope() == notice.Topic && kind != notice.InternalTopicMissing && kind != notice.TopicMissing {
 		subject = "t"
 	}
-	c.addNotice(kind, subject, repeated, time.Minute)
+	c.addNotice(kind, subject, manyErrors, time.Minute)
 	found := Check(c)
 	if len(found) != 1 {
 		t.Fatalf("%s: %+v", kind, found)

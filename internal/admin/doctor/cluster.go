@@ -66,6 +66,8 @@ type Cluster struct {
 	Unread        []string // what could not be read, and why
 	Unauthorized  bool     // some of Unread is for lack of rights
 
+	OtherClusters []string // those that some of the bootstrap servers belong to
+
 	Unlisted []int32 // brokers that run, but lack the listener that this client uses
 	Listener string  // the name of that listener; read only if a broker lacks it
 

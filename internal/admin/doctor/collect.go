@@ -42,7 +42,11 @@ func Collect(ctx context.Context, c *client.Client, o Options) (*Cluster, error)
 		return r.Cluster, r.controllersOnly(ctx)
 	}
 	status("brokers")
-	if err := r.metadata(ctx); err != nil {
+	err := r.metadata(ctx)
+	if len(r.OtherClusters) > 0 {
+		return r.Cluster, ctx.Err()
+	}
+	if err != nil {
 		return nil, err
 	}
 	read := func(what string, part func(context.Context) error) {
@@ -69,7 +73,7 @@ func Collect(ctx context.Context, c *client.Client, o Options) (*Cluster, error)
 	read("listeners", r.readListenerName)
 	read("fenced brokers", r.probeFenced)
 	read("disks of fenced brokers", r.readFencedDisks)
-	read("offline replicas", r.damage)
+	read("offline replicas", r.retryAfterChanges(r.damage))
 	read("log ends", r.logEnds)
 	read("the controllers' access to brokers", r.readObstacles)
 	read("truncated and damaged records", r.truncations)
@@ -81,6 +85,8 @@ func Collect(ctx context.Context, c *client.Client, o Options) (*Cluster, error)
 	read("reassignments", r.reassignments)
 	if !o.Quick {
 		read("the growth of moving partitions", r.readGrowth)
+		read("the load of partitions", r.readLoad)
+		read("the oldest records", r.readOldestRecords)
 	}
 	read("balancing", r.readBalancing)
 	read("transactions", r.transactions)
@@ -120,6 +126,10 @@ func (r *reader) read(ctx context.Context, what string, part func(context.Contex
 func (r *reader) metadata(ctx context.Context) error {
 	if err := r.brokers(ctx); err != nil {
 		return err
+	}
+	r.findOtherClusters(ctx)
+	if len(r.OtherClusters) > 0 { // any further request could reach any of them
+		return errors.New(separateClusters(r.Cluster)[0].Title)
 	}
 	r.probe(ctx)
 	if ids := r.Living(); len(ids) > 0 {

@@ -49,7 +49,9 @@ func markDamaged(broker int32, partitions []*Partition, reports []logend.Report)
 	for i, report := range reports {
 		switch {
 		case errors.Is(report.Err, kerr.KafkaStorageError):
-			partitions[i].Damaged = append(partitions[i].Damaged, broker)
+			if !slices.Contains(partitions[i].Damaged, broker) {
+				partitions[i].Damaged = append(partitions[i].Damaged, broker)
+			}
 		case errors.As(report.Err, new(*kerr.Error)): // other errors only mean that the query was not continued
 			failed.add(fmt.Sprintf("%s on broker %d", partitions[i], broker), report.Err)
 		}

@@ -43,6 +43,9 @@ func fullDisks(c *Cluster) []Finding {
 				Why: fmt.Sprintf("%s of %s are free; with less than %s the broker takes no more records from clients",
 					cli.Size(d.Free), cli.Size(d.Total), cli.Size(int64(space.Headroom(uint64(d.Total))))),
 			}
+			if d.Free == 0 { // a broker also reports that when the volume refuses its writes
+				f.Why += "; if df shows free space, the volume has no inodes left (df -i), or a quota is used up"
+			}
 			if used >= nearlyFull {
 				f.Severity = Broken
 			} else if used < space.Filling {

@@ -9,6 +9,7 @@
 //	replicas.go, durability.go, flushing.go, reassignments.go, damage.go, rack*.go    checks of partitions
 //	membership.go, progress.go, positions.go, share.go, streams.go    checks of groups: who reads, how fast, and what may be missed
 //	coordinators.go, statetopics.go, transactions.go, settings.go, features.go, tiering.go, mirrors.go, schemas.go    other checks
+//	spread.go, retention.go    how writes and work are spread, and records that outlast their retention
 //	inforce.go, listeners.go    lines of files that are not in force, and nodes that differ
 //	notices.go    events that brokers report;  grouprules.go, recordrules.go, clientrules.go  what each kind means
 //	libraries.go  the timeouts that connected clients need for a quick failover
@@ -43,6 +44,7 @@ var checks = []func(*Cluster) []Finding{
 	lostRecords, droppedRecords, repairedRecords, strayFolders, disabledFeatures,
 	weakDefaultAcks, unmetMinimum, slowFailover, unreachableSizes, uncreatableOffsets,
 	deletedUnread, missedTombstones, missingTopics, emptySubscriptions, slowRebalances, laggingGroups, idleMembers,
+	hotPartitions, outlastedRetention,
 	differingSettings, ignoredLines, unsafeDefaults,
 	unknownNotices,
 }

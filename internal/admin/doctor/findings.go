@@ -86,6 +86,9 @@ func incomplete(c *Cluster) []Finding {
 }
 
 func diagnose(c *Cluster) []Finding {
+	if len(c.OtherClusters) > 0 {
+		return separateClusters(c)
+	}
 	if c.Quorum.Twins != "" { // the other cluster's brokers look dead from here, and the usual advice would destroy their data
 		return twinClusters(c)
 	}
@@ -104,7 +107,9 @@ func diagnose(c *Cluster) []Finding {
 	for _, check := range checks {
 		out = merge(out, check(c))
 	}
-	for _, rule := range slices.Concat(lossRules, warningRules, recordRules, groupRules, clientRules, tierNoticeRules, mirrorNoticeRules, rackNoticeRules) {
+	rules := slices.Concat(lossRules, warningRules, recordRules, groupRules, clientRules, errorRules,
+		tierNoticeRules, mirrorNoticeRules, rackNoticeRules)
+	for _, rule := range rules {
 		out = merge(out, rule.check(c))
 	}
 	if !slices.ContainsFunc(out, Finding.Unhealthy) {

@@ -49,6 +49,14 @@ var troubles = []trouble{
 	{name: "aging", step: advice.Step{Finding: "retention.ms is about to overtake group aging", Fix: "longer, until"}, works: resumesAt(2), cause: func(p *patient) {
 		p.backlog(2, 160*time.Hour)
 	}},
+	{
+		name: "outlasting", slow: true, watch: true, works: takesWrites,
+		step: advice.Step{Finding: "outlasting keeps records much longer", Fix: "begin new segments sooner"},
+		cause: func(p *patient) {
+			p.createTopic("1:2:3", "retention.ms=1200000")
+			p.check(p.produce(oldRecord(p.name), &kgo.Record{}))
+		},
+	},
 	{name: "filling", slow: true, step: advice.Step{Finding: "retention.bytes is about to overtake group filling", Fix: "longer, until"}, works: resumesAt(0), cause: func(p *patient) {
 		p.backlog(0, 0, "retention.bytes=100")
 	}},

@@ -28,6 +28,9 @@ type Log struct {
 	Expiring, PastTombstones int64
 	// The records before this offset are older than farBehind.
 	Overdue int64
+	// Recent is the first offset within loadWindow, and Written counts the records from there on.
+	Recent  *int64
+	Written int64
 	// Undated is set if timestamps are missing or in the future, so that they do not tell the age of records.
 	Undated bool
 	// AfterMarkers maps an offset that holds a transaction marker to the offset after the markers there.

@@ -141,26 +141,6 @@ func wrongAssignments(c *Cluster) (out []Finding) {
 	return out
 }
 
-func idleMembers(c *Cluster) (out []Finding) {
-	for _, g := range c.Groups {
-		owned := owners(g.Status)
-		if g.State != stable || g.Kind() != group.ClassicKind && g.Kind() != group.ConsumerKind || len(owned) == 0 || len(g.Members) <= len(owned) {
-			continue
-		}
-		idle := slices.DeleteFunc(slices.Clone(g.Members), func(m group.Member) bool { return len(m.Assigned) > 0 })
-		if len(idle) == 0 {
-			continue
-		}
-		out = append(out, Finding{
-			Severity: Advice, Title: fmt.Sprintf("%s has more members than partitions", g),
-			Why: fmt.Sprintf("%d members share %s, which leaves %d without records, such as %s",
-				len(g.Members), count(len(owned), "partition"), len(idle), describeMember(idle[0])),
-			Cures: []Cure{{What: "unless they are standbys, run fewer members or add partitions", Cost: "with more partitions, keys map to other partitions"}},
-		})
-	}
-	return out
-}
-
 // slowRebalances is only advice, because a rebalance may wait a whole session timeout for a member that was killed.
 func slowRebalances(c *Cluster) (out []Finding) {
 	rebalances := func(s *group.Status) bool { return len(s.Members) > 0 && s.State != stable && s.State != notReady }

@@ -121,7 +121,8 @@ func (r noticeRule) check(c *Cluster) (out []Finding) {
 
 // isOutdated reports whether a notice's topic was deleted, or the limit that it names as "key=value" was raised or lifted.
 func (c *Cluster) isOutdated(n Notice) bool {
-	if n.Kind.Scope() != notice.Topic || n.Kind == notice.InternalTopicMissing || n.Kind == notice.StateTopicDeleted {
+	aboutAbsence := []notice.Kind{notice.TopicMissing, notice.InternalTopicMissing, notice.StateTopicDeleted}
+	if n.Kind.Scope() != notice.Topic || slices.Contains(aboutAbsence, n.Kind) {
 		return false
 	}
 	key, value, _ := strings.Cut(n.Details["setting"], "=")

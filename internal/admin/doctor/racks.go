@@ -78,15 +78,25 @@ func (c *Cluster) rackRule() racks.Rule {
 
 func brokersWithoutRack(c *Cluster) []Finding {
 	rule := c.rackRule()
-	ids := slices.DeleteFunc(c.Living(), func(id int32) bool { return rule.Rack(id) != "" })
-	if !rule.On() || len(ids) == 0 {
+	var ids []int32
+	for _, b := range c.Brokers {
+		if b.Alive() && b.Rack == "" {
+			ids = append(ids, b.ID)
+		}
+	}
+	if len(ids) == 0 || !rule.On() && len(ids) == len(c.Living()) {
 		return nil
 	}
-	return []Finding{{
+	f := Finding{
 		Severity: Risk, Title: fmt.Sprintf("brokers %v have no rack", ids),
 		Why:   "their replicas count for no site under " + config.KeyMinRacks,
 		Cures: []Cure{{What: "set broker.rack in their files, and restart them one at a time"}},
-	}}
+	}
+	if !rule.On() {
+		f.Severity = Advice
+		f.Why = "the others have one, so these count as a rack of their own, and can get more than their share"
+	}
+	return []Finding{f}
 }
 
 // replicasByRack reports partitions that are placed so that they cannot outlive a site.

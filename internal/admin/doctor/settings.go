@@ -47,6 +47,7 @@ var factorKeys = map[string]string{
 func brokerKeys() []string {
 	keys := append([]string{config.KeyFastDetection, maxRequestKey, autoRaiseKey, "process.roles", tier.StoreKey}, slowingKeys...)
 	keys = append(keys, rackKeys...)
+	keys = append(keys, retentionCheckKey)
 	for _, key := range factorKeys {
 		keys = append(keys, key)
 	}
@@ -57,7 +58,7 @@ const maxDecompressedKey = "max.decompressed.message.bytes"
 
 var topicKeys = []string{
 	"min.insync.replicas", uncleanKey, timestampTypeKey, timestampAgeKey, "message.timestamp.after.max.ms", maxBatchKey, maxDecompressedKey,
-	config.TieredKey, localRetentionKey, copyDisabledKey, flushKey, "segment.bytes",
+	config.TieredKey, localRetentionKey, copyDisabledKey, flushKey, "segment.bytes", "segment.ms",
 }
 
 // slowFailover has nothing to say about a single broker, which has no other to fail over to.

@@ -91,7 +91,14 @@ const (
 	RequestTooLarge     Kind = "request_too_large"
 	CertificateExpiring Kind = "certificate_expiring"
 	TokenExpired        Kind = "token_expired"
+
+	TopicMissing     Kind = "topic_missing"
+	ClientError      Kind = "client_error"
+	TransactionError Kind = "transaction_error"
 )
+
+// LoginFailed is the error of a ClientError about a TLS handshake or a SASL exchange.
+const LoginFailed = "AUTHENTICATION_FAILED"
 
 // Scope is what a subject names. It is also the subject's key in the log.
 type Scope string
@@ -130,6 +137,11 @@ type spec struct {
 
 func routine(scope Scope, message string) spec {
 	return spec{scope: scope, message: message, level: slog.LevelWarn, routine: true}
+}
+
+// everyday is for what healthy clients cause now and then. Only the doctor, which sees the count, calls it a fault.
+func everyday(scope Scope, message string) spec {
+	return spec{scope: scope, message: message, interval: 10 * time.Minute, crowded: true, routine: true}
 }
 
 func warning(scope Scope, message string) spec {
@@ -226,6 +238,10 @@ var specs = map[Kind]spec{
 	RequestTooLarge:     warning(Client, "Connection closed: bad request"),
 	CertificateExpiring: warning(Listener, "a TLS certificate expires soon"),
 	TokenExpired:        {scope: Principal, message: "Connection closed: the SASL session expired without re-authentication"},
+
+	TopicMissing:     everyday(Topic, "a client asked for a topic that does not exist"),
+	ClientError:      everyday(Client, "a client's request was refused"),
+	TransactionError: everyday(TransactionalID, "a transactional producer's request was refused"),
 }
 
 // Kinds returns all kinds, sorted.

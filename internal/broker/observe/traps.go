@@ -2,6 +2,7 @@ package observe
 
 import (
 	"log/slog"
+	"slices"
 
 	"weir/internal/config"
 )
@@ -20,6 +21,13 @@ func WarnOfSettings(s *config.Static, n *config.Node, logger *slog.Logger) {
 				logger.Warn(off, "setting", k.key+"="+value, "hint", "remove it, and a silent node is replaced in about a second instead of after Kafka's timeouts")
 			}
 		}
+	}
+	_, hasDirs := s.Raw("log.dirs")
+	_, hasDir := s.Raw("log.dir")
+	inCluster := !n.Broker || !n.Controller || max(len(n.QuorumVoters), len(n.QuorumBootstrap)) > 1
+	usesLogDirs := n.Broker && len(n.LogDirs) > 0 || slices.Contains(n.LogDirs, n.MetadataDir)
+	if inCluster && !hasDirs && !hasDir && usesLogDirs {
+		logger.Warn("log.dirs is not set, so the data is in /tmp", "hint", "many systems clean /tmp at a reboot")
 	}
 	if message, request := s.Int("message.max.bytes"), s.Int("socket.request.max.bytes"); n.Broker && message > request {
 		logger.Warn("message.max.bytes is above socket.request.max.bytes", "message_max_bytes", message, "socket_request_max_bytes", request,

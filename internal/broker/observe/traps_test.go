@@ -27,3 +27,23 @@ func TestSettingsWithOverlookedEffectsAreLogged(t *testing.T) {
 		}
 	}
 }
+
+func TestDefaultLogDirIsLoggedInACluster(t *testing.T) {
+	for _, x := range []struct {
+		line   string
+		voters int
+		warns  bool
+	}{{"", 3, true}, {"", 1, false}, {"log.dirs=/tmp/kafka-logs", 3, false}, {"log.dir=/data", 3, false}} {
+		s, _, err := config.Load("f", []byte(x.line), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		n := &config.Node{Broker: true, Controller: true, LogDirs: []string{"/tmp/kafka-logs"}}
+		n.QuorumVoters = make([]config.Voter, x.voters)
+		var out strings.Builder
+		WarnOfSettings(s, n, slog.New(slog.NewTextHandler(&out, nil)))
+		if strings.Contains(out.String(), "log.dirs is not set") != x.warns {
+			t.Errorf("%+v: %s", x, &out)
+		}
+	}
+}

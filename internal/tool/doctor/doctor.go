@@ -15,8 +15,9 @@ import (
 // Options are those of the three commands.
 type Options struct {
 	client.Options
-	Output cli.Format
-	Quick  bool // do not watch groups for their progress
+	Output  cli.Format
+	Quick   bool // do not watch groups for their progress
+	Clients bool // print the timeouts for the connected libraries
 }
 
 // Run examines a cluster and prints what it finds. The exit code is 2 when something is broken, 1 when something is at risk
@@ -43,6 +44,9 @@ func Run(ctx context.Context, e *cli.Env, o Options) error {
 		}
 	} else {
 		report(e, cluster, found)
+		if o.Clients {
+			printLibraries(e, doctor.AdviseLibraries(cluster))
+		}
 	}
 	if code := exitCode(found); code != 0 {
 		return cli.Exit(code)

@@ -48,9 +48,6 @@ func report(e *cli.Env, c *doctor.Cluster, found []doctor.Finding) {
 			}
 		}
 	}
-	if exitCode(found) < int(doctor.Broken) { // it would distract from an outage
-		printLibraries(e, doctor.AdviseLibraries(c))
-	}
 }
 
 func printLibraries(e *cli.Env, advice []doctor.LibraryAdvice) {

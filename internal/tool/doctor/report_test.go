@@ -47,6 +47,10 @@ func TestLibrariesGetANoteButNoFinding(t *testing.T) {
 		c.Libraries = software.Connections{software.Identify(x.name, x.version): 1}
 		var out strings.Builder
 		report(&cli.Env{Stdout: &out}, c, nil)
+		if strings.Contains(out.String(), "Note") {
+			t.Errorf("a note that was not asked for: %s", &out)
+		}
+		printLibraries(&cli.Env{Stdout: &out}, doctor.AdviseLibraries(c))
 		_, note, healthy := strings.Cut(out.String(), "seen from outside.\n")
 		if !healthy || len(doctor.Check(c)) != before || !strings.Contains(note, x.want) || (note == "") != (x.want == "") {
 			t.Errorf("%+v: %s", x, &out)

@@ -1,0 +1,64 @@
+package doctor_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/test/harness/testnode"
+)
+
+func TestFaultsOfApplicationsAreNamed(t *testing.T) {
+	t.Parallel()
+	c := testnode.NewCluster(t, testnode.ClusterOptions{
+		Members: testnode.Nodes(1, testnode.Member{}),
+		Props:   map[string]string{"transaction.state.log.num.partitions": "1"},
+	})
+	c.Start(t)
+	n, ctx := c.Node(1), t.Context()
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	app := n.Client(t, kgo.ClientID("app"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	admin := kadm.NewClient(app)
+	fence := func(id string) {
+		producer, epoch, err := n.Client(t, kgo.TransactionalID(id)).ProducerID(ctx)
+		must(nil, err)
+		_, _, err = n.Client(t, kgo.TransactionalID(id)).ProducerID(ctx)
+		must(nil, err)
+		add := &kmsg.AddOffsetsToTxnRequest{TransactionalID: id, ProducerID: producer, ProducerEpoch: epoch, Group: "g"}
+		must(app.Request(ctx, add))
+	}
+	fence("healthy-restart")
+	for range 5 {
+		fence("shared")
+		topics := []kmsg.MetadataRequestTopic{{Topic: new("oders")}, {Topic: new("healthy-topic")}}
+		must(app.Request(ctx, &kmsg.MetadataRequest{Topics: topics}))
+		must(admin.CreateTopics(ctx, 1, 3, nil, "three-replicas"))
+	}
+	for range 7 {
+		must(kadm.NewClient(n.Client(t, kgo.ClientID("healthy-app"))).CreateTopics(ctx, 3, 1, nil, "healthy-topic"))
+	}
+	must(admin.CreateTopic(ctx, 3, 1, map[string]*string{"retention.ms": new("1200000")}, "hot"))
+	records := []*kgo.Record{oldRecord("hot")}
+	for i := range int32(18_000) {
+		records = append(records, &kgo.Record{Topic: "hot"}, &kgo.Record{Topic: "healthy-topic", Partition: i % 3})
+	}
+	must(app.ProduceSync(ctx, records...).First())
+
+	out := testnode.Weir(t, "", "doctor", "--bootstrap-server", n.Addr)
+	for _, want := range []string{
+		"the topic oders, which does not exist", "transactional id shared gets errors", "its own transactional.id",
+		"client app@", "INVALID_REPLICATION_FACTOR", "hot-0 got 100 %", "hot keeps records much longer",
+	} {
+		if out.Code != 0 || !strings.Contains(out.Stdout, want) || strings.Contains(out.Stdout, "healthy-") {
+			t.Fatalf("want %q and nothing healthy in %+v", want, out)
+		}
+	}
+}

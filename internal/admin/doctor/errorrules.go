@@ -1,0 +1,56 @@
+package doctor
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/base/notice"
+)
+
+// manyErrors is the count from which errors are more than a restart or a slip at the command line.
+const manyErrors = 5
+
+const readClientLog = "read the client's log; retrying does not end this error"
+
+// errorRules name the clients and ids that keep getting an error which no other rule explains.
+var errorRules = []noticeRule{
+	{
+		kind: notice.TopicMissing, least: repeated, title: "clients ask for the topic %s, which does not exist",
+		effect: "a producer waits for it and then fails",
+		fix:    "correct the name in the application, or create the topic",
+		refine: func(c *Cluster, n Notice, _ *Finding) bool {
+			subscribes := func(g Group) bool { return slices.Contains(subscribed(g.Status), n.Subject) }
+			return c.latest().Topic(n.Subject) == nil && !slices.ContainsFunc(c.Groups, subscribes) // see missingTopics
+		},
+	},
+	{
+		kind: notice.TransactionError, least: repeated, title: "the transactional id %s gets errors again and again",
+		effect: "its transactions fail", fix: readClientLog,
+		refine: func(c *Cluster, n Notice, f *Finding) bool {
+			for _, cause := range []notice.Kind{notice.TransactionTimedOut, notice.TransactionInterrupted} {
+				if explained, ok := c.Notices[cause][n.Subject]; ok && explained.isRecent() {
+					return false
+				}
+			}
+			return adviseOnError(c, n, f)
+		},
+	},
+	{
+		kind: notice.ClientError, least: manyErrors, title: "client %s gets errors again and again",
+		effect: "its requests fail", fix: readClientLog, refine: adviseOnError,
+	},
+}
+
+// adviseOnError gives the fix for the errors whose names do not suggest one.
+func adviseOnError(_ *Cluster, n Notice, f *Finding) bool {
+	switch n.Details["error"] {
+	case kerr.ProducerFenced.Message, kerr.InvalidProducerEpoch.Message:
+		f.Cures[0].What = "give each running producer its own transactional.id: one that starts fences the other"
+	case kerr.UnknownTopicOrPartition.Message:
+		f.Cures[0].What = "check the producer's topic and partition numbers, or restart it if its topic was deleted"
+	case notice.LoginFailed:
+		f.Cures[0].What = `correct its credentials or security.protocol; the broker logs why as "Authentication failed"`
+	}
+	return true
+}

@@ -1,0 +1,41 @@
+package doctor
+
+import (
+	"testing"
+
+	"weir/internal/admin/group"
+)
+
+func (c *Cluster) setWritten(records ...int64) {
+	for i, n := range records {
+		c.updateLog(part(int32(i)), func(l *Log) { l.Written = n })
+	}
+}
+
+func (c *Cluster) addIdleMember(topic string) *group.Status {
+	s := c.readOnce(100)
+	s.Assignor = "range"
+	s.Members = append(s.Members, group.Member{ID: "n", Subscription: &group.Subscription{Topics: []string{topic}}})
+	return s
+}
+
+func TestOnlyAHeavyImbalanceIsAHotPartition(t *testing.T) {
+	c := healthy()
+	c.readOnce(5)
+	for _, records := range [][]int64{{hotRecords - 1, 0, 0}, {90_000, 30_000, 20_000}, {90_000, 90_000, 0}} {
+		c.setWritten(records...)
+		expectOnly(t, c, Advice, "")
+	}
+	c.setWritten(hotRecords, 0, 0)
+	expectOnly(t, c, Advice, "group g has a lag of 95 there")
+	c.Topics[0].Partitions = c.Topics[0].Partitions[:1]
+	expectOnly(t, c, Advice, "")
+}
+
+func TestMemberThatCannotHelpIsNoFinding(t *testing.T) {
+	c := healthy()
+	c.addIdleMember("t").Assignor = "stream"
+	expectOnly(t, c, Advice, "")
+	c.addIdleMember("t").Members[1].Subscription.Topics = nil
+	expectOnly(t, c, Advice, "")
+}
