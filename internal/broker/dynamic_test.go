@@ -55,6 +55,7 @@ func elsewhere() map[string]string {
 		"group.consumer.assignment.interval.ms":          "../config/groups_test.go",
 		"listeners":                                      "listeners_test.go",
 		"weir.clock.max.skew.ms":                         "clockguard_test.go",
+		"weir.remote.storage.keep.objects":               "../tier/manager/keep_test.go",
 		"weir.zookeeper.chroot":                          "zookeeper_test.go",
 		"weir.group.disconnect.timeout.ms":               "disconnects_test.go",
 		"weir.failover.prompts.enable":                   "../api/prompts_test.go",

@@ -18,6 +18,12 @@ import (
 
 var errRehearsal = errors.New("this cluster was made by weir restore --rehearse, and only reads the store")
 
+// KeyKeepObjects is the setting by which a restored cluster spares an original that writes no leases.
+const KeyKeepObjects = "weir.remote.storage.keep.objects"
+
+var errObjectsKept = errors.New("a restored cluster keeps all objects, because the old one may still use them; " +
+	"once that is stopped permanently, run weir cluster set " + KeyKeepObjects + "=false")
+
 func (m *Manager) origin() image.Origin {
 	return image.Origin(m.image().Configs(image.ResourceBroker, "")[config.KeyAdoptedExport])
 }
@@ -127,6 +133,9 @@ func (m *Manager) deleteObjects(ctx context.Context, s *tier.Segment) error {
 	if m.origin().IsRehearsal() {
 		m.o.Logger.Info("this cluster is a rehearsal, so a deleted segment's objects stay in the store", "partition", s.Partition, "start", s.StartOffset)
 		return nil
+	}
+	if config.IsTrue(m.image().Configs(image.ResourceBroker, "")[KeyKeepObjects]) {
+		return errObjectsKept
 	}
 	ctx, cancel := clock.WithTimeout(ctx, m.o.Clock, m.o.StoreTimeout)
 	defer cancel()

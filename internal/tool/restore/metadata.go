@@ -17,6 +17,7 @@ import (
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 	"weir/internal/tier"
+	"weir/internal/tier/manager"
 )
 
 // Clients and records beyond the copies may hold later epochs and producer ids than the store shows, so these many are skipped.
@@ -131,6 +132,9 @@ func (p *plan) records(f image.Features) (recs []records.Versioned) {
 	origin := image.RestoreOrigin(p.metadataTopicID())
 	if p.rehearsal {
 		origin = image.RehearsalOrigin(p.metadataTopicID())
+	} else { // nothing in the store shows whether an idle Apache Kafka still uses it
+		cluster := image.Resource{Type: image.ResourceBroker}
+		recs = append(recs, image.ConfigRecord(cluster, manager.KeyKeepObjects, new("true")))
 	}
 	recs = append(recs, image.ConfigRecord(image.Resource{Type: image.ResourceBroker}, config.KeyAdoptedExport, new(string(origin))))
 	return append(recs, records.Versioned{Record: &records.ProducerIdsRecord{BrokerID: -1, BrokerEpoch: -1, NextProducerID: usedID + producerIDGap}})

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"weir/internal/cli"
+	"weir/internal/tier/manager"
 )
 
 func (s *survey) print(e *cli.Env, o Options) error {
@@ -69,6 +70,7 @@ func (p *plan) printOutcome(e *cli.Env, o Options) {
 	}
 	e.Printf("The topics keep their records without limit until you set retention.ms or retention.bytes.\n")
 	e.Printf("Never start the old cluster again: it could delete segments of this one.\n")
+	e.Printf("Once it is gone, allow deletions in the store: weir cluster set %s=false\n", manager.KeyKeepObjects)
 }
 
 func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
