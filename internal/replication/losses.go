@@ -3,6 +3,7 @@ package replication
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"weir/internal/base/notice"
 	"weir/internal/metadata/image"
@@ -50,6 +51,7 @@ func (m *Manager) reportLoss(r *partition.Replica, p *image.Partition, had short
 		return
 	}
 	if !p.Recovering {
+		m.recallLoss(img, r)
 		return
 	}
 	absent := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool {
@@ -62,6 +64,22 @@ func (m *Manager) reportLoss(r *partition.Replica, p *image.Partition, had short
 	case end == 0 || m.topicConfig(img, r.Topic()).FlushMessages != 1:
 		notice.Report(m.o.Logger, notice.TailUnverified, r.Topic(), "partition", r.String(), "log_end", end)
 	}
+}
+
+// recallLoss keeps a stored loss known to the doctor, because the broker that reported it may have restarted.
+// The metadata does not say whether records were missing, so it is recalled as a doubt.
+func (m *Manager) recallLoss(img *image.Image, r *partition.Replica) {
+	losses := img.Losses(replicaKey(r))
+	if len(losses) == 0 {
+		return
+	}
+	last, earlier := losses.Last(), losses[:len(losses)-1]
+	durable := last.NextProducerID == earlier.Last().NextProducerID // see image.WithLosses
+	if durable && r.Log().FlushesEveryRecord() {
+		return
+	}
+	notice.Recall(m.o.Logger, notice.TailUnverified, r.Topic(), time.UnixMilli(last.TimeMs),
+		"partition", r.String(), "leader_epoch", last.Epoch)
 }
 
 // reportDropped reports the acks=1 records that a former leader has removed with its uncommitted tail. Other removals are either

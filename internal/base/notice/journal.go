@@ -75,11 +75,7 @@ func (j *Journal) add(kind Kind, subject string, attrs []any, logs bool) (count 
 	s, now, details := specs[kind], j.now(), detailsOf(attrs)
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	h := j.kinds[kind]
-	if h == nil {
-		h = &history{lines: loggers.NewLimiter(lineBurst, linesPerSecond), bySubject: map[string]*list.Element{}}
-		j.kinds[kind] = h
-	}
+	h := j.openHistory(kind)
 	e := h.touch(s, clip(subject))
 	if !e.last.IsZero() && (now.Sub(e.last) >= keep || s.routine && now.Sub(e.last) >= routinePause) {
 		e.count = 0
@@ -95,6 +91,32 @@ func (j *Journal) add(kind Kind, subject string, attrs []any, logs bool) (count 
 		_, due = h.lines.Admit(now)
 	}
 	return e.count, due
+}
+
+func (j *Journal) recall(kind Kind, subject string, at time.Time, attrs []any) {
+	now := j.now()
+	if now.Sub(at).Abs() >= keep {
+		return
+	}
+	if at.After(now) { // it was dated by another clock
+		at = now
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	e := j.openHistory(kind).touch(specs[kind], clip(subject))
+	if at.After(e.last) {
+		e.last, e.details = at, detailsOf(attrs)
+	}
+}
+
+// openHistory returns a kind's history, which it creates if needed. mu is held.
+func (j *Journal) openHistory(kind Kind) *history {
+	h := j.kinds[kind]
+	if h == nil {
+		h = &history{lines: loggers.NewLimiter(lineBurst, linesPerSecond), bySubject: map[string]*list.Element{}}
+		j.kinds[kind] = h
+	}
+	return h
 }
 
 // touch returns the subject's entry as the most recent one, and evicts the oldest if there is no room.

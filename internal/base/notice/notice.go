@@ -8,6 +8,7 @@ package notice
 import (
 	"context"
 	"log/slog"
+	"time"
 )
 
 // Event is a call of Report as a value.
@@ -59,6 +60,14 @@ func Report(logger *slog.Logger, kind Kind, subject string, attrs ...any) {
 func Remember(logger *slog.Logger, kind Kind, subject string, attrs ...any) {
 	if j := journalOf(logger); j != nil {
 		j.add(kind, subject, attrs, false)
+	}
+}
+
+// Recall remembers an event that an earlier run or another node has reported, for the rest of its time. It neither logs
+// nor counts the event again.
+func Recall(logger *slog.Logger, kind Kind, subject string, at time.Time, attrs ...any) {
+	if j := journalOf(logger); j != nil {
+		j.recall(kind, subject, at, attrs)
 	}
 }
 
