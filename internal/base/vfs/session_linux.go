@@ -99,6 +99,8 @@ func identifyMount(st *unix.Statx_t) (names []string) {
 
 // keepsPages tells whether dir is on a file system whose unsynced writes stay in this kernel's page cache, whatever
 // happens elsewhere: those of a network or of a user's process may lose them when the other side restarts.
+//
+// ZFS is left out, because zfs rollback takes writes back without changing the mount or any file's identity.
 func keepsPages(dir string) (bool, error) {
 	var s unix.Statfs_t
 	for {
@@ -113,6 +115,10 @@ func keepsPages(dir string) (bool, error) {
 	}
 	switch s.Type {
 	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.F2FS_SUPER_MAGIC, unix.TMPFS_MAGIC:
+		return true, nil
+	case unix.OVERLAYFS_SUPER_MAGIC:
+		// Writes go to the upper file system, which stays mounted as long as the overlay. The option "volatile" only
+		// omits syncs. A new mount of the overlay is a new session, since nothing in it identifies the upper one.
 		return true, nil
 	}
 	return false, nil
