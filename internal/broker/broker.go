@@ -142,8 +142,8 @@ type Broker struct {
 	recovers bool // logs are opened while the node runs, see recover
 	// cleanEpoch is the broker epoch of the last shutdown if that was clean and all logs were found complete; otherwise nil.
 	cleanEpoch *int64
-	// previousEpoch goes into the registration, and lastEpoch into the clean-shutdown markers.
-	previousEpoch, lastEpoch int64
+	verdict    dirs.Verdict // goes into the registration
+	lastEpoch  int64        // goes into the clean-shutdown markers
 }
 
 func (b *Broker) eff() *config.Effective { return b.configs.Effective() }

@@ -58,11 +58,10 @@ func (b *Broker) openDirs(ctx context.Context) error {
 			return err
 		}
 	}
-	verdict := b.dirs.Verdict()
-	if verdict.Clean {
-		b.cleanEpoch = &verdict.PreviousEpoch
+	b.verdict = b.dirs.Verdict()
+	if b.verdict.Clean {
+		b.cleanEpoch = &b.verdict.VerifiedEpoch
 	}
-	b.previousEpoch = verdict.PreviousEpoch
 	return nil
 }
 
@@ -176,8 +175,8 @@ func (b *Broker) openLifecycle() {
 	b.lifecycle = lifecycle.New(adjust(b, lifecycle.Options{
 		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), Incarnation: incarnation, Before: b.dirs.TakeOver(incarnation),
 		Endpoints: reachable(n.Advertised, b.clients), Rack: n.Rack,
-		Features: func() []image.FeatureRange { return format.Registered(b.served(), b.image()) },
-		Dirs:     ids, Cordoned: b.dirs.Cordoned, PreviousEpoch: b.previousEpoch,
+		Features: b.listRegisteredFeatures,
+		Dirs:     ids, Cordoned: b.dirs.Cordoned, PreviousEpoch: b.findPreviousEpoch,
 		Controller: b.quorum, Images: b.quorum.Images(),
 		Clock: b.clock, Logger: b.log(loggers.Lifecycle), Ready: b.replicas.Ready, OfflineDirs: b.offlineDirs,
 		Answers:   func(ctx context.Context, r *image.Broker) bool { return b.peers.Answers(ctx, r, b.Addresses()) },

@@ -156,6 +156,7 @@ func (m *Manager) join(img *image.Image) {
 	}
 	m.placeAll(img, mine)
 	m.joined.Store(true)
+	m.startFlushMark(img)
 }
 
 // configure takes changed broker and topic configurations.
@@ -184,6 +185,7 @@ func (m *Manager) configure(img *image.Image, d *image.Delta) {
 	if !all && len(topics) == 0 {
 		return
 	}
+	m.revokeFlushMark(img)
 	resolved := map[string]*config.Topic{}
 	for _, r := range m.list() {
 		if !all && !topics[r.Topic()] {
@@ -197,6 +199,7 @@ func (m *Manager) configure(img *image.Image, d *image.Delta) {
 		r.SetConfig(c)
 		m.throttle(img, r)
 	}
+	m.planFlushMark(img)
 }
 
 // mine is the topic of a partition of which this broker has a replica, nil when it has none.

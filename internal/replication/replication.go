@@ -236,6 +236,8 @@ type Manager struct {
 	// removed are the deleted topics of the partitions that are still being loaded; guarded by applying.
 	removed map[checkpoint.TopicPartition][]uuid.UUID
 	joined  atomic.Bool // the replicas follow the image, see join
+
+	flushMark flushMark
 }
 
 // entry is a replica, or the reason why there is none to use.

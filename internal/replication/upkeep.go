@@ -90,6 +90,7 @@ func (m *Manager) Tick(now time.Time) {
 			m.changed.Add(log)
 		}
 	}
+	m.storeFlushMark()
 	m.reclaim()
 	m.o.Dirs.Tick(now)
 	m.placeAgain(m.ledger.takeRetries())

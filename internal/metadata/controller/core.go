@@ -99,6 +99,7 @@ type soft struct {
 	tokenIDs         map[[sha256.Size]byte]string // by the digest of their HMAC; nil until needed
 
 	recoveries         map[image.PartitionID]*recovery
+	witnesses          map[image.PartitionID]witnesses
 	probers            map[BrokerRef]*prober
 	registeredMs       map[int32]int64 // registrations within the last session timeout
 	nextRecoveryWarnMs int64
@@ -109,6 +110,7 @@ func newSoft(active bool) soft {
 		active:       active,
 		brokers:      map[int32]*session{},
 		recoveries:   map[image.PartitionID]*recovery{},
+		witnesses:    map[image.PartitionID]witnesses{},
 		probers:      map[BrokerRef]*prober{},
 		registeredMs: map[int32]int64{},
 	}
@@ -152,7 +154,7 @@ type Result struct {
 
 	Measurements []Measurement
 	Probes       []Probe
-	Compared     []image.PartitionID // elections among Records that compared every replica, and so discard nothing
+	Compared     []image.PartitionID // elections among Records that compared every replica, or had a witness
 }
 
 // Error is a refusal: Kafka's error code and the text for the client, "" for none.

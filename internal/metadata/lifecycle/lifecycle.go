@@ -75,9 +75,9 @@ type Options struct {
 	Dirs      []uuid.UUID // online log directories
 	// Cordoned lists those of Dirs that take no new replicas; told by heartbeats (KIP-1066).
 	Cordoned func() []uuid.UUID
-	// PreviousEpoch is the broker epoch in .kafka_cleanshutdown, -1 when the last
+	// PreviousEpoch returns the broker epoch in .kafka_cleanshutdown, -1 when the last
 	// stop was not clean (KIP-966).
-	PreviousEpoch int64
+	PreviousEpoch func() int64
 	Controller    Controller
 	Images        Images
 	Interval      time.Duration // broker.heartbeat.interval.ms
@@ -249,7 +249,7 @@ func (l *Lifecycle) register(ctx context.Context) (time.Duration, error) {
 	req := kmsg.NewPtrBrokerRegistrationRequest()
 	req.Version = req.MaxVersion()
 	req.BrokerID, req.ClusterID, req.IncarnationID = l.o.NodeID, l.o.ClusterID, l.o.Incarnation
-	req.Rack, req.PreviousBrokerEpoch = l.o.Rack, l.o.PreviousEpoch
+	req.Rack, req.PreviousBrokerEpoch = l.o.Rack, l.o.PreviousEpoch()
 	for _, e := range l.o.Endpoints {
 		n := kmsg.NewBrokerRegistrationRequestListener()
 		n.Name, n.Host, n.Port, n.SecurityProtocol = e.Name, e.Host, e.Port, e.Protocol

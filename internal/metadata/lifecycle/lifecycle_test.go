@@ -150,7 +150,9 @@ func (f *fake) count() (regs, beats int) {
 
 func newLifecycle(f *fake) *Lifecycle {
 	return New(Options{
-		NodeID: 1, ClusterID: "c", Incarnation: uuid.UUID{1}, PreviousEpoch: 77, Controller: f, Images: f.imgs,
+		NodeID: 1, ClusterID: "c", Incarnation: uuid.UUID{1}, Controller: f, Images: f.imgs,
+		PreviousEpoch: func() int64 { return 77 },
+
 		Features: func() []image.FeatureRange { return []image.FeatureRange{{Name: "metadata.version", Min: 7, Max: 30}} },
 		Dirs:     []uuid.UUID{{15: 1, 0: 9}}, Interval: 2 * time.Second, Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler),
 		OfflineDirs: func() []uuid.UUID { return nil }, Cordoned: func() []uuid.UUID { return nil },

@@ -168,8 +168,15 @@ func (s *Set) Close(brokerEpoch int64) error {
 	for _, f := range s.failures {
 		broken[f.Dir] = true
 	}
+	unregistered := slices.ContainsFunc(s.loads, func(l *loading) bool {
+		return l.clean && l.cleanEpoch == brokerEpoch
+	})
 	for _, l := range s.loads {
 		broken[l.dir] = broken[l.dir] || !l.complete
+		if unregistered && l.isBlank() && len(byDir[l.dir]) == 0 {
+			// A marker of the previous run would make a wiped directory look complete.
+			live = slices.DeleteFunc(live, func(d *Dir) bool { return d == l.dir })
+		}
 	}
 	doomed := s.doomed
 	s.mu.Unlock()

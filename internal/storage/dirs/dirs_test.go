@@ -135,8 +135,8 @@ func (n *node) read(path string) string {
 func TestCleanStopAndStart(t *testing.T) {
 	n := newNode(t)
 	s := n.start()
-	if s.ClusterID() != cluster || s.PreviousBrokerEpoch() != -1 || len(s.Dirs()) != 2 {
-		t.Errorf("cluster %s, epoch %d, dirs %v", s.ClusterID(), s.PreviousBrokerEpoch(), s.Dirs())
+	if s.ClusterID() != cluster || s.Verdict().PreviousEpoch != -1 || len(s.Dirs()) != 2 {
+		t.Errorf("cluster %s, epoch %d, dirs %v", s.ClusterID(), s.Verdict().PreviousEpoch, s.Dirs())
 	}
 	l, d := n.create(tp("foo", 0), uuid.Zero)
 	if d.Path != "/a" {
@@ -161,11 +161,11 @@ func TestCleanStopAndStart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if e := s.PreviousBrokerEpoch(); e != 12 {
-		t.Errorf("previous broker epoch %d", e)
-	}
 	if err := s.Load(context.Background()); err != nil {
 		t.Fatal(err)
+	}
+	if e := s.Verdict().PreviousEpoch; e != 12 {
+		t.Errorf("previous broker epoch %d", e)
 	}
 	l, d = s.Log(tp("foo", 0))
 	if l == nil || d.Path != "/a" || l.LogEnd() != 3 || l.HighWatermark() != 2 || l.RecoveryPoint() != 3 || l.TopicID() != (uuid.UUID{15: 77}) {
@@ -205,7 +205,7 @@ func TestUncleanStart(t *testing.T) {
 	if !strings.Contains(n.log.String(), "no clean shutdown") {
 		t.Error(n.log.String())
 	}
-	if s.PreviousBrokerEpoch() != -1 {
+	if s.Verdict().PreviousEpoch != -1 {
 		t.Error("a crash has no broker epoch")
 	}
 }
@@ -213,13 +213,13 @@ func TestUncleanStart(t *testing.T) {
 func TestDifferentBrokerEpochsAreUnclean(t *testing.T) {
 	n := newNode(t)
 	for dir, epoch := range map[string]int64{"/a": 1, "/b": 2} {
+		noError(t, checkpoint.WriteOffsets(n.disk, dir+"/"+checkpoint.RecoveryPointFile, nil))
 		if err := checkpoint.WriteCleanShutdown(n.disk, dir+"/"+checkpoint.CleanShutdownFile, checkpoint.CleanShutdown{BrokerEpoch: epoch}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	s, err := Open(n.options())
-	if err != nil || s.PreviousBrokerEpoch() != -1 {
-		t.Errorf("%v, %v", s, err)
+	if v := n.start().Verdict(); v.PreviousEpoch != -1 {
+		t.Errorf("%+v", v)
 	}
 }
 
@@ -231,14 +231,15 @@ func TestShutdownInZooKeeperModeHasEpochZero(t *testing.T) {
 	}{{true, []string{"/a", "/b"}, 0}, {true, []string{"/a"}, -1}, {false, []string{"/a", "/b"}, -1}} {
 		n := newNode(t)
 		for _, dir := range c.clean {
+			noError(t, checkpoint.WriteOffsets(n.disk, dir+"/"+checkpoint.RecoveryPointFile, nil))
 			if err := vfs.WriteFileAtomic(n.disk, dir+"/"+checkpoint.CleanShutdownFile, nil); err != nil {
 				t.Fatal(err)
 			}
 		}
 		o := n.options()
 		o.Adopted = c.adopted
-		if s, err := Open(o); err != nil || s.PreviousBrokerEpoch() != c.want {
-			t.Errorf("%+v: %v, %v", c, s, err)
+		if v := n.startWith(o).Verdict(); v.PreviousEpoch != c.want {
+			t.Errorf("%+v: %+v", c, v)
 		}
 	}
 }

@@ -95,7 +95,7 @@ func TestOfflineFromTheStart(t *testing.T) {
 	n := newNode(t)
 	n.fs.Set(errfs.Rule{Path: "/b/*", Err: syscall.EIO})
 	s := n.start()
-	if off := s.OfflineDirs(); len(off) != 1 || off[0].Path != "/b" || s.PreviousBrokerEpoch() != -1 {
+	if off := s.OfflineDirs(); len(off) != 1 || off[0].Path != "/b" || s.Verdict().PreviousEpoch != -1 {
 		t.Errorf("%v", off)
 	}
 	if err := s.Crash(); err != nil {

@@ -18,12 +18,16 @@ type loading struct {
 	set   *Set
 	dir   *Dir
 	clean bool
+	// hadMarker means that there was a clean-shutdown marker. cleanEpoch is its broker epoch if it counts, or -1.
+	hadMarker  bool
+	cleanEpoch int64
 	// ranUnderWeir means that there are hints that only a running Weir writes, and that its clean stop replaces.
 	ranUnderWeir bool
 	// session is vfs.FS.Session of the directory now, "" when it is not known; resumed says that the process before died in
 	// the same one. See hintFile.
 	session      string
 	resumed      bool
+	sameSession  bool        // like resumed, but also if files were restored
 	pointsLost   bool        // the recovery point checkpoint is missing or unreadable
 	pointsBehind atomic.Bool // see savePoints
 	unflushed    atomic.Bool // a log did not open, or opened with records above its recovery point
@@ -51,12 +55,11 @@ type found struct {
 // tells that Load will not be, because logs have to be recovered: it may run beside the users of the Set then, to whom a log
 // that is not open yet is Loading.
 func (s *Set) Find() (slow bool) {
-	cleanEpoch := s.PreviousBrokerEpoch()
 	g := s.dirGroup()
 	all := make([]*loading, len(s.Dirs()))
 	for i, d := range s.Dirs() {
 		g.Go(func() error {
-			l := &loading{set: s, dir: d, progress: progress{started: s.o.Clock.Now()}}
+			l := &loading{set: s, dir: d, cleanEpoch: -1, progress: progress{started: s.o.Clock.Now()}}
 			if err := l.find(); err != nil {
 				s.takeOffline(d, err) // whatever the cause: a log that was not listed would be taken for a new one
 				return nil
@@ -68,7 +71,7 @@ func (s *Set) Find() (slow bool) {
 	_ = g.Wait() // errors have been judged
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.loads, s.cleanEpoch = []*loading{}, cleanEpoch
+	s.loads = []*loading{}
 	for _, l := range all {
 		if l == nil {
 			continue
@@ -79,9 +82,6 @@ func (s *Set) Find() (slow bool) {
 			l.keepLocked(f.p)
 		}
 		slow = slow || l.total > 0
-		if !l.clean {
-			s.cleanEpoch = -1
-		}
 	}
 	return slow
 }
@@ -101,7 +101,8 @@ func (l *loading) find() error {
 		return err
 	}
 	l.readSession()
-	if !l.clean && l.intact() {
+	l.sameSession = !l.clean && l.intact()
+	if l.sameSession {
 		l.recorded = readExtents(s.o.FS, d.Path)
 		l.resumed = !errors.Is(l.recorded.err, errRestored) // files of two times may leave gaps, which only recovery looks for
 	}
@@ -149,6 +150,7 @@ func (l *loading) consumeMarker() error {
 	if err != nil {
 		return err
 	}
+	l.hadMarker = true
 	// Either a backup was copied over the directory, or Apache Kafka has used it since Weir was killed.
 	if l.clean = !l.ranUnderWeir; !l.clean {
 		l.set.log.Warn("the clean-shutdown marker stands beside the files of a running node; recovering as after a power cut", "dir", l.dir.Path)
@@ -156,11 +158,30 @@ func (l *loading) consumeMarker() error {
 		if err := l.set.removeHint(l.dir); err != nil {
 			return err
 		}
+	} else {
+		l.cleanEpoch = l.readMarkerEpoch(path)
 	}
 	if err := fsys.Remove(path); err != nil {
 		return err
 	}
 	return fsys.SyncDir(l.dir.Path)
+}
+
+// readMarkerEpoch returns -1 for a marker that is unreadable or has no epoch.
+func (l *loading) readMarkerEpoch(path string) int64 {
+	marker, err := checkpoint.ReadCleanShutdown(l.set.o.FS, path)
+	switch {
+	case err != nil:
+		return -1
+	case l.set.o.Adopted:
+		return max(marker.BrokerEpoch, 0)
+	}
+	return marker.BrokerEpoch
+}
+
+// isBlank reports whether the directory has no logs and no trace of the last run. It is either new or was wiped.
+func (l *loading) isBlank() bool {
+	return len(l.found) == 0 && len(l.recovery) == 0 && !l.hadMarker && l.recorded.rows == nil
 }
 
 // readOffsets reads a checkpoint. A damaged or missing one is empty, and lost.

@@ -126,8 +126,6 @@ type Set struct {
 	doomed   []doomed
 	cordoned []string
 	closed   bool
-	// cleanEpoch is the broker epoch in the clean-shutdown markers that Find consumed, or -1.
-	cleanEpoch int64
 }
 
 // dirGroup returns a group that runs one function for each directory.
@@ -415,29 +413,6 @@ func (s *Set) Cordoned() []uuid.UUID {
 
 func (s *Set) cordonedLocked(d *Dir) bool {
 	return slices.ContainsFunc(s.cordoned, func(p string) bool { return p == "*" || filepath.Clean(p) == d.Path })
-}
-
-// PreviousBrokerEpoch is the broker epoch of the last run when it stopped cleanly in every directory; -1 otherwise. It
-// is asked before Find, which consumes the markers, and goes into the registration (previousBrokerEpoch).
-func (s *Set) PreviousBrokerEpoch() int64 {
-	epoch := int64(-1)
-	for _, d := range s.dirs {
-		if !d.data {
-			continue
-		}
-		if d.failed != nil {
-			return -1
-		}
-		c, err := checkpoint.ReadCleanShutdown(s.o.FS, filepath.Join(d.Path, checkpoint.CleanShutdownFile))
-		if s.o.Adopted {
-			c.BrokerEpoch = max(c.BrokerEpoch, 0)
-		}
-		if err != nil || c.BrokerEpoch < 0 || epoch >= 0 && epoch != c.BrokerEpoch {
-			return -1
-		}
-		epoch = c.BrokerEpoch
-	}
-	return epoch
 }
 
 func (s *Set) unlock() error {

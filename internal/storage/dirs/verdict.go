@@ -19,8 +19,22 @@ type Verdict struct {
 	// PreviousEpoch goes into the registration. It is the broker epoch of the previous run if every log still holds what
 	// it held then, and otherwise -1.
 	PreviousEpoch int64
-	// Clean means that the previous run also stopped cleanly.
+	// VerifiedEpoch is like PreviousEpoch, but leaves out the blank directories; see EpochFor.
+	VerifiedEpoch int64
+	// Clean means that the run of VerifiedEpoch also stopped cleanly.
 	Clean bool
+
+	verified []uuid.UUID // the directories that are not blank
+}
+
+// EpochFor is PreviousEpoch for a caller that knows which directories the previous run used. If all of them were
+// verified, a blank directory is an added disk and not a replaced or wiped one.
+func (v Verdict) EpochFor(used []uuid.UUID) int64 {
+	isUnverified := func(id uuid.UUID) bool { return !slices.Contains(v.verified, id) }
+	if len(used) == 0 || slices.ContainsFunc(used, isUnverified) {
+		return v.PreviousEpoch
+	}
+	return v.VerifiedEpoch
 }
 
 // Verdict judges the logs. Call it once, after Find and before any log changes. Logs that Load has not opened yet are not
@@ -28,24 +42,32 @@ type Verdict struct {
 // while the node was down.
 func (s *Set) Verdict() Verdict {
 	s.mu.Lock()
-	loads, cleanEpoch, allOpen := s.loads, s.cleanEpoch, len(s.loading) == 0 && len(s.failures) == 0
+	all, allOpen := s.loads, len(s.loading) == 0 && len(s.failures) == 0
 	s.mu.Unlock()
+	untrusted := Verdict{PreviousEpoch: -1, VerifiedEpoch: -1}
+	loads := slices.DeleteFunc(slices.Clone(all), (*loading).isBlank)
 	if len(loads) == 0 || !allOpen || len(s.OfflineDirs()) > 0 {
-		return Verdict{PreviousEpoch: -1}
+		return untrusted
 	}
-	v := Verdict{PreviousEpoch: cleanEpoch, Clean: cleanEpoch >= 0}
-	if !v.Clean {
-		v.PreviousEpoch = loads[0].recorded.brokerEpoch
+	epoch := loads[0].cleanEpoch
+	clean := epoch >= 0 && !slices.ContainsFunc(loads, func(l *loading) bool { return l.cleanEpoch != epoch })
+	if !clean {
+		epoch = loads[0].recorded.brokerEpoch
+	}
+	v := Verdict{PreviousEpoch: epoch, VerifiedEpoch: epoch, Clean: clean}
+	if len(loads) < len(all) {
+		v.PreviousEpoch = -1
 	}
 	trusted := true
 	for _, l := range loads {
+		v.verified = append(v.verified, l.dir.ID)
 		var losses []error
 		switch {
 		case v.Clean:
 			losses = l.lossesSinceShutdown()
 		case l.recorded.err != nil && !errors.Is(l.recorded.err, fs.ErrNotExist):
 			losses = []error{l.recorded.err}
-		case l.recorded.rows == nil || l.recorded.brokerEpoch != v.PreviousEpoch || len(l.dir.linked) > 0:
+		case l.recorded.rows == nil || l.recorded.brokerEpoch != epoch || len(l.dir.linked) > 0:
 			trusted = false // nothing to compare with; the session does not cover other volumes
 		default:
 			losses = l.lossesSinceKill()
@@ -56,7 +78,7 @@ func (s *Set) Verdict() Verdict {
 		}
 	}
 	if !trusted {
-		return Verdict{PreviousEpoch: -1}
+		return untrusted
 	}
 	return v
 }

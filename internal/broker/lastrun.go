@@ -1,0 +1,54 @@
+package broker
+
+import (
+	"slices"
+
+	"weir/internal/metadata/controller"
+	"weir/internal/metadata/format"
+	"weir/internal/metadata/image"
+	"weir/internal/storage/checkpoint"
+)
+
+// A registration says what the logs have kept of the last run. Until it succeeds, the image has that run's.
+
+// findPreviousEpoch returns the broker epoch of the last run if no record of it is missing, and otherwise -1.
+func (b *Broker) findPreviousEpoch() int64 {
+	img, self := b.image(), b.o.Node.NodeID
+	last, registered := img.Broker(self)
+	if !registered {
+		return b.verdict.PreviousEpoch
+	}
+	used := slices.Clone(last.Dirs)
+	for _, p := range img.PartitionsOn(self) { // the registration no longer lists a directory that has failed
+		if dir := p.Directory(self); !slices.Contains(used, dir) {
+			used = append(used, dir)
+		}
+	}
+	return b.verdict.EpochFor(used)
+}
+
+// listRegisteredFeatures returns the features of the registration.
+func (b *Broker) listRegisteredFeatures() []image.FeatureRange {
+	img := b.image()
+	features := format.Registered(b.served(), img)
+	if b.lostPowerWhileFlushing(img) {
+		features = append(features, controller.FlushedFeature())
+	}
+	return features
+}
+
+// lostPowerWhileFlushing reports whether the last run flushed every record, and nothing shows a later loss of files.
+func (b *Broker) lostPowerWhileFlushing(img *image.Image) bool {
+	last, registered := img.Broker(b.o.Node.NodeID)
+	// After a controlled shutdown, the files of a running broker are more likely a backup.
+	if !registered || last.InControlledShutdown || !b.dirs.WasFlushed(last.Epoch, last.Dirs) {
+		return false
+	}
+	for id := range img.PartitionsOn(last.ID) {
+		t, _ := img.TopicByID(id.Topic)
+		if b.dirs.FormerEnd(checkpoint.TopicPartition{Topic: t.Name, Partition: id.Partition}, t.ID) > 0 {
+			return false
+		}
+	}
+	return true
+}
