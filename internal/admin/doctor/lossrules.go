@@ -46,7 +46,7 @@ var lossRules = []noticeRule{
 	},
 	{
 		kind: notice.SegmentMissing, severity: Risk, lasting: true, together: true, title: "a segment file of %s was removed or replaced",
-		effect: "no other replica is in sync, and the broker can serve those records only while it has the file open",
+		effect: "the broker can serve those records only while it has the file open",
 		fix: "before the broker restarts, save what weir consume still reads; stop whatever removes files from log.dirs, " +
 			`and follow "Repair" in docs/operate/recovery.md`,
 	},

@@ -196,7 +196,7 @@ var specs = map[Kind]spec{
 	TailUnverified:      {scope: Topic, message: "no replica is known to be complete; the newest records may be lost", level: slog.LevelWarn, crowded: true},
 	StateTopicDeleted:   loss("an internal topic was deleted, and with it all state of its coordinators"),
 	AckedRecordsDropped: loss("records that were acknowledged with acks=1 are lost: the new leader had not fetched them"),
-	SegmentMissing:      {scope: Topic, message: "a segment file of the only in-sync replica was removed or replaced", level: slog.LevelError},
+	SegmentMissing:      {scope: Topic, message: "a segment file was removed or replaced", level: slog.LevelError},
 
 	CompactionFailed: {scope: Topic, message: "a log cannot be compacted; skipping it until it is repaired", level: slog.LevelError, everyLine: true},
 	CleanupSuspended: {scope: Topic, message: "retention and compaction are suspended until the ignored setting is corrected", level: slog.LevelError},
