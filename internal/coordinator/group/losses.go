@@ -67,8 +67,12 @@ func (s Step) Reconcile(logEnd LogEnd) (r Result, again bool) {
 	for k, o := range sorted.All(s.State.open) {
 		again = again || o.reconcile(s.Image, k.TopicPartition, logEnd) != o
 	}
+	finalEnd := func(id image.PartitionID, losses image.Losses) (int64, bool) {
+		end, known := logEnd(id, losses)
+		return end, known && !losses.MayBeUndone(end)
+	}
 	for k, o := range sorted.All(s.State.offsets) {
-		next := o.reconcile(s.Image, k.TopicPartition, logEnd)
+		next := o.reconcile(s.Image, k.TopicPartition, finalEnd)
 		switch {
 		case next == o, next == nil:
 			continue

@@ -59,23 +59,48 @@ func (s Step) Reconcile(logEnd func(image.PartitionID, image.Losses) (int64, boo
 			continue
 		}
 		end, known := logEnd(k.PartitionID(), losses)
-		if !known {
+		if !known || losses.MayBeUndone(end) {
 			continue
 		}
-		v, reach := e.Value, e.StartOffset
-		if n := len(e.Batches); n > 0 {
-			reach = e.Batches[n-1].Last + 1
-		}
-		if reach > end {
-			v.truncate(end)
+		if reach := e.reach(); reach > end {
 			t, _ := s.Image.TopicByID(k.Topic)
 			lowered = append(lowered, notice.New(notice.GroupPositionLowered, k.Group,
 				"partition", fmt.Sprintf("%s-%d", t.Name, k.Partition), "from", reach, "to", end))
 		}
-		v.SnapshotEpoch, v.LeaderEpoch, v.WrittenMs = e.SnapshotEpoch+1, losses.Last().Epoch, s.NowMs
-		recs = s.add(recs, KindSnapshot, k, v)
+		recs = s.add(recs, KindSnapshot, k, s.reconciled(e, losses, end))
 	}
 	return recs, lowered
+}
+
+// ReconcileUsed returns the snapshot that Reconcile has put off, once Decide has made a leader wait for it.
+func (s Step) ReconcileUsed(k Key, logEnd func(image.PartitionID, image.Losses) (int64, bool)) []Record {
+	e := s.State.get(k)
+	losses := s.unreconciled(k, e)
+	end, known := logEnd(k.PartitionID(), losses)
+	if !known || !losses.MayBeUndone(end) {
+		return nil
+	}
+	return s.add(nil, KindSnapshot, k, s.reconciled(e, losses, end))
+}
+
+// reconciled returns a state as it must be after losses that have left its log up to end.
+func (s Step) reconciled(e *entry, losses image.Losses, end int64) Value {
+	v := e.Value
+	if v.reach() > end {
+		v.truncate(end)
+	}
+	v.SnapshotEpoch = e.SnapshotEpoch + 1
+	v.LeaderEpoch = losses.Last().Epoch
+	v.WrittenMs = s.NowMs
+	return v
+}
+
+// reach returns the first offset of which the state says nothing.
+func (v *Value) reach() int64 {
+	if n := len(v.Batches); n > 0 {
+		return v.Batches[n-1].Last + 1
+	}
+	return v.StartOffset
 }
 
 // truncate forgets the offsets from end on.

@@ -114,3 +114,21 @@ func TestLostFirstStartOffsetIsNotChosenAgain(t *testing.T) {
 		r.decide(OpInitialize, Update{StartOffset: Unset}, nil)
 	}
 }
+
+func TestStateOfAnEmptiedLogStaysUntilItIsUsed(t *testing.T) {
+	for used, want := range map[bool]int64{false: 50, true: 0} {
+		r := newLossRig(t)
+		r.decide(OpInitialize, Update{StartOffset: 50}, nil)
+		r.lose("t")
+		r.reconcile(0, true)
+		if used {
+			empty := func(image.PartitionID, image.Losses) (int64, bool) { return 0, true }
+			r.step.State = r.step.State.Apply(r.step.ReconcileUsed(r.key, empty))
+		} else {
+			r.reconcile(50, true) // the disk is back
+		}
+		if got := r.decide(OpRead, Update{LeaderEpoch: 1}, nil); got.StartOffset != want {
+			t.Errorf("used %t: got %+v", used, got)
+		}
+	}
+}

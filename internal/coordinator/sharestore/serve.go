@@ -61,6 +61,7 @@ func (w *waiter) decide(_ stateless, v view) (r result, _ error) {
 		r.Records, w.result = s.Decide(w.request)
 		if w.result.Err != nil && errors.Is(w.result.Err, kerr.CoordinatorLoadInProgress) { // a former leader may have written since the last round
 			w.c.reconciler.Retry()
+			r.Records = s.ReconcileUsed(w.request.Key, w.c.reconciler.End)
 		}
 	}
 	return r, nil

@@ -46,6 +46,10 @@ func (l Losses) Since(ms int64) Losses {
 	return l
 }
 
+// MayBeUndone reports whether a log that has survived these losses up to end may yet come back. One of which nothing is
+// left is often on a disk that is not mounted, so coordinators keep their stored positions in it while they can.
+func (l Losses) MayBeUndone(end int64) bool { return end == 0 && len(l) < maxLosses }
+
 // Stamp returns the timestamp for a position that is stored at ms. It follows all the losses even if the clock is behind.
 func (l Losses) Stamp(ms int64) int64 {
 	if len(l) == 0 {
@@ -109,7 +113,7 @@ func (d *Delta) AddsLoss(topic uuid.UUID) bool {
 }
 
 // WithLosses returns a controller's records, preceded by a loss for each election among them that leaves its leader recovering.
-// A loss of a durable partition retires no producer ids, because that would abort transactions which are whole.
+// A loss of a durable partition retires no producer ids, because no producer has lost a record there.
 func (i *Image) WithLosses(recs []records.Versioned, nowMs int64, durable func(PartitionID) bool) []records.Versioned {
 	if i.latestMs > nowMs { // a machine without a battery for its clock returns from a power cut in the past
 		nowMs = i.latestMs + idleWriteMs
@@ -125,7 +129,9 @@ func (i *Image) WithLosses(recs []records.Versioned, nowMs int64, durable func(P
 		if p != nil && r.Leader != p.Leader && (r.LeaderRecoveryState == 1 || p.Recovering && r.LeaderRecoveryState != 0) {
 			earlier := i.Losses(id)
 			loss := Loss{Epoch: p.LeaderEpoch + 1, TimeMs: earlier.Stamp(nowMs), NextProducerID: i.NextProducerID()}
-			if durable(id) {
+			// A recovering leader takes no writes, so a clean election in its place loses nothing further.
+			clean := slices.Contains(p.ISR, r.Leader) || slices.Contains(p.ELR, r.Leader)
+			if durable(id) || p.Recovering && clean && len(earlier) > 0 {
 				loss.NextProducerID = earlier.Last().NextProducerID
 			}
 			out = append(out, encodeLosses(id, slices.Concat(earlier[max(len(earlier)+1-maxLosses, 0):], Losses{loss})))
