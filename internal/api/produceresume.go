@@ -23,6 +23,12 @@ func (d *produced) resumeAfterLoss(r *partition.Replica, q partition.AppendReque
 		}
 		return partition.Appended{}, refusal
 	}
+	if b.IsTransactional() {
+		ended := r.NoteTransactionGap(b)
+		if !ended {
+			return partition.Appended{}, refusal
+		}
+	}
 	if !r.NoteRefused(b) {
 		return partition.Appended{}, partition.ErrGapUnconfirmed
 	}

@@ -58,6 +58,8 @@ type verifying struct {
 	topic *image.Topic
 	batch batch.Batch
 	row   *verified
+
+	replica *partition.Replica // of the current round
 }
 
 // verify is called before the appends of a request with a transactional id. An
@@ -116,33 +118,51 @@ func (x *verification) collect() error {
 // those that need it. It tells whether an earlier transaction is in the way.
 func (x *verification) round(ctx context.Context) (concurrent bool) {
 	var ask []checkpoint.TopicPartition
-	var rows []*verified
+	var asking []*verifying
 	for i := range x.parts {
 		p := &x.parts[i]
-		*p.row = verified{}
-		var replica *partition.Replica
-		if replica, p.row.err = find(x.d.img, x.d.p.Replicas, p.topic, p.tp.Partition); p.row.err == nil {
-			p.row.err = x.d.c.admitProducer(replica, p.batch)
-		}
-		if p.row.err == nil {
-			p.row.guard, p.row.err = replica.StartVerification(x.is.ProducerID, p.batch.BaseSequence(), x.is.Epoch, x.add)
-		}
-		// A coordinator that accepts an epoch which is stale here has lost its tail. It learns of that from the refusal of its marker.
-		if p.row.err == nil && p.row.guard != producer.NoGuard || x.add && errors.Is(p.row.err, producer.ErrInvalidEpoch) {
-			ask, rows = append(ask, p.tp), append(rows, p.row)
+		x.start(p)
+		if x.needsCoordinator(p) {
+			ask = append(ask, p.tp)
+			asking = append(asking, p)
 		}
 	}
 	if len(ask) == 0 {
 		return false
 	}
 	for i, err := range x.v.Txns.Ask(ctx, x.id, x.is.ProducerID, x.is.Epoch, ask, x.add) {
-		if err == nil || rows[i].err != nil {
+		p := asking[i]
+		if err == nil && p.row.guard != producer.NoGuard && x.v.Txns.MayHang(p.replica, x.is.ProducerID) {
+			err = kerr.ConcurrentTransactions // an earlier transaction has lost its marker
+		}
+		if err == nil || p.row.err != nil {
 			continue
 		}
-		rows[i].err = err
+		p.row.err = err
 		concurrent = concurrent || err == kerr.ConcurrentTransactions
 	}
 	return concurrent
+}
+
+// start begins the verification of a partition.
+func (x *verification) start(p *verifying) {
+	*p.row = verified{}
+	p.replica, p.row.err = find(x.d.img, x.d.p.Replicas, p.topic, p.tp.Partition)
+	if p.row.err == nil {
+		p.row.err = x.d.c.admitProducer(p.replica, p.batch)
+	}
+	if p.row.err == nil {
+		p.row.guard, p.row.err = p.replica.StartVerification(x.is.ProducerID, p.batch.BaseSequence(), x.is.Epoch, x.add)
+	}
+}
+
+func (x *verification) needsCoordinator(p *verifying) bool {
+	if p.row.err != nil {
+		// A coordinator that accepts an epoch which is stale here has lost its tail. It learns of that from the refusal
+		// of its marker.
+		return x.add && errors.Is(p.row.err, producer.ErrInvalidEpoch)
+	}
+	return p.row.guard != producer.NoGuard || x.v.Txns.MayHang(p.replica, x.is.ProducerID)
 }
 
 // explain turns what the coordinator said into what the producer is told: errors

@@ -16,6 +16,7 @@ import (
 // busyTxns is a coordinator with a transaction that is still ending. The first question
 // ends the producer's connection.
 type busyTxns struct {
+	TxnAsks
 	asked int
 	leave context.CancelFunc
 }

@@ -9,6 +9,7 @@ import (
 	"weir/internal/coordinator/txn"
 	"weir/internal/coordinator/txns"
 	"weir/internal/metadata/image"
+	"weir/internal/replication/partition"
 	"weir/internal/storage/checkpoint"
 )
 
@@ -30,6 +31,7 @@ type TxnViews interface {
 // txns.Coordinator.
 type TxnAsks interface {
 	Ask(ctx context.Context, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition, add bool) []*kerr.Error
+	MayHang(r *partition.Replica, producerID int64) bool
 }
 
 // Transactions is all of it.

@@ -23,6 +23,7 @@ import (
 // well.
 type Verifier interface {
 	Ask(ctx context.Context, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition, add bool) []*kerr.Error
+	MayHang(r *partition.Replica, producerID int64) bool
 }
 
 // TxnCommit stores offsets as part of a transaction. The transaction is verified
@@ -70,13 +71,15 @@ func (g *Groups) verify(ctx context.Context, q *kmsg.TxnOffsetCommitRequest, add
 	case add && errors.Is(err, producer.ErrInvalidEpoch): // the coordinator may be behind, and learns of that from its marker
 	case err != nil:
 		return producer.NoGuard, coordinator.KindOf(err)
-	case guard == producer.NoGuard:
+	case guard == producer.NoGuard && !g.o.Txns.MayHang(r, q.ProducerID):
 		return guard, nil // the transaction is open here already
 	}
 	refused := g.o.Txns.Ask(ctx, q.TransactionalID, q.ProducerID, q.ProducerEpoch, []checkpoint.TopicPartition{{Topic: OffsetsTopic, Partition: id}}, add)[0]
 	switch {
 	case err != nil:
 		return producer.NoGuard, coordinator.KindOf(err)
+	case refused == nil && guard != producer.NoGuard && g.o.Txns.MayHang(r, q.ProducerID):
+		return producer.NoGuard, kerr.CoordinatorLoadInProgress // an earlier transaction has lost its marker
 	case refused == nil:
 		return guard, nil
 	case refused == kerr.ProducerFenced:

@@ -95,7 +95,6 @@ type Step struct {
 	NewID int64
 	// RetiredBelow bounds the producer ids that mirrored records may also have, or that are older than a loss.
 	RetiredBelow int64
-	Losses       Losses
 	// Reversed reports whether a partition has become a mirror since a producer id was handed out; nil if none has.
 	Reversed func(p checkpoint.TopicPartition, producerID int64) bool
 }
@@ -125,16 +124,11 @@ type Ended struct {
 	Commit     bool
 	Version    int16 // of the client, for the rules by which partitions check markers
 	Partitions []checkpoint.TopicPartition
-
-	// For Losses.MayCommitAnother.
-	startMs      int64
-	followsAbort bool
 }
 
 func ended(t *Txn) Ended {
 	return Ended{
 		ID: t.ID, ProducerID: t.ProducerID, Epoch: t.Epoch, Commit: t.Status == PrepareCommit, Version: t.Version, Partitions: t.Partitions,
-		startMs: t.StartMs, followsAbort: t.followsAbort,
 	}
 }
 
@@ -310,6 +304,14 @@ func (c *Core) Marked(s Step, e Ended) Result {
 	return r
 }
 
+// NoteOvertaken records that a partition knows a higher epoch of e's producer, which shows that the coordinator's log
+// has lost its tail. The producer id is replaced when the transaction completes.
+func (c *Core) NoteOvertaken(e Ended) {
+	if m := c.soft.marking[e.ID]; m != nil && m.producerID == e.ProducerID && m.epoch == e.Epoch {
+		m.overtaken = true
+	}
+}
+
 // GiveUp tells that a marker of e was refused for good: a newer coordinator
 // has been there. Nothing more is done about it here, as in Kafka; the
 // next leader of this partition tries again.
@@ -367,6 +369,7 @@ func (c *Core) complete(s Step, id string, r *Result) {
 		return
 	case m.overtaken:
 		n.ProducerID, n.Epoch, n.LastEpoch = s.NewID, 0, NoEpoch
+		r.Notices = append(r.Notices, notice.New(notice.TransactionInterrupted, t.ID, "producer_id", t.ProducerID))
 	}
 	r.store(s, &n)
 }

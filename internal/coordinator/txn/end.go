@@ -20,9 +20,6 @@ func (c *Core) End(s Step, id string, is Identity, commit bool, version int16) (
 			return abortReversed(s, t, t.Partitions[i])
 		}
 	}
-	if t := s.State.Txn(id); t != nil && is == (Identity{t.ProducerID, t.Epoch}) && s.Losses.mayBeDamaged(t) {
-		return fenceDamaged(s, t)
-	}
 	if version < 2 {
 		r, err := c.endV1(s, id, is, commit)
 		return r, NoIdentity(), err

@@ -11,10 +11,12 @@ const (
 	Unmentioned Verdict = iota
 	// Running means that the coordinator will send a marker.
 	Running
-	// Ending means that the coordinator is sending markers. The partition may have lost its own already.
+	// Ending means that the verdict depends on markers that the coordinator has yet to finish.
 	Ending
 	// Committed means that this very transaction was committed.
 	Committed
+	// Unlisted means that the producer is still valid, but its transaction lacks the partition.
+	Unlisted
 	// Abandoned means that no marker will come, and that no commit is known.
 	Abandoned
 )
@@ -69,8 +71,24 @@ func (h *History) Judge(is Identity, p checkpoint.TopicPartition) Verdict {
 		return Ending
 	case t.Status == Ongoing && t.Epoch == is.Epoch && t.has(p):
 		return Running
-	case commit != nil && commit.has(p):
+	case commit != nil:
 		return Committed
+	case t.ID == "": // expired or replaced
+		return Abandoned
+	case t.Status == Ongoing && t.Epoch+1 == is.Epoch: // its timeout can make the producer's epoch valid again
+		return Ending
+	case t.Status == CompleteAbort && t.Version < 2: // the abort may be that of this transaction
+		return Abandoned
+	case t.Epoch == is.Epoch:
+		return Unlisted
 	}
 	return Abandoned
+}
+
+// TransactionalID returns the id that a producer id belongs to, or "" if none does.
+func (h *History) TransactionalID(producerID int64) string {
+	if t := h.latest[producerID]; t != nil {
+		return t.ID
+	}
+	return ""
 }

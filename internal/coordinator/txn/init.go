@@ -58,9 +58,6 @@ func (c *Core) Init(s Step, id string, timeoutMs int32, was Identity) (Result, I
 // producer id.
 func (c *Core) bump(s Step, t *Txn, timeoutMs int32, was Identity) (Result, Identity, *kerr.Error) {
 	known := was != NoIdentity()
-	if known && t.ProducerID < s.Losses.Own.NextProducerID { // the record of the producer that has fenced it may be lost
-		return Result{}, NoIdentity(), kerr.ProducerFenced
-	}
 	// A running producer keeps a retired id, because its repeated request could not be told from that of a fenced one.
 	if exhausted(t.Epoch) || !known && t.ProducerID < s.RetiredBelow {
 		switch {
@@ -74,7 +71,12 @@ func (c *Core) bump(s Step, t *Txn, timeoutMs int32, was Identity) (Result, Iden
 		if known {
 			last = t.Epoch
 		}
-		return c.initialized(s, t, timeoutMs, Identity{s.NewID, 0}, last)
+		next := Identity{s.NewID, 0}
+		if !exhausted(t.Epoch) {
+			// Flink takes epoch 0 for an unused transactional id, and then stops looking for transactions to abort.
+			next.Epoch = 1
+		}
+		return c.initialized(s, t, timeoutMs, next, last)
 	}
 	switch {
 	case !known:

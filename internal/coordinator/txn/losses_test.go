@@ -6,36 +6,27 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"weir/internal/metadata/image"
 	"weir/internal/storage/checkpoint"
 )
 
-// lossRig has producer 7 in a transaction on the topics a and b. New producer ids begin at 100.
+// lossRig has producer 7 in a transaction on the topics a and b. A loss has retired the ids below 100.
 type lossRig struct {
 	*testing.T
 	core    *Core
 	step    Step
 	version int16
-	losses  map[string]image.Loss
 }
-
-const ownLog = "the coordinator's log"
 
 func newLossRig(t *testing.T, version int16) *lossRig {
 	c, s := withOpenTransaction(t, version)
-	return &lossRig{t, c, s, version, map[string]image.Loss{}}
-}
-
-func (r *lossRig) lose(topic string) {
-	r.losses[topic] = image.Loss{Epoch: r.losses[topic].Epoch + 1, TimeMs: r.step.Now.UnixMilli(), NextProducerID: 100}
-	r.step.Losses = Losses{Below: 100, Own: r.losses[ownLog], Of: func(p checkpoint.TopicPartition) image.Loss { return r.losses[p.Topic] }}
+	return &lossRig{t, c, s, version}
 }
 
 // finish commits a result and delivers its markers.
 func (r *lossRig) finish(res Result, got, want *kerr.Error) {
 	r.Helper()
 	if !errors.Is(got, want) {
-		r.Fatalf("version %d, losses %v: got %v, want %v", r.version, r.losses, got, want)
+		r.Fatalf("version %d: got %v, want %v", r.version, got, want)
 	}
 	r.step.State = r.step.State.Apply(res.Records)
 	r.core.Committed(&res)
@@ -65,68 +56,28 @@ func (r *lossRig) add(is Identity, topic string, want *kerr.Error) {
 	r.finish(res, err, want)
 }
 
-func TestProducerFromBeforeALossIsFencedAndReplaced(t *testing.T) {
+func TestProducerFromBeforeALossGoesOn(t *testing.T) {
 	for _, version := range []int16{0, 2} {
-		for _, lost := range []string{"b", ownLog} {
-			r := newLossRig(t, version)
-			r.lose(lost)
-			r.end(Identity{7, 0}, true, kerr.ProducerFenced)
-			if got := r.step.State.Txn("id").Status; got != CompleteAbort {
-				t.Fatalf("version %d, loss in %s: the state is %v", version, lost, got)
-			}
-			r.end(Identity{7, 0}, false, kerr.ProducerFenced)
-			r.initialize(Identity{7, 0}, kerr.ProducerFenced)
-			next := r.initialize(NoIdentity(), nil)
-			r.add(next, "b", nil)
-			r.end(next, true, nil)
+		r, is := newLossRig(t, version), Identity{7, 0}
+		r.end(is, true, nil)
+		retried := r.end(is, true, nil)
+		if version == 2 {
+			is = retried
 		}
+		is = r.initialize(is, nil)
+		r.add(is, "b", nil)
+		r.end(is, true, nil)
 	}
-}
-
-func TestLossElsewhereLetsATransactionCommit(t *testing.T) {
-	r := newLossRig(t, 2)
-	r.lose("other")
-	r.add(Identity{7, 40}, "a", kerr.ProducerFenced)
-	r.end(Identity{7, 0}, true, nil)
 }
 
 func TestNewProducerFencesOneThatTheCoordinatorForgot(t *testing.T) {
 	r := newLossRig(t, 2)
-	r.lose(ownLog)
 	r.initialize(NoIdentity(), kerr.ConcurrentTransactions)
-	if is := r.initialize(NoIdentity(), nil); is != (Identity{100, 0}) {
+	if is := r.initialize(NoIdentity(), nil); is != (Identity{100, 1}) {
 		t.Fatalf("got %v, want a new producer id", is)
 	}
 	r.initialize(Identity{7, 40}, kerr.ProducerFenced)
 	r.end(Identity{7, 40}, false, kerr.ProducerFenced)
-}
-
-func TestCommitInFlightAcrossALossCoversNoOtherTransaction(t *testing.T) {
-	for _, x := range []struct {
-		version         int16
-		lost            string
-		aborted, doubts bool
-	}{{0, ownLog, false, true}, {0, "a", true, true}, {0, "a", false, false}, {0, "b", true, false}, {2, ownLog, true, false}} {
-		r, is := newLossRig(t, x.version), Identity{7, 0}
-		for _, commit := range []bool{!x.aborted, true} {
-			if next := r.end(is, commit, nil); x.version == 2 {
-				is = next
-			}
-			r.add(is, "a", nil)
-		}
-		res, _, _ := r.core.End(r.step, "id", is, true, x.version)
-		r.lose(x.lost)
-		if got := r.step.Losses.MayCommitAnother(res.Ended[0], checkpoint.TopicPartition{Topic: "a", Partition: 0}); got != x.doubts {
-			t.Errorf("%+v: got %t", x, got)
-		}
-	}
-}
-
-func TestForgottenTransactionIsNotTakenForARetriedCommit(t *testing.T) {
-	r := newLossRig(t, 0)
-	r.end(Identity{7, 0}, true, nil)
-	r.lose(ownLog)
-	r.end(Identity{7, 0}, true, kerr.ProducerFenced)
 }
 
 func TestOvertakenProducerIDIsReplacedWithoutAKnownLoss(t *testing.T) {
@@ -147,21 +98,26 @@ func TestOvertakenProducerIDIsReplacedWithoutAKnownLoss(t *testing.T) {
 
 func TestHistoryJudgesAnOpenTransaction(t *testing.T) {
 	state := func(status Status, epoch, version int16, topic string) *Txn {
-		return &Txn{ProducerID: 7, Status: status, Epoch: epoch, Version: version, Partitions: []checkpoint.TopicPartition{{Topic: topic}}}
+		partitions := []checkpoint.TopicPartition{{Topic: topic}}
+		return &Txn{ID: "id", ProducerID: 7, Status: status, Epoch: epoch, Version: version, Partitions: partitions}
 	}
-	complete, successor := &Txn{ProducerID: 7, Status: CompleteCommit}, &Txn{ProducerID: 100}
+	complete, successor := state(CompleteCommit, 6, 2, "b"), &Txn{ProducerID: 100}
 	for name, x := range map[string]struct {
 		log  []*Txn
 		want Verdict
 	}{
 		"another producer":              {[]*Txn{successor}, Unmentioned},
 		"ongoing":                       {[]*Txn{state(Ongoing, 4, 2, "a")}, Running},
-		"ongoing elsewhere":             {[]*Txn{state(Ongoing, 4, 2, "b")}, Abandoned},
+		"ongoing elsewhere":             {[]*Txn{state(Ongoing, 4, 2, "b")}, Unlisted},
+		"its beginning is lost":         {[]*Txn{state(CompleteAbort, 4, 2, "b")}, Unlisted},
+		"an abort in a shared epoch":    {[]*Txn{state(CompleteAbort, 4, 0, "b")}, Abandoned},
+		"one epoch behind":              {[]*Txn{state(Ongoing, 3, 2, "b")}, Ending},
+		"committed without it":          {[]*Txn{state(PrepareCommit, 5, 2, "b"), complete}, Committed},
 		"the coordinator is behind":     {[]*Txn{state(Ongoing, 1, 2, "a")}, Abandoned},
 		"markers are on their way":      {[]*Txn{state(PrepareCommit, 4, 0, "a")}, Ending},
 		"committed":                     {[]*Txn{state(PrepareCommit, 5, 2, "a"), complete, successor}, Committed},
 		"aborted before a commit":       {[]*Txn{state(PrepareAbort, 5, 2, "a"), state(PrepareCommit, 6, 2, "a"), complete}, Abandoned},
-		"a commit in a shared epoch":    {[]*Txn{state(PrepareCommit, 4, 0, "a"), complete}, Abandoned},
+		"a commit in a shared epoch":    {[]*Txn{state(CompleteCommit, 4, 0, "b")}, Unlisted},
 		"a commit of the next producer": {[]*Txn{state(PrepareCommit, 5, 0, "a"), complete}, Abandoned},
 		"expired":                       {[]*Txn{state(Ongoing, 4, 2, "a"), nil}, Abandoned},
 	} {

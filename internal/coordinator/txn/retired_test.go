@@ -22,10 +22,10 @@ func TestNewProducerReplacesARetiredID(t *testing.T) {
 	initialize(NoIdentity(), Identity{7, 0})
 	s.RetiredBelow, s.NewID = 100, 100
 	initialize(Identity{7, 0}, Identity{7, 1})
-	initialize(NoIdentity(), Identity{100, 0})
+	initialize(NoIdentity(), Identity{100, 1}) // epoch 0 would tell Flink that the id was never used
 	initialize(Identity{7, 1}, NoIdentity())
 	s.NewID = 101
-	initialize(NoIdentity(), Identity{100, 1})
+	initialize(NoIdentity(), Identity{100, 2})
 }
 
 // withOpenTransaction returns a core in which producer 7 has written to the topics a and b.

@@ -68,8 +68,6 @@ type Txn struct {
 	// Version is the transaction.version of the client, as far as it can be told
 	// from its requests: 2 or 0.
 	Version int16
-
-	followsAbort bool // derived from earlier records; see inheritAbort
 }
 
 // exhausted tells that the last epoch but one is in use: the last one is kept for
@@ -129,12 +127,11 @@ func (s *State) Apply(recs []Record) *State {
 			sorted.Remove(draft, &n.open, r.ID)
 			continue
 		}
-		t := inheritAbort(before, r.Txn)
-		sorted.Put(draft, &n.ids, r.ID, t)
+		sorted.Put(draft, &n.ids, r.ID, r.Txn)
 		if r.Txn.Status.complete() {
 			sorted.Remove(draft, &n.open, r.ID)
 		} else {
-			sorted.Put(draft, &n.open, r.ID, t)
+			sorted.Put(draft, &n.open, r.ID, r.Txn)
 		}
 	}
 	return &n

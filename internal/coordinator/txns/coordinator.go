@@ -137,7 +137,7 @@ func (c *Coordinator) program(m *member, post func(string, write)) coordinator.P
 // decide takes one step of a core with a producer id that it may use, -1 for none.
 // When its records are committed, the markers of what has ended are sent.
 func (c *Coordinator) decide(m *member, v view, id int64, take func(txn.Step) txn.Result) result {
-	r := take(c.step(m, v, id))
+	r := take(c.step(v, id))
 	if r.WantID {
 		c.want(m)
 	}
@@ -157,14 +157,14 @@ func (c *Coordinator) decide(m *member, v view, id int64, take func(txn.Step) tx
 			e.Report(c.o.Logger)
 		}
 		for _, e := range r.Ended {
-			m.core.Begin(c.step(m, v, txn.NoProducerID), e)
+			m.core.Begin(c.step(v, txn.NoProducerID), e)
 			c.markers.send(marker{mem: m, epoch: v.Epoch, e: e})
 		}
 		m.core.Committed(&r)
 	}}
 }
 
-func (c *Coordinator) step(m *member, v view, id int64) txn.Step {
+func (c *Coordinator) step(v view, id int64) txn.Step {
 	img := c.o.Image()
 	s := txn.Step{
 		Now: c.o.Clock.Now(), Wall: c.o.ClockGuard.Bounds(), State: v.State, Level: img.Features().Level(image.FeatureTransaction), NewID: id,
@@ -175,19 +175,8 @@ func (c *Coordinator) step(m *member, v view, id int64) txn.Step {
 			return img.MirrorOf(p.Topic).ReversedSince(p.Partition, producerID)
 		}
 	}
-	s.Losses = c.lossesOf(m)
-	s.RetiredBelow = max(s.RetiredBelow, s.Losses.Below)
+	s.RetiredBelow = max(s.RetiredBelow, c.applied.Load().LostBelow())
 	return s
-}
-
-func (c *Coordinator) lossesOf(m *member) txn.Losses {
-	img := c.applied.Load()
-	if !img.HasLosses() {
-		return txn.Losses{}
-	}
-	return txn.Losses{Below: img.LostBelow(), Own: img.LossesOf(Topic, m.partition).Last(), Of: func(p checkpoint.TopicPartition) image.Loss {
-		return img.LossesOf(p.Topic, p.Partition).Last()
-	}}
 }
 
 // unused tells that a step had a producer id and did not take it.

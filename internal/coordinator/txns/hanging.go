@@ -3,6 +3,7 @@ package txns
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -59,6 +60,25 @@ func newResolver(c *Coordinator) *resolver {
 		notice.New(notice.TransactionsUnchecked, strconv.Itoa(int(c.o.NodeID)), "err", err).Report(c.o.Logger)
 	})
 	return h
+}
+
+// MayHang reports whether a producer has an open transaction in r that a loss may have separated from its coordinator.
+// A write that continues such a transaction must be verified again, and one that begins the next must wait for its end.
+func (c *Coordinator) MayHang(r *partition.Replica, producerID int64) bool {
+	if producerID >= c.applied.Load().LostBelow() {
+		return false
+	}
+	p, known := r.Log().Producers().Get(producerID)
+	if !known || !p.InTxn() || p.Epoch < 0 {
+		return false
+	}
+	if p.TxnStart < r.Status().EpochStart {
+		return true
+	}
+	c.hanging.mu.Lock()
+	defer c.hanging.mu.Unlock()
+	planned := c.hanging.checks[image.PartitionID{Topic: r.TopicID(), Partition: r.ID()}]
+	return planned != nil && p.TxnStart < planned.below
 }
 
 // checkInherited plans a check of the transactions that a new leader finds open. Without a loss, they first get time to end normally.
@@ -153,13 +173,15 @@ func (h *resolver) resolveAll(ctx context.Context, suspects []suspect, done map[
 	}
 	histories, unread := h.c.readHistories(ctx, h.readers, producers)
 	for i, s := range suspects {
-		verdict := judge(histories, producers[i], checkpoint.TopicPartition{Topic: s.replica.Topic(), Partition: s.replica.ID()})
+		verdict, id := judge(histories, producers[i], s.name())
 		var err error
 		switch {
 		case verdict == txn.Running || s.hasEnded():
 			continue
 		case verdict == txn.Unmentioned && unread != nil:
 			err = unread
+		case verdict == txn.Unlisted && s.ID < h.c.o.Image().LostBelow():
+			err = h.addAgain(ctx, &s, id)
 		case verdict != txn.Ending:
 			err = h.end(ctx, &s, verdict == txn.Committed)
 		}
@@ -173,19 +195,36 @@ func (h *resolver) resolveAll(ctx context.Context, suspects []suspect, done map[
 	return failure
 }
 
-func judge(histories []*txn.History, is txn.Identity, p checkpoint.TopicPartition) txn.Verdict {
+// judge returns the verdict on an open transaction, and its transactional id if that is known.
+func judge(histories []*txn.History, is txn.Identity, p checkpoint.TopicPartition) (txn.Verdict, string) {
 	for _, h := range histories {
 		if verdict := h.Judge(is, p); verdict != txn.Unmentioned {
-			return verdict
+			return verdict, h.TransactionalID(is.ProducerID)
 		}
 	}
-	return txn.Unmentioned
+	return txn.Unmentioned, ""
+}
+
+func (s *suspect) name() checkpoint.TopicPartition {
+	return checkpoint.TopicPartition{Topic: s.replica.Topic(), Partition: s.replica.ID()}
 }
 
 // hasEnded reports whether the transaction or the leadership is over.
 func (s *suspect) hasEnded() bool {
 	p, _ := s.replica.Log().Producers().Get(s.ID)
 	return p.TxnStart != s.TxnStart || s.replica.CheckEpoch(s.leaderEpoch) != nil
+}
+
+// addAgain leaves the outcome to the producer or its timeout. An abort would take records out of a transaction that
+// the producer can still commit.
+func (h *resolver) addAgain(ctx context.Context, s *suspect, id string) error {
+	refused := h.c.Ask(ctx, id, s.ID, s.Epoch, []checkpoint.TopicPartition{s.name()}, true)[0]
+	if refused != nil {
+		return fmt.Errorf("add %s to the transaction of %q: %w", s.replica, id, refused)
+	}
+	h.c.o.Logger.Info("transaction coordinator: added a partition to its open transaction again",
+		"id", id, "partition", s.replica.String(), "first_offset", s.TxnStart)
+	return nil
 }
 
 func (h *resolver) end(ctx context.Context, s *suspect, commit bool) error {

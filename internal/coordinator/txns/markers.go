@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
-	"weir/internal/base/notice"
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/txn"
 	"weir/internal/metadata/image"
@@ -138,7 +137,6 @@ func (k *markers) deliver(n Node, ms []marker) (later []marker) {
 	if ms = slices.DeleteFunc(ms, func(m marker) bool { return !k.present(&m) }); len(ms) == 0 {
 		return nil
 	}
-	ms = k.abortAmbiguous(ms)
 	req := kmsg.NewPtrWriteTxnMarkersRequest()
 	for i := range ms {
 		req.Markers = append(req.Markers, row(&ms[i]))
@@ -159,24 +157,6 @@ func (k *markers) deliver(n Node, ms []marker) (later []marker) {
 		k.outcome(m, told[i])
 	}
 	return nil
-}
-
-// abortAmbiguous turns commit markers into aborts for the partitions in which they could cover another transaction.
-func (k *markers) abortAmbiguous(ms []marker) []marker {
-	for i, m := range ms {
-		losses := k.c.lossesOf(m.mem)
-		isAmbiguous := func(p checkpoint.TopicPartition) bool { return losses.MayCommitAnother(m.e, p) }
-		if !slices.ContainsFunc(m.e.Partitions, isAmbiguous) {
-			continue
-		}
-		if rest := slices.DeleteFunc(slices.Clone(m.e.Partitions), isAmbiguous); len(rest) > 0 {
-			ms = append(ms, m.of(rest))
-		}
-		ms[i] = m.of(slices.DeleteFunc(slices.Clone(m.e.Partitions), func(p checkpoint.TopicPartition) bool { return !isAmbiguous(p) }))
-		ms[i].e.Commit = false
-		notice.New(notice.TransactionInterrupted, m.e.ID, "producer_id", m.e.ProducerID, "aborted_in", ms[i].e.Partitions).Report(k.c.o.Logger)
-	}
-	return ms
 }
 
 func row(m *marker) kmsg.WriteTxnMarkersRequestMarker {

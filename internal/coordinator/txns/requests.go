@@ -154,17 +154,40 @@ func (c *Coordinator) End(ctx context.Context, id string, was txn.Identity, comm
 	if id == "" {
 		return txn.NoIdentity(), kerr.InvalidRequest
 	}
+	var decider *member
 	a, err := ask(ctx, c, id, "end", c.o.Timeout, func(m *member, s txn.Step) (txn.Result, identified) {
+		decider = m
 		r, is, err := m.core.End(s, id, was, commit, version)
 		return r, identified{is: is, err: err}
 	})
+	if err == nil && commit && a.err != nil && a.err != kerr.ConcurrentTransactions {
+		err = c.confirmLeadership(ctx, decider)
+	}
 	return a.or(err)
 }
+
+// confirmLeadership returns a retriable error unless m is still the coordinator. One that was replaced without knowing
+// it lacks its successor's records, and some applications drop a transaction whose commit is refused.
+func (c *Coordinator) confirmLeadership(ctx context.Context, m *member) *kerr.Error {
+	ctx, cancel := clock.WithTimeout(ctx, c.o.Clock, confirmTimeout)
+	defer cancel()
+	if err := c.o.CatchUp(ctx); err != nil {
+		c.o.Logger.Debug("transaction coordinator: cannot confirm the refusal of a commit", "err", err)
+		return kerr.CoordinatorNotAvailable
+	}
+	_, err := c.rt.Epoch(m.partition)
+	if err != nil || m.over.Load() {
+		return kerr.NotCoordinator
+	}
+	return nil
+}
+
+const confirmTimeout = 2 * time.Second
 
 // look asks a core for what is committed, and waits for no commit.
 func look[T any](ctx context.Context, c *Coordinator, part int32, f func(m *member, s txn.Step) T) (T, *kerr.Error) {
 	var out T
-	if c.rt.ReadOnly(part, func(m *member, v view, _ *txn.State) { out = f(m, c.step(m, v, txn.NoProducerID)) }) {
+	if c.rt.ReadOnly(part, func(m *member, v view, _ *txn.State) { out = f(m, c.step(v, txn.NoProducerID)) }) {
 		return out, nil
 	}
 	type answer struct {
@@ -175,7 +198,7 @@ func look[T any](ctx context.Context, c *Coordinator, part int32, f func(m *memb
 	c.rt.Submit(part, "look", func(m *member, v view) (result, error) {
 		var a answer
 		if v.State, a.err = c.rt.Committed(part); a.err == nil {
-			a.value = f(m, c.step(m, v, txn.NoProducerID))
+			a.value = f(m, c.step(v, txn.NoProducerID))
 		}
 		done <- a
 		return result{}, nil

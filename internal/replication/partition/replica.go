@@ -130,7 +130,9 @@ type Replica struct {
 		leader *isr.Leader // nil unless this replica leads
 		waits  commitQueue
 		gaps   map[int64]refusedBatch // see NoteRefused
-		listed bool                   // see Options.Unsettled
+
+		txnGaps map[int64]int64 // see NoteTransactionGap
+		listed  bool            // see Options.Unsettled
 
 		syncWaits commitQueue // see Appended.AwaitsSync
 	}
@@ -237,6 +239,7 @@ func (r *Replica) Lead(a isr.Assignment, now time.Time) {
 	})
 	r.mu.Lock()
 	r.mu.leader, r.mu.gaps = leader, nil
+	r.mu.txnGaps = nil
 	r.failWaitsLocked(&NotLeaderError{Topic: r.topic, Partition: r.id, Leader: r.self, LeaderEpoch: a.LeaderEpoch})
 	r.status.Store(&Status{Leader: r.self, LeaderEpoch: a.LeaderEpoch, PartitionEpoch: a.PartitionEpoch, Leading: true, EpochStart: end})
 	r.Log().SetHighWatermark(leader.HighWatermark())

@@ -14,8 +14,8 @@ func TestProducerResumesAtItsOldestBatchAfterALoss(t *testing.T) {
 		t.Fatal(err)
 	}
 	e.lead(2, 1)
-	if !e.FollowsLostBatches(at(9), 2) || e.FollowsLostBatches(at(1), 2) || e.FollowsLostBatches(produced(0, 7, 0, 9, true), 2) {
-		t.Error("exactly the later batches outside of transactions follow lost ones")
+	if !e.FollowsLostBatches(at(9), 2) || e.FollowsLostBatches(at(1), 2) {
+		t.Error("exactly the later batches follow lost ones")
 	}
 	for i, sequence := range []int32{10, 9, 10, 9} {
 		if again := e.NoteRefused(at(sequence)); again != (i == 3) {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
@@ -67,14 +66,8 @@ func (s *scene) endOpen(client *kgo.Client, commit bool) {
 	before, _ := s.committedEnd()
 	end := kmsg.NewPtrEndTxnRequest()
 	end.TransactionalID, end.ProducerID, end.ProducerEpoch, end.Commit = openID, s.open.producer, s.open.epoch, commit
-	switch code := ask(s.T, s.n, client, end, func(r *kmsg.EndTxnResponse) int16 { return r.ErrorCode }).ErrorCode; {
-	case !s.unproven:
-		s.answered(code, "EndTxn")
-	case code == kerr.ProducerFenced.Code:
-		commit = false
-	default:
-		s.Fatalf("leg %d: a transaction that may have lost records ends with code %d", s.leg, code)
-	}
+	res := ask(s.T, s.n, client, end, func(r *kmsg.EndTxnResponse) int16 { return r.ErrorCode })
+	s.answered(res.ErrorCode, "EndTxn")
 	s.until("the end of the transaction", func() error {
 		// The record and its marker.
 		if at, err := s.committedEnd(); err != nil || at != before+2 {

@@ -1,7 +1,6 @@
 package compat
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -15,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/notice"
 	"weir/test/harness/testnode"
 )
 
@@ -59,11 +57,7 @@ func (c *cluster) openAndContinue(t *testing.T, trusted bool) {
 
 	s.resumeGroups()
 	s.resumeProducer()
-	if trusted {
-		s.commitOpenTransaction()
-	} else {
-		s.expectOpenTransactionFenced()
-	}
+	s.commitOpenTransaction()
 	s.produce(s.client, "compacted", "s2-replaced", []byte("v"))
 	s.produce(s.client, "compacted", "roll-2", filler(segmentFiller))
 	s.awaitKeys("compacted", "b", "c", "a", "s2-kept", "roll-1", "s2-replaced", "roll-2")
@@ -84,11 +78,7 @@ func (c *cluster) openAndContinue(t *testing.T, trusted bool) {
 		}
 	}
 	for _, n := range c.nodes {
-		log := n.LogText(t)
-		if !trusted { // the open transaction is reported once
-			log = strings.Replace(log, notice.TransactionInterrupted.Message(), "", 1)
-		}
-		expectNoDamage(t, log)
+		expectNoDamage(t, n.LogText(t))
 	}
 }
 
@@ -188,23 +178,6 @@ func (s *session) requestCommit() error {
 	res, err := req.RequestWith(ctx, s.client)
 	check(t, err)
 	return kerr.ErrorForCode(res.ErrorCode)
-}
-
-// expectOpenTransactionFenced checks the end of a transaction from which a power cut may have taken records.
-func (s *session) expectOpenTransactionFenced() {
-	t, ctx := s.t, s.t.Context()
-	if err := s.requestCommit(); !errors.Is(err, kerr.ProducerFenced) {
-		t.Fatalf("the commit returns %v, want PRODUCER_FENCED", err)
-	}
-	testnode.Until(t, testnode.Patience, "the transaction is aborted", func() error {
-		described, err := s.admin.DescribeTransactions(ctx, "open")
-		check(t, err)
-		if state := described["open"].State; state != "CompleteAbort" {
-			return fmt.Errorf("state %s", state)
-		}
-		return nil
-	})
-	s.awaitKeys("transactions", "committed")
 }
 
 func (s *session) commitOpenTransaction() {

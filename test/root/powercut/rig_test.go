@@ -231,8 +231,9 @@ type producer struct {
 	client *kgo.Client
 }
 
-func (r *rig) newProducer(topic string) producer {
-	return producer{r, topic, r.connect(kgo.DefaultProduceTopic(topic), kgo.TransactionalID(topic), kgo.TransactionTimeout(transactionTimeout))}
+func (r *rig) newProducer(topic string, opts ...kgo.Opt) producer {
+	opts = append(opts, kgo.DefaultProduceTopic(topic), kgo.TransactionalID(topic))
+	return producer{r, topic, r.connect(append(opts, kgo.TransactionTimeout(transactionTimeout))...)}
 }
 
 // begin opens a transaction with one record.
