@@ -365,7 +365,7 @@ func (c *checker) learn(n *node, t *truth, e entry, b batch.Batch) {
 			ok, want = false, sequence{epoch: e.pepoch}
 		case ok && want.offset < t.deleted && want.next != e.seq: // as in Kafka, an unknown producer may begin anywhere
 			t.forgot, want.next = true, e.seq
-		case e.seq > want.next && t.everLost() && !b.IsTransactional() && !c.overtakesRetry(e, want.next): // the batches in between may be lost
+		case e.seq > want.next && t.everLost() && c.maySkipLost(b, want.next):
 			want.next = e.seq
 		}
 		if !e.control && (ok && want.next != e.seq || !ok && e.seq != 0 && t.unclean < 0) {
@@ -381,9 +381,6 @@ func (c *checker) learn(n *node, t *truth, e entry, b batch.Batch) {
 	}
 	if t.id == c.w.output && c.outcomes != nil {
 		c.outcomes.learn(b)
-	}
-	if t.id == c.w.states && c.outcomes != nil {
-		c.outcomes.learnState(b)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"weir/internal/base/rng"
 	"weir/internal/metadata/image"
+	"weir/internal/protocol/batch"
 )
 
 // A power cut or an unclean election may take the tail of a log. Each promise to a client therefore carries the moment of
@@ -64,9 +65,15 @@ func (t *truth) lostSince(m moment) bool {
 
 func (t *truth) everLost() bool { return t.lostSince(0) }
 
-// overtakesRetry reports whether a batch skips a sequence, from next on, that its producer is still sending.
-func (c *checker) overtakesRetry(e entry, next int32) bool {
-	return slices.ContainsFunc(c.w.producers, func(p *producer) bool {
+// maySkipLost reports whether a batch may leave out the sequences from next on. They must not belong to its own
+// transaction, or to a batch that its producer is still sending.
+func (c *checker) maySkipLost(b batch.Batch, next int32) bool {
+	e := entryOf(b)
+	if b.IsTransactional() {
+		x, _ := c.outcomes.parse(b)
+		return x.firstSeq == e.seq
+	}
+	return !slices.ContainsFunc(c.w.producers, func(p *producer) bool {
 		return p.pid == e.pid && slices.ContainsFunc(p.open, func(s *sending) bool { return next <= s.seq && s.seq < e.seq })
 	})
 }
@@ -126,7 +133,7 @@ func (w *World) awaitClients() {
 		w.await(w.workersResumed, "a transactional id or a partition of the input gets no transaction through")
 		for _, t := range w.check.parts {
 			if below := w.check.meta.image.Losses(t.id).Last().NextProducerID; below > 0 && w.set.Flushed && !t.wild && !w.set.Damage {
-				w.fail("%s fences the producer ids below %d, although every record was flushed", t.name, below)
+				w.fail("%s retires the producer ids below %d, although every record was flushed", t.name, below)
 			}
 		}
 	}

@@ -232,9 +232,6 @@ func (c *checker) partition(t *truth, p *image.Partition, at int64) {
 	}
 	t.unclean, t.uncleanAt, t.rivals = p.LeaderEpoch, moment(at), c.rivals(t, was.ISR)
 	t.uncleanRun++
-	if c.outcomes != nil && t.topic != safeTopic {
-		c.outcomes.noteUncleanElection()
-	}
 	c.w.count.Unclean++
 }
 

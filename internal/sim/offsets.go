@@ -75,15 +75,13 @@ func (o *offsets) addFloor(k offsetKey, f floor) {
 func (o *offsets) checkFetched(k offsetKey, got floor) {
 	for _, f := range o.floors[k] {
 		if f.epoch <= got.epoch && f.since.Before(got.asked) && got.offset < f.offset && !o.mayGoBack(k, f, got.offset) {
-			if k.group == workers {
-				o.w.check.outcomes.excuseTornCommit()
-			}
 			o.w.fail("group %s, partition %d of the input: the committed offset went back from %d, in epoch %d of the coordinator, to %d in %d",
 				k.group, k.partition, f.offset, f.epoch, got.offset, got.epoch)
 		}
 	}
 	t := o.input(k)
-	if got.offset > 0 && !t.lostSince(got.at) && !slices.ContainsFunc(o.commits[k], func(c *offsetCommit) bool { return c.covers(t, got.offset) }) {
+	covers := func(c *offsetCommit) bool { return c.covers(t, got.offset) }
+	if got.offset > t.deleted && !t.lostSince(got.at) && !slices.ContainsFunc(o.commits[k], covers) {
 		if o.isDatedAhead(k, got.offset) {
 			o.w.endChecks(commitAhead)
 		}

@@ -18,13 +18,13 @@ import (
 //   - A record is committed or shown only if its producer asked for the commit, and no marker has ever aborted it.
 //   - An acknowledged commit has its records in the log and takes effect, unless a loss follows the request.
 //   - Each record of the input comes through exactly once between two losses.
+//
+// A lost tail that no epoch and no sequence number reveals has the same price as in Apache Kafka: see mayCommitAnyway
+// and checkEnd.
 type outcomes struct {
 	w    *World
 	txns []*workerTxn // by the number in their records
 	log  []*outputBatch
-
-	prepared    map[int64]preparedCommit
-	interrupted bool // a commit was in flight across an unclean election
 
 	// Of the consumer, which starts again after a loss of the output.
 	read, stable int64
@@ -32,11 +32,14 @@ type outcomes struct {
 	began        []moment // by partition of the input: of the transaction that got there
 }
 
-// workerTxn is one transaction, with one batch in the output.
+// workerTxn is one transaction. Only the sink's have several batches in the output.
 type workerTxn struct {
 	number       int
 	ranges       []inputRange
 	began, asked moment // asked: of the request to commit
+	sent         moment // of its last batch
+	offsetsSent  moment
+	firstSeq     int32
 
 	wantsCommit bool
 	committed   bool // as acknowledged, or as shown to the consumer
@@ -51,9 +54,10 @@ type inputRange struct {
 }
 
 type outputBatch struct {
-	txn               *workerTxn
-	pid, base, marker int64
-	fate              fate
+	txn                *workerTxn
+	pid, base, marker  int64
+	fate               fate
+	epoch, markerEpoch int16
 }
 
 type fate uint8
@@ -71,8 +75,8 @@ type sentBatch struct {
 	seq   int32
 }
 
-func (o *outcomes) begin(ranges []inputRange, at moment) *workerTxn {
-	x := &workerTxn{number: len(o.txns), ranges: ranges, began: at}
+func (o *outcomes) begin(ranges []inputRange, at moment, firstSeq int32) *workerTxn {
+	x := &workerTxn{number: len(o.txns), ranges: ranges, began: at, firstSeq: firstSeq}
 	o.txns = append(o.txns, x)
 	return x
 }
@@ -99,11 +103,12 @@ func (o *outcomes) parse(b batch.Batch) (x *workerTxn, f fate) {
 func (o *outcomes) apply(log []*outputBatch, b batch.Batch, ended func(*outputBatch)) []*outputBatch {
 	x, f := o.parse(b)
 	if x != nil {
-		return append(log, &outputBatch{txn: x, pid: b.ProducerID(), base: b.BaseOffset()})
+		return append(log, &outputBatch{txn: x, pid: b.ProducerID(), base: b.BaseOffset(), epoch: b.ProducerEpoch()})
 	}
 	for _, s := range log {
 		if s.pid == b.ProducerID() && s.fate == undecided {
 			s.fate, s.marker = f, b.BaseOffset()
+			s.markerEpoch = b.ProducerEpoch()
 			ended(s)
 		}
 	}
@@ -133,21 +138,29 @@ func (o *outcomes) checkFate(s *outputBatch) {
 	w, x := o.w, s.txn
 	switch s.fate {
 	case isCommitted:
-		if !x.wantsCommit || x.aborted {
-			if o.resumesCommit(s.pid) {
-				w.endChecks(ambiguousCommit)
-			}
-			w.excuseFlushedRestore(x.began)
+		if (!x.wantsCommit || x.aborted) && !o.mayCommitAnyway(s) {
 			w.fail("the marker at %d commits the output at %d, which was aborted or never to be committed: %+v", s.marker, s.base, *x)
 		}
 	case isAborted:
 		x.aborted = true
 		if x.committed && !w.check.lostIn(x.asked, w.output, w.states) {
-			o.excuseTornCommit()
 			w.fail("the marker at %d aborts the output at %d, whose commit was acknowledged: %+v", s.marker, s.base, *x)
 		}
 	case undecided:
 	}
+}
+
+// mayCommitAnyway reports whether a commit marker may cover a batch that was aborted or never to be committed. That
+// takes a lost tail, and a marker whose epoch fits the batch.
+func (o *outcomes) mayCommitAnyway(s *outputBatch) bool {
+	w := o.w
+	if !w.check.lostIn(s.txn.began, w.output, w.states) {
+		return false
+	}
+	if w.set.TxnVersion < 2 {
+		return s.markerEpoch == s.epoch
+	}
+	return s.txn.wantsCommit && s.markerEpoch-s.epoch <= 1
 }
 
 // checkEnd checks an acknowledged end of a transaction.
@@ -157,9 +170,8 @@ func (o *outcomes) checkEnd(x *workerTxn, commit bool) {
 	x.committed, x.aborted = x.committed || commit, x.aborted || !commit && !forgotten
 	if i := slices.IndexFunc(o.log, func(s *outputBatch) bool { return s.txn == x }); i >= 0 {
 		o.checkFate(o.log[i])
-	} else if commit && !o.w.check.byID[o.w.output].lostSince(x.asked) {
-		o.w.excuseFlushedRestore(x.began)
-		o.w.fail("a commit is acknowledged whose records were gone before it was requested: %+v", *x)
+	} else if commit && !o.w.check.byID[o.w.output].lostSince(x.sent) {
+		o.w.fail("a commit is acknowledged whose records were gone before its last send: %+v", *x)
 	}
 }
 
@@ -202,10 +214,13 @@ func (o *outcomes) noteLoadedCommits(n *node, log *storage.Log) {
 func (o *outcomes) checkVisible(b batch.Batch) {
 	w := o.w
 	x, _ := o.parse(b)
-	ended := slices.ContainsFunc(o.log, func(s *outputBatch) bool {
-		return s.base == b.BaseOffset() && s.txn == x && (s.fate == isCommitted || x.loaded)
+	committed := slices.ContainsFunc(o.log, func(s *outputBatch) bool {
+		if s.base != b.BaseOffset() || s.txn != x || s.fate != isCommitted && !x.loaded {
+			return false
+		}
+		return x.wantsCommit && !x.aborted || o.mayCommitAnyway(s)
 	})
-	if !ended || !x.wantsCommit || x.aborted {
+	if !committed {
 		w.fail("read_committed shows %s, whose transaction is open or aborted: %+v", entryOf(b), *x)
 	}
 	x.committed = true
@@ -213,7 +228,6 @@ func (o *outcomes) checkVisible(b batch.Batch) {
 		p := r.partition
 		deleted := r.from > o.next[p] && r.from <= w.check.byID[w.inputs[p].id].deleted
 		if r.from != o.next[p] && !deleted && !w.check.lostIn(min(x.began, o.began[p]), w.inputs[p].id, w.output, w.offsets, w.states) {
-			o.excuseTornCommit()
 			w.fail("exactly once: the output at %d has records %d to %d of the input's partition %d; the next should be %d",
 				b.BaseOffset(), r.from, r.to-1, p, o.next[p])
 		}

@@ -31,6 +31,8 @@ type worker struct {
 	killed     bool   // it dies at its next wait
 	keepsID    bool   // like KafkaJS, it sends no InitProducerId after an abort
 	unsure     bool   // a failed batch may be in the log or not, so the sequence must start again
+
+	hasCommitted bool // the sink, since its last InitProducerId
 }
 
 // slot is what is known of a transactional id.
@@ -66,8 +68,7 @@ func (w *World) startWorkers(parts []part) {
 	w.count.Runs++
 	w.inputs, w.output, w.offsets, w.states = parts[:2], parts[2].id, parts[3].id, parts[4].id
 	w.check.outcomes = &outcomes{w: w, next: make([]int64, len(w.inputs)), began: make([]moment, len(w.inputs))}
-	w.check.outcomes.prepared = map[int64]preparedCommit{}
-	w.slots = make([]slot, 2)
+	w.slots = make([]slot, sinkSlot+1)
 	for i := range w.slots {
 		w.slots[i].grants = map[txn.Identity]grant{}
 		w.hire(i)
@@ -103,9 +104,17 @@ func (w *World) settled() bool {
 // hire begins a new instance of a slot.
 func (w *World) hire(i int) {
 	s := &w.slots[i]
+	if i == sinkSlot && s.lives > 0 { // a restarted sink resumes with its identity
+		return
+	}
 	s.lives++
 	c := &worker{client: client{w: w, lanes: -int32(100+10*i) - s.lives%10}, slot: i, life: s.lives, modern: w.set.Modern&(1<<i) != 0, is: txn.NoIdentity()}
-	s.worker, c.client.mishap = c, func() { c.mishap(80) }
+	s.worker = c
+	if i == sinkSlot {
+		w.clients.Go(c.runSink)
+		return
+	}
+	c.client.mishap = func() { c.mishap(80) }
 	c.extraTries, c.keepsID = oneOf(w.random(), 0, 100, 100), w.random().IntN(3) == 0
 	w.clients.Go(c.live)
 }
@@ -176,5 +185,5 @@ func (c *worker) round() bool {
 		return true
 	}
 	c.mishap(6) // a member that is replaced now holds input which its successor reads too
-	return c.transact(w.check.outcomes.begin(ranges, began))
+	return c.transact(w.check.outcomes.begin(ranges, began, c.seq))
 }

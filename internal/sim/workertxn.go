@@ -30,6 +30,9 @@ func (c *worker) init() bool {
 func (c *worker) requestIdentity() *kerr.Error {
 	req := kmsg.NewPtrInitProducerIDRequest()
 	req.Version, req.TransactionalID, req.TransactionTimeoutMillis = 5, new(c.id()), txnMs
+	if c.slot == sinkSlot {
+		req.TransactionTimeoutMillis = sinkTimeoutMs
+	}
 	req.ProducerID, req.ProducerEpoch = c.is.ProducerID, c.is.Epoch
 	var at moment
 	asked := c.w.clock.Now()
@@ -137,7 +140,8 @@ func (c *worker) advance(x *workerTxn, started time.Time) {
 	w.slots[c.slot].committed = x.began
 	for _, r := range x.ranges {
 		c.next[r.partition] = r.to
-		w.check.offsets.addFloor(offsetKey{workers, r.partition}, floor{offset: r.to, epoch: c.stored, read: x.began, at: x.asked, asked: started})
+		f := floor{offset: r.to, epoch: c.stored, read: x.began, at: x.offsetsSent, asked: started}
+		w.check.offsets.addFloor(offsetKey{workers, r.partition}, f)
 	}
 }
 
@@ -145,7 +149,7 @@ func (c *worker) buildBatch(x *workerTxn) []byte {
 	o := batch.NewOptions()
 	o.Transactional, o.ProducerID, o.ProducerEpoch, o.BaseSequence = true, c.is.ProducerID, c.is.Epoch, c.seq
 	b := batch.NewBuilder(o)
-	for range x.ranges {
+	for range max(len(x.ranges), 1) {
 		b.Append(c.w.clock.Now().UnixMilli(), nil, []byte(strconv.Itoa(x.number)), nil)
 		c.seq++
 	}
@@ -161,6 +165,7 @@ func (c *worker) produce(x *workerTxn, implicit bool) *kerr.Error {
 			return refused
 		}
 	}
+	x.sent = w.check.now()
 	_, refused := c.write("a produce", w.output, func() (kmsg.Response, *kerr.Error) {
 		req := kmsg.NewPtrProduceRequest()
 		req.Version, req.TransactionID, req.Acks, req.TimeoutMillis = version, &id, -1, requestMs
@@ -209,6 +214,7 @@ func (c *worker) commitOffsets(x *workerTxn, implicit bool) *kerr.Error {
 		t.Partitions = append(t.Partitions, row)
 	}
 	req.Topics = append(req.Topics, t)
+	x.offsetsSent = c.w.check.now()
 	_, refused := c.write("a commit of offsets", c.w.offsets, func() (kmsg.Response, *kerr.Error) { return c.ask(c.w.offsets, "group", req) })
 	c.stored = c.served
 	return refused
