@@ -22,7 +22,7 @@ type Client struct {
 
 type requestProtocol = kmsg.JoinGroupRequestProtocol
 
-// Join handles JoinGroup. The cases are the rows of its table in README.md.
+// Join handles JoinGroup.
 func (g *Group) Join(s *Step, q *kmsg.JoinGroupRequest, from Client, w *Waiting) {
 	m, wrongIdentity := g.members.identify(q.MemberID, q.InstanceID)
 	switch {
