@@ -20,7 +20,7 @@ func TestRestoredClusterUploadsButDeletesOnlyOnceAllowed(t *testing.T) {
 		r.fill(2)
 		r.check(r.replica.RaiseLogStart(0, 1))
 		r.pass(2 * archive.LeaseTerm)
-		if r.objects() != 6 || !r.noticed(notice.RemoteDeleteFailed, KeyKeepObjects+"=false") {
+		if r.objects() != 6 || !r.noticed(notice.RemoteDeleteFailed, "weir.remote.storage.keep.objects=false") {
 			r.Fatalf("%d objects, notices %v", r.objects(), r.notices.Notices())
 		}
 		keep("false")
