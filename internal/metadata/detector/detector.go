@@ -30,15 +30,8 @@ type View struct {
 	// Brokers are the unfenced brokers, this node's included. They are given only on controllers.
 	Brokers []Target
 	Active  bool // this node is the active controller
-	// Sites are the brokers' racks in a cluster that is meant to outlive one (weir.min.insync.racks), and otherwise nil.
-	Sites map[int32]string
-}
-
-// oneSite reports whether the brokers, of which there is at least one, are in the same site, and another site is left.
-func (v View) oneSite(brokers []int32) bool {
-	site := v.Sites[brokers[0]]
-	return site != "" && !slices.ContainsFunc(brokers, func(id int32) bool { return v.Sites[id] != site }) &&
-		slices.ContainsFunc(v.Brokers, func(t Target) bool { return v.Sites[t.ID] != site })
+	// Racks has the rack of each broker that names one.
+	Racks map[int32]string
 }
 
 // Probe asks the driver to send a request and to pass the outcome to Core.Probed within a bounded time.
@@ -203,12 +196,13 @@ func (c *Core) Step(nowMs int64, v View) Output {
 		if t.ID == c.self {
 			continue
 		}
+		mayFailWithLeader := leader != nil && (leader.ID == t.ID || v.Racks[t.ID] != "")
 		switch p := c.track(t, &out); {
 		case v.Active:
 			c.judge(p, &out)
-		case leader != nil && (leader.ID == t.ID || v.Sites != nil) && leader.state != responsive && p.consent == OptedIn:
+		case mayFailWithLeader && leader.state != responsive && p.consent == OptedIn:
 			// A standby probes the broker of a suspect leader, so that it has a verdict as soon as it is elected.
-			// If the leader's whole site may be gone, it probes all brokers.
+			// The leader's whole rack may be gone, and a controller registers none, so it probes all racks.
 			c.judge(p, &out)
 			c.suspect(p, &out)
 		}
@@ -274,8 +268,8 @@ func (c *Core) suspect(p *peer, out *Output) {
 	}
 }
 
-// report lists the silent brokers, unless more than a third of all are failing: one rack of three may fail as a whole.
-// So may one site of any size.
+// report lists the silent brokers, unless more than a third of all are failing and the loss of a rack
+// does not explain it.
 func (c *Core) report(v View, out *Output) {
 	total := len(v.Brokers)
 	for _, p := range c.peers {
@@ -291,7 +285,7 @@ func (c *Core) report(v View, out *Output) {
 			out.Failing = append(out.Failing, p.ID)
 		}
 	}
-	tooMany := len(out.Failing) > max(1, total/3) && !v.oneSite(out.Failing)
+	tooMany := len(out.Failing) > max(1, total/3) && !c.isRackLost(v, out.Failing)
 	for _, p := range c.watched {
 		switch {
 		case tooMany && p.state == silent:
@@ -305,6 +299,20 @@ func (c *Core) report(v View, out *Output) {
 			out.Fence = append(out.Fence, c.verdict(p))
 		}
 	}
+}
+
+// isRackLost reports whether the failing brokers, at least one, share a rack while a broker outside it responds.
+// That broker is on another node, which shows that this one is not cut off.
+func (c *Core) isRackLost(v View, failing []int32) bool {
+	rack := v.Racks[failing[0]]
+	outside := func(id int32) bool { return v.Racks[id] != rack }
+	if rack == "" || slices.ContainsFunc(failing, outside) {
+		return false
+	}
+	return slices.ContainsFunc(c.watched, func(p *peer) bool {
+		responds := p.state == responsive || c.now-p.suspectMs < c.timing.TimeoutMs/2
+		return outside(p.ID) && p.step == c.step && responds
+	})
 }
 
 func (c *Core) verdict(p *peer) Verdict {

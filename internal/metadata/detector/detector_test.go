@@ -241,21 +241,81 @@ func TestHeartbeatJoinsOtherTraffic(t *testing.T) {
 func TestOneSiteOfAnySizeIsFenced(t *testing.T) {
 	sites := map[int32]string{1: "a", 2: "a", 3: "b", 4: "b"}
 	c := newCluster(t, 4)
-	c.view.Sites, c.frozen = sites, map[int32]bool{3: true, 4: true}
+	c.view.Racks, c.frozen = sites, map[int32]bool{3: true, 4: true}
 	c.run(900, 3, 4)
 
 	c = newCluster(t, 4)
-	c.view.Sites, c.frozen = sites, map[int32]bool{2: true, 3: true}
+	c.view.Racks, c.frozen = sites, map[int32]bool{2: true, 3: true}
 	c.run(3000)
 }
 
 func TestSuccessorFencesTheOldLeadersSiteAtOnce(t *testing.T) {
 	c := newCluster(t, 4)
 	c.view.Active, c.view.Leader = false, &Target{Peer{Leader, 3}, 7}
-	c.view.Sites = map[int32]string{1: "a", 2: "a", 3: "b", 4: "b"}
+	c.view.Racks = map[int32]string{1: "a", 2: "a", 3: "b", 4: "b"}
 	c.run(1000)
 	c.frozen = map[int32]bool{3: true, 4: true}
 	c.run(900)
 	c.view.Active, c.view.Leader = true, nil
 	c.run(100, 3, 4)
+}
+
+// newZonedCluster spreads the brokers over three racks, of which that of broker 2 is the largest.
+func newZonedCluster(t *testing.T, brokers int32) (c *cluster, largest []int32) {
+	c = newCluster(t, brokers)
+	c.view.Racks = map[int32]string{}
+	for i, rack := range "abcbcab"[:brokers] {
+		id := int32(i + 1)
+		c.view.Racks[id] = string(rack)
+		if rack == 'b' {
+			largest = append(largest, id)
+		}
+	}
+	return c, largest
+}
+
+func (c *cluster) freeze(brokers ...int32) {
+	for _, id := range brokers {
+		c.frozen[id] = true
+	}
+}
+
+func TestLargestZoneIsFencedAsFastAsOneBroker(t *testing.T) {
+	for _, brokers := range []int32{4, 5, 7} {
+		c, zone := newZonedCluster(t, brokers)
+		c.freeze(zone...)
+		c.run(900, zone...)
+
+		const dedicatedController = 100
+		for _, leader := range []int32{2, dedicatedController} {
+			c, zone = newZonedCluster(t, brokers)
+			c.view.Active, c.view.Leader = false, &Target{Peer{Leader, leader}, 7}
+			c.run(1000)
+			c.freeze(leader)
+			c.freeze(zone...)
+			c.run(900)
+			c.view.Active, c.view.Leader = true, nil
+			c.run(100, zone...)
+		}
+	}
+}
+
+func TestCutOffControllerFencesNoZone(t *testing.T) {
+	c, zone := newZonedCluster(t, 5)
+	c.freeze(zone...)
+	c.run(200) // heartbeats are staggered
+	c.freeze(3, 5)
+	c.run(5000)
+
+	c = newCluster(t, 3)
+	c.view.Racks = map[int32]string{1: "a", 2: "b", 3: "b"}
+	c.freeze(2, 3)
+	c.run(5000)
+
+	c, zone = newZonedCluster(t, 4)
+	c.apache, c.view.Brokers[2].Epoch = 3, 2 // it is not watched, so it is no witness
+	c.run(200)
+	c.freeze(3)
+	c.freeze(zone...)
+	c.run(5000)
 }

@@ -3,7 +3,6 @@ package liveness
 import (
 	"context"
 	"log/slog"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -62,7 +61,7 @@ type Monitor struct {
 	mu      sync.Mutex
 	core    *detector.Core
 	brokers []detector.Target
-	sites   map[int32]string
+	racks   map[int32]string
 
 	// Used by Run alone.
 	leader  *detector.Target
@@ -87,12 +86,8 @@ func (m *Monitor) scheduleAndUnlock() {
 
 // Apply implements quorum.Subscriber.
 func (m *Monitor) Apply(img *image.Image, d *image.Delta) {
-	if !m.o.FenceBrokers || len(d.ChangedBrokers()) == 0 && !slices.Contains(d.ChangedConfigs(), image.Resource{Type: image.ResourceBroker}) {
+	if !m.o.FenceBrokers || len(d.ChangedBrokers()) == 0 {
 		return
-	}
-	var sites map[int32]string
-	if racks.Of(img).On() {
-		sites = racks.ByBroker(img)
 	}
 	var brokers []detector.Target
 	for b := range img.Brokers() {
@@ -101,7 +96,7 @@ func (m *Monitor) Apply(img *image.Image, d *image.Delta) {
 		}
 	}
 	m.mu.Lock()
-	m.brokers, m.sites = brokers, sites
+	m.brokers, m.racks = brokers, racks.ByBroker(img)
 	m.mu.Unlock()
 	wake.Signal(m.wake)
 }
@@ -160,7 +155,7 @@ func (m *Monitor) step(q Quorum) detector.Output {
 	}
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
-	return m.core.Step(m.nowMs(), detector.View{Leader: m.leader, Brokers: m.brokers, Active: active, Sites: m.sites})
+	return m.core.Step(m.nowMs(), detector.View{Leader: m.leader, Brokers: m.brokers, Active: active, Racks: m.racks})
 }
 
 // reportLeader repeats the verdict on the leader while it stands, and reports its end once.
