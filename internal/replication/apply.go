@@ -27,6 +27,8 @@ import (
 // Apply brings the replicas to the state of the image. It is called from one
 // goroutine, with each delta in order.
 func (m *Manager) Apply(img *image.Image, d *image.Delta) {
+	finishTransfers := m.transferLeaders(img, d)
+	defer finishTransfers()
 	m.applying.Lock()
 	defer m.applying.Unlock()
 	before := m.image.Swap(img)

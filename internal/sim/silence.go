@@ -17,19 +17,21 @@ const (
 	detectHiccups detection = "hiccups"
 	detectPartial detection = "partial"
 	detectSites   detection = "sites"
+	// detectNothing has no faults, only planned changes of leader.
+	detectNothing detection = "planned"
 )
 
 func (d detection) scripted() bool {
-	return d == detectOutages || d == detectHiccups || d == detectPartial || d == detectSites
+	return d == detectOutages || d == detectHiccups || d == detectPartial || d == detectSites || d == detectNothing
 }
 
 func (s *Settings) drawDetection(d *rng.Source) {
 	switch n := d.IntN(24); {
 	case n < 4:
 		s.Detection = detectEagerly
-	case n < 7 && !s.Workers:
+	case n < 8 && !s.Workers:
 		*s = Settings{
-			Detection:    []detection{detectOutages, detectHiccups, detectPartial}[n-4],
+			Detection:    []detection{detectOutages, detectHiccups, detectPartial, detectNothing}[n-4],
 			Nodes:        s.Nodes,
 			DelayMs:      min(s.DelayMs, 5),
 			SegmentBytes: s.SegmentBytes,
@@ -87,6 +89,8 @@ func (w *World) runDetectionScript() {
 		w.injectPartialFault()
 	case detectSites:
 		w.injectSiteFault()
+	case detectNothing:
+		w.runTransfers()
 	default:
 		w.injectHiccups()
 	}

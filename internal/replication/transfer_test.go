@@ -1,0 +1,117 @@
+package replication
+
+import (
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weir/internal/protocol/records"
+	"weir/internal/replication/partition"
+)
+
+func unfencedBroker(id int32) records.Metadata {
+	r := records.NewRegisterBrokerRecord()
+	r.BrokerID, r.BrokerEpoch, r.Fenced = id, 1, false
+	return &r
+}
+
+// followLiveLeader runs a test in virtual time, in which broker 2 leads two partitions in epoch 3.
+func followLiveLeader(t *testing.T, test func(t *testing.T, e *env, l *fakeLeader)) {
+	follow(t, func(t *testing.T, e *env, l *fakeLeader) {
+		l.lead(3)
+		e.replay(unfencedBroker(2), topic("a", t1), part(t1, 0, 2, 3, dirA, 2, 1), part(t1, 1, 2, 3, dirA, 2, 1))
+		synctest.Wait()
+		test(t, e, l)
+	})
+}
+
+// requireWait applies records, which must take the given virtual time, apart from the interval of the polls.
+func (e *env) requireWait(want time.Duration, recs ...records.Metadata) {
+	e.t.Helper()
+	began := time.Now()
+	e.replay(recs...)
+	if got := time.Since(began); got < want || got > want+want/10 {
+		e.t.Errorf("waited for %v, want %v", got, want)
+	}
+}
+
+func TestSuccessorLeadsOnceItsFetchIsRefused(t *testing.T) {
+	followLiveLeader(t, func(t *testing.T, e *env, l *fakeLeader) {
+		r := e.get(t1, 0)
+		old, _ := e.img.Broker(2)
+		time.AfterFunc(time.Second, func() {
+			if !e.Doubted(old) || !r.TakingOver() {
+				t.Error("clients are not held during the transfer")
+			}
+			l.produce(t, "late")
+			time.Sleep(time.Millisecond)
+			l.Follow(self, 4, 4)
+		})
+		e.requireWait(time.Second, elect(t1, 0, self))
+		if s := r.Status(); !s.Leading || s.EpochStart != 1 {
+			t.Errorf("status %+v", s)
+		}
+		if e.Doubted(old) || r.TakingOver() {
+			t.Error("clients are held after the transfer")
+		}
+	})
+}
+
+func TestStalledTransferIsAwaitedOnce(t *testing.T) {
+	followLiveLeader(t, func(_ *testing.T, e *env, _ *fakeLeader) {
+		e.requireWait(transferStall, elect(t1, 0, self))
+		e.requireWait(0, elect(t1, 1, self))
+	})
+}
+
+func TestEndlessTransferIsBounded(t *testing.T) {
+	followLiveLeader(t, func(t *testing.T, e *env, l *fakeLeader) {
+		for at := time.Second; at < transferLimit; at += time.Second {
+			time.AfterFunc(at, func() { l.produce(t, "more") })
+		}
+		e.requireWait(transferLimit, elect(t1, 0, self))
+	})
+}
+
+func TestFailoverWaitsForNoTransfer(t *testing.T) {
+	followLiveLeader(t, func(_ *testing.T, e *env, _ *fakeLeader) {
+		silent := records.NewPartitionChangeRecord()
+		silent.TopicID, silent.PartitionID, silent.Leader, silent.ISR = t1, 0, self, []int32{self}
+		e.requireWait(0, &silent)
+		fenced := &records.BrokerRegistrationChangeRecord{BrokerID: 2, BrokerEpoch: 1, Fenced: 1}
+		e.requireWait(0, elect(t1, 1, self), fenced)
+	})
+	followLiveLeader(t, func(_ *testing.T, e *env, l *fakeLeader) {
+		l.fail(io.EOF)
+		time.Sleep(time.Second)
+		e.requireWait(0, elect(t1, 0, self))
+	})
+}
+
+// The successor never fetches here, as with Apache Kafka.
+func TestFormerLeaderWaitsOnlyBeforeItsTailIsGone(t *testing.T) {
+	follow(t, func(t *testing.T, e *env, _ *fakeLeader) {
+		synctest.Wait() // until the fetchers run
+		e.replay(unfencedBroker(self), topic("a", t1))
+		var replicas []*partition.Replica
+		for p := range int32(3) {
+			e.replay(part(t1, p, self, 3, dirA, 1, 2))
+			replicas = append(replicas, e.get(t1, p))
+		}
+		for _, r := range replicas[1:] {
+			(&fakeLeader{Replica: r}).produce(t, "acknowledged")
+		}
+		moveAway := func(p int32) records.Metadata { return part(t1, p, 2, 4, dirA, 2) }
+		e.requireWait(0, moveAway(0))
+		e.requireWait(0, elect(t1, 1, 2))
+		e.requireWait(transferStall, moveAway(2))
+
+		time.Sleep(transferLimit)
+		began := time.Now()
+		e.AwaitSuccessors(t.Context())
+		if waited := time.Since(began); waited < transferStall || waited >= transferLimit {
+			t.Errorf("the shutdown waited for %v", waited)
+		}
+	})
+}

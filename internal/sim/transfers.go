@@ -1,0 +1,117 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/protocol/batch"
+	"weir/internal/replication/partition"
+)
+
+// leaderWriter writes to one partition with acks=1, so often that the followers are nearly always behind.
+type leaderWriter struct {
+	producer
+	truth   *truth
+	ackedAt map[uint32]int64 // offsets, by the checksum of the batch
+	stopped bool
+}
+
+// runTransfers moves leaders in every planned way while nothing fails. No record with acks=1 may be lost.
+func (w *World) runTransfers() {
+	w.awaitCalm()
+	var writers []*leaderWriter
+	for i, t := range w.check.parts[:2] {
+		p := producer{w: w, index: 30 + i, acks: partition.AcksLeader, part: t.part, to: t.newest.Leader}
+		writer := &leaderWriter{producer: p, truth: t, ackedAt: map[uint32]int64{}}
+		writers = append(writers, writer)
+		writer.write()
+	}
+	for range 4 {
+		w.slowSomeLinks()
+		for range 1 + w.dice.IntN(4) { // in quick succession, so that the transfers overlap
+			w.moveLeader(oneOf(w.random(), writers...).truth)
+			w.pass(w.between(0, 30))
+		}
+		if w.oneIn(2) {
+			w.anyNode().shutDown()
+		}
+		w.pass(200 * time.Millisecond) // the controller's own elections follow
+		w.awaitFullISRs()
+	}
+	for _, writer := range writers {
+		writer.stopped = true
+	}
+	w.pass(time.Second)
+	for _, writer := range writers {
+		writer.requireCommitted()
+	}
+}
+
+// slowSomeLinks varies which broker reads a change first, and how far the followers are behind.
+func (w *World) slowSomeLinks() {
+	clear(w.slow)
+	for range 3 {
+		from, to := w.anyNode(), w.anyNode()
+		if from != to {
+			w.slow[route{from: from.id, to: to.id}] = w.between(0, 20)
+		}
+	}
+}
+
+// moveLeader assigns a partition to random brokers, and requests a preferred election.
+func (w *World) moveLeader(t *truth) {
+	var brokers []int32
+	for _, n := range w.nodes {
+		brokers = slices.Insert(brokers, w.dice.IntN(len(brokers)+1), n.id)
+	}
+	target := kmsg.AlterPartitionAssignmentsRequestTopicPartition{
+		Partition: t.id.Partition, Replicas: brokers[:w.set.replicas()],
+	}
+	move := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	move.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{
+		Topic: t.topic, Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{target},
+	}}
+	w.askController(move)
+	w.askController(&kmsg.ElectLeadersRequest{Version: 2})
+}
+
+// write stays with a leader until that refuses a batch, as clients do.
+func (p *leaderWriter) write() {
+	if p.stopped {
+		return
+	}
+	p.w.after(p.w.between(1, 8), p.write)
+	p.seq++
+	req := p.request(&sending{seq: p.seq, count: 1})
+	sent, _, err := batch.Next(req.Topics[0].Partitions[0].Records)
+	p.w.must(err)
+	p.w.request(p.key(), req, func(a answer, err error) {
+		if err == nil && codeIn(a.res) == nil {
+			p.ackedAt[sent.CRC()] = a.res.(*kmsg.ProduceResponse).Topics[0].Partitions[0].BaseOffset
+		} else if leader := p.truth.newest.Leader; leader > 0 {
+			p.to = leader
+		}
+	})
+}
+
+func (p *leaderWriter) requireCommitted() {
+	if len(p.ackedAt) == 0 {
+		p.w.fail("%s: no record with acks=1 was acknowledged", p.part.name)
+	}
+	committed := map[int64]uint32{}
+	for _, e := range p.truth.committed {
+		committed[e.base] = e.crc
+	}
+	var lost []int64
+	for crc, offset := range p.ackedAt {
+		if committed[offset] != crc {
+			lost = append(lost, offset)
+		}
+	}
+	if len(lost) > 0 {
+		slices.Sort(lost)
+		p.w.fail("%s: nothing has failed, but the records with acks=1 at offsets %v are lost", p.part.name, lost)
+	}
+}
