@@ -109,7 +109,10 @@ func (m *Manager) AwaitSuccessors(ctx context.Context) {
 	var waits []transferProgress
 	for _, r := range m.list() {
 		waits = append(waits, func() (int32, int64, bool) {
-			if len(r.ISR()) > 1 { // it still leads, because the metadata has not arrived
+			// Until the shutdown is applied here, the replica may still lead, or have an election ahead of it.
+			self, registered := m.image.Load().Broker(m.o.NodeID)
+			current := registered && self.Epoch == m.o.Epoch()
+			if current && self.Active() || len(r.ISR()) > 1 {
 				return m.o.NodeID, 0, true
 			}
 			return r.PendingTail()

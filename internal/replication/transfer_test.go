@@ -115,3 +115,17 @@ func TestFormerLeaderWaitsOnlyBeforeItsTailIsGone(t *testing.T) {
 		}
 	})
 }
+
+func TestShutdownWaitsUntilItIsApplied(t *testing.T) {
+	followLiveLeader(t, func(t *testing.T, e *env, _ *fakeLeader) {
+		e.replay(&records.RegisterBrokerRecord{BrokerID: self, BrokerEpoch: e.epoch})
+		time.AfterFunc(time.Second, func() {
+			e.replay(&records.BrokerRegistrationChangeRecord{BrokerID: self, BrokerEpoch: e.epoch, Fenced: 1})
+		})
+		began := time.Now()
+		e.AwaitSuccessors(t.Context())
+		if waited := time.Since(began); waited < time.Second || waited >= transferStall {
+			t.Errorf("the shutdown waited for %v", waited)
+		}
+	})
+}
