@@ -65,6 +65,10 @@ func (n *node) syncFolder(dir string) error {
 func (w *World) blackout() {
 	w.count.Blackouts++
 	durableOnly := w.random().IntN(2) == 0
+	var late *node // it stays down long enough for the others to recover without it
+	if w.set.Flushed {
+		late = w.anyNode()
+	}
 	for _, n := range w.nodes {
 		durable := n.disk.Crash(nil)
 		if w.random().IntN(3) == 0 {
@@ -72,7 +76,11 @@ func (w *World) blackout() {
 		}
 		if n.up {
 			n.kill(true)
-			n.restartIn(n.downtime())
+			downtime := n.downtime()
+			if n == late {
+				downtime += w.between(0, 6*sessionMs)
+			}
+			n.restartIn(downtime)
 		} else {
 			w.check.notePowerCut(n)
 			n.mount(n.disk.Crash(w.random()))

@@ -45,6 +45,7 @@ func (c *checker) electedUncleanly(n *node, t *truth, log *storage.Log, epoch in
 	winner := c.holding(n, t, log)
 	for _, id := range t.rivals {
 		o := c.w.node(id)
+		c.checkAbsentRival(t, o, max(winner.committed, log.LogStart()))
 		if o == n || o.logOf(t) == nil {
 			continue
 		}

@@ -226,6 +226,7 @@ func (c *checker) partition(t *truth, p *image.Partition, at int64) {
 	others = slices.DeleteFunc(others, func(id int32) bool {
 		return slices.Contains(c.meta.arrived, id) || was.Directory(id) == uuid.DirLost // withdrawn; its log is compared with the winner's
 	})
+	others = slices.DeleteFunc(others, func(id int32) bool { return c.mayPassOver(t, id) })
 	distrusted := was.Leader < 0 && was.Recovering // the last member of the ISR has lost its directory
 	if !p.Recovering || !t.wild && len(others) > 0 && !distrusted {
 		c.w.fail("%s: at offset %d %d was elected, recovering %t, although ISR %v, ELR %v and last leader %v are others", t.name, at, p.Leader, p.Recovering, was.ISR, was.ELR, was.LastKnownELR)

@@ -303,6 +303,7 @@ func (w *World) live() {
 		w.replaceBroker()
 	}
 	w.loseSite()
+	w.loseMachine()
 	w.awaitClients()
 	w.draining = true
 	w.finish()

@@ -39,6 +39,7 @@ func (c *Core) RegisterBroker(s Step, req *kmsg.BrokerRegistrationRequest) Resul
 		}))
 		c.soft.registeredMs[b.ID] = s.NowMs
 		if !arrivesComplete(img, req) {
+			c.addWitness(img, b)
 			lossy := !stoppedCleanly(req, stored)
 			recs = c.changeAll(img, brokerLeft{id: b.ID, lossy: lossy}, inISR(img, b.ID))
 			if lossy {

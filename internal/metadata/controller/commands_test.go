@@ -67,6 +67,10 @@ var commands = map[string]func(e *env, t *testing.T, d *datadriven.TestData){
 		if f := image.MirrorFeature(); a.has("weir") {
 			r.Features = append(r.Features, kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MaxSupportedVersion: f.Max})
 		}
+		if f := FlushedFeature(); a.has("flushed") {
+			x := kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MaxSupportedVersion: f.Max}
+			r.Features = append(r.Features, x)
+		}
 		l := kmsg.NewBrokerRegistrationRequestListener()
 		l.Name, l.Host, l.Port = "PLAINTEXT", a.str("host", fmt.Sprintf("host%d", id)), 9092
 		r.Listeners = append(r.Listeners, l)

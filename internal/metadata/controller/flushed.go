@@ -10,7 +10,7 @@ import (
 )
 
 // Durable returns a test for the partitions whose election in r keeps every acknowledged record even after a power cut: each
-// replica flushes before it acknowledges, and none was passed over.
+// replica flushes before it acknowledges, and none was passed over without a witness.
 func (c *Core) Durable(img *image.Image, r *Result) func(image.PartitionID) bool {
 	const topicKey, brokerKey = "flush.messages", "log.flush.interval.messages"
 	compared := slices.SortedFunc(slices.Values(r.Compared), image.PartitionID.Compare)

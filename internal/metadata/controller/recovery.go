@@ -15,6 +15,7 @@ import (
 // (probe.go) and the most complete one wins. What differs is whose reports the election waits for:
 //
 //	by default                               every replica on a registered broker
+//	with a witness (witnesses.go)            every live replica, and at least two
 //	after Options.RecoveryTimeoutMs          every live replica, and at least a majority
 //	unclean election, enabled or requested   every live replica
 //
@@ -80,6 +81,7 @@ func (c *Core) recoverLeaderless(nowMs int64, d *image.Delta, res *Result) {
 		p := img.Partition(id)
 		return p == nil || p.Leader != image.NoLeader
 	})
+	c.dropOutdatedWitnesses(img)
 	wanted := map[int32][]image.PartitionID{}
 	var overdue []int32
 	first := len(res.Records)
@@ -149,9 +151,10 @@ func (c *Core) electRecovered(nowMs int64, img *image.Image, id image.PartitionI
 	topic, _ := img.TopicByID(id.Topic)
 	p, r := img.Partition(id), c.soft.recoveries[id]
 	complete := r.covers(t.reported, slices.Concat(t.silent, t.absent))
+	witnessed := c.isWitnessed(img, id, t, nowMs)
 	majority := c.o.RecoveryTimeoutMs > 0 && nowMs-r.sinceMs >= c.o.RecoveryTimeoutMs && 2*len(t.reported) > len(p.Replicas)
 	e := uncleanElection{requested: nowMs < r.forcedUntilMs, winner: nobody}
-	if complete || (e.requested || c.uncleanEnabled(img, topic.Name) || majority) && !t.expected {
+	if complete || witnessed || (e.requested || c.uncleanEnabled(img, topic.Name) || majority) && !t.expected {
 		e.winner = r.winner(p, t)
 	}
 	v, _ := c.change(img, topic, id.Partition, p, e)
@@ -160,7 +163,7 @@ func (c *Core) electRecovered(nowMs int64, img *image.Image, id image.PartitionI
 		return false
 	}
 	res.Records = append(res.Records, v)
-	if complete && len(t.reported)+len(t.silent)+len(t.absent) == len(p.Replicas) {
+	if witnessed || complete && len(t.reported)+len(t.silent)+len(t.absent) == len(p.Replicas) {
 		res.Compared = append(res.Compared, id)
 	}
 	if len(t.reported) > 0 {

@@ -1,0 +1,50 @@
+package powercut
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/test/harness/testnode"
+)
+
+func TestTwoOfThreeFlushedReplicasRecover(t *testing.T) {
+	r := newRig(t, 3)
+	nodes := r.cluster.Nodes
+	for _, n := range nodes {
+		n.SetProp(t, "log.flush.interval.messages", "1")
+		n.SetProp(t, "min.insync.replicas", "2")
+		n.SetProp(t, "transaction.state.log.min.isr", "2")
+	}
+	r.start()
+	r.create(nil, "t")
+	p := r.newProducer("t")
+	p.commit("committed")
+	r.setOffset("t", 1)
+	r.check(p.begin("open"))
+	for _, n := range nodes {
+		n.Pause(t)
+	}
+	for i, n := range nodes {
+		r.volumes[i].LosePower(t)
+		n.Kill(t)
+		r.volumes[i].Remount(t)
+	}
+	r.cluster.Nodes = nodes[:2]
+	r.start()
+	testnode.Until(t, timeout, "both survivors in every ISR", func() error {
+		topics, err := r.admin.ListTopicsWithInternal(t.Context())
+		topics.EachPartition(func(p kadm.PartitionDetail) {
+			if !slices.Equal(slices.Sorted(slices.Values(p.ISR)), []int32{1, 2}) {
+				err = fmt.Errorf("got %+v", p)
+			}
+		})
+		return err
+	})
+	p.end(kgo.TryCommit)
+	r.expectCommitted("t", "committed", "open")
+	r.expectOffset("t", 1)
+}
