@@ -143,7 +143,8 @@ func (o *outcomes) checkFate(s *outputBatch) {
 		}
 	case isAborted:
 		x.aborted = true
-		if x.committed && !w.check.lostIn(x.asked, w.output, w.states) {
+		// A coordinator that has lost an abort, such as that of a timeout, accepts the commit.
+		if x.committed && !w.check.lostIn(x.asked, w.output) && !w.check.lostIn(x.sent, w.states) {
 			w.fail("the marker at %d aborts the output at %d, whose commit was acknowledged: %+v", s.marker, s.base, *x)
 		}
 	case undecided:

@@ -40,7 +40,7 @@ func (g *Groups) initializeMissing(ctx context.Context, inits []sharestate.Init)
 		return results
 	}
 	if first := missing[0]; first.StartOffset != sharestate.Unset {
-		g.o.Logger.Warn("group coordinator: share state was lost; delivering again from the log start",
+		g.o.Logger.Warn("group coordinator: share state is missing; delivering from the log start",
 			"group", escape.Name(first.Key.Group), "partitions", len(missing))
 	}
 	for i, r := range g.o.ShareState.Initialize(ctx, missing) {
