@@ -29,6 +29,9 @@ func (w *World) beginBlackout(withinMs int) {
 			complete = append(complete, t)
 		}
 	}
+	if w.set.Workers && w.random().IntN(4) == 0 { // no record is lost, but no node can tell
+		complete = w.check.parts
+	}
 	w.after(w.between(0, withinMs), func() {
 		if !w.healed {
 			for _, t := range complete {
@@ -90,7 +93,7 @@ func (w *World) blackout() {
 		}
 	}
 	for i, s := range w.slots {
-		if w.random().IntN(3) == 0 {
+		if i != sinkSlot && w.random().IntN(3) == 0 { // a restarted sink resumes with its identity
 			s.worker.killed = true
 			w.hire(i)
 		}

@@ -104,9 +104,6 @@ func (w *World) settled() bool {
 // hire begins a new instance of a slot.
 func (w *World) hire(i int) {
 	s := &w.slots[i]
-	if i == sinkSlot && s.lives > 0 { // a restarted sink resumes with its identity
-		return
-	}
 	s.lives++
 	c := &worker{client: client{w: w, lanes: -int32(100+10*i) - s.lives%10}, slot: i, life: s.lives, modern: w.set.Modern&(1<<i) != 0, is: txn.NoIdentity()}
 	s.worker = c
