@@ -96,3 +96,21 @@ func TestElectionPassesAWithdrawnReplicaThatHoldsNoMore(t *testing.T) {
 		e.expect(longMs, leader)
 	}
 }
+
+func TestUncleanElectionAmongDamagedReplicasTakesTheFurthest(t *testing.T) {
+	for furthest := int32(1); furthest <= 3; furthest++ {
+		e := newRecoveryEnv(t, "")
+		e.do(createThree, killAll)
+		for broker := int32(1); broker <= 3; broker++ {
+			end := logend.End{Epoch: 1, Offset: 10}
+			if broker == furthest {
+				end.Offset = 20
+			}
+			e.logs[broker] = logend.Report{End: end, Err: kerr.KafkaStorageError, Damaged: true}
+		}
+		e.start(1, 2, 3)
+		e.expect(longMs, -1)
+		e.do("elect unclean t-0")
+		e.expect(0, furthest)
+	}
+}

@@ -190,7 +190,7 @@ func (r *recovery) winner(p *image.Partition, t tally) int32 {
 	if !r.covers(ids, t.silent) && !slices.ContainsFunc(ids, func(b int32) bool { return r.replicas[b].end.Offset > 0 }) {
 		silent := slices.DeleteFunc(slices.Clone(t.silent), func(b int32) bool { return r.replicas[b].bound != nil })
 		if len(silent) == 0 {
-			silent = t.silent
+			silent = r.findFurthest(t.silent)
 		}
 		return silent[max(0, slices.IndexFunc(silent, func(b int32) bool { return slices.Contains(p.LastKnownELR, b) }))]
 	}
@@ -199,6 +199,16 @@ func (r *recovery) winner(p *image.Partition, t tally) int32 {
 		ends[i] = *r.replicas[id].end
 	}
 	return ids[logend.Best(ends)]
+}
+
+// findFurthest returns those of some damaged replicas whose files reach furthest.
+func (r *recovery) findFurthest(damaged []int32) []int32 {
+	bounds := make([]logend.End, len(damaged))
+	for i, id := range damaged {
+		bounds[i] = *r.replicas[id].bound
+	}
+	furthest := bounds[logend.Best(bounds)]
+	return slices.DeleteFunc(slices.Clone(damaged), func(id int32) bool { return *r.replicas[id].bound != furthest })
 }
 
 // list describes the reports for the log.
