@@ -52,8 +52,7 @@ func (t *Table) reportOtherError(c *Call, req kmsg.Request, response any) {
 	}
 	kind, subject := notice.TransactionError, findTransactionalID(req)
 	if subject == "" {
-		id := c.ClientID()
-		kind, subject = notice.ClientError, id[:min(len(id), maxReportedID)]+"@"+c.Conn.Address()
+		kind, subject = notice.ClientError, c.shortClientID()+"@"+c.Conn.Address()
 	}
 	c.report(kind, subject, "error", errorName(fault), "api", key.Name())
 }

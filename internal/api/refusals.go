@@ -23,16 +23,21 @@ import (
 func (c *Call) report(kind notice.Kind, subject string, attrs ...any) {
 	if c.logger != nil {
 		c.reported = true
-		id := c.ClientID()
-		notice.Report(c.logger, kind, subject, append(attrs, "client_id", id[:min(len(id), maxReportedID)], "host", c.Conn.Address())...)
+		attrs = append(attrs, "client_id", c.shortClientID(), "host", c.Conn.Address())
+		notice.Report(c.logger, kind, subject, attrs...)
 	}
 }
 
 const maxReportedID = 200
 
+func (c *Call) shortClientID() string {
+	id := c.ClientID()
+	return id[:min(len(id), maxReportedID)]
+}
+
 func errorName(code int16) string { return kerr.TypedErrorForCode(code).Message }
 
-// reportResponse looks at a coordinator's response.
+// reportResponse reports the refusals in a response that have a notice of their own.
 func (t *Table) reportResponse(c *Call, req kmsg.Request, response kmsg.Response) {
 	switch res := response.(type) {
 	case *kmsg.MetadataResponse:

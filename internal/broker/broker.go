@@ -140,10 +140,9 @@ type Broker struct {
 	life         context.Context // of the tasks; it also ends when one has failed
 
 	recovers bool // logs are opened while the node runs, see recover
-	// cleanEpoch is the broker epoch of the last shutdown if that was clean and all logs were found complete; otherwise nil.
-	cleanEpoch *int64
-	verdict    dirs.Verdict // goes into the registration
-	lastEpoch  int64        // goes into the clean-shutdown markers
+
+	verdict   dirs.Verdict // what the logs have kept of the last run
+	lastEpoch int64        // goes into the clean-shutdown markers
 }
 
 func (b *Broker) eff() *config.Effective { return b.configs.Effective() }

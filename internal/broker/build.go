@@ -59,9 +59,6 @@ func (b *Broker) openDirs(ctx context.Context) error {
 		}
 	}
 	b.verdict = b.dirs.Verdict()
-	if b.verdict.Clean {
-		b.cleanEpoch = &b.verdict.VerifiedEpoch
-	}
 	return nil
 }
 

@@ -9,7 +9,8 @@ import (
 	"weir/internal/storage/checkpoint"
 )
 
-// A registration says what the logs have kept of the last run. Until it succeeds, the image has that run's.
+// A registration says what the logs have kept of the last run. Until it succeeds, the image has the
+// registration of that run.
 
 // findPreviousEpoch returns the broker epoch of the last run if no record of it is missing, and otherwise -1.
 func (b *Broker) findPreviousEpoch() int64 {

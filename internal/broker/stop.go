@@ -152,10 +152,10 @@ func (b *Broker) closeDirs(_ context.Context, how ending) error {
 		return nil
 	case how == shutDown:
 		return b.dirs.Close(b.lastEpoch)
-	case how == killed || b.cleanEpoch == nil:
+	case how == killed || !b.verdict.Clean:
 		return b.dirs.Crash()
 	case b.lifecycle != nil && b.lifecycle.Epoch() >= 0:
 		return b.dirs.Close(b.lifecycle.Epoch())
 	}
-	return b.dirs.Close(*b.cleanEpoch)
+	return b.dirs.Close(b.verdict.VerifiedEpoch)
 }

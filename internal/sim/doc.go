@@ -14,6 +14,7 @@
 //	  clients.go  producers, and consumers that read below the high watermark
 //	  worker.go   in some runs: applications that read, transform and write in transactions,
 //	              as members of a group (workergroup.go, workertxn.go)
+//	  sink.go     one of them cannot repeat a transaction, like Flink's sink
 //	  visitor.go  beside them, a consumer that commits bare offsets and is sometimes away
 //	  shares.go   in other runs: a share group (sharer.go); deliveries.go and letters.go check its promises
 //	  tasks.go    the scheduler, and the clock of a process
@@ -30,6 +31,7 @@
 //	  balance.go  automatic balancing empties and refills a broker across controller failovers
 //	  history.go  a node that meets another metadata history stops
 //	  silence.go  silent nodes are replaced in time; pauses and slow links cause no verdict
+//	  transfers.go  planned changes of leader lose no record with acks=1
 //	  handover.go writes resume in time after a partial cut or a full disk
 //	  progress.go every ISR becomes full under load; a standing fault changes it only a few times
 //	  sites.go    every sixteenth seed spans sites, which fail too; sitelosses.go: the loss of one for good

@@ -9,7 +9,7 @@ import (
 var clientRules = []noticeRule{
 	{
 		kind: notice.TransactionInterrupted, title: "the producer of %s was fenced after a power cut or an unclean election",
-		effect: "its transaction may have lost records, so it cannot commit",
+		effect: "its coordinator has lost the producer's latest epoch, so its open transaction cannot commit",
 		fix:    "restart the application if it has not continued by itself",
 	},
 	{

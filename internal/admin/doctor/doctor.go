@@ -3,6 +3,7 @@
 //
 //	cluster.go    the evidence that it adds to admin.Cluster: plain data
 //	collect.go    reads it, as any client can;  readsettings.go, watch.go, groups.go, logs.go  read parts of it
+//	changes.go    topics that come or go meanwhile;  seeds.go  bootstrap servers of other clusters
 //	findings.go   Finding and Cure; the order of danger
 //	verdict.go    merges effects into their causes, orders the fixes, and says what is unhealthy
 //	brokers.go, unlisted.go, nodes.go, addresses.go, votes.go, clocks.go, obstacles.go    checks of brokers, controllers and disks
@@ -12,6 +13,7 @@
 //	spread.go, retention.go    how writes and work are spread, and records that outlast their retention
 //	inforce.go, listeners.go    lines of files that are not in force, and nodes that differ
 //	notices.go    events that brokers report;  grouprules.go, recordrules.go, clientrules.go  what each kind means
+//	errorrules.go  errors that one client or transactional id keeps getting
 //	libraries.go  the timeouts that connected clients need for a quick failover
 //	commands.go   the commands that cure, ready to paste
 //	partition.go  weir doctor partition T-3: who may lead, and what each choice loses

@@ -147,8 +147,8 @@ func (r *reader) unreadRecords(ctx context.Context) error {
 				continue
 			}
 			unread[p] = true
-			if at.End-r.next(g.Status, p) <= group.MaxMarkers {
-				addOffset(positions, p, r.next(g.Status, p))
+			if next := r.next(g.Status, p); at.End-next <= group.MaxMarkers {
+				addOffset(positions, p, next)
 			}
 		}
 		for _, s := range r.stalls(g) {
@@ -190,7 +190,12 @@ func (r *reader) findOpen(ctx context.Context, ps []client.Partition) error {
 	return err
 }
 
-// findOverdue must run after recordAges.
+// findOldest records the timestamp of the first record in each partition.
+func (r *reader) findOldest(ctx context.Context, ps []client.Partition) error {
+	return r.listOffsets(ctx, ps, func(Topic) int64 { return 0 }, func(l *Log, _, ms int64) { l.Oldest = stamp(ms) })
+}
+
+// findOverdue records which records are older than farBehind. It needs the result of findOldest.
 func (r *reader) findOverdue(ctx context.Context, ps []client.Partition) error {
 	limit := func(Topic) int64 { return r.Now.Add(-farBehind).UnixMilli() }
 	return r.listOffsets(ctx, ps, limit, func(l *Log, offset, ms int64) {
@@ -221,7 +226,7 @@ func (r *reader) recordAges(ctx context.Context, ps []client.Partition) error {
 	}
 	ago := func(ms int64) int64 { return max(r.Now.UnixMilli()-ms, 0) }
 	return errors.Join(
-		r.listOffsets(ctx, ps, func(Topic) int64 { return 0 }, func(l *Log, _, ms int64) { l.Oldest = stamp(ms) }),
+		r.findOldest(ctx, ps),
 		r.listOffsets(ctx, expiring, func(t Topic) int64 { return ago(t.Cleanup.RetentionMs - warningMs(t.Cleanup)) },
 			func(l *Log, offset, _ int64) { l.Expiring = orAll(offset) }),
 		r.listOffsets(ctx, compacted, func(t Topic) int64 { return ago(t.Cleanup.TombstoneMs) },

@@ -9,14 +9,18 @@ import (
 	"weir/internal/admin/group"
 )
 
-// expectOnly checks that a cluster has one finding, with the given words. For "" it must have none.
+func expectNoFinding(t *testing.T, c *Cluster) {
+	t.Helper()
+	if found := Check(c); len(found) > 0 {
+		t.Errorf("want no finding, got %+v", found)
+	}
+}
+
+// expectOnly checks that a cluster has one finding, with the given words.
 func expectOnly(t *testing.T, c *Cluster, severity Severity, words string) {
 	t.Helper()
 	found := Check(c)
-	if words == "" && len(found) == 0 {
-		return
-	}
-	if words == "" || len(found) != 1 || found[0].Severity != severity || !strings.Contains(fmt.Sprint(found), words) {
+	if len(found) != 1 || found[0].Severity != severity || !strings.Contains(fmt.Sprint(found), words) {
 		t.Errorf("want %s %q, got %+v", severity, words, found)
 	}
 }
@@ -25,13 +29,13 @@ func TestStallIsJudgedByTheAgeOfItsNextRecord(t *testing.T) {
 	c := healthy()
 	c.watch(5)
 	c.setLog(Log{Overdue: 5})
-	expectOnly(t, c, Advice, "")
+	expectNoFinding(t, c)
 	c.setLog(Log{Overdue: 6})
 	expectOnly(t, c, Risk, "more than 5 minutes old")
 	c.setLog(Log{Overdue: 8, AfterMarkers: map[int64]int64{5: 8}})
-	expectOnly(t, c, Advice, "")
+	expectNoFinding(t, c)
 	c.setLog(Log{Overdue: 100, AfterMarkers: map[int64]int64{5: 100}})
-	expectOnly(t, c, Advice, "")
+	expectNoFinding(t, c)
 	c.setLog(Log{Overdue: 100, Undated: true})
 	expectOnly(t, c, Advice, "timestamps do not tell")
 }
@@ -47,16 +51,16 @@ func TestOneStuckPartitionOfAnActiveMemberIsNamedAtOnce(t *testing.T) {
 	// Another member commits at other times.
 	now.Members = append(now.Members, group.Member{ID: "n", Assigned: now.Members[0].Assigned[1:]})
 	now.Members[0].Assigned = now.Members[0].Assigned[:1]
-	expectOnly(t, c, Advice, "")
+	expectNoFinding(t, c)
 }
 
 func TestWaitingForACheckpointIsNoRisk(t *testing.T) {
 	c := healthy()
 	c.watch(5)
 	c.holdAt(5, 3*time.Minute)
-	expectOnly(t, c, Advice, "")
+	expectNoFinding(t, c)
 	c.Open = nil // it has just ended
-	expectOnly(t, c, Advice, "")
+	expectNoFinding(t, c)
 
 	c.holdAt(5, 20*time.Minute)
 	c.Logs[part(0)].Open.LastTimestamp = c.Now.UnixMilli()

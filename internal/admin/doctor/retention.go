@@ -16,7 +16,8 @@ const retentionCheckKey = "log.retention.check.interval.ms"
 func (c *Cluster) findMisleadingRetention(t Topic) (admin.Retention, bool) {
 	segmentMs, known := c.TopicSettings[t.Name].number("segment.ms")
 	r := admin.Retention{RetentionMs: t.Cleanup.RetentionMs, SegmentMs: segmentMs}
-	return r, known && t.Cleanup.Delete && !t.Cleanup.Compact && r.RetentionMs >= 0 && r.IsMisleading()
+	expiresByAge := t.Cleanup.Delete && r.RetentionMs >= 0
+	return r, known && expiresByAge && !t.Cleanup.Compact && r.IsMisleading()
 }
 
 // listSearchable returns the partitions of a user's topic in which a search by time is quick and can find a record.
@@ -39,7 +40,7 @@ func (r *reader) readOldestRecords(ctx context.Context) error {
 			ps = append(ps, r.listSearchable(t)...)
 		}
 	}
-	return r.listOffsets(ctx, ps, func(Topic) int64 { return 0 }, func(l *Log, _, ms int64) { l.Oldest = stamp(ms) })
+	return r.findOldest(ctx, ps)
 }
 
 // outlastedRetention reports the topics whose segments hold a record of more than twice the retention.
@@ -53,7 +54,8 @@ func outlastedRetention(c *Cluster) (out []Finding) {
 		for _, p := range t.Partitions {
 			oldest := c.Logs[p.Name()].Oldest
 			checkMs, _ := c.Settings[p.Leader].number(retentionCheckKey) // 0 if it is unknown
-			if !oldest.IsZero() && (c.Now.Sub(oldest).Milliseconds()-checkMs)/2 > r.RetentionMs {
+			ageAtLastCheckMs := c.Now.Sub(oldest).Milliseconds() - checkMs
+			if !oldest.IsZero() && ageAtLastCheckMs/2 > r.RetentionMs {
 				out = append(out, c.describeOutlasted(p, oldest, r))
 				break
 			}

@@ -24,6 +24,6 @@ func TestRetentionThatWorksIsNoFinding(t *testing.T) {
 	} {
 		c := healthy()
 		c.keepFor(retention, oldest)
-		expectOnly(t, c, Advice, "")
+		expectNoFinding(t, c)
 	}
 }

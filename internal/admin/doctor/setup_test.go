@@ -15,7 +15,7 @@ func TestBootstrapServersOfSeveralClusters(t *testing.T) {
 		c.addOtherCluster(&kmsg.DescribeClusterResponse{ClusterID: cluster, Brokers: brokers})
 	}
 	add(c.ID, 2)
-	expectOnly(t, c, Advice, "")
+	expectNoFinding(t, c)
 	add(c.ID, 4)
 	add(c.ID, 4)
 	add("other", 1)
@@ -27,7 +27,7 @@ func TestRackOnSomeBrokersOnly(t *testing.T) {
 	c.Brokers[0].Rack, c.Brokers[1].Rack = "a", "a"
 	expectOnly(t, c, Advice, "brokers [3] have no rack")
 	c.Brokers[2].Rack = "a"
-	expectOnly(t, c, Advice, "")
+	expectNoFinding(t, c)
 }
 
 func TestLostBrokerRoleIsNamed(t *testing.T) {

@@ -24,18 +24,18 @@ func TestOnlyAHeavyImbalanceIsAHotPartition(t *testing.T) {
 	c.readOnce(5)
 	for _, records := range [][]int64{{hotRecords - 1, 0, 0}, {90_000, 30_000, 20_000}, {90_000, 90_000, 0}} {
 		c.setWritten(records...)
-		expectOnly(t, c, Advice, "")
+		expectNoFinding(t, c)
 	}
 	c.setWritten(hotRecords, 0, 0)
 	expectOnly(t, c, Advice, "group g has a lag of 95 there")
 	c.Topics[0].Partitions = c.Topics[0].Partitions[:1]
-	expectOnly(t, c, Advice, "")
+	expectNoFinding(t, c)
 }
 
 func TestMemberThatCannotHelpIsNoFinding(t *testing.T) {
 	c := healthy()
 	c.addIdleMember("t").Assignor = "stream"
-	expectOnly(t, c, Advice, "")
+	expectNoFinding(t, c)
 	c.addIdleMember("t").Members[1].Subscription.Topics = nil
-	expectOnly(t, c, Advice, "")
+	expectNoFinding(t, c)
 }

@@ -43,11 +43,14 @@ func openTransactions(c *Cluster) (out []Finding) {
 		byProducer[o.ProducerID] = o
 	}
 	for _, g := range c.Groups {
-		held := slices.DeleteFunc(c.stalls(g), func(s stall) bool { return !c.waitsForTransaction(g, s.Partition) })
-		held = slices.DeleteFunc(held, func(s stall) bool {
+		held := slices.DeleteFunc(c.stalls(g), func(s stall) bool {
+			if !c.waitsForTransaction(g, s.Partition) {
+				return true
+			}
 			producer := c.Logs[s.Partition].Open
 			o, listed := byProducer[producer.ProducerID]
-			return !c.isIdle(producer) && (!listed || !c.isLong(o))
+			long := listed && c.isLong(o)
+			return !long && !c.isIdle(producer)
 		})
 		if len(held) == 0 {
 			continue

@@ -165,12 +165,14 @@ func (c *Core) ReviewStart(s Step, admit func(group string, bytes int64) error) 
 		return Result{}
 	}
 	starts.reviews.Set(st, s.Now.Add(startReviewInterval))
+	assigned := !st.expires.IsZero()
+	expired := assigned && s.Now.After(st.expires)
 	switch {
 	case s.commitsTo(st.group, t):
 		return c.storeStart(s, st, t, admit)
-	case !c.isReading(s, st.group, st.Topic), !st.expires.IsZero() && s.Now.After(st.expires):
+	case expired || !c.isReading(s, st.group, st.Topic):
 		starts.remove(st)
-	case st.expires.IsZero() && s.State.knownPartitions(st.group, t) > st.From:
+	case !assigned && s.State.knownPartitions(st.group, t) > st.From:
 		st.expires = s.Now.Add(startLifetime)
 	}
 	return Result{}
@@ -242,8 +244,11 @@ func (c *Core) FindStarts(s Step, res *kmsg.OffsetFetchResponseGroup) []*kmsg.Of
 				continue
 			}
 			o := s.State.Offset(res.Group, checkpoint.TopicPartition{Topic: t.Name, Partition: p.Partition})
-			stored := o != nil && !o.orphaned(s.Image)
-			if stored && o.Offset == 0 || !stored && c.soft.starts.covers(res.Group, t.ID, p.Partition) {
+			startsAtZero := c.soft.starts.covers(res.Group, t.ID, p.Partition)
+			if o != nil && !o.orphaned(s.Image) {
+				startsAtZero = o.Offset == 0
+			}
+			if startsAtZero {
 				found = append(found, &row.Partitions[i])
 			}
 		}

@@ -28,8 +28,11 @@ func (g *Group) KnownPartitions(t *image.Topic) (count int32) {
 func KnownClassicPartitions(v *records.GroupMetadataValue, t *image.Topic) (count int32) {
 	for _, m := range v.Members {
 		var assignment records.ConsumerProtocolAssignment
-		if len(m.Assignment) > 0 && !readEmbedded(m.Assignment, &assignment) {
-			return int32(t.NumPartitions())
+		if len(m.Assignment) > 0 {
+			readable := readEmbedded(m.Assignment, &assignment)
+			if !readable {
+				return int32(t.NumPartitions())
+			}
 		}
 		for _, row := range assignment.AssignedPartitions {
 			if row.Topic == t.Name {
@@ -38,7 +41,8 @@ func KnownClassicPartitions(v *records.GroupMetadataValue, t *image.Topic) (coun
 		}
 		// A cooperative assignor leaves out the partitions that their owners have yet to give up.
 		var sub records.ConsumerProtocolSubscription
-		if !readEmbedded(m.Subscription, &sub) {
+		readable := readEmbedded(m.Subscription, &sub)
+		if !readable {
 			continue
 		}
 		for _, row := range sub.OwnedPartitions {
