@@ -84,7 +84,7 @@ func (r *runner) revert(ctx context.Context, moves []balance.Move) error {
 			err = fmt.Errorf("cancelling the move of %s could lose records: none of its original replicas is in sync", m.ID)
 		case m.Running(p):
 			steps = append(steps, balance.Move{ID: m.ID})
-		case p.Reassigning() || m.Done(p) || slices.Equal(p.Replicas, m.From):
+		case p.Reassigning() || m.Done(p) || m.Extended(p) || slices.Equal(p.Replicas, m.From):
 		case slices.Equal(sorted(p.ISR), sorted(m.From)) && len(p.Replicas) == len(m.From):
 			steps = append(steps, balance.Move{ID: m.ID, To: m.From}) // a cancellation loses the order of the replicas
 		case len(m.Adding()) > 0 && slices.Equal(sorted(p.Replicas), sorted(slices.Concat(m.From, m.Adding()))):

@@ -100,7 +100,7 @@ func (r *runner) resume(ctx context.Context) error {
 			recorded[m.ID] = m
 		}
 		for _, p := range c.Partitions {
-			if m, ok := recorded[p.ID]; ok && (m.Running(p) || m.Done(p)) {
+			if m, ok := recorded[p.ID]; ok && (m.Running(p) || m.Done(p) || m.Extended(p)) {
 				m.Bytes = p.Bytes
 				moves = append(moves, m)
 			}
@@ -167,11 +167,13 @@ func (r *runner) poll(ctx context.Context, moves []balance.Move, progress *progr
 	var elect []client.Partition
 	var problem error
 	for _, m := range moves {
-		switch p, exists := now[m.ID]; {
-		case !exists, m.Done(p) && (p.Leader == m.To[0] || !slices.Contains(p.ISR, m.To[0])):
+		p, exists := now[m.ID]
+		arrived := m.Done(p) || m.Extended(p)
+		switch {
+		case !exists, arrived && (p.Leader == p.Replicas[0] || !slices.Contains(p.ISR, p.Replicas[0])):
 			progress.complete(m)
 			continue
-		case m.Done(p):
+		case arrived:
 			elect = append(elect, client.Partition{Topic: m.Topic, Partition: m.Partition})
 		case !m.Running(p):
 			problem = fmt.Errorf("someone else has reassigned %s to %v", m.ID, p.Target())

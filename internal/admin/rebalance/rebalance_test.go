@@ -53,6 +53,27 @@ func TestCancelFailsIfACordonRemains(t *testing.T) {
 	})
 }
 
+func TestRunEndsAlthoughAMovedPartitionGotAnotherReplica(t *testing.T) {
+	t.Parallel()
+	c := startTwoBrokers(t)
+	at := " --bootstrap-server " + c.Node(1).Addr
+	defaults := " --entity-type brokers --entity-default" + at
+	awaitOutput(t, "topics --create --topic raised --replica-assignment 2:1"+at, 0, "")
+	move := balance.Move{ID: balance.ID{Topic: "raised"}, From: []int32{1}, To: []int32{2}}
+	entry := balance.Begin([]balance.Move{move}, func(string) map[string]string { return nil })[0]
+	for _, action := range []string{"--execute", "--cancel"} {
+		for _, e := range append(balance.Journal{}.Claim("killed", nil), entry) {
+			awaitOutput(t, "configs --alter --add-config "+e.Key+"=true"+defaults, 0, "")
+		}
+		awaitOutput(t, "configs --describe"+defaults, 0, entry.Key)
+		out := testnode.Weir(t, "", strings.Fields("rebalance "+action+at)...)
+		if out.Code != 0 || !strings.Contains(out.Stderr, "the throttles of this run are removed") {
+			t.Fatalf("%s: %+v", action, out)
+		}
+		awaitOutput(t, "topics --describe --topic raised"+at, 0, "Replicas: 2,1")
+	}
+}
+
 func TestFrozenBootstrapServerIsSkipped(t *testing.T) {
 	t.Parallel()
 	c := startTwoBrokers(t)

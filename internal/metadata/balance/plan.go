@@ -47,6 +47,13 @@ func (m Move) Running(p Partition) bool { return p.Reassigning() && slices.Equal
 // Done reports whether the partition has arrived.
 func (m Move) Done(p Partition) bool { return !p.Reassigning() && slices.Equal(p.Replicas, m.To) }
 
+// Extended reports whether the partition has arrived, and has or is getting further replicas. The controller adds
+// those to internal topics when a broker joins, which is also when operators rebalance.
+func (m Move) Extended(p Partition) bool {
+	target := p.Target()
+	return len(target) > len(m.To) && len(without(m.To, target)) == 0 && len(without(m.To, p.ISR)) == 0
+}
+
 // Obstacle is the reason why a partition cannot move.
 type Obstacle string
 
