@@ -187,10 +187,7 @@ func (c *Conn) cutInFrame(err error, have, want int) error {
 func (c *Conn) extendReadDeadline() error {
 	idle := c.srv.o.IdleTimeout
 	if idle <= 0 {
-		if c.readDeadline.IsZero() {
-			return c.setReadDeadline(0)
-		}
-		return nil
+		return c.setReadDeadline(0)
 	}
 	if c.readDeadline.Sub(c.srv.o.Clock.Now()) >= idle {
 		return nil

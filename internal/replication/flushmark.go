@@ -48,8 +48,14 @@ func (m *Manager) planFlushMark(img *image.Image) {
 // storeFlushMark stores a mark that is due. It syncs without the lock, because that can take long.
 func (m *Manager) storeFlushMark() {
 	img := m.flushMark.dueFor.Load()
-	if img == nil || !m.syncAllRecords() {
+	if img == nil {
 		return
+	}
+	for _, r := range m.list() {
+		if err := r.Log().SyncRecords(); err != nil {
+			m.report(r, err)
+			return
+		}
 	}
 	m.applying.Lock()
 	defer m.applying.Unlock()
@@ -76,15 +82,4 @@ func (m *Manager) storeFlushMarkLocked() {
 	m.o.Dirs.MarkFlushed(m.o.Epoch())
 	m.flushMark.stored = true
 	m.flushMark.dueFor.Store(nil)
-}
-
-// syncAllRecords reports whether it has succeeded.
-func (m *Manager) syncAllRecords() bool {
-	for _, r := range m.list() {
-		if err := r.Log().SyncRecords(); err != nil {
-			m.report(r, err)
-			return false
-		}
-	}
-	return true
 }

@@ -166,10 +166,7 @@ func (v *view) planRetention(
 			if partial && v.hw <= max(v.logStart, s.BaseOffset()) {
 				break
 			}
-			end := v.logEnd
-			if next := p.total() + 1; next < len(v.segments) {
-				end = v.segments[next].BaseOffset()
-			}
+			end := v.nextOffset(p.total())
 			old, err := segmentExpired(s, now.forRecordsBelow(end), cfg.RetentionMs)
 			if err != nil {
 				p.expired = 0

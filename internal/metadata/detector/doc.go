@@ -9,7 +9,8 @@
 //   - a peer is judged only if its own configuration allows it, which excludes Apache Kafka;
 //   - the timeout grows with recent delays and after a wrong verdict (timeout.go);
 //   - time in which this node did not run, or held a heartbeat's response, does not count;
-//   - no broker is reported while many look silent, since the fault is then probably here, unless they are one site.
+//   - no broker is reported while many look silent, since the fault is then probably here, unless they share a
+//     rack and a broker of another rack responds.
 //
 // Package liveness drives the Core. Packages kraft and controller act on its verdicts, each with guards of its own.
 package detector

@@ -93,6 +93,7 @@ func TestFullDisk(t *testing.T) {
 
 func TestOfflineFromTheStart(t *testing.T) {
 	n := newNode(t)
+	noError(t, n.start().Close(7))
 	n.fs.Set(errfs.Rule{Path: "/b/*", Err: syscall.EIO})
 	s := n.start()
 	if off := s.OfflineDirs(); len(off) != 1 || off[0].Path != "/b" || s.Verdict().PreviousEpoch != -1 {
