@@ -42,6 +42,8 @@ type Produce struct {
 	// CatchUp (see Forward) and QuorumLeader (-1 if unknown) confirm that this broker still leads. Without CatchUp nothing is confirmed.
 	CatchUp      func(context.Context) error
 	QuorumLeader func() int32
+
+	misses topicMisses
 }
 
 // Key is Produce.

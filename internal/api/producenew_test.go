@@ -2,7 +2,10 @@ package api
 
 import (
 	"context"
+	"strconv"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -42,4 +45,35 @@ func TestProduceCatchesUpOnlyForUnknownPartitions(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestWritesToMissingTopicsRarelyReachTheController(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 1, 1)
+		catchUps := 0
+		p := &Produce{Images: r.images, Replicas: r.replicas, Clock: r.clock}
+		p.QuorumLeader = func() int32 { return 9 }
+		p.CatchUp = func(context.Context) error {
+			catchUps++
+			return nil
+		}
+		write := func(topic string, want int) {
+			t.Helper()
+			req := produceRequest(1, 0)
+			req.Version, req.Topics[0].Topic = 12, topic
+			got := r.rows(p.Handle(t.Context(), r.call(), req))[0].ErrorCode
+			if got != kerr.UnknownTopicOrPartition.Code || catchUps != want {
+				t.Fatalf("%s: got code %d after %d catch-ups, want %d catch-ups", topic, got, catchUps, want)
+			}
+		}
+		write("not a name", 0)
+		write("deleted", 1)
+		write("deleted", 1)
+		for i := 2; i < 2*maxMisses; i++ {
+			write(strconv.Itoa(i), min(i, maxMisses))
+		}
+		time.Sleep(missPeriod)
+		write("deleted", maxMisses+1)
+		write("deleted", maxMisses+1)
+	})
 }
