@@ -83,7 +83,14 @@ func (c *Cluster) replace(gone int32, partitions []Partition) []Cure {
 // raise gives partitions that have fewer than n replicas that many.
 func (c *Cluster) raise(partitions []Partition, n int) Cure {
 	plan := balance.Resize(c.movable(partitions), "", n)
-	return Cure{What: fmt.Sprintf("give each partition %d replicas", n) + leftOut(plan), Cost: copyCost, Command: c.execute(plan.Moves)}
+	cost := copyCost
+	if slices.ContainsFunc(partitions, func(p Partition) bool { return len(p.Replicas) < c.Topic(p.Topic).MinInSync }) {
+		cost += "; writes with acks=all fail meanwhile, unless you first lower min.insync.replicas"
+	}
+	return Cure{
+		What: fmt.Sprintf("give each partition %d replicas", n) + leftOut(plan),
+		Cost: cost, Command: c.execute(plan.Moves),
+	}
 }
 
 // openBrokers returns the brokers that accept new replicas.

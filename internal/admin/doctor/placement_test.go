@@ -71,3 +71,15 @@ func TestDiskThatOtherFilesFillCostsNoRecords(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestRaisingWarnsOfRefusedWrites(t *testing.T) {
+	for minISR, want := range map[int]bool{1: false, 2: true} {
+		c := healthy()
+		c.Topics[0].MinInSync = minISR
+		p := c.Partition("t", 0)
+		p.Replicas, p.InSync = []int32{1}, []int32{1}
+		if cost := c.raise([]Partition{*p}, 3).Cost; strings.Contains(cost, "acks=all fail") != want {
+			t.Errorf("min.insync.replicas=%d: %s", minISR, cost)
+		}
+	}
+}

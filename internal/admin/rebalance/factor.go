@@ -41,3 +41,15 @@ func StartMoves(ctx context.Context, c *client.Client, moves []balance.Move) err
 	}
 	return r.reassign(ctx, moves)
 }
+
+// ExplainRefusedWrites says why writes will fail during the moves, or returns "" if they will not. A partition with
+// fewer replicas than min.insync.replicas needs only those, but new ones count from the start of their copy.
+func ExplainRefusedWrites(moves []balance.Move, minISR int) string {
+	for _, m := range moves {
+		if len(m.From) < min(minISR, len(m.To)) {
+			return fmt.Sprintf("With min.insync.replicas=%d, writes with acks=all will fail until the new replicas "+
+				"have caught up. To avoid that, set it to %d on the topic until then.", minISR, len(m.From))
+		}
+	}
+	return ""
+}

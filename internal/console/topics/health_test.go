@@ -67,7 +67,9 @@ func TestPagesAndDoctorAgreeWhileATopicGrows(t *testing.T) {
 	}
 	agree("Healthy", false)
 
-	c.Expect(c.Confirm(c.Post("/topics/replication", "name", "grows", "replicas", "3"), ""), "The reassignment has started.")
+	preview := c.Post("/topics/replication", "name", "grows", "replicas", "3")
+	c.Expect(preview, "Writes will be interrupted")
+	c.Expect(c.Confirm(preview, ""), "The reassignment has started.")
 	c.Await(pages[1], "Reassignment in progress")
 	agree("Below min ISR", true)
 

@@ -67,11 +67,13 @@ func planReplication(r *web.Request) (*web.Change, error) {
 		change.Confirm = t.Name
 	}
 	minISR := loadMinISR(r, t)
+	refusal := rebalance.ExplainRefusedWrites(plan.Moves, minISR)
 	change.Preview = g.Group{
 		ui.Facts(ui.Fact{Label: "Replication factor", Value: ui.Text(t.factorText() + " → " + ui.ID(factor))},
 			ui.Fact{Label: "Partitions that change", Value: ui.Text(ui.Number(len(plan.Moves)))},
 			ui.Fact{Label: "To copy", Value: ui.Text(ui.Size(plan.Copied()))}),
 		g.If(shrinks, ui.Notice(ui.Warn, "Replicas will be deleted", h.P(g.Text("The topic will survive fewer failures.")))),
+		g.If(refusal != "", ui.Notice(ui.Warn, "Writes will be interrupted", h.P(g.Text(refusal)))),
 		renderNoSpare(int(factor), minISR),
 		g.If(plan.Copied() > 0, ui.Notice(ui.Info, "Copying is not throttled",
 			h.P(g.Text("To limit its rate, run the command below with --throttle instead, and later with --verify.")))),

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/rebalance"
 	"weir/internal/cli"
@@ -28,6 +29,10 @@ func SetReplicas(ctx context.Context, s *short.Session, name string, factor int)
 		s.Reportf("Each partition of topic %s has %s already.", name, replicas)
 		return s.PrintData(table)
 	}
+	shrinks := slices.ContainsFunc(plan.Moves, func(m balance.Move) bool { return len(m.To) < len(m.From) })
+	if shrinks && (t.Internal || admin.InternalContent(name) != "") {
+		return cli.Failf("%s holds the state of the brokers, so this command does not remove its replicas", name)
+	}
 	slices.SortFunc(plan.Moves, func(a, b balance.Move) int { return a.Compare(b.ID) })
 	for _, m := range plan.Moves {
 		table.Add(m.Partition, short.List(m.From), short.List(m.To))
@@ -38,10 +43,10 @@ func SetReplicas(ctx context.Context, s *short.Session, name string, factor int)
 	if plan.Copied() > 0 {
 		s.Errorf("The brokers will copy %s, without a throttle.", cli.Size(plan.Copied()))
 	}
-	if slices.ContainsFunc(plan.Moves, func(m balance.Move) bool { return len(m.To) < len(m.From) }) {
+	if shrinks {
 		s.Errorf("Replicas will be deleted, so the topic will survive fewer failures.")
 	}
-	warnOfNoSpare(ctx, s, name, factor)
+	warnOfMinISR(ctx, s, name, factor, plan.Moves)
 	if err := confirm(ctx, s, t, "give topic %s %s", name, replicas); err != nil {
 		return err
 	}
@@ -52,13 +57,17 @@ func SetReplicas(ctx context.Context, s *short.Session, name string, factor int)
 	return nil
 }
 
-func warnOfNoSpare(ctx context.Context, s *short.Session, name string, factor int) {
+func warnOfMinISR(ctx context.Context, s *short.Session, name string, factor int, moves []balance.Move) {
 	const key = "min.insync.replicas"
 	configs, err := s.Client.TopicConfigs(ctx, client.AnyNode, []string{name}, key)
 	if err != nil {
 		s.Hint("%s could not be checked: %v", key, err)
 	}
-	if least, err := strconv.Atoi(configs[name][key]); err == nil && factor <= least {
+	least, _ := strconv.Atoi(configs[name][key]) // 0 if it is unknown
+	if warning := rebalance.ExplainRefusedWrites(moves, least); warning != "" {
+		s.Errorf("%s", warning)
+	}
+	if factor <= least {
 		s.Errorf("With %s=%d, writes with acks=all will fail while any one replica is down.", key, least)
 	}
 }

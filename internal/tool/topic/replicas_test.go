@@ -10,7 +10,10 @@ import (
 
 func TestSetReplicas(t *testing.T) {
 	t.Parallel()
-	c := shorttest.Connect(t, weirtest.Start(t, weirtest.Nodes(3)).Bootstrap())
+	const offsets = "__consumer_offsets"
+	nodes := weirtest.Start(t, weirtest.Nodes(3), weirtest.Topic(offsets, 1),
+		weirtest.Setting("min.insync.replicas", "2"))
+	c := shorttest.Connect(t, nodes.Bootstrap())
 	set := func(factor int) shorttest.Command {
 		return func(ctx context.Context, s *Session) error { return SetReplicas(ctx, s, "t", factor) }
 	}
@@ -23,4 +26,12 @@ func TestSetReplicas(t *testing.T) {
 	c.Await(asJSON, describe("t"), 0, `"isr": ?\[\d, ?\d, ?\d\]`)
 	c.Await(yes, set(1), 0, `fewer failures`)
 	c.Await(plain, describe("t"), 0, `1 partition, 1 replica`)
+
+	dryRun := Session{DryRun: true}
+	c.Await(dryRun, set(3), 0, `With min.insync.replicas=2, .* until the new replicas .* set it to 1 `)
+	c.Await(yes, set(2), 0, `has started`)
+	c.Await(dryRun, set(3), 0, `without a throttle\. Dry run`)
+
+	shrink := func(ctx context.Context, s *Session) error { return SetReplicas(ctx, s, offsets, 1) }
+	c.Await(yes, shrink, 1, `does not remove its replicas`)
 }
