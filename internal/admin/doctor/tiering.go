@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"weir/internal/admin"
@@ -134,4 +135,19 @@ func (c *Cluster) shortenLocalRetention(t *Topic) []Cure {
 		Cost:    "its older records are read from remote storage",
 		Command: c.setTopic(t.Name, localRetentionKey+"="+strconv.FormatInt(keep, 10)),
 	}}
+}
+
+// adviseOnKeptObjects handles the deletions that a restored cluster postpones. It reports false once they are allowed.
+func adviseOnKeptObjects(c *Cluster, n Notice, f *Finding) bool {
+	const key = "weir.remote.storage.keep.objects"
+	if !strings.Contains(n.Details["err"], key) {
+		return true
+	}
+	f.Cures[0].What = "once the old cluster is permanently gone, set " + key + "=false for the whole cluster"
+	for _, node := range c.NodeSettings {
+		if s, known := node.Effective(key); known && node.ID == n.Broker {
+			return config.IsTrue(s.Value)
+		}
+	}
+	return true
 }

@@ -17,6 +17,7 @@ var tierNoticeRules = []noticeRule{
 		kind: notice.RemoteDeleteFailed, title: "remote segments of %s cannot be deleted",
 		effect: "their objects stay in the store, and consumers no longer see them",
 		fix:    "remove the cause, such as credentials that may not delete",
+		refine: adviseOnKeptObjects,
 	},
 	{
 		kind: notice.RemoteMetadataUnavailable, severity: Risk, title: "tiered storage waits for %s",

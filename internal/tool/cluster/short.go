@@ -216,5 +216,11 @@ func configure(ctx context.Context, s *short.Session, broker int32, edits []shor
 			current = append(current, short.Setting{Name: edit.Key})
 		}
 	}
+	for _, edit := range edits {
+		k, known := config.Lookup(config.ScopeBroker, edit.Key)
+		if known && k.Decider == config.ByCluster && broker != AllBrokers && edit.Value != nil {
+			s.Errorf("Warning: %s counts only for the whole cluster. Leave out --broker.", k.Name)
+		}
+	}
 	return s.Configure(ctx, brokerResource(broker), subject, current, edits)
 }

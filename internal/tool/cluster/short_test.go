@@ -32,6 +32,7 @@ func TestShortCommands(t *testing.T) {
 	c.Await(plain, show, 0, `2097152 2MiB cluster`)
 	c.Expect(plain, set(2, "message.max.bytes=3MB"), 0, `broker 2`)
 	c.Await(plain, show, 0, `3000000 3MB broker`)
+	c.Expect(plain, set(2, "weir.remote.storage.keep.objects=false"), 0, `Leave out --broker`)
 
 	nodes.Node(3).Stop()
 	c.Await(asJSON, Health, 1, `"healthy": false.*"brokersDown": \[3\].*broker 3 is down.*weir doctor`)

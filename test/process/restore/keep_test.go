@@ -45,4 +45,7 @@ func TestObjectsStayUntilDeletionsAreAllowed(t *testing.T) {
 		}
 		return nil
 	})
+	if out := testnode.Weir(t, "", "doctor", "-b", n.Addr); strings.Contains(out.Stdout, "keep.objects") {
+		t.Errorf("the advice outlasts its cause: %+v", out)
+	}
 }
