@@ -29,7 +29,8 @@ func reportMissingTopics(c *Call, req *kmsg.MetadataRequest, res *kmsg.MetadataR
 		t := &res.Topics[i]
 		missing := t.ErrorCode == kerr.UnknownTopicOrPartition.Code || t.ErrorCode == kerr.InvalidTopicException.Code
 		if missing && t.Topic != nil && !t.IsInternal {
-			c.report(notice.TopicMissing, *t.Topic, "error", errorName(t.ErrorCode))
+			c.report(notice.TopicMissing, *t.Topic, "error", errorName(t.ErrorCode),
+				"allows_creation", req.AllowAutoTopicCreation)
 			reported++
 		}
 	}
@@ -65,12 +66,15 @@ func isClientFault(key kmsg.Key, code int16) bool {
 	switch err := kerr.TypedErrorForCode(code); err {
 	case kerr.CorruptMessage, kerr.UnknownTopicOrPartition:
 		return key == kmsg.Produce
+	case kerr.InvalidPartitions:
+		return key != kmsg.CreatePartitions // the topic has enough already
 	case kerr.MemberIDRequired, kerr.RebalanceInProgress, kerr.UnknownMemberID, kerr.IllegalGeneration,
 		kerr.FencedMemberEpoch, kerr.StaleMemberEpoch, kerr.FencedLeaderEpoch, kerr.ConcurrentTransactions,
 		kerr.OperationNotAttempted, kerr.DuplicateSequenceNumber, kerr.RebootstrapRequired:
 		return false // steps of the protocols
 	case kerr.TopicAlreadyExists, kerr.GroupIDNotFound, kerr.TransactionalIDNotFound, kerr.ResourceNotFound,
-		kerr.ElectionNotNeeded, kerr.NoReassignmentInProgress, kerr.SecurityDisabled, kerr.DelegationTokenAuthDisabled:
+		kerr.ElectionNotNeeded, kerr.NoReassignmentInProgress, kerr.SecurityDisabled, kerr.DelegationTokenAuthDisabled,
+		kerr.NonEmptyGroup, kerr.GroupSubscribedToTopic:
 		return false // how tools learn what exists
 	case kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed,
 		kerr.TransactionalIDAuthorizationFailed:

@@ -404,6 +404,10 @@ func (c *Conn) report(err error) {
 	case errors.As(err, &fe):
 		s.stats.BadFrames.Add(1)
 		s.warn.warn("Connection closed: bad request", "listener", c.listener, "peer", c.RemoteAddr(), "reason", fe.reason)
+		if fe.isTLS {
+			notice.Remember(s.o.Logger, notice.ClientError, c.Address(),
+				"error", notice.LoginFailed, "listener", c.listener, "reason", fe.reason)
+		}
 		if fe.tooLarge {
 			notice.Remember(s.o.Logger, notice.RequestTooLarge, c.Address(), "listener", c.listener, "reason", fe.reason)
 		}

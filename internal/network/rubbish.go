@@ -14,13 +14,16 @@ import (
 type frameError struct {
 	reason   string
 	tooLarge bool // it may be a client's request
+	isTLS    bool
 }
 
 func (e *frameError) Error() string { return e.reason }
 
+func looksLikeTLS(first []byte) bool { return bytes.HasPrefix(first, []byte{0x16, 3}) }
+
 // guess names the protocol that the first bytes of a connection look like, or "".
 func guess(first []byte, listener Protocol) string {
-	if len(first) >= 2 && first[0] == 0x16 && first[1] == 3 {
+	if looksLikeTLS(first) {
 		return "looks like TLS: this listener is " + listener.String()
 	}
 	for _, verb := range []string{"GET ", "POST", "PUT ", "HEAD", "OPTI", "DELE", "PATC", "CONN", "PRI "} {
@@ -37,7 +40,7 @@ func guess(first []byte, listener Protocol) string {
 // badFrame makes the error for a frame that starts with these bytes: what they look like, or else the plain reason.
 func (c *Conn) badFrame(first []byte, format string, args ...any) *frameError {
 	if g := guess(first, c.Protocol()); g != "" {
-		return &frameError{reason: g}
+		return &frameError{reason: g, isTLS: looksLikeTLS(first)}
 	}
 	return &frameError{reason: fmt.Sprintf(format, args...)}
 }

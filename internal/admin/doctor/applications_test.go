@@ -1,6 +1,7 @@
 package doctor_test
 
 import (
+	"crypto/tls"
 	"strings"
 	"testing"
 
@@ -15,7 +16,7 @@ func TestFaultsOfApplicationsAreNamed(t *testing.T) {
 	t.Parallel()
 	c := testnode.NewCluster(t, testnode.ClusterOptions{
 		Members: testnode.Nodes(1, testnode.Member{}),
-		Props:   map[string]string{"transaction.state.log.num.partitions": "1"},
+		Props:   map[string]string{"transaction.state.log.num.partitions": "1", "auto.create.topics.enable": "false"},
 	})
 	c.Start(t)
 	n, ctx := c.Node(1), t.Context()
@@ -35,15 +36,28 @@ func TestFaultsOfApplicationsAreNamed(t *testing.T) {
 		add := &kmsg.AddOffsetsToTxnRequest{TransactionalID: id, ProducerID: producer, ProducerEpoch: epoch, Group: "g"}
 		must(app.Request(ctx, add))
 	}
+	lookUp := func(topic string, create bool) {
+		topics := []kmsg.MetadataRequestTopic{{Topic: &topic}}
+		must(app.Request(ctx, &kmsg.MetadataRequest{Topics: topics, AllowAutoTopicCreation: create}))
+	}
+	for range 20 {
+		lookUp("awaited", false)
+	}
 	fence("healthy-restart")
 	for range 5 {
 		fence("shared")
-		topics := []kmsg.MetadataRequestTopic{{Topic: new("oders")}, {Topic: new("healthy-topic")}}
-		must(app.Request(ctx, &kmsg.MetadataRequest{Topics: topics}))
+		lookUp("oders", true)
+		lookUp("healthy-topic", true)
+		lookUp("healthy-probe", false)
+		if _, err := new(tls.Dialer).DialContext(ctx, "tcp", n.Addr); err == nil {
+			t.Fatal("the listener has accepted TLS")
+		}
 		must(admin.CreateTopics(ctx, 1, 3, nil, "three-replicas"))
 	}
 	for range 7 {
-		must(kadm.NewClient(n.Client(t, kgo.ClientID("healthy-app"))).CreateTopics(ctx, 3, 1, nil, "healthy-topic"))
+		tool := kadm.NewClient(n.Client(t, kgo.ClientID("healthy-app")))
+		must(tool.CreateTopics(ctx, 3, 1, nil, "healthy-topic"))
+		must(tool.UpdatePartitions(ctx, 3, "healthy-topic"))
 	}
 	must(admin.CreateTopic(ctx, 3, 1, map[string]*string{"retention.ms": new("1200000")}, "hot"))
 	records := []*kgo.Record{oldRecord("hot")}
@@ -56,6 +70,7 @@ func TestFaultsOfApplicationsAreNamed(t *testing.T) {
 	for _, want := range []string{
 		"the topic oders, which does not exist", "transactional id shared gets errors", "its own transactional.id",
 		"client app@", "INVALID_REPLICATION_FACTOR", "hot-0 got 100 %", "hot keeps records much longer",
+		"the topic awaited", "looks like TLS",
 	} {
 		if out.Code != 0 || !strings.Contains(out.Stdout, want) || strings.Contains(out.Stdout, "healthy-") {
 			t.Fatalf("want %q and nothing healthy in %+v", want, out)

@@ -118,6 +118,14 @@ var groupCauses = []cause{
 		Advice, "the subscription of group g matches no topic", `the pattern "orders"`},
 	{func(c *Cluster) { c.watch(100).Members[0].Assigned = []client.Partition{part(0)} }, Risk, "group g has assigned 2 partitions to no member", "t-1, t-2"},
 	{func(c *Cluster) {
+		c.watch(100).Members[0].Assigned = []client.Partition{part(0), part(1)}
+		c.updateLog(part(2), func(l *Log) { l.Bytes = 0 })
+	}, Advice, "group g has assigned 1 partition to no member", "t-2"},
+	{func(c *Cluster) {
+		c.watch(100).Members[0].Assigned = []client.Partition{part(0), part(1)}
+		c.updateLog(part(2), func(l *Log) { l.Bytes = 70 })
+	}, Risk, "group g has assigned 1 partition to no member", "t-2"},
+	{func(c *Cluster) {
 		s := c.watch(100)
 		s.Members = append(s.Members, group.Member{ID: "n", Assigned: []client.Partition{part(1)}})
 	}, Risk, "group g has assigned 1 partition to several members", "t-1"},

@@ -11,15 +11,22 @@ import (
 // manyErrors is the count from which errors are more than a restart or a slip at the command line.
 const manyErrors = 5
 
+// manyProbes is the count from which a client does more than check whether a topic exists.
+// Such checks never allow the topic's creation, but neither do the producers of some libraries.
+const manyProbes = 20
+
 const readClientLog = "read the client's log; retrying does not end this error"
 
 // errorRules name the clients and ids that keep getting an error which no other rule explains.
 var errorRules = []noticeRule{
 	{
 		kind: notice.TopicMissing, least: repeated, title: "clients ask for the topic %s, which does not exist",
-		effect: "a producer waits for it and then fails",
+		effect: "if they are producers, their writes fail",
 		fix:    "correct the name in the application, or create the topic",
 		refine: func(c *Cluster, n Notice, _ *Finding) bool {
+			if n.Details["allows_creation"] == "false" && n.Count < manyProbes {
+				return false
+			}
 			subscribes := func(g Group) bool { return slices.Contains(subscribed(g.Status), n.Subject) }
 			return c.latest().Topic(n.Subject) == nil && !slices.ContainsFunc(c.Groups, subscribes) // see missingTopics
 		},
@@ -50,7 +57,9 @@ func adviseOnError(_ *Cluster, n Notice, f *Finding) bool {
 	case kerr.UnknownTopicOrPartition.Message:
 		f.Cures[0].What = "check the producer's topic and partition numbers, or restart it if its topic was deleted"
 	case notice.LoginFailed:
-		f.Cures[0].What = `correct its credentials or security.protocol; the broker logs why as "Authentication failed"`
+		f.Cures[0].What = "correct its credentials or security.protocol; the broker logs the reason with its address"
+	case kerr.IllegalSaslState.Message:
+		f.Cures[0].What = "correct its security.protocol or port: the listener expects no SASL login"
 	}
 	return true
 }

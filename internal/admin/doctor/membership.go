@@ -115,6 +115,14 @@ func emptySubscriptions(c *Cluster) (out []Finding) {
 	return out
 }
 
+// areEmpty reports whether all the partitions are known to hold no record.
+func (c *Cluster) areEmpty(ps []client.Partition) bool {
+	return !slices.ContainsFunc(ps, func(p client.Partition) bool {
+		log, known := c.Logs[p]
+		return !known || log.Bytes > 0
+	})
+}
+
 func wrongAssignments(c *Cluster) (out []Finding) {
 	for _, g := range c.Groups {
 		if left := inBoth(g, c.unassigned); len(left) > 0 && c.shareStateFault(g) == "" {
@@ -127,6 +135,9 @@ func wrongAssignments(c *Cluster) (out []Finding) {
 				f.Why += fmt.Sprintf("; one of its members assigns the partitions, with the assignor %s", escape.Name(g.Assignor))
 				f.Cures = []Cure{{What: "restart a member; clients notice new partitions only after metadata.max.age.ms (5 minutes). " +
 					"If it lasts, give all members the same topics and DESCRIBE on them"}}
+				if c.areEmpty(left) { // as when they have just been added
+					f.Severity = Advice
+				}
 			}
 			out = append(out, f)
 		}
