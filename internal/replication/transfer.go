@@ -53,7 +53,7 @@ func isTransfer(img *image.Image, was, now *image.Partition) bool {
 // It gives up all leaderships before it waits, so two brokers that swap partitions do not wait for each other.
 func (m *Manager) transferLeaders(img *image.Image, d *image.Delta) (finish func()) {
 	var waits []transferProgress
-	var incoming []*partition.Replica
+	var incoming, removed []*partition.Replica
 	for _, r := range m.listChangedReplicas(d) {
 		was, now := d.Base().Partition(replicaKey(r)), img.Partition(replicaKey(r))
 		if was == nil || now == nil {
@@ -73,10 +73,13 @@ func (m *Manager) transferLeaders(img *image.Image, d *image.Delta) (finish func
 		}
 		if !slices.Contains(now.Replicas, m.o.NodeID) { // its log is about to be deleted
 			waits = append(waits, r.PendingTail)
+			removed = append(removed, r)
 		}
 	}
 	if ctx := m.fetchers.lifetime(); ctx != nil {
+		stopWatching := m.watchSuccessors(ctx, removed)
 		m.awaitTransfers(ctx, waits)
+		stopWatching()
 	}
 	return func() {
 		for _, r := range incoming {

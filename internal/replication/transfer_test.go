@@ -1,10 +1,14 @@
 package replication
 
 import (
+	"context"
 	"io"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/protocol/records"
 	"weir/internal/replication/partition"
@@ -89,7 +93,36 @@ func TestFailoverWaitsForNoTransfer(t *testing.T) {
 	})
 }
 
-// The successor never fetches here, as with Apache Kafka.
+// hastySuccessor leaves leader epoch 3 at a given time without fetching, as Apache Kafka does.
+type hastySuccessor struct {
+	Peer
+	leadsAt time.Time
+}
+
+func (s hastySuccessor) Do(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+	asked := req.(*kmsg.OffsetForLeaderEpochRequest).Topics[0].Partitions[0]
+	rows := []kmsg.OffsetForLeaderEpochResponseTopicPartition{{ErrorCode: kerr.NotLeaderForPartition.Code}}
+	if asked.CurrentLeaderEpoch == 3 && time.Now().After(s.leadsAt) {
+		rows[0].ErrorCode = kerr.FencedLeaderEpoch.Code
+	}
+	return &kmsg.OffsetForLeaderEpochResponse{Topics: []kmsg.OffsetForLeaderEpochResponseTopic{{Partitions: rows}}}, nil
+}
+
+func TestRemovedLeaderWaitsOnlyUntilItsSuccessorLeads(t *testing.T) {
+	follow(t, func(t *testing.T, e *env, l *fakeLeader) {
+		synctest.Wait() // until the fetchers run
+		e.replay(unfencedBroker(self), topic("a", t1))
+		for p := range int32(2) {
+			e.replay(part(t1, p, self, 3, dirA, 1, 2))
+			(&fakeLeader{Replica: e.get(t1, p)}).produce(t, "acknowledged")
+		}
+		successor := hastySuccessor{l, time.Now().Add(time.Second)}
+		e.o.Connect = func(int32, string) Peer { return successor }
+		e.requireWait(time.Second, part(t1, 0, 2, 4, dirA, 2), part(t1, 1, 2, 4, dirA, 2))
+	})
+}
+
+// The successor neither fetches nor leads here.
 func TestFormerLeaderWaitsOnlyBeforeItsTailIsGone(t *testing.T) {
 	follow(t, func(t *testing.T, e *env, _ *fakeLeader) {
 		synctest.Wait() // until the fetchers run

@@ -43,6 +43,18 @@ func (r *Replica) PendingTail() (successor int32, fetched int64, pending bool) {
 	return t.successor, t.fetched.Load(), true
 }
 
+// TailEpoch returns the leader epoch in which a successor has yet to fetch.
+func (r *Replica) TailEpoch() (leaderEpoch int32, pending bool) {
+	t := r.tail.Load()
+	if t == nil {
+		return None, false
+	}
+	return t.leaderEpoch, true
+}
+
+// DropTail stops serving the successor, and reports whether that had yet to fetch.
+func (r *Replica) DropTail() bool { return r.tail.Swap(nil) != nil }
+
 // ServesTail reports whether a follower may still fetch in a leader epoch that has ended.
 func (r *Replica) ServesTail(follower, leaderEpoch int32) bool {
 	return r.tail.Load().isFor(follower, leaderEpoch)
