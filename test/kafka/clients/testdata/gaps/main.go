@@ -102,7 +102,7 @@ func (gauge) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.Cons
 
 func (g gauge) produceWithKafkaGo() {
 	w := &kafka.Writer{
-		Addr: kafka.TCP(g.servers...), Topic: g.topic, Async: true,
+		Addr: kafka.TCP(g.servers...), Topic: g.topic, Async: true, AllowAutoTopicCreation: true,
 		RequiredAcks: kafka.RequireAll, // by default there is no acknowledgement to measure
 		Balancer:     kafka.BalancerFunc(func(m kafka.Message, _ ...int) int { return m.WriterData.(int) }),
 		Completion: func(messages []kafka.Message, err error) {
