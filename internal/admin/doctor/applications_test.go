@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -60,9 +61,11 @@ func TestFaultsOfApplicationsAreNamed(t *testing.T) {
 		must(tool.UpdatePartitions(ctx, 3, "healthy-topic"))
 	}
 	must(admin.CreateTopic(ctx, 3, 1, map[string]*string{"retention.ms": new("1200000")}, "hot"))
-	records := []*kgo.Record{oldRecord("hot")}
+	must(admin.CreateTopic(ctx, 3, 1, nil, "healthy-burst"))
+	records := []*kgo.Record{oldRecord("hot"), {Topic: "hot", Timestamp: time.Now().Add(-2 * time.Minute)}}
 	for i := range int32(18_000) {
 		records = append(records, &kgo.Record{Topic: "hot"}, &kgo.Record{Topic: "healthy-topic", Partition: i % 3})
+		records = append(records, &kgo.Record{Topic: "healthy-burst"})
 	}
 	must(app.ProduceSync(ctx, records...).First())
 

@@ -31,6 +31,9 @@ type Log struct {
 	// Recent is the first offset within loadWindow, and Written counts the records from there on.
 	Recent  *int64
 	Written int64
+	// Late and WrittenLate are the same for lateWindow.
+	Late        *int64
+	WrittenLate int64
 	// Undated is set if timestamps are missing or in the future, so that they do not tell the age of records.
 	Undated bool
 	// AfterMarkers maps an offset that holds a transaction marker to the offset after the markers there.

@@ -14,6 +14,9 @@ import (
 const (
 	// loadWindow is the time over which the writes to partitions are compared.
 	loadWindow = 10 * time.Minute
+	// lateWindow is the end of loadWindow. A producer without keys may send a whole burst to one partition,
+	// so a hot partition must stand out both within this time and before it.
+	lateWindow = time.Minute
 	// A hot partition has got at least hotRecords, and hotFactor times the average of the others. Fewer records may be
 	// a few batches of a producer without keys.
 	hotRecords = 5000
@@ -29,32 +32,45 @@ func (r *reader) readLoad(ctx context.Context) error {
 			ps = append(ps, r.listSearchable(t)...)
 		}
 	}
-	since := func(Topic) int64 { return r.Now.Add(-loadWindow).UnixMilli() }
-	err := r.listOffsets(ctx, ps, since, func(l *Log, offset, _ int64) { l.Recent = new(orAll(offset)) })
-	if err != nil {
-		return err
+	ago := func(d time.Duration) func(Topic) int64 {
+		return func(Topic) int64 { return r.Now.Add(-d).UnixMilli() }
 	}
-	return r.listOffsets(ctx, ps, func(Topic) int64 { return group.Latest }, func(l *Log, end, _ int64) {
-		if l.Recent != nil {
-			l.Written = max(end-*l.Recent, 0)
-		}
-	})
+	return cmp.Or(
+		r.listOffsets(ctx, ps, ago(loadWindow), func(l *Log, offset, _ int64) { l.Recent = new(orAll(offset)) }),
+		r.listOffsets(ctx, ps, ago(lateWindow), func(l *Log, offset, _ int64) { l.Late = new(orAll(offset)) }),
+		r.listOffsets(ctx, ps, func(Topic) int64 { return group.Latest }, func(l *Log, end, _ int64) {
+			if l.Recent != nil && l.Late != nil {
+				l.Written, l.WrittenLate = max(end-*l.Recent, 0), max(end-*l.Late, 0)
+			}
+		}),
+	)
+}
+
+func sumRecords(t Topic, records func(Partition) int64) (total int64) {
+	for _, p := range t.Partitions {
+		total += records(p)
+	}
+	return total
+}
+
+// standsOut reports whether a partition has got more than hotFactor times the average of the others.
+func standsOut(t Topic, p Partition, records func(Partition) int64) bool {
+	others := sumRecords(t, records) - records(p)
+	return records(p)*int64(len(t.Partitions)-1) > hotFactor*others
 }
 
 // hotPartitions reports the topics in which one partition gets far more than its share.
 func hotPartitions(c *Cluster) (out []Finding) {
 	written := func(p Partition) int64 { return c.Logs[p.Name()].Written }
+	late := func(p Partition) int64 { return c.Logs[p.Name()].WrittenLate }
+	early := func(p Partition) int64 { return written(p) - late(p) }
 	for _, t := range c.Topics {
 		if len(t.Partitions) < 2 || len(c.unwritable(t)) > 0 {
 			continue
 		}
-		var total int64
-		for _, p := range t.Partitions {
-			total += written(p)
-		}
+		total := sumRecords(t, written)
 		hot := slices.MaxFunc(t.Partitions, func(a, b Partition) int { return cmp.Compare(written(a), written(b)) })
-		average := (total - written(hot)) / int64(len(t.Partitions)-1)
-		if written(hot) < max(hotRecords, hotFactor*average) {
+		if written(hot) < hotRecords || !standsOut(t, hot, early) || !standsOut(t, hot, late) {
 			continue
 		}
 		out = append(out, Finding{

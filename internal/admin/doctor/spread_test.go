@@ -8,7 +8,7 @@ import (
 
 func (c *Cluster) setWritten(records ...int64) {
 	for i, n := range records {
-		c.updateLog(part(int32(i)), func(l *Log) { l.Written = n })
+		c.updateLog(part(int32(i)), func(l *Log) { l.Written, l.WrittenLate = n, n/10 })
 	}
 }
 
@@ -38,4 +38,19 @@ func TestMemberThatCannotHelpIsNoFinding(t *testing.T) {
 	expectNoFinding(t, c)
 	c.addIdleMember("t").Members[1].Subscription.Topics = nil
 	expectNoFinding(t, c)
+}
+
+func TestOneBurstIsNoHotPartition(t *testing.T) {
+	const burst = 12_000
+	for _, steady := range []int64{0, 1000} {
+		for _, late := range []int64{0, burst} {
+			c := healthy()
+			c.setWritten(steady, steady, steady)
+			c.updateLog(part(0), func(l *Log) {
+				l.Written += burst
+				l.WrittenLate += late
+			})
+			expectNoFinding(t, c)
+		}
+	}
 }
