@@ -76,6 +76,9 @@ func (t *Table) reportResponse(c *Call, req kmsg.Request, response kmsg.Response
 				}
 			}
 		}
+	case *kmsg.EndTxnResponse:
+		t.reportAborts(c, as[*kmsg.EndTxnRequest](req), res)
+		t.reportTransaction(c, req, response)
 	default:
 		t.reportTransaction(c, req, response)
 	}

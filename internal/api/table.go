@@ -66,6 +66,7 @@ type Table struct {
 	configs    Configs
 	images     Images
 	absences   absences
+	aborts     abortCounts
 	errorCodes network.ErrorCodes
 	authorizer Authorizer
 	brokerOnly bool // see Node.BrokerOnly

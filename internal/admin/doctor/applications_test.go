@@ -2,6 +2,7 @@ package doctor_test
 
 import (
 	"crypto/tls"
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -77,6 +78,42 @@ func TestFaultsOfApplicationsAreNamed(t *testing.T) {
 	} {
 		if out.Code != 0 || !strings.Contains(out.Stdout, want) || strings.Contains(out.Stdout, "healthy-") {
 			t.Fatalf("want %q and nothing healthy in %+v", want, out)
+		}
+	}
+}
+
+func TestProducerThatOnlyAbortsIsNamedUntilItCommits(t *testing.T) {
+	t.Parallel()
+	c := testnode.NewCluster(t, testnode.ClusterOptions{
+		Members: testnode.Nodes(1, testnode.Member{}),
+		Props:   map[string]string{"transaction.state.log.num.partitions": "1"},
+	})
+	c.Start(t)
+	p := c.Node(1).Client(t, kgo.TransactionalID("job"), kgo.AllowAutoTopicCreation())
+	for i, step := range []struct {
+		end   kgo.TransactionEndTry
+		times int
+		named bool
+	}{
+		{kgo.TryAbort, 9, false},
+		{kgo.TryCommit, 1, false},
+		{kgo.TryAbort, 11, false},
+		{kgo.TryAbort, 1, true},
+		{kgo.TryCommit, 1, false},
+	} {
+		for range step.times {
+			err := errors.Join(
+				p.BeginTransaction(),
+				p.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr(),
+				p.EndTransaction(t.Context(), step.end),
+			)
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		out := testnode.Weir(t, "", "doctor", "-b", c.Node(1).Addr)
+		if out.Code != 0 || strings.Contains(out.Stdout, "aborts every transaction") != step.named {
+			t.Fatalf("step %d: %+v", i, out)
 		}
 	}
 }

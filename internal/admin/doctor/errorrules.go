@@ -35,6 +35,12 @@ var errorRules = []noticeRule{
 		kind: notice.TransactionError, least: repeated, title: "the transactional id %s gets errors again and again",
 		effect: "its transactions fail", fix: readClientLog,
 		refine: func(c *Cluster, n Notice, f *Finding) bool {
+			if n.Details["aborts_in_a_row"] != "" {
+				f.Why = "its producer aborts every transaction, so read_committed consumers get nothing from it; " +
+					n.evidence(false)
+				f.Cures[0].What = "read the producer's log for the error that makes it abort"
+				return true
+			}
 			for _, cause := range []notice.Kind{notice.TransactionTimedOut, notice.TransactionInterrupted} {
 				if explained, ok := c.Notices[cause][n.Subject]; ok && explained.isRecent() {
 					return false

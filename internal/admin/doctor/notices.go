@@ -148,7 +148,8 @@ func unknownNotices(c *Cluster) (out []Finding) {
 func (c *Cluster) seeAlso(g Group) string {
 	var titles []string
 	for _, r := range groupRules {
-		if n, ok := c.Notices[r.kind][g.ID]; ok && r.shows(n) && !r.lasting && r.refine == nil {
+		mayBeGone := r.refine != nil && r.kind != notice.GroupRebalancing
+		if n, ok := c.Notices[r.kind][g.ID]; ok && r.shows(n) && !r.lasting && !mayBeGone {
 			titles = append(titles, fmt.Sprintf(r.title, escape.Name(g.ID)))
 		}
 	}

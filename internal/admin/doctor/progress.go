@@ -128,6 +128,26 @@ func (c *Cluster) judgeStall(g Group, s stall, memberIsActive bool) (Finding, bo
 	return f, true
 }
 
+// explainRestarts names the record at which a group stands while its members come and go.
+func explainRestarts(c *Cluster, n Notice, f *Finding) bool {
+	g, ok := c.group(n.Subject)
+	if !ok || g.Before == nil {
+		return true
+	}
+	for _, p := range group.Sorted(g.Positions) {
+		at := g.Positions[p]
+		if at.Offset < 0 || at.Offset != g.Before.Positions[p].Offset || c.backlog(g.Before, p) == 0 {
+			continue
+		}
+		f.Why = fmt.Sprintf("it stayed at offset %d of %d in %s for %s; %s", at.Offset, at.End, p, watched, f.Why)
+		f.Cures = slices.Insert(f.Cures, 0, Cure{
+			What: "if it stays there, check the members' logs for a record that makes them close and restart",
+		})
+		break
+	}
+	return true
+}
+
 // obstacle returns the fault of the cluster that keeps a member from reading or committing, if there is one.
 func (c *Cluster) obstacle(g Group, s stall) string {
 	p := *c.Partition(s.Topic, s.Partition.Partition)

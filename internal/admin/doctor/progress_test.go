@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/internal/admin/group"
+	"weir/internal/base/notice"
 )
 
 func expectNoFinding(t *testing.T, c *Cluster) {
@@ -69,4 +70,21 @@ func TestWaitingForACheckpointIsNoRisk(t *testing.T) {
 	c.holdAt(5, time.Minute)
 	c.Logs[part(0)].Open.LastTimestamp = 1 // the time of an old event
 	expectOnly(t, c, Advice, "waits for an open transaction")
+}
+
+func TestRestartsAtOneOffsetAreNamed(t *testing.T) {
+	c := healthy()
+	s := c.watch(5)
+	s.Members, s.State = nil, "Empty"
+	expectNoFinding(t, c)
+	c.addNotice(notice.GroupRebalancing, "g", 10, time.Second)
+	if !c.needsWatching(s) {
+		t.Error("a group between two restarts is not watched")
+	}
+	expectOnly(t, c, Advice, "stayed at offset 5 of 100 in t-0")
+
+	c.Groups[0].Before = readerOf("classic", new(int64(4)))
+	if found := fmt.Sprint(Check(c)); strings.Contains(found, "stayed") {
+		t.Errorf("a group that advances: %s", found)
+	}
 }
