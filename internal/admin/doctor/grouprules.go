@@ -51,7 +51,8 @@ var groupRules = []noticeRule{
 	},
 	{
 		kind: notice.GroupRebalancing, title: "group %s rebalances again and again", effect: "each time its members pause or move partitions",
-		fix:    "find the member that restarts or changes its subscription; with group.instance.id a restart causes no rebalance",
+		fix: "find the member that restarts or changes its subscription; " +
+			"with group.instance.id a restart causes no rebalance",
 		refine: explainRestarts,
 	},
 	{
