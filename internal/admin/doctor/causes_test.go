@@ -87,11 +87,8 @@ type cause struct {
 }
 
 var groupCauses = []cause{
-	{func(c *Cluster) { c.watch(5) },
-		Advice, "group g makes no progress on 1 partition",
-		"member app at /10.0.0.7 has t-0, and stayed at offset 5 of 100"},
-	{func(c *Cluster) { c.watch(5); c.holdAt(2, time.Minute) },
-		Advice, "group g makes no progress on 1 partition", "a record that it cannot process"},
+	{func(c *Cluster) { c.watch(5) }, Risk, "group g makes no progress on 1 partition", "member app at /10.0.0.7 has t-0, and stayed at offset 5 of 100"},
+	{func(c *Cluster) { c.watch(5); c.holdAt(2, time.Minute) }, Risk, "group g makes no progress on 1 partition", "a record that it cannot process"},
 	{func(c *Cluster) { c.watch(5).Type = "streams" }, Advice, "streams group g makes no progress on 1 partition", "commit.interval.ms"},
 	{func(c *Cluster) { c.watch(5); c.holdAt(5, 9*time.Minute) },
 		Risk, "group g waits for an open transaction on 1 partition",

@@ -81,7 +81,7 @@ func TestStuckGroupsOfBothProtocolsAreFound(t *testing.T) {
 	if strings.Contains(out.Stdout, "seldom") {
 		t.Errorf("a group between two commits is reported: %+v", out)
 	}
-	if out.Code != 0 || out.Stderr != "" || strings.Contains(out.Stdout, "finished") ||
+	if out.Code != 1 || out.Stderr != "" || strings.Contains(out.Stdout, "finished") ||
 		!strings.Contains(out.Stdout, "group classic makes no progress") || !strings.Contains(out.Stdout, "group modern makes no progress") {
 		t.Errorf("%+v", out)
 	}

@@ -107,8 +107,8 @@ func (c *Cluster) judgeStall(g Group, s stall, memberIsActive bool) (Finding, bo
 	case log.Undated:
 		f.Why += "; the timestamps do not tell how long its records have waited"
 	case max(next, log.AfterMarkers[next]) < log.Overdue:
-		f.Why += fmt.Sprintf("; its next record is more than %.0f minutes old, "+
-			"which is normal only if it replays old records and rarely commits", farBehind.Minutes())
+		f.Severity = Risk
+		f.Why += fmt.Sprintf("; its next record is more than %.0f minutes old", farBehind.Minutes())
 	case !memberIsActive:
 		return f, false
 	}
@@ -123,6 +123,7 @@ func (c *Cluster) judgeStall(g Group, s stall, memberIsActive bool) (Finding, bo
 		f.Cures = []Cure{{What: "check the logs of its members: they do not poll, or hold records without acknowledging them; " +
 			"a held record is delivered again after share.record.lock.duration.ms"}}
 	case g.Kind() == group.StreamsKind || g.Assignor == "stream": // its own topics keep the timestamps of old input
+		f.Severity = Advice
 		f.Why += "; Kafka Streams commits only every commit.interval.ms (30 s), and not while it restores its state"
 	}
 	return f, true

@@ -32,7 +32,7 @@ func TestStallIsJudgedByTheAgeOfItsNextRecord(t *testing.T) {
 	c.setLog(Log{Overdue: 5})
 	expectNoFinding(t, c)
 	c.setLog(Log{Overdue: 6})
-	expectOnly(t, c, Advice, "more than 5 minutes old")
+	expectOnly(t, c, Risk, "more than 5 minutes old")
 	c.setLog(Log{Overdue: 8, AfterMarkers: map[int64]int64{5: 8}})
 	expectNoFinding(t, c)
 	c.setLog(Log{Overdue: 100, AfterMarkers: map[int64]int64{5: 100}})

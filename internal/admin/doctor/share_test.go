@@ -27,7 +27,7 @@ func TestShareGroupFindings(t *testing.T) {
 		stateLeader  int32 // 0: the topic does not exist
 		want         string
 	}{
-		{reading{at(5, 9)}, reading{at(5, 9)}, 1, "advice: share group g makes no progress on 1 partition"},
+		{reading{at(5, 9)}, reading{at(5, 9)}, 1, "risk: share group g makes no progress on 1 partition"},
 		{reading{at(5, 9)}, reading{at(5, 8)}, 1, ""},
 		{reading{at(5, 9)}, reading{at(6, 20), at(0, 9)}, 1, ""},
 		{reading{at(5, 900)}, reading{at(6, 901)}, 1, "advice: share group g falls behind on 1 partition"},
