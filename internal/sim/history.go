@@ -27,7 +27,7 @@ func (w *World) replaceVoter() {
 // fork is a cluster id with two metadata histories. Its checks replace those that assume one history.
 type fork struct {
 	founders []*node // of the new history, which has no topics
-	reached  []int64 // by node: the offset of its last image in the old history
+	reached  []int64 // by node: the offset of its last image in its own history
 }
 
 // forkHistory lets two voters with empty disks found a second history, and then starts the other nodes. One side has to
@@ -78,9 +78,29 @@ func (w *World) forkHistory() {
 // checkImage requires a node's image to be of the node's own history.
 func (f *fork) checkImage(n *node, img *image.Image) {
 	_, old := img.Topic(safeTopic)
-	if founder := slices.Contains(f.founders, n); founder && old || !founder && !old && img.Provenance.Offset >= f.reached[n.id-1] {
+	founder := slices.Contains(f.founders, n)
+	if founder && !old {
+		f.reached[n.id-1] = img.Provenance.Offset
+	}
+	if founder && old && isRegisteredAfter(img, f.reached[n.id-1]) {
+		n.w.endChecks(emptyHistoryReplaced)
+	}
+	if founder && old || !founder && !old && img.Provenance.Offset >= f.reached[n.id-1] {
 		n.w.fail("node %d has adopted the other metadata history at offset %d", n.id, img.Provenance.Offset)
 	}
+}
+
+// A node without topics has nothing to lose, so it refuses only a snapshot that contradicts its state.
+var emptyHistoryReplaced = allowance{name: "a snapshot that could follow replaces an empty history", perSeed: 0.001}
+
+// isRegisteredAfter reports whether all brokers have registered after an offset.
+func isRegisteredAfter(img *image.Image, offset int64) bool {
+	for b := range img.Brokers() {
+		if b.Epoch <= offset {
+			return false
+		}
+	}
+	return true
 }
 
 // explains reports whether a node stops because it has met the other history. Without a fork that is a false alarm.
