@@ -179,6 +179,10 @@ func (ld *loader) cutBefore(s *segment.Segment, last placedBatch, to int64, reas
 	if _, err := s.TruncateAt(last.expected, last.pos); err != nil {
 		return err
 	}
+	// The batch has a valid checksum, so another power cut could bring it back in place of its successors.
+	if err := s.FlushRecords(); err != nil {
+		return err
+	}
 	return errCutEarlier
 }
 
