@@ -22,7 +22,7 @@ override WEIR_SUITES := $(call absolute,$(WEIR_SUITES))
 export WEIR_SUITES
 
 .PHONY: test-long $(sort $(LANE_1) $(LANE_2) $(LANE_3) $(NAMES:%=test-%) $(NAMES:%=full-%)) \
-	sim sim-tiered sim-mirror sim-sites sim-mutations newest-librdkafka
+	sim sim-tiered sim-mirror sim-sites sim-mutations newest-librdkafka release-modules
 
 # A recipe that names MAKE itself would run even under `make -n`.
 PART_MAKE := $(MAKE)
@@ -75,12 +75,17 @@ test-packaging: build
 	$(GO) -C packaging test -vet=off ./shell
 	WEIR_PACKAGING=1 WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/root/packaging
 
+# Tests in a network namespace build earlier releases, but cannot download their modules.
+release-modules:
+	@dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && for commit in 90783bea c8268af1; do \
+	  git archive $$commit go.mod go.sum | tar -x -C "$$dir" && $(GO) -C "$$dir" mod download || exit; done
+
 # Groups and transactions after power cuts of ext4 on loop devices; needs root and the git history.
-test-powercut: build kafka
+test-powercut: build kafka release-modules
 	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/root/powercut
 
 # Flink, Streams, Connect and librdkafka through routine work and crashes; needs root (go doc ./test/root/applications).
-test-applications: build
+test-applications: release-modules build
 	$(TEST) -timeout 30m ./test/root/applications -run '^TestInstall$$'
 	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 2 ./test/root/applications -run '$(ONLY)'
 
@@ -89,7 +94,7 @@ test-addresses: build
 	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 13 ./test/root/addresses
 
 # The Helm chart on Kubernetes' control plane; needs root (go doc ./test/root/kubernetes).
-test-kubernetes: build interop-deps
+test-kubernetes: release-modules build interop-deps
 	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 4 ./test/root/kubernetes
 
 # Clients on a cluster whose machines die, with prompts and behind HAProxy; needs root (go doc ./test/kafka/clients).
