@@ -33,6 +33,7 @@ func TestChart(t *testing.T) {
 	images := map[string]string{currentImage: testnode.Binary(t)}
 	scenarios := map[string]func(*release){
 		"secured":            operateSecuredSample,
+		"narrow-rights":      upgradeWithNarrowRights,
 		"changing-addresses": func(r *release) { measureUpdates(r, false) },
 		"stable-addresses":   func(r *release) { measureUpdates(r, true) },
 	}

@@ -117,20 +117,14 @@ const (
 		"console.url=https://c,podMonitor.enabled=true,serviceAccount.create=true,commonLabels.a=b,podLabels.c=d,schemaRegistry.enabled=true"
 )
 
-func TestChartRefusesValuesWithoutEffect(t *testing.T) {
+func TestChartRefusesInvalidValues(t *testing.T) {
 	needsSandbox(t)
 	chart := source(t, "packaging/helm/weir")
 	for value, want := range map[string]string{
-		"replicaCount=5":                               "schema",
-		"tls.enabled=true":                             "schema",
-		"auth.sasl.enabled=true":                       "schema",
-		"persistence.size=1Ti":                         "schema",
 		"image.tag=1":                                  "schema",
-		"topics.t.partition=1":                         "schema",
 		"topics.t.replicas=4":                          "more replicas than there are pods",
 		"auth.adminSecretName=a":                       "needs tls.secretName",
 		"auth.adminName=root":                          "needs auth.adminSecretName",
-		"external.host=h":                              "need external.type",
 		"external.type=NodePort":                       "or external.allowAnonymous",
 		secured + "external.type=LoadBalancer":         "each load balancer needs a name",
 		secured + "config.listeners=A://:1":            "listeners is already set",
@@ -138,10 +132,7 @@ func TestChartRefusesValuesWithoutEffect(t *testing.T) {
 		`rackFromZone=true,config.broker\.rack=a`:      "broker.rack is already set",
 		"console.enabled=true,console.url=https://c":   "so that users sign in",
 		"console.enabled=true,config.listeners=A://:1": "only with the chart's own listeners",
-		"serviceAccount.annotations.a=b":               "needs serviceAccount.create",
-		`podLabels.app\.kubernetes\.io/name=x`:         "sets the label",
 		"goMemLimit=1Gi":                               "such as MiB or GiB",
-		"global.storageClass=fast":                     "use storage.className",
 		"replicas=1":                                   "at most replicas",
 		`config.node\.id=1`:                            "sets node.id itself",
 		"config.num.partitions=3":                      "escape the dots",

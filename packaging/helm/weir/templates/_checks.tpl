@@ -1,4 +1,4 @@
-{{/* Refuses values that contradict each other or would have no effect. values.schema.json checks names and types. */}}
+{{/* Refuses values that contradict each other or would leave the cluster unprotected. values.schema.json checks types. */}}
 {{- define "weir.checkValues" -}}
 {{- if or (lt (int .Values.controllers) 1) (gt (int .Values.controllers) (int .Values.replicas)) }}
   {{- fail "controllers must be at least 1 and at most replicas" }}
@@ -15,16 +15,10 @@
   (list "auth needs tls.secretName, because the nodes identify each other by certificate" $auth.adminSecretName (.Values.tls).secretName)
   (list "auth.adminName needs auth.adminSecretName" (ne (include "weir.adminName" .) "admin") $auth.adminSecretName)
   (list "auth.nodeSubject needs auth.adminSecretName" (ne ($auth.nodeSubject | default "CN=weir") "CN=weir") $auth.adminSecretName)
-  (list "the values of external need external.type" (or $external.host $external.annotations $external.allowAnonymous) $external.type)
-  (list "external.firstNodePort needs external.type=NodePort" (ne (include "weir.firstNodePort" .) "30090") (and $external.type (not $balanced)))
-  (list "external.sourceRanges needs external.type=LoadBalancer" $external.sourceRanges $balanced)
+  (list "external.sourceRanges needs external.type=LoadBalancer" (and $external.type $external.sourceRanges) $balanced)
   (list "each load balancer needs a name: set external.host, such as kafka-{n}.example.com" $balanced (contains "{n}" ($external.host | default "")))
   (list "external needs auth.adminSecretName, or external.allowAnonymous to give everyone full access" $external.type (or $auth.adminSecretName $external.allowAnonymous))
-  (list "external.allowAnonymous has no effect with auth" $external.allowAnonymous (not $auth.adminSecretName))
-  (list "the values of console need console.enabled" (or $console.url $console.readOnly $console.resources) $console.enabled)
-  (list "console.url needs auth.adminSecretName, so that users sign in" $console.url $auth.adminSecretName)
-  (list "podMonitor.labels needs podMonitor.enabled" (.Values.podMonitor).labels (.Values.podMonitor).enabled)
-  (list "serviceAccount.annotations needs serviceAccount.create" (.Values.serviceAccount).annotations (.Values.serviceAccount).create)
+  (list "console.url needs auth.adminSecretName, so that users sign in" (and $console.enabled $console.url) $auth.adminSecretName)
   (list "goMemLimit needs a whole number and a unit such as MiB or GiB" (regexMatch "^[0-9]" $memory) (regexMatch "^[0-9]+(([KMGT]i)?B)?$" $memory))
 }}
   {{- if and (index . 1) (not (index . 2)) }}
@@ -32,17 +26,7 @@
   {{- end }}
 {{- end }}
 
-{{- /* Below a parent chart, these may be meant for its other subcharts. */}}
-{{- range $key, $own := dict "storageClass" "storage.className" "defaultStorageClass" "storage.className" "imageRegistry" "image" "imagePullSecrets" "imagePullSecrets" }}
-  {{- if and (get ($.Values.global | default dict) $key) (not (include "weir.isSubchart" $)) }}
-    {{- fail (printf "global.%s has no effect in this chart; use %s" $key $own) }}
-  {{- end }}
-{{- end }}
-{{- range $key, $_ := include "weir.labels" . | fromYaml }}
-  {{- if or (hasKey ($.Values.commonLabels | default dict) $key) (hasKey ($.Values.podLabels | default dict) $key) }}
-    {{- fail (printf "the chart sets the label %s itself" $key) }}
-  {{- end }}
-{{- end }}
+{{- include "weir.checkUnknownSecurity" . }}
 {{- range $name, $topic := .Values.topics }}
   {{- if gt (int $topic.replicas) (int $.Values.replicas) }}
     {{- fail (printf "topics: %s has more replicas than there are pods" $name) }}
@@ -61,7 +45,7 @@
   {{- end }}
   {{- $_ := set $given $key "config" }}
 {{- end }}
-{{- range .Values.extraEnv }}
+{{- range .Values.extraEnv | default list }}
   {{- if hasPrefix "KAFKA_" .name }}
     {{- $_ := set $given (trimPrefix "KAFKA_" .name | lower | replace "___" "-" | replace "_" ".") "extraEnv" }}
   {{- end }}

@@ -6,7 +6,8 @@
 {{- $new := include "weir.fixed" . | fromYaml }}
 {{- $installed := (lookup "v1" "ConfigMap" $namespace $name).data }}
 {{- $kept := (lookup "v1" "ConfigMap" $namespace (print $name "-volumes")).data }}
-{{- if and $kept (not $installed) }}
+{{- /* A reinstallation with the same values needs no right to list the claims. */}}
+{{- if and $kept (not $installed) (ne (toJson $kept) (toJson $new)) }}
   {{- if not (include "weir.hasVolumes" .) }}
     {{- $kept = dict }}
   {{- end }}

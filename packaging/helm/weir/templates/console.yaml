@@ -1,3 +1,4 @@
+{{- include "weir.sortValues" . -}}
 {{- if (.Values.console).enabled }}
 {{- $labels := include "weir.helperLabels" (list . "console") }}
 {{- $selector := pick (fromYaml $labels) "app.kubernetes.io/name" "app.kubernetes.io/instance" | toYaml }}

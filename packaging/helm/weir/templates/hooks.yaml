@@ -1,3 +1,4 @@
+{{- include "weir.sortValues" . -}}
 {{- /* The Jobs that check an upgrade or a rollback, and then replace the pods. See go doc ./internal/tool/helmhook. */}}
 
 {{- /* A Job's account, with the rules that both Jobs need. The caller may append more. */}}
@@ -34,7 +35,7 @@ rules:
 {{- define "weir.hookPod" -}}
 restartPolicy: Never
 {{ include "weir.podSpec" . }}
-{{- with (.Values.affinity).nodeAffinity }}
+{{- with (.Values.affinity | default dict).nodeAffinity }}
 affinity: {nodeAffinity: {{ toJson . }}}
 {{- end }}
 {{- end }}

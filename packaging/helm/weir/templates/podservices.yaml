@@ -1,3 +1,4 @@
+{{- include "weir.sortValues" . -}}
 {{- $name := include "weir.name" . }}
 {{- range $i := until (int .Values.replicas) }}
 ---

@@ -1,3 +1,4 @@
+{{- include "weir.sortValues" . -}}
 {{- if and (or .Values.topics (.Values.auth).adminSecretName) (not .Values.maintenance) }}
 {{- $topics := dict }}
 {{- range $name, $topic := .Values.topics }}

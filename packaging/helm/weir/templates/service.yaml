@@ -1,3 +1,4 @@
+{{- include "weir.sortValues" . -}}
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,3 +1,4 @@
+{{- include "weir.sortValues" . -}}
 {{- if (.Values.serviceAccount).create }}
 apiVersion: v1
 kind: ServiceAccount

@@ -1,7 +1,10 @@
+{{- include "weir.sortValues" . -}}
 {{- include "weir.checkValues" . }}
 {{- include "weir.checkSecrets" . }}
 {{- include "weir.checkAuthority" . }}
-{{- include "weir.checkChange" . -}}
+{{- include "weir.checkChange" . }}
+{{- /* helm template shows no notes. */}}
+{{- include "weir.warnings" . | replace "\n" "\n# " }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

@@ -1,3 +1,4 @@
+{{- include "weir.sortValues" . -}}
 # This outlives the release, as the volumes do, so that a reinstallation is checked against it.
 apiVersion: v1
 kind: ConfigMap
