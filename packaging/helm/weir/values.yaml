@@ -84,6 +84,8 @@ podMonitor:
 # The Jobs that check an upgrade or rollback, and then replace the pods one by one.
 hooks:
   enabled: true
+  # A release that began with chart 0.1 gets the Jobs once you set this or hooks.image. You must be allowed to create Roles.
+  adopt: false
   # Their image. Set it if `image` is older than this chart, or nothing is checked.
   image: ""
 

@@ -113,7 +113,7 @@ func upgradeReleasedChart(r *release, releasedCommit, releasedImage string) {
 		r.checkEqual("cluster id, brokers, topic id and claims", before, identify())
 		r.awaitCertificate(cert)
 	}
-	r.step("upgrade", func() { r.must(r.upgrade("--set=image=" + currentImage)) })
+	r.step("upgrade", func() { r.must(r.upgrade("--set=hooks.adopt=true,image=" + currentImage)) })
 	checkRelease(currentImage)
 	r.stepInPlace("renew the certificate", func() {
 		cert = r.issueCertificate(cert.Leaf.DNSNames...)

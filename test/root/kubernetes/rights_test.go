@@ -24,12 +24,17 @@ func upgradeWithNarrowRights(r *release) {
 	r.awaitPods()
 	r.weir("topic", "create", topic)
 
-	notes := r.run("helm", "upgrade", "weir", chart, asPipeline, values, newImage, "--set=hooks.enabled=false")
+	notes := r.run("helm", "upgrade", "weir", chart, asPipeline, values, newImage)
 	r.checkEqual("warns of the checks", true, strings.Contains(notes, unchecked))
 	r.checkEqual("warns of the value", true, strings.Contains(notes, "replicaCount"))
 	r.awaitPods()
 	r.checkEqual("images", []string{currentImage}, r.listPods(".spec.containers[0].image"))
 
+	r.must(r.upgrade(asPipeline))
+	r.checkRefusal("forbidden", asPipeline, "--set=hooks.adopt=true")
+	notes = r.run("helm", "upgrade", "weir", chart, asPipeline, values, newImage,
+		"--set=hooks.adopt=true,hooks.enabled=false")
+	r.checkEqual("warns of disabled hooks", true, strings.Contains(notes, unchecked))
 	r.checkRefusal("log.retention.hours", "--set=hooks.enabled=true", `--set=config.log\.retention\.hours=7d`)
 
 	r.run("helm", "uninstall", "weir", asPipeline)

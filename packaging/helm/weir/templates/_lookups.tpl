@@ -1,4 +1,4 @@
-{{/* These checks ask Kubernetes. They only refuse, and render nothing. Where lookup finds nothing, as in Argo CD, only the check Job refuses. */}}
+{{/* These checks ask Kubernetes. Where lookup finds nothing, as in Argo CD, only the check Job refuses. */}}
 
 {{- define "weir.checkChange" -}}
 {{- $name := include "weir.name" . }}
@@ -84,4 +84,22 @@
 {{/* The certificates in a secret's ca.crt, as JSON. */}}
 {{- define "weir.authorities" -}}
 {{ regexFindAll "BEGINCERTIFICATE-+[^-]+" (dig "data" "ca.crt" "" . | b64dec | nospace) -1 | default list | uniq | toJson }}
+{{- end -}}
+
+{{/*
+Whoever upgrades a release of chart 0.1 may lack the right to create Roles. A template cannot ask, because a forbidden
+lookup ends the upgrade. So such a release runs no Jobs until hooks.adopt is set, and its ConfigMap records that.
+*/}}
+{{- define "weir.predatesJobs" -}}
+{{- with (lookup "v1" "ConfigMap" .Release.Namespace (include "weir.name" $)).data }}
+  {{- if and (or .predatesJobs (not .protocol)) (not ($.Values.hooks).adopt) (not ($.Values.hooks).image) }}true{{ end }}
+{{- end }}
+{{- end -}}
+
+{{- define "weir.reasonToSkipJobs" -}}
+{{- if not (dig "enabled" true (.Values.hooks | default dict)) -}}
+hooks.enabled is false
+{{- else if include "weir.predatesJobs" . -}}
+this release began with chart 0.1, and hooks.adopt (which needs the right to create Roles) is not set
+{{- end }}
 {{- end -}}

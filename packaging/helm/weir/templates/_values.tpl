@@ -14,7 +14,7 @@ groups:
   schemaRegistry: [enabled]
   console: [enabled, url, readOnly, resources]
   podMonitor: [enabled, labels]
-  hooks: [enabled, image]
+  hooks: [enabled, adopt, image]
   storage: [size, className]
   serviceAccount: [create, annotations]
 {{- end -}}
@@ -99,8 +99,8 @@ Warning: the chart sets the label {{ $key }} itself.
 Warning: {{ .name }} has no effect. Put the setting in `config`.
   {{- end }}
 {{- end }}
-{{- if not (dig "enabled" true (.Values.hooks | default dict)) }}
-Warning: hooks.enabled is false, so upgrades lack these checks:
+{{- with include "weir.reasonToSkipJobs" . }}
+Warning: {{ . }}, so upgrades lack these checks:
   - that the new image, settings and certificate work, and that old and new pods can connect to each other
   - that a broker which you remove has no replicas
   - that all other pods are in sync before one stops; Kubernetes only waits for readiness

@@ -6,6 +6,9 @@ metadata:
   labels: {{- include "weir.objectLabels" . | nindent 4 }}
 data:
   {{- include "weir.fixed" . | nindent 2 }}
+  {{- if include "weir.predatesJobs" . }}
+  predatesJobs: "true"
+  {{- end }}
   {{- if .Values.maintenance }}
   podLimit: "0"
   {{- else if or .Values.stableAddresses (.Values.external).type }}

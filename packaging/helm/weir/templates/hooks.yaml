@@ -48,7 +48,7 @@ resources:
   limits: {{ (.Values.resources).limits | default dict | toJson }}
 {{- end }}
 
-{{- if and (dig "enabled" true (.Values.hooks | default dict)) (not .Values.maintenance) }}
+{{- if and (not (include "weir.reasonToSkipJobs" .)) (not .Values.maintenance) }}
 {{- $name := include "weir.name" . }}
 {{- $set := (include (print .Template.BasePath "/statefulset.yaml") . | fromYaml).spec }}
 {{- $node := first $set.template.spec.containers }}
