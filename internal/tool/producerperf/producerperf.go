@@ -191,6 +191,8 @@ type load struct {
 	producer *client.Producer
 	txn      time.Duration
 	records  sync.Pool // those whose answers have come
+
+	committed bool // at least once
 }
 
 func (l *load) send(ctx context.Context, n int64, pace *perf.Pace) error {
@@ -231,6 +233,12 @@ func (l *load) send(ctx context.Context, n int64, pace *perf.Pace) error {
 func (l *load) commit(ctx context.Context) error {
 	if err := l.producer.Flush(ctx); err != nil {
 		return err
+	}
+	if !l.committed {
+		// franz-go sends a topic's first records before it stores the topic's partitions, and turns a commit in
+		// between into an abort. A producer has nothing to purge, so this only waits for that metadata update.
+		client.Library(l.producer.Client).PurgeTopicsFromConsuming(l.topic)
+		l.committed = true
 	}
 	return l.producer.EndTransaction(ctx, kgo.TryCommit)
 }
