@@ -20,17 +20,21 @@ const (
 
 func (c *worker) runSink() {
 	c.extraTries = math.MaxInt32
+	c.restartSink()
 	for !c.w.draining {
-		if c.is == txn.NoIdentity() {
-			c.init()
-			c.pause(50, 100) // as in Kafka, a late copy of InitProducerId fences its own producer
-		}
 		if refused := c.writeCheckpoint(); refused != nil {
-			c.is = txn.NoIdentity()
-			c.hasCommitted = false
+			c.restartSink()
 		}
 		c.pause(0, 100)
 	}
+}
+
+// restartSink takes a new identity, which aborts the open transaction.
+func (c *worker) restartSink() {
+	c.is = txn.NoIdentity()
+	c.hasCommitted = false
+	c.init()
+	c.pause(50, 100) // as in Kafka, a late copy of InitProducerId fences its own producer
 }
 
 // writeCheckpoint commits a few batches in one transaction.
