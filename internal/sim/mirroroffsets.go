@@ -20,6 +20,8 @@ type groupOffset struct {
 	lowest int64 // of those since the last promotion began; a commit that timed out may arrive after a later one
 	copied bool  // the link has stored it since the partition last became a mirror
 	own    bool  // the cluster's own consumer has written one since the partition last became a mirror
+
+	expired bool // at least once
 }
 
 func (s *side) group(partition string) *groupOffset {

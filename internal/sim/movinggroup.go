@@ -41,8 +41,10 @@ func (s *side) learnMovingOffset(at int64, name string, v *group.Offset) error {
 	s.stored = append(s.stored, storedOffset{at, g, *g})
 	switch {
 	case v == nil:
-		g.own = false
+		g.own, g.expired = false, true
 		return s.checkExpiry(l, g)
+	case g.expired && !g.own && !v.TopicID.IsZero(): // the link may store again what it had read before the expiry
+		g.copied = true
 	case v.Metadata == s.movedMetadata(), v.Metadata == s.name:
 		// A coordinator may not have seen a reversal yet.
 		if g.copied, g.own = false, state.Starts == nil || v.TopicID.IsZero() && v.CommitMs >= state.SinceMs; g.own {
