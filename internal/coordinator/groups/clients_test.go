@@ -2,6 +2,7 @@ package groups
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -44,6 +45,8 @@ func (c *fakeConn) close() {
 // application is group g, whose members read topic t under one protocol.
 type application struct {
 	*rig
+	disconnectTimeout atomic.Int64
+
 	protocol     string
 	protocolType string // of the classic protocol
 	clients      []*client
@@ -67,9 +70,11 @@ func inApplication(t *testing.T, protocol string, f func(a *application)) {
 		r.groups.o.Config.Streams = func(*image.Image, string) streams.Settings {
 			return streams.Settings{MaxSize: 10, Session: longSession, Heartbeat: 5 * time.Second}
 		}
-		r.groups.o.DisconnectTimeout = func() time.Duration { return 5 * time.Second }
+		app := &application{rig: r, protocol: protocol, protocolType: classic.Consumer}
+		app.disconnectTimeout.Store(int64(5 * time.Second))
+		r.groups.o.DisconnectTimeout = func() time.Duration { return time.Duration(app.disconnectTimeout.Load()) }
 		r.takeOver()
-		f(&application{rig: r, protocol: protocol, protocolType: classic.Consumer})
+		f(app)
 	})
 }
 

@@ -118,7 +118,7 @@ func TestLiveConsumerIsNotEvicted(t *testing.T) {
 		},
 		"the setting is turned off": func(c, _ *client) {
 			c.conn.close()
-			c.app.groups.o.DisconnectTimeout = nil
+			c.app.disconnectTimeout.Store(0)
 		},
 	} {
 		cases[name] = func(a *application) {
