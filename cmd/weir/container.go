@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -36,6 +37,20 @@ func findVolumes(fsys vfs.FS, logger *slog.Logger) container.Volumes {
 }
 
 func currentUser() container.User { return container.User{UID: os.Geteuid(), GID: os.Getegid()} }
+
+// adviseOnVolume explains a denied access to a data directory, such as one that another image's user wrote.
+func adviseOnVolume(err error, node *config.Node) error {
+	denied, found := errors.AsType[*fs.PathError](err)
+	if !found || !errors.Is(denied, fs.ErrPermission) {
+		return err
+	}
+	for _, dir := range append([]string{node.MetadataDir}, node.LogDirs...) {
+		if strings.HasPrefix(denied.Path+"/", dir+"/") {
+			return fmt.Errorf("%w\nhint: %s", err, currentUser().OwnerHint())
+		}
+	}
+	return err
+}
 
 // holdFile leaves its descriptor open, so that the lock lasts as long as the process.
 func holdFile(name string) error {
@@ -83,7 +98,7 @@ func checkInContainer(in config.Input, readOnly bool, logger *slog.Logger) (repo
 		if isUnformatted(openDisk(), report.Node) {
 			return nil, err
 		}
-		logger.Warn(err.Error()) // an earlier build started this node, and applications may use it
+		logger.Warn("this node starts only because it has data; check whether applications use it", "problem", err)
 	}
 	return report, nil
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"strings"
@@ -110,5 +111,18 @@ func TestOtherServiceWithDataStaysABroker(t *testing.T) {
 	_, log, err := loadContainer(t, variables+" SCHEMA_REGISTRY_HOST_NAME=r")
 	if err != nil || !strings.Contains(log, "SCHEMA_REGISTRY_HOST_NAME") {
 		t.Errorf("error %v, log:\n%s", err, log)
+	}
+}
+
+func TestOnlyADeniedVolumeGetsTheOwnerHint(t *testing.T) {
+	node := &config.Node{MetadataDir: "/data"}
+	for cause, want := range map[*fs.PathError]bool{
+		{Path: "/data/.lock", Err: fs.ErrPermission}:      true,
+		{Path: "/data/.lock", Err: fs.ErrNotExist}:        false,
+		{Path: "/data-keys/a.jks", Err: fs.ErrPermission}: false,
+	} {
+		if err := adviseOnVolume(cause, node); strings.Contains(err.Error(), "chown") != want {
+			t.Error(err)
+		}
 	}
 }

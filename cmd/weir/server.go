@@ -208,6 +208,9 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 		if signals.Err() != nil {
 			return nil // asked to stop before it was up
 		}
+		if f.fromEnv && !isService() {
+			err = adviseOnVolume(err, node)
+		}
 		return advise(adopt.ExplainConflict(fsys, node, err), node, args)
 	}
 	logger.Info("serving", "node", node.NodeID, "cluster", b.ClusterID(), "listeners", addresses(b.Addresses()),
