@@ -35,14 +35,11 @@ func readConfig(f serverFlags, args []string, logger *slog.Logger) (*config.Stat
 	if err != nil {
 		return nil, nil, err
 	}
-	var report *config.Report
+	report := client.Host().Check(in)
 	if f.fromEnv {
-		report, err = checkInContainer(in, f.check != "", logger)
-	} else {
-		report = client.Host().Check(in)
-	}
-	if err != nil {
-		return nil, nil, err
+		if report, err = checkInContainer(report, in, f.check != "", logger); err != nil {
+			return nil, nil, err
+		}
 	}
 	for _, w := range report.Warnings {
 		logger.Warn(w.String())
