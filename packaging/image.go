@@ -102,6 +102,7 @@ func (r *release) imageFiles(t target, weir program) (tree, error) {
 		"etc/group":                         file([]byte(group)),
 		"etc/ssl/certs/ca-certificates.crt": file(rootCertificates()),
 		"etc/kafka/docker/run":              executable([]byte(launchScript)),
+		"opt/bitnami/kafka/bin":             symlink("../../kafka/bin"),
 		"usr/sbin":                          directory(0o755, 0),
 		"tmp":                               directory(0o1777, 0),
 		"usr/share/weir/SHELL-LICENSES":     file(shell.licenses),

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -22,7 +23,7 @@ import (
 
 func findVolumes(fsys vfs.FS, logger *slog.Logger) container.Volumes {
 	v := container.Volumes{
-		FS: fsys, Mounts: map[string]string{}, Logger: logger, Hold: holdFile,
+		FS: fsys, Mounts: map[string]string{}, Logger: logger, Hold: holdFile, User: currentUser(),
 		CanWrite: func(dir string) bool { return unix.Access(dir, unix.W_OK|unix.X_OK) == nil },
 	}
 	mounts, err := procfs.GetMounts()
@@ -33,6 +34,22 @@ func findVolumes(fsys vfs.FS, logger *slog.Logger) container.Volumes {
 		v.Mounts[m.MountPoint] = m.FSType
 	}
 	return v
+}
+
+func currentUser() container.User { return container.User{UID: os.Geteuid(), GID: os.Getegid()} }
+
+// adviseOnVolume explains a denied access to a data directory, such as one that another image's user wrote.
+func adviseOnVolume(err error, node *config.Node) error {
+	denied, found := errors.AsType[*fs.PathError](err)
+	if !found || !errors.Is(denied, fs.ErrPermission) {
+		return err
+	}
+	for _, dir := range append([]string{node.MetadataDir}, node.LogDirs...) {
+		if strings.HasPrefix(denied.Path+"/", dir+"/") {
+			return fmt.Errorf("%w\nhint: %s", err, currentUser().OwnerHint())
+		}
+	}
+	return err
 }
 
 // holdFile leaves its descriptor open, so that the lock lasts as long as the process.
@@ -49,14 +66,59 @@ func holdFile(name string) error {
 	return errors.Join(&fs.PathError{Op: "lock", Path: name, Err: err}, unix.Close(fd))
 }
 
-// checkInContainer completes the report of a Kafka node, and gives the node a directory if its settings name none.
-func checkInContainer(report *config.Report, in config.Input, readOnly bool, logger *slog.Logger) (*config.Report, error) {
-	for _, warning := range container.Read(in.Environ).CommandWarnings() {
+// checkInContainer returns the report of a Kafka node that is configured by its environment.
+func checkInContainer(in config.Input, readOnly bool, logger *slog.Logger) (report *config.Report, err error) {
+	usesBitnami := container.UsesBitnami(in)
+	if usesBitnami {
+		logger.Info("KAFKA_CFG_* variables are read as KAFKA_*, and Bitnami's cluster id as " + clusterIDVariable)
+		in.Environ, err = readBitnami(in)
+		if err != nil {
+			return nil, err
+		}
+	}
+	variables := container.Read(in.Environ)
+	for _, warning := range variables.CommandWarnings() {
 		logger.Warn(warning)
 	}
-	if report.CheckVariables(in.Environ); report.Static == nil || report.Static.HasLogDir() {
+	report = client.Host().Check(in)
+	report.CheckVariables(in.Environ)
+	if report.Static == nil {
 		return report, nil
 	}
+	if err := variables.CheckSecurity(report.Static, report.Node, usesBitnami); err != nil {
+		return nil, err
+	}
+	if !report.Static.HasLogDir() {
+		report, err = chooseDirectory(report, in, readOnly, logger)
+		if err != nil || report.Static == nil {
+			return report, err
+		}
+	}
+	if err := container.CheckService(in); err != nil {
+		if isUnformatted(openDisk(), report.Node) {
+			return nil, err
+		}
+		logger.Warn("this node starts only because it has data; check whether applications use it", "problem", err)
+	}
+	return report, nil
+}
+
+// readBitnami returns the translated environment. It also sets CLUSTER_ID, which formatting reads later.
+func readBitnami(in config.Input) ([]string, error) {
+	if err := container.RefuseBitnamiFile(vfs.OS(), in.Name); err != nil {
+		return nil, err
+	}
+	environ, err := container.TranslateBitnami(in.Environ)
+	if err != nil {
+		return nil, err
+	}
+	return environ, os.Setenv(clusterIDVariable, container.Read(environ)[clusterIDVariable])
+}
+
+// chooseDirectory gives a directory to a node whose settings name none, and returns its new report.
+func chooseDirectory(
+	report *config.Report, in config.Input, readOnly bool, logger *slog.Logger,
+) (*config.Report, error) {
 	id := report.Node.NodeID
 	if _, given := report.Static.BrokerID(); report.Static.JoinsByZooKeeper() && !given {
 		id = container.NoNodeID

@@ -64,7 +64,11 @@ func formatEmpty(
 	if node.Controller && len(node.QuorumVoters) > 1 {
 		logger.Info("this voter has no metadata and is formatted; if neither the cluster nor the volume is new, check that the volume is mounted")
 	}
-	return formatNode(fsys, node, cmp.Or(strings.TrimSpace(clusterID), config.ImageClusterID), *choice, release, logger)
+	err = formatNode(fsys, node, cmp.Or(strings.TrimSpace(clusterID), config.ImageClusterID), *choice, release, logger)
+	if errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("%w\nhint: %s", err, currentUser().OwnerHint())
+	}
+	return err
 }
 
 // planFormat returns how formatEmpty formats the directories, or nil if it does not. It only reads.

@@ -39,7 +39,7 @@ func main() {
 	root := rootCommand()
 	root.SetArgs(args)
 	if err := root.ExecuteContext(context.Background()); err != nil {
-		fmt.Fprintln(os.Stderr, "weir:", err)
+		fmt.Fprintln(logOutput(), "weir:", err)
 		if failure := (*cli.Failure)(nil); errors.As(err, &failure) && failure.Hint != "" {
 			systemEnv("weir").Hint("%s", failure.Hint)
 		}

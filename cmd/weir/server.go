@@ -68,7 +68,8 @@ With --check, nothing starts and nothing is written. The exit code is 0 if the
 node can start, 1 if its cluster may not serve, and 2 if it would not start.
 
 The log goes to standard error. SIGINT and SIGTERM start a controlled shutdown;
-a second signal ends the process at once.`,
+a second signal ends the process at once. SIGHUP is ignored, unless the log goes
+to a terminal: then it starts a controlled shutdown too.`,
 		Example: `  weir server
   weir server --console --registry
   weir server --check /etc/weir/server.properties
@@ -175,6 +176,7 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 	fsys := openDisk()
 	signals, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
+	handleHangups(logger, stop)
 	static, node, err := prepare(signals, fsys, logger)
 	if err == nil {
 		format.LocateMetadata(fsys, static, node) // joining a cluster yields a new node
@@ -205,6 +207,9 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 	if err != nil {
 		if signals.Err() != nil {
 			return nil // asked to stop before it was up
+		}
+		if f.fromEnv && !isService() {
+			err = adviseOnVolume(err, node)
 		}
 		return advise(adopt.ExplainConflict(fsys, node, err), node, args)
 	}
@@ -253,8 +258,11 @@ func tuneProcess(static *config.Static, logger *slog.Logger) {
 func advise(err error, node *config.Node, args []string) error {
 	var unformatted *dirs.NotFormattedError
 	switch {
-	case errors.Is(err, syscall.EROFS) && os.Getenv("INVOCATION_ID") != "":
-		return fmt.Errorf("%w\nhint: Weir's systemd unit can write only to /var/lib/weir; add ReadWritePaths= with systemctl edit", err)
+	case errors.Is(err, syscall.EROFS) && isService():
+		return fmt.Errorf("%w\nhint: Weir's systemd unit cannot write below /home, /root, /usr or /etc; "+
+			"for a directory there, add ReadWritePaths= with sudo systemctl edit weir", err)
+	case errors.Is(err, syscall.EACCES) && sudoPrefix() != "":
+		return adviseOnOwner(err, node, os.Geteuid())
 	case errors.Is(err, syscall.EADDRINUSE) && strings.Contains(err.Error(), config.KeyRegistryListener):
 		return fmt.Errorf("%w\nhint: choose another address with --registry=HOST:PORT", err)
 	case !errors.As(err, &unformatted):
@@ -268,7 +276,7 @@ func advise(err error, node *config.Node, args []string) error {
 
 // formatAdvice returns the format commands that suit the node's kind of quorum. An empty directory may be a replaced disk.
 func formatAdvice(node *config.Node, file string) string {
-	format := "weir storage format -c " + cli.Quote(file) + " -t "
+	format := sudoPrefix() + "weir storage format -c " + cli.Quote(file) + " -t "
 	if meta, inUse := findIdentity(node); inUse {
 		add := format + cli.Quote(meta.ClusterID) + " --ignore-formatted"
 		if node.Controller && len(node.QuorumVoters) == 0 {
@@ -302,9 +310,9 @@ func newLoggers(level, format string) (*loggers.Set, error) {
 	o := &slog.HandlerOptions{Level: loggers.Everything}
 	switch format {
 	case "text":
-		return loggers.New(slog.NewTextHandler(os.Stderr, o), l), nil
+		return loggers.New(slog.NewTextHandler(logOutput(), o), l), nil
 	case "json":
-		return loggers.New(slog.NewJSONHandler(escape.JSONWriter{To: os.Stderr}, o), l), nil
+		return loggers.New(slog.NewJSONHandler(escape.JSONWriter{To: logOutput()}, o), l), nil
 	}
 	return nil, fmt.Errorf("--log-format %q: use text or json", format)
 }

@@ -35,11 +35,14 @@ func readConfig(f serverFlags, args []string, logger *slog.Logger) (*config.Stat
 	if err != nil {
 		return nil, nil, err
 	}
-	report := client.Host().Check(in)
+	var report *config.Report
 	if f.fromEnv {
-		if report, err = checkInContainer(report, in, f.check != "", logger); err != nil {
-			return nil, nil, err
-		}
+		report, err = checkInContainer(in, f.check != "", logger)
+	} else {
+		report = client.Host().Check(in)
+	}
+	if err != nil {
+		return nil, nil, err
 	}
 	for _, w := range report.Warnings {
 		logger.Warn(w.String())

@@ -143,6 +143,8 @@ type Broker struct {
 
 	verdict   dirs.Verdict // what the logs have kept of the last run
 	lastEpoch int64        // goes into the clean-shutdown markers
+
+	votersStopped bool // the shutdown has found that no leader can be elected
 }
 
 func (b *Broker) eff() *config.Effective { return b.configs.Effective() }

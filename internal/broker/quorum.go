@@ -123,7 +123,7 @@ const resignFor = 2 * time.Second
 // resign hands the leadership of the quorum on, when this node has it and there
 // is somebody to take it.
 func (b *Broker) resign(ctx context.Context, how ending) error {
-	if how != shutDown {
+	if how != shutDown || b.votersStopped {
 		return nil
 	}
 	ctx, cancel := clock.WithTimeout(ctx, b.clock, resignFor)

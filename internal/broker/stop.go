@@ -19,13 +19,39 @@ func (b *Broker) leave(ctx context.Context, how ending) error {
 	defer cancel(nil)
 	defer clock.OnDone(b.life, b.clock, func() { cancel(errors.New("a part of the node has failed")) })()
 	clock.Go(b.clock, func() { b.cancelWhenLeaderless(ctx, cancel) })
-	if err := b.lifecycle.Shutdown(ctx); err != nil {
+	err := b.requestShutdown(ctx)
+	if errors.Is(err, errVotersStopped) {
+		b.logger.Info("stopping without a controller", "reason", err)
+		b.votersStopped = true
+		b.replicas.AwaitTails(ctx)
+		return nil
+	}
+	if err != nil {
 		b.logger.Warn("controlled shutdown failed; stopping anyway", "err", err)
 	} else {
 		b.replicas.AwaitSuccessors(ctx)
 	}
 	b.linger(ctx, redirectFor)
 	return nil
+}
+
+var errVotersStopped = errors.New("the metadata quorum has no leader, because too many voters have stopped")
+
+// voterProbeInterval is longer than a usual controlled shutdown, which thus sends no probe.
+const voterProbeInterval = time.Second
+
+// requestShutdown waits for the controller's consent, unless the whole cluster turns out to be stopping.
+func (b *Broker) requestShutdown(ctx context.Context) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	clock.Go(b.clock, func() {
+		for clock.WaitAtMost(ctx, b.clock, nil, voterProbeInterval) {
+			if b.transport.HasLostMajority(ctx, b.image()) {
+				cancel(errVotersStopped)
+			}
+		}
+	})
+	return b.lifecycle.Shutdown(ctx)
 }
 
 // A pod's address goes silent when its process exits, and a client that connects to it then waits for 10 s or more.

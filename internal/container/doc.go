@@ -2,6 +2,9 @@
 // KAFKA_* variables that package config reads.
 //
 //	variables.go the environment, and warnings about the parts of it that cannot work
+//	bitnami.go   Bitnami's names for the variables
+//	security.go  Bitnami's variables that ask for security
+//	services.go  the variables of servers that are not Kafka nodes
 //	volumes.go   which directory holds the data when no variable names one
 //	zookeeper.go the variables of a ZooKeeper service, as the settings of a controller
 //	topics.go    KAFKA_CREATE_TOPICS

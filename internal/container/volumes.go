@@ -23,6 +23,16 @@ type Volumes struct {
 	// With nil, no volume is claimed and nothing is written.
 	Hold   func(name string) error
 	Logger *slog.Logger
+	User   User
+}
+
+// User is the user and group that a node runs as.
+type User struct{ UID, GID int }
+
+// OwnerHint says how to let the user write to a volume. The image has no chown, and the host's path is unknown here.
+func (u User) OwnerHint() string {
+	return fmt.Sprintf("the node runs as user %[1]d and group %[2]d, so run `sudo chown -R %[1]d:%[2]d DIRECTORY` "+
+		"on the volume's directory on the host", u.UID, u.GID)
 }
 
 // claimFile marks a volume that a Kafka node found empty and took unasked. Containers may share such a volume, because earlier
@@ -235,7 +245,7 @@ func (v Volumes) checkWritable(dir string) error {
 		return v.checkWritable(path.Dir(dir))
 	}
 	if !v.CanWrite(dir) {
-		return fmt.Errorf("%w to %s; change its owner", errCannotWrite, dir)
+		return fmt.Errorf("%w to %s; %s", errCannotWrite, dir, v.User.OwnerHint())
 	}
 	return nil
 }

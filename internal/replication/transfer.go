@@ -124,6 +124,15 @@ func (m *Manager) AwaitSuccessors(ctx context.Context) {
 	m.awaitTransfers(ctx, waits)
 }
 
+// AwaitTails finishes only the transfers that have begun. It is for a shutdown in which no election can follow.
+func (m *Manager) AwaitTails(ctx context.Context) {
+	var waits []transferProgress
+	for _, r := range m.list() {
+		waits = append(waits, r.PendingTail)
+	}
+	m.awaitTransfers(ctx, waits)
+}
+
 // awaitTransfers returns when nothing is pending, or after a bounded time.
 func (m *Manager) awaitTransfers(ctx context.Context, waits []transferProgress) {
 	began := m.o.Clock.Now()

@@ -113,7 +113,9 @@ func (c *Client) connectionHint(err error) string {
 	case closed && c.controllers:
 		return c.Props.protocolHint()
 	case closed:
-		return fmt.Sprintf("%s. Or is %s the port of a controller instead of a broker's?", c.Props.protocolHint(), address)
+		return fmt.Sprintf("%s. Or is %s the port of a controller instead of a broker's? "+
+			"If it is forwarded, as by docker run -p, it must lead to a port in the node's listeners",
+			c.Props.protocolHint(), address)
 	}
 	return fmt.Sprintf("%s: %v", address, err)
 }

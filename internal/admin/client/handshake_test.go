@@ -27,6 +27,7 @@ func TestHintsNameTheSecuritySetting(t *testing.T) {
 	}{
 		{&kgo.ErrFirstReadEOF{}, nil, "security.protocol=PLAINTEXT"},
 		{&kgo.ErrFirstReadEOF{}, Properties{"security.protocol": "SSL"}, "security.protocol=SSL"},
+		{&kgo.ErrFirstReadEOF{}, nil, "docker run -p"},
 		{kerr.UnsupportedSaslMechanism, Properties{"sasl.mechanism": "PLAIN"}, "sasl.mechanism is PLAIN"},
 		{kerr.SaslAuthenticationFailed, nil, "sasl.jaas.config"},
 		{kerr.SaslAuthenticationFailed, Properties{"sasl.jaas.config": "password=“x”"}, "typographic quotes"},

@@ -45,6 +45,7 @@ func TestImageInPlaceOfApacheKafka(t *testing.T) {
 	client.produceAndConsume(t, "kafka:9092")
 	client.run(t, "/bin/bash", "-c", "until nc -z -w 1 kafka 9092; do sleep 0.1; done; sleep 0.1")
 	node.run(t, "/bin/sh", "-c", "/opt/kafka/bin/kafka-broker-api-versions.sh --bootstrap-server localhost:9092 > /dev/null 2>&1 || exit 1")
+	node.run(t, "/opt/bitnami/kafka/bin/kafka-topics.sh", "--bootstrap-server", "localhost:9092", "--list")
 	stop()
 	meta := c.root + "/var/lib/kafka/data/meta.properties"
 	wantText(t, read(t, meta), "cluster.id=4L6g3nShT-eMCtK--X86sw")

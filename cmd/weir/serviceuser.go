@@ -1,0 +1,70 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/user"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"weir/internal/cli"
+	"weir/internal/config"
+)
+
+// A service's hints are pasted into the shell of another user, so they must name the service's own.
+
+func isService() bool { return os.Getenv("INVOCATION_ID") != "" }
+
+// sudoPrefix returns what makes a command run as the service's user. A desktop's terminal may be a service too, but
+// only the node's own unit waits for its notification.
+func sudoPrefix() string {
+	if !isService() || os.Getenv("NOTIFY_SOCKET") == "" {
+		return ""
+	}
+	return "sudo -u " + cli.Quote(lookUpUser(os.Geteuid())) + " "
+}
+
+// lookUpUser returns a user's name, or the id if there is none.
+func lookUpUser(uid int) string {
+	id := strconv.Itoa(uid)
+	if account, err := user.LookupId(id); err == nil {
+		return account.Username
+	}
+	return id
+}
+
+// adviseOnOwner explains a denied access to a log directory whose files belong to another user than uid.
+func adviseOnOwner(err error, node *config.Node, uid int) error {
+	denied, found := errors.AsType[*fs.PathError](err)
+	if !found {
+		return err
+	}
+	all := append([]string{node.MetadataDir}, node.LogDirs...)
+	slices.Sort(all)
+	all = slices.Compact(all)
+	var quoted []string // a directory that the command left out would start offline
+	for _, dir := range all {
+		quoted = append(quoted, cli.Quote(dir))
+	}
+	for _, dir := range all {
+		inside, relErr := filepath.Rel(dir, denied.Path)
+		if relErr != nil || !filepath.IsLocal(inside) {
+			continue
+		}
+		for _, path := range []string{denied.Path, filepath.Dir(denied.Path), dir} {
+			var stat syscall.Stat_t
+			if syscall.Stat(path, &stat) != nil || int(stat.Uid) == uid {
+				continue
+			}
+			self := lookUpUser(uid)
+			return fmt.Errorf("%w\nhint: %s belongs to %s, but the service runs as %s: sudo chown -RH %s %s",
+				err, path, lookUpUser(int(stat.Uid)), self, cli.Quote(self), strings.Join(quoted, " "))
+		}
+	}
+	return err
+}

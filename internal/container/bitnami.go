@@ -1,0 +1,77 @@
+package container
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"weir/internal/base/vfs"
+	"weir/internal/config"
+)
+
+const bitnamiPrefix = "KAFKA_CFG_"
+
+func isBitnamiSetting(entry string) bool {
+	return strings.HasPrefix(entry, bitnamiPrefix) && !serviceLink().MatchString(entry)
+}
+
+func plainName(bitnamiName string) string {
+	return "KAFKA_" + strings.TrimPrefix(bitnamiName, bitnamiPrefix)
+}
+
+// UsesBitnami reports whether the KAFKA_CFG_* variables are read. Earlier builds ran a node that gets its role
+// elsewhere without them. That stays so, because a leftover one could change its id, directory or retention.
+func UsesBitnami(in config.Input) bool {
+	return slices.ContainsFunc(in.Environ, isBitnamiSetting) && !maySet(in, "process.roles", "zookeeper.connect")
+}
+
+// maySet reports whether one of the keys is set, or the input is malformed, which loading it reports.
+func maySet(in config.Input, keys ...string) bool {
+	file, fileErr := config.ParseSettings(in.Name, in.Text, in.Overrides)
+	variables, _, variablesErr := config.VariableSettings(in.Environ)
+	if fileErr != nil || variablesErr != nil {
+		return true
+	}
+	return slices.ContainsFunc(slices.Concat(file, variables), func(s config.Setting) bool {
+		return slices.Contains(keys, s.Key) && config.Trim(s.Value) != ""
+	})
+}
+
+// TranslateBitnami returns the environment with Bitnami's names replaced by those of Apache Kafka's image.
+// It refuses two names for one setting if their values differ.
+func TranslateBitnami(environ []string) ([]string, error) {
+	given := Read(environ)
+	var kept, renamed []string
+	for _, entry := range environ {
+		name, value, _ := strings.Cut(entry, "=")
+		var plain string
+		switch {
+		case name == "KAFKA_KRAFT_CLUSTER_ID" || name == "KAFKA_CLUSTER_ID":
+			plain = "CLUSTER_ID"
+		case isBitnamiSetting(entry):
+			plain = plainName(name)
+		default:
+			kept = append(kept, entry)
+			continue
+		}
+		if given[name] != "" && given[plain] != "" && given[plain] != value {
+			return nil, &config.Error{File: name, Reason: plain + " has another value; remove one of the two"}
+		}
+		given[plain] = cmp.Or(given[plain], given[name])
+		renamed = append(renamed, plain+"="+given[plain])
+	}
+	return append(kept, renamed...), nil
+}
+
+// RefuseBitnamiFile keeps a node from starting without the settings that were mounted for Bitnami's image.
+func RefuseBitnamiFile(fsys vfs.FS, fileInUse string) error {
+	for _, dir := range []string{"/bitnami/kafka/config", "/opt/bitnami/kafka/config"} {
+		name := dir + "/server.properties"
+		_, err := fsys.Stat(name)
+		if err == nil && name != fileInUse {
+			return fmt.Errorf("%s is not read; move its settings into KAFKA_CFG_* variables, and remove it", name)
+		}
+	}
+	return nil
+}
