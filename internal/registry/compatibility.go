@@ -31,7 +31,7 @@ func (s *State) Test(r Request, number int32) ([]string, error) {
 
 // compare returns the reasons against the newest version that the candidate is incompatible with. It may overwrite versions.
 func (c *candidate) compare(versions []*Version) ([]string, error) {
-	if err := cmp.Or(c.parseErr, c.config.Level.validate()); err != nil || c.config.Level == None {
+	if err := cmp.Or(c.parseErr, c.checkNew(), c.config.Level.validate()); err != nil || c.config.Level == None {
 		return nil, err
 	}
 	if group := c.config.Group; group != nil {
@@ -54,16 +54,44 @@ func (c *candidate) compareWith(v *Version, direction Level) []string {
 	}
 	var reasons []string
 	if direction != Forward {
-		for _, reason := range c.parsed.CheckReads(old) {
+		for _, reason := range c.checkReads(c.parsed, old) {
 			reasons = append(reasons, fmt.Sprintf("the new schema cannot read data of version %d: %s", v.Number, reason))
 		}
 	}
 	if direction != Backward {
-		for _, reason := range old.CheckReads(c.parsed) {
+		for _, reason := range c.checkReads(old, c.parsed) {
 			reasons = append(reasons, fmt.Sprintf("version %d cannot read data of the new schema: %s", v.Number, reason))
 		}
 	}
 	return reasons
+}
+
+func (c *candidate) checkReads(reader, writer schema.Schema) []schema.Reason {
+	if lenient, ok := reader.(schema.LenientReader); ok && c.config.Policy.is(Lenient) {
+		return lenient.CheckReadsLeniently(writer)
+	}
+	return reader.CheckReads(writer)
+}
+
+// checkNew returns an error if the candidate has a fault that only stored schemas may have, and is not stored.
+func (c *candidate) checkNew() error {
+	checker, ok := c.parsed.(schema.NewChecker)
+	if !ok {
+		return nil
+	}
+	fault := checker.CheckNew()
+	subject := c.request.Subject
+	if fault == nil || c.match(c.state.history(subject, true)) != nil {
+		return nil
+	}
+	trial := &Version{Subject: subject, Definition: c.stored}
+	if err := c.assignID(trial); err != nil {
+		return err
+	}
+	if c.state.byID.first(subject.Context, trial.ID) != nil {
+		return nil // another subject has it
+	}
+	return Errorf(InvalidSchema, "Invalid schema: %v", fault)
 }
 
 // Parse parses a stored version.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"slices"
+	"strings"
 )
 
 // Level says which versions a new one must be compatible with, and in which direction.
@@ -28,9 +29,28 @@ func (l Level) validate() error {
 	return nil
 }
 
+// Policy selects the rules by which JSON Schemas are compared. Its case does not matter.
+type Policy string
+
+// The compatibility policies.
+const (
+	Strict  Policy = "STRICT" // the default
+	Lenient Policy = "LENIENT"
+)
+
+func (p Policy) is(other Policy) bool { return strings.EqualFold(string(p), string(other)) }
+
+func (p Policy) validate() error {
+	if p != "" && !p.is(Strict) && !p.is(Lenient) {
+		return Errorf(InvalidLevel, "Invalid compatibility policy %.50q; use %s or %s", p, Strict, Lenient)
+	}
+	return nil
+}
+
 // Config is the configuration of a subject or a context. A field that is not set is inherited.
 type Config struct {
 	Level            Level           `json:"compatibilityLevel,omitempty"`
+	Policy           Policy          `json:"compatibilityPolicy,omitempty"`
 	Alias            *string         `json:"alias,omitempty"`
 	Normalize        *bool           `json:"normalize,omitempty"`
 	Group            *string         `json:"compatibilityGroup,omitempty"` // versions are compared only if this property is equal
@@ -44,6 +64,7 @@ type Config struct {
 func (c Config) inherit(base Config) Config {
 	return Config{
 		Level:            cmp.Or(c.Level, base.Level),
+		Policy:           cmp.Or(c.Policy, base.Policy),
 		Alias:            cmp.Or(c.Alias, base.Alias),
 		Normalize:        cmp.Or(c.Normalize, base.Normalize),
 		Group:            cmp.Or(c.Group, base.Group),
@@ -104,6 +125,7 @@ func (s *State) SetConfig(subject Subject, update Config) ([]Record, error) {
 		return nil, Errorf(InvalidLevel, "The request sets nothing; give the level in the field \"compatibility\"")
 	}
 	err := cmp.Or(subject.validate(), cmp.Or(update.Level, None).validate(), s.checkWritable(subject),
+		update.Policy.validate(),
 		validateMetadata(update.DefaultMetadata, update.DefaultRuleSet), validateMetadata(update.OverrideMetadata, update.OverrideRuleSet))
 	if err == nil && update.Alias != nil {
 		err = ParseSubject(*update.Alias).validate()

@@ -18,11 +18,26 @@ type Formats interface {
 }
 
 // Fingerprint identifies a schema, however its text was laid out.
-type Fingerprint struct{ text, normalized [sha256.Size]byte }
+type Fingerprint struct {
+	text, normalized [sha256.Size]byte
+	resolved         [sha256.Size]byte // of the normalized text without references; zero if there is no such text
+}
 
 // NewFingerprint returns the fingerprint of a schema.
 func NewFingerprint(s schema.Schema) Fingerprint {
-	return Fingerprint{sha256.Sum256([]byte(s.Text())), sha256.Sum256([]byte(s.Normalized()))}
+	f := Fingerprint{text: sha256.Sum256([]byte(s.Text())), normalized: sha256.Sum256([]byte(s.Normalized()))}
+	if resolver, ok := s.(schema.Resolver); ok {
+		// If it is too large to resolve, then no request can hold it in that form.
+		if resolved, err := resolver.Resolve(); err == nil {
+			f.resolved = sha256.Sum256([]byte(resolved.Normalized()))
+		}
+	}
+	return f
+}
+
+// hasTextOf reports whether both schemas parse and are printed alike.
+func (f Fingerprint) hasTextOf(other Fingerprint, normalize bool) bool {
+	return f != Fingerprint{} && (f.text == other.text || normalize && f.normalized == other.normalized)
 }
 
 // Request is a schema that a caller registers, looks up or tests.
@@ -104,29 +119,55 @@ func (c *candidate) match(versions []*Version) *Version {
 	metadata, rules := mergeLayers(r.Metadata), mergeLayers(r.RuleSet)
 	var similar []*Version
 	for _, v := range slices.Backward(versions) {
-		if v.Type == c.stored.Type && c.hasReferencesOf(v) &&
+		sameReferences := c.hasReferencesOf(v)
+		if v.Type == c.stored.Type && (sameReferences || len(c.stored.References) == 0) &&
 			(isAbsent(r.Metadata) || bytes.Equal(v.Metadata, metadata) || bytes.Equal(v.Metadata, c.stored.Metadata)) &&
 			(isAbsent(r.RuleSet) || bytes.Equal(v.RuleSet, rules) || bytes.Equal(v.RuleSet, c.stored.RuleSet)) {
-			if v.Text == c.stored.Text || v.Text == r.Text {
+			if sameReferences && (v.Text == c.stored.Text || v.Text == r.Text) {
 				return v
 			}
 			similar = append(similar, v)
 		}
 	}
-	if c.parseErr != nil || len(similar) == 0 {
+	if len(similar) == 0 {
 		return nil
 	}
-	want := NewFingerprint(c.parsed)
-	for _, v := range similar {
+	return c.matchParsed(similar)
+}
+
+// matchParsed returns the first version that is printed like the candidate, or else the first that is the same schema
+// in another form.
+func (c *candidate) matchParsed(versions []*Version) *Version {
+	r := c.request
+	var want Fingerprint
+	if c.parseErr == nil {
+		want = NewFingerprint(c.parsed)
+	}
+	var equivalent *Version
+	for _, v := range versions {
 		source, err := c.state.Source(v)
 		if err != nil {
 			continue // without its references it can match only by its text
 		}
-		if got := r.Formats.Fingerprint(v.Format(), source); got.text == want.text || r.Normalize && got.normalized == want.normalized {
+		got := r.Formats.Fingerprint(v.Format(), source)
+		sameReferences := c.hasReferencesOf(v)
+		switch {
+		case sameReferences && got.hasTextOf(want, r.Normalize):
 			return v
+		case equivalent != nil:
+		case v.Format() == schema.Avro:
+			// Avro's data can be read only with the writer's exact types, so the request must define them all.
+			if want.resolved != [sha256.Size]byte{} && want.resolved == got.resolved {
+				equivalent = v
+			}
+		case !sameReferences:
+			source.Text = r.Text // the request has no references, so it borrows the version's
+			if got.hasTextOf(r.Formats.Fingerprint(v.Format(), source), r.Normalize) {
+				equivalent = v
+			}
 		}
 	}
-	return nil
+	return equivalent
 }
 
 // hasReferencesOf ignores their order, which some clients take from a hash table, and whether they spell out their context.

@@ -152,7 +152,7 @@ func (c *call) run(s *registry.State) error {
 			}
 		}
 	}
-	if c.route.method == http.MethodPost || c.wantsSerialized() {
+	if c.route.method == http.MethodPost || c.wantsSerialized() || c.wantsResolved() {
 		select {
 		case c.formats.parsing <- struct{}{}:
 			defer func() { <-c.formats.parsing }()
@@ -178,6 +178,8 @@ func (c *call) decode(into any) error {
 func (c *call) flag(name string) bool { return strings.EqualFold(c.query.Get(name), "true") }
 
 func (c *call) wantsSerialized() bool { return strings.EqualFold(c.query.Get("format"), "serialized") }
+
+func (c *call) wantsResolved() bool { return strings.EqualFold(c.query.Get("format"), "resolved") }
 
 // deletedOnly also accepts the spelling of the Python client.
 func (c *call) deletedOnly() bool { return c.flag("deletedOnly") || c.flag("deleted_only") }

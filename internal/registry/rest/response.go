@@ -100,9 +100,25 @@ func (c *call) newVersionBody(v *registry.Version, d registry.Definition) versio
 	return body
 }
 
+// resolveText returns a version's text with its references inlined. If that fails, it returns the stored text, which a
+// client can still use with the references.
+func (c *call) resolveText(v *registry.Version) string {
+	parsed, err := c.state.Parse(v, c.formats)
+	if resolver, ok := parsed.(schema.Resolver); ok {
+		parsed, err = resolver.Resolve()
+	}
+	if err != nil {
+		return v.Text
+	}
+	return parsed.Text()
+}
+
 // render returns the definition of a version in the requested format.
 func (c *call) render(v *registry.Version) registry.Definition {
 	d := v.Definition
+	if d.Format() == schema.Avro && len(d.References) > 0 && c.wantsResolved() {
+		d.Text = c.resolveText(v)
+	}
 	if d.Type != schema.Protobuf || !c.wantsSerialized() {
 		return d
 	}
