@@ -19,6 +19,7 @@ func (r *release) addManual(files tree, dir string) error {
 	manual["README.md"] = file(bytes.ReplaceAll(readme, []byte("](../"), []byte("](")))
 	err = errors.Join(err,
 		r.addSources(manual, ".", "README.zh-CN.md", "LICENSE", "NOTICE", "docs", "monitoring"),
+		r.addSources(manual, ".", "CHANGELOG.md", "SECURITY.md"),
 		r.addSources(manual, "bench", "bench/README.md", "bench/RESULTS.md"),
 		r.addSources(manual, "packaging", "packaging/config", "packaging/systemd", "packaging/compose", "packaging/helm"),
 	)

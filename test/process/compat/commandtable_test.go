@@ -184,7 +184,7 @@ var commandLines = []commandLine{
 	{line: "topics NODE --list --topic new.*", waits: true},
 }
 
-// A difference is how a line now behaves under the name weir. docs/reference/compatibility.md describes each kind.
+// A difference is how a line now behaves under the name weir. CHANGELOG.md describes each kind.
 type difference struct {
 	code      int
 	omits     string // a pattern of the lines that are no longer on standard output
