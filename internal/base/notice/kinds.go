@@ -10,7 +10,7 @@ import (
 // Kind identifies a cause. Its value is part of the report, so it never changes.
 type Kind string
 
-// The kinds. docs/reference/causes.md explains each, and the doctor has a finding for each.
+// The kinds. The doctor has a finding for each.
 const (
 	GroupFull             Kind = "group_full"
 	GroupSessionTimeout   Kind = "group_session_timeout"

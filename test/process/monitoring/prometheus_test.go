@@ -71,7 +71,8 @@ func TestAlertsUseKnownMetrics(t *testing.T) {
 		text, err := os.ReadFile(file)
 		check(t, err)
 		for _, name := range regexp.MustCompile(`\b(kafka|weir)_\w+`).FindAllString(string(text), -1) {
-			if !strings.Contains(string(manual), "| `"+strings.TrimSuffix(name, "_bucket")+"` |") {
+			listed := regexp.MustCompile(`(?m)^\w+ +` + strings.TrimSuffix(name, "_bucket") + `(\{.*\})?$`)
+			if !listed.Match(manual) {
 				t.Errorf("%s: there is no metric %s", file, name)
 			}
 		}
