@@ -41,6 +41,7 @@ import (
 	"weir/internal/network/window"
 	"weir/internal/protocol/batch"
 	"weir/internal/quota/clients"
+	"weir/internal/registry/rest"
 	"weir/internal/registry/service"
 	"weir/internal/replication"
 	"weir/internal/replication/watchdog"
@@ -132,6 +133,7 @@ type Broker struct {
 
 	registry     *service.Service // nil without weir.registry.listener
 	registryPort *registryport.Port
+	schemaAudit  rest.Auditor
 
 	started      []part // those whose start was called, in order
 	tasksStarted bool

@@ -2,7 +2,10 @@ package broker
 
 import (
 	"context"
+	"time"
 
+	"weir/internal/api"
+	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
 	"weir/internal/broker/registryport"
 	"weir/internal/registry"
@@ -70,9 +73,24 @@ func (b *Broker) registryServer() string {
 	return b.registryPort.Server()
 }
 
-func (b *Broker) registryHealth() registry.Health {
+// registryAuditTime is how long one report may parse stored schemas.
+const registryAuditTime = 2 * time.Second
+
+func (b *Broker) reportRegistryHealth(ctx context.Context, c *api.Call) (any, error) {
 	if b.registryPort == nil {
-		return registry.Health{}
+		return registry.Health{}, nil
 	}
-	return b.registryPort.Health(b.registry.Status())
+	status := b.registry.Status()
+	health := b.registryPort.Health(status)
+	if !status.Loaded {
+		return health, nil
+	}
+	state, err := b.registry.State(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := clock.WithTimeout(ctx, b.clock, registryAuditTime)
+	defer cancel()
+	b.schemaAudit.Audit(ctx, state, b.registryPort.AccessOf(c.Subject()), &health)
+	return health, nil
 }

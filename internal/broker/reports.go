@@ -51,7 +51,7 @@ func (b *Broker) reports() []api.Report {
 		report(service.DeletedKey, "Whether this broker serves the schemas of a deleted topic.", func() bool {
 			return b.registry != nil && b.registry.WasDeleted()
 		}),
-		report(registry.HealthKey, "What impairs this broker's schema registry.", b.registryHealth),
+		{Key: registry.HealthKey, Doc: "What impairs this broker's schema registry.", Broker: b.reportRegistryHealth},
 		report(inforce.ListenersKey, "The listeners that the unfenced brokers have registered.", b.registeredListeners),
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"weir/internal/base/sorted"
 )
@@ -129,9 +128,10 @@ func (b builder) applySchema(k key, r Record, inSequence bool) error {
 	case value.ID < 0:
 		return errors.New("the schema has no id")
 	}
+	guid := value.chooseGUID()
 	value.canonicalize()
 	v := &Version{Subject: k.subject, Number: k.version, ID: value.ID, Deleted: value.Deleted, Definition: value.Definition}
-	v.GUID = strings.ToLower(value.GUID)
+	v.GUID, v.digestIsGUID = guid, value.GUID == ""
 	b.trackSpelling(k, r)
 	b.remove(b.versions.first(k.subject.String(), k.version))
 	b.add(v)
@@ -155,6 +155,9 @@ func (b builder) applyDeleteSubject(subject Subject, data []byte) error {
 }
 
 func (b builder) applyNoop(subject Subject, data []byte) error {
+	if subject.Name == skippedIDsName {
+		return b.applySkippedIDs(data)
+	}
 	if subject.Name != highestIDName {
 		return nil
 	}

@@ -40,18 +40,21 @@ func (c *candidate) compare(versions []*Version) ([]string, error) {
 	}
 	direction, transitive := strings.CutSuffix(string(c.config.Level), "_TRANSITIVE")
 	for _, v := range slices.Backward(versions) {
-		if reasons := c.compareWith(v, Level(direction)); len(reasons) > 0 || !transitive {
+		old, err := c.state.Parse(v, c.request.Formats)
+		if err != nil && v.Type != c.stored.Type {
+			return []string{fmt.Sprintf("version %d: %s", v.Number, schema.OtherFormat)}, nil
+		}
+		if err != nil {
+			continue // it would block its own correction; the doctor names it
+		}
+		if reasons := c.compareWith(v, old, Level(direction)); len(reasons) > 0 || !transitive {
 			return reasons, nil
 		}
 	}
 	return nil, nil
 }
 
-func (c *candidate) compareWith(v *Version, direction Level) []string {
-	old, err := c.state.Parse(v, c.request.Formats)
-	if err != nil {
-		return []string{fmt.Sprintf("version %d cannot be compared, because it does not parse: %v", v.Number, err)}
-	}
+func (c *candidate) compareWith(v *Version, old schema.Schema, direction Level) []string {
 	var reasons []string
 	if direction != Forward {
 		for _, reason := range c.checkReads(c.parsed, old) {

@@ -58,6 +58,8 @@ type Config struct {
 	OverrideMetadata json.RawMessage `json:"overrideMetadata,omitempty"`
 	DefaultRuleSet   json.RawMessage `json:"defaultRuleSet,omitempty"`
 	OverrideRuleSet  json.RawMessage `json:"overrideRuleSet,omitempty"`
+
+	other otherSettings
 }
 
 // inherit fills the fields that are not set from base.
@@ -72,6 +74,7 @@ func (c Config) inherit(base Config) Config {
 		OverrideMetadata: presentOr(c.OverrideMetadata, base.OverrideMetadata),
 		DefaultRuleSet:   presentOr(c.DefaultRuleSet, base.DefaultRuleSet),
 		OverrideRuleSet:  presentOr(c.OverrideRuleSet, base.OverrideRuleSet),
+		other:            c.other.inherit(base.other),
 	}
 }
 
@@ -95,6 +98,16 @@ func (s *State) Config(subject Subject) Config {
 		config = config.inherit(stored)
 	}
 	return config.inherit(Config{Level: Backward})
+}
+
+// StoresLevel reports whether the topic holds a level for the subjects of the default context.
+func (s *State) StoresLevel() bool {
+	for _, source := range lineage(Subject{}) {
+		if stored, _ := s.configs.Get(source.String()); stored.Level != "" {
+			return true
+		}
+	}
+	return false
 }
 
 // OwnConfig returns what is set for a subject, with the level in force, or an error if nothing is. For a context it is Config.
@@ -121,7 +134,7 @@ func (s *State) ResolveAlias(subject Subject) Subject {
 
 // SetConfig returns the records that change the fields that are set in update.
 func (s *State) SetConfig(subject Subject, update Config) ([]Record, error) {
-	if string(marshal(update.inherit(Config{}))) == "{}" {
+	if string(marshal(configFields(update.inherit(Config{})))) == "{}" && !update.other.hasStandard() {
 		return nil, Errorf(InvalidLevel, "The request sets nothing; give the level in the field \"compatibility\"")
 	}
 	err := cmp.Or(subject.validate(), cmp.Or(update.Level, None).validate(), s.checkWritable(subject),
@@ -134,7 +147,11 @@ func (s *State) SetConfig(subject Subject, update Config) ([]Record, error) {
 		return nil, err
 	}
 	stored, _ := s.configs.Get(subject.String())
-	return []Record{newRecord(keyConfig, subject, update.inherit(stored))}, nil
+	next := update.inherit(stored)
+	if err := next.other.validate(); err != nil && len(update.other) > 0 {
+		return nil, err
+	}
+	return []Record{newRecord(keyConfig, subject, next)}, nil
 }
 
 // DeleteConfig returns the configuration of a subject or a context, and the records that remove it.

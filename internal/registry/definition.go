@@ -3,10 +3,7 @@ package registry
 import (
 	"bytes"
 	"cmp"
-	"crypto/md5"
-	"encoding/binary"
 	"encoding/json"
-	"fmt"
 	"slices"
 
 	"weir/internal/registry/schema"
@@ -47,20 +44,6 @@ func (d Definition) equal(other Definition) bool {
 		bytes.Equal(d.Metadata, other.Metadata) && bytes.Equal(d.RuleSet, other.RuleSet)
 }
 
-// digest returns the GUID that follows from the definition. As the standard has it, the type is not part of it.
-func (d Definition) digest() string {
-	input := []byte(d.Text)
-	for _, r := range d.References {
-		input = binary.BigEndian.AppendUint32(append(input, r.Name+r.Subject...), uint32(r.Version))
-	}
-	return hashGUID(append(append(input, d.Metadata...), d.RuleSet...))
-}
-
-func hashGUID(input []byte) string {
-	sum := md5.Sum(input)
-	return fmt.Sprintf("%x-%x-%x-%x-%x", sum[:4], sum[4:6], sum[6:8], sum[8:10], sum[10:])
-}
-
 // Version is one version of a subject. Those of a State must not be changed.
 type Version struct {
 	Subject Subject
@@ -68,5 +51,13 @@ type Version struct {
 	ID      int32
 	GUID    string
 	Deleted bool // softly
+	// digestIsGUID is set if the record names no GUID. Release c8268af1 then gave out the digest, which still resolves.
+	digestIsGUID bool
 	Definition
+}
+
+// copySchema makes v another use of the schema of twin.
+func (v *Version) copySchema(twin *Version) {
+	v.ID, v.Definition = twin.ID, twin.Definition
+	v.GUID, v.digestIsGUID = twin.GUID, twin.digestIsGUID
 }

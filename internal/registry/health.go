@@ -7,4 +7,24 @@ const HealthKey = "weir.registry.health"
 type Health struct {
 	Problem    string `json:"problem,omitempty"`
 	Unreadable int    `json:"unreadable,omitempty"` // records of the topic
+
+	Unparsed  Sample `json:"unparsed,omitzero"`   // versions that are not deleted and do not parse
+	Unchecked int    `json:"unchecked,omitempty"` // versions that there was no time to parse yet
+	Importing Sample `json:"importing,omitzero"`  // subjects and contexts in mode IMPORT
+}
+
+const maxSampleNames = 50
+
+// Sample counts things, and names the first that the caller may see.
+type Sample struct {
+	Count int      `json:"count"`
+	Names []string `json:"names,omitempty"`
+}
+
+// Add counts one more.
+func (s *Sample) Add(name string, visible bool) {
+	s.Count++
+	if visible && len(s.Names) < maxSampleNames {
+		s.Names = append(s.Names, name)
+	}
 }

@@ -44,9 +44,10 @@ func (f Fingerprint) hasTextOf(other Fingerprint, normalize bool) bool {
 type Request struct {
 	Subject Subject
 	Definition
-	ID, Version int32 // chosen by the caller, if positive
+	ID, Version int32  // chosen by the caller, if positive
+	GUID        string // that an imported schema had, if known
 	Normalize   bool
-	Access      Access // for the references and a chosen id; the subject is already authorized
+	Access      Access
 	Formats     Formats
 }
 
@@ -67,7 +68,8 @@ func (s *State) prepare(r Request) (*candidate, error) {
 		return nil, err
 	}
 	c.stored = r.Definition
-	if s.Mode(r.Subject) != Import {
+	importing := s.Mode(r.Subject) == Import
+	if !importing {
 		r.Normalize = r.Normalize || c.config.Normalize != nil && *c.config.Normalize
 		c.stored = c.config.complete(r.Definition, s.history(r.Subject, false))
 		r.Text = c.stored.Text
@@ -81,13 +83,16 @@ func (s *State) prepare(r Request) (*candidate, error) {
 	if c.stored.References, err = s.pinReferences(r.Subject.Context, c.stored.References, r.Access); err != nil {
 		return nil, err
 	}
-	source, err := s.resolve(r.Subject.Context, c.stored, r.Access)
+	source, err := s.resolve(r.Subject.Context, c.stored)
 	if err != nil {
-		return nil, err
+		c.parseErr = err
+		return c, nil
 	}
 	if c.parsed, err = r.Formats.Parse(c.stored.Format(), source); err == nil {
-		if c.stored.Text = c.parsed.Text(); r.Normalize {
+		if r.Normalize {
 			c.stored.Text = c.parsed.Normalized()
+		} else if !importing {
+			c.stored.Text = c.parsed.Text()
 		}
 		source.Text = c.stored.Text
 		err = source.CheckSize() // printing may have made it too long to be parsed again
@@ -115,14 +120,23 @@ func (c Config) complete(d Definition, history []*Version) Definition {
 // match returns the last of the versions that has the candidate's schema, or nil. It prefers one with the same text.
 // Serializers send neither metadata nor rules, so a request without them matches any.
 func (c *candidate) match(versions []*Version) *Version {
+	v := c.matchBy(versions, bytes.Equal)
+	if v == nil && (!isAbsent(c.request.Metadata) || !isAbsent(c.request.RuleSet)) {
+		return c.matchBy(versions, equalButForDefaults)
+	}
+	return v
+}
+
+// matchBy is match with one way to compare stored metadata and rules with those that were sent.
+func (c *candidate) matchBy(versions []*Version, equal func(stored, sent []byte) bool) *Version {
 	r := c.request
 	metadata, rules := mergeLayers(r.Metadata), mergeLayers(r.RuleSet)
 	var similar []*Version
 	for _, v := range slices.Backward(versions) {
 		sameReferences := c.hasReferencesOf(v)
 		if v.Type == c.stored.Type && (sameReferences || len(c.stored.References) == 0) &&
-			(isAbsent(r.Metadata) || bytes.Equal(v.Metadata, metadata) || bytes.Equal(v.Metadata, c.stored.Metadata)) &&
-			(isAbsent(r.RuleSet) || bytes.Equal(v.RuleSet, rules) || bytes.Equal(v.RuleSet, c.stored.RuleSet)) {
+			(isAbsent(r.Metadata) || equal(v.Metadata, metadata) || equal(v.Metadata, c.stored.Metadata)) &&
+			(isAbsent(r.RuleSet) || equal(v.RuleSet, rules) || equal(v.RuleSet, c.stored.RuleSet)) {
 			if sameReferences && (v.Text == c.stored.Text || v.Text == r.Text) {
 				return v
 			}
@@ -145,6 +159,9 @@ func (c *candidate) matchParsed(versions []*Version) *Version {
 	}
 	var equivalent *Version
 	for _, v := range versions {
+		if c.parseErr != nil && c.hasReferencesOf(v) && equalButForLayout(v.Format(), v.Text, r.Text) {
+			return v
+		}
 		source, err := c.state.Source(v)
 		if err != nil {
 			continue // without its references it can match only by its text
@@ -190,6 +207,7 @@ func (s *State) Lookup(r Request, withDeleted bool) (*Version, error) {
 	if err != nil {
 		return nil, err
 	}
+	versions = s.keepReadable(r, versions)
 	c, err := s.prepare(r)
 	if err != nil {
 		return nil, err

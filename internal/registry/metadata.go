@@ -10,6 +10,12 @@ import (
 // maxMetadataBytes limits a schema's metadata and rules together, which clients act on and the registry only stores.
 const maxMetadataBytes = 64 << 10
 
+// versionProperty holds the number of its version, in metadata that has it.
+const versionProperty = "confluent:version"
+
+// What a rule has that names no kind or mode.
+const defaultRuleKind, defaultRuleMode = "TRANSFORM", "WRITEREAD"
+
 // validateMetadata refuses metadata and rules that would make clients fail on every response that has them.
 func validateMetadata(metadata, ruleSet json.RawMessage) error {
 	if size := len(metadata) + len(ruleSet); size > maxMetadataBytes {

@@ -3,6 +3,8 @@ package registry
 import (
 	"cmp"
 	"slices"
+
+	"weir/internal/base/sorted"
 )
 
 // Mode says which writes a subject accepts.
@@ -33,6 +35,17 @@ func (s *State) OwnMode(subject Subject) (Mode, error) {
 		return "", Errorf(ModeNotFound, "Subject '%s' has no mode of its own", subject)
 	}
 	return s.Mode(subject), nil
+}
+
+// Importing returns the subjects and contexts whose own mode is Import.
+func (s *State) Importing() []Subject {
+	var subjects []Subject
+	for name, mode := range sorted.All(s.modes) {
+		if mode == Import {
+			subjects = append(subjects, ParseSubject(name))
+		}
+	}
+	return subjects
 }
 
 // checkWritable also refuses under a mode that only another registry knows.

@@ -2,8 +2,10 @@ package registry
 
 import (
 	"bytes"
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"strings"
 
 	"weir/internal/base/sorted"
 )
@@ -83,8 +85,23 @@ type schemaValue struct {
 	Version int32  `json:"version"`
 	ID      int32  `json:"id"`
 	GUID    string `json:"guid,omitempty"`
+	MD5     string `json:"md5,omitempty"` // Confluent's form of a GUID that it cannot compute, in base64
 	Definition
 	Deleted bool `json:"deleted"`
+}
+
+// chooseGUID returns the GUID of a value as it was stored, or "" if that is its digest.
+func (v schemaValue) chooseGUID() string {
+	if v.GUID != "" {
+		return strings.ToLower(v.GUID)
+	}
+	if sum, err := base64.StdEncoding.DecodeString(v.MD5); err == nil && len(sum) > 0 {
+		return formatGUID(sum)
+	}
+	if isAbsent(v.Metadata) && isAbsent(v.RuleSet) {
+		return ""
+	}
+	return v.standardGUID()
 }
 
 type deleteSubjectValue struct {
@@ -124,7 +141,11 @@ func (v *Version) key() key { return key{keySchema, v.Subject, v.Number} }
 
 func (v *Version) encode(deleted bool) Record {
 	value := schemaValue{Subject: v.Subject.String(), Version: v.Number, ID: v.ID, Definition: v.Definition, Deleted: deleted}
-	if v.GUID != v.digest() { // older registries do not know the field
+	// Older registries know neither field, so each is written only where a reader would compute another GUID.
+	if v.digestIsGUID && v.GUID != v.standardGUID() {
+		value.MD5 = base64.StdEncoding.EncodeToString(parseGUID(v.GUID))
+	}
+	if !v.digestIsGUID && (v.GUID != v.digest() || v.GUID != v.standardGUID()) {
 		value.GUID = v.GUID
 	}
 	return Record{Key: v.key().encode(), Value: marshal(value)}

@@ -125,8 +125,9 @@ func TestMatchesForeignTexts(t *testing.T) {
 	if v := l.register(newRequest("other", "a b")); v.ID != 1 || v.Text != "a b" {
 		t.Errorf("another subject got %+v", v)
 	}
-	_, _, err := l.Register(newRequest("s", "abc"))
-	wantCode(t, err, Incompatible) // the latest version cannot be compared
+	_, _, err := l.Register(newRequest("s", "ac"))
+	wantCode(t, err, Incompatible) // with the latest version that parses
+	l.register(newRequest("s", "abc"))
 }
 
 func TestIDThatAnotherRegistryGaveTwice(t *testing.T) {

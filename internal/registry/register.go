@@ -2,6 +2,7 @@ package registry
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -16,13 +17,16 @@ func (s *State) Register(r Request) (*Version, []Record, error) {
 	eligible := slices.DeleteFunc(s.history(r.Subject, false), func(v *Version) bool {
 		return r.ID > 0 && v.ID != r.ID || r.Version > 0 && v.Number != r.Version
 	})
-	if v := c.match(eligible); v != nil {
+	if v := c.match(s.keepReadable(r, eligible)); v != nil {
 		return v, nil, nil
+	}
+	if err = r.Access.Check(Write, r.Subject); err != nil {
+		return nil, nil, err
 	}
 	if r.Subject.Name == "" || r.Subject.Context == globalContext {
 		return nil, nil, Errorf(InvalidSubject, "The subject %q cannot have schemas", r.Subject)
 	}
-	if err = cmp.Or(r.Subject.validate(), c.parseErr, s.checkWritable(r.Subject)); err != nil {
+	if err = cmp.Or(r.Subject.validate(), s.checkWritable(r.Subject)); err != nil {
 		return nil, nil, err
 	}
 	v := &Version{Subject: r.Subject, Number: 1, Definition: c.stored}
@@ -32,7 +36,8 @@ func (s *State) Register(r Request) (*Version, []Record, error) {
 	if s.Mode(r.Subject) == Import {
 		err = c.importAs(v)
 	} else {
-		err = cmp.Or(c.checkNext(v), c.assignID(v))
+		c.renumber(v)
+		err = cmp.Or(c.parseErr, c.checkNext(v), c.assignID(v))
 	}
 	if err != nil {
 		return nil, nil, err
@@ -41,13 +46,22 @@ func (s *State) Register(r Request) (*Version, []Record, error) {
 		return nil, nil, Errorf(NotPermitted, "Subject '%s' has used its last version number", r.Subject)
 	}
 	if v.GUID == "" {
-		v.GUID = s.chooseGUID(v)
+		v.GUID = s.chooseGUID(v, v.standardGUID())
 	}
 	var records []Record
 	if _, ok := s.declared.Get(r.Subject.Context); !ok && r.Subject.Context != "" {
 		records = append(records, newRecord(keyContext, r.Subject.Scope(), contextValue{"default", r.Subject.Context}))
 	}
 	return v, append(records, v.encode(false)), nil
+}
+
+// renumber corrects the number in metadata that v has inherited from an earlier version.
+func (c *candidate) renumber(v *Version) {
+	if isAbsent(c.request.Metadata) && v.Properties()[versionProperty] != "" {
+		number := fmt.Appendf(nil, `{"properties":{%q:"%d"}}`, versionProperty, v.Number)
+		v.Metadata = mergeLayers(v.Metadata, number)
+		c.stored.Metadata = v.Metadata
+	}
 }
 
 // checkNext returns an error unless v may follow the subject's versions.
@@ -83,7 +97,7 @@ func (c *candidate) assignID(v *Version) error {
 		for twin := range c.state.byGUID.named(d.digest()) {
 			// Two writers of another registry may have given one id to different schemas, of which the first is served.
 			if twin.Subject.Context == context && twin.equal(d) && c.state.byID.first(context, twin.ID).equal(d) {
-				v.ID, v.GUID, v.Definition = twin.ID, twin.GUID, twin.Definition
+				v.copySchema(twin)
 				return nil
 			}
 		}
@@ -116,22 +130,16 @@ func (c *candidate) importAs(v *Version) error {
 		if c.match([]*Version{twin}) == nil {
 			return Errorf(NotPermitted, "The id %d already belongs to another schema", v.ID)
 		}
-		v.GUID, v.Definition = twin.GUID, twin.Definition
+		v.copySchema(twin)
+		return nil
 	}
+	sent := v.Definition
+	sent.Metadata, sent.RuleSet = r.Metadata, r.RuleSet
+	guid := cmp.Or(strings.ToLower(r.GUID), sent.standardGUID())
+	if parseGUID(guid) == nil {
+		return Errorf(InvalidSchema, "Invalid guid %.50q; it must be a UUID", r.GUID)
+	}
+	v.GUID = c.state.chooseGUID(v, guid)
+	v.digestIsGUID = c.state.mayHaveGUID(v, v.digest())
 	return nil
-}
-
-// chooseGUID returns the digest of v, unless another schema has it. That happens with the same text in another format, with
-// references that lead elsewhere from another context, and with a collision of MD5.
-func (s *State) chooseGUID(v *Version) string {
-	for guid := v.digest(); ; guid = hashGUID([]byte(guid)) {
-		free := true
-		for holder := range s.WithGUID(guid) {
-			free = holder.equal(v.Definition) && (len(v.References) == 0 || holder.Subject.Context == v.Subject.Context)
-			break
-		}
-		if free {
-			return guid
-		}
-	}
 }

@@ -21,6 +21,7 @@ type State struct {
 	live     sorted.Map[string, int] // how many versions of each subject are not deleted
 	ids      sorted.Map[string, contextIDs]
 	usedIDs  int32                    // ids up to this one may be in records that the topic has lost
+	lastGap  int64                    // the time of the last Gap whose ids were skipped
 	declared sorted.Map[string, bool] // contexts with a CONTEXT record
 	configs  sorted.Map[string, Config]
 	modes    sorted.Map[string, Mode]
@@ -133,7 +134,7 @@ func (s *State) VersionWithID(subject Subject, id int32) *Version {
 func (s *State) WithGUID(guid string) iter.Seq[*Version] {
 	return func(yield func(*Version) bool) {
 		for v := range s.byGUID.named(guid) {
-			if v.GUID == guid && !yield(v) {
+			if (v.GUID == guid || v.digestIsGUID) && !yield(v) {
 				return
 			}
 		}

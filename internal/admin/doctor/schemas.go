@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"weir/internal/base/escape"
 	"weir/internal/registry"
@@ -33,7 +34,53 @@ func troubledRegistries(c *Cluster) (out []Finding) {
 			Cures: []Cure{{What: "stop other programs from writing to " + registry.Topic + ", and import the schemas that are missing"}},
 		})
 	}
+	return append(out, registryContent(c)...)
+}
+
+// registryContent uses the fullest reports, since all brokers read the same topic.
+func registryContent(c *Cluster) (out []Finding) {
+	var unparsed, importing registry.Sample
+	unchecked := 0
+	for _, id := range slices.Sorted(maps.Keys(c.Registries)) {
+		h := c.Registries[id]
+		unchecked = max(unchecked, h.Unchecked)
+		if h.Unparsed.Count > unparsed.Count {
+			unparsed = h.Unparsed
+		}
+		if h.Importing.Count > importing.Count {
+			importing = h.Importing
+		}
+	}
+	if importing.Count > 0 {
+		out = append(out, Finding{
+			Severity: Risk, Title: "the schema registry is in mode IMPORT",
+			Why:   "applications cannot register new schemas in: " + listSample(importing),
+			Cures: []Cure{{What: `when the import is complete, PUT {"mode":"READWRITE"} to /mode or /mode/SUBJECT`}},
+		})
+	}
+	if unparsed.Count > 0 {
+		out = append(out, Finding{
+			Severity: Advice, Title: "the schema registry cannot parse " + count(unparsed.Count, "stored version"),
+			Why:   "these are served, but new versions are not compared with them: " + listSample(unparsed),
+			Cures: []Cure{{What: "register a corrected version, and soft-delete the old one once no producer uses it"}},
+		})
+	}
+	if unchecked > 0 {
+		out = append(out, Finding{
+			Severity: Advice, Title: "the schema registry has yet to check " + count(unchecked, "stored version"),
+			Why:   "a broker parses schemas for only a moment in each run of the doctor",
+			Cures: []Cure{{What: "run the doctor again"}},
+		})
+	}
 	return out
+}
+
+func listSample(s registry.Sample) string {
+	names := slices.Clip(s.Names)
+	if rest := s.Count - len(names); rest > 0 {
+		names = append(names, fmt.Sprintf("%d not shown", rest))
+	}
+	return escape.Text(strings.Join(names, ", "))
 }
 
 // expiringSchemas also covers the topic of a registry that runs outside the brokers.

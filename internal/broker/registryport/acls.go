@@ -38,6 +38,14 @@ type denial struct {
 	subject registry.Subject
 }
 
+// AccessOf returns the rights of a client of the broker.
+func (p *Port) AccessOf(who acl.Subject) registry.Access {
+	if p.o.Authorizer == nil {
+		return registry.AllowAll
+	}
+	return (&caller{authorizer: p.o.Authorizer, who: who}).may
+}
+
 // may logs nothing, because it also filters lists.
 func (c *caller) may(op registry.Operation, subject registry.Subject) bool {
 	kind, name := resourceOf(subject)

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"net/http"
@@ -40,7 +41,7 @@ type call struct {
 	response any
 }
 
-// parse finds the route, authorizes it and reads the request.
+// parse finds the route, authorizes it unless that depends on the state, and reads the request.
 func (c *call) parse(w http.ResponseWriter, routes []route) error {
 	context, segments, err := splitPath(c.request.URL)
 	if err != nil {
@@ -55,7 +56,7 @@ func (c *call) parse(w http.ResponseWriter, routes []route) error {
 			return err
 		}
 	}
-	if c.route.needs != filtered {
+	if c.route.needs != filtered && !c.route.perVersion {
 		if err := c.access.Check(c.route.needs, c.named); err != nil {
 			return err
 		}
@@ -146,11 +147,10 @@ func (c *call) run(s *registry.State) error {
 	}
 	c.state, c.subject, c.records, c.response = s, c.named, nil, nil
 	if c.followAlias {
-		if c.subject = s.ResolveAlias(c.named); c.subject != c.named {
-			if err := c.access.Check(c.route.needs, c.subject); err != nil {
-				return err
-			}
-		}
+		c.subject = s.ResolveAlias(c.named)
+	}
+	if err := c.authorize(); err != nil {
+		return err
 	}
 	if c.route.method == http.MethodPost || c.wantsSerialized() || c.wantsResolved() {
 		select {
@@ -163,8 +163,26 @@ func (c *call) run(s *registry.State) error {
 	response, err := c.route.handle(c)
 	if err == nil {
 		c.response = response
+	} else if c.route.perVersion {
+		// The error could describe a version that the caller may not read.
+		return cmp.Or(c.access.Check(c.route.needs, c.subject), err)
 	}
 	return err
+}
+
+// authorize makes the checks that depend on the state.
+func (c *call) authorize() error {
+	if c.subject != c.named {
+		if err := c.access.Check(c.route.needs, c.named); err != nil {
+			return err
+		}
+	} else if !c.route.perVersion {
+		return nil
+	}
+	if c.route.perVersion && c.state.MayReadSome(c.access, c.subject) {
+		return nil
+	}
+	return c.access.Check(c.route.needs, c.subject)
 }
 
 // decode accepts unknown fields, because newer clients send some.

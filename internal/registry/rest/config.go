@@ -16,17 +16,15 @@ func getConfig(c *call) (any, error) {
 
 func setConfig(c *call) (response any, err error) {
 	var body struct {
-		Compatibility registry.Level `json:"compatibility,omitempty"`
-		registry.Config
+		Compatibility registry.Level `json:"compatibility"`
 	}
-	if err = c.decode(&body); err != nil {
+	var update registry.Config
+	if err = cmp.Or(c.decode(&body), c.decode(&update)); err != nil {
 		return nil, err
 	}
-	update := body.Config
-	update.Level = registry.Level(strings.ToUpper(string(cmp.Or(body.Compatibility, body.Level))))
-	body.Compatibility, body.Level = update.Level, ""
+	update.Level = registry.Level(strings.ToUpper(string(cmp.Or(body.Compatibility, update.Level))))
 	c.records, err = c.state.SetConfig(c.subject, update)
-	return body, err
+	return update.AsUpdate(), err
 }
 
 func deleteConfig(c *call) (response any, err error) {

@@ -201,7 +201,6 @@ func TestAuthorizesBeforeForwarding(t *testing.T) {
 		GET /subjects/my-alias/versions/1 => !40301
 		DELETE /subjects/my-alias => !40301
 		POST /subjects/my-new/versions {"schema":"'int'","references":[{"name":"B","subject":"hidden","version":1}]} => !40301
-		POST /subjects/my-new/versions {"schema":"'int'","references":[{"name":"B","subject":"my-user","version":1}]} => !40301
 		POST /subjects/my-import/versions {"schema":"'int'","id":9} => !40301
 		PUT /mode/my-new {"mode":"IMPORT"} => !40301
 		POST /subjects/my-new/versions {"schema":"'int'"} => forwarded`)

@@ -17,6 +17,8 @@ type route struct {
 	handle func(*call) (response any, err error)
 	// immutable is set if a successful response cannot become wrong, so that the node need not catch up first.
 	immutable bool
+	// perVersion is set if the route also serves a caller who may read only some versions. It returns no other one.
+	perVersion bool
 }
 
 // filtered is what a route needs that itself leaves out the subjects which the caller may not see.
@@ -31,6 +33,10 @@ func newRoutes() []route {
 		r.immutable = true
 		return r
 	}
+	perVersion := func(r route) route {
+		r.perVersion = true
+		return r
+	}
 	routes := []route{
 		immutable(on("GET /schemas/ids/{id}", filtered, getSchema)),
 		immutable(on("GET /schemas/ids/{id}/schema", filtered, getSchemaText)),
@@ -43,14 +49,14 @@ func newRoutes() []route {
 		on("GET /schemas", filtered, listSchemas),
 
 		on("GET /subjects", filtered, listSubjects),
-		on("POST /subjects/{subject}", registry.Read, lookUp),
+		perVersion(on("POST /subjects/{subject}", registry.Read, lookUp)),
 		on("DELETE /subjects/{subject}", registry.Delete, deleteSubject),
 		on("GET /subjects/{subject}/metadata", registry.Read, getVersionByMetadata),
 		on("GET /subjects/{subject}/versions", registry.Describe, listVersions),
-		on("POST /subjects/{subject}/versions", registry.Write, register),
-		on("GET /subjects/{subject}/versions/{version}", registry.Read, getVersion),
+		perVersion(on("POST /subjects/{subject}/versions", registry.Write, register)),
+		perVersion(on("GET /subjects/{subject}/versions/{version}", registry.Read, getVersion)),
 		on("DELETE /subjects/{subject}/versions/{version}", registry.Delete, deleteVersion),
-		on("GET /subjects/{subject}/versions/{version}/schema", registry.Read, getVersionText),
+		perVersion(on("GET /subjects/{subject}/versions/{version}/schema", registry.Read, getVersionText)),
 		on("GET /subjects/{subject}/versions/{version}/referencedby", registry.Read, listReferrers),
 		on("POST /compatibility/subjects/{subject}/versions", registry.Read, testCompatibility),
 		on("POST /compatibility/subjects/{subject}/versions/{version}", registry.Read, testCompatibility),

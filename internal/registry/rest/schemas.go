@@ -47,7 +47,8 @@ func (c *call) findSchema() (*registry.Version, error) {
 	}
 	exists := false
 	for v := range c.uses() {
-		if exists = true; c.access(registry.Read, v.Subject) {
+		exists = true
+		if c.state.MayRead(c.access, v) {
 			return v, nil
 		}
 	}
@@ -69,7 +70,7 @@ func getSchema(c *call) (any, error) {
 		MaxID int32 `json:"maxId,omitempty"`
 	}{Definition: c.render(v)}
 	if c.guid != "" || c.acceptsNewFields() {
-		body.GUID = v.GUID
+		body.GUID = cmp.Or(c.guid, v.GUID)
 	}
 	if c.flag("fetchMaxId") {
 		body.MaxID = c.state.HighestID(v.Subject.Context)

@@ -44,11 +44,11 @@ func (c *call) describe(v *registry.Version, err error) (any, error) {
 }
 
 func getVersion(c *call) (any, error) {
-	return c.describe(c.state.Version(c.subject, c.version, c.flag("deleted")))
+	return c.describe(c.state.ReadVersion(c.access, c.subject, c.version, c.flag("deleted")))
 }
 
 func getVersionText(c *call) (any, error) {
-	v, err := c.state.Version(c.subject, c.version, c.flag("deleted"))
+	v, err := c.state.ReadVersion(c.access, c.subject, c.version, c.flag("deleted"))
 	if err != nil {
 		return nil, err
 	}
@@ -85,12 +85,13 @@ func listReferrers(c *call) (any, error) {
 func (c *call) decodeSchema() (registry.Request, error) {
 	var body struct {
 		registry.Definition
-		ID      int32 `json:"id"`
-		Version int32 `json:"version"`
+		ID      int32  `json:"id"`
+		Version int32  `json:"version"`
+		GUID    string `json:"guid"`
 	}
 	err := c.decode(&body)
 	return registry.Request{
-		Subject: c.subject, Definition: body.Definition, ID: body.ID, Version: body.Version,
+		Subject: c.subject, Definition: body.Definition, ID: body.ID, Version: body.Version, GUID: body.GUID,
 		Normalize: c.flag("normalize"), Access: c.access, Formats: c.formats,
 	}, err
 }

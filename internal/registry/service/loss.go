@@ -76,7 +76,9 @@ func (s *Service) repair(ctx context.Context, l leadership) error {
 		return nil
 	}
 	start, err := s.listOffset(ctx, l, 0, earliestOffset)
-	if err != nil || start == s.repairedStart && len(state.Repairs()) == 0 {
+	// Every write skips lost ids. That cannot wait for a client, because a reversal of the mirror forgets its failover.
+	mustSkip := len(state.SkipIDs(gapsOf(s.o.Images.Image()))) > 0 && state.Stats().Schemas > 0
+	if err != nil || start == s.repairedStart && len(state.Repairs()) == 0 && !mustSkip {
 		return err
 	}
 	err = s.Write(ctx, func(state *registry.State) ([]registry.Record, error) {

@@ -69,7 +69,13 @@ func (s *Service) takeOver(ctx context.Context, img *image.Image) error {
 	case err != nil:
 		return fmt.Errorf("check group %s for another registry: %w", foreignGroup, err)
 	case len(members) > 0:
-		return refuse("another registry is running on %s, as a member of group %s. Stop it to take over", members[0].ClientHost, foreignGroup)
+		advice := "Stop it to take over"
+		if state := s.view.Load().state; state != nil && !state.StoresLevel() {
+			advice = "Its default compatibility level is not in the topic: GET its /config, and PUT that level back. " +
+				"Then stop it to take over"
+		}
+		return refuse("another registry is running on %s, as a member of group %s. %s",
+			members[0].ClientHost, foreignGroup, advice)
 	}
 	if err := s.checkOtherPartitions(ctx, img); err != nil {
 		return err

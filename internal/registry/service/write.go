@@ -56,7 +56,12 @@ func (s *Service) tryWrite(ctx context.Context, decide func(*registry.State) ([]
 	if err != nil {
 		return err
 	}
-	records, err := decide(state)
+	records, state, err := skipLostIDs(state, img)
+	if err != nil {
+		return withCode(registry.StoreFailed, err)
+	}
+	decided, err := decide(state)
+	records = append(records, decided...)
 	if err != nil || len(records) == 0 {
 		return withCode(registry.StoreFailed, err)
 	}

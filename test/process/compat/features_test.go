@@ -28,6 +28,7 @@ var format3Features = []feature{
 
 var format4Features = []feature{
 	{"schemas", release.writeSchemas, map[string]use{"schemas": release.useSchemas}},
+	{"schema-forms", release.writeSchemaForms, map[string]use{"schema-forms": release.useSchemaForms}},
 	{"losses", release.writeLoss, map[string]use{"losses": release.addLoss}},
 }
 

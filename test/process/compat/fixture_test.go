@@ -34,6 +34,7 @@ const (
 	converted   layout = "converted"
 	deadLetters layout = "dead-letters"
 	registry    layout = "registry"
+	schemaForms layout = "schema-forms"
 	lostTail    layout = "lost-tail"
 )
 

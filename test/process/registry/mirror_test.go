@@ -69,3 +69,27 @@ func TestMirror(t *testing.T) {
 	wantID(t, backup, "c", 3)
 	wantSetting(t, backup, "flush.messages", "1")
 }
+
+func TestMirrorFailoverSkipsLostIDs(t *testing.T) {
+	t.Parallel()
+	source := start(t, testnode.New(t, testnode.Options{}))
+	backup := start(t, testnode.New(t, testnode.Options{ClusterID: "YmFja3VwLWNsdXN0ZXItMQ"}))
+	mirror := func(line string) {
+		t.Helper()
+		if out := testnode.Weir(t, "", strings.Fields("mirror --name dr -b "+backup.Addr+line)...); out.Code != 0 {
+			t.Fatalf("%+v", out)
+		}
+	}
+	wantID(t, source, "a", 1)
+	mirror(" --create --topics _schemas --source-bootstrap-server " + source.Addr)
+	testnode.Until(t, testnode.Patience, "the mirrored schema", func() error { return checkSchema(t, backup, 1, "a") })
+	mirror(" --failover --execute")
+	wantID(t, source, "lost", 2)
+	id, err := register(t, backup, "b")
+	must(t, err)
+	wantError(t, checkSchema(t, backup, 2, ""), 40403, "")
+	backup.Restart(t)
+	wantID(t, backup, "c", id+1)
+	mirror(" --rejoin --topics _schemas --execute")
+	testnode.Until(t, testnode.Patience, "the lost schema", func() error { return checkSchema(t, backup, 2, "lost") })
+}

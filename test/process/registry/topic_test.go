@@ -125,6 +125,7 @@ func TestTakeover(t *testing.T) {
 	must(t, checkSchema(t, n, 41, "old"))
 	wantID(t, n, "old", 41)
 	wantReadOnly(t, n, "another registry")
+	wantReadOnly(t, n, "compatibility level is not in the topic")
 	wantSetting(t, n, "cleanup.policy", "delete")
 
 	_, err = kadm.NewClient(client).LeaveGroup(t.Context(), kadm.LeaveGroup(join.Group).InstanceIDs("other"))
@@ -241,6 +242,12 @@ func TestReaderDropsLostTail(t *testing.T) {
 		}
 		return err
 	})
+	testnode.Until(t, testnode.Patience, "a write to the new leader", func() error {
+		_, err := register(t, reader, "next")
+		return err
+	})
+	wantID(t, reader, "next", 10_002)
+	wantID(t, reader, "last", 10_003)
 }
 
 func TestOnlyTheURLNeedsNoRights(t *testing.T) {
