@@ -156,12 +156,11 @@ func (c *candidate) matchParsed(versions []*Version) *Version {
 	var want Fingerprint
 	if c.parseErr == nil {
 		want = NewFingerprint(c.parsed)
+	} else if v := c.matchUnparsed(versions); v != nil {
+		return v
 	}
 	var equivalent *Version
 	for _, v := range versions {
-		if c.parseErr != nil && c.hasReferencesOf(v) && equalButForLayout(v.Format(), v.Text, r.Text) {
-			return v
-		}
 		source, err := c.state.Source(v)
 		if err != nil {
 			continue // without its references it can match only by its text

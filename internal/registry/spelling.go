@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"maps"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,16 +11,35 @@ import (
 	"weir/internal/registry/schema"
 )
 
-// equalButForLayout compares schemas that do not parse, of which another registry has printed one in its own way.
-func equalButForLayout(format schema.Type, a, b string) bool {
-	if len(a) > schema.MaxBytes || len(b) > schema.MaxBytes {
-		return false
+// matchUnparsed returns the first version that does not parse either, and differs from the candidate only in layout,
+// because another registry has printed it in its own way.
+func (c *candidate) matchUnparsed(versions []*Version) *Version {
+	want := stripLayout(c.stored.Format(), c.request.Text)
+	if want == "" {
+		return nil
+	}
+	for _, v := range versions {
+		source, err := c.state.Source(v)
+		parses := err == nil && c.request.Formats.Fingerprint(v.Format(), source) != Fingerprint{}
+		if !parses && c.hasReferencesOf(v) && stripLayout(v.Format(), v.Text) == want {
+			return v
+		}
+	}
+	return nil
+}
+
+// stripLayout returns a text that is equal for all layouts of a schema, or "" if it has none.
+func stripLayout(format schema.Type, text string) string {
+	if len(text) > schema.MaxBytes {
+		return ""
 	}
 	if format == schema.Protobuf {
-		return slices.Equal(splitTokens(a), splitTokens(b))
+		return strings.Join(splitTokens(text), " ")
 	}
-	value := decodeJSON([]byte(a))
-	return value != nil && reflect.DeepEqual(value, decodeJSON([]byte(b)))
+	if value := decodeJSON([]byte(text)); value != nil {
+		return string(marshal(value))
+	}
+	return ""
 }
 
 // splitTokens returns the tokens of a Protobuf file, without its comments.
