@@ -37,21 +37,35 @@ func (b *Broker) leave(ctx context.Context, how ending) error {
 
 var errVotersStopped = errors.New("the metadata quorum has no leader, because too many voters have stopped")
 
-// voterProbeInterval is longer than a usual controlled shutdown, which thus sends no probe.
-const voterProbeInterval = time.Second
-
 // requestShutdown waits for the controller's consent, unless the whole cluster turns out to be stopping.
 func (b *Broker) requestShutdown(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	progress := func() int64 { return b.image().Provenance.Offset + b.replicas.SumReplicatedOffsets() }
 	clock.Go(b.clock, func() {
-		for clock.WaitAtMost(ctx, b.clock, nil, voterProbeInterval) {
-			if b.transport.HasLostMajority(ctx, b.image()) {
-				cancel(errVotersStopped)
-			}
+		if awaitClusterStop(ctx, b.clock, b.transport.HasLostMajority, progress) {
+			cancel(errVotersStopped)
 		}
 	})
 	return b.lifecycle.Shutdown(ctx)
+}
+
+// voterProbeDelay is longer than a usual controlled shutdown, which thus sends no probe.
+const voterProbeDelay = 500 * time.Millisecond
+
+// awaitClusterStop returns true once the quorum is gone and progress stands still, or false when ctx ends.
+// The controllers may only be restarting, so a broker whose records still get replicated waits for a handover.
+func awaitClusterStop(
+	ctx context.Context, c clock.Clock, hasLostMajority func(context.Context) bool, progress func() int64,
+) bool {
+	for clock.WaitAtMost(ctx, c, nil, voterProbeDelay) {
+		for before := progress(); hasLostMajority(ctx); before = progress() {
+			if progress() == before {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // A pod's address goes silent when its process exits, and a client that connects to it then waits for 10 s or more.

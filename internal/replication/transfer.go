@@ -133,6 +133,16 @@ func (m *Manager) AwaitTails(ctx context.Context) {
 	m.awaitTransfers(ctx, waits)
 }
 
+// SumReplicatedOffsets returns a number that grows while this broker and others replicate new records.
+func (m *Manager) SumReplicatedOffsets() (sum int64) {
+	for _, r := range m.list() {
+		if len(r.ISR()) > 1 {
+			sum += r.Log().HighWatermark()
+		}
+	}
+	return sum
+}
+
 // awaitTransfers returns when nothing is pending, or after a bounded time.
 func (m *Manager) awaitTransfers(ctx context.Context, waits []transferProgress) {
 	began := m.o.Clock.Now()

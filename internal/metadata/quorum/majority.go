@@ -5,56 +5,66 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"weir/internal/base/clock"
-	"weir/internal/metadata/image"
 	"weir/internal/network/peer"
 )
 
-const voterProbeTimeout = time.Second
+const (
+	voterProbeTime    = time.Second
+	voterProbeBackoff = 100 * time.Millisecond
+)
 
-// HasLostMajority probes the other voters, and reports whether so many have stopped that the rest can elect no leader.
-// It is false for fewer than three voters, which lose their majority in every rolling restart.
-func (t *Transport) HasLostMajority(ctx context.Context, img *image.Image) bool {
+// HasLostMajority reports whether so many voters accept no connection for a second that the rest can elect no leader.
+// It sends no request, so that a slow voter counts as running: its kernel still accepts.
+func (t *Transport) HasLostMajority(ctx context.Context) bool {
 	set, _ := t.log.Voters()
-	if set.Len() < 3 {
-		return false
-	}
-	ctx, cancel := clock.WithTimeout(ctx, t.o.Clock, voterProbeTimeout)
-	defer cancel()
-	var probes clock.WaitGroup
-	var stopped atomic.Int32
+	var others [][]string
 	for _, voter := range set.Voters() {
-		if voter.ID == t.o.NodeID {
-			continue
+		if voter.ID != t.o.NodeID {
+			others = append(others, t.o.Book.Addresses(voter.ID))
 		}
-		probes.Go(t.o.Clock, func() {
-			if t.hasStopped(ctx, img, voter.ID) {
-				stopped.Add(1)
-			}
-		})
 	}
-	probes.Wait(t.o.Clock)
-	return 2*int(stopped.Load()) >= set.Len()
+	stopped := t.countStopped(ctx, others)
+	return ctx.Err() == nil && stopped > 0 && 2*stopped >= set.Len()
 }
 
-func (t *Transport) hasStopped(ctx context.Context, img *image.Image, voter int32) bool {
-	client := t.link(linkKey{node: voter, probe: true})
-	if client == nil {
-		return false
+// countStopped takes the addresses of each voter. One without a known address may be running.
+func (t *Transport) countStopped(ctx context.Context, voters [][]string) (stopped int) {
+	ctx, cancel := clock.WithTimeout(ctx, t.o.Clock, voterProbeTime)
+	defer cancel()
+	var probes clock.WaitGroup
+	running := make([]atomic.Bool, len(voters))
+	for i, addresses := range voters {
+		for _, address := range addresses {
+			probes.Go(t.o.Clock, func() {
+				if t.awaitListener(ctx, address) {
+					running[i].Store(true)
+				}
+			})
+		}
 	}
-	request := kmsg.NewPtrApiVersionsRequest()
-	request.Version = 2 // later versions must name the software
-	_, err := client.Do(ctx, request)
-	switch peer.KindOf(err) {
-	case peer.Refused:
-		return true
-	case peer.Timeout, peer.Unreachable:
-		// A stopped container is silent, but so is a slow node. Only the metadata tells them apart.
-		broker, registered := img.Broker(voter)
-		return registered && !broker.Active()
-	default:
-		return false
+	probes.Wait(t.o.Clock)
+	for i, addresses := range voters {
+		if len(addresses) > 0 && !running[i].Load() {
+			stopped++
+		}
 	}
+	return stopped
+}
+
+// awaitListener reports whether the address accepts a connection before ctx ends.
+func (t *Transport) awaitListener(ctx context.Context, address string) bool {
+	dial := t.o.Dial
+	if dial == nil {
+		dial = peer.DialTCP
+	}
+	for ctx.Err() == nil {
+		conn, err := dial(ctx, address)
+		if err == nil {
+			_ = conn.Close() // nothing was written
+			return true
+		}
+		clock.Sleep(ctx, t.o.Clock, voterProbeBackoff)
+	}
+	return false
 }

@@ -70,7 +70,6 @@ type linkKey struct {
 	node    int32
 	address string // set when node is None
 	fetch   bool
-	probe   bool // a probe that times out drops its connection, which must carry no vote
 }
 
 // NewTransport makes a Transport; Bind completes it.

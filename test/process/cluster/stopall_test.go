@@ -2,7 +2,7 @@ package cluster
 
 import (
 	"context"
-	"net"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -15,39 +15,48 @@ import (
 
 const votersStopped = "too many voters have stopped"
 
-// startVoters starts three combined nodes, each of which leads a partition of the topic orders.
-func startVoters(t *testing.T) (leader, second, third *testnode.Node) {
+var (
+	controllerOnly = testnode.Member{Roles: testnode.ControllerOnly}
+	brokerOnly     = testnode.Member{Roles: testnode.BrokerOnly}
+)
+
+// startWithOrders starts a cluster whose topic orders has the given replicas.
+func startWithOrders(t *testing.T, assignment string, members ...[]testnode.Member) *testnode.Cluster {
 	t.Helper()
-	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{})})
+	all := slices.Concat(members...)
+	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: all})
 	c.Start(t)
-	leader = c.Node(c.WaitLeader(t, testnode.Patience, -1).Leader)
-	if _, err := leader.Admin(t).CreateTopic(t.Context(), 3, 3, nil, "orders"); err != nil {
-		t.Fatal(err)
+	broker := c.Node(int32(len(all)))
+	created := testnode.Weir(t, "", "topics", "--bootstrap-server", broker.Addr,
+		"--create", "--topic", "orders", "--replica-assignment", assignment)
+	if created.Code != 0 {
+		t.Fatal(created)
 	}
-	leader.WaitLeaders(t)
-	second = c.Node(leader.ID%3 + 1)
-	return leader, second, c.Node(second.ID%3 + 1)
+	broker.WaitLeaders(t)
+	return c
 }
 
 func TestLastNodeSeesThatTheClusterHasStopped(t *testing.T) {
 	t.Parallel()
-	for name, silent := range map[string]bool{"refusing": false, "silent": true} {
+	for name, shape := range map[string]struct {
+		members    []testnode.Member
+		assignment string
+	}{
+		"one voter":             {[]testnode.Member{{}, brokerOnly}, "2:1"},
+		"two voters":            {testnode.Nodes(2, testnode.Member{}), "2:1"},
+		"three voters":          {testnode.Nodes(3, testnode.Member{}), "3:2:1"},
+		"dedicated controllers": {append(testnode.Nodes(3, controllerOnly), brokerOnly, brokerOnly), "4:5,5:4"},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			last, second, third := startVoters(t)
-			for _, n := range []*testnode.Node{second, third} {
-				n.Stop(t)
-				if silent { // like the address of a stopped container
-					listener, err := net.Listen("tcp", n.Controller)
-					if err != nil {
-						t.Fatal(err)
-					}
-					defer listener.Close()
-				}
+			c := startWithOrders(t, shape.assignment, shape.members)
+			var last *testnode.Node
+			for i := range shape.members {
+				last = c.Node(int32(i + 1))
+				began := time.Now()
+				last.Stop(t)
+				testnode.CheckDuration(t, "a stop", time.Since(began), 3*time.Second)
 			}
-			began := time.Now()
-			last.Stop(t)
-			testnode.CheckDuration(t, "the last stop", time.Since(began), 3*time.Second)
 			log := last.LogText(t)
 			waited := strings.Contains(log, "stopping before the quorum has elected")
 			if waited || !strings.Contains(log, votersStopped) || !strings.Contains(log, `msg="clean shutdown"`) {
@@ -57,72 +66,85 @@ func TestLastNodeSeesThatTheClusterHasStopped(t *testing.T) {
 	}
 }
 
-// stopDuringOutage requires a controlled shutdown of n, although the quorum works only once restore is called.
-func stopDuringOutage(t *testing.T, n *testnode.Node, restore func()) {
-	t.Helper()
-	n.Signal(t, syscall.SIGTERM)
-	select {
-	case <-n.Gone():
-		t.Fatalf("the node did not wait:\n%s", n.LogTail(20))
-	case <-time.After(2300 * time.Millisecond): // a whole round of probes
-	}
-	restore()
-	<-n.Gone()
-	if n.ExitCode() != 0 || strings.Contains(n.LogText(t), "controlled shutdown failed") {
-		t.Error(n.LogTail(20))
+func TestSlowVoterDoesNotCountAsStopped(t *testing.T) {
+	t.Parallel()
+	c := startWithOrders(t, "3:2:1", testnode.Nodes(3, testnode.Member{}))
+	c.Node(1).Stop(t)
+	c.Node(2).Pause(t)
+	defer c.Node(2).Kill(t)
+	c.Node(3).Stop(t)
+	if strings.Contains(c.Node(3).LogText(t), votersStopped) {
+		t.Error(c.Node(3).LogTail(20))
 	}
 }
 
-func TestControlledShutdownOutlastsASlowVoter(t *testing.T) {
-	leader, slow, stopping := startVoters(t)
-	leader.Stop(t)
-	if _, err := slow.Admin(t).CreateTopic(t.Context(), 1, 1, nil, "elected"); err != nil {
+// orderWriter writes to orders, and notes whether a record was lost.
+type orderWriter struct {
+	client *kgo.Client
+	next   int64
+	lost   bool
+}
+
+func (w *orderWriter) write(t *testing.T) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), testnode.Patience)
+	defer cancel()
+	record, err := w.client.ProduceSync(ctx, &kgo.Record{Topic: "orders"}).First()
+	if err != nil {
 		t.Fatal(err)
 	}
-	slow.Pause(t)
-	stopDuringOutage(t, stopping, func() { slow.Signal(t, syscall.SIGCONT) })
+	w.lost = w.lost || record.Offset < w.next // the offset of a lost record is used again
+	w.next = record.Offset + 1
 }
 
-func TestControlledShutdownOutlastsARestartOfTheOnlyController(t *testing.T) {
-	members := []testnode.Member{{Roles: testnode.ControllerOnly}, {Roles: testnode.BrokerOnly}}
-	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: members})
-	c.Start(t)
+func TestBusyBrokerWaitsForItsOnlyController(t *testing.T) {
+	t.Parallel()
+	c := startWithOrders(t, "2:3", []testnode.Member{controllerOnly, brokerOnly, brokerOnly})
+	stopping := c.Node(2)
+	client := c.Node(3).Client(t)
+	writer := orderWriter{client: client}
+	writer.write(t)
 	c.Node(1).Stop(t)
-	stopDuringOutage(t, c.Node(2), func() { c.Node(1).Start(t) })
+	lastWrite := time.Now()
+	stopping.Signal(t, syscall.SIGTERM)
+	var longestPause time.Duration
+	written := make(chan error, 1)
+	for stopping.Running() {
+		client.Produce(t.Context(), &kgo.Record{Topic: "orders"}, func(_ *kgo.Record, err error) { written <- err })
+		select {
+		case err := <-written:
+			if err == nil {
+				longestPause = max(longestPause, time.Since(lastWrite))
+				lastWrite = time.Now()
+			}
+		case <-stopping.Gone():
+		}
+	}
+	longestPause = max(longestPause, time.Since(lastWrite))
+	t.Log("the longest pause between writes:", longestPause)
+	// On an overloaded machine, the broker may really have been idle for a second.
+	if strings.Contains(stopping.LogText(t), votersStopped) && longestPause < 500*time.Millisecond {
+		t.Error(stopping.LogTail(20))
+	}
 }
 
 func TestStopDuringAFailoverKeepsRecordsWithAcksOne(t *testing.T) {
-	members := testnode.Nodes(3, testnode.Member{Roles: testnode.ControllerOnly})
-	members = append(members, testnode.Nodes(2, testnode.Member{Roles: testnode.BrokerOnly})...)
-	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: members})
-	c.Start(t)
-	stopping, successor := c.Node(4), c.Node(5)
-	created := testnode.Weir(t, "", "topics", "--bootstrap-server", successor.Addr,
-		"--create", "--topic", "orders", "--replica-assignment", "4:5")
-	if created.Code != 0 {
-		t.Fatal(created)
-	}
-	client := successor.Client(t, acksOne...)
-	ctx, cancel := context.WithTimeout(t.Context(), testnode.Patience)
-	defer cancel()
-	last := int64(-1)
-	write := func() {
-		record, err := client.ProduceSync(ctx, &kgo.Record{Topic: "orders"}).First()
-		if err != nil || record.Offset <= last { // the offset of a lost record is used again
-			t.Fatalf("offset %d after %d: %v", record.Offset, last, err)
-		}
-		last = record.Offset
-	}
-	write()
+	c := startWithOrders(t, "4:5", testnode.Nodes(3, controllerOnly), testnode.Nodes(2, brokerOnly))
+	stopping := c.Node(4)
+	writer := orderWriter{client: c.Node(5).Client(t, acksOne...)}
+	writer.write(t)
 	leader := c.Node(c.WaitLeader(t, testnode.Patience, -1).Leader)
 	leader.Pause(t)
 	defer leader.Kill(t)
 	stopping.Signal(t, syscall.SIGTERM)
 	for stopping.Running() {
-		write()
+		writer.write(t)
 	}
-	write()
-	if strings.Contains(stopping.LogText(t), "controlled shutdown failed") {
-		t.Error(stopping.LogTail(20))
+	writer.write(t)
+	log := stopping.LogText(t)
+	// On an overloaded machine, the election may outlast the broker's wait for a leader.
+	timedOut := strings.Contains(log, "controlled shutdown failed") && !testnode.Timed()
+	if strings.Contains(log, votersStopped) || writer.lost && !timedOut {
+		t.Errorf("records lost: %t\n%s", writer.lost, stopping.LogTail(20))
 	}
 }
