@@ -85,7 +85,7 @@ func checkInContainer(in config.Input, readOnly bool, logger *slog.Logger) (repo
 	if report.Static == nil {
 		return report, nil
 	}
-	if err := variables.CheckSecurity(report.Static, report.Node, usesBitnami); err != nil {
+	if err := container.CheckSecurity(in, report, usesBitnami); err != nil {
 		return nil, err
 	}
 	if !report.Static.HasLogDir() {

@@ -52,50 +52,106 @@ func TestBitnamiVariablesDescribeOnlyANodeWithoutAnotherRole(t *testing.T) {
 	}
 }
 
-func TestContainerRefusals(t *testing.T) {
-	const (
-		bitnami    = "KAFKA_CFG_NODE_ID=0 "
-		authorizer = "AUTHORIZER_CLASS_NAME=org.apache.kafka.metadata.authorizer.StandardAuthorizer "
-		listener   = "KAFKA_ADVERTISED_LISTENERS=A://localhost:9092 KAFKA_INTER_BROKER_LISTENER_NAME=A " +
-			"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=C:PLAINTEXT,CONTROLLER:PLAINTEXT,A:"
-		tls  = listener + "SSL "
-		sasl = listener + "SASL_PLAINTEXT "
-	)
-	// An empty want says that the node is accepted.
+const (
+	authorizer = "AUTHORIZER_CLASS_NAME=org.apache.kafka.metadata.authorizer.StandardAuthorizer "
+	listenerA  = "KAFKA_ADVERTISED_LISTENERS=A://localhost:9092 KAFKA_INTER_BROKER_LISTENER_NAME=A " +
+		"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=C:PLAINTEXT,CONTROLLER:PLAINTEXT,A:"
+	withTLS  = listenerA + "SSL "
+	withSASL = listenerA + "SASL_PLAINTEXT "
+)
+
+func TestBitnamiRefusals(t *testing.T) {
+	const bitnami = "KAFKA_CFG_NODE_ID=0 "
 	for _, c := range []struct{ variables, want string }{
 		{bitnami + "KAFKA_NODE_ID=1", "KAFKA_NODE_ID has another value"},
 		{bitnami + "KAFKA_CLIENT_PASSWORDS=hunter2", "KAFKA_CLIENT_PASSWORDS: "},
-		{bitnami + sasl + "KAFKA_CLIENT_USERS=a", "KAFKA_CLIENT_USERS: "},
+		{bitnami + withSASL + "KAFKA_CLIENT_USERS=a", "KAFKA_CLIENT_USERS: "},
 		{bitnami + "KAFKA_TLS_TYPE=PEM", "KAFKA_TLS_TYPE: "},
-		{bitnami + tls, "set KAFKA_CFG_SSL_CLIENT_AUTH"},
-		{bitnami + tls + "KAFKA_CFG_SSL_CLIENT_AUTH=none", ""},
-		{bitnami + tls + "KAFKA_TLS_CLIENT_AUTH=none", ""},
+		{bitnami + withTLS, "set KAFKA_CFG_SSL_CLIENT_AUTH"},
+		{bitnami + withTLS + "KAFKA_CFG_SSL_CLIENT_AUTH=none", ""},
+		{bitnami + withTLS + "KAFKA_TLS_CLIENT_AUTH=none", ""},
 		{bitnami + "KAFKA_CLIENT_USERS= ALLOW_PLAINTEXT_LISTENER=yes KAFKA_CFG_" + authorizer, ""},
 		{"KAFKA_CFG_ZOOKEEPER_CONNECT=localhost KAFKA_ZOOKEEPER_PROTOCOL=SASL", "KAFKA_ZOOKEEPER_PROTOCOL: "},
 		{"KAFKA_CFG_ZOOKEEPER_CONNECT=localhost KAFKA_ZOOKEEPER_PROTOCOL=PLAINTEXT", ""},
 		{"KAFKA_CLIENT_USERS=a", "KAFKA_CLIENT_USERS: "},
-		{sasl + "KAFKA_CLIENT_USERS=a", ""},
-		{sasl + "KAFKA_CONTROLLER_USER=a", "KAFKA_CONTROLLER_USER: "},
-		{"KAFKA_CERTIFICATE_PASSWORD=hunter2", "KAFKA_CERTIFICATE_PASSWORD: "},
-		{tls + "KAFKA_CERTIFICATE_PASSWORD=hunter2", ""},
-		{tls + "KAFKA_TLS_A_CLIENT_AUTH=required", "KAFKA_TLS_A_CLIENT_AUTH: "},
-		{tls + "KAFKA_TLS_CLIENT_AUTH=required KAFKA_SSL_CLIENT_AUTH=required", ""},
-		{nodeWithRole + "KAFKA_CFG_" + authorizer, "rename it to KAFKA_AUTHORIZER_CLASS_NAME"},
-		{nodeWithRole + "KAFKA_CFG_" + authorizer + "KAFKA_" + authorizer, ""},
-		{nodeWithRole + "KAFKA_CFG_LISTENERS=SASL_SSL://:9092", "rename it to KAFKA_LISTENERS"},
-		{nodeWithRole + "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=A:SSL", "rename it"},
-		{nodeWithRole + "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=A:PLAINTEXT,SSL:SSL,SASL_SSL:SASL_SSL", ""},
-		{"SCHEMA_REGISTRY_HOST_NAME=r", "KAFKA_WEIR_REGISTRY_LISTENER"},
-		{"CONNECT_BOOTSTRAP_SERVERS=localhost:9092", "former image"},
-		{"SCHEMA_REGISTRY_HOST_NAME=r KAFKA_NODE_ID=1", ""},
-		{"SCHEMA_REGISTRY_HOST_NAME=r " + bitnami, ""},
-		{"SCHEMA_REGISTRY_URL=http://localhost SCHEMA_REGISTRY_SERVICE_HOST=localhost", ""},
+		{withSASL + "KAFKA_CLIENT_USERS=a", ""},
+		{withSASL + "KAFKA_CONTROLLER_USER=a", ""},
+		{"KAFKA_CERTIFICATE_PASSWORD=a KAFKA_CLIENT_USER=a KAFKA_BROKER_PASSWORD=a KAFKA_TLS_TYPE=JKS", ""},
+		{listenerA + "PLAINTEXT KAFKA_CLIENT_USERS=a KAFKA_TLS_CLIENT_AUTH=required", ""},
+		{"KAFKA_ZOOKEEPER_CONNECT=localhost KAFKA_ZOOKEEPER_USER=a", ""},
+		{bitnami + "KAFKA_TLS_CLIENT_AUTH=required", "KAFKA_TLS_CLIENT_AUTH: "},
+		{bitnami + "ALLOW_PLAINTEXT_LISTENER=no", "ALLOW_PLAINTEXT_LISTENER: "},
+		{bitnami + withSASL + "ALLOW_PLAINTEXT_LISTENER=no", ""},
+		{listenerA + "SASL_SSL KAFKA_TLS_CLIENT_AUTH=required", ""},
+		{listenerA + "SASL_SSL KAFKA_TLS_A_CLIENT_AUTH=required KAFKA_SSL_CLIENT_AUTH=required", "name.a.ssl.client"},
+		{withTLS + "KAFKA_CERTIFICATE_PASSWORD=hunter2", ""},
+		{withTLS + "KAFKA_TLS_A_CLIENT_AUTH=required", "KAFKA_TLS_A_CLIENT_AUTH: "},
+		{withTLS + "KAFKA_TLS_CLIENT_AUTH=required KAFKA_SSL_CLIENT_AUTH=required", ""},
 	} {
-		_, _, err := loadContainer(t, c.variables+" KAFKA_LOG_DIRS="+t.TempDir())
-		got := fmt.Sprint(err)
-		if (err == nil) != (c.want == "") || !strings.Contains(got, c.want) || strings.Contains(got, "hunter2") {
-			t.Errorf("%s: got %v, want %q", c.variables, err, c.want)
-		}
+		checkRefusal(t, c.variables, c.want)
+	}
+}
+
+// checkRefusal requires that the node is accepted if want is empty.
+func checkRefusal(t *testing.T, variables, want string) {
+	t.Helper()
+	_, _, err := loadContainer(t, variables+" KAFKA_LOG_DIRS="+t.TempDir())
+	got := fmt.Sprint(err)
+	if (err == nil) != (want == "") || !strings.Contains(got, want) || strings.Contains(got, "hunter2") {
+		t.Errorf("%s: got %v, want %q", variables, err, want)
+	}
+}
+
+func TestUnreadSettingIsRefusedOnlyIfItWouldProtect(t *testing.T) {
+	const (
+		refused  = "rename it to KAFKA_"
+		everyone = "ALLOW_EVERYONE_IF_NO_ACL_FOUND="
+		mapping  = "LISTENER_SECURITY_PROTOCOL_MAP="
+	)
+	for _, c := range []struct{ node, unread, want string }{
+		{"", authorizer, refused},
+		{"KAFKA_" + authorizer, "AUTHORIZER_CLASS_NAME=kafka.security.authorizer.AclAuthorizer", ""},
+		{"KAFKA_" + authorizer, everyone + "false", ""},
+		{"KAFKA_" + authorizer + "KAFKA_" + everyone + "true", everyone + "false", refused},
+		{"", "LISTENERS=SASL_SSL://:9092", refused},
+		{withTLS, "LISTENERS=SASL_SSL://:9092", refused},
+		{withTLS, "LISTENERS=SSL://:9092", ""},
+		{"", "ADVERTISED_LISTENERS=PLAINTEXT://ssl:9092", ""},
+		{"", mapping + "A:SSL", refused},
+		{"", mapping + "A:PLAINTEXT,SSL:SSL,SASL_SSL:SASL_SSL", ""},
+		{withTLS, mapping + "A:SSL", ""},
+		{withTLS, mapping + "A:SSL,C:SSL", refused},
+		{"", "SECURITY_INTER_BROKER_PROTOCOL=SSL", refused},
+		{withTLS, "SECURITY_INTER_BROKER_PROTOCOL=SSL", ""},
+		{"", "SSL_CLIENT_AUTH=required", ""},
+		{withTLS, "SSL_CLIENT_AUTH=required", refused},
+		{withTLS, "LISTENER_NAME_A_SSL_CLIENT_AUTH=required", refused},
+		{"", "SSL_ENABLED_PROTOCOLS=TLSv1.3", ""},
+		{withTLS, "SSL_ENABLED_PROTOCOLS=TLSv1.3", refused},
+		{withSASL, "SASL_OAUTHBEARER_EXPECTED_AUDIENCE=a", refused},
+		{withSASL, "NUM_PARTITIONS=2", ""},
+	} {
+		checkRefusal(t, nodeWithRole+c.node+" KAFKA_CFG_"+c.unread, c.want)
+	}
+}
+
+func TestOnlyAnotherServiceIsRefused(t *testing.T) {
+	const registry = "SCHEMA_REGISTRY_HOST_NAME=r "
+	for _, c := range []struct{ variables, want string }{
+		{registry, "KAFKA_WEIR_REGISTRY_LISTENER"},
+		{registry + "KAFKA_PORT=tcp://127.0.0.1:9092 KAFKA_HEAP_OPTS=-Xmx1g", "KAFKA_WEIR_REGISTRY_LISTENER"},
+		{"CONNECT_BOOTSTRAP_SERVERS=localhost:9092", "former image"},
+		{"KAFKA_REST_BOOTSTRAP_SERVERS=localhost:9092", "former image"},
+		{registry + "KAFKA_NODE_ID=1", ""},
+		{registry + "KAFKA_CFG_NODE_ID=1", ""},
+		{registry + "KAFKA_NUM_PARTITIONS=3", ""},
+		{registry + "KAFKA_ZOOKEEPER_CONNECT=localhost", ""},
+		{registry + "KAFKA_WEIR_REGISTRY_LISTENER=:8081", ""},
+		{registry + "CLUSTER_ID=c", ""},
+		{"SCHEMA_REGISTRY_URL=http://localhost SCHEMA_REGISTRY_SERVICE_HOST=localhost", ""},
+		{"SCHEMA_REGISTRY_PORT=tcp://127.0.0.1:8081 SCHEMA_REGISTRY_PORT_8081_TCP_PORT=8081", ""},
+	} {
+		checkRefusal(t, c.variables, c.want)
 	}
 }
 
@@ -123,6 +179,19 @@ func TestOnlyADeniedVolumeGetsTheOwnerHint(t *testing.T) {
 	} {
 		if err := adviseOnVolume(cause, node); strings.Contains(err.Error(), "chown") != want {
 			t.Error(err)
+		}
+	}
+}
+
+func TestOfflineDirectoryGetsTheOwnerHint(t *testing.T) {
+	t.Setenv("NOTIFY_SOCKET", "")
+	node := &config.Node{MetadataDir: "/a", LogDirs: []string{"/a", "/b"}}
+	for cause, want := range map[error]bool{fs.ErrPermission: true, fs.ErrInvalid: false} {
+		var log strings.Builder
+		failures := []error{&fs.PathError{Path: "/b/.lock", Err: cause}}
+		serverFlags{fromEnv: true}.logDirHints(failures, node, slog.New(slog.NewTextHandler(&log, nil)))
+		if strings.Contains(log.String(), "chown") != want {
+			t.Errorf("%v: %s", cause, &log)
 		}
 	}
 }

@@ -12,6 +12,9 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/vfs"
+	"weir/internal/broker/preflight"
+	"weir/internal/config"
 	"weir/internal/container"
 )
 
@@ -49,4 +52,33 @@ func awaitPodLimit(ctx context.Context, variables container.Variables, logger *s
 			return ctx.Err()
 		}
 	}
+}
+
+// guardPodVolume keeps a chart that could not see the earlier release from opening secured data.
+// The broker's last registration shows how that release served it.
+func guardPodVolume(fsys vfs.FS, static *config.Static, node *config.Node, logger *slog.Logger) error {
+	file := os.Getenv(container.PodGuardVariable)
+	if file == "" {
+		return nil
+	}
+	_, err := os.Stat(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	img, err := preflight.Data{FS: fsys, Node: node}.ReadImage()
+	if err != nil { // the start reports or repairs that, and the other pods check their own copies
+		logger.Warn("cannot check whether this volume was secured", "err", err)
+	}
+	if img == nil {
+		return nil
+	}
+	var protocols []string
+	if last, registered := img.Broker(node.NodeID); registered {
+		for _, endpoint := range last.Endpoints {
+			protocols = append(protocols, endpoint.ProtocolName())
+		}
+	}
+	return container.CheckStillSecured(protocols, static, node)
 }

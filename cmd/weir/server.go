@@ -154,6 +154,9 @@ func runServer(ctx context.Context, f serverFlags, args []string) error {
 			if err = formatEmpty(fsys, static, node, os.Getenv(clusterIDVariable), release, logger); err == nil {
 				err = awaitPodLimit(ctx, container.Read(os.Environ()), logger)
 			}
+			if err == nil {
+				err = guardPodVolume(fsys, static, node, logger)
+			}
 		case len(args) == 0:
 			err = formatFresh(fsys, node, release, logger)
 		}
@@ -208,11 +211,9 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 		if signals.Err() != nil {
 			return nil // asked to stop before it was up
 		}
-		if f.fromEnv && !isService() {
-			err = adviseOnVolume(err, node)
-		}
-		return advise(adopt.ExplainConflict(fsys, node, err), node, args)
+		return f.adviseOnStart(adopt.ExplainConflict(fsys, node, err), node, args)
 	}
+	f.logDirHints(b.DirErrors(), node, logger)
 	logger.Info("serving", "node", node.NodeID, "cluster", b.ClusterID(), "listeners", addresses(b.Addresses()),
 		"pid", os.Getpid(), "took", time.Since(start).Round(time.Millisecond))
 	service.ready(fmt.Sprintf("serving as node %d of cluster %s", node.NodeID, b.ClusterID()))
@@ -251,6 +252,24 @@ func tuneProcess(static *config.Static, logger *slog.Logger) {
 	}
 	if !static.Bool("weir.metrics.pprof.enable") {
 		runtime.MemProfileRate = 0 // linking pprof turns on the sampling of allocations
+	}
+}
+
+// adviseOnStart is advise with the hints for a container.
+func (f serverFlags) adviseOnStart(err error, node *config.Node, args []string) error {
+	if f.fromEnv && sudoPrefix() == "" {
+		err = adviseOnVolume(err, node)
+	}
+	return advise(err, node, args)
+}
+
+// logDirHints gives a directory that starts offline the hint that it would get as the only one.
+func (f serverFlags) logDirHints(failures []error, node *config.Node, logger *slog.Logger) {
+	for _, err := range failures {
+		_, hint, found := strings.Cut(f.adviseOnStart(err, node, nil).Error(), "\nhint: ")
+		if found {
+			logger.Warn("a log directory is not writable; fix that and restart the node", "err", err, "hint", hint)
+		}
 	}
 }
 

@@ -192,5 +192,16 @@ func (b *Broker) offlineDirs() []uuid.UUID {
 	return out
 }
 
+// DirErrors returns the reason for each log directory that is offline.
+func (b *Broker) DirErrors() (errs []error) {
+	if b.dirs == nil {
+		return nil
+	}
+	for _, d := range b.dirs.OfflineDirs() {
+		errs = append(errs, b.dirs.Failure(d))
+	}
+	return errs
+}
+
 // served are the feature levels that this node serves in full.
 func (b *Broker) served() []image.FeatureRange { return format.ServedWith(b.o.Static) }

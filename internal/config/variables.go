@@ -3,7 +3,6 @@ package config
 import (
 	"maps"
 	"slices"
-	"strings"
 )
 
 // CheckVariables adds to r, which Check made from environ, the mistakes of compose files that are valid as settings.
@@ -16,14 +15,6 @@ func (r *Report) CheckVariables(environ []string) {
 			r.Warnings = slices.DeleteFunc(r.Warnings, func(w Warning) bool { return w.File == name })
 			r.Warnings = append(r.Warnings, Warning{Key: name, Message: name + " has no effect; did you mean CLUSTER_ID?", Ignored: true})
 		}
-	}
-	if r.Static == nil {
-		return
-	}
-	isBitnami := func(name string) bool { return strings.HasPrefix(name, variablePrefix+"CFG_") }
-	if r.Static.settings["process.roles"].file == defaultsPlace && slices.ContainsFunc(names, isBitnami) {
-		r.Problems = append(r.Problems, &Error{Reason: "KAFKA_CFG_* variables belong to Bitnami's image and are not read, so this node " +
-			"would run alone on default settings; rename them to KAFKA_*, and set CLUSTER_ID"})
 	}
 	if len(r.Problems) > 0 {
 		r.Static, r.Node = nil, nil

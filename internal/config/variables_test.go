@@ -15,7 +15,6 @@ func TestCheckVariables(t *testing.T) {
 		want    string // in a problem if refused, otherwise in a warning; empty for neither
 	}{
 		{environ: "KAFKA_CREATE_TOPICS=a:1:1"},
-		{environ: dirs + "KAFKA_CFG_PROCESS_ROLES=broker", refused: true, want: "rename them to KAFKA_*"},
 		{environ: dirs + broker + "KAFKA_CFG_NUM_PARTITIONS=2", want: "did you mean num.partitions?"},
 		{environ: dirs + "KAFKA_KRAFT_CLUSTER_ID=a", want: "did you mean CLUSTER_ID?"},
 		{environ: `KAFKA_LOG_DIRS="/data"`, refused: true, want: "KAFKA_LOG_DIRS: the quotes"},

@@ -4,9 +4,11 @@
 //	variables.go the environment, and warnings about the parts of it that cannot work
 //	bitnami.go   Bitnami's names for the variables
 //	security.go  Bitnami's variables that ask for security
+//	unread.go    whether a node is less secure without a KAFKA_CFG_* variable
 //	services.go  the variables of servers that are not Kafka nodes
 //	volumes.go   which directory holds the data when no variable names one
 //	zookeeper.go the variables of a ZooKeeper service, as the settings of a controller
+//	podguard.go  whether a pod would open data that was secured
 //	topics.go    KAFKA_CREATE_TOPICS
 //	pod.go       the settings of a pod of the Helm chart
 //	ready.go     the phrases that scripts wait for in the log

@@ -15,6 +15,8 @@ const (
 	PodPropertiesVariable = "WEIR_POD_PROPERTIES"
 	// PodLimitVariable names a file with a number. While the file exists, only pods with a lower number start their node.
 	PodLimitVariable = "WEIR_POD_LIMIT_FILE"
+	// PodGuardVariable names a file. While it exists, a node does not start with less security than it last had.
+	PodGuardVariable = "WEIR_POD_GUARD_FILE"
 	// PodSuperUserVariable is set if the nodes must admit each other without stored users or ACLs. A check then needs no data.
 	PodSuperUserVariable = "WEIR_POD_SUPER_USER"
 

@@ -14,99 +14,96 @@ var (
 	loginVariable = lazy.Regexp(`^KAFKA_(CLIENT|BROKER|INTER_BROKER|CONTROLLER)_(USER|PASSWORD)S?(_FILE)?$`)
 	tlsVariable   = lazy.Regexp(`^KAFKA_(CERTIFICATE_PASSWORD(_FILE)?|TLS_(TYPE|TRUSTSTORE_FILE))$`)
 	// clientAuthVariable may have a listener's name in its middle.
-	clientAuthVariable     = lazy.Regexp(`^KAFKA_TLS_(?:(\w+)_)?CLIENT_AUTH$`)
-	zooKeeperLoginVariable = lazy.Regexp(`^KAFKA_ZOOKEEPER_(USER|PASSWORD(_FILE)?|PROTOCOL)$`)
-)
-
-var (
-	bitnamiVariable = lazy.Regexp(`^` + bitnamiPrefix)
-	// securityRequest matches NAME=value if that turns on TLS, a login or access control.
-	securityRequest = lazy.Regexp(`(?is)^\w+_(AUTHORIZER_CLASS_NAME=|SSL_CLIENT_AUTH=\s*requ|NO_ACL_FOUND=\s*false|` +
-		`LISTENERS=.*(SSL|SASL)\w*://|(PROTOCOL_MAP=.*:|INTER_BROKER_PROTOCOL=)\s*(SSL|SASL))`)
-	// defaultMapping matches the entries that many protocol maps list without using them.
-	defaultMapping = lazy.Regexp(`\b(SSL:SSL|SASL_SSL:SASL_SSL|SASL_PLAINTEXT:SASL_PLAINTEXT)\b`)
+	clientAuthVariable = lazy.Regexp(`^KAFKA_TLS_(?:(\w+)_)?CLIENT_AUTH$`)
+	// userListVariable matches the logins that, unlike a single one, cannot be meant for a client.
+	userListVariable = lazy.Regexp(`^KAFKA_CLIENT_(USERS|PASSWORDS)(_FILE)?$`)
+	bitnamiVariable  = lazy.Regexp(`^` + bitnamiPrefix)
 )
 
 // CheckSecurity refuses each of Bitnami's variables that asks for security which the node would not get.
-// translated says that v comes from TranslateBitnami. Other nodes may have secured themselves with Kafka's own keys,
-// and still carry such variables.
-func (v Variables) CheckSecurity(static *config.Static, node *config.Node, translated bool) error {
+// translated says that the environment comes from TranslateBitnami. Other nodes may carry leftover passwords, or those
+// of a client. In Bitnami's image too, these secure nothing unless a listener asks for them.
+func CheckSecurity(in config.Input, report *config.Report, translated bool) error {
+	v, static, node := Read(in.Environ), report.Static, report.Node
 	var problems []error
-	refuse := func(name, fix string) {
+	refuse := func(fix string, names ...string) {
 		reason := "this variable of Bitnami's image asks for security, but is not read; " + fix +
 			" (see docs/operate/security.md)"
-		problems = append(problems, &config.Error{File: name, Reason: reason})
-	}
-	for _, name := range v.matching(loginVariable()) {
-		if translated || lacksLogin(node, name) {
-			refuse(name, "remove it, and put the users into sasl.jaas.config of a SASL listener")
+		for _, name := range names {
+			problems = append(problems, &config.Error{File: name, Reason: reason})
 		}
 	}
-	for _, name := range v.matching(tlsVariable()) {
-		if translated || node.Broker && !slices.ContainsFunc(node.Listeners, config.Listener.TLS) {
-			refuse(name, "remove it, and set ssl.keystore.* and ssl.truststore.* for a TLS listener")
+	const loginFix = "remove it, and put the users into sasl.jaas.config of a SASL listener"
+	if translated {
+		refuse(loginFix, v.matching(loginVariable())...)
+		refuse("remove it, and set ssl.keystore.* and ssl.truststore.*", v.matching(tlsVariable())...)
+		if v["KAFKA_TLS_CLIENT_AUTH"] == "" {
+			problems = append(problems, requireClientAuthChoice(static, node))
 		}
+		const allowPlaintext = "ALLOW_PLAINTEXT_LISTENER"
+		if isNo(v[allowPlaintext]) && slices.ContainsFunc(node.DataListeners(), isPlaintext) {
+			refuse("remove it, or secure the listeners", allowPlaintext)
+		}
+	} else if !maySet(in, "listeners", "advertised.listeners", "listener.security.protocol.map") {
+		refuse(loginFix, v.matching(userListVariable())...)
 	}
 	for _, name := range v.matching(clientAuthVariable()) {
 		listener := clientAuthVariable().FindStringSubmatch(name)[1]
-		if v[name] != "none" && lacksClientAuth(static, node, listener, v[name]) {
-			refuse(name, "remove it, and set ssl.client.auth for a TLS listener")
+		lacksTLS := translated && v[name] != "none" && !slices.ContainsFunc(node.Listeners, config.Listener.TLS)
+		if lacksTLS || lacksClientAuth(static, node, listener, v[name]) {
+			refuse("remove it, and set "+clientAuthKey(listener)+" for a TLS listener", name)
 		}
 	}
-	for _, name := range v.matching(zooKeeperLoginVariable()) {
-		if static.JoinsByZooKeeper() && v[name] != "PLAINTEXT" {
-			refuse(name, "remove it, because Weir's ZooKeeper listener has no TLS or authentication")
-		}
+	const zooKeeperProtocol = "KAFKA_ZOOKEEPER_PROTOCOL"
+	if static.JoinsByZooKeeper() && isWeaker("PLAINTEXT", v[zooKeeperProtocol]) {
+		refuse("remove it, because Weir's ZooKeeper listener has no TLS or authentication", zooKeeperProtocol)
 	}
 	for _, name := range v.matching(bitnamiVariable()) {
-		if securityRequest().MatchString(name+"="+defaultMapping().ReplaceAllString(v[name], "")) &&
-			!v.isInForce(static, name) {
-			refuse(name, "rename it to "+plainName(name)+", or remove it")
+		if v[plainName(name)] != v[name] && missesProtection(static, node, name, v[name]) {
+			refuse("rename it to "+plainName(name)+", or remove it", name)
 		}
-	}
-	if translated && v["KAFKA_TLS_CLIENT_AUTH"] == "" {
-		problems = append(problems, requireClientAuthChoice(static, node))
 	}
 	return errors.Join(problems...)
 }
 
-// isInForce reports whether another source gives the value of an unread KAFKA_CFG_* variable.
-func (v Variables) isInForce(static *config.Static, name string) bool {
-	key := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(name, bitnamiPrefix), "_", "."))
-	value, _ := static.Raw(key)
-	return value == v[name] || v[plainName(name)] == v[name] || key == "authorizer.class.name" && value != ""
+func isNo(value string) bool {
+	return slices.Contains([]string{"no", "false", "0"}, strings.ToLower(strings.TrimSpace(value)))
 }
 
-func lacksLogin(node *config.Node, variable string) bool {
-	if strings.HasPrefix(variable, "KAFKA_CONTROLLER_") {
-		return !strings.HasPrefix(node.ControllerProtocol, "SASL")
-	}
-	return node.Broker && !slices.ContainsFunc(node.DataListeners(), config.Listener.SASL)
+func isPlaintext(l config.Listener) bool { return !l.TLS() && !l.SASL() }
+
+// isWeaker reports whether the security protocol got lacks the TLS or the login of want.
+func isWeaker(got, want string) bool {
+	return slices.ContainsFunc([]string{"SSL", "SASL"}, func(part string) bool {
+		return strings.Contains(strings.ToUpper(want), part) && !strings.Contains(got, part)
+	})
 }
 
-// lacksClientAuth checks the named listener, or all TLS listeners if the name is empty.
+// lacksClientAuth checks the named listener. Without a name, it checks those that follow plain ssl.client.auth.
 func lacksClientAuth(static *config.Static, node *config.Node, listener, want string) bool {
-	found := false
-	for _, l := range node.Listeners {
-		if !l.TLS() || listener != "" && l.Name != listener {
-			continue
-		}
-		found = true
+	want = strings.ToLower(strings.TrimSpace(want))
+	return want != "none" && slices.ContainsFunc(node.Listeners, func(l config.Listener) bool {
+		_, hasOwn := static.Raw(clientAuthKey(l.Name))
+		applies := l.Name == listener || listener == "" && !l.SASL() && !hasOwn
 		got := clientAuth(static, l)
-		if got != want && got != "required" {
-			return true
-		}
-	}
-	return node.Broker && !found
+		return l.TLS() && applies && got != want && got != "required"
+	})
 }
 
-// clientAuth returns a listener's ssl.client.auth as written, or "" if that is not set.
+func clientAuthKey(listener string) string {
+	if listener == "" {
+		return "ssl.client.auth"
+	}
+	return "listener.name." + strings.ToLower(listener) + ".ssl.client.auth"
+}
+
+// clientAuth returns a listener's ssl.client.auth, or "" if that is not set. SASL_SSL reads only the listener's key.
 func clientAuth(static *config.Static, l config.Listener) string {
-	value, isSet := static.Raw("listener.name." + strings.ToLower(l.Name) + ".ssl.client.auth")
-	if !isSet {
+	value, isSet := static.Raw(clientAuthKey(l.Name))
+	if !isSet && !l.SASL() {
 		value, _ = static.Raw("ssl.client.auth")
 	}
-	return config.Trim(value)
+	return strings.ToLower(config.Trim(value))
 }
 
 // requireClientAuthChoice keeps an SSL listener from admitting everyone because the two images' defaults differ.

@@ -367,6 +367,13 @@ func (s *Set) OfflineDirs() []*Dir {
 	return out
 }
 
+// Failure returns the reason why d is offline, or nil.
+func (s *Set) Failure(d *Dir) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return d.failed
+}
+
 // ByID returns the live directory with the id, or nil.
 func (s *Set) ByID(id uuid.UUID) *Dir {
 	s.mu.Lock()
