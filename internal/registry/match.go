@@ -21,10 +21,15 @@ type Formats interface {
 type Fingerprint struct {
 	text, normalized [sha256.Size]byte
 	resolved         [sha256.Size]byte // of the normalized text without references; zero if there is no such text
+	legacy           [sha256.Size]byte // see schema.Keys
+	isLegacy         bool
 }
 
 // NewFingerprint returns the fingerprint of a schema.
 func NewFingerprint(s schema.Schema) Fingerprint {
+	if matcher, ok := s.(schema.Matcher); ok {
+		return fingerprintKeys(matcher.Keys())
+	}
 	f := Fingerprint{text: sha256.Sum256([]byte(s.Text())), normalized: sha256.Sum256([]byte(s.Normalized()))}
 	if resolver, ok := s.(schema.Resolver); ok {
 		// If it is too large to resolve, then no request can hold it in that form.
@@ -47,6 +52,7 @@ type Request struct {
 	ID, Version int32  // chosen by the caller, if positive
 	GUID        string // that an imported schema had, if known
 	Normalize   bool
+	Verbatim    bool // store the text exactly as it was sent, unless it is normalized
 	Access      Access
 	Formats     Formats
 }
@@ -60,6 +66,8 @@ type candidate struct {
 	// A schema that does not parse can still match one that another registry stored.
 	parsed   schema.Schema
 	parseErr error
+
+	ignoresBuiltIns, acceptsLegacy bool // see matchGenerated
 }
 
 func (s *State) prepare(r Request) (*candidate, error) {
@@ -69,6 +77,7 @@ func (s *State) prepare(r Request) (*candidate, error) {
 	}
 	c.stored = r.Definition
 	importing := s.Mode(r.Subject) == Import
+	senderNormalizes := r.Normalize && r.Text != "" && !importing
 	if !importing {
 		r.Normalize = r.Normalize || c.config.Normalize != nil && *c.config.Normalize
 		c.stored = c.config.complete(r.Definition, s.history(r.Subject, false))
@@ -88,10 +97,10 @@ func (s *State) prepare(r Request) (*candidate, error) {
 		c.parseErr = err
 		return c, nil
 	}
-	if c.parsed, err = r.Formats.Parse(c.stored.Format(), source); err == nil {
+	if c.parsed, err = c.parse(source, senderNormalizes); err == nil {
 		if r.Normalize {
 			c.stored.Text = c.parsed.Normalized()
-		} else if !importing {
+		} else if !importing && !r.Verbatim {
 			c.stored.Text = c.parsed.Text()
 		}
 		source.Text = c.stored.Text
@@ -152,6 +161,9 @@ func (c *candidate) matchBy(versions []*Version, equal func(stored, sent []byte)
 // matchParsed returns the first version that is printed like the candidate, or else the first that is the same schema
 // in another form.
 func (c *candidate) matchParsed(versions []*Version) *Version {
+	if v := c.matchLegacyText(versions); v != nil {
+		return v
+	}
 	r := c.request
 	var want Fingerprint
 	if c.parseErr == nil {
@@ -169,6 +181,8 @@ func (c *candidate) matchParsed(versions []*Version) *Version {
 		sameReferences := c.hasReferencesOf(v)
 		switch {
 		case sameReferences && got.hasTextOf(want, r.Normalize):
+			return v
+		case sameReferences && c.acceptsLegacy && got.isLegacy && got.legacy == want.legacy:
 			return v
 		case equivalent != nil:
 		case v.Format() == schema.Avro:
@@ -188,11 +202,16 @@ func (c *candidate) matchParsed(versions []*Version) *Version {
 
 // hasReferencesOf ignores their order, which some clients take from a hash table, and whether they spell out their context.
 func (c *candidate) hasReferencesOf(v *Version) bool {
-	if len(v.References) != len(c.stored.References) {
+	if len(v.References) != len(c.stored.References) && v.Type != schema.Protobuf {
 		return false
 	}
 	byName := func(references []Reference) []Reference {
-		return slices.SortedStableFunc(slices.Values(references), func(a, b Reference) int { return cmp.Compare(a.Name, b.Name) })
+		sorted := slices.Clone(references)
+		slices.SortStableFunc(sorted, func(a, b Reference) int { return cmp.Compare(a.Name, b.Name) })
+		if c.ignoresBuiltIns {
+			sorted = slices.DeleteFunc(sorted, isBuiltIn)
+		}
+		return slices.Compact(sorted) // Go's serializer lists a public import twice
 	}
 	return slices.EqualFunc(byName(v.References), byName(c.stored.References), func(a, b Reference) bool {
 		context := v.Subject.Context
@@ -213,9 +232,7 @@ func (s *State) Lookup(r Request, withDeleted bool) (*Version, error) {
 	}
 	v := c.match(versions)
 	if v == nil && r.Type == schema.Protobuf {
-		// A serializer sends a descriptor, which spells out the type names that the registered file may have abbreviated.
-		c.request.Normalize = true
-		v = c.match(versions)
+		v = c.matchGenerated(versions)
 	}
 	if v != nil {
 		return v, nil

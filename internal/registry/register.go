@@ -102,6 +102,10 @@ func (c *candidate) assignID(v *Version) error {
 			}
 		}
 	}
+	if twin := c.findTwin(context); twin != nil {
+		v.copySchema(twin)
+		return nil
+	}
 	highest := max(c.state.HighestID(context), c.state.usedIDs)
 	if highest == math.MaxInt32 {
 		return Errorf(NotPermitted, "The context has used its last id")

@@ -173,7 +173,7 @@ func (d *Decoder) detect(ctx context.Context, data, idHeader []byte) Value {
 	if err != nil {
 		return result("", f.id.String(), data, nil, err)
 	}
-	text, err := decodeFramed(s, f, "")
+	text, err := decodeFramed(s, f, selector{})
 	if err != nil && d.discovered && !f.inHeader && len(data) == 8 {
 		return guess(data)
 	}

@@ -3,20 +3,21 @@ package decode
 import (
 	"fmt"
 
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"weir/internal/registry/proto"
 	formats "weir/internal/registry/schema"
 )
 
-type protoSchema struct{ file proto.File }
+type protoSchema struct{ file *proto.Schema }
 
 func compileProto(main source, references []source) (schema, error) {
 	imports := make([]formats.Reference, len(references))
 	for i, r := range references {
 		imports[i] = formats.Reference{Name: r.name, Text: r.text}
 	}
-	file, err := proto.LinkForDecoding(formats.Reference{Name: main.name, Text: main.text}, imports)
+	file, err := proto.Link(formats.Reference{Name: main.name, Text: main.text}, imports)
 	if err != nil {
 		return nil, err
 	}
@@ -25,29 +26,85 @@ func compileProto(main source, references []source) (schema, error) {
 
 func (*protoSchema) format() Format { return Protobuf }
 
+// message returns the message of a record that has no indexes, or whose message the user has named.
 func (s *protoSchema) message(which selector) (protoreflect.MessageDescriptor, error) {
 	messages := s.file.Descriptor.Messages()
 	switch {
 	case which.name != "":
 		return s.file.FindMessage(which.name)
-	case which.indexes == nil && messages.Len() == 1:
+	case messages.Len() == 1:
 		return messages.Get(0), nil
-	case which.indexes == nil:
-		return nil, fmt.Errorf("choose the message with --key-message or --value-message; the file has %s", s.file.MessageNames())
 	}
-	var m protoreflect.MessageDescriptor
-	for _, index := range which.indexes {
-		if m = nthMessage(messages, index); m == nil {
-			return nil, fmt.Errorf("there is no message with the indexes %v", which.indexes)
-		}
-		messages = m.Messages()
-	}
-	return m, nil
+	return nil, fmt.Errorf("choose the message with --key-message or --value-message; the file has %s",
+		s.file.MessageNames())
 }
 
-func nthMessage(messages protoreflect.MessageDescriptors, index int) protoreflect.MessageDescriptor {
-	if index < 0 || index >= messages.Len() || messages.Get(index).IsMapEntry() {
-		return nil
+// identify returns the message of a record. Some serializers count the entries of maps although the stored text does
+// not declare them, so the payload has to rule out the messages that it cannot be.
+func (s *protoSchema) identify(payload []byte, which selector) (protoreflect.MessageDescriptor, error) {
+	if which.name != "" || which.indexes == nil {
+		return s.message(which)
 	}
-	return messages.Get(index)
+	declared, others := s.file.MessageAt(which.indexes)
+	if declared != nil && len(others) == 0 {
+		return declared, nil
+	}
+	var fitting []protoreflect.MessageDescriptor
+	if declared != nil && fits(declared, payload) {
+		if !which.idIgnored && !s.file.HasDoubtfulIndexes() {
+			return declared, nil
+		}
+		fitting = append(fitting, declared)
+	}
+	const maxTried = 100 // each try reads the payload; the other messages are not ruled out
+	for i, m := range others {
+		if i >= maxTried || fits(m, payload) {
+			fitting = append(fitting, m)
+		}
+	}
+	switch {
+	case len(fitting) == 1:
+		return fitting[0], nil
+	case len(fitting) > 1:
+		return nil, fmt.Errorf("it is a %s or a %s, depending on whether its writer counted maps in the indexes %v; "+
+			"choose with --value-schema and --value-message, or their forms for keys",
+			fitting[0].FullName(), fitting[1].FullName(), which.indexes)
+	case declared == nil:
+		return nil, fmt.Errorf("there is no message with the indexes %v", which.indexes)
+	}
+	return declared, nil
+}
+
+// fits reports whether a message has a field of the right encoding for each of the payload's outermost values.
+func fits(m protoreflect.MessageDescriptor, payload []byte) bool {
+	for len(payload) > 0 {
+		number, wireType, size := protowire.ConsumeField(payload)
+		if size < 0 {
+			return false
+		}
+		payload = payload[size:]
+		switch field := m.Fields().ByNumber(number); {
+		case m.ExtensionRanges().Has(number):
+		case field == nil:
+			return false
+		case field.IsList() && wireType == protowire.BytesType: // it may be packed
+		case wireType != wireTypeOf(field.Kind()):
+			return false
+		}
+	}
+	return true
+}
+
+func wireTypeOf(kind protoreflect.Kind) protowire.Type {
+	switch kind {
+	case protoreflect.StringKind, protoreflect.BytesKind, protoreflect.MessageKind:
+		return protowire.BytesType
+	case protoreflect.GroupKind:
+		return protowire.StartGroupType
+	case protoreflect.FloatKind, protoreflect.Fixed32Kind, protoreflect.Sfixed32Kind:
+		return protowire.Fixed32Type
+	case protoreflect.DoubleKind, protoreflect.Fixed64Kind, protoreflect.Sfixed64Kind:
+		return protowire.Fixed64Type
+	}
+	return protowire.VarintType
 }

@@ -48,3 +48,59 @@ func TestProtobufEncodesWhatIsDecoded(t *testing.T) {
 		}
 	}
 }
+
+func TestProtobufIndexesAfterMaps(t *testing.T) {
+	const file = `syntax = "proto3";
+
+message Event {
+  map<string, string> labels = 1;
+
+  message Paid {
+    int64 paid = 1;
+  }
+  message Refunded {
+    int64 refunded = 1;
+  }
+  message Noted {
+    string note = 1;
+  }
+}
+`
+	handwritten := "// Events\n" + file
+	fromGo := strings.ReplaceAll(file, "}\n  message", "}\n\n  message")
+	const either = "it is a Event.Refunded or a Event.Paid"
+	for _, c := range []struct {
+		name, text    string
+		idIgnored     bool
+		index         int
+		payload, want string
+	}{
+		{"first", handwritten, false, 0, "\x08\x07", `{"paid":7}`},
+		{"second", handwritten, false, 1, "\x08\x07", `{"refunded":7}`},
+		{"unknown field", handwritten, false, 1, "\x10\x07", `{"refunded":0,"@unknown"`},
+		{"only a counted map fits", handwritten, false, 2, "\x08\x07", `{"refunded":7}`},
+		{"only a counted map is in range", handwritten, false, 3, "\x0a\x01a", `{"note":"a"}`},
+		{"out of range", handwritten, false, 4, "", "no message with the indexes"},
+		{"printed by an older version", file, false, 1, "\x08\x07", either},
+		{"printed, but clear", file, false, 2, "\x0a\x01a", `{"note":"a"}`},
+		{"sent by Go", fromGo, false, 1, "\x08\x07", either},
+		{"local file", handwritten, true, 1, "\x08\x07", either},
+	} {
+		s, err := compileProto(source{name: "e.proto", text: c.text}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := s.decode([]byte(c.payload), selector{indexes: []int{0, c.index}, idIgnored: c.idIgnored})
+		if err != nil {
+			got = []byte(err.Error())
+		}
+		if !strings.Contains(string(got), c.want) {
+			t.Errorf("%s: got %s, want %s", c.name, got, c.want)
+		}
+	}
+}
+
+func TestProtobufUntidyEnums(t *testing.T) {
+	const text = `syntax = "proto3"; enum A { ON = 1; } enum B { ON = 0; } message M { A a = 1; B b = 2; }`
+	expect(t, decodeValue(withSchema(t, "m.proto", text, ""), "\x10\x00"), `protobuf {"a":0,"b":"ON"}`)
+}

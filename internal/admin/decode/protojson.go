@@ -22,7 +22,7 @@ const (
 )
 
 func (s *protoSchema) decode(payload []byte, which selector) ([]byte, error) {
-	descriptor, err := s.message(which)
+	descriptor, err := s.identify(payload, which)
 	if err != nil {
 		return nil, err
 	}
@@ -192,8 +192,8 @@ func (w *protoWriter) writeValue(field protoreflect.FieldDescriptor, v protorefl
 	case protoreflect.DoubleKind:
 		w.json = appendFloat(w.json, v.Float(), 64)
 	case protoreflect.EnumKind:
-		if symbol := field.Enum().Values().ByNumber(v.Enum()); symbol != nil {
-			w.json = AppendString(w.json, string(symbol.Name()))
+		if name := protoschema.ValueName(field.Enum().Values().ByNumber(v.Enum())); name != "" {
+			w.json = AppendString(w.json, name)
 		} else {
 			w.json = strconv.AppendInt(w.json, int64(v.Enum()), 10)
 		}

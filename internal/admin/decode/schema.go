@@ -34,6 +34,8 @@ type selector struct {
 	framed  bool // it came with a schema id
 	name    string
 	indexes []int
+
+	idIgnored bool // the schema is a file, and not the text that the indexes count in
 }
 
 // source is the text of a schema, and the name under which others refer to it.
@@ -68,8 +70,8 @@ func decodePayload(s schema, payload []byte, which selector) ([]byte, error) {
 	return s.decode(payload, which)
 }
 
-func decodeFramed(s schema, f frame, message string) ([]byte, error) {
-	which := selector{framed: true, name: message, indexes: []int{0}}
+func decodeFramed(s schema, f frame, which selector) ([]byte, error) {
+	which.framed, which.indexes = true, []int{0}
 	if s.format() == Protobuf && (!f.inHeader || len(f.afterID) > 0) {
 		indexes, rest, err := new(sr.ConfluentHeader).DecodeIndex(f.afterID, maxDepth)
 		if err != nil {
@@ -91,7 +93,7 @@ func decodeWithFile(p part, data, idHeader []byte) Value {
 		text, err = decodePayload(p.file, data, selector{name: p.message})
 	}
 	if framed && (f.inHeader || err != nil) {
-		text, err = decodeFramed(p.file, f, p.message)
+		text, err = decodeFramed(p.file, f, selector{name: p.message, idIgnored: true})
 	}
 	return result(p.file.format(), "schema file", data, text, err)
 }

@@ -38,7 +38,7 @@ func TestPages(t *testing.T) {
 		Register(r, func(*web.Request) (*sr.Client, error) { return registry, failure })
 	})
 	c.Expect(c.Get(listPath), "No subjects")
-	for _, fields := range []string{"int32 a = 1; int32 b = 2;", "int32 b = 2; int32 c = 3;"} {
+	for _, fields := range []string{"\n  int32 a = 1;\n  int32 b = 2;\n", "\n  int32 b = 2;\n  int32 c = 3;\n"} {
 		s := sr.Schema{Type: sr.TypeProtobuf, Schema: `syntax = "proto3"; message M {` + fields + `}`}
 		if _, err := registry.CreateSchema(t.Context(), "a/b", s); err != nil {
 			t.Fatal(err)

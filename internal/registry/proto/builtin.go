@@ -56,6 +56,24 @@ func builtInText(path string) string {
 	return `syntax = "proto3"; package ` + strings.ReplaceAll(folder, "/", ".") + "; " + body
 }
 
+// findBuiltIn returns the paths of the built-in files that declare a type.
+func findBuiltIn(typeName string) (paths []string) {
+	full := protoreflect.FullName(typeName)
+	for _, file := range standardFiles {
+		declared := file.Messages().ByName(full.Name()) != nil || file.Enums().ByName(full.Name()) != nil
+		if declared && file.Package() == full.Parent() {
+			paths = append(paths, file.Path())
+		}
+	}
+	folder := strings.ReplaceAll(string(full.Parent()), ".", "/") + "/"
+	for path, body := range commonTypes {
+		if strings.HasPrefix(path, folder) && strings.Contains(body, " "+string(full.Name())+" {") {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
 // commonTypes are the imports that registries have built in, so serializers do not register them as references.
 var commonTypes = map[string]string{
 	"confluent/type/decimal.proto": "message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }",

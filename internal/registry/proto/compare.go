@@ -28,7 +28,7 @@ func (s *Schema) CheckReads(writer schema.Schema) []schema.Reason {
 		return []schema.Reason{schema.OtherFormat}
 	}
 	c := comparison{reader: s, writer: w, seen: map[messagePair]bool{}}
-	if own, other := s.Descriptor.Package(), w.Descriptor.Package(); own != other {
+	if own, other := s.unit.file.GetPackage(), w.unit.file.GetPackage(); own != other {
 		c.report("PACKAGE_CHANGED", "", "the reader's package is %q, and the writer's is %q", own, other)
 		return c.reasons
 	}
@@ -73,7 +73,7 @@ func (c *comparison) pairMessages(written protoreflect.MessageDescriptors) {
 		if w.IsMapEntry() {
 			continue
 		}
-		found, _ := c.reader.files.FindDescriptorByName(w.FullName()) // nil if there is none
+		found, _ := c.reader.unit.files.FindDescriptorByName(w.FullName()) // nil if there is none
 		if r, ok := found.(protoreflect.MessageDescriptor); ok {
 			c.pair(r, w)
 			c.pairMessages(w.Messages())
@@ -89,7 +89,7 @@ func (s *Schema) listFields(m protoreflect.MessageDescriptor) ([]protoreflect.Fi
 	for i := range m.Fields().Len() {
 		fields = append(fields, m.Fields().Get(i))
 	}
-	fields = append(fields, s.extensions[m.FullName()]...)
+	fields = append(fields, s.unit.extensions[m.FullName()]...)
 	byNumber := make(map[protoreflect.FieldNumber]protoreflect.FieldDescriptor, len(fields))
 	for _, f := range fields {
 		byNumber[f.Number()] = f

@@ -44,7 +44,7 @@ func TestCompare(t *testing.T) {
 		{"required F a = 1; enum F { Y = 1; }", "required E a = 1;", "M.a REQUIRED_ENUM_NARROWED"},
 		{"oneof o { A a = 1; B b = 2; }", "oneof o { A a = 1; }", "M.b ONEOF_FIELD_REMOVED"},
 		{"A a = 1; B b = 2;", "oneof o { A a = 1; B b = 2; }", "M.b MULTIPLE_FIELDS_MOVED_TO_ONEOF"},
-		{"oneof o { A a = 1; } B b = 2;", "oneof o { A a = 1; B b = 2; }", "M.a FIELD_MOVED_TO_EXISTING_ONEOF"},
+		{"oneof o { A a = 1; } B b = 2;", "oneof o { A a = 1; B b = 2; }", "M.b FIELD_MOVED_TO_EXISTING_ONEOF"},
 		{"extensions 1; extend M { optional bytes a = 1; }", "A a = 1;", "M.a FIELD_KIND_CHANGED"},
 	} {
 		if got := verdict(parse(c.reader), parse(c.writer)); got != c.want {

@@ -3,7 +3,6 @@ package proto
 import (
 	"bytes"
 	"encoding/base64"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -26,7 +25,7 @@ import (
 
 // Encode takes what weir consume prints. That is Protobuf's JSON mapping, except for decimals, Any and unknown fields.
 func (s *Schema) Encode(value []byte, message string) ([]byte, error) {
-	descriptor, err := s.chooseMessage(message)
+	descriptor, indexes, err := s.chooseMessage(message)
 	if err != nil {
 		return nil, err
 	}
@@ -46,37 +45,7 @@ func (s *Schema) Encode(value []byte, message string) ([]byte, error) {
 	if err := fillMessage(m, tree, 0); err != nil {
 		return nil, err
 	}
-	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(encodeIndexes(descriptor), m)
-}
-
-func (s *Schema) chooseMessage(name string) (protoreflect.MessageDescriptor, error) {
-	if name == "" {
-		if s.Descriptor.Messages().Len() == 0 {
-			return nil, errors.New("the schema has no message")
-		}
-		return s.Descriptor.Messages().Get(0), nil
-	}
-	m, err := s.FindMessage(name)
-	if err == nil && (m.ParentFile() != s.Descriptor || m.IsMapEntry()) {
-		return nil, fmt.Errorf("%s is not one of the schema's own messages; the file has %s", m.FullName(), s.MessageNames())
-	}
-	return m, err
-}
-
-// encodeIndexes writes the path to a message as a count and indexes. A single zero stands for the file's first message.
-func encodeIndexes(m protoreflect.Descriptor) []byte {
-	var indexes []int
-	for ; m.Parent() != nil; m = m.Parent() {
-		indexes = append(indexes, m.Index())
-	}
-	if slices.Equal(indexes, []int{0}) {
-		return []byte{0}
-	}
-	out := binary.AppendVarint(nil, int64(len(indexes)))
-	for _, index := range slices.Backward(indexes) {
-		out = binary.AppendVarint(out, int64(index))
-	}
-	return out
+	return proto.MarshalOptions{Deterministic: true}.MarshalAppend(encodeIndexes(indexes), m)
 }
 
 func fillMessage(m protoreflect.Message, value any, depth int) error {
@@ -215,8 +184,10 @@ func fillByMapping(m proto.Message, value any, typeName string) error {
 }
 
 func convertEnum(enum protoreflect.EnumDescriptor, text string) (protoreflect.Value, error) {
-	if named := enum.Values().ByName(protoreflect.Name(text)); named != nil {
-		return protoreflect.ValueOfEnum(named.Number()), nil
+	for i := range enum.Values().Len() {
+		if v := enum.Values().Get(i); text != "" && ValueName(v) == text {
+			return protoreflect.ValueOfEnum(v.Number()), nil
+		}
 	}
 	number, err := strconv.ParseInt(text, 10, 32)
 	if err != nil || enum.IsClosed() && enum.Values().ByNumber(protoreflect.EnumNumber(number)) == nil {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/bufbuild/protocompile/walk"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 	pb "google.golang.org/protobuf/types/descriptorpb"
@@ -25,13 +24,14 @@ var errTooComplex = fmt.Errorf("%w: the schema has too many imports, type names 
 // registries hold, and its cost is not linear.
 type linker struct {
 	references []schema.Reference
-	lenient    bool // see LinkForDecoding
 	files      *protoregistry.Files
 	units      map[string]*unit // by path; nil while the file is being linked
 	symbols    map[protoreflect.FullName]symbol
 	extensions map[protoreflect.FullName][]protoreflect.FieldDescriptor
 	missing    []string // imports
 	steps      int
+
+	renamedValues int // see repairEnums
 }
 
 type symbolKind int
@@ -55,9 +55,13 @@ type unit struct {
 	visible    map[string]bool    // the paths of the files whose names it may use
 	spelling   map[*string]string // of the type names in file, before they were resolved
 	options    []optionSet
-	verbatim   bool // printing would lose something
+	unread     map[proto.Message][]*pb.UninterpretedOption // options that could not be interpreted, by their holder
+	partlyRead bool                                        // an unread option has also set the fields that are known
+	imports    []string                                    // the paths of the linked files that it uses
+	public     []int32                                     // indexes into imports
 
-	spelledEntries map[*pb.DescriptorProto]bool // the map entries that the text declares as messages
+	isText   bool                         // and not a descriptor
+	implicit map[*pb.DescriptorProto]bool // the messages that the text implies by a map or a group
 }
 
 func newLinker(references []schema.Reference) *linker {
@@ -83,7 +87,7 @@ func (l *linker) load(path string) (protoreflect.FileDescriptor, error) {
 		return standardFiles[i], l.register(standardFiles[i])
 	}
 	i := slices.IndexFunc(l.references, func(r schema.Reference) bool { return r.Name == path })
-	if i < 0 && l.lenient {
+	if i < 0 && builtInText(path) == "" {
 		i = slices.IndexFunc(l.references, func(r schema.Reference) bool {
 			return strings.HasSuffix(r.Name, "/"+path) || strings.HasSuffix(path, "/"+r.Name)
 		})
@@ -140,7 +144,8 @@ func (l *linker) link(source schema.Reference) (*unit, error) {
 	l.units[source.Name] = nil
 	u := &unit{
 		linker: l, visible: map[string]bool{source.Name: true},
-		spelling: map[*string]string{}, spelledEntries: map[*pb.DescriptorProto]bool{},
+		spelling: map[*string]string{}, implicit: map[*pb.DescriptorProto]bool{},
+		unread: map[proto.Message][]*pb.UninterpretedOption{},
 	}
 	if err := u.build(source); err != nil {
 		if _, named := errors.AsType[*fileError](err); !named && source.Name != mainPath {
@@ -153,13 +158,10 @@ func (l *linker) link(source schema.Reference) (*unit, error) {
 }
 
 func (u *unit) build(source schema.Reference) (err error) {
-	if u.file, err = parseFile(source); err != nil {
+	if err := u.parse(source); err != nil {
 		return err
 	}
 	u.file.Name, u.file.SourceCodeInfo = &source.Name, nil
-	if u.lenient {
-		u.file.Service, u.file.Extension, u.file.WeakDependency = nil, nil, nil
-	}
 	if err := checkLength(u.file.GetPackage()); err != nil {
 		return err
 	}
@@ -175,7 +177,7 @@ func (u *unit) build(source schema.Reference) (err error) {
 	if err := walk.DescriptorProtos(u.file, u.resolve); err != nil {
 		return err
 	}
-	if u.descriptor, err = protodesc.NewFile(u.file, u.files); err != nil {
+	if u.descriptor, err = u.newDescriptor(); err != nil {
 		return err
 	}
 	return u.register(u.descriptor)
@@ -193,7 +195,6 @@ func (u *unit) loadImports() error {
 	if max(len(paths), len(public), len(u.file.WeakDependency)) > 2*schema.MaxReferences { // built-in imports are not references
 		return errTooComplex
 	}
-	u.file.Dependency, u.file.PublicDependency = nil, nil
 	for i, path := range paths {
 		if err := checkLength(path); err != nil {
 			return err
@@ -202,20 +203,58 @@ func (u *unit) loadImports() error {
 		switch {
 		case err != nil:
 			return err
-		case file == nil && u.lenient:
+		case file == nil: // harmless unless a field needs one of its types
 			u.missing = append(u.missing, path)
 			continue
-		case file == nil:
-			return fmt.Errorf("the import %q is not among the schema's references", path)
-		case slices.Contains(public, int32(i)):
-			u.file.PublicDependency = append(u.file.PublicDependency, int32(len(u.file.Dependency)))
 		}
-		u.file.Dependency = append(u.file.Dependency, file.Path())
-		if err := u.makeVisible(file); err != nil {
+		if err := u.addImport(file, slices.Contains(public, int32(i))); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (u *unit) addImport(file protoreflect.FileDescriptor, public bool) error {
+	if slices.Contains(u.imports, file.Path()) {
+		return nil
+	}
+	if public {
+		u.public = append(u.public, int32(len(u.imports)))
+	}
+	u.imports = append(u.imports, file.Path())
+	return u.makeVisible(file)
+}
+
+// importForgotten imports the file that declares a type, if that is a reference or is built in. It returns the type's
+// full name, or "".
+func (u *unit) importForgotten(scope protoreflect.FullName, name string) (protoreflect.FullName, error) {
+	paths := findBuiltIn(strings.TrimPrefix(name, "."))
+	for _, r := range u.references {
+		if r.Name == u.file.GetName() { // the later ones may use this file
+			break
+		}
+		paths = append(paths, r.Name)
+	}
+	for _, path := range paths {
+		file, err := u.load(path)
+		if err != nil { // a file that was not imported may be faulty, and is sought again each time
+			if err := u.spend(len(paths)); err != nil {
+				return "", err
+			}
+			continue
+		}
+		wasVisible := u.visible[path]
+		u.visible[path] = true
+		full, err := u.lookUp(scope, name, messageSymbol, enumSymbol)
+		if err != nil {
+			return "", err
+		}
+		if full != "" {
+			return full, u.addImport(file, false)
+		}
+		u.visible[path] = wasVisible
+	}
+	return "", nil
 }
 
 // makeVisible counts every route through the public imports, even to a known file, because protodesc will follow each.
@@ -250,9 +289,6 @@ func (u *unit) resolve(name protoreflect.FullName, element proto.Message) error 
 	case *pb.MethodDescriptorProto:
 		err = u.qualify(name.Parent(), e.InputType, e.OutputType)
 	case *pb.DescriptorProto:
-		if u.lenient {
-			e.Extension = nil
-		}
 		for i := 0; i < len(e.ExtensionRange) && err == nil; i++ {
 			err = u.interpretOptions(name, e.ExtensionRange[i])
 		}
@@ -273,6 +309,14 @@ func (u *unit) resolveField(scope protoreflect.FullName, f *pb.FieldDescriptorPr
 	if err := u.qualify(scope, f.TypeName, f.Extendee); err != nil {
 		return err
 	}
+	switch {
+	case f.Extendee != nil, u.isResolved(f.GetTypeName()):
+	case len(u.missing) > 0:
+		return fmt.Errorf("unknown type %s; the import %.200q is not among the schema's references or the given files",
+			f.GetTypeName(), strings.Join(u.missing, ", "))
+	default:
+		return fmt.Errorf("unknown type %s", f.GetTypeName())
+	}
 	if f.Type == nil && f.GetTypeName() != "" {
 		f.Type = pb.FieldDescriptorProto_TYPE_MESSAGE.Enum()
 		if u.symbols[protoreflect.FullName(f.GetTypeName()[1:])].kind == enumSymbol {
@@ -283,24 +327,31 @@ func (u *unit) resolveField(scope protoreflect.FullName, f *pb.FieldDescriptorPr
 }
 
 // qualify does not leave the search to protodesc, which takes a field for the type of the same name.
+// It leaves an unknown name as it is.
 func (u *unit) qualify(scope protoreflect.FullName, typeNames ...*string) error {
 	for _, name := range typeNames {
 		if name == nil || *name == "" {
 			continue
 		}
 		full, err := u.lookUp(scope, *name, messageSymbol, enumSymbol)
-		switch {
-		case err != nil:
-			return err
-		case full == "" && len(u.missing) > 0:
-			return fmt.Errorf("unknown type %s; the import %.200q is not among the schema's references or the given files",
-				*name, strings.Join(u.missing, ", "))
-		case full == "":
-			return fmt.Errorf("unknown type %s", *name)
+		if err == nil && full == "" {
+			full, err = u.importForgotten(scope, *name)
 		}
-		u.spelling[name], *name = *name, "."+string(full)
+		if err != nil {
+			return err
+		}
+		u.spelling[name] = *name
+		if full != "" {
+			*name = "." + string(full)
+		}
 	}
 	return nil
+}
+
+// isResolved reports whether qualify has found a type, or had none to find.
+func (u *unit) isResolved(typeName string) bool {
+	full, absolute := strings.CutPrefix(typeName, ".")
+	return typeName == "" || absolute && u.visible[u.symbols[protoreflect.FullName(full)].path]
 }
 
 // lookUp searches from a scope outwards. It returns "" if it finds nothing.

@@ -1,6 +1,7 @@
 package proto
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -47,28 +48,29 @@ func (u *unit) interpretOptions(scope protoreflect.FullName, element proto.Messa
 		}
 		name := o.Name[0].GetNamePart()
 		field, isField := element.(*pb.FieldDescriptorProto)
-		err := u.spend(10 + proto.Size(o)/8) // one statement can give its options to many extension ranges
+		// One statement can give its options to many extension ranges.
+		err := u.spend(10 + proto.Size(o)/8)
 		switch {
-		case err != nil, u.lenient && name != "allow_alias" && name != "map_entry" && name != "features":
+		case err != nil:
+			return err
 		case slices.ContainsFunc(o.Name, (*pb.UninterpretedOption_NamePart).GetIsExtension):
 			set.custom = append(set.custom, o)
 		case isField && name == "default":
 			err = setDefault(field, o)
 		case isField && name == "json_name" && o.StringValue != nil:
 			field.JsonName = new(string(o.StringValue))
-		case standard.ByName(protoreflect.Name(name)) == nil:
-			u.verbatim = true
 		default:
 			err = u.setOption(set, o, nil)
 		}
-		if err != nil {
-			return fmt.Errorf("option %.100s: %w", name, err)
+		if err != nil && name == "features" { // they decide how fields are encoded
+			return fmt.Errorf("option features: %w", err)
 		}
-		if m, ok := element.(*pb.DescriptorProto); ok && name == "map_entry" {
-			u.spelledEntries[m] = true
+		if err != nil {
+			u.unread[set.message] = append(u.unread[set.message], o)
 		}
 	}
-	if set.custom == nil && proto.Size(set.message) == 0 { // a default and a JSON name are stored in the field itself
+	// A default and a JSON name are stored in the field itself.
+	if set.custom == nil && u.unread[set.message] == nil && proto.Size(set.message) == 0 {
 		holder.Clear(optionsField)
 		return nil
 	}
@@ -99,16 +101,18 @@ func (u *unit) interpretCustomOptions() error {
 	decoder := proto.UnmarshalOptions{AllowPartial: true, Resolver: types, RecursionLimit: schema.MaxDepth}
 	for _, set := range u.options {
 		if options := set.message.ProtoReflect(); len(options.GetUnknown()) > 0 {
-			decoded := dynamicpb.NewMessage(options.Descriptor()) // a generated message does not pass the limit on to its extensions
-			if err := decoder.Unmarshal(options.GetUnknown(), decoded); err != nil {
-				return fmt.Errorf("the options of %q: %w", set.scope, err)
+			// A generated message does not pass the limit on to its extensions.
+			decoded := dynamicpb.NewMessage(options.Descriptor())
+			if decoder.Unmarshal(options.GetUnknown(), decoded) == nil { // otherwise they stay unknown
+				options.SetUnknown(nil)
+				proto.Merge(set.message, decoded)
 			}
-			options.SetUnknown(nil)
-			proto.Merge(set.message, decoded)
 		}
 		for _, o := range set.custom {
-			if err := u.setOption(set, o, types); err != nil {
-				return fmt.Errorf("the option %.100s of %q: %w", o.Name[0].GetNamePart(), set.scope, err)
+			if err := u.setOption(set, o, types); errors.Is(err, schema.ErrLimit) {
+				return err
+			} else if err != nil {
+				u.unread[set.message] = append(u.unread[set.message], o)
 			}
 		}
 	}
@@ -136,8 +140,7 @@ func (u *unit) setOption(set optionSet, o *pb.UninterpretedOption, types *dynami
 		if names[i] = part.GetNamePart(); part.GetIsExtension() {
 			full, err := u.lookUp(set.scope, names[i], extensionSymbol)
 			if full == "" {
-				u.verbatim = true
-				return err
+				return cmp.Or(err, errors.New("it is not declared"))
 			}
 			names[i] = "[" + string(full) + "]"
 		}
@@ -149,13 +152,44 @@ func (u *unit) setOption(set optionSet, o *pb.UninterpretedOption, types *dynami
 		decoder.Resolver = types
 	}
 	if decoder.Unmarshal(text, value) != nil { // the option may have gained fields since its declaration was built in
-		decoder.DiscardUnknown, u.verbatim = true, true
+		decoder.DiscardUnknown = true
 		if err := decoder.Unmarshal(text, value); err != nil {
 			return err
 		}
+		u.unread[set.message] = append(u.unread[set.message], o)
+		u.partlyRead = u.partlyRead || proto.Size(value) > 0
 	}
 	proto.Merge(set.message, value)
 	return nil
+}
+
+// formatUnread returns an option as it was written.
+func formatUnread(o *pb.UninterpretedOption) string {
+	names := make([]string, len(o.Name))
+	for i, part := range o.Name {
+		names[i] = part.GetNamePart()
+		if part.GetIsExtension() {
+			names[i] = "(" + names[i] + ")"
+		}
+	}
+	return strings.Join(names, ".") + " = " + formatWritten(o)
+}
+
+// dropSeparators removes the punctuation that is optional in an option's value.
+func dropSeparators(text string) string {
+	var out strings.Builder
+	for previous := ""; text != ""; {
+		token := text[:tokenLength(text)]
+		text = text[len(token):]
+		if strings.Contains(",;:", token) {
+			token = " "
+		}
+		if token != " " || previous != " " {
+			out.WriteString(token)
+		}
+		previous = token
+	}
+	return out.String()
 }
 
 func formatWritten(o *pb.UninterpretedOption) string {

@@ -18,21 +18,38 @@ import (
 
 // printer writes a linked file as text. Ids and GUIDs depend on its output, so the layout must not change.
 type printer struct {
-	unit      *unit
-	normalize bool
-	out       []byte
-	depth     int
-	gap       bool // an empty line is due, unless a block begins or ends here
-	failed    bool // the text is incomplete or too long
+	unit *unit
+	style
+	out    []byte
+	depth  int
+	gap    bool // an empty line is due, unless a block begins or ends here
+	failed bool // the text is incomplete or too long
 }
 
-// printOr returns the fallback for a file that it cannot reproduce.
-func (p *printer) printOr(fallback string) string {
-	if p.failed = p.unit.verbatim; !p.failed {
-		p.writeFile(p.unit.file)
-	}
-	if p.failed {
-		return fallback
+// style is a way to print a file.
+type style struct {
+	normalize bool // write type names in full, and sort the declarations whose order has no meaning
+	entries   entryStyle
+	key       bool // the text only identifies the schema, so it need not parse
+}
+
+// entryStyle says how the entries of maps are printed.
+type entryStyle int
+
+const (
+	keepIndexes entryStyle = iota // as messages where an index depends on them, and otherwise like foldInPlace
+	spellOut                      // as messages
+	foldInPlace                   // as maps, each at its entry's place among the nested messages
+	foldLast                      // as maps, after the nested messages
+	foldAndPad                    // like foldLast, with an empty message for each entry on which an index depends
+)
+
+// print returns "" for a file that it cannot reproduce.
+func (u *unit) print(s style) string {
+	p := printer{unit: u, style: s}
+	p.writeFile(u.file)
+	if p.failed || u.partlyRead && !s.key {
+		return ""
 	}
 	return string(p.out)
 }
@@ -96,14 +113,15 @@ func (p *printer) writeFile(f *pb.FileDescriptorProto) {
 			imports[i] = "weak " + imports[i]
 		}
 	}
+	if p.normalize || p.key { // registries move the public imports to the end
+		slices.Sort(imports)
+	}
 	p.gap = true
-	for _, path := range ordered(p, imports, itself) {
+	for _, path := range imports {
 		p.startLine("import ", path, ";\n")
 	}
 	p.writeOptionLines(f.Options)
-	for _, m := range f.MessageType {
-		p.writeMessage(m)
-	}
+	p.writeMessages(f.MessageType)
 	p.writeEnums(f.EnumType)
 	p.writeExtensions(f.Extension)
 	p.gap = true
@@ -117,11 +135,31 @@ func (p *printer) writeMethods(methods []*pb.MethodDescriptorProto) {
 	for _, m := range ordered(p, methods, (*pb.MethodDescriptorProto).GetName) {
 		signature := fmt.Sprintf("%s (%s%s) returns (%s%s)", m.GetName(),
 			stream[m.GetClientStreaming()], p.spell(m.InputType), stream[m.GetServerStreaming()], p.spell(m.OutputType))
-		if proto.Size(m.Options) == 0 {
+		if m.Options == nil {
 			p.startLine("rpc ", signature, ";\n")
 		} else {
 			p.writeBlock("rpc", signature, m.Options, func() {})
 		}
+	}
+}
+
+func (p *printer) writeMessages(messages []*pb.DescriptorProto) {
+	var uncounted []*pb.DescriptorProto
+	if p.key {
+		messages, uncounted = p.unit.splitCounted(messages)
+		slices.SortFunc(uncounted, func(a, b *pb.DescriptorProto) int { return cmp.Compare(a.GetName(), b.GetName()) })
+	}
+	for _, m := range messages {
+		p.writeMessage(m)
+	}
+	for _, m := range uncounted {
+		// Compilers count the entry of a map that precedes a message, so only an entry that is spelled out is known to
+		// be harmless for every reader.
+		if !p.normalize && len(messages) > 0 && !p.unit.implicit[m] {
+			p.startLine("spelled ")
+		}
+		p.startLine("uncounted ")
+		p.writeMessage(m)
 	}
 }
 
@@ -139,9 +177,7 @@ func (p *printer) writeMessage(m *pb.DescriptorProto) {
 			p.endWithOptions(r.Options)
 		}
 		p.gap = true
-		for _, inner := range nested {
-			p.writeMessage(inner)
-		}
+		p.writeMessages(nested)
 		p.writeEnums(m.EnumType)
 		p.writeExtensions(m.Extension)
 	})
@@ -150,15 +186,20 @@ func (p *printer) writeMessage(m *pb.DescriptorProto) {
 func isInOneof(f *pb.FieldDescriptorProto) bool { return f.OneofIndex != nil && !f.GetProto3Optional() }
 
 // writeFields writes the fields outside oneofs, and returns the nested messages that remain to be written.
-// A map's entry takes an index among the nested messages, so those with lower indexes must precede the map.
 func (p *printer) writeFields(m *pb.DescriptorProto) []*pb.DescriptorProto {
 	entries, nested := map[protoreflect.Name]*pb.DescriptorProto{}, m.NestedType
-	for i, inner := range nested {
-		if inner.GetOptions().GetMapEntry() {
+	spelled := p.key || p.entries == spellOut || p.entries == keepIndexes && p.unit.countsEntry(m)
+	for _, inner := range nested {
+		if isEntry(inner) && !spelled {
 			entries[protoreflect.Name(inner.GetName())] = inner
-		} else if i > 0 && p.unit.spelledEntries[nested[i-1]] && !p.normalize {
-			p.failed = true // a client that counts only the messages in the text would find another index
 		}
+	}
+	switch {
+	case p.key:
+	case spelled:
+		nested = slices.Concat(p.unit.splitCounted(nested))
+	case p.entries == foldLast, p.entries == foldAndPad:
+		nested = p.unit.moveEntriesLast(nested, p.entries == foldAndPad)
 	}
 	for _, f := range ordered(p, m.Field, (*pb.FieldDescriptorProto).GetNumber) {
 		if isInOneof(f) {
@@ -166,7 +207,7 @@ func (p *printer) writeFields(m *pb.DescriptorProto) []*pb.DescriptorProto {
 		}
 		typeName := protoreflect.FullName(strings.TrimPrefix(f.GetTypeName(), "."))
 		entry := entries[typeName.Name()]
-		if entry == nil || !p.isEntry(typeName) {
+		if entry == nil || len(entry.Field) != 2 || !p.namesEntry(typeName) {
 			p.writeField(p.formatLabel(f)+p.formatType(f), f)
 			continue
 		}
@@ -181,8 +222,8 @@ func (p *printer) writeFields(m *pb.DescriptorProto) []*pb.DescriptorProto {
 	return nested
 }
 
-func (p *printer) isEntry(name protoreflect.FullName) bool {
-	found, _ := p.unit.files.FindDescriptorByName(name) // it was resolved before
+func (p *printer) namesEntry(name protoreflect.FullName) bool {
+	found, _ := p.unit.files.FindDescriptorByName(linkName(name)) // it was resolved before
 	m, ok := found.(protoreflect.MessageDescriptor)
 	return ok && m.IsMapEntry()
 }
@@ -211,7 +252,7 @@ func (p *printer) writeExtensions(fields []*pb.FieldDescriptorProto) {
 	p.gap = true
 	fields = ordered(p, ordered(p, fields, (*pb.FieldDescriptorProto).GetNumber), (*pb.FieldDescriptorProto).GetExtendee)
 	for len(fields) > 0 {
-		extended := fields[0].Extendee
+		extended := cmp.Or(fields[0].Extendee, new(""))
 		p.writeBlock("extend", p.spell(extended), nil, func() {
 			for ; len(fields) > 0 && fields[0].GetExtendee() == *extended; fields = fields[1:] {
 				p.writeField(p.formatLabel(fields[0])+p.formatType(fields[0]), fields[0])
@@ -225,7 +266,8 @@ func (p *printer) writeField(labelAndType string, f *pb.FieldDescriptorProto) {
 	var settings []string
 	switch kind := protoreflect.Kind(f.GetType()); {
 	case kind == protoreflect.GroupKind: // obsolete, and both a field and a message
-		p.failed = true
+		p.failed = p.failed || !p.key
+		settings = append(settings, "group")
 	case f.DefaultValue == nil:
 	case kind == protoreflect.StringKind:
 		settings = append(settings, "default = "+quote(f.GetDefaultValue()))
@@ -260,7 +302,10 @@ func (p *printer) formatType(f *pb.FieldDescriptorProto) string {
 }
 
 func (p *printer) spell(typeName *string) string {
-	if p.normalize {
+	if typeName == nil {
+		return ""
+	}
+	if p.normalize || p.key {
 		return *typeName
 	}
 	return p.unit.spelling[typeName]
@@ -273,6 +318,9 @@ func (p *printer) writeEnums(enums []*pb.EnumDescriptorProto) {
 				p.startLine("reserved ", formatRange(r.GetStart(), r.GetEnd(), 1<<31-1), ";\n")
 			}
 			p.writeReservedNames(e.ReservedName)
+			if len(e.Value) == 0 {
+				return
+			}
 			// The first value is the default, so it stays first.
 			for _, v := range slices.Concat(e.Value[:1], ordered(p, e.Value[1:], (*pb.EnumValueDescriptorProto).GetNumber)) {
 				p.startLine(v.GetName(), " = ", fmt.Sprint(v.GetNumber()))
@@ -342,6 +390,15 @@ func (p *printer) writeOptions(options protoreflect.Message, prefix string, begi
 			p.writeValue(f, v)
 			p.write(end)
 		}
+	}
+	name := func(o *pb.UninterpretedOption) string { return o.Name[0].GetNamePart() }
+	for _, o := range ordered(p, p.unit.unread[options.Interface()], name) {
+		text := formatUnread(o)
+		if p.key {
+			text = dropSeparators(text)
+		}
+		begin()
+		p.write(text, end)
 	}
 }
 

@@ -1,7 +1,9 @@
 // Package proto parses, prints and compares Protobuf schemas, and encodes JSON by them.
 //
-// A schema is the text of a .proto file, or a FileDescriptorProto in base64. Both are stored as printed text, in which every declared message
-// keeps its index, since records name their type by it. A schema that the printer cannot reproduce is stored as it was given.
+// A schema is the text of a .proto file, which is stored as it was sent, or a FileDescriptorProto in base64, which is
+// stored as printed text. Schemas are matched by what they declare (forms.go). A record names its message by indexes,
+// which count the messages that the stored text declares (indexes.go). A schema is refused only if the meaning of its
+// data is unclear, so much is accepted that a compiler refuses (dialect.go, repair.go).
 package proto
 
 import (
@@ -11,7 +13,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"weir/internal/registry/schema"
 )
@@ -19,99 +20,72 @@ import (
 // mainPath is the file name that clients give to a schema that they have fetched.
 const mainPath = "default"
 
-// File is a linked file with its imports.
-type File struct {
-	Descriptor protoreflect.FileDescriptor
-	files      *protoregistry.Files
-}
-
-// Schema implements schema.Schema.
+// Schema is a linked file with its imports. It implements schema.Schema and schema.Matcher.
 type Schema struct {
-	File
-	extensions                   map[protoreflect.FullName][]protoreflect.FieldDescriptor // by the message that they extend
-	text, normalized, serialized string
+	Descriptor         protoreflect.FileDescriptor
+	unit               *unit
+	source, serialized string
+	root               *indexNode
+	doubtful           bool // see HasDoubtfulIndexes
 }
 
 // Parse is the schema.Parser of Protobuf. Its result is a *Schema.
-func Parse(source schema.Source) (parsed schema.Schema, err error) {
-	defer func() { // a fault in a library must not let one schema end the node
-		if cause := recover(); cause != nil {
-			parsed, err = nil, fmt.Errorf("the Protobuf parser failed: %v", cause)
-		}
-	}()
-	s, err := compile(source)
-	if err != nil {
-		return nil, err
-	}
-	if s.text == source.Text {
-		return s, nil
-	}
-	// What is compared now must be what is loaded later, so the printed text counts only if it parses to itself.
-	if stored, err := compile(schema.Source{Text: s.text, References: source.References}); err == nil && stored.text == s.text {
-		return stored, nil
-	}
-	s.text, s.normalized = source.Text, source.Text
-	return s, nil
-}
-
-func compile(source schema.Source) (*Schema, error) {
+func Parse(source schema.Source) (schema.Schema, error) {
 	if err := source.CheckSize(); err != nil {
 		return nil, err
 	}
-	l := newLinker(source.References)
-	u, err := l.link(schema.Reference{Name: mainPath, Text: source.Text})
+	s, err := Link(schema.Reference{Name: mainPath, Text: source.Text}, source.References)
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// Link parses a file that has a name. Its caller limits the size.
+func Link(main schema.Reference, references []schema.Reference) (s *Schema, err error) {
+	defer func() { // a fault in a library must not let one schema end the node
+		if cause := recover(); cause != nil {
+			s, err = nil, fmt.Errorf("the Protobuf parser failed: %v", cause)
+		}
+	}()
+	u, err := newLinker(references).link(main)
 	if err != nil {
 		return nil, err
 	}
 	if err := u.interpretCustomOptions(); err != nil {
 		return nil, err
 	}
-	data, err := proto.MarshalOptions{Deterministic: true, AllowPartial: true}.Marshal(u.file)
+	s = &Schema{Descriptor: u.descriptor, unit: u, root: u.newIndexTree()}
+	s.source = strings.TrimPrefix(main.Text, "\ufeff") // some clients cannot parse a byte order mark
+	s.doubtful = u.hasUncountedPredecessor() && (s.isPrinted() || hasGoLayout(main.Text))
+	file := u.copyResolved()
+	if !s.doubtful {
+		file.MessageType = u.orderByIndex(u.file.MessageType, file.MessageType)
+	}
+	data, err := proto.MarshalOptions{Deterministic: true, AllowPartial: true}.Marshal(file)
 	if err != nil {
 		return nil, err
 	}
-	s := &Schema{File: File{u.descriptor, l.files}, extensions: l.extensions, serialized: base64.StdEncoding.EncodeToString(data)}
-	s.text = (&printer{unit: u}).printOr(source.Text)
-	s.normalized = (&printer{unit: u, normalize: true}).printOr(s.text)
+	s.serialized = base64.StdEncoding.EncodeToString(data)
 	return s, nil
 }
 
-// LinkForDecoding links only what decoding needs. An import may be missing if no field uses it, and matches a reference by the end of its path.
-func LinkForDecoding(main schema.Reference, references []schema.Reference) (File, error) {
-	l := newLinker(references)
-	l.lenient = true
-	u, err := l.link(main)
-	if err != nil {
-		return File{}, err
-	}
-	return File{u.descriptor, l.files}, nil
-}
-
-// Text returns the schema without comments, in a fixed layout.
-func (s *Schema) Text() string { return s.text }
-
-// Normalized also writes type names in full, and sorts the declarations whose order has no meaning.
-func (s *Schema) Normalized() string { return s.normalized }
-
-// Serialized returns the FileDescriptorProto in base64, for format=serialized. It lacks options that no import declares.
-func (s *Schema) Serialized() string { return s.serialized }
-
 // FindMessage returns the message of that name, which may leave out the file's package.
-func (f File) FindMessage(name string) (protoreflect.MessageDescriptor, error) {
-	for _, full := range []string{string(f.Descriptor.Package()) + "." + name, strings.TrimPrefix(name, ".")} {
-		found, _ := f.files.FindDescriptorByName(protoreflect.FullName(full)) // nil if there is none
+func (s *Schema) FindMessage(name string) (protoreflect.MessageDescriptor, error) {
+	for _, full := range []string{string(s.Descriptor.Package()) + "." + name, strings.TrimPrefix(name, ".")} {
+		found, _ := s.unit.files.FindDescriptorByName(linkName(protoreflect.FullName(full))) // nil if there is none
 		if m, ok := found.(protoreflect.MessageDescriptor); ok {
 			return m, nil
 		}
 	}
-	return nil, fmt.Errorf("there is no message %.100q; the file has %s", name, f.MessageNames())
+	return nil, fmt.Errorf("there is no message %.100q; the file has %s", name, s.MessageNames())
 }
 
 // MessageNames lists the first top-level messages, for an error.
-func (f File) MessageNames() string {
+func (s *Schema) MessageNames() string {
 	const shown = 10
 	var names []string
-	messages := f.Descriptor.Messages()
+	messages := s.Descriptor.Messages()
 	for i := range min(messages.Len(), shown) {
 		names = append(names, string(messages.Get(i).Name()))
 	}

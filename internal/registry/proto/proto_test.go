@@ -137,12 +137,14 @@ message M {
 
 func TestPrint(t *testing.T) {
 	for _, text := range printed {
-		s := mustParse(t, "\ufeff// it's {\r\n/* \" */"+strings.ReplaceAll(text, "\n", "\t"))
-		expectText(t, s.Text(), text)
+		sent := "// it's {\r\n/* \" */" + strings.ReplaceAll(text, "\n", "\t")
+		s := mustParse(t, "\ufeff"+sent)
+		expectText(t, s.Text(), sent)
+		expectText(t, s.LegacyText(false), text)
 		again := mustParse(t, s.Serialized())
 		expectText(t, again.Serialized(), s.Serialized())
-		expectText(t, again.Normalized(), s.Normalized())
-		expectText(t, mustParse(t, " "+s.Normalized()).Text(), s.Normalized())
+		expectText(t, again.Keys().Normalized, s.Keys().Normalized)
+		expectText(t, mustParse(t, " "+s.Normalized()).Normalized(), s.Normalized())
 	}
 }
 
@@ -169,9 +171,12 @@ func TestNormalize(t *testing.T) {
 }
 
 func TestMessagesKeepTheirIndexes(t *testing.T) {
-	s := mustParse(t, printed[0])
+	s := mustParse(t, mustParse(t, printed[0]).Text())
 	for _, text := range []string{s.Text(), s.Normalized(), s.Serialized()} {
-		for name, want := range map[string]string{"": "\x00", "Order.First": "\x04\x00\x00", "Order.Second": "\x04\x00\x04", ".shop.Order.Third": "\x04\x00\x08"} {
+		for name, want := range map[string]string{
+			"": "\x00", "Order.First": "\x04\x00\x00", "Order.Second": "\x04\x00\x02",
+			".shop.Order.Third": "\x04\x00\x04",
+		} {
 			if got, err := mustParse(t, text).Encode([]byte("{}"), name); string(got) != want {
 				t.Errorf("%s: got %q, %v, want %q", name, got, err, want)
 			}
@@ -210,16 +215,15 @@ func TestInvalidSchemas(t *testing.T) {
 	for _, c := range [][2]string{
 		{" ", "is empty"},
 		{"junk", "neither a .proto file nor a descriptor"},
-		{`import "proto.go";`, `"proto.go" is not among`},
+		{`import "proto.go"; message M { optional N n = 1; }`, `"proto.go" is not among`},
 		{`import "loop.proto";`, "imports itself"},
 		{`import "bad.proto";`, "bad.proto: line 1, column 9"},
-		{`import "near.proto"; message M { optional Far f = 1; }`, "M.f: unknown type Far"},
+		{`import "near.proto"; message M { optional Gone f = 1; }`, "M.f: unknown type Gone"},
 		{`import "far.proto"; message Far {}`, "conflict"},
 		{`syntax = “proto3”;`, "typographic"},
 		{`message M { optional int32 a = 1; optional int32 b = 1; }`, "conflicting fields"},
-		{`message M { optional int32 a = 1 [default = "1"]; }`, "M.a: option default"},
-		{`option java_package = 1;`, "option java_package"},
-		{`option (confluent.file_meta).tags = 1;`, "confluent.file_meta"},
+		{`edition = "2023"; option features.message_encoding = 1.5;`, "option features"},
+		{"package a-b;\nmessage {", "line 2"},
 		{proto3 + "message M {" + strings.Repeat("optional int32 a = 1;", 10_000) + "}", "declared twice"},
 	} {
 		if _, err := Parse(schema.Source{Text: c[0], References: references}); !strings.Contains(fmt.Sprint(err), c[1]) {
@@ -272,6 +276,7 @@ var shapes = map[string][3]string{
 
 func parseAndCompare(t testing.TB, shape [3]string, count int) {
 	s := mustParse(t, shape[0]+repeat(shape[1], count)+shape[2])
+	s.Keys()
 	if reasons := s.CheckReads(s); reasons != nil {
 		t.Fatal(reasons)
 	}
@@ -310,6 +315,9 @@ func FuzzParse(f *testing.F) {
 		f.Add([]byte(text), `{"tags":{"a":{}},"at":"2026-01-31T14:00:00Z","deltas":[1]}`)
 		f.Add(data, `{"low":1,"raw":"AA=="}`)
 	}
+	for _, c := range tolerated {
+		f.Add([]byte(c.text), c.value)
+	}
 	f.Fuzz(func(t *testing.T, data []byte, value string) {
 		for _, text := range []string{string(data), base64.StdEncoding.EncodeToString(data)} {
 			parsed, err := Parse(schema.Source{Text: text})
@@ -319,6 +327,10 @@ func FuzzParse(f *testing.F) {
 			s := parsed.(*Schema)
 			expectText(t, mustParse(t, s.Text()).Text(), s.Text())
 			expectText(t, mustParse(t, s.Normalized()).Normalized(), s.Normalized())
+			expectText(t, mustParse(t, s.Text()).Keys().Normalized, s.Keys().Normalized)
+			if s.Compilable() == "" || s.AsNormalizingClient() == "" {
+				t.Error("a form is empty")
+			}
 			for _, form := range []string{s.Normalized(), s.Serialized()} {
 				other := mustParse(t, form)
 				if reasons := append(s.CheckReads(other), other.CheckReads(s)...); reasons != nil {

@@ -18,50 +18,70 @@ import (
 
 var errTooDeep = fmt.Errorf("%w: more than %d levels of nesting", schema.ErrLimit, schema.MaxDepth)
 
-// parseFile takes the text of a .proto file, or a descriptor in base64.
-func parseFile(source schema.Reference) (*pb.FileDescriptorProto, error) {
+// parse takes the text of a .proto file, or a descriptor in base64.
+func (u *unit) parse(source schema.Reference) error {
 	trimmed := strings.TrimSpace(source.Text)
 	if trimmed == "" {
-		return nil, errors.New("the schema is empty")
+		return errors.New("the schema is empty")
 	}
 	if data, err := base64.StdEncoding.DecodeString(trimmed); err == nil {
-		file := new(pb.FileDescriptorProto)
-		if err := (proto.UnmarshalOptions{RecursionLimit: schema.MaxDepth}).Unmarshal(data, file); err != nil {
-			return nil, fmt.Errorf("the schema is neither a .proto file nor a descriptor in base64: %w", err)
+		u.file = new(pb.FileDescriptorProto)
+		if err := (proto.UnmarshalOptions{RecursionLimit: schema.MaxDepth}).Unmarshal(data, u.file); err != nil {
+			return fmt.Errorf("the schema is neither a .proto file nor a descriptor in base64: %w", err)
 		}
-		return file, nil
+		return nil
 	}
-	file, err := parseText(source)
+	u.isText = true
+	err := u.parseText(source.Text)
+	if err != nil {
+		err = u.parseDialect(source.Text, err)
+	}
 	if located, ok := errors.AsType[reporter.ErrorWithPos](err); ok {
 		err = fmt.Errorf("line %d, column %d: %w", located.GetPosition().Line, located.GetPosition().Col, located.Unwrap())
 		if found := textfile.Lookalike(source.Text); found != "" {
 			err = fmt.Errorf("%w (the schema has %s)", err, found)
 		}
 	}
-	return file, err
+	return err
 }
 
-func parseText(source schema.Reference) (*pb.FileDescriptorProto, error) {
-	text, err := boundText(source.Text)
+func (u *unit) parseText(text string) error {
+	text, err := boundText(text)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	handler := reporter.NewHandler(nil)
-	tree, err := parser.Parse(source.Name, strings.NewReader(text), handler)
+	tree, err := parser.Parse(mainPath, strings.NewReader(text), handler)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if err := ast.Walk(tree, &ast.SimpleVisitor{
 		DoVisitMessageNode: func(m *ast.MessageNode) error { return checkFieldNames(tree, m.Decls) },
 		DoVisitGroupNode:   func(g *ast.GroupNode) error { return checkFieldNames(tree, g.Decls) },
 	}); err != nil {
-		return nil, err
+		return err
 	}
-	parsed, err := parser.ResultFromAST(tree, false, handler) // its validation refuses map_entry, which registries write
-	if err != nil {
-		return nil, err
+	// The parser's validation refuses map_entry, which registries write.
+	parsed, err := parser.ResultFromAST(tree, false, reporter.NewHandler(reporter.NewReporter(allowEmptyBlock, nil)))
+	if err != nil && !errors.Is(err, reporter.ErrInvalidSource) { // which stands for the allowed faults
+		return err
 	}
-	return parsed.FileDescriptorProto(), nil
+	u.file = parsed.FileDescriptorProto()
+	for m := range allMessages(u.file) {
+		if _, declared := parsed.MessageNode(m).(*ast.MessageNode); !declared {
+			u.implicit[m] = true
+		}
+	}
+	return nil
+}
+
+// allowEmptyBlock drops the parser's error for a oneof or an extension without fields.
+func allowEmptyBlock(err reporter.ErrorWithPos) error {
+	text := err.Unwrap().Error()
+	if strings.HasSuffix(text, "at least one field") || strings.HasSuffix(text, "at least one extension") {
+		return nil
+	}
+	return err
 }
 
 // checkFieldNames refuses duplicates early, because the parser takes cubic time to name the oneofs of equal optional fields.

@@ -152,7 +152,7 @@ func (c *call) run(s *registry.State) error {
 	if err := c.authorize(); err != nil {
 		return err
 	}
-	if c.route.method == http.MethodPost || c.wantsSerialized() || c.wantsResolved() {
+	if c.route.method == http.MethodPost || c.wantsSerialized() || c.wantsResolved() || c.compilesProtobuf() {
 		select {
 		case c.formats.parsing <- struct{}{}:
 			defer func() { <-c.formats.parsing }()

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"weir/internal/registry"
-	"weir/internal/registry/proto"
 	"weir/internal/registry/schema"
 )
 
@@ -119,12 +118,8 @@ func (c *call) render(v *registry.Version) registry.Definition {
 	if d.Format() == schema.Avro && len(d.References) > 0 && c.wantsResolved() {
 		d.Text = c.resolveText(v)
 	}
-	if d.Type != schema.Protobuf || !c.wantsSerialized() {
-		return d
-	}
-	// A schema of another registry that does not parse here is served as it was stored.
-	if parsed, err := c.state.Parse(v, c.formats); err == nil {
-		d.Text = parsed.(*proto.Schema).Serialized()
+	if d.Type == schema.Protobuf {
+		d.Text = c.renderProtobuf(v)
 	}
 	return d
 }

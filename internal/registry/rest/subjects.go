@@ -93,6 +93,7 @@ func (c *call) decodeSchema() (registry.Request, error) {
 	return registry.Request{
 		Subject: c.subject, Definition: body.Definition, ID: body.ID, Version: body.Version, GUID: body.GUID,
 		Normalize: c.flag("normalize"), Access: c.access, Formats: c.formats,
+		Verbatim: c.sendsGoText(body.Definition),
 	}, err
 }
 

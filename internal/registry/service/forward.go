@@ -114,7 +114,8 @@ func (s *Service) exchange(ctx context.Context, address string, r *http.Request,
 		return nil, err
 	}
 	req.URL.Path, req.URL.RawPath, req.URL.RawQuery = r.URL.Path, r.URL.RawPath, r.URL.RawQuery
-	copyHeaders(req.Header, r.Header, "Authorization", "Content-Type", "Accept", "Confluent-Accept-Unknown-Properties")
+	copyHeaders(req.Header, r.Header, "Authorization", "Content-Type", "Accept", "User-Agent",
+		"Confluent-Accept-Unknown-Properties")
 	req.Header.Set(forwardedHeader, "true")
 	res, err := s.o.RoundTrip(req)
 	if err != nil {

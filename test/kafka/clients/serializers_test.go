@@ -35,6 +35,8 @@ type serdeJob struct {
 	Descriptors []byte         `json:"descriptors"` // for Protobuf, in place of generated code
 	Value       map[string]any `json:"value,omitempty"`
 	Payload     []byte         `json:"payload,omitempty"`
+	Message     string         `json:"message,omitempty"` // of Protobuf; shop.Order by default
+	UseLatest   bool           `json:"useLatest"`         // for Protobuf in Go, in place of registering
 }
 
 type serdeResult struct {

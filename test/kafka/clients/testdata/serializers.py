@@ -8,12 +8,31 @@ from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerialize
 from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
-from google.protobuf import descriptor_pb2, json_format, message_factory
+from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 
 
 def order_class(job):
     files = descriptor_pb2.FileDescriptorSet.FromString(base64.b64decode(job['descriptors'])).file
-    return message_factory.GetMessages(files)['shop.Order']
+    pool = descriptor_pool.DescriptorPool()
+    for file in files:
+        pool.Add(file)
+    return message_factory.GetMessageClass(pool.FindMessageTypeByName(job.get('message', 'shop.Order')))
+
+
+class CheckingDeserializer(ProtobufDeserializer):
+    """Fails if the indexes name another message. The library would parse the record as its own class anyway."""
+    written = None
+
+    def _get_message_desc(self, *args):
+        found = super()._get_message_desc(*args)
+        self.written = self.written or found.full_name
+        return found
+
+    def __call__(self, *args):
+        message = super().__call__(*args)
+        if self.written != message.DESCRIPTOR.full_name:
+            raise ValueError(f'the indexes name {self.written}')
+        return message
 
 
 def serialize(client, job, context):
@@ -30,7 +49,7 @@ def serialize(client, job, context):
 def deserialize(client, job, context):
     payload = base64.b64decode(job['payload'])
     if job['format'] == 'PROTOBUF':
-        return json_format.MessageToDict(ProtobufDeserializer(order_class(job), schema_registry_client=client)(payload, context))
+        return json_format.MessageToDict(CheckingDeserializer(order_class(job), schema_registry_client=client)(payload, context))
     deserializer = AvroDeserializer(client) if job['format'] == 'AVRO' else JSONDeserializer(None, schema_registry_client=client)
     return deserializer(payload, context)
 

@@ -2,6 +2,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"log"
 	"os"
@@ -23,6 +24,8 @@ type job struct {
 	Format, Topic, Schema, ImportName, Import string
 	Descriptors, Payload                      []byte
 	Value                                     json.RawMessage
+	Message                                   string
+	UseLatest                                 bool
 }
 
 type result struct {
@@ -51,7 +54,8 @@ func (j job) newOrder() *dynamicpb.Message {
 	var set descriptorpb.FileDescriptorSet
 	check(proto.Unmarshal(j.Descriptors, &set))
 	files := must(protodesc.NewFiles(&set))
-	return dynamicpb.NewMessage(must(files.FindDescriptorByName("shop.Order")).(protoreflect.MessageDescriptor))
+	name := protoreflect.FullName(cmp.Or(j.Message, "shop.Order"))
+	return dynamicpb.NewMessage(must(files.FindDescriptorByName(name)).(protoreflect.MessageDescriptor))
 }
 
 func (j job) register(client schemaregistry.Client) error {
@@ -67,7 +71,9 @@ func (j job) serialize(client schemaregistry.Client) ([]byte, error) {
 	if j.Format == "PROTOBUF" {
 		order := j.newOrder()
 		check(protojson.Unmarshal(j.Value, order))
-		return must(protobuf.NewSerializer(client, serde.ValueSerde, protobuf.NewSerializerConfig())).Serialize(j.Topic, order)
+		config := protobuf.NewSerializerConfig()
+		config.AutoRegisterSchemas, config.UseLatestVersion = !j.UseLatest, j.UseLatest
+		return must(protobuf.NewSerializer(client, serde.ValueSerde, config)).Serialize(j.Topic, order)
 	}
 	var value any = &person{}
 	config := *serde.NewSerializerConfig()
