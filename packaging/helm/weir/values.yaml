@@ -42,6 +42,10 @@ auth:
   # `super.users` in `config` adds to these two.
   nodeSubject: CN=weir
 
+# Under `helm template` and Argo CD, a node does not start if its volume had `tls` or `auth` and these values do not.
+# Set this to open such data on purpose.
+allowWeakerSecurity: false
+
 # For example, orders: {partitions: 6, replicas: 3, config: {retention.ms: 14d}}
 # Each upgrade creates missing topics, adds partitions and applies `config`. It fails rather than delete or move records,
 # and the log of the Job NAME-provision then says what to do. A topic or setting that you remove here stays in the cluster.

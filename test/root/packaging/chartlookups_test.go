@@ -87,3 +87,22 @@ StatefulSet:
 		wantText(t, fmt.Sprint(err), c.want)
 	}
 }
+
+func TestNodesGuardTheirVolumesOnlyIfHelmCannot(t *testing.T) {
+	needsSandbox(t)
+	for _, c := range []struct {
+		objects, values string
+		want            bool
+	}{
+		{"{}", "replicas=3", true},
+		{"{}", "tls.secretName=t", true},
+		{"{}", "allowWeakerSecurity=true", false},
+		{"ConfigMap: {kube-root-ca.crt: {kind: ConfigMap}}", "replicas=3", false},
+		{"ConfigMap: {weir: {kind: ConfigMap}}", "replicas=3", false},
+	} {
+		manifest := local.run(t, "helm", "template", "weir", chartWithObjects(t, c.objects), "--set", c.values)
+		if strings.Contains(manifest, "guardVolumes: ") != c.want {
+			t.Errorf("%+v:\n%s", c, manifest)
+		}
+	}
+}

@@ -1,4 +1,4 @@
-{{/* These checks ask Kubernetes. Where lookup finds nothing, as in Argo CD, only the check Job refuses. */}}
+{{/* These checks ask Kubernetes. Where lookup finds nothing, as in Argo CD, only the check Job and the nodes refuse. */}}
 
 {{- define "weir.checkChange" -}}
 {{- $name := include "weir.name" . }}
@@ -33,6 +33,13 @@
     {{- fail (printf "tls and auth cannot be turned on or off while the cluster runs. This stops it and keeps its volumes: %s" $stop) }}
   {{- end }}
 {{- end }}
+{{- end -}}
+
+{{/* Where Helm is not connected, the nodes check their volumes. Every namespace has the ConfigMap kube-root-ca.crt. */}}
+{{- define "weir.guardsVolumes" -}}
+{{- if or (.Values.auth).adminSecretName .Values.allowWeakerSecurity }}
+{{- else if lookup "v1" "ConfigMap" .Release.Namespace (include "weir.name" $) }}
+{{- else if not (lookup "v1" "ConfigMap" .Release.Namespace "kube-root-ca.crt") }}true{{ end }}
 {{- end -}}
 
 {{- define "weir.hasVolumes" -}}

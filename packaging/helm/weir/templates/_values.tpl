@@ -5,7 +5,7 @@ single: [
   image, imagePullPolicy, imagePullSecrets, replicas, controllers, clusterId, clusterDomain, config, stableAddresses,
   rackFromZone, maintenance, resources, goMemLimit, extraEnv, extraVolumes, extraVolumeMounts, serviceAccountName,
   commonLabels, podLabels, podAnnotations, nodeSelector, tolerations, affinity, topologySpreadConstraints,
-  podSecurityContext, global, enabled]
+  podSecurityContext, allowWeakerSecurity, global, enabled]
 groups:
   tls: [secretName]
   auth: [adminSecretName, adminName, nodeSubject]

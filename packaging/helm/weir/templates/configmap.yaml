@@ -9,6 +9,9 @@ data:
   {{- if include "weir.predatesJobs" . }}
   predatesJobs: "true"
   {{- end }}
+  {{- if include "weir.guardsVolumes" . }}
+  guardVolumes: "true"
+  {{- end }}
   {{- if .Values.maintenance }}
   podLimit: "0"
   {{- else if or .Values.stableAddresses (.Values.external).type }}

@@ -73,6 +73,8 @@ spec:
               value: {{ int .Values.controllers | quote }}
             - name: WEIR_POD_LIMIT_FILE
               value: /etc/weir/podLimit
+            - name: WEIR_POD_GUARD_FILE
+              value: /etc/weir/guardVolumes
             - name: WEIR_POD_PROPERTIES
               {{- /* Kubernetes would expand $$ and $(NAME). */}}
               value: |
