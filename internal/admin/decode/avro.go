@@ -1,6 +1,7 @@
 package decode
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -8,8 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	avrolib "github.com/twmb/avro"
 
 	"weir/internal/registry/avro"
 )
@@ -184,10 +183,32 @@ func (r *avroReader) writeBytes(t *avro.Type, data []byte) {
 	case t.Logical == "uuid" && len(data) == 16:
 		r.json = fmt.Appendf(r.json, `"%x-%x-%x-%x-%x"`, data[:4], data[4:6], data[6:8], data[8:10], data[10:])
 	case t.Logical == "duration":
-		r.json = AppendString(r.json, avrolib.DurationFromBytes(data).String())
+		r.json = AppendString(r.json, formatAvroDuration(data))
 	default:
 		r.json = appendBase64(r.json, data)
 	}
+}
+
+// formatAvroDuration returns twelve bytes of months, days and milliseconds in ISO 8601.
+func formatAvroDuration(data []byte) string {
+	part := func(count uint32, unit string) string {
+		if count == 0 {
+			return ""
+		}
+		return fmt.Sprint(count, unit)
+	}
+	months := binary.LittleEndian.Uint32(data)
+	days := binary.LittleEndian.Uint32(data[4:])
+	millis := binary.LittleEndian.Uint32(data[8:])
+	date := part(months/12, "Y") + part(months%12, "M") + part(days, "D")
+	if millis == 0 {
+		return "P" + cmp.Or(date, "0D")
+	}
+	seconds := part(millis/1000%60, "S")
+	if millis%1000 != 0 {
+		seconds = fmt.Sprintf("%d.%03dS", millis/1000%60, millis%1000)
+	}
+	return "P" + date + "T" + part(millis/3_600_000, "H") + part(millis/60_000%60, "M") + seconds
 }
 
 // appendAvroInteger writes dates and times in ISO 8601 with a fixed number of digits, so that they sort as text.
