@@ -37,9 +37,19 @@ const maxProofDepth = 10 * schema.MaxDepth
 
 type pair [2]*node
 
+// rules says what a comparison assumes about applications. Each value includes the assumptions of those before it.
+type rules int
+
+const (
+	exact        rules = iota
+	withDefaults       // readers fill in the default of a missing property
+	lenient            // writers send only the properties that they declare, and readers skip those that they do not
+)
+
 // comparison is the state of one call of CheckReads.
 type comparison struct {
 	budget
+	rules   rules
 	depth   int
 	results map[string]reasons // of checkChild
 	passed  []string           // the keys of results that passed or are assumed to, in order
@@ -52,7 +62,7 @@ func (c *comparison) checkChild(path string, writers []*node, r *node) (out reas
 	if r == nil || !c.spend(2+len(writers)) {
 		return nil
 	}
-	text := fmt.Appendf(nil, "%p", r)
+	text := fmt.Appendf(nil, "%d %p", c.rules, r)
 	for _, w := range writers {
 		text = fmt.Appendf(text, "%p", w)
 	}
@@ -101,7 +111,13 @@ func (c *comparison) check(w set, r *node) (out reasons) {
 	return out
 }
 
-func (c *comparison) proves(w set, r *node) bool { return len(c.check(w, r)) == 0 }
+// proves makes no assumptions, because its result is used to rule values out.
+func (c *comparison) proves(w set, r *node) bool {
+	outer := c.rules
+	c.rules = exact
+	defer func() { c.rules = outer }()
+	return len(c.check(w, r)) == 0
+}
 
 func (c *comparison) checkKeywords(w set, r *node) (out reasons) {
 	switch extra := w.kinds &^ r.kinds; {
@@ -168,6 +184,9 @@ func (c *comparison) checkChoice(w set, r choice) reasons {
 	}
 	if match < 0 {
 		return closest
+	}
+	if c.rules == lenient && w.kinds == object {
+		return nil // open objects nearly always overlap
 	}
 	for i, other := range candidates {
 		if r.exclusive && i != match && !c.disjoint(w, other) {

@@ -26,7 +26,7 @@ var evolutions = []evolution{
 	change(`{properties:{a:{}~}}`, ``, `,b:{title:b}`, "", ""),
 	change(`{additionalProperties:{type:string},properties:{~}}`, ``, `b:{type:string}`, "", ""),
 	change(`{additionalProperties:~}`, `false`, `true`, "", "* NOT_ALLOWED"),
-	change(`{properties:{a:{default:1}},required:[~]}`, `a`, ``, "", "a REQUIRED_PROPERTY_ADDED"),
+	change(`{properties:{a:{}},required:[~]}`, `a`, ``, "", "a REQUIRED_PROPERTY_ADDED"),
 	change(`{properties:{a:{items:{properties:{b:{type:~}}}}}}`, `integer`, `number`, "", "a[].b TYPE_MISMATCH"),
 	change(`{type:~}`, `string`, `[string,"null"]`, "", "TYPE_MISMATCH"),
 	change(`{~}`, `type:string`, `oneOf:[{type:"null"},{type:string}]`, "", "VALUE_REMOVED"),

@@ -3,6 +3,7 @@
 //
 // A reader is compatible with a writer if it accepts every value that the writer accepts. The comparison searches for a
 // proof of that, so it can refuse a harmless change but does not pass a harmful one.
+// The constants of the type rules name the exceptions.
 //
 // A library compiles and validates. It has no limits of its own, so load.go and validate.go weigh its input first.
 package jsonschema
@@ -31,6 +32,7 @@ func Parse(source schema.Source) (schema.Schema, error) {
 	if err := source.CheckSize(); err != nil {
 		return nil, err
 	}
+	source.Text = strings.TrimPrefix(source.Text, "\ufeff")
 	document, err := decode(source.Text)
 	if err != nil {
 		return nil, err
@@ -46,7 +48,10 @@ func Parse(source schema.Source) (schema.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	compiled, err := compile(document, source.References)
+	compiled, err := compile(document, source.References, nil)
+	if err != nil {
+		compiled, err = compileRepaired(source)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -65,11 +70,20 @@ func (p *parsed) Normalized() string { return p.normalized }
 
 // CheckReads implements schema.Schema.
 func (p *parsed) CheckReads(writer schema.Schema) []schema.Reason {
+	return p.compare(writer, withDefaults)
+}
+
+// CheckReadsLeniently implements schema.LenientReader.
+func (p *parsed) CheckReadsLeniently(writer schema.Schema) []schema.Reason {
+	return p.compare(writer, lenient)
+}
+
+func (p *parsed) compare(writer schema.Schema, rules rules) []schema.Reason {
 	w, ok := writer.(*parsed)
 	if !ok {
 		return []schema.Reason{schema.OtherFormat}
 	}
-	c := comparison{budget: schema.MaxSteps, results: map[string]reasons{}, equal: map[pair]bool{}}
+	c := comparison{budget: schema.MaxSteps, rules: rules, results: map[string]reasons{}, equal: map[pair]bool{}}
 	found := c.checkChild("", []*node{w.root}, p.root)
 	if c.budget < 0 {
 		return []schema.Reason{schema.TooComplex}

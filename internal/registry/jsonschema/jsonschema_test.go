@@ -96,11 +96,10 @@ func TestNothingIsFetched(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, target := range []string{server.URL, file, "file://" + file} {
-		for _, keyword := range []string{"$ref", "$schema"} {
-			if _, err := Parse(source(fmt.Sprintf(`{%s:%q}`, keyword, target))); !errors.Is(err, errUnresolved) {
-				t.Errorf("%s %s: %v", keyword, target, err)
-			}
+		if _, err := Parse(source(fmt.Sprintf(`{$ref:%q}`, target))); !errors.Is(err, errUnresolved) {
+			t.Errorf("%s: %v", target, err)
 		}
+		mustParse(t, fmt.Sprintf(`{$schema:%q}`, target))
 	}
 }
 
@@ -109,6 +108,7 @@ func TestReferences(t *testing.T) {
 		{"", "a.json", "a.json"},
 		{"", "./a.json", "a.json"},
 		{"", "../a.json#/allOf/0", "../a.json"},
+		{"https://weir.invalid/order.json", "https://weir.invalid/a.json", "a.json"},
 		{"urn:order", "a.json", "a.json"},
 		{"https://weir.invalid/order.json", "a.json", "a.json"},
 		{"https://weir.invalid/order.json", "a.json", "https://weir.invalid/a.json"},
@@ -211,7 +211,8 @@ func FuzzSchemas(f *testing.F) {
 		}
 		_, writeErr := w.Encode([]byte(value), "")
 		_, readErr := r.Encode([]byte(value), "")
-		if len(r.CheckReads(w)) == 0 && writeErr == nil && readErr != nil && !strings.HasPrefix(readErr.Error(), "cannot validate") {
+		if len(r.(*parsed).compare(w, exact)) == 0 && writeErr == nil && readErr != nil &&
+			!strings.HasPrefix(readErr.Error(), "cannot validate") {
 			t.Fatalf("a compatible reader rejects the value: %v", readErr)
 		}
 	})

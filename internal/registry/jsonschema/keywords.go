@@ -176,7 +176,7 @@ func (c *comparison) impliesContains(w, r *node) bool {
 func (c *comparison) checkObject(w set, r *node) reasons {
 	out := checkSizes(w, r, "Properties", countProperties)
 	for _, name := range r.Required {
-		if c.spend(2) && !c.requires(w, name) {
+		if c.spend(2) && !c.requires(w, name) && !c.fillsIn(r, name) {
 			out.addAt("."+clip(name), refuse("REQUIRED_PROPERTY_ADDED", "the reader requires the property, and the writer does not"))
 		}
 	}
@@ -197,7 +197,10 @@ func (c *comparison) checkObject(w set, r *node) reasons {
 	for _, p := range r.patterns {
 		out.addAt("./"+clip(p.text)+"/", c.checkUndeclared(w, p.value, func(n *node) []*node { return n.matching(p.text) }))
 	}
-	out.addAt(".*", c.checkUndeclared(w, r.additional, func(n *node) []*node { return n.notMatching(r.patterns, &c.budget) }))
+	if !c.skipsAdditional(w, r) {
+		cases := func(n *node) []*node { return n.notMatching(r.patterns, &c.budget) }
+		out.addAt(".*", c.checkUndeclared(w, r.additional, cases))
+	}
 	if r.names != nil {
 		names := c.narrow(anyValue.only(str), c.collect(w, func(n *node) *node { return n.names })...)
 		out.addAt(".(propertyNames)", c.check(names, r.names))
@@ -205,10 +208,24 @@ func (c *comparison) checkObject(w set, r *node) reasons {
 	for _, d := range r.dependencies {
 		out.add(c.checkDependency(w, d))
 	}
-	if r.unevaluated != nil && !r.restated {
+	if r.unevaluated != nil && !r.restated && c.rules != lenient {
 		out.add(undecided("unevaluatedProperties"))
 	}
 	return out
+}
+
+// fillsIn reports whether the reader has a valid default for a property.
+func (c *comparison) fillsIn(r *node, name string) bool {
+	property := r.properties[name]
+	return c.rules != exact && c.has(c.narrow(anyValue, property), func(n *node) bool {
+		return n.Default != nil && c.accepts(property, *n.Default)
+	})
+}
+
+// skipsAdditional reports whether properties that neither side declares need no check. Those of two maps always do.
+func (c *comparison) skipsAdditional(w set, r *node) bool {
+	isMap := func(n *node) bool { return n.additional != nil && n.additional.Bool == nil }
+	return c.rules == lenient && (!isMap(r) || len(w.choices) == 0 && !c.has(w, isMap))
 }
 
 func (c *comparison) checkProperty(w set, r *node, name string) (out reasons) {
@@ -222,10 +239,16 @@ func (c *comparison) checkProperty(w set, r *node, name string) (out reasons) {
 	}
 	open := !slices.ContainsFunc(writers, func(n *node) bool { return n.Bool == nil })
 	if open && !c.has(w, func(n *node) bool { return n.properties[name] != nil }) {
+		if c.rules == lenient && len(w.choices) == 0 { // otherwise one of the writer's alternatives may declare it
+			return nil
+		}
 		return refuse("PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL", "only the reader declares the property, and the writer allows any value in it, "+
-			`because its object lacks "additionalProperties": false`)
+			`because its object lacks "additionalProperties": false; the compatibilityPolicy LENIENT allows this`)
 	}
 	if len(certain) == 1 && certain[0] != nil && certain[0] == r.additional && r.additional.kinds == 0 {
+		if c.rules == lenient {
+			return nil
+		}
 		return refuse("PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL", "only the writer declares the property, and the reader allows no additional properties")
 	}
 	return out

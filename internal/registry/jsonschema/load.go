@@ -29,18 +29,25 @@ const (
 // loader gives the compiler the registered references and nothing else.
 type loader struct {
 	references      []schema.Reference
-	indexes         map[string]int // by name
+	indexes         map[string]int    // by name
+	repairer        *repairer         // nil if documents are taken as they are
+	absolute        map[string]string // the names of references, by their URLs relative to the root's id
 	objects, weight int
 	targets         map[[2]string]bool
 }
 
 // compile changes document.
-func compile(document any, references []schema.Reference) (*lib.Schema, error) {
+func compile(document any, references []schema.Reference, repairer *repairer) (*lib.Schema, error) {
 	l := &loader{references: references, indexes: map[string]int{}, targets: map[[2]string]bool{}}
+	l.repairer = repairer
+	l.absolute = map[string]string{}
+	root, _ := document.(map[string]any)
 	for i, r := range references {
+		l.absolute[joinURL(idOf(root), r.Name)] = r.Name
 		name, _, _ := strings.Cut(r.Name, "#")
 		l.indexes[strings.TrimPrefix(name, "./")] = i
 	}
+	repairer.repairDocument(document)
 	if err := l.prepare(document, position{}); err != nil {
 		return nil, err
 	}
@@ -83,11 +90,12 @@ func (l *loader) Load(url string) (any, error) {
 	// The library trusts documents of json-schema.org, and would compile them unchecked.
 	trusted := strings.Contains(url, "://json-schema.org/")
 	for i, r := range l.references {
-		if trusted || url != urlOf(i) && url != r.Name {
+		if trusted || url != urlOf(i) && url != r.Name && l.absolute[url] != r.Name {
 			continue
 		}
 		document, err := decode(r.Text)
 		if err == nil {
+			l.repairer.repairDocument(document)
 			err = l.prepare(document, position{base: url})
 		}
 		if err != nil {
