@@ -60,9 +60,14 @@ type Type struct {
 	aliases          []name
 	positions        map[string]int // in Fields or Symbols
 	hasDefaultSymbol bool
+	isError          bool
+	head, tail       *printer // the attributes that are printed before and after the fields or items
 }
 
 func (t *Type) String() string {
+	if t.Kind == "" { // not yet defined
+		return fmt.Sprintf("%.100s", t.name)
+	}
 	if t.Kind.isNamed() {
 		return fmt.Sprintf("%s %.100s", t.Kind, t.name)
 	}
@@ -75,7 +80,9 @@ type Field struct {
 	Type *Type
 
 	aliases     []string
-	defaultJSON string // empty if there is no default
+	defaultJSON string   // empty if there is no default
+	defaultText string   // if the default is a string
+	tail        *printer // the attributes that are printed after the type
 }
 
 // Catalog parses schemas for decoding only. It accepts the invalid names and the dialects that some writers use.
@@ -89,7 +96,7 @@ func (c *Catalog) add(p *parser, text string) (*Type, error) {
 	if p.lenient {
 		depth = maxTypeDepth
 	} else {
-		text = blankComments(text)
+		text = blankComments(strings.TrimPrefix(text, "\ufeff"))
 	}
 	tree, err := parseJSON(text, depth)
 	if err != nil {
@@ -99,7 +106,11 @@ func (c *Catalog) add(p *parser, text string) (*Type, error) {
 		c.types = map[name]*Type{}
 	}
 	p.imported, p.defined = c.types, map[name]*Type{}
+	p.pending = map[name]*Type{}
 	root, err := p.parseType(tree, "")
+	if err == nil {
+		err = p.checkDefinitions()
+	}
 	if err == nil {
 		maps.Copy(c.types, p.defined)
 	}
@@ -109,12 +120,14 @@ func (c *Catalog) add(p *parser, text string) (*Type, error) {
 type parsed struct {
 	root             *Type
 	text, normalized string
+	own              []*Type // the named types that the text defines
+	hasReferences    bool
 }
 
 func (s *parsed) Text() string       { return s.text }
 func (s *parsed) Normalized() string { return s.normalized }
 
-// Parse is a schema.Parser. It accepts a default of the wrong type and any namespace, since existing registries hold both.
+// Parse is a schema.Parser. It leaves names and defaults to CheckNew, since existing registries hold invalid ones.
 func Parse(source schema.Source) (schema.Schema, error) {
 	if err := source.CheckSize(); err != nil {
 		return nil, err
@@ -125,15 +138,31 @@ func Parse(source schema.Source) (schema.Schema, error) {
 			return nil, fmt.Errorf("the reference %.100q: %w", r.Name, err)
 		}
 	}
-	out := &printer{}
-	root, err := c.add(&parser{out: out}, source.Text)
+	imported := maps.Clone(c.types)
+	p := &parser{}
+	root, err := c.add(p, source.Text)
 	if err != nil {
 		return nil, err
 	}
-	if len(out.text) > schema.MaxBytes {
-		return nil, fmt.Errorf("%w: the schema has more than %d bytes in its standard form", schema.ErrLimit, schema.MaxBytes)
+	s, err := printSchema(root, imported, p.defined)
+	if err != nil {
+		return nil, err
 	}
-	return &parsed{root, string(out.text), string(out.normalized)}, nil
+	if len(p.earlyUses) > 0 {
+		// Definitions have moved to their first uses, which may nest them too deeply to be parsed again.
+		if _, err := parseJSON(s.text, schema.MaxDepth); err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
+}
+
+// Resolve implements schema.Resolver.
+func (s *parsed) Resolve() (schema.Schema, error) {
+	if !s.hasReferences {
+		return s, nil
+	}
+	return printSchema(s.root, nil, nil)
 }
 
 // fieldError is an error with the path of the field that caused it.

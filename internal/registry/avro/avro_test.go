@@ -35,6 +35,10 @@ func field(name, rest string) string { return `{"name":"` + name + `","type":` +
 
 func union(branches ...string) string { return "[" + strings.Join(branches, ",") + "]" }
 
+func place(rest string) string { return record("P", field("at", rest)) }
+
+func twice(first, second string) string { return record("R", field("a", first), field("b", second)) }
+
 // series fills a template n times, replacing # with the number and ^ with the number before it.
 func series(n int, template string) (items []string) {
 	for i := range n {
@@ -45,6 +49,8 @@ func series(n int, template string) (items []string) {
 
 // The interop test checks printed and refused against Java.
 var printed = [][2]string{
+	{twice(place(`"int"`), place(`{"type":"int"}`)), twice(place(`"int"`), `"P"`)},
+	{twice(`["null","P"]`, place(`"int"`)), twice(union(`"null"`, place(`"int"`)), `"P"`)},
 	{` { "type": "string", "doc": "dropped" } `, `"string"`},
 	{"/* a */ [\"int\", // b\n" + `{"x":"//","type":"long"}]`, `["int",{"type":"long","x":"//"}]`},
 	{`{"type":"int","z":1,"a":[1.50,1e2,1e7,0.0001,-0,-0.0,5e-324,1e999,12345678901234567890],"z":"\u001f\/\u00e9\n<😀"}`,
@@ -69,8 +75,11 @@ var refused = [][2]string{
 	{`{"type":"fixed","name":"F","size":-1}`, "invalid size"},
 	{`{"type":"fixed","size":1}`, `no "name"`},
 	{`{"type":"enum","name":"E","symbols":["A"],"default":"B"}`, "not a symbol"},
-	{`{"type":"enum","name":"E","symbols":["1"]}`, "not begin with a digit"},
-	{record("a-b"), "must consist of"},
+	{record(""), "a name is empty"},
+	{union(`"S"`, record("S")), "S twice"},
+	{twice(place(`"int"`), place(`"long"`)), "defined twice"},
+	{twice(place(`"int"`), place(`{"type":"int","logicalType":"date"}`)), "defined twice"},
+	{twice(place(`"int","default":1`), place(`"int","default":2`)), "defined twice"},
 	{record("int"), "primitive"},
 	{record("R", field("a", record("R"))), "defined twice"},
 	{record("R", field("a", `"int"`), field("a", `"int"`)), `"a" twice`},
@@ -125,6 +134,8 @@ func TestCheckReads(t *testing.T) {
 		{`["null","int"]`, `"long"`, ":MISSING_UNION_BRANCH"},
 		{enum + `["A"]}`, enum + `["A","B"]}`, "E:MISSING_ENUM_SYMBOLS"},
 		{enum + `["A"],"default":"A"}`, enum + `["B"]}`, ""},
+		{place(enum + `["A"]},"default":"A"`), record("P"), ""},
+		{place(enum + `["A"]},"default":"B"`), record("P"), "P.at:READER_FIELD_MISSING_DEFAULT_VALUE"},
 		{fixed + `1}`, fixed + `2}`, "F:FIXED_SIZE_MISMATCH"},
 		{`[{"type":"fixed","name":"G","size":1,"aliases":["F"]}]`, fixed + `1}`, ""},
 		{record("R"), record("S"), "R:NAME_MISMATCH"},
@@ -152,6 +163,7 @@ func TestLimits(t *testing.T) {
 		"printed size": source(`{"type":"int","x":` + union(series(schema.MaxBytes/9, "1e6")...) + `}`),
 		"references":   source(`"int"`, series(schema.MaxReferences+1, `"int"`)...),
 		"depth":        source(strings.Repeat(`{"type":"array","items":`, schema.MaxDepth+1) + `"int"` + strings.Repeat("}", schema.MaxDepth+1)),
+		"early uses":   source(union(append(series(99, record("R^", field("a", `"R#"`))), record("R99"))...)),
 		"name":         source(record(strings.Repeat("n", maxNameBytes) + ".R")),
 	} {
 		if _, err := Parse(s); !errors.Is(err, schema.ErrLimit) {

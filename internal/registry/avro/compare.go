@@ -169,6 +169,9 @@ func (c *comparison) compareField(f Field, w *Type) *conflict {
 		return c.compare(f.Type, w.Fields[position].Type)
 	case f.defaultJSON == "":
 		return c.fail("READER_FIELD_MISSING_DEFAULT_VALUE", "the reader's field has no default, and the writer lacks it")
+	case f.hasUnknownSymbol():
+		return c.fail("READER_FIELD_MISSING_DEFAULT_VALUE",
+			"the default of the reader's field is not a symbol of %s, and the writer lacks the field", f.Type)
 	}
 	return nil
 }

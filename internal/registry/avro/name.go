@@ -1,9 +1,9 @@
 package avro
 
 import (
+	"errors"
 	"fmt"
 	"strings"
-	"unicode"
 
 	"weir/internal/registry/schema"
 )
@@ -47,12 +47,8 @@ func (p *parser) checkName(n name) error {
 	if len(n.space)+len(n.short) > maxNameBytes {
 		return fmt.Errorf("%w: the name %.100q has more than %d bytes", schema.ErrLimit, n, maxNameBytes)
 	}
-	valid := n.short != ""
-	for i, r := range n.short {
-		valid = valid && (r == '_' || unicode.IsLetter(r) || i > 0 && unicode.IsDigit(r))
-	}
-	if !valid {
-		return fmt.Errorf("the name %.100q must consist of letters, digits and underscores, and not begin with a digit", n.short)
+	if n.short == "" {
+		return errors.New("a name is empty")
 	}
 	return nil
 }

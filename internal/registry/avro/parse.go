@@ -1,7 +1,6 @@
 package avro
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -12,12 +11,23 @@ import (
 	"weir/internal/registry/schema"
 )
 
-// parser turns the JSON of one schema into types. It visits attributes in the order in which Java prints them, and prints as it goes.
+// parser turns the JSON of one schema into types. Unless it is lenient, it also prints their attributes.
 type parser struct {
 	lenient           bool
 	imported, defined map[name]*Type
-	out               *printer
+	pending           map[name]*Type // used, but not yet defined
+	earlyUses         []earlyUse
+	repeated          []*Type // the further definitions of names in defined
+	path              string  // of the current field
 	namespaceWork     int
+}
+
+// newPart returns a printer for some attributes of a type or a field.
+func (p *parser) newPart() *printer {
+	if p.lenient {
+		return nil
+	}
+	return &printer{}
 }
 
 // Every other attribute is a property.
@@ -70,11 +80,10 @@ func (p *parser) parseType(n node, space string) (*Type, error) {
 	case !word.isString():
 		return nil, fmt.Errorf("expected the name of a type, but found %s", word)
 	case kind.isPrimitive() && len(properties) == 0:
-		p.out.writeString("", word.text)
 		return &Type{Kind: kind}, nil
 	case kind.isPrimitive():
 	case n.isString() || attribute == "":
-		return p.parseReference(word.text, space)
+		return p.useName(word.text, space), nil
 	case !n.get(attribute).exists():
 		return nil, fmt.Errorf("the %s has no %q", kind, attribute)
 	case kind == "error":
@@ -82,38 +91,26 @@ func (p *parser) parseType(n node, space string) (*Type, error) {
 	case kind == Enum:
 		properties = omit(properties, "default")
 	}
-	p.out.writeString(`{"type":`, word.text)
 	t := &Type{Kind: kind}
 	var aliases []string
 	var err error
 	if kind.isNamed() {
-		aliases, err = p.parseNamed(t, n, space)
+		if t, err = p.define(kind, n, space); err != nil {
+			return nil, err
+		}
+		aliases, err = p.parseNamed(t, n)
 	} else if !kind.isPrimitive() {
-		p.out.write(`,"` + attribute + `":`)
 		t.Items, err = p.parseType(n.get(attribute), space)
 	}
 	if err != nil {
 		return nil, err
 	}
 	t.setLogical(n)
-	p.out.writeProperties(properties)
-	p.out.writeAliases(aliases)
-	p.out.write("}")
-	return t, nil
-}
-
-func (p *parser) find(n name) *Type { return cmp.Or(p.defined[n], p.imported[n]) }
-
-func (p *parser) parseReference(text, space string) (*Type, error) {
-	t := cmp.Or(p.find(resolveName(text, space)), p.find(resolveName(text, "")))
-	switch {
-	case t == nil:
-		return nil, fmt.Errorf("the type %.100q is not defined before its use, or by a reference", text)
-	case p.out.discards():
-	case t.name.space == "" && p.find(name{space, t.name.short}) == nil:
-		p.out.writeString("", t.name.short)
-	default:
-		p.out.writeString("", t.name.relativeTo(space))
+	t.tail = p.newPart()
+	t.tail.writeProperties(properties)
+	t.tail.writeAliases(aliases)
+	if kind.isNamed() {
+		return p.defined[t.name], nil // the first definition, if there are several
 	}
 	return t, nil
 }
@@ -128,33 +125,27 @@ func (t *Type) identity() identity { return identity{t.Kind, t.name} }
 
 func (p *parser) parseUnion(n node, space string) (*Type, error) {
 	t, seen := &Type{Kind: Union}, map[identity]bool{}
-	p.out.write("[")
-	for i, item := range n.items {
-		if i > 0 {
-			p.out.write(",")
-		}
+	for _, item := range n.items {
 		branch, err := p.parseType(item, space)
 		switch {
 		case err != nil:
 			return nil, err
 		case branch.Kind == Union:
 			return nil, errors.New("a union cannot contain a union")
-		case seen[branch.identity()] && !p.lenient:
+		case seen[branch.label()] && !p.lenient:
 			return nil, fmt.Errorf("the union contains %s twice", branch)
 		}
-		seen[branch.identity()] = true
+		seen[branch.label()] = true
 		t.Branches = append(t.Branches, branch)
 	}
-	p.out.write("]")
 	return t, nil
 }
 
 // parseNamed fills in a record, an enum or a fixed, and returns its aliases as they are printed.
-func (p *parser) parseNamed(t *Type, n node, space string) (aliases []string, err error) {
-	if err = p.define(t, n, space); err != nil {
-		return nil, err
-	}
-	p.out.writeDoc(n)
+func (p *parser) parseNamed(t *Type, n node) (aliases []string, err error) {
+	t.isError = n.get("type").text == "error"
+	t.head = p.newPart()
+	t.head.writeDoc(n)
 	switch t.Kind {
 	case Record:
 		err = p.parseFields(t, n.get("fields"))
@@ -167,7 +158,7 @@ func (p *parser) parseNamed(t *Type, n node, space string) (aliases []string, er
 		return nil, err
 	}
 	// Two references may each contain a type that they share, and some clients send a schema with its references included.
-	if old := p.imported[t.name]; old != nil && !sameDefinition(old, t) {
+	if old := p.imported[t.name]; old != nil && !sameDefinition(old, t, false) {
 		return nil, fmt.Errorf("a reference defines %s differently", t)
 	}
 	aliases, err = p.parseAliases(n, func(alias string) string { return resolveName(alias, t.name.space).relativeTo(t.name.space) })
@@ -175,37 +166,6 @@ func (p *parser) parseNamed(t *Type, n node, space string) (aliases []string, er
 		t.aliases = append(t.aliases, resolveName(alias, t.name.space))
 	}
 	return aliases, err
-}
-
-func sameDefinition(a, b *Type) bool {
-	sameType := func(a, b *Type) bool {
-		return a.identity() == b.identity() && (a.Kind.isNamed() || sameDefinition(a, b))
-	}
-	return a.Kind == b.Kind && a.Size == b.Size && slices.Equal(a.Symbols, b.Symbols) &&
-		(a.Items == nil || sameType(a.Items, b.Items)) && slices.EqualFunc(a.Branches, b.Branches, sameType) &&
-		slices.EqualFunc(a.Fields, b.Fields, func(a, b Field) bool { return a.Name == b.Name && sameType(a.Type, b.Type) })
-}
-
-func (p *parser) define(t *Type, n node, enclosing string) error {
-	space := enclosing
-	if own := n.get("namespace"); own.isString() {
-		space = own.text
-	}
-	t.name = resolveName(n.get("name").text, space)
-	switch {
-	case !n.get("name").isString():
-		return fmt.Errorf(`the %s has no "name"`, t.Kind)
-	case t.name.space == "" && Kind(t.name.short).isPrimitive():
-		return fmt.Errorf("the %s has the name of a primitive type", t)
-	case p.defined[t.name] != nil:
-		return fmt.Errorf("the name %.100q is defined twice", t.name)
-	}
-	p.defined[t.name] = t
-	p.out.writeString(`,"name":`, t.name.short)
-	if t.name.space != enclosing {
-		p.out.writeString(`,"namespace":`, t.name.space)
-	}
-	return p.checkName(t.name)
 }
 
 // parseAliases returns the distinct aliases of a type or a field, each as spell returns it.
@@ -247,7 +207,7 @@ func (p *parser) parseSize(t *Type, n node) error {
 		return fmt.Errorf("%s has the invalid size %s", t, n)
 	}
 	t.Size = int(size)
-	p.out.writeValue(`,"size":`, n)
+	t.head.writeValue(`,"size":`, n)
 	return nil
 }
 
@@ -262,12 +222,12 @@ func (p *parser) parseSymbols(t *Type, list, fallback node) error {
 		}
 		t.Symbols = append(t.Symbols, symbol.text)
 	}
-	p.out.writeValue(`,"symbols":`, list)
+	t.head.writeValue(`,"symbols":`, list)
 	if fallback.isString() && !p.lenient {
 		if _, t.hasDefaultSymbol = t.positions[fallback.text]; !t.hasDefaultSymbol {
 			return fmt.Errorf("the default %s is not a symbol of %s", fallback, t)
 		}
-		p.out.writeValue(`,"default":`, fallback)
+		t.head.writeValue(`,"default":`, fallback)
 	}
 	return nil
 }
@@ -277,11 +237,7 @@ func (p *parser) parseFields(t *Type, list node) error {
 		return fmt.Errorf("the fields of %s must be an array", t)
 	}
 	t.positions = map[string]int{}
-	p.out.write(`,"fields":[`)
-	for i, item := range list.items {
-		if i > 0 {
-			p.out.write(",")
-		}
+	for _, item := range list.items {
 		if err := p.addPosition(t, item.get("name")); err != nil {
 			return err
 		}
@@ -291,14 +247,15 @@ func (p *parser) parseFields(t *Type, list node) error {
 		}
 		t.Fields = append(t.Fields, field)
 	}
-	p.out.write("]")
 	return nil
 }
 
 func (p *parser) parseField(n node, space string) (f Field, err error) {
 	f.Name = n.get("name").text
-	p.out.writeString(`{"name":`, f.Name)
-	p.out.write(`,"type":`)
+	f.tail = p.newPart()
+	outer := p.path
+	p.path = joinPath(outer, f.Name)
+	defer func() { p.path = outer }()
 	definition := n.get("type")
 	if attribute := definingAttribute(definition.text); p.lenient && attribute != "" && n.get(attribute).exists() {
 		definition = n // goavro lets a field hold its type's attributes
@@ -307,27 +264,27 @@ func (p *parser) parseField(n node, space string) (f Field, err error) {
 		return f, err
 	}
 	f.Type.setLogicalOfField(n, definition)
-	p.out.writeDoc(n)
+	f.tail.writeDoc(n)
 	if value := n.get("default"); value.exists() {
 		if f.Type.Kind == Float || f.Type.Kind == Double {
 			value = unquoteNumber(value)
 		}
-		f.defaultJSON = value.raw
-		p.out.writeValue(`,"default":`, value)
+		f.defaultJSON = string(appendValue(nil, value, false))
+		f.defaultText = value.text
+		f.tail.writeValue(`,"default":`, value)
 	}
 	if order := n.get("order"); order.exists() && !p.lenient {
 		switch word := strings.ToLower(order.text); word {
 		case "ascending":
 		case "descending", "ignore":
-			p.out.writeString(`,"order":`, word)
+			f.tail.writeString(`,"order":`, word)
 		default:
 			return f, fmt.Errorf("the order must be ascending, descending or ignore, but is %s", order)
 		}
 	}
 	f.aliases, err = p.parseAliases(n, func(alias string) string { return alias })
-	p.out.writeAliases(f.aliases)
-	p.out.writeProperties(omit(n.items, fieldAttributes...))
-	p.out.write("}")
+	f.tail.writeAliases(f.aliases)
+	f.tail.writeProperties(omit(n.items, fieldAttributes...))
 	return f, err
 }
 

@@ -22,6 +22,13 @@ func (p *printer) write(s string) {
 	}
 }
 
+func (p *printer) writePart(part *printer) {
+	if part != nil && !p.discards() {
+		p.text = append(p.text, part.text...)
+		p.normalized = append(p.normalized, part.normalized...)
+	}
+}
+
 func (p *printer) writeString(prefix, s string) {
 	if p.write(prefix); !p.discards() {
 		p.text, p.normalized = appendString(p.text, s), appendString(p.normalized, s)
@@ -58,7 +65,7 @@ func (p *printer) writeAliases(aliases []string) {
 }
 
 func appendComma(dst []byte) []byte {
-	if last := dst[len(dst)-1]; last == '{' || last == '[' {
+	if last := len(dst) - 1; last >= 0 && (dst[last] == '{' || dst[last] == '[') {
 		return dst
 	}
 	return append(dst, ',')
