@@ -37,6 +37,7 @@ func TestDownload(t *testing.T) {
 	python(t, "kazoo==2.10.0")      // for test/process/zookeeper
 	python(t, pythonSerializers...) // also for test/browser/console
 	javaScriptSerializers(t)
+	flinkAvroLibraries(t)
 	node(t, "kafkajs.js", "kafkajs", "2.2.4")
 	javaLibrary(t, "kafka-clients", javaOld)
 	javaLibrary(t, "connect-file", connectVersion)
