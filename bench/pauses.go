@@ -52,7 +52,8 @@ replace the proxy.
 These clients ran against Weir. ´make bench-limits´ kills the process, on an idle machine, with faults 6 or 12 s apart. By default
 franz-go requests metadata at most every 5 s, which can add that much. ´make bench-faults´ makes one of three nodes drop all
 packets, with six partitions and consumers in a classic group. Transactional producers were not measured.
-The franz-go producer's worst case with short timeouts is [a fault of that client](clients.md#known-client-faults), and exceeds the benchmark's limit of 3 s.
+The franz-go producer's worst case with short timeouts is
+[a fault of that client](client-libraries.md#known-client-faults), and exceeds the benchmark's limit of 3 s.
 
 ## Losing a site
 

@@ -13,7 +13,8 @@ const referenceIntro = `# Configuration reference
 
 <!-- Generated from internal/config/keys.tsv by "go generate ./internal/config". -->
 
-Weir knows every key of Apache Kafka 4.4.0, with the same type and default. [Settings](settings.md) explains how to set them.
+Weir knows every key of Apache Kafka 4.4.0, with the same type and default.
+[How settings apply](how-settings-apply.md) explains how to set them.
 
 - [Keys whose default should stay unwritten](#keys-whose-default-should-stay-unwritten)
 - [Weir's own keys](#weirs-own-keys)
@@ -23,7 +24,8 @@ Weir knows every key of Apache Kafka 4.4.0, with the same type and default. [Set
 
 The column **Update** says how a key can be changed. A ~read-only~ key needs a restart. ~weir configs~ changes a ~per-broker~ key for one
 running broker, and a ~cluster-wide~ key also as the default of all brokers.
-The column **Decider** says [whose value counts](settings.md#which-value-is-in-force), and whether those nodes need the same one.
+The column **Decider** says [whose value counts](how-settings-apply.md#which-value-is-in-force),
+and whether those nodes need the same one.
 
 ## Keys whose default should stay unwritten
 
@@ -37,7 +39,7 @@ check a file that came from Apache Kafka for them. [Failures](../operate/failure
 const (
 	referenceOwnNote = `
 A ZooKeeper-era ~zookeeper.properties~ has one more key, ~weir.controller.port~: the controller port of a server without ~server.N~ lines.
-Its default is ~clientPort~ + 707. See [the ZooKeeper-era files](zookeeper.md#the-files).
+Its default is ~clientPort~ + 707. See [the ZooKeeper-era files](zookeeper-listener.md#the-files).
 `
 	referenceBrokerNote = `
 The [authorizer](authorization.md) reads two more keys. ~super.users~ lists the principals that may do everything, separated by semicolons.
@@ -80,11 +82,19 @@ func unwrittenDefaults() []unwrittenDefault {
 		{"weir.disk.timeout.ms", "~weir.fast.failure.detection.enable=false~ also turns off the detection of hung disks.", "Hung disks are always detected."},
 		{"socket.send.buffer.bytes", kernel, fixed},
 		{"socket.receive.buffer.bytes", kernel, fixed},
-		{"num.replica.fetchers", "The number of fetchers [follows the cores](limits.md#large-machines) and the link.", "There are that many for each leader."},
+		{
+			"num.replica.fetchers",
+			"The number of fetchers [follows the cores](resource-limits.md#large-machines) and the link.",
+			"There are that many for each leader.",
+		},
 		{"replica.fetch.max.bytes", "A follower asks for more of a partition over a [long link](../operate/stretch.md#long-links).", "It never asks for more."},
 		{"replica.fetch.response.max.bytes", "Fetches grow over a long link, and the number of fetchers follows the cores and the link.",
 			"They do not grow, and there are ~num.replica.fetchers~ for each leader."},
-		{"log.cleaner.threads", "The number of cleaners [follows the cores](limits.md#large-machines).", "There are that many."},
+		{
+			"log.cleaner.threads",
+			"The number of cleaners [follows the cores](resource-limits.md#large-machines).",
+			"There are that many.",
+		},
 		{"log.cleaner.dedupe.buffer.size", "Each of those cleaners has a buffer of the default size.", "There is one cleaner, unless ~log.cleaner.threads~ is set."},
 		{"log.cleaner.io.buffer.size", "Each of those cleaners has a buffer of the default size.", "The cleaners share this size."},
 		{"offsets.topic.replication.factor", grows, exactly},

@@ -9,8 +9,9 @@ func reachedLimits(c *Cluster) []Finding {
 		for _, l := range b.Limits {
 			f := Finding{
 				Severity: Advice, Title: fmt.Sprintf("broker %d has recently reached its limit %s", b.ID, l.Name),
-				Why:   fmt.Sprintf("%d of %d are in use; at the limit, %s", l.Used, l.Max, l.Effect),
-				Cures: []Cure{{What: "fix the client, if it uses more than it should; docs/reference/limits.md describes the limit"}},
+				Why: fmt.Sprintf("%d of %d are in use; at the limit, %s", l.Used, l.Max, l.Effect),
+				Cures: []Cure{{What: "fix the client, if it uses more than it should; " +
+					"docs/reference/resource-limits.md describes the limit"}},
 			}
 			if l.Full {
 				f.Severity, f.Title = Risk, fmt.Sprintf("broker %d is at or near its limit %s", b.ID, l.Name)

@@ -18,7 +18,7 @@ These are the Kafka APIs that a Weir node serves. It serves each of them in ever
 AlterPartition, in the older versions that Apache Kafka 4 has dropped. ApiVersions advertises this table; it includes the two
 [telemetry](telemetry.md) APIs only when a collector is set.
 
-See also the [permission that each API needs](authorization.md#permissions), the [limits](limits.md) of requests, and
+See also the [permissions](authorization.md#permissions) and [limits](resource-limits.md) of requests, and
 [where responses differ](differences.md) from Apache Kafka's.
 
 | key | API | versions | listeners |

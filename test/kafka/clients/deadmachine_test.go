@@ -16,7 +16,7 @@ import (
 
 var deadMachineRuns = flag.Int("runs", 10, "how often TestDeadMachine disconnects a node under clients with short timeouts")
 
-// The settings that docs/reference/clients.md recommends.
+// The settings that docs/reference/client-libraries.md recommends.
 var (
 	javaTimeouts = []string{
 		"request.timeout.ms=1000", "socket.connection.setup.timeout.ms=500", "socket.connection.setup.timeout.max.ms=1000",

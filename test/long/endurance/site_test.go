@@ -107,7 +107,7 @@ func startSite(t *testing.T, name string, replicas int16, o testnode.ClusterOpti
 		kgo.WithContext(t.Context()), kgo.Dialer(dialer.DialContext), kgo.AlwaysRetryEOF(), kgo.UnknownTopicRetries(-1),
 		kgo.RequestTimeoutOverhead(2 * time.Second), kgo.ProduceRequestTimeout(3 * time.Second),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 200 * time.Millisecond }), kgo.MetadataMinAge(250 * time.Millisecond),
-		kgo.MetadataMaxAge(5 * time.Second), // see the known client faults in docs/reference/clients.md
+		kgo.MetadataMaxAge(5 * time.Second), // see the faults in docs/reference/client-libraries.md
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()),
 	}
 	s.client = s.Client(t, s.options...)

@@ -176,7 +176,8 @@ func (s *seat) sit(ctx context.Context, c *commits, addrs ...string) error {
 	}
 	opts = append(opts, silence...)
 	if s.modern {
-		opts = append(opts, kgo.ServerSideBalancer(), kgo.MetadataMaxAge(time.Second)) // see the known client faults in docs/reference/clients.md
+		// See the faults in docs/reference/client-libraries.md.
+		opts = append(opts, kgo.ServerSideBalancer(), kgo.MetadataMaxAge(time.Second))
 	}
 	if s.instance != "" {
 		opts = append(opts, kgo.InstanceID(s.instance))

@@ -119,7 +119,7 @@ func startLoad(t *testing.T, c *testnode.Cluster) upgradeLoad {
 		Writers: []load.Writer{{Sync: true}, {TransactionalID: "transactional", AbortEvery: 2}},
 	})
 	commits := kgo.AutoCommitInterval(100 * time.Millisecond)
-	refresh := kgo.MetadataMaxAge(time.Second) // see the known client faults in docs/reference/clients.md
+	refresh := kgo.MetadataMaxAge(time.Second) // see the faults in docs/reference/client-libraries.md
 	return upgradeLoad{
 		Load:     l,
 		classic:  l.Follow(load.View{Group: "classic"}, commits),

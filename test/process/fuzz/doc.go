@@ -1,5 +1,6 @@
 // Package fuzz sends well-formed requests with extreme values to a node that it starts on loopback. TestRequestFuzzer draws them
-// at random, for every API and version that the node advertises; the other tests each check a limit of docs/reference/limits.md.
+// at random, for every API and version that the node advertises; the other tests each check a limit of
+// docs/reference/resource-limits.md.
 //
 //	go test ./test/process/fuzz                                                       a fixed number of requests
 //	WEIR_FULL=1 go test ./test/process/fuzz -run TestRequestFuzzer -v -timeout 45m    30 minutes
