@@ -38,9 +38,13 @@ type loader struct {
 
 // compile changes document.
 func compile(document any, references []schema.Reference, repairer *repairer) (*lib.Schema, error) {
-	l := &loader{references: references, indexes: map[string]int{}, targets: map[[2]string]bool{}}
-	l.repairer = repairer
-	l.absolute = map[string]string{}
+	l := &loader{
+		references: references,
+		indexes:    map[string]int{},
+		repairer:   repairer,
+		absolute:   map[string]string{},
+		targets:    map[[2]string]bool{},
+	}
 	root, _ := document.(map[string]any)
 	for i, r := range references {
 		l.absolute[joinURL(idOf(root), r.Name)] = r.Name

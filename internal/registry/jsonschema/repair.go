@@ -168,7 +168,8 @@ func (r *repairer) repairChildren(v map[string]any, draft int) {
 	for _, keyword := range schemaKeywords {
 		child, present := v[keyword]
 		_, isBool := child.(bool)
-		if present && (!isBool || !strings.HasPrefix(keyword, "additional")) { // these take booleans in every draft
+		validInEveryDraft := isBool && strings.HasPrefix(keyword, "additional")
+		if present && !validInEveryDraft {
 			v[keyword] = r.repair(child, draft)
 		}
 	}
@@ -210,7 +211,8 @@ func (r *repairer) repairReference(v map[string]any, draft int) {
 			continue // the author did not mean this id as a new start
 		}
 		start.followed[fragment] = true
-		if len(steps) > 0 && (len(steps) != 2 || !slices.Contains(nameKeywords, steps[0])) {
+		isKnownPlace := len(steps) == 2 && slices.Contains(nameKeywords, steps[0])
+		if len(steps) > 0 && !isKnownPlace {
 			r.resources = around[:i+1]
 			r.repair(found, draft)
 			r.resources = around

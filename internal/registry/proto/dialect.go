@@ -1,10 +1,11 @@
 package proto
 
 import (
-	"regexp"
 	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"weir/internal/base/lazy"
 )
 
 // These stand for a hyphen, and precede a leading digit, while a name passes through the parser. They have no
@@ -12,10 +13,10 @@ import (
 const hyphenMark, digitMark = "W0hyphen0W", "W0digit0W"
 
 var (
-	wordPattern   = regexp.MustCompile(`^[\w.-]+`)
-	leadingDigit  = regexp.MustCompile(`(^|\.)(\d)`)
-	numberPattern = regexp.MustCompile(`^(-.*|0[xX][[:xdigit:]]+|\d*\.?\d*([eE]-?\d*)?f?)$`)
-	escapePattern = regexp.MustCompile(`(?s)\\.|\n`)
+	wordPattern   = lazy.Regexp(`^[\w.-]+`)
+	leadingDigit  = lazy.Regexp(`(^|\.)(\d)`)
+	numberPattern = lazy.Regexp(`^(-.*|0[xX][[:xdigit:]]+|\d*\.?\d*([eE]-?\d*)?f?)$`)
+	escapePattern = lazy.Regexp(`(?s)\\.|\n`)
 	unmarker      = strings.NewReplacer(hyphenMark, "-", digitMark, "")
 )
 
@@ -40,14 +41,14 @@ func (u *unit) parseDialect(text string, strictErr error) error {
 func standardize(text string) string {
 	var out strings.Builder
 	for text != "" {
-		word := wordPattern.FindString(text)
+		word := wordPattern().FindString(text)
 		token := text[:max(len(word), tokenLength(text))]
 		text = text[len(token):]
 		switch {
 		case token[0] == '"', token[0] == '\'':
-			token = escapePattern.ReplaceAllStringFunc(token, standardizeEscape)
-		case word != "" && !numberPattern.MatchString(word):
-			token = leadingDigit.ReplaceAllString(token, "${1}"+digitMark+"${2}")
+			token = escapePattern().ReplaceAllStringFunc(token, standardizeEscape)
+		case word != "" && !numberPattern().MatchString(word):
+			token = leadingDigit().ReplaceAllString(token, "${1}"+digitMark+"${2}")
 			token = strings.ReplaceAll(token, "-", hyphenMark)
 		}
 		out.WriteString(token)
@@ -80,5 +81,5 @@ func unmarkNames(m protoreflect.Message) {
 
 // linkName returns the name that an element has in a linked descriptor, which allows only standard names.
 func linkName[T ~string](name T) T {
-	return T(leadingDigit.ReplaceAllString(strings.ReplaceAll(string(name), "-", "_"), "${1}_${2}"))
+	return T(leadingDigit().ReplaceAllString(strings.ReplaceAll(string(name), "-", "_"), "${1}_${2}"))
 }

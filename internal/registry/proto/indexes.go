@@ -131,10 +131,13 @@ func isEntry(m *pb.DescriptorProto) bool { return m.GetOptions().GetMapEntry() }
 // allMessages yields a file's messages at every depth.
 func allMessages(file *pb.FileDescriptorProto) iter.Seq[*pb.DescriptorProto] {
 	return func(yield func(*pb.DescriptorProto) bool) {
-		for queue := slices.Clone(file.MessageType); len(queue) > 0; queue = append(queue[1:], queue[0].NestedType...) {
-			if !yield(queue[0]) {
+		queue := slices.Clone(file.MessageType)
+		for len(queue) > 0 {
+			m := queue[0]
+			if !yield(m) {
 				return
 			}
+			queue = append(queue[1:], m.NestedType...)
 		}
 	}
 }
@@ -178,7 +181,7 @@ func (u *unit) hasUncountedPredecessor() bool {
 	return false
 }
 
-// moveEntriesLast returns the siblings in that order. With pad, empty messages keep the indexes of the others.
+// moveEntriesLast puts the entries of maps after their siblings. With pad, empty messages keep the siblings' indexes.
 func (u *unit) moveEntriesLast(siblings []*pb.DescriptorProto, pad bool) []*pb.DescriptorProto {
 	var first []*pb.DescriptorProto
 	counted, last := u.splitCounted(siblings)

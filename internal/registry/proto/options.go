@@ -50,9 +50,10 @@ func (u *unit) interpretOptions(scope protoreflect.FullName, element proto.Messa
 		field, isField := element.(*pb.FieldDescriptorProto)
 		// One statement can give its options to many extension ranges.
 		err := u.spend(10 + proto.Size(o)/8)
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
+		}
+		switch {
 		case slices.ContainsFunc(o.Name, (*pb.UninterpretedOption_NamePart).GetIsExtension):
 			set.custom = append(set.custom, o)
 		case isField && name == "default":
@@ -109,9 +110,11 @@ func (u *unit) interpretCustomOptions() error {
 			}
 		}
 		for _, o := range set.custom {
-			if err := u.setOption(set, o, types); errors.Is(err, schema.ErrLimit) {
+			err := u.setOption(set, o, types)
+			if errors.Is(err, schema.ErrLimit) {
 				return err
-			} else if err != nil {
+			}
+			if err != nil {
 				u.unread[set.message] = append(u.unread[set.message], o)
 			}
 		}

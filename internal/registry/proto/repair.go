@@ -45,8 +45,8 @@ func (u *unit) copyResolved() *pb.FileDescriptorProto {
 	return file
 }
 
-// newDescriptor links the file. If it breaks a compiler's rules, a copy is linked that encodes data alike and lacks
-// whatever else those rules are about.
+// newDescriptor links the file. If it breaks a compiler's rules, a repaired copy is linked, which encodes data in the
+// same way.
 func (u *unit) newDescriptor() (protoreflect.FileDescriptor, error) {
 	file := u.copyResolved()
 	if linked, err := protodesc.NewFile(file, u.files); err == nil {

@@ -163,7 +163,9 @@ func (c *call) run(s *registry.State) error {
 	response, err := c.route.handle(c)
 	if err == nil {
 		c.response = response
-	} else if c.route.perVersion {
+		return nil
+	}
+	if c.route.perVersion {
 		// The error could describe a version that the caller may not read.
 		return cmp.Or(c.access.Check(c.route.needs, c.subject), err)
 	}
@@ -172,12 +174,14 @@ func (c *call) run(s *registry.State) error {
 
 // authorize makes the checks that depend on the state.
 func (c *call) authorize() error {
-	if c.subject != c.named {
+	isAlias := c.subject != c.named
+	if !isAlias && !c.route.perVersion {
+		return nil // parse has made the only check
+	}
+	if isAlias {
 		if err := c.access.Check(c.route.needs, c.named); err != nil {
 			return err
 		}
-	} else if !c.route.perVersion {
-		return nil
 	}
 	if c.route.perVersion && c.state.MayReadSome(c.access, c.subject) {
 		return nil

@@ -46,10 +46,10 @@ func TestProtobufMatchesOnlyWithEqualIndexes(t *testing.T) {
 func TestPrintedProtobufKeepsItsID(t *testing.T) {
 	client, ctx := must(sr.NewClient(sr.URLs(registrytest.Start(t)))), t.Context()
 	qualify := strings.NewReplacer("Paid>", ".Event.Paid>").Replace
-	client.SetMode(ctx, sr.ModeImport)
+	wantPrinted(t, client.SetMode(ctx, sr.ModeImport)[0].Err, "<nil>")
 	must(client.CreateSchemaWithIDAndVersion(ctx, "events", protobuf(eventPrinted), 1, 1))
 	must(client.CreateSchemaWithIDAndVersion(ctx, "events", protobuf(qualify(eventPrinted)), 2, 2))
-	client.ResetMode(ctx)
+	wantPrinted(t, client.ResetMode(ctx)[0].Err, "<nil>")
 	wantPrinted(t, must(client.CreateSchema(ctx, "events", protobuf(eventFile))).ID, "1")
 	wantPrinted(t, must(client.CreateSchema(ctx, "events", protobuf(qualify(eventFile)))).ID, "2")
 	wantPrinted(t, must(client.CreateSchema(ctx, "other", protobuf(qualify(eventFile)))).ID, "2")
