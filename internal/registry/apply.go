@@ -128,7 +128,7 @@ func (b builder) applySchema(k key, r Record, inSequence bool) error {
 	case value.ID < 0:
 		return errors.New("the schema has no id")
 	}
-	guid := value.chooseGUID()
+	guid := value.storedGUID() // before canonicalize, which can change it
 	value.canonicalize()
 	v := &Version{Subject: k.subject, Number: k.version, ID: value.ID, Deleted: value.Deleted, Definition: value.Definition}
 	v.GUID, v.digestIsGUID = guid, value.GUID == ""

@@ -13,7 +13,7 @@ const maxMetadataBytes = 64 << 10
 // versionProperty holds the number of its version, in metadata that has it.
 const versionProperty = "confluent:version"
 
-// What a rule has that names no kind or mode.
+// These apply to a rule that names no kind or mode.
 const defaultRuleKind, defaultRuleMode = "TRANSFORM", "WRITEREAD"
 
 // validateMetadata refuses metadata and rules that would make clients fail on every response that has them.

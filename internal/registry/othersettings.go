@@ -27,7 +27,7 @@ func (o otherSettings) inherit(base otherSettings) otherSettings {
 	return merged
 }
 
-// hasStandard tells a request that means something from one with only a misspelled field.
+// hasStandard reports whether a standard setting is present, even with a wrong type, and not only misspelled fields.
 func (o otherSettings) hasStandard() bool {
 	var standard standardSettings
 	err := json.Unmarshal(marshal(o), &standard)
@@ -83,7 +83,7 @@ func (c *Config) UnmarshalJSON(data []byte) error {
 	if err := json.Unmarshal(data, &c.other); err != nil {
 		return err
 	}
-	// These belong to a request or a record, and are no settings.
+	// These belong to a request or a record, and are not settings.
 	known := map[string]bool{"compatibility": true, "subject": true, "offset": true, "ts": true}
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[Config]()) {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")

@@ -90,8 +90,8 @@ type schemaValue struct {
 	Deleted bool `json:"deleted"`
 }
 
-// chooseGUID returns the GUID of a value as it was stored, or "" if that is its digest.
-func (v schemaValue) chooseGUID() string {
+// storedGUID returns the GUID of a value as it was stored, or "" if that is its digest.
+func (v schemaValue) storedGUID() string {
 	if v.GUID != "" {
 		return strings.ToLower(v.GUID)
 	}

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"weir/internal/base/lazy"
 	"weir/internal/registry/schema"
 )
 
@@ -42,10 +42,11 @@ func stripLayout(format schema.Type, text string) string {
 	return ""
 }
 
+var protobufToken = lazy.Regexp(`(?s)//[^\n]*|/\*.*?(?:\*/|$)|"(?:\\.|[^"\\])*"?|'(?:\\.|[^'\\])*'?|\w+|\S`)
+
 // splitTokens returns the tokens of a Protobuf file, without its comments.
 func splitTokens(text string) []string {
-	token := regexp.MustCompile(`(?s)//[^\n]*|/\*.*?(?:\*/|$)|"(?:\\.|[^"\\])*"?|'(?:\\.|[^'\\])*'?|\w+|\S`)
-	return slices.DeleteFunc(token.FindAllString(text, -1), func(t string) bool {
+	return slices.DeleteFunc(protobufToken().FindAllString(text, -1), func(t string) bool {
 		return strings.HasPrefix(t, "//") || strings.HasPrefix(t, "/*")
 	})
 }
