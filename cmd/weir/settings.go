@@ -44,6 +44,9 @@ func readConfig(f serverFlags, args []string, logger *slog.Logger) (*config.Stat
 	if err != nil {
 		return nil, nil, err
 	}
+	if container.UsesBitnami(in) {
+		container.RestoreBitnamiNames(report, in.Environ)
+	}
 	for _, w := range report.Warnings {
 		logger.Warn(w.String())
 	}
@@ -53,6 +56,9 @@ func readConfig(f serverFlags, args []string, logger *slog.Logger) (*config.Stat
 		}
 		if f.usesDefaults(args) && strings.Contains(err.Error(), "listeners") {
 			err = fmt.Errorf("%w\nhint: to change only the port, use --port", err)
+		}
+		if f.fromEnv {
+			err = container.AdviseOnController(err, report)
 		}
 		return nil, nil, err
 	}

@@ -64,6 +64,25 @@ func TranslateBitnami(environ []string) ([]string, error) {
 	return append(kept, renamed...), nil
 }
 
+// RestoreBitnamiNames makes a report name the variables as they stand in the untranslated environment.
+func RestoreBitnamiNames(report *config.Report, environ []string) {
+	written := map[string]string{}
+	given := Read(environ)
+	for name, value := range given {
+		if strings.HasPrefix(name, bitnamiPrefix) && value != "" && given[plainName(name)] == "" {
+			written[plainName(name)] = name
+		}
+	}
+	for _, problem := range report.Problems {
+		problem.File = cmp.Or(written[problem.File], problem.File)
+	}
+	for _, warnings := range [][]config.Warning{report.Warnings, report.Harmless} {
+		for i, warning := range warnings {
+			warnings[i].File = cmp.Or(written[warning.File], warning.File)
+		}
+	}
+}
+
 // RefuseBitnamiFile keeps a node from starting without the settings that were mounted for Bitnami's image.
 func RefuseBitnamiFile(fsys vfs.FS, fileInUse string) error {
 	for _, dir := range []string{"/bitnami/kafka/config", "/opt/bitnami/kafka/config"} {
