@@ -93,7 +93,7 @@ func TestProtobufFile(t *testing.T) {
 	expect(t, decodeValue(d, "\x10\x05\xf8\x01\x01"), `protobuf {"order_id":0,"status":5,"tags":{},"parts":[],"deltas":[],"@unknown":"+AEB"}`)
 	expect(t, decodeValue(d, "\x1a\x7f"), "error: it is not a shop.Order")
 	d = withSchema(t, "order.proto", protoOrder, "")
-	expect(t, decodeValue(d, protoPayload), "error: --value-message; the file has Other, Order")
+	expect(t, decodeValue(d, protoPayload), "error: --value-message; the file has Other, Order, Other.Inner")
 	expect(t, decodeValue(d, "\x00\x00\x00\x00\x09\x02\x02"+protoPayload), decodedProtoOrder)
 	expect(t, decodeValue(d, "\x00\x00\x00\x00\x09\x04\x00\x00\x0a\x01a"), `protobuf {"name":"a"}`)
 	expect(t, decodeValue(d, "\x00\x00\x00\x00\x09\x02\x01"), "error: no message with the indexes [-1]")

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
+	"syscall"
 
 	"github.com/twmb/franz-go/pkg/sr"
 )
@@ -26,6 +28,10 @@ func Explain(err error) error {
 		return fmt.Errorf("the schema registry's response has more than %d MiB", tooLarge.Limit>>20)
 	}
 	if failure, ok := errors.AsType[*url.Error](err); ok {
+		if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+			return fmt.Errorf("%w: the server closed the connection (%w); are the URL's port and scheme right?",
+				ErrUnavailable, failure.Err)
+		}
 		return fmt.Errorf("%w: %w", ErrUnavailable, failure.Err)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {

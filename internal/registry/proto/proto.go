@@ -9,6 +9,7 @@ package proto
 import (
 	"encoding/base64"
 	"fmt"
+	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -81,18 +82,23 @@ func (s *Schema) FindMessage(name string) (protoreflect.MessageDescriptor, error
 	return nil, fmt.Errorf("there is no message %.100q; the file has %s", name, s.MessageNames())
 }
 
-// MessageNames lists the first top-level messages, for an error.
+// MessageNames lists the first messages as FindMessage takes them, for an error. Nested ones come last.
 func (s *Schema) MessageNames() string {
 	const shown = 10
 	var names []string
-	messages := s.Descriptor.Messages()
-	for i := range min(messages.Len(), shown) {
-		names = append(names, string(messages.Get(i).Name()))
+	prefix := string(s.Descriptor.Package()) + "."
+	queue := slices.Clone(s.root.children)
+	for len(queue) > 0 && len(names) < shown {
+		next := queue[0]
+		queue = append(queue[1:], next.children...)
+		if !next.message.IsMapEntry() {
+			names = append(names, strings.TrimPrefix(string(next.message.FullName()), prefix))
+		}
 	}
 	switch {
-	case messages.Len() == 0:
+	case len(names) == 0:
 		return "no message"
-	case messages.Len() > shown:
+	case len(queue) > 0:
 		names = append(names, "…")
 	}
 	return strings.Join(names, ", ")
