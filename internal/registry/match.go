@@ -21,7 +21,7 @@ type Formats interface {
 type Fingerprint struct {
 	text, normalized [sha256.Size]byte
 	resolved         [sha256.Size]byte // of the normalized text without references; zero if there is no such text
-	legacy           [sha256.Size]byte // see schema.Keys
+	legacy, imported [sha256.Size]byte // see schema.Keys
 	isLegacy         bool
 }
 
@@ -172,6 +172,7 @@ func (c *candidate) matchParsed(versions []*Version) *Version {
 		return v
 	}
 	var equivalent *Version
+	bytesLeft := 2 * schema.MaxBytes // for parsing the request again, which could happen for each version
 	for _, v := range versions {
 		source, err := c.state.Source(v)
 		if err != nil {
@@ -190,7 +191,9 @@ func (c *candidate) matchParsed(versions []*Version) *Version {
 			if want.resolved != [sha256.Size]byte{} && want.resolved == got.resolved {
 				equivalent = v
 			}
-		case !sameReferences:
+		case c.parseErr == nil && got.imported != want.imported: // the version has replaced a built-in import
+		case !sameReferences && bytesLeft > 0:
+			bytesLeft -= len(r.Text)
 			source.Text = r.Text // the request has no references, so it borrows the version's
 			if got.hasTextOf(r.Formats.Fingerprint(v.Format(), source), r.Normalize) {
 				equivalent = v

@@ -2,6 +2,7 @@ package registry
 
 import (
 	"crypto/sha256"
+	"slices"
 	"strings"
 
 	"weir/internal/registry/schema"
@@ -14,6 +15,7 @@ func fingerprintKeys(keys schema.Keys) Fingerprint {
 		text:       sha256.Sum256([]byte(keys.Exact)),
 		normalized: sha256.Sum256([]byte(keys.Normalized)),
 		legacy:     sha256.Sum256([]byte(keys.Legacy)),
+		imported:   sha256.Sum256([]byte(keys.Imported)),
 		isLegacy:   keys.IsLegacy,
 	}
 }
@@ -81,6 +83,14 @@ func (c *candidate) findTwin(context string) *Version {
 // matchGenerated is match for a lookup. Generated code does not keep the order of a file's declarations, and
 // serializers differ in whether they register built-in imports.
 func (c *candidate) matchGenerated(versions []*Version) *Version {
+	if c.parseErr == nil {
+		// A reference may have the name of a built-in import, and other contents.
+		want := NewFingerprint(c.parsed).imported
+		versions = slices.DeleteFunc(slices.Clone(versions), func(v *Version) bool {
+			source, err := c.state.Source(v)
+			return err != nil || c.request.Formats.Fingerprint(v.Format(), source).imported != want
+		})
+	}
 	c.request.Normalize, c.ignoresBuiltIns = true, true
 	if v := c.match(versions); v != nil {
 		return v

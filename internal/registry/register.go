@@ -134,6 +134,11 @@ func (c *candidate) importAs(v *Version) error {
 		if c.match([]*Version{twin}) == nil {
 			return Errorf(NotPermitted, "The id %d already belongs to another schema", v.ID)
 		}
+		if !c.hasReferencesOf(twin) { // v takes them over, and its readers may then read them
+			if _, err := c.state.pinReferences(v.Subject.Context, twin.References, r.Access); err != nil {
+				return err
+			}
+		}
 		v.copySchema(twin)
 		return nil
 	}

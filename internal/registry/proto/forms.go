@@ -66,6 +66,7 @@ func (s *Schema) Keys() schema.Keys {
 		Exact:      s.key(false),
 		Normalized: s.key(true),
 		Legacy:     cmp.Or(s.unit.print(style{normalize: true, entries: foldInPlace}), s.source),
+		Imported:   describeImported(s.Descriptor),
 		IsLegacy:   s.isPrinted(),
 	}
 }

@@ -14,8 +14,10 @@ type Matcher interface {
 // Keys identify a schema.
 type Keys struct {
 	// Exact ignores layout and spelling, and Normalized also the order of declarations where it has no meaning.
-	// If either is equal for two schemas, then a record has the same meaning under both.
+	// If either is equal for two schemas, and so is Imported, then a record has the same meaning under both.
 	Exact, Normalized string
+	// Imported describes the types that fields take from other files.
+	Imported string
 	// Legacy is what the lookups of Weir c8268af compared. IsLegacy reports whether the text has that version's layout.
 	Legacy   string
 	IsLegacy bool
