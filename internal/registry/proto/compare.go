@@ -32,6 +32,7 @@ func (s *Schema) CheckReads(writer schema.Schema) []schema.Reason {
 		c.report("PACKAGE_CHANGED", "", "the reader's package is %q, and the writer's is %q", own, other)
 		return c.reasons
 	}
+	c.compareUnlinkedExtensions()
 	c.pairFile(w.Descriptor)
 	for i := 0; i < len(c.pairs); i++ {
 		c.compareMessages(c.pairs[i].reader, c.pairs[i].writer)
