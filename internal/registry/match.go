@@ -143,14 +143,19 @@ func (c *candidate) matchBy(versions []*Version, equal func(stored, sent []byte)
 	var similar []*Version
 	for _, v := range slices.Backward(versions) {
 		sameReferences := c.hasReferencesOf(v)
-		if v.Type == c.stored.Type && (sameReferences || len(c.stored.References) == 0) &&
-			(isAbsent(r.Metadata) || equal(v.Metadata, metadata) || equal(v.Metadata, c.stored.Metadata)) &&
-			(isAbsent(r.RuleSet) || equal(v.RuleSet, rules) || equal(v.RuleSet, c.stored.RuleSet)) {
-			if sameReferences && (v.Text == c.stored.Text || v.Text == r.Text) {
-				return v
-			}
-			similar = append(similar, v)
+		referencesFit := sameReferences || len(c.stored.References) == 0
+		if v.Type != c.stored.Type || !referencesFit {
+			continue
 		}
+		metadataFits := isAbsent(r.Metadata) || equal(v.Metadata, metadata) || equal(v.Metadata, c.stored.Metadata)
+		rulesFit := isAbsent(r.RuleSet) || equal(v.RuleSet, rules) || equal(v.RuleSet, c.stored.RuleSet)
+		if !metadataFits || !rulesFit {
+			continue
+		}
+		if sameReferences && (v.Text == c.stored.Text || v.Text == r.Text) {
+			return v
+		}
+		similar = append(similar, v)
 	}
 	if len(similar) == 0 {
 		return nil

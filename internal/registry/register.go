@@ -36,8 +36,7 @@ func (s *State) Register(r Request) (*Version, []Record, error) {
 	if s.Mode(r.Subject) == Import {
 		err = c.importAs(v)
 	} else {
-		c.renumber(v)
-		err = cmp.Or(c.parseErr, c.checkNext(v), c.assignID(v))
+		err = c.registerAs(v)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -53,6 +52,18 @@ func (s *State) Register(r Request) (*Version, []Record, error) {
 		records = append(records, newRecord(keyContext, r.Subject.Scope(), contextValue{"default", r.Subject.Context}))
 	}
 	return v, append(records, v.encode(false)), nil
+}
+
+// registerAs checks v as the subject's next version, and gives it an id.
+func (c *candidate) registerAs(v *Version) error {
+	if c.parseErr != nil {
+		return c.parseErr
+	}
+	c.renumber(v)
+	if err := c.checkNext(v); err != nil {
+		return err
+	}
+	return c.assignID(v)
 }
 
 // renumber corrects the number in metadata that v has inherited from an earlier version.
