@@ -79,11 +79,12 @@ func (c *candidate) checkReads(reader, writer schema.Schema) []schema.Reason {
 // checkNew returns an error if the candidate has a fault that only stored schemas may have, and is not stored.
 func (c *candidate) checkNew() error {
 	checker, ok := c.parsed.(schema.NewChecker)
-	if !ok {
+	if !ok || checker.CheckNew(nil) == nil {
 		return nil
 	}
-	fault := checker.CheckNew()
+	// A fault that the subject already has breaks no further reader, and must not stop an application's next release.
 	subject := c.request.Subject
+	fault := checker.CheckNew(c.parseLatest())
 	if fault == nil || c.match(c.state.history(subject, true)) != nil {
 		return nil
 	}
@@ -95,6 +96,19 @@ func (c *candidate) checkNew() error {
 		return nil // another subject has it
 	}
 	return Errorf(InvalidSchema, "Invalid schema: %v", fault)
+}
+
+// parseLatest returns the subject's latest version, or nil if it has none or that does not parse.
+func (c *candidate) parseLatest() schema.Schema {
+	versions := c.state.history(c.request.Subject, false)
+	if len(versions) == 0 {
+		return nil
+	}
+	latest, err := c.state.Parse(versions[len(versions)-1], c.request.Formats)
+	if err != nil {
+		return nil
+	}
+	return latest
 }
 
 // Parse parses a stored version.

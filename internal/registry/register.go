@@ -129,7 +129,8 @@ func (c *candidate) assignID(v *Version) error {
 func (c *candidate) importAs(v *Version) error {
 	r := c.request
 	if r.ID <= 0 {
-		return Errorf(NotPermitted, "Subject '%s' is in mode IMPORT, so the request needs an id", v.Subject)
+		return Errorf(NotPermitted, "Subject '%s' is in mode IMPORT, so the request needs an id; "+
+			"when the import is complete, set mode READWRITE with PUT /mode or /mode/SUBJECT", v.Subject)
 	}
 	// All subjects of a context share its ids.
 	if err := r.Access.Check(AlterConfig, v.Subject.Scope()); err != nil {

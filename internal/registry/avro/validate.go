@@ -13,21 +13,37 @@ import (
 
 // CheckNew implements schema.NewChecker. It refuses the names and defaults that Java's parser refuses by default,
 // but accepts any namespace.
-func (s *parsed) CheckNew() error {
-	defaults := defaultChecker{stepsLeft: schema.MaxSteps}
-	for _, t := range s.own {
-		for _, word := range append([]string{t.name.short}, t.Symbols...) {
-			if err := checkSpelling(word); err != nil {
-				return err
-			}
+func (s *parsed) CheckNew(previous schema.Schema) error {
+	inherited := map[string]bool{}
+	if old, ok := previous.(*parsed); ok {
+		for fault := range old.findFaults {
+			inherited[fault.Error()] = true
 		}
-		for _, f := range t.Fields {
-			if err := cmp.Or(checkSpelling(f.Name), defaults.check(f)); err != nil {
-				return wrapInField(joinPath(t.name.short, f.Name), err)
-			}
+	}
+	for fault := range s.findFaults {
+		if !inherited[fault.Error()] {
+			return fault
 		}
 	}
 	return nil
+}
+
+func (s *parsed) findFaults(yield func(error) bool) {
+	defaults := defaultChecker{stepsLeft: schema.MaxSteps}
+	for _, t := range s.own {
+		for _, word := range append([]string{t.name.short}, t.Symbols...) {
+			err := checkSpelling(word)
+			if err != nil && !yield(err) {
+				return
+			}
+		}
+		for _, f := range t.Fields {
+			err := cmp.Or(checkSpelling(f.Name), defaults.check(f))
+			if err != nil && !yield(wrapInField(joinPath(t.name.short, f.Name), err)) {
+				return
+			}
+		}
+	}
 }
 
 func checkSpelling(word string) error {

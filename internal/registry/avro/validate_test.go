@@ -37,7 +37,7 @@ func TestCheckNew(t *testing.T) {
 		{`"Old"`, valid},
 	} {
 		s := mustParse(t, place(c[0]), record("Old", field("a", `"int","default":null`)))
-		if err := s.(schema.NewChecker).CheckNew(); !strings.Contains(fmt.Sprint(err), c[1]) {
+		if err := s.(schema.NewChecker).CheckNew(nil); !strings.Contains(fmt.Sprint(err), c[1]) {
 			t.Errorf("%.200s: got %v, want %s", c[0], err, c[1])
 		}
 	}

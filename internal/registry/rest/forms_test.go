@@ -62,7 +62,10 @@ func TestInvalidDefaultIsRefusedUnlessStored(t *testing.T) {
 		POST /compatibility/subjects/s/versions {"schema":"START null}]}"} => {"is_compatible":true}
 		POST /compatibility/subjects/s/versions {"schema":"START true}]}"} => !42201
 		POST /subjects/s/versions {"schema":"START true}]}"} => !42201
-		POST /subjects/s/versions {"schema":"START 0}]}"} => {"id":2}`,
+		POST /subjects/s/versions {"schema":"START 0}]}"} => {"id":2}
+		POST /subjects/other/versions {"schema":"START null},ADDED null}]}"} => !42201
+		POST /subjects/other/versions {"schema":"START null},ADDED 0}]}"} => {"id":3}`,
+		"ADDED", `{'name':'b','type':'int','default':`,
 		"START", `{'type':'record','name':'R','fields':[{'name':'a','type':'int','default':`)
 }
 

@@ -8,8 +8,8 @@ type Resolver interface {
 
 // NewChecker is a Schema whose format has faults that are tolerated only in schemas that are already stored.
 type NewChecker interface {
-	// CheckNew returns an error if the schema has such a fault.
-	CheckNew() error
+	// CheckNew returns an error if the schema has such a fault, and previous does not. That may be nil.
+	CheckNew(previous Schema) error
 }
 
 // LenientReader is a Schema whose format has other rules under the compatibility policy LENIENT.
