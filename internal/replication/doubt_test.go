@@ -28,6 +28,7 @@ func TestLeadersAreDoubted(t *testing.T) {
 		check(false, false)
 
 		l.hungUp.Store(true) // its fetcher has not read that yet
+		time.Sleep(pollInterval)
 		check(false, true)
 		l.hungUp.Store(false)
 		time.Sleep(2 * time.Second)
@@ -92,6 +93,44 @@ func TestADoubtOutlastsItsFetcher(t *testing.T) {
 		synctest.Wait()
 		if e.Doubted(old) {
 			t.Error("it leads again, and is still doubted")
+		}
+	})
+}
+
+// polledPeer counts the polls of its socket.
+type polledPeer struct {
+	Peer
+	polls *int
+}
+
+func (p polledPeer) Closed() bool {
+	*p.polls++
+	return false
+}
+
+func TestRequestsShareOnePollAndTakeNoLock(t *testing.T) {
+	follow(t, func(t *testing.T, e *env, _ *fakeLeader) {
+		registration := records.NewRegisterBrokerRecord()
+		registration.BrokerID = 2
+		e.replay(&registration)
+		synctest.Wait()
+		leader, _ := e.img.Broker(2)
+		polls := 0
+		for range 8 {
+			e.fetchers.doubts.watch(leader.ID, polledPeer{polls: &polls})
+		}
+		e.fetchers.mu.Lock()
+		defer e.fetchers.mu.Unlock()
+		e.fetchers.doubts.changing.Lock()
+		defer e.fetchers.doubts.changing.Unlock()
+		for range 500 {
+			if e.Doubted(leader) || e.Gone(leader) {
+				t.Fatal("a healthy leader is doubted")
+			}
+			time.Sleep(pollInterval / 100)
+		}
+		if polls != 5 {
+			t.Errorf("500 requests in five intervals polled %d sockets, want 5", polls)
 		}
 	})
 }

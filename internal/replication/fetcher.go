@@ -147,6 +147,8 @@ func (f *fetcher) runConnection(ctx context.Context) bool {
 	defer abandon(nil)
 	p := f.m.o.Connect(f.key.leader, f.name)
 	defer p.Close()
+	f.all.doubts.watch(f.key.leader, p)
+	defer f.all.doubts.unwatch(f.key.leader, p)
 	defer f.size.Close()
 	f.all.mu.Lock()
 	f.peer, f.abandon = p, abandon

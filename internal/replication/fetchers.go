@@ -11,15 +11,15 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
-	"weir/internal/network/peer"
 	"weir/internal/replication/partition"
 )
 
 // fetchers is who copies which partition from where: one fetcher for each leader
 // and slot (num.replica.fetchers).
 type fetchers struct {
-	m    *Manager
-	work clock.WaitGroup
+	m      *Manager
+	work   clock.WaitGroup
+	doubts *doubts
 
 	mu        sync.Mutex
 	life      context.Context // of all fetchers; nil before run
@@ -29,7 +29,6 @@ type fetchers struct {
 	distant   map[int32]bool // leaders that have sent much over a long link
 	set       map[fetcherKey]*fetcher
 	following map[image.PartitionID]*following
-	doubts    map[int32]doubt // leaders that may be gone, as far as their fetchers saw
 }
 
 type fetcherKey struct {
@@ -50,7 +49,8 @@ type following struct {
 func newFetchers(m *Manager) *fetchers {
 	return &fetchers{
 		m: m, slots: m.o.Fetch.Fetchers, distant: map[int32]bool{},
-		set: map[fetcherKey]*fetcher{}, following: map[image.PartitionID]*following{}, doubts: map[int32]doubt{},
+		set: map[fetcherKey]*fetcher{}, following: map[image.PartitionID]*following{},
+		doubts: newDoubts(func() time.Time { return m.o.Clock.Now() }, m.image.Load),
 	}
 }
 
@@ -226,7 +226,7 @@ func (f *fetchers) fetcherLocked(k fetcherKey) *fetcher {
 	x.spread.Store(f.spreadsLocked(k.leader))
 	x.open()
 	f.set[k] = x
-	delete(f.doubts, k.leader) // of an earlier fetcher
+	f.doubts.clear(k.leader) // of an earlier fetcher
 	if f.life != nil {
 		f.startLocked(x)
 	}
@@ -243,81 +243,8 @@ func (f *fetchers) leave(x *fetcher) bool {
 		return false
 	}
 	delete(f.set, x.key)
-	// Readers may not see yet the image that took its partitions: a doubt runs out by itself. Gone would stay for ever.
-	if d, ok := f.doubts[x.key.leader]; ok {
-		d.gone = false
-		f.doubts[x.key.leader] = d
-	}
+	f.doubts.letExpire(x.key.leader)
 	return true
-}
-
-// doubt is what a fetcher has noticed of its leader's process.
-type doubt struct {
-	epoch int64     // its broker epoch
-	since time.Time // of the last change
-	gone  bool      // it has ended; else it has closed its connection, which a dial will explain
-}
-
-// doubtLasts is how long a doubt lets others wait. The controller elects another
-// leader in less, where it can.
-const doubtLasts = time.Second
-
-// see notes how the last request to a leader ended.
-func (f *fetchers) see(leader int32, err error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	b, ok := f.m.image.Load().Broker(leader)
-	gone := peer.IsGone(err)
-	if !ok || !gone && peer.KindOf(err) != peer.Disconnected {
-		delete(f.doubts, leader)
-		return
-	}
-	if old, ok := f.doubts[leader]; !ok || old.epoch != b.Epoch || old.gone != gone {
-		f.doubts[leader] = doubt{epoch: b.Epoch, since: f.m.o.Clock.Now(), gone: gone}
-	}
-}
-
-// Gone tells whether this node has itself found the process of a leader that it
-// copies from ended, and has not heard of another one since, so that clients should
-// not be sent there (availability C3(g)).
-func (m *Manager) Gone(leader *image.Broker) bool {
-	d, ok := m.doubt(leader)
-	return ok && d.gone
-}
-
-// Doubted tells whether a leader that this node copies from has ended, or closed its
-// connection, a moment ago: who asks for leaders does well to wait a little.
-// The same holds while this node takes part in a transfer from that leader.
-func (m *Manager) Doubted(leader *image.Broker) bool {
-	if m.isOutgoing(leader.ID) {
-		return true
-	}
-	m.fetchers.look(leader)
-	d, ok := m.doubt(leader)
-	return ok && m.o.Clock.Now().Sub(d.since) < doubtLasts
-}
-
-// look notes that a leader has closed its connection, when its fetcher has not come to
-// see that yet. Clients notice at the same time, and ask at once.
-func (f *fetchers) look(leader *image.Broker) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if d, ok := f.doubts[leader.ID]; ok && d.epoch == leader.Epoch {
-		return
-	}
-	for k, x := range f.set {
-		if k.leader == leader.ID && x.peer != nil && x.peer.Closed() {
-			f.doubts[leader.ID] = doubt{epoch: leader.Epoch, since: f.m.o.Clock.Now()}
-			return
-		}
-	}
-}
-
-func (m *Manager) doubt(leader *image.Broker) (doubt, bool) {
-	m.fetchers.mu.Lock()
-	defer m.fetchers.mu.Unlock()
-	d, ok := m.fetchers.doubts[leader.ID]
-	return d, ok && d.epoch == leader.Epoch
 }
 
 // lifetime returns the context of all fetchers, or nil before they run.
