@@ -14,9 +14,6 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 	"weir/internal/protocol/wire"
-	"weir/internal/replication/fitness"
-	"weir/internal/storage"
-	"weir/internal/storage/dirs"
 )
 
 // assignTimeout bounds one AssignReplicasToDirs; what it did not settle is sent
@@ -27,25 +24,25 @@ const assignTimeout = 5 * time.Second
 const maxAssignments = 1000
 
 // runAssignments reports the directories of replicas to the controller until ctx ends, and retries what it does not accept.
-func (m *Manager) runAssignments(ctx context.Context) {
+func (l *ledger) runAssignments(ctx context.Context) {
 	var retry backoff.Delay[time.Duration]
 	for ctx.Err() == nil {
-		if m.sendAssignments(ctx) {
+		if l.sendAssignments(ctx) {
 			retry.Reset()
-			clock.Wait(ctx, m.o.Clock, m.ledger.assigned)
+			clock.Wait(ctx, l.o.Clock, l.assigned)
 		} else {
-			clock.Sleep(ctx, m.o.Clock, retry.Next(50*time.Millisecond, m.paced(10*time.Second)))
+			clock.Sleep(ctx, l.o.Clock, retry.Next(50*time.Millisecond, l.m.paced(10*time.Second)))
 		}
 	}
 }
 
 // sendAssignments reports the directories in which the verdicts differ from the image (KIP-858); false
 // when something is left to be sent again.
-func (m *Manager) sendAssignments(ctx context.Context) bool {
+func (l *ledger) sendAssignments(ctx context.Context) bool {
 	for {
-		pending := m.takeUnsent(maxAssignments)
-		if len(pending) > 0 && !m.assign(ctx, pending) {
-			m.ledger.markUnsent(pending)
+		pending := l.takeUnsent(maxAssignments)
+		if len(pending) > 0 && !l.assign(ctx, pending) {
+			l.markUnsent(pending)
 			return false
 		}
 		if len(pending) < maxAssignments {
@@ -55,28 +52,31 @@ func (m *Manager) sendAssignments(ctx context.Context) bool {
 }
 
 // assign sends one request, and reports whether the controller has taken it.
-func (m *Manager) assign(ctx context.Context, pending map[image.PartitionID]uuid.UUID) bool {
-	epoch := m.o.Epoch()
-	if epoch < 0 || !m.image.Load().Features().Directories() {
+func (l *ledger) assign(ctx context.Context, pending map[image.PartitionID]uuid.UUID) bool {
+	epoch := l.o.Epoch()
+	if epoch < 0 || !l.m.image.Load().Features().Directories() {
 		return false // not registered, or the cluster does not keep directories yet
 	}
-	ctx, cancel := clock.WithTimeout(ctx, m.o.Clock, assignTimeout)
+	ctx, cancel := clock.WithTimeout(ctx, l.o.Clock, assignTimeout)
 	defer cancel()
-	r, err := m.o.Controller.Do(ctx, assignRequest(m.o.NodeID, epoch, pending))
+	r, err := l.o.Controller.Do(ctx, assignRequest(l.o.NodeID, epoch, pending))
 	if err != nil {
-		m.o.Logger.Warn("cannot report the directories of replicas to the controller; retrying", "replicas", len(pending), "err", err)
+		l.o.Logger.Warn("cannot report the directories of replicas to the controller; retrying",
+			"replicas", len(pending), "err", err)
 		return false
 	}
 	res := r.(*kmsg.AssignReplicasToDirsResponse)
 	if res.ErrorCode != 0 {
-		m.o.Logger.Warn("the controller refused the directories of replicas; retrying", "replicas", len(pending), "err", kerr.ErrorForCode(res.ErrorCode))
+		l.o.Logger.Warn("the controller refused the directories of replicas; retrying",
+			"replicas", len(pending), "err", kerr.ErrorForCode(res.ErrorCode))
 		return false
 	}
 	for _, d := range res.Directories {
 		for _, t := range d.Topics {
 			for _, p := range t.Partitions {
 				if p.ErrorCode != 0 { // the partition went, or moved away, meanwhile
-					m.o.Logger.Warn("the controller refused the directory of a replica", "topic", uuid.UUID(t.TopicID), "partition", p.Partition,
+					l.o.Logger.Warn("the controller refused the directory of a replica",
+						"topic", uuid.UUID(t.TopicID), "partition", p.Partition,
 						"directory", uuid.UUID(d.ID), "err", kerr.ErrorForCode(p.ErrorCode))
 				}
 			}
@@ -103,18 +103,4 @@ func assignRequest(node int32, epoch int64, pending map[image.PartitionID]uuid.U
 		req.Directories = append(req.Directories, kmsg.AssignReplicasToDirsRequestDirectory{ID: d, Topics: rows.Topics})
 	}
 	return req
-}
-
-// DirOffline takes the replicas of a directory that has failed offline. It is
-// storage/dirs' Offline.
-func (m *Manager) DirOffline(d *dirs.Dir, logs []*storage.Log, err error) {
-	gone := make(map[*storage.Log]bool, len(logs))
-	for _, l := range logs {
-		gone[l] = true
-	}
-	for _, r := range m.list() {
-		if gone[r.Log()] {
-			m.fail(r, &dirs.OfflineError{Dir: d.Path, Err: err}, fitness.Unavailable)
-		}
-	}
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"weir/internal/base/notice"
-	"weir/internal/base/wake"
 	"weir/internal/metadata/image"
 	"weir/internal/replication/fitness"
 	"weir/internal/replication/partition"
@@ -23,79 +22,82 @@ func outlives(future, log *storage.Log) bool {
 }
 
 // adoptCopy makes the copy of an unfinished move the log of a partition that has none. A copy that cannot be opened becomes a stray.
-func (m *Manager) adoptCopy(name checkpoint.TopicPartition) (adopted bool, err error) {
-	future, _ := m.o.Dirs.FutureLog(name)
+func (mv *moves) adoptCopy(name checkpoint.TopicPartition) (adopted bool, err error) {
+	future, _ := mv.o.Dirs.FutureLog(name)
 	if future == nil {
-		return false, m.o.Dirs.MarkStray(name, true)
+		return false, mv.o.Dirs.MarkStray(name, true)
 	}
-	notice.Report(m.o.Logger, notice.ReplicaPromoted, name.Topic, "partition", name.Partition, "dir", future.Dir(), "log_end", future.LogEnd())
+	notice.Report(mv.o.Logger, notice.ReplicaPromoted, name.Topic,
+		"partition", name.Partition, "dir", future.Dir(), "log_end", future.LogEnd())
 	if err := future.Flush(-1); err != nil {
 		return false, err
 	}
-	return true, m.o.Dirs.Promote(name, future)
+	return true, mv.o.Dirs.Promote(name, future)
 }
 
 // checkCopy compares a log that is being opened with the copy that an earlier run has left. From then on the log loses
 // records only by truncation, which the copy may follow.
-func (m *Manager) checkCopy(name checkpoint.TopicPartition, log *storage.Log, dir *dirs.Dir) error {
-	switch future, in := m.o.Dirs.FutureLog(name); {
+func (mv *moves) checkCopy(name checkpoint.TopicPartition, log *storage.Log, dir *dirs.Dir) error {
+	switch future, in := mv.o.Dirs.FutureLog(name); {
 	case future == nil:
 		return nil
 	case in == dir:
-		return m.discardCopy(name)
+		return mv.discardCopy(name)
 	case outlives(future, log):
-		return m.restartCopy(name)
+		return mv.restartCopy(name)
 	}
 	return nil
 }
 
 // discardCopy ends a move. It deletes the copy only if the log is intact and holds all of it.
-func (m *Manager) discardCopy(name checkpoint.TopicPartition) error {
-	future, _ := m.o.Dirs.FutureLog(name)
-	log, _ := m.o.Dirs.Log(name)
+func (mv *moves) discardCopy(name checkpoint.TopicPartition) error {
+	future, _ := mv.o.Dirs.FutureLog(name)
+	log, _ := mv.o.Dirs.Log(name)
 	if future == nil {
 		return nil
 	}
-	if future.Size() == 0 || log != nil && !outlives(future, log) && !m.mayBeDamaged(log) {
-		return m.o.Dirs.Delete(name, true)
+	if future.Size() == 0 || log != nil && !outlives(future, log) && !mv.mayBeDamaged(log) {
+		return mv.o.Dirs.Delete(name, true)
 	}
-	m.o.Logger.Error("setting aside the copy of a move: it may hold records that its log has lost",
+	mv.o.Logger.Error("setting aside the copy of a move: it may hold records that its log has lost",
 		"partition", name.String(), "dir", future.Dir(), "log_end", future.LogEnd())
-	return m.o.Dirs.MarkStray(name, true)
+	return mv.o.Dirs.MarkStray(name, true)
 }
 
-func (m *Manager) mayBeDamaged(log *storage.Log) bool {
-	reasons := m.ledger.get(image.PartitionID{Topic: log.TopicID(), Partition: log.Partition()}).reasons
+func (mv *moves) mayBeDamaged(log *storage.Log) bool {
+	reasons := mv.m.ledger.get(image.PartitionID{Topic: log.TopicID(), Partition: log.Partition()}).reasons
 	const harmless = fitness.HandedOver | fitness.Refilling | fitness.Stale | fitness.Lagging
-	return reasons&^harmless != 0 || log.Health().HasSuspects() || m.repairer.HasDamage(log.Topic(), log.Partition())
+	repairer := mv.m.disks.byLog(log).repairer
+	return reasons&^harmless != 0 || log.Health().HasSuspects() || repairer.HasDamage(log.Topic(), log.Partition())
 }
 
 // restartCopy begins a move again with an empty copy. An error means that the old copy is still there.
-func (m *Manager) restartCopy(name checkpoint.TopicPartition) error {
-	future, dir := m.o.Dirs.FutureLog(name)
+func (mv *moves) restartCopy(name checkpoint.TopicPartition) error {
+	future, dir := mv.o.Dirs.FutureLog(name)
 	if future == nil {
 		return nil
 	}
 	topicID := future.TopicID()
-	if err := m.discardCopy(name); err != nil {
+	if err := mv.discardCopy(name); err != nil {
 		return fmt.Errorf("discarding the copy of a move: %w", err)
 	}
-	if _, _, err := m.o.Dirs.Create(name, topicID, dir.ID, true); err != nil && !errors.Is(err, dirs.ErrExists) {
-		m.o.Logger.Error("moving a replica failed: its present log stays in use", "partition", name.String(), "err", err)
+	if _, _, err := mv.o.Dirs.Create(name, topicID, dir.ID, true); err != nil && !errors.Is(err, dirs.ErrExists) {
+		mv.o.Logger.Error("moving a replica failed: its present log stays in use",
+			"partition", name.String(), "err", err)
 	}
-	wake.Signal(m.moves)
+	mv.m.disks.wakeMovers()
 	return nil
 }
 
 // prepareTruncation is called before a follower removes its records from an offset on. The copy of a compacted log starts again:
 // the log may be refilled from a leader that has dropped tombstones, and no epoch would show that the copy has outdated values.
 func (m *Manager) prepareTruncation(r *partition.Replica, from int64, refetch bool) error {
-	if err := m.keepTruncated(r, from, refetch); err != nil {
+	if err := m.disks.byLog(r.Log()).keepTruncated(r, from, refetch); err != nil {
 		return err
 	}
 	name := checkpoint.TopicPartition{Topic: r.Topic(), Partition: r.ID()}
 	if future, _ := m.o.Dirs.FutureLog(name); future != nil && r.Log().Config().CleanupCompact {
-		return m.restartCopy(name)
+		return m.moves.restartCopy(name)
 	}
 	return nil
 }

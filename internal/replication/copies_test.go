@@ -125,7 +125,7 @@ func TestCopyOutlastsItsSourceDirectory(t *testing.T) {
 	e, copied := halfMoved(t)
 	future, _ := e.dirs.FutureLog(a0)
 	e.dirs.Fail(e.dirs.ByID(dirA), errors.New("i/o error"))
-	e.moveFailed(a0, future, storage.ErrClosed)
+	e.diskA().moveFailed(a0, future, storage.ErrClosed)
 	e.replay(part(t1, 0, -1, 1, uuid.DirLost, 1))
 	if _, err := e.Replica(t1, 0); err == nil {
 		t.Error("the replica is served although its directory may come back")
@@ -142,8 +142,8 @@ func TestCancelledMoveKeepsTheCopyOfADamagedLog(t *testing.T) {
 	_, err = f.WriteAt([]byte{0xff}, int64(len(copied)-3))
 	e.noError(err, f.Close())
 	e.clock.Advance(time.Minute)
-	e.repairer.NewScrubber(1 << 20).Step(t.Context())
-	e.repairer.Round(t.Context())
+	e.diskA().repairer.NewScrubber(1 << 20).Step(t.Context())
+	e.diskA().repairer.Round(t.Context())
 	if e.noError(e.Move("a", 0, "/a")); !slices.Equal(e.strays("/b"), []string{copied}) {
 		t.Errorf("strays %q", e.strays("/b"))
 	}
@@ -155,12 +155,12 @@ func TestMoveResumesAfterARepair(t *testing.T) {
 		e.must(e.Move("a", 0, "/b"))
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		go e.runMoves(ctx)
+		go e.diskA().runMoves(ctx)
 		synctest.Wait()
 		if !e.Moving(a0) {
 			t.Fatal("the move was given up")
 		}
-		e.repairer.Round(t.Context())
+		e.diskA().repairer.Round(t.Context())
 		e.clock.Advance(time.Minute)
 		synctest.Wait()
 		if log := e.get(t1, 0).Log(); log.Dir() != "/b/a-0" || content(t, log) != string(e.intact) {

@@ -160,7 +160,7 @@ func (m *Manager) Gone(leader *image.Broker) bool {
 // Doubted reports whether a request for leaders should wait a little: this one has just ended or closed its connection,
 // or this node takes part in a transfer from it.
 func (m *Manager) Doubted(leader *image.Broker) bool {
-	if m.isOutgoing(leader.ID) {
+	if m.transfers.isOutgoing(leader.ID) {
 		return true
 	}
 	now := m.o.Clock.Now()

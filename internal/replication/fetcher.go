@@ -423,7 +423,7 @@ func (f *fetcher) do(a follower.Action) {
 		}
 		inSync := err == nil && at.Offset >= max(a.HighWatermark, end) // not if it has just been emptied
 		if inSync && !p.inSync {
-			f.m.caughtUp(p.replica)
+			f.m.ledger.caughtUp(p.replica)
 		}
 		p.inSync = inSync
 		if p.replica.ThrottledFollower() {
@@ -462,9 +462,7 @@ func (f *fetcher) done(a follower.Action, p *copied, at partition.Place, err err
 		f.m.o.Logger.Warn("committed records are lost after an unclean leader election: the new leader does not have them",
 			"partition", p.replica.String(), "leader", f.key.leader, "leader_epoch", a.LeaderEpoch, "from", at.Offset, "to", c.end-1, "committed", c.lost)
 		// A process that dies now must not come back with a high watermark of the history that was given up.
-		if werr := f.m.o.Dirs.WriteHighWatermarks(); werr != nil {
-			f.m.o.Logger.Error("cannot write the high watermarks", "err", werr)
-		}
+		f.m.disks.byLog(p.replica.Log()).saveHighWatermarks()
 	}
 	if err != nil {
 		at = p.replica.Place()

@@ -1,23 +1,25 @@
 package replication
 
 import (
+	"slices"
+	"sync"
 	"sync/atomic"
 
 	"weir/internal/config"
 	"weir/internal/metadata/image"
+	"weir/internal/replication/partition"
 )
 
-// flushMark tracks the mark by which a broker knows, after a power cut, that it had flushed every record.
-// Manager.applying guards all changes.
+// flushMark tracks a directory's mark, by which a broker knows after a power cut that it had flushed every record.
+// The marks count only if every directory has one, so each disk can remove its own without waiting for the others.
 type flushMark struct {
-	stored bool
-	// dueFor is the image whose settings allow the mark, until the records from before them are synced.
-	dueFor atomic.Pointer[image.Image]
+	mu     sync.Mutex // held while the file changes
+	stored atomic.Bool
 }
 
 // flushesAllTopics reports whether every record is flushed by default, and no topic is an exception.
-func (m *Manager) flushesAllTopics(img *image.Image) bool {
-	if m.TopicDefaults().FlushMessages != 1 {
+func flushesAllTopics(img *image.Image, defaults *config.Topic) bool {
+	if defaults.FlushMessages != 1 {
 		return false
 	}
 	for resource, values := range img.ConfigResources() {
@@ -29,57 +31,45 @@ func (m *Manager) flushesAllTopics(img *image.Image) bool {
 	return true
 }
 
-// revokeFlushMark removes the mark if an image's settings contradict it. Call it before the logs get those settings.
-func (m *Manager) revokeFlushMark(img *image.Image) {
-	m.flushMark.dueFor.Store(nil)
-	if m.flushMark.stored && !m.flushesAllTopics(img) {
-		m.o.Dirs.UnmarkFlushed()
-		m.flushMark.stored = false
+// revokeFlushMark must come before the logs get settings that contradict the mark.
+func (d *disk) revokeFlushMark() {
+	d.flushMark.mu.Lock()
+	defer d.flushMark.mu.Unlock()
+	if d.flushMark.stored.Load() && d.dir.Online() {
+		d.dir.UnmarkFlushed()
+		d.flushMark.stored.Store(false)
 	}
 }
 
-// planFlushMark lets the next tick store the mark if an image's settings allow it. The logs must have those settings.
-func (m *Manager) planFlushMark(img *image.Image) {
-	if m.joined.Load() && !m.flushMark.stored && m.flushesAllTopics(img) {
-		m.flushMark.dueFor.Store(img)
-	}
-}
-
-// storeFlushMark stores a mark that is due. It syncs without the lock, because that can take long.
-func (m *Manager) storeFlushMark() {
-	img := m.flushMark.dueFor.Load()
-	if img == nil {
+// renewFlushMark stores the mark once the settings allow it, all logs have them, and the earlier records are synced.
+func (d *disk) renewFlushMark() {
+	v := d.m.dispatcher.view.Load()
+	if !v.flushesAll || d.flushMark.stored.Load() || !d.m.joined.Load() || !d.m.dispatcher.isIdle() {
 		return
 	}
-	for _, r := range m.list() {
+	for _, r := range d.listReplicas() {
 		if err := r.Log().SyncRecords(); err != nil {
-			m.report(r, err)
+			d.m.report(r, err)
 			return
 		}
 	}
-	m.applying.Lock()
-	defer m.applying.Unlock()
-	if m.flushMark.dueFor.Load() == img {
-		m.storeFlushMarkLocked()
+	d.storeFlushMark(v)
+}
+
+// startFlushMark stores the mark of a new run at once. Opening the replicas has synced them.
+func (d *disk) startFlushMark(v *view) {
+	awaitsFlush := func(r *partition.Replica) bool { return r.Log().AwaitsFlush() }
+	if v.flushesAll && !slices.ContainsFunc(d.listReplicas(), awaitsFlush) {
+		d.storeFlushMark(v)
 	}
 }
 
-// startFlushMark stores the mark of a new run at once. Opening the replicas has synced them, so that is quick.
-func (m *Manager) startFlushMark(img *image.Image) {
-	m.planFlushMark(img)
-	if m.flushMark.dueFor.Load() == nil {
-		return
+// storeFlushMark does nothing if the settings have lapsed since the view in which the logs were synced.
+func (d *disk) storeFlushMark(synced *view) {
+	d.flushMark.mu.Lock()
+	defer d.flushMark.mu.Unlock()
+	if d.m.dispatcher.view.Load().flushLapses == synced.flushLapses {
+		d.dir.MarkFlushed(d.o.Epoch())
+		d.flushMark.stored.Store(true)
 	}
-	for _, r := range m.list() {
-		if r.Log().AwaitsFlush() {
-			return
-		}
-	}
-	m.storeFlushMarkLocked()
-}
-
-func (m *Manager) storeFlushMarkLocked() {
-	m.o.Dirs.MarkFlushed(m.o.Epoch())
-	m.flushMark.stored = true
-	m.flushMark.dueFor.Store(nil)
 }

@@ -30,7 +30,7 @@ func (e *env) noError(errs ...error) {
 
 // reported sends what is due, and returns the directory that the controller was told last for a replica.
 func (e *env) reported(topic uuid.UUID, partition int32) (dir uuid.UUID) {
-	e.sendAssignments(e.t.Context())
+	e.ledger.sendAssignments(e.t.Context())
 	for _, req := range e.ctl.assigned {
 		for _, d := range req.Directories {
 			for _, t := range d.Topics {
@@ -140,7 +140,7 @@ func TestDescriptorShortageFailsOneOperation(t *testing.T) {
 		e.Retain(start.Add(aYear))
 		e.replay(topic("b", t2), part(t2, 0, 1, 0, dirA, 1))
 		e.Tick(start)
-		if err := e.dirs.WriteHighWatermarks(); !errors.Is(err, errno) {
+		if err := e.diskA().dir.WriteHighWatermarks(); !errors.Is(err, errno) {
 			t.Errorf("checkpoint: %v", err)
 		}
 		f.Set()

@@ -8,14 +8,8 @@ import (
 	"weir/internal/storage"
 )
 
-// Tick and the ISR checks visit only replicas that may have work: logs report their changes to Manager.changed, and leaders
-// that are not settled list themselves in Manager.isrs.
-
-// watchLog queues the log of a replica that Replica finds, now and after each change.
-func (m *Manager) watchLog(log *storage.Log) {
-	m.changed.Add(log)
-	m.stalls.queue.Add(log)
-}
+// Tick and the ISR checks visit only replicas that may have work: logs report their changes to disk.changed,
+// and leaders that are not settled list themselves with their disk.
 
 // stalls is the state of EachStall.
 type stalls struct {
@@ -57,7 +51,7 @@ func (m *Manager) takeChanged(queue *storage.Changes) (list []*partition.Replica
 // and simulations, in which nothing else runs meanwhile.
 func (m *Manager) CheckIdle() error {
 	for _, r := range m.list() {
-		if r.Log().NeedsUpkeep() && !m.changed.Has(r.Log()) {
+		if r.Log().NeedsUpkeep() && !m.disks.byLog(r.Log()).changed.Has(r.Log()) {
 			return fmt.Errorf("the log of %s needs upkeep but is not queued", r)
 		}
 		if !r.Settled() && !m.isrs.isUnsettled(r) {

@@ -23,7 +23,7 @@ func (e *env) pass(d time.Duration) []proposed {
 	e.clock.Advance(d)
 	e.noError(e.CheckIdle())
 	e.Tick(e.clock.Now())
-	return e.proposals.next(e.Manager)
+	return e.diskA().proposals.next()
 }
 
 func TestSweepsVisitOnlyUnsettledLeaders(t *testing.T) {
@@ -32,12 +32,13 @@ func TestSweepsVisitOnlyUnsettledLeaders(t *testing.T) {
 	written, idle := e.get(t1, 0), e.get(t1, 1)
 	e.fetchAll(written)
 	e.fetchAll(idle)
-	if due := e.pass(time.Hour); len(due) > 0 || len(e.isrs.unsettled) > 0 {
-		t.Fatalf("%d proposals and %d unsettled leaders, although the follower has everything", len(due), len(e.isrs.unsettled))
+	if due := e.pass(time.Hour); len(due) > 0 || len(e.diskA().proposals.waiting.unsettled) > 0 {
+		t.Fatalf("%d proposals and %d unsettled leaders, although the follower has everything",
+			len(due), len(e.diskA().proposals.waiting.unsettled))
 	}
 	e.produce(written, "x")
 	if due := e.pass(e.o.MaxLag / 2); len(due) > 0 || !e.isrs.isUnsettled(written) || e.isrs.isUnsettled(idle) {
-		t.Fatalf("within the lag: proposals %v, unsettled %v", due, e.isrs.unsettled)
+		t.Fatalf("within the lag: proposals %v, unsettled %v", due, e.diskA().proposals.waiting.unsettled)
 	}
 	if due := e.pass(e.o.MaxLag); len(due) != 1 || due[0].replica != written || len(due[0].proposal.ISR) != 1 {
 		t.Fatalf("the follower lags, and the proposals are %v", due)
@@ -61,7 +62,7 @@ func TestTickVisitsALogUntilItsWorkIsDone(t *testing.T) {
 	e := newEnv(t)
 	e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1), part(t1, 1, 1, 0, dirA, 1), topicSetting("a", "flush.ms", "10000"))
 	r, idle := e.get(t1, 0), e.get(t1, 1)
-	queued := func() [2]bool { return [2]bool{e.changed.Has(r.Log()), e.changed.Has(idle.Log())} }
+	queued := func() [2]bool { return [2]bool{e.diskA().changed.Has(r.Log()), e.diskA().changed.Has(idle.Log())} }
 	e.pass(time.Second)
 	e.produce(r, "x")
 	if e.pass(time.Second); queued() != [2]bool{true, false} || r.Log().RecoveryPoint() != 0 {
@@ -72,10 +73,10 @@ func TestTickVisitsALogUntilItsWorkIsDone(t *testing.T) {
 		t.Fatalf("after flush.ms: queued %v, recovery point %d", queued(), r.Log().RecoveryPoint())
 	}
 	idle.Log().Health().Suspect(&storage.CorruptError{File: "00000000000000000000.log"})
-	if !e.changed.Has(idle.Log()) {
+	if !e.diskA().changed.Has(idle.Log()) {
 		t.Fatal("a suspect segment does not queue its log")
 	}
-	if e.changed.Take(); e.CheckIdle() == nil {
+	if e.diskA().changed.Take(); e.CheckIdle() == nil {
 		t.Fatal("a lost wake-up goes unnoticed")
 	}
 }

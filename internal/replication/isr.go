@@ -90,26 +90,56 @@ func (d *dueSet) take() (set map[*partition.Replica]struct{}, all bool) {
 	return set, all
 }
 
-// runProposals sends the ISR changes that are due until ctx ends: expansions as
+// isrChecks passes each request for an ISR check to the disk of the replica. A closed replica needs none.
+type isrChecks struct{ m *Manager }
+
+func (c isrChecks) add(r *partition.Replica) {
+	if d := c.m.diskOf(r); d != nil {
+		d.proposals.waiting.add(r)
+	}
+}
+
+func (c isrChecks) addUnsettled(r *partition.Replica) {
+	if d := c.m.diskOf(r); d != nil {
+		d.proposals.waiting.addUnsettled(r)
+	}
+}
+
+func (c isrChecks) isUnsettled(r *partition.Replica) bool {
+	return slices.ContainsFunc(c.m.disks, func(d *disk) bool { return d.proposals.waiting.isUnsettled(r) })
+}
+
+func (c isrChecks) everyone() {
+	for _, d := range c.m.disks {
+		d.proposals.waiting.everyone()
+	}
+}
+
+// run sends the ISR changes that are due until ctx ends: expansions as
 // soon as a follower has come far enough, shrinks when one lags for too long, and
 // the end of a recovery after an unclean election.
-func (m *Manager) runProposals(ctx context.Context) {
+func (s *proposals) run(ctx context.Context) {
 	for {
-		if list := m.proposals.next(m); len(list) > 0 {
-			m.alter(ctx, list)
+		if list := s.next(); len(list) > 0 {
+			s.alter(ctx, list)
 		}
-		pause := m.proposals.at().Sub(m.o.Clock.Now())
-		if len(m.proposals.open) > 0 {
+		pause := s.at().Sub(s.o.Clock.Now())
+		if len(s.open) > 0 {
 			pause = retryAlter
 		}
-		if !clock.WaitAtMost(ctx, m.o.Clock, m.isrs.wake, pause) {
+		if !clock.WaitAtMost(ctx, s.o.Clock, s.waiting.wake, pause) {
 			return
 		}
 	}
 }
 
-// proposals is the state of the one who sends ISR changes.
+// proposals sends the ISR changes of one disk's leaders. Each disk has its own, because a change waits for the
+// replica's appends. Other goroutines use only the field waiting.
 type proposals struct {
+	m       *Manager
+	o       *Options
+	waiting dueSet
+
 	open  []proposed // sent, outcome not known
 	sweep time.Time  // when all unsettled replicas are looked at again
 	// refused are replicas whose proposal was turned down; they propose nothing
@@ -120,20 +150,20 @@ type proposals struct {
 }
 
 // next lists the changes to send now: those whose outcome is not known, and new ones.
-func (s *proposals) next(m *Manager) []proposed {
-	now := m.o.Clock.Now()
+func (s *proposals) next() []proposed {
+	now := s.o.Clock.Now()
 	if !now.Before(s.sweep) {
-		m.isrs.everyone()
-		s.sweep = now.Add(m.o.MaxLag / 2)
+		s.waiting.everyone()
+		s.sweep = now.Add(s.o.MaxLag / 2)
 	}
 	if len(s.refused) > 0 && !now.Before(s.again) {
 		for r := range s.refused {
-			m.isrs.add(r)
+			s.waiting.add(r)
 		}
 		s.refused = nil
 	}
 	s.open = slices.DeleteFunc(s.open, func(p proposed) bool { return !p.replica.InFlight(p.proposal) }) // the image was faster
-	s.open = append(s.open, m.due()...)
+	s.open = append(s.open, s.due()...)
 	return s.open
 }
 
@@ -164,18 +194,18 @@ const (
 )
 
 // due collects those of the replicas that are due.
-func (m *Manager) due() (out []proposed) {
-	set, all := m.isrs.take()
+func (s *proposals) due() (out []proposed) {
+	set, all := s.waiting.take()
 	ask := func(r *partition.Replica) {
-		if _, wait := m.proposals.refused[r]; wait || r.Settled() {
+		if _, wait := s.refused[r]; wait || r.Settled() {
 			return
 		}
-		if p := r.Propose(m.o.Clock.Now(), m.o.MaxLag, m.brokersOf(r)); p != nil {
+		if p := r.Propose(s.o.Clock.Now(), s.o.MaxLag, s.brokersOf(r)); p != nil {
 			out = append(out, proposed{r, p})
 		}
 	}
 	if all {
-		m.reportRacks()
+		s.m.racks.reportRacks()
 	}
 	for r := range set {
 		if ask(r); all {
@@ -187,8 +217,8 @@ func (m *Manager) due() (out []proposed) {
 }
 
 // brokersOf returns the brokers' state for r's partition, by the image that was applied last.
-func (m *Manager) brokersOf(r *partition.Replica) isr.Brokers {
-	img := m.image.Load()
+func (s *proposals) brokersOf(r *partition.Replica) isr.Brokers {
+	img := s.m.image.Load()
 	p := img.Partition(image.PartitionID{Topic: r.TopicID(), Partition: r.ID()})
 	return func(id int32) (isr.Broker, bool) {
 		b, ok := img.Broker(id)
@@ -197,34 +227,35 @@ func (m *Manager) brokersOf(r *partition.Replica) isr.Brokers {
 		}
 		out := isr.Broker{Epoch: b.Epoch, Fenced: b.Fenced, ShuttingDown: b.InControlledShutdown}
 		out.Offline = p != nil && p.Directory(id) == uuid.DirLost
-		if m.o.Contact != nil {
-			out.Contact = m.o.Contact(id)
+		if s.o.Contact != nil {
+			out.Contact = s.o.Contact(id)
 		}
 		return out, true
 	}
 }
 
-func (m *Manager) isSilent(broker int32) bool {
-	return m.o.Contact != nil && m.o.Contact(broker) == isr.Silent
+func (b *workBatch) isSilent(broker int32) bool {
+	return b.o.Contact != nil && b.o.Contact(broker) == isr.Silent
 }
 
 // alter sends the open proposals. Without an answer they stay open.
-func (m *Manager) alter(ctx context.Context, list []proposed) {
-	ctx, cancel := clock.WithTimeout(ctx, m.o.Clock, alterTimeout)
+func (s *proposals) alter(ctx context.Context, list []proposed) {
+	ctx, cancel := clock.WithTimeout(ctx, s.o.Clock, alterTimeout)
 	defer cancel()
-	if r, err := m.o.Controller.Do(ctx, m.alterRequest(list)); err == nil {
-		m.altered(list, r.(*kmsg.AlterPartitionResponse))
+	if r, err := s.o.Controller.Do(ctx, s.alterRequest(list)); err == nil {
+		s.altered(list, r.(*kmsg.AlterPartitionResponse))
 	}
 }
 
 // altered takes the outcome of the open proposals; those stay open that the
 // controller has not decided about.
-func (m *Manager) altered(list []proposed, res *kmsg.AlterPartitionResponse) {
+func (s *proposals) altered(list []proposed, res *kmsg.AlterPartitionResponse) {
 	if res.ErrorCode != 0 { // this broker's registration is older than the controller's image, or the controller than this broker's
-		m.o.Logger.Warn("the controller refused an ISR change; retrying", "partitions", len(list), "err", kerr.ErrorForCode(res.ErrorCode))
+		s.o.Logger.Warn("the controller refused an ISR change; retrying",
+			"partitions", len(list), "err", kerr.ErrorForCode(res.ErrorCode))
 		return
 	}
-	m.proposals.open = nil
+	s.open = nil
 	rows := map[image.PartitionID]*kmsg.AlterPartitionResponseTopicPartition{}
 	for i := range res.Topics {
 		t := &res.Topics[i]
@@ -232,14 +263,15 @@ func (m *Manager) altered(list []proposed, res *kmsg.AlterPartitionResponse) {
 			rows[image.PartitionID{Topic: uuid.UUID(t.TopidID), Partition: t.Partitions[j].Partition}] = &t.Partitions[j]
 		}
 	}
-	m.proposals.joins = 0
+	s.joins = 0
 	for _, p := range list {
-		if row := rows[image.PartitionID{Topic: p.replica.TopicID(), Partition: p.replica.ID()}]; row == nil || !m.settle(p, row) {
-			m.proposals.open = append(m.proposals.open, p)
+		row := rows[image.PartitionID{Topic: p.replica.TopicID(), Partition: p.replica.ID()}]
+		if row == nil || !s.settle(p, row) {
+			s.open = append(s.open, p)
 		}
 	}
-	if more := m.proposals.joins - maxJoinLines; more > 0 {
-		m.o.Logger.Info("followers have joined more ISRs; level DEBUG lists them", "partitions", more)
+	if more := s.joins - maxJoinLines; more > 0 {
+		s.o.Logger.Info("followers have joined more ISRs; level DEBUG lists them", "partitions", more)
 	}
 }
 
@@ -247,20 +279,20 @@ func (m *Manager) altered(list []proposed, res *kmsg.AlterPartitionResponse) {
 // Only a member that may not be in the ISR proves that the proposal was not and will not be committed. Any other refusal may
 // answer a second copy of a proposal whose first was committed: until the image
 // tells, its members count.
-func (m *Manager) settle(p proposed, row *kmsg.AlterPartitionResponseTopicPartition) (settled bool) {
+func (s *proposals) settle(p proposed, row *kmsg.AlterPartitionResponseTopicPartition) (settled bool) {
 	if row.ErrorCode != 0 {
-		m.stats.Refused.Add(1)
-		m.o.Logger.Info("ISR change refused", "partition", p.replica.String(), "err", kerr.ErrorForCode(row.ErrorCode))
+		s.m.stats.Refused.Add(1)
+		s.o.Logger.Info("ISR change refused", "partition", p.replica.String(), "err", kerr.ErrorForCode(row.ErrorCode))
 	}
 	switch row.ErrorCode {
 	case 0:
-		m.tell(p, row)
+		s.tell(p, row)
 		p.replica.Committed(p.proposal, isr.Assignment{
 			ISR: row.ISR, LeaderEpoch: row.LeaderEpoch, PartitionEpoch: row.PartitionEpoch, Recovering: row.LeaderRecoveryState == 1,
-		}, m.o.Clock.Now())
+		}, s.o.Clock.Now())
 	case kerr.IneligibleReplica.Code, kerr.OperationNotAttempted.Code:
 		p.replica.Refused(p.proposal)
-		m.proposals.refuse(p.replica, m.o.Clock.Now())
+		s.refuse(p.replica, s.o.Clock.Now())
 	case kerr.UnknownTopicOrPartition.Code, kerr.UnknownTopicID.Code, kerr.FencedLeaderEpoch.Code, kerr.InvalidUpdateVersion.Code,
 		kerr.InvalidRequest.Code, kerr.NewLeaderElected.Code:
 	default:
@@ -271,21 +303,22 @@ func (m *Manager) settle(p proposed, row *kmsg.AlterPartitionResponseTopicPartit
 
 // tell counts a change of an ISR and says why it came about. Without a change it was the report of a leader that was elected
 // uncleanly.
-func (m *Manager) tell(p proposed, row *kmsg.AlterPartitionResponseTopicPartition) {
+func (s *proposals) tell(p proposed, row *kmsg.AlterPartitionResponseTopicPartition) {
 	if len(p.proposal.Changes) == 0 {
-		m.o.Logger.Debug("leader has recovered from an unclean leader election", "partition", p.replica.String(), "leader_epoch", row.LeaderEpoch)
+		s.o.Logger.Debug("leader has recovered from an unclean leader election",
+			"partition", p.replica.String(), "leader_epoch", row.LeaderEpoch)
 		return
 	}
 	level := slog.LevelInfo
 	if slices.ContainsFunc(p.proposal.Changes, func(c isr.Change) bool { return c.Joins }) {
-		m.stats.Expands.Add(1)
+		s.m.stats.Expands.Add(1)
 	}
 	if slices.ContainsFunc(p.proposal.Changes, func(c isr.Change) bool { return !c.Joins }) {
-		m.stats.Shrinks.Add(1)
-	} else if m.proposals.joins++; m.proposals.joins > maxJoinLines {
+		s.m.stats.Shrinks.Add(1)
+	} else if s.joins++; s.joins > maxJoinLines {
 		level = slog.LevelDebug
 	}
-	if !m.o.Logger.Enabled(context.Background(), level) {
+	if !s.o.Logger.Enabled(context.Background(), level) {
 		return
 	}
 	var why []string
@@ -300,14 +333,14 @@ func (m *Manager) tell(p proposed, row *kmsg.AlterPartitionResponseTopicPartitio
 			why = append(why, fmt.Sprintf("%d is at offset %d and has lagged for %s", c.ID, c.LogEnd, c.Lacking.Round(time.Millisecond)))
 		}
 	}
-	m.o.Logger.Log(context.Background(), level, "ISR changed",
+	s.o.Logger.Log(context.Background(), level, "ISR changed",
 		"partition", p.replica.String(), "isr", row.ISR, "because", strings.Join(why, "; "), "log_end", p.replica.Log().LogEnd())
 }
 
-func (m *Manager) alterRequest(list []proposed) *kmsg.AlterPartitionRequest {
+func (s *proposals) alterRequest(list []proposed) *kmsg.AlterPartitionRequest {
 	req := kmsg.NewPtrAlterPartitionRequest()
 	req.Version = req.MaxVersion()
-	req.BrokerID, req.BrokerEpoch = m.o.NodeID, m.o.Epoch()
+	req.BrokerID, req.BrokerEpoch = s.o.NodeID, s.o.Epoch()
 	var rows wire.ByTopic[kmsg.AlterPartitionRequestTopic]
 	for _, p := range list {
 		t := rows.Of(p.replica.TopicID(), kmsg.NewAlterPartitionRequestTopic)

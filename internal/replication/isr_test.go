@@ -52,20 +52,21 @@ func TestRefusedProposals(t *testing.T) {
 			row := kmsg.NewAlterPartitionResponseTopicPartition()
 			row.ErrorCode = c.code.Code
 			e.answerISR(row)
-			list := slices.Clone(e.proposals.next(e.Manager))
+			list := slices.Clone(e.diskA().proposals.next())
 			if len(list) != 1 {
 				t.Fatalf("%d proposals", len(list))
 			}
-			e.alter(t.Context(), list)
+			e.diskA().proposals.alter(t.Context(), list)
 			if got := r.InFlight(list[0].proposal); got != (c.waits || c.again) {
 				t.Errorf("in flight: %t", got)
 			}
 			e.isrs.add(r) // as each fetch of a follower does
-			if next := e.proposals.next(e.Manager); len(next) == 1 != c.again || c.again && next[0].proposal != list[0].proposal {
+			next := e.diskA().proposals.next()
+			if len(next) == 1 != c.again || c.again && next[0].proposal != list[0].proposal {
 				t.Errorf("at once: %v", next)
 			}
 			e.clock.Advance(refusedPause)
-			if next := e.proposals.next(e.Manager); len(next) == 1 != (c.again || c.later) {
+			if next := e.diskA().proposals.next(); len(next) == 1 != (c.again || c.later) {
 				t.Errorf("after the pause: %v", next)
 			}
 		})
@@ -76,13 +77,13 @@ func TestRefusedProposals(t *testing.T) {
 func TestImageSettlesAProposal(t *testing.T) {
 	e := newEnv(t)
 	e.recovering()
-	if len(e.proposals.next(e.Manager)) != 1 {
+	if len(e.diskA().proposals.next()) != 1 {
 		t.Fatal("nothing to propose")
 	}
 	c := records.NewPartitionChangeRecord()
 	c.TopicID, c.PartitionID, c.ISR, c.LeaderRecoveryState = t1, 0, []int32{1}, 0
 	e.replay(&c)
-	if next := e.proposals.next(e.Manager); len(next) != 0 {
+	if next := e.diskA().proposals.next(); len(next) != 0 {
 		t.Fatalf("still sent: %+v", next[0].proposal)
 	}
 }
@@ -96,7 +97,7 @@ func TestReplicasComeWithTheImage(t *testing.T) {
 	row := kmsg.NewAlterPartitionResponseTopicPartition()
 	row.LeaderID, row.LeaderEpoch, row.PartitionEpoch, row.ISR = 1, 3, 1, []int32{1}
 	e.answerISR(row)
-	e.alter(t.Context(), e.proposals.next(e.Manager))
+	e.diskA().proposals.alter(t.Context(), e.diskA().proposals.next())
 	if h, _ := e.get(t1, 0).Health(); h.Replicas != 2 {
 		t.Fatalf("%+v", h)
 	}

@@ -17,6 +17,9 @@ import (
 // ledger holds what is known about each replica, and package fitness's verdict on it. The watchdog uses it while a disk hangs,
 // so its lock is never held during a file operation, a call of a log or logging.
 type ledger struct {
+	m *Manager
+	o *Options
+
 	mu       sync.Mutex
 	states   map[image.PartitionID]*state
 	unsent   map[image.PartitionID]struct{} // the controller may have to be told their directories
@@ -69,27 +72,27 @@ func replicaKey(r *partition.Replica) image.PartitionID {
 
 // update is the only way to change a replica's state. It applies change, decides again by the latest image and returns the
 // result, which is zero for a replica that this broker does not have.
-func (m *Manager) update(k image.PartitionID, change func(*state)) state {
-	l := &m.ledger
+func (l *ledger) update(k image.PartitionID, change func(*state)) state {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s, img := l.states[k], m.image.Load()
+	s, img := l.states[k], l.m.image.Load()
 	p := img.Partition(k)
 	if s == nil || p == nil {
 		return state{}
 	}
-	if p.Directory(m.o.NodeID) == s.unseen {
+	if p.Directory(l.o.NodeID) == s.unseen {
 		s.unseen = uuid.Zero
 	}
 	if p.LeaderEpoch != s.staleEpoch {
 		s.set(fitness.Stale|fitness.Lagging, 0)
 	}
-	if s.reasons.Has(fitness.Refilling) && fitness.AwaitsComparison(p, m.o.NodeID) && !m.mayWinUnfairly(img, p, s.topic) {
+	if s.reasons.Has(fitness.Refilling) && fitness.AwaitsComparison(p, l.o.NodeID) && !l.mayWinUnfairly(img, p,
+		s.topic) {
 		s.set(fitness.Refilling, 0)
 	}
 	change(s)
-	s.verdict = fitness.Decide(m.facts(img, p, s), s.verdict)
-	if s.mustSend(p, m.o.NodeID) {
+	s.verdict = fitness.Decide(l.facts(img, p, s), s.verdict)
+	if s.mustSend(p, l.o.NodeID) {
 		l.unsent[k] = struct{}{}
 		wake.Signal(l.assigned)
 	}
@@ -100,32 +103,39 @@ func (m *Manager) update(k image.PartitionID, change func(*state)) state {
 }
 
 // mayWinUnfairly reports whether an unclean election could choose this replica without a comparison, although another one runs.
-func (m *Manager) mayWinUnfairly(img *image.Image, p *image.Partition, topic string) bool {
-	return m.topicConfig(img, topic).UncleanElection && slices.ContainsFunc(p.Replicas, func(id int32) bool {
+func (l *ledger) mayWinUnfairly(img *image.Image, p *image.Partition, topic string) bool {
+	return l.m.topicConfig(img, topic).UncleanElection && slices.ContainsFunc(p.Replicas, func(id int32) bool {
 		b, registered := img.Broker(id)
-		return id != m.o.NodeID && registered && b.Active()
+		return id != l.o.NodeID && registered && b.Active()
 	})
 }
 
 // updateOpen is update for callers that hold a replica, which may have been closed or replaced meanwhile.
-func (m *Manager) updateOpen(r *partition.Replica, change func(*state)) state {
-	return m.update(replicaKey(r), func(s *state) {
+func (l *ledger) updateOpen(r *partition.Replica, change func(*state)) state {
+	return l.update(replicaKey(r), func(s *state) {
 		if s.replica == r {
 			change(s)
 		}
 	})
 }
 
-func (m *Manager) facts(img *image.Image, p *image.Partition, s *state) fitness.Facts {
-	f := fitness.Facts{Self: m.o.NodeID, Partition: p, Reasons: s.reasons, Home: s.home, Active: s.active, Witness: s.witness}
+func (l *ledger) facts(img *image.Image, p *image.Partition, s *state) fitness.Facts {
+	f := fitness.Facts{
+		Self:      l.o.NodeID,
+		Partition: p,
+		Reasons:   s.reasons,
+		Home:      s.home,
+		Active:    s.active,
+		Witness:   s.witness,
+	}
 	if s.reasons != 0 {
 		f.Returning, f.Racks = s.unseen != uuid.Zero, racks.Of(img)
-		f.MinISR, f.CanReport = m.MinISR(img, s.topic), img.Features().Directories()
+		f.MinISR, f.CanReport = l.m.MinISR(img, s.topic), img.Features().Directories()
 		f.Standby = slices.ContainsFunc(p.ELR, func(id int32) bool {
 			b, ok := img.Broker(id)
 			return ok && b.Active() && b.HasOnlineDir(p.Directory(id))
 		})
-		f.Uptime = m.o.Clock.Now().Sub(m.began) * time.Duration(max(m.o.Pace.Speedup, 1))
+		f.Uptime = l.o.Clock.Now().Sub(l.m.began) * time.Duration(max(l.o.Pace.Speedup, 1))
 	}
 	return f
 }
@@ -181,17 +191,16 @@ func (l *ledger) takeRetries() []image.PartitionID {
 }
 
 // takeUnsent returns at most limit directories to report, and notes them as sent.
-func (m *Manager) takeUnsent(limit int) map[image.PartitionID]uuid.UUID {
-	l := &m.ledger
+func (l *ledger) takeUnsent(limit int) map[image.PartitionID]uuid.UUID {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	img, dirs := m.image.Load(), map[image.PartitionID]uuid.UUID{}
+	img, dirs := l.m.image.Load(), map[image.PartitionID]uuid.UUID{}
 	for _, k := range slices.SortedFunc(maps.Keys(l.unsent), image.PartitionID.Compare) {
 		if len(dirs) == limit {
 			break
 		}
 		delete(l.unsent, k)
-		if s, p := l.states[k], img.Partition(k); s != nil && p != nil && s.mustSend(p, m.o.NodeID) {
+		if s, p := l.states[k], img.Partition(k); s != nil && p != nil && s.mustSend(p, l.o.NodeID) {
 			s.sent, s.sentAt = s.verdict.Directory, p
 			if dirs[k] = s.sent; s.sent != uuid.DirLost {
 				s.unseen = s.sent
@@ -210,4 +219,9 @@ func (l *ledger) markUnsent(dirs map[image.PartitionID]uuid.UUID) {
 			s.sentAt, l.unsent[k] = nil, struct{}{}
 		}
 	}
+}
+
+// caughtUp is called when a follower has come to hold all that its leader knows to be committed.
+func (l *ledger) caughtUp(r *partition.Replica) {
+	l.updateOpen(r, func(s *state) { s.set(fitness.Refilling|fitness.Stale|fitness.Lagging, 0) })
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/base/vfs"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
@@ -38,7 +39,7 @@ func (m *Manager) DescribeDirs() []LogDir {
 	cordoned := m.o.Dirs.Cordoned()
 	for _, d := range m.o.Dirs.Dirs() {
 		ld := LogDir{Path: d.Path, Total: -1, Free: -1, Cordoned: slices.Contains(cordoned, d.ID)}
-		if free, total, err := m.o.FS.Free(d.Path); err == nil {
+		if free, total, known := measureSpace(m.o.FS, d); known {
 			ld.Total, ld.Free = int64(total), int64(free)
 		}
 		index[d] = len(out)
@@ -63,4 +64,20 @@ func (m *Manager) DescribeDirs() []LogDir {
 		})
 	}
 	return out
+}
+
+// measureSpace returns the last measurement for a stalled disk, because even statfs may block there.
+func measureSpace(fsys vfs.FS, d *dirs.Dir) (free, total uint64, known bool) {
+	if d.Stalled() {
+		free, total = d.RecordedSpace()
+		return free, total, total > 0
+	}
+	free, total, err := fsys.Free(d.Path)
+	return free, total, err == nil
+}
+
+// Stalled reports whether a partition's log is on a disk that seems to hang. Work that serves all disks skips it.
+func (m *Manager) Stalled(p checkpoint.TopicPartition) bool {
+	_, dir := m.o.Dirs.Log(p)
+	return dir != nil && dir.Stalled()
 }

@@ -21,15 +21,15 @@ type shortfall struct {
 }
 
 // findShortfall examines a replica that is being opened. listed is the directory that should hold it.
-func (m *Manager) findShortfall(p *placement, listed uuid.UUID) shortfall {
-	log, _ := m.o.Dirs.Log(p.name())
-	if log == nil && m.joined.Load() { // it is new, or was set aside
+func (b *workBatch) findShortfall(p *placement, listed uuid.UUID) shortfall {
+	log, _ := b.o.Dirs.Log(p.name())
+	if log == nil && b.m.joined.Load() { // it is new, or was set aside
 		return shortfall{}
 	}
-	if log == nil && listed != uuid.Zero && !listed.Reserved() && !m.hasDir(listed) {
+	if log == nil && listed != uuid.Zero && !listed.Reserved() && b.m.disks.byID(listed) == nil {
 		return shortfall{1, fmt.Sprintf("the log directory with directory.id=%s is no longer in log.dirs, or was emptied", listed)}
 	}
-	end := m.o.Dirs.FormerEnd(p.name(), p.topic.ID)
+	end := b.o.Dirs.FormerEnd(p.name(), p.topic.ID)
 	switch {
 	case end == 0:
 		return shortfall{}
@@ -40,35 +40,37 @@ func (m *Manager) findShortfall(p *placement, listed uuid.UUID) shortfall {
 }
 
 // reportLoss says what the partition loses because this replica becomes its leader.
-func (m *Manager) reportLoss(r *partition.Replica, p *image.Partition, had shortfall) {
-	end, img := r.Log().LogEnd(), m.image.Load()
+func (b *workBatch) reportLoss(r *partition.Replica, p *image.Partition, had shortfall) {
+	end, img := r.Log().LogEnd(), b.m.image.Load()
 	if had != (shortfall{}) {
-		m.updateOpen(r, func(s *state) { s.shortfall = shortfall{} })
+		b.m.ledger.updateOpen(r, func(s *state) { s.shortfall = shortfall{} })
 	}
 	if end < had.end {
-		notice.Report(m.o.Logger, notice.RecordsLost, r.Topic(), "partition", r.String(), "log_end", end, "cause", had.cause,
+		notice.Report(b.o.Logger, notice.RecordsLost, r.Topic(),
+			"partition", r.String(), "log_end", end, "cause", had.cause,
 			"hint", notice.LogOnly("keep the old files; weir doctor says how to get the records back"))
 		return
 	}
 	if !p.Recovering {
-		m.recallLoss(img, r)
+		b.recallLoss(img, r)
 		return
 	}
 	absent := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool {
-		b, registered := img.Broker(id)
-		return id == m.o.NodeID || registered && b.Active() && b.HasOnlineDir(p.Directory(id))
+		broker, registered := img.Broker(id)
+		return id == b.o.NodeID || (registered && broker.Active() && broker.HasOnlineDir(p.Directory(id)))
 	})
 	switch {
 	case len(absent) > 0:
-		notice.Report(m.o.Logger, notice.ReplicasSkipped, r.Topic(), "partition", r.String(), "log_end", end, "absent", absent)
-	case end == 0 || m.topicConfig(img, r.Topic()).FlushMessages != 1:
-		notice.Report(m.o.Logger, notice.TailUnverified, r.Topic(), "partition", r.String(), "log_end", end)
+		notice.Report(b.o.Logger, notice.ReplicasSkipped, r.Topic(),
+			"partition", r.String(), "log_end", end, "absent", absent)
+	case end == 0 || b.m.topicConfig(img, r.Topic()).FlushMessages != 1:
+		notice.Report(b.o.Logger, notice.TailUnverified, r.Topic(), "partition", r.String(), "log_end", end)
 	}
 }
 
 // recallLoss keeps a stored loss known to the doctor, because the broker that reported it may have restarted.
 // The metadata does not say whether records were missing, so it is recalled as a doubt.
-func (m *Manager) recallLoss(img *image.Image, r *partition.Replica) {
+func (b *workBatch) recallLoss(img *image.Image, r *partition.Replica) {
 	losses := img.Losses(replicaKey(r))
 	if len(losses) == 0 {
 		return
@@ -78,7 +80,7 @@ func (m *Manager) recallLoss(img *image.Image, r *partition.Replica) {
 	if durable && r.Log().FlushesEveryRecord() {
 		return
 	}
-	notice.Recall(m.o.Logger, notice.TailUnverified, r.Topic(), time.UnixMilli(last.TimeMs),
+	notice.Recall(b.o.Logger, notice.TailUnverified, r.Topic(), time.UnixMilli(last.TimeMs),
 		"partition", r.String(), "leader_epoch", last.Epoch)
 }
 

@@ -98,7 +98,7 @@ func TestRemovedSegmentOfTheOnlyReplicaIsReported(t *testing.T) {
 	e.replay(topic("a", t1), part(t1, 0, self, 0, dirA, self))
 	e.produce(e.get(t1, 0), "x")
 	e.noError(e.fs.Remove(rotFile))
-	e.newRepairer().NewScrubber(1 << 20).Step(t.Context())
+	e.diskA().newRepairer().NewScrubber(1 << 20).Step(t.Context())
 	if got := journal.Notices(); len(got) != 1 || got[0].Kind != notice.SegmentMissing {
 		t.Errorf("%+v", got)
 	}

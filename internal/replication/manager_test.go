@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -141,6 +142,14 @@ func (e *env) open() {
 		NodeID: self, FS: e.disk, Dirs: e.dirs, Clock: e.clock, Logger: quiet, Buffers: new(batch.Pool), Static: static,
 		Controller: e.ctl, Epoch: func() int64 { return e.epoch }, MaxLag: time.Second,
 	})
+}
+
+func (e *env) diskA() *disk { return e.disks[0] }
+
+// move lets the disk that holds a partition carry out its move.
+func (e *env) move(ctx context.Context, p checkpoint.TopicPartition) error {
+	_, dir := e.dirs.Log(p)
+	return cmp.Or(e.disks.byDir(dir), e.diskA()).move(ctx, p)
 }
 
 // replay applies records as one delta.
@@ -314,10 +323,10 @@ func TestDirectoryIsToldToTheController(t *testing.T) {
 	e := newEnv(t)
 	e.replay(topic("a", t1), part(t1, 0, 1, 0, uuid.DirUnassigned, 1))
 	e.ctl.answer = func(kmsg.Request) (kmsg.Response, error) { return nil, errors.New("no controller") }
-	e.sendAssignments(t.Context())
+	e.ledger.sendAssignments(t.Context())
 	e.ctl.answer = nil
-	e.sendAssignments(t.Context()) // sent again
-	e.sendAssignments(t.Context()) // taken: silent
+	e.ledger.sendAssignments(t.Context()) // sent again
+	e.ledger.sendAssignments(t.Context()) // taken: silent
 	if len(e.ctl.assigned) != 2 {
 		t.Fatalf("%d requests", len(e.ctl.assigned))
 	}
@@ -387,7 +396,7 @@ func TestMoveBetweenDirectories(t *testing.T) {
 		t.Fatalf("log %s ends at %d", r.Log().Dir(), r.Log().LogEnd())
 	}
 	e.produce(r, "4")
-	e.sendAssignments(t.Context())
+	e.ledger.sendAssignments(t.Context())
 	if n := len(e.ctl.assigned); n != 1 || e.ctl.assigned[0].Directories[0].ID != dirB {
 		t.Fatalf("%d assignments", n)
 	}
@@ -408,10 +417,10 @@ func TestMoveResumesWhenItsCopyIsOpenedLate(t *testing.T) {
 	p := checkpoint.TopicPartition{Topic: "a", Partition: 0}
 	_, _, err := e.dirs.Create(p, t1, dirB, true)
 	e.noError(err)
-	if len(e.moves) != 0 {
+	if len(e.diskA().moveBegun) != 0 {
 		t.Fatal("the mover was woken before the copy was reported")
 	}
-	if e.Loaded(p); len(e.moves) == 0 {
+	if e.Loaded(p); len(e.diskA().moveBegun) == 0 {
 		t.Error("the mover was not woken")
 	}
 }
@@ -451,11 +460,11 @@ func TestRecoveredLeaderReports(t *testing.T) {
 		res.Topics = append(res.Topics, rt)
 		return res, nil
 	}
-	e.alter(t.Context(), e.proposals.next(e.Manager))
-	if len(e.proposals.open) != 0 || len(e.ctl.altered) != 1 {
-		t.Fatalf("%d left, %d sent", len(e.proposals.open), len(e.ctl.altered))
+	e.diskA().proposals.alter(t.Context(), e.diskA().proposals.next())
+	if len(e.diskA().proposals.open) != 0 || len(e.ctl.altered) != 1 {
+		t.Fatalf("%d left, %d sent", len(e.diskA().proposals.open), len(e.ctl.altered))
 	}
-	if due := e.due(); len(due) != 0 {
+	if due := e.diskA().proposals.due(); len(due) != 0 {
 		t.Fatalf("reports again: %+v", due[0].proposal)
 	}
 	if s := e.get(t1, 0).Status(); s.PartitionEpoch != 1 {
@@ -469,8 +478,8 @@ func TestUnansweredProposalIsSentAgain(t *testing.T) {
 	r.LeaderRecoveryState = 1
 	e.replay(topic("a", t1), r)
 	e.ctl.answer = func(kmsg.Request) (kmsg.Response, error) { return nil, errors.New("lost") }
-	e.alter(t.Context(), e.proposals.next(e.Manager))
-	if again := e.proposals.next(e.Manager); len(again) != 1 || len(e.due()) != 0 {
+	e.diskA().proposals.alter(t.Context(), e.diskA().proposals.next())
+	if again := e.diskA().proposals.next(); len(again) != 1 || len(e.diskA().proposals.due()) != 0 {
 		t.Fatalf("%d to send again; a second proposal must wait for the first", len(again))
 	}
 }
@@ -589,9 +598,9 @@ func TestLateAssignmentDoesNotUndoANewerOne(t *testing.T) {
 		e.noError(e.Move("a", 0, "/b"), e.move(t.Context(), checkpoint.TopicPartition{Topic: "a"}))
 		return nil, errors.New("no controller")
 	}
-	e.sendAssignments(t.Context())
+	e.ledger.sendAssignments(t.Context())
 	e.ctl.answer = nil
-	e.sendAssignments(t.Context())
+	e.ledger.sendAssignments(t.Context())
 	if last := e.ctl.assigned[len(e.ctl.assigned)-1]; len(last.Directories) != 1 || last.Directories[0].ID != dirB {
 		t.Fatalf("told %+v", last.Directories)
 	}
@@ -633,7 +642,7 @@ func TestSilentProducersAreForgotten(t *testing.T) {
 	e.o.Intervals.Producers = every
 	expire := func(now time.Time) {
 		e.o.DeletionTime = func() time.Time { return now }
-		for _, d := range e.duties(start) {
+		for _, d := range slices.Concat(e.diskA().duties(start)...) {
 			if d.every == every && !now.Before(d.next) {
 				d.do(start.Add(aYear)) // the clock's time does not count
 			}

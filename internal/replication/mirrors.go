@@ -5,34 +5,15 @@ import (
 	"fmt"
 	"slices"
 
-	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
 	"weir/internal/replication/mirrored"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
 )
 
-// setMirrors gives replicas their topics' changed mirror states. It comes before any change of role, so that a new leader never
-// acts on an older state than its predecessor.
-func (m *Manager) setMirrors(img *image.Image, d *image.Delta) {
-	for _, id := range d.ChangedMirrorTopics() {
-		t, ok := img.TopicByID(id)
-		if !ok {
-			continue // a deleted mirror refuses writes until its replicas are dropped
-		}
-		for p := range t.Partitions() {
-			if r, err := m.Replica(id, p); err == nil {
-				mirrored.Set(r, img.Mirrors().Topic(id))
-				m.changed.Add(r.Log()) // for trimProducers
-				m.abortLeftovers(r)
-			}
-		}
-	}
-}
-
 // truncateToCut is for the winner of an unclean election, before it leads. It removes the mirrored records that a failover has
 // reported as lost, as it would have done as a follower. It reports whether the replica may lead now.
-func (m *Manager) truncateToCut(r *partition.Replica) bool {
+func (b *workBatch) truncateToCut(r *partition.Replica) bool {
 	if t := mirrored.Of(r).Topic(); t == nil || !t.State.HasCuts() {
 		return true
 	}
@@ -42,34 +23,35 @@ func (m *Manager) truncateToCut(r *partition.Replica) bool {
 		return true
 	}
 	end := r.Log().LogEnd()
-	err := m.keepCopy(r, from, false)
+	err := b.m.disks.byLog(r.Log()).keepCopy(r, from, false)
 	if err == nil {
 		err = r.Drop(from, partition.DropTail)
 	}
 	switch {
 	case err == nil:
-		m.o.Logger.Warn("truncated mirrored records beyond the cut", "partition", r.String(), "from", from, "to", end-1)
-		return m.isOpen(r)
+		b.o.Logger.Warn("truncated mirrored records beyond the cut", "partition", r.String(), "from", from, "to", end-1)
+		return b.m.isOpen(r)
 	case storage.Transient(err):
-		m.ledger.retryLater(replicaKey(r))
+		b.m.ledger.retryLater(replicaKey(r))
 	default:
-		m.withdraw(r, fmt.Errorf("cannot truncate the mirrored records beyond the cut at offset %d: %w", from, err))
+		b.m.withdraw(r, fmt.Errorf("cannot truncate the mirrored records beyond the cut at offset %d: %w", from, err))
 	}
 	return false
 }
 
 // abortLeftovers is for the leader of a topic whose mirror has ended. After a power cut, an unclean election or a change of state
 // by hand it may lack the markers for the source's open transactions, and no coordinator would ever write them.
-func (m *Manager) abortLeftovers(r *partition.Replica) {
+func (b *workBatch) abortLeftovers(r *partition.Replica) {
 	t, s := mirrored.Of(r).Topic(), r.Status()
 	if t == nil || !s.Leading || t.State != mirror.Syncing && t.State != mirror.Ended || r.Log().FirstUnstable() < 0 {
 		return
 	}
 	aborted, err := mirrored.Of(r).AbortOpen(s.LeaderEpoch)
 	if err != nil && !errors.As(err, new(*partition.NotLeaderError)) {
-		m.o.Logger.Error("cannot look for open transactions of an ended mirror", "partition", r.String(), "err", err)
+		b.o.Logger.Error("cannot look for open transactions of an ended mirror", "partition", r.String(), "err", err)
 	} else if len(aborted) > 0 {
-		m.o.Logger.Warn("aborted open transactions that an ended mirror had left", "partition", r.String(), "transactions", len(aborted))
+		b.o.Logger.Warn("aborted open transactions that an ended mirror had left",
+			"partition", r.String(), "transactions", len(aborted))
 	}
 }
 
@@ -81,8 +63,8 @@ func (m *Manager) inISRAt(r *partition.Replica, leaderEpoch int32) bool {
 
 // trimProducers expires a mirror's producers ahead of the periodic check. A first copy meets the producers of weeks within minutes,
 // and they would use up weir.producer.ids.max.
-func (m *Manager) trimProducers(r *partition.Replica) {
+func (d *disk) trimProducers(r *partition.Replica) {
 	if !mirrored.Of(r).Topic().Writable() {
-		mirrored.Of(r).TrimProducers(m.DeletionTime(), m.Effective().Long("producer.id.expiration.ms"))
+		mirrored.Of(r).TrimProducers(d.m.DeletionTime(), d.m.Effective().Long("producer.id.expiration.ms"))
 	}
 }

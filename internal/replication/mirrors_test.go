@@ -44,12 +44,12 @@ func TestUncleanLeaderOfAnEndedMirrorTruncatesToTheCut(t *testing.T) {
 func TestUncleanLeaderWaitsUntilItCanTruncateToTheCut(t *testing.T) {
 	e := newEnv(t)
 	r := e.fill()
-	e.salvage.FS = errfs.Wrap(e.fs, errfs.Rule{Op: errfs.Open, Err: syscall.EMFILE})
+	e.diskA().salvage.FS = errfs.Wrap(e.fs, errfs.Rule{Op: errfs.Open, Err: syscall.EMFILE})
 	e.electUncleanly(mirror.Topic{State: mirror.Ended, Cuts: []mirror.Cut{{Offset: 3, Epoch: 1}}})
 	if e.Tick(e.clock.Now()); r.Status().Leading || r.Log().LogEnd() != 5 {
 		t.Fatalf("without a copy: %+v, %+v", r.Status(), r.Log().Offsets())
 	}
-	e.salvage.FS = e.fs
+	e.diskA().salvage.FS = e.fs
 	e.Tick(e.clock.Now())
 	if remain, kept := e.valuesIn(r.Log().Dir()), strings.Join(e.copiesKept(), ","); remain != "012" || kept != "34" || !r.Status().Leading {
 		t.Errorf("the log holds %q, and %q is kept; %+v", remain, kept, r.Status())
@@ -58,7 +58,9 @@ func TestUncleanLeaderWaitsUntilItCanTruncateToTheCut(t *testing.T) {
 
 func TestUncleanLeaderThatCannotTruncateToTheCutGoesOffline(t *testing.T) {
 	for name, prepare := range map[string]func(e *env){
-		"the copy fails": func(e *env) { e.salvage.FS = errfs.Wrap(e.fs, errfs.Rule{Op: errfs.Write, Err: syscall.EIO}) },
+		"the copy fails": func(e *env) {
+			e.diskA().salvage.FS = errfs.Wrap(e.fs, errfs.Rule{Op: errfs.Write, Err: syscall.EIO})
+		},
 		"damage hides the cut": func(e *env) {
 			e.clock.Advance(dropPause) // recent appends are not verified
 			e.noError(e.fs.FlipBit("/a/a-0/00000000000000000000.log", 30, 1), e.fs.FlipBit("/a/a-0/00000000000000000000.log", 100, 1))

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -38,6 +39,16 @@ const throttledPause = 50 * time.Millisecond
 // resumePause is how long a move whose log cannot be read waits before it tries again.
 const resumePause = time.Second
 
+// moves starts and cancels moves. The disk that a replica leaves does the copying.
+type moves struct {
+	m *Manager
+	o *Options
+
+	mu sync.Mutex
+	// preferred is where AlterReplicaLogDirs wants partitions to be created.
+	preferred map[checkpoint.TopicPartition]uuid.UUID
+}
+
 // Move starts to move a replica into dir, or back: naming the present directory
 // cancels a move. For a partition that is not here yet it notes where to create
 // it. Errors are Kafka's: LOG_DIR_NOT_FOUND, KAFKA_STORAGE_ERROR, INVALID_TOPIC_EXCEPTION for a name that is too long, and
@@ -57,18 +68,19 @@ func (m *Manager) Move(topic string, p int32, dir string) error {
 	if slices.Contains(m.o.Dirs.Cordoned(), d.ID) { // even where the replica lies already
 		return kerr.InvalidReplicaAssignment
 	}
-	if m.isOffline(name) { // its log is in a directory that may come back: a second, empty one would be taken for it
+	// Its log is in a directory that may come back: a second, empty one would be taken for it.
+	if m.moves.isOffline(name) {
 		return kerr.KafkaStorageError
 	}
 	current, at := m.o.Dirs.Log(name)
 	if current == nil {
-		if err := m.prefer(name, d.ID); err != nil {
+		if err := m.moves.prefer(name, d.ID); err != nil {
 			return err
 		}
-		return m.followLatePreference(name)
+		return m.moves.followLatePreference(name)
 	}
 	if future, in := m.o.Dirs.FutureLog(name); future != nil && in != d {
-		if err := m.discardCopy(name); err != nil {
+		if err := m.moves.discardCopy(name); err != nil {
 			return err
 		}
 	}
@@ -79,7 +91,7 @@ func (m *Manager) Move(topic string, p int32, dir string) error {
 		return err
 	}
 	m.o.Logger.Info("moving a replica to another log directory", "partition", name.String(), "from", at.Path, "to", d.Path)
-	wake.Signal(m.moves)
+	m.disks.wakeMovers()
 	return nil
 }
 
@@ -90,10 +102,10 @@ func (m *Manager) Moving(p checkpoint.TopicPartition) bool {
 	return future != nil
 }
 
-func (m *Manager) isOffline(p checkpoint.TopicPartition) bool {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	for _, e := range m.replicas {
+func (mv *moves) isOffline(p checkpoint.TopicPartition) bool {
+	mv.m.mu.RLock()
+	defer mv.m.mu.RUnlock()
+	for _, e := range mv.m.replicas {
 		if e.offline != nil && e.offline.Topic == p.Topic && e.offline.Partition == p.Partition {
 			return true
 		}
@@ -102,66 +114,72 @@ func (m *Manager) isOffline(p checkpoint.TopicPartition) bool {
 }
 
 // prefer notes the directory that a partition shall be created in.
-func (m *Manager) prefer(p checkpoint.TopicPartition, dir uuid.UUID) error {
+func (mv *moves) prefer(p checkpoint.TopicPartition, dir uuid.UUID) error {
 	const maxPreferences = 100_000 // the partitions may never be created
 	if config.InvalidTopicName(p.Topic) != "" {
 		return kerr.UnknownTopicOrPartition
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if _, known := m.preferred[p]; !known && len(m.preferred) >= maxPreferences {
+	mv.mu.Lock()
+	defer mv.mu.Unlock()
+	if _, known := mv.preferred[p]; !known && len(mv.preferred) >= maxPreferences {
 		return kerr.PolicyViolation
 	}
-	if m.preferred == nil {
-		m.preferred = map[checkpoint.TopicPartition]uuid.UUID{}
+	if mv.preferred == nil {
+		mv.preferred = map[checkpoint.TopicPartition]uuid.UUID{}
 	}
-	m.preferred[p] = dir
+	mv.preferred[p] = dir
 	return nil
 }
 
+// peekPreference returns zero if there is none.
+func (mv *moves) peekPreference(p checkpoint.TopicPartition) uuid.UUID {
+	mv.mu.Lock()
+	defer mv.mu.Unlock()
+	return mv.preferred[p]
+}
+
 // preference takes what prefer has noted; it holds for one creation.
-func (m *Manager) preference(p checkpoint.TopicPartition) (uuid.UUID, bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	d, ok := m.preferred[p]
-	delete(m.preferred, p)
+func (mv *moves) preference(p checkpoint.TopicPartition) (uuid.UUID, bool) {
+	mv.mu.Lock()
+	defer mv.mu.Unlock()
+	d, ok := mv.preferred[p]
+	delete(mv.preferred, p)
 	return d, ok
 }
 
 // followLatePreference moves a log whose directory was asked for while it was being created. Both the request and the creation
 // call it, so the later one sees the other.
-func (m *Manager) followLatePreference(p checkpoint.TopicPartition) error {
-	if log, _ := m.o.Dirs.Log(p); log == nil {
+func (mv *moves) followLatePreference(p checkpoint.TopicPartition) error {
+	if log, _ := mv.o.Dirs.Log(p); log == nil {
 		return nil
 	}
-	id, asked := m.preference(p)
+	id, asked := mv.preference(p)
 	if !asked {
 		return nil
 	}
-	d := m.o.Dirs.ByID(id)
+	d := mv.o.Dirs.ByID(id)
 	if d == nil {
 		return kerr.KafkaStorageError
 	}
-	return m.Move(p.Topic, p.Partition, d.Path)
+	return mv.m.Move(p.Topic, p.Partition, d.Path)
 }
 
-// runMoves copies, one partition after another, until ctx ends.
-func (m *Manager) runMoves(ctx context.Context) {
+// runMoves moves replicas away from this disk, one after another, until ctx ends.
+func (d *disk) runMoves(ctx context.Context) {
 	for ctx.Err() == nil {
-		futures := m.futures()
-		for _, p := range futures {
-			copied, _ := m.o.Dirs.FutureLog(p)
-			if err := m.move(ctx, p); err != nil && ctx.Err() == nil {
-				m.moveFailed(p, copied, err)
+		for _, p := range d.listMoves() {
+			copied, _ := d.o.Dirs.FutureLog(p)
+			if err := d.move(ctx, p); err != nil && ctx.Err() == nil {
+				d.moveFailed(p, copied, err)
 			}
 		}
-		maps.DeleteFunc(m.pausedMoves, func(p checkpoint.TopicPartition, _ string) bool { return !m.Moving(p) })
-		if len(m.pausedMoves) == 0 {
-			clock.Select(ctx, m.o.Clock, m.moves, nil, nil)
+		maps.DeleteFunc(d.pausedMoves, func(p checkpoint.TopicPartition, _ string) bool { return !d.m.Moving(p) })
+		if len(d.pausedMoves) == 0 {
+			clock.Select(ctx, d.o.Clock, d.moveBegun, nil, nil)
 			continue
 		}
-		due, stop := clock.After(m.o.Clock, m.paced(resumePause))
-		clock.Select(ctx, m.o.Clock, m.moves, due, nil)
+		due, stop := clock.After(d.o.Clock, d.m.paced(resumePause))
+		clock.Select(ctx, d.o.Clock, d.moveBegun, due, nil)
 		stop()
 	}
 }
@@ -173,43 +191,46 @@ func (e sourceError) Unwrap() error { return e.error }
 
 // moveFailed pauses a move whose log cannot be read, and ends one whose copy cannot be written. A copy that is not there any
 // more was given up on purpose: the move was cancelled, went elsewhere, or its topic was deleted.
-func (m *Manager) moveFailed(p checkpoint.TopicPartition, copied *storage.Log, err error) {
-	if now, _ := m.o.Dirs.FutureLog(p); now == nil || now != copied {
-		m.o.Logger.Info("the move of a replica was cancelled", "partition", p.String(), "because", err)
-		wake.Signal(m.moves) // to where it goes instead
+func (d *disk) moveFailed(p checkpoint.TopicPartition, copied *storage.Log, err error) {
+	if now, _ := d.o.Dirs.FutureLog(p); now == nil || now != copied {
+		d.o.Logger.Info("the move of a replica was cancelled", "partition", p.String(), "because", err)
+		d.m.disks.wakeMovers() // to where it goes instead
 		return
 	}
-	r := m.find(p)
+	r := d.find(p)
 	if r != nil && !errors.As(err, new(sourceError)) {
-		m.o.Logger.Error("moving a replica failed: its present log stays in use", "partition", p.String(), "err", err)
-		if err := m.discardCopy(p); err != nil {
-			m.o.Logger.Error("cannot remove the failed copy", "partition", p.String(), "err", err)
+		d.o.Logger.Error("moving a replica failed: its present log stays in use", "partition", p.String(), "err", err)
+		if err := d.m.moves.discardCopy(p); err != nil {
+			d.o.Logger.Error("cannot remove the failed copy", "partition", p.String(), "err", err)
 		}
 		return
 	}
 	if r != nil && errors.As(err, new(*storage.CorruptError)) {
-		m.report(r, err)
+		d.m.report(r, err)
 	}
-	if m.pausedMoves[p] != err.Error() {
-		m.pausedMoves[p] = err.Error()
-		m.o.Logger.Warn("the move of a replica waits until its log can be read", "partition", p.String(), "err", err)
+	if d.pausedMoves[p] != err.Error() {
+		d.pausedMoves[p] = err.Error()
+		d.o.Logger.Warn("the move of a replica waits until its log can be read", "partition", p.String(), "err", err)
 	}
 }
 
-func (m *Manager) futures() (out []checkpoint.TopicPartition) {
-	m.o.Dirs.Logs(func(p checkpoint.TopicPartition, _ *storage.Log, _ *dirs.Dir, future bool) bool {
-		if future {
-			out = append(out, p)
+// listMoves returns the partitions that are moving away from this disk.
+func (d *disk) listMoves() []checkpoint.TopicPartition {
+	var leaving []checkpoint.TopicPartition
+	for _, target := range d.m.disks {
+		for _, p := range target.dir.ListCopies() {
+			if _, source := d.o.Dirs.Log(p); source == d.dir {
+				leaving = append(leaving, p)
+			}
 		}
-		return true
-	})
-	return out
+	}
+	return leaving
 }
 
-// find looks a replica up by name.
-func (m *Manager) find(p checkpoint.TopicPartition) *partition.Replica {
-	for _, r := range m.list() {
-		if r.Topic() == p.Topic && r.ID() == p.Partition {
+// find looks up one of the disk's open replicas by name.
+func (d *disk) find(p checkpoint.TopicPartition) *partition.Replica {
+	for _, r := range d.listReplicas() {
+		if replicaName(r) == p {
 			return r
 		}
 	}
@@ -217,34 +238,34 @@ func (m *Manager) find(p checkpoint.TopicPartition) *partition.Replica {
 }
 
 // move copies one partition until the copy has taken the place of its log.
-func (m *Manager) move(ctx context.Context, p checkpoint.TopicPartition) error {
-	future, d := m.o.Dirs.FutureLog(p)
-	r := m.find(p)
+func (d *disk) move(ctx context.Context, p checkpoint.TopicPartition) error {
+	future, target := d.o.Dirs.FutureLog(p)
+	r := d.find(p)
 	if future == nil || r == nil {
 		return nil // cancelled; or not placed yet: its turn comes when it is
 	}
 	if id := future.TopicID(); id != r.Log().TopicID() {
 		return fmt.Errorf("the copy is of topic %s, the log of topic %s", id, r.Log().TopicID())
 	}
-	if s := m.ledger.get(replicaKey(r)); s.reasons.Has(fitness.Partial) { // nothing would show that in the copy
+	if s := d.m.ledger.get(replicaKey(r)); s.reasons.Has(fitness.Partial) { // nothing would show that in the copy
 		return sourceError{s.cause}
 	}
 	if !r.Log().Prefix().Tiers().Settled { // nor would the copy's prefix be compared with the remote segments
 		return sourceError{errors.New("the metadata of its remote segments is not loaded yet")}
 	}
 	r.Log().AbortCompaction() // see Moving
-	future.Start(r.Log().Config(), m.o.Remote)
+	future.Start(r.Log().Config(), d.o.Remote)
 	// Swapping nothing waits for the end of a truncation that has just restarted the copy.
 	if _, err := r.SwapLog(func(*storage.Log) (*storage.Log, error) { return nil, nil }); err != nil {
 		return err
 	}
-	buf := make([]byte, 0, cmp.Or(m.o.Pace.MoveChunk, moveChunk))
+	buf := make([]byte, 0, cmp.Or(d.o.Pace.MoveChunk, moveChunk))
 	for ctx.Err() == nil {
-		if now, _ := m.o.Dirs.FutureLog(p); now != future || !m.isOpen(r) {
+		if now, _ := d.o.Dirs.FutureLog(p); now != future || !d.m.isOpen(r) {
 			return nil // cancelled, deleted or offline; a new copy or replica has its own turn
 		}
-		if m.throttles.logDirs.Exceeded() && future.LogEnd() < r.Log().LogEnd() {
-			clock.Sleep(ctx, m.o.Clock, throttledPause)
+		if d.m.throttles.logDirs.Exceeded() && future.LogEnd() < r.Log().LogEnd() {
+			clock.Sleep(ctx, d.o.Clock, throttledPause)
 			continue
 		}
 		buf = buf[:0]
@@ -252,8 +273,8 @@ func (m *Manager) move(ctx context.Context, p checkpoint.TopicPartition) error {
 		if err != nil {
 			return err
 		}
-		m.throttles.logDirs.Record(int64(len(buf)))
-		clock.Sleep(ctx, m.o.Clock, m.o.Pace.MovePause)
+		d.m.throttles.logDirs.Record(int64(len(buf)))
+		clock.Sleep(ctx, d.o.Clock, d.o.Pace.MovePause)
 		if more {
 			continue
 		}
@@ -261,28 +282,46 @@ func (m *Manager) move(ctx context.Context, p checkpoint.TopicPartition) error {
 		if err := future.Flush(-1); err != nil {
 			return err
 		}
-		swapped, err := r.SwapLog(func(old *storage.Log) (*storage.Log, error) { return m.promote(r, old, future, &buf) })
+		swapped, err := r.SwapLog(func(old *storage.Log) (*storage.Log, error) {
+			return d.promote(r, old, future, &buf)
+		})
 		if err != nil {
 			return err
 		}
 		if swapped {
-			m.watchLog(future)
-			m.updateOpen(r, func(s *state) { s.home, s.reasons = d.ID, s.reasons&^fitness.HandedOver }) // that was about the old disk
+			d.m.disks.byDir(target).adopt(r)
 			return nil
 		}
 	}
 	return context.Cause(ctx)
 }
 
+// adopt takes over a replica whose log has just moved here.
+func (d *disk) adopt(r *partition.Replica) {
+	d.m.ledger.updateOpen(r, func(s *state) {
+		s.home = d.dir.ID
+		s.set(fitness.HandedOver, 0) // that was about the old disk
+	})
+	k := replicaKey(r)
+	d.m.mu.Lock()
+	if e := d.m.replicas[k]; e != nil && e.replica == r {
+		d.m.replicas[k] = &entry{replica: r, disk: d}
+	}
+	d.m.mu.Unlock()
+	d.m.disks.watch(r.Log())
+	d.proposals.waiting.addUnsettled(r) // the old disk may never check its ISR again
+	wake.Signal(d.moveBegun)            // the next move may have been requested already
+}
+
 // promote makes a copy the log while nothing can be appended. It returns nil if the copy has fallen behind or the replica is closed.
-func (m *Manager) promote(r *partition.Replica, old, future *storage.Log, buf *[]byte) (*storage.Log, error) {
-	if done, err := finishCopy(old, future, buf); !done || err != nil || !m.isOpen(r) {
+func (d *disk) promote(r *partition.Replica, old, future *storage.Log, buf *[]byte) (*storage.Log, error) {
+	if done, err := finishCopy(old, future, buf); !done || err != nil || !d.m.isOpen(r) {
 		return nil, err
 	}
 	if err := future.Inherit(old); err != nil {
 		return nil, err
 	}
-	if err := m.o.Dirs.Promote(checkpoint.TopicPartition{Topic: r.Topic(), Partition: r.ID()}, future); err != nil {
+	if err := d.o.Dirs.Promote(checkpoint.TopicPartition{Topic: r.Topic(), Partition: r.ID()}, future); err != nil {
 		return nil, err
 	}
 	future.Succeed(old)

@@ -426,17 +426,18 @@ func TestCancelledMoveIsNoFailure(t *testing.T) {
 	if err := e.Move("a", 0, "/a"); err != nil {
 		t.Fatal(err)
 	}
-	if e.moveFailed(p, copied, storage.ErrClosed); strings.Contains(logged.String(), "ERROR") || !strings.Contains(logged.String(), "cancelled") {
+	e.diskA().moveFailed(p, copied, storage.ErrClosed)
+	if strings.Contains(logged.String(), "ERROR") || !strings.Contains(logged.String(), "cancelled") {
 		t.Errorf("a cancelled move: %s", logged.String())
 	}
 	again := begin()
-	if e.moveFailed(p, copied, storage.ErrClosed); strings.Contains(logged.String(), "ERROR") {
+	if e.diskA().moveFailed(p, copied, storage.ErrClosed); strings.Contains(logged.String(), "ERROR") {
 		t.Errorf("a move that was begun anew: %s", logged.String())
 	}
 	if l, _ := e.dirs.FutureLog(p); l != again {
 		t.Error("the new copy went with the old one")
 	}
-	if e.moveFailed(p, again, errors.New("rotten")); !strings.Contains(logged.String(), "ERROR") {
+	if e.diskA().moveFailed(p, again, errors.New("rotten")); !strings.Contains(logged.String(), "ERROR") {
 		t.Errorf("a failed move: %s", logged.String())
 	}
 	if l, _ := e.dirs.FutureLog(p); l != nil {
@@ -458,7 +459,7 @@ func TestWishForADirectoryHoldsOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	e.replay(remove(t1), topic("a", t2), part(t2, 0, 1, 0, dirA, 1))
-	if dir := e.get(t2, 0).Log().Dir(); dir != "/a/a-0" || len(e.preferred) != 0 {
-		t.Errorf("created in %s, wishes %v", dir, e.preferred)
+	if dir := e.get(t2, 0).Log().Dir(); dir != "/a/a-0" || len(e.moves.preferred) != 0 {
+		t.Errorf("created in %s, wishes %v", dir, e.moves.preferred)
 	}
 }

@@ -2,6 +2,7 @@ package replication
 
 import (
 	"strconv"
+	"sync"
 	"sync/atomic"
 
 	"weir/internal/base/notice"
@@ -12,9 +13,12 @@ import (
 
 // rackState is weir.min.insync.racks as this broker applies it.
 type rackState struct {
-	rule    racks.Rule  // guarded by Manager.applying
+	m       *Manager
+	o       *Options
 	recount atomic.Bool // the rule or a partition has changed since short was counted
-	short   RackCounts  // last reported; of the goroutine that sends ISR changes
+
+	mu    sync.Mutex
+	short RackCounts // last reported
 }
 
 // RackCounts counts the led partitions that are in sync in fewer racks than weir.min.insync.racks.
@@ -23,17 +27,7 @@ type RackCounts struct {
 	Misplaced int // they do not
 }
 
-// setRackRule gives the leaders an image's rule. It runs before they get the image's ISRs, which the controller chose by it.
-func (m *Manager) setRackRule(rule racks.Rule) {
-	m.racks.rule = rule
-	for _, r := range m.list() {
-		r.SetRacks(rule)
-	}
-	m.racks.recount.Store(true)
-	m.isrs.everyone()
-}
-
-func (m *Manager) subject() string { return strconv.Itoa(int(m.o.NodeID)) }
+func (s *rackState) subject() string { return strconv.Itoa(int(s.o.NodeID)) }
 
 // CountShortOfRacks walks all replicas, if the rule is on.
 func (m *Manager) CountShortOfRacks() (c RackCounts) {
@@ -55,25 +49,28 @@ func (m *Manager) CountShortOfRacks() (c RackCounts) {
 }
 
 // reportRacks keeps the notice about partitions in too few racks current.
-func (m *Manager) reportRacks() {
-	if !m.racks.recount.Swap(false) && m.racks.short == (RackCounts{}) {
+func (s *rackState) reportRacks() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.recount.Swap(false) && s.short == (RackCounts{}) {
 		return
 	}
-	short, before := m.CountShortOfRacks(), m.racks.short
-	m.racks.short = short
+	short, before := s.m.CountShortOfRacks(), s.short
+	s.short = short
 	switch {
 	case short != RackCounts{}:
 		writes := "continue"
-		if racks.Of(m.image.Load()).Strict {
+		if racks.Of(s.m.image.Load()).Strict {
 			writes = "refused"
 		}
 		report := notice.Report
 		if short == before {
 			report = notice.Remember
 		}
-		report(m.o.Logger, notice.TooFewRacks, m.subject(), "out_of_sync", short.OutOfSync, "misplaced", short.Misplaced, "writes", writes)
+		report(s.o.Logger, notice.TooFewRacks, s.subject(),
+			"out_of_sync", short.OutOfSync, "misplaced", short.Misplaced, "writes", writes)
 	case before != short:
-		notice.Forget(m.o.Logger, notice.TooFewRacks, m.subject())
-		m.o.Logger.Info("all partitions that this broker leads are in sync in enough racks again")
+		notice.Forget(s.o.Logger, notice.TooFewRacks, s.subject())
+		s.o.Logger.Info("all partitions that this broker leads are in sync in enough racks again")
 	}
 }

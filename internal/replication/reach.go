@@ -24,20 +24,22 @@ func (m *Manager) DamagedReach(topic uuid.UUID, partition, leaderEpoch int32) (l
 	if p := m.image.Load().Partition(k); p == nil || p.Leader != image.NoLeader || p.LeaderEpoch != leaderEpoch {
 		return logend.End{}, false
 	}
-	if reach, blocked := m.reachAfterDrop(k); blocked {
+	if reach, blocked := m.drops.reachAfterDrop(k); blocked {
 		return reach, true
 	}
-	if m.mayBeInOfflineDir(k) { // what can be measured may be an old copy
+	if m.ledger.mayBeInOfflineDir(k) { // what can be measured may be an old copy
 		return logend.End{}, false
 	}
 	var measure func() (logend.End, error)
-	m.update(k, func(s *state) {
+	m.ledger.update(k, func(s *state) {
 		if s.replica != nil || !s.reasons.Has(fitness.Broken|fitness.Unreadable|fitness.Incomplete) {
 			return
 		}
 		if s.reach.result == nil || s.reach.leaderEpoch != leaderEpoch {
 			name := checkpoint.TopicPartition{Topic: s.topic, Partition: partition}
-			s.reach = measurement{leaderEpoch, sync.OnceValues(func() (logend.End, error) { return m.measureReach(name) })}
+			s.reach = measurement{leaderEpoch, sync.OnceValues(func() (logend.End, error) {
+				return m.ledger.measureReach(name)
+			})}
 		}
 		measure = s.reach.result
 	})
@@ -46,30 +48,30 @@ func (m *Manager) DamagedReach(topic uuid.UUID, partition, leaderEpoch int32) (l
 	}
 	reach, err := measure()
 	if storage.Transient(err) {
-		m.update(k, func(s *state) { s.reach = measurement{} })
+		m.ledger.update(k, func(s *state) { s.reach = measurement{} })
 	}
 	return reach, err == nil
 }
 
 // mayBeInOfflineDir reports whether the controller lists a replica in a directory that may be one of the failed ones.
-func (m *Manager) mayBeInOfflineDir(k image.PartitionID) bool {
-	img := m.image.Load()
-	self, registered := img.Broker(m.o.NodeID)
+func (l *ledger) mayBeInOfflineDir(k image.PartitionID) bool {
+	img := l.m.image.Load()
+	self, registered := img.Broker(l.o.NodeID)
 	p := img.Partition(k)
 	if !registered || p == nil {
 		return false
 	}
 	dir := p.Directory(self.ID)
-	return dir != uuid.DirLost && !self.HasOnlineDir(dir) && len(m.o.Dirs.OfflineDirs()) > 0
+	return dir != uuid.DirLost && !self.HasOnlineDir(dir) && len(l.o.Dirs.OfflineDirs()) > 0
 }
 
 // reachAfterDrop returns what a reversal will leave of a replica that takes no role, because it has failed to drop its records.
-func (m *Manager) reachAfterDrop(k image.PartitionID) (reach logend.End, blocked bool) {
-	m.drops.mu.Lock()
-	d := m.drops.pending[k]
+func (s *drops) reachAfterDrop(k image.PartitionID) (reach logend.End, blocked bool) {
+	s.mu.Lock()
+	d := s.pending[k]
 	blocked = d != nil && d.err != nil
-	m.drops.mu.Unlock()
-	if !blocked || !m.isOpen(d.replica) {
+	s.mu.Unlock()
+	if !blocked || !s.m.isOpen(d.replica) {
 		return reach, false
 	}
 	log := d.replica.Log()
@@ -84,12 +86,12 @@ func (m *Manager) reachAfterDrop(k image.PartitionID) (reach logend.End, blocked
 }
 
 // measureReach covers every folder of the partition: the copy of a move may hold what the log has lost.
-func (m *Manager) measureReach(name checkpoint.TopicPartition) (logend.End, error) {
+func (l *ledger) measureReach(name checkpoint.TopicPartition) (logend.End, error) {
 	var folders []string
-	if log, _ := m.o.Dirs.Log(name); log != nil {
+	if log, _ := l.o.Dirs.Log(name); log != nil {
 		folders = append(folders, log.Dir())
 	}
-	for _, f := range m.o.Dirs.Failures() {
+	for _, f := range l.o.Dirs.Failures() {
 		if f.Partition == name {
 			folders = append(folders, f.Path)
 		}
@@ -97,14 +99,15 @@ func (m *Manager) measureReach(name checkpoint.TopicPartition) (logend.End, erro
 	if len(folders) == 0 { // its log directory has failed
 		return logend.End{}, storage.ErrClosed
 	}
-	if future, _ := m.o.Dirs.FutureLog(name); future != nil {
+	if future, _ := l.o.Dirs.FutureLog(name); future != nil {
 		folders = append(folders, future.Dir())
 	}
 	all := logend.End{Epoch: -1}
 	for _, dir := range folders {
-		reach, err := storage.MeasureReach(m.o.FS, dir)
+		reach, err := storage.MeasureReach(l.o.FS, dir)
 		if err != nil {
-			m.o.Logger.Error("cannot find the end of a damaged log; the election waits for it", "partition", name.String(), "err", err)
+			l.o.Logger.Error("cannot find the end of a damaged log; the election waits for it",
+				"partition", name.String(), "err", err)
 			return logend.End{}, err
 		}
 		all = logend.End{Epoch: max(all.Epoch, reach.Epoch), Offset: max(all.Offset, reach.Offset)}

@@ -70,7 +70,7 @@ func TestDamagedLogGoesWithItsTopic(t *testing.T) {
 		e := newEnv(t)
 		e.replay(created...)
 		e.produce(e.get(t1, 0), "x")
-		e.noError(errors.Join(e.get(t1, 0).Log().Flush(-1), e.dirs.WriteRecoveryPoints(), e.dirs.Crash()))
+		e.noError(errors.Join(e.get(t1, 0).Log().Flush(-1), e.diskA().dir.WriteRecoveryPoints(), e.dirs.Crash()))
 		e.noError(vfs.WriteFileAtomic(e.fs, "/a/a-0/00000000000000000000.log", []byte(strings.Repeat("damage", 20))))
 		e.img = registered(e.epoch)
 		if e.open(); len(e.dirs.Failures()) != 1 {

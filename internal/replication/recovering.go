@@ -4,45 +4,15 @@ import (
 	"errors"
 	"time"
 
-	"weir/internal/base/wake"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/racks"
-	"weir/internal/protocol/uuid"
 	"weir/internal/replication/fitness"
-	"weir/internal/storage/checkpoint"
 )
 
 // After a power cut the logs are recovered while this broker is in the cluster already
 // (availability C10). Those that others could lead meanwhile come first, and the broker
 // is unfenced when they are there. The others, which nobody else can serve, are served
 // one by one as they are recovered; until then their replicas are ErrRecovering.
-
-// Loaded takes up a partition whose logs have been opened, or given up, just now.
-func (m *Manager) Loaded(p checkpoint.TopicPartition) {
-	m.applying.Lock()
-	defer m.applying.Unlock()
-	m.deleteLoaded(p)
-	if !m.joined.Load() {
-		return // join will find it
-	}
-	img := m.image.Load()
-	m.resolveDuplicates(img)
-	if l, _ := m.o.Dirs.FutureLog(p); l != nil {
-		m.markIfStray(img, p, l.TopicID(), true)
-	}
-	if l, _ := m.o.Dirs.Log(p); l != nil {
-		m.markIfStray(img, p, l.TopicID(), false)
-	}
-	m.markIfStray(img, p, uuid.Zero, false)
-	if t := m.mine(img, p); t != nil {
-		part, _ := t.Partition(p.Partition)
-		m.placeAll(img, []placement{{topic: t, id: p.Partition, part: part}})
-		m.fetchers.apply()
-	}
-	if m.Moving(p) { // the copy may have been opened after its replica
-		wake.Signal(m.moves)
-	}
-}
 
 // patience is for how long after its start a broker waits for all logs. Most recoveries
 // end sooner, and not every tool asks again when it is told NOT_LEADER_OR_FOLLOWER.
@@ -61,7 +31,7 @@ func (m *Manager) Ready() bool {
 		if e.offline == nil || !errors.Is(e.offline, ErrRecovering) {
 			continue
 		}
-		if t, ok := img.TopicByID(k.Topic); wait || ok && m.shared(img, t, k.Partition) {
+		if t, ok := img.TopicByID(k.Topic); wait || ok && m.startup.shared(img, t, k.Partition) {
 			return false
 		}
 	}
@@ -69,11 +39,11 @@ func (m *Manager) Ready() bool {
 }
 
 // shared tells whether a live broker other than this one could lead the partition.
-func (m *Manager) shared(img *image.Image, t *image.Topic, id int32) bool {
+func (s *startup) shared(img *image.Image, t *image.Topic, id int32) bool {
 	p, ok := t.Partition(id)
 	unfenced := func(other int32) bool {
 		b, ok := img.Broker(other)
 		return ok && !b.Fenced
 	}
-	return ok && fitness.CountOthers(p, m.o.NodeID, 1, racks.Rule{}, unfenced).Complete > 0
+	return ok && fitness.CountOthers(p, s.o.NodeID, 1, racks.Rule{}, unfenced).Complete > 0
 }

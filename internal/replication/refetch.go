@@ -6,9 +6,9 @@ import (
 )
 
 // allowRefetch reports whether a stale follower may empty its log now. If not, the reasons that it adds lead to that.
-func (m *Manager) allowRefetch(r *partition.Replica, lagging bool) (allowed bool) {
-	m.updateOpen(r, func(s *state) {
-		img := m.image.Load()
+func (l *ledger) allowRefetch(r *partition.Replica, lagging bool) (allowed bool) {
+	l.updateOpen(r, func(s *state) {
+		img := l.m.image.Load()
 		p := img.Partition(replicaKey(r))
 		if p == nil {
 			return
@@ -18,7 +18,7 @@ func (m *Manager) allowRefetch(r *partition.Replica, lagging bool) (allowed bool
 			s.reasons |= fitness.Lagging
 		}
 		var after fitness.Reasons
-		if after, allowed = fitness.Refetch(m.facts(img, p, s)); allowed {
+		if after, allowed = fitness.Refetch(l.facts(img, p, s)); allowed {
 			s.reasons = after
 		}
 	})

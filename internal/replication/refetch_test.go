@@ -49,7 +49,7 @@ func (e *staleEnv) meetGap(highWatermark int64, emptied bool) {
 func (e *staleEnv) expectSent(want ...uuid.UUID) {
 	e.t.Helper()
 	e.ctl.assigned = nil
-	e.sendAssignments(e.t.Context())
+	e.ledger.sendAssignments(e.t.Context())
 	var got []uuid.UUID
 	for _, req := range e.ctl.assigned {
 		got = append(got, req.Directories[0].ID)
@@ -99,13 +99,13 @@ func TestFollowerAtTheHighWatermarkIsOfflineWhileItStartsOver(t *testing.T) {
 	e.list(uuid.DirLost, []int32{2, 3}, nil)
 	e.meetGap(1, true)
 	e.expectSent()
-	e.caughtUp(e.get(t1, 0))
+	e.ledger.caughtUp(e.get(t1, 0))
 	e.expectSent(dirA)
 }
 
 func TestStaleFollowerReturnsIfTheGapIsGone(t *testing.T) {
 	for name, end := range map[string]func(*staleEnv){
-		"it catches up": func(e *staleEnv) { e.caughtUp(e.get(t1, 0)) },
+		"it catches up": func(e *staleEnv) { e.ledger.caughtUp(e.get(t1, 0)) },
 		"a new leader": func(e *staleEnv) {
 			e.state.Leader, e.state.LeaderEpoch = 3, 2
 			e.list(uuid.DirLost, []int32{3}, nil)

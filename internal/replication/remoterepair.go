@@ -24,27 +24,27 @@ type download struct {
 	leaderEpoch int32
 }
 
-// pollDownload starts read in a task, and returns errPrefixPending until it can return the result, once. m.applying is held.
-func (m *Manager) pollDownload(
+// pollDownload starts read in a task, and returns errPrefixPending until it can return the result, once.
+func (b *workBatch) pollDownload(
 	k image.PartitionID, log *storage.Log, leaderEpoch int32, read func(context.Context) (storage.PrefixState, error),
 ) (storage.PrefixState, error) {
-	if d := m.ledger.get(k).download; d != nil {
+	if d := b.m.ledger.get(k).download; d != nil {
 		select {
 		case <-d.done:
 		default:
 			return storage.PrefixState{}, errPrefixPending
 		}
-		if m.update(k, func(s *state) { s.download = nil }); d.log == log && d.leaderEpoch == leaderEpoch {
+		if b.m.ledger.update(k, func(s *state) { s.download = nil }); d.log == log && d.leaderEpoch == leaderEpoch {
 			return d.prefix, d.err
 		}
 	}
-	m.fetchers.mu.Lock()
-	ctx := m.fetchers.life
-	m.fetchers.mu.Unlock()
+	b.m.fetchers.mu.Lock()
+	ctx := b.m.fetchers.life
+	b.m.fetchers.mu.Unlock()
 	if ctx != nil {
 		d := &download{prefixLoad: prefixLoad{done: make(chan struct{})}, log: log, leaderEpoch: leaderEpoch}
-		m.update(k, func(s *state) { s.download = d })
-		clock.Go(m.o.Clock, func() {
+		b.m.ledger.update(k, func(s *state) { s.download = d })
+		clock.Go(b.o.Clock, func() {
 			defer close(d.done)
 			d.prefix, d.err = read(ctx)
 		})
@@ -53,11 +53,12 @@ func (m *Manager) pollDownload(
 }
 
 // awaitRemote has a partition placed again, and logs each new reason for the wait.
-func (m *Manager) awaitRemote(k image.PartitionID, cause error) {
-	m.ledger.retryLater(k)
-	if s := m.ledger.get(k); !errors.Is(cause, errPrefixPending) && cause.Error() != s.remoteFailure {
-		m.update(k, func(s *state) { s.remoteFailure = cause.Error() })
-		m.o.Logger.Warn("a replica waits for remote storage; retrying", "topic", s.topic, "partition", k.Partition, "err", cause)
+func (b *workBatch) awaitRemote(k image.PartitionID, cause error) {
+	b.m.ledger.retryLater(k)
+	if s := b.m.ledger.get(k); !errors.Is(cause, errPrefixPending) && cause.Error() != s.remoteFailure {
+		b.m.ledger.update(k, func(s *state) { s.remoteFailure = cause.Error() })
+		b.o.Logger.Warn("a replica waits for remote storage; retrying",
+			"topic", s.topic, "partition", k.Partition, "err", cause)
 	}
 }
 
@@ -68,37 +69,37 @@ func (m *Manager) settlePrefix(k image.PartitionID, log *storage.Log) (bool, err
 }
 
 // repairOrAccept restores a lost producer snapshot from remote storage, and accepts any other loss.
-func (m *Manager) repairOrAccept(img *image.Image, p *placement, s state) error {
-	log, _ := m.o.Dirs.Log(p.name())
+func (b *workBatch) repairOrAccept(img *image.Image, p *placement, s state) error {
+	log, _ := b.o.Dirs.Log(p.name())
 	if log == nil || !log.Audit(p.part.LeaderEpoch).Findings.Has(audit.PrefixState) {
-		return m.acceptLoss(p, s.cause)
+		return b.acceptLoss(p, s.cause)
 	}
-	err := m.restoreProducers(p, log)
+	err := b.restoreProducers(p, log)
 	switch {
 	case err == nil:
-		m.o.Logger.Warn("restored a producer snapshot from remote storage", "partition", p.name().String())
-		m.forgetLoss(p)
-		return m.enforce(img, p)
+		b.o.Logger.Warn("restored a producer snapshot from remote storage", "partition", p.name().String())
+		b.forgetLoss(p)
+		return b.enforce(img, p)
 	case errors.Is(err, storage.ErrNoCopy):
-		return m.acceptLoss(p, fmt.Errorf("%w; %w", s.cause, err))
+		return b.acceptLoss(p, fmt.Errorf("%w; %w", s.cause, err))
 	case storage.DiskFailed(err):
-		m.o.Dirs.Report(err)
+		b.o.Dirs.Report(err)
 		return err
 	}
-	if m.awaitRemote(p.key(), err); s.replica != nil {
+	if b.awaitRemote(p.key(), err); s.replica != nil {
 		return nil // it has the state in memory
 	}
 	return fmt.Errorf("%w; waiting for its copy in remote storage", s.cause)
 }
 
-func (m *Manager) restoreProducers(p *placement, log *storage.Log) error {
-	if _, err := m.settlePrefix(p.key(), log); err != nil {
+func (b *workBatch) restoreProducers(p *placement, log *storage.Log) error {
+	if _, err := b.m.settlePrefix(p.key(), log); err != nil {
 		return err
 	}
 	if !log.Prefix().Tiers().Settled { // its epochs choose the segment
 		return storage.ErrRemoteUnknown
 	}
-	prefix, err := m.pollDownload(p.key(), log, p.part.LeaderEpoch, log.Prefix().DownloadProducers)
+	prefix, err := b.pollDownload(p.key(), log, p.part.LeaderEpoch, log.Prefix().DownloadProducers)
 	if err != nil {
 		return err
 	}
@@ -109,7 +110,7 @@ func (m *Manager) restoreProducers(p *placement, log *storage.Log) error {
 const remoteMetadataTopic = "__remote_log_metadata"
 
 // mayHaveLostAll reports whether a replica is about to lead with an empty tiered log for which no other replica vouches.
-func (m *Manager) mayHaveLostAll(r *partition.Replica, p *image.Partition) bool {
+func (b *workBatch) mayHaveLostAll(r *partition.Replica, p *image.Partition) bool {
 	log := r.Log()
 	if !log.Prefix().Tiered() || log.LogEnd() > log.LogStart() || r.Status().Leading || p.LeaderEpoch == 0 {
 		return false
@@ -117,13 +118,13 @@ func (m *Manager) mayHaveLostAll(r *partition.Replica, p *image.Partition) bool 
 	if t := mirrored.Of(r).Topic(); t != nil && !t.State.HasCuts() { // its source refills it
 		return false
 	}
-	_, listed := m.image.Load().Topic(remoteMetadataTopic)
+	_, listed := b.m.image.Load().Topic(remoteMetadataTopic)
 	return listed && (p.Recovering || len(p.Replicas) == 1)
 }
 
 // resumeAfterRemote continues such a log after its last remote segment, and reports whether the replica may lead now.
-func (m *Manager) resumeAfterRemote(r *partition.Replica, p *image.Partition) bool {
-	if !m.mayHaveLostAll(r, p) {
+func (b *workBatch) resumeAfterRemote(r *partition.Replica, p *image.Partition) bool {
+	if !b.mayHaveLostAll(r, p) {
 		return true
 	}
 	r.Retire(&partition.NotLeaderError{Topic: r.Topic(), Partition: r.ID(), Leader: partition.None, LeaderEpoch: r.Status().LeaderEpoch})
@@ -135,7 +136,7 @@ func (m *Manager) resumeAfterRemote(r *partition.Replica, p *image.Partition) bo
 	}
 	var prefix storage.PrefixState
 	if err == nil {
-		prefix, err = m.pollDownload(k, log, p.LeaderEpoch, func(ctx context.Context) (storage.PrefixState, error) {
+		prefix, err = b.pollDownload(k, log, p.LeaderEpoch, func(ctx context.Context) (storage.PrefixState, error) {
 			return log.Prefix().DownloadState(ctx, last)
 		})
 	}
@@ -143,9 +144,10 @@ func (m *Manager) resumeAfterRemote(r *partition.Replica, p *image.Partition) bo
 		err = r.ResumeAfter(prefix)
 	}
 	if err != nil {
-		m.awaitRemote(k, err)
+		b.awaitRemote(k, err)
 		return false
 	}
-	notice.Report(m.o.Logger, notice.RemoteTailLost, r.Topic(), "partition", r.ID(), "log_start", prefix.LogStart, "log_end", prefix.End)
-	return m.isOpen(r)
+	notice.Report(b.o.Logger, notice.RemoteTailLost, r.Topic(),
+		"partition", r.ID(), "log_start", prefix.LogStart, "log_end", prefix.End)
+	return b.m.isOpen(r)
 }

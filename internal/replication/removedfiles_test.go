@@ -15,7 +15,7 @@ func TestReplicaOutlivesTheRemovalOfAnOldSegment(t *testing.T) {
 	r := e.fill()
 	e.replay(part(t1, 0, self, 1, dirA, self, 2))
 	e.noError(e.fs.Remove(rotFile))
-	e.newRepairer().NewScrubber(1 << 20).Step(t.Context())
+	e.diskA().newRepairer().NewScrubber(1 << 20).Step(t.Context())
 	if got := journal.Notices(); len(got) != 1 || got[0].Kind != notice.SegmentMissing {
 		t.Errorf("notices: %+v", got)
 	}
@@ -34,7 +34,7 @@ func TestScrubWithdrawsAReplicaWithoutItsActiveSegment(t *testing.T) {
 	e.replay(topic("a", t1), part(t1, 0, self, 0, dirA, self, 2))
 	e.produce(e.get(t1, 0), "x")
 	e.noError(e.fs.Remove(rotFile))
-	e.newRepairer().NewScrubber(1 << 20).Step(t.Context())
+	e.diskA().newRepairer().NewScrubber(1 << 20).Step(t.Context())
 	if dir := e.reported(t1, 0); dir != uuid.DirLost {
 		t.Errorf("the replica is reported in directory %s, so it would go on losing records", dir)
 	}

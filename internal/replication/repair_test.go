@@ -75,7 +75,7 @@ func newRotEnv(t *testing.T, minISR string, isr ...int32) *rotEnv {
 	e := &rotEnv{env: newEnv(t), others: map[int64][]byte{}}
 	e.o.Clock = controllerClock{e.clock, e}
 	e.o.Connect = func(int32, string) Peer { return e }
-	e.repairer = e.newRepairer()
+	e.diskA().repairer = e.diskA().newRepairer()
 	e.state = part(t1, 0, 2, 0, dirA, 1, 2, 3).(*records.PartitionRecord)
 	e.state.ISR = isr
 	for _, id := range []int32{2, 3} {
@@ -124,7 +124,7 @@ func (e *rotEnv) Do(_ context.Context, req kmsg.Request) (kmsg.Response, error) 
 // control applies the assignments that the broker has sent.
 func (e *rotEnv) control() {
 	e.ctl.assigned = nil
-	e.sendAssignments(e.t.Context())
+	e.ledger.sendAssignments(e.t.Context())
 	for _, req := range e.ctl.assigned {
 		dir := uuid.UUID(req.Directories[0].ID)
 		if e.dirs = append(e.dirs, dir); e.frozen {
@@ -147,11 +147,11 @@ func (e *rotEnv) change(dir uuid.UUID, isr ...int32) {
 
 // run scrubs and repairs for some simulated seconds.
 func (e *rotEnv) run(seconds int) {
-	s := e.repairer.NewScrubber(1 << 20)
+	s := e.diskA().repairer.NewScrubber(1 << 20)
 	for range seconds {
 		s.Step(e.t.Context())
 		e.Tick(e.clock.Now())
-		e.repairer.Round(e.t.Context())
+		e.diskA().repairer.Round(e.t.Context())
 		e.control()
 		e.clock.Advance(time.Second)
 	}
@@ -198,7 +198,7 @@ func TestReplicaThatCannotBeSparedIsRepairedInItsPlace(t *testing.T) {
 func TestRepairNeedsNoRoomForEvidence(t *testing.T) {
 	e := newRotEnv(t, "2", 1, 2, 3)
 	e.o.FS = errfs.Wrap(e.fs, errfs.Rule{Op: errfs.Write, Err: syscall.ENOSPC})
-	e.repairer = e.newRepairer()
+	e.diskA().repairer = e.diskA().newRepairer()
 	e.run(5)
 	e.expect(true, uuid.DirLost, dirA)
 }
@@ -283,12 +283,12 @@ func TestLogThatCannotBePatchedIsSetAsideOnlyWhenThatIsSafe(t *testing.T) {
 		}
 		e.state.Leader, e.state.LeaderEpoch = 2, 2
 		e.control()
-		e.caughtUp(e.get(t1, 0))
+		e.ledger.caughtUp(e.get(t1, 0))
 		if e.control(); e.dirs[len(e.dirs)-1] == uuid.DirLost {
 			t.Error("the replica does not return")
 		}
 		e.clock.Advance(30 * 24 * time.Hour)
-		e.ExpireCopies()
+		e.diskA().expireCopies(e.DeletionTime())
 		if kept, err := vfs.ReadFile(e.fs, report.Repaired.Copies[0].Path+"/00000000000000000000.log"); len(kept) != len(e.intact) {
 			t.Errorf("the old log has %d bytes left: %v", len(kept), err)
 		}

@@ -3,6 +3,8 @@ package replication
 import (
 	"fmt"
 	"slices"
+	"sync"
+	"sync/atomic"
 
 	"weir/internal/metadata/image"
 	"weir/internal/replication/fitness"
@@ -12,38 +14,92 @@ import (
 	"weir/internal/storage/salvage"
 )
 
-func (m *Manager) newRepairer() *repair.Repairer {
+func (d *disk) newRepairer() *repair.Repairer {
 	return repair.New(repair.Options{
-		NodeID: m.o.NodeID, Host: repairHost{m}, FS: m.o.FS, Clock: m.o.Clock, Logger: m.o.Logger,
-		StampTime: m.o.StampTime, ScrubRate: m.o.Static.Long("weir.scrub.bytes.per.second"), Speedup: m.o.Pace.Speedup,
+		NodeID:    d.o.NodeID,
+		Host:      repairHost{d.m, d},
+		FS:        d.o.FS,
+		Clock:     d.o.Clock,
+		Logger:    d.o.Logger,
+		StampTime: d.o.StampTime,
+		ScrubRate: d.o.Static.Long("weir.scrub.bytes.per.second"),
+		Speedup:   d.o.Pace.Speedup,
 	})
 }
 
 // Damage reports the damage that is not repaired yet, the evidence of repairs, and the other folders that were set aside.
+// It leaves out the files of a stalled disk, so that the doctor gets a response when it is needed most.
 func (m *Manager) Damage() (salvage.DamageReport, error) {
+	var standing []salvage.DamagedSegment
+	for _, d := range m.disks {
+		standing = append(standing, d.repairer.StandingDamage()...)
+	}
 	var paths []string
-	for _, d := range m.o.Dirs.Dirs() {
-		paths = append(paths, d.Path)
+	var evidence []salvage.Copy
+	for _, d := range m.disks.responsive() {
+		copies, err := d.repairer.ListEvidence(d.dir.Path)
+		if err != nil {
+			return salvage.DamageReport{}, err
+		}
+		evidence = append(evidence, copies...)
+		paths = append(paths, d.dir.Path)
 	}
-	report, err := m.repairer.Report(paths)
-	if err == nil {
-		report.Strays, err = salvage.FindStrays(m.o.FS, paths)
-	}
+	report := salvage.NewDamageReport(standing, evidence)
+	strays, err := salvage.FindStrays(m.o.FS, paths)
+	report.Strays = strays
 	return report, err
 }
 
-// RepairCounts takes no lock.
-func (m *Manager) RepairCounts() repair.Counts { return m.repairer.Counts() }
+// RepairCounts sums over the disks. It takes no lock.
+func (m *Manager) RepairCounts() repair.Counts {
+	sum := repair.Counts{ScrubPasses: m.scrubPasses.count.Load()}
+	for _, d := range m.disks {
+		c := d.repairer.Counts()
+		sum.Damaged += c.Damaged
+		sum.Repaired += c.Repaired
+		sum.Reindexed += c.Reindexed
+		sum.ScrubbedBytes += c.ScrubbedBytes
+	}
+	return sum
+}
 
-// repairHost implements repair.Host.
-type repairHost struct{ m *Manager }
+// scrubPasses counts how often all of the broker's records have been verified.
+type scrubPasses struct {
+	count    atomic.Int64
+	mu       sync.Mutex
+	finished disks // those that have ended a pass since count last rose
+}
+
+// repairHost implements repair.Host for one disk.
+type repairHost struct {
+	m    *Manager
+	disk *disk
+}
+
+// NoteScrubPass implements repair.Host.
+func (h repairHost) NoteScrubPass() {
+	passes := &h.m.scrubPasses
+	passes.mu.Lock()
+	defer passes.mu.Unlock()
+	if !slices.Contains(passes.finished, h.disk) {
+		passes.finished = append(passes.finished, h.disk)
+	}
+	hasRecords := func(r *partition.Replica) bool { return r.Log().Size() > 0 }
+	for _, d := range h.m.disks {
+		if !slices.Contains(passes.finished, d) && slices.ContainsFunc(d.listReplicas(), hasRecords) {
+			return
+		}
+	}
+	passes.finished = nil
+	passes.count.Add(1)
+}
 
 // Replicas implements repair.Host.
 func (h repairHost) Replicas() []*partition.Replica {
 	if !h.m.joined.Load() {
 		return nil
 	}
-	return h.m.list()
+	return h.disk.listReplicas()
 }
 
 // Image implements repair.Host.
@@ -63,7 +119,7 @@ func (h repairHost) Report(r *partition.Replica, err error) { h.m.report(r, err)
 // SetDamage implements repair.Host.
 func (h repairHost) SetDamage(r *partition.Replica, reasons fitness.Reasons) (withdrew bool) {
 	var before fitness.Verdict
-	after := h.m.updateOpen(r, func(s *state) {
+	after := h.m.ledger.updateOpen(r, func(s *state) {
 		before = s.verdict
 		s.set(fitness.Damaged|fitness.Blocking, reasons)
 	})
@@ -78,8 +134,8 @@ func (h repairHost) CheckReplacement(r *partition.Replica, witness int32) error 
 	switch {
 	case s.replica != r || p == nil:
 		return storage.ErrClosed
-	case fitness.Replaceable(h.m.facts(img, p, &s)):
-		return h.m.checkRoom(r.Log().Dir())
+	case fitness.Replaceable(h.m.ledger.facts(img, p, &s)):
+		return checkRoom(h.m.o.FS, r.Log().Dir())
 	case !img.Features().Directories():
 		return fmt.Errorf("%w; fetching the whole log again needs metadata.version 3.7-IV2", storage.ErrNoFit)
 	case !slices.Contains(p.ISR, witness):
@@ -90,15 +146,17 @@ func (h repairHost) CheckReplacement(r *partition.Replica, witness int32) error 
 
 // BeginReplacement implements repair.Host.
 func (h repairHost) BeginReplacement(r *partition.Replica, witness int32, cause error) {
-	h.m.updateOpen(r, func(s *state) {
+	h.m.ledger.updateOpen(r, func(s *state) {
 		s.reasons, s.witness, s.cause = s.reasons|fitness.Unpatchable, witness, cause
 	})
-	h.m.placeAgain([]image.PartitionID{replicaKey(r)})
+	h.m.dispatcher.submit(func(p *plan) { p.add(replicaKey(r), needsRole) }).runHere()
 }
 
 // CancelReplacement implements repair.Host.
 func (h repairHost) CancelReplacement(r *partition.Replica) {
-	h.m.applying.Lock() // or the replica might return while its log is being set aside
-	defer h.m.applying.Unlock()
-	h.m.updateOpen(r, func(s *state) { s.set(fitness.Unpatchable, 0) })
+	cancel := func(*view) {
+		h.m.ledger.updateOpen(r, func(s *state) { s.set(fitness.Unpatchable, 0) })
+	}
+	// Outside the queue, the replica might return while its log is being set aside.
+	h.m.dispatcher.submit(func(p *plan) { p.addJob(replicaName(r), cancel) }).runHere()
 }

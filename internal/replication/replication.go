@@ -2,20 +2,21 @@
 // them as the cluster image says: logs are created, replicas become leaders or
 // followers, deleted topics go away, configurations take effect.
 //
-//	image delta ─▶ apply.go ─▶ storage/dirs (create, delete)
-//	                       ├─▶ transfer.go: a planned change of leader waits for the last records
-//	                       ├─▶ verdicts.go, ledger.go ─▶ fitness: may it serve? ─▶ assign.go: to the controller
-//	                       ├─▶ partition.Replica (Lead, Follow, Retire, SetConfig)
-//	                       └─▶ fetchers.go: which leader to copy each partition from
-//	                           mirrors.go, reverse.go: a mirror's state, and the records that it drops before it takes a role
+//	image delta ─▶ apply.go ─▶ transfer.go: a planned change of leader waits for the last records
+//	                       └─▶ plan.go, dispatch.go: which disk has to do what
+//	each disk (disk.go):
+//	  batch.go, place.go ─▶ storage/dirs (create, delete), partition.Replica (Lead, Follow, Retire, SetConfig)
+//	                    ├─▶ verdicts.go, ledger.go ─▶ fitness: may it serve? ─▶ assign.go: to the controller
+//	                    ├─▶ fetchers.go: which leader to copy each partition from
+//	                    └─▶ mirrors.go, reverse.go: the records that a mirror drops before it takes a role
+//	  upkeep.go: flushes, retention and checkpoints
+//	  isr.go: ISR changes, to the controller
+//	  move.go: copies to other disks
+//	  repairhost.go ─▶ package repair: the scrub and repairs
 //	leaders ─────▶ fetcher.go ─▶ follower.Core, partition.Replica (append, truncate); remotestart.go for tiered logs
-//	clock ───────▶ upkeep.go ─▶ flush, retention, checkpoints
-//	               package repair ─▶ repairhost.go ─▶ ledger.go
-//	followers ───▶ isr.go ─▶ ISR changes, to the controller
-//	               starts.go ─▶ their waiting fetches, let go of when they have more to ask for
+//	followers ───▶ starts.go: their waiting fetches end when they have more to ask for
 //
-// One goroutine applies images, one copies from each leader, others do the upkeep;
-// requests look replicas up without waiting for any.
+// The Manager applies images and looks replicas up. Whatever may wait for a disk runs in that disk's goroutines.
 package replication
 
 import (
@@ -26,7 +27,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -43,11 +43,9 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
-	"weir/internal/replication/repair"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
-	"weir/internal/storage/salvage"
 )
 
 // NotHostedError says that this broker has no replica of the partition.
@@ -114,6 +112,9 @@ type Options struct {
 
 // Pace fits background work into the short runs of a simulation. A broker uses the zero value.
 type Pace struct {
+	ApplyDelay func()        // called before a disk takes its work from an image
+	ApplyWait  time.Duration // for such a disk; 0: maxApplyWait
+
 	Tick      time.Duration // between two rounds of periodic tasks; 0: 500 ms
 	Speedup   int           // divides the pauses and timeouts of the repair and the scrub; 0 counts as 1
 	MoveChunk int           // bytes that a move copies at a time; 0: 1 MiB
@@ -168,6 +169,7 @@ type Controller interface {
 
 // Leaderships follows which replicas of this broker lead. It is told after the
 // replica has taken its role, and again when nothing changed; it must not block.
+// Calls for different partitions may overlap. LeadsNot comes early if the replica's disk hangs.
 type Leaderships interface {
 	Leads(r *partition.Replica, leaderEpoch int32)
 	LeadsNot(r *partition.Replica)
@@ -199,26 +201,22 @@ type Manager struct {
 
 	mu       stripedLock
 	replicas map[image.PartitionID]*entry
-	sorted   atomic.Pointer[replicaList] // see list
-	// preferred is where AlterReplicaLogDirs wants partitions to be created.
-	preferred map[checkpoint.TopicPartition]uuid.UUID
+	sorted   atomic.Pointer[replicaList] // see snapshot
 
-	ledger   ledger
-	moves    chan struct{}    // a copy was begun
-	changed  *storage.Changes // the logs that the next Tick visits
-	stalls   stalls
-	isrs     dueSet // whose ISR may be due for a change
-	fetchers *fetchers
-	salvage  *salvage.Store
-	repairer *repair.Repairer
-	starts   starts
-	drops    drops
-	// pausedMoves are the errors that were last logged for moves that wait; of the goroutine that moves.
-	pausedMoves map[checkpoint.TopicPartition]string
-	// proposals belongs to the goroutine that sends ISR changes.
-	proposals proposals
-	racks     rackState
-	transfers transfers
+	disks       disks
+	dispatcher  dispatcher
+	startup     startup
+	ledger      ledger
+	isrs        isrChecks
+	fetchers    *fetchers
+	transfers   transfers
+	moves       moves
+	drops       drops
+	starts      starts
+	stalls      stalls
+	racks       rackState
+	scrubPasses scrubPasses
+
 	// throttles bound what is copied while replicas catch up.
 	throttles struct{ leader, follower, logDirs *Throttle }
 	image     atomic.Pointer[image.Image]
@@ -232,17 +230,13 @@ type Manager struct {
 	defaults  atomic.Pointer[config.Topic] // by effective
 	fullLines *loggers.Limiter             // about a full disk
 
-	applying sync.Mutex // held while replicas are made what the image says
-	// removed are the deleted topics of the partitions that are still being loaded; guarded by applying.
-	removed map[checkpoint.TopicPartition][]uuid.UUID
-	joined  atomic.Bool // the replicas follow the image, see join
-
-	flushMark flushMark
+	joined atomic.Bool // the replicas follow the image; see startup.join
 }
 
 // entry is a replica, or the reason why there is none to use.
 type entry struct {
 	replica *partition.Replica
+	disk    *disk // of replica
 	offline *OfflineError
 }
 
@@ -254,16 +248,27 @@ func New(o Options) *Manager {
 	if o.StampTime == nil {
 		o.StampTime = o.Clock.Now
 	}
-	m := &Manager{o: o, began: o.Clock.Now(), replicas: map[image.PartitionID]*entry{}, moves: make(chan struct{}, 1)}
+	m := &Manager{o: o, began: o.Clock.Now(), replicas: map[image.PartitionID]*entry{}}
 	m.fullLines = loggers.NewLimiter(1, 1/fullEvery.Seconds())
-	m.ledger = ledger{states: map[image.PartitionID]*state{}, unsent: map[image.PartitionID]struct{}{}, retry: map[image.PartitionID]struct{}{}, assigned: make(chan struct{}, 1)}
-	m.pausedMoves = map[checkpoint.TopicPartition]string{}
-	m.removed = map[checkpoint.TopicPartition][]uuid.UUID{}
-	m.changed, m.stalls.queue = storage.NewChanges(storage.Upkeep), storage.NewChanges(storage.Stalls)
-	m.transfers = transfers{outgoing: map[int32]time.Time{}, skipped: map[int32]time.Time{}}
-	m.isrs.wake = make(chan struct{}, 1)
-	m.salvage = &salvage.Store{FS: o.FS, Now: o.StampTime, Logger: o.Logger, Limit: o.Static.Long("weir.truncated.retention.bytes")}
-	m.repairer = m.newRepairer()
+	m.dispatcher.m = m
+	m.startup = startup{m: m, o: &m.o, removed: map[checkpoint.TopicPartition][]uuid.UUID{}}
+	m.ledger = ledger{
+		m:        m,
+		o:        &m.o,
+		states:   map[image.PartitionID]*state{},
+		unsent:   map[image.PartitionID]struct{}{},
+		retry:    map[image.PartitionID]struct{}{},
+		assigned: make(chan struct{}, 1),
+	}
+	m.isrs = isrChecks{m}
+	m.transfers = transfers{m: m, o: &m.o, outgoing: map[int32]time.Time{}, skipped: map[int32]time.Time{}}
+	m.moves = moves{m: m, o: &m.o}
+	m.drops = drops{m: m, o: &m.o, running: map[*disk]bool{}}
+	m.racks = rackState{m: m, o: &m.o}
+	m.stalls.queue = storage.NewChanges(storage.Stalls)
+	for _, dir := range o.Dirs.AllDirs() {
+		m.disks = append(m.disks, newDisk(m, dir))
+	}
 	m.fetchers = newFetchers(m)
 	samples, sampleMs := int(o.Static.Int("replication.quota.window.num")), int64(o.Static.Int("replication.quota.window.size.seconds"))*1000
 	m.throttles.leader, m.throttles.follower = newThrottle(o.Clock, samples, sampleMs), newThrottle(o.Clock, samples, sampleMs)
@@ -271,8 +276,14 @@ func New(o Options) *Manager {
 		1000*int64(o.Static.Int("alter.log.dirs.replication.quota.window.size.seconds")))
 	m.image.Store(image.New())
 	m.setEffective(config.NewEffective(o.Static, nil, nil))
+	m.dispatcher.view.Store(&view{
+		image:      m.image.Load(),
+		settings:   m.Effective(),
+		flushesAll: flushesAllTopics(m.image.Load(), m.TopicDefaults()),
+	})
 	m.common = partition.Options{
-		Self: o.NodeID, Clock: o.Clock, Buffers: o.Buffers, Failed: m.report, Due: m.isrs.add, Truncating: m.prepareTruncation, AllowRefetch: m.allowRefetch,
+		Self: o.NodeID, Clock: o.Clock, Buffers: o.Buffers, Failed: m.report, Due: m.isrs.add,
+		Truncating: m.prepareTruncation, AllowRefetch: m.ledger.allowRefetch,
 		InISR: m.inISRAt, Unsettled: m.isrs.addUnsettled, Syncer: &partition.Syncer{Delay: o.Pace.SyncDelay},
 	}
 	return m
@@ -303,11 +314,20 @@ func (m *Manager) Replica(topic uuid.UUID, p int32) (*partition.Replica, error) 
 	return e.replica, nil
 }
 
-// isOpen reports whether a replica is still the one that this broker serves.
-func (m *Manager) isOpen(r *partition.Replica) bool {
-	current, err := m.Replica(r.TopicID(), r.ID())
-	return err == nil && current == r
+// diskOf returns nil unless the replica is open.
+func (m *Manager) diskOf(r *partition.Replica) *disk {
+	k := replicaKey(r)
+	stripe := m.mu.stripeOf(k)
+	stripe.RLock()
+	defer stripe.RUnlock()
+	if e := m.replicas[k]; e != nil && e.replica == r {
+		return e.disk
+	}
+	return nil
 }
+
+// isOpen reports whether a replica is still the one that this broker serves.
+func (m *Manager) isOpen(r *partition.Replica) bool { return m.diskOf(r) != nil }
 
 // Each calls f for every usable replica, in the order of their names.
 func (m *Manager) Each(f func(r *partition.Replica)) {
@@ -320,25 +340,35 @@ func (m *Manager) Each(f func(r *partition.Replica)) {
 type replicaList struct {
 	writes   uint64
 	replicas []*partition.Replica
+	byDisk   map[*disk][]*partition.Replica
 }
 
-// list returns the usable replicas. It sorts them only after a change.
-func (m *Manager) list() []*partition.Replica {
+// list returns the usable replicas.
+func (m *Manager) list() []*partition.Replica { return slices.Clone(m.snapshot().replicas) }
+
+// snapshot sorts the replicas only after a change. The caller must not change the result.
+func (m *Manager) snapshot() *replicaList {
 	m.mu.RLock()
 	if l := m.sorted.Load(); l != nil && l.writes == m.mu.writes {
 		m.mu.RUnlock()
-		return slices.Clone(l.replicas)
+		return l
 	}
-	l := &replicaList{writes: m.mu.writes}
+	l := &replicaList{writes: m.mu.writes, byDisk: map[*disk][]*partition.Replica{}}
+	var open []entry
 	for _, e := range m.replicas {
 		if e.replica != nil {
-			l.replicas = append(l.replicas, e.replica)
+			open = append(open, *e)
 		}
 	}
 	m.mu.RUnlock()
-	slices.SortFunc(l.replicas, compareNames)
+
+	slices.SortFunc(open, func(a, b entry) int { return compareNames(a.replica, b.replica) })
+	for _, e := range open {
+		l.replicas = append(l.replicas, e.replica)
+		l.byDisk[e.disk] = append(l.byDisk[e.disk], e.replica)
+	}
 	m.sorted.Store(l)
-	return slices.Clone(l.replicas)
+	return l
 }
 
 // compareNames orders replicas, so that no behaviour depends on the order of a map.
@@ -401,21 +431,29 @@ func one(b bool) int {
 // topic is not known, as the broker's dynamic values make it.
 func (m *Manager) TopicDefaults() *config.Topic { return m.defaults.Load() }
 
-// topicConfig resolves a topic's stored configuration and logs what had to be skipped.
+// topicConfig resolves a topic's configuration with the broker's latest settings.
 func (m *Manager) topicConfig(img *image.Image, topic string) *config.Topic {
-	c, skipped := m.effective.Load().StoredTopic(img.Configs(image.ResourceTopic, topic))
+	latest := view{image: img, settings: m.Effective()}
+	return latest.topicConfig(topic, m.o.Logger)
+}
+
+// topicConfig resolves a topic's stored configuration and logs what had to be skipped.
+func (v *view) topicConfig(topic string, logger *slog.Logger) *config.Topic {
+	img := v.image
+	c, skipped := v.settings.StoredTopic(img.Configs(image.ResourceTopic, topic))
 	for _, w := range skipped {
-		m.o.Logger.Warn("ignoring a stored setting", "topic", topic, "key", w.Key, "reason", w.Message)
+		logger.Warn("ignoring a stored setting", "topic", topic, "key", w.Key, "reason", w.Message)
 	}
 	for _, w := range c.ProtectState(topic) {
-		m.o.Logger.Warn("ignoring a destructive setting of an internal topic", "topic", topic, "key", w.Key, "reason", w.Message,
+		logger.Warn("ignoring a destructive setting of an internal topic",
+			"topic", topic, "key", w.Key, "reason", w.Message,
 			"fix", config.SafeStateSettings(topic))
 	}
 	c.Mirrored = !img.MirrorOf(topic).Writable()
 	if c.CleanupSuspended {
-		notice.Report(m.o.Logger, notice.CleanupSuspended, topic)
+		notice.Report(logger, notice.CleanupSuspended, topic)
 	} else {
-		notice.Forget(m.o.Logger, notice.CleanupSuspended, topic)
+		notice.Forget(logger, notice.CleanupSuspended, topic)
 	}
 	return c
 }

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -27,9 +28,12 @@ const dropPause = 10 * time.Second
 
 // drops are the replicas that have yet to drop records.
 type drops struct {
+	m *Manager
+	o *Options
+
 	mu      sync.Mutex
 	pending map[image.PartitionID]*drop // nil until the first
-	running bool                        // a task works on them
+	running map[*disk]bool              // the disks whose task is at work
 }
 
 // drop is one replica's work. The task alone notes what is kept; drops.mu guards the fields below that.
@@ -39,18 +43,19 @@ type drop struct {
 
 	keptTail, keptWhole bool
 
+	taken   bool          // by a task
 	tried   *mirror.Topic // the state of the last attempt
 	retryAt time.Time
 	err     error
 }
 
 // holdForDrop reports whether a replica must not take its role yet, and notes the work. It ends a role from before the start.
-func (m *Manager) holdForDrop(r *partition.Replica) bool {
+func (s *drops) holdForDrop(r *partition.Replica) bool {
 	start, ok := mirrored.Of(r).Start()
 	if !ok || r.Status().LeaderEpoch >= start.Epoch {
 		return false
 	}
-	s, k := &m.drops, replicaKey(r)
+	k := replicaKey(r)
 	s.mu.Lock()
 	d := s.pending[k]
 	s.mu.Unlock()
@@ -58,8 +63,8 @@ func (m *Manager) holdForDrop(r *partition.Replica) bool {
 		return true
 	}
 	r.Retire(&partition.NotLeaderError{Topic: r.Topic(), Partition: r.ID(), Leader: partition.None, LeaderEpoch: r.Status().LeaderEpoch})
-	m.leadsNot(r)
-	m.fetchers.stop(r)
+	s.m.leadsNot(r)
+	s.m.fetchers.stop(r)
 	if !mirrored.Of(r).MustDrop() {
 		return false
 	}
@@ -72,82 +77,90 @@ func (m *Manager) holdForDrop(r *partition.Replica) bool {
 	return true
 }
 
-// startDrops starts the task if some work is due.
-func (m *Manager) startDrops() {
-	s := &m.drops
+// start starts a disk's task if some of its work is due.
+func (s *drops) start(on *disk) {
 	s.mu.Lock()
-	var due []*drop
-	if !s.running && len(s.pending) > 0 {
-		now := m.o.Clock.Now()
-		for _, k := range slices.SortedFunc(maps.Keys(s.pending), image.PartitionID.Compare) {
-			if d := s.pending[k]; d.tried != mirrored.Of(d.replica).Topic() || !now.Before(d.retryAt) {
-				due = append(due, d)
-			}
-		}
-		s.running = len(due) > 0
+	defer s.mu.Unlock()
+	if s.running[on] || len(s.pending) == 0 {
+		return
 	}
-	s.mu.Unlock()
+	now := s.o.Clock.Now()
+	var due []*drop
+	for _, k := range slices.SortedFunc(maps.Keys(s.pending), image.PartitionID.Compare) {
+		d := s.pending[k]
+		owner := cmp.Or(s.m.diskOf(d.replica), on) // any disk may clear the entry of a closed replica
+		isDue := d.tried != mirrored.Of(d.replica).Topic() || !now.Before(d.retryAt)
+		if owner == on && isDue && !d.taken {
+			d.taken = true
+			due = append(due, d)
+		}
+	}
 	if len(due) > 0 {
-		clock.Go(m.o.Clock, func() { m.runDrops(due) })
+		s.running[on] = true
+		clock.Go(s.o.Clock, func() { s.runDrops(on, due) })
 	}
 }
 
 // runDrops ends early by the errors of closed logs. The next Tick gives the replicas that are done their roles.
-func (m *Manager) runDrops(due []*drop) {
+func (s *drops) runDrops(on *disk, due []*drop) {
 	var done []*drop
 	for _, d := range due {
-		if m.attemptDrop(d) {
+		if s.attemptDrop(d) {
 			done = append(done, d)
 		}
 	}
-	if len(done) > 0 { // a crash must not bring back a high watermark that covers other records
-		if err := m.o.Dirs.WriteHighWatermarks(); err != nil && !errors.Is(err, storage.ErrClosed) {
-			m.o.Logger.Error("cannot write the high watermarks", "err", err)
+	// A crash must not bring back a high watermark that covers other records.
+	for _, disk := range s.m.disks {
+		if slices.ContainsFunc(done, func(d *drop) bool { return s.m.disks.byLog(d.replica.Log()) == disk }) {
+			disk.saveHighWatermarks()
 		}
 	}
-	s := &m.drops
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, d := range done {
 		if k := replicaKey(d.replica); s.pending[k] == d {
 			delete(s.pending, k)
-			m.ledger.retryLater(k)
+			s.m.ledger.retryLater(k)
 		}
 	}
-	s.running = false
+	for _, d := range due {
+		d.taken = false
+	}
+	delete(s.running, on)
 }
 
 // attemptDrop reports whether the work is done, or no longer needed.
-func (m *Manager) attemptDrop(d *drop) bool {
+func (s *drops) attemptDrop(d *drop) bool {
 	r := d.replica
 	t := mirrored.Of(r).Topic()
-	if start, _ := mirrored.Of(r).Start(); start != d.start || t == nil || !m.isOpen(r) {
+	if start, _ := mirrored.Of(r).Start(); start != d.start || t == nil || !s.m.isOpen(r) {
 		return true
 	}
-	err := m.dropRecords(d, t.DropWithoutCopy)
-	if err == nil || errors.Is(err, storage.ErrClosed) && !m.isOpen(r) {
+	err := s.dropRecords(d, t.DropWithoutCopy)
+	if err == nil || errors.Is(err, storage.ErrClosed) && !s.m.isOpen(r) {
 		return true
 	}
-	pause, cleaning := m.paced(dropPause), errors.Is(err, storage.ErrCleaning)
+	pause, cleaning := s.m.paced(dropPause), errors.Is(err, storage.ErrCleaning)
 	if cleaning { // it stops within moments
 		pause = 0
 	}
-	m.drops.mu.Lock()
+	s.mu.Lock()
 	repeated := d.err != nil && d.tried == t && !errors.Is(d.err, storage.ErrCleaning)
-	d.tried, d.retryAt, d.err = t, m.o.Clock.Now().Add(pause), err
-	m.drops.mu.Unlock()
+	d.tried, d.retryAt, d.err = t, s.o.Clock.Now().Add(pause), err
+	s.mu.Unlock()
 	if !repeated && !cleaning && !errors.Is(err, storage.ErrClosed) {
-		m.o.Logger.Error("the replica is unavailable until it can drop the records that its mirror's source lacks; see weir mirror --describe",
+		s.o.Logger.Error("the replica is unavailable until it can drop the records that its mirror's source lacks; "+
+			"see weir mirror --describe",
 			"partition", r.String(), "from", d.start.Offset, "err", err)
 	}
 	return false
 }
 
-func (m *Manager) dropRecords(d *drop, withoutCopy bool) error {
+func (s *drops) dropRecords(d *drop, withoutCopy bool) error {
 	r, from := d.replica, d.start.Offset
 	end := r.Log().LogEnd()
 	if !d.keptTail {
-		dropped, err := m.keepDropped(r, from, dropCause(r, d.start), withoutCopy)
+		dropped, err := s.keepDropped(r, from, dropCause(r, d.start), withoutCopy)
 		if err != nil {
 			return fmt.Errorf("the records from offset %d on cannot be kept aside: %w", from, err)
 		}
@@ -164,7 +177,8 @@ func (m *Manager) dropRecords(d *drop, withoutCopy bool) error {
 		scope = partition.DropTailOrAll
 	}
 	if scope == partition.DropAll && !d.keptWhole && r.Log().LogStart() < from {
-		if _, err := m.keepDropped(r, 0, dropCause(r, d.start)+", and its compacted log was emptied", withoutCopy); err != nil {
+		_, err := s.keepDropped(r, 0, dropCause(r, d.start)+", and its compacted log was emptied", withoutCopy)
+		if err != nil {
 			return fmt.Errorf("the compacted log, which must be emptied, cannot be kept aside: %w", err)
 		}
 		d.keptWhole = true
@@ -172,29 +186,34 @@ func (m *Manager) dropRecords(d *drop, withoutCopy bool) error {
 	if err := r.Drop(from, scope); err != nil {
 		return err
 	}
-	notice.Report(m.o.Logger, notice.MirrorRecordsDropped, r.Topic(), "partition", r.ID(), "from", min(from, end), "to", end-1, "log_end", r.Log().LogEnd())
+	notice.Report(s.o.Logger, notice.MirrorRecordsDropped, r.Topic(),
+		"partition", r.ID(), "from", min(from, end), "to", end-1, "log_end", r.Log().LogEnd())
 	return nil
 }
 
 // keepDropped copies the log from an offset on.
-func (m *Manager) keepDropped(r *partition.Replica, from int64, cause string, withoutCopy bool) (dropped mirrored.Dropped, err error) {
+func (s *drops) keepDropped(
+	r *partition.Replica, from int64, cause string, withoutCopy bool,
+) (dropped mirrored.Dropped, err error) {
 	log := r.Log()
 	from = max(from, log.LogStart())
 	if from >= log.LogEnd() {
 		return dropped, nil
 	}
-	c, err := m.salvage.KeepDropped(log, from, cause, withoutCopy)
+	c, err := s.m.disks.byLog(r.Log()).salvage.KeepDropped(log, from, cause, withoutCopy)
 	if err != nil {
 		return dropped, err
 	}
 	dropped.Offsets = c.End - from
 	if c.Bytes > 0 {
 		dropped.Path = c.Path
-		m.o.Logger.Info("kept a copy of the records to be dropped; read its files with weir dump-log --print-data-log --files FILE",
+		s.o.Logger.Info("kept a copy of the records to be dropped; "+
+			"read its files with weir dump-log --print-data-log --files FILE",
 			"partition", r.String(), "from", c.From, "to", c.KeptEnd-1, "dir", c.Path, "kept_for", salvage.Retention)
 	}
 	if withoutCopy && (from < c.From || c.KeptEnd < c.End) {
-		m.o.Logger.Warn("dropping records without a whole copy, as the operator has accepted", "partition", r.String(), "from", from, "to", c.End-1)
+		s.o.Logger.Warn("dropping records without a whole copy, as the operator has accepted",
+			"partition", r.String(), "from", from, "to", c.End-1)
 	}
 	return dropped, nil
 }
@@ -205,14 +224,14 @@ func dropCause(r *partition.Replica, start mirror.Cut) string {
 }
 
 // recallDropped finds what a replica has dropped in an earlier run.
-func (m *Manager) recallDropped(r *partition.Replica) {
+func (s *drops) recallDropped(r *partition.Replica) {
 	start, ok := mirrored.Of(r).Start()
 	if !ok {
 		return
 	}
-	c, err := m.salvage.FindDropped(r.Log(), dropCause(r, start))
+	c, err := s.m.disks.byLog(r.Log()).salvage.FindDropped(r.Log(), dropCause(r, start))
 	if err != nil {
-		m.o.Logger.Warn("cannot list the copies of dropped records", "partition", r.String(), "err", err)
+		s.o.Logger.Warn("cannot list the copies of dropped records", "partition", r.String(), "err", err)
 	}
 	dropped := mirrored.Dropped{Offsets: c.End - c.From}
 	if c.Bytes > 0 {

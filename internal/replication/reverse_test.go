@@ -49,7 +49,7 @@ func (e *env) fill(settings ...records.Metadata) *partition.Replica {
 			e.noError(r.Log().Roll())
 		}
 	}
-	e.noError(r.Log().Flush(-1), e.dirs.WriteRecoveryPoints(), e.dirs.WriteHighWatermarks())
+	e.noError(r.Log().Flush(-1), e.diskA().dir.WriteRecoveryPoints(), e.diskA().dir.WriteHighWatermarks())
 	return r
 }
 
@@ -115,7 +115,7 @@ func TestReversalDropsAndKeepsOnEveryReplica(t *testing.T) {
 	for _, leader := range []int32{1, 2} {
 		synctest.Test(t, func(t *testing.T) {
 			e := newEnv(t)
-			e.salvage.Limit = 0
+			e.diskA().salvage.Limit = 0
 			e.fill()
 			e.replay(withMirror(reversedAt(3), part(t1, 0, leader, 1, dirA, 1, 2))...)
 			e.finishDrops()
@@ -184,7 +184,7 @@ func TestReversalWaitsForACompactionWithoutStopping(t *testing.T) {
 // copiesKept returns the values of each copy, the shortest first.
 func (e *env) copiesKept() (values []string) {
 	e.t.Helper()
-	copies, err := e.salvage.List("/a")
+	copies, err := e.diskA().salvage.List("/a")
 	e.noError(err)
 	for _, c := range copies {
 		values = append(values, e.valuesIn(c.Path))
@@ -212,7 +212,7 @@ func TestReversalKeepsAllOfACompactedLog(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			e, state := newEnv(t), reversedAt(3)
 			r := e.fill(topicSetting("a", "cleanup.policy", "compact"))
-			e.salvage.FS = &roomForOneCopy{FS: e.fs}
+			e.diskA().salvage.FS = &roomForOneCopy{FS: e.fs}
 			e.replay(withMirror(state, part(t1, 0, 1, 1, dirA, 1))...)
 			e.finishDrops()
 			if e.wantBlocked("the compacted log"); e.valuesIn(r.Log().Dir()) != "01234" {
@@ -222,7 +222,7 @@ func TestReversalKeepsAllOfACompactedLog(t *testing.T) {
 				state.Counter, state.DropWithoutCopy = 2, true
 				e.replay(withMirror(state)...)
 			} else {
-				e.salvage.FS = e.fs
+				e.diskA().salvage.FS = e.fs
 				e.clock.Advance(dropPause)
 			}
 			e.finishDrops()
@@ -273,7 +273,7 @@ func TestReversalWaitsForRoomOrConsent(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			e := newEnv(t)
 			r := e.fill()
-			e.salvage.FS = withoutRoom{e.fs}
+			e.diskA().salvage.FS = withoutRoom{e.fs}
 			state := reversedAt(3)
 			e.replay(withMirror(state, part(t1, 0, 1, 1, dirA, 1))...)
 			e.finishDrops()
@@ -285,7 +285,7 @@ func TestReversalWaitsForRoomOrConsent(t *testing.T) {
 				state.Counter, state.DropWithoutCopy = 2, true
 				e.replay(withMirror(state)...)
 			} else {
-				e.salvage.FS, kept = e.fs, "34"
+				e.diskA().salvage.FS, kept = e.fs, "34"
 				e.clock.Advance(dropPause)
 			}
 			e.finishDrops()
@@ -298,7 +298,7 @@ func TestReplacedReplicaBlocksNoReversal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newEnv(t)
 		e.fill()
-		e.salvage.FS = withoutRoom{e.fs}
+		e.diskA().salvage.FS = withoutRoom{e.fs}
 		e.replay(withMirror(reversedAt(3), part(t1, 0, 1, 1, dirA, 1))...)
 		e.finishDrops()
 		e.wantBlocked("free in /a")

@@ -24,10 +24,9 @@ const startTime = time.Second
 
 // starts is when this broker began to lead, by follower.
 type starts struct {
-	begun map[int32]struct{} // since the last tell; of the applying goroutine
-
-	mu sync.Mutex
-	of map[int32]begin
+	mu    sync.Mutex
+	begun map[int32]struct{} // since the last tell
+	of    map[int32]begin
 }
 
 type begin struct {
@@ -37,6 +36,8 @@ type begin struct {
 
 // note tells that this broker begins to lead a partition with these replicas.
 func (s *starts) note(replicas []int32) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if s.begun == nil {
 		s.begun = map[int32]struct{}{}
 	}

@@ -20,7 +20,7 @@ const successorPoll = 30 * time.Millisecond
 
 // watchSuccessors drops the tails that will never be fetched, until stop is called. Apache Kafka and older releases
 // lead at once, and waiting for them would hold up this broker's clients for nothing.
-func (m *Manager) watchSuccessors(ctx context.Context, replicas []*partition.Replica) (stop func()) {
+func (t *transfers) watchSuccessors(ctx context.Context, replicas []*partition.Replica) (stop func()) {
 	bySuccessor := map[int32][]*partition.Replica{}
 	for _, r := range replicas {
 		if successor, _, pending := r.PendingTail(); pending {
@@ -33,28 +33,28 @@ func (m *Manager) watchSuccessors(ctx context.Context, replicas []*partition.Rep
 	ctx, cancel := context.WithCancel(ctx)
 	var tasks clock.WaitGroup
 	for _, id := range slices.Sorted(maps.Keys(bySuccessor)) {
-		tasks.Go(m.o.Clock, func() { m.watchSuccessor(ctx, id, bySuccessor[id]) })
+		tasks.Go(t.o.Clock, func() { t.watchSuccessor(ctx, id, bySuccessor[id]) })
 	}
 	return func() {
 		cancel()
-		tasks.Wait(m.o.Clock)
+		tasks.Wait(t.o.Clock)
 	}
 }
 
-func (m *Manager) watchSuccessor(ctx context.Context, id int32, replicas []*partition.Replica) {
-	successor := m.o.Connect(id, fmt.Sprintf("broker-%d-transfer", m.o.NodeID))
+func (t *transfers) watchSuccessor(ctx context.Context, id int32, replicas []*partition.Replica) {
+	successor := t.o.Connect(id, fmt.Sprintf("broker-%d-transfer", t.o.NodeID))
 	defer successor.Close()
 	for len(replicas) > 0 && ctx.Err() == nil {
-		clock.Sleep(ctx, m.o.Clock, m.transferTime(successorPoll))
+		clock.Sleep(ctx, t.o.Clock, t.transferTime(successorPoll))
 		for len(replicas) > 0 && ctx.Err() == nil {
 			r := replicas[0]
 			epoch, pending := r.TailEpoch()
-			if pending && !m.hasLeftEpoch(ctx, successor, r, epoch) {
+			if pending && !t.hasLeftEpoch(ctx, successor, r, epoch) {
 				break
 			}
 			dropped := r.DropTail()
 			if dropped {
-				m.o.Logger.Warn("the new leader did not wait for a transfer, and may lack records written with acks=1",
+				t.o.Logger.Warn("the new leader did not wait for a transfer, and may lack records written with acks=1",
 					"topic", r.Topic(), "partition", r.ID(), "leader", id)
 			}
 			replicas = replicas[1:]
@@ -63,13 +63,13 @@ func (m *Manager) watchSuccessor(ctx context.Context, id int32, replicas []*part
 }
 
 // hasLeftEpoch reports whether another broker's replica is known to be in a later leader epoch.
-func (m *Manager) hasLeftEpoch(ctx context.Context, broker Peer, r *partition.Replica, epoch int32) bool {
+func (t *transfers) hasLeftEpoch(ctx context.Context, broker Peer, r *partition.Replica, epoch int32) bool {
 	row := kmsg.OffsetForLeaderEpochRequestTopicPartition{
 		Partition: r.ID(), CurrentLeaderEpoch: epoch, LeaderEpoch: epoch,
 	}
 	topic := kmsg.OffsetForLeaderEpochRequestTopic{Topic: r.Topic()}
 	topic.Partitions = append(topic.Partitions, row)
-	req := &kmsg.OffsetForLeaderEpochRequest{Version: 4, ReplicaID: m.o.NodeID}
+	req := &kmsg.OffsetForLeaderEpochRequest{Version: 4, ReplicaID: t.o.NodeID}
 	req.Topics = append(req.Topics, topic)
 	res, err := broker.Do(ctx, req)
 	if err != nil {

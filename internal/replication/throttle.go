@@ -71,9 +71,9 @@ func (m *Manager) limit() {
 }
 
 // throttle sets which limits hold for a replica.
-func (m *Manager) throttle(img *image.Image, r *partition.Replica) {
+func (b *workBatch) throttle(img *image.Image, r *partition.Replica) {
 	c := img.Configs(image.ResourceTopic, r.Topic())
-	named := fmt.Sprintf("%d:%d", r.ID(), m.o.NodeID)
+	named := fmt.Sprintf("%d:%d", r.ID(), b.o.NodeID)
 	r.SetThrottled(lists(c[leaderThrottled], named), lists(c[followerThrottled], named))
 }
 

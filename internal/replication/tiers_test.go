@@ -206,7 +206,7 @@ func TestFollowerKeepsRecordsThatAreNotRemote(t *testing.T) {
 			e.replay(elect(t1, 0, 2))
 			time.Sleep(2 * time.Second) // virtual
 			wantTiers(t, e.get(t1, 0), 0, 4, 5)
-			if copies, err := e.salvage.List("/a"); err != nil || (len(copies) == 0) != remote {
+			if copies, err := e.diskA().salvage.List("/a"); err != nil || (len(copies) == 0) != remote {
 				t.Errorf("remote %v: kept %+v, %v", remote, copies, err)
 			}
 		})

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/internal/base/clock"
@@ -27,6 +28,11 @@ const (
 
 // transfers is the state of this broker's transfers.
 type transfers struct {
+	m *Manager
+	o *Options
+	// anyOutgoing spares Metadata requests the lock while there is no transfer.
+	anyOutgoing atomic.Bool
+
 	mu sync.Mutex
 	// outgoing has the leaders that the current delta replaces, each with the time until which clients wait for that.
 	outgoing map[int32]time.Time
@@ -49,45 +55,68 @@ func isTransfer(img *image.Image, was, now *image.Partition) bool {
 	return old.InControlledShutdown || slices.Contains(now.ISR, old.ID) || !slices.Contains(now.Replicas, old.ID)
 }
 
-// transferLeaders carries out this broker's part in the transfers of a delta. Call finish once that is applied.
+// begin carries out this broker's part in the transfers of a delta. Call finish once that is applied.
 // It gives up all leaderships before it waits, so two brokers that swap partitions do not wait for each other.
-func (m *Manager) transferLeaders(img *image.Image, d *image.Delta) (finish func()) {
+func (t *transfers) begin(img *image.Image, d *image.Delta) (finish func()) {
 	var waits []transferProgress
-	var incoming, removed []*partition.Replica
-	for _, r := range m.listChangedReplicas(d) {
+	var incoming, outgoing, removed []*partition.Replica
+	for _, r := range t.m.listChangedReplicas(d) {
 		was, now := d.Base().Partition(replicaKey(r)), img.Partition(replicaKey(r))
 		if was == nil || now == nil {
 			continue
 		}
-		switch planned := isTransfer(img, was, now); {
-		case planned && was.Leader == m.o.NodeID:
-			m.noteOutgoing(was.Leader)
-			r.TransferTo(now.Leader, now.LeaderEpoch, now.PartitionEpoch)
-		case planned && now.Leader == m.o.NodeID:
-			m.noteOutgoing(was.Leader)
+		planned := isTransfer(img, was, now)
+		switch {
+		case planned && was.Leader == t.o.NodeID:
+			t.noteOutgoing(was.Leader)
+			outgoing = append(outgoing, r)
+		case planned && now.Leader == t.o.NodeID:
+			t.noteOutgoing(was.Leader)
 			r.SetTakingOver(true)
 			incoming = append(incoming, r)
 			waits = append(waits, func() (int32, int64, bool) {
-				return was.Leader, r.Log().LogEnd(), m.fetchers.isServed(r)
+				return was.Leader, r.Log().LogEnd(), t.m.fetchers.isServed(r)
 			})
 		}
-		if !slices.Contains(now.Replicas, m.o.NodeID) { // its log is about to be deleted
-			waits = append(waits, r.PendingTail)
+		if !slices.Contains(now.Replicas, t.o.NodeID) { // its log is about to be deleted
+			waits = append(waits, tailOfRemoved(r, planned))
 			removed = append(removed, r)
 		}
 	}
-	if ctx := m.fetchers.lifetime(); ctx != nil {
-		stopWatching := m.watchSuccessors(ctx, removed)
-		m.awaitTransfers(ctx, waits)
+	t.stepDown(img, outgoing)
+	if ctx := t.m.fetchers.lifetime(); ctx != nil {
+		stopWatching := t.watchSuccessors(ctx, removed)
+		t.awaitTransfers(ctx, waits)
 		stopWatching()
 	}
 	return func() {
 		for _, r := range incoming {
 			r.SetTakingOver(false)
 		}
-		m.transfers.mu.Lock()
-		defer m.transfers.mu.Unlock()
-		clear(m.transfers.outgoing)
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		clear(t.outgoing)
+		t.anyOutgoing.Store(false)
+	}
+}
+
+// stepDown makes leaders stop appending. Their disks do that, because it waits for the appends under way.
+func (t *transfers) stepDown(img *image.Image, leaders []*partition.Replica) {
+	t.m.dispatcher.submit(func(p *plan) {
+		for _, r := range leaders {
+			next := img.Partition(replicaKey(r))
+			p.addJob(replicaName(r), func(*view) { r.TransferTo(next.Leader, next.LeaderEpoch, next.PartitionEpoch) })
+		}
+	}).runOnDisks()
+}
+
+// tailOfRemoved also waits for a leader that has yet to step down, so that a short stall of its disk loses nothing.
+func tailOfRemoved(r *partition.Replica, stepsDown bool) transferProgress {
+	return func() (int32, int64, bool) {
+		if stepsDown && r.Status().Leading {
+			return partition.None, 0, true // no other broker is to blame for a timeout
+		}
+		return r.PendingTail()
 	}
 }
 
@@ -115,13 +144,13 @@ func (m *Manager) AwaitSuccessors(ctx context.Context) {
 			// Until the shutdown is applied here, the replica may still lead, or have an election ahead of it.
 			self, registered := m.image.Load().Broker(m.o.NodeID)
 			current := registered && self.Epoch == m.o.Epoch()
-			if current && self.Active() || len(r.ISR()) > 1 {
+			if (current && self.Active()) || leadsOthers(r) {
 				return m.o.NodeID, 0, true
 			}
 			return r.PendingTail()
 		})
 	}
-	m.awaitTransfers(ctx, waits)
+	m.transfers.awaitTransfers(ctx, waits)
 }
 
 // AwaitTails finishes only the transfers that have begun. It is for a shutdown in which no election can follow.
@@ -130,27 +159,32 @@ func (m *Manager) AwaitTails(ctx context.Context) {
 	for _, r := range m.list() {
 		waits = append(waits, r.PendingTail)
 	}
-	m.awaitTransfers(ctx, waits)
+	m.transfers.awaitTransfers(ctx, waits)
 }
 
 // SumReplicatedOffsets returns a number that grows while this broker and others replicate new records.
 func (m *Manager) SumReplicatedOffsets() (sum int64) {
 	for _, r := range m.list() {
-		if len(r.ISR()) > 1 {
+		if leadsOthers(r) {
 			sum += r.Log().HighWatermark()
 		}
 	}
 	return sum
 }
 
+func leadsOthers(r *partition.Replica) bool {
+	health, leads := r.Health()
+	return leads && health.InSync > 1
+}
+
 // awaitTransfers returns when nothing is pending, or after a bounded time.
-func (m *Manager) awaitTransfers(ctx context.Context, waits []transferProgress) {
-	began := m.o.Clock.Now()
+func (t *transfers) awaitTransfers(ctx context.Context, waits []transferProgress) {
+	began := t.o.Clock.Now()
 	progressed := began
 	var last pendingTransfers
 	for len(waits) > 0 && ctx.Err() == nil {
-		now := m.o.Clock.Now()
-		pending := m.pollTransfers(waits, now)
+		now := t.o.Clock.Now()
+		pending := t.pollTransfers(waits, now)
 		waits = pending.waits
 		if len(waits) == 0 {
 			return
@@ -160,11 +194,11 @@ func (m *Manager) awaitTransfers(ctx context.Context, waits []transferProgress) 
 		}
 		last = pending
 		waited := now.Sub(began)
-		if now.Sub(progressed) >= m.transferTime(transferStall) || waited >= m.transferTime(transferLimit) {
-			m.abandonTransfers(pending, waited)
+		if now.Sub(progressed) >= t.transferTime(transferStall) || waited >= t.transferTime(transferLimit) {
+			t.abandonTransfers(pending, waited)
 			return
 		}
-		clock.Sleep(ctx, m.o.Clock, max(transferPoll, waited/20))
+		clock.Sleep(ctx, t.o.Clock, max(transferPoll, waited/20))
 	}
 }
 
@@ -175,11 +209,11 @@ type pendingTransfers struct {
 	offsetSum int64
 }
 
-func (m *Manager) pollTransfers(waits []transferProgress, now time.Time) pendingTransfers {
+func (t *transfers) pollTransfers(waits []transferProgress, now time.Time) pendingTransfers {
 	out := pendingTransfers{peers: map[int32]bool{}}
 	for _, progress := range waits {
 		peer, offset, pending := progress()
-		if pending && !m.isSkipped(peer, now) {
+		if pending && !t.isSkipped(peer, now) {
 			out.waits = append(out.waits, progress)
 			out.peers[peer] = true
 			out.offsetSum += offset
@@ -189,36 +223,40 @@ func (m *Manager) pollTransfers(waits []transferProgress, now time.Time) pending
 }
 
 // abandonTransfers also skips the slow brokers for a while, or each queued delta would wait for them again.
-func (m *Manager) abandonTransfers(pending pendingTransfers, waited time.Duration) {
-	m.o.Logger.Warn("leadership transfer timed out; the new leader may lack records that were written with acks=1",
+func (t *transfers) abandonTransfers(pending pendingTransfers, waited time.Duration) {
+	t.o.Logger.Warn("leadership transfer timed out; the new leader may lack records that were written with acks=1",
 		"partitions", len(pending.waits), "brokers", slices.Sorted(maps.Keys(pending.peers)), "waited", waited)
-	m.transfers.mu.Lock()
-	defer m.transfers.mu.Unlock()
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	for peer := range pending.peers {
-		m.transfers.skipped[peer] = m.o.Clock.Now().Add(m.transferTime(transferLimit))
+		t.skipped[peer] = t.o.Clock.Now().Add(t.transferTime(transferLimit))
 	}
 }
 
-func (m *Manager) isSkipped(broker int32, now time.Time) bool {
-	m.transfers.mu.Lock()
-	defer m.transfers.mu.Unlock()
-	return now.Before(m.transfers.skipped[broker])
+func (t *transfers) isSkipped(broker int32, now time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return now.Before(t.skipped[broker])
 }
 
-func (m *Manager) noteOutgoing(leader int32) {
-	m.transfers.mu.Lock()
-	defer m.transfers.mu.Unlock()
-	m.transfers.outgoing[leader] = m.o.Clock.Now().Add(m.transferTime(transferLimit))
+func (t *transfers) noteOutgoing(leader int32) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.anyOutgoing.Store(true)
+	t.outgoing[leader] = t.o.Clock.Now().Add(t.transferTime(transferLimit))
 }
 
 // isOutgoing reports whether the published image names a leader that a running transfer replaces.
-func (m *Manager) isOutgoing(leader int32) bool {
-	m.transfers.mu.Lock()
-	defer m.transfers.mu.Unlock()
-	until, found := m.transfers.outgoing[leader]
-	return found && m.o.Clock.Now().Before(until)
+func (t *transfers) isOutgoing(leader int32) bool {
+	if !t.anyOutgoing.Load() {
+		return false
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	until, found := t.outgoing[leader]
+	return found && t.o.Clock.Now().Before(until)
 }
 
-func (m *Manager) transferTime(d time.Duration) time.Duration {
-	return d / time.Duration(cmp.Or(m.o.Pace.TransferSpeedup, 1))
+func (t *transfers) transferTime(d time.Duration) time.Duration {
+	return d / time.Duration(cmp.Or(t.o.Pace.TransferSpeedup, 1))
 }

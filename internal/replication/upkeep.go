@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
-	"weir/internal/replication/fitness"
+	"weir/internal/replication/handover"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
 )
@@ -26,136 +26,182 @@ type duty struct {
 	do    func(now time.Time)
 }
 
-// Run fetches from leaders, proposes ISR changes, and maintains, moves and repairs the logs, until ctx ends.
+// Run fetches from leaders and runs the tasks of every disk, until ctx ends.
 func (m *Manager) Run(ctx context.Context) error {
-	var tasks clock.WaitGroup
-	for _, task := range []func(context.Context){
-		m.fetchers.run, m.runProposals, m.runAssignments, m.runDuties, m.runMoves, m.repairer.Run, m.repairer.RunScrub,
-	} {
-		tasks.Go(m.o.Clock, func() { task(ctx) })
+	tasks := []func(context.Context){m.dispatcher.run, m.fetchers.run, m.ledger.runAssignments}
+	for _, d := range m.disks.online() {
+		tasks = append(tasks, d.listTasks()...)
 	}
-	tasks.Wait(m.o.Clock)
+	var running clock.WaitGroup
+	for _, task := range tasks {
+		running.Go(m.o.Clock, func() { task(ctx) })
+	}
+	for awaitTick(ctx, &m.o) {
+		m.dispatcher.retry()
+	}
+	running.Wait(m.o.Clock)
 	return nil
 }
 
-func (m *Manager) runDuties(ctx context.Context) {
-	duties := m.duties(m.o.Clock.Now())
-	for clock.WaitAtMost(ctx, m.o.Clock, nil, cmp.Or(m.o.Pace.Tick, upkeepEvery)) {
-		now := m.o.Clock.Now()
+// awaitTick returns false when ctx ends.
+func awaitTick(ctx context.Context, o *Options) bool {
+	return clock.WaitAtMost(ctx, o.Clock, nil, cmp.Or(o.Pace.Tick, upkeepEvery))
+}
+
+// duties returns the periodic work of a disk, in one list for each goroutine. When many logs roll together, their
+// flushes take minutes. Neither the checkpoints nor the freeing of space may wait for that.
+func (d *disk) duties(now time.Time) [][]duty {
+	in := d.o.Intervals
+	flushes := []duty{{do: d.flush}}
+	checkpoints := []duty{
+		d.checkpointDuty(now, in.HighWatermarks, d.dir.WriteHighWatermarks),
+		d.checkpointDuty(now, in.RecoveryPoints, d.dir.WriteRecoveryPoints),
+		d.checkpointDuty(now, in.LogStarts, d.dir.WriteLogStarts),
+	}
+	// What deletes by age uses a time that is guarded against jumps of the clock.
+	byDeletionTime := func(do func(time.Time)) func(time.Time) {
+		return func(time.Time) { do(d.o.DeletionTime()) }
+	}
+	cleanup := []duty{
+		{do: d.cleanUp},
+		{every: in.Retention, next: now.Add(in.InitialDelay), do: byDeletionTime(d.retain)},
+		{every: in.Retention, next: now.Add(in.InitialDelay), do: byDeletionTime(d.expireCopies)},
+		{every: in.Producers, next: now.Add(in.Producers), do: byDeletionTime(d.expireProducers)},
+	}
+	return [][]duty{flushes, cleanup, checkpoints}
+}
+
+func (d *disk) checkpointDuty(now time.Time, every time.Duration, write func() error) duty {
+	return duty{every: every, next: now.Add(every), do: func(time.Time) {
+		err := write()
+		if err != nil && !errors.Is(err, storage.ErrClosed) {
+			d.o.Logger.Error(CheckpointFailed, "err", err)
+		}
+	}}
+}
+
+func (d *disk) runDuties(ctx context.Context, duties []duty) {
+	for awaitTick(ctx, d.o) && d.dir.Online() {
+		now := d.o.Clock.Now()
 		for i := range duties {
-			if d := &duties[i]; !now.Before(d.next) {
-				d.next = now.Add(d.every)
-				d.do(now)
+			duty := &duties[i]
+			if now.Before(duty.next) {
+				continue
 			}
+			duty.next = now.Add(duty.every)
+			duty.do(now)
 		}
 	}
 }
 
-func (m *Manager) duties(now time.Time) []duty {
-	write := func(f func() error) func(time.Time) {
-		return func(time.Time) {
-			if err := f(); err != nil && !errors.Is(err, storage.ErrClosed) {
-				m.o.Logger.Error(CheckpointFailed, "err", err)
-			}
-		}
+// flush syncs rolled segments and what flush.ms asks for. It visits only the logs that have changed or wait for that.
+func (d *disk) flush(now time.Time) {
+	for _, r := range d.m.takeChanged(d.changed) {
+		d.maintain(r, now)
 	}
-	i := m.o.Intervals
-	return []duty{
-		{do: m.Tick},
-		{every: i.Retention, next: now.Add(i.InitialDelay), do: func(time.Time) { m.Retain(m.DeletionTime()) }},
-		{every: i.Retention, next: now.Add(i.InitialDelay), do: func(time.Time) { m.ExpireCopies() }},
-		{every: i.HighWatermarks, next: now.Add(i.HighWatermarks), do: write(m.o.Dirs.WriteHighWatermarks)},
-		{every: i.RecoveryPoints, next: now.Add(i.RecoveryPoints), do: write(m.o.Dirs.WriteRecoveryPoints)},
-		{every: i.LogStarts, next: now.Add(i.LogStarts), do: write(m.o.Dirs.WriteLogStarts)},
-		{every: i.Producers, next: now.Add(i.Producers), do: func(time.Time) { m.ExpireProducers(m.DeletionTime()) }},
+	d.renewFlushMark()
+}
+
+func (d *disk) maintain(r *partition.Replica, now time.Time) {
+	log := r.Log()
+	if d.m.diskOf(r) != d { // it has moved or was closed since it was listed
+		return
+	}
+	d.m.report(r, log.Tick(now))
+	r.CommitFlushed()
+	if log.Health().HasSuspects() {
+		d.repairer.Wake()
+	}
+	d.trimProducers(r)
+	d.m.report(r, log.ResumeRetention(d.o.DeletionTime))
+
+	settled, err := d.m.settlePrefix(replicaKey(r), log)
+	d.m.report(r, err)
+	if settled && log.Audit(r.Status().LeaderEpoch).Damage != nil {
+		d.m.ledger.retryLater(replicaKey(r))
+	}
+	if log.NeedsUpkeep() {
+		d.m.disks.byLog(log).changed.Add(log)
 	}
 }
 
-// Tick flushes what flush.ms and flush.messages ask for, and removes what was deleted long enough
-// ago.
+// cleanUp removes what has been deleted.
+func (d *disk) cleanUp(now time.Time) {
+	d.reclaim()
+	d.dir.Tick(now)
+	d.m.drops.start(d)
+}
+
+// reclaim skips file.delete.delay.ms if the disk is short of space. Reads under way keep their files open.
+func (d *disk) reclaim() {
+	free, total, err := d.o.FS.Free(d.dir.Path)
+	d.dir.RecordSpace(free, total)
+	if err != nil { // a directory that fails is reported by its logs
+		return
+	}
+	if handover.HasRoom(free, total) && !d.dir.UsesReserve() {
+		return
+	}
+	d.dir.ExpediteDeletions()
+	for _, r := range d.listReplicas() {
+		d.m.report(r, r.Log().Reclaim())
+	}
+}
+
+// retain deletes segments by age, size and log start offset.
+func (d *disk) retain(now time.Time) {
+	replicas := d.listReplicas()
+	for _, r := range replicas { // so that one checkpoint stores all new log starts
+		r.Log().PrepareRetention(now)
+	}
+	for _, r := range replicas {
+		_, err := r.Log().Retain(now)
+		d.m.report(r, err)
+	}
+}
+
+// expireCopies deletes the copies of truncated and damaged records that have been kept long enough.
+func (d *disk) expireCopies(now time.Time) {
+	err := errors.Join(d.salvage.Expire(d.dir.Path, now), d.repairer.ExpireEvidence(d.dir.Path, now))
+	if err != nil {
+		d.o.Logger.Error("cannot delete expired copies of truncated records", "dir", d.dir.Path, "err", err)
+	}
+}
+
+func (d *disk) expireProducers(now time.Time) {
+	afterMs := d.m.Effective().Long("producer.id.expiration.ms")
+	expired := 0
+	for _, r := range d.listReplicas() {
+		expired += r.Log().Producers().Expire(now, afterMs)
+	}
+	if expired > 0 {
+		setting := fmt.Sprintf("producer.id.expiration.ms=%d", afterMs)
+		d.o.Logger.Info("producer ids have expired", "entries", expired, "setting", setting, "dir", d.dir.Path)
+	}
+}
+
+// Tick does one round of flushes, removals and retries on every disk. It lets tests do without Run.
 func (m *Manager) Tick(now time.Time) {
-	for _, r := range m.takeChanged(m.changed) {
-		m.report(r, r.Log().Tick(now))
-		r.CommitFlushed()
-		if r.Log().Health().HasSuspects() {
-			m.repairer.Wake()
-		}
-		m.trimProducers(r)
-		m.report(r, r.Log().ResumeRetention(m.DeletionTime))
-		settled, err := m.settlePrefix(replicaKey(r), r.Log())
-		if m.report(r, err); settled && r.Log().Audit(r.Status().LeaderEpoch).Damage != nil {
-			m.ledger.retryLater(replicaKey(r))
-		}
-		if log := r.Log(); log.NeedsUpkeep() {
-			m.changed.Add(log)
-		}
+	for _, d := range m.disks.online() {
+		d.flush(now)
+		d.cleanUp(now)
 	}
-	m.storeFlushMark()
-	m.reclaim()
-	m.o.Dirs.Tick(now)
-	m.placeAgain(m.ledger.takeRetries())
-	m.startDrops()
+	m.dispatcher.retry()
+}
+
+// Retain is like Tick, for retention.
+func (m *Manager) Retain(now time.Time) {
+	for _, d := range m.disks {
+		d.retain(now)
+	}
+}
+
+// ExpireProducers is like Tick, for producer.id.expiration.ms.
+func (m *Manager) ExpireProducers(now time.Time) {
+	for _, d := range m.disks {
+		d.expireProducers(now)
+	}
 }
 
 // DeletionTime returns the time to pass to Retain and ExpireProducers.
 func (m *Manager) DeletionTime() time.Time { return m.o.DeletionTime() }
-
-// Retain deletes segments by age, size and log start offset.
-func (m *Manager) Retain(now time.Time) {
-	m.Each(func(r *partition.Replica) { r.Log().PrepareRetention(now) })
-	m.Each(func(r *partition.Replica) {
-		_, err := r.Log().Retain(now)
-		m.report(r, err)
-	})
-}
-
-// ExpireProducers forgets producers that have been silent for
-// producer.id.expiration.ms.
-func (m *Manager) ExpireProducers(now time.Time) {
-	after := m.Effective().Long("producer.id.expiration.ms")
-	expired := 0
-	m.Each(func(r *partition.Replica) { expired += r.Log().Producers().Expire(now, after) })
-	if expired > 0 {
-		m.o.Logger.Info("producer ids have expired", "entries", expired, "setting", fmt.Sprintf("producer.id.expiration.ms=%d", after))
-	}
-}
-
-// fullEvery is how often a full disk is told of: every producer runs into it
-// again and again.
-const fullEvery = 10 * time.Second
-
-func (m *Manager) full(r *partition.Replica, err error) {
-	if _, ok := m.fullLines.Admit(m.o.Clock.Now()); ok {
-		msg := "disk is full: produce requests are refused until space is freed; reads and deletions continue"
-		if !errors.Is(err, storage.ErrNoSpace) {
-			msg = "out of file descriptors: requests that open a file fail; raise the limit (ulimit -n)"
-		}
-		m.o.Logger.Error(msg, "topic", r.Topic(), "partition", r.ID(), "err", err)
-	}
-}
-
-// report takes an error of a log: a shortage of space or descriptors is waited out, a failed disk
-// takes the directory offline, a missing file its partition, and a damaged segment is repaired.
-func (m *Manager) report(r *partition.Replica, err error) {
-	if err == nil {
-		return // before the variables below, which are allocated
-	}
-	var disk *storage.DiskError
-	var corrupt *storage.CorruptError
-	switch {
-	case errors.Is(err, storage.ErrClosed):
-	case storage.Transient(err):
-		m.full(r, err)
-	case errors.As(err, &corrupt) && !storage.Unusable(err) && r.Log().Health().Suspect(corrupt):
-		m.repairer.Wake()
-	case corrupt != nil:
-		m.withdraw(r, err)
-	case storage.DiskFailed(err):
-		m.fail(r, err, fitness.Unavailable)
-		m.o.Dirs.Report(err)
-	case errors.As(err, &disk):
-		m.withdraw(r, err)
-	default:
-		m.o.Logger.Error("log maintenance failed", "topic", r.Topic(), "partition", r.ID(), "err", err)
-	}
-}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"weir/internal/base/notice"
+	"weir/internal/base/vfs"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
@@ -20,34 +21,34 @@ import (
 
 // This file gives package fitness the reasons that a replica's files show, and carries out its verdicts.
 
-// enforce carries out the verdict on a replica, and returns why it must stay offline, or nil. m.applying is held.
-func (m *Manager) enforce(img *image.Image, p *placement) error {
-	m.ledger.add(p.key(), p.topic.Name)
-	s := m.examine(img, p)
-	if a := s.verdict.Action; a != fitness.Close && a != fitness.SetAside && m.logIsGone(p) {
-		adopted, err := m.adoptCopy(p.name())
+// enforce carries out the verdict on a replica, and returns why it must stay offline, or nil.
+func (b *workBatch) enforce(img *image.Image, p *placement) error {
+	b.m.ledger.add(p.key(), p.topic.Name)
+	s := b.examine(img, p)
+	if a := s.verdict.Action; a != fitness.Close && a != fitness.SetAside && b.logIsGone(p) {
+		adopted, err := b.m.moves.adoptCopy(p.name())
 		if err != nil {
 			return err
 		}
 		if adopted {
-			s = m.examine(img, p)
+			s = b.examine(img, p)
 		}
 	}
 	switch s.verdict.Action {
 	case fitness.Close:
 		return s.explain()
 	case fitness.SetAside:
-		return m.setAside(p, s)
+		return b.setAside(p, s)
 	case fitness.AcceptLoss:
-		return m.repairOrAccept(img, p, s)
+		return b.repairOrAccept(img, p, s)
 	}
 	return nil
 }
 
 // findHealthy returns a replica that is open and leaves enforce nothing to do, or nil. It spares a failover most lookups.
-func (m *Manager) findHealthy(img *image.Image, p *placement) *partition.Replica {
-	s := m.ledger.get(p.key())
-	if s.replica == nil || s.reasons != 0 || m.o.Remote == nil && tiered(img, p.topic.Name) ||
+func (b *workBatch) findHealthy(img *image.Image, p *placement) *partition.Replica {
+	s := b.m.ledger.get(p.key())
+	if s.replica == nil || s.reasons != 0 || b.o.Remote == nil && tiered(img, p.topic.Name) ||
 		s.replica.Log().Audit(p.part.LeaderEpoch).Damage != nil {
 		return nil
 	}
@@ -73,9 +74,9 @@ func tiered(img *image.Image, topic string) bool {
 }
 
 // examine updates the reasons that the image and the files show. Damage stays a reason until it is set aside or accepted.
-func (m *Manager) examine(img *image.Image, p *placement) state {
-	found, cause := m.findReason(img, p)
-	return m.update(p.key(), func(s *state) {
+func (b *workBatch) examine(img *image.Image, p *placement) state {
+	found, cause := b.findReason(img, p)
+	return b.m.ledger.update(p.key(), func(s *state) {
 		if cause != nil && !s.reasons.Has(fitness.Broken|fitness.Unreadable) {
 			s.cause = cause
 		}
@@ -83,19 +84,19 @@ func (m *Manager) examine(img *image.Image, p *placement) state {
 	})
 }
 
-func (m *Manager) findReason(img *image.Image, p *placement) (fitness.Reasons, error) {
+func (b *workBatch) findReason(img *image.Image, p *placement) (fitness.Reasons, error) {
 	name := p.name()
 	switch {
-	case m.o.Dirs.Loading(name):
+	case b.o.Dirs.Loading(name):
 		return fitness.Recovering, nil
-	case m.o.Remote == nil && tiered(img, name.Topic):
+	case b.o.Remote == nil && tiered(img, name.Topic):
 		return fitness.Tiered, nil
 	}
-	if log, _ := m.o.Dirs.Log(name); log != nil {
-		if r, _ := m.Replica(p.topic.ID, p.id); r == nil && m.o.Remote != nil && log.TopicID() == p.topic.ID {
-			c, _ := m.Effective().StoredTopic(img.Configs(image.ResourceTopic, name.Topic)) // open logs what is skipped
+	if log, _ := b.o.Dirs.Log(name); log != nil {
+		if r, _ := b.m.Replica(p.topic.ID, p.id); r == nil && b.o.Remote != nil && log.TopicID() == p.topic.ID {
+			c, _ := b.view.settings.StoredTopic(img.Configs(image.ResourceTopic, name.Topic)) // open warns
 			c.ProtectState(name.Topic)
-			log.Start(c, m.o.Remote) // the audit depends on whether the log is tiered
+			log.Start(c, b.o.Remote) // the audit depends on whether the log is tiered
 		}
 		report := log.Audit(p.part.LeaderEpoch)
 		switch {
@@ -106,19 +107,19 @@ func (m *Manager) findReason(img *image.Image, p *placement) (fitness.Reasons, e
 		}
 		return fitness.Partial, report.Damage
 	}
-	if f, ok := m.findFailure(name); ok && errors.As(f.Err, new(*storage.CorruptError)) {
+	if f, ok := b.findFailure(name); ok && errors.As(f.Err, new(*storage.CorruptError)) {
 		return fitness.Unreadable, f.Err
 	}
-	if future, _ := m.o.Dirs.FutureLog(name); future != nil && m.logIsGone(p) {
+	if future, _ := b.o.Dirs.FutureLog(name); future != nil && b.logIsGone(p) {
 		return fitness.Partial, fmt.Errorf("its log is gone, and the unfinished copy in %s ends at offset %d", future.Dir(), future.LogEnd())
 	}
 	return 0, nil
 }
 
 // findFailure returns the partition's log that could not be opened, in a directory that works.
-func (m *Manager) findFailure(name checkpoint.TopicPartition) (dirs.Failure, bool) {
-	for _, f := range m.o.Dirs.Failures() {
-		if f.Partition == name && filepath.Base(f.Path) == name.String() && m.o.Dirs.ByID(f.Dir.ID) == f.Dir {
+func (b *workBatch) findFailure(name checkpoint.TopicPartition) (dirs.Failure, bool) {
+	for _, f := range b.o.Dirs.Failures() {
+		if f.Partition == name && filepath.Base(f.Path) == name.String() && b.o.Dirs.ByID(f.Dir.ID) == f.Dir {
 			return f, true
 		}
 	}
@@ -126,94 +127,97 @@ func (m *Manager) findFailure(name checkpoint.TopicPartition) (dirs.Failure, boo
 }
 
 // logIsGone reports whether a partition has no log, not even in a directory that may come back.
-func (m *Manager) logIsGone(p *placement) bool {
-	if log, _ := m.o.Dirs.Log(p.name()); log != nil {
+func (b *workBatch) logIsGone(p *placement) bool {
+	if log, _ := b.o.Dirs.Log(p.name()); log != nil {
 		return false
 	}
-	if _, failed := m.findFailure(p.name()); failed {
+	if _, failed := b.findFailure(p.name()); failed {
 		return false
 	}
-	if len(m.o.Dirs.OfflineDirs()) == 0 {
+	if len(b.o.Dirs.OfflineDirs()) == 0 {
 		return true
 	}
-	dir := m.ledger.get(p.key()).home // newer than the image's, after a move
+	dir := b.m.ledger.get(p.key()).home // newer than the image's, after a move
 	if dir == uuid.Zero {
-		dir = p.part.Directory(m.o.NodeID)
+		dir = p.part.Directory(b.o.NodeID)
 	}
-	return slices.ContainsFunc(m.o.Dirs.Dirs(), func(d *dirs.Dir) bool { return d.ID == dir })
+	return slices.ContainsFunc(b.o.Dirs.Dirs(), func(d *dirs.Dir) bool { return d.ID == dir })
 }
 
 // acceptLoss keeps the copy of a move as a stray, since that may hold what the log has lost.
-func (m *Manager) acceptLoss(p *placement, cause error) error {
-	log, _ := m.o.Dirs.Log(p.name())
+func (b *workBatch) acceptLoss(p *placement, cause error) error {
+	log, _ := b.o.Dirs.Log(p.name())
 	if log == nil {
 		return cause // its directory has just failed
 	}
-	m.o.Logger.Error("the only usable replica is damaged; serving what is left", "err", cause)
+	b.o.Logger.Error("the only usable replica is damaged; serving what is left", "err", cause)
 	if found := log.Audit(p.part.LeaderEpoch).Findings; slices.ContainsFunc(found, audit.Finding.SegmentMissing) {
-		notice.Report(m.o.Logger, notice.RecordsLost, p.topic.Name, "partition", p.name().String(), "cause", found.String())
+		notice.Report(b.o.Logger, notice.RecordsLost, p.topic.Name,
+			"partition", p.name().String(), "cause", found.String())
 	}
-	if err := m.o.Dirs.MarkStray(p.name(), true); err != nil {
+	if err := b.o.Dirs.MarkStray(p.name(), true); err != nil {
 		return err
 	}
 	if err := log.AcceptLoss(); err != nil {
 		return err
 	}
-	m.forgetLoss(p)
+	b.forgetLoss(p)
 	return nil
 }
 
-func (m *Manager) forgetLoss(p *placement) {
-	m.update(p.key(), func(s *state) { s.set(fitness.Incomplete|fitness.Partial, 0) })
+func (b *workBatch) forgetLoss(p *placement) {
+	b.m.ledger.update(p.key(), func(s *state) { s.set(fitness.Incomplete|fitness.Partial, 0) })
 }
 
 // setAside keeps a replica's log, and the copy of a move, as strays. The replica is then opened with an empty log.
-func (m *Manager) setAside(p *placement, s state) error {
+func (b *workBatch) setAside(p *placement, s state) error {
 	name := p.name()
-	log, _ := m.o.Dirs.Log(name)
-	failure, failed := m.findFailure(name)
+	log, _ := b.o.Dirs.Log(name)
+	failure, failed := b.findFailure(name)
 	dir := failure.Path
 	if log != nil {
 		dir = log.Dir()
 	}
 	if s.reasons.Has(fitness.Unreadable) && dir != "" {
-		if err := m.checkRoom(dir); err != nil {
+		if err := checkRoom(b.o.FS, dir); err != nil {
 			return fmt.Errorf("%w; cannot fetch it again: %w", s.cause, err)
 		}
 	}
 	if s.replica != nil {
-		m.fail(s.replica, s.cause, fitness.Refilling)
+		b.m.fail(s.replica, s.cause, fitness.Refilling)
 	}
 	if log != nil && s.reasons.Has(fitness.Unreadable) {
 		log.Abandon()
 	}
-	m.o.Logger.Error("setting aside a damaged log; fetching it again", "partition", name.String(), "dir", dir, "leader", p.part.Leader, "damage", s.cause)
-	kept, err := m.keepAsStrays(name, log != nil || failed)
+	b.o.Logger.Error("setting aside a damaged log; fetching it again",
+		"partition", name.String(), "dir", dir, "leader", p.part.Leader, "damage", s.cause)
+	kept, err := b.keepAsStrays(name, log != nil || failed)
 	if storage.Transient(err) {
 		return err
 	}
 	if err != nil {
-		s = m.update(p.key(), func(s *state) { s.reasons, s.cause = s.reasons|fitness.Broken, err })
+		s = b.m.ledger.update(p.key(), func(s *state) { s.reasons, s.cause = s.reasons|fitness.Broken, err })
 		return s.explain()
 	}
-	m.update(p.key(), func(s *state) {
+	b.m.ledger.update(p.key(), func(s *state) {
 		s.reasons &= fitness.HandedOver
 		if s.home, s.cause = uuid.Zero, nil; s.active {
 			s.reasons |= fitness.Refilling
 		}
 	})
 	if kept != "" {
-		m.repairer.NoteSetAside(kept, name.Topic, name.Partition, s.cause)
+		owner := b.m.disks.byDir(b.o.Dirs.ByPath(filepath.Dir(kept)))
+		owner.repairer.NoteSetAside(kept, name.Topic, name.Partition, s.cause)
 	}
 	return nil
 }
 
 // keepAsStrays returns the new path of the log, or without one that of the copy.
-func (m *Manager) keepAsStrays(name checkpoint.TopicPartition, hasLog bool) (string, error) {
-	future, _ := m.o.Dirs.FutureLog(name)
-	switch err := m.o.Dirs.MarkStray(name, true); {
+func (b *workBatch) keepAsStrays(name checkpoint.TopicPartition, hasLog bool) (string, error) {
+	future, _ := b.o.Dirs.FutureLog(name)
+	switch err := b.o.Dirs.MarkStray(name, true); {
 	case err == nil && hasLog:
-		return m.o.Dirs.SetAside(name)
+		return b.o.Dirs.SetAside(name)
 	case err != nil || future == nil:
 		return "", err
 	}
@@ -221,8 +225,8 @@ func (m *Manager) keepAsStrays(name checkpoint.TopicPartition, hasLog bool) (str
 }
 
 // checkRoom returns an error unless the volume can hold a second copy of the log in dir, and a tenth more.
-func (m *Manager) checkRoom(dir string) error {
-	files, err := m.o.FS.ReadDir(dir)
+func checkRoom(fsys vfs.FS, dir string) error {
+	files, err := fsys.ReadDir(dir)
 	if err != nil {
 		return err
 	}
@@ -232,24 +236,9 @@ func (m *Manager) checkRoom(dir string) error {
 			size += uint64(info.Size())
 		}
 	}
-	free, _, err := m.o.FS.Free(filepath.Dir(dir))
+	free, _, err := fsys.Free(filepath.Dir(dir))
 	if need := size + size/10; err == nil && free < need {
 		err = fmt.Errorf("keeping the damaged log beside a new one takes %d bytes, and fewer are free", need)
 	}
 	return err
-}
-
-// withdraw closes a replica whose log has failed while in use.
-func (m *Manager) withdraw(r *partition.Replica, err error) {
-	s := state{reasons: fitness.Broken, cause: err}
-	if storage.Unusable(err) && errors.As(err, new(*storage.CorruptError)) {
-		s.reasons = fitness.Unreadable
-	}
-	m.updateOpen(r, func(open *state) { open.reasons, open.cause = open.reasons|s.reasons, err })
-	m.fail(r, s.explain(), 0)
-}
-
-// caughtUp is called when a follower has come to hold all that its leader knows to be committed.
-func (m *Manager) caughtUp(r *partition.Replica) {
-	m.updateOpen(r, func(s *state) { s.set(fitness.Refilling|fitness.Stale|fitness.Lagging, 0) })
 }

@@ -49,7 +49,7 @@ func (m *Manager) MinISR(img *image.Image, topic string) int {
 // HandOver gives replicas the reason fitness.HandedOver, and returns those that withdraw. It leaves the others as they were.
 func (m *Manager) HandOver(ids []image.PartitionID) (withdrawn []image.PartitionID) {
 	for _, id := range ids {
-		s := m.update(id, func(s *state) { s.reasons |= fitness.HandedOver })
+		s := m.ledger.update(id, func(s *state) { s.reasons |= fitness.HandedOver })
 		if s.verdict.Lost() {
 			withdrawn = append(withdrawn, id)
 		} else {
@@ -61,7 +61,7 @@ func (m *Manager) HandOver(ids []image.PartitionID) (withdrawn []image.Partition
 
 // TakeBack removes that reason. The replica returns unless it has another.
 func (m *Manager) TakeBack(id image.PartitionID) {
-	m.update(id, func(s *state) { s.set(fitness.HandedOver, 0) })
+	m.ledger.update(id, func(s *state) { s.set(fitness.HandedOver, 0) })
 }
 
 // IsHandedOver reports whether a handover still keeps a replica in the LOST directory.

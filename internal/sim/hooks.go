@@ -78,7 +78,9 @@ func (n *node) checkPeriodically() {
 		n.checkStops()
 		// Turning tiering off takes effect with the next checkpoint, which in some runs lies beyond their end.
 		if w.set.Tiered && w.healed && w.set.Logs.CheckpointEvery > 12 && round%12 == 0 {
-			n.checkCheckpoint(n.dirs.WriteLogStarts())
+			for _, dir := range n.dirs.Dirs() {
+				n.checkCheckpoint(dir.WriteLogStarts())
+			}
 		}
 		clock.Sleep(context.Background(), n.clock, upkeepMs*time.Millisecond)
 	}

@@ -162,7 +162,11 @@ func (n *node) runBroker(ctx context.Context) error {
 		Static: static, Node: roles, FS: n.errfs, Clock: n.clock, Loggers: n.newLoggers(), OpenFiles: 10_000, Cores: n.w.set.Cores,
 		Environment: broker.Environment{
 			Rand: n.w.random().Split().Split, Dial: n.dial, Listen: n.listen, Inspect: n.inspect,
-			Adjust: func(options any) { n.scaleDown(options); n.addChecks(options) },
+			Adjust: func(options any) {
+				n.scaleDown(options)
+				n.delayDisks(options)
+				n.addChecks(options)
+			},
 		},
 	})
 	if err != nil {

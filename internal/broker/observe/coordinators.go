@@ -9,7 +9,6 @@ import (
 	"weir/internal/coordinator/groups"
 	"weir/internal/coordinator/sharestore"
 	"weir/internal/metrics"
-	"weir/internal/replication/mirrored"
 	"weir/internal/replication/partition"
 	"weir/internal/share"
 )
@@ -55,7 +54,7 @@ func (node *Node) txnMetrics(r *metrics.Registry) {
 			t.OldestOpen = now - s.Oldest.StartMs
 		}
 		node.Replicas.Each(func(r *partition.Replica) {
-			if r.Log().Producers().HasLateTransaction(now) && mirrored.Of(r).Topic().Writable() { // a mirror's transactions are the source's to end
+			if hasLateTransaction(node.Replicas, r, now) {
 				t.Late++
 			}
 		})

@@ -7,6 +7,7 @@ import (
 	"weir/internal/replication"
 	"weir/internal/replication/mirrored"
 	"weir/internal/replication/partition"
+	"weir/internal/storage/checkpoint"
 )
 
 const (
@@ -27,7 +28,7 @@ func (s *RiskReporter) CheckPartitions(replicas *replication.Manager, now time.T
 	var hanging, weak partitionCount
 	replicas.Each(func(r *partition.Replica) {
 		h, leads := r.Health()
-		if leads && r.Log().Producers().HasLateTransaction(now.UnixMilli()) && mirrored.Of(r).Topic().Writable() {
+		if leads && hasLateTransaction(replicas, r, now.UnixMilli()) {
 			hanging.add(r)
 		}
 		if leads && h.Replicas >= 3 && h.Need == 1 {
@@ -42,6 +43,15 @@ func (s *RiskReporter) CheckPartitions(replicas *replication.Manager, now time.T
 		s.Logger.Info(weakAcksMessage, "partitions", weak.n, "example", weak.example,
 			"hint", "they have three replicas or more; set min.insync.replicas=2, or the failure of the last one in sync loses records")
 	}
+}
+
+// hasLateTransaction avoids the log's lock where it can, because an append holds that while its disk hangs.
+func hasLateTransaction(replicas *replication.Manager, r *partition.Replica, nowMs int64) bool {
+	if r.Log().FirstUnstable() < 0 || !mirrored.Of(r).Topic().Writable() { // a mirror's source ends its transactions
+		return false
+	}
+	name := checkpoint.TopicPartition{Topic: r.Topic(), Partition: r.ID()}
+	return !replicas.Stalled(name) && r.Log().Producers().HasLateTransaction(nowMs)
 }
 
 // CheckVote takes whether this node has the controller role and follows the quorum without being a voter.

@@ -123,6 +123,7 @@ type Replica struct {
 
 	role   sync.RWMutex
 	status atomic.Pointer[Status] // written under role and mu, read anywhere
+	health atomic.Pointer[Health] // written under mu, before status shows a leader
 	gate   atomic.Pointer[Gate]   // written under role
 
 	mu struct {
@@ -240,6 +241,7 @@ func (r *Replica) Lead(a isr.Assignment, now time.Time) {
 	r.mu.Lock()
 	r.mu.leader, r.mu.gaps = leader, nil
 	r.mu.txnGaps = nil
+	r.publishHealthLocked()
 	r.failWaitsLocked(&NotLeaderError{Topic: r.topic, Partition: r.id, Leader: r.self, LeaderEpoch: a.LeaderEpoch})
 	r.status.Store(&Status{Leader: r.self, LeaderEpoch: a.LeaderEpoch, PartitionEpoch: a.PartitionEpoch, Leading: true, EpochStart: end})
 	r.Log().SetHighWatermark(leader.HighWatermark())
@@ -254,6 +256,7 @@ func (r *Replica) take(a isr.Assignment, now time.Time) {
 	if taken, _ := r.mu.leader.Committed(a, now); taken {
 		s := *r.status.Load()
 		s.PartitionEpoch = a.PartitionEpoch
+		r.publishHealthLocked()
 		r.status.Store(&s)
 		r.publishLocked()
 	}
@@ -338,6 +341,7 @@ func (r *Replica) SetConfig(c *config.Topic) {
 	if l := r.mu.leader; l != nil {
 		moved = r.applyCommitLimitLocked()
 		moved = l.SetMinISR(c.MinInsyncReplicas) || moved
+		r.publishHealthLocked()
 	}
 	if moved {
 		r.publishLocked()
@@ -447,15 +451,18 @@ func (r *Replica) ISR() []int32 {
 // must be for acks=all.
 type Health struct{ Replicas, InSync, Need int }
 
-// Health is known to the leader alone.
+// Health is known to the leader alone. It takes no lock, so metrics do not wait for a disk that hangs.
 func (r *Replica) Health() (h Health, leads bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	l := r.mu.leader
-	if l == nil {
+	if !r.status.Load().Leading {
 		return h, false
 	}
-	return Health{Replicas: len(l.Assignment().Replicas), InSync: len(l.ISR()), Need: l.Need()}, true
+	return *r.health.Load(), true
+}
+
+// publishHealthLocked follows each change of the leader's assignment or of min.insync.replicas.
+func (r *Replica) publishHealthLocked() {
+	l := r.mu.leader
+	r.health.Store(&Health{Replicas: len(l.Assignment().Replicas), InSync: len(l.ISR()), Need: l.Need()})
 }
 
 // Watch registers w until Unwatch. A watcher is registered at most once.

@@ -42,6 +42,8 @@ type Host interface {
 	IsOpen(r *partition.Replica) bool
 	Image() *image.Image
 	Connect(broker int32) Peer
+	// NoteScrubPass is called when the scrub has verified all of Replicas.
+	NoteScrubPass()
 	// Report takes an error of a replica's log.
 	Report(r *partition.Replica, err error)
 	// SetDamage sets or clears fitness.Damaged and fitness.Blocking, and reports whether the replica withdrew because of that.

@@ -33,14 +33,14 @@ const (
 
 var errPatched = errors.New("it was overwritten and is yet to be verified")
 
-// Repairer repairs the replicas of one broker. Round must not run beside Run or itself; the other methods may.
+// Repairer repairs the replicas of one disk. Round must not run beside Run or itself; the other methods may.
 type Repairer struct {
 	o        Options
 	wake     chan struct{}
 	evidence *salvage.Store
 	standing atomic.Pointer[[]salvage.DamagedSegment]
 
-	repaired, reindexed, scrubbedBytes, scrubPasses atomic.Int64
+	repaired, reindexed, scrubbedBytes atomic.Int64
 
 	// Of Round.
 	jobs     []*job
@@ -254,7 +254,8 @@ func (m *Repairer) publishDamage() {
 	m.standing.Store(&list)
 }
 
-func (m *Repairer) standingDamage() []salvage.DamagedSegment {
+// StandingDamage returns the damage that is not repaired yet. The caller must not change the list.
+func (m *Repairer) StandingDamage() []salvage.DamagedSegment {
 	if list := m.standing.Load(); list != nil {
 		return *list
 	}
@@ -263,21 +264,13 @@ func (m *Repairer) standingDamage() []salvage.DamagedSegment {
 
 // HasDamage reports whether the log of a partition has damage that is not repaired yet.
 func (m *Repairer) HasDamage(topic string, partition int32) bool {
-	return slices.ContainsFunc(m.standingDamage(), func(d salvage.DamagedSegment) bool { return d.Topic == topic && d.Partition == partition })
+	return slices.ContainsFunc(m.StandingDamage(), func(d salvage.DamagedSegment) bool {
+		return d.Topic == topic && d.Partition == partition
+	})
 }
 
-// Report returns the damage that is not repaired yet, and the evidence of repairs in the given log directories.
-func (m *Repairer) Report(dirs []string) (salvage.DamageReport, error) {
-	var evidence []salvage.Copy
-	for _, dir := range dirs {
-		copies, err := m.evidence.List(dir)
-		if err != nil {
-			return salvage.DamageReport{}, err
-		}
-		evidence = append(evidence, copies...)
-	}
-	return salvage.NewDamageReport(slices.Clone(m.standingDamage()), evidence), nil
-}
+// ListEvidence returns the evidence of repairs in a log directory.
+func (m *Repairer) ListEvidence(dir string) ([]salvage.Copy, error) { return m.evidence.List(dir) }
 
 // NoteSetAside counts a log that is fetched again as a repair, and records why it is kept at path.
 func (m *Repairer) NoteSetAside(path, topic string, partition int32, cause error) {
@@ -295,7 +288,12 @@ func (m *Repairer) ExpireEvidence(dir string, now time.Time) error {
 // Counts is a summary for metrics. All but Damaged count from the start.
 type Counts struct{ Damaged, Repaired, Reindexed, ScrubbedBytes, ScrubPasses int64 }
 
-// Counts takes no lock.
+// Counts takes no lock. It leaves ScrubPasses to the Host.
 func (m *Repairer) Counts() Counts {
-	return Counts{int64(len(m.standingDamage())), m.repaired.Load(), m.reindexed.Load(), m.scrubbedBytes.Load(), m.scrubPasses.Load()}
+	return Counts{
+		Damaged:       int64(len(m.StandingDamage())),
+		Repaired:      m.repaired.Load(),
+		Reindexed:     m.reindexed.Load(),
+		ScrubbedBytes: m.scrubbedBytes.Load(),
+	}
 }

@@ -71,7 +71,7 @@ func (s *Scrubber) Step(ctx context.Context) {
 		}
 		if s.queue, s.scan = s.queue[1:], nil; len(s.queue) == 0 {
 			s.queue = nil
-			s.m.scrubPasses.Add(1)
+			s.m.o.Host.NoteScrubPass()
 		}
 	}
 }

@@ -73,6 +73,8 @@ type Options struct {
 	Checkpoints Checkpoints
 	// Paused, when set, says that a log must stay as it is for now. Who pauses one calls its AbortCompaction afterwards.
 	Paused func(p checkpoint.TopicPartition) bool
+	// Stalled, when set, reports whether a log's disk seems to hang. Such a log waits, so that the others need not.
+	Stalled func(p checkpoint.TopicPartition) bool
 	// Failed is told of a failed disk, which takes the log's directory offline. Called from a run, without locks.
 	Failed func(p checkpoint.TopicPartition, log *storage.Log, err error)
 }
@@ -116,6 +118,9 @@ func New(o Options) *Cleaner {
 	if o.StampTime == nil {
 		o.StampTime = o.Clock.Now
 	}
+	if o.Stalled == nil {
+		o.Stalled = func(checkpoint.TopicPartition) bool { return false }
+	}
 	c := &Cleaner{o: o, throttle: throttle{clock: o.Clock}, wake: make(chan struct{}, 1)}
 	c.mu.setbacks = map[*storage.Log]int{}
 	c.mu.busy, c.mu.bad = map[*storage.Log]bool{}, map[*storage.Log]Uncleanable{}
@@ -140,7 +145,7 @@ func (c *Cleaner) Run(ctx context.Context) error {
 			threads = cfg.Threads
 			c.o.Logger.Info("number of log cleaners", "cleaners", threads, "table_bytes", cfg.tableBytes())
 		}
-		for active.Load() < int64(cfg.Threads) {
+		for active.Load() < int64(cfg.Threads+c.countSpareThreads()) {
 			j, ok := c.next()
 			if !ok {
 				break
@@ -159,6 +164,18 @@ func (c *Cleaner) Run(ctx context.Context) error {
 		clock.WaitAtMost(ctx, c.o.Clock, c.wake, cfg.Backoff)
 	}
 	return nil
+}
+
+// countSpareThreads returns 1 while a run waits for a stalled disk. More would multiply the memory of the key tables.
+func (c *Cleaner) countSpareThreads() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for log := range c.mu.busy {
+		if c.o.Stalled(checkpoint.TopicPartition{Topic: log.Topic(), Partition: log.Partition()}) {
+			return 1
+		}
+	}
+	return 0
 }
 
 // Step cleans the log that needs it most; false: none does, or the run failed. It lets tests clean without Run.
@@ -197,6 +214,9 @@ func (c *Cleaner) next() (job, bool) {
 			return
 		}
 		seen.logs[log] = true
+		if c.o.Stalled(p) {
+			return
+		}
 		c.readmit(log)
 		j, ok := c.look(p, log, now)
 		if !ok {

@@ -60,3 +60,25 @@ func TestCompactionStopsWhenThePolicyChanges(t *testing.T) {
 		t.Errorf("%d of %d bytes are left", e.log.Size(), before)
 	}
 }
+
+func TestStalledDiskDoesNotOccupyTheCleaner(t *testing.T) {
+	stalled := true
+	e := interrupted(t, func(e *env) {
+		if spare := e.cleaner.countSpareThreads(); spare != 0 {
+			t.Errorf("%d spare threads beside a run on a healthy disk", spare)
+		}
+		stalled = true
+		if spare := e.cleaner.countSpareThreads(); spare != 1 {
+			t.Errorf("%d spare threads beside a run on a stalled disk", spare)
+		}
+		stalled = false
+	})
+	e.cleaner.o.Stalled = func(checkpoint.TopicPartition) bool { return stalled }
+	if e.cleaner.Step(t.Context()) {
+		t.Error("a run began on a stalled disk")
+	}
+	stalled = false
+	if !e.cleaner.Step(t.Context()) {
+		t.Error("no run began after the stall")
+	}
+}

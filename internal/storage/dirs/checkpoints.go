@@ -16,14 +16,14 @@ func checkpointFiles() [3]string {
 	return [...]string{checkpoint.RecoveryPointFile, checkpoint.LogStartFile, checkpoint.HighWatermarkFile}
 }
 
-// WriteRecoveryPoints writes recovery-point-offset-checkpoint in every live directory.
-func (s *Set) WriteRecoveryPoints() error { return s.writeAll(checkpoint.RecoveryPointFile) }
+// WriteRecoveryPoints writes recovery-point-offset-checkpoint.
+func (d *Dir) WriteRecoveryPoints() error { return d.writeCheckpoint(checkpoint.RecoveryPointFile) }
 
-// WriteLogStarts writes log-start-offset-checkpoint in every live directory, without the logs that start at 0.
-func (s *Set) WriteLogStarts() error { return s.writeAll(checkpoint.LogStartFile) }
+// WriteLogStarts writes log-start-offset-checkpoint, without the logs that start at 0.
+func (d *Dir) WriteLogStarts() error { return d.writeCheckpoint(checkpoint.LogStartFile) }
 
-// WriteHighWatermarks writes replication-offset-checkpoint in every live directory.
-func (s *Set) WriteHighWatermarks() error { return s.writeAll(checkpoint.HighWatermarkFile) }
+// WriteHighWatermarks writes replication-offset-checkpoint.
+func (d *Dir) WriteHighWatermarks() error { return d.writeCheckpoint(checkpoint.HighWatermarkFile) }
 
 // offsetFor is what the file called name says about a log.
 func offsetFor(name string, l *storage.Log) (offset int64, listed bool) {
@@ -37,41 +37,37 @@ func offsetFor(name string, l *storage.Log) (offset int64, listed bool) {
 	return l.HighWatermark(), true
 }
 
-// writeAll writes one kind of checkpoint. A failure takes that directory offline; the others are written. The error is
-// for the caller's log only.
-func (s *Set) writeAll(name string) error {
-	s.mu.Lock()
-	live, closed := s.liveLocked(), s.closed
-	s.mu.Unlock()
-	if closed {
+// writeCheckpoint takes the directory offline if its disk has failed, so the caller only has to log the error.
+func (d *Dir) writeCheckpoint(name string) error {
+	if d.set.closed.Load() {
 		return storage.ErrClosed
 	}
-	var errs []error
-	for _, d := range live {
-		if err := s.refresh(d, name); err != nil {
-			s.Fail(d, err)
-			errs = append(errs, err)
-		}
+	if !d.Online() { // its logs have left, and the file must keep their entries
+		return nil
 	}
-	return errors.Join(errs...)
+	return d.judgeWrite(d.refresh(name))
 }
 
 // write replaces one checkpoint file of d.
-func (s *Set) write(d *Dir, name string) error {
+func (d *Dir) write(name string) error {
 	d.writeMu.Lock()
 	defer d.writeMu.Unlock()
-	return s.writeHeld(d, name, func(checkpoint.Offsets) {})
+	return d.writeHeld(name, func(checkpoint.Offsets) {})
 }
 
 // writeHeld is write by the holder of writeMu; change may change the entries. It looks at every log: who writes on behalf of
 // one asks onDisk first whether there is need to.
-func (s *Set) writeHeld(d *Dir, name string, change func(checkpoint.Offsets)) error {
+func (d *Dir) writeHeld(name string, change func(checkpoint.Offsets)) error {
 	if name == checkpoint.RecoveryPointFile && d.pointsLost {
 		return nil // see restorePoints
 	}
-	s.mu.Lock()
-	offsets := s.collectLocked(d, name)
-	s.mu.Unlock()
+	d.mu.Lock()
+	offsets := d.collectLocked(name)
+	failed := d.failed
+	d.mu.Unlock()
+	if failed != nil { // another goroutine has just taken the logs away
+		return &OfflineError{d.Path, failed}
+	}
 	change(offsets)
 	text := checkpoint.EncodeOffsets(offsets)
 	if t := d.tables[name]; t != nil {
@@ -79,35 +75,32 @@ func (s *Set) writeHeld(d *Dir, name string, change func(checkpoint.Offsets)) er
 	}
 	// Recovery takes the inventory's epochs for those of all records below the checkpoint, so new ones are stored first.
 	// Epochs that replace committed ones are stored last, or they would confirm the old high watermark.
-	epochsDue := name == checkpoint.HighWatermarkFile && s.committedEpochsChanged(d, offsets)
-	if epochsDue && s.keepsCommitted(d, offsets) {
-		if err := s.saveCommittedEpochs(d, offsets); err != nil {
+	epochsDue := name == checkpoint.HighWatermarkFile && d.committedEpochsChanged(offsets)
+	if epochsDue && d.keepsCommitted(offsets) {
+		if err := d.saveCommittedEpochs(offsets); err != nil {
 			return err
 		}
 		epochsDue = false
 	}
-	if err := s.replaceFile(d, name, text); err != nil {
+	if err := d.replaceFile(name, text); err != nil {
 		return err
 	}
 	d.onDisk[name] = offsets
 	switch {
 	case name == checkpoint.LogStartFile:
-		return s.copyLogStarts(d, offsets)
+		return d.copyLogStarts(offsets)
 	case epochsDue:
-		return s.saveCommittedEpochs(d, offsets)
+		return d.saveCommittedEpochs(offsets)
 	}
 	return nil
 }
 
 // collectLocked reads the entries of one checkpoint file from every log in d; writeMu is held too.
-func (s *Set) collectLocked(d *Dir, name string) checkpoint.Offsets {
+func (d *Dir) collectLocked(name string) checkpoint.Offsets {
 	offsets := make(checkpoint.Offsets, len(d.onDisk[name]))
 	maps.Copy(offsets, d.kept[name])
-	for _, m := range []map[checkpoint.TopicPartition]*entry{s.current, s.future} {
+	for _, m := range []map[checkpoint.TopicPartition]*entry{d.current, d.future} {
 		for p, e := range m {
-			if e.dir != d {
-				continue
-			}
 			if o, listed := offsetFor(name, e.log); listed {
 				offsets[p] = o
 			}
@@ -118,33 +111,33 @@ func (s *Set) collectLocked(d *Dir, name string) checkpoint.Offsets {
 
 // forget removes what the checkpoint files of d still say of a partition's earlier log: of a topic of the same name that
 // was deleted, or of a move. After a crash the new log would be cut, or believed damaged, by the old one's offsets.
-func (s *Set) forget(d *Dir, p checkpoint.TopicPartition) error {
+func (d *Dir) forget(p checkpoint.TopicPartition) error {
 	for _, name := range checkpointFiles() {
-		if err := s.forgetIn(d, name, p); err != nil {
+		if err := d.forgetIn(name, p); err != nil {
 			return err
 		}
 	}
-	return errors.Join(s.withdrawListings(d, p, nil), s.forgetCleaned(p, d))
+	return errors.Join(d.withdrawListings(p, nil), d.forgetCleaned(p))
 }
 
-func (s *Set) forgetIn(d *Dir, name string, p checkpoint.TopicPartition) error {
+func (d *Dir) forgetIn(name string, p checkpoint.TopicPartition) error {
 	d.writeMu.Lock()
 	defer d.writeMu.Unlock()
 	if _, stale := d.onDisk[name][p]; !stale {
 		return nil
 	}
-	return s.writeHeld(d, name, func(checkpoint.Offsets) {}) // p has no log yet
+	return d.writeHeld(name, func(checkpoint.Offsets) {}) // p has no log yet
 }
 
 // lowered is called by a log whose recovery point has fallen: the file must not stay above it. The caller holds locks of
 // its log, so a failure is only returned; the log's user reports it (Report).
-func (s *Set) lowered(p checkpoint.TopicPartition, d *Dir, point int64) error {
+func (d *Dir) lowered(p checkpoint.TopicPartition, point int64) error {
 	d.writeMu.Lock()
 	defer d.writeMu.Unlock()
 	if d.onDisk[checkpoint.RecoveryPointFile][p] <= point {
 		return nil
 	}
-	return s.writeHeld(d, checkpoint.RecoveryPointFile, func(offsets checkpoint.Offsets) { offsets[p] = point })
+	return d.writeHeld(checkpoint.RecoveryPointFile, func(offsets checkpoint.Offsets) { offsets[p] = point })
 }
 
 // Close stops cleanly: every log is flushed and closed, the checkpoints are written, and each directory gets its
@@ -152,11 +145,11 @@ func (s *Set) lowered(p checkpoint.TopicPartition, d *Dir, point int64) error {
 // gets no marker, and the next start recovers it. The locks are given back in the end.
 func (s *Set) Close(brokerEpoch int64) error {
 	s.mu.Lock()
-	if s.closed {
+	if s.closed.Load() {
 		s.mu.Unlock()
 		return nil
 	}
-	s.closed = true
+	s.closed.Store(true)
 	live := s.liveLocked()
 	byDir := map[*Dir][]*storage.Log{}
 	for _, m := range []map[checkpoint.TopicPartition]*entry{s.current, s.future} {
@@ -178,7 +171,6 @@ func (s *Set) Close(brokerEpoch int64) error {
 			live = slices.DeleteFunc(live, func(d *Dir) bool { return d == l.dir })
 		}
 	}
-	doomed := s.doomed
 	s.mu.Unlock()
 
 	g := s.dirGroup()
@@ -186,66 +178,63 @@ func (s *Set) Close(brokerEpoch int64) error {
 	for i, d := range live {
 		slices.SortFunc(byDir[d], func(a, b *storage.Log) int { return strings.Compare(a.Dir(), b.Dir()) })
 		g.Go(func() error {
-			results[i] = s.closeDir(d, byDir[d], brokerEpoch, broken[d])
+			results[i] = d.close(byDir[d], brokerEpoch, broken[d])
 			return nil
 		})
 	}
 	err := g.Wait()
-	for _, d := range doomed { // they stay as -delete and are removed by the next run
-		if d.log != nil {
-			d.log.Abandon()
-		}
+	for _, d := range s.dirs {
+		d.abandonDeleted()
 	}
 	return errors.Join(append(results, err, s.unlock())...)
 }
 
-func (s *Set) closeDir(d *Dir, logs []*storage.Log, brokerEpoch int64, broken bool) error {
+func (d *Dir) close(logs []*storage.Log, brokerEpoch int64, broken bool) error {
 	var err error
 	for _, l := range logs {
 		if d.linked[l.Dir()] { // CloseAll may sync only the directory's own volume
 			err = errors.Join(err, l.Close())
 		}
 	}
-	err = errors.Join(err, storage.CloseAll(s.o.FS, d.Path, logs, s.o.RecoveryThreads))
+	err = errors.Join(err, storage.CloseAll(d.o.FS, d.Path, logs, d.o.RecoveryThreads))
 	for _, name := range checkpointFiles() {
 		if err == nil {
-			err = s.write(d, name) // closed logs still tell their offsets
+			err = d.write(name) // closed logs still tell their offsets
 		}
 	}
 	if err == nil {
-		err = s.writeInventory(d, logs, brokerEpoch, broken)
+		err = d.writeInventory(logs, brokerEpoch, broken)
 	}
 	if err == nil {
-		err = s.removeHint(d)
+		err = d.removeHint()
 	}
 	switch {
 	case err != nil:
-		s.log.Error("log directory was not closed cleanly; the next start recovers it", "dir", d.Path, "err", err)
+		d.log.Error("log directory was not closed cleanly; the next start recovers it", "dir", d.Path, "err", err)
 		return err
 	case broken:
-		s.log.Warn("no clean-shutdown marker: not every log of the directory is open", "dir", d.Path)
+		d.log.Warn("no clean-shutdown marker: not every log of the directory is open", "dir", d.Path)
 		return nil
 	}
-	s.log.Info("clean shutdown", "dir", d.Path, "logs", len(logs), "broker_epoch", brokerEpoch)
-	return checkpoint.WriteCleanShutdown(s.o.FS, filepath.Join(d.Path, checkpoint.CleanShutdownFile), checkpoint.CleanShutdown{BrokerEpoch: brokerEpoch})
+	d.log.Info("clean shutdown", "dir", d.Path, "logs", len(logs), "broker_epoch", brokerEpoch)
+	return checkpoint.WriteCleanShutdown(d.o.FS, filepath.Join(d.Path, checkpoint.CleanShutdownFile),
+		checkpoint.CleanShutdown{BrokerEpoch: brokerEpoch})
 }
 
 // Crash lets go of everything as a killed process does, writing nothing. For tests and for a stop that must be unclean.
 func (s *Set) Crash() error {
 	s.mu.Lock()
-	s.closed = true
+	s.closed.Store(true)
 	var logs []*storage.Log
 	for _, m := range []map[checkpoint.TopicPartition]*entry{s.current, s.future} {
 		for _, e := range m {
 			logs = append(logs, e.log)
 		}
 	}
-	for _, d := range s.doomed {
-		if d.log != nil {
-			logs = append(logs, d.log)
-		}
-	}
 	s.mu.Unlock()
+	for _, d := range s.dirs {
+		d.abandonDeleted()
+	}
 	for _, l := range logs {
 		l.Abandon()
 	}

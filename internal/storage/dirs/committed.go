@@ -25,9 +25,9 @@ func epochsBelow(log *storage.Log, high int64) committedEpochs {
 }
 
 // committedEpochsChanged avoids building a map of all logs every few seconds; writeMu is held.
-func (s *Set) committedEpochsChanged(d *Dir, highs checkpoint.Offsets) bool {
+func (d *Dir) committedEpochsChanged(highs checkpoint.Offsets) bool {
 	count := 0
-	for name, c := range s.committedIn(d, highs) {
+	for name, c := range d.committedIn(highs) {
 		if saved, ok := d.saved.Committed[name]; !ok || !slices.Equal(c, saved) {
 			return true
 		}
@@ -37,15 +37,15 @@ func (s *Set) committedEpochsChanged(d *Dir, highs checkpoint.Offsets) bool {
 }
 
 // keepsCommitted reports whether every log still has the history that the checkpoint on disk calls committed; writeMu is held.
-func (s *Set) keepsCommitted(d *Dir, highs checkpoint.Offsets) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (d *Dir) keepsCommitted(highs checkpoint.Offsets) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	for p, was := range d.onDisk[checkpoint.HighWatermarkFile] {
-		e, saved := s.current[p], d.saved.Committed[p.String()]
+		e, saved := d.current[p], d.saved.Committed[p.String()]
 		if highs[p] < was {
 			return false
 		}
-		if e == nil || e.dir != d {
+		if e == nil {
 			continue
 		}
 		if epoch, known := e.log.EpochAt(was - 1); known {
@@ -67,22 +67,22 @@ func (c committedEpochs) at(offset int64) (epoch int32, listed bool) {
 }
 
 // saveCommittedEpochs goes with a write of the high watermarks; writeMu is held.
-func (s *Set) saveCommittedEpochs(d *Dir, highs checkpoint.Offsets) error {
+func (d *Dir) saveCommittedEpochs(highs checkpoint.Offsets) error {
 	inv := d.saved
 	inv.Committed = make(map[string]committedEpochs, len(highs))
-	maps.Insert(inv.Committed, s.committedIn(d, highs))
-	return s.updateInventory(d, inv)
+	maps.Insert(inv.Committed, d.committedIn(highs))
+	return d.updateInventory(inv)
 }
 
 // committedIn yields the inventory's entries for these high watermarks, by partition name. It holds mu meanwhile.
-func (s *Set) committedIn(d *Dir, highs checkpoint.Offsets) iter.Seq2[string, committedEpochs] {
+func (d *Dir) committedIn(highs checkpoint.Offsets) iter.Seq2[string, committedEpochs] {
 	return func(yield func(string, committedEpochs) bool) {
-		s.mu.Lock()
-		defer s.mu.Unlock()
+		d.mu.Lock()
+		defer d.mu.Unlock()
 		for p, high := range highs {
 			name := p.String()
 			c, listed := d.saved.Committed[name] // for a log that is not open
-			if e := s.current[p]; e != nil && e.dir == d {
+			if e := d.current[p]; e != nil {
 				c = epochsBelow(e.log, high)
 				listed = len(c) > 0
 			}

@@ -19,7 +19,7 @@
 //	  anything else                      left alone
 //
 // The life of a Set: Open takes the locks and checks identities, Find lists the logs and Load opens them, the owner calls the
-// checkpoint writers and Tick from its own ticker, Close stops cleanly. After a power cut, when Load may take minutes, all of
+// checkpoint writers and Tick of each Dir, Close stops cleanly. After a power cut, when Load may take minutes, all of
 // that may be called while it runs. A Set starts goroutines only inside Find, Load and Close, and they are gone when those
 // return.
 //

@@ -79,7 +79,7 @@ func (s *Set) Find() (slow bool) {
 		s.loads = append(s.loads, l)
 		for _, f := range l.found {
 			s.loading[f.p]++
-			l.keepLocked(f.p)
+			l.keepEntries(f.p)
 		}
 		slow = slow || l.total > 0
 	}
@@ -121,9 +121,9 @@ func (l *loading) find() error {
 	}
 	l.queue = slices.Clone(l.found)
 	l.cleaned, _ = l.readOffsets(checkpoint.CleanerOffsetFile, "compaction starts again")
-	s.mu.Lock()
+	d.mu.Lock()
 	d.cleaned, d.learned = maps.Clone(l.cleaned), learned
-	s.mu.Unlock()
+	d.mu.Unlock()
 	how := "no clean shutdown, recovering from the recovery points"
 	switch {
 	case len(l.found) == 0:
@@ -155,7 +155,7 @@ func (l *loading) consumeMarker() error {
 	if l.clean = !l.ranUnderWeir; !l.clean {
 		l.set.log.Warn("the clean-shutdown marker stands beside the files of a running node; recovering as after a power cut", "dir", l.dir.Path)
 		l.inventory = nil
-		if err := l.set.removeHint(l.dir); err != nil {
+		if err := l.dir.removeHint(); err != nil {
 			return err
 		}
 	} else {
@@ -218,7 +218,7 @@ func (l *loading) scan() error {
 		p := checkpoint.TopicPartition{Topic: topic, Partition: partition}
 		switch kind {
 		case storage.Deleted:
-			s.doom(doomed{path: path, dir: l.dir, due: s.o.Clock.Now().Add(s.deleteDelay(p))})
+			l.dir.doom(doomed{path: path, due: s.o.Clock.Now().Add(s.deleteDelay(p))})
 		case storage.Stray:
 			s.log.Warn("keeping a stray log; remove it by hand when it is not wanted", "dir", path)
 		default:

@@ -15,27 +15,23 @@ import (
 // before is on disk. The settings at the next start cannot show that, because they may have changed since.
 const flushMarkFile = ".weir-flushed"
 
-// MarkFlushed stores the mark. All logs must flush every record, and must have synced their earlier ones.
-func (s *Set) MarkFlushed(brokerEpoch int64) {
+// MarkFlushed stores the mark. The directory's logs must flush every record, and must have synced their earlier ones.
+func (d *Dir) MarkFlushed(brokerEpoch int64) {
 	text := strconv.AppendInt(nil, brokerEpoch, 10)
-	for _, d := range s.Dirs() {
-		err := vfs.WriteFileAtomic(s.o.FS, filepath.Join(d.Path, flushMarkFile), text)
-		if err != nil {
-			s.Fail(d, err)
-		}
+	err := vfs.WriteFileAtomic(d.o.FS, filepath.Join(d.Path, flushMarkFile), text)
+	if err != nil {
+		d.set.Fail(d, err)
 	}
 }
 
-// UnmarkFlushed removes the mark. Call it before any log stops flushing every record.
-func (s *Set) UnmarkFlushed() {
-	for _, d := range s.Dirs() {
-		err := s.o.FS.Remove(filepath.Join(d.Path, flushMarkFile))
-		if err == nil {
-			err = s.o.FS.SyncDir(d.Path)
-		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			s.Fail(d, err)
-		}
+// UnmarkFlushed removes the mark. Call it before any log of the directory stops flushing every record.
+func (d *Dir) UnmarkFlushed() {
+	err := d.o.FS.Remove(filepath.Join(d.Path, flushMarkFile))
+	if err == nil {
+		err = d.o.FS.SyncDir(d.Path)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		d.set.Fail(d, err)
 	}
 }
 

@@ -53,7 +53,7 @@ func (l *loading) leaveHint() error {
 	}
 	l.set.mu.Unlock()
 	if failed || l.session == "" {
-		return l.set.removeHint(l.dir)
+		return l.dir.removeHint()
 	}
 	path := filepath.Join(l.dir.Path, hintFile)
 	err := vfs.WriteStaged(l.set.o.FS, path, []byte(splitSession(l.session)[0]))
@@ -62,14 +62,14 @@ func (l *loading) leaveHint() error {
 	}
 	if storage.Transient(err) {
 		l.set.log.Warn("cannot write the hint for a faster recovery", "dir", l.dir.Path, "err", err)
-		return l.set.removeHint(l.dir)
+		return l.dir.removeHint()
 	}
 	return err
 }
 
 // removeHint makes the next start recover the directory in full, unless it is closed cleanly.
-func (s *Set) removeHint(d *Dir) error {
-	err := s.o.FS.Remove(filepath.Join(d.Path, hintFile))
+func (d *Dir) removeHint() error {
+	err := d.o.FS.Remove(filepath.Join(d.Path, hintFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

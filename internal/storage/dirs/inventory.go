@@ -38,9 +38,14 @@ type inventory struct {
 func checksum(b []byte) string { return fmt.Sprintf("%08x", crc32.ChecksumIEEE(b)) }
 
 // writeInventory describes the logs of a directory that is being closed.
-func (s *Set) writeInventory(d *Dir, logs []*storage.Log, brokerEpoch int64, unmarked bool) error {
+func (d *Dir) writeInventory(logs []*storage.Log, brokerEpoch int64, unmarked bool) error {
 	d.writeMu.Lock()
-	inv := inventory{BrokerEpoch: brokerEpoch, Logs: map[string]*storage.Inventory{}, Committed: d.saved.Committed, Learned: s.listLearned(d)}
+	inv := inventory{
+		BrokerEpoch: brokerEpoch,
+		Logs:        map[string]*storage.Inventory{},
+		Committed:   d.saved.Committed,
+		Learned:     d.listLearned(),
+	}
 	if len(d.onDisk[checkpoint.LogStartFile]) > 0 {
 		inv.LogStarts, inv.LogStartsStamp, inv.Unmarked = d.saved.LogStarts, d.saved.LogStartsStamp, unmarked
 	}
@@ -48,17 +53,17 @@ func (s *Set) writeInventory(d *Dir, logs []*storage.Log, brokerEpoch int64, unm
 	for _, l := range logs {
 		inv.Logs[filepath.Base(l.Dir())] = new(l.Inventory())
 	}
-	return s.saveInventory(d, inv)
+	return d.saveInventory(inv)
 }
 
 // updateInventory saves the inventory of the running node if it has changed; writeMu is held.
-func (s *Set) updateInventory(d *Dir, inv inventory) error {
+func (d *Dir) updateInventory(inv inventory) error {
 	same := func(a, b storage.Listing) bool { return a.Cleaned == b.Cleaned && slices.Equal(a.Segments, b.Segments) }
 	if inv.LogStarts == d.saved.LogStarts && inv.LogStartsStamp == d.saved.LogStartsStamp && maps.Equal(inv.Learned, d.saved.Learned) &&
 		maps.EqualFunc(inv.Listings, d.saved.Listings, same) && maps.EqualFunc(inv.Committed, d.saved.Committed, slices.Equal) {
 		return nil
 	}
-	err := s.saveInventory(d, inv)
+	err := d.saveInventory(inv)
 	if err == nil {
 		d.saved = inv
 	}
@@ -66,25 +71,26 @@ func (s *Set) updateInventory(d *Dir, inv inventory) error {
 }
 
 // saveInventory replaces the hint. A full disk costs only the hint.
-func (s *Set) saveInventory(d *Dir, inv inventory) error {
+func (d *Dir) saveInventory(inv inventory) error {
 	body, err := json.Marshal(inv)
 	if err != nil {
 		return err
 	}
 	path := filepath.Join(d.Path, storage.InventoryFile)
-	if err = vfs.WriteFileAtomic(s.o.FS, path, fmt.Appendf(nil, "%s\n%s", checksum(body), body)); storage.Transient(err) {
-		s.log.Warn("cannot write the inventory of logs; the next start checks less", "file", path, "err", err)
-		if removeErr := s.removeInventory(d); removeErr != nil || !vfs.OutOfSpace(err) {
+	err = vfs.WriteFileAtomic(d.o.FS, path, fmt.Appendf(nil, "%s\n%s", checksum(body), body))
+	if storage.Transient(err) {
+		d.log.Warn("cannot write the inventory of logs; the next start checks less", "file", path, "err", err)
+		if removeErr := d.removeInventory(); removeErr != nil || !vfs.OutOfSpace(err) {
 			return removeErr
 		}
-		return s.o.FS.SyncDir(d.Path) // a power cut must not bring back a listing of deleted segments
+		return d.o.FS.SyncDir(d.Path) // a power cut must not bring back a listing of deleted segments
 	}
 	return err
 }
 
-func (s *Set) removeInventory(d *Dir) error {
+func (d *Dir) removeInventory() error {
 	for _, path := range []string{storage.InventoryFile, vfs.StagedName(storage.InventoryFile)} {
-		if err := s.o.FS.Remove(filepath.Join(d.Path, path)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := d.o.FS.Remove(filepath.Join(d.Path, path)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
@@ -131,7 +137,12 @@ func (l *loading) useInventory() error {
 	defer l.dir.writeMu.Unlock()
 	onDisk.BrokerEpoch, onDisk.Logs = 0, nil
 	l.dir.saved = onDisk
-	return l.set.updateInventory(l.dir, inventory{LogStarts: inv.LogStarts, LogStartsStamp: inv.LogStartsStamp, Committed: l.committed, Learned: inv.Learned})
+	return l.dir.updateInventory(inventory{
+		LogStarts:      inv.LogStarts,
+		LogStartsStamp: inv.LogStartsStamp,
+		Committed:      l.committed,
+		Learned:        inv.Learned,
+	})
 }
 
 // hasLogStarts reports whether the log start checkpoint has this text. An error is reported when the file is parsed.

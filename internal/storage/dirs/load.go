@@ -93,13 +93,13 @@ func (l *loading) openAll(ctx context.Context) error {
 	s.mu.Lock()
 	l.complete = true
 	s.mu.Unlock()
-	if err := s.saveListings(d); err != nil { // first: once the recovery point is above a gap, only they show it
+	if err := d.saveListings(); err != nil { // first: once the recovery point is above a gap, only they show it
 		return err
 	}
 	if err := l.restorePoints(); err != nil {
 		return err
 	}
-	if err := s.tidyCleaned(d); err != nil {
+	if err := d.tidyCleaned(); err != nil {
 		return err
 	}
 	// A process that was killed may not have come to SyncNames.
@@ -188,7 +188,7 @@ func (l *loading) open(f found) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.failures = append(s.failures, Failure{f.p, l.dir, f.path, err})
-	l.keepLocked(f.p)
+	l.keepEntries(f.p)
 	return nil
 }
 
@@ -209,7 +209,7 @@ func (l *loading) evidence(f found) storage.Evidence {
 
 // openAndEnter opens a log and puts it into the registry.
 func (l *loading) openAndEnter(f found, past storage.Evidence, progress func(storage.Progress)) error {
-	o := l.set.logOptions(f.p, l.dir, f.path)
+	o := l.dir.logOptions(f.p, f.path)
 	o.Evidence, o.Progress = past, progress
 	log, err := l.openLog(o)
 	if err != nil || log.RecoveryPoint() < log.LogEnd() {
@@ -223,7 +223,7 @@ func (l *loading) openAndEnter(f found, past storage.Evidence, progress func(sto
 	}
 	l.restoreHighWatermark(f, log)
 	if past.Cleaned > log.LogEnd() {
-		if err := l.set.distrustCleaned(f.p, l.dir); err != nil && !storage.Transient(err) {
+		if err := l.dir.distrustCleaned(f.p); err != nil && !storage.Transient(err) {
 			return giveUp(log, err)
 		}
 	}
@@ -242,7 +242,8 @@ func (l *loading) correctLogStart(f found, moved bool) error {
 	if dir != l.dir || !moved && log.StoredLogStart() >= l.starts[f.p] {
 		return nil
 	}
-	if err := l.set.saveLogStart(dir, f.p, log.StoredLogStart()); !storage.Transient(err) && !errors.Is(err, storage.ErrClosed) {
+	err := dir.saveLogStart(f.p, log.StoredLogStart())
+	if !storage.Transient(err) && !errors.Is(err, storage.ErrClosed) {
 		return err
 	}
 	return nil // the periodic checkpoint retries, and reports the shortage
@@ -273,7 +274,7 @@ func (l *loading) restorePoints() error {
 	d.writeMu.Lock()
 	d.pointsLost = false
 	d.writeMu.Unlock()
-	return s.write(d, checkpoint.RecoveryPointFile)
+	return d.write(checkpoint.RecoveryPointFile)
 }
 
 // enter puts a loaded log into the registry. A topic's partition may be found in two directories when the node died
@@ -283,18 +284,18 @@ func (l *loading) restorePoints() error {
 // operator does, as in Kafka.
 func (s *Set) enter(f found, log *storage.Log, d *Dir) error {
 	s.mu.Lock()
-	into := s.slotsLocked(f.kind == storage.Future)
+	at := slot{f.p, f.kind == storage.Future}
 	e := &entry{log, d}
-	other := into[f.p]
+	other := s.slotsLocked(at.future)[f.p]
 	switch {
 	case d.failed != nil: // while this log was being opened
 		s.mu.Unlock()
 		return &OfflineError{d.Path, d.failed}
 	case other == nil:
-		putLocked(into, f.p, e)
-		d.forgetKeptLocked(f.p)
+		s.putLocked(at, e)
+		d.forgetKept(f.p)
 		if log.IsNew() {
-			s.fresh = append(s.fresh, fresh{f.p, e})
+			d.noteCreated(fresh{f.p, e})
 		}
 		s.mu.Unlock()
 		return nil
@@ -306,18 +307,18 @@ func (s *Set) enter(f found, log *storage.Log, d *Dir) error {
 		return fmt.Errorf("duplicate log for this partition in %s: remove one of the two directories by hand", other.log.Dir())
 	}
 	if more := cmp.Or(cmp.Compare(log.LogEnd(), other.log.LogEnd()), cmp.Compare(other.dir.Path, d.Path)); more > 0 {
-		putLocked(into, f.p, e)
+		s.putLocked(at, e)
 		e, other = other, e // e is the one that goes
 	}
-	d.forgetKeptLocked(f.p)
+	d.forgetKept(f.p)
 	s.mu.Unlock()
 	s.log.Warn("duplicate log for a partition in two directories; using the one that holds more", "partition", f.p.String(),
 		"dir", other.log.Dir(), "end", other.log.LogEnd(), "other", e.log.Dir(), "other_log_end", e.log.LogEnd())
 	if err := e.log.Rename(storage.Stray, s.o.Rand); err != nil {
 		e.log.Abandon()
-		return fmt.Errorf("keeping the log in %s as stray: %w", e.dir.Path, s.judge(e.dir, err))
+		return fmt.Errorf("keeping the log in %s as stray: %w", e.dir.Path, e.dir.judge(err))
 	}
-	return s.retired(f.p, e, storage.Stray)
+	return e.dir.retired(f.p, e.log, storage.Stray)
 }
 
 // giveUp closes a log that cannot be served: cleanly when it may be later.
@@ -332,8 +333,11 @@ func giveUp(log *storage.Log, err error) error {
 	return err
 }
 
-// keepLocked keeps the checkpoint entries of a partition whose log is not open, so that writing the files does not lose them.
-func (l *loading) keepLocked(p checkpoint.TopicPartition) {
+// keepEntries keeps the checkpoint entries of a partition whose log is not open, so that writing the
+// files does not lose them.
+func (l *loading) keepEntries(p checkpoint.TopicPartition) {
+	l.dir.mu.Lock()
+	defer l.dir.mu.Unlock()
 	l.dir.layout++
 	for name, from := range map[string]checkpoint.Offsets{
 		checkpoint.RecoveryPointFile: l.recovery, checkpoint.LogStartFile: l.starts, checkpoint.HighWatermarkFile: l.highs,
@@ -349,13 +353,13 @@ func (l *loading) keepLocked(p checkpoint.TopicPartition) {
 }
 
 // logOptions are the owner's options for a partition with the Set's part filled in.
-func (s *Set) logOptions(p checkpoint.TopicPartition, d *Dir, path string) storage.Options {
-	o := s.options(p)
-	o.FS, o.Dir, o.Topic, o.Partition, o.Clock, o.Logger = s.o.FS, path, p.Topic, p.Partition, s.o.Clock, s.log
+func (d *Dir) logOptions(p checkpoint.TopicPartition, path string) storage.Options {
+	o := d.set.options(p)
+	o.FS, o.Dir, o.Topic, o.Partition, o.Clock, o.Logger = d.o.FS, path, p.Topic, p.Partition, d.o.Clock, d.log
 	o.Extents, o.Gate = d.extents.recorder(p), d.gate
-	o.Lowered = func(point int64) error { return s.joinLowered(p, d, point) }
-	o.SaveLogStart = func(start int64) error { return s.saveLogStart(d, p, start) }
-	o.Deleting = func(remaining []int64) error { return s.withdrawListings(d, p, remaining) }
+	o.Lowered = func(point int64) error { return d.joinLowered(p, point) }
+	o.SaveLogStart = func(start int64) error { return d.saveLogStart(p, start) }
+	o.Deleting = func(remaining []int64) error { return d.withdrawListings(p, remaining) }
 	return o
 }
 

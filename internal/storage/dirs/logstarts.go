@@ -13,25 +13,25 @@ import (
 
 // saveLogStart makes the checkpoint of d say that p starts at start. A write takes the requested starts of all logs in d, so the
 // callers that waited behind it usually find their work done.
-func (s *Set) saveLogStart(d *Dir, p checkpoint.TopicPartition, start int64) error {
+func (d *Dir) saveLogStart(p checkpoint.TopicPartition, start int64) error {
 	d.writeMu.Lock()
 	defer d.writeMu.Unlock()
-	s.mu.Lock()
-	gone := s.closed || d.failed != nil
-	s.mu.Unlock()
+	d.mu.Lock()
+	gone := d.set.closed.Load() || d.failed != nil
+	d.mu.Unlock()
 	switch {
 	case gone:
 		return storage.ErrClosed
 	case d.onDisk[checkpoint.LogStartFile][p] == start:
 		return nil
 	}
-	write := func() error { return s.writeHeld(d, checkpoint.LogStartFile, func(checkpoint.Offsets) {}) }
+	write := func() error { return d.writeHeld(checkpoint.LogStartFile, func(checkpoint.Offsets) {}) }
 	err := write()
 	if !storage.Transient(err) || vfs.OutOfDescriptors(err) {
 		return err
 	}
 	// The inventory is only a hint, and larger than the checkpoint.
-	if removeErr := s.removeInventory(d); removeErr != nil {
+	if removeErr := d.removeInventory(); removeErr != nil {
 		return errors.Join(err, removeErr)
 	}
 	d.saved = inventory{Committed: d.saved.Committed, Learned: d.saved.Learned}
@@ -45,9 +45,9 @@ type writeStamp struct {
 }
 
 // readWriteStamp returns zero if a time is unknown, which only means that the copy is preferred.
-func (s *Set) readWriteStamp(d *Dir) writeStamp {
-	file, err := s.o.FS.Stat(filepath.Join(d.Path, checkpoint.LogStartFile))
-	meta, metaErr := s.o.FS.Stat(filepath.Join(d.Path, checkpoint.MetaFile))
+func (d *Dir) readWriteStamp() writeStamp {
+	file, err := d.o.FS.Stat(filepath.Join(d.Path, checkpoint.LogStartFile))
+	meta, metaErr := d.o.FS.Stat(filepath.Join(d.Path, checkpoint.MetaFile))
 	if err != nil || metaErr != nil {
 		return writeStamp{}
 	}
@@ -55,11 +55,13 @@ func (s *Set) readWriteStamp(d *Dir) writeStamp {
 }
 
 // copyLogStarts follows each write of the log start checkpoint; writeMu is held.
-func (s *Set) copyLogStarts(d *Dir, starts checkpoint.Offsets) error {
+func (d *Dir) copyLogStarts(starts checkpoint.Offsets) error {
 	inv := d.saved
-	inv.LogStarts, inv.LogStartsStamp, inv.Listings = string(checkpoint.EncodeOffsets(starts)), s.readWriteStamp(d), s.listSegments(d)
-	inv.Learned = s.listLearned(d)
-	return s.updateInventory(d, inv)
+	inv.LogStarts = string(checkpoint.EncodeOffsets(starts))
+	inv.LogStartsStamp = d.readWriteStamp()
+	inv.Listings = d.listSegments()
+	inv.Learned = d.listLearned()
+	return d.updateInventory(inv)
 }
 
 // restoreLogStarts puts the inventory's copy back if the checkpoint is missing, cannot be parsed, is a part of the copy, or differs
@@ -75,14 +77,14 @@ func (l *loading) restoreLogStarts(inv *inventory) {
 	for i, b := range raw[:min(len(raw), len(copied))] {
 		flipped += bits.OnesCount8(b ^ copied[i])
 	}
-	was, now := inv.LogStartsStamp, s.readWriteStamp(l.dir)
+	was, now := inv.LogStartsStamp, l.dir.readWriteStamp()
 	rewritten := was != writeStamp{} && now.Meta == was.Meta && now.Checkpoint > was.Checkpoint
 	if malformed != nil || len(raw) < len(copied) && flipped == 0 || len(raw) == len(copied) && flipped == 1 && !rewritten {
 		s.log.Warn("restoring a damaged checkpoint from its copy", "file", path)
 		if err := vfs.WriteFileAtomic(s.o.FS, path, []byte(copied)); err != nil {
 			s.log.Error("cannot restore a damaged checkpoint", "file", path, "err", err)
 		}
-		inv.LogStartsStamp = s.readWriteStamp(l.dir)
+		inv.LogStartsStamp = l.dir.readWriteStamp()
 	}
 }
 

@@ -127,7 +127,7 @@ func TestLogStartThatTheLogNeverReachedIsIgnored(t *testing.T) {
 			d := n.set.ByPath("/a")
 			d.writeMu.Lock()
 			defer d.writeMu.Unlock()
-			noError(n.t, n.set.writeHeld(d, checkpoint.LogStartFile, func(o checkpoint.Offsets) { o[tp("t", 0)] = 1000 }))
+			noError(n.t, d.writeHeld(checkpoint.LogStartFile, func(o checkpoint.Offsets) { o[tp("t", 0)] = 1000 }))
 		}, 0},
 		"damaged, after a reboot": {func(n *node) {
 			n.write(startsFile, "0\n1\nt 0 1000\n")

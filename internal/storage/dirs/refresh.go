@@ -31,43 +31,30 @@ func newTables() map[string]*table {
 	}
 }
 
-// putLocked is the only way to change s.current or s.future. A nil entry removes the partition.
-func putLocked(in map[checkpoint.TopicPartition]*entry, p checkpoint.TopicPartition, e *entry) {
-	if old := in[p]; old != nil {
-		old.dir.layout++
-	}
-	if e == nil {
-		delete(in, p)
-		return
-	}
-	in[p] = e
-	for _, t := range e.dir.tables {
-		t.changes.Add(e.log)
-	}
-}
-
 // refresh is the periodic write of one checkpoint file.
-func (s *Set) refresh(d *Dir, name string) error {
+func (d *Dir) refresh(name string) error {
 	d.writeMu.Lock()
 	defer d.writeMu.Unlock()
-	return s.refreshHeld(d, name)
+	d.checkpointing.Step()
+	defer d.checkpointing.End()
+	return d.refreshHeld(name)
 }
 
 // refreshHeld is refresh by the holder of writeMu.
-func (s *Set) refreshHeld(d *Dir, name string) error {
+func (d *Dir) refreshHeld(name string) error {
 	t := d.tables[name]
 	if t == nil {
-		return s.writeHeld(d, name, func(checkpoint.Offsets) {})
+		return d.writeHeld(name, func(checkpoint.Offsets) {})
 	}
 	changed := t.changes.Take()
-	s.mu.Lock()
+	d.mu.Lock()
 	layout := d.layout
-	moved, patchable := s.compareLocked(d, name, changed)
-	s.mu.Unlock()
+	moved, patchable := d.compareLocked(name, changed)
+	d.mu.Unlock()
 	if patchable {
-		return s.patch(d, name, moved)
+		return d.patch(name, moved)
 	}
-	if err := s.writeHeld(d, name, func(checkpoint.Offsets) {}); err != nil {
+	if err := d.writeHeld(name, func(checkpoint.Offsets) {}); err != nil {
 		return err
 	}
 	t.valid, t.layout = name != checkpoint.RecoveryPointFile || !d.pointsLost, layout
@@ -76,22 +63,22 @@ func (s *Set) refreshHeld(d *Dir, name string) error {
 
 // compareLocked returns the offsets of these logs that differ from the file or are missing in it. It returns false if the
 // table is not valid, or if the layout or the committed epochs have changed. writeMu is held too.
-func (s *Set) compareLocked(d *Dir, name string, logs []*storage.Log) (moved checkpoint.Offsets, ok bool) {
+func (d *Dir) compareLocked(name string, logs []*storage.Log) (moved checkpoint.Offsets, ok bool) {
 	if t := d.tables[name]; !t.valid || t.layout != d.layout {
 		return nil, false
 	}
 	moved = checkpoint.Offsets{}
 	for _, l := range logs {
 		p := checkpoint.TopicPartition{Topic: l.Topic(), Partition: l.Partition()}
-		current, future := s.current[p], s.future[p]
+		current, future := d.current[p], d.future[p]
 		if (current == nil || current.log != l) && (future == nil || future.log != l) {
 			continue // it is being deleted
 		}
-		if future != nil && future.dir == d {
+		if future != nil {
 			l = future.log // if both logs are here, the entry is the copy's
 		}
 		offset, _ := offsetFor(name, l)
-		if name == checkpoint.HighWatermarkFile && current != nil && current.dir == d &&
+		if name == checkpoint.HighWatermarkFile && current != nil &&
 			!slices.Equal(epochsBelow(current.log, offset), d.saved.Committed[p.String()]) {
 			return nil, false
 		}
@@ -103,7 +90,7 @@ func (s *Set) compareLocked(d *Dir, name string, logs []*storage.Log) (moved che
 }
 
 // patch replaces the file with one in which only these offsets differ; writeMu is held.
-func (s *Set) patch(d *Dir, name string, moved checkpoint.Offsets) error {
+func (d *Dir) patch(name string, moved checkpoint.Offsets) error {
 	t, offsets := d.tables[name], d.onDisk[name]
 	if len(moved) > 0 {
 		if t.order == nil {
@@ -123,7 +110,7 @@ func (s *Set) patch(d *Dir, name string, moved checkpoint.Offsets) error {
 			return offsets[p]
 		})
 	}
-	if err := s.replaceFile(d, name, t.text); err != nil {
+	if err := d.replaceFile(name, t.text); err != nil {
 		t.valid = false
 		return err
 	}
@@ -144,8 +131,8 @@ func insertSorted(list, added []checkpoint.TopicPartition) []checkpoint.TopicPar
 	return list
 }
 
-func (s *Set) replaceFile(d *Dir, name string, text []byte) error {
-	if err := vfs.WriteFileAtomic(s.o.FS, filepath.Join(d.Path, name), text); err != nil {
+func (d *Dir) replaceFile(name string, text []byte) error {
+	if err := vfs.WriteFileAtomic(d.o.FS, filepath.Join(d.Path, name), text); err != nil {
 		return fmt.Errorf("writing %s of %s: %w", name, d.Path, err)
 	}
 	return nil
@@ -156,7 +143,7 @@ func (s *Set) replaceFile(d *Dir, name string, text []byte) error {
 func (s *Set) CheckIdle() error {
 	for _, d := range s.Dirs() {
 		for _, name := range checkpointFiles() {
-			if d.tables[name] != nil && !s.isCurrent(d, name) {
+			if d.tables[name] != nil && !d.isCurrent(name) {
 				return fmt.Errorf("%s of %s is out of date for a log that is not queued", name, d.Path)
 			}
 		}
@@ -164,25 +151,25 @@ func (s *Set) CheckIdle() error {
 	return nil
 }
 
-func (s *Set) isCurrent(d *Dir, name string) bool {
+func (d *Dir) isCurrent(name string) bool {
 	d.writeMu.Lock()
 	defer d.writeMu.Unlock()
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	t := d.tables[name]
 	if !t.valid || t.layout != d.layout {
 		return true
 	}
 	var idle []*storage.Log
-	for _, m := range []map[checkpoint.TopicPartition]*entry{s.current, s.future} {
+	for _, m := range []map[checkpoint.TopicPartition]*entry{d.current, d.future} {
 		for _, e := range m {
-			if e.dir == d && !t.changes.Has(e.log) {
+			if !t.changes.Has(e.log) {
 				idle = append(idle, e.log)
 			}
 		}
 	}
-	moved, ok := s.compareLocked(d, name, idle)
-	wanted := s.collectLocked(d, name)
+	moved, ok := d.compareLocked(name, idle)
+	wanted := d.collectLocked(name)
 	for p := range d.onDisk[name] {
 		_, stays := wanted[p]
 		ok = ok && stays

@@ -4,24 +4,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 )
-
-// doomed is a log on its way out: renamed to -delete, removed from due on.
-type doomed struct {
-	path string
-	dir  *Dir
-	log  *storage.Log // nil when it was found at start and never opened
-	due  time.Time
-}
 
 // Log returns the partition's log and its directory; nil when this node has none that is online.
 func (s *Set) Log(p checkpoint.TopicPartition) (*storage.Log, *Dir) { return s.find(s.current, p) }
@@ -100,11 +90,11 @@ func (s *Set) Create(p checkpoint.TopicPartition, topicID, dirID uuid.UUID, futu
 	e, err = s.createIn(candidates, p, topicID, future)
 	s.mu.Lock()
 	delete(s.creating, slot{p, future})
-	if e != nil && (s.closed || e.dir.failed != nil) {
+	if e != nil && (s.closed.Load() || e.dir.failed != nil) {
 		err = &OfflineError{e.dir.Path, cmp.Or(e.dir.failed, storage.ErrClosed)}
 	} else if e != nil {
-		putLocked(s.slotsLocked(future), p, e)
-		s.fresh = append(s.fresh, fresh{p, e})
+		s.putLocked(slot{p, future}, e)
+		e.dir.noteCreated(fresh{p, e})
 	}
 	s.created.Broadcast()
 	s.mu.Unlock()
@@ -132,7 +122,7 @@ func (s *Set) reserve(p checkpoint.TopicPartition, dirID uuid.UUID, future bool)
 	for s.creating[slot{p, future}] != nil {
 		s.created.Wait()
 	}
-	if s.closed {
+	if s.closed.Load() {
 		return nil, nil, storage.ErrClosed
 	}
 	if e := s.slotsLocked(future)[p]; e != nil {
@@ -162,12 +152,12 @@ func (s *Set) createIn(candidates []*Dir, p checkpoint.TopicPartition, topicID u
 	}
 	var err error
 	for _, d := range candidates {
-		o := s.logOptions(p, d, filepath.Join(d.Path, name))
+		o := d.logOptions(p, filepath.Join(d.Path, name))
 		o.TopicID, o.Evidence.HadCleanShutdown = topicID, true
 		if err = d.admitLog(p); err != nil {
 			continue
 		}
-		if err = s.forget(d, p); err != nil {
+		if err = d.forget(p); err != nil {
 			err = &storage.DiskError{Dir: o.Dir, Op: "create", Err: err}
 		} else {
 			var log *storage.Log
@@ -214,29 +204,11 @@ func (s *Set) candidatesLocked(p checkpoint.TopicPartition, dirID uuid.UUID, fut
 	if future {
 		return nil, errors.New("the directory of a future log must be named")
 	}
-	open := slices.DeleteFunc(slices.Clone(live), s.cordonedLocked)
-	switch len(open) {
-	case 0:
-		return live[:1], nil // as Kafka: a replica that is already assigned to this node must go somewhere
-	case 1:
-		return open, nil
-	}
-	all, ofTopic := map[*Dir]int{}, map[*Dir]int{}
-	count := func(d *Dir, topic string) {
-		if all[d]++; topic == p.Topic {
-			ofTopic[d]++
-		}
-	}
-	for _, m := range []map[checkpoint.TopicPartition]*entry{s.current, s.future} {
-		for other, e := range m {
-			count(e.dir, other.Topic)
-		}
-	}
+	chooser := s.NewChooser()
 	for other, d := range s.creating {
-		count(d, other.p.Topic)
+		chooser.count(d, other.p.Topic)
 	}
-	sortForNewLog(open, ofTopic, all)
-	return open, nil
+	return chooser.rankLocked(p.Topic), nil
 }
 
 // Delete takes the partition's log (or its future copy) out of the registry and renames its directory; the files are
@@ -265,35 +237,31 @@ func (s *Set) SetAside(p checkpoint.TopicPartition) (string, error) {
 }
 
 func (s *Set) retire(p checkpoint.TopicPartition, future bool, kind storage.Kind) error {
-	from := s.current
-	if future {
-		from = s.future
-	}
 	s.mu.Lock()
-	e := from[p]
-	putLocked(from, p, nil)
+	e := s.slotsLocked(future)[p]
+	s.putLocked(slot{p, future}, nil)
 	s.mu.Unlock()
 	if e == nil {
 		_, err := s.retireFailed(p, future, kind)
 		return err
 	}
 	if err := e.log.Rename(kind, s.o.Rand); kind == storage.Deleted && vfs.OutOfSpace(err) {
-		return s.removeOpenInPlace(p, e)
+		return e.dir.removeOpenInPlace(p, e.log)
 	} else if err != nil {
-		err = s.judge(e.dir, err)
-		s.putBack(from, p, e)
+		err = e.dir.judge(err)
+		s.putBack(slot{p, future}, e)
 		return err
 	}
-	return s.retired(p, e, kind)
+	return e.dir.retired(p, e.log, kind)
 }
 
 // putBack keeps a log that could not be renamed in the registry, so that it is closed with the others. In a directory
 // that has failed it is closed at once.
-func (s *Set) putBack(to map[checkpoint.TopicPartition]*entry, p checkpoint.TopicPartition, e *entry) {
+func (s *Set) putBack(at slot, e *entry) {
 	s.mu.Lock()
 	failed := e.dir.failed != nil
 	if !failed {
-		putLocked(to, p, e)
+		s.putLocked(at, e)
 	}
 	s.mu.Unlock()
 	if failed {
@@ -303,10 +271,16 @@ func (s *Set) putBack(to map[checkpoint.TopicPartition]*entry, p checkpoint.Topi
 
 // retireFailed does the same for a partition whose log could not be opened: only its directory is renamed.
 func (s *Set) retireFailed(p checkpoint.TopicPartition, future bool, kind storage.Kind) (string, error) {
-	s.retries.Lock()
-	defer s.retries.Unlock()
 	s.mu.Lock()
 	i := s.findFailureLocked(p, future)
+	if i >= 0 { // wait for an attempt to open it, and look again
+		d := s.failures[i].Dir
+		s.mu.Unlock()
+		d.retries.Lock()
+		defer d.retries.Unlock()
+		s.mu.Lock()
+		i = s.findFailureLocked(p, future)
+	}
 	if i < 0 {
 		s.mu.Unlock()
 		return "", nil
@@ -314,7 +288,7 @@ func (s *Set) retireFailed(p checkpoint.TopicPartition, future bool, kind storag
 	f := s.failures[i]
 	s.failures = slices.Delete(s.failures, i, i+1)
 	s.mu.Unlock()
-	return s.renameFailed(f, kind)
+	return f.Dir.renameFailed(f, kind)
 }
 
 func (s *Set) findFailureLocked(p checkpoint.TopicPartition, future bool) int {
@@ -327,45 +301,6 @@ func (s *Set) findFailureLocked(p checkpoint.TopicPartition, future bool) int {
 	})
 }
 
-// renameFailed renames the directory of a log that is not open and not among the failures any more.
-func (s *Set) renameFailed(f Failure, kind storage.Kind) (string, error) {
-	p := f.Partition
-	s.mu.Lock()
-	f.Dir.forgetKeptLocked(p)
-	s.mu.Unlock()
-	to := filepath.Join(f.Dir.Path, storage.RenamedDirName(p.Topic, p.Partition, kind, s.o.Rand))
-	if err := errors.Join(s.o.FS.Rename(f.Path, to), s.o.FS.SyncDir(f.Dir.Path)); kind == storage.Deleted && vfs.OutOfSpace(err) {
-		return "", s.removeInPlace(f.Dir, f.Path)
-	} else if err != nil {
-		return "", s.judge(f.Dir, &storage.DiskError{Dir: f.Path, Op: "rename", Err: err})
-	}
-	if kind == storage.Deleted {
-		s.doom(doomed{path: to, dir: f.Dir, due: s.o.Clock.Now().Add(s.deleteDelay(p))})
-	}
-	s.log.Info("renamed the log of a partition that was offline", "partition", p.String(), "dir", to)
-	return to, nil
-}
-
-// retired sees to a log that has been renamed and is in the registry no more.
-func (s *Set) retired(p checkpoint.TopicPartition, e *entry, kind storage.Kind) error {
-	s.mu.Lock()
-	e.dir.renamed = true
-	s.mu.Unlock()
-	s.dropCleaned(p, e.dir)
-	if kind == storage.Deleted {
-		s.log.Info("log is to be deleted", "partition", p.String(), "dir", e.log.Dir())
-		s.doom(doomed{path: e.log.Dir(), dir: e.dir, log: e.log, due: s.o.Clock.Now().Add(s.deleteDelay(p))})
-		return nil
-	}
-	s.log.Warn("log is damaged or known to no metadata: kept as stray", "partition", p.String(), "dir", e.log.Dir())
-	err := s.judge(e.dir, e.log.Close())
-	if err != nil && !storage.DiskFailed(err) { // its records are kept, and nothing opens it again
-		s.log.Warn("cannot close a stray log cleanly", "dir", e.log.Dir(), "err", err)
-		return nil
-	}
-	return err
-}
-
 // Promote makes the future copy of a partition its log, and dooms the old one. With an error the old one stays in use.
 func (s *Set) Promote(p checkpoint.TopicPartition, future *storage.Log) error {
 	s.mu.Lock()
@@ -374,11 +309,11 @@ func (s *Set) Promote(p checkpoint.TopicPartition, future *storage.Log) error {
 		s.mu.Unlock()
 		return fmt.Errorf("%s is not the future log of partition %s any more", future.Dir(), p)
 	}
-	putLocked(s.future, p, nil)
-	putLocked(s.current, p, next)
+	s.putLocked(slot{p: p}, next) // first, or a checkpoint in between would miss the log
+	s.putLocked(slot{p: p, future: true}, nil)
 	s.mu.Unlock()
 	// Without its recovery point on disk, a crash would cut the only copy at the first gap that compaction left.
-	err := s.write(next.dir, checkpoint.RecoveryPointFile)
+	err := next.dir.write(checkpoint.RecoveryPointFile)
 	if err != nil {
 		err = &storage.DiskError{Dir: next.log.Dir(), Op: "checkpoint", Err: err}
 	} else {
@@ -390,13 +325,13 @@ func (s *Set) Promote(p checkpoint.TopicPartition, future *storage.Log) error {
 		}
 	}
 	if err != nil {
-		err = s.judge(next.dir, err)
-		s.putBack(s.future, p, next)
+		err = next.dir.judge(err)
+		s.putBack(slot{p: p, future: true}, next)
 		s.mu.Lock()
-		putLocked(s.current, p, nil)
+		s.putLocked(slot{p: p}, nil)
 		s.mu.Unlock()
 		if old != nil {
-			s.putBack(s.current, p, old)
+			s.putBack(slot{p: p}, old)
 		}
 		return err
 	}
@@ -405,145 +340,50 @@ func (s *Set) Promote(p checkpoint.TopicPartition, future *storage.Log) error {
 		return nil
 	}
 	if err = old.log.Rename(storage.Deleted, s.o.Rand); err == nil {
-		return s.retired(p, old, storage.Deleted)
+		return old.dir.retired(p, old.log, storage.Deleted)
 	}
 	if vfs.OutOfSpace(err) {
-		err = s.removeOpenInPlace(p, old)
+		err = old.dir.removeOpenInPlace(p, old.log)
 	}
 	if err != nil {
 		// The copy is in use already: the move stands.
 		s.log.Error("cannot rename the log that was moved away: remove it by hand before the next start",
-			"partition", p.String(), "dir", old.log.Dir(), "err", s.judge(old.dir, err))
+			"partition", p.String(), "dir", old.log.Dir(), "err", old.dir.judge(err))
 		old.log.Abandon()
 	}
 	return nil
 }
 
-func (s *Set) doom(d doomed) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.doomed = append(s.doomed, d)
-}
-
-// deleteFor is how long one Tick may remove logs; the others wait for the next.
-const deleteFor = 200 * time.Millisecond
-
-// Tick syncs what was made and renamed, removes the logs whose time has come, and retries those that a shortage kept closed.
-// The owner calls it every second or so.
-func (s *Set) Tick(now time.Time) {
-	s.SyncNames()
-	defer s.retryFailures(now) // after the removals, which make room
-	defer s.refillReserves()
-	due, start := s.takeDue(now), s.o.Clock.Now()
-	for i, d := range due {
-		if s.o.Clock.Now().Sub(start) > deleteFor {
-			s.mu.Lock()
-			s.doomed = append(s.doomed, due[i:]...)
-			s.mu.Unlock()
-			return
-		}
-		s.remove(d)
-	}
-}
-
-// takeDue takes the logs off the list whose time has come.
-func (s *Set) takeDue(now time.Time) (due []doomed) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.doomed = slices.DeleteFunc(s.doomed, func(d doomed) bool {
-		switch {
-		case d.dir.failed != nil:
-			return true
-		case d.due.After(now):
-			return false
-		}
-		due = append(due, d)
-		return true
-	})
-	return due
-}
-
-func (s *Set) remove(d doomed) {
-	var err error
-	if d.log != nil {
-		err = d.log.Delete()
+// putLocked is the only way to change which log is in a slot. A nil entry empties the slot.
+func (s *Set) putLocked(at slot, e *entry) {
+	index := s.slotsLocked(at.future)
+	old := index[at.p]
+	if e == nil {
+		delete(index, at.p)
 	} else {
-		err = s.o.FS.RemoveAll(d.path)
+		index[at.p] = e
+		e.dir.addLog(at, e)
 	}
-	switch {
-	case errors.Is(err, storage.ErrClosed): // its directory failed meanwhile
-	case storage.Transient(err), errors.Is(err, fs.ErrExist):
-		s.log.Warn("cannot delete a log; retrying", "dir", d.path, "err", err)
-		s.doom(doomed{path: d.path, dir: d.dir, due: s.o.Clock.Now().Add(10 * time.Second)})
-	case err != nil:
-		s.Fail(d.dir, fmt.Errorf("deleting %s: %w", d.path, err))
-	default:
-		s.log.Info("deleted log", "dir", d.path)
+	if old != nil && old != e {
+		old.dir.removeLog(at, old)
 	}
 }
 
-// judge takes the directory offline when err says so, and returns err.
-func (s *Set) judge(d *Dir, err error) error {
-	if storage.DiskFailed(err) {
-		s.Fail(d, err)
-	}
-	return err
-}
-
-// Report takes the directory of a log offline when err, returned by one of the log's methods, says that its disk has
-// failed, and tells whether it did say so. The caller must not be inside a call of a log.
-func (s *Set) Report(err error) bool {
-	var disk *storage.DiskError
-	if !errors.As(err, &disk) || !storage.DiskFailed(err) {
-		return false
-	}
-	d := s.byPath(filepath.Dir(disk.Dir))
-	if d == nil {
-		return false
-	}
-	s.Fail(d, err)
-	return true
-}
-
-// Fail takes a directory offline after a failed disk operation. The first call counts; a shortage of space or
-// file descriptors never does.
-func (s *Set) Fail(d *Dir, err error) {
-	switch {
-	case !storage.Transient(err):
-		s.takeOffline(d, err)
-	case vfs.OutOfDescriptors(err):
-		s.log.Warn("out of file descriptors; raise the limit (ulimit -n)", "dir", d.Path, "err", err)
-	default:
-		s.log.Warn("disk is full", "dir", d.Path, "err", err)
-	}
-}
-
-func (s *Set) takeOffline(d *Dir, err error) {
+// ReadFailedTopicID returns the topic id of a log that could not be opened, or zero if there is no
+// such log or its id is unknown.
+func (s *Set) ReadFailedTopicID(p checkpoint.TopicPartition, future bool) uuid.UUID {
 	s.mu.Lock()
-	if d.failed != nil {
+	i := s.findFailureLocked(p, future)
+	if i < 0 {
 		s.mu.Unlock()
-		return
+		return uuid.Zero
 	}
-	d.failed = err
-	s.checkFatalLocked(d)
-	var logs []*storage.Log
-	for _, m := range []map[checkpoint.TopicPartition]*entry{s.current, s.future} {
-		for p, e := range m {
-			if e.dir == d {
-				logs = append(logs, e.log)
-				putLocked(m, p, nil)
-			}
-		}
-	}
+	dir := s.failures[i].Path
 	s.mu.Unlock()
-	s.log.Error("log directory is offline", "dir", d.Path, "logs", len(logs), "err", err)
-	if err := s.removeHint(d); err != nil {
-		s.log.Error("the hint of a faster recovery stays: remove it before the next start", "file", filepath.Join(d.Path, hintFile), "err", err)
+	m, err := checkpoint.ReadPartitionMetadata(s.o.FS, filepath.Join(dir, checkpoint.PartitionFile))
+	if err != nil {
+		s.log.Warn("cannot tell which topic an offline log belongs to; keeping it", "dir", dir, "err", err)
+		return uuid.Zero
 	}
-	if s.o.Offline != nil {
-		s.o.Offline(d, logs, err)
-	}
-	for _, l := range logs {
-		l.Abandon()
-	}
+	return m.TopicID
 }

@@ -24,23 +24,24 @@ type retries struct {
 }
 
 // retryFailures opens the logs again that a full disk or a lack of file descriptors kept closed.
-func (s *Set) retryFailures(now time.Time) {
-	for _, f := range s.reopenFailures(now) {
-		s.log.Info("opened a log that a shortage had kept closed", "partition", f.Partition.String(), "dir", f.Path)
-		if s.o.Loaded != nil {
-			s.o.Loaded(f.Partition)
+func (d *Dir) retryFailures(now time.Time) {
+	for _, f := range d.reopenFailures(now) {
+		d.log.Info("opened a log that a shortage had kept closed", "partition", f.Partition.String(), "dir", f.Path)
+		if d.o.Loaded != nil {
+			d.o.Loaded(f.Partition)
 		}
 	}
 }
 
-func (s *Set) reopenFailures(now time.Time) (opened []Failure) {
-	r := &s.retries
+func (d *Dir) reopenFailures(now time.Time) (opened []Failure) {
+	s := d.set
+	r := &d.retries
 	r.Lock()
 	defer r.Unlock()
 	s.mu.Lock()
 	loads := s.loads
 	waiting := slices.DeleteFunc(slices.Clone(s.failures), func(f Failure) bool {
-		return !storage.Transient(f.Err) || f.Dir.failed != nil || s.closed || len(s.loading) > 0
+		return f.Dir != d || !storage.Transient(f.Err) || d.failed != nil || s.closed.Load() || len(s.loading) > 0
 	})
 	s.mu.Unlock()
 	if len(waiting) == 0 || now.Before(r.due) {
@@ -70,7 +71,7 @@ func (l *loading) retry(failure Failure) bool {
 	}
 	s.mu.Unlock()
 	if err != nil {
-		if !storage.Transient(s.judge(l.dir, err)) {
+		if !storage.Transient(l.dir.judge(err)) {
 			s.log.Error("partition is offline: its log cannot be opened", "partition", f.p.String(), "dir", f.path, "err", err)
 		}
 		return false

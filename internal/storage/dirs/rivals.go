@@ -23,31 +23,30 @@ func (e *rivalError) Error() string {
 }
 
 // Settle decides between logs of several topics that had one name, of which Load serves the first that it has found. The
-// one of the topic that the image holds is served from now on, and the others are kept as stray. topicID says which topic
+// one of the topic that the image holds is served from now on, and the others are kept as stray. id says which topic
 // of that name this node has a replica of, uuid.Zero when none. The error tells of those that could not be settled.
-func (s *Set) Settle(topicID func(p checkpoint.TopicPartition) uuid.UUID) error {
+func (s *Set) Settle(p checkpoint.TopicPartition, id uuid.UUID) error {
 	var errs []error
-	for _, f := range s.takeRivals() {
+	for _, f := range s.takeRivals(p) {
 		var rival *rivalError
-		id := topicID(f.Partition)
 		served, _ := s.Log(f.Partition)
 		if errors.As(f.Err, &rival) && rival.topicID == id && (served == nil || served.TopicID() != id) {
 			errs = append(errs, s.serveRival(f))
 		} else {
-			_, err := s.renameFailed(f, storage.Stray)
+			_, err := f.Dir.renameFailed(f, storage.Stray)
 			errs = append(errs, err)
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// takeRivals takes the rivals out of the failures.
-func (s *Set) takeRivals() (rivals []Failure) {
+// takeRivals takes a partition's rivals out of the failures.
+func (s *Set) takeRivals(p checkpoint.TopicPartition) (rivals []Failure) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var others []Failure
 	for _, f := range s.failures {
-		if f.Dir.failed == nil && errors.As(f.Err, new(*rivalError)) {
+		if f.Partition == p && f.Dir.failed == nil && errors.As(f.Err, new(*rivalError)) {
 			rivals = append(rivals, f)
 		} else {
 			others = append(others, f)
@@ -67,7 +66,7 @@ func (s *Set) serveRival(f Failure) error {
 		s.mu.Lock()
 		s.failures = append(s.failures, f)
 		s.mu.Unlock()
-		return fmt.Errorf("serving %s: %w", f.Path, s.judge(f.Dir, err))
+		return fmt.Errorf("serving %s: %w", f.Path, f.Dir.judge(err))
 	}
 	s.log.Info("log is that of the present topic", "partition", f.Partition.String(), "dir", f.Path)
 	return nil
@@ -75,15 +74,15 @@ func (s *Set) serveRival(f Failure) error {
 
 // reopen opens a rival again, which enter has closed.
 func (s *Set) reopen(f Failure) error {
-	o := s.logOptions(f.Partition, f.Dir, f.Path)
-	s.mu.Lock()
+	o := f.Dir.logOptions(f.Partition, f.Path)
+	f.Dir.mu.Lock()
 	kept := func(file string) int64 { return f.Dir.kept[file][f.Partition] }
 	o.Evidence = storage.Evidence{
 		HadCleanShutdown: true, Unlisted: true, // the entries are from before enter closed it
 		RecoveryPoint: kept(checkpoint.RecoveryPointFile), LogStart: kept(checkpoint.LogStartFile), Cleaned: kept(checkpoint.CleanerOffsetFile),
 	}
 	high := kept(checkpoint.HighWatermarkFile)
-	s.mu.Unlock()
+	f.Dir.mu.Unlock()
 	log, err := storage.Open(o)
 	if err != nil {
 		return err
@@ -91,13 +90,15 @@ func (s *Set) reopen(f Failure) error {
 	log.SetHighWatermark(high)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	f.Dir.forgetKeptLocked(f.Partition)
-	putLocked(s.current, f.Partition, &entry{log, f.Dir})
+	s.putLocked(slot{p: f.Partition}, &entry{log, f.Dir})
+	f.Dir.forgetKept(f.Partition)
 	return nil
 }
 
-// forgetKeptLocked drops the checkpoint entries that were kept for a log that could not be served.
-func (d *Dir) forgetKeptLocked(p checkpoint.TopicPartition) {
+// forgetKept drops the checkpoint entries that were kept for a log that could not be served.
+func (d *Dir) forgetKept(p checkpoint.TopicPartition) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	for _, offsets := range d.kept {
 		if _, kept := offsets[p]; kept {
 			d.layout++
@@ -116,7 +117,7 @@ func (s *Set) settleFailures(p checkpoint.TopicPartition) {
 		}
 		if served != nil && errors.As(f.Err, new(*storage.CorruptError)) && !s.ofOtherTopic(f.Path, served.TopicID()) {
 			s.log.Warn("keeping a damaged second copy of a log as stray", "partition", p.String(), "dir", f.Path, "served", served.Dir(), "err", f.Err)
-			_, err := s.renameFailed(f, storage.Stray)
+			_, err := f.Dir.renameFailed(f, storage.Stray)
 			if err == nil {
 				s.mu.Lock()
 				s.failures = slices.DeleteFunc(s.failures, func(other Failure) bool { return other.Path == f.Path })

@@ -55,53 +55,8 @@ type Options struct {
 	Loaded func(p checkpoint.TopicPartition)
 }
 
-// Dir is one log directory.
-type Dir struct {
-	Path string
-	ID   uuid.UUID // directory.id; zero when the directory was offline from the start
-
-	// writeMu serializes the writers of this directory's checkpoint files and is held over their writes, so a disk that hangs
-	// delays no other. Order: the locks of a log (a truncation lowers the recovery point), writeMu, Set.mu. With writeMu or
-	// Set.mu held only lock-free methods of logs are used.
-	writeMu sync.Mutex
-
-	// failed is why the directory is offline; nil while it is live. Guarded by Set.mu.
-	failed error
-	// renamed says that logs were renamed since the last SyncNames. Guarded by Set.mu.
-	renamed bool
-	// unsynced says that the last SyncNames met a full disk. Guarded by Set.mu.
-	unsynced bool
-	lock     io.Closer // nil when offline from the start
-	data     bool      // one of log.dirs; false for a metadata directory of its own
-	// kept holds checkpoint entries of partitions that are not loaded yet, or failed to, so that a repair finds them.
-	// Guarded by Set.mu.
-	kept map[string]checkpoint.Offsets // by file name
-	// onDisk is what the checkpoint files say, by file name. Guarded by writeMu once Find has returned.
-	onDisk map[string]checkpoint.Offsets
-	// tables speed up the periodic checkpoints, by file name. The map is fixed.
-	tables map[string]*table
-	// layout counts the changes of kept, and the logs that have left the directory. Guarded by Set.mu.
-	layout uint64
-	// saved is the inventory that the running node wrote last. Guarded by writeMu.
-	saved inventory
-	// pointsLost means that the recovery point checkpoint was missing or unreadable and must not be replaced yet; see
-	// restorePoints. Guarded by writeMu.
-	pointsLost bool
-	// linked holds the paths of logs that are symbolic links, perhaps to another volume. Fixed once Find has returned.
-	linked map[string]bool
-	// cleaned is what cleaner-offset-checkpoint says. Guarded by Set.mu once Find has returned.
-	cleaned checkpoint.Offsets
-	// learned is how far Weir's own cleaner has come, by partition name; see trustedLocked. Guarded like cleaned.
-	learned map[string]int64
-	extents extentFiles
-	gate    *space.Gate // nil without a reserve; fixed after Open
-	// reserveFailed means that a failure of the reserve was logged, and lasts.
-	reserveFailed atomic.Bool
-	// free and total are the bytes of the last RecordSpace; total is 0 while they are unknown.
-	free, total atomic.Uint64
-}
-
-// Set is the log directories of this node. Its methods may be used concurrently.
+// Set is the log directories of this node. It knows which one holds a partition, and chooses one for a new log.
+// Its methods may be used concurrently.
 type Set struct {
 	o         Options
 	log       *slog.Logger
@@ -111,21 +66,18 @@ type Set struct {
 	fatal     chan error // holds the first failure that the node cannot survive
 	readOnly  bool       // see Check
 
-	retries retries // its lock comes before all others
+	closed atomic.Bool // set under mu
 
 	// mu guards what follows; it is held for memory work only.
 	mu       sync.Mutex
 	current  map[checkpoint.TopicPartition]*entry
 	future   map[checkpoint.TopicPartition]*entry
 	creating map[slot]*Dir                     // taken by a Create that is at work, with where it tries first
-	fresh    []fresh                           // made since the last SyncNames
 	created  sync.Cond                         // on mu: creating has lost an element
 	loads    []*loading                        // what Find has found, nil before
 	loading  map[checkpoint.TopicPartition]int // how many logs of each Load has still to open
 	failures []Failure
-	doomed   []doomed
 	cordoned []string
-	closed   bool
 }
 
 // dirGroup returns a group that runs one function for each directory.
@@ -197,9 +149,9 @@ func (s *Set) nameDirs() error {
 		if s.byPath(path) != nil {
 			return fmt.Errorf("log directory %s is configured twice", path)
 		}
-		s.dirs = append(s.dirs, &Dir{
-			Path: path, data: true, kept: map[string]checkpoint.Offsets{}, onDisk: map[string]checkpoint.Offsets{}, tables: newTables(),
-		})
+		d := newDir(s, path)
+		d.data = true
+		s.dirs = append(s.dirs, d)
 	}
 	for _, d := range s.dirs {
 		d.extents.files = newExtents(s.o.Cores, len(s.dirs))
@@ -208,7 +160,7 @@ func (s *Set) nameDirs() error {
 	if s.o.MetadataDir != "" {
 		path := filepath.Clean(s.o.MetadataDir)
 		if s.metadata = s.byPath(path); s.metadata == nil {
-			s.metadata = &Dir{Path: path}
+			s.metadata = newDir(s, path)
 			s.dirs = append(s.dirs, s.metadata)
 		}
 	}
@@ -310,7 +262,7 @@ func (s *Set) checkMetadataPlace() error {
 }
 
 func (s *Set) adviseOnSecondLog(other *Dir) string {
-	switch here, there := s.mayHoldMetadata(s.metadata), s.mayHoldMetadata(other); {
+	switch here, there := s.metadata.mayHoldMetadata(), other.mayHoldMetadata(); {
 	case here && there:
 		return "both have been used: compare them with weir dump-log, and move the outdated one out of the log directories"
 	case there:
@@ -322,9 +274,9 @@ func (s *Set) adviseOnSecondLog(other *Dir) string {
 }
 
 // mayHoldMetadata reports false if the directory has at most the snapshot that formatting writes.
-func (s *Set) mayHoldMetadata(d *Dir) bool {
+func (d *Dir) mayHoldMetadata() bool {
 	const firstSnapshot = "00000000000000000000-0000000000.checkpoint"
-	entries, err := s.o.FS.ReadDir(filepath.Join(d.Path, metadataLogDir))
+	entries, err := d.o.FS.ReadDir(filepath.Join(d.Path, metadataLogDir))
 	if err != nil {
 		return !errors.Is(err, fs.ErrNotExist)
 	}
@@ -336,6 +288,9 @@ func (s *Set) ClusterID() string { return s.clusterID }
 
 // MetadataDir is the directory of the metadata log.
 func (s *Set) MetadataDir() *Dir { return s.metadata }
+
+// AllDirs returns the directories of log.dirs in their order, including those that are offline.
+func (s *Set) AllDirs() []*Dir { return slices.Clone(s.dirs[:len(s.o.LogDirs)]) }
 
 // Dirs returns the directories of log.dirs that are live, in their order.
 func (s *Set) Dirs() []*Dir {

@@ -34,27 +34,25 @@ func (s *Set) reserveSpace() {
 			d.RecordSpace(free, total)
 			size = min(size, int64(total/100))
 		}
-		s.reportReserve(d, reserve.Resize(size))
+		d.reportReserve(reserve.Resize(size))
 		d.gate = &space.Gate{FS: s.o.FS, Dir: d.Path, Reserve: reserve, Refused: s.o.Full}
 	}
 	s.o.FS = space.Lend(s.o.FS, s.findClaims)
 }
 
-// refillReserves also makes the gates notice what others have written.
-func (s *Set) refillReserves() {
-	for _, d := range s.Dirs() {
-		if d.gate == nil {
-			continue
-		}
-		d.gate.Expire()
-		s.reportReserve(d, d.gate.Reserve.Restore())
+// refillReserve also makes the gate notice what others have written.
+func (d *Dir) refillReserve() {
+	if d.gate == nil {
+		return
 	}
+	d.gate.Expire()
+	d.reportReserve(d.gate.Reserve.Restore())
 }
 
 // reportReserve warns once of a reserve that fails. The logs can do without it, and notice a failed disk themselves.
-func (s *Set) reportReserve(d *Dir, err error) {
+func (d *Dir) reportReserve(err error) {
 	if reported := d.reserveFailed.Swap(err != nil); err != nil && !reported {
-		s.log.Warn("cannot reserve disk space", "dir", d.Path, "err", err)
+		d.log.Warn("cannot reserve disk space", "dir", d.Path, "err", err)
 	}
 }
 

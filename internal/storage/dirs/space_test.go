@@ -94,7 +94,7 @@ func (n *smallNode) free(apply remedy) {
 			n.t.Fatal(err)
 		}
 	}
-	n.set.ExpediteDeletions(n.set.Dirs()[0])
+	n.set.Dirs()[0].ExpediteDeletions()
 	n.set.Tick(n.clock.Now())
 	l, _ := n.set.Log(tp("t", 0))
 	if l == nil {

@@ -11,49 +11,65 @@ type fresh struct {
 	e *entry
 }
 
-// SyncNames makes what Create and Delete have done since the last call survive a power cut, many logs at once. It waits for
-// the disk, which neither of them does. What a full disk did not allow is left to the next call.
-func (s *Set) SyncNames() {
-	s.mu.Lock()
-	made := map[*Dir][]fresh{}
-	for _, f := range s.fresh {
-		if s.current[f.p] == f.e || s.future[f.p] == f.e {
-			made[f.e.dir] = append(made[f.e.dir], f)
+func (d *Dir) noteCreated(log fresh) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.fresh = append(d.fresh, log)
+}
+
+// SyncNames makes what Create and Delete have done since the last call survive a power cut, many logs at once.
+// It waits for the disk, which neither of them does. What a full disk did not allow is left to the next call.
+func (d *Dir) SyncNames() {
+	created, changed := d.takeUnsynced()
+	if !changed {
+		return
+	}
+	err := d.syncCreated(created)
+	full := storage.Transient(err)
+
+	d.mu.Lock()
+	if full {
+		d.fresh = append(d.fresh, created...)
+		d.renamed = true
+	}
+	warned := d.unsynced
+	d.unsynced = full
+	d.mu.Unlock()
+
+	if full && !warned {
+		d.log.Warn("new logs are not yet durable; retrying", "dir", d.Path, "err", err)
+	}
+}
+
+// takeUnsynced returns the new logs that are still here, and whether any name has changed.
+func (d *Dir) takeUnsynced() (created []fresh, changed bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, f := range d.fresh {
+		if d.current[f.p] == f.e || d.future[f.p] == f.e {
+			created = append(created, f)
 		}
 	}
-	s.fresh = nil
-	var list []*Dir
-	for _, d := range s.liveLocked() {
-		if d.renamed || len(made[d]) > 0 {
-			list = append(list, d)
-		}
-		d.renamed = false
-	}
-	s.mu.Unlock()
-	for _, d := range list {
-		var unsynced []*storage.Log
-		for _, f := range made[d] {
-			if f.e.log.IsNew() {
-				unsynced = append(unsynced, f.e.log)
-			}
-		}
-		err := s.judge(d, storage.SyncNewLogs(s.o.FS, d.Path, unsynced))
-		if err == nil {
-			if err = s.listNew(d, made[d]); err != nil && !storage.Transient(err) {
-				s.Fail(d, err)
-			}
-		}
-		full := storage.Transient(err)
-		s.mu.Lock()
-		if full {
-			s.fresh = append(s.fresh, made[d]...)
-			d.renamed = true
-		}
-		told := d.unsynced
-		d.unsynced = full
-		s.mu.Unlock()
-		if full && !told {
-			s.log.Warn("new logs are not yet durable; retrying", "dir", d.Path, "err", err)
+	changed = d.renamed || len(created) > 0
+	d.fresh = nil
+	d.renamed = false
+	return created, changed
+}
+
+func (d *Dir) syncCreated(created []fresh) error {
+	var logs []*storage.Log
+	for _, f := range created {
+		if f.e.log.IsNew() {
+			logs = append(logs, f.e.log)
 		}
 	}
+	err := storage.SyncNewLogs(d.o.FS, d.Path, logs)
+	if err != nil {
+		return d.judge(err)
+	}
+	err = d.listNew(created)
+	if err != nil && !storage.Transient(err) {
+		d.set.Fail(d, err)
+	}
+	return err
 }

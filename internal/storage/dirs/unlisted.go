@@ -15,19 +15,19 @@ func (l *loading) savePoints() error {
 	if !l.pointsBehind.Load() {
 		return nil
 	}
-	if err := l.set.write(l.dir, checkpoint.RecoveryPointFile); !storage.Transient(err) {
+	if err := l.dir.write(checkpoint.RecoveryPointFile); !storage.Transient(err) {
 		return err
 	}
 	return nil // the periodic checkpoint retries, and reports the shortage
 }
 
 // listNew gives new logs their entries in the recovery point checkpoint, with one write.
-func (s *Set) listNew(d *Dir, logs []fresh) error {
+func (d *Dir) listNew(logs []fresh) error {
 	d.writeMu.Lock()
 	defer d.writeMu.Unlock()
 	for _, f := range logs {
 		if _, listed := d.onDisk[checkpoint.RecoveryPointFile][f.p]; !listed {
-			return s.refreshHeld(d, checkpoint.RecoveryPointFile)
+			return d.refreshHeld(checkpoint.RecoveryPointFile)
 		}
 	}
 	return nil
