@@ -102,7 +102,7 @@ func New(o Options) *Client {
 		o.Dial = DialTCP
 	}
 	if o.Resolve == nil {
-		o.Resolve = net.DefaultResolver.LookupHost
+		o.Resolve = lookUpHost
 	}
 	if o.DialTimeout <= 0 {
 		o.DialTimeout = defaultDialTimeout
