@@ -128,6 +128,9 @@ func chooseDirectory(
 		volumes.Hold = nil
 	}
 	dir, err := volumes.KafkaDir(report.Node.LogDirs[0], id)
+	if errors.Is(err, fs.ErrPermission) {
+		return nil, fmt.Errorf("%w\nhint: %s", err, volumes.User.OwnerHint())
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -31,8 +31,13 @@ type User struct{ UID, GID int }
 
 // OwnerHint says how to let the user write to a volume. The image has no chown, and the host's path is unknown here.
 func (u User) OwnerHint() string {
-	return fmt.Sprintf("the node runs as user %[1]d and group %[2]d, so run `sudo chown -R %[1]d:%[2]d DIRECTORY` "+
+	hint := fmt.Sprintf("the node runs as user %[1]d and group %[2]d, so run `sudo chown -R %[1]d:%[2]d DIRECTORY` "+
 		"on the volume's directory on the host", u.UID, u.GID)
+	// At each mount, an empty volume gets the owner of the image's directory again: user 1000 and group 0.
+	if u.UID != 1000 && u.GID != 0 {
+		hint += fmt.Sprintf(" (Docker undoes that for an empty named volume, so there use `--user %d:0`)", u.UID)
+	}
+	return hint
 }
 
 // claimFile marks a volume that a Kafka node found empty and took unasked. Containers may share such a volume, because earlier

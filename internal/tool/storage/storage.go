@@ -13,8 +13,10 @@ package storage
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"strconv"
 	"strings"
 	"time"
@@ -177,7 +179,23 @@ func (j *job) format() error {
 			j.Hint("fix before the start: %s", line)
 		}
 	}
-	return format.Format(o)
+	err = format.Format(o)
+	if errors.Is(err, fs.ErrPermission) {
+		j.suggestOwner(node)
+	}
+	return err
+}
+
+// suggestOwner does not name the current user, who may have forgotten sudo.
+func (j *job) suggestOwner(node *config.Node) {
+	dirs := []string{cli.Quote(node.MetadataDir)}
+	for _, dir := range node.LogDirs {
+		if dir != node.MetadataDir {
+			dirs = append(dirs, cli.Quote(dir))
+		}
+	}
+	j.Hint("format as the user who runs the node and owns its directories; to give them to the user weir: "+
+		"sudo install -d -m 750 -o weir -g weir %s", strings.Join(dirs, " "))
 }
 
 func (j *job) printProgress(line string) {
