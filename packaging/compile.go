@@ -38,6 +38,7 @@ func (t target) env() []string {
 
 // program is a compiled binary and the licences of the code in it.
 type program struct {
+	path     string
 	binary   []byte
 	licenses []byte
 }
@@ -53,5 +54,5 @@ func (r *release) compile(t target, module, pkg string) (program, error) {
 		return program{}, err
 	}
 	licenses, err := collectLicenses(t, module, pkg)
-	return program{binary, licenses}, err
+	return program{path, binary, licenses}, err
 }

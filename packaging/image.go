@@ -94,16 +94,25 @@ func (r *release) imageFiles(t target, weir program) (tree, error) {
 	if err != nil {
 		return nil, err
 	}
+	files, err := r.commonImageFiles(weir, shell)
+	if err != nil {
+		return nil, err
+	}
+	files["usr/bin/sh"] = executable(shell.binary)
+	files["bin"] = symlink("usr/bin")
+	files["usr/sbin"] = directory(0o755, 0)
+	files["etc/passwd"] = file([]byte(passwd))
+	files["etc/group"] = file([]byte(group))
+	return files, r.addShellCommands(files)
+}
+
+// commonImageFiles returns what both the small image and the Dockerfile's image hold.
+func (r *release) commonImageFiles(weir, shell program) (tree, error) {
 	files := tree{
 		"usr/bin/weir":                      executable(weir.binary),
-		"usr/bin/sh":                        executable(shell.binary),
-		"bin":                               symlink("usr/bin"),
-		"etc/passwd":                        file([]byte(passwd)),
-		"etc/group":                         file([]byte(group)),
 		"etc/ssl/certs/ca-certificates.crt": file(rootCertificates()),
 		"etc/kafka/docker/run":              executable([]byte(launchScript)),
 		"opt/bitnami/kafka/bin":             symlink("../../kafka/bin"),
-		"usr/sbin":                          directory(0o755, 0),
 		"tmp":                               directory(0o1777, 0),
 		"usr/share/weir/SHELL-LICENSES":     file(shell.licenses),
 		"usr/share/weir/CA-ROOTS-NOTICE":    file([]byte(rootsNotice)),
@@ -116,11 +125,12 @@ func (r *release) imageFiles(t target, weir program) (tree, error) {
 	} {
 		files[dir] = directory(0o775, imageUID)
 	}
-	return files, errors.Join(r.addCommands(files), r.addConfluentScripts(files), r.addLicenses(files, "usr/share/weir", weir))
+	err := errors.Join(r.addTools(files), r.addConfluentScripts(files), r.addLicenses(files, "usr/share/weir", weir))
+	return files, err
 }
 
-// addCommands links the names of the shell's commands, and those of Kafka's tools where Apache's and Confluent's images have them.
-func (r *release) addCommands(files tree) error {
+// addShellCommands links the names of the shell's commands.
+func (r *release) addShellCommands(files tree) error {
 	host := target{runtime.GOOS, runtime.GOARCH}
 	names, err := output(filepath.Join(r.root, "packaging"), host.env(), "go", "run", "-buildvcs=false", "./shell", "--list")
 	if err != nil {
@@ -131,6 +141,11 @@ func (r *release) addCommands(files tree) error {
 			files["usr/bin/"+name] = symlink("sh")
 		}
 	}
+	return nil
+}
+
+// addTools links the names of Kafka's tools where Apache's and Confluent's images have them.
+func (r *release) addTools(files tree) error {
 	links := filepath.Join(r.work, "tools")
 	if _, err := output(r.work, nil, r.hostBinary, "install-tools", links); err != nil {
 		return err

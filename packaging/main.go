@@ -33,6 +33,7 @@ type release struct {
 	hostBinary string // a weir that runs on this machine
 	version    string
 	maintainer string
+	onlyLayer  bool
 	time       time.Time
 	sums       map[string][]byte // by file name in out
 }
@@ -44,6 +45,7 @@ func main() {
 	flag.StringVar(&r.hostBinary, "weir", "../bin/weir", "a binary for this machine, which lists the tools' names")
 	flag.StringVar(&r.version, "version", "", "the version, as packaging/version prints it")
 	flag.StringVar(&r.maintainer, "maintainer", "The Weir authors", "the maintainer in deb and rpm packages")
+	flag.BoolVar(&r.onlyLayer, "layer", false, "write only layer.tar, which the Dockerfile unpacks")
 	flag.Parse()
 	if err := r.run(flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, "packaging:", err)
@@ -55,17 +57,10 @@ func (r *release) run(platforms []string) (err error) {
 	if !regexp.MustCompile(`^[0-9]+(\.[0-9A-Za-z]+)*$`).MatchString(r.version) {
 		return fmt.Errorf("version %q: want a number, then letters and digits separated by dots, such as 1.2.3", r.version)
 	}
-	targets, err := parseTargets(platforms)
-	if err != nil {
-		return err
-	}
 	for _, path := range []*string{&r.root, &r.out, &r.hostBinary} {
 		if *path, err = filepath.Abs(*path); err != nil {
 			return err
 		}
-	}
-	if r.time, err = commitTime(r.root); err != nil {
-		return err
 	}
 	if err := os.MkdirAll(r.out, 0o755); err != nil {
 		return err
@@ -75,6 +70,20 @@ func (r *release) run(platforms []string) (err error) {
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(r.work)) }()
 
+	if r.onlyLayer {
+		return r.writeLayer()
+	}
+	return r.writeAll(platforms)
+}
+
+func (r *release) writeAll(platforms []string) error {
+	targets, err := parseTargets(platforms)
+	if err != nil {
+		return err
+	}
+	if r.time, err = commitTime(r.root); err != nil {
+		return err
+	}
 	var images []v1.Image
 	for _, t := range targets {
 		image, err := r.writeTarget(t)

@@ -53,7 +53,14 @@ func (r *release) addSources(files tree, dir string, paths ...string) error {
 // addLicenses adds what must accompany a binary.
 func (r *release) addLicenses(files tree, dir string, p program) error {
 	files[dir+"/THIRD-PARTY-LICENSES"] = file(p.licenses)
-	return r.addSources(files, dir, "LICENSE", "NOTICE")
+	for _, name := range []string{"LICENSE", "NOTICE"} {
+		text, err := os.ReadFile(filepath.Join(r.root, name))
+		if err != nil {
+			return err
+		}
+		files[dir+"/"+name] = file(text)
+	}
+	return nil
 }
 
 // withParents returns a copy that lists every directory.
