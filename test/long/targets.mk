@@ -5,8 +5,8 @@
 PACKAGES := $(patsubst %/,./%,$(sort $(dir $(wildcard test/*/*/*_test.go))))
 AS_ROOT  := $(notdir $(filter ./test/root/%,$(PACKAGES)))
 NAMES    := $(filter-out $(AS_ROOT),$(notdir $(PACKAGES)))
-# These need no outside program.
-ONLY_GO  := compat cutover damage endurance fixes fuzz kube load overload telemetry
+# These need neither Apache Kafka nor its clients.
+ONLY_GO  := arm64 compat cutover damage endurance fixes fuzz kube load overload telemetry
 # These have parts of their own in the release check. Every other package, also a new one, runs there in its exhaustive form.
 SHORTENED := clients cluster endurance fuzz interop migration overload suites
 
@@ -69,11 +69,15 @@ release-sim:
 release-sim-mirror:
 	$(SIM) -run 'TestMirrorSeeds$$' -seeds 200
 
-# Installs and runs the packages, image, samples, compose file and chart; needs root (go doc ./test/root/packaging).
+# Installs and runs the archive, rpm, image, samples and chart; needs root (go doc ./test/root/packaging).
 test-packaging: build
 	$(GO) -C packaging vet ./...
 	$(GO) -C packaging test -vet=off ./shell
 	WEIR_PACKAGING=1 WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/root/packaging
+
+# The deb under systemd and the images under Docker, in emulated machines; needs root (go doc ./test/root/deploy).
+test-deploy: build
+	WEIR_GUEST=1 WEIR_BIN='$(abspath $(BIN))' $(GO) test -count=1 -vet=off -v -timeout 90m -parallel 3 ./test/root/deploy -run '$(ONLY)'
 
 # Tests in a network namespace build earlier releases, but cannot download their modules.
 release-modules:

@@ -6,16 +6,11 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"go.yaml.in/yaml/v3"
 )
 
-func TestImageWithoutVariables(t *testing.T) {
+func TestImageHasRootCertificates(t *testing.T) {
 	needsSandbox(t)
 	c := newContainers(t, "kafka")[0]
-	stop := c.with().start(t, c.image.Cmd...)
-	c.with().produceAndConsume(t, "localhost:9092")
-	stop()
 	if !x509.NewCertPool().AppendCertsFromPEM([]byte(read(t, c.root+"/etc/ssl/certs/ca-certificates.crt"))) {
 		t.Error("the image has no root certificates")
 	}
@@ -45,7 +40,6 @@ func TestImageInPlaceOfApacheKafka(t *testing.T) {
 	client.produceAndConsume(t, "kafka:9092")
 	client.run(t, "/bin/bash", "-c", "until nc -z -w 1 kafka 9092; do sleep 0.1; done; sleep 0.1")
 	node.run(t, "/bin/sh", "-c", "/opt/kafka/bin/kafka-broker-api-versions.sh --bootstrap-server localhost:9092 > /dev/null 2>&1 || exit 1")
-	node.run(t, "/opt/bitnami/kafka/bin/kafka-topics.sh", "--bootstrap-server", "localhost:9092", "--list")
 	stop()
 	meta := c.root + "/var/lib/kafka/data/meta.properties"
 	wantText(t, read(t, meta), "cluster.id=4L6g3nShT-eMCtK--X86sw")
@@ -60,37 +54,7 @@ func TestImageInPlaceOfApacheKafka(t *testing.T) {
 	check(t, err)
 }
 
-func TestCompose(t *testing.T) {
-	needsSandbox(t)
-	var file struct {
-		Services map[string]struct {
-			Environment map[string]string
-			Healthcheck struct{ Test []string }
-			Ports       []string
-		}
-	}
-	defaults := regexp.MustCompile(`\$\{\w+:-([^}]*)}`)
-	check(t, yaml.Unmarshal([]byte(defaults.ReplaceAllString(read(t, source(t, "packaging/compose/compose.yaml")), "$1")), &file))
-	all := newContainers(t, "weir1", "weir2", "weir3")
-	for _, c := range all {
-		var env []string
-		for name, value := range file.Services[c.name].Environment {
-			env = append(env, name+"="+value)
-		}
-		c.with(env...).start(t, c.image.Cmd...)
-	}
-	for _, c := range all {
-		service := file.Services[c.name]
-		c.with().until(t, service.Healthcheck.Test[1:]...)
-		published := strings.Split(service.Ports[0], ":")
-		wantText(t, service.Environment["KAFKA_ADVERTISED_LISTENERS"], "HOST://localhost:"+published[1])
-		c.with().run(t, "nc", "-z", c.name, published[2])
-	}
-	all[0].with().produceAndConsume(t, "weir2:9092")
-	wantText(t, all[0].with().sh(t, "weir topics --bootstrap-server weir3:9092 --describe --topic t"), "ReplicationFactor: 3")
-}
-
-// The single node's sample is the packages' configuration, which TestPackages runs.
+// The single node's sample is the packages' configuration, which TestRPM runs.
 func TestClusterSamples(t *testing.T) {
 	needsSandbox(t)
 	for bootstrap, names := range map[string][]string{

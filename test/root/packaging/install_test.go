@@ -105,43 +105,42 @@ func TestVersionsSort(t *testing.T) {
 	}
 }
 
-func TestPackages(t *testing.T) {
+// The deb runs under systemd itself, in test/root/deploy.
+func TestRPM(t *testing.T) {
 	needsSandbox(t)
 	// The machine's rpm database is empty, hence --nodeps.
-	for _, c := range [][4]string{
-		{"deb", "dpkg -i /weir.deb", "dpkg -i /weir.deb", "dpkg --purge weir"},
-		{"rpm", "rpm -i --nodeps /weir.rpm", "rpm --reinstall --nodeps /weir.rpm", "rpm -e weir"},
-	} {
-		format, install, upgrade, purge := c[0], c[1], c[2], c[3]
-		t.Run(format, func(t *testing.T) {
-			root := overlayRoot(t)
-			admin := host{"env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "chroot", root}
-			local.run(t, "cp", artifact(t, "*."+format), root+"/weir."+format)
-			_, command, found := strings.Cut(admin.sh(t, install), "sudo -u weir ")
-			if !found {
-				t.Fatal("the installation does not say how to format")
-			}
-			if out := admin.sh(t, "systemd-analyze verify /usr/lib/systemd/system/weir.service 2>&1 | grep weir || true"); out != "" {
-				t.Error(out)
-			}
-			if strings.Contains(read(t, root+"/etc/weir/server.properties"), "replication.factor") {
-				t.Error("the default file fixes a replication factor, which would stay when brokers join")
-			}
-			service := append(admin, "setpriv", "--reuid=weir", "--regid=weir", "--clear-groups", "--no-new-privs")
-			command, _, _ = strings.Cut(command, "\n")
-			service.sh(t, command)
-			runService(t, root, service, func() { admin.produceAndConsume(t, loopback) })
-
-			config := root + "/etc/weir/server.properties"
-			edited := read(t, config) + "num.partitions=2\n"
-			write(t, config, edited)
-			admin.sh(t, upgrade+"; "+purge+"; test ! -e /usr/bin/weir; test ! -e /usr/share/weir; "+install)
-			if got := read(t, config); got != edited {
-				t.Errorf("the edited configuration became:\n%s", got)
-			}
-			runService(t, root, service, func() { admin.consume(t, loopback) })
-		})
+	const (
+		install = "rpm -i --nodeps /weir.rpm"
+		upgrade = "rpm --reinstall --nodeps /weir.rpm"
+		purge   = "rpm -e weir"
+	)
+	root := overlayRoot(t)
+	admin := host{"env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "chroot", root}
+	local.run(t, "cp", artifact(t, "*.rpm"), root+"/weir.rpm")
+	_, command, found := strings.Cut(admin.sh(t, install), "sudo -u weir ")
+	if !found {
+		t.Fatal("the installation does not say how to format")
 	}
+	out := admin.sh(t, "systemd-analyze verify /usr/lib/systemd/system/weir.service 2>&1 | grep weir || true")
+	if out != "" {
+		t.Error(out)
+	}
+	if strings.Contains(read(t, root+"/etc/weir/server.properties"), "replication.factor") {
+		t.Error("the default file fixes a replication factor, which would stay when brokers join")
+	}
+	service := append(admin, "setpriv", "--reuid=weir", "--regid=weir", "--clear-groups", "--no-new-privs")
+	command, _, _ = strings.Cut(command, "\n")
+	service.sh(t, command)
+	runService(t, root, service, func() { admin.produceAndConsume(t, loopback) })
+
+	config := root + "/etc/weir/server.properties"
+	edited := read(t, config) + "num.partitions=2\n"
+	write(t, config, edited)
+	admin.sh(t, upgrade+"; "+purge+"; test ! -e /usr/bin/weir; test ! -e /usr/share/weir; "+install)
+	if got := read(t, config); got != edited {
+		t.Errorf("the edited configuration became:\n%s", got)
+	}
+	runService(t, root, service, func() { admin.consume(t, loopback) })
 }
 
 // overlayRoot returns a view of this machine whose changes go to memory.

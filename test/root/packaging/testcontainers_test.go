@@ -8,8 +8,8 @@ import (
 )
 
 // moduleStart is what a Kafka module of Testcontainers does to start a container: it sets variables, runs a command that waits
-// for a script, copies the script in, and waits for a phrase in the log. The steps are those of the modules for Java 2.0.5,
-// Go 0.40.0 and Python 4.15.0.
+// for a script, copies the script in, and waits for a phrase in the log. The steps are those of the modules for
+// Java 2.0.5 and Go 0.40.0. Python's module runs itself, in test/root/deploy.
 type moduleStart struct {
 	env    []string
 	path   string      // of the script
@@ -56,10 +56,6 @@ func moduleStarts() map[string]moduleStart {
 	java := func(env []string, phrase, port string, steps ...string) moduleStart {
 		return moduleStart{env: env, path: javaScript, mode: 0o777, steps: steps, phrase: phrase, port: port}
 	}
-	python := func(env []string, phrase, address string, steps ...string) moduleStart {
-		steps = append(steps, advertise("9093", address+":9092"), ". "+scripts+"bash-config", scripts+"configure", scripts+"launch")
-		return moduleStart{env: env, path: "/tc-start.sh", mode: 0o644, runner: "sh", steps: steps, phrase: phrase, port: "9093"}
-	}
 	return map[string]moduleStart{
 		"Java Apache":    java(withKRaft("9092", "9093", "CLUSTER_ID="+id), running, "9092", advertise("9092", "kafka:9093"), "/etc/kafka/docker/run"),
 		"Java Confluent": java(withKRaft("9092", "9093", "CLUSTER_ID="+id), running, "9092", advertise("9092", "kafka:9093"), scripts+"run"),
@@ -75,10 +71,6 @@ func moduleStarts() map[string]moduleStart {
 				skipEnsure, scripts + "configure", scripts + "launch",
 			},
 		},
-		"Python": python(withZooKeeper(), oldStarted, "$(hostname -i)",
-			embedZooKeeper("zookeeper.properties"), "export KAFKA_ZOOKEEPER_CONNECT=localhost:2181"),
-		"Python KRaft": python(withKRaft("9093", "9092", "KAFKA_BROKER_ID=1", "CLUSTER_ID=MkU3OEVBNTcwNTJENDM2Qk"), "Kafka Server started",
-			"$(hostname -i | cut -d' ' -f1)", dropCheck, appendFormat("MkU3OEVBNTcwNTJENDM2Qk")),
 	}
 }
 

@@ -14,15 +14,3 @@ func TestUnitAllowsCachestatAndSurvivesRefusedCalls(t *testing.T) {
 		}
 	}
 }
-
-// Without the default dependencies, the unit itself must ask for a clean stop at poweroff.
-func TestUnitLetsTheMachineBootAndRetriesLateDisks(t *testing.T) {
-	unit := read(t, "../../../packaging/systemd/weir.service")
-	for _, line := range []string{
-		"DefaultDependencies=no", "Requires=sysinit.target", "After=sysinit.target basic.target",
-		"Conflicts=shutdown.target", "Before=shutdown.target",
-		"Restart=always", "ProtectSystem=full", "ProtectHome=read-only",
-	} {
-		wantText(t, unit, "\n"+line+"\n")
-	}
-}
