@@ -37,7 +37,7 @@ func renderDocs(root string, f resultFile) (map[string]string, error) {
 
 func (s side) title() string {
 	return map[side]string{
-		weirSide: "Weir", kafkaSide: "Apache Kafka", baselineSide: "Weir " + baselineRelease,
+		weirSide: "Weir", kafkaSide: "Apache Kafka", baselineSide: "the baseline",
 		unsyncedSide: "Weir without fsync", floorSide: "the minimal server",
 	}[s]
 }
@@ -97,7 +97,7 @@ func (w workload) summaryRows(res *result, other side) (rows []*row) {
 func summarizeKafka(all results) string {
 	lines := [][]string{{"load", "measure", "Weir", "Apache Kafka", "ratio"}}
 	var cold strings.Builder
-	for _, w := range slices.Concat(clusterWorkloads(), singleWorkloads()) {
+	for _, w := range slices.Concat(clusterWorkloads(), tlsWorkloads(), singleWorkloads()) {
 		res := all.find(w.name)
 		rows := w.summaryRows(res, kafkaSide)
 		if res == nil || !res.KafkaCPU.cold() {
@@ -178,7 +178,8 @@ Brokers and clients shared it and talked over loopback, so the ratios say more t
 %s
 
 Unless a row says otherwise, three nodes keep three replicas, and records have 1 KiB and are written with ´acks=all´.
-CPU is the brokers' time for each GB of record values. A ratio is Weir's median divided by the other's: for rates higher is better, and for
+CPU is the brokers' time, and GB count record values.
+A ratio is Weir's median divided by the other's: for rates higher is better, and for
 the rest lower. It is a tie if the rounds of the two overlap.
 
 [The full results](../../bench/RESULTS.md) have the method, the spread of the rounds and the goals. [Pauses after a failure](pauses.md) have their own page.
@@ -191,11 +192,11 @@ Except at its start, Apache Kafka is warm: its JVM spends less than 5 %% of its 
 When records are first read, Weir [verifies their checksums](../internals/damage.md#detection), and reads soon afterwards
 [share that check](../internals/damage.md#shared-checks). Apache Kafka sends records unchecked.
 
-## Durable writes, replication, tiering and many partitions
+## Durable writes and replication
 
 A durable write is synced on every replica before it is acknowledged (´flush.messages=1´).
 The minimal server has no protocol or checks.
-It only appends and replicates, and for durable writes also syncs. Weir ` + baselineRelease + ` is an earlier release.
+It only appends and replicates, and for durable writes also syncs.
 %s
 ## Limits of these figures
 

@@ -26,8 +26,6 @@ var headlines = []headline{
 	{"start", idleRow, "memory of an idle node", "一个空闲节点的内存"},
 	{"java", rateRow, "write rate of a Java producer, with three replicas", "Java 生产者的写入速率（三副本）"},
 	{"java", cpuRow, "the brokers' CPU time for those writes", "broker 处理这些写入的 CPU 时间"},
-	{"kcat", rateRow, "write rate of a librdkafka producer, with three replicas", "librdkafka 生产者的写入速率（三副本）"},
-	{"kcat-consumer", rateRow, "rate of a librdkafka consumer that rereads cached records", "librdkafka 消费者重读缓存消息的速率"},
 }
 
 // readme is the front page in one language.

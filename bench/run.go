@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"weir/test/harness/released"
 	"weir/test/harness/testnode"
 )
 
@@ -21,13 +20,10 @@ type side string
 const (
 	weirSide     side = "weir"
 	kafkaSide    side = "kafka"
-	baselineSide side = "baseline" // another Weir binary: baselineRelease, unless the options name one
+	baselineSide side = "baseline" // another Weir binary, which the options name
 	unsyncedSide side = "unsynced" // the nodes of weirSide, on a topic without flush.messages
 	floorSide    side = "floor"
 )
-
-// baselineRelease is the commit against which goals are set where Apache Kafka does not run.
-const baselineRelease = "90783bea"
 
 // options select what to run.
 type options struct {
@@ -73,8 +69,6 @@ func (r *runner) run(t *testing.T, selected []group) {
 	r.binaries = map[side]string{weirSide: copyBinary(t, testnode.Binary(t))}
 	if r.baseline != "" {
 		r.binaries[baselineSide] = copyBinary(t, r.baseline)
-	} else if hasRival(selected, baselineSide) {
-		r.binaries[baselineSide] = copyBinary(t, released.Binary(t, baselineRelease))
 	}
 	if !r.short {
 		reserveMemory(t)
@@ -295,8 +289,18 @@ func (b *Bench) startNode() {
 // startTrio formats and starts three combined nodes.
 func (b *Bench) startTrio(extra map[string]string) trio {
 	b.Helper()
+	c := b.newTrio(nil, extra)
+	b.System = c
+	b.start()
+	return c
+}
+
+// newTrio formats three combined nodes. Without security their listeners are plaintext.
+func (b *Bench) newTrio(security *testnode.Security, extra map[string]string) trio {
+	b.Helper()
 	c := trio{testnode.NewCluster(b.T, testnode.ClusterOptions{
 		Members: testnode.Nodes(members, testnode.Member{System: b.kind()}), Props: b.properties(extra), Stock: !b.short,
+		Security: security,
 	})}
 	for _, n := range c.Nodes {
 		n.SetBinary(b.binary)
@@ -304,8 +308,6 @@ func (b *Bench) startTrio(extra map[string]string) trio {
 			n.Wipe(b.T) // formats with that binary
 		}
 	}
-	b.System = c
-	b.start()
 	return c
 }
 

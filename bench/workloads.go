@@ -74,23 +74,25 @@ func groups() []group {
 		name: "three", title: "Three nodes, against Apache Kafka", rival: kafkaSide,
 		start: startTrio, warmLimit: 300 * time.Second, workloads: clusterWorkloads(),
 	}, {
-		name: "store", title: "Tiered storage, against an earlier release", rival: baselineSide,
+		name: "tls", title: "Three nodes with mutual TLS, against Apache Kafka", rival: kafkaSide,
+		start: (*Bench).startTLS, warmLimit: 300 * time.Second, workloads: tlsWorkloads(),
+	}, {
+		name: "store", title: "Tiered storage",
 		start: (*Bench).startTiered,
 		workloads: []workload{{
 			name: "tiered", title: "Tiered reads", prepare: tieredRead,
-			goals: []goal{{cpuRow, bounds{baselineSide: 0.6}}}, summary: []string{rateRow, cpuRow},
+			summary: []string{rateRow, cpuRow},
 			about: "A built-in consumer reads 1 GB of one partition in batches of 100 KiB, which three nodes have uploaded in segments of 128 MiB. " +
 				"The S3 store only sends files, and adds 50 ms to each request.",
 		}},
 	}, {
-		name: "large", title: "Many partitions, against an earlier release", rival: baselineSide,
+		name: "large", title: "Many partitions",
 		workloads: []workload{{
 			name: "partitions-60k", title: "60,000 partitions", prepare: eachRound(manyPartitions), rounds: 1, noWarmUp: true,
-			goals:   []goal{{failoverRow, bounds{baselineSide: 0.5}}, {rejoinRow, bounds{baselineSide: 0.5}}},
 			summary: []string{failoverRow, rejoinRow, idleRow},
 			about: "Three new nodes get 12 empty topics of 5,000 partitions, and rest for 30 s. Three times a node is killed and restarted, " +
 				"the last time the active controller. A failover ends when the metadata shows a live leader for every partition, and the " +
-				"return counts from the restart. The times include asking about every partition. The two versions run one after the other.",
+				"return counts from the restart. The times include asking about every partition.",
 		}},
 	}}
 }
@@ -166,6 +168,20 @@ func clusterWorkloads() []workload {
 		name: "kcat", title: "librdkafka producer", needs: "kcat", fewRequests: true,
 		prepare: kcat.withKcat, summary: []string{rateRow, cpuRow},
 		about: "`kcat` with its defaults writes 300,000 lines of a file to 12 partitions.",
+	}}
+}
+
+func tlsWorkloads() []workload {
+	return []workload{{
+		name: "transactions", title: "Small transactions with TLS",
+		prepare: transactions, rounds: 3, summary: []string{rateRow, cpuRow},
+		about: "Sixteen franz-go producers each commit 150 transactions of three 300-byte records to 12 partitions. " +
+			"They may retry a refused write after 100 ms, instead of the default 5 s.",
+	}, {
+		name: "small-clients", title: "100 clients with TLS and small records", fewRequests: true,
+		prepare: smallClients, rounds: 3, summary: []string{cpuRow, p99Row},
+		about: "Each franz-go client has its own group and topic of three partitions, and writes five 300-byte " +
+			"records a second for 10 s. A latency runs from when a record is due until the client has read it back.",
 	}}
 }
 
