@@ -104,6 +104,7 @@ func (n *Node) BrokerTable() *Table {
 		&Produce{
 			Images: n.Images, Replicas: n.Replicas, Clock: n.Clock, Doubted: n.Doubted, CatchUp: n.CatchUp, QuorumLeader: n.Leader, Prompts: prompts,
 			Verification: Verification{Txns: n.Txns, Configs: n.Configs, Backoff: n.TxnBackoff, BackoffMax: n.TxnBackoffMax, Clock: n.Clock},
+			Logger:       n.Logger,
 		},
 		&Fetch{
 			NodeID: n.NodeID,

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"log/slog"
 	"strings"
 	"time"
 
@@ -36,6 +37,7 @@ type Produce struct {
 	Images       Images
 	Replicas     Replicas
 	Clock        clock.Clock
+	Logger       *slog.Logger
 	Verification Verification
 	Prompts      Prompts
 	Doubted      func(*image.Broker) bool // see Metadata

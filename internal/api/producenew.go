@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -27,9 +28,14 @@ func (p *Produce) awaitPartitions(ctx context.Context, req *kmsg.ProduceRequest)
 	if len(unknown) == 0 || p.misses.covers(unknown, p.Clock.Now()) {
 		return img
 	}
-	_ = p.catchUp(ctx) // after a failure, the response reports the partitions that are still unknown
+	err := p.catchUp(ctx)
 	img = p.Images.Image()
-	p.misses.add(findUnknownTopics(img, req), p.Clock.Now())
+	unknown = findUnknownTopics(img, req)
+	if err != nil && len(unknown) > 0 { // the misses bound how often this is logged
+		p.Logger.Info("cannot ask the controller about a producer's unknown partition",
+			"topic", cmp.Or(unknown[0].name, unknown[0].id.String()), "err", err)
+	}
+	p.misses.add(unknown, p.Clock.Now())
 	return img
 }
 

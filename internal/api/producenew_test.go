@@ -2,7 +2,9 @@ package api
 
 import (
 	"context"
+	"log/slog"
 	"strconv"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -76,4 +78,19 @@ func TestWritesToMissingTopicsRarelyReachTheController(t *testing.T) {
 		write("deleted", maxMisses+1)
 		write("deleted", maxMisses+1)
 	})
+}
+
+func TestAFailedCatchUpIsLogged(t *testing.T) {
+	r := newRig(t, 1, 1)
+	var log strings.Builder
+	p := &Produce{Images: r.images, Replicas: r.replicas, Clock: r.clock}
+	p.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	p.QuorumLeader = func() int32 { return 9 }
+	p.CatchUp = func(context.Context) error { return context.DeadlineExceeded }
+	for range 3 {
+		p.Handle(t.Context(), r.call(), produceRequest(1, 5))
+	}
+	if strings.Count(log.String(), context.DeadlineExceeded.Error()) != 1 {
+		t.Errorf("want the cause once, got:\n%s", &log)
+	}
 }
