@@ -87,22 +87,27 @@ func TestFetchWithoutSessionTakesNoLockOfTheCache(t *testing.T) {
 // BenchmarkSharedSessions times what a fetch does under the lock of a full cache.
 func BenchmarkSharedSessions(b *testing.B) {
 	c := NewSessions(clock.System{}, 1000)
-	var id int32
+	ids := make(chan int32, 1000)
 	for range 1000 {
 		s, _, _ := c.begin(sessionRequest(12, 0, 0), acl.Subject{})
-		id = c.keep(s)
+		ids <- c.keep(s)
 		c.end(s)
 	}
 	b.Run("incremental", func(b *testing.B) {
-		req, cached := sessionRequest(12, id, 1), c.byID[id]
-		for b.Loop() {
-			req.SessionEpoch = cached.epoch
-			s, _, err := c.begin(req, acl.Subject{})
-			if err != nil {
-				b.Fatal(err)
+		b.RunParallel(func(pb *testing.PB) {
+			id := <-ids
+			defer func() { ids <- id }()
+			req, cached := sessionRequest(12, id, 1), c.byID[id]
+			for pb.Next() {
+				req.SessionEpoch = cached.epoch
+				s, _, err := c.begin(req, acl.Subject{})
+				if err != nil {
+					b.Error(err)
+					return
+				}
+				c.end(s)
 			}
-			c.end(s)
-		}
+		})
 	})
 	b.Run("refused", func(b *testing.B) {
 		s := newFetchSession(false)

@@ -10,14 +10,17 @@ import (
 // BenchmarkSharedBudget times what a large request does under the lock of the memory budget.
 func BenchmarkSharedBudget(b *testing.B) {
 	pool := newMemoryPool(1<<30, clock.System{}, new(Stats))
-	l := &lease{conn: new(Conn), pool: pool}
-	for b.Loop() {
-		if err := pool.grow(b.Context(), l, 1<<20); err != nil {
-			b.Fatal(err)
+	b.RunParallel(func(pb *testing.PB) {
+		l := &lease{conn: new(Conn), pool: pool}
+		for pb.Next() {
+			if err := pool.grow(b.Context(), l, 1<<20); err != nil {
+				b.Error(err)
+				return
+			}
+			l.release()
+			l.size = 0
 		}
-		l.release()
-		l.size = 0
-	}
+	})
 }
 
 // BenchmarkSharedCounters times the counters of a Produce that waits for its commit.

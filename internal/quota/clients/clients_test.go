@@ -58,7 +58,9 @@ func BenchmarkSharedQuota(b *testing.B) {
 	w := quota.Window{Samples: 11, SampleMs: 1000}
 	q := New(clock.System{}, w, w)
 	q.Configure(perUser(quota.Produce, 1e12))
-	for b.Loop() {
-		q.Account(quota.Produce, quota.Client{User: "alice", ID: "app"}).RecordBytes(1000)
-	}
+	b.RunParallel(func(pb *testing.PB) {
+		for pb.Next() {
+			q.Account(quota.Produce, quota.Client{User: "alice", ID: "app"}).RecordBytes(1000)
+		}
+	})
 }
