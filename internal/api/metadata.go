@@ -59,6 +59,8 @@ type Metadata struct {
 
 	// FailureLines bounds the warnings about topics that could not be created.
 	FailureLines *loggers.Limiter
+
+	rows rowCache
 }
 
 // NewTopic is what a broker's own configuration says of topics that it creates
@@ -90,7 +92,8 @@ func (m *Metadata) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Res
 	}
 	missing := m.create(ctx, c, req, m.Images.Image())
 	img := settled(ctx, m.Clock, m.Images, m.Doubted, func(i *image.Image) iter.Seq[*image.Topic] { return topicsOf(i, req) })
-	d := describing{img: img, listener: c.Conn.Listener(), version: req.Version, gone: m.Gone}
+	shared := m.rows.lookup(img, m.Gone)
+	d := describing{img: img, listener: c.Conn.Listener(), version: req.Version, gone: shared.isGone, shared: shared}
 	d.cluster(res, m.ClusterID)
 	res.AuthorizedOperations = c.operationsOnCluster(req.IncludeClusterAuthorizedOperations)
 	switch {
@@ -271,6 +274,7 @@ type describing struct {
 	listener string
 	version  int16
 	gone     func(*image.Broker) bool // see Metadata.Gone; may be nil
+	shared   *sharedRows              // may be nil
 }
 
 // cluster fills in brokers, controller and cluster id.
@@ -322,18 +326,23 @@ func (d *describing) asked(c *Call, q *kmsg.MetadataRequestTopic, missing map[st
 func (d *describing) topic(t *image.Topic) kmsg.MetadataResponseTopic {
 	r := kmsg.NewMetadataResponseTopic()
 	r.Topic, r.TopicID, r.IsInternal = &t.Name, t.ID, internal(t.Name)
-	r.Partitions = make([]kmsg.MetadataResponseTopicPartition, 0, t.NumPartitions())
-	rows := map[*image.Partition]int{} // many partitions share their state
+	r.Partitions = d.sharedPartitions(t)
+	return r
+}
+
+func (d *describing) partitions(t *image.Topic) []kmsg.MetadataResponseTopicPartition {
+	rows := make([]kmsg.MetadataResponseTopicPartition, 0, t.NumPartitions())
+	first := map[*image.Partition]int{} // many partitions share their state
 	for id, p := range t.Partitions() {
-		if i, ok := rows[p]; ok {
-			r.Partitions = append(r.Partitions, r.Partitions[i])
-			r.Partitions[len(r.Partitions)-1].Partition = id
+		if i, ok := first[p]; ok {
+			rows = append(rows, rows[i])
+			rows[len(rows)-1].Partition = id
 			continue
 		}
-		rows[p] = len(r.Partitions)
-		r.Partitions = append(r.Partitions, d.partition(id, p))
+		first[p] = len(rows)
+		rows = append(rows, d.partition(id, p))
 	}
-	return r
+	return rows
 }
 
 func (d *describing) partition(id int32, p *image.Partition) kmsg.MetadataResponseTopicPartition {

@@ -2,7 +2,6 @@ package network
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -24,11 +23,12 @@ type answer struct {
 func (c *Conn) complete(a answer, resp wire.Response) error {
 	encoded, err := c.chargeResponse(&a, resp)
 	if err == nil {
-		c.growOutput(encoded)
+		borrowed := c.growOutput(encoded)
 		c.progress.Add(1)
 		c.transfers.Add(1)
 		err = c.write(a.header, resp)
 		c.transfers.Add(-1)
+		c.returnOutput(borrowed)
 	}
 	if f, ok := resp.(wire.RegionResponse); ok {
 		f.Release()
@@ -125,9 +125,20 @@ func (c *Conn) Mute(millis int32) {
 const keepOut = 64 << 10
 
 // growOutput makes room for a large response at once: a buffer that grows in steps allocates five times its final size.
-func (c *Conn) growOutput(size int64) {
-	if size > keepOut {
-		c.out = slices.Grow(c.out, int(size))
+// It returns the buffer that it has borrowed, if any.
+func (c *Conn) growOutput(size int64) *buffer {
+	if size <= keepOut {
+		return nil
+	}
+	borrowed := c.srv.pool.get(len(c.out) + int(size))
+	c.out = append(borrowed.b[:0], c.out...)
+	return borrowed
+}
+
+// returnOutput gives a borrowed buffer back, unless it still holds responses that were not sent.
+func (c *Conn) returnOutput(borrowed *buffer) {
+	if borrowed != nil && c.out == nil {
+		c.srv.pool.put(borrowed)
 	}
 }
 

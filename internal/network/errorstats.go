@@ -81,12 +81,33 @@ type ErrorCodes struct {
 
 // Visit calls visit with each code other than 0, at every level of a response.
 func (e *ErrorCodes) Visit(response any, visit func(code int16)) {
+	if res, ok := response.(*kmsg.MetadataResponse); ok {
+		visitMetadata(res, visit)
+		return
+	}
 	v := reflect.Indirect(reflect.ValueOf(response))
 	layout, ok := e.layouts.Load(v.Type())
 	if !ok {
 		layout, _ = e.layouts.LoadOrStore(v.Type(), findErrorCodes(v.Type()))
 	}
 	layout.(*errorLayout).walk(v, visit)
+}
+
+// visitMetadata avoids reflection for the response with the most rows.
+func visitMetadata(res *kmsg.MetadataResponse, visit func(code int16)) {
+	visitError := func(code int16) {
+		if code != 0 {
+			visit(code)
+		}
+	}
+	visitError(res.ErrorCode)
+	for i := range res.Topics {
+		topic := &res.Topics[i]
+		visitError(topic.ErrorCode)
+		for j := range topic.Partitions {
+			visitError(topic.Partitions[j].ErrorCode)
+		}
+	}
 }
 
 // errorLayout lists the fields of a struct that are error codes, and those that are arrays of structs with error codes.

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"math/bits"
 	"reflect"
 	"strings"
 
@@ -71,14 +72,20 @@ func (f *Footprint) prepare(v reflect.Value) {
 
 // addPartitions is prepare for the most numerous rows, for which reflection would cost more than building and encoding them.
 func (f *Footprint) addPartitions(rows []kmsg.MetadataResponseTopicPartition) {
-	const idSize = 4
-	f.Encoded += int64(len(rows)) * PrepareResponse(&kmsg.MetadataResponseTopicPartition{}).Encoded
+	const (
+		idSize = 4
+		// An error code, three numbers, the lengths of three lists, and a word for the tags.
+		emptyRow = 2 + 3*4 + 3*maxPrefix + bits.UintSize/8
+	)
+	held := func(ids []int32) int { return min(cap(ids), 2*len(ids)) }
+	var decoded, encoded int
 	for i := range rows {
-		for _, ids := range [...][]int32{rows[i].Replicas, rows[i].ISR, rows[i].OfflineReplicas} {
-			f.Decoded += int64(min(cap(ids), 2*len(ids))) * idSize
-			f.Encoded += int64(len(ids)) * idSize
-		}
+		row := &rows[i]
+		decoded += held(row.Replicas) + held(row.ISR) + held(row.OfflineReplicas)
+		encoded += len(row.Replicas) + len(row.ISR) + len(row.OfflineReplicas)
 	}
+	f.Decoded += int64(decoded) * idSize
+	f.Encoded += int64(encoded)*idSize + int64(len(rows))*emptyRow
 }
 
 // isLongString reports whether v points to a string that is too long to encode.
