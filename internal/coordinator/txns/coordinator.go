@@ -26,6 +26,10 @@ import (
 // Topic is where transactional ids are kept.
 const Topic = "__transaction_state"
 
+// connectionsPerBroker bounds the requests in flight to one broker, for markers and again for questions. Each of them
+// waits for replication.
+const connectionsPerBroker = 4
+
 // Node is another broker.
 type Node = coordinator.Node
 
@@ -80,6 +84,7 @@ type member struct {
 	wanting bool
 	ledger  *limit.Ledger
 	newest  *txn.State // for the ledger
+	endings endings
 }
 
 type (
@@ -94,7 +99,9 @@ func New(o Options) *Coordinator {
 	c.life, c.end = context.WithCancel(context.Background())
 	c.markers, c.hanging = newMarkers(c), newResolver(c)
 	c.applied.Store(image.New())
-	c.asks = coordinator.NewOutbox(o.Clock, func(node int32) Node { return c.connect(node, "-txn-partitions") }, c.inquire)
+	connect := func(node int32) Node { return c.connect(node, "-txn-partitions") }
+	byID := func(q *question) string { return q.t.TransactionalID }
+	c.asks = coordinator.NewParallelOutbox(o.Clock, connect, c.inquire, connectionsPerBroker, byID)
 	c.rt = coordinator.New(coordinator.Options[*member, *txn.State, txn.Record]{
 		Topic: Topic, Codec: codec{}, LoadBuffer: o.LoadBuffer, Compression: batch.None, BaseSequence: batch.NoSequence,
 		Buffers: o.Buffers, Clock: o.Clock, Logger: o.Logger,
@@ -111,6 +118,7 @@ func (c *Coordinator) connect(node int32, purpose string) Node {
 }
 
 func (c *Coordinator) program(m *member, post func(string, write)) coordinator.Program[*member, *txn.State, txn.Record] {
+	m.endings = endings{}
 	m.ledger = limit.NewLedger(c.o.Pool, func(id string) int64 { return m.newest.Txn(id).Bytes() })
 	return coordinator.Program[*member, *txn.State, txn.Record]{
 		Core: m, Initial: txn.NewState(),
@@ -123,7 +131,12 @@ func (c *Coordinator) program(m *member, post func(string, write)) coordinator.P
 			post("open the ledger", m.openLedger)
 			return c.decide(m, v, m.spare, m.core.Activate), nil
 		},
-		Lost: func() { m.over.Store(true); m.ledger.Close(); m.core.Lost() },
+		Lost: func() {
+			m.over.Store(true)
+			m.ledger.Close()
+			m.core.Lost()
+			m.endings.finishAll()
+		},
 		Due: func() (time.Time, string, write) {
 			at := m.core.Next()
 			if w := m.ledger.Next(); !w.IsZero() && (at.IsZero() || w.Before(at)) {
@@ -146,6 +159,9 @@ func (c *Coordinator) decide(m *member, v view, id int64, take func(txn.Step) tx
 	} else if m.spare == id {
 		m.spare = txn.NoProducerID
 	}
+	for i := range r.Records {
+		m.endings.finish(r.Records[i].ID) // the only record that follows an outcome completes the transaction
+	}
 	return result{Records: r.Records, Done: func(err error) {
 		if err != nil {
 			return
@@ -158,6 +174,7 @@ func (c *Coordinator) decide(m *member, v view, id int64, take func(txn.Step) tx
 		}
 		for _, e := range r.Ended {
 			m.core.Begin(c.step(v, txn.NoProducerID), e)
+			m.endings.begin(e.ID, c.o.Clock.Now())
 			c.markers.send(marker{mem: m, epoch: v.Epoch, e: e})
 		}
 		m.core.Committed(&r)

@@ -12,8 +12,8 @@
 // partition is part of a transaction before it appends the first batch (KIP-890).
 //
 // A marker is sent until its partition has it, or is deleted; who leads the
-// partition is looked up for each attempt. Requests to one broker go one at a
-// time and carry all that has come meanwhile. What a coordinator has not brought to
+// partition is looked up for each attempt. The markers of one transactional id
+// reach a broker in order. What a coordinator has not brought to
 // its end when it loses its partition, the next one does: it finds the outcome in
 // the log.
 //

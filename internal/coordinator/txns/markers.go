@@ -32,12 +32,15 @@ type markers struct {
 
 func newMarkers(c *Coordinator) *markers {
 	k := &markers{c: c}
-	k.out = coordinator.NewOutbox(c.o.Clock, func(node int32) Node {
+	connect := func(node int32) Node {
 		if node == c.o.NodeID {
 			return nil
 		}
 		return c.connect(node, "-txn-markers")
-	}, k.deliver)
+	}
+	// If a new load's marker overtook that of an earlier load, the latter could end the producer's next transaction.
+	byID := func(m marker) string { return m.e.ID }
+	k.out = coordinator.NewParallelOutbox(c.o.Clock, connect, k.deliver, connectionsPerBroker, byID)
 	return k
 }
 

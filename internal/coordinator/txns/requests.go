@@ -120,17 +120,31 @@ func OnAbort(ctx context.Context, notify func()) context.Context {
 }
 
 // Add answers AddPartitionsToTxn. version is the client's transaction.version.
+// It waits briefly for the previous transaction's markers, because some clients pause for seconds after a refusal.
 func (c *Coordinator) Add(ctx context.Context, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition, version int16) *kerr.Error {
 	if id == "" {
 		return kerr.InvalidRequest
 	}
-	refused, err := ask(ctx, c, id, "add", c.o.Timeout, func(m *member, s txn.Step) (txn.Result, *kerr.Error) {
+	type answer struct {
+		refused  *kerr.Error
+		previous *ending
+	}
+	add := func(m *member, s txn.Step) (txn.Result, answer) {
 		if err := m.admit(ctx, s, id, s.State.AddDemand(id, partitions)); err != nil {
-			return txn.Result{}, err
+			return txn.Result{}, answer{refused: err}
 		}
-		return m.core.Add(s, id, producerID, epoch, partitions, version)
-	})
-	return first(err, refused)
+		r, err := m.core.Add(s, id, producerID, epoch, partitions, version)
+		return r, answer{refused: err, previous: m.endings[id]}
+	}
+	a, err := ask(ctx, c, id, "add", c.o.Timeout, add)
+	if err != nil || a.previous == nil {
+		return first(err, a.refused)
+	}
+	ended := a.previous.wait(ctx, c.o.Clock)
+	if ended {
+		a, err = ask(ctx, c, id, "add", c.o.Timeout, add)
+	}
+	return first(err, a.refused)
 }
 
 // Verify answers AddPartitionsToTxn that only asks; see txn.Core.

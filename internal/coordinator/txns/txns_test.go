@@ -191,11 +191,13 @@ func TestMarkersOfAnEarlierLoad(t *testing.T) {
 				gate := make(chan struct{})
 				if queued {
 					r.gate = gate
-					first := r.begun("first")
-					if _, err := r.c.End(r.ctx, "first", first, true, 0); err != nil {
-						t.Fatal(err)
+					for i := range connectionsPerBroker {
+						id := fmt.Sprint("first", i)
+						if _, err := r.c.End(r.ctx, id, r.begun(id), true, 0); err != nil {
+							t.Fatal(err)
+						}
+						synctest.Wait()
 					}
-					synctest.Wait()
 				} else {
 					r.down = true
 				}
