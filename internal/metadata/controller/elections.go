@@ -77,8 +77,15 @@ func leaderIn(v records.Versioned) int32 {
 // balance moves leaderships back to preferred replicas; only those of one broker unless it is nobody.
 func (c *Core) balance(img *image.Image, only int32, nowMs int64) []records.Versioned {
 	var recs []records.Versioned
-	for id, p := range img.Imbalanced() {
-		if only != nobody && p.Replicas[0] != only || len(recs) >= maxElectionsPerTick {
+	partitions := img.Imbalanced()
+	if only != nobody {
+		partitions = img.PartitionsOn(only)
+	}
+	for id, p := range partitions {
+		if len(recs) == maxElectionsPerTick {
+			break
+		}
+		if p.Leader == image.NoLeader || p.HasPreferredLeader() || only != nobody && p.Replicas[0] != only {
 			continue
 		}
 		if ses := c.soft.brokers[p.Replicas[0]]; ses != nil && nowMs < ses.reachableMs {

@@ -75,8 +75,9 @@ func check(req Request, brokers []Broker) error {
 // load is a broker with what this topic puts on it.
 type load struct {
 	Broker
-	ofTopic int // replicas of this topic
-	leaders int // of these, first in their list
+	ofTopic int  // replicas of this topic
+	leaders int  // of these, first in their list
+	onRack  *int // replicas of the partition being placed; the brokers of a rack share it
 }
 
 type placer struct {
@@ -88,8 +89,12 @@ type placer struct {
 
 func newPlacer(req Request, brokers []Broker, dice Rand) *placer {
 	p := &placer{byID: make(map[int32]*load, len(brokers)), dice: dice, sites: req.Sites}
+	onRack := map[string]*int{}
 	for _, b := range brokers {
-		l := &load{Broker: b}
+		if onRack[b.Rack] == nil {
+			onRack[b.Rack] = new(int)
+		}
+		l := &load{Broker: b, onRack: onRack[b.Rack]}
 		p.loads = append(p.loads, l)
 		p.byID[b.ID] = l
 	}
@@ -111,17 +116,16 @@ func newPlacer(req Request, brokers []Broker, dice Rand) *placer {
 // partition picks the replicas of one partition and counts them.
 func (p *placer) partition(factor int) []int32 {
 	p.dice.Shuffle(len(p.loads), func(i, j int) { p.loads[i], p.loads[j] = p.loads[j], p.loads[i] })
-	onRack := map[string]int{}
 	chosen := make([]*load, 0, factor)
 	for len(chosen) < factor {
 		var best *load
 		for _, l := range p.loads {
-			if !slices.Contains(chosen, l) && (best == nil || p.before(l, best, onRack, len(chosen) == 0)) {
+			if !slices.Contains(chosen, l) && (best == nil || p.before(l, best, len(chosen) == 0)) {
 				best = l
 			}
 		}
 		chosen = append(chosen, best)
-		onRack[best.Rack]++
+		*best.onRack++
 	}
 	leader := chosen[0]
 	for _, l := range chosen {
@@ -134,6 +138,7 @@ func (p *placer) partition(factor int) []int32 {
 	for _, l := range chosen {
 		l.ofTopic++
 		l.Replicas++
+		*l.onRack = 0
 		if l != leader {
 			out = append(out, l.ID)
 		}
@@ -143,16 +148,16 @@ func (p *placer) partition(factor int) []int32 {
 
 // before reports whether a is a better place than b for the next replica of a partition.
 // The first one must be able to lead.
-func (p *placer) before(a, b *load, onRack map[string]int, first bool) bool {
+func (p *placer) before(a, b *load, first bool) bool {
 	switch sites := p.sites && (!first || a.Fenced == b.Fenced); {
 	case sites && (a.Rack == "") != (b.Rack == ""):
 		return b.Rack == ""
-	case sites && onRack[a.Rack] != onRack[b.Rack]:
-		return onRack[a.Rack] < onRack[b.Rack]
+	case sites && *a.onRack != *b.onRack:
+		return *a.onRack < *b.onRack
 	case a.Fenced != b.Fenced:
 		return !a.Fenced
-	case onRack[a.Rack] != onRack[b.Rack]:
-		return onRack[a.Rack] < onRack[b.Rack]
+	case *a.onRack != *b.onRack:
+		return *a.onRack < *b.onRack
 	case a.ofTopic != b.ofTopic:
 		return a.ofTopic < b.ofTopic
 	case a.leaders != b.leaders:
@@ -186,6 +191,9 @@ type hop struct {
 
 // passOn searches a chain of take-overs from a broker to one that leads at least two fewer, and performs it.
 func (p *placer) passOn(source *load, partitions [][]int32, led map[int32][]int) bool {
+	if !slices.ContainsFunc(p.loads, func(to *load) bool { return !to.Fenced && to.leaders+1 < source.leaders }) {
+		return false // the search would visit every partition in vain
+	}
 	reached := map[int32]hop{source.ID: {}}
 	for queue := []int32{source.ID}; len(queue) > 0; queue = queue[1:] {
 		for _, i := range led[queue[0]] {
