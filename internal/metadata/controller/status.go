@@ -8,6 +8,10 @@ import (
 	"weir/internal/protocol/records"
 )
 
+// FencedReplicasPerWrite is the number of replicas at which a write stops fencing further brokers. A large zone thus
+// takes several writes, so that the first elections and other requests need not wait for all of its records.
+const FencedReplicasPerWrite = 25_000
+
 // statusChange is a change of a broker's registration, with the partition events that it causes.
 type statusChange uint8
 
@@ -25,7 +29,9 @@ func (c *Core) changeStatus(img *image.Image, b *image.Broker, change statusChan
 		left := c.changeAll(img, brokerLeft{id: b.ID}, inISR(img, b.ID))
 		return append(left, amend(b, 0, amendment{Fenced: 1}))
 	case unfencing:
-		leaderless := matching(img.Leaderless(), func(*image.Partition) bool { return true })
+		leaderless := matching(img.PartitionsOn(b.ID), func(p *image.Partition) bool {
+			return p.Leader == image.NoLeader
+		})
 		return slices.Insert(c.changeAll(img, brokerUnfenced{b.ID}, leaderless), 0, amend(b, 0, amendment{Fenced: -1}))
 	case shuttingDown:
 		left := c.changeAll(img, brokerLeft{id: b.ID}, inISR(img, b.ID))

@@ -20,6 +20,9 @@ func (c *Core) Tick(s Step) Result {
 	var res Result
 	c.storeRackSettings(d, &res)
 	for _, ref := range c.expired(s.NowMs) {
+		if len(res.Records) >= FencedReplicasPerWrite {
+			return res // this session makes the next Tick due at once
+		}
 		img := d.Image()
 		c.died(c.soft.brokers[ref.ID], s.NowMs)
 		b, ok := img.Broker(ref.ID)

@@ -47,6 +47,24 @@ func (l *Loader) LoadSnapshot(content func(yield func(records.Versioned) bool), 
 	return nil
 }
 
+// LoadImage is LoadSnapshot for a snapshot whose records have been replayed already.
+func (l *Loader) LoadImage(img *Image) {
+	d := NewSnapshotDelta(l.published)
+	*d.next = *img
+	d.FinishSnapshot()
+	l.delta, l.prov, l.pending = d, img.Provenance, true
+}
+
+// ShareTopics replaces the loader's topics by the equal ones of another image of the same log, so that they are in
+// memory once. It does nothing unless both have replayed the same records, and neither is in a metadata transaction.
+func (l *Loader) ShareTopics(other *Image) {
+	next := l.delta.next
+	if other.Offset != l.prov.Offset || other.InTransaction() || next.InTransaction() {
+		return
+	}
+	next.topics, next.topicsByID, next.placed = other.topics, other.topicsByID, other.placed
+}
+
 // Publish returns the newest image that readers may see, with the delta from the one published before. ok is false when there is
 // nothing new to see: no batch since, or a metadata transaction is open. Call it after each batch, or after each group of batches
 // that were read together.

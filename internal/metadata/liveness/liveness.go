@@ -7,7 +7,7 @@
 // unreachable host, a name that does not resolve or another node at the address
 // prove nothing. They are left to the Monitor (silence.go), which drives package detector.
 //
-// The active controller fences what is dead, all of it in one batch. A broker
+// The active controller fences what is dead, in as few batches as its size allows. A broker
 // that was fenced so and comes back in the same epoch was alive: for a while only
 // timeouts decide about it (availability C3, (a) to (c)).
 package liveness

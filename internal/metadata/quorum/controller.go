@@ -283,6 +283,26 @@ const tickTimer = "tick"
 // FenceDead fences brokers whose processes have ended (availability C3(b)) as the
 // active controller. statemachine.ErrNotLeader: this node is not it.
 func (n *Node) FenceDead(ctx context.Context, dead []controller.BrokerRef) error {
-	_, err := n.machine.Do(ctx, "FenceDead", n.write(func(s controller.Step) controller.Result { return n.o.Core.FenceDead(s, dead) }))
-	return err
+	for len(dead) > 0 {
+		count := countFenceable(n.images.Image(), dead, func(b controller.BrokerRef) int32 { return b.ID })
+		group := dead[:count]
+		fence := func(s controller.Step) controller.Result { return n.o.Core.FenceDead(s, group) }
+		if _, err := n.machine.Do(ctx, "FenceDead", n.write(fence)); err != nil {
+			return err
+		}
+		dead = dead[count:]
+	}
+	return nil
+}
+
+// countFenceable returns how many of the first brokers one write may fence.
+func countFenceable[B any](img *image.Image, brokers []B, id func(B) int32) int {
+	replicas := 0
+	for i, b := range brokers {
+		if replicas >= controller.FencedReplicasPerWrite {
+			return i
+		}
+		replicas += img.NumReplicasOn(id(b))
+	}
+	return len(brokers)
 }

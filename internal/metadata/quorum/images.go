@@ -79,7 +79,8 @@ func (i *Images) publish(img *image.Image) {
 
 // committed is what the metadata log told: a batch, or a snapshot's content.
 type committed struct {
-	snapshot bool
+	snapshot *image.Image // nil for a batch
+	previous *image.Image // the controller's state before the batch; nil if it lags, and on a broker
 	records  []records.Versioned
 	prov     image.Provenance
 	bytes    int

@@ -245,36 +245,39 @@ type listener struct{ n *Node }
 // Committed passes a batch to the controller and to the feed.
 func (l listener) Committed(b metalog.Batch) error {
 	l.n.observeTimestamp(b.Epoch, b.TimestampMs)
+	prov := image.Provenance{Offset: b.Last, Epoch: b.Epoch, TimestampMs: b.TimestampMs}
+	c := committed{records: b.Records, bytes: b.Bytes, prov: prov}
 	if l.n.machine != nil {
+		if state := l.n.machine.Committed(); state.Offset == b.Base-1 {
+			c.previous = state.State
+		}
 		l.n.machine.Commit(statemachine.Batch[records.Versioned]{Base: b.Base, Last: b.Last, Epoch: b.Epoch, TimestampMs: b.TimestampMs, Records: b.Records})
 	}
-	l.n.feed.put(committed{records: b.Records, bytes: b.Bytes, prov: image.Provenance{Offset: b.Last, Epoch: b.Epoch, TimestampMs: b.TimestampMs}})
+	l.n.feed.put(c)
 	return nil
 }
 
 // LoadSnapshot replaces the state on both sides.
 func (l listener) LoadSnapshot(s metalog.Snapshot) error {
-	var recs []records.Versioned
+	d := image.NewDelta(image.New())
 	for v, err := range s.Records {
 		if err != nil {
 			return err
 		}
-		recs = append(recs, v)
+		if err := d.Replay(v); err != nil {
+			return err
+		}
 	}
 	prov := image.Provenance{Offset: s.ID.Offset - 1, Epoch: s.ID.Epoch, TimestampMs: s.TimestampMs}
 	l.n.observeTimestamp(prov.Epoch, prov.TimestampMs)
-	loader := image.NewLoader(image.New())
-	if err := loader.LoadSnapshot(each(recs), prov); err != nil {
-		return err
-	}
-	img, _, ok := loader.Publish()
-	if !ok {
+	img := d.Apply(prov)
+	if img.InTransaction() {
 		return fmt.Errorf("snapshot %v ends inside a metadata transaction", s.ID)
 	}
 	if l.n.machine != nil {
 		l.n.machine.Load(img, prov.Offset, prov.Epoch)
 	}
-	l.n.feed.put(committed{snapshot: true, records: recs, prov: prov})
+	l.n.feed.put(committed{snapshot: img, prov: prov})
 	return nil
 }
 
@@ -306,28 +309,19 @@ func (n *Node) announce() {
 	n.changes.Unlock()
 }
 
-func each(recs []records.Versioned) func(func(records.Versioned) bool) {
-	return func(yield func(records.Versioned) bool) {
-		for _, v := range recs {
-			if !yield(v) {
-				return
-			}
-		}
-	}
-}
-
 // follow applies what is committed, in the order of the log. What has queued up
 // meanwhile is applied in one step, except for recent elections.
 func (n *Node) follow(ctx context.Context) error {
 	for {
 		queue := n.feed.take()
-		for _, c := range queue {
+		for i, c := range queue {
 			if err := n.replay(c); err != nil {
 				return err
 			}
 			if c.hasRecentElection(queue[len(queue)-1].prov.TimestampMs) {
 				n.publishImage()
 			}
+			queue[i] = committed{} // a long queue must not keep what has been applied
 		}
 		n.publishImage()
 		if !clock.Wait(ctx, n.o.Clock, n.feed.wake) {
@@ -350,14 +344,18 @@ func (n *Node) publishImage() {
 }
 
 func (n *Node) replay(c committed) error {
-	if c.snapshot {
+	if c.snapshot != nil {
 		now := n.o.Clock.Now()
 		age := max(now.Sub(time.UnixMilli(c.prov.TimestampMs)), 0)
 		n.snapshot.bytes, n.snapshot.at = 0, now.Add(-age) // keeps the monotonic reading
 		n.snapshot.formatted = 0
-		return n.loader.LoadSnapshot(each(c.records), c.prov)
+		n.loader.LoadImage(c.snapshot)
+		return nil
 	}
 	n.snapshot.bytes += int64(c.bytes)
+	if c.previous != nil {
+		n.loader.ShareTopics(c.previous)
+	}
 	return n.loader.Replay(c.records, c.prov)
 }
 

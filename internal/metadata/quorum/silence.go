@@ -31,6 +31,13 @@ func (n *Node) ReportSilence(s kraft.Silence) { n.o.Log.ReportSilence(s) }
 
 // FenceSilent submits verdicts on brokers to this node's controller. done is called once and must not block.
 func (n *Node) FenceSilent(brokers []controller.SilentBroker, done func(error)) {
-	fence := func(s controller.Step) controller.Result { return n.o.Core.FenceSilent(s, brokers) }
-	n.machine.Submit("FenceSilent", n.write(fence), func(_ any, err error) { done(err) })
+	count := countFenceable(n.images.Image(), brokers, func(b controller.SilentBroker) int32 { return b.ID })
+	fence := func(s controller.Step) controller.Result { return n.o.Core.FenceSilent(s, brokers[:count]) }
+	n.machine.Submit("FenceSilent", n.write(fence), func(_ any, err error) {
+		if err != nil || count == len(brokers) {
+			done(err)
+			return
+		}
+		n.FenceSilent(brokers[count:], done)
+	})
 }
