@@ -1,5 +1,5 @@
 # The benchmarks, and the tests that hold durations to limits. All need an idle machine. The Makefile includes this file.
-.PHONY: bench bench-limits bench-console bench-registry bench-faults bench-clients soak-detector bench-go
+.PHONY: bench bench-limits bench-console bench-registry bench-scale bench-faults bench-clients soak-detector bench-go
 
 # make bench ONLY=java,durable BASELINE=FILE SYSTEM=weir ROUNDS=9 SET=KEY=VALUE SMALL=1
 bench: build $(if $(BASELINE)$(filter weir,$(SYSTEM)),,kafka) ## run the same loads on Weir and Apache Kafka (about 35 minutes)
@@ -26,6 +26,12 @@ bench-console: build
 # The schema registry's failover, its loading of 100,000 schemas, and its lookups beside a bare HTTP server's.
 bench-registry: build
 	WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(GO) test -count=1 -vet=off -v ./bench -run '^TestRegistry' -registry
+
+# Three controllers with 100 stand-in brokers; needs about 10 GB of memory. WEIR_BIN selects another binary.
+# make bench-scale PARTITIONS=200000 PER_TOPIC=2 OUTAGE=1
+bench-scale: $(if $(WEIR_BIN),,build)
+	WEIR_BIN='$(abspath $(or $(WEIR_BIN),$(BIN)))' $(GO) test -count=1 -vet=off -v -timeout 60m ./bench -run '^TestScale$$' \
+	  -scale-partitions $(or $(PARTITIONS),1000000) -scale-per-topic $(or $(PER_TOPIC),100) -scale-outage=$(or $(OUTAGE),0)
 
 # Write gaps after silent faults, beside Apache Kafka's; needs root, iproute2, nftables and an idle machine.
 # With more than two clusters at a time, Apache Kafka's nodes do not always start in time on two cores.
