@@ -94,19 +94,36 @@ func (p *plan) addDelta(before *view, d *image.Delta) {
 			p.addRemoval(before.image, image.PartitionID{Topic: t.ID, Partition: index})
 		}
 	}
-	for _, topic := range d.ChangedTopics() {
-		for _, index := range d.ChangedPartitions(topic) {
-			k := image.PartitionID{Topic: topic, Partition: index}
-			hosted := p.add(k, needsRole)
-			if !hosted {
-				p.addRemoval(before.image, k)
-			}
-		}
-	}
+	p.addChanged(before.image, d)
 	if len(d.ChangedConfigs()) > 0 || d.FeaturesChanged() { // their verdicts may change
 		p.addRoles(p.m.ledger.listTroubled())
 	}
 	p.addSettings(before, d)
+}
+
+// addChanged is the path of a failover, in which a delta may change every partition.
+func (p *plan) addChanged(before *image.Image, d *image.Delta) {
+	// A delta names each partition once. So without earlier work, no batch has to be searched for it.
+	noEarlierWork := p.m.dispatcher.isIdleLocked()
+	for _, topic := range d.ChangedTopics() {
+		changed := d.ChangedPartitions(topic)
+		for i, index := range changed {
+			k := image.PartitionID{Topic: topic, Partition: index}
+			name, hosted := hostedName(p.view.image, k, p.m.o.NodeID)
+			if !hosted {
+				p.addRemoval(before, k)
+				continue
+			}
+			e := p.m.lookUp(k)
+			if !noEarlierWork || e == nil || e.disk == nil {
+				p.add(k, needsRole)
+				continue
+			}
+			b := p.batchOf(e.disk)
+			b.items = slices.Grow(b.items, (len(changed)-i)/len(p.m.disks))
+			b.items = append(b.items, workItem{name: name, needs: needsRole})
+		}
+	}
 }
 
 func (p *plan) addSettings(before *view, d *image.Delta) {

@@ -22,10 +22,12 @@ type workBatch struct {
 	deadline time.Time // nobody waits for the batch after this
 	done     chan struct{}
 
+	// index has the positions of the first items. find extends it, under dispatcher.mu.
+	index map[checkpoint.TopicPartition]int
+
 	// These fields change under dispatcher.mu, and only while the batch is pending.
 	view             *view
 	items            []workItem
-	index            map[checkpoint.TopicPartition]int // into items
 	removals         []image.PartitionID
 	jobs             []func(*view)
 	revokesFlushMark bool
@@ -55,20 +57,27 @@ func newWorkBatch(d *disk) *workBatch {
 
 // itemFor adds the partition if necessary, which binds it to this disk until the batch is done.
 func (b *workBatch) itemFor(name checkpoint.TopicPartition) *workItem {
-	i, found := b.index[name]
+	i, found := b.find(name)
 	if !found {
 		i = len(b.items)
-		b.index[name] = i
 		b.items = append(b.items, workItem{name: name})
 	}
 	return &b.items[i]
+}
+
+func (b *workBatch) find(name checkpoint.TopicPartition) (position int, found bool) {
+	for i := len(b.index); i < len(b.items); i++ {
+		b.index[b.items[i].name] = i
+	}
+	position, found = b.index[name]
+	return position, found
 }
 
 func (b *workBatch) has(name checkpoint.TopicPartition) bool {
 	if b == nil {
 		return false
 	}
-	_, found := b.index[name]
+	_, found := b.find(name)
 	return found
 }
 
@@ -125,15 +134,21 @@ func (b *workBatch) remove(k image.PartitionID) {
 // listPlacements returns the partitions that have one of these needs, and are still this broker's.
 func (b *workBatch) listPlacements(wanted needs) []placement {
 	var list []placement
+	var t *image.Topic // of the previous item, which is usually the same
 	for i, item := range b.items {
 		if item.needs&wanted == 0 {
 			continue
 		}
-		t := b.m.mine(b.view.image, item.name)
+		if t == nil || t.Name != item.name.Topic {
+			t, _ = b.view.image.Topic(item.name.Topic)
+		}
 		if t == nil {
 			continue
 		}
-		part, _ := t.Partition(item.name.Partition)
+		part, found := t.Partition(item.name.Partition)
+		if !found || !slices.Contains(part.Replicas, b.o.NodeID) {
+			continue
+		}
 		list = slices.Grow(list, len(b.items)-i)
 		list = append(list, placement{topic: t, id: item.name.Partition, part: part, item: &b.items[i]})
 	}

@@ -137,6 +137,10 @@ func (x *dispatcher) drain(d *disk) {
 func (x *dispatcher) isIdle() bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	return x.isIdleLocked()
+}
+
+func (x *dispatcher) isIdleLocked() bool {
 	return !slices.ContainsFunc(x.m.disks, func(d *disk) bool { return d.queue != workQueue{} })
 }
 

@@ -51,11 +51,11 @@ func (p *plan) publish(v *view) {
 	p.m.image.Store(v.image)
 }
 
-// add plans work for a partition, and reports whether this broker has a replica of it.
-func (p *plan) add(k image.PartitionID, n needs) bool {
+// add plans work for a partition, if this broker has a replica of it.
+func (p *plan) add(k image.PartitionID, n needs) {
 	name, hosted := hostedName(p.view.image, k, p.m.o.NodeID)
 	if !hosted {
-		return false
+		return
 	}
 	d := p.findDisk(name, k)
 	chosen := d == nil && n&needsRole != 0
@@ -71,7 +71,6 @@ func (p *plan) add(k image.PartitionID, n needs) bool {
 	if chosen {
 		item.chosenDir = b.disk.dir.ID
 	}
-	return true
 }
 
 func (p *plan) addRoles(keys []image.PartitionID) {

@@ -300,11 +300,7 @@ func (m *Manager) Effective() *config.Effective { return m.effective.Load() }
 
 // Replica finds a replica. *NotHostedError, *OfflineError.
 func (m *Manager) Replica(topic uuid.UUID, p int32) (*partition.Replica, error) {
-	k := image.PartitionID{Topic: topic, Partition: p}
-	stripe := m.mu.stripeOf(k)
-	stripe.RLock()
-	e := m.replicas[k]
-	stripe.RUnlock()
+	e := m.lookUp(image.PartitionID{Topic: topic, Partition: p})
 	switch {
 	case e == nil:
 		return nil, &NotHostedError{topic, p}
@@ -314,13 +310,17 @@ func (m *Manager) Replica(topic uuid.UUID, p int32) (*partition.Replica, error) 
 	return e.replica, nil
 }
 
-// diskOf returns nil unless the replica is open.
-func (m *Manager) diskOf(r *partition.Replica) *disk {
-	k := replicaKey(r)
+func (m *Manager) lookUp(k image.PartitionID) *entry {
 	stripe := m.mu.stripeOf(k)
 	stripe.RLock()
-	defer stripe.RUnlock()
-	if e := m.replicas[k]; e != nil && e.replica == r {
+	e := m.replicas[k]
+	stripe.RUnlock()
+	return e
+}
+
+// diskOf returns nil unless the replica is open.
+func (m *Manager) diskOf(r *partition.Replica) *disk {
+	if e := m.lookUp(replicaKey(r)); e != nil && e.replica == r {
 		return e.disk
 	}
 	return nil
