@@ -144,6 +144,10 @@ func (d *produced) appendAll(ctx context.Context, whole error) {
 			rp.Partition, rp.BaseOffset, rp.LogStartOffset = q.Partition, -1, -1
 			rt.Partitions = append(rt.Partitions, rp)
 			row := &rt.Partitions[len(rt.Partitions)-1]
+			// After a wait for a hung disk, the rest of the request would follow the client's newer records.
+			if d.c.Conn.Severed() {
+				err = kerr.RequestTimedOut
+			}
 			if err == nil {
 				d.appendOne(ctx, topic, q, row)
 			} else {

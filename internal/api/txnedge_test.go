@@ -121,3 +121,21 @@ func TestRepeatedMarkers(t *testing.T) {
 		}
 	})
 }
+
+// Its coordinator has retried, so a late marker could end the producer's next transaction.
+func TestAbandonedRequestWritesNoMarker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 1, 1)
+		w := &Markers{Images: r.images, Replicas: r.replicas, Timeout: time.Second, Clock: r.clock}
+		topics := []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: "t", Partitions: []int32{0}}}
+		markers := []kmsg.WriteTxnMarkersRequestMarker{{ProducerID: 7, Topics: topics}}
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		before := r.replica(0).Log().LogEnd()
+		res := w.Write(ctx, &kmsg.WriteTxnMarkersRequest{Version: 1, Markers: markers})
+		written := r.replica(0).Log().LogEnd() - before
+		if code := res.Markers[0].Topics[0].Partitions[0].ErrorCode; code == 0 || written != 0 {
+			t.Errorf("%d markers were written with error code %d, want none and an error", written, code)
+		}
+	})
+}

@@ -76,6 +76,11 @@ func (w *Markers) Write(ctx context.Context, req *kmsg.WriteTxnMarkersRequest) *
 				rp := &rt.Partitions[j]
 				rp.Default()
 				rp.Partition = p
+				// After a wait for a disk, the coordinator may have retried. This copy could end a later transaction.
+				if ctx.Err() != nil {
+					rp.ErrorCode = kerr.RequestTimedOut.Code
+					continue
+				}
 				if wait := w.one(img, req.Version, m, t.Topic, p, &rp.ErrorCode); wait != nil {
 					waits = append(waits, *wait)
 				}

@@ -95,7 +95,6 @@ func (b *Broker) openReplicas() {
 	b.replicas = replication.New(adjust(b, b.withMirroring(b.withTiering(b.replicaOptions()))))
 	b.configs = b.replicas
 	b.quorum.Subscribe(b.replicas)
-	b.openMarkers()
 	b.quorum.Subscribe(b.shareState)
 	b.quorum.Subscribe(b.groups)
 	b.quorum.Subscribe(dynamic{b, map[string]string{}})
@@ -150,7 +149,7 @@ func (b *Broker) openNetwork() error {
 	node.Txns, node.IDs, node.Markers = b.txns, b.ids, b.markers
 	node.ShareState, node.Delivery = b.shareState, b.delivery
 	node.Remote, node.Reports, node.FindReserved = b.tiering.reader, b.reports(), b.mirroring.links.FindReserved
-	node.Gone, node.Doubted, node.Throttle = served.Gone, b.replicas.Doubted, b.replicas.LeaderThrottle()
+	node.Gone, node.Doubted, node.Throttle = served.Gone, served.Doubted, b.replicas.LeaderThrottle()
 	node.Starts, node.Followers, node.FencedItself = b.replicas, b.watchdog, served.FencedItself
 	if err := b.openTelemetry(node); err != nil {
 		return err

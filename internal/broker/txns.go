@@ -1,6 +1,10 @@
 package broker
 
 import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/internal/api"
 	"weir/internal/coordinator/txns"
 )
@@ -15,7 +19,7 @@ func (b *Broker) openTxns() {
 	b.txns = txns.New(adjust(b, txns.Options{
 		NodeID: b.o.Node.NodeID, Image: b.image, NewID: b.ids.Next,
 		Connect: b.connectCoordinator,
-		Write:   b.markers.Write, Leaders: b.markers, CatchUp: b.quorum.CatchUp,
+		Write:   b.writeMarkers, Leaders: b.markers, CatchUp: b.quorum.CatchUp,
 		Buffers: b.buffers, Clock: b.clock, ClockGuard: b.clockGuard, Logger: b.logger,
 		Pool: b.state.txns,
 	}.WithSettings(b.o.Static)))
@@ -24,6 +28,17 @@ func (b *Broker) openTxns() {
 
 // openMarkers completes what writes markers into this broker's partitions.
 func (b *Broker) openMarkers() {
-	b.markers.Replicas, b.markers.Groups = b.replicas, b.groups
+	b.markers.Replicas, b.markers.Groups = b.servedReplicas(), b.groups
 	b.markers.Configure(b.o.Static)
+}
+
+// writeMarkers serves this broker's own coordinator. It returns nil if a handover has interrupted the request, so that
+// a hung disk does not block the markers for the other disks. The coordinator then retries.
+func (b *Broker) writeMarkers(ctx context.Context, req *kmsg.WriteTxnMarkersRequest) *kmsg.WriteTxnMarkersResponse {
+	var res *kmsg.WriteTxnMarkersResponse
+	completed := b.watchdog.Interruptible(ctx, func(ctx context.Context) { res = b.markers.Write(ctx, req) })
+	if !completed {
+		return nil
+	}
+	return res
 }

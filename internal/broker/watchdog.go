@@ -46,6 +46,9 @@ func (b *Broker) openWatchdog() {
 		}
 	}
 	b.watchdog = watchdog.New(adjust(b, o.WithSettings(b.o.Static)))
+	if b.o.Node.Broker {
+		b.openMarkers()
+	}
 }
 
 func (b *Broker) servedReplicas() served.Replicas {

@@ -49,6 +49,7 @@ type Conn struct {
 	ctx        context.Context // ends also when the peer closes or the server stops: waits of handlers end
 	cancel     context.CancelCauseFunc
 	draining   atomic.Bool
+	severed    atomic.Bool  // see Severed
 	lastActive atomic.Int64 // clock.Nanos of the last whole frame
 	executing  atomic.Bool  // a request is between its frame and its answer, unless that is owed
 	served     atomic.Bool  // a request has arrived

@@ -1,10 +1,28 @@
 package network
 
+import "net"
+
 // DisconnectAll closes every connection, even one whose handler is blocked. New connections are still accepted.
 func (s *Server) DisconnectAll() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for c := range s.mu.conns {
-		go c.kill(errStopping) // closing a socket waits for its sendfile, which may wait for a disk
+		c.severed.Store(true)
+		go c.sever()
 	}
 }
+
+// sever may block, because closing a socket waits for its sendfile, which may wait for a disk. A shutdown does not
+// wait, so it comes first.
+func (c *Conn) sever() {
+	c.mu.Lock()
+	c.cut(errStopping)
+	c.mu.Unlock()
+	if tcp, ok := c.socket.(*net.TCPConn); ok {
+		_ = tcp.CloseWrite() // it fails only if the connection has ended already
+	}
+	c.kill(errStopping)
+}
+
+// Severed reports whether DisconnectAll has closed the connection. Its client may have retried long ago.
+func (c *Conn) Severed() bool { return c.severed.Load() }

@@ -41,7 +41,8 @@ func TestFetchersFollowTheCores(t *testing.T) {
 			e.fetchers.mu.Lock()
 			slots, used := e.fetchers.slots, slices.Collect(maps.Keys(e.fetchers.set))
 			e.fetchers.mu.Unlock()
-			if want := (fetcherKey{2, slotOf(replicaKey(mine), c.slots)}); slots != c.slots || !slices.Equal(used, []fetcherKey{want}) {
+			want := fetcherKey{leader: 2, slot: slotOf(replicaKey(mine), c.slots)}
+			if slots != c.slots || !slices.Equal(used, []fetcherKey{want}) {
 				t.Errorf("%s: %d slots and fetchers %v, want %d and %v", c.what, slots, used, c.slots, want)
 			}
 			if end := mine.Log().LogEnd(); end != int64(i+1) {

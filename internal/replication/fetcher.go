@@ -38,7 +38,9 @@ type fetcher struct {
 
 	mu      sync.Mutex
 	changes []change
-	ready   bool // changes are to be taken up now
+	ready   bool               // changes are to be taken up now
+	writing *partition.Replica // see write
+	retired atomic.Bool        // set under mu and all.mu; see isolation.go
 
 	fetched   atomic.Bool             // see TakeFetched
 	spread    atomic.Bool             // see fetchers.spreadsLocked
@@ -139,6 +141,11 @@ func (f *fetcher) run(ctx context.Context) {
 	for ended := false; !ended && ctx.Err() == nil; {
 		ended = f.runConnection(ctx)
 	}
+	for _, p := range f.parts {
+		if p.loading != nil {
+			p.loading.cancel()
+		}
+	}
 }
 
 // runConnection returns when ctx ends or the connection is abandoned, or true when nothing is left to copy.
@@ -147,12 +154,12 @@ func (f *fetcher) runConnection(ctx context.Context) bool {
 	defer abandon(nil)
 	p := f.m.o.Connect(f.key.leader, f.name)
 	defer p.Close()
-	f.all.doubts.watch(f.key.leader, p)
+	attached := f.attach(p, abandon)
+	if !attached {
+		return true
+	}
 	defer f.all.doubts.unwatch(f.key.leader, p)
 	defer f.size.Close()
-	f.all.mu.Lock()
-	f.peer, f.abandon = p, abandon
-	f.all.mu.Unlock()
 	for ctx.Err() == nil {
 		f.redial(ctx)
 		req, at, ended := f.next()
@@ -178,6 +185,21 @@ func (f *fetcher) runConnection(ctx context.Context) bool {
 		}
 	}
 	return false
+}
+
+// attach makes p the fetcher's connection. It reports false if the fetcher is retired.
+func (f *fetcher) attach(p Peer, abandon context.CancelCauseFunc) bool {
+	f.all.mu.Lock()
+	defer f.all.mu.Unlock()
+	if f.retired.Load() {
+		return false
+	}
+	f.peer = p
+	f.abandon = abandon
+	if f.key.dir == uuid.Zero { // a fetcher that waits for its disk would never replace a closed connection
+		f.all.doubts.watch(f.key.leader, f.peer)
+	}
+	return true
 }
 
 // dialingPeer is a Peer that can connect before it has a request.
@@ -217,7 +239,7 @@ func (f *fetcher) measure(res kmsg.Response, elapsed time.Duration) {
 		}
 	}
 	// Of several replicas that catch up, one may join the ISR during the next response.
-	f.size.SetUrgent(!f.spread.Load() || f.key.slot < longLinkSlots || len(f.parts) > 1)
+	f.size.SetUrgent(!f.spread.Load() || f.key.slot < maxDefaultSlots || len(f.parts) > 1)
 	if f.size.Observe(bytes, elapsed); f.size.Long() {
 		f.all.noteLongLink(f.key.leader)
 	}
@@ -256,6 +278,9 @@ func (f *fetcher) next() (req kmsg.Request, atMs int64, ended bool) {
 		partition.SyncAll(f.m.o.Clock, f.toSync)
 		f.toSync = nil
 	}
+	if f.retired.Load() {
+		return nil, 0, true
+	}
 	if len(f.parts) == 0 && f.all.leave(f) {
 		return nil, 0, true
 	}
@@ -285,8 +310,10 @@ func (f *fetcher) answered(res kmsg.Response) {
 	// partitions have requested theirs takes one write for each log directory.
 	for _, a := range f.adopting {
 		p := f.parts[a.action.Key]
-		err := p.replica.CommitLogStart() // on a full disk the start takes effect, and the retry stores it
-		f.done(a.action, p, p.replica.Place(), cmp.Or(err, a.err), cut{})
+		f.write(p.replica, func() {
+			err := p.replica.CommitLogStart() // on a full disk the start takes effect, and the retry stores it
+			f.done(a.action, p, p.replica.Place(), cmp.Or(err, a.err), cut{})
+		})
 	}
 	f.adopting = nil
 }
@@ -347,17 +374,24 @@ func (f *fetcher) takeChanges() {
 			continue
 		}
 		f.parts[c.key] = &copied{replica: c.replica, epoch: c.epoch}
-		at, err := c.replica.StartFollowing(c.epoch)
-		if err == nil && !f.electable(c.key) {
-			at, err = c.replica.DropUnprovenStart(c.epoch)
-		}
-		if err != nil { // its role has changed again, or its log has failed: the image or the operator sees to it
-			f.m.o.Logger.Debug("not following", "partition", c.replica.String(), "leader_epoch", c.epoch, "err", err)
-			continue
-		}
-		f.noteUnflushed(c.key, c.replica)
-		f.core.Add(c.key, follower.Start{LeaderEpoch: c.epoch, Offset: at.Offset, LastEpoch: at.LastEpoch, LogStart: at.LogStart})
+		f.write(c.replica, func() { f.begin(c) })
 	}
+}
+
+// begin prepares the log of a partition that the fetcher was given, and adds it to the next request.
+func (f *fetcher) begin(c change) {
+	at, err := c.replica.StartFollowing(c.epoch)
+	if err == nil && !f.electable(c.key) {
+		at, err = c.replica.DropUnprovenStart(c.epoch)
+	}
+	if err != nil { // its role has changed again, or its log has failed: the image or the operator sees to it
+		f.m.o.Logger.Debug("not following", "partition", c.replica.String(), "leader_epoch", c.epoch, "err", err)
+		return
+	}
+	f.noteUnflushed(c.key, c.replica)
+	f.core.Add(c.key, follower.Start{
+		LeaderEpoch: c.epoch, Offset: at.Offset, LastEpoch: at.LastEpoch, LogStart: at.LogStart,
+	})
 }
 
 // electable reports whether this replica may be in the ISR or the ELR.
@@ -404,6 +438,10 @@ func (f *fetcher) do(a follower.Action) {
 		f.core.Done(f.nowMs(), follower.Outcome{Action: a, Stop: true})
 		return
 	}
+	f.write(p.replica, func() { f.changeLog(a, p) })
+}
+
+func (f *fetcher) changeLog(a follower.Action, p *copied) {
 	if a.Kind == follower.StartRemote || a.Kind == follower.Append && f.prefersRemote(a, p) {
 		f.startRemote(a, p)
 		return

@@ -358,7 +358,7 @@ func TestFetchersAreResized(t *testing.T) {
 			e.fetchers.mu.Lock()
 			used := slices.Collect(maps.Keys(e.fetchers.set))
 			e.fetchers.mu.Unlock()
-			if len(used) != 1 || used[0] != (fetcherKey{2, c.slot}) {
+			if len(used) != 1 || used[0] != (fetcherKey{leader: 2, slot: c.slot}) {
 				t.Fatalf("step %d: fetchers %v, want slot %d alone", i, used, c.slot)
 			}
 			l.produce(t, "w")

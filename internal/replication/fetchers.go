@@ -11,11 +11,12 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
 	"weir/internal/replication/partition"
 )
 
 // fetchers is who copies which partition from where: one fetcher for each leader
-// and slot (num.replica.fetchers).
+// and slot (num.replica.fetchers). A directory that stalls gets its own; see isolation.go.
 type fetchers struct {
 	m      *Manager
 	work   clock.WaitGroup
@@ -27,6 +28,7 @@ type fetchers struct {
 	slots     int            // connections to each leader
 	maySpread bool           // the settings allow more of them to a distant leader
 	distant   map[int32]bool // leaders that have sent much over a long link
+	isolated  []uuid.UUID    // directories
 	set       map[fetcherKey]*fetcher
 	following map[image.PartitionID]*following
 }
@@ -34,6 +36,7 @@ type fetchers struct {
 type fetcherKey struct {
 	leader int32
 	slot   int
+	dir    uuid.UUID // zero unless the fetcher serves an isolated directory
 }
 
 // following is a partition that is copied.
@@ -72,12 +75,17 @@ func (f *fetchers) follow(r *partition.Replica, leader, leaderEpoch int32, behin
 		f.placeLocked(k, old)
 		return
 	}
-	to := f.fetcherLocked(fetcherKey{leader, f.slotLocked(k, leader, behind)})
+	to := f.fetcherLocked(f.keyLocked(k, leader, behind))
 	if old != nil && old.fetcher != to {
 		old.fetcher.change(change{key: k})
 	}
 	f.following[k] = &following{replica: r, epoch: leaderEpoch, fetcher: to, behind: behind}
 	to.change(change{key: k, replica: r, epoch: leaderEpoch})
+}
+
+// keyLocked chooses a partition's fetcher.
+func (f *fetchers) keyLocked(k image.PartitionID, leader int32, behind bool) fetcherKey {
+	return fetcherKey{leader: leader, slot: f.slotLocked(k, leader, behind), dir: f.isolatedDirLocked(k)}
 }
 
 // slotLocked chooses a partition's connection. Over a long link, a response for replicas that catch up takes most of a second,
@@ -87,14 +95,14 @@ func (f *fetchers) slotLocked(k image.PartitionID, leader int32, behind bool) in
 	case !f.spreadsLocked(leader):
 		return slotOf(k, f.slots)
 	case behind:
-		return longLinkSlots + slotOf(k, longLinkSlots)
+		return maxDefaultSlots + slotOf(k, longLinkSlots)
 	}
-	return slotOf(k, longLinkSlots)
+	return slotOf(k, max(f.slots, longLinkSlots))
 }
 
 // placeLocked begins to move a partition that is on the wrong connection.
 func (f *fetchers) placeLocked(k image.PartitionID, x *following) {
-	if f.slotLocked(k, x.fetcher.key.leader, x.behind) != x.fetcher.key.slot && !x.moving {
+	if f.keyLocked(k, x.fetcher.key.leader, x.behind) != x.fetcher.key && !x.moving {
 		x.moving = true
 		x.fetcher.change(change{key: k, moving: true})
 	}
@@ -112,11 +120,13 @@ func slotOf(k image.PartitionID, n int) int {
 // defaultSlots takes the place of the default of num.replica.fetchers. The fetchers of all leaders together get half the cores,
 // so their memory and the sessions that they take do not grow with the cluster. Fenced brokers count, or a failure would move partitions.
 func defaultSlots(cores, brokers int) int {
-	const most = 8 // more would only make smaller fetches
-	return min(max(cores/2/max(brokers-1, 1), 1), most)
+	return min(max(cores/2/max(brokers-1, 1), 1), maxDefaultSlots)
 }
 
-// longLinkSlots takes the place of the default of num.replica.fetchers for a leader that sends much over a long link.
+// maxDefaultSlots bounds defaultSlots, because more would only make smaller fetches.
+const maxDefaultSlots = 8
+
+// longLinkSlots is the lowest default of num.replica.fetchers for a leader that sends much over a long link.
 const longLinkSlots = 4
 
 // spreadsLocked reports whether a leader's partitions use more connections than num.replica.fetchers.
@@ -168,12 +178,18 @@ func (f *fetchers) moved(from *fetcher, k image.PartitionID) {
 		f.mu.Unlock()
 		return
 	}
-	x.fetcher, x.moving = f.fetcherLocked(fetcherKey{from.key.leader, f.slotLocked(k, from.key.leader, x.behind)}), false
-	x.fetcher.change(change{key: k, replica: x.replica, epoch: x.epoch})
-	x.refused = false
+	f.reassignLocked(k, x)
 	to := x.fetcher
 	f.mu.Unlock()
 	to.apply()
+}
+
+// reassignLocked gives a partition to the right fetcher, from the next apply on. The old one must be done with it.
+func (f *fetchers) reassignLocked(k image.PartitionID, x *following) {
+	x.fetcher = f.fetcherLocked(f.keyLocked(k, x.fetcher.key.leader, x.behind))
+	x.moving = false
+	x.refused = false
+	x.fetcher.change(change{key: k, replica: x.replica, epoch: x.epoch})
 }
 
 // stop ends the copying of r soon; what is still appended meanwhile belongs to the
@@ -212,7 +228,11 @@ func (f *fetchers) apply() {
 func (f *fetchers) listLocked() []*fetcher {
 	list := slices.Collect(maps.Values(f.set))
 	slices.SortFunc(list, func(a, b *fetcher) int {
-		return cmp.Or(cmp.Compare(a.key.leader, b.key.leader), cmp.Compare(a.key.slot, b.key.slot))
+		return cmp.Or(
+			cmp.Compare(a.key.leader, b.key.leader),
+			cmp.Compare(a.key.slot, b.key.slot),
+			a.key.dir.Compare(b.key.dir),
+		)
 	})
 	return list
 }
@@ -239,6 +259,9 @@ func (f *fetchers) startLocked(x *fetcher) { f.work.Go(f.m.o.Clock, func() { x.r
 func (f *fetchers) leave(x *fetcher) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if x.retired.Load() { // its key may belong to another fetcher by now
+		return true
+	}
 	if !x.empty() {
 		return false
 	}

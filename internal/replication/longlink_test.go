@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/metadata/image"
 	"weir/internal/network/window"
 	"weir/internal/protocol/records"
 )
@@ -112,4 +113,17 @@ func TestReplicaCatchesUpOnAConnectionOfItsOwn(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestLongLinkTakesNoConnectionsAway(t *testing.T) {
+	for slots, want := range map[int]int{1: longLinkSlots, maxDefaultSlots: maxDefaultSlots} {
+		f := &fetchers{slots: slots, maySpread: true, distant: map[int32]bool{2: true}}
+		used := map[int]bool{}
+		for p := range int32(64) {
+			used[f.slotLocked(image.PartitionID{Topic: t1, Partition: p}, 2, false)] = true
+		}
+		if len(used) != want {
+			t.Errorf("%d connections for in-sync replicas become %d, want %d", slots, len(used), want)
+		}
+	}
 }

@@ -19,16 +19,17 @@ func (f *fetcher) noteRefusals(res *kmsg.FetchResponse) {
 			p := f.parts[image.PartitionID{Topic: t.TopicID, Partition: row.Partition}]
 			if p != nil && p.refused != refused {
 				p.refused = refused
-				f.all.publishRefusal(p)
+				f.all.publishRefusal(f, p)
 			}
 		}
 	}
 }
 
-func (f *fetchers) publishRefusal(p *copied) {
+func (f *fetchers) publishRefusal(from *fetcher, p *copied) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if x := f.following[replicaKey(p.replica)]; x != nil && x.replica == p.replica && x.epoch == p.epoch {
+	x := f.following[replicaKey(p.replica)]
+	if x != nil && x.fetcher == from && x.replica == p.replica && x.epoch == p.epoch {
 		x.refused = p.refused
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 // inquiry is a series of requests to the leader about one partition that is astray.
 type inquiry interface {
+	replica() *partition.Replica
 	request(f *fetcher) kmsg.Request
 	// take is given the response, or why there is none. Unless there is more to ask, it ends the partition's action.
 	take(f *fetcher, res kmsg.Response, err error) (more bool)
@@ -32,6 +33,8 @@ const (
 	askEnd   int64 = -1
 	askStart int64 = -2
 )
+
+func (x *relocation) replica() *partition.Replica { return x.part.replica }
 
 // request asks the leader for its log's end, or its start once that is known.
 func (x *relocation) request(f *fetcher) kmsg.Request {
@@ -57,7 +60,10 @@ func (f *fetcher) listOffsets(p *copied, timestamp int64) *kmsg.ListOffsetsReque
 // placed takes the answer about the first partition that is astray, or that there is
 // none. It stays the first while there is more to ask.
 func (f *fetcher) placed(res kmsg.Response, err error) {
-	if !f.astray[0].take(f, res, err) {
+	first := f.astray[0]
+	more := false
+	f.write(first.replica(), func() { more = first.take(f, res, err) })
+	if !more {
 		f.astray = f.astray[1:]
 	}
 }

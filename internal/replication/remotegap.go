@@ -70,6 +70,8 @@ func (f *fetcher) skipGap(x *remoteStart) bool {
 	return true
 }
 
+func (x *gapStart) replica() *partition.Replica { return x.part.replica }
+
 func (x *gapStart) request(f *fetcher) kmsg.Request {
 	switch {
 	case !x.complete:

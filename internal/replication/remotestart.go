@@ -143,6 +143,8 @@ func (f *fetcher) retryRemote(a follower.Action, p *copied, err error) {
 	f.core.Done(f.nowMs(), follower.Outcome{Action: a, Offset: at.Offset, LastEpoch: at.LastEpoch, LogStart: at.LogStart, Failed: true})
 }
 
+func (x *remoteStart) replica() *partition.Replica { return x.part.replica }
+
 func (x *remoteStart) request(f *fetcher) kmsg.Request {
 	switch {
 	case x.logStart < 0:

@@ -122,6 +122,8 @@ type Pace struct {
 	SyncDelay func()        // see partition.Syncer
 
 	TransferSpeedup int // divides the timeouts of a leadership transfer; 0 counts as 1
+
+	FollowerDelay func(*partition.Replica) // called with no lock held, before a fetcher writes to a log
 }
 
 // paced shortens a pause as Options.Pace asks.

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
 	"weir/internal/replication/fitness"
 )
 
@@ -34,6 +35,13 @@ func (m *Manager) Reconnect(leader int32) {
 		if k.leader == leader && f.abandon != nil && !f.abandoned.Swap(true) {
 			f.abandon(errReconnect)
 		}
+	}
+}
+
+// SetStalled sets whether new logs, and work that serves all directories, must avoid a directory.
+func (m *Manager) SetStalled(dir uuid.UUID, stalled bool) {
+	if d := m.disks.byID(dir); d != nil {
+		d.dir.SetFaulty(stalled)
 	}
 }
 

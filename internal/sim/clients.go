@@ -161,6 +161,9 @@ func (w *World) createTopics() *kmsg.CreateTopicsRequest {
 		if i == 0 {
 			t.NumPartitions = 2
 		}
+		if i == 0 && w.set.Detection == detectSlowDisk {
+			t.NumPartitions = slowDiskPartitions
+		}
 		set := func(key, value string) {
 			c := kmsg.NewCreateTopicsRequestTopicConfig()
 			c.Name, c.Value = key, &value
@@ -252,9 +255,13 @@ type sending struct {
 }
 
 func (w *World) startClients() {
-	for i := range 3 * w.set.Producers {
+	partitions := 3
+	if w.set.Detection == detectSlowDisk {
+		partitions = slowDiskPartitions + 1
+	}
+	for i := range partitions * w.set.Producers {
 		acks := partition.AcksAll
-		if i >= 3 {
+		if i >= partitions {
 			acks = []partition.Acks{partition.AcksAll, partition.AcksLeader}[w.dice.IntN(2)]
 		}
 		w.producers = append(w.producers, &producer{w: w, index: i, acks: acks, pid: int64(100 * (i + 1)), to: -1})

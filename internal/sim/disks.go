@@ -31,13 +31,24 @@ func (n *node) format() error {
 	err := n.formatDir(logDir, dirOf(n.id))
 	if n.w.set.Storage {
 		n.disk.SetNow(n.wall.Now)
+	}
+	if dirs := n.w.set.dataDirs(); len(dirs) > 0 {
 		n.volumes = nil
-		for _, dir := range []string{"/a", "/b"}[:n.w.set.Logs.Dirs] {
+		for _, dir := range dirs {
 			v := &volume{path: dir, id: uuid.Random(n.w.random())}
 			n.volumes, err = append(n.volumes, v), errors.Join(err, n.formatDir(dir, v.id))
 		}
 	}
 	return errors.Join(err, n.formatQuorum(), n.disk.SyncVolume(logDir))
+}
+
+// dataDirs returns a node's log directories, or none if the logs share the metadata directory.
+func (s *Settings) dataDirs() []string {
+	dirs := []string{"/a", "/b"}
+	if s.Detection == detectSlowDisk {
+		return dirs
+	}
+	return dirs[:s.Logs.Dirs]
 }
 
 // backUp copies the disk as it is now.

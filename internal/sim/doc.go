@@ -33,6 +33,7 @@
 //	  silence.go  silent nodes are replaced in time; pauses and slow links cause no verdict
 //	  transfers.go  planned changes of leader lose no record with acks=1
 //	  handover.go writes resume in time after a partial cut or a full disk
+//	  slowdisk.go a slow disk hands over its own replicas and no others
 //	  transfers.go  planned changes of leader lose no record with acks=1
 //	  progress.go every ISR becomes full under load; a standing fault changes it only a few times
 //	  sites.go    every sixteenth seed spans sites, which fail too; sitelosses.go: the loss of one for good

@@ -110,6 +110,9 @@ func (n *node) scaleReplication(o *replication.Options) {
 	if !n.w.set.Detection.scripted() {
 		o.Pace.TransferSpeedup = 30 // as much as the session is shortened
 	}
+	if n.w.set.Detection == detectSlowDisk {
+		o.Pace.FollowerDelay = n.delayFollower(o.FS)
+	}
 	if n.w.set.Flushed { // faults and other nodes get their turn between an append and its fsync
 		o.Pace.SyncDelay = func() { clock.Sleep(context.Background(), o.Clock, n.w.between(0, oneOf(n.w.random(), 2, 2, 2, 20))) }
 	}

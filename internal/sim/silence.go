@@ -13,25 +13,26 @@ const (
 	// detectEagerly makes verdicts, many of them wrong, among the usual random faults.
 	detectEagerly detection = "eager"
 	// The others run with the product's default timeouts, and have only their own faults.
-	detectOutages detection = "outages"
-	detectHiccups detection = "hiccups"
-	detectPartial detection = "partial"
-	detectSites   detection = "sites"
+	detectOutages  detection = "outages"
+	detectHiccups  detection = "hiccups"
+	detectPartial  detection = "partial"
+	detectSlowDisk detection = "slowdisk"
+	detectSites    detection = "sites"
 	// detectNothing has no faults, only planned changes of leader.
 	detectNothing detection = "planned"
 )
 
 func (d detection) scripted() bool {
-	return d == detectOutages || d == detectHiccups || d == detectPartial || d == detectSites || d == detectNothing
+	return d != "" && d != detectEagerly
 }
 
 func (s *Settings) drawDetection(d *rng.Source) {
 	switch n := d.IntN(24); {
 	case n < 4:
 		s.Detection = detectEagerly
-	case n < 8 && !s.Workers:
+	case n < 9 && !s.Workers:
 		*s = Settings{
-			Detection:    []detection{detectOutages, detectHiccups, detectPartial, detectNothing}[n-4],
+			Detection:    []detection{detectOutages, detectHiccups, detectPartial, detectNothing, detectSlowDisk}[n-4],
 			Nodes:        s.Nodes,
 			DelayMs:      min(s.DelayMs, 5),
 			SegmentBytes: s.SegmentBytes,
@@ -87,6 +88,8 @@ func (w *World) runDetectionScript() {
 		w.injectOutages()
 	case detectPartial:
 		w.injectPartialFault()
+	case detectSlowDisk:
+		w.injectSlowDisk()
 	case detectSites:
 		w.injectSiteFault()
 	case detectNothing:

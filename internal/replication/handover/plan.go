@@ -15,6 +15,8 @@ type Replica struct {
 	ID     image.PartitionID
 	MinISR int
 	Fault  Fault // of the directory that holds it
+	// SharedWriter means that the task that writes to the leader also serves partitions in other directories.
+	SharedWriter bool
 }
 
 // Brokers is a set of other brokers.
@@ -29,6 +31,8 @@ type Situation struct {
 	Silent   Brokers // active, but unable to reach this broker
 	Racks    racks.Rule
 	Waited   Ticks // since the trouble last changed
+	// Uncontained means that a directory stalls, and that the broker cannot apply metadata or release single replicas.
+	Uncontained bool
 }
 
 // Plan is what to hand over: everything, by fencing the broker, or single replicas.
@@ -42,7 +46,8 @@ func (p Plan) Empty() bool { return !p.Fence && len(p.Release) == 0 }
 
 // Plan returns what the given healthy brokers can serve better than this one.
 func (s *Situation) Plan(healthy Brokers) (plan Plan) {
-	impaired, all := s.impaired(), true
+	impaired := s.impaired() || s.blocksOthers(healthy)
+	all := true
 	for _, r := range s.Replicas {
 		badDisk := impaired || r.Fault != Healthy
 		switch yields := s.yields(r, healthy); {
@@ -78,9 +83,15 @@ func (s *Situation) Needed() (ids []image.PartitionID) {
 }
 
 // impaired reports whether a disk affects all replicas, wherever they are. Without metadata the broker learns of no
-// election, and a blocked write holds up the fetchers and role changes that all directories share.
-func (s *Situation) impaired() bool {
-	return s.Metadata != Healthy || slices.ContainsFunc(s.Replicas, func(r Replica) bool { return r.Fault.Stalls() })
+// election.
+func (s *Situation) impaired() bool { return s.Metadata != Healthy || s.Uncontained }
+
+// blocksOthers reports whether a leader on a stalled disk would hold up the other directories despite a release.
+// If it has to stay, its requests block the connections that clients and followers use for all partitions.
+func (s *Situation) blocksOthers(healthy Brokers) bool {
+	return slices.ContainsFunc(s.Replicas, func(r Replica) bool {
+		return r.Fault.Stalls() && r.Leader == s.Self && (r.SharedWriter || !s.replaceable(r, healthy))
+	})
 }
 
 // cutOff reports whether too few followers reach this broker for it to lead r. One silent follower never suffices:

@@ -31,6 +31,8 @@ func TestPlan(t *testing.T) {
 	led := func(f Fault) Replica { return replica("123", "123", f) }
 	followed := func(f Fault) Replica { return replica("213", "213", f) }
 	alone := func(f Fault) Replica { return replica("1", "1", f) }
+	mirror := led(Hung)
+	mirror.SharedWriter = true
 	for name, c := range map[string]struct {
 		replicas []Replica
 		metadata Fault
@@ -48,7 +50,11 @@ func TestPlan(t *testing.T) {
 		"all disks full":             {[]Replica{led(Full)}, Full, "", "", ""},
 		"two disks slow":             {[]Replica{led(Slow)}, Slow, "", "3", ""},
 		"one directory full":         {[]Replica{led(Healthy), led(Full)}, Healthy, "", "23", "1"},
-		"one directory hung":         {[]Replica{alone(Healthy), led(Healthy), led(Hung)}, Healthy, "", "23", "12"},
+		"one directory hung":         {[]Replica{alone(Healthy), led(Healthy), led(Hung)}, Healthy, "", "23", "2"},
+		"one directory slow":         {[]Replica{led(Healthy), followed(Slow), led(Slow)}, Healthy, "", "23", "12"},
+		"a hung leader must stay":    {[]Replica{alone(Hung), led(Healthy), led(Hung)}, Healthy, "", "23", "12"},
+		"a hung mirror":              {[]Replica{led(Healthy), mirror}, Healthy, "", "23", "fence"},
+		"metadata on the hung disk":  {[]Replica{led(Healthy), led(Hung)}, Hung, "", "23", "fence"},
 		"slow at min ISR":            {[]Replica{replica("123", "12", Slow)}, Slow, "", "23", ""},
 		"hung at min ISR":            {[]Replica{replica("123", "12", Hung)}, Hung, "", "23", "fence"},
 		"last in sync":               {[]Replica{replica("123", "1", Hung)}, Hung, "", "23", ""},

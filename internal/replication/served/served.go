@@ -29,13 +29,33 @@ func New(m *replication.Manager, w *watchdog.Watchdog, self int32) Replicas {
 	return Replicas{m, w, self}
 }
 
-// Replica refuses a replica that is handed over but still acts as the leader.
+// Replica refuses a replica that is handed over but still acts as the leader. It also refuses such a follower while its
+// disk stalls, because a read would block the consumer's connection.
 func (s Replicas) Replica(topic uuid.UUID, p int32) (*partition.Replica, error) {
 	r, err := s.Manager.Replica(topic, p)
-	if state := s.watchdog.State(); err == nil && state.Covers(image.PartitionID{Topic: topic, Partition: p}) && r.Status().Leading {
+	id := image.PartitionID{Topic: topic, Partition: p}
+	state := s.watchdog.State()
+	if err != nil || !state.Covers(id) {
+		return r, err
+	}
+	role := r.Status()
+	// Without a leader, an election may be asking for the log's end.
+	stalledFollower := role.Leader != partition.None && s.stalls(state.Released[id])
+	if role.Leading || stalledFollower {
 		return nil, &replication.OfflineError{Topic: r.Topic(), Partition: p, Err: errors.New(state.Cause)}
 	}
-	return r, err
+	return r, nil
+}
+
+func (s Replicas) stalls(dir uuid.UUID) bool {
+	return slices.ContainsFunc(s.watchdog.Health().Dirs, func(d watchdog.DirHealth) bool {
+		return d.ID == dir && d.Fault.Stalls()
+	})
+}
+
+// Doubted lets requests for leaders wait until this broker knows the successors of those that it has released.
+func (s Replicas) Doubted(leader *image.Broker) bool {
+	return (leader.ID == s.self && s.watchdog.Yielding()) || s.Manager.Doubted(leader)
 }
 
 // FencedItself reports whether the broker is this one and has asked to be fenced.

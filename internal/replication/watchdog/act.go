@@ -120,6 +120,8 @@ func (a *actor) assess(h *Health, img *image.Image) *handover.Situation {
 		Silent:   handover.Brokers{},
 		Racks:    racks.Of(img),
 		Waited:   h.now - a.since,
+
+		Uncontained: h.uncontained,
 	}
 	for b := range img.Brokers() {
 		if b.ID != s.Self && b.Active() {
@@ -141,6 +143,9 @@ func (a *actor) assess(h *Health, img *image.Image) *handover.Situation {
 			if d.ID == dir || len(data) == 1 {
 				r.Fault = d.Fault
 			}
+		}
+		if t, ok := img.TopicByID(id.Topic); ok && r.Fault.Stalls() {
+			r.SharedWriter = hasSharedWriter(img, t.Name)
 		}
 		s.Replicas = append(s.Replicas, r)
 	}
@@ -186,10 +191,14 @@ func (a *actor) handOver(ctx context.Context, h *Health, img *image.Image, s *ha
 			a.confirmed[id] = err == nil
 		}
 	}
-	if err == nil {
-		a.o.OnChange()
+	if err != nil {
+		return err
 	}
-	return err
+	if h.BadDisk() {
+		a.interrupt()
+	}
+	a.o.OnChange()
+	return nil
 }
 
 // survey returns the active controller and the other nodes that are healthy.
@@ -224,6 +233,7 @@ func (a *actor) record(h *Health, img *image.Image, plan handover.Plan) {
 		next.Handovers++
 		a.backoff.Begin(h.now)
 	}
+	a.noteYield(h, img, plan.Release)
 	a.state.Store(next)
 	scope := slog.Int("replicas", len(next.Released))
 	if next.Fenced {

@@ -40,6 +40,8 @@ type disk struct {
 	last     vfs.Transferred
 	outcome  chan handover.Probe // nil unless a probe is running
 	syncing  atomic.Bool         // the probe has reached its fsync
+
+	isolatedUntil handover.Ticks
 }
 
 func (w *Watchdog) checkDisk(d *disk) DirHealth {

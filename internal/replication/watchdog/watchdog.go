@@ -5,6 +5,7 @@
 //	links.go          count fetches between brokers, and send keepalives
 //	survey.go         finds the active controller and the healthy brokers
 //	act.go            fences the broker or releases replicas, and undoes that
+//	stalls.go         keeps a stalled directory from holding up the others
 //	resign.go         gives up the leadership of the quorum
 //
 // A stuck write may hold the lock of any log, the metadata log included, and may block the logger. A handover therefore
@@ -28,6 +29,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/racks"
+	"weir/internal/protocol/uuid"
 	"weir/internal/replication/handover"
 )
 
@@ -42,6 +44,8 @@ type Replicas interface {
 	TakeFetched() map[int32]bool
 	Reconnect(leader int32)
 	CheckISRs()
+	SetStalled(dir uuid.UUID, stalled bool)
+	Isolate(dirs []uuid.UUID)
 	MinISR(img *image.Image, topic string) int
 	HandOver(ids []image.PartitionID) (withdrawn []image.PartitionID)
 	TakeBack(id image.PartitionID)
@@ -52,6 +56,7 @@ type Replicas interface {
 type MetadataLog interface {
 	Voters() (kraft.VoterSet, int16)
 	Leader() kraft.LeaderAndEpoch
+	HighWatermark() int64
 	Resign(epoch int32)
 }
 
@@ -85,6 +90,8 @@ type Health struct {
 	Silent []int32 // active brokers that do not reach this one
 	sites  bool    // weir.min.insync.racks is on, so one silent broker can stop writes
 	now    handover.Ticks
+
+	uncontained bool // see handover.Situation
 }
 
 // BadDisk reports whether any directory has a fault.
@@ -116,7 +123,7 @@ func (h *Health) cause() string {
 	return strings.Join(causes, "; ")
 }
 
-// Watchdog watches one node. Its methods may be called from any goroutine, and only Run blocks.
+// Watchdog watches one node. Its methods may be called from any goroutine, and only Run and Interruptible block.
 type Watchdog struct {
 	o      Options
 	disks  []*disk
@@ -124,12 +131,20 @@ type Watchdog struct {
 	health atomic.Pointer[Health]
 	state  atomic.Pointer[State]
 	tasks  clock.WaitGroup
+
+	dataDirs    int
+	awaited     awaitedImage // used by ticks alone
+	yield       atomic.Pointer[yield]
+	interrupted atomic.Pointer[chan struct{}] // closed and replaced by interrupt
 }
 
 // New returns a Watchdog that does nothing before Run.
 func New(o Options) *Watchdog {
 	w := &Watchdog{o: o}
 	for _, d := range o.Dirs {
+		if d.Data {
+			w.dataDirs++
+		}
 		w.disks = append(w.disks, &disk{
 			Dir:      d,
 			core:     handover.Disk{Timeout: handover.Ticks((o.DiskTimeout + o.Interval - 1) / o.Interval)},
@@ -137,6 +152,7 @@ func New(o Options) *Watchdog {
 			device:   vfs.DeviceCounters(o.FS.FS, d.Path),
 		})
 	}
+	w.interrupted.Store(new(make(chan struct{})))
 	w.links.Store(&links{})
 	w.health.Store(&Health{})
 	w.state.Store(&State{})
@@ -178,6 +194,7 @@ func (w *Watchdog) Run(ctx context.Context) {
 		}
 		if w.o.Replicas != nil {
 			img := w.o.Image()
+			w.containStalls(h, img)
 			// Keepalives never stop once they have begun, because other brokers then expect them.
 			if h.sites = racks.Of(img).On(); w.o.DetectCuts || h.sites || len(*w.links.Load()) > 0 {
 				h.Silent = w.checkLinks(ctx, img, h.sites)
