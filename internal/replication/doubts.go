@@ -132,6 +132,8 @@ func (d *doubts) poll(now time.Time) {
 	if !won {
 		return
 	}
+	// The interval counts from the end, or after a slow poll the next call would poll again.
+	defer func() { d.lastPoll.Store(new(d.now())) }()
 	img := d.image()
 	for id, state := range *d.leaders.Load() {
 		b, registered := img.Broker(id)
