@@ -102,6 +102,7 @@ type soft struct {
 	witnesses          map[image.PartitionID]witnesses
 	probers            map[BrokerRef]*prober
 	registeredMs       map[int32]int64 // registrations within the last session timeout
+	recheckMs          map[int32]int64 // when to check the leaderless partitions of a broker
 	nextRecoveryWarnMs int64
 }
 
@@ -113,6 +114,7 @@ func newSoft(active bool) soft {
 		witnesses:    map[image.PartitionID]witnesses{},
 		probers:      map[BrokerRef]*prober{},
 		registeredMs: map[int32]int64{},
+		recheckMs:    map[int32]int64{},
 	}
 }
 

@@ -13,8 +13,8 @@ import (
 const nobody int32 = -1
 
 // changeAll returns the records that one event causes in several partitions.
-func (c *Core) changeAll(img *image.Image, e event, partitions []image.PartitionID) []records.Versioned {
-	c.recoverSoon()
+func (c *Core) changeAll(img *image.Image, e brokerEvent, partitions []image.PartitionID) []records.Versioned {
+	c.recheckSoon(e.brokerID())
 	var recs []records.Versioned
 	var t *image.Topic
 	decided := map[*image.Partition]records.Versioned{} // within a topic, partitions that share a state change alike

@@ -10,6 +10,16 @@ import (
 // event is something that happens to one partition: a row of the table "Events" in README.md. The caller has validated it.
 type event interface{ propose(t *transition) }
 
+// brokerEvent is an event that concerns only replicas of one broker.
+type brokerEvent interface {
+	event
+	brokerID() int32
+}
+
+func (e brokerLeft) brokerID() int32     { return e.id }
+func (e brokerUnfenced) brokerID() int32 { return e.id }
+func (e dirAssigned) brokerID() int32    { return e.broker.ID }
+
 type brokerLeft struct {
 	id    int32
 	lossy bool

@@ -46,7 +46,7 @@ func (c *Core) planProbes(img *image.Image, wanted map[int32][]image.PartitionID
 			continue
 		}
 		if nowMs < pr.nextMs {
-			c.soft.nextUncleanMs = min(c.soft.nextUncleanMs, pr.nextMs)
+			c.soft.recheckMs[id] = pr.nextMs
 			continue
 		}
 		if pr.skip >= len(wanted[id]) {
@@ -90,7 +90,7 @@ func (c *Core) Probed(s Step, probe Probe, reports []logend.Report) Result {
 		}
 	}
 	pr.inFlight, pr.nextMs = false, s.NowMs+pr.backoffMs.Last()
-	c.recoverSoon()
+	c.recheckSoon(b.ID)
 	return res
 }
 
@@ -104,7 +104,7 @@ func (c *Core) TakeLogEnds(s Step, req *kmsg.FetchRequest) Result {
 			x.silentSinceMs = s.NowMs
 		default:
 			x.end = &report.End
-			c.recoverSoon()
+			c.recheckSoon(a.Broker)
 		}
 	}
 	return Result{Response: req.ResponseKind()}

@@ -3,6 +3,7 @@ package controller
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -54,9 +55,6 @@ type tally struct {
 	expected bool    // a live replica may still report
 }
 
-// recoverSoon makes the next Tick, which is due at once, check the leaderless partitions.
-func (c *Core) recoverSoon() { c.soft.nextUncleanMs = 0 }
-
 func (c *Core) recoveryOf(id image.PartitionID, p *image.Partition, nowMs int64) *recovery {
 	r := c.soft.recoveries[id]
 	if r == nil || r.leaderEpoch != p.LeaderEpoch {
@@ -74,20 +72,19 @@ func (c *Core) starting(broker int32) bool {
 }
 
 // recoverLeaderless adds to res the elections that can be decided, and the probes that the others need.
-func (c *Core) recoverLeaderless(nowMs int64, d *image.Delta, res *Result) {
+// It returns the brokers that it has long been waiting for. A full batch of elections leaves it unfinished.
+func (c *Core) recoverLeaderless(
+	nowMs int64, partitions iter.Seq2[image.PartitionID, *image.Partition], d *image.Delta, res *Result,
+) (overdue []int32, finished bool) {
 	img := d.Image()
 	maps.DeleteFunc(c.soft.registeredMs, func(_ int32, at int64) bool { return nowMs-at >= c.o.SessionTimeoutMs })
-	maps.DeleteFunc(c.soft.recoveries, func(id image.PartitionID, _ *recovery) bool {
-		p := img.Partition(id)
-		return p == nil || p.Leader != image.NoLeader
-	})
-	c.dropOutdatedWitnesses(img)
 	wanted := map[int32][]image.PartitionID{}
-	var overdue []int32
 	first := len(res.Records)
-	for id, p := range img.Leaderless() {
+	finished = true
+	for id, p := range partitions {
 		if len(res.Records)-first == maxElectionsPerTick {
-			c.soft.nextUncleanMs = nowMs + nextRoundMs
+			c.soft.nextUncleanMs = min(c.soft.nextUncleanMs, nowMs+nextRoundMs)
+			finished = false
 			break
 		}
 		r := c.recoveryOf(id, p, nowMs)
@@ -103,15 +100,21 @@ func (c *Core) recoverLeaderless(nowMs int64, d *image.Delta, res *Result) {
 			wanted[b] = append(wanted[b], id)
 		}
 		if nowMs-r.sinceMs >= c.o.SessionTimeoutMs {
-			overdue = union(overdue, t.silent, t.absent)
+			overdue = append(append(overdue, t.silent...), t.absent...)
 		}
 	}
 	replay(d, nil, res.Records[first:])
 	res.Probes = c.planProbes(img, wanted, nowMs)
-	if len(overdue) > 0 && due(&c.soft.nextRecoveryWarnMs, recoveryWarnMs, nowMs) {
-		res.Warnings = append(res.Warnings, fmt.Sprintf("partitions have no leader until brokers %v report their logs, "+
-			"which may hold records that no other replica has; weir doctor lists the options", overdue))
+	return union(overdue), finished
+}
+
+func (c *Core) warnOfOverdue(nowMs int64, brokers []int32, res *Result) {
+	if len(brokers) == 0 || nowMs < c.soft.nextRecoveryWarnMs {
+		return
 	}
+	c.soft.nextRecoveryWarnMs = nowMs + recoveryWarnMs
+	res.Warnings = append(res.Warnings, fmt.Sprintf("partitions have no leader until brokers %v report their logs, "+
+		"which may hold records that no other replica has; weir doctor lists the options", brokers))
 }
 
 // count tallies the replicas, and drops the reports of brokers that have left or restarted since.

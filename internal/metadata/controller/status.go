@@ -29,9 +29,7 @@ func (c *Core) changeStatus(img *image.Image, b *image.Broker, change statusChan
 		left := c.changeAll(img, brokerLeft{id: b.ID}, inISR(img, b.ID))
 		return append(left, amend(b, 0, amendment{Fenced: 1}))
 	case unfencing:
-		leaderless := matching(img.PartitionsOn(b.ID), func(p *image.Partition) bool {
-			return p.Leader == image.NoLeader
-		})
+		leaderless := matching(img.PartitionsOn(b.ID), isLeaderless)
 		return slices.Insert(c.changeAll(img, brokerUnfenced{b.ID}, leaderless), 0, amend(b, 0, amendment{Fenced: -1}))
 	case shuttingDown:
 		left := c.changeAll(img, brokerLeft{id: b.ID}, inISR(img, b.ID))

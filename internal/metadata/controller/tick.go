@@ -32,9 +32,7 @@ func (c *Core) Tick(s Step) Result {
 		res.Notes = append(res.Notes, fmt.Sprintf("broker %d fenced, epoch %d: heartbeat timeout", b.ID, b.Epoch))
 		res.Records = replay(d, res.Records, c.changeStatus(img, b, fencing))
 	}
-	if due(&c.soft.nextUncleanMs, c.o.UncleanIntervalMs, s.NowMs) {
-		c.recoverLeaderless(s.NowMs, d, &res)
-	}
+	c.checkLeaderless(s.NowMs, d, &res)
 	res.Records = c.giveBack(s, d, res.Records)
 	if due(&c.soft.nextBalanceMs, c.o.RebalanceIntervalMs, s.NowMs) {
 		moved := c.balance(d.Image(), nobody, s.NowMs)
@@ -85,6 +83,9 @@ func (c *Core) NextTick() int64 {
 	}
 	if len(c.o.Raise) > 0 {
 		next = min(next, c.soft.nextRaiseMs)
+	}
+	for _, dueMs := range c.soft.recheckMs {
+		next = min(next, dueMs)
 	}
 	for _, b := range c.soft.brokers {
 		if b.contactMs != noContact {

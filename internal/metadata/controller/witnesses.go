@@ -67,6 +67,21 @@ func (c *Core) dropOutdatedWitnesses(img *image.Image) {
 	})
 }
 
+// dropOutdatedWitnessesOn does so for the partitions of some brokers. An entry that was carried across a refused write
+// would otherwise count again after the partition's next change.
+func (c *Core) dropOutdatedWitnessesOn(img *image.Image, brokers []int32) {
+	if len(c.soft.witnesses) == 0 {
+		return
+	}
+	for _, broker := range brokers {
+		for id, p := range img.PartitionsOn(broker) {
+			if c.witnessesOf(id, p) == nil {
+				delete(c.soft.witnesses, id)
+			}
+		}
+	}
+}
+
 // dropWitnessesOfOldMinISR follows changed configs. With a lower minimum, the ISR can commit without the witnesses.
 func (c *Core) dropWitnessesOfOldMinISR(img *image.Image, recs []records.Versioned) {
 	for _, v := range recs {
