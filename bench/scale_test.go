@@ -40,7 +40,11 @@ type scaleSize struct {
 func readScaleSize(t *testing.T) scaleSize {
 	partitions, perTopic := *scalePartitionsFlag, *scalePerTopicFlag
 	if partitions == 0 {
-		props := map[string]string{"leader.imbalance.check.interval.seconds": "1"}
+		props := map[string]string{
+			"leader.imbalance.check.interval.seconds": "1",
+			// A stand-in that a busy machine has paused must not be fenced, because nothing would restore its ISRs.
+			"broker.session.timeout.ms": "30000",
+		}
 		return scaleSize{brokers: 6, partitions: 120, perTopic: 10, outage: true, props: props}
 	}
 	if partitions < 0 || perTopic < 1 || perTopic > partitionsPerRequest || partitions%perTopic != 0 {
