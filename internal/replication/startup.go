@@ -146,14 +146,23 @@ func (s *startup) markIfStray(img *image.Image, p checkpoint.TopicPartition, top
 	}
 }
 
+// readTopicID returns the topic id of a log or of the copy of its move, even if that could not be opened.
+func (s *startup) readTopicID(name checkpoint.TopicPartition, future bool) uuid.UUID {
+	find := s.o.Dirs.Log
+	if future {
+		find = s.o.Dirs.FutureLog
+	}
+	log, _ := find(name)
+	if log == nil {
+		return s.o.Dirs.ReadFailedTopicID(name, future)
+	}
+	return log.TopicID()
+}
+
 // deleteLogsOf deletes a partition's log and the copy of its move, if they belong to the topic with that id.
 func (s *startup) deleteLogsOf(name checkpoint.TopicPartition, topic uuid.UUID) {
 	for _, future := range []bool{true, false} {
-		log, _ := s.o.Dirs.Log(name)
-		if future {
-			log, _ = s.o.Dirs.FutureLog(name)
-		}
-		if log == nil && s.o.Dirs.ReadFailedTopicID(name, future) != topic || log != nil && log.TopicID() != topic {
+		if s.readTopicID(name, future) != topic {
 			continue
 		}
 		if err := s.o.Dirs.Delete(name, future); err != nil {
