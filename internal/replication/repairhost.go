@@ -36,7 +36,8 @@ func (m *Manager) Damage() (salvage.DamageReport, error) {
 	}
 	var paths []string
 	var evidence []salvage.Copy
-	for _, d := range m.disks.responsive() {
+	responsive := m.disks.responsive()
+	for _, d := range responsive {
 		copies, err := d.repairer.ListEvidence(d.dir.Path)
 		if err != nil {
 			return salvage.DamageReport{}, err
@@ -45,6 +46,7 @@ func (m *Manager) Damage() (salvage.DamageReport, error) {
 		paths = append(paths, d.dir.Path)
 	}
 	report := salvage.NewDamageReport(standing, evidence)
+	report.Unread = m.disks.listUnread(responsive)
 	strays, err := salvage.FindStrays(m.o.FS, paths)
 	report.Strays = strays
 	return report, err

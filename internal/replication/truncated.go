@@ -44,14 +44,28 @@ func (d *disk) keepCopy(r *partition.Replica, from int64, refetch bool) error {
 // A log that was only fetched again lost nothing.
 func (m *Manager) Truncations() (salvage.Report, error) {
 	var all []salvage.Copy
-	for _, d := range m.disks.responsive() {
+	responsive := m.disks.responsive()
+	for _, d := range responsive {
 		copies, err := d.salvage.List(d.dir.Path)
 		if err != nil {
 			return salvage.Report{}, err
 		}
 		all = append(all, slices.DeleteFunc(copies, func(c salvage.Copy) bool { return c.Refetched })...)
 	}
-	return salvage.NewReport(all), nil
+	report := salvage.NewReport(all)
+	report.Unread = m.disks.listUnread(responsive)
+	return report, nil
+}
+
+// listUnread returns the paths of the online disks that a report has left out.
+func (all disks) listUnread(read disks) []string {
+	var paths []string
+	for _, d := range all.online() {
+		if !slices.Contains(read, d) {
+			paths = append(paths, d.dir.Path)
+		}
+	}
+	return paths
 }
 
 // saveHighWatermarks writes the checkpoint at once, after committed records have been removed.

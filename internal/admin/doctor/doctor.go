@@ -43,7 +43,7 @@ var checks = []func(*Cluster) []Finding{
 	singleReplicas, noSpareReplica, weakAcks, uncleanAllowed, unflushedState,
 	votelessControllers, singleController, evenControllers, strayLeaders,
 	slowMoves, crowdedRacks, unevenFactors, unfinishedBalancing, emptyBrokers, cordonedBrokers,
-	lostRecords, droppedRecords, repairedRecords, strayFolders, disabledFeatures,
+	lostRecords, droppedRecords, repairedRecords, strayFolders, unreadDirs, disabledFeatures,
 	weakDefaultAcks, unmetMinimum, slowFailover, unreachableSizes, uncreatableOffsets,
 	deletedUnread, missedTombstones, missingTopics, emptySubscriptions, slowRebalances, laggingGroups, idleMembers,
 	hotPartitions, outlastedRetention,

@@ -15,6 +15,8 @@ const maxReported = 20
 type Report struct {
 	Total  int    `json:"total"`
 	Copies []Copy `json:"copies"` // the worst losses first; may be fewer than Total
+
+	Unread []string `json:"unread,omitempty"` // the stalled log directories, whose copies are left out
 }
 
 // NewReport summarises copies, which it reorders.
@@ -32,6 +34,8 @@ type DamageReport struct {
 	Segments []DamagedSegment `json:"segments"` // those of leaders first; may be fewer than Total
 	Repaired Report           `json:"repaired"` // the evidence, the newest first
 	Strays   StrayReport      `json:"strays"`
+
+	Unread []string `json:"unread,omitempty"` // the stalled log directories, which Repaired and Strays leave out
 }
 
 // DamagedSegment is the first damaged place in a segment.
