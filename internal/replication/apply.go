@@ -134,7 +134,7 @@ func (p *plan) addSettings(before *view, d *image.Delta) {
 			continue
 		}
 		p.addTopic(t, needsConfig)
-		if tiered(img, t.Name) { // it may have to go offline
+		if tiered(img, t.Name) || tiered(before.image, t.Name) { // it may have to go offline, or come back
 			p.addTopic(t, needsRole)
 		}
 	}

@@ -99,7 +99,8 @@ func (p *plan) addRemoval(before *image.Image, k image.PartitionID) {
 		return
 	}
 	b := p.batchOf(p.findDisk(name, k))
-	b.itemFor(name)
+	// The replica stays if it returns before the disk gets here, and no change is planned for it while it is away.
+	b.itemFor(name).needs |= needsConfig | needsRacks | needsMirrorState
 	b.removals = append(b.removals, k)
 }
 
