@@ -22,7 +22,7 @@ func (rt *Runtime[C, S, R]) SubmitAll(name string, now, afterLoad Write[C, S, R]
 		s := shards[id]
 		if !s.deferWrite(name, afterLoad) {
 			s.post(name, s.bind(now))
-			s.kick(true)
+			s.kick(false)
 		}
 	}
 }

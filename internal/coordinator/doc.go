@@ -11,6 +11,7 @@
 // at a time, and leaves when nothing is left to do. On a broker that waits for no
 // other replica a request is therefore decided, appended, committed and answered
 // in the goroutine that brought it. An idle partition costs its bare state.
+// A task that serves several partitions starts a goroutine instead, because a disk may hang.
 //
 // Loading replays the log up to its end as it was when the leadership began, in
 // pieces of offsets.load.buffer.size, once all of that is committed. Meanwhile

@@ -192,7 +192,7 @@ func (rt *Runtime[C, S, R]) shard(id int32) (*shard[C, S, R], error) {
 // Write decides on a request; see statemachine.Write.
 type Write[C, S, R any] func(core C, v statemachine.View[S]) (statemachine.Result[R], error)
 
-// Submit runs a write on a partition. done is called once, in the partition's
+// Submit queues a write on a partition, and never waits for its disk. done is called once, in the partition's
 // loop, and must not block. Errors: ErrNotCoordinator, ErrLoading, and what the
 // log refused (partition and storage errors).
 func (rt *Runtime[C, S, R]) Submit(id int32, name string, w Write[C, S, R], done func(response any, err error)) {
@@ -202,6 +202,19 @@ func (rt *Runtime[C, S, R]) Submit(id int32, name string, w Write[C, S, R], done
 		return
 	}
 	s.submit(name, w, done)
+	s.kick(false)
+}
+
+// SubmitInline is like Submit, but runs an idle partition's loop on the caller's goroutine, which saves a switch.
+// A hung disk can thus block the caller. Use it only for a request, whose connection a handover closes.
+func (rt *Runtime[C, S, R]) SubmitInline(id int32, name string, w Write[C, S, R], done func(response any, err error)) {
+	s, err := rt.shard(id)
+	if err != nil {
+		done(nil, err)
+		return
+	}
+	s.submit(name, w, done)
+	s.kick(true)
 }
 
 // Committed is the committed state of a partition. Errors as Submit.

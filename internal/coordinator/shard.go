@@ -105,7 +105,6 @@ func (s *shard[C, S, R]) submit(name string, w Write[C, S, R], done func(any, er
 		}
 		done(r, err)
 	})
-	s.kick(true)
 }
 
 // kick has the machine run. If somebody runs it already, that one goes round once

@@ -2,6 +2,7 @@ package groups
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
@@ -18,6 +19,7 @@ func (r *rig) publish(changes ...records.Metadata) {
 		}
 	}
 	r.groups.Apply(d.Image(), d)
+	synctest.Wait()
 }
 
 func TestTopicDeletedDuringALoadLosesItsOffsets(t *testing.T) {

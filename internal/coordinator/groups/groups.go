@@ -318,7 +318,7 @@ func (g *Groups) ask(
 ) (kmsg.Response, *kerr.Error) {
 	out := make(answers[kmsg.Response], 1)
 	to := func(r kmsg.Response) { out.give(r, nil) }
-	g.rt.Submit(g.Partition(id), name, func(m *member, v groupView) (groupResult, error) {
+	g.rt.SubmitInline(g.Partition(id), name, func(m *member, v groupView) (groupResult, error) {
 		if err := g.admit(ctx, m, v, id, q); err != nil {
 			out.give(nil, err)
 			return groupResult{}, nil

@@ -200,7 +200,8 @@ func (a answers[T]) wait(ctx context.Context, c clock.Clock) (T, *kerr.Error) {
 // behind, calls to: the first call counts. An error of f is an answer, too.
 func inLoop[T any](ctx context.Context, g *Groups, id int32, f func(m *member, v groupView, to func(T, error)) (groupResult, error)) (T, *kerr.Error) {
 	out := make(answers[T], 1)
-	g.rt.Submit(id, "read", func(m *member, v groupView) (groupResult, error) { return f(m, v, out.give) }, func(_ any, err error) {
+	decide := func(m *member, v groupView) (groupResult, error) { return f(m, v, out.give) }
+	g.rt.SubmitInline(id, "read", decide, func(_ any, err error) {
 		var none T
 		out.give(none, err)
 	})

@@ -109,6 +109,7 @@ func (r *rig) change(recs ...records.Metadata) {
 	img := d.Apply(image.Provenance{})
 	r.local.Apply(img, d)
 	r.image.Store(img)
+	synctest.Wait()
 }
 
 func (r *rig) createTopic(name string, id uuid.UUID, partitions int32) {

@@ -30,7 +30,6 @@ func (c *Coordinator) Serve(ctx context.Context, reqs []sharestate.Request) []sh
 func (c *Coordinator) submit(id int32, r *sharestate.Request, done func(sharestate.Result)) {
 	w := &waiter{c: c, part: id, request: r, done: done, began: c.o.Clock.Now()}
 	c.rt.Submit(id, "share state", w.decide, w.complete)
-	// Without other replicas the request is complete by now, and needs no timer.
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.finished {

@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/base/backoff"
 	"weir/internal/base/clock"
+	"weir/internal/coordinator/txn"
 	"weir/internal/storage/checkpoint"
 )
 
@@ -51,7 +52,8 @@ func (c *Coordinator) askOnce(ctx context.Context, id string, producerID int64, 
 	case !exists || leader < 0:
 		return all(partitions, kerr.CoordinatorNotAvailable)
 	case leader == c.o.NodeID && add:
-		return all(partitions, c.Add(ctx, id, producerID, epoch, partitions, 2))
+		producer := txn.Identity{ProducerID: producerID, Epoch: epoch}
+		return all(partitions, c.add(ctx, id, producer, partitions, 2, maxEndingWait))
 	case leader == c.o.NodeID:
 		rows, err := c.Verify(ctx, id, producerID, epoch, partitions)
 		if err != nil {
@@ -72,14 +74,29 @@ func (c *Coordinator) askOnce(ctx context.Context, id string, producerID int64, 
 		}
 		q.t.Topics[i].Partitions = append(q.t.Topics[i].Partitions, p.Partition)
 	}
-	if !c.asks.Put(leader, q) {
-		return all(partitions, kerr.CoordinatorNotAvailable)
+	return c.askRemote(ctx, leader, q)
+}
+
+// askRemote repeats an addition while the previous transaction is ending. Waiting here delays no other producer.
+func (c *Coordinator) askRemote(ctx context.Context, leader int32, q *question) []*kerr.Error {
+	deadline := c.o.Clock.Now().Add(maxEndingWait)
+	var pause backoff.Delay[time.Duration]
+	for ctx.Err() == nil {
+		queued := c.asks.Put(leader, q)
+		if !queued {
+			return all(q.partitions, kerr.CoordinatorNotAvailable)
+		}
+		rows, err := clock.Receive(ctx, c.o.Clock, q.answer, nil)
+		if err != nil {
+			break
+		}
+		mustWait := !q.t.VerifyOnly && slices.Contains(rows, kerr.ConcurrentTransactions)
+		if !mustWait || !c.o.Clock.Now().Before(deadline) {
+			return rows
+		}
+		clock.Sleep(ctx, c.o.Clock, pause.Next(time.Millisecond, 20*time.Millisecond))
 	}
-	rows, err := clock.Receive(ctx, c.o.Clock, q.answer, nil)
-	if err != nil {
-		return all(partitions, kerr.NetworkException)
-	}
-	return rows
+	return all(q.partitions, kerr.NetworkException)
 }
 
 // all is the same error for each partition.

@@ -7,19 +7,22 @@ import (
 	"weir/internal/base/clock"
 )
 
-// maxEndingWait is how long after a transaction's outcome the next transaction may wait for its markers. It counts
-// from the outcome, so that a transaction that is stuck holds up a connection between brokers only once.
-const maxEndingWait = 500 * time.Millisecond
+// How long after a transaction's outcome the next transaction may wait for its markers.
+const (
+	maxEndingWait = 500 * time.Millisecond
+	// maxSharedWait applies to another broker's request, because other producers share it and its connection.
+	maxSharedWait = 10 * time.Millisecond
+)
 
 // ending is a transaction whose outcome is committed, and whose markers are being written.
 type ending struct {
-	done     chan struct{} // closed when its last record is decided, or the coordinator has moved
-	deadline time.Time
+	done  chan struct{} // closed when its last record is decided, or the coordinator has moved
+	began time.Time
 }
 
 // wait reports whether done was closed in time.
-func (e *ending) wait(ctx context.Context, c clock.Clock) bool {
-	left := e.deadline.Sub(c.Now())
+func (e *ending) wait(ctx context.Context, c clock.Clock, limit time.Duration) bool {
+	left := limit - c.Now().Sub(e.began)
 	if left <= 0 {
 		return false
 	}
@@ -33,7 +36,7 @@ func (e *ending) wait(ctx context.Context, c clock.Clock) bool {
 type endings map[string]*ending
 
 func (all endings) begin(id string, now time.Time) {
-	all[id] = &ending{done: make(chan struct{}), deadline: now.Add(maxEndingWait)}
+	all[id] = &ending{done: make(chan struct{}), began: now}
 }
 
 func (all endings) finish(id string) {

@@ -1,11 +1,14 @@
 package txns
 
 import (
+	"context"
+	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/coordinator/txn"
 )
@@ -26,7 +29,7 @@ func (r *rig) holdEnding(id string) txn.Identity {
 func (r *rig) expectAdd(id string, is txn.Identity, want *kerr.Error, wait time.Duration) {
 	r.Helper()
 	start := time.Now()
-	got := r.c.Add(r.ctx, id, is.ProducerID, is.Epoch, both, 2)
+	got := r.c.askOnce(r.ctx, id, is.ProducerID, is.Epoch, both, true)[0]
 	if got != want || time.Since(start) != wait {
 		r.Errorf("got %v after %v, want %v after %v", got, time.Since(start), want, wait)
 	}
@@ -79,6 +82,93 @@ func TestAMarkerDoesNotOvertakeThatOfAnEarlierLoad(t *testing.T) {
 		synctest.Wait()
 		if got := r.status("a"); got != "CompleteCommit" {
 			r.Error(got)
+		}
+	})
+}
+
+// remoteCoordinator passes another broker's additions to the rig's coordinator.
+type remoteCoordinator struct{ r *rig }
+
+func (remoteCoordinator) Close() {}
+
+func (n remoteCoordinator) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	res := kmsg.NewPtrAddPartitionsToTxnResponse()
+	for _, q := range req.(*kmsg.AddPartitionsToTxnRequest).Transactions {
+		rows := make([]kmsg.AddPartitionsToTxnResponseTransactionTopicPartition, 1)
+		if err := n.r.c.Add(ctx, q.TransactionalID, q.ProducerID, q.ProducerEpoch, both[:1], 2); err != nil {
+			rows[0].ErrorCode = err.Code
+		}
+		res.Transactions = append(res.Transactions, kmsg.AddPartitionsToTxnResponseTransaction{
+			TransactionalID: q.TransactionalID,
+			Topics:          []kmsg.AddPartitionsToTxnResponseTransactionTopic{{Topic: "t", Partitions: rows}},
+		})
+	}
+	return res, nil
+}
+
+func TestWaitingProducersLeaveTheConnectionsToOthers(t *testing.T) {
+	markerDelays := map[time.Duration]*kerr.Error{
+		maxEndingWait / 2: nil,
+		maxEndingWait * 2: kerr.ConcurrentTransactions,
+	}
+	for delay, want := range markerDelays {
+		inRig(t, func(r *rig) {
+			r.lead(1)
+			o := r.c.o
+			o.NodeID = 2
+			o.Connect = func(int32, string) Node { return remoteCoordinator{r} }
+			leader := New(o)
+			defer leader.Stop()
+			add := func(id string, is txn.Identity) *kerr.Error {
+				return leader.Ask(r.ctx, id, is.ProducerID, is.Epoch, both[:1], true)[0]
+			}
+			results := make(chan *kerr.Error, connectionsPerBroker)
+			for i := range connectionsPerBroker {
+				id := strconv.Itoa(i)
+				next := r.holdEnding(id)
+				gate := r.gate
+				time.AfterFunc(delay, func() { close(gate) })
+				go func() { results <- add(id, next) }()
+				synctest.Wait()
+			}
+
+			start := time.Now()
+			err := add("other", r.begun("other"))
+			if err != nil || time.Since(start) > maxSharedWait {
+				r.Errorf("another producer got %v after %v", err, time.Since(start))
+			}
+			for range connectionsPerBroker {
+				if got := <-results; got != want {
+					r.Errorf("with markers that take %v, got %v, want %v", delay, got, want)
+				}
+			}
+		})
+	}
+}
+
+func TestAHungPartitionDoesNotBlockItsSubmitter(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.lead(1)
+		hung := make(chan struct{})
+		write := func(*member, view) (result, error) {
+			<-hung
+			return result{}, nil
+		}
+		for name, submit := range map[string]func(){
+			"Submit":    func() { r.c.rt.Submit(0, "hang", write, func(any, error) {}) },
+			"SubmitAll": func() { r.c.rt.SubmitAll("hang", write, write) },
+		} {
+			returned := false
+			go func() {
+				submit()
+				returned = true
+			}()
+			synctest.Wait()
+			if !returned {
+				r.Errorf("%s waits for the partition", name)
+			}
+			hung <- struct{}{}
+			synctest.Wait()
 		}
 	})
 }

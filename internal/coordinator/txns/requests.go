@@ -40,7 +40,7 @@ func submit[T any](ctx context.Context, c *Coordinator, part int32, name string,
 		err    error
 	}
 	done := make(chan answer, 1)
-	c.rt.Submit(part, name, func(m *member, v view) (result, error) {
+	c.rt.SubmitInline(part, name, func(m *member, v view) (result, error) {
 		var a answer
 		r := c.decide(m, v, fresh, func(s txn.Step) (r txn.Result) {
 			r, a.value = f(m, s)
@@ -122,6 +122,17 @@ func OnAbort(ctx context.Context, notify func()) context.Context {
 // Add answers AddPartitionsToTxn. version is the client's transaction.version.
 // It waits briefly for the previous transaction's markers, because some clients pause for seconds after a refusal.
 func (c *Coordinator) Add(ctx context.Context, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition, version int16) *kerr.Error {
+	wait := maxEndingWait
+	if version >= 2 { // such clients leave this request to the brokers
+		wait = maxSharedWait
+	}
+	return c.add(ctx, id, txn.Identity{ProducerID: producerID, Epoch: epoch}, partitions, version, wait)
+}
+
+func (c *Coordinator) add(
+	ctx context.Context, id string, producer txn.Identity, partitions []checkpoint.TopicPartition, version int16,
+	wait time.Duration,
+) *kerr.Error {
 	if id == "" {
 		return kerr.InvalidRequest
 	}
@@ -133,14 +144,14 @@ func (c *Coordinator) Add(ctx context.Context, id string, producerID int64, epoc
 		if err := m.admit(ctx, s, id, s.State.AddDemand(id, partitions)); err != nil {
 			return txn.Result{}, answer{refused: err}
 		}
-		r, err := m.core.Add(s, id, producerID, epoch, partitions, version)
+		r, err := m.core.Add(s, id, producer.ProducerID, producer.Epoch, partitions, version)
 		return r, answer{refused: err, previous: m.endings[id]}
 	}
 	a, err := ask(ctx, c, id, "add", c.o.Timeout, add)
 	if err != nil || a.previous == nil {
 		return first(err, a.refused)
 	}
-	ended := a.previous.wait(ctx, c.o.Clock)
+	ended := a.previous.wait(ctx, c.o.Clock, wait)
 	if ended {
 		a, err = ask(ctx, c, id, "add", c.o.Timeout, add)
 	}
@@ -209,7 +220,7 @@ func look[T any](ctx context.Context, c *Coordinator, part int32, f func(m *memb
 		err   error
 	}
 	done := make(chan answer, 2)
-	c.rt.Submit(part, "look", func(m *member, v view) (result, error) {
+	c.rt.SubmitInline(part, "look", func(m *member, v view) (result, error) {
 		var a answer
 		if v.State, a.err = c.rt.Committed(part); a.err == nil {
 			a.value = f(m, c.step(v, txn.NoProducerID))
