@@ -2,11 +2,14 @@ package replication
 
 import (
 	"context"
+	"errors"
 	"io/fs"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
@@ -272,4 +275,16 @@ func TestCheckpointDoesNotWaitForAFlush(t *testing.T) {
 	if point := e.get(t1, 0).Log().RecoveryPoint(); point != 0 {
 		t.Errorf("the flush did not block: the recovery point is %d", point)
 	}
+}
+
+func TestReplicasMoveOffAStalledDiskButNotOntoIt(t *testing.T) {
+	e := newHungEnv(t)
+	e.SetStalled(dirA, true)
+	if err := e.Move("b", 0, "/a"); !errors.Is(err, kerr.KafkaStorageError) {
+		t.Errorf("a move to the stalled disk got %v", err)
+	}
+	e.noError(e.Move("a", 0, "/a"))
+	e.noError(e.Move("a", 0, "/b"))
+	e.SetStalled(dirA, false)
+	e.noError(e.Move("b", 0, "/a"))
 }

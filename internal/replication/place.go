@@ -260,10 +260,10 @@ func (b *workBatch) drop(k image.PartitionID, why string) {
 	e := b.m.replicas[k]
 	delete(b.m.replicas, k)
 	b.m.mu.Unlock()
+	b.m.ledger.remove(k)
 	if e == nil {
 		return
 	}
-	b.m.ledger.remove(k)
 	name := checkpoint.TopicPartition{Partition: k.Partition}
 	if e.replica != nil {
 		name.Topic = e.replica.Topic()

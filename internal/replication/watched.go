@@ -42,7 +42,25 @@ func (m *Manager) Reconnect(leader int32) {
 func (m *Manager) SetStalled(dir uuid.UUID, stalled bool) {
 	if d := m.disks.byID(dir); d != nil {
 		d.dir.SetFaulty(stalled)
+		d.probeStalls.Store(stalled)
 	}
+}
+
+// FindBlocker returns the stalled directory that has unfinished work on a partition. A new replica waits there if it
+// was chosen before the stall showed, or if it must first delete an earlier topic of that name.
+func (m *Manager) FindBlocker(id image.PartitionID) (dir uuid.UUID, found bool) {
+	name, hosted := hostedName(m.image.Load(), id, m.o.NodeID)
+	if !hosted {
+		return uuid.Zero, false
+	}
+	m.dispatcher.mu.Lock()
+	defer m.dispatcher.mu.Unlock()
+	for _, d := range m.disks {
+		if d.dir.Stalled() && (d.queue.running.has(name) || d.queue.pending.has(name)) {
+			return d.dir.ID, true
+		}
+	}
+	return uuid.Zero, false
 }
 
 // CheckISRs makes every leader check soon whether its ISR should change.
@@ -57,6 +75,10 @@ func (m *Manager) MinISR(img *image.Image, topic string) int {
 // HandOver gives replicas the reason fitness.HandedOver, and returns those that withdraw. It leaves the others as they were.
 func (m *Manager) HandOver(ids []image.PartitionID) (withdrawn []image.PartitionID) {
 	for _, id := range ids {
+		_, blocked := m.FindBlocker(id)
+		if t, found := m.image.Load().TopicByID(id.Topic); found && blocked {
+			m.ledger.add(id, t.Name) // its disk may not have come to that
+		}
 		s := m.ledger.update(id, func(s *state) { s.reasons |= fitness.HandedOver })
 		if s.verdict.Lost() {
 			withdrawn = append(withdrawn, id)

@@ -137,7 +137,7 @@ func (a *actor) assess(h *Health, img *image.Image) *handover.Situation {
 		r := handover.Replica{Partition: p, ID: id, MinISR: minISR[id.Topic]}
 		dir, released := a.State().Released[id]
 		if !released {
-			dir = p.Directory(s.Self)
+			dir = a.findDir(id, p)
 		}
 		for _, d := range data {
 			if d.ID == dir || len(data) == 1 {
@@ -145,11 +145,19 @@ func (a *actor) assess(h *Health, img *image.Image) *handover.Situation {
 			}
 		}
 		if t, ok := img.TopicByID(id.Topic); ok && r.Fault.Stalls() {
-			r.SharedWriter = hasSharedWriter(img, t.Name)
+			r.SharedWriter = !img.MirrorOf(t.Name).Writable()
 		}
 		s.Replicas = append(s.Replicas, r)
 	}
 	return s
+}
+
+// findDir returns the directory on which a replica depends. The image names none for one that is yet to be created.
+func (a *actor) findDir(id image.PartitionID, p *image.Partition) uuid.UUID {
+	if dir, blocked := a.o.Replicas.FindBlocker(id); blocked {
+		return dir
+	}
+	return p.Directory(a.o.NodeID)
 }
 
 // plan leaves out what is done already or cannot be done.
@@ -224,7 +232,7 @@ func (a *actor) record(h *Health, img *image.Image, plan handover.Plan) {
 	next := &State{Fenced: plan.Fence, Released: map[image.PartitionID]uuid.UUID{}, Cause: h.cause(), Handovers: old.Handovers}
 	maps.Copy(next.Released, old.Released)
 	for _, id := range plan.Release {
-		next.Released[id] = img.Partition(id).Directory(a.o.NodeID)
+		next.Released[id] = a.findDir(id, img.Partition(id))
 	}
 	if next.Fenced == old.Fenced && len(next.Released) == len(old.Released) {
 		return

@@ -76,6 +76,8 @@ func (c *cluster) assign(dir uuid.UUID) {
 
 func (c *cluster) MinISR(*image.Image, string) int { return 1 }
 
+func (c *cluster) FindBlocker(image.PartitionID) (uuid.UUID, bool) { return uuid.Zero, false }
+
 func (c *cluster) HandOver(ids []image.PartitionID) []image.PartitionID {
 	if c.refuse {
 		return nil

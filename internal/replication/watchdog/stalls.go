@@ -53,12 +53,6 @@ type awaitedImage struct {
 	since  handover.Ticks
 }
 
-// hasSharedWriter reports whether a topic's leaders are written to by tasks that serve all directories, and that a
-// handover cannot free from a stalled one.
-func hasSharedWriter(img *image.Image, topic string) bool {
-	return topic == "__transaction_state" || topic == "__share_group_state" || !img.MirrorOf(topic).Writable()
-}
-
 // yield is a leadership that this broker has just released.
 type yield struct {
 	partition image.PartitionID

@@ -46,6 +46,7 @@ type Replicas interface {
 	CheckISRs()
 	SetStalled(dir uuid.UUID, stalled bool)
 	Isolate(dirs []uuid.UUID)
+	FindBlocker(id image.PartitionID) (dir uuid.UUID, found bool)
 	MinISR(img *image.Image, topic string) int
 	HandOver(ids []image.PartitionID) (withdrawn []image.PartitionID)
 	TakeBack(id image.PartitionID)

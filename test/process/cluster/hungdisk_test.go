@@ -30,7 +30,7 @@ func TestHungDiskReleasesOnlyItsReplicas(t *testing.T) {
 	n := s.Node(1)
 	s.place(t, topic, slices.Repeat([][]int32{{1, 2, 3}, {2, 3, 1}, {3, 1, 2}}, disks), "min.insync.replicas=2")
 	s.place(t, "__transaction_state", [][]int32{{1, 2, 3}}, "cleanup.policy=compact")
-	moveTo(t, n, "__transaction_state", 1, n.LogDirs[0])
+	moveTo(t, n, "__transaction_state", 1, n.LogDirs[disks-1])
 	for i, dir := range slices.Backward(n.LogDirs) { // leaves three partitions on each disk
 		moveTo(t, n, topic, int32(3*(i+1)), dir)
 	}
@@ -111,4 +111,34 @@ func TestRequestBehindAHungDiskWritesNothingLater(t *testing.T) {
 	if got := s.read(t, "healthy"); len(got) != 2 {
 		t.Errorf("the partition on the healthy disk holds %q, want only the first and the last record", got)
 	}
+}
+
+// The new replicas cannot be created before the hung disk has deleted the old ones.
+func TestTopicIsRecreatedWhileItsDiskHangs(t *testing.T) {
+	t.Parallel()
+	const topic = "again"
+	s := startHandoverCluster(t, 2)
+	n := s.Node(1)
+	replicas := [][]int32{{1, 2, 3}, {2, 3, 1}}
+	moveTo(t, n, "t", 3, n.LogDirs[0])
+	s.place(t, topic, replicas)
+	moveTo(t, n, topic, 2, n.LogDirs[1])
+
+	n.Faults(t, hangRules(n.LogDirs[1])...)
+	if _, err := s.admin.DeleteTopic(t.Context(), topic); err != nil {
+		t.Fatal(err)
+	}
+	if err := createPlaced(t.Context(), s.client, topic, replicas, nil); err != nil {
+		t.Fatal(err)
+	}
+	s.until(t, testnode.Patience, topic, "the waiting replicas leave their ISRs", func(p kadm.PartitionDetail) bool {
+		return !slices.Contains(p.ISR, n.ID)
+	})
+	running := s.burdenOn(t, topic, 2)
+	running.AwaitProgress(t, testnode.Patience)
+	s.awaitInSync(t, n, "t", 3)
+
+	n.Faults(t)
+	s.awaitInSync(t, n, topic, 2)
+	running.end(t)
 }
