@@ -66,6 +66,34 @@ func TestReplicaThatReturnsToALaggingDiskGetsTheSettingsThatItMissed(t *testing.
 	}
 }
 
+func TestLaggingDiskStopsADeposedLeaderWhosePartitionHasChangedAgain(t *testing.T) {
+	for name, c := range map[string]struct {
+		change records.Metadata
+		leads  bool
+	}{
+		"deposed":          {leaderChange(t1, image.NoLeader), false},
+		"still the leader": {replicasChange(t1, self, self+1), true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := newHungEnv(t)
+			first := e.pauseDiskA()
+			first.awaitStall()
+			e.replay(c.change)
+			second := e.pauseDiskA()
+			first.resume()
+			second.awaitStall()
+
+			e.replay(replicasChange(t1, self, self+1, self+2))
+			third := e.pauseDiskA()
+			second.resume()
+			third.awaitStall()
+			if leads := e.get(t1, 0).Status().Leading; leads != c.leads {
+				t.Errorf("after the batch with the change, Leading is %t; want %t", leads, c.leads)
+			}
+		})
+	}
+}
+
 func TestLaggingDiskOpensAReplicaWhoseTopicIsNoLongerTiered(t *testing.T) {
 	e := newHungEnv(t)
 	first := e.pauseDiskA()

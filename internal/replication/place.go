@@ -48,6 +48,10 @@ func (b *workBatch) placeAll(img *image.Image, list []placement) {
 		p := &list[i]
 		b.noteProgress()
 		if b.isSuperseded(p.key(), p.part) {
+			// Only the new role can wait: what a deposed leader still acknowledges with acks=1 is lost.
+			if r, err := b.m.Replica(p.topic.ID, p.id); err == nil {
+				b.stopIfDeposed(r, p.part)
+			}
 			continue
 		}
 		if r := b.findHealthy(img, p); r != nil {
@@ -115,6 +119,7 @@ func (b *workBatch) assignRole(r *partition.Replica, p *image.Partition) {
 		}
 	})
 	if b.isSuperseded(replicaKey(r), p) {
+		b.stopIfDeposed(r, p)
 		return
 	}
 	if b.m.drops.holdForDrop(r) {
