@@ -61,10 +61,6 @@ func (c *Chooser) rankLocked(topic string) []*Dir {
 	if len(open) == 0 {
 		return live[:1] // as Kafka: a replica that is already assigned to this node must go somewhere
 	}
-	responsive := slices.DeleteFunc(slices.Clone(open), (*Dir).Stalled)
-	if len(responsive) > 0 {
-		open = responsive
-	}
 	all := map[*Dir]int{}
 	ofTopic := map[*Dir]int{}
 	for _, d := range open {
@@ -93,7 +89,11 @@ func sortForNewLog(dirs []*Dir, ofTopic, all map[*Dir]int) {
 		if share < steps && free <= (1-space.Filling)*total {
 			filling = 1
 		}
-		rank[d] = []float64{filling, float64(ofTopic[d]) / share, float64(all[d]+1) / share}
+		stalled := 0.0 // ranks after filling, because a stall often ends within seconds
+		if d.Stalled() {
+			stalled = 1
+		}
+		rank[d] = []float64{filling, stalled, float64(ofTopic[d]) / share, float64(all[d]+1) / share}
 	}
 	slices.SortStableFunc(dirs, func(a, b *Dir) int { return slices.Compare(rank[a], rank[b]) })
 }

@@ -51,3 +51,16 @@ func TestNewLogsFollowTheFreeSpace(t *testing.T) {
 		}
 	}
 }
+
+func TestStallSendsNoLogToAFillingDisk(t *testing.T) {
+	set := newNode(t).start()
+	stalled, other := set.Dirs()[0], set.Dirs()[1]
+	stalled.SetFaulty(true)
+	stalled.RecordSpace(90, 100)
+	for free, want := range map[uint64]*Dir{50: other, 5: stalled} {
+		other.RecordSpace(free, 100)
+		if got := set.NewChooser().Choose("t"); got != want {
+			t.Errorf("with %d %% free on the other disk, chose %s, want %s", free, got.Path, want.Path)
+		}
+	}
+}
