@@ -30,7 +30,7 @@ func TestPrometheus(t *testing.T) {
 	c.startMirror(t)
 	c.createTopic(t, "strict", 1, 3, map[string]*string{"min.insync.replicas": new("3")})
 	c.produce(t, "strict", 0, 1)
-	p := startPrometheus(t, c)
+	p := startPrometheus(t, c, alertsFile)
 
 	for _, query := range dashboardQueries(t) {
 		testnode.Until(t, testnode.Patience, query, func() error {
@@ -110,8 +110,8 @@ func dashboardQueries(t *testing.T) (queries []string) {
 // prometheus is the address of a running Prometheus.
 type prometheus string
 
-func startPrometheus(t *testing.T, c *cluster) prometheus {
-	rules, err := filepath.Abs(alertsFile)
+func startPrometheus(t *testing.T, c *cluster, rulesFile string) prometheus {
+	rules, err := filepath.Abs(rulesFile)
 	check(t, err)
 	config := fmt.Sprintf("global: {scrape_interval: 3s, evaluation_interval: 1s}\nrule_files: [%q]\n", rules) +
 		"scrape_configs:\n- job_name: weir\n  static_configs:\n"
