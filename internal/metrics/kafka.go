@@ -12,7 +12,7 @@ import (
 // block. A nil source leaves its metrics out: a controller has no topics, a broker no controller.
 type Sources struct {
 	State      func() BrokerState
-	Topics     iter.Seq2[string, Topic] // those with traffic since the start
+	Topics     iter.Seq2[string, Topic] // those with traffic; the empty name adds only to the sum
 	Traffic    func() Traffic
 	Replicas   func() Replicas
 	Controller func() Controller
@@ -42,6 +42,20 @@ type Topic struct {
 	ProduceRequests, FetchRequests               int64 // per partition, as Kafka counts them
 	FailedProduceRequests, FailedFetchRequests   int64
 	ProduceConversions, FetchConversions         int64 // messages converted from or to an old format
+}
+
+// Add adds the counts of other.
+func (t *Topic) Add(other Topic) {
+	t.MessagesIn += other.MessagesIn
+	t.BytesIn += other.BytesIn
+	t.BytesOut += other.BytesOut
+	t.BytesRejected += other.BytesRejected
+	t.ProduceRequests += other.ProduceRequests
+	t.FetchRequests += other.FetchRequests
+	t.FailedProduceRequests += other.FailedProduceRequests
+	t.FailedFetchRequests += other.FailedFetchRequests
+	t.ProduceConversions += other.ProduceConversions
+	t.FetchConversions += other.FetchConversions
 }
 
 // Traffic counts what has no topic.

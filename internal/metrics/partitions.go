@@ -86,17 +86,10 @@ func streamTopics(topics iter.Seq2[string, Topic]) stream {
 		var rows []namedTopic
 		var sum Topic
 		for name, t := range topics {
-			rows = append(rows, namedTopic{name, t})
-			sum.MessagesIn += t.MessagesIn
-			sum.BytesIn += t.BytesIn
-			sum.BytesOut += t.BytesOut
-			sum.BytesRejected += t.BytesRejected
-			sum.ProduceRequests += t.ProduceRequests
-			sum.FetchRequests += t.FetchRequests
-			sum.FailedProduceRequests += t.FailedProduceRequests
-			sum.FailedFetchRequests += t.FailedFetchRequests
-			sum.ProduceConversions += t.ProduceConversions
-			sum.FetchConversions += t.FetchConversions
+			sum.Add(t)
+			if name != "" {
+				rows = append(rows, namedTopic{name, t})
+			}
 		}
 		label := func(line labelSet, t *namedTopic) labelSet { return appendLabel(line, "topic", t.name) }
 		writeColumns(w, append(rows, namedTopic{"", sum}), label, topicColumns)

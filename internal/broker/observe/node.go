@@ -59,6 +59,8 @@ type Node struct {
 	ShareState *sharestore.Coordinator
 	Delivery   *delivery.Manager
 	Lifecycle  *lifecycle.Lifecycle
+
+	tally trafficTally
 }
 
 // Replicas finds a replica as request handlers do.

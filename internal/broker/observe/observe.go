@@ -58,34 +58,6 @@ func (node *Node) state() metrics.BrokerState {
 	return metrics.ShuttingDown
 }
 
-// topics sums the counters of each topic's replicas.
-func (node *Node) topics() iter.Seq2[string, metrics.Topic] {
-	return func(yield func(string, metrics.Topic) bool) {
-		if node.Replicas == nil {
-			return
-		}
-		sums := map[string]metrics.Topic{}
-		node.Replicas.Each(func(r *partition.Replica) {
-			s, t := r.Stats(), sums[r.Topic()]
-			t.MessagesIn += s.MessagesIn.Load()
-			t.BytesIn += s.BytesIn.Load()
-			t.BytesOut += s.BytesOut.Load()
-			t.ProduceRequests += s.ProduceRequests.Load()
-			t.FailedProduceRequests += s.FailedProduce.Load()
-			t.FetchRequests += s.FetchRequests.Load()
-			t.FailedFetchRequests += s.FailedFetch.Load()
-			t.ProduceConversions += s.ProduceConversions.Load()
-			t.FetchConversions += s.FetchConversions.Load()
-			sums[r.Topic()] = t
-		})
-		for name, t := range sums {
-			if t.ProduceRequests+t.FetchRequests > 0 && !yield(name, t) {
-				return
-			}
-		}
-	}
-}
-
 func (node *Node) replicaCounts() metrics.Replicas {
 	if node.Replicas == nil {
 		return metrics.Replicas{}
@@ -97,18 +69,6 @@ func (node *Node) replicaCounts() metrics.Replicas {
 		UnderReplicated: int64(c.UnderReplicated), UnderMinISR: int64(c.UnderMinISR), AtMinISR: int64(c.AtMinISR), Reassigning: int64(c.Reassigning),
 		ISRShrinks: c.ISRShrinks, ISRExpands: c.ISRExpands, FailedISRUpdates: c.ISRRefused, Truncated: c.Truncated,
 	}
-}
-
-func (node *Node) traffic() metrics.Traffic {
-	if node.Replicas == nil {
-		return metrics.Traffic{}
-	}
-	var t metrics.Traffic
-	node.Replicas.Each(func(r *partition.Replica) {
-		t.ReplicationBytesIn += r.Stats().ReplicationBytesIn.Load()
-		t.ReplicationBytesOut += r.Stats().ReplicationBytesOut.Load()
-	})
-	return t
 }
 
 func (node *Node) controllerCounts() metrics.Controller {
