@@ -14,6 +14,7 @@ import (
 
 	"weir/internal/config"
 	"weir/internal/console"
+	"weir/internal/console/sso"
 	"weir/internal/metadata/image"
 )
 
@@ -74,7 +75,22 @@ func addConsoleFlags(cmd *cobra.Command, o *console.Options, prefix string) {
 	f.StringVar(&o.ProxyURL, prefix+"proxy-url", "", "the https:// address of a proxy that provides TLS for the console")
 	f.StringVar(&o.SchemaRegistry, prefix+"schema-registry", "", "the URL of a schema registry, to show Avro, Protobuf and JSON Schema records")
 	f.StringVar(&o.RegistryConfig, prefix+"schema-registry-config", "", "a properties file with the schema registry's URL, credentials and TLS settings")
+	addOIDCFlags(cmd, &o.OIDC, prefix+"oidc-")
 	for _, name := range []string{"listen", "host", "proxy-url", "schema-registry"} {
+		cobra.CheckErr(cmd.RegisterFlagCompletionFunc(prefix+name, cobra.NoFileCompletions))
+	}
+}
+
+func addOIDCFlags(cmd *cobra.Command, o *sso.Options, prefix string) {
+	f := cmd.Flags()
+	f.StringVar(&o.Issuer, prefix+"issuer", "", "the URL of an OpenID Connect provider, for single sign-on")
+	f.StringVar(&o.ClientID, prefix+"client-id", "", "the console's client id at the provider")
+	f.StringVar(&o.SecretFile, prefix+"client-secret-file", "",
+		"a file with the client secret, instead of $"+sso.SecretVariable)
+	f.StringVar(&o.CAFile, prefix+"ca", "", "a PEM file with the provider's certificate authority")
+	f.StringSliceVar(&o.Scopes, prefix+"scopes", nil, "the scopes to request besides openid (default offline_access)")
+	f.StringVar(&o.Audience, prefix+"audience", "", "the audience to request for access tokens")
+	for _, name := range []string{"issuer", "client-id", "scopes", "audience"} {
 		cobra.CheckErr(cmd.RegisterFlagCompletionFunc(prefix+name, cobra.NoFileCompletions))
 	}
 }

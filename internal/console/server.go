@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"weir/internal/base/limit"
+	"weir/internal/console/sso"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
 	"weir/internal/network/gate"
@@ -39,6 +40,7 @@ type Options struct {
 	Logger         *slog.Logger
 	Limits         *limit.Set // of the node that serves the console; nil: the console logs its own
 	MaxConnections int        // 0: 512
+	OIDC           sso.Options
 }
 
 // Server is a console that has bound its address.
@@ -59,6 +61,9 @@ type Server struct {
 	shared   *web.Identity // of all viewers, unless they sign in
 	sessions *sessions
 	throttle *throttle
+
+	provider    *sso.Provider // nil without single sign-on
+	ssoRequests slots         // apart from signIns, so that passwords work while the provider hangs
 }
 
 // Listen checks that the options are safe for this cluster, and binds the address. Call Start, and Close in any case.
@@ -77,7 +82,13 @@ func Listen(o Options, c Cluster) (*Server, error) {
 		router:   newRouter(web.Options{ReadOnly: o.ReadOnly, Demo: o.Demo, Logger: o.Logger, Limits: o.Limits}, registry),
 		requests: make(slots, maxRequests), posts: make(slots, maxPosts),
 		visitors: make(slots, maxVisitors), signIns: make(slots, maxSignIns),
-		sessions: newSessions(), throttle: newThrottle(),
+		sessions: newSessions(), throttle: newThrottle(), ssoRequests: make(slots, maxSSORequests),
+	}
+	if o.OIDC.IsSet() {
+		s.provider, err = newProvider(o, c)
+		if err != nil {
+			return nil, err
+		}
 	}
 	if e.proxy != nil { // it may replace the Host header
 		if err := s.origins.AddTrustedOrigin("https://" + e.proxy.Host); err != nil {
@@ -215,7 +226,14 @@ func (s *Server) cookie(r *http.Request) string {
 
 // setCookie removes the cookie if value is empty. SameSite is Lax, so that links from chats and tickets work.
 func (s *Server) setCookie(w http.ResponseWriter, value string) {
-	c := &http.Cookie{Name: s.cookieName(), Value: value, Path: "/", HttpOnly: true, Secure: s.exposure.secure(), SameSite: http.SameSiteLaxMode}
+	s.setNamedCookie(w, s.cookieName(), value)
+}
+
+func (s *Server) setNamedCookie(w http.ResponseWriter, name, value string) {
+	c := &http.Cookie{
+		Name: name, Value: value, Path: "/",
+		HttpOnly: true, Secure: s.exposure.secure(), SameSite: http.SameSiteLaxMode,
+	}
 	if value == "" {
 		c.MaxAge = -1
 	}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/console/sso"
 	"weir/internal/console/web"
 )
 
@@ -24,6 +25,7 @@ type sessionKey [sha256.Size]byte
 
 type session struct {
 	identity *web.Identity
+	grant    *sso.Grant // nil without single sign-on
 	started  time.Time
 	used     time.Time
 	expiry   *time.Timer
@@ -90,6 +92,23 @@ func (all *sessions) use(cookie string) *web.Identity {
 	s.used = time.Now()
 	s.expiry.Reset(min(sessionIdleTimeout, sessionLifetime-time.Since(s.started)))
 	return s.identity
+}
+
+func (all *sessions) setGrant(cookie string, grant *sso.Grant) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if s := all.byKey[keyOf(cookie)]; s != nil {
+		s.grant = grant
+	}
+}
+
+func (all *sessions) grant(cookie string) *sso.Grant {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if s := all.byKey[keyOf(cookie)]; s != nil {
+		return s.grant
+	}
+	return nil
 }
 
 // expire ends a session. A rebalance that it has started may continue up to the session's lifetime.

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -26,6 +24,7 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/cli"
+	"weir/internal/console/sso"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
 	"weir/internal/security/jaas"
@@ -71,14 +70,25 @@ func (s *Server) identifySession(w http.ResponseWriter, r *http.Request) *web.Id
 		redirect(w, "/")
 	case r.URL.Path == signInPath:
 		redirect(w, "/")
+	case s.provider != nil && r.URL.Path == ssoBeginPath:
+		s.beginSSO(w, r, id != nil)
+	case s.provider != nil && r.URL.Path == ssoCallbackPath:
+		s.finishSSO(w, r)
 	case id != nil:
-		return id
-	case post:
-		s.showSignIn(w, signInForm{}, refusal{http.StatusUnauthorized, "Your session has ended, so nothing was changed."})
+		return s.renewSession(w, r, id)
 	default:
-		s.showSignIn(w, signInForm{next: r.URL.RequestURI()}, refusal{status: http.StatusUnauthorized})
+		s.askToSignIn(w, r, "")
 	}
 	return nil
+}
+
+// askToSignIn responds to a request that has no session.
+func (s *Server) askToSignIn(w http.ResponseWriter, r *http.Request, reason string) {
+	next := r.URL.RequestURI()
+	if r.Method == http.MethodPost {
+		next, reason = "", "Your session has ended, so nothing was changed."
+	}
+	s.showSignIn(w, signInForm{next: next}, refusal{http.StatusUnauthorized, reason})
 }
 
 func (s *Server) signIn(w http.ResponseWriter, r *http.Request) {
@@ -123,11 +133,16 @@ func (s *Server) signIn(w http.ResponseWriter, r *http.Request) {
 	}
 	s.throttle.succeed(key)
 	s.options.Logger.Info("console sign-in", "principal", principal, "remote", r.RemoteAddr, "mechanism", form.mechanism)
+	s.replaceSession(w, r, cookie)
+	redirect(w, form.next)
+}
+
+// replaceSession gives the browser a new session's cookie, and ends the session that it had.
+func (s *Server) replaceSession(w http.ResponseWriter, r *http.Request, cookie string) {
 	if earlier := s.cookie(r); s.sessions.use(earlier) != nil { // an expired one may still be finishing its work
 		s.sessions.end(earlier)
 	}
 	s.setCookie(w, cookie)
-	redirect(w, form.next)
 }
 
 // login returns the form's credentials and the name that they claim, or what is wrong with the form.
@@ -157,13 +172,7 @@ func tokenSubject(token string) string {
 	// With one name for all tokens that lack it, their users would end each other's sessions and look alike in the log.
 	hash := sha256.Sum256([]byte(token))
 	unknown := fmt.Sprintf("(OAuth token %x)", hash[:4])
-	_, rest, _ := strings.Cut(token, ".")
-	payload, _, _ := strings.Cut(rest, ".")
-	data, err := base64.RawURLEncoding.DecodeString(payload)
-	var claims map[string]any // a struct would also match "SUB"
-	if err != nil || json.Unmarshal(data, &claims) != nil {
-		return unknown
-	}
+	claims := sso.UnverifiedClaims(token)
 	if subject, _ := claims["sub"].(string); subject != "" && len(subject) <= maxUserBytes {
 		return subject
 	}
@@ -243,6 +252,7 @@ func (s *Server) showSignIn(w http.ResponseWriter, f signInForm, why refusal) {
 	s.router.ServeBare(w, why.status, "Sign in", ui.Card("",
 		ui.PageHeader(ui.Header{Title: "Sign in", Subtitle: g.Text("Use your Kafka credentials. You will have exactly their rights.")}),
 		g.If(why.text != "", ui.Notice(ui.Bad, why.text, h.Role("alert"))),
+		s.ssoButton(f.next),
 		ui.Form("post", signInPath, ui.Hidden("next", f.next), user, ui.Input(secret, h.AutoComplete("current-password")), mechanism,
 			ui.Button(ui.Primary, "Sign in")),
 	))

@@ -71,7 +71,7 @@ external:
 schemaRegistry:
   enabled: false
 
-# The web console. It holds no credentials: with `auth`, users sign in with their own.
+# The web console. It holds no Kafka credentials: with `auth`, users sign in with their own.
 console:
   # Reach it with: kubectl port-forward deployment/NAME-console 9080
   enabled: false
@@ -79,6 +79,20 @@ console:
   url: ""
   readOnly: false
   resources: {}
+  # Single sign-on by OpenID Connect. Register URL/sign-in/callback at the provider. It needs `auth`, and this in `config`:
+  #   listener.name.client.sasl.enabled.mechanisms: SCRAM-SHA-512,OAUTHBEARER
+  #   listener.name.client.oauthbearer.sasl.jaas.config: org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;
+  #   listener.name.client.oauthbearer.sasl.server.callback.handler.class: org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler
+  #   sasl.oauthbearer.jwks.endpoint.url, sasl.oauthbearer.expected.issuer and sasl.oauthbearer.expected.audience
+  oidcIssuer: ""
+  oidcClientId: ""
+  # A secret with the key `client-secret`. Restart the console after you change it.
+  oidcSecretName: ""
+  # A secret with the key `ca.crt`, if the provider has a private certificate authority.
+  oidcCaSecretName: ""
+  # The scopes besides openid. The default is offline_access.
+  oidcScopes: []
+  oidcAudience: ""
 
 # For the Prometheus operator.
 podMonitor:

@@ -37,6 +37,7 @@ type browser struct {
 
 	mu       sync.Mutex
 	origin   string   // of the console
+	provider string   // the origin of an identity provider, which the browser may visit too
 	problems []string // reported when the test ends
 }
 
@@ -99,6 +100,9 @@ func (b *browser) observe(event any) {
 			report("browser log (%s): %s %s", e.Entry.Source, e.Entry.Text, e.Entry.URL)
 		}
 	case *network.EventRequestWillBeSent:
+		if b.provider != "" && strings.HasPrefix(e.Request.URL, b.provider+"/") {
+			return
+		}
 		// Chromium draws the icons of its own controls from data: URLs.
 		if address := e.Request.URL; !strings.HasPrefix(address, b.origin+"/") && !strings.HasPrefix(address, "data:") {
 			report("request to another origin: %s", address)

@@ -132,6 +132,7 @@ func TestChartRefusesInvalidValues(t *testing.T) {
 		`rackFromZone=true,config.broker\.rack=a`:      "broker.rack is already set",
 		"console.enabled=true,console.url=https://c":   "so that users sign in",
 		"console.enabled=true,config.listeners=A://:1": "only with the chart's own listeners",
+		"console.enabled=true,console.oidcClientId=c":  "single sign-on needs console.oidcIssuer",
 		"goMemLimit=1Gi":                               "such as MiB or GiB",
 		"replicas=1":                                   "at most replicas",
 		`config.node\.id=1`:                            "sets node.id itself",
@@ -173,6 +174,19 @@ func TestChartRefusesAnotherNodeSubject(t *testing.T) {
 		}
 		out, err := local.try(append(command, "POD_NAME=weir-0", os.Getenv("WEIR_BIN"), "server", "--from-env", "--check=keys")...)
 		wantText(t, fmt.Sprint(out, err), want)
+	}
+}
+
+func TestChartPassesSingleSignOnToTheConsole(t *testing.T) {
+	needsSandbox(t)
+	const values = allFeatures + ",console.oidcIssuer=https://i,console.oidcClientId=c,console.oidcSecretName=s," +
+		"console.oidcCaSecretName=authority,console.oidcScopes={a,b},console.oidcAudience=k"
+	text := local.run(t, "helm", "template", source(t, "packaging/helm/weir"), "--set", values)
+	for _, want := range []string{
+		"--oidc-issuer=https://i", "--oidc-client-id=c", "--oidc-scopes=a,b", "--oidc-audience=k",
+		"--oidc-ca=/run/weir/oidc/ca.crt", `secretName: "authority"`, `{name: "s", key: client-secret}`,
+	} {
+		wantText(t, text, want)
 	}
 }
 

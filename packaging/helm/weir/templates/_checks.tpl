@@ -8,6 +8,7 @@
 {{- $auth := .Values.auth | default dict }}
 {{- $external := .Values.external | default dict }}
 {{- $console := .Values.console | default dict }}
+{{- $oidc := and $console.enabled (or $console.oidcIssuer $console.oidcClientId $console.oidcSecretName $console.oidcCaSecretName $console.oidcScopes $console.oidcAudience) }}
 {{- $balanced := eq ($external.type | default "") "LoadBalancer" }}
 {{- $memory := include "weir.text" (.Values.goMemLimit | default "") }}
 {{- /* Each row has a message, whether a value is set, and whether that value has what it needs. */}}
@@ -19,6 +20,7 @@
   (list "each load balancer needs a name: set external.host, such as kafka-{n}.example.com" $balanced (contains "{n}" ($external.host | default "")))
   (list "external needs auth.adminSecretName, or external.allowAnonymous to give everyone full access" $external.type (or $auth.adminSecretName $external.allowAnonymous))
   (list "console.url needs auth.adminSecretName, so that users sign in" (and $console.enabled $console.url) $auth.adminSecretName)
+  (list "single sign-on needs console.oidcIssuer, console.oidcClientId and auth.adminSecretName" $oidc (and $console.oidcIssuer $console.oidcClientId $auth.adminSecretName))
   (list "goMemLimit needs a whole number and a unit such as MiB or GiB" (regexMatch "^[0-9]" $memory) (regexMatch "^[0-9]+(([KMGT]i)?B)?$" $memory))
 }}
   {{- if and (index . 1) (not (index . 2)) }}

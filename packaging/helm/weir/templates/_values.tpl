@@ -12,7 +12,7 @@ groups:
   topics: [partitions, replicas, config]
   external: [type, host, firstNodePort, annotations, sourceRanges, allowAnonymous]
   schemaRegistry: [enabled]
-  console: [enabled, url, readOnly, resources]
+  console: [enabled, url, readOnly, resources, oidcIssuer, oidcClientId, oidcSecretName, oidcCaSecretName, oidcScopes, oidcAudience]
   podMonitor: [enabled, labels]
   hooks: [enabled, adopt, image]
   storage: [size, className]
@@ -73,7 +73,7 @@ Warning: the value {{ quote $path }} has no effect. `helm show values` lists the
   (list "the values of external need external.type" (or $external.host $external.annotations $external.sourceRanges $external.allowAnonymous) $external.type)
   (list "external.firstNodePort needs external.type=NodePort" (ne (include "weir.firstNodePort" .) "30090") (eq (toString $external.type) "NodePort"))
   (list "external.allowAnonymous has no effect with auth" $external.allowAnonymous (not (.Values.auth).adminSecretName))
-  (list "the values of console need console.enabled" (or $console.url $console.readOnly $console.resources) $console.enabled)
+  (list "the values of console need console.enabled" (or $console.url $console.readOnly $console.resources $console.oidcIssuer) $console.enabled)
   (list "podMonitor.labels needs podMonitor.enabled" (.Values.podMonitor).labels (.Values.podMonitor).enabled)
   (list "serviceAccount.annotations needs serviceAccount.create" (.Values.serviceAccount).annotations (.Values.serviceAccount).create)
   (list "enabled=false needs a condition in a parent chart" (include "weir.isDisabled" .Values) false)

@@ -38,12 +38,40 @@ spec:
             - --listen=:9080
             - {{ print "--proxy-url=" . | quote }}
             {{- end }}
+            {{- with .Values.console.oidcIssuer }}
+            - {{ print "--oidc-issuer=" . | quote }}
+            - {{ print "--oidc-client-id=" $.Values.console.oidcClientId | quote }}
+            {{- end }}
+            {{- with .Values.console.oidcScopes }}
+            - {{ print "--oidc-scopes=" (join "," .) | quote }}
+            {{- end }}
+            {{- with .Values.console.oidcAudience }}
+            - {{ print "--oidc-audience=" . | quote }}
+            {{- end }}
+            {{- if .Values.console.oidcCaSecretName }}
+            - --oidc-ca=/run/weir/oidc/ca.crt
+            {{- end }}
+          {{- with .Values.console.oidcSecretName }}
+          env:
+            - name: WEIR_OIDC_CLIENT_SECRET
+              valueFrom:
+                secretKeyRef: {name: {{ quote . }}, key: client-secret}
+          {{- end }}
           {{- with .Values.console.resources }}
           resources: {{- toYaml . | nindent 12 }}
           {{- end }}
       {{- with (.Values.tls).secretName }}
           volumeMounts: {{- include "weir.tlsMounts" $ | nindent 12 }}
+            {{- if $.Values.console.oidcCaSecretName }}
+            - {name: oidc-ca, mountPath: /run/weir/oidc, readOnly: true}
+            {{- end }}
       volumes:
+        {{- with $.Values.console.oidcCaSecretName }}
+        - name: oidc-ca
+          secret:
+            secretName: {{ quote . }}
+            items: [{key: ca.crt, path: ca.crt}]
+        {{- end }}
         - name: config
           configMap: {name: {{ include "weir.name" $ }}}
         - name: weir-tls
