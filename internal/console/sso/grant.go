@@ -141,9 +141,9 @@ func (g *Grant) renew(refreshToken string) {
 	switch {
 	case err == nil:
 		g.store(token)
-	case isInvalidGrant(err):
+	case needsNewSignIn(err):
 		g.token = oauth2.Token{}
-		g.logger.Info("the identity provider has ended a console session")
+		g.logger.Info("the identity provider has ended a console session", "reason", errorCode(err))
 	default:
 		g.failure = describeTokenError(err)
 		g.renewAt = time.Now().Add(renewalRetryDelay)

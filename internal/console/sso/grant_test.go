@@ -82,6 +82,24 @@ func TestGrantSurvivesAnOutageButNoRefusal(t *testing.T) {
 	})
 }
 
+func TestOnlyARefusalOfTheUserEndsAGrant(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for code, ends := range map[string]bool{
+			"interaction_required": true, "login_required": true, "consent_required": true, "access_denied": true,
+			"temporarily_unavailable": false, "invalid_client": false,
+		} {
+			failure := &oauth2.RetrieveError{ErrorCode: code, Response: &http.Response{}}
+			refresh := func(string) (*oauth2.Token, error) { return nil, failure }
+			g := newGrant(hourToken("a"), refresh, slog.New(slog.DiscardHandler))
+			time.Sleep(31 * time.Minute)
+			_, err := g.Token(t.Context())
+			if errors.Is(err, ErrEnded) != ends {
+				t.Errorf("after %s, the error is %v", code, err)
+			}
+		}
+	})
+}
+
 func TestGrantWithoutRefreshTokenEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGrant(&oauth2.Token{AccessToken: "a"}, nil, nil)

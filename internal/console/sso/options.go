@@ -11,6 +11,8 @@ import (
 	"os"
 	"strings"
 	"time"
+
+	"weir/internal/base/textfile"
 )
 
 // SecretVariable holds the client secret if no file is named.
@@ -36,16 +38,25 @@ func (o Options) IsSet() bool {
 	return o.Issuer+o.ClientID+o.SecretFile+o.CAFile+o.Audience != "" || o.Scopes != nil
 }
 
-// readSecret returns "" for a public client, which relies on PKCE alone.
-func readSecret(file string) (string, error) {
-	if file == "" {
-		return strings.TrimSpace(os.Getenv(SecretVariable)), nil
-	}
+func readText(file string) (string, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
 		return "", err
 	}
-	secret := strings.TrimSpace(string(data))
+	return textfile.Decode(data)
+}
+
+// readSecret returns "" for a public client, which relies on PKCE alone.
+func readSecret(file string) (string, error) {
+	if file == "" {
+		// A Kubernetes secret that was made from a file keeps its byte order mark.
+		return strings.TrimSpace(strings.TrimPrefix(os.Getenv(SecretVariable), textfile.BOM)), nil
+	}
+	text, err := readText(file)
+	if err != nil {
+		return "", err
+	}
+	secret := strings.TrimSpace(text)
 	if secret == "" {
 		return "", fmt.Errorf("%q is empty", file)
 	}
@@ -68,12 +79,12 @@ func checkAddress(address string) error {
 func newHTTPClient(caFile string) (*http.Client, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if caFile != "" {
-		data, err := os.ReadFile(caFile)
+		text, err := readText(caFile)
 		if err != nil {
 			return nil, err
 		}
 		config.RootCAs = x509.NewCertPool()
-		if !config.RootCAs.AppendCertsFromPEM(data) {
+		if !config.RootCAs.AppendCertsFromPEM([]byte(text)) {
 			return nil, fmt.Errorf("%q has no PEM certificate", caFile)
 		}
 	}

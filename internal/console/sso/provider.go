@@ -11,11 +11,14 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 )
+
+const discoveryPath = "/.well-known/openid-configuration"
 
 // Provider is the console's side of an identity provider.
 type Provider struct {
@@ -28,8 +31,9 @@ type Provider struct {
 }
 
 type endpoints struct {
-	oauth    *oauth2.Config
-	verifier *oidc.IDTokenVerifier
+	oauth       *oauth2.Config
+	verifier    *oidc.IDTokenVerifier
+	sendsIssuer bool // then RFC 9207 forbids a response without iss
 }
 
 // New checks the options. It sends no request, so that a node starts while the provider is down.
@@ -39,6 +43,9 @@ func New(o Options, flagPrefix string, logger *slog.Logger) (*Provider, error) {
 	}
 	if err := checkAddress(o.Issuer); err != nil {
 		return nil, fmt.Errorf("--%soidc-issuer: %w", flagPrefix, err)
+	}
+	if strings.Contains(o.Issuer, discoveryPath) {
+		return nil, fmt.Errorf("--%soidc-issuer: leave out %s", flagPrefix, discoveryPath)
 	}
 	secret, err := readSecret(o.SecretFile)
 	if err != nil {
@@ -68,7 +75,14 @@ func (p *Provider) discover(ctx context.Context) (*endpoints, error) {
 	remote, err := oidc.NewProvider(oidc.ClientContext(ctx, p.client), p.options.Issuer)
 	if err != nil {
 		cause := err.Error() // it may quote a whole page
-		return nil, fmt.Errorf("cannot read the identity provider's configuration: %.400s", cause)
+		return nil, fmt.Errorf("cannot read the identity provider's configuration for the issuer %s: %.400s",
+			p.options.Issuer, cause)
+	}
+	var features struct {
+		SendsIssuer bool `json:"authorization_response_iss_parameter_supported"`
+	}
+	if err := remote.Claims(&features); err != nil {
+		return nil, fmt.Errorf("the identity provider's configuration: %w", err)
 	}
 	endpoint := remote.Endpoint()
 	if err := checkAddress(endpoint.AuthURL); err != nil {
@@ -81,6 +95,8 @@ func (p *Provider) discover(ctx context.Context) (*endpoints, error) {
 	found := &endpoints{
 		oauth:    &oauth2.Config{ClientID: o.ClientID, ClientSecret: p.secret, Endpoint: endpoint, Scopes: o.Scopes},
 		verifier: remote.Verifier(&oidc.Config{ClientID: o.ClientID}),
+
+		sendsIssuer: features.SendsIssuer,
 	}
 	p.discovered.Store(found)
 	return found, nil
@@ -120,18 +136,21 @@ func (p *Provider) Finish(ctx context.Context, b Browser, response url.Values) (
 		return nil, a.next, Refusal(fmt.Sprintf("The identity provider refused the sign-in (%.64s). %.300s",
 			response.Get("error"), response.Get("error_description")))
 	}
-	g, err = p.exchange(ctx, a, b.Callback, response.Get("code"))
+	g, err = p.exchange(ctx, a, b.Callback, response)
 	return g, a.next, err
 }
 
-func (p *Provider) exchange(ctx context.Context, a attempt, callback, code string) (*Grant, error) {
+func (p *Provider) exchange(ctx context.Context, a attempt, callback string, response url.Values) (*Grant, error) {
 	e, err := p.discover(ctx)
 	if err != nil {
 		return nil, err
 	}
-	token, err := e.oauth.Exchange(oidc.ClientContext(ctx, p.client), code,
+	if e.sendsIssuer && !response.Has("iss") {
+		return nil, errOtherIssuer
+	}
+	token, err := e.oauth.Exchange(oidc.ClientContext(ctx, p.client), response.Get("code"),
 		oauth2.VerifierOption(a.verifier), oauth2.SetAuthURLParam("redirect_uri", callback))
-	if isInvalidGrant(err) {
+	if errorCode(err) == "invalid_grant" {
 		return nil, errBadCode
 	}
 	if err != nil {
@@ -160,9 +179,17 @@ func (p *Provider) exchange(ctx context.Context, a attempt, callback, code strin
 	return newGrant(token, refresh, logger), nil
 }
 
-func isInvalidGrant(err error) bool {
-	failure, ok := errors.AsType[*oauth2.RetrieveError](err)
-	return ok && failure.ErrorCode == "invalid_grant"
+func errorCode(err error) string {
+	if failure, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
+		return failure.ErrorCode
+	}
+	return ""
+}
+
+// needsNewSignIn reports whether a renewal was refused permanently. Entra's access policies use more codes than OAuth.
+func needsNewSignIn(err error) bool {
+	codes := []string{"invalid_grant", "interaction_required", "login_required", "consent_required", "access_denied"}
+	return slices.Contains(codes, errorCode(err))
 }
 
 // describeTokenError drops the response's body and description, in which some providers repeat the token.
@@ -171,8 +198,9 @@ func describeTokenError(err error) error {
 	switch {
 	case !ok:
 		return fmt.Errorf("cannot get a token from the identity provider: %w", err)
-	case failure.ErrorCode == "invalid_client":
-		return errors.New("the identity provider did not accept the console's client id and secret")
+	case failure.ErrorCode == "invalid_client", failure.Response.StatusCode == http.StatusUnauthorized:
+		return fmt.Errorf("the identity provider refused the console with error %.64q: "+
+			"its client id or secret is wrong or missing", failure.ErrorCode)
 	}
 	return fmt.Errorf("the identity provider refused a token request with status %d and error %.64q",
 		failure.Response.StatusCode, failure.ErrorCode)

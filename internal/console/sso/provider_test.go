@@ -43,18 +43,29 @@ func writeFile(t *testing.T, content []byte) string {
 	return path
 }
 
+func issuerKey() ed25519.PrivateKey {
+	return ed25519.NewKeyFromSeed([]byte(strings.Repeat("k", ed25519.SeedSize)))
+}
+
 // startIssuer starts a provider with a private certificate, which returns each code as the ID token.
-func startIssuer(t *testing.T, key ed25519.PublicKey) Options {
+func startIssuer(t *testing.T, sendsIssuer bool) Options {
+	key := issuerKey().Public()
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		issuer := "https://" + r.Host
 		body := object{
 			"issuer": issuer, "authorization_endpoint": issuer, "token_endpoint": issuer, "jwks_uri": issuer,
 			"id_token_signing_alg_values_supported": []string{"EdDSA"}, "keys": []jose.JSONWebKey{{Key: key}},
 		}
-		if _, secret, _ := r.BasicAuth(); secret == "secret" {
-			body = object{"access_token": "access", "id_token": r.FormValue("code")}
-		}
 		w.Header().Set("Content-Type", "application/json")
+		switch _, secret, _ := r.BasicAuth(); {
+		case r.Method == http.MethodGet:
+			body["authorization_response_iss_parameter_supported"] = sendsIssuer
+		case secret == "secret":
+			body = object{"access_token": "access", "id_token": r.FormValue("code")}
+		default: // as Keycloak does
+			w.WriteHeader(http.StatusUnauthorized)
+			body = object{"error": "unauthorized_client"}
+		}
 		if err := json.NewEncoder(w).Encode(body); err != nil {
 			t.Error(err)
 		}
@@ -65,9 +76,8 @@ func startIssuer(t *testing.T, key ed25519.PublicKey) Options {
 }
 
 func TestResponsesAreVerified(t *testing.T) {
-	public, key, err := ed25519.GenerateKey(nil)
-	check(t, err)
-	o := startIssuer(t, public)
+	key := issuerKey()
+	o := startIssuer(t, false)
 	p, err := New(o, "", slog.New(slog.DiscardHandler))
 	check(t, err)
 	b := Browser{Cookie: "cookie"}
@@ -114,6 +124,51 @@ func TestResponsesAreVerified(t *testing.T) {
 	check(t, err)
 	_, err = p.Begin(t.Context(), b, "")
 	wantError(t, err, "certificate")
+	o.Issuer += "/wrong"
+	p, err = New(o, "", nil)
+	check(t, err)
+	_, err = p.Begin(t.Context(), b, "")
+	wantError(t, err, "for the issuer "+o.Issuer)
+}
+
+// finishWithBadToken returns an error about the ID token if every earlier step succeeds.
+func finishWithBadToken(t *testing.T, o Options, response url.Values) error {
+	t.Helper()
+	p, err := New(o, "", nil)
+	check(t, err)
+	response.Set("state", p.attempts.seal(attempt{}, "cookie"))
+	_, _, err = p.Finish(t.Context(), Browser{Cookie: "cookie"}, response)
+	return err
+}
+
+func TestPromisedIssuerParameterIsRequired(t *testing.T) {
+	o := startIssuer(t, true)
+	wantError(t, finishWithBadToken(t, o, url.Values{}), errOtherIssuer.Error())
+	wantError(t, finishWithBadToken(t, o, url.Values{"iss": {o.Issuer}}), "ID token")
+}
+
+func TestFilesFromWindowsAreRead(t *testing.T) {
+	o := startIssuer(t, false)
+	for _, secret := range []string{"\ufeffsecret\r\n", "\xff\xfes\x00e\x00c\x00r\x00e\x00t\x00"} {
+		o.SecretFile = writeFile(t, []byte(secret))
+		wantError(t, finishWithBadToken(t, o, url.Values{}), "ID token")
+	}
+	o.SecretFile = ""
+	t.Setenv(SecretVariable, "\ufeffsecret\r\n")
+	wantError(t, finishWithBadToken(t, o, url.Values{}), "ID token")
+	ca, err := os.ReadFile(o.CAFile)
+	check(t, err)
+	o.CAFile = writeFile(t, append([]byte("\ufeff"), ca...))
+	wantError(t, finishWithBadToken(t, o, url.Values{}), "ID token")
+}
+
+func TestWrongOrMissingSecretIsNamed(t *testing.T) {
+	o := startIssuer(t, false)
+	o.SecretFile = ""
+	for _, secret := range []string{"", "wrong"} {
+		t.Setenv(SecretVariable, secret)
+		wantError(t, finishWithBadToken(t, o, url.Values{}), "secret is wrong or missing")
+	}
 }
 
 func TestBadOptionsAreRefused(t *testing.T) {
@@ -121,6 +176,7 @@ func TestBadOptionsAreRefused(t *testing.T) {
 	for want, o := range map[string]Options{
 		"--console-oidc-client-id": {Issuer: issuer},
 		"begin with https://":      {Issuer: "http://unused.invalid", ClientID: "c"},
+		"leave out /.well-known":   {Issuer: issuer + "/.well-known/openid-configuration", ClientID: "c"},
 		"is empty":                 {Issuer: issuer, ClientID: "c", SecretFile: writeFile(t, nil)},
 		"no PEM certificate":       {Issuer: issuer, ClientID: "c", CAFile: writeFile(t, nil)},
 	} {
