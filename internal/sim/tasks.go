@@ -202,7 +202,8 @@ func (t *processTimer) look(at time.Time) {
 	switch now := t.c.Now(); {
 	case t.due.IsZero() || !n.up || n.run != t.c.run:
 	case n.pausedUntil.After(now):
-		t.plan(n.pausedUntil)
+		const recheck = 2 * time.Second // heal can end a long pause early
+		t.plan(now.Add(min(n.pausedUntil.Sub(now), recheck)))
 	case t.due.After(now):
 		t.plan(t.due)
 	default:
