@@ -14,8 +14,10 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
 	"weir/internal/metadata/image"
+	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
+	"weir/internal/replication/partition"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 )
@@ -142,7 +144,14 @@ func runBeside(f func()) (ended func() bool) {
 func (e *hungEnv) hangInAppend() {
 	e.gate.block("/a")
 	r := e.get(t1, 0)
-	go e.produce(r, "stuck")
+	b := batch.NewBuilder(batch.NewOptions())
+	b.Append(start.UnixMilli(), nil, []byte("stuck"), nil)
+	go func() {
+		_, err := r.AppendAsLeader(partition.AppendRequest{Records: b.Build(), Version: 9, Acks: partition.AcksAll})
+		if err != nil {
+			e.t.Error(err)
+		}
+	}()
 	e.await("the append blocks", func() bool { return e.gate.blocked.Load() > 0 })
 }
 
