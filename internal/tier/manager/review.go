@@ -110,7 +110,9 @@ func (m *Manager) review(j *job) {
 	if len(g.segments)+len(g.unmarked) > 0 {
 		j.reviewAt(m.enqueueLocked(j, purging, now))
 	}
-	if j.replica == nil && len(s.Remote.Segments()) == 0 {
+	// The snapshot can be ahead of the published view, and only that starts the grace period.
+	publishedEmpty := j.view != nil && len(j.view.Segments()) == 0
+	if j.replica == nil && len(s.Remote.Segments()) == 0 && publishedEmpty {
 		m.retireLocked(j, now)
 	}
 }
