@@ -228,7 +228,7 @@ var specs = map[Kind]spec{
 
 	TransactionTimedOut:       {scope: TransactionalID, message: "a transaction was aborted by its timeout", level: slog.LevelWarn, everyLine: true},
 	TransactionTimeoutRefused: warning(TransactionalID, "a producer was refused because its transaction timeout is out of range"),
-	TransactionInterrupted:    warning(TransactionalID, "a producer was fenced because a power cut or an unclean election may have damaged its transaction"),
+	TransactionInterrupted:    warning(TransactionalID, "a producer was fenced because its coordinator lost its epoch"),
 	TransactionResolved:       {scope: Topic, message: "a hanging transaction was ended", level: slog.LevelWarn, everyLine: true},
 	TransactionsUnchecked:     warning(Broker, "cannot check whether open transactions hang; retrying"),
 	TransactionalIDExpired:    warning(TransactionalID, "a producer was refused because its transactional id has expired or has another producer id"),
