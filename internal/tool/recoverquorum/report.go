@@ -60,7 +60,7 @@ What may be lost
 func (r *recovery) printNextSteps() {
 	if r.Pod {
 		r.e.Printf(`
-Next steps (docs/reference/containers.md, "Lost quorum on Kubernetes")
+Next steps (docs/operate/kubernetes.md, "Lost quorum on Kubernetes")
   1. Move the old metadata away on any other surviving controller. Do not run --execute there.
   2. Give the lost pods new volumes.
   3. Set the chart's value maintenance to false, and run weir doctor.
