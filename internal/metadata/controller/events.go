@@ -7,7 +7,7 @@ import (
 	"weir/internal/protocol/uuid"
 )
 
-// event is something that happens to one partition: a row of the table "Events" in README.md. The caller has validated it.
+// event is something that happens to one partition. The caller has validated it.
 type event interface{ propose(t *transition) }
 
 // brokerEvent is an event that concerns only replicas of one broker.

@@ -9,7 +9,7 @@ import (
 	"weir/internal/protocol/uuid"
 )
 
-// transition takes one partition from its stored state to the next one, by the tables in README.md.
+// transition takes one partition from its stored state to the next one, by the rules in README.md.
 type transition struct {
 	core     *Core
 	img      *image.Image

@@ -70,7 +70,7 @@ func (e event) String() string {
 	return text
 }
 
-// react is the event table of README.md, without its last row.
+// react moves the group to the phase that follows an event.
 func (g *Group) react(s *Step, e event) {
 	switch g.phase {
 	case empty:
@@ -94,7 +94,7 @@ func (g *Group) react(s *Step, e event) {
 	}
 }
 
-// deadlinePassed is the last row of the event table.
+// deadlinePassed ends or extends the wait of the current phase.
 func (g *Group) deadlinePassed(s *Step) {
 	switch g.phase {
 	case empty: // has no deadline
