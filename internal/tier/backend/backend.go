@@ -66,6 +66,26 @@ func Parse(static *config.Static) (*Settings, error) {
 	default:
 		return nil, static.Refuse(keyClass, "Weir runs no Java classes, and knows only the layouts of "+aivenClass+" and "+localClass)
 	}
+	return s.readRest(k)
+}
+
+// ParseURL is Parse for a store that a command names. Only the keys behind rsm.config. are read from the settings.
+func ParseURL(url string, static *config.Static) (*Settings, error) {
+	s := new(Settings)
+	if err := s.parseURL(url); err != nil {
+		return nil, err
+	}
+	if s.archive.Layout != archive.Aiven {
+		return nil, errors.New("the parameter layout is only for tiered storage")
+	}
+	return s.readRest(&keys{static: static, unread: static.StorageManagerSettings()})
+}
+
+// Directory returns the store's directory, or "" for a bucket.
+func (s *Settings) Directory() string { return s.directory }
+
+// readRest reads all but the place of the store.
+func (s *Settings) readRest(k *keys) (*Settings, error) {
 	if s.archive.Layout == archive.Aiven {
 		s.readFormat(k)
 	}
@@ -86,13 +106,22 @@ func Parse(static *config.Static) (*Settings, error) {
 
 // Open reads the files of encryption keys, and returns the archive without contacting its store.
 func (s *Settings) Open(fsys vfs.FS) (*archive.Archive, error) {
+	objects, o, err := s.OpenStore(fsys)
+	if err != nil {
+		return nil, err
+	}
+	return archive.New(objects, o), nil
+}
+
+// OpenStore is Open for a caller with its own layout.
+func (s *Settings) OpenStore(fsys vfs.FS) (store.Creator, archive.Options, error) {
 	o := s.archive
 	var err error
 	if o.Keys, err = s.keyPairs.load(); err != nil {
-		return nil, err
+		return nil, o, err
 	}
 	if s.directory != "" {
-		return archive.New(store.NewDirectory(fsys, s.directory), o), nil
+		return store.NewDirectory(fsys, s.directory), o, nil
 	}
 	bucket := s.bucket
 	bucket.Prefix = o.Prefix
@@ -101,7 +130,7 @@ func (s *Settings) Open(fsys vfs.FS) (*archive.Archive, error) {
 	}
 	objects, err := s3.New(bucket)
 	if err != nil {
-		return nil, errors.New(s.String() + ": " + err.Error())
+		return nil, o, errors.New(s.String() + ": " + err.Error())
 	}
-	return archive.New(objects, o), nil
+	return objects, o, nil
 }

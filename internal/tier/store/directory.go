@@ -73,13 +73,17 @@ func (d *Directory) Put(ctx context.Context, key string, body io.Reader) (int64,
 	if err != nil {
 		return 0, errors.Join(classify(err), d.remove(staged))
 	}
-	// Any parent may be new, and another writer that created it may not have synced it yet.
+	return size, d.syncParents(key)
+}
+
+// syncParents syncs all of them: any may be new, and another writer that created it may not have synced it yet.
+func (d *Directory) syncParents(key string) error {
 	for dir := path.Dir(key); ; dir = path.Dir(dir) {
 		if err := d.fs.SyncDir(path.Join(d.root, dir)); err != nil {
-			return 0, err
+			return err
 		}
 		if dir == "." {
-			return size, nil
+			return nil
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 // The causes that callers can tell apart with errors.Is.
 var (
 	ErrNotFound    = errors.New("no such object")
+	ErrExists      = errors.New("the object exists already")
 	ErrNoBucket    = errors.New("the bucket or directory does not exist")
 	ErrArchived    = errors.New("the object is archived, and must be retrieved before it can be read")
 	ErrDenied      = errors.New("the store denies access")
@@ -34,6 +35,13 @@ type Store interface {
 	List(ctx context.Context, prefix string, visit func(Object) error) error
 	// Probe checks that the store exists and accepts the credentials. It changes nothing.
 	Probe(ctx context.Context) error
+}
+
+// Creator is a Store that can refuse to replace an object.
+type Creator interface {
+	Store
+	// Create is Put for a new key, and otherwise returns ErrExists. The object may then be from this call's own retry.
+	Create(ctx context.Context, key string, data []byte) error
 }
 
 // Object is an entry of a listing.

@@ -15,6 +15,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -52,6 +53,8 @@ type Options struct {
 type Store struct {
 	o      Options
 	client *minio.Core
+
+	lacksConditions atomic.Bool
 }
 
 // New returns a store without contacting it.
@@ -302,7 +305,9 @@ func (r *partReader) readNext() error {
 	return nil
 }
 
-func (r *partReader) checksum() string {
-	sum := md5.Sum(r.part)
+func (r *partReader) checksum() string { return checksum(r.part) }
+
+func checksum(data []byte) string {
+	sum := md5.Sum(data)
 	return base64.StdEncoding.EncodeToString(sum[:])
 }
