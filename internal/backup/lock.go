@@ -1,0 +1,147 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"weir/internal/base/clock"
+	"weir/internal/base/vfs"
+)
+
+// ErrLocked means that another process writes to the backup.
+var ErrLocked = errors.New("another weir backup writes to this URL")
+
+const (
+	lockKey    = "writer.lock"
+	renewEvery = 10 * time.Second
+	// LeaseTerm is how long a lease must stay unchanged before another writer takes it. No clocks are compared.
+	LeaseTerm = 3 * renewEvery
+)
+
+// locker is a store with locks that end with their process.
+type locker interface {
+	Lock(ctx context.Context, key string) (io.Closer, error)
+}
+
+// WithLock calls work as the backup's only writer. The holder is one line that names this process and no other.
+//
+// A bucket has no locks, so there the writer renews a lease, and work's context ends if another takes that over.
+// onWait is called before waiting to see whether a lease is still renewed. Two writers can overlap briefly, which is
+// safe because neither can replace the other's objects.
+func (r *Repository) WithLock(ctx context.Context, holder string, onWait func(other string),
+	work func(context.Context) error,
+) error {
+	locks, ok := r.o.Store.(locker)
+	if !ok {
+		return r.withLease(ctx, holder, onWait, work)
+	}
+	lock, err := locks.Lock(ctx, r.o.Prefix+lockKey)
+	if errors.Is(err, vfs.ErrLocked) {
+		return fmt.Errorf("%s: %w", r, ErrLocked)
+	}
+	if err != nil {
+		return err
+	}
+	err = work(ctx)
+	return errors.Join(err, lock.Close())
+}
+
+func (r *Repository) withLease(ctx context.Context, holder string, onWait func(string),
+	work func(context.Context) error,
+) error {
+	if err := r.awaitLease(ctx, onWait); err != nil {
+		return err
+	}
+	if err := r.writeLease(ctx, holder, 0); err != nil {
+		return err
+	}
+	held, cancel := context.WithCancelCause(ctx)
+	stopped := make(chan struct{})
+	clock.Go(r.o.Clock, func() {
+		defer close(stopped)
+		cancel(r.renewLease(held, holder))
+	})
+	err := work(held)
+	cancel(nil)
+	clock.Wait(context.WithoutCancel(ctx), r.o.Clock, stopped)
+	if lost := context.Cause(held); errors.Is(lost, ErrLocked) {
+		return lost
+	}
+	r.releaseLease(ctx, holder)
+	return err
+}
+
+// lease is the content of the lock's object. Its holder is empty if it is free.
+type lease struct{ holder, renewal string }
+
+func (r *Repository) readLease(ctx context.Context) (lease, error) {
+	text, err := r.get(ctx, lockKey, 1<<10, nil)
+	if AsDamage(err) != nil {
+		return lease{}, nil
+	}
+	holder, renewal, _ := strings.Cut(string(text), "\n")
+	return lease{holder: holder, renewal: renewal}, err
+}
+
+func (r *Repository) writeLease(ctx context.Context, holder string, renewal int) error {
+	text := fmt.Sprintf("%s\n%d\n", holder, renewal)
+	_, err := r.o.Store.Put(ctx, r.o.Prefix+lockKey, strings.NewReader(text))
+	return err
+}
+
+func (r *Repository) refuse(other lease) error {
+	return fmt.Errorf("%s: %w: %.200q", r, ErrLocked, other.holder)
+}
+
+// awaitLease returns nil once the lease is free or has expired.
+func (r *Repository) awaitLease(ctx context.Context, onWait func(string)) error {
+	first, err := r.readLease(ctx)
+	if err != nil || first.holder == "" {
+		return err
+	}
+	onWait(first.holder)
+	for range LeaseTerm / time.Second {
+		clock.Sleep(ctx, r.o.Clock, time.Second)
+		current, err := r.readLease(ctx)
+		if err != nil || current.holder == "" {
+			return err
+		}
+		if current != first {
+			return r.refuse(current)
+		}
+	}
+	return nil
+}
+
+// renewLease returns when ctx ends or the lease is lost.
+func (r *Repository) renewLease(ctx context.Context, holder string) error {
+	for renewal := 1; ; renewal++ {
+		clock.Sleep(ctx, r.o.Clock, renewEvery)
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		// An outage of the store must not end the writer, whose runs report it.
+		current, err := r.readLease(ctx)
+		if err != nil {
+			continue
+		}
+		if current.holder != holder && current.holder != "" {
+			return r.refuse(current)
+		}
+		_ = r.writeLease(ctx, holder, renewal)
+	}
+}
+
+// releaseLease only saves the next writer its wait, so a failure is no error.
+func (r *Repository) releaseLease(ctx context.Context, holder string) {
+	ctx, cancel := clock.WithTimeout(context.WithoutCancel(ctx), r.o.Clock, 5*time.Second)
+	defer cancel()
+	current, err := r.readLease(ctx)
+	if err == nil && current.holder == holder {
+		_ = r.writeLease(ctx, "", 0)
+	}
+}

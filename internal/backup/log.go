@@ -1,0 +1,162 @@
+package backup
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"weir/internal/protocol/batch"
+)
+
+// Log is the copy of one partition: the chunks from First up to Next, which hold the offsets from Start up to End.
+// It is a value, and the functions that change it return a new one.
+type Log struct {
+	Partition int32 `json:"partition"`
+	// Run began this series of chunks, after it had given up Attempt others.
+	Run     int64 `json:"run"`
+	Attempt int   `json:"attempt,omitempty"`
+	First   int64 `json:"first,omitempty"`
+	Next    int64 `json:"next,omitempty"`
+
+	Start int64 `json:"start,omitempty"`
+	// FirstEnd is where the first chunk ends, and DroppedBytes counts the chunks before it.
+	FirstEnd     int64 `json:"firstEnd,omitempty"`
+	DroppedBytes int64 `json:"droppedBytes,omitempty"`
+	// SourceEpoch is the partition's leader epoch when the copy was last compared with it. The caller maintains it.
+	SourceEpoch int32 `json:"sourceEpoch,omitempty"`
+	State
+}
+
+// State describes a log at the boundary between two chunks.
+type State struct {
+	End  int64  `json:"end,omitempty"`
+	Last Anchor `json:"last,omitzero"`
+	// Open lists the transactions without a marker, the oldest first.
+	Open []Transaction `json:"open,omitempty"`
+	// Current is when the copy was last caught up, or else when it began. No tombstone or marker that the copy still
+	// needs is older. The caller maintains it.
+	Current time.Time `json:"current,omitzero"`
+
+	TotalBytes     int64 `json:"totalBytes,omitempty"`
+	MaxTimestampMs int64 `json:"maxTimestampMs,omitempty"`
+	MaxProducerID  int64 `json:"maxProducerId,omitempty"`
+	MaxLeaderEpoch int32 `json:"maxLeaderEpoch,omitempty"`
+}
+
+// Anchor identifies a batch.
+type Anchor struct {
+	LastOffset  int64  `json:"lastOffset"`
+	LeaderEpoch int32  `json:"leaderEpoch"`
+	CRC         uint32 `json:"crc"`
+}
+
+// AnchorOf returns the anchor of a batch, or of a message in an older format.
+func AnchorOf(e batch.Entry) Anchor {
+	anchor := Anchor{LastOffset: e.LastOffset(), LeaderEpoch: e.LeaderEpoch()}
+	if b, ok := e.Batch(); ok {
+		anchor.CRC = b.CRC()
+	} else {
+		anchor.CRC = batch.Message(e).CRC()
+	}
+	return anchor
+}
+
+// Transaction is an open transaction in one partition.
+type Transaction struct {
+	ProducerID    int64 `json:"producerId"`
+	ProducerEpoch int16 `json:"producerEpoch"`
+	FirstOffset   int64 `json:"firstOffset"`
+}
+
+// IsEmpty reports whether the log has no chunks.
+func (l Log) IsEmpty() bool { return l.First == l.Next }
+
+// Bytes returns the size of the batches in the log's chunks.
+func (l Log) Bytes() int64 { return l.TotalBytes - l.DroppedBytes }
+
+// RestoredEnd returns where the log ends once each open transaction has its abort marker.
+func (l Log) RestoredEnd() int64 { return l.End + int64(len(l.Open)) }
+
+func (l Log) isValid() bool {
+	return l.Run > 0 && 0 <= l.First && l.First <= l.Next && 0 <= l.Start && l.Start <= l.End
+}
+
+// extend returns the log with one more chunk.
+func (l Log) extend(after State) Log {
+	if l.IsEmpty() {
+		l.FirstEnd = after.End
+	}
+	l.Next++
+	l.State = after
+	return l
+}
+
+// isAt reports whether two states are the same place of the same history.
+func (s State) isAt(other State) bool {
+	return s.End == other.End && s.Last == other.Last && s.TotalBytes == other.TotalBytes
+}
+
+// advance returns the state after some whole entries.
+func (s State) advance(entries []byte) (State, error) {
+	open := make(map[int64]Transaction, len(s.Open))
+	for _, txn := range s.Open {
+		open[txn.ProducerID] = txn
+	}
+	for len(entries) > 0 {
+		e, rest, err := batch.NextEntry(entries)
+		if err != nil {
+			return s, err
+		}
+		entries = rest
+		if !e.CheckCRC() {
+			return s, &batch.CorruptError{Offset: s.End, Reason: "the checksum is wrong"}
+		}
+		b, isBatch := e.Batch()
+		overlaps := isBatch && s.TotalBytes > 0 && b.BaseOffset() < s.End
+		if overlaps || e.LastOffset() < s.End {
+			return s, &batch.CorruptError{Offset: s.End, Reason: "the offsets do not rise"}
+		}
+		s.End = e.LastOffset() + 1
+		s.Last = AnchorOf(e)
+		s.TotalBytes += int64(e.Len())
+		s.MaxTimestampMs = max(s.MaxTimestampMs, e.MaxTimestamp())
+		s.MaxLeaderEpoch = max(s.MaxLeaderEpoch, e.LeaderEpoch())
+		if isBatch {
+			s.MaxProducerID = max(s.MaxProducerID, b.ProducerID())
+			trackTransaction(open, b)
+		}
+	}
+	s.Open = slices.SortedFunc(maps.Values(open), func(a, b Transaction) int {
+		return cmp.Compare(a.FirstOffset, b.FirstOffset)
+	})
+	return s, nil
+}
+
+func trackTransaction(open map[int64]Transaction, b batch.Batch) {
+	if b.IsControl() {
+		delete(open, b.ProducerID())
+		return
+	}
+	if !b.IsTransactional() {
+		return
+	}
+	txn, begun := open[b.ProducerID()]
+	if !begun {
+		txn = Transaction{ProducerID: b.ProducerID(), FirstOffset: b.BaseOffset()}
+	}
+	txn.ProducerEpoch = b.ProducerEpoch()
+	open[b.ProducerID()] = txn
+}
+
+const logsFolder = "logs/"
+
+// seriesName is unique without the topic's name, whose case a file system may not keep.
+func seriesName(t *Topic, l Log) string {
+	return fmt.Sprintf("%d.%d.%d.%s", l.Partition, l.Run, l.Attempt, t.ID)
+}
+
+func chunkKey(t *Topic, l Log, number int64) string {
+	return fmt.Sprintf("%s%s/%s/%010d.chunk", logsFolder, t.Name, seriesName(t, l), number)
+}
