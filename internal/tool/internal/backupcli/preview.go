@@ -1,0 +1,64 @@
+package backupcli
+
+import (
+	"fmt"
+
+	"weir/internal/backup"
+	"weir/internal/cli"
+	"weir/internal/cli/amount"
+	"weir/internal/config"
+)
+
+// PrintPoint shows some topics of a point, and what the point lacks.
+func PrintPoint(e *cli.Env, r *backup.Repository, p *backup.Point, topics []*backup.Topic) error {
+	e.Printf("Backup: %s\n", r)
+	e.Printf("Point: %d, taken at %s from cluster %s\n\n", p.Number, FormatTime(p.Time), config.OneLine(p.ClusterID))
+	table := cli.Table{Columns: []string{"topic", "partitions", "replicas", "offsets", "size", "openTransactions"}}
+	hasOpen := false
+	for _, t := range topics {
+		var offsets int64
+		open := 0
+		for _, l := range t.Logs {
+			offsets += l.End - l.Start
+			open += len(l.Open)
+		}
+		hasOpen = hasOpen || open > 0
+		table.Add(t.Name, len(t.Logs), t.Replicas, offsets, amount.FormatBytes(float64(t.CountBytes())), open)
+	}
+	if err := e.Show("table", table); err != nil {
+		return err
+	}
+	e.Println()
+	if hasOpen {
+		e.Println("A restore aborts the open transactions.")
+	}
+	for _, omission := range p.Omissions {
+		e.Printf("Not included: %s\n", config.OneLine(omission))
+	}
+	for _, fault := range p.Faults {
+		e.Printf("Incomplete: %s\n", config.OneLine(fault))
+	}
+	return nil
+}
+
+// CheckFaults refuses an incomplete point without --allow-gaps.
+func CheckFaults(p *backup.Point, allowGaps bool) error {
+	if len(p.Faults) == 0 || allowGaps {
+		return nil
+	}
+	return cli.Failf("point %d is incomplete, as listed above; choose another with --point, "+
+		"or add --allow-gaps to restore what it has", p.Number)
+}
+
+// DescribeGap returns lines that name the lost offsets, their objects, and the transactions that are aborted for it.
+func DescribeGap(topic string, partition int32, gap *backup.Gap) []string {
+	lines := []string{fmt.Sprintf("Lost: offsets %d to %d of %s-%d", gap.From, gap.To-1, topic, partition)}
+	for _, damage := range gap.Objects {
+		lines = append(lines, "  "+damage.Error())
+	}
+	for _, txn := range gap.Aborted {
+		lines = append(lines, fmt.Sprintf("  the transaction of producer %d from offset %d ended there, and is aborted",
+			txn.ProducerID, txn.FirstOffset))
+	}
+	return lines
+}
