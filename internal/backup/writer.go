@@ -180,7 +180,7 @@ func (w *Writer) checkOwnPoint(ctx context.Context, key string, body []byte) err
 		return err
 	}
 	if !slices.Equal(stored, body) {
-		return fmt.Errorf("%w: it has written %s", ErrLocked, key)
+		return fmt.Errorf("another run has written %s meanwhile", key)
 	}
 	return nil
 }

@@ -1,0 +1,224 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weir/internal/protocol/uuid"
+	"weir/internal/tier/store"
+)
+
+var errKilled = errors.New("killed")
+
+// mortal fails all changes after some number.
+type mortal struct {
+	store.Creator
+	left atomic.Int32
+}
+
+func (m *mortal) Create(ctx context.Context, key string, data []byte) error {
+	if m.left.Add(-1) < 0 {
+		return errKilled
+	}
+	return m.Creator.Create(ctx, key, data)
+}
+
+func (m *mortal) Delete(ctx context.Context, key string) error {
+	if m.left.Add(-1) < 0 {
+		return errKilled
+	}
+	return m.Creator.Delete(ctx, key)
+}
+
+// partition is a source of plain records.
+type partition struct {
+	id         byte
+	start, end int64
+}
+
+func (r *rig) copyPartition(source partition, random *rand.Rand, rule Retention) error {
+	ctx := r.Context()
+	w := r.begin()
+	topic := Topic{Name: "orders", ID: uuid.UUID{source.id}, Replicas: 1}
+	l := w.Restart(Log{}, source.start)
+	if w.Previous != nil && w.Previous.Topics[0].ID == topic.ID {
+		l = w.Previous.Topics[0].Logs[0]
+	}
+	l, err := w.Trim(ctx, &topic, l, source.start)
+	for err == nil && l.End < source.end {
+		count := min(source.end-l.End, 1+random.Int64N(3))
+		l, err = w.Append(ctx, &topic, l, buildEntries(l.End, strings.Repeat(".", int(count))), 0)
+		if errors.Is(err, store.ErrExists) {
+			l, err = w.Resume(ctx, &topic, l)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	topic.Logs = []Log{l}
+	p := &Point{Summary: Summary{Time: r.now}, Topics: []Topic{topic}}
+	if err := w.Commit(ctx, p); err != nil {
+		return err
+	}
+	_, err = r.Expire(ctx, p, rule)
+	return err
+}
+
+// checkPoints reads every point, and returns the keys of their chunks.
+func (r *rig) checkPoints(history map[time.Time]partition) map[string]bool {
+	listed, err := r.List(r.Context())
+	r.ok(err)
+	named := map[string]bool{}
+	for _, entry := range listed {
+		p, err := r.ReadPoint(r.Context(), entry.Number)
+		r.ok(err)
+		source := history[p.Time]
+		topic := &p.Topics[0]
+		got, _ := r.read(topic, 0)
+		want := strings.Repeat(".", int(source.end-source.start))
+		if strings.TrimLeft(got, "_") != want || topic.Logs[0].End != source.end {
+			r.Fatalf("point %d has %q, but the source was %+v", p.Number, got, source)
+		}
+		for number := topic.Logs[0].First; number < topic.Logs[0].Next; number++ {
+			named[chunkKey(topic, topic.Logs[0], number)] = true
+		}
+	}
+	return named
+}
+
+func TestPointsSurvivePowerCutsAndExpiry(t *testing.T) {
+	for seed := range uint64(20) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			r := newRig(t)
+			source := partition{id: 1}
+			history := map[time.Time]partition{}
+			for run := range 40 {
+				source.end += random.Int64N(8)
+				source.start = min(source.end, source.start+random.Int64N(6))
+				calm := run >= 32
+				if !calm && random.IntN(12) == 0 {
+					source = partition{id: source.id + 1}
+				}
+				objects := &mortal{Creator: store.NewDirectory(r.fs, "/b")}
+				objects.left.Store(1000)
+				if !calm && random.IntN(2) == 0 {
+					objects.left.Store(random.Int32N(9))
+				}
+				r.o.Store = objects
+				r.now = r.now.Add(time.Hour)
+				history[r.now] = source
+				err := r.copyPartition(source, random, Retention{Keep: 3 * time.Hour, AllowShrink: calm})
+				if !errors.Is(err, errKilled) {
+					r.ok(err)
+				}
+				r.fs = r.fs.Crash(random)
+				r.o.Store = store.NewDirectory(r.fs, "/b")
+				r.checkPoints(history)
+			}
+			named := r.checkPoints(history)
+			if stored := r.listKeys(""); len(stored) != len(named)+2*4 {
+				t.Errorf("want four points and their %d chunks, but the store has %v", len(named), stored)
+			}
+		})
+	}
+}
+
+func TestEmptiedClusterKeepsItsLastGoodPoint(t *testing.T) {
+	r := newRig(t)
+	r.ok(r.o.Store.Create(t.Context(), "logs/notes/of.1.the.operator/1.txt", nil))
+	expire := func(p *Point, allowShrink bool, wantHeld bool, wantPoints ...int64) Expiry {
+		t.Helper()
+		result, err := r.Expire(t.Context(), p, Retention{Keep: time.Hour, AllowShrink: allowShrink})
+		r.ok(err)
+		numbers, err := r.listNumbers(t.Context())
+		if err != nil || !slices.Equal(numbers, wantPoints) || (result.Held != nil) != wantHeld {
+			t.Fatalf("the points are %v (%v) and held is %v, want %v", numbers, err, result.Held, wantPoints)
+		}
+		return result
+	}
+	r.commit("orders", strings.Repeat(".", 100))
+	r.commit("orders", strings.Repeat(".", 20))
+	good := r.commit("orders", strings.Repeat(".", 20))
+	expire(good, false, false, 2, 3) // a fifth is left, which is ordinary
+
+	r.now = r.now.Add(1000 * time.Hour) // a pause of the backup does not age the point before it
+	expire(r.commit("junk", "."), false, false, 3, 4)
+	expire(r.commit("junk"), false, true, 3, 4, 5)
+	newest := r.commit("junk")
+	expire(newest, false, true, 3, 5, 6)
+	if got, gaps := r.read(&good.Topics[0], 0); len(got) != 20 || gaps != nil {
+		t.Errorf("the held point has %q, with the gaps %v", got, gaps)
+	}
+	if result := expire(newest, true, false, 5, 6); !slices.Equal(result.Topics, []string{"orders"}) {
+		t.Errorf("the last copies of %v went, want orders", result.Topics)
+	}
+	if left := r.listKeys("logs/"); len(left) != 1 {
+		t.Errorf("want only the operator's file, but the store has %v", left)
+	}
+}
+
+func TestIncompletePointsReplaceNoCompleteOne(t *testing.T) {
+	old := []Listed{
+		{Summary: Summary{Number: 1}},
+		{Summary: Summary{Number: 2}},
+		{Summary: Summary{Number: 3, Incomplete: true}},
+		{Summary: Summary{Number: 4}, Damage: &Damage{}},
+	}
+	plan := planExpiry(old, Summary{Time: time.Unix(0, 0)}, Retention{Keep: time.Hour})
+	if !slices.Equal(plan.expired, []int64{1}) {
+		t.Errorf("the points %v expire, want only 1", plan.expired)
+	}
+}
+
+func TestOtherClusterIsRefused(t *testing.T) {
+	r := newRig(t)
+	r.commit("orders")
+	if _, err := r.Begin(t.Context(), "other"); !errors.Is(err, ErrOtherCluster) {
+		t.Errorf("got %v, want a refusal", err)
+	}
+}
+
+// bucket hides a directory's locks.
+type bucket struct{ store.Creator }
+
+func TestOneWriter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t)
+		waits := 0
+		lock := func(holder string, work func(context.Context) error) error {
+			return r.WithLock(t.Context(), holder, func(string) { waits++ }, work)
+		}
+		idle := func(context.Context) error { return nil }
+		for _, r.o.Store = range []store.Creator{r.o.Store, bucket{r.o.Store}} {
+			r.ok(lock("first", func(ctx context.Context) error {
+				time.Sleep(time.Minute)
+				if err := lock("second", idle); !errors.Is(err, ErrLocked) {
+					t.Errorf("a second writer got %v, want a refusal", err)
+				}
+				return ctx.Err()
+			}))
+			waits = 0
+			if err := lock("next", idle); err != nil || waits > 0 {
+				t.Errorf("after a release the next writer waited %d times, and got %v", waits, err)
+			}
+		}
+		r.ok(r.writeLease(t.Context(), "killed", 7))
+		err := lock("next", func(ctx context.Context) error {
+			r.ok(r.writeLease(ctx, "usurper", 0))
+			<-ctx.Done()
+			return ctx.Err()
+		})
+		if !errors.Is(err, ErrLocked) || !strings.Contains(err.Error(), "usurper") {
+			t.Errorf("got %v, want the lease to be taken from the killed writer and then lost", err)
+		}
+	})
+}
