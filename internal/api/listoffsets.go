@@ -128,14 +128,23 @@ func (l *ListOffsets) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.
 	return reply(res)
 }
 
-// addDamagedReach puts the end of a damaged replica beside its error, so that an election need not wait for it.
+// addDamagedReach puts the end or start of a damaged replica beside its error, so that others need not wait for it.
 func (l *ListOffsets) addDamagedReach(
 	req *kmsg.ListOffsetsRequest, topic string, q *kmsg.ListOffsetsRequestTopicPartition, rp *kmsg.ListOffsetsResponseTopicPartition,
 ) {
-	if rp.ErrorCode == 0 || req.ReplicaID != debuggingReplica || q.Timestamp != tsLatest {
+	if rp.ErrorCode == 0 || req.ReplicaID != debuggingReplica {
 		return
 	}
-	if t, ok := l.Images.Image().Topic(topic); ok {
+	t, found := l.Images.Image().Topic(topic)
+	if !found {
+		return
+	}
+	switch {
+	case q.Timestamp == tsEarliest && rp.ErrorCode == kerr.KafkaStorageError.Code:
+		if start, known := l.Replicas.DamagedStart(t.ID, q.Partition); known {
+			rp.Offset = start
+		}
+	case q.Timestamp == tsLatest:
 		if reach, known := l.Replicas.DamagedReach(t.ID, q.Partition, q.CurrentLeaderEpoch); known {
 			rp.ErrorCode, rp.Offset, rp.LeaderEpoch = kerr.KafkaStorageError.Code, reach.Offset, reach.Epoch
 		}
@@ -253,7 +262,11 @@ func (l *ListOffsets) lookup(
 	case tsMax:
 		return l.Remote.MaxTimestamp(ctx, r, q.CurrentLeaderEpoch, isolation)
 	case tsEarliest, tsEarliestLocal, tsLatestTiered, tsEarliestPendingUpload:
-		if err := r.CheckEpoch(q.CurrentLeaderEpoch); err != nil {
+		err := r.CheckEpoch(q.CurrentLeaderEpoch)
+		if isolation == partition.ReadCopyEnd && q.Timestamp == tsEarliest { // a follower responds too
+			_, err = r.Latest(q.CurrentLeaderEpoch, isolation)
+		}
+		if err != nil {
 			return storage.TimestampOffset{}, false, err
 		}
 		return at(l.boundary(r, q.Timestamp))

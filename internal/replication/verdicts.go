@@ -34,6 +34,12 @@ func (b *workBatch) enforce(img *image.Image, p *placement) error {
 			s = b.examine(img, p)
 		}
 	}
+	switch b.findPrefixFate(img, p, s) {
+	case prefixAskedFor:
+		return s.explain()
+	case prefixGone:
+		return b.acceptLoss(p, s.cause)
+	}
 	switch s.verdict.Action {
 	case fitness.Close:
 		return s.explain()
@@ -150,7 +156,7 @@ func (b *workBatch) acceptLoss(p *placement, cause error) error {
 	if log == nil {
 		return cause // its directory has just failed
 	}
-	b.o.Logger.Error("the only usable replica is damaged; serving what is left", "err", cause)
+	b.o.Logger.Error("no usable replica has what this one lost; serving what is left", "err", cause)
 	if found := log.Audit(p.part.LeaderEpoch).Findings; slices.ContainsFunc(found, audit.Finding.SegmentMissing) {
 		notice.Report(b.o.Logger, notice.RecordsLost, p.topic.Name,
 			"partition", p.name().String(), "cause", found.String())
