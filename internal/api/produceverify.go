@@ -29,7 +29,7 @@ type Verification struct {
 	Txns    TxnAsks
 	Configs Configs
 	// Backoff and BackoffMax are add.partitions.to.txn.retry.backoff.ms and …max.ms:
-	// the longest pause before a transaction that is still ending is asked again, and for how long it is.
+	// the longest pause before a hanging transaction is checked again, and for how long it is.
 	Backoff, BackoffMax time.Duration
 	Clock               clock.Clock
 }
@@ -75,7 +75,7 @@ func (d *produced) verify(ctx context.Context) error {
 	if len(x.parts) == 0 || d.unverified {
 		return nil
 	}
-	// The transaction before is mostly complete within a few milliseconds: the first pauses are short.
+	// Ask waits for a transaction that is ending. Only this broker sees one that hangs.
 	began, pause := x.v.Clock.Now(), backoff.Delay[time.Duration]{}
 	for x.round(ctx) && x.add && ctx.Err() == nil && x.v.Clock.Now().Sub(began) < x.v.BackoffMax {
 		clock.Sleep(ctx, x.v.Clock, pause.Next(x.v.Backoff/8, x.v.Backoff))
@@ -115,8 +115,8 @@ func (x *verification) collect() error {
 }
 
 // round starts the verification of each partition and asks the coordinator for
-// those that need it. It tells whether an earlier transaction is in the way.
-func (x *verification) round(ctx context.Context) (concurrent bool) {
+// those that need it. It reports whether a hanging transaction is in the way.
+func (x *verification) round(ctx context.Context) (hanging bool) {
 	var ask []checkpoint.TopicPartition
 	var asking []*verifying
 	for i := range x.parts {
@@ -134,14 +134,14 @@ func (x *verification) round(ctx context.Context) (concurrent bool) {
 		p := asking[i]
 		if err == nil && p.row.guard != producer.NoGuard && x.v.Txns.MayHang(p.replica, x.is.ProducerID) {
 			err = kerr.ConcurrentTransactions // an earlier transaction has lost its marker
+			hanging = hanging || p.row.err == nil
 		}
 		if err == nil || p.row.err != nil {
 			continue
 		}
 		p.row.err = err
-		concurrent = concurrent || err == kerr.ConcurrentTransactions
 	}
-	return concurrent
+	return hanging
 }
 
 // start begins the verification of a partition.

@@ -10,10 +10,11 @@ import (
 
 	"weir/internal/config"
 	"weir/internal/protocol/batch"
+	"weir/internal/replication/partition"
 	"weir/internal/storage/checkpoint"
 )
 
-// busyTxns is a coordinator with a transaction that is still ending. The first question
+// busyTxns is a coordinator with a transaction that hangs. The first question
 // ends the producer's connection.
 type busyTxns struct {
 	TxnAsks
@@ -25,12 +26,10 @@ func (b *busyTxns) Ask(_ context.Context, _ string, _ int64, _ int16, ps []check
 	b.asked++
 	b.leave()
 	time.Sleep(10 * time.Millisecond) // in a bubble: without end this takes a second
-	out := make([]*kerr.Error, len(ps))
-	for i := range out {
-		out[i] = kerr.ConcurrentTransactions
-	}
-	return out
+	return make([]*kerr.Error, len(ps))
 }
+
+func (*busyTxns) MayHang(*partition.Replica, int64) bool { return true }
 
 type staticConfigs struct{ e *config.Effective }
 

@@ -27,15 +27,31 @@ type question struct {
 // it. The errors are those of the partitions, nil where all is well; when the
 // coordinator cannot be asked, it is COORDINATOR_NOT_AVAILABLE or NETWORK_EXCEPTION.
 func (c *Coordinator) Ask(ctx context.Context, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition, add bool) []*kerr.Error {
-	rows := c.askOnce(ctx, id, producerID, epoch, partitions, add)
-	deadline, pause := c.o.Clock.Now().Add(moveTimeout), backoff.Delay[time.Duration]{}
-	for slices.ContainsFunc(rows, isMoving) && c.o.Clock.Now().Before(deadline) {
-		if clock.Sleep(ctx, c.o.Clock, pause.Next(10*time.Millisecond, 100*time.Millisecond)); ctx.Err() != nil {
-			break
+	producer := txn.Identity{ProducerID: producerID, Epoch: epoch}
+	until := func(deadline time.Time) time.Duration { return deadline.Sub(c.o.Clock.Now()) }
+	endingDeadline := c.o.Clock.Now().Add(c.o.EndingWait)
+	var moveDeadline time.Time
+	var movePause, endingPause backoff.Delay[time.Duration]
+	for {
+		rows := c.askOnce(ctx, id, producer, partitions, add, until(endingDeadline))
+		var pause time.Duration
+		switch {
+		case slices.ContainsFunc(rows, isMoving):
+			if moveDeadline.IsZero() {
+				moveDeadline = c.o.Clock.Now().Add(moveTimeout)
+			}
+			pause = min(movePause.Next(10*time.Millisecond, 100*time.Millisecond), until(moveDeadline))
+		case add && slices.Contains(rows, kerr.ConcurrentTransactions): // waiting here delays no other producer
+			pause = min(endingPause.Next(time.Millisecond, c.o.EndingBackoff), until(endingDeadline))
 		}
-		rows = c.askOnce(ctx, id, producerID, epoch, partitions, add)
+		if pause <= 0 {
+			return rows
+		}
+		clock.Sleep(ctx, c.o.Clock, pause)
+		if ctx.Err() != nil {
+			return rows
+		}
 	}
-	return rows
 }
 
 // moveTimeout is how long Ask follows a coordinator that moves. An error would make some clients back off for five seconds.
@@ -46,23 +62,26 @@ func isMoving(err *kerr.Error) bool {
 	return err == kerr.NetworkException || err == kerr.NotCoordinator || err == kerr.CoordinatorLoadInProgress
 }
 
-func (c *Coordinator) askOnce(ctx context.Context, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition, add bool) []*kerr.Error {
+func (c *Coordinator) askOnce(
+	ctx context.Context, id string, producer txn.Identity, partitions []checkpoint.TopicPartition, add bool,
+	wait time.Duration,
+) []*kerr.Error {
 	leader, exists := leaderOf(c.o.Image(), checkpoint.TopicPartition{Topic: Topic, Partition: c.Partition(id)})
 	switch {
 	case !exists || leader < 0:
 		return all(partitions, kerr.CoordinatorNotAvailable)
 	case leader == c.o.NodeID && add:
-		producer := txn.Identity{ProducerID: producerID, Epoch: epoch}
-		return all(partitions, c.add(ctx, id, producer, partitions, 2, maxEndingWait))
+		return all(partitions, c.add(ctx, id, producer, partitions, 2, wait))
 	case leader == c.o.NodeID:
-		rows, err := c.Verify(ctx, id, producerID, epoch, partitions)
+		rows, err := c.Verify(ctx, id, producer.ProducerID, producer.Epoch, partitions)
 		if err != nil {
 			return all(partitions, err)
 		}
 		return rows
 	}
 	q := &question{t: kmsg.NewAddPartitionsToTxnRequestTransaction(), partitions: partitions, answer: make(chan []*kerr.Error, 1)}
-	q.t.TransactionalID, q.t.ProducerID, q.t.ProducerEpoch, q.t.VerifyOnly = id, producerID, epoch, !add
+	q.t.TransactionalID, q.t.VerifyOnly = id, !add
+	q.t.ProducerID, q.t.ProducerEpoch = producer.ProducerID, producer.Epoch
 	topics := map[string]int{}
 	for _, p := range partitions {
 		i, ok := topics[p.Topic]
@@ -74,29 +93,15 @@ func (c *Coordinator) askOnce(ctx context.Context, id string, producerID int64, 
 		}
 		q.t.Topics[i].Partitions = append(q.t.Topics[i].Partitions, p.Partition)
 	}
-	return c.askRemote(ctx, leader, q)
-}
-
-// askRemote repeats an addition while the previous transaction is ending. Waiting here delays no other producer.
-func (c *Coordinator) askRemote(ctx context.Context, leader int32, q *question) []*kerr.Error {
-	deadline := c.o.Clock.Now().Add(maxEndingWait)
-	var pause backoff.Delay[time.Duration]
-	for ctx.Err() == nil {
-		queued := c.asks.Put(leader, q)
-		if !queued {
-			return all(q.partitions, kerr.CoordinatorNotAvailable)
-		}
-		rows, err := clock.Receive(ctx, c.o.Clock, q.answer, nil)
-		if err != nil {
-			break
-		}
-		mustWait := !q.t.VerifyOnly && slices.Contains(rows, kerr.ConcurrentTransactions)
-		if !mustWait || !c.o.Clock.Now().Before(deadline) {
-			return rows
-		}
-		clock.Sleep(ctx, c.o.Clock, pause.Next(time.Millisecond, 20*time.Millisecond))
+	queued := c.asks.Put(leader, q)
+	if !queued {
+		return all(partitions, kerr.CoordinatorNotAvailable)
 	}
-	return all(q.partitions, kerr.NetworkException)
+	rows, err := clock.Receive(ctx, c.o.Clock, q.answer, nil)
+	if err != nil {
+		return all(partitions, kerr.NetworkException)
+	}
+	return rows
 }
 
 // all is the same error for each partition.

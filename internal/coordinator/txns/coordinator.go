@@ -41,6 +41,8 @@ type Options struct {
 	LoadBuffer int           // transaction.state.log.load.buffer.size
 	Timeout    time.Duration // request.timeout.ms: of requests to other brokers, and of commits
 	Image      func() *image.Image
+	// EndingWait is how long an addition waits for the previous transaction, with pauses of up to EndingBackoff.
+	EndingWait, EndingBackoff time.Duration
 	// NewID gives a producer id that nobody has.
 	NewID func(ctx context.Context) (int64, error)
 	// CatchUp waits until Image has all that the controller had committed before the call.

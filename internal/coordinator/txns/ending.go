@@ -9,7 +9,10 @@ import (
 
 // How long after a transaction's outcome the next transaction may wait for its markers.
 const (
-	maxEndingWait = 500 * time.Millisecond
+	// defaultEndingWait replaces Kafka's default. That is too short for distant brokers, and a refusal makes some
+	// clients pause for seconds.
+	defaultEndingWait = 500 * time.Millisecond
+	kafkaEndingWait   = 100 * time.Millisecond
 	// maxSharedWait applies to another broker's request, because other producers share it and its connection.
 	maxSharedWait = 10 * time.Millisecond
 )

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/config"
 	"weir/internal/coordinator/txn"
 )
 
@@ -29,7 +30,7 @@ func (r *rig) holdEnding(id string) txn.Identity {
 func (r *rig) expectAdd(id string, is txn.Identity, want *kerr.Error, wait time.Duration) {
 	r.Helper()
 	start := time.Now()
-	got := r.c.askOnce(r.ctx, id, is.ProducerID, is.Epoch, both, true)[0]
+	got := r.c.askOnce(r.ctx, id, is, both, true, defaultEndingWait)[0]
 	if got != want || time.Since(start) != wait {
 		r.Errorf("got %v after %v, want %v after %v", got, time.Since(start), want, wait)
 	}
@@ -41,8 +42,8 @@ func TestTheNextTransactionBeginsWithTheLastMarker(t *testing.T) {
 			r.lead(1)
 			next := r.holdEnding("a")
 			next.Epoch -= int16(epochsBehind)
-			time.AfterFunc(maxEndingWait/2, func() { close(r.gate) })
-			r.expectAdd("a", next, want, maxEndingWait/2)
+			time.AfterFunc(defaultEndingWait/2, func() { close(r.gate) })
+			r.expectAdd("a", next, want, defaultEndingWait/2)
 			r.expectAdd("a", next, want, 0)
 		})
 	}
@@ -54,7 +55,7 @@ func TestAStuckTransactionIsWaitedForOnce(t *testing.T) {
 		next := r.holdEnding("a")
 		defer close(r.gate)
 		r.expectAdd("b", r.begun("b"), nil, 0)
-		r.expectAdd("a", next, kerr.ConcurrentTransactions, maxEndingWait)
+		r.expectAdd("a", next, kerr.ConcurrentTransactions, defaultEndingWait)
 		r.expectAdd("a", next, kerr.ConcurrentTransactions, 0)
 	})
 }
@@ -64,8 +65,8 @@ func TestTheWaitEndsWhenTheCoordinatorMoves(t *testing.T) {
 		r.lead(1)
 		next := r.holdEnding("a")
 		defer close(r.gate)
-		time.AfterFunc(maxEndingWait/2, func() { r.c.LeadsNot(r.replica) })
-		r.expectAdd("a", next, kerr.NotCoordinator, maxEndingWait/2)
+		time.AfterFunc(defaultEndingWait/2, func() { r.c.LeadsNot(r.replica) })
+		r.expectAdd("a", next, kerr.NotCoordinator, defaultEndingWait/2)
 	})
 }
 
@@ -108,8 +109,8 @@ func (n remoteCoordinator) Do(ctx context.Context, req kmsg.Request) (kmsg.Respo
 
 func TestWaitingProducersLeaveTheConnectionsToOthers(t *testing.T) {
 	markerDelays := map[time.Duration]*kerr.Error{
-		maxEndingWait / 2: nil,
-		maxEndingWait * 2: kerr.ConcurrentTransactions,
+		defaultEndingWait / 2: nil,
+		defaultEndingWait * 2: kerr.ConcurrentTransactions,
 	}
 	for delay, want := range markerDelays {
 		inRig(t, func(r *rig) {
@@ -143,6 +144,41 @@ func TestWaitingProducersLeaveTheConnectionsToOthers(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestAWriteWaitsForMarkersAsLongAsConfigured(t *testing.T) {
+	const file = "process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=C\n" +
+		"add.partitions.to.txn.retry.backoff.max.ms="
+	waits := map[string]time.Duration{
+		"0": 0, "30": 30 * time.Millisecond, "100": defaultEndingWait, "1000": time.Second,
+	}
+	for setting, want := range waits {
+		static, _, err := config.Load("test", []byte(file+setting), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, node := range []int32{1, 2} {
+			inRig(t, func(r *rig) {
+				synctest.Wait()
+				r.c.o = r.c.o.WithSettings(static)
+				r.lead(1)
+				leader := r.c
+				if o := r.c.o; node != o.NodeID {
+					o.NodeID = node
+					o.Connect = func(int32, string) Node { return remoteCoordinator{r} }
+					leader = New(o)
+					defer leader.Stop()
+				}
+				next := r.holdEnding("a")
+				defer close(r.gate)
+				start := time.Now()
+				got := leader.Ask(r.ctx, "a", next.ProducerID, next.Epoch, both[:1], true)[0]
+				if got != kerr.ConcurrentTransactions || time.Since(start) != want {
+					r.Errorf("with %s ms, broker %d got %v after %v", setting, node, got, time.Since(start))
+				}
+			})
+		}
 	}
 }
 

@@ -122,9 +122,9 @@ func OnAbort(ctx context.Context, notify func()) context.Context {
 // Add answers AddPartitionsToTxn. version is the client's transaction.version.
 // It waits briefly for the previous transaction's markers, because some clients pause for seconds after a refusal.
 func (c *Coordinator) Add(ctx context.Context, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition, version int16) *kerr.Error {
-	wait := maxEndingWait
+	wait := c.o.EndingWait
 	if version >= 2 { // such clients leave this request to the brokers
-		wait = maxSharedWait
+		wait = min(wait, maxSharedWait)
 	}
 	return c.add(ctx, id, txn.Identity{ProducerID: producerID, Epoch: epoch}, partitions, version, wait)
 }

@@ -128,6 +128,7 @@ func (r *rig) coordinator() *Coordinator {
 	return New(Options{
 		Config: &txn.Config{MaxTimeout: 15 * time.Minute, AbortEvery: 10 * time.Second, Expiration: 24 * time.Hour, ExpireEvery: time.Hour},
 		NodeID: 1, Partitions: 1, LoadBuffer: 100, Timeout: 5 * time.Second,
+		EndingWait: defaultEndingWait, EndingBackoff: 20 * time.Millisecond,
 		Image: func() *image.Image { r.mu.Lock(); defer r.mu.Unlock(); return r.image },
 		NewID: func(context.Context) (int64, error) {
 			r.mu.Lock()

@@ -18,6 +18,12 @@ func (o Options) WithSettings(s *config.Static) Options {
 	}
 	o.Partitions, o.LoadBuffer = s.Int("transaction.state.log.num.partitions"), int(s.Int("transaction.state.log.load.buffer.size"))
 	o.Timeout = s.Millis("request.timeout.ms")
+	o.EndingBackoff = s.Millis("add.partitions.to.txn.retry.backoff.ms")
+	o.EndingWait = s.Millis("add.partitions.to.txn.retry.backoff.max.ms")
+	if o.EndingWait == kafkaEndingWait {
+		o.EndingWait = defaultEndingWait
+	}
+	o.EndingWait = min(o.EndingWait, o.Timeout)
 	return o
 }
 
