@@ -14,7 +14,7 @@ import (
 func (b *Broker) openCleaner() {
 	b.cleaner = cleaner.New(adjust(b, cleaner.Options{
 		Clock: b.clock, Logger: b.log(loggers.Storage), Checkpoints: b.dirs, Batches: b.buffers, Paused: b.replicas.Moving,
-		DeletionTime: b.deletionTime, StampTime: b.stampTime, Stalled: b.replicas.Stalled,
+		DeletionTime: b.deletionTime, StampTime: b.stampTime, Stalled: b.replicas.Stalled, Hung: b.replicas.Hung,
 		Config: func() cleaner.Config { return cleaner.ConfigOf(b.replicas.Effective(), b.o.Cores) },
 		Each: func(visit func(checkpoint.TopicPartition, *storage.Log)) {
 			b.replicas.Each(func(r *partition.Replica) {

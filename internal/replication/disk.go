@@ -5,7 +5,6 @@ import (
 	"context"
 	"path/filepath"
 	"slices"
-	"sync/atomic"
 
 	"weir/internal/base/wake"
 	"weir/internal/protocol/uuid"
@@ -31,8 +30,6 @@ type disk struct {
 	salvage   *salvage.Store // the copies of truncated records
 	flushMark flushMark
 	moveBegun chan struct{}
-	// probeStalls is the watchdog's finding. Unlike dir.Stalled, it does not hold for a disk that is merely busy.
-	probeStalls atomic.Bool
 	// pausedMoves has the last logged error of each move that waits. Only runMoves uses it.
 	pausedMoves map[checkpoint.TopicPartition]string
 }

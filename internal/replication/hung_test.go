@@ -263,6 +263,7 @@ func TestRequestsAndNewReplicasAvoidAStalledDisk(t *testing.T) {
 			t.Errorf("directories %+v and %d leaders; want two of each", dirs, leaders)
 		}
 	}))
+	e.SetStalled(dirA, true)
 	e.await("the topic is created", runBeside(func() {
 		anywhere := uuid.DirUnassigned
 		e.replay(topic("c", t3), part(t3, 0, self, 0, anywhere, self), part(t3, 1, self, 0, anywhere, self))

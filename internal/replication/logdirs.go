@@ -81,3 +81,9 @@ func (m *Manager) Stalled(p checkpoint.TopicPartition) bool {
 	_, dir := m.o.Dirs.Log(p)
 	return dir != nil && dir.Stalled()
 }
+
+// Hung is Stalled without the disks that are only slow.
+func (m *Manager) Hung(p checkpoint.TopicPartition) bool {
+	_, dir := m.o.Dirs.Log(p)
+	return dir != nil && dir.Hung()
+}

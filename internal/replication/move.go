@@ -73,7 +73,7 @@ func (m *Manager) Move(topic string, p int32, dir string) error {
 		return kerr.KafkaStorageError
 	}
 	current, at := m.o.Dirs.Log(name)
-	if at != d && m.disks.byDir(d).probeStalls.Load() { // the move would begin long after its request has timed out
+	if at != d && d.Faulty() { // the move would begin long after its request has timed out
 		return kerr.KafkaStorageError
 	}
 	if current == nil {

@@ -42,7 +42,6 @@ func (m *Manager) Reconnect(leader int32) {
 func (m *Manager) SetStalled(dir uuid.UUID, stalled bool) {
 	if d := m.disks.byID(dir); d != nil {
 		d.dir.SetFaulty(stalled)
-		d.probeStalls.Store(stalled)
 	}
 }
 

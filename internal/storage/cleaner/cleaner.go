@@ -73,8 +73,9 @@ type Options struct {
 	Checkpoints Checkpoints
 	// Paused, when set, says that a log must stay as it is for now. Who pauses one calls its AbortCompaction afterwards.
 	Paused func(p checkpoint.TopicPartition) bool
-	// Stalled, when set, reports whether a log's disk seems to hang. Such a log waits, so that the others need not.
-	Stalled func(p checkpoint.TopicPartition) bool
+	// Stalled, when set, reports whether a log's disk is slow or hung, and Hung which of the two it is. The logs of
+	// slow disks are cleaned one at a time, and those of hung disks wait, so that the others need not.
+	Stalled, Hung func(p checkpoint.TopicPartition) bool
 	// Failed is told of a failed disk, which takes the log's directory offline. Called from a run, without locks.
 	Failed func(p checkpoint.TopicPartition, log *storage.Log, err error)
 }
@@ -214,7 +215,7 @@ func (c *Cleaner) next() (job, bool) {
 			return
 		}
 		seen.logs[log] = true
-		if c.o.Stalled(p) {
+		if c.o.Stalled(p) && (c.o.Hung(p) || c.countSpareThreads() > 0) {
 			return
 		}
 		c.readmit(log)

@@ -74,11 +74,21 @@ func TestStalledDiskDoesNotOccupyTheCleaner(t *testing.T) {
 		stalled = false
 	})
 	e.cleaner.o.Stalled = func(checkpoint.TopicPartition) bool { return stalled }
+	e.cleaner.o.Hung = e.cleaner.o.Stalled
 	if e.cleaner.Step(t.Context()) {
 		t.Error("a run began on a stalled disk")
 	}
 	stalled = false
 	if !e.cleaner.Step(t.Context()) {
 		t.Error("no run began after the stall")
+	}
+}
+
+func TestSlowDiskIsStillCompacted(t *testing.T) {
+	e := interrupted(t, func(*env) {})
+	e.cleaner.o.Stalled = func(checkpoint.TopicPartition) bool { return true }
+	e.cleaner.o.Hung = func(checkpoint.TopicPartition) bool { return false }
+	if !e.cleaner.Step(t.Context()) {
+		t.Error("no run began")
 	}
 }

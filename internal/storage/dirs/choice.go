@@ -90,7 +90,7 @@ func sortForNewLog(dirs []*Dir, ofTopic, all map[*Dir]int) {
 			filling = 1
 		}
 		stalled := 0.0 // ranks after filling, because a stall often ends within seconds
-		if d.Stalled() {
+		if d.Faulty() {
 			stalled = 1
 		}
 		rank[d] = []float64{filling, stalled, float64(ofTopic[d]) / share, float64(all[d]+1) / share}

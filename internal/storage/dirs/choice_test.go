@@ -64,3 +64,13 @@ func TestStallSendsNoLogToAFillingDisk(t *testing.T) {
 		}
 	}
 }
+
+func TestBusyDiskStillGetsNewLogs(t *testing.T) {
+	set := newNode(t).start()
+	busy := set.NewChooser().Choose("t")
+	busy.checkpointing.limit = 0
+	busy.checkpointing.Step()
+	if got := set.NewChooser().Choose("t"); got != busy || !busy.Stalled() {
+		t.Errorf("chose %s, want %s, whose checkpoint is overdue: %t", got.Path, busy.Path, busy.Stalled())
+	}
+}

@@ -27,6 +27,7 @@ type Dir struct {
 	Applying      Activity
 	checkpointing Activity
 	faulty        atomic.Bool
+	progressed    atomic.Bool // a checkpoint has ended since faulty was set
 
 	// These fields are fixed once Find has returned.
 	set    *Set

@@ -51,11 +51,24 @@ func (a *Activity) Stalled() bool {
 // Stalled reports whether a file operation would probably block. Work that serves all directories then skips this one.
 // It is only a hint: nothing goes offline or changes its leader because of it.
 func (d *Dir) Stalled() bool {
-	return d.faulty.Load() || d.Applying.Stalled() || d.checkpointing.Stalled()
+	return d.Faulty() || d.Hung()
 }
 
-// SetFaulty makes the directory count as stalled, or ends that. The watchdog also notices a hung append.
-func (d *Dir) SetFaulty(faulty bool) { d.faulty.Store(faulty) }
+// Hung is Stalled without the disks that are slow, but still finish their work.
+func (d *Dir) Hung() bool {
+	return d.Faulty() && !d.progressed.Load() || d.Applying.Stalled() || d.checkpointing.Stalled()
+}
+
+// Faulty reports whether the watchdog's probes stall. Unlike Stalled, it does not hold for a disk that is merely busy.
+func (d *Dir) Faulty() bool { return d.faulty.Load() }
+
+// SetFaulty records the watchdog's finding.
+func (d *Dir) SetFaulty(faulty bool) {
+	if !d.Faulty() {
+		d.progressed.Store(false)
+	}
+	d.faulty.Store(faulty)
+}
 
 // Online reports whether the directory has not failed.
 func (d *Dir) Online() bool {

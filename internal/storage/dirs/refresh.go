@@ -37,6 +37,7 @@ func (d *Dir) refresh(name string) error {
 	defer d.writeMu.Unlock()
 	d.checkpointing.Step()
 	defer d.checkpointing.End()
+	defer d.progressed.Store(true)
 	return d.refreshHeld(name)
 }
 
