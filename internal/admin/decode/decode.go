@@ -173,11 +173,14 @@ func (d *Decoder) detect(ctx context.Context, data, idHeader []byte) Value {
 	if err != nil {
 		return result("", f.id.String(), data, nil, err)
 	}
-	text, err := decodeFramed(s, f, selector{})
+	var warning error
+	text, err := decodeFramed(s, f, selector{warn: func(err error) { warning = err }})
 	if err != nil && d.discovered && !f.inHeader && len(data) == 8 {
 		return guess(data)
 	}
-	return result(s.format(), f.id.String(), data, text, err)
+	v := result(s.format(), f.id.String(), data, text, err)
+	v.Warning = warning
+	return v
 }
 
 // schemaID is a schema's number or its GUID.

@@ -51,9 +51,6 @@ func (s *protoSchema) identify(payload []byte, which selector) (protoreflect.Mes
 	}
 	var fitting []protoreflect.MessageDescriptor
 	if declared != nil && fits(declared, payload) {
-		if !which.idIgnored && !s.file.HasDoubtfulIndexes() {
-			return declared, nil
-		}
 		fitting = append(fitting, declared)
 	}
 	const maxTried = 100 // each try reads the payload; the other messages are not ruled out
@@ -66,9 +63,15 @@ func (s *protoSchema) identify(payload []byte, which selector) (protoreflect.Mes
 	case len(fitting) == 1:
 		return fitting[0], nil
 	case len(fitting) > 1:
-		return nil, fmt.Errorf("it is a %s or a %s, depending on whether its writer counted maps in the indexes %v; "+
+		err := fmt.Errorf("it is a %s or a %s, depending on whether its writer counted maps in the indexes %v; "+
 			"choose with --value-schema and --value-message, or their forms for keys",
 			fitting[0].FullName(), fitting[1].FullName(), which.indexes)
+		if fitting[0] != declared || which.idIgnored || s.file.HasDoubtfulIndexes() {
+			return nil, err
+		}
+		if which.warn != nil {
+			which.warn(err)
+		}
 	case declared == nil:
 		return nil, fmt.Errorf("there is no message with the indexes %v", which.indexes)
 	}

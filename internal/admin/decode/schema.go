@@ -36,6 +36,8 @@ type selector struct {
 	indexes []int
 
 	idIgnored bool // the schema is a file, and not the text that the indexes count in
+	// warn, when set, is called if the result may be another message than the writer meant.
+	warn func(error)
 }
 
 // source is the text of a schema, and the name under which others refer to it.

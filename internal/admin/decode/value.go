@@ -19,6 +19,8 @@ type Value struct {
 	Text   []byte
 	Schema string // names the schema that decoded it, if any
 	Err    error  // why it could not be decoded; Format is then Text or Binary
+	// Warning says why Text may not be what the writer meant.
+	Warning error
 }
 
 // IsJSON reports whether Text is JSON.

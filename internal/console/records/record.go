@@ -148,6 +148,9 @@ func describe(v decode.Value) string {
 	if v.Schema != "" {
 		parts = append(parts, v.Schema)
 	}
+	if v.Warning != nil {
+		parts = append(parts, "may be another message of that schema")
+	}
 	return strings.Join(parts, ", ")
 }
 

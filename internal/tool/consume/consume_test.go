@@ -295,6 +295,25 @@ func TestUnavailableRegistry(t *testing.T) {
 	}
 }
 
+func TestAmbiguousProtobufMessageGetsOneWarning(t *testing.T) {
+	const file = `syntax = "proto3"; message Event { map<string, string> labels = 1;
+		message Paid { int64 paid = 1; } message Refunded { int64 refunded = 1; } }`
+	f := start(t, weirtest.Topic("t", 1))
+	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"schemaType":"PROTOBUF","schema":%q}`, file)
+	}))
+	defer registry.Close()
+	f.config = []string{"schema.registry.url=" + registry.URL}
+	for _, index := range []byte{0, 1, 1} { // 1 is Refunded for Java's serializer, and Paid for Go's
+		value := append([]byte("\x00\x00\x00\x00\x07\x04\x00"), 2*index, 8, 7)
+		f.check(f.c.ProduceSync(f.Context(), &kgo.Record{Topic: "t", Value: value}).FirstErr())
+	}
+	f.expect(Options{}, `{"paid":7} {"refunded":7} {"refunded":7}`, "offset 1 may be misread", "Event.Paid")
+	if _, stderr, _ := f.read(Options{}); strings.Count(stderr, "misread") != 1 {
+		t.Error(stderr)
+	}
+}
+
 func TestOfflinePartitionIsAnError(t *testing.T) {
 	f := start(t, weirtest.Nodes(3), weirtest.Setting("default.replication.factor", "1"), weirtest.Topic("t", 3))
 	for p := range int32(3) {

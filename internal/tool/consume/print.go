@@ -32,6 +32,7 @@ type printer struct {
 
 	printed, aborted, pending int64
 	undecodable               map[place]bool // up to maxReported+1
+	warned                    bool
 }
 
 type place struct {
@@ -95,6 +96,7 @@ func (p *printer) format(ctx context.Context, dst []byte, r *reader.Record) (lin
 	var rec *decode.Record
 	if !p.Raw || p.filter != nil {
 		rec = p.decoder.Decode(ctx, raw)
+		p.warnOnce(l.at, cmp.Or(rec.Key.Warning, rec.Value.Warning))
 		switch l.err = p.filter.Undecided(rec); {
 		case ctx.Err() != nil:
 			return l, false
@@ -161,6 +163,14 @@ func (p *printer) reportUndecodable(l line) {
 		return
 	}
 	p.env.Hint("%s at offset %d cannot be decoded: %v", l.at.Partition, l.at.offset, l.err)
+}
+
+// warnOnce also applies to records that are not printed, because the filter may have misread them.
+func (p *printer) warnOnce(at place, warning error) {
+	if warning != nil && !p.warned {
+		p.warned = true
+		p.env.Hint("records such as %s at offset %d may be misread: %v", at.Partition, at.offset, warning)
+	}
 }
 
 // summarize says what the output alone does not show.
