@@ -41,15 +41,18 @@ func currentUser() container.User { return container.User{UID: os.Geteuid(), GID
 // adviseOnVolume explains a denied access to a data directory, such as one that another image's user wrote.
 func adviseOnVolume(err error, node *config.Node) error {
 	denied, found := errors.AsType[*fs.PathError](err)
-	if !found || !errors.Is(denied, fs.ErrPermission) {
+	if !found || findDataDir(node, denied.Path) == "" {
 		return err
 	}
-	for _, dir := range append([]string{node.MetadataDir}, node.LogDirs...) {
-		if strings.HasPrefix(denied.Path+"/", dir+"/") {
-			return fmt.Errorf("%w\nhint: %s", err, currentUser().OwnerHint())
-		}
+	return addVolumeHint(err)
+}
+
+// addVolumeHint says how to get access to a volume, if err is a denial.
+func addVolumeHint(err error) error {
+	if !errors.Is(err, fs.ErrPermission) {
+		return err
 	}
-	return err
+	return fmt.Errorf("%w\nhint: %s", err, currentUser().OwnerHint())
 }
 
 // holdFile leaves its descriptor open, so that the lock lasts as long as the process.
@@ -106,7 +109,7 @@ func checkInContainer(in config.Input, readOnly bool, logger *slog.Logger) (repo
 // readBitnami returns the translated environment. It also sets CLUSTER_ID, which formatting reads later.
 func readBitnami(in config.Input) ([]string, error) {
 	if err := container.RefuseBitnamiFile(vfs.OS(), in.Name); err != nil {
-		return nil, err
+		return nil, addVolumeHint(err)
 	}
 	environ, err := container.TranslateBitnami(in.Environ)
 	if err != nil {
@@ -128,11 +131,8 @@ func chooseDirectory(
 		volumes.Hold = nil
 	}
 	dir, err := volumes.KafkaDir(report.Node.LogDirs[0], id)
-	if errors.Is(err, fs.ErrPermission) {
-		return nil, fmt.Errorf("%w\nhint: %s", err, volumes.User.OwnerHint())
-	}
 	if err != nil {
-		return nil, err
+		return nil, addVolumeHint(err)
 	}
 	in.Overrides = append(slices.Clone(in.Overrides), "log.dirs="+dir)
 	report = client.Host().Check(in)

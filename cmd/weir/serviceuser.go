@@ -44,27 +44,38 @@ func adviseOnOwner(err error, node *config.Node, uid int) error {
 	if !found {
 		return err
 	}
-	all := append([]string{node.MetadataDir}, node.LogDirs...)
-	slices.Sort(all)
-	all = slices.Compact(all)
+	dir := findDataDir(node, denied.Path)
+	if dir == "" {
+		return err
+	}
 	var quoted []string // a directory that the command left out would start offline
-	for _, dir := range all {
+	for _, dir := range listDataDirs(node) {
 		quoted = append(quoted, cli.Quote(dir))
 	}
-	for _, dir := range all {
-		inside, relErr := filepath.Rel(dir, denied.Path)
-		if relErr != nil || !filepath.IsLocal(inside) {
+	for _, path := range []string{denied.Path, filepath.Dir(denied.Path), dir} {
+		var stat syscall.Stat_t
+		if syscall.Stat(path, &stat) != nil || int(stat.Uid) == uid {
 			continue
 		}
-		for _, path := range []string{denied.Path, filepath.Dir(denied.Path), dir} {
-			var stat syscall.Stat_t
-			if syscall.Stat(path, &stat) != nil || int(stat.Uid) == uid {
-				continue
-			}
-			self := lookUpUser(uid)
-			return fmt.Errorf("%w\nhint: %s belongs to %s, but the service runs as %s: sudo chown -RH %s %s",
-				err, path, lookUpUser(int(stat.Uid)), self, cli.Quote(self), strings.Join(quoted, " "))
-		}
+		self := lookUpUser(uid)
+		return fmt.Errorf("%w\nhint: %s belongs to %s, but the service runs as %s: sudo chown -RH %s %s",
+			err, path, lookUpUser(int(stat.Uid)), self, cli.Quote(self), strings.Join(quoted, " "))
 	}
 	return err
+}
+
+func listDataDirs(node *config.Node) []string {
+	all := append([]string{node.MetadataDir}, node.LogDirs...)
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// findDataDir returns the data directory that holds a path, or "".
+func findDataDir(node *config.Node, path string) string {
+	for _, dir := range listDataDirs(node) {
+		if inside, err := filepath.Rel(dir, path); err == nil && filepath.IsLocal(inside) {
+			return dir
+		}
+	}
+	return ""
 }

@@ -2,9 +2,12 @@ package container
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
+	"syscall"
 
 	"weir/internal/base/vfs"
 	"weir/internal/config"
@@ -88,7 +91,11 @@ func RefuseBitnamiFile(fsys vfs.FS, fileInUse string) error {
 	for _, dir := range []string{"/bitnami/kafka/config", "/opt/bitnami/kafka/config"} {
 		name := dir + "/server.properties"
 		_, err := fsys.Stat(name)
-		if err == nil && name != fileInUse {
+		switch {
+		case name == fileInUse, errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR):
+		case err != nil:
+			return fmt.Errorf("cannot check for Bitnami's settings: %w", err)
+		default:
 			return fmt.Errorf("%s is not read; move its settings into KAFKA_CFG_* variables, and remove it", name)
 		}
 	}

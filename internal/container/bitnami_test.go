@@ -3,8 +3,10 @@ package container
 import (
 	"fmt"
 	"strings"
+	"syscall"
 	"testing"
 
+	"weir/internal/base/vfs/errfs"
 	"weir/internal/config"
 )
 
@@ -30,6 +32,16 @@ func TestBitnamiFileIsRefusedUnlessItIsRead(t *testing.T) {
 		v, _ := newVolumes(t, "", c.files, "")
 		if err := RefuseBitnamiFile(v.FS, c.inUse); (err != nil) != c.refused {
 			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
+
+func TestBitnamiFileThatMayExistIsRefused(t *testing.T) {
+	for cause, refused := range map[error]bool{syscall.EACCES: true, syscall.EIO: true, syscall.ENOTDIR: false} {
+		v, _ := newVolumes(t, "", "", "")
+		fsys := errfs.Wrap(v.FS, errfs.Rule{Op: errfs.Stat, Err: cause})
+		if err := RefuseBitnamiFile(fsys, ""); (err != nil) != refused {
+			t.Errorf("%v: got %v", cause, err)
 		}
 	}
 }
