@@ -7,7 +7,6 @@ import (
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/racks"
-	"weir/internal/storage/checkpoint"
 )
 
 // Apply brings the replicas to the state of the image. One goroutine calls it, with each delta in order.
@@ -160,16 +159,4 @@ func (p *plan) addSettings(before *view, d *image.Delta) {
 			p.batchOf(disk).revokesFlushMark = true
 		}
 	}
-}
-
-// mine is the topic of a partition of which this broker has a replica, nil when it has none.
-func (m *Manager) mine(img *image.Image, p checkpoint.TopicPartition) *image.Topic {
-	t, ok := img.Topic(p.Topic)
-	if !ok {
-		return nil
-	}
-	if part, ok := t.Partition(p.Partition); !ok || !slices.Contains(part.Replicas, m.o.NodeID) {
-		return nil
-	}
-	return t
 }

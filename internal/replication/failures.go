@@ -102,8 +102,7 @@ func (m *Manager) DirOffline(d *dirs.Dir, logs []*storage.Log, err error) {
 	}
 }
 
-// fullEvery is how often a full disk is told of: every producer runs into it
-// again and again.
+// fullEvery is how often a full disk is logged, since every write to it fails.
 const fullEvery = 10 * time.Second
 
 func (m *Manager) full(r *partition.Replica, err error) {

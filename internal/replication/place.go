@@ -5,8 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-
-	"golang.org/x/sync/errgroup"
+	"sync"
 
 	"weir/internal/base/clock"
 	"weir/internal/config"
@@ -95,18 +94,17 @@ func (b *workBatch) openAll(img *image.Image, list []*placement) {
 			configs[p.topic.Name] = b.view.topicConfig(p.topic.Name, b.o.Logger)
 		}
 	}
-	var g errgroup.Group
+	var opening sync.WaitGroup
 	workers := clock.Parallelism(b.o.Clock, openers)
 	for share := range slices.Chunk(list, len(list)/workers+1) {
-		g.Go(func() error {
+		opening.Go(func() {
 			for _, p := range share {
 				b.noteProgress()
 				p.replica, p.err = b.open(img, p, configs[p.topic.Name])
 			}
-			return nil
 		})
 	}
-	_ = g.Wait() // errors stand in the placements
+	opening.Wait()
 }
 
 // assignRole gives a replica the role that the image says.

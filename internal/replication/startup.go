@@ -44,7 +44,7 @@ func (s *startup) join(v *view) {
 		s.markIfStray(img, f.Partition, uuid.Zero, false)
 	}
 	s.o.Dirs.First(func(p checkpoint.TopicPartition) bool {
-		t := s.m.mine(img, p)
+		t := s.findHosted(img, p)
 		return t != nil && s.shared(img, t, p.Partition)
 	})
 	s.m.dispatcher.submit(func(p *plan) { p.addAll(needsRole) }).runHere()
@@ -126,7 +126,7 @@ func (s *startup) setAsideStrays(img *image.Image, name checkpoint.TopicPartitio
 // resolveDuplicates decides between logs of several topics that had one name.
 func (s *startup) resolveDuplicates(img *image.Image, name checkpoint.TopicPartition) {
 	var present uuid.UUID
-	if t := s.m.mine(img, name); t != nil {
+	if t := s.findHosted(img, name); t != nil {
 		present = t.ID
 	}
 	if err := s.o.Dirs.Settle(name, present); err != nil {
@@ -138,7 +138,7 @@ func (s *startup) resolveDuplicates(img *image.Image, name checkpoint.TopicParti
 // Only the operator deletes it, because it may be the last copy.
 // topicID is zero if the log has none or cannot be opened.
 func (s *startup) markIfStray(img *image.Image, p checkpoint.TopicPartition, topicID uuid.UUID, future bool) {
-	if t := s.m.mine(img, p); t != nil && (topicID == uuid.Zero || topicID == t.ID) {
+	if t := s.findHosted(img, p); t != nil && (topicID == uuid.Zero || topicID == t.ID) {
 		return
 	}
 	if err := s.o.Dirs.MarkStray(p, future); err != nil {
@@ -170,4 +170,16 @@ func (s *startup) deleteLogsOf(name checkpoint.TopicPartition, topic uuid.UUID) 
 				"partition", name.String(), "why", "its topic was deleted", "err", err)
 		}
 	}
+}
+
+// findHosted returns the topic of a partition of which this broker has a replica, or nil.
+func (s *startup) findHosted(img *image.Image, p checkpoint.TopicPartition) *image.Topic {
+	t, found := img.Topic(p.Topic)
+	if !found {
+		return nil
+	}
+	if _, hosted := hostedName(img, image.PartitionID{Topic: t.ID, Partition: p.Partition}, s.o.NodeID); !hosted {
+		return nil
+	}
+	return t
 }

@@ -284,7 +284,7 @@ func TestTransactions(t *testing.T) {
 	}
 }
 
-func TestLoadSnapshotSaysWhatDiffers(t *testing.T) {
+func TestLoadImageSaysWhatDiffers(t *testing.T) {
 	img := manyPartitions(t, 3, 2)
 	other := NewDelta(img)
 	remove := records.NewRemoveTopicRecord()
@@ -297,9 +297,9 @@ func TestLoadSnapshotSaysWhatDiffers(t *testing.T) {
 	target := other.Apply(Provenance{Offset: 77})
 
 	l := NewLoader(img)
-	if err := l.LoadSnapshot(target.Records, target.Provenance); err != nil {
-		t.Fatal(err)
-	}
+	snapshot := NewDelta(New())
+	replayAll(t, snapshot, slices.Collect(target.Records)...)
+	l.LoadImage(snapshot.Apply(target.Provenance))
 	got, delta, ok := l.Publish()
 	if !ok || !got.Equal(target) || got.Offset != 77 {
 		t.Fatal("the snapshot was not taken over")

@@ -31,23 +31,7 @@ func (l *Loader) Replay(batch []records.Versioned, p Provenance) error {
 	return nil
 }
 
-// LoadSnapshot replaces the state by a snapshot's records; what they do not mention is gone.
-func (l *Loader) LoadSnapshot(content func(yield func(records.Versioned) bool), p Provenance) error {
-	d := NewSnapshotDelta(l.published)
-	var err error
-	content(func(v records.Versioned) bool {
-		err = d.Replay(v)
-		return err == nil
-	})
-	if err != nil {
-		return err
-	}
-	d.FinishSnapshot()
-	l.delta, l.prov, l.pending = d, p, true
-	return nil
-}
-
-// LoadImage is LoadSnapshot for a snapshot whose records have been replayed already.
+// LoadImage replaces the state by that of a snapshot.
 func (l *Loader) LoadImage(img *Image) {
 	d := NewSnapshotDelta(l.published)
 	*d.next = *img

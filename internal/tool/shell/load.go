@@ -122,7 +122,14 @@ func replay(l *image.Loader, file string, last bool) error {
 	if end, epoch, ok := named(file); ok {
 		at.Offset, at.Epoch = end-1, epoch
 	}
-	return l.LoadSnapshot(slices.Values(content), at)
+	d := image.NewDelta(image.New())
+	for _, v := range content {
+		if err := d.Replay(v); err != nil {
+			return err
+		}
+	}
+	l.LoadImage(d.Apply(at))
+	return nil
 }
 
 // named reads what a snapshot's name says: where it ends, and in which epoch.
