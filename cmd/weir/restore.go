@@ -16,62 +16,137 @@ import (
 	"weir/internal/tool/restore"
 )
 
-func restoreCommand() *cobra.Command {
-	var file string
-	var server serverFlags
-	var o restore.Options
-	cmd := &cobra.Command{
-		Use:   "restore -c server.properties",
-		Short: "Rebuild tiered topics in a new cluster from the bucket alone",
-		Long: `Shows which topics and offsets the store of tiered storage holds, and with --execute gives
-them to a node that is formatted and has never started. It only reads the store.
+const restoreHelp = `Shows what can be restored, and with --execute restores it. It never changes its source.
 
-Stop the old cluster for good. Then run the same command on every node of the new one, as
-the user that runs the node, before any of them starts. Records that were never uploaded,
-topic settings, ACLs and the offsets of groups are not restored.
+With --from and -c, it rebuilds a cluster from a point of weir backup: records with their
+offsets, schemas, groups' offsets, settings, ACLs, quotas and users. Format all new nodes,
+and run the command that the preview prints on each, as the user that runs the node, before
+any of them starts. An interrupted restore can be repeated. See docs/operate/backup.md.
 
-To practise while the old cluster runs, add --rehearse. The new cluster then never changes
-the store, and read-only credentials are enough.
-See docs/operate/recovery.md, "Restore from the bucket", and docs/operate/backup.md.`,
-		Example: `  weir restore -c server.properties
+Without --from, it rebuilds tiered topics from the store of tiered storage, on such nodes too.
+Stop the old cluster for good first. Records that were never uploaded, topic settings, ACLs
+and the offsets of groups are not restored. To practise while the old cluster runs, add
+--rehearse. The new cluster then never changes the store, and read-only credentials are enough.
+See docs/operate/recovery.md, "Restore from the bucket".`
+
+const restoreExamples = `  weir restore --from /mnt/backup -c server.properties --execute
+  weir restore --from s3://backups/prod -c server.properties --brokers 1,2,3
   weir restore -c server.properties --rehearse --execute
-  weir restore -c server.properties --execute
-  weir restore -c server.properties --topic orders --replicas 1,2,3 --execute`,
-		RunE: func(cmd *cobra.Command, args []string) (err error) {
+  weir restore -c server.properties --topic orders --replicas 1,2,3 --execute`
+
+type restoreFlags struct {
+	file    string
+	server  serverFlags
+	options restore.Options
+	backup  restore.Backup
+}
+
+func restoreCommand() *cobra.Command {
+	var r restoreFlags
+	cmd := &cobra.Command{
+		Use:     "restore [--from URL] -c server.properties",
+		Short:   "Restore from a backup, or from the bucket of tiered storage",
+		Long:    restoreHelp,
+		Example: restoreExamples,
+		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				return fmt.Errorf("unexpected argument %q: name the node's server.properties with -c", args[0])
 			}
-			if err := readRestoredNode(server, file, &o); err != nil {
-				return err
+			if cmd.Flags().Changed("from") {
+				return r.runFromBackup(cmd)
 			}
-			runAndExit(cmd, func(ctx context.Context, e *cli.Env) error { return restore.Run(ctx, e, o) })
-			return nil
+			return r.runFromTier(cmd)
 		},
 	}
-	f := cmd.Flags()
-	f.StringVarP(&file, "config", "c", "", "the new node's server.properties, which names the store")
-	f.StringArrayVar(&server.overrides, "override", nil, "set one key, as for weir server: key=value (repeatable)")
-	f.StringSliceVar(&o.Topics, "topic", nil, "restore only these topics, by name or id (repeatable)")
-	f.StringSliceVar(&o.Exclude, "exclude", nil, "leave these topics out, by name or id (repeatable)")
-	f.Int32SliceVar(&o.Replicas, "replicas", nil, "the brokers that get every partition; not needed for a single node")
-	f.BoolVar(&o.Execute, "execute", false, "run the plan")
-	f.BoolVar(&o.Rehearse, "rehearse", false, "make a cluster that only reads the store, so the old one may keep running")
-	f.StringSliceVar(&o.Histories, "history", nil, "where a partition has several histories, restore this one: an id, or newest (repeatable)")
-	f.BoolVar(&o.AllowGaps, "allow-gaps", false, "continue although segments are missing or damaged")
-	f.BoolVar(&o.Force, "force", false, "continue although the old cluster used the store in the last 15 minutes")
+	r.register(cmd)
 	return cmd
 }
 
-func readRestoredNode(server serverFlags, file string, o *restore.Options) (err error) {
-	if file == "" {
-		return errors.New("--config is missing: the server.properties of the new node")
+func (r *restoreFlags) register(cmd *cobra.Command) {
+	f := cmd.Flags()
+	b := &r.backup
+	f.StringVar(&b.URL, "from", "", "the backup: s3://bucket/prefix, or a directory")
+	f.StringVar(&b.At, "at", "", "restore the newest point at or before this time (default: the newest of all)")
+	f.Int64Var(&b.Point, "point", 0, "restore the point with this number, as weir backup list shows it")
+	f.StringVar(&b.StoreConfig, "store-config", "", "a file with the backup's rsm.config. keys, as for weir backup")
+	f.StringSliceVar(&b.Brokers, "brokers", nil,
+		"with --from: all new brokers, as 1,2,3 or with racks as 1:a,2:b,3:c; not needed for a single node")
+	o := &r.options
+	f.StringVarP(&r.file, "config", "c", "", "the new node's server.properties")
+	f.StringArrayVar(&r.server.overrides, "override", nil, "set one key, as for weir server: key=value (repeatable)")
+	f.StringSliceVar(&o.Topics, "topic", nil, "restore only these topics, by name or id (repeatable)")
+	f.StringSliceVar(&o.Exclude, "exclude", nil, "leave these topics out, by name or id (repeatable)")
+	f.Int32SliceVar(&o.Replicas, "replicas", nil,
+		"without --from: the brokers that get every partition; not needed for a single node")
+	f.BoolVar(&o.Execute, "execute", false, "run the plan")
+	f.BoolVar(&o.Rehearse, "rehearse", false, "make a cluster that only reads the store, so the old one may keep running")
+	f.StringSliceVar(&o.Histories, "history", nil, "where a partition has several histories, restore this one: an id, or newest (repeatable)")
+	f.BoolVar(&o.AllowGaps, "allow-gaps", false, "continue although records are missing or damaged")
+	f.BoolVar(&o.Force, "force", false, "continue although the old cluster used the store in the last 15 minutes")
+}
+
+// refuseFlags fails if one of some flags was given. The reason follows the flag's name.
+func refuseFlags(cmd *cobra.Command, reason string, names ...string) error {
+	for _, name := range names {
+		if cmd.Flags().Changed(name) {
+			return fmt.Errorf("--%s %s", name, reason)
+		}
 	}
-	if _, err := os.Stat(file); err != nil { // readConfig would suggest starting a new node
-		return fmt.Errorf("--config: %w", err)
-	}
-	if o.Static, o.Node, err = readConfig(server, []string{file}, slog.New(slog.DiscardHandler)); err != nil {
+	return nil
+}
+
+func (r *restoreFlags) runFromBackup(cmd *cobra.Command) error {
+	const reason = "is for a restore from tiered storage, and cannot be used with --from"
+	if err := refuseFlags(cmd, reason, "rehearse", "history", "force"); err != nil {
 		return err
 	}
+	if err := refuseFlags(cmd, reason+"; name the new brokers with --brokers", "replicas"); err != nil {
+		return err
+	}
+	if cmd.Flags().Changed("point") && r.backup.Point < 1 {
+		return errors.New("--point must be at least 1; weir backup list shows the numbers")
+	}
+	if err := r.readNode(); err != nil {
+		return err
+	}
+	r.backup.File = r.file
+	r.backup.HasOverrides = len(r.server.overrides) > 0
+	runAndExit(cmd, func(ctx context.Context, e *cli.Env) error {
+		return restore.RunBackup(ctx, e, r.options, r.backup)
+	})
+	return nil
+}
+
+func (r *restoreFlags) runFromTier(cmd *cobra.Command) error {
+	const reason = "is for a restore from a backup; name that with --from"
+	if err := refuseFlags(cmd, reason, "at", "point", "store-config", "brokers"); err != nil {
+		return err
+	}
+	if err := r.readNode(); err != nil {
+		return err
+	}
+	if err := openRestoredTier(r.file, &r.options); err != nil {
+		return err
+	}
+	runAndExit(cmd, func(ctx context.Context, e *cli.Env) error { return restore.Run(ctx, e, r.options) })
+	return nil
+}
+
+func (r *restoreFlags) readNode() (err error) {
+	if r.file == "" {
+		return errors.New("--config is missing: the server.properties of the new node")
+	}
+	if _, err := os.Stat(r.file); err != nil { // readConfig would suggest starting a new node
+		return fmt.Errorf("--config: %w", err)
+	}
+	o := &r.options
+	o.FS = openDisk()
+	o.Now = time.Now()
+	o.Static, o.Node, err = readConfig(r.server, []string{r.file}, slog.New(slog.DiscardHandler))
+	return err
+}
+
+func openRestoredTier(file string, o *restore.Options) error {
 	if !o.Static.Tiering() {
 		return fmt.Errorf("%s does not turn tiered storage on; example: %s=s3://bucket/prefix", file, config.KeyStoreURL)
 	}
@@ -79,7 +154,7 @@ func readRestoredNode(server serverFlags, file string, o *restore.Options) (err 
 	if err != nil {
 		return err
 	}
-	o.FS, o.Store, o.Now = openDisk(), settings.String(), time.Now()
+	o.Store = settings.String()
 	o.Archive, err = settings.Open(o.FS)
 	return err
 }

@@ -55,8 +55,11 @@ func (p *plan) metadataTopicID() uuid.UUID { return uuid.Random(rand.NewChaCha8(
 // leaderEpoch is the epoch of the records that the restore adds to a partition.
 func (p *partition) leaderEpoch() int32 { return max(lastEpoch(p.epochs), 0) + epochGap }
 
+// recordBuilder returns the records that a restore adds to the metadata of a formatted node.
+type recordBuilder func(base *image.Image) []records.Versioned
+
 // writeSnapshot adds the topics to what formatting has chosen: features, users and voters.
-func (n *node) writeSnapshot(p *plan, o Options) error {
+func (n *node) writeSnapshot(build recordBuilder, o Options) error {
 	bootstrap, err := metalog.ReadBootstrap(n.fs, n.MetadataDir)
 	if err == nil && len(bootstrap) == 0 {
 		bootstrap, err = format.DefaultBootstrap()
@@ -71,8 +74,8 @@ func (n *node) writeSnapshot(p *plan, o Options) error {
 		}
 	}
 	base := d.Image()
-	recs := slices.Concat(slices.Collect[records.Versioned](base.Records), p.records(base.Features()))
-	if _, set := base.Configs(image.ResourceBroker, "")[keyMinISR]; !set && base.Features().ELR() { // as in every new cluster
+	recs := slices.Concat(slices.Collect[records.Versioned](base.Records), build(base))
+	if !slices.ContainsFunc(recs, setsClusterMinISR) && base.Features().ELR() { // as in every new cluster
 		recs = append(recs, image.ConfigRecord(image.Resource{Type: image.ResourceBroker}, keyMinISR, new(strconv.Itoa(int(o.Static.Int(keyMinISR))))))
 	}
 	content := metalog.Content{ID: positionOf(recs), TimestampMs: o.Now.UnixMilli(), Version: n.stored.Version, Records: slices.Values(recs)}
@@ -80,6 +83,18 @@ func (n *node) writeSnapshot(p *plan, o Options) error {
 		content.Voters = &n.stored.Voters
 	}
 	return metalog.InstallSnapshot(n.fs, n.MetadataDir, content, o.Now.UnixMilli())
+}
+
+func setsClusterMinISR(v records.Versioned) bool {
+	r, ok := v.Record.(*records.ConfigRecord)
+	return ok && r.ResourceType == image.ResourceBroker && r.ResourceName == "" && r.Name == keyMinISR
+}
+
+func appendConfigs(recs []records.Versioned, resource image.Resource, values map[string]string) []records.Versioned {
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		recs = append(recs, image.ConfigRecord(resource, key, new(values[key])))
+	}
+	return recs
 }
 
 // positionOf depends on the records, because Raft takes equal positions for equal content. It is far above the position
@@ -95,14 +110,12 @@ func positionOf(recs []records.Versioned) kraft.Position {
 	return kraft.Position{Offset: lowest + int64(binary.BigEndian.Uint64(h.Sum(nil))%lowest), Epoch: 1}
 }
 
-func (p *plan) records(f image.Features) (recs []records.Versioned) {
+func (p *plan) records(base *image.Image) (recs []records.Versioned) {
 	placed := 0
 	addTopic := func(name string, id uuid.UUID, configs map[string]string, leaderEpochs []int32) {
 		recs = append(recs, records.Versioned{Record: &records.TopicRecord{Name: name, TopicID: id}})
 		configs[config.KeyUnclean] = "false" // or an empty replica that starts first would lead
-		for _, key := range slices.Sorted(maps.Keys(configs)) {
-			recs = append(recs, image.ConfigRecord(image.Resource{Type: image.ResourceTopic, Name: name}, key, new(configs[key])))
-		}
+		recs = appendConfigs(recs, image.Resource{Type: image.ResourceTopic, Name: name}, configs)
 		for i, leaderEpoch := range leaderEpochs {
 			preferred := placed % len(p.replicas)
 			placed++
@@ -111,7 +124,7 @@ func (p *plan) records(f image.Features) (recs []records.Versioned) {
 				Directories: slices.Repeat([]uuid.UUID{uuid.DirMigrating}, len(p.replicas)), Leader: image.NoLeader,
 				LeaderEpoch: leaderEpoch + 1, // no record may carry the epoch of a partition without a leader
 			}
-			recs = append(recs, part.Record(image.PartitionID{Topic: id, Partition: int32(i)}, f))
+			recs = append(recs, part.Record(image.PartitionID{Topic: id, Partition: int32(i)}, base.Features()))
 		}
 	}
 	addTopic(tier.MetadataTopic, p.metadataTopicID(), p.metadataTopicConfigs(), make([]int32, p.metadataTopic.Partitions))

@@ -11,6 +11,7 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/cli"
 	"weir/internal/config"
+	"weir/internal/metadata/format"
 	"weir/internal/metadata/metalog"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
@@ -101,7 +102,9 @@ func (n *node) findData() (paths []string, err error) {
 			_, _, _, notLog := storage.ParseDirName(e.Name())
 			isMetadata := filepath.Base(dir) == metalog.PartitionDir && (e.Name() == checkpoint.QuorumStateFile ||
 				strings.Contains(e.Name(), ".checkpoint") && e.Name() != filepath.Base(metalog.SnapshotName(formatted)))
-			if isMetadata || notLog == nil && e.Name() != metalog.PartitionDir && !e.Type().IsRegular() {
+			vouchesForLogs := e.Name() == format.PlanFile || n.resumed && e.Name() == checkpoint.CleanShutdownFile
+			isLog := notLog == nil && e.Name() != metalog.PartitionDir && !e.Type().IsRegular()
+			if isMetadata || isLog || vouchesForLogs {
 				paths = append(paths, filepath.Join(dir, e.Name()))
 			}
 		}
@@ -110,7 +113,7 @@ func (n *node) findData() (paths []string, err error) {
 }
 
 // restore can be repeated after an interruption at any point, also with another plan.
-func (n *node) restore(p *plan, o Options) error {
+func (n *node) restore(o Options, metadata recordBuilder, writeLogs func() error) error {
 	meta, parked := filepath.Join(n.MetadataDir, checkpoint.MetaFile), filepath.Join(n.MetadataDir, parkedMeta)
 	if !n.resumed {
 		if err := n.rename(meta, parked); err != nil {
@@ -127,12 +130,12 @@ func (n *node) restore(p *plan, o Options) error {
 		}
 	}
 	if n.Controller {
-		if err := n.writeSnapshot(p, o); err != nil {
+		if err := n.writeSnapshot(metadata, o); err != nil {
 			return err
 		}
 	}
 	if n.Broker {
-		if err := n.writeLogs(p, o.Now.UnixMilli()); err != nil {
+		if err := writeLogs(); err != nil {
 			return err
 		}
 	}

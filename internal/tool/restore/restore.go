@@ -12,6 +12,17 @@
 //	metadata.go  the snapshot
 //	logs.go      the logs
 //	report.go    prints the plan
+//
+// With --from it rebuilds a cluster from a point of a backup instead. Every broker then writes all of its replicas, so
+// all are in sync from the start, and format.CheckPlan keeps out a broker that has another plan or none.
+//
+//	backup.go          the steps and their output
+//	backupplan.go      places the replicas, and derives the ids
+//	backupsettings.go  chooses the settings of the cluster and its topics
+//	backupstate.go     the records for the group coordinator and the schema registry
+//	backupmetadata.go  the snapshot's records
+//	backuplogs.go      reads the logs, and spreads them over the directories
+//	backupwriter.go    writes one log
 package restore
 
 import (
@@ -93,16 +104,20 @@ func Run(ctx context.Context, e *cli.Env, o Options) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := n.restore(p, o); err != nil {
+	if err := n.restore(o, p.records, func() error { return n.writeLogs(p, o.Now.UnixMilli()) }); err != nil {
 		return cli.Failf("the restore is incomplete; remove the cause and run it again: %v", err)
 	}
 	p.printOutcome(e, o)
 	return nil
 }
 
+func isWholeCluster(n *config.Node, formattedVoters int) bool {
+	return n.Broker && n.Controller && max(formattedVoters, len(n.QuorumVoters), len(n.QuorumBootstrap)) <= 1
+}
+
 func chooseReplicas(o Options, formattedVoters int) ([]int32, error) {
 	if len(o.Replicas) == 0 {
-		if !o.Node.Broker || !o.Node.Controller || max(formattedVoters, len(o.Node.QuorumVoters), len(o.Node.QuorumBootstrap)) > 1 {
+		if !isWholeCluster(o.Node, formattedVoters) {
 			return nil, cli.Failf("--replicas is missing: name the brokers that get the topics, in the same order on every node, as in --replicas 1,2,3")
 		}
 		return []int32{o.Node.NodeID}, nil

@@ -1,0 +1,245 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"weir/internal/backup"
+	"weir/internal/base/clock"
+	"weir/internal/cli"
+	"weir/internal/cli/amount"
+	"weir/internal/config"
+	"weir/internal/metadata/format"
+	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/producer"
+	"weir/internal/storage/segment"
+	"weir/internal/tool/internal/backupcli"
+)
+
+const (
+	// parallelLogs bounds the memory too: each log needs one chunk, in its stored and its plain form.
+	parallelLogs = 8
+	maxOpenFiles = 256
+)
+
+var errGaps = errors.New("the backup has gaps")
+
+// transfer reads logs from the backup, several at a time.
+type transfer struct {
+	repository *backup.Repository
+	buffers    sync.Pool
+
+	mu        sync.Mutex
+	progress  *cli.Progress
+	doneBytes int64
+}
+
+// transferAll calls work with the index of each partition, until a call fails.
+func (r *rebuild) transferAll(
+	ctx context.Context, title string, parts []*newPartition, work func(context.Context, *transfer, int) error,
+) error {
+	var total int64
+	for _, p := range parts {
+		total += p.log.Bytes()
+	}
+	r.env.Printf("%s %d logs with %s.\n", title, len(parts), amount.FormatBytes(float64(total)))
+	t := &transfer{repository: r.repository, progress: r.env.Progress("bytes", total)}
+	defer t.progress.End()
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(parallelLogs)
+	for i, p := range parts {
+		group.Go(func() error {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			if err := work(ctx, t, i); err != nil {
+				return fmt.Errorf("%s: %w", p, err)
+			}
+			return nil
+		})
+	}
+	return group.Wait()
+}
+
+// read passes a partition's entries to use, and returns its gaps.
+func (t *transfer) read(ctx context.Context, p *newPartition, use func([]byte) error) ([]*backup.Gap, error) {
+	reader, err := t.repository.OpenLog(ctx, p.topic.source, p.log, p.log.Start)
+	if err != nil {
+		return nil, err
+	}
+	buf, ok := t.buffers.Get().(*backup.Buffer)
+	if !ok {
+		buf = new(backup.Buffer)
+	}
+	defer t.buffers.Put(buf)
+	var gaps []*backup.Gap
+	for {
+		piece, err := reader.Next(ctx, buf)
+		if err == io.EOF { //nolint:errorlint // a store's error may wrap the EOF of a connection
+			return gaps, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		if piece.Gap != nil {
+			gaps = append(gaps, piece.Gap)
+		}
+		if err := use(piece.Entries); err != nil {
+			return nil, err
+		}
+		t.mu.Lock()
+		t.doneBytes += int64(len(piece.Entries))
+		t.progress.At(t.doneBytes)
+		t.mu.Unlock()
+	}
+}
+
+// surveyGaps makes the gaps of replicated logs a part of the plan. An object that only one node could not read would
+// otherwise leave replicas that differ, and that replication takes for equal.
+func (r *rebuild) surveyGaps(ctx context.Context) error {
+	parts := r.findPartitions(func(p *newPartition) bool { return len(p.replicas) > 1 })
+	if !r.AllowGaps || len(parts) == 0 {
+		return nil
+	}
+	err := r.transferAll(ctx, "Checking", parts, func(ctx context.Context, t *transfer, i int) (err error) {
+		parts[i].surveyed, err = t.read(ctx, parts[i], func([]byte) error { return nil })
+		return err
+	})
+	for _, p := range parts {
+		r.printGaps(p, p.surveyed)
+	}
+	return err
+}
+
+func (r *rebuild) printGaps(p *newPartition, gaps []*backup.Gap) {
+	for _, gap := range gaps {
+		for _, line := range backupcli.DescribeGap(p.topic.source.Name, p.log.Partition, gap) {
+			r.env.Println(line)
+		}
+	}
+}
+
+// replica is a partition's log on this broker.
+type replica struct {
+	*newPartition
+	dir  string
+	end  int64
+	gaps []*backup.Gap
+}
+
+// writeLogs leaves this broker's replicas as a clean shutdown would.
+func (r *rebuild) writeLogs(ctx context.Context) error {
+	parts := r.findPartitions(func(p *newPartition) bool { return slices.Contains(p.replicas, r.Node.NodeID) })
+	slices.SortStableFunc(parts, func(a, b *newPartition) int { return cmp.Compare(b.log.Bytes(), a.log.Bytes()) })
+	replicas, err := r.chooseDirs(parts)
+	if err != nil {
+		return err
+	}
+	settings := config.NewEffective(r.Static, r.settings[clusterResource()], nil)
+	shared := storage.Options{
+		FS: r.FS, Clock: clock.System{}, Producer: producer.ConfigOf(settings),
+		Files: storage.NewFileLimiter(maxOpenFiles), Buffers: segment.NewBuffers(),
+	}
+	err = r.transferAll(ctx, "Writing", parts, func(ctx context.Context, t *transfer, i int) error {
+		w, err := openLogWriter(shared, settings, replicas[i], r.point.Time)
+		if err != nil {
+			return err
+		}
+		defer w.log.Abandon()
+		if replicas[i].gaps, err = t.read(ctx, parts[i], w.copyEntries); err != nil {
+			return err
+		}
+		return w.finish()
+	})
+	if err != nil {
+		return err
+	}
+	if err := r.checkGaps(replicas); err != nil {
+		return err
+	}
+	for _, dir := range r.Node.LogDirs {
+		if err := r.writeCheckpoints(dir, replicas); err != nil {
+			return err
+		}
+	}
+	return format.WritePlan(r.FS, r.Node.MetadataDir, r.origin)
+}
+
+// chooseDirs gives each log to the directory that has received the least, among those with space for it.
+func (r *rebuild) chooseDirs(parts []*newPartition) ([]*replica, error) {
+	free := make(map[string]uint64)
+	used := make(map[string]uint64)
+	for _, dir := range r.Node.LogDirs {
+		var err error
+		if free[dir], _, err = r.FS.Free(dir); err != nil {
+			return nil, err
+		}
+	}
+	var replicas []*replica
+	for _, p := range parts {
+		size := estimateSpace(p)
+		isFull := func(dir string) bool { return used[dir]+size > free[dir] }
+		fitting := slices.DeleteFunc(slices.Clone(r.Node.LogDirs), isFull)
+		if len(fitting) == 0 {
+			return nil, fmt.Errorf("log.dirs has too little free space for %s; this broker's logs need %s in all",
+				p, amount.FormatBytes(float64(estimateSpace(parts...))))
+		}
+		dir := slices.MinFunc(fitting, func(a, b string) int { return cmp.Compare(used[a], used[b]) })
+		used[dir] += size
+		replicas = append(replicas, &replica{newPartition: p, dir: dir})
+	}
+	return replicas, nil
+}
+
+// estimateSpace adds one percent for the indexes, and some blocks for the small files.
+func estimateSpace(parts ...*newPartition) uint64 {
+	var total int64
+	for _, p := range parts {
+		total += p.log.Bytes() + p.log.Bytes()/100 + 32<<10
+	}
+	return uint64(total)
+}
+
+// checkGaps prints the gaps that the plan does not have, and accepts them only in a sole replica.
+func (r *rebuild) checkGaps(replicas []*replica) error {
+	var err error
+	for _, l := range replicas {
+		if slices.EqualFunc(l.gaps, l.surveyed, func(a, b *backup.Gap) bool { return a.From == b.From && a.To == b.To }) {
+			continue
+		}
+		r.printGaps(l.newPartition, l.gaps)
+		if !r.AllowGaps {
+			err = errGaps
+		} else if len(l.replicas) > 1 {
+			err = fmt.Errorf("the objects of %s changed during the restore; stop weir backup, which may expire them", l)
+		}
+	}
+	return err
+}
+
+func (r *rebuild) writeCheckpoints(dir string, replicas []*replica) error {
+	starts := checkpoint.Offsets{}
+	ends := checkpoint.Offsets{}
+	for _, l := range replicas {
+		if l.dir == dir {
+			name := checkpoint.TopicPartition{Topic: l.topic.source.Name, Partition: l.log.Partition}
+			starts[name] = l.log.Start
+			ends[name] = l.end
+		}
+	}
+	complete := checkpoint.CleanShutdown{BrokerEpoch: 0}
+	return errors.Join(
+		checkpoint.WriteOffsets(r.FS, filepath.Join(dir, checkpoint.LogStartFile), starts),
+		checkpoint.WriteOffsets(r.FS, filepath.Join(dir, checkpoint.RecoveryPointFile), ends),
+		checkpoint.WriteOffsets(r.FS, filepath.Join(dir, checkpoint.HighWatermarkFile), ends),
+		checkpoint.WriteCleanShutdown(r.FS, filepath.Join(dir, checkpoint.CleanShutdownFile), complete))
+}

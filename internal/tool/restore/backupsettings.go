@@ -1,0 +1,150 @@
+package restore
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"weir/internal/backup"
+	"weir/internal/config"
+	"weir/internal/metadata/image"
+	"weir/internal/tool/internal/backupcli"
+)
+
+func clusterResource() image.Resource { return image.Resource{Type: image.ResourceBroker} }
+
+// planSettings chooses the dynamic settings that the new cluster can honour.
+func (r *rebuild) planSettings() {
+	cluster := make(map[string]string)
+	r.settings = map[image.Resource]map[string]string{clusterResource(): cluster}
+	file := config.NewEffective(r.Static, nil, nil)
+	var refused []backup.Setting
+	for _, s := range r.point.Settings {
+		describesOldCluster := s.Key == config.KeyAdoptedExport || s.Key == config.KeyUncleanFromFiles
+		if describesOldCluster {
+			continue
+		}
+		if err := r.addSetting(file, s); err != nil {
+			refused = append(refused, s)
+		}
+	}
+	for _, s := range refused { // a value may be valid only together with a later one
+		if err := r.addSetting(file, s); err != nil {
+			r.notef("The setting %.200q of %s is left out: %s.", s.Key,
+				cmp.Or(config.OneLine(s.Resource), "the cluster"), config.OneLine(err.Error()))
+		}
+	}
+	if minISR := config.NewEffective(r.Static, cluster, nil).Int(keyMinISR); int(minISR) > len(r.brokers) {
+		cluster[keyMinISR] = strconv.Itoa(len(r.brokers))
+		r.notef("The cluster's %s is %d instead of %d.", keyMinISR, len(r.brokers), minISR)
+	}
+}
+
+func (r *rebuild) addSetting(file *config.Effective, s backup.Setting) error {
+	resource := image.Resource{Type: s.ResourceType, Name: s.Resource}
+	if r.settings[resource] == nil {
+		r.settings[resource] = make(map[string]string)
+	}
+	values := r.settings[resource]
+	values[s.Key] = s.Value
+	var err error
+	switch {
+	case resource == clusterResource():
+		err = r.checkClusterSetting(file, s.Key, values)
+	case resource.Type == image.ResourceGroup:
+		err = file.ValidateGroup(values)
+	case resource.Type == image.ResourceClientMetrics:
+		err = config.ValidateClientMetrics(values)
+	default:
+		err = errors.New("its resource is not restored")
+	}
+	if err != nil {
+		delete(values, s.Key)
+	}
+	return err
+}
+
+func (r *rebuild) checkClusterSetting(file *config.Effective, key string, values map[string]string) error {
+	_, listener, known := config.BaseKey(key)
+	switch {
+	case strings.HasPrefix(key, "weir.protection."):
+		return nil
+	case !known:
+		return errors.New("the key is unknown")
+	case listener != "":
+		return errors.New("it belongs to a listener of the old brokers")
+	case config.NotTaken(key) != "":
+		return errors.New(config.NotTaken(key))
+	case key == config.KeyMinRacks && isLower(strconv.Itoa(r.countRacks()), values[key]):
+		return errors.New("--brokers names too few racks")
+	}
+	return file.ValidateBroker(values, false)
+}
+
+func (p *pointPlan) countRacks() int {
+	racks := make(map[string]bool)
+	for _, b := range p.brokers {
+		racks[b.Rack] = true
+	}
+	return len(racks)
+}
+
+// describeDefaults returns what a topic inherits on this node of the new cluster.
+func (r *rebuild) describeDefaults() map[string]string {
+	defaults := make(map[string]string)
+	for _, entry := range config.NewEffective(r.Static, r.settings[clusterResource()], nil).DescribeTopic(nil) {
+		if entry.Value != nil {
+			defaults[entry.Name] = *entry.Value
+		}
+	}
+	return defaults
+}
+
+// planConfigs gives a topic its own configs, and those inherited ones that might not hold otherwise.
+func (r *rebuild) planConfigs(t *newTopic, defaults map[string]string) {
+	source := *t.source
+	source.Configs = make(map[string]string)
+	if old := source.Inherited[keyMinISR]; isLower(defaults[keyMinISR], old) &&
+		isLower(defaults[keyMinISR], strconv.Itoa(len(t.partitions[0].replicas))) {
+		source.Configs[keyMinISR] = old
+	}
+	maps.Copy(source.Configs, t.source.Configs)
+	restored := backupcli.RestoreConfigs(&source, len(t.partitions[0].replicas), r.Static.Tiering())
+	t.configs = restored.Values
+	r.notes = append(r.notes, restored.Notes...)
+
+	for _, name := range backupcli.DecisiveKeys() {
+		if _, isOwn := source.Configs[name]; isOwn || strings.HasPrefix(name, "retention.") {
+			continue
+		}
+		key, _ := config.Lookup(config.ScopeTopic, name)
+		brokerKey := key.Synonyms[0]
+		_, isStored := r.settings[clusterResource()][brokerKey]
+		old, isInherited := t.configs[name]
+		switch {
+		case isInherited && isStored && old == defaults[name]:
+			delete(t.configs, name)
+		case !isInherited && !isStored && isStricter(key, defaults[name]):
+			t.configs[name] = *key.Default
+			r.fileSettings[brokerKey] = defaults[name]
+		}
+	}
+}
+
+// isStricter reports whether a value could remove, refuse or change records that the key's default leaves alone.
+func isStricter(key *config.Key, value string) bool {
+	if slices.Contains([]string{"cleanup.policy", "message.timestamp.type"}, key.Name) {
+		return value != *key.Default
+	}
+	return isLower(value, *key.Default)
+}
+
+// isLower reports whether both texts are numbers, and the first is the lower one.
+func isLower(a, b string) bool {
+	x, errA := strconv.ParseInt(config.Trim(a), 10, 64)
+	y, errB := strconv.ParseInt(config.Trim(b), 10, 64)
+	return errA == nil && errB == nil && x < y
+}
