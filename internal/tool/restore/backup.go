@@ -101,7 +101,7 @@ func (r *rebuild) prepare(ctx context.Context, formattedVoters int) (err error) 
 	if err := backupcli.PrintPoint(r.env, r.repository, r.point, topics); err != nil {
 		return err
 	}
-	r.env.Printf("With them come %d groups, %d ACLs, %d quotas and %d SCRAM credentials.\n",
+	r.env.Printf("Groups: %d, ACLs: %d, quotas: %d, SCRAM credentials: %d\n",
 		r.groupCount, len(r.point.ACLs), len(r.point.Quotas), len(r.point.Users))
 	for _, note := range r.notes {
 		r.env.Println(note)

@@ -51,7 +51,7 @@ func (r *rebuild) transferAll(
 	for _, p := range parts {
 		total += p.log.Bytes()
 	}
-	r.env.Printf("%s %d logs with %s.\n", title, len(parts), amount.FormatBytes(float64(total)))
+	r.env.Printf("%s %s of records.\n", title, amount.FormatBytes(float64(total)))
 	t := &transfer{repository: r.repository, progress: r.env.Progress("bytes", total)}
 	defer t.progress.End()
 	group, ctx := errgroup.WithContext(ctx)
@@ -211,9 +211,10 @@ func estimateSpace(parts ...*newPartition) uint64 {
 
 // checkGaps prints the gaps that the plan does not have, and accepts them only in a sole replica.
 func (r *rebuild) checkGaps(replicas []*replica) error {
+	isSame := func(a, b *backup.Gap) bool { return a.From == b.From && a.To == b.To }
 	var err error
 	for _, l := range replicas {
-		if slices.EqualFunc(l.gaps, l.surveyed, func(a, b *backup.Gap) bool { return a.From == b.From && a.To == b.To }) {
+		if slices.EqualFunc(l.gaps, l.surveyed, isSame) {
 			continue
 		}
 		r.printGaps(l.newPartition, l.gaps)
