@@ -49,6 +49,11 @@ func topicCommand() *cobra.Command {
 				return topic.Unset(ctx, s, args[0], args[1:])
 			}),
 		addPartitionsCommand(), setReplicasCommand(), trimCommand(), emptyCommand(),
+		protectionCommand("protect", "Protect topics from deletion, trimming and shorter retention", topic.Protect),
+		protectionCommand("unprotect", "Lift the protection of topics", topic.Unprotect),
+		adminCommand(&cobra.Command{
+			Use: "protections", Short: "List the protected names and prefixes", Args: arguments(0, 0),
+		}, func(ctx context.Context, s *session, _ []string) error { return topic.ListProtections(ctx, s) }),
 		askingCommand(&cobra.Command{Use: "delete TOPIC...", Short: "Delete topics with all their records", Args: arguments(1, -1)}, topic.Delete),
 	)
 	for _, alias := range []*cobra.Command{produceCommand(), consumeCommand()} { // where users of other tools look for them
@@ -57,6 +62,26 @@ func topicCommand() *cobra.Command {
 	}
 	pointToTool(cmd, "topics")
 	return cmd
+}
+
+func protectionCommand(
+	verb, summary string, run func(ctx context.Context, s *session, names, prefixes []string) error,
+) *cobra.Command {
+	var prefixes []string
+	cmd := &cobra.Command{
+		Use: verb + " [TOPIC...]", Short: summary,
+		Example: fmt.Sprintf("  weir topic %[1]s orders\n  weir topic %[1]s --prefix billing.", verb),
+		Args: func(_ *cobra.Command, names []string) error {
+			if len(names)+len(prefixes) == 0 {
+				return errors.New("give a topic or --prefix; weir topic protections lists what is protected")
+			}
+			return nil
+		},
+	}
+	cmd.Flags().StringArrayVar(&prefixes, "prefix", nil, "all names that begin with this `text`; may be repeated")
+	return adminCommand(cmd, func(ctx context.Context, s *session, names []string) error {
+		return run(ctx, s, names, prefixes)
+	})
 }
 
 func createTopicCommand() *cobra.Command {

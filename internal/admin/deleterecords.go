@@ -11,7 +11,8 @@ import (
 )
 
 // DeletionPolicy explains a POLICY_VIOLATION, for which the response has no message.
-const DeletionPolicy = "records can be deleted only if the topic's cleanup.policy includes delete, and it is not a mirror"
+const DeletionPolicy = "records can be deleted only if the topic's cleanup.policy includes delete, " +
+	"and it is not a mirror or protected (see weir topic unprotect)"
 
 // Deletion is the result of DeleteRecords for one partition.
 type Deletion struct {

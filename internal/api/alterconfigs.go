@@ -42,14 +42,14 @@ func (h *AlterConfigs) Handle(ctx context.Context, c *Call, r kmsg.Request) wire
 		return reply(errorResponse(r, refuse(kerr.InvalidRequest, message)))
 	}
 	own := map[int]error{} // what is decided here, by place in the request; nil: done
+	committed := h.committedImage(ctx, r)
 	switch req := r.(type) {
 	case *kmsg.AlterConfigsRequest:
 		rest := *req
 		rest.Resources = nil
 		for i, x := range req.Resources {
-			if err := h.check(x.ResourceType, x.ResourceName, func(map[string]string) (map[string]string, error) {
-				return replaced(x.Configs), nil
-			}); err != nil {
+			edit := func(map[string]string) (map[string]string, error) { return replaced(x.Configs), nil }
+			if err := h.check(c, committed, configResource{x.ResourceType, x.ResourceName}, edit); err != nil {
 				own[i] = err
 			} else {
 				rest.Resources = append(rest.Resources, x)
@@ -83,7 +83,7 @@ func (h *AlterConfigs) Handle(ctx context.Context, c *Call, r kmsg.Request) wire
 				own[i] = h.changeLoggers(&x, loggers[x.ResourceName] > 1, req.ValidateOnly)
 				continue
 			}
-			if err := h.checkIncremental(&x); err != nil {
+			if err := h.checkIncremental(c, committed, &x); err != nil {
 				own[i] = err
 			} else {
 				rest.Resources = append(rest.Resources, x)
@@ -125,10 +125,18 @@ func countBrokerResources(r kmsg.Request) int {
 	return counts[kmsg.ConfigResourceTypeBroker]
 }
 
-// check refuses the configuration of another broker, and what is not valid for
+// check refuses what this node can tell to be invalid or forbidden.
+func (h *AlterConfigs) check(c *Call, committed func() *image.Image, r configResource, edit configEdit) error {
+	if err := h.checkBroker(r.kind, r.name, edit); err != nil {
+		return err
+	}
+	return h.checkProtected(c, committed, r, edit)
+}
+
+// checkBroker refuses the configuration of another broker, and what is not valid for
 // this one. after tells what the values would be; nil is for a request that the
 // controller refuses.
-func (h *AlterConfigs) check(kind kmsg.ConfigResourceType, name string, after func(current map[string]string) (map[string]string, error)) error {
+func (h *AlterConfigs) checkBroker(kind kmsg.ConfigResourceType, name string, after configEdit) error {
 	if kind != kmsg.ConfigResourceTypeBroker || h.Configs == nil {
 		return nil
 	}
@@ -172,12 +180,16 @@ func replaced(configs []kmsg.AlterConfigsRequestResourceConfig) map[string]strin
 
 // changed are the values after an IncrementalAlterConfigs; nil when it is not
 // well formed.
-func changed(current map[string]string, ops []kmsg.IncrementalAlterConfigsRequestResourceConfig) (map[string]string, error) {
+func changed(current map[string]string, q *kmsg.IncrementalAlterConfigsRequestResource) (map[string]string, error) {
+	scope := config.ScopeBroker
+	if q.ResourceType == kmsg.ConfigResourceTypeTopic {
+		scope = config.ScopeTopic
+	}
 	values, seen := maps.Clone(current), map[string]bool{}
 	if values == nil {
 		values = map[string]string{}
 	}
-	for _, op := range ops {
+	for _, op := range q.Configs {
 		if seen[op.Name] || op.Value == nil && op.Op != kmsg.IncrementalAlterConfigOpDelete {
 			return nil, nil
 		}
@@ -192,7 +204,7 @@ func changed(current map[string]string, ops []kmsg.IncrementalAlterConfigsReques
 			if v, ok := current[op.Name]; ok {
 				old = &v
 			}
-			v, err := config.AlterList(config.ScopeBroker, op.Name, old, *op.Value, op.Op == kmsg.IncrementalAlterConfigOpSubtract)
+			v, err := config.AlterList(scope, op.Name, old, *op.Value, op.Op == kmsg.IncrementalAlterConfigOpSubtract)
 			if err != nil {
 				return nil, err
 			}

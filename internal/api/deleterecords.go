@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/config"
+	"weir/internal/metadata/policy"
 	"weir/internal/protocol/wire"
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
@@ -20,8 +21,6 @@ type DeleteRecords struct {
 	Images   Images
 	Replicas Replicas
 	Clock    clock.Clock
-	// HasRegistry means that this node serves the schema registry.
-	HasRegistry bool
 }
 
 // Key is DeleteRecords.
@@ -78,8 +77,11 @@ func (h *DeleteRecords) prepare(topic string, q *kmsg.DeleteRecordsRequestTopicP
 	if !ok {
 		return nil, 0, errUnknownPartition
 	}
-	if config.HoldsState(topic) || h.HasRegistry && topic == config.RegistryTopic {
+	if config.HoldsState(topic) {
 		return nil, 0, kerr.InvalidTopicException // brokers rebuild their state from these records
+	}
+	if !policy.MayTrim(img, topic) {
+		return nil, 0, kerr.PolicyViolation
 	}
 	replica, err := find(img, h.Replicas, t, q.Partition)
 	if err != nil {

@@ -63,6 +63,9 @@ func (h *DescribeConfigs) Handle(ctx context.Context, c *Call, r kmsg.Request) w
 		const filteredKeyCost = 32
 		filtered := int64(len(entries) - len(row.Configs))
 		row.Configs = append(row.Configs, mirrorState(img, req, q)...)
+		for _, e := range listProtections(img, q) {
+			row.Configs = append(row.Configs, configRow(req, e))
+		}
 		if err := c.Conn.Reserve(wire.PrepareResponse(&row).Total() + filtered*filteredKeyCost); err != nil {
 			return refuseConfigs(req, err)
 		}
@@ -104,7 +107,8 @@ func (h *DescribeConfigs) entries(img *image.Image, broker brokerEntries, q *kms
 			return nil, kerr.UnknownTopicOrPartition
 		}
 		entries := eff.DescribeTopic(img.Configs(image.ResourceTopic, q.ResourceName))
-		return appendReports(entries, append(mirrorSummary(img, t), broker.reports.topic...), q.ConfigNames, t)
+		reports := append(mirrorSummary(img, t), reportProtection(img))
+		return appendReports(entries, append(reports, broker.reports.topic...), q.ConfigNames, t)
 	case kmsg.ConfigResourceTypeBroker:
 		if q.ResourceName == "" {
 			return broker.defaults(), nil

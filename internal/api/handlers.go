@@ -51,8 +51,6 @@ type Node struct {
 	Cores int
 	// ValidateSecurity, see AlterConfigs.
 	ValidateSecurity func(values map[string]string, perBroker bool) error
-	// CheckRegistryDeletion is nil without a schema registry; see DeleteTopics.
-	CheckRegistryDeletion func(context.Context) error
 	// Quotas may be nil.
 	Quotas *clients.Quotas
 	// TokenSecret is delegation.token.secret.key, empty if tokens are disabled.
@@ -120,7 +118,7 @@ func (n *Node) BrokerTable() *Table {
 		},
 		&DescribeTopicPartitions{Images: n.Images, MaxPartitions: n.MaxPartitions},
 		&OffsetForLeaderEpoch{Images: n.Images, Replicas: n.Replicas},
-		&DeleteRecords{Images: n.Images, Replicas: n.Replicas, Clock: n.Clock, HasRegistry: n.CheckRegistryDeletion != nil},
+		&DeleteRecords{Images: n.Images, Replicas: n.Replicas, Clock: n.Clock},
 		&DescribeProducers{Images: n.Images, Replicas: n.Replicas},
 		&DescribeConfigs{Images: n.Images, Configs: n.Configs, NodeID: n.NodeID, Loggers: n.Loggers, Reports: n.Reports},
 		&ListConfigResources{Images: n.Images},

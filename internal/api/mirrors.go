@@ -56,19 +56,20 @@ func mirrorEdits(q *kmsg.IncrementalAlterConfigsRequestResource) (edits []mirror
 }
 
 // checkIncremental is check, except that only the controller validates mirrors. One that cannot would store any value.
-func (h *AlterConfigs) checkIncremental(q *kmsg.IncrementalAlterConfigsRequestResource) error {
+func (h *AlterConfigs) checkIncremental(
+	c *Call, committed func() *image.Image, q *kmsg.IncrementalAlterConfigsRequestResource,
+) error {
 	edits, only := mirrorEdits(q)
 	if len(edits) > 0 && h.Leader != nil {
 		if err := h.Images.Image().CheckMirrorSupport(h.Leader()); err != nil {
 			return refuse(kerr.PolicyViolation, err.Error())
 		}
 	}
-	if only {
+	if only || changesProtection(q) {
 		return nil
 	}
-	return h.check(q.ResourceType, q.ResourceName, func(current map[string]string) (map[string]string, error) {
-		return changed(current, q.Configs)
-	})
+	edit := func(current map[string]string) (map[string]string, error) { return changed(current, q) }
+	return h.check(c, committed, configResource{q.ResourceType, q.ResourceName}, edit)
 }
 
 // refuseMirror returns the error with which a transaction may not add a partition of this topic, or nil. Clients retry the one

@@ -92,7 +92,10 @@ func TestEnvelope(t *testing.T) {
 	o := new(obedient)
 	h := &Envelope{}
 	h.Bind(NewTable(slog.New(slog.DiscardHandler), h,
-		&AlterConfigs{Forward: Forward{Clock: clock.System{}, API: kmsg.IncrementalAlterConfigs, Controller: o}}, &Forward{Clock: clock.System{}, API: kmsg.CreateTopics, Controller: deaf{}}))
+		&AlterConfigs{Forward: Forward{
+			Clock: clock.System{}, API: kmsg.IncrementalAlterConfigs, Controller: o, Images: newRig(t, 1, 1).images,
+		}},
+		&Forward{Clock: clock.System{}, API: kmsg.CreateTopics, Controller: deaf{}}))
 	send := func(req kmsg.Request) *kmsg.EnvelopeResponse {
 		return h.Handle(t.Context(), raftCall(), enveloped(req)).(wire.Message).Response.(*kmsg.EnvelopeResponse)
 	}

@@ -162,6 +162,9 @@ func (h *AlterConfigs) guardIncremental(
 	rows := withholdChanges(h, queues, &req.Resources, func(q *kmsg.IncrementalAlterConfigsRequestResource) configResource {
 		return configResource{q.ResourceType, q.ResourceName}
 	}, incrementalValues, func(q *kmsg.IncrementalAlterConfigsRequestResource) error {
+		if changesProtection(q) {
+			return c.checkProtectionEdits(q)
+		}
 		if c.isLinkWork(committed, q) {
 			return nil
 		}

@@ -128,9 +128,6 @@ func (b *Broker) openNetwork() error {
 	if b.authorizer != nil {
 		node.Authorizer = b.authorizer
 	}
-	if b.registry != nil {
-		node.CheckRegistryDeletion = b.registry.CheckDeletion
-	}
 	err := node.Configure(s, n)
 	if err != nil {
 		return err

@@ -44,6 +44,7 @@ type effect struct {
 // elsewhere names the file that proves the effect of a key which is not one of these parts.
 func elsewhere() map[string]string {
 	const tls, tiering = "../security/tlsconfig/source_test.go", "../tier/manager/manager_test.go"
+	const rules = "../metadata/controller/policy_test.go"
 	return map[string]string{
 		"unclean.leader.election.enable":                 "../metadata/controller/testdata/unclean_dynamic.txt",
 		"replica.alter.log.dirs.io.max.bytes.per.second": "../replication/throttle_test.go",
@@ -75,6 +76,16 @@ func elsewhere() map[string]string {
 		"ssl.truststore.location":                        tls,
 		"ssl.truststore.password":                        tls,
 		"ssl.truststore.type":                            tls,
+
+		"weir.topic.rule.max.insync.replicas": rules,
+		"weir.topic.rule.max.partitions":      rules,
+		"weir.topic.rule.max.replicas":        rules,
+		"weir.topic.rule.max.retention.ms":    rules,
+		"weir.topic.rule.min.insync.replicas": rules,
+		"weir.topic.rule.min.partitions":      rules,
+		"weir.topic.rule.min.replicas":        rules,
+		"weir.topic.rule.min.retention.ms":    rules,
+		"weir.topic.rule.name.pattern":        rules,
 
 		"errors.deadletterqueue.auto.create.topics.enable": "../../test/process/cluster/deadletters_test.go",
 		"errors.deadletterqueue.topic.name.prefix":         "../../test/process/cluster/deadletters_test.go",

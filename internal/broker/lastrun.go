@@ -6,6 +6,7 @@ import (
 	"weir/internal/metadata/controller"
 	"weir/internal/metadata/format"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/policy"
 	"weir/internal/storage/checkpoint"
 )
 
@@ -32,6 +33,9 @@ func (b *Broker) findPreviousEpoch() int64 {
 func (b *Broker) listRegisteredFeatures() []image.FeatureRange {
 	img := b.image()
 	features := format.Registered(b.served(), img)
+	if b.o.Static.Registry() {
+		features = append(features, policy.RegistryFeature())
+	}
 	if b.lostPowerWhileFlushing(img) {
 		features = append(features, controller.FlushedFeature())
 	}

@@ -39,9 +39,6 @@ func (b *Broker) openZooKeeper() error {
 	if b.authorizer != nil {
 		node.Authorizer, o.Policy = b.authorizer, b.authorizer.Policy()
 	}
-	if b.registry != nil {
-		node.CheckRegistryDeletion = b.registry.CheckDeletion
-	}
 	o.Admin = node.Admin("zookeeper-listener").Do
 	backend := view.New(o)
 	b.quorum.Subscribe(backend)

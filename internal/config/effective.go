@@ -35,6 +35,11 @@ func NewEffective(static *Static, clusterDefault, perBroker map[string]string) *
 	return e
 }
 
+// WithDynamic returns the configuration that this node would have with other dynamic configs.
+func (e *Effective) WithDynamic(clusterDefault, perBroker map[string]string) *Effective {
+	return NewEffective(e.static, clusterDefault, perBroker)
+}
+
 // overlay sets dynamic values; a dynamic log.retention.ms also takes the effect of a static log.retention.hours away.
 func (e *Effective) overlay(dynamic map[string]string) {
 	for name, v := range dynamic {

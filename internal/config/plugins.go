@@ -58,6 +58,10 @@ func (k *Key) pluginRefusal(value string) string {
 	if k.Name == keyAuthorizer {
 		return "Weir runs no Java classes, so the rules of this authorizer would not be enforced; for ACLs write " + standardAuthorizer
 	}
+	if strings.HasSuffix(k.Name, ".policy.class.name") {
+		return "Weir runs no Java classes, so " + harm + "; remove the setting, and store rules for topics " +
+			"(weir.topic.rule.*) with weir cluster set"
+	}
 	return "Weir runs no Java classes, so " + harm + "; remove the setting to run without it"
 }
 

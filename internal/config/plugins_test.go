@@ -12,7 +12,7 @@ func TestSettingsThatCannotBeHonouredAreRefused(t *testing.T) {
 		"authorizer.class.name=kafka.security.authorizer.AclAuthorizer": "ZooKeeper; write " + standardAuthorizer,
 
 		"authorizer.class.name=x.Y":                           "ACLs",
-		"create.topic.policy.class.name=x.Y":                  "Java",
+		"create.topic.policy.class.name=x.Y":                  "weir.topic.rule.",
 		"alter.config.policy.class.name=x.Y":                  "Java",
 		"client.quota.callback.class=x.Y":                     "Java",
 		"principal.builder.class=x.Y":                         "Java",

@@ -54,7 +54,7 @@ func (f *goFile) findConfigInCore() []Problem {
 	var out []Problem
 	if !slices.Contains([]string{
 		"internal/metadata/controller", "internal/metadata/mirror", "internal/metadata/racks", "internal/mirror/plan",
-		"internal/zookeeper/znodes", "internal/zookeeper/convert",
+		"internal/zookeeper/znodes", "internal/zookeeper/convert", "internal/metadata/policy",
 	}, f.pkg) {
 		for _, spec := range f.ast.Imports {
 			if strings.Trim(spec.Path.Value, `"`) == path {

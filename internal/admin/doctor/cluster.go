@@ -58,6 +58,7 @@ type Cluster struct {
 	Notices       map[notice.Kind]map[string]Notice // by kind and subject
 	Libraries     software.Connections              // of all brokers
 	Registries    map[int32]*registry.Health
+	Policy        admin.Policy
 	Unready       []Unready
 	Disabled      []string // features that are off although every live broker supports them
 	Disputes      []Dispute

@@ -81,6 +81,7 @@ func Collect(ctx context.Context, c *client.Client, o Options) (*Cluster, error)
 	read("the settings of each node", r.readNodeSettings)
 	read("remote storage", r.remoteUsage)
 	read("mirrors", r.mirrors)
+	read("protections and rules", r.readPolicy)
 	read("features", r.features)
 	read("reassignments", r.reassignments)
 	if !o.Quick {

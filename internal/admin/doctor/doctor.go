@@ -46,7 +46,7 @@ var checks = []func(*Cluster) []Finding{
 	lostRecords, droppedRecords, repairedRecords, strayFolders, unreadDirs, disabledFeatures,
 	weakDefaultAcks, unmetMinimum, slowFailover, unreachableSizes, uncreatableOffsets,
 	deletedUnread, missedTombstones, missingTopics, emptySubscriptions, slowRebalances, laggingGroups, idleMembers,
-	hotPartitions, outlastedRetention,
+	hotPartitions, outlastedRetention, unenforcedPolicy, topicsOutsideRules,
 	differingSettings, ignoredLines, unsafeDefaults,
 	unknownNotices,
 }

@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/config"
 	"weir/internal/metadata/mirror"
+	"weir/internal/metadata/policy"
 )
 
 type resource struct {
@@ -77,7 +78,7 @@ func showConfig(kind kmsg.ConfigResourceType, key string, value *string) string 
 		scope = config.ScopeClientMetrics
 	}
 	text := valueOr(value, "")
-	if kind != kmsg.ConfigResourceTypeBrokerLogger && !mirror.IsPublic(key) {
+	if kind != kmsg.ConfigResourceTypeBrokerLogger && !mirror.IsPublic(key) && !policy.IsKey(key) {
 		key, text = config.Redact(scope, key, text)
 	}
 	if value == nil {

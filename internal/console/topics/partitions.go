@@ -23,7 +23,8 @@ const refreshInterval = 2 * time.Second
 type state struct {
 	*Topic
 	storage    storage
-	tiers      *tiers          // nil unless the topic is tiered
+	tiers      *tiers // nil unless the topic is tiered
+	protection string
 	mirror     *mirror.Summary // nil unless the topic is known to be one
 	minISR     int             // 0 if unknown
 	starts     map[int32]admin.Offset
@@ -40,6 +41,7 @@ func loadState(r *web.Request, t *Topic, partitions []Partition) *state {
 	wg.Go(func() { s.ends = t.logEnds(r.Ctx, r.Client, partitions) })
 	wg.Go(func() { s.minISR = loadMinISR(r, t) })
 	wg.Go(func() { s.tiers = loadTiers(r, t, partitions) })
+	wg.Go(func() { s.protection = loadProtection(r, t) })
 	wg.Go(func() { s.mirror = loadMirror(r, t) })
 	wg.Wait()
 	return s
@@ -111,7 +113,7 @@ func partitionsPage(r *web.Request) (web.Page, error) {
 		ui.Stats(append([]ui.Stat{status, {Label: "Partitions", Value: ui.Number(len(t.Partitions))}, factor,
 			{Label: "Records", Value: ui.NumberOrDash(offsetSpan(s.starts, s.watermarks)), Note: "at most, counted by offsets"},
 			{Label: s.tiers.sizeTitle(), Value: ui.SizeOrDash(summary.size), Note: "of one replica each"}}, s.tiers.totals()...)...),
-		s.mirrorNotice(), s.storage.progress(t),
+		s.mirrorNotice(), renderProtection(s.protection), s.storage.progress(t),
 		ui.CardWith("Partitions", h.Span(h.Class("muted watermark-key"), g.Text("High watermark")), s.table(r).Render(t.Partitions)),
 		s.storage.note(), s.tiers.note(),
 		h.P(h.Class("muted small"), g.Text("Topic id "), ui.Code(t.ID.String())),

@@ -65,6 +65,7 @@ func (c *Core) alterEach(s Step, named []image.Resource, validateOnly bool, alte
 	}
 	var recs []records.Versioned
 	refusals := make([]*Error, len(named))
+	checked := s.Image
 	for i, res := range named {
 		if seen[res] > 1 {
 			refusals[i] = refuse(kerr.InvalidRequest, "Each resource must appear at most once.")
@@ -72,7 +73,12 @@ func (c *Core) alterEach(s Step, named []image.Resource, validateOnly bool, alte
 		}
 		var changed []records.Versioned
 		changed, refusals[i] = alter(i)
-		recs = append(recs, changed...)
+		if refusals[i] == nil {
+			checked, refusals[i] = c.checkConfigPolicy(s, checked, res, changed)
+		}
+		if refusals[i] == nil {
+			recs = append(recs, changed...)
+		}
 	}
 	recs = append(recs, clearELR(s.Image, recs)...)
 	if validateOnly {
@@ -104,6 +110,9 @@ func (c *Core) incremental(s Step, res image.Resource, configs []kmsg.Incrementa
 		return nil, err
 	}
 	slices.SortFunc(ops, func(a, b configOp) int { return strings.Compare(a.key, b.key) })
+	if res == (image.Resource{Type: image.ResourceBroker}) && slices.ContainsFunc(ops, isProtectionOp) {
+		return alterProtections(s.Image, ops)
+	}
 	return c.alterWithMirrors(s, res, ops)
 }
 
@@ -257,7 +266,7 @@ func (c *Core) alterResource(img *image.Image, res image.Resource, ops []configO
 	if err := c.o.Config.Validate(res, after); err != nil {
 		return nil, invalidConfig(err)
 	}
-	if err := checkTiering(res, current, after); err != nil {
+	if err := cmp.Or(checkTiering(res, current, after), checkPolicyKeys(res, ops, after)); err != nil {
 		return nil, err
 	}
 	return recs, nil

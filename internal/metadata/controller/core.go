@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/config"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/policy"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 	"weir/internal/quota"
@@ -31,13 +32,8 @@ type ConfigRules interface {
 	// DescribeTopic returns every setting of a topic by name, with its source, given the dynamic values of this node, the
 	// cluster-wide ones and the topic's own.
 	DescribeTopic(node, cluster, topic map[string]string) []kmsg.CreateTopicsResponseTopicConfig
-}
-
-// CreateTopicPolicy is Kafka's create.topic.policy.class.name.
-type CreateTopicPolicy interface {
-	// ValidateCreate refuses a topic by returning an error, which answers POLICY_VIOLATION. With manual assignments partitions and
-	// replication factor are -1 and assignments holds the replicas; otherwise assignments is nil.
-	ValidateCreate(topic string, partitions int32, replicationFactor int16, assignments map[int32][]int32, configs map[string]string) error
+	// Resolve puts the stored configs of the cluster and of one broker over this node's file.
+	Resolve(cluster, broker map[string]string) policy.Defaults
 }
 
 // Options configures a Core. Intervals are in milliseconds; an interval of 0 or less turns that duty off.
@@ -76,7 +72,6 @@ type Options struct {
 	Tokens   TokenOptions
 
 	Config ConfigRules
-	Policy CreateTopicPolicy // nil: none
 }
 
 // Core is the controller's logic with its soft state. One goroutine uses it.

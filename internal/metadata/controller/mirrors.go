@@ -13,6 +13,7 @@ import (
 
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
+	"weir/internal/metadata/policy"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 )
@@ -253,6 +254,9 @@ func (m *mirrorChange) storeTopic(next *mirror.Topic) error {
 func (m *mirrorChange) beginReversal(t *image.Topic) error {
 	if err := m.checkNodes(); err != nil {
 		return err
+	}
+	if err := policy.CheckReversal(m.step.Image, t.Name); err != nil {
+		return violation(err)
 	}
 	m.raiseEpochs(t)
 	return m.edit(mirror.Retire(m.delta.Image().NextProducerID()))

@@ -9,6 +9,7 @@ import (
 	"weir/internal/config"
 	"weir/internal/metadata/controller/placement"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/policy"
 	"weir/internal/protocol/records"
 )
 
@@ -43,6 +44,9 @@ func (c *Core) CreatePartitions(s Step, req *kmsg.CreatePartitionsRequest) Resul
 			if err = checkOwnPartitions(s.Image, rt.Topic); err == nil {
 				added, err = c.addPartitions(s, d.Image(), rt)
 			}
+		}
+		if err == nil {
+			err = checkCountRules(s.Image, rt.Topic, policy.Partitions, int(rt.Count)-len(added), int(rt.Count))
 		}
 		if err == nil {
 			err = s.takeMutations(len(added))

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/policy"
 	"weir/internal/protocol/records"
 	"weir/internal/storage/checkpoint"
 )
@@ -60,6 +61,9 @@ func (m *moveBatch) add(name checkpoint.TopicPartition, target []int32) *Error {
 		e, err = moveCancelled{}, m.core.checkCancel(m.img, t, name.Partition, p)
 	} else {
 		e, err = moveStarted{target}, checkMove(m.img, p, target, m.factorMayChange)
+		if err == nil {
+			err = checkCountRules(m.img, t.Name, policy.Replicas, len(targetOf(p)), len(target))
+		}
 	}
 	if err != nil {
 		return err

@@ -199,7 +199,7 @@ func short(u uuid.UUID) string {
 func dir(broker, n int) uuid.UUID { return uuid.UUID{0: 0xd, 14: byte(broker), 15: byte(n)} }
 
 // rules is a small stand-in for package config.
-type rules struct{}
+type rules struct{ ConfigRules }
 
 func (rules) Validate(_ image.Resource, values map[string]string) error {
 	for k, v := range values {

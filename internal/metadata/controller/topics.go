@@ -1,8 +1,8 @@
 package controller
 
 import (
+	"cmp"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 
@@ -12,6 +12,7 @@ import (
 	"weir/internal/config"
 	"weir/internal/metadata/controller/placement"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/policy"
 	"weir/internal/metadata/racks"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
@@ -145,8 +146,10 @@ func (c *Core) createTopic(s Step, img *image.Image, rt *kmsg.CreateTopicsReques
 	if err != nil {
 		return nil, none, err
 	}
-	if err := c.policy(rt, parts, configs); err != nil {
-		return nil, none, err
+	if mirrored == nil {
+		if err := c.checkCreationRules(img, rt.Topic, parts, configs); err != nil {
+			return nil, none, err
+		}
 	}
 	id := uuid.Random(s.Rand)
 	topic := records.NewTopicRecord()
@@ -342,24 +345,6 @@ func checkAssignment(img *image.Image, replicas []int32, factor int) *Error {
 	return checkRacks(img, replicas)
 }
 
-func (c *Core) policy(rt *kmsg.CreateTopicsRequestTopic, parts []*image.Partition, configs map[string]string) *Error {
-	if c.o.Policy == nil {
-		return nil
-	}
-	n, factor := int32(len(parts)), int16(len(parts[0].Replicas))
-	var manual map[int32][]int32
-	if len(rt.ReplicaAssignment) > 0 {
-		n, factor, manual = -1, -1, map[int32][]int32{}
-		for i, p := range parts {
-			manual[int32(i)] = slices.Clone(p.Replicas)
-		}
-	}
-	if err := c.o.Policy.ValidateCreate(rt.Topic, n, factor, manual, maps.Clone(configs)); err != nil {
-		return refuse(kerr.PolicyViolation, "%s", err.Error())
-	}
-	return nil
-}
-
 // DeleteTopics deletes topics by name or, from v6 on, by id. Whoever calls it has resolved what the client may see.
 func (c *Core) DeleteTopics(s Step, req *kmsg.DeleteTopicsRequest) Result {
 	resp := kmsg.NewPtrDeleteTopicsResponse()
@@ -398,7 +383,8 @@ func (c *Core) DeleteTopics(s Step, req *kmsg.DeleteTopicsRequest) Result {
 			err = refuse(kerr.InvalidRequest, "The provided topic name maps to an ID that was already supplied.")
 		case err == nil:
 			answer.Topic, answer.TopicID = &t.Name, t.ID
-			if err = checkTieredDeletion(s.Image, t); err == nil {
+			err = cmp.Or(violation(policy.CheckDeletion(s.Image, t.Name)), checkTieredDeletion(s.Image, t))
+			if err == nil {
 				err = s.takeMutations(t.NumPartitions())
 			}
 		}

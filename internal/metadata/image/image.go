@@ -57,6 +57,7 @@ type Image struct {
 	placed      sorted.Map[int32, partitionSet] // the partitions of each broker, and the sets of index.go
 	partitions  int
 	mirrors     mirror.Set
+	protections sorted.Map[string, string]
 	losses      sorted.Map[PartitionID, Losses]
 	lostBelow   int64
 	latestMs    int64 // the highest TimestampMs since the snapshot

@@ -3,6 +3,7 @@ package image
 import (
 	"fmt"
 	"maps"
+	"strings"
 
 	"weir/internal/base/sorted"
 	"weir/internal/metadata/mirror"
@@ -256,6 +257,10 @@ func (d *Delta) config(r *records.ConfigRecord) {
 	if res == (Resource{Type: ResourceBroker}) && mirror.IsKey(r.Name) {
 		d.next.mirrors = d.next.mirrors.With(mirror.Edit{Key: r.Name, Value: r.Value})
 		d.changed.touchMirrors(r.Name)
+		return
+	}
+	if res == (Resource{Type: ResourceBroker}) && strings.HasPrefix(r.Name, ProtectionPrefix) {
+		d.next.setProtection(r.Name, r.Value)
 		return
 	}
 	m := maps.Clone(d.next.Configs(res.Type, res.Name))

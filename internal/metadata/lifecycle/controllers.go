@@ -12,6 +12,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/policy"
 	"weir/internal/protocol/uuid"
 )
 
@@ -56,9 +57,9 @@ func (o *ControllerOptions) due(i *image.Image) bool {
 	return i.Features().ControllerRegistrations() && (!ok || c.Incarnation != o.Incarnation)
 }
 
-// withMirrors adds what only registrations say: clients cannot finalize it, so ApiVersions does not list it.
-func withMirrors(features []image.FeatureRange) []image.FeatureRange {
-	return append(slices.Clip(features), image.MirrorFeature())
+// withOwnFeatures adds what only registrations say: clients cannot finalize it, so ApiVersions does not list it.
+func withOwnFeatures(features []image.FeatureRange) []image.FeatureRange {
+	return append(slices.Clip(features), image.MirrorFeature(), policy.Feature())
 }
 
 // register returns the pause before the next attempt, or 0 when none is needed.
@@ -70,7 +71,7 @@ func (o *ControllerOptions) register(ctx context.Context) (pause time.Duration, 
 		l.Name, l.Host, l.Port, l.SecurityProtocol = e.Name, e.Host, e.Port, e.Protocol
 		req.Listeners = append(req.Listeners, l)
 	}
-	for _, f := range withMirrors(o.Features) {
+	for _, f := range withOwnFeatures(o.Features) {
 		n := kmsg.NewControllerRegistrationRequestFeature()
 		n.Name, n.MinSupportedVersion, n.MaxSupportedVersion = f.Name, f.Min, f.Max
 		req.Features = append(req.Features, n)

@@ -255,7 +255,7 @@ func (l *Lifecycle) register(ctx context.Context) (time.Duration, error) {
 		n.Name, n.Host, n.Port, n.SecurityProtocol = e.Name, e.Host, e.Port, e.Protocol
 		req.Listeners = append(req.Listeners, n)
 	}
-	for _, f := range withMirrors(l.o.Features()) {
+	for _, f := range withOwnFeatures(l.o.Features()) {
 		n := kmsg.NewBrokerRegistrationRequestFeature()
 		n.Name, n.MinSupportedVersion, n.MaxSupportedVersion = f.Name, f.Min, f.Max
 		req.Features = append(req.Features, n)

@@ -5,6 +5,7 @@ import (
 
 	"weir/internal/config"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/policy"
 )
 
 // ConfigRules tells the controller core what configuration keys mean.
@@ -47,6 +48,11 @@ func (r *ConfigRules) Default(res image.Resource, key string) string {
 		return v
 	}
 	return r.defaults[key]
+}
+
+// Resolve puts the stored configs of the cluster and of one broker over this node's file.
+func (r *ConfigRules) Resolve(cluster, broker map[string]string) policy.Defaults {
+	return r.base.WithDynamic(cluster, broker)
 }
 
 // DescribeTopic lists a topic's configuration for the answer to CreateTopics.

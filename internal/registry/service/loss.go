@@ -2,38 +2,17 @@ package service
 
 import (
 	"context"
-	"fmt"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/config"
 	"weir/internal/metadata/image"
-	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/uuid"
 	"weir/internal/registry"
 )
 
 // DeletedKey is the name under which DescribeConfigs returns WasDeleted.
 const DeletedKey = "weir.registry.topic.deleted"
-
-// CheckDeletion refuses the deletion of the topic, unless it is known to hold no schemas, or is a paused mirror.
-func (s *Service) CheckDeletion(ctx context.Context) error {
-	advice := "To delete it anyway, first delete all subjects permanently, or restart the brokers without " + config.KeyRegistryListener
-	if img := s.o.Images.Image(); isMirror(img) {
-		if m := img.MirrorOf(registry.Topic); m.State == mirror.Paused || m.State == mirror.Mirroring && !img.Mirrors().Copies(m) {
-			return nil
-		}
-		advice = "If the source still has them, pause this mirror with weir mirror --pause, and then delete it"
-	}
-	switch state, err := s.CatchUp(ctx); {
-	case err != nil:
-		return fmt.Errorf("the schema registry cannot tell whether topic %s holds schemas: %w. %s", registry.Topic, err, advice)
-	case state.Stats().Schemas > 0 && !s.WasDeleted():
-		return fmt.Errorf("topic %s holds the registry's schemas, without which records cannot be decoded. %s", registry.Topic, advice)
-	}
-	return nil
-}
 
 // WasDeleted reports whether this broker serves the schemas of a deleted topic. It does so until a new topic has records,
 // because any client may create an empty one.

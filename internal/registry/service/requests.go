@@ -150,7 +150,12 @@ func (s *Service) setConfigs(ctx context.Context, values map[string]string) erro
 			Name: key, Op: kmsg.IncrementalAlterConfigOpSet, Value: new(values[key]),
 		})
 	}
-	req := &kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{topic}}
+	return s.alterConfigs(ctx, topic)
+}
+
+func (s *Service) alterConfigs(ctx context.Context, resource kmsg.IncrementalAlterConfigsRequestResource) error {
+	req := &kmsg.IncrementalAlterConfigsRequest{Version: 1}
+	req.Resources = append(req.Resources, resource)
 	res, err := as[*kmsg.IncrementalAlterConfigsResponse](s.o.Controller.Do(ctx, req))
 	switch {
 	case err != nil:

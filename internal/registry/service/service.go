@@ -100,6 +100,7 @@ func (s *Service) Run(ctx context.Context) {
 	var tasks clock.WaitGroup
 	tasks.Go(s.o.Clock, func() { s.runCatchUps(ctx) })
 	tasks.Go(s.o.Clock, func() { s.runInspections(ctx) })
+	tasks.Go(s.o.Clock, func() { s.runDeclarations(ctx) })
 	s.runReader(ctx)
 	s.mu.Lock()
 	nodes := s.mu.nodes

@@ -10,6 +10,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/policy"
 	"weir/internal/protocol/uuid"
 	"weir/internal/registry"
 )
@@ -24,14 +25,9 @@ const (
 
 // TopicConfigs returns the settings of a new topic.
 func TopicConfigs() map[string]string {
-	configs := requiredConfigs()
+	configs := policy.RegistryConfigs()
 	configs["max.message.bytes"] = "8388608" // the largest schema fits, however much of it is escaped
 	return configs
-}
-
-// requiredConfigs returns the settings without which the topic could lose acknowledged schemas.
-func requiredConfigs() map[string]string {
-	return map[string]string{"cleanup.policy": "compact", flushKey: "1", "unclean.leader.election.enable": "false"}
 }
 
 func (s *Service) topicConfig(img *image.Image) *config.Topic {
@@ -101,8 +97,9 @@ func (s *Service) checkOtherPartitions(ctx context.Context, img *image.Image) er
 	return nil
 }
 
+// correctSettings adopts a topic that something else has created. From then on the controller keeps the settings.
 func (s *Service) correctSettings(ctx context.Context, img *image.Image) error {
-	missing, stored := requiredConfigs(), img.Configs(image.ResourceTopic, registry.Topic)
+	missing, stored := policy.RegistryConfigs(), img.Configs(image.ResourceTopic, registry.Topic)
 	if maps.DeleteFunc(missing, func(key, value string) bool { return stored[key] == value }); len(missing) == 0 {
 		return nil
 	}
@@ -120,7 +117,7 @@ func (s *Service) correctSettings(ctx context.Context, img *image.Image) error {
 	return s.o.Controller.CatchUp(ctx)
 }
 
-// runInspections finds problems before a write does, and acts before retention or compaction can lose anything.
+// runInspections finds problems before a write does, and takes over a topic that another registry has left.
 func (s *Service) runInspections(ctx context.Context) {
 	for {
 		problem := ""

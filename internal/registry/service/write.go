@@ -24,7 +24,14 @@ func (s *Service) Write(ctx context.Context, decide func(*registry.State) ([]reg
 		return withCode(registry.Timeout, errors.New("earlier writes are still running"))
 	}
 	defer func() { s.writing <- struct{}{} }()
-	return withCode(registry.Timeout, s.retry(ctx, func() error { return s.tryWrite(ctx, decide) }))
+	if err := s.retry(ctx, func() error { return s.tryWrite(ctx, decide) }); err != nil {
+		return withCode(registry.Timeout, err)
+	}
+	// A client that has deleted the last schema may delete the topic next. The write has succeeded either way.
+	if err := s.updateDeclaration(ctx); err != nil {
+		s.logDeclarationFailure(err)
+	}
+	return nil
 }
 
 // tryWrite returns an error without a code only if it has appended nothing.
@@ -64,6 +71,9 @@ func (s *Service) tryWrite(ctx context.Context, decide func(*registry.State) ([]
 	records = append(records, decided...)
 	if err != nil || len(records) == 0 {
 		return withCode(registry.StoreFailed, err)
+	}
+	if err := s.declareEmpty(leading, l, false); err != nil {
+		return err
 	}
 	last, err := s.appendAt(replica, l.epoch, end, records)
 	if err != nil {

@@ -68,7 +68,9 @@ func Describe(ctx context.Context, s *short.Session, names []string) error {
 	}
 	mirrors, err := admin.ReadMirrors(ctx, s.Client, short.Unique(names)...)
 	failures := []error{err}
-	data := cli.Table{Columns: []string{"topic", "id", "replicas", "partitions", "settings", "tiers", "mirror"}}
+	data := cli.Table{Columns: []string{
+		"topic", "id", "replicas", "partitions", "settings", "tiers", "mirror", "protected",
+	}}
 	moves := readMoves(ctx, s, topics)
 	for i, t := range topics {
 		all, err := short.Settings(ctx, s.Client, client.TopicResource(t.Name))
@@ -87,10 +89,11 @@ func Describe(ctx context.Context, s *short.Session, names []string) error {
 		}
 		settings, err := short.SettingsTable(all, nil, false)
 		partitions, offsetsErr := partitionTable(ctx, s, t, moves)
-		failures = append(failures, err, offsetsErr)
+		protection, protectionErr := admin.ExplainProtection(ctx, s.Client, t.Name)
+		failures = append(failures, err, offsetsErr, protectionErr)
 		if s.IsData() {
 			data.Add(t.Name, t.ID.String(), t.ReplicationFactor(moves...), short.Objects(partitions), short.Objects(settings), short.Objects(tiers),
-				mirrorCell(mirrors[t.Name]))
+				mirrorCell(mirrors[t.Name]), protection != "")
 			continue
 		}
 		if i > 0 {
@@ -99,6 +102,9 @@ func Describe(ctx context.Context, s *short.Session, names []string) error {
 		s.Printf("Topic %s (id %s): %s, %s\n", t.Name, t.ID, short.Count(len(t.Partitions), "partition"), short.Count(t.ReplicationFactor(moves...), "replica"))
 		if m := mirrors[t.Name]; m != nil {
 			s.Printf("It is a mirror (%s) and refuses producers: see weir mirror --describe --name %s\n", m.Phase(), m.Link)
+		}
+		if protection != "" {
+			s.Printf("%s\n", protection)
 		}
 		if retention, expires := readRetention(all, nil); expires && retention.IsMisleading() {
 			s.Println(retention.Explain())

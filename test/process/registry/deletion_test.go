@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"weir/internal/metadata/policy"
+	"weir/internal/protocol/uuid"
 	"weir/test/harness/testnode"
 )
 
@@ -22,11 +24,13 @@ func TestDeletionIsRefused(t *testing.T) {
 	n := start(t, testnode.New(t, testnode.Options{}))
 	admin := n.Admin(t)
 	createTopic(t, n, 1)
-	_, err := admin.DeleteTopic(t.Context(), topic) // it has no schemas yet
-	must(t, err)
+	testnode.Until(t, testnode.Patience, "the deletion of a topic without schemas", func() error {
+		_, err := admin.DeleteTopic(t.Context(), topic)
+		return err
+	})
 	wantID(t, n, "a", 1)
 	for _, version := range []int16{1, 6} {
-		_, err = admin.CreateTopic(t.Context(), 1, 1, nil, "other")
+		_, err := admin.CreateTopic(t.Context(), 1, 1, nil, "other")
 		must(t, err)
 		versions := kversion.Stable()
 		versions.SetMaxKeyVersion(kmsg.DeleteTopics.Int16(), version)
@@ -54,17 +58,62 @@ func TestDeletionIsRefused(t *testing.T) {
 	must(t, err)
 }
 
-// startAndDelete returns a cluster whose broker 2 has served schema 1 until broker 3, which had no registry, deleted the topic.
-func startAndDelete(t *testing.T) *testnode.Cluster {
+// startMixed returns a cluster whose broker 2 serves schema 1, and whose broker 3 has no registry.
+func startMixed(t *testing.T) *testnode.Cluster {
 	broker := testnode.Member{Roles: testnode.BrokerOnly}
 	c := newCluster(t, testnode.Member{Roles: testnode.ControllerOnly}, broker, broker)
 	c.Node(1).Start(t)
 	wantID(t, start(t, c.Node(2)), "a", 1)
 	c.Node(3).Start(t)
+	return c
+}
+
+func deleteThrough(t *testing.T, n *testnode.Node) error {
 	req := kmsg.DeleteTopicsRequest{Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: new(topic)}}}
-	res, err := req.RequestWith(t.Context(), c.Node(3).Client(t).SeedBrokers()[0])
+	res, err := req.RequestWith(t.Context(), n.Client(t).SeedBrokers()[0])
 	must(t, err)
-	must(t, kerr.ErrorForCode(res.Topics[0].ErrorCode))
+	return kerr.ErrorForCode(res.Topics[0].ErrorCode)
+}
+
+func TestControllerProtectsTheTopic(t *testing.T) {
+	t.Parallel()
+	c := startMixed(t)
+	if err := deleteThrough(t, c.Node(3)); !errors.Is(err, kerr.PolicyViolation) {
+		t.Fatalf("got %v", err)
+	}
+	for setting, want := range map[string]int{
+		"cleanup.policy=delete": 1, "flush.messages=5": 1, "unclean.leader.election.enable=true": 1,
+		"delete.retention.ms=1000": 0,
+	} {
+		out := testnode.Weir(t, "", "configs", "--bootstrap-controller", c.Node(1).Controller,
+			"--alter", "--topic", topic, "--add-config", setting)
+		if out.Code != want {
+			t.Errorf("%s: %+v", setting, out)
+		}
+	}
+	c.Node(2).UnsetProp(t, "weir.registry.listener")
+	c.Node(2).Restart(t)
+	must(t, deleteThrough(t, c.Node(3)))
+}
+
+// declareEmpty lets a test do what Apache Kafka's nodes would allow, until the registry withdraws the declaration.
+func declareEmpty(t *testing.T, admin *kadm.Client) {
+	topics, err := admin.ListTopics(t.Context(), topic)
+	must(t, err)
+	mark := policy.EmptyMark(uuid.UUID(topics[topic].ID), topics[topic].Partitions[0].LeaderEpoch)
+	res, err := admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: policy.EmptyRegistryKey, Value: &mark}})
+	must(t, err)
+	must(t, res[0].Err)
+}
+
+// startAndDelete returns a cluster whose broker 2 has served schema 1 until the topic was deleted.
+func startAndDelete(t *testing.T) *testnode.Cluster {
+	c := startMixed(t)
+	admin := c.Node(2).Admin(t)
+	testnode.Until(t, testnode.Patience, "the deletion", func() error {
+		declareEmpty(t, admin)
+		return deleteThrough(t, c.Node(3))
+	})
 	c.Node(3).Stop(t)
 	return c
 }
@@ -100,12 +149,13 @@ func TestEmptiedTopicGetsTheHighestID(t *testing.T) {
 	must(t, checkSchema(t, n, 50, "a"))
 	admin := n.Admin(t)
 	testnode.Until(t, testnode.Patience, "the deletion", func() error { // the registry may restore the policy in between
+		declareEmpty(t, admin)
 		_, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{
 			{Name: "cleanup.policy", Value: new("delete")}, {Name: "retention.ms", Value: new("3600000")},
 		}, topic)
 		must(t, err)
 		res, err := admin.DeleteRecords(t.Context(), kadm.Offsets{topic: {0: {Topic: topic, At: 1}}})
-		if must(t, err); !errors.Is(res.Error(), kerr.InvalidTopicException) {
+		if must(t, err); !errors.Is(res.Error(), kerr.PolicyViolation) {
 			t.Fatalf("DeleteRecords returned %v", res)
 		}
 		starts, err := admin.ListStartOffsets(t.Context(), topic)

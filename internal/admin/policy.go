@@ -1,0 +1,90 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/admin/client"
+	"weir/internal/metadata/policy"
+)
+
+// Policy is a cluster's protections, and its rules for topics.
+type Policy struct {
+	// Supported is false if no broker knows protections. The other fields are then empty.
+	Supported    bool
+	Protections  []policy.Protection
+	Rules        policy.Rules
+	NonEnforcing []int32 // the nodes that run Apache Kafka or an older Weir
+}
+
+// ReadPolicy needs DESCRIBE_CONFIGS on the cluster.
+func ReadPolicy(ctx context.Context, c *client.Client) (Policy, error) {
+	brokers, err := c.NodeIDs(ctx, "describeCluster")
+	if err != nil {
+		return Policy{}, err
+	}
+	return ReadPolicyFrom(ctx, c, brokers)
+}
+
+// ReadPolicyFrom returns the policy from the first of the brokers that knows protections.
+func ReadPolicyFrom(ctx context.Context, c *client.Client, brokers []int32) (Policy, error) {
+	keys := append(policy.RuleKeys(), policy.ListKey)
+	for _, id := range brokers {
+		req := client.ConfigsRequest(keys, client.Resource{Type: kmsg.ConfigResourceTypeBroker})
+		resp, err := client.SendTo[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", id, req)
+		if err != nil {
+			return Policy{}, err
+		}
+		for _, row := range resp.Resources {
+			p, err := decodePolicy(row)
+			if err != nil || p.Supported {
+				return p, err
+			}
+		}
+	}
+	return Policy{}, nil
+}
+
+func decodePolicy(row kmsg.DescribeConfigsResponseResource) (Policy, error) {
+	values := client.ValuesOf(row)
+	nodes, supported := values[policy.ListKey]
+	if !supported {
+		return Policy{}, client.Refused(row.ErrorCode, row.ErrorMessage)
+	}
+	p := Policy{Supported: true, Rules: policy.ParseRules(values)}
+	for _, entry := range row.Configs {
+		if protection, ok := policy.ParseKey(entry.Name); ok {
+			p.Protections = append(p.Protections, protection)
+		}
+	}
+	if err := json.Unmarshal([]byte(nodes), &p.NonEnforcing); err != nil {
+		return Policy{}, fmt.Errorf("%s: %w", policy.ListKey, err)
+	}
+	return p, nil
+}
+
+// SetProtections stores or removes protections, all or none. It needs ALTER on the cluster.
+func SetProtections(ctx context.Context, c *client.Client, protections []policy.Protection, on bool) error {
+	var edits []kmsg.IncrementalAlterConfigsRequestResourceConfig
+	for _, p := range protections {
+		if on {
+			edits = append(edits, client.Set(p.Key(), policy.On))
+		} else {
+			edits = append(edits, client.Unset(p.Key()))
+		}
+	}
+	return c.Alter(ctx, client.Resource{Type: kmsg.ConfigResourceTypeBroker}, edits...)
+}
+
+// ExplainProtection says that a topic is protected, and how to lift that. It returns "" for other topics, and if the
+// client may not describe the topic's configs.
+func ExplainProtection(ctx context.Context, c *client.Client, topic string) (string, error) {
+	configs, err := c.TopicConfigs(ctx, client.AnyNode, []string{topic}, policy.TopicKey)
+	if configs == nil {
+		return "", err
+	}
+	return configs[topic][policy.TopicKey], nil
+}

@@ -1,0 +1,32 @@
+package topics
+
+import (
+	"context"
+
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
+)
+
+// loadProtection returns "" also if the viewer may not read the topic's configuration, or it is not available in time.
+func loadProtection(r *web.Request, t *Topic) string {
+	read := func(ctx context.Context, c *client.Client) (string, error) {
+		return admin.ExplainProtection(ctx, c, t.Name)
+	}
+	reason, err := web.Cached(r, "topics/protection "+t.Name, refreshInterval, read)
+	if err != nil {
+		return ""
+	}
+	return reason
+}
+
+func renderProtection(reason string) g.Node {
+	if reason == "" {
+		return nil
+	}
+	return ui.Notice(ui.Info, "This topic cannot be deleted", h.P(ui.Text(reason)))
+}

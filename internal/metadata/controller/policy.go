@@ -1,0 +1,144 @@
+package controller
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/metadata/image"
+	"weir/internal/metadata/mirror"
+	"weir/internal/metadata/policy"
+	"weir/internal/protocol/records"
+)
+
+// violation turns the result of a check of package policy into a refusal.
+func violation(err error) *Error {
+	if err == nil {
+		return nil
+	}
+	text := err.Error()
+	return refuse(kerr.PolicyViolation, "%s%s", strings.ToUpper(text[:1]), text[1:])
+}
+
+func rulesOf(img *image.Image) policy.Rules {
+	return policy.ParseRules(img.Configs(image.ResourceBroker, ""))
+}
+
+func (c *Core) measureSettings(img *image.Image, overrides map[string]string) policy.Measures {
+	defaults := c.o.Config.Resolve(img.Configs(image.ResourceBroker, ""), nil)
+	t, _ := defaults.StoredTopic(overrides) // the replicas log invalid settings
+	return policy.MeasureSettings(t)
+}
+
+func (c *Core) checkCreationRules(
+	img *image.Image, name string, parts []*image.Partition, overrides map[string]string,
+) *Error {
+	rules := rulesOf(img)
+	if rules.IsEmpty() {
+		return nil
+	}
+	m := c.measureSettings(img, overrides)
+	m[policy.Partitions] = int64(len(parts))
+	m[policy.Replicas] = int64(len(parts[0].Replicas))
+	return violation(rules.CheckTopic(name, m))
+}
+
+// checkCountRules checks a new number of partitions or replicas.
+func checkCountRules(img *image.Image, topic string, m policy.Measure, before, after int) *Error {
+	if before == after {
+		return nil
+	}
+	old, next := policy.Measures{m: int64(before)}, policy.Measures{m: int64(after)}
+	return violation(rulesOf(img).CheckChange(topic, old, next))
+}
+
+// checkConfigPolicy checks the changes of one resource, and returns the image for checking the next one. Otherwise a
+// request could remove a topic's override and lower the default, each of which is harmless alone.
+func (c *Core) checkConfigPolicy(
+	s Step, before *image.Image, res image.Resource, changes []records.Versioned,
+) (*image.Image, *Error) {
+	d := image.NewDelta(before)
+	replay(d, nil, changes)
+	after := d.Image()
+	if len(changes) == 0 || isCopiedByLink(s, res, changes) {
+		return after, nil
+	}
+	values := after.Configs(res.Type, res.Name)
+	if err := policy.CheckSettings(before, c.o.Config.Resolve, res, values); err != nil {
+		return before, violation(err)
+	}
+	if rules := rulesOf(before); res.Type == image.ResourceTopic && !rules.IsEmpty() {
+		old := c.measureSettings(before, before.Configs(res.Type, res.Name))
+		if err := rules.CheckChange(res.Name, old, c.measureSettings(before, values)); err != nil {
+			return before, violation(err)
+		}
+	}
+	return after, nil
+}
+
+func isCopiedByLink(s Step, res image.Resource, changes []records.Versioned) bool {
+	if s.Forwarded || res.Type != image.ResourceTopic || s.Image.MirrorOf(res.Name).Writable() {
+		return false
+	}
+	return !slices.ContainsFunc(changes, func(v records.Versioned) bool {
+		r, ok := v.Record.(*records.ConfigRecord)
+		return !ok || !mirror.FollowsSource(r.Name)
+	})
+}
+
+// checkPolicyKeys validates new rules, and refuses the protections that have not come through alterProtections.
+func checkPolicyKeys(res image.Resource, ops []configOp, after map[string]string) *Error {
+	for _, op := range ops {
+		switch {
+		case res.Type != image.ResourceBroker || op.kind == opDelete:
+		case isProtectionOp(op):
+			return refuse(kerr.InvalidRequest,
+				"%.300q cannot be set on one broker, or with AlterConfigs; use weir topic protect.", op.key)
+		case !strings.HasPrefix(op.key, policy.RulePrefix):
+		case !slices.Contains(policy.RuleKeys(), op.key):
+			return refuse(kerr.InvalidConfig, "%.100q is not one of the rules %v.", op.key, policy.RuleKeys())
+		case res.Name != "":
+			return refuse(kerr.InvalidConfig, "%s applies to the whole cluster: set it with --entity-default.", op.key)
+		default:
+			if err := policy.ParseRules(after).Invalid; err != nil {
+				return invalidConfig(err)
+			}
+		}
+	}
+	return nil
+}
+
+func isProtectionOp(op configOp) bool { return policy.IsKey(op.key) }
+
+// alterProtections returns the records that set and remove protections.
+func alterProtections(img *image.Image, ops []configOp) ([]records.Versioned, *Error) {
+	var recs []records.Versioned
+	count := img.Protections().Len()
+	for _, op := range ops {
+		_, stored := img.Protections().Get(op.key)
+		_, wellFormed := policy.ParseKey(op.key)
+		const maxMarkLength = 64
+		switch {
+		case !isProtectionOp(op):
+			return nil, refuse(kerr.InvalidRequest, "Protections cannot be changed together with other configs.")
+		case op.kind == opDelete && !stored:
+			continue
+		case op.kind == opDelete:
+			op.value = nil
+		case op.kind == opSet && op.key == policy.EmptyRegistryKey && len(*op.value) <= maxMarkLength:
+		case op.kind != opSet || !wellFormed || *op.value != policy.On:
+			return nil, refuse(kerr.InvalidConfig,
+				"%.300q must name a valid topic or prefix, and be set to %s or deleted.", op.key, policy.On)
+		case stored:
+			continue
+		case count >= policy.MaxProtections:
+			return nil, refuse(kerr.PolicyViolation,
+				"A cluster can have %d protections; protect prefixes instead of names.", policy.MaxProtections)
+		default:
+			count++
+		}
+		recs = append(recs, image.ConfigRecord(image.Resource{Type: image.ResourceBroker}, op.key, op.value))
+	}
+	return recs, nil
+}

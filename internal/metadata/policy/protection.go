@@ -1,0 +1,130 @@
+// Package policy decides whether a topic's protection, or the cluster's rules for topics, forbid a change. It is pure.
+// Its errors are sentences for the client, which gets them with POLICY_VIOLATION.
+//
+// Protections and rules are stored as configs of the default broker, which Apache Kafka keeps and ignores.
+package policy
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"weir/internal/config"
+	"weir/internal/metadata/image"
+)
+
+const (
+	topicKeyPrefix  = image.ProtectionPrefix + "topic."
+	prefixKeyPrefix = image.ProtectionPrefix + "prefix."
+
+	// On is the value of a protection's key.
+	On = "true"
+	// MaxProtections bounds their memory, and the response that lists them.
+	MaxProtections = 10_000
+
+	// ListKey, in a DescribeConfigs of the default broker, returns a row for each protection. Its own row has
+	// ListNonEnforcing as JSON.
+	ListKey = "weir.protections"
+	// TopicKey, in a DescribeConfigs of a topic, returns the result of Explain.
+	TopicKey = "weir.protection"
+)
+
+// Protection covers one topic's name, or all names with a prefix.
+type Protection struct {
+	Name     string
+	IsPrefix bool
+}
+
+// Key returns the config that stores the protection.
+func (p Protection) Key() string {
+	if p.IsPrefix {
+		return prefixKeyPrefix + p.Name
+	}
+	return topicKeyPrefix + p.Name
+}
+
+// ParseKey is the inverse of Key.
+func ParseKey(key string) (Protection, bool) {
+	if name, ok := strings.CutPrefix(key, prefixKeyPrefix); ok {
+		return Protection{Name: name, IsPrefix: true}, config.InvalidTopicName(name) == ""
+	}
+	name, ok := strings.CutPrefix(key, topicKeyPrefix)
+	return Protection{Name: name}, ok && config.InvalidTopicName(name) == ""
+}
+
+// IsKey reports whether a config of the default broker is reserved for protection.
+func IsKey(key string) bool { return strings.HasPrefix(key, image.ProtectionPrefix) }
+
+func (p Protection) explain(topic string) string {
+	const lift = "To lift the protection, run: weir topic unprotect"
+	if p.IsPrefix {
+		return fmt.Sprintf("Topic %s is protected by a prefix. %s --prefix %s", topic, lift, p.Name)
+	}
+	return fmt.Sprintf("Topic %s is protected. %s %s", topic, lift, topic)
+}
+
+// find returns the narrowest protection of a topic. No prefix covers the brokers' own topics.
+func find(img *image.Image, topic string) (Protection, bool) {
+	stored := img.Protections()
+	if stored.Len() == 0 {
+		return Protection{}, false
+	}
+	if _, ok := stored.Get(topicKeyPrefix + topic); ok {
+		return Protection{Name: topic}, true
+	}
+	if config.HoldsState(topic) {
+		return Protection{}, false
+	}
+	for key := prefixKeyPrefix + topic; key != prefixKeyPrefix; key = key[:len(key)-1] {
+		if _, ok := stored.Get(key); ok {
+			return ParseKey(key)
+		}
+	}
+	return Protection{}, false
+}
+
+// Explain says that a topic is protected, and how to lift that. It returns "" for other topics.
+func Explain(img *image.Image, topic string) string {
+	if p, ok := find(img, topic); ok {
+		return p.explain(topic)
+	}
+	return explainSchemas(img, topic)
+}
+
+// MayProtect reports whether any topic can be protected.
+func MayProtect(img *image.Image) bool { return img.Protections().Len() > 0 || hasRegistry(img) }
+
+// CheckDeletion refuses to delete a protected topic.
+func CheckDeletion(img *image.Image, topic string) error {
+	if reason := Explain(img, topic); reason != "" {
+		return errors.New(reason)
+	}
+	return nil
+}
+
+// MayTrim reports whether DeleteRecords is allowed. The registry's topic holds the used ids even without schemas.
+func MayTrim(img *image.Image, topic string) bool {
+	if topic == config.RegistryTopic && hasRegistry(img) {
+		return false
+	}
+	p, protected := find(img, topic)
+	return !protected || p.IsPrefix && isRepartition(topic)
+}
+
+// CheckReversal refuses to turn a protected topic into a mirror. The registry's topic must follow the topics that use
+// it, so only an operator's protection holds it back.
+func CheckReversal(img *image.Image, topic string) error {
+	if p, ok := find(img, topic); ok {
+		return errors.New("A topic that becomes a mirror loses the records that its source lacks. " + p.explain(topic))
+	}
+	return nil
+}
+
+// isRepartition recognizes the topics that Kafka Streams creates without a retention, and trims after reading.
+// Those of foreign-key joins have their own names.
+func isRepartition(topic string) bool {
+	return strings.HasSuffix(topic, "-repartition") ||
+		strings.HasSuffix(topic, "-subscription-registration-topic") ||
+		strings.HasSuffix(topic, "-subscription-response-topic") ||
+		strings.HasSuffix(topic, "-topic") && strings.Contains(topic, "-KTABLE-FK-JOIN-SUBSCRIPTION-")
+}

@@ -1,0 +1,85 @@
+package policy
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"weir/internal/config"
+	"weir/internal/metadata/image"
+	"weir/internal/metadata/mirror"
+	"weir/internal/protocol/uuid"
+)
+
+// The registry's topic is protected while a registered broker serves the registry, unless that has declared it empty.
+// So the protection needs no stored state, and holds before the topic has been read.
+
+// EmptyRegistryKey declares that the registry's topic holds no schemas. Its value is an EmptyMark.
+const EmptyRegistryKey = image.ProtectionPrefix + "registry.empty"
+
+// EmptyMark names a leader epoch, so that the late declaration of a replaced leader does not count.
+func EmptyMark(topic uuid.UUID, leaderEpoch int32) string {
+	return fmt.Sprintf("%s:%d", topic, leaderEpoch)
+}
+
+// RegistryFeature is listed by the registration of a broker that serves the schema registry. It is never finalized.
+func RegistryFeature() image.FeatureRange { return image.FeatureRange{Name: "weir.registry", Max: 1} }
+
+// RegistryConfigs returns the settings without which the registry's topic could lose acknowledged schemas.
+func RegistryConfigs() map[string]string {
+	return map[string]string{
+		"cleanup.policy": "compact", "flush.messages": "1", "unclean.leader.election.enable": "false",
+	}
+}
+
+// ServesRegistry reports whether a broker has registered with RegistryFeature.
+func ServesRegistry(img *image.Image, broker int32) bool {
+	b, ok := img.Broker(broker)
+	return ok && lists(b.Features, RegistryFeature())
+}
+
+func hasRegistry(img *image.Image) bool {
+	for b := range img.Brokers() {
+		if lists(b.Features, RegistryFeature()) {
+			return true
+		}
+	}
+	return false
+}
+
+// IsRegistryEmpty reports whether the registry's topic was declared empty in its current leader epoch.
+func IsRegistryEmpty(img *image.Image) bool {
+	t, ok := img.Topic(config.RegistryTopic)
+	if !ok {
+		return false
+	}
+	mark, _ := img.Protections().Get(EmptyRegistryKey)
+	p, ok := t.Partition(0)
+	return ok && mark == EmptyMark(t.ID, p.LeaderEpoch)
+}
+
+func explainSchemas(img *image.Image, topic string) string {
+	if topic != config.RegistryTopic || !hasRegistry(img) || IsRegistryEmpty(img) {
+		return ""
+	}
+	why := "Topic " + topic + " is protected, because records cannot be decoded without its schemas. "
+	switch m := img.MirrorOf(topic); {
+	case m.Writable():
+		return why + "To lift the protection, delete all subjects permanently, or restart the brokers without " +
+			config.KeyRegistryListener
+	case m.State == mirror.Paused, m.State == mirror.Mirroring && !img.Mirrors().Copies(m):
+		return ""
+	}
+	return why + "If the source still has them, lift the protection with weir mirror --pause"
+}
+
+// checkRegistryConfigs keeps those of RegistryConfigs that the topic has.
+func checkRegistryConfigs(before, after map[string]string) error {
+	required := RegistryConfigs()
+	for _, key := range slices.Sorted(maps.Keys(required)) {
+		if before[key] == required[key] && after[key] != required[key] {
+			return fmt.Errorf("the schema registry needs %s=%s on topic %s", key, required[key], config.RegistryTopic)
+		}
+	}
+	return nil
+}

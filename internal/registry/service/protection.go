@@ -1,0 +1,90 @@
+package service
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/clock"
+	"weir/internal/metadata/image"
+	"weir/internal/metadata/policy"
+)
+
+// The controller protects the topic unless a registry declares that it holds no schemas.
+
+// runDeclarations follows the changes that are not this broker's writes: a new topic, leader or mirrored record.
+func (s *Service) runDeclarations(ctx context.Context) {
+	failing := false
+	for ctx.Err() == nil {
+		seen, leader := s.view.Load(), leadershipOf(s.o.Images.Image())
+		if !clock.Wait(ctx, s.o.Clock, s.writing) {
+			return
+		}
+		err := s.updateDeclaration(ctx)
+		s.writing <- struct{}{}
+		if err != nil && !failing && ctx.Err() == nil {
+			s.logDeclarationFailure(err)
+		}
+		failing = err != nil
+		s.awaitChange(ctx, seen, leader)
+	}
+}
+
+func (s *Service) logDeclarationFailure(err error) {
+	s.o.Logger.Info("cannot update the protection of the schema registry's topic; retrying", "err", err)
+}
+
+// awaitChange returns when the topic gains its first schema, loses its last or has a new leader, or a retry is due.
+func (s *Service) awaitChange(ctx context.Context, seen *view, l leadership) {
+	ctx, cancel := clock.WithTimeout(ctx, s.o.Clock, inspectionInterval)
+	defer cancel()
+	ctx, stop := s.during(ctx, l)
+	defer stop()
+	for v := s.view.Load(); v.isEmpty(l) == seen.isEmpty(l); v = s.view.Load() {
+		if !clock.Wait(ctx, s.o.Clock, v.replaced) {
+			return
+		}
+	}
+}
+
+func (v *view) isEmpty(l leadership) bool {
+	return v.state != nil && (v.state.Stats().Schemas == 0 || v.hasSchemasOutside(l.topic))
+}
+
+// updateDeclaration needs the token for writing. It is the leader's duty, unless the leader has no registry.
+func (s *Service) updateDeclaration(ctx context.Context) error {
+	img := s.o.Images.Image()
+	l := leadershipOf(img)
+	if l.node == image.NoLeader || l.node != s.o.NodeID && policy.ServesRegistry(img, l.node) {
+		return nil
+	}
+	if s.view.Load().isEmpty(l) == policy.IsRegistryEmpty(img) {
+		return nil
+	}
+	ctx, cancel := clock.WithTimeout(ctx, s.o.Clock, requestTimeout)
+	defer cancel()
+	if err := s.retry(ctx, func() error { return s.readToEnd(ctx) }); err != nil {
+		return err
+	}
+	return s.declareEmpty(ctx, l, s.view.Load().isEmpty(l))
+}
+
+// declareEmpty makes or withdraws the declaration, and waits until this broker's image shows that.
+func (s *Service) declareEmpty(ctx context.Context, l leadership, empty bool) error {
+	if policy.IsRegistryEmpty(s.o.Images.Image()) == empty {
+		return nil
+	}
+	edit := kmsg.IncrementalAlterConfigsRequestResourceConfig{
+		Name: policy.EmptyRegistryKey, Op: kmsg.IncrementalAlterConfigOpDelete,
+	}
+	if empty {
+		edit.Op, edit.Value = kmsg.IncrementalAlterConfigOpSet, new(policy.EmptyMark(l.topic, l.epoch))
+	}
+	cluster := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker}
+	cluster.Configs = append(cluster.Configs, edit)
+	if err := s.alterConfigs(ctx, cluster); err != nil {
+		return fmt.Errorf("change %s: %w", policy.EmptyRegistryKey, err)
+	}
+	return s.o.Controller.CatchUp(ctx)
+}

@@ -1,0 +1,130 @@
+package topic
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/cli"
+	"weir/internal/config"
+	"weir/internal/metadata/policy"
+	"weir/internal/tool/internal/short"
+)
+
+// Protect protects existing topics, and all present and future topics with one of the prefixes.
+func Protect(ctx context.Context, s *short.Session, names, prefixes []string) error {
+	wanted, err := parseProtections(names, prefixes)
+	if err != nil {
+		return err
+	}
+	if len(names) > 0 {
+		if _, err := short.FindTopics(ctx, s.Client, names...); err != nil {
+			return err
+		}
+	}
+	switch current, err := admin.ReadPolicy(ctx, s.Client); {
+	case client.IsUnauthorized(err):
+		s.Hint("without DESCRIBE_CONFIGS on the cluster, it is unknown whether all nodes enforce protections")
+	case err != nil:
+		return err
+	case !current.Supported:
+		return failUnsupported()
+	default:
+		warnOfNonEnforcing(s, current)
+	}
+	if err := admin.SetProtections(ctx, s.Client, wanted, true); err != nil {
+		return err
+	}
+	for _, p := range wanted {
+		s.Reportf("Protected %s.", nameProtection(p))
+	}
+	return s.PrintData(tabulateProtections(wanted))
+}
+
+// Unprotect removes protections. It succeeds for those that do not exist, and says which others still apply.
+func Unprotect(ctx context.Context, s *short.Session, names, prefixes []string) error {
+	wanted, err := parseProtections(names, prefixes)
+	if err != nil {
+		return err
+	}
+	current, err := admin.ReadPolicy(ctx, s.Client)
+	if err != nil && !client.IsUnauthorized(err) {
+		return err
+	}
+	if err := admin.SetProtections(ctx, s.Client, wanted, false); err != nil {
+		return err
+	}
+	for _, p := range wanted {
+		if current.Supported && !slices.Contains(current.Protections, p) {
+			s.Reportf("No protection was stored for %s.", nameProtection(p))
+		} else {
+			s.Reportf("Removed the protection of %s.", nameProtection(p))
+		}
+		for _, other := range current.Protections {
+			if other.IsPrefix && strings.HasPrefix(p.Name, other.Name) && !slices.Contains(wanted, other) {
+				s.Errorf("Warning: the protection of %s remains.", nameProtection(other))
+			}
+		}
+	}
+	return s.PrintData(tabulateProtections(wanted))
+}
+
+// ListProtections prints the protected names and prefixes.
+func ListProtections(ctx context.Context, s *short.Session) error {
+	current, err := admin.ReadPolicy(ctx, s.Client)
+	if err != nil {
+		return err
+	}
+	if !current.Supported {
+		return failUnsupported()
+	}
+	warnOfNonEnforcing(s, current)
+	return s.Print(tabulateProtections(current.Protections))
+}
+
+func failUnsupported() error {
+	return cli.Failf("the brokers run Apache Kafka or an older Weir, which cannot protect topics")
+}
+
+func warnOfNonEnforcing(s *short.Session, p admin.Policy) {
+	if len(p.NonEnforcing) > 0 {
+		s.Errorf("Warning: these nodes ignore protections until they are upgraded: %s", cli.Join(p.NonEnforcing, ", "))
+	}
+}
+
+func parseProtections(names, prefixes []string) ([]policy.Protection, error) {
+	var all []policy.Protection
+	for _, name := range short.Unique(names) {
+		all = append(all, policy.Protection{Name: name})
+	}
+	for _, prefix := range short.Unique(prefixes) {
+		all = append(all, policy.Protection{Name: prefix, IsPrefix: true})
+	}
+	for _, p := range all {
+		if config.InvalidTopicName(p.Name) != "" {
+			return nil, cli.Misusef("%.300q is not a topic's name or its beginning; patterns are not supported", p.Name)
+		}
+	}
+	return all, nil
+}
+
+func nameProtection(p policy.Protection) string {
+	if p.IsPrefix {
+		return `the prefix "` + p.Name + `"`
+	}
+	return "topic " + p.Name
+}
+
+func tabulateProtections(protections []policy.Protection) cli.Table {
+	table := cli.Table{Columns: []string{"type", "name"}}
+	for _, p := range protections {
+		if p.IsPrefix {
+			table.Add("prefix", p.Name)
+		} else {
+			table.Add("topic", p.Name)
+		}
+	}
+	return table
+}

@@ -1,0 +1,84 @@
+package protection
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"weir/test/harness/released"
+	"weir/test/harness/testnode"
+)
+
+const lastWithoutProtection = "c8268af1"
+
+func TestJavaToolsAreRefused(t *testing.T) {
+	testnode.Oracle(t)
+	offsets := filepath.Join(t.TempDir(), "offsets.json")
+	const text = `{"version":1,"partitions":[{"topic":"orders","partition":0,"offset":1}]}`
+	must(t, os.WriteFile(offsets, []byte(text), 0o600))
+	aroundFailover(t, func(n *testnode.Node) {
+		run := func(tool, args string) testnode.Output { return n.Tool(t, "", tool, strings.Fields(args)...) }
+		must(t, checkOutput(run("kafka-topics", "--delete --topic orders"), 1, lift))
+		must(t, checkOutput(run("kafka-configs", "--alter --topic orders --add-config retention.ms=1"), 1, lift))
+		must(t, checkOutput(run("kafka-delete-records", "--offset-json-file "+offsets), 0, "PolicyViolationException"))
+	})
+}
+
+func TestOtherServersKeepAndIgnoreTheState(t *testing.T) {
+	testnode.Oracle(t)
+	for _, system := range []testnode.System{testnode.Apache, testnode.Ours} {
+		t.Run(string(system), func(t *testing.T) {
+			n := testnode.New(t, testnode.Options{})
+			n.EnableRegistry(t)
+			n.Start(t)
+			createOrders(t, n, "")
+			expect(t, n, "topic protect --prefix team-", 0, "")
+			expect(t, n, "cluster set weir.topic.rule.name.pattern=team-.+", 0, "")
+			n.Stop(t)
+
+			n.Become(t, system)
+			n.SetBinary(released.Binary(t, lastWithoutProtection))
+			n.Start(t)
+			await(t, n, "topic describe orders", 0, "")
+			expect(t, n, "topic protect orders", 1, "cannot protect topics")
+			expect(t, n, "topic create other team-a", 0, "")
+			expect(t, n, "cluster set log.retention.ms=1d --yes", 0, "")
+			expect(t, n, "topic delete orders --yes", 0, "")
+			n.Stop(t)
+
+			n.Become(t, testnode.Ours)
+			n.SetBinary(testnode.Binary(t))
+			n.Start(t)
+			expect(t, n, "topic delete team-a --yes", 1, lift)
+			expect(t, n, "topic create another", 1, "does not match the rule")
+		})
+	}
+}
+
+func TestSchemasStayProtectedDuringAnUpgrade(t *testing.T) {
+	testnode.NeedsInterop(t)
+	for _, order := range [][]int32{{1, 2}, {2, 1}} {
+		members := []testnode.Member{{Roles: testnode.ControllerOnly}, {Roles: testnode.BrokerOnly}}
+		c := testnode.NewCluster(t, testnode.ClusterOptions{Members: members})
+		for _, n := range c.Nodes {
+			n.SetBinary(released.Binary(t, lastWithoutProtection))
+		}
+		broker := c.Node(2)
+		broker.EnableRegistry(t)
+		c.Start(t)
+		_, err := broker.Registry(t).CreateSchema(t.Context(), "a", sr.Schema{Schema: `"string"`})
+		must(t, err)
+		for i, id := range order {
+			c.Node(id).SetBinary(testnode.Binary(t))
+			c.Node(id).Restart(t)
+			expect(t, broker, "topic delete _schemas --yes", 1, "delete all subjects permanently")
+			if i == 0 && id == broker.ID {
+				expect(t, broker, "topic protect --prefix team-", 0, "until they are upgraded: 1")
+				await(t, broker, "doctor", 1, "1 node cannot enforce")
+			}
+		}
+	}
+}
