@@ -144,6 +144,7 @@ type Broker struct {
 	recovers bool // logs are opened while the node runs, see recover
 
 	verdict   dirs.Verdict // what the logs have kept of the last run
+	plan      image.Origin // by which the logs were restored from a backup, or ""
 	lastEpoch int64        // goes into the clean-shutdown markers
 
 	votersStopped bool // the shutdown has found that no leader can be elected

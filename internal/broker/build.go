@@ -32,6 +32,10 @@ func (b *Broker) openDirs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	b.plan, err = format.ReadPlan(b.o.FS, b.o.Node.MetadataDir)
+	if err != nil {
+		return err
+	}
 	files, buffers := storage.NewFileLimiter(b.o.OpenFiles), segment.NewBuffers()
 	b.dirs, err = dirs.Open(adjust(b, dirs.Options{
 		FS: b.o.FS, Clock: b.clock, Rand: b.o.Rand(), Logger: b.log(loggers.Storage), Tiering: b.o.Static.Tiering(),
@@ -47,7 +51,7 @@ func (b *Broker) openDirs(ctx context.Context) error {
 				Producer: producers,
 			}
 		},
-		Offline: b.dirOffline, Loaded: b.logLoaded, Adopted: adoption != nil, Cores: b.o.Cores,
+		Offline: b.dirOffline, Loaded: b.logLoaded, Adopted: adoption != nil || b.plan != "", Cores: b.o.Cores,
 		ReserveBytes: dirs.DefaultReserveBytes, Full: b.disks.NoteFull,
 	}.WithSettings(initial, b.o.Node)))
 	if err != nil {
@@ -170,6 +174,7 @@ func (b *Broker) openLifecycle() {
 		Endpoints: reachable(n.Advertised, b.clients), Rack: n.Rack,
 		Features: b.listRegisteredFeatures,
 		Dirs:     ids, Cordoned: b.dirs.Cordoned, PreviousEpoch: b.findPreviousEpoch,
+		CheckJoin:  b.checkRestorePlan,
 		Controller: b.quorum, Images: b.quorum.Images(),
 		Clock: b.clock, Logger: b.log(loggers.Lifecycle), Ready: b.replicas.Ready, OfflineDirs: b.offlineDirs,
 		Answers:   func(ctx context.Context, r *image.Broker) bool { return b.peers.Answers(ctx, r, b.Addresses()) },

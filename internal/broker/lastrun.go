@@ -29,6 +29,11 @@ func (b *Broker) findPreviousEpoch() int64 {
 	return b.verdict.EpochFor(used)
 }
 
+// checkRestorePlan fails if this broker and its cluster were not restored from a backup in the same way.
+func (b *Broker) checkRestorePlan() error {
+	return format.CheckPlan(b.image(), b.o.Node.NodeID, b.plan)
+}
+
 // listRegisteredFeatures returns the features of the registration.
 func (b *Broker) listRegisteredFeatures() []image.FeatureRange {
 	img := b.image()

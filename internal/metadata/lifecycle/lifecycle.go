@@ -78,11 +78,13 @@ type Options struct {
 	// PreviousEpoch returns the broker epoch in .kafka_cleanshutdown, -1 when the last
 	// stop was not clean (KIP-966).
 	PreviousEpoch func() int64
-	Controller    Controller
-	Images        Images
-	Interval      time.Duration // broker.heartbeat.interval.ms
-	Clock         clock.Clock
-	Logger        *slog.Logger
+	// CheckJoin is called before a registration, once the image is current. Its error ends Run. May be nil.
+	CheckJoin  func() error
+	Controller Controller
+	Images     Images
+	Interval   time.Duration // broker.heartbeat.interval.ms
+	Clock      clock.Clock
+	Logger     *slog.Logger
 	// GiveUp tells that a controller that answers a request with err will go on to:
 	// a broker that is stopping then leaves without its consent. Nil: never.
 	GiveUp func(err error) bool
@@ -245,6 +247,11 @@ func (l *Lifecycle) register(ctx context.Context) (time.Duration, error) {
 	known := func(i *image.Image) bool { return i.Features().Metadata > 0 && l.o.Images.Current(i) }
 	if !known(l.o.Images.WaitFor(ctx, known)) {
 		return retryAfter, nil
+	}
+	if l.o.CheckJoin != nil {
+		if err := l.o.CheckJoin(); err != nil {
+			return 0, err
+		}
 	}
 	req := kmsg.NewPtrBrokerRegistrationRequest()
 	req.Version = req.MaxVersion()

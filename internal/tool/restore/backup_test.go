@@ -353,6 +353,8 @@ func TestBackupSettings(t *testing.T) {
 	for key, value := range map[string]string{
 		"log.cleaner.delete.retention.ms": "7", keyMinISR: "2", config.KeyMinRacks: "2", "vendor.tier": "x",
 		"metric.reporters": "a.B", "listener.name.x.ssl.keystore.location": "/k", config.KeyAdoptedExport: "old",
+		image.ProtectionPrefix + "topic.t": "true",
+		"weir.topic.rule.min.replicas":     "3", "weir.topic.rule.max.partitions": "9",
 	} {
 		setting := backup.Setting{ResourceType: image.ResourceBroker, Key: key, Value: value}
 		r.point.Settings = append(r.point.Settings, setting)
@@ -360,9 +362,13 @@ func TestBackupSettings(t *testing.T) {
 	r.expect("is ready", "vendor.key", config.TieredKey, config.KeyMinRacks, "vendor.tier", "metric.reporters",
 		"keystore.location", "limits the replicas to 1")
 	plan := r.restoreAfresh()
+	if r.readImage().Protections().Len() != 1 {
+		t.Error("the snapshot lacks the protection")
+	}
 	for resource, want := range map[image.Resource]map[string]string{
 		clusterResource(): {
 			"log.cleaner.delete.retention.ms": "7", keyMinISR: "1", config.KeyAdoptedExport: string(plan),
+			"weir.topic.rule.max.partitions": "9",
 		},
 		{Type: image.ResourceTopic, Name: "t"}: {
 			"cleanup.policy": "delete", "max.message.bytes": "5000000", keyMinISR: "1",

@@ -69,8 +69,9 @@ func (r *rebuild) addSetting(file *config.Effective, s backup.Setting) error {
 
 func (r *rebuild) checkClusterSetting(file *config.Effective, key string, values map[string]string) error {
 	_, listener, known := config.BaseKey(key)
+	needsBrokers := key == "weir.topic.rule.min.replicas" || key == "weir.topic.rule.min.insync.replicas"
 	switch {
-	case strings.HasPrefix(key, "weir.protection."):
+	case strings.HasPrefix(key, image.ProtectionPrefix):
 		return nil
 	case !known:
 		return errors.New("the key is unknown")
@@ -80,6 +81,8 @@ func (r *rebuild) checkClusterSetting(file *config.Effective, key string, values
 		return errors.New(config.NotTaken(key))
 	case key == config.KeyMinRacks && isLower(strconv.Itoa(r.countRacks()), values[key]):
 		return errors.New("--brokers names too few racks")
+	case needsBrokers && isLower(strconv.Itoa(len(r.brokers)), values[key]):
+		return errors.New("there are too few brokers")
 	}
 	return file.ValidateBroker(values, false)
 }
