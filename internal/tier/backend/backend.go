@@ -11,6 +11,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"weir/internal/base/vfs"
 	"weir/internal/config"
@@ -71,6 +72,9 @@ func Parse(static *config.Static) (*Settings, error) {
 
 // ParseURL is Parse for a store that a command names. Only the keys behind rsm.config. are read from the settings.
 func ParseURL(url string, static *config.Static) (*Settings, error) {
+	if !strings.HasPrefix(url, "file:") && strings.Contains(url, "@") {
+		return nil, errors.New("it must not hold credentials; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY instead")
+	}
 	s := new(Settings)
 	if err := s.parseURL(url); err != nil {
 		return nil, err
