@@ -58,6 +58,29 @@ func TestOtherServersKeepAndIgnoreTheState(t *testing.T) {
 	}
 }
 
+func TestBrokerProtectsUnderApacheKafkasController(t *testing.T) {
+	testnode.Oracle(t)
+	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: []testnode.Member{
+		{System: testnode.Apache, Roles: testnode.ControllerOnly}, {Roles: testnode.BrokerOnly},
+	}})
+	broker := c.Node(2)
+	broker.EnableRegistry(t)
+	c.Start(t)
+	createOrders(t, broker, "")
+	expect(t, broker, "topic delete orders --yes", 1, lift)
+	await(t, broker, "doctor", 1, "1 node cannot enforce")
+
+	registry := broker.Registry(t)
+	_, err := registry.CreateSchema(t.Context(), "a", sr.Schema{Schema: `"string"`})
+	must(t, err)
+	expect(t, broker, "topic delete _schemas --yes", 1, "delete all subjects permanently")
+	for _, how := range []sr.DeleteHow{sr.SoftDelete, sr.HardDelete} {
+		_, err = registry.DeleteSubject(t.Context(), "a", how)
+		must(t, err)
+	}
+	expect(t, broker, "topic delete _schemas --yes", 0, "Deleted")
+}
+
 func TestSchemasStayProtectedDuringAnUpgrade(t *testing.T) {
 	testnode.NeedsInterop(t)
 	for _, order := range [][]int32{{1, 2}, {2, 1}} {
