@@ -13,10 +13,13 @@ import (
 	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/tier/backend"
+	"weir/internal/tool/liverestore"
 	"weir/internal/tool/restore"
 )
 
 const restoreHelp = `Shows what can be restored, and with --execute restores it. It never changes its source.
+
+` + liveRestoreHelp + `
 
 With --from and -c, it rebuilds a cluster from a point of weir backup: records with their
 offsets, schemas, groups' offsets, settings, ACLs, quotas and users. Format all new nodes,
@@ -29,7 +32,9 @@ and the offsets of groups are not restored. To practise while the old cluster ru
 --rehearse. The new cluster then never changes the store, and read-only credentials are enough.
 See docs/operate/recovery.md, "Restore from the bucket".`
 
-const restoreExamples = `  weir restore --from /mnt/backup -c server.properties --execute
+const restoreExamples = `  weir restore --from /mnt/backup -b localhost:9092 --topic orders --execute
+  weir restore --from /mnt/backup -b localhost:9092 --topic orders --finish
+  weir restore --from /mnt/backup -c server.properties --execute
   weir restore --from s3://backups/prod -c server.properties --brokers 1,2,3
   weir restore -c server.properties --rehearse --execute
   weir restore -c server.properties --topic orders --replicas 1,2,3 --execute`
@@ -39,18 +44,25 @@ type restoreFlags struct {
 	server  serverFlags
 	options restore.Options
 	backup  restore.Backup
+	live    liverestore.Options
 }
 
 func restoreCommand() *cobra.Command {
 	var r restoreFlags
 	cmd := &cobra.Command{
-		Use:     "restore [--from URL] -c server.properties",
+		Use:     "restore [--from URL] (-b HOST | -c server.properties)",
 		Short:   "Restore from a backup, or from the bucket of tiered storage",
 		Long:    restoreHelp,
 		Example: restoreExamples,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				return fmt.Errorf("unexpected argument %q: name the node's server.properties with -c", args[0])
+			}
+			if cmd.Flags().Changed("from") && !cmd.Flags().Changed("config") {
+				return r.runLive(cmd)
+			}
+			if err := refuseLiveFlags(cmd); err != nil {
+				return err
 			}
 			if cmd.Flags().Changed("from") {
 				return r.runFromBackup(cmd)
@@ -59,6 +71,7 @@ func restoreCommand() *cobra.Command {
 		},
 	}
 	r.register(cmd)
+	r.registerLive(cmd)
 	return cmd
 }
 
@@ -82,7 +95,8 @@ func (r *restoreFlags) register(cmd *cobra.Command) {
 	f.BoolVar(&o.Rehearse, "rehearse", false, "make a cluster that only reads the store, so the old one may keep running")
 	f.StringSliceVar(&o.Histories, "history", nil, "where a partition has several histories, restore this one: an id, or newest (repeatable)")
 	f.BoolVar(&o.AllowGaps, "allow-gaps", false, "continue although records are missing or damaged")
-	f.BoolVar(&o.Force, "force", false, "continue although the old cluster used the store in the last 15 minutes")
+	f.BoolVar(&o.Force, "force", false, "continue although the old cluster used the store in the last 15 minutes, "+
+		"or although the cluster of -b is not new")
 }
 
 // refuseFlags fails if one of some flags was given. The reason follows the flag's name.

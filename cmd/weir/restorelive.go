@@ -1,0 +1,75 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"runtime/debug"
+
+	"github.com/spf13/cobra"
+
+	"weir/internal/admin/client"
+	"weir/internal/cli"
+	"weir/internal/tool/liverestore"
+)
+
+const liveRestoreHelp = `With --from and -b, it brings each --topic back into a running cluster, with its offsets,
+configs and groups' positions. It never overwrites a topic. Without --topic it fills a new
+cluster with everything but users. The brokers fetch from this command over TLS, so they must
+be able to connect to it. If it is interrupted, the same command continues.
+Restored topics keep all records until --finish gives them their retention back.`
+
+func (r *restoreFlags) registerLive(cmd *cobra.Command) {
+	addClusterFlags(cmd)
+	f := cmd.Flags()
+	f.StringVar(&r.live.As, "as", "", "with -b: restore the --topic under this `name`")
+	f.StringVar(&r.live.Listen, "listen", "",
+		"with -b: the `host:port` to serve the brokers on (default: a free port on the route to them)")
+	f.StringVar(&r.live.Advertise, "advertise", "",
+		"with -b: the `host:port` at which the brokers reach --listen, if it is forwarded")
+	f.BoolVar(&r.live.Finish, "finish", false,
+		"with -b: give restored topics their retention back, and groups their missing positions")
+}
+
+func refuseLiveFlags(cmd *cobra.Command) error {
+	return refuseFlags(cmd, "is for a restore into a running cluster, which needs --from and takes no -c",
+		cli.BootstrapFlag, cli.ProfileFlag, cli.ConfigFlag, "as", "listen", "advertise", "finish")
+}
+
+func (r *restoreFlags) checkLive(cmd *cobra.Command) error {
+	if cmd.Flags().Changed("topic") && len(r.options.Topics) == 0 { // it must not come to mean all
+		return errors.New("--topic is empty")
+	}
+	if cmd.Flags().Changed("point") && r.backup.Point < 1 {
+		return fmt.Errorf("--point %d does not exist; weir backup list shows the numbers", r.backup.Point)
+	}
+	return cmp.Or(
+		rejectEmptyFlags(cmd, nil),
+		refuseFlags(cmd, "is for a node that has never started; name its server.properties with -c",
+			"brokers", "override", "replicas", "rehearse", "history"),
+		rejectTogether(cmd, "finish", "listen", "advertise", "force"),
+		rejectTogether(cmd, "force", "topic"),
+	)
+}
+
+func (r *restoreFlags) runLive(cmd *cobra.Command) error {
+	if err := r.checkLive(cmd); err != nil {
+		return err
+	}
+	o := r.live
+	o.FS = openDisk()
+	o.From, o.StoreConfig = r.backup.URL, r.backup.StoreConfig
+	o.At, o.Point = r.backup.At, r.backup.Point
+	o.Topics, o.Exclude = r.options.Topics, r.options.Exclude
+	o.AllowGaps, o.Force, o.Execute = r.options.AllowGaps, r.options.Force, r.options.Execute
+	if os.Getenv("GOGC") == "" { // most of the heap is buffers, which are cheap to collect
+		debug.SetGCPercent(50)
+	}
+	runOnCluster(cmd, func(ctx context.Context, e *cli.Env, cluster client.Options) error {
+		o.Cluster = cluster
+		return liverestore.Run(ctx, e, o)
+	})
+	return nil
+}

@@ -1,0 +1,159 @@
+// Package serve presents topics of a backup as the source of a mirror link, which is the only way for records to enter
+// a running cluster at their offsets. It is no general broker: it has only the requests that a link sends.
+//
+//	serve.go     connections
+//	keys.go      mutual TLS
+//	describe.go  versions, topics and offsets
+//	fetch.go     records
+package serve
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/backup"
+	"weir/internal/protocol/uuid"
+	"weir/internal/protocol/wire"
+)
+
+const (
+	maxRequestBytes = 16 << 20
+	// peerTimeout limits a handshake and a write, so that a frozen broker gives its workspace back.
+	peerTimeout = 30 * time.Second
+)
+
+// Options configure a Server.
+type Options struct {
+	Repository *backup.Repository
+	// Topics has the topics by the names under which they are served.
+	Topics    map[string]*backup.Topic
+	ClusterID string
+	// Host and Port are where the brokers reach the listener.
+	Host string
+	Port int32
+	Keys *Keys
+	// OnGap is called, perhaps concurrently, before anything is served in place of lost records. An error ends Serve.
+	OnGap func(t *backup.Topic, partition int32, gap *backup.Gap) error
+}
+
+// Server serves topics to the holder of its keys.
+type Server struct {
+	o          Options
+	partitions map[uuid.UUID][]partition
+	workspaces chan *workspace
+	released   atomic.Bool
+}
+
+// New returns a server that withholds all records until Release.
+func New(o Options) *Server {
+	s := &Server{o: o, partitions: map[uuid.UUID][]partition{}, workspaces: make(chan *workspace, maxFetches)}
+	for _, t := range o.Topics {
+		partitions := make([]partition, len(t.Logs))
+		for i := range partitions {
+			partitions[i] = partition{topic: t, log: &t.Logs[i]}
+		}
+		s.partitions[t.ID] = partitions
+	}
+	for range maxFetches {
+		s.workspaces <- new(workspace)
+	}
+	return s
+}
+
+// Release lets fetches return records.
+func (s *Server) Release() { s.released.Store(true) }
+
+// Serve runs until ctx ends or the backup cannot be read, and returns the cause. It closes the listener.
+func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
+	ctx, stop := context.WithCancelCause(ctx)
+	context.AfterFunc(ctx, func() { listener.Close() })
+	var connections sync.WaitGroup
+	defer connections.Wait()
+	for {
+		conn, err := listener.Accept()
+		if err != nil {
+			stop(err)
+			return context.Cause(ctx)
+		}
+		connections.Go(func() {
+			defer conn.Close()
+			detach := context.AfterFunc(ctx, func() { conn.Close() })
+			defer detach()
+			s.serveConnection(ctx, tls.Server(conn, s.o.Keys.server), stop)
+		})
+	}
+}
+
+// serveConnection leaves it to the broker to report a failed connection, and to open another.
+func (s *Server) serveConnection(ctx context.Context, conn *tls.Conn, stop context.CancelCauseFunc) {
+	handshake, cancel := context.WithTimeout(ctx, peerTimeout)
+	defer cancel()
+	err := conn.HandshakeContext(handshake)
+	for err == nil {
+		err = s.serveRequest(ctx, conn, stop)
+	}
+}
+
+func (s *Server) serveRequest(ctx context.Context, conn net.Conn, stop context.CancelCauseFunc) error {
+	header, req, err := readRequest(conn)
+	if err != nil {
+		return err
+	}
+	fetch, isFetch := req.(*kmsg.FetchRequest)
+	if !isFetch {
+		resp, err := s.describe(req)
+		if err != nil {
+			return err
+		}
+		return send(conn, wire.AppendResponse(nil, header, resp))
+	}
+	resp, reads := s.planFetch(fetch)
+	w := s.awaitWorkspace(ctx, len(reads) > 0)
+	if w == nil {
+		return send(conn, wire.AppendResponse(nil, header, resp))
+	}
+	defer func() { s.workspaces <- w }()
+	if err := s.readRecords(ctx, reads, &w.chunk); err != nil {
+		stop(err)
+		return err
+	}
+	w.frame = wire.AppendResponse(w.frame[:0], header, resp)
+	return send(conn, w.frame)
+}
+
+func readRequest(conn io.Reader) (wire.Header, kmsg.Request, error) {
+	var size uint32
+	if err := binary.Read(conn, binary.BigEndian, &size); err != nil {
+		return wire.Header{}, nil, err
+	}
+	if size > maxRequestBytes {
+		return wire.Header{}, nil, fmt.Errorf("a request of %d bytes is too large", size)
+	}
+	frame := make([]byte, size)
+	if _, err := io.ReadFull(conn, frame); err != nil {
+		return wire.Header{}, nil, err
+	}
+	header, body, err := wire.ParseHeader(frame)
+	if err != nil {
+		return header, nil, err
+	}
+	req, err := wire.ReadRequest(header, body)
+	return header, req, err
+}
+
+func send(conn net.Conn, frame []byte) error {
+	if err := conn.SetWriteDeadline(time.Now().Add(peerTimeout)); err != nil {
+		return err
+	}
+	_, err := conn.Write(frame)
+	return err
+}

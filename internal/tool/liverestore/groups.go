@@ -1,0 +1,249 @@
+package liverestore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
+	"weir/internal/backup"
+	"weir/internal/base/clock"
+	"weir/internal/cli"
+)
+
+// selectPositions returns the groups' offsets in some topics, under the names that those get.
+func selectPositions(p *backup.Point, targets []target) (groups []backup.Group) {
+	bySource := map[string][]target{}
+	for _, t := range targets {
+		bySource[t.source.Name] = append(bySource[t.source.Name], t)
+	}
+	for _, g := range p.Groups {
+		selected := backup.Group{ID: g.ID, Share: g.Share}
+		for _, o := range g.Offsets {
+			for _, t := range bySource[o.Topic] {
+				o.Topic = t.name
+				// Below the start, a consumer might reset to the end.
+				o.Offset = max(o.Offset, t.source.Logs[o.Partition].Start)
+				selected.Offsets = append(selected.Offsets, o)
+			}
+		}
+		if len(selected.Offsets) > 0 {
+			groups = append(groups, selected)
+		}
+	}
+	return groups
+}
+
+// groupState compares a group of the point with the cluster's.
+type groupState struct {
+	backup.Group
+	missing    []backup.Offset // where the cluster's group has no position
+	passed     []backup.Offset // where it has a later one
+	hasMembers bool
+	err        error
+}
+
+func (s *session) compareGroups(ctx context.Context, groups []backup.Group) ([]groupState, error) {
+	if len(groups) == 0 {
+		return nil, nil
+	}
+	listed, err := group.List(ctx, s.client, group.Filter{})
+	if err != nil {
+		return nil, fmt.Errorf("the groups cannot be listed: %w", err)
+	}
+	kinds := map[string]group.Listed{}
+	for _, l := range listed {
+		kinds[l.ID] = l
+	}
+	states := make([]groupState, len(groups))
+	clock.All(clock.System{}, len(groups), parallelGroups, func(i int) {
+		g := groupState{Group: groups[i]}
+		state := kinds[g.ID].State
+		g.hasMembers = state != "" && state != "Empty" && state != "Dead"
+		var current group.Offsets
+		current, g.err = s.readPositions(ctx, g.Group)
+		for _, o := range g.Offsets {
+			if offset, exists := current[partitionOf(o)]; !exists {
+				g.missing = append(g.missing, o)
+			} else if offset > o.Offset {
+				g.passed = append(g.passed, o)
+			}
+		}
+		states[i] = g
+	})
+	return states, nil
+}
+
+const parallelGroups = 16
+
+func partitionOf(o backup.Offset) client.Partition {
+	return client.Partition{Topic: o.Topic, Partition: o.Partition}
+}
+
+// readPositions asks the coordinator, because a listing can miss a group during a failover.
+func (s *session) readPositions(ctx context.Context, g backup.Group) (group.Offsets, error) {
+	offsets := group.Offsets{}
+	var err error
+	if g.Share {
+		var starts map[client.Partition]group.ShareOffset
+		starts, err = group.ShareOffsets(ctx, s.client, g.ID)
+		for p, start := range starts {
+			if start.StartOffset >= 0 {
+				offsets[p] = start.StartOffset
+			}
+		}
+	} else {
+		var commits map[client.Partition]group.Commit
+		commits, err = group.Committed(ctx, s.client, g.ID)
+		for p, commit := range commits {
+			offsets[p] = commit.Offset
+		}
+	}
+	if errors.Is(err, kerr.GroupIDNotFound) {
+		return offsets, nil
+	}
+	return offsets, err
+}
+
+// setPositions stores the missing positions of the groups without members, and returns what is left.
+func (s *session) setPositions(ctx context.Context, groups []backup.Group) ([]groupState, error) {
+	deadline := time.Now().Add(clusterTimeout)
+	for {
+		states, err := s.compareGroups(ctx, groups)
+		clock.All(clock.System{}, len(states), parallelGroups, func(i int) { s.storeMissing(ctx, &states[i]) })
+		for _, g := range states {
+			if g.err != nil && !isRefusal(g.err) {
+				err = fmt.Errorf("the positions of group %q cannot be set: %w", g.ID, g.err)
+			}
+		}
+		if err == nil || isRefusal(err) || ctx.Err() != nil || time.Now().After(deadline) {
+			return states, err
+		}
+		clock.Sleep(ctx, clock.System{}, pollInterval)
+	}
+}
+
+func (s *session) storeMissing(ctx context.Context, g *groupState) {
+	if g.err != nil || g.hasMembers || len(g.missing) == 0 {
+		return
+	}
+	if g.Share {
+		starts := group.Offsets{}
+		for _, o := range g.missing {
+			starts[partitionOf(o)] = o.Offset
+		}
+		g.err = group.StoreShared(ctx, s.client, g.ID, starts)
+	} else {
+		g.err = s.commit(ctx, g.ID, g.missing)
+	}
+	switch {
+	case g.err == nil:
+		g.missing = nil
+	case errors.Is(g.err, kerr.UnknownMemberID) || errors.Is(g.err, kerr.NonEmptyGroup):
+		g.hasMembers = true
+		g.err = nil
+	}
+}
+
+// commit keeps the offsets' metadata, in which Kafka Streams stores its stream time.
+func (s *session) commit(ctx context.Context, id string, offsets []backup.Offset) error {
+	const perRequest = 200 // so many fit into one batch, even with the longest metadata
+	for some := range slices.Chunk(offsets, perRequest) {
+		rows := map[string][]kmsg.OffsetCommitRequestTopicPartition{}
+		for _, o := range some {
+			rows[o.Topic] = append(rows[o.Topic], kmsg.OffsetCommitRequestTopicPartition{
+				Partition: o.Partition, Offset: o.Offset, Metadata: &o.Metadata, Timestamp: -1, LeaderEpoch: -1,
+			})
+		}
+		req := kmsg.NewPtrOffsetCommitRequest()
+		req.Group = id
+		for name, partitions := range rows {
+			topic := kmsg.OffsetCommitRequestTopic{Topic: name, TopicID: s.view.Topic(name).ID, Partitions: partitions}
+			req.Topics = append(req.Topics, topic)
+		}
+		resp, err := client.Send[*kmsg.OffsetCommitResponse](ctx, s.client, "alterConsumerGroupOffsets", req)
+		if err != nil {
+			return err
+		}
+		for _, t := range resp.Topics {
+			for _, p := range t.Partitions {
+				err = cmp.Or(err, kerr.ErrorForCode(p.ErrorCode))
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// completePositions sets the positions that topics of an earlier restore still lack, or previews that.
+func (s *session) completePositions(ctx context.Context, groups []backup.Group) error {
+	states, err := s.compareGroups(ctx, groups)
+	if err != nil {
+		return err
+	}
+	var settable []backup.Group
+	for i, g := range states {
+		states[i].passed = nil // its consumers have read on since
+		if len(g.missing) > 0 && !g.hasMembers {
+			settable = append(settable, backup.Group{ID: g.ID, Share: g.Share, Offsets: g.missing})
+		}
+	}
+	s.printGroups(states)
+	if !s.o.Execute {
+		return nil
+	}
+	states, err = s.setPositions(ctx, settable)
+	s.reportGroups(states)
+	return err
+}
+
+// reportGroups says what setPositions has left undone.
+func (s *session) reportGroups(groups []groupState) {
+	for _, g := range groups {
+		if g.err != nil {
+			s.refused = append(s.refused, fmt.Errorf("the positions of group %q: %w", g.ID, g.err))
+		} else {
+			s.printGroups([]groupState{g})
+		}
+	}
+}
+
+func (s *session) printGroups(groups []groupState) {
+	var settable []string
+	for _, g := range groups {
+		switch {
+		case g.err != nil:
+			s.Printf("Warning: the positions of group %q cannot be read: %v\n", g.ID, g.err)
+		case len(g.missing) > 0 && g.hasMembers:
+			s.Printf("Warning: group %q has members, so its positions cannot be set (%s). Stop them before they read "+
+				"these partitions, and repeat this command.\n", g.ID, formatOffsets(g.missing))
+		case len(g.missing) > 0:
+			settable = append(settable, strconv.Quote(g.ID))
+		}
+		if len(g.passed) > 0 {
+			s.Printf("Warning: group %q keeps positions of its own, which are beyond the point's (%s). "+
+				"If it has skipped records, move it back with weir group reset.\n", g.ID, formatOffsets(g.passed))
+		}
+	}
+	if len(settable) > 0 {
+		s.Printf("These groups get their positions: %s.\n", cli.Some(settable))
+	}
+}
+
+func formatOffsets(offsets []backup.Offset) string {
+	var texts []string
+	for _, o := range offsets {
+		texts = append(texts, fmt.Sprintf("%s at %d", partitionOf(o), o.Offset))
+	}
+	return cli.Some(texts)
+}

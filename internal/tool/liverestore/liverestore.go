@@ -1,0 +1,205 @@
+// Package liverestore is weir restore for a running cluster. It serves a point of a backup to a temporary mirror link.
+// The link and its topics hold all progress, so a repeated command continues an interrupted one.
+//
+//	point.go     which point is meant
+//	plan.go      the topics, the refusals and the preview
+//	schemas.go   whether the cluster has the point's schemas
+//	execute.go   the order of the steps
+//	link.go      the listener and the link
+//	topics.go    creates, fills and opens the topics
+//	groups.go    the groups' positions
+//	settings.go  settings, quotas and ACLs
+//	finish.go    --finish
+package liverestore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/backup"
+	"weir/internal/base/clock"
+	"weir/internal/base/vfs"
+	"weir/internal/cli"
+	"weir/internal/config"
+	"weir/internal/mirror/survey"
+	"weir/internal/tool/internal/backupcli"
+)
+
+const (
+	pollInterval = 100 * time.Millisecond
+	// reportWait is how long one reading of the cluster waits for slow brokers.
+	reportWait = 3 * time.Second
+	// clusterTimeout is how long a step may fail. It covers a failover.
+	clusterTimeout = 2 * time.Minute
+	// readTimeout is how long a coordinator or a leader may take to describe groups or return schemas.
+	readTimeout = 30 * time.Second
+)
+
+// Options are the command's flags.
+type Options struct {
+	Cluster           client.Options
+	FS                vfs.FS
+	From, StoreConfig string
+	At                string
+	Point             int64
+	Topics, Exclude   []string
+	As                string
+	Listen, Advertise string
+
+	AllowGaps, Force, Finish, Execute bool
+}
+
+// isWhole reports whether the command is about the whole cluster.
+func (o Options) isWhole() bool { return len(o.Topics) == 0 }
+
+func (o Options) check() error {
+	if o.As == "" {
+		return nil
+	}
+	if len(o.Topics) != 1 {
+		return cli.Failf("--as needs exactly one --topic")
+	}
+	if reason := config.InvalidTopicName(o.As); reason != "" {
+		return cli.Failf("--as: %s", reason)
+	}
+	if config.HoldsState(o.As) || o.As == config.RegistryTopic {
+		return cli.Failf("--as: the name %s is reserved", o.As)
+	}
+	return nil
+}
+
+// session is one run of the command.
+type session struct {
+	*cli.Env
+	o          Options
+	repository *backup.Repository
+	client     *client.Client
+	reader     *survey.Reader
+	view       *survey.View // the latest
+	link       string
+	address    string // of the listener, as the link has it
+
+	point   *backup.Point
+	targets []target
+	// refused has what the cluster did not accept, and what is not worth keeping the topics from their applications.
+	refused []error
+}
+
+// Run previews or carries out a restore.
+func Run(ctx context.Context, e *cli.Env, o Options) error {
+	if err := o.check(); err != nil {
+		return err
+	}
+	repository, err := backupcli.Open(ctx, e, o.FS, backupcli.Place{URL: o.From, StoreConfig: o.StoreConfig})
+	if err != nil {
+		return err
+	}
+	c, err := client.Connect(o.Cluster)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	s := &session{Env: e, o: o, repository: repository, client: c, link: nameLink(o)}
+	s.reader = admin.MirrorReader(c, reportWait)
+	if err := s.readCluster(ctx); err != nil {
+		return err
+	}
+	if err := s.choosePoint(ctx); err != nil {
+		return err
+	}
+	if o.Finish {
+		err = s.finish(ctx)
+	} else {
+		err = s.restore(ctx)
+	}
+	for _, refusal := range s.refused {
+		e.Errorf("Not restored: %v", refusal)
+	}
+	if err == nil && len(s.refused) > 0 {
+		return cli.Failf("the cluster has refused what is listed above; all else is done")
+	}
+	return err
+}
+
+func (s *session) readCluster(ctx context.Context) (err error) {
+	if s.o.Finish { // which needs no link, and so works with Apache Kafka
+		s.view, err = s.reader.ReadSource(ctx)
+		return err
+	}
+	s.view, err = s.reader.Read(ctx)
+	if errors.Is(err, survey.ErrUnsupported) || (err == nil && len(s.view.Unable()) > 0) {
+		return withHint(errors.New("this cluster has brokers of Apache Kafka or of an older Weir, "+
+			"which cannot take records at their old offsets while they run"),
+			"restore a new cluster before its first start: weir restore --from URL -c server.properties")
+	}
+	return err
+}
+
+// await reads the cluster until it meets a condition. It fails if the cluster stays unreadable.
+func (s *session) await(ctx context.Context, condition func() (bool, error)) error {
+	lastRead := time.Now()
+	for ctx.Err() == nil {
+		began := time.Now()
+		view, err := s.reader.Read(ctx)
+		if err != nil && (survey.IsFinal(err) || time.Since(lastRead) > clusterTimeout) {
+			return err
+		}
+		// A large cluster is read less often.
+		pause := min(max(pollInterval, 4*time.Since(began)), time.Second)
+		if err == nil {
+			s.view = view
+			lastRead = time.Now()
+			if met, err := condition(); met || err != nil {
+				return err
+			}
+		}
+		clock.Sleep(ctx, clock.System{}, pause)
+	}
+	return context.Cause(ctx)
+}
+
+// retry repeats a change on a new view while a failover or an outdated view can explain its error.
+func (s *session) retry(ctx context.Context, change func() error) error {
+	deadline := time.Now().Add(clusterTimeout)
+	return s.await(ctx, func() (bool, error) {
+		err := change()
+		if err == nil || isRefusal(err) || time.Now().After(deadline) {
+			return true, err
+		}
+		return false, nil
+	})
+}
+
+// isRefusal reports whether the cluster has rejected a request, and would do so again.
+func isRefusal(err error) bool {
+	if refusal, ok := errors.AsType[*client.Error](err); ok {
+		err = kerr.ErrorForCode(refusal.Code)
+	}
+	code, ok := errors.AsType[*kerr.Error](err)
+	return ok && !code.Retriable && code.Code != kerr.InvalidUpdateVersion.Code
+}
+
+func withHint(err error, hint string) error {
+	return &cli.Failure{Text: err.Error(), Hint: hint, Code: 1, Cause: err}
+}
+
+// formatFinish returns the command that gives the restored topics their retention back.
+func (s *session) formatFinish() string {
+	command := fmt.Sprintf("weir restore --from %s %s --point %d --finish",
+		cli.Quote(s.o.From), s.o.Cluster.Flags(), s.point.Number)
+	for _, flag := range [][2]string{
+		{"store-config", s.o.StoreConfig}, {"topic", strings.Join(s.o.Topics, ",")}, {"as", s.o.As},
+	} {
+		if flag[1] != "" {
+			command += " --" + flag[0] + " " + cli.Quote(flag[1])
+		}
+	}
+	return command
+}

@@ -1,0 +1,143 @@
+package liverestore
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/admin/reader"
+	"weir/internal/backup"
+	"weir/internal/cli"
+	"weir/internal/protocol/batch"
+	"weir/internal/registry"
+)
+
+func (t target) isRegistry() bool { return t.name == registry.Topic }
+
+// addSchemas brings the registry's topic along if the cluster has none.
+func (s *session) addSchemas() {
+	t := target{name: registry.Topic, source: findTopic(s.point, registry.Topic)}
+	if t.source == nil || slices.Contains(s.o.Exclude, t.name) || slices.Contains(s.o.Exclude, t.source.ID.String()) {
+		return
+	}
+	isPlanned := slices.ContainsFunc(s.targets, func(other target) bool { return other.source == t.source })
+	own := s.findCopy(t)
+	if !isPlanned && (s.view.Topic(t.name) == nil || (own != nil && own.Mirror.Link == s.link)) {
+		s.targets = append(s.targets, t)
+	}
+}
+
+// previewSchemas only warns, because the restored records may use none of the schemas.
+func (s *session) previewSchemas(ctx context.Context) {
+	source := findTopic(s.point, registry.Topic)
+	if source == nil {
+		return
+	}
+	if slices.ContainsFunc(s.targets, target.isRegistry) {
+		s.Printf("The schemas in %s are restored. New ones skip the ids that may have been used after the point.\n",
+			registry.Topic)
+		return
+	}
+	old, oldErr := s.readPointSchemas(ctx, source)
+	current, currentErr := s.readClusterSchemas(ctx)
+	if err := errors.Join(oldErr, currentErr); err != nil {
+		s.Printf("Warning: it is not known whether this cluster has the point's schemas: %v\n", err)
+		return
+	}
+	missing, different := compareSchemas(old, current)
+	if len(missing) > 0 {
+		s.Printf("Warning: this cluster lacks the point's schemas with the ids %s. "+
+			"Records that use them cannot be decoded.\n", cli.Some(missing))
+	}
+	if len(different) > 0 {
+		s.Printf("Warning: this cluster has other schemas than the point under the ids %s. "+
+			"Records that use them would be decoded wrongly.\n", cli.Some(different))
+	}
+}
+
+// compareSchemas returns the ids of old that current lacks, and those that mean something else there.
+func compareSchemas(old, current *registry.State) (missing, different []int32) {
+	for v := range old.WithPrefix(registry.Subject{Name: registry.AnyContext}) {
+		found := slices.Collect(current.WithID(v.Subject.Context, v.ID))
+		isSame := func(other *registry.Version) bool {
+			return other.Text == v.Text && other.Format() == v.Format() && slices.Equal(other.References, v.References)
+		}
+		if len(found) == 0 {
+			missing = append(missing, v.ID)
+		} else if !slices.ContainsFunc(found, isSame) {
+			different = append(different, v.ID)
+		}
+	}
+	slices.Sort(missing)
+	slices.Sort(different)
+	return slices.Compact(missing), slices.Compact(different)
+}
+
+// applyRecord skips an invalid record, as the registry does.
+func applyRecord(state *registry.State, r batch.Record) *registry.State {
+	next, _ := state.Apply([]registry.Record{{Offset: r.Offset, Key: r.Key, Value: r.Value}})
+	return next
+}
+
+func (s *session) readPointSchemas(ctx context.Context, t *backup.Topic) (*registry.State, error) {
+	log, err := s.repository.OpenLog(ctx, t, t.Logs[0], 0)
+	if err != nil {
+		return nil, err
+	}
+	state := new(registry.State)
+	var buf backup.Buffer
+	for {
+		piece, err := log.Next(ctx, &buf)
+		switch {
+		case errors.Is(err, io.EOF):
+			return state, nil
+		case err != nil:
+			return nil, err
+		case piece.Gap != nil:
+			return nil, piece.Gap.Objects[0]
+		}
+		if state, err = applyEntries(state, piece.Entries); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func applyEntries(state *registry.State, entries []byte) (*registry.State, error) {
+	for len(entries) > 0 {
+		entry, rest, err := batch.NextEntry(entries)
+		if err != nil {
+			return nil, err
+		}
+		entries = rest
+		for r, err := range entry.Records(nil) {
+			if err != nil {
+				return nil, err
+			}
+			state = applyRecord(state, r)
+		}
+	}
+	return state, nil
+}
+
+func (s *session) readClusterSchemas(ctx context.Context) (*registry.State, error) {
+	state := new(registry.State)
+	if s.view.Topic(registry.Topic) == nil {
+		return state, nil
+	}
+	topic, err := admin.DescribeTopic(ctx, s.client, registry.Topic)
+	if err != nil {
+		return nil, err
+	}
+	stream := reader.NewStream(s.client, []admin.Topic{topic}, reader.Range{Timeout: readTimeout, Notify: s.Errorf})
+	stream.Add(client.Partition{Topic: registry.Topic}, reader.NoOffset)
+	for more := true; more && err == nil; {
+		more, err = stream.Step(ctx, func(r *reader.Record) bool {
+			state = applyRecord(state, r.Record)
+			return true
+		})
+	}
+	return state, errors.Join(err, stream.Err())
+}

@@ -1,0 +1,185 @@
+package liverestore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/backup"
+	"weir/internal/cli"
+	"weir/internal/metadata/policy"
+	"weir/internal/security/acl"
+	"weir/internal/tool/internal/short"
+)
+
+func (s *session) previewSettings(ctx context.Context) error {
+	p := s.point
+	s.Printf("Afterwards the cluster gets %s, %s and %s. The values that it has stay.\n",
+		short.Count(len(p.Settings), "setting"), short.Count(len(p.Quotas), "quota"), short.Count(len(p.ACLs), "ACL"))
+	var users []string
+	for _, u := range p.Users {
+		users = append(users, strconv.Quote(u.Name))
+	}
+	if len(users) > 0 {
+		s.Printf("Warning: a running cluster cannot take stored passwords. Create these users again, "+
+			"or restore offline with -c: %s.\n", strings.Join(short.Unique(users), ", "))
+	}
+	if len(p.ACLs) == 0 {
+		return nil
+	}
+	_, err := admin.AllACLs(ctx, s.client)
+	if errors.Is(err, kerr.SecurityDisabled) {
+		s.Println("Warning: this cluster has no authorizer, so the ACLs are left out, and every client has all rights.")
+		p.ACLs = nil
+		return nil
+	}
+	return err
+}
+
+// noteRefusal keeps an error for the end if repeating the command would not help, and returns any other.
+func (s *session) noteRefusal(what string, err error) error {
+	if err == nil {
+		return nil
+	}
+	err = fmt.Errorf("%s: %w", what, err)
+	if !isRefusal(err) || client.IsUnauthorized(err) {
+		return err
+	}
+	s.refused = append(s.refused, err)
+	return nil
+}
+
+// restoreSettings adds last what could refuse the rest: protections after other settings, and ACLs after everything.
+func (s *session) restoreSettings(ctx context.Context) error {
+	var settings, protections []backup.Setting
+	for _, setting := range s.point.Settings {
+		if policy.IsKey(setting.Key) {
+			protections = append(protections, setting)
+		} else {
+			settings = append(settings, setting)
+		}
+	}
+	for _, setting := range slices.Concat(settings, protections) {
+		what := fmt.Sprintf("the setting %q of %q", setting.Key, cmp.Or(setting.Resource, "the cluster"))
+		if err := s.noteRefusal(what, s.addSetting(ctx, setting)); err != nil {
+			return err
+		}
+	}
+	for _, quota := range s.point.Quotas {
+		if err := s.noteRefusal("the quota of "+formatEntity(quota), s.addQuota(ctx, quota)); err != nil {
+			return err
+		}
+	}
+	return s.addACLs(ctx)
+}
+
+func (s *session) addSetting(ctx context.Context, setting backup.Setting) error {
+	resource := client.Resource{Type: kmsg.ConfigResourceType(setting.ResourceType), Name: setting.Resource}
+	described, err := s.client.Configs(ctx, false, resource)
+	if err != nil {
+		return err
+	}
+	ownSource := map[kmsg.ConfigResourceType]kmsg.ConfigSource{
+		kmsg.ConfigResourceTypeBroker:        kmsg.ConfigSourceDynamicDefaultBrokerConfig,
+		kmsg.ConfigResourceTypeClientMetrics: kmsg.ConfigSourceClientMetricsConfig,
+		kmsg.ConfigResourceTypeGroupConfig:   kmsg.ConfigSourceGroupConfig,
+	}[resource.Type]
+	for _, existing := range described[0].Configs {
+		if existing.Name != setting.Key || existing.Source != ownSource {
+			continue
+		}
+		if existing.Value != nil && *existing.Value != setting.Value {
+			s.Printf("The setting %q of %q stays %q; the point has %q.\n",
+				setting.Key, cmp.Or(setting.Resource, "the cluster"), *existing.Value, setting.Value)
+		}
+		return nil
+	}
+	return s.client.Alter(ctx, resource, client.Set(setting.Key, setting.Value))
+}
+
+func formatEntity(quota backup.Quota) string {
+	var parts []string
+	for kind, name := range quota.Entity {
+		parts = append(parts, strconv.Quote(kind+"="+*cmp.Or(name, new("<default>"))))
+	}
+	slices.Sort(parts)
+	return cli.Some(parts)
+}
+
+func (s *session) addQuota(ctx context.Context, quota backup.Quota) error {
+	filter := &kmsg.DescribeClientQuotasRequest{Strict: true}
+	var entry kmsg.AlterClientQuotasRequestEntry
+	for kind, name := range quota.Entity {
+		component := kmsg.DescribeClientQuotasRequestComponent{EntityType: kind, Match: name}
+		if name == nil {
+			component.MatchType = kmsg.QuotasMatchTypeDefault
+		}
+		filter.Components = append(filter.Components, component)
+		entry.Entity = append(entry.Entity, kmsg.AlterClientQuotasRequestEntryEntity{Type: kind, Name: name})
+	}
+	found, err := admin.Quotas(ctx, s.client, filter)
+	if err != nil {
+		return err
+	}
+	existing := map[string]bool{}
+	for _, e := range found {
+		for _, value := range e.Values {
+			existing[value.Key] = true
+		}
+	}
+	for key, value := range quota.Values {
+		if !existing[key] {
+			entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: key, Value: value})
+		}
+	}
+	if len(entry.Ops) == 0 {
+		return nil
+	}
+	return admin.AlterQuotas(ctx, s.client, entry, false)
+}
+
+// addACLs grants nothing until all denials are stored. An ACL that exists already stays as it is.
+func (s *session) addACLs(ctx context.Context) error {
+	var denials, grants []acl.Entry
+	for _, a := range s.point.ACLs {
+		entry := acl.Entry{
+			ResourceType: kmsg.ACLResourceType(a.ResourceType), ResourceName: a.Resource,
+			Pattern: kmsg.ACLResourcePatternType(a.PatternType), Principal: a.Principal, Host: a.Host,
+			Operation: kmsg.ACLOperation(a.Operation), Permission: kmsg.ACLPermissionType(a.Permission),
+		}
+		if entry.Permission == kmsg.ACLPermissionTypeDeny {
+			denials = append(denials, entry)
+		} else {
+			grants = append(grants, entry)
+		}
+	}
+	if err := s.createACLs(ctx, denials); err != nil {
+		return err
+	}
+	return s.createACLs(ctx, grants)
+}
+
+func (s *session) createACLs(ctx context.Context, entries []acl.Entry) error {
+	const perRequest = 5000
+	for some := range slices.Chunk(entries, perRequest) {
+		refusals, err := admin.CreateACLs(ctx, s.client, some)
+		if err != nil {
+			return err
+		}
+		for i, refusal := range refusals {
+			if refusal != nil {
+				return fmt.Errorf("the ACL of %q on %q: %w", some[i].Principal, some[i].ResourceName, refusal)
+			}
+		}
+	}
+	return nil
+}

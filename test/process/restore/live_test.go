@@ -1,0 +1,371 @@
+package restore
+
+import (
+	"errors"
+	"fmt"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"weir/internal/backup"
+	"weir/internal/protocol/batch"
+	"weir/test/harness/testnode"
+)
+
+func liveProps() map[string]string {
+	return map[string]string{
+		"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1",
+		"share.coordinator.state.topic.num.partitions": "1", "group.initial.rebalance.delay.ms": "0",
+	}
+}
+
+func TestLiveTopics(t *testing.T) {
+	t.Parallel()
+	n := testnode.New(t, testnode.Options{Props: liveProps()})
+	n.EnableRegistry(t)
+	n.Start(t)
+	for name, test := range map[string]func(*testing.T, *liveFixture){
+		"offsets and configs": testLiveOffsets, "groups": testLiveGroups, "points": testLivePoints,
+		"damage": testLiveDamage, "abandoning": testLiveAbandoning, "unreachable": testLiveUnreachable,
+		"producers": testLiveProducers, "schemas": testLiveSchemas, "finish": testLiveFinishByName,
+		"protection": testLiveProtection,
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newLiveFixture(t, n)
+			test(t, f)
+			f.expectNoLink()
+		})
+	}
+}
+
+func testLiveOffsets(t *testing.T, f *liveFixture) {
+	orders := f.newTopic("orders", 10, 0, 7, 0)
+	orders.Configs = map[string]string{"retention.ms": "3600000", "flush.messages": "5", "delete.retention.ms": "0"}
+	f.addRecords(orders, 0, 10, 11, 15, 20)
+	orders.Logs[0].Start = 11
+	f.addRecords(orders, 1, 5)
+	open := batch.NewOptions()
+	open.BaseOffset, open.Transactional = 6, true
+	open.ProducerID, open.ProducerEpoch, open.BaseSequence = 77, 0, 0
+	f.addChunk(orders, 1, open, "key", "undecided")
+	groups := []backup.Group{groupAt("slow", "orders", 3), groupAt("done", "orders", 21)}
+	f.commit(backup.Point{Topics: []backup.Topic{orders}, Groups: groups})
+
+	f.restore(0, "--topic orders", "nothing was changed", `"slow"`)
+	f.restore(1, "--topic orders --finish", "has no topic orders")
+	f.restore(0, "--topic orders --execute", "Restored 1 topic", "--point 1 --finish --topic orders")
+	f.run(0, "get-offsets --topic orders --time earliest", "orders:0:11\norders:1:0\norders:2:7\norders:3:0\n")
+	f.run(0, "get-offsets --topic orders", "orders:0:21\norders:1:8\norders:2:7\norders:3:0\n")
+	f.expectRecords("orders", 4, "0@11", "0@15", "0@20", "1@5")
+	f.expectPosition("slow", "orders", 11, "old")
+	f.restore(1, "--execute", "does not look new")
+
+	preview := f.restore(0, "--finish --topic orders", `group "slow" would lose up to 10 unread records`)
+	if strings.Contains(preview, `"done"`) {
+		t.Error("a group that has read everything is said to lose records")
+	}
+	f.expectOverrides("orders", "delete.retention.ms=0 flush.messages=5 retention.bytes=-1 retention.ms=-1")
+	f.restore(0, "--finish --topic orders --execute", "back to 1 topic")
+	f.expectOverrides("orders", "delete.retention.ms=0 flush.messages=5 retention.ms=3600000")
+}
+
+// An offline restore leaves topics with the same names, other ids and no retention.
+func testLiveFinishByName(t *testing.T, f *liveFixture) {
+	var topics []backup.Topic
+	for name, age := range map[string]string{"held": "-1", "changed": "5000", "original": "-1"} {
+		configs := map[string]*string{"retention.ms": &age, "retention.bytes": new("-1")}
+		created, err := f.admin.CreateTopic(t.Context(), 1, 1, configs, name)
+		check(t, err)
+		f.expectOverrides(name, "retention.bytes=-1 retention.ms="+age)
+		topic := f.newTopic(name, 0)
+		if name == "original" {
+			topic.ID = [16]byte(created.ID)
+		}
+		topics = append(topics, topic)
+	}
+	queue := groupAt("held-queue", "held", 0)
+	queue.Share = true
+	f.commit(backup.Point{Topics: topics, Groups: []backup.Group{queue}})
+	f.restore(0, "--finish --point 1 --execute", "back to 1 topic", `"held-queue"`)
+	f.expectOverrides("held", "")
+	f.expectOverrides("changed", "retention.bytes=-1 retention.ms=5000")
+	f.expectOverrides("original", "retention.bytes=-1 retention.ms=-1")
+}
+
+func testLiveGroups(t *testing.T, f *liveFixture) {
+	events := f.newTopic("events", 0)
+	f.addRecords(events, 0, 0, 1, 2)
+	queue := groupAt("queue", "events", 2)
+	queue.Share = true
+	groups := []backup.Group{groupAt("idle", "events", 1), groupAt("busy", "events", 2), queue}
+	f.commit(backup.Point{Topics: []backup.Topic{events}, Groups: groups})
+	f.run(0, "topic create events")
+	member := f.node.Client(t, kgo.ConsumerGroup("busy"), kgo.ConsumeTopics("events"), kgo.DisableAutoCommit())
+	check(t, member.ProduceSync(t.Context(), &kgo.Record{Topic: "events"}).FirstErr())
+	check(t, member.PollFetches(t.Context()).Err())
+
+	f.restore(1, "--topic events --execute", "never overwrites", "--as")
+	f.restore(0, "--topic events --as copy", `group "busy" has members`, "copy-0 at 2")
+	f.restore(0, "--topic events --as copy --execute", `group "busy" has members`)
+	f.expectPosition("idle", "copy", 1, "old")
+	f.expectPosition("idle", "events", -1, "")
+	f.expectPosition("busy", "copy", -1, "")
+	if !regexp.MustCompile(`copy +0 +2 `).MatchString(f.run(0, "share-groups --describe --group queue")) {
+		t.Error("the share group does not start at offset 2")
+	}
+
+	member.Close()
+	var own kadm.Offsets
+	own.Add(kadm.Offset{Topic: "copy", At: 3, LeaderEpoch: -1, Metadata: "own"})
+	check(t, f.admin.CommitAllOffsets(t.Context(), "idle", own))
+	f.commit(backup.Point{})
+	f.restore(0, "--topic events --as copy --execute", "restored from point 1 before")
+	f.expectPosition("busy", "copy", 2, "old")
+	f.expectPosition("idle", "copy", 3, "own")
+}
+
+func testLivePoints(_ *testing.T, f *liveFixture) {
+	old := f.newTopic("twice", 0)
+	f.addRecords(old, 0, 0)
+	f.commit(backup.Point{Topics: []backup.Topic{old}})
+	f.commit(backup.Point{Topics: []backup.Topic{old}})
+	f.commit(backup.Point{})
+	f.restore(0, "--topic twice", "Point 2 is the last one that has twice")
+	f.restore(1, "--topic twice --point 3", "--point 2")
+	f.restore(1, "--topic unknown", "no point up to 3 has unknown")
+	again := []backup.Topic{f.newTopic("twice", 0), f.newTopic("once", 0)}
+	f.commit(backup.Point{Topics: again})
+	f.commit(backup.Point{Topics: again, Faults: []string{"a leader was down"}})
+	f.restore(1, "--topic twice --execute", "--point 2 for the old one", "--point 5 for the new one")
+	f.restore(0, "--topic once", "Point: 5")
+	f.restore(1, "--topic once --execute", "a leader was down", "--allow-gaps")
+}
+
+func testLiveDamage(t *testing.T, f *liveFixture) {
+	torn := f.newTopic("torn", 0)
+	f.addRecords(torn, 0, 0, 1, 2)
+	f.commit(backup.Point{Topics: []backup.Topic{torn}})
+	f.hideChunk("torn", 1)
+	f.restore(1, "--topic torn --execute", "0000000001.chunk is missing", "--allow-gaps", "unfinished")
+	err := f.node.Client(t).ProduceSync(t.Context(), &kgo.Record{Topic: "torn"}).FirstErr()
+	if !errors.Is(err, kerr.PolicyViolation) {
+		t.Fatalf("a write to the partial topic: %v", err)
+	}
+	f.addRecords(torn, 0, 3)
+	f.commit(backup.Point{Topics: []backup.Topic{torn}})
+	f.restore(1, "--topic torn --point 2 --execute", "point 1 is unfinished")
+	f.restore(0, "--topic torn --allow-gaps --execute", "continues", "Lost: offsets 1 to 1 of torn-0")
+	f.expectRecords("torn", 1, "0@0", "0@2")
+}
+
+func testLiveAbandoning(_ *testing.T, f *liveFixture) {
+	dropped := f.newTopic("dropped", 0)
+	f.addRecords(dropped, 0, 0, 1)
+	f.commit(backup.Point{Topics: []backup.Topic{dropped}, Groups: []backup.Group{groupAt("early", "dropped", 2)}})
+	f.hideChunk("dropped", 1)
+	text := f.restore(1, "--topic dropped --execute", "to abandon it, run: weir topic delete")
+	f.expectPosition("early", "dropped", 2, "old")
+	link := regexp.MustCompile(`--name restore-\w+`).FindString(text)
+	f.run(0, "mirror --failover --execute "+link)
+	f.restore(1, "--topic dropped --execute", "ended early")
+	f.run(0, "topic delete dropped --yes")
+	f.run(0, "mirror --delete --execute "+link)
+}
+
+func testLiveProtection(_ *testing.T, f *liveFixture) {
+	state := f.newTopic("state", 0)
+	state.Configs = map[string]string{"cleanup.policy": "compact"}
+	f.addRecords(state, 0, 3, 9)
+	f.commit(backup.Point{Topics: []backup.Topic{state}})
+	edit := kadm.AlterConfig{Name: "weir.protection.prefix.state", Value: new("true")}
+	altered, err := f.admin.AlterBrokerConfigs(f.t.Context(), []kadm.AlterConfig{edit})
+	check(f.t, err)
+	check(f.t, altered[0].Err)
+	f.restore(0, "--topic state --execute")
+	f.expectOverrides("state", "cleanup.policy=compact")
+}
+
+func testLiveUnreachable(t *testing.T, f *liveFixture) {
+	f.commit(backup.Point{Topics: []backup.Topic{f.newTopic("far", 0)}})
+	f.restore(1, "--topic far --execute --advertise "+reserveAddress(t), "cannot fetch", "--listen", "no link remains")
+	f.run(1, "topic describe far")
+}
+
+func testLiveProducers(t *testing.T, f *liveFixture) {
+	ctx := t.Context()
+	f.run(0, "topic create other")
+	send := func(c *kgo.Client, topic string) error { return c.ProduceSync(ctx, &kgo.Record{Topic: topic}).FirstErr() }
+	idempotent, transactional := f.node.Client(t), f.node.Client(t, kgo.TransactionalID("app"))
+	check(t, send(idempotent, "other"), transactional.BeginTransaction(), send(transactional, "other"))
+	o := batch.NewOptions()
+	var err error
+	o.ProducerID, o.ProducerEpoch, err = idempotent.ProducerID(ctx)
+	check(t, err)
+	o.BaseSequence = 0
+	written := f.newTopic("written", 0)
+	f.addChunk(written, 0, o, "key", "0@0")
+	f.commit(backup.Point{Topics: []backup.Topic{written}})
+	f.restore(0, "--topic written --execute", "PRODUCER_FENCED")
+
+	check(t, send(idempotent, "other"), send(transactional, "other"), transactional.EndTransaction(ctx, kgo.TryCommit))
+	check(t, transactional.BeginTransaction())
+	for _, old := range []*kgo.Client{idempotent, transactional} {
+		if err := send(old, "written"); !errors.Is(err, kerr.ProducerFenced) {
+			t.Errorf("a producer from before the restore: %v", err)
+		}
+	}
+	restarted := f.node.Client(t, kgo.TransactionalID("app"))
+	check(t, restarted.BeginTransaction(), send(restarted, "written"), restarted.EndTransaction(ctx, kgo.TryCommit))
+}
+
+func testLiveSchemas(t *testing.T, f *liveFixture) {
+	commit := func(types ...string) {
+		schemas := f.newTopic("_schemas", 0)
+		schemas.Configs = map[string]string{"cleanup.policy": "compact"}
+		for i, name := range types {
+			o := batch.NewOptions()
+			o.BaseOffset = int64(i)
+			f.addChunk(schemas, 0, o, fmt.Sprintf(`{"keytype":"SCHEMA","subject":%q,"version":1,"magic":1}`, name),
+				fmt.Sprintf(`{"subject":%q,"version":1,"id":%d,"schema":"\"%s\""}`, name, i+1, name))
+		}
+		f.commit(backup.Point{Topics: []backup.Topic{schemas, f.newTopic("typed", 0)}})
+	}
+	commit("string")
+	f.restore(0, "--topic typed --execute", "Restored 2 topics")
+	f.restore(0, "--topic typed --execute", "before")
+	registry := f.node.Registry(t)
+	added, err := registry.CreateSchema(t.Context(), "new", sr.Schema{Schema: `"double"`})
+	check(t, err)
+	restored, err := registry.SchemaByID(t.Context(), 1)
+	if err != nil || restored.Schema != `"string"` || added.ID <= 2 {
+		t.Fatalf("schema 1 is %+v (%v), and a new one has the id %d", restored, err, added.ID)
+	}
+	if strings.Contains(f.restore(0, "--topic typed --as typed2"), "Warning") {
+		t.Error("a warning although the registry has the point's schemas")
+	}
+	commit("int", "long")
+	f.restore(0, "--topic typed --as typed2 --point 2", "schemas with the ids 2.", "under the ids 1.")
+}
+
+func TestLiveWholeCluster(t *testing.T) {
+	t.Parallel()
+	n := testnode.New(t, testnode.Options{Props: liveProps(), Security: &testnode.Security{Users: []string{"app"}}})
+	n.Start(t)
+	f := newLiveFixture(t, n)
+	orders := f.newTopic("orders", 0)
+	f.addRecords(orders, 0, 0, 1)
+	f.commit(backup.Point{
+		Topics: []backup.Topic{orders, f.newTopic("unwanted", 0)},
+		Groups: []backup.Group{groupAt("app", "orders", 1)},
+		Settings: []backup.Setting{
+			{ResourceType: 4, Key: "weir.protection.topic.orders", Value: "true"},
+			{ResourceType: 4, Key: "log.retention.ms", Value: "1111111"},
+			{ResourceType: 4, Key: "message.max.bytes", Value: "2222222"},
+			{ResourceType: 32, Resource: "app", Key: "consumer.session.timeout.ms", Value: "50000"},
+		},
+		ACLs: []backup.ACL{{
+			ResourceType: 2, Resource: "orders", PatternType: 3,
+			Principal: "User:app", Host: "*", Operation: 4, Permission: 3,
+		}},
+		Quotas: []backup.Quota{{
+			Entity: map[string]*string{"user": nil},
+			Values: map[string]float64{"producer_byte_rate": 4444444, "consumer_byte_rate": 5555555},
+		}},
+		Users: []backup.User{{Name: "alice"}},
+	})
+	f.run(0, "configs --alter --entity-type brokers --entity-default --add-config message.max.bytes=3333333")
+	f.run(0, "configs --alter --entity-type users --entity-default --add-config consumer_byte_rate=6666666")
+	putBack := f.hideChunk("orders", 1)
+	f.restore(1, "--exclude unwanted --execute", "unfinished")
+	putBack()
+	f.restore(0, "--exclude unwanted --execute", `"alice"`, "Restored 1 topic")
+	f.expectNoLink()
+	f.expectRecords("orders", 1, "0@0", "0@1")
+	f.expectPosition("app", "orders", 1, "old")
+	f.run(0, "configs --describe --entity-type brokers --entity-default", "=1111111", "=3333333")
+	f.run(0, "configs --describe --entity-type users --entity-default", "=4444444", "=6666666")
+	f.run(0, "configs --describe --entity-type groups --entity-name app", "=50000")
+	check(t, n.ClientAs(t, "app").ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+
+	f.run(0, "acls --remove --force --topic orders")
+	f.restore(0, "--exclude unwanted --execute", "before")
+	f.restore(1, "--execute", "does not look new")
+	if strings.Contains(f.run(0, "acls --list"), "User:app") {
+		t.Error("a repeated restore has granted a revoked right")
+	}
+	f.restore(0, "--finish", "does not accept that now")
+	f.restore(1, "--finish --execute", "Not restored: the retention of topic orders")
+	f.run(0, "topic unprotect orders")
+	// The topic had Kafka's default, which is longer than this cluster's.
+	f.restore(0, "--finish --execute")
+	f.expectOverrides("orders", "retention.ms=604800000")
+}
+
+func TestLiveRestoreSurvivesKills(t *testing.T) {
+	t.Parallel()
+	props := liveProps()
+	props["default.replication.factor"] = "1"
+	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{}), Props: props})
+	c.Start(t)
+	f := newLiveFixture(t, c.Node(1))
+	orders := f.newTopic("orders", 0, 0, 0)
+	orders.Replicas = 5
+	orders.Configs = map[string]string{"cleanup.policy": "compact", "delete.retention.ms": "1"}
+	var want []string
+	for i := range 60 {
+		f.addRecords(orders, i%3, int64(i))
+		want = append(want, fmt.Sprint(i%3, "@", i))
+	}
+	f.commit(backup.Point{Topics: []backup.Topic{orders}})
+	putBack := f.hideChunk("orders", 1)
+	link := regexp.MustCompile(`--name restore-\w+`).FindString(f.restore(1, "--topic orders --execute"))
+	putBack()
+	// The throttle keeps the copy from ending. The command reports that the source is gone.
+	f.run(1, "mirror --alter --throttle 40B "+link, "the change is stored")
+
+	killed := f.startRestore()
+	check(t, killed.Process.Kill())
+	if killed.Wait() == nil {
+		t.Fatal("the restore has ended before it was killed")
+	}
+	resumed := f.startRestore()
+	c.Node(2).Kill(t)
+	testnode.Until(t, 4*testnode.Patience, "the throttle is lifted", func() error {
+		out := testnode.Weir(t, "", strings.Fields("mirror --alter --throttle 1GB -b "+f.node.Addr+" "+link)...)
+		if !strings.Contains(out.Stdout, "Changed link") {
+			return fmt.Errorf("%+v", out)
+		}
+		return nil
+	})
+	check(t, resumed.Wait())
+	f.expectRecords("orders", 3, want...)
+	f.expectOverrides("orders", "cleanup.policy=compact delete.retention.ms=1")
+	f.run(0, "topics --describe --topic orders", "ReplicationFactor: 3")
+}
+
+// startRestore returns once the command has made partition 0 of orders grow.
+func (f *liveFixture) startRestore() *exec.Cmd {
+	readEnd := func() int64 {
+		ends, err := f.admin.ListEndOffsets(f.t.Context(), "orders")
+		check(f.t, err)
+		return ends["orders"][0].Offset
+	}
+	before := max(readEnd(), 1)
+	cmd := exec.CommandContext(f.t.Context(), testnode.Binary(f.t),
+		"restore", "--from", f.dir, "-b", f.node.Addr, "--topic", "orders", "--execute")
+	cmd.Stderr = f.t.Output()
+	check(f.t, cmd.Start())
+	testnode.Until(f.t, 4*testnode.Patience, "the copy continues", func() error {
+		if end := readEnd(); end <= before {
+			return fmt.Errorf("the partition ends at %d", end)
+		}
+		return nil
+	})
+	return cmd
+}
