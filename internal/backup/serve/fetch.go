@@ -82,7 +82,7 @@ func (s *Server) planFetch(req *kmsg.FetchRequest) (*kmsg.FetchResponse, []read)
 // awaitWorkspace returns nil, after a pause, if the fetch is to get no records.
 func (s *Server) awaitWorkspace(ctx context.Context, hasReads bool) *workspace {
 	var free <-chan *workspace
-	if hasReads && s.released.Load() {
+	if hasReads {
 		free = s.workspaces
 	}
 	select {

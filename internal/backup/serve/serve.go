@@ -15,7 +15,6 @@ import (
 	"io"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -50,7 +49,6 @@ type Server struct {
 	o          Options
 	partitions map[uuid.UUID][]partition
 	workspaces chan *workspace
-	released   atomic.Bool
 }
 
 // New returns a server that withholds all records until Release.
@@ -63,14 +61,15 @@ func New(o Options) *Server {
 		}
 		s.partitions[t.ID] = partitions
 	}
-	for range maxFetches {
-		s.workspaces <- new(workspace)
-	}
 	return s
 }
 
-// Release lets fetches return records.
-func (s *Server) Release() { s.released.Store(true) }
+// Release lets fetches return records. Call it once.
+func (s *Server) Release() {
+	for range maxFetches {
+		s.workspaces <- new(workspace)
+	}
+}
 
 // Serve runs until ctx ends or the backup cannot be read, and returns the cause. It closes the listener.
 func (s *Server) Serve(ctx context.Context, listener net.Listener) error {

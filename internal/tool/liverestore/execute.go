@@ -12,6 +12,7 @@ import (
 	"weir/internal/backup"
 	"weir/internal/backup/serve"
 	"weir/internal/cli"
+	"weir/internal/config"
 	"weir/internal/tool/internal/backupcli"
 	"weir/internal/tool/internal/short"
 )
@@ -38,8 +39,8 @@ func (s *session) execute(ctx context.Context) error {
 	s.Println("Restart the idempotent and transactional producers of these topics that were running before: " +
 		"they may get PRODUCER_FENCED here. Other topics are not affected.")
 	if slices.ContainsFunc(s.targets, func(t target) bool { return len(t.configs.Held) > 0 }) {
-		s.Printf("Retention is off, so that old records stay. Once the consumers have caught up, run:\n  %s\n",
-			s.formatFinish())
+		s.Printf("Retention is off, so that old records stay. Once the consumers have caught up, "+
+			"and before the backup's --keep removes this point, run:\n  %s\n", s.formatFinish())
 	}
 	return nil
 }
@@ -121,8 +122,12 @@ func (s *session) listPartial() (names []string) {
 func (s *session) explainAbandoning() string {
 	flags := s.o.Cluster.Flags()
 	command := fmt.Sprintf("weir mirror %s --delete --name %s --execute", flags, s.link)
-	if partial := s.listPartial(); len(partial) > 0 {
+	partial := s.listPartial()
+	if len(partial) > 0 {
 		command = fmt.Sprintf("weir topic delete %s -- %s && %s", flags, strings.Join(partial, " "), command)
+	}
+	if slices.Contains(partial, config.RegistryTopic) { // which is protected while it is copied
+		command = fmt.Sprintf("weir mirror %s --pause --name %s && %s", flags, s.link, command)
 	}
 	return "to abandon it, run: " + command
 }

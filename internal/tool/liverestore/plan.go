@@ -56,7 +56,8 @@ func (s *session) restore(ctx context.Context) error {
 		return err
 	}
 	if s.isComplete() {
-		s.Printf("These topics were restored from point %d before, and stay as they are.\n", s.point.Number)
+		s.Printf("These topics were restored from point %d before, and stay as they are; --as makes another copy.\n",
+			s.point.Number)
 		if !s.o.Execute {
 			s.Println("This is a preview. With --execute, groups get the positions that they lack.")
 		}

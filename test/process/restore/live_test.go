@@ -200,7 +200,9 @@ func testLiveUnreachable(t *testing.T, f *liveFixture) {
 func testLiveProducers(t *testing.T, f *liveFixture) {
 	ctx := t.Context()
 	f.run(0, "topic create other")
-	send := func(c *kgo.Client, topic string) error { return c.ProduceSync(ctx, &kgo.Record{Topic: topic}).FirstErr() }
+	send := func(c *kgo.Client, topic string) error {
+		return c.ProduceSync(ctx, &kgo.Record{Topic: topic}).FirstErr()
+	}
 	idempotent, transactional := f.node.Client(t), f.node.Client(t, kgo.TransactionalID("app"))
 	check(t, send(idempotent, "other"), transactional.BeginTransaction(), send(transactional, "other"))
 	o := batch.NewOptions()
@@ -237,6 +239,13 @@ func testLiveSchemas(t *testing.T, f *liveFixture) {
 		f.commit(backup.Point{Topics: []backup.Topic{schemas, f.newTopic("typed", 0)}})
 	}
 	commit("string")
+	putBack := f.hideChunk("_schemas", 0)
+	text := f.restore(1, "--topic typed --execute", "--pause", "-- _schemas typed &&")
+	link := regexp.MustCompile(`--name restore-\w+`).FindString(text)
+	f.run(0, "mirror --pause "+link)
+	f.run(0, "topic delete _schemas typed --yes")
+	f.run(0, "mirror --delete --execute "+link)
+	putBack()
 	f.restore(0, "--topic typed --execute", "Restored 2 topics")
 	f.restore(0, "--topic typed --execute", "before")
 	registry := f.node.Registry(t)
@@ -305,6 +314,16 @@ func TestLiveWholeCluster(t *testing.T) {
 	// The topic had Kafka's default, which is longer than this cluster's.
 	f.restore(0, "--finish --execute")
 	f.expectOverrides("orders", "retention.ms=604800000")
+}
+
+func TestLiveRestoreRefusesApacheKafka(t *testing.T) {
+	testnode.NeedsInterop(t)
+	n := testnode.New(t, testnode.Options{System: testnode.Apache, Formatter: testnode.Ours})
+	n.Start(t)
+	f := newLiveFixture(t, n)
+	f.commit(backup.Point{Topics: []backup.Topic{f.newTopic("orders", 0)}})
+	f.restore(1, "--topic orders --execute", "Apache Kafka", "-c server.properties")
+	f.restore(0, "--finish", "No restored topic")
 }
 
 func TestLiveRestoreSurvivesKills(t *testing.T) {

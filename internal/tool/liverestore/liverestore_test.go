@@ -1,0 +1,97 @@
+package liverestore
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/admin/client"
+	"weir/internal/backup"
+	"weir/internal/metadata/mirror"
+	"weir/internal/mirror/cutover"
+	"weir/internal/mirror/survey"
+)
+
+func TestOnlyThePointsOffsetsCompleteAPartition(t *testing.T) {
+	l := backup.Log{Start: 5, State: backup.State{End: 9, Open: make([]backup.Transaction, 1)}}
+	for name, test := range map[string]struct {
+		status          *mirror.Status
+		complete, fails bool
+	}{
+		"whole":             {status: &mirror.Status{Start: 5, End: 10}, complete: true},
+		"unreported":        {},
+		"from a past epoch": {status: &mirror.Status{Start: 5, End: 10, LeaderEpoch: -1}},
+		"without its abort": {status: &mirror.Status{Start: 5, End: 9}},
+		"not trimmed yet":   {status: &mirror.Status{End: 10}},
+		"without its head":  {status: &mirror.Status{Start: 6, End: 10}, fails: true},
+		"too long":          {status: &mirror.Status{Start: 5, End: 11}, fails: true},
+		"stopped":           {status: &mirror.Status{Stop: mirror.Problem{Cause: mirror.Diverged}}, fails: true},
+	} {
+		var c copyState
+		err := c.add(survey.Topic{Mirror: new(mirror.Topic)}, survey.Partition{Status: test.status}, l)
+		if (c.incomplete == 0) != test.complete || (err != nil) != test.fails {
+			t.Errorf("%s: %+v, %v", name, c, err)
+		}
+	}
+}
+
+type fixedCluster struct {
+	cutover.Cluster
+	topic survey.Topic
+}
+
+func (c fixedCluster) Read(context.Context) (*survey.View, error) {
+	return &survey.View{Topics: []survey.Topic{c.topic}}, nil
+}
+
+func TestAFailoverNeverSeesAShortTopicAsDone(t *testing.T) {
+	source := &backup.Topic{Logs: []backup.Log{{State: backup.State{End: 2}}}}
+	for end, stops := range map[int64]bool{1: true, 2: false} {
+		ctx, stop := context.WithCancelCause(t.Context())
+		topic := survey.Topic{Name: "t", Partitions: []survey.Partition{{Status: &mirror.Status{Done: true, End: end}}}}
+		_, err := guardedCluster{fixedCluster{topic: topic}, target{name: "t", source: source}, stop}.Read(ctx)
+		if (err != nil) != stops || (ctx.Err() != nil) != stops {
+			t.Errorf("at offset %d: %v, %v", end, err, ctx.Err())
+		}
+	}
+}
+
+func TestFailoversAreNoRefusals(t *testing.T) {
+	for code, want := range map[*kerr.Error]bool{
+		kerr.PolicyViolation: true, kerr.ClusterAuthorizationFailed: true,
+		kerr.NotController: false, kerr.UnknownTopicID: false, kerr.InvalidUpdateVersion: false,
+	} {
+		for _, err := range []error{code, client.Refused(code.Code, nil), &survey.Refusal{Code: code.Code}} {
+			if isRefusal(fmt.Errorf("wrapped: %w", err)) != want {
+				t.Errorf("%s as %T: want %v", code.Message, err, want)
+			}
+		}
+	}
+}
+
+func TestAdvertisedAddress(t *testing.T) {
+	for _, test := range []struct{ flag, bound, want string }{
+		{"", "::", "local 7"},
+		{"", "::1", "::1 7"},
+		{"gateway:9", "0.0.0.0", "gateway 9"},
+		{"gateway", "::", ""},
+		{":9", "::", ""},
+		{"gateway:70000", "::", ""},
+	} {
+		host, port, err := chooseAdvertised(test.flag, &net.TCPAddr{IP: net.ParseIP(test.bound), Port: 7}, "local")
+		if (err != nil) != (test.want == "") || (err == nil && fmt.Sprint(host, " ", port) != test.want) {
+			t.Errorf("%+v: %s, %d, %v", test, host, port, err)
+		}
+	}
+}
+
+func TestOnlyADateChoosesTheSamePointAgain(t *testing.T) {
+	for text, want := range map[string]bool{"": false, "15m": false, "2026-01-31T14:00:00Z": true} {
+		if isFixedTime(text) != want {
+			t.Errorf("%q: want %v", text, want)
+		}
+	}
+}
