@@ -27,7 +27,9 @@ func commandGroups() []commandGroup {
 		{"Commands of the ZooKeeper era:", []string{
 			"zookeeper-server", "zookeeper-server-start", "zookeeper-server-stop", "zookeeper-shell", "zkServer", "zkCli", "preferred-replica-election",
 		}},
-		{"Operate a cluster:", []string{"console", "doctor", "safe-to-stop", "rebalance", "decommission", "mirror", "plan"}},
+		{"Operate a cluster:", []string{
+			"console", "doctor", "safe-to-stop", "rebalance", "decommission", "mirror", "backup", "plan",
+		}},
 		{"Topics and records:", []string{"topics", "configs", "console-producer", "console-consumer", "console-share-consumer", "get-offsets", "delete-records"}},
 		{"Groups and transactions:", []string{"groups", "consumer-groups", "share-groups", "streams-groups", "streams-application-reset", "transactions"}},
 		{"Nodes and replicas:", []string{"log-dirs", "reassign-partitions", "leader-election", "metadata-quorum", "features", "broker-api-versions", "replica-verification"}},

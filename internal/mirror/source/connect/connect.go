@@ -28,6 +28,8 @@ import (
 type Options struct {
 	// CredentialsDir is where client properties may name keystores, keytabs and tokens. Empty: nowhere.
 	CredentialsDir string
+	// OwnIdentity lifts the limits on credentials, for a command whose user has written the properties.
+	OwnIdentity bool
 	// JavaProperties are the -D properties of KAFKA_OPTS, for the default truststore, krb5.conf and allow lists.
 	JavaProperties map[string]string
 	// Dial opens a connection to an ip:port; nil: TCP.
@@ -110,6 +112,9 @@ func (o Options) tls(properties map[string]string) (func(host string) *tls.Confi
 
 // shared returns the Java properties without those that name the broker's credentials.
 func (o Options) shared() map[string]string {
+	if o.OwnIdentity {
+		return o.JavaProperties
+	}
 	java := maps.Clone(o.JavaProperties)
 	maps.DeleteFunc(java, func(name, _ string) bool {
 		return name == jaas.FileProperty || strings.HasPrefix(name, "javax.net.ssl.keyStore")
@@ -119,6 +124,9 @@ func (o Options) shared() map[string]string {
 
 // checkFile refuses a file of credentials that is not meant for links.
 func (o Options) checkFile(key, path string) error {
+	if o.OwnIdentity {
+		return nil
+	}
 	const separator = string(filepath.Separator)
 	dir := strings.TrimSuffix(filepath.Clean(o.CredentialsDir), separator) + separator
 	if filepath.IsAbs(o.CredentialsDir) && path == filepath.Clean(path) && strings.HasPrefix(path, dir) {

@@ -1,0 +1,124 @@
+package capture
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/backup"
+	"weir/internal/config"
+	"weir/internal/mirror/source"
+)
+
+func (r *run) readAccess(ctx context.Context) {
+	r.readACLs(ctx)
+	r.readQuotas(ctx)
+	r.checkUsers(ctx)
+	r.checkTokens(ctx)
+}
+
+func (r *run) readACLs(ctx context.Context) {
+	res, ok := callAny[*kmsg.DescribeACLsResponse](ctx, r, &kmsg.DescribeACLsRequest{
+		ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
+		Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
+	})
+	if !ok || res.ErrorCode == kerr.SecurityDisabled.Code {
+		return
+	}
+	// The right to read ACLs is also the right to list all groups.
+	if !r.checkCode("ACLs, and any topics and groups that they hide,", res.ErrorCode) {
+		return
+	}
+	for _, resource := range res.Resources {
+		for _, a := range resource.ACLs {
+			r.point.ACLs = append(r.point.ACLs, backup.ACL{
+				ResourceType: int8(resource.ResourceType), Resource: resource.ResourceName,
+				PatternType: int8(resource.ResourcePatternType), Principal: a.Principal, Host: a.Host,
+				Operation: int8(a.Operation), Permission: int8(a.PermissionType),
+			})
+		}
+	}
+	r.checkHiddenTopics(ctx, res.Resources)
+}
+
+// checkHiddenTopics asks for one name for each ACL's pattern, because a listing hides topics without an error.
+func (r *run) checkHiddenTopics(ctx context.Context, resources []kmsg.DescribeACLsResponseResource) {
+	const unusedName = "any-other-topic"
+	patterns := map[string]string{unusedName: "*"}
+	for _, resource := range resources {
+		switch name := resource.ResourceName; {
+		case resource.ResourceType != kmsg.ACLResourceTypeTopic:
+		case resource.ResourcePatternType == kmsg.ACLResourcePatternTypePrefixed:
+			patterns[name+unusedName] = name + "*"
+		case r.selects(name) && config.InvalidTopicName(name) == "" && r.topics[name] == nil:
+			patterns[name] = name
+		}
+	}
+	res, ok := callAny[*kmsg.MetadataResponse](ctx, r, source.NewMetadataRequest(slices.Sorted(maps.Keys(patterns))))
+	if !ok {
+		return
+	}
+	for _, row := range res.Topics {
+		if row.ErrorCode == kerr.TopicAuthorizationFailed.Code {
+			r.omissions.add("Any topics that this client may not describe are left out", patterns[textOf(row.Topic)])
+		}
+	}
+}
+
+func (r *run) readQuotas(ctx context.Context) {
+	res, ok := callAny[*kmsg.DescribeClientQuotasResponse](ctx, r, kmsg.NewPtrDescribeClientQuotasRequest())
+	if !ok {
+		r.omit("Quotas, if there are any,", kerr.UnsupportedVersion, "")
+		return
+	}
+	if !r.checkCode("Quotas", res.ErrorCode) {
+		return
+	}
+	for _, entry := range res.Entries {
+		q := backup.Quota{Entity: map[string]*string{}, Values: map[string]float64{}}
+		for _, part := range entry.Entity {
+			q.Entity[part.Type] = part.Name
+		}
+		for _, v := range entry.Values {
+			q.Values[v.Key] = v.Value
+		}
+		r.point.Quotas = append(r.point.Quotas, q)
+	}
+}
+
+// checkUsers names the cluster's users that the point lacks.
+func (r *run) checkUsers(ctx context.Context) {
+	req := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
+	res, ok := callAny[*kmsg.DescribeUserSCRAMCredentialsResponse](ctx, r, req)
+	if !ok || res.ErrorCode != 0 {
+		if r.ReadUsers == nil {
+			r.omissions.add("SCRAM users, if there are any, are left out without --metadata-dir", "")
+		}
+		return
+	}
+	sentence := "SCRAM users are left out without --metadata-dir"
+	if r.ReadUsers != nil {
+		sentence = "SCRAM users that --metadata-dir did not have yet are left out"
+	}
+	stored := map[string]bool{}
+	for _, u := range r.point.Users {
+		stored[u.Name] = true
+	}
+	for _, row := range res.Results {
+		if !stored[row.User] {
+			r.omissions.add(sentence, row.User)
+		}
+	}
+}
+
+// checkTokens can see only the tokens that this client may describe, so it goes by whether they are turned on.
+func (r *run) checkTokens(ctx context.Context) {
+	req := &kmsg.DescribeDelegationTokenRequest{Owners: []kmsg.DescribeDelegationTokenRequestOwner{}}
+	res, ok := callAny[*kmsg.DescribeDelegationTokenResponse](ctx, r, req)
+	if ok && res.ErrorCode == 0 {
+		r.omissions.add("Delegation tokens, if there are any, are left out", "")
+	}
+}

@@ -1,0 +1,203 @@
+package capture
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/backup"
+	"weir/internal/protocol/batch"
+)
+
+// maxStaleCopies bounds how often a run copies a partition afresh because compaction was faster.
+const maxStaleCopies = 3
+
+var (
+	errNoRecords = errors.New("the broker returns no records below the partition's end")
+	errOverlap   = errors.New("the broker returns a batch that overlaps the one before it")
+)
+
+// receive queues the writes for a response. Unless that was throttled, some partition advances or gets an err.
+func (f *fetcher) receive(ctx context.Context, parts []*partition, res response) {
+	f.buffer = slices.Grow(f.buffer, res.bytes)
+	empty := 0
+	served := false
+	for i, p := range parts {
+		row := res.rows[i]
+		switch {
+		case p.err != nil: // its last write failed
+		case row == nil && res.throttle > 0:
+		case row == nil:
+			p.err = errLeftOut
+		case row.ErrorCode != 0:
+			p.err = kerr.ErrorForCode(row.ErrorCode)
+		case row.PreferredReadReplica >= 0 && row.PreferredReadReplica != p.replica:
+			p.replica = row.PreferredReadReplica
+		default:
+			first, _, err := batch.NextEntry(row.RecordBatches)
+			if len(row.RecordBatches) == 0 || errors.Is(err, batch.ErrShort) {
+				empty++
+				continue
+			}
+			p.emptyFetches = 0
+			p.err = err
+			if err == nil && f.checkHistory(ctx, p, first) {
+				f.receiveRecords(p, row, res.askedAt, served)
+			}
+			served = true
+		}
+	}
+	// Otherwise another partition may have used up the response, or have made it return early.
+	if empty == len(parts) && res.throttle == 0 {
+		for i, p := range parts {
+			f.receiveNothing(ctx, p, res.rows[i])
+		}
+	}
+}
+
+// receiveNothing concludes from several empty responses that compaction has removed the last batches.
+func (f *fetcher) receiveNothing(ctx context.Context, p *partition, row *fetchRow) {
+	mayBeHole := p.topic.compacted && len(row.RecordBatches) == 0 && row.HighWatermark >= p.end
+	if mayBeHole {
+		p.emptyFetches++
+	}
+	if !mayBeHole || p.emptyFetches < minAttempts {
+		p.err = errNoRecords
+		return
+	}
+	p.emptyFetches = 0
+	if f.checkHistory(ctx, p, nil) && p.next < p.end && f.acceptHoles(p) {
+		f.queueWrite(p, nil, p.end)
+	}
+}
+
+// checkHistory reports whether a response that begins with an entry, or is empty, continues the log. If not, the log
+// is restarted or the partition has an err.
+func (f *fetcher) checkHistory(ctx context.Context, p *partition, first batch.Entry) bool {
+	continues := !p.needsCheck() || (first != nil && backup.AnchorOf(first) == p.log.Last)
+	if !continues && p.topic.compacted && p.topic.hasID {
+		continues, p.err = f.checkEpoch(ctx, p)
+	}
+	if p.err != nil {
+		return false
+	}
+	if !continues {
+		f.restart(p, reasonDiverged)
+	}
+	p.log.SourceEpoch = p.epoch
+	return continues
+}
+
+// checkEpoch reports whether the leader epoch of the log's last batch still covers that batch's offsets.
+func (r *run) checkEpoch(ctx context.Context, p *partition) (bool, error) {
+	last := p.log.Last
+	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
+	req.ReplicaID = -1
+	req.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{
+		Topic: p.topic.Name,
+		Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{
+			{Partition: p.index, CurrentLeaderEpoch: p.epoch, LeaderEpoch: last.LeaderEpoch},
+		},
+	}}
+	res, err := call[*kmsg.OffsetForLeaderEpochResponse](ctx, r, p.leader, req)
+	if err != nil {
+		return false, err
+	}
+	if len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1 {
+		return false, errLeftOut
+	}
+	row := res.Topics[0].Partitions[0]
+	return row.LeaderEpoch == last.LeaderEpoch && row.EndOffset >= p.log.End, kerr.ErrorForCode(row.ErrorCode)
+}
+
+func (f *fetcher) receiveRecords(p *partition, row *fetchRow, askedAt time.Time, isLater bool) {
+	s := selectEntries(p, row)
+	switch {
+	case s.overlaps:
+		p.log.SourceEpoch = unchecked
+		p.err = errOverlap
+	case len(s.entries) == 0:
+		// The response had room only for the anchor. That happens once.
+		if p.next < p.end && p.stalledAt == p.next {
+			p.err = errNoRecords
+		}
+		p.stalledAt = p.next
+	case isLater && s.next < s.end && len(s.entries) < int(f.FetchBytes)/4:
+		// The rest of a response would make a needlessly small chunk.
+	case s.hasHoles && !f.acceptHoles(p):
+	default:
+		if p.log.TotalBytes == 0 {
+			p.log.Current = askedAt.UTC()
+		}
+		p.end = s.end
+		f.queueWrite(p, s.entries, s.next)
+	}
+}
+
+// acceptHoles restarts the log and returns false if a hole may hide a tombstone or marker for records that it holds.
+func (r *run) acceptHoles(p *partition) bool {
+	if p.log.TotalBytes == 0 || r.Clock.Now().Sub(p.log.Current) < p.topic.deleteRetention {
+		return true
+	}
+	if p.staleCopies < maxStaleCopies {
+		p.staleCopies++
+		r.restart(p, "their last copy is older than delete.retention.ms")
+		return false
+	}
+	r.omissions.add("Deleted keys may remain, because copying took longer than delete.retention.ms", p.String())
+	p.lostMarker = p.lostMarker || len(p.log.Open) > 0
+	return true
+}
+
+// selection is the part of a response that belongs in the log.
+type selection struct {
+	entries   []byte
+	next, end int64
+	hasHoles  bool
+	overlaps  bool
+}
+
+func selectEntries(p *partition, row *fetchRow) selection {
+	s := selection{next: p.next, end: p.end}
+	from, to := 0, 0
+	for s.next < s.end {
+		e, _, err := batch.NextEntry(row.RecordBatches[to:])
+		if err != nil { // the next fetch begins with this entry, and reports it if it is more than cut off
+			break
+		}
+		to += e.Len()
+		if s.next == p.next && e.LastOffset() < p.next {
+			from = to
+			continue
+		}
+		if b, ok := e.Batch(); ok && s.next == p.next {
+			s.overlaps = p.log.TotalBytes > 0 && b.BaseOffset() < p.next
+		}
+		if hasHole(e, s.next) {
+			// The record that replaced a removed one may lie beyond the end.
+			s.hasHoles = true
+			s.end = max(s.end, row.HighWatermark)
+		}
+		s.next = e.LastOffset() + 1
+	}
+	s.entries = row.RecordBatches[from:to]
+	return s
+}
+
+// hasHole reports whether an offset from next up to the entry's last has no record.
+func hasHole(e batch.Entry, next int64) bool {
+	if b, ok := e.Batch(); ok {
+		return b.BaseOffset() > next || b.Count() <= b.LastOffsetDelta()
+	}
+	for record, err := range e.Records(nil) {
+		if err != nil || record.Offset > next {
+			return true
+		}
+		next = max(next, record.Offset+1)
+	}
+	return false
+}

@@ -1,0 +1,242 @@
+// Package backup is weir backup, with its commands list and verify.
+package backup
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/admin/client"
+	"weir/internal/backup"
+	"weir/internal/backup/capture"
+	"weir/internal/base/clock"
+	"weir/internal/base/vfs"
+	"weir/internal/cli"
+	"weir/internal/mirror/source"
+	"weir/internal/mirror/source/connect"
+	"weir/internal/tool/internal/backupcli"
+	"weir/internal/tool/internal/short"
+)
+
+// retryDelay is the longest wait after a failed run, so that a daily backup does not lose a day.
+const retryDelay = time.Minute
+
+// Options are the flags of weir backup.
+type Options struct {
+	Cluster   client.Options
+	Place     backupcli.Place
+	FS        vfs.FS
+	Every     time.Duration    // 0: run once
+	Retention backup.Retention // without Keep, nothing is deleted
+
+	Topics, Exclude, Recopy *regexp.Regexp
+	BytesPerSecond          int64
+	MetadataDir             string
+	MetricsListener         string
+}
+
+type session struct {
+	*cli.Env
+	o          Options
+	source     source.Options
+	repository *backup.Repository
+	metrics    *metrics
+	// warnings were printed for the last point, and are not repeated.
+	warnings []string
+}
+
+// Run writes one point, or one at each interval until ctx ends.
+func Run(ctx context.Context, e *cli.Env, o Options) (err error) {
+	s := &session{Env: e, o: o, metrics: &metrics{interval: o.Every, newest: time.Now()}}
+	if s.source, err = prepareSource(e, o.Cluster); err != nil {
+		return err
+	}
+	if o.MetadataDir != "" {
+		if _, err := readClusterID(o.FS, o.MetadataDir); err != nil {
+			return err
+		}
+	}
+	o.Place.Create = true
+	if s.repository, err = backupcli.Open(ctx, e, o.FS, o.Place); err != nil {
+		return err
+	}
+	if o.MetricsListener != "" {
+		server, err := s.serveMetrics(ctx)
+		if err != nil {
+			return err
+		}
+		defer server.Close()
+	}
+	host, _ := os.Hostname() // only for messages
+	holder := fmt.Sprintf("process %d on %s (%s)", os.Getpid(), host, rand.Text()[:8])
+	onWait := func(other string) {
+		e.Errorf("Waiting up to %v to see whether %s still writes to this backup.", backup.LeaseTerm, other)
+	}
+	err = s.repository.WithLock(ctx, holder, onWait, func(ctx context.Context) error {
+		if o.Every == 0 {
+			return s.runOnce(ctx)
+		}
+		return repeat(ctx, e, o.Every, s.runOnce)
+	})
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return err
+}
+
+func prepareSource(e *cli.Env, cluster client.Options) (source.Options, error) {
+	c, err := client.Connect(cluster) // checks the settings as every command does, without a connection
+	if err != nil {
+		return source.Options{}, err
+	}
+	defer c.Close()
+	properties := map[string]string{"client.id": e.ClientID()}
+	maps.Copy(properties, c.Props)
+	dial, err := connect.NewDialer(properties, connect.Options{
+		OwnIdentity: true, JavaProperties: client.Host().Properties, Clock: clock.System{},
+		Logger: slog.New(slog.NewTextHandler(e.Stderr, &slog.HandlerOptions{Level: slog.LevelError})),
+	})
+	timeout := c.Props.Duration("request.timeout.ms", 20*time.Second)
+	return source.Options{Bootstrap: c.Seeds(), Dial: dial, Timeout: timeout, Clock: clock.System{}}, err
+}
+
+var errIncomplete = errors.New("the point is incomplete, so restoring it needs --allow-gaps")
+
+// repeat ends only with ctx, or for another cluster or writer.
+func repeat(ctx context.Context, e *cli.Env, every time.Duration, run func(context.Context) error) error {
+	for ctx.Err() == nil {
+		due := time.Now().Add(every)
+		err := run(ctx)
+		wait := max(time.Until(due), 0)
+		switch {
+		case err == nil, ctx.Err() != nil:
+		case errors.Is(err, backup.ErrLocked), errors.Is(err, backup.ErrOtherCluster),
+			errors.Is(err, source.ErrOtherCluster), errors.Is(err, errOtherMetadata):
+			return err
+		case errors.Is(err, errIncomplete):
+			e.Errorf("%v", err)
+		default:
+			wait = min(every, retryDelay)
+			e.Errorf("The run failed, and is retried in %v: %v", wait, err)
+		}
+		clock.Sleep(ctx, clock.System{}, wait)
+	}
+	return ctx.Err()
+}
+
+func (s *session) runOnce(ctx context.Context) (err error) {
+	defer func() { s.metrics.countRun(err) }()
+	began := time.Now()
+	result, err := s.capture(ctx)
+	if err != nil {
+		return err
+	}
+	if !result.RecopyPending {
+		s.o.Recopy = nil
+	}
+	s.metrics.notePoint(result.Point.Summary)
+	s.report(result, time.Since(began))
+	if s.o.Retention.Keep > 0 {
+		if err := s.expire(ctx, result.Point); err != nil {
+			return fmt.Errorf("old points could not be deleted: %w", err)
+		}
+	}
+	if result.Point.Incomplete {
+		return errIncomplete
+	}
+	return nil
+}
+
+func (s *session) capture(ctx context.Context) (*capture.Result, error) {
+	c := source.New(s.source)
+	defer c.Close()
+	progress := newProgress(s.Env, "Copied")
+	defer progress.End()
+	o := capture.Options{
+		Client: c, Repository: s.repository, Clock: clock.System{}, OnProgress: progress.show,
+		Topics: s.o.Topics, Exclude: s.o.Exclude, Recopy: s.o.Recopy, BytesPerSecond: s.o.BytesPerSecond,
+	}
+	if s.o.MetadataDir != "" {
+		o.ReadUsers = func(ctx context.Context, clusterID string) ([]backup.User, error) {
+			return readUsers(ctx, s.o.FS, s.o.MetadataDir, clusterID)
+		}
+	}
+	return capture.Run(ctx, o)
+}
+
+func (s *session) report(result *capture.Result, took time.Duration) {
+	p := result.Point
+	s.Printf("Point %d at %s has %s, %s and %s. Copied %s in %v.\n", p.Number, backupcli.FormatTime(p.Time),
+		short.Count(p.TopicCount, "topic"), short.Count(len(p.Groups), "group"), cli.Size(p.Bytes),
+		cli.Size(result.CopiedBytes), took.Round(time.Millisecond))
+	for _, note := range result.Notes {
+		s.Println(note)
+	}
+	if len(result.Dropped) > 0 {
+		s.Printf("Point %d is the last with these topics, which were deleted, re-created or deselected: %s.\n",
+			p.Number-1, strings.Join(result.Dropped, ", "))
+	}
+	warnings := slices.Clone(p.Omissions)
+	if len(p.Users) > 0 && !s.repository.Encrypts() {
+		warnings = append(warnings, "SCRAM credentials are stored unencrypted; --store-config can name a key.")
+	}
+	isSelected := func(t backup.Topic) bool { return s.o.Topics.MatchString(t.Name) }
+	if s.o.Topics != nil && !slices.ContainsFunc(p.Topics, isSelected) {
+		warnings = append(warnings, "--topics selects no topic; it must match whole names.")
+	}
+	for _, warning := range warnings {
+		if !slices.Contains(s.warnings, warning) {
+			s.Println(warning)
+		}
+	}
+	s.warnings = warnings
+	for _, fault := range p.Faults {
+		s.Errorf("Fault: %s", fault)
+	}
+}
+
+func (s *session) expire(ctx context.Context, newest *backup.Point) error {
+	expiry, err := s.repository.Expire(ctx, newest, s.o.Retention)
+	if expiry.Points > 0 {
+		s.Printf("Deleted %s and %s.\n", short.Count(expiry.Points, "old point"), cli.Size(expiry.Bytes))
+	}
+	if len(expiry.Topics) > 0 {
+		s.Printf("The last copies of these topics have expired: %s.\n", strings.Join(expiry.Topics, ", "))
+	}
+	if held := expiry.Held; held != nil {
+		s.Errorf("Point %d is kept beyond --keep, because it has %s and the newest only %s. "+
+			"If that is intended, add --allow-shrink.", held.Number, cli.Size(held.Bytes), cli.Size(newest.Bytes))
+	}
+	if err == nil {
+		s.metrics.setHeld(expiry.Held != nil)
+	}
+	return err
+}
+
+// progress also prints a line each minute where there is no terminal, because a run can take hours.
+type progress struct {
+	*cli.Progress
+	env     *cli.Env
+	verb    string
+	printed time.Time
+}
+
+func newProgress(e *cli.Env, verb string) *progress {
+	return &progress{Progress: e.Progress("bytes", 0), env: e, verb: verb, printed: time.Now()}
+}
+
+func (p *progress) show(bytes int64) {
+	p.At(bytes)
+	if !p.env.Live && time.Since(p.printed) >= time.Minute {
+		p.printed = time.Now()
+		p.env.Errorf("%s %s so far.", p.verb, cli.Size(bytes))
+	}
+}
