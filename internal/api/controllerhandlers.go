@@ -11,7 +11,10 @@ func (n *Node) ControllerTable() *Table {
 		versions,
 		envelope,
 		&DescribeCluster{Images: n.Images, ClusterID: n.ClusterID, Leader: n.Leader, Controllers: true},
-		&DescribeConfigs{Images: n.Images, Configs: n.Configs, NodeID: n.NodeID, Loggers: n.Loggers, Reports: n.ControllerReports},
+		&DescribeConfigs{
+			Images: n.Images, Configs: n.Configs, NodeID: n.NodeID, Loggers: n.Loggers, Reports: n.ControllerReports,
+			Voters: n.Voters,
+		},
 		&DescribeQuorum{Quorum: n.Quorum},
 		&MetadataFetch{Controller: n.Here, Raft: n.Raft, ClusterID: n.ClusterID},
 	}

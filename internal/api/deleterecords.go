@@ -77,10 +77,11 @@ func (h *DeleteRecords) prepare(topic string, q *kmsg.DeleteRecordsRequestTopicP
 	if !ok {
 		return nil, 0, errUnknownPartition
 	}
-	if config.HoldsState(topic) {
+	mayTrim := policy.MayTrim(img, topic)
+	if config.HoldsState(topic) || topic == config.RegistryTopic && !mayTrim {
 		return nil, 0, kerr.InvalidTopicException // brokers rebuild their state from these records
 	}
-	if !policy.MayTrim(img, topic) {
+	if !mayTrim {
 		return nil, 0, kerr.PolicyViolation
 	}
 	replica, err := find(img, h.Replicas, t, q.Partition)

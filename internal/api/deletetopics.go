@@ -2,44 +2,60 @@ package api
 
 import (
 	"context"
+	"fmt"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
+	"weir/internal/config"
+	"weir/internal/metadata/image"
 	"weir/internal/metadata/policy"
 	"weir/internal/protocol/wire"
 )
 
-// DeleteTopics forwards deletions. While a controller runs Apache Kafka or an older Weir, as during an upgrade, it
-// makes the check for protected topics in the controller's place.
-type DeleteTopics struct{ *Forward }
+// DeleteTopics forwards deletions. It checks for protected topics first, because the controller may run Apache Kafka
+// or an older Weir, and learns only after a moment whether the registry's topic holds schemas.
+type DeleteTopics struct {
+	*Forward
+	// IsRegistryEmpty reads the registry's topic to its end. It is nil on a node without a registry.
+	IsRegistryEmpty func(context.Context) (bool, error)
+}
 
 func (n *Node) newDeleteTopics(c Controller) Handler {
-	return &DeleteTopics{n.forwardChange(kmsg.DeleteTopics, c)}
+	return &DeleteTopics{n.forwardChange(kmsg.DeleteTopics, c), n.IsRegistryEmpty}
 }
 
 // Handle implements Handler.
 func (h *DeleteTopics) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
-	if now := h.Images.Image(); policy.ControllersEnforce(now) || !policy.MayProtect(now) {
+	if !policy.MayProtect(h.Images.Image()) {
 		return h.Forward.Handle(ctx, c, r)
 	}
 	req := as[*kmsg.DeleteTopicsRequest](r)
 	img := h.committedImage(ctx, req)
+	explainSchemas := sync.OnceValue(func() string { return h.explainSchemas(ctx, req, img()) })
 	checkName := func(name *string) error {
-		if _, exists := img().Topic(*name); !exists {
+		if policy.ExplainGiven(h.Images.Image(), *name, false) == "" {
 			return nil
 		}
-		reason := policy.CheckDeletion(img(), *name)
-		if reason == nil {
+		reason := policy.ExplainGiven(img(), *name, false) // the protection may just have been lifted
+		if _, exists := img().Topic(*name); !exists || reason == "" {
 			return nil
 		}
-		// The controller will not authorize this row, and the reason is only for those who could delete the topic.
+		// The controller will not authorize a refused row, and the reason is only for those who could delete the topic.
 		if !c.permitsCluster(kmsg.ACLOperationDelete) {
 			if err := c.checkDeletionByName(img, *name); err != nil {
 				return err
 			}
 		}
-		return refuse(kerr.PolicyViolation, reason.Error())
+		if *name == config.RegistryTopic {
+			reason = explainSchemas()
+		}
+		if reason == "" {
+			return nil
+		}
+		return refuse(kerr.PolicyViolation, reason)
 	}
 	return h.deleteAllowed(ctx, c, req, h.Forward, checkName, func(row *kmsg.DeleteTopicsRequestTopic) error {
 		if row.Topic != nil {
@@ -50,4 +66,29 @@ func (h *DeleteTopics) Handle(ctx context.Context, c *Call, r kmsg.Request) wire
 		}
 		return nil
 	})
+}
+
+// explainSchemas returns why the registry's topic must stay, or "". If the topic may be empty, it waits for the
+// declaration that the controller needs, which a new topic or a new leader still lacks.
+func (h *DeleteTopics) explainSchemas(ctx context.Context, req kmsg.Request, img *image.Image) string {
+	const topic = config.RegistryTopic
+	if reason := policy.ExplainGiven(img, topic, true); reason != "" {
+		return reason
+	}
+	ctx, cancel := clock.WithTimeout(ctx, h.Clock, catchUpWait(req))
+	defer cancel()
+	if h.IsRegistryEmpty == nil {
+		h.Images.WaitFor(ctx, policy.IsRegistryEmpty)
+		return policy.Explain(h.Images.Image(), topic)
+	}
+	reason := policy.ExplainGiven(img, topic, false)
+	empty, err := h.IsRegistryEmpty(ctx)
+	if err != nil {
+		return fmt.Sprintf("The schema registry cannot tell whether it holds schemas: %v. %s", err, reason)
+	}
+	if !empty {
+		return reason
+	}
+	h.Images.WaitFor(ctx, policy.IsRegistryEmpty)
+	return "" // an older controller may refuse the declaration, but does not need it either
 }

@@ -32,6 +32,8 @@ type DescribeConfigs struct {
 	Loggers Loggers
 	NodeID  int32
 	Reports []Report
+	// Voters returns the ids of the quorum's voters. It may be nil.
+	Voters func() []int32
 }
 
 // Key is DescribeConfigs.
@@ -63,7 +65,7 @@ func (h *DescribeConfigs) Handle(ctx context.Context, c *Call, r kmsg.Request) w
 		const filteredKeyCost = 32
 		filtered := int64(len(entries) - len(row.Configs))
 		row.Configs = append(row.Configs, mirrorState(img, req, q)...)
-		for _, e := range listProtections(img, q) {
+		for _, e := range h.listProtections(img, q) {
 			row.Configs = append(row.Configs, configRow(req, e))
 		}
 		if err := c.Conn.Reserve(wire.PrepareResponse(&row).Total() + filtered*filteredKeyCost); err != nil {

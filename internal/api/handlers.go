@@ -51,6 +51,10 @@ type Node struct {
 	Cores int
 	// ValidateSecurity, see AlterConfigs.
 	ValidateSecurity func(values map[string]string, perBroker bool) error
+	// IsRegistryEmpty is nil without a schema registry; see DeleteTopics.
+	IsRegistryEmpty func(context.Context) (bool, error)
+	// Voters, see DescribeConfigs.
+	Voters func() []int32
 	// Quotas may be nil.
 	Quotas *clients.Quotas
 	// TokenSecret is delegation.token.secret.key, empty if tokens are disabled.
@@ -120,7 +124,10 @@ func (n *Node) BrokerTable() *Table {
 		&OffsetForLeaderEpoch{Images: n.Images, Replicas: n.Replicas},
 		&DeleteRecords{Images: n.Images, Replicas: n.Replicas, Clock: n.Clock},
 		&DescribeProducers{Images: n.Images, Replicas: n.Replicas},
-		&DescribeConfigs{Images: n.Images, Configs: n.Configs, NodeID: n.NodeID, Loggers: n.Loggers, Reports: n.Reports},
+		&DescribeConfigs{
+			Images: n.Images, Configs: n.Configs, NodeID: n.NodeID, Loggers: n.Loggers, Reports: n.Reports,
+			Voters: n.Voters,
+		},
 		&ListConfigResources{Images: n.Images},
 		&GetTelemetrySubscriptions{n.Telemetry},
 		&PushTelemetry{n.Telemetry},

@@ -14,6 +14,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/policy"
 	"weir/internal/metadata/quorum"
 	"weir/internal/protocol/uuid"
 	"weir/internal/protocol/wire"
@@ -33,9 +34,9 @@ import (
 //
 // A missing topic is created when auto.create.topics.enable says so. The response waits until the topic has leaders,
 // and describes it. Kafka reports UNKNOWN_TOPIC_OR_PARTITION, which some clients do not retry. A failed creation gets
-// that error, and is logged. The response also waits a moment when a leader that it would name
-// has just died: clients ask at once when a connection ends, and some not again for
-// seconds (franz-go: five) when they are told of the leader that they know.
+// that error, unless a rule forbids the name, and is logged. The response also waits a moment when a leader
+// that it would name has just died: clients ask at once when a connection ends, and some not again for seconds
+// (franz-go: five) when they are told of the leader that they know.
 type Metadata struct {
 	Images     Images
 	Controller Controller
@@ -220,7 +221,12 @@ func (m *Metadata) create(ctx context.Context, c *Call, req *kmsg.MetadataReques
 		m.logCreateFailure(want.Topics[0].Topic, err, nil)
 		return missing
 	}
+	rules := policy.ParseRules(img.Configs(image.ResourceBroker, ""))
 	for _, t := range res.(*kmsg.CreateTopicsResponse).Topics {
+		// Clients give up on this code. With an allowed name, they must be able to wait until the topic is created.
+		if t.ErrorCode == kerr.PolicyViolation.Code && rules.CheckTopic(t.Topic, nil) != nil {
+			missing[t.Topic] = kerr.PolicyViolation
+		}
 		if t.ErrorCode != 0 && t.ErrorCode != kerr.TopicAlreadyExists.Code {
 			m.logCreateFailure(t.Topic, kerr.ErrorForCode(t.ErrorCode), t.ErrorMessage)
 			continue

@@ -20,12 +20,16 @@ func reportProtection(img *image.Image) reportReader {
 }
 
 // listProtections returns the rows that policy.ListKey stands for, if the resource names it.
-func listProtections(img *image.Image, q *kmsg.DescribeConfigsRequestResource) []config.Entry {
+func (h *DescribeConfigs) listProtections(img *image.Image, q *kmsg.DescribeConfigsRequestResource) []config.Entry {
 	isDefault := q.ResourceType == kmsg.ConfigResourceTypeBroker && q.ResourceName == ""
 	if !isDefault || !slices.Contains(q.ConfigNames, policy.ListKey) {
 		return nil
 	}
-	nodes, _ := json.Marshal(policy.ListNonEnforcing(img)) // numbers always have an encoding
+	var voters []int32
+	if h.Voters != nil {
+		voters = h.Voters()
+	}
+	nodes, _ := json.Marshal(policy.ListNonEnforcing(img, voters)) // numbers always have an encoding
 	entries := []config.Entry{reportEntry(policy.ListKey, "The nodes that ignore protections.", string(nodes))}
 	for key, value := range sorted.All(img.Protections()) {
 		if _, ok := policy.ParseKey(key); ok {

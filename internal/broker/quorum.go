@@ -161,13 +161,17 @@ func (b *Broker) kraftVersion() int16 {
 	return level
 }
 
-func (b *Broker) collectObstacles(ctx context.Context) []logend.Obstacle {
+func (b *Broker) listVoters() []int32 {
 	voters, _ := b.metalog.Voters()
 	var ids []int32
 	for _, v := range voters.Voters() {
 		ids = append(ids, v.ID)
 	}
-	return b.peers.CollectObstacles(ctx, ids, b.quorum.ControllerAddresses)
+	return ids
+}
+
+func (b *Broker) collectObstacles(ctx context.Context) []logend.Obstacle {
+	return b.peers.CollectObstacles(ctx, b.listVoters(), b.quorum.ControllerAddresses)
 }
 
 func (b *Broker) announceLogEnds(ctx context.Context) {

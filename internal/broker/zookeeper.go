@@ -39,6 +39,9 @@ func (b *Broker) openZooKeeper() error {
 	if b.authorizer != nil {
 		node.Authorizer, o.Policy = b.authorizer, b.authorizer.Policy()
 	}
+	if b.registry != nil {
+		node.IsRegistryEmpty = b.registry.IsEmpty
+	}
 	o.Admin = node.Admin("zookeeper-listener").Do
 	backend := view.New(o)
 	b.quorum.Subscribe(backend)

@@ -35,7 +35,8 @@ func unenforcedPolicy(c *Cluster) (out []Finding) {
 		Severity: Risk, Title: count(len(ids), "node") + " cannot enforce protections and rules for topics",
 		Why: "Apache Kafka or an older Weir runs on " + some(ids) + ". Such a broker trims protected topics, " +
 			"and such a controller accepts any change while it is active",
-		Cures: []Cure{{What: "upgrade these nodes, or unregister those that are gone"}},
+		Cures: []Cure{{What: "upgrade these nodes, or unregister those that are gone; " +
+			"a dedicated controller is also listed until it registers, which needs metadata.version 3.7-IV0"}},
 	})
 }
 

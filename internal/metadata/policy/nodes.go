@@ -14,8 +14,9 @@ func lists(features []image.FeatureRange, wanted image.FeatureRange) bool {
 	return listed
 }
 
-// ListNonEnforcing returns the ids of the registered nodes that run Apache Kafka or an older Weir, in order.
-func ListNonEnforcing(img *image.Image) []int32 {
+// ListNonEnforcing returns the ids of the nodes that are not known to enforce protections and rules, in order.
+// A controller's registration outlives its removal from the quorum, so only the voters count, if they are known.
+func ListNonEnforcing(img *image.Image, voters []int32) []int32 {
 	ids := []int32{}
 	for b := range img.Brokers() {
 		if !lists(b.Features, Feature()) {
@@ -23,22 +24,18 @@ func ListNonEnforcing(img *image.Image) []int32 {
 		}
 	}
 	for c := range img.Controllers() {
-		if !lists(c.Features, Feature()) {
+		mayLead := len(voters) == 0 || slices.Contains(voters, c.ID)
+		if mayLead && !lists(c.Features, Feature()) {
 			ids = append(ids, c.ID)
+		}
+	}
+	for _, id := range voters {
+		_, isBroker := img.Broker(id)
+		_, isRegistered := img.Controller(id)
+		if !isBroker && !isRegistered {
+			ids = append(ids, id)
 		}
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids)
-}
-
-// ControllersEnforce reports whether all controllers are known to enforce protections and rules.
-func ControllersEnforce(img *image.Image) bool {
-	known := false
-	for c := range img.Controllers() {
-		if !lists(c.Features, Feature()) {
-			return false
-		}
-		known = true
-	}
-	return known
 }

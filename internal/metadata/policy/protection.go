@@ -85,8 +85,16 @@ func find(img *image.Image, topic string) (Protection, bool) {
 
 // Explain says that a topic is protected, and how to lift that. It returns "" for other topics.
 func Explain(img *image.Image, topic string) string {
+	return ExplainGiven(img, topic, topic == config.RegistryTopic && IsRegistryEmpty(img))
+}
+
+// ExplainGiven is Explain for a caller that knows better than the image whether the registry is empty.
+func ExplainGiven(img *image.Image, topic string, isRegistryEmpty bool) string {
 	if p, ok := find(img, topic); ok {
 		return p.explain(topic)
+	}
+	if isRegistryEmpty {
+		return ""
 	}
 	return explainSchemas(img, topic)
 }

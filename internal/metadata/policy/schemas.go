@@ -59,25 +59,27 @@ func IsRegistryEmpty(img *image.Image) bool {
 }
 
 func explainSchemas(img *image.Image, topic string) string {
-	if topic != config.RegistryTopic || !hasRegistry(img) || IsRegistryEmpty(img) {
+	if topic != config.RegistryTopic || !hasRegistry(img) {
 		return ""
 	}
 	why := "Topic " + topic + " is protected, because records cannot be decoded without its schemas. "
 	switch m := img.MirrorOf(topic); {
 	case m.Writable():
 		return why + "To lift the protection, delete all subjects permanently, or restart the brokers without " +
-			config.KeyRegistryListener
+			config.KeyRegistryListener + " and unregister those that are gone"
 	case m.State == mirror.Paused, m.State == mirror.Mirroring && !img.Mirrors().Copies(m):
 		return ""
 	}
 	return why + "If the source still has them, lift the protection with weir mirror --pause"
 }
 
-// checkRegistryConfigs keeps those of RegistryConfigs that the topic has.
+// checkRegistryConfigs refuses other values for those of RegistryConfigs that the topic has. A tool that replaces all
+// settings may leave them out, because the registry sets them again before it writes.
 func checkRegistryConfigs(before, after map[string]string) error {
 	required := RegistryConfigs()
 	for _, key := range slices.Sorted(maps.Keys(required)) {
-		if before[key] == required[key] && after[key] != required[key] {
+		value, isSet := after[key]
+		if isSet && before[key] == required[key] && value != required[key] {
 			return fmt.Errorf("the schema registry needs %s=%s on topic %s", key, required[key], config.RegistryTopic)
 		}
 	}

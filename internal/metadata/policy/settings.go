@@ -2,6 +2,7 @@ package policy
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"strconv"
@@ -49,7 +50,7 @@ func CheckMirrorSettings(img *image.Image, topic string, after map[string]string
 
 func checkOverrides(img *image.Image, resolve Resolve, topic string, after map[string]string) error {
 	before := img.Configs(image.ResourceTopic, topic)
-	if explainSchemas(img, topic) != "" {
+	if explainSchemas(img, topic) != "" && !IsRegistryEmpty(img) {
 		if err := checkRegistryConfigs(before, after); err != nil {
 			return err
 		}
@@ -87,12 +88,19 @@ func checkAllTopics(img *image.Image, before, after Defaults) error {
 	if cleanupOf(before, nil) == cleanupOf(after, nil) {
 		return nil
 	}
+	changes := map[string][2]cleanup{} // by overrides, which are slow to resolve, and the same for many topics
 	for t := range img.Topics() {
 		if Explain(img, t.Name) == "" {
 			continue
 		}
 		overrides := img.Configs(image.ResourceTopic, t.Name)
-		if err := checkCleanup(img, t.Name, cleanupOf(before, overrides), cleanupOf(after, overrides)); err != nil {
+		key := fmt.Sprintf("%q", overrides)
+		change, known := changes[key]
+		if !known {
+			change = [2]cleanup{cleanupOf(before, overrides), cleanupOf(after, overrides)}
+			changes[key] = change
+		}
+		if err := checkCleanup(img, t.Name, change[0], change[1]); err != nil {
 			return err
 		}
 	}

@@ -48,6 +48,15 @@ func (s *Service) awaitChange(ctx context.Context, seen *view, l leadership) {
 	}
 }
 
+// IsEmpty reports whether the topic holds no schemas, after reading all that is committed.
+func (s *Service) IsEmpty(ctx context.Context) (bool, error) {
+	state, err := s.CatchUp(ctx)
+	if err != nil {
+		return false, err
+	}
+	return state.Stats().Schemas == 0 || s.WasDeleted(), nil
+}
+
 func (v *view) isEmpty(l leadership) bool {
 	return v.state != nil && (v.state.Stats().Schemas == 0 || v.hasSchemasOutside(l.topic))
 }

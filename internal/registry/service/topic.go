@@ -97,7 +97,7 @@ func (s *Service) checkOtherPartitions(ctx context.Context, img *image.Image) er
 	return nil
 }
 
-// correctSettings adopts a topic that something else has created. From then on the controller keeps the settings.
+// correctSettings adopts a topic that something else has created, or whose settings a tool has replaced.
 func (s *Service) correctSettings(ctx context.Context, img *image.Image) error {
 	missing, stored := policy.RegistryConfigs(), img.Configs(image.ResourceTopic, registry.Topic)
 	if maps.DeleteFunc(missing, func(key, value string) bool { return stored[key] == value }); len(missing) == 0 {

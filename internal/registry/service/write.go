@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
@@ -72,7 +73,9 @@ func (s *Service) tryWrite(ctx context.Context, decide func(*registry.State) ([]
 	if err != nil || len(records) == 0 {
 		return withCode(registry.StoreFailed, err)
 	}
-	if err := s.declareEmpty(leading, l, false); err != nil {
+	// Only a controller that ignores the declaration demands more rights for it than a broker has.
+	err = s.declareEmpty(leading, l, false)
+	if err != nil && !errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return err
 	}
 	last, err := s.appendAt(replica, l.epoch, end, records)

@@ -23,11 +23,11 @@ func TestDeletionIsRefused(t *testing.T) {
 	t.Parallel()
 	n := start(t, testnode.New(t, testnode.Options{}))
 	admin := n.Admin(t)
-	createTopic(t, n, 1)
-	testnode.Until(t, testnode.Patience, "the deletion of a topic without schemas", func() error {
-		_, err := admin.DeleteTopic(t.Context(), topic)
-		return err
-	})
+	for range 5 {
+		createTopic(t, n, 1)
+		_, err := admin.DeleteTopic(t.Context(), topic) // it has no schemas yet
+		must(t, err)
+	}
 	wantID(t, n, "a", 1)
 	for _, version := range []int16{1, 6} {
 		_, err := admin.CreateTopic(t.Context(), 1, 1, nil, "other")
@@ -56,6 +56,44 @@ func TestDeletionIsRefused(t *testing.T) {
 	}
 	_, err = n.Admin(t).DeleteTopic(t.Context(), topic)
 	must(t, err)
+}
+
+func TestOutdatedDeclarationAllowsNoDeletion(t *testing.T) {
+	t.Parallel()
+	n := start(t, testnode.New(t, testnode.Options{}))
+	wantID(t, n, "a", 1)
+	declareEmpty(t, n.Admin(t))
+	if err := deleteThrough(t, n); !errors.Is(err, kerr.PolicyViolation) {
+		t.Fatalf("got %v", err)
+	}
+}
+
+func TestToolMayReplaceTheSettings(t *testing.T) {
+	t.Parallel()
+	n := start(t, testnode.New(t, testnode.Options{}))
+	wantID(t, n, "a", 1)
+	replace := func(settings ...kadm.AlterConfig) error {
+		res, err := n.Admin(t).AlterTopicConfigsState(t.Context(), settings, topic)
+		must(t, err)
+		return res[0].Err
+	}
+	if err := replace(); !errors.Is(err, kerr.PolicyViolation) {
+		t.Fatalf("dropping the compaction: %v", err)
+	}
+	must(t, replace(kadm.AlterConfig{Name: "cleanup.policy", Value: new("compact")}))
+	wantID(t, n, "b", 2)
+	wantSetting(t, n, "flush.messages", "1")
+}
+
+func TestEmptyTopicIsDeletedThroughANodeWithoutRegistry(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, testnode.Member{}, testnode.Member{Roles: testnode.BrokerOnly})
+	start(t, c.Node(1))
+	c.Node(2).Start(t)
+	for range 5 {
+		createTopic(t, c.Node(2), 1)
+		must(t, deleteThrough(t, c.Node(2)))
+	}
 }
 
 // startMixed returns a cluster whose broker 2 serves schema 1, and whose broker 3 has no registry.
@@ -155,7 +193,7 @@ func TestEmptiedTopicGetsTheHighestID(t *testing.T) {
 		}, topic)
 		must(t, err)
 		res, err := admin.DeleteRecords(t.Context(), kadm.Offsets{topic: {0: {Topic: topic, At: 1}}})
-		if must(t, err); !errors.Is(res.Error(), kerr.PolicyViolation) {
+		if must(t, err); !errors.Is(res.Error(), kerr.InvalidTopicException) {
 			t.Fatalf("DeleteRecords returned %v", res)
 		}
 		starts, err := admin.ListStartOffsets(t.Context(), topic)
