@@ -17,6 +17,7 @@ import (
 	"weir/internal/cli"
 	"weir/internal/cli/amount"
 	"weir/internal/tool/backup"
+	"weir/internal/tool/mirror"
 )
 
 const (
@@ -33,7 +34,8 @@ what is new and ends with a point, which weir restore can bring back: records, s
 settings, groups' offsets, ACLs and quotas. After an interruption, the next run continues.
 
 What stays unavailable for a minute keeps its previous copy. The point is then incomplete,
-and a single run exits with status 1. A pattern is a regular expression for whole names.
+and a single run exits with status 1. A pattern is a regular expression for whole names,
+and commas separate several.
 
 With ACLs, allow READ and DESCRIBE_CONFIGS on topics, DESCRIBE and DESCRIBE_CONFIGS on groups
 and the cluster, and DESCRIBE on transactional ids.`,
@@ -116,7 +118,7 @@ func (b *backupFlags) parse() (backup.Options, error) {
 // compileTopicPattern returns nil for a flag that was not given.
 func compileTopicPattern(flag, text string) (re *regexp.Regexp, err error) {
 	if text != "" {
-		re, err = pattern.Compile(text)
+		re, err = pattern.Compile(mirror.Alternatives(text))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("--%s is not a valid regular expression: %w", flag, err)

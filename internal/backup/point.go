@@ -12,7 +12,7 @@ import (
 type Summary struct {
 	// Number counts the points from 1. It is also the number of the run that wrote the point.
 	Number int64 `json:"number"`
-	// Time is when the run read the partitions' ends. The point holds all that was committed before.
+	// Time is when the run began to read offsets and ends. The point holds all that was committed before.
 	Time      time.Time `json:"time"`
 	ClusterID string    `json:"clusterId"`
 

@@ -16,14 +16,10 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/config"
 	"weir/internal/metadata/mirror"
+	"weir/internal/metadata/policy"
 )
 
-const (
-	// protectionsKey, when it is named, returns a row for each protected topic or prefix.
-	protectionsKey   = "weir.protections"
-	protectionPrefix = "weir.protection."
-	linkPrefix       = mirror.Prefix + "link."
-)
+const linkPrefix = mirror.Prefix + "link."
 
 type configRow = kmsg.DescribeConfigsResponseResourceConfig
 
@@ -188,14 +184,14 @@ func (r *run) addSetting(kind kmsg.ConfigResourceType, resource string, row conf
 // readHiddenSettings reads the cluster-wide keys that Weir returns only on request. A refusal has been reported for
 // the others already.
 func (r *run) readHiddenSettings(ctx context.Context) {
-	req := newConfigsRequest(kmsg.ConfigResourceTypeBroker, []string{""}, protectionsKey, mirror.StateKey)
+	req := newConfigsRequest(kmsg.ConfigResourceTypeBroker, []string{""}, policy.ListKey, mirror.StateKey)
 	res, ok := callAny[*kmsg.DescribeConfigsResponse](ctx, r, req)
 	if !ok {
 		return
 	}
 	for _, resource := range res.Resources {
 		for _, row := range resource.Configs {
-			if strings.HasPrefix(row.Name, protectionPrefix) {
+			if _, isProtection := policy.ParseKey(row.Name); isProtection {
 				r.addSetting(kmsg.ConfigResourceTypeBroker, "", row)
 			}
 			if link, isLink := strings.CutPrefix(row.Name, linkPrefix); isLink {

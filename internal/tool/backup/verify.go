@@ -78,7 +78,8 @@ func reportFindings(e *cli.Env, place backupcli.Place, v backup.Verification) {
 		if len(f.Points) > 1 {
 			points = fmt.Sprintf("points %d to %d", f.Points[0], last)
 		}
-		e.Printf("%v. %s-%d lacks the offsets %d to %d in %s.\n", f.Damage, f.Topic, f.Partition, f.From, f.To-1, points)
+		e.Printf("%v. %s-%d lacks the offsets %d to %d in %s.\n",
+			f.Damage, f.Topic, f.Partition, f.From, f.To-1, points)
 		if last == slices.Max(v.Points) {
 			patterns = append(patterns, regexp.QuoteMeta(f.Topic))
 		}

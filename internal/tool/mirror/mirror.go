@@ -168,7 +168,7 @@ func (s *session) selectTopics() (*mirror.Link, []survey.Topic, func(string) boo
 	if s.o.Topics == nil {
 		return link, topics, nil, nil
 	}
-	selection := mirror.Link{Name: s.o.Name, Counter: 1, Topics: alternatives(*s.o.Topics)}
+	selection := mirror.Link{Name: s.o.Name, Counter: 1, Topics: Alternatives(*s.o.Topics)}
 	if err := compile(&selection); err != nil {
 		return nil, nil, nil, err
 	}
@@ -187,8 +187,9 @@ func compile(link *mirror.Link) error {
 	return err
 }
 
-// alternatives turns a list of patterns into one. A comma within braces or brackets, or after a backslash, is no separator.
-func alternatives(list string) string {
+// Alternatives turns a list of patterns into one. A comma within braces or brackets, or after a backslash, is no
+// separator.
+func Alternatives(list string) string {
 	var patterns []string
 	start, enclosed := 0, false
 	for i := 0; i < len(list); i++ {

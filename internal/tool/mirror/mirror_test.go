@@ -14,7 +14,7 @@ import (
 
 func TestAlternatives(t *testing.T) {
 	for list, want := range map[string]string{"": "", "a, b.*": "a|b.*", "a{1,2},[x,y]": "a{1,2}|[x,y]", `a\,b,\[,c\`: `a\,b|\[|c\`} {
-		if got := alternatives(list); got != want {
+		if got := Alternatives(list); got != want {
 			t.Errorf("%s became %s, want %s", list, got, want)
 		}
 	}
@@ -23,7 +23,8 @@ func TestAlternatives(t *testing.T) {
 func FuzzAlternatives(f *testing.F) {
 	f.Add(`a{1,2},\,[`)
 	f.Fuzz(func(t *testing.T, list string) {
-		if got := alternatives(list); len(got) > len(list) || !strings.Contains(list, ",") && got != strings.TrimSpace(list) {
+		got := Alternatives(list)
+		if len(got) > len(list) || !strings.Contains(list, ",") && got != strings.TrimSpace(list) {
 			t.Errorf("%q became %q", list, got)
 		}
 	})

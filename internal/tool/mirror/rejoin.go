@@ -30,7 +30,7 @@ func (s *session) rejoin(ctx context.Context) error {
 		return fmt.Errorf("the other cluster has the id %q, and the source of link %s has %q", source.ClusterID, old.Name, old.SourceClusterID)
 	}
 	// The clients of a promoted topic have moved here, so a pattern that happens to match it is not enough.
-	named, selected := strings.Split(alternatives(*s.o.Topics), "|"), len(topics)
+	named, selected := strings.Split(Alternatives(*s.o.Topics), "|"), len(topics)
 	topics = slices.DeleteFunc(topics, func(t survey.Topic) bool { return t.Mirror.How == mirror.Promote && !slices.Contains(named, t.Name) })
 	plan := cutover.PlanRejoin(topics, source)
 	if len(plan) == 0 {
