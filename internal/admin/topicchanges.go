@@ -144,6 +144,9 @@ func DeleteAllOf(ctx context.Context, c *client.Client, topics []string) error {
 	results, err := DeleteTopics(ctx, c, topics)
 	slices.SortFunc(results, func(a, b TopicResult) int { return cmp.Compare(a.Topic, b.Topic) })
 	for _, r := range results {
+		if errors.Is(r.Err, kerr.PolicyViolation) {
+			return r.Err // its message says how to lift the protection
+		}
 		if refusal, ok := errors.AsType[*client.Error](r.Err); ok {
 			return fmt.Errorf("deletion of topic %s: %w", r.Topic, kerr.ErrorForCode(refusal.Code))
 		}

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"slices"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/metadata/balance"
+	"weir/internal/metadata/policy"
 )
 
 // PlanFactor plans a new replication factor for a topic, or returns an error if any partition cannot reach it.
@@ -24,7 +26,23 @@ func PlanFactor(ctx context.Context, c *client.Client, topic string, factor int)
 			return nil, balance.Plan{}, fmt.Errorf("%s has a replica on broker %d, which is down: start or decommission it first", m.ID, m.To[i])
 		}
 	}
+	if err := checkRules(ctx, c, topic, plan.Moves); err != nil {
+		return nil, balance.Plan{}, err
+	}
 	return cluster, plan, nil
+}
+
+// checkRules applies the rules for topics, because a reassignment has no validate-only form.
+func checkRules(ctx context.Context, c *client.Client, topic string, moves []balance.Move) error {
+	current, _ := admin.ReadPolicy(ctx, c) // rules that cannot be read are left to the controller
+	for _, m := range moves {
+		before := policy.Measures{policy.Replicas: int64(len(m.From))}
+		after := policy.Measures{policy.Replicas: int64(len(m.To))}
+		if err := current.Rules.CheckChange(topic, before, after); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // StartMoves starts moves without a throttle and does not wait. It starts none if a partition has changed since they were planned.

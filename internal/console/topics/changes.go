@@ -223,6 +223,9 @@ func planDelete(r *web.Request) (*web.Change, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := admin.CheckDeletion(r.Ctx, r.Client, t.Name); err != nil {
+		return nil, web.Invalid("%v", err)
+	}
 	if t.ID.IsZero() {
 		return nil, errors.New("this cluster has no topic ids, without which the console does not delete topics")
 	}

@@ -33,6 +33,9 @@ func planEmpty(r *web.Request) (*web.Change, error) {
 	if t.Internal {
 		return nil, web.Invalid("%s holds the state of coordinators, so it cannot be emptied.", t.Name)
 	}
+	if err := admin.CheckTrim(r.Ctx, r.Client, t.Name); err != nil {
+		return nil, web.Invalid("%v", err)
+	}
 	policy, err := t.Setting(r, "cleanup.policy")
 	if err != nil && !web.IsDenied(err) { // without that right, the brokers check the policy
 		return nil, err

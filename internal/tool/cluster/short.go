@@ -204,6 +204,7 @@ func configure(ctx context.Context, s *short.Session, broker int32, edits []shor
 	}
 	subject := "broker " + strconv.Itoa(int(broker))
 	if broker == AllBrokers {
+		previewRules(ctx, s, current, edits)
 		subject = "all brokers"
 		for i, setting := range current {
 			if setting.Source == kmsg.ConfigSourceDynamicBrokerConfig || setting.Source == kmsg.ConfigSourceStaticBrokerConfig {

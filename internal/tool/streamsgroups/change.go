@@ -31,6 +31,9 @@ func remove(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids
 		case app.State != "Empty":
 			kept[id] = fmt.Errorf("Streams group '%s' is not EMPTY.", id) //nolint:staticcheck // Apache Kafka's words
 		default:
+			if err := checkProtection(ctx, c, g, app); err != nil {
+				return err
+			}
 			apps[id] = app
 		}
 	}
@@ -72,6 +75,26 @@ func internalTopics(e *cli.Env, app *application) []string {
 		}
 	}
 	return out
+}
+
+// checkProtection keeps an application from losing its offsets while a protected topic keeps its state.
+func checkProtection(ctx context.Context, c *client.Client, g *cli.Given, app *application) error {
+	if app.Topology == nil {
+		return nil
+	}
+	var doomed []string
+	for _, s := range app.Topology.Subtopologies {
+		for _, topic := range names(slices.Concat(s.StateChangelogTopics, s.RepartitionSourceTopics)) {
+			isChosen := g.Has("delete-all-internal-topics") || slices.Contains(g.Values("delete-internal-topic"), topic)
+			if isChosen && ownsTopic(app, topic) {
+				doomed = append(doomed, topic)
+			}
+		}
+	}
+	if err := admin.CheckDeletion(ctx, c, doomed...); err != nil {
+		return fmt.Errorf("nothing was changed: %w", err)
+	}
+	return nil
 }
 
 func isSource(app *application, topic string) bool {
@@ -125,6 +148,9 @@ func reset(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given, ids 
 		if refusal != "" {
 			e.Problemf("\nError: %s\n", refusal)
 			continue
+		}
+		if err := checkProtection(ctx, c, g, app); err != nil {
+			return err
 		}
 		if plan[id], err = target.Resolve(ctx, c, id, ps); err != nil {
 			return err

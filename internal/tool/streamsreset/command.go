@@ -89,6 +89,9 @@ func work(ctx context.Context, e *cli.Env, c *client.Client, g *cli.Given) error
 	if err != nil {
 		return err
 	}
+	if err := admin.CheckDeletion(ctx, c, internal...); err != nil {
+		return fmt.Errorf("nothing was reset: %w", err)
+	}
 	if err := vacate(ctx, e, c, id, g.Has("force") && !g.Has("dry-run")); err != nil {
 		return err
 	}

@@ -191,6 +191,9 @@ func Trim(ctx context.Context, s *short.Session, name string, ids []int32, befor
 	if err != nil {
 		return err
 	}
+	if err := admin.CheckTrim(ctx, s.Client, name); err != nil {
+		return err
+	}
 	partitions, err := short.Partitions(topics[0], ids)
 	if err != nil {
 		return err
@@ -247,11 +250,14 @@ func deleteRecords(ctx context.Context, s *short.Session, name string, offsets m
 	return short.Failures(failures...)
 }
 
-// Delete deletes topics by their ids. It deletes none unless all exist.
+// Delete deletes topics by their ids. It deletes none if one is missing, or known to be protected.
 func Delete(ctx context.Context, s *short.Session, names []string) error {
 	topics, err := findOwn(ctx, s, names...)
 	if err != nil {
 		return err
+	}
+	if err := admin.CheckDeletion(ctx, s.Client, names...); err != nil {
+		return cli.Wrap("nothing was deleted: ", err)
 	}
 	table := cli.Table{Columns: []string{"topic", "id", "partitions"}}
 	for _, t := range topics {

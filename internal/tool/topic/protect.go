@@ -39,8 +39,35 @@ func Protect(ctx context.Context, s *short.Session, names, prefixes []string) er
 	}
 	for _, p := range wanted {
 		s.Reportf("Protected %s.", nameProtection(p))
+		if p.IsPrefix {
+			reportCovered(ctx, s, p.Name)
+		}
 	}
 	return s.PrintData(tabulateProtections(wanted))
+}
+
+// reportCovered shows a misspelled prefix, which cannot be refused because it may be meant for future topics.
+func reportCovered(ctx context.Context, s *short.Session, prefix string) {
+	topics, err := s.Client.AllTopics(ctx, true)
+	if err != nil {
+		s.Hint("the topics with this prefix could not be listed: %v", err)
+		return
+	}
+	var covered []string
+	for _, t := range topics {
+		switch name := *t.Topic; {
+		case !strings.HasPrefix(name, prefix):
+		case config.HoldsState(name):
+			s.Errorf("Warning: no prefix covers the internal topic %s; protect it by name.", name)
+		default:
+			covered = append(covered, name)
+		}
+	}
+	if len(covered) == 0 {
+		s.Errorf("Warning: the prefix %q covers no topic that you can see. Check its spelling.", prefix)
+		return
+	}
+	s.Reportf("It covers %s now: %s.", short.Count(len(covered), "topic"), cli.Some(covered))
 }
 
 // Unprotect removes protections. It succeeds for those that do not exist, and says which others still apply.
@@ -57,13 +84,17 @@ func Unprotect(ctx context.Context, s *short.Session, names, prefixes []string) 
 		return err
 	}
 	for _, p := range wanted {
-		if current.Supported && !slices.Contains(current.Protections, p) {
-			s.Reportf("No protection was stored for %s.", nameProtection(p))
-		} else {
+		switch {
+		case !current.Supported:
+			s.Reportf("Removed the protection of %s, if it had one.", nameProtection(p))
+		case slices.Contains(current.Protections, p):
 			s.Reportf("Removed the protection of %s.", nameProtection(p))
+		default:
+			s.Errorf("No protection was stored for %s; weir topic protections lists them.", nameProtection(p))
 		}
 		for _, other := range current.Protections {
-			if other.IsPrefix && strings.HasPrefix(p.Name, other.Name) && !slices.Contains(wanted, other) {
+			overlaps := covers(other, p.Name) || covers(p, other.Name)
+			if overlaps && !slices.Contains(wanted, other) {
 				s.Errorf("Warning: the protection of %s remains.", nameProtection(other))
 			}
 		}
@@ -71,9 +102,16 @@ func Unprotect(ctx context.Context, s *short.Session, names, prefixes []string) 
 	return s.PrintData(tabulateProtections(wanted))
 }
 
+func covers(p policy.Protection, name string) bool {
+	return p.IsPrefix && strings.HasPrefix(name, p.Name) && !config.HoldsState(name)
+}
+
 // ListProtections prints the protected names and prefixes.
 func ListProtections(ctx context.Context, s *short.Session) error {
 	current, err := admin.ReadPolicy(ctx, s.Client)
+	if client.IsUnauthorized(err) {
+		return cli.Failf("listing protections needs DESCRIBE_CONFIGS on the cluster")
+	}
 	if err != nil {
 		return err
 	}
@@ -103,8 +141,15 @@ func parseProtections(names, prefixes []string) ([]policy.Protection, error) {
 		all = append(all, policy.Protection{Name: prefix, IsPrefix: true})
 	}
 	for _, p := range all {
-		if config.InvalidTopicName(p.Name) != "" {
-			return nil, cli.Misusef("%.300q is not a topic's name or its beginning; patterns are not supported", p.Name)
+		switch stem := strings.TrimSuffix(p.Name, "*"); {
+		case config.InvalidTopicName(p.Name) == "":
+		case p.Name == "":
+			return nil, cli.Misusef("a name or prefix cannot be empty")
+		case config.InvalidTopicName(stem) == "":
+			return nil, cli.Misusef("patterns are not supported; did you mean --prefix %s?", stem)
+		default:
+			return nil, cli.Misusef("%.300q is not a topic's name or its beginning; "+
+				"lists and patterns are not supported", p.Name)
 		}
 	}
 	return all, nil

@@ -114,13 +114,25 @@ func TestCommandsAndConsoleAreRefused(t *testing.T) {
 		expect(t, n, "topic set orders retention.ms=1h --yes", 1, lift)
 		expect(t, n, "cluster set log.retention.ms=1h --yes", 1, lift)
 		expect(t, n, "topic protections", 0, "orders")
+		// The commands above check first, so these reach the brokers' own refusals.
+		deleted, err := n.Admin(t).DeleteTopics(t.Context(), "orders")
+		must(t, err)
+		var offsets kadm.Offsets
+		offsets.AddOffset("orders", 0, 1, -1)
+		trimmed, err := n.Admin(t).DeleteRecords(t.Context(), offsets)
+		must(t, err)
+		for _, err := range []error{deleted.Error(), trimmed.Error()} {
+			if !errors.Is(err, kerr.PolicyViolation) {
+				t.Errorf("got %v, want a refusal", err)
+			}
+		}
 		direct := "configs --alter --topic orders --add-config retention.ms=1 --bootstrap-controller " + n.Controller
 		must(t, checkOutput(testnode.Weir(t, "", strings.Fields(direct)...), 1, lift))
 
 		console := pagetest.New(t, n.Addr, topics.Register)
 		console.Await("/topics/topic?name=orders&refresh=1", "Topic orders is protected")
-		console.Expect(console.Confirm(console.Post("/topics/delete", "name", "orders"), "orders"), lift)
-		console.Expect(console.Confirm(console.Post("/topics/empty?name=orders"), "orders"), lift)
+		console.Expect(console.Post("/topics/delete", "name", "orders"), lift)
+		console.Expect(console.Post("/topics/empty?name=orders"), lift)
 		console.Expect(console.Post("/topics/configure", "name", "orders", "key", "retention.ms", "value", "1h"), lift)
 	})
 	expect(t, n, "topic protect ordres", 1, "ordres")

@@ -153,10 +153,14 @@ func (s *Session) Configure(ctx context.Context, of client.Resource, subject str
 	if err := s.Print(t); err != nil {
 		return err
 	}
-	for _, risk := range risks {
-		s.Errorf("%s", risk)
-	}
 	if len(risks) > 0 || s.DryRun {
+		// A preview needs no right to make the change.
+		if err := s.Client.CheckAlter(ctx, of, changes...); err != nil && !client.IsUnauthorized(err) {
+			return err
+		}
+		for _, risk := range risks {
+			s.Errorf("%s", risk)
+		}
 		if err := s.Confirm(ctx, "change the settings of %s", subject); err != nil {
 			return err
 		}

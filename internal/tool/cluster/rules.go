@@ -1,0 +1,100 @@
+package cluster
+
+import (
+	"context"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/cli"
+	"weir/internal/config"
+	"weir/internal/metadata/policy"
+	"weir/internal/tool/internal/short"
+)
+
+// previewRules warns of new rules for topics that the defaults, or the names of existing topics, break.
+func previewRules(ctx context.Context, s *short.Session, current []short.Setting, edits []short.Edit) {
+	values := map[string]string{}
+	for _, edit := range edits {
+		if edit.Value != nil {
+			values[edit.Key] = *edit.Value
+		}
+	}
+	rules := policy.ParseRules(values)
+	if rules.IsEmpty() {
+		return
+	}
+	for _, d := range listDefaults(current, values) {
+		if rules.CheckChange("", nil, policy.Measures{d.measure: d.value}) != nil {
+			s.Errorf("Warning: the default of %s breaks the rule. New topics without their own value will be "+
+				"refused, also automatic ones, until you change %s.", d.measure, d.key)
+		}
+	}
+	topics, err := s.Client.AllTopics(ctx, false)
+	if err != nil {
+		s.Hint("the names of existing topics could not be checked: %v", err)
+	}
+	var outside []string
+	for _, t := range topics {
+		if rules.CheckTopic(*t.Topic, nil) != nil {
+			outside = append(outside, *t.Topic)
+		}
+	}
+	if len(outside) > 0 {
+		s.Errorf("Warning: the pattern is a regular expression for the whole name, and does not match these "+
+			"topics, which keep working: %s", cli.Some(outside))
+	}
+}
+
+// topicDefault is what a new topic gets from a broker's setting.
+type topicDefault struct {
+	measure policy.Measure
+	key     string
+	value   int64
+}
+
+// listDefaults returns the defaults that one broker's settings reveal, after the edits.
+func listDefaults(current []short.Setting, edited map[string]string) []topicDefault {
+	values := map[string]string{}
+	var written []string
+	for _, setting := range current {
+		if setting.Value != nil {
+			values[setting.Name] = *setting.Value
+		}
+		if setting.Source != kmsg.ConfigSourceDefaultConfig {
+			written = append(written, setting.Name)
+		}
+	}
+	for key, value := range edited {
+		values[key] = value
+		written = append(written, key)
+	}
+	var defaults []topicDefault
+	add := func(measure policy.Measure, key string) {
+		k, _ := config.Lookup(config.ScopeBroker, key)
+		for _, name := range k.Synonyms {
+			// A dedicated controller's file may set what this broker leaves out.
+			isKnown := slices.Contains(written, name) || strings.Contains(values["process.roles"], "controller")
+			synonym, _ := config.Lookup(config.ScopeBroker, name)
+			value, err := strconv.ParseInt(synonym.Normalize(values[name]), 10, 64)
+			if err != nil || !isKnown {
+				continue
+			}
+			if value < 0 {
+				value = math.MaxInt64 // unlimited retention
+			}
+			defaults = append(defaults, topicDefault{measure, key, value})
+			return
+		}
+	}
+	add(policy.Partitions, "num.partitions")
+	add(policy.Replicas, "default.replication.factor")
+	add(policy.MinInSync, "min.insync.replicas")
+	if strings.Contains(values["log.cleanup.policy"], "delete") {
+		add(policy.RetentionMs, "log.retention.ms")
+	}
+	return defaults
+}
