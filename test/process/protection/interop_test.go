@@ -52,7 +52,7 @@ func TestOtherServersKeepAndIgnoreTheState(t *testing.T) {
 			n.Become(t, testnode.Ours)
 			n.SetBinary(testnode.Binary(t))
 			n.Start(t)
-			expect(t, n, "topic delete team-a --yes", 1, lift)
+			expect(t, n, "topics --delete --topic team-a", 1, lift)
 			expect(t, n, "topic create another", 1, "does not match the rule")
 		})
 	}
@@ -67,7 +67,7 @@ func TestBrokerProtectsUnderApacheKafkasController(t *testing.T) {
 	broker.EnableRegistry(t)
 	c.Start(t)
 	createOrders(t, broker, "")
-	expect(t, broker, "topic delete orders --yes", 1, lift)
+	expect(t, broker, "topics --delete --topic orders", 1, lift)
 	await(t, broker, "doctor", 1, "1 node cannot enforce")
 
 	registry := broker.Registry(t)
