@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync"
 	"testing"
 	"testing/iotest"
 
@@ -16,7 +17,7 @@ import (
 	"weir/internal/tier/store/s3"
 )
 
-func open(t *testing.T, server *Server, bucket, secret string) store.Store {
+func open(t *testing.T, server *Server, bucket, secret string) store.Creator {
 	keys := func() (s3.Keys, error) { return s3.Keys{AccessKey: AccessKey, SecretKey: secret}, nil }
 	s, err := s3.New(s3.Options{Bucket: bucket, Endpoint: server.Endpoint, PartBytes: s3.MinPartBytes, Credentials: s3.Credentials{Keys: keys}})
 	if err != nil {
@@ -31,6 +32,7 @@ func TestStore(t *testing.T) {
 	content := make([]byte, 2*s3.MinPartBytes+1)
 	rng.New(1).Read(content)
 	t.Run("objects", func(t *testing.T) { checkObjects(t, s, content) })
+	t.Run("create", func(t *testing.T) { checkCreate(t, s) })
 	t.Run("unfinished uploads", func(t *testing.T) { checkUnfinished(t, s, minio.Core{Client: server.Client(t)}, content) })
 	t.Run("wrong secret", func(t *testing.T) { checkCause(t, open(t, server, Bucket, "hush"), store.ErrDenied) })
 	t.Run("missing bucket", func(t *testing.T) {
@@ -67,6 +69,29 @@ func checkObjects(t *testing.T, s store.Store, content []byte) {
 		}
 		if _, err := s.Get(ctx, key, 0, 1, nil); !errors.Is(err, store.ErrNotFound) {
 			t.Error(err)
+		}
+	}
+}
+
+// checkCreate lets writers race for one key. Only the one whose content is stored may succeed.
+func checkCreate(t *testing.T, s store.Creator) {
+	var writers sync.WaitGroup
+	var errs [8]error
+	for i := range errs {
+		writers.Go(func() { errs[i] = s.Create(t.Context(), "contested", []byte{byte(i)}) })
+	}
+	writers.Wait()
+	stored, err := s.Get(t.Context(), "contested", 0, 10, nil)
+	if err != nil || len(stored) != 1 {
+		t.Fatal(stored, err)
+	}
+	for i, err := range errs {
+		want := store.ErrExists
+		if byte(i) == stored[0] {
+			want = nil
+		}
+		if !errors.Is(err, want) {
+			t.Errorf("writer %d got %v, want %v", i, err, want)
 		}
 	}
 }

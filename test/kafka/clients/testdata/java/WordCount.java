@@ -29,11 +29,14 @@ public final class WordCount {
                 conf.load(file);
             }
         }
+        var store = conf.containsKey("word.count.on.disk")
+            ? Stores.persistentKeyValueStore("counts")
+            : Stores.inMemoryKeyValueStore("counts");
         StreamsBuilder builder = new StreamsBuilder();
         builder.<String, String>stream(args[1])
             .flatMapValues(line -> Arrays.asList(line.split(" ")))
             .groupBy((key, word) -> word)
-            .count(Materialized.as(Stores.inMemoryKeyValueStore("counts")))
+            .count(Materialized.as(store))
             .toStream()
             .mapValues(count -> Long.toString(count))
             .to(args[2]);
