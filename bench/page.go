@@ -19,8 +19,13 @@ func renderDocs(root string, f resultFile) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
+	backups, err := readBackupSection()
+	if err != nil {
+		return nil, err
+	}
+	others := summarizeOthers(f.Results) + backups
 	pages := map[string]string{
-		summaryFile: fmt.Sprintf(summaryPage, f.conditions(), summarizeKafka(f.Results), summarizeOthers(f.Results)),
+		summaryFile: fmt.Sprintf(summaryPage, f.conditions(), summarizeKafka(f.Results), others),
 		tablesFile:  fmt.Sprintf(tablesPage, f.conditions(), markdown(goalTable(groups(), f.Results, side.title), 4), renderTables(f.Results)),
 		pausesFile:  fmt.Sprintf(pausesPage, clientPauses),
 	}

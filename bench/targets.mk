@@ -1,5 +1,5 @@
 # The benchmarks, and the tests that hold durations to limits. All need an idle machine. The Makefile includes this file.
-.PHONY: bench bench-limits bench-console bench-registry bench-scale bench-faults bench-clients soak-detector bench-go
+.PHONY: bench bench-limits bench-console bench-registry bench-backup bench-scale bench-faults bench-clients soak-detector bench-go
 
 # make bench ONLY=java,durable BASELINE=FILE SYSTEM=weir ROUNDS=9 SET=KEY=VALUE SMALL=1
 bench: build $(if $(BASELINE)$(filter weir,$(SYSTEM)),,kafka) ## run the same loads on Weir and Apache Kafka (about 35 minutes)
@@ -26,6 +26,11 @@ bench-console: build
 # The schema registry's failover, its loading of 100,000 schemas, and its lookups beside a bare HTTP server's.
 bench-registry: build
 	WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(GO) test -count=1 -vet=off -v ./bench -run '^TestRegistry' -registry
+
+# Backups and restores beside a plain consumer; needs kcat and 13 GB of disk. It updates docs/reference/performance.md, unless SMALL=1.
+bench-backup: build
+	WEIR_BIN='$(abspath $(BIN))' $(GO) test -count=1 -vet=off -v -timeout 30m ./bench -run '^TestBackup$$' -backup $(if $(SMALL),-small)
+	$(if $(SMALL),,cp test/out/backup.json bench/results/ && $(GO) test -count=1 -vet=off ./bench -run '^TestPage$$' -page)
 
 # Three controllers with 100 stand-in brokers; needs about 10 GB of memory. WEIR_BIN selects another binary.
 # make bench-scale PARTITIONS=200000 PER_TOPIC=2 OUTAGE=1
