@@ -94,6 +94,29 @@ console:
   oidcScopes: []
   oidcAudience: ""
 
+# The Deployment NAME-backup, which runs `weir backup` and serves its metrics on port 9404. With `tls` it has the nodes'
+# certificate and rights. It does not copy users. A network policy must let it reach the brokers and the bucket, and for
+# a restore must let the brokers reach it, at the port that you give to `weir restore --listen`.
+backup:
+  # Setting this turns backups on: s3://BUCKET/PREFIX/, or /backup/FOLDER with claimName.
+  to: ""
+  # An existing PersistentVolumeClaim, which is mounted at /backup and outlives the release.
+  claimName: ""
+  # A secret that is mounted at /run/weir/store. Its key `store.properties` is the file of --store-config.
+  secretName: ""
+  # An existing service account whose role may use the bucket.
+  serviceAccountName: ""
+  every: 5m
+  # Such as 7d. If empty, no point is ever deleted.
+  keep: ""
+  # The pod then only waits, so that you can restore into a new cluster from it.
+  paused: false
+  # Such as --rate=50MB.
+  extraArgs: []
+  extraEnv: []
+  # If empty, the pod requests 0.1 cores and 256Mi, and may use 1Gi.
+  resources: {}
+
 # For the Prometheus operator.
 podMonitor:
   enabled: false

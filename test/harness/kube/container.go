@@ -108,6 +108,10 @@ func (w *worker) command(ctx context.Context, args []string) *exec.Cmd {
 		quote("mount", "--bind", "-o", "ro", w.cluster.images[w.container.Image], root+"/usr/bin/weir"),
 		quote("mount", "-t", "proc", "proc", root+"/proc"),
 	}
+	if args[0] == "sleep" {
+		// The real images have this command, so the host's takes its place.
+		script = append(script, "cp --parents /usr/bin/sleep $(ldd /usr/bin/sleep | grep -o '/[^ ]*') "+quote(root))
+	}
 	for _, m := range w.container.VolumeMounts {
 		script = append(script, quote("mount", "--bind", "-o", "X-mount.mkdir,"+modes[m.ReadOnly], w.folders[m.Name], root+m.MountPath))
 	}

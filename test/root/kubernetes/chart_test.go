@@ -34,6 +34,7 @@ func TestChart(t *testing.T) {
 	scenarios := map[string]func(*release){
 		"secured":            operateSecuredSample,
 		"narrow-rights":      upgradeWithNarrowRights,
+		"backup":             restoreLostRelease,
 		"template":           reinstallFromTemplate,
 		"changing-addresses": func(r *release) { measureUpdates(r, false) },
 		"stable-addresses":   func(r *release) { measureUpdates(r, true) },

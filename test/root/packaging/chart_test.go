@@ -133,6 +133,8 @@ func TestChartRefusesInvalidValues(t *testing.T) {
 		"console.enabled=true,console.url=https://c":   "so that users sign in",
 		"console.enabled=true,config.listeners=A://:1": "only with the chart's own listeners",
 		"console.enabled=true,console.oidcClientId=c":  "single sign-on needs console.oidcIssuer",
+		"backup.to=/backup/a":                          "with backup.claimName",
+		"backup.to=/a,backup.claimName=c":              "/backup/FOLDER",
 		"goMemLimit=1Gi":                               "such as MiB or GiB",
 		"replicas=1":                                   "at most replicas",
 		`config.node\.id=1`:                            "sets node.id itself",
@@ -185,6 +187,24 @@ func TestChartPassesSingleSignOnToTheConsole(t *testing.T) {
 	for _, want := range []string{
 		"--oidc-issuer=https://i", "--oidc-client-id=c", "--oidc-scopes=a,b", "--oidc-audience=k",
 		"--oidc-ca=/run/weir/oidc/ca.crt", `secretName: "authority"`, `{name: "s", key: client-secret}`,
+	} {
+		wantText(t, text, want)
+	}
+}
+
+func TestChartSchedulesBackupsOnlyWhenAsked(t *testing.T) {
+	needsSandbox(t)
+	helm := []string{"helm", "template", source(t, "packaging/helm/weir"), "--set", allFeatures, "--set"}
+	// These are another chart's values.
+	if strings.Contains(local.run(t, append(helm, "backup.enabled=true,backup.keep=3")...), "weir-backup") {
+		t.Error("the chart takes backups without backup.to")
+	}
+	const values = "backup.to=s3://b/p/,backup.keep=7d,backup.secretName=keys,backup.serviceAccountName=role," +
+		"backup.extraArgs={--rate=5MB},backup.extraEnv[0].name=AWS_CA_BUNDLE"
+	text := local.run(t, append(helm, values)...)
+	for _, want := range []string{
+		"--to=s3://b/p/", "--every=5m", "--keep=7d", "--rate=5MB", "--store-config=", `secretName: "keys"`,
+		`serviceAccountName: "role"`, "AWS_CA_BUNDLE", "PodMonitor\nmetadata:\n  name: release-name-weir-backup",
 	} {
 		wantText(t, text, want)
 	}

@@ -8,6 +8,7 @@
 {{- $auth := .Values.auth | default dict }}
 {{- $external := .Values.external | default dict }}
 {{- $console := .Values.console | default dict }}
+{{- $backupTo := (.Values.backup).to | default "" }}
 {{- $oidc := and $console.enabled (or $console.oidcIssuer $console.oidcClientId $console.oidcSecretName $console.oidcCaSecretName $console.oidcScopes $console.oidcAudience) }}
 {{- $balanced := eq ($external.type | default "") "LoadBalancer" }}
 {{- $memory := include "weir.text" (.Values.goMemLimit | default "") }}
@@ -21,6 +22,7 @@
   (list "external needs auth.adminSecretName, or external.allowAnonymous to give everyone full access" $external.type (or $auth.adminSecretName $external.allowAnonymous))
   (list "console.url needs auth.adminSecretName, so that users sign in" (and $console.enabled $console.url) $auth.adminSecretName)
   (list "single sign-on needs console.oidcIssuer, console.oidcClientId and auth.adminSecretName" $oidc (and $console.oidcIssuer $console.oidcClientId $auth.adminSecretName))
+  (list "backup.to needs s3://BUCKET/PREFIX/, or /backup/FOLDER with backup.claimName" $backupTo (or (hasPrefix "s3://" $backupTo) (and (.Values.backup).claimName (regexMatch "^(file://)?/backup/[^/]" $backupTo))))
   (list "goMemLimit needs a whole number and a unit such as MiB or GiB" (regexMatch "^[0-9]" $memory) (regexMatch "^[0-9]+(([KMGT]i)?B)?$" $memory))
 }}
   {{- if and (index . 1) (not (index . 2)) }}
@@ -55,8 +57,8 @@
 {{- range $key, $place := $given }}
   {{- if or (hasKey $features $key) (and (eq $place "extraEnv") (hasKey (include "weir.addedSettings" $ | fromYaml) $key)) }}
     {{- fail (printf "%s: %s is already set by tls, auth, external, stableAddresses or rackFromZone" $place $key) }}
-  {{- else if and (has $key (list "listeners" "listener.security.protocol.map")) (or $.Values.topics ($.Values.console).enabled) }}
-    {{- fail (printf "%s: topics and console work only with the chart's own %s" $place $key) }}
+  {{- else if and (has $key (list "listeners" "listener.security.protocol.map")) (or $.Values.topics ($.Values.console).enabled ($.Values.backup).to) }}
+    {{- fail (printf "%s: topics, console and backup work only with the chart's own %s" $place $key) }}
   {{- end }}
 {{- end }}
 {{- end -}}
