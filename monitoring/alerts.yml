@@ -218,6 +218,30 @@ groups:
         annotations:
           summary: "The schema registry of {{ $labels.instance }} cannot read or write its schemas."
           action: "Run weir doctor, which names the cause."
+      - alert: WeirBackupOld
+        expr: weir_backup_newest_point_age_seconds > 2 * weir_backup_interval_seconds
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The backup {{ $labels.instance }} has no complete point from the last {{ $value | humanizeDuration }}."
+          action: "Read the output of weir backup, which names what fails. If its runs are only slow, raise --rate or --every."
+      # Give each backup a scrape job of its own, because its instance changes when a pod is replaced.
+      - alert: WeirBackupDown
+        expr: count by (job) (last_over_time(weir_backup_interval_seconds[1d])) unless on (job) weir_backup_interval_seconds
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The backup of the job {{ $labels.job }} does not respond to scrapes."
+          action: "Read the last lines that weir backup printed, and start it again."
+      - alert: WeirBackupPointHeld
+        expr: weir_backup_held_points > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "The backup {{ $labels.instance }} keeps an expired point, because the cluster has since lost most of its records."
+          action: "Restore what is missing. If the deletion was intended, restart weir backup with --allow-shrink until the point is gone."
       - alert: WeirMetricsOmitted
         expr: weir_metrics_omitted > 0
         for: 10m

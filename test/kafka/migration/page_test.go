@@ -78,7 +78,7 @@ func runShell(t *testing.T, script string, env ...string) string {
 
 // TestOperationsPage runs the page's commands, with stand-ins for sudo, systemd and the machines.
 func TestOperationsPage(t *testing.T) {
-	testnode.NeedsInterop(t) // bash, awk, sed and tar
+	testnode.NeedsInterop(t) // bash, awk and sed
 	script, err := os.ReadFile("testdata/routine.sh")
 	check(t, err)
 	output := runShell(t, string(script), "PAGE="+readPage(t, "operate/routine.md"),
@@ -88,7 +88,7 @@ func TestOperationsPage(t *testing.T) {
 		`Topic: __consumer_offsets.*ReplicationFactor: 3`,
 		`"partition":"orders-0"[^\]]*\][^}]*node4/data/weir|node4/data/weir[^\]]*"partition":"orders-0"`,
 		`(?s)(Added controller 3.*){2}`,
-		`(?s)\n100\n.*\n100\n`, // read before the backup and after the restore
+		`(?s)\n100\n.*\n100\n`, // read before and after the procedures
 		`billing +orders +\d +[1-9]\d* +[1-9]\d* +0 `,
 	} {
 		if !regexp.MustCompile(want).MatchString(output) {

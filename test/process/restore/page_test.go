@@ -17,30 +17,52 @@ import (
 
 const stepTimeout = 2 * time.Minute
 
-// backupPage holds the command blocks of docs/operate/backup.md.
-type backupPage struct {
-	setUp                            string
-	startSpare, removeSpare          string
-	failOver, rejoin                 string
-	endMirror, copyBack, mirrorAgain string
+// These steps bring the topic payments back from its mirror.
+const (
+	endMirror = `weir mirror -b "$BACKUP" --failover --name dr --topics payments --execute
+`
+	copyBack = `weir mirror -b "$MAIN" --create --name back --source-bootstrap-server "$BACKUP" --topics payments
+weir mirror -b "$MAIN" --promote --name back --execute
+weir mirror -b "$MAIN" --delete --name back --execute
+`
+	mirrorAgain = `weir mirror -b "$BACKUP" --reverse --name dr --source-bootstrap-server "$MAIN" \
+  --topics payments --execute
+`
+)
+
+// rehearsals holds the manual's commands for rehearsing with a tier and a mirror.
+type rehearsals struct {
+	startSpare, removeSpare string
+	failOver, rejoin        string
 }
 
-func readBackupPage(t *testing.T) (p backupPage) {
-	root, err := testnode.Root()
-	check(t, err)
-	text, err := os.ReadFile(filepath.Join(root, "docs/operate/backup.md"))
-	check(t, err)
-	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(string(text), -1)
-	fields := []*string{&p.setUp, &p.startSpare, &p.removeSpare, &p.failOver, &p.rejoin, &p.endMirror, &p.copyBack, &p.mirrorAgain}
-	if len(blocks) != len(fields) {
-		t.Fatalf("the page has %d command blocks, and the tests run %d", len(blocks), len(fields))
-	}
-	for i, field := range fields {
-		*field = blocks[i][1]
-	}
-	p.setUp = regexp.MustCompile(`127\.0\.0\.1:\d+`).ReplaceAllStringFunc(p.setUp, func(string) string { return reserveAddress(t) })
-	return p
+func readRehearsals(t *testing.T) (r rehearsals) {
+	readBlocks(t, "tiering.md", "Rehearse a restore", &r.startSpare, &r.removeSpare)
+	readBlocks(t, "mirroring.md", "Rehearse a failover", &r.failOver)
+	readBlocks(t, "mirroring.md", "Rejoin", &r.rejoin)
+	r.failOver += `echo trial | weir produce orders -b "$BACKUP"`
+	return r
 }
+
+// readBlocks reads all command blocks of a section in docs/operate, or of the whole page if the heading is empty.
+func readBlocks(t *testing.T, page, heading string, into ...*string) {
+	content, err := os.ReadFile(filepath.Join("../../../docs/operate", page))
+	check(t, err)
+	text := string(content)
+	if heading != "" {
+		_, text, _ = strings.Cut(text, "\n## "+heading+"\n")
+		text, _, _ = strings.Cut(text, "\n## ")
+	}
+	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(text, -1)
+	if len(blocks) != len(into) {
+		t.Fatalf("%s %s has %d command blocks, and the tests run %d", page, heading, len(blocks), len(into))
+	}
+	for i, block := range blocks {
+		*into[i] = block[1]
+	}
+}
+
+var loopbackAddress = regexp.MustCompile(`127\.0\.0\.1:\d+`)
 
 func reserveAddress(t *testing.T) string { return fmt.Sprint("127.0.0.1:", testnode.FreePort(t)) }
 
@@ -101,13 +123,15 @@ func (s *shell) await(command, want string) {
 }
 
 func TestPractiseOnOneMachine(t *testing.T) {
-	page := readBackupPage(t)
+	page := readRehearsals(t)
 	if !testnode.Full() {
 		t.Skip("slow: WEIR_FULL=1")
 	}
 	sh := startShell(t)
 	records := sh.run("seq 100")
-	sh.run(page.setUp)
+	setUp, err := os.ReadFile("testdata/setup.sh")
+	check(t, err)
+	sh.run(loopbackAddress.ReplaceAllStringFunc(string(setUp), func(string) string { return reserveAddress(t) }))
 	sh.run("cp -r bucket copy")
 
 	sh.run(page.startSpare)
@@ -120,12 +144,12 @@ func TestPractiseOnOneMachine(t *testing.T) {
 	sh.expect(`weir consume orders -b $BACKUP`, records)
 
 	sh.run(`weir topic delete payments -y -b $MAIN`)
-	sh.run(page.endMirror + page.copyBack + page.mirrorAgain)
+	sh.run(endMirror + copyBack + mirrorAgain)
 	sh.expect(`weir consume payments -b $MAIN`, records)
 
 	// The topic also returns from a copy of the bucket.
 	sh.run(`weir topic delete payments -y -b $MAIN; echo weir.remote.storage.url=file://$PWD/copy >> spare.properties`)
-	sh.run(page.startSpare + strings.ReplaceAll(page.copyBack, "$BACKUP", "$SPARE") + page.removeSpare)
+	sh.run(page.startSpare + strings.ReplaceAll(copyBack, "$BACKUP", "$SPARE") + page.removeSpare)
 	sh.expect(`weir consume payments -b $MAIN`, records)
 	sh.run(`kill $(jobs -p); wait`)
 }

@@ -28,7 +28,7 @@ const metricsKey = "weir.metrics.listener"
 // drill is a live cluster with a load on the tiered topic orders, its mirror, and an operator who follows the manual.
 type drill struct {
 	*shell
-	page          backupPage
+	page          rehearsals
 	live          *testnode.Cluster
 	backup, spare *testnode.Node
 	orders        *load.Load
@@ -61,7 +61,7 @@ func TestRehearsalsUnderLoad(t *testing.T) {
 
 func startDrill(t *testing.T) *drill {
 	store := seaweed.Start(t)
-	d := &drill{shell: startShell(t), page: readBackupPage(t)}
+	d := &drill{shell: startShell(t), page: readRehearsals(t)}
 	props := tierload.Props(3)
 	maps.Copy(props, store.Settings("live"))
 	maps.Copy(props, map[string]string{"default.replication.factor": "3", "min.insync.replicas": "2", "offsets.topic.num.partitions": "3"})
@@ -123,7 +123,7 @@ func (d *drill) bringBackTopic(round int) {
 	records := d.run(`weir consume payments -o json -b $MAIN`)
 
 	d.run(`weir topic delete payments -y -b $MAIN`)
-	d.run(d.page.endMirror + d.page.copyBack + d.page.mirrorAgain)
+	d.run(endMirror + copyBack + mirrorAgain)
 	d.expect(`weir consume payments -o json -b $MAIN`, records)
 	d.expect(`weir topic config payments -b $MAIN | awk '$1 == "retention.ms" {print $3}'`, "30d")
 	d.expect(readNext, fmt.Sprint(position+1))

@@ -110,12 +110,6 @@ mv node3/var/lib/weir/data old-controller
 follow 'Replace or remove a controller' 2
 
 stop_all
-for NODE in 1 2 3; do follow 'Backup and restore' 1; done
-start_all
-weir topics -b $SERVERS --delete --topic orders
-
-stop_all
-for NODE in 1 2 3; do follow 'Backup and restore' 2; done
 start_all
 until weir cluster health -b $SERVERS; do sleep 1; done
 weir console-consumer -b $SERVERS --topic orders --from-beginning --max-messages 100 | sort -n | tail -1

@@ -41,3 +41,23 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 15m
         exp_samples: [{labels: '{alertname="WeirTooFewRacks"}', value: 1}]
+  - name: backups
+    interval: 1m
+    input_series:
+      - {series: 'weir_backup_interval_seconds{job="failing", instance="1"}', values: "300x40"}
+      - {series: 'weir_backup_newest_point_age_seconds{job="failing", instance="1"}', values: "0+60x40"}
+      - {series: 'weir_backup_interval_seconds{job="daily", instance="1"}', values: "86400x40"}
+      - {series: 'weir_backup_newest_point_age_seconds{job="daily", instance="1"}', values: "86000+60x40"}
+      - {series: 'weir_backup_held_points{job="daily", instance="1"}', values: "0x40"}
+      - {series: 'weir_backup_held_points{job="emptied", instance="1"}', values: "0x20 1x20"}
+      - {series: 'weir_backup_interval_seconds{job="dead", instance="1"}', values: "300x10 stale"}
+      - {series: 'weir_backup_interval_seconds{job="moved", instance="1"}', values: "300x10 stale"}
+      - {series: 'weir_backup_interval_seconds{job="moved", instance="2"}', values: "_x16 300x24"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 15m, exp_samples: []}
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="WeirBackupOld", job="failing"}', value: 1}
+          - {labels: '{alertname="WeirBackupDown", job="dead"}', value: 1}
+          - {labels: '{alertname="WeirBackupPointHeld", job="emptied"}', value: 1}
