@@ -45,7 +45,7 @@
 //
 //	storagerun.go  the settings, the topics, and the progress that is required once faults end
 //	writer.go      idempotent and transactional producers of keys and tombstones, and DeleteRecords
-//	hazards.go     the faults, and the budget that keeps one complete replica; flips.go, backups.go
+//	hazards.go     the faults, and the budget that keeps one complete replica; flips.go, backups.go, prefixes.go
 //	volumes.go     dead disks, and kills between two file operations
 //	space.go       full disks, in every kind of run, which stay full until a remedy has worked
 //	tails.go       power cuts of the last complete replica

@@ -23,6 +23,9 @@ var (
 	forcedPastEnd    = allowance{name: "election: a damaged end is unknown", perSeed: 0.001, perMirrorSeed: 0.002}
 )
 
+// forcedPastPrefix is mostly needed because one replica has begun to fetch its log again, which then starts at 0.
+var forcedPastPrefix = allowance{name: "election: old segments were removed", perSeed: 0.005}
+
 // forceElection requests an unclean election if a damaged replica may hold acknowledged records that no intact one has.
 func (l *ledger) forceElection() bool {
 	w, p := l.w, l.t.newest
@@ -47,7 +50,7 @@ func (l *ledger) forceElection() bool {
 
 // explainWait returns why a damaged replica holds up the election, if it does. It fails the run if its files show that it need not.
 func (l *ledger) explainWait(n *node) (reason allowance, blocks bool) {
-	if n.logOf(l.t) != nil || !l.notes(n).flipped && n.saved == nil {
+	if n.logOf(l.t) != nil || !l.notes(n).flipped && !l.notes(n).lostPrefix && n.saved == nil {
 		return reason, false
 	}
 	reach, known := n.replicas.DamagedReach(l.t.id.Topic, l.t.id.Partition, l.t.newest.LeaderEpoch)
@@ -59,6 +62,8 @@ func (l *ledger) explainWait(n *node) (reason allowance, blocks bool) {
 	case intact && l.isCovered(end):
 		l.w.fail("node %d holds up the election of %s with %+v (known: %t), but its files end at %+v", n.id, l.t.name, reach, known, end)
 		return reason, false
+	case l.notes(n).lostPrefix:
+		return forcedPastPrefix, true
 	case !l.hasOpenLog(func(log *storage.Log) bool { return l.findFork(log) >= l.end() }):
 		return forcedLoss, true
 	case !known:

@@ -26,6 +26,7 @@ const (
 	clockHazard    hazard = "clock"    // a wall clock is wrong by hours or weeks
 	moveHazard     hazard = "move"     // to another log directory
 	deleteHazard   hazard = "delete"   // DeleteRecords
+	prefixHazard   hazard = "prefix"   // the oldest segment files are removed by hand
 
 	// Only in tiered runs.
 	storeHazard    hazard = "store"
@@ -94,6 +95,8 @@ func (w *World) hit(n *node) {
 		w.move(n)
 	case deleteHazard:
 		w.anyLedger().deleteSome()
+	case prefixHazard:
+		w.anyLedger().removePrefix()
 	case storeHazard:
 		w.disturbStore(n)
 	case settingsHazard:

@@ -46,6 +46,7 @@ type replicaNotes struct {
 	inSync         bool                   // at the last check
 	missedDeletion bool                   // it was fenced when a DeleteRecords was acknowledged, or is a backup from before
 	overwritten    bool                   // a backup was copied over it, and it has not been in sync since
+	lostPrefix     bool                   // its oldest segment files were removed
 	flipped        bool                   // a file that the replica depends on is damaged
 	corrupt        bool                   // that file holds records
 	wrongAborts    bool                   // that file is a transaction index

@@ -101,6 +101,7 @@ func draw(seed uint64) (s Settings, d *rng.Source) {
 	s.Refuses = seed%3 == 0
 	s.Flushed = seed%flushedEvery == 0
 	s.drawSingleStorage(seed)
+	s.drawPrefixRemoval(seed)
 	return s, d
 }
 
