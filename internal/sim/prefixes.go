@@ -96,7 +96,7 @@ func (l *ledger) removeSegments(n *node, start int64) {
 	}
 }
 
-// noticesRemoval reports whether a start can notice the removal of a segment. The manual lists the cases in which it cannot:
+// noticesRemoval reports whether a start can notice a missing segment. The manual lists the cases in which it cannot:
 // no checkpoint covers the segment yet, or a compaction has left files that look like its interrupted deletion.
 func (l *ledger) noticesRemoval(n *node, name string, base int64) bool {
 	dir := n.volumeOf(name).path
