@@ -46,8 +46,14 @@ func (s *session) finish(ctx context.Context) error {
 	// An offline restore has written all positions but those of share groups.
 	shares := slices.DeleteFunc(selectPositions(s.point, others), func(g backup.Group) bool { return !g.Share })
 	positions := slices.Concat(selectPositions(s.point, live), shares)
-	if err := s.completePositions(ctx, positions); err != nil {
+	starting, err := s.completePositions(ctx, positions)
+	if err != nil {
 		return err
+	}
+	if len(starting) > 0 && len(changes) > 0 {
+		s.Println("The retention stays off, because these groups have not read the restored records yet. " +
+			"Run this command with --execute before you start their consumers, and again once they have caught up.")
+		return nil
 	}
 	if err := s.previewRetentions(ctx, changes, positions); err != nil {
 		return err

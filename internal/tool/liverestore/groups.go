@@ -186,10 +186,11 @@ func (s *session) commit(ctx context.Context, id string, offsets []backup.Offset
 }
 
 // completePositions sets the positions that topics of an earlier restore still lack, or previews that.
-func (s *session) completePositions(ctx context.Context, groups []backup.Group) error {
+// It returns those positions.
+func (s *session) completePositions(ctx context.Context, groups []backup.Group) ([]backup.Group, error) {
 	states, err := s.compareGroups(ctx, groups)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var settable []backup.Group
 	for i, g := range states {
@@ -200,11 +201,11 @@ func (s *session) completePositions(ctx context.Context, groups []backup.Group) 
 	}
 	s.printGroups(states)
 	if !s.o.Execute {
-		return nil
+		return settable, nil
 	}
 	states, err = s.setPositions(ctx, settable)
 	s.reportGroups(states)
-	return err
+	return settable, err
 }
 
 // reportGroups says what setPositions has left undone.

@@ -61,7 +61,8 @@ func (s *session) restore(ctx context.Context) error {
 		if !s.o.Execute {
 			s.Println("This is a preview. With --execute, groups get the positions that they lack.")
 		}
-		return s.completePositions(ctx, selectPositions(s.point, s.targets))
+		_, err := s.completePositions(ctx, selectPositions(s.point, s.targets))
+		return err
 	}
 	if err := s.checkUnused(ctx); err != nil {
 		return err

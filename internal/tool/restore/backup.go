@@ -168,7 +168,7 @@ func (r *rebuild) printOutcome() {
 		}
 	}
 	if r.hasShareGroups {
-		e.Println("Share groups get their start offsets only from the next command. Start their consumers after it.")
+		e.Println("Before share groups start, run the next command once. It then only sets their start offsets.")
 	}
 	e.Println("No records expire for now. Once the consumers have caught up, give the topics their retention back:")
 	e.Printf("  %s\n", r.formatCommand("-b", "HOST:PORT", "--finish"))

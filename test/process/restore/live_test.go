@@ -92,7 +92,9 @@ func testLiveFinishByName(t *testing.T, f *liveFixture) {
 	queue := groupAt("held-queue", "held", 0)
 	queue.Share = true
 	f.commit(backup.Point{Topics: topics, Groups: []backup.Group{queue}})
-	f.restore(0, "--finish --point 1 --execute", "back to 1 topic", `"held-queue"`)
+	f.restore(0, "--finish --point 1 --execute", "retention stays off", `"held-queue"`)
+	f.expectOverrides("held", "retention.bytes=-1 retention.ms=-1")
+	f.restore(0, "--finish --point 1 --execute", "back to 1 topic")
 	f.expectOverrides("held", "")
 	f.expectOverrides("changed", "retention.bytes=-1 retention.ms=5000")
 	f.expectOverrides("original", "retention.bytes=-1 retention.ms=-1")
