@@ -32,11 +32,13 @@ func ReadPolicy(ctx context.Context, c *client.Client) (Policy, error) {
 // ReadPolicyFrom returns the policy from the first of the brokers that knows protections.
 func ReadPolicyFrom(ctx context.Context, c *client.Client, brokers []int32) (Policy, error) {
 	keys := append(policy.RuleKeys(), policy.ListKey)
+	var unreachable error
 	for _, id := range brokers {
 		req := client.ConfigsRequest(keys, client.Resource{Type: kmsg.ConfigResourceTypeBroker})
 		resp, err := client.SendTo[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", id, req)
 		if err != nil {
-			return Policy{}, err
+			unreachable = err
+			continue
 		}
 		for _, row := range resp.Resources {
 			p, err := decodePolicy(row)
@@ -45,7 +47,7 @@ func ReadPolicyFrom(ctx context.Context, c *client.Client, brokers []int32) (Pol
 			}
 		}
 	}
-	return Policy{}, nil
+	return Policy{}, unreachable
 }
 
 func decodePolicy(row kmsg.DescribeConfigsResponseResource) (Policy, error) {
