@@ -88,7 +88,7 @@ func addMirrorFlags(cmd *cobra.Command, o *mirror.Options, throttle *amount.Byte
 	f.String("groups", "", "a `pattern` of the groups whose offsets are copied; '' for none (default: all)")
 	f.String("exclude-groups", "", "a `pattern` of groups not to copy")
 	f.String("acls", "", "a `pattern` of the principals whose ACLs are copied, such as 'User:app-.*' (default: none)")
-	f.Var(throttle, "throttle", "what each broker may copy per second; 0 for no limit")
+	f.Var(rateOrZero{throttle}, "throttle", "what each broker may copy per second; 0 for no limit")
 	f.BoolVar(&o.Execute, "execute", false, "carry out the preview, or continue an unfinished run")
 	f.BoolVar(&o.Cancel, "cancel", false, "with --promote or --failover: go back to mirroring, unless the topics are already cut")
 	f.BoolVar(&o.AcceptGaps, "accept-gaps", false, "with --resume: continue without the tombstones that the source has removed")
@@ -154,4 +154,15 @@ func chooseMirrorAction(f *pflag.FlagSet) (mirrorAction, error) {
 		}
 	}
 	return a, nil
+}
+
+// rateOrZero also accepts 0, which no other size does.
+type rateOrZero struct{ *amount.Bytes }
+
+func (r rateOrZero) Set(text string) error {
+	if text == "0" {
+		*r.Bytes = 0
+		return nil
+	}
+	return r.Bytes.Set(text)
 }
