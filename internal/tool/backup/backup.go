@@ -73,7 +73,7 @@ func Run(ctx context.Context, e *cli.Env, o Options) (err error) {
 		if err != nil {
 			return err
 		}
-		defer server.Close()
+		defer server.Close() //nolint:errcheck // the command is ending
 	}
 	host, _ := os.Hostname() // only for messages
 	holder := fmt.Sprintf("process %d on %s (%s)", os.Getpid(), host, rand.Text()[:8])

@@ -84,7 +84,7 @@ func (t *transfer) read(ctx context.Context, p *newPartition, use func([]byte) e
 	var gaps []*backup.Gap
 	for {
 		piece, err := reader.Next(ctx, buf)
-		if err == io.EOF { //nolint:errorlint // a store's error may wrap the EOF of a connection
+		if err == io.EOF { // a store's error may wrap the EOF of a connection
 			return gaps, nil
 		}
 		if err != nil {
