@@ -63,16 +63,16 @@ func TestListenersComeAndGo(t *testing.T) {
 	if err := s.Remove("EXTRA"); err == nil {
 		t.Error("removed twice")
 	}
+	countShares := func() int {
+		s.admission.mu.Lock()
+		defer s.admission.mu.Unlock()
+		return len(s.admission.mu.listeners)
+	}
 	deadline := time.Now().Add(10 * time.Second)
-	for s.stats.Accepted.Load()-s.stats.Closed.Load() > 1 {
+	for s.stats.Accepted.Load()-s.stats.Closed.Load() > 1 || countShares() != 1 {
 		if time.Now().After(deadline) {
-			t.Fatal("connections of removed listeners are not let go")
+			t.Fatalf("connections of removed listeners are not let go; %d shares remain", countShares())
 		}
 		time.Sleep(time.Millisecond) // their goroutines end on their own, over real sockets
-	}
-	s.admission.mu.Lock()
-	defer s.admission.mu.Unlock()
-	if n := len(s.admission.mu.listeners); n != 1 {
-		t.Errorf("%d shares", n)
 	}
 }
