@@ -177,10 +177,9 @@ func appendAborts(dst []byte, at State, transactions []Transaction) []byte {
 		o.Transactional = true
 		o.ProducerID = txn.ProducerID
 		o.ProducerEpoch = txn.ProducerEpoch
-		// The key is version 0 and type 0, an abort. The value starts with its version.
-		value := new(records.EndTxnMarker).AppendTo(make([]byte, 2), 0)
+		marker := records.EndTxn{Commit: false}
 		builder := batch.NewBuilder(o)
-		builder.Append(at.MaxTimestampMs, make([]byte, 4), value, nil)
+		builder.Append(at.MaxTimestampMs, marker.ControlKey(), marker.ControlValue(), nil)
 		dst = append(dst, builder.Build()...)
 	}
 	return dst

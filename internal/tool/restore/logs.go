@@ -88,9 +88,8 @@ func (l *localLog) abort(p *producer.Producer, leaderEpoch int32, nowMs int64) {
 	o := batch.NewOptions()
 	o.Control, o.Transactional, o.LeaderEpoch = true, true, leaderEpoch
 	o.ProducerID, o.ProducerEpoch = p.ID, min(p.Epoch, math.MaxInt16-1)+1
-	marker := records.EndTxnMarker{CoordinatorEpoch: max(p.CoordinatorEpoch, 0)}
-	// The key is version 0 and type 0, an abort. The value starts with its version.
-	l.append(o, make([]byte, 4), marker.AppendTo(make([]byte, 2), 0), nowMs)
+	marker := records.EndTxn{Commit: false, CoordinatorEpoch: max(p.CoordinatorEpoch, 0)}
+	l.append(o, marker.ControlKey(), marker.ControlValue(), nowMs)
 }
 
 func (l *localLog) append(o batch.Options, key, value []byte, nowMs int64) {
