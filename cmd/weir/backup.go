@@ -167,12 +167,20 @@ func completeBackupReader(cmd *cobra.Command, run func(context.Context, *cli.Env
 		if o.Place.URL == "" {
 			return errors.New("--from is missing: the URL that weir backup had as --to")
 		}
-		if f.Changed("point") && o.Choice.Number < 1 {
-			return errors.New("--point must be 1 or more")
+		if err := checkPointFlag(cmd, o.Choice.Number); err != nil {
+			return err
 		}
 		o.FS = openDisk()
 		runAndExit(cmd, func(ctx context.Context, e *cli.Env) error { return run(ctx, e, *o) })
 		return nil
 	}
 	return o
+}
+
+// checkPointFlag keeps --point 0 from passing for the flag's absence.
+func checkPointFlag(cmd *cobra.Command, number int64) error {
+	if cmd.Flags().Changed("point") && number < 1 {
+		return errors.New("--point must be at least 1; weir backup list shows the numbers")
+	}
+	return nil
 }

@@ -117,8 +117,8 @@ func (r *restoreFlags) runFromBackup(cmd *cobra.Command) error {
 	if err := refuseFlags(cmd, reason+"; name the new brokers with --brokers", "replicas"); err != nil {
 		return err
 	}
-	if cmd.Flags().Changed("point") && r.backup.Point < 1 {
-		return errors.New("--point must be at least 1; weir backup list shows the numbers")
+	if err := checkPointFlag(cmd, r.backup.Point); err != nil {
+		return err
 	}
 	if err := r.readNode(); err != nil {
 		return err

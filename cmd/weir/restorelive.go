@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"runtime/debug"
 
@@ -42,10 +41,8 @@ func (r *restoreFlags) checkLive(cmd *cobra.Command) error {
 	if cmd.Flags().Changed("topic") && len(r.options.Topics) == 0 { // it must not come to mean all
 		return errors.New("--topic is empty")
 	}
-	if cmd.Flags().Changed("point") && r.backup.Point < 1 {
-		return fmt.Errorf("--point %d does not exist; weir backup list shows the numbers", r.backup.Point)
-	}
 	return cmp.Or(
+		checkPointFlag(cmd, r.backup.Point),
 		rejectEmptyFlags(cmd, nil),
 		refuseFlags(cmd, "is for a node that has never started; name its server.properties with -c",
 			"brokers", "override", "replicas", "rehearse", "history"),
