@@ -2,8 +2,6 @@ package api
 
 import (
 	"context"
-	"log/slog"
-	"math"
 	"sync"
 	"testing"
 	"time"
@@ -11,7 +9,6 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/base/limit"
 	"weir/internal/base/vfs/memfs"
-	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/network"
 	"weir/internal/protocol/batch"
@@ -22,10 +19,12 @@ import (
 	"weir/internal/replication"
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
+	"weir/internal/replication/partition/partitiontest"
 	"weir/internal/security/acl"
 	"weir/internal/security/principal"
 	"weir/internal/storage"
 	"weir/internal/storage/producer"
+	"weir/internal/storage/storagetest"
 	"weir/internal/tier/reader"
 )
 
@@ -77,25 +76,11 @@ func (r *rig) change(list ...records.Versioned) {
 
 func (r *rig) open(p int32) *partition.Replica {
 	r.Helper()
-	if err := r.fs.MkdirAll("/data", 0o755); err != nil {
-		r.Fatal(err)
-	}
-	log, err := storage.Open(storage.Options{
-		FS: r.fs, Dir: "/data/t-" + string('0'+p), Topic: "t", Partition: p, Clock: r.clock, Logger: slog.New(slog.DiscardHandler),
-		Evidence: storage.Evidence{HadCleanShutdown: true},
-		Producer: producer.Config{Pool: r.producerIDs}, Extents: &r.extents,
-		Config: &config.Topic{
-			SegmentBytes: 1 << 20, SegmentMs: math.MaxInt64, RetentionMs: -1, RetentionBytes: -1, IndexIntervalBytes: 4096, SegmentIndexBytes: 1 << 20,
-			FlushMessages: math.MaxInt64, FlushMs: math.MaxInt64, CleanupDelete: true, MaxMessageBytes: 1 << 20, FileDeleteDelayMs: 60_000, MinInsyncReplicas: 1,
-			CompressionType: "producer", TimestampType: "CreateTime", TimestampBeforeMaxMs: math.MaxInt64, TimestampAfterMaxMs: math.MaxInt64,
-		},
-	})
-	if err != nil {
-		r.Fatal(err)
-	}
-	replica := partition.New(partition.Options{
-		Topic: "t", TopicID: rigTopic, ID: p, Self: 1, Log: log, Clock: r.clock, Buffers: new(batch.Pool), Failed: func(*partition.Replica, error) {},
-	})
+	o := storagetest.Options("t", p)
+	o.FS, o.Clock = r.fs, r.clock
+	o.Producer.Pool = r.producerIDs
+	o.Extents = &r.extents
+	replica := partitiontest.New(r, storagetest.Open(r, o), partition.Options{TopicID: rigTopic, Clock: r.clock})
 	r.replicas.byKey[partKey{id: rigTopic, partition: p}] = replica
 	return replica
 }

@@ -3,7 +3,6 @@ package replication
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"maps"
 	"slices"
 	"strconv"
@@ -17,7 +16,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
-	"weir/internal/base/vfs/memfs"
 	"weir/internal/base/wake"
 	"weir/internal/network/peer"
 	"weir/internal/protocol/batch"
@@ -25,7 +23,9 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
+	"weir/internal/replication/partition/partitiontest"
 	"weir/internal/storage"
+	"weir/internal/storage/storagetest"
 )
 
 // fakeLeader answers Fetch and ListOffsets out of one replica, without sessions.
@@ -42,20 +42,11 @@ type fakeLeader struct {
 
 func newLeader(t *testing.T, c clock.Clock) *fakeLeader {
 	t.Helper()
-	fs := memfs.New()
-	if err := fs.MkdirAll("/l", 0o755); err != nil {
-		t.Fatal(err)
-	}
 	e := newEnv(t)
-	log, err := storage.Open(storage.Options{
-		FS: fs, Dir: "/l/a-0", Topic: "a", Config: e.topicConfig(e.img, "a"), Clock: c, Logger: slog.New(slog.DiscardHandler),
-		Evidence: storage.Evidence{HadCleanShutdown: true},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	o := storagetest.Options("a", 0)
+	o.Config, o.Clock = e.topicConfig(e.img, "a"), c
 	l := &fakeLeader{changed: make(chan struct{}, 1)}
-	l.Replica = partition.New(partition.Options{Topic: "a", TopicID: t1, Self: 2, Log: log, Clock: c, Buffers: new(batch.Pool)})
+	l.Replica = partitiontest.New(t, storagetest.Open(t, o), partition.Options{TopicID: t1, Self: 2, Clock: c})
 	l.Replica.Watch(l)
 	return l
 }

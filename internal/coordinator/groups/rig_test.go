@@ -3,9 +3,7 @@ package groups
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"log/slog"
-	"math"
 	"runtime"
 	"testing"
 	"testing/synctest"
@@ -17,7 +15,6 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/base/rng"
 	"weir/internal/base/vfs/memfs"
-	"weir/internal/config"
 	"weir/internal/coordinator/group"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/metadata/image"
@@ -25,9 +22,11 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
+	"weir/internal/replication/partition/partitiontest"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/producer"
+	"weir/internal/storage/storagetest"
 )
 
 // rig is a broker (node 1) with replicas of __consumer_offsets on a file system
@@ -57,9 +56,6 @@ func inRig(t *testing.T, f func(r *rig)) {
 
 func newRig(t *testing.T) *rig {
 	r := &rig{T: t, ctx: context.Background(), fs: memfs.New(), max: 1 << 20, minISR: 1, parts: map[int32]*partition.Replica{}, epoch: 3}
-	if err := r.fs.MkdirAll("/data", 0o755); err != nil {
-		t.Fatal(err)
-	}
 	r.groups = r.coordinator()
 	return r
 }
@@ -89,22 +85,12 @@ func (r *rig) replica(id int32) *partition.Replica {
 	if p := r.parts[id]; p != nil {
 		return p
 	}
-	log, err := storage.Open(storage.Options{
-		FS: r.fs, Dir: fmt.Sprintf("/data/%s-%d", OffsetsTopic, id), Topic: OffsetsTopic, Partition: id,
-		Evidence: storage.Evidence{HadCleanShutdown: true},
-		Clock:    clock.System{}, Logger: slog.New(slog.DiscardHandler),
-		Config: &config.Topic{
-			SegmentBytes: 1 << 20, SegmentMs: math.MaxInt64, RetentionMs: -1, RetentionBytes: -1, IndexIntervalBytes: 4096, SegmentIndexBytes: 1 << 20,
-			FlushMessages: math.MaxInt64, FlushMs: math.MaxInt64, CleanupCompact: true, MaxMessageBytes: r.max, FileDeleteDelayMs: 60_000, MinInsyncReplicas: r.minISR,
-			CompressionType: "producer", TimestampType: "CreateTime", TimestampBeforeMaxMs: math.MaxInt64, TimestampAfterMaxMs: math.MaxInt64,
-		},
-	})
-	if err != nil {
-		r.Fatal(err)
-	}
-	p := partition.New(partition.Options{
-		Topic: OffsetsTopic, TopicID: offsetsID, ID: id, Self: 1, Log: log, Clock: clock.System{}, Buffers: new(batch.Pool), Failed: func(*partition.Replica, error) {},
-	})
+	o := storagetest.Options(OffsetsTopic, id)
+	o.FS = r.fs
+	o.Config.CleanupDelete, o.Config.CleanupCompact = false, true
+	o.Config.MinInsyncReplicas = r.minISR
+	o.Config.MaxMessageBytes = r.max
+	p := partitiontest.New(r, storagetest.Open(r, o), partition.Options{TopicID: offsetsID})
 	r.parts[id] = p
 	return p
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"math"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -14,8 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
-	"weir/internal/base/vfs/memfs"
-	"weir/internal/config"
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/sharestate"
 	"weir/internal/metadata/image"
@@ -24,7 +21,8 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
-	"weir/internal/storage"
+	"weir/internal/replication/partition/partitiontest"
+	"weir/internal/storage/storagetest"
 )
 
 var (
@@ -76,22 +74,9 @@ func (r *rig) newCoordinator(node int32) *Coordinator {
 }
 
 func (r *rig) openReplica() {
-	fs := memfs.New()
-	r.must(fs.MkdirAll("/data", 0o755))
-	log, err := storage.Open(storage.Options{
-		FS: fs, Dir: "/data/" + Topic + "-0", Topic: Topic, Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler),
-		Evidence: storage.Evidence{HadCleanShutdown: true},
-		Config: &config.Topic{
-			SegmentBytes: 1 << 20, SegmentMs: math.MaxInt64, RetentionMs: -1, RetentionBytes: -1, IndexIntervalBytes: 4096, SegmentIndexBytes: 1 << 20,
-			FlushMessages: math.MaxInt64, FlushMs: math.MaxInt64, CleanupDelete: true, MaxMessageBytes: 1 << 20, MinInsyncReplicas: 1,
-			CompressionType: "producer", TimestampType: "CreateTime", TimestampBeforeMaxMs: math.MaxInt64, TimestampAfterMaxMs: math.MaxInt64,
-		},
-	})
-	r.must(err)
-	r.replica = partition.New(partition.Options{
-		Topic: Topic, TopicID: stateID, Self: 1, Log: log, Clock: clock.System{}, Buffers: new(batch.Pool),
-		Failed: func(_ *partition.Replica, err error) { r.Error(err) },
-	})
+	o := storagetest.Options(Topic, 0)
+	o.Config.FileDeleteDelayMs = 0
+	r.replica = partitiontest.New(r, storagetest.Open(r, o), partition.Options{TopicID: stateID})
 }
 
 func (r *rig) must(err error) {

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"math"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -17,7 +16,6 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/vfs/memfs"
-	"weir/internal/config"
 	"weir/internal/coordinator/txn"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
@@ -25,8 +23,9 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
-	"weir/internal/storage"
+	"weir/internal/replication/partition/partitiontest"
 	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/storagetest"
 )
 
 // rig is a broker (node 1) with one partition of __transaction_state on a file
@@ -59,9 +58,6 @@ var stateID, topicID = uuid.UUID{15: 98}, uuid.UUID{15: 97}
 func inRig(t *testing.T, f func(r *rig)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &rig{T: t, ctx: context.Background(), fs: memfs.New(), minISR: 1, epoch: 3, nextID: 1000, refusal: map[int32]int16{}}
-		if err := r.fs.MkdirAll("/data", 0o755); err != nil {
-			t.Fatal(err)
-		}
 		r.setImage(1, 2)
 		r.open()
 		r.c = r.coordinator()
@@ -107,21 +103,12 @@ func (r *rig) setImage(leaders ...int32) {
 }
 
 func (r *rig) open() {
-	log, err := storage.Open(storage.Options{
-		FS: r.fs, Dir: "/data/" + Topic + "-0", Topic: Topic, Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler),
-		Evidence: storage.Evidence{HadCleanShutdown: true},
-		Config: &config.Topic{
-			SegmentBytes: 1 << 20, SegmentMs: math.MaxInt64, RetentionMs: -1, RetentionBytes: -1, IndexIntervalBytes: 4096, SegmentIndexBytes: 1 << 20,
-			FlushMessages: math.MaxInt64, FlushMs: math.MaxInt64, CleanupCompact: true, MaxMessageBytes: 1 << 20, FileDeleteDelayMs: 60_000, MinInsyncReplicas: r.minISR,
-			CompressionType: "uncompressed", TimestampType: "CreateTime", TimestampBeforeMaxMs: math.MaxInt64, TimestampAfterMaxMs: math.MaxInt64,
-		},
-	})
-	if err != nil {
-		r.Fatal(err)
-	}
-	r.replica = partition.New(partition.Options{
-		Topic: Topic, TopicID: stateID, Self: 1, Log: log, Clock: clock.System{}, Buffers: new(batch.Pool), Failed: func(*partition.Replica, error) {},
-	})
+	o := storagetest.Options(Topic, 0)
+	o.FS = r.fs
+	o.Config.CleanupDelete, o.Config.CleanupCompact = false, true
+	o.Config.MinInsyncReplicas = r.minISR
+	o.Config.CompressionType = "uncompressed"
+	r.replica = partitiontest.New(r, storagetest.Open(r, o), partition.Options{TopicID: stateID})
 }
 
 func (r *rig) coordinator() *Coordinator {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"math"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -13,8 +12,6 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
-	"weir/internal/base/vfs/memfs"
-	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/source"
@@ -24,7 +21,8 @@ import (
 	"weir/internal/replication/isr"
 	"weir/internal/replication/mirrored"
 	"weir/internal/replication/partition"
-	"weir/internal/storage"
+	"weir/internal/replication/partition/partitiontest"
+	"weir/internal/storage/storagetest"
 )
 
 const (
@@ -61,33 +59,8 @@ func withRig(t *testing.T, v release, partitions int, test func(r *rig)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &rig{T: t, img: image.New(), tuning: DefaultTuning(), isr: []int32{1}, stop: func() {}}
 		r.source = &fakeSource{release: v, id: sourceID, leader: 1, changed: make(chan struct{})}
-		fs := memfs.New()
-		r.check(fs.MkdirAll("/data", 0o755))
-		for i := range partitions {
-			l, err := storage.Open(storage.Options{
-				FS: fs, Dir: fmt.Sprint("/data/t-", i), Topic: "t", Partition: int32(i), Clock: clock.System{},
-				Evidence: storage.Evidence{HadCleanShutdown: true},
-				SaveLogStart: func(int64) error {
-					if r.diskFull.Load() {
-						return syscall.ENOSPC
-					}
-					return nil
-				},
-				Logger: slog.New(slog.DiscardHandler), Config: &config.Topic{
-					SegmentBytes: 1 << 20, SegmentMs: math.MaxInt64, RetentionMs: retention.Milliseconds(), RetentionBytes: -1, IndexIntervalBytes: 4096,
-					SegmentIndexBytes: 4096, FlushMessages: math.MaxInt64, FlushMs: math.MaxInt64, MinInsyncReplicas: 1,
-					DeleteRetentionMs: deleteRetention.Milliseconds(),
-				},
-			})
-			r.check(err)
-			r.replicas = append(r.replicas, partition.New(partition.Options{
-				Topic: "t", TopicID: topicID, ID: int32(i), Self: 1, Log: l, Clock: clock.System{}, Buffers: new(batch.Pool),
-				Failed: func(_ *partition.Replica, err error) {
-					if !r.diskFull.Load() {
-						t.Error(err)
-					}
-				},
-			}))
+		for i := range int32(partitions) {
+			r.replicas = append(r.replicas, r.openReplica(i))
 			r.source.logs = append(r.source.logs, &sourceLog{})
 		}
 		r.log = r.source.logs[0]
@@ -102,6 +75,30 @@ func withRig(t *testing.T, v release, partitions int, test func(r *rig)) {
 		defer func() { r.stop() }()
 		test(r)
 	})
+}
+
+func (r *rig) openReplica(id int32) *partition.Replica {
+	o := storagetest.Options("t", id)
+	o.Config.CleanupDelete = false
+	o.Config.RetentionMs = retention.Milliseconds()
+	o.Config.DeleteRetentionMs = deleteRetention.Milliseconds()
+	o.Config.FileDeleteDelayMs = 0
+	o.Config.SegmentIndexBytes = 4096
+	// The limits on producers must not apply to copied batches.
+	o.Config.MaxMessageBytes = 0
+	o.Config.TimestampBeforeMaxMs, o.Config.TimestampAfterMaxMs = 0, 0
+	o.SaveLogStart = func(int64) error {
+		if r.diskFull.Load() {
+			return syscall.ENOSPC
+		}
+		return nil
+	}
+	failed := func(_ *partition.Replica, err error) {
+		if !r.diskFull.Load() {
+			r.Error(err)
+		}
+	}
+	return partitiontest.New(r, storagetest.Open(r, o), partition.Options{TopicID: topicID, Failed: failed})
 }
 
 func (r *rig) check(err error) {

@@ -1,8 +1,6 @@
 package mirrored
 
 import (
-	"log/slog"
-	"math"
 	"testing"
 	"time"
 
@@ -12,19 +10,11 @@ import (
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
-	"weir/internal/storage"
+	"weir/internal/replication/partition/partitiontest"
+	"weir/internal/storage/storagetest"
 )
 
 var start = time.UnixMilli(1_700_000_000_000)
-
-func topicConfig() *config.Topic {
-	return &config.Topic{
-		SegmentBytes: 1 << 20, SegmentMs: math.MaxInt64, RetentionMs: -1, RetentionBytes: -1,
-		IndexIntervalBytes: 4096, SegmentIndexBytes: 1 << 20, FlushMessages: math.MaxInt64, FlushMs: math.MaxInt64,
-		CleanupDelete: true, MaxMessageBytes: 1 << 20, FileDeleteDelayMs: 60_000, MinInsyncReplicas: 1,
-		CompressionType: "producer", TimestampType: "CreateTime", TimestampBeforeMaxMs: math.MaxInt64, TimestampAfterMaxMs: math.MaxInt64,
-	}
-}
 
 type env struct {
 	*partition.Replica
@@ -36,32 +26,18 @@ type env struct {
 
 func newReplica(t *testing.T, change func(*config.Topic)) *env {
 	t.Helper()
-	cfg := topicConfig()
-	if change != nil {
-		change(cfg)
-	}
 	e := &env{fs: memfs.New(), clock: clock.NewManual(start)}
-	e.Replica = partition.New(partition.Options{
-		Topic: "t", ID: 0, Self: 1, Log: e.openLog(t, "/data/t-0", cfg), Clock: e.clock, Buffers: new(batch.Pool),
+	o := storagetest.Options("t", 0)
+	o.FS, o.Clock = e.fs, e.clock
+	if change != nil {
+		change(o.Config)
+	}
+	e.Replica = partitiontest.New(t, storagetest.Open(t, o), partition.Options{
+		Clock:  e.clock,
 		InISR:  func(r *partition.Replica, epoch int32) bool { return e.inISR != nil && e.inISR(r, epoch) },
 		Failed: func(_ *partition.Replica, err error) { e.failed = append(e.failed, err) },
 	})
 	return e
-}
-
-func (e *env) openLog(t *testing.T, dir string, cfg *config.Topic) *storage.Log {
-	t.Helper()
-	if err := e.fs.MkdirAll("/data", 0o755); err != nil {
-		t.Fatal(err)
-	}
-	l, err := storage.Open(storage.Options{
-		FS: e.fs, Dir: dir, Topic: "t", Config: cfg, Clock: e.clock, Logger: slog.New(slog.DiscardHandler),
-		Evidence: storage.Evidence{HadCleanShutdown: true},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return l
 }
 
 func (e *env) lead(epoch int32, isrSet ...int32) {

@@ -3,7 +3,6 @@ package partition
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"math"
 	"sync"
 	"testing"
@@ -16,18 +15,10 @@ import (
 	"weir/internal/replication/isr"
 	"weir/internal/storage"
 	"weir/internal/storage/producer"
+	"weir/internal/storage/storagetest"
 )
 
 var start = time.UnixMilli(1_700_000_000_000)
-
-func topicConfig() *config.Topic {
-	return &config.Topic{
-		SegmentBytes: 1 << 20, SegmentMs: math.MaxInt64, RetentionMs: -1, RetentionBytes: -1,
-		IndexIntervalBytes: 4096, SegmentIndexBytes: 1 << 20, FlushMessages: math.MaxInt64, FlushMs: math.MaxInt64,
-		CleanupDelete: true, MaxMessageBytes: 1 << 20, FileDeleteDelayMs: 60_000, MinInsyncReplicas: 1,
-		CompressionType: "producer", TimestampType: "CreateTime", TimestampBeforeMaxMs: math.MaxInt64, TimestampAfterMaxMs: math.MaxInt64,
-	}
-}
 
 type env struct {
 	*Replica
@@ -38,7 +29,7 @@ type env struct {
 
 func newReplica(t *testing.T, change func(*config.Topic)) *env {
 	t.Helper()
-	cfg := topicConfig()
+	cfg := storagetest.Config()
 	if change != nil {
 		change(cfg)
 	}
@@ -52,17 +43,10 @@ func newReplica(t *testing.T, change func(*config.Topic)) *env {
 
 func (e *env) openLog(t *testing.T, dir string, cfg *config.Topic) *storage.Log {
 	t.Helper()
-	if err := e.fs.MkdirAll("/data", 0o755); err != nil {
-		t.Fatal(err)
-	}
-	l, err := storage.Open(storage.Options{
-		FS: e.fs, Dir: dir, Topic: "t", Config: cfg, Clock: e.clock, Logger: slog.New(slog.DiscardHandler),
-		Evidence: storage.Evidence{HadCleanShutdown: true},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return l
+	o := storagetest.Options("t", 0)
+	o.FS, o.Clock = e.fs, e.clock
+	o.Dir, o.Config = dir, cfg
+	return storagetest.Open(t, o)
 }
 
 func (e *env) lead(epoch int32, isrSet ...int32) {
@@ -195,7 +179,7 @@ func TestTooFewReplicasRefusesBeforeTheAppend(t *testing.T) {
 	if hw := e.Log().HighWatermark(); hw != 0 {
 		t.Fatalf("high watermark %d", hw)
 	}
-	cfg := topicConfig()
+	cfg := storagetest.Config()
 	e.SetConfig(cfg) // min.insync.replicas=1: the record is committed now
 	if hw := e.Log().HighWatermark(); hw != 1 {
 		t.Fatalf("high watermark %d after lowering min.insync.replicas", hw)
@@ -310,7 +294,7 @@ func TestSwapLog(t *testing.T) {
 	e := newReplica(t, nil)
 	e.lead(1, 1)
 	e.produce(t, AcksAll, "a", "b")
-	next := e.openLog(t, "/other", topicConfig())
+	next := e.openLog(t, "/other", storagetest.Config())
 	if swapped, err := e.SwapLog(func(*storage.Log) (*storage.Log, error) { return nil, nil }); swapped || err != nil {
 		t.Fatal("swapped for nothing", err)
 	}
@@ -334,7 +318,7 @@ func TestReadAcrossASwap(t *testing.T) {
 	e := newReplica(t, nil)
 	e.lead(1, 1)
 	e.produce(t, AcksAll, "a", "b")
-	old, next := e.Log(), e.openLog(t, "/other", topicConfig())
+	old, next := e.Log(), e.openLog(t, "/other", storagetest.Config())
 	if _, err := next.Append(raw(t, old), storage.Append{LeaderEpoch: math.MaxInt32, Origin: producer.OriginReplication, TxnVersion: -1}); err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/isr"
 	"weir/internal/storage"
+	"weir/internal/storage/storagetest"
 )
 
 const day = 24 * time.Hour
@@ -172,13 +173,10 @@ func TestFollowerAtTheLeadersStartKeepsItsProducersUnlessItDiverged(t *testing.T
 		if err := leader.Log().Close(); err != nil {
 			t.Fatal(err)
 		}
-		log, err := storage.Open(storage.Options{
-			FS: leader.fs, Dir: "/data/t-0", Topic: "t", Config: topicConfig(), Clock: leader.clock,
-			Evidence: storage.Evidence{HadCleanShutdown: true, LogStart: 1, RecoveryPoint: 1},
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		o := storagetest.Options("t", 0)
+		o.FS, o.Clock = leader.fs, leader.clock
+		o.Evidence.LogStart, o.Evidence.RecoveryPoint = 1, 1
+		log := storagetest.Open(t, o)
 		leader.Replica = New(Options{Topic: "t", Self: 1, Log: log, Clock: leader.clock, Buffers: new(batch.Pool)})
 		leader.lead(3, 1)
 		f.Follow(2, 3, 3)

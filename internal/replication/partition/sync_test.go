@@ -14,6 +14,7 @@ import (
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/isr"
 	"weir/internal/storage"
+	"weir/internal/storage/storagetest"
 )
 
 // slowDisk holds each fsync of records until the test lets it end.
@@ -39,12 +40,9 @@ func onSlowDisk(t *testing.T, syncErr error, test func(*slowDisk)) {
 }
 
 func (d *slowDisk) newLeader(dir string, inSync ...int32) *env {
-	e, cfg := &env{clock: clock.NewManual(start)}, topicConfig()
+	e, cfg := &env{clock: clock.NewManual(start)}, storagetest.Config()
 	cfg.FlushMessages = 1
-	log, err := storage.Open(storage.Options{FS: d.fs, Dir: dir, Topic: "t", Config: cfg, Clock: e.clock})
-	if err != nil {
-		d.Fatal(err)
-	}
+	log := storagetest.Open(d, storage.Options{FS: d.fs, Dir: dir, Topic: "t", Config: cfg, Clock: e.clock})
 	e.Replica = New(Options{
 		Topic: "t", Self: 1, Log: log, Clock: e.clock, Buffers: new(batch.Pool), Syncer: &d.syncer,
 		Failed: func(_ *Replica, err error) { e.failed = append(e.failed, err) },
@@ -179,7 +177,7 @@ func TestEndOfFlushingReleasesWaitingProducers(t *testing.T) {
 	onSlowDisk(t, nil, func(d *slowDisk) {
 		e := d.newLeader("/a/t-0", 1)
 		commits := []*Commit{d.send(e, AcksAll, 0), d.send(e, AcksLeader, 1)}
-		cfg := topicConfig()
+		cfg := storagetest.Config()
 		cfg.FlushMessages = 1000
 		e.SetConfig(cfg)
 		d.wantAcked(true, commits...)

@@ -2,19 +2,18 @@ package repair
 
 import (
 	"errors"
-	"fmt"
-	"log/slog"
 	"slices"
 	"testing"
 	"time"
 
 	"weir/internal/base/clock"
-	"weir/internal/base/vfs/memfs"
 	"weir/internal/config"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
+	"weir/internal/replication/partition/partitiontest"
 	"weir/internal/storage"
 	"weir/internal/storage/producer"
+	"weir/internal/storage/storagetest"
 )
 
 // intactHost has replicas without damage. The repairs themselves are tested with their real host, in package replication.
@@ -35,21 +34,19 @@ func newIntactHost(t *testing.T, c clock.Clock, partitions int32) *intactHost {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h, disk := &intactHost{}, memfs.New()
+	h := &intactHost{}
 	for p := range partitions {
-		log, err := storage.Open(storage.Options{
-			FS: disk, Dir: fmt.Sprintf("/d/a-%d", p), Topic: "a", Partition: p, Config: topic, Clock: c, Logger: slog.New(slog.DiscardHandler),
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		o := storagetest.Options("a", p)
+		o.Config, o.Clock = topic, c
+		o.Evidence.HadCleanShutdown = false
+		log := storagetest.Open(t, o)
 		b := batch.NewBuilder(batch.NewOptions())
 		b.Append(c.Now().UnixMilli(), nil, []byte("x"), nil)
 		_, err = log.Append(b.Build(), storage.Append{Assign: true, Origin: producer.OriginReplication, TxnVersion: -1})
 		if err = errors.Join(err, log.Local().CloseIdle()); err != nil {
 			t.Fatal(err)
 		}
-		h.replicas = append(h.replicas, partition.New(partition.Options{Topic: "a", ID: p, Log: log, Clock: c}))
+		h.replicas = append(h.replicas, partitiontest.New(t, log, partition.Options{Clock: c}))
 	}
 	return h
 }

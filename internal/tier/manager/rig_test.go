@@ -28,7 +28,8 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
-	"weir/internal/storage"
+	"weir/internal/replication/partition/partitiontest"
+	"weir/internal/storage/storagetest"
 	"weir/internal/tier"
 	"weir/internal/tier/archive"
 	"weir/internal/tier/logview"
@@ -78,13 +79,12 @@ func run(t *testing.T, settings string, test func(r *rig)) {
 			DeletionTime: r.deletionTime,
 		}.WithSettings(r.static))
 		defaults, _ := r.effective.StoredTopic(nil)
-		log, err := storage.Open(storage.Options{Evidence: storage.Evidence{HadCleanShutdown: true}, FS: fs, Dir: "/t-0", Topic: "t", Config: defaults, Clock: clock.System{}, Logger: logger})
-		r.check(err)
+		o := storagetest.Options("t", 0)
+		o.FS, o.Config, o.Logger = fs, defaults, logger
+		log := storagetest.Open(t, o)
 		r.check(log.AssignTopicID(topicID))
 		log.Start(defaults, logview.Remote{Source: r.Manager})
-		r.replica = partition.New(partition.Options{
-			Topic: "t", TopicID: topicID, Self: 1, Log: log, Clock: clock.System{}, Buffers: new(batch.Pool), Failed: func(*partition.Replica, error) {},
-		})
+		r.replica = partitiontest.New(t, log, partition.Options{TopicID: topicID})
 		r.createTopic("t", topicID)
 		r.createTopic(tier.MetadataTopic, metadataID)
 		r.set("remote.storage.enable=true retention.ms=-1 " + settings)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -19,8 +18,10 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
+	"weir/internal/replication/partition/partitiontest"
 	"weir/internal/storage"
 	"weir/internal/storage/producer"
+	"weir/internal/storage/storagetest"
 	"weir/internal/tier"
 	"weir/internal/tier/archive"
 	"weir/internal/tier/reader/readertest"
@@ -112,19 +113,12 @@ func (r *rig) newLog() *testLog {
 }
 
 func (r *rig) openLog(fs *memfs.FS, id int32) *testLog {
-	check(r, fs.MkdirAll("/data", 0o755))
-	log, err := storage.Open(storage.Options{
-		FS: fs, Dir: fmt.Sprint("/data/t-", id), Topic: "t", Partition: id, Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler),
-		Evidence: storage.Evidence{HadCleanShutdown: true},
-		Config: &config.Topic{
-			SegmentBytes: 1 << 20, SegmentMs: math.MaxInt64, RetentionMs: -1, RetentionBytes: -1, IndexIntervalBytes: 200, SegmentIndexBytes: 1 << 20,
-			FlushMessages: math.MaxInt64, FlushMs: math.MaxInt64, CleanupDelete: true, MaxMessageBytes: 1 << 20, MinInsyncReplicas: 1,
-		},
-	})
-	check(r, err)
-	l := &testLog{r: r, woken: make(chan struct{}, 1), Replica: partition.New(partition.Options{
-		Topic: "t", TopicID: uuid.UUID{15: 9}, ID: id, Self: 1, Log: log, Clock: clock.System{}, Failed: func(_ *partition.Replica, err error) { r.Error(err) },
-	})}
+	o := storagetest.Options("t", id)
+	o.FS = fs
+	o.Config.IndexIntervalBytes = 200
+	o.Config.FileDeleteDelayMs = 0
+	l := &testLog{r: r, woken: make(chan struct{}, 1)}
+	l.Replica = partitiontest.New(r, storagetest.Open(r, o), partition.Options{TopicID: uuid.UUID{15: 9}})
 	l.lead(1)
 	l.Watch(l)
 	r.Attach(l.Replica)

@@ -1,0 +1,58 @@
+// Package storagetest opens real logs in memory, for tests. Package partitiontest builds replicas on them.
+package storagetest
+
+import (
+	"math"
+	"testing"
+
+	"weir/internal/base/clock"
+	"weir/internal/base/vfs/memfs"
+	"weir/internal/config"
+	"weir/internal/storage"
+)
+
+// Config returns the configuration of a topic that keeps all records, accepts any timestamp, and neither rolls nor
+// flushes as time passes.
+func Config() *config.Topic {
+	return &config.Topic{
+		SegmentBytes:         1 << 20,
+		SegmentMs:            math.MaxInt64,
+		SegmentIndexBytes:    1 << 20,
+		IndexIntervalBytes:   4096,
+		CleanupDelete:        true,
+		RetentionMs:          -1,
+		RetentionBytes:       -1,
+		FileDeleteDelayMs:    60_000,
+		FlushMessages:        math.MaxInt64,
+		FlushMs:              math.MaxInt64,
+		MaxMessageBytes:      1 << 20,
+		MinInsyncReplicas:    1,
+		CompressionType:      "producer",
+		TimestampType:        "CreateTime",
+		TimestampBeforeMaxMs: math.MaxInt64,
+		TimestampAfterMaxMs:  math.MaxInt64,
+	}
+}
+
+// Options describes a log below /data on a new file system, after a clean shutdown.
+func Options(topic string, partition int32) storage.Options {
+	return storage.Options{
+		FS:        memfs.New(),
+		Dir:       "/data/" + storage.DirName(topic, partition),
+		Topic:     topic,
+		Partition: partition,
+		Config:    Config(),
+		Clock:     clock.System{},
+		Evidence:  storage.Evidence{HadCleanShutdown: true},
+	}
+}
+
+// Open opens a log, or ends the test.
+func Open(t testing.TB, o storage.Options) *storage.Log {
+	t.Helper()
+	log, err := storage.Open(o)
+	if err != nil {
+		t.Fatalf("opening the log in %s: %v", o.Dir, err)
+	}
+	return log
+}
