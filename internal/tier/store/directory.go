@@ -54,6 +54,10 @@ func (d *Directory) locate(ctx context.Context, key string) (string, error) {
 
 // Put implements Store.
 func (d *Directory) Put(ctx context.Context, key string, body io.Reader) (int64, error) {
+	return d.write(ctx, key, cancellable{ctx, body})
+}
+
+func (d *Directory) write(ctx context.Context, key string, body io.Reader) (int64, error) {
 	name, err := d.locate(ctx, key)
 	if err != nil {
 		return 0, err
@@ -63,7 +67,7 @@ func (d *Directory) Put(ctx context.Context, key string, body io.Reader) (int64,
 	if err != nil {
 		return 0, classify(err)
 	}
-	size, err := io.Copy(io.NewOffsetWriter(f, 0), cancellable{ctx, body})
+	size, err := io.Copy(io.NewOffsetWriter(f, 0), body)
 	if err == nil {
 		err = f.Sync()
 	}
