@@ -44,6 +44,8 @@ type Options struct {
 	Clock    clock.Clock
 	Interval time.Duration // between readings
 	Progress func(Report)  // called after each reading; may be nil
+	// Eager shortens the Interval after each change, as EagerPause does.
+	Eager bool
 }
 
 // Run works until the goal is reached, it is blocked, or ctx ends. It retries while the cluster does not respond.
@@ -52,6 +54,7 @@ func Run(ctx context.Context, c Cluster, o Options) (Report, error) {
 	defer cancel()
 	p, refusals := newPlanner(o), 0
 	var report Report
+	changed := o.Clock.Now()
 	for ctx.Err() == nil {
 		began := o.Clock.Now()
 		v, err := c.Read(ctx)
@@ -68,6 +71,9 @@ func Run(ctx context.Context, c Cluster, o Options) (Report, error) {
 				s.link = nil // it goes with the first request
 			}
 			p.noteStored(s.link, s.topics[:stored])
+			if stored > 0 || s.link != nil {
+				changed = o.Clock.Now()
+			}
 		}
 		if refusals++; !survey.IsFinal(err) || errors.Is(err, kerr.InvalidUpdateVersion) {
 			refusals = 0
@@ -82,10 +88,20 @@ func Run(ctx context.Context, c Cluster, o Options) (Report, error) {
 		if o.Progress != nil {
 			o.Progress(report)
 		}
+		pause := o.Interval
+		if o.Eager && err == nil { // maxRefusals relies on the full interval
+			pause = EagerPause(o.Clock.Now().Sub(changed), o.Interval)
+		}
 		// A large cluster is read less often.
-		clock.Sleep(ctx, o.Clock, min(max(o.Interval, o.Clock.Now().Sub(began)), 10*o.Interval))
+		clock.Sleep(ctx, o.Clock, min(max(pause, o.Clock.Now().Sub(began)), 10*o.Interval))
 	}
 	return report, context.Cause(ctx)
+}
+
+// EagerPause returns the pause before the next reading in a wait that has lasted some time. Most changes take effect
+// within milliseconds, so it begins short, and grows to the interval.
+func EagerPause(waited, interval time.Duration) time.Duration {
+	return min(2*time.Millisecond+waited/16, interval)
 }
 
 // isFinished lets other topics finish before it gives up on one, unless they wait for it, as in a promotion.

@@ -28,6 +28,7 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/cli"
 	"weir/internal/config"
+	"weir/internal/mirror/cutover"
 	"weir/internal/mirror/survey"
 	"weir/internal/tool/internal/backupcli"
 )
@@ -144,15 +145,17 @@ func (s *session) readCluster(ctx context.Context) (err error) {
 
 // await reads the cluster until it meets a condition. It fails if the cluster stays unreadable.
 func (s *session) await(ctx context.Context, condition func() (bool, error)) error {
-	lastRead := time.Now()
+	waitingSince := time.Now()
+	lastRead := waitingSince
 	for ctx.Err() == nil {
 		began := time.Now()
 		view, err := s.reader.Read(ctx)
 		if err != nil && (survey.IsFinal(err) || time.Since(lastRead) > clusterTimeout) {
 			return err
 		}
+		pause := cutover.EagerPause(time.Since(waitingSince), pollInterval)
 		// A large cluster is read less often.
-		pause := min(max(pollInterval, 4*time.Since(began)), time.Second)
+		pause = min(max(pause, 4*time.Since(began)), time.Second)
 		if err == nil {
 			s.view = view
 			lastRead = time.Now()

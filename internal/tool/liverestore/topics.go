@@ -278,6 +278,7 @@ func (s *session) runCutover(ctx context.Context, cluster cutover.Cluster, o cut
 	o.Link = s.link
 	o.Clock = clock.System{}
 	o.Interval = pollInterval
+	o.Eager = true
 	logged := time.Now()
 	o.Progress = func(r cutover.Report) {
 		if len(r.Waits) > 0 && time.Since(logged) > logInterval {
