@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"runtime/debug"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -57,6 +58,9 @@ func restoreCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				return fmt.Errorf("unexpected argument %q: name the node's server.properties with -c", args[0])
+			}
+			if cmd.Flags().Changed("from") && os.Getenv("GOGC") == "" {
+				debug.SetGCPercent(20) // most of the heap is buffers, which are cheap to collect
 			}
 			if cmd.Flags().Changed("from") && !cmd.Flags().Changed("config") {
 				return r.runLive(cmd)

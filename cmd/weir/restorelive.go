@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"os"
-	"runtime/debug"
 
 	"github.com/spf13/cobra"
 
@@ -61,9 +59,6 @@ func (r *restoreFlags) runLive(cmd *cobra.Command) error {
 	o.At, o.Point = r.backup.At, r.backup.Point
 	o.Topics, o.Exclude = r.options.Topics, r.options.Exclude
 	o.AllowGaps, o.Force, o.Execute = r.options.AllowGaps, r.options.Force, r.options.Execute
-	if os.Getenv("GOGC") == "" { // most of the heap is buffers, which are cheap to collect
-		debug.SetGCPercent(50)
-	}
 	runOnCluster(cmd, func(ctx context.Context, e *cli.Env, cluster client.Options) error {
 		o.Cluster = cluster
 		return liverestore.Run(ctx, e, o)

@@ -8,6 +8,7 @@
 //	object.go      checksums, compression and encryption
 //	repository.go  lists and reads points
 //	reader.go      reads a partition's records, around damage
+//	readahead.go   overlaps the requests for chunks
 //	writer.go      adds chunks and points
 //	lock.go        admits one writer
 //	expire.go      the only deletion

@@ -19,6 +19,7 @@ const (
 	formatVersion  = 1
 	maxHeaderBytes = 64 << 20
 	maxBodyBytes   = 1 << 30
+	maxObjectBytes = preambleBytes + maxHeaderBytes + maxBodyBytes
 )
 
 // header describes an object. It is never encrypted.
@@ -138,12 +139,17 @@ type Buffer struct{ stored, plain []byte }
 
 // readObject returns an object's plain body, which is in buf.
 func (r *Repository) readObject(ctx context.Context, key string, buf *Buffer) (header, []byte, error) {
-	data, err := r.get(ctx, key, preambleBytes+maxHeaderBytes+maxBodyBytes, buf.stored)
+	data, err := r.get(ctx, key, maxObjectBytes, buf.stored)
 	if err != nil {
 		return header{}, nil, err
 	}
 	buf.stored = data
-	h, body, err := parseHeader(key, data)
+	return r.decodeObject(key, buf)
+}
+
+// decodeObject checks the object in buf.stored, and returns its plain body.
+func (r *Repository) decodeObject(key string, buf *Buffer) (header, []byte, error) {
+	h, body, err := parseHeader(key, buf.stored)
 	if err != nil {
 		return h, nil, err
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // Reader returns a log as it is to be restored: it ends at RestoredEnd, and has no open transaction. It holds no
-// records between calls, and returns the same entries for an offset wherever it began.
+// records between calls unless it reads ahead, and returns the same entries for an offset wherever it began.
 type Reader struct {
 	repository *Repository
 	topic      *Topic
@@ -18,6 +18,8 @@ type Reader struct {
 	chunk  int64 // the next one to read
 	before State // of that chunk
 	offset int64 // the next one to return
+
+	ahead []*download // of the next chunks, in order
 }
 
 // Piece is the next part of a log.
@@ -37,10 +39,15 @@ type Gap struct {
 	Aborted []Transaction
 }
 
+// NewReader returns a reader that begins at the log's start.
+func (r *Repository) NewReader(t *Topic, l Log) *Reader {
+	return &Reader{repository: r, topic: t, log: l, chunk: l.First, before: State{End: l.Start}, offset: l.Start}
+}
+
 // OpenLog returns a reader that begins with the entry that holds an offset, or with the next one.
 func (r *Repository) OpenLog(ctx context.Context, t *Topic, l Log, offset int64) (*Reader, error) {
-	reader := &Reader{repository: r, topic: t, log: l, chunk: l.First, offset: max(offset, l.Start)}
-	reader.before.End = l.Start
+	reader := r.NewReader(t, l)
+	reader.offset = max(offset, l.Start)
 	if offset >= l.End {
 		reader.chunk = l.Next
 	}
@@ -83,10 +90,12 @@ func (r *Reader) readPiece(ctx context.Context, buf *Buffer) (Piece, error) {
 	if r.chunk == r.log.Next {
 		return Piece{Entries: buildEnding(r.log)}, nil
 	}
-	key := chunkKey(r.topic, r.log, r.chunk)
-	h, entries, err := r.repository.readObject(ctx, key, buf)
+	h, entries, err := r.readChunk(ctx, buf)
 	if err == nil {
 		err = r.checkPlace(h)
+	}
+	if err != nil {
+		r.Close() // the next chunk to read may not be the one that follows
 	}
 	if damage := AsDamage(err); damage != nil {
 		return r.crossGap(ctx, damage)

@@ -31,10 +31,17 @@ type Repository struct {
 	o       Options
 	zstd    layout.Zstd
 	buffers sync.Pool
+	spare   chan []byte // for reading ahead; each is allocated on its first use
 }
 
 // New returns a repository without contacting its store.
-func New(o Options) *Repository { return &Repository{o: o} }
+func New(o Options) *Repository {
+	r := &Repository{o: o, spare: make(chan []byte, MaxReadAhead)}
+	for range MaxReadAhead {
+		r.spare <- nil
+	}
+	return r
+}
 
 // String names the backup and holds no secret.
 func (r *Repository) String() string { return r.o.Name }

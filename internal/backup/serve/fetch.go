@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"fmt"
@@ -14,8 +15,8 @@ import (
 	"weir/internal/protocol/batch"
 )
 
-// A response has whole chunks, even beyond the request's limits. So no records stay in memory between two fetches, and
-// yet no chunk is read twice.
+// A response has whole chunks, even beyond the request's limits. So only chunks that were read ahead stay in memory
+// between two fetches, and yet no chunk is read twice.
 const (
 	// maxFetches is how many responses with records exist at a time.
 	maxFetches = 8
@@ -28,8 +29,9 @@ const (
 
 // workspace is the memory of one response.
 type workspace struct {
-	chunk backup.Buffer
-	frame []byte
+	chunk   backup.Buffer
+	frame   []byte
+	sending *bufio.Writer
 }
 
 type partition struct {
@@ -80,15 +82,18 @@ func (s *Server) planFetch(req *kmsg.FetchRequest) (*kmsg.FetchResponse, []read)
 }
 
 // awaitWorkspace returns nil, after a pause, if the fetch is to get no records.
-func (s *Server) awaitWorkspace(ctx context.Context, hasReads bool) *workspace {
+func (s *Server) awaitWorkspace(ctx context.Context, req *kmsg.FetchRequest, hasReads bool) *workspace {
+	// A link asks for a short wait while its other partitions wait for their followers.
+	wait := min(maxWait, time.Duration(req.MaxWaitMillis)*time.Millisecond)
 	var free <-chan *workspace
 	if hasReads {
 		free = s.workspaces
+		wait = maxWait
 	}
 	select {
 	case w := <-free:
 		return w
-	case <-time.After(maxWait):
+	case <-time.After(wait):
 	case <-ctx.Done():
 	}
 	return nil
@@ -98,7 +103,8 @@ func (s *Server) awaitWorkspace(ctx context.Context, hasReads bool) *workspace {
 func (s *Server) readRecords(ctx context.Context, reads []read, buf *backup.Buffer) error {
 	began := time.Now()
 	size := 0
-	for _, r := range reads {
+	s.readAhead(ctx, reads, 0)
+	for i, r := range reads {
 		p := r.partition
 		piece, err := p.readOrPostpone(ctx, s.o.Repository, r.offset, buf)
 		if err == nil && piece.Gap != nil {
@@ -107,6 +113,7 @@ func (s *Server) readRecords(ctx context.Context, reads []read, buf *backup.Buff
 		if err != nil {
 			return err
 		}
+		s.readAhead(ctx, reads, i+1)
 		size += len(piece.Entries)
 		if size >= fullBytes || time.Since(began) >= maxWait {
 			r.row.RecordBatches = piece.Entries
@@ -115,6 +122,37 @@ func (s *Server) readRecords(ctx context.Context, reads []read, buf *backup.Buff
 		r.row.RecordBatches = bytes.Clone(piece.Entries) // the next read overwrites buf
 	}
 	return nil
+}
+
+// readAhead requests the chunks that this and the next fetches will need, if the partitions take turns from first on.
+func (s *Server) readAhead(ctx context.Context, reads []read, first int) {
+	count := min(len(reads), backup.MaxReadAhead)
+	for depth := 1; depth <= backup.MaxReadAhead/count; depth++ {
+		for i := range count {
+			r := reads[(first+i)%len(reads)]
+			r.partition.readAhead(ctx, s.o.Repository, r.offset, depth)
+		}
+	}
+}
+
+func (p *partition) readAhead(ctx context.Context, r *backup.Repository, offset int64, chunks int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	// Finding any other offset takes requests, which are left to the partition's turn.
+	if p.reader == nil && offset == p.log.Start {
+		p.reader = r.NewReader(p.topic, *p.log)
+		p.next = offset
+	}
+	if p.reader != nil {
+		p.reader.ReadAhead(ctx, chunks)
+	}
+}
+
+func (p *partition) closeLocked() {
+	if p.reader != nil {
+		p.reader.Close()
+		p.reader = nil
+	}
 }
 
 // readOrPostpone returns an empty piece for the store's first failures, so that the link asks again.
@@ -139,6 +177,7 @@ func (p *partition) readLocked(
 	ctx context.Context, r *backup.Repository, offset int64, buf *backup.Buffer,
 ) (backup.Piece, error) {
 	if p.reader == nil || p.next != offset {
+		p.closeLocked()
 		reader, err := r.OpenLog(ctx, p.topic, *p.log, offset)
 		if err != nil {
 			return backup.Piece{}, err
@@ -153,7 +192,7 @@ func (p *partition) readLocked(
 	for entries := piece.Entries; len(entries) > 0; {
 		entry, rest, err := batch.NextEntry(entries)
 		if err != nil {
-			p.reader = nil
+			p.closeLocked()
 			return backup.Piece{}, err
 		}
 		p.next = entry.LastOffset() + 1

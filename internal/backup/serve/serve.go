@@ -2,14 +2,15 @@
 // a running cluster at their offsets. It is no general broker: it has only the requests that a link sends.
 //
 //	serve.go     connections
+//	send.go      large writes below TLS
 //	keys.go      mutual TLS
 //	describe.go  versions, topics and offsets
 //	fetch.go     records
 package serve
 
 import (
+	"bufio"
 	"context"
-	"crypto/tls"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -26,6 +27,7 @@ import (
 
 const (
 	maxRequestBytes = 16 << 20
+	sendBufferBytes = 256 << 10
 	// peerTimeout limits a handshake and a write, so that a frozen broker gives its workspace back.
 	peerTimeout = 30 * time.Second
 )
@@ -67,7 +69,7 @@ func New(o Options) *Server {
 // Release lets fetches return records. Call it once.
 func (s *Server) Release() {
 	for range maxFetches {
-		s.workspaces <- new(workspace)
+		s.workspaces <- &workspace{sending: bufio.NewWriterSize(nil, sendBufferBytes)}
 	}
 }
 
@@ -87,13 +89,13 @@ func (s *Server) Serve(ctx context.Context, listener net.Listener) error {
 			defer conn.Close()
 			detach := context.AfterFunc(ctx, func() { conn.Close() })
 			defer detach()
-			s.serveConnection(ctx, tls.Server(conn, s.o.Keys.server), stop)
+			s.serveConnection(ctx, newConnection(conn, s.o.Keys.server), stop)
 		})
 	}
 }
 
 // serveConnection leaves it to the broker to report a failed connection, and to open another.
-func (s *Server) serveConnection(ctx context.Context, conn *tls.Conn, stop context.CancelCauseFunc) {
+func (s *Server) serveConnection(ctx context.Context, conn *connection, stop context.CancelCauseFunc) {
 	handshake, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	err := conn.HandshakeContext(handshake)
@@ -102,7 +104,7 @@ func (s *Server) serveConnection(ctx context.Context, conn *tls.Conn, stop conte
 	}
 }
 
-func (s *Server) serveRequest(ctx context.Context, conn net.Conn, stop context.CancelCauseFunc) error {
+func (s *Server) serveRequest(ctx context.Context, conn *connection, stop context.CancelCauseFunc) error {
 	header, req, err := readRequest(conn)
 	if err != nil {
 		return err
@@ -113,12 +115,12 @@ func (s *Server) serveRequest(ctx context.Context, conn net.Conn, stop context.C
 		if err != nil {
 			return err
 		}
-		return send(conn, wire.AppendResponse(nil, header, resp))
+		return conn.send(wire.AppendResponse(nil, header, resp))
 	}
 	resp, reads := s.planFetch(fetch)
-	w := s.awaitWorkspace(ctx, len(reads) > 0)
+	w := s.awaitWorkspace(ctx, fetch, len(reads) > 0)
 	if w == nil {
-		return send(conn, wire.AppendResponse(nil, header, resp))
+		return conn.send(wire.AppendResponse(nil, header, resp))
 	}
 	defer func() { s.workspaces <- w }()
 	if err := s.readRecords(ctx, reads, &w.chunk); err != nil {
@@ -126,7 +128,7 @@ func (s *Server) serveRequest(ctx context.Context, conn net.Conn, stop context.C
 		return err
 	}
 	w.frame = wire.AppendResponse(w.frame[:0], header, resp)
-	return send(conn, w.frame)
+	return conn.sendBuffered(w.frame, w.sending)
 }
 
 func readRequest(conn io.Reader) (wire.Header, kmsg.Request, error) {
@@ -147,12 +149,4 @@ func readRequest(conn io.Reader) (wire.Header, kmsg.Request, error) {
 	}
 	req, err := wire.ReadRequest(header, body)
 	return header, req, err
-}
-
-func send(conn net.Conn, frame []byte) error {
-	if err := conn.SetWriteDeadline(time.Now().Add(peerTimeout)); err != nil {
-		return err
-	}
-	_, err := conn.Write(frame)
-	return err
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -31,6 +32,7 @@ var errOutage = errors.New("the store is down")
 type countingStore struct {
 	store.Creator
 	reads, failures atomic.Int64
+	onRead          func()
 }
 
 func (s *countingStore) Get(ctx context.Context, key string, offset, length int64, buf []byte) ([]byte, error) {
@@ -38,6 +40,9 @@ func (s *countingStore) Get(ctx context.Context, key string, offset, length int6
 		return nil, errOutage
 	}
 	s.reads.Add(1)
+	if s.onRead != nil {
+		s.onRead()
+	}
 	return s.Creator.Get(ctx, key, offset, length, buf)
 }
 
@@ -142,6 +147,28 @@ func TestEachChunkIsReadOnceIntoBoundedResponses(t *testing.T) {
 	must(t, err)
 	if !bytes.Equal(rows[0].RecordBatches, buildChunk(0, 1)) || rows[1].ErrorCode != kerr.OffsetOutOfRange.Code {
 		t.Error("a new leader cannot go back, or can fetch beyond the end")
+	}
+}
+
+func TestOneFetchOverlapsItsRequests(t *testing.T) {
+	for partitions, want := range map[int]int64{1: chunkCount, partitionCount: 2 * partitionCount} {
+		f := start(t)
+		synctest.Test(t, func(t *testing.T) {
+			respond := make(chan struct{})
+			f.store.onRead = func() { <-respond }
+			var reads []read
+			for p := range partitions {
+				reads = append(reads, read{&f.partitions[f.topic.ID][p], 0, new(kmsg.FetchResponseTopicPartition)})
+			}
+			ended := make(chan error)
+			go func() { ended <- f.readRecords(t.Context(), reads, new(backup.Buffer)) }()
+			synctest.Wait()
+			if got := f.store.reads.Load(); got != want {
+				t.Errorf("%d requests at a time for %d partitions, want %d", got, partitions, want)
+			}
+			close(respond)
+			must(t, <-ended)
+		})
 	}
 }
 

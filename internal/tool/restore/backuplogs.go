@@ -76,6 +76,7 @@ func (t *transfer) read(ctx context.Context, p *newPartition, use func([]byte) e
 	if err != nil {
 		return nil, err
 	}
+	defer reader.Close()
 	buf, ok := t.buffers.Get().(*backup.Buffer)
 	if !ok {
 		buf = new(backup.Buffer)
@@ -83,6 +84,7 @@ func (t *transfer) read(ctx context.Context, p *newPartition, use func([]byte) e
 	defer t.buffers.Put(buf)
 	var gaps []*backup.Gap
 	for {
+		reader.ReadAhead(ctx, backup.MaxReadAhead)
 		piece, err := reader.Next(ctx, buf)
 		if err == io.EOF { // a store's error may wrap the EOF of a connection
 			return gaps, nil
