@@ -38,11 +38,19 @@ type State struct {
 	// Current is when the copy was last caught up, or else when it began. No tombstone or marker that the copy still
 	// needs is older. The caller maintains it.
 	Current time.Time `json:"current,omitzero"`
+	Filling Filling   `json:"filling,omitzero"`
 
 	TotalBytes     int64 `json:"totalBytes,omitempty"`
 	MaxTimestampMs int64 `json:"maxTimestampMs,omitempty"`
 	MaxProducerID  int64 `json:"maxProducerId,omitempty"`
 	MaxLeaderEpoch int32 `json:"maxLeaderEpoch,omitempty"`
+}
+
+// Filling is active until a copy first catches up. Meanwhile Current holds only for the broker at which it began,
+// because each replica is compacted on its own. The caller maintains it.
+type Filling struct {
+	Active bool  `json:"active"`
+	Broker int32 `json:"broker"`
 }
 
 // Anchor identifies a batch.

@@ -26,6 +26,7 @@ type fakeTopic struct {
 	openAt     int64 // the first offset of the open transaction, or -1
 	committed  int64 // by the one group, or -1
 	fetchCode  int16
+	hasMoved   bool // to broker 2
 }
 
 // write appends a record for each letter. A "t" is transactional, and a "T" its marker.
@@ -59,7 +60,8 @@ func (t *fakeTopic) remove(from, to int64) {
 type fakeCluster struct {
 	mu       sync.Mutex
 	topics   map[string]*fakeTopic
-	txnState string
+	txnState string // empty if the producer is not listed
+	isOld    bool   // it cannot list transactions
 	calls    map[kmsg.Key]int
 	// after sees each response, and may change it or the cluster.
 	after func(broker string, res kmsg.Response)
@@ -74,8 +76,14 @@ func (c *fakeCluster) dial(_ context.Context, to source.Endpoint) (source.Conn, 
 	return fakeConn{c, to.Address}, nil
 }
 
-func (fakeConn) Close()                        {}
-func (fakeConn) MaxVersion(key kmsg.Key) int16 { return key.Request().MaxVersion() }
+func (fakeConn) Close() {}
+
+func (c fakeConn) MaxVersion(key kmsg.Key) int16 {
+	if c.isOld && key == kmsg.ListTransactions {
+		return -1
+	}
+	return key.Request().MaxVersion()
+}
 
 func (c fakeConn) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	c.mu.Lock()
@@ -117,6 +125,11 @@ func (c *fakeCluster) describe(req *kmsg.MetadataRequest, res *kmsg.MetadataResp
 	}
 	for name, t := range c.topics {
 		parts := []kmsg.MetadataResponseTopicPartition{{Leader: 1, LeaderEpoch: t.epoch}}
+		if t.hasMoved {
+			parts[0].Leader = 2
+		}
+		parts[0].Replicas = []int32{1, 2}
+		parts[0].ISR = []int32{parts[0].Leader}
 		res.Topics = append(res.Topics, kmsg.MetadataResponseTopic{Topic: &name, TopicID: t.id, Partitions: parts})
 	}
 }
@@ -205,7 +218,9 @@ func (c *fakeCluster) fillListing(res kmsg.Response) {
 		res.Groups = append(res.Groups, g)
 	case *kmsg.ListTransactionsResponse:
 		row := kmsg.ListTransactionsResponseTransactionState{ProducerID: producerID, TransactionState: c.txnState}
-		res.TransactionStates = append(res.TransactionStates, row)
+		if c.txnState != "" {
+			res.TransactionStates = append(res.TransactionStates, row)
+		}
 	case *kmsg.DescribeProducersResponse:
 		for name, t := range c.topics {
 			producers := []producerState{{ProducerID: producerID, CurrentTxnStartOffset: t.openAt}}

@@ -3,7 +3,6 @@ package capture
 import (
 	"cmp"
 	"context"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -49,7 +48,6 @@ func (r *run) readTopicConfigs(ctx context.Context) {
 	pending := slices.DeleteFunc(r.listTopics(), func(t *topic) bool { return t.hasConfigs })
 	for _, t := range pending {
 		t.hasConfigs = true
-		t.deriveCompaction()
 	}
 	_ = r.retry(ctx, func() error { // each topic keeps its own error
 		for some := range slices.Chunk(pending, namesPerRequest) {
@@ -86,6 +84,7 @@ func (r *run) describeTopics(ctx context.Context, topics []*topic) {
 		if t.configErr == nil {
 			r.setTopicConfigs(t, row.Configs, res.Version)
 		}
+		t.applyConfigs()
 	}
 }
 
@@ -94,26 +93,44 @@ func (r *run) setTopicConfigs(t *topic, rows []configRow, version int16) {
 	t.Inherited = map[string]string{}
 	for _, row := range rows {
 		switch {
-		case row.IsDefault, row.Source == kmsg.ConfigSourceDefaultConfig, isState(row.Name):
+		case isDefault(row), isState(row.Name):
 		case row.IsSensitive:
 			r.omitSensitive(row.Name)
 		case row.Value == nil:
-		case row.Source == kmsg.ConfigSourceDynamicTopicConfig, version == 0:
+		case row.Source == kmsg.ConfigSourceDynamicTopicConfig, version == 0 && !row.IsDefault:
 			t.Configs[row.Name] = *row.Value
 		default:
 			t.Inherited[row.Name] = *row.Value
 		}
 	}
-	t.deriveCompaction()
 }
 
-func (t *topic) deriveCompaction() {
-	valueOf := func(key string) string { return cmp.Or(t.Configs[key], t.Inherited[key]) }
-	t.compacted = strings.Contains(valueOf("cleanup.policy"), "compact")
-	t.deleteRetention = 24 * time.Hour
-	if ms, err := strconv.ParseInt(valueOf("delete.retention.ms"), 10, 64); err == nil {
-		t.deleteRetention = min(time.Duration(ms), math.MaxInt64/time.Millisecond) * time.Millisecond
+// isDefault reports whether a restored topic gets a value by itself. What a broker calls a default may come from its
+// file: that is so for log.retention.hours, and before Kafka 1.1 for every key.
+func isDefault(row configRow) bool {
+	if !row.IsDefault && row.Source != kmsg.ConfigSourceDefaultConfig {
+		return false
 	}
+	key, known := config.Lookup(config.ScopeTopic, row.Name)
+	return !known || textOf(key.Default) == textOf(row.Value)
+}
+
+// applyConfigs derives what the run needs to know from the topic's configs.
+func (t *topic) applyConfigs() {
+	t.compacted = strings.Contains(t.configValue("cleanup.policy"), "compact")
+	t.minISR = int(t.configNumber("min.insync.replicas", 1))
+	ms := t.configNumber("delete.retention.ms", (24 * time.Hour).Milliseconds())
+	t.deleteRetention = time.Duration(min(ms, t.deleteRetention.Milliseconds())) * time.Millisecond
+}
+
+func (t *topic) configValue(key string) string { return cmp.Or(t.Configs[key], t.Inherited[key]) }
+
+func (t *topic) configNumber(key string, fallback int64) int64 {
+	number, err := strconv.ParseInt(t.configValue(key), 10, 64)
+	if err != nil {
+		return fallback
+	}
+	return number
 }
 
 func (r *run) omitSensitive(key string) {

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/backup"
 	"weir/internal/base/clock"
 )
 
@@ -39,7 +40,9 @@ func (r *run) copyRecords(ctx context.Context, parts []*partition) {
 		for _, p := range parts {
 			p.replica = p.leader
 			p.next = p.log.End
-			if !p.topic.hasID || p.epoch < 0 { // nothing else would show a change
+			// A cluster that was rolled back to a snapshot of its disks uses the same epochs again.
+			hasGrown := p.previous != nil && p.log.End == p.previous.End && p.end > p.log.End
+			if hasGrown || !p.topic.hasID || p.epoch < 0 { // nothing else would show a change
 				p.log.SourceEpoch = unchecked
 			}
 		}
@@ -50,7 +53,12 @@ func (r *run) copyRecords(ctx context.Context, parts []*partition) {
 		for _, p := range parts {
 			if p.needsFetch() {
 				p.err = errNoRecords
-			} else if p.err == nil && p.endAt.After(p.log.Current) {
+			}
+			if p.err != nil {
+				continue
+			}
+			p.log.Filling = backup.Filling{}
+			if p.endAt.After(p.log.Current) {
 				p.log.Current = p.endAt.UTC()
 			}
 		}

@@ -24,8 +24,22 @@ type cut struct {
 
 	groups    map[string]backup.Group
 	groupsErr error
-	// unsettled are the partitions that may lack the marker of a committed transaction.
-	unsettled []*partition
+	markers   *markerWait
+}
+
+// findCut takes cuts until one is undisturbed, or is the last.
+func (r *run) findCut(ctx context.Context) *cut {
+	for attempt := 1; ; attempt++ {
+		isLast := attempt == maxCuts || ctx.Err() != nil
+		c := r.takeCut(ctx)
+		if !isLast && c.isDisturbed() {
+			continue
+		}
+		r.addLateMarkers(ctx, c)
+		if isLast || !c.isDisturbed() {
+			return c
+		}
+	}
 }
 
 // takeCut reads the logs' starts, then the offsets, then the logs' ends, and copies the records between.
@@ -53,7 +67,8 @@ func (r *run) takeCut(ctx context.Context) *cut {
 	// What the groups have processed may have its output in a new topic.
 	r.include(ctx, c, r.listPartitions())
 	r.readEnds(ctx, c.parts)
-	c.unsettled = r.awaitMarkers(ctx, c.parts)
+	c.markers = newMarkerWait(c.parts)
+	r.awaitMarkers(ctx, c.markers, r.Timeout/60)
 
 	records := keep(c.parts, func(p *partition) bool { return p.topic.Name != config.RegistryTopic })
 	atOnce := r.readEnds(ctx, records)
@@ -61,7 +76,25 @@ func (r *run) takeCut(ctx context.Context) *cut {
 		r.readEnds(ctx, records)
 	}
 	r.copyRecords(ctx, records)
+	r.copySchemas(ctx, c)
+	return c
+}
 
+// addLateMarkers extends the partitions that are still pending. The others are copied before this long wait, because
+// Kafka Streams deletes the records of its repartition topics within seconds.
+func (r *run) addLateMarkers(ctx context.Context, c *cut) {
+	parts := c.markers.pending
+	if len(parts) == 0 {
+		return
+	}
+	r.awaitMarkers(ctx, c.markers, r.Timeout)
+	r.readEnds(ctx, parts)
+	r.copyRecords(ctx, parts)
+	r.copySchemas(ctx, c)
+}
+
+// copySchemas follows the records, so that each of them has its schema.
+func (r *run) copySchemas(ctx context.Context, c *cut) {
 	// This also shows whether what was read by name belonged to a re-created topic.
 	r.refresh(ctx)
 	if schemas := r.topics[config.RegistryTopic]; schemas != nil {
@@ -70,7 +103,6 @@ func (r *run) takeCut(ctx context.Context) *cut {
 		r.readEnds(ctx, parts)
 		r.copyRecords(ctx, parts)
 	}
-	return c
 }
 
 // include adds the partitions that the cut does not have yet.

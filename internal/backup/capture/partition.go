@@ -24,6 +24,7 @@ type partition struct {
 	topic         *topic
 	index         int32
 	leader, epoch int32
+	inSync        int         // replicas
 	previous      *backup.Log // in the previous point, or nil
 	log           backup.Log  // its Run is 0 until the start is known
 
@@ -38,8 +39,6 @@ type partition struct {
 	emptyFetches int
 	stalledAt    int64 // next, when a response last had nothing new
 	staleCopies  int
-	// lostMarker is set if compaction may have removed a marker that the log needs.
-	lostMarker bool
 
 	err          error // of the current attempt
 	failures     int   // since the last progress
@@ -117,7 +116,6 @@ func (r *run) restart(p *partition, reason string) {
 	}
 	p.log = r.writer.Restart(p.log, p.start)
 	p.next = p.start
-	p.lostMarker = false
 }
 
 // bound is one of the offsets that ListOffsets returns.

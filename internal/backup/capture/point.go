@@ -81,9 +81,7 @@ func (r *run) assemble(c *cut) *Result {
 			result.RecopyPending = true
 		}
 	}
-	for _, p := range keepActive(c.unsettled) {
-		faults.add("A transaction has no marker, and no coordinator shows this client that it is ongoing", p.String())
-	}
+	r.reportMarkers(c.markers, &faults)
 	r.assembleTopics(&faults)
 	r.assembleGroups(c, parts, &faults)
 	for _, old := range r.previous.Topics {
@@ -100,10 +98,6 @@ func (r *run) assemble(c *cut) *Result {
 // finishLog falls back to the previous copy of a partition that has a fault.
 func (r *run) finishLog(p *partition, faults *remarks) {
 	p.fault = cmp.Or(p.fault, p.topic.unknown)
-	if p.fault == nil && p.lostMarker {
-		p.fault = errors.New("copying takes longer than delete.retention.ms, so a transaction's marker may be lost")
-		r.restart(p, "")
-	}
 	if p.fault == nil {
 		return
 	}

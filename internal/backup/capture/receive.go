@@ -17,8 +17,9 @@ import (
 const maxStaleCopies = 3
 
 var (
-	errNoRecords = errors.New("the broker returns no records below the partition's end")
-	errOverlap   = errors.New("the broker returns a batch that overlaps the one before it")
+	errNoRecords  = errors.New("the broker returns no records below the partition's end")
+	errLostMarker = errors.New("compaction removes markers before they are copied; raise delete.retention.ms")
+	errOverlap    = errors.New("the broker returns a batch that overlaps the one before it")
 )
 
 // receive queues the writes for a response. Unless that was throttled, some partition advances or gets an err.
@@ -70,7 +71,7 @@ func (f *fetcher) receiveNothing(ctx context.Context, p *partition, row *fetchRo
 		return
 	}
 	p.emptyFetches = 0
-	if f.checkHistory(ctx, p, nil) && p.next < p.end && f.acceptHoles(p) {
+	if f.checkHistory(ctx, p, nil) && p.next < p.end && f.acceptHoles(p, nil) {
 		f.queueWrite(p, nil, p.end)
 	}
 }
@@ -79,7 +80,7 @@ func (f *fetcher) receiveNothing(ctx context.Context, p *partition, row *fetchRo
 // is restarted or the partition has an err.
 func (f *fetcher) checkHistory(ctx context.Context, p *partition, first batch.Entry) bool {
 	continues := !p.needsCheck() || (first != nil && backup.AnchorOf(first) == p.log.Last)
-	if !continues && p.topic.compacted && p.topic.hasID {
+	if !continues && p.topic.compacted && p.topic.hasID && mayBeCompacted(first, p.log.Last) {
 		continues, p.err = f.checkEpoch(ctx, p)
 	}
 	if p.err != nil {
@@ -90,6 +91,16 @@ func (f *fetcher) checkHistory(ctx context.Context, p *partition, first batch.En
 	}
 	p.log.SourceEpoch = p.epoch
 	return continues
+}
+
+// mayBeCompacted reports whether compaction can explain that an entry, or none, is found in place of an anchor.
+func mayBeCompacted(e batch.Entry, anchor backup.Anchor) bool {
+	if e == nil {
+		return true
+	}
+	b, isBatch := e.Batch()
+	// The cleaner also rewrites whole batches, to note when their tombstones or markers may go.
+	return !isBatch || hasHole(e, anchor.LastOffset) || b.HasDeleteHorizon()
 }
 
 // checkEpoch reports whether the leader epoch of the log's last batch still covers that batch's offsets.
@@ -128,29 +139,68 @@ func (f *fetcher) receiveRecords(p *partition, row *fetchRow, askedAt time.Time,
 		p.stalledAt = p.next
 	case isLater && s.next < s.end && len(s.entries) < int(f.FetchBytes)/4:
 		// The rest of a response would make a needlessly small chunk.
-	case s.hasHoles && !f.acceptHoles(p):
+	case s.hasHoles && !f.acceptHoles(p, s.entries):
 	default:
 		if p.log.TotalBytes == 0 {
 			p.log.Current = askedAt.UTC()
+			p.log.Filling = backup.Filling{Active: true, Broker: p.replica}
 		}
 		p.end = s.end
 		f.queueWrite(p, s.entries, s.next)
 	}
 }
 
-// acceptHoles restarts the log and returns false if a hole may hide a tombstone or marker for records that it holds.
-func (r *run) acceptHoles(p *partition) bool {
-	if p.log.TotalBytes == 0 || r.Clock.Now().Sub(p.log.Current) < p.topic.deleteRetention {
+// acceptHoles returns false if the holes in some entries may hide a tombstone or marker for records that the log holds.
+// The log is then restarted, or the partition has an err.
+func (r *run) acceptHoles(p *partition, entries []byte) bool {
+	var reason string
+	switch {
+	case p.log.TotalBytes == 0:
+		return true
+	case hasEmptiedMarker(entries, p.log.Open):
+		reason = "compaction has removed a transaction's marker"
+	case r.Clock.Now().Sub(p.log.Current) >= p.topic.deleteRetention:
+		reason = "their last copy is older than delete.retention.ms"
+	case p.log.Filling.Active && p.log.Filling.Broker != p.replica:
+		reason = "they are compacted, and moved to another broker during their first copy"
+	default:
 		return true
 	}
 	if p.staleCopies < maxStaleCopies {
 		p.staleCopies++
-		r.restart(p, "their last copy is older than delete.retention.ms")
+		r.restart(p, reason)
 		return false
 	}
-	r.omissions.add("Deleted keys may remain, because copying took longer than delete.retention.ms", p.String())
-	p.lostMarker = p.lostMarker || len(p.log.Open) > 0
+	if len(p.log.Open) > 0 {
+		p.err = errLostMarker
+		return false
+	}
+	r.omissions.add("Deleted keys may remain, because compaction was faster than the copy", p.String())
 	return true
+}
+
+// hasEmptiedMarker reports whether the marker of an open transaction no longer says commit or abort.
+func hasEmptiedMarker(entries []byte, open []backup.Transaction) bool {
+	awaited := make(map[int64]bool, len(open))
+	for _, txn := range open {
+		awaited[txn.ProducerID] = true
+	}
+	for len(awaited) > 0 {
+		e, rest, err := batch.NextEntry(entries)
+		if err != nil { // the end
+			break
+		}
+		entries = rest
+		b, isBatch := e.Batch()
+		if !isBatch || !b.IsControl() || !awaited[b.ProducerID()] {
+			continue
+		}
+		if b.Count() == 0 {
+			return true
+		}
+		delete(awaited, b.ProducerID())
+	}
+	return false
 }
 
 // selection is the part of a response that belongs in the log.

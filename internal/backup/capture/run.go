@@ -75,8 +75,12 @@ type run struct {
 	topics map[string]*topic
 	// coordinators are the leader epochs of the offsets topic, with -1 for a partition whose leader is uncertain.
 	coordinators []int32
-	refreshes    int
-	hasTimedOut  bool
+	// txnCoordinators are those of the transactions' topic.
+	txnCoordinators       []int32
+	txnCoordinatorMovedAt time.Time
+
+	refreshes   int
+	hasTimedOut bool
 
 	fetchers   []*fetcher
 	writeSlots chan struct{}
@@ -114,10 +118,7 @@ func (r *run) capture(ctx context.Context) (*Result, error) {
 	r.catchUp(ctx)
 	r.readSettings(ctx)
 	r.readAccess(ctx)
-	c := r.takeCut(ctx)
-	for attempt := 1; attempt < maxCuts && c.isDisturbed() && ctx.Err() == nil; attempt++ {
-		c = r.takeCut(ctx)
-	}
+	c := r.findCut(ctx)
 	// Each step above returns early once the run is aborted.
 	if err := context.Cause(ctx); err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/protocol/batch"
 )
 
 func TestCopiesOnlyWhatIsNew(t *testing.T) {
@@ -109,16 +110,165 @@ func TestTransactions(t *testing.T) {
 		r.afterCall(kmsg.DescribeProducers, 3, func() { r.a.write("T") })
 		r.backUp("a=abcdtT")
 	})
-	runCase(t, "an ongoing one holds nothing up", func(r *rig) {
-		r.a.write("te")
-		r.txnState = "Ongoing"
-		r.backUp("a=abcdte!")
-		r.expect("checks", r.calls[kmsg.DescribeProducers], 1)
-	})
-	runCase(t, "one without proof is a fault", func(r *rig) {
+	for _, state := range []string{"Ongoing", "PrepareAbort", "CompleteAbort", "CompleteCommit", "Empty"} {
+		runCase(t, "nothing waits for one in the state "+state, func(r *rig) {
+			r.a.write("te")
+			r.txnState = state
+			r.backUp("a=abcdte!")
+			r.expect("checks", r.calls[kmsg.DescribeProducers], 1)
+			r.expect("omissions", r.last.Point.Omissions, "[]")
+		})
+	}
+	runCase(t, "a commit without its marker is a fault", func(r *rig) {
 		r.a.write("t")
+		r.txnState = "PrepareCommit"
 		r.backUp("a=abcdt!", "no marker")
 	})
+	runCase(t, "a coordinator that cannot tell is a fault", func(r *rig) {
+		r.a.write("t")
+		r.after = func(_ string, res kmsg.Response) {
+			if res, ok := res.(*kmsg.ListTransactionsResponse); ok && r.calls[kmsg.DescribeProducers] > 1 {
+				res.ErrorCode = kerr.CoordinatorLoadInProgress.Code
+			}
+		}
+		r.backUp("a=abcdt!", "no marker")
+	})
+}
+
+// afterTime changes the cluster after the first response that comes so much later.
+func (r *rig) afterTime(wait time.Duration, change func()) {
+	began := time.Now()
+	r.after = func(string, kmsg.Response) {
+		if time.Since(began) >= wait {
+			r.after = nil
+			change()
+		}
+	}
+}
+
+func TestUnlistedTransactions(t *testing.T) {
+	for name, test := range map[string]func(*rig){
+		"one that stays open is no fault": func(r *rig) {
+			r.create(transactionsTopic, "")
+			r.backUp("a=abcdt!")
+			r.expect("omissions", len(r.last.Point.Omissions), 1)
+		},
+		"a late marker is copied, and its schemas after it": func(r *rig) {
+			r.afterTime(50*time.Second, func() {
+				r.a.write("Tt")
+				r.create("_schemas", "s")
+			})
+			r.backUp("_schemas=s a=abcdtTt!")
+			r.expect("omissions", r.last.Point.Omissions, "[]")
+		},
+		"other topics are copied before the wait": func(r *rig) {
+			b := r.create("b", "xy")
+			r.afterTime(10*time.Second, func() { b.start = b.end })
+			r.backUp("a=abcdt! b=xy")
+		},
+		"too few replicas could hold up the marker": func(r *rig) {
+			r.a.configs["min.insync.replicas"] = "2"
+			r.backUp("a=abcdt!", "no marker")
+		},
+		"a moving coordinator could hold up the marker": func(r *rig) {
+			state := r.create(transactionsTopic, "")
+			r.afterTime(50*time.Second, func() { state.epoch++ })
+			r.backUp("a=abcdt!", "no marker")
+		},
+	} {
+		for _, isOld := range []bool{false, true} {
+			runCase(t, name, func(r *rig) {
+				r.isOld = isOld
+				r.a.write("t")
+				test(r)
+			})
+		}
+	}
+}
+
+func TestCompactionSoonerThanExpected(t *testing.T) {
+	for _, copied := range []string{"t", ""} {
+		runCase(t, "an emptied marker matters if its transaction was copied", func(r *rig) {
+			r.txnState = "Ongoing"
+			r.a.write(copied)
+			r.check(r.tryBackup(r.Context()))
+			r.a.write("Te")
+			marker := &r.a.batches[len(r.a.batches)-2]
+			*marker = r.emptyBatch(*marker)
+			r.a.remove(4, marker.BaseOffset())
+			r.backUp("a=abcde")
+			r.expect("copied afresh", r.firstLog().Run == 2, copied != "")
+		})
+	}
+	runCase(t, "delete.retention.ms was lower at the previous point", func(r *rig) {
+		r.a.configs["delete.retention.ms"] = "1000"
+		r.backUp("a=abcd")
+		clock.Sleep(r.Context(), r.o.Clock, time.Minute)
+		r.a.write("Ae")
+		r.a.remove(0, 1)
+		r.a.remove(4, 5)
+		clear(r.a.configs)
+		r.backUp("a=bcde")
+	})
+	runCase(t, "another replica is compacted further", func(r *rig) {
+		r.o.FetchBytes = 1
+		r.a.write("Ae")
+		r.afterCall(kmsg.Fetch, 2, func() {
+			r.a.epoch++
+			r.a.hasMoved = true
+			r.a.remove(0, 1)
+			r.a.remove(4, 5)
+		})
+		r.backUp("a=bcde")
+		r.a.epoch++
+		r.a.hasMoved = false
+		r.a.write("fg")
+		r.a.remove(6, 7)
+		r.backUp("a=bcdeg")
+		r.expect("a copy that has caught up continues", r.firstLog().Run, 1)
+	})
+	runCase(t, "a marker may be lost in every attempt", func(r *rig) {
+		r.o.FetchBytes = 1
+		r.a.configs["delete.retention.ms"] = "0"
+		r.a.write("tTtT")
+		r.a.remove(5, 6)
+		r.backUp("a=abcdt!", "raise delete.retention.ms")
+	})
+}
+
+// emptyBatch returns what compaction leaves of a producer's last batch.
+func (r *rig) emptyBatch(b batch.Batch) batch.Batch {
+	filter := batch.Filter{Keep: func(*batch.Record) bool { return false }, Empty: true}
+	left, err := filter.Apply(batch.Entry(b), nil)
+	r.check(err)
+	return batch.Batch(left.Bytes)
+}
+
+func TestRollbackWithTheSameEpoch(t *testing.T) {
+	for _, policy := range []string{"delete", "compact"} {
+		runCase(t, policy, func(r *rig) {
+			r.a.configs["cleanup.policy"] = policy
+			r.backUp("a=abcd")
+			r.a.remove(2, 4)
+			r.a.end = 2
+			r.a.write("xyz")
+			r.backUp("a=abxyz")
+		})
+	}
+}
+
+func TestValuesThatABrokerCallsDefaults(t *testing.T) {
+	for version, row := range []configRow{{IsDefault: true}, {Source: kmsg.ConfigSourceDefaultConfig}} {
+		for value, want := range map[string]string{"604800000": "", "-1": "-1"} {
+			row.Name = "retention.ms"
+			row.Value = &value
+			var got topic
+			new(run).setTopicConfigs(&got, []configRow{row}, int16(version))
+			if len(got.Configs) > 0 || got.Inherited[row.Name] != want {
+				t.Errorf("version %d, value %s: set %v, inherited %v", version, value, got.Configs, got.Inherited)
+			}
+		}
+	}
 }
 
 func TestCut(t *testing.T) {

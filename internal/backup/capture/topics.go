@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -20,7 +21,8 @@ import (
 )
 
 const (
-	offsetsTopic = "__consumer_offsets"
+	offsetsTopic      = "__consumer_offsets"
+	transactionsTopic = "__transaction_state"
 	// maxViews is how many brokers are asked for the topics, because any one may have stale metadata.
 	maxViews = 3
 )
@@ -36,14 +38,17 @@ type topic struct {
 	unknown error
 	deleted bool
 
-	hasConfigs      bool
-	configErr       error
-	compacted       bool
+	hasConfigs bool
+	configErr  error
+	compacted  bool
+	minISR     int
+	// deleteRetention is the shortest that the topic is known to have had since the previous point.
 	deleteRetention time.Duration
 }
 
 func continueTopic(stored backup.Topic) *topic {
-	t := &topic{Topic: stored}
+	t := &topic{Topic: stored, deleteRetention: math.MaxInt64}
+	t.applyConfigs()
 	t.Logs = nil
 	t.grow(len(stored.Logs))
 	for i, p := range t.parts {
@@ -89,7 +94,7 @@ func (r *run) refresh(ctx context.Context) {
 		r.abort(err)
 		return
 	}
-	r.coordinators = findCoordinatorEpochs(v.topics[offsetsTopic])
+	r.updateCoordinators(v)
 	for name, rows := range v.topics {
 		if r.selects(name) && config.InvalidTopicName(name) == "" {
 			r.updateTopic(name, rows, v.silence)
@@ -105,6 +110,15 @@ func (r *run) refresh(ctx context.Context) {
 	if len(missing) > 0 && v.silence == nil {
 		r.confirmDeletions(ctx, missing)
 	}
+}
+
+func (r *run) updateCoordinators(v views) {
+	r.coordinators = findCoordinatorEpochs(v.topics[offsetsTopic])
+	epochs := findCoordinatorEpochs(v.topics[transactionsTopic])
+	if slices.Contains(epochs, -1) || !slices.Equal(epochs, r.txnCoordinators) {
+		r.txnCoordinatorMovedAt = r.Clock.Now()
+	}
+	r.txnCoordinators = epochs
 }
 
 func (r *run) readViews(ctx context.Context) (views, error) {
@@ -169,7 +183,7 @@ func (r *run) updateTopic(name string, rows []*kmsg.MetadataResponseTopic, silen
 		t.deleted = true
 	}
 	if t == nil || t.deleted {
-		t = &topic{Topic: backup.Topic{Name: name, ID: id, Replicas: 1}}
+		t = &topic{Topic: backup.Topic{Name: name, ID: id, Replicas: 1}, deleteRetention: math.MaxInt64}
 		t.grow(1)
 		r.topics[name] = t
 	}
@@ -204,6 +218,7 @@ func (t *topic) updatePartitions(rows []*kmsg.MetadataResponseTopic) {
 			if q.LeaderEpoch > p.epoch || (q.LeaderEpoch == p.epoch && p.leader < 0) {
 				p.leader = q.Leader
 				p.epoch = q.LeaderEpoch
+				p.inSync = len(q.ISR)
 			}
 		}
 	}
