@@ -25,8 +25,8 @@ type Retention struct {
 type Expiry struct {
 	Points int
 	Bytes  int64
-	// Held is the point that is kept beyond its time because the cluster has lost most of its records, or nil.
-	Held *Summary
+	// Held has the points that do not expire, because the cluster lost most of its records after them.
+	Held []int64
 	// Topics names those whose last copy went with the points.
 	Topics []string
 }
@@ -44,13 +44,9 @@ func (r *Repository) Expire(ctx context.Context, newest *Point, rule Retention) 
 	if err != nil {
 		return Expiry{}, err
 	}
-	plan := planExpiry(old, newest.Summary, rule)
+	plan, needed, err := r.prepareExpiry(ctx, old, newest.Summary, rule)
 	result := Expiry{Held: plan.held}
-	if len(plan.expired) == 0 {
-		return result, nil
-	}
-	needed, err := r.findNeeded(ctx, plan)
-	if err != nil {
+	if err != nil || len(plan.expired) == 0 {
 		return result, err
 	}
 	for _, number := range plan.expired {
@@ -65,6 +61,31 @@ func (r *Repository) Expire(ctx context.Context, newest *Point, rule Retention) 
 	}
 	result.Bytes, result.Topics, err = r.sweep(ctx, needed)
 	return result, err
+}
+
+// prepareExpiry makes a plan whose kept points can be read. An earlier point stays in place of a damaged one.
+func (r *Repository) prepareExpiry(ctx context.Context, old []Listed, newest Summary, rule Retention,
+) (expiryPlan, *neededChunks, error) {
+	plan := planExpiry(old, newest, rule)
+	if len(plan.expired) == 0 {
+		return plan, nil, nil
+	}
+	needed := &neededChunks{oldestRun: plan.oldest, ranges: map[string][]chunkRange{}, topics: map[string]bool{}}
+	for i, l := range old {
+		if l.Number != plan.oldest && !slices.Contains(plan.held, l.Number) {
+			continue
+		}
+		p, err := r.ReadPoint(ctx, l.Number)
+		if damage := AsDamage(err); damage != nil {
+			old[i].Damage = damage
+			return r.prepareExpiry(ctx, old, newest, rule)
+		}
+		if err != nil {
+			return plan, nil, err
+		}
+		needed.add(p)
+	}
+	return plan, needed, nil
 }
 
 // listUntil returns the points before the first that is later than a time.
@@ -90,14 +111,17 @@ func (r *Repository) listUntil(ctx context.Context, cutoff time.Time) ([]Listed,
 type expiryPlan struct {
 	// oldest stays with all later points.
 	oldest  int64
-	held    *Summary
+	held    []int64
 	expired []int64
 }
 
 // planExpiry decides about the points that are older than Keep.
 func planExpiry(old []Listed, newest Summary, rule Retention) expiryPlan {
 	var plan expiryPlan
-	good := findLastGood(old, newest)
+	if !rule.AllowShrink {
+		held := []int64{findLastBeforeEmptying(old, newest), findLastGood(old, newest)}
+		plan.held = slices.DeleteFunc(slices.Compact(held), func(number int64) bool { return number == 0 })
+	}
 	overdue := newest.Time.Add(-rule.Keep).Add(-rule.Keep / 10)
 	due := false
 	for _, l := range slices.Backward(old) {
@@ -106,13 +130,16 @@ func planExpiry(old []Listed, newest Summary, rule Retention) expiryPlan {
 			if l.Damage == nil && !l.Incomplete {
 				plan.oldest = l.Number
 			}
-		case l.Number == good && !rule.AllowShrink:
-			plan.held = &l.Summary
+		case slices.Contains(plan.held, l.Number):
 		default:
 			plan.expired = append(plan.expired, l.Number)
 			due = due || l.Time.Before(overdue)
 		}
 	}
+	// Retention also shrinks a cluster, which is worth no alert while the point would stay anyway.
+	plan.held = slices.DeleteFunc(plan.held, func(number int64) bool {
+		return number >= plan.oldest && number > newest.EmptiedAfter
+	})
 	if !due {
 		plan.expired = nil
 	}
@@ -120,13 +147,30 @@ func planExpiry(old []Listed, newest Summary, rule Retention) expiryPlan {
 	return plan
 }
 
+// hasShrunk reports whether nine tenths of some bytes are gone.
+func hasShrunk(before, after int64) bool { return before > 10*after }
+
+// findLastBeforeEmptying returns EmptiedAfter or, if that point is damaged, the last readable one before it, or 0.
+func findLastBeforeEmptying(old []Listed, newest Summary) int64 {
+	if len(old) == 0 || old[len(old)-1].Number < newest.EmptiedAfter {
+		return newest.EmptiedAfter
+	}
+	for _, l := range slices.Backward(old) {
+		if l.Number <= newest.EmptiedAfter && l.Damage == nil {
+			return l.Number
+		}
+	}
+	return 0
+}
+
 // findLastGood returns the number of the last point before the cluster lost nine tenths of its records, or 0.
 func findLastGood(old []Listed, newest Summary) int64 {
+	old = slices.DeleteFunc(slices.Clone(old), func(l Listed) bool { return l.Damage != nil })
 	var peak int64
 	for _, l := range old {
 		peak = max(peak, l.Bytes)
 	}
-	if peak <= 10*newest.Bytes {
+	if !hasShrunk(peak, newest.Bytes) {
 		return 0
 	}
 	var good int64
@@ -148,30 +192,18 @@ type neededChunks struct {
 
 type chunkRange struct{ first, next int64 }
 
-func (r *Repository) findNeeded(ctx context.Context, plan expiryPlan) (*neededChunks, error) {
-	needed := &neededChunks{oldestRun: plan.oldest, ranges: map[string][]chunkRange{}, topics: map[string]bool{}}
-	numbers := []int64{plan.oldest}
-	if plan.held != nil {
-		numbers = append(numbers, plan.held.Number)
-	}
-	for _, number := range numbers {
-		p, err := r.ReadPoint(ctx, number)
-		if err != nil {
-			return nil, err
-		}
-		for _, t := range p.Topics {
-			needed.topics[t.ID.String()] = true
-			for _, l := range t.Logs {
-				chunks := chunkRange{first: l.First, next: l.Next}
-				if number == plan.oldest {
-					chunks.next = math.MaxInt64
-				}
-				name := seriesName(&t, l)
-				needed.ranges[name] = append(needed.ranges[name], chunks)
+func (n *neededChunks) add(p *Point) {
+	for _, t := range p.Topics {
+		n.topics[t.ID.String()] = true
+		for _, l := range t.Logs {
+			chunks := chunkRange{first: l.First, next: l.Next}
+			if p.Number == n.oldestRun {
+				chunks.next = math.MaxInt64
 			}
+			name := seriesName(&t, l)
+			n.ranges[name] = append(n.ranges[name], chunks)
 		}
 	}
-	return needed, nil
 }
 
 func (n *neededChunks) has(c chunkName) bool {

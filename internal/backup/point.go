@@ -21,6 +21,9 @@ type Summary struct {
 	Bytes          int64 `json:"bytes"`
 	// Incomplete is set if the point has Faults.
 	Incomplete bool `json:"incomplete,omitempty"`
+	// EmptiedAfter is the number of the last point before topics with nine tenths of the records disappeared, or 0.
+	// Later points repeat it for as long as that point is kept, however much the cluster grows again.
+	EmptiedAfter int64 `json:"emptiedAfter,omitempty"`
 }
 
 // Point is what a cluster held at one time.

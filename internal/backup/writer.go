@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"weir/internal/protocol/uuid"
 	"weir/internal/tier/store"
 )
 
@@ -20,6 +21,7 @@ var ErrOtherCluster = errors.New("each cluster needs its own URL")
 type Writer struct {
 	repository *Repository
 	clusterID  string
+	earlier    []int64 // the numbers of the stored points
 	// Number is that of the point. A run that follows an interrupted one has the same number, and so finds its chunks.
 	Number int64
 	// Previous is the newest point, or nil. Only its logs may be continued, because Expire assumes that a series
@@ -35,7 +37,7 @@ func (r *Repository) Begin(ctx context.Context, clusterID string) (*Writer, erro
 	if err != nil {
 		return nil, err
 	}
-	w := &Writer{repository: r, clusterID: clusterID, Number: 1}
+	w := &Writer{repository: r, clusterID: clusterID, earlier: numbers, Number: 1}
 	if len(numbers) == 0 {
 		return w, nil
 	}
@@ -157,6 +159,9 @@ func (w *Writer) Commit(ctx context.Context, p *Point) error {
 	if err := p.check(); err != nil {
 		return fmt.Errorf("point %d is invalid: %w", p.Number, err)
 	}
+	if err := w.markEmptied(ctx, p); err != nil {
+		return err
+	}
 	body, err := json.Marshal(p)
 	if err != nil {
 		return err
@@ -171,6 +176,57 @@ func (w *Writer) Commit(ctx context.Context, p *Point) error {
 		}
 	}
 	return nil
+}
+
+// markEmptied sets a point's EmptiedAfter. Of two such events, the one that took more records counts.
+func (w *Writer) markEmptied(ctx context.Context, p *Point) error {
+	last, err := w.readLastPoint(ctx)
+	if err != nil || last == nil {
+		return err
+	}
+	if last.EmptiedAfter >= w.earlier[0] {
+		p.EmptiedAfter = last.EmptiedAfter
+	}
+	if !hasShrunk(last.Bytes, countSurvivingBytes(last, p)) {
+		return nil
+	}
+	if p.EmptiedAfter != 0 {
+		marked, err := w.repository.readSummary(ctx, p.EmptiedAfter)
+		if err != nil || marked.Bytes > last.Bytes {
+			return err
+		}
+	}
+	p.EmptiedAfter = last.Number
+	return nil
+}
+
+// readLastPoint returns the newest point that is not damaged, or nil.
+func (w *Writer) readLastPoint(ctx context.Context) (*Point, error) {
+	if w.Previous != nil {
+		return w.Previous, nil
+	}
+	for _, number := range slices.Backward(w.earlier) {
+		p, err := w.repository.ReadPoint(ctx, number)
+		if AsDamage(err) == nil {
+			return p, err
+		}
+	}
+	return nil, nil
+}
+
+// countSurvivingBytes returns the size, in an earlier point, of the topics that a later one still has.
+func countSurvivingBytes(earlier, later *Point) int64 {
+	survives := make(map[uuid.UUID]bool, len(later.Topics))
+	for _, t := range later.Topics {
+		survives[t.ID] = true
+	}
+	var bytes int64
+	for _, t := range earlier.Topics {
+		if survives[t.ID] {
+			bytes += t.CountBytes()
+		}
+	}
+	return bytes
 }
 
 // checkOwnPoint tells a request that was repeated from another writer's.

@@ -140,7 +140,7 @@ func TestEmptiedClusterKeepsItsLastGoodPoint(t *testing.T) {
 		result, err := r.Expire(t.Context(), p, Retention{Keep: time.Hour, AllowShrink: allowShrink})
 		r.ok(err)
 		numbers, err := r.listNumbers(t.Context())
-		if err != nil || !slices.Equal(numbers, wantPoints) || (result.Held != nil) != wantHeld {
+		if err != nil || !slices.Equal(numbers, wantPoints) || (len(result.Held) > 0) != wantHeld {
 			t.Fatalf("the points are %v (%v) and held is %v, want %v", numbers, err, result.Held, wantPoints)
 		}
 		return result
@@ -151,7 +151,7 @@ func TestEmptiedClusterKeepsItsLastGoodPoint(t *testing.T) {
 	expire(good, false, false, 2, 3) // a fifth is left, which is ordinary
 
 	r.now = r.now.Add(1000 * time.Hour) // a pause of the backup does not age the point before it
-	expire(r.commit("junk", "."), false, false, 3, 4)
+	expire(r.commit("junk", "."), false, true, 3, 4)
 	expire(r.commit("junk"), false, true, 3, 4, 5)
 	newest := r.commit("junk")
 	expire(newest, false, true, 3, 5, 6)
@@ -163,6 +163,67 @@ func TestEmptiedClusterKeepsItsLastGoodPoint(t *testing.T) {
 	}
 	if left := r.listKeys("logs/"); len(left) != 1 {
 		t.Errorf("want only the operator's file, but the store has %v", left)
+	}
+}
+
+// checkExpiry keeps points for an hour. It expects the remaining and the held ones, as in "[1 3 4] [1]".
+func (r *rig) checkExpiry(newest *Point, allowShrink bool, want string) {
+	r.Helper()
+	result, err := r.Expire(r.Context(), newest, Retention{Keep: time.Hour, AllowShrink: allowShrink})
+	r.ok(err)
+	numbers, err := r.listNumbers(r.Context())
+	r.ok(err)
+	if got := fmt.Sprint(numbers, result.Held); got != want {
+		r.Fatalf("the remaining and the held points are %s, want %s", got, want)
+	}
+}
+
+func (r *rig) damagePoint(number int64) {
+	for _, key := range pointKeys(number) {
+		r.flipLastBit(key)
+	}
+}
+
+func TestRefilledClusterKeepsItsLastGoodPoint(t *testing.T) {
+	r := newRig(t)
+	r.commit("orders", "....")
+	r.checkExpiry(r.commit("new", "..."), false, "[1 2] [1]")
+	r.checkExpiry(r.commit("again", "....."), false, "[1 2 3] [1]")
+	r.checkExpiry(r.commit("again", "....."), false, "[1 3 4] [1]")
+	r.checkExpiry(r.commit("again", "....."), true, "[4 5] []")
+	if p := r.commit("again", "....."); p.EmptiedAfter != 0 {
+		t.Errorf("the mark still names point %d, which has expired", p.EmptiedAfter)
+	}
+}
+
+func TestRetentionHoldsAPointOnlyUntilRecordsReturn(t *testing.T) {
+	r := newRig(t)
+	r.commit("orders", "....")
+	r.checkExpiry(r.commit("orders"), false, "[1 2] []")
+	r.checkExpiry(r.commit("orders"), false, "[1 2 3] [1]")
+	r.checkExpiry(r.commit("orders", "...."), false, "[3 4] []")
+}
+
+func TestEarlierPointStaysInPlaceOfADamagedOne(t *testing.T) {
+	for topic, want := range map[string]string{"orders": "[4 5] []", "new": "[2 4 5] [2]"} {
+		for _, isDamagedEarly := range []bool{false, true} {
+			r := newRig(t)
+			for range 3 {
+				r.commit("orders", ".")
+			}
+			if isDamagedEarly {
+				r.damagePoint(3)
+			}
+			newest := r.commit(topic, ".")
+			if !isDamagedEarly {
+				r.damagePoint(3)
+			}
+			result, err := r.Expire(t.Context(), newest, Retention{Keep: time.Hour})
+			if err != nil || result.Points != 1 {
+				t.Fatalf("%d points expired (%v), want only the first", result.Points, err)
+			}
+			r.checkExpiry(r.commit(topic, "."), false, want)
+		}
 	}
 }
 

@@ -211,12 +211,12 @@ func (s *session) expire(ctx context.Context, newest *backup.Point) error {
 	if len(expiry.Topics) > 0 {
 		s.Printf("The last copies of these topics have expired: %s.\n", strings.Join(expiry.Topics, ", "))
 	}
-	if held := expiry.Held; held != nil {
-		s.Errorf("Point %d is kept beyond --keep, because it has %s and the newest only %s. "+
-			"If that is intended, add --allow-shrink.", held.Number, cli.Size(held.Bytes), cli.Size(newest.Bytes))
+	for _, number := range expiry.Held {
+		s.Errorf("Point %d does not expire, because the cluster lost most of its records after it. "+
+			"If that is intended, add --allow-shrink.", number)
 	}
 	if err == nil {
-		s.metrics.setHeld(expiry.Held != nil)
+		s.metrics.setHeld(len(expiry.Held))
 	}
 	return err
 }

@@ -40,13 +40,10 @@ func (m *metrics) countRun(err error) {
 	}
 }
 
-func (m *metrics) setHeld(held bool) {
+func (m *metrics) setHeld(points int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.heldPoints = 0
-	if held {
-		m.heldPoints = 1
-	}
+	m.heldPoints = points
 }
 
 func (m *metrics) format() string {
@@ -59,7 +56,7 @@ func (m *metrics) format() string {
 			"Size of the records in the newest complete point.", m.bytes) +
 		fmt.Sprintf(form, "weir_backup_interval_seconds", "gauge", "The value of --every.", m.interval.Seconds()) +
 		fmt.Sprintf(form, "weir_backup_held_points", "gauge",
-			"Points kept beyond their time because the cluster has lost most of its records.", m.heldPoints) +
+			"Points that do not expire, because the cluster has lost most of its records.", m.heldPoints) +
 		fmt.Sprintf(form, "weir_backup_failed_runs_total", "counter",
 			"Runs that failed or wrote an incomplete point.", m.failedRuns)
 }
