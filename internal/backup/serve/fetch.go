@@ -13,6 +13,7 @@ import (
 
 	"weir/internal/backup"
 	"weir/internal/protocol/batch"
+	"weir/internal/protocol/wire"
 )
 
 // A response has whole chunks, even beyond the request's limits. So only chunks that were read ahead stay in memory
@@ -30,7 +31,6 @@ const (
 // workspace is the memory of one response.
 type workspace struct {
 	chunk   backup.Buffer
-	frame   []byte
 	sending *bufio.Writer
 }
 
@@ -48,20 +48,19 @@ type partition struct {
 type read struct {
 	partition *partition
 	offset    int64
-	row       *kmsg.FetchResponseTopicPartition
+	row       *wire.FetchPartition
 }
 
 // planFetch returns a response without records, and the reads that would fill it.
-func (s *Server) planFetch(req *kmsg.FetchRequest) (*kmsg.FetchResponse, []read) {
-	resp := req.ResponseKind().(*kmsg.FetchResponse)
+func (s *Server) planFetch(req *kmsg.FetchRequest) (*wire.FetchResponse, []read) {
+	resp := &wire.FetchResponse{Version: req.Version}
 	var reads []read
 	for _, t := range req.Topics {
 		partitions := s.partitions[t.TopicID]
-		rows := make([]kmsg.FetchResponseTopicPartition, len(t.Partitions))
+		rows := make([]wire.FetchPartition, len(t.Partitions))
 		for i, asked := range t.Partitions {
+			rows[i] = wire.NewFetchPartition(asked.Partition)
 			row := &rows[i]
-			row.Default()
-			row.Partition = asked.Partition
 			if asked.Partition < 0 || int(asked.Partition) >= len(partitions) {
 				row.ErrorCode = kerr.UnknownTopicOrPartition.Code
 				continue
@@ -76,7 +75,7 @@ func (s *Server) planFetch(req *kmsg.FetchRequest) (*kmsg.FetchResponse, []read)
 				reads = append(reads, read{p, asked.FetchOffset, row})
 			}
 		}
-		resp.Topics = append(resp.Topics, kmsg.FetchResponseTopic{TopicID: t.TopicID, Partitions: rows})
+		resp.Topics = append(resp.Topics, wire.FetchTopic{TopicID: t.TopicID, Partitions: rows})
 	}
 	return resp, reads
 }
@@ -116,10 +115,10 @@ func (s *Server) readRecords(ctx context.Context, reads []read, buf *backup.Buff
 		s.readAhead(ctx, reads, i+1)
 		size += len(piece.Entries)
 		if size >= fullBytes || time.Since(began) >= maxWait {
-			r.row.RecordBatches = piece.Entries
+			r.row.Bytes = piece.Entries
 			break
 		}
-		r.row.RecordBatches = bytes.Clone(piece.Entries) // the next read overwrites buf
+		r.row.Bytes = bytes.Clone(piece.Entries) // the next read overwrites buf
 	}
 	return nil
 }

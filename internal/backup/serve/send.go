@@ -6,6 +6,8 @@ import (
 	"io"
 	"net"
 	"time"
+
+	"weir/internal/protocol/wire"
 )
 
 // connection is used by one goroutine.
@@ -27,19 +29,35 @@ func newConnection(conn net.Conn, config *tls.Config) *connection {
 	return &connection{Conn: tls.Server(s, config), socket: s}
 }
 
-func (c *connection) send(frame []byte) error {
+func (c *connection) send(pieces ...[]byte) error {
 	if err := c.SetWriteDeadline(time.Now().Add(peerTimeout)); err != nil {
 		return err
 	}
-	_, err := c.Write(frame)
+	frame := net.Buffers(pieces)
+	_, err := frame.WriteTo(c.Conn)
 	return err
 }
 
+// sendFetch does not copy the records into a frame.
+func (c *connection) sendFetch(header wire.Header, resp *wire.FetchResponse) error {
+	var frame wire.Gather
+	if err := resp.Encode(&frame, header); err != nil {
+		return err
+	}
+	var pieces [][]byte
+	from := 0
+	for _, part := range frame.Parts {
+		pieces = append(pieces, frame.Buf[from:part.Meta], part.Bytes)
+		from = part.Meta
+	}
+	return c.send(append(pieces, frame.Buf[from:])...)
+}
+
 // sendBuffered saves the system call that TLS would make for every 16 KiB.
-func (c *connection) sendBuffered(frame []byte, buffer *bufio.Writer) error {
+func (c *connection) sendBuffered(header wire.Header, resp *wire.FetchResponse, buffer *bufio.Writer) error {
 	buffer.Reset(c.socket.Conn)
 	c.socket.out = buffer
-	err := c.send(frame)
+	err := c.sendFetch(header, resp)
 	c.socket.out = c.socket.Conn
 	if err != nil {
 		return err

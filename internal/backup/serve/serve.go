@@ -2,7 +2,7 @@
 // a running cluster at their offsets. It is no general broker: it has only the requests that a link sends.
 //
 //	serve.go     connections
-//	send.go      large writes below TLS
+//	send.go      writes responses
 //	keys.go      mutual TLS
 //	describe.go  versions, topics and offsets
 //	fetch.go     records
@@ -120,15 +120,14 @@ func (s *Server) serveRequest(ctx context.Context, conn *connection, stop contex
 	resp, reads := s.planFetch(fetch)
 	w := s.awaitWorkspace(ctx, fetch, len(reads) > 0)
 	if w == nil {
-		return conn.send(wire.AppendResponse(nil, header, resp))
+		return conn.sendFetch(header, resp)
 	}
 	defer func() { s.workspaces <- w }()
 	if err := s.readRecords(ctx, reads, &w.chunk); err != nil {
 		stop(err)
 		return err
 	}
-	w.frame = wire.AppendResponse(w.frame[:0], header, resp)
-	return conn.sendBuffered(w.frame, w.sending)
+	return conn.sendBuffered(header, resp, w.sending)
 }
 
 func readRequest(conn io.Reader) (wire.Header, kmsg.Request, error) {

@@ -22,6 +22,7 @@ import (
 	"weir/internal/mirror/source/connect"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
+	"weir/internal/protocol/wire"
 	"weir/internal/tier/store"
 )
 
@@ -158,7 +159,7 @@ func TestOneFetchOverlapsItsRequests(t *testing.T) {
 			f.store.onRead = func() { <-respond }
 			var reads []read
 			for p := range partitions {
-				reads = append(reads, read{&f.partitions[f.topic.ID][p], 0, new(kmsg.FetchResponseTopicPartition)})
+				reads = append(reads, read{&f.partitions[f.topic.ID][p], 0, new(wire.FetchPartition)})
 			}
 			ended := make(chan error)
 			go func() { ended <- f.readRecords(t.Context(), reads, new(backup.Buffer)) }()
