@@ -6,14 +6,13 @@ import (
 	"fmt"
 	"math"
 	"os"
-	"regexp"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"weir/internal/admin/client"
-	"weir/internal/base/pattern"
 	"weir/internal/cli"
 	"weir/internal/cli/amount"
 	"weir/internal/tool/backup"
@@ -69,7 +68,7 @@ type backupFlags struct {
 	o                       backup.Options
 	every, keep             amount.Span
 	rate                    amount.Bytes
-	topics, exclude, recopy string
+	topics, exclude, recopy []string
 }
 
 func (b *backupFlags) addTo(cmd *cobra.Command) {
@@ -84,9 +83,9 @@ func (b *backupFlags) addTo(cmd *cobra.Command) {
 	f.Var(&b.keep, "keep", "delete the points that are not needed to go back this far, such as 7d (default: keep all)")
 	f.BoolVar(&b.o.Retention.AllowShrink, "allow-shrink", false,
 		"let points expire although the cluster has since lost most of its records")
-	f.StringVar(&b.topics, "topics", "", "copy only the topics that match this `pattern`, and _schemas")
-	f.StringVar(&b.exclude, "exclude-topics", "", "leave out the topics that match this `pattern`")
-	f.StringVar(&b.recopy, "recopy", "", "copy the topics that match this `pattern` afresh, once")
+	f.StringArrayVar(&b.topics, "topics", nil, "copy only the topics that match this `pattern`, and _schemas")
+	f.StringArrayVar(&b.exclude, "exclude-topics", nil, "leave out the topics that match this `pattern`")
+	f.StringArrayVar(&b.recopy, "recopy", nil, "copy the topics that match this `pattern` afresh, once")
 	f.Var(&b.rate, "rate", "fetch at most this much per second, such as 50MB")
 	f.StringVar(&b.o.MetadataDir, "metadata-dir", "", "a node's metadata `directory`, from which to copy SCRAM users")
 	f.StringVar(&b.o.MetricsListener, "metrics-listener", "", "serve /metrics at this `host:port`")
@@ -109,21 +108,25 @@ func (b *backupFlags) parse() (backup.Options, error) {
 	o.Retention.Keep = time.Duration(float64(b.keep) * float64(time.Second))
 	o.BytesPerSecond = int64(min(math.Ceil(float64(b.rate)), 1<<60))
 	var errs [3]error
-	o.Topics, errs[0] = compileTopicPattern("topics", b.topics)
-	o.Exclude, errs[1] = compileTopicPattern("exclude-topics", b.exclude)
-	o.Recopy, errs[2] = compileTopicPattern("recopy", b.recopy)
+	o.Topics, errs[0] = compileTopicPatterns("topics", b.topics)
+	o.Exclude, errs[1] = compileTopicPatterns("exclude-topics", b.exclude)
+	o.Recopy, errs[2] = compileTopicPatterns("recopy", b.recopy)
 	return o, errors.Join(errs[:]...)
 }
 
-// compileTopicPattern returns nil for a flag that was not given.
-func compileTopicPattern(flag, text string) (re *regexp.Regexp, err error) {
-	if text != "" {
-		re, err = pattern.Compile(mirror.Alternatives(text))
+func compileTopicPatterns(flag string, lists []string) (backup.Patterns, error) {
+	var texts []string
+	for _, list := range lists {
+		texts = append(texts, mirror.SplitPatterns(list)...)
 	}
+	if slices.Contains(texts, "") {
+		return backup.Patterns{}, fmt.Errorf("--%s has an empty pattern", flag)
+	}
+	patterns, err := backup.CompilePatterns(texts)
 	if err != nil {
-		return nil, fmt.Errorf("--%s is not a valid regular expression: %w", flag, err)
+		return patterns, fmt.Errorf("--%s is not a valid regular expression: %w", flag, err)
 	}
-	return re, nil
+	return patterns, nil
 }
 
 func backupListCommand() *cobra.Command {

@@ -30,6 +30,7 @@ func (r *run) readACLs(ctx context.Context) {
 	}
 	// The right to read ACLs is also the right to list all groups.
 	if !r.checkCode("ACLs, and any topics and groups that they hide,", res.ErrorCode) {
+		r.mayHideTopics = true
 		return
 	}
 	for _, resource := range res.Resources {
@@ -63,6 +64,7 @@ func (r *run) checkHiddenTopics(ctx context.Context, resources []kmsg.DescribeAC
 	}
 	for _, row := range res.Topics {
 		if row.ErrorCode == kerr.TopicAuthorizationFailed.Code {
+			r.mayHideTopics = true
 			r.omissions.add("Any topics that this client may not describe are left out", patterns[textOf(row.Topic)])
 		}
 	}

@@ -226,6 +226,24 @@ func (r *run) relocate(ctx context.Context, parts []*partition) {
 	})
 }
 
+// restartBroken gives up the copies that have lost chunks.
+func (r *run) restartBroken(ctx context.Context, parts []*partition) {
+	logs, err := r.writer.FindBroken(ctx)
+	if err != nil {
+		r.abort(err)
+		return
+	}
+	broken := map[partitionKey]bool{}
+	for _, l := range logs {
+		broken[partitionKey{l.Topic.Name, l.Log.Partition}] = true
+	}
+	for _, p := range keepActive(parts) {
+		if broken[p.key()] && !p.log.IsEmpty() {
+			r.restart(p, "earlier points have lost objects, which weir backup verify names")
+		}
+	}
+}
+
 // restartOversized keeps the copy of a compacted partition from growing without bound.
 func (r *run) restartOversized(ctx context.Context, parts []*partition) {
 	parts = keep(keepActive(parts), func(p *partition) bool { return p.topic.compacted && !p.log.IsEmpty() })

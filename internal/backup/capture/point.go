@@ -68,6 +68,7 @@ func (r *run) checkCode(what string, code int16) bool {
 
 func (r *run) assemble(c *cut) *Result {
 	result := &Result{Point: &r.point, CopiedBytes: r.copiedBytes, Notes: r.notes.list()}
+	result.MayHideTopics = r.mayHideTopics
 	var faults remarks
 	parts := map[partitionKey]*partition{}
 	for _, p := range c.parts {

@@ -62,6 +62,8 @@ type Result struct {
 	Notes []string
 	// RecopyPending is set if a partition that Options.Recopy matches has kept its old copy.
 	RecopyPending bool
+	// MayHideTopics is set if ACLs may keep the client from seeing all topics.
+	MayHideTopics bool
 }
 
 type run struct {
@@ -86,6 +88,7 @@ type run struct {
 	writeSlots chan struct{}
 
 	omissions, notes remarks
+	mayHideTopics    bool
 
 	mu          sync.Mutex
 	copiedBytes int64
@@ -169,6 +172,7 @@ func (r *run) catchUp(ctx context.Context) {
 			r.restart(p, "--recopy selects them")
 		}
 	}
+	r.restartBroken(ctx, parts)
 	r.restartOversized(ctx, parts)
 	r.readEnds(ctx, parts)
 	parts = slices.DeleteFunc(parts, func(p *partition) bool { return p.estimateBytes() < int64(r.FetchBytes) })

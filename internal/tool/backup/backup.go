@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"maps"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -29,6 +28,8 @@ import (
 // retryDelay is the longest wait after a failed run, so that a daily backup does not lose a day.
 const retryDelay = time.Minute
 
+const diagnosisTimeout = 10 * time.Second
+
 // Options are the flags of weir backup.
 type Options struct {
 	Cluster   client.Options
@@ -37,7 +38,7 @@ type Options struct {
 	Every     time.Duration    // 0: run once
 	Retention backup.Retention // without Keep, nothing is deleted
 
-	Topics, Exclude, Recopy *regexp.Regexp
+	Topics, Exclude, Recopy Patterns
 	BytesPerSecond          int64
 	MetadataDir             string
 	MetricsListener         string
@@ -108,7 +109,10 @@ func prepareSource(e *cli.Env, cluster client.Options) (source.Options, error) {
 	return source.Options{Bootstrap: c.Seeds(), Dial: dial, Timeout: timeout, Clock: clock.System{}}, err
 }
 
-var errIncomplete = errors.New("the point is incomplete, so restoring it needs --allow-gaps")
+var (
+	errIncomplete = errors.New("the point is incomplete, so restoring it needs --allow-gaps")
+	errNoTopics   = errors.New("no topic was backed up")
+)
 
 // repeat ends only with ctx, or for another cluster or writer.
 func repeat(ctx context.Context, e *cli.Env, every time.Duration, run func(context.Context) error) error {
@@ -121,7 +125,7 @@ func repeat(ctx context.Context, e *cli.Env, every time.Duration, run func(conte
 		case errors.Is(err, backup.ErrLocked), errors.Is(err, backup.ErrOtherCluster),
 			errors.Is(err, source.ErrOtherCluster), errors.Is(err, errOtherMetadata):
 			return err
-		case errors.Is(err, errIncomplete):
+		case errors.Is(err, errIncomplete), errors.Is(err, errNoTopics):
 			e.Errorf("%v", err)
 		default:
 			wait = min(every, retryDelay)
@@ -139,11 +143,14 @@ func (s *session) runOnce(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if !result.RecopyPending {
-		s.o.Recopy = nil
-	}
-	s.metrics.notePoint(result.Point.Summary)
 	s.report(result, time.Since(began))
+	if !result.RecopyPending {
+		s.o.Recopy = Patterns{}
+	}
+	topicsErr := s.checkTopics(result)
+	if topicsErr == nil {
+		s.metrics.notePoint(result.Point.Summary)
+	}
 	if s.o.Retention.Keep > 0 {
 		if err := s.expire(ctx, result.Point); err != nil {
 			return fmt.Errorf("old points could not be deleted: %w", err)
@@ -152,6 +159,18 @@ func (s *session) runOnce(ctx context.Context) (err error) {
 	if result.Point.Incomplete {
 		return errIncomplete
 	}
+	return topicsErr
+}
+
+// checkTopics keeps a mistake that leaves out all topics from passing for a backup. A cluster may have none, though.
+func (s *session) checkTopics(result *capture.Result) error {
+	topics := result.Point.Topics
+	if len(topics) == 0 && result.MayHideTopics {
+		return fmt.Errorf("%w, and this client lacks rights; weir backup --help lists them", errNoTopics)
+	}
+	if s.o.Topics.union != nil && !matchesAny(s.o.Topics.union, topics) {
+		return fmt.Errorf("%w, because --topics selects none", errNoTopics)
+	}
 	return nil
 }
 
@@ -159,21 +178,64 @@ func (s *session) capture(ctx context.Context) (*capture.Result, error) {
 	c := source.New(s.source)
 	defer c.Close()
 	progress := newProgress(s.Env, "Copied")
-	defer progress.End()
 	o := capture.Options{
 		Client: c, Repository: s.repository, Clock: clock.System{}, OnProgress: progress.show,
-		Topics: s.o.Topics, Exclude: s.o.Exclude, Recopy: s.o.Recopy, BytesPerSecond: s.o.BytesPerSecond,
+		Topics: s.o.Topics.union, Exclude: s.o.Exclude.union, Recopy: s.o.Recopy.union,
+		BytesPerSecond: s.o.BytesPerSecond,
 	}
 	if s.o.MetadataDir != "" {
 		o.ReadUsers = func(ctx context.Context, clusterID string) ([]backup.User, error) {
 			return readUsers(ctx, s.o.FS, s.o.MetadataDir, clusterID)
 		}
 	}
-	return capture.Run(ctx, o)
+	result, err := capture.Run(ctx, o)
+	progress.End()
+	if err == nil || ctx.Err() != nil {
+		return result, err
+	}
+	if c.ClusterID() == "" {
+		return nil, s.addConnectionHint(ctx, err)
+	}
+	if s.o.Retention.Keep > 0 && !errors.Is(err, backup.ErrOtherCluster) {
+		if err := s.expireStored(ctx, c.ClusterID()); err != nil {
+			s.Errorf("Old points could not be deleted: %v", err)
+		}
+	}
+	return nil, err
+}
+
+// addConnectionHint connects as the other commands do, whose client recognizes mistakes such as missing TLS.
+func (s *session) addConnectionHint(ctx context.Context, cause error) error {
+	ctx, cancel := context.WithTimeout(ctx, diagnosisTimeout)
+	defer cancel()
+	c, err := client.Connect(s.o.Cluster)
+	if err != nil {
+		return errors.Join(cause, err)
+	}
+	defer c.Close()
+	_, err = c.Metadata(ctx, "metadata")
+	failure, ok := errors.AsType[*cli.Failure](err)
+	if !ok || failure.Hint == "" || ctx.Err() != nil {
+		return cause
+	}
+	return fmt.Errorf("%w\nhint: %s", cause, failure.Hint)
+}
+
+// expireStored applies --keep without a new point, for which a full store has no space. The time counts back from the
+// newest stored point, so failing runs do not use up the backup.
+func (s *session) expireStored(ctx context.Context, clusterID string) error {
+	w, err := s.repository.Begin(ctx, clusterID)
+	if err != nil || w.Previous == nil {
+		return err
+	}
+	return s.expire(ctx, w.Previous)
 }
 
 func (s *session) report(result *capture.Result, took time.Duration) {
 	p := result.Point
+	if p.Number == 1 { // this shows a mistyped URL, or a volume that is not mounted
+		s.Printf("Began a new backup in %s.\n", s.repository)
+	}
 	s.Printf("Point %d at %s has %s, %s and %s. Copied %s in %v.\n", p.Number, backupcli.FormatTime(p.Time),
 		short.Count(p.TopicCount, "topic"), short.Count(len(p.Groups), "group"), cli.Size(p.Bytes),
 		cli.Size(result.CopiedBytes), took.Round(time.Millisecond))
@@ -188,10 +250,8 @@ func (s *session) report(result *capture.Result, took time.Duration) {
 	if len(p.Users) > 0 && !s.repository.Encrypts() {
 		warnings = append(warnings, "SCRAM credentials are stored unencrypted; --store-config can name a key.")
 	}
-	isSelected := func(t backup.Topic) bool { return s.o.Topics.MatchString(t.Name) }
-	if s.o.Topics != nil && !slices.ContainsFunc(p.Topics, isSelected) {
-		warnings = append(warnings, "--topics selects no topic; it must match whole names.")
-	}
+	warnings = append(warnings, s.o.Topics.describeUnmatched("--topics", p.Topics)...)
+	warnings = append(warnings, s.o.Recopy.describeUnmatched("--recopy", p.Topics)...)
 	for _, warning := range warnings {
 		if !slices.Contains(s.warnings, warning) {
 			s.Println(warning)

@@ -187,9 +187,11 @@ func compile(link *mirror.Link) error {
 	return err
 }
 
-// Alternatives turns a list of patterns into one. A comma within braces or brackets, or after a backslash, is no
-// separator.
-func Alternatives(list string) string {
+// Alternatives turns a list of patterns into one.
+func Alternatives(list string) string { return strings.Join(SplitPatterns(list), "|") }
+
+// SplitPatterns splits a list at each comma that is neither within braces or brackets, nor after a backslash.
+func SplitPatterns(list string) []string {
 	var patterns []string
 	start, enclosed := 0, false
 	for i := 0; i < len(list); i++ {
@@ -202,7 +204,7 @@ func Alternatives(list string) string {
 			patterns, start = append(patterns, strings.TrimSpace(list[start:i])), i+1
 		}
 	}
-	return strings.Join(append(patterns, strings.TrimSpace(list[start:])), "|")
+	return append(patterns, strings.TrimSpace(list[start:]))
 }
 
 // announcePreview says so, and returns true, if the action lacks --execute.

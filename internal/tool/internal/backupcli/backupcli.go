@@ -18,6 +18,7 @@ import (
 	"weir/internal/cli"
 	"weir/internal/cli/amount"
 	"weir/internal/config"
+	"weir/internal/storage/checkpoint"
 	"weir/internal/tier/backend"
 )
 
@@ -49,7 +50,11 @@ func Open(ctx context.Context, e *cli.Env, fsys vfs.FS, p Place) (*backup.Reposi
 		e.Noticef("%s", warning.Message)
 	}
 	if p.Create && settings.Directory() != "" {
-		if err := createDirectory(fsys, filepath.Clean(settings.Directory())); err != nil {
+		dir := filepath.Clean(settings.Directory())
+		if err := checkOutsideLogDirs(fsys, dir); err != nil {
+			return nil, cli.Failf("%v", err)
+		}
+		if err := createDirectory(fsys, dir); err != nil {
 			return nil, cli.Failf("%v", err)
 		}
 	}
@@ -104,6 +109,17 @@ func readStoreConfig(name string) (*config.Static, error) {
 	return static, err
 }
 
+// checkOutsideLogDirs refuses a place that is lost with a node, and whose folders keep Apache Kafka from starting.
+func checkOutsideLogDirs(fsys vfs.FS, dir string) error {
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := fsys.Stat(filepath.Join(dir, checkpoint.MetaFile)); err == nil {
+			return fmt.Errorf("%s has a %s, so it is a node's log directory; keep the backup outside it",
+				dir, checkpoint.MetaFile)
+		}
+	}
+	return nil
+}
+
 // createDirectory gives access only to the user, because a backup holds all records and perhaps credentials.
 func createDirectory(fsys vfs.FS, dir string) error {
 	if _, err := fsys.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
@@ -150,6 +166,9 @@ func findPoint(ctx context.Context, r *backup.Repository, text string, now time.
 	if text != "" {
 		var err error
 		if at, err = amount.Time(text, now); err != nil {
+			return 0, cli.Failf("--at: %v", err)
+		}
+		if err := amount.CheckZone(text, now); err != nil {
 			return 0, cli.Failf("--at: %v", err)
 		}
 	}
