@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/meaning"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/network"
@@ -120,7 +121,8 @@ func (h *DescribeConfigs) entries(img *image.Image, broker brokerEntries, q *kms
 			return nil, refuse(kerr.InvalidRequest, fmt.Sprintf("Broker id must be an integer, but it is: %s", q.ResourceName))
 		}
 		if int32(id) != h.NodeID {
-			return nil, refuse(kerr.InvalidRequest, fmt.Sprintf("Unexpected broker id, expected %d or empty string, but received %s", h.NodeID, q.ResourceName))
+			const format = meaning.TextOtherBroker + " %d or empty string, but received %s"
+			return nil, refuse(kerr.InvalidRequest, fmt.Sprintf(format, h.NodeID, q.ResourceName))
 		}
 		own := eff.DescribeBrokerKeys(q.ConfigNames) // each connection between nodes asks for two
 		if len(q.ConfigNames) == 0 {

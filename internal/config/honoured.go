@@ -3,6 +3,8 @@ package config
 import (
 	"fmt"
 	"strings"
+
+	"weir/internal/base/meaning"
 )
 
 // parseHonoured reads the column of keys.tsv that says whether Weir acts on the key.
@@ -28,7 +30,7 @@ func (k *Key) parseHonoured(column string) error {
 func NotTaken(name string) string {
 	k, listener, ok := BaseKey(name)
 	switch {
-	case strings.HasPrefix(name, "weir.balancing."), strings.HasPrefix(name, "weir.balancer.stalled."): // the balancer's own records
+	case strings.HasPrefix(name, meaning.BalancingPrefix), strings.HasPrefix(name, meaning.StalledMovePrefix):
 		return ""
 	case name == KeyUncleanFromFiles, name == KeyAdoptedExport:
 		return ""

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"weir/internal/base/meaning"
 )
 
 // This file translates the settings of a ZooKeeper-mode broker into today's.
@@ -20,9 +22,9 @@ const (
 	// KeyUnclean allows the election of a replica that is not in sync.
 	KeyUnclean = "unclean.leader.election.enable"
 	// KeyUncleanFromFiles is stored beside a cluster-wide KeyUnclean that came from a broker's file and not from an operator.
-	KeyUncleanFromFiles = "weir.unclean.election.from.files"
+	KeyUncleanFromFiles = meaning.UncleanFromFiles
 	// KeyAdoptedExport is stored cluster-wide, and names the export of ZooKeeper's data with which the metadata began.
-	KeyAdoptedExport = "weir.adopted.export"
+	KeyAdoptedExport = meaning.AdoptedExport
 
 	keyConnect    = "zookeeper.connect"
 	keyGenerateID = "broker.id.generation.enable"

@@ -1,12 +1,14 @@
 package config
 
+import "weir/internal/base/meaning"
+
 // Names of the schema registry.
 const (
 	KeyRegistryListener = "weir.registry.listener"
 	// RegistryURLReport is the name under which DescribeConfigs returns a broker's registry URL, or "" if it has none.
-	RegistryURLReport = "weir.registry.url"
+	RegistryURLReport = meaning.ReportRegistryURL
 	// RegistryServerReport is the DescribeConfigs key for the Server header that identifies a broker's registry.
-	RegistryServerReport = "weir.registry.server"
+	RegistryServerReport = meaning.ReportRegistryServer
 	RegistryTopic        = "_schemas"
 )
 

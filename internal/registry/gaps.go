@@ -5,11 +5,12 @@ import (
 	"math"
 	"slices"
 
+	"weir/internal/base/meaning"
 	"weir/internal/base/sorted"
 )
 
 // skippedIDsName is the subject of the NOOP record that SkipIDs returns.
-const skippedIDsName = "__skipped_ids"
+const skippedIDsName = meaning.SkippedIDsSubject
 
 // Gap is an event in which the topic may have lost its newest schemas, while records with their ids remain.
 type Gap struct {

@@ -1,7 +1,9 @@
 package registry
 
+import "weir/internal/base/meaning"
+
 // HealthKey is the name under which DescribeConfigs returns a broker's Health.
-const HealthKey = "weir.registry.health"
+const HealthKey = meaning.ReportRegistryHealth
 
 // Health is what a broker's registry reports to the doctor. It is zero on a broker without one.
 type Health struct {

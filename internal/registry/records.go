@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"weir/internal/base/meaning"
 	"weir/internal/base/sorted"
 )
 
@@ -34,7 +35,7 @@ const (
 
 // highestIDName is the subject of the NOOP record with a context's highest id. It keeps the key apart from those of other
 // registries' NOOP records, which are tombstones.
-const highestIDName = "__highest_id"
+const highestIDName = meaning.HighestIDSubject
 
 // key is what a record is about, however it is spelled.
 type key struct {

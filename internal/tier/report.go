@@ -1,11 +1,13 @@
 package tier
 
+import "weir/internal/base/meaning"
+
 // Keys that DescribeConfigs returns only to a request that names them.
 const (
 	// UsageKey of a topic is a JSON list with the Usage of each of its partitions that the broker leads.
-	UsageKey = "weir.remote.usage"
+	UsageKey = meaning.ReportRemoteUsage
 	// StoreKey of a broker names its store without secrets. It is empty if the broker has none.
-	StoreKey = "weir.remote.store"
+	StoreKey = meaning.ReportRemoteStore
 )
 
 // Usage is how a partition uses remote storage, as its leader sees it.

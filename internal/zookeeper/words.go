@@ -7,12 +7,14 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"weir/internal/base/meaning"
 )
 
 // protocolRelease is the release that version checks see. Later ones have operations that this server lacks.
 const protocolRelease = "3.4.14"
 
-const notServing = "This ZooKeeper instance is not currently serving requests\n"
+const notServing = "This ZooKeeper instance is " + meaning.TextNotServing + " requests\n"
 
 // isWord reports whether a connection starts with a four-letter command. As a length, four letters exceed every limit.
 func isWord(start []byte) bool {

@@ -4,12 +4,14 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/meaning"
 )
 
 // twinsIn returns what a successful DescribeQuorum response says about a second cluster with this one's id. Apache Kafka's
 // leader does not look for one, and leaves the message empty.
 func twinsIn(resp *kmsg.DescribeQuorumResponse) string {
-	if resp.ErrorMessage == nil || !strings.Contains(*resp.ErrorMessage, "also leads a metadata quorum") {
+	if resp.ErrorMessage == nil || !strings.Contains(*resp.ErrorMessage, meaning.TextSecondQuorum) {
 		return ""
 	}
 	return *resp.ErrorMessage

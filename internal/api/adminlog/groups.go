@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/meaning"
 )
 
 func deleteGroups(c *changes, _ *kmsg.DeleteGroupsRequest, res *kmsg.DeleteGroupsResponse) {
@@ -15,7 +17,7 @@ func deleteGroups(c *changes, _ *kmsg.DeleteGroupsRequest, res *kmsg.DeleteGroup
 
 // isRemoval reports whether a member is removed by another client, which lacks its id or gives the Java admin client's reason.
 func isRemoval(m kmsg.LeaveGroupRequestMember) bool {
-	return m.MemberID == "" || strings.HasPrefix(valueOr(m.Reason, ""), "member was removed by an admin")
+	return m.MemberID == "" || strings.HasPrefix(valueOr(m.Reason, ""), meaning.TextRemovedByAdmin)
 }
 
 func removeMembers(c *changes, req *kmsg.LeaveGroupRequest, res *kmsg.LeaveGroupResponse) {

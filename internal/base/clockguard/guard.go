@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/meaning"
 )
 
 const (
 	// MaxSkewKey is the setting of the tolerance.
 	MaxSkewKey = "weir.clock.max.skew.ms"
 	// ReportKey is the name under which DescribeConfigs returns a broker's Verdict as JSON, if it is asked for.
-	ReportKey = "weir.clock.report"
+	ReportKey = meaning.ReportClock
 
 	// quietStart is long enough for a node to read its log and hear a controller.
 	quietStart = 10 * time.Second

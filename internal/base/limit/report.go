@@ -1,7 +1,9 @@
 package limit
 
+import "weir/internal/base/meaning"
+
 // ReportKey is the broker key under which DescribeConfigs returns Set.Pressures as JSON, if a request names it.
-const ReportKey = "weir.limits"
+const ReportKey = meaning.ReportLimits
 
 const (
 	recentMs = 10 * 60 * 1000

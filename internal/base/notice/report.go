@@ -4,10 +4,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"weir/internal/base/meaning"
 )
 
 // ReportKey is the broker key under which DescribeConfigs returns a list of Notice as JSON, if a request names it.
-const ReportKey = "weir.notices"
+const ReportKey = meaning.ReportNotices
 
 // Notice is what a node remembers of one kind of event for one subject. Its texts come from clients and are not escaped.
 type Notice struct {

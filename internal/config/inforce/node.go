@@ -11,13 +11,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/meaning"
 	"weir/internal/config"
 )
 
 // The reports through which a broker shows what clients often cannot reach.
 const (
-	ControllersKey = "weir.controller.settings"  // []Node
-	ListenersKey   = "weir.registered.listeners" // Listeners
+	ControllersKey = meaning.ReportControllerSettings // []Node
+	ListenersKey   = meaning.ReportListeners          // Listeners
 )
 
 // Listeners holds the security protocol of each unfenced broker's listeners, by their names.

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"weir/internal/base/meaning"
 )
 
 // JournalPrefix begins the journal's keys among the cluster-wide broker defaults. Brokers store keys that they do not
@@ -17,7 +19,7 @@ import (
 //	cordon.BROKER.xHEX                                 the earlier value of cordoned.log.dirs
 //	rate.SIDE.BYTES
 //	move.PARTITION.FROM.TO.LEADERS.FOLLOWERS.TOPIC     lists of broker ids, joined by "-"
-const JournalPrefix = "weir.balancing."
+const JournalPrefix = meaning.BalancingPrefix
 
 // Owner identifies the process that drives a run.
 type Owner string
@@ -122,6 +124,7 @@ func (j *Journal) add(f []string) string {
 
 func leavingKey(id int32) string { return fmt.Sprintf("%sleaving.%d", JournalPrefix, id) }
 
+// lint: the rest of a journal's key is its data, which Journal.add parses
 func (o Owner) key() string { return JournalPrefix + "owner." + string(o) }
 
 func (r rate) key() string { return fmt.Sprintf("%srate.%s.%s", JournalPrefix, r.side, r.bytes) }

@@ -5,11 +5,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"weir/internal/base/meaning"
 )
 
 // StalledPrefix begins the cluster-wide broker defaults that name the partitions whose move was cancelled for lack of progress:
 // weir.balancer.stalled.PURPOSE.PARTITION.TOPIC. They outlast a run, so they are no part of the journal.
-const StalledPrefix = "weir.balancer.stalled."
+const StalledPrefix = meaning.StalledMovePrefix
 
 // Purpose is what a move is for.
 type Purpose string

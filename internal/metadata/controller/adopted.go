@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/meaning"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
@@ -20,7 +21,7 @@ func isAdopted(img *image.Image) bool {
 // still is what ZooKeeper's ISRs say. Such a broker gives the previous epoch 0, which no registration has.
 func arrivesComplete(img *image.Image, req *kmsg.BrokerRegistrationRequest) bool {
 	_, registered := img.Broker(req.BrokerID)
-	return !registered && req.Version >= 3 && req.PreviousBrokerEpoch == 0 && isAdopted(img)
+	return !registered && req.Version >= 3 && req.PreviousBrokerEpoch == meaning.CompleteLogsEpoch && isAdopted(img)
 }
 
 // awaitsArrival reports whether an unregistered broker's replica dates from ZooKeeper mode, and may hold records that no other has.

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"weir/internal/base/meaning"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 )
@@ -17,7 +18,9 @@ import (
 
 // FlushedFeature is listed by a registration whose broker had flushed every record when it lost power.
 // Like image.MirrorFeature, it is never finalized.
-func FlushedFeature() image.FeatureRange { return image.FeatureRange{Name: "weir.flushed", Max: 1} }
+func FlushedFeature() image.FeatureRange {
+	return image.FeatureRange{Name: meaning.FeatureFlushed, Max: 1}
+}
 
 // witnesses are those of one partition. They count in one partition epoch, so any change that does not carry them
 // forward ends them.

@@ -6,13 +6,14 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/base/meaning"
 	"weir/internal/base/sorted"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 )
 
 const (
-	lossPrefix = "weir.loss."
+	lossPrefix = meaning.LossPrefix
 	// maxLosses is how many losses of a partition are kept. An older one matters only to a coordinator that has stored nothing since.
 	maxLosses = 8
 	// idleWriteMs is longer than the pause between two writes of an idle controller.
@@ -150,7 +151,7 @@ func encodeLosses(id PartitionID, losses Losses) records.Versioned {
 	for i, l := range losses {
 		fields[i] = fmt.Sprintf("%d:%d:%d", l.Epoch, l.TimeMs, l.NextProducerID)
 	}
-	owner := Resource{ResourceBroker, strconv.Itoa(-1000 - int(id.Topic[0]+byte(id.Partition)))}
+	owner := Resource{ResourceBroker, strconv.Itoa(meaning.FirstLossBroker - int(id.Topic[0]+byte(id.Partition)))}
 	return ConfigRecord(owner, fmt.Sprintf("%s%s.%d", lossPrefix, id.Topic, id.Partition), new(strings.Join(fields, ",")))
 }
 

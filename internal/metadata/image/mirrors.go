@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"weir/internal/base/meaning"
 	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/uuid"
 )
@@ -48,7 +49,9 @@ func (i *Image) writeMirrors(sink recordSink) bool {
 
 // MirrorFeature is the range with which a node that can mirror registers. It is never finalized, so that Apache Kafka can
 // join again once the mirrors have ended.
-func MirrorFeature() FeatureRange { return FeatureRange{Name: "weir.mirror.version", Max: 1} }
+func MirrorFeature() FeatureRange {
+	return FeatureRange{Name: meaning.FeatureMirror, Max: 1}
+}
 
 // SupportsMirrors reports whether a registration has MirrorFeature.
 func SupportsMirrors(ranges []FeatureRange) bool {

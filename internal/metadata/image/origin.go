@@ -3,6 +3,7 @@ package image
 import (
 	"strings"
 
+	"weir/internal/base/meaning"
 	"weir/internal/protocol/uuid"
 )
 
@@ -10,18 +11,20 @@ import (
 // nobody change in a cluster that weir restore has made.
 type Origin string
 
-const restorePrefix, rehearsalPrefix = "restore-", "rehearsal-"
-
 // RestoreOrigin returns the origin of a cluster that is restored by a plan.
-func RestoreOrigin(plan uuid.UUID) Origin { return Origin(restorePrefix + plan.String()) }
+func RestoreOrigin(plan uuid.UUID) Origin { return Origin(meaning.RestoreOriginPrefix + plan.String()) }
 
 // RehearsalOrigin returns the origin of a cluster that rehearses a plan.
-func RehearsalOrigin(plan uuid.UUID) Origin { return Origin(rehearsalPrefix + plan.String()) }
+func RehearsalOrigin(plan uuid.UUID) Origin {
+	return Origin(meaning.RehearsalOriginPrefix + plan.String())
+}
 
 // IsRestored reports whether the cluster began with another one's objects. A rehearsal does too.
 func (o Origin) IsRestored() bool {
-	return strings.HasPrefix(string(o), restorePrefix) || o.IsRehearsal()
+	return strings.HasPrefix(string(o), meaning.RestoreOriginPrefix) || o.IsRehearsal()
 }
 
 // IsRehearsal reports whether the cluster only reads the store.
-func (o Origin) IsRehearsal() bool { return strings.HasPrefix(string(o), rehearsalPrefix) }
+func (o Origin) IsRehearsal() bool {
+	return strings.HasPrefix(string(o), meaning.RehearsalOriginPrefix)
+}

@@ -1,9 +1,12 @@
 package image
 
-import "weir/internal/base/sorted"
+import (
+	"weir/internal/base/meaning"
+	"weir/internal/base/sorted"
+)
 
 // ProtectionPrefix begins the configs of the default broker that protect topics. Package policy gives them meaning.
-const ProtectionPrefix = "weir.protection."
+const ProtectionPrefix = meaning.ProtectionNamespace
 
 // Protections returns the configs that begin with ProtectionPrefix. They are not among the Configs of the default
 // broker, so a tool that lists or replaces those neither sees nor drops them.

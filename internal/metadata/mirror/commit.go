@@ -1,14 +1,18 @@
 package mirror
 
-import "math"
+import (
+	"math"
+
+	"weir/internal/base/meaning"
+)
 
 // CommitMember is the member id of the OffsetCommit with which a link copies a group's offsets. Its generation is that of the topics
 // in it, so a commit that was made for an earlier state is fenced. Apache Kafka refuses it, because no such member has joined.
-const CommitMember = "weir.mirror"
+const CommitMember = meaning.MirrorCommitMember
 
 // ReleaseMember is like CommitMember, but its OffsetCommit lists offsets of this cluster that the source lacks, so that they can
 // expire. A coordinator that does not know it refuses it.
-const ReleaseMember = "weir.mirror.release"
+const ReleaseMember = meaning.MirrorReleaseMember
 
 // Start returns where a partition last became a mirror. It is zero if the partition was created as one.
 func (t *Topic) Start(partition int32) Cut {

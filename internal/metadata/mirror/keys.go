@@ -7,21 +7,22 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/meaning"
 	"weir/internal/protocol/uuid"
 )
 
 // Prefix begins every key of mirroring.
-const Prefix = "weir.mirror."
+const Prefix = meaning.MirrorNamespace
 
 // The keys that are stored. Each is followed by a link's name or a topic's id.
 const (
-	linkPrefix   = Prefix + "link."
-	sourcePrefix = Prefix + "source."
-	topicPrefix  = Prefix + "topic."
-	cutsPrefix   = Prefix + "cuts."
-	startsPrefix = Prefix + "starts."
+	linkPrefix   = meaning.MirrorLinkPrefix
+	sourcePrefix = meaning.MirrorSourcePrefix
+	topicPrefix  = meaning.MirrorTopicPrefix
+	cutsPrefix   = meaning.MirrorCutsPrefix
+	startsPrefix = meaning.MirrorStartsPrefix
 	// RetiredKey holds Set.RetiredBelow. Only the controller writes it.
-	RetiredKey = Prefix + "retired.producer.ids"
+	RetiredKey = meaning.MirrorRetiredIDs
 )
 
 // The keys that are never stored.
@@ -29,14 +30,14 @@ const (
 	// StateKey, named in DescribeConfigs of the default broker, returns a row with this name and a row for each of Set.Public.
 	// The first has the offset of the broker's image. A broker that cannot mirror returns none.
 	// For a topic that is a mirror it returns its Summary as JSON, so that showing a topic needs no right on the cluster.
-	StateKey = Prefix + "state"
+	StateKey = meaning.ReportMirrorState
 	// StatusKey, named in DescribeConfigs of a topic, returns a JSON list with the Status of each partition that the broker leads.
 	// For a broker it returns a JSON list with the LinkStatus of each link that the broker runs.
-	StatusKey = Prefix + "status"
+	StatusKey = meaning.ReportMirrorStatus
 	// CreateKey, as a config in CreateTopics, makes the new topic a mirror. See CreateValue.
-	CreateKey = Prefix + "create"
+	CreateKey = meaning.MirrorCreate
 	// growPrefix adds partitions. See Grow.
-	growPrefix = Prefix + "partitions."
+	growPrefix = meaning.MirrorGrowPrefix
 )
 
 // The limits.

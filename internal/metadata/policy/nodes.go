@@ -3,11 +3,14 @@ package policy
 import (
 	"slices"
 
+	"weir/internal/base/meaning"
 	"weir/internal/metadata/image"
 )
 
 // Feature is listed by the registration of a node that enforces protections and rules. It is never finalized.
-func Feature() image.FeatureRange { return image.FeatureRange{Name: "weir.topic.policy", Max: 1} }
+func Feature() image.FeatureRange {
+	return image.FeatureRange{Name: meaning.FeatureTopicPolicy, Max: 1}
+}
 
 func lists(features []image.FeatureRange, wanted image.FeatureRange) bool {
 	_, listed := image.SupportedRange(features, wanted.Name)

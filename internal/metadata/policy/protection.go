@@ -9,13 +9,14 @@ import (
 	"fmt"
 	"strings"
 
+	"weir/internal/base/meaning"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 )
 
 const (
-	topicKeyPrefix  = image.ProtectionPrefix + "topic."
-	prefixKeyPrefix = image.ProtectionPrefix + "prefix."
+	topicKeyPrefix  = meaning.ProtectedTopicPrefix
+	prefixKeyPrefix = meaning.ProtectedNamesPrefix
 
 	// On is the value of a protection's key.
 	On = "true"
@@ -24,9 +25,9 @@ const (
 
 	// ListKey, in a DescribeConfigs of the default broker, returns a row for each protection. Its own row has
 	// ListNonEnforcing as JSON.
-	ListKey = "weir.protections"
+	ListKey = meaning.ReportProtections
 	// TopicKey, in a DescribeConfigs of a topic, returns the result of Explain.
-	TopicKey = "weir.protection"
+	TopicKey = meaning.ReportTopicProtection
 )
 
 // Protection covers one topic's name, or all names with a prefix.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"weir/internal/base/meaning"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
@@ -15,7 +16,7 @@ import (
 // So the protection needs no stored state, and holds before the topic has been read.
 
 // EmptyRegistryKey declares that the registry's topic holds no schemas. Its value is an EmptyMark.
-const EmptyRegistryKey = image.ProtectionPrefix + "registry.empty"
+const EmptyRegistryKey = meaning.EmptyRegistry
 
 // EmptyMark names a leader epoch, so that the late declaration of a replaced leader does not count.
 func EmptyMark(topic uuid.UUID, leaderEpoch int32) string {
@@ -23,7 +24,9 @@ func EmptyMark(topic uuid.UUID, leaderEpoch int32) string {
 }
 
 // RegistryFeature is listed by the registration of a broker that serves the schema registry. It is never finalized.
-func RegistryFeature() image.FeatureRange { return image.FeatureRange{Name: "weir.registry", Max: 1} }
+func RegistryFeature() image.FeatureRange {
+	return image.FeatureRange{Name: meaning.FeatureRegistry, Max: 1}
+}
 
 // RegistryConfigs returns the settings without which the registry's topic could lose acknowledged schemas.
 func RegistryConfigs() map[string]string {

@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
+	"weir/internal/base/meaning"
 	"weir/internal/metadata/kraft"
 	"weir/internal/network/peer"
 )
@@ -50,7 +51,7 @@ func (n *Node) watchTwins(ctx context.Context, fetchTimeout time.Duration) {
 			n.twins.Store(nil)
 			continue
 		}
-		text := fmt.Sprintf("Besides node %d, %s also leads a metadata quorum with cluster id %s.",
+		text := fmt.Sprintf("Besides node %d, %s "+meaning.TextSecondQuorum+" with cluster id %s.",
 			n.o.NodeID, strings.Join(proven, " and "), n.o.Transport.o.ClusterID)
 		if _, due := warnings.Admit(n.o.Clock.Now()); n.twins.Swap(&text) == nil || due {
 			n.o.Logger.Error("two clusters have the same id; stop the nodes of the unwanted one "+

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/escape"
+	"weir/internal/base/meaning"
 	"weir/internal/config"
 )
 
@@ -180,7 +181,7 @@ func (n *conn) serves(key kmsg.Key) bool {
 }
 
 // ownID finds the id in the message with which a node refuses to describe another one.
-var ownID = regexp.MustCompile(`^Unexpected broker id, expected (\d+)`)
+var ownID = regexp.MustCompile("^" + meaning.TextOtherBroker + ` (\d+)`)
 
 // readIdentity returns the id of the node that responded, or -1, and notes its limit for requests. The error is a refusal to tell.
 func (n *conn) readIdentity(res *kmsg.DescribeConfigsResponse) (int32, error) {

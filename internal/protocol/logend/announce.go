@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/meaning"
 	"weir/internal/protocol/uuid"
 )
 
@@ -13,7 +14,7 @@ import (
 
 const (
 	announcementVersion = 15 // the first with the broker's epoch
-	stillLoading        = -1
+	stillLoading        = meaning.LoadingLogEnd
 )
 
 // Announcement holds a broker's reports, one for each partition.

@@ -6,11 +6,13 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/meaning"
 )
 
 // ObstaclesKey is a read-only broker key that DescribeConfigs returns only when asked for by name. Its value is a JSON list of
 // Obstacle. A controller responds with its own, and a broker with those of the dedicated controllers.
-const ObstaclesKey = "weir.recovery.obstacles"
+const ObstaclesKey = meaning.ReportRecoveryObstacles
 
 // Obstacle is why a controller could not ask a broker for its log ends.
 type Obstacle struct {

@@ -1,10 +1,14 @@
 // Package software recognizes client libraries by the name and version in their ApiVersions requests (KIP-511).
 package software
 
-import "strings"
+import (
+	"strings"
+
+	"weir/internal/base/meaning"
+)
 
 // ReportKey is the broker key under which DescribeConfigs returns Connections as JSON, if a request names it.
-const ReportKey = "weir.client.libraries"
+const ReportKey = meaning.ReportClientLibraries
 
 // Library is a family of clients with the same settings.
 type Library string

@@ -6,13 +6,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/meaning"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 	"weir/internal/registry"
 )
 
 // DeletedKey is the name under which DescribeConfigs returns WasDeleted.
-const DeletedKey = "weir.registry.topic.deleted"
+const DeletedKey = meaning.ReportRegistryDeleted
 
 // WasDeleted reports whether this broker serves the schemas of a deleted topic. It does so until a new topic has records,
 // because any client may create an empty one.

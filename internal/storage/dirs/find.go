@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"weir/internal/base/meaning"
 	"weir/internal/base/vfs"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
@@ -174,7 +175,7 @@ func (l *loading) readMarkerEpoch(path string) int64 {
 	case err != nil:
 		return -1
 	case l.set.o.Adopted:
-		return max(marker.BrokerEpoch, 0)
+		return max(marker.BrokerEpoch, meaning.CompleteLogsEpoch)
 	}
 	return marker.BrokerEpoch
 }

@@ -3,10 +3,12 @@ package salvage
 import (
 	"cmp"
 	"slices"
+
+	"weir/internal/base/meaning"
 )
 
 // ReportKey is the read-only broker key whose value is a Report in JSON. DescribeConfigs returns it only when it is requested by name.
-const ReportKey = "weir.truncated.logs"
+const ReportKey = meaning.ReportTruncatedLogs
 
 // maxReported keeps a report within the 32 KiB of a string in old protocol versions.
 const maxReported = 20
@@ -26,7 +28,7 @@ func NewReport(copies []Copy) Report {
 }
 
 // DamageKey is the read-only broker key whose value is a DamageReport in JSON. It is returned as ReportKey is.
-const DamageKey = "weir.damaged.logs"
+const DamageKey = meaning.ReportDamagedLogs
 
 // DamageReport is what a broker says about damage in its logs.
 type DamageReport struct {
@@ -46,6 +48,7 @@ type DamagedSegment struct {
 	Offset    int64  `json:"offset"`
 	Leads     bool   `json:"leads"`
 	State     string `json:"state"` // why it is not repaired yet
+	Postponed bool   `json:"-"`     // the whole log will be fetched again, after a pause
 }
 
 // NewDamageReport summarises segments and evidence, which it reorders.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/base/meaning"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
@@ -21,7 +22,7 @@ import (
 
 const (
 	keyConnect     = "zookeeper.connect"
-	originResource = "weir.export.origin"
+	originResource = meaning.ExportOriginResource
 )
 
 // Origin says where and when an export was made. It is stored in the file, because a copy has a later time, but is not part of

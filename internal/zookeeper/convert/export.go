@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/base/meaning"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
@@ -56,7 +57,7 @@ func controllerSettings(broker map[string]string) map[string]string {
 // print an export. These notes are never installed.
 const (
 	noteType     int8 = 0
-	noteResource      = "weir.export"
+	noteResource      = meaning.ExportResource
 
 	noteClusterID = "cluster.id"
 	noteChroot    = "chroot"

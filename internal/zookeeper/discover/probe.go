@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/base/meaning"
 	"weir/internal/config"
 )
 
@@ -59,7 +60,7 @@ func Identify(ctx context.Context, server string) error {
 		return errNotZooKeeper
 	case err != nil:
 		return err
-	case strings.Contains(first, "weir") && strings.Contains(status, "not currently serving"):
+	case strings.Contains(first, "weir") && strings.Contains(status, meaning.TextNotServing):
 		return errors.New("it is not serving requests yet: a majority of the controllers must be up, and all of them in a new quorum")
 	case strings.Contains(first, "weir"):
 		return nil

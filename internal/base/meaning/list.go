@@ -1,0 +1,142 @@
+package meaning
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Release is the version of Weir that introduced a meaning.
+type Release string
+
+// Entry describes one meaning, or several with one purpose. Its texts are Markdown.
+type Entry struct {
+	Since   Release
+	Value   string
+	Meaning string
+	Kafka   string // what Apache Kafka does, unless the section says it for all entries
+}
+
+// Section holds the entries of one kind.
+type Section struct {
+	Title, Intro string
+	Kafka        string // what Apache Kafka does with all entries, or ""
+	Entries      []Entry
+}
+
+// List returns every meaning.
+func List() []Section {
+	return []Section{listReports(), listConfigs(), listFeatures(), listFields(), listRecords(), listTexts()}
+}
+
+func listReports() Section {
+	return Section{
+		Title: "Reports",
+		Intro: "DescribeConfigs returns these keys only to a request that names them.",
+		Kafka: "Kafka leaves them out, without an error.",
+		Entries: []Entry{
+			{"0.2", quote(ReportTruncatedLogs, ReportDamagedLogs), "truncated and damaged records", ""},
+			{"0.3", quote(ReportClock, ReportLimits, ReportNotices), "a broker's problems", ""},
+			{"0.3", quote(ReportRemoteStore, ReportRemoteUsage), "tiered storage", ""},
+			{"0.3", quote(ReportMirrorState, ReportMirrorStatus), "mirrors and their progress", ""},
+			{"0.4", quote(ReportClientLibraries), "connected clients", ""},
+			{"0.4", quote(ReportControllerSettings, ReportListeners), "other nodes' settings", ""},
+			{"0.4", quote(ReportRecoveryObstacles), "why controllers cannot ask for log ends", ""},
+			{"0.4", quote(ReportRegistryURL, ReportRegistryServer, ReportRegistryHealth, ReportRegistryDeleted),
+				"the schema registry", ""},
+			{"0.5", quote(ReportProtections, ReportTopicProtection), "protected topics", ""},
+		},
+	}
+}
+
+func listConfigs() Section {
+	mirrors := quotePrefix(
+		MirrorLinkPrefix, MirrorSourcePrefix, MirrorTopicPrefix, MirrorStartsPrefix, MirrorCutsPrefix)
+	lossOwners := fmt.Sprintf(" of brokers %d to %d", FirstLossBroker-255, FirstLossBroker)
+	return Section{
+		Title: "Stored configs",
+		Intro: "Most belong to the default broker.",
+		Kafka: "Kafka keeps them and hides their values, but does not obey them.",
+		Entries: []Entry{
+			{"0.2", quotePrefix(BalancingPrefix), "a [balancing run](balancer.md#a-run)", ""},
+			{"0.3", quotePrefix(StalledMovePrefix), "a stalled move", ""},
+			{"0.3", quote(UncleanFromFiles), "unclean elections were set by a file", ""},
+			{"0.3", quote(AdoptedExport), "the cluster's origin", ""},
+			{"0.4", quotePrefix(RestoreOriginPrefix, RehearsalOriginPrefix) + " as that origin", "a restore", ""},
+			{"0.3", mirrors + ", " + quote(MirrorRetiredIDs), "[mirrors](format/mirror.md)", ""},
+			{"0.5", quotePrefix(BackupSourcePrefix) + " as a link's source cluster", "a restore from a backup", ""},
+			{"0.4", quotePrefix(LossPrefix) + lossOwners, "[lost tails](lost-tails.md)", ""},
+			{"0.5", quotePrefix(ProtectedTopicPrefix, ProtectedNamesPrefix), "protected topics", ""},
+			{"0.5", quote(EmptyRegistry), "`_schemas` needs no protection", ""},
+		},
+	}
+}
+
+func listFeatures() Section {
+	return Section{
+		Title: "Features",
+		Intro: "Nodes list these when they register. None is ever finalized, because Kafka could then not join.",
+		Kafka: "Kafka's controllers accept such registrations.",
+		Entries: []Entry{
+			{"0.3", quote(FeatureMirror), "can mirror", ""},
+			{"0.5", quote(FeatureTopicPolicy), "enforces protections and rules", ""},
+			{"0.5", quote(FeatureRegistry), "serves the schema registry", ""},
+			{"0.5", quote(FeatureFlushed), "[flushed every write](unclean-recovery.md#flushed-writes)", ""},
+		},
+	}
+}
+
+func listFields() Section {
+	const prompt = "a [prompt](failure-detection.md#how-clients-find-out)"
+	return Section{
+		Title: "Requests and responses",
+		Entries: []Entry{
+			{"0.1", "a shutdown heartbeat for an earlier process", "its session ends", "lets the session expire"},
+			{"0.2", "a follower's Fetch without partitions", "a [keepalive](handover.md)", "returns no error"},
+			{"0.4", "a Fetch of ordinary topics from a controller",
+				fmt.Sprintf("[log ends](unclean-recovery.md), or %d while loading", LoadingLogEnd), "refuses it"},
+			{"0.5", "a new leader's Fetch in the old epoch", "a [transfer](transfer.md)", "refuses it"},
+			{"0.2", "the epoch in ListOffsets for replica -2", "the log's last epoch", "returns the current epoch"},
+			{"0.4", "the latest offset there, beside `KAFKA_STORAGE_ERROR`", "a damaged replica's end", "returns -1"},
+			{"0.5", "the earliest offset, likewise", "its start", "returns -1"},
+			{"0.3", fmt.Sprintf("previous epoch %d in a first registration", CompleteLogsEpoch),
+				"adopted or restored logs are complete", "accepts it"},
+			{"0.4", "`NOT_LEADER_OR_FOLLOWER` from the leader, or a leader hint on success", prompt, "sends neither"},
+			{"0.3", quote(MirrorCreate) + " in CreateTopics", "creates a mirror", "refuses it"},
+			{"0.3", quotePrefix(MirrorGrowPrefix) + " in IncrementalAlterConfigs", "grows a mirror", "only stores it"},
+			{"0.3", "member " + quote(MirrorCommitMember) + " in OffsetCommit", "copies offsets", "refuses it"},
+			{"0.4", "member " + quote(MirrorReleaseMember), "lets copied offsets expire", "refuses it"},
+		},
+	}
+}
+
+func listRecords() Section {
+	return Section{
+		Title: "Other records",
+		Entries: []Entry{
+			{"0.4", "a mirror's offset with a topic id and no leader epoch",
+				"[the link owns it](mirror-design.md#who-owns-an-offset)", "sees an ordinary offset"},
+			{"0.4", "NOOP subject " + quote(HighestIDSubject) + " in `_schemas`", "the highest id", "only stores it"},
+			{"0.5", "NOOP subject " + quote(SkippedIDsSubject), "ids skipped after a loss", "only stores it"},
+			{"0.3", "config resources " + quote(ExportResource, ExportOriginResource),
+				"notes in a ZooKeeper export", "never receives them"},
+		},
+	}
+}
+
+func listTexts() Section {
+	return Section{
+		Title: "Messages",
+		Intro: "Weir searches for these words, because no field carries the fact.",
+		Entries: []Entry{
+			{"0.2", quote(TextNotServing) + " in ZooKeeper's `srvr`", "not ready", "has no `srvr`"},
+			{"0.3", quote(TextOtherBroker) + " in DescribeConfigs", "the node's id follows", "sends it too"},
+			{"0.3", quote(TextSecondQuorum) + " in DescribeQuorum", "two clusters share an id", "sends no message"},
+			{"0.3", quote(TextPollTimeout) + " in LeaveGroup", "a slow consumer", "sends it from Java"},
+			{"0.4", quote(TextRemovedByAdmin) + " there", "a removal", "sends it from Java"},
+		},
+	}
+}
+
+func quote(names ...string) string { return "`" + strings.Join(names, "`, `") + "`" }
+
+func quotePrefix(prefixes ...string) string { return "`" + strings.Join(prefixes, "*`, `") + "*`" }
