@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -52,7 +51,7 @@ func addVolumeHint(err error) error {
 	if !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
-	return fmt.Errorf("%w\nhint: %s", err, currentUser().OwnerHint())
+	return addHint(err, "%s", currentUser().OwnerHint())
 }
 
 // holdFile leaves its descriptor open, so that the lock lasts as long as the process.

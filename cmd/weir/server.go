@@ -24,6 +24,7 @@ import (
 	"weir/internal/base/loggers"
 	"weir/internal/base/vfs"
 	"weir/internal/broker"
+	"weir/internal/broker/registryport"
 	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/container"
@@ -214,7 +215,7 @@ func runNode(ctx context.Context, f serverFlags, args []string, prepare prepareF
 		return f.adviseOnStart(adopt.ExplainConflict(fsys, node, err), node, args)
 	}
 	f.logDirHints(b.DirErrors(), node, logger)
-	logger.Info("serving", "node", node.NodeID, "cluster", b.ClusterID(), "listeners", addresses(b.Addresses()),
+	logger.Info(servingMessage, "node", node.NodeID, "cluster", b.ClusterID(), "listeners", addresses(b.Addresses()),
 		"pid", os.Getpid(), "took", time.Since(start).Round(time.Millisecond))
 	service.ready(fmt.Sprintf("serving as node %d of cluster %s", node.NodeID, b.ClusterID()))
 	if f.usesDefaults(args) {
@@ -266,9 +267,10 @@ func (f serverFlags) adviseOnStart(err error, node *config.Node, args []string) 
 // logDirHints gives a directory that starts offline the hint that it would get as the only one.
 func (f serverFlags) logDirHints(failures []error, node *config.Node, logger *slog.Logger) {
 	for _, err := range failures {
-		_, hint, found := strings.Cut(f.adviseOnStart(err, node, nil).Error(), "\nhint: ")
+		advised, found := errors.AsType[*hintedError](f.adviseOnStart(err, node, nil))
 		if found {
-			logger.Warn("a log directory is not writable; fix that and restart the node", "err", err, "hint", hint)
+			logger.Warn("a log directory is not writable; fix that and restart the node",
+				"err", err, "hint", advised.hint)
 		}
 	}
 }
@@ -278,19 +280,19 @@ func advise(err error, node *config.Node, args []string) error {
 	var unformatted *dirs.NotFormattedError
 	switch {
 	case errors.Is(err, syscall.EROFS) && isService():
-		return fmt.Errorf("%w\nhint: Weir's systemd unit cannot write below /home, /root, /usr or /etc; "+
-			"for a directory there, add ReadWritePaths= with sudo systemctl edit weir", err)
+		return addHint(err, "Weir's systemd unit cannot write below /home, /root, /usr or /etc; "+
+			"for a directory there, add ReadWritePaths= with sudo systemctl edit weir")
 	case errors.Is(err, syscall.EACCES) && sudoPrefix() != "":
 		return adviseOnOwner(err, node, os.Geteuid())
-	case errors.Is(err, syscall.EADDRINUSE) && strings.Contains(err.Error(), config.KeyRegistryListener):
-		return fmt.Errorf("%w\nhint: choose another address with --registry=HOST:PORT", err)
+	case errors.Is(err, syscall.EADDRINUSE) && errors.As(err, new(*registryport.BindError)):
+		return addHint(err, "choose another address with --registry=HOST:PORT")
 	case !errors.As(err, &unformatted):
 		return err
 	case len(args) == 1:
 		return fmt.Errorf("%w\n%s", err, formatAdvice(node, args[0]))
 	}
-	return fmt.Errorf("%w\nhint: the node formats its directories only while all are empty. Check that every volume is mounted; "+
-		"to add a directory, run weir storage format --ignore-formatted", err)
+	return addHint(err, "the node formats its directories only while all are empty. "+
+		"Check that every volume is mounted; to add a directory, run weir storage format --ignore-formatted")
 }
 
 // formatAdvice returns the format commands that suit the node's kind of quorum. An empty directory may be a replaced disk.

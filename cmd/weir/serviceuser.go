@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"os/user"
@@ -58,8 +57,8 @@ func adviseOnOwner(err error, node *config.Node, uid int) error {
 			continue
 		}
 		self := lookUpUser(uid)
-		return fmt.Errorf("%w\nhint: %s belongs to %s, but the service runs as %s: sudo chown -RH %s %s",
-			err, path, lookUpUser(int(stat.Uid)), self, cli.Quote(self), strings.Join(quoted, " "))
+		return addHint(err, "%s belongs to %s, but the service runs as %s: sudo chown -RH %s %s",
+			path, lookUpUser(int(stat.Uid)), self, cli.Quote(self), strings.Join(quoted, " "))
 	}
 	return err
 }

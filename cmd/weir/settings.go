@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math"
 	"os"
+	"slices"
 	"strings"
 
 	"weir/internal/admin/client"
@@ -54,8 +55,8 @@ func readConfig(f serverFlags, args []string, logger *slog.Logger) (*config.Stat
 		if n := len(report.Problems); n > 1 {
 			err = fmt.Errorf("%d errors in the configuration:\n%w", n, err)
 		}
-		if f.usesDefaults(args) && strings.Contains(err.Error(), "listeners") {
-			err = fmt.Errorf("%w\nhint: to change only the port, use --port", err)
+		if f.usesDefaults(args) && slices.ContainsFunc(report.Problems, concernsListeners) {
+			err = addHint(err, "to change only the port, use --port")
 		}
 		if f.fromEnv {
 			err = container.AdviseOnController(err, report)
@@ -134,4 +135,9 @@ func levelOfLog4j(name string) (string, error) {
 		return "error", nil
 	}
 	return "", fmt.Errorf("KAFKA_LOG4J_ROOT_LOGLEVEL=%q: use DEBUG, INFO, WARN or ERROR", name)
+}
+
+func concernsListeners(problem *config.Error) bool {
+	keys := []string{"listeners", "advertised.listeners", "controller.listener.names", "inter.broker.listener.name"}
+	return slices.Contains(keys, problem.Key)
 }

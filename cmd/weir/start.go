@@ -93,7 +93,8 @@ func startDaemon(e *cli.Env, g *cli.Given, command, logFile string) error {
 	}
 	serving := func() bool {
 		return slices.ContainsFunc(newLines(), func(line string) bool { // other nodes may write to the same file
-			return strings.Contains(line, " msg=serving ") && strings.Contains(line, fmt.Sprintf(" pid=%d ", cmd.Process.Pid))
+			return strings.Contains(line, " msg="+servingMessage+" ") &&
+				strings.Contains(line, fmt.Sprintf(" pid=%d ", cmd.Process.Pid))
 		})
 	}
 	state := watchDaemon(cmd, serving, daemonWait)
@@ -105,6 +106,9 @@ func startDaemon(e *cli.Env, g *cli.Given, command, logFile string) error {
 	e.Hint("process %d is %s, log in %s; %s-stop ends it", cmd.Process.Pid, state, name, cli.ProgramName(command))
 	return nil
 }
+
+// servingMessage is the log message by which a daemon tells its parent that it has started.
+const servingMessage = "serving"
 
 type daemonState string
 

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/meaning"
 	"weir/internal/base/notice"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
@@ -157,7 +158,7 @@ func (t *Table) reportMember(c *Call, code int16, m refusedMember) {
 // reportPollTimeout recognizes the reason with which the Java client leaves after max.poll.interval.ms.
 func reportPollTimeout(c *Call, q *kmsg.LeaveGroupRequest) {
 	for _, m := range q.Members {
-		if m.Reason != nil && strings.Contains(*m.Reason, "poll timeout") {
+		if m.Reason != nil && strings.Contains(*m.Reason, meaning.TextPollTimeout) {
 			c.report(notice.GroupMemberSlow, q.Group, "member", m.MemberID, "cause", "it left after max.poll.interval.ms")
 			return
 		}
@@ -239,9 +240,9 @@ func reportAppend(c *Call, r *partition.Replica, err error) {
 		k, setting = notice.ProducerStateLost, "producer.id.expiration.ms"
 	case kerr.InvalidRecord:
 		switch {
-		case strings.HasPrefix(cause, batch.RecordTooLarge):
+		case errors.Is(err, batch.ErrRecordTooLarge):
 			k, setting = notice.BatchTooLarge, fmt.Sprintf("max.decompressed.message.bytes=%d", cfg.MaxDecompressedBytes)
-		case strings.HasPrefix(cause, "Compacted topic"):
+		case errors.Is(err, batch.ErrMissingKey):
 			k, setting = notice.UnkeyedRecords, "cleanup.policy"
 		default:
 			return

@@ -201,6 +201,7 @@ func finish(ctx context.Context, e *Env, err error) int {
 
 // interrupted is the exit code of a tool that a signal has ended: 128 and the signal's number, as shells have it.
 func interrupted(cause error) int {
+	// lint: os/signal exports no type for this cause
 	if strings.Contains(cause.Error(), syscall.SIGTERM.String()) {
 		return 128 + int(syscall.SIGTERM)
 	}

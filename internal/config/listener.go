@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"regexp"
@@ -110,6 +111,15 @@ func ipv4AndIPv6(a, b string) bool {
 // wildcard tells whether the host is the meta address that no client can connect to. Kafka lets [::] pass, and so do we.
 func wildcard(host string) bool { return host == "0.0.0.0" }
 
+var errMalformedProtocolMap = errors.New("malformed " + protocolMap)
+
+// refuseProtocolMap blames the setting, because the default map is well formed.
+func (s *Static) refuseProtocolMap(format string, args ...any) error {
+	err := s.settings[protocolMap].refuse(fmt.Sprintf(format, args...))
+	err.cause = errMalformedProtocolMap
+	return err
+}
+
 // parseProtocolMap reads listener.security.protocol.map. With the key not set, each controller listener that the
 // default map does not name speaks PLAINTEXT.
 func parseProtocolMap(s *Static) (map[string]string, error) {
@@ -119,12 +129,13 @@ func parseProtocolMap(s *Static) (map[string]string, error) {
 		name, protocol, ok := strings.Cut(e, ":")
 		name, protocol = strings.ToUpper(strings.TrimSpace(name)), strings.TrimSpace(protocol)
 		if !ok || name == "" {
-			return nil, s.errorAt(key, fmt.Sprintf("Error parsing configuration property '%s': %q is not of the form LISTENER:PROTOCOL", key, e))
+			return nil, s.refuseProtocolMap(
+				"Error parsing configuration property '%s': %q is not of the form LISTENER:PROTOCOL", key, e)
 		}
 		switch strings.ToUpper(protocol) {
 		case "PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL":
 		default:
-			return nil, s.errorAt(key, fmt.Sprintf("Invalid security protocol `%s` defined in %s", protocol, key))
+			return nil, s.refuseProtocolMap("Invalid security protocol `%s` defined in %s", protocol, key)
 		}
 		m[name] = strings.ToUpper(protocol)
 	}

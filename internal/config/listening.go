@@ -76,8 +76,9 @@ func notListening(err error) error {
 	reason := err.Error()
 	if e, ok := AsError(err); ok {
 		reason = e.Reason
+		err = e // the first of several
 	}
-	if !strings.HasPrefix(reason, "Invalid security protocol") && !strings.HasPrefix(reason, "Error parsing") {
+	if !errors.Is(err, errMalformedProtocolMap) {
 		reason = "requirement failed: " + reason
 	}
 	return &Invalid{Message: reason, Request: true}

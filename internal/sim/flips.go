@@ -203,18 +203,23 @@ var (
 	removedMetadata  = allowance{name: "moved damaged metadata away", perSeed: 0.015}
 )
 
+// namesFile reports whether an operator who reads err is led to a file or folder.
+func namesFile(err error, name string) bool {
+	return strings.Contains(err.Error(), name) // lint: this checks the message itself, whatever its wording
+}
+
 // fixRefusedStart does what the manual prescribes for an operator whose node refuses to run on a damaged meta.properties or metadata
 // log. It reports whether the node had such damage, and its error names the place.
 func (n *node) fixRefusedStart(err error) bool {
 	switch {
-	case n.identityFlipped && strings.Contains(err.Error(), checkpoint.MetaFile):
+	case n.identityFlipped && namesFile(err, checkpoint.MetaFile):
 		n.w.countAct(restoredIdentity, err)
 		n.identityFlipped = false
 		n.w.must(n.writeIdentity(logDir, dirOf(n.id)))
 		for _, v := range n.volumes {
 			n.w.must(n.writeIdentity(v.path, v.id))
 		}
-	case n.metadataFlipped && strings.Contains(err.Error(), metalog.PartitionDir):
+	case n.metadataFlipped && namesFile(err, metalog.PartitionDir):
 		n.w.countAct(removedMetadata, err)
 		n.metadataFlipped = false
 		n.w.must(n.disk.RemoveAll(path.Join(logDir, metalog.PartitionDir)))

@@ -7,7 +7,6 @@ import (
 	"io"
 	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
 	"weir/internal/base/clock"
@@ -273,7 +272,7 @@ func (n *node) exitedCleanly() bool {
 	}
 	return !n.partFailed && !slices.ContainsFunc(steps, func(err error) bool {
 		excused := n.faulty || n.diskTrouble() || storage.Transient(err) || n.metDamage(err)
-		return !excused || strings.Contains(err.Error(), metalog.PartitionDir)
+		return !excused || namesFile(err, metalog.PartitionDir)
 	})
 }
 

@@ -3,7 +3,6 @@ package sim
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"weir/internal/storage/salvage"
@@ -79,5 +78,7 @@ func (n *node) waitsToReplace() bool {
 		return false
 	}
 	report, err := n.replicas.Damage()
-	return err == nil && strings.Contains(fmt.Sprint(report), "is not tried again before")
+	return err == nil && slices.ContainsFunc(report.Segments, func(d salvage.DamagedSegment) bool {
+		return d.Postponed
+	})
 }

@@ -58,7 +58,8 @@ func (c *Consumer) PollRecords(ctx context.Context, most int) kgo.Fetches {
 			c.hintGroupType()
 		case p.Err == nil || !recoverable(p.Err):
 		case lacksCoordinator(p.Err):
-			c.waits.hint("waiting for the group's coordinator, which is not available; weir doctor shows why")
+			c.waits.hint("waiting for the group's coordinator, which is not available%s",
+				c.waits.referToDoctor("shows why"))
 		default:
 			c.waits.hint("%v; going on", p.Err)
 		}

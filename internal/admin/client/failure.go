@@ -104,8 +104,8 @@ func (c *Client) connectionHint(err error) string {
 	case errors.Is(err, errNoController):
 		return err.Error()
 	case errors.Is(err, syscall.ECONNREFUSED) && served && !isBootstrapDown(err):
-		return c.waits.formatHint("nothing listens on %s (connection refused), where the cluster sent this request: "+
-			"that node is down or its advertised.listeners is wrong; weir doctor shows more", address)
+		return fmt.Sprintf("nothing listens on %s (connection refused), where the cluster sent this request: "+
+			"that node is down or its advertised.listeners is wrong%s", address, c.waits.referToDoctor("shows more"))
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return fmt.Sprintf("nothing listens on %s (connection refused): is the node running, and is this its address?", address)
 	case closed && served:

@@ -93,9 +93,9 @@ func (c *Client) retry(ctx context.Context, call string, node int32, req kmsg.Re
 			break
 		}
 		if time.Since(start) >= hintDelay && isCoordinatorChange(cause) {
-			c.waits.hint("waiting for a coordinator (%v); weir doctor shows why", c.Explain(call, cause))
+			c.waits.hint("waiting for a coordinator (%v)%s", c.Explain(call, cause), c.waits.referToDoctor("shows why"))
 		} else if time.Since(start) >= hintDelay {
-			c.waits.hint("retrying a %s request (%v); weir doctor shows why", delivery.key.Name(), cause)
+			c.waits.hint("retrying a %s request (%v)%s", delivery.key.Name(), cause, c.waits.referToDoctor("shows why"))
 		}
 		if wasSent() && isTimeout(cause) {
 			c.waits.hint("sending the %s request again (%v); the first attempt may also take effect", delivery.key.Name(), cause)

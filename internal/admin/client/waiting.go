@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -53,19 +52,18 @@ func newWaitReporter(e *cli.Env, props Properties) *waitReporter {
 	}
 }
 
-// formatHint leaves out a closing reference to the doctor if the doctor is the tool that prints the hint.
-func (w *waitReporter) formatHint(format string, args ...any) string {
-	text := fmt.Sprintf(format, args...)
+// referToDoctor returns the end of a hint, or "" if the doctor is the tool that prints it.
+func (w *waitReporter) referToDoctor(what string) string {
 	if w.doctor {
-		text, _, _ = strings.Cut(text, "; weir doctor ")
+		return ""
 	}
-	return text
+	return "; weir doctor " + what
 }
 
 func (w *waitReporter) hint(format string, args ...any) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if text := w.formatHint(format, args...); w.env != nil && !w.closed && !w.printed[text] {
+	if text := fmt.Sprintf(format, args...); w.env != nil && !w.closed && !w.printed[text] {
 		w.printed[text] = true
 		w.env.Hint("%s", text)
 	}
@@ -78,7 +76,7 @@ func (w *waitReporter) hintSilence(address string) {
 // hintMisrouted runs when a broker refuses a connection that was meant for another, which the library reports only as a dead
 // connection. Returning the error keeps the seeds.
 func (w *waitReporter) hintMisrouted() ([]string, error) {
-	w.hint("the advertised address of a broker leads to another node; weir doctor shows which")
+	w.hint("the advertised address of a broker leads to another node%s", w.referToDoctor("shows which"))
 	return nil, kerr.RebootstrapRequired
 }
 
@@ -89,7 +87,8 @@ func (w *waitReporter) hintRequest(kind requestKind) {
 	case kmsg.JoinGroup, kmsg.SyncGroup:
 		w.hint("waiting for the group to rebalance; a member that was killed delays this until its session times out")
 	default:
-		w.hint("waiting for the response of %s to a %s request; weir doctor examines the cluster", address, kind.key.Name())
+		w.hint("waiting for the response of %s to a %s request%s",
+			address, kind.key.Name(), w.referToDoctor("examines the cluster"))
 	}
 }
 
@@ -180,8 +179,8 @@ func (c *Client) hintTopic(ctx context.Context, topic string) {
 		}
 	}
 	if offline != nil {
-		c.waits.hint("%d of the %d partitions of %s have no leader, first %[3]s-%d; weir doctor shows why",
-			len(offline), len(t.Partitions), topic, slices.Min(offline))
+		c.waits.hint("%d of the %d partitions of %s have no leader, first %[3]s-%d%s",
+			len(offline), len(t.Partitions), topic, slices.Min(offline), c.waits.referToDoctor("shows why"))
 	}
 }
 

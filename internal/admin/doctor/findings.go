@@ -31,6 +31,8 @@ type Finding struct {
 	Nodes []int32
 	// Imminent is set if clients do not suffer yet, whatever the severity.
 	Imminent bool
+
+	incomplete bool // a part of the cluster was not examined
 }
 
 // Cure is a way to mend a finding.
@@ -54,8 +56,6 @@ func arrange(found []Finding) []Finding {
 	return found
 }
 
-const incompleteTitle = "the examination is incomplete, so faults may have been missed"
-
 // incomplete keeps a cluster from passing for healthy when a part of it could not be read.
 func incomplete(c *Cluster) []Finding {
 	if len(c.Unread) == 0 {
@@ -78,10 +78,12 @@ func incomplete(c *Cluster) []Finding {
 	}
 	return []Finding{{
 		Severity: Risk,
-		Title:    incompleteTitle,
+		Title:    "the examination is incomplete, so faults may have been missed",
 		Nodes:    nodes,
 		Why:      "not examined: " + some(c.Unread),
 		Cures:    []Cure{{What: cure}},
+
+		incomplete: true,
 	}}
 }
 

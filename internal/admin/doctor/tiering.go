@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"weir/internal/admin"
@@ -140,7 +139,7 @@ func (c *Cluster) shortenLocalRetention(t *Topic) []Cure {
 // adviseOnKeptObjects handles the deletions that a restored cluster postpones. It reports false once they are allowed.
 func adviseOnKeptObjects(c *Cluster, n Notice, f *Finding) bool {
 	const key = "weir.remote.storage.keep.objects"
-	if !strings.Contains(n.Details["err"], key) {
+	if n.Details["setting"] != key {
 		return true
 	}
 	f.Cures[0].What = "once the old cluster is permanently gone, set " + key + "=false for the whole cluster"

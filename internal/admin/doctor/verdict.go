@@ -69,7 +69,7 @@ func orderFixes(fixes []Cure) []Cure {
 // Unhealthy reports whether a finding fails a health check: clients suffer, a node or a replica is out of service, or a part of the
 // cluster is unknown. A risky setting does not, because scripts wait for health between restarts.
 func (f Finding) Unhealthy() bool {
-	return f.Severity == Broken && !f.Imminent || len(f.Nodes) > 0 || f.Title == incompleteTitle
+	return f.Severity == Broken && !f.Imminent || len(f.Nodes) > 0 || f.incomplete
 }
 
 // unexplained keeps a cluster from passing for healthy when a partition has a fault that no check has a cause for.

@@ -7,7 +7,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -71,6 +70,14 @@ type Port struct {
 	requests, refused, failed atomic.Int64
 }
 
+// BindError is a failure to open the registry's socket.
+type BindError struct{ Err error }
+
+func (e *BindError) Error() string { return config.KeyRegistryListener + ": " + e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e *BindError) Unwrap() error { return e.Err }
+
 // Bind opens the socket. It accepts no connection before Serve.
 func Bind(o Options) (*Port, error) {
 	chosen, err := o.Choice.Choose(o.Listeners.ClientListeners())
@@ -79,7 +86,7 @@ func Bind(o Options) (*Port, error) {
 	}
 	socket, err := net.Listen("tcp", o.Address.String())
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", config.KeyRegistryListener, err)
+		return nil, &BindError{Err: err}
 	}
 	p := &Port{o: o, logins: newLogins(o.Limits, o.Logger)}
 	p.listener.Store(&chosen.Name)

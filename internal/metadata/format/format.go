@@ -74,6 +74,8 @@ type Options struct {
 	// Print is told each line that kafka-storage prints to its standard output; Warn is told lines for standard error.
 	// Either may be nil.
 	Print, Warn func(line string)
+	// PrintRecords, unless nil, gets the line with Java's form of the first records instead of Print.
+	PrintRecords func(line string)
 }
 
 // Refusal is a request that cannot be followed. Its text is that of Apache Kafka.
@@ -87,6 +89,9 @@ func refuse(format string, args ...any) error { return Refusal(fmt.Sprintf(forma
 func Format(o Options) error {
 	if o.Print == nil {
 		o.Print = func(string) {}
+	}
+	if o.PrintRecords == nil {
+		o.PrintRecords = o.Print
 	}
 	if o.Warn == nil {
 		o.Warn = func(string) {}
@@ -118,7 +123,7 @@ func Format(o Options) error {
 		return nil
 	}
 	recs := o.bootstrap(release, levels)
-	o.Print(describe(recs, release))
+	o.PrintRecords(describe(recs, release))
 	o.assignIDs(dirs)
 	for _, d := range todo {
 		if err := o.write(d, release, recs); err != nil {

@@ -41,7 +41,18 @@ type InvalidRecordError struct {
 	Code         int16
 	Message      string
 	RecordErrors []RecordError
+
+	cause error
 }
+
+// The causes of an InvalidRecordError that its code does not tell apart.
+var (
+	ErrRecordTooLarge = errors.New("a record exceeds max.decompressed.message.bytes")
+	ErrMissingKey     = errors.New("a record for a compacted topic has no key")
+)
+
+// Unwrap returns ErrRecordTooLarge, ErrMissingKey or nil.
+func (e *InvalidRecordError) Unwrap() error { return e.cause }
 
 func (e *InvalidRecordError) Error() string { return e.Message }
 

@@ -145,9 +145,6 @@ func (p *Policy) tooLarge(size int) *InvalidRecordError {
 		"The record batch size in the append to %s is %d bytes which exceeds the maximum configured value of %d).", p.where(), size, p.MaxBatch)}
 }
 
-// RecordTooLarge begins the message of the error for a record above Policy.MaxDecompressed.
-const RecordTooLarge = "Record too large"
-
 // validator is the walk over the records of one batch or message set.
 type validator struct {
 	b         Batch // nil for message sets
@@ -272,8 +269,10 @@ func (v *validator) checkSize(size int) error {
 	if size <= v.maxRecord {
 		return nil
 	}
-	return invalid("%s: %d bytes after decompression exceed max.decompressed.message.bytes=%d in topic partition %s",
-		RecordTooLarge, size, v.maxRecord, v.p.where())
+	err := invalid("Record too large: %d bytes after decompression exceed max.decompressed.message.bytes=%d "+
+		"in topic partition %s", size, v.maxRecord, v.p.where())
+	err.cause = ErrRecordTooLarge
+	return err
 }
 
 // check applies the topic's rules to one record.
@@ -324,6 +323,7 @@ func (v *validator) refused() error {
 	}
 	err := invalid("One or more records have been rejected due to %d record errors in total, and only showing the first three errors at most: [%s]", v.badTotal, strings.Join(text, ", "))
 	err.RecordErrors = slices.Clip(v.bad)
+	err.cause = ErrMissingKey // the other rules for single records are about timestamps
 	return err
 }
 

@@ -247,6 +247,7 @@ func (m *Repairer) publishDamage() {
 				list = append(list, salvage.DamagedSegment{
 					Topic: r.Topic(), Partition: r.ID(), File: filepath.Join(d.Dir, d.File), Offset: d.Offset,
 					Leads: r.Status().Leading, State: fmt.Sprintf("%.1000s", s.state.Error()),
+					Postponed: errors.Is(s.state, errPostponed),
 				})
 			}
 		}

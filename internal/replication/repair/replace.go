@@ -20,6 +20,8 @@ const (
 	replacePause, replacedPause = time.Minute, time.Hour
 )
 
+var errPostponed = errors.New("fetching the whole log is not tried again")
+
 // replaceLog has a log that cannot be patched set aside, so that all of it is fetched again. A part would not do: another replica
 // may have compacted away the tombstones and markers that belong to the records which would stay. The witness, an in-sync
 // replica, must first show that it can serve everything.
@@ -30,7 +32,7 @@ func (m *Repairer) replaceLog(ctx context.Context, job *job, d *storage.Damage, 
 	}
 	id := image.PartitionID{Topic: r.TopicID(), Partition: r.ID()}
 	if next := m.replaced[id]; m.o.Clock.Now().Before(next) {
-		return fmt.Errorf("%w; fetching the whole log is not tried again before %s", storage.ErrNoFit, next.Format(time.RFC3339))
+		return fmt.Errorf("%w; %w before %s", storage.ErrNoFit, errPostponed, next.Format(time.RFC3339))
 	}
 	m.replaced[id] = m.after(replacePause)
 	if err := m.readWhole(ctx, job, witness); err != nil {
@@ -42,8 +44,8 @@ func (m *Repairer) replaceLog(ctx context.Context, job *job, d *storage.Damage, 
 	host.BeginReplacement(r, witness, d.CorruptError)
 	m.await(ctx, func() bool { return !host.IsOpen(r) })
 	if host.CancelReplacement(r); host.IsOpen(r) {
-		return fmt.Errorf("the controller still counts on this replica; fetching the whole log is not tried again before %s",
-			m.replaced[id].Format(time.RFC3339))
+		return fmt.Errorf("the controller still counts on this replica; %w before %s",
+			errPostponed, m.replaced[id].Format(time.RFC3339))
 	}
 	m.replaced[id] = m.after(replacedPause)
 	return nil

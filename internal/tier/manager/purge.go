@@ -3,6 +3,7 @@ package manager
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -171,7 +172,11 @@ func (m *Manager) purge(ctx context.Context, j *job) error {
 	m.count(j, func(a *tier.Activity) { a.Deletes += int64(done) })
 	if err != nil && j.ctx.Err() == nil {
 		m.count(j, func(a *tier.Activity) { a.Deletes, a.DeleteErrors = a.Deletes+1, a.DeleteErrors+1 })
-		notice.Report(m.o.Logger, notice.RemoteDeleteFailed, j.name.Topic, "partition", j.name.Index, "segment", due[done].StartOffset, "err", err)
+		details := []any{"partition", j.name.Index, "segment", due[done].StartOffset, "err", err}
+		if errors.Is(err, errObjectsKept) {
+			details = append(details, "setting", KeyKeepObjects)
+		}
+		notice.Report(m.o.Logger, notice.RemoteDeleteFailed, j.name.Topic, details...)
 		m.suspectStore(ctx)
 	}
 	if done == 0 {

@@ -144,8 +144,9 @@ func (j *job) format() error {
 	o := format.Options{
 		FS: j.fs, NowMs: j.now().UnixMilli(), Rand: j.rand, ClusterID: j.Value("cluster-id"), NodeID: node.NodeID,
 		LogDirs: node.LogDirs, MetadataDir: node.MetadataDir, IgnoreFormatted: j.Has("ignore-formatted"),
-		Print: j.printProgress,
-		Warn:  func(line string) { fmt.Fprintln(j.Stderr, line) },
+		Print:        func(line string) { fmt.Fprintln(j.Stdout, line) },
+		PrintRecords: func(line string) { fmt.Fprintln(j.KafkaOnly().Stdout, line) },
+		Warn:         func(line string) { fmt.Fprintln(j.Stderr, line) },
 	}
 	if j.Has("release-version") {
 		r, err := format.ParseRelease(j.Value("release-version"), false)
@@ -196,14 +197,6 @@ func (j *job) suggestOwner(node *config.Node) {
 	}
 	j.Hint("format as the user who runs the node and owns its directories; to give them to the user weir: "+
 		"sudo install -d -m 750 -o weir -g weir %s", strings.Join(dirs, " "))
-}
-
-func (j *job) printProgress(line string) {
-	out := j.Env
-	if strings.HasPrefix(line, "Bootstrap metadata: ") { // Java's toString of the first records
-		out = j.KafkaOnly()
-	}
-	fmt.Fprintln(out.Stdout, line)
 }
 
 // parseFeatures reads NAME=LEVEL arguments; the last one of a name counts.

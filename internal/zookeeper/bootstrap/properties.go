@@ -23,7 +23,7 @@ const (
 	// controllerPortOffset makes 2888, ZooKeeper's usual quorum port, of 2181.
 	controllerPortOffset = 707
 	maxPort              = 65535
-	keyControllerPort    = "weir.controller.port"
+	keyControllerPort    = "weir.controller.port" // lint: a setting of zookeeper.properties
 )
 
 // Ensemble is a controller described by zookeeper.properties.

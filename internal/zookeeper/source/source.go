@@ -123,6 +123,7 @@ func (s *Session) Close() { s.close() }
 
 func explain(err error) error {
 	const sessionRequiresLogin = "-124" // the library has no name for this code
+	// lint: the client library has no error value for this code
 	if errors.Is(err, zk.ErrNoAuth) || strings.HasSuffix(err.Error(), sessionRequiresLogin) {
 		return errors.New("ZooKeeper denies access; run this command with the broker's KAFKA_OPTS, which name its JAAS file")
 	}
