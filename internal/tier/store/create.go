@@ -20,7 +20,7 @@ func (d *Directory) Create(ctx context.Context, key string, data []byte) error {
 		return classify(err)
 	}
 	if !exists {
-		_, err = d.write(ctx, key, bytes.NewReader(data)) // in one piece, where Put would copy small ones
+		_, err = d.write(ctx, key, bytes.NewReader(data)) // Put would copy the data through a buffer
 		return err
 	}
 	// The caller may rely on the object, whose writer may have been killed before it synced the name.

@@ -67,7 +67,7 @@ func (d *Directory) write(ctx context.Context, key string, body io.Reader) (int6
 	if err != nil {
 		return 0, classify(err)
 	}
-	size, err := io.Copy(io.NewOffsetWriter(f, 0), body)
+	size, err := io.Copy(splittingWriter{io.NewOffsetWriter(f, 0)}, body)
 	if err == nil {
 		err = f.Sync()
 	}
@@ -103,6 +103,23 @@ func (d *Directory) create(name string) (f vfs.File, err error) {
 		}
 	}
 	return f, err
+}
+
+// splittingWriter avoids writes of megabytes. Linux may cache those in huge pages, which are slow to get in a
+// virtual machine that returns its free memory to the host.
+type splittingWriter struct{ w io.Writer }
+
+func (s splittingWriter) Write(data []byte) (int, error) {
+	const maxBytes = 256 << 10
+	written := 0
+	for piece := range slices.Chunk(data, maxBytes) {
+		n, err := s.w.Write(piece)
+		written += n
+		if err != nil {
+			return written, err
+		}
+	}
+	return written, nil
 }
 
 type cancellable struct {
