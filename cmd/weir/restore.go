@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,7 +35,7 @@ and the offsets of groups are not restored. To practise while the old cluster ru
 See docs/operate/recovery.md, "Restore from the bucket".`
 
 const restoreExamples = `  weir restore --from /mnt/backup -b localhost:9092 --topic orders --execute
-  weir restore --from /mnt/backup -b localhost:9092 --topic orders --finish
+  weir restore -b localhost:9092 --finish
   weir restore --from /mnt/backup -c server.properties --execute
   weir restore --from s3://backups/prod -c server.properties --brokers 1,2,3
   weir restore -c server.properties --rehearse --execute
@@ -62,7 +63,7 @@ func restoreCommand() *cobra.Command {
 			if cmd.Flags().Changed("from") && os.Getenv("GOGC") == "" {
 				debug.SetGCPercent(20) // most of the heap is buffers, which are cheap to collect
 			}
-			if cmd.Flags().Changed("from") && !cmd.Flags().Changed("config") {
+			if (cmd.Flags().Changed("from") || r.live.Finish) && !cmd.Flags().Changed("config") {
 				return r.runLive(cmd)
 			}
 			if err := refuseLiveFlags(cmd); err != nil {
@@ -83,7 +84,8 @@ func (r *restoreFlags) register(cmd *cobra.Command) {
 	f := cmd.Flags()
 	b := &r.backup
 	f.StringVar(&b.URL, "from", "", "the backup: s3://bucket/prefix, or a directory")
-	f.StringVar(&b.At, "at", "", "restore the newest point at or before this time (default: the newest of all)")
+	f.StringVar(&b.At, "at", "",
+		"restore the newest point at or before this time, in UTC if it has no zone (default: the newest of all)")
 	f.Int64Var(&b.Point, "point", 0, "restore the point with this number, as weir backup list shows it")
 	f.StringVar(&b.StoreConfig, "store-config", "", "a file with the backup's rsm.config. keys, as for weir backup")
 	f.StringSliceVar(&b.Brokers, "brokers", nil,
@@ -100,7 +102,7 @@ func (r *restoreFlags) register(cmd *cobra.Command) {
 	f.StringSliceVar(&o.Histories, "history", nil, "where a partition has several histories, restore this one: an id, or newest (repeatable)")
 	f.BoolVar(&o.AllowGaps, "allow-gaps", false, "continue although records are missing or damaged")
 	f.BoolVar(&o.Force, "force", false, "continue although the old cluster used the store in the last 15 minutes, "+
-		"or although the cluster of -b is not new")
+		"the cluster of -b is not new, or a topic to --finish is protected")
 }
 
 // refuseFlags fails if one of some flags was given. The reason follows the flag's name.
@@ -113,6 +115,16 @@ func refuseFlags(cmd *cobra.Command, reason string, names ...string) error {
 	return nil
 }
 
+// checkChoice keeps an unset shell variable from choosing all topics, or the newest point.
+func (r *restoreFlags) checkChoice(cmd *cobra.Command) error {
+	for flag, names := range map[string][]string{"topic": r.options.Topics, "exclude": r.options.Exclude} {
+		if cmd.Flags().Changed(flag) && len(names) == 0 {
+			return fmt.Errorf("--%s is empty", flag)
+		}
+	}
+	return cmp.Or(checkPointFlag(cmd, r.backup.Point), rejectEmptyFlags(cmd, nil))
+}
+
 func (r *restoreFlags) runFromBackup(cmd *cobra.Command) error {
 	const reason = "is for a restore from tiered storage, and cannot be used with --from"
 	if err := refuseFlags(cmd, reason, "rehearse", "history", "force"); err != nil {
@@ -121,7 +133,7 @@ func (r *restoreFlags) runFromBackup(cmd *cobra.Command) error {
 	if err := refuseFlags(cmd, reason+"; name the new brokers with --brokers", "replicas"); err != nil {
 		return err
 	}
-	if err := checkPointFlag(cmd, r.backup.Point); err != nil {
+	if err := r.checkChoice(cmd); err != nil {
 		return err
 	}
 	if err := r.readNode(); err != nil {

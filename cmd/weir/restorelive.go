@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 
 	"github.com/spf13/cobra"
 
@@ -27,25 +26,25 @@ func (r *restoreFlags) registerLive(cmd *cobra.Command) {
 	f.StringVar(&r.live.Advertise, "advertise", "",
 		"with -b: the `host:port` at which the brokers reach --listen, if it is forwarded")
 	f.BoolVar(&r.live.Finish, "finish", false,
-		"with -b: give restored topics their retention back, and groups their missing positions")
+		"with -b: give restored topics their retention back, and share groups their positions")
 }
 
 func refuseLiveFlags(cmd *cobra.Command) error {
-	return refuseFlags(cmd, "is for a restore into a running cluster, which needs --from and takes no -c",
+	return refuseFlags(cmd, "is for a restore into a running cluster, which needs --from or --finish, and takes no -c",
 		cli.BootstrapFlag, cli.ProfileFlag, cli.ConfigFlag, "as", "listen", "advertise", "finish")
 }
 
 func (r *restoreFlags) checkLive(cmd *cobra.Command) error {
-	if cmd.Flags().Changed("topic") && len(r.options.Topics) == 0 { // it must not come to mean all
-		return errors.New("--topic is empty")
+	combination := rejectTogether(cmd, "force", "topic")
+	if r.live.Finish {
+		combination = refuseFlags(cmd, "cannot be used with --finish, which needs only the cluster",
+			"from", "at", "point", "store-config", "as", "allow-gaps", "listen", "advertise")
 	}
 	return cmp.Or(
-		checkPointFlag(cmd, r.backup.Point),
-		rejectEmptyFlags(cmd, nil),
+		r.checkChoice(cmd),
 		refuseFlags(cmd, "is for a node that has never started; name its server.properties with -c",
 			"brokers", "override", "replicas", "rehearse", "history"),
-		rejectTogether(cmd, "finish", "listen", "advertise", "force"),
-		rejectTogether(cmd, "force", "topic"),
+		combination,
 	)
 }
 

@@ -75,6 +75,7 @@ func Known(ctx context.Context, c *client.Client, ps []client.Partition, at int6
 type Commit struct {
 	Offset      int64
 	LeaderEpoch int32 // -1: unknown
+	Metadata    string
 }
 
 // Committed are the offsets that a group has committed.
@@ -106,7 +107,8 @@ func commitsOf(g kmsg.OffsetFetchResponseGroup) (map[client.Partition]Commit, er
 				return nil, fmt.Errorf("%s-%d: %w", t.Topic, p.Partition, err)
 			}
 			if p.Offset >= 0 {
-				out[client.Partition{Topic: t.Topic, Partition: p.Partition}] = Commit{p.Offset, p.LeaderEpoch}
+				commit := Commit{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, Metadata: *cmp.Or(p.Metadata, new(""))}
+				out[client.Partition{Topic: t.Topic, Partition: p.Partition}] = commit
 			}
 		}
 	}

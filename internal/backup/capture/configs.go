@@ -89,6 +89,7 @@ func (r *run) describeTopics(ctx context.Context, topics []*topic) {
 }
 
 func (r *run) setTopicConfigs(t *topic, rows []configRow, version int16) {
+	t.LacksConfigs = false
 	t.Configs = map[string]string{}
 	t.Inherited = map[string]string{}
 	for _, row := range rows {

@@ -332,6 +332,22 @@ func TestOutages(t *testing.T) {
 		}
 		r.backUp("a=abcd g:a@1", "Offsets of groups")
 	})
+	runCase(t, "configs may no longer be read", func(r *rig) {
+		r.backUp("a=abcd")
+		r.create("b", "x")
+		r.after = func(_ string, res kmsg.Response) {
+			if res, ok := res.(*kmsg.DescribeConfigsResponse); ok {
+				for i := range res.Resources {
+					res.Resources[i].ErrorCode = kerr.TopicAuthorizationFailed.Code
+				}
+			}
+		}
+		r.backUp("a=abcd b=x")
+		topics := r.last.Point.Topics
+		if topics[0].LacksConfigs || !topics[1].LacksConfigs {
+			t.Errorf("only b should lack its configs: %+v", topics)
+		}
+	})
 	runCase(t, "one broker has stale metadata", func(r *rig) {
 		r.backUp("a=abcd")
 		r.create("b", "x")

@@ -184,6 +184,7 @@ func (r *run) updateTopic(name string, rows []*kmsg.MetadataResponseTopic, silen
 	}
 	if t == nil || t.deleted {
 		t = &topic{Topic: backup.Topic{Name: name, ID: id, Replicas: 1}, deleteRetention: math.MaxInt64}
+		t.LacksConfigs = true
 		t.grow(1)
 		r.topics[name] = t
 	}

@@ -35,12 +35,12 @@ func (s *session) execute(ctx context.Context) error {
 	if err != nil {
 		return s.explainFailure(ctx, context.Cause(serving))
 	}
-	s.Printf("\nRestored %s from point %d.\n", short.Count(len(s.targets), "topic"), s.point.Number)
+	s.Printf("\nRestored %s from point %d.\n", short.Count(len(s.plan.Topics), "topic"), s.point.Number)
 	s.Println("Restart the idempotent and transactional producers of these topics that were running before: " +
 		"they may get PRODUCER_FENCED here. Other topics are not affected.")
-	if slices.ContainsFunc(s.targets, func(t target) bool { return len(t.configs.Held) > 0 }) {
-		s.Printf("Retention is off, so that old records stay. Once the consumers have caught up, "+
-			"and before the backup's --keep removes this point, run:\n  %s\n", s.formatFinish())
+	if len(s.plan.Held) > 0 {
+		s.Printf("Retention is off, so that old records stay. Once the consumers have caught up, run:\n  %s\n",
+			s.formatFinish())
 	}
 	return nil
 }
@@ -53,8 +53,11 @@ func (s *session) runSteps(ctx context.Context, server *serve.Server, o serve.Op
 	if err := s.createTopics(ctx); err != nil {
 		return err
 	}
+	if err := s.retry(ctx, func() error { return s.commit(ctx, backupcli.HoldGroup, s.plan.Held) }); err != nil {
+		return fmt.Errorf("the topics' retention cannot be stored in group %s: %w", backupcli.HoldGroup, err)
+	}
 	// A consumer that starts too early then reads records twice at worst. A share group's start needs its records.
-	positions := selectPositions(s.point, s.targets)
+	positions := s.plan.Groups
 	consumers := slices.DeleteFunc(slices.Clone(positions), func(g backup.Group) bool { return g.Share })
 	if _, err := s.setPositions(ctx, consumers); err != nil {
 		return err

@@ -5,42 +5,23 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/backup"
 	"weir/internal/base/clock"
 	"weir/internal/cli"
+	"weir/internal/tool/internal/backupcli"
 )
-
-// selectPositions returns the groups' offsets in some topics, under the names that those get.
-func selectPositions(p *backup.Point, targets []target) (groups []backup.Group) {
-	bySource := map[string][]target{}
-	for _, t := range targets {
-		bySource[t.source.Name] = append(bySource[t.source.Name], t)
-	}
-	for _, g := range p.Groups {
-		selected := backup.Group{ID: g.ID, Share: g.Share}
-		for _, o := range g.Offsets {
-			for _, t := range bySource[o.Topic] {
-				o.Topic = t.name
-				// Below the start, a consumer might reset to the end.
-				o.Offset = max(o.Offset, t.source.Logs[o.Partition].Start)
-				selected.Offsets = append(selected.Offsets, o)
-			}
-		}
-		if len(selected.Offsets) > 0 {
-			groups = append(groups, selected)
-		}
-	}
-	return groups
-}
 
 // groupState compares a group of the point with the cluster's.
 type groupState struct {
@@ -50,6 +31,8 @@ type groupState struct {
 	hasMembers bool
 	err        error
 }
+
+func (g groupState) isSettable() bool { return len(g.missing) > 0 && !g.hasMembers }
 
 func (s *session) compareGroups(ctx context.Context, groups []backup.Group) ([]groupState, error) {
 	if len(groups) == 0 {
@@ -132,7 +115,7 @@ func (s *session) setPositions(ctx context.Context, groups []backup.Group) ([]gr
 }
 
 func (s *session) storeMissing(ctx context.Context, g *groupState) {
-	if g.err != nil || g.hasMembers || len(g.missing) == 0 {
+	if g.err != nil || !g.isSettable() {
 		return
 	}
 	if g.Share {
@@ -153,21 +136,37 @@ func (s *session) storeMissing(ctx context.Context, g *groupState) {
 	}
 }
 
+// limitCommitVersion chooses the last version of OffsetCommit that can say when an offset expires.
+func limitCommitVersion() kgo.Opt {
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(kmsg.OffsetCommit.Int16(), 4)
+	return kgo.MaxVersions(versions)
+}
+
 // commit keeps the offsets' metadata, in which Kafka Streams stores its stream time.
 func (s *session) commit(ctx context.Context, id string, offsets []backup.Offset) error {
 	const perRequest = 200 // so many fit into one batch, even with the longest metadata
 	for some := range slices.Chunk(offsets, perRequest) {
 		rows := map[string][]kmsg.OffsetCommitRequestTopicPartition{}
 		for _, o := range some {
+			if backupcli.IsRestoreGroup(id) {
+				t := s.view.Topic(o.Topic)
+				if t == nil {
+					return fmt.Errorf("topic %s is not listed", o.Topic)
+				}
+				o.Metadata = backupcli.BindToTopic(o.Metadata, t.ID)
+			}
 			rows[o.Topic] = append(rows[o.Topic], kmsg.OffsetCommitRequestTopicPartition{
 				Partition: o.Partition, Offset: o.Offset, Metadata: &o.Metadata, Timestamp: -1, LeaderEpoch: -1,
 			})
 		}
 		req := kmsg.NewPtrOffsetCommitRequest()
 		req.Group = id
+		if backupcli.IsRestoreGroup(id) {
+			req.RetentionTimeMillis = math.MaxInt64 / 2 // the coordinator adds the time
+		}
 		for name, partitions := range rows {
-			topic := kmsg.OffsetCommitRequestTopic{Topic: name, TopicID: s.view.Topic(name).ID, Partitions: partitions}
-			req.Topics = append(req.Topics, topic)
+			req.Topics = append(req.Topics, kmsg.OffsetCommitRequestTopic{Topic: name, Partitions: partitions})
 		}
 		resp, err := client.Send[*kmsg.OffsetCommitResponse](ctx, s.client, "alterConsumerGroupOffsets", req)
 		if err != nil {
@@ -186,26 +185,25 @@ func (s *session) commit(ctx context.Context, id string, offsets []backup.Offset
 }
 
 // completePositions sets the positions that topics of an earlier restore still lack, or previews that.
-// It returns those positions.
-func (s *session) completePositions(ctx context.Context, groups []backup.Group) ([]backup.Group, error) {
-	states, err := s.compareGroups(ctx, groups)
+func (s *session) completePositions(ctx context.Context) error {
+	states, err := s.compareGroups(ctx, s.plan.Groups)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	var settable []backup.Group
 	for i, g := range states {
 		states[i].passed = nil // its consumers have read on since
-		if len(g.missing) > 0 && !g.hasMembers {
+		if g.isSettable() {
 			settable = append(settable, backup.Group{ID: g.ID, Share: g.Share, Offsets: g.missing})
 		}
 	}
 	s.printGroups(states)
 	if !s.o.Execute {
-		return settable, nil
+		return nil
 	}
 	states, err = s.setPositions(ctx, settable)
 	s.reportGroups(states)
-	return settable, err
+	return err
 }
 
 // reportGroups says what setPositions has left undone.

@@ -24,8 +24,8 @@ func (s *session) listen(ctx context.Context) (net.Listener, serve.Options, erro
 	o := serve.Options{
 		Repository: s.repository, ClusterID: nameSource(s.point.Summary), Topics: map[string]*backup.Topic{},
 	}
-	for _, t := range s.targets {
-		o.Topics[t.name] = t.source
+	for _, t := range s.plan.Topics {
+		o.Topics[t.Name] = t.Source
 	}
 	local, err := s.findLocalHost(ctx)
 	if err != nil {
@@ -77,10 +77,11 @@ func chooseAdvertised(flag string, bound *net.TCPAddr, local string) (string, in
 }
 
 // selectNames returns the link's pattern. From then on, clients no longer create these topics automatically.
+// A wider pattern holds up no others, because a link reserves only the names that its source has.
 func (s *session) selectNames() string {
 	var names []string
-	for _, t := range s.targets {
-		names = append(names, regexp.QuoteMeta(t.name))
+	for _, t := range s.plan.Topics {
+		names = append(names, regexp.QuoteMeta(t.Name))
 	}
 	const maxBytes = 4096
 	if pattern := strings.Join(names, "|"); len(pattern) <= maxBytes {

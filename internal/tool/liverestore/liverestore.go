@@ -3,19 +3,20 @@
 //
 //	point.go     which point is meant
 //	plan.go      the topics, the refusals and the preview
+//	defaults.go  what topics inherit in the cluster
 //	schemas.go   whether the cluster has the point's schemas
 //	execute.go   the order of the steps
 //	link.go      the listener and the link
 //	topics.go    creates, fills and opens the topics
 //	groups.go    the groups' positions
 //	settings.go  settings, quotas and ACLs
-//	finish.go    --finish
+//	finish.go    --finish, and what it does for share groups
+//	retention.go gives topics their retention back
 package liverestore
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 
@@ -87,8 +88,8 @@ type session struct {
 	link       string
 	address    string // of the listener, as the link has it
 
-	point   *backup.Point
-	targets []target
+	point *backup.Point
+	plan  *backupcli.Plan
 	// refused has what the cluster did not accept, and what is not worth keeping the topics from their applications.
 	refused []error
 }
@@ -98,23 +99,13 @@ func Run(ctx context.Context, e *cli.Env, o Options) error {
 	if err := o.check(); err != nil {
 		return err
 	}
-	repository, err := backupcli.Open(ctx, e, o.FS, backupcli.Place{URL: o.From, StoreConfig: o.StoreConfig})
-	if err != nil {
-		return err
-	}
-	c, err := client.Connect(o.Cluster)
+	c, err := client.Connect(o.Cluster, limitCommitVersion())
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	s := &session{Env: e, o: o, repository: repository, client: c, link: nameLink(o)}
+	s := &session{Env: e, o: o, client: c, link: nameLink(o)}
 	s.reader = admin.MirrorReader(c, reportWait)
-	if err := s.readCluster(ctx); err != nil {
-		return err
-	}
-	if err := s.choosePoint(ctx); err != nil {
-		return err
-	}
 	if o.Finish {
 		err = s.finish(ctx)
 	} else {
@@ -130,10 +121,6 @@ func Run(ctx context.Context, e *cli.Env, o Options) error {
 }
 
 func (s *session) readCluster(ctx context.Context) (err error) {
-	if s.o.Finish { // which needs no link, and so works with Apache Kafka
-		s.view, err = s.reader.ReadSource(ctx)
-		return err
-	}
 	s.view, err = s.reader.Read(ctx)
 	if errors.Is(err, survey.ErrUnsupported) || (err == nil && len(s.view.Unable()) > 0) {
 		return withHint(errors.New("this cluster has brokers of Apache Kafka or of an older Weir, "+
@@ -195,14 +182,13 @@ func withHint(err error, hint string) error {
 
 // formatFinish returns the command that gives the restored topics their retention back.
 func (s *session) formatFinish() string {
-	command := fmt.Sprintf("weir restore --from %s %s --point %d --finish",
-		cli.Quote(s.o.From), s.o.Cluster.Flags(), s.point.Number)
-	for _, flag := range [][2]string{
-		{"store-config", s.o.StoreConfig}, {"topic", strings.Join(s.o.Topics, ",")}, {"as", s.o.As},
-	} {
-		if flag[1] != "" {
-			command += " --" + flag[0] + " " + cli.Quote(flag[1])
-		}
+	command := "weir restore " + s.o.Cluster.Flags() + " --finish"
+	if s.o.isWhole() {
+		return command
 	}
-	return command
+	var names []string
+	for _, o := range s.plan.Held {
+		names = append(names, o.Topic)
+	}
+	return command + " --topic " + strings.Join(names, ",")
 }

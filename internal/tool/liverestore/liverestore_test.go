@@ -13,6 +13,7 @@ import (
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/cutover"
 	"weir/internal/mirror/survey"
+	"weir/internal/tool/internal/backupcli"
 )
 
 func TestOnlyThePointsOffsetsCompleteAPartition(t *testing.T) {
@@ -52,7 +53,7 @@ func TestAFailoverNeverSeesAShortTopicAsDone(t *testing.T) {
 	for end, stops := range map[int64]bool{1: true, 2: false} {
 		ctx, stop := context.WithCancelCause(t.Context())
 		topic := survey.Topic{Name: "t", Partitions: []survey.Partition{{Status: &mirror.Status{Done: true, End: end}}}}
-		_, err := guardedCluster{fixedCluster{topic: topic}, target{name: "t", source: source}, stop}.Read(ctx)
+		_, err := guardedCluster{fixedCluster{topic: topic}, target{Name: "t", Source: source}, stop}.Read(ctx)
 		if (err != nil) != stops || (ctx.Err() != nil) != stops {
 			t.Errorf("at offset %d: %v, %v", end, err, ctx.Err())
 		}
@@ -92,6 +93,24 @@ func TestOnlyADateChoosesTheSamePointAgain(t *testing.T) {
 	for text, want := range map[string]bool{"": false, "15m": false, "2026-01-31T14:00:00Z": true} {
 		if isFixedTime(text) != want {
 			t.Errorf("%q: want %v", text, want)
+		}
+	}
+}
+
+func TestADefaultMustHoldOnEveryBroker(t *testing.T) {
+	c := backupcli.Cluster{Defaults: map[string]string{}}
+	for _, next := range []struct {
+		broker client.ConfigValues
+		want   string
+	}{
+		{client.ConfigValues{"log.retention.hours": "1"}, "3600000"},
+		{client.ConfigValues{"log.retention.hours": "168", "log.retention.minutes": "60"}, "3600000"},
+		{client.ConfigValues{"log.retention.hours": "1", "log.retention.ms": "5"}, ""},
+		{client.ConfigValues{"log.retention.hours": "1"}, ""},
+	} {
+		addDefaults(&c, next.broker)
+		if got := c.Defaults[backupcli.KeyAge]; got != next.want {
+			t.Errorf("after %+v: %q", next, got)
 		}
 	}
 }

@@ -10,31 +10,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/admin"
-	"weir/internal/admin/client"
-	"weir/internal/backup"
 	"weir/internal/cli"
-	"weir/internal/config"
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/survey"
 	"weir/internal/tool/internal/backupcli"
 )
 
-// target is a topic of the point as the cluster is to get it.
-type target struct {
-	name     string
-	source   *backup.Topic
-	replicas int
-	configs  backupcli.Configs
-}
+type target = backupcli.Topic
 
 // findCopy returns the cluster's topic if a restore of this point has created it for the target.
 func (s *session) findCopy(t target) *survey.Topic {
-	found := s.view.Topic(t.name)
+	found := s.view.Topic(t.Name)
 	if found == nil || found.Mirror == nil {
 		return nil
 	}
 	m := found.Mirror
-	isSame := m.SourceID == t.source.ID && m.SourceClusterID == nameSource(s.point.Summary)
+	isSame := m.SourceID == t.Source.ID && m.SourceClusterID == nameSource(s.point.Summary)
 	if !isSame || (m.Link != s.link && !m.Writable()) {
 		return nil
 	}
@@ -43,12 +34,23 @@ func (s *session) findCopy(t target) *survey.Topic {
 
 // isComplete reports whether an earlier run has done everything.
 func (s *session) isComplete() bool {
-	lacksTopic := slices.ContainsFunc(s.targets, func(t target) bool { return s.findCopy(t) == nil })
+	lacksTopic := slices.ContainsFunc(s.plan.Topics, func(t target) bool { return s.findCopy(t) == nil })
 	hasRun := !s.o.isWhole() || len(s.view.Mirrors(s.link)) > 0
 	return hasRun && !lacksTopic && s.view.State.Link(s.link) == nil
 }
 
-func (s *session) restore(ctx context.Context) error {
+func (s *session) restore(ctx context.Context) (err error) {
+	place := backupcli.Place{URL: s.o.From, StoreConfig: s.o.StoreConfig}
+	s.repository, err = backupcli.Open(ctx, s.Env, s.o.FS, place)
+	if err != nil {
+		return err
+	}
+	if err := s.readCluster(ctx); err != nil {
+		return err
+	}
+	if err := s.choosePoint(ctx); err != nil {
+		return err
+	}
 	if err := s.planTargets(ctx); err != nil {
 		return err
 	}
@@ -61,8 +63,7 @@ func (s *session) restore(ctx context.Context) error {
 		if !s.o.Execute {
 			s.Println("This is a preview. With --execute, groups get the positions that they lack.")
 		}
-		_, err := s.completePositions(ctx, selectPositions(s.point, s.targets))
-		return err
+		return s.completePositions(ctx)
 	}
 	if err := s.checkUnused(ctx); err != nil {
 		return err
@@ -88,44 +89,26 @@ func (s *session) planTargets(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	var targets []target
 	for _, t := range topics {
-		s.targets = append(s.targets, target{name: cmp.Or(s.o.As, t.Name), source: t})
+		targets = append(targets, target{Name: cmp.Or(s.o.As, t.Name), Source: t})
 	}
-	s.addSchemas()
-	// A broker that is down for the moment still gets its replicas.
-	cluster, err := s.client.Cluster(ctx, "describeCluster", true)
-	if err != nil {
-		return err
-	}
-	defaults, err := s.readBrokerConfigs(ctx)
-	if err != nil {
-		return err
-	}
-	tiering := config.IsTrue(defaults["remote.log.storage.system.enable"])
-	for i := range s.targets {
-		t := &s.targets[i]
-		t.replicas = min(t.source.Replicas, len(cluster.Brokers))
-		t.configs = backupcli.RestoreConfigs(t.source, t.replicas, tiering)
-		if _, isSet := t.configs.Values["cleanup.policy"]; !isSet && defaults["log.cleanup.policy"] != "delete" {
-			t.configs.Values["cleanup.policy"] = "delete"
-		}
-	}
-	return nil
-}
-
-func (s *session) readBrokerConfigs(ctx context.Context) (values client.ConfigValues, err error) {
-	err = s.retry(ctx, func() error {
-		i := slices.IndexFunc(s.view.Brokers, func(b survey.Broker) bool { return b.CanMirror })
-		if i < 0 {
-			return errors.New("no broker has reported on its mirrors")
-		}
-		described, err := s.client.Configs(ctx, false, client.BrokerResource(s.view.Brokers[i].ID))
-		if err == nil {
-			values = client.ValuesOf(described[0])
-		}
+	var cluster backupcli.Cluster
+	err = s.retry(ctx, func() (err error) {
+		cluster, err = s.readDefaults(ctx)
 		return err
 	})
-	return values, err
+	if err != nil {
+		return err
+	}
+	// A broker that is down for the moment still gets its replicas.
+	described, err := s.client.Cluster(ctx, "describeCluster", true)
+	if err != nil {
+		return err
+	}
+	cluster.Brokers = len(described.Brokers)
+	s.plan = backupcli.NewPlan(s.point, s.addSchemas(targets), cluster)
+	return nil
 }
 
 // checkUnused keeps a forgotten --topic from bringing deleted topics and revoked rights back.
@@ -167,17 +150,17 @@ func (s *session) findSignOfUse(ctx context.Context) (string, error) {
 func (s *session) checkNames() error {
 	var taken []string
 	planned := map[string]bool{}
-	for _, t := range s.targets {
-		planned[t.name] = true
-		found := s.view.Topic(t.name)
+	for _, t := range s.plan.Topics {
+		planned[t.Name] = true
+		found := s.view.Topic(t.Name)
 		if found == nil || s.findCopy(t) != nil {
 			continue
 		}
 		if !found.Mirror.Writable() && parseSource(found.Mirror.SourceClusterID) > 0 {
 			return cli.Failf("topic %s belongs to an unfinished restore with another --topic or --as; "+
-				"repeat that command, or delete the topic and the mirror link %s", t.name, found.Mirror.Link)
+				"repeat that command, or delete the topic and the mirror link %s", t.Name, found.Mirror.Link)
 		}
-		taken = append(taken, t.name)
+		taken = append(taken, t.Name)
 	}
 	if len(taken) > 0 {
 		return withHint(fmt.Errorf("a restore never overwrites a topic, and the cluster has %s", cli.Some(taken)),
@@ -193,26 +176,11 @@ func (s *session) checkNames() error {
 }
 
 func (s *session) preview(ctx context.Context) error {
-	var topics []*backup.Topic
-	for _, t := range s.targets {
-		topics = append(topics, t.source)
-	}
-	if err := backupcli.PrintPoint(s.Env, s.repository, s.point, topics); err != nil {
+	if err := backupcli.PrintPlan(s.Env, s.repository, s.point, s.plan); err != nil {
 		return err
 	}
-	for _, t := range s.targets {
-		if t.name != t.source.Name {
-			s.Printf("Topic %s is restored as %s.\n", t.source.Name, t.name)
-		}
-		if t.replicas < t.source.Replicas {
-			s.Printf("Topic %s: the replication factor is %d instead of %d.\n", t.name, t.replicas, t.source.Replicas)
-		}
-		for _, note := range t.configs.Notes {
-			s.Println(note)
-		}
-	}
 	s.previewSchemas(ctx)
-	groups, err := s.compareGroups(ctx, selectPositions(s.point, s.targets))
+	groups, err := s.compareGroups(ctx, s.plan.Groups)
 	if err != nil {
 		return err
 	}

@@ -49,15 +49,18 @@ func parseSource(clusterID string) int64 {
 func (s *session) choosePoint(ctx context.Context) (err error) {
 	choice := backupcli.Choice{At: s.o.At, Number: s.o.Point}
 	link := s.view.State.Link(s.link)
-	if link != nil && !s.o.Finish {
+	if link != nil {
 		return s.resumePoint(ctx, link.SourceClusterID)
 	}
 	if choice == (backupcli.Choice{}) {
 		choice.Number = s.findRestoredPoint()
 	}
 	s.point, err = backupcli.ReadPoint(ctx, s.repository, choice, time.Now())
-	if err != nil || s.o.isWhole() || s.o.Finish {
+	if err != nil {
 		return err
+	}
+	if s.o.isWhole() {
+		return backupcli.CheckEmptied(s.point, choice)
 	}
 	isChosen := choice != backupcli.Choice{}
 	if !hasTopics(s.point, s.o.Topics) {
@@ -76,7 +79,19 @@ func (s *session) choosePoint(ctx context.Context) (err error) {
 	if isChosen {
 		return nil
 	}
+	s.warnOfEmptied()
 	return s.checkRecreated(ctx)
+}
+
+// warnOfEmptied notices a newest point that was taken after the records were deleted.
+func (s *session) warnOfEmptied() {
+	for _, name := range s.o.Topics {
+		t := findTopic(s.point, name)
+		if t.CountBytes() == 0 && slices.ContainsFunc(t.Logs, func(l backup.Log) bool { return l.Start > 0 }) {
+			s.Printf("Warning: all records of %s were deleted before point %d; --at chooses an earlier one.\n",
+				t.Name, s.point.Number)
+		}
+	}
 }
 
 // resumePoint reads the point of an unfinished restore. An age in --at may mean a later point by now.
@@ -115,7 +130,7 @@ func (s *session) findRestoredPoint() (number int64) {
 			continue
 		}
 		isNamed := slices.ContainsFunc(s.o.Topics, func(name string) bool { return t.Name == cmp.Or(s.o.As, name) })
-		if isNamed || (s.o.isWhole() && (s.o.Finish || t.Mirror.Link == s.link)) {
+		if isNamed || (s.o.isWhole() && t.Mirror.Link == s.link) {
 			number = max(number, parseSource(t.Mirror.SourceClusterID))
 			found++
 		}

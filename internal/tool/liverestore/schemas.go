@@ -3,31 +3,28 @@ package liverestore
 import (
 	"context"
 	"errors"
-	"io"
 	"slices"
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/reader"
-	"weir/internal/backup"
 	"weir/internal/cli"
-	"weir/internal/protocol/batch"
 	"weir/internal/registry"
+	"weir/internal/tool/internal/backupcli"
 )
 
-func (t target) isRegistry() bool { return t.name == registry.Topic }
-
 // addSchemas brings the registry's topic along if the cluster has none.
-func (s *session) addSchemas() {
-	t := target{name: registry.Topic, source: findTopic(s.point, registry.Topic)}
-	if t.source == nil || slices.Contains(s.o.Exclude, t.name) || slices.Contains(s.o.Exclude, t.source.ID.String()) {
-		return
+func (s *session) addSchemas(targets []target) []target {
+	t := target{Name: registry.Topic, Source: findTopic(s.point, registry.Topic)}
+	if t.Source == nil || slices.Contains(s.o.Exclude, t.Name) || slices.Contains(s.o.Exclude, t.Source.ID.String()) {
+		return targets
 	}
-	isPlanned := slices.ContainsFunc(s.targets, func(other target) bool { return other.source == t.source })
+	isPlanned := slices.ContainsFunc(targets, func(other target) bool { return other.Source == t.Source })
 	own := s.findCopy(t)
-	if !isPlanned && (s.view.Topic(t.name) == nil || (own != nil && own.Mirror.Link == s.link)) {
-		s.targets = append(s.targets, t)
+	if !isPlanned && (s.view.Topic(t.Name) == nil || (own != nil && own.Mirror.Link == s.link)) {
+		return append(targets, t)
 	}
+	return targets
 }
 
 // previewSchemas only warns, because the restored records may use none of the schemas.
@@ -36,12 +33,12 @@ func (s *session) previewSchemas(ctx context.Context) {
 	if source == nil {
 		return
 	}
-	if slices.ContainsFunc(s.targets, target.isRegistry) {
+	if slices.ContainsFunc(s.plan.Topics, target.IsRegistry) {
 		s.Printf("The schemas in %s are restored. New ones skip the ids that may have been used after the point.\n",
 			registry.Topic)
 		return
 	}
-	old, oldErr := s.readPointSchemas(ctx, source)
+	old, oldErr := backupcli.ReadSchemas(ctx, s.repository, source)
 	current, currentErr := s.readClusterSchemas(ctx)
 	if err := errors.Join(oldErr, currentErr); err != nil {
 		s.Printf("Warning: it is not known whether this cluster has the point's schemas: %v\n", err)
@@ -76,52 +73,6 @@ func compareSchemas(old, current *registry.State) (missing, different []int32) {
 	return slices.Compact(missing), slices.Compact(different)
 }
 
-// applyRecord skips an invalid record, as the registry does.
-func applyRecord(state *registry.State, r batch.Record) *registry.State {
-	next, _ := state.Apply([]registry.Record{{Offset: r.Offset, Key: r.Key, Value: r.Value}})
-	return next
-}
-
-func (s *session) readPointSchemas(ctx context.Context, t *backup.Topic) (*registry.State, error) {
-	log, err := s.repository.OpenLog(ctx, t, t.Logs[0], 0)
-	if err != nil {
-		return nil, err
-	}
-	state := new(registry.State)
-	var buf backup.Buffer
-	for {
-		piece, err := log.Next(ctx, &buf)
-		switch {
-		case errors.Is(err, io.EOF):
-			return state, nil
-		case err != nil:
-			return nil, err
-		case piece.Gap != nil:
-			return nil, piece.Gap.Objects[0]
-		}
-		if state, err = applyEntries(state, piece.Entries); err != nil {
-			return nil, err
-		}
-	}
-}
-
-func applyEntries(state *registry.State, entries []byte) (*registry.State, error) {
-	for len(entries) > 0 {
-		entry, rest, err := batch.NextEntry(entries)
-		if err != nil {
-			return nil, err
-		}
-		entries = rest
-		for r, err := range entry.Records(nil) {
-			if err != nil {
-				return nil, err
-			}
-			state = applyRecord(state, r)
-		}
-	}
-	return state, nil
-}
-
 func (s *session) readClusterSchemas(ctx context.Context) (*registry.State, error) {
 	state := new(registry.State)
 	if s.view.Topic(registry.Topic) == nil {
@@ -135,7 +86,7 @@ func (s *session) readClusterSchemas(ctx context.Context) (*registry.State, erro
 	stream.Add(client.Partition{Topic: registry.Topic}, reader.NoOffset)
 	for more := true; more && err == nil; {
 		more, err = stream.Step(ctx, func(r *reader.Record) bool {
-			state = applyRecord(state, r.Record)
+			state = backupcli.ApplySchema(state, r.Record)
 			return true
 		})
 	}

@@ -82,21 +82,21 @@ func (s *session) createTopics(ctx context.Context) error {
 func (s *session) listCreations(protections []policy.Protection) (rows []kmsg.CreateTopicsRequestTopic) {
 	const maxRecords = 5000 // half of what the controller takes
 	records := 0
-	for _, t := range s.targets {
-		if s.view.Topic(t.name) != nil {
+	for _, t := range s.plan.Topics {
+		if s.view.Topic(t.Name) != nil {
 			continue
 		}
-		configs := maps.Clone(t.configs.Values)
+		configs := maps.Clone(t.Configs)
 		if !keepsTombstoneRetention(t, protections) {
 			configs[keyTombstones] = century
 		}
-		configs[mirror.CreateKey] = mirror.CreateValue(s.link, t.source.ID)
-		records += 1 + len(configs) + len(t.source.Logs)
+		configs[mirror.CreateKey] = mirror.CreateValue(s.link, t.Source.ID)
+		records += 1 + len(configs) + len(t.Source.Logs)
 		if records > maxRecords && len(rows) > 0 {
 			break
 		}
 		row := kmsg.CreateTopicsRequestTopic{
-			Topic: t.name, NumPartitions: int32(len(t.source.Logs)), ReplicationFactor: int16(t.replicas),
+			Topic: t.Name, NumPartitions: int32(len(t.Source.Logs)), ReplicationFactor: int16(t.Replicas),
 		}
 		for key, value := range configs {
 			row.Configs = append(row.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
@@ -110,12 +110,10 @@ func (s *session) listCreations(protections []policy.Protection) (rows []kmsg.Cr
 // lower it afterwards, and it allows at least a day for the copy.
 func keepsTombstoneRetention(t target, protections []policy.Protection) bool {
 	const dayMs = 86_400_000 // also the default
-	ms, err := strconv.ParseInt(config.Trim(t.configs.Values[keyTombstones]), 10, 64)
+	ms, err := strconv.ParseInt(config.Trim(t.Configs[keyTombstones]), 10, 64)
 	isShort := err == nil && ms < dayMs
-	isProtected := slices.ContainsFunc(protections, func(p policy.Protection) bool {
-		return p.Name == t.name || (p.IsPrefix && strings.HasPrefix(t.name, p.Name))
-	})
-	return isProtected && !isShort && strings.Contains(t.configs.Values["cleanup.policy"], "compact")
+	isProtected := len(findProtections(t.Name, protections)) > 0
+	return isProtected && !isShort && strings.Contains(t.Configs["cleanup.policy"], "compact")
 }
 
 // moveMirrors gives a state to the link's topics whose ends are not fixed yet, and waits until the view shows that.
@@ -183,17 +181,17 @@ func (s *session) measureCopy() (c copyState, _ error) {
 	if link := s.view.State.Link(s.link); link == nil || link.Bootstrap != s.address {
 		return c, errTakenOver
 	}
-	for _, t := range s.targets {
+	for _, t := range s.plan.Topics {
 		found := s.findCopy(t)
 		switch {
 		case found == nil && s.view.Topic("") != nil: // a broker's metadata is behind the mirrors' state
 			c.incomplete++
 		case found == nil:
-			return c, fmt.Errorf("topic %s was deleted during the restore", t.name)
+			return c, fmt.Errorf("topic %s was deleted during the restore", t.Name)
 		case found.Mirror.State.HasCuts():
-			c.bytes += t.source.CountBytes()
+			c.bytes += t.Source.CountBytes()
 		default:
-			for i, l := range t.source.Logs {
+			for i, l := range t.Source.Logs {
 				if err := c.add(*found, found.Partitions[i], l); err != nil {
 					return c, err
 				}
@@ -205,14 +203,14 @@ func (s *session) measureCopy() (c copyState, _ error) {
 
 // checkCuts notices a topic that weir mirror --failover has ended too early.
 func (s *session) checkCuts() error {
-	for _, t := range s.targets {
+	for _, t := range s.plan.Topics {
 		found := s.findCopy(t)
 		if found == nil || !found.Mirror.State.HasCuts() {
 			continue
 		}
 		isWhole := func(cut mirror.Cut, l backup.Log) bool { return cut.Offset == l.RestoredEnd() }
-		if !slices.EqualFunc(found.Mirror.Cuts, t.source.Logs, isWhole) {
-			return cli.Failf("topic %s lacks records, because its mirror was ended early; delete it first", t.name)
+		if !slices.EqualFunc(found.Mirror.Cuts, t.Source.Logs, isWhole) {
+			return cli.Failf("topic %s lacks records, because its mirror was ended early; delete it first", t.Name)
 		}
 	}
 	return nil
@@ -221,8 +219,8 @@ func (s *session) checkCuts() error {
 // awaitRecords waits until every partition has exactly the point's offsets.
 func (s *session) awaitRecords(ctx context.Context) error {
 	var total, copied int64
-	for _, t := range s.targets {
-		total += t.source.CountBytes()
+	for _, t := range s.plan.Topics {
+		total += t.Source.CountBytes()
 	}
 	progress := s.Progress("bytes", total)
 	defer progress.End()
@@ -255,13 +253,13 @@ func (s *session) endMirrors(ctx context.Context) error {
 	if err := s.moveMirrors(ctx, mirror.Stopping); err != nil {
 		return err
 	}
-	if i := slices.IndexFunc(s.targets, target.isRegistry); i >= 0 {
+	if i := slices.IndexFunc(s.plan.Topics, target.IsRegistry); i >= 0 {
 		// After a failover the registry skips the ids that it may have given out since the point.
 		guarded, stop := context.WithCancelCause(ctx)
 		defer stop(nil)
 		o := cutover.Options{Goal: cutover.Failover}
 		o.Selects = func(name string) bool { return name == config.RegistryTopic }
-		if err := s.runCutover(guarded, guardedCluster{s.reader, s.targets[i], stop}, o); err != nil {
+		if err := s.runCutover(guarded, guardedCluster{s.reader, s.plan.Topics[i], stop}, o); err != nil {
 			return err
 		}
 	}
@@ -302,13 +300,13 @@ type guardedCluster struct {
 
 func (g guardedCluster) Read(ctx context.Context) (*survey.View, error) {
 	view, err := g.Cluster.Read(ctx)
-	if err != nil || view.Topic(g.target.name) == nil {
+	if err != nil || view.Topic(g.target.Name) == nil {
 		return view, err
 	}
-	logs := g.target.source.Logs
-	for i, p := range view.Topic(g.target.name).Partitions {
+	logs := g.target.Source.Logs
+	for i, p := range view.Topic(g.target.Name).Partitions {
 		if p.Status != nil && p.Status.Done && i < len(logs) && p.Status.End != logs[i].RestoredEnd() {
-			err := fmt.Errorf("%s-%d has lost records during the restore", g.target.name, i)
+			err := fmt.Errorf("%s-%d has lost records during the restore", g.target.Name, i)
 			g.stop(err)
 			return nil, err
 		}
@@ -319,8 +317,8 @@ func (g guardedCluster) Read(ctx context.Context) (*survey.View, error) {
 // restoreTombstoneRetention replaces the value that the topics had for the copy.
 func (s *session) restoreTombstoneRetention(ctx context.Context) error {
 	var names []string
-	for _, t := range s.targets {
-		names = append(names, t.name)
+	for _, t := range s.plan.Topics {
+		names = append(names, t.Name)
 	}
 	var current map[string]client.ConfigValues
 	err := s.retry(ctx, func() (err error) {
@@ -330,16 +328,16 @@ func (s *session) restoreTombstoneRetention(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, t := range s.targets {
-		if current[t.name][keyTombstones] != century {
+	for _, t := range s.plan.Topics {
+		if current[t.Name][keyTombstones] != century {
 			continue
 		}
 		edit := client.Unset(keyTombstones)
-		if value, isSet := t.configs.Values[keyTombstones]; isSet {
+		if value, isSet := t.Configs[keyTombstones]; isSet {
 			edit = client.Set(keyTombstones, value)
 		}
-		err := s.client.Alter(ctx, client.TopicResource(t.name), edit)
-		what := fmt.Sprintf("%s=%s of topic %s", keyTombstones, *cmp.Or(edit.Value, new("<default>")), t.name)
+		err := s.client.Alter(ctx, client.TopicResource(t.Name), edit)
+		what := fmt.Sprintf("%s=%s of topic %s", keyTombstones, *cmp.Or(edit.Value, new("<default>")), t.Name)
 		if err := s.noteRefusal(what, err); err != nil {
 			return err
 		}

@@ -70,9 +70,15 @@ func (r *rebuild) run(ctx context.Context) error {
 		return err
 	}
 	r.deriveIDs(n.meta.ClusterID)
+	if err := r.addCommits(); err != nil {
+		return err
+	}
 	err = n.restore(r.Options, r.buildRecords, func() error { return r.writeLogs(ctx) })
 	if errors.Is(err, errGaps) {
 		return r.explainGaps()
+	}
+	if err != nil && ctx.Err() != nil {
+		return cli.Failf("the restore was interrupted; run it again before you start this node")
 	}
 	if err != nil {
 		return cli.Failf("the restore is incomplete; remove the cause and run it again: %v", err)
@@ -91,6 +97,9 @@ func (r *rebuild) prepare(ctx context.Context, formattedVoters int) (err error) 
 	if r.point, err = backupcli.ReadPoint(ctx, r.repository, choice, r.Now); err != nil {
 		return err
 	}
+	if err := backupcli.CheckEmptied(r.point, choice); err != nil {
+		return err
+	}
 	topics, err := r.selectTopics()
 	if err != nil {
 		return err
@@ -98,11 +107,11 @@ func (r *rebuild) prepare(ctx context.Context, formattedVoters int) (err error) 
 	if err := r.planTopics(topics); err != nil {
 		return err
 	}
-	if err := backupcli.PrintPoint(r.env, r.repository, r.point, topics); err != nil {
+	if err := backupcli.PrintPlan(r.env, r.repository, r.point, r.content); err != nil {
 		return err
 	}
 	r.env.Printf("Groups: %d, ACLs: %d, quotas: %d, SCRAM credentials: %d\n",
-		r.groupCount, len(r.point.ACLs), len(r.point.Quotas), len(r.point.Users))
+		len(r.content.Groups), len(r.point.ACLs), len(r.point.Quotas), len(r.point.Users))
 	for _, note := range r.notes {
 		r.env.Println(note)
 	}
@@ -171,5 +180,5 @@ func (r *rebuild) printOutcome() {
 		e.Println("Before share groups start, run the next command once. It then only sets their start offsets.")
 	}
 	e.Println("No records expire for now. Once the consumers have caught up, give the topics their retention back:")
-	e.Printf("  %s\n", r.formatCommand("-b", "HOST:PORT", "--finish"))
+	e.Println("  weir restore -b HOST:PORT --finish --execute")
 }

@@ -3,6 +3,7 @@ package restore
 import (
 	"cmp"
 	"fmt"
+	"io/fs"
 	"maps"
 	"math"
 	"path/filepath"
@@ -296,8 +297,8 @@ func TestBackupPlans(t *testing.T) {
 	r.Topics = []string{"t"}
 	own := r.restoreAfresh()
 	img := r.readImage()
-	if topic, _ := img.Topic("t"); topic.ID == oldID || img.NumTopics() != 2 {
-		t.Errorf("want t with a new id and the schemas, got %d topics", img.NumTopics())
+	if topic, _ := img.Topic("t"); topic.ID == oldID || img.NumTopics() != 3 {
+		t.Errorf("want t with a new id, the schemas and the offsets, got %d topics", img.NumTopics())
 	}
 	must(t, format.CheckPlan(img, 2, own))
 	must(t, format.CheckPlan(img, 3, ""))
@@ -333,7 +334,8 @@ func TestBackupRefusals(t *testing.T) {
 	}
 	r.flags.Brokers = []string{"1", "2"}
 	r.Execute = false
-	r.expect("weir restore --from '/my backup' --point 1 -c node.properties --brokers 1,2 --execute")
+	r.expect("weir restore --from '/my backup' --point 1 -c node.properties --brokers 1,2 " +
+		"--override offsets.topic.num.partitions=50 --execute")
 	if contents(t, r.FS, "/") != untouched {
 		t.Error("the node was changed")
 	}
@@ -342,6 +344,36 @@ func TestBackupRefusals(t *testing.T) {
 	r.AllowGaps = true
 	r.format().SetCapacity(1 << 20)
 	r.expect("too little free space")
+}
+
+// twoVolumes puts /more on a device of its own.
+type twoVolumes struct{ vfs.FS }
+
+type onOtherDevice struct{ fs.FileInfo }
+
+func (onOtherDevice) Sys() any { return &syscall.Stat_t{Dev: 2} }
+
+func (v twoVolumes) Stat(name string) (fs.FileInfo, error) {
+	info, err := v.FS.Stat(name)
+	if name == "/more" {
+		info = onOtherDevice{info}
+	}
+	return info, err
+}
+
+func TestBackupCountsEachVolumeOnce(t *testing.T) {
+	r := newBackupRig(t)
+	r.configure(strings.Replace(properties, "/data", "/data,/more", 1))
+	r.format().SetCapacity(3 << 20)
+	part := &newPartition{topic: &newTopic{source: r.addTopic("t", 0)}}
+	part.log.TotalBytes = 2 << 20
+	node := &rebuild{Options: r.Options}
+	if _, err := node.chooseDirs([]*newPartition{part, part}); err == nil {
+		t.Error("4 MiB fit into a volume of 3 MiB")
+	}
+	node.FS = twoVolumes{r.FS}
+	_, err := node.chooseDirs([]*newPartition{part, part})
+	must(t, err)
 }
 
 func TestBackupSettings(t *testing.T) {

@@ -176,41 +176,6 @@ func (r *rebuild) writeLogs(ctx context.Context) error {
 	return format.WritePlan(r.FS, r.Node.MetadataDir, r.origin)
 }
 
-// chooseDirs gives each log to the directory that has received the least, among those with space for it.
-func (r *rebuild) chooseDirs(parts []*newPartition) ([]*replica, error) {
-	free := make(map[string]uint64)
-	used := make(map[string]uint64)
-	for _, dir := range r.Node.LogDirs {
-		var err error
-		if free[dir], _, err = r.FS.Free(dir); err != nil {
-			return nil, err
-		}
-	}
-	var replicas []*replica
-	for _, p := range parts {
-		size := estimateSpace(p)
-		isFull := func(dir string) bool { return used[dir]+size > free[dir] }
-		fitting := slices.DeleteFunc(slices.Clone(r.Node.LogDirs), isFull)
-		if len(fitting) == 0 {
-			return nil, fmt.Errorf("log.dirs has too little free space for %s; this broker's logs need %s in all",
-				p, amount.FormatBytes(float64(estimateSpace(parts...))))
-		}
-		dir := slices.MinFunc(fitting, func(a, b string) int { return cmp.Compare(used[a], used[b]) })
-		used[dir] += size
-		replicas = append(replicas, &replica{newPartition: p, dir: dir})
-	}
-	return replicas, nil
-}
-
-// estimateSpace adds one percent for the indexes, and some blocks for the small files.
-func estimateSpace(parts ...*newPartition) uint64 {
-	var total int64
-	for _, p := range parts {
-		total += p.log.Bytes() + p.log.Bytes()/100 + 32<<10
-	}
-	return uint64(total)
-}
-
 // checkGaps prints the gaps that the plan does not have, and accepts them only in a sole replica.
 func (r *rebuild) checkGaps(replicas []*replica) error {
 	isSame := func(a, b *backup.Gap) bool { return a.From == b.From && a.To == b.To }

@@ -23,6 +23,7 @@ import (
 // pointPlan is what each node derives from the point and the flags.
 type pointPlan struct {
 	point    *backup.Point
+	content  *backupcli.Plan
 	brokers  []placement.Broker // by id
 	topics   []*newTopic
 	settings map[image.Resource]map[string]string
@@ -30,7 +31,6 @@ type pointPlan struct {
 	fileSettings map[string]string
 	origin       image.Origin
 
-	groupCount     int
 	hasShareGroups bool
 	notes          []string
 }
@@ -139,23 +139,22 @@ func (r *rebuild) selectTopics() ([]*backup.Topic, error) {
 }
 
 func (r *rebuild) planTopics(sources []*backup.Topic) error {
-	r.fileSettings = make(map[string]string)
 	r.planSettings()
-	defaults := r.describeDefaults()
-	reduced := 0
+	var topics []backupcli.Topic
 	for _, source := range sources {
-		t, err := r.placeTopic(source)
+		topics = append(topics, backupcli.Topic{Name: source.Name, Source: source})
+	}
+	r.content = backupcli.NewPlan(r.point, topics, backupcli.Cluster{
+		Brokers: len(r.brokers), Tiering: r.Static.Tiering(),
+		Defaults: r.describeDefaults(), Stored: r.settings[clusterResource()],
+	})
+	r.fileSettings = maps.Clone(r.content.Overruled)
+	for _, planned := range r.content.Topics {
+		t, err := r.placeTopic(planned.Source)
 		if err != nil {
 			return err
 		}
-		r.planConfigs(t, defaults)
-		if source.Replicas > len(r.brokers) {
-			reduced++
-		}
-	}
-	if reduced > 0 {
-		r.notef("The number of brokers limits the replicas to %d, which is fewer than before for %d of the topics.",
-			len(r.brokers), reduced)
+		t.configs = planned.Configs
 	}
 	if len(r.point.ACLs) > 0 && !r.Static.Authorizer() {
 		r.notef("Warning: without authorizer.class.name, this node ignores the ACLs and lets every client do anything.")

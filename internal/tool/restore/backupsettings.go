@@ -3,8 +3,6 @@ package restore
 import (
 	"cmp"
 	"errors"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -79,9 +77,9 @@ func (r *rebuild) checkClusterSetting(file *config.Effective, key string, values
 		return errors.New("it belongs to a listener of the old brokers")
 	case config.NotTaken(key) != "":
 		return errors.New(config.NotTaken(key))
-	case key == config.KeyMinRacks && isLower(strconv.Itoa(r.countRacks()), values[key]):
+	case key == config.KeyMinRacks && backupcli.IsLower(strconv.Itoa(r.countRacks()), values[key]):
 		return errors.New("--brokers names too few racks")
-	case needsBrokers && isLower(strconv.Itoa(len(r.brokers)), values[key]):
+	case needsBrokers && backupcli.IsLower(strconv.Itoa(len(r.brokers)), values[key]):
 		return errors.New("there are too few brokers")
 	}
 	return file.ValidateBroker(values, false)
@@ -104,50 +102,4 @@ func (r *rebuild) describeDefaults() map[string]string {
 		}
 	}
 	return defaults
-}
-
-// planConfigs gives a topic its own configs, and those inherited ones that might not hold otherwise.
-func (r *rebuild) planConfigs(t *newTopic, defaults map[string]string) {
-	source := *t.source
-	source.Configs = make(map[string]string)
-	if old := source.Inherited[keyMinISR]; isLower(defaults[keyMinISR], old) &&
-		isLower(defaults[keyMinISR], strconv.Itoa(len(t.partitions[0].replicas))) {
-		source.Configs[keyMinISR] = old
-	}
-	maps.Copy(source.Configs, t.source.Configs)
-	restored := backupcli.RestoreConfigs(&source, len(t.partitions[0].replicas), r.Static.Tiering())
-	t.configs = restored.Values
-	r.notes = append(r.notes, restored.Notes...)
-
-	for _, name := range backupcli.DecisiveKeys() {
-		if _, isOwn := source.Configs[name]; isOwn || strings.HasPrefix(name, "retention.") {
-			continue
-		}
-		key, _ := config.Lookup(config.ScopeTopic, name)
-		brokerKey := key.Synonyms[0]
-		_, isStored := r.settings[clusterResource()][brokerKey]
-		old, isInherited := t.configs[name]
-		switch {
-		case isInherited && isStored && old == defaults[name]:
-			delete(t.configs, name)
-		case !isInherited && !isStored && isStricter(key, defaults[name]):
-			t.configs[name] = *key.Default
-			r.fileSettings[brokerKey] = defaults[name]
-		}
-	}
-}
-
-// isStricter reports whether a value could remove, refuse or change records that the key's default leaves alone.
-func isStricter(key *config.Key, value string) bool {
-	if slices.Contains([]string{"cleanup.policy", "message.timestamp.type"}, key.Name) {
-		return value != *key.Default
-	}
-	return isLower(value, *key.Default)
-}
-
-// isLower reports whether both texts are numbers, and the first is the lower one.
-func isLower(a, b string) bool {
-	x, errA := strconv.ParseInt(config.Trim(a), 10, 64)
-	y, errB := strconv.ParseInt(config.Trim(b), 10, 64)
-	return errA == nil && errB == nil && x < y
 }

@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -9,9 +8,9 @@ import (
 
 	"weir/internal/backup"
 	"weir/internal/coordinator"
-	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/registry"
+	"weir/internal/tool/internal/backupcli"
 )
 
 const (
@@ -25,36 +24,10 @@ const (
 
 // planGroups adds the topic of the groups' offsets, if a group has one in the planned topics.
 func (r *rebuild) planGroups() error {
-	isPlanned := make(map[string]bool)
-	for _, t := range r.topics {
-		isPlanned[t.source.Name] = true
-	}
-	count := r.Static.Int(keyOffsetsPartitions)
-	commits := make(map[int32][]keyValue)
-	groups := make(map[string]bool)
-	for _, g := range r.point.Groups {
-		index := coordinator.PartitionOf(g.ID, count)
-		for _, o := range g.Offsets {
-			switch {
-			case !isPlanned[o.Topic]:
-			case g.Share:
-				r.hasShareGroups = true
-			case max(len(g.ID), len(o.Metadata)) > math.MaxInt16:
-				return fmt.Errorf("the id or the metadata of group %.100q is too long", g.ID)
-			default:
-				commits[index] = append(commits[index], encodeCommit(g.ID, o, r.point.Time.UnixMilli()))
-				groups[g.ID] = true
-			}
-		}
-	}
-	r.groupCount = len(groups)
-	if len(commits) == 0 {
+	if len(r.content.Groups) == 0 && len(r.content.Held) == 0 {
 		return nil
 	}
-	return r.addOffsetsTopic(count, commits)
-}
-
-func (r *rebuild) addOffsetsTopic(count int32, commits map[int32][]keyValue) error {
+	count := r.Static.Int(keyOffsetsPartitions)
 	source := &backup.Topic{Name: offsetsTopic, Replicas: offsetsReplicas}
 	for i := range count {
 		source.Logs = append(source.Logs, backup.Log{Partition: i})
@@ -68,10 +41,34 @@ func (r *rebuild) addOffsetsTopic(count int32, commits map[int32][]keyValue) err
 		"compression.type": "producer",
 		"segment.bytes":    strconv.Itoa(int(r.Static.Int("offsets.topic.segment.bytes"))),
 	}
-	for index, added := range commits {
-		t.partitions[index].added = added
-	}
 	r.fileSettings[keyOffsetsPartitions] = strconv.Itoa(int(count))
+	return nil
+}
+
+// addCommits fills the topic of the groups' offsets, once all topics have their ids.
+func (p *pointPlan) addCommits() error {
+	topics := make(map[string]*newTopic)
+	for _, t := range p.topics {
+		topics[t.source.Name] = t
+	}
+	held := backup.Group{ID: backupcli.HoldGroup, Offsets: p.content.Held}
+	for _, g := range append([]backup.Group{held}, p.content.Groups...) {
+		if g.Share {
+			p.hasShareGroups = true
+			g.ID = backupcli.SharePrefix + g.ID
+		}
+		for _, o := range g.Offsets {
+			if backupcli.IsRestoreGroup(g.ID) {
+				o.Metadata = backupcli.BindToTopic(o.Metadata, topics[o.Topic].id)
+			}
+			if max(len(g.ID), len(o.Metadata)) > math.MaxInt16 {
+				return fmt.Errorf("the id or the metadata of group %.100q is too long", g.ID)
+			}
+			parts := topics[offsetsTopic].partitions
+			part := parts[coordinator.PartitionOf(g.ID, int32(len(parts)))]
+			part.added = append(part.added, encodeCommit(g.ID, o, p.point.Time.UnixMilli()))
+		}
+	}
 	return nil
 }
 
@@ -91,34 +88,13 @@ func encodeCommit(group string, o backup.Offset, timeMs int64) keyValue {
 	}
 }
 
-// schemaTracker follows the registry's topic while it is copied.
-type schemaTracker struct {
-	state   *registry.State
-	buffers batch.Buffers
-}
-
-func (s *schemaTracker) apply(e batch.Entry) error {
-	if b, ok := e.Batch(); ok && b.IsControl() {
-		return nil
-	}
-	var recs []registry.Record
-	for r, err := range e.Records(&s.buffers) {
-		if err != nil {
-			return err
-		}
-		recs = append(recs, registry.Record{Offset: r.Offset, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value)})
-	}
-	s.state, _ = s.state.Apply(recs) // the registry skips the same records, and logs them
-	return nil
-}
-
-// skipIDs returns the records that give up the ids which clients may have received after a time.
-func (s *schemaTracker) skipIDs(timeMs int64) []keyValue {
-	if stats := s.state.Stats(); stats.Unreadable > 0 && stats.Schemas == 0 {
+// skipSchemaIDs returns the records that give up the ids which clients may have received after a time.
+func skipSchemaIDs(state *registry.State, timeMs int64) []keyValue {
+	if stats := state.Stats(); stats.Unreadable > 0 && stats.Schemas == 0 {
 		return nil // an application happens to use the topic's name
 	}
 	var added []keyValue
-	for _, r := range s.state.SkipIDs([]registry.Gap{{TimeMs: timeMs, IDs: schemaIDGap}}) {
+	for _, r := range state.SkipIDs([]registry.Gap{{TimeMs: timeMs, IDs: schemaIDGap}}) {
 		added = append(added, keyValue{key: r.Key, value: r.Value})
 	}
 	return added

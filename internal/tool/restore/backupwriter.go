@@ -12,6 +12,7 @@ import (
 	"weir/internal/registry"
 	"weir/internal/storage"
 	"weir/internal/storage/producer"
+	"weir/internal/tool/internal/backupcli"
 )
 
 const (
@@ -29,8 +30,8 @@ type logWriter struct {
 	log         *storage.Log
 	pointTime   time.Time
 	producers   producer.Config
-	leaderEpoch int32          // of the last batch
-	schemas     *schemaTracker // only for the registry's partition
+	leaderEpoch int32           // of the last batch
+	schemas     *registry.State // only for the registry's partition
 }
 
 func openLogWriter(o storage.Options, settings *config.Effective, l *replica, pointTime time.Time) (*logWriter, error) {
@@ -47,7 +48,7 @@ func openLogWriter(o storage.Options, settings *config.Effective, l *replica, po
 	o.Evidence.LogStart = l.log.Start
 	w := &logWriter{replica: l, pointTime: pointTime, producers: o.Producer}
 	if o.Topic == config.RegistryTopic && o.Partition == 0 {
-		w.schemas = &schemaTracker{state: new(registry.State)}
+		w.schemas = new(registry.State)
 	}
 	if w.log, err = storage.Open(o); err != nil {
 		return nil, err
@@ -57,6 +58,13 @@ func openLogWriter(o storage.Options, settings *config.Effective, l *replica, po
 }
 
 func (w *logWriter) copyEntries(entries []byte) error {
+	if w.schemas != nil {
+		schemas, err := backupcli.ApplySchemas(w.schemas, entries)
+		if err != nil {
+			return err
+		}
+		w.schemas = schemas
+	}
 	if w.log.LogEnd() == w.replica.log.Start {
 		if err := w.lowerStart(entries); err != nil {
 			return err
@@ -108,11 +116,6 @@ func (w *logWriter) prepareAppend(entries []byte) (int, error) {
 			w.leaderEpoch = min(max(w.leaderEpoch, b.LeaderEpoch()), maxCopiedEpoch)
 			b.SetLeaderEpoch(w.leaderEpoch)
 		}
-		if w.schemas != nil {
-			if err := w.schemas.apply(e); err != nil {
-				return 0, err
-			}
-		}
 		size += e.Len()
 	}
 	return size, nil
@@ -130,7 +133,7 @@ func (w *logWriter) finish() error {
 	}
 	added := w.replica.added
 	if w.schemas != nil {
-		added = w.schemas.skipIDs(w.pointTime.UnixMilli())
+		added = skipSchemaIDs(w.schemas, w.pointTime.UnixMilli())
 	}
 	for some := range slices.Chunk(added, addedPerBatch) {
 		o := batch.NewOptions()

@@ -118,6 +118,21 @@ func TestClusterFromBackup(t *testing.T) {
 		}
 	}
 	expect(t, late, []string{"kept", "new"})
+	expectPreferredLeaders(t, first)
+}
+
+func expectPreferredLeaders(t *testing.T, n *testnode.Node) {
+	t.Helper()
+	admin := n.Admin(t)
+	testnode.Until(t, 4*testnode.Patience, "each partition has its preferred leader", func() error {
+		topics, err := admin.ListTopicsWithInternal(t.Context())
+		topics.EachPartition(func(p kadm.PartitionDetail) {
+			if p.Leader != p.Replicas[0] {
+				err = fmt.Errorf("%+v", p)
+			}
+		})
+		return err
+	})
 }
 
 // expectRefusal starts a broker that must not join, and then formats it again.

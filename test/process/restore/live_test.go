@@ -33,7 +33,7 @@ func TestLiveTopics(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *liveFixture){
 		"offsets and configs": testLiveOffsets, "groups": testLiveGroups, "points": testLivePoints,
 		"damage": testLiveDamage, "abandoning": testLiveAbandoning, "unreachable": testLiveUnreachable,
-		"producers": testLiveProducers, "schemas": testLiveSchemas, "finish": testLiveFinishByName,
+		"producers": testLiveProducers, "schemas": testLiveSchemas, "many topics": testLiveManyTopics,
 		"protection": testLiveProtection,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -58,46 +58,21 @@ func testLiveOffsets(t *testing.T, f *liveFixture) {
 	f.commit(backup.Point{Topics: []backup.Topic{orders}, Groups: groups})
 
 	f.restore(0, "--topic orders", "nothing was changed", `"slow"`)
-	f.restore(1, "--topic orders --finish", "has no topic orders")
-	f.restore(0, "--topic orders --execute", "Restored 1 topic", "--point 1 --finish --topic orders")
+	f.finish(1, "--topic orders", `has no topic "orders"`)
+	f.restore(0, "--topic orders --execute", "Restored 1 topic", "--finish --topic orders")
 	f.run(0, "get-offsets --topic orders --time earliest", "orders:0:11\norders:1:0\norders:2:7\norders:3:0\n")
 	f.run(0, "get-offsets --topic orders", "orders:0:21\norders:1:8\norders:2:7\norders:3:0\n")
 	f.expectRecords("orders", 4, "0@11", "0@15", "0@20", "1@5")
 	f.expectPosition("slow", "orders", 11, "old")
 	f.restore(1, "--execute", "does not look new")
 
-	preview := f.restore(0, "--finish --topic orders", `group "slow" would lose up to 10 unread records`)
+	preview := f.finish(0, "--topic orders", `group "slow" could lose up to 10 unread records`)
 	if strings.Contains(preview, `"done"`) {
 		t.Error("a group that has read everything is said to lose records")
 	}
 	f.expectOverrides("orders", "delete.retention.ms=0 flush.messages=5 retention.bytes=-1 retention.ms=-1")
-	f.restore(0, "--finish --topic orders --execute", "back to 1 topic")
+	f.finish(0, "--topic orders --execute", "of 1 topic")
 	f.expectOverrides("orders", "delete.retention.ms=0 flush.messages=5 retention.ms=3600000")
-}
-
-// An offline restore leaves topics with the same names, other ids and no retention.
-func testLiveFinishByName(t *testing.T, f *liveFixture) {
-	var topics []backup.Topic
-	for name, age := range map[string]string{"held": "-1", "changed": "5000", "original": "-1"} {
-		configs := map[string]*string{"retention.ms": &age, "retention.bytes": new("-1")}
-		created, err := f.admin.CreateTopic(t.Context(), 1, 1, configs, name)
-		check(t, err)
-		f.expectOverrides(name, "retention.bytes=-1 retention.ms="+age)
-		topic := f.newTopic(name, 0)
-		if name == "original" {
-			topic.ID = [16]byte(created.ID)
-		}
-		topics = append(topics, topic)
-	}
-	queue := groupAt("held-queue", "held", 0)
-	queue.Share = true
-	f.commit(backup.Point{Topics: topics, Groups: []backup.Group{queue}})
-	f.restore(0, "--finish --point 1 --execute", "retention stays off", `"held-queue"`)
-	f.expectOverrides("held", "retention.bytes=-1 retention.ms=-1")
-	f.restore(0, "--finish --point 1 --execute", "back to 1 topic")
-	f.expectOverrides("held", "")
-	f.expectOverrides("changed", "retention.bytes=-1 retention.ms=5000")
-	f.expectOverrides("original", "retention.bytes=-1 retention.ms=-1")
 }
 
 func testLiveGroups(t *testing.T, f *liveFixture) {
@@ -138,14 +113,16 @@ func testLivePoints(_ *testing.T, f *liveFixture) {
 	f.commit(backup.Point{Topics: []backup.Topic{old}})
 	f.commit(backup.Point{Topics: []backup.Topic{old}})
 	f.commit(backup.Point{})
+	f.restore(1, "--execute", "disappeared after point 2")
+	restore(f.t, f.node, 1, "disappeared after point 2", "--from", f.dir)
 	f.restore(0, "--topic twice", "Point 2 is the last one that has twice")
 	f.restore(1, "--topic twice --point 3", "--point 2")
 	f.restore(1, "--topic unknown", "no point up to 3 has unknown")
-	again := []backup.Topic{f.newTopic("twice", 0), f.newTopic("once", 0)}
+	again := []backup.Topic{f.newTopic("twice", 0), f.newTopic("once", 7)}
 	f.commit(backup.Point{Topics: again})
 	f.commit(backup.Point{Topics: again, Faults: []string{"a leader was down"}})
 	f.restore(1, "--topic twice --execute", "--point 2 for the old one", "--point 5 for the new one")
-	f.restore(0, "--topic once", "Point: 5")
+	f.restore(0, "--topic once", "Point: 5", "all records of once were deleted")
 	f.restore(1, "--topic once --execute", "a leader was down", "--allow-gaps")
 }
 
@@ -310,11 +287,14 @@ func TestLiveWholeCluster(t *testing.T) {
 	if strings.Contains(f.run(0, "acls --list"), "User:app") {
 		t.Error("a repeated restore has granted a revoked right")
 	}
-	f.restore(0, "--finish", "does not accept that now")
-	f.restore(1, "--finish --execute", "Not restored: the retention of topic orders")
-	f.run(0, "topic unprotect orders")
+	f.run(0, "topic protect --prefix ord")
+	f.finish(0, "", "It is protected")
+	f.finish(1, "--execute", "Not restored: the retention of topic orders")
+	f.expectOverrides("orders", noRetention)
 	// The topic had Kafka's default, which is longer than this cluster's.
-	f.restore(0, "--finish --execute")
+	protections := f.run(0, "topic protections", "orders")
+	f.finish(0, "--force --execute")
+	f.run(0, "topic protections", protections)
 	f.expectOverrides("orders", "retention.ms=604800000")
 }
 
@@ -325,7 +305,7 @@ func TestLiveRestoreRefusesApacheKafka(t *testing.T) {
 	f := newLiveFixture(t, n)
 	f.commit(backup.Point{Topics: []backup.Topic{f.newTopic("orders", 0)}})
 	f.restore(1, "--topic orders --execute", "Apache Kafka", "-c server.properties")
-	f.restore(0, "--finish", "No restored topic")
+	f.finish(0, "", "No restored topic")
 }
 
 func TestLiveRestoreSurvivesKills(t *testing.T) {

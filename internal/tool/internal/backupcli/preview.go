@@ -9,13 +9,14 @@ import (
 	"weir/internal/config"
 )
 
-// PrintPoint shows some topics of a point, and what the point lacks.
-func PrintPoint(e *cli.Env, r *backup.Repository, p *backup.Point, topics []*backup.Topic) error {
+// PrintPlan shows the planned topics, what their point lacks, and what the restore changes.
+func PrintPlan(e *cli.Env, r *backup.Repository, p *backup.Point, plan *Plan) error {
 	e.Printf("Backup: %s\n", r)
 	e.Printf("Point: %d, taken at %s from cluster %s\n\n", p.Number, FormatTime(p.Time), config.OneLine(p.ClusterID))
 	table := cli.Table{Columns: []string{"topic", "partitions", "replicas", "offsets", "size", "openTransactions"}}
 	hasOpen := false
-	for _, t := range topics {
+	for _, planned := range plan.Topics {
+		t := planned.Source
 		var offsets int64
 		open := 0
 		for _, l := range t.Logs {
@@ -37,6 +38,9 @@ func PrintPoint(e *cli.Env, r *backup.Repository, p *backup.Point, topics []*bac
 	}
 	for _, fault := range p.Faults {
 		e.Printf("Incomplete: %s\n", config.OneLine(fault))
+	}
+	for _, note := range plan.Notes {
+		e.Println(note)
 	}
 	return nil
 }

@@ -1,0 +1,253 @@
+package liverestore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
+	"weir/internal/backup"
+	"weir/internal/base/clock"
+	"weir/internal/cli"
+	"weir/internal/metadata/policy"
+	"weir/internal/tool/internal/backupcli"
+	"weir/internal/tool/internal/short"
+)
+
+// retention is what one topic gets back.
+type retention struct {
+	topic  string
+	limits map[string]backupcli.Limit
+	// edits is empty if the topic has been given a limit since the restore.
+	edits       []kmsg.IncrementalAlterConfigsRequestResourceConfig
+	protections []policy.Protection
+}
+
+func (s *session) restoreRetentions(ctx context.Context) error {
+	held, err := s.readPending(ctx, backupcli.HoldGroup)
+	if err != nil {
+		return err
+	}
+	if len(held) == 0 {
+		s.Println("No restored topic is waiting for its retention.")
+		return nil
+	}
+	changes, err := s.planRetentions(ctx, held)
+	if err != nil {
+		return err
+	}
+	if err := s.previewRetentions(ctx, changes); err != nil {
+		return err
+	}
+	if !s.o.Execute {
+		s.Printf("\nThis is a preview, and nothing was changed. Add --execute to finish the restore.\n")
+		return nil
+	}
+	finished := 0
+	for _, r := range changes {
+		if len(r.protections) > 0 && !s.o.Force {
+			s.refused = append(s.refused, fmt.Errorf("the retention of topic %s, which needs --force", r.topic))
+			continue
+		}
+		err := s.setRetention(ctx, r)
+		if err == nil {
+			finished++
+			err = s.deletePending(ctx, backupcli.HoldGroup, backup.Offset{Topic: r.topic})
+		}
+		if err := s.noteRefusal("the retention of topic "+r.topic, err); err != nil {
+			return err
+		}
+	}
+	s.Printf("Finished the restore of %s.\n", short.Count(finished, "topic"))
+	return nil
+}
+
+func (s *session) planRetentions(ctx context.Context, held []backup.Offset) (changes []retention, _ error) {
+	cluster, err := s.readDefaults(ctx)
+	if err != nil {
+		return nil, err
+	}
+	stored, err := admin.ReadPolicy(ctx, s.client)
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	for _, o := range held {
+		names = append(names, o.Topic)
+	}
+	current, err := s.client.TopicConfigs(ctx, client.AnyNode, names, backupcli.RetentionKeys()...)
+	if err != nil {
+		return nil, err
+	}
+	for _, o := range held {
+		r, err := planRetention(o, current[o.Topic], cluster.Defaults)
+		if err != nil {
+			s.refused = append(s.refused, fmt.Errorf("the retention of topic %s: %w", o.Topic, err))
+			continue
+		}
+		if len(r.edits) > 0 {
+			r.protections = findProtections(o.Topic, stored.Protections)
+		}
+		changes = append(changes, r)
+	}
+	return changes, nil
+}
+
+// planRetention lets a topic inherit a limit again only if that gives it the old value.
+func planRetention(held backup.Offset, current, defaults map[string]string) (r retention, err error) {
+	r.topic = held.Topic
+	if current[backupcli.KeyAge] != backupcli.Unlimited || current[backupcli.KeySize] != backupcli.Unlimited {
+		return r, nil
+	}
+	r.limits, err = backupcli.ParseLimits(held.Metadata)
+	for key, limit := range r.limits {
+		value := strconv.FormatInt(limit.Value, 10)
+		if limit.IsInherited && defaults[key] == value {
+			r.edits = append(r.edits, client.Unset(key))
+		} else {
+			r.edits = append(r.edits, client.Set(key, value))
+		}
+	}
+	return r, err
+}
+
+func findProtections(topic string, all []policy.Protection) (found []policy.Protection) {
+	for _, p := range all {
+		if p.Name == topic || (p.IsPrefix && strings.HasPrefix(topic, p.Name)) {
+			found = append(found, p)
+		}
+	}
+	return found
+}
+
+func (s *session) setRetention(ctx context.Context, r retention) error {
+	if len(r.edits) == 0 {
+		return nil
+	}
+	if len(r.protections) == 0 {
+		return s.client.Alter(ctx, client.TopicResource(r.topic), r.edits...)
+	}
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	// An interruption must not leave the topic unprotected, and the output must help after a kill.
+	ctx = context.WithoutCancel(ctx)
+	command := s.formatProtect(r.protections)
+	s.Printf("Lifting the protection of %s. If this is the last line, run: %s\n", r.topic, command)
+	err := admin.SetProtections(ctx, s.client, r.protections, false)
+	if isRefusal(err) {
+		return err
+	}
+	if err == nil {
+		err = s.alterUnprotected(ctx, r)
+	}
+	if err := admin.SetProtections(ctx, s.client, r.protections, true); err != nil {
+		return cli.Failf("the protection may still be lifted (%v); run: %s", err, command)
+	}
+	s.Printf("Topic %s is protected again.\n", r.topic)
+	return err
+}
+
+// alterUnprotected retries, because a broker may not know yet that the protection is lifted.
+func (s *session) alterUnprotected(ctx context.Context, r retention) error {
+	deadline := time.Now().Add(reportWait)
+	for {
+		err := s.client.Alter(ctx, client.TopicResource(r.topic), r.edits...)
+		if !errors.Is(err, kerr.PolicyViolation) || time.Now().After(deadline) {
+			return err
+		}
+		clock.Sleep(ctx, clock.System{}, pollInterval)
+	}
+}
+
+func (s *session) formatProtect(protections []policy.Protection) string {
+	var commands []string
+	for _, p := range protections {
+		argument := "-- " + p.Name
+		if p.IsPrefix {
+			argument = "--prefix " + p.Name
+		}
+		commands = append(commands, fmt.Sprintf("weir topic protect %s %s", s.o.Cluster.Flags(), argument))
+	}
+	return strings.Join(commands, " && ")
+}
+
+func (s *session) previewRetentions(ctx context.Context, changes []retention) error {
+	var names []string
+	kept := group.Offsets{}
+	for _, r := range changes {
+		if len(r.edits) == 0 {
+			s.Printf("Topic %s keeps the retention that it was given after the restore.\n", r.topic)
+			continue
+		}
+		names = append(names, r.topic)
+		s.Printf("Topic %s gets retention.ms=%d and retention.bytes=%d.\n",
+			r.topic, r.limits[backupcli.KeyAge].Value, r.limits[backupcli.KeySize].Value)
+		if len(r.protections) > 0 {
+			s.Println("It is protected. --force lifts the protection for this change, and puts it back.")
+		} else if err := s.client.CheckAlter(ctx, client.TopicResource(r.topic), r.edits...); err != nil {
+			s.Printf("Warning: the cluster does not accept that now: %v\n", err)
+		}
+		offsets, err := s.findKept(ctx, r)
+		if err != nil {
+			return err
+		}
+		maps.Copy(kept, offsets)
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	readers, err := group.Readers(ctx, s.client, names...)
+	if err != nil {
+		return fmt.Errorf("it is not known which groups would lose records: %w", err)
+	}
+	for _, g := range slices.DeleteFunc(readers, func(g *group.Status) bool { return g.ID == backupcli.HoldGroup }) {
+		s.warnOfLoss(g, kept)
+	}
+	return nil
+}
+
+func (s *session) warnOfLoss(g *group.Status, kept group.Offsets) {
+	var unread int64
+	var partitions []client.Partition
+	for _, p := range group.Sorted(g.Positions) {
+		if offset := g.Positions[p].Offset; offset >= 0 && offset < kept[p] {
+			unread += kept[p] - offset
+			partitions = append(partitions, p)
+		}
+	}
+	if unread > 0 {
+		s.Printf("Warning: group %q could lose up to %s in %s.\n",
+			g.ID, short.Count(unread, "unread record"), cli.Some(partitions))
+	}
+}
+
+// findKept returns the offsets from which the retention surely keeps the records. For a size, those are the ends.
+func (s *session) findKept(ctx context.Context, r retention) (group.Offsets, error) {
+	var partitions []client.Partition
+	for _, p := range s.view.Topic(r.topic).Partitions {
+		partitions = append(partitions, client.Partition{Topic: r.topic, Partition: p.ID})
+	}
+	kept, err := group.Known(ctx, s.client, partitions, group.Latest)
+	if err != nil || r.limits[backupcli.KeySize].Value >= 0 {
+		return kept, err
+	}
+	oldestMs := max(0, time.Now().UnixMilli()-r.limits[backupcli.KeyAge].Value)
+	young, err := group.Known(ctx, s.client, partitions, oldestMs)
+	for p, offset := range young {
+		if offset >= 0 {
+			kept[p] = offset
+		}
+	}
+	return kept, err
+}

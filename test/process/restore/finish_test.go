@@ -1,0 +1,122 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/backup"
+	"weir/test/harness/testnode"
+)
+
+const noRetention = "retention.bytes=-1 retention.ms=-1"
+
+func (f *liveFixture) finish(code int, flags string, wants ...string) string {
+	f.t.Helper()
+	return f.run(code, "restore --finish "+flags, wants...)
+}
+
+func TestFinishAfterOfflineRestore(t *testing.T) {
+	t.Parallel()
+	n := testnode.New(t, testnode.Options{Props: liveProps()})
+	f := newLiveFixture(t, n)
+	var topics []backup.Topic
+	for _, name := range []string{"held", "changed", "recreated", "unrelated", "later"} {
+		topics = append(topics, f.newTopic(name, 0))
+	}
+	f.addRecords(topics[0], 0, 0, 1, 2)
+	queue := groupAt("queue", "held", 2)
+	queue.Share = true
+	f.commit(backup.Point{Topics: topics, Groups: []backup.Group{queue}})
+	for _, flag := range []string{"--at", "--topic", "--exclude"} {
+		restore(t, n, 1, flag+" is empty", "--from", f.dir, flag, "", "--execute")
+	}
+	restore(t, n, 0, "is ready", "--from", f.dir, "--exclude", "unrelated", "--execute")
+	check(t, os.RemoveAll(f.dir))
+	n.Start(t)
+
+	f.finish(1, "--point 1", "needs only the cluster")
+	f.finish(0, "--execute", "retention stays off", `"queue"`)
+	f.expectOverrides("held", noRetention)
+	f.run(0, "topic set --yes changed retention.ms=9000000")
+	f.run(0, "topic delete recreated --yes")
+	f.run(0, "topic create recreated unrelated -c retention.ms=-1 -c retention.bytes=-1")
+	f.finish(0, "--exclude later --execute", "of 2 topics", `"queue" could lose up to 1 unread record`)
+	f.expectOverrides("held", "")
+	f.expectOverrides("changed", "retention.bytes=-1 retention.ms=9000000")
+	f.expectOverrides("later", noRetention)
+
+	f.run(0, "topic set held "+noRetention)
+	// A coordinator that has missed a topic's re-creation keeps an offset with another id.
+	offsets, err := f.admin.FetchOffsets(t.Context(), "weir-restore")
+	check(t, err)
+	stale := kadm.Offsets{"recreated": {0: offsets["later"][0].Offset}}
+	check(t, f.admin.CommitAllOffsets(t.Context(), "weir-restore", stale))
+	f.finish(0, "--execute", "of 1 topic", "recreated is left out")
+	for _, name := range []string{"held", "recreated", "unrelated"} {
+		f.expectOverrides(name, noRetention)
+	}
+}
+
+func TestRetentionOutlivesItsPoint(t *testing.T) {
+	t.Parallel()
+	props := liveProps()
+	props["log.retention.hours"] = "1"
+	props["message.max.bytes"] = "500000"
+	n := testnode.New(t, testnode.Options{Props: props})
+	n.Start(t)
+	f := newLiveFixture(t, n)
+	f.commit(backup.Point{Topics: []backup.Topic{f.newTopic("orders", 0)}})
+	f.restore(0, "--topic orders --execute")
+	f.expectNoExpiry()
+	check(t, os.RemoveAll(f.dir))
+	f.run(0, "topic create plain")
+	f.run(0, "backup --to "+f.dir)
+	f.run(0, "topic delete orders plain --yes")
+	f.restore(0, "--topic orders,plain --execute")
+	f.finish(0, "--execute", "plain gets retention.ms=3600000 ")
+	f.expectOverrides("orders", "max.message.bytes=1048588 retention.ms=604800000")
+	f.expectOverrides("plain", "max.message.bytes=500000")
+}
+
+// expectNoExpiry checks the record of the cluster's first commit.
+func (f *liveFixture) expectNoExpiry() {
+	ctx, cancel := context.WithTimeout(f.t.Context(), 4*testnode.Patience)
+	defer cancel()
+	fetches := f.node.Client(f.t, kgo.ConsumeTopics("__consumer_offsets")).PollFetches(ctx)
+	check(f.t, fetches.Err())
+	var value kmsg.OffsetCommitValue
+	check(f.t, value.ReadFrom(fetches.Records()[0].Value))
+	if value.ExpireTimestamp < time.Now().AddDate(100, 0, 0).UnixMilli() {
+		f.t.Errorf("the offset expires: %+v", value)
+	}
+}
+
+// So many names do not fit into the link's pattern.
+func testLiveManyTopics(t *testing.T, f *liveFixture) {
+	var topics []backup.Topic
+	var names []string
+	for i := range 21 {
+		names = append(names, fmt.Sprintf("%0200d", i))
+		topics = append(topics, f.newTopic(names[i], 0))
+	}
+	f.addRecords(topics[0], 0, 0)
+	f.commit(backup.Point{Topics: topics})
+	flags := "--execute --topic " + strings.Join(names, ",")
+	putBack := f.hideChunk(names[0], 0)
+	link := regexp.MustCompile(`--name restore-\w+`).FindString(f.restore(1, flags, "unfinished"))
+	f.run(0, "mirror --describe --output json "+link, `".*"`)
+	producer := f.node.Client(t, kgo.AllowAutoTopicCreation())
+	check(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "automatic"}).FirstErr())
+	f.finish(0, flags, "still being copied", "No restored topic")
+	putBack()
+	f.restore(0, flags)
+}
