@@ -240,7 +240,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The backup {{ $labels.instance }} keeps an expired point, because the cluster has since lost most of its records."
+          summary: "The backup {{ $labels.instance }} holds a point, because the cluster has since lost most of its records."
           action: "Restore what is missing. If the deletion was intended, restart weir backup with --allow-shrink until the point is gone."
       - alert: WeirMetricsOmitted
         expr: weir_metrics_omitted > 0
