@@ -13,12 +13,11 @@ import (
 
 	"weir/internal/backup"
 	"weir/internal/base/clock"
+	"weir/internal/base/meaning"
 	"weir/internal/config"
 	"weir/internal/metadata/mirror"
 	"weir/internal/metadata/policy"
 )
-
-const linkPrefix = mirror.Prefix + "link."
 
 type configRow = kmsg.DescribeConfigsResponseResourceConfig
 
@@ -212,7 +211,7 @@ func (r *run) readHiddenSettings(ctx context.Context) {
 			if _, isProtection := policy.ParseKey(row.Name); isProtection {
 				r.addSetting(kmsg.ConfigResourceTypeBroker, "", row)
 			}
-			if link, isLink := strings.CutPrefix(row.Name, linkPrefix); isLink {
+			if link, isLink := strings.CutPrefix(row.Name, meaning.MirrorLinkPrefix); isLink {
 				r.omissions.add("Mirror links are left out, and their topics are restored as ordinary ones", link)
 			}
 		}

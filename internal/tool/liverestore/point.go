@@ -12,12 +12,11 @@ import (
 	"time"
 
 	"weir/internal/backup"
+	"weir/internal/base/meaning"
 	"weir/internal/cli"
 	"weir/internal/cli/amount"
 	"weir/internal/tool/internal/backupcli"
 )
-
-const sourcePrefix = "backup-point-"
 
 // nameLink returns the same name for a repeated command, and lets restores of other topics run at the same time.
 func nameLink(o Options) string {
@@ -31,12 +30,12 @@ func nameLink(o Options) string {
 // nameSource returns the cluster id under which a point is served. The link stores it, and each topic keeps it.
 func nameSource(p backup.Summary) string {
 	sum := sha256.Sum256(fmt.Append(nil, p.ClusterID, p.Time.UnixNano()))
-	return fmt.Sprintf("%s%d-%x", sourcePrefix, p.Number, sum[:6])
+	return fmt.Sprintf("%s%d-%x", meaning.BackupSourcePrefix, p.Number, sum[:6])
 }
 
 // parseSource returns the number of the point in a result of nameSource, or else 0.
 func parseSource(clusterID string) int64 {
-	rest, isPoint := strings.CutPrefix(clusterID, sourcePrefix)
+	rest, isPoint := strings.CutPrefix(clusterID, meaning.BackupSourcePrefix)
 	digits, _, _ := strings.Cut(rest, "-")
 	number, err := strconv.ParseInt(digits, 10, 64)
 	if !isPoint || err != nil {

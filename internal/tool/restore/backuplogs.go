@@ -14,6 +14,7 @@ import (
 
 	"weir/internal/backup"
 	"weir/internal/base/clock"
+	"weir/internal/base/meaning"
 	"weir/internal/cli"
 	"weir/internal/cli/amount"
 	"weir/internal/config"
@@ -204,7 +205,7 @@ func (r *rebuild) writeCheckpoints(dir string, replicas []*replica) error {
 			ends[name] = l.end
 		}
 	}
-	complete := checkpoint.CleanShutdown{BrokerEpoch: 0}
+	complete := checkpoint.CleanShutdown{BrokerEpoch: meaning.CompleteLogsEpoch}
 	return errors.Join(
 		checkpoint.WriteOffsets(r.FS, filepath.Join(dir, checkpoint.LogStartFile), starts),
 		checkpoint.WriteOffsets(r.FS, filepath.Join(dir, checkpoint.RecoveryPointFile), ends),
