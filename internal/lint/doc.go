@@ -4,6 +4,7 @@
 //	layers.go    who may import whom: layers.txt lists every package with its tier and its arrows
 //	calls.go     what pure cores, runtimes and tests must not call: clocks, dice, files, goroutines, sleeps
 //	settings.go  package broker looks up no key, and cores do not import config
+//	meanings.go  Weir's own names on the wire come from package meaning, and no code searches a message
 //	globals.go   no init functions, no package variables that change
 //	size.go      length of files and functions
 //	text.go      one doc per package, no open ends in comments, no paths of somebody's machine, no dead path in the docs
