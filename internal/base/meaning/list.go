@@ -115,6 +115,8 @@ func listRecords() Section {
 		Entries: []Entry{
 			{"0.4", "a mirror's offset with a topic id and no leader epoch",
 				"[the link owns it](mirror-design.md#who-owns-an-offset)", "sees an ordinary offset"},
+			{"0.5", "offsets of the groups " + quote(RestoreGroup) + " and " + quotePrefix(RestoreShareGroupPrefix),
+				"retention limits and share groups' positions for `weir restore --finish`", "sees ordinary groups"},
 			{"0.4", "NOOP subject " + quote(HighestIDSubject) + " in `_schemas`", "the highest id", "only stores it"},
 			{"0.5", "NOOP subject " + quote(SkippedIDsSubject), "ids skipped after a loss", "only stores it"},
 			{"0.3", "config resources " + quote(ExportResource, ExportOriginResource),

@@ -86,6 +86,9 @@ const (
 	SkippedIDsSubject    = "__skipped_ids"
 	ExportResource       = "weir.export"
 	ExportOriginResource = "weir.export.origin"
+
+	RestoreGroup            = "weir-restore"
+	RestoreShareGroupPrefix = "weir-restore:"
 )
 
 // The parts of messages that must be searched for, because their released senders give the fact in no other field.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"weir/internal/backup"
+	"weir/internal/base/meaning"
 	"weir/internal/protocol/uuid"
 )
 
@@ -14,9 +15,9 @@ import (
 const (
 	// HoldGroup has an offset in partition 0 of each topic whose retention is off. Its metadata has the limits, as in
 	// "retention.ms=3600000 retention.bytes=inherited:-1".
-	HoldGroup = "weir-restore"
+	HoldGroup = meaning.RestoreGroup
 	// SharePrefix and a share group's id name the group that keeps its start offsets after an offline restore.
-	SharePrefix = HoldGroup + ":"
+	SharePrefix = meaning.RestoreShareGroupPrefix
 )
 
 // The limits of a topic's retention.
