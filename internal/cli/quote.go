@@ -1,8 +1,7 @@
 package cli
 
 import (
-	"strings"
-
+	"weir/internal/base/escape"
 	"weir/internal/base/lazy"
 )
 
@@ -14,5 +13,5 @@ func Quote(word string) string {
 	if plainWord().MatchString(word) {
 		return word
 	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+	return escape.ShellWord(word)
 }

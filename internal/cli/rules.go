@@ -39,12 +39,6 @@ func Items(list string) []string {
 	return items
 }
 
-// First is the first item of a list with commas.
-func First(list string) string {
-	first, _, _ := strings.Cut(list, ",")
-	return first
-}
-
 // Properties are the values of flags that take key=value. One without a value gets an empty one.
 func (g *Given) Properties(names ...string) []string {
 	var out []string

@@ -1,6 +1,9 @@
 package metrics
 
-import "weir/internal/base/escape"
+import (
+	"weir/internal/base/escape"
+	"weir/internal/base/tally"
+)
 
 // Handover is what a node has found wrong with its disks and links, and what it has done about it.
 type Handover struct {
@@ -41,12 +44,12 @@ func (r *Registry) showHandover(f func() Handover) {
 		h := f()
 		for dir, d := range h.Disks {
 			dir = escape.Name(dir)
-			e.gauge("weir_disk_fault", oneIf(d.Slow), dir, "slow")
-			e.gauge("weir_disk_fault", oneIf(d.Hung), dir, "hung")
-			e.gauge("weir_disk_fault", oneIf(d.Full), dir, "full")
+			e.gauge("weir_disk_fault", int64(tally.OneIf(d.Slow)), dir, "slow")
+			e.gauge("weir_disk_fault", int64(tally.OneIf(d.Hung)), dir, "hung")
+			e.gauge("weir_disk_fault", int64(tally.OneIf(d.Full)), dir, "full")
 		}
 		e.gauge("weir_silent_followers", int64(h.SilentBrokers))
-		e.gauge("weir_handover_active", oneIf(h.Active))
+		e.gauge("weir_handover_active", int64(tally.OneIf(h.Active)))
 		e.counter("weir_handovers_total", h.Count)
 	})
 }

@@ -3,6 +3,8 @@ package metrics
 import (
 	"context"
 	"strconv"
+
+	"weir/internal/base/tally"
 )
 
 // Offsets is one broker's share of what kafka_exporter shows of a cluster, and the lag of its own replicas.
@@ -84,11 +86,12 @@ var (
 		{"kafka_topic_partition_current_offset", "High watermark.", func(p *Partition) int64 { return p.End }},
 		{"kafka_topic_partition_oldest_offset", "Log start offset.", func(p *Partition) int64 { return p.Oldest }},
 		{"kafka_topic_partition_leader", "Id of the leader, -1 without one.", func(p *Partition) int64 { return int64(p.Leader) }},
-		{"kafka_topic_partition_leader_is_preferred", "1 while the first replica leads.", func(p *Partition) int64 { return oneIf(p.Preferred) }},
+		{"kafka_topic_partition_leader_is_preferred", "1 while the first replica leads.",
+			func(p *Partition) int64 { return int64(tally.OneIf(p.Preferred)) }},
 		{"kafka_topic_partition_replicas", "Replicas.", func(p *Partition) int64 { return int64(p.Replicas) }},
 		{"kafka_topic_partition_in_sync_replica", "In-sync replicas.", func(p *Partition) int64 { return int64(p.InSync) }},
 		{"kafka_topic_partition_under_replicated_partition", "1 while a replica is out of the ISR.",
-			func(p *Partition) int64 { return oneIf(p.InSync < p.Replicas) }},
+			func(p *Partition) int64 { return int64(tally.OneIf(p.InSync < p.Replicas)) }},
 	}
 	commitColumns = []column[Commit]{
 		{"kafka_consumergroup_current_offset", "Committed offset.", func(c *Commit) int64 { return c.Offset }},
@@ -127,7 +130,7 @@ func sumCommits(commits []Commit) (sums []commitSum) {
 		}
 		s := &sums[len(sums)-1]
 		s.offset, s.lag = add(s.offset, c.Offset, c.Partial), add(s.lag, c.lag(), c.Partial)
-		s.unknown += oneIf(c.End == Unknown)
+		s.unknown += int64(tally.OneIf(c.End == Unknown))
 	}
 	return sums
 }

@@ -3,6 +3,8 @@ package metrics
 import (
 	"context"
 	"iter"
+
+	"weir/internal/base/tally"
 )
 
 // Log is one replica on this broker (Kafka's Log and Partition).
@@ -31,11 +33,11 @@ var logColumns = []column[Log]{
 	{"kafka_cluster_partition_insyncreplicascount", "In-sync replicas of a partition; on its leader.",
 		onLeader(func(l *Log) int64 { return int64(l.InSync) })},
 	{"kafka_cluster_partition_underreplicated", "1 while the ISR is smaller than the replicas, less those being added; on the leader.",
-		onLeader(func(l *Log) int64 { return oneIf(l.UnderReplicated) })},
+		onLeader(func(l *Log) int64 { return int64(tally.OneIf(l.UnderReplicated)) })},
 	{"kafka_cluster_partition_atminisr", "1 while the ISR is exactly min.insync.replicas; on the leader.",
-		onLeader(func(l *Log) int64 { return oneIf(l.InSync == l.MinISR) })},
+		onLeader(func(l *Log) int64 { return int64(tally.OneIf(l.InSync == l.MinISR)) })},
 	{"kafka_cluster_partition_underminisr", "1 while the ISR is smaller than min.insync.replicas; on the leader.",
-		onLeader(func(l *Log) int64 { return oneIf(l.InSync < l.MinISR) })},
+		onLeader(func(l *Log) int64 { return int64(tally.OneIf(l.InSync < l.MinISR)) })},
 }
 
 func onLeader(value func(*Log) int64) func(*Log) int64 {

@@ -98,10 +98,3 @@ func writeTextColumn[T any](w *seriesWriter, rows []T, labels func(labelSet, *T)
 	}
 	return nil
 }
-
-func oneIf(b bool) int64 {
-	if b {
-		return 1
-	}
-	return 0
-}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/wake"
 	"weir/internal/protocol/wire"
 )
 
@@ -29,7 +30,7 @@ func (c *Conn) writeOwed() {
 	for a := range c.queue {
 		resp := a.resp
 		if p, ok := resp.(wire.Pending); ok {
-			if !isClosed(p.Done) {
+			if !wake.IsClosed(p.Done) {
 				c.settleError(a, c.flush())
 				waiter.wait(p)
 				c.rejoinBurst(&waiter, a.started)
@@ -47,15 +48,6 @@ func (c *Conn) writeOwed() {
 		c.owed.Add(-1)
 		c.mu.Unlock()
 		c.settled.Broadcast()
-	}
-}
-
-func isClosed(ch <-chan struct{}) bool {
-	select {
-	case <-ch:
-		return true
-	default:
-		return false
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/base/tally"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/partition"
@@ -40,7 +41,7 @@ func (e *staleEnv) meetGap(highWatermark int64, emptied bool) {
 	e.t.Helper()
 	r := e.get(t1, 0)
 	_, err := r.AppendAsFollower(partition.FollowerAppend{Records: rotBatch(4), LeaderEpoch: e.state.LeaderEpoch, HighWatermark: highWatermark})
-	if end := r.Log().LogEnd(); (err == nil) != emptied || end != int64(one(!emptied)) {
+	if end := r.Log().LogEnd(); (err == nil) != emptied || end != int64(tally.OneIf(!emptied)) {
 		e.t.Fatalf("want emptied %v: the log ends at %d, %v", emptied, end, err)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/tally"
 	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/errfs"
 	"weir/internal/metadata/image"
@@ -161,7 +162,8 @@ func (e *rotEnv) expect(repaired bool, dirs ...uuid.UUID) {
 	e.t.Helper()
 	raw, err := vfs.ReadFile(e.fs, rotFile)
 	e.must(err)
-	if len(raw) != len(e.intact) || bytes.Equal(raw, e.intact) != repaired || e.RepairCounts().Damaged != int64(one(!repaired)) {
+	if len(raw) != len(e.intact) || bytes.Equal(raw, e.intact) != repaired ||
+		e.RepairCounts().Damaged != int64(tally.OneIf(!repaired)) {
 		e.t.Errorf("want repaired %t: %d of %d bytes, %+v", repaired, len(raw), len(e.intact), e.RepairCounts())
 	}
 	if !slices.Equal(e.dirs, dirs) {

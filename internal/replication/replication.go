@@ -35,6 +35,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
 	"weir/internal/base/notice"
+	"weir/internal/base/tally"
 	"weir/internal/base/vfs"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
@@ -405,11 +406,11 @@ func (m *Manager) Counts() Counts {
 			return
 		}
 		c.Leaders++
-		c.UnderReplicated += one(m.UnderReplicated(r, h))
-		c.UnderMinISR += one(h.InSync < h.Need)
-		c.AtMinISR += one(h.InSync == h.Need)
+		c.UnderReplicated += tally.OneIf(m.UnderReplicated(r, h))
+		c.UnderMinISR += tally.OneIf(h.InSync < h.Need)
+		c.AtMinISR += tally.OneIf(h.InSync == h.Need)
 		p := img.Partition(image.PartitionID{Topic: r.TopicID(), Partition: r.ID()})
-		c.Reassigning += one(p != nil && len(p.Adding)+len(p.Removing) > 0)
+		c.Reassigning += tally.OneIf(p != nil && len(p.Adding)+len(p.Removing) > 0)
 	})
 	c.ISRShrinks, c.ISRExpands, c.ISRRefused = m.stats.Shrinks.Load(), m.stats.Expands.Load(), m.stats.Refused.Load()
 	c.Truncated = m.stats.Truncated.Load()
@@ -420,13 +421,6 @@ func (m *Manager) Counts() Counts {
 func (m *Manager) UnderReplicated(r *partition.Replica, h partition.Health) bool {
 	p := m.image.Load().Partition(replicaKey(r))
 	return p != nil && h.InSync < h.Replicas-len(p.Adding)
-}
-
-func one(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 // TopicDefaults is the configuration of a topic without its own, for logs whose

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/vfs"
 	"weir/internal/storage/segment"
 )
 
@@ -124,7 +125,7 @@ func (dl *deleter) remove(list []deletion) error {
 			errs = append(errs, s.Delete())
 		}
 		for _, o := range d.snapshots {
-			errs = append(errs, ignoreMissing(dl.fs.Remove(snapshotPath(dl.dir.Path(), o, segment.SuffixDeleted))))
+			errs = append(errs, vfs.IgnoreMissing(dl.fs.Remove(snapshotPath(dl.dir.Path(), o, segment.SuffixDeleted))))
 		}
 	}
 	return errors.Join(errs...)

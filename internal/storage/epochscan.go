@@ -30,7 +30,7 @@ type epochBatch struct {
 func (s *epochScan) add(e batch.Entry, seg *segment.Segment, intact bool) {
 	b := epochBatch{epoch: e.LeaderEpoch(), start: s.next, segment: seg.BaseOffset()}
 	if s.next = math.MaxInt64; intact {
-		b.start, s.next = min(b.start, firstOffset(e)), e.LastOffset()+1
+		b.start, s.next = min(b.start, e.HeaderOffset()), e.LastOffset()+1
 	}
 	if b.epoch != -1 {
 		s.start = min(s.start, b.start)

@@ -310,7 +310,7 @@ func (fl *flusher) captureAll() *flushWork {
 func (fl *flusher) syncSnapshot(dir string, offset int64) error {
 	f, err := fl.fs.Open(snapshotPath(dir, offset, ""), os.O_RDWR, 0)
 	if err != nil {
-		return ignoreMissing(err)
+		return vfs.IgnoreMissing(err)
 	}
 	return errors.Join(f.Sync(), f.Close())
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"weir/internal/base/vfs"
 	"weir/internal/protocol/batch"
 	"weir/internal/storage/segment"
 )
@@ -70,7 +71,7 @@ func (ls *Local) removeOrphanIndexes(v *view, base int64) error {
 		return nil
 	}
 	for _, ext := range []string{segment.ExtIndex, segment.ExtTimeIndex, segment.ExtTxnIndex} {
-		if err := ls.fs.Remove(segment.Path(ls.dir.Path(), base, ext, "")); ignoreMissing(err) != nil {
+		if err := ls.fs.Remove(segment.Path(ls.dir.Path(), base, ext, "")); vfs.IgnoreMissing(err) != nil {
 			return err
 		}
 	}

@@ -93,7 +93,7 @@ type planner struct {
 func (p *planner) take(e batch.Entry) (done bool, err error) {
 	const offsetLen = 8
 	pos, n, last := p.Pos+int64(len(p.right)), int64(e.Len()), e.LastOffset()
-	if pos == p.size && len(p.right) > 0 && firstOffset(e) >= p.limit {
+	if pos == p.size && len(p.right) > 0 && e.HeaderOffset() >= p.limit {
 		return true, nil
 	}
 	if pos+n > p.size || last >= p.limit || len(p.right) > maxPatch || !p.sameHistory(e) {
@@ -118,7 +118,7 @@ func (p *planner) take(e batch.Entry) (done bool, err error) {
 		return false, ErrNoFit
 	}
 	if len(p.right) == 0 {
-		p.From = firstOffset(e)
+		p.From = e.HeaderOffset()
 	}
 	p.Damaged, p.right, p.End = append(p.Damaged, stored...), append(p.right, e...), last+1
 	if len(after) == offsetLen {
@@ -158,13 +158,6 @@ func (p *planner) sameHistory(e batch.Entry) bool {
 		return epoch == e.LeaderEpoch()
 	}
 	return e.LastOffset() < p.committed
-}
-
-func firstOffset(e batch.Entry) int64 {
-	if b, ok := e.Batch(); ok {
-		return b.BaseOffset()
-	}
-	return e.LastOffset()
 }
 
 // Apply durably overwrites the damaged bytes. Errors: ErrChanged, *DiskError.

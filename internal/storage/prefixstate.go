@@ -91,7 +91,7 @@ func (l *Log) storePrefixHeld(p PrefixState) error {
 		err = writeEpochs(l.fs, l.Dir(), p.Epochs)
 	}
 	if err != nil {
-		return errors.Join(err, ignoreMissing(l.fs.Remove(path)))
+		return errors.Join(err, vfs.IgnoreMissing(l.fs.Remove(path)))
 	}
 	return nil
 }

@@ -85,7 +85,7 @@ func (ps *Producers) readSnapshotLocked(end int64) (int64, []*producer.Producer,
 			return offset, producers, nil
 		}
 		ps.logger.Warn("removing an invalid producer snapshot", "partition", ps.name, "file", path, "err", err)
-		if err := ignoreMissing(ps.fs.Remove(path)); err != nil {
+		if err := vfs.IgnoreMissing(ps.fs.Remove(path)); err != nil {
 			return 0, nil, err
 		}
 		s.offsets = slices.Delete(s.offsets, i, i+1)
@@ -99,7 +99,7 @@ func (ps *Producers) removeSnapshotsLocked(match func(offset int64) bool) (err e
 		if err != nil || !match(offset) {
 			return false
 		}
-		err = ignoreMissing(ps.fs.Remove(snapshotPath(ps.dir.Path(), offset, "")))
+		err = vfs.IgnoreMissing(ps.fs.Remove(snapshotPath(ps.dir.Path(), offset, "")))
 		return err == nil
 	})
 	return err
@@ -129,16 +129,9 @@ func (ps *Producers) markSnapshotDeletedLocked(offset int64) (bool, error) {
 	if diskFull(err) {
 		return false, ps.removeSnapshotsLocked(func(o int64) bool { return o == offset })
 	}
-	if ignoreMissing(err) != nil {
+	if vfs.IgnoreMissing(err) != nil {
 		return false, err
 	}
 	s.offsets = slices.Delete(s.offsets, i, i+1)
 	return err == nil, nil
-}
-
-func ignoreMissing(err error) error {
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
 }

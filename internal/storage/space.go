@@ -107,7 +107,7 @@ func (l *Log) Discard() {
 func RemoveInPlace(fsys vfs.FS, dir string) error {
 	files, err := fsys.ReadDir(dir)
 	if err != nil {
-		return ignoreMissing(err)
+		return vfs.IgnoreMissing(err)
 	}
 	for _, f := range slices.Backward(files) {
 		if base, ext, suffix, ok := segment.ParseName(f.Name()); ok && ext == segment.ExtLog {

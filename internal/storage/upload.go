@@ -163,7 +163,7 @@ func (s *Scan) readIndexes() (files [3][]byte, err error) {
 	sizes := [3]int64{offsets, times, math.MaxInt64}
 	for i, ext := range [3]string{segment.ExtIndex, segment.ExtTimeIndex, segment.ExtTxnIndex} {
 		raw, err := vfs.ReadFile(s.l.fs, segment.Path(s.l.Dir(), s.seg.BaseOffset(), ext, ""))
-		if ignoreMissing(err) != nil {
+		if vfs.IgnoreMissing(err) != nil {
 			return files, err
 		}
 		if files[i] = raw[:min(int64(len(raw)), sizes[i])]; len(raw) == 0 {

@@ -104,7 +104,7 @@ func (ld *loader) checkLastBatch(s *segment.Segment, end int64) error {
 		if err != nil {
 			return err
 		}
-		pos, base, intact, found = e.Pos, firstOffset(e.Entry), e.CheckCRC(), true
+		pos, base, intact, found = e.Pos, e.Entry.HeaderOffset(), e.CheckCRC(), true
 	}
 	if !intact {
 		return &segment.CorruptError{File: s.LogPath(), Pos: pos, Reason: "the CRC is wrong"}

@@ -79,7 +79,7 @@ func (w *walk) advance(v *view, to int64, visit func(segment.Entry) error) error
 
 // checkFollows checks that a batch begins at offset next or later. verifyBatches does not know the batch before its first.
 func checkFollows(seg *segment.Segment, e segment.Entry, next int64) error {
-	if first := firstOffset(e.Entry); first < next {
+	if first := e.Entry.HeaderOffset(); first < next {
 		return &segment.CorruptError{File: seg.LogPath(), Pos: e.Pos, Reason: fmt.Sprintf("offset %d cannot follow %d", first, next-1)}
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/base/jsonappend"
 	"weir/internal/registry/avro"
 )
 
@@ -167,7 +168,7 @@ func (r *avroReader) readBlocks(t *avro.Type, opening, closing byte, depth int) 
 			if t.Kind == avro.Map {
 				r.json = appendName(r.json, string(r.take(r.readLong())))
 			} else {
-				r.json = appendComma(r.json)
+				r.json = jsonappend.Comma(r.json)
 			}
 			r.readValue(t.Items, depth+1)
 		}

@@ -12,6 +12,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"weir/internal/base/jsonappend"
 	"weir/internal/base/textfile"
 )
 
@@ -132,16 +133,8 @@ func appendRune(dst []byte, r rune) []byte {
 	return utf8.AppendRune(dst, r)
 }
 
-// appendComma separates an element or member from the one before it, if there is one.
-func appendComma(dst []byte) []byte {
-	if last := dst[len(dst)-1]; last == '{' || last == '[' {
-		return dst
-	}
-	return append(dst, ',')
-}
-
 func appendName(dst []byte, name string) []byte {
-	return append(AppendString(appendComma(dst), name), ':')
+	return append(AppendString(jsonappend.Comma(dst), name), ':')
 }
 
 func appendFloat(dst []byte, v float64, bits int) []byte {

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
 
+	"weir/internal/base/jsonappend"
 	protoschema "weir/internal/registry/proto"
 )
 
@@ -151,7 +152,7 @@ func (w *protoWriter) writeField(field protoreflect.FieldDescriptor, v protorefl
 	case field.IsList():
 		w.json = append(w.json, '[')
 		for i := range v.List().Len() {
-			w.json = appendComma(w.json)
+			w.json = jsonappend.Comma(w.json)
 			if err := w.writeValue(field, v.List().Get(i), depth); err != nil {
 				return err
 			}

@@ -9,6 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/internal/base/jsonappend"
 )
 
 // Value is a decoded key or value.
@@ -66,7 +68,7 @@ func (r *Record) AppendHeaders(dst []byte) []byte {
 	dst = append(dst, '[')
 	for _, h := range r.Raw.Headers {
 		name := []byte(h.Key)
-		dst = Value{Format: Text, Raw: name, Text: name}.appendMembers(append(appendComma(dst), '{'), "key")
+		dst = Value{Format: Text, Raw: name, Text: name}.appendMembers(append(jsonappend.Comma(dst), '{'), "key")
 		dst = append(Plain(h.Value).appendMembers(dst, "value"), '}')
 	}
 	return append(dst, ']')

@@ -40,6 +40,17 @@ func goEscape(char string) string { return strings.Trim(strconv.Quote(char), `"`
 // Text returns s on one line, with control characters and invalid bytes written as in Go: \n, \x1b. It is idempotent.
 func Text(s string) string { return replace(s, goEscape) }
 
+// Truncated is like Text, but replaces what follows the first maxBytes of s with three dots.
+func Truncated(s string, maxBytes int) string {
+	if len(s) > maxBytes {
+		s = s[:maxBytes] + "..."
+	}
+	return Text(s)
+}
+
+// ShellWord returns s in single quotes, so that a shell reads it as one word. Control characters stay as they are.
+func ShellWord(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
+
 // Name returns s if it is plain, else s quoted as in Go. Different names stay different.
 func Name(s string) string {
 	if isPlain(s) && !strings.HasPrefix(s, `"`) {

@@ -36,3 +36,11 @@ func TestJSONLogKeepsItsValues(t *testing.T) {
 		t.Errorf("%q: %v", &out, err)
 	}
 }
+
+func TestTruncatedEscapesWhatItKeeps(t *testing.T) {
+	for text, want := range map[string]string{"abc": "abc", "a\nbc": `a\nb...`, "abé": `ab\xc3...`} {
+		if got := Truncated(text, 3); got != want {
+			t.Errorf("Truncated(%q, 3) = %s, want %s", text, got, want)
+		}
+	}
+}

@@ -190,3 +190,11 @@ func Exists(fsys FS, name string) (bool, error) {
 	}
 	return true, nil
 }
+
+// IgnoreMissing returns err, or nil if it says that a file does not exist.
+func IgnoreMissing(err error) error {
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}

@@ -8,3 +8,13 @@ func Signal(c chan<- struct{}) {
 	default:
 	}
 }
+
+// IsClosed reports whether c is closed, without blocking. Nothing may ever be sent on c.
+func IsClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}

@@ -140,12 +140,7 @@ func (a *Authorizer) Allows(who acl.Subject, op kmsg.ACLOperation, kind kmsg.ACL
 	return false
 }
 
-func auditText(s string) string {
-	if len(s) > auditNameLimit {
-		s = s[:auditNameLimit] + "..."
-	}
-	return escape.Text(s)
-}
+func auditText(s string) string { return escape.Truncated(s, auditNameLimit) }
 
 // RegisterMetrics adds the counts of denials and ACLs.
 func (a *Authorizer) RegisterMetrics(r *metrics.Registry) {

@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/rebalance"
+	"weir/internal/base/wake"
 	"weir/internal/cli"
 	"weir/internal/console/web"
 )
@@ -61,19 +62,10 @@ func (m *messages) text() string {
 
 func (m *messages) env() *cli.Env { return &cli.Env{Stdout: io.Discard, Stderr: m} }
 
-func closed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
-}
-
 func (j *job) observe(p rebalance.Progress) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.progress = p; !closed(j.claimed) {
+	if j.progress = p; !wake.IsClosed(j.claimed) {
 		close(j.claimed)
 	}
 }
@@ -91,7 +83,7 @@ func (all *jobs) latest() *job {
 }
 
 func (all *jobs) running() *job {
-	if j := all.latest(); j != nil && !closed(j.done) {
+	if j := all.latest(); j != nil && !wake.IsClosed(j.done) {
 		return j
 	}
 	return nil
@@ -115,7 +107,7 @@ func (all *jobs) start(r *web.Request, p rebalance.Proposal, o rebalance.Options
 func (all *jobs) launch(id *web.Identity, p rebalance.Proposal, o rebalance.Options) (*job, error) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if all.last != nil && !closed(all.last.done) {
+	if all.last != nil && !wake.IsClosed(all.last.done) {
 		return nil, errRunning
 	}
 	// On sign-out and shutdown the identity closes its shared client, and then waits for this one to remove the throttles.

@@ -12,6 +12,7 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/rebalance"
+	"weir/internal/base/wake"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
 	"weir/internal/metadata/balance"
@@ -28,7 +29,7 @@ func readJournal(r *web.Request, maxAge time.Duration) (balance.Journal, error) 
 
 func movesPage(r *web.Request) (web.Page, error) {
 	j := jobsOf(r).latest()
-	running := j != nil && !closed(j.done)
+	running := j != nil && !wake.IsClosed(j.done)
 	journal, err := readJournal(r, time.Second/2)
 	if err == nil && j != nil && !running && !journal.Empty() { // the cached one may be from before the end
 		journal, err = rebalance.ReadJournal(r.Ctx, r.Client)

@@ -5,7 +5,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"weir/internal/base/textfile"
+	"weir/internal/config"
 )
 
 // SecretVariable holds the client secret if no file is named.
@@ -69,7 +69,7 @@ func checkAddress(address string) error {
 	if err != nil || u.Hostname() == "" || u.User != nil {
 		return errors.New("the address must be an https:// URL without credentials")
 	}
-	isLocal := u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback()
+	isLocal := config.IsLoopback(u.Hostname())
 	if u.Scheme == "https" || u.Scheme == "http" && isLocal {
 		return nil
 	}
@@ -77,19 +77,19 @@ func checkAddress(address string) error {
 }
 
 func newHTTPClient(caFile string) (*http.Client, error) {
-	config := &tls.Config{MinVersion: tls.VersionTLS12}
+	tlsConfig := &tls.Config{MinVersion: tls.VersionTLS12}
 	if caFile != "" {
 		text, err := readText(caFile)
 		if err != nil {
 			return nil, err
 		}
-		config.RootCAs = x509.NewCertPool()
-		if !config.RootCAs.AppendCertsFromPEM([]byte(text)) {
+		tlsConfig.RootCAs = x509.NewCertPool()
+		if !tlsConfig.RootCAs.AppendCertsFromPEM([]byte(text)) {
 			return nil, fmt.Errorf("%q has no PEM certificate", caFile)
 		}
 	}
 	// Requests are rare, and a renewal that fails on a stale connection cannot safely be sent again.
-	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, DisableKeepAlives: true}
+	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: tlsConfig, DisableKeepAlives: true}
 	return &http.Client{Transport: guardedTransport{transport}, Timeout: providerTimeout}, nil
 }
 

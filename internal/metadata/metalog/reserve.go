@@ -29,13 +29,6 @@ func openReserve(fsys vfs.FS, dir string) (*reserve, vfs.FS) {
 	return r, space.Lend(fsys, func(string) (name, content space.Claim) { return all, all })
 }
 
-func ignoreMissing(err error) error {
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
-}
-
 // checkRoom returns ENOSPC if a file of this size would use up the reserve without being finished.
 func (r *reserve) checkRoom(size int64) error {
 	if r.Missing() > 0 && size > r.Held() {
@@ -128,7 +121,7 @@ func (l *Log) reclaim() error {
 		l.o.Logger.Info("deleted the metadata log below its newest snapshot, because the disk is full", "snapshot", fileName(*id))
 	}
 	for l.snapshots[0] != *id && l.snapshots[0].Offset < l.store.LogStart() {
-		if err := ignoreMissing(l.o.FS.Remove(l.path(l.snapshots[0]))); err != nil {
+		if err := vfs.IgnoreMissing(l.o.FS.Remove(l.path(l.snapshots[0]))); err != nil {
 			return err
 		}
 		l.snapshots = l.snapshots[1:]

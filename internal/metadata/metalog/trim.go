@@ -122,7 +122,7 @@ func (l *Log) commitTrim(t trim) error {
 
 func (l *Log) removeSegment(fsys vfs.FS, base int64, keep bool) error {
 	for _, ext := range []string{segment.ExtIndex, segment.ExtTimeIndex, segment.ExtTxnIndex, segment.ExtSnapshot} {
-		if err := ignoreMissing(fsys.Remove(segment.Path(l.dir, base, ext, ""))); err != nil {
+		if err := vfs.IgnoreMissing(fsys.Remove(segment.Path(l.dir, base, ext, ""))); err != nil {
 			return err
 		}
 	}

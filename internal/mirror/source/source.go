@@ -93,12 +93,7 @@ const (
 const maxText = 300
 
 // Text makes a string from the source safe to log and to show.
-func Text(s string) string {
-	if len(s) > maxText {
-		s = s[:maxText] + "..."
-	}
-	return escape.Text(s)
-}
+func Text(s string) string { return escape.Truncated(s, maxText) }
 
 // Call sends req on conn and waits at most timeout for the response.
 func Call(ctx context.Context, c clock.Clock, timeout time.Duration, conn Conn, req kmsg.Request) (kmsg.Response, error) {

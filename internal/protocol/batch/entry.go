@@ -70,6 +70,14 @@ func (e Entry) Batch() (Batch, bool) { return Batch(e), e.Magic() == 2 }
 // Message is the entry as a message of magic 0 or 1, if it is one.
 func (e Entry) Message() (Message, bool) { return Message(e), e.Magic() < 2 }
 
+// HeaderOffset returns the base offset of a batch. A message of magic 0 or 1 shows only its last offset.
+func (e Entry) HeaderOffset() int64 {
+	if b, ok := e.Batch(); ok {
+		return b.BaseOffset()
+	}
+	return e.LastOffset()
+}
+
 // LastOffset is the offset of the last record in the entry.
 func (e Entry) LastOffset() int64 {
 	if b, ok := e.Batch(); ok {

@@ -2,7 +2,10 @@
 
 package records
 
-import "weir/internal/protocol/uuid"
+import (
+	"weir/internal/base/jsonappend"
+	"weir/internal/protocol/uuid"
+)
 
 // ControlRecordTypeSchema: Key of a control record: 0 abort, 1 commit, 2 leader change, 3 snapshot header, 4 snapshot footer, 5 kraft version, 6 voters.
 type ControlRecordTypeSchema struct {
@@ -185,13 +188,13 @@ func (m *LeaderChangeMessage) appendJSON(dst []byte, version int16) []byte {
 	dst = jsonKey(dst, "voters")
 	dst = append(dst, '[')
 	for i := range m.Voters {
-		dst = m.Voters[i].appendJSON(jsonNext(dst), version)
+		dst = m.Voters[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "grantingVoters")
 	dst = append(dst, '[')
 	for i := range m.GrantingVoters {
-		dst = m.GrantingVoters[i].appendJSON(jsonNext(dst), version)
+		dst = m.GrantingVoters[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -527,7 +530,7 @@ func (m *VotersRecord) appendJSON(dst []byte, version int16) []byte {
 	dst = jsonKey(dst, "voters")
 	dst = append(dst, '[')
 	for i := range m.Voters {
-		dst = m.Voters[i].appendJSON(jsonNext(dst), version)
+		dst = m.Voters[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -584,7 +587,7 @@ func (m *VotersRecordVoter) appendJSON(dst []byte, version int16) []byte {
 	dst = jsonKey(dst, "endpoints")
 	dst = append(dst, '[')
 	for i := range m.Endpoints {
-		dst = m.Endpoints[i].appendJSON(jsonNext(dst), version)
+		dst = m.Endpoints[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "kRaftVersionFeature")

@@ -2,7 +2,10 @@
 
 package records
 
-import "weir/internal/protocol/uuid"
+import (
+	"weir/internal/base/jsonappend"
+	"weir/internal/protocol/uuid"
+)
 
 // QuorumStateData: The file quorum-state, as JSON. v1 goes with kraft.version 1 and leaves the voters to the log.
 type QuorumStateData struct {
@@ -106,7 +109,7 @@ func (m *QuorumStateData) appendJSON(dst []byte, version int16) []byte {
 		} else {
 			dst = append(dst, '[')
 			for i := range m.CurrentVoters {
-				dst = m.CurrentVoters[i].appendJSON(jsonNext(dst), version)
+				dst = m.CurrentVoters[i].appendJSON(jsonappend.Comma(dst), version)
 			}
 			dst = append(dst, ']')
 		}
@@ -226,7 +229,7 @@ func (m *ProducerSnapshot) appendJSON(dst []byte, version int16) []byte {
 	dst = jsonKey(dst, "producerEntries")
 	dst = append(dst, '[')
 	for i := range m.ProducerEntries {
-		dst = m.ProducerEntries[i].appendJSON(jsonNext(dst), version)
+		dst = m.ProducerEntries[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')

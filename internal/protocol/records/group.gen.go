@@ -2,7 +2,10 @@
 
 package records
 
-import "weir/internal/protocol/uuid"
+import (
+	"weir/internal/base/jsonappend"
+	"weir/internal/protocol/uuid"
+)
 
 // LegacyOffsetCommitKey: A committed offset, as written before 0.9; same layout as OffsetCommitKey.
 type LegacyOffsetCommitKey struct {
@@ -501,7 +504,7 @@ func (m *GroupMetadataValue) appendJSON(dst []byte, version int16) []byte {
 	dst = jsonKey(dst, "members")
 	dst = append(dst, '[')
 	for i := range m.Members {
-		dst = m.Members[i].appendJSON(jsonNext(dst), version)
+		dst = m.Members[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -886,7 +889,7 @@ func (m *ConsumerGroupPartitionMetadataValue) appendJSON(dst []byte, version int
 	dst = jsonKey(dst, "topics")
 	dst = append(dst, '[')
 	for i := range m.Topics {
-		dst = m.Topics[i].appendJSON(jsonNext(dst), version)
+		dst = m.Topics[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -945,7 +948,7 @@ func (m *ConsumerGroupPartitionMetadataValueTopic) appendJSON(dst []byte, versio
 	dst = jsonKey(dst, "partitionMetadata")
 	dst = append(dst, '[')
 	for i := range m.PartitionMetadata {
-		dst = m.PartitionMetadata[i].appendJSON(jsonNext(dst), version)
+		dst = m.PartitionMetadata[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -994,7 +997,7 @@ func (m *ConsumerGroupPartitionMetadataValueTopicPartitionMetadata) appendJSON(d
 	dst = jsonKey(dst, "racks")
 	dst = append(dst, '[')
 	for _, v := range m.Racks {
-		dst = jsonString(jsonNext(dst), v)
+		dst = jsonString(jsonappend.Comma(dst), v)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -1200,7 +1203,7 @@ func (m *ConsumerGroupMemberMetadataValue) appendJSON(dst []byte, version int16)
 	dst = jsonKey(dst, "subscribedTopicNames")
 	dst = append(dst, '[')
 	for _, v := range m.SubscribedTopicNames {
-		dst = jsonString(jsonNext(dst), v)
+		dst = jsonString(jsonappend.Comma(dst), v)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "subscribedTopicRegex")
@@ -1271,7 +1274,7 @@ func (m *ConsumerGroupMemberMetadataValueClassicMemberMetadata) appendJSON(dst [
 	dst = jsonKey(dst, "supportedProtocols")
 	dst = append(dst, '[')
 	for i := range m.SupportedProtocols {
-		dst = m.SupportedProtocols[i].appendJSON(jsonNext(dst), version)
+		dst = m.SupportedProtocols[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -1612,7 +1615,7 @@ func (m *ConsumerGroupTargetAssignmentMemberValue) appendJSON(dst []byte, versio
 	dst = jsonKey(dst, "topicPartitions")
 	dst = append(dst, '[')
 	for i := range m.TopicPartitions {
-		dst = m.TopicPartitions[i].appendJSON(jsonNext(dst), version)
+		dst = m.TopicPartitions[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -1661,7 +1664,7 @@ func (m *ConsumerGroupTargetAssignmentMemberValueTopicPartition) appendJSON(dst 
 	dst = jsonKey(dst, "partitions")
 	dst = append(dst, '[')
 	for _, v := range m.Partitions {
-		dst = jsonInt(jsonNext(dst), int64(v))
+		dst = jsonInt(jsonappend.Comma(dst), int64(v))
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -1837,13 +1840,13 @@ func (m *ConsumerGroupCurrentMemberAssignmentValue) appendJSON(dst []byte, versi
 	dst = jsonKey(dst, "assignedPartitions")
 	dst = append(dst, '[')
 	for i := range m.AssignedPartitions {
-		dst = m.AssignedPartitions[i].appendJSON(jsonNext(dst), version)
+		dst = m.AssignedPartitions[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "partitionsPendingRevocation")
 	dst = append(dst, '[')
 	for i := range m.PartitionsPendingRevocation {
-		dst = m.PartitionsPendingRevocation[i].appendJSON(jsonNext(dst), version)
+		dst = m.PartitionsPendingRevocation[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -1950,7 +1953,7 @@ func (m *ConsumerGroupCurrentMemberAssignmentValueTopicPartitions) appendJSON(ds
 	dst = jsonKey(dst, "partitions")
 	dst = append(dst, '[')
 	for _, v := range m.Partitions {
-		dst = jsonInt(jsonNext(dst), int64(v))
+		dst = jsonInt(jsonappend.Comma(dst), int64(v))
 	}
 	dst = append(dst, ']')
 	if !(m.AssignmentEpochs != nil && len(m.AssignmentEpochs) == 0) {
@@ -1960,7 +1963,7 @@ func (m *ConsumerGroupCurrentMemberAssignmentValueTopicPartitions) appendJSON(ds
 		} else {
 			dst = append(dst, '[')
 			for _, v := range m.AssignmentEpochs {
-				dst = jsonInt(jsonNext(dst), int64(v))
+				dst = jsonInt(jsonappend.Comma(dst), int64(v))
 			}
 			dst = append(dst, ']')
 		}
@@ -2094,7 +2097,7 @@ func (m *ShareGroupMemberMetadataValue) appendJSON(dst []byte, version int16) []
 	dst = jsonKey(dst, "subscribedTopicNames")
 	dst = append(dst, '[')
 	for _, v := range m.SubscribedTopicNames {
-		dst = jsonString(jsonNext(dst), v)
+		dst = jsonString(jsonappend.Comma(dst), v)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -2530,7 +2533,7 @@ func (m *ShareGroupTargetAssignmentMemberValue) appendJSON(dst []byte, version i
 	dst = jsonKey(dst, "topicPartitions")
 	dst = append(dst, '[')
 	for i := range m.TopicPartitions {
-		dst = m.TopicPartitions[i].appendJSON(jsonNext(dst), version)
+		dst = m.TopicPartitions[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -2579,7 +2582,7 @@ func (m *ShareGroupTargetAssignmentMemberValueTopicPartition) appendJSON(dst []b
 	dst = jsonKey(dst, "partitions")
 	dst = append(dst, '[')
 	for _, v := range m.Partitions {
-		dst = jsonInt(jsonNext(dst), int64(v))
+		dst = jsonInt(jsonappend.Comma(dst), int64(v))
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -2744,7 +2747,7 @@ func (m *ShareGroupCurrentMemberAssignmentValue) appendJSON(dst []byte, version 
 	dst = jsonKey(dst, "assignedPartitions")
 	dst = append(dst, '[')
 	for i := range m.AssignedPartitions {
-		dst = m.AssignedPartitions[i].appendJSON(jsonNext(dst), version)
+		dst = m.AssignedPartitions[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -2830,7 +2833,7 @@ func (m *ShareGroupCurrentMemberAssignmentValueTopicPartitions) appendJSON(dst [
 	dst = jsonKey(dst, "partitions")
 	dst = append(dst, '[')
 	for _, v := range m.Partitions {
-		dst = jsonInt(jsonNext(dst), int64(v))
+		dst = jsonInt(jsonappend.Comma(dst), int64(v))
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -2960,19 +2963,19 @@ func (m *ShareGroupStatePartitionMetadataValue) appendJSON(dst []byte, version i
 	dst = jsonKey(dst, "initializingTopics")
 	dst = append(dst, '[')
 	for i := range m.InitializingTopics {
-		dst = m.InitializingTopics[i].appendJSON(jsonNext(dst), version)
+		dst = m.InitializingTopics[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "initializedTopics")
 	dst = append(dst, '[')
 	for i := range m.InitializedTopics {
-		dst = m.InitializedTopics[i].appendJSON(jsonNext(dst), version)
+		dst = m.InitializedTopics[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "deletingTopics")
 	dst = append(dst, '[')
 	for i := range m.DeletingTopics {
-		dst = m.DeletingTopics[i].appendJSON(jsonNext(dst), version)
+		dst = m.DeletingTopics[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -3063,7 +3066,7 @@ func (m *ShareGroupStatePartitionMetadataValueTopicPartitionsInfo) appendJSON(ds
 	dst = jsonKey(dst, "partitions")
 	dst = append(dst, '[')
 	for _, v := range m.Partitions {
-		dst = jsonInt(jsonNext(dst), int64(v))
+		dst = jsonInt(jsonappend.Comma(dst), int64(v))
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -3219,7 +3222,7 @@ func (m *ConsumerGroupRegularExpressionValue) appendJSON(dst []byte, version int
 	dst = jsonKey(dst, "topics")
 	dst = append(dst, '[')
 	for _, v := range m.Topics {
-		dst = jsonString(jsonNext(dst), v)
+		dst = jsonString(jsonappend.Comma(dst), v)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "version")
@@ -3420,7 +3423,7 @@ func (m *StreamsGroupMetadataValue) appendJSON(dst []byte, version int16) []byte
 		} else {
 			dst = append(dst, '[')
 			for i := range m.LastAssignmentConfigs {
-				dst = m.LastAssignmentConfigs[i].appendJSON(jsonNext(dst), version)
+				dst = m.LastAssignmentConfigs[i].appendJSON(jsonappend.Comma(dst), version)
 			}
 			dst = append(dst, ']')
 		}
@@ -3675,7 +3678,7 @@ func (m *StreamsGroupMemberMetadataValue) appendJSON(dst []byte, version int16) 
 	dst = jsonKey(dst, "clientTags")
 	dst = append(dst, '[')
 	for i := range m.ClientTags {
-		dst = m.ClientTags[i].appendJSON(jsonNext(dst), version)
+		dst = m.ClientTags[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -4069,19 +4072,19 @@ func (m *StreamsGroupTargetAssignmentMemberValue) appendJSON(dst []byte, version
 	dst = jsonKey(dst, "activeTasks")
 	dst = append(dst, '[')
 	for i := range m.ActiveTasks {
-		dst = m.ActiveTasks[i].appendJSON(jsonNext(dst), version)
+		dst = m.ActiveTasks[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "standbyTasks")
 	dst = append(dst, '[')
 	for i := range m.StandbyTasks {
-		dst = m.StandbyTasks[i].appendJSON(jsonNext(dst), version)
+		dst = m.StandbyTasks[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "warmupTasks")
 	dst = append(dst, '[')
 	for i := range m.WarmupTasks {
-		dst = m.WarmupTasks[i].appendJSON(jsonNext(dst), version)
+		dst = m.WarmupTasks[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -4167,7 +4170,7 @@ func (m *StreamsGroupTargetAssignmentMemberValueTaskIDs) appendJSON(dst []byte, 
 	dst = jsonKey(dst, "partitions")
 	dst = append(dst, '[')
 	for _, v := range m.Partitions {
-		dst = jsonInt(jsonNext(dst), int64(v))
+		dst = jsonInt(jsonappend.Comma(dst), int64(v))
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -4350,37 +4353,37 @@ func (m *StreamsGroupCurrentMemberAssignmentValue) appendJSON(dst []byte, versio
 	dst = jsonKey(dst, "activeTasks")
 	dst = append(dst, '[')
 	for i := range m.ActiveTasks {
-		dst = m.ActiveTasks[i].appendJSON(jsonNext(dst), version)
+		dst = m.ActiveTasks[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "standbyTasks")
 	dst = append(dst, '[')
 	for i := range m.StandbyTasks {
-		dst = m.StandbyTasks[i].appendJSON(jsonNext(dst), version)
+		dst = m.StandbyTasks[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "warmupTasks")
 	dst = append(dst, '[')
 	for i := range m.WarmupTasks {
-		dst = m.WarmupTasks[i].appendJSON(jsonNext(dst), version)
+		dst = m.WarmupTasks[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "activeTasksPendingRevocation")
 	dst = append(dst, '[')
 	for i := range m.ActiveTasksPendingRevocation {
-		dst = m.ActiveTasksPendingRevocation[i].appendJSON(jsonNext(dst), version)
+		dst = m.ActiveTasksPendingRevocation[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "standbyTasksPendingRevocation")
 	dst = append(dst, '[')
 	for i := range m.StandbyTasksPendingRevocation {
-		dst = m.StandbyTasksPendingRevocation[i].appendJSON(jsonNext(dst), version)
+		dst = m.StandbyTasksPendingRevocation[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "warmupTasksPendingRevocation")
 	dst = append(dst, '[')
 	for i := range m.WarmupTasksPendingRevocation {
-		dst = m.WarmupTasksPendingRevocation[i].appendJSON(jsonNext(dst), version)
+		dst = m.WarmupTasksPendingRevocation[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -4487,7 +4490,7 @@ func (m *StreamsGroupCurrentMemberAssignmentValueTaskIDs) appendJSON(dst []byte,
 	dst = jsonKey(dst, "partitions")
 	dst = append(dst, '[')
 	for _, v := range m.Partitions {
-		dst = jsonInt(jsonNext(dst), int64(v))
+		dst = jsonInt(jsonappend.Comma(dst), int64(v))
 	}
 	dst = append(dst, ']')
 	if !(m.AssignmentEpochs != nil && len(m.AssignmentEpochs) == 0) {
@@ -4497,7 +4500,7 @@ func (m *StreamsGroupCurrentMemberAssignmentValueTaskIDs) appendJSON(dst []byte,
 		} else {
 			dst = append(dst, '[')
 			for _, v := range m.AssignmentEpochs {
-				dst = jsonInt(jsonNext(dst), int64(v))
+				dst = jsonInt(jsonappend.Comma(dst), int64(v))
 			}
 			dst = append(dst, ']')
 		}
@@ -4612,7 +4615,7 @@ func (m *StreamsGroupTopologyValue) appendJSON(dst []byte, version int16) []byte
 	dst = jsonKey(dst, "subtopologies")
 	dst = append(dst, '[')
 	for i := range m.Subtopologies {
-		dst = m.Subtopologies[i].appendJSON(jsonNext(dst), version)
+		dst = m.Subtopologies[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -4716,37 +4719,37 @@ func (m *StreamsGroupTopologyValueSubtopology) appendJSON(dst []byte, version in
 	dst = jsonKey(dst, "sourceTopics")
 	dst = append(dst, '[')
 	for _, v := range m.SourceTopics {
-		dst = jsonString(jsonNext(dst), v)
+		dst = jsonString(jsonappend.Comma(dst), v)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "sourceTopicRegex")
 	dst = append(dst, '[')
 	for _, v := range m.SourceTopicRegex {
-		dst = jsonString(jsonNext(dst), v)
+		dst = jsonString(jsonappend.Comma(dst), v)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "stateChangelogTopics")
 	dst = append(dst, '[')
 	for i := range m.StateChangelogTopics {
-		dst = m.StateChangelogTopics[i].appendJSON(jsonNext(dst), version)
+		dst = m.StateChangelogTopics[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "repartitionSinkTopics")
 	dst = append(dst, '[')
 	for _, v := range m.RepartitionSinkTopics {
-		dst = jsonString(jsonNext(dst), v)
+		dst = jsonString(jsonappend.Comma(dst), v)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "repartitionSourceTopics")
 	dst = append(dst, '[')
 	for i := range m.RepartitionSourceTopics {
-		dst = m.RepartitionSourceTopics[i].appendJSON(jsonNext(dst), version)
+		dst = m.RepartitionSourceTopics[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "copartitionGroups")
 	dst = append(dst, '[')
 	for i := range m.CopartitionGroups {
-		dst = m.CopartitionGroups[i].appendJSON(jsonNext(dst), version)
+		dst = m.CopartitionGroups[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -4812,19 +4815,19 @@ func (m *StreamsGroupTopologyValueSubtopologyCopartitionGroup) appendJSON(dst []
 	dst = jsonKey(dst, "sourceTopics")
 	dst = append(dst, '[')
 	for _, v := range m.SourceTopics {
-		dst = jsonInt(jsonNext(dst), int64(v))
+		dst = jsonInt(jsonappend.Comma(dst), int64(v))
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "sourceTopicRegex")
 	dst = append(dst, '[')
 	for _, v := range m.SourceTopicRegex {
-		dst = jsonInt(jsonNext(dst), int64(v))
+		dst = jsonInt(jsonappend.Comma(dst), int64(v))
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "repartitionSourceTopics")
 	dst = append(dst, '[')
 	for _, v := range m.RepartitionSourceTopics {
-		dst = jsonInt(jsonNext(dst), int64(v))
+		dst = jsonInt(jsonappend.Comma(dst), int64(v))
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -4957,7 +4960,7 @@ func (m *StreamsGroupTopologyValueTopicInfo) appendJSON(dst []byte, version int1
 	dst = jsonKey(dst, "topicConfigs")
 	dst = append(dst, '[')
 	for i := range m.TopicConfigs {
-		dst = m.TopicConfigs[i].appendJSON(jsonNext(dst), version)
+		dst = m.TopicConfigs[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')

@@ -6,6 +6,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"weir/internal/base/jsonappend"
 )
 
 // TypeName is what Kafka's tools call the type of a metadata record: REGISTER_BROKER_RECORD.
@@ -23,16 +25,8 @@ func TypeName(m Metadata) string {
 
 // jsonKey begins a field of an object.
 func jsonKey(dst []byte, name string) []byte {
-	dst = append(jsonNext(dst), '"')
+	dst = append(jsonappend.Comma(dst), '"')
 	return append(append(dst, name...), '"', ':')
-}
-
-// jsonNext separates a value from the one before.
-func jsonNext(dst []byte) []byte {
-	if last := dst[len(dst)-1]; last == '{' || last == '[' {
-		return dst
-	}
-	return append(dst, ',')
 }
 
 func jsonInt(dst []byte, v int64) []byte { return strconv.AppendInt(dst, v, 10) }

@@ -2,7 +2,10 @@
 
 package records
 
-import "weir/internal/protocol/uuid"
+import (
+	"weir/internal/base/jsonappend"
+	"weir/internal/protocol/uuid"
+)
 
 // RegisterBrokerRecord: A broker came up with a new incarnation; it is fenced until its first heartbeat that asks otherwise.
 type RegisterBrokerRecord struct {
@@ -139,13 +142,13 @@ func (m *RegisterBrokerRecord) appendJSON(dst []byte, version int16) []byte {
 	dst = jsonKey(dst, "endPoints")
 	dst = append(dst, '[')
 	for i := range m.EndPoints {
-		dst = m.EndPoints[i].appendJSON(jsonNext(dst), version)
+		dst = m.EndPoints[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "features")
 	dst = append(dst, '[')
 	for i := range m.Features {
-		dst = m.Features[i].appendJSON(jsonNext(dst), version)
+		dst = m.Features[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "rack")
@@ -164,7 +167,7 @@ func (m *RegisterBrokerRecord) appendJSON(dst []byte, version int16) []byte {
 		dst = jsonKey(dst, "logDirs")
 		dst = append(dst, '[')
 		for _, v := range m.LogDirs {
-			dst = jsonString(jsonNext(dst), v.String())
+			dst = jsonString(jsonappend.Comma(dst), v.String())
 		}
 		dst = append(dst, ']')
 	}
@@ -175,7 +178,7 @@ func (m *RegisterBrokerRecord) appendJSON(dst []byte, version int16) []byte {
 		} else {
 			dst = append(dst, '[')
 			for _, v := range m.CordonedLogDirs {
-				dst = jsonString(jsonNext(dst), v.String())
+				dst = jsonString(jsonappend.Comma(dst), v.String())
 			}
 			dst = append(dst, ']')
 		}
@@ -613,25 +616,25 @@ func (m *PartitionRecord) appendJSON(dst []byte, version int16) []byte {
 	dst = jsonKey(dst, "replicas")
 	dst = append(dst, '[')
 	for _, v := range m.Replicas {
-		dst = jsonInt(jsonNext(dst), int64(v))
+		dst = jsonInt(jsonappend.Comma(dst), int64(v))
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "isr")
 	dst = append(dst, '[')
 	for _, v := range m.ISR {
-		dst = jsonInt(jsonNext(dst), int64(v))
+		dst = jsonInt(jsonappend.Comma(dst), int64(v))
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "removingReplicas")
 	dst = append(dst, '[')
 	for _, v := range m.RemovingReplicas {
-		dst = jsonInt(jsonNext(dst), int64(v))
+		dst = jsonInt(jsonappend.Comma(dst), int64(v))
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "addingReplicas")
 	dst = append(dst, '[')
 	for _, v := range m.AddingReplicas {
-		dst = jsonInt(jsonNext(dst), int64(v))
+		dst = jsonInt(jsonappend.Comma(dst), int64(v))
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "leader")
@@ -648,7 +651,7 @@ func (m *PartitionRecord) appendJSON(dst []byte, version int16) []byte {
 		dst = jsonKey(dst, "directories")
 		dst = append(dst, '[')
 		for _, v := range m.Directories {
-			dst = jsonString(jsonNext(dst), v.String())
+			dst = jsonString(jsonappend.Comma(dst), v.String())
 		}
 		dst = append(dst, ']')
 	}
@@ -659,7 +662,7 @@ func (m *PartitionRecord) appendJSON(dst []byte, version int16) []byte {
 		} else {
 			dst = append(dst, '[')
 			for _, v := range m.EligibleLeaderReplicas {
-				dst = jsonInt(jsonNext(dst), int64(v))
+				dst = jsonInt(jsonappend.Comma(dst), int64(v))
 			}
 			dst = append(dst, ']')
 		}
@@ -671,7 +674,7 @@ func (m *PartitionRecord) appendJSON(dst []byte, version int16) []byte {
 		} else {
 			dst = append(dst, '[')
 			for _, v := range m.LastKnownELR {
-				dst = jsonInt(jsonNext(dst), int64(v))
+				dst = jsonInt(jsonappend.Comma(dst), int64(v))
 			}
 			dst = append(dst, ']')
 		}
@@ -988,7 +991,7 @@ func (m *PartitionChangeRecord) appendJSON(dst []byte, version int16) []byte {
 		} else {
 			dst = append(dst, '[')
 			for _, v := range m.ISR {
-				dst = jsonInt(jsonNext(dst), int64(v))
+				dst = jsonInt(jsonappend.Comma(dst), int64(v))
 			}
 			dst = append(dst, ']')
 		}
@@ -1004,7 +1007,7 @@ func (m *PartitionChangeRecord) appendJSON(dst []byte, version int16) []byte {
 		} else {
 			dst = append(dst, '[')
 			for _, v := range m.Replicas {
-				dst = jsonInt(jsonNext(dst), int64(v))
+				dst = jsonInt(jsonappend.Comma(dst), int64(v))
 			}
 			dst = append(dst, ']')
 		}
@@ -1016,7 +1019,7 @@ func (m *PartitionChangeRecord) appendJSON(dst []byte, version int16) []byte {
 		} else {
 			dst = append(dst, '[')
 			for _, v := range m.RemovingReplicas {
-				dst = jsonInt(jsonNext(dst), int64(v))
+				dst = jsonInt(jsonappend.Comma(dst), int64(v))
 			}
 			dst = append(dst, ']')
 		}
@@ -1028,7 +1031,7 @@ func (m *PartitionChangeRecord) appendJSON(dst []byte, version int16) []byte {
 		} else {
 			dst = append(dst, '[')
 			for _, v := range m.AddingReplicas {
-				dst = jsonInt(jsonNext(dst), int64(v))
+				dst = jsonInt(jsonappend.Comma(dst), int64(v))
 			}
 			dst = append(dst, ']')
 		}
@@ -1044,7 +1047,7 @@ func (m *PartitionChangeRecord) appendJSON(dst []byte, version int16) []byte {
 		} else {
 			dst = append(dst, '[')
 			for _, v := range m.Directories {
-				dst = jsonString(jsonNext(dst), v.String())
+				dst = jsonString(jsonappend.Comma(dst), v.String())
 			}
 			dst = append(dst, ']')
 		}
@@ -1056,7 +1059,7 @@ func (m *PartitionChangeRecord) appendJSON(dst []byte, version int16) []byte {
 		} else {
 			dst = append(dst, '[')
 			for _, v := range m.EligibleLeaderReplicas {
-				dst = jsonInt(jsonNext(dst), int64(v))
+				dst = jsonInt(jsonappend.Comma(dst), int64(v))
 			}
 			dst = append(dst, ']')
 		}
@@ -1068,7 +1071,7 @@ func (m *PartitionChangeRecord) appendJSON(dst []byte, version int16) []byte {
 		} else {
 			dst = append(dst, '[')
 			for _, v := range m.LastKnownELR {
-				dst = jsonInt(jsonNext(dst), int64(v))
+				dst = jsonInt(jsonappend.Comma(dst), int64(v))
 			}
 			dst = append(dst, ']')
 		}
@@ -1390,7 +1393,7 @@ func (m *DelegationTokenRecord) appendJSON(dst []byte, version int16) []byte {
 	dst = jsonKey(dst, "renewers")
 	dst = append(dst, '[')
 	for _, v := range m.Renewers {
-		dst = jsonString(jsonNext(dst), v)
+		dst = jsonString(jsonappend.Comma(dst), v)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "issueTimestamp")
@@ -1656,7 +1659,7 @@ func (m *ClientQuotaRecord) appendJSON(dst []byte, version int16) []byte {
 	dst = jsonKey(dst, "entity")
 	dst = append(dst, '[')
 	for i := range m.Entity {
-		dst = m.Entity[i].appendJSON(jsonNext(dst), version)
+		dst = m.Entity[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "key")
@@ -1934,7 +1937,7 @@ func (m *BrokerRegistrationChangeRecord) appendJSON(dst []byte, version int16) [
 		dst = jsonKey(dst, "logDirs")
 		dst = append(dst, '[')
 		for _, v := range m.LogDirs {
-			dst = jsonString(jsonNext(dst), v.String())
+			dst = jsonString(jsonappend.Comma(dst), v.String())
 		}
 		dst = append(dst, ']')
 	}
@@ -1945,7 +1948,7 @@ func (m *BrokerRegistrationChangeRecord) appendJSON(dst []byte, version int16) [
 		} else {
 			dst = append(dst, '[')
 			for _, v := range m.CordonedLogDirs {
-				dst = jsonString(jsonNext(dst), v.String())
+				dst = jsonString(jsonappend.Comma(dst), v.String())
 			}
 			dst = append(dst, ']')
 		}
@@ -2731,13 +2734,13 @@ func (m *RegisterControllerRecord) appendJSON(dst []byte, version int16) []byte 
 	dst = jsonKey(dst, "endPoints")
 	dst = append(dst, '[')
 	for i := range m.EndPoints {
-		dst = m.EndPoints[i].appendJSON(jsonNext(dst), version)
+		dst = m.EndPoints[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "features")
 	dst = append(dst, '[')
 	for i := range m.Features {
-		dst = m.Features[i].appendJSON(jsonNext(dst), version)
+		dst = m.Features[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')

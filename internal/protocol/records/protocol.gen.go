@@ -2,6 +2,10 @@
 
 package records
 
+import (
+	"weir/internal/base/jsonappend"
+)
+
 // ConsumerProtocolSubscription: What a classic consumer subscribes to. Read a newer version as the highest known one: fields are only ever appended.
 type ConsumerProtocolSubscription struct {
 	Topics          []string
@@ -67,7 +71,7 @@ func (m *ConsumerProtocolSubscription) appendJSON(dst []byte, version int16) []b
 	dst = jsonKey(dst, "topics")
 	dst = append(dst, '[')
 	for _, v := range m.Topics {
-		dst = jsonString(jsonNext(dst), v)
+		dst = jsonString(jsonappend.Comma(dst), v)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "userData")
@@ -76,7 +80,7 @@ func (m *ConsumerProtocolSubscription) appendJSON(dst []byte, version int16) []b
 		dst = jsonKey(dst, "ownedPartitions")
 		dst = append(dst, '[')
 		for i := range m.OwnedPartitions {
-			dst = m.OwnedPartitions[i].appendJSON(jsonNext(dst), version)
+			dst = m.OwnedPartitions[i].appendJSON(jsonappend.Comma(dst), version)
 		}
 		dst = append(dst, ']')
 	}
@@ -148,7 +152,7 @@ func (m *ConsumerProtocolSubscriptionOwnedPartition) appendJSON(dst []byte, vers
 		dst = jsonKey(dst, "partitions")
 		dst = append(dst, '[')
 		for _, v := range m.Partitions {
-			dst = jsonInt(jsonNext(dst), int64(v))
+			dst = jsonInt(jsonappend.Comma(dst), int64(v))
 		}
 		dst = append(dst, ']')
 	}
@@ -225,7 +229,7 @@ func (m *ConsumerProtocolAssignment) appendJSON(dst []byte, version int16) []byt
 	dst = jsonKey(dst, "assignedPartitions")
 	dst = append(dst, '[')
 	for i := range m.AssignedPartitions {
-		dst = m.AssignedPartitions[i].appendJSON(jsonNext(dst), version)
+		dst = m.AssignedPartitions[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "userData")
@@ -271,7 +275,7 @@ func (m *ConsumerProtocolAssignmentAssignedPartition) appendJSON(dst []byte, ver
 	dst = jsonKey(dst, "partitions")
 	dst = append(dst, '[')
 	for _, v := range m.Partitions {
-		dst = jsonInt(jsonNext(dst), int64(v))
+		dst = jsonInt(jsonappend.Comma(dst), int64(v))
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')

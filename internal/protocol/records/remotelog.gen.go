@@ -2,7 +2,10 @@
 
 package records
 
-import "weir/internal/protocol/uuid"
+import (
+	"weir/internal/base/jsonappend"
+	"weir/internal/protocol/uuid"
+)
 
 // RemoteLogSegmentMetadataRecord: A segment was copied to remote storage, or is being copied.
 type RemoteLogSegmentMetadataRecord struct {
@@ -92,7 +95,7 @@ func (m *RemoteLogSegmentMetadataRecord) appendJSON(dst []byte, version int16) [
 	dst = jsonKey(dst, "segmentLeaderEpochs")
 	dst = append(dst, '[')
 	for i := range m.SegmentLeaderEpochs {
-		dst = m.SegmentLeaderEpochs[i].appendJSON(jsonNext(dst), version)
+		dst = m.SegmentLeaderEpochs[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "segmentSizeInBytes")
@@ -643,7 +646,7 @@ func (m *RemoteLogSegmentMetadataSnapshotRecord) appendJSON(dst []byte, version 
 	dst = jsonKey(dst, "segmentLeaderEpochs")
 	dst = append(dst, '[')
 	for i := range m.SegmentLeaderEpochs {
-		dst = m.SegmentLeaderEpochs[i].appendJSON(jsonNext(dst), version)
+		dst = m.SegmentLeaderEpochs[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	dst = jsonKey(dst, "segmentSizeInBytes")

@@ -2,7 +2,10 @@
 
 package records
 
-import "weir/internal/protocol/uuid"
+import (
+	"weir/internal/base/jsonappend"
+	"weir/internal/protocol/uuid"
+)
 
 // ShareSnapshotKey: The whole state of one share partition.
 type ShareSnapshotKey struct {
@@ -161,7 +164,7 @@ func (m *ShareSnapshotValue) appendJSON(dst []byte, version int16) []byte {
 	dst = jsonKey(dst, "stateBatches")
 	dst = append(dst, '[')
 	for i := range m.StateBatches {
-		dst = m.StateBatches[i].appendJSON(jsonNext(dst), version)
+		dst = m.StateBatches[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')
@@ -393,7 +396,7 @@ func (m *ShareUpdateValue) appendJSON(dst []byte, version int16) []byte {
 	dst = jsonKey(dst, "stateBatches")
 	dst = append(dst, '[')
 	for i := range m.StateBatches {
-		dst = m.StateBatches[i].appendJSON(jsonNext(dst), version)
+		dst = m.StateBatches[i].appendJSON(jsonappend.Comma(dst), version)
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')

@@ -2,6 +2,10 @@
 
 package records
 
+import (
+	"weir/internal/base/jsonappend"
+)
+
 // TransactionLogKey: A transactional id.
 type TransactionLogKey struct {
 	TransactionalID string
@@ -193,7 +197,7 @@ func (m *TransactionLogValue) appendJSON(dst []byte, version int16) []byte {
 	} else {
 		dst = append(dst, '[')
 		for i := range m.TransactionPartitions {
-			dst = m.TransactionPartitions[i].appendJSON(jsonNext(dst), version)
+			dst = m.TransactionPartitions[i].appendJSON(jsonappend.Comma(dst), version)
 		}
 		dst = append(dst, ']')
 	}
@@ -260,7 +264,7 @@ func (m *TransactionLogValueTransactionPartition) appendJSON(dst []byte, version
 	dst = jsonKey(dst, "partitionIds")
 	dst = append(dst, '[')
 	for _, v := range m.PartitionIDs {
-		dst = jsonInt(jsonNext(dst), int64(v))
+		dst = jsonInt(jsonappend.Comma(dst), int64(v))
 	}
 	dst = append(dst, ']')
 	return append(dst, '}')

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/base/jsonappend"
 	"weir/internal/registry/schema"
 )
 
@@ -59,16 +60,10 @@ func (p *printer) writeAliases(aliases []string) {
 	}
 	p.write(`,"aliases":[`)
 	for i, sorted := range slices.Sorted(slices.Values(aliases)) {
-		p.text, p.normalized = appendString(appendComma(p.text), aliases[i]), appendString(appendComma(p.normalized), sorted)
+		p.text = appendString(jsonappend.Comma(p.text), aliases[i])
+		p.normalized = appendString(jsonappend.Comma(p.normalized), sorted)
 	}
 	p.write("]")
-}
-
-func appendComma(dst []byte) []byte {
-	if last := len(dst) - 1; last >= 0 && (dst[last] == '{' || dst[last] == '[') {
-		return dst
-	}
-	return append(dst, ',')
 }
 
 func appendMembers(dst []byte, members []node, sorted bool) []byte {
@@ -77,7 +72,7 @@ func appendMembers(dst []byte, members []node, sorted bool) []byte {
 		slices.SortFunc(members, func(a, b node) int { return strings.Compare(a.key, b.key) })
 	}
 	for _, member := range members {
-		dst = appendValue(append(appendString(appendComma(dst), member.key), ':'), member, sorted)
+		dst = appendValue(append(appendString(jsonappend.Comma(dst), member.key), ':'), member, sorted)
 	}
 	return dst
 }
@@ -91,7 +86,7 @@ func appendValue(dst []byte, n node, sorted bool) []byte {
 	case n.isArray():
 		dst = append(dst, '[')
 		for _, item := range n.items {
-			dst = appendValue(appendComma(dst), item, sorted)
+			dst = appendValue(jsonappend.Comma(dst), item, sorted)
 		}
 		return append(dst, ']')
 	case n.isNumber() && strings.ContainsAny(n.raw, ".eE"):

@@ -66,7 +66,7 @@ func StageEpochs(fsys vfs.FS, path string, entries []epoch.Entry) (staged bool, 
 		if err == nil {
 			err = f.Close()
 		}
-		return true, errors.Join(notMissing(err), vfs.WriteStaged(fsys, path, data))
+		return true, errors.Join(vfs.IgnoreMissing(err), vfs.WriteStaged(fsys, path, data))
 	}
 	if err != nil {
 		return false, err
@@ -79,13 +79,6 @@ func StageEpochs(fsys vfs.FS, path string, entries []epoch.Entry) (staged bool, 
 		err = f.Truncate(int64(len(data)))
 	}
 	return false, errors.Join(err, f.Close())
-}
-
-func notMissing(err error) error {
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
 }
 
 // EncodeEpochs returns the content of a leader-epoch-checkpoint.

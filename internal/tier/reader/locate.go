@@ -120,7 +120,7 @@ func (r *Reader) locateIn(src source, s tier.Span, offset int64) (place, error) 
 		return place{}, err
 	}
 	p := e.piece
-	if !m.hint && p.count() > 0 && firstOffset(p.batch(0)) < m.offset {
+	if !m.hint && p.count() > 0 && p.batch(0).HeaderOffset() < m.offset {
 		r.remove(e) // it was verified against a hint, and the piece before it has since shown that to be false
 		return r.locateIn(src, s, offset)
 	}

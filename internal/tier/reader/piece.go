@@ -39,14 +39,6 @@ func (p *piece) find(offset int64) int {
 	return sort.Search(p.count(), func(i int) bool { return p.batch(i).LastOffset() >= offset })
 }
 
-// firstOffset returns the base offset of a batch. A message of format v0 or v1 shows only its last.
-func firstOffset(e batch.Entry) int64 {
-	if b, ok := e.Batch(); ok {
-		return b.BaseOffset()
-	}
-	return e.LastOffset()
-}
-
 // parsePiece verifies the bytes of a segment from a mark on. The piece ends before the first batch that is cut or damaged, so
 // damage is an error only for the piece that begins with it.
 func parsePiece(s *tier.Segment, m mark, data []byte) (*piece, error) {
@@ -100,7 +92,7 @@ func checkBatch(s *tier.Segment, e batch.Entry, rest []byte, expected int64) err
 		return errors.New("wrong checksum")
 	}
 	// The checksum covers neither the offset nor the leader epoch.
-	first, last := firstOffset(e), e.LastOffset()
+	first, last := e.HeaderOffset(), e.LastOffset()
 	if first < expected || last < first || last > s.EndOffset {
 		return fmt.Errorf("it has offsets %d to %d, which are not between %d and %d", first, last, expected, s.EndOffset)
 	}

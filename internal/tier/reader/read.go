@@ -177,7 +177,7 @@ func (r *Reader) selectBatches(src source, q storage.BatchQuery) (selection, err
 	p.buffer.retain() // the search and the read-ahead below may evict the piece
 	sel := selection{
 		batches: p.data[p.starts[at.first]:p.starts[end]], buffer: p.buffer, pieceSize: at.size,
-		firstOffset: firstOffset(p.batch(at.first)), next: p.batch(end-1).LastOffset() + 1,
+		firstOffset: p.batch(at.first).HeaderOffset(), next: p.batch(end-1).LastOffset() + 1,
 	}
 	if q.FindAborted {
 		t, err := r.searchRemote(src, at, sel.next)

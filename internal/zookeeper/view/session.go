@@ -228,9 +228,4 @@ func operationName(w jute.Write) string {
 
 const maxLogText = 500
 
-func logText(s string) string {
-	if len(s) > maxLogText {
-		s = s[:maxLogText] + "..."
-	}
-	return escape.Text(s)
-}
+func logText(s string) string { return escape.Truncated(s, maxLogText) }

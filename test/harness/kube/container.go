@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 
+	"weir/internal/base/escape"
 	"weir/test/harness/testnode"
 )
 
@@ -133,7 +134,7 @@ func (w *worker) command(ctx context.Context, args []string) *exec.Cmd {
 func quote(words ...string) string {
 	var quoted []string
 	for _, word := range words {
-		quoted = append(quoted, "'"+strings.ReplaceAll(word, "'", `'\''`)+"'")
+		quoted = append(quoted, escape.ShellWord(word))
 	}
 	return strings.Join(quoted, " ")
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/tally"
 )
 
 // Consumer is the protocol type of consumers, the only one whose metadata the coordinator reads.
@@ -167,8 +169,8 @@ func (g *Group) Valid() error {
 		}
 		n++
 		recount.bytes += m.bytes()
-		recount.joined += oneIf(m.join != nil)
-		recount.unsynced += oneIf(m.owesSync)
+		recount.joined += tally.OneIf(m.join != nil)
+		recount.unsynced += tally.OneIf(m.owesSync)
 		recount.count(m.Protocols, +1)
 	}
 	switch {

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/base/tally"
 )
 
 // Protocol is one entry of a member's offer.
@@ -147,20 +149,13 @@ func (l *membership) count(protocols []Protocol, delta int) {
 // swapJoin makes w, which may be nil, the member's held join, and returns the previous one.
 func (l *membership) swapJoin(m *Member, w *Waiting) (previous *Waiting) {
 	previous, m.join = m.join, w
-	l.joined += oneIf(w != nil) - oneIf(previous != nil)
+	l.joined += tally.OneIf(w != nil) - tally.OneIf(previous != nil)
 	return previous
 }
 
 func (l *membership) setOwesSync(m *Member, owes bool) {
-	l.unsynced += oneIf(owes) - oneIf(m.owesSync)
+	l.unsynced += tally.OneIf(owes) - tally.OneIf(m.owesSync)
 	m.owesSync = owes
-}
-
-func oneIf(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 // instance returns the static member with an instance id, or nil.

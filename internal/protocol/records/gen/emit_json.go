@@ -38,9 +38,11 @@ func (e *emitter) jsonField(f *schema.Field) {
 	}
 	switch {
 	case f.Array && f.IsStruct():
-		e.pf("dst = append(dst, '[')\nfor i := range %s {\ndst = %s[i].appendJSON(jsonNext(dst), version)\n}\ndst = append(dst, ']')\n", v, v)
+		e.pf("dst = append(dst, '[')\nfor i := range %s {\n", v)
+		e.pf("dst = %s[i].appendJSON(jsonappend.Comma(dst), version)\n}\ndst = append(dst, ']')\n", v)
 	case f.Array:
-		e.pf("dst = append(dst, '[')\nfor _, v := range %s {\ndst = %s\n}\ndst = append(dst, ']')\n", v, jsonValue(f.Kind, "jsonNext(dst)", "v"))
+		e.pf("dst = append(dst, '[')\nfor _, v := range %s {\n", v)
+		e.pf("dst = %s\n}\ndst = append(dst, ']')\n", jsonValue(f.Kind, "jsonappend.Comma(dst)", "v"))
 	case f.IsStruct():
 		e.pf("dst = %s.appendJSON(dst, version)\n", v)
 	case f.Nullable && f.Kind != "bytes":
