@@ -4,20 +4,44 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
-	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 )
 
-// version is set by the linker.
-var version = "dev" // lint: the linker can set nothing but a package variable
+// weirRelease is the number of this release. packaging/version reads this line.
+const weirRelease = "0.5.0"
 
-// buildVersion returns the linker's version, or after go build or go install the one that Go has recorded.
+// version is set by the linker.
+var version string // lint: the linker can set nothing but a package variable
+
+// buildVersion returns what packaging/version prints, also after a plain go build.
 func buildVersion() string {
-	if info, ok := debug.ReadBuildInfo(); ok && version == "dev" && strings.HasPrefix(info.Main.Version, "v") {
-		return info.Main.Version
+	if version != "" {
+		return version
 	}
-	return version
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return weirRelease
+	}
+	return weirRelease + formatCommit(info.Settings)
+}
+
+// formatCommit returns the suffix for the commit that Go has recorded, if any.
+func formatCommit(settings []debug.BuildSetting) string {
+	values := map[string]string{}
+	for _, s := range settings {
+		values[s.Key] = s.Value
+	}
+	committed, err := time.Parse(time.RFC3339, values["vcs.time"])
+	if err != nil {
+		return ""
+	}
+	suffix := fmt.Sprintf(".%s.g%.7s", committed.UTC().Format("20060102150405"), values["vcs.revision"])
+	if values["vcs.modified"] == "true" {
+		suffix += ".dirty"
+	}
+	return suffix
 }
 
 func versionCommand() *cobra.Command {

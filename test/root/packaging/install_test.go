@@ -83,15 +83,14 @@ func TestVersionsSort(t *testing.T) {
 	repo := newDir(t)
 	write(t, repo+"/packaging/version", read(t, source(t, "packaging/version")))
 	const prelude = `cd "$1"; commit() { GIT_COMMITTER_DATE="$1" git -c user.name=test -c user.email= commit -qam test --allow-empty; }; `
-	previous := "0.1.0"
+	write(t, repo+"/cmd/weir/version.go", `const weirRelease = "0.5.0"`+"\n")
+	previous := "0.1.0.20310102030405.gc8268af" // the form of all releases before 0.5.0
 	for _, step := range [][2]string{
-		{"true", `0\.1\.0\.0\.unknown`},
-		{"git init -q; git add .; commit 2030-01-02T03:04:05+0100", `0\.1\.0\.20300102020405\.g[0-9a-f]{7}`},
-		{"echo >> packaging/version", `0\.1\.0\.20300102020405\.g[0-9a-f]{7}\.dirty`},
-		{"commit 2030-01-02T02:04:06Z; git tag v0.9.0-rc1", `0\.1\.0\.20300102020406\.g[0-9a-f]{7}`},
-		{"git tag v0.9.0", `0\.9\.0`},
-		{"commit 2030-02-01T00:00:00Z", `0\.9\.0\.20300201000000\.g[0-9a-f]{7}`},
-		{"git tag v0.10.0", `0\.10\.0`},
+		{"true", `0\.5\.0`},
+		{"git init -q; git add .; commit 2030-01-02T03:04:05+0100", `0\.5\.0\.20300102020405\.g[0-9a-f]{7}`},
+		{"echo >> packaging/version", `0\.5\.0\.20300102020405\.g[0-9a-f]{7}\.dirty`},
+		{"commit 2030-01-02T02:04:06Z; git tag v0.5.0", `0\.5\.0\.20300102020406\.g[0-9a-f]{7}`},
+		{"sed -i s/5/10/ cmd/weir/version.go; commit 2030-02-01T00:00:00Z", `0\.10\.0\.20300201000000\.g[0-9a-f]{7}`},
 	} {
 		version := local.sh(t, prelude+step[0]+"; sh packaging/version", repo)
 		if !regexp.MustCompile("^" + step[1] + "$").MatchString(version) {
