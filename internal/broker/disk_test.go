@@ -128,26 +128,31 @@ func TestStartOnAFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	used := total - free
-	for range 5 {
+	// Only the last stop lacks the space that its start has freed.
+	for _, wantAtStop := range []error{nil, nil, nil, nil, syscall.ENOSPC} {
 		disk.SetCapacity(used)
 		if b, err = startNode(t, nodeProperties, disk, &logs); err != nil {
 			t.Fatal(err)
 		}
+		disk.SetCapacity(1) // a start frees some bytes, into which a record would fit
 		c := plain(t, b)
-		if err := produceTo(t, c, "t", 0); !errors.Is(err, kerr.KafkaStorageError) && err != nil {
+		if err := produceTo(t, c, "t", 0); !errors.Is(err, kerr.KafkaStorageError) {
 			t.Errorf("produce on a full disk: %v", err)
 		}
 		ends, err := kadm.NewClient(c).ListEndOffsets(t.Context(), "t")
 		if err := errors.Join(err, ends.Error()); err != nil {
 			t.Fatal(err)
 		}
-		if o, _ := ends.Lookup("t", 0); o.Offset < 1 {
+		if o, _ := ends.Lookup("t", 0); o.Offset != 1 {
 			t.Errorf("the partition ends at %d", o.Offset)
 		}
 		c.Close()
+		if wantAtStop == nil {
+			disk.SetCapacity(used)
+		}
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-		if err := b.Shutdown(ctx); err != nil {
-			t.Log("the stop tells: ", err)
+		if err := b.Shutdown(ctx); !errors.Is(err, wantAtStop) {
+			t.Errorf("the stop returned %v, want %v", err, wantAtStop)
 		}
 		cancel()
 	}

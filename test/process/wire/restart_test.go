@@ -19,8 +19,10 @@ func (s *session) restart() {
 	if err := s.node.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		s.Fatal(err)
 	}
-	if err := s.node.cmd.Wait(); err != nil {
-		s.Logf("the stopped node says: %v", err) // Java's exit status of SIGTERM is 143
+	const javaTerminated = 143 // the exit status of a JVM after SIGTERM; Weir's is 0
+	err := s.node.cmd.Wait()
+	if err != nil && s.node.cmd.ProcessState.ExitCode() != javaTerminated {
+		s.Fatalf("stopping the node: %v", err)
 	}
 	if err := s.node.log.Close(); err != nil {
 		s.Fatal(err)

@@ -127,6 +127,7 @@ func (r *rig) newOffsetStream(topic string) *stream {
 // cutPowerUnder cuts the power while the streams write, and leaves the nodes down.
 func (r *rig) cutPowerUnder(streams []*stream) {
 	ctx, cancel := context.WithCancel(r.newContext())
+	var cutting atomic.Bool
 	var writers sync.WaitGroup
 	defer writers.Wait()
 	defer cancel()
@@ -135,7 +136,9 @@ func (r *rig) cutPowerUnder(streams []*stream) {
 		writers.Go(func() {
 			for ; ; s.acked.Add(1) {
 				if err := s.write(ctx, s.acked.Load()); err != nil {
-					r.Logf("stream %q ends after %d writes: %v", s.topic, s.acked.Load(), err)
+					if !cutting.Load() {
+						r.Errorf("stream %q fails before the cut, after %d writes: %v", s.topic, s.acked.Load(), err)
+					}
 					return
 				}
 			}
@@ -149,6 +152,7 @@ func (r *rig) cutPowerUnder(streams []*stream) {
 			return nil
 		})
 	}
+	cutting.Store(true)
 	r.cutAllPower()
 	cancel()
 	writers.Wait()
