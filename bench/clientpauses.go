@@ -2,9 +2,7 @@ package bench
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"strings"
 
@@ -42,22 +40,11 @@ type failoverFile struct {
 	} `json:"figures"`
 }
 
-// readClientPauses returns the page's tables of clients with default settings.
-func readClientPauses() (string, error) {
-	var f failoverFile
-	switch err := testnode.ReadResult(clientlib.FailoverResult, &f); {
-	case errors.Is(err, fs.ErrNotExist):
-		return "\nNot measured (´make bench-clients´).\n", nil
-	case err != nil:
-		return "", err
-	case len(f.Figures.Failover.Proxied) == 0:
-		return "", fmt.Errorf("%s.json is from an incomplete run", clientlib.FailoverResult)
-	}
-	return f.render(), nil
-}
-
 func (f failoverFile) render() string {
 	r := f.Figures.Failover
+	if len(r.Proxied) == 0 {
+		return "\nNot measured (´make bench-clients´).\n"
+	}
 	var b strings.Builder
 	fmt.Fprintf(&b, clientPausesHead, r.Kafka)
 	shown := map[string]bool{}
@@ -85,18 +72,23 @@ func formatPauses(pauses []clientlib.Pause) string {
 	if len(pauses) == 0 {
 		return "not measured"
 	}
-	slices.SortFunc(pauses, func(a, b clientlib.Pause) int { return cmp.Compare(a.Seconds, b.Seconds) })
-	format := func(p clientlib.Pause) string {
-		if p.Unfinished {
-			return fmt.Sprintf("over %.0f", p.Seconds)
-		}
-		return fmt.Sprintf("%.1f", p.Seconds)
-	}
-	text := format(pauses[len(pauses)/2]) + " / " + format(pauses[len(pauses)-1])
+	sortPauses(pauses)
+	text := formatPause(pauses[len(pauses)/2]) + " / " + formatPause(pauses[len(pauses)-1])
 	if slices.ContainsFunc(pauses, func(p clientlib.Pause) bool { return p.Errors > 0 }) {
 		text += " †"
 	}
 	return text
+}
+
+func sortPauses(pauses []clientlib.Pause) {
+	slices.SortFunc(pauses, func(a, b clientlib.Pause) int { return cmp.Compare(a.Seconds, b.Seconds) })
+}
+
+func formatPause(p clientlib.Pause) string {
+	if p.Unfinished {
+		return fmt.Sprintf("over %.0f", p.Seconds)
+	}
+	return fmt.Sprintf("%.1f", p.Seconds)
 }
 
 func medianCost(rounds []clientlib.WriteCost) clientlib.WriteCost {

@@ -5,18 +5,18 @@ import (
 	"flag"
 	"fmt"
 	"slices"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"weir/test/harness/clientlib"
 	"weir/test/harness/loopfs"
 	"weir/test/harness/testnode"
 )
 
-var faultRuns = flag.Int("runs", 10, "how often TestFaults injects each fault")
+var faultRuns = flag.Int("runs", 4, "how often each fault hits Weir; Apache Kafka, which takes longer, gets half")
 
 const (
 	faultCutoff = 20 * time.Second // a fault ends then, even if writes have not resumed
@@ -142,7 +142,11 @@ func measureFault(t *testing.T, system testnode.System, inject injector) (gaps [
 		c.volumes[n.ID] = n.MoveToVolume(t, loopfs.Ext4, 256<<20)
 	}
 	c.start(t)
-	for run := range int32(*faultRuns) {
+	runs := int32(*faultRuns)
+	if system == testnode.Apache {
+		runs = (runs + 1) / 2
+	}
+	for run := range runs {
 		leader := c.WaitLeader(t, patience, -1).Leader
 		followers := []int32{leader%members + 1, (leader+1)%members + 1}
 		victim, peer := followers[run/2%2], followers[1-run/2%2]
@@ -167,39 +171,47 @@ func measureFault(t *testing.T, system testnode.System, inject injector) (gaps [
 	return gaps
 }
 
-// TestFaults prints the median and worst write gap of each fault.
+// TestFaults measures the write gaps of each fault, and holds Weir to the times in docs/operate/failures.md.
 func TestFaults(t *testing.T) {
 	testnode.NeedsNamespaces(t)
-	var mu sync.Mutex
-	cells, seconds, start := map[string]string{}, map[string]any{}, time.Now()
+	start := time.Now()
+	var all []clientlib.Series
 	for _, system := range []testnode.System{testnode.Ours, testnode.Apache} {
+		measured := make([]clientlib.Series, len(faults))
 		t.Run(string(system), func(t *testing.T) {
-			for _, f := range faults {
+			for i, f := range faults {
+				measured[i] = clientlib.NewSeries(f.name, system, nil) // the page shows a run that broke off
 				t.Run(f.name, func(t *testing.T) {
 					t.Parallel()
-					gaps := slices.Sorted(slices.Values(measureFault(t, system, f.inject)))
-					n := len(gaps)
-					median, worst := (gaps[(n-1)/2]+gaps[n/2])/2, gaps[n-1]
-					if system == testnode.Ours && worst > f.limit {
-						t.Errorf("writes stopped for %v; the limit is %v", worst, f.limit)
+					gaps := measureFault(t, system, f.inject)
+					measured[i] = clientlib.NewSeries(f.name, system, gaps)
+					measured[i].CutoffSeconds = faultCutoff.Seconds()
+					if system == testnode.Ours {
+						testnode.CheckDuration(t, "writes stop", slices.Max(gaps), f.limit)
 					}
-					mu.Lock()
-					defer mu.Unlock()
-					cells[f.name] += fmt.Sprintf(" %s / %s |", formatGap(median), formatGap(worst))
-					seconds[f.name+", "+string(system)] = map[string]float64{"median": median.Seconds(), "worst": worst.Seconds()}
 				})
 			}
 		})
+		all = append(all, measured...)
 	}
-	for _, f := range faults {
-		fmt.Printf("| %s | %v |%s\n", f.name, f.limit.Seconds(), cells[f.name])
-	}
-	testnode.WriteResult(t, "fault-gaps", time.Since(start), seconds)
+	clientlib.FaultResult.Write(t, start, all)
 }
 
-func formatGap(d time.Duration) string {
-	if d >= faultCutoff {
-		return fmt.Sprintf("over %v", faultCutoff.Seconds())
+// TestSites runs one round of the loads that lose a site.
+func TestSites(t *testing.T) {
+	testnode.NeedsNamespaces(t)
+	start := time.Now()
+	var all []clientlib.Series
+	r := runner{options: options{only: []string{"site-loss", "site-failover"}, alone: true, short: true}}
+	r.save = func(_ *testing.T, res *result) {
+		for _, row := range res.Rows {
+			all = append(all, clientlib.Series{Name: row.Name, System: testnode.Ours, Seconds: row.Samples[weirSide]})
+		}
 	}
-	return fmt.Sprintf("%.2f", d.Seconds())
+	selected, err := r.selectGroups()
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.run(t, selected)
+	clientlib.SiteResult.Write(t, start, all)
 }

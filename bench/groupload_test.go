@@ -30,7 +30,7 @@ const (
 // compilers and garbage collector.
 func TestGroupLoad(t *testing.T) {
 	if !*groupLoadFlag {
-		t.Skip("takes minutes: make bench-limits")
+		t.Skip("takes minutes: make bench-groups")
 	}
 	node := oneNode{testnode.New(t, testnode.Options{Stock: true, Props: map[string]string{
 		"offsets.topic.num.partitions": "1", "group.consumer.assignment.interval.ms": "0",

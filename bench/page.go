@@ -15,7 +15,7 @@ const (
 
 // renderDocs returns every page that shows results, by file name. It reads the other text of the READMEs from root.
 func renderDocs(root string, f resultFile) (map[string]string, error) {
-	clientPauses, err := readClientPauses()
+	pauses, err := readPauses()
 	if err != nil {
 		return nil, err
 	}
@@ -27,13 +27,13 @@ func renderDocs(root string, f resultFile) (map[string]string, error) {
 	pages := map[string]string{
 		summaryFile: fmt.Sprintf(summaryPage, f.conditions(), summarizeKafka(f.Results), others),
 		tablesFile:  fmt.Sprintf(tablesPage, f.conditions(), markdown(goalTable(groups(), f.Results, side.title), 4), renderTables(f.Results)),
-		pausesFile:  fmt.Sprintf(pausesPage, clientPauses),
+		pausesFile:  pauses.render(),
 	}
 	for name, text := range pages {
 		pages[name] = strings.ReplaceAll(text, "´", "`")
 	}
 	for _, r := range readmes {
-		if pages[r.file], err = r.render(root, f); err != nil {
+		if pages[r.file], err = r.render(root, f, pauses); err != nil {
 			return nil, err
 		}
 	}

@@ -34,15 +34,16 @@ type readme struct {
 	measure string // heads the first column
 	tie     string
 	label   func(headline) string
+	pauses  pauseWords
 }
 
 var readmes = []readme{
-	{"README.md", "measure", " (a tie)", func(h headline) string { return h.english }},
-	{"README.zh-CN.md", "指标", "（持平）", func(h headline) string { return h.chinese }},
+	{"README.md", "measure", " (a tie)", func(h headline) string { return h.english }, englishPauses},
+	{"README.zh-CN.md", "指标", "（持平）", func(h headline) string { return h.chinese }, chinesePauses},
 }
 
 // render returns the page with the headlines, except those for which Apache Kafka was not warm.
-func (m readme) render(root string, f resultFile) (string, error) {
+func (m readme) render(root string, f resultFile, pauses pauseResults) (string, error) {
 	text, err := os.ReadFile(filepath.Join(root, m.file))
 	if err != nil {
 		return "", err
@@ -65,5 +66,5 @@ func (m readme) render(root string, f resultFile) (string, error) {
 		}
 		lines = append(lines, []string{label, r.medianCell(weirSide), r.medianCell(kafkaSide)})
 	}
-	return before + readmeBegin + markdown(lines, 1) + readmeEnd + after, nil
+	return before + readmeBegin + markdown(lines, 1) + m.pauses.render(pauses) + readmeEnd + after, nil
 }

@@ -7,12 +7,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"weir/test/harness/clientlib"
 	"weir/test/harness/testnode"
 )
 
@@ -46,17 +46,6 @@ func readPublished() (f resultFile, err error) {
 	return f, err
 }
 
-// readKafkaRelease asks the jars, because the environment can select any release or another runner.
-func readKafkaRelease(t testing.TB) string {
-	t.Helper()
-	out := testnode.Tool(t, "", "kafka-topics", "--version")
-	release := regexp.MustCompile(`(?m)^\d+\.\d+\.\d+\S*`).FindString(out.Stdout)
-	if release == "" {
-		t.Fatalf("kafka-topics --version names no release:\n%s%s", out.Stdout, out.Stderr)
-	}
-	return release
-}
-
 // store saves the results and their pages after each workload.
 type store struct {
 	root   string
@@ -84,7 +73,7 @@ func openStore(t testing.TB, o options, selected []group) *store {
 	}
 	s := &store{root: root, target: root, commit: git("rev-parse", "--short=8", "HEAD"), file: resultFile{Machine: machine}}
 	if hasRival(selected, kafkaSide) {
-		s.kafka = readKafkaRelease(t)
+		s.kafka = clientlib.ReadKafkaRelease(t)
 	}
 	sites := slices.ContainsFunc(selected, func(g group) bool { return g.name == siteGroup().name })
 	var obstacle string

@@ -90,7 +90,7 @@ func mirrorFailover(b *Bench) {
 		pauses = append(pauses, pause)
 		b.put(figure{Name: "Writes before the cut that the mirror lacks", Unit: "s"}, missing.Seconds())
 	}
-	b.putPauses("From the command to the first writes", pauses, mirrorFailoverLimit)
+	b.putPauses("A mirror: from the failover command to the first writes", pauses, mirrorFailoverLimit)
 }
 
 // failOver returns the time until the mirror has taken writes, and the age at the cut of the oldest record that it lacks.

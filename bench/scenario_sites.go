@@ -179,11 +179,12 @@ func (c *stretched) cutLink(t *testing.T) time.Duration {
 	return c.cut(t, pair[0], pair[1])
 }
 
-// putPauses records every pause, and reports those that are too long.
+// putPauses records every pause, and checks the longest.
 func (b *Bench) putPauses(name string, pauses []time.Duration, limit time.Duration) {
 	for _, d := range pauses {
-		if b.put(figure{Name: name, Unit: "s"}, d.Seconds()); d > limit {
-			b.progress("%s: missed the goal: writes stopped for %v, more than %v", name, d, limit)
-		}
+		b.put(figure{Name: name, Unit: "s"}, d.Seconds())
+	}
+	if len(pauses) > 0 { // otherwise the layout's test has failed
+		testnode.CheckDuration(b.T, name, slices.Max(pauses), limit)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/test/harness/clientlib"
 	"weir/test/harness/testnode"
 )
 
@@ -16,7 +17,9 @@ func TestSlowDisk(t *testing.T) {
 		Hosts:   true,
 		Faulty:  true,
 	})}}
+	began := time.Now()
 	c.start(t)
+	var pauses []time.Duration
 	for run := range *faultRuns {
 		leader := c.WaitLeader(t, patience, -1).Leader
 		victim := c.Node(leader)
@@ -33,11 +36,13 @@ func TestSlowDisk(t *testing.T) {
 		}
 		slow := time.Since(start) - steadyTime
 		t.Logf("node %d, quorum leader %d, %s per operation: steady after %.2f s", victim.ID, leader, latency, slow.Seconds())
-		if slow > limit {
-			t.Errorf("writes were slow for %v; the limit is %v", slow, limit)
-		}
+		testnode.CheckDuration(t, "writes are slow", slow, limit)
+		pauses = append(pauses, slow)
 		victim.Faults(t)
 		c.awaitHealthy(t)
 	}
 	c.writers.verify(t, c.trio)
+	series := clientlib.NewSeries("disk with 0.6 or 1 s per operation", testnode.Ours, pauses)
+	series.CutoffSeconds = (faultCutoff - steadyTime).Seconds()
+	clientlib.SlowDiskResult.Write(t, began, []clientlib.Series{series})
 }

@@ -1,27 +1,49 @@
 # The benchmarks, and the tests that hold durations to limits. All need an idle machine. The Makefile includes this file.
-.PHONY: bench bench-limits bench-console bench-registry bench-backup bench-scale bench-faults bench-clients soak-detector bench-go
+.PHONY: bench bench-limits bench-groups bench-chart bench-console bench-registry bench-backup bench-scale bench-faults bench-clients soak-detector bench-go
+
+# make bench-faults bench-clients ROUNDS=10 repeats most faults more often.
+RUNS = $(if $(ROUNDS),-runs '$(ROUNDS)')
+
+# $(call publish,NAMES,COMMAND) runs a command that writes test/out/NAME-pauses.json, and puts these results into the manual and the
+# READMEs. It does so also when a promise was missed, and then fails.
+publish = rm -f $(1:%=test/out/%-pauses.json); $2 || failed=1; \
+  cp $(1:%=test/out/%-pauses.json) bench/results/ || failed=1; \
+  $(GO) test -count=1 -vet=off ./bench -run '^TestPage$$' -page && test -z "$$failed"
 
 # make bench ONLY=java,durable BASELINE=FILE SYSTEM=weir ROUNDS=9 SET=KEY=VALUE SMALL=1
 bench: build $(if $(BASELINE)$(filter weir,$(SYSTEM)),,kafka) ## run the same loads on Weir and Apache Kafka (about 35 minutes)
 	@mkdir -p bin && $(GO) test -c -o bin/weir-bench ./bench
 	@data=$$(mktemp -d) && trap 'rm -rf "$$data"' EXIT && trap 'exit 130' INT TERM HUP && cd bench && \
-	  TMPDIR=$$data WEIR_BIN='$(abspath $(BIN))' $(if $(findstring site,$(ONLY)),WEIR_NAMESPACES=1 unshare --net --mount) \
+	  TMPDIR=$$data WEIR_BIN='$(abspath $(BIN))' $(if $(findstring site,$(ONLY)),WEIR_TIMED=1 WEIR_NAMESPACES=1 unshare --net --mount) \
 	  ../bin/weir-bench -test.run '^TestBench$$' -test.v -test.timeout 120m -full \
 	  -only '$(ONLY)' -system '$(SYSTEM)' -baseline '$(abspath $(BASELINE))' -set '$(SET)' \
 	  $(if $(SMALL),-small='$(SMALL)') $(if $(ROUNDS),-rounds '$(ROUNDS)')
 
-# Failover and stop times against their promised values, and a group's load against Apache Kafka's; wants an idle machine.
+# These tests also run without their limits, in the other targets of their packages.
+TIMED_NODES := ^TestThreeNodes$$/(C3|C5_unclean)|^Test(QuorumLeader.*|SecuredClusterFailsOver|Frozen.*FencedEarly|KilledAndBack)$$
+TIMED_NODES := $(TIMED_NODES)|^Test(RestartedContainers.*|SlowFsyncs.*|CoordinatorFaults|Gaps|BitRot)$$
+TIMED_NODES := $(TIMED_NODES)|^Test(StopUnderLoad|StopDuringLongPoll|StopDuringAFailover.*|LastNodeSees.*|BusyBrokerWaits.*)$$
+TIMED_PAGES := ^Test(PagesAndIdleLoad|OverviewShowsKilledLeader|OverviewWithFrozenBroker)$$
+TIMED_CHART := ^TestChart$$/(secured|addresses)
+TIMED_TEST  := WEIR_TIMED=1 $(GO) test -count=1 -vet=off -v -timeout 60m -p 1 -parallel 1
+
+# Failovers, stops, repairs and a conversion against their limits, and the pauses of clients after a kill beside Apache Kafka's.
 bench-limits: interop-deps
-	WEIR_TIMED=1 $(GO) test -count=1 -v -timeout 60m -p 1 -parallel 1 ./test/process/cluster ./test/kafka/clients \
-	  -run '^TestThreeNodes$$/(C3|C5_unclean)|^Test(QuorumLeader.*|SecuredClusterFailsOver|Frozen.*|RestartedContainers.*|SlowFsyncs.*|KilledAndBack|CoordinatorFaults|StopUnderLoad|StopDuringLongPoll|Gaps)$$'
-	WEIR_TIMED=1 WEIR_FULL=1 $(GO) test -count=1 -v ./test/process/damage -run '^TestBitRot$$'
-	WEIR_TIMED=1 $(GO) test -count=1 -v ./bench -run '^TestConversion$$' -conversion
-	WEIR_TIMED=1 $(GO) test -count=1 -v ./test/browser/console -run '^TestOverviewShowsKilledLeader$$'
+	WEIR_FULL=1 $(TIMED_TEST) ./test/process/damage -run '$(TIMED_NODES)' || failed=1; \
+	$(TIMED_TEST) ./bench -run '^TestConversion$$' -conversion || failed=1; \
+	$(call publish,kill,$(TIMED_TEST) ./test/process/cluster ./test/kafka/clients -run '$(TIMED_NODES)')
+
+# The pauses of clients while the Helm chart is updated and scaled; needs what test-kubernetes needs.
+bench-chart: release-modules build interop-deps
+	WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 3 ./test/root/kubernetes -run '$(TIMED_CHART)'
+
+# The loading of a large group, against Apache Kafka's.
+bench-groups: kafka
 	$(GO) test -count=1 -v -timeout 30m ./bench -run '^TestGroupLoad$$' -group-load
 
-# The web console's pages with 10,000 partitions and 1,000 groups, and its idle load; needs Chromium and an idle machine.
+# The web console's pages with 10,000 partitions and 1,000 groups, its idle load, and how soon it shows a fault; needs Chromium and an idle machine.
 bench-console: build
-	WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(GO) test -count=1 -v -timeout 30m ./test/browser/console -run '^TestPagesAndIdleLoad$$' -partitions 10000 -groups 1000
+	WEIR_BIN='$(abspath $(BIN))' $(TIMED_TEST) ./test/browser/console -run '$(TIMED_PAGES)' -partitions 10000 -groups 1000
 
 # The schema registry's failover, its loading of 100,000 schemas, and its lookups beside a bare HTTP server's.
 bench-registry: build
@@ -40,15 +62,14 @@ bench-scale: $(if $(WEIR_BIN),,build)
 
 # Write gaps after silent faults, beside Apache Kafka's; needs root, iproute2, nftables and an idle machine.
 # With more than two clusters at a time, Apache Kafka's nodes do not always start in time on two cores.
-bench-faults: interop-deps
-	$(IN_NAMESPACES) -parallel 2 ./bench -run '^Test(Faults|SlowDisk|IdleCPU)$$'
-	$(IN_NAMESPACES) ./test/kafka/clients -run '^TestDeadMachine$$'
+bench-faults: kafka
+	$(call publish,fault slow-disk site,WEIR_TIMED=1 $(IN_NAMESPACES) -parallel 2 ./bench \
+	  -run '^Test(Faults|SlowDisk|Sites|IdleCPU)$$' $(RUNS))
 
-# The pauses of seven client libraries, directly and behind HAProxy. It needs the same, and updates docs/reference/pauses.md.
+# The pauses of client libraries when a machine dies: directly, behind HAProxy, and with short timeouts. It needs the same.
 bench-clients: build interop-deps
-	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/kafka/clients -run '^TestClientPauses$$'
-	cp test/out/client-pauses.json bench/results/
-	$(GO) test -count=1 -vet=off ./bench -run '^TestPage$$' -page
+	$(call publish,client short-timeout,WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/kafka/clients \
+	  -run '^Test(ClientPauses|DeadMachine)$$' $(RUNS))
 
 # No failover under overload, pauses or delays; 90 minutes, and needs the same.
 soak-detector: build

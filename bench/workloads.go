@@ -185,7 +185,7 @@ func tlsWorkloads() []workload {
 	}}
 }
 
-// siteGroup needs root and namespaces of its own, so it runs only when it is named. pauses.go has its method and figures.
+// siteGroup needs root and namespaces of its own, so it runs only when it is named. pauses.go has its method.
 func siteGroup() group {
 	return group{name: "sites", workloads: []workload{
 		{name: "site-loss", prepare: eachRound(siteLoss), rounds: 1, noWarmUp: true, needs: "nft"},

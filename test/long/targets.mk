@@ -10,9 +10,14 @@ ONLY_GO  := arm64 compat cutover damage endurance fixes fuzz kube load overload 
 # These have parts of their own in the release check. Every other package, also a new one, runs there in its exhaustive form.
 SHORTENED := clients cluster endurance fuzz interop migration overload suites
 
+# The timed parts run alone, after the lanes. In a whole run, the lanes leave the tests of these parts out.
+TIMED := bench-faults bench-clients bench-limits test-resume test-addresses bench-chart bench-console bench-registry
+TIMED_LATER = $(if $(WHOLE_CHECK),$(TIMED_NODES)|$(TIMED_PAGES)|$(TIMED_CHART))
+
 # The lanes of the release check run side by side. The third mostly computes, in the processor time that the others leave.
 LANE_1 := release-cluster $(addprefix full-,$(filter-out $(SHORTENED),$(NAMES))) full-internal release-endurance
-LANE_2 := kafka-diff $(AS_ROOT:%=test-%) release-interop test-clients test-resume test-migration release-overload release-fuzz $(if $(WEIR_SUITES),test-suites)
+LANE_2 := kafka-diff $(filter-out $(TIMED),$(AS_ROOT:%=test-%)) release-interop test-clients test-migration \
+	release-overload release-fuzz $(if $(WEIR_SUITES),test-suites)
 LANE_3 := release-sim release-sim-mirror fuzz race-faults
 IDLE   := nice -n 19
 
@@ -21,7 +26,7 @@ SIM := $(IDLE) $(GO) test -count=1 -vet=off -timeout 240m -v ./internal/sim
 override WEIR_SUITES := $(call absolute,$(WEIR_SUITES))
 export WEIR_SUITES
 
-.PHONY: test-long $(sort $(LANE_1) $(LANE_2) $(LANE_3) $(NAMES:%=test-%) $(NAMES:%=full-%)) \
+.PHONY: test-long $(sort $(LANE_1) $(LANE_2) $(LANE_3) $(TIMED) $(NAMES:%=test-%) $(NAMES:%=full-%)) \
 	sim sim-tiered sim-mirror sim-sites sim-mutations newest-librdkafka release-modules
 
 # A recipe that names MAKE itself would run even under `make -n`.
@@ -29,7 +34,8 @@ PART_MAKE := $(MAKE)
 
 test-long: ## run the release check with new random seeds; it needs root and Java, and PARTS="A B" runs some parts
 	@test -n '$(PARTS)$(WEIR_SUITES)' || echo "other projects' suites do not run, because WEIR_SUITES is not set (go doc ./test/kafka/suites)"
-	@MAKE='$(PART_MAKE)' ALL_PARTS='$(LANE_1) $(LANE_2) $(LANE_3)' test/long/run $(if $(PARTS),'$(PARTS)','$(LANE_1)' '$(LANE_2)' '$(LANE_3)')
+	@MAKE='$(PART_MAKE)' ALL_PARTS='$(LANE_1) $(LANE_2) $(LANE_3) $(TIMED)' WHOLE_CHECK=$(if $(PARTS),,1) \
+	  test/long/run $(if $(PARTS),'$(PARTS)',--last '$(TIMED)' '$(LANE_1)' '$(LANE_2)' '$(LANE_3)')
 
 $(foreach name,$(filter-out $(ONLY_GO),$(NAMES)),test-$(name) full-$(name)): interop-deps
 
@@ -37,10 +43,10 @@ $(foreach name,$(filter-out $(ONLY_GO),$(NAMES)),test-$(name) full-$(name)): int
 full-endurance full-overload: TEST := $(GO) test -count=1 -vet=off -v
 
 $(NAMES:%=test-%): test-%:
-	$(TEST) -timeout 120m $(filter %/$*,$(PACKAGES))
+	$(TEST) -timeout 120m $(filter %/$*,$(PACKAGES)) -skip '$(TIMED_LATER)'
 
 $(NAMES:%=full-%): full-%:
-	WEIR_FULL=1 $(TEST) -timeout 240m $(filter %/$*,$(PACKAGES))
+	WEIR_FULL=1 $(TEST) -timeout 240m $(filter %/$*,$(PACKAGES)) -skip '$(TIMED_LATER)'
 
 # The packages whose tests do more than in make test. The simulation has its own parts.
 full-internal: kafka
@@ -49,7 +55,7 @@ full-internal: kafka
 
 RANDOM_FAULTS := '^Test(FaultRounds|PowerCuts|.*WithRaceDetector)$$'
 release-cluster: kafka
-	$(TEST) -timeout 60m -parallel 4 ./test/process/cluster -skip $(RANDOM_FAULTS)
+	$(TEST) -timeout 60m -parallel 4 ./test/process/cluster -skip $(RANDOM_FAULTS)'$(TIMED_LATER:%=|%)'
 	WEIR_FULL=1 $(TEST) -timeout 60m ./test/process/cluster -run $(RANDOM_FAULTS)
 
 # Kafka's tools are slow to start, so they run a sample of their scenarios, and only on Weir. full-interop runs all pairings.
@@ -95,15 +101,15 @@ test-applications: release-modules build
 
 # Nodes in network namespaces that swap addresses under late DNS; needs root, iproute2 and nftables.
 test-addresses: build
-	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 13 ./test/root/addresses
+	WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 13 ./test/root/addresses
 
 # The Helm chart on Kubernetes' control plane; needs root (go doc ./test/root/kubernetes).
 test-kubernetes: release-modules build interop-deps
-	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 4 ./test/root/kubernetes
+	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 4 ./test/root/kubernetes -skip '$(TIMED_LATER)'
 
 # Clients on a cluster whose machines die, with prompts and behind HAProxy; needs root (go doc ./test/kafka/clients).
 test-resume: build interop-deps
-	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/kafka/clients -run '^TestResume' $(RELEASES)
+	WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/kafka/clients -run '^TestResume' $(RELEASES)
 
 # Full ext4 and XFS file systems on loop devices; needs root and xfsprogs.
 test-fulldisk: build kafka

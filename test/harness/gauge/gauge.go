@@ -57,7 +57,7 @@ type Spec struct {
 	Partitions int32
 	Name       string        // a producer's record key, or a consumer's group
 	Interval   time.Duration // between a producer's records to each partition
-	Settings   []string      // KEY=VALUE, for Java and librdkafka
+	Settings   []string      // KEY=VALUE, for the library's program
 	Options    []kgo.Opt     // for franz-go
 
 	// OnPause, if set, is called when a partition resumes after more than a second.

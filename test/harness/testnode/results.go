@@ -77,14 +77,21 @@ func ReadResult(name string, into any) error {
 	return json.Unmarshal(text, into)
 }
 
+// commit names the sources. The figures that an earlier timed part has written do not count as a change.
 func commit(root string) (string, error) {
-	cmd := exec.Command("git", "describe", "--always", "--dirty", "--abbrev=12")
-	cmd.Dir = root
-	out, err := cmd.Output()
+	head, err := exec.Command("git", "-C", root, "rev-parse", "--short=12", "HEAD").Output()
 	if err != nil {
-		return "", fmt.Errorf("git describe: %w", err)
+		return "", fmt.Errorf("git rev-parse: %w", err)
 	}
-	return strings.TrimSpace(string(out)), nil
+	changes, err := exec.Command("git", "-C", root, "status", "--porcelain", "-uno", ":(attr:!measured)").Output()
+	if err != nil {
+		return "", fmt.Errorf("git status: %w", err)
+	}
+	name := strings.TrimSpace(string(head))
+	if len(changes) > 0 {
+		name += "-dirty"
+	}
+	return name, nil
 }
 
 // ReadMachine describes this machine.

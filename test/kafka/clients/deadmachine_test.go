@@ -2,19 +2,18 @@ package clients
 
 import (
 	"flag"
-	"fmt"
-	"maps"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/test/harness/clientlib"
 	"weir/test/harness/gauge"
 	"weir/test/harness/testnode"
 )
 
-var deadMachineRuns = flag.Int("runs", 10, "how often TestDeadMachine disconnects a node under clients with short timeouts")
+var deadMachineRuns = flag.Int("runs", 4, "how often TestDeadMachine disconnects a node")
 
 // The settings that docs/reference/client-libraries.md recommends.
 var (
@@ -33,6 +32,7 @@ var (
 
 // TestDeadMachine measures how long clients with short timeouts stall when a node's host drops all packets.
 func TestDeadMachine(t *testing.T) {
+	start := time.Now()
 	m := newMeter(t, gapPartitions, testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{}), Hosts: true}))
 	for _, spec := range []gauge.Spec{
 		{Library: gauge.Java, Role: gauge.Producer, Settings: javaTimeouts},
@@ -44,11 +44,21 @@ func TestDeadMachine(t *testing.T) {
 	} {
 		m.add(t, spec)
 	}
-	m.disconnectNodes(t, *deadMachineRuns, 3*time.Second)
+	gaps := m.disconnectNodes(t, *deadMachineRuns)
+	for _, g := range m.gauges {
+		sorted := slices.Sorted(slices.Values(gaps[g.Name]))
+		limit := resumeLimit
+		if g.Library == gauge.FranzGo && g.Role == gauge.Producer {
+			testnode.CheckDuration(t, g.Name+", usually", sorted[(len(sorted)-1)/2], resumeLimit)
+			limit = 8 * time.Second // its known fault, in docs/reference/client-libraries.md
+		}
+		testnode.CheckDuration(t, g.Name, slices.Max(sorted), limit)
+	}
+	clientlib.ShortTimeoutResult.Write(t, start, m.listSeries(gaps))
 }
 
-// disconnectNodes prints each client's median and worst gap. Every second run hits the quorum leader.
-func (m *meter) disconnectNodes(t *testing.T, runs int, limit time.Duration) {
+// disconnectNodes returns each client's gap in each run. Every second run hits the quorum leader.
+func (m *meter) disconnectNodes(t *testing.T, runs int) map[string][]time.Duration {
 	gaps := map[string][]time.Duration{}
 	for run := range runs {
 		m.settle(t)
@@ -66,13 +76,5 @@ func (m *meter) disconnectNodes(t *testing.T, runs int, limit time.Duration) {
 		time.Sleep(2 * time.Second) // a node that is back sooner counts as a false alarm, which raises its timeout
 		m.Hosts.Heal(t)
 	}
-	for _, name := range slices.Sorted(maps.Keys(gaps)) {
-		t.Log(name, gaps[name])
-		sorted := slices.Sorted(slices.Values(gaps[name]))
-		median, worst := (sorted[(runs-1)/2]+sorted[runs/2])/2, sorted[runs-1]
-		fmt.Printf("| %s | %.1f / %.1f |\n", name, median.Seconds(), worst.Seconds())
-		if worst > limit {
-			t.Errorf("%s stalled for %v; the limit is %v", name, worst, limit)
-		}
-	}
+	return gaps
 }

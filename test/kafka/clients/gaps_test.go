@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 const (
 	confluentKafka = "confluent-kafka==" + clientlib.LibrdkafkaVersion
 
+	killFault     = "kill -9"
 	gapTopic      = "gaps"
 	gapPartitions = 6
 	gapPatience   = 90 * time.Second
@@ -32,7 +34,9 @@ const (
 func TestGaps(t *testing.T) {
 	together(t)
 	systems := []testnode.System{testnode.Ours}
-	if testnode.Full() {
+	start := time.Now()
+	var kills []clientlib.Series
+	if measuring() {
 		systems = append(systems, testnode.Apache)
 	}
 	for _, system := range systems {
@@ -40,7 +44,10 @@ func TestGaps(t *testing.T) {
 			if system == testnode.Apache {
 				testnode.Oracle(t)
 			}
-			m := newMeter(t, gapPartitions, testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{System: system})}))
+			m := newMeter(t, gapPartitions, testnode.NewCluster(t, testnode.ClusterOptions{
+				Members: testnode.Nodes(3, testnode.Member{System: system}),
+				Stock:   testnode.Timed(),
+			}))
 			if measuring() {
 				for _, l := range []gauge.Library{gauge.FranzGo, gauge.Java, gauge.Librdkafka} {
 					m.add(t, gauge.Spec{Library: l, Role: gauge.Producer})
@@ -63,8 +70,21 @@ func TestGaps(t *testing.T) {
 				}
 				report(t, "gaps", fmt.Sprintf("%s, faults %v apart", system, m.pause), m.gaps)
 			}
+			kills = append(kills, m.listSeries(m.kills)...)
 		})
 	}
+	if testnode.Timed() {
+		clientlib.KillResult.Write(t, start, kills)
+	}
+}
+
+// listSeries turns pauses by the name of their gauge into results.
+func (m *meter) listSeries(pauses map[string][]time.Duration) (all []clientlib.Series) {
+	for _, g := range m.gauges {
+		name := fmt.Sprintf("%s %s", g.Library, g.Role)
+		all = append(all, clientlib.NewSeries(name, m.Nodes[0].System(), pauses[g.Name]))
+	}
+	return all
 }
 
 // measuring reports whether all three libraries run, with their default settings.
@@ -80,12 +100,14 @@ type meter struct {
 	pause          time.Duration // between faults
 	// gaps are the longest of each strike in milliseconds: by fault, client, and whether the node struck had led the partition.
 	gaps map[string]map[string][]int64
+	// kills has each client's longest pause after each kill.
+	kills map[string][]time.Duration
 }
 
 // newMeter starts a cluster.
 func newMeter(t *testing.T, partitionCount int32, c *testnode.Cluster) *meter {
 	t.Helper()
-	m := &meter{Cluster: c, partitionCount: partitionCount}
+	m := &meter{Cluster: c, partitionCount: partitionCount, kills: map[string][]time.Duration{}}
 	for _, n := range m.Nodes {
 		n.SetProp(t, "offsets.topic.replication.factor", "3")
 		m.addrs = append(m.addrs, n.Addr)
@@ -115,7 +137,10 @@ func (m *meter) round(t *testing.T) {
 	for _, x := range []struct {
 		fault string
 		how   func(*testnode.Node, testing.TB)
-	}{{"kill -9", (*testnode.Node).Kill}, {"SIGTERM", (*testnode.Node).Stop}} {
+	}{{killFault, (*testnode.Node).Kill}, {"SIGTERM", (*testnode.Node).Stop}} {
+		if x.fault != killFault && m.Nodes[0].System() == testnode.Apache && !testnode.Full() {
+			continue // the manual compares only kills
+		}
 		for _, active := range []bool{true, false} {
 			m.settle(t)
 			time.Sleep(m.pause) // the age of the clients' metadata is an input of the measurement
@@ -193,6 +218,9 @@ func (m *meter) strike(t *testing.T, fault string, id int32, how func()) {
 		m.gaps[fault] = map[string][]int64{}
 	}
 	for name, gaps := range m.lookAll(t) {
+		if strings.HasPrefix(fault, killFault) {
+			m.kills[name] = append(m.kills[name], slices.Max(gaps))
+		}
 		var led, others time.Duration
 		for _, p := range before {
 			if p.Leader == id {
@@ -224,9 +252,7 @@ func (m *meter) lookAll(t *testing.T) map[string][]time.Duration {
 	gaps := map[string][]time.Duration{}
 	for _, g := range m.gauges {
 		gaps[g.Name] = g.TakeGaps()
-		if g.Role == gauge.Producer {
-			g.CheckNoErrors(t)
-		}
+		g.CheckNoErrors(t)
 	}
 	return gaps
 }

@@ -26,7 +26,7 @@ func TestClientPauses(t *testing.T) {
 	start, version := time.Now(), regexp.MustCompile(`\d+\.\d+\.\d+`)
 	result := clientlib.Failover{
 		OutageSeconds: outage.Seconds(),
-		Kafka:         version.FindString(testnode.Tool(t, "", "kafka-topics", "--version").Stdout),
+		Kafka:         clientlib.ReadKafkaRelease(t),
 		HAProxy:       string(version.Find(client(t, nil, "haproxy", "-v"))),
 	}
 	for _, system := range []testnode.System{testnode.Ours, testnode.Apache} {
@@ -45,6 +45,10 @@ func TestClientPauses(t *testing.T) {
 			result.Proxied = append(result.Proxied, c.measureCost(t, c.proxyAddrs))
 		}
 	})
+	const pausesPerLibrary = 2 * 3 * 2 * 2 // systems, nodes, roles, and with or without the proxy
+	if len(result.Pauses) < pausesPerLibrary*len(libraries) || len(result.Proxied) == 0 {
+		t.Fatal("the run is incomplete, so it writes no results")
+	}
 	testnode.WriteResult(t, clientlib.FailoverResult, time.Since(start), map[string]any{"failover": result})
 }
 
@@ -67,8 +71,10 @@ func (c *proxiedCluster) measurePauses(t *testing.T, victim *testnode.Node) (pau
 		return nil
 	})
 	for _, g := range gauges {
-		if errs := g.TakeErrors(); len(errs) > 0 {
-			t.Logf("%s, before the fault: %s", g.Name, errs[0])
+		if victim.System() == testnode.Ours {
+			g.CheckNoErrors(t)
+		} else {
+			g.TakeErrors() // Apache Kafka is only measured, and these did not come from the fault
 		}
 	}
 	t.Logf("node %d leads the quorum", c.WaitLeader(t, testnode.Patience, -1).Leader)
@@ -80,6 +86,16 @@ func (c *proxiedCluster) measurePauses(t *testing.T, victim *testnode.Node) (pau
 		p := &pauses[i]
 		p.Seconds, p.Unfinished, p.Errors = float64(max(ended, ongoing).Milliseconds())/1000, ongoing > ended, len(errs)
 		t.Logf("%+v %.200q", *p, errs[:min(1, len(errs))])
+		if p.System != testnode.Ours {
+			continue
+		}
+		isPrompted := g.Library == gauge.Librdkafka || g.Library == gauge.Java && g.Role == gauge.Consumer
+		if p.Proxied || isPrompted {
+			testnode.CheckDuration(t, g.Name, max(ended, ongoing), promisedPause(g.Library))
+		}
+		if len(errs) > 0 && !givesUpEarly(g.Library, g.Role) { // the page marks the errors of those that do
+			t.Errorf("%s had %d errors; the first: %s", g.Name, len(errs), errs[0])
+		}
 	}
 	return pauses
 }

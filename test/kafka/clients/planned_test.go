@@ -19,7 +19,7 @@ func TestPlannedChangesLoseNothing(t *testing.T) {
 	m := newMeter(t, gapPartitions, testnode.NewCluster(t, testnode.ClusterOptions{Members: members}))
 	producer := startGauge(t, gauge.Spec{
 		Library: gauge.Sarama, Role: gauge.Producer, Name: "sarama", Servers: m.addrs,
-		Topic: gapTopic, Partitions: gapPartitions, Interval: time.Millisecond,
+		Topic: gapTopic, Partitions: gapPartitions, Interval: time.Millisecond, Settings: []string{retryLonger},
 	})
 	gauges := []*gauge.Gauge{producer}
 	gauge.AwaitProgress(t, gapPatience, gauges)
@@ -37,7 +37,8 @@ func TestPlannedChangesLoseNothing(t *testing.T) {
 		m.settle(t)
 		gauge.AwaitProgress(t, gapPatience, gauges)
 	}
-	t.Logf("longest pauses: %v; failed records: %d", producer.TakeGaps(), len(producer.TakeErrors()))
+	t.Log("longest pauses:", producer.TakeGaps())
+	producer.CheckNoErrors(t)
 	gauge.CheckStoredWithoutFaults(t, gapPatience, gauges, kgo.SeedBrokers(m.addrs...))
 }
 

@@ -14,6 +14,28 @@ import (
 // beforeTimeouts ends before the request timeouts of Java and librdkafka, so a client that resumes within it was freed.
 const beforeTimeouts = 20 * time.Second
 
+// The README promises these pauses after a machine's death.
+const (
+	resumeLimit     = 3 * time.Second
+	slowResumeLimit = 7 * time.Second // for Sarama and kafka-go
+)
+
+// retryLonger makes Sarama's producer and kafka-go's consumer follow the advice in docs/reference/proxy.md.
+const retryLonger = "retry=longer"
+
+// promisedPause returns the limit for a client that a prompt or the proxy frees.
+func promisedPause(l gauge.Library) time.Duration {
+	if l == gauge.Sarama || l == gauge.KafkaGo {
+		return slowResumeLimit
+	}
+	return resumeLimit
+}
+
+// givesUpEarly reports whether a client's default retries can end before a leader or coordinator has moved.
+func givesUpEarly(l gauge.Library, r gauge.Role) bool {
+	return l == gauge.Sarama && r == gauge.Producer || l == gauge.KafkaGo && r == gauge.Consumer
+}
+
 // TestResumeAfterPrompts qualifies releases of Java and librdkafka for prompts. The package's comment says how.
 func TestResumeAfterPrompts(t *testing.T) {
 	c := startProxiedCluster(t, testnode.Ours)
@@ -33,7 +55,13 @@ func TestResumeBehindProxy(t *testing.T) {
 	c.startFeed(t)
 	all := []*gauge.Gauge{c.startClient(t, gauge.Librdkafka, gauge.Producer, true, gauge.Idempotence)}
 	for _, l := range libraries {
-		all = append(all, c.startClient(t, l, gauge.Producer, true), c.startClient(t, l, gauge.Consumer, true))
+		for _, r := range []gauge.Role{gauge.Producer, gauge.Consumer} {
+			var settings []string
+			if givesUpEarly(l, r) {
+				settings = []string{retryLonger}
+			}
+			all = append(all, c.startClient(t, l, r, true, settings...))
+		}
 	}
 	c.checkFaults(t, all, all)
 }
@@ -61,26 +89,26 @@ func (c *proxiedCluster) checkFaults(t *testing.T, all, freed []*gauge.Gauge) {
 		var pauses []string
 		for _, g := range all {
 			pauses = append(pauses, fmt.Sprintf("%s %.1f", g.Name, slices.Max(g.TakeGaps()).Seconds()))
-			for _, text := range g.TakeErrors() {
-				report := t.Errorf
-				if isLeftToApplication(g.Library, text) {
-					report = t.Logf
-				}
-				report("%s: %s", g.Name, text)
-			}
+			g.CheckNoErrors(t)
 		}
 		t.Logf("%s of node %d, pauses in seconds: %s", fault, n.ID, strings.Join(pauses, ", "))
 	}
 	for _, n := range c.Nodes {
 		c.awaitSteady(t, all)
 		host, _, _ := strings.Cut(n.Addr, ":")
+		dropping := time.Now()
 		restore := dropResponses(t, host, testnode.BrokerPort, proxiedPort)
 		time.Sleep(2 * recordInterval) // the node stores records whose acknowledgements are lost
 		c.Hosts.Disconnect(t, n.ID)
+		beforeDeath := time.Since(dropping)
 		restore()
 		gauge.AwaitProgress(t, beforeTimeouts, freed)
+		for _, g := range freed {
+			what := fmt.Sprintf("%s after the death of node %d", g.Name, n.ID)
+			testnode.CheckDuration(t, what, slices.Max(g.TakeGaps())-beforeDeath, promisedPause(g.Library))
+		}
 		c.Hosts.Heal(t)
-		finish("death", n)
+		finish("return", n)
 	}
 	c.awaitSteady(t, all)
 	c.Hosts.Disconnect(t, 1)
@@ -95,12 +123,6 @@ func (c *proxiedCluster) checkFaults(t *testing.T, all, freed []*gauge.Gauge) {
 		finish("restart", n)
 	}
 	gauge.CheckStored(t, gapPatience, all, c.Client(t).Opts()...)
-}
-
-// isLeftToApplication reports whether a library's few retries let this error through when leaders or coordinators move.
-func isLeftToApplication(l gauge.Library, text string) bool {
-	return l == gauge.Sarama && strings.HasPrefix(text, "failed") && strings.Contains(text, "not the leader") ||
-		l == gauge.KafkaGo && strings.HasPrefix(text, "error committing message")
 }
 
 // dropResponses drops what some ports of hosts send to the clients and the proxy. Other nodes still receive it.

@@ -121,9 +121,7 @@ func TestRestartedContainersDoNotWaitForSessions(t *testing.T) {
 
 // Slow commits hold up heartbeats and metadata fetches for longer than the detector's timeout, but not its probes.
 func TestSlowFsyncsCauseNoVerdict(t *testing.T) {
-	if !testnode.Timed() {
-		t.Skip("needs WEIR_TIMED=1: on an overloaded machine a node may really stall")
-	}
+	testnode.NeedsIdleMachine(t, "a node may really stall")
 	s := startWithDefaultTiming(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{}), Faulty: true})
 	for _, n := range s.Nodes {
 		n.Faults(t, "sync * 600ms")

@@ -98,37 +98,32 @@ func (w *orderWriter) write(t *testing.T) {
 }
 
 func TestBusyBrokerWaitsForItsOnlyController(t *testing.T) {
-	t.Parallel()
+	testnode.NeedsIdleMachine(t, "the broker may really be idle for a second")
 	c := startWithOrders(t, "2:3", []testnode.Member{controllerOnly, brokerOnly, brokerOnly})
 	stopping := c.Node(2)
 	client := c.Node(3).Client(t)
 	writer := orderWriter{client: client}
 	writer.write(t)
 	c.Node(1).Stop(t)
-	lastWrite := time.Now()
 	stopping.Signal(t, syscall.SIGTERM)
-	var longestPause time.Duration
 	written := make(chan error, 1)
 	for stopping.Running() {
 		client.Produce(t.Context(), &kgo.Record{Topic: "orders"}, func(_ *kgo.Record, err error) { written <- err })
 		select {
 		case err := <-written:
-			if err == nil {
-				longestPause = max(longestPause, time.Since(lastWrite))
-				lastWrite = time.Now()
+			if err != nil {
+				t.Fatal(err)
 			}
 		case <-stopping.Gone():
 		}
 	}
-	longestPause = max(longestPause, time.Since(lastWrite))
-	t.Log("the longest pause between writes:", longestPause)
-	// On an overloaded machine, the broker may really have been idle for a second.
-	if strings.Contains(stopping.LogText(t), votersStopped) && longestPause < 500*time.Millisecond {
+	if strings.Contains(stopping.LogText(t), votersStopped) {
 		t.Error(stopping.LogTail(20))
 	}
 }
 
 func TestStopDuringAFailoverKeepsRecordsWithAcksOne(t *testing.T) {
+	testnode.NeedsIdleMachine(t, "the election may outlast the broker's wait for a leader")
 	c := startWithOrders(t, "4:5", testnode.Nodes(3, controllerOnly), testnode.Nodes(2, brokerOnly))
 	stopping := c.Node(4)
 	writer := orderWriter{client: c.Node(5).Client(t, acksOne...)}
@@ -142,9 +137,7 @@ func TestStopDuringAFailoverKeepsRecordsWithAcksOne(t *testing.T) {
 	}
 	writer.write(t)
 	log := stopping.LogText(t)
-	// On an overloaded machine, the election may outlast the broker's wait for a leader.
-	timedOut := strings.Contains(log, "controlled shutdown failed") && !testnode.Timed()
-	if strings.Contains(log, votersStopped) || writer.lost && !timedOut {
+	if strings.Contains(log, votersStopped) || writer.lost {
 		t.Errorf("records lost: %t\n%s", writer.lost, stopping.LogTail(20))
 	}
 }

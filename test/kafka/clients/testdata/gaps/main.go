@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,10 +19,11 @@ import (
 type gauge struct {
 	servers     []string
 	topic, name string
+	retryLonger bool // than the libraries do by default
 }
 
 func main() {
-	g := gauge{strings.Split(os.Args[3], ","), os.Args[4], os.Args[5]}
+	g := gauge{strings.Split(os.Args[3], ","), os.Args[4], os.Args[5], slices.Contains(os.Args[6:], "retry=longer")}
 	map[string]func(){
 		"Sarama producer":   g.produceWithSarama,
 		"Sarama consumer":   g.consumeWithSarama,
@@ -66,6 +68,9 @@ func consumeForever(consume func(context.Context) error) {
 func (g gauge) produceWithSarama() {
 	config := sarama.NewConfig()
 	config.Producer.Return.Successes, config.Producer.Partitioner = true, sarama.NewManualPartitioner
+	if g.retryLonger {
+		config.Producer.Retry.Max = 20
+	}
 	producer := must(sarama.NewAsyncProducer(g.servers, config))
 	go func() {
 		for {
@@ -127,7 +132,12 @@ func (g gauge) consumeWithKafkaGo() {
 			return err
 		}
 		fmt.Println("read", m.Partition, string(m.Value), m.Offset)
-		if err := r.CommitMessages(ctx, m); err != nil {
+		deadline := time.Now().Add(20 * time.Second)
+		err = r.CommitMessages(ctx, m)
+		for err != nil && g.retryLonger && time.Now().Before(deadline) {
+			err = r.CommitMessages(ctx, m) // it backs off by itself
+		}
+		if err != nil {
 			return fmt.Errorf("committing message: %w", err)
 		}
 		return nil
