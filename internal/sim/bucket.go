@@ -14,11 +14,14 @@ import (
 	"weir/internal/tier/store"
 )
 
-// bucket is the object store of a tiered run. Its own methods respond at once and never fail; nodes use it through a storeLink.
+// bucket is the object store of a tier or of a backup. Its own methods respond at once and never fail; nodes use it
+// through a storeLink.
 type bucket struct {
 	w       *World
 	objects map[string][]byte
-	faults  []storeFault // by index of node
+	faults  map[int32]storeFault // by id of node
+
+	failPercent, latencyMs int
 }
 
 // storeFate is what becomes of one request to the store.
@@ -42,8 +45,11 @@ type storeFault struct {
 
 var errStore = errors.New("internal error of the store")
 
-func newBucket(w *World) *bucket {
-	return &bucket{w: w, objects: map[string][]byte{}, faults: make([]storeFault, w.set.Nodes)}
+func newBucket(w *World, failPercent, latencyMs int) *bucket {
+	return &bucket{
+		w: w, objects: map[string][]byte{}, faults: map[int32]storeFault{},
+		failPercent: failPercent, latencyMs: latencyMs,
+	}
 }
 
 // Put implements store.Store.
@@ -52,11 +58,20 @@ func (b *bucket) Put(_ context.Context, key string, body io.Reader) (int64, erro
 	if err != nil {
 		return 0, err
 	}
-	if isSegmentKey(key) {
+	if b.isSegmentKey(key) {
 		b.w.copies.checkPut(key, raw)
 	}
 	b.objects[key] = raw
 	return int64(len(raw)), nil
+}
+
+// Create implements store.Creator.
+func (b *bucket) Create(_ context.Context, key string, data []byte) error {
+	if _, exists := b.objects[key]; exists {
+		return store.ErrExists
+	}
+	b.objects[key] = slices.Clone(data)
+	return nil
 }
 
 // Get implements store.Store.
@@ -71,7 +86,7 @@ func (b *bucket) Get(_ context.Context, key string, offset, length int64, buf []
 
 // Delete implements store.Store.
 func (b *bucket) Delete(_ context.Context, key string) error {
-	if _, ok := b.objects[key]; ok && isSegmentKey(key) {
+	if _, ok := b.objects[key]; ok && b.isSegmentKey(key) {
 		b.w.copies.checkDelete(key)
 	}
 	delete(b.objects, key)
@@ -94,27 +109,30 @@ func (b *bucket) List(_ context.Context, prefix string, visit func(store.Object)
 // Probe implements store.Store.
 func (*bucket) Probe(context.Context) error { return nil }
 
-func isSegmentKey(key string) bool { return !strings.HasPrefix(key, archive.ClustersFolder) }
+func (b *bucket) isSegmentKey(key string) bool {
+	return b == b.w.bucket && !strings.HasPrefix(key, archive.ClustersFolder)
+}
 
 // keys returns the keys of the segments' objects.
 func (b *bucket) keys() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(b.objects)), func(key string) bool { return !isSegmentKey(key) })
+	all := slices.Sorted(maps.Keys(b.objects))
+	return slices.DeleteFunc(all, func(key string) bool { return !b.isSegmentKey(key) })
 }
 
 // disturb gives the requests of one node, or with nil of all, a fate for a while.
 func (b *bucket) disturb(only *node, f storeFate, d time.Duration) {
-	for i, n := range b.w.nodes {
+	for _, n := range b.w.nodes {
 		if only == nil || only == n {
 			n.logger.Info("- store disturbed", "fate", f, "for", d)
-			b.faults[i] = storeFault{f, b.w.clock.Now().Add(d)}
+			b.faults[n.id] = storeFault{f, b.w.clock.Now().Add(d)}
 		}
 	}
 }
 
 func (b *bucket) fateOf(n *node) storeFate {
-	w, f := b.w, b.faults[n.id-1]
+	w, f := b.w, b.faults[n.id]
 	if !w.clock.Now().Before(f.until) {
-		if w.healed || w.random().IntN(100) >= w.set.Tier.FailPercent {
+		if w.healed || w.random().IntN(100) >= b.failPercent {
 			return storeWorks
 		}
 		f.fate = storeMixed
@@ -126,7 +144,10 @@ func (b *bucket) fateOf(n *node) storeFate {
 }
 
 // storeLink is the store as one node reaches it.
-type storeLink struct{ n *node }
+type storeLink struct {
+	n      *node
+	bucket *bucket
+}
 
 // send has a request arrive at the store, where it does effect, and waits for the response.
 func (s storeLink) send(ctx context.Context, effect func() error) error {
@@ -137,7 +158,7 @@ func (s storeLink) send(ctx context.Context, effect func() error) error {
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
-	f, there := w.bucket.fateOf(n), w.between(0, w.set.Tier.LatencyMs)
+	f, there := s.bucket.fateOf(n), w.between(0, s.bucket.latencyMs)
 	if w.healed { // a slow store cannot keep up with the writers
 		there = min(there, time.Millisecond)
 	}
@@ -185,16 +206,27 @@ func (s storeLink) Put(ctx context.Context, key string, body io.Reader) (int64, 
 	}
 	size := int64(raw.Len())
 	return size, s.send(ctx, func() error {
-		_, err := w.bucket.Put(ctx, key, raw)
+		_, err := s.bucket.Put(ctx, key, raw)
 		return err
 	})
+}
+
+// Create implements store.Creator. It sometimes repeats its request, as the S3 client does after a lost response.
+func (s storeLink) Create(ctx context.Context, key string, data []byte) error {
+	data = slices.Clone(data) // the request may arrive after the call has failed
+	create := func() error { return s.bucket.Create(ctx, key, data) }
+	err := s.send(ctx, create)
+	if w := s.n.w; !w.healed && w.oneIn(20) {
+		return s.send(ctx, create)
+	}
+	return err
 }
 
 // Get implements store.Store.
 func (s storeLink) Get(ctx context.Context, key string, offset, length int64, buf []byte) ([]byte, error) {
 	var raw []byte
 	if err := s.send(ctx, func() (err error) {
-		raw, err = s.n.w.bucket.Get(ctx, key, offset, length, nil) // may run after the call has failed
+		raw, err = s.bucket.Get(ctx, key, offset, length, nil) // may run after the call has failed
 		return err
 	}); err != nil {
 		return nil, err
@@ -204,7 +236,7 @@ func (s storeLink) Get(ctx context.Context, key string, offset, length int64, bu
 
 // Delete implements store.Store.
 func (s storeLink) Delete(ctx context.Context, key string) error {
-	return s.send(ctx, func() error { return s.n.w.bucket.Delete(ctx, key) })
+	return s.send(ctx, func() error { return s.bucket.Delete(ctx, key) })
 }
 
 // List implements store.Store.
@@ -212,14 +244,14 @@ func (s storeLink) List(ctx context.Context, prefix string, visit func(store.Obj
 	if err := s.Probe(ctx); err != nil {
 		return err
 	}
-	return s.n.w.bucket.List(ctx, prefix, visit)
+	return s.bucket.List(ctx, prefix, visit)
 }
 
 // Probe implements store.Store.
 func (s storeLink) Probe(ctx context.Context) error { return s.send(ctx, func() error { return nil }) }
 
 func (w *World) openBucket() {
-	w.bucket = newBucket(w)
+	w.bucket = newBucket(w, w.set.Tier.FailPercent, w.set.Tier.LatencyMs)
 	w.copies = &copies{w: w, archive: w.newArchive(w.bucket), byID: map[string]*remoteCopy{}}
 }
 

@@ -51,6 +51,8 @@ type truth struct {
 
 	uncleanAt moment // of the last unclean election
 	losses    []loss
+
+	lineage lineage // only with Settings.Backups
 }
 
 // view is what of a node's log has been compared.
@@ -376,6 +378,7 @@ func (c *checker) learn(n *node, t *truth, e entry, b batch.Batch) {
 	}
 	c.checkSitesHold(n, t, e)
 	t.committed = append(t.committed, e)
+	c.w.noteCommitted(t, b)
 	if c.w.set.DeadLetters {
 		c.shares.learn(t.part, b)
 	}

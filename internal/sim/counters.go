@@ -56,6 +56,8 @@ type Counters struct {
 	LettersTwice   int
 	LettersLeft    int
 
+	Points, ExpiredPoints, KilledBackups int
+
 	Overlapping int // compactions
 
 	Compactions, Repairs, Reindexed, ScrubPasses, Moves int
@@ -156,6 +158,9 @@ func (c *Counters) clusterCounts() []named {
 		{"kills between two file operations", &c.Tripped},
 		{"long absences", &c.Absences},
 		{"wall clocks wrong by hours or weeks", &c.WrongClocks},
+		{"complete points of backups", &c.Points},
+		{"expired points", &c.ExpiredPoints},
+		{"killed backups", &c.KilledBackups},
 		{"uploaded segments", &c.Uploads},
 		{"local deletions of uploaded segments", &c.LocalDeletions},
 		{"remote reads", &c.RemoteReads},

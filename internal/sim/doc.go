@@ -67,6 +67,14 @@
 //	tierreads.go  reads and lookups by time through the handlers
 //	tierrun.go    changes of settings, deletion of topics, and the progress that is required once faults end
 //
+// # Backups
+//
+// In every eleventh seed of the kinds above, the real backup runs again and again. Its lock is not simulated.
+//
+//	backupjob.go  its process, which is killed at random and has a failing bucket
+//	points.go     reads each point as a restore does, and compares it with what was committed
+//	lineage.go    all that was ever committed, also in tails that were lost later
+//
 // # Mirror runs
 //
 // Seeds from [FirstMirrorSeed] on run two clusters on one timeline, each with the faults of a storage run, real coordinators and

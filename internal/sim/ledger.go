@@ -274,6 +274,7 @@ func (l *ledger) accept(b batch.Batch) error {
 	if l.mirror != nil {
 		return l.mirror.accept(b)
 	}
+	l.w.noteCommitted(l.t, b)
 	err := l.commit(b, l.w.clock.Now())
 	switch {
 	case err == nil && l.kind == copiesTopic:

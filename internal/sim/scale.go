@@ -67,12 +67,14 @@ func (n *node) scaleDown(options any) {
 			o.Config.Retention, o.Config.CheckEvery = 300*ms, 100*ms
 		}
 	case *manager.Options:
-		o.Archive, o.CreateTopic = w.newArchive(storeLink{n}), func() {} // the admin creates it, with small segments
+		o.Archive = w.newArchive(storeLink{n, w.bucket})
+		o.CreateTopic = func() {} // the admin creates it, with small segments
 		o.RequestTimeout, o.FetchWait, o.StoreTimeout, o.Tick, o.Grace = requestMs*2/3*ms, fetchWaitMs*ms, storeMs*ms, 100*ms, 400*ms
 		o.LeaseTerm = leaseTerm
 		o.DeleteDelay = func() time.Duration { return min(s.Logs.FileDeleteDelay, time.Second) }
 	case *reader.Options:
-		o.Archive, o.CacheBytes, o.PieceBytes, o.ReadAhead = w.newArchive(storeLink{n}), s.Tier.CacheBytes, 400, 4
+		o.Archive = w.newArchive(storeLink{n, w.bucket})
+		o.CacheBytes, o.PieceBytes, o.ReadAhead = s.Tier.CacheBytes, 400, 4
 		o.Timeout, o.Backoff, o.Hold, o.Idle = storeMs*ms, 50*ms, 100*ms, time.Second
 	case *copier.Options:
 		o.Tuning = copier.Tuning{

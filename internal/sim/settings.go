@@ -62,6 +62,8 @@ type Settings struct {
 	ResetLatest   bool // share.auto.offset.reset becomes latest once the group has begun
 	SnapshotEvery int  // updates between two snapshots of a share partition
 
+	Backups bool // weir backup runs again and again
+
 	Logs   LogSettings
 	Tier   TierSettings
 	Mirror MirrorSettings
@@ -102,6 +104,7 @@ func draw(seed uint64) (s Settings, d *rng.Source) {
 	s.Flushed = seed%flushedEvery == 0
 	s.drawSingleStorage(seed)
 	s.drawPrefixRemoval(seed)
+	s.Backups = seed%backupsEvery == backupsRemainder && !s.Mirrored && !s.Detection.scripted()
 	return s, d
 }
 

@@ -206,7 +206,8 @@ func byName(c Counters) map[string]int {
 	return out
 }
 
-// TestSameSeedSameRun: a seed replays exactly, down to the log. The seeds include a share group, tiers and mirrors.
+// TestSameSeedSameRun: a seed replays exactly, down to the log. The seeds include a share group, tiers, mirrors
+// and a backup.
 func TestSameSeedSameRun(t *testing.T) {
 	shares, last := false, uint64(max(*seedsFlag, 4))
 	for seed := uint64(1); seed <= max(last, tieredEvery) || !shares; seed++ {

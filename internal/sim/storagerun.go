@@ -187,6 +187,7 @@ func (w *World) runStorage() {
 	}
 	w.draining = true
 	w.awaitProgress(w.checkAllSettled)
+	w.finishBackups()
 	if w.set.Tiered {
 		w.finishTiers()
 	}

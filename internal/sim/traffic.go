@@ -38,6 +38,8 @@ func (c *conn) checkResponse(h wire.Header, body []byte, res wire.Response) {
 		n.disturbMetadata(f.Topics[0].Partitions[0].Regions)
 	} else if ok && purpose(c.key.kind) == copyKind {
 		c.countFetch(f)
+	} else if ok && c.from.id == backupHost {
+		n.noteServedByDeposed(f)
 	}
 	m, _ := res.(wire.Message)
 	switch r := m.Response.(type) {

@@ -69,6 +69,8 @@ type World struct {
 
 	side *side // of a run with two clusters
 
+	backupJob *backupJob // nil without Settings.Backups
+
 	producers []*producer
 	consumers []*consumer
 	admin     *admin
@@ -186,6 +188,9 @@ func (w *World) step() (some bool) {
 			n.poll()
 		}
 	}
+	if w.backupJob != nil {
+		some = w.backupJob.host.tasks.step() || some
+	}
 	return w.clients.step() || some
 }
 
@@ -212,6 +217,9 @@ func Run(seed uint64, logger *slog.Logger) (c Counters, err error) {
 // end lets go of all coroutines.
 func (w *World) end() {
 	w.clients.kill()
+	if w.backupJob != nil {
+		w.backupJob.kill()
+	}
 	for _, each := range w.worlds {
 		for _, n := range each.nodes {
 			n.cut = true
@@ -247,6 +255,9 @@ func (t *timeline) addWorld(seed uint64, set Settings, source *rng.Source, logge
 	if set.Tiered {
 		w.openBucket()
 	}
+	if set.Backups {
+		w.backupJob = newBackupJob(w)
+	}
 	for id := int32(1); id <= int32(w.set.Nodes); id++ {
 		n, err := newNode(w, id)
 		if err != nil {
@@ -281,6 +292,9 @@ func (w *World) live() {
 		w.fail("no topics after 5 s")
 		return
 	}
+	if w.set.Backups {
+		w.backupJob.start()
+	}
 	if w.set.Storage {
 		w.runStorage()
 		return
@@ -307,6 +321,7 @@ func (w *World) live() {
 	w.awaitClients()
 	w.draining = true
 	w.finish()
+	w.finishBackups()
 	if w.err != nil {
 		return
 	}
@@ -347,7 +362,11 @@ func (w *World) heal() {
 	w.awaitFreedDisks()
 }
 
-func (w *World) touch(n *node) { w.dirty[n.id-1] = true }
+func (w *World) touch(n *node) {
+	if n.id != backupHost { // which every step polls
+		w.dirty[n.id-1] = true
+	}
+}
 
 // node returns the node with an id.
 func (w *World) node(id int32) *node { return w.nodes[id-1] }
