@@ -65,7 +65,7 @@ func (c *Core) alterEach(s Step, named []image.Resource, validateOnly bool, alte
 	}
 	var recs []records.Versioned
 	refusals := make([]*Error, len(named))
-	checked := s.Image
+	guard := c.newConfigPolicy(s.Image, named)
 	for i, res := range named {
 		if seen[res] > 1 {
 			refusals[i] = refuse(kerr.InvalidRequest, "Each resource must appear at most once.")
@@ -74,7 +74,7 @@ func (c *Core) alterEach(s Step, named []image.Resource, validateOnly bool, alte
 		var changed []records.Versioned
 		changed, refusals[i] = alter(i)
 		if refusals[i] == nil {
-			checked, refusals[i] = c.checkConfigPolicy(s, checked, res, changed)
+			refusals[i] = guard.accept(s, res, changed)
 		}
 		if refusals[i] == nil {
 			recs = append(recs, changed...)

@@ -53,28 +53,56 @@ func checkCountRules(img *image.Image, topic string, m policy.Measure, before, a
 	return violation(rulesOf(img).CheckChange(topic, old, next))
 }
 
-// checkConfigPolicy checks the changes of one resource, and returns the image for checking the next one. Otherwise a
-// request could remove a topic's override and lower the default, each of which is harmless alone.
-func (c *Core) checkConfigPolicy(
-	s Step, before *image.Image, res image.Resource, changes []records.Versioned,
-) (*image.Image, *Error) {
-	d := image.NewDelta(before)
+// configPolicy checks the resources of one request, each on top of those that it has accepted. Otherwise a request
+// could remove a topic's override and lower the default, each of which is harmless alone.
+type configPolicy struct {
+	core     *Core
+	accepted *image.Image
+	rules    policy.Rules // of accepted
+	applies  bool
+}
+
+func (c *Core) newConfigPolicy(img *image.Image, named []image.Resource) *configPolicy {
+	p := &configPolicy{core: c, accepted: img, rules: rulesOf(img)}
+	// A request for the cluster may itself add the first protection or rule.
+	p.applies = policy.MayProtect(img) || !p.rules.IsEmpty() || slices.ContainsFunc(named, isWholeCluster)
+	return p
+}
+
+func isWholeCluster(res image.Resource) bool {
+	return res == image.Resource{Type: image.ResourceBroker}
+}
+
+// accept returns why the changes of a resource are refused, or nil.
+func (p *configPolicy) accept(s Step, res image.Resource, changes []records.Versioned) *Error {
+	if !p.applies || len(changes) == 0 {
+		return nil
+	}
+	d := image.NewDelta(p.accepted)
 	replay(d, nil, changes)
 	after := d.Image()
-	if len(changes) == 0 || isCopiedByLink(s, res, changes) {
-		return after, nil
-	}
-	values := after.Configs(res.Type, res.Name)
-	if err := policy.CheckSettings(before, c.o.Config.Resolve, res, values); err != nil {
-		return before, violation(err)
-	}
-	if rules := rulesOf(before); res.Type == image.ResourceTopic && !rules.IsEmpty() {
-		old := c.measureSettings(before, before.Configs(res.Type, res.Name))
-		if err := rules.CheckChange(res.Name, old, c.measureSettings(before, values)); err != nil {
-			return before, violation(err)
+	if !isCopiedByLink(s, res, changes) {
+		if err := p.check(res, after.Configs(res.Type, res.Name)); err != nil {
+			return violation(err)
 		}
 	}
-	return after, nil
+	p.accepted = after
+	if isWholeCluster(res) {
+		p.rules = rulesOf(after)
+	}
+	return nil
+}
+
+func (p *configPolicy) check(res image.Resource, values map[string]string) error {
+	c, before := p.core, p.accepted
+	if err := policy.CheckSettings(before, c.o.Config.Resolve, res, values); err != nil {
+		return err
+	}
+	if res.Type != image.ResourceTopic || p.rules.IsEmpty() {
+		return nil
+	}
+	old := c.measureSettings(before, before.Configs(res.Type, res.Name))
+	return p.rules.CheckChange(res.Name, old, c.measureSettings(before, values))
 }
 
 func isCopiedByLink(s Step, res image.Resource, changes []records.Versioned) bool {

@@ -13,6 +13,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
 	"weir/internal/metadata/policy"
+	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 )
 
@@ -257,6 +258,24 @@ func TestTopicOutsideTheRulesMayNotMoveFurtherAway(t *testing.T) {
 		res := e.core.AlterPartitionReassignments(e.step(), req).Response.(*kmsg.AlterPartitionAssignmentsResponse)
 		row := res.Topics[0].Partitions[0]
 		e.expect(row.ErrorCode, row.ErrorMessage, refusal)
+	}
+}
+
+func TestFirstRuleAppliesWithinItsRequest(t *testing.T) {
+	newPolicyEnv(t).change(testRules+"; own retention.ms=10", "min.retention.ms")
+}
+
+func TestUnusedPolicyCostsNothingPerResource(t *testing.T) {
+	e := newPolicyEnv(t)
+	s := e.step()
+	res := image.Resource{Type: image.ResourceTopic, Name: "own"}
+	changes := []records.Versioned{image.ConfigRecord(res, "retention.ms", new("1"))}
+	p := e.core.newConfigPolicy(s.Image, []image.Resource{res})
+	if err := p.accept(s, res, changes); err != nil {
+		t.Fatal(err)
+	}
+	if p.accepted != s.Image {
+		t.Error("an image was built")
 	}
 }
 
