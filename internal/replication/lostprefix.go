@@ -39,7 +39,8 @@ const (
 
 // findPrefixFate does not wait for the other brokers. It has the partition placed again for their responses.
 func (b *workBatch) findPrefixFate(img *image.Image, p *placement, s state) prefixFate {
-	staysClosed := s.replica == nil && s.reasons == fitness.Incomplete && s.verdict.Action != fitness.AcceptLoss
+	lacksRecords := s.reasons == fitness.Incomplete || s.reasons == fitness.Partial
+	staysClosed := s.replica == nil && lacksRecords && s.verdict.Action != fitness.AcceptLoss
 	if !staysClosed || tiered(img, p.topic.Name) {
 		return prefixMaySurvive
 	}
@@ -84,23 +85,33 @@ func confirmStarts(ctx context.Context, o *Options, ids []int32, name checkpoint
 	defer cancel()
 	for _, id := range ids {
 		broker := o.Connect(id, fmt.Sprintf("broker-%d-repair", o.NodeID))
-		start, err := requestStart(ctx, broker, name)
+		holds, err := holdsBelow(ctx, broker, name, offset)
 		broker.Close()
 		if err != nil {
 			return fmt.Errorf("broker %d: %w", id, err)
 		}
-		if start < offset {
+		if holds {
 			return errPrefixSurvives
 		}
 	}
 	return nil
 }
 
-func requestStart(ctx context.Context, broker Peer, name checkpoint.TopicPartition) (int64, error) {
+// holdsBelow reports whether a broker's log has records below an offset. A new, empty log starts at 0 but has none.
+func holdsBelow(ctx context.Context, broker Peer, name checkpoint.TopicPartition, offset int64) (bool, error) {
+	start, err := requestOffset(ctx, broker, name, askStart)
+	if err != nil || start >= offset {
+		return false, err
+	}
+	end, err := requestOffset(ctx, broker, name, askEnd)
+	return end > start, err
+}
+
+func requestOffset(ctx context.Context, broker Peer, name checkpoint.TopicPartition, which int64) (int64, error) {
 	const anyReplica = -2
 	topic := kmsg.ListOffsetsRequestTopic{Topic: name.Topic}
 	topic.Partitions = append(topic.Partitions, kmsg.ListOffsetsRequestTopicPartition{
-		Partition: name.Partition, CurrentLeaderEpoch: partition.None, Timestamp: askStart,
+		Partition: name.Partition, CurrentLeaderEpoch: partition.None, Timestamp: which,
 	})
 	req := &kmsg.ListOffsetsRequest{Version: 4, ReplicaID: anyReplica, Topics: []kmsg.ListOffsetsRequestTopic{topic}}
 	res, err := broker.Do(ctx, req)
@@ -112,7 +123,7 @@ func requestStart(ctx context.Context, broker Peer, name checkpoint.TopicPartiti
 		return 0, errors.New("no response for this partition")
 	}
 	row := topics[0].Partitions[0]
-	if row.ErrorCode == kerr.KafkaStorageError.Code && row.Offset >= 0 { // see DamagedStart
+	if row.ErrorCode == kerr.KafkaStorageError.Code && row.Offset >= 0 { // see DamagedStart and DamagedReach
 		return row.Offset, nil
 	}
 	return row.Offset, kerr.ErrorForCode(row.ErrorCode)

@@ -18,12 +18,16 @@ type startPeer struct {
 	offset int64
 	code   int16
 	err    error
+	empty  bool
 }
 
 func (startPeer) Close()       {}
 func (startPeer) Closed() bool { return false }
 
-func (p startPeer) Do(context.Context, kmsg.Request) (kmsg.Response, error) {
+func (p startPeer) Do(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+	if req.(*kmsg.ListOffsetsRequest).Topics[0].Partitions[0].Timestamp == askEnd && !p.empty {
+		p.offset++
+	}
 	rows := []kmsg.ListOffsetsResponseTopicPartition{{Offset: p.offset, ErrorCode: p.code}}
 	return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Partitions: rows}}}, p.err
 }
@@ -33,6 +37,7 @@ func TestEveryReplicaMustConfirmThatAPrefixIsGone(t *testing.T) {
 	for last, want := range map[startPeer]bool{
 		{offset: 5}:                 true,
 		{offset: 6, code: offline}:  true,
+		{offset: 0, empty: true}:    true,
 		{offset: 4}:                 false,
 		{offset: 4, code: offline}:  false,
 		{offset: -1, code: offline}: false,

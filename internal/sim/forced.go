@@ -23,9 +23,6 @@ var (
 	forcedPastEnd    = allowance{name: "election: a damaged end is unknown", perSeed: 0.001, perMirrorSeed: 0.002}
 )
 
-// forcedPastPrefix is mostly needed because one replica has begun to fetch its log again, which then starts at 0.
-var forcedPastPrefix = allowance{name: "election: old segments were removed", perSeed: 0.005}
-
 // forceElection requests an unclean election if a damaged replica may hold acknowledged records that no intact one has.
 func (l *ledger) forceElection() bool {
 	w, p := l.w, l.t.newest
@@ -42,6 +39,7 @@ func (l *ledger) forceElection() bool {
 		return false
 	}
 	w.countAct(reasons[0], l.t.name)
+	l.giveUpTailOfCutLogs()
 	w.askController(&kmsg.ElectLeadersRequest{
 		Version: 2, ElectionType: 1, Topics: []kmsg.ElectLeadersRequestTopic{{Topic: l.t.topic, Partitions: []int32{l.t.id.Partition}}},
 	})
@@ -62,8 +60,6 @@ func (l *ledger) explainWait(n *node) (reason allowance, blocks bool) {
 	case intact && l.isCovered(end):
 		l.w.fail("node %d holds up the election of %s with %+v (known: %t), but its files end at %+v", n.id, l.t.name, reach, known, end)
 		return reason, false
-	case l.notes(n).lostPrefix:
-		return forcedPastPrefix, true
 	case !l.hasOpenLog(func(log *storage.Log) bool { return l.findFork(log) >= l.end() }):
 		return forcedLoss, true
 	case !known:

@@ -4,9 +4,7 @@ import (
 	"io/fs"
 	"path"
 	"slices"
-	"strings"
 
-	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/segment"
 )
 
@@ -85,9 +83,6 @@ func (l *ledger) removeSegments(n *node, start int64) {
 			}
 		}))
 		for i := range slices.Index(bases, start) {
-			if start > l.mayStart && !l.noticesRemoval(n, names[i], bases[i]) {
-				break
-			}
 			l.notes(n).lostPrefix = true
 			n.logger.Info("- segment removed", "file", names[i])
 			l.w.must(n.disk.Remove(names[i]))
@@ -96,17 +91,21 @@ func (l *ledger) removeSegments(n *node, start int64) {
 	}
 }
 
-// noticesRemoval reports whether a start can notice a missing segment. The manual lists the cases in which it cannot:
-// no checkpoint covers the segment yet, or a compaction has left files that look like its interrupted deletion.
-func (l *ledger) noticesRemoval(n *node, name string, base int64) bool {
-	dir := n.volumeOf(name).path
-	hasLeftovers := false
-	l.w.must(walk(n.disk, path.Dir(name), func(_ string, info fs.FileInfo) {
-		other, _, _, ok := segment.ParseName(info.Name())
-		if ok && other == base && strings.Count(info.Name(), ".") > 1 {
-			hasLeftovers = true
+// giveUpTailOfCutLogs is for a forced election in which the keeper of a removed prefix lacks the newest records. No log
+// has both, so the operator keeps the longest intact one.
+func (l *ledger) giveUpTailOfCutLogs() {
+	var intactEnd int64
+	var cutLogs, intactLogs int
+	for _, id := range l.t.newest.Replicas {
+		n := l.w.node(id)
+		if log := n.logOf(l.t); log != nil {
+			intactLogs++
+			intactEnd = max(intactEnd, l.findFork(log))
+		} else if l.notes(n).lostPrefix {
+			cutLogs++
 		}
-	}))
-	points, err := checkpoint.ReadOffsets(n.disk, path.Join(dir, checkpoint.RecoveryPointFile))
-	return err == nil && base < points[l.t.key()] && !hasLeftovers
+	}
+	if intactLogs == 1 && cutLogs == len(l.t.newest.Replicas)-1 && intactEnd < l.end() {
+		l.assured = min(l.assured, intactEnd)
+	}
 }

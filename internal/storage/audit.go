@@ -104,6 +104,17 @@ func (au *auditor) missingSegments() (bases []int64) {
 	return bases
 }
 
+// provenMissing is missingSegments for the evidence of a running log. It leaves out an inferred prefix, which every
+// tiered log has until Start, and which the next start infers again.
+func (au *auditor) provenMissing() (bases []int64) {
+	for _, f := range au.findings() {
+		if f.SegmentMissing() && !f.Inferred {
+			bases = append(bases, f.Offset)
+		}
+	}
+	return bases
+}
+
 // reviseLocked replaces the findings. revise may change its argument.
 func (au *auditor) reviseLocked(revise func(audit.Findings) audit.Findings) {
 	a := au.result.Load()

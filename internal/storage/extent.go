@@ -35,7 +35,7 @@ func (v *view) extent() Extent {
 
 func (l *Log) recordExtentLocked() {
 	now := l.draft.extent()
-	now.Segments += int32(len(l.auditor.missingSegments())) // the next start must miss them too
+	now.Segments += int32(len(l.auditor.provenMissing())) // the next start must miss them too
 	if l.draft.gone == nil && now != l.extent.recorded {
 		l.extent.set(l.identity.topicID, now)
 	}

@@ -74,7 +74,7 @@ type Listing = audit.Listing
 // ClosedSegments returns the ascending base offsets of the segments before the active one, with missing ones and without
 // empty ones. It takes no lock.
 func (l *Log) ClosedSegments() []int64 {
-	bases, v := l.auditor.missingSegments(), l.view.Load()
+	bases, v := l.auditor.provenMissing(), l.view.Load()
 	for _, s := range v.segments[:len(v.segments)-1] {
 		if s.Size() > 0 {
 			bases = append(bases, s.BaseOffset())

@@ -10,11 +10,12 @@ import (
 func TestOnlyStartDecidesWhereALogStarts(t *testing.T) {
 	for name, c := range map[string]struct {
 		tiered, turnedOff bool
-		clean             bool // then the leader epochs below the first segment are evidence of a loss
+		clean             bool
 		start, stored     int64
 	}{
 		"tiered":                {tiered: true, clean: true},
-		"local":                 {start: 4, stored: 4},
+		"tiered, after a crash": {tiered: true},
+		"local, after a crash":  {start: 4},
 		"local, missing prefix": {clean: true, start: 4},
 		"tiering turned off":    {turnedOff: true, clean: true, start: 4, stored: 4},
 	} {

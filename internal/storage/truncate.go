@@ -54,8 +54,14 @@ func (l *Log) truncate(end int64, all bool) (bool, error) {
 	if done, err := l.truncateHeld(end, all); err != nil || !done {
 		return done, err
 	}
+	// The name of a tiered log's first segment does not show its start. Any log but a new one may have an old epoch
+	// file, from which the audit would infer a loss.
+	l.mu.Lock()
+	_, isNew := l.identity.unsyncedLocked()
+	l.mu.Unlock()
+	needsStart := l.prefix.Tiered() || !isNew
 	l.checkpointsHigh = l.checkpointsHigh || l.flusher.recovery.Load() < before || l.StoredLogStart() < startBefore ||
-		l.prefix.Tiered() && l.StoredLogStart() > startBefore // the name of a tiered log's first segment does not show its start
+		(needsStart && l.StoredLogStart() > startBefore)
 	l.truncationUnsynced.Store(true)
 	if err := l.syncTruncationHeld(); !Transient(err) {
 		return true, err

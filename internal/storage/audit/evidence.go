@@ -79,12 +79,11 @@ func (f *Found) extent() Extent {
 	return e
 }
 
-// absent returns, in ascending order, those of the named segments that were flushed and closed and have gone without a trace
-// of a deletion.
-func absent(e *Expected, f *Found, named []int64) []int64 {
+// absent returns, in ascending order, those of the named segments that the log does not have before its last one.
+func absent(f *Found, named []int64) []int64 {
 	gone := slices.DeleteFunc(slices.Clone(named), func(base int64) bool {
 		_, present := slices.BinarySearchFunc(f.Segments, base, func(s Segment, base int64) int { return cmp.Compare(s.Base, base) })
-		return present || base >= min(e.RecoveryPoint, f.last().Base) || slices.Contains(f.Retiring, base)
+		return present || base >= f.last().Base
 	})
 	slices.Sort(gone)
 	return slices.Compact(gone)
@@ -101,11 +100,22 @@ func lost(e *Expected, f *Found) []int64 {
 	}
 	listed := slices.DeleteFunc(slices.Clone(e.Listing.Segments), func(base int64) bool {
 		if base < f.first() {
-			return !f.epochsBeginBelow(f.first())
+			return !f.epochsBeginBelow(f.first()) || slices.Contains(f.Retiring, base)
 		}
-		return base < compacted
+		return base < compacted || mayHaveLeft(e, f, base)
 	})
-	return absent(e, f, slices.Concat(e.Inventory, e.Indexed, listed))
+	indexed := slices.DeleteFunc(slices.Clone(e.Indexed), func(base int64) bool {
+		if base < f.first() { // compaction keeps the first segment's name, and also leaves retiring files under it
+			return slices.Contains(f.Retiring, base) && !f.epochsBeginBelow(f.first())
+		}
+		return mayHaveLeft(e, f, base)
+	})
+	return absent(f, slices.Concat(e.Inventory, indexed, listed))
+}
+
+// mayHaveLeft reports whether a crash explains a missing inner segment: it was not flushed, or was being replaced.
+func mayHaveLeft(e *Expected, f *Found, base int64) bool {
+	return base >= e.RecoveryPoint || slices.Contains(f.Retiring, base)
 }
 
 // epochsBeginBelow reports whether the leader epoch file reaches below an offset. Apache Kafka shortens it to the first segment

@@ -10,9 +10,11 @@ import (
 //	finding        evidence                                        explained by
 //	ShortTail      the extent, a clean shutdown's checkpoints
 //	Diverged       the committed epochs
-//	MissingPrefix  the inventory, leftover indexes                 the log start, an interrupted deletion
-//	               a clean shutdown, the listing, the extent       also an epoch file that was shortened
-//	Gap            the inventory, leftover indexes                 the log start, an interrupted compaction
+//	MissingPrefix  the inventory                                   the log start
+//	               leftover indexes                                also an interrupted deletion
+//	               the listing, the extent, the epoch file         also an epoch file that was shortened
+//	Gap            the inventory                                   the log start
+//	               leftover indexes                                also an interrupted compaction
 //	               the listing, the extent, Contiguous             also the cleaner's checkpoint
 //	Surplus        segments that a clean shutdown did not leave
 func Compare(expected Expected, found Found) Findings {
@@ -94,7 +96,8 @@ func missingPrefix(e *Expected, f *Found) Findings {
 	case len(bases) > 0:
 	case fewerSegments(e, f) && f.epochsBeginBelow(f.first()):
 		bases = []int64{e.LogStart}
-	case e.Clean && e.Inventory == nil && f.epochsBeginBelow(f.first()-1): // an inventory would have named them
+	case !e.Clean && f.End == f.first(): // the crash may have come while the log was restarted at a higher offset
+	case e.Inventory == nil && f.epochsBeginBelow(f.first()-1): // an inventory would have named them
 		found := missing(MissingPrefix, []int64{e.LogStart}, f.first())
 		found[0].Inferred = true
 		return found

@@ -31,7 +31,7 @@ func TestCompare(t *testing.T) {
 		found    Found
 		want     []string
 	}{
-		"no evidence":        {Expected{}, logOf(10, 30), nil},
+		"no evidence":        {Expected{}, logOf(10, 30).epochsFrom(10), nil},
 		"as closed":          {Expected{Clean: true, RecoveryPoint: 40, HighWatermark: 40, Inventory: all}, whole, nil},
 		"as killed":          {killed, whole, nil},
 		"short after a stop": {Expected{Clean: true, RecoveryPoint: 41}, whole, []string{"short tail 40"}},
@@ -51,7 +51,15 @@ func TestCompare(t *testing.T) {
 		"head of one record":         {Expected{LogStart: 9, RecoveryPoint: 30, Listing: Listing{Segments: []int64{9, 10, 20}}}, headless.epochsFrom(9), []string{"missing head 9"}},
 		"head deleted by Kafka":      {Expected{RecoveryPoint: 30, Listing: listing}, headless.epochsFrom(10), nil},
 		"head deleted before a stop": {clean, headless.epochsFrom(9), nil},
-		"head being deleted":         {Expected{RecoveryPoint: 30, Listing: listing}, headless.retiring(0), nil},
+
+		"head being deleted":  {Expected{LogStart: 10, RecoveryPoint: 30, Listing: listing}, headless.retiring(0), nil},
+		"the same by Kafka":   {Expected{Listing: listing, Indexed: all[:1]}, headless.retiring(0).epochsFrom(10), nil},
+		"head just closed":    {Expected{Indexed: all[:1]}, headless.epochsFrom(10), []string{"missing head 0"}},
+		"head just compacted": {Expected{Indexed: all[:1]}, headless.retiring(0), []string{"missing head 0"}},
+		"head not yet listed": {Expected{}, headless, []string{"missing head 0"}},
+		"gap after compaction": {
+			Expected{Clean: true, RecoveryPoint: 40, Inventory: all}, holed.retiring(10), []string{"gap 10"},
+		},
 
 		"gap by the inventory":      {Expected{Clean: true, RecoveryPoint: 40, Cleaned: 30, Inventory: all}, holed, []string{"gap 10"}},
 		"gap by the listing":        {Expected{RecoveryPoint: 30, Listing: listing}, holed, []string{"gap 10"}},
