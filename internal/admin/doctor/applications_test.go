@@ -70,7 +70,7 @@ func TestFaultsOfApplicationsAreNamed(t *testing.T) {
 	}
 	must(app.ProduceSync(ctx, records...).First())
 
-	out := testnode.Weir(t, "", "doctor", "--bootstrap-server", n.Addr)
+	out := testnode.Weir(t, "", "doctor", "--bootstrap-server", n.Addr).IgnoreHostDisk()
 	for _, want := range []string{
 		"the topic oders, which does not exist", "transactional id shared gets errors", "its own transactional.id",
 		"client app@", "INVALID_REPLICATION_FACTOR", "hot-0 got 100 %", "hot keeps records much longer",
@@ -111,7 +111,7 @@ func TestProducerThatOnlyAbortsIsNamedUntilItCommits(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		out := testnode.Weir(t, "", "doctor", "-b", c.Node(1).Addr)
+		out := testnode.Weir(t, "", "doctor", "-b", c.Node(1).Addr).IgnoreHostDisk()
 		if out.Code != 0 || strings.Contains(out.Stdout, "aborts every transaction") != step.named {
 			t.Fatalf("step %d: %+v", i, out)
 		}

@@ -59,7 +59,7 @@ func TestRepeatedFailedLoginsAreNamed(t *testing.T) {
 	if out := examineAfter(1); strings.Contains(out.Stdout, notice.LoginFailed) {
 		t.Errorf("one failure is reported: %+v", out)
 	}
-	out := examineAfter(5)
+	out := examineAfter(5).IgnoreHostDisk()
 	for _, want := range []string{notice.LoginFailed, "correct its credentials"} {
 		if out.Code != 0 || !strings.Contains(out.Stdout, want) || strings.Contains(out.Stdout, login.Pass) {
 			t.Errorf("want %q and no password in %+v", want, out)

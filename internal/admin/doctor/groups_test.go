@@ -33,7 +33,7 @@ func TestStuckGroupsOfBothProtocolsAreFound(t *testing.T) {
 		}
 	}
 	for _, line := range []string{"doctor", "topics --create --topic plain", "topics --create --topic txn", "topics --create --topic held"} {
-		if out := run(line); out.Code != 0 {
+		if out := run(line).IgnoreHostDisk(); out.Code != 0 {
 			t.Fatalf("%s: %+v", line, out)
 		}
 	}
@@ -77,7 +77,7 @@ func TestStuckGroupsOfBothProtocolsAreFound(t *testing.T) {
 	if out := run("groups --list --group-type consumer"); !strings.Contains(out.Stdout, "modern") {
 		t.Fatalf("%+v", out)
 	}
-	out := run("doctor")
+	out := run("doctor").IgnoreHostDisk()
 	if strings.Contains(out.Stdout, "seldom") {
 		t.Errorf("a group between two commits is reported: %+v", out)
 	}

@@ -53,7 +53,7 @@ func TestShareGroupsStreamsGroupsAndFeaturesAreExamined(t *testing.T) {
 	if out := testnode.Weir(t, "", "features", "--bootstrap-server", n.Addr, "disable", "--feature", "group.version"); out.Code != 0 {
 		t.Fatalf("%+v", out)
 	}
-	out := run("doctor")
+	out := run("doctor").IgnoreHostDisk()
 	for _, want := range []string{
 		"share group workers makes no progress on 1 partition", "streams group counts is not ready", "source topics do not exist: words",
 		"upgrade --feature group.version=1",

@@ -45,6 +45,7 @@ func TestDoctorOnASecuredCluster(t *testing.T) {
 		t.Helper()
 		out := testnode.Weir(t, "", append(strings.Fields(command),
 			"--bootstrap-server", s.Node(1).Addr, "--command-config", s.Secured.ClientProperties(user))...)
+		out = out.IgnoreHostDisk()
 		if text := out.Stdout + out.Stderr; out.Code != code || !strings.Contains(text, want) {
 			t.Errorf("%s as %s: exit code %d, want %d and %q:\n%s", command, user, out.Code, code, want, text)
 		}

@@ -49,7 +49,9 @@ func expect(t *testing.T, n *testnode.Node, line string, code int, text string) 
 // await repeats a command that changes nothing.
 func await(t *testing.T, n *testnode.Node, line string, code int, text string) {
 	t.Helper()
-	testnode.Until(t, testnode.Patience, line, func() error { return checkOutput(runWeir(t, n, line), code, text) })
+	testnode.Until(t, testnode.Patience, line, func() error {
+		return checkOutput(runWeir(t, n, line).IgnoreHostDisk(), code, text)
+	})
 }
 
 // createOrders creates the protected topic "orders" with one record.
