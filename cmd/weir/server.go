@@ -288,7 +288,13 @@ func advise(err error, node *config.Node, args []string) error {
 		return addHint(err, "choose another address with --registry=HOST:PORT")
 	case !errors.As(err, &unformatted):
 		return err
-	case len(args) == 1:
+	}
+	for _, dir := range unformatted.Dirs {
+		if err := format.CheckRestore(vfs.OS(), dir); err != nil {
+			return err
+		}
+	}
+	if len(args) == 1 {
 		return fmt.Errorf("%w\n%s", err, formatAdvice(node, args[0]))
 	}
 	return addHint(err, "the node formats its directories only while all are empty. "+

@@ -44,6 +44,7 @@ func newVolumes(t testing.TB, mounts, files, readOnly string) (Volumes, *strings
 }
 
 func TestKafkaDir(t *testing.T) {
+	const parked = "/meta.properties.restoring"
 	const tmp, declared, bitnami, meta = "/tmp/kafka-logs", "/var/lib/kafka/data", "/bitnami/kafka/data", "/meta.properties "
 	for name, c := range map[string]struct {
 		mounts, files, readOnly string
@@ -64,6 +65,7 @@ func TestKafkaDir(t *testing.T) {
 		"wurstmeister":           {mounts: declared + " /kafka", want: "/kafka/weir"},
 		"wurstmeister's data":    {mounts: "/kafka", files: "/kafka/kafka-logs-a" + meta, want: "/kafka/weir", says: "migration.md"},
 		"bitnami":                {mounts: declared + " /bitnami", want: bitnami},
+		"unfinished restore":     {mounts: declared + " /kafka", files: declared + parked, want: declared},
 		"data before new":        {mounts: declared + " /kafka", files: declared + meta, want: declared},
 		"read-only volume":       {mounts: declared, readOnly: declared, says: "cannot write"},
 		"read-only, data in tmp": {mounts: declared, readOnly: declared, files: tmp + meta, want: tmp, says: "cannot write"},

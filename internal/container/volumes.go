@@ -221,9 +221,10 @@ func (v Volumes) isVolume(l location) bool {
 	return false
 }
 
-// IsFormatted reports whether a Kafka node or ZooKeeper has stored data in dir.
+// IsFormatted reports whether a Kafka node, a restore or ZooKeeper has stored data in dir.
 func (v Volumes) IsFormatted(dir string) bool {
-	return slices.ContainsFunc([]string{checkpoint.MetaFile, "version-2"}, func(name string) bool {
+	names := []string{checkpoint.MetaFile, format.RestoringFile, "version-2"}
+	return slices.ContainsFunc(names, func(name string) bool {
 		_, err := v.FS.Stat(path.Join(dir, name))
 		return err == nil
 	})
@@ -233,6 +234,9 @@ func (v Volumes) IsFormatted(dir string) bool {
 func CheckEmpty(fsys vfs.FS, dir string) error {
 	entries, err := fsys.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := format.CheckRestore(fsys, dir); err != nil {
 		return err
 	}
 	for _, e := range entries {

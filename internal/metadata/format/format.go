@@ -230,6 +230,9 @@ func (o *Options) inspect() ([]*directory, error) {
 			if begun, err := ReadAdoption(o.FS, p); err != nil || begun != nil {
 				return nil, cmp.Or(err, interrupted(p))
 			}
+			if err := CheckRestore(o.FS, p); err != nil {
+				return nil, err
+			}
 			dirs = append(dirs, &directory{path: p})
 			continue
 		case err != nil:

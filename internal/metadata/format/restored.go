@@ -11,12 +11,29 @@ import (
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
+	"weir/internal/storage/checkpoint"
 )
 
 // PlanFile, in the metadata directory, names the plan by which a broker's logs were restored from a backup.
 const PlanFile = "weir-restore-plan"
 
+// RestoringFile is the name of the metadata directory's meta.properties during a restore.
+const RestoringFile = checkpoint.MetaFile + ".restoring"
+
 const planPrefix = "backup-"
+
+// CheckRestore refuses a directory of an unfinished restore. If it were formatted, the node would serve partial logs.
+func CheckRestore(fsys vfs.FS, dir string) error {
+	_, err := fsys.Stat(filepath.Join(dir, RestoringFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return refuse("the restore into %s is unfinished; run the same weir restore command again, "+
+		"or empty all of the node's directories to abandon it", dir)
+}
 
 // NamePlan returns the origin of a cluster that is restored from a backup.
 func NamePlan(id uuid.UUID) image.Origin { return image.Origin(planPrefix + id.String()) }

@@ -19,7 +19,7 @@ import (
 
 // parkedMeta is the name of the metadata directory's meta.properties during a restore. Without that file the node
 // cannot start, and under this name it proves that all data in the node's directories is from an interrupted restore.
-const parkedMeta = checkpoint.MetaFile + ".restoring"
+const parkedMeta = format.RestoringFile
 
 // node is a formatted node that has never started, with its directories locked.
 type node struct {

@@ -170,8 +170,19 @@ func TestHalfRestoredNodeDoesNotStart(t *testing.T) {
 	n := testnode.New(t, testnode.Options{})
 	meta := filepath.Join(n.LogDirs[0], "meta.properties")
 	check(t, os.Rename(meta, meta+".restoring"))
-	if out := testnode.Weir(t, "", "server", n.Properties()); out.Code == 0 || !strings.Contains(out.Stderr, "meta.properties") {
-		t.Errorf("%+v", out)
+	dirs := "log.dirs=" + n.LogDirs[0]
+	for _, args := range [][]string{
+		{"server", n.Properties()},
+		{"server", n.Properties(), "--check"},
+		{"server", "--override", dirs},
+		{"server", "--from-env", "--override", dirs},
+		{"storage", "format", "--ignore-formatted", "-t", "4L6g3nShT-eMCtK--X86sw", "-c", n.Properties()},
+	} {
+		out := testnode.Weir(t, "", args...)
+		text := out.Stdout + out.Stderr
+		if out.Code == 0 || !strings.Contains(text, "same weir restore") || strings.Contains(text, "storage format") {
+			t.Errorf("%v: %+v", args, out)
+		}
 	}
 }
 
