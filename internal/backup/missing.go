@@ -27,12 +27,8 @@ func (w *Writer) FindBroken(ctx context.Context) ([]TopicLog, error) {
 		return nil, nil
 	}
 	var all, sample []TopicLog
-	for i, t := range w.Previous.Topics {
-		for _, l := range t.Logs {
-			if !l.IsEmpty() {
-				all = append(all, TopicLog{Topic: &w.Previous.Topics[i], Log: l})
-			}
-		}
+	for i := range w.Previous.Topics {
+		all = append(all, listStored(&w.Previous.Topics[i])...)
 	}
 	turns := int64(len(all)+sampledLogs-1) / sampledLogs
 	for i, l := range all {
@@ -45,6 +41,24 @@ func (w *Writer) FindBroken(ctx context.Context) ([]TopicLog, error) {
 		return broken, err
 	}
 	return w.repository.keepBroken(ctx, all)
+}
+
+// FindBroken returns the logs of some topics that have lost chunks. It takes one listing for each log with records.
+func (r *Repository) FindBroken(ctx context.Context, topics []*Topic) ([]TopicLog, error) {
+	var all []TopicLog
+	for _, t := range topics {
+		all = append(all, listStored(t)...)
+	}
+	return r.keepBroken(ctx, all)
+}
+
+func listStored(t *Topic) (logs []TopicLog) {
+	for _, l := range t.Logs {
+		if !l.IsEmpty() {
+			logs = append(logs, TopicLog{Topic: t, Log: l})
+		}
+	}
+	return logs
 }
 
 func (r *Repository) keepBroken(ctx context.Context, logs []TopicLog) ([]TopicLog, error) {

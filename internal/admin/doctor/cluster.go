@@ -46,7 +46,8 @@ type Cluster struct {
 	Throttles     []Throttle
 	Hanging       []Hanging
 	Open          []txn.Open
-	Groups        []Group // in order of their ids
+	Groups        []Group  // in order of their ids
+	Restored      []string // the topics that wait for weir restore --finish
 	Logs          map[client.Partition]Log
 	Remote        admin.RemoteUsage
 	Mirrors       *survey.View // nil without links

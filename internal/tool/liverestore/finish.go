@@ -109,7 +109,8 @@ func (s *session) startShareGroups(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	s.printGroups(states)
-	isStarting := slices.ContainsFunc(states, groupState.isSettable)
+	// A group that has members gets its positions in a later run, and needs the records until then.
+	isStarting := slices.ContainsFunc(states, func(g groupState) bool { return len(g.missing) > 0 })
 	if !s.o.Execute {
 		return isStarting, nil
 	}

@@ -179,6 +179,11 @@ func (s *session) preview(ctx context.Context) error {
 	if err := backupcli.PrintPlan(s.Env, s.repository, s.point, s.plan); err != nil {
 		return err
 	}
+	if !s.o.Execute {
+		if err := backupcli.PrintMissing(ctx, s.Env, s.repository, s.plan); err != nil {
+			return err
+		}
+	}
 	s.previewSchemas(ctx)
 	groups, err := s.compareGroups(ctx, s.plan.Groups)
 	if err != nil {

@@ -48,6 +48,9 @@ func (r *rebuild) run(ctx context.Context) error {
 		if err := r.prepare(ctx, 0); err != nil {
 			return err
 		}
+		if err := backupcli.PrintMissing(ctx, r.env, r.repository, r.content); err != nil {
+			return err
+		}
 		r.printCommand()
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/backup"
+	"weir/test/harness/advice"
 	"weir/test/harness/testnode"
 )
 
@@ -44,6 +45,7 @@ func TestFinishAfterOfflineRestore(t *testing.T) {
 	n.Start(t)
 
 	f.finish(1, "--point 1", "needs only the cluster")
+	f.finishWithShareMember("queue")
 	f.finish(0, "--execute", "retention stays off", `"queue"`)
 	f.expectOverrides("held", noRetention)
 	f.run(0, "topic set --yes changed retention.ms=9000000")
@@ -60,10 +62,55 @@ func TestFinishAfterOfflineRestore(t *testing.T) {
 	check(t, err)
 	stale := kadm.Offsets{"recreated": {0: offsets["later"][0].Offset}}
 	check(t, f.admin.CommitAllOffsets(t.Context(), "weir-restore", stale))
+	advice.New(t, n).Await("1 restored topic: later")
 	f.finish(0, "--execute", "of 1 topic", "recreated is left out")
 	for _, name := range []string{"held", "recreated", "unrelated"} {
 		f.expectOverrides(name, noRetention)
 	}
+}
+
+// finishWithShareMember runs --finish while a member keeps a share group from getting its positions.
+func (f *liveFixture) finishWithShareMember(id string) {
+	awaitMembers := func(want bool) {
+		testnode.Until(f.t, 4*testnode.Patience, "the share group's state", func() error {
+			groups, err := f.admin.ListGroups(f.t.Context())
+			if state := groups[id].State; err == nil && (state == "Stable") != want {
+				return fmt.Errorf("it is %q", state)
+			}
+			return err
+		})
+	}
+	member := f.node.Client(f.t, kgo.ShareGroup(id), kgo.ConsumeTopics("later"))
+	awaitMembers(true)
+	f.finish(0, "--execute", "has members", "retention stays off")
+	member.Close()
+	awaitMembers(false)
+}
+
+func TestDoctorReportsAnUnfinishedRestore(t *testing.T) {
+	t.Parallel()
+	n := testnode.New(t, testnode.Options{Props: liveProps()})
+	n.Start(t)
+	f := newLiveFixture(t, n)
+	f.commit(backup.Point{Topics: []backup.Topic{f.newTopic("held", 0), f.newTopic("changed", 0)}})
+	f.restore(0, "--topic held,changed --execute")
+	f.run(0, "topic set --yes changed retention.ms=9000000")
+	// A consumer at the offset of the restore's group would have missed this record.
+	check(t, n.Client(t).ProduceSync(t.Context(), &kgo.Record{Topic: "held"}).FirstErr())
+	deleted, err := f.admin.DeleteRecords(t.Context(), kadm.Offsets{"held": {0: {At: 1}}})
+	check(t, err)
+	check(t, deleted.Error())
+
+	r := advice.New(t, n)
+	r.Topic("bystander", "1")
+	for _, found := range r.Findings() {
+		isAlarm := strings.Contains(found.Title, "restored topic") && found.Severity != "advice"
+		if isAlarm || strings.Contains(found.Title, "group weir-restore") {
+			t.Errorf("the doctor finds %+v", found)
+		}
+	}
+	r.Follow(advice.Step{Finding: "1 restored topic: held", Fix: "finish the restore", Moves: []string{"weir-restore"}})
+	f.expectOverrides("held", "")
 }
 
 func TestRetentionOutlivesItsPoint(t *testing.T) {

@@ -130,7 +130,12 @@ func testLiveDamage(t *testing.T, f *liveFixture) {
 	torn := f.newTopic("torn", 0)
 	f.addRecords(torn, 0, 0, 1, 2)
 	f.commit(backup.Point{Topics: []backup.Topic{torn}})
+	if preview := f.restore(0, "--topic torn"); strings.Contains(preview, "are missing") {
+		t.Errorf("a whole backup is said to be damaged: %s", preview)
+	}
 	f.hideChunk("torn", 1)
+	f.restore(0, "--topic torn", "objects of torn-0 are missing")
+	restore(t, f.node, 0, "objects of torn-0 are missing", "--from", f.dir)
 	f.restore(1, "--topic torn --execute", "0000000001.chunk is missing", "--allow-gaps", "unfinished")
 	err := f.node.Client(t).ProduceSync(t.Context(), &kgo.Record{Topic: "torn"}).FirstErr()
 	if !errors.Is(err, kerr.PolicyViolation) {

@@ -81,7 +81,10 @@ func (p *Plan) planGroups(groups []backup.Group) {
 			switch {
 			case !isPlanned:
 			case g.ID == HoldGroup:
-				earlierHolds[t.Name] = o.Metadata
+				// With another id, these are the limits of an earlier topic of that name.
+				if o.Metadata == BindToTopic(o.Metadata, t.Source.ID) {
+					earlierHolds[t.Name] = o.Metadata
+				}
 			default:
 				o.Topic = t.Name
 				// Below the start, a consumer might reset to the end.

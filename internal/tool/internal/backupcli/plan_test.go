@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/backup"
 	"weir/internal/config"
+	"weir/internal/protocol/uuid"
 	"weir/internal/tier/store"
 )
 
@@ -65,7 +66,8 @@ func TestPlanMovesGroupsUpToTheStart(t *testing.T) {
 }
 
 func TestPlanHoldsTheOriginalRetention(t *testing.T) {
-	const earlier = "retention.ms=1 retention.bytes=2"
+	earlier := BindToTopic("retention.ms=1 retention.bytes=2", uuid.UUID{})
+	ofAnotherTopic := BindToTopic(earlier, uuid.UUID{1})
 	for _, test := range []struct {
 		own           values
 		earlier, want string
@@ -75,6 +77,7 @@ func TestPlanHoldsTheOriginalRetention(t *testing.T) {
 		{values{KeyAge: "-1"}, "", ""},
 		{values{keyPolicy: "compact"}, "", ""},
 		{values{KeyAge: "-1", KeySize: "-1"}, earlier, earlier},
+		{values{KeyAge: "-1", KeySize: "-1"}, ofAnotherTopic, ""},
 		{values{KeyAge: "5", KeySize: "-1"}, earlier, "retention.ms=5 retention.bytes=-1"},
 	} {
 		held := backup.Group{ID: HoldGroup, Offsets: []backup.Offset{{Topic: "t", Metadata: test.earlier}}}

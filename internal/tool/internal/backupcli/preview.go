@@ -1,6 +1,7 @@
 package backupcli
 
 import (
+	"context"
 	"fmt"
 
 	"weir/internal/backup"
@@ -41,6 +42,27 @@ func PrintPlan(e *cli.Env, r *backup.Repository, p *backup.Point, plan *Plan) er
 	}
 	for _, note := range plan.Notes {
 		e.Println(note)
+	}
+	return nil
+}
+
+// PrintMissing names the planned partitions that lack objects. It lists the objects, and does not read them.
+func PrintMissing(ctx context.Context, e *cli.Env, r *backup.Repository, plan *Plan) error {
+	var topics []*backup.Topic
+	for _, t := range plan.Topics {
+		topics = append(topics, t.Source)
+	}
+	broken, err := r.FindBroken(ctx, topics)
+	if err != nil {
+		return fmt.Errorf("the objects of %s cannot be listed: %w", r, err)
+	}
+	var names []string
+	for _, l := range broken {
+		names = append(names, fmt.Sprintf("%s-%d", l.Topic.Name, l.Log.Partition))
+	}
+	if len(names) > 0 {
+		e.Printf("Warning: objects of %s are missing, and weir backup verify names them. "+
+			"Choose another point, or restore the rest with --allow-gaps.\n", cli.Some(names))
 	}
 	return nil
 }
