@@ -47,11 +47,16 @@ func (l *Log) retainTotal(now time.Time) (int, error) {
 	if plan.total() == 0 && !plan.expiredPart {
 		return 0, planErr
 	}
-	// On a full disk the names of the remaining segments have to do until the checkpoint can be written.
 	if err := l.applyLogStart(); err != nil && !diskFull(err) {
 		return 0, err
 	}
 	n, err := l.dropBelowStart(plan)
+	if err == nil && n > 0 && l.LogStartPending() {
+		// The disk was full. Until the start is stored, the audit after a crash would take these segments for lost.
+		if commitErr := l.CommitLogStart(); !diskFull(commitErr) {
+			err = commitErr
+		}
+	}
 	return n, cmp.Or(err, planErr)
 }
 
