@@ -120,6 +120,9 @@ func (r *run) chargeRate(began time.Time, bytes int) time.Duration {
 		r.paidUntil = began
 	}
 	r.paidUntil = r.paidUntil.Add(time.Duration(bytes) * time.Second / time.Duration(r.BytesPerSecond))
+	if r.defersRate {
+		return 0
+	}
 	return r.paidUntil.Sub(r.Clock.Now())
 }
 

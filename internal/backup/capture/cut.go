@@ -31,7 +31,7 @@ type cut struct {
 func (r *run) findCut(ctx context.Context) *cut {
 	for attempt := 1; ; attempt++ {
 		isLast := attempt == maxCuts || ctx.Err() != nil
-		c := r.takeCut(ctx)
+		c := r.takeCut(ctx, attempt > 1)
 		if !isLast && c.isDisturbed() {
 			continue
 		}
@@ -43,7 +43,7 @@ func (r *run) findCut(ctx context.Context) *cut {
 }
 
 // takeCut reads the logs' starts, then the offsets, then the logs' ends, and copies the records between.
-func (r *run) takeCut(ctx context.Context) *cut {
+func (r *run) takeCut(ctx context.Context, isRepeated bool) *cut {
 	c := &cut{starts: map[*partition]int64{}, groups: map[string]backup.Group{}}
 	r.refresh(ctx)
 	for _, p := range r.listPartitions() {
@@ -75,7 +75,13 @@ func (r *run) takeCut(ctx context.Context) *cut {
 	if !atOnce { // the further apart the ends are, the more transactions they split
 		r.readEnds(ctx, records)
 	}
-	r.copyRecords(ctx, records)
+	// One purge ahead of the copy spoils the cut, so these partitions must not queue behind the others.
+	shortLived := keep(records, (*partition).isShortLived)
+	others := keep(records, func(p *partition) bool { return !p.isShortLived() })
+	r.defersRate = isRepeated // the first cut may have hours to catch up on
+	r.copyRecords(ctx, shortLived)
+	r.defersRate = false
+	r.copyRecords(ctx, others)
 	r.copySchemas(ctx, c)
 	return c
 }
@@ -114,6 +120,7 @@ func (r *run) include(ctx context.Context, c *cut, parts []*partition) {
 	added := keep(parts, func(p *partition) bool { return !known[p] })
 	c.parts = append(c.parts, added...)
 	r.readTopicConfigs(ctx)
+	r.markRestoring(ctx, added)
 	r.readStarts(ctx, added)
 }
 

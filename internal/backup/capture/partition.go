@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -35,6 +36,8 @@ type partition struct {
 	stable int64     // the last stable offset
 	// replica is the broker to fetch from.
 	replica int32
+	// wasOvertaken is set once the run has found the source's start beyond the end of the copy.
+	wasOvertaken bool
 
 	emptyFetches int
 	stalledAt    int64 // next, when a response last had nothing new
@@ -66,6 +69,19 @@ func (p *partition) checkLeader() error {
 func (p *partition) needsCheck() bool { return p.log.TotalBytes > 0 && p.log.SourceEpoch != p.epoch }
 
 func (p *partition) needsFetch() bool { return p.err == nil && (p.next < p.end || p.needsCheck()) }
+
+func (p *partition) setStart(start int64) {
+	p.start = start
+	if p.log.Run != 0 && start > p.log.End {
+		p.wasOvertaken = true
+	}
+}
+
+// isShortLived reports whether records may be deleted right after they are read. Kafka Streams does that to its
+// repartition topics, most of which can be told by their names before the first purge.
+func (p *partition) isShortLived() bool {
+	return p.wasOvertaken || strings.HasSuffix(p.topic.Name, "-repartition")
+}
 
 // estimateBytes guesses how much is left to copy.
 func (p *partition) estimateBytes() int64 {
@@ -178,7 +194,7 @@ func (r *run) listOffsets(ctx context.Context, parts []*partition, b bound, use 
 func (r *run) readStarts(ctx context.Context, parts []*partition) {
 	r.retryPartitions(ctx, parts, func(parts []*partition) {
 		r.listOffsets(ctx, parts, logStart, func(p *partition, start int64) {
-			p.start = start
+			p.setStart(start)
 			if p.log.Run == 0 || (p.log.IsEmpty() && start < p.log.Start) {
 				r.restart(p, "")
 			}
@@ -213,7 +229,7 @@ func (r *run) readEnds(ctx context.Context, parts []*partition) (atOnce bool) {
 // relocate finds out whether a trim or a truncation keeps the partitions from continuing.
 func (r *run) relocate(ctx context.Context, parts []*partition) {
 	r.listOffsets(ctx, parts, logStart, func(p *partition, start int64) {
-		p.start = start
+		p.setStart(start)
 		if start > p.log.End || (p.needsCheck() && start > p.log.Last.LastOffset) {
 			r.restart(p, "")
 		}

@@ -116,6 +116,9 @@ func (r *run) assembleTopics(faults *remarks) {
 			continue
 		}
 		r.point.Topics = append(r.point.Topics, t.Topic)
+		if t.restoring {
+			faults.add("Records are missing from topics whose restore had not finished", t.Name)
+		}
 		if isDenied(t.configErr) {
 			r.omit("The current configs of topics", t.configErr, t.Name)
 		} else if t.configErr != nil {

@@ -13,6 +13,7 @@
 //	fetcher.go       overlaps fetches with writes
 //	receive.go       decides what to store of a response
 //	configs.go       the configs of topics and other resources
+//	restoring.go     finds the topics that a restore is still filling
 //	access.go        ACLs and quotas, and the credentials that no client can read
 //	point.go         assembles the result
 package capture
@@ -86,6 +87,8 @@ type run struct {
 
 	fetchers   []*fetcher
 	writeSlots chan struct{}
+	// defersRate leaves it to later fetches to wait for the bytes of the current ones.
+	defersRate bool
 
 	omissions, notes remarks
 	mayHideTopics    bool

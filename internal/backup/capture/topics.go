@@ -37,6 +37,8 @@ type topic struct {
 	// unknown says why the last metadata neither confirms the topic nor shows that it is deleted.
 	unknown error
 	deleted bool
+	// restoring is set if a restore was still filling the topic when the cut began.
+	restoring bool
 
 	hasConfigs bool
 	configErr  error
