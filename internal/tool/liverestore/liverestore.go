@@ -182,7 +182,7 @@ func withHint(err error, hint string) error {
 
 // formatFinish returns the command that gives the restored topics their retention back.
 func (s *session) formatFinish() string {
-	command := "weir restore " + s.o.Cluster.Flags() + " --finish"
+	command := "weir restore " + s.o.Cluster.Flags() + " --finish --execute"
 	if s.o.isWhole() {
 		return command
 	}

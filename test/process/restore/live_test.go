@@ -59,7 +59,7 @@ func testLiveOffsets(t *testing.T, f *liveFixture) {
 
 	f.restore(0, "--topic orders", "nothing was changed", `"slow"`)
 	f.finish(1, "--topic orders", `has no topic "orders"`)
-	f.restore(0, "--topic orders --execute", "Restored 1 topic", "--finish --topic orders")
+	f.restore(0, "--topic orders --execute", "Restored 1 topic", "--finish --execute --topic orders")
 	f.run(0, "get-offsets --topic orders --time earliest", "orders:0:11\norders:1:0\norders:2:7\norders:3:0\n")
 	f.run(0, "get-offsets --topic orders", "orders:0:21\norders:1:8\norders:2:7\norders:3:0\n")
 	f.expectRecords("orders", 4, "0@11", "0@15", "0@20", "1@5")
