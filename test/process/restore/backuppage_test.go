@@ -14,8 +14,8 @@ import (
 )
 
 func TestBackupPage(t *testing.T) {
-	var backUp, bringBack, schedule, rename, rebuild, finish string
-	readBlocks(t, "backup.md", "", &backUp, &bringBack, &schedule, &rename, &rebuild, &finish)
+	var backUp, bringBack, rename, rebuild, finish string
+	readBlocks(t, "backup.md", "", &backUp, &bringBack, &rename, &rebuild, &finish)
 	const (
 		readAll       = `weir consume orders -o json -b $SERVERS`
 		readNext      = `weir consume orders -g billing -n 1 -b $SERVERS`
@@ -37,7 +37,7 @@ func TestBackupPage(t *testing.T) {
 	sh.expect(readNext, "2")
 
 	metrics := reserveAddress(t)
-	sh.run(loopbackAddress.ReplaceAllString(strings.TrimSpace(schedule), metrics) + " >backup.log 2>&1 &")
+	sh.run(strings.ReplaceAll(readServiceCommand(t), "node1:9405", metrics) + " >backup.log 2>&1 &")
 	sh.await(`weir backup verify --from $URL --point 2 >&2 && echo whole`, "whole")
 	checkBackupMetrics(t, metrics)
 
@@ -47,6 +47,7 @@ func TestBackupPage(t *testing.T) {
 	c := testnode.NewCluster(t, testnode.ClusterOptions{
 		Members: testnode.Nodes(3, testnode.Member{}), ClusterID: "QOfnZcV2QUOKkeBBK4RQ4Q", Props: props, Dynamic: true,
 	})
+	rebuild = strings.NewReplacer("sudo -u weir ", "", "/etc/weir/", "").Replace(rebuild)
 	for _, n := range c.Nodes {
 		sh.run(fmt.Sprintf("cp %q server.properties\n%s", n.Properties(), rebuild))
 	}
@@ -57,6 +58,17 @@ func TestBackupPage(t *testing.T) {
 	sh.expect(readRetention, "-1")
 	sh.run(finish)
 	sh.await(readRetention, "86400000")
+}
+
+// readServiceCommand returns the command of the page's systemd unit.
+func readServiceCommand(t *testing.T) string {
+	page, err := os.ReadFile("../../../docs/operate/backup.md")
+	check(t, err)
+	match := regexp.MustCompile(`(?m)^ExecStart=(.+)$`).FindSubmatch(page)
+	if match == nil {
+		t.Fatal("backup.md has no ExecStart line")
+	}
+	return string(match[1])
 }
 
 // checkBackupMetrics compares the command's metrics with the reference, against which the alert rules are checked.
