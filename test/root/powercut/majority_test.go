@@ -44,6 +44,16 @@ func TestTwoOfThreeFlushedReplicasRecover(t *testing.T) {
 		})
 		return err
 	})
+	// franz-go gives up without reaching any broker if it asks the dead one for the coordinator, and then tries a
+	// connection from before the cut.
+	r.check(p.client.UpdateSeedBrokers(nodes[0].Addr, nodes[1].Addr))
+	testnode.Until(t, timeout, "the producer to forget the dead broker", func() error {
+		p.client.ForceMetadataRefresh()
+		if known := len(p.client.DiscoveredBrokers()); known != 2 {
+			return fmt.Errorf("it knows %d brokers", known)
+		}
+		return nil
+	})
 	p.end(kgo.TryCommit)
 	r.expectCommitted("t", "committed", "open")
 	r.expectOffset("t", 1)
