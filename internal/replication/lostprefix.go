@@ -104,6 +104,9 @@ func holdsBelow(ctx context.Context, broker Peer, name checkpoint.TopicPartition
 		return false, err
 	}
 	end, err := requestOffset(ctx, broker, name, askEnd)
+	if errors.Is(err, kerr.KafkaStorageError) { // a damaged log does not tell its end
+		return true, nil
+	}
 	return end > start, err
 }
 
@@ -123,7 +126,7 @@ func requestOffset(ctx context.Context, broker Peer, name checkpoint.TopicPartit
 		return 0, errors.New("no response for this partition")
 	}
 	row := topics[0].Partitions[0]
-	if row.ErrorCode == kerr.KafkaStorageError.Code && row.Offset >= 0 { // see DamagedStart and DamagedReach
+	if row.ErrorCode == kerr.KafkaStorageError.Code && row.Offset >= 0 { // see DamagedStart
 		return row.Offset, nil
 	}
 	return row.Offset, kerr.ErrorForCode(row.ErrorCode)

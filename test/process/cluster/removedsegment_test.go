@@ -14,6 +14,18 @@ import (
 
 func TestRemovedOldestSegmentIsGivenUpOnlyIfNoReplicaHasIt(t *testing.T) {
 	t.Parallel()
+	checkRemovedOldestSegment(t, (*testnode.Node).Stop, os.Remove)
+}
+
+// Compaction leaves the segment's former file behind for a minute, which must not pass for a deletion.
+func TestRemovedOldestSegmentIsNoticedBesideALeftover(t *testing.T) {
+	t.Parallel()
+	checkRemovedOldestSegment(t, (*testnode.Node).Kill, func(file string) error {
+		return os.Rename(file, file+".deleted")
+	})
+}
+
+func checkRemovedOldestSegment(t *testing.T, end func(*testnode.Node, testing.TB), remove func(file string) error) {
 	s := startBrokers(t, testnode.Ours, testnode.Ours, testnode.Ours)
 	brokers := s.brokers()
 	removedFrom := map[string][]*testnode.Node{"all": brokers, "most": brokers[:2]}
@@ -25,11 +37,19 @@ func TestRemovedOldestSegmentIsGivenUpOnlyIfNoReplicaHasIt(t *testing.T) {
 		s.must(t, topic, "new") // begins the second segment
 	}
 	for _, n := range brokers {
-		n.Stop(t)
+		for topic := range removedFrom {
+			testnode.Until(t, testnode.Patience, "the first segment's flush", func() error {
+				_, err := os.Stat(filepath.Join(filepath.Dir(firstSegment(n, topic, 0)), "leader-epoch-checkpoint"))
+				return err
+			})
+		}
+	}
+	for _, n := range brokers {
+		end(n, t)
 	}
 	for topic, nodes := range removedFrom {
 		for _, n := range nodes {
-			noError(t, os.Remove(firstSegment(n, topic, 0)))
+			noError(t, remove(firstSegment(n, topic, 0)))
 		}
 	}
 	for _, n := range brokers {
