@@ -55,13 +55,15 @@ func newCluster(exe, dir string, n int, tiered bool) (*cluster, error) {
 			return nil, err
 		}
 	}
+	// Outgoing connections do not get ports in this range, so none takes a controller's while its node is down.
+	firstControlPort := 20000 + os.Getpid()%1000*10
 	var voters []string
 	for i := 1; i <= n; i++ {
 		port, err := freePort(firstPort + i - 1)
 		if err != nil {
 			return nil, err
 		}
-		control, err := freePort(0)
+		control, err := freePort(firstControlPort + i - 1)
 		if err != nil {
 			return nil, err
 		}
