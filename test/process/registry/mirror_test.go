@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -40,7 +41,18 @@ func TestMirrorWithoutSchemasIsReported(t *testing.T) {
 	run(false, mirror+"--rejoin --topics _schemas --execute")
 	run(false, "doctor")
 
-	testnode.Until(t, testnode.Patience, "the mirrored schema", func() error { return checkSchema(t, backup, 1, "a") })
+	// The rejoin has emptied the topic, which the registry's memory can hide. An empty one may be deleted.
+	admin := backup.Admin(t)
+	testnode.Until(t, testnode.Patience, "the mirrored schema", func() error {
+		ends, err := admin.ListEndOffsets(t.Context(), topic)
+		if err != nil {
+			return err
+		}
+		if ends[topic][0].Offset <= 0 {
+			return errors.New("the topic is empty")
+		}
+		return checkSchema(t, backup, 1, "a")
+	})
 	if res, _ := backup.Admin(t).DeleteTopic(t.Context(), topic); !strings.Contains(res.ErrMessage, "--pause") {
 		t.Fatalf("got %+v", res)
 	}
