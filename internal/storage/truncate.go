@@ -54,12 +54,7 @@ func (l *Log) truncate(end int64, all bool) (bool, error) {
 	if done, err := l.truncateHeld(end, all); err != nil || !done {
 		return done, err
 	}
-	// The name of a tiered log's first segment does not show its start. Any log but a new one may have an old epoch
-	// file, from which the audit would infer a loss.
-	l.mu.Lock()
-	_, isNew := l.identity.unsyncedLocked()
-	l.mu.Unlock()
-	needsStart := l.prefix.Tiered() || !isNew
+	needsStart := l.prefix.Tiered() // the name of its first segment does not show its start
 	l.checkpointsHigh = l.checkpointsHigh || l.flusher.recovery.Load() < before || l.StoredLogStart() < startBefore ||
 		(needsStart && l.StoredLogStart() > startBefore)
 	l.truncationUnsynced.Store(true)
@@ -92,6 +87,9 @@ func (l *Log) syncTruncationHeld() error {
 	if err == nil {
 		err = syncError(l.fs.SyncDir(l.Dir()))
 	}
+	if err == nil && v.logEnd == v.localStart() {
+		err = AwaitDescriptor(l.clock).Retry(func() error { return l.storeEpochsHeld(v.logEnd) })
+	}
 	if err == nil && l.checkpointsHigh {
 		err = AwaitDescriptor(l.clock).Retry(l.lowerCheckpoints)
 	}
@@ -106,6 +104,23 @@ func (l *Log) syncTruncationHeld() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.failLocked("truncate", err)
+}
+
+// storeEpochsHeld rewrites the epoch file of an emptied log. After a crash, the audit would take the old epochs for
+// those of lost segments. Storing the log start would prevent that too, but costs time for every log of the directory.
+func (l *Log) storeEpochsHeld(end int64) error {
+	l.mu.Lock()
+	_, isNew := l.identity.unsyncedLocked()
+	l.mu.Unlock()
+	pending := l.epochs.PendingWrite(end)
+	if isNew || pending == nil {
+		return nil
+	}
+	if err := writeEpochs(l.fs, l.Dir(), pending.History); err != nil {
+		return err
+	}
+	pending.Done()
+	return nil
 }
 
 // lowerCheckpoints stores the log start and the recovery point.

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"weir/internal/storage"
+	"weir/internal/storage/checkpoint"
 )
 
 func (n *node) retainLastSegment(l *storage.Log) {
@@ -47,5 +48,28 @@ func TestKillAfterADeletionIsNoLoss(t *testing.T) {
 				t.Errorf("the audit reports %s", found)
 			}
 		})
+	}
+}
+
+// That checkpoint lists every log, so a broker that returns after a long absence would take quadratic time.
+func TestRestartAtAHigherOffsetLeavesTheStartCheckpoint(t *testing.T) {
+	n, l := committedLog(t)
+	n.setLogStart(l, 1)
+	const path = "/a/" + checkpoint.LogStartFile
+	before := n.read(path)
+	noError(t, l.RestartAt(40))
+	if after := n.read(path); after != before {
+		t.Errorf("the checkpoint has changed from %q to %q", before, after)
+	}
+	n.append(l, "x")
+	noError(t, l.Flush(-1))
+	n.losePower(1)
+	n.start()
+	n.mustLog().Start(n.mustLog().Config(), nil)
+	if start := n.mustLog().LogStart(); start != 40 {
+		t.Errorf("the log starts at %d, want 40", start)
+	}
+	if found := n.mustLog().Audit(100).Findings; len(found) > 0 {
+		t.Errorf("the audit reports %s", found)
 	}
 }
