@@ -102,7 +102,7 @@ func (r *restoreFlags) register(cmd *cobra.Command) {
 	f.StringSliceVar(&o.Histories, "history", nil, "where a partition has several histories, restore this one: an id, or newest (repeatable)")
 	f.BoolVar(&o.AllowGaps, "allow-gaps", false, "continue although records are missing or damaged")
 	f.BoolVar(&o.Force, "force", false, "continue although the old cluster used the store in the last 15 minutes, "+
-		"the cluster of -b is not new, or a topic to --finish is protected")
+		"or the cluster of -b is not new")
 }
 
 // refuseFlags fails if one of some flags was given. The reason follows the flag's name.

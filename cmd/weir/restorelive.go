@@ -38,7 +38,7 @@ func (r *restoreFlags) checkLive(cmd *cobra.Command) error {
 	combination := rejectTogether(cmd, "force", "topic")
 	if r.live.Finish {
 		combination = refuseFlags(cmd, "cannot be used with --finish, which needs only the cluster",
-			"from", "at", "point", "store-config", "as", "allow-gaps", "listen", "advertise")
+			"from", "at", "point", "store-config", "as", "allow-gaps", "listen", "advertise", "force")
 	}
 	return cmp.Or(
 		r.checkChoice(cmd),

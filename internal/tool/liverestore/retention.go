@@ -2,7 +2,6 @@ package liverestore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,14 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/backup"
-	"weir/internal/base/clock"
 	"weir/internal/cli"
 	"weir/internal/metadata/policy"
 	"weir/internal/tool/internal/backupcli"
@@ -49,16 +46,13 @@ func (s *session) restoreRetentions(ctx context.Context) error {
 	if err := s.previewRetentions(ctx, changes); err != nil {
 		return err
 	}
+	s.adviseOnProtections(changes)
 	if !s.o.Execute {
 		s.Printf("\nThis is a preview, and nothing was changed. Add --execute to finish the restore.\n")
 		return nil
 	}
 	finished := 0
 	for _, r := range changes {
-		if len(r.protections) > 0 && !s.o.Force {
-			s.refused = append(s.refused, fmt.Errorf("the retention of topic %s, which needs --force", r.topic))
-			continue
-		}
 		err := s.setRetention(ctx, r)
 		if err == nil {
 			finished++
@@ -96,7 +90,7 @@ func (s *session) planRetentions(ctx context.Context, held []backup.Offset) (cha
 			continue
 		}
 		if len(r.edits) > 0 {
-			r.protections = findProtections(o.Topic, stored.Protections)
+			r.protections = policy.SelectCovering(stored.Protections, o.Topic)
 		}
 		changes = append(changes, r)
 	}
@@ -121,65 +115,37 @@ func planRetention(held backup.Offset, current, defaults map[string]string) (r r
 	return r, err
 }
 
-func findProtections(topic string, all []policy.Protection) (found []policy.Protection) {
-	for _, p := range all {
-		if p.Name == topic || (p.IsPrefix && strings.HasPrefix(topic, p.Name)) {
-			found = append(found, p)
-		}
-	}
-	return found
-}
-
 func (s *session) setRetention(ctx context.Context, r retention) error {
 	if len(r.edits) == 0 {
 		return nil
 	}
-	if len(r.protections) == 0 {
-		return s.client.Alter(ctx, client.TopicResource(r.topic), r.edits...)
-	}
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	// An interruption must not leave the topic unprotected, and the output must help after a kill.
-	ctx = context.WithoutCancel(ctx)
-	command := s.formatProtect(r.protections)
-	s.Printf("Lifting the protection of %s. If this is the last line, run: %s\n", r.topic, command)
-	err := admin.SetProtections(ctx, s.client, r.protections, false)
-	if isRefusal(err) {
-		return err
-	}
-	if err == nil {
-		err = s.alterUnprotected(ctx, r)
-	}
-	if err := admin.SetProtections(ctx, s.client, r.protections, true); err != nil {
-		return cli.Failf("the protection may still be lifted (%v); run: %s", err, command)
-	}
-	s.Printf("Topic %s is protected again.\n", r.topic)
-	return err
+	return s.client.Alter(ctx, client.TopicResource(r.topic), r.edits...)
 }
 
-// alterUnprotected retries, because a broker may not know yet that the protection is lifted.
-func (s *session) alterUnprotected(ctx context.Context, r retention) error {
-	deadline := time.Now().Add(reportWait)
-	for {
-		err := s.client.Alter(ctx, client.TopicResource(r.topic), r.edits...)
-		if !errors.Is(err, kerr.PolicyViolation) || time.Now().After(deadline) {
-			return err
+// adviseOnProtections leaves their lifting to the operator, because that of a prefix exposes other topics too.
+func (s *session) adviseOnProtections(changes []retention) {
+	var prefixes, names []string
+	for _, r := range changes {
+		for _, p := range r.protections {
+			if p.IsPrefix {
+				prefixes = append(prefixes, "--prefix="+p.Name)
+			} else {
+				names = append(names, p.Name)
+			}
 		}
-		clock.Sleep(ctx, clock.System{}, pollInterval)
 	}
-}
-
-func (s *session) formatProtect(protections []policy.Protection) string {
-	var commands []string
-	for _, p := range protections {
-		argument := "-- " + p.Name
-		if p.IsPrefix {
-			argument = "--prefix " + p.Name
-		}
-		commands = append(commands, fmt.Sprintf("weir topic protect %s %s", s.o.Cluster.Flags(), argument))
+	if len(prefixes)+len(names) == 0 {
+		return
 	}
-	return strings.Join(commands, " && ")
+	slices.Sort(prefixes)
+	arguments := slices.Compact(prefixes)
+	if len(names) > 0 {
+		arguments = slices.Concat(arguments, []string{"--"}, names)
+	}
+	s.Println("A protected topic cannot get a shorter retention. Run these commands before and after --execute:")
+	for _, verb := range []string{"unprotect", "protect"} {
+		s.Printf("  weir topic %s %s %s\n", verb, s.o.Cluster.Flags(), strings.Join(arguments, " "))
+	}
 }
 
 func (s *session) previewRetentions(ctx context.Context, changes []retention) error {
@@ -193,9 +159,7 @@ func (s *session) previewRetentions(ctx context.Context, changes []retention) er
 		names = append(names, r.topic)
 		s.Printf("Topic %s gets retention.ms=%d and retention.bytes=%d.\n",
 			r.topic, r.limits[backupcli.KeyAge].Value, r.limits[backupcli.KeySize].Value)
-		if len(r.protections) > 0 {
-			s.Println("It is protected. --force lifts the protection for this change, and puts it back.")
-		} else if err := s.client.CheckAlter(ctx, client.TopicResource(r.topic), r.edits...); err != nil {
+		if err := s.client.CheckAlter(ctx, client.TopicResource(r.topic), r.edits...); err != nil {
 			s.Printf("Warning: the cluster does not accept that now: %v\n", err)
 		}
 		offsets, err := s.findKept(ctx, r)

@@ -112,7 +112,7 @@ func keepsTombstoneRetention(t target, protections []policy.Protection) bool {
 	const dayMs = 86_400_000 // also the default
 	ms, err := strconv.ParseInt(config.Trim(t.Configs[keyTombstones]), 10, 64)
 	isShort := err == nil && ms < dayMs
-	isProtected := len(findProtections(t.Name, protections)) > 0
+	isProtected := len(policy.SelectCovering(protections, t.Name)) > 0
 	return isProtected && !isShort && strings.Contains(t.Configs["cleanup.policy"], "compact")
 }
 

@@ -93,17 +93,13 @@ func Unprotect(ctx context.Context, s *short.Session, names, prefixes []string) 
 			s.Errorf("No protection was stored for %s; weir topic protections lists them.", nameProtection(p))
 		}
 		for _, other := range current.Protections {
-			overlaps := covers(other, p.Name) || covers(p, other.Name)
+			overlaps := other.CoversByPrefix(p.Name) || p.CoversByPrefix(other.Name)
 			if overlaps && !slices.Contains(wanted, other) {
 				s.Errorf("Warning: the protection of %s remains.", nameProtection(other))
 			}
 		}
 	}
 	return s.PrintData(tabulateProtections(wanted))
-}
-
-func covers(p policy.Protection, name string) bool {
-	return p.IsPrefix && strings.HasPrefix(name, p.Name) && !config.HoldsState(name)
 }
 
 // ListProtections prints the protected names and prefixes.

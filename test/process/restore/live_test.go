@@ -293,14 +293,27 @@ func TestLiveWholeCluster(t *testing.T) {
 		t.Error("a repeated restore has granted a revoked right")
 	}
 	f.run(0, "topic protect --prefix ord")
-	f.finish(0, "", "It is protected")
+	advice := regexp.MustCompile(`(?m)^  weir (topic .*)$`).FindAllStringSubmatch(f.finish(0, "", "is protected"), -1)
+	if len(advice) != 2 {
+		t.Fatalf("the preview has the commands %q, want one to unprotect and one to protect", advice)
+	}
 	f.finish(1, "--execute", "Not restored: the retention of topic orders")
 	f.expectOverrides("orders", noRetention)
 	// The topic had Kafka's default, which is longer than this cluster's.
 	protections := f.run(0, "topic protections", "orders")
-	f.finish(0, "--force --execute")
+	f.finish(1, "--force --execute", "cannot be used with --finish")
+	runPrinted(t, advice[0][1])
+	f.finish(0, "--execute", "of 1 topic")
+	runPrinted(t, advice[1][1])
 	f.run(0, "topic protections", protections)
 	f.expectOverrides("orders", "retention.ms=604800000")
+}
+
+func runPrinted(t *testing.T, command string) {
+	t.Helper()
+	if out := testnode.Weir(t, "", strings.Fields(command)...); out.Code != 0 {
+		t.Fatalf("weir %s exits with %d: %s", command, out.Code, out.Stderr)
+	}
 }
 
 func TestLiveRestoreRefusesApacheKafka(t *testing.T) {
