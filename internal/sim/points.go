@@ -90,10 +90,7 @@ func findLog(p *repo.Point, id image.PartitionID) (*repo.Topic, repo.Log) {
 }
 
 func (c *pointChecker) readLog(ctx context.Context, t *repo.Topic, l repo.Log) ([]batch.Batch, error) {
-	reader, err := c.repository.OpenLog(ctx, t, l, l.Start)
-	if err != nil {
-		return nil, err
-	}
+	reader := c.repository.NewReader(t, l)
 	var batches []batch.Batch
 	for {
 		piece, err := reader.Next(ctx, new(repo.Buffer))

@@ -12,10 +12,7 @@ import (
 
 // ReadSchemas returns what a point's copy of the registry's topic holds.
 func ReadSchemas(ctx context.Context, r *backup.Repository, t *backup.Topic) (*registry.State, error) {
-	log, err := r.OpenLog(ctx, t, t.Logs[0], 0)
-	if err != nil {
-		return nil, err
-	}
+	log := r.NewReader(t, t.Logs[0])
 	state := new(registry.State)
 	var buf backup.Buffer
 	for {
