@@ -134,6 +134,6 @@ func TestIdleCPU(t *testing.T) {
 	percent := 100 * (cpu(t, c) - before) / time.Since(start).Seconds()
 	t.Logf("three idle nodes use %.1f %% of a core", percent)
 	if percent > 3 {
-		t.Error("the limit is 3 %")
+		t.Errorf("missed promise: three idle nodes use %.1f %% of a core (limit 3 %%)", percent)
 	}
 }

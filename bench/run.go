@@ -199,13 +199,15 @@ func (b *Bench) prepare(w workload, ownNodes bool) func() {
 	}
 	return func() {
 		parent := b.T
-		ok := parent.Run(string(b.side), func(t *testing.T) {
+		finished := false // a round that only misses a promise still has its figures
+		parent.Run(string(b.side), func(t *testing.T) {
 			defer failOnPanic(t)
 			b.T = t
 			w.prepare(b)()
+			finished = true
 		})
 		b.T, b.System = parent, nil
-		if !ok {
+		if !finished {
 			parent.FailNow()
 		}
 	}

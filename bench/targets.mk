@@ -28,7 +28,8 @@ TIMED_CHART := ^TestChart$$/(secured|addresses)
 TIMED_TEST  := WEIR_TIMED=1 $(GO) test -count=1 -vet=off -v -timeout 60m -p 1 -parallel 1
 
 # Failovers, stops, repairs and a conversion against their limits, and the pauses of clients after a kill beside Apache Kafka's.
-bench-limits: interop-deps
+bench-limits: export WEIR_BIN = $(abspath $(BIN))
+bench-limits: build interop-deps
 	WEIR_FULL=1 $(TIMED_TEST) ./test/process/damage -run '$(TIMED_NODES)' || failed=1; \
 	$(TIMED_TEST) ./bench -run '^TestConversion$$' -conversion || failed=1; \
 	$(call publish,kill,$(TIMED_TEST) ./test/process/cluster ./test/kafka/clients -run '$(TIMED_NODES)')
@@ -62,8 +63,8 @@ bench-scale: $(if $(WEIR_BIN),,build)
 
 # Write gaps after silent faults, beside Apache Kafka's; needs root, iproute2, nftables and an idle machine.
 # With more than two clusters at a time, Apache Kafka's nodes do not always start in time on two cores.
-bench-faults: kafka
-	$(call publish,fault slow-disk site,WEIR_TIMED=1 $(IN_NAMESPACES) -parallel 2 ./bench \
+bench-faults: build kafka
+	$(call publish,fault slow-disk site,WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 2 ./bench \
 	  -run '^Test(Faults|SlowDisk|Sites|IdleCPU)$$' $(RUNS))
 
 # The pauses of client libraries when a machine dies: directly, behind HAProxy, and with short timeouts. It needs the same.
