@@ -21,7 +21,8 @@ func (s *session) restart() {
 	}
 	const javaTerminated = 143 // the exit status of a JVM after SIGTERM; Weir's is 0
 	err := s.node.cmd.Wait()
-	if err != nil && s.node.cmd.ProcessState.ExitCode() != javaTerminated {
+	isJavaExit := s.node.kafka && s.node.cmd.ProcessState.ExitCode() == javaTerminated
+	if err != nil && !isJavaExit {
 		s.Fatalf("stopping the node: %v", err)
 	}
 	if err := s.node.log.Close(); err != nil {
