@@ -90,9 +90,15 @@ func listFields() Section {
 	return Section{
 		Title: "Requests and responses",
 		Entries: []Entry{
-			{"0.1", "a shutdown heartbeat for an earlier process", "its session ends", "lets the session expire"},
+			{"0.1", "a heartbeat that wants both fencing and shutdown",
+				"that process has ended, and so does its session", "fences it, and lets the session expire"},
+			{"0.3", "DescribeConfigs for just `node.id` and `socket.request.max.bytes`",
+				"an [identity check](quorum.md#reaching-the-right-node), which `CLUSTER_ACTION` allows",
+				"needs `DESCRIBE_CONFIGS`"},
+			{"0.3", "a Vote without partitions", "checks the cluster id", "compares the id, and refuses the rest"},
+			{"0.3", "the client ids that nodes use", "the connection is displaced last", "ignores them"},
 			{"0.2", "a follower's Fetch without partitions", "a [keepalive](handover.md)", "returns no error"},
-			{"0.4", "a Fetch of ordinary topics from a controller",
+			{"0.4", "a broker's Fetch of ordinary topics, sent to a controller",
 				fmt.Sprintf("[log ends](unclean-recovery.md), or %d while loading", LoadingLogEnd), "refuses it"},
 			{"0.5", "a new leader's Fetch in the old epoch", "a [transfer](transfer.md)", "refuses it"},
 			{"0.2", "the epoch in ListOffsets for replica -2", "the log's last epoch", "returns the current epoch"},
