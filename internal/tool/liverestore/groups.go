@@ -231,7 +231,7 @@ func (s *session) printGroups(groups []groupState) {
 		}
 		if len(g.passed) > 0 {
 			s.Printf("Warning: group %q keeps positions of its own, which are beyond the point's (%s). "+
-				"If it has skipped records, move it back with weir group reset.\n", g.ID, formatOffsets(g.passed))
+				"If it has skipped records, move it back with weir group seek.\n", g.ID, formatOffsets(g.passed))
 		}
 	}
 	if len(settable) > 0 {

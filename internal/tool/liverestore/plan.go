@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
 	"weir/internal/cli"
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/survey"
@@ -58,12 +60,7 @@ func (s *session) restore(ctx context.Context) (err error) {
 		return err
 	}
 	if s.isComplete() {
-		s.Printf("These topics were restored from point %d before, and stay as they are; --as makes another copy.\n",
-			s.point.Number)
-		if !s.o.Execute {
-			s.Println("This is a preview. With --execute, groups get the positions that they lack.")
-		}
-		return s.completePositions(ctx)
+		return s.repeat(ctx)
 	}
 	if err := s.checkUnused(ctx); err != nil {
 		return err
@@ -82,6 +79,40 @@ func (s *session) restore(ctx context.Context) (err error) {
 		return err
 	}
 	return s.execute(ctx)
+}
+
+// repeat gives groups the positions that an earlier run could not set.
+func (s *session) repeat(ctx context.Context) error {
+	s.Printf("These topics were restored from point %d before, so no records are copied. "+
+		"For another copy or point, give --as a new name.\n", s.point.Number)
+	if !s.o.Execute {
+		s.Println("This is a preview. With --execute, groups get the positions that they lack.")
+	}
+	if err := s.completePositions(ctx); err != nil || s.o.isWhole() {
+		return err
+	}
+	return s.checkUntrimmed(ctx)
+}
+
+// checkUntrimmed keeps a repeated command from succeeding although the records that it should bring back are gone.
+func (s *session) checkUntrimmed(ctx context.Context) error {
+	restored := group.Offsets{}
+	for _, t := range s.plan.Topics {
+		for _, l := range t.Source.Logs {
+			restored[client.Partition{Topic: t.Name, Partition: l.Partition}] = l.Start
+		}
+	}
+	partitions := group.Sorted(restored)
+	starts, err := group.Known(ctx, s.client, partitions, group.Earliest)
+	if err != nil {
+		return err
+	}
+	trimmed := slices.DeleteFunc(partitions, func(p client.Partition) bool { return starts[p] <= restored[p] })
+	if len(trimmed) == 0 {
+		return nil
+	}
+	return withHint(fmt.Errorf("restored records have since been deleted from %s, and a restore never overwrites a topic",
+		cli.Some(trimmed)), "restore it under another name with --topic NAME --as NEW, or delete the topic first")
 }
 
 func (s *session) planTargets(ctx context.Context) error {

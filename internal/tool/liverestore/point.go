@@ -52,7 +52,10 @@ func (s *session) choosePoint(ctx context.Context) (err error) {
 		return s.resumePoint(ctx, link.SourceClusterID)
 	}
 	if choice == (backupcli.Choice{}) {
-		choice.Number = s.findRestoredPoint()
+		choice.Number, err = s.findRestoredPoint(ctx)
+		if err != nil {
+			return err
+		}
 	}
 	s.point, err = backupcli.ReadPoint(ctx, s.repository, choice, time.Now())
 	if err != nil {
@@ -121,23 +124,31 @@ func isFixedTime(text string) bool {
 	return firstErr == nil && secondErr == nil && first.Equal(second)
 }
 
-// findRestoredPoint returns the newest point from which the command's topics were restored, or 0 if one was not.
-func (s *session) findRestoredPoint() (number int64) {
-	found := 0
+// findRestoredPoint returns the newest point from which the command's topics were restored. It returns 0 if one of them
+// was not, or if that point has expired or belongs to another backup.
+func (s *session) findRestoredPoint(ctx context.Context) (int64, error) {
+	var sources []string
 	for _, t := range s.view.Topics {
 		if t.Mirror == nil || parseSource(t.Mirror.SourceClusterID) == 0 {
 			continue
 		}
 		isNamed := slices.ContainsFunc(s.o.Topics, func(name string) bool { return t.Name == cmp.Or(s.o.As, name) })
 		if isNamed || (s.o.isWhole() && t.Mirror.Link == s.link) {
-			number = max(number, parseSource(t.Mirror.SourceClusterID))
-			found++
+			sources = append(sources, t.Mirror.SourceClusterID)
 		}
 	}
-	if found < len(s.o.Topics) {
-		return 0
+	if len(sources) == 0 || len(sources) < len(s.o.Topics) {
+		return 0, nil
 	}
-	return number
+	newest := slices.MaxFunc(sources, func(a, b string) int { return cmp.Compare(parseSource(a), parseSource(b)) })
+	p, err := s.repository.ReadPoint(ctx, parseSource(newest))
+	if backup.AsDamage(err) != nil {
+		return 0, nil
+	}
+	if err != nil || nameSource(p.Summary) != newest {
+		return 0, err
+	}
+	return p.Number, nil
 }
 
 func findTopic(p *backup.Point, nameOrID string) *backup.Topic {
