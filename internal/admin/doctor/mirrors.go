@@ -54,6 +54,10 @@ func troubledMirrors(c *Cluster) (out []Finding) {
 		})
 	}
 	for link := range c.Mirrors.State.Links() {
+		if isRestoreLink(link) {
+			out = append(out, c.incompleteRestore(link))
+			continue
+		}
 		groups := map[string][]survey.Topic{}
 		for _, t := range c.Mirrors.Mirrors(link.Name) {
 			phase := c.Mirrors.State.Summarize(t.Mirror).Phase()
@@ -184,6 +188,9 @@ func refineLinkFailure(c *Cluster, n Notice, f *Finding) bool {
 		return true
 	}
 	link := c.Mirrors.State.Link(n.Subject)
+	if isRestoreLink(link) {
+		return false // incompleteRestore names the problem
+	}
 	f.Cures = append(f.Cures, Cure{What: "see its state", Command: c.mirrorCommand(n.Subject, "--describe")})
 	missing := slices.DeleteFunc(c.Mirrors.Mirrors(n.Subject), func(t survey.Topic) bool {
 		return !slices.ContainsFunc(t.Partitions, func(p survey.Partition) bool { return p.Status != nil && p.Status.Retry.Cause == mirror.Missing })

@@ -7,7 +7,10 @@ import (
 	"strings"
 
 	"weir/internal/admin/group"
+	"weir/internal/base/escape"
 	"weir/internal/base/meaning"
+	"weir/internal/metadata/mirror"
+	"weir/internal/mirror/survey"
 )
 
 // readRestores reads the group in which restores keep the limits of their topics.
@@ -36,7 +39,8 @@ func unfinishedRestores(c *Cluster) []Finding {
 	var names []string
 	for _, name := range c.Restored {
 		t := c.Topic(name)
-		if t != nil && t.Cleanup.Delete && t.Cleanup.RetentionMs < 0 && t.Cleanup.RetentionBytes < 0 {
+		isUnlimited := t != nil && t.Cleanup.Delete && t.Cleanup.RetentionMs < 0 && t.Cleanup.RetentionBytes < 0
+		if isUnlimited && !c.isBeingCopied(name) {
 			names = append(names, name)
 		}
 	}
@@ -55,4 +59,37 @@ func unfinishedRestores(c *Cluster) []Finding {
 			LosesData: true,
 		}},
 	}}
+}
+
+func (c *Cluster) isBeingCopied(topic string) bool {
+	if c.Mirrors == nil {
+		return false
+	}
+	t := c.Mirrors.Topic(topic)
+	return t != nil && !t.Mirror.Writable()
+}
+
+// isRestoreLink reports whether a link exists only for a restore into this cluster. Advice for mirrors misleads there.
+func isRestoreLink(link *mirror.Link) bool {
+	return link != nil && strings.HasPrefix(link.SourceClusterID, meaning.BackupSourcePrefix)
+}
+
+func (c *Cluster) incompleteRestore(link *mirror.Link) Finding {
+	f := Finding{
+		Severity: Advice, Title: "the restore through link " + link.Name + " is unfinished",
+		Why:   "it may lack groups' positions or settings",
+		Cures: []Cure{{What: "unless that weir restore command is still running, run it again"}},
+	}
+	partial := slices.DeleteFunc(c.Mirrors.Mirrors(link.Name), func(t survey.Topic) bool { return t.Mirror.Writable() })
+	if len(partial) > 0 {
+		f.Why = "these topics may lack records, and take no writes: " + some(partial)
+	}
+	problems := c.Mirrors.Problems(link)
+	if len(problems)+survey.Summarize(partial...).Failing > 0 {
+		f.Severity = Risk
+	}
+	if len(problems) > 0 {
+		f.Why += "; " + escape.Text(problems[0])
+	}
+	return f
 }

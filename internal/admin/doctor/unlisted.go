@@ -27,6 +27,15 @@ func (r *reader) noteUnlisted(p kmsg.MetadataResponseTopicPartition) {
 	}
 }
 
+// forgetUnregistered corrects noteUnlisted for a restored or converted cluster, whose ISRs also name the brokers that
+// have not started yet.
+func (c *Cluster) forgetUnregistered() {
+	if c.Listeners == nil { // only Weir reports them
+		return
+	}
+	c.Unlisted = slices.DeleteFunc(c.Unlisted, func(id int32) bool { return c.Listeners[id] == nil })
+}
+
 func (c *Cluster) isUnlisted(id int32) bool { return slices.Contains(c.Unlisted, id) }
 
 // hidesLeader reports whether a partition only seems to have no leader.

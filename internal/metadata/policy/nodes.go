@@ -32,10 +32,12 @@ func ListNonEnforcing(img *image.Image, voters []int32) []int32 {
 			ids = append(ids, c.ID)
 		}
 	}
+	// If controllers register, one that has not done so has never run.
+	mayRunUnregistered := !img.Features().ControllerRegistrations()
 	for _, id := range voters {
 		_, isBroker := img.Broker(id)
 		_, isRegistered := img.Controller(id)
-		if !isBroker && !isRegistered {
+		if mayRunUnregistered && !isBroker && !isRegistered {
 			ids = append(ids, id)
 		}
 	}

@@ -71,3 +71,12 @@ func TestEqualOverridesAreResolvedOnce(t *testing.T) {
 		t.Error("the topic without an override was not checked")
 	}
 }
+
+func TestVoterThatHasNeverRunIsNotOlderSoftware(t *testing.T) {
+	img := buildImage(t, records.Versioned{Record: &records.FeatureLevelRecord{
+		Name: "metadata.version", FeatureLevel: image.MetadataControllers,
+	}})
+	if got := ListNonEnforcing(img, []int32{3}); len(got) > 0 {
+		t.Errorf("the nodes %v are said to ignore protections", got)
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"weir/internal/backup"
 	"weir/test/harness/testnode"
 )
 
@@ -87,5 +88,21 @@ func checkBackupMetrics(t *testing.T, address string) {
 	got, want := listNames(served), listNames(reference)
 	if !slices.Equal(got, want) {
 		t.Errorf("weir backup serves %v, and the reference lists %v", got, want)
+	}
+}
+
+// The restored ISRs name a broker that has not started, which the doctor must not take for a misconfigured one.
+func TestDoctorAfterRebuildWithoutOneNode(t *testing.T) {
+	t.Parallel()
+	c := testnode.NewCluster(t, testnode.ClusterOptions{
+		Members: []testnode.Member{{}, {Roles: testnode.BrokerOnly}}, Props: liveProps(),
+	})
+	f := newLiveFixture(t, c.Node(1))
+	f.commit(backup.Point{Topics: []backup.Topic{f.newTopic("orders", 0)}})
+	restore(t, f.node, 0, "", "--from", f.dir, "--point", "1", "--brokers", "1,2", "--execute")
+	f.node.Start(t)
+	f.run(0, "get-offsets --topic orders", "orders:0:0") // it has a leader
+	if report := f.awaitDoctor("broker 2 is down"); strings.Contains(report, "lacks the listener") {
+		t.Error(report)
 	}
 }

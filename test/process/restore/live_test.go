@@ -34,7 +34,7 @@ func TestLiveTopics(t *testing.T) {
 		"offsets and configs": testLiveOffsets, "groups": testLiveGroups, "points": testLivePoints,
 		"damage": testLiveDamage, "abandoning": testLiveAbandoning, "unreachable": testLiveUnreachable,
 		"producers": testLiveProducers, "schemas": testLiveSchemas, "many topics": testLiveManyTopics,
-		"protection": testLiveProtection,
+		"protection": testLiveProtection, "repeating": testLiveRepeating,
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newLiveFixture(t, n)
@@ -73,6 +73,25 @@ func testLiveOffsets(t *testing.T, f *liveFixture) {
 	f.expectOverrides("orders", "delete.retention.ms=0 flush.messages=5 retention.bytes=-1 retention.ms=-1")
 	f.finish(0, "--topic orders --execute", "of 1 topic")
 	f.expectOverrides("orders", "delete.retention.ms=0 flush.messages=5 retention.ms=3600000")
+}
+
+// A repeated command succeeds only while the cluster has what it would restore.
+func testLiveRepeating(t *testing.T, f *liveFixture) {
+	again := f.newTopic("again", 0)
+	f.addRecords(again, 0, 0, 1)
+	f.commit(backup.Point{Topics: []backup.Topic{again}})
+	f.restore(0, "--topic again --execute")
+	f.restore(0, "--topic again --execute", "restored from point 1 before")
+	f.run(0, "topic empty again --yes")
+	f.restore(1, "--topic again --execute", "since been deleted from again-0", "--as")
+
+	// In another backup, that number means another point, or none.
+	other := newLiveFixture(t, f.node)
+	other.commit(backup.Point{})
+	other.commit(backup.Point{Topics: []backup.Topic{other.newTopic("again", 0)}})
+	other.restore(1, "--topic again --execute", "never overwrites")
+	other.restore(0, "--topic again --as again2 --execute")
+	f.restore(1, "--topic again --as again2 --execute", "never overwrites")
 }
 
 func testLiveGroups(t *testing.T, f *liveFixture) {
@@ -141,6 +160,7 @@ func testLiveDamage(t *testing.T, f *liveFixture) {
 	if !errors.Is(err, kerr.PolicyViolation) {
 		t.Fatalf("a write to the partial topic: %v", err)
 	}
+	f.awaitDoctor("is unfinished", "take no writes: torn", "run it again")
 	f.addRecords(torn, 0, 3)
 	f.commit(backup.Point{Topics: []backup.Topic{torn}})
 	f.restore(1, "--topic torn --point 2 --execute", "point 1 is unfinished")

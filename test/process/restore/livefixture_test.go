@@ -3,6 +3,7 @@ package restore
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -184,4 +185,19 @@ func (f *liveFixture) expectPosition(group, topic string, offset int64, metadata
 
 func groupAt(id, topic string, offset int64) backup.Group {
 	return backup.Group{ID: id, Offsets: []backup.Offset{{Topic: topic, Offset: offset, Metadata: "old"}}}
+}
+
+// awaitDoctor waits for a report that has all the texts, and no advice for mirrors.
+func (f *liveFixture) awaitDoctor(wants ...string) (words string) {
+	f.t.Helper()
+	testnode.Until(f.t, testnode.Patience, "the doctor's finding", func() error {
+		report := testnode.Weir(f.t, "", "doctor", "--quick", "-b", f.node.Addr).Stdout
+		words = strings.Join(strings.Fields(report), " ")
+		isLacking := slices.ContainsFunc(wants, func(want string) bool { return !strings.Contains(words, want) })
+		if isLacking || strings.Contains(words, "failover") {
+			return errors.New(report)
+		}
+		return nil
+	})
+	return words
 }
