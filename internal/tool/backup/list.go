@@ -47,7 +47,7 @@ func List(ctx context.Context, e *cli.Env, o ReadOptions) error {
 			describeState(l.Summary))
 	}
 	if len(listed) == 0 {
-		s.Reportf("%s has no point.", r)
+		s.Reportf("%s has no point. If it should, give the URL that weir backup had as --to.", r)
 		return s.PrintData(table)
 	}
 	return s.Print(table)
