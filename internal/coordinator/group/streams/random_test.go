@@ -151,6 +151,20 @@ func (w *world) beat(c *thread) {
 	}
 }
 
+// carryOut lets a thread start what it was told. A task that it had not started counts as released at once, so a lost
+// response can have taken it back. The protocol cannot prevent that start, and the next heartbeat must end it.
+func (w *world) carryOut(c *thread) {
+	c.runs = c.told
+	m := w.group.member(c.id)
+	if m == nil || c.runs.within(newTasks(slices.Concat(m.assigned, m.revoking))) {
+		return
+	}
+	if code := w.send(c).ErrorCode; code != kerr.FencedMemberEpoch.Code {
+		w.Fatalf("%s runs tasks that it has lost, and its heartbeat returns the code %d", c.id, code)
+	}
+	c.reset()
+}
+
 // restart stops a static thread and gives it another member id and process. It has yet to join.
 func (w *world) restart(c *thread, id, process string) {
 	s := w.step()
@@ -279,7 +293,7 @@ func TestRandomHistories(t *testing.T) {
 				case n < 30:
 					w.pass(time.Duration(r.IntN(4000)) * time.Millisecond)
 				case n < 55:
-					c.runs = c.told
+					w.carryOut(c)
 				default:
 					w.beat(c)
 				}
