@@ -55,6 +55,7 @@ func TestGaps(t *testing.T) {
 			} else {
 				m.add(t, gauge.Spec{Library: gauge.FranzGo, Role: gauge.Producer, Options: []kgo.Opt{kgo.MetadataMinAge(250 * time.Millisecond)}})
 			}
+			m.lookAll(t) // the producers begin here, so their first metadata has aged by the first fault
 			pauses := []time.Duration{0}
 			if measuring() {
 				pauses = []time.Duration{12 * time.Second, 6 * time.Second}
