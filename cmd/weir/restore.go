@@ -58,7 +58,7 @@ func restoreCommand() *cobra.Command {
 		Example: restoreExamples,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return fmt.Errorf("unexpected argument %q: name topics with --topic, and a server.properties with -c", args[0])
+				return fmt.Errorf("unexpected argument %q: topics need --topic, and a properties file -c", args[0])
 			}
 			if cmd.Flags().Changed("from") && os.Getenv("GOGC") == "" {
 				debug.SetGCPercent(20) // most of the heap is buffers, which are cheap to collect

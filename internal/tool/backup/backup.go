@@ -269,7 +269,8 @@ func (s *session) expire(ctx context.Context, newest *backup.Point) error {
 		s.Printf("Deleted %s and %s.\n", short.Count(expiry.Points, "old point"), cli.Size(expiry.Bytes))
 	}
 	if len(expiry.Topics) > 0 {
-		s.Printf("The last copies of deleted topics with these names have expired: %s.\n", strings.Join(expiry.Topics, ", "))
+		s.Printf("The last copies of deleted topics with these names have expired: %s.\n",
+			strings.Join(expiry.Topics, ", "))
 	}
 	for _, number := range expiry.Held {
 		s.Errorf("Point %d does not expire, because the cluster lost most of its records after it. "+

@@ -111,8 +111,9 @@ func (s *session) checkUntrimmed(ctx context.Context) error {
 	if len(trimmed) == 0 {
 		return nil
 	}
-	return withHint(fmt.Errorf("restored records have since been deleted from %s, and a restore never overwrites a topic",
-		cli.Some(trimmed)), "restore it under another name with --topic NAME --as NEW, or delete the topic first")
+	err = fmt.Errorf("restored records have since been deleted from %s, and a restore never overwrites a topic",
+		cli.Some(trimmed))
+	return withHint(err, "restore it under another name with --topic NAME --as NEW, or delete the topic first")
 }
 
 func (s *session) planTargets(ctx context.Context) error {

@@ -11,6 +11,7 @@ func CheckEmptied(p *backup.Point, c Choice) error {
 		return nil
 	}
 	return cli.Failf("the topics with most of the cluster's records disappeared after point %d; "+
-		"give --point %[1]d to restore them, which gives up all later records, or --point %d for the newest state (%s), "+
-		"which has them if they were restored since", p.EmptiedAfter, p.Number, cli.Size(p.Bytes))
+		"give --point %[1]d to restore them, which gives up all later records, "+
+		"or --point %d for the newest state (%s), which has them if they were restored since",
+		p.EmptiedAfter, p.Number, cli.Size(p.Bytes))
 }
