@@ -40,11 +40,12 @@ This is what applications with default client settings see when a machine dies, 
 
 A killed process closes its connections, so clients with default settings notice at once.
 The faults are 6 or 12 s apart. franz-go requests metadata at most every 5 s, which can add that much.
+Apache Kafka's three JVMs share two cores with the clients, which can lengthen its pauses.
 %s
 ## Short timeouts
 
 For a dead machine, [short timeouts](../use/clients.md#fail-over-quickly) can replace the proxy.
-The franz-go producer [sometimes waits longer](client-libraries.md#known-client-faults).
+franz-go [sometimes waits longer](client-libraries.md#known-client-faults).
 %s
 ## Losing a site
 
