@@ -11,7 +11,7 @@ func CheckEmptied(p *backup.Point, c Choice) error {
 		return nil
 	}
 	return cli.Failf("the topics with most of the cluster's records disappeared after point %d; "+
-		"give --point %[1]d to restore them, which gives up all later records, "+
-		"or --point %d for the newest state (%s), which has them if they were restored since",
+		"give --point %[1]d to restore them, or --point %d for the newest state (%s); "+
+		"choose the newest if they were restored since, because the older point lacks all later records",
 		p.EmptiedAfter, p.Number, cli.Size(p.Bytes))
 }
