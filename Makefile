@@ -39,7 +39,7 @@ TAGS  := interop,mutations
 .NOTPARALLEL:
 
 build: ## build the static binary bin/weir
-	@test -e $(BIN) || echo 'Compiling Weir. The first build takes about two minutes on two cores.' >&2
+	@test -e $(BIN) || echo 'Compiling Weir. The first build takes two to four minutes on two cores.' >&2
 	$(GO) build -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/weir
 
 help:
