@@ -1,6 +1,7 @@
 package api
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -170,7 +171,12 @@ func TestShareLocksDoNotRunWhileAnotherPartitionIsConfirmed(t *testing.T) {
 		r.append(0)
 		req := a.request(2, 1)
 		req.MinBytes = int32(2 * len(records1()))
-		r.expect(r.send(req).(*kmsg.ShareFetchResponse), "p0 1-1x1 [1] p1 0-0x1 [0]")
+		res := r.send(req).(*kmsg.ShareFetchResponse)
+		// Both partitions wait for the store, so either can come first.
+		slices.SortFunc(res.Topics[0].Partitions, func(x, y kmsg.ShareFetchResponseTopicPartition) int {
+			return int(x.Partition - y.Partition)
+		})
+		r.expect(res, "p0 1-1x1 [1] p1 0-0x1 [0]")
 		time.Sleep(28 * time.Second)
 		r.expect(b.fetch(2, 0, 1), "")
 	})
