@@ -46,6 +46,9 @@ type Bench struct {
 	floor  *floor  // only on floorSide, which has no System
 	bucket *bucket // only with tiered storage
 
+	// groupTest takes the missed promises, so that they fail the run while the workload keeps its figures.
+	groupTest *testing.T
+
 	workload string
 	result   *result // nil while warming up
 	// smallRequests makes a round of the warm-up send many small requests. A JVM compiles code only after thousands of calls.
@@ -118,7 +121,7 @@ func (r *runner) runGroup(t *testing.T, g group, rest *[]workload) {
 	defer failOnPanic(t)
 	var all []*Bench
 	for _, s := range g.sides() {
-		b := &Bench{T: t, options: r.options, side: s, binary: r.binaries[s], workload: g.name}
+		b := &Bench{T: t, groupTest: t, options: r.options, side: s, binary: r.binaries[s], workload: g.name}
 		if g.start != nil {
 			g.start(b)
 			b.progress("started: pids %v, %v", b.pids(), b.System.Bootstrap())
@@ -142,7 +145,13 @@ func (r *runner) runGroup(t *testing.T, g group, rest *[]workload) {
 			step("warm-up", func(*testing.T) { all[1].warmUpGroup(g.workloads[i:], g.warmLimit) })
 			cold = false
 		}
-		if !step(w.name, func(t *testing.T) { r.save(t, r.measure(t, w, all, g.start == nil)) }) {
+		passed := step(w.name, func(t *testing.T) {
+			res := r.measure(t, w, all, g.start == nil)
+			if !t.Failed() {
+				r.save(t, res)
+			}
+		})
+		if !passed {
 			logf("%s failed; ONLY=%[1]s repeats it", w.name)
 			return
 		}
@@ -199,15 +208,13 @@ func (b *Bench) prepare(w workload, ownNodes bool) func() {
 	}
 	return func() {
 		parent := b.T
-		finished := false // a round that only misses a promise still has its figures
-		parent.Run(string(b.side), func(t *testing.T) {
+		ok := parent.Run(string(b.side), func(t *testing.T) {
 			defer failOnPanic(t)
 			b.T = t
 			w.prepare(b)()
-			finished = true
 		})
 		b.T, b.System = parent, nil
-		if !finished {
+		if !ok {
 			parent.FailNow()
 		}
 	}

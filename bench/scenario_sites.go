@@ -185,6 +185,6 @@ func (b *Bench) putPauses(name string, pauses []time.Duration, limit time.Durati
 		b.put(figure{Name: name, Unit: "s"}, d.Seconds())
 	}
 	if len(pauses) > 0 { // otherwise the layout's test has failed
-		testnode.CheckDuration(b.T, name, slices.Max(pauses), limit)
+		testnode.CheckDuration(b.groupTest, name, slices.Max(pauses), limit)
 	}
 }
