@@ -212,9 +212,9 @@ func configure(ctx context.Context, s *short.Session, broker int32, edits []shor
 				current[i].Value = nil // other brokers may have another value, so a change counts as a risk
 			}
 		}
-	}
-	for _, key := range policy.RuleKeys() { // so that a mistyped one gets a suggestion
-		current = append(current, short.Setting{Name: key})
+		for _, key := range policy.RuleKeys() { // so that a mistyped one gets a suggestion
+			current = append(current, short.Setting{Name: key})
+		}
 	}
 	for _, edit := range edits { // brokers do not list every key until it is set
 		if _, known := config.Lookup(config.ScopeBroker, edit.Key); known || strings.HasPrefix(edit.Key, "listener.name.") {
