@@ -20,6 +20,8 @@ import (
 
 type target = backupcli.Topic
 
+const anotherCopyHint = "restore a topic under another name with --topic NAME --as NEW"
+
 // findCopy returns the cluster's topic if a restore of this point has created it for the target.
 func (s *session) findCopy(t target) *survey.Topic {
 	found := s.view.Topic(t.Name)
@@ -113,7 +115,8 @@ func (s *session) checkUntrimmed(ctx context.Context) error {
 	}
 	err = fmt.Errorf("restored records have since been deleted from %s, and a restore never overwrites a topic",
 		cli.Some(trimmed))
-	return withHint(err, "restore it under another name with --topic NAME --as NEW, or delete the topic first")
+	return withHint(err, "if retention or an application was meant to delete them, nothing is wrong; otherwise "+
+		anotherCopyHint)
 }
 
 func (s *session) planTargets(ctx context.Context) error {
@@ -196,7 +199,7 @@ func (s *session) checkNames() error {
 	}
 	if len(taken) > 0 {
 		return withHint(fmt.Errorf("a restore never overwrites a topic, and the cluster has %s", cli.Some(taken)),
-			"restore it under another name with --topic NAME --as NEW, or leave it out with --exclude; "+
+			anotherCopyHint+", or leave it out with --exclude; "+
 				"if a client has created it again, stop that client and delete the topic first")
 	}
 	for _, name := range s.listPartial() {

@@ -52,8 +52,8 @@ func (s *session) choosePoint(ctx context.Context) (err error) {
 		return s.resumePoint(ctx, link.SourceClusterID)
 	}
 	if choice == (backupcli.Choice{}) {
-		choice.Number, err = s.findRestoredPoint(ctx)
-		if err != nil {
+		s.point, err = s.findRestoredPoint(ctx)
+		if s.point != nil || err != nil {
 			return err
 		}
 	}
@@ -124,9 +124,9 @@ func isFixedTime(text string) bool {
 	return firstErr == nil && secondErr == nil && first.Equal(second)
 }
 
-// findRestoredPoint returns the newest point from which the command's topics were restored. It returns 0 if one of them
-// was not, or if that point has expired or belongs to another backup.
-func (s *session) findRestoredPoint(ctx context.Context) (int64, error) {
+// findRestoredPoint returns the newest point from which the command's topics were restored. It returns nil if one of
+// them was not, or if this backup does not have that point.
+func (s *session) findRestoredPoint(ctx context.Context) (*backup.Point, error) {
 	var sources []string
 	for _, t := range s.view.Topics {
 		if t.Mirror == nil || parseSource(t.Mirror.SourceClusterID) == 0 {
@@ -138,17 +138,22 @@ func (s *session) findRestoredPoint(ctx context.Context) (int64, error) {
 		}
 	}
 	if len(sources) == 0 || len(sources) < len(s.o.Topics) {
-		return 0, nil
+		return nil, nil
 	}
 	newest := slices.MaxFunc(sources, func(a, b string) int { return cmp.Compare(parseSource(a), parseSource(b)) })
-	p, err := s.repository.ReadPoint(ctx, parseSource(newest))
-	if backup.AsDamage(err) != nil {
-		return 0, nil
+	number := parseSource(newest)
+	p, err := s.repository.ReadPoint(ctx, number)
+	damage := backup.AsDamage(err)
+	switch {
+	case damage != nil && damage.Missing:
+		return nil, nil
+	case err != nil:
+		return nil, withHint(fmt.Errorf("an earlier restore used point %d, which cannot be read: %w", number, err),
+			anotherCopyHint)
+	case nameSource(p.Summary) != newest || !hasTopics(p, s.o.Topics):
+		return nil, nil
 	}
-	if err != nil || nameSource(p.Summary) != newest {
-		return 0, err
-	}
-	return p.Number, nil
+	return p, nil
 }
 
 func findTopic(p *backup.Point, nameOrID string) *backup.Topic {

@@ -3,6 +3,7 @@ package restore
 import (
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -92,6 +93,15 @@ func testLiveRepeating(t *testing.T, f *liveFixture) {
 	other.restore(1, "--topic again --execute", "never overwrites")
 	other.restore(0, "--topic again --as again2 --execute")
 	f.restore(1, "--topic again --as again2 --execute", "never overwrites")
+
+	// A damaged point is not taken for an expired one, and does not block other copies.
+	f.commit(backup.Point{Topics: []backup.Topic{again}})
+	first := f.dir + "/points/0000000001"
+	check(t, os.Truncate(first+".point", 10), os.Truncate(first+".spare", 10))
+	f.restore(1, "--topic again --execute", "point 1, which cannot be read")
+	f.restore(0, "--topic again --as again3")
+	check(t, os.Remove(first+".point"), os.Remove(first+".spare"))
+	f.restore(1, "--topic again --execute", "never overwrites")
 }
 
 func testLiveGroups(t *testing.T, f *liveFixture) {
@@ -160,7 +170,10 @@ func testLiveDamage(t *testing.T, f *liveFixture) {
 	if !errors.Is(err, kerr.PolicyViolation) {
 		t.Fatalf("a write to the partial topic: %v", err)
 	}
-	f.awaitDoctor("is unfinished", "take no writes: torn", "run it again")
+	report := f.awaitDoctor("is unfinished", "take no writes: torn", "run it again")
+	if strings.Contains(report, "failover") {
+		t.Errorf("the doctor gives advice for mirrors: %s", report)
+	}
 	f.addRecords(torn, 0, 3)
 	f.commit(backup.Point{Topics: []backup.Topic{torn}})
 	f.restore(1, "--topic torn --point 2 --execute", "point 1 is unfinished")

@@ -187,14 +187,14 @@ func groupAt(id, topic string, offset int64) backup.Group {
 	return backup.Group{ID: id, Offsets: []backup.Offset{{Topic: topic, Offset: offset, Metadata: "old"}}}
 }
 
-// awaitDoctor waits for a report that has all the texts, and no advice for mirrors.
+// awaitDoctor waits for a report that has all the texts.
 func (f *liveFixture) awaitDoctor(wants ...string) (words string) {
 	f.t.Helper()
 	testnode.Until(f.t, testnode.Patience, "the doctor's finding", func() error {
 		report := testnode.Weir(f.t, "", "doctor", "--quick", "-b", f.node.Addr).Stdout
 		words = strings.Join(strings.Fields(report), " ")
 		isLacking := slices.ContainsFunc(wants, func(want string) bool { return !strings.Contains(words, want) })
-		if isLacking || strings.Contains(words, "failover") {
+		if isLacking {
 			return errors.New(report)
 		}
 		return nil
