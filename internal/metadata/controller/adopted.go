@@ -1,12 +1,15 @@
 package controller
 
 import (
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/meaning"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/racks"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 )
@@ -40,6 +43,34 @@ func (c *Core) stopAwaiting(img *image.Image, broker int32, recs []records.Versi
 // awaiting returns the partitions that would wait for a broker even if it were not registered.
 func awaiting(img *image.Image, broker int32) []image.PartitionID {
 	return matching(img.PartitionsOn(broker), func(p *image.Partition) bool { return awaitsArrival(img, p, broker) })
+}
+
+// dropAbsent returns the records that keep writes from waiting for brokers that have not started. Those have no
+// session that could end, so they get as long as one lasts, from the start of a broker that shares their ISR.
+// It runs at that broker's heartbeat, because a dead one must not become the only member.
+func (c *Core) dropAbsent(img *image.Image, broker int32, nowMs int64) []records.Versioned {
+	ses := c.soft.brokers[broker]
+	if ses.absentDueMs == 0 || nowMs < ses.absentDueMs || !isAdopted(img) {
+		return nil
+	}
+	ses.absentDueMs = 0
+	rule := racks.Of(img)
+	var recs []records.Versioned
+	for id, p := range img.PartitionsOn(broker) {
+		present := slices.DeleteFunc(list(p.ISR), func(member int32) bool { return !active(img, member) })
+		if isLeaderless(p) || len(present) == len(p.ISR) || !slices.Contains(present, broker) {
+			continue
+		}
+		topic, _ := img.TopicByID(id.Topic)
+		if len(present) < c.minISR(img, topic) || !rule.Accepts(present) {
+			continue // writes would still fail, and the partition would lose possible leaders
+		}
+		record, changed := c.change(img, topic, id.Partition, p, isrAltered{present, p.Recovering})
+		if changed {
+			recs = append(recs, record)
+		}
+	}
+	return recs
 }
 
 // refuseOriginOps keeps what decides whether a cluster may change the store of tiered storage.

@@ -50,6 +50,54 @@ func TestAnyInSyncReplicaLeadsAnAdoptedPartition(t *testing.T) {
 	e.expect(0, 2)
 }
 
+// expectISR lets time pass, and checks the ISR after the next heartbeat of some brokers.
+func (e *recoveryEnv) expectISR(ms int64, brokers string, want ...int32) {
+	e.t.Helper()
+	e.nowMs += ms
+	e.do("heartbeat brokers=" + brokers)
+	topic, _ := e.img.Topic("t")
+	p, _ := topic.Partition(0)
+	if !slices.Equal(p.ISR, want) {
+		e.t.Fatalf("want the ISR %v, have %+v", want, p)
+	}
+}
+
+func TestBrokersThatHaveNotStartedGetOneSession(t *testing.T) {
+	for _, event := range []string{"register 1 prev=0", "failover"} {
+		e := newAdoptedEnv(t, 1, 2, 3)
+		e.arrive(2)
+		e.do(event)
+		e.expectISR(e.core.o.SessionTimeoutMs-1, "2", 1, 2, 3)
+		e.expectISR(1, "2", 2)
+	}
+}
+
+func TestStaggeredStartKeepsAnAdoptedISR(t *testing.T) {
+	e := newAdoptedEnv(t, 1, 2, 3)
+	e.arrive(2)
+	e.expectISR(e.core.o.SessionTimeoutMs-1, "2", 1, 2, 3)
+	e.arrive(1, 3)
+	e.expectISR(longMs, "(1,2,3)", 1, 2, 3)
+}
+
+func TestAdoptedISRShrinksOnlyToTakeWrites(t *testing.T) {
+	e := newAdoptedEnv(t, 1, 2, 3)
+	e.do("alter topic name=t\nset min.insync.replicas=2")
+	e.arrive(2)
+	e.expectISR(longMs, "2", 1, 2, 3)
+	e.arrive(1)
+	e.expectISR(e.core.o.SessionTimeoutMs, "(1,2)", 1, 2)
+}
+
+func TestAdoptedISROutlivesItsFirstLeader(t *testing.T) {
+	e := newAdoptedEnv(t, 2, 3)
+	e.arrive(1, 2)
+	e.expectISR(e.core.o.SessionTimeoutMs, "1", 2, 3)
+	e.do("dead brokers=2")
+	e.arrive(3)
+	e.expect(0, 3)
+}
+
 func TestAdoptedReplicaThatCrashedIsCompared(t *testing.T) {
 	e := newAdoptedEnv(t, 3)
 	e.holds(1, 0, 100)

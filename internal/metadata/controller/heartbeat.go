@@ -100,6 +100,9 @@ func (c *Core) Heartbeat(s Step, req *kmsg.BrokerHeartbeatRequest) Result {
 		ses.contactMs, ses.shutdownMark = noContact, noMark
 	case rule.change == unfencing:
 		c.returned(ses, s.NowMs)
+		ses.absentDueMs = s.NowMs + c.o.SessionTimeoutMs
+	case rule.to == unfenced && len(res.Records) == 0:
+		res.Records = c.dropAbsent(img, b.ID, s.NowMs)
 	}
 
 	if req.Version >= 2 && img.Features().CordonedDirs() {

@@ -12,6 +12,7 @@ type session struct {
 	barred         bool // alive, but its heartbeats cannot unfence it
 	presence       presence
 	unfencedMs     int64 // when it was last unfenced by this controller
+	absentDueMs    int64 // when its ISRs stop waiting for brokers that have not started; 0: done
 	reachableMs    int64 // when clients can know its address; 0 if it registered with an earlier controller
 	returnDueMs    int64 // when it gets its preferred leaderships back; 0: not waiting
 	returnWaitMs   int64 // the wait, doubled while the broker keeps dying
@@ -32,6 +33,7 @@ func (c *Core) register(id int32, epoch int64, fenced bool, nowMs int64) {
 	n := &session{epoch: epoch, contactMs: noContact, reportedOffset: -1, shutdownMark: noMark, fenced: fenced}
 	if !fenced {
 		n.contactMs = nowMs
+		n.absentDueMs = nowMs + c.o.SessionTimeoutMs
 	}
 	c.soft.brokers[id] = n
 }

@@ -91,17 +91,20 @@ func checkBackupMetrics(t *testing.T, address string) {
 	}
 }
 
-// The restored ISRs name a broker that has not started, which the doctor must not take for a misconfigured one.
-func TestDoctorAfterRebuildWithoutOneNode(t *testing.T) {
+// The restored ISRs name a broker that has not started. Writes must not wait for it to lag.
+func TestRebuildWithoutOneNode(t *testing.T) {
 	t.Parallel()
 	c := testnode.NewCluster(t, testnode.ClusterOptions{
 		Members: []testnode.Member{{}, {Roles: testnode.BrokerOnly}}, Props: liveProps(),
 	})
 	f := newLiveFixture(t, c.Node(1))
-	f.commit(backup.Point{Topics: []backup.Topic{f.newTopic("orders", 0)}})
+	orders := f.newTopic("orders", 0)
+	f.addRecords(orders, 0, 0)
+	f.commit(backup.Point{Topics: []backup.Topic{orders}})
 	restore(t, f.node, 0, "", "--from", f.dir, "--point", "1", "--brokers", "1,2", "--execute")
+	f.node.SetProp(t, "replica.lag.time.max.ms", "3600000")
 	f.node.Start(t)
-	f.run(0, "get-offsets --topic orders", "orders:0:0") // it has a leader
+	f.expectRecords("orders", 1, "0@0")
 	if report := f.awaitDoctor("broker 2 is down"); strings.Contains(report, "lacks the listener") {
 		t.Error(report)
 	}
