@@ -114,6 +114,9 @@ func (r *Repository) get(ctx context.Context, key string, length int, buf []byte
 	if errors.Is(err, store.ErrNotFound) {
 		return nil, &Damage{Key: key, Missing: true}
 	}
+	if AsDamage(err) != nil { // the damage of another object, which has ended ctx
+		return nil, context.Canceled
+	}
 	return data, err
 }
 

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"slices"
@@ -56,5 +57,16 @@ func TestStalledReaderIsBoundedAndStopsNoOther(t *testing.T) {
 	stalled.Close()
 	if len(r.spare) != MaxReadAhead {
 		t.Errorf("%d buffers were returned", len(r.spare))
+	}
+}
+
+func TestDamageThatCancelsAReaderIsNotItsGap(t *testing.T) {
+	r := newRig(t)
+	topic := &r.commit("t", ".").Topics[0]
+	ctx, cancel := context.WithCancelCause(t.Context())
+	cancel(&Damage{Key: "another partition's chunk", Missing: true})
+	piece, err := r.NewReader(topic, topic.Logs[0]).Next(ctx, new(Buffer))
+	if !errors.Is(err, context.Canceled) {
+		t.Errorf("got the gap %+v and the error %v", piece.Gap, err)
 	}
 }
