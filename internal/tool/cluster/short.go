@@ -174,7 +174,11 @@ func Set(ctx context.Context, s *short.Session, broker int32, args []string) err
 	if err != nil {
 		return err
 	}
+	rules := policy.RuleKeys()
 	for _, edit := range edits {
+		if strings.HasPrefix(edit.Key, policy.RulePrefix) && !slices.Contains(rules, edit.Key) {
+			return short.NotFound("rule", edit.Key, rules, "the rules are "+strings.Join(rules, ", "))
+		}
 		hintAtFileKey(s, edit)
 	}
 	return configure(ctx, s, broker, edits)
@@ -211,9 +215,6 @@ func configure(ctx context.Context, s *short.Session, broker int32, edits []shor
 			if setting.Source == kmsg.ConfigSourceDynamicBrokerConfig || setting.Source == kmsg.ConfigSourceStaticBrokerConfig {
 				current[i].Value = nil // other brokers may have another value, so a change counts as a risk
 			}
-		}
-		for _, key := range policy.RuleKeys() { // so that a mistyped one gets a suggestion
-			current = append(current, short.Setting{Name: key})
 		}
 	}
 	for _, edit := range edits { // brokers do not list every key until it is set

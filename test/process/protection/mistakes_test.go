@@ -121,6 +121,7 @@ func TestRulesThatDefaultsBreak(t *testing.T) {
 	expect(t, n, "topic create shop.a", 0, "")
 	const set = "cluster set --dry-run weir.topic.rule."
 	expect(t, n, set+"min.partition=50", 1, "weir.topic.rule.min.partitions")
+	expect(t, n, set+"min.replication.factor=3 --broker 1", 1, "weir.topic.rule.min.replicas")
 	expect(t, n, set+"min.partitions=50", 0, "change num.partitions")
 	expect(t, n, set+"min.replicas=3", 0, "change default.replication.factor")
 	expect(t, n, set+"min.insync.replicas=2", 0, "change min.insync.replicas")
