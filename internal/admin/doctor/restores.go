@@ -15,7 +15,7 @@ import (
 
 // readRestores reads the group in which restores keep the limits of their topics.
 func (r *reader) readRestores(ctx context.Context, listed []group.Listed) error {
-	if !slices.ContainsFunc(listed, isRestoreGroup) {
+	if !slices.ContainsFunc(listed, group.Listed.IsRestoreGroup) {
 		return nil
 	}
 	commits, err := group.Committed(ctx, r.Client, meaning.RestoreGroup)
@@ -30,9 +30,6 @@ func (r *reader) readRestores(ctx context.Context, listed []group.Listed) error 
 	}
 	return nil
 }
-
-// isRestoreGroup reports whether a group only keeps the limits. It reads nothing, so it cannot fall behind.
-func isRestoreGroup(g group.Listed) bool { return g.ID == meaning.RestoreGroup }
 
 // unfinishedRestores reports the restored topics that still have no limit.
 func unfinishedRestores(c *Cluster) []Finding {

@@ -70,6 +70,11 @@ func (s *session) restore(ctx context.Context) (err error) {
 	if err := s.checkNames(); err != nil {
 		return err
 	}
+	if s.view.State.Link(s.link) == nil { // an unfinished restore must be able to end
+		if err := s.checkUntrimmed(ctx); err != nil {
+			return err
+		}
+	}
 	if err := s.preview(ctx); err != nil {
 		return err
 	}
@@ -85,7 +90,7 @@ func (s *session) restore(ctx context.Context) (err error) {
 
 // repeat gives groups the positions that an earlier run could not set.
 func (s *session) repeat(ctx context.Context) error {
-	s.Printf("These topics were restored from point %d before, so no records are copied. "+
+	s.Printf("These topics were restored from point %d before, so no records are copied, and any gaps remain. "+
 		"For another copy or point, give --as a new name.\n", s.point.Number)
 	if !s.o.Execute {
 		s.Println("This is a preview. With --execute, groups get the positions that they lack.")
@@ -96,13 +101,19 @@ func (s *session) repeat(ctx context.Context) error {
 	return s.checkUntrimmed(ctx)
 }
 
-// checkUntrimmed keeps a repeated command from succeeding although the records that it should bring back are gone.
+// checkUntrimmed keeps a command from counting an earlier copy as restored although its records are gone.
 func (s *session) checkUntrimmed(ctx context.Context) error {
 	restored := group.Offsets{}
 	for _, t := range s.plan.Topics {
+		if s.findCopy(t) == nil {
+			continue
+		}
 		for _, l := range t.Source.Logs {
 			restored[client.Partition{Topic: t.Name, Partition: l.Partition}] = l.Start
 		}
+	}
+	if len(restored) == 0 {
+		return nil
 	}
 	partitions := group.Sorted(restored)
 	starts, err := group.Known(ctx, s.client, partitions, group.Earliest)
@@ -115,8 +126,7 @@ func (s *session) checkUntrimmed(ctx context.Context) error {
 	}
 	err = fmt.Errorf("restored records have since been deleted from %s, and a restore never overwrites a topic",
 		cli.Some(trimmed))
-	return withHint(err, "if retention or an application was meant to delete them, nothing is wrong; otherwise "+
-		anotherCopyHint)
+	return withHint(err, "if they were meant to go, as with retention, leave that topic out; otherwise "+anotherCopyHint)
 }
 
 func (s *session) planTargets(ctx context.Context) error {
@@ -194,6 +204,11 @@ func (s *session) checkNames() error {
 		if !found.Mirror.Writable() && parseSource(found.Mirror.SourceClusterID) > 0 {
 			return cli.Failf("topic %s belongs to an unfinished restore with another --topic or --as; "+
 				"repeat that command, or delete the topic and the mirror link %s", t.Name, found.Mirror.Link)
+		}
+		if found.Mirror != nil && parseSource(found.Mirror.SourceClusterID) > 0 {
+			// That point may have expired, so do not suggest deleting what could be the last copy.
+			return withHint(fmt.Errorf("a restore never overwrites a topic, and %s is from an earlier restore", t.Name),
+				anotherCopyHint)
 		}
 		taken = append(taken, t.Name)
 	}

@@ -175,7 +175,7 @@ func (s *session) previewRetentions(ctx context.Context, changes []retention) er
 	if err != nil {
 		return fmt.Errorf("it is not known which groups would lose records: %w", err)
 	}
-	for _, g := range slices.DeleteFunc(readers, func(g *group.Status) bool { return g.ID == backupcli.HoldGroup }) {
+	for _, g := range readers {
 		s.warnOfLoss(g, kept)
 	}
 	return nil

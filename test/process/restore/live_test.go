@@ -80,11 +80,16 @@ func testLiveOffsets(t *testing.T, f *liveFixture) {
 func testLiveRepeating(t *testing.T, f *liveFixture) {
 	again := f.newTopic("again", 0)
 	f.addRecords(again, 0, 0, 1)
-	f.commit(backup.Point{Topics: []backup.Topic{again}})
+	f.commit(backup.Point{Topics: []backup.Topic{again, f.newTopic("beside", 0)}})
 	f.restore(0, "--topic again --execute")
+	f.restore(0, "--topic again --topic beside")
 	f.restore(0, "--topic again --execute", "restored from point 1 before")
-	f.run(0, "topic empty again --yes")
+	if text := f.run(0, "topic empty again --yes"); strings.Contains(text, "weir-restore") {
+		t.Errorf("the group that keeps the limits is taken for a consumer: %s", text)
+	}
 	f.restore(1, "--topic again --execute", "since been deleted from again-0", "--as")
+	f.restore(1, "--topic again --topic beside --execute", "since been deleted from again-0")
+	f.restore(0, "--topic beside --execute")
 
 	// In another backup, that number means another point, or none.
 	other := newLiveFixture(t, f.node)
@@ -101,7 +106,7 @@ func testLiveRepeating(t *testing.T, f *liveFixture) {
 	f.restore(1, "--topic again --execute", "point 1, which cannot be read")
 	f.restore(0, "--topic again --as again3")
 	check(t, os.Remove(first+".point"), os.Remove(first+".spare"))
-	f.restore(1, "--topic again --execute", "never overwrites")
+	f.restore(1, "--topic again --execute", "never overwrites", "from an earlier restore")
 }
 
 func testLiveGroups(t *testing.T, f *liveFixture) {
