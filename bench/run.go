@@ -46,7 +46,7 @@ type Bench struct {
 	floor  *floor  // only on floorSide, which has no System
 	bucket *bucket // only with tiered storage
 
-	// groupTest takes the missed promises, so that they fail the run while the workload keeps its figures.
+	// groupTest fails when a promise is missed, so that the workload still saves its figures.
 	groupTest *testing.T
 
 	workload string

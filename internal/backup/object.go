@@ -114,7 +114,7 @@ func (r *Repository) get(ctx context.Context, key string, length int, buf []byte
 	if errors.Is(err, store.ErrNotFound) {
 		return nil, &Damage{Key: key, Missing: true}
 	}
-	if AsDamage(err) != nil { // the damage of another object, which has ended ctx
+	if AsDamage(err) != nil { // ctx was cancelled because another object is damaged
 		return nil, context.Canceled
 	}
 	return data, err

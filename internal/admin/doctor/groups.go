@@ -87,7 +87,7 @@ func (r *reader) surveyGroups(ctx context.Context) error {
 	defer cancel()
 	listed, listErr := group.ListAvailable(listCtx, r.Client)
 	listErr = errors.Join(listErr, r.readRestores(listCtx, listed))
-	listed = slices.DeleteFunc(listed, group.Listed.IsRestoreGroup)
+	listed = slices.DeleteFunc(listed, group.Listed.IsHoldGroup)
 	listed = slices.DeleteFunc(listed, func(g group.Listed) bool { return !g.Consumes() || g.State == "Dead" })
 	if len(listed) == 0 {
 		return listErr

@@ -15,7 +15,7 @@ import (
 
 // readRestores reads the group in which restores keep the limits of their topics.
 func (r *reader) readRestores(ctx context.Context, listed []group.Listed) error {
-	if !slices.ContainsFunc(listed, group.Listed.IsRestoreGroup) {
+	if !slices.ContainsFunc(listed, group.Listed.IsHoldGroup) {
 		return nil
 	}
 	commits, err := group.Committed(ctx, r.Client, meaning.RestoreGroup)

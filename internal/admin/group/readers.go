@@ -19,7 +19,7 @@ func Readers(ctx context.Context, c *client.Client, topics ...string) (readers [
 	listing, cancel := context.WithTimeout(ctx, readersTimeout)
 	defer cancel()
 	listed, err := ListAvailable(listing, c)
-	listed = slices.DeleteFunc(listed, Listed.IsRestoreGroup)
+	listed = slices.DeleteFunc(listed, Listed.IsHoldGroup)
 	all := survey{c: c, topics: topics}.read(ctx, listed, readersTimeout)
 	for _, l := range listed {
 		g := all[l.ID]
@@ -30,8 +30,8 @@ func Readers(ctx context.Context, c *client.Client, topics ...string) (readers [
 	return readers, err
 }
 
-// IsRestoreGroup reports whether a group only keeps the limits of restored topics. It reads nothing.
-func (l Listed) IsRestoreGroup() bool { return l.ID == meaning.RestoreGroup }
+// IsHoldGroup reports whether a group only keeps the limits of restored topics. It reads nothing.
+func (l Listed) IsHoldGroup() bool { return l.ID == meaning.RestoreGroup }
 
 // SplitIdle separates the groups without members from the others.
 func SplitIdle(groups []*Status) (idle, running []*Status) {

@@ -45,9 +45,8 @@ func awaiting(img *image.Image, broker int32) []image.PartitionID {
 	return matching(img.PartitionsOn(broker), func(p *image.Partition) bool { return awaitsArrival(img, p, broker) })
 }
 
-// dropAbsent returns the records that keep writes from waiting for brokers that have not started. Those have no
-// session that could end, so they get as long as one lasts, from the start of a broker that shares their ISR.
-// It runs at that broker's heartbeat, because a dead one must not become the only member.
+// dropAbsent returns the records that remove brokers which have not started from this broker's ISRs, one session
+// timeout after its start. It runs on a heartbeat, so that a dead broker never becomes the only member.
 func (c *Core) dropAbsent(img *image.Image, broker int32, nowMs int64) []records.Versioned {
 	ses := c.soft.brokers[broker]
 	if ses.absentDueMs == 0 || nowMs < ses.absentDueMs || !isAdopted(img) {

@@ -20,7 +20,10 @@ import (
 
 type target = backupcli.Topic
 
-const anotherCopyHint = "restore a topic under another name with --topic NAME --as NEW"
+const (
+	anotherCopyHint = "restore a topic under another name with --topic NAME --as NEW"
+	takenNameHint   = anotherCopyHint + ", or leave it out with --exclude"
+)
 
 // findCopy returns the cluster's topic if a restore of this point has created it for the target.
 func (s *session) findCopy(t target) *survey.Topic {
@@ -126,7 +129,8 @@ func (s *session) checkUntrimmed(ctx context.Context) error {
 	}
 	err = fmt.Errorf("restored records have since been deleted from %s, and a restore never overwrites a topic",
 		cli.Some(trimmed))
-	return withHint(err, "if they were meant to go, as with retention, leave that topic out; otherwise "+anotherCopyHint)
+	return withHint(err,
+		"if the deletion was intended, as with retention, leave that topic out; otherwise "+anotherCopyHint)
 }
 
 func (s *session) planTargets(ctx context.Context) error {
@@ -201,21 +205,20 @@ func (s *session) checkNames() error {
 		if found == nil || s.findCopy(t) != nil {
 			continue
 		}
-		if !found.Mirror.Writable() && parseSource(found.Mirror.SourceClusterID) > 0 {
+		if !found.Mirror.Writable() && isRestored(*found) {
 			return cli.Failf("topic %s belongs to an unfinished restore with another --topic or --as; "+
 				"repeat that command, or delete the topic and the mirror link %s", t.Name, found.Mirror.Link)
 		}
-		if found.Mirror != nil && parseSource(found.Mirror.SourceClusterID) > 0 {
+		if isRestored(*found) {
 			// That point may have expired, so do not suggest deleting what could be the last copy.
 			return withHint(fmt.Errorf("a restore never overwrites a topic, and %s is from an earlier restore", t.Name),
-				anotherCopyHint)
+				takenNameHint)
 		}
 		taken = append(taken, t.Name)
 	}
 	if len(taken) > 0 {
 		return withHint(fmt.Errorf("a restore never overwrites a topic, and the cluster has %s", cli.Some(taken)),
-			anotherCopyHint+", or leave it out with --exclude; "+
-				"if a client has created it again, stop that client and delete the topic first")
+			takenNameHint+"; if a client has created it again, stop that client and delete the topic first")
 	}
 	for _, name := range s.listPartial() {
 		if name != "" && !planned[name] {

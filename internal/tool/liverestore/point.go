@@ -15,6 +15,7 @@ import (
 	"weir/internal/base/meaning"
 	"weir/internal/cli"
 	"weir/internal/cli/amount"
+	"weir/internal/mirror/survey"
 	"weir/internal/tool/internal/backupcli"
 )
 
@@ -42,6 +43,11 @@ func parseSource(clusterID string) int64 {
 		return 0
 	}
 	return number
+}
+
+// isRestored reports whether a restore has created a topic.
+func isRestored(t survey.Topic) bool {
+	return t.Mirror != nil && parseSource(t.Mirror.SourceClusterID) > 0
 }
 
 // choosePoint prefers the flags, then the point of an earlier run, and then the newest that has the topics.
@@ -129,7 +135,7 @@ func isFixedTime(text string) bool {
 func (s *session) findRestoredPoint(ctx context.Context) (*backup.Point, error) {
 	var sources []string
 	for _, t := range s.view.Topics {
-		if t.Mirror == nil || parseSource(t.Mirror.SourceClusterID) == 0 {
+		if !isRestored(t) {
 			continue
 		}
 		isNamed := slices.ContainsFunc(s.o.Topics, func(name string) bool { return t.Name == cmp.Or(s.o.As, name) })
@@ -149,7 +155,7 @@ func (s *session) findRestoredPoint(ctx context.Context) (*backup.Point, error) 
 		return nil, nil
 	case err != nil:
 		return nil, withHint(fmt.Errorf("an earlier restore used point %d, which cannot be read: %w", number, err),
-			anotherCopyHint)
+			"choose another with --point, or "+anotherCopyHint)
 	case nameSource(p.Summary) != newest || !hasTopics(p, s.o.Topics):
 		return nil, nil
 	}
