@@ -1,8 +1,10 @@
 package dirs
 
 import (
+	"syscall"
 	"testing"
 
+	"weir/internal/base/vfs/errfs"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 )
@@ -37,6 +39,12 @@ func TestKillAfterADeletionIsNoLoss(t *testing.T) {
 		},
 		"a restart at a higher offset": func(n *node, l *storage.Log) {
 			noError(n.t, l.RestartAt(4))
+			n.append(l, "x", "y")
+		},
+		"a restart at a higher offset on a full disk": func(n *node, l *storage.Log) {
+			n.fs.Set(errfs.Rule{Op: errfs.Write, Path: "leader-epoch-checkpoint*", Err: syscall.ENOSPC})
+			noError(n.t, l.RestartAt(4))
+			n.fs.Set()
 			n.append(l, "x", "y")
 		},
 	} {
