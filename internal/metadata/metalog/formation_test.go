@@ -53,6 +53,9 @@ func TestEmptyVotersKeepWaitingForOneThatHadMetadata(t *testing.T) {
 		Last: kraft.Position{Offset: 4, Epoch: 1}, PreVote: true}, func(kraft.ResponseBody, []vfs.Region) {})
 	q.start(3) // never hears of it
 	q.run(3 * testFormationMs)
+	if got := q.nodes[2].formation.holders; !slices.Equal(got, []int32{1}) {
+		t.Errorf("it warned that it waits for %v, want voter 1", got)
+	}
 	q.start(1)
 	q.run(10_000)
 	q.wantEverywhere(want, "after its return")
@@ -79,6 +82,32 @@ func TestNewClusterWaitsOnlyForAnAbsentVoter(t *testing.T) {
 		}
 		if warned := q.nodes[1].formation.timedOut || q.nodes[2].formation.timedOut; warned != (len(ids) < 3) {
 			t.Errorf("voters %v warned of an empty cluster: %v", ids, warned)
+		}
+	}
+}
+
+// A voter that hears late of the first leader asks for pre-votes, which that leader refuses.
+func TestEmptyVoterThatFindsALeaderDoesNotWarn(t *testing.T) {
+	for seed := range uint64(5) {
+		q := newQuorum(t, seed)
+		late := q.nodes[3]
+		for late.core.State().Epoch == 0 {
+			q.run(1)
+		}
+		q.cut[3] = true
+		q.leader()
+		for late.core.Role() == kraft.Prospective {
+			q.run(1)
+		}
+		for late.core.Role() != kraft.Prospective {
+			q.run(1)
+		}
+		clear(q.cut)
+		for ms := 0; late.HighWatermark() <= 0; ms++ {
+			q.run(1)
+			if len(late.formation.holders) > 0 || ms > 10_000 {
+				t.Fatalf("seed %d: after %d ms it waits for %v", seed, ms, late.formation.holders)
+			}
 		}
 	}
 }
