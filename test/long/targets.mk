@@ -21,6 +21,8 @@ LANE_2 := kafka-diff $(filter-out $(TIMED),$(AS_ROOT:%=test-%)) release-interop 
 LANE_3 := release-sim release-sim-mirror fuzz race-faults
 IDLE   := nice -n 19
 
+LAST_RELEASE = $(shell sed -n 's/^const Last = "\(.*\)"/\1/p' test/harness/released/released.go)
+
 FUZZTIME ?= 10000x
 SIM := $(IDLE) $(GO) test -count=1 -vet=off -timeout 240m -v ./internal/sim
 override WEIR_SUITES := $(call absolute,$(WEIR_SUITES))
@@ -87,7 +89,7 @@ test-deploy: build
 
 # Tests in a network namespace build earlier releases, but cannot download their modules.
 release-modules:
-	@dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && for commit in 90783bea c8268af1; do \
+	@dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && for commit in 90783bea c8268af1 $(LAST_RELEASE); do \
 	  git archive $$commit go.mod go.sum | tar -x -C "$$dir" && $(GO) -C "$$dir" mod download || exit; done
 
 # Groups and transactions after power cuts of ext4 on loop devices; needs root and the git history.

@@ -3,6 +3,7 @@ package compat
 import (
 	"bufio"
 	"net/http"
+	"net/http/httptest"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -62,6 +63,20 @@ func (s *session) consoleRoutes() (f facts) {
 	f.addRoute(t, http.MethodGet, addr, "/sign-in")
 	f.addRoute(t, http.MethodPost, addr, "/sign-in")
 	f.addRoute(t, http.MethodPost, addr, "/sign-out")
+	if s.cluster.hasFormat5() {
+		f = append(f, s.singleSignOnRoutes()...)
+	}
+	return f
+}
+
+// singleSignOnRoutes needs no working provider: each route fails with its own status, and an unknown one redirects.
+func (s *session) singleSignOnRoutes() (f facts) {
+	provider := httptest.NewServer(http.NotFoundHandler())
+	defer provider.Close()
+	flags := []string{"--sign-in", "--oidc-issuer", provider.URL, "--oidc-client-id", "console"}
+	addr := s.startConsole(append(s.loginFlags(users[0]), flags...)...)
+	f.addRoute(s.t, http.MethodGet, addr, "/sign-in/oidc")
+	f.addRoute(s.t, http.MethodGet, addr, "/sign-in/callback")
 	return f
 }
 

@@ -32,7 +32,23 @@ var format4Features = []feature{
 	{"losses", release.writeLoss, map[string]use{"losses": release.addLoss}},
 }
 
+var format5Features = []feature{
+	{"backups", release.writeBackups, map[string]use{
+		"backup-rebuilt":   release.rebuildFromBackup,
+		"backup-restored":  release.restoreIntoRunningCluster,
+		"backup-continued": release.continueBackups,
+	}},
+	{"restores", release.writeUnfinishedRestores, map[string]use{
+		"restore-finished": release.finishRestores,
+		"restore-repeated": release.rebuildUnfinishedRestores,
+	}},
+	{"policies", release.writePolicies, map[string]use{"policies": release.enforcePolicies}},
+}
+
 func (r release) features() []feature {
+	if r.hasFormat5() {
+		return slices.Concat(format3Features, format4Features, format5Features)
+	}
 	if r.hasFormat4() {
 		return slices.Concat(format3Features, format4Features)
 	}

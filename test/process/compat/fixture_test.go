@@ -36,6 +36,9 @@ const (
 	registry    layout = "registry"
 	schemaForms layout = "schema-forms"
 	lostTail    layout = "lost-tail"
+	backedUp    layout = "backups"
+	restoring   layout = "restoring"
+	policies    layout = "policies"
 )
 
 func (r release) fixtures() (all []fixture) {
@@ -134,6 +137,9 @@ func (f fixture) newCluster(t *testing.T, binary string) *cluster {
 	}
 	if f.layout == tiered {
 		c.addBucket(t)
+	}
+	if f.layout == backedUp || f.layout == restoring {
+		c.addBackupDirs(t)
 	}
 	return c
 }

@@ -76,6 +76,10 @@ func (c *cluster) setWeirKeys(t *testing.T) {
 			"weir.registry.security.listener.name": "PLAINTEXT",
 		})
 	}
+	if c.hasFormat5() { // the fixture with policies has the rules for topics
+		props["weir.group.disconnect.timeout.ms"] = "60000"
+		props["weir.remote.storage.keep.objects"] = "true"
+	}
 	for key, value := range props {
 		n.SetProp(t, key, value)
 	}

@@ -17,6 +17,7 @@ const (
 	mirrorSourcePorts     = 21860
 	profilePorts          = 21862
 	format4ZooKeeperPorts = 21870 // and ten higher
+	format5ZooKeeperPorts = 21890 // likewise
 )
 
 // firstPort returns the range of a fixture with ZooKeeper-era files.
@@ -30,6 +31,9 @@ func (f fixture) firstPort() int {
 	}
 	if f.hasFormat4() {
 		port = format4ZooKeeperPorts
+	}
+	if f.hasFormat5() {
+		port = format5ZooKeeperPorts
 	}
 	if f.killed {
 		port += 10

@@ -24,6 +24,7 @@ var releases = []release{
 	{commit: "d75e5c74", format: 2},
 	{commit: "90783bea", format: 3},
 	{commit: "c8268af1", format: 4},
+	{commit: "7939d30f", format: 5},
 }
 
 // extended reports whether the release has format version 2: security, share and streams state, ZooKeeper-era clusters and
@@ -36,6 +37,9 @@ func (r release) hasFormat3() bool { return r.format >= 3 }
 
 // hasFormat4 reports whether the release stores schemas, losses, and leases in a bucket.
 func (r release) hasFormat4() bool { return r.format >= 4 }
+
+// hasFormat5 reports whether the release has backups, protections and rules for topics. Single sign-on came with them.
+func (r release) hasFormat5() bool { return r.format >= 5 }
 
 var generate = flag.String("generate", "", "rewrite the testdata of this release with its binary")
 
@@ -52,6 +56,12 @@ func TestMain(m *testing.M) {
 		os.Exit(2)
 	}
 	m.Run()
+}
+
+func TestOtherTestsUseTheLastRelease(t *testing.T) {
+	if last := releases[len(releases)-1].commit; released.Last != last {
+		t.Errorf("released.Last is %s, but the last release is %s", released.Last, last)
+	}
 }
 
 // source returns a directory with the release's files from git history: those below paths, or all.

@@ -3,6 +3,7 @@ package compat
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"testing"
 )
 
@@ -48,6 +49,13 @@ var storedForms = []schemaForm{
 	},
 }
 
+// acceptedForms leaves out the default that does not fit its type, if the release refuses that in a new schema.
+func (r release) acceptedForms() []schemaForm {
+	return slices.DeleteFunc(slices.Clone(storedForms), func(f schemaForm) bool {
+		return r.hasFormat5() && f.subject == "default"
+	})
+}
+
 // post sends the schema to its subject's path with a suffix.
 func (f schemaForm) post(s *session, suffix string) map[string]any {
 	return s.callRegistry(fmt.Sprintf(`POST /subjects/%s%s%s {"schemaType":%q,"schema":%q%s}`,
@@ -58,7 +66,7 @@ func (r release) writeSchemaForms(t *testing.T, binary string) {
 	c := fixture{release: r, layout: schemaForms}.newCluster(t, binary)
 	s := c.startWithRegistry(t)
 	var paths []string
-	for _, form := range storedForms {
+	for _, form := range r.acceptedForms() {
 		form.post(s, "/versions")
 		v := form.post(s, "")
 		paths = append(paths, fmt.Sprint("guids/", v["guid"]), fmt.Sprint("ids/", v["id"], "?subject=", form.subject))
@@ -74,7 +82,7 @@ func (r release) useSchemaForms(t *testing.T, binary string) (f facts) {
 	for _, path := range r.readLines(t, "schema-paths.txt") {
 		f.addLeaves(path+": ", s.callRegistry("GET /schemas/"+path))
 	}
-	for _, form := range storedForms {
+	for _, form := range r.acceptedForms() {
 		for _, suffix := range []string{"", "/versions", "-again/versions"} {
 			f.addf("POST %s%s: id %v", form.subject, suffix, form.post(s, suffix)["id"])
 		}

@@ -121,6 +121,10 @@ func (s *session) shareState() (f facts) {
 	for _, m := range g.Members {
 		f.addf("member %s %s epoch=%d topics=%v assigned=%v", shareGroup, m.MemberID, m.MemberEpoch, m.SubscribedTopicNames, m.Assignment.Sorted())
 	}
+	return append(f, s.shareOffsetState()...)
+}
+
+func (s *session) shareOffsetState() (f facts) {
 	req := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
 	req.Groups = []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: shareGroup}}
 	res, err := req.RequestWith(s.t.Context(), s.client)

@@ -47,22 +47,22 @@ func (c *cluster) addBucket(t *testing.T) {
 	}
 }
 
-func (c *cluster) writeKeyPair(t *testing.T) {
+func writeKeyPair(t *testing.T, privatePath, publicPath string) {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	check(t, err)
 	private, err := x509.MarshalPKCS8PrivateKey(key)
 	check(t, err)
 	public, err := x509.MarshalPKIXPublicKey(key.Public())
 	check(t, err)
-	check(t, os.WriteFile(c.broker.Prop(privateKeyFile), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), 0o600))
-	check(t, os.WriteFile(c.broker.Prop(publicKeyFile), pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: public}), 0o600))
+	check(t, os.WriteFile(privatePath, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), 0o600))
+	check(t, os.WriteFile(publicPath, pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: public}), 0o600))
 }
 
 // writeBucket leaves plain objects of one leader epoch, and compressed and encrypted ones of the next. Both have an aborted
 // and a committed transaction. Only the last segment is on the broker's disk.
 func (r release) writeBucket(t *testing.T, binary string) {
 	c := fixture{release: r, layout: tiered}.newCluster(t, binary)
-	c.writeKeyPair(t)
+	writeKeyPair(t, c.broker.Prop(privateKeyFile), c.broker.Prop(publicKeyFile))
 	for i, transformed := range []string{"false", "true"} {
 		c.broker.SetProp(t, "rsm.config.compression.enabled", transformed)
 		c.broker.SetProp(t, "rsm.config.encryption.enabled", transformed)

@@ -18,7 +18,6 @@ import (
 )
 
 const (
-	lastRelease  = "c8268af1"
 	timeout      = 3 * time.Minute
 	pollInterval = 500 * time.Millisecond
 	diskBytes    = 8 << 30 // the images are sparse
@@ -47,7 +46,7 @@ type machine struct {
 func newRig(t *testing.T, nodes int) *rig {
 	testnode.NeedsNamespaces(t)
 	applications := install(t)
-	oldBinary := released.Binary(t, lastRelease)
+	oldBinary := released.Binary(t, released.Last)
 	t.Parallel()
 	r := &rig{T: t, parent: t, dir: testnode.TempDir(t), programs: map[string]*program{}}
 	r.cluster = testnode.NewCluster(t, testnode.ClusterOptions{

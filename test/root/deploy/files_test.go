@@ -7,14 +7,12 @@ import (
 	"testing"
 
 	"weir/test/harness/guest"
+	"weir/test/harness/released"
 	"weir/test/harness/testnode"
 )
 
-const (
-	// version sorts after that of every release. testdata/common.sh has it too.
-	version     = "999.0.0"
-	lastRelease = "c8268af1"
-)
+// version sorts after that of every release. testdata/common.sh has it too.
+const version = "999.0.0"
 
 // files is the folder that a guest sees as /srv.
 type files struct {
@@ -52,11 +50,11 @@ func (f files) addDist(t *testing.T) {
 // addLastRelease adds released.deb, which that release's own packaging builds.
 func (f files) addLastRelease(t *testing.T) {
 	t.Helper()
-	dir := guest.Cached(t, "deb-"+lastRelease, func(dir string) {
+	dir := guest.Cached(t, "deb-"+released.Last, func(dir string) {
 		guest.RunOnHost(t, t.TempDir(), `git clone -q --shared --no-checkout "$1" .
 			git checkout -q "$2"
 			make dist TARGETS=linux/amd64
-			cp dist/*.deb "$3/released.deb"`, f.repository, lastRelease, dir)
+			cp dist/*.deb "$3/released.deb"`, f.repository, released.Last, dir)
 	})
 	f.add(t, dir+"/released.deb")
 }

@@ -44,7 +44,7 @@ use_both_disks() {
 
 upgrade() {
   quietly dpkg -i released.deb
-  prints c8268af weir version
+  prints 7939d30 weir version
   configure num.partitions=2
   format
   quietly systemctl enable --now weir

@@ -1,0 +1,81 @@
+package compat
+
+import (
+	"regexp"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/test/harness/testnode"
+)
+
+// rebuild replaces the node's data with the newest point of a backup, and starts the node.
+func (c *cluster) rebuild(t *testing.T, backup, clusterID string) *session {
+	c.reformat(t, clusterID)
+	c.readBackup(t, backup, "restore --execute --config", c.broker.Properties())
+	return c.start(t)
+}
+
+func (r release) rebuildFromBackup(t *testing.T, binary string) facts {
+	c := fixture{release: r, layout: backedUp}.restore(t, binary)
+	s := c.rebuild(t, encryptedBackup, otherClusterID)
+	check(t, s.checkAccess(s.login(users[0].password())))
+	return s.finishRestore()
+}
+
+func (r release) restoreIntoRunningCluster(t *testing.T, binary string) facts {
+	c := fixture{release: r, layout: backedUp}.restore(t, binary)
+	c.reformat(t, otherClusterID)
+	s := c.start(t)
+	s.runTool("restore --point 1 --execute", c.backupFlags("--from", plainBackup)...)
+	return s.finishRestore()
+}
+
+// writeUnfinishedRestores leaves a rebuilt cluster into which another topic was restored, and a backup of that cluster.
+// The topics still wait for their retention, and the share group for its position.
+func (r release) writeUnfinishedRestores(t *testing.T, binary string) {
+	source := fixture{release: r, layout: backedUp}.restore(t, binary)
+	c := fixture{release: r, layout: restoring}.newCluster(t, binary)
+	c.reformat(t, otherClusterID)
+	source.readBackup(t, plainBackup, "restore --execute --config", c.broker.Properties())
+	s := c.start(t)
+	s.runTool("restore --execute --topic events --as old-events", source.backupFlags("--from", plainBackup)...)
+	s.takeBackup(plainBackup)
+	c.stop(t)
+	c.save(t)
+}
+
+func (r release) finishRestores(t *testing.T, binary string) facts {
+	return fixture{release: r, layout: restoring}.restore(t, binary).start(t).finishRestore()
+}
+
+// rebuildUnfinishedRestores checks that the work for --finish also survives in the release's points.
+func (r release) rebuildUnfinishedRestores(t *testing.T, binary string) facts {
+	c := fixture{release: r, layout: restoring}.restore(t, binary)
+	return c.rebuild(t, plainBackup, testnode.ClusterID).finishRestore()
+}
+
+// A restore chooses these itself.
+var (
+	topicIDOrBookkeeping = regexp.MustCompile(`^topic |^config "__|^config "" weir\.`)
+	leaderEpoch          = regexp.MustCompile(` epoch=\d+`)
+)
+
+// finishRestore returns the restored state, and the topics' settings before and after weir restore --finish.
+func (s *session) finishRestore() (f facts) {
+	for _, line := range slices.DeleteFunc(s.topicState(), topicIDOrBookkeeping.MatchString) {
+		f.addf("unfinished: %s", leaderEpoch.ReplaceAllString(line, ""))
+	}
+	for range 2 { // after a rebuild, the first run only gives share groups their positions
+		s.runTool("restore --finish --execute")
+	}
+	topics, err := s.admin.ListTopics(s.t.Context())
+	check(s.t, err)
+	s.createTopic("later", 1, nil)
+	s.produce(s.client, "later", "k", nil) // so the broker has applied all earlier changes
+	configs, err := s.admin.DescribeTopicConfigs(s.t.Context(), topics.Names()...)
+	check(s.t, err)
+	f.addConfigs(configs, kmsg.ConfigSourceDynamicTopicConfig)
+	return slices.Concat(f, s.offsetState("classic", "consumer", "empty"), s.shareOffsetState(), s.accessState())
+}
