@@ -336,9 +336,15 @@ func (f *fetcher) noteUnflushed(k image.PartitionID, r *partition.Replica) {
 	}
 }
 
+// throttled exempts every replica that writes may wait for. The image shows a new member of the ISR late, and inSync is
+// false at the start of each leader epoch, so neither is enough alone.
 func (f *fetcher) throttled(k image.PartitionID) bool {
 	p := f.parts[k]
-	return p != nil && !p.inSync && p.replica.ThrottledFollower()
+	if p == nil || !p.replica.ThrottledFollower() || p.inSync || p.replica.TakingOver() {
+		return false
+	}
+	state := f.m.image.Load().Partition(k)
+	return state == nil || !slices.Contains(state.ISR, f.m.o.NodeID)
 }
 
 func (f *fetcher) nowMs() int64 { return clock.Millis(f.m.o.Clock.Now()) }

@@ -71,6 +71,33 @@ func TestThrottles(t *testing.T) {
 	}
 }
 
+func TestFollowerThrottleHoldsOnlyReplicasOutsideTheISR(t *testing.T) {
+	for name, c := range map[string]struct {
+		isr, elr []int32
+		want     int64
+	}{
+		"in the ISR":  {isr: []int32{2, self}, want: 1},
+		"in the ELR":  {isr: []int32{2}, elr: []int32{self}},
+		"catching up": {isr: []int32{2}},
+	} {
+		follow(t, func(t *testing.T, e *env, l *fakeLeader) {
+			e.replay(topic("a", t1), topicSetting("a", followerThrottled, "*"))
+			e.replay(brokerSetting("1", "follower.replication.throttled.rate", "1"))
+			e.throttles.follower.Record(1 << 30)
+			l.lead(3)
+			l.produce(t, "first of the epoch")
+			state := part(t1, 0, 2, 3, dirA, 2, self).(*records.PartitionRecord)
+			state.ISR = c.isr
+			state.EligibleLeaderReplicas = c.elr
+			e.replay(state)
+			synctest.Wait()
+			if got := e.get(t1, 0).Log().LogEnd(); got != c.want {
+				t.Errorf("%s: the follower has copied %d records, want %d", name, got, c.want)
+			}
+		})
+	}
+}
+
 const logDirsRate = "replica.alter.log.dirs.io.max.bytes.per.second"
 
 // stalledMove begins to move partition 0 of topic a to /b, and returns when its throttle holds it. resume lifts that and waits

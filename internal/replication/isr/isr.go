@@ -212,6 +212,9 @@ func (l *Leader) HighWatermark() int64 { return l.highWatermark }
 // ISR is the committed ISR; shared and read-only.
 func (l *Leader) ISR() []int32 { return l.a.ISR }
 
+// InMaximalISR reports whether a replica is in the ISR, or has been proposed for it.
+func (l *Leader) InMaximalISR(id int32) bool { return slices.Contains(l.maximal, id) }
+
 // Assignment is what the controller last committed.
 func (l *Leader) Assignment() Assignment { return l.a }
 

@@ -372,9 +372,14 @@ func (r *Replica) ThrottledFollower() bool { return r.throttledFollower.Load() }
 func (r *Replica) ThrottledLeader() bool { return r.throttledLeader.Load() }
 
 // ThrottledFor tells whether the limit for leaders holds for what a follower gets
-// from this one: it does until the follower is in sync.
+// from this one: it does until commits or a transfer wait for the follower.
 func (r *Replica) ThrottledFor(follower int32) bool {
-	if !r.throttledLeader.Load() || slices.Contains(r.ISR(), follower) {
+	if !r.throttledLeader.Load() {
+		return false
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.mu.leader != nil && r.mu.leader.InMaximalISR(follower) {
 		return false
 	}
 	successor, _, pending := r.PendingTail()
