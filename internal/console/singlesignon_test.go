@@ -1,10 +1,18 @@
 package console
 
 import (
+	"crypto/ed25519"
+	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
+
+	"github.com/go-jose/go-jose/v4"
+	"github.com/go-jose/go-jose/v4/jwt"
 
 	"weir/internal/console/sso"
 )
@@ -44,4 +52,88 @@ func TestPasswordsWorkWhileTheProviderFails(t *testing.T) {
 		t.Errorf("redirected to %s", got)
 	}
 	v.send("/security/users", nil).want(http.StatusOK)
+}
+
+// identityProvider signs everybody in as admin. It takes the sign-in's nonce as the code.
+type identityProvider struct {
+	t       *testing.T
+	key     ed25519.PrivateKey
+	revoked atomic.Bool
+}
+
+func (p *identityProvider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	issuer := "http://" + r.Host
+	w.Header().Set("Content-Type", "application/json")
+	var body map[string]any
+	switch {
+	case r.Method == http.MethodGet:
+		body = map[string]any{
+			"issuer": issuer, "authorization_endpoint": issuer, "token_endpoint": issuer, "jwks_uri": issuer,
+			"id_token_signing_alg_values_supported": []string{"EdDSA"},
+			"keys":                                  []jose.JSONWebKey{{Key: p.key.Public()}},
+		}
+	case p.revoked.Load():
+		w.WriteHeader(http.StatusBadRequest)
+		body = map[string]any{"error": "invalid_grant"}
+	default:
+		id, err := p.signIDToken(issuer, r.FormValue("code"))
+		if err != nil {
+			p.t.Error(err)
+		}
+		body = map[string]any{
+			"id_token": id, "access_token": unsignedToken("admin"), "refresh_token": "refresh", "expires_in": 2,
+		}
+	}
+	if err := json.NewEncoder(w).Encode(body); err != nil {
+		p.t.Error(err)
+	}
+}
+
+func (p *identityProvider) signIDToken(issuer, nonce string) (string, error) {
+	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.EdDSA, Key: p.key}, nil)
+	if err != nil {
+		return "", err
+	}
+	expiry := time.Now().Add(time.Hour).Unix()
+	claims := map[string]any{"iss": issuer, "sub": "admin", "aud": "weir", "nonce": nonce, "exp": expiry}
+	return jwt.Signed(signer).Claims(claims).Serialize()
+}
+
+func startWithSingleSignOn(t *testing.T) (*Server, *identityProvider) {
+	provider := &identityProvider{t: t, key: ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))}
+	server := httptest.NewServer(provider)
+	t.Cleanup(server.Close)
+	o := Options{OIDC: sso.Options{Issuer: server.URL, ClientID: "weir"}}
+	s, _ := startServer(t, o, startSecured(t).Bootstrap(), "security.protocol=SASL_PLAINTEXT")
+	return s, provider
+}
+
+// beginSSO returns the path to which the provider would send the browser back.
+func (v *visitor) beginSSO() string {
+	address, err := url.Parse(v.send(ssoBeginPath, nil).want(http.StatusSeeOther).header.Get("Location"))
+	check(v.t, err)
+	request := address.Query()
+	return ssoCallbackPath + "?" + url.Values{"state": request["state"], "code": request["nonce"]}.Encode()
+}
+
+func TestOnlyTheBrowserThatBeganASignInFinishesIt(t *testing.T) {
+	t.Parallel()
+	s, _ := startWithSingleSignOn(t)
+	owner, other := newVisitor(t, s), newVisitor(t, s)
+	callback := owner.beginSSO()
+	other.beginSSO()
+	other.send(callback, nil).want(http.StatusUnauthorized, "started in another browser")
+	owner.beginSSO() // in a second tab
+	owner.send(callback, nil).want(http.StatusSeeOther)
+}
+
+func TestSessionEndsWhenTheProviderRevokesIt(t *testing.T) {
+	t.Parallel()
+	s, provider := startWithSingleSignOn(t)
+	v := newVisitor(t, s)
+	v.send(v.beginSSO(), nil).want(http.StatusSeeOther)
+	v.send("/security/users", nil).want(http.StatusOK)
+	provider.revoked.Store(true)
+	v.await("/security/users", "Your sign-in at the identity provider has ended.")
+	v.send("/security/users", nil).want(http.StatusUnauthorized)
 }

@@ -3,8 +3,10 @@ package replication
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/checkpoint"
@@ -64,6 +66,37 @@ func TestReplicaThatReturnsToALaggingDiskGetsTheSettingsThatItMissed(t *testing.
 	if got := e.get(t1, 0).Log().Config().MinInsyncReplicas; got != 2 {
 		t.Errorf("min.insync.replicas is %d; want 2", got)
 	}
+}
+
+func TestReplicaThatReturnsToALaggingDiskKeepsItsRecords(t *testing.T) {
+	e := newHungEnv(t)
+	e.replay(leaderChange(t1, image.NoLeader))
+	pause := e.pauseDiskA()
+	pause.awaitStall()
+	e.replay(replicasChange(t1, self+1))
+	e.replay(replicasChange(t1, self+1, self))
+	pause.resume()
+	e.await("the disk has caught up", e.dispatcher.isIdle)
+	if got := e.get(t1, 0).Log().LogEnd(); got != 1 {
+		t.Errorf("the log has %d records; want 1", got)
+	}
+}
+
+func TestStateOfAMirrorIsNotPublishedBeforeALaggingDiskHasIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := newHungEnv(t)
+		pause := e.pauseDiskA()
+		pause.awaitStall()
+		applied := runBeside(func() { e.replay(withMirror(mirror.Topic{State: mirror.Paused})...) })
+		synctest.Wait()
+		e.clock.Advance(maxApplyWait)
+		synctest.Wait()
+		if applied() {
+			t.Error("the image was published while a replica still accepted producers' writes")
+		}
+		pause.resume()
+		e.await("the image is applied", applied)
+	})
 }
 
 func TestLaggingDiskStopsADeposedLeaderWhosePartitionHasChangedAgain(t *testing.T) {

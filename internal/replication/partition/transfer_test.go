@@ -49,6 +49,19 @@ func TestOnlyTheSuccessorFetchesTheTail(t *testing.T) {
 	}
 }
 
+func TestInheritedTailIsTransferredAgain(t *testing.T) {
+	e := newReplica(t, nil)
+	e.Follow(3, 3, 0)
+	if _, err := e.AppendAsFollower(FollowerAppend{Records: oneBatch("acknowledged"), LeaderEpoch: 3}); err != nil {
+		t.Fatal(err)
+	}
+	e.lead(4, 1, 2, 3)
+	e.TransferTo(2, 5, 1)
+	if e.isFenced(t, 2, 4, 0) {
+		t.Error("the successor does not get a record that an earlier leader may have acknowledged")
+	}
+}
+
 func TestUnacknowledgedTailIsNotTransferred(t *testing.T) {
 	if e := newFormerLeader(t, AcksAll); !e.isFenced(t, 2, 4, 0) {
 		t.Error("the successor gets a record that its producer will send again")
