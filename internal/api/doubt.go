@@ -2,12 +2,17 @@ package api
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
+	"weir/internal/replication/partition"
 )
 
 // doubtLook is how often it is looked whether a leader is still doubted: that ends
@@ -22,11 +27,7 @@ func settled(ctx context.Context, c clock.Clock, images Images, doubted func(*im
 	for doubted != nil {
 		leaders := doubtedLeaders(img, doubted, topics)
 		old := img
-		for img == old && ctx.Err() == nil && slices.ContainsFunc(leaders, doubted) {
-			look, cancel := clock.WithTimeout(ctx, c, doubtLook)
-			img = images.WaitFor(look, func(i *image.Image) bool { return i != old })
-			cancel()
-		}
+		img = awaitNextImage(ctx, c, images, old, func() bool { return slices.ContainsFunc(leaders, doubted) })
 		if img == old {
 			break
 		}
@@ -59,4 +60,41 @@ func doubtedLeaders(img *image.Image, doubted func(*image.Broker) bool, topics f
 		}
 	}
 	return out
+}
+
+// awaitNextImage returns an image other than old, or old once the change is no longer expected.
+func awaitNextImage(
+	ctx context.Context, c clock.Clock, images Images, old *image.Image, expected func() bool,
+) *image.Image {
+	img := old
+	for img == old && ctx.Err() == nil && expected() {
+		look, cancel := clock.WithTimeout(ctx, c, doubtLook)
+		img = images.WaitFor(look, func(i *image.Image) bool { return i != old })
+		cancel()
+	}
+	return img
+}
+
+// Moving returns the topics in which this broker is handing over or taking over a leadership.
+type Moving func() map[uuid.UUID]bool
+
+// awaitMovingTopics holds a request whose response would name a leader that a running transfer replaces.
+func (m *Metadata) awaitMovingTopics(ctx context.Context, req *kmsg.MetadataRequest) {
+	if m.Moving == nil || len(m.Moving()) == 0 {
+		return
+	}
+	for t := range topicsOf(m.Images.Image(), req) {
+		awaitNextImage(ctx, m.Clock, m.Images, m.Images.Image(), func() bool { return m.Moving()[t.ID] })
+	}
+}
+
+// awaitTakeover holds a refused write if its replica is about to lead, and reports whether to repeat the append.
+func (d *produced) awaitTakeover(ctx context.Context, r *partition.Replica, err error) bool {
+	if _, refused := errors.AsType[*partition.NotLeaderError](err); !refused || !r.TakingOver() {
+		return false
+	}
+	// Unlike the replica's mark, Moving also ends if the disk hangs.
+	expected := func() bool { return r.TakingOver() && d.p.Moving()[r.TopicID()] }
+	d.img = awaitNextImage(ctx, d.p.Clock, d.p.Images, d.p.Images.Image(), expected)
+	return true
 }

@@ -55,6 +55,7 @@ func TestAutoCreatedTopicAppearsInTheFirstResponse(t *testing.T) {
 				time.AfterFunc(50*time.Millisecond, func() { r.addLedTopic(name) })
 				return 0
 			})}
+			m.Waits = r.newWaits()
 			topic := kmsg.MetadataRequestTopic{Topic: new("new")}
 			if got := r.describeTopic(m, version, topic); got.ErrorCode != 0 || len(got.Partitions) != 1 {
 				t.Errorf("v%d: %+v", version, got)
@@ -71,6 +72,7 @@ func TestRefusedAutoCreationIsRetriableAndLoggedOnce(t *testing.T) {
 			m := &Metadata{
 				Images:       r.images,
 				AutoCreate:   true,
+				Waits:        r.newWaits(),
 				Controller:   topicCreator(func(string) int16 { return refusal.Code }),
 				Clock:        r.clock,
 				FailureLines: loggers.NewLimiter(1, 1/createFailureLogInterval.Seconds()),
@@ -81,6 +83,7 @@ func TestRefusedAutoCreationIsRetriableAndLoggedOnce(t *testing.T) {
 					t.Errorf("%s: the client got code %d", refusal.Message, got.ErrorCode)
 				}
 			}
+			synctest.Wait()
 			if strings.Count(log.String(), refusal.Message) != 1 {
 				t.Errorf("want %s once in the log: %q", refusal.Message, &log)
 			}

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -169,7 +168,7 @@ func (of Coordinated) CreateTopic(c clock.Clock, images Images, controller Contr
 	}
 	clock.Go(c, func() {
 		defer of.creating.Store(false)
-		ctx, cancel := clock.WithTimeout(context.Background(), c, internalTopicWait)
+		ctx, cancel := clock.WithTimeout(context.Background(), c, changeTimeout)
 		defer cancel()
 		res, err := controller.Do(ctx, of.Topic.request(images.Image()))
 		if err != nil {
@@ -192,13 +191,10 @@ func (of Coordinated) CreateTopic(c clock.Clock, images Images, controller Contr
 	})
 }
 
-// internalTopicWait bounds one attempt to create an internal topic.
-const internalTopicWait = 10 * time.Second
-
 func (t *InternalTopic) request(img *image.Image) *kmsg.CreateTopicsRequest {
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Version = req.MaxVersion()
-	req.TimeoutMillis = int32(internalTopicWait.Milliseconds())
+	req.TimeoutMillis = int32(changeTimeout.Milliseconds())
 	one := kmsg.NewCreateTopicsRequestTopic()
 	one.Topic, one.NumPartitions, one.ReplicationFactor = t.Name, t.Partitions, t.Replicas
 	if t.Replicas == 0 {

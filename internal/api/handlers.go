@@ -27,6 +27,7 @@ type Node struct {
 	Controller Controller
 	Configs    Configs
 	CatchUp    func(context.Context) error // see Forward
+	Waits      *ControllerWaits            // nil without the broker role
 	// Here is the controller of this node alone, and Raft its replica of the
 	// metadata log: for controller listeners, nil without the controller role.
 	Here      Controller
@@ -80,6 +81,7 @@ type Node struct {
 	Remote *reader.Reader
 
 	Gone, Doubted    func(*image.Broker) bool // see Metadata
+	Moving           Moving                   // see Metadata
 	Throttle         Throttle                 // of leaders, see Fetch
 	Followers        Followers                // see Fetch
 	FencedItself     func(*image.Broker) bool // see DescribeCluster
@@ -104,9 +106,9 @@ func (n *Node) BrokerTable() *Table {
 	handlers := []Handler{
 		versions,
 		&Produce{
-			Images: n.Images, Replicas: n.Replicas, Clock: n.Clock, Doubted: n.Doubted, CatchUp: n.CatchUp, QuorumLeader: n.Leader, Prompts: prompts,
+			Images: n.Images, Replicas: n.Replicas, Clock: n.Clock, Doubted: n.Doubted, Moving: n.Moving,
+			Waits: n.Waits, Prompts: prompts,
 			Verification: Verification{Txns: n.Txns, Configs: n.Configs, Backoff: n.TxnBackoff, BackoffMax: n.TxnBackoffMax, Clock: n.Clock},
-			Logger:       n.Logger,
 		},
 		&Fetch{
 			NodeID: n.NodeID,
@@ -119,6 +121,7 @@ func (n *Node) BrokerTable() *Table {
 			Images: n.Images, Controller: n.Controller, ClusterID: n.ClusterID, Gone: n.Gone, Doubted: n.Doubted, FindReserved: n.FindReserved,
 			AutoCreate: n.AutoCreateTopics, Created: n.CreatedTopics, Internal: []InternalTopic{n.GroupTopic, n.TxnTopic, n.ShareStateTopic},
 			Clock: n.Clock, Logger: n.Logger, FailureLines: loggers.NewLimiter(1, 1/createFailureLogInterval.Seconds()),
+			Waits: n.Waits, Moving: n.Moving,
 		},
 		&DescribeTopicPartitions{Images: n.Images, MaxPartitions: n.MaxPartitions},
 		&OffsetForLeaderEpoch{Images: n.Images, Replicas: n.Replicas},
@@ -150,7 +153,9 @@ func (n *Node) BrokerTable() *Table {
 	handlers = append(handlers, n.shareGroups()...)
 	handlers = append(handlers, n.streamsGroups()...)
 	handlers = append(handlers, &Forward{API: kmsg.DescribeQuorum, Clock: n.Clock, Controller: n.Controller})
-	return n.table(versions, append(handlers, n.administration(n.Controller)...))
+	t := n.table(versions, append(handlers, n.administration(n.Controller)...))
+	t.waits = n.Waits
+	return t
 }
 
 // groups is what members of groups use.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"iter"
 	"log/slog"
+	"maps"
 	"slices"
 	"time"
 
@@ -15,7 +16,6 @@ import (
 	"weir/internal/base/loggers"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/policy"
-	"weir/internal/metadata/quorum"
 	"weir/internal/protocol/uuid"
 	"weir/internal/protocol/wire"
 	"weir/internal/replication/partition"
@@ -40,6 +40,7 @@ import (
 type Metadata struct {
 	Images     Images
 	Controller Controller
+	Waits      *ControllerWaits
 	ClusterID  string
 	Clock      clock.Clock
 	Logger     *slog.Logger
@@ -57,6 +58,7 @@ type Metadata struct {
 	// Doubted tells whether it is worth to wait for another leader: this one has
 	// ended, or closed its connections to this node, a moment ago. Nil: never.
 	Doubted func(*image.Broker) bool
+	Moving  Moving
 
 	// FailureLines bounds the warnings about topics that could not be created.
 	FailureLines *loggers.Limiter
@@ -75,9 +77,6 @@ type NewTopic struct {
 // maxCreated is the most topics that a controller creates for one request.
 const maxCreated = 10_000
 
-// createWait bounds how long an answer waits for topics it has created.
-const createWait = 2 * time.Second
-
 // createFailureLogInterval keeps clients that retry from flooding the log.
 const createFailureLogInterval = 10 * time.Second
 
@@ -92,6 +91,7 @@ func (m *Metadata) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Res
 		return reply(invalidMetadata(req, res))
 	}
 	missing := m.create(ctx, c, req, m.Images.Image())
+	m.awaitMovingTopics(ctx, req)
 	img := settled(ctx, m.Clock, m.Images, m.Doubted, func(i *image.Image) iter.Seq[*image.Topic] { return topicsOf(i, req) })
 	shared := m.rows.lookup(img, m.Gone)
 	d := describing{img: img, listener: c.Conn.Listener(), version: req.Version, gone: shared.isGone, shared: shared}
@@ -193,9 +193,7 @@ func (m *Metadata) create(ctx context.Context, c *Call, req *kmsg.MetadataReques
 	if !m.AutoCreate || (req.Version >= 4 && !req.AllowAutoTopicCreation) {
 		return nil
 	}
-	want := kmsg.NewPtrCreateTopicsRequest()
-	want.Version = want.MaxVersion()
-	want.TimeoutMillis = int32(createWait.Milliseconds())
+	var want []kmsg.CreateTopicsRequestTopic
 	missing := map[string]error{}
 	for _, t := range req.Topics {
 		if lacksNameOrHasID(t) {
@@ -207,45 +205,54 @@ func (m *Metadata) create(ctx context.Context, c *Call, req *kmsg.MetadataReques
 			continue
 		}
 		missing[name] = c.checkCreate(name)
-		if missing[name] == nil && validTopicName(name) && len(want.Topics) <= maxCreated { // one more is enough to be refused
-			want.Topics = append(want.Topics, m.created(name, img))
+		if missing[name] == nil && validTopicName(name) && len(want) <= maxCreated { // one more gets them refused
+			want = append(want, m.created(name, img))
 		}
 	}
-	if want.Topics = m.dropReserved(ctx, img, want.Topics); len(want.Topics) == 0 {
+	if len(want) == 0 {
 		return missing
 	}
-	ctx, cancel := clock.WithTimeout(quorum.OnBehalf(ctx, c.origin()), m.Clock, createWait) // with the client's rights, not this broker's
-	defer cancel()
-	res, err := c.logging(m.Controller).Do(ctx, want)
-	if err != nil {
-		m.logCreateFailure(want.Topics[0].Topic, err, nil)
-		return missing
-	}
+	creator := newAutoCreator(c, m.Controller)
+	names := listTopicNames(want)
+	failed := m.Waits.awaitChange(ctx, kmsg.Metadata, names, func(ctx context.Context) failures {
+		return m.createWithLeaders(ctx, creator, want)
+	})
 	rules := policy.ParseRules(img.Configs(image.ResourceBroker, ""))
-	for _, t := range res.(*kmsg.CreateTopicsResponse).Topics {
+	for _, name := range names {
 		// Clients give up on this code. With an allowed name, they must be able to wait until the topic is created.
-		if t.ErrorCode == kerr.PolicyViolation.Code && rules.CheckTopic(t.Topic, nil) != nil {
-			missing[t.Topic] = kerr.PolicyViolation
+		if code(failed[name]) == kerr.PolicyViolation.Code && rules.CheckTopic(name, nil) != nil {
+			missing[name] = kerr.PolicyViolation
 		}
-		if t.ErrorCode != 0 && t.ErrorCode != kerr.TopicAlreadyExists.Code {
-			m.logCreateFailure(t.Topic, kerr.ErrorForCode(t.ErrorCode), t.ErrorMessage)
-			continue
-		}
-		m.Images.WaitFor(ctx, func(i *image.Image) bool { return led(i, t.Topic) })
 	}
 	return missing
 }
 
+// createWithLeaders returns when each topic has failed, or has leaders in this broker's image.
+func (m *Metadata) createWithLeaders(
+	ctx context.Context, creator autoCreator, topics []kmsg.CreateTopicsRequestTopic,
+) failures {
+	names := listTopicNames(topics)
+	failed := m.refuseReserved(ctx, names)
+	topics = slices.DeleteFunc(topics, func(t kmsg.CreateTopicsRequestTopic) bool { return failed[t.Topic] != nil })
+	maps.Copy(failed, creator.create(ctx, topics))
+	for _, name := range names {
+		if failed[name] != nil {
+			m.logCreateFailure(name, failed[name])
+			continue
+		}
+		img := m.Images.WaitFor(ctx, func(i *image.Image) bool { return led(i, name) })
+		if !led(img, name) {
+			failed[name] = errControllerLate
+		}
+	}
+	return failed
+}
+
 // logCreateFailure logs the cause that the client is not given, at most once per createFailureLogInterval.
-func (m *Metadata) logCreateFailure(topic string, err error, message *string) {
-	if _, ok := m.FailureLines.Admit(m.Clock.Now()); !ok {
-		return
+func (m *Metadata) logCreateFailure(topic string, err error) {
+	if _, ok := m.FailureLines.Admit(m.Clock.Now()); ok {
+		m.Logger.Warn("automatic topic creation failed", "topic", topic, "err", kind(err).Message, "message", err)
 	}
-	attrs := []any{"topic", topic, "err", err}
-	if message != nil {
-		attrs = append(attrs, "message", *message)
-	}
-	m.Logger.Warn("automatic topic creation failed", attrs...)
 }
 
 // created is the topic that a name stands for.

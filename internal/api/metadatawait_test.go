@@ -12,6 +12,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
 	"weir/internal/protocol/wire"
 	"weir/internal/replication/isr"
 )
@@ -119,6 +120,47 @@ func TestProduceBeforeTheNewLeaderKnows(t *testing.T) {
 				}
 				time.Sleep(time.Second) // the timer ends within the bubble
 			})
+		})
+	}
+}
+
+func TestTransferHoldsOnlyRequestsForWhatMoves(t *testing.T) {
+	const transfer = time.Second
+	for name, c := range map[string]struct {
+		req   kmsg.Request
+		held  time.Duration
+		codes []int16
+	}{
+		"the moving topic": {req: sample(kmsg.Metadata, 12), held: transfer},
+		"another topic": {req: &kmsg.MetadataRequest{
+			Version: 12, Topics: []kmsg.MetadataRequestTopic{{Topic: new("other")}},
+		}},
+		"the moving partition": {req: writeTo("t", 0), held: transfer},
+		"another partition":    {req: writeTo("t", 1), codes: []int16{kerr.NotLeaderForPartition.Code}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newSecuredRig(t)
+			r.rig = newRig(t, 2, 1, 2)
+			r.register(1, 2)
+			r.addLedTopic("other")
+			r.node.Images = r.images
+			r.node.Replicas = r.replicas
+			r.node.Moving = func() map[uuid.UUID]bool { return map[uuid.UUID]bool{rigTopic: true} }
+			r.replica(0).Follow(2, 5, 5)
+			r.replica(1).Follow(2, 5, 5)
+			r.replica(0).SetTakingOver(true)
+			end := time.AfterFunc(transfer, func() {
+				alone := []int32{1}
+				r.replica(0).Lead(isr.Assignment{Replicas: alone, ISR: alone, LeaderEpoch: 6}, r.clock.Now())
+				r.change()
+			})
+			defer end.Stop()
+
+			began := time.Now()
+			r.expect(name, r.ask("root", c.req), c.codes...)
+			if held := time.Since(began); held != c.held {
+				t.Errorf("%s: the request was held for %v, want %v", name, held, c.held)
+			}
 		})
 	}
 }

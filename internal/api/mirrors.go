@@ -87,21 +87,15 @@ func refuseMirror(img *image.Image, topic string) *kerr.Error {
 // FindReserved returns the link for each of some topic names that a mirror needs.
 type FindReserved func(ctx context.Context, names []string) map[string]string
 
-// dropReserved removes the topics that must not be created automatically, because a link is going to create them.
-func (m *Metadata) dropReserved(ctx context.Context, img *image.Image, topics []kmsg.CreateTopicsRequestTopic) []kmsg.CreateTopicsRequestTopic {
-	if len(topics) == 0 || m.FindReserved == nil || img.Mirrors().NumLinks() == 0 {
-		return topics
+// refuseReserved returns the topics that must not be created automatically, because a link is going to create them.
+func (m *Metadata) refuseReserved(ctx context.Context, names []string) failures {
+	failed := failures{}
+	if m.FindReserved == nil || m.Images.Image().Mirrors().NumLinks() == 0 {
+		return failed
 	}
-	var names []string
-	for _, t := range topics {
-		names = append(names, t.Topic)
+	for name, link := range m.FindReserved(ctx, names) {
+		text := fmt.Sprintf("mirror link %s needs this name for its source's topic", link)
+		failed[name] = refuse(kerr.PolicyViolation, text)
 	}
-	reserved := m.FindReserved(ctx, names)
-	return slices.DeleteFunc(topics, func(t kmsg.CreateTopicsRequestTopic) bool {
-		link, found := reserved[t.Topic]
-		if found {
-			m.logCreateFailure(t.Topic, fmt.Errorf("mirror link %s needs this name for its source's topic", link), nil)
-		}
-		return found
-	})
+	return failed
 }

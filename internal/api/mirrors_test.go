@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/clock"
 	"weir/internal/coordinator/group/streams/topology"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
@@ -147,7 +146,7 @@ func TestPermissionsForMirrors(t *testing.T) {
 func TestStreamsTopologyNeedsTheRightToCreateAMirror(t *testing.T) {
 	r := newSecuredRig(t)
 	r.grants.allow("alice", "CREATE CLUSTER")
-	h := &StreamsGroupHeartbeat{Clock: clock.System{}, Controller: halfRefusingController{}}
+	h := &StreamsGroupHeartbeat{Waits: r.node.Waits, Controller: halfRefusingController{}}
 	create := records.StreamsGroupTopologyValueTopicConfig{Key: mirror.CreateKey, Value: mirror.CreateValue("east", uuid.Zero)}
 	topic := topology.InternalTopic{Name: "a"}
 	topic.TopicConfigs = append(topic.TopicConfigs, create)
@@ -186,6 +185,7 @@ func (a blockAllocator) Do(context.Context, kmsg.Request) (kmsg.Response, error)
 func TestBrokerDropsARetiredBlockOfProducerIDs(t *testing.T) {
 	r := newRig(t, 1, 1)
 	ids := &ProducerIDs{Controller: blockAllocator{r}, Epoch: func() int64 { return 1 }, Images: r.images, Clock: r.clock}
+	ids.Waits = r.newWaits()
 	for _, want := range []int64{0, 1, 5000, 5001} {
 		if want == 5000 {
 			r.change(records.Versioned{Record: &records.ProducerIdsRecord{NextProducerID: want}})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"iter"
-	"log/slog"
 	"strings"
 	"time"
 
@@ -37,15 +36,12 @@ type Produce struct {
 	Images       Images
 	Replicas     Replicas
 	Clock        clock.Clock
-	Logger       *slog.Logger
 	Verification Verification
 	Prompts      Prompts
 	Doubted      func(*image.Broker) bool // see Metadata
-	// CatchUp (see Forward) and QuorumLeader (-1 if unknown) confirm that this broker still leads. Without CatchUp nothing is confirmed.
-	CatchUp      func(context.Context) error
-	QuorumLeader func() int32
-
-	misses topicMisses
+	Moving       Moving
+	// Waits confirms that this broker still leads. With nil, nothing is confirmed.
+	Waits *ControllerWaits
 }
 
 // Key is Produce.
@@ -85,7 +81,7 @@ type produceWait struct {
 func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.ProduceRequest](r)
 	d := &produced{p: p, c: c, req: req, res: responseTo[*kmsg.ProduceResponse](r), acks: partition.Acks(req.Acks)}
-	d.img = p.awaitPartitions(ctx, req)
+	d.img = p.Images.Image()
 	var whole error
 	switch {
 	case req.TransactionID != nil:
@@ -296,7 +292,7 @@ func (d *produced) appendOne(ctx context.Context, t *image.Topic, q *kmsg.Produc
 		Client: d.c.Conn.Address(),
 	}
 	a, err := replica.AppendAsLeader(r)
-	if d.early(ctx, t, err) {
+	if d.awaitTakeover(ctx, replica, err) || d.early(ctx, t, err) {
 		a, err = replica.AppendAsLeader(r)
 	}
 	if err != nil && d.img.HasLosses() {

@@ -39,16 +39,15 @@ func TestSequenceErrorNeedsConfirmedLeader(t *testing.T) {
 	}{
 		"still the leader":  {9, current, [3]int16{gap, gap, 0}, 0},
 		"replaced":          {9, replaced, [3]int16{notLeader, gap, 0}, 0},
-		"silent controller": {9, silent, [3]int16{notLeader, notLeader, 0}, confirmTimeout},
+		"silent controller": {9, silent, [3]int16{notLeader, notLeader, 0}, maxControllerWait},
 		"no controller":     {-1, silent, [3]int16{notLeader, notLeader, 0}, 0},
 	} {
 		for _, version := range []int16{12, 13} {
 			synctest.Test(t, func(t *testing.T) {
 				r := newRig(t, 3, 1)
-				p := &Produce{
-					Images: r.images, Replicas: r.replicas, Clock: r.clock, QuorumLeader: func() int32 { return c.quorumLeader },
-					CatchUp: func(ctx context.Context) error { return c.catchUp(ctx, r) },
-				}
+				p := &Produce{Images: r.images, Replicas: r.replicas, Clock: r.clock, Waits: r.newWaits()}
+				p.Waits.quorumLeader = func() int32 { return c.quorumLeader }
+				p.Waits.catchUp = func(ctx context.Context) error { return c.catchUp(ctx, r) }
 				produce := func(sequences ...int32) (codes [3]int16) {
 					req := produceRequest(-1, 0, 1, 2)
 					if req.Version = version; version >= 13 {
@@ -77,10 +76,8 @@ func TestSequenceErrorNeedsConfirmedLeader(t *testing.T) {
 
 func TestSequenceErrorWithoutAcksIsNotConfirmed(t *testing.T) {
 	r := newRig(t, 1, 1)
-	p := &Produce{
-		Images: r.images, Replicas: r.replicas, Clock: r.clock, QuorumLeader: func() int32 { return 9 },
-		CatchUp: func(context.Context) error { t.Error("the request waited for the controller"); return nil },
-	}
+	p := &Produce{Images: r.images, Replicas: r.replicas, Clock: r.clock, Waits: r.newWaits()}
+	p.Waits.catchUp = func(context.Context) error { t.Error("the request waited for the controller"); return nil }
 	produce := func(sequence int32) wire.Response {
 		req := produceRequest(0, 0)
 		req.Topics[0].Partitions[0].Records = buildSequencedBatch(sequence)

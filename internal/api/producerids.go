@@ -19,34 +19,63 @@ type ProducerIDs struct {
 	Epoch  func() int64
 	Images Images
 	Clock  clock.Clock
+	Waits  *ControllerWaits
 
-	once       sync.Once
-	turn       chan struct{} // holds a token while nobody uses the block; the simulation cannot wait for a mutex
-	next, last int64         // [next, last) is left of the block
+	once sync.Once
+	turn chan struct{} // holds a token while nobody refills; the simulation cannot wait for a mutex
+
+	mu         sync.Mutex
+	next, last int64 // [next, last) is left of the block
 }
 
 // Next returns an id that no other producer has. It asks the controller for a new block when the present one is used up, or a
 // new mirror link or a loss has retired it.
 func (p *ProducerIDs) Next(ctx context.Context) (int64, error) {
+	const name = "producer ids"
+	refill := func(ctx context.Context) failures { return failures{name: p.refill(ctx)} }
+	for {
+		id, ok := p.take()
+		if ok {
+			return id, nil
+		}
+		failed := p.Waits.awaitChange(ctx, kmsg.InitProducerID, []string{name}, refill)
+		if failed[name] != nil {
+			return 0, failed[name]
+		}
+	}
+}
+
+func (p *ProducerIDs) take() (id int64, ok bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.hasIDsLocked() {
+		return 0, false
+	}
+	p.next++
+	return p.next - 1, true
+}
+
+func (p *ProducerIDs) hasIDsLocked() bool {
+	return p.next < p.last && p.next >= p.Images.Image().RetiredBelow()
+}
+
+// refill gets a new block, unless a concurrent call has done so.
+func (p *ProducerIDs) refill(ctx context.Context) error {
 	p.once.Do(func() {
 		p.turn = make(chan struct{}, 1)
 		p.turn <- struct{}{}
 	})
 	if _, err := clock.Receive(ctx, p.Clock, p.turn, nil); err != nil {
-		return 0, err
+		return err
 	}
 	defer func() { p.turn <- struct{}{} }()
-	for p.next == p.last || p.next < p.Images.Image().RetiredBelow() {
-		if err := p.refill(ctx); err != nil {
-			return 0, err
-		}
+	p.mu.Lock()
+	refilled := p.hasIDsLocked()
+	p.mu.Unlock()
+	if refilled {
+		return nil
 	}
-	id := p.next
-	p.next++
-	return id, nil
-}
 
-func (p *ProducerIDs) refill(ctx context.Context) error {
 	req := kmsg.NewPtrAllocateProducerIDsRequest()
 	req.BrokerID, req.BrokerEpoch = p.NodeID, p.Epoch()
 	r, err := p.Controller.Do(ctx, req)
@@ -63,6 +92,8 @@ func (p *ProducerIDs) refill(ctx context.Context) error {
 	if img.NextProducerID() < end {
 		return context.Cause(ctx)
 	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	p.next, p.last = res.ProducerIDStart, end
 	return nil
 }

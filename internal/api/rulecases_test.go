@@ -190,6 +190,7 @@ func TestCreatingTopicsNeedsCreate(t *testing.T) {
 	r.grants.allow("operator", "READ TOPIC new", "CREATE CLUSTER")
 	for user, want := range map[string]int16{"reader": 29, "blind": 29, "owner": 3, "operator": 3} {
 		created = nil
+		r.node.Waits = r.newWaits() // which has seen no refusal
 		r.expect(user, r.ask(user, &kmsg.MetadataRequest{Version: 1, Topics: []kmsg.MetadataRequestTopic{{Topic: new("new")}}}), want)
 		if (len(created) > 0) != (want == 3) {
 			t.Errorf("%s created %v", user, created)

@@ -22,10 +22,7 @@ func (p *Produce) guard(ctx context.Context, c *Call, req *kmsg.ProduceRequest, 
 			txnErr = c.checkTxn(kmsg.ACLOperationWrite, *req.TransactionID)
 		}
 	}
-	var img *image.Image
-	if req.Version >= 13 {
-		img = p.awaitPartitions(ctx, req)
-	}
+	img := p.Images.Image()
 	refused := withhold(&req.Topics, func(t *kmsg.ProduceRequestTopic) error {
 		switch {
 		case txnErr != nil:

@@ -91,7 +91,7 @@ func newSecuredRig(t *testing.T) *securedRig {
 	r.change(records.Versioned{Record: &records.FeatureLevelRecord{Name: image.FeatureShare, FeatureLevel: 1}})
 	r.node = &Node{
 		NodeID: 1, Images: r.images, Clock: r.clock, Buffers: new(batch.Pool), Logger: slog.New(slog.DiscardHandler), Authorizer: r.grants,
-		Configs: brokerConfigs(t, nil), Groups: hiddenGroups{}, Txns: hiddenTxns{},
+		Configs: brokerConfigs(t, nil), Groups: hiddenGroups{}, Txns: hiddenTxns{}, Waits: r.newWaits(),
 		AutoCreateTopics: true, FetchMaxBytes: 1 << 20, SessionSlots: 10, MaxPartitions: 100,
 	}
 	return r

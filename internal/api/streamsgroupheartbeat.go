@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/clock"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/streams"
 	"weir/internal/coordinator/group/streams/topology"
@@ -27,7 +26,7 @@ type StreamsGroups interface {
 func (n *Node) streamsGroups() []Handler {
 	enabled := func() bool { return n.servesProtocol(image.FeatureStreams, streams.Protocol) }
 	return []Handler{
-		&StreamsGroupHeartbeat{n.Groups, n.Controller, n.Clock, enabled}, &StreamsGroupDescribe{n.Groups, enabled},
+		&StreamsGroupHeartbeat{n.Groups, n.Controller, n.Waits, enabled}, &StreamsGroupDescribe{n.Groups, enabled},
 		&StreamsGroupTopologyDescriptionUpdate{enabled},
 	}
 }
@@ -41,7 +40,7 @@ func (n *Node) streamsGroups() []Handler {
 type StreamsGroupHeartbeat struct {
 	Groups     StreamsGroups
 	Controller Controller
-	Clock      clock.Clock
+	Waits      *ControllerWaits
 	Enabled    func() bool
 }
 

@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/clock"
 	"weir/internal/coordinator/group/streams/topology"
 )
 
@@ -39,7 +38,7 @@ func (halfRefusingController) Do(_ context.Context, req kmsg.Request) (kmsg.Resp
 
 func TestInternalTopicsNeedTheClientsRights(t *testing.T) {
 	r := newSecuredRig(t)
-	h := &StreamsGroupHeartbeat{Clock: clock.System{}}
+	h := &StreamsGroupHeartbeat{Waits: r.node.Waits}
 	detail := func() string {
 		return h.createTopics(t.Context(), r.callAs("alice", h.Key().Request()), []topology.InternalTopic{{Name: "a"}, {Name: "b"}})
 	}
@@ -60,7 +59,7 @@ func TestInternalTopicsAreCreatedInPortions(t *testing.T) {
 		for _, n := range counts {
 			missing = append(missing, topology.InternalTopic{Partitions: n})
 		}
-		if got := len(internalTopicsRequest(missing).Topics); got != want {
+		if got := len(internalTopicRows(missing)); got != want {
 			t.Errorf("of %v partitions, %d topics are requested; want %d", counts, got, want)
 		}
 	}

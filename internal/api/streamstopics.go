@@ -6,14 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/clock"
 	"weir/internal/coordinator/group/streams/topology"
-	"weir/internal/metadata/quorum"
 )
 
 // The topics of a streams group's topology: checking their names, and creating the internal ones.
@@ -61,9 +58,6 @@ func checkTopologyNames(names []string) error {
 	return nil
 }
 
-// internalTopicsWait bounds how long the creation of topics delays a heartbeat. The next heartbeat tries again.
-const internalTopicsWait = 2 * time.Second
-
 // createTopics creates missing internal topics. It returns the text to add to their status, which is empty if nothing failed.
 func (h *StreamsGroupHeartbeat) createTopics(ctx context.Context, c *Call, missing []topology.InternalTopic) string {
 	var forbidden []string
@@ -75,46 +69,38 @@ func (h *StreamsGroupHeartbeat) createTopics(ctx context.Context, c *Call, missi
 	if len(forbidden) > 0 {
 		return "; Unauthorized to CREATE on topics " + strings.Join(forbidden, ", ") + "."
 	}
-	req := internalTopicsRequest(missing)
-	ctx, cancel := clock.WithTimeout(quorum.OnBehalf(ctx, c.origin()), h.Clock, internalTopicsWait)
-	defer cancel()
-	res, err := c.logging(h.Controller).Do(ctx, req)
-	if err != nil {
-		res = errorResponse(req, err)
-	}
-	var failures []string
-	for _, t := range res.(*kmsg.CreateTopicsResponse).Topics {
-		if t.ErrorCode == 0 || t.ErrorCode == kerr.TopicAlreadyExists.Code {
-			continue
+	creator := newAutoCreator(c, h.Controller)
+	topics := internalTopicRows(missing)
+	names := listTopicNames(topics)
+	failed := h.Waits.awaitChange(ctx, h.Key(), names, func(ctx context.Context) failures {
+		return creator.create(ctx, topics)
+	})
+	var causes []string
+	for _, name := range names {
+		if err := failed[name]; err != nil {
+			causes = append(causes, name+" ("+err.Error()+")")
 		}
-		cause := kerr.TypedErrorForCode(t.ErrorCode).Description
-		if t.ErrorMessage != nil && *t.ErrorMessage != "" {
-			cause = *t.ErrorMessage
-		}
-		failures = append(failures, t.Topic+" ("+cause+")")
 	}
 	const shown = 3
 	switch {
-	case len(failures) == 0:
+	case len(causes) == 0:
 		return ""
-	case len(failures) > shown:
-		return fmt.Sprintf("; Creation failed: %s and %d more.", strings.Join(failures[:shown], ", "), len(failures)-shown)
+	case len(causes) > shown:
+		return fmt.Sprintf("; Creation failed: %s and %d more.", strings.Join(causes[:shown], ", "), len(causes)-shown)
 	}
-	return "; Creation failed: " + strings.Join(failures, ", ") + "."
+	return "; Creation failed: " + strings.Join(causes, ", ") + "."
 }
 
-// internalTopicsRequest holds as many of the topics as a controller creates at once, but at least one.
-func internalTopicsRequest(missing []topology.InternalTopic) *kmsg.CreateTopicsRequest {
-	req := kmsg.NewPtrCreateTopicsRequest()
-	req.Version, req.TimeoutMillis = req.MaxVersion(), int32(internalTopicsWait.Milliseconds())
+// internalTopicRows returns as many of the topics as a controller creates at once, but at least one.
+func internalTopicRows(missing []topology.InternalTopic) (rows []kmsg.CreateTopicsRequestTopic) {
 	partitions := 0
 	for i, topic := range missing {
 		if partitions += int(topic.Partitions); partitions > maxCreated && i > 0 {
 			break
 		}
-		req.Topics = append(req.Topics, internalTopicRow(topic))
+		rows = append(rows, internalTopicRow(topic))
 	}
-	return req
+	return rows
 }
 
 func internalTopicRow(topic topology.InternalTopic) kmsg.CreateTopicsRequestTopic {

@@ -65,6 +65,7 @@ type Table struct {
 
 	configs    Configs
 	images     Images
+	waits      *ControllerWaits // nil unless the listener is a broker's
 	absences   absences
 	aborts     abortCounts
 	errorCodes network.ErrorCodes
@@ -166,6 +167,9 @@ func (t *Table) dispatch(ctx context.Context, call *Call, handler Handler) wire.
 func (t *Table) serve(ctx context.Context, c *Call, req kmsg.Request) wire.Response {
 	if c.client != nil {
 		ctx = quorum.InEnvelope(ctx, c.origin())
+	}
+	if t.waits != nil {
+		t.awaitPartitions(ctx, c, req)
 	}
 	res := t.execute(ctx, c, req)
 	switch r := res.(type) {

@@ -104,6 +104,7 @@ type Broker struct {
 	groups     *groups.Groups
 	txns       *txns.Coordinator
 	ids        *api.ProducerIDs
+	waits      *api.ControllerWaits
 	markers    *api.Markers
 
 	shareState *sharestore.Coordinator

@@ -119,6 +119,16 @@ func (b *Broker) replicaOptions() replication.Options {
 	}.WithSettings(b.o.Static)
 }
 
+func (b *Broker) openControllerWaits() {
+	leader := func() int32 { return b.quorum.Leader().ID }
+	b.waits = api.NewControllerWaits(leader, b.quorum.CatchUp, b.clock, b.log(loggers.Network))
+}
+
+func (b *Broker) closeControllerWaits(context.Context, ending) error {
+	b.waits.Close()
+	return nil
+}
+
 // openNetwork binds the listeners of this node's roles. Those of controllers accept at once.
 func (b *Broker) openNetwork() error {
 	n, s := b.o.Node, b.o.Static
@@ -155,6 +165,8 @@ func (b *Broker) openNetwork() error {
 	node.ShareState, node.Delivery = b.shareState, b.delivery
 	node.Remote, node.Reports, node.FindReserved = b.tiering.reader, b.reports(), b.mirroring.links.FindReserved
 	node.Gone, node.Doubted, node.Throttle = served.Gone, served.Doubted, b.replicas.LeaderThrottle()
+	node.Waits = b.waits
+	node.Moving = b.replicas.MovingTopics
 	node.Starts, node.Followers, node.FencedItself = b.replicas, b.watchdog, served.FencedItself
 	if err := b.openTelemetry(node); err != nil {
 		return err

@@ -36,6 +36,7 @@ func (b *Broker) parts() []part {
 		{skip: !controller, run: func(ctx context.Context) error { return b.liveness.Run(ctx) }},
 		// The controller resigns after the broker has drained, which needs a controller to ask.
 		{skip: !controller, run: b.registerController, stop: stops{draining: b.resign}},
+		{skip: !broker, start: do(b.openControllerWaits), stop: stops{disconnecting: b.closeControllerWaits}},
 
 		// From here on, the order is also that in which the parts see a new image.
 		{skip: !b.o.Static.Authorizer(), check: b.checkAuthorizer, start: try(b.openAuthorizer)},

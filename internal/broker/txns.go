@@ -13,13 +13,13 @@ import (
 func (b *Broker) openTxns() {
 	b.ids = &api.ProducerIDs{
 		Controller: b.quorum, NodeID: b.o.Node.NodeID, Epoch: func() int64 { return b.lifecycle.Epoch() }, Images: b.quorum.Images(),
-		Clock: b.clock,
+		Clock: b.clock, Waits: b.waits,
 	}
 	b.markers = &api.Markers{Images: b.quorum.Images(), Clock: b.clock}
 	b.txns = txns.New(adjust(b, txns.Options{
 		NodeID: b.o.Node.NodeID, Image: b.image, NewID: b.ids.Next,
 		Connect: b.connectCoordinator,
-		Write:   b.writeMarkers, Leaders: b.markers, CatchUp: b.quorum.CatchUp,
+		Write:   b.writeMarkers, Leaders: b.markers, CatchUp: b.quorum.CatchUp, CatchUpForClient: b.waits.CatchUp,
 		Buffers: b.buffers, Clock: b.clock, ClockGuard: b.clockGuard, Logger: b.logger,
 		Pool: b.state.txns,
 	}.WithSettings(b.o.Static)))

@@ -159,12 +159,8 @@ func (m *Manager) Gone(leader *image.Broker) bool {
 	return d.concerns(leader) && d.gone
 }
 
-// Doubted reports whether a request for leaders should wait a little: this one has just ended or closed its connection,
-// or this node takes part in a transfer from it.
+// Doubted reports whether a request for leaders should wait a little: this one has just ended or closed its connection.
 func (m *Manager) Doubted(leader *image.Broker) bool {
-	if m.transfers.isOutgoing(leader.ID) {
-		return true
-	}
 	now := m.o.Clock.Now()
 	m.fetchers.doubts.poll(now)
 	d := m.fetchers.doubts.of(leader.ID)

@@ -264,7 +264,7 @@ func New(o Options) *Manager {
 		assigned: make(chan struct{}, 1),
 	}
 	m.isrs = isrChecks{m}
-	m.transfers = transfers{m: m, o: &m.o, outgoing: map[int32]time.Time{}, skipped: map[int32]time.Time{}}
+	m.transfers = transfers{m: m, o: &m.o, skipped: map[int32]time.Time{}}
 	m.moves = moves{m: m, o: &m.o}
 	m.drops = drops{m: m, o: &m.o, running: map[*disk]bool{}}
 	m.racks = rackState{m: m, o: &m.o}

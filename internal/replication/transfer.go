@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
+	"weir/internal/protocol/uuid"
 	"weir/internal/replication/partition"
 )
 
@@ -30,14 +31,18 @@ const (
 type transfers struct {
 	m *Manager
 	o *Options
-	// anyOutgoing spares Metadata requests the lock while there is no transfer.
-	anyOutgoing atomic.Bool
+	// moving is nil while there is no transfer.
+	moving atomic.Pointer[movingTopics]
 
 	mu sync.Mutex
-	// outgoing has the leaders that the current delta replaces, each with the time until which clients wait for that.
-	outgoing map[int32]time.Time
 	// skipped has the brokers that made a wait time out, each with the time until which none waits for it again.
 	skipped map[int32]time.Time
+}
+
+// movingTopics has the topics of the current delta's transfers. It is immutable.
+type movingTopics struct {
+	ids   map[uuid.UUID]bool
+	until time.Time // clients wait no longer
 }
 
 // transferProgress returns the broker that a replica waits for, if any, and an offset that rises meanwhile.
@@ -68,10 +73,8 @@ func (t *transfers) begin(img *image.Image, d *image.Delta) (finish func()) {
 		planned := isTransfer(img, was, now)
 		switch {
 		case planned && was.Leader == t.o.NodeID:
-			t.noteOutgoing(was.Leader)
 			outgoing = append(outgoing, r)
 		case planned && now.Leader == t.o.NodeID:
-			t.noteOutgoing(was.Leader)
 			r.SetTakingOver(true)
 			incoming = append(incoming, r)
 			waits = append(waits, func() (int32, int64, bool) {
@@ -83,6 +86,7 @@ func (t *transfers) begin(img *image.Image, d *image.Delta) (finish func()) {
 			removed = append(removed, r)
 		}
 	}
+	t.noteMoving(slices.Concat(incoming, outgoing))
 	t.stepDown(img, outgoing)
 	if ctx := t.m.fetchers.lifetime(); ctx != nil {
 		stopWatching := t.watchSuccessors(ctx, removed)
@@ -93,10 +97,7 @@ func (t *transfers) begin(img *image.Image, d *image.Delta) (finish func()) {
 		for _, r := range incoming {
 			r.SetTakingOver(false)
 		}
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		clear(t.outgoing)
-		t.anyOutgoing.Store(false)
+		t.moving.Store(nil)
 	}
 }
 
@@ -239,22 +240,25 @@ func (t *transfers) isSkipped(broker int32, now time.Time) bool {
 	return now.Before(t.skipped[broker])
 }
 
-func (t *transfers) noteOutgoing(leader int32) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.anyOutgoing.Store(true)
-	t.outgoing[leader] = t.o.Clock.Now().Add(t.transferTime(transferLimit))
+func (t *transfers) noteMoving(replicas []*partition.Replica) {
+	if len(replicas) == 0 {
+		return
+	}
+	ids := map[uuid.UUID]bool{}
+	for _, r := range replicas {
+		ids[r.TopicID()] = true
+	}
+	t.moving.Store(&movingTopics{ids: ids, until: t.o.Clock.Now().Add(t.transferTime(transferLimit))})
 }
 
-// isOutgoing reports whether the published image names a leader that a running transfer replaces.
-func (t *transfers) isOutgoing(leader int32) bool {
-	if !t.anyOutgoing.Load() {
-		return false
+// MovingTopics returns the topics for which the published image names a leader that a running transfer replaces.
+// The result is read-only.
+func (m *Manager) MovingTopics() map[uuid.UUID]bool {
+	moving := m.transfers.moving.Load()
+	if moving == nil || !m.o.Clock.Now().Before(moving.until) {
+		return nil
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	until, found := t.outgoing[leader]
-	return found && t.o.Clock.Now().Before(until)
+	return moving.ids
 }
 
 func (t *transfers) transferTime(d time.Duration) time.Duration {

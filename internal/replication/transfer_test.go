@@ -45,8 +45,11 @@ func TestSuccessorLeadsOnceItsFetchIsRefused(t *testing.T) {
 		r := e.get(t1, 0)
 		old, _ := e.img.Broker(2)
 		time.AfterFunc(time.Second, func() {
-			if !e.Doubted(old) || !r.TakingOver() {
+			if !e.MovingTopics()[t1] || !r.TakingOver() {
 				t.Error("clients are not held during the transfer")
+			}
+			if e.Doubted(old) || len(e.MovingTopics()) != 1 || e.get(t1, 1).TakingOver() {
+				t.Error("the clients of the leader's other partitions are held too")
 			}
 			l.produce(t, "late")
 			time.Sleep(time.Millisecond)
@@ -56,8 +59,25 @@ func TestSuccessorLeadsOnceItsFetchIsRefused(t *testing.T) {
 		if s := r.Status(); !s.Leading || s.EpochStart != 1 {
 			t.Errorf("status %+v", s)
 		}
-		if e.Doubted(old) || r.TakingOver() {
+		if e.MovingTopics()[t1] || r.TakingOver() {
 			t.Error("clients are held after the transfer")
+		}
+	})
+}
+
+func TestControlledShutdownIsATransferAlthoughTheLeaderLeavesTheISR(t *testing.T) {
+	followLiveLeader(t, func(t *testing.T, e *env, l *fakeLeader) {
+		time.AfterFunc(time.Second, func() {
+			l.produce(t, "late")
+			time.Sleep(time.Millisecond)
+			l.Follow(self, 4, 4)
+		})
+		election := elect(t1, 0, self).(*records.PartitionChangeRecord)
+		election.ISR = []int32{self}
+		e.replay(&records.BrokerRegistrationChangeRecord{BrokerID: 2, BrokerEpoch: 1, InControlledShutdown: 1})
+		e.replay(election)
+		if s := e.get(t1, 0).Status(); !s.Leading || s.EpochStart != 1 {
+			t.Errorf("the successor does not lead with its predecessor's last record: %+v", s)
 		}
 	})
 }

@@ -22,11 +22,11 @@ func TestOnlyTheCurrentCoordinatorRefusesACommit(t *testing.T) {
 		}
 		commit("id", later, kerr.ProducerFenced)
 
-		r.c.o.CatchUp = func(context.Context) error { return context.DeadlineExceeded }
+		r.c.o.CatchUpForClient = func(context.Context) error { return context.DeadlineExceeded }
 		commit("id", later, kerr.CoordinatorNotAvailable)
 		commit("other", r.begun("other"), nil) // a valid commit needs no controller
 
-		r.c.o.CatchUp = func(context.Context) error {
+		r.c.o.CatchUpForClient = func(context.Context) error {
 			r.c.LeadsNot(r.replica)
 			return nil
 		}

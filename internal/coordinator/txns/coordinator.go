@@ -47,7 +47,9 @@ type Options struct {
 	NewID func(ctx context.Context) (int64, error)
 	// CatchUp waits until Image has all that the controller had committed before the call.
 	CatchUp func(context.Context) error
-	Leaders Leaders
+	// CatchUpForClient is CatchUp on a client's connection. It bounds its own wait.
+	CatchUpForClient func(context.Context) error
+	Leaders          Leaders
 	// Connect makes a connection to a broker, which may be this one; who is the client id.
 	Connect func(node int32, who string) Node
 	// Write writes markers into partitions that this broker leads.

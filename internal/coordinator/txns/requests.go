@@ -194,9 +194,7 @@ func (c *Coordinator) End(ctx context.Context, id string, was txn.Identity, comm
 // confirmLeadership returns a retriable error unless m is still the coordinator. One that was replaced without knowing
 // it lacks its successor's records, and some applications drop a transaction whose commit is refused.
 func (c *Coordinator) confirmLeadership(ctx context.Context, m *member) *kerr.Error {
-	ctx, cancel := clock.WithTimeout(ctx, c.o.Clock, confirmTimeout)
-	defer cancel()
-	if err := c.o.CatchUp(ctx); err != nil {
+	if err := c.o.CatchUpForClient(ctx); err != nil {
 		c.o.Logger.Debug("transaction coordinator: cannot confirm the refusal of a commit", "err", err)
 		return kerr.CoordinatorNotAvailable
 	}
@@ -206,8 +204,6 @@ func (c *Coordinator) confirmLeadership(ctx context.Context, m *member) *kerr.Er
 	}
 	return nil
 }
-
-const confirmTimeout = 2 * time.Second
 
 // look asks a core for what is committed, and waits for no commit.
 func look[T any](ctx context.Context, c *Coordinator, part int32, f func(m *member, s txn.Step) T) (T, *kerr.Error) {

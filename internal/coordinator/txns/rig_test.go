@@ -124,7 +124,9 @@ func (r *rig) coordinator() *Coordinator {
 			return r.nextID - 1, nil
 		},
 		CatchUp: func(context.Context) error { return nil },
-		Connect: func(int32, string) Node { return node2{r} },
+
+		CatchUpForClient: func(context.Context) error { return nil },
+		Connect:          func(int32, string) Node { return node2{r} },
 		Write: func(_ context.Context, q *kmsg.WriteTxnMarkersRequest) *kmsg.WriteTxnMarkersResponse {
 			return r.write(1, q)
 		},
