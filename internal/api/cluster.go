@@ -24,8 +24,6 @@ type Replicas interface {
 	Replica(topic uuid.UUID, partition int32) (*partition.Replica, error)
 	// DamagedReach measures a log that damage has closed; see replication.Manager.
 	DamagedReach(topic uuid.UUID, partition, leaderEpoch int32) (logend.End, bool)
-	// DamagedStart returns where such a log starts.
-	DamagedStart(topic uuid.UUID, partition int32) (int64, bool)
 }
 
 // Controller carries a request to the active controller, on this node or

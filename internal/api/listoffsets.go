@@ -10,9 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/meaning"
 	"weir/internal/protocol/wire"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
+	"weir/internal/storage/audit"
 	"weir/internal/tier/reader"
 )
 
@@ -128,23 +130,14 @@ func (l *ListOffsets) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.
 	return reply(res)
 }
 
-// addDamagedReach puts the end or start of a damaged replica beside its error, so that others need not wait for it.
+// addDamagedReach puts the end of a damaged replica beside its error, so that an election need not wait for it.
 func (l *ListOffsets) addDamagedReach(
 	req *kmsg.ListOffsetsRequest, topic string, q *kmsg.ListOffsetsRequestTopicPartition, rp *kmsg.ListOffsetsResponseTopicPartition,
 ) {
-	if rp.ErrorCode == 0 || req.ReplicaID != debuggingReplica {
+	if rp.ErrorCode == 0 || req.ReplicaID != debuggingReplica || q.Timestamp != tsLatest {
 		return
 	}
-	t, found := l.Images.Image().Topic(topic)
-	if !found {
-		return
-	}
-	switch {
-	case q.Timestamp == tsEarliest && rp.ErrorCode == kerr.KafkaStorageError.Code:
-		if start, known := l.Replicas.DamagedStart(t.ID, q.Partition); known {
-			rp.Offset = start
-		}
-	case q.Timestamp == tsLatest:
+	if t, ok := l.Images.Image().Topic(topic); ok {
 		if reach, known := l.Replicas.DamagedReach(t.ID, q.Partition, q.CurrentLeaderEpoch); known {
 			rp.ErrorCode, rp.Offset, rp.LeaderEpoch = kerr.KafkaStorageError.Code, reach.Offset, reach.Epoch
 		}
@@ -258,6 +251,9 @@ func (l *ListOffsets) lookup(
 		if err == nil && isolation == partition.ReadUncommitted {
 			t.LeaderEpoch = r.Status().LeaderEpoch
 		}
+		if err == nil && isolation == partition.ReadCopyEnd {
+			t = describeCopyEnd(r, t)
+		}
 		return t, ok, err
 	case tsMax:
 		return l.Remote.MaxTimestamp(ctx, r, q.CurrentLeaderEpoch, isolation)
@@ -272,6 +268,14 @@ func (l *ListOffsets) lookup(
 		return at(l.boundary(r, q.Timestamp))
 	}
 	return l.Remote.OffsetForTimestamp(ctx, r, q.Timestamp, q.CurrentLeaderEpoch, isolation)
+}
+
+// describeCopyEnd adds to a log's end what unclean recovery needs to rank the replica.
+func describeCopyEnd(r *partition.Replica, end storage.TimestampOffset) storage.TimestampOffset {
+	if r.Log().Audit(r.Status().LeaderEpoch).Findings.Has(audit.MissingPrefix) {
+		end.Timestamp = meaning.MissingPrefix
+	}
+	return end
 }
 
 // boundary returns where the log or one of its tiers begins or ends, or -1.

@@ -197,8 +197,6 @@ func (f *fakeReplicas) DamagedReach(_ uuid.UUID, p, _ int32) (logend.End, bool) 
 	return reach, known
 }
 
-func (*fakeReplicas) DamagedStart(uuid.UUID, int32) (int64, bool) { return 0, false }
-
 func (f *fakeReplicas) drop(topic uuid.UUID, p int32) {
 	f.mu.Lock()
 	r := f.byKey[partKey{id: topic, partition: p}]

@@ -38,7 +38,7 @@ func (b *Broker) openDirs(ctx context.Context) error {
 	}
 	files, buffers := storage.NewFileLimiter(b.o.OpenFiles), segment.NewBuffers()
 	b.dirs, err = dirs.Open(adjust(b, dirs.Options{
-		FS: b.o.FS, Clock: b.clock, Rand: b.o.Rand(), Logger: b.log(loggers.Storage), Tiering: b.o.Static.Tiering(),
+		FS: b.o.FS, Clock: b.clock, Rand: b.o.Rand(), Logger: b.log(loggers.Storage),
 		Log: func(checkpoint.TopicPartition) storage.Options {
 			now, current := defaults, initial
 			if b.replicas != nil { // dynamic values are known by now, and none was while logs were loaded

@@ -202,14 +202,16 @@ func TestFollowerDoesNotTruncateToAnUnknownOffset(t *testing.T) {
 // As leader it would advertise its higher log start, and the complete replicas would delete their oldest segments too.
 func TestReplicaWithoutItsOldestSegmentIsFetchedAgain(t *testing.T) {
 	for name, c := range map[string]struct {
-		removed bool
-		leaders []int32
-		wantEnd int64
+		removed     bool
+		leaders     []int32
+		leaderStart int64
+		wantEnd     int64
 	}{
-		"another broker leads":       {true, []int32{2}, 0},
-		"another broker leads later": {true, []int32{-1, 2}, 0},
-		"the only copy":              {true, []int32{1}, 2},
-		"deleted by retention":       {false, []int32{2}, 2},
+		"another broker leads":       {true, []int32{2}, 0, 0},
+		"the leader lacks it too":    {true, []int32{2}, 1, 2},
+		"another broker leads later": {true, []int32{-1, 2}, 0, 0},
+		"the only copy":              {true, []int32{1}, 0, 2},
+		"deleted by retention":       {false, []int32{2}, 0, 2},
 	} {
 		e := newEnv(t)
 		e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1))
@@ -223,8 +225,8 @@ func TestReplicaWithoutItsOldestSegmentIsFetchedAgain(t *testing.T) {
 		e.noError(e.fs.Remove("/a/log-start-offset-checkpoint")) // Kafka lists no log that starts at its first segment
 		e.img = registered(e.epoch)
 		e.open()
-		if e.dirs.Verdict().Clean == c.removed {
-			t.Errorf("%s: the directory counts as complete: %t", name, c.removed)
+		if !e.dirs.Verdict().Clean {
+			t.Errorf("%s: the broker is not trusted", name)
 		}
 		first := []records.Metadata{topic("a", t1)}
 		for i, leader := range c.leaders {
@@ -233,6 +235,16 @@ func TestReplicaWithoutItsOldestSegmentIsFetchedAgain(t *testing.T) {
 			e.replay(append(first, p)...)
 			first = nil
 		}
+		if s := e.get(t1, 0).Status(); !s.Leading {
+			response := partition.FollowerAppend{LeaderEpoch: s.LeaderEpoch, LogStart: c.leaderStart}
+			_, err := e.get(t1, 0).AppendAsFollower(response)
+			e.noError(err)
+			e.Tick(start)
+			lost := part(t1, 0, 2, s.LeaderEpoch, dirA, 1, 2).(*records.PartitionRecord)
+			lost.ISR, lost.Directories[0] = []int32{2}, uuid.DirLost
+			e.replay(lost)
+		}
+		e.noError(e.get(t1, 0).Log().Audit(9).Damage)
 		list, err := e.fs.ReadDir("/a")
 		e.noError(err)
 		stray := slices.ContainsFunc(list, func(d fs.DirEntry) bool { return strings.HasSuffix(d.Name(), "-stray") })

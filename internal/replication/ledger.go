@@ -41,6 +41,10 @@ type state struct {
 
 	shortfall shortfall // until the replica leads or is in sync with another
 
+	// Only with fitness.LacksPrefix.
+	prefixHolder *int32 // the leader, if its log starts earlier
+	hasRoom      bool   // for a second copy of the log
+
 	download      *download
 	remoteFailure string // the last one that was logged
 
@@ -131,6 +135,8 @@ func (l *ledger) facts(img *image.Image, p *image.Partition, s *state) fitness.F
 	if s.reasons != 0 {
 		f.Returning, f.Racks = s.unseen != uuid.Zero, racks.Of(img)
 		f.MinISR, f.CanReport = l.m.MinISR(img, s.topic), img.Features().Directories()
+		f.LeaderHasPrefix = s.prefixHolder != nil && *s.prefixHolder == p.Leader
+		f.HasRoom = s.hasRoom
 		f.Standby = slices.ContainsFunc(p.ELR, func(id int32) bool {
 			b, ok := img.Broker(id)
 			return ok && b.Active() && b.HasOnlineDir(p.Directory(id))

@@ -45,17 +45,16 @@ var (
 // env is a Manager over two directories in memory, and the image it was given.
 type env struct {
 	*Manager
-	t       *testing.T
-	fs      *memfs.FS
-	clock   *clock.Manual
-	dirs    *dirs.Set
-	img     *image.Image
-	epoch   int64 // of the broker's registration
-	ctl     *fakeController
-	files   *storage.FileLimiter // nil: none
-	disk    vfs.FS               // what the Manager sees of fs
-	late    bool                 // open leaves it to the test to load the logs
-	tiering bool                 // see dirs.Options
+	t     *testing.T
+	fs    *memfs.FS
+	clock *clock.Manual
+	dirs  *dirs.Set
+	img   *image.Image
+	epoch int64 // of the broker's registration
+	ctl   *fakeController
+	files *storage.FileLimiter // nil: none
+	disk  vfs.FS               // what the Manager sees of fs
+	late  bool                 // open leaves it to the test to load the logs
 }
 
 // fakeController takes requests and answers what the test says.
@@ -119,7 +118,7 @@ func (e *env) open() {
 	}
 	quiet := slog.New(slog.DiscardHandler)
 	e.dirs, err = dirs.Open(dirs.Options{
-		FS: e.disk, LogDirs: []string{"/a", "/b"}, NodeID: self, Clock: e.clock, Rand: rng.New(1), Logger: quiet, Tiering: e.tiering,
+		FS: e.disk, LogDirs: []string{"/a", "/b"}, NodeID: self, Clock: e.clock, Rand: rng.New(1), Logger: quiet,
 		Log: func(checkpoint.TopicPartition) storage.Options {
 			return storage.Options{Config: defaults, Files: e.files}
 		},

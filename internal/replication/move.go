@@ -250,7 +250,9 @@ func (d *disk) move(ctx context.Context, p checkpoint.TopicPartition) error {
 	if id := future.TopicID(); id != r.Log().TopicID() {
 		return fmt.Errorf("the copy is of topic %s, the log of topic %s", id, r.Log().TopicID())
 	}
-	if s := d.m.ledger.get(replicaKey(r)); s.reasons.Has(fitness.Partial) { // nothing would show that in the copy
+	s := d.m.ledger.get(replicaKey(r))
+	awaitsPrefix := s.reasons.Has(fitness.LacksPrefix) && s.hasRoom // a full disk needs the move more
+	if s.reasons.Has(fitness.Partial) || awaitsPrefix {             // nothing would show that in the copy
 		return sourceError{s.cause}
 	}
 	if !r.Log().Prefix().Tiers().Settled { // nor would the copy's prefix be compared with the remote segments

@@ -17,7 +17,7 @@ import (
 // A replica that must lead although it has lost files repairs them from remote storage. The image's goroutine cannot wait for
 // the store, so a task downloads, and each Tick places the partition again until that has ended.
 
-// download is such a task, or that of findPrefixFate. Its result holds for one log in one leader epoch.
+// download is such a task. Its result holds for one log in one leader epoch.
 type download struct {
 	prefixLoad
 	log         *storage.Log

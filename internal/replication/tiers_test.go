@@ -261,13 +261,11 @@ func TestTieredLogRestartsClean(t *testing.T) {
 
 // Apache Kafka leaves no inventory, so only the leader epochs tell of the head.
 func TestFirstStartOnKafkasTieredLogIsClean(t *testing.T) {
-	for _, tiering := range []bool{true, false} {
-		e, _ := tieredLeader(t)
-		e.noError(e.dirs.Close(e.epoch), e.fs.Remove("/a/"+storage.InventoryFile))
-		e.tiering = tiering
-		if e.open(); e.dirs.Verdict().Clean != tiering {
-			t.Errorf("tiering %v: verdict %+v", tiering, e.dirs.Verdict())
-		}
+	e, _ := tieredLeader(t)
+	e.noError(e.dirs.Close(e.epoch), e.fs.Remove("/a/"+storage.InventoryFile))
+	e.open()
+	if v := e.dirs.Verdict(); !v.Clean {
+		t.Errorf("verdict %+v", v)
 	}
 }
 
@@ -301,7 +299,7 @@ func TestLostSegmentOfATieredLogIsALossUnlessRemote(t *testing.T) {
 		e.useRemote(r)
 		e.replay(tieredTopic(part(t1, 0, 2, 1, dirA, 2, 1))...)
 		e.Tick(start)
-		if s := e.ledger.get(image.PartitionID{Topic: t1, Partition: 0}); s.reasons.Has(fitness.Incomplete) == uploaded {
+		if s := e.ledger.get(image.PartitionID{Topic: t1}); s.reasons.Has(fitness.LacksPrefix) == uploaded {
 			t.Errorf("uploaded %v: state %+v", uploaded, s)
 		}
 	}

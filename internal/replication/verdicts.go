@@ -34,11 +34,12 @@ func (b *workBatch) enforce(img *image.Image, p *placement) error {
 			s = b.examine(img, p)
 		}
 	}
-	switch b.findPrefixFate(img, p, s) {
-	case prefixAskedFor:
-		return s.explain()
-	case prefixGone:
-		return b.acceptLoss(p, s.cause)
+	if s.reasons.Has(fitness.LacksPrefix) {
+		b.m.ledger.retryLater(p.key()) // the verdict also depends on fetches, free space and other brokers
+		if err := b.comparePrefix(p, s.replica); err != nil {
+			return err
+		}
+		s = b.m.ledger.get(p.key())
 	}
 	switch s.verdict.Action {
 	case fitness.Close:
@@ -48,6 +49,33 @@ func (b *workBatch) enforce(img *image.Image, p *placement) error {
 	case fitness.AcceptLoss:
 		return b.repairOrAccept(img, p, s)
 	}
+	return nil
+}
+
+// comparePrefix notes whether a follower can get its oldest records back. It gives them up if its leader has done so.
+// r is nil while the replica is closed.
+func (b *workBatch) comparePrefix(p *placement, r *partition.Replica) error {
+	log, dir := b.o.Dirs.Log(p.name())
+	if log == nil {
+		return nil // its directory has just failed
+	}
+	hasRoom := checkFree(b.o.FS, dir.Path, uint64(log.Size())) == nil
+	b.m.ledger.update(p.key(), func(s *state) { s.hasRoom = hasRoom })
+	if r == nil || r.Status().Leader != p.part.Leader {
+		return nil
+	}
+	leaderStart, known := r.LeaderLogStart()
+	if !known {
+		return nil
+	}
+	if leaderStart < log.LocalStart() {
+		b.m.ledger.update(p.key(), func(s *state) { s.prefixHolder = new(p.part.Leader) })
+		return nil
+	}
+	if err := log.AcceptLoss(); err != nil {
+		return err
+	}
+	b.forgetLoss(p)
 	return nil
 }
 
@@ -86,7 +114,7 @@ func (b *workBatch) examine(img *image.Image, p *placement) state {
 		if cause != nil && !s.reasons.Has(fitness.Broken|fitness.Unreadable) {
 			s.cause = cause
 		}
-		s.reasons = s.reasons&^(fitness.Recovering|fitness.Tiered|fitness.Partial) | found
+		s.reasons = s.reasons&^(fitness.Recovering|fitness.Tiered|fitness.Partial|fitness.LacksPrefix) | found
 	})
 }
 
@@ -105,10 +133,13 @@ func (b *workBatch) findReason(img *image.Image, p *placement) (fitness.Reasons,
 			log.Start(c, b.o.Remote) // the audit depends on whether the log is tiered
 		}
 		report := log.Audit(p.part.LeaderEpoch)
+		proven := slices.ContainsFunc(report.Findings.Permanent(), func(f audit.Finding) bool { return !f.Inferred })
 		switch {
 		case report.Damage == nil:
 			return 0, nil
-		case slices.ContainsFunc(report.Findings.Permanent(), func(f audit.Finding) bool { return !f.Inferred }):
+		case report.Findings.Permanent().OnlyPrefix() && (proven || !log.Prefix().Tiered()):
+			return fitness.LacksPrefix, report.Damage
+		case proven:
 			return fitness.Incomplete, report.Damage
 		}
 		return fitness.Partial, report.Damage
@@ -158,8 +189,11 @@ func (b *workBatch) acceptLoss(p *placement, cause error) error {
 	}
 	b.o.Logger.Error("no usable replica has what this one lost; serving what is left", "err", cause)
 	if found := log.Audit(p.part.LeaderEpoch).Findings; slices.ContainsFunc(found, audit.Finding.SegmentMissing) {
-		notice.Report(b.o.Logger, notice.RecordsLost, p.topic.Name,
-			"partition", p.name().String(), "cause", found.String())
+		details := []any{"partition", p.name().String(), "cause", found.String()}
+		if found.OnlyPrefix() {
+			details = append(details, "local_start", log.LocalStart())
+		}
+		notice.Report(b.o.Logger, notice.RecordsLost, p.topic.Name, details...)
 	}
 	if err := b.o.Dirs.MarkStray(p.name(), true); err != nil {
 		return err
@@ -172,7 +206,7 @@ func (b *workBatch) acceptLoss(p *placement, cause error) error {
 }
 
 func (b *workBatch) forgetLoss(p *placement) {
-	b.m.ledger.update(p.key(), func(s *state) { s.set(fitness.Incomplete|fitness.Partial, 0) })
+	b.m.ledger.update(p.key(), func(s *state) { s.set(fitness.Incomplete|fitness.Partial|fitness.LacksPrefix, 0) })
 }
 
 // setAside keeps a replica's log, and the copy of a move, as strays. The replica is then opened with an empty log.
@@ -242,7 +276,12 @@ func checkRoom(fsys vfs.FS, dir string) error {
 			size += uint64(info.Size())
 		}
 	}
-	free, _, err := fsys.Free(filepath.Dir(dir))
+	return checkFree(fsys, filepath.Dir(dir), size)
+}
+
+// checkFree is checkRoom for a log of a known size.
+func checkFree(fsys vfs.FS, logDir string, size uint64) error {
+	free, _, err := fsys.Free(logDir)
 	if need := size + size/10; err == nil && free < need {
 		err = fmt.Errorf("keeping the damaged log beside a new one takes %d bytes, and fewer are free", need)
 	}

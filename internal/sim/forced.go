@@ -39,7 +39,6 @@ func (l *ledger) forceElection() bool {
 		return false
 	}
 	w.countAct(reasons[0], l.t.name)
-	l.giveUpTailOfCutLogs()
 	w.askController(&kmsg.ElectLeadersRequest{
 		Version: 2, ElectionType: 1, Topics: []kmsg.ElectLeadersRequestTopic{{Topic: l.t.topic, Partitions: []int32{l.t.id.Partition}}},
 	})
@@ -48,7 +47,7 @@ func (l *ledger) forceElection() bool {
 
 // explainWait returns why a damaged replica holds up the election, if it does. It fails the run if its files show that it need not.
 func (l *ledger) explainWait(n *node) (reason allowance, blocks bool) {
-	if n.logOf(l.t) != nil || !l.notes(n).flipped && !l.notes(n).lostPrefix && n.saved == nil {
+	if n.logOf(l.t) != nil || !l.notes(n).flipped && n.saved == nil {
 		return reason, false
 	}
 	reach, known := n.replicas.DamagedReach(l.t.id.Topic, l.t.id.Partition, l.t.newest.LeaderEpoch)

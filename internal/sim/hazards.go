@@ -120,7 +120,7 @@ func (w *World) mayDestroy(n *node) bool {
 
 func (l *ledger) canSpare(n *node) bool {
 	return l.t.wild || !slices.Contains(l.t.newest.Replicas, n.id) || slices.ContainsFunc(l.w.nodes, func(o *node) bool {
-		if o == n || l.notes(o).flipped || o.hasDeadVolume() {
+		if o == n || l.notes(o).flipped || o.hasDeadVolume() || l.lacksPrefix(o) {
 			return false
 		}
 		r := l.inSync(o)

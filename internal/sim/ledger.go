@@ -28,6 +28,8 @@ type ledger struct {
 	discarded []discardedHistory
 	closed    bool // producers leave it alone
 
+	kept keptPrefix
+
 	highestStart int64 // of any replica, in any history
 	forkedAt     int64 // where the log of the last unclean leader ended
 
@@ -46,7 +48,8 @@ type replicaNotes struct {
 	inSync         bool                   // at the last check
 	missedDeletion bool                   // it was fenced when a DeleteRecords was acknowledged, or is a backup from before
 	overwritten    bool                   // a backup was copied over it, and it has not been in sync since
-	lostPrefix     bool                   // its oldest segment files were removed
+	awaitsRemoval  bool                   // of its oldest segment files, before the next start
+	removedBelow   int64                  // where the last such removal ended
 	flipped        bool                   // a file that the replica depends on is damaged
 	corrupt        bool                   // that file holds records
 	wrongAborts    bool                   // that file is a transaction index
@@ -116,6 +119,7 @@ func (l *ledger) inSync(n *node) *partition.Replica {
 // observe checks a node's replica.
 func (l *ledger) observe(n *node) {
 	w, notes, r := l.w, l.notes(n), l.replicaOn(n)
+	l.releasePrefix()
 	if log := n.logOf(l.t); log != nil { // also while the partition waits for an election
 		notes.flushed = log.RecoveryPoint()
 		if l.t.wild && log.Prefix().Tiers().Settled {
@@ -157,7 +161,8 @@ func (l *ledger) observe(n *node) {
 	if l.remote != nil {
 		l.countTierChanges(n, o)
 	}
-	justified := !o.Settled || l.justify(n, log)
+	followsWithoutPrefix := !s.Leading && o.LogStart <= notes.removedBelow
+	justified := !o.Settled || followsWithoutPrefix || l.justify(n, log)
 	joined := !notes.inSync
 	notes.inSync = l.inSync(n) != nil
 	if l.noteHeld(n, log); !notes.inSync {

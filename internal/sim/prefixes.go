@@ -5,11 +5,12 @@ import (
 	"path"
 	"slices"
 
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage/segment"
 )
 
-// An operator frees disks by removing the oldest segment files of stopped nodes. Their records may be given up only if
-// no replica keeps them.
+// An operator frees disks by removing the oldest segment files of stopped nodes. Their records may be given up unless
+// a replica keeps them and stays in sync. That excuses no other loss, and the partition gets no help with its election.
 
 // drawPrefixRemoval adds that hazard to some storage runs.
 func (s *Settings) drawPrefixRemoval(seed uint64) {
@@ -19,33 +20,73 @@ func (s *Settings) drawPrefixRemoval(seed uint64) {
 	}
 }
 
-// removePrefix restarts the replicas without their oldest segments. Sometimes one replica keeps them.
+// keptPrefix is a prefix that was removed from all replicas but one.
+type keptPrefix struct {
+	keeper *node
+	end    int64
+}
+
+// removePrefix restarts the replicas without their oldest segments. Often one replica keeps them.
 func (l *ledger) removePrefix() {
 	w := l.w
 	start, found := l.findSharedBoundary()
 	if !found || l.t.wild {
 		return
 	}
-	var keeper int32
-	if w.oneIn(3) {
-		keeper = oneOf(w.random(), l.t.newest.Replicas...)
-		w.count.Events.add("prefixes removed from all replicas but one")
-	} else {
-		l.mayStart = max(l.mayStart, start)
+	keeper := w.node(oneOf(w.random(), l.t.newest.Replicas...))
+	switch w.random().IntN(3) {
+	case 0:
 		w.count.Events.add("prefixes removed from all replicas")
+		l.mayStart = max(l.mayStart, start)
+		keeper = nil
+	case 1:
+		w.count.Events.add("prefixes kept only by a lagging replica")
+		keeper.halt(false, w.between(400, 900))
+	default:
+		w.count.Events.add("prefixes kept only by a live replica")
 	}
+	l.kept = keptPrefix{keeper, start}
 	for _, id := range l.t.newest.Replicas {
-		n := w.node(id)
-		if id != keeper {
-			l.notes(n).flipped = keeper != 0 // so that the fault budget spares the keeper
-			n.beforeStart = append(n.beforeStart, func() { l.removeSegments(n, start) })
+		if n := w.node(id); n != keeper {
+			l.restartWithoutPrefix(n, start)
 		}
-		if w.oneIn(2) {
+	}
+}
+
+func (l *ledger) restartWithoutPrefix(n *node, start int64) {
+	w := l.w
+	l.notes(n).awaitsRemoval = true
+	n.beforeStart = append(n.beforeStart, func() {
+		l.notes(n).awaitsRemoval = false
+		l.removeSegments(n, start)
+	})
+	w.after(w.between(200, 260), func() { // so that records are committed without a keeper that has stopped
+		switch {
+		case w.healed || !n.up:
+		case w.oneIn(2):
 			n.shutDown()
-		} else {
+		default:
 			n.halt(false, n.downtime())
 		}
+	})
+}
+
+// releasePrefix lets a removed prefix go once its keeper has left the ISR.
+func (l *ledger) releasePrefix() {
+	keeper, p := l.kept.keeper, l.t.newest
+	if keeper == nil {
+		return
 	}
+	if l.inSync(keeper) == nil || p.Directory(keeper.id) == uuid.DirLost {
+		l.mayStart = max(l.mayStart, min(l.kept.end, l.end()))
+		l.kept = keptPrefix{}
+	}
+}
+
+// lacksPrefix reports whether a replica lacks removed segments that another may have, or is about to.
+func (l *ledger) lacksPrefix(n *node) bool {
+	log := n.logOf(l.t)
+	return l.notes(n).awaitsRemoval || (log != nil && log.StoredLogStart() < log.LogStart())
 }
 
 // findSharedBoundary returns the lowest stable offset at which all replicas have ended a segment. It finds none unless
@@ -56,7 +97,7 @@ func (l *ledger) findSharedBoundary() (int64, bool) {
 	for _, id := range replicas {
 		n := l.w.node(id)
 		r := l.inSync(n)
-		if r == nil || !n.serving() || l.notes(n).flipped || n.hasDeadVolume() {
+		if r == nil || !n.serving() || l.notes(n).flipped || n.hasDeadVolume() || l.lacksPrefix(n) {
 			return 0, false
 		}
 		for _, s := range r.Log().Local().Segments()[1:] {
@@ -83,29 +124,10 @@ func (l *ledger) removeSegments(n *node, start int64) {
 			}
 		}))
 		for i := range slices.Index(bases, start) {
-			l.notes(n).lostPrefix = true
+			l.notes(n).removedBelow = start
 			n.logger.Info("- segment removed", "file", names[i])
 			l.w.must(n.disk.Remove(names[i]))
 			l.w.must(n.disk.SyncDir(path.Dir(names[i])))
 		}
-	}
-}
-
-// giveUpTailOfCutLogs is for a forced election in which the keeper of a removed prefix lacks the newest records. No log
-// has both, so the operator keeps the longest intact one.
-func (l *ledger) giveUpTailOfCutLogs() {
-	var intactEnd int64
-	var cutLogs, intactLogs int
-	for _, id := range l.t.newest.Replicas {
-		n := l.w.node(id)
-		if log := n.logOf(l.t); log != nil {
-			intactLogs++
-			intactEnd = max(intactEnd, l.findFork(log))
-		} else if l.notes(n).lostPrefix {
-			cutLogs++
-		}
-	}
-	if intactLogs == 1 && cutLogs == len(l.t.newest.Replicas)-1 && intactEnd < l.end() {
-		l.assured = min(l.assured, intactEnd)
 	}
 }

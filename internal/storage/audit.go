@@ -19,7 +19,7 @@ import (
 //
 // So Open compares the recovered log with Evidence from outside its segments; package audit has the rules. A finding makes
 // the broker register as after a power cut. One that fetching cannot resolve also keeps the replica from leading while
-// another may be intact.
+// another may be intact. A missing prefix is the exception to both, because the newest records are all there.
 //
 // A finding must not erase its own evidence, or a second restart would turn a damaged log into a healthy one. The inventory,
 // the listing and the extent therefore go on naming a missing segment, its indexes stay, and the stored log start stays below it.

@@ -13,7 +13,12 @@ var lossRules = []noticeRule{
 		effect: "a replica that lacked files became the leader, as no other had more",
 		fix: "if the old log directories still exist, stop the producers and all brokers of the partition, list those directories in log.dirs " +
 			"instead of the new ones, and start the brokers; what was written since stays in the new ones, where weir dump-log prints it",
-		refine: func(_ *Cluster, _ Notice, f *Finding) bool {
+		refine: func(c *Cluster, n Notice, f *Finding) bool {
+			if c.lostOnlyPrefixes() {
+				f.Why = "the oldest segment files were removed from the replica that became the leader; " +
+					n.evidence(false)
+				f.Cures[0].What = "if that was intended, do nothing; next time, free space with weir topic trim"
+			}
 			f.Cures = append(f.Cures, Cure{What: "otherwise produce the records again; weir dump-log prints those of a backup"})
 			return true
 		},
@@ -65,6 +70,16 @@ func lacksKnownLoss(c *Cluster, n Notice, _ *Finding) bool {
 		}
 	}
 	return !c.hasTruncated(func(x salvage.Copy) bool { return x.Topic == n.Subject && x.Committed > 0 })
+}
+
+// lostOnlyPrefixes looks at all topics, because their losses share one finding.
+func (c *Cluster) lostOnlyPrefixes() bool {
+	for _, n := range c.Notices[notice.RecordsLost] {
+		if n.Details["local_start"] == "" {
+			return false
+		}
+	}
+	return true
 }
 
 func (c *Cluster) hasTruncated(matches func(salvage.Copy) bool) bool {

@@ -78,6 +78,7 @@ const (
 	MirrorReleaseMember = "weir.mirror.release"     // a member id in OffsetCommit
 	CompleteLogsEpoch   = 0                         // the previous epoch in a first BrokerRegistration
 	LoadingLogEnd       = -1                        // the offset in a Fetch that announces log ends
+	MissingPrefix       = -2                        // the log start there, and a timestamp in ListOffsets
 )
 
 // The names in other records.

@@ -78,7 +78,7 @@ func (c *Core) Probed(s Step, probe Probe, reports []logend.Report) Result {
 		switch x := c.findCandidate(BrokerRef{b.ID, b.Epoch}, p); {
 		case x == nil:
 		case report.Err == nil:
-			x.end = &report.End
+			x.end, x.lacksPrefix = &report.End, report.LacksPrefix
 			pr.backoffMs.Reset()
 		case report.Damaged:
 			x.bound = &report.End
@@ -103,7 +103,7 @@ func (c *Core) TakeLogEnds(s Step, req *kmsg.FetchRequest) Result {
 		case report.Loading():
 			x.silentSinceMs = s.NowMs
 		default:
-			x.end = &report.End
+			x.end, x.lacksPrefix = &report.End, report.LacksPrefix
 			c.recheckSoon(a.Broker)
 		}
 	}

@@ -44,6 +44,7 @@ type candidate struct {
 	silentSinceMs int64
 	end           *logend.End // nil until it has reported
 	bound         *logend.End // in place of end, if it is damaged
+	lacksPrefix   bool
 }
 
 // tally sorts the replicas of a partition, in assignment order, by what is known about them.
@@ -201,7 +202,13 @@ func (r *recovery) winner(p *image.Partition, t tally) int32 {
 	for i, id := range ids {
 		ends[i] = *r.replicas[id].end
 	}
-	return ids[logend.Best(ends)]
+	best := logend.Best(ends)
+	for i, id := range ids {
+		if ends[i] == ends[best] && !r.replicas[id].lacksPrefix {
+			return id
+		}
+	}
+	return ids[best]
 }
 
 // findFurthest returns those of some damaged replicas whose files reach furthest.

@@ -121,6 +121,18 @@ func TestMostCompleteReplicaLeadsInAnyStartOrder(t *testing.T) {
 	}
 }
 
+func TestMissingPrefixDecidesOnlyBetweenEqualEnds(t *testing.T) {
+	for intactEnd, want := range map[int64]int32{99: 1, 100: 3} {
+		e := newRecoveryEnv(t, "")
+		e.do(createThree, killAll)
+		e.logs[1] = logend.Report{End: logend.End{Epoch: 1, Offset: 100}, LacksPrefix: true}
+		e.logs[2] = e.logs[1]
+		e.holds(3, 1, intactEnd)
+		e.start(1, 2, 3)
+		e.expect(longMs, want)
+	}
+}
+
 func TestRecoveryWithOneReplicaMissing(t *testing.T) {
 	for name, run := range map[string]func(e *recoveryEnv){
 		"unclean elections enabled":  func(e *recoveryEnv) { e.do(allowUnclean) },

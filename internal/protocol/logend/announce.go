@@ -35,6 +35,9 @@ func (a Announcement) Request(clusterID string) *kmsg.FetchRequest {
 		row.Partition, row.CurrentLeaderEpoch, row.FetchOffset = p.ID, p.LeaderEpoch, stillLoading
 		if r := a.Reports[i]; r.Err == nil {
 			row.FetchOffset, row.LastFetchedEpoch = r.End.Offset, r.End.Epoch
+			if r.LacksPrefix {
+				row.LogStartOffset = meaning.MissingPrefix
+			}
 		} else if !r.Loading() {
 			continue
 		}
@@ -62,6 +65,7 @@ func ReadAnnouncement(req *kmsg.FetchRequest) Announcement {
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
 			report := Report{End: End{Epoch: p.LastFetchedEpoch, Offset: p.FetchOffset}}
+			report.LacksPrefix = p.LogStartOffset == meaning.MissingPrefix
 			if p.FetchOffset < 0 {
 				report = Report{Err: kerr.NotLeaderForPartition}
 			}

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/meaning"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
 )
@@ -34,6 +35,8 @@ type Report struct {
 	Err error
 	// Damaged accompanies KAFKA_STORAGE_ERROR if the replica cannot lead, but is known to hold nothing beyond End.
 	Damaged bool
+	// LacksPrefix means that the log has lost its oldest segments, so an intact one with the same end is better.
+	LacksPrefix bool
 }
 
 // Loading reports whether the broker is still opening the log.
@@ -146,6 +149,7 @@ func (q *Query) handleOffsets(res *kmsg.ListOffsetsResponse) {
 				q.reports[i] = Report{End: End{NoEpoch, 0}}
 			case p.LeaderEpoch < q.partitions[i].LeaderEpoch:
 				q.reports[i] = Report{End: End{p.LeaderEpoch, p.Offset}}
+				q.reports[i].LacksPrefix = p.Timestamp == meaning.MissingPrefix
 			default:
 				q.reports[i].End, q.pending[name{t.Topic, p.Partition}] = End{NoEpoch, p.Offset}, i
 			}

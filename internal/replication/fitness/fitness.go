@@ -29,8 +29,11 @@ const (
 	Unreadable
 	// Incomplete means that its log has a gap, or records that cannot be the partition's.
 	Incomplete
-	// Partial means that its records are valid but not all there: the oldest are gone, or only a move's copy is left.
+	// Partial means that its records are valid but not all there: its two tiers do not fit together, or only a move's
+	// copy is left.
 	Partial
+	// LacksPrefix means that its oldest segments are gone, and that nothing else is wrong with its log.
+	LacksPrefix
 	// Unavailable means that its log directory is offline, or that its log could not be created.
 	Unavailable
 	// Refilling means that its log was set aside or emptied while a leader knew its end. That leader would take the empty one into the ISR.
@@ -86,6 +89,10 @@ type Facts struct {
 	// Returning means that a real directory was sent to the controller, and the image has not shown it yet.
 	Returning bool
 	Witness   int32 // see Unpatchable
+
+	// Only with LacksPrefix.
+	LeaderHasPrefix bool
+	HasRoom         bool // for a second copy of its log
 }
 
 // Verdict is the result of Decide.
@@ -98,6 +105,7 @@ type Verdict struct {
 	pauseEnd time.Duration
 	// A Lagging replica goes through LOST only once, because an Apache Kafka controller keeps it in the ELR.
 	wasLost bool
+	prefix  prefixRepair
 }
 
 // Lost reports whether the controller is to list the replica as offline.

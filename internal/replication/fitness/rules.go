@@ -47,9 +47,17 @@ var rules = []rule{
 	{Incomplete, nil, Close, unchanged},
 	// A Partial log goes on: no replica is known to be better, so it takes part in the election.
 
+	{LacksPrefix, (*situation).canGiveWay, Close, lost},
+	{LacksPrefix, (*situation).lastResort, AcceptLoss, unchanged},
+
 	{Refilling, nil, Refill, lost},
 	{Unavailable, (*situation).listedLost, Serve, unchanged},
 	{Unavailable, nil, Serve, home}, // from an offline directory the controller moves the leadership itself
+
+	{LacksPrefix, both((*situation).isPrefixRepairDue, (*situation).isInISR), Withdraw, lost},
+	{LacksPrefix, both((*situation).isPrefixRepairDue, (*situation).mustReturnFirst), Close, home},
+	{LacksPrefix, both((*situation).isPrefixRepairDue, (*situation).dispensable), SetAside, lost},
+	{LacksPrefix, (*situation).isPrefixRepairDue, Close, lost},
 
 	{Unpatchable, both((*situation).readyToReplace, (*situation).mayHaveReturned), Serve, home},
 	{Unpatchable, (*situation).readyToReplace, SetAside, lost},
@@ -60,6 +68,8 @@ var rules = []rule{
 	{Lagging, (*situation).mustLeaveELR, Withdraw, lost},
 	{Stale, both((*situation).dispensable, (*situation).mayHaveReturned), Serve, home},
 	{Stale, (*situation).mayJoinISR, Withdraw, lost},
+
+	{LacksPrefix, (*situation).awaitsSuccessor, Withdraw, lost},
 }
 
 // Decide returns the verdict on a replica. previous is the one before, or zero.
@@ -78,6 +88,9 @@ func Decide(f Facts, previous Verdict) Verdict {
 		if r.reasons == Blocking && f.Uptime >= v.pauseEnd {
 			v.pauseEnd = f.Uptime + v.pause.Next(firstPause, lastPause)
 		}
+	}
+	if f.Reasons.Has(LacksPrefix) {
+		v.prefix = s.planPrefixRepair()
 	}
 	v.wasLost = f.Reasons.Has(Lagging) && (previous.wasLost || s.listedLost())
 	// A handover holds whatever else is wrong, but never takes the last in-sync replica away.
@@ -177,8 +190,7 @@ func (s *situation) replaceable() bool {
 func (s *situation) readyToReplace() bool { return s.replaceable() && s.dispensable() }
 
 func (s *situation) mustGiveWay() bool {
-	return s.CanReport && s.Partition.Leader == s.Self && (s.others.InSync > 0 || s.Standby) &&
-		(s.Uptime >= s.previous.pauseEnd || s.previous.Lost())
+	return s.canGiveWay() && (s.Uptime >= s.previous.pauseEnd || s.previous.Lost())
 }
 
 // mayRest lets a replica leave only a full ISR. If all left at once while a broker is down, the partition would wait for that broker.

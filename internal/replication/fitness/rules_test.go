@@ -130,7 +130,7 @@ func TestEveryCombinationIsSafe(t *testing.T) {
 				wrong = "a log that may be needed is set aside"
 			case emptied && (counted || p.Leader != 2 || p.Directory(1) != uuid.DirLost && !f.Reasons.Has(Lagging)):
 				wrong = "a log that may be needed is emptied"
-			case v.Action == AcceptLoss && better:
+			case v.Action == AcceptLoss && better && (f.Reasons.Has(unfit) || slices.Contains(p.ISR, 2)):
 				wrong = "a loss is accepted although a better replica exists"
 			case v.Directory == here && f.Reasons.Has(Recovering|Tiered|Broken|Unreadable|Incomplete|Refilling):
 				wrong = "it returns although a reason remains"

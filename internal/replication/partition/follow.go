@@ -74,6 +74,7 @@ func (r *Replica) following(leaderEpoch int32, f func(*storage.Log) error) (at P
 func (r *Replica) AppendAsFollower(q FollowerAppend) (Place, error) {
 	return r.following(q.LeaderEpoch, func(log *storage.Log) error {
 		r.tail.Store(nil)
+		r.leaderStart.Store(q.LogStart)
 		if err := r.followDeletedTransactions(log, q); err != nil {
 			return err
 		}
@@ -98,6 +99,12 @@ func (r *Replica) AppendAsFollower(q FollowerAppend) (Place, error) {
 		r.notify(Readable)
 		return err
 	})
+}
+
+// LeaderLogStart returns where the log of a follower's leader starts, once that leader has responded.
+func (r *Replica) LeaderLogStart() (offset int64, known bool) {
+	offset = r.leaderStart.Load()
+	return offset, offset >= 0 && !r.Status().Leading
 }
 
 // followOffsets takes over a high watermark and requests a log start, as far as the log reaches.

@@ -111,6 +111,8 @@ type Replica struct {
 	// protectedIn is the leader epoch whose leader keeps every tombstone and marker that this follower lacks; see stale.go.
 	protectedIn atomic.Int32
 	takingOver  atomic.Bool
+	// leaderStart is the log start in the present leader's last response, or -1.
+	leaderStart atomic.Int64
 	// ackedEnd is the offset after the last record that this process has acknowledged with acks=1.
 	ackedEnd atomic.Int64
 	// tail is nil unless a successor has yet to fetch such records.
@@ -186,6 +188,7 @@ func New(o Options) *Replica {
 	}
 	r.log.Store(o.Log)
 	r.protectedIn.Store(None)
+	r.leaderStart.Store(-1)
 	r.status.Store(&Status{Leader: None, LeaderEpoch: None, PartitionEpoch: None})
 	o.Log.SetReplica(logOwner{r})
 	return r
@@ -284,6 +287,9 @@ func (r *Replica) Follow(leader, leaderEpoch, partitionEpoch int32) {
 
 // followLocked needs both role and mu.
 func (r *Replica) followLocked(leader, leaderEpoch, partitionEpoch int32) {
+	if r.status.Load().Leader != leader {
+		r.leaderStart.Store(-1)
+	}
 	r.mu.leader = nil
 	r.status.Store(&Status{Leader: leader, LeaderEpoch: leaderEpoch, PartitionEpoch: partitionEpoch})
 	r.failWaitsLocked(&NotLeaderError{Topic: r.topic, Partition: r.id, Leader: leader, LeaderEpoch: leaderEpoch})

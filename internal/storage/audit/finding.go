@@ -48,6 +48,14 @@ func (f Findings) Has(kind Kind) bool {
 	return slices.ContainsFunc(f, func(one Finding) bool { return one.Kind == kind })
 }
 
+// OnlyPrefix reports whether the oldest segments are missing, and that explains all findings.
+func (f Findings) OnlyPrefix() bool {
+	return f.Has(MissingPrefix) && !slices.ContainsFunc(f, func(one Finding) bool {
+		onlyFewerSegments := one.Kind == ShortTail && one.Offset == one.End
+		return one.Kind != MissingPrefix && !onlyFewerSegments
+	})
+}
+
 // Permanent returns the findings that following a leader does not resolve. Fetching only changes the end of a log.
 func (f Findings) Permanent() Findings {
 	return slices.DeleteFunc(slices.Clone(f), func(one Finding) bool { return one.Kind == ShortTail || one.Kind == Diverged })

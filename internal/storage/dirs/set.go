@@ -33,8 +33,6 @@ type Options struct {
 	RecoveryThreads int
 	// Cores sizes what the appends of a directory share.
 	Cores int
-	// Tiering means that the node has tiered storage, so that leader epochs may begin before a log's first segment.
-	Tiering bool
 	// Adopted is set on a node that was converted from ZooKeeper mode. Its clean shutdown there counts as one in broker epoch 0.
 	Adopted  bool
 	Cordoned []string // cordoned.log.dirs

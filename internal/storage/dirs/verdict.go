@@ -17,7 +17,7 @@ import (
 // Verdict says how far the controller may trust this broker's logs after a start.
 type Verdict struct {
 	// PreviousEpoch goes into the registration. It is the broker epoch of the previous run if every log still holds what
-	// it held then, and otherwise -1.
+	// it held then, apart from its oldest segments, and otherwise -1.
 	PreviousEpoch int64
 	// VerifiedEpoch is like PreviousEpoch, but leaves out the blank directories; see EpochFor.
 	VerifiedEpoch int64
@@ -122,10 +122,8 @@ func (l *loading) loss(p checkpoint.TopicPartition, end int64) error {
 	now := int64(0)
 	if log, dir := l.set.Log(p); log != nil {
 		findings := log.Audit(math.MaxInt32).Findings
-		if l.set.o.Tiering { // Apache Kafka leaves every tiered log like that; a local one is still judged before it serves
-			findings = slices.DeleteFunc(findings, func(f audit.Finding) bool { return f.Inferred })
-		}
-		if dir == l.dir && len(findings) > 0 {
+		// A missing prefix says nothing about the tail, or about other logs.
+		if dir == l.dir && len(findings) > 0 && !findings.OnlyPrefix() {
 			return fmt.Errorf("%s: %s", p, findings)
 		}
 		now = log.LogEnd()

@@ -2,6 +2,7 @@ package dirs
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 
 	"weir/internal/base/vfs"
@@ -33,5 +34,36 @@ func TestLossAfterACleanShutdownIsNoticed(t *testing.T) {
 				t.Errorf("complete: %v\n%s", got, &n.log)
 			}
 		})
+	}
+}
+
+func TestMissingPrefixAloneKeepsTheBrokerTrusted(t *testing.T) {
+	for name, c := range map[string]struct {
+		removed []int
+		want    int64
+	}{
+		"the oldest":          {[]int{0, 1}, 7},
+		"also an inner one":   {[]int{0, 2}, -1},
+		"also the newest one": {[]int{0, 3}, -1},
+	} {
+		for _, clean := range []bool{true, false} {
+			n, log := nodeWithEpochs(t, 1)
+			for range 3 {
+				noError(t, log.Roll())
+				appendInEpochs(t, n, log, 1)
+			}
+			noError(t, log.Flush(-1), n.set.WriteRecoveryPoints())
+			if clean {
+				noError(t, n.set.Close(7))
+			} else {
+				noError(t, n.set.Crash())
+			}
+			for _, base := range c.removed {
+				noError(t, n.disk.Remove(fmt.Sprintf("%s/%020d.log", log.Dir(), base)))
+			}
+			if got := n.start().Verdict().PreviousEpoch; got != c.want {
+				t.Errorf("%s, clean stop %t: previous epoch %d, want %d", name, clean, got, c.want)
+			}
+		}
 	}
 }
