@@ -272,7 +272,12 @@ func (l *ListOffsets) lookup(
 
 // describeCopyEnd adds to a log's end what unclean recovery needs to rank the replica.
 func describeCopyEnd(r *partition.Replica, end storage.TimestampOffset) storage.TimestampOffset {
-	if r.Log().Audit(r.Status().LeaderEpoch).Findings.Has(audit.MissingPrefix) {
+	current := r.Status().LeaderEpoch
+	// A mark from a later epoch belongs to a metadata history that was lost.
+	if mark, applies := r.Log().CommitMark(); applies && mark.LeaderEpoch < current {
+		end.LeaderEpoch = max(end.LeaderEpoch, mark.LeaderEpoch)
+	}
+	if r.Log().Audit(current).Findings.Has(audit.MissingPrefix) {
 		end.Timestamp = meaning.MissingPrefix
 	}
 	return end

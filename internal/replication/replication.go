@@ -201,6 +201,8 @@ type Manager struct {
 	began time.Time
 	// common are the options that all replicas share, so that their method values are allocated once.
 	common partition.Options
+	// commitMarks counts the marks that logs have got, which tells the disks when to store them.
+	commitMarks atomic.Int64
 
 	mu       stripedLock
 	replicas map[image.PartitionID]*entry
@@ -288,6 +290,7 @@ func New(o Options) *Manager {
 		Self: o.NodeID, Clock: o.Clock, Buffers: o.Buffers, Failed: m.report, Due: m.isrs.add,
 		Truncating: m.prepareTruncation, AllowRefetch: m.ledger.allowRefetch,
 		InISR: m.inISRAt, Unsettled: m.isrs.addUnsettled, Syncer: &partition.Syncer{Delay: o.Pace.SyncDelay},
+		Marked: func() { m.commitMarks.Add(1) },
 	}
 	return m
 }

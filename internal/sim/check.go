@@ -38,7 +38,6 @@ type truth struct {
 	newest    *image.Partition   // as the controller has it committed
 	unclean   int32              // leader epoch of the last unclean election, -1
 	cut       int32              // leader epoch whose leader's log committed was cut to, -1
-	grewIn    int32              // leader epoch in which committed last grew
 	views     []view
 	reached   []int64 // the highest log end that each node has ever had
 
@@ -379,9 +378,6 @@ func (c *checker) learn(n *node, t *truth, e entry, b batch.Batch) {
 	}
 	c.checkSitesHold(n, t, e)
 	t.committed = append(t.committed, e)
-	if r, err := n.replicas.Replica(t.id.Topic, t.id.Partition); err == nil {
-		t.grewIn = r.Status().LeaderEpoch
-	}
 	c.w.noteCommitted(t, b)
 	if c.w.set.DeadLetters {
 		c.shares.learn(t.part, b)

@@ -50,13 +50,7 @@ func (c *checker) electedUncleanly(n *node, t *truth, log *storage.Log, epoch in
 			continue
 		}
 		rival := c.holding(o, t, o.logOf(t))
-		// An earlier leader discarded the winner's epoch and wrote nothing to the rival, so the logs cannot show that.
-		// docs/internals/unclean-recovery.md lists this limit.
-		superseded := rival.lastEpoch < winner.lastEpoch && winner.lastEpoch < max(t.cut, t.grewIn)
 		if rival.committed > max(winner.committed, log.LogStart()) {
-			if superseded {
-				c.w.endChecks(supersededEpoch)
-			}
 			c.w.fail("%s: node %d leads in epoch %d with committed records below %d (last epoch %d); node %d holds them below %d (%d)",
 				t.name, n.id, epoch, winner.committed, winner.lastEpoch, id, rival.committed, rival.lastEpoch)
 		}

@@ -80,6 +80,9 @@ func (l *ledger) isCovered(other logend.End) bool {
 		if epoch, ok := log.EpochAt(end.Offset); ok {
 			end.Epoch = epoch
 		}
+		if mark, applies := log.CommitMark(); applies {
+			end.Epoch = max(end.Epoch, mark.LeaderEpoch)
+		}
 		return end.Covers(other)
 	})
 }

@@ -14,8 +14,6 @@ import (
 // allAssured is ledger.assured while no committed record may be lost.
 const allAssured = math.MaxInt64
 
-var supersededEpoch = allowance{name: "a discarded epoch won an election", perSeed: 0.002, perMirrorSeed: 0.005}
-
 // noteHeld updates how much of the model a replica is sure to hold.
 func (l *ledger) noteHeld(n *node, log *storage.Log) {
 	notes, p := l.notes(n), l.t.newest
@@ -86,8 +84,6 @@ func (l *ledger) findFork(log *storage.Log) int64 {
 func (l *ledger) checkWinner(n *node, log *storage.Log) {
 	w, fork := l.w, l.findFork(log)
 	lost, ok := l.at(fork)
-	epoch, _ := log.EpochAt(log.LogEnd() - 1)
-	last, _ := l.at(min(l.assured, l.end()) - 1)
 	switch {
 	case !ok:
 	case fork >= l.assured:
@@ -96,9 +92,6 @@ func (l *ledger) checkWinner(n *node, log *storage.Log) {
 			l.allowStart(start, l.notes(n).bytes(start, l.end()), w.clock.Now())
 		}
 		l.loseTail(fork)
-	case fork < log.LogEnd() && epoch > last.batch.leaderEpoch && (l.kind == copiesTopic || w.set.Mirrored):
-		// No log shows that an epoch was discarded if nothing was written since; docs/internals/unclean-recovery.md lists the limit.
-		w.endChecks(supersededEpoch)
 	default:
 		w.fail("node %d leads %s without %v of offset %d; all below %d had to survive", n.id, l.t.name, lost, fork, min(l.assured, l.end()))
 	}

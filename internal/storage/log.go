@@ -34,6 +34,8 @@ type Log struct {
 	watchers watchers
 	critical atomic.Int32 // changes in progress that wait for file descriptors
 
+	commitMark atomic.Pointer[CommitMark] // may be nil
+
 	// Written under flushMu; see truncate.go.
 	truncationUnsynced atomic.Bool
 	checkpointsHigh    bool // that truncation has lowered the log start or the recovery point

@@ -76,6 +76,8 @@ type Options struct {
 	AllowRefetch func(r *Replica, lagging bool) bool
 	// InISR, if set, reports whether the replica is known to have been in the ISR during a leader epoch.
 	InISR func(r *Replica, leaderEpoch int32) bool
+	// Marked, if set, is called when the log has a storage.CommitMark to be stored. It must not block.
+	Marked func()
 }
 
 // Stats counts what happened to one replica since it was opened.
@@ -107,6 +109,7 @@ type Replica struct {
 	truncating   func(*Replica, int64, bool) error
 	allowRefetch func(*Replica, bool) bool
 	inISR        func(*Replica, int32) bool
+	marked       func()
 	announced    atomic.Pointer[announced] // see checkHole
 	// protectedIn is the leader epoch whose leader keeps every tombstone and marker that this follower lacks; see stale.go.
 	protectedIn atomic.Int32
@@ -181,10 +184,13 @@ func New(o Options) *Replica {
 	r := &Replica{
 		topic: o.Topic, topicID: o.TopicID, id: o.ID, self: o.Self,
 		clock: o.Clock, buffers: o.Buffers, failed: o.Failed, due: o.Due, truncating: o.Truncating, allowRefetch: o.AllowRefetch,
-		inISR: o.InISR, unsettled: o.Unsettled, syncer: o.Syncer,
+		inISR: o.InISR, unsettled: o.Unsettled, syncer: o.Syncer, marked: o.Marked,
 	}
 	if r.syncer == nil {
 		r.syncer = new(Syncer)
+	}
+	if r.marked == nil {
+		r.marked = func() {}
 	}
 	r.log.Store(o.Log)
 	r.protectedIn.Store(None)
@@ -247,7 +253,7 @@ func (r *Replica) Lead(a isr.Assignment, now time.Time) {
 	r.publishHealthLocked()
 	r.failWaitsLocked(&NotLeaderError{Topic: r.topic, Partition: r.id, Leader: r.self, LeaderEpoch: a.LeaderEpoch})
 	r.status.Store(&Status{Leader: r.self, LeaderEpoch: a.LeaderEpoch, PartitionEpoch: a.PartitionEpoch, Leading: true, EpochStart: end})
-	r.Log().SetHighWatermark(leader.HighWatermark())
+	r.setHighWatermarkLocked(leader.HighWatermark())
 	r.unlockChanged()
 	r.notify(Readable)
 }
@@ -331,6 +337,10 @@ func (r *Replica) SwapLog(promote func(old *storage.Log) (*storage.Log, error)) 
 	next.SetMirroredEnd(r.copiedEnd())
 	if s := r.status.Load(); s.Leading { // no batch may have told the copy of this epoch yet
 		next.AssignEpoch(s.LeaderEpoch, s.EpochStart)
+	}
+	if mark, applies := r.Log().CommitMark(); applies {
+		next.SetCommitMark(mark)
+		r.marked()
 	}
 	r.log.Store(next)
 	return true, nil
@@ -510,7 +520,7 @@ func (r *Replica) notify(n News) {
 // the producers that waited for it. mu is held.
 func (r *Replica) publishLocked() {
 	hw := r.mu.leader.HighWatermark()
-	r.Log().SetHighWatermark(hw)
+	r.setHighWatermarkLocked(hw)
 	for r.mu.waits.Len() > 0 && r.mu.waits[0].until <= hw {
 		var err error
 		if !r.mu.leader.Enough() {
@@ -518,6 +528,18 @@ func (r *Replica) publishLocked() {
 		}
 		r.mu.waits.pop().decide(err)
 	}
+}
+
+// setHighWatermarkLocked gives a leader's log its high watermark, and marks a commit of inherited records.
+func (r *Replica) setHighWatermarkLocked(hw int64) {
+	log, s := r.Log(), r.status.Load()
+	if hw <= s.EpochStart && hw > log.HighWatermark() {
+		isNew := log.MarkCommit(s.LeaderEpoch, s.EpochStart)
+		if isNew {
+			r.marked()
+		}
+	}
+	log.SetHighWatermark(hw)
 }
 
 func (r *Replica) failWaitsLocked(err error) {

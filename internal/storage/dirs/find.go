@@ -40,6 +40,7 @@ type loading struct {
 	inventory               map[string]*storage.Inventory
 	listings                map[string]storage.Listing
 	committed               map[string]committedEpochs
+	commitMarks             map[string]storage.CommitMark
 	found                   []found
 	queue                   []found // those that nobody opens yet; guarded by Set.mu
 	complete                bool    // all are open, or failed by themselves; guarded by Set.mu

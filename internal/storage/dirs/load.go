@@ -222,6 +222,9 @@ func (l *loading) openAndEnter(f found, past storage.Evidence, progress func(sto
 		l.pointsBehind.Store(true)
 	}
 	l.restoreHighWatermark(f, log)
+	if mark, stored := l.commitMarks[f.p.String()]; stored {
+		log.SetCommitMark(mark)
+	}
 	if past.Cleaned > log.LogEnd() {
 		if err := l.dir.distrustCleaned(f.p); err != nil && !storage.Transient(err) {
 			return giveUp(log, err)

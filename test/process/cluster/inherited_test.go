@@ -1,0 +1,48 @@
+package cluster
+
+import (
+	"bytes"
+	"errors"
+	"path/filepath"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/test/harness/testnode"
+)
+
+func TestLogWhoseLeaderCommittedInheritedRecordsWins(t *testing.T) {
+	t.Parallel()
+	s := startBrokers(t, testnode.Ours, testnode.Ours, testnode.Ours)
+	first, second, third := s.Node(2), s.Node(3), s.Node(4)
+	writeAlone := func(leader int32, value string) {
+		s.until(t, testnode.Patience, "t", "one replica leads alone", func(p kadm.PartitionDetail) bool {
+			return p.Leader == leader && len(p.ISR) == 1
+		})
+		client := s.Client(t, kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
+		noError(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte(value)}).FirstErr())
+	}
+	s.place(t, "t", [][]int32{{2, 3, 4}}, "min.insync.replicas=2")
+	s.must(t, "t", "one")
+	third.Stop(t)
+	second.Stop(t)
+	writeAlone(2, "inherited")
+	first.Stop(t)
+	second.Start(t)
+	writeAlone(3, "never committed")
+	cutPower(t, second)
+
+	startTogether(t, first, third)
+	testnode.Until(t, testnode.Patience, "the leader has stored its commit", func() error {
+		if !bytes.Contains(readWhole(t, filepath.Join(first.LogDirs[0], ".weir-inventory")), []byte("CommitMarks")) {
+			return errors.New("the inventory has no mark")
+		}
+		return nil
+	})
+	s.expectValues(t, "t", "one", "inherited")
+	cutPower(t, first, third)
+	startTogether(t, first, second, third)
+	s.full(t, "t")
+	s.expectValues(t, "t", "one", "inherited")
+}
