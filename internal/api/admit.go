@@ -28,7 +28,7 @@ func (c *Call) admitProducer(r *partition.Replica, b batch.Batch) error {
 	if !b.HasProducerID() || !r.Status().Leading {
 		return nil
 	}
-	return r.Log().Producers().Admit(c.creator, b.ProducerID(), b.ProducerEpoch(), b.BaseSequence())
+	return r.Log().Producers().Admit(c.creator, b.ProducerID())
 }
 
 // admitProducer reports whether this node's replicas of the partitions have room for a client's producer. Refusing its
@@ -43,7 +43,7 @@ func (h *AddPartitionsToTxn) admitProducer(
 	for _, p := range ps {
 		t, _ := img.Topic(p.Topic)
 		r, elsewhere := h.Replicas.Replica(t.ID, p.Partition)
-		if elsewhere == nil && r.Log().Producers().Admit(func() limit.Client { return client }, q.ProducerID, q.ProducerEpoch, batch.NoSequence) != nil {
+		if elsewhere == nil && r.Log().Producers().Admit(func() limit.Client { return client }, q.ProducerID) != nil {
 			return false
 		}
 	}

@@ -19,13 +19,14 @@ func TestAClientThatLeaksProducersIsRefusedAlone(t *testing.T) {
 	r := newRig(t, 1, 1)
 	r.fs, r.producerIDs = memfs.New(), limit.NewPool(nil, limit.Spec{Max: 64, Setting: "producer.id.expiration.ms"})
 	r.open(0).Lead(isr.Assignment{Replicas: []int32{1, 2}, ISR: []int32{1}, LeaderEpoch: 4, PartitionEpoch: 4}, r.clock.Now())
+	handler := r.newProduce()
 	produce := func(client string, id int64, sequence int32, want error) kmsg.ProduceResponseTopicPartition {
 		t.Helper()
 		b := batch.NewBuilder(batch.Options{ProducerID: id, BaseSequence: sequence})
 		b.Append(1000, nil, []byte("v"), nil)
 		req, c := produceRequest(-1, 0), r.call()
 		req.Topics[0].Partitions[0].Records, c.Header.ClientID = b.Build(), &client
-		row := r.rows((&Produce{Images: r.images, Replicas: r.replicas, Clock: r.clock}).Handle(t.Context(), c, req))[0]
+		row := r.rows(handler.Handle(t.Context(), c, req))[0]
 		if err := kerr.ErrorForCode(row.ErrorCode); err != want {
 			t.Fatalf("producer %d, sequence %d: %v, want %v", id, sequence, err, want)
 		}

@@ -120,7 +120,7 @@ func kindOfSentinel(err error) *kerr.Error {
 	switch {
 	case errors.Is(err, storage.ErrOutOfOrderSequence):
 		return kerr.OutOfOrderSequenceNumber
-	case errors.Is(err, partition.ErrGapUnconfirmed):
+	case errors.Is(err, errRetryInOrder):
 		return kerr.NotEnoughReplicas // which every client retries
 	case errors.Is(err, storage.ErrInvalidEpoch):
 		return kerr.InvalidProducerEpoch

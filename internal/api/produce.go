@@ -42,6 +42,8 @@ type Produce struct {
 	Moving       Moving
 	// Waits confirms that this broker still leads. With nil, nothing is confirmed.
 	Waits *ControllerWaits
+
+	refusals refusedBatches
 }
 
 // Key is Produce.
@@ -145,10 +147,11 @@ func (d *produced) appendAll(ctx context.Context, whole error) {
 				err = kerr.RequestTimedOut
 			}
 			if err == nil {
-				d.appendOne(ctx, topic, q, row)
+				d.appendOne(ctx, topic, t, q, row)
 			} else {
 				d.fail(row, err)
 			}
+			d.p.noteOutcome(t, q, row.ErrorCode)
 		}
 		if len(rt.Partitions) > 0 {
 			d.res.Topics = append(d.res.Topics, rt)
@@ -248,7 +251,10 @@ func (d *produced) lookup(t *kmsg.ProduceRequestTopic) (*image.Topic, error) {
 	return topic, nil
 }
 
-func (d *produced) appendOne(ctx context.Context, t *image.Topic, q *kmsg.ProduceRequestTopicPartition, rp *kmsg.ProduceResponseTopicPartition) {
+func (d *produced) appendOne(
+	ctx context.Context, t *image.Topic,
+	named *kmsg.ProduceRequestTopic, q *kmsg.ProduceRequestTopicPartition, rp *kmsg.ProduceResponseTopicPartition,
+) {
 	if internal(t.Name) && hasPartition(t, q.Partition) && d.c.ClientID() != toolsClient {
 		d.fail(rp, kerr.InvalidTopicException)
 		return
@@ -287,6 +293,11 @@ func (d *produced) appendOne(ctx context.Context, t *image.Topic, q *kmsg.Produc
 		}
 		guard = v.guard
 	}
+	if err := d.p.checkOrder(replica, named, q); err != nil {
+		replica.Stats().FailedProduce.Add(1)
+		d.fail(rp, err)
+		return
+	}
 	r := partition.AppendRequest{
 		Records: q.Records, Version: d.req.Version, Acks: d.acks, Quiet: true, Guard: guard, Unverified: d.unverified,
 		Client: d.c.Conn.Address(),
@@ -296,7 +307,7 @@ func (d *produced) appendOne(ctx context.Context, t *image.Topic, q *kmsg.Produc
 		a, err = replica.AppendAsLeader(r)
 	}
 	if err != nil && d.img.HasLosses() {
-		a, err = d.resumeAfterLoss(replica, r, err)
+		a, err = d.resumeAfterLoss(replica, r, d.p.isRetry(named, q), err)
 	}
 	if err != nil {
 		replica.Stats().FailedProduce.Add(1)
@@ -389,7 +400,7 @@ func (d *produced) fail(rp *kmsg.ProduceResponseTopicPartition, err error) {
 		// All clients retry this code and know that nothing was written. librdkafka does not retry THROTTLING_QUOTA_EXCEEDED.
 		rp.ErrorCode, rp.ErrorMessage = kerr.NotEnoughReplicas.Code, new(err.Error())
 	}
-	if kindOfMirror(err) != nil {
+	if kindOfMirror(err) != nil || errors.Is(err, errRetryInOrder) {
 		rp.ErrorMessage = new(err.Error())
 	}
 	var invalid *batch.InvalidRecordError

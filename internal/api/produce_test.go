@@ -29,8 +29,11 @@ func produceRequest(acks int16, parts ...int32) *kmsg.ProduceRequest {
 }
 
 func (r *rig) produce(ctx context.Context, req *kmsg.ProduceRequest) wire.Response {
-	p := &Produce{Images: r.images, Replicas: r.replicas, Clock: r.clock}
-	return p.Handle(ctx, r.call(), req)
+	return r.newProduce().Handle(ctx, r.call(), req)
+}
+
+func (r *rig) newProduce() *Produce {
+	return &Produce{Images: r.images, Replicas: r.replicas, Clock: r.clock}
 }
 
 // produced is the rows of an answer that is ready.

@@ -10,7 +10,9 @@ import (
 )
 
 // resumeAfterLoss appends a batch that was refused as out of order, if a loss explains the gap. Otherwise it returns the refusal.
-func (d *produced) resumeAfterLoss(r *partition.Replica, q partition.AppendRequest, refusal error) (partition.Appended, error) {
+func (d *produced) resumeAfterLoss(
+	r *partition.Replica, q partition.AppendRequest, isRetry bool, refusal error,
+) (partition.Appended, error) {
 	id := image.PartitionID{Topic: r.TopicID(), Partition: r.ID()}
 	loss := d.img.Losses(id).Last()
 	b, err := batch.Single(q.Records, q.Version)
@@ -18,9 +20,6 @@ func (d *produced) resumeAfterLoss(r *partition.Replica, q partition.AppendReque
 		return partition.Appended{}, refusal
 	}
 	if !errors.Is(refusal, producer.ErrOutOfOrderSequence) {
-		if kind(refusal).Retriable { // its successor must not be taken for the first batch after a gap
-			r.NoteRefused(b)
-		}
 		return partition.Appended{}, refusal
 	}
 	if b.IsTransactional() {
@@ -29,8 +28,9 @@ func (d *produced) resumeAfterLoss(r *partition.Replica, q partition.AppendReque
 			return partition.Appended{}, refusal
 		}
 	}
-	if !r.NoteRefused(b) {
-		return partition.Appended{}, partition.ErrGapUnconfirmed
+	// The first batch to arrive may have overtaken another, but a producer retries from its oldest one.
+	if !isRetry {
+		return partition.Appended{}, errRetryInOrder
 	}
 	// The refused append has stamped the batch in place with what a client may not send.
 	b.SetBaseOffset(0)

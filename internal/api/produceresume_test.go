@@ -18,11 +18,7 @@ func TestProducerContinuesAfterLostBatches(t *testing.T) {
 			t.Fatal(err)
 		}
 		replica.Log().Config().TimestampType = timestamps
-		produce := func(sequence int32) error {
-			req := produceRequest(-1, 0)
-			req.Topics[0].Partitions[0].Records = buildSequencedBatch(sequence)
-			return kerr.ErrorForCode(r.rows(r.produce(t.Context(), req))[0].ErrorCode)
-		}
+		produce := r.newSequencedWriter()
 		if err := produce(0); err != nil {
 			t.Fatal(err)
 		}
@@ -33,8 +29,11 @@ func TestProducerContinuesAfterLostBatches(t *testing.T) {
 			r.change(r.images.Image().WithLosses([]records.Versioned{{Record: &c}}, 0, func(image.PartitionID) bool { return false })...)
 		}
 		replica.Lead(isr.Assignment{Replicas: []int32{1, 2}, ISR: []int32{1}, LeaderEpoch: 6, PartitionEpoch: 6}, r.clock.Now())
-		if first, retry, next := produce(5), produce(5), produce(6); !kerr.IsRetriable(first) || retry != nil || next != nil {
-			t.Errorf("%s: got %v, then %v and %v", timestamps, first, retry, next)
+		for i, sequence := range []int32{6, 5, 6, 5, 6} {
+			err := produce(sequence)
+			if i < 3 && !kerr.IsRetriable(err) || i >= 3 && err != nil {
+				t.Errorf("%s: request %d with sequence %d: %v", timestamps, i, sequence, err)
+			}
 		}
 	}
 }

@@ -35,6 +35,11 @@ func (p *Produce) guard(ctx context.Context, c *Call, req *kmsg.ProduceRequest, 
 	if refused == nil {
 		return next.Handle(ctx, c, req)
 	}
+	for _, t := range refused { // an unknown topic id is retriable
+		for i := range t.row.Partitions {
+			p.noteOutcome(&t.row, &t.row.Partitions[i], code(t.err))
+		}
+	}
 	rows := refusedProduce(refused) // built first: a response that waits for the commit must not hold the records
 	res := handleRest(ctx, c, req, len(req.Topics), next, func(res *kmsg.ProduceResponse) { res.Topics = append(res.Topics, rows...) })
 	if req.Acks == 0 {

@@ -87,13 +87,13 @@ func (ps *Producers) HasLateTransaction(nowMs int64) bool {
 
 // Admit decides whether a client may append a batch of a producer, or start its verification; see producer.State.Admit.
 // It takes no lock until the node's limit has been reached.
-func (ps *Producers) Admit(client func() limit.Client, id int64, epoch int16, sequence int32) error {
+func (ps *Producers) Admit(client func() limit.Client, id int64) error {
 	if !ps.pool.HasFilled() {
 		return nil
 	}
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
-	return ps.state.Admit(client, id, epoch, sequence)
+	return ps.state.Admit(client, id)
 }
 
 // StartVerification begins the verification of a transactional batch and

@@ -107,11 +107,8 @@ func (p *Pool) admit(c Client, n int64, grows bool) (*Loan, error) {
 		return loan, nil
 	}
 	p.limit.Report(c.String())
-	return nil, p.Refusal()
+	return nil, &FullError{p.spec}
 }
-
-// Refusal returns the error with which the pool refuses.
-func (p *Pool) Refusal() error { return &FullError{p.spec} }
 
 func (p *Pool) lend(c Client, n int64) *Loan {
 	p.mu.Lock()

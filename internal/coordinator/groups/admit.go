@@ -9,7 +9,6 @@ import (
 	"weir/internal/base/limit"
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/group"
-	"weir/internal/protocol/batch"
 )
 
 // openLedger starts to count a partition in the node's limit. It is a posted write, because a program that serves only
@@ -58,7 +57,7 @@ func (g *Groups) admitProducer(ctx context.Context, q *kmsg.TxnOffsetCommitReque
 	if err != nil {
 		return coordinator.KindOf(err)
 	}
-	if r.Log().Producers().Admit(func() limit.Client { return client }, q.ProducerID, q.ProducerEpoch, batch.NoSequence) != nil {
+	if r.Log().Producers().Admit(func() limit.Client { return client }, q.ProducerID) != nil {
 		return kerr.CoordinatorLoadInProgress
 	}
 	return nil

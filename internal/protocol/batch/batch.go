@@ -3,6 +3,7 @@ package batch
 import (
 	"encoding/binary"
 	"hash/crc32"
+	"math"
 )
 
 // Sizes and field offsets of a v2 batch, in bytes from its start.
@@ -185,6 +186,9 @@ func (b Batch) LastSequence() int32 {
 	}
 	return AddSequence(base, b.LastOffsetDelta())
 }
+
+// IsLaterSequence reports whether sequence number a comes after b. Sequence numbers wrap.
+func IsLaterSequence(a, b int32) bool { return a != b && (a-b)&math.MaxInt32 <= math.MaxInt32/2 }
 
 // AddSequence is base + n in the ring 0…MaxInt32 in which sequence numbers run.
 func AddSequence(base, n int32) int32 { return int32((int64(base) + int64(n)) & 0x7fffffff) }

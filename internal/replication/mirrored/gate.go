@@ -2,10 +2,8 @@ package mirrored
 
 import (
 	"fmt"
-	"time"
 
 	"weir/internal/metadata/mirror"
-	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
 )
 
@@ -61,9 +59,6 @@ func (m Mirror) Admit(w partition.Write) error {
 		return m.checkDuplicate(w.ProducerID, w.Original)
 	}
 	t := m.topic
-	if w.ProducerID != batch.NoProducerID && !w.Control && m.holdBack(w) {
-		return &StateError{Topic: m.replica.Topic(), Link: t.Link, State: t.State, Retriable: true}
-	}
 	if !t.Writable() {
 		return m.refuse()
 	}
@@ -94,48 +89,4 @@ func (m Mirror) checkDuplicate(id, original int64) error {
 		return &RetiredProducerError{m.replica.Topic(), id}
 	}
 	return nil
-}
-
-const (
-	// maxRetries bounds the producers whose refused batch a partition remembers.
-	maxRetries = 1024
-	// retryWindow is how long after the last refusal it remembers them.
-	retryWindow = time.Minute
-)
-
-// retries holds the earliest batch of each producer that one leadership has refused while the mirror was ending. An unknown
-// producer may start at any sequence, so a pipelined batch would otherwise overtake it when the topic becomes writable.
-type retries struct {
-	leaderEpoch int32
-	last        time.Time
-	first       map[int64]partition.Write
-}
-
-// holdBack notes a batch, and reports whether it must be retried, because the mirror is ending or an earlier batch has to come first.
-func (m Mirror) holdBack(w partition.Write) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	q, ending := &m.retries, m.topic.State.IsEnding()
-	if q.first == nil && !ending {
-		return false
-	}
-	now, epoch := m.replica.Now(), m.replica.Status().LeaderEpoch
-	if q.leaderEpoch != epoch || now.Sub(q.last) > retryWindow || !ending && !m.topic.Writable() {
-		*q = retries{leaderEpoch: epoch}
-	}
-	first, refused := q.first[w.ProducerID]
-	overtakes := refused && w.Follows(first)
-	if !ending {
-		if !overtakes {
-			delete(q.first, w.ProducerID)
-		}
-		return overtakes
-	}
-	if q.last = now; q.first == nil {
-		q.first = map[int64]partition.Write{}
-	}
-	if !overtakes && (refused || len(q.first) < maxRetries) {
-		q.first[w.ProducerID] = w
-	}
-	return true
 }

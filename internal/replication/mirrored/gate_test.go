@@ -2,7 +2,6 @@ package mirrored
 
 import (
 	"errors"
-	"math"
 	"sync"
 	"testing"
 
@@ -65,46 +64,6 @@ func TestNoAppendFollowsAChangeOfState(t *testing.T) {
 	end := e.Log().LogEnd()
 	if writers.Wait(); e.Log().LogEnd() != end {
 		t.Errorf("the log went on from %d to %d", end, e.Log().LogEnd())
-	}
-}
-
-func TestPipelinedBatchDoesNotOvertakeARefusedOne(t *testing.T) {
-	e := newMirror(t, nil)
-	e.enter(mirror.Syncing)
-	for i, step := range []struct {
-		sequence int32
-		accepted bool
-	}{{0, false}, {1, false}, {2, false}, {0, true}, {1, true}, {2, true}} {
-		if i == 2 {
-			e.enter(mirror.Ended)
-		}
-		_, err := e.write(produced(0, retiredBelow, 0, step.sequence, false))
-		if refused, ok := errors.AsType[*StateError](err); (err == nil) != step.accepted || err != nil && (!ok || !refused.Retriable) {
-			t.Fatalf("step %d: %v", i, err)
-		}
-	}
-}
-
-func TestBatchDoesNotOvertakeARefusedOneWhenSequencesWrap(t *testing.T) {
-	e := newMirror(t, nil)
-	for i, state := range []mirror.State{mirror.Syncing, mirror.Ended} {
-		e.enter(state)
-		if _, err := e.write(produced(0, retiredBelow, 0, []int32{math.MaxInt32, 0}[i], false)); !errors.As(err, new(*StateError)) {
-			t.Fatalf("%s: %v", state, err)
-		}
-	}
-}
-
-func TestProducerThatGaveUpItsRefusedBatchGoesOn(t *testing.T) {
-	e := newMirror(t, nil)
-	e.enter(mirror.Syncing)
-	if _, err := e.write(produced(0, retiredBelow, 0, 0, false)); err == nil {
-		t.Fatal("accepted")
-	}
-	e.enter(mirror.Ended)
-	e.clock.Advance(2 * retryWindow)
-	if _, err := e.write(produced(0, retiredBelow, 0, 1, false)); err != nil {
-		t.Fatal(err)
 	}
 }
 

@@ -56,7 +56,6 @@ type runtime struct {
 
 	mu         sync.Mutex // guards the rest; no other lock is taken under it
 	backlog    backlog
-	retries    retries
 	dropped    Dropped
 	droppedFor mirror.Cut
 }

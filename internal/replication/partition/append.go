@@ -31,7 +31,7 @@ type AppendRequest struct {
 	// Unverified lets transactional batches in without a guard
 	// (transaction.partition.verification.enable=false).
 	Unverified bool
-	// AfterGap accepts any sequence number; see NoteRefused.
+	// AfterGap accepts any sequence number; see FollowsLostBatches.
 	AfterGap bool
 	// Quiet leaves two calls to the caller: the log's WriteExtent, before it responds, and Tell.
 	// A request for several replicas then costs one write of extents, and wakes each reader once.
@@ -81,7 +81,7 @@ func (r *Replica) StartVerification(id int64, sequence int32, epoch int16, epoch
 	if s := r.status.Load(); !s.Leading {
 		return producer.NoGuard, r.notLeader(s)
 	}
-	if err := r.admit(Write{ProducerID: id, Sequence: sequence, Epoch: epoch, Transactional: true}); err != nil {
+	if err := r.admit(Write{ProducerID: id, Transactional: true}); err != nil {
 		return producer.NoGuard, err
 	}
 	return r.Log().Producers().StartVerification(id, sequence, epoch, epochBump)
@@ -189,6 +189,14 @@ func target(c *config.Topic) batch.Target {
 		t.Level = c.ZstdLevel
 	}
 	return t
+}
+
+// CheckLeading returns a *NotLeaderError unless the replica leads.
+func (r *Replica) CheckLeading() error {
+	if s := r.status.Load(); !s.Leading {
+		return r.notLeader(s)
+	}
+	return nil
 }
 
 func (r *Replica) notLeader(s *Status) error {

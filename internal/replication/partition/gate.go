@@ -21,8 +21,6 @@ type Gate interface {
 // Write describes a batch that a producer or coordinator has sent.
 type Write struct {
 	ProducerID             int64
-	Sequence               int32
-	Epoch                  int16
 	Transactional, Control bool
 	// Duplicate means that the log takes it for a retry of the batch that ends at Original.
 	Duplicate bool
@@ -34,9 +32,7 @@ func describeWrite(records []byte) Write {
 	if err != nil { // a message set, or what validation refuses
 		return Write{ProducerID: batch.NoProducerID}
 	}
-	return Write{
-		ProducerID: b.ProducerID(), Sequence: b.BaseSequence(), Epoch: b.ProducerEpoch(), Transactional: b.IsTransactional(), Control: b.IsControl(),
-	}
+	return Write{ProducerID: b.ProducerID(), Transactional: b.IsTransactional(), Control: b.IsControl()}
 }
 
 // SetGate replaces the gate; nil removes it. When it returns, no append that the earlier one admitted is still under way.

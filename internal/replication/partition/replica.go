@@ -135,7 +135,6 @@ type Replica struct {
 		sync.Mutex
 		leader *isr.Leader // nil unless this replica leads
 		waits  commitQueue
-		gaps   map[int64]refusedBatch // see NoteRefused
 
 		txnGaps map[int64]int64 // see NoteTransactionGap
 		listed  bool            // see Options.Unsettled
@@ -248,7 +247,7 @@ func (r *Replica) Lead(a isr.Assignment, now time.Time) {
 		HighWatermark: r.Log().HighWatermark(), MinISR: r.Log().Config().MinInsyncReplicas, Now: now,
 	})
 	r.mu.Lock()
-	r.mu.leader, r.mu.gaps = leader, nil
+	r.mu.leader = leader
 	r.mu.txnGaps = nil
 	r.publishHealthLocked()
 	r.failWaitsLocked(&NotLeaderError{Topic: r.topic, Partition: r.id, Leader: r.self, LeaderEpoch: a.LeaderEpoch})

@@ -98,7 +98,6 @@ func (s *State) Apply(records []byte, index func(Aborted) error) error {
 		if n == nil {
 			n = &node{Producer: unknown(id)}
 			s.producers.put(n)
-			s.usage.forgetRefusal(id)
 		}
 		wasOpen, start := n.InTxn(), n.TxnStart
 		n.Producer, s.last = n.after(&e), b.LastOffset()
