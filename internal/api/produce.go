@@ -79,6 +79,9 @@ type produceWait struct {
 	row     *kmsg.ProduceResponseTopicPartition // in the answer
 }
 
+// minHoldTimeout is how long a write with acks=1 may wait at least. Kafka ignores its timeout, so clients may send 0.
+const minHoldTimeout = 30 * time.Second
+
 // Handle appends each partition's batch in turn.
 func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.ProduceRequest](r)
@@ -107,10 +110,11 @@ func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Resp
 	// The records are no longer charged to the memory budget, so nothing may keep them while the commit is awaited.
 	d.req, d.verified = nil, nil
 	d.c = &Call{Conn: c.Conn, Header: c.Header}
-	var deadline time.Time
-	if d.acks == partition.AcksAll { // the timeout is for replication, so clients may send 0 with acks=1
-		deadline = p.Clock.Now().Add(time.Duration(req.TimeoutMillis) * time.Millisecond)
+	timeout := time.Duration(req.TimeoutMillis) * time.Millisecond
+	if d.acks == partition.AcksLeader {
+		timeout = max(timeout, minHoldTimeout)
 	}
+	deadline := p.Clock.Now().Add(timeout)
 	done := d.commits.Seal()
 	if d.waits[0].replica.Log().FlushesEveryRecord() {
 		c.Conn.NoteSync(done)
@@ -331,7 +335,7 @@ func (d *produced) appendOne(
 		rp.BaseOffset = -1 // a message set without a whole message
 		return
 	}
-	if d.acks != partition.AcksAll && !a.AwaitsSync {
+	if d.acks != partition.AcksAll && !a.Held {
 		return
 	}
 	commit, err := d.commits.Add(replica, a)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -113,7 +114,10 @@ func (h *MetadataFetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wir
 	if res == nil {
 		return unanswered(ctx)
 	}
-	return fetchAnswer(req, res.(kraft.FetchResponse), regions, leaderNode(h.Raft, res, c.Conn.Listener()))
+	out := fetchAnswer(req, res.(kraft.FetchResponse), regions, leaderNode(h.Raft, res, c.Conn.Listener()))
+	// In a healthy cluster, brokers send such fetches to standbys to learn their epochs.
+	out.Uncounted = body.(kraft.FetchRequest).Offset == math.MaxInt64
+	return out
 }
 
 // fetchAnswer writes the answer to a fetch of the metadata log. It takes over the regions.

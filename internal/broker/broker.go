@@ -44,6 +44,7 @@ import (
 	"weir/internal/registry/rest"
 	"weir/internal/registry/service"
 	"weir/internal/replication"
+	"weir/internal/replication/lease"
 	"weir/internal/replication/watchdog"
 	"weir/internal/share/delivery"
 	"weir/internal/storage/cleaner"
@@ -117,6 +118,7 @@ type Broker struct {
 	liveness   *liveness.Watch
 	silence    *peers.SilenceMonitor
 	watchdog   *watchdog.Watchdog
+	lease      *lease.Lease
 	clockGuard *clockguard.Guard
 	maxSkew    maxSkew
 	clients    network.Service

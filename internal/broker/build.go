@@ -14,6 +14,7 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication"
 	"weir/internal/replication/isr"
+	"weir/internal/replication/lease"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
@@ -94,6 +95,20 @@ func (b *Broker) dirOffline(d *dirs.Dir, logs []*storage.Log, err error) {
 	}
 }
 
+// openLease prepares the lease, which the replicas need. It uses the later parts only once the node runs.
+func (b *Broker) openLease() {
+	b.lease = lease.New(lease.Options{
+		Term:        b.silence.ShortestTimeout(),
+		MayBeFenced: b.silence.MayBeFenced,
+		MayHandOver: func(replicas []int32) bool { return b.watchdog.MayHandOver(replicas) },
+		Heartbeat:   func(ctx context.Context) error { return b.lifecycle.Heartbeat(ctx) },
+		Confirm:     b.quorum.Confirm,
+		Image:       b.quorum.Images().Image,
+		Clock:       b.clock,
+		Logger:      b.log(loggers.Replication),
+	})
+}
+
 // openReplicas makes the replica manager follow the image.
 func (b *Broker) openReplicas() {
 	b.replicas = replication.New(adjust(b, b.withMirroring(b.withTiering(b.replicaOptions()))))
@@ -114,7 +129,7 @@ func (b *Broker) replicaOptions() replication.Options {
 		NodeID: b.o.Node.NodeID, FS: b.o.FS, Dirs: b.dirs, Clock: b.clock, Logger: b.log(loggers.Replication), Buffers: b.buffers,
 		Controller: b.quorum, Epoch: func() int64 { return b.lifecycle.Epoch() }, Leaderships: replication.AllLeaderships{b.groups, b.txns, b.shareState, b.delivery},
 		Connect: b.peers.ConnectToLeader, Window: b.windows, Cores: b.o.Cores,
-		DeletionTime: b.deletionTime, StampTime: b.stampTime,
+		DeletionTime: b.deletionTime, StampTime: b.stampTime, Lease: b.lease,
 		Contact: func(id int32) isr.Contact { return b.watchdog.Contact(id) },
 	}.WithSettings(b.o.Static)
 }

@@ -47,6 +47,7 @@ func (b *Broker) parts() []part {
 			stop: stops{draining: b.drainCoordinators, closing: b.closeCoordinators},
 		},
 		{skip: !broker, start: do(b.openMirroring), run: b.runCopier, stop: stops{endingTasks: b.stopLinks}},
+		{skip: !broker, start: do(b.openLease), run: func(ctx context.Context) error { b.lease.Run(ctx); return nil }},
 		{skip: !broker, start: do(b.openReplicas), run: func(ctx context.Context) error { return b.replicas.Run(ctx) }},
 		{skip: !broker, start: do(b.openCleaner), run: b.runCleaner},
 		{skip: !registry, start: do(b.openRegistry), run: b.runRegistry},

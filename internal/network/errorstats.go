@@ -56,7 +56,7 @@ func (s *ErrorStats) add(key, code int16) {
 }
 
 func (s *ErrorStats) countFetch(r *wire.FetchResponse) {
-	if !s.enabled.Load() {
+	if !s.enabled.Load() || r.Uncounted {
 		return
 	}
 	s.add(int16(kmsg.Fetch), r.ErrorCode)

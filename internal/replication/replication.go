@@ -99,6 +99,8 @@ type Options struct {
 	Cores int
 	// Window is the memory by which fetches over long links may grow; nil: they keep their configured sizes.
 	Window *window.Budget
+	// Lease is passed to every replica, and may be nil.
+	Lease partition.Lease
 	// Contact reports how recently a follower has fetched; nil: only MaxLag applies.
 	Contact func(broker int32) isr.Contact
 	// DeletionTime returns the wall time by which records, producers and kept copies expire; nil: the Clock's.
@@ -288,7 +290,7 @@ func New(o Options) *Manager {
 	})
 	m.common = partition.Options{
 		Self: o.NodeID, Clock: o.Clock, Buffers: o.Buffers, Failed: m.report, Due: m.isrs.add,
-		Truncating: m.prepareTruncation, AllowRefetch: m.ledger.allowRefetch,
+		Truncating: m.prepareTruncation, AllowRefetch: m.ledger.allowRefetch, Lease: o.Lease,
 		InISR: m.inISRAt, Unsettled: m.isrs.addUnsettled, Syncer: &partition.Syncer{Delay: o.Pace.SyncDelay},
 		Marked: func() { m.commitMarks.Add(1) },
 	}

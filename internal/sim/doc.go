@@ -34,7 +34,8 @@
 //	  transfers.go  planned changes of leader lose no record with acks=1
 //	  handover.go writes resume in time after a partial cut or a full disk
 //	  slowdisk.go a slow disk hands over its own replicas and no others
-//	  transfers.go  planned changes of leader lose no record with acks=1
+//	  brieffaults.go  a leader that is paused or cut off stops acknowledging acks=1
+//	  pipeline.go   no batch of a producer overtakes one that was refused
 //	  progress.go every ISR becomes full under load; a standing fault changes it only a few times
 //	  sites.go    every sixteenth seed spans sites, which fail too; sitelosses.go: the loss of one for good
 //

@@ -17,6 +17,7 @@ const (
 	detectHiccups  detection = "hiccups"
 	detectPartial  detection = "partial"
 	detectSlowDisk detection = "slowdisk"
+	detectBrief    detection = "brief"
 	detectSites    detection = "sites"
 	// detectNothing has no faults, only planned changes of leader.
 	detectNothing detection = "planned"
@@ -27,12 +28,13 @@ func (d detection) scripted() bool {
 }
 
 func (s *Settings) drawDetection(d *rng.Source) {
+	scripts := []detection{detectOutages, detectHiccups, detectPartial, detectNothing, detectSlowDisk, detectBrief}
 	switch n := d.IntN(24); {
 	case n < 4:
 		s.Detection = detectEagerly
-	case n < 9 && !s.Workers:
+	case n < 4+len(scripts) && !s.Workers:
 		*s = Settings{
-			Detection:    []detection{detectOutages, detectHiccups, detectPartial, detectNothing, detectSlowDisk}[n-4],
+			Detection:    scripts[n-4],
 			Nodes:        s.Nodes,
 			DelayMs:      min(s.DelayMs, 5),
 			SegmentBytes: s.SegmentBytes,
@@ -90,6 +92,8 @@ func (w *World) runDetectionScript() {
 		w.injectPartialFault()
 	case detectSlowDisk:
 		w.injectSlowDisk()
+	case detectBrief:
+		w.injectBriefFaults()
 	case detectSites:
 		w.injectSiteFault()
 	case detectNothing:

@@ -14,24 +14,35 @@ import (
 type leaderWriter struct {
 	producer
 	truth   *truth
-	ackedAt map[uint32]int64 // offsets, by the checksum of the batch
+	acked   []ackedBatch
+	pinned  bool // it does not follow the leader
 	stopped bool
+}
+
+type ackedBatch struct {
+	offset int64
+	crc    uint32
+	sentAt time.Time
+}
+
+func (w *World) startLeaderWriter(part int) *leaderWriter {
+	t := w.check.parts[part]
+	p := producer{w: w, index: 30 + part, acks: partition.AcksLeader, part: t.part, to: t.newest.Leader}
+	writer := &leaderWriter{producer: p, truth: t}
+	writer.write()
+	return writer
 }
 
 // runTransfers moves leaders in every planned way while nothing fails. No record with acks=1 may be lost.
 func (w *World) runTransfers() {
 	w.awaitCalm()
-	var writers []*leaderWriter
-	for i, t := range w.check.parts[:2] {
-		p := producer{w: w, index: 30 + i, acks: partition.AcksLeader, part: t.part, to: t.newest.Leader}
-		writer := &leaderWriter{producer: p, truth: t, ackedAt: map[uint32]int64{}}
-		writers = append(writers, writer)
-		writer.write()
-	}
+	writers := []*leaderWriter{w.startLeaderWriter(0), w.startLeaderWriter(1)}
 	for range 4 {
 		w.slowSomeLinks()
 		for range 1 + w.dice.IntN(4) { // in quick succession, so that the transfers overlap
-			w.moveLeader(oneOf(w.random(), writers...).truth)
+			t := oneOf(w.random(), writers...).truth
+			w.startPipeliners(t)
+			w.moveLeader(t)
 			w.pass(w.between(0, 30))
 		}
 		if w.oneIn(2) {
@@ -87,17 +98,19 @@ func (p *leaderWriter) write() {
 	req := p.request(&sending{seq: p.seq, count: 1})
 	sent, _, err := batch.Next(req.Topics[0].Partitions[0].Records)
 	p.w.must(err)
+	sentAt := p.w.clock.Now()
 	p.w.request(p.key(), req, func(a answer, err error) {
 		if err == nil && codeIn(a.res) == nil {
-			p.ackedAt[sent.CRC()] = a.res.(*kmsg.ProduceResponse).Topics[0].Partitions[0].BaseOffset
-		} else if leader := p.truth.newest.Leader; leader > 0 {
+			offset := a.res.(*kmsg.ProduceResponse).Topics[0].Partitions[0].BaseOffset
+			p.acked = append(p.acked, ackedBatch{offset: offset, crc: sent.CRC(), sentAt: sentAt})
+		} else if leader := p.truth.newest.Leader; leader > 0 && !p.pinned {
 			p.to = leader
 		}
 	})
 }
 
 func (p *leaderWriter) requireCommitted() {
-	if len(p.ackedAt) == 0 {
+	if len(p.acked) == 0 {
 		p.w.fail("%s: no record with acks=1 was acknowledged", p.part.name)
 	}
 	committed := map[int64]uint32{}
@@ -105,13 +118,13 @@ func (p *leaderWriter) requireCommitted() {
 		committed[e.base] = e.crc
 	}
 	var lost []int64
-	for crc, offset := range p.ackedAt {
-		if committed[offset] != crc {
-			lost = append(lost, offset)
+	for _, a := range p.acked {
+		if committed[a.offset] != a.crc {
+			lost = append(lost, a.offset)
 		}
 	}
 	if len(lost) > 0 {
 		slices.Sort(lost)
-		p.w.fail("%s: nothing has failed, but the records with acks=1 at offsets %v are lost", p.part.name, lost)
+		p.w.fail("%s: the records that were acknowledged with acks=1 at offsets %v are lost", p.part.name, lost)
 	}
 }

@@ -171,6 +171,12 @@ func (c *Core) Probed(nowMs int64, t Target, outcome Outcome) {
 	}
 }
 
+// HasOptedOut reports whether a peer is known to keep Kafka's timeouts.
+func (c *Core) HasOptedOut(who Peer) bool {
+	p := c.peers[who]
+	return p != nil && p.consent == OptedOut
+}
+
 // Retry lets the next Step report a broker again, because its verdict could not be committed.
 func (c *Core) Retry(t Target) {
 	if p := c.peers[t.Peer]; p.Target == t && p.state == reported {

@@ -58,6 +58,8 @@ type Monitor struct {
 	alarm     *clock.Alarm
 	reporting atomic.Bool // a ReportSilence is under way
 
+	leaderOptedOut atomic.Bool
+
 	mu      sync.Mutex
 	core    *detector.Core
 	brokers []detector.Target
@@ -155,8 +157,16 @@ func (m *Monitor) step(q Quorum) detector.Output {
 	}
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
-	return m.core.Step(m.nowMs(), detector.View{Leader: m.leader, Brokers: m.brokers, Active: active, Racks: m.racks})
+	out := m.core.Step(m.nowMs(), detector.View{Leader: m.leader, Brokers: m.brokers, Active: active, Racks: m.racks})
+	m.leaderOptedOut.Store(m.leader != nil && m.core.HasOptedOut(m.leader.Peer))
+	return out
 }
+
+// MayBeFenced reports whether the controller may fence this node's broker for silence before its session ends.
+func (m *Monitor) MayBeFenced() bool { return m.o.Heartbeat != nil && !m.leaderOptedOut.Load() }
+
+// ShortestTimeout returns for how long a node must fail to respond at least, before it is declared silent.
+func (m *Monitor) ShortestTimeout() time.Duration { return millis(m.o.Timing.TimeoutMs) }
 
 // reportLeader repeats the verdict on the leader while it stands, and reports its end once.
 func (m *Monitor) reportLeader(q Quorum, v *detector.Verdict) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/backoff"
 	"weir/internal/metadata/image"
@@ -50,25 +51,39 @@ func (n *Node) fetchCommittedEnd(ctx context.Context, leader kraft.LeaderAndEpoc
 	case leader.ID == n.o.NodeID && n.machine != nil:
 		return max(n.machine.Committed().Offset+1, n.o.Log.HighWatermark()), nil // brokers may learn of a commit before the machine
 	}
-	// A fetch beyond the end diverges, so the response comes at once and has no records.
-	req, _ := rpc.EncodeRequest(kraft.FetchRequest{
-		Replica: kraft.Replica{ID: kraft.None}, Epoch: leader.Epoch, Offset: math.MaxInt64, LastEpoch: leader.Epoch, MaxBytes: 1,
-	}, n.o.ClusterID, 0) // version 0 lets the client choose
-	res, err := n.remote(ctx, leader.ID, req)
+	res, err := n.remote(ctx, leader.ID, n.buildEndFetch(leader.Epoch))
 	if err != nil {
 		return 0, err
 	}
-	body, _, err := rpc.DecodeResponse(res)
+	fetched, err := decodeEndFetch(res)
 	if err != nil {
 		return 0, err
+	}
+	if fetched.Code != kraft.OK {
+		return 0, &NotControllerError{Leader: fetched.Leader.ID}
+	}
+	return fetched.HighWatermark, nil
+}
+
+// buildEndFetch returns a fetch beyond the log's end. It diverges, so the response comes at once and has no records.
+func (n *Node) buildEndFetch(epoch int32) kmsg.Request {
+	req, _ := rpc.EncodeRequest(kraft.FetchRequest{
+		Replica: kraft.Replica{ID: kraft.None}, Epoch: epoch, Offset: math.MaxInt64, LastEpoch: epoch, MaxBytes: 1,
+	}, n.o.ClusterID, 0) // version 0 lets the client choose
+	return req
+}
+
+// decodeEndFetch returns an error unless the response says which leader its sender knows.
+func decodeEndFetch(res kmsg.Response) (kraft.FetchResponse, error) {
+	body, _, err := rpc.DecodeResponse(res)
+	if err != nil {
+		return kraft.FetchResponse{}, err
 	}
 	fetched := body.(kraft.FetchResponse)
 	switch fetched.Code {
-	case kraft.OK:
-		return fetched.HighWatermark, nil
-	case kraft.NotLeader, kraft.FencedLeaderEpoch, kraft.UnknownLeaderEpoch:
-		return 0, &NotControllerError{Leader: fetched.Leader.ID}
+	case kraft.OK, kraft.NotLeader, kraft.FencedLeaderEpoch, kraft.UnknownLeaderEpoch:
+		return fetched, nil
 	default:
-		return 0, kerr.ErrorForCode(int16(fetched.Code))
+		return fetched, kerr.ErrorForCode(int16(fetched.Code))
 	}
 }

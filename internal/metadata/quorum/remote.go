@@ -37,10 +37,11 @@ func (*NotControllerError) Is(target error) bool { return target == statemachine
 type lane uint8
 
 const (
-	heartbeats lane = iota // registration and heartbeats
-	partitions             // AlterPartition
-	duties                 // directories, producer ids, registration of controllers
-	forwarding             // the first of the lanes for what clients wait for (forward.go)
+	heartbeats    lane = iota // registration and heartbeats
+	partitions                // AlterPartition
+	duties                    // directories, producer ids, registration of controllers
+	confirmations             // Confirm
+	forwarding                // the first of the lanes for what clients wait for (forward.go)
 )
 
 func laneOf(req kmsg.Request) lane {

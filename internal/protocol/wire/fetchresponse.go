@@ -19,6 +19,9 @@ type FetchResponse struct {
 	SessionID      int32 // v7+
 	Topics         []FetchTopic
 	Nodes          []NodeEndpoint // v16+, tagged: where the leaders named in CurrentLeader are
+
+	// Uncounted is not sent. It keeps an error that the requester expects out of the metrics.
+	Uncounted bool
 }
 
 // FetchTopic is the partitions of one topic: named up to v12, by id from v13.

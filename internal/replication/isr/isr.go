@@ -364,6 +364,17 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
+// IsReplicated reports whether every follower in the maximal ISR has the records below end. Unlike the high
+// watermark, it ignores min.insync.replicas.
+func (l *Leader) IsReplicated(end int64) bool {
+	for _, id := range l.maximal {
+		if p := l.follower(id); p != nil && p.end < end {
+			return false
+		}
+	}
+	return true
+}
+
 // Holders lists the in-sync followers whose logs reach to offset, the furthest
 // first: those that a consumer at offset may read from (KIP-392).
 func (l *Leader) Holders(offset int64) []int32 {

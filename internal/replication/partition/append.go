@@ -47,8 +47,8 @@ type AppendRequest struct {
 type Appended struct {
 	storage.Appended
 	LeaderEpoch int32
-	// AwaitsSync means that the response to acks=1 must wait for the leader's fsync; see CommitGroup.Add.
-	AwaitsSync bool
+	// Held means that the response to acks=1 must wait; see CommitGroup.Add.
+	Held bool
 }
 
 // AppendAsLeader validates the batch by the topic's rules and appends it.
@@ -113,10 +113,6 @@ func (r *Replica) append(q AppendRequest, checked batch.Checked) (Appended, erro
 	if err != nil {
 		return Appended{}, err
 	}
-	awaitsSync := q.Acks == AcksLeader && a.LastOffset >= r.Log().CommitLimit()
-	if q.Acks == AcksLeader && !awaitsSync {
-		r.raiseAckedEnd(a.LastOffset + 1)
-	}
 	if !a.Duplicate {
 		r.NoteAppended()
 		r.stats.MessagesIn.Add(int64(checked.Count))
@@ -128,21 +124,11 @@ func (r *Replica) append(q AppendRequest, checked batch.Checked) (Appended, erro
 	if !q.Quiet { // for a duplicate too: the sync of its original may have failed
 		r.Tell()
 	}
-	return Appended{Appended: a, LeaderEpoch: s.LeaderEpoch, AwaitsSync: awaitsSync}, nil
-}
-
-func (r *Replica) raiseAckedEnd(end int64) {
-	for {
-		if old := r.ackedEnd.Load(); old >= end || r.ackedEnd.CompareAndSwap(old, end) {
-			return
-		}
+	out := Appended{Appended: a, LeaderEpoch: s.LeaderEpoch}
+	if q.Acks == AcksLeader {
+		out.Held = !r.tryAcknowledge(a.LastOffset + 1)
 	}
-}
-
-// ForgetAcked forgets the acks=1 records from an offset on, which a follower has removed. It returns the last one's offset, if any.
-func (r *Replica) ForgetAcked(from int64) (last int64, found bool) {
-	end := r.ackedEnd.Load()
-	return end - 1, end > from && r.ackedEnd.CompareAndSwap(end, from)
+	return out, nil
 }
 
 // check validates what a client sent, as its version of Produce demands.

@@ -26,7 +26,8 @@ func (g *CommitGroup) countDown() {
 	}
 }
 
-// Add is like Replica.WaitCommitted, but the commit shares the group's channel. With a.AwaitsSync it waits only for that.
+// Add is like Replica.WaitCommitted, but the commit shares the group's channel.
+// With a.Held it waits only until acks=1 may be acknowledged.
 func (g *CommitGroup) Add(r *Replica, a Appended) (*Commit, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -36,11 +37,12 @@ func (g *CommitGroup) Add(r *Replica, a Appended) (*Commit, error) {
 	}
 	queue := &r.mu.waits
 	switch {
-	case a.AwaitsSync && r.Log().CommitLimit() > a.LastOffset:
-		r.raiseAckedEnd(a.LastOffset + 1)
-		return nil, nil
-	case a.AwaitsSync:
-		queue = &r.mu.syncWaits
+	case a.Held:
+		acknowledged := r.tryAcknowledgeLocked(a.LastOffset + 1)
+		if acknowledged {
+			return nil, nil
+		}
+		queue = &r.mu.held
 	case l.HighWatermark() > a.LastOffset:
 		if !l.Enough() {
 			return nil, r.notEnoughLocked(true)
@@ -56,7 +58,7 @@ func (g *CommitGroup) Add(r *Replica, a Appended) (*Commit, error) {
 	return c, nil
 }
 
-// Commit is the wait of one append: for the high watermark with acks=all, or for the leader's fsync with acks=1.
+// Commit is the wait of one append: for the high watermark with acks=all, or as acks.go says with acks=1.
 type Commit struct {
 	until   int64 // the offset after its records
 	index   int
@@ -94,7 +96,7 @@ func (r *Replica) Forget(c *Commit) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.mu.waits.remove(c)
-	r.mu.syncWaits.remove(c)
+	r.mu.held.remove(c)
 }
 
 // commitQueue is a heap by offset.

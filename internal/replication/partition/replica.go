@@ -13,7 +13,7 @@
 //   - offsets.go: offsets by time and by leader epoch, and deletion of records.
 //
 // A Gate can refuse writes: gate.go. Appends share their fsyncs: sync.go.
-// A former leader serves its successor: transfer.go.
+// A former leader serves its successor: transfer.go. Writes with acks=1 can be held: acks.go.
 //
 // A Replica has no goroutine and no timer. Who waits for something to change
 // registers a Watcher.
@@ -62,6 +62,7 @@ type Options struct {
 	Clock   clock.Clock
 	Buffers *batch.Pool // shared by all replicas
 	Syncer  *Syncer     // shared too; nil makes one for this replica
+	Lease   Lease       // nil: a leader always acknowledges acks=1 alone
 	// Failed is told of errors of the log's disk or data, with no lock held.
 	Failed func(r *Replica, err error)
 	// Due is told that an ISR change may be due now, with no lock held; nil: nobody.
@@ -101,6 +102,7 @@ type Replica struct {
 	clock   clock.Clock
 	buffers *batch.Pool
 	syncer  *Syncer
+	lease   Lease
 	stats   Stats
 	failed  func(*Replica, error)
 	due     func(*Replica)
@@ -139,7 +141,8 @@ type Replica struct {
 		txnGaps map[int64]int64 // see NoteTransactionGap
 		listed  bool            // see Options.Unsettled
 
-		syncWaits commitQueue // see Appended.AwaitsSync
+		held        commitQueue // see Appended.Held
+		awaitsLease bool        // Lease.Notify has yet to call back
 	}
 	watch struct {
 		sync.Mutex
@@ -183,7 +186,7 @@ func New(o Options) *Replica {
 	r := &Replica{
 		topic: o.Topic, topicID: o.TopicID, id: o.ID, self: o.Self,
 		clock: o.Clock, buffers: o.Buffers, failed: o.Failed, due: o.Due, truncating: o.Truncating, allowRefetch: o.AllowRefetch,
-		inISR: o.InISR, unsettled: o.Unsettled, syncer: o.Syncer, marked: o.Marked,
+		inISR: o.InISR, unsettled: o.Unsettled, syncer: o.Syncer, marked: o.Marked, lease: o.Lease,
 	}
 	if r.syncer == nil {
 		r.syncer = new(Syncer)
@@ -250,7 +253,10 @@ func (r *Replica) Lead(a isr.Assignment, now time.Time) {
 	r.mu.leader = leader
 	r.mu.txnGaps = nil
 	r.publishHealthLocked()
+	held := r.mu.held // their records are still in the leader's log
+	r.mu.held = nil
 	r.failWaitsLocked(&NotLeaderError{Topic: r.topic, Partition: r.id, Leader: r.self, LeaderEpoch: a.LeaderEpoch})
+	r.mu.held = held
 	r.status.Store(&Status{Leader: r.self, LeaderEpoch: a.LeaderEpoch, PartitionEpoch: a.PartitionEpoch, Leading: true, EpochStart: end})
 	r.setHighWatermarkLocked(leader.HighWatermark())
 	r.unlockChanged()
@@ -542,10 +548,10 @@ func (r *Replica) setHighWatermarkLocked(hw int64) {
 }
 
 func (r *Replica) failWaitsLocked(err error) {
-	for _, w := range slices.Concat(r.mu.waits, r.mu.syncWaits) {
+	for _, w := range slices.Concat(r.mu.waits, r.mu.held) {
 		w.decide(err)
 	}
-	r.mu.waits, r.mu.syncWaits = nil, nil
+	r.mu.waits, r.mu.held = nil, nil
 }
 
 func (r *Replica) notEnoughLocked(after bool) error {

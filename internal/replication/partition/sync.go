@@ -110,11 +110,6 @@ func (r *Replica) sync() {
 // applyCommitLimitLocked passes a leader's synced end to the core and to the producers with acks=1. It reports whether the high
 // watermark has moved.
 func (r *Replica) applyCommitLimitLocked() bool {
-	limit := r.Log().CommitLimit()
-	for len(r.mu.syncWaits) > 0 && r.mu.syncWaits[0].until <= limit {
-		c := r.mu.syncWaits.pop()
-		r.raiseAckedEnd(c.until)
-		c.decide(nil)
-	}
-	return r.mu.leader.SetCommitLimit(limit)
+	r.releaseHeldLocked()
+	return r.mu.leader.SetCommitLimit(r.Log().CommitLimit())
 }

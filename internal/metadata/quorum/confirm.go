@@ -1,0 +1,125 @@
+package quorum
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"weir/internal/base/clock"
+	"weir/internal/metadata/kraft"
+	"weir/internal/network/peer"
+)
+
+// Confirm is like CatchUp, but makes one attempt, and also proves that the quorum had no newer leader at the call. A
+// leader that was paused or is cut off cannot know that itself. With an error, noQuorum reports that so many voters
+// refuse connections that nothing can be committed without this node.
+func (n *Node) Confirm(ctx context.Context, timeout time.Duration) (noQuorum bool, err error) {
+	changed := n.leaderChanged()
+	p := poll{self: n.o.NodeID, leader: n.Leader()}
+	set, _ := n.o.Log.Voters()
+	for _, v := range set.Voters() {
+		p.voters = append(p.voters, v.ID)
+	}
+	asked := p.listNodes()
+	views := make(chan voterView, len(asked))
+	for _, id := range asked {
+		// Each request runs to its end, because canceling it would close its connection.
+		clock.Go(n.o.Clock, func() { views <- n.readView(ctx, id, p.leader, timeout) })
+	}
+
+	limited, cancel := clock.WithTimeout(ctx, n.o.Clock, timeout)
+	defer cancel()
+	failures := errors.New("too few voters confirm the quorum's leader")
+	for range asked {
+		view, err := clock.Receive(limited, n.o.Clock, views, changed)
+		if err != nil {
+			return p.lacksQuorum(), errors.Join(failures, err)
+		}
+		failures = errors.Join(failures, view.err)
+		p.add(view)
+		if p.isConfirmed() {
+			return false, n.awaitImage(limited, p.committedEnd, p.leader.Epoch)
+		}
+	}
+	return p.lacksQuorum(), failures
+}
+
+// voterView is what one node says about the quorum.
+type voterView struct {
+	id           int32
+	epoch        int32
+	leads        bool
+	committedEnd int64 // if it leads
+	err          error
+}
+
+func (n *Node) readView(ctx context.Context, id int32, leader kraft.LeaderAndEpoch, timeout time.Duration) voterView {
+	if id == n.o.NodeID {
+		now := n.Leader()
+		return voterView{id: id, epoch: now.Epoch, leads: now.ID == id, committedEnd: n.o.Log.HighWatermark()}
+	}
+	ctx, cancel := clock.WithTimeout(ctx, n.o.Clock, timeout)
+	defer cancel()
+	res, err := n.controllerClient(id, confirmations).Do(ctx, n.buildEndFetch(leader.Epoch))
+	if err != nil {
+		return voterView{id: id, err: err}
+	}
+	fetched, err := decodeEndFetch(res)
+	if err != nil {
+		return voterView{id: id, err: fmt.Errorf("node %d: %w", id, err)}
+	}
+	leads := fetched.Code == kraft.OK
+	return voterView{id: id, epoch: fetched.Leader.Epoch, leads: leads, committedEnd: fetched.HighWatermark}
+}
+
+// poll counts the responses to one Confirm.
+type poll struct {
+	self   int32
+	leader kraft.LeaderAndEpoch
+	voters []int32
+
+	leaderResponded bool
+	committedEnd    int64
+	agreeing        int // voters that know no later epoch
+	down            int // voters that refuse connections
+}
+
+// listNodes returns the voters and the leader, which may be leaving them.
+func (p *poll) listNodes() []int32 {
+	if p.leader.ID == kraft.None || slices.Contains(p.voters, p.leader.ID) {
+		return p.voters
+	}
+	return append([]int32{p.leader.ID}, p.voters...)
+}
+
+func (p *poll) add(v voterView) {
+	agrees := v.err == nil && v.epoch <= p.leader.Epoch
+	if agrees && v.leads {
+		p.leaderResponded = true
+		p.committedEnd = v.committedEnd
+	}
+	if !slices.Contains(p.voters, v.id) {
+		return
+	}
+	if agrees {
+		p.agreeing++
+	}
+	if peer.KindOf(v.err) == peer.Refused {
+		p.down++
+	}
+}
+
+// blocksMajority reports whether no majority can form without one of so many voters.
+func (p *poll) blocksMajority(count int) bool { return 2*count >= len(p.voters) }
+
+func (p *poll) isConfirmed() bool { return p.leaderResponded && p.blocksMajority(p.agreeing) }
+
+func (p *poll) lacksQuorum() bool {
+	absent := p.down
+	if slices.Contains(p.voters, p.self) {
+		absent++
+	}
+	return absent > 0 && p.blocksMajority(absent)
+}

@@ -1,0 +1,80 @@
+package partition
+
+import (
+	"weir/internal/metadata/image"
+	"weir/internal/replication/isr"
+)
+
+// A write with acks=1 is usually acknowledged as soon as it is appended. It is held in two cases: with flush.messages=1
+// until the leader's fsync, and without a lease until the ISR has it.
+
+// Lease says whether a leader is sure that it has not been replaced. Package lease implements it. No method may block.
+type Lease interface {
+	Covers(id image.PartitionID, a isr.Assignment) bool
+	// Notify calls recheck once, in another goroutine, when the result of Covers may have changed.
+	Notify(recheck func())
+}
+
+// tryAcknowledge reports whether the records below end may be acknowledged with acks=1 now. The replica must lead.
+func (r *Replica) tryAcknowledge(end int64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.tryAcknowledgeLocked(end)
+}
+
+func (r *Replica) tryAcknowledgeLocked(end int64) bool {
+	if end > r.Log().CommitLimit() {
+		return false
+	}
+	if r.lease != nil && !r.mu.leader.IsReplicated(end) {
+		covered := r.checkLeaseLocked()
+		if !covered {
+			return false
+		}
+	}
+	r.raiseAckedEnd(end)
+	return true
+}
+
+// checkLeaseLocked reports whether the lease covers this leader. If not, recheckLease will be called.
+func (r *Replica) checkLeaseLocked() bool {
+	id := image.PartitionID{Topic: r.topicID, Partition: r.id}
+	covered := r.lease.Covers(id, r.mu.leader.Assignment())
+	if !covered && !r.mu.awaitsLease {
+		r.mu.awaitsLease = true
+		r.lease.Notify(r.recheckLease)
+	}
+	return covered
+}
+
+func (r *Replica) recheckLease() {
+	r.mu.Lock()
+	r.mu.awaitsLease = false
+	r.unlockChanged()
+}
+
+// releaseHeldLocked completes the held writes that may be acknowledged by now.
+func (r *Replica) releaseHeldLocked() {
+	for len(r.mu.held) > 0 {
+		acknowledged := r.tryAcknowledgeLocked(r.mu.held[0].until)
+		if !acknowledged {
+			return
+		}
+		r.mu.held.pop().decide(nil)
+	}
+}
+
+func (r *Replica) raiseAckedEnd(end int64) {
+	for {
+		if old := r.ackedEnd.Load(); old >= end || r.ackedEnd.CompareAndSwap(old, end) {
+			return
+		}
+	}
+}
+
+// ForgetAcked forgets the acks=1 records from an offset on, which a follower has removed.
+// It returns the last one's offset, if any.
+func (r *Replica) ForgetAcked(from int64) (last int64, found bool) {
+	end := r.ackedEnd.Load()
+	return end - 1, end > from && r.ackedEnd.CompareAndSwap(end, from)
+}
