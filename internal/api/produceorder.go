@@ -72,11 +72,11 @@ func (p *Produce) checkOrder(
 	if !refused || !first.precedes(b) {
 		return nil
 	}
-	if err := r.CheckLeading(); err != nil {
-		return err
-	}
 	if _, known := r.Log().Producers().Get(b.producerID); known {
 		return nil
+	}
+	if err := r.CheckLeading(); err != nil {
+		return err
 	}
 	return errRetryInOrder
 }

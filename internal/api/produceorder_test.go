@@ -105,8 +105,10 @@ func TestProducerContinuesWithoutItsRefusedBatch(t *testing.T) {
 			r := newRig(t, 1, 1)
 			write := r.newSequencedWriter()
 			regain := r.loseLeadership()
-			if write(0) == nil {
-				t.Fatal("a follower accepted a batch")
+			for sequence := range int32(2) {
+				if err := write(sequence); !errors.Is(err, kerr.NotLeaderForPartition) {
+					t.Fatalf("a follower responded to sequence %d with %v", sequence, err)
+				}
 			}
 			regain()
 			time.Sleep(pause)
