@@ -43,6 +43,7 @@ func (c *Core) Commit(s Step, q *kmsg.OffsetCommitRequest, to classic.Waiter) Re
 			row.Partitions = append(row.Partitions, e)
 		}
 		m.Topics = append(m.Topics, row)
+		c.soft.starts.noteCommit(q.Group, t.TopicID, s.Now)
 	}
 	c.committed(s.Now, len(r.Records))
 	r.Answers = []classic.Answer{{To: to, Response: m}}
@@ -93,6 +94,7 @@ func commitOf(s Step, q *kmsg.OffsetCommitRequest, t *kmsg.OffsetCommitRequestTo
 		o.CommitMs = p.Timestamp
 	}
 	o.CommitMs = s.stampCommit(t.TopicID, p.Partition, o.CommitMs)
+	s.backdateLateCommit(o, p.Partition)
 	if q.Version >= 2 && q.Version <= 4 && q.RetentionTimeMillis != -1 {
 		o.ExpireMs = now.UnixMilli() + q.RetentionTimeMillis
 	}

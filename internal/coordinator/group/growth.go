@@ -2,6 +2,8 @@ package group
 
 import (
 	"fmt"
+	"iter"
+	"math"
 	"slices"
 	"time"
 
@@ -17,15 +19,14 @@ import (
 )
 
 // A group that is reading a topic when it grows starts the added partitions at offset 0, so that
-// auto.offset.reset=latest skips nothing. The offset is stored only if the group commits offsets of that topic. Any
-// other group would never replace it, and would return to it after every rebalance. Such a group gets the offset from
-// memory, until shortly after the partitions were assigned.
+// auto.offset.reset=latest skips nothing. That holds only for a group that commits: any other would return to offset 0
+// after every rebalance. The offset comes from memory until the group commits in that very topic, and is then stored.
 
 const (
-	// startReviewInterval is how often a start that is not stored is reviewed.
-	startReviewInterval = time.Second
-	// startLifetime is how long the first owner of an added partition has to fetch a start that is not stored.
-	startLifetime = time.Minute
+	// startRetryInterval is the pause between attempts to store a start.
+	startRetryInterval = time.Second
+	// startReviewInterval is how often a start that awaits a commit is checked for a group that has stopped.
+	startReviewInterval = time.Minute
 )
 
 // Growth says that a topic went from From to To partitions.
@@ -37,8 +38,7 @@ type Growth struct {
 // start says that a group begins the partitions of a growth at offset 0.
 type start struct {
 	Growth
-	group   string
-	expires time.Time // zero until the partitions are assigned
+	group string
 }
 
 // softStarts holds the starts that are not stored.
@@ -67,6 +67,15 @@ func (all *softStarts) remove(st *start) {
 		return
 	}
 	all.byGroup[st.group] = rest
+}
+
+// noteCommit has a group's starts in a topic reviewed, because a commit there allows them to be stored.
+func (all *softStarts) noteCommit(group string, topic uuid.UUID, now time.Time) {
+	for _, st := range all.byGroup[group] {
+		if st.Topic == topic {
+			all.reviews.Set(st, now)
+		}
+	}
 }
 
 func (all *softStarts) covers(group string, topic uuid.UUID, partition int32) bool {
@@ -164,16 +173,14 @@ func (c *Core) ReviewStart(s Step, admit func(group string, bytes int64) error) 
 		starts.remove(st)
 		return Result{}
 	}
-	starts.reviews.Set(st, s.Now.Add(startReviewInterval))
-	assigned := !st.expires.IsZero()
-	expired := assigned && s.Now.After(st.expires)
 	switch {
 	case s.commitsTo(st.group, t):
+		starts.reviews.Set(st, s.Now.Add(startRetryInterval))
 		return c.storeStart(s, st, t, admit)
-	case expired || !c.isReading(s, st.group, st.Topic):
+	case c.isReading(s, st.group, st.Topic):
+		starts.reviews.Set(st, s.Now.Add(startReviewInterval))
+	default:
 		starts.remove(st)
-	case !assigned && s.State.knownPartitions(st.group, t) > st.From:
-		st.expires = s.Now.Add(startLifetime)
 	}
 	return Result{}
 }
@@ -183,15 +190,47 @@ func (s Step) commitsTo(group string, t *image.Topic) bool {
 	if !s.Image.Mirrors().Topic(t.ID).Writable() {
 		return false
 	}
-	for k, o := range sorted.From(s.State.offsets, OffsetKey{group, checkpoint.TopicPartition{Topic: t.Name}}) {
-		if k.Group != group || k.Topic != t.Name {
-			break
-		}
-		if !o.orphaned(s.Image) {
+	for tp, o := range s.State.listCommits(group) {
+		if tp.Topic == t.Name && !o.orphaned(s.Image) {
 			return true
 		}
 	}
 	return false
+}
+
+// isCommitting reports whether a group has committed in any topic that it reads. Many clients commit nothing in a topic
+// until it has a record for them.
+func (c *Core) isCommitting(s Step, group string) bool {
+	for tp, o := range s.State.listCommits(group) {
+		t, exists := s.Image.Topic(tp.Topic)
+		if !exists || o.orphaned(s.Image) || !c.isReading(s, group, t.ID) {
+			continue
+		}
+		if m := s.Image.Mirrors().Topic(t.ID); m.Writable() || o.isLocal(m, tp.Partition) {
+			return true
+		}
+	}
+	return false
+}
+
+// listCommits yields a group's offsets, and then those of its open transactions.
+func (s *State) listCommits(group string) iter.Seq2[checkpoint.TopicPartition, *Offset] {
+	return func(yield func(checkpoint.TopicPartition, *Offset) bool) {
+		first := OffsetKey{Group: group}
+		for k, o := range sorted.From(s.offsets, first) {
+			if k.Group != group {
+				break
+			}
+			if !yield(k.TopicPartition, o) {
+				return
+			}
+		}
+		for k, o := range sorted.From(s.open, pendingKey{first, math.MinInt64}) {
+			if k.Group != group || !yield(k.TopicPartition, o) {
+				return
+			}
+		}
+	}
 }
 
 // storeStart writes offset 0 for the partitions without an offset, and forgets the start once all have one.
@@ -234,6 +273,7 @@ func (c *Core) storeStart(s Step, st *start, t *image.Topic, admit func(string, 
 // the committed one, which may have gained a start since Fetch.
 func (c *Core) FindStarts(s Step, res *kmsg.OffsetFetchResponseGroup) []*kmsg.OffsetFetchResponseGroupTopicPartition {
 	var found []*kmsg.OffsetFetchResponseGroupTopicPartition
+	commits := len(c.soft.starts.byGroup[res.Group]) > 0 && c.isCommitting(s, res.Group)
 	for _, row := range res.Topics {
 		t, exists := s.Image.Topic(row.Topic)
 		if !exists || s.State.isShareGroup(res.Group) || !c.isReading(s, res.Group, t.ID) {
@@ -244,7 +284,7 @@ func (c *Core) FindStarts(s Step, res *kmsg.OffsetFetchResponseGroup) []*kmsg.Of
 				continue
 			}
 			o := s.State.Offset(res.Group, checkpoint.TopicPartition{Topic: t.Name, Partition: p.Partition})
-			startsAtZero := c.soft.starts.covers(res.Group, t.ID, p.Partition)
+			startsAtZero := commits && c.soft.starts.covers(res.Group, t.ID, p.Partition)
 			if o != nil && !o.orphaned(s.Image) {
 				startsAtZero = o.Offset == 0
 			}

@@ -2,6 +2,7 @@ package group
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -34,6 +35,25 @@ func (s Step) stampCommit(topic uuid.UUID, partition int32, ms int64) int64 {
 		return ms
 	}
 	return s.Image.Losses(image.PartitionID{Topic: topic, Partition: partition}).Stamp(ms)
+}
+
+// lateCommitWindow is for how long after a loss a commit's leader epoch is believed. It is the default of
+// max.poll.interval.ms. Some clients send the same epoch with every commit, and must not return to the loss forever.
+const lateCommitWindow = 5 * time.Minute
+
+// backdateLateCommit gives a new offset the time of the first loss after its leader epoch, so that reconcile checks it.
+// Its consumer has read up to that offset before the loss.
+func (s Step) backdateLateCommit(o *Offset, partition int32) {
+	if s.Image == nil || o.LeaderEpoch < 0 {
+		return
+	}
+	losses := s.Image.Losses(image.PartitionID{Topic: o.TopicID, Partition: partition})
+	for _, loss := range losses.Since(o.CommitMs - lateCommitWindow.Milliseconds()) {
+		if o.LeaderEpoch < loss.Epoch && s.Image.Mirrors().Topic(o.TopicID).Writable() {
+			o.CommitMs = loss.TimeMs
+			return
+		}
+	}
 }
 
 // reconcile returns the offset as it must be after the losses since its commit. That is o itself if there were none, and nil while

@@ -35,6 +35,9 @@ func (c *Core) TxnCommit(s Step, q *kmsg.TxnOffsetCommitRequest, guard uint64, t
 			} else {
 				o := &Offset{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, ExpireMs: -1, TopicID: t.TopicID}
 				o.CommitMs = s.stampCommit(t.TopicID, p.Partition, s.Wall.StampMs(s.Now))
+				if o.LeaderEpoch > 0 { // 0 may be a field that was not set, and a transaction must not be repeated
+					s.backdateLateCommit(o, p.Partition)
+				}
 				s.markLocal(o)
 				if p.Metadata != nil {
 					o.Metadata = *p.Metadata
@@ -47,6 +50,7 @@ func (c *Core) TxnCommit(s Step, q *kmsg.TxnOffsetCommitRequest, guard uint64, t
 			row.Partitions = append(row.Partitions, e)
 		}
 		m.Topics = append(m.Topics, row)
+		c.soft.starts.noteCommit(q.Group, t.TopicID, s.Now)
 	}
 	c.committed(s.Now, len(r.Records))
 	r.Answers = []classic.Answer{{To: to, Response: m}}

@@ -212,6 +212,8 @@ func (a *application) stop() {
 func (c *client) commit(offsets ...int64) {
 	c.app.Helper()
 	q := commitRequest(offsets...)
+	topic, _ := c.app.groups.image().Topic("t")
+	q.Topics[0].TopicID = topic.ID
 	q.MemberID, q.Generation = c.id, c.epoch
 	c.app.wantNoError(c.app.groups.Commit(c.context(), q).Topics[0].Partitions[0].ErrorCode)
 }

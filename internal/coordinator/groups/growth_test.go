@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/coordinator/group"
+	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/sharestate"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
@@ -57,9 +59,9 @@ func TestRunningGroupStartsAddedPartitionsAtZero(t *testing.T) {
 			c := a.addClient()
 			a.grow()
 			a.grow()
-			pass(10 * time.Minute) // its members have not noticed
+			pass(10*time.Minute + time.Second) // its members have not noticed
 			a.rebalance()
-			a.wantOffsets(0, -1, -1, 0, 0)
+			a.wantOffsets(0, -1, -1, -1, -1)
 			c.commit(7, 8, 9)
 			pass(time.Second)
 			a.wantOffsets(4, 7, 8, 9, 0)
@@ -107,6 +109,7 @@ func TestGrowthRewindsNoOtherGroup(t *testing.T) {
 			a.addClient()
 			a.grow()
 			a.rebalance()
+			a.wantOffsets(0, -1, -1, -1)
 			pass(2 * time.Minute)
 			a.wantOffsets(0, -1, -1, -1)
 			a.takeOver()
@@ -155,6 +158,24 @@ func TestGrowthThatANewCoordinatorLearnsLateRewindsNobody(t *testing.T) {
 		a.publish(a.nextPartition(), election)
 		a.wantOffsets(1, 7, -1, -1)
 	}})
+}
+
+func TestCommitsInAnotherTopicEarnAStartIfTheGroupReadsIt(t *testing.T) {
+	for topics, want := range map[string]int64{"t,u": 0, "t": -1} {
+		inApplication(t, classicProtocol, func(a *application) {
+			a.publish(&records.TopicRecord{Name: "u", TopicID: firstID}, ledPartition(firstID, 0))
+			a.follow()
+			a.stored(batch.NewOptions(), offsetOf("g", "u", 0, 3))
+			a.takeOver()
+			res := a.groups.ConsumerHeartbeat(a.ctx, &kmsg.ConsumerGroupHeartbeatRequest{
+				Version: 1, Group: "g", MemberID: "a", RebalanceTimeoutMillis: 5000,
+				SubscribedTopicNames: strings.Split(topics, ","), Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
+			}, classic.Client{}).(*kmsg.ConsumerGroupHeartbeatResponse)
+			a.wantNoError(res.ErrorCode)
+			a.grow()
+			a.wantOffsets(1, -1, -1, want)
+		})
+	}
 }
 
 func TestStartYieldsToAnOpenTransaction(t *testing.T) {

@@ -106,6 +106,42 @@ func TestOffsetCommittedAfterALossStays(t *testing.T) {
 	})
 }
 
+func TestCommitAfterALossIsJudgedByItsLeaderEpoch(t *testing.T) {
+	for name, c := range map[string]struct {
+		epochsBefore int32
+		delay        time.Duration
+		offset, want int64
+	}{
+		"in the lost tail":                    {epochsBefore: 1, delay: time.Minute, offset: 30, want: 10},
+		"below the lost tail":                 {epochsBefore: 1, offset: 7, want: 7},
+		"of new records":                      {offset: 30, want: 30},
+		"with an epoch that is never updated": {epochsBefore: 1, delay: time.Hour, offset: 30, want: 30},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inRig(t, func(r *rig) {
+				r.withShortLeader()
+				r.lead(1)
+				r.lose("t", uuid.Zero)
+				time.Sleep(c.delay)
+				img := r.groups.image()
+				topic, _ := img.Topic("t")
+				q := commitRequest(c.offset)
+				q.Topics[0].TopicID = topic.ID
+				q.Topics[0].Partitions[0].LeaderEpoch = img.LossesOf("t", 0).Last().Epoch - c.epochsBefore
+				for range 2 {
+					r.groups.Commit(r.ctx, q)
+					got, err := r.offset(0, false)
+					if !errors.Is(err, kerr.CoordinatorLoadInProgress) && got != c.want {
+						r.Errorf("at first the offset is %d (%v), want %d", got, err, c.want)
+					}
+					time.Sleep(time.Minute)
+					r.wantOffset(0, c.want)
+				}
+			})
+		})
+	}
+}
+
 func TestLoweredOffsetDoesNotOutrankAnOpenTransaction(t *testing.T) {
 	inRig(t, func(r *rig) {
 		r.withShortLeader()
