@@ -23,6 +23,7 @@ import (
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
 	"weir/internal/security/acl"
+	"weir/internal/storage"
 	"weir/internal/tier/reader"
 )
 
@@ -63,6 +64,7 @@ type Fetch struct {
 	Prompts Prompts
 
 	failover atomic.Pointer[prompt.Failover]
+	copies   storage.CopyPool
 }
 
 // Followers tracks which brokers reach this one. Fetched reports false if the sender's broker epoch is not the registered one.
@@ -97,6 +99,7 @@ type fetching struct {
 	need     int // bytes that are worth an answer: min bytes, as far as max bytes allows
 	size     int64
 	reserved int64 // memory for down-conversion
+	memory   int64 // held by remote reads and by copies of batches
 	spent    bool  // there is more than may be read: waiting brings nothing
 	urgent   bool  // an error or a divergence: answer now
 	waited   bool
@@ -296,7 +299,7 @@ func (d *fetching) read(p *fetchPart) readOutcome {
 		d.fail(p, kerr.UnknownServerError) // Kafka's read throws
 		return readMore
 	}
-	if limit <= 0 && d.size > 0 || d.remote.held >= maxRemoteHeld {
+	if limit <= 0 && d.size > 0 || d.memory >= maxHeldMemory {
 		d.spent = true
 		d.note(p, old)
 		return readNoBudget
@@ -308,7 +311,7 @@ func (d *fetching) read(p *fetchPart) readOutcome {
 		d.send(p, id)
 		return readMore
 	}
-	got, err := d.readTiers(p, partition.ReadRequest{
+	got, err := d.readVisible(p, partition.ReadRequest{
 		Offset: p.offset, MaxBytes: limit, MinOne: d.size == 0, NoRecords: withheld, Isolation: d.isolation(),
 		CurrentLeaderEpoch: p.leaderEpoch, LastFetchedEpoch: p.epochFor, AnyReplica: d.follower < 0 && d.req.Version >= 11,
 	})
@@ -317,9 +320,6 @@ func (d *fetching) read(p *fetchPart) readOutcome {
 	}
 	d.spent = d.spent || got.FirstBatchCut && limit == d.left
 	d.spent = d.spent || got.LaterSegment && !throttled
-	if got.Size == int64(limit) && d.req.Version >= 4 { // a conversion changes the size
-		got.DropCutBatch(int64(d.need) - d.size)
-	}
 	outcome := d.take(p, got)
 	if d.follower >= 0 {
 		d.countReplication(p, d.results[p].Size()-counted)

@@ -15,14 +15,13 @@ import (
 // Reads below the local log (KIP-405). The reader never waits for the store: it wakes the session when it has the records, so
 // the other partitions of a fetch are served as if there were no store.
 
-// maxRemoteHeld ends a response that holds this much memory of remote reads.
-const maxRemoteHeld = 64 << 20
+// maxHeldMemory ends a response whose regions hold this much memory.
+const maxHeldMemory = 64 << 20
 
 // remoteFetch is what a request has met below the local log.
 type remoteFetch struct {
 	pending bool // in the latest pass
 	failed  bool
-	held    int64
 	waited  time.Duration // if the request's own limit has passed
 }
 
@@ -33,13 +32,21 @@ func (d *fetching) readTiers(p *fetchPart, q partition.ReadRequest) (partition.R
 	}
 	got, err := d.f.Remote.Read(p.replica, q)
 	if held := reader.Held(got.Regions); held > 0 {
-		if err := d.c.Conn.Reserve(held); err != nil {
+		if err := d.holdMemory(held); err != nil {
 			got.Release()
 			return partition.Read{}, err
 		}
-		d.remote.held += held
 	}
 	return got, err
+}
+
+// holdMemory charges the response for memory that its regions keep alive.
+func (d *fetching) holdMemory(bytes int64) error {
+	if err := d.c.Conn.Reserve(bytes); err != nil {
+		return err
+	}
+	d.memory += bytes
+	return nil
 }
 
 // readFailed handles an error of readTiers.

@@ -62,7 +62,7 @@ func tieredTest(t *testing.T, partitions int32, test func(t *testing.T, r *tiere
 }
 
 // offsetsIn returns the last offset of each batch or message of a row.
-func (r *tieredRig) offsetsIn(p wire.FetchPartition) (offsets []int64) {
+func (r *rig) offsetsIn(p wire.FetchPartition) (offsets []int64) {
 	raw := p.Bytes
 	for _, region := range p.Regions {
 		var err error
@@ -77,7 +77,7 @@ func (r *tieredRig) offsetsIn(p wire.FetchPartition) (offsets []int64) {
 }
 
 // timedFetch returns the rows of a response, and how long it took in the bubble.
-func (r *tieredRig) timedFetch(req *kmsg.FetchRequest) (map[int32]wire.FetchPartition, time.Duration) {
+func (r *rig) timedFetch(req *kmsg.FetchRequest) (map[int32]wire.FetchPartition, time.Duration) {
 	began := time.Now()
 	res := r.fetcher().Handle(r.Context(), r.call(), req).(*wire.FetchResponse)
 	r.Cleanup(res.Release)

@@ -57,6 +57,8 @@ type fetchPart struct {
 	missing int8 // see func missing; guarded by busy
 
 	queued bool // in s.news; guarded by s.newsMu
+
+	skipped *emptyRun // set while the read after it waits for the remote store
 }
 
 // fetchSession is a client's set of partitions.

@@ -159,6 +159,8 @@ type ReadResult struct {
 	// SegmentBase and Position locate the asked offset in the log, for
 	// counting the bytes between two offsets.
 	SegmentBase, Position int64
+	// Empty locates the batches without records in the file of the only region; see DropEmpty.
+	Empty segment.Spans
 
 	segment     *segment.Segment // that Regions are in
 	firstSize   int64            // of the first batch

@@ -80,16 +80,17 @@ func (ls *Local) readView(v *view, from int64, maxBytes int, upTo int64, minOne 
 			empty.FirstBatchCut = r.First.Pos < limit
 			return empty, nil
 		}
-		var verified int64
-		if r.Region.N, verified, err = ls.verifyRead(v, i, from, r, walk); err != nil {
+		verified, err := ls.verifyRead(v, i, from, r, walk)
+		if err != nil {
 			r.Region.Release()
 			return ReadResult{}, ls.health.readError(seg, from, err)
 		}
+		r.Region.N = verified.size
 		return ReadResult{
 			Regions: []vfs.Region{r.Region}, FirstBatchOffset: r.First.BaseOffset, Size: r.Region.N,
 			LaterSegment:  i+1 < len(v.segments) && upTo > v.segments[i+1].BaseOffset(),
 			FirstBatchCut: r.First.Size > r.Region.N, SegmentBase: seg.BaseOffset(), Position: r.First.Pos, segment: seg,
-			firstSize: r.First.Size, verifiedEnd: verified,
+			firstSize: r.First.Size, verifiedEnd: verified.next, Empty: verified.empty,
 		}, nil
 	}
 	return empty, nil

@@ -39,24 +39,31 @@ func (ls *Local) isFresh(v *view, i int, pos int64) bool {
 	return slices.ContainsFunc(v.fresh[:], func(m appendMark) bool { return now < m.untilMs && pos >= m.pos })
 }
 
-// verifyRead checks the bytes that a read from an offset found in segment i, and returns how many of them may be served.
-// Damage after the first batch shortens the read; the next one reports it. next is the offset after the batches whose
-// transactions have been compared with the indexes, or 0 if it has verified nothing.
-func (ls *Local) verifyRead(v *view, i int, offset int64, r segment.ReadResult, walk *batchWalk) (size, next int64, err error) {
+// verifiedRead is what verifyRead has found out.
+type verifiedRead struct {
+	size int64 // the bytes that may be served
+	// next is the offset after the batches whose transactions have been compared with the indexes, or 0 if none were.
+	next  int64
+	empty segment.Spans
+}
+
+// verifyRead checks the bytes that a read from an offset found in segment i.
+// Damage after the first batch shortens the read; the next one reports it.
+func (ls *Local) verifyRead(v *view, i int, offset int64, r segment.ReadResult, walk *batchWalk) (verifiedRead, error) {
 	seg, first, to := v.segments[i], r.First, r.First.Pos+r.Region.N
 	if first.BaseOffset > offset { // even if that batch is fresh, the skipped ones need not be
 		if err := ls.verifySkipped(v, i, offset, first.Pos); err != nil {
-			return 0, 0, err
+			return verifiedRead{}, err
 		}
 	}
 	if ls.isFresh(v, i, first.Pos) {
-		return r.Region.N, 0, walk.scan(seg, first.Pos, to)
+		return verifiedRead{size: r.Region.N, empty: seg.FindAppendedEmpty(first.Pos)}, walk.scan(seg, first.Pos, to)
 	}
 	check := seg.BeginCheck(r, clock.Millis(ls.clock.Now()))
 	txns := txnScan{from: offset}
 	if check.From > first.Pos {
 		if err := walk.scan(seg, first.Pos, min(check.From, to)); err != nil || check.From >= to {
-			return r.Region.N, 0, err
+			return verifiedRead{size: r.Region.N, empty: check.Empty}, err
 		}
 		txns = txnScan{from: check.Next, next: check.Next}
 	}
@@ -68,6 +75,9 @@ func (ls *Local) verifyRead(v *view, i int, offset int64, r segment.ReadResult, 
 			return err
 		}
 		txns.add(e.Entry, seg)
+		if e.IsEmpty() {
+			check.Empty.Add(segment.Span{From: e.Pos, To: e.Pos + int64(e.Len())})
+		}
 		if e.Pos+int64(e.Len()) <= to {
 			walk.add(e.Entry, e.Pos, int64(e.Len()))
 		}
@@ -75,18 +85,18 @@ func (ls *Local) verifyRead(v *view, i int, offset int64, r segment.ReadResult, 
 	})
 	if err != nil {
 		if _, damaged := corruptFile(err); !damaged || end == first.Pos {
-			return 0, 0, err
+			return verifiedRead{}, err
 		}
 		ls.health.suspect(seg.BaseOffset())
 		to = end
 	}
 	if _, err := ls.checkTransactions(v, i, check.From, end, &txns); err != nil {
-		return 0, 0, err
+		return verifiedRead{}, err
 	}
 	if _, again := seg.Unverified(check.From, end); !again {
 		check.Passed(end, txns.next)
 	}
-	return to - first.Pos, txns.next, nil
+	return verifiedRead{size: to - first.Pos, next: txns.next, empty: check.Empty}, nil
 }
 
 // checkLastBatch detects damaged offsets in the last batch of a cleanly closed log, which no successor would show.

@@ -141,3 +141,9 @@ func (e Entry) BaseOffset(buf *Buffers) (int64, error) {
 	}
 	return Message(e).BaseOffset(buf)
 }
+
+// IsEmpty reports whether the entry is a batch without records.
+func (e Entry) IsEmpty() bool {
+	b, ok := e.Batch()
+	return ok && b.Count() == 0
+}

@@ -7,6 +7,7 @@ import (
 
 	"weir/internal/base/notice"
 	"weir/internal/base/vfs"
+	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
 	"weir/internal/share"
 	"weir/internal/storage"
@@ -129,13 +130,13 @@ func (q *queue) plan(f *fetch, sl *slot, row *Row) (storage.BatchQuery, *share.P
 	return query, q.core, nil
 }
 
-// addRegions adds the batches that were taken to a row and returns their size. Batches without data between two of them are
-// sent too, because one region is cheaper than two.
+// addRegions adds the batches that were taken to a row and returns their size. Markers between two of them are
+// sent too, because one region is cheaper than two. Empty batches, which are only a header, are never sent.
 func (q *queue) addRegions(row *Row, file *vfs.Shared) (size int64) {
 	open := false
 	for i, b := range q.infos {
 		if !q.batches[i].Taken {
-			open = open && b.NoData
+			open = open && b.NoData && b.Size > batch.HeaderLen
 			continue
 		}
 		if !open {

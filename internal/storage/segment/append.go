@@ -102,6 +102,9 @@ func (s *Segment) index(b []byte, pos int64, offsets, times *view, largest Times
 		e, rest, _ := batch.NextEntry(b)
 		largest = s.indexOne(e, pos, &offsets, &times, largest)
 		s.recent.add(e, pos)
+		if e.IsEmpty() {
+			s.emptyEnd.Store(pos + int64(e.Len()))
+		}
 		pos, b = pos+int64(e.Len()), rest
 	}
 	if largest != before {

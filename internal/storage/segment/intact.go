@@ -80,6 +80,7 @@ type intact struct {
 	appending bool  // the stamp is out of date because of an Append, which has compared it
 	watches   int64 // how many more appends are worth following without a read
 	ranges    intactRanges
+	empty     Spans // covers the empty batches in ranges
 }
 
 // forgetIntact makes the next reads verify again.
@@ -98,6 +99,8 @@ func (k *intact) unchangedLocked(f vfs.File) bool {
 type Check struct {
 	From int64
 	Next int64 // the offset after the batches below From; 0 if the read has none
+	// Empty covers the read's empty batches below From. The caller adds those that it verifies.
+	Empty Spans
 
 	seg   *Segment
 	file  vfs.File
@@ -118,12 +121,14 @@ func (s *Segment) BeginCheck(r ReadResult, nowMs int64) Check {
 			k.watches += (known.to - known.from) / bytesPerWatch
 		}
 		last := k.ranges.reach(c.From)
+		empty := k.empty.Clip(c.From, c.From+r.Region.N)
 		k.mu.Unlock()
 		covered := min(last.to-c.From, r.Region.N)
 		// The pointer is compared last: another reader may have missed these pages and loaded them meanwhile.
 		if unchanged && (covered == 0 || c.file.Cached(c.From, covered)) && s.intact.Load() == k {
 			if c.known = k; covered > 0 && s.isBatch(r, last) {
 				c.From, c.Next = last.to, last.next
+				c.Empty = empty
 			}
 			return c
 		}
@@ -162,6 +167,9 @@ func (c Check) Passed(to, next int64) {
 	c.known.mu.Lock()
 	defer c.known.mu.Unlock()
 	c.known.ranges.add(intactRange{from: c.From, to: to, next: next, untilMs: c.nowMs + IntactMs})
+	for _, span := range c.Empty.Clip(c.From, to) {
+		c.known.empty.Add(span)
+	}
 }
 
 // beforeRead notices if a read would load intact pages from the disk again. Afterwards they would look as if they had never

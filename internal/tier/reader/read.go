@@ -13,6 +13,7 @@ import (
 	"weir/internal/quota"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
+	"weir/internal/storage/segment"
 )
 
 // Read is Replica.Read for both tiers, for a consumer. With ErrPending the result has the partition's offsets.
@@ -33,6 +34,7 @@ func (r *Reader) Read(replica *partition.Replica, q partition.ReadRequest) (part
 			continue
 		}
 		got.ReadResult = found.ReadResult
+		got.Empty = found.findEmpty()
 		for _, a := range found.aborted {
 			got.Aborted = append(got.Aborted, storage.AbortedTxn{ProducerID: a.producer, FirstOffset: a.first})
 		}
@@ -71,6 +73,17 @@ type remoteRead struct {
 	// retry asks to read again at offset next, which may be local.
 	retry bool
 	next  int64
+}
+
+// findEmpty locates the batches without records.
+func (f *remoteRead) findEmpty() (spans segment.Spans) {
+	for e, rest, err := batch.NextEntry(f.batches); err == nil; e, rest, err = batch.NextEntry(rest) {
+		if e.IsEmpty() {
+			end := int64(len(f.batches) - len(rest))
+			spans.Add(segment.Span{From: end - int64(e.Len()), To: end})
+		}
+	}
+	return spans
 }
 
 // describe appends the batches to list.
@@ -123,7 +136,7 @@ func (r *Reader) readRemote(replica *partition.Replica, q storage.BatchQuery) (r
 		found.retry, found.next, found.FirstBatchCut = sel.next > q.First, sel.next, sel.cut
 	default:
 		file := newMemoryFile(sel)
-		found.batches, found.Size, found.LaterSegment = file.batches, int64(len(sel.batches)), true
+		found.batches, found.Size, found.LaterSegment = file.Bytes(), int64(len(sel.batches)), true
 		found.Regions, found.FirstBatchOffset = []vfs.Region{{File: vfs.NewShared(file), N: found.Size}}, sel.firstOffset
 	}
 	return found, nil
