@@ -103,8 +103,11 @@
 //
 // # Running
 //
+// The tests choose their seeds so that rare kinds of run get a fair share (kinds_test.go), and -v prints the counts.
+// With -only, they search a plain range of seeds instead.
+//
 //	go test ./internal/sim                                        200 fixed seeds
-//	go test ./internal/sim -v -run 'TestSeeds$' -from 1 -seeds 500  a range; lists all seeds that fail
+//	go test ./internal/sim -v -run 'TestSeeds$' -from 1 -seeds 500  500 seeds; lists all that fail
 //	go test ./internal/sim -v -run 'TestSeeds$' -only Damage:true   the seeds with such settings
 //	go test ./internal/sim -v -run 'TestSeeds$' -only Tiered:true -seeds 160000  10,000 tiered seeds
 //	go test ./internal/sim -v -run 'TestSeed$' -seed 77           one seed, with its log

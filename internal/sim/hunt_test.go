@@ -6,11 +6,14 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 )
@@ -18,13 +21,37 @@ import (
 // huntSeeds is how many seeds may run before a mutation counts as not found.
 const huntSeeds = 2000
 
+var sinceFlag = flag.String("since", "", "plant only the bugs of files that have changed since this commit")
+
 var verdict = regexp.MustCompile(`(?m)seed (\d+) \([^)]*\): (at .*)$`)
 
 // TestMutations plants each bug and runs seeds until it is found. -run TestMutations/NAME selects bugs.
 func TestMutations(t *testing.T) {
-	for _, m := range mutations(t) {
+	list := mutations(t)
+	if *sinceFlag != "" {
+		list = selectChanged(t, list, *sinceFlag)
+	}
+	for _, m := range list {
 		t.Run(m.name, m.hunt)
 	}
+}
+
+// selectChanged returns the mutations that edit a file which differs from a commit's.
+func selectChanged(t *testing.T, all []mutation, commit string) (selected []mutation) {
+	diff := exec.CommandContext(t.Context(), "git", "-C", root, "diff", "--name-only", commit, "--")
+	diff.Stderr = t.Output()
+	out, err := diff.Output()
+	if err != nil {
+		t.Fatalf("%s: %v", diff, err)
+	}
+	changed := strings.Split(string(out), "\n")
+	for _, m := range all {
+		if slices.ContainsFunc(m.edits, func(e edit) bool { return slices.Contains(changed, e.file) }) {
+			selected = append(selected, m)
+		}
+	}
+	t.Logf("%d of %d bugs are in files that have changed since %s", len(selected), len(all), commit)
+	return selected
 }
 
 // hunt builds the simulation with the bug and runs seeds until one fails.
@@ -49,7 +76,7 @@ func (m mutation) hunt(t *testing.T) {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Hour) // the release check leaves it little processor time
 	defer cancel()
 	out, err := exec.CommandContext(ctx, bin, "-test.run", "^TestSeeds$", "-stop", "-from", strconv.Itoa(m.firstSeed()),
 		"-seeds", strconv.Itoa(m.rangeLength(t, huntSeeds)), "-only", m.only).CombinedOutput()

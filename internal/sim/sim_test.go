@@ -28,13 +28,12 @@ var (
 	fromFlag  = flag.Uint64("from", 0, "the first seed of TestSeeds; 0: WEIR_SEED, or 1")
 )
 
-// defaultSeeds is 100 storage runs, 12 of them tiered, and 100 others.
 const defaultSeeds = 200
 
 const defaultMirrorSeeds = 20
 
 // With -short, the seeds include each kind of run, but not each rare case.
-const shortSeeds, shortMirrorSeeds = 2 * tieredEvery, 2
+const shortSeeds, shortMirrorSeeds = 32, 5
 
 // TestSeed runs one seed with its log.
 func TestSeed(t *testing.T) {
@@ -52,18 +51,26 @@ func TestSeeds(t *testing.T) {
 		n = shortSeeds
 	}
 	n = cmp.Or(*seedsFlag, testseed.Count(t, n))
-	first := firstSeed(t)
-	var seeds []uint64
-	only := regexp.MustCompile(*onlyFlag)
-	for i := range n {
-		if seed := first + uint64(i); only.MatchString(settingsOf(seed).String()) {
-			seeds = append(seeds, seed)
-		}
-	}
+	seeds := selectSeeds(firstSeed(t), n)
 	total := measureSeeds(t, seeds, "sim")
 	if *seedsFlag == 0 && *onlyFlag == "" && n >= defaultSeeds {
 		requireEveryCase(t, total, seeds[len(seeds)-1])
 	}
+}
+
+// selectSeeds returns n seeds that are chosen by kind or, with -only, those of the next n that match.
+func selectSeeds(first uint64, n int) []uint64 {
+	if *onlyFlag == "" {
+		return chooseByKind(first, n)
+	}
+	var seeds []uint64
+	only := regexp.MustCompile(*onlyFlag)
+	for seed := first; seed < first+uint64(n); seed++ {
+		if only.MatchString(settingsOf(seed).String()) {
+			seeds = append(seeds, seed)
+		}
+	}
+	return seeds
 }
 
 func firstSeed(t *testing.T) uint64 {
@@ -82,33 +89,48 @@ func measureSeeds(t *testing.T, seeds []uint64, name string) Counters {
 	// A sync.Pool keeps its ended world alive for two collections, so a much higher value lets the heap grow without bound.
 	defer debug.SetGCPercent(debug.SetGCPercent(250))
 	began, before := time.Now(), cputime.Read(t)
-	total := runSeeds(t, seeds)
+	// The allowances' rates are for consecutive seeds. The additional seeds of rare kinds must not dilute them.
+	consecutive := countConsecutive(seeds)
+	total := runSeeds(t, seeds[:consecutive])
+	requireAllowances(t, total, seeds[:consecutive])
+	if !*stopFlag || !t.Failed() {
+		total.Add(runSeeds(t, seeds[consecutive:]))
+		requireAllowances(t, total, seeds)
+	}
 	each := ((cputime.Read(t) - before) / time.Duration(len(seeds))).Round(10 * time.Microsecond)
 	t.Logf("%d seeds, each %v of a processor\n%s", len(seeds), each, total)
-	if *onlyFlag == "" && !t.Failed() { // the rates do not hold for a selection
-		if err := total.checkAllowances(len(seeds), seeds[0] >= FirstMirrorSeed); err != nil {
-			t.Error(err)
-		}
-	}
+	t.Logf("seeds of each kind:\n%s", formatKinds(seeds))
 	if len(seeds) >= 2000 && !t.Failed() {
 		testnode.WriteResult(t, name, time.Since(began), map[string]any{"seeds": len(seeds), "cpu_ms_each": float64(each.Microseconds()) / 1000, "happened": byName(total)})
 	}
 	return total
 }
 
+func countConsecutive(seeds []uint64) int {
+	n := 0
+	for n < len(seeds) && seeds[n] == seeds[0]+uint64(n) {
+		n++
+	}
+	return n
+}
+
+func requireAllowances(t *testing.T, total Counters, seeds []uint64) {
+	t.Helper()
+	if *onlyFlag != "" || t.Failed() { // the rates do not hold for a selection
+		return
+	}
+	if err := total.checkAllowances(len(seeds), seeds[0] >= FirstMirrorSeed); err != nil {
+		t.Error(err)
+	}
+}
+
 // TestMirrorSeeds runs a few seeds with two clusters, or -seeds of them from the -from-th on. A run of many must reach every case.
 func TestMirrorSeeds(t *testing.T) {
-	var seeds []uint64
-	only := regexp.MustCompile(*onlyFlag)
-	n, first := defaultMirrorSeeds, firstSeed(t)
+	n := defaultMirrorSeeds
 	if testing.Short() {
 		n = shortMirrorSeeds
 	}
-	for i := range uint64(cmp.Or(*seedsFlag, n)) {
-		if seed := FirstMirrorSeed + first - 1 + i; only.MatchString(settingsOf(seed).String()) {
-			seeds = append(seeds, seed)
-		}
-	}
+	seeds := selectSeeds(FirstMirrorSeed+firstSeed(t)-1, cmp.Or(*seedsFlag, n))
 	total := measureSeeds(t, seeds, "sim-mirror")
 	for _, x := range total.mirrorCounts() {
 		if *x.n == 0 && *onlyFlag == "" && len(seeds) >= 1000 {
