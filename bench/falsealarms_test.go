@@ -16,6 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/test/harness/released"
 	"weir/test/harness/testnode"
 )
 
@@ -121,19 +122,28 @@ func pauseNodes(t *testing.T, c *hostedCluster) {
 	t.Logf("%d pauses", pauses)
 }
 
-// TestIdleCPU bounds what failure detection and the scrub cost a cluster without clients.
+// TestIdleCPU bounds what failure detection and the scrub cost a cluster without clients. The last release runs at the
+// same time, so both meet the same machine.
 func TestIdleCPU(t *testing.T) {
 	testnode.NeedsNamespaces(t)
+	last := startIdleCluster(t, released.Binary(t, released.Last))
+	ours := startIdleCluster(t, testnode.Binary(t))
+	time.Sleep(5 * time.Second) // lets startup work finish
+	before := map[*hostedCluster]float64{ours: cpu(t, ours), last: cpu(t, last)}
+	start := time.Now()
+	time.Sleep(30 * time.Second) // the measured interval
+	percent := func(c *hostedCluster) float64 { return 100 * (cpu(t, c) - before[c]) / time.Since(start).Seconds() }
+	testnode.CheckRatio(t, "the percentage of a core that three idle nodes use", percent(ours), percent(last))
+}
+
+func startIdleCluster(t *testing.T, binary string) *hostedCluster {
 	c := newHostedCluster(t, testnode.Ours)
+	for _, n := range c.Nodes {
+		n.SetBinary(binary)
+		n.Wipe(t)
+	}
 	c.Start(t)
 	c.Ready(t)
 	c.createTopic(t, gapTopic, 6, map[string]*string{})
-	time.Sleep(5 * time.Second) // lets startup work finish
-	before, start := cpu(t, c), time.Now()
-	time.Sleep(30 * time.Second) // the measured interval
-	percent := 100 * (cpu(t, c) - before) / time.Since(start).Seconds()
-	t.Logf("three idle nodes use %.1f %% of a core", percent)
-	if percent > 3 {
-		t.Errorf("missed promise: three idle nodes use %.1f %% of a core (limit 3 %%)", percent)
-	}
+	return c
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 	"golang.org/x/sync/errgroup"
 
+	"weir/test/harness/released"
 	"weir/test/harness/testnode"
 )
 
@@ -87,45 +88,69 @@ func TestRegistryFailover(t *testing.T) {
 
 func TestRegistryLoadAndLookups(t *testing.T) {
 	b := newRegistryBench(t)
-	n := testnode.New(t, testnode.Options{})
-	n.Start(t)
-	b.storeSchemas(n)
-	n.Stop(t)
-	n.EnableRegistry(t)
-
-	start := time.Now()
-	n.Launch(t)
-	if id := b.awaitRegistration(n, 0); id != storedSchemas+1 {
-		t.Fatalf("got id %d after %d schemas", id, storedSchemas)
-	}
-	var response []byte
-	b.check(n.Registry(t).Do(t.Context(), http.MethodGet, fmt.Sprint("/schemas/ids/", storedSchemas), nil, &response))
-	testnode.CheckDuration(t, "from the process's start to a write and a read, with 100,000 schemas", time.Since(start), 5*time.Second)
-	b.checkRegistryMemory(n, "loading")
-
-	bareAddr := b.readLine(b.startChild(bareHTTPVariable, string(response)))
-	var ours, bare []float64
+	ours := b.newFilledRegistry(testnode.Binary(t))
+	last := b.newFilledRegistry(released.Binary(t, released.Last))
 	for range 3 {
-		ours, bare = append(ours, b.measureLookups(n.RegistryAddr())), append(bare, b.measureLookups(bareAddr))
+		b.measureRegistry(ours)
+		b.measureRegistry(last)
 	}
-	ratio := median(ours) / median(bare)
-	t.Logf("lookups by id: %.0f/s, which is %.2f of a bare server's %.0f/s (at least 0.5)", median(ours), ratio, median(bare))
+	testnode.CheckRatio(t, "seconds from a start to a write and a read, with 100,000 schemas",
+		median(ours.loadSeconds), median(last.loadSeconds))
+	testnode.CheckRatio(t, "peak MB after loading", median(ours.loadedMB), median(last.loadedMB))
+	testnode.CheckRatio(t, "peak MB after the lookups", median(ours.finalMB), median(last.finalMB))
+
+	rate := median(ours.lookups)
+	bareRate := median(ours.bareLookups)
+	ratio := rate / bareRate
+	t.Logf("lookups by id: %.0f/s, which is %.2f of a bare server's %.0f/s (at least 0.5)", rate, ratio, bareRate)
 	if ratio < 0.5 {
 		t.Error("lookups are too slow")
 	}
-	b.checkRegistryMemory(n, "the lookups")
 }
 
-func (b *Bench) checkRegistryMemory(n *testnode.Node, after string) {
-	b.Helper()
-	const limitMB = 300
+// filledRegistry is a node with storedSchemas, and the samples of its runs.
+type filledRegistry struct {
+	node *testnode.Node
+
+	loadSeconds, loadedMB, lookups, bareLookups, finalMB []float64
+}
+
+func (b *Bench) newFilledRegistry(binary string) *filledRegistry {
+	n := testnode.New(b, testnode.Options{Binary: binary})
+	n.Start(b)
+	b.storeSchemas(n)
+	n.Stop(b)
+	n.EnableRegistry(b)
+	return &filledRegistry{node: n}
+}
+
+// measureRegistry starts the node, adds to its samples, and stops it.
+func (b *Bench) measureRegistry(r *filledRegistry) {
+	n := r.node
+	schemas := storedSchemas + len(r.loadSeconds) // each run adds one
+	start := time.Now()
+	n.Launch(b)
+	id := b.awaitRegistration(n, schemas+1)
+	if id != schemas+1 {
+		b.Fatalf("got id %d after %d schemas", id, schemas)
+	}
+	var response []byte
+	b.check(n.Registry(b).Do(b.Context(), http.MethodGet, fmt.Sprint("/schemas/ids/", storedSchemas), nil, &response))
+	r.loadSeconds = append(r.loadSeconds, time.Since(start).Seconds())
+	r.loadedMB = append(r.loadedMB, b.readPeakMB(n))
+	bareAddr := b.readLine(b.startChild(bareHTTPVariable, string(response)))
+	for range 3 {
+		r.lookups = append(r.lookups, b.measureLookups(n.RegistryAddr()))
+		r.bareLookups = append(r.bareLookups, b.measureLookups(bareAddr))
+	}
+	r.finalMB = append(r.finalMB, b.readPeakMB(n))
+	n.Stop(b)
+}
+
+func (b *Bench) readPeakMB(n *testnode.Node) float64 {
 	peakKiB, err := sumStatus([]int{n.PID()}, "VmHWM")
 	b.check(err)
-	peakMB, report := float64(peakKiB)*1024/1e6, b.Logf
-	if peakMB > limitMB {
-		report = b.Errorf
-	}
-	report("the node's peak memory after %s: %.1f MB (limit %d MB)", after, peakMB, limitMB)
+	return float64(peakKiB) * 1024 / 1e6
 }
 
 // storeSchemas writes the topic as another registry would have left it, with five versions in each subject.

@@ -46,7 +46,7 @@ bench-groups: kafka
 bench-console: build
 	WEIR_BIN='$(abspath $(BIN))' $(TIMED_TEST) ./test/browser/console -run '$(TIMED_PAGES)' -partitions 10000 -groups 1000
 
-# The schema registry's failover, its loading of 100,000 schemas, and its lookups beside a bare HTTP server's.
+# The schema registry's failover, its loading of 100,000 schemas beside the last release's, and its lookups beside a bare HTTP server's.
 bench-registry: build
 	WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(GO) test -count=1 -vet=off -v ./bench -run '^TestRegistry' -registry
 
@@ -63,7 +63,7 @@ bench-scale: $(if $(WEIR_BIN),,build)
 
 # Write gaps after silent faults, beside Apache Kafka's; needs root, iproute2, nftables and an idle machine.
 # With more than two clusters at a time, Apache Kafka's nodes do not always start in time on two cores.
-bench-faults: build kafka
+bench-faults: build kafka release-modules
 	$(call publish,fault slow-disk site,WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 2 ./bench \
 	  -run '^Test(Faults|SlowDisk|Sites|IdleCPU)$$' $(RUNS))
 

@@ -24,7 +24,29 @@ func CheckDuration(t testing.TB, what string, took, limit time.Duration) {
 	report := t.Logf
 	if Timed() && took > limit {
 		report = t.Errorf
-		what = "missed promise: " + t.Name() + ": " + what // test/long/run lists these
+		what = markMissed(t, what)
 	}
 	report("%s: %v (limit %v)", what, took.Round(time.Millisecond), limit)
 }
+
+// maxRatio leaves room for the noise between two measurements on an idle machine.
+const maxRatio = 1.2
+
+// CheckRatio is CheckDuration for a cost that depends on the machine, such as CPU time or memory. Its limit is relative
+// to the last release's cost, which the caller has measured in the same run.
+func CheckRatio(t testing.TB, what string, cost, releasedCost float64) {
+	t.Helper()
+	if cost <= 0 || releasedCost <= 0 {
+		t.Fatalf("%s was not measured: got %v, and %v for the last release", what, cost, releasedCost)
+	}
+	ratio := cost / releasedCost
+	report := t.Logf
+	if Timed() && ratio > maxRatio {
+		report = t.Errorf
+		what = markMissed(t, what)
+	}
+	report("%s: %.2f, or %.2f times the last release's %.2f (limit %v)", what, cost, ratio, releasedCost, maxRatio)
+}
+
+// markMissed returns a message that test/long/run lists below its table.
+func markMissed(t testing.TB, what string) string { return "missed promise: " + t.Name() + ": " + what }
