@@ -22,6 +22,8 @@ export GOFLAGS += -trimpath -gcflags=all=-dwarf=false '-toolexec=env GOGC=400 GO
 absolute = $(if $(filter-out /%,$(firstword $1)),$(CURDIR)/)$1
 override WEIR_ORACLE := $(call absolute,$(or $(WEIR_ORACLE),test/kafka/run))
 export WEIR_ORACLE
+# Tests that need an outside program fail without it, unless their target passes -short. A plain go test skips them.
+export WEIR_INTEROP := 1
 
 # go test, ending with every skipped test and its reason. `make lint` does the vetting.
 CACHED_TEST := $(GO) tool -modfile=test/harness/tools.mod gotestsum --format pkgname --format-hide-empty-pkg -- -vet=off

@@ -56,6 +56,11 @@ func TestConnTellsHandler(t *testing.T) {
 }
 
 func TestSeveralListenersAndIPv6(t *testing.T) {
+	probe, err := net.Listen("tcp", "[::1]:0")
+	if err != nil {
+		t.Skipf("needs IPv6 on the loopback interface: %v", err)
+	}
+	probe.Close()
 	var l logs
 	o := options(func(_ context.Context, c *Conn, h wire.Header, _ []byte) wire.Response {
 		r := kmsg.NewPtrApiVersionsResponse()

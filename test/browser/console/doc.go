@@ -1,5 +1,5 @@
 // Package console tests the web console in headless Chromium, against real nodes and a real weir console process.
-// It needs chromium and npm in PATH and is part of make test-console; -short skips it.
+// It needs chromium and npm in PATH and is part of make test-console; a plain go test skips it.
 //
 //	console_test.go  starts nodes and consoles
 //	browser_test.go  drives a page; any script error, CSP violation, dialog or request to another origin fails the test

@@ -41,7 +41,8 @@ func Brokers(n int) []testnode.Member {
 	return append([]testnode.Member{{}}, testnode.Nodes(n-1, testnode.Member{Roles: testnode.BrokerOnly})...)
 }
 
-// Start starts a cluster whose offsets are by default in one partition, on up to three brokers. It skips the test under -short.
+// Start starts a cluster whose offsets are by default in one partition, on up to three brokers.
+// It skips the test unless testnode.Interop is true.
 func Start(t *testing.T, o testnode.ClusterOptions) *Rig {
 	t.Helper()
 	r, brokers := Attach(t), 0
@@ -61,7 +62,7 @@ func Start(t *testing.T, o testnode.ClusterOptions) *Rig {
 // Attach is Start for nodes that the test starts itself.
 func Attach(t *testing.T, nodes ...*testnode.Node) *Rig {
 	t.Helper()
-	if testing.Short() {
+	if !testnode.Interop() {
 		t.Skip("takes long: make test-fixes")
 	}
 	return New(t, nodes...)

@@ -43,7 +43,7 @@ type Server struct {
 	Process *os.Process
 }
 
-// Start returns once the bucket takes objects. It skips the test with -short.
+// Start returns once the bucket takes objects. It skips the test unless testnode.Interop is true.
 func Start(t testing.TB) *Server {
 	t.Helper()
 	testnode.NeedsInterop(t)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -40,11 +41,18 @@ func Root() (string, error) {
 	}
 }
 
-// NeedsInterop marks a test that needs more than Go. Only an explicit -short skips it.
+// Interop reports whether the tests that need outside programs or much time were asked for: by WEIR_INTEROP, which make
+// sets, by WEIR_FULL, or by name. -short always leaves them out. What is installed makes no difference.
+func Interop() bool {
+	isNamed := flag.Lookup("test.run").Value.String() != ""
+	return !testing.Short() && (os.Getenv("WEIR_INTEROP") != "" || Full() || isNamed)
+}
+
+// NeedsInterop marks a test that needs more than Go, and skips it unless Interop is true.
 func NeedsInterop(t testing.TB) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs Apache Kafka or other clients: make test-long")
+	if !Interop() {
+		t.Skip("needs Apache Kafka or other programs: make test-long, or WEIR_INTEROP=1 without -short")
 	}
 }
 

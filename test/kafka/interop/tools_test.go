@@ -69,7 +69,7 @@ func TestTools(t *testing.T) {
 					if turn++; folder == "tools-long" && p.short() && turn%8 != 0 {
 						t.Skip("not in this seed's sample: make full-interop")
 					}
-					if testing.Short() { // without JVMs, scenarios mostly wait
+					if !testnode.Interop() { // without JVMs, scenarios mostly wait
 						t.Parallel()
 					}
 					n := testnode.New(t, testnode.Options{System: p.cluster, LogDirs: 2})

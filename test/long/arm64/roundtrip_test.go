@@ -45,7 +45,7 @@ func runTool(t *testing.T, binary string, node *testnode.Node, input string, arg
 
 // Checksums and codecs have their own assembly code on arm64, so the native build must read what it wrote.
 func TestRoundTrip(t *testing.T) {
-	if testing.Short() {
+	if !testnode.Interop() {
 		t.Skip("compiles Weir again, and needs qemu-user: make test-arm64")
 	}
 	emulated := buildEmulated(t)

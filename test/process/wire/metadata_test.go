@@ -128,6 +128,9 @@ func unknownTags(s *session) {
 }
 
 func twoListeners(s *session) {
+	if secondHost() != "[::1]" {
+		s.Skip("needs IPv6 on the loopback interface")
+	}
 	t := s.topic("t")
 	s.create(t, 1)
 	for _, addr := range []string{s.node.main, s.node.second} {
