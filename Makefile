@@ -37,7 +37,7 @@ PKG   := ./test/quick $(UNITS) ./test/harness/load
 JOBS  ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2)
 TAGS  := interop,mutations
 
-.PHONY: build help run install uninstall dist test-server test test-process lint race portable kafka interop-deps interop-short generate clean
+.PHONY: build help run install uninstall dist test-server test test-process test-nodes test-seeds lint race compile-race kafka interop-deps interop-short generate clean
 .NOTPARALLEL:
 
 build: ## build the static binary bin/weir
@@ -81,9 +81,15 @@ test-server:
 test: $(if $(filter file,$(origin PKG)),test-server) ## run the unit tests, a short simulation and a failover; PKG=./internal/storage runs one package
 	$(CACHED_TEST) -short -p $(JOBS) -parallel 4 $(PKG)
 
-test-process: test-server ## run the other tests that need only Go: real nodes, and more seeds of the simulation
+test-process: test-nodes test-seeds ## run the other tests that need only Go: real nodes, and more seeds of the simulation
+
+test-nodes: test-server
 	$(TEST) -short -timeout 20m -p 3 -parallel 6 ./test/process/... ./test/kafka/... ./test/harness/testnode ./test/long/... ./test/root/packaging ./bench
-	$(CACHED_TEST) -run 'Seeds$$|RandomSequences' ./internal/sim ./internal/coordinator/group
+
+# With -v, the simulation prints how many seeds of each kind it ran.
+test-seeds:
+	$(GO) test -vet=off -timeout 60m -v -run 'Seeds$$' ./internal/sim
+	$(CACHED_TEST) -timeout 60m -run 'Seeds$$|RandomSequences' ./internal/coordinator/group
 
 lint: ## check the formatting, and run go vet and golangci-lint
 	@files=$$($$($(GO) env GOROOT)/bin/gofmt -l cmd internal weirtest test bench packaging) && test -z "$$files" || { echo run: gofmt -w $$files; exit 1; }
@@ -95,13 +101,13 @@ lint: ## check the formatting, and run go vet and golangci-lint
 
 # Every package that starts goroutines, under the race detector; needs a C compiler.
 # Large records and the simulation take minutes there; the part race-faults of the release check has the simulation.
+CONCURRENT = $$(grep -rlE --include='*.go' '^\s*go \w|\.(Go|AfterFunc)\(' ./cmd ./internal ./weirtest | xargs dirname | sort -u | grep -vx ./internal/sim)
 race:
-	CGO_ENABLED=1 WEIR_SEEDS=5 $(CACHED_TEST) -p $(JOBS) -short -race -skip '^TestLargeRecord' \
-	  $$(grep -rlE --include='*.go' '^\s*go \w|\.(Go|AfterFunc)\(' ./cmd ./internal ./weirtest | xargs dirname | sort -u | grep -vx ./internal/sim)
+	CGO_ENABLED=1 WEIR_SEEDS=5 $(CACHED_TEST) -p $(JOBS) -short -race -skip '^TestLargeRecord' $(CONCURRENT)
 
-# The code that macOS uses instead of Linux's fast paths, with real nodes; needs ps.
-portable:
-	$(CACHED_TEST) -short -tags portable ./internal/base/platform ./internal/base/vfs ./internal/network ./weirtest
+# Fills the build cache for race. It links nothing, because Go does not cache test programs.
+compile-race:
+	CGO_ENABLED=1 $(GO) list -race -test -export $(CONCURRENT) >/dev/null
 
 # Downloads Apache Kafka; needs Java 17 and Maven. The lock is for parts of the release check that begin together.
 kafka:
@@ -113,11 +119,11 @@ interop-deps: kafka
 	flock test/kafka $(GO) test -count=1 -vet=off -timeout 30m ./test/kafka/clients -run '^TestDownload$$' -download $(RELEASES)
 
 # The comparisons with Apache Kafka that do not depend on other projects' timing; needs kcat.
+SHORT_INTEROP := DataDirectory|JavaProducer|KcatLines|KcatKeysAndHeaders|ClientLoginsShort|TenSteps|(Tour|Concepts|FirstCluster)Page
 interop-short: kafka
 	$(TEST) -tags interop -run Interop ./internal/protocol/records
-	$(TEST) ./test/kafka/interop ./test/kafka/clients \
-	  -run '^TestToolsOfStaticVoters$$/kafka-on-weir|^Test(DataDirectory|JavaProducer|KcatLines|KcatKeysAndHeaders)$$'
-	$(TEST) ./test/process/security ./test/kafka/migration -run '^Test(ClientLoginsShort|TenSteps|(Tour|Concepts|FirstCluster)Page)$$'
+	$(TEST) ./test/kafka/migration ./test/kafka/interop ./test/process/security ./test/kafka/clients \
+	  -run '^TestToolsOfStaticVoters$$/kafka-on-weir|^Test($(SHORT_INTEROP))$$'
 
 include test/long/targets.mk bench/targets.mk
 

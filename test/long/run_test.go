@@ -21,7 +21,57 @@ reads:
 	@cat test/pipe
 `
 
+// needsPrograms lets a plain go test pass on a machine that has only Go. Under make, a missing program fails the test.
+func needsPrograms(t *testing.T) {
+	t.Helper()
+	for _, program := range []string{"bash", "flock", "git", "make"} {
+		_, err := exec.LookPath(program)
+		if err != nil && os.Getenv("WEIR_INTEROP") == "" {
+			t.Skipf("needs %s: make test-process", program)
+		}
+	}
+}
+
+func TestKeepsOneTableAcrossCommits(t *testing.T) {
+	needsPrograms(t)
+	script, err := filepath.Abs("run")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const (
+		setUp  = `git init -q; echo "$MAKEFILE" >Makefile; printf 'test\nran\n' >.gitignore; `
+		commit = "git add .; git -c user.name=t -c user.email=t@example.com commit -qm t --allow-empty; "
+		whole  = `WHOLE_CHECK=1 "$0" 'bad good'`
+	)
+	dir := t.TempDir()
+	for _, step := range []struct{ name, command, ran, output string }{
+		{"one part", setUp + commit + `"$0" good`, "good", `bad +waiting .*\ngood +passed .*\nexit 0`},
+		{"the rest", "WEIR_SEED=7 " + whole, "bad", `(?s)bad +FAILED .*exit 1`},
+		{"a fix", "touch mended; " + commit + whole, "bad", `bad +passed .* 7 .*\n.*\n1 of these passed on another`},
+		{"nothing left", commit + whole, "", `2 of these passed on another.*\nexit 0`},
+		{"a named part", `"$0" good`, "good", `1 of these passed on another`},
+		{"some of a part's tests", `ONLY=x "$0" good`, "good", `good +passed .*-partial`},
+		{"all of them", whole, "good", `exit 0`},
+		{"uncommitted changes", `touch new; "$0" good`, "good", `good +passed .*-dirty`},
+		{"their commit", commit + whole, "good", `exit 0`},
+		{"afresh", "FRESH=1 " + whole, "bad good", `good +passed .*\nexit 0`},
+		{"the next release", "LAST_RELEASE=b " + whole, "bad good", `exit 0`},
+	} {
+		cmd := exec.Command("sh", "-c", ": >ran; "+step.command+`; echo "exit $?"; echo "ran: $(xargs <ran)"`, script)
+		cmd.Dir = dir
+		cmd.Env = []string{
+			"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "MAKEFILE=" + makefile, "ALL_PARTS=bad good", "LAST_RELEASE=a",
+		}
+		out, err := cmd.CombinedOutput()
+		ranAsWanted := strings.HasSuffix(string(out), "ran: "+step.ran+"\n")
+		if err != nil || !ranAsWanted || !regexp.MustCompile(step.output).Match(out) {
+			t.Fatalf("%s: want the parts %q and %#q; error %v, output:\n%s", step.name, step.ran, step.output, err, out)
+		}
+	}
+}
+
 func TestContinuesAfterAFailureAndResumes(t *testing.T) {
+	needsPrograms(t)
 	script, err := filepath.Abs("run")
 	if err != nil {
 		t.Fatal(err)
@@ -74,7 +124,7 @@ func TestContinuesAfterAFailureAndResumes(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(dir, "test")); err != nil {
 		t.Fatal(err)
 	}
-	expect(false, `bad +FAILED +0:\d\d +0\ngood +passed +0:\d\d +2\n`, "bad\ngood\n")
+	expect(false, `bad +FAILED +0:\d\d +0 +\d+ +\w{8}\ngood +passed +0:\d\d +2 `, "bad\ngood\n")
 	write("mended", "")
 	expect(true, `bad +passed .*\ngood +passed `, "bad\n")
 	expect(true, `bad +passed .*\ngood +passed `, "bad\ngood\n")

@@ -17,8 +17,8 @@ TIMED_LATER = $(if $(WHOLE_CHECK),$(TIMED_NODES)|$(TIMED_PAGES)|$(TIMED_CHART))
 # The lanes of the release check run side by side. The third mostly computes, in the processor time that the others leave.
 LANE_1 := release-cluster $(addprefix full-,$(filter-out $(SHORTENED),$(NAMES))) full-internal release-endurance
 LANE_2 := kafka-diff $(filter-out $(TIMED),$(AS_ROOT:%=test-%)) release-interop test-clients test-migration \
-	release-overload release-fuzz $(if $(WEIR_SUITES),test-suites)
-LANE_3 := release-sim release-sim-mirror fuzz race-faults
+	release-overload release-fuzz portable $(if $(WEIR_SUITES),test-suites)
+LANE_3 := release-sim release-sim-mirror fuzz race-faults release-mutations
 IDLE   := nice -n 19
 
 LAST_RELEASE = $(shell sed -n 's/^const Last = "\(.*\)"/\1/p' test/harness/released/released.go)
@@ -34,9 +34,9 @@ export WEIR_SUITES
 # A recipe that names MAKE itself would run even under `make -n`.
 PART_MAKE := $(MAKE)
 
-test-long: ## run the release check with new random seeds; it needs root and Java, and PARTS="A B" runs some parts
+test-long: ## run or continue the release check, which needs root and Java; PARTS="A B" repeats some parts, and FRESH=1 all
 	@test -n '$(PARTS)$(WEIR_SUITES)' || echo "other projects' suites do not run, because WEIR_SUITES is not set (go doc ./test/kafka/suites)"
-	@MAKE='$(PART_MAKE)' ALL_PARTS='$(LANE_1) $(LANE_2) $(LANE_3) $(TIMED)' WHOLE_CHECK=$(if $(PARTS),,1) \
+	@MAKE='$(PART_MAKE)' ALL_PARTS='$(LANE_1) $(LANE_2) $(LANE_3) $(TIMED)' WHOLE_CHECK=$(if $(PARTS),,1) LAST_RELEASE=$(LAST_RELEASE) \
 	  test/long/run $(if $(PARTS),'$(PARTS)',--last '$(TIMED)' '$(LANE_1)' '$(LANE_2)' '$(LANE_3)')
 
 $(foreach name,$(filter-out $(ONLY_GO),$(NAMES)),test-$(name) full-$(name)): interop-deps
@@ -76,6 +76,8 @@ release-sim:
 	$(SIM) -run 'TestSeeds$$' -seeds 1000
 release-sim-mirror:
 	$(SIM) -run 'TestMirrorSeeds$$' -seeds 200
+release-mutations:
+	$(SIM) -tags mutations -run 'TestMutations$$' -since $(LAST_RELEASE)
 
 # Installs and runs the archive, rpm, image, samples and chart; needs root (go doc ./test/root/packaging).
 test-packaging: build
@@ -125,6 +127,10 @@ kafka-diff:
 # Transactions of the librdkafka release that can hang when a coordinator dies (docs/use/clients.md).
 newest-librdkafka: interop-deps
 	$(TEST) ./test/kafka/clients -run '^TestConfluentTransactions$$' -newest-librdkafka
+
+# The code that macOS uses instead of Linux's fast paths, with real nodes; needs ps.
+portable:
+	$(TEST) -short -tags portable ./internal/base/platform ./internal/base/vfs ./internal/network ./weirtest
 
 race-faults:
 	CGO_ENABLED=1 WEIR_SEEDS=5 $(IDLE) $(TEST) -short -race -timeout 120m ./internal/sim

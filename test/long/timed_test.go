@@ -23,6 +23,7 @@ misses:
 `
 
 func TestTimedPartsRunLastAndResumeAfterWritingFigures(t *testing.T) {
+	needsPrograms(t)
 	const script = `set -e; root=$PWD/../..; cd "$HOME"
 cp "$root/.gitattributes" .; echo "$1" >Makefile; printf 'test\nran\n' >.gitignore
 mkdir bench; touch README.md bench/doc.go
@@ -44,14 +45,16 @@ check; check; touch bench/new.go; check; xargs <ran`
 
 // A limit that no timed part reaches would only be logged.
 func TestTimedPartsReachEveryLimit(t *testing.T) {
+	needsPrograms(t)
 	parts := regexp.MustCompile(`--last '([^']+)'`).FindStringSubmatch(runInRoot(t, "make", "-n", "test-long"))
 	if parts == nil {
 		t.Fatal("make test-long has no timed parts")
 	}
 	recipes := runInRoot(t, "make", append([]string{"-n"}, strings.Fields(parts[1])...)...)
 	commands := regexp.MustCompile(`WEIR_TIMED=1 [^;\n]*`).FindAllString(recipes, -1)
+	limits := regexp.MustCompile(`(CheckDuration|CheckRatio|NeedsIdleMachine)`)
 	files := runInRoot(t, "grep", "-rlE", "--include=*.go", "--exclude-dir=out",
-		`testnode\.(CheckDuration|NeedsIdleMachine)`, "bench", "test", "internal", "cmd")
+		`testnode\.`+limits.String(), "bench", "test", "internal", "cmd")
 	dirs := map[string]bool{}
 	for file := range strings.FieldsSeq(files) {
 		dirs[filepath.Dir(file)] = true
@@ -69,7 +72,7 @@ func TestTimedPartsReachEveryLimit(t *testing.T) {
 			delete(uses, reached[i])
 		}
 		for name, used := range uses {
-			if slices.Contains(used, "CheckDuration") || slices.Contains(used, "NeedsIdleMachine") {
+			if slices.ContainsFunc(used, limits.MatchString) {
 				t.Errorf("no timed part reaches %s in %s; add its test to bench/targets.mk", name, dir)
 			}
 		}
