@@ -48,6 +48,7 @@ func SplitIdle(groups []*Status) (idle, running []*Status) {
 // RunningNote says what new partitions mean for groups with members. The tools also work with other clusters.
 func RunningNote(groups []*Status) string {
 	return "these running groups read a new partition from its first record " +
+		"if they have committed offsets " +
 		"(with Apache Kafka or an older Weir, auto.offset.reset decides): " + cli.Some(IDs(groups))
 }
 
