@@ -97,6 +97,8 @@ func listFields() Section {
 				"needs `DESCRIBE_CONFIGS`"},
 			{"0.3", "a Vote without partitions", "checks the cluster id", "compares the id, and refuses the rest"},
 			{"0.3", "the client ids that nodes use", "the connection is displaced last", "ignores them"},
+			{"0.6", "the software name `weir` in ApiVersions",
+				"Fetch returns [empty batches](walks/fetch.md#empty-batches)", "returns them to every client"},
 			{"0.2", "a follower's Fetch without partitions", "a [keepalive](handover.md)", "returns no error"},
 			{"0.4", "a broker's Fetch of ordinary topics, sent to a controller",
 				fmt.Sprintf("[log ends](unclean-recovery.md), or %d while loading", LoadingLogEnd), "refuses it"},
