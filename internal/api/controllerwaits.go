@@ -20,6 +20,8 @@ const (
 	maxControllerWait = 2 * time.Second
 	// changeTimeout bounds one attempt to change the metadata in the background.
 	changeTimeout = 10 * time.Second
+	// cheapWait is how long a change may take to fail without becoming a miss.
+	cheapWait = 250 * time.Millisecond
 	// missPeriod is how long an API's misses are remembered, counted from the first.
 	missPeriod = time.Minute
 	// maxMisses bounds them. With that many, no request of the API waits for the rest of the period.
@@ -31,9 +33,10 @@ var errControllerLate = fmt.Errorf("no controller has responded in time: %w", co
 // ControllerWaits owns the waits for the controller that Kafka lacks. They spare clients an error, but hold up all
 // later requests of the connection. So:
 //
-//   - A wait lasts at most maxControllerWait.
-//   - No request waits without a quorum leader, or after a timeout until the controller responds in time again.
+//   - A wait lasts at most maxControllerWait, unless a creation has to ask a mirror's source first.
+//   - After a timeout, no request waits until the controller responds in time again.
 //   - No request waits for a miss, which is a name for which an earlier request of its API has waited in vain.
+//   - Only a change waits for the election of a quorum leader.
 type ControllerWaits struct {
 	quorumLeader func() int32
 	catchUp      func(context.Context) error
@@ -70,10 +73,10 @@ func (w *ControllerWaits) Close() {
 
 // CatchUp returns nil when the image has everything that the controller had committed before the call.
 func (w *ControllerWaits) CatchUp(ctx context.Context) error {
-	if !w.isResponsive() {
+	if w.quorumLeader() < 0 || w.isProbing() {
 		return errControllerLate
 	}
-	return w.wait(ctx, w.catchUp)
+	return w.wait(ctx, maxControllerWait, w.catchUp)
 }
 
 // awaitTopics catches up for the sake of topics that the image lacks. findUnknown lists those that it still lacks.
@@ -97,9 +100,9 @@ func (w *ControllerWaits) awaitTopics(ctx context.Context, api kmsg.Key, topics 
 // awaitChange runs change in the background, so that it also succeeds with a slow controller. A request that may not
 // wait for the result gets each name's last failure, or errControllerLate.
 func (w *ControllerWaits) awaitChange(
-	ctx context.Context, api kmsg.Key, names []string, change func(context.Context) failures,
+	ctx context.Context, api kmsg.Key, names []string, limit time.Duration, change func(context.Context) failures,
 ) failures {
-	mayWait := w.isResponsive() && !w.areMisses(api, names)
+	mayWait := !w.isProbing() && !w.areMisses(api, names)
 	history := &w.byAPI[api]
 	failed := failAll(names, errControllerLate)
 	result := make(chan failures, 1)
@@ -116,7 +119,7 @@ func (w *ControllerWaits) awaitChange(
 	w.mu.Unlock()
 
 	var outcome failures
-	err := w.wait(ctx, func(ctx context.Context) (err error) {
+	err := w.wait(ctx, limit, func(ctx context.Context) (err error) {
 		outcome, err = clock.Receive(ctx, w.clock, result, nil)
 		return err
 	})
@@ -143,21 +146,28 @@ func (w *ControllerWaits) startChangeLocked(
 	w.startLocked(func() {
 		ctx, cancel := clock.WithTimeout(w.life, w.clock, changeTimeout)
 		defer cancel()
+		began := w.clock.Now()
 		failed := change(ctx)
+		wasCheap := w.clock.Now().Sub(began) <= cheapWait
 
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		for _, name := range names {
 			delete(history.changing, name)
 		}
-		history.record(names, failed, w.clock.Now())
+		misses := failed
+		isOutage := w.probing && ctx.Err() != nil // the probe prevents waits for just as long as that lasts
+		if wasCheap || isOutage {
+			misses = nil
+		}
+		history.record(names, misses, w.clock.Now())
 		result <- failed
 	})
 }
 
-// wait runs f within the bound. After a timeout, a probe waits in place of the clients.
-func (w *ControllerWaits) wait(ctx context.Context, f func(context.Context) error) error {
-	bounded, cancel := clock.WithTimeout(ctx, w.clock, maxControllerWait)
+// wait runs f within a limit. After a timeout, a probe waits in place of the clients.
+func (w *ControllerWaits) wait(ctx context.Context, limit time.Duration, f func(context.Context) error) error {
+	bounded, cancel := clock.WithTimeout(ctx, w.clock, limit)
 	defer cancel()
 	err := f(bounded)
 	if err == nil || bounded.Err() == nil || ctx.Err() != nil {
@@ -191,11 +201,10 @@ func (w *ControllerWaits) startLocked(task func()) {
 	}
 }
 
-func (w *ControllerWaits) isResponsive() bool {
-	hasLeader := w.quorumLeader() >= 0
+func (w *ControllerWaits) isProbing() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return hasLeader && !w.probing
+	return w.probing
 }
 
 func (w *ControllerWaits) areMisses(api kmsg.Key, names []string) bool {

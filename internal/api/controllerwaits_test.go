@@ -105,11 +105,14 @@ func TestRepeatedRequestWaitsForTheControllerAtMostOnce(t *testing.T) {
 			leader      int32
 			delay, want time.Duration
 		}{
-			"stopped":   {-1, time.Hour, 0},
+			"stopped":   {-1, time.Hour, maxControllerWait},
 			"frozen":    {9, time.Hour, maxControllerWait},
 			"very slow": {9, 2 * maxControllerWait, maxControllerWait},
 			"slow":      {9, maxControllerWait / 3, maxControllerWait / 3},
 		} {
+			if c.leader < 0 && request == "a missing topic" {
+				c.want = 0 // only changes wait for an election
+			}
 			withSlowController(t, c.delay, func(r *slowControllerRig) {
 				r.node.Waits.quorumLeader = func() int32 { return c.leader }
 				if held := sumWaits(9, func() { send(r) }); held != c.want {
@@ -153,6 +156,55 @@ func TestChangesOutliveTheirRequests(t *testing.T) {
 		want := "; Creation failed: a (" + kerr.InvalidReplicationFactor.Description + ")."
 		if got := r.createStreamsTopic(); got != want {
 			r.Errorf("the second heartbeat got %q, want %q", got, want)
+		}
+	})
+}
+
+func TestChangesWaitForABriefElection(t *testing.T) {
+	withSlowController(t, maxControllerWait/2, func(r *slowControllerRig) {
+		r.node.Waits.quorumLeader = func() int32 { return -1 }
+		r.expect("Metadata", r.describe("new"))
+		r.expect("InitProducerId", r.initProducer())
+	})
+}
+
+func TestFirstRetryAfterAnOutageSucceeds(t *testing.T) {
+	withSlowController(t, time.Hour, func(r *slowControllerRig) {
+		r.describe("new")
+		r.initProducer()
+		time.Sleep(2 * changeTimeout)
+		r.delay.Store(int64(time.Millisecond))
+		time.Sleep(2 * maxControllerWait)
+		r.expect("Metadata", r.describe("new"))
+		r.expect("InitProducerId", r.initProducer())
+	})
+}
+
+func TestFirstRetryAfterAQuickRefusalSucceeds(t *testing.T) {
+	withSlowController(t, time.Millisecond, func(r *slowControllerRig) {
+		r.node.Controller = topicCreator(func(string) int16 { return kerr.InvalidReplicationFactor.Code })
+		r.expect("with too few brokers", r.describe("new"), kerr.UnknownTopicOrPartition.Code)
+		r.node.Controller = r
+		r.expect("with enough brokers", r.describe("new"))
+	})
+}
+
+func TestCreationOutlastsASilentMirrorSource(t *testing.T) {
+	withSlowController(t, maxControllerWait/2, func(r *slowControllerRig) {
+		r.storeMirrorEdits(r.linkEdits("")...)
+		r.node.FindReserved = func(ctx context.Context, _ []string) map[string]string {
+			<-ctx.Done()
+			return nil
+		}
+		r.expect("the first Metadata", r.describe("new"))
+	})
+}
+
+func TestControllerThatRespondsButCannotCommitIsAwaitedOnce(t *testing.T) {
+	withSlowController(t, time.Hour, func(r *slowControllerRig) {
+		r.node.Waits.catchUp = func(context.Context) error { return nil }
+		if held := sumWaits(int(3*changeTimeout/time.Second), func() { r.describe("new") }); held != maxControllerWait {
+			r.Errorf("the connection was held for %v, want %v", held, maxControllerWait)
 		}
 	})
 }

@@ -214,7 +214,11 @@ func (m *Metadata) create(ctx context.Context, c *Call, req *kmsg.MetadataReques
 	}
 	creator := newAutoCreator(c, m.Controller)
 	names := listTopicNames(want)
-	failed := m.Waits.awaitChange(ctx, kmsg.Metadata, names, func(ctx context.Context) failures {
+	limit := maxControllerWait
+	if img.Mirrors().NumLinks() > 0 {
+		limit += sourceLookupTimeout // a silent source must not use up the controller's time
+	}
+	failed := m.Waits.awaitChange(ctx, kmsg.Metadata, names, limit, func(ctx context.Context) failures {
 		return m.createWithLeaders(ctx, creator, want)
 	})
 	rules := policy.ParseRules(img.Configs(image.ResourceBroker, ""))

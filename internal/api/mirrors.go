@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
@@ -84,6 +86,9 @@ func refuseMirror(img *image.Image, topic string) *kerr.Error {
 	return kerr.PolicyViolation
 }
 
+// sourceLookupTimeout bounds how long the sources of mirrors can delay the automatic creation of a topic.
+const sourceLookupTimeout = 2 * time.Second
+
 // FindReserved returns the link for each of some topic names that a mirror needs.
 type FindReserved func(ctx context.Context, names []string) map[string]string
 
@@ -93,6 +98,8 @@ func (m *Metadata) refuseReserved(ctx context.Context, names []string) failures 
 	if m.FindReserved == nil || m.Images.Image().Mirrors().NumLinks() == 0 {
 		return failed
 	}
+	ctx, cancel := clock.WithTimeout(ctx, m.Clock, sourceLookupTimeout)
+	defer cancel()
 	for name, link := range m.FindReserved(ctx, names) {
 		text := fmt.Sprintf("mirror link %s needs this name for its source's topic", link)
 		failed[name] = refuse(kerr.PolicyViolation, text)

@@ -38,7 +38,7 @@ func (p *ProducerIDs) Next(ctx context.Context) (int64, error) {
 		if ok {
 			return id, nil
 		}
-		failed := p.Waits.awaitChange(ctx, kmsg.InitProducerID, []string{name}, refill)
+		failed := p.Waits.awaitChange(ctx, kmsg.InitProducerID, []string{name}, maxControllerWait, refill)
 		if failed[name] != nil {
 			return 0, failed[name]
 		}

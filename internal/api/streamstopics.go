@@ -72,7 +72,7 @@ func (h *StreamsGroupHeartbeat) createTopics(ctx context.Context, c *Call, missi
 	creator := newAutoCreator(c, h.Controller)
 	topics := internalTopicRows(missing)
 	names := listTopicNames(topics)
-	failed := h.Waits.awaitChange(ctx, h.Key(), names, func(ctx context.Context) failures {
+	failed := h.Waits.awaitChange(ctx, h.Key(), names, maxControllerWait, func(ctx context.Context) failures {
 		return creator.create(ctx, topics)
 	})
 	var causes []string

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -13,14 +12,10 @@ import (
 	"weir/internal/mirror/source"
 )
 
-// lookupTimeout bounds how long sources can delay the automatic creation of a topic.
-const lookupTimeout = 2 * time.Second
-
 // FindReserved returns the link for each of some names that an open link selects and that its source has. A source that does not
 // respond reserves nothing, so that its outage stops no local application; the link later reports any conflict.
+// Only ctx bounds the wait.
 func (m *Manager) FindReserved(ctx context.Context, names []string) map[string]string {
-	ctx, cancel := clock.WithTimeout(ctx, m.o.Clock, lookupTimeout)
-	defer cancel()
 	links := slices.Collect(m.o.Image().Mirrors().Links())
 	found := make([][]string, len(links))
 	clock.All(m.o.Clock, len(links), len(links), func(i int) {
