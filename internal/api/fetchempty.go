@@ -31,6 +31,14 @@ func (d *fetching) needsEmptyBatches() bool {
 	return software.Identify(named.Name, named.Version) == software.Weir
 }
 
+// isKafkaGoReader recognizes that library, which gives no name, by the fields that it always sends.
+func (d *fetching) isKafkaGoReader(p *fetchPart) bool {
+	if d.c.Conn.Software().Name != "" || d.req.Version != 10 || d.req.SessionEpoch >= 0 {
+		return false
+	}
+	return len(d.s.parts) == 1 && p.maxBytes == int(d.req.MaxBytes)
+}
+
 // readVisible reads the batches that the client is to see.
 func (d *fetching) readVisible(p *fetchPart, q partition.ReadRequest) (partition.Read, error) {
 	skipped := emptyRun{replica: p.replica, first: q.Offset, last: q.Offset - 1}
@@ -52,6 +60,9 @@ func (d *fetching) readVisible(p *fetchPart, q partition.ReadRequest) (partition
 			return got, err
 		}
 		if hasSkipped && got.Size == 0 && !got.FirstBatchCut { // the log ends with an empty batch
+			if d.isKafkaGoReader(p) {
+				return got, nil // it waits before that batch for the next record
+			}
 			q.Offset = skipped.last
 			q.MaxBytes = min(q.MaxBytes, batch.HeaderLen)
 			return d.readTiers(p, q)
@@ -59,7 +70,7 @@ func (d *fetching) readVisible(p *fetchPart, q partition.ReadRequest) (partition
 		if got.Size == int64(q.MaxBytes) && d.req.Version >= 4 { // a conversion changes the size
 			got.DropCutBatch(int64(d.need) - d.size)
 		}
-		last, err := d.hideEmpty(p, &got, q.MaxBytes)
+		last, err := d.hideEmpty(p, &got)
 		if err != nil {
 			got.Release()
 			return partition.Read{}, err
@@ -72,13 +83,11 @@ func (d *fetching) readVisible(p *fetchPart, q partition.ReadRequest) (partition
 }
 
 // hideEmpty removes the empty batches from a consumer's read, and returns the highest offset that they cover, or -1.
-func (d *fetching) hideEmpty(p *fetchPart, got *partition.Read, maxBytes int) (int64, error) {
+func (d *fetching) hideEmpty(p *fetchPart, got *partition.Read) (int64, error) {
 	memory := got.MeasureEmpty()
 	if memory == 0 || d.needsEmptyBatches() {
 		return -1, nil
 	}
-	// Hidden bytes count towards min bytes. Otherwise a fetch could wait although the log has more than it can take.
-	hadEnough := got.Size >= int64(maxBytes) || d.size+got.Size >= int64(d.need)
 	last, err := got.DropEmpty(&d.f.copies)
 	if err != nil {
 		return 0, &storage.DiskError{Dir: p.replica.Log().Dir(), Op: "read", Err: err}
@@ -86,6 +95,7 @@ func (d *fetching) hideEmpty(p *fetchPart, got *partition.Read, maxBytes int) (i
 	if got.Size == 0 {
 		return last, nil
 	}
-	d.spent = d.spent || hadEnough
+	// What remains may never reach min bytes, and a waiting fetch would copy it again after each append.
+	d.spent = true
 	return last, d.holdMemory(memory)
 }

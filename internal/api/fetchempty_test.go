@@ -143,6 +143,41 @@ func TestDistantEmptyBatchesCostNoCopyAndNoWait(t *testing.T) {
 	})
 }
 
+func TestFetchDoesNotWaitWithCopiedBatches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 1, 1)
+		want := r.appendLayout("rerer")
+		res, took := r.timedFetch(fetchQuery{order: all(1), wait: time.Minute, minBytes: 1 << 20}.request())
+		if got := r.offsetsIn(res[0]); !slices.Equal(got, want) || took > 0 {
+			t.Errorf("got offsets %v after %v, want %v at once", got, took, want)
+		}
+	})
+}
+
+func TestOnlyKafkaGoWaitsBeforeAFinalEmptyBatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 1, 1)
+		r.appendLayout("re|e|")
+		req := fetchQuery{order: all(1), at: map[int32]int64{0: 1}, wait: time.Second}.request()
+		req.Version, req.Topics[0].Topic = 10, "t"
+		req.MaxBytes = req.Topics[0].Partitions[0].PartitionMaxBytes
+		if res, took := r.timedFetch(req); len(r.offsetsIn(res[0])) > 0 || took != time.Second {
+			t.Errorf("kafka-go got %+v after %v, want nothing after its whole wait", res[0], took)
+		}
+
+		java := *req
+		java.SessionEpoch = sessionEpochNew
+		if res, _ := r.timedFetch(&java); !slices.Equal(r.offsetsIn(res[0]), []int64{2}) {
+			t.Errorf("a client with a session got %+v, want the last batch", res[0])
+		}
+
+		want := r.appendLayout("r")
+		if res, _ := r.timedFetch(req); !slices.Equal(r.offsetsIn(res[0]), want) {
+			t.Errorf("kafka-go got %+v, want offsets %v", res[0], want)
+		}
+	})
+}
+
 func TestResponsesInFlightShareNoCopy(t *testing.T) {
 	r := newRig(t, 1, 1)
 	want := r.appendLayout(strings.Repeat("er", 2500))
