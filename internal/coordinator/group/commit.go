@@ -43,7 +43,6 @@ func (c *Core) Commit(s Step, q *kmsg.OffsetCommitRequest, to classic.Waiter) Re
 			row.Partitions = append(row.Partitions, e)
 		}
 		m.Topics = append(m.Topics, row)
-		c.soft.starts.noteCommit(q.Group, t.TopicID, s.Now)
 	}
 	c.committed(s.Now, len(r.Records))
 	r.Answers = []classic.Answer{{To: to, Response: m}}

@@ -23,10 +23,11 @@ import (
 // after every rebalance. The offset comes from memory until the group commits in that very topic, and is then stored.
 
 const (
-	// startRetryInterval is the pause between attempts to store a start.
-	startRetryInterval = time.Second
-	// startReviewInterval is how often a start that awaits a commit is checked for a group that has stopped.
-	startReviewInterval = time.Minute
+	// startReviewInterval is how often a start that is not stored is reviewed.
+	startReviewInterval = time.Second
+	// startLifetime is how long a start that is not stored outlasts the assignment of its partitions. The group may
+	// never commit in that topic, or only when it has read far beyond offset 0.
+	startLifetime = time.Minute
 )
 
 // Growth says that a topic went from From to To partitions.
@@ -38,7 +39,8 @@ type Growth struct {
 // start says that a group begins the partitions of a growth at offset 0.
 type start struct {
 	Growth
-	group string
+	group   string
+	expires time.Time // zero until the partitions are assigned
 }
 
 // softStarts holds the starts that are not stored.
@@ -67,15 +69,6 @@ func (all *softStarts) remove(st *start) {
 		return
 	}
 	all.byGroup[st.group] = rest
-}
-
-// noteCommit has a group's starts in a topic reviewed, because a commit there allows them to be stored.
-func (all *softStarts) noteCommit(group string, topic uuid.UUID, now time.Time) {
-	for _, st := range all.byGroup[group] {
-		if st.Topic == topic {
-			all.reviews.Set(st, now)
-		}
-	}
 }
 
 func (all *softStarts) covers(group string, topic uuid.UUID, partition int32) bool {
@@ -173,14 +166,16 @@ func (c *Core) ReviewStart(s Step, admit func(group string, bytes int64) error) 
 		starts.remove(st)
 		return Result{}
 	}
+	starts.reviews.Set(st, s.Now.Add(startReviewInterval))
+	assigned := !st.expires.IsZero()
+	expired := assigned && s.Now.After(st.expires)
 	switch {
 	case s.commitsTo(st.group, t):
-		starts.reviews.Set(st, s.Now.Add(startRetryInterval))
 		return c.storeStart(s, st, t, admit)
-	case c.isReading(s, st.group, st.Topic):
-		starts.reviews.Set(st, s.Now.Add(startReviewInterval))
-	default:
+	case expired || !c.isReading(s, st.group, st.Topic):
 		starts.remove(st)
+	case !assigned && s.State.knownPartitions(st.group, t) > st.From:
+		st.expires = s.Now.Add(startLifetime)
 	}
 	return Result{}
 }

@@ -50,7 +50,6 @@ func (c *Core) TxnCommit(s Step, q *kmsg.TxnOffsetCommitRequest, guard uint64, t
 			row.Partitions = append(row.Partitions, e)
 		}
 		m.Topics = append(m.Topics, row)
-		c.soft.starts.noteCommit(q.Group, t.TopicID, s.Now)
 	}
 	c.committed(s.Now, len(r.Records))
 	r.Answers = []classic.Answer{{To: to, Response: m}}

@@ -115,6 +115,15 @@ func TestGrowthRewindsNoOtherGroup(t *testing.T) {
 			a.takeOver()
 			a.wantOffsets(0, -1, -1, -1)
 		},
+		"it first commits long after the assignment": func(a *application) {
+			c := a.addClient()
+			a.grow()
+			a.rebalance()
+			pass(2 * time.Minute)
+			c.commit(7)
+			pass(time.Second)
+			a.wantOffsets(1, 7, -1, -1)
+		},
 		"it never commits, and restarts": func(a *application) {
 			a.addClient()
 			a.grow()
@@ -176,6 +185,31 @@ func TestCommitsInAnotherTopicEarnAStartIfTheGroupReadsIt(t *testing.T) {
 			a.wantOffsets(1, -1, -1, want)
 		})
 	}
+}
+
+func TestStartEndsInATopicThatTheGroupNeverCommits(t *testing.T) {
+	inApplication(t, classicProtocol, func(a *application) {
+		a.publish(&records.TopicRecord{Name: "u", TopicID: firstID}, ledPartition(firstID, 0))
+		a.follow()
+		a.stored(batch.NewOptions(), offsetOf("g", "u", 0, 3))
+		a.takeOver()
+		join := func() {
+			res := a.groups.ConsumerHeartbeat(a.ctx, &kmsg.ConsumerGroupHeartbeatRequest{
+				Version: 1, Group: "g", MemberID: "a", RebalanceTimeoutMillis: 5000,
+				SubscribedTopicNames: []string{"t", "u"}, Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
+			}, classic.Client{}).(*kmsg.ConsumerGroupHeartbeatResponse)
+			a.wantNoError(res.ErrorCode)
+		}
+		join()
+		a.grow()
+		for _, want := range []int64{0, -1} {
+			for range 8 {
+				pass(5 * time.Second)
+				join()
+			}
+			a.wantOffsets(1, -1, -1, want)
+		}
+	})
 }
 
 func TestStartYieldsToAnOpenTransaction(t *testing.T) {
