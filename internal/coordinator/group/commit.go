@@ -35,9 +35,12 @@ func (c *Core) Commit(s Step, q *kmsg.OffsetCommitRequest, to classic.Waiter) Re
 			} else if err := check(t.TopicID, p.Partition); err != nil {
 				return Result{Answers: []classic.Answer{{To: to, Response: CommitRefused(q, err)}}}
 			} else {
+				key := OffsetKey{q.Group, checkpoint.TopicPartition{Topic: t.Topic, Partition: p.Partition}}
+				o := commitOf(s, q, t, p)
+				c.checkLateCommit(s, key, o)
 				r.Records = append(r.Records, Record{
 					Producer: noProducer, Delta: int32(len(r.Records)),
-					Offset: &OffsetRecord{Key: OffsetKey{q.Group, checkpoint.TopicPartition{Topic: t.Topic, Partition: p.Partition}}, Value: commitOf(s, q, t, p)},
+					Offset: &OffsetRecord{Key: key, Value: o},
 				})
 			}
 			row.Partitions = append(row.Partitions, e)
@@ -93,7 +96,6 @@ func commitOf(s Step, q *kmsg.OffsetCommitRequest, t *kmsg.OffsetCommitRequestTo
 		o.CommitMs = p.Timestamp
 	}
 	o.CommitMs = s.stampCommit(t.TopicID, p.Partition, o.CommitMs)
-	s.backdateLateCommit(o, p.Partition)
 	if q.Version >= 2 && q.Version <= 4 && q.RetentionTimeMillis != -1 {
 		o.ExpireMs = now.UnixMilli() + q.RetentionTimeMillis
 	}

@@ -62,6 +62,8 @@ type soft struct {
 	timers    deadline.Queue[classic.Timer]
 	members   deadline.Queue[consumer.Timer]
 	expiry    time.Time // when offsets and groups are to be checked for their age, zero for never
+	// lowered has the offsets that Reconcile has replaced by lower ones, until their groups commit something else.
+	lowered map[OffsetKey]*Offset
 }
 
 // Stats counts what the core did since it was made.
@@ -78,7 +80,10 @@ func New(c *Config, rand io.Reader) *Core {
 }
 
 func noSoft() soft {
-	return soft{groups: map[string]*classic.Group{}, sizes: map[string]int64{}, consumers: map[string]*consumer.Soft{}}
+	return soft{
+		groups: map[string]*classic.Group{}, sizes: map[string]int64{}, consumers: map[string]*consumer.Soft{},
+		lowered: map[OffsetKey]*Offset{},
+	}
 }
 
 // Step is the moment at which a method is called.
@@ -91,6 +96,8 @@ type Step struct {
 	TopicsAt int64
 	// NewTopicsAt is the offset of the newest image in which a topic was created.
 	NewTopicsAt int64
+	// TracksEpochs says that the sender of an OffsetCommit gives the leader epoch of the last record that it has read.
+	TracksEpochs bool
 }
 
 // stampTime is the time to store with what expires.

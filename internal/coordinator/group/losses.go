@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -38,17 +39,36 @@ func (s Step) stampCommit(topic uuid.UUID, partition int32, ms int64) int64 {
 }
 
 // lateCommitWindow is for how long after a loss a commit's leader epoch is believed. It is the default of
-// max.poll.interval.ms. Some clients send the same epoch with every commit, and must not return to the loss forever.
+// max.poll.interval.ms. An application that sets a constant epoch itself must not return to the loss forever.
 const lateCommitWindow = 5 * time.Minute
 
+// checkLateCommit backdates a commit if there is evidence that its records were read before a loss. An old epoch alone
+// is none: Sarama repeats the epoch that it has fetched, and kafka-go sends 0.
+func (c *Core) checkLateCommit(s Step, key OffsetKey, o *Offset) {
+	if s.Image == nil || !s.Image.HasLosses() {
+		return
+	}
+	last := cmp.Or(c.soft.lowered[key], s.State.Offset(key.Group, key.TopicPartition))
+	repeated := last != nil && last.Offset == o.Offset && last.LeaderEpoch == o.LeaderEpoch
+	if !repeated {
+		delete(c.soft.lowered, key)
+	}
+	switch {
+	case s.TracksEpochs:
+		s.backdateLateCommit(o, key.Partition, 0)
+	case repeated:
+		s.backdateLateCommit(o, key.Partition, last.CommitMs)
+	}
+}
+
 // backdateLateCommit gives a new offset the time of the first loss after its leader epoch, so that reconcile checks it.
-// Its consumer has read up to that offset before the loss.
-func (s Step) backdateLateCommit(o *Offset, partition int32) {
+// Its consumer has read up to that offset before the loss. Losses before sinceMs do not count.
+func (s Step) backdateLateCommit(o *Offset, partition int32, sinceMs int64) {
 	if s.Image == nil || o.LeaderEpoch < 0 {
 		return
 	}
 	losses := s.Image.Losses(image.PartitionID{Topic: o.TopicID, Partition: partition})
-	for _, loss := range losses.Since(o.CommitMs - lateCommitWindow.Milliseconds()) {
+	for _, loss := range losses.Since(max(sinceMs, o.CommitMs-lateCommitWindow.Milliseconds())) {
 		if o.LeaderEpoch < loss.Epoch && s.Image.Mirrors().Topic(o.TopicID).Writable() {
 			o.CommitMs = loss.TimeMs
 			return
@@ -83,7 +103,7 @@ func (o *Offset) reconcile(img *image.Image, tp checkpoint.TopicPartition, logEn
 
 // Reconcile stores the offsets from before a loss again, lowered to where their logs then ended. Their new time shows that this
 // is done. If a power cut takes the new records, it is done again. again reports that some offsets have to wait for a transaction.
-func (s Step) Reconcile(logEnd LogEnd) (r Result, again bool) {
+func (c *Core) Reconcile(s Step, logEnd LogEnd) (r Result, again bool) {
 	for k, o := range sorted.All(s.State.open) {
 		again = again || o.reconcile(s.Image, k.TopicPartition, logEnd) != o
 	}
@@ -100,6 +120,7 @@ func (s Step) Reconcile(logEnd LogEnd) (r Result, again bool) {
 			again = true
 			continue
 		case next.Offset < o.Offset:
+			c.soft.lowered[k] = o
 			r.Notices = append(r.Notices, notice.New(notice.GroupPositionLowered, k.Group,
 				"partition", fmt.Sprintf("%s-%d", k.Topic, k.Partition), "from", o.Offset, "to", next.Offset))
 		}

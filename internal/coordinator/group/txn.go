@@ -36,7 +36,7 @@ func (c *Core) TxnCommit(s Step, q *kmsg.TxnOffsetCommitRequest, guard uint64, t
 				o := &Offset{Offset: p.Offset, LeaderEpoch: p.LeaderEpoch, ExpireMs: -1, TopicID: t.TopicID}
 				o.CommitMs = s.stampCommit(t.TopicID, p.Partition, s.Wall.StampMs(s.Now))
 				if o.LeaderEpoch > 0 { // 0 may be a field that was not set, and a transaction must not be repeated
-					s.backdateLateCommit(o, p.Partition)
+					s.backdateLateCommit(o, p.Partition, 0)
 				}
 				s.markLocal(o)
 				if p.Metadata != nil {

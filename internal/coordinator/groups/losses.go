@@ -7,13 +7,27 @@ import (
 	"weir/internal/coordinator/group"
 	"weir/internal/coordinator/group/share"
 	"weir/internal/coordinator/sharestate"
+	"weir/internal/protocol/software"
 )
+
+type libraryKey struct{}
+
+// WithLibrary returns the context for a commit that a client library has sent.
+func WithLibrary(ctx context.Context, library software.Library) context.Context {
+	return context.WithValue(ctx, libraryKey{}, library)
+}
+
+// tracksEpochs reports whether a commit's library sends the leader epoch of the last record that it has read (KIP-320).
+func tracksEpochs(ctx context.Context) bool {
+	library := ctx.Value(libraryKey{})
+	return library == software.Java || library == software.Librdkafka || library == software.FranzGo
+}
 
 // reconcileOffsets lowers the offsets that point into the lost tail of a log.
 func (g *Groups) reconcileOffsets() {
 	g.rt.SubmitActive("reconcile offsets", func(m *member, v groupView) (groupResult, error) {
 		return g.decide(m, v, func(s group.Step) group.Result {
-			r, again := s.Reconcile(g.reconciler.End)
+			r, again := m.core.Reconcile(s, g.reconciler.End)
 			if again {
 				g.reconciler.Retry()
 			}

@@ -18,6 +18,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
+	"weir/internal/protocol/software"
 	"weir/internal/protocol/uuid"
 )
 
@@ -129,7 +130,7 @@ func TestCommitAfterALossIsJudgedByItsLeaderEpoch(t *testing.T) {
 				q.Topics[0].TopicID = topic.ID
 				q.Topics[0].Partitions[0].LeaderEpoch = img.LossesOf("t", 0).Last().Epoch - c.epochsBefore
 				for range 2 {
-					r.groups.Commit(r.ctx, q)
+					r.groups.Commit(WithLibrary(r.ctx, software.FranzGo), q)
 					got, err := r.offset(0, false)
 					if !errors.Is(err, kerr.CoordinatorLoadInProgress) && got != c.want {
 						r.Errorf("at first the offset is %d (%v), want %d", got, err, c.want)
@@ -137,6 +138,43 @@ func TestCommitAfterALossIsJudgedByItsLeaderEpoch(t *testing.T) {
 					time.Sleep(time.Minute)
 					r.wantOffset(0, c.want)
 				}
+			})
+		})
+	}
+}
+
+func TestCommitWithAConstantEpochIsLoweredOnlyIfRepeated(t *testing.T) {
+	for name, c := range map[string]struct {
+		leaderDown bool
+		commits    []int64
+		want       int64
+	}{
+		"repeated before the lowering":     {leaderDown: true, commits: []int64{30, 30}, want: 10},
+		"repeated after the lowering":      {commits: []int64{30, 30}, want: 10},
+		"new records":                      {commits: []int64{40, 40}, want: 40},
+		"new records up to the old offset": {commits: []int64{20, 30}, want: 30},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inRig(t, func(r *rig) {
+				leader := r.withShortLeader()
+				r.lead(1)
+				topic, _ := r.groups.image().Topic("t")
+				commit := func(offset int64) {
+					q := commitRequest(offset)
+					q.Topics[0].TopicID = topic.ID
+					q.Topics[0].Partitions[0].LeaderEpoch = 0
+					r.groups.Commit(WithLibrary(r.ctx, software.Sarama), q)
+				}
+				commit(30)
+				leader.down.Store(c.leaderDown)
+				r.lose("t", uuid.Zero)
+				for _, offset := range c.commits {
+					time.Sleep(time.Minute)
+					commit(offset)
+				}
+				leader.down.Store(false)
+				time.Sleep(time.Minute)
+				r.wantOffset(0, c.want)
 			})
 		})
 	}

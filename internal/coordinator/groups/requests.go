@@ -66,7 +66,10 @@ func (g *Groups) Commit(ctx context.Context, q *kmsg.OffsetCommitRequest) *kmsg.
 	if q.MemberID == mirror.CommitMember || q.MemberID == mirror.ReleaseMember {
 		r, err = g.commitMirrored(ctx, q)
 	} else {
-		r, err = g.ask(ctx, q.Group, q, "commit", func(c *group.Core, s group.Step, to classic.Waiter) group.Result { return c.Commit(s, q, to) })
+		r, err = g.ask(ctx, q.Group, q, "commit", func(c *group.Core, s group.Step, to classic.Waiter) group.Result {
+			s.TracksEpochs = tracksEpochs(ctx)
+			return c.Commit(s, q, to)
+		})
 	}
 	if err != nil {
 		return group.CommitRefused(q, err)
