@@ -110,6 +110,9 @@ func tiered(img *image.Image, topic string) bool {
 // examine updates the reasons that the image and the files show. Damage stays a reason until it is set aside or accepted.
 func (b *workBatch) examine(img *image.Image, p *placement) state {
 	found, cause := b.findReason(img, p)
+	if found == fitness.LacksPrefix && !b.m.ledger.get(p.key()).reasons.Has(found) {
+		b.o.Logger.Warn("a replica lacks its oldest segments", "partition", p.name().String(), "err", cause)
+	}
 	return b.m.ledger.update(p.key(), func(s *state) {
 		if cause != nil && !s.reasons.Has(fitness.Broken|fitness.Unreadable) {
 			s.cause = cause
