@@ -3,15 +3,12 @@
 package gauge
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -99,7 +96,7 @@ func Start(t *testing.T, spec Spec, program *exec.Cmd) *Gauge {
 	if spec.Library == FranzGo {
 		send = g.startFranz(t, &work)
 	} else {
-		send = g.startProgram(t, &work, program)
+		send = g.startProgram(t, program)
 	}
 	g.begin = sync.OnceFunc(func() {
 		if spec.Role == Producer {
@@ -122,28 +119,16 @@ func (g *Gauge) produce(ctx context.Context, send func(stamp)) {
 	}
 }
 
-// startProgram runs a program with the arguments LIBRARY ROLE SERVERS TOPIC NAME [KEY=VALUE ...].
-// It prints "ready", and then the lines that observe reads. A producer sends a record for each line PARTITION VALUE of its input.
-func (g *Gauge) startProgram(t *testing.T, work *sync.WaitGroup, cmd *exec.Cmd) (send func(stamp)) {
-	cmd.Args = slices.Concat(cmd.Args, []string{string(g.Library), string(g.Role), strings.Join(g.Servers, ","), g.Topic, g.Name}, g.Settings)
-	in, err := cmd.StdinPipe()
-	failOn(t, err)
-	out, err := cmd.StdoutPipe()
-	failOn(t, err)
-	log := StartProcess(t, g.Name, cmd)
-	lines := bufio.NewScanner(out)
-	timeout := time.AfterFunc(startLimit, func() { _ = out.Close() }) // makes Scan fail
-	defer timeout.Stop()
-	if !lines.Scan() || lines.Text() != "ready" {
-		t.Fatalf("%s did not start: %s\n%s", g.Name, lines.Text(), log())
-	}
-	work.Go(func() {
-		for lines.Scan() {
-			g.observe(lines.Text())
-		}
-		g.observe("error the program has ended: " + log())
+func (g *Gauge) startProgram(t *testing.T, cmd *exec.Cmd) (send func(stamp)) {
+	d := StartDriver(t, g.Spec, cmd, Listener{
+		OnLine: func(_, rest string) { g.observe(rest) },
+		OnExit: func(log string) { g.observe("error the program has ended: " + log) },
 	})
-	return func(s stamp) { fmt.Fprintln(in, s.partition, s.value) } // fails only if the program has ended
+	d.AwaitReady(t)
+	if g.Role == Consumer {
+		d.Send("consume", g.Name, g.Topic)
+	}
+	return func(s stamp) { d.Send("send", g.Name, g.Topic, s.partition, g.Name, s.value) }
 }
 
 // StartProcess runs cmd until the test ends. log returns the end of its standard error.

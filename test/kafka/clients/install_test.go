@@ -2,10 +2,8 @@ package clients
 
 import (
 	"flag"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"weir/test/harness/clientlib"
@@ -59,43 +57,27 @@ func TestDownload(t *testing.T) {
 // fetchOnce is clientlib.Install for commands that use the network.
 func fetchOnce(t *testing.T, name string, files map[string]string, commands ...[]string) string {
 	t.Helper()
-	requireDownloaded(t, name)
-	return clientlib.Install(t, name, files, commands...)
+	return installer().Fetch(t, name, files, commands...)
 }
 
-func requireDownloaded(t *testing.T, name string) {
-	t.Helper()
-	if !clientlib.Installed(t, name) && !*download {
-		t.Fatalf("%s is not installed: run make interop-deps", name)
-	}
-}
+func installer() clientlib.Installer { return clientlib.Installer{MayDownload: *download} }
 
 // python is an interpreter that has these packages (NAME==VERSION), in a virtual environment of their own.
 func python(t *testing.T, packages ...string) string {
 	t.Helper()
-	name := strings.ReplaceAll(strings.Join(packages, "+"), "==", "-")
-	bin := filepath.Join(clientlib.Dir(t, name), "bin", "python")
-	fetchOnce(t, name, nil,
-		[]string{"python3", "-m", "venv", "."},
-		append([]string{bin, "-m", "pip", "install", "--quiet", "--disable-pip-version-check"}, packages...))
-	return bin
+	return installer().Python(t, packages...)
 }
 
 // node is a Node.js command that finds one npm package.
 func node(t *testing.T, script, name, version string) *exec.Cmd {
 	t.Helper()
-	dir := fetchOnce(t, name+"-"+version, map[string]string{"package.json": "{}"},
-		[]string{"npm", "install", "--silent", "--no-audit", "--no-fund", name + "@" + version})
-	cmd := exec.Command("node", filepath.Join("testdata", script))
-	cmd.Env = append(os.Environ(), "NODE_PATH="+filepath.Join(dir, "node_modules"))
-	return cmd
+	return installer().Node(t, script, name, version)
 }
 
 // javaLibrary is a folder with one of Apache Kafka's libraries and all that it needs.
 func javaLibrary(t *testing.T, artifact, version string) string {
 	t.Helper()
-	requireDownloaded(t, artifact+"-"+version)
-	return clientlib.JavaLibrary(t, artifact, version)
+	return installer().JavaLibrary(t, artifact, version)
 }
 
 // javaClient is the program testdata/java with a version of kafka-clients. poll is the folder with the one class that differs.
@@ -107,16 +89,5 @@ func javaClient(t *testing.T, version, poll string, options ...string) *exec.Cmd
 // goClient builds the program in a module of its own below testdata. Its go.sum pins the client.
 func goClient(t *testing.T, module string) *exec.Cmd {
 	t.Helper()
-	testnode.NeedsInterop(t)
-	bin := filepath.Join(clientlib.Dir(t, "go-clients"), module) // kept, so that Go links it only after a change
-	build := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", bin, ".")
-	build.Dir = filepath.Join("testdata", module)
-	build.Env = append(os.Environ(), "GOWORK=off", "GOPROXY=off")
-	if module == "librdkafka" || module == "serializers" {
-		build.Env = append(build.Env, "CGO_ENABLED=1")
-	}
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%s cannot be built (make interop-deps downloads it): %v\n%s", module, err, out)
-	}
-	return exec.Command(bin)
+	return installer().GoProgram(t, module)
 }

@@ -2,9 +2,7 @@ package clients
 
 import (
 	"flag"
-	"os"
 	"os/exec"
-	"regexp"
 	"testing"
 
 	"weir/test/harness/clientlib"
@@ -12,46 +10,30 @@ import (
 )
 
 var (
-	libraries = []gauge.Library{gauge.Java, gauge.Librdkafka, gauge.FranzGo, gauge.Sarama, gauge.KafkaGo, gauge.KafkaJS, gauge.KafkaPython}
+	libraries = clientlib.Libraries
 
 	javaRelease       = flag.String("java", javaNow, "the release of kafka-clients in the tests of pauses")
 	librdkafkaRelease = flag.String("librdkafka", clientlib.LibrdkafkaVersion, "the same for confluent-kafka")
 )
 
 func findRelease(t *testing.T, l gauge.Library) string {
-	modules := "testdata/gaps/go.mod"
 	switch l {
 	case gauge.Java:
 		return *javaRelease
 	case gauge.Librdkafka:
 		return *librdkafkaRelease
-	case gauge.KafkaJS:
-		return "2.2.4"
-	case gauge.KafkaPython:
-		return "3.0.12"
 	case gauge.FranzGo:
-		modules = "../../../go.mod"
+		return clientlib.FindModuleRelease(t, "../../../go.mod", l)
 	}
-	text, err := os.ReadFile(modules)
-	failOn(t, err)
-	return string(regexp.MustCompile(`(?i)/` + string(l) + ` v(\S+)`).FindSubmatch(text)[1])
+	return clientlib.FindRelease(t, l)
 }
 
 // gaugeProgram returns the gauge's program. franz-go has none, because it runs in the test's process.
 func gaugeProgram(t *testing.T, l gauge.Library) *exec.Cmd {
-	switch l {
-	case gauge.Java:
-		return clientlib.JavaProgram(t, javaLibrary(t, "kafka-clients", findRelease(t, l)), "Gaps", []string{"testdata/java/Gaps.java"})
-	case gauge.Librdkafka:
-		return exec.Command(python(t, "confluent-kafka=="+findRelease(t, l)), "testdata/gaps.py")
-	case gauge.KafkaPython:
-		return exec.Command(python(t, "kafka-python=="+findRelease(t, l)), "testdata/gaps.py")
-	case gauge.KafkaJS:
-		return node(t, "gaps.js", "kafkajs", findRelease(t, l))
-	case gauge.Sarama, gauge.KafkaGo:
-		return goClient(t, "gaps")
+	if l == gauge.FranzGo {
+		return nil
 	}
-	return nil
+	return installer().Driver(t, l, findRelease(t, l))
 }
 
 func startGauge(t *testing.T, spec gauge.Spec) *gauge.Gauge {

@@ -1,31 +1,60 @@
-// A gauge for KafkaJS. test/harness/gauge describes its arguments, input and output.
+// The driver of KafkaJS. test/harness/gauge describes its arguments, input and output.
 const { Kafka } = require('kafkajs')
 const readline = require('readline')
 
-const [role, servers, topic, name] = process.argv.slice(3)
-const kafka = new Kafka({ brokers: servers.split(','), logCreator: () => entry => console.error(entry.log.message) })
+const brokers = process.argv[3].split(',')
+const kafka = new Kafka({ brokers, logCreator: () => entry => console.error(entry.log.message) })
+const producers = new Map() // promises, by name
 
-async function produce() {
-  const producer = kafka.producer()
-  await producer.connect()
-  console.log('ready')
-  for await (const line of readline.createInterface({ input: process.stdin })) {
-    const [partition, value] = line.split(' ')
-    producer.send({ topic, messages: [{ partition: Number(partition), key: name, value }] })
-      .then(() => console.log(`acked ${line}`), e => console.log(`failed ${line} ${e}`))
+function say(...words) {
+  console.log(words.join(' ').replaceAll('\n', ' '))
+}
+
+function connect(name, options) {
+  if (!producers.has(name)) {
+    const producer = kafka.producer(options)
+    const connected = producer.connect().then(() => producer)
+    connected.catch(() => producers.delete(name))
+    producers.set(name, connected)
+  }
+  return producers.get(name)
+}
+
+async function write(verb, name, batch) {
+  if (verb === 'send') {
+    const producer = await connect(name)
+    return producer.send(batch)
+  }
+  try {
+    const producer = await connect(name, { transactionalId: name, idempotent: true, maxInFlightRequests: 1 })
+    const transaction = await producer.transaction()
+    await transaction.send(batch)
+    await (verb === 'commit' ? transaction.commit() : transaction.abort())
+  } catch (error) {
+    producers.delete(name)
+    throw error
   }
 }
 
-async function consume() {
+async function consume(name, topics, fromBeginning) {
   const consumer = kafka.consumer({ groupId: name })
   consumer.on(consumer.events.CRASH, ({ payload }) => {
-    if (!payload.restart) console.log(`error ${payload.error}`)
+    if (!payload.restart) say(name, 'error', payload.error)
   })
   await consumer.connect()
-  await consumer.subscribe({ topic })
-  console.log('ready')
-  await consumer.run({ eachMessage: async ({ partition, message }) => console.log(`read ${partition} ${message.value} ${message.offset}`) })
+  await consumer.subscribe({ topics, fromBeginning })
+  await consumer.run({
+    eachMessage: async ({ partition, message }) => say(name, 'read', partition, message.value, message.offset),
+  })
 }
 
-if (role === 'consumer') consume()
-else produce()
+say('ready')
+readline.createInterface({ input: process.stdin }).on('line', line => {
+  const [verb, name, topic, partition, key, value] = line.split(' ')
+  if (verb === 'consume' || verb === 'reread') {
+    consume(name, topic.split(','), verb === 'reread').catch(error => say(name, 'error', error))
+    return
+  }
+  write(verb, name, { topic, messages: [{ partition: Number(partition), key, value }] })
+    .then(() => say(name, 'acked', partition, value), error => say(name, 'failed', partition, value, error))
+})

@@ -1,72 +1,141 @@
-"""A gauge for librdkafka and kafka-python. test/harness/gauge describes its arguments, input and output."""
+"""The driver of librdkafka and kafka-python. test/harness/gauge describes its arguments, input and output."""
+import collections
+import concurrent.futures
 import os
 import sys
 import threading
+import time
 
-library, role, servers, topic, name = sys.argv[1:6]
-settings = dict(arg.split('=', 1) for arg in sys.argv[6:])
+library, servers = sys.argv[1:3]
+settings = dict(arg.split('=', 1) for arg in sys.argv[3:])
 
 
 def say(*words):
-    os.write(1, (' '.join(map(str, words)) + '\n').encode())  # one write, because threads share the output
+    line = ' '.join(map(str, words)).replace('\n', ' ')
+    os.write(1, (line + '\n').encode())  # one write, because threads share the output
 
 
-def read_records():
-    say('ready')
-    for line in sys.stdin:
-        partition, value = line.split()
-        yield int(partition), value
+class Librdkafka:
+    def __init__(self, transactional_id):
+        config = {'bootstrap.servers': servers, **settings}
+        if transactional_id:
+            config['transactional.id'] = transactional_id
+        self.client = confluent_kafka.Producer(config)
+        if not transactional_id:
+            threading.Thread(target=self.run_callbacks, daemon=True).start()
 
-
-def produce_with_librdkafka():
-    from confluent_kafka import Producer
-    producer = Producer({'bootstrap.servers': servers, **settings})
-
-    def poll():
+    def run_callbacks(self):
         while True:
-            producer.poll(1)
+            self.client.poll(1)
 
-    threading.Thread(target=poll, daemon=True).start()
-    for p, v in read_records():
-        producer.produce(topic, v, name, p, on_delivery=lambda e, _, p=p, v=v: say('failed', p, v, e) if e else say('acked', p, v))
+    def send(self, topic, partition, key, value, done):
+        self.client.produce(topic, value, key, partition, on_delivery=lambda error, _: done(error))
 
+    @staticmethod
+    def subscribe(name, topics, from_start):
+        config = {'bootstrap.servers': servers, 'group.id': name, **settings}
+        if from_start:
+            config['auto.offset.reset'] = 'earliest'
+        consumer = confluent_kafka.Consumer(config)
+        consumer.subscribe(topics)
+        return consumer
 
-def consume_with_librdkafka():
-    from confluent_kafka import Consumer
-    consumer = Consumer({'bootstrap.servers': servers, 'group.id': name, **settings})
-    consumer.subscribe([topic])
-    say('ready')
-    while True:
-        if (m := consumer.poll(1)) is None:
-            continue
+    @staticmethod
+    def poll(consumer):
+        m = consumer.poll(1)
+        if m is None:
+            return []
         if m.error():
-            say('error', m.error())
+            raise confluent_kafka.KafkaException(m.error())
+        return [(m.partition(), m.value(), m.offset())]
+
+
+class KafkaPython:
+    def __init__(self, transactional_id):
+        self.client = kafka.KafkaProducer(bootstrap_servers=servers.split(','), transactional_id=transactional_id)
+
+    def send(self, topic, partition, key, value, done):
+        sent = self.client.send(topic, value.encode(), key.encode(), partition=partition)
+        sent.add_callback(lambda _: done(None))
+        sent.add_errback(done)
+
+    @staticmethod
+    def subscribe(name, topics, from_start):
+        config = {'auto_offset_reset': 'earliest'} if from_start else {}
+        return kafka.KafkaConsumer(*topics, bootstrap_servers=servers.split(','), group_id=name, **config)
+
+    @staticmethod
+    def poll(consumer):
+        return [(r.partition, r.value, r.offset) for records in consumer.poll(1000).values() for r in records]
+
+
+if library == 'librdkafka':
+    import confluent_kafka
+    Library = Librdkafka
+else:
+    import kafka
+    Library = KafkaPython
+
+producers = {}
+locks = collections.defaultdict(threading.Lock)
+
+
+def send(name, record, done):
+    with locks[name]:
+        if name not in producers:
+            producers[name] = Library(None)
+    producers[name].send(*record, done)
+
+
+def transact(name, record, commits):
+    producer = producers.pop(name, None)  # it is kept only after a success
+    if producer is None:
+        producer = Library(name)
+        producer.client.init_transactions()
+    producer.client.begin_transaction()
+    producer.send(*record, lambda _: None)  # a failure also fails the commit
+    if commits:
+        producer.client.commit_transaction()
+    else:
+        producer.client.flush()
+        producer.client.abort_transaction()
+    producers[name] = producer
+
+
+def write(verb, name, topic, partition, key, value):
+    def done(error):
+        if error:
+            say(name, 'failed', partition, value, error)
         else:
-            say('read', m.partition(), m.value().decode(), m.offset())
+            say(name, 'acked', partition, value)
+
+    record = topic, int(partition), key, value
+    try:
+        if verb == 'send':
+            send(name, record, done)
+        else:
+            transact(name, record, verb == 'commit')
+            done(None)
+    except Exception as error:
+        done(repr(error))
 
 
-def produce_with_kafka_python():
-    from kafka import KafkaProducer
-    producer = KafkaProducer(bootstrap_servers=servers.split(','))
-    for p, v in read_records():
-        sent = producer.send(topic, v.encode(), name.encode(), partition=p)
-        sent.add_callback(lambda _, p=p, v=v: say('acked', p, v))
-        sent.add_errback(lambda e, p=p, v=v: say('failed', p, v, e))
-
-
-def consume_with_kafka_python():
-    from kafka import KafkaConsumer
-    consumer = KafkaConsumer(topic, bootstrap_servers=servers.split(','), group_id=name)
-    say('ready')
+def consume(verb, name, topics):
+    consumer = None
     while True:
-        for records in consumer.poll(1000).values():
-            for r in records:
-                say('read', r.partition, r.value.decode(), r.offset)
+        try:
+            if consumer is None:
+                consumer = Library.subscribe(name, topics.split(','), verb == 'reread')
+            for partition, value, offset in Library.poll(consumer):
+                say(name, 'read', partition, value.decode(), offset)
+        except Exception as error:
+            say(name, 'error', repr(error))
+            time.sleep(0.1)
 
 
-{
-    ('librdkafka', 'producer'): produce_with_librdkafka,
-    ('librdkafka', 'consumer'): consume_with_librdkafka,
-    ('kafka-python', 'producer'): produce_with_kafka_python,
-    ('kafka-python', 'consumer'): consume_with_kafka_python,
-}[library, role]()
+queues = collections.defaultdict(lambda: concurrent.futures.ThreadPoolExecutor(1))
+say('ready')
+for line in sys.stdin:
+    words = line.split()
+    queues[words[1], words[2]].submit(consume if words[0] in ('consume', 'reread') else write, *words)
+os._exit(0)  # the consumers never return

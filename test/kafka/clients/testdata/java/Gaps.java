@@ -1,50 +1,106 @@
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.List;
-import java.util.Properties;
+import java.util.Map;
 import java.util.Scanner;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
+import java.util.concurrent.locks.LockSupport;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** A gauge for the Java client. test/harness/gauge describes its arguments, input and output. */
+/** The driver of the Java client. test/harness/gauge describes its arguments, input and output. */
 public class Gaps {
-    public static void main(String[] args) throws InterruptedException {
-        Properties p = new Properties();
-        p.put("bootstrap.servers", args[2]);
-        for (int i = 5; i < args.length; i++) {
+    static final Map<String, Object> settings = new HashMap<>();
+    static final Map<String, KafkaProducer<String, String>> producers = new ConcurrentHashMap<>();
+
+    public static void main(String[] args) {
+        settings.put("bootstrap.servers", args[1]);
+        for (int i = 2; i < args.length; i++) {
             String[] setting = args[i].split("=", 2);
-            p.put(setting[0], setting[1]);
+            settings.put(setting[0], setting[1]);
         }
-        if (args[1].equals("consumer")) consume(p, args[3], args[4]);
-        else produce(p, args[3], args[4]);
-    }
-
-    static void produce(Properties p, String topic, String key) {
-        var producer = new KafkaProducer<>(p, new StringSerializer(), new StringSerializer());
-        System.out.println("ready");
+        Thread.setDefaultUncaughtExceptionHandler((thread, e) -> {
+            e.printStackTrace();
+            System.exit(1);
+        });
+        Map<String, Executor> queues = new HashMap<>();
+        say("ready");
         for (Scanner in = new Scanner(System.in); in.hasNextLine(); ) {
-            String line = in.nextLine();
-            String[] words = line.split(" ");
-            producer.send(new ProducerRecord<>(topic, Integer.valueOf(words[0]), key, words[1]),
-                (m, e) -> System.out.println(e == null ? "acked " + line : "failed " + line + " " + e));
+            String[] words = in.nextLine().split(" ");
+            var queue = queues.computeIfAbsent(words[1] + " " + words[2], k -> Executors.newSingleThreadExecutor());
+            queue.execute(() -> run(words));
+        }
+        System.exit(0);
+    }
+
+    static void say(String line) {
+        System.out.println(line.replace('\n', ' '));
+    }
+
+    static void run(String[] words) {
+        String verb = words[0], name = words[1];
+        if (verb.equals("consume") || verb.equals("reread")) {
+            consume(name, List.of(words[2].split(",")), verb.equals("reread"));
+            return;
+        }
+        var record = new ProducerRecord<>(words[2], Integer.valueOf(words[3]), words[4], words[5]);
+        try {
+            if (verb.equals("send")) {
+                var producer = producers.computeIfAbsent(name, k -> createProducer(settings));
+                producer.send(record, (m, e) -> report(name, record, e));
+            } else {
+                transact(name, record, verb.equals("commit"));
+                report(name, record, null);
+            }
+        } catch (RuntimeException e) {
+            report(name, record, e);
         }
     }
 
-    static void consume(Properties p, String topic, String group) throws InterruptedException {
-        p.put("group.id", group);
-        var consumer = new KafkaConsumer<>(p, new StringDeserializer(), new StringDeserializer());
-        consumer.subscribe(List.of(topic));
-        System.out.println("ready");
+    static void report(String name, ProducerRecord<String, String> record, Exception e) {
+        String id = record.partition() + " " + record.value();
+        say(e == null ? name + " acked " + id : name + " failed " + id + " " + e);
+    }
+
+    static KafkaProducer<String, String> createProducer(Map<String, Object> config) {
+        return new KafkaProducer<>(config, new StringSerializer(), new StringSerializer());
+    }
+
+    static void transact(String name, ProducerRecord<String, String> record, boolean commits) {
+        var producer = producers.remove(name); // it is kept only after a success
+        if (producer == null) {
+            var config = new HashMap<>(settings);
+            config.put("transactional.id", name);
+            producer = createProducer(config);
+            producer.initTransactions();
+        }
+        producer.beginTransaction();
+        producer.send(record);
+        producer.flush();
+        if (commits) producer.commitTransaction();
+        else producer.abortTransaction();
+        producers.put(name, producer);
+    }
+
+    static void consume(String name, List<String> topics, boolean fromStart) {
+        var config = new HashMap<>(settings);
+        config.put("group.id", name);
+        if (fromStart) config.put("auto.offset.reset", "earliest");
+        var consumer = new KafkaConsumer<>(config, new StringDeserializer(), new StringDeserializer());
+        consumer.subscribe(topics);
         while (true) {
             try {
                 for (var r : consumer.poll(Duration.ofMillis(100))) {
-                    System.out.println("read " + r.partition() + " " + r.value() + " " + r.offset());
+                    say(name + " read " + r.partition() + " " + r.value() + " " + r.offset());
                 }
             } catch (RuntimeException e) {
-                System.out.println("error " + e);
-                Thread.sleep(100);
+                say(name + " error " + e);
+                LockSupport.parkNanos(Duration.ofMillis(100).toNanos());
             }
         }
     }

@@ -1,0 +1,136 @@
+package clientlib
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"weir/test/harness/gauge"
+	"weir/test/harness/testnode"
+)
+
+// Libraries lists the client libraries that have a driver.
+var Libraries = []gauge.Library{
+	gauge.Java, gauge.Librdkafka, gauge.FranzGo, gauge.Sarama, gauge.KafkaGo, gauge.KafkaJS, gauge.KafkaPython,
+}
+
+// SourcePath returns the path of a file among the clients' programs.
+func SourcePath(t *testing.T, name string) string {
+	t.Helper()
+	root, err := testnode.Root()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return filepath.Join(root, "test/kafka/clients/testdata", name)
+}
+
+// FindRelease returns the tested release of a library.
+func FindRelease(t *testing.T, l gauge.Library) string {
+	t.Helper()
+	switch l {
+	case gauge.Java:
+		return JavaVersion
+	case gauge.Librdkafka:
+		return LibrdkafkaVersion
+	case gauge.KafkaJS:
+		return "2.2.4"
+	case gauge.KafkaPython:
+		return "3.0.12"
+	}
+	return FindModuleRelease(t, SourcePath(t, "gaps/go.mod"), l)
+}
+
+// FindModuleRelease returns the release of a Go library that a go.mod file requires.
+func FindModuleRelease(t *testing.T, path string, l gauge.Library) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(regexp.MustCompile(`(?i)/` + string(l) + ` v(\S+)`).FindSubmatch(text)[1])
+}
+
+// Installer finds installed libraries. A missing one fails the test, unless MayDownload is set.
+type Installer struct{ MayDownload bool }
+
+// Driver returns the program that drives a library, as gauge.Driver describes.
+func (i Installer) Driver(t *testing.T, l gauge.Library, release string) *exec.Cmd {
+	t.Helper()
+	switch l {
+	case gauge.Java:
+		jars := i.JavaLibrary(t, "kafka-clients", release)
+		return JavaProgram(t, jars, "Gaps", []string{SourcePath(t, "java/Gaps.java")})
+	case gauge.Librdkafka:
+		return exec.Command(i.Python(t, "confluent-kafka=="+release), SourcePath(t, "gaps.py"))
+	case gauge.KafkaPython:
+		return exec.Command(i.Python(t, "kafka-python=="+release), SourcePath(t, "gaps.py"))
+	case gauge.KafkaJS:
+		return i.Node(t, "gaps.js", "kafkajs", release)
+	}
+	return i.GoProgram(t, "gaps")
+}
+
+// Fetch is Install for commands that use the network.
+func (i Installer) Fetch(t *testing.T, name string, files map[string]string, commands ...[]string) string {
+	t.Helper()
+	i.Require(t, name)
+	return Install(t, name, files, commands...)
+}
+
+// Require fails the test if a folder is missing and may not be downloaded.
+func (i Installer) Require(t *testing.T, name string) {
+	t.Helper()
+	if !Installed(t, name) && !i.MayDownload {
+		t.Fatalf("%s is not installed: run make interop-deps", name)
+	}
+}
+
+// Python returns an interpreter that has these packages (NAME==VERSION), in a virtual environment of their own.
+func (i Installer) Python(t *testing.T, packages ...string) string {
+	t.Helper()
+	name := strings.ReplaceAll(strings.Join(packages, "+"), "==", "-")
+	bin := filepath.Join(Dir(t, name), "bin", "python")
+	i.Fetch(t, name, nil,
+		[]string{"python3", "-m", "venv", "."},
+		append([]string{bin, "-m", "pip", "install", "--quiet", "--disable-pip-version-check"}, packages...))
+	return bin
+}
+
+// Node returns a Node.js command that finds one npm package.
+func (i Installer) Node(t *testing.T, script, name, version string) *exec.Cmd {
+	t.Helper()
+	dir := i.Fetch(t, name+"-"+version, map[string]string{"package.json": "{}"},
+		[]string{"npm", "install", "--silent", "--no-audit", "--no-fund", name + "@" + version})
+	cmd := exec.Command("node", SourcePath(t, script))
+	cmd.Env = append(os.Environ(), "NODE_PATH="+filepath.Join(dir, "node_modules"))
+	return cmd
+}
+
+// JavaLibrary returns a folder with one of Apache Kafka's libraries and all that it needs.
+func (i Installer) JavaLibrary(t *testing.T, artifact, version string) string {
+	t.Helper()
+	i.Require(t, artifact+"-"+version)
+	return JavaLibrary(t, artifact, version)
+}
+
+// GoProgram builds a program that is a module of its own. Its go.sum pins the client.
+func (i Installer) GoProgram(t *testing.T, module string) *exec.Cmd {
+	t.Helper()
+	bin := filepath.Join(Dir(t, "go-clients"), module) // kept, so that Go links it only after a change
+	build := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", bin, ".")
+	build.Dir = SourcePath(t, module)
+	build.Env = append(os.Environ(), "GOWORK=off")
+	if !i.MayDownload {
+		build.Env = append(build.Env, "GOPROXY=off")
+	}
+	if module == "librdkafka" || module == "serializers" {
+		build.Env = append(build.Env, "CGO_ENABLED=1")
+	}
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%s cannot be built (make interop-deps downloads it): %v\n%s", module, err, out)
+	}
+	return exec.Command(bin)
+}

@@ -1,0 +1,51 @@
+package main
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+func newFranzProducer(option kgo.Opt) (*kgo.Client, error) {
+	return kgo.NewClient(kgo.SeedBrokers(servers...), kgo.RecordPartitioner(kgo.ManualPartitioner()), option)
+}
+
+func newFranzRecord(c command) *kgo.Record {
+	return &kgo.Record{Topic: c.topic, Partition: c.partition, Key: []byte(c.key), Value: []byte(c.value)}
+}
+
+func openFranzProducer() (func(command), error) {
+	producer, err := newFranzProducer(kgo.AllowAutoTopicCreation())
+	if err != nil {
+		return nil, err
+	}
+	return func(c command) {
+		producer.Produce(context.Background(), newFranzRecord(c), func(_ *kgo.Record, err error) { c.report(err) })
+	}, nil
+}
+
+func openFranzTransactions(id string) (func(command) error, error) {
+	producer, err := newFranzProducer(kgo.TransactionalID(id))
+	if err != nil {
+		return nil, err
+	}
+	return func(c command) error {
+		if err := producer.BeginTransaction(); err != nil {
+			return err
+		}
+		if err := producer.ProduceSync(context.Background(), newFranzRecord(c)).FirstErr(); err != nil {
+			return err
+		}
+		return producer.EndTransaction(context.Background(), c.verb == "commit")
+	}, nil
+}
+
+// openFranzConsumer always reads from the start, which is this library's default.
+func openFranzConsumer(group string, topics []string, _ bool) func(context.Context) error {
+	consumer := must(kgo.NewClient(kgo.SeedBrokers(servers...), kgo.ConsumerGroup(group), kgo.ConsumeTopics(topics...)))
+	return func(ctx context.Context) error {
+		fetches := consumer.PollFetches(ctx)
+		fetches.EachRecord(func(r *kgo.Record) { say(group, "read", r.Partition, string(r.Value), r.Offset) })
+		return fetches.Err()
+	}
+}

@@ -1,0 +1,88 @@
+package main
+
+import (
+	"context"
+
+	"github.com/IBM/sarama"
+)
+
+func newSaramaConfig() *sarama.Config {
+	config := sarama.NewConfig()
+	config.Producer.Return.Successes = true
+	config.Producer.Partitioner = sarama.NewManualPartitioner
+	if retryLonger {
+		config.Producer.Retry.Max = 20
+	}
+	return config
+}
+
+func newSaramaMessage(c command) *sarama.ProducerMessage {
+	return &sarama.ProducerMessage{
+		Topic: c.topic, Partition: c.partition, Metadata: c,
+		Key: sarama.StringEncoder(c.key), Value: sarama.StringEncoder(c.value),
+	}
+}
+
+func openSaramaProducer() (func(command), error) {
+	producer, err := sarama.NewAsyncProducer(servers, newSaramaConfig())
+	if err != nil {
+		return nil, err
+	}
+	go func() {
+		for {
+			select {
+			case m := <-producer.Successes():
+				m.Metadata.(command).report(nil)
+			case e := <-producer.Errors():
+				e.Msg.Metadata.(command).report(e.Err)
+			}
+		}
+	}()
+	return func(c command) { producer.Input() <- newSaramaMessage(c) }, nil
+}
+
+func openSaramaTransactions(id string) (func(command) error, error) {
+	config := newSaramaConfig()
+	config.Producer.Transaction.ID = id // Sarama refuses it without the next three settings
+	config.Producer.Idempotent = true
+	config.Producer.RequiredAcks = sarama.WaitForAll
+	config.Net.MaxOpenRequests = 1
+	producer, err := sarama.NewSyncProducer(servers, config)
+	if err != nil {
+		return nil, err
+	}
+	return func(c command) error {
+		if err := producer.BeginTxn(); err != nil {
+			return err
+		}
+		if _, _, err := producer.SendMessage(newSaramaMessage(c)); err != nil {
+			return err
+		}
+		if c.verb == "abort" {
+			return producer.AbortTxn()
+		}
+		return producer.CommitTxn()
+	}, nil
+}
+
+func openSaramaConsumer(group string, topics []string, fromStart bool) func(context.Context) error {
+	config := sarama.NewConfig()
+	if fromStart {
+		config.Consumer.Offsets.Initial = sarama.OffsetOldest
+	}
+	consumer := must(sarama.NewConsumerGroup(servers, group, config))
+	return func(ctx context.Context) error { return consumer.Consume(ctx, topics, saramaHandler{group}) }
+}
+
+type saramaHandler struct{ group string }
+
+func (saramaHandler) Setup(sarama.ConsumerGroupSession) error   { return nil }
+func (saramaHandler) Cleanup(sarama.ConsumerGroupSession) error { return nil }
+
+func (h saramaHandler) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+	for m := range claim.Messages() {
+		say(h.group, "read", m.Partition, string(m.Value), m.Offset)
+		session.MarkMessage(m, "")
+	}
+	return nil
+}
