@@ -84,7 +84,7 @@ test: $(if $(filter file,$(origin PKG)),test-server) ## run the unit tests, a sh
 test-process: test-nodes test-seeds ## run the other tests that need only Go: real nodes, and more seeds of the simulation
 
 test-nodes: test-server
-	$(TEST) -short -timeout 20m -p 3 -parallel 6 ./test/process/... ./test/kafka/... ./test/harness/testnode ./test/long/... ./test/root/packaging ./bench
+	$(TEST) -short -timeout 20m -p 3 -parallel 6 ./test/process/... ./test/kafka/... ./test/harness/testnode ./test/long/... ./test/root/packaging ./test/root/compare ./bench
 
 # With -v, the simulation prints how many seeds of each kind it ran.
 test-seeds:

@@ -11,7 +11,7 @@ ONLY_GO  := arm64 compat cutover damage endurance fixes fuzz kube load overload 
 SHORTENED := clients cluster endurance fuzz interop migration overload suites
 
 # The timed parts run alone, after the lanes. In a whole run, the lanes leave the tests of these parts out.
-TIMED := bench-faults bench-clients bench-limits test-resume test-addresses bench-chart bench-console bench-registry
+TIMED := test-compare bench-faults bench-clients bench-limits test-resume test-addresses bench-chart bench-console bench-registry
 TIMED_LATER = $(if $(WHOLE_CHECK),$(TIMED_NODES)|$(TIMED_PAGES)|$(TIMED_CHART))
 
 # The lanes of the release check run side by side. The third mostly computes, in the processor time that the others leave.
@@ -114,6 +114,12 @@ test-kubernetes: release-modules build interop-deps
 # Clients on a cluster whose machines die, with prompts and behind HAProxy; needs root (go doc ./test/kafka/clients).
 test-resume: build interop-deps
 	WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/kafka/clients -run '^TestResume' $(RELEASES)
+
+# Stock clients through the same days on this tree, the last release and Apache Kafka (go doc ./test/root/compare).
+test-compare: $(if $(WEIR_BIN),,build) kafka release-modules
+	flock test/kafka $(GO) test -count=1 -vet=off -timeout 30m ./test/root/compare -run '^TestDownload$$' -download
+	WEIR_BIN='$(call absolute,$(or $(WEIR_BIN),$(BIN)))' $(IN_NAMESPACES) ./test/root/compare -run '^TestCompare$$' \
+	  -only '$(value ONLY)' $(COMPARE_FLAGS)
 
 # Full ext4 and XFS file systems on loop devices; needs root and xfsprogs.
 test-fulldisk: build kafka

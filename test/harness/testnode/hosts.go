@@ -174,6 +174,17 @@ func (h *Hosts) Disconnect(t testing.TB, id int32) {
 	mustRunShell(t, `nft "add rule $1 arriving ip saddr $2 drop; add rule $1 leaving ip daddr $2 drop"`, h.table(), h.ip(id))
 }
 
+// Isolate drops all packets between a node and the other nodes, from one instant. Clients still reach it.
+func (h *Hosts) Isolate(t testing.TB, id int32) {
+	t.Helper()
+	var all []string
+	for _, other := range h.nodes {
+		all = append(all, h.ip(other))
+	}
+	mustRunShell(t, `nft "add rule $1 arriving ip saddr $2 ip daddr { $3 } drop
+		add rule $1 arriving ip daddr $2 ip saddr { $3 } drop"`, h.table(), h.ip(id), strings.Join(all, ","))
+}
+
 // Drop drops the packets from one node to another, but not those in the opposite direction.
 func (h *Hosts) Drop(t testing.TB, from, to int32) {
 	t.Helper()

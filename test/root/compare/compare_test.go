@@ -1,0 +1,216 @@
+package compare
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"testing"
+
+	"weir/test/harness/clientlib"
+	"weir/test/harness/released"
+	"weir/test/harness/testnode"
+	"weir/test/harness/testseed"
+)
+
+var (
+	only     = flag.String("only", "", "run only the days that match this pattern")
+	runCount = flag.Int("runs", 4, "how often a suspicious day runs before it fails")
+	busy     = flag.Bool("busy", false, "also use cached traces from an overloaded machine")
+	download = flag.Bool("download", false, "let TestDownload install the client libraries")
+)
+
+type system struct {
+	column
+	kind     testnode.System
+	binary   string
+	identity string         // its name in the cache; empty if it is not cached
+	aborted  map[string]int // runs that left no trace, by the day's name
+}
+
+type comparison struct {
+	judge    judge
+	programs programs
+	cache    cache
+	days     []day
+	systems  []*system // the first is tested, and the others are its references
+}
+
+// TestDownload runs before TestCompare, which has no network.
+func TestDownload(t *testing.T) {
+	if !*download {
+		t.Skip("make test-compare runs it")
+	}
+	findPrograms(t)
+}
+
+func TestCompare(t *testing.T) {
+	testnode.NeedsNamespaces(t)
+	days := selectDays(t)
+	c := comparison{
+		judge:    judge{prices: acceptedPrices, runs: *runCount},
+		programs: findPrograms(t), cache: openCache(t, days), days: days, systems: listSystems(t),
+	}
+	c.loadResults(t)
+	for plan := c.planRound(); len(plan) > 0; plan = c.planRound() {
+		t.Run("round", func(t *testing.T) {
+			for s, due := range plan {
+				t.Run(s.name, func(t *testing.T) {
+					t.Parallel()
+					c.runDays(t, s, due)
+				})
+			}
+		})
+		c.writeTables(t) // for those who watch, or interrupt, a long run
+	}
+	fmt.Print(c.writeTables(t))
+	for _, d := range days {
+		for _, reference := range c.systems[1:] {
+			if c.hasVerdict(d, reference, worse) {
+				t.Errorf("%s: clients fare worse than on %s", d, reference.name)
+			}
+		}
+	}
+}
+
+func selectDays(t *testing.T) []day {
+	pattern, err := regexp.Compile(*only)
+	failOn(t, err)
+	all := listDays(testseed.First(t))
+	days := slices.DeleteFunc(slices.Clone(all), func(d day) bool { return !pattern.MatchString(d.String()) })
+	if len(days) == 0 {
+		t.Fatalf("%q matches none of the days %v", *only, all)
+	}
+	return days
+}
+
+func findPrograms(t *testing.T) programs {
+	installer := clientlib.Installer{MayDownload: *download}
+	all := programs{}
+	for _, l := range clientlib.Libraries {
+		all[l] = installer.Driver(t, l, clientlib.FindRelease(t, l))
+	}
+	return all
+}
+
+func listSystems(t *testing.T) []*system {
+	newSystem := func(name string, kind testnode.System, binary, identity string) *system {
+		return &system{column{name, map[string][]result{}}, kind, binary, identity, map[string]int{}}
+	}
+	kafkaName := "kafka-" + clientlib.ReadKafkaRelease(t)
+	kafka := newSystem(kafkaName, testnode.Apache, "", kafkaName)
+	releaseName := "weir-" + released.Last
+	release := newSystem(releaseName, testnode.Ours, released.Binary(t, released.Last), releaseName)
+	tested := newSystem("tested", testnode.Ours, testnode.Binary(t), "")
+	if hashFile(t, tested.binary) == hashFile(t, release.binary) {
+		return []*system{release, kafka}
+	}
+	return []*system{tested, release, kafka}
+}
+
+func (c comparison) loadResults(t *testing.T) {
+	for _, s := range c.systems {
+		if s.identity == "" {
+			continue
+		}
+		for _, d := range c.days {
+			for _, tr := range c.cache.load(t, d, s.identity) {
+				if *busy || !tr.isOverloaded() {
+					s.results[d.String()] = append(s.results[d.String()], countHarm(tr))
+				}
+			}
+		}
+	}
+}
+
+func (c comparison) hasVerdict(d day, reference *system, v verdict) bool {
+	findings := c.judge.compare(d, c.systems[0].results[d.String()], reference.results[d.String()])
+	return slices.ContainsFunc(findings, func(f finding) bool { return f.verdict == v })
+}
+
+// planRound returns the days that each system has not run yet, or must repeat.
+func (c comparison) planRound() map[*system][]day {
+	plan := map[*system][]day{}
+	for _, d := range c.days {
+		name := d.String()
+		if slices.ContainsFunc(c.systems, func(s *system) bool { return s.aborted[name] > 1 }) {
+			continue // the test has failed, and more tries are unlikely to help
+		}
+		inDoubt := map[*system]bool{}
+		for _, reference := range c.systems[1:] {
+			if c.hasVerdict(d, reference, suspect) {
+				inDoubt[c.systems[0]] = true
+				inDoubt[reference] = true
+			}
+		}
+		for _, s := range c.systems {
+			runs := len(s.results[name])
+			if runs == 0 || inDoubt[s] && runs < c.judge.runs {
+				plan[s] = append(plan[s], d)
+			}
+		}
+	}
+	return plan
+}
+
+// runDays replaces the cluster after a day that could not be completed.
+func (c comparison) runDays(t *testing.T, s *system, days []day) {
+	for len(days) > 0 {
+		completed := 0
+		t.Run("cluster", func(t *testing.T) {
+			nodes := newCluster(t, s.kind, s.binary)
+			for _, d := range days {
+				before := len(s.results[d.String()])
+				t.Run(d.String(), func(t *testing.T) { c.recordDay(t, s, nodes, d) })
+				if len(s.results[d.String()]) == before {
+					return
+				}
+				completed++
+			}
+		})
+		days = days[completed:]
+		if len(days) > 0 {
+			name := days[0].String()
+			s.aborted[name]++
+			if s.aborted[name] > 1 {
+				t.Errorf("%s did not complete %s in two tries", s.name, name)
+			}
+			days = days[1:]
+		}
+	}
+}
+
+func (c comparison) recordDay(t *testing.T, s *system, nodes *cluster, d day) {
+	tr := runDay(t, nodes, c.programs, d)
+	if t.Failed() {
+		return
+	}
+	if s.identity != "" {
+		c.cache.store(t, d, s.identity, tr)
+	}
+	r := countHarm(tr)
+	s.results[d.String()] = append(s.results[d.String()], r)
+	t.Logf("%s, %s: %s; it took %.0f s, with %.0f s of warm-up",
+		s.name, d, summarize([]result{r}), tr.Ended.Seconds(), tr.Began.Seconds())
+	if tr.isOverloaded() {
+		t.Log("the machine was overloaded, so the pauses of this run are too long")
+	}
+	for _, b := range tr.Breakdowns {
+		t.Logf("%s %s", b.Client, b.Text)
+	}
+}
+
+// writeTables saves the table and all clients' values in test/out/compare.txt, and returns the table.
+func (c comparison) writeTables(t *testing.T) string {
+	var columns []column
+	for _, s := range c.systems {
+		columns = append(columns, s.column)
+	}
+	table := formatTable(c.judge, c.days, columns)
+	const path = "../../out/compare.txt"
+	failOn(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	failOn(t, os.WriteFile(path, []byte(table+"\n"+formatClients(c.days, columns)), 0o644))
+	return table
+}

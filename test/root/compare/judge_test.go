@@ -1,0 +1,69 @@
+package compare
+
+import (
+	"testing"
+
+	"weir/test/harness/gauge"
+)
+
+func makeRuns(c cell, values ...float64) (runs []result) {
+	for _, value := range values {
+		runs = append(runs, result{values: map[cell]float64{c: value}})
+	}
+	return runs
+}
+
+func TestJudge(t *testing.T) {
+	type runs = []float64
+	acksAll, acksOne := client{gauge.Java, producer}, client{gauge.Sarama, producer}
+	wait, loss, crash := cell{acksAll, longest}, cell{acksOne, missing}, cell{acksAll, breakdowns}
+	upToFive := []price{{accepts: func(_ day, c cell, r result) bool { return r.values[c] <= 5 }}}
+	none := runs{0, 0, 0, 0}
+	for _, test := range []struct {
+		name         string
+		cell         cell
+		ours, theirs runs
+		prices       []price
+		want         verdict
+	}{
+		{"a slightly longer pause", wait, runs{1}, runs{0.1}, nil, ""},
+		{"a longer pause, once", wait, runs{2}, none, nil, suspect},
+		{"a longer pause, always", wait, runs{2, 2, 2, 2}, none, nil, worse},
+		{"too few runs of the reference", wait, runs{2, 2, 2, 2}, runs{0}, nil, suspect},
+		{"a pause that does not recur", wait, runs{5, 0.1}, none, nil, ""},
+		{"a pause that the reference can have", wait, runs{5, 5}, runs{0.1, 5}, nil, ""},
+		{"one error, always", cell{acksAll, failures}, runs{1, 1, 1, 1}, none, nil, worse},
+		{"a few more errors", cell{acksAll, failures}, runs{14}, runs{10}, nil, ""},
+		{"a loss like the reference's", loss, runs{70}, runs{60}, nil, ""},
+		{"a loss in half of the runs", loss, runs{1, 0, 0, 1}, none, nil, worse},
+		{"a loss that may still recur", loss, runs{1, 0, 0}, none, nil, suspect},
+		{"a loss that did not recur", loss, runs{1, 0, 0, 0}, none, nil, unrepeated},
+		{"a loss within its price", loss, runs{5}, none, upToFive, accepted},
+		{"a loss above its price", loss, runs{6, 6, 6, 6}, none, upToFive, worse},
+		{"any loss with acks=all", cell{acksAll, missing}, runs{0, 1}, runs{9}, upToFive, worse},
+		{"any aborted record", cell{acksAll, unaborted}, runs{1}, runs{1}, upToFive, worse},
+		{"a crash has no price", crash, runs{1, 0, 1, 0}, none, upToFive, worse},
+		{"a crash that the reference has too", crash, runs{1}, runs{1}, nil, ""},
+	} {
+		j := judge{prices: test.prices, runs: 4}
+		var got verdict
+		for _, f := range j.compare(nil, makeRuns(test.cell, test.ours...), makeRuns(test.cell, test.theirs...)) {
+			got += f.verdict
+		}
+		if got != test.want {
+			t.Errorf("%s: got %q, want %q", test.name, got, test.want)
+		}
+	}
+}
+
+func TestErrorIsBetterThanSilentLoss(t *testing.T) {
+	c := client{gauge.Sarama, producer}
+	refusing, losing := makeRuns(cell{c, failures}, 20), makeRuns(cell{c, missing}, 20)
+	j := judge{runs: 1}
+	if findings := j.compare(nil, refusing, losing); len(findings) != 0 {
+		t.Errorf("errors in place of losses: got %v, want no finding", findings)
+	}
+	if findings := j.compare(nil, losing, refusing); len(findings) != 1 {
+		t.Errorf("losses in place of errors: got %v, want one finding", findings)
+	}
+}

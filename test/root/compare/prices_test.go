@@ -1,0 +1,62 @@
+package compare
+
+import (
+	"flag"
+	"os"
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	"weir/test/harness/gauge"
+)
+
+var rewrite = flag.Bool("rewrite", false, "write the accepted prices into the manual")
+
+func TestManualListsPrices(t *testing.T) {
+	const path = "../../../docs/reference/known-limits.md"
+	page, err := os.ReadFile(path)
+	failOn(t, err)
+	table := regexp.MustCompile(`(?m)^\| price \|.*\n(\|.*\n)*`)
+	want := formatPrices(acceptedPrices)
+	if *rewrite {
+		page = table.ReplaceAllLiteral(page, []byte(want))
+		failOn(t, os.WriteFile(path, page, 0o644))
+	}
+	if got := string(table.Find(page)); got != want {
+		t.Errorf("run this test with -rewrite; the manual has\n%s\nbut prices.go has\n%s", got, want)
+	}
+}
+
+func TestPricesHaveBounds(t *testing.T) {
+	const s = time.Second
+	acksOne := client{gauge.Sarama, producer}
+	for _, test := range []struct {
+		event event
+		cell  cell
+		value float64
+		want  bool
+	}{
+		{event{cut, leader, 3 * s}, cell{acksOne, missing}, 1, true},
+		{event{cut, leader, 3 * s}, cell{acksOne, missing}, 1.2, false},
+		{event{cut, leader, s / 2}, cell{acksOne, missing}, 0.2, false},
+		{event{cut, follower, 3 * s}, cell{acksOne, missing}, 0.2, false},
+		{event{pause, leader, 3 * s}, cell{acksOne, missing}, 0.2, false},
+		{event{cut, leader, 3 * s}, cell{acksOne, longest}, 5, true},
+		{event{cut, leader, 3 * s}, cell{acksOne, longest}, 6, false},
+		{event{action: move}, cell{acksOne, longest}, 2, false},
+		{event{pause, leader, 3 * s}, cell{acksOne, repeats}, 6, true},
+		{event{pause, leader, 3 * s}, cell{acksOne, repeats}, 7, false},
+		{event{pause, leader, 15 * s}, cell{acksOne, repeats}, 1, false},
+		{event{pause, leader, 3 * s}, cell{client{gauge.Java, producer}, repeats}, 1, false},
+		{event{pause, leader, 3 * s}, cell{client{gauge.KafkaGo, consumer}, failures}, 3, true},
+		{event{pause, leader, 3 * s}, cell{acksOne, failures}, 1, false},
+	} {
+		d, c := day{test.event}, test.cell.client
+		r := result{values: map[cell]float64{{c, lossSpan}: test.value, test.cell: test.value}}
+		got := slices.ContainsFunc(acceptedPrices, func(p price) bool { return p.accepts(d, test.cell, r) })
+		if got != test.want {
+			t.Errorf("%s, %v of %g: accepted is %t, want %t", d, test.cell, test.value, got, test.want)
+		}
+	}
+}
