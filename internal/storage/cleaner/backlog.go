@@ -46,7 +46,8 @@ func withinLog(checkpoint int64, o storage.Offsets) bool {
 // survey holds the bounds by which the segments of one log are grouped.
 type survey struct {
 	topic   *config.Topic
-	nowMs   int64
+	nowMs   int64 // the deletion time
+	wallMs  int64 // for max.compaction.lag.ms, since compacting too early breaks no promise
 	dirty   int64 // the checkpoint, or the log start
 	settled int64 // the records below it are committed, durable and in no open transaction
 	active  int64 // the base offset of the active segment
@@ -101,7 +102,7 @@ func (s survey) overdueMs(seg closedSegment) (int64, error) {
 	if s.topic.MaxCompactionLagMs == math.MaxInt64 {
 		return 0, nil
 	}
-	deadlineMs := s.nowMs - max(s.topic.MaxCompactionLagMs, 0)
+	deadlineMs := s.wallMs - max(s.topic.MaxCompactionLagMs, 0)
 	firstMs, ok, err := seg.FirstTimestamp()
 	if err != nil || !ok || firstMs <= 0 || firstMs >= deadlineMs {
 		return 0, err

@@ -80,7 +80,8 @@ func TestBacklog(t *testing.T) {
 		if c.second.base != 0 {
 			closed[1] = c.second
 		}
-		got, err := findBacklog(survey{topic: c.topic, nowMs: 100, dirty: c.dirty, settled: c.settled, active: 40}, closed)
+		s := survey{topic: c.topic, nowMs: 100, wallMs: 100, dirty: c.dirty, settled: c.settled, active: 40}
+		got, err := findBacklog(s, closed)
 		c.want.dirty, c.want.readyBytes = c.dirty, int64(100*c.want.ready)
 		if err != nil || got != c.want || got.worthRun(c.topic) != c.due {
 			t.Errorf("%s: %+v, due %v, %v; want %+v, due %v", name, got, got.worthRun(c.topic), err, c.want, c.due)

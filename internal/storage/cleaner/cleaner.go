@@ -64,7 +64,7 @@ type Options struct {
 	// Batches bounds decompression. It may be nil.
 	Batches *batch.Pool
 	// DeletionTime returns the wall time for decisions that remove something: whether a delete horizon has passed, the
-	// compaction lags, and the retention that a run has delayed. nil means Clock.Now.
+	// minimum compaction lag, and the retention that a run has delayed. nil means Clock.Now.
 	DeletionTime func() time.Time
 	// StampTime returns the wall time from which new delete horizons count. nil means Clock.Now.
 	StampTime func() time.Time
@@ -279,6 +279,7 @@ func (c *Cleaner) look(p checkpoint.TopicPartition, log *storage.Log, now int64)
 	}
 	o, segs := run.Offsets(), run.Segments()
 	s := survey{topic: log.Config(), nowMs: now, dirty: o.LogStart, settled: min(run.Decided(), log.RecoveryPoint()), active: run.ActiveBase()}
+	s.wallMs = c.o.Clock.Now().UnixMilli()
 	usable := known && withinLog(at, o)
 	if usable {
 		s.dirty = at

@@ -3,6 +3,8 @@ package cleaner
 import (
 	"testing"
 	"time"
+
+	"weir/internal/config"
 )
 
 func TestDeleteHorizonPassesByDeletionTime(t *testing.T) {
@@ -24,6 +26,20 @@ func TestDeleteHorizonPassesByDeletionTime(t *testing.T) {
 	e.roll()
 	e.clean()
 	e.expect("4-4[4:b=3]")
+}
+
+func TestSuspendedDeletionKeepsBothCompactionLags(t *testing.T) {
+	for minLagMs, want := range map[int64]string{0: "1-1[1:a=2]", 500: "0-0[0:a=1] 1-1[1:a=2]"} {
+		e := newEnv(t, func(c *config.Topic) {
+			c.MinCleanableDirtyRatio, c.MinCompactionLagMs, c.MaxCompactionLagMs = 1, minLagMs, 1000
+		})
+		e.cleaner.o.DeletionTime = func() time.Time { return start }
+		e.puts("a=1", "a=2")
+		e.roll()
+		e.clock.Advance(time.Hour)
+		e.cleaner.Step(t.Context())
+		e.expect(want)
+	}
 }
 
 func TestSuspendedDeletionDoesNotShortenAHorizon(t *testing.T) {
