@@ -165,7 +165,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} has suspended deletion by time: its wall clock has jumped or differs from a controller's."
+          summary: "{{ $labels.instance }} holds back deletion by time: its wall clock has jumped or differs from a controller's."
           action: "Run weir doctor, and correct the clock that is wrong before the disks fill up. No restart is needed."
       - alert: WeirCertificateExpiring
         expr: weir_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400

@@ -31,6 +31,7 @@ func doubtedClocks(c *Cluster) []Finding {
 		case v.State == clockguard.Stepped:
 			f.Why = fmt.Sprintf("its wall clock has jumped and is %s its earlier time; it waits up to %s for the clock to be set back", relation(v.AheadMs), span(v.RemainingMs))
 		case v.State == clockguard.Skewed:
+			f.Title = fmt.Sprintf("broker %d deletes by the earlier of two clocks", b.ID)
 			f.Why = fmt.Sprintf("its wall clock is %s that of controller %d", relation(v.AheadMs), v.Controller)
 		case v.State == clockguard.Unconfirmed && (v.AheadMs < 0 || v.AheadMs > clockguard.MaxHold.Milliseconds()):
 			f.Severity, f.Title = Advice, fmt.Sprintf("no other node has confirmed the wall clock of broker %d", b.ID)

@@ -30,6 +30,8 @@ func TestClockFindings(t *testing.T) {
 	wantTitles(t, c)
 	c.Brokers[0].Clock.AheadMs = 25 * hour
 	wantTitles(t, c, "no other node has confirmed the wall clock of broker 1")
+	c.Brokers[0].Clock.State = clockguard.Skewed
+	wantTitles(t, c, "broker 1 deletes by the earlier of two clocks")
 	c.Brokers[0].Clock = admin.Clock{Verdict: clockguard.Verdict{State: clockguard.Stepped, AheadMs: -2 * hour}, OffsetMs: -hour}
 	wantTitles(t, c, "the clocks of brokers 1 and 2 differ by 2h0m0s", "broker 1 has suspended deletion by time")
 }

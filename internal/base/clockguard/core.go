@@ -5,7 +5,7 @@
 //
 //	state        begins when the wall clock                  ends                                  deletion time
 //	Stepped      moves against the monotonic clock           when it returns, or after the hold    stands still
-//	Skewed       disagrees with the last other controller    when they agree, or after MaxHold     stands still
+//	Skewed       disagrees with the last other controller    when they agree, or after MaxHold     the earlier clock
 //	             whose fresh batches this node has seen      without a fresh batch
 //	Unconfirmed  disagrees at start with the newest batch    with a controller's fresh batches,    runs on from that batch
 //	             (a long stop looks like a wrong clock)      or after the hold
@@ -37,7 +37,7 @@ const (
 	Stepped     State = "stepped"
 )
 
-// Suspended reports whether the deletion time stands still.
+// Suspended reports whether the wall clock has jumped or differs, so that it does not decide deletions alone.
 func (s State) Suspended() bool { return s == Skewed || s == Stepped }
 
 const (
@@ -106,7 +106,7 @@ type Core struct {
 	vouchedMs int64 // until then another node's batch speaks for the wall clock
 
 	skewed   bool
-	frozenMs int64 // the deletion time while skewed
+	earliest int64 // the lowest offset of either clock since the skew began
 	resignMs int64
 	doubting bool // resignMs is set
 }
@@ -197,11 +197,12 @@ func (c *Core) Judge(m Moment) Verdict {
 	}
 	wasSkewed := c.skewed
 	if c.skewed = c.peer != nil && !m.agrees(c.peer.offset, m.offset()); c.skewed {
-		earlier := min(m.WallMs, m.MonoMs+c.peer.offset)
-		if !wasSkewed || earlier < c.frozenMs {
-			c.frozenMs = earlier
+		// A skew can last for months, so deletion goes on. That is safe if either clock was ever right.
+		earlier := min(m.offset(), c.peer.offset)
+		if !wasSkewed || earlier < c.earliest {
+			c.earliest = earlier
 		}
-		doubt(Skewed, c.peer.offset, c.frozenMs)
+		doubt(Skewed, c.peer.offset, m.MonoMs+c.earliest)
 		v.Controller = c.peer.node
 	}
 	for _, s := range slices.Backward(c.steps) { // so that AheadMs counts from before the first step

@@ -124,7 +124,7 @@ func (g *Guard) log(v Verdict) {
 		g.o.Logger.Warn("the wall clock has jumped; deletion by time is suspended until the clock is set back or the hold ends",
 			"by", ahead, "hold", remaining, "setting", MaxSkewKey)
 	case Skewed:
-		g.o.Logger.Warn("the wall clock differs from a controller's; deletion by time is suspended until they agree",
+		g.o.Logger.Warn("the wall clock differs from a controller's; deletion by time follows the earlier of the two",
 			"ahead", ahead, "controller", v.Controller, "setting", MaxSkewKey)
 	case Unconfirmed:
 		if v.AheadMs == 0 {

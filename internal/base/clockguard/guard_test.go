@@ -92,16 +92,32 @@ func TestJumpSuspendsUntilTheClockReturns(t *testing.T) {
 	}
 }
 
-func TestWrongClockStaysSuspendedBeyondTheHold(t *testing.T) {
+func TestWrongClockIsIgnoredBeyondTheHold(t *testing.T) {
 	r := start(t, 0, 0)
 	r.run(time.Minute, other, 0)
 	r.wall.StepWall(month)
 	before := r.now()
 	r.want(Stepped, before)
 	r.run(2*day, other, 0)
-	r.want(Skewed, before)
+	r.want(Skewed, r.now())
 	r.wall.StepWall(-month)
 	r.want(Trusted, r.now())
+}
+
+func TestLastingSkewDeletesByTheEarlierClock(t *testing.T) {
+	const drift = DefaultMaxSkew + time.Minute
+	for _, c := range []struct{ own, controller time.Duration }{{drift, 0}, {-drift, 0}, {0, drift}, {0, -drift}} {
+		r := start(t, c.own, 0)
+		r.run(8*day, other, c.controller)
+		r.want(Skewed, r.now().Add(min(c.own, c.controller)))
+	}
+}
+
+func TestSecondWrongClockDoesNotAdvanceDeletion(t *testing.T) {
+	r := start(t, month, 0)
+	r.run(time.Minute, other, 0)
+	r.run(2*day, other, 2*month)
+	r.want(Skewed, r.now())
 }
 
 func TestStartWithAWrongClock(t *testing.T) {
@@ -112,9 +128,8 @@ func TestStartWithAWrongClock(t *testing.T) {
 		t.Fatalf("%+v", v)
 	}
 	r.wantLog(`level=WARN msg="the wall clock differs`, 1)
-	frozen := r.DeletionTime()
 	r.run(30*time.Minute, self, month) // being elected proves nothing
-	r.want(Skewed, frozen)
+	r.want(Skewed, r.now())
 	if r.resigns != 1 {
 		t.Fatalf("resigned %d times", r.resigns)
 	}
@@ -177,7 +192,7 @@ func TestSuspensionEndsInAnIdleCluster(t *testing.T) {
 	before := r.now()
 	r.want(Stepped, before)
 	r.run(2*time.Hour, NoAuthor, 0)
-	r.want(Skewed, before)
+	r.want(Skewed, r.now())
 	r.run(day, NoAuthor, 0)
 	r.want(Trusted, r.now().Add(time.Hour))
 }

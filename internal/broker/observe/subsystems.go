@@ -26,7 +26,8 @@ func (node *Node) observeQuorum(r *metrics.Registry) {
 }
 
 func (node *Node) observeClock(r *metrics.Registry) {
-	r.Gauge("weir_clock_deletion_suspended", "1 while deletion by time is suspended because the wall clock has jumped or differs from a controller's, else 0.",
+	r.Gauge("weir_clock_deletion_suspended",
+		"1 while deletion by time is held back because the clock has jumped or differs from a controller's, else 0.",
 		func() float64 {
 			if node.ClockGuard.Verdict().State.Suspended() {
 				return 1
