@@ -273,12 +273,13 @@ func (l *ListOffsets) lookup(
 // describeCopyEnd adds to a log's end what unclean recovery needs to rank the replica.
 func describeCopyEnd(r *partition.Replica, end storage.TimestampOffset) storage.TimestampOffset {
 	current := r.Status().LeaderEpoch
+	if r.Log().Audit(current).Findings.Has(audit.MissingPrefix) {
+		end.Timestamp = meaning.MissingPrefix
+		return end // with its mark, it would beat an intact log that has the same end
+	}
 	// A mark from a later epoch belongs to a metadata history that was lost.
 	if mark, applies := r.Log().CommitMark(); applies && mark.LeaderEpoch < current {
 		end.LeaderEpoch = max(end.LeaderEpoch, mark.LeaderEpoch)
-	}
-	if r.Log().Audit(current).Findings.Has(audit.MissingPrefix) {
-		end.Timestamp = meaning.MissingPrefix
 	}
 	return end
 }

@@ -36,7 +36,7 @@ func (b *workBatch) enforce(img *image.Image, p *placement) error {
 	}
 	if s.reasons.Has(fitness.LacksPrefix) {
 		b.m.ledger.retryLater(p.key()) // the verdict also depends on fetches, free space and other brokers
-		if err := b.comparePrefix(p, s.replica); err != nil {
+		if err := b.reconcilePrefix(p, s.replica); err != nil {
 			return err
 		}
 		s = b.m.ledger.get(p.key())
@@ -52,15 +52,20 @@ func (b *workBatch) enforce(img *image.Image, p *placement) error {
 	return nil
 }
 
-// comparePrefix notes whether a follower can get its oldest records back. It gives them up if its leader has done so.
+// reconcilePrefix notes whether a follower can get its oldest records back, and gives them up if its leader has.
 // r is nil while the replica is closed.
-func (b *workBatch) comparePrefix(p *placement, r *partition.Replica) error {
+func (b *workBatch) reconcilePrefix(p *placement, r *partition.Replica) error {
 	log, dir := b.o.Dirs.Log(p.name())
 	if log == nil {
 		return nil // its directory has just failed
 	}
 	hasRoom := checkFree(b.o.FS, dir.Path, uint64(log.Size())) == nil
-	b.m.ledger.update(p.key(), func(s *state) { s.hasRoom = hasRoom })
+	b.m.ledger.update(p.key(), func(s *state) {
+		s.hasRoom = hasRoom
+		if s.prefixHolder != nil && *s.prefixHolder != p.part.Leader {
+			s.prefixHolder = nil // it may return without its prefix
+		}
+	})
 	if r == nil || r.Status().Leader != p.part.Leader {
 		return nil
 	}

@@ -61,7 +61,7 @@ func (l *Log) Audit(leaderEpoch int32) Report {
 	return r
 }
 
-// AcceptLoss makes what the log holds now the measure of later audits. It is for the only usable copy of a partition.
+// AcceptLoss makes what the log holds now the measure of later audits. Use it only if no repair is possible.
 func (l *Log) AcceptLoss() error {
 	l.mu.Lock()
 	missing := l.auditor.missingSegments()

@@ -14,8 +14,8 @@ const repairStagger = time.Second
 
 // prefixRepair is what a verdict remembers about such a replica.
 type prefixRepair struct {
-	dueAt       time.Duration // zero while no repair is possible
-	triedToQuit bool          // it has asked to leave the ELR, which an Apache Kafka controller ignores
+	dueAt           time.Duration // zero while no repair is possible
+	triedToLeaveELR bool          // an Apache Kafka controller ignores that
 }
 
 func (s *situation) planPrefixRepair() prefixRepair {
@@ -28,7 +28,7 @@ func (s *situation) planPrefixRepair() prefixRepair {
 		turn := slices.Index(s.Partition.Replicas, s.Self) + 1
 		plan.dueAt = s.Uptime + time.Duration(turn)*repairStagger
 	}
-	plan.triedToQuit = plan.triedToQuit || s.isLostInELR()
+	plan.triedToLeaveELR = plan.triedToLeaveELR || s.isLostInELR()
 	return plan
 }
 
@@ -37,13 +37,13 @@ func (s *situation) canRepairPrefix() bool {
 	if !s.follows() || !s.HasRoom || s.Reasons.Has(HandedOver) {
 		return false
 	}
-	keptInELR := s.previous.prefix.triedToQuit && !s.listedLost() && !s.bystander()
+	keptInELR := s.previous.prefix.triedToLeaveELR && !s.listedLost() && !s.bystander()
 	othersInSync := s.others.InSync == len(s.Partition.Replicas)-1
-	spared := s.others.Suffice() || (othersInSync && !keptInELR)
+	mayLeave := s.others.Suffice() || (othersInSync && !keptInELR)
 	if !s.CanReport { // it could not withdraw after its first fetch
-		return spared && s.dispensable()
+		return mayLeave && s.dispensable()
 	}
-	return spared && s.LeaderHasPrefix
+	return mayLeave && s.LeaderHasPrefix
 }
 
 func (s *situation) isPrefixRepairDue() bool {

@@ -54,6 +54,7 @@ var rules = []rule{
 	{Unavailable, (*situation).listedLost, Serve, unchanged},
 	{Unavailable, nil, Serve, home}, // from an offline directory the controller moves the leadership itself
 
+	// A repair leaves the ISR, leaves the ELR, reports LOST (the last row), and then sets the log aside.
 	{LacksPrefix, both((*situation).isPrefixRepairDue, (*situation).isInISR), Withdraw, lost},
 	{LacksPrefix, both((*situation).isPrefixRepairDue, (*situation).mustReturnFirst), Close, home},
 	{LacksPrefix, both((*situation).isPrefixRepairDue, (*situation).dispensable), SetAside, lost},

@@ -1,0 +1,42 @@
+package api
+
+import (
+	"errors"
+	"testing"
+
+	"weir/internal/base/meaning"
+	"weir/internal/replication/partition"
+	"weir/internal/replication/partition/partitiontest"
+	"weir/internal/storage"
+	"weir/internal/storage/storagetest"
+)
+
+func TestCommitMarkDoesNotOutrankAnIntactLog(t *testing.T) {
+	for lacksPrefix, want := range map[bool]storage.TimestampOffset{
+		false: {Offset: 2, LeaderEpoch: 5},
+		true:  {Offset: 2, LeaderEpoch: 4, Timestamp: meaning.MissingPrefix},
+	} {
+		r := newRig(t, 1, 1)
+		log := r.replica(0).Log()
+		r.append(0)
+		err := log.Roll()
+		r.append(0)
+		err = errors.Join(err, log.Close())
+		if lacksPrefix {
+			err = errors.Join(err, r.fs.Remove(log.Dir()+"/00000000000000000000.log"))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		o := storagetest.Options("t", 0)
+		o.FS = r.fs
+		o.Evidence.Inventory = new(log.Inventory())
+		replica := partitiontest.New(t, storagetest.Open(t, o), partition.Options{Clock: r.clock})
+		replica.Log().Start(o.Config, nil)
+		replica.Log().MarkCommit(5, 2)
+		replica.Follow(partition.None, 6, 6)
+		if got := describeCopyEnd(replica, storage.TimestampOffset{Offset: 2, LeaderEpoch: 4}); got != want {
+			t.Errorf("lacks its prefix: %t: got %+v, want %+v", lacksPrefix, got, want)
+		}
+	}
+}
