@@ -150,12 +150,13 @@ func (d *produced) appendAll(ctx context.Context, whole error) {
 			if d.c.Conn.Severed() {
 				err = kerr.RequestTimedOut
 			}
+			sent := identifyBatch(t, q)
 			if err == nil {
-				d.appendOne(ctx, topic, t, q, row)
+				d.appendOne(ctx, topic, sent, q, row)
 			} else {
 				d.fail(row, err)
 			}
-			d.p.noteOutcome(t, q, row.ErrorCode)
+			d.p.noteOutcome(sent, row.ErrorCode)
 		}
 		if len(rt.Partitions) > 0 {
 			d.res.Topics = append(d.res.Topics, rt)
@@ -257,7 +258,7 @@ func (d *produced) lookup(t *kmsg.ProduceRequestTopic) (*image.Topic, error) {
 
 func (d *produced) appendOne(
 	ctx context.Context, t *image.Topic,
-	named *kmsg.ProduceRequestTopic, q *kmsg.ProduceRequestTopicPartition, rp *kmsg.ProduceResponseTopicPartition,
+	sent sequencedBatch, q *kmsg.ProduceRequestTopicPartition, rp *kmsg.ProduceResponseTopicPartition,
 ) {
 	if internal(t.Name) && hasPartition(t, q.Partition) && d.c.ClientID() != toolsClient {
 		d.fail(rp, kerr.InvalidTopicException)
@@ -297,7 +298,7 @@ func (d *produced) appendOne(
 		}
 		guard = v.guard
 	}
-	if err := d.p.checkOrder(replica, named, q); err != nil {
+	if err := d.p.checkOrder(replica, sent); err != nil {
 		replica.Stats().FailedProduce.Add(1)
 		d.fail(rp, err)
 		return
@@ -307,11 +308,15 @@ func (d *produced) appendOne(
 		Client: d.c.Conn.Address(),
 	}
 	a, err := replica.AppendAsLeader(r)
-	if d.awaitTakeover(ctx, replica, err) || d.early(ctx, t, err) {
+	mayLeadNow := d.awaitTakeover(ctx, replica, err)
+	if !mayLeadNow {
+		mayLeadNow = d.early(ctx, t, err)
+	}
+	if mayLeadNow {
 		a, err = replica.AppendAsLeader(r)
 	}
 	if err != nil && d.img.HasLosses() {
-		a, err = d.resumeAfterLoss(replica, r, d.p.isRetry(named, q), err)
+		a, err = d.resumeAfterLoss(replica, r, d.p.isRetry(sent), err)
 	}
 	if err != nil {
 		replica.Stats().FailedProduce.Add(1)

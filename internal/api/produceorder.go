@@ -42,30 +42,28 @@ type producerKey struct {
 // sequencedBatch identifies a batch of an idempotent producer.
 type sequencedBatch struct {
 	producerKey
-	epoch    int16
-	sequence int32
+	isIdempotent bool
+	epoch        int16
+	sequence     int32
 }
 
-// identifyBatch returns false unless the records are a batch with a producer id.
-func identifyBatch(t *kmsg.ProduceRequestTopic, q *kmsg.ProduceRequestTopicPartition) (sequencedBatch, bool) {
+// identifyBatch returns the zero value unless the records are a batch with a producer id.
+func identifyBatch(t *kmsg.ProduceRequestTopic, q *kmsg.ProduceRequestTopicPartition) sequencedBatch {
 	entry, _, err := batch.NextEntry(q.Records)
 	if err != nil {
-		return sequencedBatch{}, false // validation reports it
+		return sequencedBatch{} // validation reports it
 	}
 	b, ok := entry.Batch()
 	if !ok || !b.HasProducerID() {
-		return sequencedBatch{}, false
+		return sequencedBatch{}
 	}
 	key := producerKey{topic: t.Topic, topicID: t.TopicID, partition: q.Partition, producerID: b.ProducerID()}
-	return sequencedBatch{producerKey: key, epoch: b.ProducerEpoch(), sequence: b.BaseSequence()}, true
+	return sequencedBatch{producerKey: key, isIdempotent: true, epoch: b.ProducerEpoch(), sequence: b.BaseSequence()}
 }
 
 // checkOrder refuses a batch that would overtake a refused one without the log noticing.
-func (p *Produce) checkOrder(
-	r *partition.Replica, t *kmsg.ProduceRequestTopic, q *kmsg.ProduceRequestTopicPartition,
-) error {
-	b, ok := identifyBatch(t, q)
-	if !ok {
+func (p *Produce) checkOrder(r *partition.Replica, b sequencedBatch) error {
+	if !b.isIdempotent {
 		return nil
 	}
 	first, refused := p.refusals.find(b.producerKey, p.Clock)
@@ -82,9 +80,8 @@ func (p *Produce) checkOrder(
 }
 
 // isRetry reports whether a batch is the earliest that was refused to its producer.
-func (p *Produce) isRetry(t *kmsg.ProduceRequestTopic, q *kmsg.ProduceRequestTopicPartition) bool {
-	b, ok := identifyBatch(t, q)
-	if !ok {
+func (p *Produce) isRetry(b sequencedBatch) bool {
+	if !b.isIdempotent {
 		return false
 	}
 	first, refused := p.refusals.find(b.producerKey, p.Clock)
@@ -92,16 +89,15 @@ func (p *Produce) isRetry(t *kmsg.ProduceRequestTopic, q *kmsg.ProduceRequestTop
 }
 
 // noteOutcome records what became of a batch. It must be called for every refusal.
-func (p *Produce) noteOutcome(t *kmsg.ProduceRequestTopic, q *kmsg.ProduceRequestTopicPartition, errorCode int16) {
-	b, ok := identifyBatch(t, q)
-	if !ok {
+func (p *Produce) noteOutcome(b sequencedBatch, errorCode int16) {
+	if !b.isIdempotent {
 		return
 	}
 	if errorCode == 0 {
 		p.refusals.forget(b, p.Clock)
 		return
 	}
-	mayExist := t.Topic == "" || validTopicName(t.Topic)
+	mayExist := b.topic == "" || validTopicName(b.topic)
 	if mayExist && kerr.TypedErrorForCode(errorCode).Retriable {
 		p.refusals.add(b, p.Clock.Now())
 	}

@@ -37,7 +37,7 @@ func (p *Produce) guard(ctx context.Context, c *Call, req *kmsg.ProduceRequest, 
 	}
 	for _, t := range refused { // an unknown topic id is retriable
 		for i := range t.row.Partitions {
-			p.noteOutcome(&t.row, &t.row.Partitions[i], code(t.err))
+			p.noteOutcome(identifyBatch(&t.row, &t.row.Partitions[i]), code(t.err))
 		}
 	}
 	rows := refusedProduce(refused) // built first: a response that waits for the commit must not hold the records

@@ -185,8 +185,8 @@ func (s Step) commitsTo(group string, t *image.Topic) bool {
 	if !s.Image.Mirrors().Topic(t.ID).Writable() {
 		return false
 	}
-	for tp, o := range s.State.listCommits(group) {
-		if tp.Topic == t.Name && !o.orphaned(s.Image) {
+	for _, o := range s.State.listCommits(group, t.Name) {
+		if !o.orphaned(s.Image) {
 			return true
 		}
 	}
@@ -196,7 +196,7 @@ func (s Step) commitsTo(group string, t *image.Topic) bool {
 // isCommitting reports whether a group has committed in any topic that it reads. Many clients commit nothing in a topic
 // until it has a record for them.
 func (c *Core) isCommitting(s Step, group string) bool {
-	for tp, o := range s.State.listCommits(group) {
+	for tp, o := range s.State.listCommits(group, "") {
 		t, exists := s.Image.Topic(tp.Topic)
 		if !exists || o.orphaned(s.Image) || !c.isReading(s, group, t.ID) {
 			continue
@@ -208,12 +208,13 @@ func (c *Core) isCommitting(s Step, group string) bool {
 	return false
 }
 
-// listCommits yields a group's offsets, and then those of its open transactions.
-func (s *State) listCommits(group string) iter.Seq2[checkpoint.TopicPartition, *Offset] {
+// listCommits yields a group's offsets in a topic (empty: in all), and then those of its open transactions.
+func (s *State) listCommits(group, topic string) iter.Seq2[checkpoint.TopicPartition, *Offset] {
 	return func(yield func(checkpoint.TopicPartition, *Offset) bool) {
-		first := OffsetKey{Group: group}
+		first := OffsetKey{group, checkpoint.TopicPartition{Topic: topic}}
+		isBeyond := func(k OffsetKey) bool { return k.Group != group || (topic != "" && k.Topic != topic) }
 		for k, o := range sorted.From(s.offsets, first) {
-			if k.Group != group {
+			if isBeyond(k) {
 				break
 			}
 			if !yield(k.TopicPartition, o) {
@@ -221,7 +222,10 @@ func (s *State) listCommits(group string) iter.Seq2[checkpoint.TopicPartition, *
 			}
 		}
 		for k, o := range sorted.From(s.open, pendingKey{first, math.MinInt64}) {
-			if k.Group != group || !yield(k.TopicPartition, o) {
+			if isBeyond(k.OffsetKey) {
+				break
+			}
+			if !yield(k.TopicPartition, o) {
 				return
 			}
 		}

@@ -78,8 +78,8 @@ func (r *Replica) AppendAsLeader(q AppendRequest) (Appended, error) {
 // StartVerification begins the verification of a transactional batch; see
 // storage.Producers.StartVerification. *NotLeaderError where it cannot be appended.
 func (r *Replica) StartVerification(id int64, sequence int32, epoch int16, epochBump bool) (producer.Guard, error) {
-	if s := r.status.Load(); !s.Leading {
-		return producer.NoGuard, r.notLeader(s)
+	if err := r.CheckLeading(); err != nil {
+		return producer.NoGuard, err
 	}
 	if err := r.admit(Write{ProducerID: id, Transactional: true}); err != nil {
 		return producer.NoGuard, err
