@@ -42,9 +42,9 @@ var acceptedPrices = []price{
 	},
 	{
 		name: "A failover where Kafka waits",
-		harm: "After an outage of a few seconds, consumers and producers without idempotence can repeat records, " +
-			"and kafka-go reports a failed commit.",
-		bound:   "6 repeats for each client, at about 10 records a second, and 3 errors",
+		harm: "After an outage of a few seconds, consumers and producers without idempotence can repeat records. " +
+			"kafka-go reports a failed commit, and Sarama's consumer resumes later.",
+		bound:   "6 repeats for each client at about 10 records a second, 3 errors, and 5 s after the outage",
 		benefit: "A failover takes about one second instead of nine.",
 		accepts: func(d day, c cell, r result) bool {
 			length := d.findFailover(cut, pause, freeze)
@@ -53,6 +53,9 @@ var acceptedPrices = []price{
 			}
 			if c.measure == repeats {
 				return c.client.mayRepeat() && r.values[c] <= 6
+			}
+			if c == (cell{client{gauge.Sarama, consumer}, longest}) {
+				return r.values[c] <= length.Seconds()+5
 			}
 			return c == cell{client{gauge.KafkaGo, consumer}, failures} && r.values[c] <= 3
 		},

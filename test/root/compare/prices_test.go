@@ -51,6 +51,8 @@ func TestPricesHaveBounds(t *testing.T) {
 		{event{pause, leader, 3 * s}, cell{client{gauge.Java, producer}, repeats}, 1, false},
 		{event{pause, leader, 3 * s}, cell{client{gauge.KafkaGo, consumer}, failures}, 3, true},
 		{event{pause, leader, 3 * s}, cell{acksOne, failures}, 1, false},
+		{event{freeze, leader, 3 * s}, cell{client{gauge.Sarama, consumer}, longest}, 8, true},
+		{event{freeze, leader, 3 * s}, cell{client{gauge.Sarama, consumer}, longest}, 9, false},
 	} {
 		d, c := day{test.event}, test.cell.client
 		r := result{values: map[cell]float64{{c, lossSpan}: test.value, test.cell: test.value}}
