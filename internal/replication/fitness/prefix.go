@@ -3,6 +3,8 @@ package fitness
 import (
 	"slices"
 	"time"
+
+	"weir/internal/metadata/image"
 )
 
 // A replica that lacks only its oldest segments has all of the newest records, so it may follow and be elected.
@@ -12,14 +14,24 @@ import (
 // repairStagger separates the repairs of two followers, which would otherwise leave the ISR together.
 const repairStagger = time.Second
 
+// standbyWait is how long the members of the ELR get to start. Without it, the node that is first after a restart of
+// the whole cluster would make them delete their intact copies.
+const standbyWait = 30 * time.Second
+
 // prefixRepair is what a verdict remembers about such a replica.
 type prefixRepair struct {
 	dueAt           time.Duration // zero while no repair is possible
-	triedToLeaveELR bool          // an Apache Kafka controller ignores that
+	waitEnd         time.Duration // of standbyWait; zero until the partition has had a leader
+	triedToLeaveELR bool
+	keptInELR       bool // the controller has ignored that, as Apache Kafka's does
 }
 
 func (s *situation) planPrefixRepair() prefixRepair {
 	plan := s.previous.prefix
+	if plan.waitEnd == 0 && s.Partition.Leader != image.NoLeader {
+		plan.waitEnd = s.Uptime + standbyWait
+	}
+	plan.keptInELR = s.isKeptInELR()
 	if !s.canRepairPrefix() {
 		plan.dueAt = 0
 		return plan
@@ -37,13 +49,24 @@ func (s *situation) canRepairPrefix() bool {
 	if !s.follows() || !s.HasRoom || s.Reasons.Has(HandedOver) {
 		return false
 	}
-	keptInELR := s.previous.prefix.triedToLeaveELR && !s.listedLost() && !s.bystander()
+	keptInELR := s.isKeptInELR() && !s.listedLost() && !s.bystander()
 	othersInSync := s.others.InSync == len(s.Partition.Replicas)-1
 	mayLeave := s.others.Suffice() || (othersInSync && !keptInELR)
 	if !s.CanReport { // it could not withdraw after its first fetch
 		return mayLeave && s.dispensable()
 	}
 	return mayLeave && s.LeaderHasPrefix
+}
+
+func (s *situation) isKeptInELR() bool {
+	plan := s.previous.prefix
+	return plan.keptInELR || (plan.triedToLeaveELR && !s.listedLost() && slices.Contains(s.Partition.ELR, s.Self))
+}
+
+// mayFollowWhileLeaving is false for a second attempt. The leader has then taken the replica back into the ISR
+// because of a late fetch, and would do so again.
+func (s *situation) mayFollowWhileLeaving() bool {
+	return s.isInISR() && !s.previous.prefix.triedToLeaveELR
 }
 
 func (s *situation) isPrefixRepairDue() bool {
@@ -64,6 +87,12 @@ func (s *situation) awaitsSuccessor() bool {
 
 func (s *situation) canGiveWay() bool {
 	return s.CanReport && s.Partition.Leader == s.Self && (s.others.InSync > 0 || s.Standby)
+}
+
+// awaitsStandby reports whether a leader may still get a replica to give way to.
+func (s *situation) awaitsStandby() bool {
+	end := s.previous.prefix.waitEnd
+	return s.blocksElection() && s.hasSuccessor() && (end == 0 || s.Uptime < end)
 }
 
 func (s *situation) isInISR() bool { return slices.Contains(s.Partition.ISR, s.Self) }

@@ -25,7 +25,8 @@ func TestMissingPrefix(t *testing.T) {
 		dir      uuid.UUID
 	}{
 		"no leader":                  {none, nil, ids(1, 2), here, plain, Serve, here},
-		"elected, the ELR is down":   {1, ids(1), ids(2), here, plain, AcceptLoss, same},
+		"elected, the ELR is down":   {1, ids(1), ids(2), here, plain, Close, same},
+		"elected, the ELR is empty":  {1, ids(1), nil, here, plain, AcceptLoss, same},
 		"elected, the ELR runs":      {1, ids(1), ids(2), here, standby, Close, gone},
 		"elected in a full ISR":      {1, all, nil, here, plain, Close, gone},
 		"the successor is undecided": {2, ids(2), ids(1), gone, plain, Withdraw, gone},
@@ -43,6 +44,26 @@ func TestMissingPrefix(t *testing.T) {
 			t.Errorf("%s: action %d in %s, want %d in %s", name, v.Action, v.Directory, c.action, c.dir)
 		}
 	}
+}
+
+func TestLeaderWithoutPrefixWaitsForTheELROnlyAfterAStart(t *testing.T) {
+	decide := func(previous Verdict, uptime time.Duration, leader int32, isr, elr []int32, want Action) Verdict {
+		t.Helper()
+		f := facts(LacksPrefix, leader, isr, elr, here)
+		f.Uptime = uptime
+		v := Decide(f, previous)
+		if v.Action != want {
+			t.Fatalf("after %s: action %d, want %d", uptime, v.Action, want)
+		}
+		return v
+	}
+	v := decide(Verdict{}, 0, image.NoLeader, nil, ids(1, 2), Serve)
+	v = decide(v, time.Hour, 1, ids(1), ids(2), Close)
+	v = decide(v, time.Hour+standbyWait-1, 1, ids(1), ids(2), Close)
+	decide(v, time.Hour+standbyWait, 1, ids(1), ids(2), AcceptLoss)
+
+	following := decide(Verdict{}, 0, 2, ids(1, 2), nil, Serve)
+	decide(following, time.Hour, 1, ids(1), ids(2), AcceptLoss)
 }
 
 func TestPrefixRepairLeavesTheELRFirst(t *testing.T) {
@@ -64,6 +85,10 @@ func TestPrefixRepairLeavesTheELRFirst(t *testing.T) {
 	returning := step(v, others, ids(1), gone, Close, here)
 	v = step(returning, others, nil, here, Close, gone)
 	step(v, others, nil, gone, SetAside, gone)
+
+	// The leader has taken it back into the ISR at once, so it tries again without fetching.
+	v = step(returning, all, nil, here, Close, gone)
+	step(v, others, ids(1), gone, Close, here)
 
 	// An Apache Kafka controller keeps the replica in the ELR, so it stops trying.
 	v = step(returning, others, ids(1), here, Serve, here)

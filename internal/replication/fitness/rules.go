@@ -48,6 +48,7 @@ var rules = []rule{
 	// A Partial log goes on: no replica is known to be better, so it takes part in the election.
 
 	{LacksPrefix, (*situation).canGiveWay, Close, lost},
+	{LacksPrefix, (*situation).awaitsStandby, Close, unchanged},
 	{LacksPrefix, (*situation).lastResort, AcceptLoss, unchanged},
 
 	{Refilling, nil, Refill, lost},
@@ -55,7 +56,7 @@ var rules = []rule{
 	{Unavailable, nil, Serve, home}, // from an offline directory the controller moves the leadership itself
 
 	// A repair leaves the ISR, leaves the ELR, reports LOST (the last row), and then sets the log aside.
-	{LacksPrefix, both((*situation).isPrefixRepairDue, (*situation).isInISR), Withdraw, lost},
+	{LacksPrefix, both((*situation).isPrefixRepairDue, (*situation).mayFollowWhileLeaving), Withdraw, lost},
 	{LacksPrefix, both((*situation).isPrefixRepairDue, (*situation).mustReturnFirst), Close, home},
 	{LacksPrefix, both((*situation).isPrefixRepairDue, (*situation).dispensable), SetAside, lost},
 	{LacksPrefix, (*situation).isPrefixRepairDue, Close, lost},

@@ -4,7 +4,6 @@ import (
 	"context"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 	"time"
 
@@ -41,7 +40,7 @@ func checkRemovedOldestSegment(t *testing.T, end func(*testnode.Node, testing.TB
 			noError(t, remove(firstSegment(n, topic, 0)))
 		}
 	}
-	for _, n := range slices.Backward(brokers) { // no replica waits for the intact one
+	for _, n := range brokers { // the intact replica comes last
 		n.Start(t)
 	}
 
