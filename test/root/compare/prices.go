@@ -31,9 +31,10 @@ var acceptedPrices = []price{
 		},
 	},
 	{
-		name:    "Slower `acks=1` writes",
-		harm:    "Writes wait at a leader that is cut off from the other nodes, where Kafka goes on acknowledging.",
-		bound:   "the length of the cut, and 2 s more",
+		name: "Slower `acks=1` writes",
+		harm: "Writes wait at a leader that hears neither the active controller nor one of its in-sync followers, " +
+			"as in a cut. Kafka goes on acknowledging.",
+		bound:   "the length of the outage, and 2 s more",
 		benefit: "The rest of the cut loses nothing, however long it lasts.",
 		accepts: func(d day, c cell, r result) bool {
 			length := d.findFailover(cut).Seconds()
@@ -58,6 +59,17 @@ var acceptedPrices = []price{
 				return r.values[c] <= length.Seconds()+5
 			}
 			return c == cell{client{gauge.KafkaGo, consumer}, failures} && r.values[c] <= 3
+		},
+	},
+	{
+		name:    "One wait for an absent controller",
+		harm:    "Without a quorum, a client's first request for a new topic delays its other requests to that broker.",
+		bound:   "2 s at each broker, once in an outage",
+		benefit: "The first write to a new topic succeeds, also during an election and without retries.",
+		accepts: func(d day, c cell, r result) bool {
+			asksInOutage := len(d) > 1 && d[0].action == noQuorum && d[1].action == grow
+			const measuredLimit = 2.5 // a pause includes the time between two records
+			return asksInOutage && c.measure == longest && r.values[c] <= measuredLimit
 		},
 	},
 }
