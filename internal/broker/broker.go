@@ -163,7 +163,7 @@ func newBroker(o Options) *Broker {
 	b := &Broker{
 		o: o, clock: o.Clock, notices: notice.NewJournal(o.Clock.Now), buffers: new(batch.Pool), lastEpoch: -1,
 	}
-	b.tuning = adjust(b, Tuning{ClockCheck: time.Second, ReserveBytes: 1 << 20})
+	b.tuning = adjust(b, Tuning{ClockCheck: time.Second, ReserveBytes: 1 << 20, RedirectProducers: 2 * time.Second})
 	b.fileConfig = config.NewEffective(o.Static, nil, nil)
 	b.prepareTasks()
 	b.logger = b.log(loggers.Broker)

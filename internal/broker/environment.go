@@ -27,6 +27,8 @@ type Tuning struct {
 	ClockCheck    time.Duration // between two checks of the wall clock
 	RecoveryDelay time.Duration // before logs are recovered in the background
 	ReserveBytes  int64         // of disk space for the metadata log, on a node without logs
+
+	RedirectProducers time.Duration // how long a busy transaction coordinator stays after its handover
 }
 
 func (e Environment) withDefaults() Environment {

@@ -31,7 +31,14 @@ func (b *Broker) leave(ctx context.Context, how ending) error {
 	} else {
 		b.replicas.AwaitSuccessors(ctx)
 	}
-	b.linger(ctx, redirectFor)
+	switch {
+	case b.o.Static.IsPod():
+		b.linger(ctx, redirectFor)
+	case err == nil && b.txns.HasActiveProducers():
+		// Apache Kafka takes up to a heartbeat interval to stop, in which producers learn their new coordinator.
+		// kafka-python hangs if the old one refuses its connection instead.
+		b.linger(ctx, b.tuning.RedirectProducers)
+	}
 	return nil
 }
 
@@ -76,13 +83,11 @@ const (
 	refuseFor = time.Second
 )
 
-// linger delays the stop of a pod whose clients can go to another broker.
+// linger delays the stop of a broker whose clients can go to another broker.
 func (b *Broker) linger(ctx context.Context, d time.Duration) {
-	if !b.o.Static.IsPod() {
-		return
-	}
 	for other := range b.image().Brokers() {
 		if other.ID != b.o.Node.NodeID && other.Active() {
+			b.logger.Info("waiting for clients to move to other brokers", "for", d)
 			clock.Sleep(ctx, b.clock, d)
 			return
 		}
@@ -128,7 +133,7 @@ func (b *Broker) closeListeners(ctx context.Context, how ending) error {
 func (b *Broker) disconnect(ctx context.Context, how ending) error {
 	err := b.closeListeners(ctx, how)
 	b.telemetry.close(ctx)
-	if how == shutDown {
+	if how == shutDown && b.o.Static.IsPod() {
 		b.linger(ctx, refuseFor)
 	}
 	return err

@@ -37,6 +37,7 @@ func (n *node) scaleDown(options any) {
 	switch o := options.(type) {
 	case *broker.Tuning:
 		o.ClockCheck, o.ReserveBytes = upkeepMs*ms, 64<<10
+		o.RedirectProducers = heartbeatMs * ms
 		if s.Storage {
 			o.RecoveryDelay = w.between(0, 150)
 		}

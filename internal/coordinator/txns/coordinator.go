@@ -74,6 +74,7 @@ type Coordinator struct {
 	asks    *coordinator.Outbox[*question]
 	hanging *resolver
 	applied atomic.Pointer[image.Image]
+	lastEnd atomic.Pointer[time.Time] // of an EndTxn request; nil before the first
 }
 
 // member is the core of one partition.

@@ -179,6 +179,7 @@ func (c *Coordinator) End(ctx context.Context, id string, was txn.Identity, comm
 	if id == "" {
 		return txn.NoIdentity(), kerr.InvalidRequest
 	}
+	c.lastEnd.Store(new(c.o.Clock.Now()))
 	var decider *member
 	a, err := ask(ctx, c, id, "end", c.o.Timeout, func(m *member, s txn.Step) (txn.Result, identified) {
 		decider = m
@@ -189,6 +190,12 @@ func (c *Coordinator) End(ctx context.Context, id string, was txn.Identity, comm
 		err = c.confirmLeadership(ctx, decider)
 	}
 	return a.or(err)
+}
+
+// HasActiveProducers reports whether a producer has ended a transaction here in the last minute.
+func (c *Coordinator) HasActiveProducers() bool {
+	last := c.lastEnd.Load()
+	return last != nil && c.o.Clock.Now().Sub(*last) < time.Minute
 }
 
 // confirmLeadership returns a retriable error unless m is still the coordinator. One that was replaced without knowing
