@@ -136,15 +136,15 @@ func TestOneProduceIsOneFetch(t *testing.T) {
 		}
 		req.Topics = append(req.Topics, pt)
 		d := &produced{p: &Produce{Images: r.images, Replicas: r.replicas, Clock: r.clock}, c: r.call(), req: req, res: responseTo[*kmsg.ProduceResponse](req), img: r.images.Image(), acks: 1}
-		unsequenced := identifyBatch(&pt, &pt.Partitions[0])
-		d.appendOne(t.Context(), mustTopic(t, r), unsequenced, &pt.Partitions[0], new(kmsg.ProduceResponseTopicPartition))
+		plain := identifyBatch(&pt, &pt.Partitions[0])
+		d.appendOne(t.Context(), mustTopic(t, r), plain, &pt.Partitions[0], new(kmsg.ProduceResponseTopicPartition))
 		synctest.Wait()
 		select {
 		case <-done:
 			t.Fatal("answered after the first of two batches")
 		default:
 		}
-		d.appendOne(t.Context(), mustTopic(t, r), unsequenced, &pt.Partitions[1], new(kmsg.ProduceResponseTopicPartition))
+		d.appendOne(t.Context(), mustTopic(t, r), plain, &pt.Partitions[1], new(kmsg.ProduceResponseTopicPartition))
 		d.tell()
 		res := <-done
 		if got := rows(res); len(got) != 2 {
