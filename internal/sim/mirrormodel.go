@@ -265,7 +265,7 @@ func (m *mirrored) change(next *mirror.Topic) error {
 func (m *mirrored) promise() {
 	s := m.source
 	g := s.w.side.group(s.t.name)
-	m.drain, g.lowest = drainPromise{end: s.end(), unclean: s.t.cut}, g.stored
+	m.drain, g.lowest = drainPromise{end: s.end(), unclean: s.t.cut}, g.served()
 	if t, ok := s.w.check.meta.image.TopicByID(s.t.id.Topic); ok {
 		m.drain.partitions = int32(t.NumPartitions())
 	}

@@ -22,6 +22,16 @@ type groupOffset struct {
 	own    bool  // the cluster's own consumer has written one since the partition last became a mirror
 
 	expired bool // at least once
+
+	loweredFrom, loweredTo int64 // by the last loss
+}
+
+// served returns the lowest offset that the coordinator may return. It lowers a repeated commit when that is read.
+func (g *groupOffset) served() int64 {
+	if g.stored == g.loweredFrom {
+		return g.loweredTo
+	}
+	return g.stored
 }
 
 func (s *side) group(partition string) *groupOffset {
@@ -91,8 +101,11 @@ func (s *side) learnOffset(at int64, r *group.OffsetRecord) error {
 		(v.Offset == g.stored || v.Offset < g.stored && slices.Contains(l.electedAt, v.Offset))
 	if reconciled && v.Offset < g.stored {
 		s.w.count.Events.add("offsets lowered after a loss")
+		g.loweredFrom, g.loweredTo = g.stored, v.Offset
 	}
-	if g.stored, g.lowest = v.Offset, min(g.lowest, v.Offset); reconciled {
+	g.stored = v.Offset
+	g.lowest = min(g.lowest, g.served())
+	if reconciled {
 		s.w.count.Reconciled++
 		return nil
 	}
