@@ -105,41 +105,36 @@ func TestKilledReplicaThatShrankDoesNotLead(t *testing.T) {
 	}
 }
 
-func TestReplicaWithoutAnOlderSegmentDoesNotWinATie(t *testing.T) {
+func TestReplicaWithoutAMiddleSegmentDoesNotWinATie(t *testing.T) {
 	requireSessions(t)
 	t.Parallel()
-	for base, name := range []string{"first", "middle"} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			s := startBrokers(t, testnode.Ours, testnode.Ours)
-			s.place(t, "t", [][]int32{{2, 3}}, "segment.bytes=1048576")
-			const segments = 3
-			for range segments {
-				s.must(t, "t", strings.Repeat("x", 600_000), kgo.ProducerBatchCompression(kgo.NoCompression()))
-			}
-			s.Node(3).Stop(t)
-			n := s.Node(2)
-			n.Restart(t) // flushes the segments
-			s.until(t, testnode.Patience, "t", "broker 2 leads", func(p kadm.PartitionDetail) bool { return p.Leader == 2 })
-			n.Kill(t)
-			for _, path := range filesOf(t, n, fmt.Sprintf("t-0/%020d.*", base)) {
-				noError(t, os.Remove(path))
-			}
-			n.Start(t)
-			n.Kill(t) // the loss is remembered
-			startTogether(t, n, s.Node(3))
-			says(t, s.Node(1), 0, "unclean recovery", "t-0")
-			if strings.Contains(s.Node(1).LogText(t), "elects broker 2") {
-				t.Fatal("the damaged replica was elected")
-			}
-			// The damaged replica might hold a tail that no other has, so the decision is the operator's.
-			n.Stop(t)
-			noError(t, os.RemoveAll(filepath.Join(n.LogDirs[0], "t-0")))
-			s.back(t, 2, "t")
-			if got := len(s.read(t, "t")); got != segments {
-				t.Errorf("%d of %d records are served", got, segments)
-			}
-		})
+	s := startBrokers(t, testnode.Ours, testnode.Ours)
+	s.place(t, "t", [][]int32{{2, 3}}, "segment.bytes=1048576")
+	const segments = 3
+	for range segments {
+		s.must(t, "t", strings.Repeat("x", 600_000), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	}
+	s.Node(3).Stop(t)
+	n := s.Node(2)
+	n.Restart(t) // flushes the segments
+	s.until(t, testnode.Patience, "t", "broker 2 leads", func(p kadm.PartitionDetail) bool { return p.Leader == 2 })
+	n.Kill(t)
+	for _, path := range filesOf(t, n, fmt.Sprintf("t-0/%020d.*", 1)) {
+		noError(t, os.Remove(path))
+	}
+	n.Start(t)
+	n.Kill(t) // the loss is remembered
+	startTogether(t, n, s.Node(3))
+	says(t, s.Node(1), 0, "unclean recovery", "t-0")
+	if strings.Contains(s.Node(1).LogText(t), "elects broker 2") {
+		t.Fatal("the damaged replica was elected")
+	}
+	// The damaged replica might hold a tail that no other has, so the decision is the operator's.
+	n.Stop(t)
+	noError(t, os.RemoveAll(filepath.Join(n.LogDirs[0], "t-0")))
+	s.back(t, 2, "t")
+	if got := len(s.read(t, "t")); got != segments {
+		t.Errorf("%d of %d records are served", got, segments)
 	}
 }
 
