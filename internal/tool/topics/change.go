@@ -47,6 +47,9 @@ func (t *tool) create(ctx context.Context) error {
 	if errors.Is(err, kerr.TopicAlreadyExists) && t.Has("if-not-exists") {
 		return nil
 	}
+	if errors.Is(err, kerr.TopicAlreadyExists) { // scripts that run twice look for this name
+		t.KafkaOnly().Errorf("ERROR org.apache.kafka.common.errors.TopicExistsException: %v", err)
+	}
 	if errors.Is(err, kerr.InvalidConfig) {
 		return &cli.Failure{Text: err.Error(), Hint: similarConfig(topic.Configs), Code: 1, Cause: err}
 	}

@@ -51,6 +51,10 @@ func (c *cluster) createTopic() {
 	if code == 0 || !regexp.MustCompile(`(?i)replication factor(:| of) 3`).MatchString(output) {
 		c.t.Fatalf("replication factor 3 on one broker: exit code %d\n%s", code, output)
 	}
+	output, code = c.admin("kafka-topics", "--create --topic tp_re_01 --partitions 5 --replication-factor 1").finish("")
+	if code == 0 || !strings.Contains(output, "TopicExistsException") {
+		c.t.Fatalf("creating a topic again: exit code %d\n%s", code, output)
+	}
 }
 
 func (c *cluster) addBroker() {
