@@ -56,8 +56,8 @@ type Appended struct {
 // *batch.InvalidRecordError, *batch.CorruptError, producer and storage errors. Nothing is appended with an
 // error.
 func (r *Replica) AppendAsLeader(q AppendRequest) (Appended, error) {
-	if s := r.status.Load(); !s.Leading {
-		return Appended{}, r.notLeader(s)
+	if err := r.CheckLeading(); err != nil {
+		return Appended{}, err
 	}
 	cfg := r.Log().Config()
 	buf := r.buffers.GetFor(q.Client)

@@ -118,8 +118,8 @@ func (r *Replica) EndOffsetForEpoch(currentEpoch, epoch int32) (storage.EpochEnd
 func (r *Replica) PrepareDeleteRecords(before int64) (int64, error) {
 	r.role.RLock()
 	defer r.role.RUnlock()
-	if s := r.status.Load(); !s.Leading {
-		return 0, r.notLeader(s)
+	if err := r.CheckLeading(); err != nil {
+		return 0, err
 	}
 	if g := r.Gate(); g != nil {
 		if err := g.AdmitDeletion(); err != nil {
