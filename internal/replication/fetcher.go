@@ -42,6 +42,12 @@ type fetcher struct {
 	writing *partition.Replica // see write
 	retired atomic.Bool        // set under mu and all.mu; see isolation.go
 
+	// See handoff.go.
+	outgoing    map[image.PartitionID]*following // guarded by all.mu
+	hasOutgoing atomic.Bool
+	incoming    atomic.Int32 // partitions whose target this is
+	occupied    bool         // a new partition might wait long for its first fetch; guarded by mu
+
 	fetched   atomic.Bool             // see TakeFetched
 	spread    atomic.Bool             // see fetchers.spreadsLocked
 	failing   atomic.Bool             // the last fetch had no response
@@ -70,18 +76,20 @@ type adoption struct {
 
 // change gives a partition to a fetcher, or takes it away (replica nil).
 type change struct {
-	key     image.PartitionID
-	replica *partition.Replica
-	epoch   int32
-	moving  bool // taken away to be given to another fetcher of this leader
+	key      image.PartitionID
+	replica  *partition.Replica
+	epoch    int32
+	previous *copied // its state in the fetcher that has handed it off, or nil
 }
 
 // copied is a partition that this fetcher copies.
 type copied struct {
-	replica *partition.Replica
-	epoch   int32
-	inSync  bool // it has all that the leader knows to be committed
-	refused bool // see noteRefusals
+	replica        *partition.Replica
+	epoch          int32
+	inSync         bool // it has all that the leader knows to be committed
+	refused        bool // see noteRefusals
+	prepared       bool // its log is ready for this leader epoch
+	shortResponses int  // see noteProgress
 
 	// Of a start from remote storage, see remotestart.go.
 	loading       *prefixLoad
@@ -115,13 +123,14 @@ func (f *fetcher) apply() {
 func (f *fetcher) empty() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return len(f.changes) == 0 && len(f.parts) == 0
+	return len(f.changes) == 0 && len(f.parts) == 0 && f.incoming.Load() == 0
 }
 
 // open prepares the conversation.
 func (f *fetcher) open() {
 	s := f.m.o.Fetch
 	f.parts, f.unflushed = map[image.PartitionID]*copied{}, map[image.PartitionID]bool{}
+	f.outgoing = map[image.PartitionID]*following{}
 	f.size = f.m.o.Window.Open(s.PartitionMax)
 	if !s.MaxBytesGrows {
 		f.size.Limit(s.MaxBytes)
@@ -164,9 +173,13 @@ func (f *fetcher) runConnection(ctx context.Context) bool {
 		f.redial(ctx)
 		req, at, ended := f.next()
 		if ended {
+			f.closeSession(ctx)
 			return true
 		}
 		if req == nil {
+			if len(f.parts) == 0 && f.incoming.Load() > 0 {
+				f.dial(ctx) // so that no write waits for the handshakes
+			}
 			f.wait(ctx, at)
 			continue
 		}
@@ -185,6 +198,17 @@ func (f *fetcher) runConnection(ctx context.Context) bool {
 		}
 	}
 	return false
+}
+
+// closeSession frees the fetcher's place in the leader's session cache, which consumers need too.
+func (f *fetcher) closeSession(ctx context.Context) {
+	req := f.core.Close(follower.Version{Fetch: f.m.image.Load().Features().FetchVersion(), BrokerEpoch: f.m.o.Epoch()})
+	if req == nil || ctx.Err() != nil {
+		return
+	}
+	if _, err := f.ask(ctx, req); err != nil {
+		f.m.o.Logger.Debug("cannot close a fetch session; the leader will evict it", "leader", f.key.leader, "err", err)
+	}
 }
 
 // attach makes p the fetcher's connection. It reports false if the fetcher is retired.
@@ -210,7 +234,7 @@ type dialingPeer interface {
 // redial connects to a leader that has failed, once a retry is due. That retry names every partition, which is too much work
 // for a leader that is still dead.
 func (f *fetcher) redial(ctx context.Context) {
-	p, ok := f.peer.(dialingPeer)
+	_, ok := f.peer.(dialingPeer)
 	if !ok || !f.failing.Load() || len(f.astray) > 0 || f.core.Paused(f.nowMs()) {
 		return
 	}
@@ -218,6 +242,15 @@ func (f *fetcher) redial(ctx context.Context) {
 		return
 	}
 	f.fetched.Store(true)
+	f.dial(ctx)
+}
+
+// dial connects to the leader, unless there is a connection.
+func (f *fetcher) dial(ctx context.Context) {
+	p, ok := f.peer.(dialingPeer)
+	if !ok {
+		return
+	}
 	dialing, stop := clock.WithTimeout(ctx, f.m.o.Clock, f.m.o.Fetch.Timeout)
 	defer stop()
 	if err := p.Connect(dialing); err != nil && ctx.Err() == nil {
@@ -239,7 +272,7 @@ func (f *fetcher) measure(res kmsg.Response, elapsed time.Duration) {
 		}
 	}
 	// Of several replicas that catch up, one may join the ISR during the next response.
-	f.size.SetUrgent(!f.spread.Load() || f.key.slot < maxDefaultSlots || len(f.parts) > 1)
+	f.size.SetUrgent(!f.key.behind || len(f.parts) > 1)
 	if f.size.Observe(bytes, elapsed); f.size.Long() {
 		f.all.noteLongLink(f.key.leader)
 	}
@@ -274,6 +307,7 @@ func (f *fetcher) next() (req kmsg.Request, atMs int64, ended bool) {
 		return f.astray[0].request(f), f.nowMs(), false
 	}
 	f.takeChanges()
+	f.handOff()
 	if len(f.toSync) > 0 {
 		partition.SyncAll(f.m.o.Clock, f.toSync)
 		f.toSync = nil
@@ -288,7 +322,11 @@ func (f *fetcher) next() (req kmsg.Request, atMs int64, ended bool) {
 		Fetch: f.m.image.Load().Features().FetchVersion(), BrokerEpoch: f.m.o.Epoch(), Hold: f.hold(),
 		Window: f.size.Size(), Spread: f.spread.Load(), Throttled: f.throttled,
 	})
+	f.limitWait(q)
 	if q == nil {
+		if f.hasOutgoing.Load() {
+			at = min(at, f.nowMs()+handOffRetry.Milliseconds())
+		}
 		return nil, at, false
 	}
 	f.fetched.Store(true)
@@ -368,28 +406,46 @@ func (f *fetcher) takeChanges() {
 	}
 	f.mu.Unlock()
 	for _, c := range list {
-		f.core.Remove(c.key)
-		if old := f.parts[c.key]; old != nil && old.loading != nil {
-			old.loading.cancel()
-		}
+		f.remove(c.key)
 		if c.replica == nil {
-			delete(f.parts, c.key)
-			if c.moving {
-				f.all.moved(f, c.key)
-			}
 			continue
 		}
-		f.parts[c.key] = &copied{replica: c.replica, epoch: c.epoch}
-		f.write(c.replica, func() { f.begin(c) })
+		p := &copied{replica: c.replica, epoch: c.epoch}
+		if c.previous != nil {
+			p.inSync = c.previous.inSync
+			p.prepared = c.previous.prepared
+		}
+		f.parts[c.key] = p
+		f.write(c.replica, func() { f.begin(c, p) })
 	}
 }
 
-// begin prepares the log of a partition that the fetcher was given, and adds it to the next request.
-func (f *fetcher) begin(c change) {
-	at, err := c.replica.StartFollowing(c.epoch)
-	if err == nil && !f.electable(c.key) {
-		at, err = c.replica.DropUnprovenStart(c.epoch)
+// remove takes a partition out of the next request, if the fetcher has it.
+func (f *fetcher) remove(k image.PartitionID) {
+	f.core.Remove(k)
+	if p := f.parts[k]; p != nil && p.loading != nil {
+		p.loading.cancel()
 	}
+	delete(f.parts, k)
+}
+
+// prepare returns where to fetch from. It may truncate the log, but not after a handoff, because the leader then
+// counts on what this replica has fetched.
+func (f *fetcher) prepare(k image.PartitionID, p *copied) (partition.Place, error) {
+	if p.prepared {
+		return p.replica.ContinueFollowing(p.epoch)
+	}
+	at, err := p.replica.StartFollowing(p.epoch)
+	if err == nil && !f.electable(k) {
+		at, err = p.replica.DropUnprovenStart(p.epoch)
+	}
+	p.prepared = err == nil
+	return at, err
+}
+
+// begin prepares the log of a partition that the fetcher was given, and adds it to the next request.
+func (f *fetcher) begin(c change, p *copied) {
+	at, err := f.prepare(c.key, p)
 	if err != nil { // its role has changed again, or its log has failed: the image or the operator sees to it
 		f.m.o.Logger.Debug("not following", "partition", c.replica.String(), "leader_epoch", c.epoch, "err", err)
 		return
@@ -470,6 +526,7 @@ func (f *fetcher) changeLog(a follower.Action, p *copied) {
 			f.m.ledger.caughtUp(p.replica)
 		}
 		p.inSync = inSync
+		f.noteProgress(p)
 		if p.replica.ThrottledFollower() {
 			f.m.throttles.follower.Record(int64(len(a.Records)))
 		}

@@ -16,7 +16,8 @@ import (
 )
 
 // fetchers is who copies which partition from where: one fetcher for each leader
-// and slot (num.replica.fetchers). A directory that stalls gets its own; see isolation.go.
+// and slot (num.replica.fetchers). Replicas that catch up get their own (catchup.go), and so does a directory
+// that stalls (isolation.go).
 type fetchers struct {
 	m      *Manager
 	work   clock.WaitGroup
@@ -36,6 +37,7 @@ type fetchers struct {
 type fetcherKey struct {
 	leader int32
 	slot   int
+	behind bool      // it serves replicas that catch up
 	dir    uuid.UUID // zero unless the fetcher serves an isolated directory
 }
 
@@ -44,8 +46,9 @@ type following struct {
 	replica *partition.Replica
 	epoch   int32
 	fetcher *fetcher
-	behind  bool // it is outside the ISR
-	moving  bool // its fetcher is to give it up for another of the same leader
+	target  *fetcher // that is to take it over, or nil; see handoff.go
+	inISR   bool
+	behind  bool // see catchup.go
 	refused bool // see noteRefusals
 }
 
@@ -58,7 +61,7 @@ func newFetchers(m *Manager) *fetchers {
 }
 
 // follow lets r be copied from leader in leaderEpoch, from the next apply on.
-func (f *fetchers) follow(r *partition.Replica, leader, leaderEpoch int32, behind bool) {
+func (f *fetchers) follow(r *partition.Replica, leader, leaderEpoch int32, inISR bool) {
 	if leader == partition.None {
 		f.stop(r)
 		return
@@ -71,41 +74,40 @@ func (f *fetchers) follow(r *partition.Replica, leader, leaderEpoch int32, behin
 		return
 	}
 	if old != nil && old.replica == r && old.epoch == leaderEpoch {
-		old.behind = behind
+		if old.inISR != inISR {
+			old.inISR = inISR
+			old.behind = !inISR
+		}
 		f.placeLocked(k, old)
 		return
 	}
-	to := f.fetcherLocked(f.keyLocked(k, leader, behind))
-	if old != nil && old.fetcher != to {
-		old.fetcher.change(change{key: k})
+	x := &following{replica: r, epoch: leaderEpoch, inISR: inISR, behind: !inISR}
+	key := f.keyLocked(k, leader, x.behind)
+	if old != nil && old.fetcher.key.leader == leader {
+		// A new epoch ends the fetch that names the partition. Apache Kafka would go on holding any other.
+		key.behind = old.fetcher.key.behind
 	}
-	f.following[k] = &following{replica: r, epoch: leaderEpoch, fetcher: to, behind: behind}
-	to.change(change{key: k, replica: r, epoch: leaderEpoch})
+	x.fetcher = f.fetcherLocked(key)
+	if old != nil {
+		old.setTargetLocked(nil)
+		if old.fetcher != x.fetcher {
+			old.fetcher.change(change{key: k})
+		}
+	}
+	f.following[k] = x
+	x.fetcher.change(change{key: k, replica: r, epoch: leaderEpoch})
+	if key.behind != x.behind {
+		f.placeLocked(k, x)
+	}
 }
 
 // keyLocked chooses a partition's fetcher.
 func (f *fetchers) keyLocked(k image.PartitionID, leader int32, behind bool) fetcherKey {
-	return fetcherKey{leader: leader, slot: f.slotLocked(k, leader, behind), dir: f.isolatedDirLocked(k)}
-}
-
-// slotLocked chooses a partition's connection. Over a long link, a response for replicas that catch up takes most of a second,
-// and writes that wait for the other replicas must not queue behind it.
-func (f *fetchers) slotLocked(k image.PartitionID, leader int32, behind bool) int {
-	switch {
-	case !f.spreadsLocked(leader):
-		return slotOf(k, f.slots)
-	case behind:
-		return maxDefaultSlots + slotOf(k, longLinkSlots)
+	slots := f.slots
+	if f.spreadsLocked(leader) {
+		slots = max(slots, longLinkSlots)
 	}
-	return slotOf(k, max(f.slots, longLinkSlots))
-}
-
-// placeLocked begins to move a partition that is on the wrong connection.
-func (f *fetchers) placeLocked(k image.PartitionID, x *following) {
-	if f.keyLocked(k, x.fetcher.key.leader, x.behind) != x.fetcher.key && !x.moving {
-		x.moving = true
-		x.fetcher.change(change{key: k, moving: true})
-	}
+	return fetcherKey{leader: leader, slot: slotOf(k, slots), behind: behind, dir: f.isolatedDirLocked(k)}
 }
 
 // slotOf spreads partitions over the connections to one leader.
@@ -164,17 +166,17 @@ func (f *fetchers) resize() {
 	for k, x := range f.set {
 		x.spread.Store(f.spreadsLocked(k.leader))
 	}
-	for k, x := range f.following {
-		f.placeLocked(k, x)
+	for _, k := range slices.SortedFunc(maps.Keys(f.following), image.PartitionID.Compare) {
+		f.placeLocked(k, f.following[k])
 	}
 }
 
-// moved hands on a partition that its fetcher has given up. Only then may another one
+// moved hands on a partition that a retired fetcher has given up. Only then may another one
 // copy it: both would append in the same leader epoch.
 func (f *fetchers) moved(from *fetcher, k image.PartitionID) {
 	f.mu.Lock()
 	x := f.following[k]
-	if f.closed || x == nil || x.fetcher != from || !x.moving { // it was stopped, or has another leader, meanwhile
+	if f.closed || x == nil || x.fetcher != from { // it was stopped, or has another leader, meanwhile
 		f.mu.Unlock()
 		return
 	}
@@ -186,8 +188,8 @@ func (f *fetchers) moved(from *fetcher, k image.PartitionID) {
 
 // reassignLocked gives a partition to the right fetcher, from the next apply on. The old one must be done with it.
 func (f *fetchers) reassignLocked(k image.PartitionID, x *following) {
+	x.setTargetLocked(nil)
 	x.fetcher = f.fetcherLocked(f.keyLocked(k, x.fetcher.key.leader, x.behind))
-	x.moving = false
 	x.refused = false
 	x.fetcher.change(change{key: k, replica: x.replica, epoch: x.epoch})
 }
@@ -210,6 +212,7 @@ func (f *fetchers) unfollow(r *partition.Replica) *fetcher {
 		return nil
 	}
 	delete(f.following, k)
+	old.setTargetLocked(nil)
 	old.fetcher.change(change{key: k})
 	return old.fetcher
 }
@@ -231,6 +234,7 @@ func (f *fetchers) listLocked() []*fetcher {
 		return cmp.Or(
 			cmp.Compare(a.key.leader, b.key.leader),
 			cmp.Compare(a.key.slot, b.key.slot),
+			cmp.Compare(a.name, b.name),
 			a.key.dir.Compare(b.key.dir),
 		)
 	})
@@ -243,6 +247,9 @@ func (f *fetchers) fetcherLocked(k fetcherKey) *fetcher {
 	}
 	x := &fetcher{m: f.m, all: f, key: k, wake: make(chan struct{}, 1)}
 	x.name = fmt.Sprintf("broker-%d-fetcher-%d", f.m.o.NodeID, k.slot)
+	if k.behind {
+		x.name += "-catch-up"
+	}
 	x.spread.Store(f.spreadsLocked(k.leader))
 	x.open()
 	f.set[k] = x

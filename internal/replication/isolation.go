@@ -33,7 +33,7 @@ func (f *fetchers) isolate(dirs []uuid.UUID) {
 		x := f.following[k]
 		r, retired := writing[x.fetcher]
 		if r == x.replica {
-			x.moving = true // its old fetcher hands it on when that write ends
+			x.setTargetLocked(nil) // its old fetcher hands it on when that write ends
 		} else if retired {
 			f.reassignLocked(k, x)
 		}

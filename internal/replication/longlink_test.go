@@ -2,19 +2,16 @@ package replication
 
 import (
 	"context"
-	"maps"
 	"math"
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/metadata/image"
 	"weir/internal/network/window"
-	"weir/internal/protocol/records"
 )
 
 // distantLeader is a fakeLeader behind a link of 1 MB/s, in virtual time.
@@ -92,35 +89,12 @@ func TestFollowerFillsALongLink(t *testing.T) {
 	}
 }
 
-func TestReplicaCatchesUpOnAConnectionOfItsOwn(t *testing.T) {
-	follow(t, func(t *testing.T, e *env, l *fakeLeader) {
-		e.o.Fetch.MaxBytesGrows = true
-		l.lead(3)
-		e.replay(topic("a", t1), part(t1, 0, 2, 3, dirA, 2, 1))
-		e.fetchers.noteLongLink(2)
-		for i, isr := range [][]int32{{2}, {2, 1}} {
-			change := records.NewPartitionChangeRecord()
-			change.TopicID, change.PartitionID, change.ISR = t1, 0, isr
-			e.replay(&change)
-			time.Sleep(time.Second) // virtual: the fetch under way ends
-			l.produce(t, "v")
-			synctest.Wait()
-			e.fetchers.mu.Lock()
-			used := slices.Collect(maps.Keys(e.fetchers.set))
-			e.fetchers.mu.Unlock()
-			if end := e.get(t1, 0).Log().LogEnd(); len(used) != 1 || used[0].slot >= longLinkSlots != (len(isr) == 1) || end != int64(i+1) {
-				t.Errorf("with the ISR %v: fetchers %v, log end %d", isr, used, end)
-			}
-		}
-	})
-}
-
 func TestLongLinkTakesNoConnectionsAway(t *testing.T) {
 	for slots, want := range map[int]int{1: longLinkSlots, maxDefaultSlots: maxDefaultSlots} {
 		f := &fetchers{slots: slots, maySpread: true, distant: map[int32]bool{2: true}}
 		used := map[int]bool{}
 		for p := range int32(64) {
-			used[f.slotLocked(image.PartitionID{Topic: t1, Partition: p}, 2, false)] = true
+			used[f.keyLocked(image.PartitionID{Topic: t1, Partition: p}, 2, false).slot] = true
 		}
 		if len(used) != want {
 			t.Errorf("%d connections for in-sync replicas become %d, want %d", slots, len(used), want)

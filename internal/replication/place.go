@@ -126,7 +126,7 @@ func (b *workBatch) assignRole(r *partition.Replica, p *image.Partition) {
 	if p.Leader != b.o.NodeID {
 		r.Follow(p.Leader, p.LeaderEpoch, p.PartitionEpoch)
 		b.m.leadsNot(r)
-		b.m.fetchers.follow(r, p.Leader, p.LeaderEpoch, !slices.Contains(p.ISR, b.o.NodeID))
+		b.m.fetchers.follow(r, p.Leader, p.LeaderEpoch, slices.Contains(p.ISR, b.o.NodeID))
 		return
 	}
 	b.m.fetchers.unfollow(r)

@@ -241,7 +241,17 @@ func (c *Core) nameAll() {
 	slices.SortFunc(c.send, func(a, b *part) int { return a.key.Compare(b.key) }) // the same in every run
 }
 
-func (c *Core) build(v Version) *kmsg.FetchRequest {
+// Close returns the request that ends the session, or nil if there is none or the last request has failed.
+func (c *Core) Close(v Version) *kmsg.FetchRequest {
+	if c.session.epoch == 0 {
+		return nil
+	}
+	req := c.newRequest(v)
+	req.SessionID, req.SessionEpoch = c.session.id, -1
+	return req
+}
+
+func (c *Core) newRequest(v Version) *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
 	req.Version = v.Fetch
 	if v.Fetch >= 15 {
@@ -249,6 +259,11 @@ func (c *Core) build(v Version) *kmsg.FetchRequest {
 	} else {
 		req.ReplicaID = c.o.Self
 	}
+	return req
+}
+
+func (c *Core) build(v Version) *kmsg.FetchRequest {
+	req := c.newRequest(v)
 	maxBytes, partitionMax := c.limits(v.Window, v.Spread)
 	req.MaxWaitMillis, req.MinBytes, req.MaxBytes = c.o.MaxWaitMs, c.o.MinBytes, maxBytes
 	req.SessionID, req.SessionEpoch = c.session.id, c.session.epoch

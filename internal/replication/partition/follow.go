@@ -37,6 +37,11 @@ func (r *Replica) StartFollowing(leaderEpoch int32) (Place, error) {
 	})
 }
 
+// ContinueFollowing returns where to fetch from, for a log that StartFollowing has prepared in the same leaderEpoch.
+func (r *Replica) ContinueFollowing(leaderEpoch int32) (Place, error) {
+	return r.following(leaderEpoch, func(*storage.Log) error { return nil })
+}
+
 // DropUnprovenStart restarts an empty log without leader epochs at offset 0. No leader can tell whether its start belongs to a
 // history that an unclean election has dropped. It is for a follower that no clean election can choose.
 func (r *Replica) DropUnprovenStart(leaderEpoch int32) (Place, error) {
