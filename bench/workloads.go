@@ -77,6 +77,9 @@ func groups() []group {
 		name: "tls", title: "Three nodes with mutual TLS, against Apache Kafka", rival: kafkaSide,
 		start: (*Bench).startTLS, warmLimit: 300 * time.Second, workloads: tlsWorkloads(),
 	}, {
+		name: "healing", title: "Healing three nodes, against Apache Kafka", rival: kafkaSide,
+		start: startTrio, workloads: healingWorkloads(),
+	}, {
 		name: "store", title: "Tiered storage",
 		start: (*Bench).startTiered,
 		workloads: []workload{{
@@ -182,6 +185,24 @@ func tlsWorkloads() []workload {
 		prepare: smallClients, rounds: 3, summary: []string{cpuRow, p99Row},
 		about: "Each franz-go client has its own group and topic of three partitions, and writes five 300-byte " +
 			"records a second for 10 s. A latency runs from when a record is due until the client has read it back.",
+	}}
+}
+
+// healingWorkloads start a new JVM in every round, so they have no warm-up and are only in the full results.
+func healingWorkloads() []workload {
+	return []workload{{
+		name: "return", title: "Return after a kill",
+		prepare: returnAfterKill, rounds: 3, noWarmUp: true,
+		about: "Each node holds 1.5 GB in 24 partitions, written over two minutes earlier. A round writes " +
+			"another 50 MB, kills a node, evicts all logs from the page cache, and starts the node again. " +
+			"The time counts from that start. Apache Kafka has no warm-up.",
+	}, {
+		name: "replace", title: "Replacing a node",
+		prepare: replaceNode, rounds: 3, noWarmUp: true,
+		about: "A node starts with an empty disk and copies 1.5 GB in 24 partitions, which are not in the page " +
+			"cache. Meanwhile a franz-go client writes 200 records a second to another topic. Its latencies count " +
+			"from when the node has joined the cluster until it is in all ISRs. Apache Kafka has no warm-up, " +
+			"so its latencies include the effect of compiling.",
 	}}
 }
 
