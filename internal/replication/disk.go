@@ -25,6 +25,7 @@ type disk struct {
 
 	queue     workQueue        // guarded by dispatcher.mu
 	changed   *storage.Changes // the logs that the next flush visits
+	behind    *storage.WriteBehind
 	proposals proposals
 	repairer  *repair.Repairer
 	salvage   *salvage.Store // the copies of truncated records
@@ -53,12 +54,14 @@ func newDisk(m *Manager, dir *dirs.Dir) *disk {
 		},
 	}
 	d.repairer = d.newRepairer()
+	d.behind = d.newWriteBehind()
 	return d
 }
 
 // listTasks returns what the disk's goroutines run.
 func (d *disk) listTasks() []func(context.Context) {
 	tasks := []func(context.Context){d.proposals.run, d.runMoves, d.repairer.Run, d.repairer.RunScrub}
+	tasks = append(tasks, d.behind.RunWrites, d.behind.RunSyncs)
 	for _, duties := range d.duties(d.o.Clock.Now()) {
 		tasks = append(tasks, func(ctx context.Context) { d.runDuties(ctx, duties) })
 	}
@@ -116,6 +119,7 @@ func (all disks) pickResponsive() *disk {
 func (all disks) watch(log *storage.Log) {
 	d := all.byLog(log)
 	d.changed.Add(log)
+	d.behind.Watch(log)
 	d.m.stalls.queue.Add(log)
 }
 

@@ -124,6 +124,9 @@ type Pace struct {
 	MovePause time.Duration // after each chunk, and before the copy replaces its log
 	SyncDelay func()        // see partition.Syncer
 
+	WriteBehindChunk int64         // see storage.WriteBehindOptions
+	WriteBehindDelay time.Duration // 0: Intervals.RecoveryPoints
+
 	TransferSpeedup int // divides the timeouts of a leadership transfer; 0 counts as 1
 
 	FollowerDelay func(*partition.Replica) // called with no lock held, before a fetcher writes to a log

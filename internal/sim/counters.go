@@ -59,6 +59,7 @@ type Counters struct {
 	Points, ExpiredPoints, KilledBackups int
 
 	Overlapping int // compactions
+	Resumed     int // logs
 
 	Compactions, Repairs, Reindexed, ScrubPasses, Moves int
 	Flips, LostDisks, Restores, Tripped                 int
@@ -148,6 +149,7 @@ func (c *Counters) clusterCounts() []named {
 		{"dead letters left without members", &c.LettersLeft},
 		{"compactions", &c.Compactions},
 		{"compactions beside another", &c.Overlapping},
+		{"logs recovered from a resume point", &c.Resumed},
 		{"repairs of records", &c.Repairs},
 		{"rebuilt indexes", &c.Reindexed},
 		{"passes of the scrub", &c.ScrubPasses},

@@ -275,6 +275,9 @@ func (n *node) compareLost() {
 	some := false
 	n.dirs.Logs(func(p checkpoint.TopicPartition, l *storage.Log, _ *dirs.Dir, _ bool) bool {
 		some = some || l.LogEnd() < n.lost[p.String()]
+		if l.SkippedBytes() > 0 {
+			n.w.count.Resumed++
+		}
 		return true
 	})
 	if some {

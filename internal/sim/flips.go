@@ -69,7 +69,8 @@ func (n *node) flipBit() {
 	byType := map[string][]string{}
 	for _, dir := range dirs {
 		w.must(walk(n.disk, dir, func(name string, info fs.FileInfo) {
-			if info.Size() > 0 && !strings.Contains(name, "-stray/") && !strings.Contains(name, "-delete/") && path.Ext(name) != ".deleted" {
+			unused := strings.Contains(name, "-stray/") || isDeletedFile(name)
+			if info.Size() > 0 && !unused {
 				kind := strings.TrimLeft(info.Name(), "0123456789-")
 				byType[kind] = append(byType[kind], name)
 			}

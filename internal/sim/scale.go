@@ -110,6 +110,8 @@ func detectEarly(options any) {
 
 func (n *node) scaleReplication(o *replication.Options) {
 	o.Pace.Tick = upkeepMs * time.Millisecond
+	o.Pace.WriteBehindChunk = int64(min(n.w.set.SegmentBytes/4, 600))
+	o.Pace.WriteBehindDelay = time.Duration(n.id) * 25 * time.Millisecond // so that replicas have different points
 	if !n.w.set.Detection.scripted() {
 		o.Pace.TransferSpeedup = 30 // as much as the session is shortened
 	}

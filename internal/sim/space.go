@@ -332,7 +332,7 @@ func (s *shortage) enlargeIfExhausted() {
 	}
 	var deleted int64
 	w.must(walk(n.disk, s.volume.path, func(name string, info fs.FileInfo) {
-		if strings.Contains(name, "-delete/") || path.Ext(name) == ".deleted" {
+		if isDeletedFile(name) {
 			deleted += info.Size()
 		}
 	}))
@@ -348,4 +348,9 @@ func hasRoom(free int64) bool { return handover.HasRoom(uint64(max(0, free)), di
 // isFreed also holds if the disk has failed.
 func (s *shortage) isFreed() bool {
 	return s.volume.dead || !slices.Contains(s.n.volumes, s.volume) || hasRoom(s.n.disk.Room(s.disk))
+}
+
+func isDeletedFile(name string) bool {
+	isRenamed := path.Ext(name) == ".deleted" && path.Base(name) != storage.ResumePointFile
+	return isRenamed || strings.Contains(name, "-delete/")
 }

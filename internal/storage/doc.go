@@ -12,6 +12,7 @@
 //	  leader-epoch-checkpoint   where each leader epoch starts       storage/epoch
 //	  partition.metadata        the topic id
 //	  *.deleted                 waiting for file.delete.delay.ms
+//	  00…00.snapshot.deleted    the resume point                     resumepoint.go
 //	  *.stray                   set aside by recovery; never read    setaside.go
 //
 // # Offsets
@@ -41,7 +42,7 @@
 //	deleter       deleter.go    renamed files that await their removal
 //	auditor       audit.go      how the log differs from its past
 //
-// The hardest rules are explained at the top of logstart.go, audit.go and truncate.go.
+// The hardest rules are explained at the top of logstart.go, audit.go, truncate.go and resumepoint.go.
 //
 // # Damage
 //
@@ -66,5 +67,5 @@
 //
 // A Log starts no goroutine and no timer. What must happen later (flush.ms,
 // deletion of renamed files, expiry of producers) is done by methods that the
-// owner's ticker calls with the time.
+// owner's ticker calls with the time. A [WriteBehind] writes and syncs the active segments of a disk's busy logs.
 package storage

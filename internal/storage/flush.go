@@ -93,6 +93,8 @@ type flusher struct {
 	lastFlushMs atomic.Int64
 	lastSyncMs  atomic.Int64 // of the records alone
 	syncErr     error        // the first failed fsync, which every later flush returns
+	// resumeMark is that of the stored resume point, or nil if there is none.
+	resumeMark atomic.Pointer[segment.Mark]
 
 	// Guarded by mu. Other parts add to them when they write a snapshot, or create or rename a file.
 	unsyncedSnapshots []int64

@@ -15,6 +15,7 @@ import (
 	"weir/internal/config"
 	"weir/internal/protocol/batch"
 	"weir/internal/storage/producer"
+	"weir/internal/storage/segment"
 )
 
 const testDir = "/data/t-0"
@@ -33,6 +34,7 @@ func topicConfig() *config.Topic {
 // env is a log on a file system, and what opening it again takes.
 type env struct {
 	producerIDs *limit.Pool
+	buffers     *segment.Buffers
 
 	t     testing.TB
 	fs    vfs.FS
@@ -63,7 +65,7 @@ func newEnv(t testing.TB, change func(*config.Topic)) *env {
 
 func (e *env) options() Options {
 	return Options{
-		FS: e.fs, Dir: testDir, Topic: "t", Config: e.cfg,
+		FS: e.fs, Dir: testDir, Topic: "t", Config: e.cfg, Buffers: e.buffers,
 		Evidence: Evidence{RecoveryPoint: e.point, LogStart: e.start, HadCleanShutdown: e.clean},
 		Clock:    e.clock, Rand: rng.New(1), Logger: slog.New(slog.DiscardHandler),
 		Producer: producer.Config{Pool: e.producerIDs},

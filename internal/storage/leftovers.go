@@ -74,7 +74,7 @@ func (ld *loader) settleLeftovers(entries []fs.DirEntry) error {
 	fsys, dir := ld.l.fs, ld.o.Dir
 	var files []logFile
 	for _, e := range entries {
-		if base, ext, suffix, ok := segment.ParseName(e.Name()); ok {
+		if base, ext, suffix, ok := segment.ParseName(e.Name()); ok && !isResumePoint(e) {
 			files = append(files, logFile{base, ext, suffix})
 			if suffix != "" {
 				ld.retiring[base] = true

@@ -34,7 +34,10 @@ type Log struct {
 	watchers watchers
 	critical atomic.Int32 // changes in progress that wait for file descriptors
 
-	commitMark atomic.Pointer[CommitMark] // may be nil
+	commitMark atomic.Pointer[CommitMark]  // may be nil
+	behind     atomic.Pointer[WriteBehind] // may be nil
+
+	skippedBytes int64 // fixed after Open
 
 	// Written under flushMu; see truncate.go.
 	truncationUnsynced atomic.Bool
@@ -178,8 +181,12 @@ func (l *Log) publishLocked() {
 			l.name, v.logStart, v.hw, v.logEnd, l.flusher.recovery.Load(), len(v.segments))
 	}
 	l.recordExtentLocked()
-	if before := l.view.Swap(&v); l.onPublish != nil {
+	before := l.view.Swap(&v)
+	if l.onPublish != nil {
 		l.onPublish(before, &v)
+	}
+	if w := l.behind.Load(); w != nil {
+		w.notePublished(l, before, &v)
 	}
 	l.noteChange()
 }

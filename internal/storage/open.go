@@ -61,7 +61,8 @@ type loader struct {
 	segments []*segment.Segment // ascending
 	changed  bool               // recovery cut or removed something
 	holes    bool               // recovery has found offsets missing within a segment
-	resumed  bool               // the producer state is that of the log end already
+	point    *resumePoint       // may be nil
+	kill     *killEvidence      // nil unless recovery relies on it
 	retiring map[int64]bool     // segments whose deletion or replacement was interrupted
 	keptGap  bool               // recovery has kept the segments after a gap that nothing explains
 	strayDir string             // where this recovery sets records aside; "" until it does
@@ -103,6 +104,9 @@ func (ld *loader) load() error {
 	l.producers.listSnapshotsLocked(files)
 	rebuildEpochs, err := ld.loadEpochs(files)
 	if err != nil {
+		return err
+	}
+	if err := ld.loadResumePoint(files); err != nil {
 		return err
 	}
 	if err := ld.recover(); err != nil {
@@ -278,7 +282,8 @@ func (ld *loader) finishProducers(logStart, end int64) error {
 	if err := l.producers.removeInnerSnapshotsLocked(v.segments); err != nil {
 		return err
 	}
-	if ld.resumed {
+	if ld.kill != nil && ld.producersAt == end { // a snapshot for each log would slow the start
+		l.producers.state.Release(logStart)
 		return nil
 	}
 	return l.producers.restoreLocked(v.segments, logStart, ld.producersAt, end)

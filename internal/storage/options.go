@@ -93,7 +93,7 @@ type Evidence struct {
 	// nothing needs recovery.
 	HadCleanShutdown bool
 	// Intact: no write of the process that had the log before has been lost (vfs.FS.Session), so that after an unclean stop
-	// only its last one may be torn. It makes recovery faster and changes nothing else.
+	// only its last one may be torn. See killEvidence.
 	Intact bool
 }
 

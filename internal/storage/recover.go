@@ -8,30 +8,40 @@ import (
 
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/batch"
-	"weir/internal/storage/epoch"
 	"weir/internal/storage/segment"
 )
 
-// recover checks the segments. Those at and above the recovery point are read
-// whole after an unclean stop; of the others only the indexes are looked at,
-// and made anew when they are broken.
+// recover checks the segments. After an unclean stop it reads those at and above the recovery point, except for what
+// lies below the resume point. Of the others it only looks at the indexes, and rebuilds those that are broken.
 func (ld *loader) recover() error {
 	if ld.past.Intact && !ld.past.HadCleanShutdown {
-		done, err := ld.resume()
-		if done || err != nil {
+		err := ld.gatherKillEvidence()
+		if err == nil {
+			err = ld.recoverSegments()
+		}
+		if !contradictsKill(err) {
 			return err
 		}
+		ld.l.logger.Info("recovering a log as after a power cut", "partition", ld.l.name, "reason", err)
+		ld.kill, ld.producersAt, ld.holes = nil, -1, false
 	}
+	return ld.recoverSegments()
+}
+
+func (ld *loader) recoverSegments() error {
 	unsafe := ld.firstUnsafe()
 	failed := make([]bool, len(ld.segments))
 	remaining := len(ld.segments) - unsafe
 	for i, s := range ld.segments[:unsafe] {
-		err := s.SanityCheck(!ld.past.HadCleanShutdown || i == len(ld.segments)-1)
+		err := s.SanityCheck(!ld.past.HadCleanShutdown && ld.kill == nil || i == len(ld.segments)-1)
 		if err == nil && i == len(ld.segments)-1 {
 			err = checkAbortedWithin(s)
 		}
 		var bad *segment.CorruptIndexError
-		if errors.As(err, &bad) {
+		if errors.As(err, &bad) && ld.kill != nil {
+			return err
+		}
+		if bad != nil {
 			ld.l.logger.Warn("rebuilding the indexes of a segment", "partition", ld.l.name, "err", err)
 			failed[i] = true
 			remaining++
@@ -87,9 +97,7 @@ func (ld *loader) firstUnsafe() int {
 func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, err error) {
 	l, s := ld.l, ld.segments[i]
 	base := s.BaseOffset()
-	l.logger.Info("recovering a segment", "partition", l.name, "segment", base, "bytes", s.Size(), "remaining", remaining)
-	ld.progress(Progress{Dir: ld.o.Dir, Remaining: remaining, Segment: base, Size: s.Size(), Offset: base})
-	if err := ld.verify(s, i, unsafe); err != nil {
+	if err := ld.verify(i, unsafe); err != nil {
 		return false, err
 	}
 	restore := l.producers.restoreLocked
@@ -99,33 +107,31 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 	if err := restore(ld.segments[:i], ld.past.LogStart, ld.producersAt, base); err != nil {
 		return false, err
 	}
-	next, last := base, placedBatch{}
-	var run placedBatch // the batches since the last gap, which are all misplaced if one is
-	visit := func(e segment.Entry) error {
-		if b, ok := e.Batch(); ok {
-			ld.holes = ld.holes || next > base && b.BaseOffset() > next
-			last = placedBatch{
-				pos: e.Pos, expected: next, base: b.BaseOffset(), end: b.LastOffset() + 1,
-				epoch: b.LeaderEpoch(), continuesEpoch: next > base && b.LeaderEpoch() == last.epoch,
-			}
-			last.listed = !last.continuesEpoch && slices.Contains(l.epochs.History(), epoch.Entry{Epoch: last.epoch, StartOffset: last.base})
-			if run.end = last.end; last.base != next {
-				run = last
-			}
+	from := ld.findStart(s, unsafe)
+	if ld.holdsPoint(s) && (!unsafe || !l.producers.completeLocked()) {
+		if err := l.flusher.removeResumePoint(); err != nil {
+			return false, err
 		}
-		if err := ld.checkBaseOffset(e, next); err != nil {
-			return err
-		}
-		if unsafe {
-			ld.agreeOnEpoch(e.Entry, next)
-		}
-		next = e.LastOffset() + 1
-		return l.producers.replayOne(e.Entry, s)
+		ld.producersAt = -1
+		return ld.recoverSegment(i, unsafe, remaining)
 	}
-	size := s.Size()
-	r, err := s.Recover(func(from, to int64) error { return ld.prepareCut(s, run, from, to) }, visit)
+	if from.Pos > 0 {
+		l.producers.loadPointLocked(ld.point)
+		l.skippedBytes = from.Pos
+	}
+	size := s.Size() - from.Pos
+	if ld.kill == nil {
+		l.logger.Info("recovering a segment", "partition", l.name, "segment", base, "bytes", size, "skipped", from.Pos,
+			"remaining", remaining)
+	}
+	ld.progress(Progress{Dir: ld.o.Dir, Remaining: remaining, Segment: base, Size: s.Size(), Offset: from.Next})
+	replay := ld.newReplay(s, from, unsafe)
+	r, err := s.Recover(segment.Known{Mark: from, Whole: replay.whole}, replay.prepareCut, replay.visit)
+	if ld.kill != nil {
+		return false, ld.confirmKill(i, r.NextOffset, err)
+	}
 	if err == nil && unsafe && i == len(ld.segments)-1 {
-		err = ld.cutUnconfirmed(s, last)
+		err = ld.cutUnconfirmed(s, replay.last)
 	}
 	if errors.Is(err, errCutEarlier) { // the producer state has taken the batch that is gone now
 		ld.producersAt, ld.changed = -1, true
@@ -150,7 +156,15 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 	// The process that made the files may have died before it synced their names.
 	l.flusher.unsyncedNames = true
 	ld.progress(Progress{Dir: ld.o.Dir, Remaining: remaining - 1, Segment: base, Size: s.Size(), Offset: r.NextOffset, Read: size})
-	return r.Cut > 0 || ld.overlapsNext(i, last) || ld.endsAtGap(i, r.NextOffset), nil
+	if r.Cut > 0 || ld.overlapsNext(i, replay.last) {
+		return true, nil
+	}
+	if i+1 < len(ld.segments) && r.NextOffset < ld.segments[i+1].BaseOffset() && !ld.compactionRuledOut() {
+		if err := ld.noteSkippedHoles(); err != nil {
+			return false, err
+		}
+	}
+	return ld.endsAtGap(i, r.NextOffset), nil
 }
 
 // syncRebuiltIndexes syncs what recovery has rewritten of a segment below the recovery point. Once another segment follows it,
@@ -207,20 +221,24 @@ func (ld *loader) compactionRuledOut() bool {
 
 // verify reads, before anything is cut, what must be whole: in a segment below
 // the recovery point everything, in the one that holds it the records below.
-func (ld *loader) verify(s *segment.Segment, i int, unsafe bool) error {
-	below := ld.past.RecoveryPoint
+func (ld *loader) verify(i int, unsafe bool) error {
+	if ld.kill != nil { // nothing is cut
+		return nil
+	}
+	s, below := ld.segments[i], ld.past.RecoveryPoint
 	if !unsafe || ld.past.CheckpointLost {
 		below = s.BaseOffset()
 		if i+1 < len(ld.segments) {
 			below = ld.segments[i+1].BaseOffset()
 		}
 	}
-	next, size := s.BaseOffset(), s.Size()
+	from := ld.findStart(s, unsafe)
+	next, size := from.Next, s.Size()
 	if below <= next {
 		return nil
 	}
-	var pos int64
-	for e, err := range s.Batches(0, size) {
+	pos := from.Pos
+	for e, err := range s.Batches(pos, size) {
 		if next >= below { // from here on a torn end is no wonder
 			return nil
 		}
@@ -301,6 +319,13 @@ func RecoverySize(fsys vfs.FS, dir string, recoveryPoint int64) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
+	var point *resumePoint
+	if slices.ContainsFunc(files, isResumePoint) {
+		point, err = readResumePoint(fsys, dir)
+		if err != nil {
+			return 0, err
+		}
+	}
 	var sum int64
 	for _, f := range slices.Backward(files) { // name order is offset order
 		base, ext, suffix, ok := segment.ParseName(f.Name())
@@ -310,6 +335,9 @@ func RecoverySize(fsys vfs.FS, dir string, recoveryPoint int64) (int64, error) {
 		info, err := fsys.Stat(filepath.Join(dir, f.Name()))
 		if err != nil {
 			return 0, err
+		}
+		if point != nil && point.Base == base && point.Pos <= info.Size() {
+			sum -= point.LastPos
 		}
 		if sum += info.Size(); base <= recoveryPoint {
 			break

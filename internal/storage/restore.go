@@ -47,6 +47,10 @@ func (ps *Producers) rebuildLocked(segs []*segment.Segment, logStart, end int64)
 		ps.lacksBase = ps.noteMissingBaseLocked(logStart, first)
 	}
 	ps.loadLocked(producers, from)
+	from, err = ps.skipToPointLocked(from, end)
+	if err != nil {
+		return err
+	}
 	if len(segs) > 0 && from < end {
 		v := &view{segments: segs, logStart: logStart, logEnd: end, activeEnd: segs[len(segs)-1].Size()}
 		if w, err := ps.replayLocked(v, from); err != nil {
@@ -176,16 +180,6 @@ func (ps *Producers) resetLocked(start int64) error {
 	ps.baseLost.Store(false)
 	ps.snapshots.floor = start
 	return ps.removeSnapshotsLocked(func(int64) bool { return true })
-}
-
-// replayUnchecked is replayOne for a batch of s, after offset next-1, whose CRC nobody has checked.
-func (ps *Producers) replayUnchecked(e segment.Entry, s *segment.Segment, next int64) error {
-	_, suspended := ps.health.producersSuspendedAt()
-	if b, ok := e.Batch(); ok && b.ProducerID() != batch.NoProducerID && !suspended && !e.CheckCRC() {
-		err := &segment.CorruptError{File: s.LogPath(), Pos: e.Pos, Reason: "the CRC is wrong"}
-		ps.suspendLocked(next, ps.health.segmentError(ps.dir.Path(), "load producers", s, next, err))
-	}
-	return ps.replayOne(e.Entry, nil)
 }
 
 // replayOne applies one batch that is in the log. With a segment it also adds an aborted transaction to that segment's index.

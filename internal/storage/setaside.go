@@ -26,6 +26,9 @@ const suffixStray = ".stray"
 func (ld *loader) setAside(segments []*segment.Segment) error {
 	l := ld.l
 	ld.changed = true
+	if err := l.flusher.withdrawResumePoint(segments[0].BaseOffset()); err != nil {
+		return err
+	}
 	for _, s := range slices.Backward(segments) {
 		l.files.closed(s)
 		if err := s.Abandon(); err != nil {

@@ -106,7 +106,9 @@ func (l *Log) syncTruncationHeld() error {
 	return l.failLocked("truncate", err)
 }
 
-// storeEpochsHeld rewrites the epoch file of an emptied log. After a crash, the audit would take the old epochs for
+// storeEpochsHeld updates the epoch file of a log that is synced up to end.
+//
+// An emptied log needs that. After a crash, the audit would take the old epochs for
 // those of lost segments. Storing the log start would prevent that too, but costs time for every log of the directory.
 func (l *Log) storeEpochsHeld(end int64) error {
 	l.mu.Lock()
@@ -185,6 +187,13 @@ func (l *Log) failLocked(op string, err error) error {
 // the last one stay.
 func (l *Log) endAtLocked(end int64, keep int, size int64) error {
 	v := &l.draft
+	removedFrom := end
+	if keep == 0 {
+		removedFrom = 0
+	}
+	if err := l.flusher.withdrawResumePoint(removedFrom); err != nil {
+		return err
+	}
 	producersAt := v.logEnd
 	if keep > 0 && l.producers.unchangedLocked(end) {
 		producersAt = end

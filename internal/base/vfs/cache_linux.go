@@ -3,6 +3,8 @@
 package vfs
 
 import (
+	"errors"
+	"io/fs"
 	"os"
 
 	"golang.org/x/sys/unix"
@@ -35,4 +37,16 @@ func (o OSFile) AdviseSequential() {
 	if mayCallFadvise() {
 		_ = unix.Fadvise(int(o.f.Fd()), 0, 0, unix.FADV_SEQUENTIAL) // reads work without the advice
 	}
+}
+
+// StartWriteback implements File with sync_file_range(2). It does not wait, which would take errors away from fsync.
+func (o OSFile) StartWriteback(n int64) error {
+	if n <= 0 || !mayCallSyncRange() { // the kernel takes a length of 0 for the whole file
+		return nil
+	}
+	err := unix.SyncFileRange(int(o.f.Fd()), 0, n, unix.SYNC_FILE_RANGE_WRITE)
+	if errors.Is(err, unix.EIO) || errors.Is(err, unix.EROFS) || OutOfSpace(err) {
+		return &fs.PathError{Op: "sync_file_range", Path: o.Name(), Err: err}
+	}
+	return nil // a filter or the file system may refuse the call, and the kernel then writes when it chooses
 }

@@ -10,3 +10,6 @@ func (OSFile) Cached(_, _ int64) bool { return false }
 
 // AdviseSequential leaves read-ahead to the system.
 func (OSFile) AdviseSequential() {}
+
+// StartWriteback leaves the writing to the system.
+func (OSFile) StartWriteback(int64) error { return nil }

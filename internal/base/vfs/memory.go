@@ -30,6 +30,7 @@ func (*memoryFile) WriteAt([]byte, int64) (int, error) { return 0, errors.ErrUns
 func (*memoryFile) Truncate(int64) error               { return errors.ErrUnsupported }
 func (*memoryFile) Stat() (fs.FileInfo, error)         { return nil, errors.ErrUnsupported }
 func (*memoryFile) Sync() error                        { return nil }
+func (*memoryFile) StartWriteback(int64) error         { return nil }
 func (*memoryFile) Close() error                       { return nil }
 func (*memoryFile) Stamp() (Stamp, bool)               { return Stamp{}, false }
 func (*memoryFile) Cached(_, _ int64) bool             { return true }

@@ -16,6 +16,8 @@ var (
 	mayCallCachestat = sync.OnceValue(func() bool { return survives(unix.SYS_CACHESTAT) })
 	mayCallFadvise   = sync.OnceValue(func() bool { return survives(unix.SYS_FADVISE64) })
 	mayCallSplice    = sync.OnceValue(func() bool { return survives(unix.SYS_PIPE2) && survives(unix.SYS_SPLICE) })
+
+	mayCallSyncRange = sync.OnceValue(func() bool { return survives(unix.SYS_SYNC_FILE_RANGE) })
 )
 
 // MaySplice reports whether the process outlives pipe2(2) and splice(2).

@@ -68,6 +68,9 @@ type File interface {
 	Truncate(size int64) error
 	// Sync makes the content written so far survive a power cut.
 	Sync() error
+	// StartWriteback begins to write the first n bytes to the disk, where the system allows that. It promises nothing,
+	// and the next Sync reports a write that fails later.
+	StartWriteback(n int64) error
 	Stat() (fs.FileInfo, error)
 	// Name is the name given to Open, also after a rename.
 	Name() string

@@ -13,8 +13,8 @@ import (
 
 // hintFile holds the session (vfs.FS.Session) in which all logs of the directory were loaded and since when every write to
 // them was made. When a start finds the same session and no clean-shutdown marker, the process before has died but the
-// page cache has everything that it wrote: logs are resumed, which is faster than to recover them. Without the file, or
-// with another session in it, they are recovered, as always.
+// page cache has everything that it wrote: see storage.Evidence.Intact. Without the file, or
+// with another session in it, logs are recovered as after a power cut.
 //
 // It is written when a directory's logs are all loaded, and goes before a clean stop, when a log cannot be opened, and
 // when the disk fails, since a failed write may leave pages that are not what was written.

@@ -51,6 +51,11 @@ func (s *State) Load(snapshot []*Producer, nowMs int64) {
 			s.producers.put(&node{Producer: *p})
 		}
 	}
+	s.finishLoad()
+}
+
+// finishLoad links the open transactions of the loaded producers.
+func (s *State) finishLoad() {
 	var open []*node
 	for n := range s.producers.all {
 		if n.InTxn() {

@@ -47,5 +47,5 @@
 // appended last; recover.go recovery, truncation and checks; lifecycle.go flush, rename, close, delete; index.go and
 // txnindex.go the index files; handle.go opening and closing; dir.go the directory; names.go; errors.go;
 // verify.go checks of batches; intact.go the batches that were verified recently; repair.go checks and replacement of
-// indexes, and overwriting of damaged bytes.
+// indexes, and overwriting of damaged bytes; mark.go places from which a recovery can begin.
 package segment

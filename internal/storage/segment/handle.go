@@ -20,9 +20,11 @@ type handle struct {
 	shared atomic.Pointer[vfs.Shared]
 	// dirty: written to since the last sync. Kept while the file is closed.
 	// It is set after the write: a concurrent sync could otherwise clear it without covering that write.
-	dirty atomic.Bool
-	role  role
-	gone  bool // closed for good; guarded by mu
+	dirty   atomic.Bool
+	syncing atomic.Bool // a sync may have cleared dirty, but has not finished
+	syncMu  sync.Mutex  // held during a sync, so that no other caller returns before it
+	role    role
+	gone    bool // closed for good; guarded by mu
 	// syncErr is the first failed fsync, which every later sync returns.
 	syncErr atomic.Pointer[error]
 
@@ -244,23 +246,34 @@ func (h *handle) truncate(size int64) error {
 
 // sync makes what was written before the call survive a power cut, if anything was.
 func (h *handle) sync() error {
+	h.syncMu.Lock()
+	defer h.syncMu.Unlock()
 	if failed := h.syncErr.Load(); failed != nil {
 		return *failed
 	}
-	if !h.dirty.Swap(false) {
+	if !h.dirty.Load() {
 		return nil
 	}
+	h.syncing.Store(true)
+	defer h.syncing.Store(false)
+	h.dirty.Store(false)
 	f, err := h.acquire(false)
 	if err == nil {
 		err = errors.Join(f.File().Sync(), f.Release())
 		if err != nil && h.suffixNow() != SuffixCleaned { // the cleaner discards its output after any error
-			failed := fmt.Errorf("%w: %w", ErrWriteback, err)
-			h.syncErr.Store(&failed)
-			err = failed
+			err = h.failSyncs(err)
 		}
 	}
 	if err != nil {
 		h.dirty.Store(true)
 	}
 	return err
+}
+
+// failSyncs returns the error with which every later sync fails.
+func (h *handle) failSyncs(cause error) error {
+	failed := fmt.Errorf("%w: %w", ErrWriteback, cause)
+	h.syncErr.Store(&failed)
+	h.dirty.Store(true)
+	return failed
 }

@@ -359,10 +359,19 @@ func (x *sparse) keep(v *view, n int) error {
 	return x.h.truncate(int64(n) * int64(x.kind.size()))
 }
 
-// reset empties the index and its file, whatever is in it.
-func (x *sparse) reset() error {
-	x.view.Store(&view{last: x.kind.none(x.base)})
-	return x.h.truncate(0)
+// reset drops whatever follows a mark.
+func (x *sparse) reset(m IndexMark) error {
+	v := m.view()
+	if m.Entries == 0 {
+		v.last = x.kind.none(x.base)
+	}
+	x.view.Store(v)
+	size := m.Entries * int64(x.kind.size())
+	if info, err := x.h.stat(); err == nil && info.Size() == size { // spares most idle logs a write
+		x.h.dirty.Store(true) // a dead process may not have synced it
+		return nil
+	}
+	return x.h.truncate(size)
 }
 
 // check looks for entries that cannot be right. maxValue bounds the last value of an offset index.

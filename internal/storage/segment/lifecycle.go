@@ -4,14 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"syscall"
+
+	"weir/internal/base/vfs"
 )
 
 // Flush makes everything appended before the call survive a power cut: log and indexes. The files' names are the
 // owner's business (vfs.FS.SyncDir). After an error nothing is known about what is on disk, and retrying does not help:
 // the directory has to be given up, or only the log if the error is that of CheckPresent.
 func (s *Segment) Flush() error {
-	s.flushMu.Lock()
-	defer s.flushMu.Unlock()
 	if err := s.WriteOut(); err != nil {
 		return err
 	}
@@ -25,12 +25,24 @@ func (s *Segment) Flush() error {
 
 // FlushRecords is Flush without the indexes, so it needs no disk space.
 func (s *Segment) FlushRecords() error {
-	s.flushMu.Lock()
-	defer s.flushMu.Unlock()
 	if err := s.log.sync(); err != nil {
 		return err
 	}
 	return s.CheckPresent()
+}
+
+// StartWriteback begins to write the first n bytes of the log file to the disk. If the disk fails, so does every Flush.
+func (s *Segment) StartWriteback(n int64) error {
+	f, err := s.log.acquire(false)
+	if err != nil {
+		return err
+	}
+	defer f.Release()
+	err = f.File().StartWriteback(n)
+	if err == nil || vfs.OutOfSpace(err) { // the next fsync tells whether anything was lost for lack of space
+		return err
+	}
+	return s.log.failSyncs(err)
 }
 
 // CheckPresent returns ErrMissing if another program has removed or replaced the open log file. Reads, writes and syncs of
@@ -47,7 +59,7 @@ func (s *Segment) WriteOut() error {
 // Dirty says that Flush has something to do.
 func (s *Segment) Dirty() bool {
 	for _, h := range s.handles() {
-		if h.dirty.Load() {
+		if h.dirty.Load() || h.syncing.Load() {
 			return true
 		}
 	}

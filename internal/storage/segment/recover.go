@@ -136,20 +136,37 @@ type Recovered struct {
 	Reason     error // why they were: a *CorruptError; nil when nothing was
 }
 
-// Recover reads the whole log file, checks every batch (length, magic, CRC, offsets that rise and are in the
-// segment's range), cuts the file before the first that is broken, and makes both indexes anew. The transaction index
-// is emptied; visit, called for each good batch in order, fills it again through AppendAborted. The Entry is only valid
+// Known is what Recover need not find out. The zero value makes it check everything.
+type Known struct {
+	// Mark is where it begins. The segment must match it; see Matches.
+	Mark Mark
+	// Whole is the position below which no write was torn. There it leaves CRCs to visit.
+	Whole int64
+}
+
+// LastIndexed returns the position of the last batch in the offset index, or 0.
+func (s *Segment) LastIndexed() (int64, error) {
+	v, err := s.offsets.load()
+	if err != nil {
+		return 0, err
+	}
+	return v.last.value, nil
+}
+
+// Recover reads the log file, checks every batch (length, magic, CRC, offsets that rise and are in the segment's
+// range), cuts the file before the first that is broken, and makes the entries of both indexes anew. Those of the
+// transaction index come from visit, which gets each good batch and calls AppendAborted. The Entry is only valid
 // during the call. An error of visit, or of the disk, ends the recovery: it has to be run again.
 //
 // keep is called with the range of bytes that is about to be cut; its error prevents the cut.
 //
 // Nothing is synced: call Flush.
-func (s *Segment) Recover(keep func(from, to int64) error, visit func(Entry) error) (Recovered, error) {
-	size, err := s.startRecovery()
+func (s *Segment) Recover(known Known, keep func(from, to int64) error, visit func(Entry) error) (Recovered, error) {
+	size, err := s.startRecovery(known.Mark)
 	if err != nil {
 		return Recovered{}, err
 	}
-	r := Recovered{NextOffset: s.base}
+	r := Recovered{NextOffset: max(s.base, known.Mark.Next)}
 	f, err := s.log.acquire(false)
 	if err != nil {
 		return r, err
@@ -157,10 +174,12 @@ func (s *Segment) Recover(keep func(from, to int64) error, visit func(Entry) err
 	defer f.Release()
 	w := newLargeWindow(s, f)
 	defer w.free()
-	pos, end := int64(0), min(size, math.MaxInt32)
+	pos, end := known.Mark.Pos, min(size, math.MaxInt32)
 	for {
 		e, ok, err := w.entry(pos, end)
-		if err == nil && ok {
+		if ok && pos < known.Whole {
+			err = s.checkOffsets(e, r.NextOffset)
+		} else if ok {
 			err = s.checkRecovered(e, r.NextOffset)
 		}
 		var broken *CorruptError
@@ -196,8 +215,8 @@ func (s *Segment) Recover(keep func(from, to int64) error, visit func(Entry) err
 	return r, s.endRecovery(pos, r)
 }
 
-// startRecovery forgets everything but the log file, and returns its size.
-func (s *Segment) startRecovery() (int64, error) {
+// startRecovery goes back to a mark, and returns the size of the log file.
+func (s *Segment) startRecovery(m Mark) (int64, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	info, err := s.log.stat()
@@ -206,16 +225,16 @@ func (s *Segment) startRecovery() (int64, error) {
 	}
 	s.recent.forget()
 	s.forgetIntact()
-	s.size.Store(0)
+	s.size.Store(m.Pos)
 	// What a dead process wrote may not be on disk yet: the next Flush has to sync the bytes that are found.
 	s.log.dirty.Store(true)
-	s.mu.sinceIndex = 0
-	s.largest.Store(&TimestampOffset{Timestamp: -1, Offset: s.base})
-	s.first.Store(nil)
-	if err := errors.Join(s.offsets.reset(), s.times.reset(), s.txns.reset()); err != nil {
-		return 0, err
+	s.mu.sinceIndex = m.SinceIndex
+	if m.Pos == 0 {
+		m.Largest = TimestampOffset{Timestamp: -1, Offset: s.base}
 	}
-	return info.Size(), nil
+	s.largest.Store(new(m.Largest))
+	s.first.Store(nil)
+	return info.Size(), errors.Join(s.offsets.reset(m.Offsets), s.times.reset(m.Times), s.txns.reset(m.AbortedBytes))
 }
 
 // checkRecovered says why a batch that is whole cannot be the next one. The CRC does not cover the base offset, so a

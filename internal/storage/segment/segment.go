@@ -65,8 +65,6 @@ type Segment struct {
 	bypassed   atomic.Bool           // badIndex was called
 	hidden     atomic.Pointer[int64] // see RetentionTimestamp; nil before its scan, -1 if the time index hides nothing
 
-	// flushMu orders callers of Flush and is held while they sync; nobody else takes it. Taken before mu.
-	flushMu sync.Mutex
 	// mu orders changes: appends, truncation, and index writes of Flush. Readers never take it.
 	mu struct {
 		sync.Mutex

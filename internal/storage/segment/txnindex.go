@@ -112,15 +112,19 @@ func (x *txnIndex) load() (*txnSummary, error) {
 }
 
 func (x *txnIndex) summarize() (*txnSummary, error) {
-	s := &txnSummary{}
 	info, err := x.h.stat()
 	if errors.Is(err, fs.ErrNotExist) {
-		return s, nil
+		return &txnSummary{}, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	err = x.readBlocks(0, info.Size()/txnLen*txnLen, func(block []byte, _ int) (bool, error) {
+	return x.summarizeUpTo(info.Size())
+}
+
+func (x *txnIndex) summarizeUpTo(size int64) (*txnSummary, error) {
+	s := &txnSummary{}
+	err := x.readBlocks(0, size/txnLen*txnLen, func(block []byte, _ int) (bool, error) {
 		for ; len(block) > 0; block = block[txnLen:] {
 			if reason := x.refusal(s, block); reason != "" {
 				return false, x.corrupt(reason)
@@ -270,17 +274,21 @@ func (x *txnIndex) truncate(offset int64) error {
 	return x.h.truncate(after.size)
 }
 
-// reset empties the file, if there is one. Callers hold Segment.mu.
-func (x *txnIndex) reset() error {
+// reset cuts the file, if there is one, to a size. Callers hold Segment.mu.
+func (x *txnIndex) reset(size int64) error {
+	kept, err := x.summarizeUpTo(size)
+	if err != nil {
+		return err
+	}
+	x.summary.Store(kept)
 	info, err := x.h.stat()
-	x.summary.Store(&txnSummary{})
-	if errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
+	if errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == size {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	return x.h.truncate(0)
+	return x.h.truncate(size)
 }
 
 // check looks for entries that cannot be right.

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/storage"
 	"weir/test/harness/testnode"
 )
 
@@ -160,7 +161,7 @@ func tidied(t *testing.T, n *testnode.Node) {
 
 func leftover(path string, _ fs.DirEntry, err error) error {
 	for _, suffix := range []string{"-delete", "-stray", "-future", ".deleted", ".cleaned", ".swap"} {
-		if err == nil && strings.HasSuffix(path, suffix) {
+		if err == nil && strings.HasSuffix(path, suffix) && filepath.Base(path) != storage.ResumePointFile {
 			return fmt.Errorf("%s is still there", path)
 		}
 	}

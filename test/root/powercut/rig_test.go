@@ -99,6 +99,13 @@ func (r *rig) writeBack() {
 // cutPower restarts all nodes after a cut in which the given topics, and no others, lose what they got since writeBack.
 func (r *rig) cutPower(losers ...string) {
 	r.Helper()
+	r.losePower(losers...)
+	r.start()
+}
+
+// losePower is cutPower without the restart.
+func (r *rig) losePower(losers ...string) {
+	r.Helper()
 	for _, n := range r.cluster.Nodes {
 		n.Pause(r)
 	}
@@ -127,7 +134,6 @@ func (r *rig) cutPower(losers ...string) {
 			}
 		}
 	}
-	r.start()
 }
 
 func (r *rig) readFile(path string) []byte {

@@ -42,6 +42,8 @@ const (
 	Truncate Op = "truncate"
 	Sync     Op = "sync"
 	Close    Op = "close" // the file is closed in any case
+
+	Writeback Op = "writeback"
 )
 
 // Changes reports whether the operation changes what a file system holds, or what survives a power cut.
@@ -310,6 +312,13 @@ func (w *wrapped) Sync() error {
 		return err
 	}
 	return w.File.Sync()
+}
+
+func (w *wrapped) StartWriteback(n int64) error {
+	if err := w.fs.fail(Writeback, w.Name()); err != nil {
+		return err
+	}
+	return w.File.StartWriteback(n)
 }
 
 func (w *wrapped) Stat() (fs.FileInfo, error) {

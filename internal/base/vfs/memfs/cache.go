@@ -25,6 +25,9 @@ func (h *file) Cached(off, n int64) bool {
 // AdviseSequential implements vfs.File. There is no disk to read ahead from.
 func (h *file) AdviseSequential() {}
 
+// StartWriteback implements vfs.File. Crash may keep any unsynced bytes, with or without it.
+func (h *file) StartWriteback(int64) error { return h.check("writeback", true) }
+
 func (h *file) loadLocked(off, n int64) {
 	for i, pos := range h.node.flipped {
 		if pos >= off && pos < off+n {

@@ -217,7 +217,7 @@ func TestResumeMarkers(t *testing.T) {
 	}
 }
 
-// As in TestEpochThatBeginsInAHole, and also when a marker lets the log be recovered in full after all.
+// As in TestEpochThatBeginsInAHole, and also when the log has a transaction.
 func TestResumedEpochThatBeginsInAHole(t *testing.T) {
 	for _, marker := range []bool{false, true} {
 		e := newEnv(t, nil)

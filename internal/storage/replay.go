@@ -1,0 +1,75 @@
+package storage
+
+import (
+	"slices"
+
+	"weir/internal/protocol/batch"
+	"weir/internal/storage/epoch"
+	"weir/internal/storage/segment"
+)
+
+// replay takes the batches of a segment that is being recovered into the epochs and the producer state.
+type replay struct {
+	ld      *loader
+	segment *segment.Segment
+	unsafe  bool
+	whole   int64 // see segment.Known
+	next    int64
+	last    placedBatch
+	run     placedBatch // the batches since the last gap, which are all misplaced if one is
+}
+
+func (ld *loader) newReplay(s *segment.Segment, from segment.Mark, unsafe bool) *replay {
+	r := &replay{ld: ld, segment: s, unsafe: unsafe, next: from.Next}
+	if ld.kill != nil {
+		r.whole = ld.kill.whole[s.BaseOffset()]
+	}
+	if from.Pos > 0 { // the resume point confirms the offsets and the epoch of the batch before it
+		leaderEpoch, _ := ld.l.epochs.History().At(from.Next - 1)
+		r.last = placedBatch{end: from.Next, epoch: leaderEpoch, continuesEpoch: true}
+		ld.lastEpoch, ld.lastEpochEnd = leaderEpoch, from.Next
+	}
+	return r
+}
+
+func (r *replay) visit(e segment.Entry) error {
+	ld := r.ld
+	if b, ok := e.Batch(); ok {
+		r.place(b, e.Pos)
+	}
+	if err := ld.checkBaseOffset(e, r.next); err != nil {
+		return err
+	}
+	if ld.kill != nil {
+		if err := r.tolerateDamage(e); err != nil {
+			return err
+		}
+	}
+	if r.unsafe {
+		ld.agreeOnEpoch(e.Entry, r.next)
+	}
+	r.next = e.LastOffset() + 1
+	return ld.l.producers.replayOne(e.Entry, r.segment)
+}
+
+func (r *replay) prepareCut(from, to int64) error {
+	if r.ld.kill != nil {
+		return &segment.CorruptError{File: r.segment.LogPath(), Pos: from, Reason: "it is torn or damaged"}
+	}
+	return r.ld.prepareCut(r.segment, r.run, from, to)
+}
+
+func (r *replay) place(b batch.Batch, pos int64) {
+	follows := r.next > r.segment.BaseOffset()
+	r.ld.holes = r.ld.holes || follows && b.BaseOffset() > r.next
+	r.last = placedBatch{
+		pos: pos, expected: r.next, base: b.BaseOffset(), end: b.LastOffset() + 1,
+		epoch: b.LeaderEpoch(), continuesEpoch: follows && b.LeaderEpoch() == r.last.epoch,
+	}
+	entry := epoch.Entry{Epoch: r.last.epoch, StartOffset: r.last.base}
+	r.last.listed = !r.last.continuesEpoch && slices.Contains(r.ld.l.epochs.History(), entry)
+	r.run.end = r.last.end
+	if r.last.base != r.next {
+		r.run = r.last
+	}
+}
