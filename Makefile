@@ -102,12 +102,14 @@ lint: ## check the formatting, and run go vet and golangci-lint
 # Every package that starts goroutines, under the race detector; needs a C compiler.
 # Large records and the simulation take minutes there; the part race-faults of the release check has the simulation.
 CONCURRENT = $$(grep -rlE --include='*.go' '^\s*go \w|\.(Go|AfterFunc)\(' ./cmd ./internal ./weirtest | xargs dirname | sort -u | grep -vx ./internal/sim)
+# The ZooKeeper client library races with itself when a new session sets a watch, so its own code is not checked.
+RACE := -race '-gcflags=github.com/go-zookeeper/zk=-race=false -dwarf=false'
 race:
-	CGO_ENABLED=1 WEIR_SEEDS=5 $(CACHED_TEST) -p $(JOBS) -short -race -skip '^TestLargeRecord' $(CONCURRENT)
+	CGO_ENABLED=1 WEIR_SEEDS=5 $(CACHED_TEST) -p $(JOBS) -short $(RACE) -skip '^TestLargeRecord' $(CONCURRENT)
 
 # Fills the build cache for race. It links nothing, because Go does not cache test programs.
 compile-race:
-	CGO_ENABLED=1 $(GO) list -race -test -export $(CONCURRENT) >/dev/null
+	CGO_ENABLED=1 $(GO) list $(RACE) -test -export $(CONCURRENT) >/dev/null
 
 # Downloads Apache Kafka; needs Java 17 and Maven. The lock is for parts of the release check that begin together.
 kafka:

@@ -139,8 +139,8 @@ portable:
 	$(TEST) -short -tags portable ./internal/base/platform ./internal/base/vfs ./internal/network ./weirtest
 
 race-faults:
-	CGO_ENABLED=1 WEIR_SEEDS=5 $(IDLE) $(TEST) -short -race -timeout 120m ./internal/sim
-	CGO_ENABLED=1 $(TEST) -short -race -timeout 30m ./test/process/damage
+	CGO_ENABLED=1 WEIR_SEEDS=5 $(IDLE) $(TEST) -short $(RACE) -timeout 120m ./internal/sim
+	CGO_ENABLED=1 $(TEST) -short $(RACE) -timeout 30m ./test/process/damage
 
 # Each fuzz target for FUZZTIME: a number of inputs, or a duration such as 30s.
 fuzz:
