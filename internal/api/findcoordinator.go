@@ -41,6 +41,7 @@ type FindCoordinator struct {
 	Groups, Txns Coordinated
 	Shares       Coordinated
 	Logger       *slog.Logger
+	FencedItself func(*image.Broker) bool // see DescribeCluster
 }
 
 // Coordinated is one kind of coordinator.
@@ -131,6 +132,9 @@ func (h *FindCoordinator) find(c *Call, key string, req *kmsg.FindCoordinatorReq
 		return fail(kerr.CoordinatorNotAvailable, notAvailable)
 	}
 	b, ok := img.Broker(p.Leader)
+	if ok && h.FencedItself != nil && h.FencedItself(b) {
+		b, ok = img.Broker(predictSuccessor(img, p))
+	}
 	if !ok || b.Fenced {
 		return fail(kerr.CoordinatorNotAvailable, notAvailable)
 	}

@@ -121,7 +121,7 @@ func (n *Node) BrokerTable() *Table {
 			Images: n.Images, Controller: n.Controller, ClusterID: n.ClusterID, Gone: n.Gone, Doubted: n.Doubted, FindReserved: n.FindReserved,
 			AutoCreate: n.AutoCreateTopics, Created: n.CreatedTopics, Internal: []InternalTopic{n.GroupTopic, n.TxnTopic, n.ShareStateTopic},
 			Clock: n.Clock, Logger: n.Logger, FailureLines: loggers.NewLimiter(1, 1/createFailureLogInterval.Seconds()),
-			Waits: n.Waits, Moving: n.Moving,
+			Waits: n.Waits, Moving: n.Moving, NodeID: n.NodeID,
 		},
 		&DescribeTopicPartitions{Images: n.Images, MaxPartitions: n.MaxPartitions},
 		&OffsetForLeaderEpoch{Images: n.Images, Replicas: n.Replicas},
@@ -164,7 +164,7 @@ func (n *Node) groups() []Handler {
 		&FindCoordinator{
 			Images: n.Images, Clock: n.Clock, Controller: n.Controller, Logger: n.Logger,
 			Groups: NewCoordinated(n.Groups, n.GroupTopic), Txns: NewCoordinated(n.Txns, n.TxnTopic),
-			Shares: NewCoordinated(n.ShareState, n.ShareStateTopic),
+			Shares: NewCoordinated(n.ShareState, n.ShareStateTopic), FencedItself: n.FencedItself,
 		},
 		&JoinGroup{n.Groups},
 		&SyncGroup{n.Groups},

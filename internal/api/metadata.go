@@ -42,6 +42,7 @@ type Metadata struct {
 	Controller Controller
 	Waits      *ControllerWaits
 	ClusterID  string
+	NodeID     int32
 	Clock      clock.Clock
 	Logger     *slog.Logger
 	// AutoCreate is auto.create.topics.enable.
@@ -95,6 +96,7 @@ func (m *Metadata) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Res
 	img := settled(ctx, m.Clock, m.Images, m.Doubted, func(i *image.Image) iter.Seq[*image.Topic] { return topicsOf(i, req) })
 	shared := m.rows.lookup(img, m.Gone)
 	d := describing{img: img, listener: c.Conn.Listener(), version: req.Version, gone: shared.isGone, shared: shared}
+	d.self = m.NodeID
 	d.cluster(res, m.ClusterID)
 	res.AuthorizedOperations = c.operationsOnCluster(req.IncludeClusterAuthorizedOperations)
 	switch {
@@ -291,6 +293,7 @@ type describing struct {
 	listener string
 	version  int16
 	gone     func(*image.Broker) bool // see Metadata.Gone; may be nil
+	self     int32                    // it counts as gone while it asks to be fenced
 	shared   *sharedRows              // may be nil
 }
 
@@ -374,7 +377,10 @@ func (d *describing) partition(id int32, p *image.Partition) kmsg.MetadataRespon
 			r.ErrorCode = kerr.ReplicaNotAvailable.Code
 		}
 	}
-	switch b, ok := d.img.Broker(p.Leader); {
+	if p.Leader == d.self && d.shared != nil && slices.Contains(d.shared.gone, d.self) {
+		r.Leader = predictSuccessor(d.img, p)
+	}
+	switch b, ok := d.img.Broker(r.Leader); {
 	case p.Leader == partition.None, !ok, b.Fenced, d.gone != nil && d.gone(b):
 		r.ErrorCode = kerr.LeaderNotAvailable.Code
 		r.Leader = partition.None
