@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/internal/base/clock"
 	"weir/internal/base/escape"
 	"weir/internal/base/notice"
@@ -54,6 +56,8 @@ type Conn struct {
 	executing  atomic.Bool  // a request is between its frame and its answer, unless that is owed
 	served     atomic.Bool  // a request has arrived
 	fromNode   atomic.Bool  // its client id was that of a node
+	needsDisk  atomic.Bool  // it has requested more than versions and metadata
+	produces   atomic.Bool  // its latest request was a Produce
 	muteUntil  atomic.Int64 // clock.Nanos: nothing is read or executed before (throttle)
 
 	handlerCtx context.Context         // ctx, but ends also when memory is reclaimed; the reader then replaces it
@@ -288,6 +292,7 @@ func (c *Conn) execute(f frame) error {
 		c.fromNode.Store(nodeClientID.MatchString(clientID(h)))
 		c.served.Store(true)
 	}
+	c.noteUse(kmsg.Key(h.Key))
 	c.clientID = h.ClientID
 	api := c.srv.stats.API(h.Key)
 	api.Requests.Add(1)
@@ -304,6 +309,14 @@ func (c *Conn) execute(f frame) error {
 		return &failure{h, fail.Err}
 	}
 	return nil
+}
+
+// noteUse records what the client would lose if the server closed its connection.
+func (c *Conn) noteUse(key kmsg.Key) {
+	c.produces.Store(key == kmsg.Produce)
+	if !c.needsDisk.Load() && key != kmsg.Metadata && key != kmsg.ApiVersions {
+		c.needsDisk.Store(true)
+	}
 }
 
 // handle runs the handler, which may add to the frame's charge.

@@ -2,11 +2,15 @@ package network
 
 import "net"
 
-// DisconnectAll closes every connection, even one whose handler is blocked. New connections are still accepted.
+// DisconnectAll closes every connection that may depend on a disk, even one whose handler is blocked. New connections
+// are still accepted.
 func (s *Server) DisconnectAll() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for c := range s.mu.conns {
+		if !c.needsDisk.Load() {
+			continue // kafka-go would miss a refresh of its metadata, and run out of retries before the next
+		}
 		c.severed.Store(true)
 		go c.sever()
 	}

@@ -110,6 +110,7 @@ type occupant struct {
 	dominant   bool // its address has a crowd, and more than a quarter of all connections
 	node       bool
 	inUse      bool // it is new, has a request in progress, or has just had one
+	writing    bool // it awaits the response to a Produce, so its client would send those records again
 	served     bool // it has sent a request
 	lastActive int64
 }
@@ -124,7 +125,8 @@ func (s *Server) occupants(match func(listener string) bool) []occupant {
 			last := c.lastActive.Load()
 			all = append(all, occupant{
 				conn: c, address: addrOf(c.RemoteAddr()), node: c.fromNode.Load(), served: c.served.Load(), lastActive: last,
-				inUse: last > recent || c.executing.Load() || c.owed.Load() > 0 || c.transfers.Load() > 0,
+				inUse:   last > recent || c.executing.Load() || c.owed.Load() > 0 || c.transfers.Load() > 0,
+				writing: c.produces.Load() && (c.executing.Load() || c.owed.Load() > 0),
 			})
 		}
 	}
@@ -148,7 +150,8 @@ func (s *Server) occupants(match func(listener string) bool) []occupant {
 // compareOccupants puts first the connection that is closed first.
 func compareOccupants(a, b occupant) int {
 	return cmp.Or(
-		compareBools(a.node, b.node), compareBools(b.dominant, a.dominant), compareBools(a.inUse, b.inUse), cmp.Compare(b.siblings, a.siblings),
+		compareBools(a.node, b.node), compareBools(b.dominant, a.dominant),
+		compareBools(a.inUse, b.inUse), compareBools(a.writing, b.writing), cmp.Compare(b.siblings, a.siblings),
 		compareBools(a.served || a.inUse, b.served || b.inUse), cmp.Compare(a.lastActive, b.lastActive))
 }
 

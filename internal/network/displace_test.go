@@ -82,6 +82,7 @@ func TestOrderOfDisplacement(t *testing.T) {
 		{siblings: 4, served: true, lastActive: 5},
 		{siblings: 1, served: true, lastActive: 1},
 		{siblings: 50, served: true, inUse: true},
+		{siblings: 60, served: true, inUse: true, writing: true},
 		{dominant: true, siblings: 300, served: true, node: true},
 	}
 	got := slices.Clone(want)

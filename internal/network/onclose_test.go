@@ -2,6 +2,7 @@ package network
 
 import (
 	"context"
+	"io"
 	"testing"
 
 	"weir/internal/protocol/wire"
@@ -28,4 +29,21 @@ func TestClosedByPeer(t *testing.T) {
 			t.Errorf("closed by the peer: %t, want %t", got, byPeer)
 		}
 	}
+}
+
+func TestDisconnectSparesConnectionsForMetadata(t *testing.T) {
+	s := start(t, options(echo, new(logs)))
+	asking, reading := dial(t, s), dial(t, s)
+	write(t, reading, fetch(1))
+	write(t, reading, metadata(2))
+	wantAnswers(t, reading, 1, 2)
+	write(t, asking, metadata(1))
+	wantAnswers(t, asking, 1)
+
+	s.DisconnectAll()
+	if _, err := io.ReadAll(reading); err != nil {
+		t.Errorf("the connection that has fetched: %v, want its end", err)
+	}
+	write(t, asking, metadata(2))
+	wantAnswers(t, asking, 2)
 }
