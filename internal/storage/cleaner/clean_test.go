@@ -120,6 +120,21 @@ func TestTombstones(t *testing.T) {
 	e.expect("1-1[1:b=1] 3-3[3:c=1] 5-5[5:x=2]")
 }
 
+func TestExpiredTombstoneOutlivesTheFirstRunOverIt(t *testing.T) {
+	e := newEnv(t, nil)
+	e.puts("a=1", "a", "c=1")
+	e.roll()
+	e.clean()
+	e.clock.Advance(10 * time.Second)
+	e.cleaned = 0 // as on a new replica, which has fetched the tombstone with its horizon
+	e.clean()
+	e.expect("1-1(horizon+10000)[1:a=null] 2-2[2:c=1]")
+	e.puts("x=1")
+	e.roll()
+	e.clean()
+	e.expect("2-2[2:c=1] 3-3[3:x=1]")
+}
+
 func TestNewestBatchOfAProducerStays(t *testing.T) {
 	e := newEnv(t, nil)
 	e.produce(spec{id: 7, seq: 0, recs: []kv{{"a", "1"}}})
