@@ -11,6 +11,7 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/logend"
 	"weir/internal/storage"
+	"weir/internal/storage/audit"
 	"weir/internal/storage/segment"
 )
 
@@ -80,7 +81,8 @@ func (l *ledger) isCovered(other logend.End) bool {
 		if epoch, ok := log.EpochAt(end.Offset); ok {
 			end.Epoch = epoch
 		}
-		if mark, applies := log.CommitMark(); applies {
+		lacksPrefix := log.Audit(l.t.newest.LeaderEpoch).Findings.Has(audit.MissingPrefix)
+		if mark, applies := log.CommitMark(); applies && !lacksPrefix {
 			end.Epoch = max(end.Epoch, mark.LeaderEpoch)
 		}
 		return end.Covers(other)
