@@ -147,6 +147,21 @@ func (o operator) createTopics(topics ...kmsg.CreateTopicsRequestTopic) {
 	})
 }
 
+// awaitKnownEverywhere is for kafka-go, whose consumer never reads a topic that was unknown when it joined its group.
+func (o operator) awaitKnownEverywhere(topic string) {
+	for _, broker := range o.client.SeedBrokers() {
+		o.do("find a new topic at each broker", func(ctx context.Context) error {
+			request := kmsg.NewPtrMetadataRequest()
+			request.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+			response, err := request.RequestWith(ctx, broker)
+			if err != nil {
+				return err
+			}
+			return kerr.ErrorForCode(response.Topics[0].ErrorCode)
+		})
+	}
+}
+
 func (o operator) deleteTopics() {
 	o.do("delete the topics", func(ctx context.Context) error {
 		topics, err := o.admin.ListTopics(ctx)

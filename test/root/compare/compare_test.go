@@ -26,8 +26,7 @@ type system struct {
 	column
 	kind     testnode.System
 	binary   string
-	identity string         // its name in the cache; empty if it is not cached
-	aborted  map[string]int // runs that left no trace, by the day's name
+	identity string // its name in the cache; empty if it is not cached
 }
 
 type comparison struct {
@@ -97,7 +96,7 @@ func findPrograms(t *testing.T) programs {
 
 func listSystems(t *testing.T) []*system {
 	newSystem := func(name string, kind testnode.System, binary, identity string) *system {
-		return &system{column{name, map[string][]result{}}, kind, binary, identity, map[string]int{}}
+		return &system{column{name, map[string][]result{}, map[string]int{}}, kind, binary, identity}
 	}
 	kafkaName := "kafka-" + clientlib.ReadKafkaRelease(t)
 	kafka := newSystem(kafkaName, testnode.Apache, "", kafkaName)

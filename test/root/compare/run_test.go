@@ -105,6 +105,7 @@ func (r *run) prepareCluster() {
 	}
 	r.createTopics(topics...)
 	r.placeCoordinators(usual)
+	r.awaitKnownEverywhere(topics[len(topics)-1].Topic)
 }
 
 func (r *run) addClients() {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -11,6 +12,7 @@ import (
 type column struct {
 	name    string
 	results map[string][]result // by the day's name
+	aborted map[string]int      // runs that left no trace, by the day's name
 }
 
 // formatTable has a row for each day, and below it one for each finding. The first column is the tested system.
@@ -26,10 +28,22 @@ func formatTable(j judge, days []day, columns []column) string {
 			row = append(row, summarize(c.results[d.String()]))
 		}
 		rows = append(rows, row)
+		if slices.ContainsFunc(columns, func(c column) bool { return c.aborted[d.String()] > 0 }) {
+			rows = append(rows, makeAbortedRow(d, columns))
+		}
 		rows = append(rows, listFindingRows(j, d, columns)...)
 	}
 	return "A day shows missing / repeats / errors / crashes or hangs / longest pause, " +
 		"for all clients in its first run.\nA finding shows the value of each run.\n\n" + alignRows(rows)
+}
+
+// makeAbortedRow keeps a rare hang at a client's start from going unnoticed.
+func makeAbortedRow(d day, columns []column) []string {
+	row := []string{"  runs given up"}
+	for _, c := range columns {
+		row = append(row, strconv.Itoa(c.aborted[d.String()]))
+	}
+	return append(row, "the test's output has the cause")
 }
 
 func listFindingRows(j judge, d day, columns []column) (rows [][]string) {
