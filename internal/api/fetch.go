@@ -161,6 +161,7 @@ func (f *Fetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Respon
 	}
 	d.wait(ctx)
 	d.awaitStore(ctx)
+	d.redirectIfLeaving()
 	d.addPrompt()
 	d.countResponse()
 	return d.answer()

@@ -1,0 +1,45 @@
+package api
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/wire"
+)
+
+func TestLeavingBrokerRedirectsAWaitingConsumer(t *testing.T) {
+	for name, test := range map[string]struct {
+		leads, stopping, fenced bool
+		want                    error
+	}{
+		"active follower":   {},
+		"stopping leader":   {leads: true, stopping: true},
+		"stopping follower": {stopping: true, want: kerr.NotLeaderForPartition},
+		"fenced follower":   {fenced: true, want: kerr.NotLeaderForPartition},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t, 1, 1)
+			q := fetchQuery{order: []int32{0}}.request()
+			q.ReplicaState.ID, q.MinBytes, q.MaxWaitMillis = -1, 1, 5000
+			q.Topics[0].Partitions[0].CurrentLeaderEpoch = -1
+			response := make(chan wire.Response)
+			go func() { response <- r.fetcher().Handle(t.Context(), r.call(), q) }()
+			synctest.Wait()
+			if !test.leads {
+				r.replica(0).Follow(2, 5, 5)
+			}
+			synctest.Wait() // a replica changes before the image does
+			self := records.NewRegisterBrokerRecord()
+			self.BrokerID, self.Fenced, self.InControlledShutdown = 1, test.fenced, test.stopping
+			r.change(records.Versioned{Record: &self})
+
+			got := (<-response).(*wire.FetchResponse).Topics[0].Partitions[0].ErrorCode
+			if got != code(test.want) {
+				t.Errorf("%s: got %v, want %v", name, kerr.ErrorForCode(got), test.want)
+			}
+		})
+	}
+}
