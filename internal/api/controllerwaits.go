@@ -36,15 +36,16 @@ var errControllerLate = fmt.Errorf("no controller has responded in time: %w", co
 //   - A wait lasts at most maxControllerWait, unless a creation has to ask a mirror's source first.
 //   - After a timeout, no request waits until the controller responds in time again.
 //   - No request waits for a miss, which is a name for which an earlier request of its API has waited in vain.
-//   - Only a change waits for the election of a quorum leader.
+//   - Only a change waits for the election of a quorum leader, and only if that began within maxControllerWait.
 type ControllerWaits struct {
-	quorumLeader func() int32
-	catchUp      func(context.Context) error
-	clock        clock.Clock
-	logger       *slog.Logger
-	life         context.Context
-	cancel       context.CancelFunc
-	tasks        clock.WaitGroup
+	quorumLeader  func() int32
+	leaderlessFor func() time.Duration
+	catchUp       func(context.Context) error
+	clock         clock.Clock
+	logger        *slog.Logger
+	life          context.Context
+	cancel        context.CancelFunc
+	tasks         clock.WaitGroup
 
 	mu      sync.Mutex
 	probing bool // a wait has timed out
@@ -56,9 +57,12 @@ type failures map[string]error
 
 // NewControllerWaits takes the quorum's leader (-1 if unknown) and its unbounded form of CatchUp.
 func NewControllerWaits(
-	quorumLeader func() int32, catchUp func(context.Context) error, c clock.Clock, logger *slog.Logger,
+	quorumLeader func() int32, leaderlessFor func() time.Duration,
+	catchUp func(context.Context) error, c clock.Clock, logger *slog.Logger,
 ) *ControllerWaits {
-	w := &ControllerWaits{quorumLeader: quorumLeader, catchUp: catchUp, clock: c, logger: logger}
+	w := &ControllerWaits{
+		quorumLeader: quorumLeader, leaderlessFor: leaderlessFor, catchUp: catchUp, clock: c, logger: logger,
+	}
 	w.life, w.cancel = context.WithCancel(context.Background())
 	return w
 }
@@ -73,7 +77,7 @@ func (w *ControllerWaits) Close() {
 
 // CatchUp returns nil when the image has everything that the controller had committed before the call.
 func (w *ControllerWaits) CatchUp(ctx context.Context) error {
-	if w.quorumLeader() < 0 || w.isProbing() {
+	if w.quorumLeader() < 0 || w.isControllerAbsent() {
 		return errControllerLate
 	}
 	return w.wait(ctx, maxControllerWait, w.catchUp)
@@ -102,7 +106,7 @@ func (w *ControllerWaits) awaitTopics(ctx context.Context, api kmsg.Key, topics 
 func (w *ControllerWaits) awaitChange(
 	ctx context.Context, api kmsg.Key, names []string, limit time.Duration, change func(context.Context) failures,
 ) failures {
-	mayWait := !w.isProbing() && !w.areMisses(api, names)
+	mayWait := !w.isControllerAbsent() && !w.areMisses(api, names)
 	history := &w.byAPI[api]
 	failed := failAll(names, errControllerLate)
 	result := make(chan failures, 1)
@@ -156,7 +160,7 @@ func (w *ControllerWaits) startChangeLocked(
 			delete(history.changing, name)
 		}
 		misses := failed
-		isOutage := w.probing && ctx.Err() != nil // the probe prevents waits for just as long as that lasts
+		isOutage := w.isControllerAbsentLocked() && ctx.Err() != nil // it prevents waits for just as long as it lasts
 		if wasCheap || isOutage {
 			misses = nil
 		}
@@ -201,10 +205,14 @@ func (w *ControllerWaits) startLocked(task func()) {
 	}
 }
 
-func (w *ControllerWaits) isProbing() bool {
+func (w *ControllerWaits) isControllerAbsent() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.probing
+	return w.isControllerAbsentLocked()
+}
+
+func (w *ControllerWaits) isControllerAbsentLocked() bool {
+	return w.probing || w.leaderlessFor() >= maxControllerWait
 }
 
 func (w *ControllerWaits) areMisses(api kmsg.Key, names []string) bool {

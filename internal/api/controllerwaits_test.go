@@ -18,7 +18,8 @@ import (
 // newWaits returns the waits of a broker that knows the quorum's leader and never lags.
 func (r *rig) newWaits() *ControllerWaits {
 	catchUp := func(context.Context) error { return nil }
-	w := NewControllerWaits(func() int32 { return 9 }, catchUp, r.clock, slog.New(slog.DiscardHandler))
+	leaderlessFor := func() time.Duration { return 0 }
+	w := NewControllerWaits(func() int32 { return 9 }, leaderlessFor, catchUp, r.clock, slog.New(slog.DiscardHandler))
 	r.Cleanup(w.Close)
 	return w
 }
@@ -230,4 +231,21 @@ func TestRefusalsAndClosedConnectionsEndNoOtherWait(t *testing.T) {
 		}
 		r.expect("another topic", r.describe("new"))
 	})
+}
+
+func TestCreationWaitsOnlyForARecentElection(t *testing.T) {
+	for leaderless, want := range map[time.Duration]time.Duration{time.Second: time.Second, maxControllerWait: 0} {
+		withSlowController(t, time.Second, func(r *slowControllerRig) {
+			r.node.Waits.leaderlessFor = func() time.Duration { return leaderless }
+			began := r.clock.Now()
+			r.describe("new")
+			if got := r.clock.Now().Sub(began); got != want {
+				r.Errorf("%v without a leader: waited %v, want %v", leaderless, got, want)
+			}
+			clock.Sleep(r.Context(), r.clock, changeTimeout)
+			if !led(r.images.Image(), "new") {
+				r.Errorf("%v without a leader: the topic was not created", leaderless)
+			}
+		})
+	}
 }
