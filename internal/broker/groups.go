@@ -17,7 +17,7 @@ func (b *Broker) openGroups() error {
 	o, err := groups.Options{
 		Image: b.image, CatchUp: b.quorum.CatchUp, Txns: b.txns, ShareState: b.shareState.Client,
 		Buffers: b.buffers, Clock: b.clock, ClockGuard: b.clockGuard, Rand: b.o.Rand(), Logger: b.log(loggers.Coordinator),
-		Pool: b.state.groups, Limits: b.limits,
+		Pool: b.state.groups, Limits: b.limits, FencedItself: b.hasFencedItself,
 		Connect: func(node int32) coordinator.Node { return b.connectCoordinator(node, clientID) },
 	}.WithSettings(b.o.Static, b.eff)
 	if err != nil {

@@ -17,7 +17,7 @@ func (b *Broker) openTxns() {
 	}
 	b.markers = &api.Markers{Images: b.quorum.Images(), Clock: b.clock}
 	b.txns = txns.New(adjust(b, txns.Options{
-		NodeID: b.o.Node.NodeID, Image: b.image, NewID: b.ids.Next,
+		NodeID: b.o.Node.NodeID, Image: b.image, NewID: b.ids.Next, FencedItself: b.hasFencedItself,
 		Connect: b.connectCoordinator,
 		Write:   b.writeMarkers, Leaders: b.markers, CatchUp: b.quorum.CatchUp, CatchUpForClient: b.waits.CatchUp,
 		Buffers: b.buffers, Clock: b.clock, ClockGuard: b.clockGuard, Logger: b.logger,

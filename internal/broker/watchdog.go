@@ -51,6 +51,9 @@ func (b *Broker) openWatchdog() {
 	}
 }
 
+// hasFencedItself is for parts that are made before the watchdog.
+func (b *Broker) hasFencedItself() bool { return b.watchdog.WantFence() }
+
 func (b *Broker) servedReplicas() served.Replicas {
 	return served.New(b.replicas, b.watchdog, b.o.Node.NodeID)
 }

@@ -78,6 +78,8 @@ type Options[C, S, R any] struct {
 	Buffers      *batch.Pool
 	Clock        clock.Clock
 	Logger       *slog.Logger
+	// FencedItself reports whether this broker has asked to be fenced. It may be nil.
+	FencedItself func() bool
 }
 
 // Runtime is all partitions of one internal topic that this broker leads. Its
@@ -209,6 +211,9 @@ func (rt *Runtime[C, S, R]) Submit(id int32, name string, w Write[C, S, R], done
 // A hung disk can thus block the caller. Use it only for a request, whose connection a handover closes.
 func (rt *Runtime[C, S, R]) SubmitInline(id int32, name string, w Write[C, S, R], done func(response any, err error)) {
 	s, err := rt.shard(id)
+	if rt.o.FencedItself != nil && rt.o.FencedItself() {
+		err = ErrNotCoordinator // a hung disk may keep this broker from learning that the partition has moved
+	}
 	if err != nil {
 		done(nil, err)
 		return

@@ -43,6 +43,8 @@ type Options struct {
 	Clock       clock.Clock
 	Rand        *rng.Source
 	Logger      *slog.Logger
+
+	FencedItself func() bool // see coordinator.Options
 	// Connect returns a connection to a broker, which may be this one.
 	Connect func(node int32) coordinator.Node
 	// CatchUp waits until Image has all that the controller had committed before the call; nil if Image never lags.
@@ -78,7 +80,7 @@ func New(o Options) *Groups {
 	dice <- o.Rand
 	g.rt = coordinator.New(coordinator.Options[*member, *group.State, group.Record]{
 		Topic: OffsetsTopic, Codec: groupCodec{}, LoadBuffer: o.LoadBuffer, Compression: o.Compression,
-		Buffers: o.Buffers, Clock: o.Clock, Logger: o.Logger,
+		Buffers: o.Buffers, Clock: o.Clock, Logger: o.Logger, FencedItself: o.FencedItself,
 		Program: func(id int32, post func(string, groupWrite)) coordinator.Program[*member, *group.State, group.Record] {
 			source := <-dice
 			own := source.Split()

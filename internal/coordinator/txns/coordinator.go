@@ -57,6 +57,8 @@ type Options struct {
 	Buffers *batch.Pool
 	Clock   clock.Clock
 	Logger  *slog.Logger
+
+	FencedItself func() bool // see coordinator.Options
 	// ClockGuard bounds the times by which transactional ids expire; nil trusts Clock.
 	ClockGuard *clockguard.Guard
 	// Pool limits the bytes of all transactional ids; nil is unlimited.
@@ -109,7 +111,7 @@ func New(o Options) *Coordinator {
 	c.asks = coordinator.NewParallelOutbox(o.Clock, connect, c.inquire, connectionsPerBroker, byID)
 	c.rt = coordinator.New(coordinator.Options[*member, *txn.State, txn.Record]{
 		Topic: Topic, Codec: codec{}, LoadBuffer: o.LoadBuffer, Compression: batch.None, BaseSequence: batch.NoSequence,
-		Buffers: o.Buffers, Clock: o.Clock, Logger: o.Logger,
+		Buffers: o.Buffers, Clock: o.Clock, Logger: o.Logger, FencedItself: o.FencedItself,
 		Program: func(id int32, post func(string, write)) coordinator.Program[*member, *txn.State, txn.Record] {
 			return c.program(&member{core: txn.New(o.Config), partition: id, spare: txn.NoProducerID}, post)
 		},
