@@ -96,7 +96,8 @@ func findPrograms(t *testing.T) programs {
 
 func listSystems(t *testing.T) []*system {
 	newSystem := func(name string, kind testnode.System, binary, identity string) *system {
-		return &system{column{name, map[string][]result{}, map[string]int{}}, kind, binary, identity}
+		results := column{name, kind == testnode.Apache, map[string][]result{}, map[string]int{}}
+		return &system{results, kind, binary, identity}
 	}
 	kafkaName := "kafka-" + clientlib.ReadKafkaRelease(t)
 	kafka := newSystem(kafkaName, testnode.Apache, "", kafkaName)
@@ -125,7 +126,8 @@ func (c comparison) loadResults(t *testing.T) {
 }
 
 func (c comparison) hasVerdict(d day, reference *system, v verdict) bool {
-	findings := c.judge.compare(d, c.systems[0].results[d.String()], reference.results[d.String()])
+	j := c.judge.against(reference.column)
+	findings := j.compare(d, c.systems[0].results[d.String()], reference.results[d.String()])
 	return slices.ContainsFunc(findings, func(f finding) bool { return f.verdict == v })
 }
 

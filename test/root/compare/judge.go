@@ -28,6 +28,12 @@ type judge struct {
 	runs   int // that each system needs before a difference counts as repeatable
 }
 
+// against returns the judge for one reference.
+func (j judge) against(reference column) judge {
+	j.prices = slices.DeleteFunc(slices.Clone(j.prices), func(p price) bool { return p.likeKafka && reference.isKafka })
+	return j
+}
+
 func listCells() (cells []cell) {
 	for _, l := range clientlib.Libraries {
 		for _, r := range []role{producer, newTopic, newPartition, transactions, consumer, freshReader, process} {

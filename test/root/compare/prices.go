@@ -9,13 +9,18 @@ import (
 	"weir/test/harness/gauge"
 )
 
-// kafkaSessionTimeout is how long Apache Kafka waits before it replaces a leader.
-const kafkaSessionTimeout = 9 * time.Second
+const (
+	// kafkaSessionTimeout is how long Apache Kafka waits before it replaces a leader.
+	kafkaSessionTimeout = 9 * time.Second
+	// saramaSessionTimeout is how long a new coordinator waits for Sarama's consumer. No other library's is as short.
+	saramaSessionTimeout = 10 * time.Second
+)
 
 // price is a way in which Weir may be worse than another system. The manual prints its texts.
 type price struct {
 	name                 string
 	harm, bound, benefit string
+	likeKafka            bool // it counts only against the last release, so Apache Kafka sets its bound
 	accepts              func(d day, c cell, r result) bool
 }
 
@@ -43,35 +48,76 @@ var acceptedPrices = []price{
 	},
 	{
 		name: "A failover where Kafka waits",
-		harm: "After an outage of a few seconds, consumers and producers without idempotence can repeat records. " +
-			"kafka-go reports a failed commit, and Sarama's consumer resumes later.",
-		bound:   "6 repeats for each client at about 10 records a second, 3 errors, and 5 s after the outage",
+		harm: "After an outage of under 9 s, kafka-go and the consumers of Sarama and KafkaJS resume later, " +
+			"because they look for a new leader only at fixed intervals.",
+		bound:   "7 s after the outage",
 		benefit: "A failover takes about one second instead of nine.",
 		accepts: func(d day, c cell, r result) bool {
 			length := d.findFailover(cut, pause, freeze)
-			if length == 0 || length >= kafkaSessionTimeout {
-				return false
-			}
-			if c.measure == repeats {
-				return c.client.mayRepeat() && r.values[c] <= 6
-			}
-			if c == (cell{client{gauge.Sarama, consumer}, longest}) {
-				return r.values[c] <= length.Seconds()+5
-			}
-			return c == cell{client{gauge.KafkaGo, consumer}, failures} && r.values[c] <= 3
+			isBrief := length > 0 && length < kafkaSessionTimeout
+			return isBrief && c.measure == longest && c.client.findsLeadersSlowly() && r.values[c] <= length.Seconds()+7
 		},
 	},
 	{
-		name:    "One wait for an absent controller",
-		harm:    "Without a quorum, a client's first request for a new topic delays its other requests to that broker.",
-		bound:   "2 s at each broker, once in an outage",
-		benefit: "The first write to a new topic succeeds, also during an election and without retries.",
+		name: "Repeats after an early failover",
+		harm: "Consumers and producers without idempotence can repeat records, and kafka-go reports a failed commit. " +
+			"Sarama's consumer loses its session if its coordinator is unreachable for 11 s, on Kafka for about 19 s.",
+		bound: "6 repeats for each client at about 10 records a second, and 3 errors; " +
+			"after a lost session, what was read during the outage",
+		benefit: "A failover takes about one second instead of nine.",
 		accepts: func(d day, c cell, r result) bool {
-			asksInOutage := len(d) > 1 && d[0].action == noQuorum && d[1].action == grow
-			const measuredLimit = 2.5 // a pause includes the time between two records
-			return asksInOutage && c.measure == longest && r.values[c] <= measuredLimit
+			if d.findFailover(cut, pause, freeze) == 0 {
+				return false
+			}
+			if c.measure != repeats {
+				return c == cell{client{gauge.KafkaGo, consumer}, failures} && r.values[c] <= 3
+			}
+			limit := 6.0
+			unreachable := d.findFailover(cut, pause)
+			if c.client == (client{gauge.Sarama, consumer}) && unreachable > saramaSessionTimeout {
+				limit += float64(unreachable / recordInterval) // it can read one partition meanwhile
+			}
+			return c.client.mayRepeat() && r.values[c] <= limit
 		},
 	},
+	{
+		name: "One wait for an absent controller",
+		harm: "In the first seconds without a controller, a client's request for a new topic delays its other " +
+			"requests to that broker. KafkaJS asks one broker after another.",
+		bound:   "2 s at each broker, or 4 s in a cluster with mirror links",
+		benefit: "The first write to a new topic succeeds, also during an election and without retries.",
+		accepts: func(d day, c cell, r result) bool {
+			brokers := 1.0
+			if c.client.Library == gauge.KafkaJS {
+				brokers = 3
+			}
+			const slack = 0.5 // a pause includes the time between two records
+			return d.growsWithoutController() && c.measure == longest && r.values[c] <= 2*brokers+slack
+		},
+	},
+	{
+		name:      "New topics fail without a controller",
+		harm:      "Writes to a topic that cannot be created get errors, where the last release made them wait.",
+		bound:     "as on Kafka",
+		benefit:   "The producer's other topics do not wait with them.",
+		likeKafka: true,
+		accepts: func(d day, c cell, _ result) bool {
+			isDelay := c.measure == failures || c.measure == longest
+			return d.growsWithoutController() && c.client.Role == newTopic && isDelay
+		},
+	},
+}
+
+func (c client) findsLeadersSlowly() bool {
+	return c.Library == gauge.KafkaGo || c == client{gauge.Sarama, consumer} || c == client{gauge.KafkaJS, consumer}
+}
+
+// growsWithoutController reports whether clients use new topics while a broker that they reach has no controller.
+func (d day) growsWithoutController() bool {
+	if len(d) < 2 || d[1].action != grow {
+		return false
+	}
+	return d[0].action == noQuorum || d.findFailover(cut) > 0
 }
 
 // mayRepeat reports whether the client is a consumer, or a producer that is not idempotent by default.

@@ -47,18 +47,33 @@ func TestPricesHaveBounds(t *testing.T) {
 		{event{action: move}, cell{acksOne, longest}, 2, false},
 		{event{pause, leader, 3 * s}, cell{acksOne, repeats}, 6, true},
 		{event{pause, leader, 3 * s}, cell{acksOne, repeats}, 7, false},
-		{event{pause, leader, 15 * s}, cell{acksOne, repeats}, 1, false},
+		{event{pause, leader, 15 * s}, cell{acksOne, repeats}, 7, false},
+		{event{pause, leader, 15 * s}, cell{client{gauge.Sarama, consumer}, repeats}, 81, true},
+		{event{pause, leader, 15 * s}, cell{client{gauge.Sarama, consumer}, repeats}, 82, false},
+		{event{freeze, leader, 15 * s}, cell{client{gauge.Sarama, consumer}, repeats}, 7, false},
+		{event{pause, leader, 3 * s}, cell{client{gauge.Java, consumer}, longest}, 6, false},
 		{event{pause, leader, 3 * s}, cell{client{gauge.Java, producer}, repeats}, 1, false},
 		{event{pause, leader, 3 * s}, cell{client{gauge.KafkaGo, consumer}, failures}, 3, true},
 		{event{pause, leader, 3 * s}, cell{acksOne, failures}, 1, false},
-		{event{freeze, leader, 3 * s}, cell{client{gauge.Sarama, consumer}, longest}, 8, true},
-		{event{freeze, leader, 3 * s}, cell{client{gauge.Sarama, consumer}, longest}, 9, false},
+		{event{freeze, leader, 3 * s}, cell{client{gauge.Sarama, consumer}, longest}, 10, true},
+		{event{freeze, leader, 3 * s}, cell{client{gauge.Sarama, consumer}, longest}, 11, false},
 	} {
 		d, c := day{test.event}, test.cell.client
 		r := result{values: map[cell]float64{{c, lossSpan}: test.value, test.cell: test.value}}
 		got := slices.ContainsFunc(acceptedPrices, func(p price) bool { return p.accepts(d, test.cell, r) })
 		if got != test.want {
 			t.Errorf("%s, %v of %g: accepted is %t, want %t", d, test.cell, test.value, got, test.want)
+		}
+	}
+}
+
+func TestKafkaBoundsAPriceAgainstTheLastRelease(t *testing.T) {
+	d := day{{action: noQuorum, length: 15 * time.Second}, {action: grow}}
+	c := cell{client{gauge.Sarama, newTopic}, failures}
+	for isKafka, want := range map[bool]verdict{false: accepted, true: worse} {
+		j := judge{prices: acceptedPrices, runs: 1}.against(column{isKafka: isKafka})
+		if got := j.compareCell(d, c, makeRuns(c, 100), makeRuns(c, 1)).verdict; got != want {
+			t.Errorf("against Kafka %t: got %q, want %q", isKafka, got, want)
 		}
 	}
 }

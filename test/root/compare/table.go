@@ -11,6 +11,7 @@ import (
 // column is one system's part of the table.
 type column struct {
 	name    string
+	isKafka bool
 	results map[string][]result // by the day's name
 	aborted map[string]int      // runs that left no trace, by the day's name
 }
@@ -49,7 +50,7 @@ func makeAbortedRow(d day, columns []column) []string {
 func listFindingRows(j judge, d day, columns []column) (rows [][]string) {
 	ours := columns[0].results[d.String()]
 	for _, reference := range columns[1:] {
-		for _, f := range j.compare(d, ours, reference.results[d.String()]) {
+		for _, f := range j.against(reference).compare(d, ours, reference.results[d.String()]) {
 			row := []string{fmt.Sprintf("  %s: %s", f.client, f.measure)}
 			for _, c := range columns {
 				row = append(row, listValues(f.cell, c.results[d.String()]))
