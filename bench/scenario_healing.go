@@ -74,7 +74,8 @@ func replaceNode(b *Bench) func() {
 		c.evict()
 		w := b.newPacedWriter(live, 5*time.Millisecond, kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 		defer w.client.Close()
-		before := w.send(b, amount(b, 1000, 1))
+		// These 12 s outlast the session of the old broker, during which a controller may refuse the new one.
+		before := w.send(b, amount(b, 2400, 1))
 
 		start := time.Now()
 		n.Launch(b.T)
