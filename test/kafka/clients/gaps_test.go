@@ -36,7 +36,7 @@ func TestGaps(t *testing.T) {
 	systems := []testnode.System{testnode.Ours}
 	start := time.Now()
 	var kills []clientlib.Series
-	if measuring() {
+	if testnode.Timed() {
 		systems = append(systems, testnode.Apache)
 	}
 	for _, system := range systems {
@@ -139,7 +139,7 @@ func (m *meter) round(t *testing.T) {
 		fault string
 		how   func(*testnode.Node, testing.TB)
 	}{{killFault, (*testnode.Node).Kill}, {"SIGTERM", (*testnode.Node).Stop}} {
-		if x.fault != killFault && m.Nodes[0].System() == testnode.Apache && !testnode.Full() {
+		if x.fault != killFault && m.Nodes[0].System() == testnode.Apache {
 			continue // the manual compares only kills
 		}
 		for _, active := range []bool{true, false} {
