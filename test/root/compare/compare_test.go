@@ -26,7 +26,7 @@ type system struct {
 	column
 	kind     testnode.System
 	binary   string
-	identity string // its name in the cache; empty if it is not cached
+	identity string // its name in the cache
 }
 
 type comparison struct {
@@ -96,15 +96,18 @@ func findPrograms(t *testing.T) programs {
 
 func listSystems(t *testing.T) []*system {
 	newSystem := func(name string, kind testnode.System, binary, identity string) *system {
-		results := column{name, kind == testnode.Apache, map[string][]result{}, map[string]int{}}
+		results := column{name, lastRelease, map[string][]result{}, map[string]int{}}
 		return &system{results, kind, binary, identity}
 	}
 	kafkaName := "kafka-" + clientlib.ReadKafkaRelease(t)
 	kafka := newSystem(kafkaName, testnode.Apache, "", kafkaName)
+	kafka.yardstick = apacheKafka
 	releaseName := "weir-" + released.Last
 	release := newSystem(releaseName, testnode.Ours, released.Binary(t, released.Last), releaseName)
-	tested := newSystem("tested", testnode.Ours, testnode.Binary(t), "")
-	if hashFile(t, tested.binary) == hashFile(t, release.binary) {
+	// The same binary and seed resume an interrupted comparison.
+	hash := hashFile(t, testnode.Binary(t))
+	tested := newSystem("tested", testnode.Ours, testnode.Binary(t), fmt.Sprint(hash, "-seed", testseed.First(t)))
+	if hash == hashFile(t, release.binary) {
 		return []*system{release, kafka}
 	}
 	return []*system{tested, release, kafka}
@@ -112,12 +115,9 @@ func listSystems(t *testing.T) []*system {
 
 func (c comparison) loadResults(t *testing.T) {
 	for _, s := range c.systems {
-		if s.identity == "" {
-			continue
-		}
 		for _, d := range c.days {
 			for _, tr := range c.cache.load(t, d, s.identity) {
-				if *busy || !tr.isOverloaded() {
+				if *busy || s == c.systems[0] || !tr.isOverloaded() { // the tested system's harm always counts
 					s.results[d.String()] = append(s.results[d.String()], countHarm(tr))
 				}
 			}
@@ -188,9 +188,7 @@ func (c comparison) recordDay(t *testing.T, s *system, nodes *cluster, d day) {
 	if t.Failed() {
 		return
 	}
-	if s.identity != "" {
-		c.cache.store(t, d, s.identity, tr)
-	}
+	c.cache.store(t, d, s.identity, tr)
 	r := countHarm(tr)
 	s.results[d.String()] = append(s.results[d.String()], r)
 	t.Logf("%s, %s: %s; it took %.0f s, with %.0f s of warm-up",

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"weir/test/harness/gauge"
 )
 
 // measure is a kind of harm. More is always worse.
@@ -13,7 +15,7 @@ type measure string
 const (
 	missing    measure = "missing"       // acknowledged records that are not stored, or stored ones that were not read
 	repeats    measure = "repeats"       // further copies or deliveries of a record
-	unaborted  measure = "not aborted"   // records of aborted transactions that were committed
+	unaborted  measure = "not aborted"   // records of aborted transactions that count as committed
 	failures   measure = "errors"        // that reached the application
 	breakdowns measure = "crash or hang" // how often
 	longest    measure = "pause"         // in seconds
@@ -48,6 +50,8 @@ func (r result) raise(c cell, length time.Duration, example string) {
 		r.examples[c] = example
 	}
 }
+
+func (r result) hasHung(c client) bool { return r.values[cell{c, breakdowns}] > 0 }
 
 func countHarm(tr trace) result {
 	r := result{values: map[cell]float64{}, examples: map[cell]string{}}
@@ -147,6 +151,9 @@ func (r result) countReads(tr trace, reader client, replaced []bool) {
 		if reader.Role == consumer {
 			r.raise(cell{reader, longest}, cmp.Or(nextRead[rec.Partition], tr.Ended)-rec.Sent, example)
 		}
+		if rec.Aborts && len(reads[id]) > 0 && reader.readsCommitted() {
+			r.add(cell{reader, unaborted}, example)
+		}
 		if rec.Copies == 0 || replaced[id] {
 			continue
 		}
@@ -157,6 +164,11 @@ func (r result) countReads(tr trace, reader client, replaced []bool) {
 			r.add(cell{reader, repeats}, example)
 		}
 	}
+}
+
+// readsCommitted reports whether the library skips aborted records by default.
+func (c client) readsCommitted() bool {
+	return c.Library == gauge.Librdkafka || c.Library == gauge.KafkaJS
 }
 
 // isOverloaded reports whether most writes were slow on the healthy cluster, just before the events or at the end.

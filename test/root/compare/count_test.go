@@ -87,3 +87,17 @@ func TestOverloadIsJudgedOutsideTheEvents(t *testing.T) {
 		}
 	}
 }
+
+func TestAbortedRecordHarmsOnlyReadersOfCommittedRecords(t *testing.T) {
+	for library, want := range map[gauge.Library]float64{gauge.Librdkafka: 1, gauge.Java: 0} {
+		reader := client{library, freshReader}
+		r := countHarm(trace{
+			Records:    []record{{Writer: client{gauge.Java, transactions}, Aborts: true, Acked: 1}},
+			Deliveries: map[client][]delivery{reader: {{Record: 0}}},
+			Expected:   map[client][]partition{reader: {{}}},
+		})
+		if got := r.values[cell{reader, unaborted}]; got != want {
+			t.Errorf("%s: got %g, want %g", library, got, want)
+		}
+	}
+}

@@ -30,7 +30,9 @@ type judge struct {
 
 // against returns the judge for one reference.
 func (j judge) against(reference column) judge {
-	j.prices = slices.DeleteFunc(slices.Clone(j.prices), func(p price) bool { return p.likeKafka && reference.isKafka })
+	j.prices = slices.DeleteFunc(slices.Clone(j.prices), func(p price) bool {
+		return !slices.Contains(p.against, reference.yardstick)
+	})
 	return j
 }
 
@@ -68,13 +70,17 @@ func (j judge) compareCell(d day, c cell, ours, theirs []result) finding {
 		}
 		return f
 	}
+	theirRuns := len(theirs)
+	if c.measure == longest { // a hang is judged as such, and would excuse any pause
+		theirs = slices.DeleteFunc(slices.Clone(theirs), func(r result) bool { return r.hasHung(c.client) })
+	}
 	if len(theirs) == 0 {
 		return f
 	}
 	limit := findLimit(c, theirs)
 	var above, unpriced int
 	for _, r := range ours {
-		if r.values[c] <= limit {
+		if r.values[c] <= limit || c.measure == longest && r.hasHung(c.client) {
 			continue
 		}
 		above++
@@ -93,7 +99,7 @@ func (j judge) compareCell(d day, c cell, ours, theirs []result) finding {
 	}
 	persists := unpriced > 0 && len(ours)-unpriced <= goodRunsAllowed
 	switch {
-	case persists && min(len(ours), len(theirs)) >= j.runs:
+	case persists && min(len(ours), theirRuns) >= j.runs:
 		f.verdict = worse
 	case persists:
 		f.verdict = suspect

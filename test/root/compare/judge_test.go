@@ -67,3 +67,12 @@ func TestErrorIsBetterThanSilentLoss(t *testing.T) {
 		t.Errorf("losses in place of errors: got %v, want one finding", findings)
 	}
 }
+
+func TestHangOfTheReferenceExcusesNoPause(t *testing.T) {
+	wait := cell{client{gauge.Java, producer}, longest}
+	theirs := makeRuns(wait, 1, 80)
+	theirs[1].values[cell{wait.client, breakdowns}] = 1
+	if got := (judge{runs: 2}).compareCell(nil, wait, makeRuns(wait, 30, 30), theirs).verdict; got != worse {
+		t.Errorf("got %q, want %q", got, worse)
+	}
+}

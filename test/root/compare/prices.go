@@ -16,11 +16,19 @@ const (
 	saramaSessionTimeout = 10 * time.Second
 )
 
+// yardstick is a system that the tested one is compared with.
+type yardstick int
+
+const (
+	lastRelease yardstick = iota
+	apacheKafka
+)
+
 // price is a way in which Weir may be worse than another system. The manual prints its texts.
 type price struct {
 	name                 string
 	harm, bound, benefit string
-	likeKafka            bool // it counts only against the last release, so Apache Kafka sets its bound
+	against              []yardstick
 	accepts              func(d day, c cell, r result) bool
 }
 
@@ -30,9 +38,10 @@ var acceptedPrices = []price{
 		harm:    "A leader that is cut off from the other nodes loses acknowledged records. `acks=all` prevents it.",
 		bound:   "the first second of the cut",
 		benefit: "A failover takes about one second instead of nine.",
+		against: []yardstick{apacheKafka},
 		accepts: func(d day, c cell, r result) bool {
 			isLoss := c.measure == missing && c.client.hasAcksOne()
-			return isLoss && d.findFailover(cut) > 0 && r.values[cell{c.client, lossSpan}] <= 1
+			return isLoss && d.findFailover(c, cut) > 0 && r.values[cell{c.client, lossSpan}] <= 1
 		},
 	},
 	{
@@ -41,8 +50,9 @@ var acceptedPrices = []price{
 			"as in a cut. Kafka goes on acknowledging.",
 		bound:   "the length of the outage, and 2 s more",
 		benefit: "The rest of the cut loses nothing, however long it lasts.",
+		against: []yardstick{apacheKafka, lastRelease},
 		accepts: func(d day, c cell, r result) bool {
-			length := d.findFailover(cut).Seconds()
+			length := d.findFailover(c, cut).Seconds()
 			return c.measure == longest && c.client.hasAcksOne() && length > 0 && r.values[c] <= length+2
 		},
 	},
@@ -52,8 +62,9 @@ var acceptedPrices = []price{
 			"because they look for a new leader only at fixed intervals.",
 		bound:   "7 s after the outage",
 		benefit: "A failover takes about one second instead of nine.",
+		against: []yardstick{apacheKafka},
 		accepts: func(d day, c cell, r result) bool {
-			length := d.findFailover(cut, pause, freeze)
+			length := d.findFailover(c, cut, pause, freeze)
 			isBrief := length > 0 && length < kafkaSessionTimeout
 			return isBrief && c.measure == longest && c.client.findsLeadersSlowly() && r.values[c] <= length.Seconds()+7
 		},
@@ -65,15 +76,16 @@ var acceptedPrices = []price{
 		bound: "6 repeats for each client at about 10 records a second, and 3 errors; " +
 			"after a lost session, what was read during the outage",
 		benefit: "A failover takes about one second instead of nine.",
+		against: []yardstick{apacheKafka},
 		accepts: func(d day, c cell, r result) bool {
-			if d.findFailover(cut, pause, freeze) == 0 {
+			if d.findFailover(c, cut, pause, freeze) == 0 && d[0].action != kill {
 				return false
 			}
 			if c.measure != repeats {
 				return c == cell{client{gauge.KafkaGo, consumer}, failures} && r.values[c] <= 3
 			}
 			limit := 6.0
-			unreachable := d.findFailover(cut, pause)
+			unreachable := d.findFailover(c, cut, pause)
 			if c.client == (client{gauge.Sarama, consumer}) && unreachable > saramaSessionTimeout {
 				limit += float64(unreachable / recordInterval) // it can read one partition meanwhile
 			}
@@ -82,10 +94,11 @@ var acceptedPrices = []price{
 	},
 	{
 		name: "One wait for an absent controller",
-		harm: "In the first seconds without a controller, a client's request for a new topic delays its other " +
-			"requests to that broker. KafkaJS asks one broker after another.",
+		harm: "In the first seconds in which a broker reaches no controller, a request for a new topic delays " +
+			"the client's other requests there. KafkaJS asks one broker after another.",
 		bound:   "2 s at each broker, or 4 s in a cluster with mirror links",
 		benefit: "The first write to a new topic succeeds, also during an election and without retries.",
+		against: []yardstick{apacheKafka},
 		accepts: func(d day, c cell, r result) bool {
 			brokers := 1.0
 			if c.client.Library == gauge.KafkaJS {
@@ -96,11 +109,11 @@ var acceptedPrices = []price{
 		},
 	},
 	{
-		name:      "New topics fail without a controller",
-		harm:      "Writes to a topic that cannot be created get errors, where the last release made them wait.",
-		bound:     "as on Kafka",
-		benefit:   "The producer's other topics do not wait with them.",
-		likeKafka: true,
+		name:    "New topics fail without a controller",
+		harm:    "Writes to a topic that cannot be created get errors, where Weir 0.5 made them wait.",
+		bound:   "as on Kafka",
+		benefit: "The producer's other topics do not wait with them.",
+		against: []yardstick{lastRelease},
 		accepts: func(d day, c cell, _ result) bool {
 			isDelay := c.measure == failures || c.measure == longest
 			return d.growsWithoutController() && c.client.Role == newTopic && isDelay
@@ -117,7 +130,7 @@ func (d day) growsWithoutController() bool {
 	if len(d) < 2 || d[1].action != grow {
 		return false
 	}
-	return d[0].action == noQuorum || d.findFailover(cut) > 0
+	return d[0].action == noQuorum || d[0].action == cut && d[0].length > time.Second
 }
 
 // mayRepeat reports whether the client is a consumer, or a producer that is not idempotent by default.
@@ -127,9 +140,11 @@ func (c client) mayRepeat() bool {
 }
 
 // findFailover returns the length of the day's longest outage of these kinds that makes Weir replace a leader.
-func (d day) findFailover(actions ...action) (length time.Duration) {
+func (d day) findFailover(c cell, actions ...action) (length time.Duration) {
+	// A second event can make a leader of the follower.
+	followerMayLead := len(d) > 1 && (d[1].action != grow || c.client.Role == newTopic)
 	for _, e := range d {
-		mayLead := e.target != follower || len(d) > 1 // the other event can make a leader of the follower
+		mayLead := e.target != follower || followerMayLead
 		if slices.Contains(actions, e.action) && mayLead && e.length > time.Second {
 			length = max(length, e.length)
 		}

@@ -70,10 +70,10 @@ func TestPricesHaveBounds(t *testing.T) {
 func TestKafkaBoundsAPriceAgainstTheLastRelease(t *testing.T) {
 	d := day{{action: noQuorum, length: 15 * time.Second}, {action: grow}}
 	c := cell{client{gauge.Sarama, newTopic}, failures}
-	for isKafka, want := range map[bool]verdict{false: accepted, true: worse} {
-		j := judge{prices: acceptedPrices, runs: 1}.against(column{isKafka: isKafka})
+	for y, want := range map[yardstick]verdict{lastRelease: accepted, apacheKafka: worse} {
+		j := judge{prices: acceptedPrices, runs: 1}.against(column{yardstick: y})
 		if got := j.compareCell(d, c, makeRuns(c, 100), makeRuns(c, 1)).verdict; got != want {
-			t.Errorf("against Kafka %t: got %q, want %q", isKafka, got, want)
+			t.Errorf("yardstick %d: got %q, want %q", y, got, want)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,6 +22,9 @@ import (
 
 // aftermath is how long the clients write after they have recovered, so that compaction reaches the event.
 const aftermath = 4 * time.Second
+
+// heartbeatInterval is that of the consumers.
+const heartbeatInterval = 3 * time.Second
 
 // run is one day on one cluster.
 type run struct {
@@ -42,6 +46,7 @@ func runDay(t *testing.T, c *cluster, all programs, d day) trace {
 	r.load.awaitProgress()
 	r.electPreferred() // starting the clients can overload a machine enough to move leaders
 	r.load.awaitProgress()
+	time.Sleep(rand.N(heartbeatInterval)) // or every run would meet the clients' timers at the same point
 	r.load.endWarmUp()
 
 	r.perform(d)

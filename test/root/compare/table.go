@@ -10,10 +10,10 @@ import (
 
 // column is one system's part of the table.
 type column struct {
-	name    string
-	isKafka bool
-	results map[string][]result // by the day's name
-	aborted map[string]int      // runs that left no trace, by the day's name
+	name      string
+	yardstick yardstick
+	results   map[string][]result // by the day's name
+	aborted   map[string]int      // runs that left no trace, by the day's name
 }
 
 // formatTable has a row for each day, and below it one for each finding. The first column is the tested system.
