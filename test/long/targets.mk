@@ -29,12 +29,12 @@ override WEIR_SUITES := $(call absolute,$(WEIR_SUITES))
 export WEIR_SUITES
 
 .PHONY: test-long $(sort $(LANE_1) $(LANE_2) $(LANE_3) $(TIMED) $(NAMES:%=test-%) $(NAMES:%=full-%)) \
-	sim sim-tiered sim-mirror sim-sites sim-mutations newest-librdkafka release-modules
+	sim sim-tiered sim-mirror sim-sites sim-mutations newest-librdkafka release-modules needs-root
 
 # A recipe that names MAKE itself would run even under `make -n`.
 PART_MAKE := $(MAKE)
 
-test-long: ## run or continue the release check, which needs root and Java; PARTS="A B" repeats some parts, and FRESH=1 all
+test-long: ## run or continue the release check, which needs root and Java; PARTS="A B" repeats some parts, and FRESH=1 clears all results
 	@test -n '$(PARTS)$(WEIR_SUITES)' || echo "other projects' suites do not run, because WEIR_SUITES is not set (go doc ./test/kafka/suites)"
 	@MAKE='$(PART_MAKE)' ALL_PARTS='$(LANE_1) $(LANE_2) $(LANE_3) $(TIMED)' WHOLE_CHECK=$(if $(PARTS),,1) LAST_RELEASE=$(LAST_RELEASE) \
 	  test/long/run $(if $(PARTS),'$(PARTS)',--last '$(TIMED)' '$(LANE_1)' '$(LANE_2)' '$(LANE_3)')
@@ -79,8 +79,13 @@ release-sim-mirror:
 release-mutations:
 	$(SIM) -tags mutations -run 'TestMutations$$' -since $(LAST_RELEASE)
 
+# Comes first among a target's prerequisites, because the builds and downloads take minutes.
+needs-root:
+	@unshare --net --mount true || \
+	  { echo 'these tests create namespaces: run them as root, and give a container --privileged' >&2; exit 1; }
+
 # Installs and runs the archive, rpm, image, samples and chart; needs root (go doc ./test/root/packaging).
-test-packaging: build
+test-packaging: needs-root build
 	$(GO) -C packaging vet ./...
 	$(GO) -C packaging test -vet=off ./shell
 	WEIR_PACKAGING=1 WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/root/packaging
@@ -95,34 +100,34 @@ release-modules:
 	  git archive $$commit go.mod go.sum | tar -x -C "$$dir" && $(GO) -C "$$dir" mod download || exit; done
 
 # Groups and transactions after power cuts of ext4 on loop devices; needs root and the git history.
-test-powercut: build kafka release-modules
+test-powercut: needs-root build kafka release-modules
 	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/root/powercut
 
 # Flink, Streams, Connect and librdkafka through routine work and crashes; needs root (go doc ./test/root/applications).
-test-applications: release-modules build
+test-applications: needs-root release-modules build
 	$(TEST) -timeout 30m ./test/root/applications -run '^TestInstall$$'
 	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 2 ./test/root/applications -run '$(ONLY)'
 
 # Nodes in network namespaces that swap addresses under late DNS; needs root, iproute2 and nftables.
-test-addresses: build
+test-addresses: needs-root build
 	WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 13 ./test/root/addresses
 
 # The Helm chart on Kubernetes' control plane; needs root (go doc ./test/root/kubernetes).
-test-kubernetes: release-modules build interop-deps
+test-kubernetes: needs-root release-modules build interop-deps
 	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 4 ./test/root/kubernetes -skip '$(TIMED_LATER)'
 
 # Clients on a cluster whose machines die, with prompts and behind HAProxy; needs root (go doc ./test/kafka/clients).
-test-resume: build interop-deps
+test-resume: needs-root build interop-deps
 	WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/kafka/clients -run '^TestResume' $(RELEASES)
 
 # Stock clients through the same days on this tree, the last release and Apache Kafka (go doc ./test/root/compare).
-test-compare: $(if $(WEIR_BIN),,build) kafka release-modules
+test-compare: needs-root $(if $(WEIR_BIN),,build) kafka release-modules ## compare with Apache Kafka under faults
 	flock test/kafka $(GO) test -count=1 -vet=off -timeout 30m ./test/root/compare -run '^TestDownload$$' -download
 	WEIR_BIN='$(call absolute,$(or $(WEIR_BIN),$(BIN)))' $(IN_NAMESPACES) ./test/root/compare -run '^TestCompare$$' \
 	  -only '$(value ONLY)' $(COMPARE_FLAGS)
 
 # Full ext4 and XFS file systems on loop devices; needs root and xfsprogs.
-test-fulldisk: build kafka
+test-fulldisk: needs-root build kafka
 	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/root/fulldisk
 
 # What the Kafka release KAFKA_VERSION has and Weir lacks; prints nothing if only documented differences remain.
