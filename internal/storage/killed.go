@@ -21,7 +21,7 @@ func contradictsKill(err error) bool {
 	return damaged
 }
 
-// gatherKillEvidence reads the indexes before recovery rebuilds them. They show a log file that has become shorter.
+// gatherKillEvidence reads the indexes before recovery extends them. They show a log file that has become shorter.
 func (ld *loader) gatherKillEvidence() error {
 	ld.kill = &killEvidence{whole: map[int64]int64{}}
 	for _, s := range ld.segments[ld.firstUnsafe():] {
@@ -72,12 +72,5 @@ func (ld *loader) confirmKill(i int, end int64, err error) error {
 	}
 	ld.producersAt = end
 	ld.l.flusher.unsyncedNames = true // the process may have died before it synced them
-	if isLast && ld.kill.damage == nil {
-		return nil
-	}
-	// After another kill, the indexes are the evidence again.
-	if err := ld.segments[i].WriteOut(); !diskFull(err) {
-		return err
-	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -240,4 +241,53 @@ func TestResumedEpochThatBeginsInAHole(t *testing.T) {
 			t.Fatalf("%v, want %v", got, want)
 		}
 	}
+}
+
+// The attempt that relies on the kill must not hide the damage from the one that follows it.
+func TestKillCutsNothingBelowRecoveryPoint(t *testing.T) {
+	e := newEnv(t, nil)
+	for range 6 {
+		e.append(spec{})
+	}
+	check(t, e.log.Flush(-1))
+	e.checkpoint()
+	e.log.Abandon()
+	e.flipBit(firstFile(segment.ExtLog), 8*(2*len(build(spec{}))-2))
+	before := e.content(firstFile(segment.ExtLog))
+	o := e.options()
+	o.Evidence.Intact = true
+	_, err := openLocal(o)
+	if after := e.content(firstFile(segment.ExtLog)); !errors.As(err, new(*CorruptError)) || len(after) < len(before) {
+		t.Errorf("%d of %d bytes are left; error: %v", len(after), len(before), err)
+	}
+}
+
+func TestKillKeepsIndexesAsEvidence(t *testing.T) {
+	e := newEnv(t, func(c *config.Topic) { c.IndexIntervalBytes = 100 })
+	for range 20 {
+		e.append(spec{})
+	}
+	check(t, e.log.Flush(-1))
+	e.log.Abandon()
+	faults := errfs.Wrap(e.fs)
+	faults.Set(errfs.Rule{Op: errfs.Truncate, Before: func() { t.Error("recovery has truncated a file") }})
+	e.fs = faults
+	e.reopenKilled()
+	faults.Set()
+
+	e.flipBit(firstFile(segment.ExtLog), 8*(2*len(build(spec{}))-2))
+	e.reopenKilled()
+	if end := e.log.LogEnd(); end != 20 {
+		t.Errorf("after the second kill the log ends at %d", end)
+	}
+}
+
+func (e *env) reopenKilled() {
+	e.t.Helper()
+	e.log.Abandon()
+	o := e.options()
+	o.Evidence.Intact = true
+	l, err := openLocal(o)
+	check(e.t, err)
+	e.log = l
 }

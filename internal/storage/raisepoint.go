@@ -96,6 +96,10 @@ func (l *Log) storePoint(p *pendingPoint) error {
 
 // writePoint returns the file, which is not synced yet, or nil if the point is no longer true.
 func (l *Log) writePoint(p *pendingPoint) (vfs.File, error) {
+	producers, err := p.producers.AppendBinary(nil) // before the lock, because many producers take long
+	if err != nil {
+		return nil, err
+	}
 	l.flushMu.Lock()
 	defer l.flushMu.Unlock()
 	if l.changedSince(p.segment, p.repairs) || l.truncationUnsynced.Load() || l.flusher.syncErr != nil {
@@ -107,7 +111,7 @@ func (l *Log) writePoint(p *pendingPoint) (vfs.File, error) {
 	}
 	p.EpochsFrom = max(p.Base, l.LogStart())
 	p.EpochsChecksum = l.epochs.checksum(p.EpochsFrom, p.Next)
-	raw, err := p.encode()
+	raw, err := p.encode(producers)
 	if err != nil {
 		return nil, err
 	}

@@ -24,6 +24,7 @@ func (ld *loader) recover() error {
 		}
 		ld.l.logger.Info("recovering a log as after a power cut", "partition", ld.l.name, "reason", err)
 		ld.kill, ld.producersAt, ld.holes = nil, -1, false
+		ld.l.skippedBytes = 0
 	}
 	return ld.recoverSegments()
 }
@@ -126,7 +127,8 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 	}
 	ld.progress(Progress{Dir: ld.o.Dir, Remaining: remaining, Segment: base, Size: s.Size(), Offset: from.Next})
 	replay := ld.newReplay(s, from, unsafe)
-	r, err := s.Recover(segment.Known{Mark: from, Whole: replay.whole}, replay.prepareCut, replay.visit)
+	known := segment.Known{Mark: from, Whole: replay.whole, KeepIndexes: ld.kill != nil}
+	r, err := s.Recover(known, replay.prepareCut, replay.visit)
 	if ld.kill != nil {
 		return false, ld.confirmKill(i, r.NextOffset, err)
 	}

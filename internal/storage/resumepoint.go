@@ -44,15 +44,13 @@ type resumeHeader struct {
 // resumeFrameBytes is the length and the CRC of what follows. The file is overwritten in place, so it may be longer.
 const resumeFrameBytes = 8
 
-func (p *resumePoint) encode() ([]byte, error) {
-	raw, err := binary.Append(make([]byte, resumeFrameBytes), binary.BigEndian, p.resumeHeader)
+// encode returns the file, given the encoded producer state.
+func (h *resumeHeader) encode(producers []byte) ([]byte, error) {
+	raw, err := binary.Append(make([]byte, resumeFrameBytes), binary.BigEndian, h)
 	if err != nil {
 		return nil, err
 	}
-	raw, err = p.producers.AppendBinary(raw)
-	if err != nil {
-		return nil, err
-	}
+	raw = append(raw, producers...)
 	body := raw[resumeFrameBytes:]
 	binary.BigEndian.PutUint32(raw, uint32(len(body)))
 	binary.BigEndian.PutUint32(raw[4:], crc32.ChecksumIEEE(body))
@@ -98,6 +96,10 @@ func (ld *loader) loadResumePoint(files []fs.DirEntry) error {
 	if err != nil {
 		return err
 	}
+	if p != nil && ld.isOvertaken(p) {
+		// Only a truncation could make its segment change again, and that syncs the directory.
+		return l.fs.Remove(filepath.Join(ld.o.Dir, ResumePointFile))
+	}
 	trusted, err := ld.trusts(p)
 	if err != nil {
 		return err
@@ -109,6 +111,12 @@ func (ld *loader) loadResumePoint(files []fs.DirEntry) error {
 	ld.point = p
 	l.flusher.resumeMark.Store(new(p.Mark))
 	return nil
+}
+
+// isOvertaken reports whether the point lies before all segments that are active or may be torn.
+func (ld *loader) isOvertaken(p *resumePoint) bool {
+	first := min(ld.firstUnsafe(), len(ld.segments)-1)
+	return first >= 0 && p.Next <= ld.segments[first].BaseOffset()
 }
 
 func (ld *loader) trusts(p *resumePoint) (bool, error) {

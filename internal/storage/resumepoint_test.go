@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -13,6 +14,7 @@ import (
 
 	"weir/internal/base/rng"
 	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/errfs"
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/config"
 	"weir/internal/storage/epoch"
@@ -236,7 +238,7 @@ func TestShortRecoveryEqualsFullRecovery(t *testing.T) {
 }
 
 // newEnvWithPoint returns a log with an aborted transaction, a resume point at offset 100, and two more records.
-func newEnvWithPoint(t *testing.T) *env {
+func newEnvWithPoint(t testing.TB) *env {
 	e := newEnv(t, func(c *config.Topic) { c.IndexIntervalBytes = 100 })
 	for _, b := range [][]byte{build(spec{id: 2, txn: true}), marker(2, 0, true, 0)} {
 		_, err := e.log.Append(b, Append{Assign: true, Origin: producer.OriginReplication})
@@ -341,4 +343,50 @@ func TestDamageBelowResumePointIsRepaired(t *testing.T) {
 	if got := e.offsets(); !slices.Equal(got, healthy.offsets()) {
 		t.Errorf("offsets %v", got)
 	}
+}
+
+// Thousands of logs may have such a point, so a sync for each would delay the start.
+func TestOvertakenResumePointCostsNoSync(t *testing.T) {
+	e := newEnvWithPoint(t)
+	check(t, e.log.Roll())
+	e.reopen(true)
+	if e.hasResumePoint() {
+		t.Error("the point of a flushed segment was kept")
+	}
+
+	e = newEnvWithPoint(t)
+	point := e.content(resumePath)
+	check(t, e.log.RestartAt(200))
+	check(t, e.log.Close())
+	e.checkpoint()
+	check(t, vfs.WriteFileAtomic(e.fs, resumePath, point))
+	faults := errfs.Wrap(e.fs)
+	faults.Set(errfs.Rule{Op: errfs.SyncDir, Before: func() { t.Error("the start has synced a directory") }})
+	e.fs, e.clean = faults, true
+	e.open()
+	if e.hasResumePoint() {
+		t.Error("the point of a deleted segment was kept")
+	}
+}
+
+func FuzzDecodeResumePoint(f *testing.F) {
+	f.Add(newEnvWithPoint(f).content(resumePath)[resumeFrameBytes:])
+	f.Fuzz(func(t *testing.T, body []byte) {
+		framed := binary.BigEndian.AppendUint32(nil, uint32(len(body)))
+		framed = binary.BigEndian.AppendUint32(framed, crc32.ChecksumIEEE(body))
+		for _, raw := range [][]byte{body, append(framed, body...)} {
+			p := decodeResumePoint(raw)
+			if p == nil {
+				continue
+			}
+			producer.New(producer.Config{}).LoadCapture(p.producers)
+			producers, err := p.producers.AppendBinary(nil)
+			check(t, err)
+			encoded, err := p.encode(producers)
+			check(t, err)
+			if again := decodeResumePoint(encoded); !reflect.DeepEqual(again, p) {
+				t.Fatalf("%+v was read back as %+v", p, again)
+			}
+		}
+	})
 }

@@ -120,7 +120,9 @@ func (s *Segment) indexOne(e batch.Entry, pos int64, offsets, times **view, larg
 		largest = TimestampOffset{Timestamp: ts, Offset: last}
 	}
 	if s.mu.sinceIndex > int64(s.interval.Load()) {
-		*offsets = s.offsets.add(*offsets, pair{last, pos})
+		if last > (*offsets).last.key { // recovery may have kept the entry
+			*offsets = s.offsets.add(*offsets, pair{last, pos})
+		}
 		*times = s.addTime(*times, largest)
 		s.mu.sinceIndex = 0
 	}
@@ -128,9 +130,9 @@ func (s *Segment) indexOne(e batch.Entry, pos int64, offsets, times **view, larg
 	return largest
 }
 
-// addTime puts the largest timestamp into the time index, unless it is there.
+// addTime puts the largest timestamp into the time index, unless it or a later entry is there.
 func (s *Segment) addTime(v *view, t TimestampOffset) *view {
-	if t.Timestamp <= v.last.key {
+	if t.Timestamp <= v.last.key || t.Offset < v.last.value {
 		return v
 	}
 	return s.times.add(v, pair{t.Timestamp, t.Offset})

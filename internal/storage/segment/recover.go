@@ -142,6 +142,8 @@ type Known struct {
 	Mark Mark
 	// Whole is the position below which no write was torn. There it leaves CRCs to visit.
 	Whole int64
+	// KeepIndexes says that the offset and time indexes lack only their last entries. Nothing may be cut then.
+	KeepIndexes bool
 }
 
 // LastIndexed returns the position of the last batch in the offset index, or 0.
@@ -162,7 +164,23 @@ func (s *Segment) LastIndexed() (int64, error) {
 //
 // Nothing is synced: call Flush.
 func (s *Segment) Recover(known Known, keep func(from, to int64) error, visit func(Entry) error) (Recovered, error) {
-	size, err := s.startRecovery(known.Mark)
+	r, err := s.recoverBatches(known, keep, visit)
+	if err == nil {
+		return r, nil
+	}
+	// The size has followed the batches. Left there, it would hide the rest of the file from the caller.
+	info, statErr := s.log.stat()
+	if statErr != nil {
+		return r, statErr
+	}
+	s.size.Store(info.Size())
+	return r, err
+}
+
+func (s *Segment) recoverBatches(
+	known Known, keep func(from, to int64) error, visit func(Entry) error,
+) (Recovered, error) {
+	size, err := s.startRecovery(known)
 	if err != nil {
 		return Recovered{}, err
 	}
@@ -216,7 +234,8 @@ func (s *Segment) Recover(known Known, keep func(from, to int64) error, visit fu
 }
 
 // startRecovery goes back to a mark, and returns the size of the log file.
-func (s *Segment) startRecovery(m Mark) (int64, error) {
+func (s *Segment) startRecovery(known Known) (int64, error) {
+	m := known.Mark
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	info, err := s.log.stat()
@@ -234,7 +253,14 @@ func (s *Segment) startRecovery(m Mark) (int64, error) {
 	}
 	s.largest.Store(new(m.Largest))
 	s.first.Store(nil)
-	return info.Size(), errors.Join(s.offsets.reset(m.Offsets), s.times.reset(m.Times), s.txns.reset(m.AbortedBytes))
+	return info.Size(), errors.Join(s.prepareIndexes(known), s.txns.reset(m.AbortedBytes))
+}
+
+func (s *Segment) prepareIndexes(known Known) error {
+	if known.KeepIndexes {
+		return errors.Join(s.offsets.adopt(), s.times.adopt())
+	}
+	return errors.Join(s.offsets.reset(known.Mark.Offsets), s.times.reset(known.Mark.Times))
 }
 
 // checkRecovered says why a batch that is whole cannot be the next one. The CRC does not cover the base offset, so a

@@ -375,9 +375,12 @@ func TestRecoverStops(t *testing.T) {
 	s := create(t, options(f, 0))
 	fill(t, s, 10)
 	stop := errors.New("stop")
-	n := 0
+	n, size := 0, s.Size()
 	if _, err := s.Recover(Known{}, keepNothing, func(Entry) error { n++; return stop }); err != stop || n != 1 {
 		t.Errorf("Recover = %v after %d visits", err, n)
+	}
+	if s.Size() != size {
+		t.Errorf("the segment has %d of its %d bytes", s.Size(), size)
 	}
 	if r, err := s.Recover(Known{}, keepNothing, nop); err != nil || r.Batches != 10 {
 		t.Errorf("Recover = %+v, %v", r, err)
