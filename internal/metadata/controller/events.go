@@ -81,12 +81,7 @@ func (e moveStarted) propose(t *transition) {
 	p, n := t.stored, &t.next
 	n.Removing, n.Adding = union(without(p.Replicas, e.target...)), union(without(e.target, p.Replicas...))
 	if len(n.Adding) == 0 {
-		n.Adding = without(p.Adding, n.Removing...)
-		if p.Leader != image.NoLeader {
-			// A later cancellation would take these unfinished copies for original replicas, and keep them.
-			unfinished := without(p.Adding, union(p.ISR, p.ELR)...)
-			n.Removing = without(n.Removing, unfinished...)
-		}
+		n.Adding = p.Adding // also those that now leave, or a cancellation would take them for original replicas
 	}
 	n.Replicas, t.unclean = slices.Concat(e.target, n.Removing), forbidden
 }

@@ -81,7 +81,8 @@ func moveFinished(p *image.Partition) bool {
 	staying := without(p.Replicas, p.Removing...)
 	lagging := without(staying, p.ISR...)
 	inSync := without(staying, lagging...)
-	return len(inSync) > 0 && containsAll(inSync, p.Adding) && (len(p.Removing) <= len(p.Adding) || len(lagging) == 0)
+	adding := without(p.Adding, p.Removing...) // a narrowed reassignment lists a replica in both
+	return len(inSync) > 0 && containsAll(inSync, adding) && (len(p.Removing) <= len(adding) || len(lagging) == 0)
 }
 
 // lossy reports whether a replica may have lost records that it had acknowledged.
