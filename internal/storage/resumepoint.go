@@ -78,9 +78,12 @@ func decodeResumePoint(raw []byte) *resumePoint {
 	return p
 }
 
-// readResumePoint returns nil if the file is missing or invalid.
+// readResumePoint returns nil if the file is missing, invalid or not ours to read.
 func readResumePoint(fsys vfs.FS, dir string) (*resumePoint, error) {
 	raw, err := vfs.ReadFile(fsys, filepath.Join(dir, ResumePointFile))
+	if errors.Is(err, fs.ErrPermission) {
+		raw, err = nil, nil
+	}
 	return decodeResumePoint(raw), vfs.IgnoreMissing(err)
 }
 
@@ -100,12 +103,12 @@ func (ld *loader) loadResumePoint(files []fs.DirEntry) error {
 		// Only a truncation could make its segment change again, and that syncs the directory.
 		return l.fs.Remove(filepath.Join(ld.o.Dir, ResumePointFile))
 	}
-	trusted, err := ld.trusts(p)
+	doubt, err := ld.findDoubt(p)
 	if err != nil {
 		return err
 	}
-	if !trusted {
-		l.logger.Info("removing a resume point that does not match the log", "partition", l.name)
+	if doubt != "" {
+		l.logger.Info("removing a resume point", "partition", l.name, "reason", doubt)
 		return l.flusher.removeResumePoint()
 	}
 	ld.point = p
@@ -119,15 +122,25 @@ func (ld *loader) isOvertaken(p *resumePoint) bool {
 	return first >= 0 && p.Next <= ld.segments[first].BaseOffset()
 }
 
-func (ld *loader) trusts(p *resumePoint) (bool, error) {
-	if p == nil || ld.past.CheckpointLost || ld.past.Unlisted { // the log may have been copied here
-		return false, nil
+// findDoubt returns why a point cannot be used, or "" if it can.
+func (ld *loader) findDoubt(p *resumePoint) (string, error) {
+	if p == nil {
+		return "its file is damaged or unreadable", nil
 	}
 	i := slices.IndexFunc(ld.segments, startsAt(p.Base))
-	if i < 0 || ld.l.epochs.checksum(p.EpochsFrom, p.Next) != p.EpochsChecksum {
-		return false, nil
+	switch {
+	case ld.past.CheckpointLost || ld.past.Unlisted: // the log may have been copied here
+		return "the checkpoint of recovery points does not list the log", nil
+	case i < 0:
+		return "its segment is missing", nil
+	case ld.l.epochs.checksum(p.EpochsFrom, p.Next) != p.EpochsChecksum:
+		return "the leader epochs have changed", nil
 	}
-	return ld.segments[i].Matches(p.Mark)
+	matches, err := ld.segments[i].Matches(p.Mark)
+	if matches || err != nil {
+		return "", err
+	}
+	return "its segment or an index has changed", nil
 }
 
 func (ld *loader) holdsPoint(s *segment.Segment) bool {

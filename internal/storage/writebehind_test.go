@@ -132,3 +132,17 @@ func TestWriteBehindBlocksNothing(t *testing.T) {
 		})
 	}
 }
+
+func TestUnreadableResumePointCostsOnlyAFullRecovery(t *testing.T) {
+	runBehind(t, "no permission", func(t *testing.T, e behindEnv) {
+		e.append(spec{size: testChunkBytes})
+		e.expectPoint(true)
+		end := e.log.LogEnd()
+		e.faults.Set(errfs.Rule{Op: errfs.Open, Path: ResumePointFile, Err: syscall.EACCES})
+		e.reopen(false)
+		e.faults.Set()
+		if e.log.LogEnd() != end || e.hasResumePoint() {
+			t.Errorf("the log ends at %d, want %d; resume point: %v", e.log.LogEnd(), end, e.hasResumePoint())
+		}
+	})
+}
