@@ -41,7 +41,7 @@ func (b *Broker) openWatchdog() {
 		o.OnChange = func() {
 			b.lifecycle.Wake()
 			if b.watchdog.State().HandedOver() && b.watchdog.Health().BadDisk() {
-				b.clients.DisconnectAll() // or clients would wait for their request timeout
+				b.clients.DisconnectDiskUsers() // or clients would wait for their request timeout
 			}
 		}
 	}

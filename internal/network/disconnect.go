@@ -2,9 +2,9 @@ package network
 
 import "net"
 
-// DisconnectAll closes every connection that may depend on a disk, even one whose handler is blocked. New connections
-// are still accepted.
-func (s *Server) DisconnectAll() {
+// DisconnectDiskUsers closes every connection that may depend on a disk, even one whose handler is blocked.
+// New connections are still accepted.
+func (s *Server) DisconnectDiskUsers() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for c := range s.mu.conns {
@@ -28,5 +28,5 @@ func (c *Conn) sever() {
 	c.kill(errStopping)
 }
 
-// Severed reports whether DisconnectAll has closed the connection. Its client may have retried long ago.
+// Severed reports whether DisconnectDiskUsers has closed the connection. Its client may have retried long ago.
 func (c *Conn) Severed() bool { return c.severed.Load() }

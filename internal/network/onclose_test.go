@@ -23,7 +23,7 @@ func TestClosedByPeer(t *testing.T) {
 		if byPeer {
 			nc.Close()
 		} else {
-			s.DisconnectAll()
+			s.DisconnectDiskUsers()
 		}
 		if got := <-closed; got != byPeer {
 			t.Errorf("closed by the peer: %t, want %t", got, byPeer)
@@ -40,7 +40,7 @@ func TestDisconnectSparesConnectionsForMetadata(t *testing.T) {
 	write(t, asking, metadata(1))
 	wantAnswers(t, asking, 1)
 
-	s.DisconnectAll()
+	s.DisconnectDiskUsers()
 	if _, err := io.ReadAll(reading); err != nil {
 		t.Errorf("the connection that has fetched: %v, want its end", err)
 	}

@@ -12,7 +12,7 @@ import (
 type Service interface {
 	Start()
 	Shutdown(ctx context.Context) error
-	DisconnectAll()
+	DisconnectDiskUsers()
 
 	Listeners() []string
 	Addr(name string) net.Addr

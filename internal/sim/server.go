@@ -58,7 +58,10 @@ func (s *server) Addr(string) net.Addr {
 	return &net.TCPAddr{IP: net.ParseIP(s.listener.Host), Port: s.listener.Port}
 }
 
-// DisconnectAll implements network.Service. Responses that are on their way may still arrive.
+// DisconnectDiskUsers implements network.Service. Every simulated connection counts as one.
+func (s *server) DisconnectDiskUsers() { s.DisconnectAll() }
+
+// DisconnectAll closes the connections. Responses that are on their way may still arrive.
 func (s *server) DisconnectAll() {
 	w := s.n.w
 	for _, c := range s.conns {
