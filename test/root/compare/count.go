@@ -166,9 +166,10 @@ func (r result) countReads(tr trace, reader client, replaced []bool) {
 	}
 }
 
-// readsCommitted reports whether the library skips aborted records by default.
+// readsCommitted reports whether the library skips aborted records by default. KafkaJS means to, but delivers some on
+// Apache Kafka too.
 func (c client) readsCommitted() bool {
-	return c.Library == gauge.Librdkafka || c.Library == gauge.KafkaJS
+	return c.Library == gauge.Librdkafka
 }
 
 // isOverloaded reports whether most writes were slow on the healthy cluster, just before the events or at the end.

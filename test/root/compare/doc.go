@@ -18,8 +18,9 @@
 // shown in every run. prices.go lists the differences that we accept, and -rewrite copies them into the manual.
 // test/out/compare.txt has the table, and the values of every client. WEIR_KEEP=1 keeps the clients' logs.
 //
-// The traces of the other two systems are cached in weir-tests/compare, below SUITES_HOME or the user's cache folder.
+// The traces are cached in weir-tests/compare, below SUITES_HOME or the user's cache folder. The same binary and seed
+// therefore resume a comparison, and another seed runs every day again on this tree.
 // A trace stays valid until its system, the clients, the rig or the code of its own events changes.
-// Keep the machine idle, because overload lengthens the pauses. Later runs ignore traces that show it, unless
+// Keep the machine idle, because overload lengthens the pauses. Such traces of the others are not reused unless
 // COMPARE_FLAGS has -busy. With -runs 1 no day is repeated, and with -parallel 1 the systems take turns.
 package compare

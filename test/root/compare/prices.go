@@ -109,14 +109,16 @@ var acceptedPrices = []price{
 		},
 	},
 	{
-		name:    "New topics fail without a controller",
-		harm:    "Writes to a topic that cannot be created get errors, where Weir 0.5 made them wait.",
+		name: "New topics fail without a controller",
+		harm: "Writes to a topic that cannot be created get errors, where Weir 0.5 made them wait. " +
+			"KafkaJS can then fail on its other topics too.",
 		bound:   "as on Kafka",
-		benefit: "The producer's other topics do not wait with them.",
+		benefit: "With other libraries, the producer's remaining topics are not held up.",
 		against: []yardstick{lastRelease},
 		accepts: func(d day, c cell, _ result) bool {
 			isDelay := c.measure == failures || c.measure == longest
-			return d.growsWithoutController() && c.client.Role == newTopic && isDelay
+			isAffected := c.client.Role == newTopic || c.client == client{gauge.KafkaJS, producer}
+			return d.growsWithoutController() && isAffected && isDelay
 		},
 	},
 }
