@@ -95,30 +95,45 @@ var acceptedPrices = []price{
 	{
 		name: "One wait for an absent controller",
 		harm: "In the first seconds in which a broker reaches no controller, a request for a new topic delays " +
-			"the client's other requests there. KafkaJS asks one broker after another.",
-		bound:   "2 s at each broker, or 4 s in a cluster with mirror links",
+			"the client's other requests there. KafkaJS then often fails on its other topics too.",
+		bound:   "2 s at each broker, or 4 s in a cluster with mirror links; for KafkaJS, until 7 s after the outage",
 		benefit: "The first write to a new topic succeeds, also during an election and without retries.",
 		against: []yardstick{apacheKafka},
 		accepts: func(d day, c cell, r result) bool {
-			brokers := 1.0
-			if c.client.Library == gauge.KafkaJS {
-				brokers = 3
+			if !d.growsWithoutController() {
+				return false
 			}
-			const slack = 0.5 // a pause includes the time between two records
-			return d.growsWithoutController() && c.measure == longest && r.values[c] <= 2*brokers+slack
+			if c.client == (client{gauge.KafkaJS, producer}) || c == (cell{client{gauge.KafkaJS, consumer}, longest}) {
+				hasResumed := r.values[cell{c.client, longest}] <= d[0].length.Seconds()+7
+				return hasResumed && (c.measure == longest || c.measure == failures)
+			}
+			const limit = 2.5 // a pause includes the time between two records
+			return c.measure == longest && r.values[c] <= limit
 		},
 	},
 	{
 		name: "New topics fail without a controller",
 		harm: "Writes to a topic that cannot be created get errors, where Weir 0.5 made them wait. " +
 			"KafkaJS can then fail on its other topics too.",
-		bound:   "as on Kafka",
+		bound:   "as on Kafka, apart from the wait above",
 		benefit: "With other libraries, the producer's remaining topics are not held up.",
 		against: []yardstick{lastRelease},
 		accepts: func(d day, c cell, _ result) bool {
 			isDelay := c.measure == failures || c.measure == longest
 			isAffected := c.client.Role == newTopic || c.client == client{gauge.KafkaJS, producer}
 			return d.growsWithoutController() && isAffected && isDelay
+		},
+	},
+	{
+		name: "A slower stop",
+		harm: "A busy transaction coordinator takes 2 s longer to stop than Weir 0.5 did. " +
+			"KafkaJS's consumer then notices even the quickest restart, and repeats a record.",
+		bound:   "as on Kafka",
+		benefit: "The transactional producer of kafka-python does not hang.",
+		against: []yardstick{lastRelease},
+		accepts: func(d day, c cell, _ result) bool {
+			stops := slices.Contains([]action{restart, replace, roll}, d[0].action)
+			return stops && c == cell{client{gauge.KafkaJS, consumer}, repeats}
 		},
 	},
 }
