@@ -30,7 +30,21 @@ func (n *Node) LeaderChanged() <-chan struct{} { return n.leaderChanged() }
 func (n *Node) ReportSilence(s kraft.Silence) { n.o.Log.ReportSilence(s) }
 
 // FenceSilent submits verdicts on brokers to this node's controller. done is called once and must not block.
+//
+// The earlier records must be committed first. Without a majority, a fencing would take effect only after the outage,
+// and move the leaders of a broker that is back.
 func (n *Node) FenceSilent(brokers []controller.SilentBroker, done func(error)) {
+	nothing := func(controller.Step) controller.Result { return controller.Result{} }
+	n.machine.Submit("FenceSilent", n.write(nothing), func(_ any, err error) {
+		if err != nil {
+			done(err)
+			return
+		}
+		n.submitFencing(brokers, done)
+	})
+}
+
+func (n *Node) submitFencing(brokers []controller.SilentBroker, done func(error)) {
 	count := countFenceable(n.images.Image(), brokers, func(b controller.SilentBroker) int32 { return b.ID })
 	fence := func(s controller.Step) controller.Result { return n.o.Core.FenceSilent(s, brokers[:count]) }
 	n.machine.Submit("FenceSilent", n.write(fence), func(_ any, err error) {
@@ -38,6 +52,6 @@ func (n *Node) FenceSilent(brokers []controller.SilentBroker, done func(error)) 
 			done(err)
 			return
 		}
-		n.FenceSilent(brokers[count:], done)
+		n.submitFencing(brokers[count:], done)
 	})
 }
