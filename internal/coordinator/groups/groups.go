@@ -5,6 +5,7 @@ package groups
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -222,6 +223,9 @@ func (g *Groups) decide(m *member, v groupView, step func(group.Step) group.Resu
 	for i := range r.Records {
 		r.Records[i].Delta = int32(i)
 	}
+	if len(r.Records) == 0 {
+		r.Answers = giveRejoins(r.Answers)
+	}
 	answers, then, lookup := r.Answers, r.Then, r.Resolve
 	return groupResult{Records: r.Records, Atomic: r.Atomic, Done: g.await(m, v, func(err error) {
 		if lookup != nil { // only now does the committed state have its patterns
@@ -289,6 +293,17 @@ func give(answers []classic.Answer) {
 	for _, a := range answers {
 		a.To(a.Response)
 	}
+}
+
+// giveRejoins does not let a rejoin wait for the commits of other requests, and returns the remaining answers.
+// After a failed join kafka-go forgets its member id, and the group then waits for that member's session to end.
+func giveRejoins(answers []classic.Answer) []classic.Answer {
+	for _, a := range answers {
+		if a.IsRejoin() {
+			a.To(a.Response)
+		}
+	}
+	return slices.DeleteFunc(answers, classic.Answer.IsRejoin)
 }
 
 // Leads and LeadsNot follow the leaderships of __consumer_offsets.

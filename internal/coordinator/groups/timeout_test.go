@@ -210,3 +210,25 @@ func TestWaitingIsTold(t *testing.T) {
 		told(4)
 	})
 }
+
+func TestRejoinDoesNotWaitForOtherCommits(t *testing.T) {
+	inRig(t, func(r *rig) {
+		m := r.joined()
+		sync := r.sync(m)
+		r.caughtUp()
+		answered(r, "sync", sync)
+		q := commitRequest(5)
+		q.Group = "other"
+		commit := later(func() *kmsg.OffsetCommitResponse { return r.groups.Commit(r.ctx, q) })
+		unanswered(r, "commit", commit)
+
+		again := answered(r, "rejoin", r.join(m.MemberID))
+		if again.ErrorCode != 0 || again.Generation != m.Generation+1 {
+			r.Errorf("rejoin: %+v", again)
+		}
+		sync = r.sync(again)
+		unanswered(r, "the assignment", sync)
+		r.caughtUp()
+		answered(r, "the assignment", sync)
+	})
+}

@@ -53,6 +53,13 @@ type Answer struct {
 	Response kmsg.Response
 }
 
+// IsRejoin reports whether the answer admits a member to a further generation of a classic group. A generation is
+// stored only with its assignment, so this rests on no record. A consumer group's answers name no leader.
+func (a Answer) IsRejoin() bool {
+	r, isJoin := a.Response.(*kmsg.JoinGroupResponse)
+	return isJoin && r.LeaderID != "" && r.Generation > 1
+}
+
 // Step is the moment at which a method is called, and what came of it.
 type Step struct {
 	Now    time.Time
