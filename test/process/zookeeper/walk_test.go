@@ -52,7 +52,11 @@ func (c *cluster) createTopic() {
 		c.t.Fatalf("replication factor 3 on one broker: exit code %d\n%s", code, output)
 	}
 	output, code = c.admin("kafka-topics", "--create --topic tp_re_01 --partitions 5 --replication-factor 1").finish("")
-	if code == 0 || !strings.Contains(output, "TopicExistsException") {
+	want := "TopicExistsException"
+	if c.oldTools { // they name the exception only in their log, which is off here
+		want = "Topic 'tp_re_01' already exists"
+	}
+	if code == 0 || !strings.Contains(output, want) {
 		c.t.Fatalf("creating a topic again: exit code %d\n%s", code, output)
 	}
 }
