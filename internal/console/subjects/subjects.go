@@ -78,6 +78,9 @@ func explain(err error) error {
 	if err = schemas.Explain(err); errors.Is(err, schemas.ErrNotFound) {
 		return web.NotFound("%v", err)
 	}
+	if errors.Is(err, schemas.ErrForbidden) {
+		return web.Forbidden("%v", err)
+	}
 	return errors.New(err.Error())
 }
 

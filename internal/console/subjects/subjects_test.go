@@ -1,6 +1,8 @@
 package subjects
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -52,4 +54,14 @@ func TestPages(t *testing.T) {
 	c.Expect(c.Get(page+"&version=3"), "Not found")
 	failure = schemas.ErrNoRegistry
 	c.Expect(c.Get(listPath), "weir.registry.listener")
+}
+
+func TestRegistryDenialIsShownAsADenial(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, `{"error_code":40301,"message":"no right on orders"}`, http.StatusForbidden)
+	}))
+	defer server.Close()
+	open := func(*web.Request) (*sr.Client, error) { return sr.NewClient(sr.URLs(server.URL)) }
+	c := pagetest.New(t, "127.0.0.1:1", func(r *web.Router) { Register(r, Registry{Shared: true, Open: open}) })
+	c.Expect(c.Get(subjectPath+"?name=orders-value"), "Not authorized", "no right on orders")
 }

@@ -43,6 +43,11 @@ func NotFound(format string, args ...any) error {
 	return newError(http.StatusNotFound, "Not found", format, args...)
 }
 
+// Forbidden returns an error about a denial that does not come from a broker.
+func Forbidden(format string, args ...any) error {
+	return newError(http.StatusForbidden, "Not authorized", format, args...)
+}
+
 func formError(err error) error {
 	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
 		return newError(http.StatusRequestEntityTooLarge, "The form is too large", "The console accepts forms of up to %d bytes.", tooLarge.Limit)
