@@ -99,7 +99,8 @@ func readAsMember(ctx context.Context, cluster client.Options, c *client.Client,
 			err = nil
 		}
 		if errors.Is(commitErr, kerr.UnknownTopicID) || errors.Is(commitErr, kerr.UnknownTopicOrPartition) {
-			return errors.Join(err, cli.Failf("the group's offsets were not committed, because a topic was deleted"))
+			const cause = "a topic was deleted, or the group's coordinator does not know it yet"
+			return errors.Join(err, cli.Failf("the group's offsets were not committed, because %s", cause))
 		}
 		return errors.Join(err, cli.Failf("the group's offsets were not committed, so it will read these records again: %v", commitErr))
 	}
