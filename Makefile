@@ -37,7 +37,7 @@ PKG   := ./test/quick $(UNITS) ./test/harness/load
 JOBS  ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2)
 TAGS  := interop,mutations
 
-.PHONY: build help run install uninstall dist test-server test test-process test-nodes test-seeds lint race compile-race kafka interop-deps interop-short generate clean
+.PHONY: build help run install uninstall dist test-server test test-process test-nodes test-seeds lint race kafka interop-deps interop-short generate clean
 .NOTPARALLEL:
 
 build: ## build the static binary bin/weir
@@ -100,16 +100,15 @@ lint: ## check the formatting, and run go vet and golangci-lint
 	$(GOLANGCI_LINT) run --build-tags $(TAGS),faults --enable-only lll --new-from-rev c8268af1 ./...
 
 # Every package that starts goroutines, under the race detector; needs a C compiler.
-# Large records and the simulation take minutes there; the part race-faults of the release check has the simulation.
+# Large records, the simulation and the SWEEPS take minutes there. The part race-faults of the release check has the last two.
 CONCURRENT = $$(grep -rlE --include='*.go' '^\s*go \w|\.(Go|AfterFunc)\(' ./cmd ./internal ./weirtest | xargs dirname | sort -u | grep -vx ./internal/sim)
 # The ZooKeeper client library races with itself when a new session sets a watch, so its own code is not checked.
 RACE := -race '-gcflags=github.com/go-zookeeper/zk=-race=false -dwarf=false'
+# These tests repeat one scenario for each bit, write or tick of the clock. `make test` runs them without the detector.
+SWEEPS := PowerCut|FlippedB|CrashAtEvery|NodeOfAnotherHistory|EmptyVoters|WaitForAllVoters|ManyAppends|Restarted.*Clock
+SWEEPS := $(SWEEPS)|EqualsFullRecovery|ResumeIsRecovery|ResumeTornTail|LongSearch|HolesStopOnly|LargeFencing
 race:
-	CGO_ENABLED=1 WEIR_SEEDS=5 $(CACHED_TEST) -p $(JOBS) -short $(RACE) -skip '^TestLargeRecord' $(CONCURRENT)
-
-# Fills the build cache for race. It links nothing, because Go does not cache test programs.
-compile-race:
-	CGO_ENABLED=1 $(GO) list $(RACE) -test -export $(CONCURRENT) >/dev/null
+	CGO_ENABLED=1 WEIR_SEEDS=5 $(CACHED_TEST) -p $(JOBS) -short $(RACE) -skip '^TestLargeRecord|$(SWEEPS)' $(CONCURRENT)
 
 # Downloads Apache Kafka; needs Java 17 and Maven. The lock is for parts of the release check that begin together.
 kafka:

@@ -145,6 +145,7 @@ portable:
 
 race-faults:
 	CGO_ENABLED=1 WEIR_SEEDS=5 $(IDLE) $(TEST) -short $(RACE) -timeout 120m ./internal/sim
+	CGO_ENABLED=1 WEIR_SEEDS=5 $(TEST) -short $(RACE) -timeout 60m -run '$(SWEEPS)' $(CONCURRENT)
 	CGO_ENABLED=1 $(TEST) -short $(RACE) -timeout 30m ./test/process/damage
 
 # Each fuzz target for FUZZTIME: a number of inputs, or a duration such as 30s.

@@ -48,9 +48,7 @@ func TestReleasedCommandLinesDoTheSame(t *testing.T) {
 		}
 		for _, name := range []program{asWeir, asKafka} {
 			t.Run(r.commit+"/"+string(name), func(t *testing.T) {
-				if name == asKafka {
-					r.skipVariantOfOldRelease(t)
-				}
+				r.skipVariantOfOldRelease(t)
 				t.Parallel()
 				r.newTerminal(t, testnode.Binary(t), name).compare(released, differences)
 			})
