@@ -43,7 +43,7 @@ func (s *session) execute(ctx context.Context) error {
 			"they may get PRODUCER_FENCED here. Other topics are not affected.")
 	}
 	if len(s.plan.ListHeld()) > 0 {
-		s.Printf("Retention is off, so that old records and tombstones stay. "+
+		s.Printf("Retention is off, so that old records stay. "+
 			"Once the consumers have caught up, run:\n  %s\n", s.formatFinish())
 	}
 	if !s.o.isWhole() {
