@@ -42,7 +42,7 @@ auth:
   # `super.users` in `config` adds to these two.
   nodeSubject: CN=weir
 
-# Under `helm template` and Argo CD, and in a new installation, a node does not start if its volume had `tls` or `auth`
+# Under `helm template` and Argo CD, a node does not start if its volume had `tls` or `auth`
 # and these values do not. Set this to open such data on purpose.
 allowWeakerSecurity: false
 
