@@ -37,11 +37,13 @@ type gauge struct {
 	slack   float64 // a rise that is too small to count, whatever the noise
 }
 
+// Each pattern begins with literal text, because an anchor makes the search of a 20 MB heap profile take seconds.
 var gauges = []gauge{
-	{"live heap MiB", regexp.MustCompile(`(?m)^# HeapAlloc = (\S+)`), 1 << 20, 2}, // the list of remote segments grows by less, as it must
-	{"resident MiB", regexp.MustCompile(`(?m)^process_resident_memory_bytes (\S+)`), 1 << 20, 16},
-	{"goroutines", regexp.MustCompile(`(?m)^go_goroutines (\S+)`), 1, 10},
-	{"open files", regexp.MustCompile(`(?m)^process_open_fds (\S+)`), 1, 8},
+	// The list of remote segments grows by less than this slack, as it must.
+	{"live heap MiB", regexp.MustCompile(`\n# HeapAlloc = (\S+)`), 1 << 20, 2},
+	{"resident MiB", regexp.MustCompile(`\nprocess_resident_memory_bytes (\S+)`), 1 << 20, 16},
+	{"goroutines", regexp.MustCompile(`\ngo_goroutines (\S+)`), 1, 10},
+	{"open files", regexp.MustCompile(`\nprocess_open_fds (\S+)`), 1, 8},
 }
 
 // sample has a value for each of gauges.
