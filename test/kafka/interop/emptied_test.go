@@ -44,7 +44,9 @@ func emptied(dir string) (at batch.Batch, err error) {
 }
 
 // fetchFrom fetches the partition 0 of a topic.
-func (s *scene) fetchFrom(topic string, offset int64, isolation int8) kmsg.FetchResponseTopicPartition {
+func (s *scene) fetchFrom(
+	topic string, offset int64, isolation int8, opts ...kgo.Opt,
+) kmsg.FetchResponseTopicPartition {
 	s.Helper()
 	req := kmsg.NewPtrFetchRequest()
 	req.ReplicaID, req.MaxWaitMillis, req.MinBytes, req.MaxBytes, req.IsolationLevel = -1, 1000, 1, 1<<20, isolation
@@ -55,7 +57,7 @@ func (s *scene) fetchFrom(topic string, offset int64, isolation int8) kmsg.Fetch
 	p.FetchOffset, p.PartitionMaxBytes, p.CurrentLeaderEpoch = offset, 1<<20, -1
 	t.Partitions = append(t.Partitions, p)
 	req.Topics = append(req.Topics, t)
-	res := ask(s.T, s.n, s.client(), req, func(r *kmsg.FetchResponse) int16 {
+	res := ask(s.T, s.n, s.client(opts...), req, func(r *kmsg.FetchResponse) int16 {
 		if r.ErrorCode != 0 {
 			return r.ErrorCode
 		}
@@ -66,12 +68,18 @@ func (s *scene) fetchFrom(topic string, offset int64, isolation int8) kmsg.Fetch
 	return got
 }
 
-// serves checks that a node gives an empty control batch to consumers as it is, and all that lies around it.
+// serves checks that a node gives an empty control batch unchanged to a client that copies logs, and that consumers
+// read all that lies around it. Only Apache Kafka also gives them the batch itself.
 func (s *scene) serves(topic string, want batch.Batch) {
 	s.Helper()
 	_, end := s.offsets(topic, 0)
 	for isolation := range int8(2) {
-		got := s.fetchFrom(topic, want.BaseOffset(), isolation)
+		first, _, err := batch.Next(s.fetchFrom(topic, want.BaseOffset(), isolation).RecordBatches)
+		s.must(err, "a consumer's first batch")
+		if isEmpty := first.Count() == 0; isEmpty != (s.n.System() == testnode.Apache) {
+			s.Errorf("%s: a consumer's first batch (isolation %d) is %x", s.n.System(), isolation, first)
+		}
+		got := s.fetchFrom(topic, want.BaseOffset(), isolation, kgo.SoftwareNameAndVersion("weir", "0.6.0"))
 		b, _, err := batch.Next(got.RecordBatches)
 		if err != nil || string(b) != string(want) {
 			s.Errorf("%s: at %d (isolation %d): %x, %v, want %x", s.n.System(), want.BaseOffset(), isolation, b, err, want)
