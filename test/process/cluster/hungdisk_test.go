@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/protocol/batch"
@@ -105,6 +106,16 @@ func TestRequestBehindAHungDiskWritesNothingLater(t *testing.T) {
 		t.Fatal("the request got a response although its disk hangs")
 	}
 	s.awaitInSync(t, n, "hung", 0)
+
+	// kafka-go would pass a storage error to the application, instead of looking for the new leader.
+	req.Topics = req.Topics[:1]
+	retried, err := req.RequestWith(t.Context(), s.client.Broker(int(n.ID)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if code := retried.Topics[0].Partitions[0].ErrorCode; code != kerr.NotLeaderForPartition.Code {
+		t.Errorf("a retry at the old leader got %v, want NOT_LEADER_OR_FOLLOWER", kerr.ErrorForCode(code))
+	}
 	n.Faults(t)
 	s.awaitInSync(t, n, "hung", 1)
 	s.must(t, "healthy", "last")
