@@ -111,7 +111,11 @@ func (m *Machine) newSession(t *testing.T) *ssh.Session {
 // Run runs a Bash command as root, and returns its output. The test ends if it fails.
 func (m *Machine) Run(t *testing.T, command string) string {
 	t.Helper()
+	began := time.Now()
 	out, err := m.newSession(t).CombinedOutput(command)
+	if err != nil && time.Since(began) >= timeout {
+		t.Fatalf("%s: timed out after %v; the emulator needs most of a core\n%s", command, timeout, out)
+	}
 	if err != nil {
 		t.Fatalf("%s: %v\n%s", command, err, out)
 	}
