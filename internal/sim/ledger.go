@@ -31,6 +31,7 @@ type ledger struct {
 	kept keptPrefix
 
 	highestStart int64 // of any replica, in any history
+	leaderStart  int64 // of the latest leader
 	forkedAt     int64 // where the log of the last unclean leader ended
 
 	assured   int64 // committed records below this offset must survive the next election
@@ -171,6 +172,9 @@ func (l *ledger) observe(n *node) {
 	notes.overwritten = false
 	if notes.missedDeletion && s.Leading && o.Settled { // elected from outside the ISR
 		l.mustStart = min(l.mustStart, o.LogStart)
+	}
+	if s.Leading && s.LeaderEpoch == l.t.newest.LeaderEpoch {
+		l.leaderStart = o.LogStart
 	}
 	notes.missedDeletion = notes.missedDeletion && (!o.Settled || o.LogStart < l.mustStart)
 	switch {

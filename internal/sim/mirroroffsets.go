@@ -98,7 +98,7 @@ func (s *side) learnOffset(at int64, r *group.OffsetRecord) error {
 	}
 	// After a possible loss the coordinator stores each offset again, lowered to where the log ended.
 	reconciled := l != nil && len(l.electedAt) > 0 && v.LeaderEpoch < 0 &&
-		(v.Offset == g.stored || v.Offset < g.stored && slices.Contains(l.electedAt, v.Offset))
+		(v.Offset == g.stored || v.Offset < g.stored && l.resumesAfterLoss(v.Offset))
 	if reconciled && v.Offset < g.stored {
 		s.w.count.Events.add("offsets lowered after a loss")
 		g.loweredFrom, g.loweredTo = g.stored, v.Offset
@@ -127,6 +127,13 @@ func (s *side) learnOffset(at int64, r *group.OffsetRecord) error {
 		return fmt.Errorf("the mirrored offset %d of %s lies beyond the consumer, which has reached %d", v.Offset, name, theirs.sent)
 	}
 	return s.checkResults(l, v.Offset)
+}
+
+// resumesAfterLoss reports whether an offset is where a loss has cut the log, or skips only deleted records after that.
+func (l *ledger) resumesAfterLoss(offset int64) bool {
+	return slices.ContainsFunc(l.electedAt, func(end int64) bool {
+		return end <= offset && offset <= max(end, l.leaderStart)
+	})
 }
 
 // results is where a cluster's partitions ended when its consumer committed an offset in input.
