@@ -8,10 +8,6 @@ import (
 // replicationLag bounds how long a record needs to reach the followers in a scripted run without slow links.
 const replicationLag = 40 * time.Millisecond
 
-// lostFetchTimeout is how long a follower waits for a fetch that a cut has dropped. Unlike TCP, the simulated network
-// does not send it again. Until then records and metadata are not replicated, although every ISR may be full.
-const lostFetchTimeout = 2 * time.Second
-
 // injectBriefFaults pauses a leader and cuts it off, for less than Kafka's session timeout, while it takes writes with
 // acks=1. A pause may lose only the records that were on their way to the followers, and a cut also its first second.
 func (w *World) injectBriefFaults() {
@@ -36,7 +32,9 @@ func (w *World) requireLossWithin(grace time.Duration, inject func(*node, time.D
 	inject(w.node(writer.to), length)
 	w.pass(length + 200*time.Millisecond)
 	writer.stopped = true
-	w.pass(lostFetchTimeout)
+	// Unlike TCP, the simulated network does not resend a dropped fetch. Replication stalls until that times out,
+	// although every ISR may be full.
+	w.pass(peerTimeoutMs * time.Millisecond)
 	w.awaitCalm()
 	writer.acked = slices.DeleteFunc(writer.acked, func(a ackedBatch) bool {
 		into := a.sentAt.Sub(began)

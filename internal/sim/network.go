@@ -81,6 +81,9 @@ func (w *World) drops(from, to int32, kind string) bool {
 	return w.blocked[all] || w.blocked[one] || w.severed[all] || w.severed[one]
 }
 
+// peerTimeoutMs is how long a node waits for another's response, in runs that use the product's timeouts.
+const peerTimeoutMs = 2000
+
 // ask sends a request. deliver runs at the receiver; then is called once, unless the
 // asker's process ends before.
 func (w *World) ask(key laneKey, deliver func(dst *node, reply func(any)), then func(res any, err error)) *call {
@@ -102,7 +105,7 @@ func (w *World) ask(key laneKey, deliver func(dst *node, reply func(any)), then 
 		patience = patientMs * time.Millisecond
 	}
 	if key.from > 0 {
-		patience = w.timeout(patience.Milliseconds(), 2000)
+		patience = w.timeout(patience.Milliseconds(), peerTimeoutMs)
 	}
 	if key.kind == joinKind || key.kind == deleteKind {
 		patience = 3 * memberMs * time.Millisecond
