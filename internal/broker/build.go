@@ -102,6 +102,7 @@ func (b *Broker) openLease() {
 		MayBeFenced: b.silence.MayBeFenced,
 		MayHandOver: func(replicas []int32) bool { return b.watchdog.MayHandOver(replicas) },
 		Heartbeat:   func(ctx context.Context) error { return b.lifecycle.Heartbeat(ctx) },
+		ProbeOutage: b.quorum.ProbeOutage,
 		Confirm:     b.quorum.Confirm,
 		Image:       b.quorum.Images().Image,
 		Clock:       b.clock,

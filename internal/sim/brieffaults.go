@@ -72,12 +72,20 @@ func (w *World) requireWritesWithoutQuorum() {
 			n.kill(false)
 		}
 	}
+	w.requireSteadyWrites(writer)
+	const longerThanALease = 1600 * time.Millisecond
+	w.freeze(leader, longerThanALease)
+	w.pass(longerThanALease + replicationLag)
+	w.requireSteadyWrites(writer)
+	writer.stopped = true
+}
+
+func (w *World) requireSteadyWrites(writer *leaderWriter) {
 	for range 6 {
 		before := len(writer.acked)
 		w.pass(300 * time.Millisecond)
 		if len(writer.acked) == before {
-			w.fail("%s: node %d takes no writes with acks=1 while the others are down", writer.part.name, leader.id)
+			w.fail("%s: node %d takes no writes with acks=1 while the others are down", writer.part.name, writer.to)
 		}
 	}
-	writer.stopped = true
 }

@@ -16,6 +16,23 @@ import (
 // leader that was paused or is cut off cannot know that itself. With an error, noQuorum reports that so many voters
 // refuse connections that nothing can be committed without this node.
 func (n *Node) Confirm(ctx context.Context, timeout time.Duration) (noQuorum bool, err error) {
+	limited, cancel := clock.WithTimeout(ctx, n.o.Clock, timeout)
+	defer cancel()
+	p, err := n.pollVoters(ctx, timeout)
+	if err != nil {
+		return p.lacksQuorum(), err
+	}
+	return false, n.awaitImage(limited, p.committedEnd, p.leader.Epoch)
+}
+
+// ProbeOutage reports whether so many voters refuse connections that the others, with this node, are no majority.
+func (n *Node) ProbeOutage(ctx context.Context, timeout time.Duration) bool {
+	p, err := n.pollVoters(ctx, timeout)
+	return err != nil && p.isOutage()
+}
+
+// pollVoters returns the responses so far, with an error unless they confirm the quorum's leader.
+func (n *Node) pollVoters(ctx context.Context, timeout time.Duration) (poll, error) {
 	changed := n.leaderChanged()
 	p := poll{self: n.o.NodeID, leader: n.Leader()}
 	set, _ := n.o.Log.Voters()
@@ -35,15 +52,15 @@ func (n *Node) Confirm(ctx context.Context, timeout time.Duration) (noQuorum boo
 	for range asked {
 		view, err := clock.Receive(limited, n.o.Clock, views, changed)
 		if err != nil {
-			return p.lacksQuorum(), errors.Join(failures, err)
+			return p, errors.Join(failures, err)
 		}
 		failures = errors.Join(failures, view.err)
 		p.add(view)
 		if p.isConfirmed() {
-			return false, n.awaitImage(limited, p.committedEnd, p.leader.Epoch)
+			return p, nil
 		}
 	}
-	return p.lacksQuorum(), failures
+	return p, failures
 }
 
 // voterView is what one node says about the quorum.
@@ -74,7 +91,7 @@ func (n *Node) readView(ctx context.Context, id int32, leader kraft.LeaderAndEpo
 	return voterView{id: id, epoch: fetched.Leader.Epoch, leads: leads, committedEnd: fetched.HighWatermark}
 }
 
-// poll counts the responses to one Confirm.
+// poll counts the responses to one round of requests.
 type poll struct {
 	self   int32
 	leader kraft.LeaderAndEpoch
@@ -115,6 +132,8 @@ func (p *poll) add(v voterView) {
 func (p *poll) blocksMajority(count int) bool { return 2*count >= len(p.voters) }
 
 func (p *poll) isConfirmed() bool { return p.leaderResponded && p.blocksMajority(p.agreeing) }
+
+func (p *poll) isOutage() bool { return p.down > 0 && p.blocksMajority(p.down) }
 
 func (p *poll) lacksQuorum() bool {
 	absent := p.down

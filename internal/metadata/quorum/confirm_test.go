@@ -20,17 +20,20 @@ func TestPollOfVoters(t *testing.T) {
 		name, voters        string
 		self                int32
 		confirmed, noQuorum bool
+		outage              bool
 	}{
-		{"one voter", "L", observer, true, false},
-		{"a silent standby", "Lf-", observer, true, false},
-		{"a leader that is cut off", "L--", 0, false, false},
-		{"cut off with the leader", "Lf---", 1, false, false},
-		{"a leader that was replaced", "Lnn", 0, false, false},
-		{"cut off from the leader", "-ff", 1, false, false},
-		{"an election", "xff", observer, false, false},
-		{"most voters are down", "xxf", observer, false, true},
-		{"no majority without this node", "-xf", 2, false, true},
-		{"no voter is known", "", observer, false, false},
+		{"one voter", "L", observer, true, false, false},
+		{"a silent standby", "Lf-", observer, true, false, false},
+		{"a leader that is cut off", "L--", 0, false, false, false},
+		{"cut off with the leader", "Lf---", 1, false, false, false},
+		{"a leader that was replaced", "Lnn", 0, false, false, false},
+		{"cut off from the leader", "-ff", 1, false, false, false},
+		{"an election", "xff", observer, false, false, false},
+		{"most voters are down", "xxf", observer, false, true, true},
+		{"only this voter is left", "xxf", 2, false, true, true},
+		{"replaced before a voter stopped", "Lnx", 0, false, true, false},
+		{"no majority without this node", "-xf", 2, false, true, false},
+		{"no voter is known", "", observer, false, false, false},
 	} {
 		p := poll{self: c.self, leader: kraft.LeaderAndEpoch{ID: 0, Epoch: 5}}
 		for id, kind := range c.voters {
@@ -41,6 +44,9 @@ func TestPollOfVoters(t *testing.T) {
 		}
 		if p.isConfirmed() != c.confirmed || p.lacksQuorum() != c.noQuorum {
 			t.Errorf("%s: confirmed %t, no quorum %t", c.name, p.isConfirmed(), p.lacksQuorum())
+		}
+		if p.isOutage() != c.outage {
+			t.Errorf("%s: outage %t", c.name, p.isOutage())
 		}
 	}
 }

@@ -33,6 +33,8 @@ type Options struct {
 	MayHandOver func(replicas []int32) bool
 	// Heartbeat returns when the controller has responded to a heartbeat that was sent after the call.
 	Heartbeat func(context.Context) error
+	// ProbeOutage reports whether so many voters refuse connections that the others, with this node, are no majority.
+	ProbeOutage func(ctx context.Context, timeout time.Duration) bool
 	// Confirm returns nil if the image is current. With an error, noQuorum means that no leader can be replaced.
 	Confirm func(ctx context.Context, timeout time.Duration) (noQuorum bool, err error)
 	Image   func() *image.Image
@@ -129,9 +131,7 @@ func (l *Lease) renew(ctx context.Context) error {
 	var heartbeatErr error
 	if !began.Before(l.grant.Load().until) {
 		// The controller may be about to fence this broker. A heartbeat prevents that, or waits for its commit.
-		limited, cancel := clock.WithTimeout(ctx, l.o.Clock, l.o.Term)
-		heartbeatErr = l.o.Heartbeat(limited)
-		cancel()
+		heartbeatErr = l.awaitHeartbeat(ctx)
 	}
 	asked := l.o.Clock.Now()
 	noQuorum, err := l.o.Confirm(ctx, l.o.Term)
@@ -147,6 +147,20 @@ func (l *Lease) renew(ctx context.Context) error {
 		l.grant.Store(&grant{until: began.Add(l.o.Term)})
 	}
 	return nil
+}
+
+// awaitHeartbeat gives up early only if no controller can be active. A quorum that needs this node's vote may have
+// replaced this broker's leaders while it was paused, and the wait lets the image catch up.
+func (l *Lease) awaitHeartbeat(ctx context.Context) error {
+	limited, cancel := clock.WithTimeout(ctx, l.o.Clock, l.o.Term)
+	defer cancel()
+	clock.Go(l.o.Clock, func() {
+		down := l.o.ProbeOutage(ctx, l.o.Term)
+		if down {
+			cancel()
+		}
+	})
+	return l.o.Heartbeat(limited)
 }
 
 func (l *Lease) notifyWaiters() {

@@ -25,6 +25,7 @@ type rig struct {
 	t *testing.T
 
 	optedOut, cutOff, failing, noQuorum, noHeartbeats atomic.Bool
+	outage                                            atomic.Bool
 	delay, polls                                      atomic.Int64
 }
 
@@ -46,6 +47,7 @@ func run(t *testing.T, test func(*rig)) {
 			MayHandOver: func([]int32) bool { return r.cutOff.Load() },
 			Image:       func() *image.Image { return img },
 			Heartbeat:   r.sendHeartbeat,
+			ProbeOutage: func(context.Context, time.Duration) bool { return r.outage.Load() },
 			Confirm:     r.confirm,
 		})
 		go r.Run(t.Context())
@@ -108,6 +110,27 @@ func TestExpiredLeaseNeedsAHeartbeat(t *testing.T) {
 		time.Sleep(2 * term)
 		r.expect(true, "after a heartbeat")
 	})
+}
+
+func TestExpiredLeaseSkipsTheHeartbeatOnlyInAnOutage(t *testing.T) {
+	for _, outage := range []bool{true, false} {
+		run(t, func(r *rig) {
+			time.Sleep(2 * idleTimeout)
+			r.failing.Store(true)
+			r.noQuorum.Store(true)
+			r.noHeartbeats.Store(true)
+			r.outage.Store(outage)
+			if r.covers() {
+				t.Error("the lease of an idle broker has not expired")
+			}
+			synctest.Wait()
+			if got := r.covers(); got != outage {
+				t.Errorf("with outage=%t, Covers is %t before the heartbeat's timeout", outage, got)
+			}
+			time.Sleep(term)
+			r.expect(true, "after the heartbeat's timeout")
+		})
+	}
 }
 
 func TestLateConfirmationGrantsNothing(t *testing.T) {
