@@ -18,22 +18,24 @@ import (
 func (n *Node) Confirm(ctx context.Context, timeout time.Duration) (noQuorum bool, err error) {
 	limited, cancel := clock.WithTimeout(ctx, n.o.Clock, timeout)
 	defer cancel()
-	p, err := n.pollVoters(ctx, timeout)
+	p, err := n.pollVoters(ctx, timeout, n.leaderChanged())
 	if err != nil {
 		return p.lacksQuorum(), err
 	}
 	return false, n.awaitImage(limited, p.committedEnd, p.leader.Epoch)
 }
 
-// ProbeOutage reports whether so many voters refuse connections that the others, with this node, are no majority.
+// ProbeOutage reports whether no controller can respond: no other node leads, and so many voters refuse connections
+// that the rest, with this node, are no majority.
 func (n *Node) ProbeOutage(ctx context.Context, timeout time.Duration) bool {
-	p, err := n.pollVoters(ctx, timeout)
+	// This node forgets its leader during an outage, which must not end the count.
+	p, err := n.pollVoters(ctx, timeout, nil)
 	return err != nil && p.isOutage()
 }
 
-// pollVoters returns the responses so far, with an error unless they confirm the quorum's leader.
-func (n *Node) pollVoters(ctx context.Context, timeout time.Duration) (poll, error) {
-	changed := n.leaderChanged()
+// pollVoters returns the responses so far, with an error unless they confirm the quorum's leader. It gives up
+// when abort is closed.
+func (n *Node) pollVoters(ctx context.Context, timeout time.Duration, abort <-chan struct{}) (poll, error) {
 	p := poll{self: n.o.NodeID, leader: n.Leader()}
 	set, _ := n.o.Log.Voters()
 	for _, v := range set.Voters() {
@@ -50,7 +52,7 @@ func (n *Node) pollVoters(ctx context.Context, timeout time.Duration) (poll, err
 	defer cancel()
 	failures := errors.New("too few voters confirm the quorum's leader")
 	for range asked {
-		view, err := clock.Receive(limited, n.o.Clock, views, changed)
+		view, err := clock.Receive(limited, n.o.Clock, views, abort)
 		if err != nil {
 			return p, errors.Join(failures, err)
 		}
@@ -67,7 +69,8 @@ func (n *Node) pollVoters(ctx context.Context, timeout time.Duration) (poll, err
 type voterView struct {
 	id           int32
 	epoch        int32
-	leads        bool
+	leads        bool  // in the epoch that was asked for
+	claimsLead   bool  // in any epoch; false for this node
 	committedEnd int64 // if it leads
 	err          error
 }
@@ -87,8 +90,13 @@ func (n *Node) readView(ctx context.Context, id int32, leader kraft.LeaderAndEpo
 	if err != nil {
 		return voterView{id: id, err: fmt.Errorf("node %d: %w", id, err)}
 	}
-	leads := fetched.Code == kraft.OK
-	return voterView{id: id, epoch: fetched.Leader.Epoch, leads: leads, committedEnd: fetched.HighWatermark}
+	return voterView{
+		id:           id,
+		epoch:        fetched.Leader.Epoch,
+		leads:        fetched.Code == kraft.OK,
+		claimsLead:   fetched.Leader.ID == id,
+		committedEnd: fetched.HighWatermark,
+	}
 }
 
 // poll counts the responses to one round of requests.
@@ -98,6 +106,7 @@ type poll struct {
 	voters []int32
 
 	leaderResponded bool
+	otherLeads      bool // another node says that it leads
 	committedEnd    int64
 	agreeing        int // voters that know no later epoch
 	down            int // voters that refuse connections
@@ -112,6 +121,9 @@ func (p *poll) listNodes() []int32 {
 }
 
 func (p *poll) add(v voterView) {
+	if v.claimsLead {
+		p.otherLeads = true
+	}
 	agrees := v.err == nil && v.epoch <= p.leader.Epoch
 	if agrees && v.leads {
 		p.leaderResponded = true
@@ -133,7 +145,8 @@ func (p *poll) blocksMajority(count int) bool { return 2*count >= len(p.voters) 
 
 func (p *poll) isConfirmed() bool { return p.leaderResponded && p.blocksMajority(p.agreeing) }
 
-func (p *poll) isOutage() bool { return p.down > 0 && p.blocksMajority(p.down) }
+// isOutage is false while a leader outlasts its majority, because it can still send what it has committed.
+func (p *poll) isOutage() bool { return !p.otherLeads && p.down > 0 && p.blocksMajority(p.down) }
 
 func (p *poll) lacksQuorum() bool {
 	absent := p.down

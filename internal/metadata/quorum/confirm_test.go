@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"testing"
+	"unicode"
 
 	"weir/internal/metadata/kraft"
 	"weir/internal/network/peer"
@@ -12,6 +13,7 @@ func TestPollOfVoters(t *testing.T) {
 		'L': {epoch: 5, leads: true},
 		'f': {epoch: 5},
 		'n': {epoch: 6},
+		'N': {epoch: 6},
 		'x': {err: &peer.Error{Kind: peer.Refused}},
 		'-': {err: &peer.Error{Kind: peer.Timeout}},
 	}
@@ -31,6 +33,9 @@ func TestPollOfVoters(t *testing.T) {
 		{"an election", "xff", observer, false, false, false},
 		{"most voters are down", "xxf", observer, false, true, true},
 		{"only this voter is left", "xxf", 2, false, true, true},
+		{"only this leader is left", "Lxx", 0, false, true, true},
+		{"the leader outlasts its majority", "Lxx", observer, false, true, false},
+		{"a newer leader outlasts its majority", "LNxxx", 0, false, true, false},
 		{"replaced before a voter stopped", "Lnx", 0, false, true, false},
 		{"no majority without this node", "-xf", 2, false, true, false},
 		{"no voter is known", "", observer, false, false, false},
@@ -39,6 +44,7 @@ func TestPollOfVoters(t *testing.T) {
 		for id, kind := range c.voters {
 			view := views[kind]
 			view.id = int32(id)
+			view.claimsLead = unicode.IsUpper(kind) && view.id != c.self
 			p.voters = append(p.voters, view.id)
 			p.add(view)
 		}

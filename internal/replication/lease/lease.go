@@ -33,7 +33,7 @@ type Options struct {
 	MayHandOver func(replicas []int32) bool
 	// Heartbeat returns when the controller has responded to a heartbeat that was sent after the call.
 	Heartbeat func(context.Context) error
-	// ProbeOutage reports whether so many voters refuse connections that the others, with this node, are no majority.
+	// ProbeOutage reports whether so many voters refuse connections that no controller can respond.
 	ProbeOutage func(ctx context.Context, timeout time.Duration) bool
 	// Confirm returns nil if the image is current. With an error, noQuorum means that no leader can be replaced.
 	Confirm func(ctx context.Context, timeout time.Duration) (noQuorum bool, err error)
@@ -149,7 +149,7 @@ func (l *Lease) renew(ctx context.Context) error {
 	return nil
 }
 
-// awaitHeartbeat gives up early only if no controller can be active. A quorum that needs this node's vote may have
+// awaitHeartbeat gives up early only if no controller can respond. A quorum that needs this node's vote may have
 // replaced this broker's leaders while it was paused, and the wait lets the image catch up.
 func (l *Lease) awaitHeartbeat(ctx context.Context) error {
 	limited, cancel := clock.WithTimeout(ctx, l.o.Clock, l.o.Term)
