@@ -17,12 +17,16 @@ const manyProbes = 20
 
 const readClientLog = "read the client's log; retrying does not end this error"
 
+// missingTopicFix names the restore first, because a new topic of the same name blocks it.
+const missingTopicFix = "if the topic was deleted by mistake, bring it back from a backup with weir restore; " +
+	"otherwise correct the name in the application, or create the topic"
+
 // errorRules name the clients and ids that keep getting an error which no other rule explains.
 var errorRules = []noticeRule{
 	{
 		kind: notice.TopicMissing, least: repeated, title: "clients ask for the topic %s, which does not exist",
 		effect: "if they are producers, their writes fail",
-		fix:    "correct the name in the application, or create the topic",
+		fix:    missingTopicFix,
 		refine: func(c *Cluster, n Notice, _ *Finding) bool {
 			if n.Details["allows_creation"] == "false" && n.Count < manyProbes {
 				return false

@@ -90,7 +90,7 @@ func missingTopics(c *Cluster) (out []Finding) {
 			out = append(out, Finding{
 				Severity: Advice, Title: fmt.Sprintf("%s subscribes to %s that %s not exist", g, count(len(missing), "topic"), verbFor(len(missing), "does", "do")),
 				Why:   "its members get nothing from " + some(missing),
-				Cures: []Cure{{What: "correct the name in the application, or create the topic"}},
+				Cures: []Cure{{What: missingTopicFix}},
 			})
 		}
 	}
