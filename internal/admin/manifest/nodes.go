@@ -188,17 +188,18 @@ func fold(word string) string {
 	}, strings.ToLower(word))
 }
 
-// synonyms are other tools' words for our keys, folded.
+// synonyms are other tools' words for our keys and operations, folded.
 var synonyms = map[string]string{
 	"replicationfactor": "replicas", "replication": "replicas", "numpartitions": "partitions", "settings": "config",
 	"user": "principal", "operation": "allow", "operations": "allow",
+	"produce": "write", "consume": "read",
 }
 
 func suggest(word string, known []string) string {
 	folded := fold(word)
 	for edits := range min(3, len(folded)/2) {
 		for _, k := range known {
-			if k == synonyms[folded] || cli.WithinEdits(folded, fold(k), edits) {
+			if fold(k) == synonyms[folded] || cli.WithinEdits(folded, fold(k), edits) {
 				return "; did you mean " + k + "?"
 			}
 		}

@@ -130,6 +130,7 @@ func TestErrors(t *testing.T) {
 		{"\n# \xe9", "f:2: the line is not valid UTF-8"},
 		{"acls: [{principal: bob, topic: a, allow: read}]", `did you mean "User:bob"?`},
 		{"acls: [{principal: User:b, topic: a, allow: any}]", `cannot be "any"`},
+		{"acls: [{principal: User:b, topic: a, allow: produce}]", "did you mean WRITE?"},
 		{"acls: [{principal: User:b, topic: a, allow: read, host: }]", "host has no value"},
 		{"acls: [{principal: User:b, cluster: false, allow: all}]", `cannot be "false"`},
 		{"acls: [{principal: User:b, topic: “a”, deny: all}]", "plain quotes"},
