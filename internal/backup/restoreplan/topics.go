@@ -22,8 +22,8 @@ func SelectTopics(p *backup.Point, include, exclude []string) ([]*backup.Topic, 
 	}
 	for _, name := range slices.Concat(include, exclude) {
 		if !known[name] {
-			return nil, fmt.Errorf("point %d has no topic %.300q; weir backup list --point %d shows its topics, "+
-				"and --at chooses an earlier point", p.Number, name, p.Number)
+			return nil, fmt.Errorf("point %d has no topic %.300q; weir backup list --from URL --point %d "+
+				"shows its topics, and --at chooses an earlier point", p.Number, name, p.Number)
 		}
 	}
 	if len(chosen) == 0 && len(exclude) > 0 {

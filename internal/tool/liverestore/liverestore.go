@@ -146,6 +146,9 @@ func (s *session) readCluster(ctx context.Context) (err error) {
 			"which cannot take records at their old offsets while they run"),
 			"restore a new cluster before its first start: weir restore --from URL -c server.properties")
 	}
+	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		return withHint(err, "a restore needs an administrator, with DESCRIBE_CONFIGS and ALTER_CONFIGS on the cluster")
+	}
 	return err
 }
 

@@ -204,10 +204,25 @@ func (s *session) findLastWithTopics(ctx context.Context) (last *backup.Point, e
 		return 0
 	})
 	if err == nil && last == nil {
-		err = cli.Failf("no point up to %d has %s; weir backup list --point %d shows the topics",
-			s.point.Number, strings.Join(s.o.Topics, " together with "), s.point.Number)
+		err = fmt.Errorf("no point up to %d has %s%s",
+			s.point.Number, strings.Join(s.o.Topics, " together with "), suggestTopic(s.point, s.o.Topics))
+		return nil, withHint(err, fmt.Sprintf("weir backup list --from URL --point %d shows the topics", s.point.Number))
 	}
 	return last, err
+}
+
+// suggestTopic proposes a correction for the first name that a point lacks.
+func suggestTopic(p *backup.Point, names []string) string {
+	var known []string
+	for _, t := range p.Topics {
+		known = append(known, t.Name)
+	}
+	for _, name := range names {
+		if findTopic(p, name) == nil {
+			return cli.Suggest(name, known)
+		}
+	}
+	return ""
 }
 
 // checkRecreated refuses to guess between two topics of one name. Often a producer has created the second.
@@ -222,10 +237,12 @@ func (s *session) checkRecreated(ctx context.Context) error {
 			return err
 		}
 		if older != nil {
-			return cli.Failf("topic %s was deleted and created again after %s; "+
+			err := fmt.Errorf("topic %s was deleted and created again after %s; "+
 				"add --point %d for the old one (%s), or --point %d for the new one (%s)",
 				name, backupcli.FormatTime(older.Time), older.Number, cli.Size(findTopic(older, name).CountBytes()),
 				s.point.Number, cli.Size(newest.CountBytes()))
+			return withHint(err, "an earlier restore also counts as a new topic; "+
+				"weir backup list --from URL shows the other points, and which are incomplete")
 		}
 	}
 	return nil

@@ -170,7 +170,8 @@ func testLivePoints(_ *testing.T, f *liveFixture) {
 	again := []backup.Topic{f.newTopic("twice", 0), f.newTopic("once", 7)}
 	f.commit(backup.Point{Topics: again})
 	f.commit(backup.Point{Topics: again, Faults: []string{"a leader was down"}})
-	f.restore(1, "--topic twice --execute", "--point 2 for the old one", "--point 5 for the new one")
+	f.restore(1, "--topic twice --execute", "--point 2 for the old one", "--point 5 for the new one", "other points")
+	f.restore(1, "--topic once,twise", "did you mean twice?", "weir backup list --from URL --point 5")
 	f.restore(0, "--topic once", "Point: 5", "all records of once were deleted")
 	f.restore(1, "--topic once --execute", "a leader was down", "--allow-gaps")
 }

@@ -51,6 +51,10 @@ func TestAccessCommands(t *testing.T) {
 	checkAccessCommands(c)
 	c.expect("acl allow bob write --topic t --host 10.0.0.0/8", 0, "Added 1 ACL")
 	c.expect("acl explain bob write --topic t --host 10.1.2.3", 0, "from 10.0.0.0/8")
+	backup := filepath.Join(testnode.TempDir(t), "backup")
+	c.expect("backup --to "+backup, 0, "")
+	c.expect("user create alice --password-file - --mechanism scram-sha-512", 0, "Created user alice")
+	c.expect("alice: restore --topic shop.a --from "+backup, 1, "needs an administrator")
 	// Alice has produced to this topic with no right to read its settings.
 	if log := c.node.LogText(t); strings.Contains(log, "DESCRIBE_CONFIGS resource_type=TOPIC resource=shop.a") {
 		t.Errorf("an allowed write was logged as a denial:\n%s", log)
