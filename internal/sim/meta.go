@@ -198,6 +198,9 @@ func (c *checker) partition(t *truth, p *image.Partition, at int64) {
 	t.newest = p
 	if !slices.Equal(was.ISR, p.ISR) {
 		t.isrChanges++
+		if t.isrChanges > runawayISRChanges {
+			c.w.fail("%s: its ISR changes without end", t.name)
+		}
 	}
 	if p.Leader >= 0 {
 		if old, ok := t.leaders[p.LeaderEpoch]; ok && old != p.Leader {

@@ -119,6 +119,7 @@ type parts struct {
 func newNode(w *World, id int32) (*node, error) {
 	n := &node{w: w, id: id, logger: w.logger.With("node", id), wall: &clock.Skewed{Clock: w.clock}, lost: map[string]int64{}}
 	n.tasks.idle, n.tasks.halted = &w.idle, &n.cut
+	n.tasks.failure = &w.err
 	return n, n.format()
 }
 

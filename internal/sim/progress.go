@@ -9,6 +9,9 @@ import (
 // maxISRChanges bounds the changes of one ISR during a standing fault: each replica may leave, join and leave again.
 const maxISRChanges = 9
 
+// runawayISRChanges is far more than any run's faults cause. It ends a loop that would fill the memory.
+const runawayISRChanges = 2000
+
 // endure applies one fault to a healthy cluster under load and counts the ISR changes while it lasts.
 func (w *World) endure() {
 	w.awaitFullISRs()

@@ -16,6 +16,7 @@ import (
 type tasks struct {
 	idle    *[]*task // of the world
 	halted  *bool    // once it is true, no further task runs; may be nil
+	failure *error   // once it is set, none runs either, which ends an endless loop; may be nil
 	fresh   []func()
 	waiting []*task
 	running *task
@@ -84,7 +85,11 @@ func (ts *tasks) die() {
 
 // step lets every task go on that can, until none can, and tells whether one did.
 func (ts *tasks) step() (some bool) {
-	runs := func() bool { return ts.halted == nil || !*ts.halted }
+	runs := func() bool {
+		isHalted := ts.halted != nil && *ts.halted
+		hasFailed := ts.failure != nil && *ts.failure != nil
+		return !isHalted && !hasFailed
+	}
 	for again := true; again && runs(); {
 		again = false
 		for len(ts.fresh) > 0 && runs() {
