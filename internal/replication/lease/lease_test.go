@@ -50,10 +50,10 @@ func run(t *testing.T, test func(*rig)) {
 			ProbeOutage: func(context.Context, time.Duration) bool { return r.outage.Load() },
 			Confirm:     r.confirm,
 		})
-		go r.Run(t.Context())
 		if r.covers() {
 			t.Error("the lease is valid before its first renewal")
 		}
+		go r.Run(t.Context())
 		synctest.Wait()
 		test(r)
 	})
@@ -120,10 +120,11 @@ func TestExpiredLeaseSkipsTheHeartbeatOnlyInAnOutage(t *testing.T) {
 			r.noQuorum.Store(true)
 			r.noHeartbeats.Store(true)
 			r.outage.Store(outage)
+			r.delay.Store(int64(time.Millisecond)) // or the renewal could end before the call that starts it
 			if r.covers() {
 				t.Error("the lease of an idle broker has not expired")
 			}
-			synctest.Wait()
+			time.Sleep(term / 10)
 			if got := r.covers(); got != outage {
 				t.Errorf("with outage=%t, Covers is %t before the heartbeat's timeout", outage, got)
 			}
