@@ -206,7 +206,8 @@ func (s *session) findLastWithTopics(ctx context.Context) (last *backup.Point, e
 	if err == nil && last == nil {
 		err = fmt.Errorf("no point up to %d has %s%s",
 			s.point.Number, strings.Join(s.o.Topics, " together with "), suggestTopic(s.point, s.o.Topics))
-		return nil, withHint(err, fmt.Sprintf("weir backup list --from URL --point %d shows the topics", s.point.Number))
+		hint := fmt.Sprintf("weir backup list --from URL --point %d shows the topics", s.point.Number)
+		return nil, withHint(err, hint)
 	}
 	return last, err
 }
