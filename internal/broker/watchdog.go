@@ -1,9 +1,12 @@
 package broker
 
 import (
+	"path/filepath"
 	"slices"
 
 	"weir/internal/base/loggers"
+	"weir/internal/base/vfs"
+	"weir/internal/metadata/metalog"
 	"weir/internal/replication/handover"
 	"weir/internal/replication/served"
 	"weir/internal/replication/watchdog"
@@ -11,9 +14,11 @@ import (
 
 // observeDisks must be called before any file is opened.
 func (b *Broker) observeDisks() {
-	b.disks = watchdog.Observe(b.o.FS, append([]string{b.o.Node.MetadataDir}, b.o.Node.LogDirs...)...)
+	dirs := append([]string{b.o.Node.MetadataDir}, b.o.Node.LogDirs...)
+	b.disks = watchdog.Observe(b.o.FS, dirs...)
 	b.counters.TimeFlushes(b.disks, b.clock)
-	b.o.FS = b.disks
+	// Neither the watchdog's probes nor the metadata log may wait behind clients, or a busy disk would seem to hang.
+	b.o.FS = vfs.Queued(b.disks, append(dirs, filepath.Join(b.o.Node.MetadataDir, metalog.PartitionDir))...)
 }
 
 func (b *Broker) openWatchdog() {

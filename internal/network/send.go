@@ -30,6 +30,8 @@ type sendOp struct {
 	pipe *pipe // sendfile: used instead while it works; may be nil
 	cork bool  // TCP_CORK: the value
 	err  error
+
+	file vfs.File // sendfile: the file of in, for its disk's queue
 }
 
 // armWrite gives the peer WriteTimeout from now, moving the deadline only when a sixteenth of it has passed.
@@ -191,7 +193,7 @@ func (w *stager) region(r vfs.Region) error {
 		if err := w.flush(); err != nil {
 			return err
 		}
-		sent, err := w.c.sendfile(int(r.File.File().(fder).Fd()), r.Off, r.N)
+		sent, err := w.c.sendfile(r.File.File(), r.Off, r.N)
 		if !errors.Is(err, errNoSendfile) {
 			return w.explain(r, err)
 		}
@@ -235,13 +237,13 @@ var errNoSendfile = errors.New("sendfile is not supported here")
 
 // sendfile sends n bytes of a file from off, by explicit offset: the file's own position is shared with everybody who
 // reads it. It returns how much has left.
-func (c *Conn) sendfile(file int, off, n int64) (int64, error) {
-	start := off
+func (c *Conn) sendfile(file vfs.File, off, n int64) (int64, error) {
+	start, fd := off, int(file.(fder).Fd())
 	for n > 0 {
 		if err := c.armWrite(); err != nil {
 			return off - start, err
 		}
-		c.op = sendOp{in: file, off: off, left: int(min(n, writeChunk))}
+		c.op = sendOp{file: file, in: fd, off: off, left: int(min(n, writeChunk))}
 		lent := c.srv.pipes.take(c.op.left)
 		c.op.pipe = lent
 		err := c.raw.Write(c.sendfileFn)

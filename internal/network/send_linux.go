@@ -8,6 +8,8 @@ import (
 	"net"
 
 	"golang.org/x/sys/unix"
+
+	"weir/internal/base/vfs"
 )
 
 // enableRawSends lets a plaintext connection use sendfile(2) and TCP_CORK.
@@ -20,6 +22,8 @@ func (c *Conn) enableRawSends(tcp *net.TCPConn) (err error) {
 // sendfileStep sends c.op.left bytes; false means that the socket is full.
 func (c *Conn) sendfileStep(fd uintptr) bool {
 	op := &c.op
+	// The socket never blocks, so a slow peer does not hold the disk's slot.
+	defer vfs.BeginRead(op.file, op.off, int64(op.left)).Leave()
 	var spliceErr error
 	if op.pipe != nil {
 		if spliceErr = op.pipe.send(int(fd), op); errors.Is(spliceErr, unix.EAGAIN) {

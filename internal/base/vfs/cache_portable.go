@@ -8,6 +8,9 @@ func (OSFile) Stamp() (Stamp, bool) { return Stamp{}, false }
 // Cached cannot tell.
 func (OSFile) Cached(_, _ int64) bool { return false }
 
+// isLoaded reports whether a read would probably not wait for the disk.
+func isLoaded(f File, off, n int64) bool { return f.Cached(off, n) }
+
 // AdviseSequential leaves read-ahead to the system.
 func (OSFile) AdviseSequential() {}
 

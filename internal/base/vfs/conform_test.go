@@ -21,6 +21,7 @@ func each(t *testing.T, test func(t *testing.T, fsys vfs.FS, dir string)) {
 		"os":    func() vfs.FS { return vfs.OS() },
 		"memfs": func() vfs.FS { return memfs.New() },
 		"errfs": func() vfs.FS { return errfs.Wrap(memfs.New()) },
+		"queue": func() vfs.FS { return vfs.Queued(vfs.OS()) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			fsys := make()

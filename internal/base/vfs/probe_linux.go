@@ -18,6 +18,7 @@ var (
 	mayCallSplice    = sync.OnceValue(func() bool { return survives(unix.SYS_PIPE2) && survives(unix.SYS_SPLICE) })
 
 	mayCallSyncRange = sync.OnceValue(func() bool { return survives(unix.SYS_SYNC_FILE_RANGE) })
+	mayCallPreadv2   = sync.OnceValue(func() bool { return survives(unix.SYS_PREADV2) })
 )
 
 // MaySplice reports whether the process outlives pipe2(2) and splice(2).

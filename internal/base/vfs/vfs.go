@@ -1,5 +1,5 @@
 // Package vfs is the file system as a constructor argument. OS is the real one; vfs/memfs lives in memory and can
-// lose power; vfs/errfs lets chosen operations of another FS fail.
+// lose power; vfs/errfs lets chosen operations of another FS fail. Queued bounds the threads that a slow disk takes.
 //
 // Files have no position: all reads and writes name their offset, so that any number of goroutines may use one File.
 // A name is only safe after SyncDir of the directory that holds it; bytes are only safe after File.Sync.
