@@ -18,6 +18,9 @@ import (
 // errPerIP is why a connection was closed at once.
 var errPerIP = errors.New("too many connections from this address (max.connections.per.ip)")
 
+// errFull ends a wait for room under max.connections.
+var errFull = errors.New("the listener is full (max.connections)")
+
 // admission enforces Kafka's limits on connections (ConnectionQuotas): the total and the listener's share make accepting
 // wait, the share of an address closes the connection, the creation rate delays.
 type admission struct {
@@ -163,27 +166,63 @@ func (a *admission) excess() int {
 
 // admit counts an accepted connection in, waiting for room. full tells that it is beyond the total on the inter-broker
 // listener, so that another one must go. An error means that the connection is to be closed; nothing is counted then.
-func (a *admission) admit(listener string, ip netip.Addr) (full bool, err error) {
+// If ctx ends while there is no room, the error is errFull.
+func (a *admission) admit(ctx context.Context, listener string, ip netip.Addr) (full bool, err error) {
+	defer context.AfterFunc(ctx, a.wakeWaiters)()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for {
-		s := a.mu.listeners[listener]
-		switch {
-		case a.mu.stopped || s == nil || s.removed:
-			return false, errStopping
-		case a.overPerIPLocked(ip):
-			return false, errPerIP
-		case len(a.blockersLocked(listener)) > 0:
-			a.room.Wait()
-			continue
+		if err := a.checkLocked(listener, ip); err != nil {
+			return false, err
 		}
-		full = a.fullLocked()
-		a.mu.total++
-		s.connections++
-		a.mu.ips[ip]++
-		a.usage.Add(ip.String(), 1)
-		return full, nil
+		if len(a.blockersLocked(listener)) == 0 {
+			full = a.fullLocked()
+			a.enterLocked(listener, ip)
+			return full, nil
+		}
+		if ctx.Err() != nil {
+			return false, errFull
+		}
+		a.room.Wait()
 	}
+}
+
+// wakeWaiters takes the lock, so that it cannot come between a waiter's look at its context and its wait.
+func (a *admission) wakeWaiters() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.room.Broadcast()
+}
+
+// admitBeyondLimit is admit without the wait. It returns the listeners of which one must close a connection, if any.
+func (a *admission) admitBeyondLimit(listener string, ip netip.Addr) ([]string, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if err := a.checkLocked(listener, ip); err != nil {
+		return nil, err
+	}
+	blockers := a.blockersLocked(listener)
+	a.enterLocked(listener, ip)
+	return blockers, nil
+}
+
+// checkLocked returns why a connection is refused, whatever room there is.
+func (a *admission) checkLocked(listener string, ip netip.Addr) error {
+	s := a.mu.listeners[listener]
+	switch {
+	case a.mu.stopped || s == nil || s.removed:
+		return errStopping
+	case a.overPerIPLocked(ip):
+		return errPerIP
+	}
+	return nil
+}
+
+func (a *admission) enterLocked(listener string, ip netip.Addr) {
+	a.mu.total++
+	a.mu.listeners[listener].connections++
+	a.mu.ips[ip]++
+	a.usage.Add(ip.String(), 1)
 }
 
 func (a *admission) overPerIPLocked(ip netip.Addr) bool {

@@ -26,7 +26,7 @@ var client = netip.MustParseAddr("192.0.2.1")
 func tryAdmit(a *admission, listener string) (now bool, done chan error) {
 	done = make(chan error, 1)
 	go func() {
-		_, err := a.admit(listener, client)
+		_, err := a.admit(context.Background(), listener, client)
 		done <- err
 	}()
 	synctest.Wait()
@@ -51,7 +51,7 @@ func TestMaxConnectionsWaits(t *testing.T) {
 				if now {
 					t.Fatal("admitted beyond the limit")
 				}
-				full, err := a.admit("INTERNAL", client)
+				full, err := a.admit(t.Context(), "INTERNAL", client)
 				if err != nil || full != (name == "total") {
 					t.Fatalf("a broker: full %v, %v", full, err)
 				}
@@ -117,13 +117,13 @@ func TestListenerLimitCanBeRaised(t *testing.T) {
 func TestOnlyOverridesGetIn(t *testing.T) {
 	other := netip.MustParseAddr("2001:db8::1")
 	a := newTestAdmission(t, Limits{PerIPOverrides: map[string]int{"2001:db8::1": 1}}, Listener{Name: "A"})
-	if _, err := a.admit("A", client); !errors.Is(err, errPerIP) {
+	if _, err := a.admit(t.Context(), "A", client); !errors.Is(err, errPerIP) {
 		t.Errorf("somebody else: %v", err)
 	}
-	if _, err := a.admit("A", other); err != nil {
+	if _, err := a.admit(t.Context(), "A", other); err != nil {
 		t.Error(err)
 	}
-	if _, err := a.admit("A", other); !errors.Is(err, errPerIP) {
+	if _, err := a.admit(t.Context(), "A", other); !errors.Is(err, errPerIP) {
 		t.Errorf("a second one: %v", err)
 	}
 }

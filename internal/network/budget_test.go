@@ -39,11 +39,11 @@ func newBudgetRig(t *testing.T, budget int64, h handlerFunc) *budgetRig {
 // send writes to a new connection, as far as the server reads.
 func (r *budgetRig) send(frame []byte) net.Conn {
 	client, server := net.Pipe()
-	if _, err := r.admission.admit(listenerName, addrOf(server.RemoteAddr())); err != nil {
+	if _, err := r.admission.admit(context.Background(), listenerName, addrOf(server.RemoteAddr())); err != nil {
 		r.t.Fatal(err)
 	}
 	r.stats.Accepted.Add(1)
-	r.serve(&boundListener{name: listenerName, life: r.t.Context()}, server)
+	r.serve(&boundListener{name: listenerName, life: r.t.Context()}, server, withinLimits)
 	r.t.Cleanup(func() { client.Close() })
 	go func() { _, _ = client.Write(frame) }() // a failure shows as a missing response
 	synctest.Wait()

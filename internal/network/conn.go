@@ -37,17 +37,17 @@ type Conn struct {
 
 	srv      *Server
 	listener string
+	bound    *boundListener
 	address  string
 	socket   net.Conn        // a *net.TCPConn, or a pipe in tests
 	nc       net.Conn        // what frames are read from and written to: socket, or tls
 	raw      syscall.RawConn // nil unless bytes may go to the socket as they are
 	software atomic.Pointer[Software]
 
-	security       *Security
-	principal      atomic.Pointer[principal.Principal] // nil until the peer is authenticated, and on PLAINTEXT
-	tls            *tls.Conn                           // nil without TLS
-	transport      *transport                          // below tls
-	handshakeSlots chan struct{}                       // the listener's
+	security  *Security
+	principal atomic.Pointer[principal.Principal] // nil until the peer is authenticated, and on PLAINTEXT
+	tls       *tls.Conn                           // nil without TLS
+	transport *transport                          // below tls
 
 	life       context.Context // ends when the connection is cut: owed answers are dropped
 	cut        context.CancelCauseFunc
@@ -59,6 +59,7 @@ type Conn struct {
 	executing  atomic.Bool  // a request is between its frame and its answer, unless that is owed
 	served     atomic.Bool  // a request has arrived
 	fromNode   atomic.Bool  // its client id was that of a node
+	onStandby  atomic.Bool  // it has no place under the limits yet; see standby
 	needsDisk  atomic.Bool  // it has requested more than versions and metadata
 	produces   atomic.Bool  // its latest request was a Produce
 	muteUntil  atomic.Int64 // clock.Nanos: nothing is read or executed before (throttle)
@@ -101,7 +102,7 @@ type Conn struct {
 type Software struct{ Name, Version string }
 
 func newConn(s *Server, l *boundListener, nc net.Conn) (*Conn, error) {
-	c := &Conn{srv: s, listener: l.name, socket: nc, nc: nc, security: &l.security, handshakeSlots: l.handshakeSlots}
+	c := &Conn{srv: s, listener: l.name, bound: l, socket: nc, nc: nc, security: &l.security}
 	c.address = addrOf(nc.RemoteAddr()).String()
 	if len(l.security.Mechanisms) > 0 {
 		c.session = &session{security: c.security}
@@ -261,6 +262,9 @@ func (c *Conn) execute(f frame) error {
 	started := c.srv.o.Clock.Now()
 	c.lastActive.Store(clock.Nanos(started))
 	h, body, err := wire.ParseHeaderReusing(f.buf.b, c.clientID)
+	if err == nil {
+		err = c.leaveStandby(h)
+	}
 	if err == nil && h.Key != produceKey {
 		err = c.awaitOwed(0)
 	}
@@ -292,8 +296,7 @@ func (c *Conn) execute(f frame) error {
 		return err
 	}
 	if !c.served.Load() {
-		c.fromNode.Store(nodeClientID.MatchString(clientID(h)))
-		c.served.Store(true)
+		c.noteFirstRequest(h)
 	}
 	c.noteUse(kmsg.Key(h.Key))
 	c.clientID = h.ClientID
@@ -312,6 +315,15 @@ func (c *Conn) execute(f frame) error {
 		return &failure{h, fail.Err}
 	}
 	return nil
+}
+
+// noteFirstRequest records whether the peer is a node. Server.forget takes back the count.
+func (c *Conn) noteFirstRequest(h wire.Header) {
+	c.fromNode.Store(nodeClientID.MatchString(clientID(h)))
+	c.served.Store(true)
+	if c.tls != nil && c.fromNode.Load() {
+		c.bound.handshakes.countNode(addrOf(c.RemoteAddr()), 1)
+	}
 }
 
 // noteUse records what the client would lose if the server closed its connection.

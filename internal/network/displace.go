@@ -2,24 +2,26 @@ package network
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"net/netip"
 	"regexp"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"weir/internal/base/clock"
 )
 
 const (
-	// unusedAfter is the time without a request from which a connection gives up its place at once.
+	// unusedAfter is the time without a request from which a connection counts as idle, if it has asked for no more than
+	// metadata.
 	unusedAfter = time.Second
-	// evictActiveAfter is how long a listener must have been full before connections that are in use give up their places.
-	evictActiveAfter = 2 * time.Second
-	// resetFullAfter is the time without a waiting connection after which evictActiveAfter is counted anew.
-	resetFullAfter = time.Minute
+	// idleAfter is that time for all others. It exceeds the default intervals of heartbeats and automatic commits.
+	idleAfter = 10 * time.Second
 	// displaceInterval is the interval at which a waiting connection tries again to displace another.
 	displaceInterval = 50 * time.Millisecond
+	// searchInterval is the pause after a search that has found no idle connection, because a search visits them all.
+	searchInterval = 250 * time.Millisecond
 	// displaceShare is the share of all connections that one search may close, so that its cost per connection is constant.
 	displaceShare = 256
 )
@@ -27,74 +29,94 @@ const (
 // nodeClientID matches the client ids with which Weir's and Apache Kafka's nodes connect to each other.
 var nodeClientID = regexp.MustCompile(`\A(?:\d+\z|(?:broker|node|controller)-\d+-|raft-client-)`)
 
-// admitDisplacing is admission.admit, but closes other connections while the new one has to wait. It runs on l's accept loop.
-func (s *Server) admitDisplacing(l *boundListener, ip netip.Addr) (full bool, err error) {
-	fullSince := s.o.Clock.Now()
-	if len(s.admission.blockers(l.name, ip)) > 0 {
+// place is how a new connection was admitted.
+type place int
+
+const (
+	withinLimits place = iota
+	beyondTotal        // on the inter-broker listener, so that a connection of another must go
+	onStandby          // not counted yet
+)
+
+// awaitPlace is admission.admit, but closes stalled and idle connections while the new one has to wait.
+func (s *Server) awaitPlace(ctx context.Context, l *boundListener, ip netip.Addr, mayStandBy bool) (place, error) {
+	if len(s.admission.blockers(l.name, ip)) > 0 && mayStandBy { // a connection on standby has been reported
 		s.admission.usage.Report(ip.String() + " on " + l.name)
-		if fullSince.Sub(l.lastFull) < resetFullAfter {
-			fullSince = l.fullSince
-		}
-		l.fullSince = fullSince
-		defer func() { l.lastFull = s.o.Clock.Now() }()
 	}
-	var admitted atomic.Bool
-	defer admitted.Store(true)
-	var try func()
-	try = func() {
-		if !admitted.Load() {
-			s.makeRoom(l.name, ip, s.o.Clock.Now().Sub(fullSince) >= evictActiveAfter)
-			s.o.Clock.AfterFunc(displaceInterval, try) // even if there is room now: another listener may take it first
+	for ctx.Err() == nil {
+		blockers := s.admission.blockers(l.name, ip)
+		stuck := len(blockers) > 0 && !s.makeRoom(l, ip, blockers)
+		if stuck && mayStandBy && s.servesNodes(l) && l.standby.makeRoom(s.standbyPlaces(), s.o.Clock.Now()) {
+			return onStandby, nil
+		}
+		wait, cancel := clock.WithTimeout(ctx, s.o.Clock, displaceInterval)
+		full, err := s.admission.admit(wait, l.name, ip)
+		cancel()
+		if full {
+			return beyondTotal, nil
+		}
+		if !errors.Is(err, errFull) {
+			return withinLimits, err
 		}
 	}
-	try()
-	return s.admission.admit(l.name, ip)
+	return withinLimits, context.Cause(ctx)
 }
 
-// makeRoom closes connections that keep a new one waiting. As in Kafka, max.connections makes clients wait for each other.
-// But an address with a crowd of connections must not lock out the rest, and nobody may lock out other nodes, which
-// cannot be told from clients before they are accepted.
-func (s *Server) makeRoom(listener string, ip netip.Addr, overdue bool) {
-	blockers := s.admission.blockers(listener, ip)
-	if len(blockers) == 0 {
-		return
-	}
-	if stalled := s.halfOpen.takeStalled(blockers); stalled != nil {
-		stalled.kill(errCrowded)
-		return
-	}
-	all := s.occupants(func(name string) bool { return slices.Contains(blockers, name) })
-	most := max(len(all)/displaceShare, 1)
-	if s.o.ServesNodes == nil || !s.o.ServesNodes(listener) {
-		all = slices.DeleteFunc(all, func(o occupant) bool { return o.siblings < crowd })
-	}
-	slices.SortFunc(all, compareOccupants)
-	for _, o := range all[:min(most, len(all))] {
-		if o.address != all[0].address || !overdue && (o.inUse || o.node) {
-			return
-		}
-		s.evict(o.conn)
-	}
+func (s *Server) servesNodes(l *boundListener) bool {
+	return s.o.ServesNodes != nil && s.o.ServesNodes(l.name)
 }
 
-// shed closes n connections on any listener but the given one ("": on any). Stalled half-open connections go first, on
-// whichever listener.
-func (s *Server) shed(n int, keep string) {
-	for listeners := s.Listeners(); n > 0; n-- {
-		stalled := s.halfOpen.takeStalled(listeners)
-		if stalled == nil {
-			break
+// makeRoom closes connections that keep a new one waiting, and reports whether it has found any. As in Kafka,
+// max.connections makes clients wait for each other, and no connection that is in use gives way to them. But idle
+// ones do, if their address has a crowd or if other nodes need the listener.
+func (s *Server) makeRoom(l *boundListener, ip netip.Addr, blockers []string) bool {
+	if s.closeStalled(blockers, ip) {
+		return true
+	}
+	// Peers that may never log in must not drive out those that have.
+	if s.halfOpen.count(blockers...) >= crowd {
+		return false
+	}
+	now := clock.Nanos(s.o.Clock.Now())
+	if now < l.nextSearch.Load() {
+		return false
+	}
+	anyAddress := s.servesNodes(l)
+	idle := s.occupants(blockers)
+	most := max(len(idle)/displaceShare, 1)
+	idle = slices.DeleteFunc(idle, func(o occupant) bool { return o.inUse || o.node || !anyAddress && o.siblings < crowd })
+	if len(idle) == 0 {
+		l.nextSearch.Store(now + int64(searchInterval))
+		return false
+	}
+	slices.SortFunc(idle, compareOccupants)
+	for _, o := range idle[:min(most, len(idle))] {
+		if o.address == idle[0].address {
+			s.evict(o.conn)
 		}
-		stalled.kill(errCrowded)
+	}
+	return true
+}
+
+// shed closes n connections of these listeners, for a node or for a lowered limit. If it must, it closes connections
+// that are in use, as Kafka does.
+func (s *Server) shed(n int, listeners []string) {
+	for n > 0 && s.closeStalled(listeners, netip.Addr{}) {
+		n--
 	}
 	if n == 0 {
 		return
 	}
-	all := s.occupants(func(name string) bool { return name != keep })
+	all := s.occupants(listeners)
 	slices.SortFunc(all, compareOccupants)
 	for _, o := range all[:min(n, len(all))] {
 		s.evict(o.conn)
 	}
+}
+
+// listenersExcept returns the listeners other than the named one.
+func (s *Server) listenersExcept(name string) []string {
+	return slices.DeleteFunc(s.Listeners(), func(other string) bool { return other == name })
 }
 
 func (s *Server) evict(c *Conn) {
@@ -112,21 +134,27 @@ type occupant struct {
 	inUse      bool // it is new, has a request in progress, or has just had one
 	writing    bool // it awaits the response to a Produce, so its client would send those records again
 	served     bool // it has sent a request
+	loggingIn  bool
 	lastActive int64
 }
 
-// occupants returns the open connections of the listeners that match.
-func (s *Server) occupants(match func(listener string) bool) []occupant {
-	recent := clock.Nanos(s.o.Clock.Now()) - int64(unusedAfter)
+// occupants returns the connections that have a place on these listeners.
+func (s *Server) occupants(listeners []string) []occupant {
+	now := clock.Nanos(s.o.Clock.Now())
 	var all []occupant
 	s.mu.Lock()
 	for c := range s.mu.conns {
-		if match(c.listener) && c.life.Err() == nil {
+		if slices.Contains(listeners, c.listener) && c.life.Err() == nil && !c.onStandby.Load() {
 			last := c.lastActive.Load()
+			recent := now - int64(unusedAfter)
+			if c.needsDisk.Load() {
+				recent = now - int64(idleAfter)
+			}
 			all = append(all, occupant{
 				conn: c, address: addrOf(c.RemoteAddr()), node: c.fromNode.Load(), served: c.served.Load(), lastActive: last,
-				inUse:   last > recent || c.executing.Load() || c.owed.Load() > 0 || c.transfers.Load() > 0,
-				writing: c.produces.Load() && (c.executing.Load() || c.owed.Load() > 0),
+				inUse:     last > recent || c.executing.Load() || c.owed.Load() > 0 || c.transfers.Load() > 0,
+				loggingIn: c.Protocol() != Plaintext && c.principal.Load() == nil,
+				writing:   c.produces.Load() && (c.executing.Load() || c.owed.Load() > 0),
 			})
 		}
 	}
@@ -150,7 +178,7 @@ func (s *Server) occupants(match func(listener string) bool) []occupant {
 // compareOccupants puts first the connection that is closed first.
 func compareOccupants(a, b occupant) int {
 	return cmp.Or(
-		compareBools(a.node, b.node), compareBools(b.dominant, a.dominant),
+		compareBools(a.node, b.node), compareBools(b.loggingIn, a.loggingIn), compareBools(b.dominant, a.dominant),
 		compareBools(a.inUse, b.inUse), compareBools(a.writing, b.writing), cmp.Compare(b.siblings, a.siblings),
 		compareBools(a.served || a.inUse, b.served || b.inUse), cmp.Compare(a.lastActive, b.lastActive))
 }

@@ -3,10 +3,12 @@ package network
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"log/slog"
 	"net"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/base/limit"
@@ -59,8 +61,99 @@ func TestNodesGetIntoAListenerFullOfBusyClients(t *testing.T) {
 		write(t, dial(t, s), fetch(1))
 		<-parked
 	}
+	// The clients that wait are more than the standby holds, and none of them may displace another.
+	for range 3 * s.standbyPlaces() {
+		write(t, dial(t, s), metadata(1))
+	}
+	probe := dial(t, s)
+	write(t, probe, bytes.Replace(request(18, 2, 1, 0), []byte("test"), []byte("1001"), 1))
+	wantAnswers(t, probe, 1)
+	if n := s.stats.Evicted.Load(); n != 0 {
+		t.Errorf("%d connections were closed for clients and a probe", n)
+	}
 	ask(dial(t, s))
 	ask(idleNode)
+	if n := s.stats.Evicted.Load(); n != 1 {
+		t.Errorf("%d connections were closed for one node", n)
+	}
+}
+
+// arrive is the accept loop's work for a pipe. It does not wait for the admission.
+func (s pipeServer) arrive() net.Conn {
+	client, server := net.Pipe()
+	go func() {
+		if admitted, err := s.awaitPlace(s.ctx, s.listener, addrOf(server.RemoteAddr()), true); err == nil {
+			s.stats.Accepted.Add(1)
+			s.serve(s.listener, server, admitted)
+		}
+	}()
+	synctest.Wait()
+	return client
+}
+
+func TestFullListenerClosesOnlyIdleConnections(t *testing.T) {
+	for _, servesNodes := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			o := options(echo, new(logs))
+			o.Limits.MaxConnections, o.ServesNodes = crowd, func(string) bool { return servesNodes }
+			s := startPipeServer(t, o)
+			var members []net.Conn
+			for range crowd {
+				members = append(members, s.arrive())
+			}
+			heartbeat := func(members []net.Conn) {
+				for _, nc := range members {
+					write(t, nc, fetch(1))
+					wantAnswers(t, nc, 1)
+				}
+			}
+			heartbeat(members)
+			newcomer, served := s.arrive(), make(chan struct{})
+			go func() {
+				heartbeat([]net.Conn{newcomer})
+				close(served)
+			}()
+			for range 12 {
+				<-time.After(5 * time.Second)
+				heartbeat(members)
+			}
+			if n := s.stats.API(1).Requests.Load(); n != 13*crowd {
+				t.Errorf("%d requests were served, so the new client did not wait", n)
+			}
+			<-time.After(5 * time.Second)
+			heartbeat(members[1:])
+			<-served
+			wantClosed(t, members[0])
+			heartbeat(members[1:])
+		})
+	}
+}
+
+func TestStandbyAdmitsOnlyNodesThatLogIn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := securedOptions(t, saslSecurity(), new(logs))
+		o.Limits.MaxConnections, o.ServesNodes = 1, func(string) bool { return true }
+		s := startPipeServer(t, o)
+		established := s.arrive()
+		logIn(t, established)
+		write(t, established, fetch(1))
+		wantAnswers(t, established, 1)
+		for range s.standbyPlaces() {
+			s.arrive() // silent
+		}
+		node := s.arrive()
+		for _, step := range []string{"handshake 1 PLAIN", "authenticate 2 alice", "metadata 1"} {
+			if n := s.stats.Evicted.Load(); n != 0 {
+				t.Fatalf("%d connections were closed before %q", n, step)
+			}
+			frame, _ := encodeStep(step)
+			idLen := int(binary.BigEndian.Uint16(frame[12:]))
+			copy(frame[14:], bytes.Repeat([]byte("1"), idLen))
+			write(t, node, frame)
+			readAnswer(t, node)
+		}
+		wantClosed(t, established)
+	})
 }
 
 func TestSocketsBoundTheInterBrokerListener(t *testing.T) {
@@ -68,13 +161,14 @@ func TestSocketsBoundTheInterBrokerListener(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := a.admit("INTERNAL", client); err != nil || len(a.blockers("INTERNAL", client)) == 0 {
+	if _, err := a.admit(t.Context(), "INTERNAL", client); err != nil || len(a.blockers("INTERNAL", client)) == 0 {
 		t.Errorf("there is room beyond the sockets; error %v", err)
 	}
 }
 
 func TestOrderOfDisplacement(t *testing.T) {
 	want := []occupant{
+		{loggingIn: true, siblings: 1, inUse: true, lastActive: 11},
 		{dominant: true, siblings: 300, lastActive: 9},
 		{dominant: true, siblings: 300, served: true, lastActive: 1},
 		{dominant: true, siblings: 300, served: true, inUse: true, lastActive: 2},

@@ -23,15 +23,16 @@
 // Before its first request a connection completes the TLS handshake and the SASL login (login.go). session.go is the SASL state
 // machine: until it reaches authenticated, only ApiVersions gets to the Handler. transport.go batches TLS records, and file regions
 // are copied instead of sent with sendfile. halfopen.go bounds the connections that have not authenticated; their memory comes
-// from a budget of its own.
+// from a budget of its own. handshakes.go decides which TLS handshakes compute next.
 //
 // # Full listeners
 //
 // sockets.go divides the open file limit among a node's ports. admission.go counts connections and makes new ones wait.
-// displace.go decides which connection is closed to end that wait.
+// displace.go decides which idle connection is closed to end that wait. standby.go lets other nodes in meanwhile.
 //
 // # Lock order
 //
-// Server.mu, then Conn.mu. admission.mu, hangups.mu, halfOpen.mu, ipRates.mu and memoryPool.mu are leaves.
+// Server.mu or standby.mu, then Conn.mu. admission.mu, hangups.mu, halfOpen.mu, handshakeQueue.mu, ipRates.mu and
+// memoryPool.mu are leaves.
 // None is held while reading, writing or executing. transport.mu orders the writes of one TLS connection.
 package network

@@ -50,6 +50,7 @@ func (c *Conn) authenticate() error {
 		return nil
 	}
 	defer c.srv.halfOpen.remove(c)
+	c.srv.halfOpen.awaitPeer(c, false)
 	err := c.superviseLogin(func() error {
 		if c.tls != nil {
 			if err := c.handshakeTLS(); err != nil {
@@ -200,6 +201,10 @@ func (c *Conn) serveLoginFrame(frame []byte) error {
 }
 
 func (c *Conn) serveLoginRequest(h wire.Header, body []byte) error {
+	if err := c.leaveStandby(h); err != nil {
+		return err
+	}
+	c.srv.halfOpen.awaitPeer(c, true) // a SASL step is too quick to count as a wait for this node
 	started := c.srv.o.Clock.Now()
 	c.lastActive.Store(clock.Nanos(started))
 	switch kmsg.Key(h.Key) {
@@ -270,7 +275,7 @@ func (c *Conn) reportLogin(err error) (refused bool) {
 	args = append(args, "reason", escape.Text(fmt.Sprintf("%.500s", err)))
 	switch {
 	case c.draining.Load():
-	case isAny(err, errCrowded, errLoginTimeout, errIdle, errReclaimed, os.ErrDeadlineExceeded):
+	case isAny(err, errCrowded, errNoPlace, errPerIP, errLoginTimeout, errIdle, errReclaimed, os.ErrDeadlineExceeded):
 		s.stats.LoginsDropped.Add(1)
 		if inSASL || c.transport != nil && c.transport.midHandshake || errors.Is(err, errCrowded) {
 			s.loginLog.warn("Connection closed before authentication", args...)

@@ -225,11 +225,7 @@ func TestHalfOpenLimitDropsOldestOfCrowdedAddress(t *testing.T) {
 		o := securedOptions(t, saslSecurity(), new(logs))
 		o.MaxHalfOpen = 2 * crowd
 		s := startPipeServer(t, o)
-		from := func(peer string) net.Conn {
-			client, server := net.Pipe()
-			s.adopt(addressedConn{server, peer})
-			return client
-		}
+		from := s.connectFrom
 		bystander := from("192.0.2.1")
 		var stalled []net.Conn
 		for range 10 * crowd {
@@ -319,7 +315,7 @@ func (s pipeServer) feed(t *testing.T, sent []byte) {
 	}
 	s.serving.Wait()
 	memory := s.stats.BudgetUsed.Load() + s.loginPool.stats.BudgetUsed.Load()
-	if memory != 0 || s.HalfOpen() != 0 || len(s.listener.handshakeSlots) != 0 {
+	if memory != 0 || s.HalfOpen() != 0 || s.listener.handshakes.free != 1 {
 		t.Fatal("the connection left memory or a slot taken")
 	}
 }

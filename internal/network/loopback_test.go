@@ -540,10 +540,10 @@ func FuzzConnection(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, sent []byte) {
 		client, server := net.Pipe()
-		if _, err := s.admission.admit(listenerName, addrOf(server.RemoteAddr())); err != nil {
+		if _, err := s.admission.admit(context.Background(), listenerName, addrOf(server.RemoteAddr())); err != nil {
 			t.Fatal(err)
 		}
-		s.serve(&boundListener{name: listenerName, life: context.Background()}, server)
+		s.serve(&boundListener{name: listenerName, life: context.Background()}, server, withinLimits)
 		go func() {
 			_, _ = client.Write(sent)
 			client.Close()

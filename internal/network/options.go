@@ -7,8 +7,6 @@ import (
 	"net/netip"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"weir/internal/base/clock"
 	"weir/internal/base/limit"
 	"weir/internal/network/accesslog"
@@ -27,7 +25,8 @@ const (
 	defaultWriteTimeout = 60 * time.Second
 	// defaultLoginTimeout is the longest that Kafka's clients try to set up a connection (socket.connection.setup.timeout.max.ms).
 	defaultLoginTimeout = 30 * time.Second
-	defaultMaxHalfOpen  = 4096
+	// The default of MaxHalfOpen lies between these. Beyond it, nodes too wait to be accepted, so it exceeds most rushes.
+	fewestHalfOpen, mostHalfOpen = 4096, 32768
 )
 
 // Listener says where to accept connections.
@@ -66,8 +65,8 @@ type Options struct {
 	MaxSockets int
 	// Usage counts the connections of each address, and is told when one has to wait. It may be nil.
 	Usage *limit.Limit
-	// ServesNodes reports whether other nodes connect to a listener. If that is full, new connections displace others instead
-	// of waiting. Nil means that none does.
+	// ServesNodes reports whether other nodes connect to a listener. They get in even if it is full; see standby.
+	// Nil means that none does.
 	ServesNodes func(listener string) bool
 	// ConnectionRate returns the connection_creation_rate quota of an address (KIP-612). Nil means no quotas.
 	ConnectionRate func(netip.Addr) (perSecond float64, limited bool)
@@ -86,7 +85,7 @@ type Options struct {
 	WriteTimeout time.Duration
 	// LoginTimeout is how long the TLS handshake and the SASL login may take together; 0: 30 s.
 	LoginTimeout time.Duration
-	// MaxHalfOpen is how many connections of one listener may be unauthenticated; 0: 4096, or an eighth of the file limit if that is less.
+	// MaxHalfOpen is how many connections of one listener may be unauthenticated; 0: as many as the memory allows.
 	MaxHalfOpen int
 }
 
@@ -116,11 +115,7 @@ func (o *Options) validate() error {
 		o.LoginTimeout = defaultLoginTimeout
 	}
 	if o.MaxHalfOpen == 0 {
-		var files unix.Rlimit
-		if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &files); err != nil {
-			return fmt.Errorf("network: reading the limit on open files: %w", err)
-		}
-		o.MaxHalfOpen = int(min(files.Cur/8, defaultMaxHalfOpen))
+		o.MaxHalfOpen = int(min(max(DefaultBudget()/loginAllowance, fewestHalfOpen), mostHalfOpen))
 	}
 	return nil
 }

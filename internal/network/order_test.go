@@ -47,11 +47,11 @@ func newBubble(t *testing.T) *bubble {
 	b.respond = func(_ context.Context, h wire.Header) wire.Response { return ok(h) }
 	client, server := net.Pipe()
 	b.client = client
-	if _, err := s.admission.admit(listenerName, addrOf(server.RemoteAddr())); err != nil {
+	if _, err := s.admission.admit(context.Background(), listenerName, addrOf(server.RemoteAddr())); err != nil {
 		t.Fatal(err)
 	}
 	s.stats.Accepted.Add(1)
-	s.serve(&boundListener{name: listenerName, life: t.Context()}, server)
+	s.serve(&boundListener{name: listenerName, life: t.Context()}, server, withinLimits)
 	go b.read()
 	return b
 }

@@ -125,7 +125,8 @@ func startPipeServer(t testing.TB, o Options) pipeServer {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { stop(t, s) })
-	l := &boundListener{name: listenerName, life: s.ctx, security: o.Listeners[0].Security, handshakeSlots: make(chan struct{}, 1)}
+	l := &boundListener{name: listenerName, life: s.ctx, security: o.Listeners[0].Security}
+	l.handshakes = newHandshakeQueue(1)
 	return pipeServer{s, t, l}
 }
 
@@ -135,12 +136,19 @@ func (s pipeServer) connect() net.Conn {
 	return client
 }
 
+func (s pipeServer) connectFrom(peer string) net.Conn {
+	client, server := net.Pipe()
+	s.adopt(addressedConn{server, peer})
+	synctest.Wait()
+	return client
+}
+
 func (s pipeServer) adopt(server net.Conn) {
-	if _, err := s.admission.admit(listenerName, addrOf(server.RemoteAddr())); err != nil {
+	if _, err := s.admission.admit(context.Background(), listenerName, addrOf(server.RemoteAddr())); err != nil {
 		s.t.Fatal(err)
 	}
 	s.stats.Accepted.Add(1)
-	s.serve(s.listener, server)
+	s.serve(s.listener, server, withinLimits)
 }
 
 func expect(t testing.TB, nc net.Conn, step, want string) {

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/internal/base/clock"
@@ -63,10 +64,10 @@ type boundListener struct {
 
 	released bool // the socket is closed until ReopenPorts
 
-	security       Security
-	handshakeSlots chan struct{} // one element for each TLS handshake that is computing
-
-	fullSince, lastFull time.Time // when connections began to wait, and when the last one waited; the accept loop's
+	security   Security
+	handshakes *handshakeQueue
+	standby    standby
+	nextSearch atomic.Int64 // clock.Nanos before which makeRoom does not look for idle connections
 }
 
 // New makes a server that listens nowhere yet.
@@ -101,7 +102,7 @@ func (s *Server) SetLimits(l Limits) error {
 	if err := s.admission.set(l); err != nil {
 		return err
 	}
-	s.shed(s.admission.excess(), s.admission.interior())
+	s.shed(s.admission.excess(), s.listenersExcept(s.admission.interior()))
 	return nil
 }
 
@@ -141,7 +142,7 @@ func (s *Server) bind(l Listener) (*boundListener, error) {
 		return nil, fmt.Errorf("listener %s: %w", l.Name, err)
 	}
 	b := &boundListener{name: l.Name, Listener: ln, security: l.Security}
-	b.handshakeSlots = make(chan struct{}, max(runtime.GOMAXPROCS(0)/2, 1))
+	b.handshakes = newHandshakeQueue(max(runtime.GOMAXPROCS(0)/2, 1))
 	b.life, b.end = context.WithCancel(s.ctx)
 	return b, nil
 }
@@ -253,7 +254,7 @@ func (s *Server) accept(l *boundListener) {
 			continue
 		}
 		s.admission.throttle(l.life, l.name)
-		full, err := s.admitDisplacing(l, ip)
+		admitted, err := s.awaitPlace(l.life, l, ip, true)
 		if err != nil {
 			if errors.Is(err, errPerIP) {
 				s.stats.RefusedPerIP.Add(1)
@@ -263,19 +264,24 @@ func (s *Server) accept(l *boundListener) {
 			nc.Close()
 			continue
 		}
-		if full {
+		if admitted == beyondTotal {
 			s.admission.usage.Report(ip.String() + " on " + l.name)
-			s.shed(1, l.name)
+			s.shed(1, s.listenersExcept(l.name))
 		}
-		s.serve(l, nc)
+		s.serve(l, nc, admitted)
 	}
 }
 
 // serve takes over an admitted connection.
-func (s *Server) serve(l *boundListener, nc net.Conn) {
+func (s *Server) serve(l *boundListener, nc net.Conn, admitted place) {
 	listener := l.name
+	halfOpen := admitted != onStandby && l.security.Protocol() != Plaintext // the standby has its own limit
+	if halfOpen {
+		s.awaitLoginRoom(l, addrOf(nc.RemoteAddr()))
+	}
 	c, err := newConn(s, l, nc)
 	if err == nil {
+		c.onStandby.Store(admitted == onStandby)
 		s.mu.Lock()
 		if s.mu.stopping || l.life.Err() != nil {
 			err = errStopping
@@ -290,28 +296,40 @@ func (s *Server) serve(l *boundListener, nc net.Conn) {
 			s.warn.warn("Connection refused", "listener", listener, "peer", nc.RemoteAddr(), "reason", err)
 		}
 		nc.Close()
-		s.gone(listener, nc)
+		s.gone(listener, nc, admitted != onStandby)
 		return
 	}
-	if c.Protocol() != Plaintext {
-		if displaced := s.halfOpen.add(c); displaced != nil {
-			displaced.kill(errCrowded)
-		}
+	if halfOpen {
+		s.halfOpen.add(c)
+	}
+	if admitted == onStandby {
+		l.standby.add(c, s.o.Clock.Now())
 	}
 	go func() {
 		defer s.serving.Done()
-		defer s.halfOpen.remove(c)
 		c.serve()
-		s.mu.Lock()
-		delete(s.mu.conns, c)
-		s.mu.Unlock()
-		s.gone(listener, nc)
+		s.forget(c)
 	}()
 }
 
-func (s *Server) gone(listener string, nc net.Conn) {
+// forget releases all that a closed connection holds in the server.
+func (s *Server) forget(c *Conn) {
+	s.mu.Lock()
+	delete(s.mu.conns, c)
+	s.mu.Unlock()
+	s.halfOpen.remove(c)
+	c.bound.standby.remove(c)
+	if c.tls != nil && c.fromNode.Load() {
+		c.bound.handshakes.countNode(addrOf(c.RemoteAddr()), -1)
+	}
+	s.gone(c.listener, c.socket, !c.onStandby.Load())
+}
+
+func (s *Server) gone(listener string, nc net.Conn, counted bool) {
 	s.stats.Closed.Add(1)
-	s.admission.leave(listener, addrOf(nc.RemoteAddr()))
+	if counted {
+		s.admission.leave(listener, addrOf(nc.RemoteAddr()))
+	}
 }
 
 // Connections is how many connections are open on the named listener.

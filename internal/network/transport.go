@@ -1,12 +1,13 @@
 package network
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
 	"net"
 	"sync"
 	"time"
+
+	"weir/internal/base/platform"
 )
 
 const (
@@ -15,6 +16,8 @@ const (
 	// recordLen is the plaintext in a full TLS record, and recordOverhead the most that a usual cipher suite adds to it.
 	recordLen      = 16 << 10
 	recordOverhead = 128
+	// handshakeRecord is the first byte of a TLS record with handshake messages.
+	handshakeRecord = 22
 )
 
 // transport lies between a tls.Conn and its socket. crypto/tls reads and writes one record per call; transport moves many per system
@@ -29,7 +32,10 @@ type transport struct {
 	unread       []byte // of in
 	handshaking  bool
 	midHandshake bool // the peer has begun a handshake that is not complete
+	opensTLS     bool // its first byte was that of a handshake record
+	responded    bool // this side has sent a handshake message
 	holdsSlot    bool
+	turn         turn
 
 	// The reader writes too: alerts and key updates.
 	mu             sync.Mutex
@@ -41,6 +47,7 @@ type transport struct {
 // leaves processors to the established connections.
 func (t *transport) handshake(conn *tls.Conn) error {
 	t.handshaking = true
+	t.turn.address = addrOf(t.RemoteAddr())
 	err := conn.Handshake()
 	t.releaseSlot()
 	t.handshaking = false
@@ -53,7 +60,8 @@ func (t *transport) handshake(conn *tls.Conn) error {
 func (t *transport) releaseSlot() {
 	if t.holdsSlot {
 		t.holdsSlot = false
-		<-t.c.handshakeSlots
+		t.c.bound.handshakes.release()
+		t.c.srv.halfOpen.awaitPeer(t.c, t.responded)
 	}
 }
 
@@ -63,18 +71,36 @@ func (t *transport) readHandshake(p []byte) (int, error) {
 	if n == 0 {
 		return 0, err
 	}
-	t.midHandshake = true
+	if !t.midHandshake {
+		t.midHandshake, t.opensTLS = true, p[0] == handshakeRecord
+	}
 	if err := t.c.chargeLogin(int64(n)); err != nil {
 		return 0, err
 	}
-	// A peer that has closed may have sent an alert that says why, so only a cut connection stops waiting.
-	select {
-	case t.c.handshakeSlots <- struct{}{}:
-		t.holdsSlot = true
-		return n, err
-	case <-t.c.life.Done():
-		return 0, context.Cause(t.c.life)
+	if err := t.acquireSlot(); err != nil {
+		return 0, err
 	}
+	return n, err
+}
+
+// acquireSlot waits for the handshake's turn. It fails if the client gives up before anything is signed for it.
+func (t *transport) acquireSlot() error {
+	// In other cases, the last bytes of a peer that has closed may say why: an alert, or another protocol.
+	needsPeer := t.opensTLS && !t.responded
+	ctx := t.c.life
+	if needsPeer {
+		ctx = t.c.ctx
+	}
+	t.c.srv.halfOpen.awaitNode(t.c)
+	if err := t.c.bound.handshakes.acquire(ctx, &t.turn, t.responded); err != nil {
+		return err
+	}
+	t.holdsSlot = true
+	// The context learns late of a peer that closed before it was accepted.
+	if needsPeer && platform.PeerClosed(t.Conn) {
+		return errPeerClosed
+	}
+	return nil
 }
 
 // Read reads ahead only inside a frame, so an idle connection waits without a buffer.
@@ -132,6 +158,7 @@ func (t *transport) Write(p []byte) (int, error) {
 // releaseSlotForWrite keeps a peer that does not read from holding a slot. Until the handshake ends there is only one goroutine.
 func (t *transport) releaseSlotForWrite() {
 	if t.handshaking {
+		t.responded = true
 		t.releaseSlot()
 	}
 }

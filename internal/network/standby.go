@@ -1,0 +1,107 @@
+package network
+
+import (
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/protocol/wire"
+)
+
+var errNoPlace = errors.New("the listener is full (max.connections), and a newer connection may be that of a node")
+
+// standby holds the few connections that a full listener accepts beyond its limit, because other nodes use it. Only a
+// request shows whether a peer is a node. A node then takes a client's place, and a client waits without a response.
+type standby struct {
+	mu      sync.Mutex
+	entries []standbyEntry // oldest first
+}
+
+type standbyEntry struct {
+	conn     *Conn
+	since    time.Time
+	isClient bool
+}
+
+// standbyPlaces returns the size of a listener's standby, whose sockets come from the reserve of open files.
+func (s *Server) standbyPlaces() int {
+	const fewest, most, socketsPerPlace = 4, 32, 32
+	if s.o.MaxSockets <= 0 {
+		return most
+	}
+	return min(max(s.o.MaxSockets/socketsPerPlace, fewest), most)
+}
+
+func (b *standby) add(c *Conn, now time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.entries = append(b.entries, standbyEntry{conn: c, since: now})
+}
+
+func (b *standby) remove(c *Conn) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.entries = slices.DeleteFunc(b.entries, func(e standbyEntry) bool { return e.conn == c })
+}
+
+func (b *standby) markClient(c *Conn) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if i := slices.IndexFunc(b.entries, func(e standbyEntry) bool { return e.conn == c }); i >= 0 {
+		b.entries[i].isClient = true
+	}
+}
+
+// makeRoom reports whether one of so many places is free. For that it closes the oldest waiting client, or else a peer
+// that has had enough time to identify itself.
+func (b *standby) makeRoom(places int, now time.Time) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if len(b.entries) < places {
+		return true
+	}
+	i := slices.IndexFunc(b.entries, func(e standbyEntry) bool { return e.isClient })
+	if i < 0 {
+		if now.Sub(b.entries[0].since) < silentAfter {
+			return false
+		}
+		i = 0
+	}
+	b.entries[i].conn.kill(errNoPlace)
+	b.entries = slices.Delete(b.entries, i, i+1)
+	return true
+}
+
+// leaveStandby gets a connection a place under the limits before the request h is served. A node needs none to log in
+// or to probe, so neither a probe nor a peer without credentials displaces anyone.
+func (c *Conn) leaveStandby(h wire.Header) error {
+	if !c.onStandby.Load() {
+		return nil
+	}
+	s, l, ip := c.srv, c.bound, addrOf(c.RemoteAddr())
+	loggingIn := c.session != nil && c.principal.Load() == nil
+	switch {
+	case !nodeClientID.MatchString(clientID(h)):
+		l.standby.markClient(c)
+		if _, err := s.awaitPlace(c.ctx, l, ip, false); err != nil {
+			return err
+		}
+	case loggingIn || kmsg.Key(h.Key) == kmsg.ApiVersions:
+		return nil
+	default:
+		blockers, err := s.admission.admitBeyondLimit(l.name, ip)
+		if err != nil {
+			return err
+		}
+		s.shed(1, blockers)
+	}
+	l.standby.remove(c)
+	c.onStandby.Store(false)
+	if loggingIn {
+		s.halfOpen.add(c)
+	}
+	return nil
+}
