@@ -190,7 +190,10 @@ func (b *Broker) openNetwork() error {
 	node.ValidateSecurity = b.security.Validate
 	*node = adjust(b, *node)
 	b.clients, err = b.listen(n.DataListeners(), n.InterBroker, node.BrokerTable())
-	return err
+	if err != nil {
+		return err
+	}
+	return b.releasePortsInCluster()
 }
 
 // openLifecycle prepares the registration.
