@@ -132,12 +132,16 @@ func (c *Core) Stats() Stats { return c.stats }
 // Activate begins to lead: sessions of all members start anew.
 func (c *Core) Activate(s Step) Result {
 	var r Result
+	isFailover := hasFailedBroker(s.Image)
 	for id, v := range s.State.Groups() {
 		if len(v.Members) == 0 {
 			continue
 		}
 		st := c.step(s)
 		c.soft.groups[id] = classic.Load(st, id, v)
+		if isFailover {
+			c.soft.groups[id].ExtendSessions(st, failoverSession)
+		}
 		r.take(c, id, st)
 	}
 	c.activateConsumers(s, &r)

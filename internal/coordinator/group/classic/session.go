@@ -18,6 +18,13 @@ func (g *Group) expireAfter(s *Step, id string, d time.Duration) {
 
 func (g *Group) renewSession(s *Step, m *Member) { g.expireAfter(s, m.ID, ms(m.SessionTimeout)) }
 
+// ExtendSessions gives the members of a loaded group more time for their first request.
+func (g *Group) ExtendSessions(s *Step, atLeast time.Duration) {
+	for m := range g.members.all() {
+		g.expireAfter(s, m.ID, max(ms(m.SessionTimeout), atLeast))
+	}
+}
+
 func (g *Group) sessionEnded(s *Step, id string) {
 	switch m := g.members.byID[id]; {
 	case g.unreserve(s, id):
