@@ -5,7 +5,6 @@ import (
 	"errors"
 	"iter"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -79,14 +78,14 @@ type produceWait struct {
 	row     *kmsg.ProduceResponseTopicPartition // in the answer
 }
 
-// minHoldTimeout is how long a write with acks=1 may wait at least. Kafka ignores its timeout, so clients may send 0.
-const minHoldTimeout = 30 * time.Second
-
 // Handle appends each partition's batch in turn.
 func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Response {
 	req := as[*kmsg.ProduceRequest](r)
 	d := &produced{p: p, c: c, req: req, res: responseTo[*kmsg.ProduceResponse](r), acks: partition.Acks(req.Acks)}
 	d.img = p.Images.Image()
+	if err := d.awaitStalledPartitions(ctx); err != nil {
+		return wire.Fail{Err: err}
+	}
 	var whole error
 	switch {
 	case req.TransactionID != nil:
@@ -110,11 +109,7 @@ func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Resp
 	// The records are no longer charged to the memory budget, so nothing may keep them while the commit is awaited.
 	d.req, d.verified = nil, nil
 	d.c = &Call{Conn: c.Conn, Header: c.Header}
-	timeout := time.Duration(req.TimeoutMillis) * time.Millisecond
-	if d.acks == partition.AcksLeader {
-		timeout = max(timeout, minHoldTimeout)
-	}
-	deadline := p.Clock.Now().Add(timeout)
+	deadline := p.Clock.Now().Add(produceTimeout(req))
 	done := d.commits.Seal()
 	if d.waits[0].replica.Log().FlushesEveryRecord() {
 		c.Conn.NoteSync(done)

@@ -31,6 +31,7 @@ import (
 // rig is a broker with node id 1 without network, controller and disk: an image
 // that tests change, and real replicas on a file system in memory.
 type rig struct {
+	lease fakeLease
 	*testing.T
 	producerIDs *limit.Pool
 	clock       clock.Clock
@@ -80,7 +81,9 @@ func (r *rig) open(p int32) *partition.Replica {
 	o.FS, o.Clock = r.fs, r.clock
 	o.Producer.Pool = r.producerIDs
 	o.Extents = &r.extents
-	replica := partitiontest.New(r, storagetest.Open(r, o), partition.Options{TopicID: rigTopic, Clock: r.clock})
+	replica := partitiontest.New(r, storagetest.Open(r, o), partition.Options{
+		TopicID: rigTopic, Clock: r.clock, Lease: &r.lease,
+	})
 	r.replicas.byKey[partKey{id: rigTopic, partition: p}] = replica
 	return replica
 }

@@ -99,7 +99,9 @@ func (b *Broker) dirOffline(d *dirs.Dir, logs []*storage.Log, err error) {
 func (b *Broker) openLease() {
 	b.lease = lease.New(lease.Options{
 		Term:        b.silence.ShortestTimeout(),
-		MayBeFenced: b.silence.MayBeFenced,
+		MayBeFenced: b.silence.MayBeFenced(),
+		CountVoters: b.quorum.CountVoters,
+		IsSilent:    func(broker int32) bool { return b.watchdog.Contact(broker) == isr.Silent },
 		MayHandOver: func(replicas []int32) bool { return b.watchdog.MayHandOver(replicas) },
 		Heartbeat:   func(ctx context.Context) error { return b.lifecycle.Heartbeat(ctx) },
 		ProbeOutage: b.quorum.ProbeOutage,

@@ -52,13 +52,18 @@ func (m *SilenceMonitor) Watch(ctx context.Context, q *quorum.Node) error {
 
 // ask sends the probes of a secured listener without credentials: a login that is refused, or waits for a token or a ticket,
 // must not pass for silence. The connection with credentials tells beside them whether the right node responds.
-func (m *SilenceMonitor) ask(ctx context.Context, to detector.Peer, req kmsg.Request) (kmsg.Response, error) {
+func (m *SilenceMonitor) ask(ctx context.Context, p detector.Probe, req kmsg.Request) (kmsg.Response, error) {
+	to := p.Peer
 	link := silenceLink{to: to, probing: req.Key() == int16(kmsg.ApiVersions) && m.secured(to)}
 	c := m.client(link)
-	switch {
-	case c == nil:
+	if c == nil {
 		return nil, context.Canceled
-	case !link.probing:
+	}
+	if p.Extra {
+		c = m.newClient(link)
+		defer c.Close()
+	}
+	if !link.probing {
 		return c.Do(ctx, req)
 	}
 	loggedIn := m.client(silenceLink{to: to})
@@ -84,6 +89,11 @@ func (m *SilenceMonitor) client(link silenceLink) *peer.Client {
 	if c := m.clients[link]; c != nil || m.clients == nil {
 		return c
 	}
+	m.clients[link] = m.newClient(link)
+	return m.clients[link]
+}
+
+func (m *SilenceMonitor) newClient(link silenceLink) *peer.Client {
 	o := peer.Options{
 		Node:        link.to.ID,
 		ClientID:    "node-" + strconv.Itoa(int(m.d.o.Node.NodeID)) + "-detector",
@@ -97,8 +107,7 @@ func (m *SilenceMonitor) client(link silenceLink) *peer.Client {
 	default:
 		o.Failures = m.d.brokers.Failures
 	}
-	m.clients[link] = m.d.newClient(o)
-	return m.clients[link]
+	return m.d.newClient(o)
 }
 
 func (m *SilenceMonitor) routes(link silenceLink) (routes []peer.Route) {

@@ -38,6 +38,8 @@ type View struct {
 type Probe struct {
 	Target
 	Identify bool // ask whether the peer's configuration allows early verdicts
+	// Extra asks for a new connection, beside the probe that is under way. TCP may retransmit that one too late.
+	Extra bool
 }
 
 // Outcome is the result of a Probe.
@@ -87,6 +89,7 @@ type peer struct {
 	suspectMs int64 // when it became suspect
 	held      int   // its heartbeats that wait for a commit here
 	probing   bool
+	extras    int64 // the extra probes since it became suspect
 	retryMs   int64 // the earliest next attempt to identify it
 	failures  int   // of those attempts
 	step      int64 // the last in which it was judged
@@ -155,26 +158,22 @@ func (c *Core) HeartbeatCompleted(nowMs int64, broker int32) {
 }
 
 // Probed records the outcome of a Probe.
-func (c *Core) Probed(nowMs int64, t Target, outcome Outcome) {
+func (c *Core) Probed(nowMs int64, probe Probe, outcome Outcome) {
 	c.advance(nowMs)
-	p := c.peers[t.Peer]
-	p.probing = false
+	p := c.peers[probe.Peer]
+	if !probe.Extra {
+		p.probing = false
+	}
 	switch {
-	case p.Epoch != t.Epoch:
+	case p.Epoch != probe.Epoch:
 	case outcome == NoResponse:
 		p.retryMs = c.now + c.timing.pollMs()<<min(p.failures, 5)
 		p.failures++
 	case outcome == Responded:
-		c.Heard(nowMs, t.Peer)
+		c.Heard(nowMs, probe.Peer)
 	default:
 		p.consent = outcome
 	}
-}
-
-// HasOptedOut reports whether a peer is known to keep Kafka's timeouts.
-func (c *Core) HasOptedOut(who Peer) bool {
-	p := c.peers[who]
-	return p != nil && p.consent == OptedOut
 }
 
 // Retry lets the next Step report a broker again, because its verdict could not be committed.
@@ -262,15 +261,20 @@ func (c *Core) judge(p *peer, out *Output) {
 	}
 }
 
-// suspect keeps one probe in flight.
+// suspect keeps one probe in flight, and adds extra ones until the peer counts as silent.
 func (c *Core) suspect(p *peer, out *Output) {
 	c.pollAtMs = c.now + c.timing.pollMs()
 	if p.state == responsive {
-		p.state, p.suspectMs = suspect, c.now
+		p.state, p.suspectMs, p.extras = suspect, c.now, 0
 	}
-	if !p.probing {
+	extrasDue := (c.now - p.suspectMs) / c.timing.extraProbeMs()
+	switch {
+	case !p.probing:
 		p.probing = true
 		out.Probes = append(out.Probes, Probe{Target: p.Target})
+	case p.state == suspect && extrasDue > p.extras:
+		p.extras = extrasDue
+		out.Probes = append(out.Probes, Probe{Target: p.Target, Extra: true})
 	}
 }
 

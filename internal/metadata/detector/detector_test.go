@@ -34,11 +34,11 @@ func (c *cluster) deliver() {
 		case c.frozen[p.ID]:
 			return false
 		case !p.Identify:
-			c.Probed(c.nowMs, p.Target, Responded)
+			c.Probed(c.nowMs, p, Responded)
 		case p.ID == c.apache:
-			c.Probed(c.nowMs, p.Target, OptedOut)
+			c.Probed(c.nowMs, p, OptedOut)
 		default:
-			c.Probed(c.nowMs, p.Target, OptedIn)
+			c.Probed(c.nowMs, p, OptedIn)
 		}
 		return true
 	})
@@ -318,4 +318,29 @@ func TestCutOffControllerFencesNoZone(t *testing.T) {
 	c.freeze(3)
 	c.freeze(zone...)
 	c.run(5000)
+}
+
+func TestExtraProbeFindsTheEndOfABriefCut(t *testing.T) {
+	c := newCluster(t, 3)
+	c.frozen[2] = true
+	c.run(800)
+	probes := c.seen.Probes
+	if len(probes) != 3 || probes[0].Extra || !probes[1].Extra || !probes[2].Extra {
+		t.Fatalf("the probes before the verdict are %+v", probes)
+	}
+	c.Probed(c.nowMs, probes[2], Responded)
+	c.run(500)
+	if slices.ContainsFunc(c.seen.Probes, func(p Probe) bool { return !p.Extra }) {
+		t.Error("a second probe uses the connection of the first")
+	}
+}
+
+func TestSilentPeerGetsNoExtraProbes(t *testing.T) {
+	c := newCluster(t, 3)
+	c.frozen[2] = true
+	c.run(900, 2)
+	c.run(10_000)
+	if len(c.seen.Probes) > 0 {
+		t.Errorf("probes after the verdict: %+v", c.seen.Probes)
+	}
 }

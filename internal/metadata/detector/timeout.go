@@ -23,6 +23,9 @@ func (t Timing) lateMs() int64 { return t.IntervalMs * 115 / 100 }
 // pollMs is the time between steps while a peer is suspect, which lets this node notice its own pauses.
 func (t Timing) pollMs() int64 { return t.TimeoutMs / 6 }
 
+// extraProbeMs is the time between extra probes. The second one leaves a poll's time for its response.
+func (t Timing) extraProbeMs() int64 { return (t.TimeoutMs - t.pollMs()) / 2 }
+
 const never = math.MaxInt64
 
 // Schedule returns the time until the next Step, or false if none is needed until the View changes. The driver calls it

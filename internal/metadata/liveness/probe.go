@@ -21,7 +21,7 @@ func (m *Monitor) probe(ctx context.Context, p detector.Probe) {
 	ctx, cancel := clock.WithTimeout(ctx, m.o.Clock, ProbeTimeout)
 	defer cancel()
 	outcome := detector.Responded
-	switch res, err := m.o.Ask(ctx, p.Peer, probeRequest(p)); {
+	switch res, err := m.o.Ask(ctx, p, probeRequest(p)); {
 	case err != nil:
 		m.o.Logger.Debug("probe failed", "node", p.ID, "role", p.Role, "err", err)
 		outcome = detector.NoResponse
@@ -39,7 +39,7 @@ func (m *Monitor) probe(ctx context.Context, p detector.Probe) {
 	}
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
-	m.core.Probed(m.nowMs(), p.Target, outcome)
+	m.core.Probed(m.nowMs(), p, outcome)
 }
 
 func probeRequest(p detector.Probe) kmsg.Request {

@@ -33,8 +33,8 @@ type MonitorOptions struct {
 	Timing       detector.Timing
 	FenceBrokers bool // this node is a controller that may fence before the session timeout
 	DeposeLeader bool // it may give up the quorum leader before the fetch timeout
-	// Ask sends a request on a connection that carries nothing else.
-	Ask func(ctx context.Context, to detector.Peer, req kmsg.Request) (kmsg.Response, error)
+	// Ask sends the request of a probe, on a connection that carries nothing else.
+	Ask func(ctx context.Context, p detector.Probe, req kmsg.Request) (kmsg.Response, error)
 	// Heartbeat makes this node's broker send a heartbeat, without blocking. It may be nil.
 	Heartbeat func()
 	Clock     clock.Clock
@@ -57,8 +57,6 @@ type Monitor struct {
 	wake      chan struct{}
 	alarm     *clock.Alarm
 	reporting atomic.Bool // a ReportSilence is under way
-
-	leaderOptedOut atomic.Bool
 
 	mu      sync.Mutex
 	core    *detector.Core
@@ -157,13 +155,12 @@ func (m *Monitor) step(q Quorum) detector.Output {
 	}
 	m.mu.Lock()
 	defer m.scheduleAndUnlock()
-	out := m.core.Step(m.nowMs(), detector.View{Leader: m.leader, Brokers: m.brokers, Active: active, Racks: m.racks})
-	m.leaderOptedOut.Store(m.leader != nil && m.core.HasOptedOut(m.leader.Peer))
-	return out
+	return m.core.Step(m.nowMs(), detector.View{Leader: m.leader, Brokers: m.brokers, Active: active, Racks: m.racks})
 }
 
-// MayBeFenced reports whether the controller may fence this node's broker for silence before its session ends.
-func (m *Monitor) MayBeFenced() bool { return m.o.Heartbeat != nil && !m.leaderOptedOut.Load() }
+// MayBeFenced reports whether this node's settings let a controller fence its broker before its session ends.
+// What the present controller would do does not count: this node may be unable to ask it, and another may take over.
+func (m *Monitor) MayBeFenced() bool { return m.o.Heartbeat != nil }
 
 // ShortestTimeout returns for how long a node must fail to respond at least, before it is declared silent.
 func (m *Monitor) ShortestTimeout() time.Duration { return millis(m.o.Timing.TimeoutMs) }

@@ -33,6 +33,12 @@ func (n *Node) ProbeOutage(ctx context.Context, timeout time.Duration) bool {
 	return err != nil && p.isOutage()
 }
 
+// CountVoters returns the size of the quorum, or 0 if this node does not know its voters.
+func (n *Node) CountVoters() int {
+	set, _ := n.o.Log.Voters()
+	return len(set.Voters())
+}
+
 // pollVoters returns the responses so far, with an error unless they confirm the quorum's leader. It gives up
 // when abort is closed.
 func (n *Node) pollVoters(ctx context.Context, timeout time.Duration, abort <-chan struct{}) (poll, error) {

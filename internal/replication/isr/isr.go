@@ -375,6 +375,13 @@ func (l *Leader) IsReplicated(end int64) bool {
 	return true
 }
 
+// HasStuckFollower reports whether a follower in the maximal ISR is silent, or has lacked records for over maxLag.
+func (l *Leader) HasStuckFollower(now time.Time, maxLag time.Duration, isSilent func(broker int32) bool) bool {
+	return slices.ContainsFunc(l.maximal, func(id int32) bool {
+		return l.follower(id) != nil && (l.outOfSync(id, now, maxLag) || isSilent(id))
+	})
+}
+
 // Holders lists the in-sync followers whose logs reach to offset, the furthest
 // first: those that a consumer at offset may read from (KIP-392).
 func (l *Leader) Holders(offset int64) []int32 {

@@ -20,15 +20,16 @@ import (
 	"weir/internal/replication/isr"
 )
 
-// idleTimeout is how long renewals continue after the last write with acks=1.
-const idleTimeout = 10 * time.Minute
-
 // Options configures a Lease.
 type Options struct {
 	// Term must not exceed the shortest pause after which a node is declared silent.
 	Term time.Duration
-	// MayBeFenced reports whether the controller may replace this broker before its session ends.
-	MayBeFenced func() bool
+	// MayBeFenced says that a controller may replace this broker before its session ends.
+	MayBeFenced bool
+	// CountVoters returns the size of the metadata quorum, or 0 if it is not known.
+	CountVoters func() int
+	// IsSilent reports whether another broker has stopped fetching from this one.
+	IsSilent func(broker int32) bool
 	// MayHandOver reports whether this broker may soon give up a partition, because its replicas do not reach it.
 	MayHandOver func(replicas []int32) bool
 	// Heartbeat returns when the controller has responded to a heartbeat that was sent after the call.
@@ -44,7 +45,11 @@ type Options struct {
 
 // grant is the result of a renewal.
 type grant struct {
-	until    time.Time
+	began time.Time // the start of the renewal, which orders those that overlap
+	until time.Time
+	// graceUntil is how long the lease can be renewed without a heartbeat. It is never before until.
+	graceUntil time.Time
+	// noQuorum means that the grant rests on the absence of a controller, instead of its confirmation.
 	noQuorum bool
 }
 
@@ -57,6 +62,7 @@ type Lease struct {
 
 	mu      sync.Mutex
 	waiters []func()
+	outage  time.Duration // how long renewals have failed, without the pauses of this process
 }
 
 // New returns a Lease that is not valid before Run has renewed it.
@@ -74,7 +80,7 @@ func (l *Lease) Covers(id image.PartitionID, a isr.Assignment) bool {
 	}
 	g := l.grant.Load()
 	valid := l.o.Clock.Now().Before(g.until)
-	if !valid && l.o.MayBeFenced() {
+	if !valid && l.o.MayBeFenced {
 		return false
 	}
 	// The replicas of a slow disk learn of an election after the image is published.
@@ -87,80 +93,14 @@ func (l *Lease) Covers(id image.PartitionID, a isr.Assignment) bool {
 	return !l.o.MayHandOver(a.Replicas)
 }
 
+// IsSilent reports whether another broker has stopped fetching from this one. It does not block.
+func (l *Lease) IsSilent(broker int32) bool { return l.o.IsSilent(broker) }
+
 // Notify calls recheck once, in a new goroutine, after the next attempt at a renewal.
 func (l *Lease) Notify(recheck func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.waiters = append(l.waiters, recheck)
-}
-
-// Run renews the lease while it is in use, until ctx ends.
-func (l *Lease) Run(ctx context.Context) {
-	for clock.Wait(ctx, l.o.Clock, l.wake) {
-		l.renewUntilIdle(ctx)
-	}
-}
-
-func (l *Lease) renewUntilIdle(ctx context.Context) {
-	var lastUse time.Time
-	for ctx.Err() == nil {
-		began := l.o.Clock.Now()
-		wasUsed := l.used.Swap(false)
-		if wasUsed {
-			lastUse = began
-		}
-		if began.Sub(lastUse) > idleTimeout {
-			return
-		}
-		interval := l.o.Term / 3
-		if err := l.renew(ctx); err != nil {
-			l.o.Logger.Debug("cannot confirm this broker's leaderships; acks=1 may wait for followers", "err", err)
-			interval = l.o.Term / 10
-		}
-		l.notifyWaiters()
-		clock.Sleep(ctx, l.o.Clock, max(interval-l.o.Clock.Now().Sub(began), 0))
-	}
-}
-
-// renew counts the term from before its requests, so that responses that are read after a pause grant nothing.
-func (l *Lease) renew(ctx context.Context) error {
-	if !l.o.MayBeFenced() {
-		return nil
-	}
-	began := l.o.Clock.Now()
-	var heartbeatErr error
-	if !began.Before(l.grant.Load().until) {
-		// The controller may be about to fence this broker. A heartbeat prevents that, or waits for its commit.
-		heartbeatErr = l.awaitHeartbeat(ctx)
-	}
-	asked := l.o.Clock.Now()
-	noQuorum, err := l.o.Confirm(ctx, l.o.Term)
-	switch {
-	case noQuorum:
-		// This and the next attempt may each wait a whole term for a silent voter.
-		l.grant.Store(&grant{until: asked.Add(l.o.Term * 5 / 2), noQuorum: true})
-	case err != nil:
-		return err
-	case heartbeatErr != nil:
-		return heartbeatErr
-	default:
-		l.grant.Store(&grant{until: began.Add(l.o.Term)})
-	}
-	return nil
-}
-
-// awaitHeartbeat gives up early only if no controller can respond. A quorum that needs this node's vote may have
-// replaced this broker's leaders while it was paused, and the wait lets the image catch up.
-func (l *Lease) awaitHeartbeat(ctx context.Context) error {
-	limited, cancel := clock.WithTimeout(ctx, l.o.Clock, l.o.Term)
-	defer cancel()
-	clock.Go(l.o.Clock, func() {
-		down := l.o.ProbeOutage(ctx, l.o.Term)
-		if down {
-			cancel()
-		}
-	})
-	return l.o.Heartbeat(limited)
 }
 
 func (l *Lease) notifyWaiters() {

@@ -24,13 +24,14 @@ type rig struct {
 	*Lease
 	t *testing.T
 
-	optedOut, cutOff, failing, noQuorum, noHeartbeats atomic.Bool
-	outage                                            atomic.Bool
-	delay, polls                                      atomic.Int64
+	cutOff, failing, noQuorum, noHeartbeats, outage atomic.Bool
+	delay, heartbeatDelay, polls, voters            atomic.Int64
 }
 
 // run passes a rig whose lease is in use. The partition has leader epoch 1.
-func run(t *testing.T, test func(*rig)) {
+func run(t *testing.T, test func(*rig)) { runWith(t, true, test) }
+
+func runWith(t *testing.T, mayBeFenced bool, test func(*rig)) {
 	synctest.Test(t, func(t *testing.T) {
 		d := image.NewDelta(image.New())
 		topic := records.TopicRecord{Name: "t", TopicID: testPartition.Topic}
@@ -41,16 +42,18 @@ func run(t *testing.T, test func(*rig)) {
 		}
 		img := d.Apply(image.Provenance{Offset: 1})
 		r := &rig{t: t}
+		r.voters.Store(3)
 		r.Lease = New(Options{
 			Term: term, Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler),
-			MayBeFenced: func() bool { return !r.optedOut.Load() },
+			MayBeFenced: mayBeFenced,
+			CountVoters: func() int { return int(r.voters.Load()) },
 			MayHandOver: func([]int32) bool { return r.cutOff.Load() },
 			Image:       func() *image.Image { return img },
 			Heartbeat:   r.sendHeartbeat,
 			ProbeOutage: func(context.Context, time.Duration) bool { return r.outage.Load() },
 			Confirm:     r.confirm,
 		})
-		if r.covers() {
+		if r.covers() && mayBeFenced {
 			t.Error("the lease is valid before its first renewal")
 		}
 		go r.Run(t.Context())
@@ -63,6 +66,7 @@ func (r *rig) sendHeartbeat(ctx context.Context) error {
 	if r.noHeartbeats.Load() {
 		<-ctx.Done()
 	}
+	clock.Sleep(ctx, clock.System{}, time.Duration(r.heartbeatDelay.Load()))
 	return ctx.Err()
 }
 
@@ -128,7 +132,7 @@ func TestExpiredLeaseSkipsTheHeartbeatOnlyInAnOutage(t *testing.T) {
 			if got := r.covers(); got != outage {
 				t.Errorf("with outage=%t, Covers is %t before the heartbeat's timeout", outage, got)
 			}
-			time.Sleep(term)
+			time.Sleep(r.heartbeatTimeout())
 			r.expect(true, "after the heartbeat's timeout")
 		})
 	}
@@ -143,12 +147,14 @@ func TestLateConfirmationGrantsNothing(t *testing.T) {
 }
 
 func TestLeaseIsNotNeededWhereNoLeaderIsReplaced(t *testing.T) {
+	runWith(t, false, func(r *rig) {
+		r.failing.Store(true)
+		r.noHeartbeats.Store(true)
+		r.expect(true, "without early detection")
+	})
 	run(t, func(r *rig) {
 		r.failing.Store(true)
 		r.noHeartbeats.Store(true)
-		r.optedOut.Store(true)
-		r.expect(true, "without early detection")
-		r.optedOut.Store(false)
 		r.noQuorum.Store(true)
 		r.cutOff.Store(true)
 		r.delay.Store(int64(term))
@@ -182,4 +188,85 @@ func TestRenewalsPauseWithoutWrites(t *testing.T) {
 			t.Error("a write did not renew the lease")
 		}
 	})
+}
+
+func TestLeaseReturnsOverLongLinks(t *testing.T) {
+	for _, roundTrip := range []time.Duration{250 * time.Millisecond, 400 * time.Millisecond, 440 * time.Millisecond} {
+		run(t, func(r *rig) {
+			r.failing.Store(true)
+			time.Sleep(2 * term)
+			r.delay.Store(int64(roundTrip))
+			r.heartbeatDelay.Store(int64(2 * roundTrip))
+			r.failing.Store(false)
+			time.Sleep(6 * term)
+			r.expect(true, "a round trip of "+roundTrip.String())
+		})
+	}
+}
+
+func TestSlowQuorumGetsFewPolls(t *testing.T) {
+	for delay, limit := range map[time.Duration]int64{0: 51, term * 2 / 3: 101, 2 * term: 20} {
+		run(t, func(r *rig) {
+			r.delay.Store(int64(delay))
+			time.Sleep(5 * term)
+			r.polls.Store(0)
+			time.Sleep(10 * time.Second)
+			if n := r.polls.Load(); n > limit {
+				t.Errorf("a quorum that responds after %v got %d polls in 10 s", delay, n)
+			}
+		})
+	}
+}
+
+// silence makes the controllers stop responding.
+func (r *rig) silence(isSilent bool) {
+	r.failing.Store(isSilent)
+	r.noHeartbeats.Store(isSilent)
+	r.delay.Store(0)
+	if isSilent {
+		r.delay.Store(int64(term))
+	}
+}
+
+func TestOnlySmallQuorumsEndTheWait(t *testing.T) {
+	for voters, ends := range map[int64]bool{0: false, 1: true, 2: true, 3: false, 5: false} {
+		run(t, func(r *rig) {
+			r.voters.Store(voters)
+			for range 2 { // each outage counts from its own start
+				r.silence(true)
+				time.Sleep(kafkaSessionTimeout - 5*time.Second - term/3)
+				r.expect(false, "within Kafka's session timeout")
+				time.Sleep(3 * term)
+				for range 10 {
+					r.expect(ends, "after Kafka's session timeout")
+				}
+				r.silence(false)
+				time.Sleep(4 * term)
+				r.expect(true, "after the outage")
+			}
+		})
+	}
+}
+
+func TestOwnPauseIsNoOutage(t *testing.T) {
+	run(t, func(r *rig) {
+		r.voters.Store(1)
+		r.silence(true)
+		r.delay.Store(int64(time.Minute)) // the poll's timer does not fire while the process is paused
+		time.Sleep(10 * time.Second)
+		r.delay.Store(int64(term))
+		time.Sleep(50 * time.Second)
+		r.expect(false, "after a pause")
+	})
+}
+
+func TestOverdueResultDoesNotReplaceANewerOne(t *testing.T) {
+	l := New(Options{})
+	began := time.Now()
+	newer := &grant{began: began.Add(time.Millisecond), until: began.Add(term)}
+	l.storeGrant(newer)
+	l.storeGrant(&grant{began: began, until: began.Add(2 * term), noQuorum: true})
+	if l.grant.Load() != newer {
+		t.Error("a poll that found no quorum outlasts a later confirmation")
+	}
 }

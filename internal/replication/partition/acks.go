@@ -1,16 +1,24 @@
 package partition
 
 import (
+	"time"
+
 	"weir/internal/metadata/image"
 	"weir/internal/replication/isr"
 )
 
 // A write with acks=1 is usually acknowledged as soon as it is appended. It is held in two cases: with flush.messages=1
-// until the leader's fsync, and without a lease until the ISR has it.
+// until the leader's fsync, and without a lease until the ISR has it. If that lasts, further writes wait before
+// they are appended, so that a producer that gives up and retries stores no copies.
+
+// stallAfter is how long a follower must lack records before writes wait without being appended.
+const stallAfter = 2 * time.Second
 
 // Lease says whether a leader is sure that it has not been replaced. Package lease implements it. No method may block.
 type Lease interface {
 	Covers(id image.PartitionID, a isr.Assignment) bool
+	// IsSilent reports whether another broker has stopped fetching from this one.
+	IsSilent(broker int32) bool
 	// Notify calls recheck once, in another goroutine, when the result of Covers may have changed.
 	Notify(recheck func())
 }
@@ -51,6 +59,43 @@ func (r *Replica) recheckLease() {
 	r.mu.Lock()
 	r.mu.awaitsLease = false
 	r.unlockChanged()
+}
+
+// CheckStall returns nil if a write with acks=1 may be appended now. Otherwise the write would be held for long, and
+// the channel is closed when that has changed.
+func (r *Replica) CheckStall() <-chan struct{} {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	isStalled := r.checkStallLocked()
+	if !isStalled {
+		return nil
+	}
+	if r.mu.stallEnded == nil {
+		r.mu.stallEnded = make(chan struct{})
+	}
+	return r.mu.stallEnded
+}
+
+func (r *Replica) checkStallLocked() bool {
+	if r.lease == nil || r.mu.leader == nil {
+		return false
+	}
+	if !r.mu.leader.HasStuckFollower(r.clock.Now(), stallAfter, r.lease.IsSilent) {
+		return false
+	}
+	return !r.checkLeaseLocked()
+}
+
+// releaseStalledLocked wakes the writes that wait to be appended, once they may be.
+func (r *Replica) releaseStalledLocked() {
+	if r.mu.stallEnded == nil {
+		return
+	}
+	isStalled := r.checkStallLocked()
+	if !isStalled {
+		close(r.mu.stallEnded)
+		r.mu.stallEnded = nil
+	}
 }
 
 // releaseHeldLocked completes the held writes that may be acknowledged by now.

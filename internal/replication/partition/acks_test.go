@@ -3,7 +3,10 @@ package partition
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"weir/internal/base/clock"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/replication/isr"
@@ -11,10 +14,12 @@ import (
 
 type fakeLease struct {
 	valid   bool
+	silent  int32
 	recheck func()
 }
 
 func (l *fakeLease) Covers(image.PartitionID, isr.Assignment) bool { return l.valid }
+func (l *fakeLease) IsSilent(broker int32) bool                    { return broker == l.silent }
 func (l *fakeLease) Notify(recheck func())                         { l.recheck = recheck }
 
 func TestLeaderWithoutALeaseHoldsAcksOne(t *testing.T) {
@@ -63,6 +68,77 @@ func TestAcksOneIsNotHeldWithALeaseOrWithoutFollowers(t *testing.T) {
 		e.lead(1, members...)
 		if e.produce(t, AcksLeader, "a").Held {
 			t.Errorf("held with the ISR %v; the lease is valid: %t", members, valid)
+		}
+	}
+}
+
+func TestWritesStallOnlyWithoutALeaseAndBehindAStuckFollower(t *testing.T) {
+	const inSync, outOfSync = 2, 3
+	for name, c := range map[string]struct {
+		lease  fakeLease
+		lacked time.Duration // by the follower in the ISR
+		want   bool
+	}{
+		"a brief hold":                      {lacked: stallAfter},
+		"a long hold":                       {lacked: stallAfter + time.Millisecond, want: true},
+		"a silent follower, and no write":   {lease: fakeLease{silent: inSync}, want: true},
+		"a silent follower outside the ISR": {lease: fakeLease{silent: outOfSync}},
+		"an idle partition":                 {},
+		"a lease":                           {lease: fakeLease{valid: true, silent: inSync}, lacked: time.Minute},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			e := newReplica(t, nil)
+			e.lease, e.Replica.clock = &c.lease, clock.System{}
+			e.Lead(isr.Assignment{Replicas: []int32{1, 2, 3}, ISR: []int32{1, inSync}, LeaderEpoch: 1}, time.Now())
+			e.Fetched(isr.Fetch{Follower: inSync, LeaderEpoch: 1, Now: time.Now()})
+			time.Sleep(time.Hour)
+			if c.lacked > 0 {
+				e.produce(t, AcksLeader, "a")
+				time.Sleep(c.lacked)
+			}
+			if got := e.CheckStall() != nil; got != c.want {
+				t.Errorf("%s: stalled is %t", name, got)
+			}
+		})
+	}
+}
+
+func TestStallEnds(t *testing.T) {
+	for name, end := range map[string]func(*env, *fakeLease){
+		"renewed": func(_ *env, l *fakeLease) {
+			l.valid = true
+			l.recheck()
+		},
+		"the follower returns": func(e *env, l *fakeLease) {
+			l.silent = 0
+			e.Fetched(isr.Fetch{Follower: 2, LeaderEpoch: 1})
+		},
+		"smaller ISR": func(e *env, _ *fakeLease) {
+			e.Lead(isr.Assignment{Replicas: []int32{1, 2}, ISR: []int32{1}, LeaderEpoch: 1, PartitionEpoch: 9}, start)
+		},
+		"replaced": func(e *env, _ *fakeLease) { e.Follow(2, 2, 9) },
+		"retired":  func(e *env, _ *fakeLease) { e.Retire(errors.New("deleted")) },
+	} {
+		e := newReplica(t, nil)
+		lease := &fakeLease{silent: 2}
+		e.lease = lease
+		e.lead(1, 1, 2)
+		stallEnded := e.CheckStall()
+		hasEnded := func() bool {
+			select {
+			case <-stallEnded:
+				return true
+			default:
+				return false
+			}
+		}
+		lease.recheck()
+		if stallEnded == nil || hasEnded() {
+			t.Fatalf("%s: writes do not wait after a failed renewal", name)
+		}
+		end(e, lease)
+		if !hasEnded() {
+			t.Errorf("%s: writes still wait", name)
 		}
 	}
 }

@@ -143,6 +143,8 @@ type Replica struct {
 
 		held        commitQueue // see Appended.Held
 		awaitsLease bool        // Lease.Notify has yet to call back
+
+		stallEnded chan struct{} // see CheckStall; nil while no write waits for it
 	}
 	watch struct {
 		sync.Mutex
@@ -552,6 +554,7 @@ func (r *Replica) failWaitsLocked(err error) {
 		w.decide(err)
 	}
 	r.mu.waits, r.mu.held = nil, nil
+	r.releaseStalledLocked()
 }
 
 func (r *Replica) notEnoughLocked(after bool) error {

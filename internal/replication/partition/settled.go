@@ -18,6 +18,7 @@ func (r *Replica) Relist() {
 // unlockChanged releases mu after the leader's state may have changed.
 func (r *Replica) unlockChanged() {
 	r.releaseHeldLocked()
+	r.releaseStalledLocked()
 	if !r.mu.listed && r.unsettled != nil && r.mu.leader != nil && !r.mu.leader.Settled() {
 		r.mu.listed = true
 		r.unsettled(r)

@@ -1,0 +1,109 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/wire"
+	"weir/internal/replication/isr"
+)
+
+// fakeLease is valid until the broker is cut off, which affects only partition 1.
+type fakeLease struct {
+	isCutOff atomic.Bool
+
+	mu       sync.Mutex
+	rechecks []func()
+}
+
+func (l *fakeLease) Covers(id image.PartitionID, _ isr.Assignment) bool {
+	return !l.isCutOff.Load() || id.Partition != 1
+}
+
+func (l *fakeLease) IsSilent(int32) bool { return l.isCutOff.Load() }
+
+func (l *fakeLease) Notify(recheck func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.rechecks = append(l.rechecks, recheck)
+}
+
+func (l *fakeLease) renew() {
+	l.isCutOff.Store(false)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, recheck := range l.rechecks {
+		go recheck()
+	}
+	l.rechecks = nil
+}
+
+func (r *rig) requireLogEnds(want int64, when string) {
+	r.Helper()
+	for p := range int32(2) {
+		if end := r.replica(p).Log().LogEnd(); end != want {
+			r.Fatalf("%s, partition %d has %d records, want %d", when, p, end, want)
+		}
+	}
+}
+
+func TestStalledWritesAreStoredOnlyWhenTheyCanBeAcknowledged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const crowd = 200
+		r := newRig(t, 2, 1, 2)
+		r.lease.isCutOff.Store(true)
+		responses := make(chan wire.Response, crowd)
+		for range crowd {
+			go func() { responses <- r.produce(t.Context(), produceRequest(1, 0, 1)) }()
+		}
+		time.Sleep(minHoldTimeout - time.Second)
+		r.requireLogEnds(0, "during the stall")
+		r.lease.renew()
+		for range crowd {
+			for _, row := range r.rows(<-responses) {
+				if row.ErrorCode != 0 {
+					t.Fatalf("partition %d got error %d", row.Partition, row.ErrorCode)
+				}
+			}
+		}
+		r.requireLogEnds(crowd, "after the stall")
+	})
+}
+
+func TestStalledWriteThatIsGivenUpIsNeverStored(t *testing.T) {
+	for name, clientTimeout := range map[string]time.Duration{"by the client": time.Second, "by the broker": time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t, 2, 1, 2)
+			r.lease.isCutOff.Store(true)
+			ctx, cancel := context.WithTimeout(t.Context(), clientTimeout)
+			defer cancel()
+			began := time.Now()
+			fail, closes := r.produce(ctx, produceRequest(1, 0, 1)).(wire.Fail)
+			if took := time.Since(began); !closes || !errors.Is(fail.Err, errStalled) || took > minHoldTimeout {
+				t.Errorf("%s: got %v after %v", name, fail.Err, took)
+			}
+			r.lease.renew()
+			synctest.Wait()
+			r.requireLogEnds(0, name)
+		})
+	}
+}
+
+func TestStallHoldsNoOtherWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 2, 1, 2)
+		r.lease.isCutOff.Store(true)
+		r.produce(t.Context(), produceRequest(0, 0, 1))
+		r.pending(r.produce(t.Context(), produceRequest(-1, 0, 1)))
+		r.requireLogEnds(2, "with acks=0 and acks=all")
+		if row := r.rows(r.produce(t.Context(), produceRequest(1, 0)))[0]; row.ErrorCode != 0 {
+			t.Errorf("a partition that is not stalled got error %d", row.ErrorCode)
+		}
+	})
+}
