@@ -32,7 +32,8 @@ type Options struct {
 	IsSilent func(broker int32) bool
 	// MayHandOver reports whether this broker may soon give up a partition, because its replicas do not reach it.
 	MayHandOver func(replicas []int32) bool
-	// Heartbeat returns when the controller has responded to a heartbeat that was sent after the call.
+	// Heartbeat returns when the controller has responded to a heartbeat that was sent after the call, or when
+	// the context ends. Calls do not overlap.
 	Heartbeat func(context.Context) error
 	// ProbeOutage reports whether so many voters refuse connections that no controller can respond.
 	ProbeOutage func(ctx context.Context, timeout time.Duration) bool
@@ -59,6 +60,8 @@ type Lease struct {
 	grant atomic.Pointer[grant]
 	used  atomic.Bool // since the last renewal began
 	wake  chan struct{}
+
+	heartbeat *heartbeat // under way, or not yet collected; used by Run alone
 
 	mu      sync.Mutex
 	waiters []func()

@@ -63,8 +63,8 @@ func runWith(t *testing.T, mayBeFenced bool, test func(*rig)) {
 }
 
 func (r *rig) sendHeartbeat(ctx context.Context) error {
-	if r.noHeartbeats.Load() {
-		<-ctx.Done()
+	for r.noHeartbeats.Load() && ctx.Err() == nil { // the broker keeps retrying
+		clock.Sleep(ctx, clock.System{}, term/10)
 	}
 	clock.Sleep(ctx, clock.System{}, time.Duration(r.heartbeatDelay.Load()))
 	return ctx.Err()
@@ -132,7 +132,7 @@ func TestExpiredLeaseSkipsTheHeartbeatOnlyInAnOutage(t *testing.T) {
 			if got := r.covers(); got != outage {
 				t.Errorf("with outage=%t, Covers is %t before the heartbeat's timeout", outage, got)
 			}
-			time.Sleep(r.heartbeatTimeout())
+			time.Sleep(term)
 			r.expect(true, "after the heartbeat's timeout")
 		})
 	}
@@ -196,9 +196,9 @@ func TestLeaseReturnsOverLongLinks(t *testing.T) {
 			r.failing.Store(true)
 			time.Sleep(2 * term)
 			r.delay.Store(int64(roundTrip))
-			r.heartbeatDelay.Store(int64(2 * roundTrip))
+			r.heartbeatDelay.Store(int64(4 * roundTrip))
 			r.failing.Store(false)
-			time.Sleep(6 * term)
+			time.Sleep(10 * term)
 			r.expect(true, "a round trip of "+roundTrip.String())
 		})
 	}
@@ -269,4 +269,25 @@ func TestOverdueResultDoesNotReplaceANewerOne(t *testing.T) {
 	if l.grant.Load() != newer {
 		t.Error("a poll that found no quorum outlasts a later confirmation")
 	}
+}
+
+func TestOldHeartbeatDoesNotEndAGap(t *testing.T) {
+	run(t, func(r *rig) {
+		r.failing.Store(true)
+		r.noHeartbeats.Store(true)
+		time.Sleep(2 * term)
+		r.noQuorum.Store(true) // this renews the lease, and leaves a heartbeat under way
+		time.Sleep(term + term/6)
+		r.noHeartbeats.Store(false)
+		r.expect(true, "without a quorum")
+
+		r.noHeartbeats.Store(true)
+		r.noQuorum.Store(false)
+		r.failing.Store(false)
+		r.delay.Store(int64(term))
+		time.Sleep(term)
+		r.delay.Store(0)
+		r.grant.Store(&grant{began: time.Now()})
+		r.expect(false, "after a gap")
+	})
 }

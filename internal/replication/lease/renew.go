@@ -122,21 +122,5 @@ func (l *Lease) hasGivenUp(thisRenewal time.Duration) bool {
 	return l.outage+min(thisRenewal, l.longestRenewal()) >= kafkaSessionTimeout
 }
 
-// heartbeatTimeout allows for the heartbeat that is under way, and a new one.
-func (l *Lease) heartbeatTimeout() time.Duration { return l.o.Term * 3 / 2 }
-
-func (l *Lease) longestRenewal() time.Duration { return l.heartbeatTimeout() + 2*l.o.Term }
-
-// awaitHeartbeat gives up early only if no controller can respond. A quorum that needs this node's vote may have
-// replaced this broker's leaders while it was paused, and the wait lets the image catch up.
-func (l *Lease) awaitHeartbeat(ctx context.Context) error {
-	limited, cancel := clock.WithTimeout(ctx, l.o.Clock, l.heartbeatTimeout())
-	defer cancel()
-	clock.Go(l.o.Clock, func() {
-		down := l.o.ProbeOutage(ctx, l.o.Term)
-		if down {
-			cancel()
-		}
-	})
-	return l.o.Heartbeat(limited)
-}
+// longestRenewal allows for the earlier polls, the heartbeat and a new poll.
+func (l *Lease) longestRenewal() time.Duration { return 3 * l.o.Term }
