@@ -291,3 +291,24 @@ func TestOldHeartbeatDoesNotEndAGap(t *testing.T) {
 		r.expect(false, "after a gap")
 	})
 }
+
+func TestPauseDuringARenewalIsNoOutage(t *testing.T) {
+	l := New(Options{Term: term, CountVoters: func() int { return 1 }})
+	if l.hasGivenUp(time.Minute) {
+		t.Error("the broker acknowledges alone right after a pause")
+	}
+}
+
+func TestHeartbeatThatIsReadAfterAPauseDoesNotCount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := New(Options{Term: term, Clock: clock.System{}, Heartbeat: func(context.Context) error {
+			time.Sleep(time.Minute)
+			return nil
+		}})
+		h := l.startHeartbeat(t.Context())
+		<-h.done
+		if !h.validUntil.IsZero() {
+			t.Error("a response that is a minute old counts")
+		}
+	})
+}
