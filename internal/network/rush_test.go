@@ -237,3 +237,19 @@ func TestNothingIsSignedForClientsThatHaveLeft(t *testing.T) {
 		t.Errorf("%d signatures for one client", n)
 	}
 }
+
+func TestUnfinishedLoginsDoNotDisplaceIdleClients(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := securedOptions(t, saslSecurity(), new(logs))
+		o.Limits.MaxConnections = crowd + 1
+		s := startPipeServer(t, o)
+		established := s.arrive()
+		logIn(t, established)
+		<-time.After(idleAfter)
+		for range crowd {
+			expect(t, s.arrive(), "handshake 1 PLAIN", handshakeOK)
+		}
+		logIn(t, s.arrive())
+		expect(t, established, "metadata 1", servedOK)
+	})
+}
