@@ -29,6 +29,10 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, "bare HTTP server:", serveBareHTTP(response))
 		os.Exit(1)
 	}
+	if plan := os.Getenv(rushVariable); plan != "" {
+		fmt.Fprintln(os.Stderr, "rush:", runRush(plan))
+		os.Exit(1)
+	}
 	m.Run()
 }
 
