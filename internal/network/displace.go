@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// unusedAfter is the time without a request from which a connection counts as idle, if it has asked for no more than
+	// unusedAfter is the time without a request from which a connection counts as idle, if it has asked only for
 	// metadata.
 	unusedAfter = time.Second
 	// idleAfter is that time for all others. It exceeds the default intervals of heartbeats and automatic commits.
@@ -84,7 +84,9 @@ func (s *Server) makeRoom(l *boundListener, ip netip.Addr, blockers []string) bo
 	anyAddress := s.servesNodes(l)
 	idle := s.occupants(blockers)
 	most := max(len(idle)/displaceShare, 1)
-	idle = slices.DeleteFunc(idle, func(o occupant) bool { return o.inUse || o.node || !anyAddress && o.siblings < crowd })
+	idle = slices.DeleteFunc(idle, func(o occupant) bool {
+		return o.inUse || o.node || !anyAddress && o.siblings < crowd
+	})
 	if len(idle) == 0 {
 		l.nextSearch.Store(now + int64(searchInterval))
 		return false

@@ -25,7 +25,7 @@ const (
 	defaultWriteTimeout = 60 * time.Second
 	// defaultLoginTimeout is the longest that Kafka's clients try to set up a connection (socket.connection.setup.timeout.max.ms).
 	defaultLoginTimeout = 30 * time.Second
-	// The default of MaxHalfOpen lies between these. Beyond it, nodes too wait to be accepted, so it exceeds most rushes.
+	// The default of MaxHalfOpen lies between these. It should exceed most rushes, because nodes wait at it too.
 	fewestHalfOpen, mostHalfOpen = 4096, 32768
 )
 
