@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"fmt"
 	"net"
 	"os"
 	"os/exec"
@@ -58,7 +59,7 @@ func (c *cluster) readBackup(t *testing.T, backup, command string, args ...strin
 	return mustRun(t, c.binary, slices.Concat(strings.Fields(command), args, c.backupFlags("--from", backup))...)
 }
 
-// writeBackups leaves the static fixture with two backups of two points each. A transaction is open in all points.
+// writeBackups leaves the static fixture with two backups of several points each. A transaction is open in all points.
 func (r release) writeBackups(t *testing.T, binary string) {
 	c := fixture{release: r, layout: staticVoter}.restore(t, binary)
 	c.layout = backedUp
@@ -66,8 +67,12 @@ func (r release) writeBackups(t *testing.T, binary string) {
 	writeKeyPair(t, c.path(backupKeys, "private.pem"), c.path(backupKeys, "public.pem"))
 	s := c.start(t)
 	s.runTool("topic set events --yes", "retention.ms="+centuryMs, "retention.bytes=1000000")
-	for _, key := range []string{"in-point-1", "in-point-2"} {
-		s.produce(s.client, "events", key, []byte("v"))
+	points := 2
+	if r.hasFormat6() {
+		points = 5 // the fourth merges the small chunks, and the fifth follows the merged one
+	}
+	for i := range points {
+		s.produce(s.client, "events", fmt.Sprint("in-point-", i+1), []byte("v"))
 		s.takeBackup(plainBackup)
 		s.takeBackup(encryptedBackup)
 	}
@@ -90,7 +95,13 @@ func (r release) continueBackups(t *testing.T, binary string) (f facts) {
 		s.runTool("restore --execute --topic transactions --as "+backup, c.backupFlags("--from", backup)...)
 		s.awaitKeys(backup, "committed", "open")
 	}
-	for _, command := range []string{"backup list --output json", "backup list --point 1 --output json"} {
+	commands := []string{"backup list --output json", "backup list --point 1 --output json"}
+	if r.hasFormat6() {
+		for _, details := range []string{"offsets", "acls", "settings"} {
+			commands = append(commands, "backup list --output json --show "+details)
+		}
+	}
+	for _, command := range commands {
 		f.addJSON(t, command, c.readBackup(t, plainBackup, command))
 	}
 	return append(f, s.scrapeBackup()...)

@@ -63,6 +63,10 @@ func (s *session) consoleRoutes() (f facts) {
 	f.addRoute(t, http.MethodGet, addr, "/sign-in")
 	f.addRoute(t, http.MethodPost, addr, "/sign-in")
 	f.addRoute(t, http.MethodPost, addr, "/sign-out")
+	if s.cluster.hasFormat6() {
+		f.addRoute(t, http.MethodGet, addr, "/livez")
+		f.addRoute(t, http.MethodGet, addr, "/readyz")
+	}
 	if s.cluster.hasFormat5() {
 		f = append(f, s.singleSignOnRoutes()...)
 	}

@@ -45,7 +45,19 @@ var format5Features = []feature{
 	{"policies", release.writePolicies, map[string]use{"policies": release.enforcePolicies}},
 }
 
+var format6Features = []feature{
+	{"resume-points", release.writeResumePoints, map[string]use{"resumed": release.recoverFromResumePoints}},
+	{"floors", release.writeFloor, map[string]use{"floors": release.enforceFloor}},
+	{"declarations", release.writeDeclarations, map[string]use{
+		"declarations-kept": release.keepDeclarations,
+		"export-applied":    release.applyExport,
+	}},
+}
+
 func (r release) features() []feature {
+	if r.hasFormat6() {
+		return slices.Concat(format3Features, format4Features, format5Features, format6Features)
+	}
 	if r.hasFormat5() {
 		return slices.Concat(format3Features, format4Features, format5Features)
 	}

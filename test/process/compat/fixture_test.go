@@ -39,6 +39,9 @@ const (
 	backedUp    layout = "backups"
 	restoring   layout = "restoring"
 	policies    layout = "policies"
+	resumable   layout = "resumable"
+	floors      layout = "floors"
+	declared    layout = "declared"
 )
 
 func (r release) fixtures() (all []fixture) {

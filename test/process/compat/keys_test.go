@@ -80,6 +80,10 @@ func (c *cluster) setWeirKeys(t *testing.T) {
 		props["weir.group.disconnect.timeout.ms"] = "60000"
 		props["weir.remote.storage.keep.objects"] = "true"
 	}
+	if c.hasFormat6() {
+		props["weir.admin.log.access.enable"] = "true"
+		props[groupsClaimKey] = "groups"
+	}
 	for key, value := range props {
 		n.SetProp(t, key, value)
 	}

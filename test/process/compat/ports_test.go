@@ -18,6 +18,7 @@ const (
 	profilePorts          = 21862
 	format4ZooKeeperPorts = 21870 // and ten higher
 	format5ZooKeeperPorts = 21890 // likewise
+	format6ZooKeeperPorts = 21910 // likewise
 )
 
 // firstPort returns the range of a fixture with ZooKeeper-era files.
@@ -34,6 +35,9 @@ func (f fixture) firstPort() int {
 	}
 	if f.hasFormat5() {
 		port = format5ZooKeeperPorts
+	}
+	if f.hasFormat6() {
+		port = format6ZooKeeperPorts
 	}
 	if f.killed {
 		port += 10

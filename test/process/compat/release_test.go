@@ -25,6 +25,7 @@ var releases = []release{
 	{commit: "90783bea", format: 3},
 	{commit: "c8268af1", format: 4},
 	{commit: "7939d30f", format: 5},
+	{commit: "afc371a1", format: 6},
 }
 
 // extended reports whether the release has format version 2: security, share and streams state, ZooKeeper-era clusters and
@@ -40,6 +41,10 @@ func (r release) hasFormat4() bool { return r.format >= 4 }
 
 // hasFormat5 reports whether the release has backups, protections and rules for topics. Single sign-on came with them.
 func (r release) hasFormat5() bool { return r.format >= 5 }
+
+// hasFormat6 reports whether the release has resume points, merged backups, retention floors and ACLs for groups. Its
+// restores keep their remaining work as holds. weir apply came with them.
+func (r release) hasFormat6() bool { return r.format >= 6 }
 
 // skipVariantOfOldRelease keeps -short from growing by every variant of a test with each release.
 func (r release) skipVariantOfOldRelease(t *testing.T) {

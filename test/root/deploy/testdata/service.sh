@@ -44,7 +44,7 @@ use_both_disks() {
 
 upgrade() {
   quietly dpkg -i released.deb
-  prints 7939d30 weir version
+  prints afc371a weir version
   configure num.partitions=2
   format
   quietly systemctl enable --now weir
