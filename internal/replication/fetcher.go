@@ -47,6 +47,8 @@ type fetcher struct {
 	hasOutgoing atomic.Bool
 	incoming    atomic.Int32 // partitions whose target this is
 	occupied    bool         // a new partition might wait long for its first fetch; guarded by mu
+	link        linkState    // guarded by mu; see fallback.go
+	pauseEndMs  int64        // of the goroutine; see pausesForDial
 
 	fetched   atomic.Bool             // see TakeFetched
 	spread    atomic.Bool             // see fetchers.spreadsLocked
@@ -178,7 +180,7 @@ func (f *fetcher) runConnection(ctx context.Context) bool {
 		}
 		if req == nil {
 			if len(f.parts) == 0 && f.incoming.Load() > 0 {
-				f.dial(ctx) // so that no write waits for the handshakes
+				at = f.dialAsTarget(ctx)
 			}
 			f.wait(ctx, at)
 			continue
@@ -188,6 +190,7 @@ func (f *fetcher) runConnection(ctx context.Context) bool {
 		switch {
 		case err == nil:
 			f.abandoned.Store(false)
+			f.setLink(linkUp)
 			f.measure(res, f.m.o.Clock.Now().Sub(sent))
 			f.answered(res)
 			f.timeRoundTrip(ctx)
@@ -219,6 +222,7 @@ func (f *fetcher) attach(p Peer, abandon context.CancelCauseFunc) bool {
 		return false
 	}
 	f.peer = p
+	f.setLink(linkUnknown)
 	f.abandon = abandon
 	if f.key.dir == uuid.Zero { // a fetcher that waits for its disk would never replace a closed connection
 		f.all.doubts.watch(f.key.leader, f.peer)
@@ -231,11 +235,11 @@ type dialingPeer interface {
 	Connect(ctx context.Context) error
 }
 
-// redial connects to a leader that has failed, once a retry is due. That retry names every partition, which is too much work
+// redial connects to the leader, once an attempt is due. The next fetch names every partition, which is too much work
 // for a leader that is still dead.
 func (f *fetcher) redial(ctx context.Context) {
 	_, ok := f.peer.(dialingPeer)
-	if !ok || !f.failing.Load() || len(f.astray) > 0 || f.core.Paused(f.nowMs()) {
+	if !ok || f.getLink() == linkUp || len(f.astray) > 0 || f.core.Paused(f.nowMs()) {
 		return
 	}
 	if f.takeChanges(); len(f.parts) == 0 {
@@ -243,18 +247,26 @@ func (f *fetcher) redial(ctx context.Context) {
 	}
 	f.fetched.Store(true)
 	f.dial(ctx)
+	if f.getLink() == linkDown {
+		f.takeChanges()
+		f.fallBack()
+	}
 }
 
 // dial connects to the leader, unless there is a connection.
 func (f *fetcher) dial(ctx context.Context) {
-	p, ok := f.peer.(dialingPeer)
-	if !ok {
-		return
+	var err error
+	if p, ok := f.peer.(dialingPeer); ok {
+		dialing, stop := clock.WithTimeout(ctx, f.m.o.Clock, f.m.o.Fetch.Timeout)
+		defer stop()
+		err = p.Connect(dialing)
 	}
-	dialing, stop := clock.WithTimeout(ctx, f.m.o.Clock, f.m.o.Fetch.Timeout)
-	defer stop()
-	if err := p.Connect(dialing); err != nil && ctx.Err() == nil {
+	switch {
+	case err == nil:
+		f.setLink(linkUp)
+	case ctx.Err() == nil:
 		f.lost(err)
+		f.setLink(linkDown)
 	}
 }
 
@@ -307,7 +319,7 @@ func (f *fetcher) next() (req kmsg.Request, atMs int64, ended bool) {
 		return f.astray[0].request(f), f.nowMs(), false
 	}
 	f.takeChanges()
-	f.handOff()
+	isTargetDialing := f.handOff()
 	if len(f.toSync) > 0 {
 		partition.SyncAll(f.m.o.Clock, f.toSync)
 		f.toSync = nil
@@ -317,6 +329,9 @@ func (f *fetcher) next() (req kmsg.Request, atMs int64, ended bool) {
 	}
 	if len(f.parts) == 0 && f.all.leave(f) {
 		return nil, 0, true
+	}
+	if f.pausesForDial(isTargetDialing) {
+		return nil, f.pauseEndMs, false
 	}
 	q, at := f.core.Request(f.nowMs(), follower.Version{
 		Fetch: f.m.image.Load().Features().FetchVersion(), BrokerEpoch: f.m.o.Epoch(), Hold: f.hold(),
@@ -471,6 +486,9 @@ func (f *fetcher) ask(ctx context.Context, req kmsg.Request) (kmsg.Response, err
 
 // lost notes that what next wanted asked has no answer.
 func (f *fetcher) lost(err error) {
+	if f.getLink() == linkUp {
+		f.setLink(linkUnknown)
+	}
 	if len(f.astray) > 0 {
 		f.placed(nil, err)
 		return
@@ -478,7 +496,9 @@ func (f *fetcher) lost(err error) {
 	closed := !f.failing.Load() && peer.KindOf(err) == peer.Disconnected
 	f.size.Close()                 // the response may have been too large for the timeout
 	f.core.Lost(f.nowMs(), closed) // a dial tells at once whether the process is there
-	f.all.see(f.key.leader, err)
+	if len(f.parts) > 0 {          // a target's failed dial says less than its source's connection
+		f.all.see(f.key.leader, err)
+	}
 	if !f.failing.Load() {
 		f.failing.Store(true)
 		f.m.o.Logger.Info("fetch from leader failed; retrying", "leader", f.key.leader, "partitions", len(f.parts), "err", err)

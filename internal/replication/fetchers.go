@@ -85,9 +85,12 @@ func (f *fetchers) follow(r *partition.Replica, leader, leaderEpoch int32, inISR
 	key := f.keyLocked(k, leader, x.behind)
 	if old != nil && old.fetcher.key.leader == leader {
 		// A new epoch ends the fetch that names the partition. Apache Kafka would go on holding any other.
-		key.behind = old.fetcher.key.behind
+		key.slot, key.behind = old.fetcher.key.slot, old.fetcher.key.behind
 	}
 	x.fetcher = f.fetcherLocked(key)
+	if fallback := f.findFallbackLocked(x.fetcher); fallback != nil {
+		x.fetcher = fallback
+	}
 	if old != nil {
 		old.setTargetLocked(nil)
 		if old.fetcher != x.fetcher {
@@ -96,9 +99,7 @@ func (f *fetchers) follow(r *partition.Replica, leader, leaderEpoch int32, inISR
 	}
 	f.following[k] = x
 	x.fetcher.change(change{key: k, replica: r, epoch: leaderEpoch})
-	if key.behind != x.behind {
-		f.placeLocked(k, x)
-	}
+	f.placeLocked(k, x)
 }
 
 // keyLocked chooses a partition's fetcher.

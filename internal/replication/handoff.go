@@ -1,7 +1,9 @@
 package replication
 
 import (
+	"context"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -14,8 +16,8 @@ import (
 // A handoff moves a partition between two fetchers of one leader, while writes may be waiting for it.
 //
 // The leader may hold the target's fetch for replica.fetch.wait.max.ms, and no partition can be added to that fetch.
-// So the old fetcher goes on copying until the target has switched to short waits. It then hands the partition off
-// between two of its own fetches, so that the partition is never in two at once.
+// So the old fetcher goes on copying until the target is connected and has switched to short waits. It then hands the
+// partition off between two of its own fetches, so that the partition is never in two at once.
 
 const (
 	// handOffWait is how long the leader may hold the fetch of a target.
@@ -67,10 +69,48 @@ func (f *fetcher) limitWait(req *kmsg.FetchRequest) {
 	f.occupied = mayBeHeld || retries
 }
 
-func (f *fetcher) isOccupied() bool {
+// dialAsTarget connects a fetcher that has no partition yet. It returns when to try again.
+func (f *fetcher) dialAsTarget(ctx context.Context) (atMs int64) {
+	if f.getLink() == linkUp {
+		return math.MaxInt64
+	}
+	if !f.core.Paused(f.nowMs()) {
+		f.dial(ctx)
+	}
+	if f.getLink() == linkUp {
+		f.all.wakeSources(f.key.leader)
+	}
+	return f.nowMs() + handOffRetry.Milliseconds()
+}
+
+// wakeSources makes the fetchers of a leader look whether their targets are ready.
+func (f *fetchers) wakeSources(leader int32) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.occupied
+	for _, x := range f.listLocked() {
+		if x.key.leader == leader && x.hasOutgoing.Load() {
+			wake.Signal(x.wake)
+		}
+	}
+}
+
+// pausesForDial gives a new target a moment to connect. Writes would otherwise wait for another large response.
+func (f *fetcher) pausesForDial(isTargetDialing bool) bool {
+	if !isTargetDialing || !f.key.behind {
+		f.pauseEndMs = 0
+		return false
+	}
+	if f.pauseEndMs == 0 {
+		f.pauseEndMs = f.nowMs() + handOffWait.Milliseconds()
+	}
+	return f.nowMs() < f.pauseEndMs
+}
+
+// canTakeOver reports whether a partition that is handed to this fetcher would be fetched at once.
+func (f *fetcher) canTakeOver() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.link == linkUp && !f.occupied
 }
 
 func (f *fetcher) hasChanges() bool {
@@ -80,28 +120,36 @@ func (f *fetcher) hasChanges() bool {
 }
 
 // handOff gives away the partitions whose targets are ready. The fetcher calls it between two fetches.
-func (f *fetcher) handOff() {
+func (f *fetcher) handOff() (isTargetDialing bool) {
 	if !f.hasOutgoing.Load() {
-		return
+		return false
 	}
 	f.all.mu.Lock()
 	defer f.all.mu.Unlock()
 	if f.hasChanges() { // one of them could add a partition again
-		return
+		return false
 	}
 	for _, k := range slices.SortedFunc(maps.Keys(f.outgoing), image.PartitionID.Compare) {
 		x := f.outgoing[k]
 		f.all.placeLocked(k, x) // the target may have been retired
-		target := x.target
-		if target == nil || target.isOccupied() {
-			continue
+		switch {
+		case x.target == nil:
+		case x.target.canTakeOver():
+			f.giveLocked(k, x, x.target)
+		case x.target.getLink() == linkUnknown:
+			isTargetDialing = true
 		}
-		previous := f.parts[k]
-		f.remove(k)
-		target.change(change{key: k, replica: x.replica, epoch: x.epoch, previous: previous})
-		target.apply() // while it is still the target, or it could begin a long wait
-		x.setTargetLocked(nil)
-		x.fetcher = target
-		x.refused = false
 	}
+	return isTargetDialing
+}
+
+// giveLocked moves a partition to another fetcher, which continues where this one has stopped.
+func (f *fetcher) giveLocked(k image.PartitionID, x *following, to *fetcher) {
+	previous := f.parts[k]
+	f.remove(k)
+	to.change(change{key: k, replica: x.replica, epoch: x.epoch, previous: previous})
+	to.apply() // while it is still the target, or it could begin a long wait
+	x.setTargetLocked(nil)
+	x.fetcher = to
+	x.refused = false
 }
