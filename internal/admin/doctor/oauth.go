@@ -2,41 +2,20 @@ package doctor
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"weir/internal/admin/client"
+	"weir/internal/admin"
 	"weir/internal/base/escape"
-	"weir/internal/base/meaning"
 	"weir/internal/config"
 	"weir/internal/security/sasl"
 )
 
-func (r *reader) readOAuth(ctx context.Context) error {
-	r.OAuth = map[int32]sasl.OAuthStatus{}
-	for _, id := range r.Living() {
-		req := client.ConfigsRequest([]string{meaning.ReportOAuth}, client.BrokerResource(id))
-		resp, err := client.SendTo[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", id, req)
-		if err != nil {
-			return fmt.Errorf("broker %d: %w", id, err)
-		}
-		for _, row := range resp.Resources {
-			text, known := client.ValuesOf(row)[meaning.ReportOAuth]
-			if !known { // if it was refused, so are the broker's settings, which is reported
-				continue
-			}
-			var status sasl.OAuthStatus
-			if err := json.Unmarshal([]byte(text), &status); err != nil {
-				return fmt.Errorf("broker %d: %w", id, err)
-			}
-			r.OAuth[id] = status
-		}
-	}
-	return nil
+// readOAuth ignores a refusal, because the broker's settings are then refused too, which is reported.
+func (r *reader) readOAuth(ctx context.Context) (err error) {
+	r.OAuth, err = admin.ReadOAuthStatuses(ctx, r.Client, r.Living())
+	return err
 }
 
 // listKeyless returns the brokers that cannot verify tokens, and the cause at one of them.

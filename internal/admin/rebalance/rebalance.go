@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/cli"
 	"weir/internal/metadata/balance"
@@ -89,6 +90,13 @@ func (r *runner) plan(ctx context.Context, j balance.Journal) (*balance.Cluster,
 		}
 	}
 	plan := balance.NewPlan(c, goal, r.o.Tolerance)
+	statuses, err := admin.ReadOAuthStatuses(ctx, r.Client, live)
+	if err != nil {
+		return nil, balance.Plan{}, err
+	}
+	if err := checkOAuthKeys(plan.Moves, live, statuses); err != nil {
+		return nil, balance.Plan{}, err
+	}
 	stuck := slices.DeleteFunc(plan.Stuck, func(s balance.Stuck) bool {
 		return s.Obstacle == balance.Reassigning && slices.ContainsFunc(j.Moves, func(e balance.Entry) bool { return e.ID == s.ID })
 	})

@@ -109,7 +109,7 @@ func listFields() Section {
 			{"0.6", fmt.Sprintf("tagged field %d of an Envelope's principal", GroupsTag),
 				"the user's groups, as a JSON array", "skips it, as Weir 0.5 does"},
 			{"0.6", fmt.Sprintf("tagged field %d of a heartbeat", AvoidLeadingTag),
-				"the broker lacks OAuth keys, so its leaderships should not return yet", "skips it, as Weir 0.5 does"},
+				"the broker lacks OAuth keys, so brokers that have them should lead", "skips it, as Weir 0.5 does"},
 			{"0.3", "a Vote without partitions", "checks the cluster id", "compares the id, and refuses the rest"},
 			{"0.3", "the client ids that nodes use", "the connection is displaced last", "ignores them"},
 			{"0.6", "the software name `weir` in ApiVersions",

@@ -250,7 +250,7 @@ func (b *balanceStep) finishMoves() map[balance.Purpose]bool {
 		switch {
 		case !e.Running(state):
 			ended = append(ended, e)
-			if e.Done(state) && slices.Contains(p.ISR, e.To[0]) && !b.core.wouldLoseClients(p) {
+			if e.Done(state) && slices.Contains(p.ISR, e.To[0]) {
 				b.commit(e.ID, preferredElection{}, nil)
 			}
 		case !state.Revertible():

@@ -91,24 +91,12 @@ func (c *Core) balance(img *image.Image, only int32, nowMs int64) []records.Vers
 		if ses := c.soft.brokers[p.Replicas[0]]; ses != nil && nowMs < ses.reachableMs {
 			continue
 		}
-		if c.wouldLoseClients(p) {
-			continue
-		}
 		t, _ := img.TopicByID(id.Topic)
 		if v, ok := c.change(img, t, id.Partition, p, preferredElection{automatic: true}); ok {
 			recs = append(recs, v)
 		}
 	}
 	return recs
-}
-
-// wouldLoseClients reports whether some clients can use a partition's leader, but not its preferred replica.
-func (c *Core) wouldLoseClients(p *image.Partition) bool {
-	avoidsLeading := func(id int32) bool {
-		ses := c.soft.brokers[id]
-		return ses != nil && ses.avoidsLeading
-	}
-	return p.Leader != image.NoLeader && avoidsLeading(p.Replicas[0]) && !avoidsLeading(p.Leader)
 }
 
 // maxElectionsPerTick bounds one batch of elections, as in Kafka.

@@ -19,6 +19,7 @@ type brokerEvent interface {
 func (e brokerLeft) brokerID() int32     { return e.id }
 func (e brokerUnfenced) brokerID() int32 { return e.id }
 func (e dirAssigned) brokerID() int32    { return e.broker.ID }
+func (e keysReported) brokerID() int32   { return e.id }
 
 type brokerLeft struct {
 	id    int32
@@ -35,6 +36,12 @@ func (e brokerLeft) propose(t *transition) {
 type brokerUnfenced struct{ id int32 }
 
 func (e brokerUnfenced) propose(t *transition) { t.unfenced = e.id }
+
+// keysReported lets the rules judge the stored state again. Only this event replaces a leader for its keys, so that
+// heartbeats pace the elections if its successors keep resigning.
+type keysReported struct{ id int32 }
+
+func (keysReported) propose(t *transition) { t.reviewsLeader, t.unclean = true, forbidden }
 
 type isrAltered struct {
 	isr        []int32

@@ -6,7 +6,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/meaning"
 	"weir/internal/metadata/image"
 )
 
@@ -80,6 +79,8 @@ func (c *Core) Heartbeat(s Step, req *kmsg.BrokerHeartbeatRequest) Result {
 	ses := c.soft.brokers[b.ID]
 	c.noteHeartbeat(ses, s.NowMs)
 	ses.reportedOffset = req.CurrentMetadataOffset
+	keysBefore := ses.keys
+	ses.keys = readKeyState(req)
 
 	from, known := c.assess(img, b, req)
 	rule := heartbeatRules[slices.IndexFunc(heartbeatRules, func(r heartbeatRule) bool { return r.from == from && known.has(r.when) })]
@@ -103,10 +104,15 @@ func (c *Core) Heartbeat(s Step, req *kmsg.BrokerHeartbeatRequest) Result {
 		c.returned(ses, s.NowMs)
 		ses.absentDueMs = s.NowMs + c.o.SessionTimeoutMs
 	case rule.to == unfenced && len(res.Records) == 0:
-		res.Records = c.dropAbsent(img, b.ID, s.NowMs)
+		res.Records = c.reviewLeaders(img, b.ID, keysBefore)
+		if len(res.Records) == 0 {
+			res.Records = c.dropAbsent(img, b.ID, s.NowMs)
+		}
 	}
 
-	c.noteAvoidance(ses, req, s.NowMs)
+	if keysBefore == keysMissing && ses.keys == keysPresent && !ses.fenced {
+		c.scheduleReturn(ses, s.NowMs)
+	}
 	if req.Version >= 2 && img.Features().CordonedDirs() {
 		res.Records = append(res.Records, updateCordons(b, req.CordonedLogDirs)...)
 	}
@@ -115,20 +121,6 @@ func (c *Core) Heartbeat(s Step, req *kmsg.BrokerHeartbeatRequest) Result {
 	}
 	resp.IsCaughtUp, resp.IsFenced, resp.ShouldShutdown = !known.has(behind), ses.fenced, rule.to == stopped
 	return res
-}
-
-// noteAvoidance remembers whether a broker avoids leading, and schedules the return of its leaderships when that ends.
-func (c *Core) noteAvoidance(ses *session, req *kmsg.BrokerHeartbeatRequest, nowMs int64) {
-	avoids := false
-	req.UnknownTags.Each(func(tag uint32, _ []byte) {
-		if tag == meaning.AvoidLeadingTag {
-			avoids = true
-		}
-	})
-	if ses.avoidsLeading && !avoids && !ses.fenced {
-		c.scheduleReturn(ses, nowMs)
-	}
-	ses.avoidsLeading = avoids
 }
 
 // assess returns the sender's phase and the facts. Those that need a scan are established only during a shutdown.

@@ -118,14 +118,14 @@ func (c *Core) morePartitions(s Step, img *image.Image, t *image.Topic, rt *kmsg
 		for _, p := range t.Partitions() {
 			req.Existing = append(req.Existing, targetOf(p))
 		}
-		return placed(s, img, req)
+		return c.placed(s, img, req)
 	}
 	var out []*image.Partition
 	for i, a := range rt.Assignment {
 		if err := checkAssignment(img, a.Replicas, factor); err != nil {
 			return nil, err
 		}
-		p := newPartition(img, a.Replicas)
+		p := c.newPartition(img, a.Replicas)
 		if p == nil {
 			return nil, refuse(kerr.InvalidReplicaAssignment, "All brokers specified in the manual partition assignment for partition %d are fenced or in controlled shutdown.", t.NumPartitions()+i)
 		}

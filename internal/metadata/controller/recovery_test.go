@@ -298,20 +298,3 @@ func TestLeadershipWaitsForANewHostName(t *testing.T) {
 		e.expect(2_000, 1)
 	}
 }
-
-func TestLeadershipWaitsWhileABrokerAvoidsIt(t *testing.T) {
-	for event, waitMs := range map[string]int64{
-		"heartbeat brokers=1":       11_000,
-		"heartbeat brokers=2 avoid": 300_000, // the leader is no better
-		"dead brokers=(2,3)":        0,
-	} {
-		t.Run(event, func(t *testing.T) {
-			e := newRecoveryEnv(t, "")
-			e.do("create t assign0=(1,2,3)", "dead brokers=1")
-			e.do("register 1 incarnation=9", "heartbeat brokers=1 avoid", "isr t-0 isr=(1,2,3)")
-			e.expect(e.o.RebalanceIntervalMs+1000, 2)
-			e.do(event)
-			e.expect(waitMs, 1)
-		})
-	}
-}

@@ -10,7 +10,7 @@ type session struct {
 	shutdownMark   int64 // offset of the records that moved its leaders away; noMark: it is not draining
 	fenced         bool
 	barred         bool // alive, but its heartbeats cannot unfence it
-	avoidsLeading  bool // its last heartbeat said that some clients cannot use it
+	keys           keyState
 	presence       presence
 	unfencedMs     int64 // when it was last unfenced by this controller
 	absentDueMs    int64 // when its ISRs stop waiting for brokers that have not started; 0: done

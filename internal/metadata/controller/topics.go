@@ -215,7 +215,7 @@ func (c *Core) newTopicConfigs(img *image.Image, rt *kmsg.CreateTopicsRequestTop
 
 func (c *Core) newPartitions(s Step, img *image.Image, rt *kmsg.CreateTopicsRequestTopic) ([]*image.Partition, *Error) {
 	if len(rt.ReplicaAssignment) > 0 {
-		return manualPartitions(img, rt)
+		return c.manualPartitions(img, rt)
 	}
 	switch {
 	case rt.ReplicationFactor < -1 || rt.ReplicationFactor == 0:
@@ -230,13 +230,13 @@ func (c *Core) newPartitions(s Step, img *image.Image, rt *kmsg.CreateTopicsRequ
 	if factor == -1 {
 		factor = c.o.DefaultReplicationFactor
 	}
-	return placed(s, img, placement.Request{Partitions: int(n), ReplicationFactor: int(factor)})
+	return c.placed(s, img, placement.Request{Partitions: int(n), ReplicationFactor: int(factor)})
 }
 
 // placed lets the placer choose and makes the partitions.
-func placed(s Step, img *image.Image, req placement.Request) ([]*image.Partition, *Error) {
+func (c *Core) placed(s Step, img *image.Image, req placement.Request) ([]*image.Partition, *Error) {
 	req.Sites = racks.Of(img).On()
-	assignments, err := placement.Place(req, candidates(img), s.Rand)
+	assignments, err := placement.Place(req, c.candidates(img), s.Rand)
 	if err != nil {
 		var reason *placement.Error
 		if !errors.As(err, &reason) {
@@ -249,7 +249,7 @@ func placed(s Step, img *image.Image, req placement.Request) ([]*image.Partition
 		if err := checkRacks(img, replicas); err != nil {
 			return nil, refuse(kerr.InvalidReplicationFactor, "%s", err.Message)
 		}
-		p := newPartition(img, replicas)
+		p := c.newPartition(img, replicas)
 		if p == nil {
 			return nil, refuse(kerr.InvalidReplicationFactor, "Unable to replicate the partition %d time(s): All brokers are currently fenced or in controlled shutdown.", req.ReplicationFactor)
 		}
@@ -259,9 +259,10 @@ func placed(s Step, img *image.Image, req placement.Request) ([]*image.Partition
 }
 
 // candidates lists the brokers that may take new replicas: all but those that are leaving just now and those with all directories
-// cordoned. One that has left is fenced, and comes last.
-func candidates(img *image.Image) []placement.Broker {
+// cordoned. One that has left is fenced, and comes last. So does one that gives way.
+func (c *Core) candidates(img *image.Image) []placement.Broker {
 	var out []placement.Broker
+	var unfenced []int32
 	for b := range img.Brokers() {
 		if b.InControlledShutdown && !b.Fenced || b.AllDirsCordoned() {
 			continue
@@ -271,12 +272,18 @@ func candidates(img *image.Image) []placement.Broker {
 			rack = *b.Rack
 		}
 		out = append(out, placement.Broker{ID: b.ID, Rack: rack, Fenced: b.Fenced, Replicas: img.NumReplicasOn(b.ID)})
+		if !b.Fenced {
+			unfenced = append(unfenced, b.ID)
+		}
+	}
+	for i, b := range out {
+		out[i].Fenced = b.Fenced || c.givesWay(b.ID, unfenced)
 	}
 	return out
 }
 
 // newPartition makes a partition whose ISR is the active replicas; nil when there is none.
-func newPartition(img *image.Image, replicas []int32) *image.Partition {
+func (c *Core) newPartition(img *image.Image, replicas []int32) *image.Partition {
 	p := &image.Partition{Replicas: slices.Clone(replicas)}
 	for _, b := range replicas {
 		p.Directories = append(p.Directories, defaultDir(img, b))
@@ -287,11 +294,11 @@ func newPartition(img *image.Image, replicas []int32) *image.Partition {
 	if len(p.ISR) == 0 {
 		return nil
 	}
-	p.Leader = p.ISR[0]
+	p.Leader = c.findLeader(p.ISR)
 	return p
 }
 
-func manualPartitions(img *image.Image, rt *kmsg.CreateTopicsRequestTopic) ([]*image.Partition, *Error) {
+func (c *Core) manualPartitions(img *image.Image, rt *kmsg.CreateTopicsRequestTopic) ([]*image.Partition, *Error) {
 	if rt.ReplicationFactor != -1 {
 		return nil, refuse(kerr.InvalidRequest, "A manual partition assignment was specified, but replication factor was not set to -1.")
 	}
@@ -307,7 +314,7 @@ func manualPartitions(img *image.Image, rt *kmsg.CreateTopicsRequestTopic) ([]*i
 			return nil, err
 		}
 		factor = len(a.Replicas)
-		p := newPartition(img, a.Replicas)
+		p := c.newPartition(img, a.Replicas)
 		if p == nil {
 			return nil, refuse(kerr.InvalidReplicaAssignment, "All brokers specified in the manual partition assignment for partition %d are fenced or in controlled shutdown.", a.Partition)
 		}

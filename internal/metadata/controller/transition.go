@@ -24,6 +24,7 @@ type transition struct {
 	unclean                permission
 	preferFirst, onlyFirst bool
 	holdMove, untrusted    bool
+	reviewsLeader          bool // a leader that gives way is replaced
 }
 
 // permission says whether an event allows an unclean election.
@@ -45,7 +46,7 @@ func (c *Core) change(img *image.Image, topic *image.Topic, i int32, p *image.Pa
 		t.untrusted = true
 	}
 
-	if n.IsReassigning() && !t.holdMove && moveFinished(n) && keepsRacks(rule, n) {
+	if n.IsReassigning() && !t.holdMove && moveFinished(n) && keepsRacks(rule, n) && c.keepsKeys(n) {
 		n.Replicas, n.ISR, n.Adding, n.Removing = without(n.Replicas, n.Removing...), without(n.ISR, n.Removing...), nil, nil
 	}
 	n.ELR = nil
@@ -56,7 +57,7 @@ func (c *Core) change(img *image.Image, topic *image.Topic, i int32, p *image.Pa
 		n.ELR = slices.DeleteFunc(t.reserve(), func(id int32) bool { return !rule.Adds(id, n.ISR) })
 	}
 
-	if t.onlyFirst && !t.candidate(p.Replicas[0]) {
+	if t.onlyFirst && !t.suitable(p.Replicas[0]) {
 		return records.Versioned{}, false
 	}
 	leader, clean := t.elect()
@@ -113,14 +114,23 @@ func (t *transition) candidate(id int32) bool {
 	return !t.untrusted && (slices.Contains(n.ISR, id) || len(n.ISR) == 0 && slices.Contains(n.ELR, id)) && t.available(id)
 }
 
+// suitable reports whether a replica is a candidate that does not give way to another one.
+func (t *transition) suitable(id int32) bool {
+	if t.core.getKeyState(id) != keysMissing { // the usual case, which needs no list
+		return t.candidate(id)
+	}
+	rivals := slices.DeleteFunc(list(t.next.Replicas), func(other int32) bool { return !t.candidate(other) })
+	return t.candidate(id) && !t.core.givesWay(id, rivals)
+}
+
 // elect returns the next leader, and whether it is a candidate.
 func (t *transition) elect() (leader int32, clean bool) {
 	replicas := t.next.Replicas
-	first := slices.IndexFunc(replicas, t.candidate)
+	first := slices.IndexFunc(replicas, t.suitable)
 	switch {
 	case t.preferFirst && first == 0:
 		return replicas[0], true
-	case t.candidate(t.stored.Leader):
+	case t.suitable(t.stored.Leader), t.candidate(t.stored.Leader) && !t.reviewsLeader:
 		return t.stored.Leader, true
 	case first >= 0:
 		return replicas[first], true

@@ -1,0 +1,38 @@
+package rebalance
+
+import (
+	"maps"
+	"slices"
+
+	"weir/internal/base/escape"
+	"weir/internal/cli"
+	"weir/internal/metadata/balance"
+	"weir/internal/security/sasl"
+)
+
+// checkOAuthKeys refuses moves that give a replica or a leadership to a broker that cannot verify tokens, unless no
+// live broker can. The controller would let the run wait, and an older one would cut clients off from the partitions.
+func checkOAuthKeys(moves []balance.Move, live []int32, statuses map[int32]sasl.OAuthStatus) error {
+	causes := map[int32]string{}
+	for id, status := range statuses {
+		for _, l := range status.Listeners {
+			if l.MissingKeys != "" {
+				causes[id] = l.MissingKeys
+			}
+		}
+	}
+	if len(causes) == len(live) {
+		return nil
+	}
+	for _, id := range slices.Sorted(maps.Keys(causes)) {
+		benefits := func(m balance.Move) bool {
+			getsReplica := slices.Contains(m.To, id) && !slices.Contains(m.From, id)
+			return getsReplica || m.To[0] == id
+		}
+		if slices.ContainsFunc(moves, benefits) {
+			return cli.Failf("broker %d cannot verify OAuth tokens: let it reach the identity provider first (%s)",
+				id, escape.Text(causes[id]))
+		}
+	}
+	return nil
+}
