@@ -18,6 +18,8 @@ import (
 const (
 	// maxControllerWait is how long the controller may hold up a client's connection.
 	maxControllerWait = 2 * time.Second
+	// silenceCheck is how often a wait checks that the controller is still heard.
+	silenceCheck = 50 * time.Millisecond
 	// changeTimeout bounds one attempt to change the metadata in the background.
 	changeTimeout = 10 * time.Second
 	// cheapWait is how long a change may take to fail without becoming a miss.
@@ -33,19 +35,18 @@ var errControllerLate = fmt.Errorf("no controller has responded in time: %w", co
 // ControllerWaits owns the waits for the controller that Kafka lacks. They spare clients an error, but hold up all
 // later requests of the connection. So:
 //
+//   - A request waits only while the controller is heard, and so never for an election.
 //   - A wait lasts at most maxControllerWait, unless a creation has to ask a mirror's source first.
 //   - After a timeout, no request waits until the controller responds in time again.
 //   - No request waits for a miss, which is a name for which an earlier request of its API has waited in vain.
-//   - Only a change waits for the election of a quorum leader, and only if that began within maxControllerWait.
 type ControllerWaits struct {
-	quorumLeader  func() int32
-	leaderlessFor func() time.Duration
-	catchUp       func(context.Context) error
-	clock         clock.Clock
-	logger        *slog.Logger
-	life          context.Context
-	cancel        context.CancelFunc
-	tasks         clock.WaitGroup
+	isHeard func() bool
+	catchUp func(context.Context) error
+	clock   clock.Clock
+	logger  *slog.Logger
+	life    context.Context
+	cancel  context.CancelFunc
+	tasks   clock.WaitGroup
 
 	mu      sync.Mutex
 	probing bool // a wait has timed out
@@ -55,14 +56,11 @@ type ControllerWaits struct {
 // failures has the cause for each name that could not be found or created.
 type failures map[string]error
 
-// NewControllerWaits takes the quorum's leader (-1 if unknown) and its unbounded form of CatchUp.
+// NewControllerWaits takes the quorum's HearsController and its unbounded form of CatchUp.
 func NewControllerWaits(
-	quorumLeader func() int32, leaderlessFor func() time.Duration,
-	catchUp func(context.Context) error, c clock.Clock, logger *slog.Logger,
+	isHeard func() bool, catchUp func(context.Context) error, c clock.Clock, logger *slog.Logger,
 ) *ControllerWaits {
-	w := &ControllerWaits{
-		quorumLeader: quorumLeader, leaderlessFor: leaderlessFor, catchUp: catchUp, clock: c, logger: logger,
-	}
+	w := &ControllerWaits{isHeard: isHeard, catchUp: catchUp, clock: c, logger: logger}
 	w.life, w.cancel = context.WithCancel(context.Background())
 	return w
 }
@@ -77,7 +75,7 @@ func (w *ControllerWaits) Close() {
 
 // CatchUp returns nil when the image has everything that the controller had committed before the call.
 func (w *ControllerWaits) CatchUp(ctx context.Context) error {
-	if w.quorumLeader() < 0 || w.isControllerAbsent() {
+	if w.isControllerAbsent() {
 		return errControllerLate
 	}
 	return w.wait(ctx, maxControllerWait, w.catchUp)
@@ -169,13 +167,22 @@ func (w *ControllerWaits) startChangeLocked(
 	})
 }
 
-// wait runs f within a limit. After a timeout, a probe waits in place of the clients.
+// wait runs f within a limit, while the controller is heard. After a timeout, a probe waits in place of the clients.
 func (w *ControllerWaits) wait(ctx context.Context, limit time.Duration, f func(context.Context) error) error {
 	bounded, cancel := clock.WithTimeout(ctx, w.clock, limit)
 	defer cancel()
+	clock.Go(w.clock, func() {
+		for bounded.Err() == nil && w.isHeard() {
+			clock.Sleep(bounded, w.clock, silenceCheck)
+		}
+		cancel()
+	})
 	err := f(bounded)
 	if err == nil || bounded.Err() == nil || ctx.Err() != nil {
 		return err
+	}
+	if !errors.Is(context.Cause(bounded), context.DeadlineExceeded) {
+		return errControllerLate
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -212,7 +219,7 @@ func (w *ControllerWaits) isControllerAbsent() bool {
 }
 
 func (w *ControllerWaits) isControllerAbsentLocked() bool {
-	return w.probing || w.leaderlessFor() >= maxControllerWait
+	return w.probing || !w.isHeard()
 }
 
 func (w *ControllerWaits) areMisses(api kmsg.Key, names []string) bool {

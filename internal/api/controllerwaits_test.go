@@ -15,11 +15,10 @@ import (
 	"weir/internal/coordinator/group/streams/topology"
 )
 
-// newWaits returns the waits of a broker that knows the quorum's leader and never lags.
+// newWaits returns the waits of a broker that hears the controller and never lags.
 func (r *rig) newWaits() *ControllerWaits {
 	catchUp := func(context.Context) error { return nil }
-	leaderlessFor := func() time.Duration { return 0 }
-	w := NewControllerWaits(func() int32 { return 9 }, leaderlessFor, catchUp, r.clock, slog.New(slog.DiscardHandler))
+	w := NewControllerWaits(func() bool { return true }, catchUp, r.clock, slog.New(slog.DiscardHandler))
 	r.Cleanup(w.Close)
 	return w
 }
@@ -103,19 +102,18 @@ func TestRepeatedRequestWaitsForTheControllerAtMostOnce(t *testing.T) {
 		"a streams topic":    func(r *slowControllerRig) { r.createStreamsTopic() },
 	} {
 		for state, c := range map[string]struct {
-			leader      int32
-			delay, want time.Duration
+			heardFor, delay, want time.Duration
 		}{
-			"stopped":   {-1, time.Hour, maxControllerWait},
-			"frozen":    {9, time.Hour, maxControllerWait},
-			"very slow": {9, 2 * maxControllerWait, maxControllerWait},
-			"slow":      {9, maxControllerWait / 3, maxControllerWait / 3},
+			"absent":         {0, time.Hour, 0},
+			"in an election": {0, maxControllerWait / 3, 0},
+			"falling silent": {3*silenceCheck - time.Millisecond, time.Hour, 3 * silenceCheck},
+			"stuck":          {time.Hour, time.Hour, maxControllerWait},
+			"very slow":      {time.Hour, 2 * maxControllerWait, maxControllerWait},
+			"slow":           {time.Hour, maxControllerWait / 3, maxControllerWait / 3},
 		} {
-			if c.leader < 0 && request == "a missing topic" {
-				c.want = 0 // only changes wait for an election
-			}
 			withSlowController(t, c.delay, func(r *slowControllerRig) {
-				r.node.Waits.quorumLeader = func() int32 { return c.leader }
+				began := time.Now()
+				r.node.Waits.isHeard = func() bool { return time.Since(began) < c.heardFor }
 				if held := sumWaits(9, func() { send(r) }); held != c.want {
 					r.Errorf("%s, %s controller: the connection was held for %v, want %v", request, state, held, c.want)
 				}
@@ -161,11 +159,14 @@ func TestChangesOutliveTheirRequests(t *testing.T) {
 	})
 }
 
-func TestChangesWaitForABriefElection(t *testing.T) {
+func TestChangesDuringAnElectionServeTheRetry(t *testing.T) {
 	withSlowController(t, maxControllerWait/2, func(r *slowControllerRig) {
-		r.node.Waits.quorumLeader = func() int32 { return -1 }
-		r.expect("Metadata", r.describe("new"))
-		r.expect("InitProducerId", r.initProducer())
+		r.node.Waits.isHeard = func() bool { return false }
+		r.expect("the first Metadata", r.describe("new"), kerr.UnknownTopicOrPartition.Code)
+		r.expect("the first InitProducerId", r.initProducer(), kerr.CoordinatorLoadInProgress.Code)
+		time.Sleep(maxControllerWait)
+		r.expect("the second Metadata", r.describe("new"))
+		r.expect("the second InitProducerId", r.initProducer())
 	})
 }
 
@@ -231,21 +232,4 @@ func TestRefusalsAndClosedConnectionsEndNoOtherWait(t *testing.T) {
 		}
 		r.expect("another topic", r.describe("new"))
 	})
-}
-
-func TestCreationWaitsOnlyForARecentElection(t *testing.T) {
-	for leaderless, want := range map[time.Duration]time.Duration{time.Second: time.Second, maxControllerWait: 0} {
-		withSlowController(t, time.Second, func(r *slowControllerRig) {
-			r.node.Waits.leaderlessFor = func() time.Duration { return leaderless }
-			began := r.clock.Now()
-			r.describe("new")
-			if got := r.clock.Now().Sub(began); got != want {
-				r.Errorf("%v without a leader: waited %v, want %v", leaderless, got, want)
-			}
-			clock.Sleep(r.Context(), r.clock, changeTimeout)
-			if !led(r.images.Image(), "new") {
-				r.Errorf("%v without a leader: the topic was not created", leaderless)
-			}
-		})
-	}
 }

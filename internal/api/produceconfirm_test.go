@@ -32,21 +32,21 @@ func TestSequenceErrorNeedsConfirmedLeader(t *testing.T) {
 	silent := func(ctx context.Context, _ *rig) error { <-ctx.Done(); return ctx.Err() }
 	gap, notLeader := kerr.OutOfOrderSequenceNumber.Code, kerr.NotLeaderForPartition.Code
 	for name, c := range map[string]struct {
-		quorumLeader int32
-		catchUp      func(context.Context, *rig) error
-		want         [3]int16 // the last partition gets the right sequence
-		took         time.Duration
+		isHeard bool
+		catchUp func(context.Context, *rig) error
+		want    [3]int16 // the last partition gets the right sequence
+		took    time.Duration
 	}{
-		"still the leader":  {9, current, [3]int16{gap, gap, 0}, 0},
-		"replaced":          {9, replaced, [3]int16{notLeader, gap, 0}, 0},
-		"silent controller": {9, silent, [3]int16{notLeader, notLeader, 0}, maxControllerWait},
-		"no controller":     {-1, silent, [3]int16{notLeader, notLeader, 0}, 0},
+		"still the leader":  {true, current, [3]int16{gap, gap, 0}, 0},
+		"replaced":          {true, replaced, [3]int16{notLeader, gap, 0}, 0},
+		"silent controller": {true, silent, [3]int16{notLeader, notLeader, 0}, maxControllerWait},
+		"no controller":     {false, silent, [3]int16{notLeader, notLeader, 0}, 0},
 	} {
 		for _, version := range []int16{12, 13} {
 			synctest.Test(t, func(t *testing.T) {
 				r := newRig(t, 3, 1)
 				p := &Produce{Images: r.images, Replicas: r.replicas, Clock: r.clock, Waits: r.newWaits()}
-				p.Waits.quorumLeader = func() int32 { return c.quorumLeader }
+				p.Waits.isHeard = func() bool { return c.isHeard }
 				p.Waits.catchUp = func(ctx context.Context) error { return c.catchUp(ctx, r) }
 				produce := func(sequences ...int32) (codes [3]int16) {
 					req := produceRequest(-1, 0, 1, 2)

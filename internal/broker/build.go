@@ -138,8 +138,7 @@ func (b *Broker) replicaOptions() replication.Options {
 }
 
 func (b *Broker) openControllerWaits() {
-	leader := func() int32 { return b.quorum.Leader().ID }
-	b.waits = api.NewControllerWaits(leader, b.quorum.LeaderlessFor, b.quorum.CatchUp, b.clock, b.log(loggers.Network))
+	b.waits = api.NewControllerWaits(b.quorum.HearsController, b.quorum.CatchUp, b.clock, b.log(loggers.Network))
 }
 
 func (b *Broker) closeControllerWaits(context.Context, ending) error {

@@ -92,11 +92,11 @@ type Node struct {
 		closed bool
 	}
 
-	lanes forwardingLanes
+	lanes   forwardingLanes
+	fetches fetchTimes
 
-	leader          atomic.Pointer[kraft.LeaderAndEpoch]
-	leaderlessSince atomic.Pointer[time.Time] // nil while a leader is known
-	changes         struct {                  // closed and replaced when the leader, or who is active, changes
+	leader  atomic.Pointer[kraft.LeaderAndEpoch]
+	changes struct { // closed and replaced when the leader, or who is active, changes
 		sync.Mutex
 		c chan struct{}
 	}
@@ -154,15 +154,6 @@ func (n *Node) Subscribe(s Subscriber) { n.subs = append(n.subs, s) }
 
 // Leader is the quorum's leader as far as this node knows.
 func (n *Node) Leader() kraft.LeaderAndEpoch { return *n.leader.Load() }
-
-// LeaderlessFor returns the time since this node has lost the quorum's leader, or 0 if it knows one.
-func (n *Node) LeaderlessFor() time.Duration {
-	since := n.leaderlessSince.Load()
-	if since == nil {
-		return 0
-	}
-	return n.o.Clock.Now().Sub(*since)
-}
 
 // Active tells whether this node is the active controller.
 func (n *Node) Active() bool { return n.machine != nil && n.machine.Epoch() >= 0 }
@@ -293,11 +284,6 @@ func (l listener) LoadSnapshot(s metalog.Snapshot) error {
 
 // LeaderChanged starts or ends the controller.
 func (l listener) LeaderChanged(le kraft.LeaderAndEpoch) error {
-	if le.ID == kraft.None {
-		l.n.leaderlessSince.CompareAndSwap(nil, new(l.n.o.Clock.Now()))
-	} else {
-		l.n.leaderlessSince.Store(nil)
-	}
 	l.n.leader.Store(&le)
 	switch {
 	case l.n.machine == nil:

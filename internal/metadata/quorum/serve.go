@@ -19,6 +19,7 @@ func (n *Node) Answer(ctx context.Context, from int32, body kraft.RequestBody) (
 		regions []vfs.Region
 		left    bool // nobody waits any more
 	}
+	n.noteFetch(body)
 	done := make(chan struct{})
 	n.o.Log.Request(from, body, func(r kraft.ResponseBody, regions []vfs.Region) {
 		a.Lock()

@@ -63,6 +63,8 @@ type Transport struct {
 	searched  map[int32]time.Time   // when each voter was last searched for (moved.go)
 	expired   map[linkKey]time.Time // when each link to a bootstrap server was last dropped
 	following atomic.Bool           // the last fetch succeeded
+
+	lastFetched atomic.Pointer[time.Time] // when a fetch last succeeded, or nil
 }
 
 // linkKey names one connection: to a node, or to an address whose node is not known.
@@ -140,6 +142,9 @@ func (t *Transport) ask(s kraft.Send) kraft.ResponseBody {
 	if _, ok := s.Body.(kraft.FetchRequest); ok {
 		r, ok := body.(kraft.FetchResponse)
 		t.following.Store(ok && r.Code == kraft.OK)
+		if ok && r.Code == kraft.OK {
+			t.lastFetched.Store(new(t.o.Clock.Now()))
+		}
 		if ok {
 			t.noteFetchResponse(k, r)
 		}
