@@ -20,6 +20,7 @@ func streamsGroupCases() []testCase {
 		{name: "streams-errors", run: streamsErrors},
 		{name: "streams-topologies", run: streamsTopologies},
 		{name: "streams-life", run: streamsLife},
+		{name: "streams-scale-out", run: streamsScaleOut},
 		{name: "streams-delays", run: streamsDelays},
 		{name: "streams-offsets", run: streamsOffsets},
 		{name: "streams-types", run: streamsTypes},
@@ -267,6 +268,17 @@ func streamsTopologies(s *session) {
 		return true
 	})
 	s.streamsDescribed("not ready", g)
+}
+
+// streamsScaleOut shows which of two tasks stays. One of Kafka Streams' own tests depends on that.
+func streamsScaleOut(s *session) {
+	t, g := s.topic("t"), s.streamsGroup("g")
+	s.create(t, 2)
+	s.hiding("EndpointInformationEpoch")
+	a := s.streams("a joins", streamsJoin(g, "a", reads(t)))
+	s.streams("a has both tasks", running(g, "a", a, 0, 1))
+	s.streams("b joins", streamsJoin(g, "b", reads(t)))
+	s.streamsUntil("a keeps the first task", streamsBeat(g, "a", a))
 }
 
 func streamsLife(s *session) {

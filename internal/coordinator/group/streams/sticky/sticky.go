@@ -121,7 +121,8 @@ func (p *plan) keepActive(previous []Member) {
 			}
 		}
 		for i, id := range rest {
-			if i*keep/len(rest) != (i+1)*keep/len(rest) { // evenly spaced, so that every subtopology gives some up
+			// Evenly spaced, so that every subtopology gives some up. The first stays, as in Kafka.
+			if i*keep%len(rest) < keep {
 				p.activate(&p.tasks[id], w)
 			}
 		}

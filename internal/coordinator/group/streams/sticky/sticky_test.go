@@ -106,10 +106,10 @@ func TestPlacement(t *testing.T) {
 		want   [][]int
 	}{
 		"few tasks spread over processes":     {[]Member{{Process: "a"}, {Process: "a"}, {Process: "b"}}, 2, [][]int{{0}, nil, {1}}},
-		"each subtopology gives tasks up":     {[]Member{{Process: "a", Active: []int{0, 1, 2, 3}}, {Process: "b"}}, 4, [][]int{{1, 3}, {0, 2}}},
+		"each subtopology gives tasks up":     {[]Member{{Process: "a", Active: []int{0, 1, 2, 3}}, {Process: "b"}}, 4, [][]int{{0, 2}, {1, 3}}},
 		"a standby is promoted":               {[]Member{{Process: "a"}, {Process: "b", Standby: []int{0}}}, 2, [][]int{{1}, {0}}},
 		"overlapping claims of a stale log":   {[]Member{{Process: "a", Active: []int{1}}, {Process: "b", Active: []int{1}}}, 2, [][]int{{1}, {0}}},
-		"a task stays in its state's process": {[]Member{{Process: "a", Active: []int{1, 2}}, {Process: "b"}, {Process: "a"}}, 3, [][]int{{2}, {0}, {1}}},
+		"a task stays in its state's process": {[]Member{{Process: "a", Active: []int{1, 2}}, {Process: "b"}, {Process: "a"}}, 3, [][]int{{1}, {0}, {2}}},
 	} {
 		for i, m := range Assign(c.before, make([]bool, c.tasks), 0) {
 			if !slices.Equal(m.Active, c.want[i]) {
