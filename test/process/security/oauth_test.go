@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -18,6 +19,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/meaning"
@@ -287,14 +289,23 @@ func TestBrokerWithoutKeysFollowsUntilItHasThem(t *testing.T) {
 			return err
 		})
 	}
-	// One round of elections sees both changes, so the second partition shows that the first was skipped.
-	swap := kadm.AlterPartitionAssignmentsReq{"t": {0: {1, 2}, 1: {2, 1}}}
-	swapped, err := admin.AlterPartitionAssignments(t.Context(), swap)
-	mustSucceed(t, err)
-	mustSucceed(t, swapped.Error())
 	awaitLeaders(2, 2)
+	// Broker 1 is the preferred leader of the second partition.
+	elected, err := admin.ElectLeaders(t.Context(), kadm.ElectPreferredReplica, kadm.TopicsSet{"t": {1: {}}})
+	mustSucceed(t, err)
+	if err := elected["t"][1].Err; !errors.Is(err, kerr.PreferredLeaderNotAvailable) {
+		t.Errorf("the election of the broker without keys: %v", err)
+	}
+	moved, err := admin.AlterPartitionAssignments(t.Context(), kadm.AlterPartitionAssignmentsReq{"t": {0: {1}}})
+	mustSucceed(t, err)
+	mustSucceed(t, moved.Error())
+	moving, err := admin.ListPartitionReassignments(t.Context(), kadm.TopicsSet{"t": {0: {}}})
+	mustSucceed(t, err)
+	if len(moving["t"]) != 1 {
+		t.Errorf("the reassignment has not waited for the keys: %+v", moving)
+	}
 	isUp.Store(true)
-	awaitLeaders(1, 2)
+	awaitLeaders(1, 1)
 	c.Node(1).Stop(t) // before its controller, for which it would wait
 }
 
