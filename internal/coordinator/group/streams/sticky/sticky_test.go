@@ -105,11 +105,26 @@ func TestPlacement(t *testing.T) {
 		tasks  int
 		want   [][]int
 	}{
-		"few tasks spread over processes":     {[]Member{{Process: "a"}, {Process: "a"}, {Process: "b"}}, 2, [][]int{{0}, nil, {1}}},
-		"each subtopology gives tasks up":     {[]Member{{Process: "a", Active: []int{0, 1, 2, 3}}, {Process: "b"}}, 4, [][]int{{0, 2}, {1, 3}}},
-		"a standby is promoted":               {[]Member{{Process: "a"}, {Process: "b", Standby: []int{0}}}, 2, [][]int{{1}, {0}}},
-		"overlapping claims of a stale log":   {[]Member{{Process: "a", Active: []int{1}}, {Process: "b", Active: []int{1}}}, 2, [][]int{{1}, {0}}},
-		"a task stays in its state's process": {[]Member{{Process: "a", Active: []int{1, 2}}, {Process: "b"}, {Process: "a"}}, 3, [][]int{{1}, {0}, {2}}},
+		"few tasks spread over processes": {
+			[]Member{{Process: "a"}, {Process: "a"}, {Process: "b"}},
+			2, [][]int{{0}, nil, {1}},
+		},
+		"each subtopology gives tasks up": {
+			[]Member{{Process: "a", Active: []int{0, 1, 2, 3}}, {Process: "b"}},
+			4, [][]int{{0, 2}, {1, 3}},
+		},
+		"a standby is promoted": {
+			[]Member{{Process: "a"}, {Process: "b", Standby: []int{0}}},
+			2, [][]int{{1}, {0}},
+		},
+		"overlapping claims of a stale log": {
+			[]Member{{Process: "a", Active: []int{1}}, {Process: "b", Active: []int{1}}},
+			2, [][]int{{1}, {0}},
+		},
+		"a task stays in its state's process": {
+			[]Member{{Process: "a", Active: []int{1, 2}}, {Process: "b"}, {Process: "a"}},
+			3, [][]int{{1}, {0}, {2}},
+		},
 	} {
 		for i, m := range Assign(c.before, make([]bool, c.tasks), 0) {
 			if !slices.Equal(m.Active, c.want[i]) {
