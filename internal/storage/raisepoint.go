@@ -3,7 +3,6 @@ package storage
 import (
 	"cmp"
 	"errors"
-	"os"
 	"path/filepath"
 
 	"weir/internal/base/vfs"
@@ -84,17 +83,27 @@ func (l *Log) backgroundError(s *segment.Segment, repairs int64, err error) erro
 func (l *Log) storePoint(p *pendingPoint) error {
 	before := l.flusher.resumeMark.Load()
 	f, err := l.writePoint(p)
-	if f != nil {
-		err = errors.Join(f.Sync(), f.Close())
+	if f == nil {
+		return diskError(l.Dir(), "flush", err)
 	}
+	err = l.skipPoint(errors.Join(f.Sync(), f.Close()))
 	hasNewFiles := before == nil || before.Base != p.Base || before.AbortedBytes == 0 && p.AbortedBytes > 0
-	if f != nil && err == nil && hasNewFiles {
+	if err == nil && hasNewFiles {
 		err = l.syncNames()
 	}
 	return diskError(l.Dir(), "flush", err)
 }
 
-// writePoint returns the file, which is not synced yet, or nil if the point is no longer true.
+// skipPoint takes an error of the point's own file, which says nothing about the log. It returns only a shortage.
+func (l *Log) skipPoint(err error) error {
+	if err == nil || Transient(err) {
+		return err
+	}
+	l.logger.Warn("cannot store a resume point; a recovery will read more", "partition", l.name, "err", err)
+	return nil
+}
+
+// writePoint returns the file, which is not synced yet, or nil if the point is no longer true or is skipped.
 func (l *Log) writePoint(p *pendingPoint) (vfs.File, error) {
 	producers, err := p.producers.AppendBinary(nil) // before the lock, because many producers take long
 	if err != nil {
@@ -118,14 +127,14 @@ func (l *Log) writePoint(p *pendingPoint) (vfs.File, error) {
 	if err := l.gate.AdmitUpkeep(len(raw)); err != nil {
 		return nil, err
 	}
-	f, err := l.fs.Open(filepath.Join(l.Dir(), ResumePointFile), os.O_WRONLY|os.O_CREATE, 0o644)
+	f, err := vfs.OpenHint(l.fs, filepath.Join(l.Dir(), ResumePointFile), 0)
 	if err != nil {
-		return nil, err
+		return nil, l.skipPoint(err)
 	}
 	if _, err := f.WriteAt(raw, 0); err != nil {
 		// The file may hold either point. This mark is of no segment, but makes a truncation withdraw it.
 		l.flusher.resumeMark.Store(&segment.Mark{Base: -1, Next: p.Next})
-		return nil, errors.Join(err, f.Close())
+		return nil, l.skipPoint(errors.Join(err, f.Close()))
 	}
 	l.flusher.resumeMark.Store(new(p.Mark))
 	return f, nil

@@ -78,9 +78,9 @@ func decodeResumePoint(raw []byte) *resumePoint {
 	return p
 }
 
-// readResumePoint returns nil if the file is missing, invalid or not ours to read.
+// readResumePoint returns nil if the file is missing, void, invalid or not ours to read.
 func readResumePoint(fsys vfs.FS, dir string) (*resumePoint, error) {
-	raw, err := vfs.ReadFile(fsys, filepath.Join(dir, ResumePointFile))
+	raw, err := vfs.ReadHint(fsys, filepath.Join(dir, ResumePointFile))
 	if errors.Is(err, fs.ErrPermission) {
 		raw, err = nil, nil
 	}
@@ -101,7 +101,7 @@ func (ld *loader) loadResumePoint(files []fs.DirEntry) error {
 	}
 	if p != nil && ld.isOvertaken(p) {
 		// Only a truncation could make its segment change again, and that syncs the directory.
-		return l.fs.Remove(filepath.Join(ld.o.Dir, ResumePointFile))
+		return vfs.RemoveHint(l.fs, filepath.Join(ld.o.Dir, ResumePointFile))
 	}
 	doubt, err := ld.findDoubt(p)
 	if err != nil {
@@ -193,7 +193,7 @@ func (fl *flusher) withdrawResumePoint(from int64) error {
 
 func (fl *flusher) removeResumePoint() error {
 	dir := fl.dir.Path()
-	if err := vfs.IgnoreMissing(fl.fs.Remove(filepath.Join(dir, ResumePointFile))); err != nil {
+	if err := vfs.RemoveHint(fl.fs, filepath.Join(dir, ResumePointFile)); err != nil {
 		return err
 	}
 	fl.resumeMark.Store(nil)

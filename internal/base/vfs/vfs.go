@@ -140,7 +140,7 @@ func WriteStaged(fsys FS, name string, data []byte) error {
 func CommitStaged(fsys FS, name string) error { return fsys.Rename(name+staged, name) }
 
 func writeFile(fsys FS, name string, data []byte, sync bool) error {
-	f, err := fsys.Open(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	f, err := OpenOrReplace(fsys, name, os.O_TRUNC)
 	if err != nil {
 		return err
 	}

@@ -7,7 +7,6 @@ import (
 	"hash/crc32"
 	"io/fs"
 	"math"
-	"os"
 	"path/filepath"
 
 	"weir/internal/base/vfs"
@@ -71,7 +70,7 @@ func (l *Log) writeHint(h committedHint) error {
 	if err != nil {
 		return err
 	}
-	f, err := l.o.FS.Open(l.hintPath(), os.O_WRONLY|os.O_CREATE, 0o644)
+	f, err := vfs.OpenOrReplace(l.o.FS, l.hintPath(), 0)
 	if err != nil {
 		return err
 	}

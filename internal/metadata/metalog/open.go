@@ -40,6 +40,10 @@ func Open(o Options) (*Log, error) {
 		return nil, err
 	}
 	hint, err := l.readHint()
+	if errors.Is(err, fs.ErrPermission) {
+		l.o.Logger.Warn("ignoring an unreadable record of the committed metadata offset", "err", err)
+		err = nil
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -105,7 +105,7 @@ func (w *Watchdog) probe(d *disk) handover.Probe {
 
 func (d *disk) writeProbe(fsys vfs.FS) error {
 	name := filepath.Join(d.Path, probeFile)
-	f, err := fsys.Open(name, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o644)
+	f, err := vfs.OpenOrReplace(fsys, name, os.O_TRUNC)
 	if err != nil {
 		return err
 	}

@@ -114,9 +114,10 @@ type extents struct {
 
 func (x *extents) openLocked(fsys vfs.FS, log *slog.Logger, dir string, brokerEpoch int64) error {
 	x.fs, x.log, x.header.offset = fsys, log, brokerEpoch
-	file, err := fsys.Open(filepath.Join(dir, x.part.name()), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	path := filepath.Join(dir, x.part.name())
+	file, err := vfs.OpenHint(fsys, path, os.O_TRUNC)
 	if err != nil {
-		return err
+		return errors.Join(err, vfs.RemoveHint(fsys, path))
 	}
 	x.file = file
 	identity, err := extentsIdentity(fsys, dir, x.part.name())
@@ -171,7 +172,7 @@ func (x *extents) discardOn(err error) {
 		return
 	}
 	if x.file != nil {
-		err = errors.Join(err, x.fs.Remove(x.file.Name()), x.file.Close())
+		err = errors.Join(err, vfs.RemoveHint(x.fs, x.file.Name()), x.file.Close())
 		x.file = nil
 	}
 	x.log.Warn("cannot record the extents of logs; if this broker is killed, it restarts as after a power cut", "err", err)
@@ -285,7 +286,7 @@ func readExtents(fsys vfs.FS, dir string) recordedExtents {
 func readExtentFile(fsys vfs.FS, dir string, index int) (rows []row, last int, err error) {
 	name := extentPart{index: index}.name()
 	path := filepath.Join(dir, name)
-	raw, err := vfs.ReadFile(fsys, path)
+	raw, err := vfs.ReadHint(fsys, path)
 	if err != nil {
 		return nil, 0, err
 	}

@@ -94,7 +94,7 @@ func (l *loading) find() error {
 	if err := l.useInventory(); err != nil {
 		return err
 	}
-	hinted, err := vfs.Exists(s.o.FS, filepath.Join(d.Path, hintFile))
+	hinted, err := vfs.HintExists(s.o.FS, filepath.Join(d.Path, hintFile))
 	if err != nil {
 		return err
 	}

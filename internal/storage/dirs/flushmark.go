@@ -18,8 +18,12 @@ const flushMarkFile = ".weir-flushed"
 // MarkFlushed stores the mark. The directory's logs must flush every record, and must have synced their earlier ones.
 func (d *Dir) MarkFlushed(brokerEpoch int64) {
 	text := strconv.AppendInt(nil, brokerEpoch, 10)
-	err := vfs.WriteFileAtomic(d.o.FS, filepath.Join(d.Path, flushMarkFile), text)
-	if err != nil {
+	if err := vfs.WriteHint(d.o.FS, filepath.Join(d.Path, flushMarkFile), text); err != nil {
+		d.log.Warn("cannot note that every record is flushed; after a power cut, partitions may wait for all replicas",
+			"dir", d.Path, "err", err)
+		return // an earlier mark is still true
+	}
+	if err := d.o.FS.SyncDir(d.Path); err != nil {
 		d.set.Fail(d, err)
 	}
 }
@@ -32,11 +36,14 @@ func (d *Dir) UnmarkFlushed() {
 }
 
 func (d *Dir) removeFlushMark() error {
-	err := d.o.FS.Remove(filepath.Join(d.Path, flushMarkFile))
-	if err == nil {
-		err = d.o.FS.SyncDir(d.Path)
+	path := filepath.Join(d.Path, flushMarkFile)
+	if _, err := d.o.FS.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		return nil
 	}
-	return vfs.IgnoreMissing(err)
+	if err := vfs.RemoveHint(d.o.FS, path); err != nil {
+		return err
+	}
+	return d.o.FS.SyncDir(d.Path)
 }
 
 // WasFlushed reports whether each of some directories is as a power cut leaves it, with the mark of a broker epoch.
@@ -58,7 +65,7 @@ func (l *loading) hasFlushMark(brokerEpoch int64) bool {
 	if l.hadMarker || l.sameSession {
 		return false
 	}
-	text, err := vfs.ReadFile(l.set.o.FS, filepath.Join(l.dir.Path, flushMarkFile))
+	text, err := vfs.ReadHint(l.set.o.FS, filepath.Join(l.dir.Path, flushMarkFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		l.set.log.Warn("cannot tell whether the last run flushed every record", "dir", l.dir.Path, "err", err)
 	}

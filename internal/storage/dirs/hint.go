@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"weir/internal/base/vfs"
-	"weir/internal/storage"
 )
 
 // hintFile holds the session (vfs.FS.Session) in which all logs of the directory were loaded and since when every write to
@@ -25,7 +24,7 @@ func (l *loading) intact() bool {
 	if l.session == "" {
 		return false
 	}
-	text, err := vfs.ReadFile(l.set.o.FS, filepath.Join(l.dir.Path, hintFile))
+	text, err := vfs.ReadHint(l.set.o.FS, filepath.Join(l.dir.Path, hintFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		l.set.log.Warn("the hint of a running machine cannot be read; logs are recovered in full", "dir", l.dir.Path, "err", err)
 	}
@@ -55,23 +54,25 @@ func (l *loading) leaveHint() error {
 	if failed || l.session == "" {
 		return l.dir.removeHint()
 	}
-	path := filepath.Join(l.dir.Path, hintFile)
-	err := vfs.WriteStaged(l.set.o.FS, path, []byte(splitSession(l.session)[0]))
-	if err == nil {
-		err = vfs.CommitStaged(l.set.o.FS, path)
-	}
-	if storage.Transient(err) {
+	if err := l.writeHint(); err != nil {
 		l.set.log.Warn("cannot write the hint for a faster recovery", "dir", l.dir.Path, "err", err)
 		return l.dir.removeHint()
 	}
-	return err
+	return nil
+}
+
+// writeHint syncs nothing, because a power cut ends the session.
+func (l *loading) writeHint() error {
+	f, err := vfs.OpenHint(l.set.o.FS, filepath.Join(l.dir.Path, hintFile), 0)
+	if err != nil {
+		return err
+	}
+	text := []byte(splitSession(l.session)[0])
+	if _, err = f.WriteAt(text, 0); err == nil {
+		err = f.Truncate(int64(len(text)))
+	}
+	return errors.Join(err, f.Close())
 }
 
 // removeHint makes the next start recover the directory in full, unless it is closed cleanly.
-func (d *Dir) removeHint() error {
-	err := d.o.FS.Remove(filepath.Join(d.Path, hintFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
-}
+func (d *Dir) removeHint() error { return vfs.RemoveHint(d.o.FS, filepath.Join(d.Path, hintFile)) }

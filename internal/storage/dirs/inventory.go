@@ -74,37 +74,39 @@ func (d *Dir) updateInventory(inv inventory) error {
 	return err
 }
 
-// saveInventory replaces the hint. A full disk costs only the hint.
+// saveInventory replaces the hint. A file that cannot be written costs only the hint.
 func (d *Dir) saveInventory(inv inventory) error {
 	body, err := json.Marshal(inv)
 	if err != nil {
 		return err
 	}
 	path := filepath.Join(d.Path, storage.InventoryFile)
-	err = vfs.WriteFileAtomic(d.o.FS, path, fmt.Appendf(nil, "%s\n%s", checksum(body), body))
-	if storage.Transient(err) {
-		d.log.Warn("cannot write the inventory of logs; the next start checks less", "file", path, "err", err)
-		if removeErr := d.removeInventory(); removeErr != nil || !vfs.OutOfSpace(err) {
-			return removeErr
-		}
-		return d.o.FS.SyncDir(d.Path) // a power cut must not bring back a listing of deleted segments
-	}
-	return err
-}
-
-func (d *Dir) removeInventory() error {
-	for _, path := range []string{storage.InventoryFile, vfs.StagedName(storage.InventoryFile)} {
-		if err := d.o.FS.Remove(filepath.Join(d.Path, path)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	err = vfs.WriteHint(d.o.FS, path, fmt.Appendf(nil, "%s\n%s", checksum(body), body))
+	if err == nil {
+		err = d.o.FS.SyncDir(d.Path)
+		if !storage.Transient(err) {
 			return err
 		}
 	}
-	return nil
+	d.log.Warn("cannot write the inventory of logs; the next start checks less", "file", path, "err", err)
+	if removeErr := d.removeInventory(); removeErr != nil || vfs.OutOfDescriptors(err) {
+		return removeErr
+	}
+	return d.o.FS.SyncDir(d.Path) // a power cut must not bring back a listing of deleted segments
+}
+
+func (d *Dir) removeInventory() error {
+	path := filepath.Join(d.Path, storage.InventoryFile)
+	if err := vfs.IgnoreMissing(d.o.FS.Remove(vfs.StagedName(path))); err != nil { // nothing reads that file
+		d.log.Warn("cannot remove an unfinished inventory of logs", "err", err)
+	}
+	return vfs.RemoveHint(d.o.FS, path)
 }
 
 // useInventory reads the hint, before the clean shutdown marker is consumed.
 func (l *loading) useInventory() error {
 	fsys, path := l.set.o.FS, filepath.Join(l.dir.Path, storage.InventoryFile)
-	raw, err := vfs.ReadFile(fsys, path)
+	raw, err := vfs.ReadHint(fsys, path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

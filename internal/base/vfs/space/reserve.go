@@ -120,17 +120,7 @@ func (r *Reserve) createSpares() error {
 	return nil
 }
 
-// openLocked opens or creates the file. It replaces one that a start as another user has left.
-func (r *Reserve) openLocked() (vfs.File, error) {
-	f, err := r.fs.Open(r.path, os.O_CREATE|os.O_WRONLY, 0o644)
-	if !errors.Is(err, fs.ErrPermission) {
-		return f, err
-	}
-	if failure := r.fs.Remove(r.path); failure != nil {
-		return nil, errors.Join(err, failure)
-	}
-	return r.fs.Open(r.path, os.O_CREATE|os.O_WRONLY, 0o644)
-}
+func (r *Reserve) openLocked() (vfs.File, error) { return vfs.OpenOrReplace(r.fs, r.path, 0) }
 
 func (r *Reserve) fillLocked(want int64) (have int64, err error) {
 	f, err := r.openLocked()
