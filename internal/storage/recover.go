@@ -12,7 +12,8 @@ import (
 )
 
 // recover checks the segments. After an unclean stop it reads those at and above the recovery point, except for what
-// lies below the resume point. Of the others it only looks at the indexes, and rebuilds those that are broken.
+// lies below the resume point. Of the others it only checks the sizes of the indexes, and rebuilds those that are
+// broken. Reads and the scrub check their entries.
 func (ld *loader) recover() error {
 	if ld.past.Intact && !ld.past.HadCleanShutdown {
 		err := ld.gatherKillEvidence()
@@ -34,7 +35,7 @@ func (ld *loader) recoverSegments() error {
 	failed := make([]bool, len(ld.segments))
 	remaining := len(ld.segments) - unsafe
 	for i, s := range ld.segments[:unsafe] {
-		err := s.SanityCheck(!ld.past.HadCleanShutdown && ld.kill == nil || i == len(ld.segments)-1)
+		err := s.SanityCheck(i == len(ld.segments)-1)
 		if err == nil && i == len(ld.segments)-1 {
 			err = checkAbortedWithin(s)
 		}

@@ -21,6 +21,8 @@ type walk struct {
 	from  int64 // batches that end below it are not visited
 	// skipped, if set, is called when the walk has passed damage and goes on at offset next.
 	skipped func(next int64)
+	// ignoresIndexes makes it accept a segment that ends earlier than its indexes.
+	ignoresIndexes bool
 
 	i    int // of seg in the view
 	seg  *segment.Segment
@@ -62,7 +64,7 @@ func (w *walk) advance(v *view, to int64, visit func(segment.Entry) error) error
 		}
 		return visitErr
 	})
-	if err == nil && w.pos == v.end(w.i) && w.i+1 < len(v.segments) {
+	if err == nil && w.pos == v.end(w.i) && w.i+1 < len(v.segments) && !w.ignoresIndexes {
 		if err = w.seg.CheckGap(w.next, v.nextOffset(w.i)); errors.As(err, new(*segment.CorruptIndexError)) {
 			err = nil // an unreadable index is no evidence, and its rebuild needs this walk
 		}

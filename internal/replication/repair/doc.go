@@ -4,6 +4,7 @@
 //	repair.go   examines suspect segments and rebuilds bad indexes
 //	refetch.go  overwrites damaged batches with another replica's
 //	replace.go  asks for a log that cannot be patched to be fetched as a whole
+//	lostend.go  gives up records that are missing from the end of a segment on all replicas
 //
 // A damaged replica stays open and keeps following, and only reads of the damaged place fail. So replicas that are damaged in
 // different places repair each other. This package only reports damage: package fitness decides about the replica's role.

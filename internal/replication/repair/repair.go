@@ -196,6 +196,14 @@ func (m *Repairer) repairSegment(ctx context.Context, job *job, base int64, s *s
 	} else if !errors.As(err, new(*storage.CorruptError)) {
 		m.o.Host.Report(job.replica, err)
 	}
+	gaveUp, err := m.giveUpLostEnd(ctx, job, s.damage)
+	if gaveUp {
+		*s = suspectSegment{suspected: true, due: m.after(examinePause)}
+		return
+	}
+	if !errors.Is(err, storage.ErrChanged) {
+		m.o.Host.Report(job.replica, err)
+	}
 	offered := m.askReplicas(ctx, job, s.damage)
 	s.shared = !offered.helps() && (s.shared || offered.damagedToo) && s.damage.Offset < job.log.HighWatermark()
 	s.unfit = s.unfit || offered.patch == nil && offered.helps()

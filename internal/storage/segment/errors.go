@@ -18,6 +18,8 @@ type CorruptError struct {
 	File   string
 	Pos    int64 // of the broken batch
 	Reason string
+	// EndsEarly means that no batch is broken, but the indexes name offsets after the last one; see CheckGap.
+	EndsEarly bool
 }
 
 func (e *CorruptError) Error() string {

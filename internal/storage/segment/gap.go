@@ -45,7 +45,9 @@ func (s *Segment) CheckGap(from, to int64) error {
 		damaged = true
 	}
 	if damaged {
-		return s.corruptLog(s.size.Load(), fmt.Errorf("the file ends before offset %d, but its indexes reach further", from))
+		s.forgetIntact()
+		reason := fmt.Sprintf("the file ends before offset %d, but its indexes reach further", from)
+		return &CorruptError{File: s.log.pathNow(), Pos: s.size.Load(), Reason: reason, EndsEarly: true}
 	}
 	return nil
 }

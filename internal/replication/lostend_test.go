@@ -1,0 +1,100 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"syscall"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/vfs"
+	"weir/internal/protocol/records"
+	"weir/internal/storage"
+	"weir/internal/storage/segment"
+)
+
+// scriptedPeer responds to a fetch of offset i as letter i says: with its batch (b), that of offset 4 (g), a storage
+// error (x), no records (-), or as out of range (o). Without letters it cannot be reached.
+type scriptedPeer string
+
+func (scriptedPeer) Closed() bool { return false }
+func (scriptedPeer) Close()       {}
+
+func (p scriptedPeer) Do(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
+	if p == "" {
+		return nil, syscall.ECONNREFUSED
+	}
+	var row kmsg.FetchResponseTopicPartition
+	switch offset := req.(*kmsg.FetchRequest).Topics[0].Partitions[0].FetchOffset; p[offset] {
+	case 'b':
+		row.RecordBatches = rotBatch(offset)
+	case 'g':
+		row.RecordBatches = rotBatch(4)
+	case 'x':
+		row.ErrorCode = kerr.KafkaStorageError.Code
+	case 'o':
+		row.ErrorCode = kerr.OffsetOutOfRange.Code
+	}
+	rows := []kmsg.FetchResponseTopicPartition{row}
+	return &kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{{Partitions: rows}}}, nil
+}
+
+func TestEmptiedSegmentIsSkippedOnlyIfNoReplicaHasItsRecords(t *testing.T) {
+	const emptied = "bxxxb-"
+	for name, c := range map[string]struct {
+		peers   []scriptedPeer
+		policy  string
+		skipped bool
+	}{
+		"the only replica":            {nil, "delete", true},
+		"the only, compacted replica": {nil, "compact", true},
+		"emptied everywhere":          {[]scriptedPeer{emptied, emptied}, "delete", true},
+		"one has skipped it":          {[]scriptedPeer{emptied, "bgggb-"}, "delete", true},
+		"one is stuck before it":      {[]scriptedPeer{emptied, "b-oooo"}, "delete", true},
+		"one may have compacted it":   {[]scriptedPeer{emptied, "bgggb-"}, "compact", false},
+		"one is intact":               {[]scriptedPeer{emptied, "bbbbb-"}, "delete", false},
+		"one has a damaged batch":     {[]scriptedPeer{emptied, "bxbbb-"}, "delete", false},
+		"one has lost less":           {[]scriptedPeer{emptied, "bbxxb-"}, "delete", false},
+		"one has lost its disk":       {[]scriptedPeer{emptied, "xxxxxx"}, "delete", false},
+		"one cannot be reached":       {[]scriptedPeer{emptied, ""}, "delete", false},
+	} {
+		e := newEnv(t)
+		e.replay(topic("a", t1), part(t1, 0, self, 0, dirA, self))
+		for offset := range 5 {
+			if offset == 1 || offset == 4 {
+				e.noError(e.get(t1, 0).Log().Roll())
+			}
+			e.produce(e.get(t1, 0), "x")
+		}
+		e.noError(e.dirs.Close(e.epoch), vfs.WriteFileAtomic(e.fs, segment.Path("/a/a-0", 1, segment.ExtLog, ""), nil))
+		e.img = registered(e.epoch)
+		e.open()
+		e.o.Connect = func(id int32, _ string) Peer { return c.peers[id-2] }
+		e.o.Clock = controllerClock{e.clock, &rotEnv{env: e, frozen: true}}
+		e.diskA().repairer = e.diskA().newRepairer()
+		replicas := []int32{self}
+		var metadata []records.Metadata
+		for range c.peers {
+			b := records.NewRegisterBrokerRecord()
+			b.BrokerID, b.Fenced = slices.Max(replicas)+1, false
+			replicas = append(replicas, b.BrokerID)
+			metadata = append(metadata, &b)
+		}
+		e.replay(append(metadata, topic("a", t1), topicSetting("a", "cleanup.policy", c.policy),
+			topicSetting("a", "min.insync.replicas", "3"), part(t1, 0, self, 1, dirA, replicas...))...)
+		log := e.get(t1, 0).Log()
+		if _, err := log.Read(1, 1, 5, true); !errors.As(err, new(*storage.CorruptError)) {
+			t.Fatalf("%s: before the repair, a read returns %v", name, err)
+		}
+		e.diskA().repairer.Wake()
+		e.diskA().repairer.Round(t.Context())
+		got, err := log.Read(1, 1, 5, true)
+		got.Release()
+		if skipped := err == nil && got.FirstBatchOffset == 4; skipped != c.skipped {
+			t.Errorf("%s: read offset %d, %v", name, got.FirstBatchOffset, err)
+		}
+	}
+}
