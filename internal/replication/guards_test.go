@@ -199,19 +199,20 @@ func TestFollowerDoesNotTruncateToAnUnknownOffset(t *testing.T) {
 	}
 }
 
-// As leader it would advertise its higher log start, and the complete replicas would delete their oldest segments too.
-func TestReplicaWithoutItsOldestSegmentIsFetchedAgain(t *testing.T) {
+// The segment may have been removed to free the disk. The replica remembers the loss while its leader has the records,
+// because as the leader it would make the complete replicas delete them too.
+func TestReplicaWithoutItsOldestSegmentKeepsItsLog(t *testing.T) {
 	for name, c := range map[string]struct {
 		removed     bool
 		leaders     []int32
 		leaderStart int64
-		wantEnd     int64
+		remembers   bool
 	}{
-		"another broker leads":       {true, []int32{2}, 0, 0},
-		"the leader lacks it too":    {true, []int32{2}, 1, 2},
-		"another broker leads later": {true, []int32{-1, 2}, 0, 0},
-		"the only copy":              {true, []int32{1}, 0, 2},
-		"deleted by retention":       {false, []int32{2}, 0, 2},
+		"another broker leads":       {true, []int32{2}, 0, true},
+		"the leader lacks it too":    {true, []int32{2}, 1, false},
+		"another broker leads later": {true, []int32{-1, 2}, 0, true},
+		"the only copy":              {true, []int32{1}, 0, false},
+		"deleted by retention":       {false, []int32{2}, 0, false},
 	} {
 		e := newEnv(t)
 		e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1))
@@ -244,11 +245,13 @@ func TestReplicaWithoutItsOldestSegmentIsFetchedAgain(t *testing.T) {
 			lost.ISR, lost.Directories[0] = []int32{2}, uuid.DirLost
 			e.replay(lost)
 		}
-		e.noError(e.get(t1, 0).Log().Audit(9).Damage)
+		if damage := e.get(t1, 0).Log().Audit(9).Damage; (damage != nil) != c.remembers {
+			t.Errorf("%s: the audit reports %v", name, damage)
+		}
 		list, err := e.fs.ReadDir("/a")
 		e.noError(err)
 		stray := slices.ContainsFunc(list, func(d fs.DirEntry) bool { return strings.HasSuffix(d.Name(), "-stray") })
-		if end := e.get(t1, 0).Log().LogEnd(); end != c.wantEnd || stray != (c.wantEnd == 0) {
+		if end := e.get(t1, 0).Log().LogEnd(); end != 2 || stray {
 			t.Errorf("%s: log end %d, old log set aside: %t", name, end, stray)
 		}
 	}

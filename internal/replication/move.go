@@ -250,9 +250,7 @@ func (d *disk) move(ctx context.Context, p checkpoint.TopicPartition) error {
 	if id := future.TopicID(); id != r.Log().TopicID() {
 		return fmt.Errorf("the copy is of topic %s, the log of topic %s", id, r.Log().TopicID())
 	}
-	s := d.m.ledger.get(replicaKey(r))
-	awaitsPrefix := s.reasons.Has(fitness.LacksPrefix) && s.hasRoom // a full disk needs the move more
-	if s.reasons.Has(fitness.Partial) || awaitsPrefix {             // nothing would show that in the copy
+	if s := d.m.ledger.get(replicaKey(r)); s.reasons.Has(fitness.Partial) { // nothing would show that in the copy
 		return sourceError{s.cause}
 	}
 	if !r.Log().Prefix().Tiers().Settled { // nor would the copy's prefix be compared with the remote segments
@@ -276,6 +274,10 @@ func (d *disk) move(ctx context.Context, p checkpoint.TopicPartition) error {
 		buf = buf[:0]
 		more, err := copyChunk(r.Log(), future, &buf)
 		if err != nil {
+			return err
+		}
+		// Nothing else flushes a copy, and the start after a crash would read all of it.
+		if err := future.Flush(future.Local().ActiveBase()); err != nil {
 			return err
 		}
 		d.m.throttles.logDirs.Record(int64(len(buf)))

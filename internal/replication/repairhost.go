@@ -137,7 +137,8 @@ func (h repairHost) CheckReplacement(r *partition.Replica, witness int32) error 
 	case s.replica != r || p == nil:
 		return storage.ErrClosed
 	case fitness.Replaceable(h.m.ledger.facts(img, p, &s)):
-		return checkRoom(h.m.o.FS, r.Log().Dir())
+		_, _, err := h.m.refills.findRoom(replicaKey(r), replicaName(r), r.Log().Dir())
+		return err
 	case !img.Features().Directories():
 		return fmt.Errorf("%w; fetching the whole log again needs metadata.version 3.7-IV2", storage.ErrNoFit)
 	case !slices.Contains(p.ISR, witness):

@@ -222,6 +222,7 @@ type Manager struct {
 	fetchers    *fetchers
 	transfers   transfers
 	moves       moves
+	refills     refills
 	drops       drops
 	starts      starts
 	stalls      stalls
@@ -274,6 +275,7 @@ func New(o Options) *Manager {
 	m.isrs = isrChecks{m}
 	m.transfers = transfers{m: m, o: &m.o, skipped: map[int32]time.Time{}}
 	m.moves = moves{m: m, o: &m.o}
+	m.refills.m = m
 	m.drops = drops{m: m, o: &m.o, running: map[*disk]bool{}}
 	m.racks = rackState{m: m, o: &m.o}
 	m.stalls.queue = storage.NewChanges(storage.Stalls)

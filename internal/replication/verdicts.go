@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"weir/internal/base/notice"
-	"weir/internal/base/vfs"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/policy"
@@ -36,7 +35,7 @@ func (b *workBatch) enforce(img *image.Image, p *placement) error {
 		}
 	}
 	if s.reasons.Has(fitness.LacksPrefix) {
-		b.m.ledger.retryLater(p.key()) // the verdict also depends on fetches, free space and other brokers
+		b.m.ledger.retryLater(p.key()) // the verdict also depends on fetches, uploads and other brokers
 		if err := b.reconcilePrefix(p, s.replica); err != nil {
 			return err
 		}
@@ -53,16 +52,14 @@ func (b *workBatch) enforce(img *image.Image, p *placement) error {
 	return nil
 }
 
-// reconcilePrefix notes whether a follower can get its oldest records back, and gives them up if its leader has.
+// reconcilePrefix gives up a follower's missing oldest records if its leader has, or if they are in remote storage now.
 // r is nil while the replica is closed.
 func (b *workBatch) reconcilePrefix(p *placement, r *partition.Replica) error {
-	log, dir := b.o.Dirs.Log(p.name())
+	log, _ := b.o.Dirs.Log(p.name())
 	if log == nil {
 		return nil // its directory has just failed
 	}
-	hasRoom := checkFree(b.o.FS, dir.Path, uint64(log.Size())) == nil
 	b.m.ledger.update(p.key(), func(s *state) {
-		s.hasRoom = hasRoom
 		if s.prefixHolder != nil && *s.prefixHolder != p.part.Leader {
 			s.prefixHolder = nil // it may return without its prefix
 		}
@@ -74,7 +71,7 @@ func (b *workBatch) reconcilePrefix(p *placement, r *partition.Replica) error {
 	if !known {
 		return nil
 	}
-	if leaderStart < log.LocalStart() {
+	if log.Prefix().CopiedFrom(leaderStart) < log.LocalStart() {
 		b.m.ledger.update(p.key(), func(s *state) { s.prefixHolder = new(p.part.Leader) })
 		return nil
 	}
@@ -228,10 +225,8 @@ func (b *workBatch) setAside(p *placement, s state) error {
 	if log != nil {
 		dir = log.Dir()
 	}
-	if s.reasons.Has(fitness.Unreadable) && dir != "" {
-		if err := checkRoom(b.o.FS, dir); err != nil {
-			return fmt.Errorf("%w; cannot fetch it again: %w", s.cause, err)
-		}
+	if err := b.m.refills.reserve(p.key(), name, dir); err != nil {
+		return fmt.Errorf("%w; cannot fetch it again: %w", s.cause, err)
 	}
 	if s.replica != nil {
 		b.m.fail(s.replica, s.cause, fitness.Refilling)
@@ -272,28 +267,4 @@ func (b *workBatch) keepAsStrays(name checkpoint.TopicPartition, hasLog bool) (s
 		return "", err
 	}
 	return future.Dir(), nil
-}
-
-// checkRoom returns an error unless the volume can hold a second copy of the log in dir, and a tenth more.
-func checkRoom(fsys vfs.FS, dir string) error {
-	files, err := fsys.ReadDir(dir)
-	if err != nil {
-		return err
-	}
-	var size uint64
-	for _, f := range files {
-		if info, err := f.Info(); err == nil { // otherwise it was deleted meanwhile
-			size += uint64(info.Size())
-		}
-	}
-	return checkFree(fsys, filepath.Dir(dir), size)
-}
-
-// checkFree is checkRoom for a log of a known size.
-func checkFree(fsys vfs.FS, logDir string, size uint64) error {
-	free, _, err := fsys.Free(logDir)
-	if need := size + size/10; err == nil && free < need {
-		err = fmt.Errorf("keeping the damaged log beside a new one takes %d bytes, and fewer are free", need)
-	}
-	return err
 }

@@ -61,6 +61,9 @@ func (l *Log) Audit(leaderEpoch int32) Report {
 	return r
 }
 
+// CountMissingSegments returns how many segments the audit has found to be gone.
+func (l *Log) CountMissingSegments() int { return len(l.auditor.missingSegments()) }
+
 // AcceptLoss makes what the log holds now the measure of later audits. Use it only if no repair is possible.
 func (l *Log) AcceptLoss() error {
 	l.mu.Lock()

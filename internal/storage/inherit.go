@@ -3,15 +3,17 @@ package storage
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
+	"weir/internal/storage/audit"
 	"weir/internal/storage/producer"
 )
 
 // A copy that is made by appending a log's batches knows only the producers and leader epochs of those batches. The log also
 // remembers those whose batches retention, DeleteRecords or compaction have removed.
 
-// Inherit durably gives a copy the leader epochs and producers of its source. Both must end at the same offset, and nothing
-// may be appended to either meanwhile.
+// Inherit durably gives a copy the leader epochs, producers and missing prefix of its source. Both must end at the
+// same offset, and nothing may be appended to either meanwhile.
 func (l *Log) Inherit(source *Log) error {
 	l.flushMu.Lock()
 	defer l.flushMu.Unlock()
@@ -19,10 +21,30 @@ func (l *Log) Inherit(source *Log) error {
 	if err == nil && changed {
 		err = l.flusher.flushHeld(l.LogEnd(), wholeLog)
 	}
+	if err == nil {
+		err = l.flusher.syncRest()
+	}
 	if err != nil {
 		return err
 	}
-	return l.flusher.syncRest()
+	return l.inheritMissingPrefix(source)
+}
+
+// inheritMissingPrefix keeps a move from turning the loss of the oldest segments into their deletion, which the other
+// replicas would follow.
+func (l *Log) inheritMissingPrefix(source *Log) error {
+	missing := slices.DeleteFunc(source.auditor.findings(), func(f audit.Finding) bool {
+		return f.Kind != audit.MissingPrefix || f.End > l.view.Load().segments[0].BaseOffset()
+	})
+	if len(missing) == 0 {
+		return nil
+	}
+	l.mu.Lock()
+	l.auditor.result.Store(&auditResult{findings: missing})
+	l.start.checkpoint.Store(source.StoredLogStart())
+	l.publishLocked()
+	l.mu.Unlock()
+	return diskError(l.Dir(), "checkpoint", l.lowerCheckpoints())
 }
 
 // inheritFrom reports whether the producers have changed.

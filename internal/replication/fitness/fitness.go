@@ -90,9 +90,7 @@ type Facts struct {
 	Returning bool
 	Witness   int32 // see Unpatchable
 
-	// Only with LacksPrefix.
-	LeaderHasPrefix bool
-	HasRoom         bool // for a second copy of its log
+	LeaderHasPrefix bool // only with LacksPrefix
 }
 
 // Verdict is the result of Decide.
@@ -105,7 +103,6 @@ type Verdict struct {
 	pauseEnd time.Duration
 	// A Lagging replica goes through LOST only once, because an Apache Kafka controller keeps it in the ELR.
 	wasLost bool
-	prefix  prefixRepair
 }
 
 // Lost reports whether the controller is to list the replica as offline.

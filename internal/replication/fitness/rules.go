@@ -47,19 +47,15 @@ var rules = []rule{
 	{Incomplete, nil, Close, unchanged},
 	// A Partial log goes on: no replica is known to be better, so it takes part in the election.
 
+	// A log without its oldest segments has all of the newest records, so it follows and may be elected. It is never
+	// fetched again, because the segments may have been removed to free the disk. As the leader it would make the
+	// others delete theirs, so it gives way to any that could take over now, and the last one accepts the loss.
 	{LacksPrefix, (*situation).canGiveWay, Close, lost},
-	{LacksPrefix, (*situation).awaitsStandby, Close, unchanged},
 	{LacksPrefix, (*situation).lastResort, AcceptLoss, unchanged},
 
 	{Refilling, nil, Refill, lost},
 	{Unavailable, (*situation).listedLost, Serve, unchanged},
 	{Unavailable, nil, Serve, home}, // from an offline directory the controller moves the leadership itself
-
-	// A repair leaves the ISR, leaves the ELR, reports LOST (the last row), and then sets the log aside.
-	{LacksPrefix, both((*situation).isPrefixRepairDue, (*situation).mayFollowWhileLeaving), Withdraw, lost},
-	{LacksPrefix, both((*situation).isPrefixRepairDue, (*situation).mustReturnFirst), Close, home},
-	{LacksPrefix, both((*situation).isPrefixRepairDue, (*situation).dispensable), SetAside, lost},
-	{LacksPrefix, (*situation).isPrefixRepairDue, Close, lost},
 
 	{Unpatchable, both((*situation).readyToReplace, (*situation).mayHaveReturned), Serve, home},
 	{Unpatchable, (*situation).readyToReplace, SetAside, lost},
@@ -90,9 +86,6 @@ func Decide(f Facts, previous Verdict) Verdict {
 		if r.reasons == Blocking && f.Uptime >= v.pauseEnd {
 			v.pauseEnd = f.Uptime + v.pause.Next(firstPause, lastPause)
 		}
-	}
-	if f.Reasons.Has(LacksPrefix) {
-		v.prefix = s.planPrefixRepair()
 	}
 	v.wasLost = f.Reasons.Has(Lagging) && (previous.wasLost || s.listedLost())
 	// A handover holds whatever else is wrong, but never takes the last in-sync replica away.
@@ -190,6 +183,15 @@ func (s *situation) replaceable() bool {
 }
 
 func (s *situation) readyToReplace() bool { return s.replaceable() && s.dispensable() }
+
+func (s *situation) canGiveWay() bool {
+	return s.CanReport && s.Partition.Leader == s.Self && (s.others.InSync > 0 || s.Standby)
+}
+
+// awaitsSuccessor keeps a replica that has given way in LOST until a leader serves, so that it is not chosen again.
+func (s *situation) awaitsSuccessor() bool {
+	return s.follows() && s.listedLost() && !s.LeaderHasPrefix
+}
 
 func (s *situation) mustGiveWay() bool {
 	return s.canGiveWay() && (s.Uptime >= s.previous.pauseEnd || s.previous.Lost())

@@ -1,0 +1,172 @@
+package replication
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/records"
+	"weir/internal/replication/fitness"
+	"weir/internal/replication/partition"
+	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/segment"
+)
+
+const testSegmentBytes = 100_000
+
+// fixedSpace reports the free bytes of each log directory.
+type fixedSpace struct {
+	vfs.FS
+	free map[string]uint64
+}
+
+func (f fixedSpace) Free(dir string) (free, total uint64, err error) {
+	return f.free[dir], 10 * testSegmentBytes, nil
+}
+
+// restartWithout gives some partitions five segments of one record each, and removes some of those during a restart.
+func (e *env) restartWithout(partitions int32, removed ...int64) {
+	e.replay(topic("a", t1))
+	for p := range partitions {
+		e.replay(part(t1, p, self, 0, dirA, self))
+		for range 5 {
+			e.noError(e.get(t1, p).Log().Roll())
+			e.produce(e.get(t1, p), strings.Repeat("x", testSegmentBytes))
+		}
+	}
+	e.noError(e.dirs.Close(e.epoch))
+	for p := range partitions {
+		for _, base := range removed {
+			e.noError(segment.Remove(e.fs, fmt.Sprint("/a/a-", p), base, ""))
+		}
+	}
+	e.img = registered(e.epoch)
+	e.open()
+}
+
+// ledByOther returns a partition whose leader is broker 2.
+func ledByOther(p int32, isr ...int32) records.Metadata {
+	r := part(t1, p, 2, 1, dirA, self, 2).(*records.PartitionRecord)
+	r.ISR = isr
+	return r
+}
+
+// findEmptied returns the log directory of a replica that is being fetched again, or "".
+func (e *env) findEmptied(p int32) string {
+	r, err := e.Replica(t1, p)
+	if err != nil || r.Log().LogEnd() > 0 {
+		return ""
+	}
+	return filepath.Dir(r.Log().Dir())
+}
+
+func TestLogWithAGapIsFetchedAgainOnlyWhereAllOfItFits(t *testing.T) {
+	const forWhatIsLeft, forAll = 4 * testSegmentBytes, 7 * testSegmentBytes
+	for _, c := range []struct {
+		free map[string]uint64
+		want string
+	}{
+		{map[string]uint64{"/a": forAll, "/b": forAll}, "/a"},
+		{map[string]uint64{"/a": forWhatIsLeft, "/b": forAll}, "/b"},
+		{map[string]uint64{"/a": forWhatIsLeft, "/b": forWhatIsLeft}, ""},
+	} {
+		e := newEnv(t)
+		e.restartWithout(1, 1, 2, 3)
+		e.o.FS = fixedSpace{e.fs, c.free}
+		e.replay(topic("a", t1), ledByOther(0, 2))
+		if got := e.findEmptied(0); got != c.want {
+			t.Errorf("with %v free, the new log is in %q", c.free, got)
+		}
+		c.free["/a"] = forAll
+		e.Tick(start)
+		if e.findEmptied(0) == "" {
+			t.Error("the repair does not begin when space is freed")
+		}
+	}
+}
+
+func TestRepairsDoNotCountOnTheSameSpace(t *testing.T) {
+	e := newEnv(t)
+	e.restartWithout(2, 1)
+	e.o.FS = fixedSpace{e.fs, map[string]uint64{"/a": 8 * testSegmentBytes}}
+	e.replay(topic("a", t1), ledByOther(0, 2), ledByOther(1, 2))
+	if e.findEmptied(0) == "" || e.findEmptied(1) != "" {
+		t.Fatalf("the new logs are in %q and %q", e.findEmptied(0), e.findEmptied(1))
+	}
+	e.replay(ledByOther(0, self, 2))
+	e.Tick(start)
+	if e.findEmptied(1) == "" {
+		t.Error("the second repair does not begin when the first has ended")
+	}
+}
+
+func TestMovedLogStillLacksItsOldestSegments(t *testing.T) {
+	e := newEnv(t)
+	e.restartWithout(1, 0, 1)
+	e.replay(topic("a", t1), ledByOther(0, self, 2))
+	e.noError(e.Move("a", 0, "/b"), e.move(t.Context(), checkpoint.TopicPartition{Topic: "a"}))
+	for _, stop := range []func() error{e.dirs.Crash, func() error { return e.dirs.Close(e.epoch) }} {
+		e.noError(stop())
+		e.img = registered(e.epoch)
+		e.open()
+		e.replay(topic("a", t1), ledByOther(0, self, 2))
+		s := e.ledger.get(image.PartitionID{Topic: t1})
+		if dir := e.get(t1, 0).Log().Dir(); dir != "/b/a-0" || s.reasons != fitness.LacksPrefix {
+			t.Fatalf("the log in %s has the reasons %b", dir, s.reasons)
+		}
+	}
+}
+
+func TestUploadEndsTheLossOfATieredPrefix(t *testing.T) {
+	e, remote := tieredLeader(t)
+	remote.uploadActive(t, e.get(t1, 0))
+	e.produce(e.get(t1, 0), "x")
+	all := remote.segments
+	remote.segments = all[:len(all)-1]
+	e.noError(e.dirs.Close(e.epoch), segment.Remove(e.fs, "/a/a-0", 2, ""))
+	e.img = registered(e.epoch)
+	e.open()
+	e.useRemote(remote)
+	e.replay(tieredTopic(part(t1, 0, 2, 1, dirA, 2, 1))...)
+	for _, want := range []fitness.Reasons{fitness.LacksPrefix, 0} {
+		e.Tick(start)
+		_, err := e.get(t1, 0).AppendAsFollower(partition.FollowerAppend{LeaderEpoch: 1})
+		e.noError(err)
+		e.Tick(start.Add(time.Second))
+		if s := e.ledger.get(image.PartitionID{Topic: t1}); s.reasons != want || e.get(t1, 0).Log().LogStart() != 0 {
+			t.Fatalf("reasons %b, want %b; log start %d", s.reasons, want, e.get(t1, 0).Log().LogStart())
+		}
+		remote.segments = all
+	}
+}
+
+func TestUnfinishedCopyIsFlushedUpToItsLastSegment(t *testing.T) {
+	e := newEnv(t)
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	e.noError(e.dirs.Close(e.epoch))
+	e.disk = errfs.Wrap(e.fs, errfs.Rule{Op: errfs.Create, Path: "/b/*-future/*03.log", Before: interrupt})
+	e.open()
+	e.replay(topic("a", t1), topicSetting("a", "segment.bytes", "1048576"), part(t1, 0, self, 0, dirA, self))
+	for range 5 {
+		e.produce(e.get(t1, 0), strings.Repeat("x", 600_000))
+	}
+	name := checkpoint.TopicPartition{Topic: "a"}
+	e.noError(e.Move("a", 0, "/b"))
+	err := e.move(ctx, name)
+	future, dir := e.dirs.FutureLog(name)
+	if future == nil {
+		t.Fatalf("the move has ended: %v", err)
+	}
+	e.noError(dir.WriteRecoveryPoints())
+	points, err := checkpoint.ReadOffsets(e.fs, "/b/"+checkpoint.RecoveryPointFile)
+	if err != nil || points[name] != 3 {
+		t.Errorf("recovery points %v, %v", points, err)
+	}
+}
