@@ -12,7 +12,6 @@ import (
 	"weir/internal/replication/handover"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
-	"weir/internal/storage/segment"
 )
 
 // refills keeps repairs from filling a disk. A log that is set aside stays on it, so its successor needs space of its
@@ -52,7 +51,9 @@ func (f *refills) reserve(k image.PartitionID, name checkpoint.TopicPartition, p
 
 // findRoom returns the expected size of the successor of the log in path, and a directory that can hold it and a tenth
 // more. It prefers the log's own.
-func (f *refills) findRoom(k image.PartitionID, name checkpoint.TopicPartition, path string) (*dirs.Dir, uint64, error) {
+func (f *refills) findRoom(
+	k image.PartitionID, name checkpoint.TopicPartition, path string,
+) (*dirs.Dir, uint64, error) {
 	o := &f.m.o
 	missing := 0
 	if log, _ := o.Dirs.Log(name); log != nil {
@@ -123,7 +124,7 @@ func estimateIntactSize(fsys vfs.FS, path string, missing int) (uint64, error) {
 			continue
 		}
 		size += info.Size()
-		if _, isSegment := segment.ParseLogName(f.Name()); isSegment {
+		if filepath.Ext(f.Name()) == ".log" {
 			if previousIsEmpty {
 				missing++
 			}

@@ -32,7 +32,8 @@ func (m *Repairer) giveUpLostEnd(ctx context.Context, job *job, d *storage.Damag
 		return false, err
 	}
 	m.reindexed.Add(1)
-	cause := fmt.Sprintf("%s ends before its indexes, and no replica has offsets %d to %d", d.File, lost.From, lost.End-1)
+	cause := fmt.Sprintf("%s ends before its indexes, and no replica has offsets %d to %d",
+		d.File, lost.From, lost.End-1)
 	if job.log.Config().CleanupCompact {
 		m.o.Logger.Warn("rebuilt the indexes of a compacted segment; either they were damaged, or records are lost",
 			"partition", r.String(), "cause", cause)

@@ -78,6 +78,20 @@ func TestRemovedOldestSegmentsStopNothing(t *testing.T) {
 	s.expectFirstValues(t, "freed", "new", "newest", "later")
 }
 
+func TestSegmentThatWasEmptiedOnAllReplicasIsSkipped(t *testing.T) {
+	t.Parallel()
+	s := startBrokers(t, testnode.Ours, testnode.Ours, testnode.Ours)
+	s.placeTwoSegments(t, "t", "min.insync.replicas=2")
+	for _, n := range s.brokers() {
+		n.Stop(t)
+		noError(t, os.Truncate(firstSegment(n, "t", 0), 0))
+	}
+	startTogether(t, s.brokers()...)
+	s.expectFirstValues(t, "t", "new")
+	s.must(t, "t", "later")
+	s.full(t, "t")
+}
+
 // placeTwoSegments creates a topic whose first segment holds "old", and whose second holds "new".
 func (s *cast) placeTwoSegments(t *testing.T, topic, minISR string) {
 	s.place(t, topic, [][]int32{{2, 3, 4}}, minISR, "segment.ms=3600000")
