@@ -41,7 +41,10 @@ func TestResumePointThatCannotBeWrittenIsSkipped(t *testing.T) {
 
 // The same records may be fetched again after a truncation. They then match the point, but are not synced.
 func TestResumePointThatCannotBeRemovedIsNotUsed(t *testing.T) {
-	e := newEnvWithPoint(t)
+	e := newEnv(t, nil)
+	e.append(spec{})
+	e.append(spec{})
+	check(t, e.log.storePoint(e.syncActive()))
 	disk := e.fs.(*memfs.FS)
 	faults := errfs.Wrap(disk)
 	e.fs = faults
@@ -50,18 +53,16 @@ func TestResumePointThatCannotBeRemovedIsNotUsed(t *testing.T) {
 		errfs.Rule{Op: errfs.Remove, Path: ResumePointFile, Err: syscall.EPERM},
 		errfs.Rule{Op: errfs.Create, Path: ResumePointFile, Err: syscall.EPERM},
 	)
-	_, err := e.log.Truncate(99)
+	_, err := e.log.Truncate(1)
 	check(t, err)
-	for seq := int32(97); seq < 100; seq++ {
-		e.append(spec{id: 1, seq: seq, size: 2000, ts: start.UnixMilli() + int64(seq)})
-	}
+	e.append(spec{})
 	check(t, e.log.Flush(-1))
 	released := e.copyFrom(disk)
 	released.clean = false
 	released.open()
 	e.reopen(false)
 	for name, l := range map[string]*Log{"still immutable": e.log, "removable again": released.log} {
-		if l.SkippedBytes() > 0 || l.LogEnd() != 102 {
+		if l.SkippedBytes() > 0 || l.LogEnd() != 2 {
 			t.Errorf("%s: recovery has skipped %d bytes, and the log ends at %d", name, l.SkippedBytes(), l.LogEnd())
 		}
 	}
