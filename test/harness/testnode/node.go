@@ -65,6 +65,7 @@ type Node struct {
 	formatArgs []string // of a Cluster's node
 	net        *Wires   // nil: its listeners are reached directly
 	wires      []wire
+	openFiles  int    // its limit; 0 for that of the test
 	namespace  string // its network namespace; empty for that of the test
 	faulty     bool   // its disk can be made to fail, see Faults
 }
@@ -205,6 +206,9 @@ func (n *Node) Become(t testing.TB, s System) {
 
 // SetBinary selects the weir that the next Start runs and that Wipe formats with.
 func (n *Node) SetBinary(path string) { n.binary = path }
+
+// LimitOpenFiles sets the limit on open files for the next Start.
+func (n *Node) LimitOpenFiles(limit int) { n.openFiles = limit }
 
 func (n *Node) cleanup(t testing.TB) {
 	if n.Running() {

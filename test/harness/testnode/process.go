@@ -73,6 +73,11 @@ func (n *Node) Launch(t testing.TB, args ...string) {
 			cmd.Env = oracleEnv("-Xmx512m -Xms128m") // the cleaner alone has 128 MiB, twice while it is reconfigured
 		}
 	}
+	if n.openFiles > 0 {
+		env := cmd.Env
+		cmd = exec.Command("prlimit", append([]string{fmt.Sprint("--nofile=", n.openFiles)}, cmd.Args...)...)
+		cmd.Env = env
+	}
 	if n.namespace != "" {
 		env := cmd.Env
 		cmd = exec.Command("nsenter", append([]string{"--net=/run/netns/" + n.namespace}, cmd.Args...)...)

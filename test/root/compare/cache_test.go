@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -46,10 +47,11 @@ func openCache(t *testing.T, days []day) cache {
 	return c
 }
 
-// readEventCode returns the code of a day's performers, and of the functions in their file that they use.
+// readEventCode returns the code of a day's performers, and of the functions in their files that they use.
 func readEventCode(t *testing.T, d day) string {
 	unvisited := map[string]ast.Node{}
-	for _, declaration := range parseFile(t, "events_test.go").Decls {
+	declarations := slices.Concat(parseFile(t, "events_test.go").Decls, parseFile(t, "rush_test.go").Decls)
+	for _, declaration := range declarations {
 		if function, ok := declaration.(*ast.FuncDecl); ok {
 			unvisited[function.Name.Name] = function
 		}
@@ -119,8 +121,9 @@ func (c cache) store(t *testing.T, d day, identity string, tr trace) {
 }
 
 func TestCacheKeyHasOnlyTheDaysEvents(t *testing.T) {
-	code := readEventCode(t, day{{action: move}, {action: pause}})
-	for text, want := range map[string]bool{"throttled.rate": true, "SIGSTOP": true, "Freeze": false} {
+	code := readEventCode(t, day{{action: move}, {action: pause}, {action: rush}})
+	dependsOn := map[string]bool{"throttled.rate": true, "SIGSTOP": true, "ApiVersions": true, "Freeze": false}
+	for text, want := range dependsOn {
 		if got := strings.Contains(code, text); got != want {
 			t.Errorf("the key depends on %s: %t, want %t", text, got, want)
 		}

@@ -2,9 +2,11 @@ package compare
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/security/testcert"
 	"weir/test/harness/loopfs"
 	"weir/test/harness/testnode"
 )
@@ -22,25 +25,35 @@ const (
 	pollInterval = 100 * time.Millisecond
 )
 
-// cluster is three nodes, each with a network namespace and a file system.
+const tlsPort = 9094
+
+// cluster is the nodes of one layout, each with a network namespace and a file system.
 type cluster struct {
 	*testnode.Cluster
+	layout  layout
 	volumes map[int32]*testnode.Volume
 	servers []string
-	days    int // that it has begun
+	roots   *x509.CertPool // for the TLS listener of a single node
+	days    int            // that it has begun
 }
 
-func newCluster(t *testing.T, kind testnode.System, binary string) *cluster {
-	c := &cluster{volumes: map[int32]*testnode.Volume{}}
+func newCluster(t *testing.T, kind testnode.System, binary string, l layout) *cluster {
+	c := &cluster{layout: l, volumes: map[int32]*testnode.Volume{}}
+	members := testnode.Nodes(int(l), testnode.Member{System: kind})
+	if l == twoNodes {
+		members[1].Roles = testnode.BrokerOnly
+	}
+	replicas, inSync := fmt.Sprint(len(members)), fmt.Sprint(max(1, len(members)-1))
 	c.Cluster = testnode.NewCluster(t, testnode.ClusterOptions{
-		Members: testnode.Nodes(3, testnode.Member{System: kind}),
+		Members: members,
 		Hosts:   true,
+		Stock:   l == oneNode, // without its second compiler, Java signs far more slowly
 		Props: map[string]string{
-			"default.replication.factor":               "3",
-			"min.insync.replicas":                      "2",
-			"offsets.topic.replication.factor":         "3",
-			"transaction.state.log.replication.factor": "3",
-			"transaction.state.log.min.isr":            "2",
+			"default.replication.factor":               replicas,
+			"min.insync.replicas":                      inSync,
+			"offsets.topic.replication.factor":         replicas,
+			"transaction.state.log.replication.factor": replicas,
+			"transaction.state.log.min.isr":            inSync,
 			// The same node coordinates and leads in every run.
 			"offsets.topic.num.partitions":         "1",
 			"transaction.state.log.num.partitions": "1",
@@ -55,7 +68,29 @@ func newCluster(t *testing.T, kind testnode.System, binary string) *cluster {
 		c.volumes[n.ID] = n.MoveToVolume(t, loopfs.Ext4, 2<<30)
 		c.servers = append(c.servers, n.Addr)
 	}
+	if l == oneNode {
+		c.prepareForCrowd(t, c.Nodes[0])
+	}
 	return c
+}
+
+// prepareForCrowd gives a node a TLS listener with an RSA key, and a common limit on open files.
+func (c *cluster) prepareForCrowd(t *testing.T, n *testnode.Node) {
+	address := findTLSAddress(n)
+	host, _, _ := strings.Cut(address, ":")
+	cert := testcert.SelfSigned(t, testcert.Spec{Name: "node", Hosts: []string{host}, Key: testcert.RSA})
+	c.roots = cert.Pool()
+	for key, value := range cert.Keystore(testcert.PKCS12) {
+		n.SetProp(t, key, value)
+	}
+	n.SetProp(t, "listeners", n.Prop("listeners")+",SSL://"+address)
+	n.SetProp(t, "listener.security.protocol.map", n.Prop("listener.security.protocol.map")+",SSL:SSL")
+	n.LimitOpenFiles(4096)
+}
+
+func findTLSAddress(n *testnode.Node) string {
+	host, _, _ := strings.Cut(n.Addr, ":")
+	return fmt.Sprintf("%s:%d", host, tlsPort)
 }
 
 // beginDay keeps Apache Kafka's nodes, which start slowly. Weir's start empty, since outages raise their timeouts.

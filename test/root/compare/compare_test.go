@@ -5,19 +5,24 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
+	"sync"
 	"testing"
 
+	"golang.org/x/sync/semaphore"
+
 	"weir/test/harness/clientlib"
+	"weir/test/harness/gauge"
 	"weir/test/harness/released"
 	"weir/test/harness/testnode"
 	"weir/test/harness/testseed"
 )
 
 var (
-	only     = flag.String("only", "", "run only the days that match this pattern")
-	runCount = flag.Int("runs", 4, "how often a suspicious day runs before it fails")
+	only     = flag.String("only", "", "run the days that match this pattern, also unusual ones")
+	runCount = flag.Int("runs", 4, "how often a day runs that looked worse")
 	busy     = flag.Bool("busy", false, "also use cached traces from an overloaded machine")
 	download = flag.Bool("download", false, "let TestDownload install the client libraries")
 )
@@ -34,7 +39,8 @@ type comparison struct {
 	programs programs
 	cache    cache
 	days     []day
-	systems  []*system // the first is tested, and the others are its references
+	systems  []*system           // the first is tested, and the others are its references
+	lanes    *semaphore.Weighted // one for each day that may run at a time
 }
 
 // TestDownload runs before TestCompare, which has no network.
@@ -51,16 +57,16 @@ func TestCompare(t *testing.T) {
 	c := comparison{
 		judge:    judge{prices: acceptedPrices, runs: *runCount},
 		programs: findPrograms(t), cache: openCache(t, days), days: days, systems: listSystems(t),
+		lanes: semaphore.NewWeighted(countLanes()),
 	}
 	c.loadResults(t)
 	for plan := c.planRound(); len(plan) > 0; plan = c.planRound() {
 		t.Run("round", func(t *testing.T) {
+			var systems sync.WaitGroup
 			for s, due := range plan {
-				t.Run(s.name, func(t *testing.T) {
-					t.Parallel()
-					c.runDays(t, s, due)
-				})
+				systems.Go(func() { t.Run(s.name, func(t *testing.T) { c.runDays(t, s, due) }) })
 			}
+			systems.Wait()
 		})
 		c.writeTables(t) // for those who watch, or interrupt, a long run
 	}
@@ -75,9 +81,12 @@ func TestCompare(t *testing.T) {
 }
 
 func selectDays(t *testing.T) []day {
+	if *only == "" {
+		return listDays(testseed.First(t))
+	}
 	pattern, err := regexp.Compile(*only)
 	failOn(t, err)
-	all := listDays(testseed.First(t))
+	all := listAllDays(testseed.First(t))
 	days := slices.DeleteFunc(slices.Clone(all), func(d day) bool { return !pattern.MatchString(d.String()) })
 	if len(days) == 0 {
 		t.Fatalf("%q matches none of the days %v", *only, all)
@@ -147,8 +156,11 @@ func (c comparison) planRound() map[*system][]day {
 			}
 		}
 		for _, s := range c.systems {
-			runs := len(s.results[name])
-			if runs == 0 || inDoubt[s] && runs < c.judge.runs {
+			wanted := 1
+			if inDoubt[s] {
+				wanted = c.judge.runs
+			}
+			for range wanted - len(s.results[name]) {
 				plan[s] = append(plan[s], d)
 			}
 		}
@@ -156,23 +168,38 @@ func (c comparison) planRound() map[*system][]day {
 	return plan
 }
 
-// runDays replaces the cluster after a day that could not be completed.
+// countLanes returns the value of -parallel.
+func countLanes() int64 { return int64(flag.Lookup("test.parallel").Value.(flag.Getter).Get().(int)) }
+
+// takeTurn lets the systems share the lanes day by day. A rush needs all processors, so it runs alone.
+func (c comparison) takeTurn(t *testing.T, d day, work func()) {
+	lanes := int64(1)
+	if d[0].action == rush {
+		lanes = countLanes()
+	}
+	failOn(t, c.lanes.Acquire(t.Context(), lanes))
+	defer c.lanes.Release(lanes)
+	work()
+}
+
+// runDays replaces the cluster for another layout, and after a day that could not be completed.
 func (c comparison) runDays(t *testing.T, s *system, days []day) {
 	for len(days) > 0 {
-		completed := 0
+		l := days[0].findLayout()
 		t.Run("cluster", func(t *testing.T) {
-			nodes := newCluster(t, s.kind, s.binary)
-			for _, d := range days {
+			var nodes *cluster
+			c.takeTurn(t, days[0], func() { nodes = newCluster(t, s.kind, s.binary, l) })
+			for len(days) > 0 && days[0].findLayout() == l {
+				d := days[0]
 				before := len(s.results[d.String()])
-				t.Run(d.String(), func(t *testing.T) { c.recordDay(t, s, nodes, d) })
+				c.takeTurn(t, d, func() { t.Run(d.String(), func(t *testing.T) { c.recordDay(t, s, nodes, d) }) })
 				if len(s.results[d.String()]) == before {
 					return
 				}
-				completed++
+				days = days[1:]
 			}
 		})
-		days = days[completed:]
-		if len(days) > 0 {
+		if len(days) > 0 && days[0].findLayout() == l {
 			name := days[0].String()
 			s.aborted[name]++
 			if s.aborted[name] > 1 {
@@ -212,4 +239,19 @@ func (c comparison) writeTables(t *testing.T) string {
 	failOn(t, os.MkdirAll(filepath.Dir(path), 0o755))
 	failOn(t, os.WriteFile(path, []byte(table+"\n"+formatClients(c.days, columns)), 0o644))
 	return table
+}
+
+func TestDayThatLookedWorseGetsAllItsRuns(t *testing.T) {
+	good, bad := day{{action: calm}}, day{{action: roll}}
+	wait := cell{client{gauge.Java, producer}, longest}
+	newSystem := func(onBadDay ...float64) *system {
+		results := map[string][]result{good.String(): makeRuns(wait, 0), bad.String(): makeRuns(wait, onBadDay...)}
+		return &system{column: column{results: results}}
+	}
+	tested, better, same := newSystem(5, 0), newSystem(0), newSystem(5)
+	c := comparison{judge: judge{runs: 4}, days: []day{good, bad}, systems: []*system{tested, better, same}}
+	want := map[*system][]day{tested: {bad, bad}, better: {bad, bad, bad}}
+	if got := c.planRound(); !reflect.DeepEqual(got, want) {
+		t.Errorf("got the plan %v, want %v", got, want)
+	}
 }

@@ -20,7 +20,7 @@ const (
 	breakdowns measure = "crash or hang" // how often
 	longest    measure = "pause"         // in seconds
 
-	// lossSpan is the most seconds' worth of records with acks=1 that one partition lost. It bounds a price.
+	// lossSpan is the most seconds' worth of records with acks=0 or acks=1 that one partition lost. It bounds a price.
 	lossSpan measure = "seconds lost"
 )
 
@@ -59,6 +59,9 @@ func countHarm(tr trace) result {
 	r.countWrites(tr, replaced)
 	for reader := range tr.Expected {
 		r.countReads(tr, reader, replaced)
+	}
+	for _, took := range tr.Logins {
+		r.raise(cell{crowd, longest}, took, "the slowest login")
 	}
 	for _, e := range tr.Errors {
 		if e.At >= tr.Began {
@@ -104,7 +107,8 @@ func (r result) countWrites(tr trace, replaced []bool) {
 	nextSuccess := map[stream]time.Duration{}
 	lost := map[stream]time.Duration{}
 	for id, rec := range slices.Backward(tr.Records) {
-		if rec.Writer == (client{}) {
+		isEarly := rec.Writer.Role == acksZero && rec.Acked < tr.Began // the election of the warm-up loses such records
+		if isEarly || rec.Writer == (client{}) {
 			continue
 		}
 		s := stream{rec.Writer, rec.Partition}
@@ -123,6 +127,9 @@ func (r result) countWrites(tr trace, replaced []bool) {
 			lost[s] += recordInterval
 			r.add(cell{rec.Writer, missing}, example)
 			r.raise(cell{rec.Writer, lossSpan}, lost[s], example)
+		}
+		if rec.Writer.Role == acksZero {
+			continue // it never waits, so its pause would count its losses again
 		}
 		end := cmp.Or(nextSuccess[s], tr.Ended)
 		r.raise(cell{rec.Writer, longest}, end-max(rec.Sent, tr.Began), example)

@@ -19,6 +19,11 @@ func TestCountHarm(t *testing.T) {
 		r.Aborts = true
 		return r
 	}
+	emitter := client{gauge.KafkaGo, acksZero}
+	emit := func(r record) record {
+		r.Writer = emitter
+		return r
+	}
 	twoStored := []record{write("a", 10*s, 11*s, 1), write("b", 12*s, 13*s, 1)}
 	expected := map[client][]partition{reader: {p}}
 	for name, test := range map[string]struct {
@@ -62,6 +67,14 @@ func TestCountHarm(t *testing.T) {
 				Deliveries: map[client][]delivery{reader: {{1, 14 * s}, {1, 15 * s}}},
 			},
 			map[cell]float64{{writer, longest}: 1, {reader, missing}: 1, {reader, repeats}: 1, {reader, longest}: 4},
+		},
+		"acks=0 has losses after the warm-up, and no pause": {
+			trace{Records: []record{emit(write("a", s, 2*s, 0)), emit(write("b", 12*s, 13*s, 0))}},
+			map[cell]float64{{emitter, missing}: 1, {emitter, lossSpan}: 0.2},
+		},
+		"a crowd waits for its slowest login": {
+			trace{Logins: []time.Duration{s, 60 * s}, Errors: []incident{{crowd, 70 * s, "never got in"}}},
+			map[cell]float64{{crowd, longest}: 60, {crowd, failures}: 1},
 		},
 		"a hung reader pauses to the end, and skips nothing": {
 			trace{Records: twoStored, Expected: expected, Breakdowns: []incident{{reader, 19 * s, "hung"}}},

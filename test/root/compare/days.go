@@ -22,6 +22,7 @@ const (
 	noQuorum action = "no-quorum"
 	move     action = "throttled-move"
 	grow     action = "new-topics"
+	rush     action = "login-rush"
 )
 
 // target names a node by its job at the start of a day.
@@ -31,6 +32,24 @@ const (
 	leader     target = "leader"     // leads most partitions, and coordinates the groups and transactions
 	follower   target = "follower"   // leads nothing
 	controller target = "controller" // leads the quorum, and the second partition of each plain topic
+
+	onlyController target = "only-controller" // is the only voter of two nodes, and leads no partition
+)
+
+// layout is the number of a cluster's nodes.
+type layout int
+
+const (
+	oneNode    layout = 1
+	twoNodes   layout = 2
+	threeNodes layout = 3
+)
+
+const (
+	tinyOutage  = 500 * time.Millisecond // shorter than any failover
+	briefOutage = 3 * time.Second        // Weir replaces a leader, and Apache Kafka waits
+	usualOutage = 15 * time.Second       // both replace it
+	longOutage  = 45 * time.Second       // the clients' requests time out too
 )
 
 type event struct {
@@ -42,26 +61,39 @@ type event struct {
 // day is a list of events, each of which happens during the one before it.
 type day []event
 
+// listFixedDays returns the days of every comparison. Those of one layout are adjacent, so that they share a cluster.
 func listFixedDays() []day {
-	days := []day{
-		{{action: calm}},
-		{{action: grow}},
-		{{action: restart, target: leader}},
-		{{action: roll}},
+	return []day{
+		{{action: rush}},
+		{{pause, onlyController, longOutage}},
+		{{cut, leader, longOutage}},
+		{{cut, leader, briefOutage}},
+		{{cut, leader, tinyOutage}},
+		{{cut, controller, usualOutage}},
+		{{pause, leader, usualOutage}},
+		{{pause, leader, briefOutage}},
+		{{pause, follower, briefOutage}},
+		{{freeze, leader, usualOutage}},
+		{{freeze, controller, briefOutage}},
 		{{action: kill, target: leader}},
 		{{action: replace, target: leader}},
+		{{action: roll}},
 		{{action: move}},
-		{{action: noQuorum, length: 15 * time.Second}},
-		{{action: noQuorum, length: 15 * time.Second}, {action: grow}},
+		{{action: grow}},
+		{{action: noQuorum, length: usualOutage}, {action: grow}},
 	}
-	for _, outage := range listOutages() {
-		days = append(days, day{outage})
-	}
-	return days
+}
+
+// listEvents returns what can happen to three nodes, apart from a long outage.
+func listEvents() []event {
+	return append(listOutages(),
+		event{action: calm}, event{action: grow}, event{action: roll}, event{action: move},
+		event{action: restart, target: leader}, event{action: kill, target: leader},
+		event{action: replace, target: leader}, event{action: noQuorum, length: usualOutage})
 }
 
 func listOutages() (outages []event) {
-	for _, length := range []time.Duration{3 * time.Second, 500 * time.Millisecond, 15 * time.Second} {
+	for _, length := range []time.Duration{briefOutage, tinyOutage, usualOutage} {
 		for _, a := range []action{cut, pause, freeze} {
 			for _, node := range []target{leader, follower, controller} {
 				outages = append(outages, event{a, node, length})
@@ -71,23 +103,46 @@ func listOutages() (outages []event) {
 	return outages
 }
 
-// listDays adds three combined days to the fixed ones: two with new topics, and one with an outage.
+// listDays adds two combined days to the fixed ones: one with new topics, and one with an outage.
 func listDays(seed uint64) []day {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	days := listFixedDays()
 	outages := listOutages()
-	for _, inner := range []event{{action: grow}, {action: grow}, outages[rng.IntN(len(outages))]} {
+	for _, inner := range []event{{action: grow}, outages[rng.IntN(len(outages))]} {
 		var choices []day
-		for _, outer := range days {
-			combined := day{outer[0], inner}
-			isListed := slices.ContainsFunc(days, func(d day) bool { return slices.Equal(d, combined) })
-			if len(outer) == 1 && canOverlap(outer[0], inner) && !isListed {
+		for _, outer := range listEvents() {
+			if combined := (day{outer, inner}); canOverlap(outer, inner) && !combined.isAmong(days) {
 				choices = append(choices, combined)
 			}
 		}
 		days = append(days, choices[rng.IntN(len(choices))])
 	}
 	return days
+}
+
+// listAllDays also has a day for each event that the usual comparison leaves out.
+func listAllDays(seed uint64) []day {
+	days := listDays(seed)
+	for _, e := range listEvents() {
+		if d := (day{e}); !d.isAmong(days) {
+			days = append(days, d)
+		}
+	}
+	return days
+}
+
+func (d day) isAmong(days []day) bool {
+	return slices.ContainsFunc(days, func(other day) bool { return slices.Equal(d, other) })
+}
+
+func (d day) findLayout() layout {
+	switch {
+	case d[0].action == rush:
+		return oneNode
+	case d[0].target == onlyController:
+		return twoNodes
+	}
+	return threeNodes
 }
 
 func canOverlap(outer, inner event) bool {

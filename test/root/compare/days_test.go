@@ -11,7 +11,7 @@ func TestSeedChoosesCombinedDays(t *testing.T) {
 	}
 	for seed := range uint64(100) {
 		names := map[string]bool{}
-		for _, d := range listDays(seed) {
+		for _, d := range listAllDays(seed) {
 			if names[d.String()] {
 				t.Errorf("seed %d lists %s twice", seed, d)
 			}

@@ -32,6 +32,7 @@ func findPerformer(a action) performer {
 		noQuorum: blockControllers,
 		move:     moveWithThrottle,
 		grow:     addTopicsAndPartitions,
+		rush:     logInAtOnce,
 	}[a]
 }
 

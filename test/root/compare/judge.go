@@ -2,9 +2,13 @@ package compare
 
 import (
 	"slices"
+	"time"
 
 	"weir/test/harness/clientlib"
 )
+
+// kafkaGoRefresh is how often kafka-go asks for metadata. With acks=0 nothing else tells it of a new leader.
+const kafkaGoRefresh = 6 * time.Second
 
 type verdict string
 
@@ -25,7 +29,7 @@ type finding struct {
 // judge compares runs of one day on two systems.
 type judge struct {
 	prices []price
-	runs   int // that each system needs before a difference counts as repeatable
+	runs   int // that both systems need on a day that looked worse
 }
 
 // against returns the judge for one reference.
@@ -37,11 +41,16 @@ func (j judge) against(reference column) judge {
 }
 
 func listCells() (cells []cell) {
+	roles := []role{producer, newTopic, newPartition, acksZero, transactions, consumer, freshReader, process}
+	clients := []client{crowd}
 	for _, l := range clientlib.Libraries {
-		for _, r := range []role{producer, newTopic, newPartition, transactions, consumer, freshReader, process} {
-			for _, m := range judgedMeasures {
-				cells = append(cells, cell{client{l, r}, m})
-			}
+		for _, r := range roles {
+			clients = append(clients, client{l, r})
+		}
+	}
+	for _, c := range clients {
+		for _, m := range judgedMeasures {
+			cells = append(cells, cell{c, m})
 		}
 	}
 	return cells
@@ -49,7 +58,7 @@ func listCells() (cells []cell) {
 
 // isForbidden reports whether one occurrence fails the test, whatever the other systems do.
 func (c cell) isForbidden() bool {
-	return c.measure == unaborted || c.measure == missing && c.client.writes() && !c.client.hasAcksOne()
+	return c.measure == unaborted || c.measure == missing && c.client.writes() && !c.client.mayLose()
 }
 
 func (j judge) compare(d day, ours, theirs []result) (findings []finding) {
@@ -70,62 +79,80 @@ func (j judge) compareCell(d day, c cell, ours, theirs []result) finding {
 		}
 		return f
 	}
-	theirRuns := len(theirs)
-	if c.measure == longest { // a hang is judged as such, and would excuse any pause
-		theirs = slices.DeleteFunc(slices.Clone(theirs), func(r result) bool { return r.hasHung(c.client) })
-	}
-	if len(theirs) == 0 {
+	if len(ours) == 0 || len(theirs) == 0 {
 		return f
 	}
-	limit := findLimit(c, theirs)
-	var above, unpriced int
-	for _, r := range ours {
-		if r.values[c] <= limit || c.measure == longest && r.hasHung(c.client) {
-			continue
-		}
-		above++
-		i := slices.IndexFunc(j.prices, func(p price) bool { return p.accepts(d, c, r) })
-		if i < 0 || c.measure == breakdowns {
-			unpriced++
-		} else {
-			f.price = j.prices[i].name
-		}
-	}
-	// One good run clears a pause or an error, because clients back off at random. Graver harm need only recur.
-	isGrave := c.measure == breakdowns || c.measure == missing
-	goodRunsAllowed := 0
-	if isGrave {
-		goodRunsAllowed = j.runs / 2
-	}
-	persists := unpriced > 0 && len(ours)-unpriced <= goodRunsAllowed
+	excess, price := j.findExcess(d, c, ours, theirs)
+	firstExcess, _ := j.findExcess(d, c, ours[:1], theirs[:1])
+	isComplete := min(len(ours), len(theirs)) >= j.runs
 	switch {
-	case persists && min(len(ours), theirRuns) >= j.runs:
+	case excess >= 0.5 && isComplete:
 		f.verdict = worse
-	case persists:
+	case (excess >= 0.5 || firstExcess > 0) && !isComplete:
 		f.verdict = suspect
-	case isGrave && unpriced > 0:
+	case excess > 0 && (c.measure == breakdowns || c.measure == missing):
 		f.verdict = unrepeated
-	case above > unpriced:
+	case price != "":
 		f.verdict = accepted
+		f.price = price
 	}
 	return f
 }
 
-// findLimit returns the highest value that is not clearly worse than the reference's worst run.
-func findLimit(c cell, theirs []result) float64 {
-	var worst float64
+// findExcess returns the share of our runs that are clearly worse than the reference's median, less the share of its
+// own runs that are. A bad run of the reference thus excuses one of ours. A run that a price accepts does not count.
+func (j judge) findExcess(d day, c cell, ours, theirs []result) (excess float64, priceName string) {
+	if c.measure == longest { // a hang is judged as such, and would excuse any pause
+		hasHung := func(r result) bool { return r.hasHung(c.client) }
+		ours = slices.DeleteFunc(slices.Clone(ours), hasHung)
+		theirs = slices.DeleteFunc(slices.Clone(theirs), hasHung)
+	}
+	if len(ours) == 0 || len(theirs) == 0 {
+		return 0, ""
+	}
+	var values []float64
 	for _, r := range theirs {
 		value := r.values[c]
 		if c.measure == failures {
 			value += r.values[cell{c.client, missing}] // an error is better than a silent loss
 		}
-		worst = max(worst, value)
+		values = append(values, value)
 	}
+	limit := findLimit(c, findMedian(values))
+	var oursAbove, theirsAbove int
+	for _, value := range values {
+		if value > limit {
+			theirsAbove++
+		}
+	}
+	for _, r := range ours {
+		if r.values[c] <= limit {
+			continue
+		}
+		i := slices.IndexFunc(j.prices, func(p price) bool { return p.accepts(d, c, r) })
+		if i < 0 || c.measure == breakdowns {
+			oursAbove++
+		} else {
+			priceName = j.prices[i].name
+		}
+	}
+	return float64(oursAbove*len(theirs)-theirsAbove*len(ours)) / float64(len(ours)*len(theirs)), priceName
+}
+
+func findMedian(values []float64) float64 {
+	sorted := slices.Sorted(slices.Values(values))
+	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
+}
+
+// findLimit returns the highest value that is not clearly worse than the reference's median.
+func findLimit(c cell, median float64) float64 {
 	switch {
 	case c.measure == longest:
-		return 1.25*worst + 1
-	case c.measure == breakdowns, worst == 0:
-		return worst
+		return 1.25*median + 1
+	case c.measure == breakdowns, median == 0:
+		return 0
+	case c.measure == missing && c.client.Role == acksZero: // chance decides when the next refresh ends the loss
+		return median + float64(kafkaGoRefresh/recordInterval)
 	}
-	return 1.5*worst + 3
+	return 1.5*median + 3
 }

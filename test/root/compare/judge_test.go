@@ -17,7 +17,8 @@ func TestJudge(t *testing.T) {
 	type runs = []float64
 	acksAll, acksOne := client{gauge.Java, producer}, client{gauge.Sarama, producer}
 	wait, loss, crash := cell{acksAll, longest}, cell{acksOne, missing}, cell{acksAll, breakdowns}
-	upToFive := []price{{accepts: func(_ day, c cell, r result) bool { return r.values[c] <= 5 }}}
+	upToFive := []price{{name: "five", accepts: func(_ day, c cell, r result) bool { return r.values[c] <= 5 }}}
+	blindLoss := cell{client{gauge.KafkaGo, acksZero}, missing}
 	none := runs{0, 0, 0, 0}
 	for _, test := range []struct {
 		name         string
@@ -30,8 +31,18 @@ func TestJudge(t *testing.T) {
 		{"a longer pause, once", wait, runs{2}, none, nil, suspect},
 		{"a longer pause, always", wait, runs{2, 2, 2, 2}, none, nil, worse},
 		{"too few runs of the reference", wait, runs{2, 2, 2, 2}, runs{0}, nil, suspect},
-		{"a pause that does not recur", wait, runs{5, 0.1}, none, nil, ""},
-		{"a pause that the reference can have", wait, runs{5, 5}, runs{0.1, 5}, nil, ""},
+		{"one good run does not end a day", wait, runs{5, 0.1, 0.1}, none, nil, suspect},
+		{"nor does one bad run of the reference", wait, runs{5, 5}, runs{0.1, 5}, nil, suspect},
+		{"a pause that does not recur", wait, runs{5, 0.1, 0.1, 0.1}, none, nil, ""},
+		{"a pause in half of the runs", wait, runs{5, 0.1, 5, 0.1}, none, nil, worse},
+		{"a pause that the reference has once", wait, runs{5, 5, 5, 5}, runs{0, 5, 0, 0}, nil, worse},
+		{"a pause that the reference has nearly as often", wait, runs{5, 0, 5, 0}, runs{0, 5, 0, 0}, nil, ""},
+		{"a pause that the reference usually has", wait, runs{5, 5, 5, 5}, runs{0, 5, 5, 5}, nil, ""},
+		{"later runs that look worse", wait, runs{0, 5, 5, 0}, runs{0}, nil, suspect},
+		{"a crowd that stays out", cell{crowd, failures}, runs{1499, 1490, 1500, 1499}, none, nil, worse},
+		{"a loss with acks=0 until the next refresh", blindLoss, runs{31}, runs{2}, nil, ""},
+		{"a longer loss with acks=0", blindLoss, runs{33}, runs{2}, nil, suspect},
+		{"a loss with acks=0 that the reference avoids", blindLoss, runs{1}, runs{0}, nil, suspect},
 		{"one error, always", cell{acksAll, failures}, runs{1, 1, 1, 1}, none, nil, worse},
 		{"a few more errors", cell{acksAll, failures}, runs{14}, runs{10}, nil, ""},
 		{"a loss like the reference's", loss, runs{70}, runs{60}, nil, ""},
@@ -44,6 +55,10 @@ func TestJudge(t *testing.T) {
 		{"any aborted record", cell{acksAll, unaborted}, runs{1}, runs{1}, upToFive, worse},
 		{"a crash has no price", crash, runs{1, 0, 1, 0}, none, upToFive, worse},
 		{"a crash that the reference has too", crash, runs{1}, runs{1}, nil, ""},
+		{"one crash of the reference excuses one", crash, runs{1, 0, 0, 0}, runs{0, 0, 1, 0}, nil, ""},
+		{"but not two", crash, runs{1, 1, 0, 0}, runs{0, 0, 1, 0}, nil, unrepeated},
+		{"and not three", crash, runs{1, 1, 1, 0}, runs{0, 0, 1, 0}, nil, worse},
+		{"crashes in twice as many runs", crash, runs{1, 1, 1, 1}, runs{1, 0, 1, 0}, nil, worse},
 	} {
 		j := judge{prices: test.prices, runs: 4}
 		var got verdict

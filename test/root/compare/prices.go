@@ -9,12 +9,8 @@ import (
 	"weir/test/harness/gauge"
 )
 
-const (
-	// kafkaSessionTimeout is how long Apache Kafka waits before it replaces a leader.
-	kafkaSessionTimeout = 9 * time.Second
-	// saramaSessionTimeout is how long a new coordinator waits for Sarama's consumer. No other library's is as short.
-	saramaSessionTimeout = 10 * time.Second
-)
+// kafkaSessionTimeout is how long Apache Kafka waits before it replaces a leader.
+const kafkaSessionTimeout = 9 * time.Second
 
 // yardstick is a system that the tested one is compared with.
 type yardstick int
@@ -45,15 +41,35 @@ var acceptedPrices = []price{
 		},
 	},
 	{
+		name: "Lost `acks=0` records",
+		harm: "In an outage that Kafka would have waited out, such as a cut or a pause of under 9 s, " +
+			"the old leader loses what it is sent until the client looks for a new one. " +
+			"`acks=0` is the default of kafka-go, so set `RequiredAcks` in its `Writer`.",
+		bound:   "the records of the outage, and of 6 s more",
+		benefit: "A failover takes about one second instead of nine.",
+		against: []yardstick{apacheKafka},
+		accepts: func(d day, c cell, r result) bool {
+			length := d.findFailover(c, cut, pause, freeze)
+			isLoss := c.measure == missing && c.client.Role == acksZero
+			isBrief := length > 0 && length < kafkaSessionTimeout
+			return isLoss && isBrief && r.values[cell{c.client, lossSpan}] <= (length+kafkaGoRefresh).Seconds()
+		},
+	},
+	{
 		name: "Slower `acks=1` writes",
 		harm: "Writes wait at a leader that hears neither the active controller nor one of its in-sync followers, " +
-			"as in a cut. Kafka goes on acknowledging.",
-		bound:   "the length of the outage, and 2 s more",
-		benefit: "The rest of the cut loses nothing, however long it lasts.",
-		against: []yardstick{apacheKafka, lastRelease},
+			"as in a cut. After two seconds a write waits without being stored, so its retries make no copies. " +
+			"Writes also wait while two followers stall together. Kafka goes on acknowledging.",
+		bound: "with three or more voters, the length of the outage and 2 s more; with fewer, 9 s and 2 s more; " +
+			"for two followers, 5 s",
+		benefit: "With three or more voters, the rest of a cut loses nothing, however long it lasts.",
+		against: []yardstick{apacheKafka},
 		accepts: func(d day, c cell, r result) bool {
-			length := d.findFailover(c, cut).Seconds()
-			return c.measure == longest && c.client.hasAcksOne() && length > 0 && r.values[c] <= length+2
+			length := d.findFailover(c, cut)
+			if d.findLayout() == twoNodes {
+				length = min(d[0].length, kafkaSessionTimeout)
+			}
+			return c.measure == longest && c.client.hasAcksOne() && length > 0 && r.values[c] <= length.Seconds()+2
 		},
 	},
 	{
@@ -72,82 +88,25 @@ var acceptedPrices = []price{
 	{
 		name: "Repeats after an early failover",
 		harm: "Consumers and producers without idempotence can repeat records, and kafka-go reports a failed commit. " +
-			"Sarama's consumer loses its session if its coordinator is unreachable for 11 s, on Kafka for about 19 s.",
-		bound: "6 repeats for each client at about 10 records a second, and 3 errors; " +
-			"after a lost session, what was read during the outage",
+			"A producer without retries, such as the default one of kafka-python 2.0, reports errors instead.",
+		bound: "6 repeats for each client at about 10 records a second, and 3 failed commits; " +
+			"without retries, an error for each write that the old leader refuses",
 		benefit: "A failover takes about one second instead of nine.",
 		against: []yardstick{apacheKafka},
-		accepts: func(d day, c cell, r result) bool {
+		accepts: func(d day, c cell, r result) bool { // every producer of the comparison has retries
 			if d.findFailover(c, cut, pause, freeze) == 0 && d[0].action != kill {
 				return false
 			}
 			if c.measure != repeats {
 				return c == cell{client{gauge.KafkaGo, consumer}, failures} && r.values[c] <= 3
 			}
-			limit := 6.0
-			unreachable := d.findFailover(c, cut, pause)
-			if c.client == (client{gauge.Sarama, consumer}) && unreachable > saramaSessionTimeout {
-				limit += float64(unreachable / recordInterval) // it can read one partition meanwhile
-			}
-			return c.client.mayRepeat() && r.values[c] <= limit
-		},
-	},
-	{
-		name: "One wait for an absent controller",
-		harm: "In the first seconds in which a broker reaches no controller, a request for a new topic delays " +
-			"the client's other requests there. KafkaJS then often fails on its other topics too.",
-		bound:   "2 s at each broker, or 4 s in a cluster with mirror links; for KafkaJS, until 7 s after the outage",
-		benefit: "The first write to a new topic succeeds, also during an election and without retries.",
-		against: []yardstick{apacheKafka},
-		accepts: func(d day, c cell, r result) bool {
-			if !d.growsWithoutController() {
-				return false
-			}
-			if c.client == (client{gauge.KafkaJS, producer}) || c == (cell{client{gauge.KafkaJS, consumer}, longest}) {
-				hasResumed := r.values[cell{c.client, longest}] <= d[0].length.Seconds()+7
-				return hasResumed && (c.measure == longest || c.measure == failures)
-			}
-			const limit = 2.5 // a pause includes the time between two records
-			return c.measure == longest && r.values[c] <= limit
-		},
-	},
-	{
-		name: "New topics fail without a controller",
-		harm: "Writes to a topic that cannot be created get errors, where Weir 0.5 made them wait. " +
-			"KafkaJS can then fail on its other topics too.",
-		bound:   "as on Kafka, apart from the wait above",
-		benefit: "With other libraries, the producer's remaining topics are not held up.",
-		against: []yardstick{lastRelease},
-		accepts: func(d day, c cell, _ result) bool {
-			isDelay := c.measure == failures || c.measure == longest
-			isAffected := c.client.Role == newTopic || c.client == client{gauge.KafkaJS, producer}
-			return d.growsWithoutController() && isAffected && isDelay
-		},
-	},
-	{
-		name: "A slower stop",
-		harm: "A busy transaction coordinator takes 2 s longer to stop than Weir 0.5 did. " +
-			"KafkaJS's consumer then notices even the quickest restart, and repeats a record.",
-		bound:   "as on Kafka",
-		benefit: "The transactional producer of kafka-python does not hang.",
-		against: []yardstick{lastRelease},
-		accepts: func(d day, c cell, _ result) bool {
-			stops := slices.Contains([]action{restart, replace, roll}, d[0].action)
-			return stops && c == cell{client{gauge.KafkaJS, consumer}, repeats}
+			return c.client.mayRepeat() && r.values[c] <= 6
 		},
 	},
 }
 
 func (c client) findsLeadersSlowly() bool {
 	return c.Library == gauge.KafkaGo || c == client{gauge.Sarama, consumer} || c == client{gauge.KafkaJS, consumer}
-}
-
-// growsWithoutController reports whether clients use new topics while a broker that they reach has no controller.
-func (d day) growsWithoutController() bool {
-	if len(d) < 2 || d[1].action != grow {
-		return false
-	}
-	return d[0].action == noQuorum || d[0].action == cut && d[0].length > time.Second
 }
 
 // mayRepeat reports whether the client is a consumer, or a producer that is not idempotent by default.
@@ -161,7 +120,7 @@ func (d day) findFailover(c cell, actions ...action) (length time.Duration) {
 	// A second event can make a leader of the follower.
 	followerMayLead := len(d) > 1 && (d[1].action != grow || c.client.Role == newTopic)
 	for _, e := range d {
-		mayLead := e.target != follower || followerMayLead
+		mayLead := e.target == leader || e.target == controller || e.target == follower && followerMayLead
 		if slices.Contains(actions, e.action) && mayLead && e.length > time.Second {
 			length = max(length, e.length)
 		}

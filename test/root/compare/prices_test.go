@@ -31,6 +31,7 @@ func TestManualListsPrices(t *testing.T) {
 func TestPricesHaveBounds(t *testing.T) {
 	const s = time.Second
 	acksOne := client{gauge.Sarama, producer}
+	blindLoss := cell{client{gauge.KafkaGo, acksZero}, missing}
 	for _, test := range []struct {
 		event event
 		cell  cell
@@ -48,8 +49,17 @@ func TestPricesHaveBounds(t *testing.T) {
 		{event{pause, leader, 3 * s}, cell{acksOne, repeats}, 6, true},
 		{event{pause, leader, 3 * s}, cell{acksOne, repeats}, 7, false},
 		{event{pause, leader, 15 * s}, cell{acksOne, repeats}, 7, false},
-		{event{pause, leader, 15 * s}, cell{client{gauge.Sarama, consumer}, repeats}, 81, true},
-		{event{pause, leader, 15 * s}, cell{client{gauge.Sarama, consumer}, repeats}, 82, false},
+		{event{pause, leader, 15 * s}, cell{client{gauge.Sarama, consumer}, repeats}, 7, false},
+		{event{cut, leader, 45 * s}, cell{acksOne, longest}, 47, true},
+		{event{pause, onlyController, 45 * s}, cell{acksOne, longest}, 11, true},
+		{event{pause, onlyController, 45 * s}, cell{acksOne, longest}, 12, false},
+		{event{pause, onlyController, 45 * s}, cell{acksOne, repeats}, 1, false},
+		{event{cut, leader, 3 * s}, blindLoss, 9, true},
+		{event{cut, leader, 3 * s}, blindLoss, 10, false},
+		{event{pause, leader, 3 * s}, blindLoss, 9, true},
+		{event{action: kill, target: leader}, blindLoss, 1, false},
+		{event{cut, leader, 15 * s}, blindLoss, 1, false},
+		{event{cut, leader, s / 2}, blindLoss, 1, false},
 		{event{freeze, leader, 15 * s}, cell{client{gauge.Sarama, consumer}, repeats}, 7, false},
 		{event{pause, leader, 3 * s}, cell{client{gauge.Java, consumer}, longest}, 6, false},
 		{event{pause, leader, 3 * s}, cell{client{gauge.Java, producer}, repeats}, 1, false},
@@ -67,12 +77,12 @@ func TestPricesHaveBounds(t *testing.T) {
 	}
 }
 
-func TestKafkaBoundsAPriceAgainstTheLastRelease(t *testing.T) {
-	d := day{{action: noQuorum, length: 15 * time.Second}, {action: grow}}
-	c := cell{client{gauge.Sarama, newTopic}, failures}
-	for y, want := range map[yardstick]verdict{lastRelease: accepted, apacheKafka: worse} {
+func TestPriceAgainstKafkaExcusesNoRegression(t *testing.T) {
+	d := day{{pause, leader, briefOutage}}
+	c := cell{client{gauge.Sarama, producer}, repeats}
+	for y, want := range map[yardstick]verdict{lastRelease: worse, apacheKafka: accepted} {
 		j := judge{prices: acceptedPrices, runs: 1}.against(column{yardstick: y})
-		if got := j.compareCell(d, c, makeRuns(c, 100), makeRuns(c, 1)).verdict; got != want {
+		if got := j.compareCell(d, c, makeRuns(c, 5), makeRuns(c, 0)).verdict; got != want {
 			t.Errorf("yardstick %d: got %q, want %q", y, got, want)
 		}
 	}

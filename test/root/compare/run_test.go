@@ -96,16 +96,30 @@ func (r *run) nameTopic(l gauge.Library, kind string) string {
 // nameSharedTopic returns the topic of all libraries' transactions, so that each reads those of the others.
 func (r *run) nameSharedTopic() string { return r.load.prefix + "transactions" }
 
+// assignJobs names the nodes. It returns the replicas of most partitions, and those of each plain topic's second one.
+func (r *run) assignJobs() (usual, second []int32) {
+	id := r.WaitLeader(r.t, adminTimeout, -1).Leader
+	switch r.layout {
+	case oneNode:
+		r.ids = map[target]int32{leader: id}
+		return r.listIDs(leader), r.listIDs(leader)
+	case twoNodes: // a partition that lost its leader for the whole outage would hide the pauses of the others
+		r.ids = map[target]int32{onlyController: id, leader: 2}
+		return r.listIDs(leader, onlyController), r.listIDs(leader, onlyController)
+	}
+	r.ids = map[target]int32{controller: id, leader: id%3 + 1, follower: (id+1)%3 + 1}
+	return r.listIDs(leader, follower, controller), r.listIDs(controller, follower, leader)
+}
+
 func (r *run) prepareCluster() {
 	r.deleteTopics()
-	id := r.WaitLeader(r.t, adminTimeout, -1).Leader
-	r.ids = map[target]int32{controller: id, leader: id%3 + 1, follower: (id+1)%3 + 1}
-	usual := r.listIDs(leader, follower, controller)
+	usual, second := r.assignJobs()
 	compaction := map[string]string{"cleanup.policy": "compact", "segment.ms": "2000", "min.cleanable.dirty.ratio": "0"}
 	topics := []kmsg.CreateTopicsRequestTopic{describeTopic(r.nameSharedTopic(), nil, usual)}
+	topics = append(topics, describeTopic(r.nameTopic(gauge.KafkaGo, "unacknowledged"), nil, usual))
 	for _, l := range clientlib.Libraries {
 		topics = append(topics,
-			describeTopic(r.nameTopic(l, "plain"), nil, usual, r.listIDs(controller, follower, leader)),
+			describeTopic(r.nameTopic(l, "plain"), nil, usual, second),
 			describeTopic(r.nameTopic(l, "compacted"), compaction, usual))
 	}
 	r.createTopics(topics...)
@@ -121,7 +135,9 @@ func (r *run) addClients() {
 		for _, p := range partitions {
 			r.load.addFeed(feed{writer: client{l, producer}, partition: p, compacted: p.Topic != plain})
 		}
-		if l != gauge.KafkaGo {
+		if l == gauge.KafkaGo {
+			r.load.addFeed(feed{writer: client{l, acksZero}, partition: partition{r.nameTopic(l, "unacknowledged"), 0}})
+		} else {
 			r.load.addFeed(feed{writer: client{l, transactions}, partition: partition{r.nameSharedTopic(), 0}})
 		}
 		r.load.addReader(client{l, consumer}, "consume", partitions)

@@ -7,7 +7,7 @@ import (
 	"weir/test/harness/gauge"
 )
 
-// recordInterval is the time between records with acks=1 to one partition. The other writers are slower.
+// recordInterval is the time between records with acks=0 or acks=1 to one partition. The other writers are slower.
 const recordInterval = 200 * time.Millisecond
 
 // role is a part of an application that is judged by itself.
@@ -17,6 +17,7 @@ const (
 	producer     role = "producer"
 	newTopic     role = "new-topic"     // the producer's records for a topic that does not exist yet
 	newPartition role = "new-partition" // a producer that starts when a partition has been added
+	acksZero     role = "acks=0"        // a second producer of kafka-go, which keeps that default
 	transactions role = "transactions"
 	consumer     role = "consumer"
 	freshReader  role = "fresh-reader"
@@ -28,16 +29,22 @@ type client struct {
 	Role    role
 }
 
+// crowd stands for all clients of a rush of logins.
+var crowd = client{"TLS", "logins"}
+
 func (c client) String() string { return string(c.Library) + " " + string(c.Role) }
 
 func (c client) writes() bool {
-	return slices.Contains([]role{producer, newTopic, newPartition, transactions}, c.Role)
+	return slices.Contains([]role{producer, newTopic, newPartition, acksZero, transactions}, c.Role)
 }
 
 // hasAcksOne reports whether the leader alone acknowledges the client's records.
 func (c client) hasAcksOne() bool {
 	return c.Library == gauge.Sarama && c.writes() && c.Role != transactions
 }
+
+// mayLose reports whether the client takes a record for written before all in-sync replicas have it.
+func (c client) mayLose() bool { return c.hasAcksOne() || c.Role == acksZero }
 
 type partition struct {
 	Topic string
@@ -51,7 +58,7 @@ type record struct {
 	Key       string // only in compacted topics do records share a key
 	Aborts    bool
 	Sent      time.Duration
-	Acked     time.Duration // zero if it was not
+	Acked     time.Duration // zero if it was not; with acks=0, when the library reported success
 	Copies    int           // committed in the log at the end of the day
 }
 
@@ -73,6 +80,7 @@ type trace struct {
 	Records    []record
 	Deliveries map[client][]delivery
 	Expected   map[client][]partition // what each reader must read
+	Logins     []time.Duration        // how long each client of the crowd tried to log in
 	Errors     []incident
 	Breakdowns []incident // crashes and hangs
 }

@@ -118,7 +118,7 @@ func (w *workload) startWriting() (stop func()) {
 // countTicksPerRecord keeps the load low, except where losses must be measured finely.
 func countTicksPerRecord(writer client) int {
 	switch {
-	case writer.hasAcksOne():
+	case writer.mayLose():
 		return 1
 	case writer.Role == transactions:
 		return 6
@@ -131,7 +131,7 @@ func (w *workload) findPendingLimit(writer client) int {
 	switch {
 	case writer.Role == transactions, w.trace.Began == 0:
 		return 1
-	case writer.hasAcksOne():
+	case writer.mayLose():
 		return 100 // what queues up at a paused leader is at risk
 	}
 	return 3
@@ -157,6 +157,8 @@ func (w *workload) planRecords(l gauge.Library, tick int) (commands []string) {
 			rec.Aborts = true
 		case isTransaction:
 			verb = "commit"
+		case f.writer.Role == acksZero:
+			verb = "emit"
 		case f.compacted && f.sent > 0: // the first key is never updated
 			rec.Key = fmt.Sprint("key", f.sent%2)
 		}
@@ -206,6 +208,16 @@ func (w *workload) recordOutcome(id int, acked bool, line string) {
 		w.trace.Records[id].Acked = w.now()
 	} else {
 		w.trace.Errors = append(w.trace.Errors, incident{f.writer, w.now(), line})
+	}
+}
+
+// recordLogin takes the outcome of one client of the crowd.
+func (w *workload) recordLogin(took time.Duration, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.trace.Logins = append(w.trace.Logins, took)
+	if err != nil {
+		w.trace.Errors = append(w.trace.Errors, incident{crowd, w.now(), "never got in: " + err.Error()})
 	}
 }
 

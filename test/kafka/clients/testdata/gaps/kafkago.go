@@ -10,10 +10,18 @@ import (
 )
 
 func openKafkaGoProducer() (func(command), error) {
+	byVerb := map[string]func(command){
+		"send": openKafkaGoWriter(kafka.RequireAll),
+		"emit": openKafkaGoWriter(new(kafka.Writer).RequiredAcks),
+	}
+	return func(c command) { byVerb[c.verb](c) }, nil
+}
+
+func openKafkaGoWriter(acks kafka.RequiredAcks) func(command) {
 	choosePartition := func(m kafka.Message, _ ...int) int { return int(m.WriterData.(command).partition) }
 	w := &kafka.Writer{
 		Addr: kafka.TCP(servers...), Async: true, AllowAutoTopicCreation: true,
-		RequiredAcks: kafka.RequireAll, // by default there is no acknowledgement to measure
+		RequiredAcks: acks,
 		Balancer:     kafka.BalancerFunc(choosePartition),
 		// The default transport, but with its own metadata, as in a process of its own.
 		Transport: &kafka.Transport{Dial: kafka.DefaultTransport.(*kafka.Transport).Dial},
@@ -28,7 +36,7 @@ func openKafkaGoProducer() (func(command), error) {
 		if err := w.WriteMessages(context.Background(), m); err != nil {
 			c.report(err)
 		}
-	}, nil
+	}
 }
 
 func openKafkaGoConsumer(group string, topics []string, fromStart bool) func(context.Context) error {

@@ -83,7 +83,7 @@ func (l library) consume(c command) {
 
 func (cl *client) write(queue <-chan command) {
 	for c := range queue {
-		if c.verb != "send" {
+		if c.verb == "commit" || c.verb == "abort" {
 			c.report(cl.runTransaction(c))
 			continue
 		}
