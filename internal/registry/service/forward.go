@@ -14,7 +14,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/clock"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
@@ -37,8 +36,11 @@ type response struct {
 // Forward implements rest.Store.
 func (s *Service) Forward(w http.ResponseWriter, r *http.Request, body []byte) (forwarded bool, err error) {
 	// The leader's own timeout should come first, because it names the cause.
-	ctx, cancel := clock.WithTimeout(r.Context(), s.o.Clock, operationTimeout+requestTimeout)
-	defer cancel()
+	ctx, end, err := s.takeTurn(r.Context(), s.forwarding, operationTimeout+minWriteTime+requestTimeout)
+	if err != nil {
+		return false, withCode(registry.ForwardingFailed, err)
+	}
+	defer end()
 	var res *response
 	err = s.retry(ctx, func() (err error) {
 		res, err = s.tryForward(ctx, r, body)

@@ -22,6 +22,7 @@ import (
 	"weir/internal/config"
 	"weir/internal/coordinator"
 	"weir/internal/metadata/image"
+	"weir/internal/network"
 	"weir/internal/network/peer"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
@@ -75,6 +76,8 @@ type Service struct {
 	writing  chan struct{}        // holds a token while no write runs
 	catchUps catchUps
 
+	forwarding chan struct{} // holds a token for each connection to the leader that is free
+
 	repairedStart int64 // the log start at the last repair; only inspections use it
 
 	mu struct {
@@ -87,8 +90,7 @@ type Service struct {
 
 // New returns a service that has read nothing. Requests wait until Run has loaded the topic.
 func New(o Options) *Service {
-	s := &Service{o: o, writing: make(chan struct{}, 1)}
-	s.writing <- struct{}{}
+	s := &Service{o: o, writing: newTurns(1), forwarding: newTurns(network.RegistryForwards)}
 	s.view.Store(&view{replaced: make(chan struct{})})
 	s.catchUps.wanted = make(chan struct{}, 1)
 	s.mu.nodes = map[int32]coordinator.Node{}

@@ -19,12 +19,11 @@ var errForeignWriter = errors.New("another program writes to topic " + registry.
 
 // Write implements rest.Store. After an error with the code NoLeader, nothing was stored.
 func (s *Service) Write(ctx context.Context, decide func(*registry.State) ([]registry.Record, error)) error {
-	ctx, cancel := clock.WithTimeout(ctx, s.o.Clock, operationTimeout)
-	defer cancel()
-	if !clock.Wait(ctx, s.o.Clock, s.writing) {
-		return withCode(registry.Timeout, errors.New("earlier writes are still running"))
+	ctx, end, err := s.takeTurn(ctx, s.writing, operationTimeout)
+	if err != nil {
+		return withCode(registry.Timeout, err)
 	}
-	defer func() { s.writing <- struct{}{} }()
+	defer end()
 	if err := s.retry(ctx, func() error { return s.tryWrite(ctx, decide) }); err != nil {
 		return withCode(registry.Timeout, err)
 	}
