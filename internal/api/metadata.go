@@ -65,6 +65,7 @@ type Metadata struct {
 	FailureLines *loggers.Limiter
 
 	rows rowCache
+	pace pacer
 }
 
 // NewTopic is what a broker's own configuration says of topics that it creates
@@ -94,6 +95,10 @@ func (m *Metadata) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Res
 	missing := m.create(ctx, c, req, m.Images.Image())
 	m.awaitMovingTopics(ctx, req)
 	img := settled(ctx, m.Clock, m.Images, m.Doubted, func(i *image.Image) iter.Seq[*image.Topic] { return topicsOf(i, req) })
+	if rows := countRows(img, req); rows >= minPacedRows {
+		m.pace.wait(rows)
+		img = m.Images.Image()
+	}
 	shared := m.rows.lookup(img, m.Gone)
 	d := describing{img: img, listener: c.Conn.Listener(), version: req.Version, gone: shared.isGone, shared: shared}
 	d.self = m.NodeID
