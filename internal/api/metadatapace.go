@@ -28,9 +28,9 @@ type pacer struct {
 	queued *semaphore.Weighted
 }
 
-// wait returns when the caller may build a response of that many rows. Only one round's rows are runnable at a time, and
-// each caller first lets the goroutines that are runnable go ahead. It holds nothing afterwards, so it may wait for
-// anything, and it never waits for an event, so it is safe in the simulation.
+// wait returns when the caller may build a response of that many rows. Only one round's rows are runnable at a time,
+// and each caller first lets the other runnable goroutines go ahead. The caller holds nothing afterwards.
+// In the simulation one task runs at a time, so none waits here.
 func (p *pacer) wait(rows int64) {
 	p.once.Do(func() {
 		p.rows = rowsPerRound * int64(runtime.GOMAXPROCS(0))

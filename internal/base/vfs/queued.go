@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// minSlots keeps a disk's own queue filled. Operations on the page cache need only a core, so each core gets a slot.
+	// minSlots keeps a disk's own queue filled. Work on the page cache needs only a core, so each core gets a slot.
 	minSlots = 32
 	// syncSlots is higher, because a file system commits the fsyncs that wait together in one step.
 	syncSlots = 128

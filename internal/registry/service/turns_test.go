@@ -17,7 +17,7 @@ import (
 
 func TestEveryBegunWriteFinishesInACrowd(t *testing.T) {
 	const writeTime = 100 * time.Millisecond
-	for name, patience := range map[string]time.Duration{"patient clients": time.Hour, "impatient clients": time.Second} {
+	for name, patience := range map[string]time.Duration{"patient": time.Hour, "impatient": time.Second} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := New(Options{Clock: clock.System{}})
