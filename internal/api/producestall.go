@@ -39,6 +39,7 @@ func (d *produced) awaitStalledPartitions(ctx context.Context) error {
 	if stallEnded == nil {
 		return nil
 	}
+	began := d.p.Clock.Now()
 	limited, cancel := clock.WithTimeout(ctx, d.p.Clock, produceTimeout(d.req))
 	defer cancel()
 	for stallEnded != nil {
@@ -48,6 +49,11 @@ func (d *produced) awaitStalledPartitions(ctx context.Context) error {
 		}
 		d.img = d.p.Images.Image()
 		stallEnded = d.findStall()
+	}
+	// The client may have left unnoticed, because its close cannot overtake requests that fill the socket's buffer.
+	timeout := time.Duration(d.req.TimeoutMillis) * time.Millisecond
+	if timeout > 0 && d.p.Clock.Now().Sub(began) > timeout {
+		return errStalled
 	}
 	return nil
 }

@@ -59,8 +59,10 @@ func TestStalledWritesAreStoredOnlyWhenTheyCanBeAcknowledged(t *testing.T) {
 		r := newRig(t, 2, 1, 2)
 		r.lease.isCutOff.Store(true)
 		responses := make(chan wire.Response, crowd)
-		for range crowd {
-			go func() { responses <- r.produce(t.Context(), produceRequest(1, 0, 1)) }()
+		for i := range int32(crowd) {
+			req := produceRequest(1, 0, 1)
+			req.TimeoutMillis = i % 2 * 30_000 // half of them name no timeout
+			go func() { responses <- r.produce(t.Context(), req) }()
 		}
 		time.Sleep(minHoldTimeout - time.Second)
 		r.requireLogEnds(0, "during the stall")
@@ -93,6 +95,21 @@ func TestStalledWriteThatIsGivenUpIsNeverStored(t *testing.T) {
 			r.requireLogEnds(0, name)
 		})
 	}
+}
+
+func TestStalledWriteIsNotStoredAfterItsOwnTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 2, 1, 2)
+		r.lease.isCutOff.Store(true)
+		req := produceRequest(1, 0, 1)
+		req.TimeoutMillis = 5000
+		time.AfterFunc(6*time.Second, r.lease.renew)
+		fail, closes := r.produce(t.Context(), req).(wire.Fail)
+		if !closes || !errors.Is(fail.Err, errStalled) {
+			t.Errorf("got %v, want a closed connection", fail.Err)
+		}
+		r.requireLogEnds(0, "after the stall")
+	})
 }
 
 func TestStallHoldsNoOtherWrites(t *testing.T) {
