@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/platform"
 	"weir/internal/protocol/wire"
 )
 
@@ -35,10 +36,12 @@ func (s *Server) standbyPlaces() int {
 	return min(max(s.o.MaxSockets/socketsPerPlace, fewest), most)
 }
 
+// add counts a peer's silence in the listener's queue against it, so that a node does not wait there behind a crowd.
 func (b *standby) add(c *Conn, now time.Time) {
+	since := now.Add(-platform.MeasureSilence(c.socket))
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.entries = append(b.entries, standbyEntry{conn: c, since: now})
+	b.entries = append(b.entries, standbyEntry{conn: c, since: since})
 }
 
 func (b *standby) remove(c *Conn) {
@@ -65,10 +68,10 @@ func (b *standby) makeRoom(places int, now time.Time) bool {
 	}
 	i := slices.IndexFunc(b.entries, func(e standbyEntry) bool { return e.isClient })
 	if i < 0 {
-		if now.Sub(b.entries[0].since) < silentAfter {
-			return false
-		}
-		i = 0
+		i = slices.IndexFunc(b.entries, func(e standbyEntry) bool { return now.Sub(e.since) >= silentAfter })
+	}
+	if i < 0 {
+		return false
 	}
 	b.entries[i].conn.kill(errNoPlace)
 	b.entries = slices.Delete(b.entries, i, i+1)
