@@ -19,7 +19,7 @@ import (
 // logInAtOnce connects a crowd of TLS clients, each from its own address. Those that get in stay until all have ended.
 func logInAtOnce(r *run, _ event, hold func()) {
 	const clients = 1500
-	const patience = time.Minute // Java's max.block.ms
+	const patience = 2 * time.Minute // Java's delivery.timeout.ms
 	failOn(r.t, testnode.RunShell("ip route replace local 10.255.0.0/16 dev lo"))
 	address := findTLSAddress(r.findNode(leader))
 	config := &tls.Config{RootCAs: r.roots}
