@@ -103,6 +103,8 @@ type Verdict struct {
 	pauseEnd time.Duration
 	// A Lagging replica goes through LOST only once, because an Apache Kafka controller keeps it in the ELR.
 	wasLost bool
+	// With LacksPrefix, when standbyWait ends. It is zero until the partition has had a leader.
+	standbyEnd time.Duration
 }
 
 // Lost reports whether the controller is to list the replica as offline.

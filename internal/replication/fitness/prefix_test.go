@@ -2,6 +2,7 @@ package fitness
 
 import (
 	"testing"
+	"time"
 
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
@@ -23,7 +24,7 @@ func TestMissingPrefix(t *testing.T) {
 		dir      uuid.UUID
 	}{
 		"no leader":                  {none, nil, ids(1, 2), here, plain, Serve, here},
-		"elected, the ELR is down":   {1, ids(1), ids(2), here, plain, AcceptLoss, same},
+		"elected, the ELR is down":   {1, ids(1), ids(2), here, plain, Close, same},
 		"elected, the ELR is empty":  {1, ids(1), nil, here, plain, AcceptLoss, same},
 		"elected, the ELR runs":      {1, ids(1), ids(2), here, standby, Close, gone},
 		"elected in a full ISR":      {1, all, nil, here, plain, Close, gone},
@@ -42,4 +43,24 @@ func TestMissingPrefix(t *testing.T) {
 			t.Errorf("%s: action %d in %s, want %d in %s", name, v.Action, v.Directory, c.action, c.dir)
 		}
 	}
+}
+
+func TestLeaderWithoutPrefixWaitsForTheELROnlyAfterAStart(t *testing.T) {
+	decide := func(previous Verdict, uptime time.Duration, leader int32, isr, elr []int32, want Action) Verdict {
+		t.Helper()
+		f := facts(LacksPrefix, leader, isr, elr, here)
+		f.Uptime = uptime
+		v := Decide(f, previous)
+		if v.Action != want {
+			t.Fatalf("after %s: action %d, want %d", uptime, v.Action, want)
+		}
+		return v
+	}
+	v := decide(Verdict{}, 0, image.NoLeader, nil, ids(1, 2), Serve)
+	v = decide(v, time.Hour, 1, ids(1), ids(2), Close)
+	v = decide(v, time.Hour+standbyWait-1, 1, ids(1), ids(2), Close)
+	decide(v, time.Hour+standbyWait, 1, ids(1), ids(2), AcceptLoss)
+
+	following := decide(Verdict{}, 0, 2, ids(1, 2), nil, Serve)
+	decide(following, time.Hour, 1, ids(1), ids(2), AcceptLoss)
 }

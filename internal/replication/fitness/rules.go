@@ -29,6 +29,10 @@ type rule struct {
 // The pauses of a Blocking replica grow between these two.
 const firstPause, lastPause = 5 * time.Second, 5 * time.Minute
 
+// standbyWait is how long the members of the ELR get to start. Without it, a leader that lacks its oldest segments and
+// is first after a restart of the whole cluster would make them delete their intact copies.
+const standbyWait = 30 * time.Second
+
 const unfit = Unreadable | Incomplete | Partial
 
 // rules is the table. The first rule that applies decides, and a replica to which none applies is served from its home.
@@ -51,6 +55,7 @@ var rules = []rule{
 	// fetched again, because the segments may have been removed to free the disk. As the leader it would make the
 	// others delete theirs, so it gives way to any that could take over now, and the last one accepts the loss.
 	{LacksPrefix, (*situation).canGiveWay, Close, lost},
+	{LacksPrefix, (*situation).awaitsStandby, Close, unchanged},
 	{LacksPrefix, (*situation).lastResort, AcceptLoss, unchanged},
 
 	{Refilling, nil, Refill, lost},
@@ -85,6 +90,12 @@ func Decide(f Facts, previous Verdict) Verdict {
 		v.pause, v.pauseEnd = previous.pause, previous.pauseEnd
 		if r.reasons == Blocking && f.Uptime >= v.pauseEnd {
 			v.pauseEnd = f.Uptime + v.pause.Next(firstPause, lastPause)
+		}
+	}
+	if f.Reasons.Has(LacksPrefix) {
+		v.standbyEnd = previous.standbyEnd
+		if v.standbyEnd == 0 && f.Partition.Leader != image.NoLeader {
+			v.standbyEnd = f.Uptime + standbyWait
 		}
 	}
 	v.wasLost = f.Reasons.Has(Lagging) && (previous.wasLost || s.listedLost())
@@ -186,6 +197,12 @@ func (s *situation) readyToReplace() bool { return s.replaceable() && s.dispensa
 
 func (s *situation) canGiveWay() bool {
 	return s.CanReport && s.Partition.Leader == s.Self && (s.others.InSync > 0 || s.Standby)
+}
+
+// awaitsStandby reports whether a leader may still get a replica to give way to.
+func (s *situation) awaitsStandby() bool {
+	end := s.previous.standbyEnd
+	return s.blocksElection() && s.hasSuccessor() && (end == 0 || s.Uptime < end)
 }
 
 // awaitsSuccessor keeps a replica that has given way in LOST until a leader serves, so that it is not chosen again.

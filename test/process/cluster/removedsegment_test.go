@@ -40,8 +40,9 @@ func checkRemovedOldestSegment(t *testing.T, end func(*testnode.Node, testing.TB
 			noError(t, remove(firstSegment(n, topic, 0)))
 		}
 	}
-	brokers[2].Start(t) // a leader gives way only to a replica that runs
-	startTogether(t, brokers[:2]...)
+	for _, n := range brokers { // the intact replica comes last
+		n.Start(t)
+	}
 
 	s.full(t, "most")
 	s.expectValues(t, "most", "old", "new")

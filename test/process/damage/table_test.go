@@ -134,11 +134,7 @@ func (p *prepared) check(t *testing.T, disks [3]files, name string, harm func(fi
 	segments := disks[p.victim].match("t-0/*.log")
 	lacksPrefix := strings.HasPrefix(name, dataDir+"/t-0/") && len(segments) > 0 &&
 		path.Ext(name) == ".log" && name < segments[0]
-	start := p.startAll
-	if lacksPrefix {
-		start = p.startVictimLast
-	}
-	c := start(t, disks)
+	c := p.startAll(t, disks)
 	victim := c[p.victim]
 	testnode.Until(t, timeout, "the right data is served", func() error {
 		for id, n := range c {
@@ -180,24 +176,6 @@ func (p *prepared) check(t *testing.T, disks [3]files, name string, harm func(fi
 			t.Errorf("the replica on node %d has changed", id)
 		}
 	}
-}
-
-// startVictimLast follows the manual: a leader without its oldest segments gives way only to a replica that runs.
-func (p *prepared) startVictimLast(t *testing.T, disks [3]files) (c cluster) {
-	intact := []int32{(p.victim + 1) % 3, (p.victim + 2) % 3}
-	for _, id := range intact {
-		c[id] = p.start(t, id, disks[id])
-	}
-	testnode.Until(t, timeout, "the intact nodes serve", func() error {
-		for _, id := range intact {
-			if !c[id].serving.Load() {
-				return fmt.Errorf("node %d is starting", id)
-			}
-		}
-		return nil
-	})
-	c[p.victim] = p.start(t, p.victim, disks[p.victim])
-	return c
 }
 
 func (f files) records() string {
