@@ -27,7 +27,8 @@ func checkOAuthKeys(moves []balance.Move, live []int32, statuses map[int32]sasl.
 	for _, id := range slices.Sorted(maps.Keys(causes)) {
 		benefits := func(m balance.Move) bool {
 			getsReplica := slices.Contains(m.To, id) && !slices.Contains(m.From, id)
-			return getsReplica || m.To[0] == id
+			getsLead := m.To[0] == id && m.From[0] != id
+			return getsReplica || getsLead
 		}
 		if slices.ContainsFunc(moves, benefits) {
 			return cli.Failf("broker %d cannot verify OAuth tokens: let it reach the identity provider first (%s)",

@@ -15,6 +15,7 @@ func TestMovesToABrokerWithoutKeys(t *testing.T) {
 		"a new replica":      {[]int32{1, 2}, []int32{1, 3}, []int32{3}, true},
 		"a new leader":       {[]int32{1, 3}, []int32{3, 1}, []int32{3}, true},
 		"it stays behind":    {[]int32{1, 3}, []int32{2, 3}, []int32{3}, false},
+		"it stays first":     {[]int32{3, 1}, []int32{3, 2}, []int32{3}, false},
 		"it is emptied":      {[]int32{3, 1}, []int32{2, 1}, []int32{3}, false},
 		"all have keys":      {[]int32{1, 2}, []int32{3, 1}, nil, false},
 		"no broker has keys": {[]int32{1, 2}, []int32{3, 1}, []int32{1, 2, 3}, false},
