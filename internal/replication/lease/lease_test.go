@@ -312,3 +312,20 @@ func TestHeartbeatThatIsReadAfterAPauseDoesNotCount(t *testing.T) {
 		}
 	})
 }
+
+func TestRegisteredControllersStandInForUnknownVoters(t *testing.T) {
+	for _, c := range []struct{ voters, registered, want int }{{0, 1, 1}, {0, 3, 3}, {1, 3, 1}, {3, 1, 3}} {
+		d := image.NewDelta(image.New())
+		for id := range int32(c.registered) {
+			controller := records.RegisterControllerRecord{ControllerID: id}
+			if err := d.Replay(records.Versioned{Record: &controller}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		img := d.Apply(image.Provenance{Offset: 1})
+		l := New(Options{CountVoters: func() int { return c.voters }, Image: func() *image.Image { return img }})
+		if got := l.countVoters(); got != c.want {
+			t.Errorf("%+v: got %d", c, got)
+		}
+	}
+}

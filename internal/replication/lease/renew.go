@@ -2,6 +2,7 @@ package lease
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"weir/internal/base/clock"
@@ -113,13 +114,23 @@ func (l *Lease) endOutage() {
 // hasGivenUp reports whether to acknowledge without a confirmation, as Apache Kafka does. With one or two voters, a
 // single lost machine looks like a cut, and must not stop writes for longer than Kafka takes to replace a leader.
 func (l *Lease) hasGivenUp(thisRenewal time.Duration) bool {
-	voters := l.o.CountVoters()
+	voters := l.countVoters()
 	if voters == 0 || voters >= 3 {
 		return false
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.outage+min(thisRenewal, l.longestRenewal()) >= kafkaSessionTimeout
+}
+
+// countVoters falls back on the registered controllers, because a broker that finds a static quorum through bootstrap
+// servers does not know its voters.
+func (l *Lease) countVoters() int {
+	voters := l.o.CountVoters()
+	if voters > 0 {
+		return voters
+	}
+	return len(slices.Collect(l.o.Image().Controllers()))
 }
 
 // longestRenewal allows for the earlier polls, the heartbeat and a new poll.
