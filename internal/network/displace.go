@@ -40,14 +40,16 @@ const (
 
 // awaitPlace is admission.admit, but closes stalled and idle connections while the new one has to wait.
 func (s *Server) awaitPlace(ctx context.Context, l *boundListener, ip netip.Addr, mayStandBy bool) (place, error) {
-	if len(s.admission.blockers(l.name, ip)) > 0 && mayStandBy { // a connection on standby has been reported
+	if mayStandBy && len(s.admission.blockers(l.name, ip)) > 0 { // a connection on standby was reported already
 		s.admission.usage.Report(ip.String() + " on " + l.name)
 	}
 	for ctx.Err() == nil {
-		blockers := s.admission.blockers(l.name, ip)
-		stuck := len(blockers) > 0 && !s.makeRoom(l, ip, blockers)
-		if stuck && mayStandBy && s.servesNodes(l) && l.standby.makeRoom(s.standbyPlaces(), s.o.Clock.Now()) {
-			return onStandby, nil
+		hasRoom := s.makeRoom(l, ip)
+		if !hasRoom && mayStandBy && s.servesNodes(l) {
+			hasStandbyRoom := l.standby.makeRoom(s.standbyPlaces(), s.o.Clock.Now())
+			if hasStandbyRoom {
+				return onStandby, nil
+			}
 		}
 		wait, cancel := clock.WithTimeout(ctx, s.o.Clock, displaceInterval)
 		full, err := s.admission.admit(wait, l.name, ip)
@@ -66,11 +68,16 @@ func (s *Server) servesNodes(l *boundListener) bool {
 	return s.o.ServesNodes != nil && s.o.ServesNodes(l.name)
 }
 
-// makeRoom closes connections that keep a new one waiting, and reports whether it has found any. As in Kafka,
-// max.connections makes clients wait for each other, and no connection that is in use gives way to them. But idle
-// ones do, if their address has a crowd or if other nodes need the listener.
-func (s *Server) makeRoom(l *boundListener, ip netip.Addr, blockers []string) bool {
-	if s.closeStalled(blockers, ip) {
+// makeRoom closes connections that keep a new one waiting. It returns false if there are some, but none may be closed.
+// As in Kafka, max.connections makes clients wait for each other, and no connection that is in use gives way to them.
+// But idle ones do, if their address has a crowd or if other nodes need the listener.
+func (s *Server) makeRoom(l *boundListener, ip netip.Addr) bool {
+	blockers := s.admission.blockers(l.name, ip)
+	if len(blockers) == 0 {
+		return true
+	}
+	closed := s.closeStalled(blockers, ip)
+	if closed {
 		return true
 	}
 	// Peers that may never log in must not drive out those that have.
@@ -82,9 +89,9 @@ func (s *Server) makeRoom(l *boundListener, ip netip.Addr, blockers []string) bo
 		return false
 	}
 	anyAddress := s.servesNodes(l)
-	idle := s.occupants(blockers)
-	most := max(len(idle)/displaceShare, 1)
-	idle = slices.DeleteFunc(idle, func(o occupant) bool {
+	all := s.occupants(blockers)
+	most := max(len(all)/displaceShare, 1)
+	idle := slices.DeleteFunc(all, func(o occupant) bool {
 		return o.inUse || o.node || !anyAddress && o.siblings < crowd
 	})
 	if len(idle) == 0 {
@@ -103,8 +110,11 @@ func (s *Server) makeRoom(l *boundListener, ip netip.Addr, blockers []string) bo
 // shed closes n connections of these listeners, for a node or for a lowered limit. If it must, it closes connections
 // that are in use, as Kafka does.
 func (s *Server) shed(n int, listeners []string) {
-	for n > 0 && s.closeStalled(listeners, netip.Addr{}) {
-		n--
+	for ; n > 0; n-- {
+		closed := s.closeStalled(listeners, netip.Addr{})
+		if !closed {
+			break
+		}
 	}
 	if n == 0 {
 		return

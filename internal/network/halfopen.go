@@ -190,7 +190,8 @@ func (h *halfOpen) totalWait(e *halfOpenEntry) time.Duration {
 // awaitLoginRoom pauses l's accept loop while l has too many unfinished logins, and closes those that have stalled.
 func (s *Server) awaitLoginRoom(l *boundListener, newcomer netip.Addr) {
 	for s.halfOpen.count(l.name) >= s.halfOpen.limit && l.life.Err() == nil {
-		if !s.closeStalled([]string{l.name}, newcomer) {
+		closed := s.closeStalled([]string{l.name}, newcomer)
+		if !closed {
 			clock.Sleep(l.life, s.o.Clock, displaceInterval)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 type handshakeClass int
 
 const (
-	classBegun   handshakeClass = iota // its signature is paid for
+	classBegun   handshakeClass = iota // this node has signed it already
 	classNode                          // another node is connected from its address
 	classClient                        // any other new handshake
 	classCrowded                       // a crowd of handshakes from its address waits already
@@ -47,7 +47,8 @@ func newHandshakeQueue(slots int) *handshakeQueue {
 
 // acquire waits for a slot, which the caller must release unless there is an error.
 func (q *handshakeQueue) acquire(ctx context.Context, t *turn, begun bool) error {
-	if q.takeOrEnqueue(t, begun) {
+	hasSlot := q.takeOrEnqueue(t, begun)
+	if hasSlot {
 		return nil
 	}
 	select {

@@ -36,7 +36,8 @@ func (s *Server) standbyPlaces() int {
 	return min(max(s.o.MaxSockets/socketsPerPlace, fewest), most)
 }
 
-// add counts a peer's silence in the listener's queue against it, so that a node does not wait there behind a crowd.
+// add enters a connection. The time for which its peer was silent in the listener's queue counts toward silentAfter,
+// so that a node does not wait there behind many silent peers.
 func (b *standby) add(c *Conn, now time.Time) {
 	since := now.Add(-platform.MeasureSilence(c.socket))
 	b.mu.Lock()

@@ -48,7 +48,7 @@ type fetcher struct {
 	incoming    atomic.Int32 // partitions whose target this is
 	occupied    bool         // a new partition might wait long for its first fetch; guarded by mu
 	link        linkState    // guarded by mu; see fallback.go
-	pauseEndMs  int64        // of the goroutine; see pausesForDial
+	pauseEndMs  int64        // of the goroutine; 0 without a pause; see planPause
 
 	fetched   atomic.Bool             // see TakeFetched
 	spread    atomic.Bool             // see fetchers.spreadsLocked
@@ -330,7 +330,8 @@ func (f *fetcher) next() (req kmsg.Request, atMs int64, ended bool) {
 	if len(f.parts) == 0 && f.all.leave(f) {
 		return nil, 0, true
 	}
-	if f.pausesForDial(isTargetDialing) {
+	f.planPause(isTargetDialing)
+	if f.pauseEndMs != 0 && f.nowMs() < f.pauseEndMs {
 		return nil, f.pauseEndMs, false
 	}
 	q, at := f.core.Request(f.nowMs(), follower.Version{

@@ -94,16 +94,14 @@ func (f *fetchers) wakeSources(leader int32) {
 	}
 }
 
-// pausesForDial gives a new target a moment to connect. Writes would otherwise wait for another large response.
-func (f *fetcher) pausesForDial(isTargetDialing bool) bool {
-	if !isTargetDialing || !f.key.behind {
+// planPause gives a new target a moment to connect. Writes would otherwise wait for another large response.
+func (f *fetcher) planPause(isTargetDialing bool) {
+	switch {
+	case !isTargetDialing || !f.key.behind:
 		f.pauseEndMs = 0
-		return false
-	}
-	if f.pauseEndMs == 0 {
+	case f.pauseEndMs == 0:
 		f.pauseEndMs = f.nowMs() + handOffWait.Milliseconds()
 	}
-	return f.nowMs() < f.pauseEndMs
 }
 
 // canTakeOver reports whether a partition that is handed to this fetcher would be fetched at once.

@@ -100,7 +100,7 @@ type Options struct {
 	Ports Ports
 	// WantFence reports whether this broker has handed over its partitions; nil: never.
 	WantFence func() bool
-	// AvoidsLeading reports whether some clients cannot use this broker, so others should keep leading. May be nil.
+	// AvoidsLeading reports whether some clients cannot use this broker, so others should lead. May be nil.
 	AvoidsLeading func() bool
 	// OfflineDirs lists log directories that have failed since the start.
 	OfflineDirs func() []uuid.UUID

@@ -3,6 +3,7 @@
 // Weir replaces a silent leader after about a second. If that leader went on acknowledging, it would later truncate
 // all those records. So it acknowledges alone only for a short term after the metadata quorum has confirmed that its
 // image is current. Otherwise a write waits until the ISR has it, or the lease is renewed.
+// With one or two voters, that wait ends after Apache Kafka's session timeout; see hasGivenUp.
 //
 // The lease binds no controller, and no promise about acks=all depends on it.
 package lease
@@ -50,7 +51,7 @@ type grant struct {
 	until time.Time
 	// graceUntil is how long the lease can be renewed without a heartbeat. It is never before until.
 	graceUntil time.Time
-	// noQuorum means that the grant rests on the absence of a controller, instead of its confirmation.
+	// noQuorum means that no controller has confirmed the grant: none can respond, or this broker has given up.
 	noQuorum bool
 }
 
