@@ -33,9 +33,8 @@ var nodeClientID = regexp.MustCompile(`\A(?:\d+\z|(?:broker|node|controller)-\d+
 type place int
 
 const (
-	withinLimits place = iota
-	beyondTotal        // on the inter-broker listener, so that a connection of another must go
-	onStandby          // not counted yet
+	counted   place = iota // against the limits
+	onStandby              // not counted yet
 )
 
 // awaitPlace is admission.admit, but closes stalled and idle connections while the new one has to wait.
@@ -54,14 +53,16 @@ func (s *Server) awaitPlace(ctx context.Context, l *boundListener, ip netip.Addr
 		wait, cancel := clock.WithTimeout(ctx, s.o.Clock, displaceInterval)
 		full, err := s.admission.admit(wait, l.name, ip)
 		cancel()
-		if full {
-			return beyondTotal, nil
+		if full { // on the inter-broker listener, so a connection of another must go
+			s.admission.usage.Report(ip.String() + " on " + l.name)
+			s.shed(1, s.listenersExcept(l.name))
+			return counted, nil
 		}
 		if !errors.Is(err, errFull) {
-			return withinLimits, err
+			return counted, err
 		}
 	}
-	return withinLimits, context.Cause(ctx)
+	return counted, context.Cause(ctx)
 }
 
 func (s *Server) servesNodes(l *boundListener) bool {

@@ -148,7 +148,7 @@ func (s pipeServer) adopt(server net.Conn) {
 		s.t.Fatal(err)
 	}
 	s.stats.Accepted.Add(1)
-	s.serve(s.listener, server, withinLimits)
+	s.serve(s.listener, server, counted)
 }
 
 func expect(t testing.TB, nc net.Conn, step, want string) {

@@ -264,10 +264,6 @@ func (s *Server) accept(l *boundListener) {
 			nc.Close()
 			continue
 		}
-		if admitted == beyondTotal {
-			s.admission.usage.Report(ip.String() + " on " + l.name)
-			s.shed(1, s.listenersExcept(l.name))
-		}
 		s.serve(l, nc, admitted)
 	}
 }
