@@ -42,24 +42,41 @@ func (p scriptedPeer) Do(_ context.Context, req kmsg.Request) (kmsg.Response, er
 	return &kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{{Partitions: rows}}}, nil
 }
 
+// changingPeer responds as one peer to its first requests, and then as another.
+type changingPeer struct {
+	scriptedPeer
+	requests int
+	later    scriptedPeer
+}
+
+func (p *changingPeer) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	if p.requests == 0 {
+		return p.later.Do(ctx, req)
+	}
+	p.requests--
+	return p.scriptedPeer.Do(ctx, req)
+}
+
 func TestEmptiedSegmentIsSkippedOnlyIfNoReplicaHasItsRecords(t *testing.T) {
-	const emptied = "bxxxb-"
+	const emptied, intact, offline scriptedPeer = "bxxxb-", "bbbbb-", "xxxxxx"
 	for name, c := range map[string]struct {
-		peers   []scriptedPeer
+		peers   []Peer
 		policy  string
 		skipped bool
 	}{
 		"the only replica":            {nil, "delete", true},
 		"the only, compacted replica": {nil, "compact", true},
-		"emptied everywhere":          {[]scriptedPeer{emptied, emptied}, "delete", true},
-		"one has skipped it":          {[]scriptedPeer{emptied, "bgggb-"}, "delete", true},
-		"one is stuck before it":      {[]scriptedPeer{emptied, "b-oooo"}, "delete", true},
-		"one may have compacted it":   {[]scriptedPeer{emptied, "bgggb-"}, "compact", false},
-		"one is intact":               {[]scriptedPeer{emptied, "bbbbb-"}, "delete", false},
-		"one has a damaged batch":     {[]scriptedPeer{emptied, "bxbbb-"}, "delete", false},
-		"one has lost less":           {[]scriptedPeer{emptied, "bbxxb-"}, "delete", false},
-		"one has lost its disk":       {[]scriptedPeer{emptied, "xxxxxx"}, "delete", false},
-		"one cannot be reached":       {[]scriptedPeer{emptied, ""}, "delete", false},
+		"emptied everywhere":          {[]Peer{emptied, emptied}, "delete", true},
+		"one has skipped it":          {[]Peer{emptied, scriptedPeer("bgggb-")}, "delete", true},
+		"one is stuck before it":      {[]Peer{emptied, scriptedPeer("b-oooo")}, "delete", true},
+		"one may have compacted it":   {[]Peer{emptied, scriptedPeer("bgggb-")}, "compact", false},
+		"one is intact":               {[]Peer{emptied, intact}, "delete", false},
+		"one has a damaged batch":     {[]Peer{emptied, scriptedPeer("bxbbb-")}, "delete", false},
+		"one has lost less":           {[]Peer{emptied, scriptedPeer("bbxxb-")}, "delete", false},
+		"one has lost its disk":       {[]Peer{emptied, offline}, "delete", false},
+		"one cannot be reached":       {[]Peer{emptied, scriptedPeer("")}, "delete", false},
+		"one opens its intact log":    {[]Peer{emptied, &changingPeer{offline, 2, intact}}, "delete", false},
+		"one closes its intact log":   {[]Peer{emptied, &changingPeer{intact, 1, offline}}, "delete", false},
 	} {
 		e := newEnv(t)
 		e.replay(topic("a", t1), part(t1, 0, self, 0, dirA, self))

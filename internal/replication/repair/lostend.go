@@ -60,15 +60,19 @@ func (m *Repairer) lacksToo(ctx context.Context, job *job, id int32, lost storag
 		e, _, err := batch.NextEntry(raw)
 		return err == nil && e.CheckCRC() && e.HeaderOffset() >= lost.End && !job.log.Config().CleanupCompact
 	}
+	// A replica that is offline returns the same error as one with this damage, but at every offset. It may be opened or
+	// closed at any time, so it must serve both before and after the questions.
+	serves := func() bool {
+		_, err := fetch(max(job.log.HighWatermark(), lost.End))
+		return err == nil || errors.Is(err, errNoRecords) || errors.Is(err, kerr.OffsetOutOfRange)
+	}
+	if !serves() {
+		return false
+	}
 	raw, err := fetch(lost.From)
 	endsThere := errors.Is(err, errNoRecords) // a follower that cannot get past the damage
 	if !endsThere && !lacks(raw, err) {
 		return false
 	}
-	if !lacks(fetch(lost.End - 1)) {
-		return false
-	}
-	// A replica whose disk has failed returns the same error as one with this damage, but at every offset.
-	_, err = fetch(max(job.log.HighWatermark(), lost.End))
-	return err == nil || errors.Is(err, errNoRecords) || errors.Is(err, kerr.OffsetOutOfRange)
+	return lacks(fetch(lost.End-1)) && serves()
 }
