@@ -56,6 +56,7 @@ func (c *Core) AssignReplicasToDirs(s Step, req *kmsg.AssignReplicasToDirsReques
 		recs = append(recs, c.changeAll(img, dirAssigned{b, assigned[id]}, []image.PartitionID{id})...)
 		if !b.HasOnlineDir(assigned[id]) {
 			lost = append(lost, id)
+			c.noteDecline(b.ID, id, img.Partition(id), s.NowMs)
 		}
 	}
 	return Result{Records: append(recs, c.changeAll(img, brokerLeft{id: b.ID}, lost)...), Response: resp}

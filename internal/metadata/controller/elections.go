@@ -88,7 +88,8 @@ func (c *Core) balance(img *image.Image, only int32, nowMs int64) []records.Vers
 		if p.Leader == image.NoLeader || p.HasPreferredLeader() || only != nobody && p.Replicas[0] != only {
 			continue
 		}
-		if ses := c.soft.brokers[p.Replicas[0]]; ses != nil && nowMs < ses.reachableMs {
+		ses := c.soft.brokers[p.Replicas[0]]
+		if ses != nil && (nowMs < ses.reachableMs || only == nobody && nowMs < ses.declines[id].retryMs) {
 			continue
 		}
 		t, _ := img.TopicByID(id.Topic)

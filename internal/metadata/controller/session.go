@@ -1,6 +1,10 @@
 package controller
 
-import "math"
+import (
+	"math"
+
+	"weir/internal/metadata/image"
+)
 
 // session is what the active controller knows of a broker beyond its registration.
 type session struct {
@@ -18,6 +22,8 @@ type session struct {
 	returnDueMs    int64 // when it gets its preferred leaderships back; 0: not waiting
 	returnWaitMs   int64 // the wait, doubled while the broker keeps dying
 	diedMs         int64 // when its session last ended without its consent, in this epoch or an earlier one; 0: never
+
+	declines map[image.PartitionID]decline
 }
 
 const (
