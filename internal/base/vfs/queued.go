@@ -38,7 +38,8 @@ type diskQueues struct {
 
 	reads   *Queue
 	cached  *Queue // what should need no disk; reads come here only while their own queue is full
-	lookups *Queue // finding, opening and closing files
+	lookups *Queue // finding and opening files
+	closes  *Queue // a log on another disk may close a file here to make room for its own
 	writes  *Queue
 	syncs   *Queue
 }
@@ -51,6 +52,7 @@ func newDiskQueues(dir string) *diskQueues {
 		reads:   newQueue(slots),
 		cached:  newQueue(slots),
 		lookups: newQueue(slots),
+		closes:  newQueue(slots),
 		writes:  newQueue(slots),
 		syncs:   newQueue(syncSlots),
 	}
@@ -101,9 +103,9 @@ func (q *queuedFS) ReadDir(name string) ([]fs.DirEntry, error) {
 	return q.FS.ReadDir(name)
 }
 
-// Free implements FS.
+// Free implements FS. Appends call it, so it must not wait behind files that are being opened.
 func (q *queuedFS) Free(dir string) (free, total uint64, err error) {
-	defer q.findDisk(dir).lookups.enter().Leave()
+	defer q.findDisk(dir).cached.enter().Leave()
 	return q.FS.Free(dir)
 }
 
@@ -204,6 +206,6 @@ func (f *queuedFile) Stamp() (Stamp, bool) {
 
 // Close implements File.
 func (f *queuedFile) Close() error {
-	defer f.disk.lookups.enter().Leave()
+	defer f.disk.closes.enter().Leave()
 	return f.File.Close()
 }

@@ -95,10 +95,10 @@ func listQueuedOperations() []queuedOperation {
 		{"sync", "syncs", func(x target) error { return x.file.Sync() }},
 		{"syncdir", "syncs", func(x target) error { return x.fsys.SyncDir(x.name) }},
 		{"open", "lookups", func(x target) error { return errorOf(x.fsys.Open(x.name, os.O_RDWR, 0)) }},
-		{"close", "lookups", func(x target) error { return x.file.Close() }},
+		{"close", "closes", func(x target) error { return x.file.Close() }},
 		{"stat", "lookups", func(x target) error { return errorOf(x.fsys.Stat(x.name)) }},
 		{"list", "lookups", func(x target) error { return errorOf(x.fsys.ReadDir(x.name)) }},
-		{"free", "lookups", func(x target) error {
+		{"free", "cached", func(x target) error {
 			_, _, err := x.fsys.Free(x.name)
 			return err
 		}},
