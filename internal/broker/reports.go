@@ -9,12 +9,14 @@ import (
 	"weir/internal/base/meaning"
 	"weir/internal/base/notice"
 	"weir/internal/broker/authorizer"
+	"weir/internal/broker/peers"
 	"weir/internal/config"
 	"weir/internal/config/inforce"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
 	"weir/internal/network"
 	"weir/internal/protocol/logend"
+	"weir/internal/protocol/reach"
 	"weir/internal/protocol/software"
 	"weir/internal/registry"
 	"weir/internal/registry/service"
@@ -31,6 +33,7 @@ func (b *Broker) reports() []api.Report {
 			return func(t *image.Topic) any { return b.mirroring.MirrorStatus(t.ID) }
 		}},
 		obstacleReport(b.collectObstacles),
+		b.connectionReport(true),
 		{
 			Key: salvage.ReportKey, Doc: "Records that this broker truncated as a follower, and where their copies are.",
 			Broker: func(context.Context, *api.Call) (any, error) { return b.replicas.Truncations() },
@@ -75,7 +78,9 @@ func (b *Broker) countLibraries() software.Connections {
 
 // controllerReports is what controller listeners serve. Some keys are null there, as in released versions.
 func (b *Broker) controllerReports() []api.Report {
-	table := []api.Report{obstacleReport(b.peers.FindObstacles), usageReport(func() []tier.Usage { return nil })}
+	table := []api.Report{
+		obstacleReport(b.peers.FindObstacles), usageReport(func() []tier.Usage { return nil }), b.connectionReport(false),
+	}
 	if !b.o.Node.Broker {
 		return table
 	}
@@ -88,6 +93,20 @@ func (b *Broker) controllerReports() []api.Report {
 		}
 	}
 	return table
+}
+
+// connectionReport must not relay on a controller listener, where the relayed requests arrive.
+func (b *Broker) connectionReport(relay bool) api.Report {
+	return api.Report{
+		Key: reach.Key, Doc: "Whether this node can open new connections to other nodes.",
+		Broker: func(ctx context.Context, _ *api.Call) (any, error) {
+			q := peers.Quorum{Voters: b.listVoters(), Addresses: b.quorum.ControllerAddresses}
+			if b.kraftVersion() > 0 { // only a dynamic quorum searches for its voters
+				q.Bootstrap = b.transport.Bootstrap()
+			}
+			return b.peers.TryConnections(ctx, q, relay), nil
+		},
+	}
 }
 
 func obstacleReport(find func(context.Context) []logend.Obstacle) api.Report {

@@ -69,6 +69,7 @@ type Cluster struct {
 	Access        Access
 	OAuth         map[int32]sasl.OAuthStatus // of the live brokers that report it
 	Obstacles     []logend.Obstacle
+	Connections   Connections
 	Unread        []string // what could not be read, and why
 	Denied        []string // for a client with Rights, what would otherwise be in Unread for lack of rights
 	Unauthorized  bool     // something was not examined for lack of rights

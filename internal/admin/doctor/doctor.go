@@ -7,6 +7,7 @@
 //	findings.go   Finding and Cure; the order of danger
 //	verdict.go    merges effects into their causes, orders the fixes, and says what is unhealthy
 //	brokers.go, unlisted.go, nodes.go, addresses.go, votes.go, clocks.go, obstacles.go    checks of brokers, controllers and disks
+//	readconnections.go, connections.go    the new connections that a failover would need
 //	replicas.go, durability.go, flushing.go, reassignments.go, damage.go, rack*.go    checks of partitions
 //	membership.go, progress.go, positions.go, share.go, streams.go    checks of groups: who reads, how fast, and what may be missed
 //	coordinators.go, statetopics.go, transactions.go, settings.go, features.go, tiering.go, mirrors.go, schemas.go    other checks
@@ -33,7 +34,7 @@ import (
 // checks, the most dangerous causes first: findings of equal severity stay in this order. A cause must come before its
 // effects, which merge adds to it.
 var checks = []func(*Cluster) []Finding{
-	stalledDisks, failedDirs, fullDisks, damagedReplicas, cutLinks, unequalAccess, obstructedRecovery,
+	stalledDisks, failedDirs, fullDisks, damagedReplicas, cutLinks, unequalAccess, obstructedRecovery, failingConnections,
 	missingOAuthKeys, ignoredGroupACLs, checkGroupsClaims,
 	sharedAddresses, deadBrokers, silentBrokers, differingListeners, damagedRecords,
 	leaderless, orphanThrottles, shortOfInSync, shortOfRacks, stoppedCoordinators, lagging, deadControllers, laggingControllers,

@@ -12,7 +12,8 @@ import (
 // StopRisks returns the reasons not to stop a node now. There are none if clients would not notice.
 func StopRisks(ctx context.Context, c *client.Client, id int32) ([]string, error) {
 	r := &reader{c, &Cluster{}}
-	for _, read := range []func(context.Context) error{r.metadata, r.settings, r.readOAuth, r.watchVoters} {
+	parts := []func(context.Context) error{r.metadata, r.settings, r.readOAuth, r.watchVoters, r.readConnections}
+	for _, read := range parts {
 		if err := read(ctx); err != nil {
 			return nil, err
 		}
@@ -53,6 +54,8 @@ func (c *Cluster) RisksWithout(id int32) []string {
 	}
 	out = append(out, c.lastOfRack(id)...)
 	out = append(out, c.riskToOAuthKeys(id)...)
+	out = append(out, c.risksToReplication(id)...)
+	out = append(out, c.risksToElection(id)...)
 	voters := c.Quorum.Voters
 	if slices.ContainsFunc(voters, func(v Voter) bool { return v.ID == id }) {
 		dead := slices.Concat(c.deadVoters(), c.laggingVoters())

@@ -44,6 +44,7 @@ func listReports() Section {
 			{"0.6", quote(ReportPrincipal, ReportGroups, ReportOperations),
 				"the client's own name, groups and rights on the cluster; any client may ask the default broker", ""},
 			{"0.4", quote(ReportRecoveryObstacles), "why controllers cannot ask for log ends", ""},
+			{"0.7", quote(ReportConnections), "whether a node can open new connections to other nodes", ""},
 			{"0.4", quote(ReportRegistryURL, ReportRegistryServer, ReportRegistryHealth, ReportRegistryDeleted),
 				"the schema registry", ""},
 			{"0.5", quote(ReportProtections, ReportTopicProtection), "protected topics", ""},

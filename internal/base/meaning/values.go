@@ -21,6 +21,7 @@ const (
 	ReportControllerSettings = "weir.controller.settings"
 	ReportListeners          = "weir.registered.listeners"
 	ReportRecoveryObstacles  = "weir.recovery.obstacles"
+	ReportConnections        = "weir.new.connections"
 	ReportOAuth              = "weir.oauth.status"
 	ReportPrincipal          = "weir.principal"
 	ReportGroups             = "weir.principal.groups"

@@ -91,8 +91,8 @@ func (d *Dialer) CollectObstacles(ctx context.Context, voters []int32, addresses
 }
 
 // gather asks all nodes at once, so that a silent one does not use up the others' time.
-func gather[Node any](c clock.Clock, nodes []Node, ask func(Node) []logend.Obstacle) []logend.Obstacle {
-	found := make([][]logend.Obstacle, len(nodes))
+func gather[Node, Result any](c clock.Clock, nodes []Node, ask func(Node) []Result) []Result {
+	found := make([][]Result, len(nodes))
 	clock.All(c, len(nodes), len(nodes), func(i int) { found[i] = ask(nodes[i]) })
 	return slices.Concat(found...)
 }

@@ -51,6 +51,7 @@ type Dialer struct {
 	mu       sync.Mutex
 	answered map[int32]*peer.Answered
 	tracked  openPeers
+	trials   trials
 
 	peerSecurity
 }

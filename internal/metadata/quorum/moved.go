@@ -92,6 +92,9 @@ func (t *Transport) followMove(k linkKey, s kraft.Send, body kraft.ResponseBody,
 	return body
 }
 
+// Bootstrap returns the addresses at which this node searches for a voter that has moved.
+func (t *Transport) Bootstrap() []string { return t.o.Bootstrap }
+
 func (t *Transport) isStored(addr string) bool {
 	set, _ := t.log.Voters()
 	return slices.ContainsFunc(set.Voters(), func(v kraft.Voter) bool { return t.o.Book.storedAddress(v.ID) == addr })
