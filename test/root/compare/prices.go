@@ -42,17 +42,18 @@ var acceptedPrices = []price{
 	},
 	{
 		name: "Lost `acks=0` records",
-		harm: "In an outage that Kafka would have waited out, such as a cut or a pause of under 9 s, " +
+		harm: "In an outage that Kafka would have waited out, such as a hung disk, or a cut or a pause of under 9 s, " +
 			"the old leader loses what it is sent until the client looks for a new one. " +
 			"`acks=0` is the default of kafka-go, so set `RequiredAcks` in its `Writer`.",
-		bound:   "the records of the outage, and of 6 s more",
+		bound:   "the records of the outage's first 9 s, and of 6 s more",
 		benefit: "A failover takes about one second instead of nine.",
 		against: []yardstick{apacheKafka},
 		accepts: func(d day, c cell, r result) bool {
 			length := d.findFailover(c, cut, pause, freeze)
 			isLoss := c.measure == missing && c.client.Role == acksZero
-			isBrief := length > 0 && length < kafkaSessionTimeout
-			return isLoss && isBrief && r.values[cell{c.client, lossSpan}] <= (length+kafkaGoRefresh).Seconds()
+			kafkaWaits := length > 0 && length < kafkaSessionTimeout || d.findFailover(c, freeze) > 0
+			limit := min(length, kafkaSessionTimeout) + kafkaGoRefresh
+			return isLoss && kafkaWaits && r.values[cell{c.client, lossSpan}] <= limit.Seconds()
 		},
 	},
 	{
@@ -103,10 +104,32 @@ var acceptedPrices = []price{
 			return c.client.mayRepeat() && r.values[c] <= 6
 		},
 	},
+	{
+		name: "KafkaJS and a new topic as the controllers fail",
+		harm: "A broker needs a second to notice that it hears no controller. A request for a new topic waits " +
+			"meanwhile, and KafkaJS's producer then often fails on its other topics too.",
+		bound:   "until 7 s after the outage",
+		benefit: "The first write to a new topic succeeds without retries.",
+		against: []yardstick{apacheKafka},
+		accepts: func(d day, c cell, r result) bool {
+			writer, reader := client{gauge.KafkaJS, producer}, client{gauge.KafkaJS, consumer}
+			isAffected := slices.Contains([]cell{{writer, failures}, {writer, longest}, {reader, longest}}, c)
+			hasResumed := r.values[cell{c.client, longest}] <= d[0].length.Seconds()+7
+			return d.growsWithoutController() && isAffected && hasResumed
+		},
+	},
 }
 
 func (c client) findsLeadersSlowly() bool {
 	return c.Library == gauge.KafkaGo || c == client{gauge.Sarama, consumer} || c == client{gauge.KafkaJS, consumer}
+}
+
+// growsWithoutController reports whether clients use new topics while a broker that they reach has no controller.
+func (d day) growsWithoutController() bool {
+	if len(d) < 2 || d[1].action != grow {
+		return false
+	}
+	return d[0].action == noQuorum || d[0].action == cut && d[0].length > time.Second
 }
 
 // mayRepeat reports whether the client is a consumer, or a producer that is not idempotent by default.

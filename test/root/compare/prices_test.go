@@ -60,6 +60,8 @@ func TestPricesHaveBounds(t *testing.T) {
 		{event{action: kill, target: leader}, blindLoss, 1, false},
 		{event{cut, leader, 15 * s}, blindLoss, 1, false},
 		{event{cut, leader, s / 2}, blindLoss, 1, false},
+		{event{freeze, leader, 15 * s}, blindLoss, 15, true},
+		{event{freeze, leader, 15 * s}, blindLoss, 16, false},
 		{event{freeze, leader, 15 * s}, cell{client{gauge.Sarama, consumer}, repeats}, 7, false},
 		{event{pause, leader, 3 * s}, cell{client{gauge.Java, consumer}, longest}, 6, false},
 		{event{pause, leader, 3 * s}, cell{client{gauge.Java, producer}, repeats}, 1, false},
