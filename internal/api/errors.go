@@ -118,6 +118,8 @@ func kindOfMirror(err error) *kerr.Error {
 
 func kindOfSentinel(err error) *kerr.Error {
 	switch {
+	case errors.Is(err, partition.ErrBehind):
+		return kerr.ReplicaNotAvailable
 	case errors.Is(err, storage.ErrOutOfOrderSequence):
 		return kerr.OutOfOrderSequenceNumber
 	case errors.Is(err, errRetryInOrder):

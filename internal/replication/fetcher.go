@@ -535,7 +535,7 @@ func (f *fetcher) changeLog(a follower.Action, p *copied) {
 	end := p.replica.Log().LogEnd()
 	switch a.Kind {
 	case follower.Append:
-		at, err = p.replica.AppendAsFollower(partition.FollowerAppend{
+		at, err = f.m.refills.appendIfRoom(p.replica, partition.FollowerAppend{
 			Records: a.Records, LeaderEpoch: a.LeaderEpoch, HighWatermark: a.HighWatermark, LogStart: a.LogStart,
 		})
 		if err == nil && at.Offset < end {

@@ -199,20 +199,19 @@ func TestFollowerDoesNotTruncateToAnUnknownOffset(t *testing.T) {
 	}
 }
 
-// The segment may have been removed to free the disk. The replica remembers the loss while its leader has the records,
-// because as the leader it would make the complete replicas delete them too.
-func TestReplicaWithoutItsOldestSegmentKeepsItsLog(t *testing.T) {
+// As leader it would advertise its higher log start, and the complete replicas would delete their oldest segments too.
+func TestReplicaWithoutItsOldestSegmentIsFetchedAgain(t *testing.T) {
 	for name, c := range map[string]struct {
 		removed     bool
 		leaders     []int32
 		leaderStart int64
-		remembers   bool
+		wantEnd     int64
 	}{
-		"another broker leads":       {true, []int32{2}, 0, true},
-		"the leader lacks it too":    {true, []int32{2}, 1, false},
-		"another broker leads later": {true, []int32{-1, 2}, 0, true},
-		"the only copy":              {true, []int32{1}, 0, false},
-		"deleted by retention":       {false, []int32{2}, 0, false},
+		"another broker leads":       {true, []int32{2}, 0, 0},
+		"the leader lacks it too":    {true, []int32{2}, 1, 2},
+		"another broker leads later": {true, []int32{-1, 2}, 0, 0},
+		"the only copy":              {true, []int32{1}, 0, 2},
+		"deleted by retention":       {false, []int32{2}, 0, 2},
 	} {
 		e := newEnv(t)
 		e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1))
@@ -237,6 +236,7 @@ func TestReplicaWithoutItsOldestSegmentKeepsItsLog(t *testing.T) {
 			first = nil
 		}
 		if s := e.get(t1, 0).Status(); !s.Leading {
+			e.reportSizes(1000)
 			response := partition.FollowerAppend{LeaderEpoch: s.LeaderEpoch, LogStart: c.leaderStart}
 			_, err := e.get(t1, 0).AppendAsFollower(response)
 			e.noError(err)
@@ -245,13 +245,11 @@ func TestReplicaWithoutItsOldestSegmentKeepsItsLog(t *testing.T) {
 			lost.ISR, lost.Directories[0] = []int32{2}, uuid.DirLost
 			e.replay(lost)
 		}
-		if damage := e.get(t1, 0).Log().Audit(9).Damage; (damage != nil) != c.remembers {
-			t.Errorf("%s: the audit reports %v", name, damage)
-		}
+		e.noError(e.get(t1, 0).Log().Audit(9).Damage)
 		list, err := e.fs.ReadDir("/a")
 		e.noError(err)
 		stray := slices.ContainsFunc(list, func(d fs.DirEntry) bool { return strings.HasSuffix(d.Name(), "-stray") })
-		if end := e.get(t1, 0).Log().LogEnd(); end != 2 || stray {
+		if end := e.get(t1, 0).Log().LogEnd(); end != c.wantEnd || stray != (c.wantEnd == 0) {
 			t.Errorf("%s: log end %d, old log set aside: %t", name, end, stray)
 		}
 	}

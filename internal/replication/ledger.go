@@ -41,7 +41,9 @@ type state struct {
 
 	shortfall shortfall // until the replica leads or is in sync with another
 
-	prefixHolder *int32 // the leader, if its log starts earlier; only with fitness.LacksPrefix
+	// Only with fitness.LacksPrefix.
+	prefixHolder *int32 // the leader, if its log starts earlier
+	hasRoom      bool   // for a second copy of the log
 
 	download      *download
 	remoteFailure string // the last one that was logged
@@ -134,6 +136,7 @@ func (l *ledger) facts(img *image.Image, p *image.Partition, s *state) fitness.F
 		f.Returning, f.Racks = s.unseen != uuid.Zero, racks.Of(img)
 		f.MinISR, f.CanReport = l.m.MinISR(img, s.topic), img.Features().Directories()
 		f.LeaderHasPrefix = s.prefixHolder != nil && *s.prefixHolder == p.Leader
+		f.HasRoom = s.hasRoom
 		f.Standby = slices.ContainsFunc(p.ELR, func(id int32) bool {
 			b, ok := img.Broker(id)
 			return ok && b.Active() && b.HasOnlineDir(p.Directory(id))

@@ -263,6 +263,7 @@ func (b *workBatch) drop(k image.PartitionID, why string) {
 	e := b.m.replicas[k]
 	delete(b.m.replicas, k)
 	b.m.mu.Unlock()
+	b.m.refills.endWait(checkpoint.TopicPartition{Topic: b.m.ledger.get(k).topic, Partition: k.Partition})
 	b.m.ledger.remove(k)
 	if e == nil {
 		return

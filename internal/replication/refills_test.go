@@ -2,18 +2,25 @@ package replication
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/notice"
 	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/errfs"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
 	"weir/internal/replication/fitness"
 	"weir/internal/replication/partition"
+	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/segment"
 )
@@ -104,6 +111,152 @@ func TestRepairsDoNotCountOnTheSameSpace(t *testing.T) {
 	if e.findEmptied(1) == "" {
 		t.Error("the second repair does not begin when the first has ended")
 	}
+}
+
+// sizedLeader responds to DescribeLogDirs with a size for each partition of topic a.
+type sizedLeader struct {
+	Peer
+	sizes []int64
+	err   error
+}
+
+func (sizedLeader) Close() {}
+
+func (l sizedLeader) Do(context.Context, kmsg.Request) (kmsg.Response, error) {
+	t := kmsg.DescribeLogDirsResponseDirTopic{Topic: "a"}
+	for p, size := range l.sizes {
+		t.Partitions = append(t.Partitions,
+			kmsg.DescribeLogDirsResponseDirTopicPartition{Partition: int32(p), Size: size})
+	}
+	dir := kmsg.DescribeLogDirsResponseDir{Topics: []kmsg.DescribeLogDirsResponseDirTopic{t}}
+	return &kmsg.DescribeLogDirsResponse{Dirs: []kmsg.DescribeLogDirsResponseDir{dir}}, l.err
+}
+
+func (e *env) reportSizes(sizes ...int64) { e.askLeader(sizedLeader{sizes: sizes}) }
+
+func (e *env) askLeader(l sizedLeader) {
+	e.o.Connect = func(int32, string) Peer { return l }
+	e.leaderSizes.refresh(e.t.Context())
+}
+
+// followWithoutPrefix leaves one of five segments to a follower whose leader has them all.
+func followWithoutPrefix(t *testing.T, free map[string]uint64) (*env, *notice.Journal) {
+	e := newEnv(t)
+	e.restartWithout(1, 0, 1, 2, 3)
+	journal := notice.NewJournal(e.clock.Now)
+	e.o.FS, e.o.Logger = fixedSpace{e.fs, free}, journal.Attach(e.o.Logger)
+	e.replay(topic("a", t1), ledByOther(0, 2))
+	_, err := e.get(t1, 0).AppendAsFollower(partition.FollowerAppend{LeaderEpoch: 1, HighWatermark: 5})
+	e.noError(err)
+	return e, journal
+}
+
+// tryRepair lets the controller follow a withdrawal, and reports whether there was one.
+func (e *env) tryRepair() bool {
+	e.Tick(start)
+	e.Tick(start)
+	if !e.ledger.get(image.PartitionID{Topic: t1}).verdict.Lost() {
+		return false
+	}
+	lost := ledByOther(0, 2).(*records.PartitionRecord)
+	lost.Directories[0] = uuid.DirLost
+	e.replay(lost)
+	return true
+}
+
+func waitsForSpace(journal *notice.Journal) bool {
+	return slices.ContainsFunc(journal.Notices(), func(n notice.Notice) bool {
+		return n.Kind == notice.RepairLacksSpace
+	})
+}
+
+func TestPrefixIsFetchedAgainOnlyIfTheLeadersLogFits(t *testing.T) {
+	for name, c := range map[string]struct {
+		leader sizedLeader
+		free   uint64
+		fits   bool
+	}{
+		"it fits":                 {sizedLeader{sizes: []int64{500_000}}, 700_000, true},
+		"only what is left fits":  {sizedLeader{sizes: []int64{500_000}}, 400_000, false},
+		"the leader's is larger":  {sizedLeader{sizes: []int64{800_000}}, 700_000, false},
+		"the leader's is smaller": {sizedLeader{sizes: []int64{200_000}}, 400_000, true},
+		"refused, and it fits":    {sizedLeader{}, 700_000, true},
+		"refused, and it doesn't": {sizedLeader{}, 400_000, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			free := map[string]uint64{"/a": c.free}
+			e, journal := followWithoutPrefix(t, free)
+			e.askLeader(sizedLeader{err: context.DeadlineExceeded})
+			if e.tryRepair() || waitsForSpace(journal) {
+				t.Fatal("it has not waited for the leader's response")
+			}
+			e.askLeader(c.leader)
+			withdrew, emptied := e.tryRepair(), e.findEmptied(0) != ""
+			if withdrew != c.fits || emptied != c.fits || waitsForSpace(journal) == c.fits {
+				t.Fatalf("withdrew: %t, emptied: %t, notices: %v", withdrew, emptied, journal.Notices())
+			}
+			free["/a"] = 1_000_000
+			if e.tryRepair(); e.findEmptied(0) == "" || waitsForSpace(journal) {
+				t.Errorf("freed space has not ended the wait: %v", journal.Notices())
+			}
+		})
+	}
+}
+
+func TestRepairWithAWrongEstimateDoesNotFillTheDisk(t *testing.T) {
+	free := map[string]uint64{"/a": 700_000}
+	e, journal := followWithoutPrefix(t, free)
+	e.reportSizes(150_000)
+	e.tryRepair()
+	e.replay(part(t1, 1, self, 0, dirA, self))
+	source, r := e.get(t1, 1), e.get(t1, 0)
+	for range 3 {
+		e.produce(source, strings.Repeat("x", testSegmentBytes))
+	}
+	for i, step := range []struct {
+		free uint64
+		end  int64
+	}{{150_000, 1}, {150_000, 1}, {300_000, 2}} {
+		free["/a"] = step.free
+		before := r.Log().LogEnd()
+		q := partition.FollowerAppend{LeaderEpoch: 1, HighWatermark: 3, Records: e.readBatch(source, before)}
+		_, err := e.refills.appendIfRoom(r, q)
+		paused := step.end == before
+		if r.Log().LogEnd() != step.end || storage.Transient(err) != paused || waitsForSpace(journal) != paused {
+			t.Fatalf("step %d: log end %d, %v, notices: %v", i, r.Log().LogEnd(), err, journal.Notices())
+		}
+	}
+}
+
+func (e *env) readBatch(r *partition.Replica, offset int64) []byte {
+	got, err := r.Log().Read(offset, 1, offset+1, true)
+	e.noError(err)
+	defer got.Release()
+	raw, err := got.Regions[0].AppendTo(nil)
+	e.noError(err)
+	return raw
+}
+
+func TestFollowerThatLacksRecordsDoesNotResetConsumers(t *testing.T) {
+	e, _ := followWithoutPrefix(t, map[string]uint64{"/a": 700_000})
+	expect := func(when string, offset int64, lastEpoch int32, behind bool) {
+		t.Helper()
+		_, err := e.get(t1, 0).Read(partition.ReadRequest{
+			Offset: offset, CurrentLeaderEpoch: partition.None, LastFetchedEpoch: lastEpoch, AnyReplica: true,
+		})
+		if errors.Is(err, partition.ErrBehind) != behind || errors.As(err, new(*storage.OutOfRangeError)) == behind {
+			t.Errorf("%s: %v", when, err)
+		}
+	}
+	expect("in the missing prefix", 1, partition.None, true)
+	expect("beyond a complete log", 9, partition.None, false)
+	e.reportSizes(500_000)
+	e.tryRepair()
+	expect("before the first fetch", 3, partition.None, true)
+	_, err := e.get(t1, 0).AppendAsFollower(partition.FollowerAppend{LeaderEpoch: 1, HighWatermark: 5})
+	e.noError(err)
+	expect("during the repair", 3, partition.None, true)
+	expect("with an epoch", 3, 0, true)
 }
 
 func TestMovedLogStillLacksItsOldestSegments(t *testing.T) {

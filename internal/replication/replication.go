@@ -223,6 +223,7 @@ type Manager struct {
 	transfers   transfers
 	moves       moves
 	refills     refills
+	leaderSizes *leaderSizes
 	drops       drops
 	starts      starts
 	stalls      stalls
@@ -276,6 +277,7 @@ func New(o Options) *Manager {
 	m.transfers = transfers{m: m, o: &m.o, skipped: map[int32]time.Time{}}
 	m.moves = moves{m: m, o: &m.o}
 	m.refills.m = m
+	m.leaderSizes = newLeaderSizes(&m.o)
 	m.drops = drops{m: m, o: &m.o, running: map[*disk]bool{}}
 	m.racks = rackState{m: m, o: &m.o}
 	m.stalls.queue = storage.NewChanges(storage.Stalls)

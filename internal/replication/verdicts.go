@@ -35,7 +35,7 @@ func (b *workBatch) enforce(img *image.Image, p *placement) error {
 		}
 	}
 	if s.reasons.Has(fitness.LacksPrefix) {
-		b.m.ledger.retryLater(p.key()) // the verdict also depends on fetches, uploads and other brokers
+		b.m.ledger.retryLater(p.key()) // the verdict also depends on fetches, uploads, free space and other brokers
 		if err := b.reconcilePrefix(p, s.replica); err != nil {
 			return err
 		}
@@ -52,18 +52,25 @@ func (b *workBatch) enforce(img *image.Image, p *placement) error {
 	return nil
 }
 
-// reconcilePrefix gives up a follower's missing oldest records if its leader has, or if they are in remote storage now.
-// r is nil while the replica is closed.
+// reconcilePrefix notes whether a follower can get its oldest records back. It gives them up if its leader has, or if
+// they are in remote storage now. r is nil while the replica is closed.
 func (b *workBatch) reconcilePrefix(p *placement, r *partition.Replica) error {
 	log, _ := b.o.Dirs.Log(p.name())
 	if log == nil {
 		return nil // its directory has just failed
 	}
-	b.m.ledger.update(p.key(), func(s *state) {
+	_, _, roomErr := b.m.refills.findRoom(p.key(), p.name(), log.Dir())
+	s := b.m.ledger.update(p.key(), func(s *state) {
+		s.hasRoom = roomErr == nil
 		if s.prefixHolder != nil && *s.prefixHolder != p.part.Leader {
 			s.prefixHolder = nil // it may return without its prefix
 		}
 	})
+	if roomErr == nil {
+		b.m.refills.endWait(p.name())
+	} else if s.prefixHolder != nil && !errors.Is(roomErr, errSizeUnknown) {
+		b.m.refills.reportWait(p.name(), fmt.Errorf("the replica lacks its oldest segments; %w", roomErr))
+	}
 	if r == nil || r.Status().Leader != p.part.Leader {
 		return nil
 	}
@@ -115,6 +122,9 @@ func (b *workBatch) examine(img *image.Image, p *placement) state {
 	found, cause := b.findReason(img, p)
 	if found == fitness.LacksPrefix && !b.m.ledger.get(p.key()).reasons.Has(found) {
 		b.o.Logger.Warn("a replica lacks its oldest segments", "partition", p.name().String(), "err", cause)
+	}
+	if found != fitness.LacksPrefix && b.m.ledger.get(p.key()).reasons.Has(fitness.LacksPrefix) {
+		b.m.refills.endWait(p.name())
 	}
 	return b.m.ledger.update(p.key(), func(s *state) {
 		if cause != nil && !s.reasons.Has(fitness.Broken|fitness.Unreadable) {
@@ -213,6 +223,7 @@ func (b *workBatch) acceptLoss(p *placement, cause error) error {
 }
 
 func (b *workBatch) forgetLoss(p *placement) {
+	b.m.refills.endWait(p.name())
 	b.m.ledger.update(p.key(), func(s *state) { s.set(fitness.Incomplete|fitness.Partial|fitness.LacksPrefix, 0) })
 }
 

@@ -56,6 +56,13 @@ var lossRules = []noticeRule{
 			`and follow "Repair" in docs/operate/recovery.md`,
 	},
 	{
+		kind: notice.RepairLacksSpace, severity: Risk, state: true, together: true,
+		title:  "a replica of %s lacks records, and has no space to fetch them again",
+		effect: "those records are lost if this replica has to lead while the intact ones are down",
+		fix: "free space on that broker, for example by deleting stray folders; " +
+			"if the oldest records are not needed, remove them from all replicas with weir topic trim",
+	},
+	{
 		kind: notice.StateTopicDeleted, severity: Risk, state: true, title: "%s was deleted", // every broker reports it, so its count means nothing
 		effect: "the groups' offsets or the transactions that it held are lost",
 		fix:    "set the groups' offsets again, and restart transactional producers; the log line with action=delete_topic names the client",

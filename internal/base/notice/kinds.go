@@ -53,6 +53,7 @@ const (
 	StateTopicDeleted   Kind = "state_topic_deleted"
 	AckedRecordsDropped Kind = "acked_records_dropped"
 	SegmentMissing      Kind = "segment_missing"
+	RepairLacksSpace    Kind = "repair_lacks_space"
 
 	CompactionFailed Kind = "compaction_failed"
 	CleanupSuspended Kind = "cleanup_suspended"
@@ -197,6 +198,7 @@ var specs = map[Kind]spec{
 	StateTopicDeleted:   loss("an internal topic was deleted, and with it all state of its coordinators"),
 	AckedRecordsDropped: loss("records that were acknowledged with acks=1 are lost: the new leader had not fetched them"),
 	SegmentMissing:      {scope: Topic, message: "a segment file was removed or replaced", level: slog.LevelError},
+	RepairLacksSpace:    {scope: Topic, message: "a repair waits for disk space", level: slog.LevelWarn},
 
 	CompactionFailed: {scope: Topic, message: "a log cannot be compacted; skipping it until it is repaired", level: slog.LevelError, everyLine: true},
 	CleanupSuspended: {scope: Topic, message: "retention and compaction are suspended until the ignored setting is corrected", level: slog.LevelError},

@@ -90,7 +90,9 @@ type Facts struct {
 	Returning bool
 	Witness   int32 // see Unpatchable
 
-	LeaderHasPrefix bool // only with LacksPrefix
+	// Only with LacksPrefix.
+	LeaderHasPrefix bool
+	HasRoom         bool // for a second copy of its log
 }
 
 // Verdict is the result of Decide.
@@ -103,8 +105,7 @@ type Verdict struct {
 	pauseEnd time.Duration
 	// A Lagging replica goes through LOST only once, because an Apache Kafka controller keeps it in the ELR.
 	wasLost bool
-	// With LacksPrefix, when standbyWait ends. It is zero until the partition has had a leader.
-	standbyEnd time.Duration
+	prefix  prefixRepair
 }
 
 // Lost reports whether the controller is to list the replica as offline.

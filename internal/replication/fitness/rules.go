@@ -29,10 +29,6 @@ type rule struct {
 // The pauses of a Blocking replica grow between these two.
 const firstPause, lastPause = 5 * time.Second, 5 * time.Minute
 
-// standbyWait is how long the members of the ELR get to start. Without it, a leader that lacks its oldest segments and
-// is first after a restart of the whole cluster would make them delete their intact copies.
-const standbyWait = 30 * time.Second
-
 const unfit = Unreadable | Incomplete | Partial
 
 // rules is the table. The first rule that applies decides, and a replica to which none applies is served from its home.
@@ -51,9 +47,6 @@ var rules = []rule{
 	{Incomplete, nil, Close, unchanged},
 	// A Partial log goes on: no replica is known to be better, so it takes part in the election.
 
-	// A log without its oldest segments has all of the newest records, so it follows and may be elected. It is never
-	// fetched again, because the segments may have been removed to free the disk. As the leader it would make the
-	// others delete theirs, so it gives way to any that could take over now, and the last one accepts the loss.
 	{LacksPrefix, (*situation).canGiveWay, Close, lost},
 	{LacksPrefix, (*situation).awaitsStandby, Close, unchanged},
 	{LacksPrefix, (*situation).lastResort, AcceptLoss, unchanged},
@@ -61,6 +54,12 @@ var rules = []rule{
 	{Refilling, nil, Refill, lost},
 	{Unavailable, (*situation).listedLost, Serve, unchanged},
 	{Unavailable, nil, Serve, home}, // from an offline directory the controller moves the leadership itself
+
+	// A repair leaves the ISR, leaves the ELR, reports LOST (the last row), and then sets the log aside.
+	{LacksPrefix, both((*situation).isPrefixRepairDue, (*situation).mayFollowWhileLeaving), Withdraw, lost},
+	{LacksPrefix, both((*situation).isPrefixRepairDue, (*situation).mustReturnFirst), Close, home},
+	{LacksPrefix, both((*situation).isPrefixRepairDue, (*situation).dispensable), SetAside, lost},
+	{LacksPrefix, (*situation).isPrefixRepairDue, Close, lost},
 
 	{Unpatchable, both((*situation).readyToReplace, (*situation).mayHaveReturned), Serve, home},
 	{Unpatchable, (*situation).readyToReplace, SetAside, lost},
@@ -93,10 +92,7 @@ func Decide(f Facts, previous Verdict) Verdict {
 		}
 	}
 	if f.Reasons.Has(LacksPrefix) {
-		v.standbyEnd = previous.standbyEnd
-		if v.standbyEnd == 0 && f.Partition.Leader != image.NoLeader {
-			v.standbyEnd = f.Uptime + standbyWait
-		}
+		v.prefix = s.planPrefixRepair()
 	}
 	v.wasLost = f.Reasons.Has(Lagging) && (previous.wasLost || s.listedLost())
 	// A handover holds whatever else is wrong, but never takes the last in-sync replica away.
@@ -194,21 +190,6 @@ func (s *situation) replaceable() bool {
 }
 
 func (s *situation) readyToReplace() bool { return s.replaceable() && s.dispensable() }
-
-func (s *situation) canGiveWay() bool {
-	return s.CanReport && s.Partition.Leader == s.Self && (s.others.InSync > 0 || s.Standby)
-}
-
-// awaitsStandby reports whether a leader may still get a replica to give way to.
-func (s *situation) awaitsStandby() bool {
-	end := s.previous.standbyEnd
-	return s.blocksElection() && s.hasSuccessor() && (end == 0 || s.Uptime < end)
-}
-
-// awaitsSuccessor keeps a replica that has given way in LOST until a leader serves, so that it is not chosen again.
-func (s *situation) awaitsSuccessor() bool {
-	return s.follows() && s.listedLost() && !s.LeaderHasPrefix
-}
 
 func (s *situation) mustGiveWay() bool {
 	return s.canGiveWay() && (s.Uptime >= s.previous.pauseEnd || s.previous.Lost())

@@ -80,6 +80,7 @@ func (r *Replica) AppendAsFollower(q FollowerAppend) (Place, error) {
 	return r.following(q.LeaderEpoch, func(log *storage.Log) error {
 		r.tail.Store(nil)
 		r.leaderStart.Store(q.LogStart)
+		r.leaderCommitted.Store(q.HighWatermark)
 		if err := r.followDeletedTransactions(log, q); err != nil {
 			return err
 		}

@@ -7,6 +7,10 @@ import (
 	"weir/internal/storage"
 )
 
+// ErrBehind is the error of a follower that cannot judge a consumer's offset, because it may lack committed records.
+// Any other error would make the consumer skip or repeat records that the leader has.
+var ErrBehind = errors.New("this replica may lack records that its leader has")
+
 // Isolation is how far a reader may see.
 type Isolation uint8
 
@@ -82,13 +86,28 @@ func onLog[T any](r *Replica, read func(log *storage.Log) (T, error)) (T, error)
 }
 
 // Read reads from the leader's log, or a follower's with AnyReplica. Errors: *NotLeaderError, *EpochError,
-// *storage.OutOfRangeError, storage errors. With a *storage.MovedError the offsets of the Read are set.
+// ErrBehind, *storage.OutOfRangeError, storage errors. With a *storage.MovedError the offsets of the Read are set.
 func (r *Replica) Read(q ReadRequest) (Read, error) {
 	epoch, err := r.checkRole(q.CurrentLeaderEpoch, q.AnyReplica)
 	if err != nil {
 		return Read{}, err
 	}
-	return r.readInEpoch(epoch, q)
+	wasBehind := q.AnyReplica && r.mayLack(q.Offset) // it may catch up, or be emptied, during the read
+	out, err := r.readInEpoch(epoch, q)
+	resetsReader := out.Diverging != nil || err != nil && errors.As(err, new(*storage.OutOfRangeError))
+	if resetsReader && q.AnyReplica && (wasBehind || r.mayLack(q.Offset)) {
+		return Read{}, ErrBehind
+	}
+	return out, err
+}
+
+// mayLack reports whether this is a follower that has not caught up, or whose leader still has an older offset.
+func (r *Replica) mayLack(offset int64) bool {
+	if r.status.Load().Leading {
+		return false
+	}
+	o, committed := r.Log().Offsets(), r.leaderCommitted.Load()
+	return committed < 0 || o.LogEnd < committed || r.leaderStart.Load() <= offset && offset < o.LogStart
 }
 
 func (r *Replica) readInEpoch(epoch int32, q ReadRequest) (Read, error) {

@@ -118,6 +118,8 @@ type Replica struct {
 	takingOver  atomic.Bool
 	// leaderStart is the log start in the present leader's last response, or -1.
 	leaderStart atomic.Int64
+	// leaderCommitted is the high watermark in the last response of any leader, or -1.
+	leaderCommitted atomic.Int64
 	// ackedEnd is the offset after the last record that this process has acknowledged with acks=1.
 	ackedEnd atomic.Int64
 	// tail is nil unless a successor has yet to fetch such records.
@@ -199,6 +201,7 @@ func New(o Options) *Replica {
 	r.log.Store(o.Log)
 	r.protectedIn.Store(None)
 	r.leaderStart.Store(-1)
+	r.leaderCommitted.Store(-1)
 	r.status.Store(&Status{Leader: None, LeaderEpoch: None, PartitionEpoch: None})
 	o.Log.SetReplica(logOwner{r})
 	return r

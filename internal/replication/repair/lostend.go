@@ -43,6 +43,11 @@ func (m *Repairer) giveUpLostEnd(ctx context.Context, job *job, d *storage.Damag
 	return true, nil
 }
 
+// isOutsideLog also recognizes the response of a follower that has not caught up.
+func isOutsideLog(err error) bool {
+	return errors.Is(err, kerr.OffsetOutOfRange) || errors.Is(err, kerr.ReplicaNotAvailable)
+}
+
 // lacksToo reports whether a broker serves the partition, but neither the first nor the last of the lost offsets.
 // With only the first, one damaged batch there would count as the loss of all.
 func (m *Repairer) lacksToo(ctx context.Context, job *job, id int32, lost storage.LostEnd) bool {
@@ -54,7 +59,7 @@ func (m *Repairer) lacksToo(ctx context.Context, job *job, id int32, lost storag
 	fetch := func(offset int64) ([]byte, error) { return m.fetchCommitted(ctx, peer, job.replica, offset) }
 	lacks := func(raw []byte, err error) bool {
 		if err != nil {
-			return errors.Is(err, kerr.KafkaStorageError) || errors.Is(err, kerr.OffsetOutOfRange)
+			return errors.Is(err, kerr.KafkaStorageError) || isOutsideLog(err)
 		}
 		// If compaction has made the peer's gap, this log may have lost the tombstones for records that it still has.
 		e, _, err := batch.NextEntry(raw)
@@ -64,12 +69,15 @@ func (m *Repairer) lacksToo(ctx context.Context, job *job, id int32, lost storag
 	// closed at any time, so it must serve both before and after the questions.
 	serves := func() bool {
 		_, err := fetch(max(job.log.HighWatermark(), lost.End))
-		return err == nil || errors.Is(err, errNoRecords) || errors.Is(err, kerr.OffsetOutOfRange)
+		return err == nil || errors.Is(err, errNoRecords) || isOutsideLog(err)
 	}
 	if !serves() {
 		return false
 	}
 	raw, err := fetch(lost.From)
+	if errors.Is(err, kerr.ReplicaNotAvailable) { // it has not got that far, or has not loaded its remote segments
+		return false
+	}
 	endsThere := errors.Is(err, errNoRecords) // a follower that cannot get past the damage
 	if !endsThere && !lacks(raw, err) {
 		return false

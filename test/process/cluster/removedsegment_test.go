@@ -44,13 +44,16 @@ func checkRemovedOldestSegment(t *testing.T, end func(*testnode.Node, testing.TB
 		n.Start(t)
 	}
 
+	for _, n := range brokers {
+		awaitFile(t, firstSegment(n, "most", 0))
+	}
 	s.full(t, "most")
 	s.expectValues(t, "most", "old", "new")
 	s.full(t, "all")
 	s.must(t, "all", "later")
 	s.expectFirstValues(t, "all", "new", "later")
 	for _, n := range brokers {
-		strays, err := filepath.Glob(filepath.Join(n.LogDirs[0], "*-stray"))
+		strays, err := filepath.Glob(filepath.Join(n.LogDirs[0], "all-0.*-stray"))
 		if err != nil || len(strays) > 0 {
 			t.Errorf("a second copy takes space: %v, %v", strays, err)
 		}
@@ -132,6 +135,9 @@ func TestIntactLogWinsATieAfterAPowerCut(t *testing.T) {
 		noError(t, os.Remove(firstSegment(n, "t", 0)))
 	}
 	startTogether(t, s.brokers()...)
+	for _, n := range s.brokers() {
+		awaitFile(t, firstSegment(n, "t", 0))
+	}
 	s.full(t, "t")
 	s.expectValues(t, "t", "old", "new")
 }

@@ -127,13 +127,9 @@ func TestDamagedDirectory(t *testing.T) {
 
 // check starts the cluster with one path damaged. The victim must come to lead and serve the right data. Only if the path is outside
 // the partition's folder may it instead name the path in an error while the others serve. No response on the way may be wrong.
-// Without its oldest segment it must follow in sync instead of leading.
 func (p *prepared) check(t *testing.T, disks [3]files, name string, harm func(files)) {
 	disks[p.victim] = maps.Clone(disks[p.victim])
 	harm(disks[p.victim])
-	segments := disks[p.victim].match("t-0/*.log")
-	lacksPrefix := strings.HasPrefix(name, dataDir+"/t-0/") && len(segments) > 0 &&
-		path.Ext(name) == ".log" && name < segments[0]
 	c := p.startAll(t, disks)
 	victim := c[p.victim]
 	testnode.Until(t, timeout, "the right data is served", func() error {
@@ -146,9 +142,6 @@ func (p *prepared) check(t *testing.T, disks [3]files, name string, harm func(fi
 		s, err := p.state(c)
 		if err != nil {
 			return err
-		}
-		if lacksPrefix && s.Leader != p.victim && len(s.ISR) == 3 {
-			notLeading = nil
 		}
 		if notLeading != nil && (strings.HasPrefix(name, dataDir+"/t-0/") || !victim.blames(name) || slices.Contains(s.ISR, p.victim)) {
 			return notLeading

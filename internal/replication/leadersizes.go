@@ -1,0 +1,109 @@
+package replication
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/clock"
+	"weir/internal/base/wake"
+	"weir/internal/storage/checkpoint"
+)
+
+const (
+	sizesTimeout = 5 * time.Second
+	// A leader's sizes are requested again after sizesRefresh, and are not used after sizesExpiry.
+	sizesRefresh, sizesExpiry = 10 * time.Second, time.Minute
+)
+
+// leaderSizes learns how large the logs of other brokers are, with one request for all logs of a broker.
+type leaderSizes struct {
+	o    *Options
+	wake chan struct{}
+
+	mu      sync.Mutex // never held during a request
+	wanted  map[int32]bool
+	reports map[int32]sizeReport
+}
+
+type sizeReport struct {
+	at    time.Time
+	sizes map[checkpoint.TopicPartition]uint64
+}
+
+func newLeaderSizes(o *Options) *leaderSizes {
+	return &leaderSizes{o: o, wake: make(chan struct{}, 1), wanted: map[int32]bool{}, reports: map[int32]sizeReport{}}
+}
+
+// find never waits for the leader. The size is zero if the leader has responded without it, as when an ACL is missing.
+func (l *leaderSizes) find(leader int32, name checkpoint.TopicPartition) (size uint64, responded bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	report, found := l.reports[leader]
+	age := l.o.Clock.Now().Sub(report.at)
+	if !found || age >= sizesRefresh {
+		l.wanted[leader] = true
+		wake.Signal(l.wake)
+	}
+	if !found || age >= sizesExpiry {
+		return 0, false
+	}
+	return report.sizes[name], true
+}
+
+func (l *leaderSizes) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		l.refresh(ctx)
+		clock.Select(ctx, l.o.Clock, l.wake, nil, nil)
+	}
+}
+
+// refresh asks the leaders whose sizes are wanted. After a failure, the next call of find causes a retry.
+func (l *leaderSizes) refresh(ctx context.Context) {
+	l.mu.Lock()
+	leaders := slices.Sorted(maps.Keys(l.wanted))
+	l.mu.Unlock()
+	for _, leader := range leaders {
+		sizes, err := l.request(ctx, leader)
+		if err != nil {
+			l.o.Logger.Debug("cannot learn the sizes of a leader's logs", "leader", leader, "err", err)
+		}
+		l.mu.Lock()
+		delete(l.wanted, leader)
+		if err == nil {
+			l.reports[leader] = sizeReport{l.o.Clock.Now(), sizes}
+		}
+		l.mu.Unlock()
+	}
+}
+
+func (l *leaderSizes) request(ctx context.Context, leader int32) (map[checkpoint.TopicPartition]uint64, error) {
+	ctx, cancel := clock.WithTimeout(ctx, l.o.Clock, sizesTimeout)
+	defer cancel()
+	peer := l.o.Connect(leader, fmt.Sprintf("broker-%d-repair", l.o.NodeID))
+	defer peer.Close()
+	response, err := peer.Do(ctx, kmsg.NewPtrDescribeLogDirsRequest())
+	if err != nil {
+		return nil, err
+	}
+	described, ok := response.(*kmsg.DescribeLogDirsResponse)
+	if !ok {
+		return nil, fmt.Errorf("unexpected response %T", response)
+	}
+	sizes := map[checkpoint.TopicPartition]uint64{}
+	for _, dir := range described.Dirs {
+		for _, t := range dir.Topics {
+			for _, p := range t.Partitions {
+				if !p.IsFuture && p.Size > 0 {
+					sizes[checkpoint.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = uint64(p.Size)
+				}
+			}
+		}
+	}
+	return sizes, nil
+}
