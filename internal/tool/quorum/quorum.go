@@ -3,6 +3,7 @@
 //	quorum.go    the flags
 //	describe.go  describe: the leader, and how far the others follow
 //	voters.go    add-controller and remove-controller
+//	autojoin.go  the warning that a removed controller may return
 package quorum
 
 import (

@@ -47,7 +47,11 @@ func remove(p *cli.Parsed) (func(context.Context, *cli.Env, *client.Client) erro
 		req := kmsg.NewPtrRemoveRaftVoterRequest()
 		req.VoterID, req.VoterDirectoryID = id, dir
 		before, known := findVoter(ctx, c, id)
-		if err := c.Change(ctx, "removeRaftVoter", req, known && before != nil && before.ReplicaDirectoryID == dir); err != nil {
+		isVoter := known && before != nil && before.ReplicaDirectoryID == dir
+		if isVoter {
+			warnOfAutoJoin(ctx, e, c, id)
+		}
+		if err := c.Change(ctx, "removeRaftVoter", req, isVoter); err != nil {
 			return err
 		}
 		e.Printf("Removed  KRaft controller %d with directory id %s\n", id, dir)
