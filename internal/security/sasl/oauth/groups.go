@@ -40,7 +40,8 @@ func refuseGroups(id Identity, claim string, err error) error {
 func (c claims) readGroups(name string) ([]string, error) {
 	// Entra sends one of these instead of a long list.
 	elsewhere, _ := c["_claim_names"].(map[string]any)
-	hasGroups, _ := c["hasgroups"].(bool)
+	marker := c["hasgroups"]
+	hasGroups := marker != nil && !strings.EqualFold(fmt.Sprint(marker), "false") // it is not always a boolean
 	isOmitted := name == "groups" && hasGroups && c[name] == nil
 	if elsewhere[name] != nil || isOmitted {
 		return nil, errors.New("the identity provider has left them out of the token")

@@ -43,6 +43,11 @@ func TestGroupsClaim(t *testing.T) {
 		{"groups", claims{"groups": []string{"a", ""}}, nil, "is empty"},
 		{"groups", claims{"_claim_names": claims{"groups": "source"}}, nil, "left them out"},
 		{"groups", claims{"hasgroups": true}, nil, "left them out"},
+		{"groups", claims{"hasgroups": "true"}, nil, "left them out"},
+		{"groups", claims{"hasgroups": 1}, nil, "left them out"},
+		{"groups", claims{"hasgroups": false}, nil, ""},
+		{"groups", claims{"hasgroups": "false"}, nil, ""},
+		{"groups", claims{"hasgroups": "true", "groups": "a"}, []string{"a"}, ""},
 	} {
 		v.GroupsClaim = c.claim
 		id, err := v.Validate(t.Context(), signedToken(t, jose.ES256, key, c.token))
