@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
 
 	h "maragu.dev/gomponents/html"
 
@@ -71,6 +72,10 @@ func (p pages) planChange(r *web.Request) (*web.Change, error) {
 	path, err := resourcePath(name)
 	if err != nil {
 		return nil, err
+	}
+	if a.method == http.MethodPost && strings.Contains(name, ";") { // only restarts are forwarded
+		return nil, web.Invalid(`The console cannot restart a connector with ";" in its name: Connect drops the rest ` +
+			"of the name when it forwards the request, and could restart another connector.")
 	}
 	path += a.path
 	return &web.Change{

@@ -72,6 +72,10 @@ func TestChanges(t *testing.T) {
 	for _, ambiguous := range []string{"", ".", "..", "a/../b", "a/"} {
 		c.Expect(c.Post(changePath, "name", ambiguous, "action", "pause"), "cannot manage")
 	}
+	for _, restart := range []string{"restart", "restart-failed", "restart-task"} {
+		c.Expect(c.Post(changePath, "name", "a;b", "action", restart, "task", "1"), "cannot restart")
+	}
+	c.Expect(c.Post(changePath, "name", "a;b", "action", "pause"), "/connectors/a%3Bb/pause")
 	c.Expect(c.Post(changePath, "name", oddName, "action", "restart-task"), "Choose a task")
 	c.Expect(c.Post(changePath, "name", oddName, "action", "config"), "can be paused")
 	w.respond("PUT /connectors/sink/pause", http.StatusInternalServerError, `{"message":"timed out"}`)
