@@ -35,7 +35,7 @@ func findBroker(r *web.Request) (*watch.Snapshot, admin.Broker, error) {
 	if err != nil {
 		return nil, admin.Broker{}, err
 	}
-	s, err := snapshot(r)
+	s, err := measuredSnapshot(r)
 	if err != nil {
 		return nil, admin.Broker{}, err
 	}
@@ -85,7 +85,8 @@ func brokerPage(r *web.Request) (web.Page, error) {
 			web.Incomplete("This is the last known state", s.Err),
 			ui.Stats(
 				ui.Stat{Label: "Leaders", Value: ui.Number(l.leaders), Note: "preferred for " + ui.Number(l.preferred)},
-				ui.Stat{Label: "Replicas", Value: ui.Number(l.replicas)}, outOfSync, ui.Stat{Label: "Logs", Value: ui.SizeOrDash(b.Bytes)},
+				ui.Stat{Label: "Replicas", Value: ui.Number(l.replicas)}, outOfSync,
+				ui.Stat{Label: "Logs", Value: describeLogSize(s, b)},
 			)),
 		g.If(r.May(web.OnCluster(kmsg.ACLOperationDescribe), web.OnCluster(kmsg.ACLOperationDescribeConfigs)),
 			ui.Card("Safe to stop?", ui.Live("safe", ui.URL(safePath, "id", ui.ID(id)), safeRefresh),

@@ -87,6 +87,25 @@ func snapshot(r *web.Request) (*watch.Snapshot, error) {
 	}
 }
 
+// measuredSnapshot also waits briefly for the log sizes, which follow the first description.
+func measuredSnapshot(r *web.Request) (*watch.Snapshot, error) {
+	s, err := snapshot(r)
+	brief, cancel := r.Briefly()
+	defer cancel()
+	for err == nil && len(s.Measuring) > 0 && brief.Ctx.Err() == nil {
+		time.Sleep(10 * time.Millisecond)
+		s, err = snapshot(r)
+	}
+	return s, err
+}
+
+func describeLogSize(s *watch.Snapshot, b admin.Broker) string {
+	if slices.Contains(s.Measuring, b.ID) {
+		return "…"
+	}
+	return ui.SizeOrDash(b.Bytes)
+}
+
 func stateBadge(state admin.BrokerState) g.Node {
 	switch state {
 	case admin.Up:
@@ -193,7 +212,7 @@ func (d *disks) fullest() g.Node {
 
 func listPage(r *web.Request) (web.Page, error) {
 	page := web.Page{Title: "Brokers"}
-	s, err := snapshot(r)
+	s, err := measuredSnapshot(r)
 	if err != nil {
 		return page, err
 	}
@@ -223,14 +242,15 @@ func listPage(r *web.Request) (web.Page, error) {
 		diskWarnings,
 		web.Incomplete("An unfinished rebalance would not be shown", unlessDenied(journalErr)),
 		g.If(!journal.Empty(), ui.Notice(ui.Info, describeRun(journal.Leaving)+" is unfinished", ui.NameLink(movesPath, "Show its progress"))),
-		ui.Card("", listTable(r, loads(s), all).Render(s.Brokers)),
+		ui.Card("", listTable(r, s, all).Render(s.Brokers)),
 	)}
 	return page, nil
 }
 
-func listTable(r *web.Request, loads map[int32]load, all map[int32]*disks) ui.Table[admin.Broker] {
+func listTable(r *web.Request, s *watch.Snapshot, all map[int32]*disks) ui.Table[admin.Broker] {
+	byBroker := loads(s)
 	count := func(title string, value func(load) int) ui.Column[admin.Broker] {
-		of := func(b admin.Broker) int { return value(loads[b.ID]) }
+		of := func(b admin.Broker) int { return value(byBroker[b.ID]) }
 		return ui.Column[admin.Broker]{
 			Title: title, Numeric: true, Compare: ui.By(of), Cell: func(b admin.Broker) g.Node { return ui.Text(ui.Number(of(b))) },
 		}
@@ -248,7 +268,7 @@ func listTable(r *web.Request, loads map[int32]load, all map[int32]*disks) ui.Ta
 			count("Out of sync", func(l load) int { return l.outOfSync }),
 			{
 				Title: "Logs", Numeric: true, Compare: ui.By(func(b admin.Broker) int64 { return b.Bytes }),
-				Cell: func(b admin.Broker) g.Node { return ui.Text(ui.SizeOrDash(b.Bytes)) },
+				Cell: func(b admin.Broker) g.Node { return ui.Text(describeLogSize(s, b)) },
 			},
 			{Title: "Fullest disk", Wide: true, Cell: func(b admin.Broker) g.Node { return all[b.ID].fullest() }},
 		},

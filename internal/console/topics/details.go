@@ -182,6 +182,9 @@ func (d detail) recordsCell() g.Node {
 }
 
 func (d detail) rateCell() g.Node {
+	if d.rate < 0 && !d.incomplete { // a rate needs a second reading
+		return ui.Muted("…")
+	}
 	if d.rate < 0 {
 		return ui.None()
 	}

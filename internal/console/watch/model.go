@@ -20,6 +20,8 @@ const (
 	History = 5 * time.Minute
 
 	silenceLimit = 1200 * time.Millisecond // a broker whose response takes longer is Silent
+	// briefPause is a gap in watching so short that a change during it still gets a useful time.
+	briefPause = 2 * time.Second
 )
 
 // model is not safe for concurrent use.
@@ -62,6 +64,12 @@ type partitionModel struct {
 
 // resume forgets the state, but not the history: what changed during a pause has no known time.
 func (m *model) resume(now time.Time) {
+	if !m.at.IsZero() && now.Sub(m.at) < briefPause {
+		for _, b := range m.brokers {
+			b.probed = time.Time{} // those probes were canceled
+		}
+		return
+	}
 	if m.since.IsZero() {
 		m.since = now
 	} else if !m.at.IsZero() {
@@ -283,6 +291,9 @@ func (m *model) snapshot(now time.Time) *Snapshot {
 	for _, id := range slices.Sorted(maps.Keys(m.brokers)) {
 		b := m.brokers[id]
 		s.Brokers = append(s.Brokers, b.Broker)
+		if b.State == admin.Up && b.sizes == nil && b.sizesErr == nil {
+			s.Measuring = append(s.Measuring, id)
+		}
 		s.SizesErr, sized = cmp.Or(s.SizesErr, b.sizesErr), sized || b.sizes != nil
 	}
 	if sized {

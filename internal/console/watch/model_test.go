@@ -126,3 +126,26 @@ func TestAskAnyPassesFrozenAndDeadBrokers(t *testing.T) {
 		}
 	})
 }
+
+func TestBriefPauseLosesNoChange(t *testing.T) {
+	var m model
+	m.resume(at(0))
+	describe(&m, at(0), 0, led(1, 0, 1, 2, 3))
+	m.brokers[1].probed = at(0)
+	m.resume(at(1.5))
+	describe(&m, at(1.5), 0, led(2, 1, 1, 2, 3))
+	if events := m.snapshot(at(1.5)).Events; len(events) != 1 || events[0].Kind != LeaderMoved {
+		t.Errorf("got %+v", events)
+	}
+}
+
+func TestBrokerIsMeasuringUntilItsFirstSizesOrError(t *testing.T) {
+	var m model
+	m.resume(at(0))
+	describe(&m, at(0), 0, led(1, 0, 1, 2, 3))
+	m.applySizes(at(0), m.brokers[1], kmsg.NewPtrDescribeLogDirsResponse(), nil)
+	m.applySizes(at(0), m.brokers[2], nil, errors.New("denied"))
+	if got := m.snapshot(at(0)).Measuring; !slices.Equal(got, []int32{3}) {
+		t.Errorf("measuring %v", got)
+	}
+}

@@ -30,6 +30,8 @@ type Snapshot struct {
 	Events   []Event   // oldest first
 	Samples  []Sample  // oldest first
 	SizesErr error     // why no broker reports log sizes
+
+	Measuring []int32 // the brokers whose first log sizes have not arrived yet
 }
 
 // Quorum is the metadata quorum as its leader describes it.
