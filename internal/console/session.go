@@ -30,6 +30,8 @@ type session struct {
 	used     time.Time
 	expiry   *time.Timer
 	expired  bool // its cookie is refused, but its background work may finish
+
+	tokenEnds time.Time // of a pasted token; zero if there is none, or if that is unknown
 }
 
 // evictsBefore spares a session with background work, because ending it would cancel its rebalance.
@@ -102,6 +104,25 @@ func (all *sessions) grant(cookie string) *sso.Grant {
 		return s.grant
 	}
 	return nil
+}
+
+// noteToken records when a pasted token expires. One that seems expired already was accepted by the brokers' clocks,
+// so this machine's says nothing about it.
+func (all *sessions) noteToken(cookie, token string) {
+	seconds, _ := sso.UnverifiedClaims(token)["exp"].(float64)
+	ends := time.Unix(int64(seconds), 0)
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if s := all.byKey[keyOf(cookie)]; s != nil && ends.After(s.started) {
+		s.tokenEnds = ends
+	}
+}
+
+func (all *sessions) hasExpiredToken(cookie string) bool {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	s := all.byKey[keyOf(cookie)]
+	return s != nil && !s.tokenEnds.IsZero() && time.Now().After(s.tokenEnds)
 }
 
 // expire ends a session. A rebalance that it has started may continue up to the session's lifetime.

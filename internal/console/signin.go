@@ -66,6 +66,9 @@ func (s *Server) identifySession(w http.ResponseWriter, r *http.Request) *web.Id
 		if id != nil {
 			s.options.Logger.Info("console sign-out", "principal", id.Principal(), "remote", r.RemoteAddr)
 		}
+		if grant := s.sessions.grant(s.cookie(r)); grant != nil {
+			s.provider.NoteSignOut(s.browserOf(r), grant)
+		}
 		s.sessions.signOut(s.cookie(r))
 		s.setCookie(w, "")
 		redirect(w, "/")
@@ -75,6 +78,8 @@ func (s *Server) identifySession(w http.ResponseWriter, r *http.Request) *web.Id
 		s.beginSSO(w, r, id != nil)
 	case s.provider != nil && r.URL.Path == ssoCallbackPath:
 		s.finishSSO(w, r)
+	case s.provider != nil && r.URL.Path == ssoEndPath:
+		s.endSSO(w, r, id != nil)
 	case id != nil:
 		return s.renewSession(w, r, id)
 	default:
@@ -131,6 +136,9 @@ func (s *Server) signIn(w http.ResponseWriter, r *http.Request) {
 		time.Sleep(failureDelay) // also if the client has left, which must not free the slot
 		s.showSignIn(w, form, refusalOf(err))
 		return
+	}
+	if form.mechanism == oauthBearer {
+		s.sessions.noteToken(cookie, strings.TrimSpace(form.secret))
 	}
 	s.throttle.succeed(key)
 	s.options.Logger.Info("console sign-in", "principal", principal, "remote", r.RemoteAddr, "mechanism", form.mechanism)

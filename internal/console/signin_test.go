@@ -57,7 +57,7 @@ func startSecured(t *testing.T, more ...weirtest.Option) *weirtest.Cluster {
 func unsignedToken(subject string) string {
 	encode := func(s string) string { return base64.RawURLEncoding.EncodeToString([]byte(s)) }
 	now := time.Now().Unix()
-	claims := fmt.Sprintf(`{"sub":%q,"nickname":"nick","teams":["billing","<ops>"],"iat":%d,"exp":%d}`,
+	claims := fmt.Sprintf(`{"sub":%q,"aud":"kafka","nickname":"nick","teams":["billing","<ops>"],"iat":%d,"exp":%d}`,
 		subject, now-1, now+3600)
 	return encode(`{"alg":"none"}`) + "." + encode(claims) + "."
 }

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,6 +22,7 @@ import (
 const (
 	ssoBeginPath    = "/sign-in/oidc"
 	ssoCallbackPath = "/sign-in/callback"
+	ssoEndPath      = "/sign-out/oidc"
 	ssoCookieSuffix = "-oidc"
 	maxSSORequests  = 16
 )
@@ -44,10 +46,9 @@ func (s *Server) ssoButton(next string) g.Node {
 	if s.provider == nil {
 		return nil
 	}
-	signOut := s.provider.SignOutURL()
 	return ui.Row(
 		ui.ButtonLink(ui.Primary, "Use single sign-on", ssoBeginPath+"?next="+url.QueryEscape(next)),
-		g.If(signOut != "", ui.ButtonLink(ui.Plain, "End the provider's session", signOut)),
+		g.If(s.provider.CanEndSession(), ui.ButtonLink(ui.Plain, "End the provider's session", ssoEndPath)),
 	)
 }
 
@@ -116,6 +117,18 @@ func (s *Server) finishSSO(w http.ResponseWriter, r *http.Request) {
 	redirect(w, next)
 }
 
+// endSSO sends a browser that has signed out to the provider. The link itself must not hold the user's ID token.
+func (s *Server) endSSO(w http.ResponseWriter, r *http.Request, signedIn bool) {
+	if signedIn || !s.provider.CanEndSession() {
+		redirect(w, "/")
+		return
+	}
+	b := s.browserOf(r)
+	home := strings.TrimSuffix(b.Callback, ssoCallbackPath) + "/"
+	w.Header().Set("Location", s.provider.EndSession(b, home))
+	w.WriteHeader(http.StatusSeeOther)
+}
+
 func (s *Server) startSSOSession(ctx context.Context, grant *sso.Grant) (cookie, principal string, err error) {
 	token, err := grant.Token(ctx)
 	if err != nil {
@@ -144,6 +157,11 @@ func (s *Server) refuseSSO(w http.ResponseWriter, r *http.Request, next string, 
 // renewSession returns id if its token, if any, is still valid. Otherwise it responds and returns nil.
 // Open connections and cached pages may outlive a token, so this check cannot be left to the brokers.
 func (s *Server) renewSession(w http.ResponseWriter, r *http.Request, id *web.Identity) *web.Identity {
+	if s.sessions.hasExpiredToken(s.cookie(r)) {
+		s.sessions.expire(keyOf(s.cookie(r)))
+		s.askToSignIn(w, r, "Your token has expired.")
+		return nil
+	}
 	grant := s.sessions.grant(s.cookie(r))
 	if grant == nil {
 		return id

@@ -73,6 +73,7 @@ func (p *identityProvider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		body = map[string]any{
 			"issuer": issuer, "authorization_endpoint": issuer, "token_endpoint": issuer, "jwks_uri": issuer,
 			"revocation_endpoint": issuer + "/revoke", "scopes_supported": []string{"openid"},
+			"end_session_endpoint":                  issuer + "/logout",
 			"id_token_signing_alg_values_supported": []string{"EdDSA"},
 			"keys":                                  []jose.JSONWebKey{{Key: p.key.Public()}},
 		}
@@ -163,6 +164,39 @@ func TestSignOutRevokesTheGrant(t *testing.T) {
 	if !provider.revoked.Load() {
 		t.Error("the refresh token is still valid")
 	}
+}
+
+func TestSignOutLeadsToTheProviderWithTheIDToken(t *testing.T) {
+	t.Parallel()
+	s, _ := startWithSingleSignOn(t, Options{})
+	v := newVisitor(t, s)
+	v.send(v.beginSSO(), nil).want(http.StatusSeeOther)
+	if got := v.send(ssoEndPath, nil).header.Get("Location"); got != "/" {
+		t.Errorf("a link leads a user who is signed in to %s", got)
+	}
+	v.send(web.SignOutPath, url.Values{}).want(http.StatusSeeOther)
+	v.send("/", nil).want(http.StatusUnauthorized, `href="`+ssoEndPath+`"`)
+	address, err := url.Parse(v.send(ssoEndPath, nil).want(http.StatusSeeOther).header.Get("Location"))
+	check(t, err)
+	query := address.Query()
+	if address.Path != "/logout" || query.Get("client_id") != "weir" || query.Get("logout_uri") != v.base+"/" ||
+		sso.UnverifiedClaims(query.Get("id_token_hint"))["aud"] != "weir" {
+		t.Errorf("redirected to %s", address)
+	}
+}
+
+func TestExpiredPastedTokenLeadsToTheSignInPage(t *testing.T) {
+	t.Parallel()
+	s, _ := startServer(t, Options{}, startSecured(t).Bootstrap(), "security.protocol=SASL_PLAINTEXT")
+	v := newVisitor(t, s)
+	v.signIn(oauthBearer, "", unsignedToken("admin")).want(http.StatusSeeOther)
+	v.send("/topics", nil).want(http.StatusOK)
+	s.sessions.mu.Lock()
+	for _, session := range s.sessions.byKey {
+		session.tokenEnds = session.tokenEnds.Add(-time.Hour)
+	}
+	s.sessions.mu.Unlock()
+	v.send("/topics", nil).want(http.StatusUnauthorized, "Your token has expired.", "Sign in")
 }
 
 func TestSignInIsRepeatedToGetARefreshToken(t *testing.T) {

@@ -31,6 +31,7 @@ type Grant struct {
 	refresh refreshFunc
 	revoke  func(ctx context.Context, refreshToken string) error
 	logger  *slog.Logger
+	hint    string // see chooseHint
 
 	mu      sync.Mutex
 	token   oauth2.Token // empty once the provider has revoked it

@@ -28,6 +28,9 @@ type Provider struct {
 	logger     *slog.Logger
 	attempts   *attempts
 	discovered atomic.Pointer[endpoints]
+	hints      hints
+
+	renewsWithScopes atomic.Bool
 }
 
 type endpoints struct {
@@ -187,11 +190,7 @@ func (p *Provider) exchange(ctx context.Context, a attempt, callback string, res
 	if id.Nonce != a.nonce {
 		return nil, errOtherNonce
 	}
-	refresh := func(refreshToken string) (*oauth2.Token, error) {
-		// No request may cancel this: the response can carry the only refresh token that is still valid.
-		detached := oidc.ClientContext(context.Background(), p.client)
-		return e.oauth.TokenSource(detached, &oauth2.Token{RefreshToken: refreshToken}).Token()
-	}
+	refresh := func(refreshToken string) (*oauth2.Token, error) { return p.renew(e, refreshToken) }
 	logger := p.logger.With("principal", id.Subject)
 	if token.RefreshToken == "" {
 		if a.round == firstRound && p.omitsOfflineAccess(e) {
@@ -200,6 +199,7 @@ func (p *Provider) exchange(ctx context.Context, a attempt, callback string, res
 		logger.Warn("the identity provider sent no refresh token, so the console session ends with its access token")
 	}
 	g := newGrant(token, refresh, logger)
+	g.hint = chooseHint(signed, id.Audience, token.AccessToken)
 	g.revoke = func(ctx context.Context, refreshToken string) error { return p.revoke(ctx, e, refreshToken) }
 	return g, nil
 }

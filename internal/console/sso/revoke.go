@@ -14,15 +14,6 @@ import (
 // revocationTimeout is short, because a node's shutdown waits for it.
 const revocationTimeout = 3 * time.Second
 
-// SignOutURL returns the page that ends the user's whole session at the provider, or "" if none is known.
-func (p *Provider) SignOutURL() string {
-	e := p.discovered.Load()
-	if e == nil || checkAddress(e.signOutURL) != nil {
-		return ""
-	}
-	return e.signOutURL
-}
-
 // Revoke forgets the tokens, and ends the grant at the provider (RFC 7009). It logs a failure.
 func (g *Grant) Revoke() {
 	ctx, cancel := context.WithTimeout(context.Background(), revocationTimeout)
