@@ -36,7 +36,10 @@ func (all Connections) list(role reach.Role, outcome reach.Outcome) []reach.Atte
 }
 
 func explainConnections(failed []reach.Attempt) Finding {
-	const maxExamples = 3
+	maxExamples := 3
+	if failed[0].Outcome == reach.Rejected { // these errors are long, and mostly alike
+		maxExamples = 1
+	}
 	var from, to []int32
 	why := "their open connections still work, but a failover or a restart needs new ones"
 	if !slices.ContainsFunc(failed, func(a reach.Attempt) bool { return !a.ViaBootstrap }) {
