@@ -77,6 +77,7 @@ func TestFailoverOfTheBootstrapBrokerThenIdle(t *testing.T) {
 		stacks = stacks[:runtime.Stack(stacks, true)]
 		return !strings.Contains(string(stacks), "console/watch.") && !strings.Contains(string(stacks), "admin/doctor."), string(stacks)
 	})
+	time.Sleep(watch.Linger)      // a briefer pause is not shown
 	await("No page was open for") // and it starts again, although the bootstrap server is down
 	await("2 of 3")
 }
