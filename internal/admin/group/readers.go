@@ -20,7 +20,7 @@ func Readers(ctx context.Context, c *client.Client, topics ...string) (readers [
 	defer cancel()
 	listed, err := ListAvailable(listing, c)
 	listed = slices.DeleteFunc(listed, Listed.IsHoldGroup)
-	all := survey{c: c, topics: topics, countsUnused: true}.read(ctx, listed, readersTimeout)
+	all := survey{c: c, topics: topics, skipsUnused: true}.read(ctx, listed, readersTimeout)
 	for _, l := range listed {
 		g := all[l.ID]
 		if err = cmp.Or(err, g.OffsetsErr); len(g.Positions) > 0 {

@@ -46,7 +46,7 @@ type Status struct {
 	Positions  map[client.Partition]Position // of all partitions of the topics with an offset or an assignment
 	OffsetsErr error                         // why the offsets are unknown
 	LagErr     error                         // why a partition or its log could not be read
-	Unused     []string                      // restored copies that it has not moved to, whose lag is 0
+	Unused     []string                      // restored copies that it has not moved to
 }
 
 var errNoResponse = errors.New("the coordinator has not described the group")
@@ -57,7 +57,7 @@ type survey struct {
 	ids    map[Kind][]string
 	topics []string // the only ones whose positions are wanted, if any
 
-	countsUnused bool // unused positions keep their lag
+	skipsUnused bool // Status.Unused is not needed
 }
 
 // Survey reads groups with a few requests to each broker. It waits up to timeout for the coordinators and again for the
@@ -115,7 +115,7 @@ func (s survey) read(ctx context.Context, listed []Listed, timeout time.Duration
 	defer cancel()
 	topicIDs := s.addPartitions(leaders)
 	s.readEnds(leaders)
-	if !s.countsUnused {
+	if !s.skipsUnused {
 		s.markUnused(leaders, topicIDs)
 	}
 	return s.groups

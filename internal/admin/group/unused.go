@@ -15,7 +15,7 @@ import (
 // notesTimeout is short, because a survey is complete without the notes of restores.
 const notesTimeout = 2 * time.Second
 
-// markUnused takes the lag from the unused positions that hold.Positions describes.
+// markUnused finds the unused positions that hold.Positions describes.
 func (s survey) markUnused(ctx context.Context, topicIDs map[string]uuid.UUID) {
 	unread := map[*Status]map[string]bool{}
 	for _, g := range s.groups {
@@ -55,7 +55,7 @@ func (s *Status) findUnreadTopics() map[string]bool {
 	return topics
 }
 
-// readNotes returns the keys of package hold by topic. If they cannot be read, it returns none, and all lag is shown.
+// readNotes returns the keys of package hold by topic. If they cannot be read, it returns none.
 func (s survey) readNotes(ctx context.Context) map[uuid.UUID][]string {
 	ctx, cancel := context.WithTimeout(ctx, notesTimeout)
 	defer cancel()
@@ -93,11 +93,6 @@ func (s *Status) markIfNoted(topic string, id uuid.UUID, keys []string) {
 	}
 	if restored, isNoted := positions.FindEnds(keys); !isNoted || ends > restored {
 		return
-	}
-	for p, at := range s.Positions {
-		if p.Topic == topic {
-			s.Positions[p] = Position{Offset: at.Offset, End: at.End}
-		}
 	}
 	s.Unused = append(s.Unused, topic)
 	slices.Sort(s.Unused)

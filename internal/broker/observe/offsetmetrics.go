@@ -67,18 +67,10 @@ func (node *Node) leaderOffsets(id image.PartitionID, epoch int32) (oldest, end 
 // offsetScrape builds the result of one scrape.
 type offsetScrape struct {
 	metrics.Offsets
-	img    *image.Image
-	self   int32
-	limit  int
-	ends   endOffsets // those that are needed
-	unused []unusedCopy
-}
-
-// unusedCopy is a restored topic in which a group has not used its positions.
-type unusedCopy struct {
-	topic    string
-	ends     int64 // their sum when it was restored
-	from, to int   // the group's part of Commits
+	img   *image.Image
+	self  int32
+	limit int
+	ends  endOffsets // those that are needed
 }
 
 func (s *offsetScrape) addTopics(offsets func(id image.PartitionID, epoch int32) (oldest, end int64)) {
@@ -148,9 +140,6 @@ func (s *offsetScrape) addGroup(id string, members int, state *group.State) {
 	}
 	if len(s.Commits) > before {
 		s.Groups = append(s.Groups, metrics.GroupSize{Group: id, Members: int64(members)})
-		for topic, ends := range state.FindUnused(s.img, id) {
-			s.unused = append(s.unused, unusedCopy{topic: topic, ends: ends, from: before, to: len(s.Commits)})
-		}
 	}
 }
 
@@ -161,34 +150,11 @@ func (s *offsetScrape) setLags(behind map[image.PartitionID]int64) {
 		t, _ := s.img.Topic(c.Topic)
 		c.End = s.ends[image.PartitionID{Topic: t.ID, Partition: c.Partition}]
 	}
-	for _, u := range s.unused {
-		s.clearLag(u)
-	}
 	for id, own := range behind {
 		if s.ends[id] == metrics.Unknown {
 			s.FollowerLag = metrics.Unknown
 			return
 		}
 		s.FollowerLag = max(s.FollowerLag, s.ends[id]-own)
-	}
-}
-
-// clearLag takes the lag from unused positions, unless their topic may have grown.
-func (s *offsetScrape) clearLag(u unusedCopy) {
-	commits := s.Commits[u.from:u.to]
-	var ends int64
-	for _, c := range commits {
-		if c.Topic != u.topic {
-			continue
-		}
-		ends += c.End
-		if c.End == metrics.Unknown || c.Partial || ends > u.ends {
-			return
-		}
-	}
-	for i, c := range commits {
-		if c.Topic == u.topic {
-			commits[i].End = c.Offset
-		}
 	}
 }

@@ -60,7 +60,7 @@ func (c *Core) expireOffsetsOf(s Step, g offsetOwner, r *Result) (left bool) {
 		}
 		r.tombstone(g.id, tp)
 		c.stats.Expirations++
-		if _, isUnused := unused[tp.Topic]; !isUnused {
+		if !unused[tp.Topic] {
 			expired.add(tp, o.Offset)
 		}
 	}

@@ -6,8 +6,8 @@ import (
 )
 
 // FindUnused returns the restored copies that a group does not read, and in which it still has the offsets that it was
-// given. Each has the sum of ends that hold.Positions describes.
-func (s *State) FindUnused(img *image.Image, id string) map[string]int64 {
+// given.
+func (s *State) FindUnused(img *image.Image, id string) map[string]bool {
 	if img == nil || !img.HasHolds() {
 		return nil
 	}
@@ -18,7 +18,7 @@ func (s *State) FindUnused(img *image.Image, id string) map[string]int64 {
 		}
 		offsets[tp.Topic][tp.Partition] = o.Offset
 	}
-	unused := map[string]int64{}
+	unused := map[string]bool{}
 	for name := range offsets {
 		t, exists := img.Topic(name)
 		if !exists {
@@ -29,8 +29,8 @@ func (s *State) FindUnused(img *image.Image, id string) map[string]int64 {
 		if len(keys) == 0 || s.knownPartitions(id, t) > 0 {
 			continue
 		}
-		if ends, isNoted := positions.FindEnds(keys); isNoted {
-			unused[name] = ends
+		if _, isNoted := positions.FindEnds(keys); isNoted {
+			unused[name] = true
 		}
 	}
 	return unused

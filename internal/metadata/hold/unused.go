@@ -14,8 +14,8 @@ import (
 // Positions are all offsets of a group in one topic.
 //
 // A restore notes those that it sets in a copy beside the original, because the group may never move there. They are
-// unused, and cause no lag, until one of them changes, a member reads the copy, or the copy grows. The note is no task:
-// it stays until the topic is deleted. It is not stored with the offsets, because clients act on all fields of those.
+// unused, so that the doctor ignores them, until one changes, a member reads the copy, or it grows. The note is no task
+// and stays until the topic is deleted. It is not stored with the offsets, because clients act on all fields of those.
 type Positions struct {
 	Topic   uuid.UUID
 	Group   string

@@ -105,14 +105,17 @@ func Describe(ctx context.Context, s *short.Session, ids []string) error {
 		return err
 	}
 	groups := group.Survey(ctx, s.Client, listed, brokerTimeout)
-	data := cli.Table{Columns: []string{"group", "type", "state", "lag", "lagComplete", "partitions", "members"}}
+	data := cli.Table{Columns: []string{
+		"group", "type", "state", "lag", "lagComplete", "partitions", "members", "unused",
+	}}
 	var failures []error
 	for i, l := range listed {
 		g := groups[l.ID]
 		partitions, members := tables(g)
 		failures = append(failures, unknownPart(g))
 		if s.IsData() {
-			data.Add(g.ID, g.Kind(), g.State, short.Number(g.Lag()), g.LagComplete(), short.Objects(partitions), short.Objects(members))
+			data.Add(g.ID, g.Kind(), g.State, short.Number(g.Lag()), g.LagComplete(),
+				short.Objects(partitions), short.Objects(members), append([]string{}, g.Unused...))
 			continue
 		}
 		if i > 0 {
@@ -123,7 +126,7 @@ func Describe(ctx context.Context, s *short.Session, ids []string) error {
 			s.Printf("The lag leaves out %s in %s without an offset.\n", short.Count(records, "record"), short.Count(n, "partition"))
 		}
 		if len(g.Unused) > 0 {
-			s.Printf("The lag leaves out restored copies that the group has not used: %s.\n", cli.Some(g.Unused))
+			s.Printf("The lag includes restored copies that the group has not used: %s.\n", cli.Some(g.Unused))
 		}
 		explainMarkers(ctx, s, g)
 		for _, table := range []cli.Table{partitions, members} {

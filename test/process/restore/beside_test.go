@@ -29,9 +29,13 @@ func testLiveUnusedPositions(t *testing.T, f *liveFixture) {
 	f.restore(0, "--topic bills --as spare --execute")
 	f.finish(0, "--topic spare", `group "stays" could lose`)
 	f.expectPosition("stays", "spare", 1, "old")
-	f.expectLag("stays", "spare", 0)
+	f.expectLag("stays", "spare", 3)
 	f.expectLag("stays", "bills", 3)
 	f.run(0, "group describe shares", "has not used: spare")
+	described := strings.Join(strings.Fields(f.run(0, "group describe stays -o json")), "")
+	if !strings.Contains(described, `"lag":6,"lagComplete":true`) || !strings.Contains(described, `"unused":["spare"]`) {
+		t.Errorf("want the lag of both topics, and the unused one: %s", described)
+	}
 
 	check(t, f.admin.CommitAllOffsets(t.Context(), "dies", kadm.Offsets{"spare": {0: {At: 2, LeaderEpoch: -1}}}))
 	f.expectLag("dies", "spare", 2)
