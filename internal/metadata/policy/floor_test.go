@@ -160,8 +160,10 @@ func TestSubjectsOfAProtectedTopic(t *testing.T) {
 	for subject, refused := range map[string]bool{
 		"t": true, "t-key": true, "t-value": true, "t-com.shop.Order": true, "t-order-created": true,
 		"t-eu-value": false, "t2-value": false, "u-value": false, "-value": false,
+		"t-test-com.shop.Order": false, "t-eu-order-created": false,
 	} {
-		if err := CheckSubject(img, subject); (err != nil) != refused {
+		_, err := CheckSubject(img, subject, []string{`"int"`, `{"title":"order-created"}`})
+		if (err != nil) != refused {
 			t.Errorf("%s: %v", subject, err)
 		}
 	}

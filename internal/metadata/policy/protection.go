@@ -7,6 +7,7 @@ package policy
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"weir/internal/base/meaning"
@@ -138,19 +139,32 @@ func CheckReversal(img *image.Image, topic string) error {
 	return nil
 }
 
-// CheckSubject refuses to delete the schemas of an existing protected topic permanently.
-func CheckSubject(img *image.Image, subject string) error {
+// CheckSubject refuses to delete the schemas of an existing protected topic permanently, and returns that topic.
+// It takes the texts of the subject's versions.
+func CheckSubject(img *image.Image, subject string, schemas []string) (topic string, _ error) {
 	topic, exists := FindSubjectTopic(subject, func(name string) bool {
 		_, ok := img.Topic(name)
-		return ok
+		return ok && mayNameRecord(strings.TrimPrefix(subject[len(name):], "-"), schemas)
 	})
 	if !exists {
-		return nil
+		return "", nil
 	}
 	if p, protected := find(img, topic); protected {
-		return errors.New("Records cannot be decoded without their schemas. " + p.explain(topic))
+		return topic, errors.New("Records cannot be decoded without their schemas. " + p.explain(topic))
 	}
-	return nil
+	return "", nil
+}
+
+// mayNameRecord reports whether the rest of a subject, after a topic's name, may be the name of a record in some
+// schemas. If it has a hyphen that they lack, that belongs to the name of another topic.
+func mayNameRecord(rest string, schemas []string) bool {
+	for word := range strings.SplitSeq(rest, ".") {
+		hasWord := func(schema string) bool { return strings.Contains(schema, word) }
+		if strings.Contains(word, "-") && !slices.ContainsFunc(schemas, hasWord) {
+			return false
+		}
+	}
+	return true
 }
 
 // FindSubjectTopic follows the serializers, which name a subject TOPIC-key, TOPIC-value or TOPIC-RECORD.

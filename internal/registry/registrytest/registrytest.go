@@ -66,4 +66,6 @@ func (s *Store) Write(_ context.Context, decide func(*registry.State) ([]registr
 }
 
 // CheckProtection protects no subject.
-func (*Store) CheckProtection(context.Context, registry.Subject) error { return nil }
+func (*Store) CheckProtection(context.Context, registry.Subject, []*registry.Version) error {
+	return nil
+}

@@ -14,7 +14,7 @@ type Store interface {
 	// CatchUp returns a state with every write that was acknowledged before the call. It should fail quickly without a leader.
 	CatchUp(ctx context.Context) (*registry.State, error)
 	// CheckProtection returns an error if the versions of a subject must not be deleted permanently.
-	CheckProtection(ctx context.Context, subject registry.Subject) error
+	CheckProtection(ctx context.Context, subject registry.Subject, versions []*registry.Version) error
 	// Forward passes a write to the leader and copies its response to w, unless this node is the writer. It has written to w
 	// only if it returns true. The body of r has been read into body.
 	Forward(w http.ResponseWriter, r *http.Request, body []byte) (forwarded bool, err error)

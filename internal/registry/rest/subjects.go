@@ -147,10 +147,11 @@ func (c *call) checkProtection() error {
 	if !c.flag("permanent") || c.unprotected == c.subject { // a second check could hold up other writes
 		return nil
 	}
-	if _, err := c.state.Versions(c.subject, true); err != nil {
+	versions, err := c.state.Versions(c.subject, true)
+	if err != nil {
 		return err
 	}
-	if err := c.store.CheckProtection(c.request.Context(), c.subject); err != nil {
+	if err := c.store.CheckProtection(c.request.Context(), c.subject, versions); err != nil {
 		return err
 	}
 	c.unprotected = c.subject

@@ -14,14 +14,55 @@ import (
 )
 
 // CheckProtection implements rest.Store.
-func (s *Service) CheckProtection(ctx context.Context, subject registry.Subject) error {
+func (s *Service) CheckProtection(ctx context.Context, subject registry.Subject, versions []*registry.Version) error {
 	if err := s.refreshProtections(ctx); err != nil {
 		return fmt.Errorf("cannot ask the controller whether subject '%s' is protected: %w", subject, err)
 	}
-	if err := policy.CheckSubject(s.o.Images.Image(), subject.Name); err != nil {
-		return registry.Errorf(registry.NotPermitted, "Subject '%s' cannot be deleted permanently. %v", subject, err)
+	var schemas []string
+	for _, v := range versions {
+		schemas = append(schemas, v.Text)
 	}
-	return nil
+	topic, refusal := policy.CheckSubject(s.o.Images.Image(), subject.Name, schemas)
+	if refusal == nil {
+		return nil
+	}
+	hasRecords, err := s.hasRecords(ctx, topic)
+	if err != nil {
+		const format = "Subject '%s' cannot be deleted permanently while its topic may have records (%v). %v"
+		return registry.Errorf(registry.NotPermitted, format, subject, err, refusal)
+	}
+	if !hasRecords {
+		return nil
+	}
+	return registry.Errorf(registry.NotPermitted, "Subject '%s' cannot be deleted permanently. %v", subject, refusal)
+}
+
+// hasRecords asks the leaders of a topic's partitions, up to the first that has a record.
+func (s *Service) hasRecords(ctx context.Context, topic string) (found bool, _ error) {
+	ctx, cancel := clock.WithTimeout(ctx, s.o.Clock, operationTimeout)
+	defer cancel()
+	var next int32
+	err := s.retry(ctx, func() error {
+		t, exists := s.o.Images.Image().Topic(topic)
+		for ; exists && !found && int(next) < t.NumPartitions(); next++ {
+			p, _ := t.Partition(next)
+			if p.Leader == image.NoLeader {
+				return fmt.Errorf("partition %d has no leader", next)
+			}
+			l := leadership{topic: t.ID, node: p.Leader, epoch: p.LeaderEpoch}
+			start, err := s.listOffsetOf(ctx, topic, l, next, earliestOffset)
+			if err != nil {
+				return err
+			}
+			end, err := s.listOffsetOf(ctx, topic, l, next, latestOffset)
+			if err != nil {
+				return err
+			}
+			found = end > start
+		}
+		return nil
+	})
+	return found, err
 }
 
 // refreshProtections fails without a controller, but only in a cluster that protects some topic.

@@ -10,9 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/coordinator"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/policy"
 	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
 	"weir/internal/registry"
 )
 
@@ -61,9 +63,48 @@ func TestPermanentDeletionNeedsCurrentProtections(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			controller := absentController{test.img, time.Now().Add(test.outage)}
 			s := &Service{o: Options{Images: controller, Controller: controller, Clock: clock.System{}}}
-			err := s.CheckProtection(t.Context(), registry.Subject{Name: "orders-value"})
+			err := s.CheckProtection(t.Context(), registry.Subject{Name: "orders-value"}, nil)
 			if !errors.Is(err, test.want) {
 				t.Errorf("%s: got %v, want %v", name, err, test.want)
+			}
+		})
+	}
+}
+
+// slowLeader has empty partitions, and responds only from some time on.
+type slowLeader struct{ returnsAt time.Time }
+
+func (slowLeader) Close() {}
+
+func (l slowLeader) Do(context.Context, kmsg.Request) (kmsg.Response, error) {
+	if time.Now().Before(l.returnsAt) {
+		return nil, errIncomplete
+	}
+	rows := make([]kmsg.ListOffsetsResponseTopicPartition, 1)
+	return &kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{{Partitions: rows}}}, nil
+}
+
+func TestATopicCountsAsEmptyOnlyIfItsLeadersSaySo(t *testing.T) {
+	delta := image.NewDelta(image.New())
+	id := uuid.UUID{1}
+	key := policy.Protection{Name: "orders"}.Key()
+	for _, r := range []records.Versioned{
+		{Record: &records.TopicRecord{Name: "orders", TopicID: id}},
+		{Record: &records.PartitionRecord{TopicID: id, Replicas: []int32{1}, ISR: []int32{1}, Leader: 1}},
+		image.ConfigRecord(image.Resource{Type: image.ResourceBroker}, key, new("true")),
+	} {
+		if err := delta.Replay(r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	controller := absentController{img: delta.Image()}
+	for outage, isRefused := range map[time.Duration]bool{0: false, 4 * time.Second: false, time.Hour: true} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &Service{o: Options{Images: controller, Controller: controller, Clock: clock.System{}}}
+			s.mu.nodes = map[int32]coordinator.Node{1: slowLeader{time.Now().Add(outage)}}
+			err := s.CheckProtection(t.Context(), registry.Subject{Name: "orders-value"}, nil)
+			if errors.As(err, new(*registry.Error)) != isRefused || (err != nil) != isRefused {
+				t.Errorf("after an outage of %v: %v", outage, err)
 			}
 		})
 	}

@@ -79,6 +79,12 @@ func (s *Service) fetch(ctx context.Context, node coordinator.Node, l leadership
 }
 
 func (s *Service) listOffset(ctx context.Context, l leadership, partition int32, timestamp int64) (int64, error) {
+	return s.listOffsetOf(ctx, registry.Topic, l, partition, timestamp)
+}
+
+func (s *Service) listOffsetOf(
+	ctx context.Context, topic string, l leadership, partition int32, timestamp int64,
+) (int64, error) {
 	if l.node == image.NoLeader {
 		return 0, errNoLeader
 	}
@@ -86,7 +92,7 @@ func (s *Service) listOffset(ctx context.Context, l leadership, partition int32,
 	p.Partition, p.Timestamp, p.CurrentLeaderEpoch = partition, timestamp, l.epoch
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID = -1
-	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: registry.Topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
+	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{p}}}
 	res, err := as[*kmsg.ListOffsetsResponse](s.send(ctx, l.node, req))
 	switch {
 	case err != nil:

@@ -54,3 +54,21 @@ func TestSchemasStayUntilTheProtectionIsLifted(t *testing.T) {
 		expect(t, n, "schema delete --yes --permanent "+subject, 0, "Deleted")
 	}
 }
+
+func TestSchemasThatNoProtectedRecordUsesCanBeDeleted(t *testing.T) {
+	t.Parallel()
+	n := testnode.New(t, testnode.Options{})
+	n.EnableRegistry(t)
+	n.Start(t)
+	createOrders(t, n, "")
+	expect(t, n, "topic create empty late -p 3", 0, "")
+	expect(t, n, "produce late a -p 2", 0, "")
+	expect(t, n, "topic protect empty late", 0, "")
+	for subject, code := range map[string]int{
+		"empty-value": 0, "orders-test-shop.Order": 0, "orders-shop.Order": 1, "late-value": 1,
+	} {
+		_, err := n.Registry(t).CreateSchema(t.Context(), subject, sr.Schema{Schema: `"string"`})
+		must(t, err)
+		expect(t, n, "schema delete --yes --permanent "+subject, code, "")
+	}
+}
