@@ -95,7 +95,7 @@ func (r *restoreFlags) register(cmd *cobra.Command) {
 		"restore the newest point at or before this time, in UTC if it has no zone (default: the newest of all)")
 	f.Int64Var(&b.Point, "point", 0, "restore the point with this number, as weir backup list shows it")
 	f.StringVar(&r.until, "until", "",
-		"with --from: end each partition before its first record of this `date` or later, in UTC if it has no zone")
+		"with --from: restore the state just before this `date`, even between two points; in UTC if it has no zone")
 	f.Var(&r.rate, "rate", "with --from: copy at most this much per second, such as 50MB")
 	f.StringVar(&b.StoreConfig, "store-config", "", "a file with the backup's rsm.config. keys, as for weir backup")
 	f.StringSliceVar(&b.Brokers, "brokers", nil,

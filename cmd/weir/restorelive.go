@@ -15,8 +15,8 @@ const liveRestoreHelp = `With --from and -b, it brings each --topic back into a 
 configs and groups' positions. It never overwrites a topic. Without --topic it fills a new
 cluster with everything but users. The brokers fetch from this command over TLS, so they must
 be able to connect to it. If it is interrupted, the same command continues.
-It refuses while a topic's groups run, except for a copy beside the original. It also refuses
-if space is lacking, and pauses before a disk is full.
+It refuses while a topic's groups subscribe to it, except for a copy beside the original.
+It also refuses if space is lacking, and pauses before a disk is full.
 Restored topics keep all records until --finish gives them their retention back.`
 
 func (r *restoreFlags) registerLive(cmd *cobra.Command) {

@@ -10,6 +10,8 @@
 //	object.go      checksums, compression and encryption
 //	repository.go  lists and reads points
 //	history.go     finds a point among many
+//	clocks.go      finds the points that a wrong clock has dated
+//	holes.go       recognizes what compaction has removed
 //	reader.go      reads a partition's records, around damage
 //	readahead.go   overlaps the requests for chunks
 //	writer.go      adds chunks and points

@@ -17,7 +17,7 @@ type Retention struct {
 	// AllowShrink lets a point expire although the cluster has since lost most of its records.
 	AllowShrink bool
 	// Restoring has the points that a restore is reading.
-	Restoring []int64
+	Restoring []Range
 	// Wanted is set after a run could not store its objects, and has the topics that the next run will copy. Expire
 	// then frees all that it can at once, including what failed runs have stored of other topics.
 	Wanted map[uuid.UUID]bool
@@ -38,6 +38,10 @@ type Expiry struct {
 	LastGood map[int64][]string
 	// LastComplete is the point that stays as the last one without any fault, or 0.
 	LastComplete int64
+	// Misdated has the points that are dated before the time to keep, but whose times are out of order.
+	Misdated []int64
+	// Leap is set if nothing expires because the newest point follows the previous one by so unusually long.
+	Leap time.Duration
 	// Topics names those whose last copy went with the points.
 	Topics []string
 }
@@ -59,14 +63,22 @@ func (r *Repository) Expire(ctx context.Context, newest *Point, rule Retention) 
 	if newest.Number > 0 && !slices.Contains(numbers, newest.Number) {
 		return Expiry{}, fmt.Errorf("the store does not list point %d", newest.Number)
 	}
-	old, err := r.listUntil(ctx, numbers, newest.Time.Add(-rule.Keep))
+	listed, err := r.listUntil(ctx, numbers, newest.Time.Add(-rule.Keep), newest.Time)
 	if err != nil {
 		return Expiry{}, err
 	}
+	old, misdated := selectOld(listed, newest.Time.Add(-rule.Keep))
 	plan, needed, err := r.prepareExpiry(ctx, old, newest.Summary, rule)
 	result := Expiry{Held: plan.held, Restoring: plan.restoring, LastGood: plan.lastGood, LastComplete: plan.complete}
+	result.Misdated = misdated
 	if err != nil || (len(plan.expired) == 0 && rule.Wanted == nil) {
 		return result, err
+	}
+	if rule.Wanted == nil { // a full store gets no next point
+		result.Leap = measureLeap(listed, newest.Summary, rule.Keep)
+	}
+	if result.Leap > 0 {
+		return result, nil
 	}
 	for _, number := range plan.expired {
 		// The spare goes first, so that what an interruption leaves is not taken for damage.
@@ -128,20 +140,28 @@ func refuseExpiry(l Listed) error {
 	return fmt.Errorf("point %d may still be needed, but %w; repair or delete its two objects", l.Number, l.Damage)
 }
 
-// listUntil returns the points before the first that is later than a time.
-func (r *Repository) listUntil(ctx context.Context, numbers []int64, cutoff time.Time) ([]Listed, error) {
-	var old []Listed
+// listUntil returns the points up to the second in a row that lies between two times. One alone may be misdated.
+func (r *Repository) listUntil(ctx context.Context, numbers []int64, cutoff, newest time.Time) ([]Listed, error) {
+	var listed []Listed
+	recent := 0
 	for _, number := range numbers {
 		l, err := r.readSummary(ctx, number)
 		if err != nil {
 			return nil, err
 		}
-		if l.Time.After(cutoff) {
+		listed = append(listed, l)
+		switch {
+		case l.Damage != nil, l.Time.After(newest):
+		case l.Time.After(cutoff):
+			recent++
+		default:
+			recent = 0
+		}
+		if recent == 2 {
 			break
 		}
-		old = append(old, l)
 	}
-	return old, nil
+	return listed, nil
 }
 
 type expiryPlan struct {
@@ -198,7 +218,7 @@ func planExpiry(old []Listed, newest Summary, rule Retention) expiryPlan {
 				hasFaults = l.Incomplete
 			}
 		case slices.Contains(plan.held, l.Number):
-		case slices.Contains(rule.Restoring, l.Number):
+		case slices.ContainsFunc(rule.Restoring, l.isIn):
 			plan.restoring = append(plan.restoring, l.Number)
 		case l.Number != plan.complete:
 			plan.expired = append(plan.expired, l.Number)

@@ -95,7 +95,8 @@ func TestPointStaysWhileItIsRestored(t *testing.T) {
 		r.commitNamed(letters)
 	}
 	newest := r.commitNamed("a")
-	result, err := r.Expire(t.Context(), newest, Retention{Keep: time.Hour, Restoring: []int64{1, 4, 77}})
+	restoring := []Range{{1, 1}, {4, 4}, {77, 77}}
+	result, err := r.Expire(t.Context(), newest, Retention{Keep: time.Hour, Restoring: restoring})
 	if err != nil || result.Points != 1 || !slices.Equal(result.Restoring, []int64{1}) || len(r.verifyAll()) > 0 {
 		t.Errorf("got %+v and %v", result, err)
 	}

@@ -32,6 +32,9 @@ type Summary struct {
 // Point is what a cluster held at one time.
 type Point struct {
 	Summary
+	// Finished is a time by which all the point's records had been written. It is zero for releases up to 0.6.
+	Finished time.Time `json:"finished,omitzero"`
+
 	Topics   []Topic   `json:"topics"`
 	Groups   []Group   `json:"groups,omitempty"`
 	Settings []Setting `json:"settings,omitempty"`

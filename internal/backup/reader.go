@@ -182,6 +182,15 @@ func buildEnding(l Log) []byte {
 	return appendAborts(entries, l.State, l.Open)
 }
 
+// ListAborts returns the markers that end a log's open transactions.
+func ListAborts(at State) (markers []batch.Entry) {
+	for i := range at.Open {
+		markers = append(markers, appendAborts(nil, at, at.Open[i:i+1]))
+		at.End++
+	}
+	return markers
+}
+
 // appendAborts appends a marker for each transaction, from the offset at.End on.
 func appendAborts(dst []byte, at State, transactions []Transaction) []byte {
 	for i, txn := range transactions {

@@ -162,7 +162,7 @@ func TestEmptiedClusterKeepsItsLastGoodPoint(t *testing.T) {
 	expire(good, false, false, 2, 3) // a fifth is left, which is ordinary
 
 	r.now = r.now.Add(1000 * time.Hour) // a pause of the backup does not age the point before it
-	expire(r.commit("junk", "."), false, true, 3, 4)
+	expire(r.commit("junk", "."), false, true, 2, 3, 4)
 	expire(r.commit("junk"), false, true, 3, 4, 5)
 	newest := r.commit("junk")
 	expire(newest, false, true, 3, 5, 6)

@@ -54,9 +54,9 @@ func (r *run) listWanted(ctx context.Context) (wanted map[uuid.UUID]bool, err er
 	return wanted, nil
 }
 
-// listRestoredPoints returns the numbers that the links of restores name. A cluster that refuses the request for good
+// listRestoredPoints returns the points that the links of restores name. A cluster that refuses the request for good
 // shows none: it is an old Apache Kafka, or the run has reported that it lacks the right.
-func (r *run) listRestoredPoints(ctx context.Context) (numbers []int64, err error) {
+func (r *run) listRestoredPoints(ctx context.Context) (ranges []backup.Range, err error) {
 	req := newConfigsRequest(kmsg.ConfigResourceTypeBroker, []string{""}, mirror.StateKey)
 	res, err := call[*kmsg.DescribeConfigsResponse](ctx, r, source.AnyBroker, req)
 	if errors.Is(err, kerr.UnsupportedVersion) {
@@ -72,9 +72,9 @@ func (r *run) listRestoredPoints(ctx context.Context) (numbers []int64, err erro
 		}
 	}
 	for link := range parseMirrors(res).Links() {
-		if number := backup.ParseSource(link.SourceClusterID); number > 0 {
-			numbers = append(numbers, number)
+		if points := backup.ParseSourceRange(link.SourceClusterID); points.Last > 0 {
+			ranges = append(ranges, points)
 		}
 	}
-	return numbers, nil
+	return ranges, nil
 }

@@ -18,6 +18,9 @@ import (
 // unchecked is the SourceEpoch of a log that must be compared with its source.
 const unchecked = -2
 
+// comparedPerRun bounds the batches that a run fetches again from idle partitions.
+const comparedPerRun = 64
+
 const reasonDiverged = "the cluster no longer has the records that were copied last"
 
 // partition is used by one task at a time.
@@ -262,6 +265,19 @@ func (r *run) restartBroken(ctx context.Context, parts []*partition) {
 	for _, p := range keepActive(parts) {
 		if broken[p.key()] && !p.log.IsEmpty() {
 			r.restart(p, "earlier points have lost objects, which weir backup verify names")
+		}
+	}
+}
+
+// chooseCompared makes the logs take turns in being compared with their sources, even if those seem unchanged.
+// A cluster that was rolled back to a snapshot of its disks can reach the same end in the same epoch again.
+func (r *run) chooseCompared(parts []*partition) {
+	// A copy that ends in a hole has no last batch to fetch.
+	parts = keep(parts, func(p *partition) bool { return !p.log.IsEmpty() && p.log.Last.LastOffset+1 == p.log.End })
+	turns := int64(len(parts)+comparedPerRun-1) / comparedPerRun
+	for i, p := range parts {
+		if int64(i)%turns == r.writer.Number%turns {
+			p.log.SourceEpoch = unchecked
 		}
 	}
 }

@@ -67,6 +67,10 @@ func (r *run) checkCode(what string, code int16) bool {
 }
 
 func (r *run) assemble(c *cut) *Result {
+	if r.previous.Time.After(c.time) {
+		r.notes.add(fmt.Sprintf("Warning: point %d is dated later than this one, so a clock is or was wrong",
+			r.previous.Number), "")
+	}
 	result := &Result{Point: &r.point, CopiedBytes: r.copiedBytes, Notes: r.notes.list()}
 	result.MayHideTopics = r.mayHideTopics
 	var faults remarks
@@ -102,6 +106,7 @@ func (r *run) assemble(c *cut) *Result {
 	}
 	r.point.Keep = r.Keep
 	r.point.Time = c.time.UTC()
+	r.point.Finished = r.Clock.Now().UTC()
 	r.point.Omissions = r.omissions.list()
 	r.point.Faults = faults.list()
 	return result

@@ -80,7 +80,7 @@ func (f *fetcher) receiveNothing(ctx context.Context, p *partition, row *fetchRo
 // is restarted or the partition has an err.
 func (f *fetcher) checkHistory(ctx context.Context, p *partition, first batch.Entry) bool {
 	continues := !p.needsCheck() || (first != nil && backup.AnchorOf(first) == p.log.Last)
-	if !continues && p.topic.compacted && p.topic.hasID && mayBeCompacted(first, p.log.Last) {
+	if !continues && p.topic.compacted && p.topic.hasID && backup.MayBeCompacted(first, p.log.Last) {
 		continues, p.err = f.checkEpoch(ctx, p)
 	}
 	if p.err != nil {
@@ -91,16 +91,6 @@ func (f *fetcher) checkHistory(ctx context.Context, p *partition, first batch.En
 	}
 	p.log.SourceEpoch = p.epoch
 	return continues
-}
-
-// mayBeCompacted reports whether compaction can explain that an entry, or none, is found in place of an anchor.
-func mayBeCompacted(e batch.Entry, anchor backup.Anchor) bool {
-	if e == nil {
-		return true
-	}
-	b, isBatch := e.Batch()
-	// The cleaner also rewrites whole batches, to note when their tombstones or markers may go.
-	return !isBatch || hasHole(e, anchor.LastOffset) || b.HasDeleteHorizon()
 }
 
 // checkEpoch reports whether the leader epoch of the log's last batch still covers that batch's offsets.
@@ -227,7 +217,7 @@ func selectEntries(p *partition, row *fetchRow) selection {
 		if b, ok := e.Batch(); ok && s.next == p.next {
 			s.overlaps = p.log.TotalBytes > 0 && b.BaseOffset() < p.next
 		}
-		if hasHole(e, s.next) {
+		if backup.CountMissing(e, s.next) > 0 {
 			// The record that replaced a removed one may lie beyond the end.
 			s.hasHoles = true
 			s.end = max(s.end, row.HighWatermark)
@@ -236,18 +226,4 @@ func selectEntries(p *partition, row *fetchRow) selection {
 	}
 	s.entries = row.RecordBatches[from:to]
 	return s
-}
-
-// hasHole reports whether an offset from next up to the entry's last has no record.
-func hasHole(e batch.Entry, next int64) bool {
-	if b, ok := e.Batch(); ok {
-		return b.BaseOffset() > next || b.Count() <= b.LastOffsetDelta()
-	}
-	for record, err := range e.Records(nil) {
-		if err != nil || record.Offset > next {
-			return true
-		}
-		next = max(next, record.Offset+1)
-	}
-	return false
 }

@@ -191,7 +191,7 @@ func TestPrepareRetention(t *testing.T) {
 		defer r.o.Client.Close()
 		rule, err := PrepareRetention(r.Context(), r.o, true)
 		r.check(err)
-		r.expect("restoring", rule.Restoring, "[7]")
+		r.expect("restoring", rule.Restoring, "[{7 7}]")
 		r.expect("wanted", rule.Wanted, map[uuid.UUID]bool{r.a.id: true})
 		code = kerr.UnknownServerError.Code
 		_, err = PrepareRetention(r.Context(), r.o, false)

@@ -195,6 +195,7 @@ func (r *run) catchUp(ctx context.Context) {
 	r.measureCompacted(ctx, parts)
 	r.readEnds(ctx, parts)
 	r.renew(ctx, parts)
+	r.chooseCompared(parts)
 	parts = keep(parts, func(p *partition) bool { return p.isRenewed || p.estimateBytes() >= int64(r.FetchBytes) })
 	if len(parts) == 0 {
 		return

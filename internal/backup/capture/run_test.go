@@ -2,7 +2,9 @@ package capture
 
 import (
 	"context"
+	"fmt"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,14 +16,16 @@ import (
 )
 
 func TestCopiesOnlyWhatIsNew(t *testing.T) {
-	runCase(t, "small partitions share a fetch, and unchanged ones need none", func(r *rig) {
+	runCase(t, "small partitions share a fetch, and unchanged ones are only compared", func(r *rig) {
 		r.create("b", "x")
 		r.afterCall(kmsg.OffsetFetch, 1, func() { r.a.write("e") })
 		r.backUp("a=abcde b=x")
 		r.expect("fetches", r.calls[kmsg.Fetch], 1)
 		r.expect("omissions", r.last.Point.Omissions, "[]")
 		r.backUp("a=abcde b=x")
-		r.expect("fetches", r.calls[kmsg.Fetch], 0)
+		r.expect("fetches", r.calls[kmsg.Fetch], 1)
+		r.expect("bytes", r.last.CopiedBytes, 0)
+		r.expect("notes", r.last.Notes, "[]")
 	})
 	runCase(t, "a clean failover, with room for one batch in a response", func(r *rig) {
 		r.o.FetchBytes = 1
@@ -253,8 +257,49 @@ func TestRollbackWithTheSameEpoch(t *testing.T) {
 			r.a.end = 2
 			r.a.write("xyz")
 			r.backUp("a=abxyz")
+			r.a.remove(4, 5)
+			r.a.end = 4
+			r.a.write("w")
+			r.backUp("a=abxyw")
 		})
 	}
+}
+
+func TestIdleLogsAreComparedInTurns(t *testing.T) {
+	runCase(t, "three turns", func(r *rig) {
+		const count = 3*comparedPerRun - 1
+		for i := range count {
+			r.create(fmt.Sprint("b", i), "x")
+		}
+		r.check(r.tryBackup(r.Context()))
+		for _, topic := range r.topics {
+			topic.remove(topic.end-1, topic.end)
+			topic.end--
+			topic.write("y")
+		}
+		for turn := 1; turn <= 3; turn++ {
+			r.check(r.tryBackup(r.Context()))
+			renewed := 0
+			for _, topic := range r.last.Point.Topics {
+				if strings.HasSuffix(r.readLetters(&topic), "y") {
+					renewed++
+				}
+			}
+			r.expect("renewed logs", renewed, turn*comparedPerRun)
+		}
+	})
+}
+
+func TestAClockThatWentBackIsReported(t *testing.T) {
+	runCase(t, "a year", func(r *rig) {
+		r.backUp("a=abcd")
+		w, err := r.o.Repository.Begin(r.Context(), "cluster")
+		r.check(err)
+		r.last.Point.Time = r.last.Point.Time.AddDate(1, 0, 0)
+		r.check(w.Commit(r.Context(), r.last.Point))
+		r.backUp("a=abcd")
+		r.expect("notes", r.last.Notes, "[Warning: point 2 is dated later than this one, so a clock is or was wrong.]")
+	})
 }
 
 func TestValuesThatABrokerCallsDefaults(t *testing.T) {

@@ -106,8 +106,8 @@ func (p *Plan) ListUnusedKeys(t Topic, id uuid.UUID) []string {
 
 // rewindGroups moves the groups back to their positions in an earlier point, or to the start if they had none there.
 // What they wrote after that point may be cut off, so they must read its input again.
-func (p *Plan) rewindGroups(earlier *backup.Point) {
-	old, later := p.listGroups(earlier), p.listGroups(p.Point)
+func (p *Plan) rewindGroups(earlier, last *backup.Point) {
+	old, later := p.listGroups(earlier), p.listGroups(last)
 	before := map[position]backup.Offset{}
 	for _, g := range slices.Backward(old) {
 		for _, o := range g.Offsets {

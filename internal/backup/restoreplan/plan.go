@@ -22,7 +22,7 @@ type Cluster struct {
 // Topic is a topic of a point as the cluster is to get it.
 type Topic struct {
 	Name string
-	// Source describes the logs as they are restored. Read them with OpenLog, because Cut may have shortened them.
+	// Source describes the logs as they are restored. Read them with OpenLog, because they may come from several points.
 	Source *backup.Topic
 	// IsBeside is set for a copy whose original exists. Its applications may never move to it.
 	IsBeside bool
@@ -32,8 +32,8 @@ type Topic struct {
 	// Hold has no Starts, because the share groups are among the plan's Groups.
 	Hold hold.Hold
 
-	localBytes int64  // what a tiered replica keeps on its disk, or 0 for everything
-	cuts       []*cut // by partition; nil for a whole log, and empty if all are
+	localBytes int64     // what a tiered replica keeps on its disk, or 0 for everything
+	splices    []*splice // by partition, or nil if the logs are those of one point
 }
 
 // IsRegistry reports whether the topic holds the cluster's schemas.
@@ -41,7 +41,9 @@ func (t Topic) IsRegistry() bool { return t.Name == config.RegistryTopic }
 
 // Plan is what a restore makes of a point, whether the cluster runs or not.
 type Plan struct {
-	Point   *backup.Point
+	Point *backup.Point
+	// First is the number of the oldest point that the restore reads.
+	First   int64
 	Brokers int
 	Topics  []Topic
 	// Groups have their offsets in those topics.
@@ -54,7 +56,7 @@ type Plan struct {
 
 // New completes topics that have a Name and a Source.
 func New(point *backup.Point, topics []Topic, c Cluster) *Plan {
-	p := &Plan{Point: point, Brokers: c.Brokers, Overruled: map[string]string{}}
+	p := &Plan{Point: point, First: point.Number, Brokers: c.Brokers, Overruled: map[string]string{}}
 	earlier := readHolds(point)
 	reduced := 0
 	for _, t := range topics {

@@ -156,3 +156,15 @@ func TestALostConnectionDoesNotEndTheSchemas(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestASmallRestoreFitsOnAnyDiskThatTakesWrites(t *testing.T) {
+	const mb, total = 1 << 20, 20 << 30
+	for _, test := range []struct{ free, peak, want int64 }{
+		{10000, 0, 8971}, {900, 0, 90}, {850, 900, 40}, {810, 900, 0}, {100, 0, 10}, {70, 0, 1}, {60, 0, 0},
+	} {
+		got := MeasureRoom(Disk{Free: test.free * mb, Total: total, PeakFree: test.peak * mb}, false)
+		if got != test.want*mb {
+			t.Errorf("%+v: got %d bytes", test, got)
+		}
+	}
+}

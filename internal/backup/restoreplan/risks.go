@@ -23,7 +23,7 @@ func (p *Plan) ListFaults() []string {
 // WarnOfExpiry adds a note if weir backup --keep may soon delete the point. That command sees a restore only in the
 // cluster that it backs up, so runningCluster is empty for a rebuild.
 func (p *Plan) WarnOfExpiry(ctx context.Context, h *backup.History, now time.Time, runningCluster string) error {
-	due, err := h.FindExpiry(ctx, p.Point.Number)
+	due, err := h.FindExpiry(ctx, p.First)
 	if err != nil {
 		return err
 	}
@@ -38,7 +38,7 @@ func (p *Plan) WarnOfExpiry(ctx context.Context, h *backup.History, now time.Tim
 		advice = "It keeps the point once this restore has begun"
 	}
 	p.notef("Warning: weir backup --keep may delete point %d from %s on. %s.",
-		p.Point.Number, due.UTC().Format(time.RFC3339), advice)
+		p.First, due.UTC().Format(time.RFC3339), advice)
 	return nil
 }
 

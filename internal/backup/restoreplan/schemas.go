@@ -14,7 +14,10 @@ import (
 
 // ReadSchemas returns what a point's copy of the registry's topic holds.
 func ReadSchemas(ctx context.Context, r *backup.Repository, t *backup.Topic) (*registry.State, error) {
-	log := r.NewReader(t, t.Logs[0])
+	return readSchemas(ctx, openParts(r, t, t.Logs[0], nil, t.Logs[0].Start))
+}
+
+func readSchemas(ctx context.Context, log *Reader) (*registry.State, error) {
 	state := new(registry.State)
 	var buf backup.Buffer
 	for {

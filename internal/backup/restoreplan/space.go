@@ -11,18 +11,27 @@ import (
 // Unbounded is the room of a disk that cannot be measured. Sums of it do not overflow.
 const Unbounded int64 = 1 << 50
 
-// MeasureRoom returns how much a restore may write to a running broker's disk. The rest is for the clients. Even a
-// tight one is at least twice the headroom at which the broker refuses them.
-func MeasureRoom(free, total int64, isTight bool) int64 {
-	if total <= 0 {
+// Disk is the space of a running broker's log directory.
+type Disk struct {
+	Free, Total int64
+	// PeakFree is the most free space that the restore has seen.
+	PeakFree int64
+}
+
+// MeasureRoom returns how much a restore may write to a disk. The rest is for the clients. However full the disk was,
+// a restore may take a tenth of its free space. It always leaves twice the headroom at which the broker refuses them.
+func MeasureRoom(d Disk, isTight bool) int64 {
+	if d.Total <= 0 {
 		return Unbounded
 	}
-	reserve := min(total/10, 1<<30)
+	reserve := min(d.Total/10, 1<<30)
 	if isTight {
-		reserve = min(total/20, 128<<20)
+		reserve = min(d.Total/20, 128<<20)
 	}
 	const overshoot = backup.ChunkBytes + 1<<20 // of the last response
-	return max(free-reserve-overshoot, 0)
+	peak := max(d.PeakFree, d.Free)
+	reserve = min(reserve+overshoot, max(peak-peak/10, min(d.Total/20, 64<<20)+overshoot))
+	return max(d.Free-reserve, 0)
 }
 
 // findLocalBytes returns the least that a tiered replica needs, or 0 if nothing leaves its disk before --finish.

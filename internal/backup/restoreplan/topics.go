@@ -8,6 +8,16 @@ import (
 	"weir/internal/backup"
 )
 
+// UnknownTopicError means that a point has no topic with some name or id.
+type UnknownTopicError struct {
+	Point int64
+	Name  string
+}
+
+func (e *UnknownTopicError) Error() string {
+	return fmt.Sprintf("point %d has no topic %.300q", e.Point, e.Name)
+}
+
 // SelectTopics returns the topics that --topic and --exclude choose by name or id, in the order of the point.
 func SelectTopics(p *backup.Point, include, exclude []string) ([]*backup.Topic, error) {
 	var chosen []*backup.Topic
@@ -22,8 +32,7 @@ func SelectTopics(p *backup.Point, include, exclude []string) ([]*backup.Topic, 
 	}
 	for _, name := range slices.Concat(include, exclude) {
 		if !known[name] {
-			return nil, fmt.Errorf("point %d has no topic %.300q; weir backup list --from URL --point %d "+
-				"shows its topics, and --at chooses an earlier point", p.Number, name, p.Number)
+			return nil, &UnknownTopicError{Point: p.Number, Name: name}
 		}
 	}
 	if len(chosen) == 0 && len(exclude) > 0 {

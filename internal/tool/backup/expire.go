@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"weir/internal/backup"
 	"weir/internal/backup/capture"
@@ -75,6 +76,14 @@ func (s *session) reportExpiry(expiry backup.Expiry) {
 	if expiry.Points > 0 && len(expiry.Topics) > 0 {
 		s.Printf("The last copies of deleted topics with these names have expired: %s.\n",
 			strings.Join(expiry.Topics, ", "))
+	}
+	if expiry.Leap > 0 {
+		s.Errorf("Warning: this point is dated %v after the previous one, so check the clock. "+
+			"No point expires before the next run.", expiry.Leap.Round(time.Minute))
+	}
+	if len(expiry.Misdated) > 0 {
+		s.Errorf("Warning: a clock is or was wrong, because the times of these points are out of order: %s. "+
+			"They and earlier ones expire once a later point is old enough.", cli.Some(expiry.Misdated))
 	}
 	for _, number := range expiry.Restoring {
 		s.Printf("Point %d does not expire while the cluster is restoring from it.\n", number)

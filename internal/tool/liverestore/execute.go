@@ -67,7 +67,7 @@ func (s *session) runSteps(ctx context.Context, server *serve.Server, o serve.Op
 	positions := s.plan.Groups
 	consumers := slices.DeleteFunc(slices.Clone(positions), func(g backup.Group) bool { return g.Share })
 	groups, err := s.setPositions(ctx, consumers)
-	if err := cmp.Or(err, s.checkStopped(groups)); err != nil { // a member may have joined since the preview
+	if err := cmp.Or(err, s.checkStopped(ctx, groups)); err != nil { // a member may have joined since the preview
 		return err
 	}
 	s.restoreSchemas(ctx)
@@ -80,7 +80,7 @@ func (s *session) runSteps(ctx context.Context, server *serve.Server, o serve.Op
 		return err
 	}
 	s.reportGroups(groups)
-	if err := s.checkStopped(groups); err != nil {
+	if err := s.checkStopped(ctx, groups); err != nil {
 		s.refused = append(s.refused, err)
 	}
 	if err := s.endMirrors(ctx); err != nil {

@@ -22,6 +22,7 @@ import (
 // groupState compares a group of the point with the cluster's.
 type groupState struct {
 	backup.Group
+	listed     group.Listed
 	missing    []backup.Offset // where the cluster's group has no position
 	passed     []backup.Offset // where it has a later one
 	hasMembers bool
@@ -45,8 +46,9 @@ func (s *session) compareGroups(ctx context.Context, groups []backup.Group) ([]g
 	unfilled := s.indexUnfilled()
 	states := make([]groupState, len(groups))
 	clock.All(clock.System{}, len(groups), parallelGroups, func(i int) {
-		g := groupState{Group: groups[i]}
-		state := kinds[g.ID].State
+		g := groupState{Group: groups[i], listed: kinds[groups[i].ID]}
+		g.listed.ID = g.ID // the listing may have missed it
+		state := g.listed.State
 		g.hasMembers = state != "" && state != "Empty" && state != "Dead"
 		var current group.Offsets
 		current, g.err = s.readPositions(ctx, g.Group)
@@ -157,18 +159,40 @@ func (s *session) storeMissing(ctx context.Context, g *groupState) {
 
 // checkStopped refuses groups that cannot get their positions, and whose members would begin where auto.offset.reset
 // says. Beside the original, they go on reading that.
-func (s *session) checkStopped(groups []groupState) error {
+func (s *session) checkStopped(ctx context.Context, groups []groupState) error {
+	groups = slices.DeleteFunc(slices.Clone(groups), func(g groupState) bool {
+		return !g.hasMembers || len(g.missing) == 0
+	})
+	if len(groups) == 0 || s.plan.IsBeside() {
+		return nil
+	}
+	var listed []group.Listed
+	for _, g := range groups {
+		listed = append(listed, g.listed)
+	}
+	described := group.Survey(ctx, s.client, listed, readTimeout)
 	var running []string
 	for _, g := range groups {
-		if g.hasMembers && len(g.missing) > 0 {
+		isAtRisk := func(o backup.Offset) bool { return mayRead(described[g.ID], o.Topic, s.isRenamed(o.Topic)) }
+		if slices.ContainsFunc(g.missing, isAtRisk) {
 			running = append(running, strconv.Quote(g.ID))
 		}
 	}
-	if len(running) == 0 || s.plan.IsBeside() {
+	if len(running) == 0 {
 		return nil
 	}
 	return fmt.Errorf("these groups are running, and could skip the restored records: %s; stop their consumers, "+
 		"or name a group that no longer reads the topics with --exclude-group", cli.Some(running))
+}
+
+func (s *session) isRenamed(topic string) bool {
+	return topic == s.o.As && findTopic(s.point, s.o.Topics[0]).Name != topic
+}
+
+// mayRead counts a group whose subscriptions are unknown as a reader of its old topic, but not of a new name.
+func mayRead(g *group.Status, topic string, isRenamed bool) bool {
+	subscribes, isKnown := g.Subscribes(topic)
+	return subscribes || (!isKnown && !isRenamed)
 }
 
 // commit keeps the offsets' metadata, in which Kafka Streams stores its stream time.

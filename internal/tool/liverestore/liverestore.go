@@ -99,7 +99,8 @@ type session struct {
 
 	history *backup.History
 	until   restoreplan.Until
-	point   *backup.Point
+	past    *restoreplan.Past
+	point   *backup.Point // that of past
 	plan    *restoreplan.Plan
 	// wantsAllSchemas is set if the flags choose the registry's topic itself.
 	wantsAllSchemas bool
@@ -134,9 +135,19 @@ func Run(ctx context.Context, e *cli.Env, o Options) error {
 		e.Errorf("Not restored: %v", refusal)
 	}
 	if err == nil && len(s.refused) > 0 {
-		return cli.Failf("the cluster has refused what is listed above; all else is done")
+		err = cli.Failf("the cluster has refused what is listed above; all else is done")
 	}
-	return err
+	return adviseOnRights(err, s.refused...)
+}
+
+// adviseOnRights gives an error a hint if the cluster has denied a request, unless it has a hint already.
+func adviseOnRights(err error, refused ...error) error {
+	failure, isFailure := errors.AsType[*cli.Failure](err)
+	isDenied := errors.Is(errors.Join(err, errors.Join(refused...)), kerr.ClusterAuthorizationFailed)
+	if !isDenied || (isFailure && failure.Hint != "") {
+		return err
+	}
+	return withHint(err, "a restore needs an administrator, with DESCRIBE_CONFIGS and ALTER_CONFIGS on the cluster")
 }
 
 func (s *session) readCluster(ctx context.Context) (err error) {
@@ -145,9 +156,6 @@ func (s *session) readCluster(ctx context.Context) (err error) {
 		return withHint(errors.New("this cluster has brokers of Apache Kafka or of an older Weir, "+
 			"which cannot take records at their old offsets while they run"),
 			"restore a new cluster before its first start: weir restore --from URL -c server.properties")
-	}
-	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
-		return withHint(err, "a restore needs an administrator, with DESCRIBE_CONFIGS and ALTER_CONFIGS on the cluster")
 	}
 	return err
 }

@@ -2,16 +2,20 @@ package liverestore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
+	"weir/internal/admin/group"
 	"weir/internal/backup"
 	"weir/internal/backup/restoreplan"
+	"weir/internal/cli"
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/cutover"
 	"weir/internal/mirror/survey"
@@ -124,8 +128,45 @@ func TestOnlyTheDisksOfACopyPauseIt(t *testing.T) {
 		}},
 	}}}
 	for want, ids := range map[int64][]int32{25 << 20: {0}, 0: {0, 1}} {
-		if room, name := d.findRoom(map[string][]int32{"t": ids}, false); room != want {
+		w := diskWatch{disks: d}
+		if room, name := w.findRoom(map[string][]int32{"t": ids}, false); room != want {
 			t.Errorf("the partitions %v have %d bytes on %s, want %d", ids, room, name, want)
 		}
+	}
+}
+
+func TestACopyTakesOnlyOneTenthOfATightDisk(t *testing.T) {
+	var w diskWatch
+	for _, step := range []struct{ free, room int64 }{{900, 90}, {820, 10}, {810, 0}, {1000, 100}} {
+		dir := kmsg.DescribeLogDirsResponseDir{TotalBytes: 20 << 30, UsableBytes: step.free << 20}
+		w.update(disks{1: {Dirs: []kmsg.DescribeLogDirsResponseDir{dir}}})
+		if room, _ := w.findRoom(map[string][]int32{"t": {0}}, false); room != step.room<<20 {
+			t.Errorf("%+v: got %d bytes", step, room)
+		}
+	}
+}
+
+func TestADenialGetsAHintUnlessItHasOne(t *testing.T) {
+	denial := fmt.Errorf("finish: %w", client.Refused(kerr.ClusterAuthorizationFailed.Code, nil))
+	for _, test := range []struct {
+		err  error
+		want string
+	}{
+		{adviseOnRights(denial), "a restore needs"},
+		{adviseOnRights(cli.Failf("refused"), kerr.PolicyViolation, denial), "a restore needs"},
+		{adviseOnRights(withHint(denial, "log in")), "log in"},
+		{adviseOnRights(cli.Failf("other")), ""},
+	} {
+		failure, _ := errors.AsType[*cli.Failure](test.err)
+		if failure == nil || !strings.HasPrefix(failure.Hint, test.want) || (test.want == "" && failure.Hint != "") {
+			t.Errorf("got %+v, want the hint %q", failure, test.want)
+		}
+	}
+}
+
+func TestUnknownSubscriptionsCountOnlyForTheOldName(t *testing.T) {
+	rebalancing := &group.Status{Members: make([]group.Member, 1)}
+	if !mayRead(rebalancing, "t", false) || mayRead(rebalancing, "copy", true) {
+		t.Error("want a reader of t, and none of the copy")
 	}
 }

@@ -150,9 +150,9 @@ func (s *session) checkUntrimmed(ctx context.Context) error {
 }
 
 func (s *session) planTargets(ctx context.Context) error {
-	topics, err := restoreplan.SelectTopics(s.point, s.o.Topics, s.o.Exclude)
+	topics, err := backupcli.SelectTopics(s.point, s.o.Topics, s.o.Exclude)
 	if err != nil {
-		return cli.Failf("%v", err)
+		return err
 	}
 	var targets []target
 	for _, t := range topics {
@@ -175,10 +175,7 @@ func (s *session) planTargets(ctx context.Context) error {
 	}
 	cluster.Brokers = len(described.Brokers)
 	s.wantsAllSchemas = slices.ContainsFunc(targets, target.IsRegistry)
-	s.plan = restoreplan.New(s.point, s.planRegistry(targets), cluster)
-	if err := s.plan.Cut(ctx, s.repository, s.until, s.o.AllowGaps); err != nil {
-		return err
-	}
+	s.plan = s.past.Plan(s.planRegistry(targets), cluster, time.Now())
 	if err := s.plan.ExcludeGroups(s.o.ExcludeGroups); err != nil {
 		return cli.Failf("--exclude-group: %v", err)
 	}
@@ -314,7 +311,7 @@ func (s *session) preview(ctx context.Context) (obstacles []error, _ error) {
 	}
 	s.printGroups(groups)
 	shortage := s.previewSpace(ctx)
-	obstacles = []error{backupcli.CheckFaults(s.plan, s.o.AllowGaps), s.checkStopped(groups), shortage}
+	obstacles = []error{backupcli.CheckFaults(s.plan, s.o.AllowGaps), s.checkStopped(ctx, groups), shortage}
 	obstacles = slices.DeleteFunc(obstacles, func(err error) bool { return err == nil })
 	if !s.plan.IsBeside() {
 		s.Println("Keep the topics' producers and consumers stopped until the restore has ended.")

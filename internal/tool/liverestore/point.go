@@ -35,7 +35,8 @@ func (s *session) nameSource(p backup.Summary) string {
 	if s.o.Until.IsZero() {
 		return name
 	}
-	return fmt.Sprintf("%s-until-%d", name, s.o.Until.UnixMilli())
+	first := s.until.ListPoints(p.Number)[0]
+	return fmt.Sprintf("%s-until-%d%s%d", name, s.o.Until.UnixMilli(), backup.SourceFirst, first)
 }
 
 // isRestored reports whether a restore has created a topic.
@@ -59,13 +60,19 @@ func (s *session) choosePoint(ctx context.Context) (err error) {
 		return s.resumePoint(ctx, link.SourceClusterID)
 	}
 	if choice == (backupcli.Choice{}) {
-		s.point, err = s.findRestoredPoint(ctx)
-		if s.point != nil || err != nil {
+		restored, err := s.findRestoredPoint(ctx)
+		if err != nil {
 			return err
 		}
+		if restored != nil {
+			return s.usePoint(ctx, restored)
+		}
 	}
-	s.point, err = choice.Or(s.until.After).Read(ctx, s.repository, s.history, time.Now())
+	chosen, err := choice.Or(s.until.After).Read(ctx, s.repository, s.history, time.Now())
 	if err != nil {
+		return err
+	}
+	if err := s.usePoint(ctx, chosen); err != nil {
 		return err
 	}
 	if s.o.isWhole() {
@@ -83,16 +90,29 @@ func (s *session) choosePoint(ctx context.Context) (err error) {
 				s.point.Number, names, last.Number, backupcli.FormatTime(last.Time))
 		}
 		s.Printf("Point %d is the last one that has %s.\n", last.Number, names)
-		s.point = last
+		if err := s.usePoint(ctx, last); err != nil {
+			return err
+		}
 	}
 	if isChosen {
 		return nil
 	}
-	s.warnOfEmptied()
 	if s.until.After > 0 { // the time says which topic is meant
 		return nil
 	}
+	s.warnOfEmptied()
 	return s.checkRecreated(ctx)
+}
+
+// usePoint restores a point, or with --until the state that the points up to it show.
+func (s *session) usePoint(ctx context.Context, p *backup.Point) (err error) {
+	chosen := restoreplan.Choice{Topics: s.o.Topics, Exclude: s.o.Exclude, AllowGaps: s.o.AllowGaps}
+	s.past, err = s.until.Rewind(ctx, s.repository, p, chosen)
+	if err != nil {
+		return err
+	}
+	s.point = s.past.Point
+	return nil
 }
 
 // warnOfEmptied notices a newest point that was taken after the records were deleted.
@@ -107,7 +127,7 @@ func (s *session) warnOfEmptied() {
 }
 
 // resumePoint reads the point of an unfinished restore. An age in --at may mean a later point by now.
-func (s *session) resumePoint(ctx context.Context, source string) (err error) {
+func (s *session) resumePoint(ctx context.Context, source string) error {
 	number := backup.ParseSource(source)
 	if number == 0 {
 		return cli.Failf("the restore needs the name %s, which a mirror link has", s.link)
@@ -116,15 +136,15 @@ func (s *session) resumePoint(ctx context.Context, source string) (err error) {
 	if choice.Number == 0 && !IsFixedTime(choice.At) {
 		choice = backupcli.Choice{Number: number}
 	}
-	s.point, err = choice.Read(ctx, s.repository, s.history, time.Now())
-	if err == nil && s.nameSource(s.point.Summary) != source {
-		err = errors.New("this command names another point or backup, or another --until")
+	p, err := choice.Read(ctx, s.repository, s.history, time.Now())
+	if err == nil && s.nameSource(p.Summary) != source {
+		err = errors.New("this command names another point or backup, or another --until, or cuts elsewhere")
 	}
 	if err != nil {
 		return withHint(fmt.Errorf("a restore of point %d is unfinished, but %w", number, err), s.explainAbandoning())
 	}
 	s.Printf("This continues the unfinished restore of point %d.\n", number)
-	return nil
+	return s.usePoint(ctx, p)
 }
 
 // IsFixedTime reports whether a text means the same time when a command is repeated.
@@ -204,26 +224,12 @@ func (s *session) findLastWithTopics(ctx context.Context) (last *backup.Point, e
 		return 0
 	})
 	if err == nil && last == nil {
-		err = fmt.Errorf("no point up to %d has %s%s",
-			s.point.Number, strings.Join(s.o.Topics, " together with "), suggestTopic(s.point, s.o.Topics))
-		hint := fmt.Sprintf("weir backup list --from URL --point %d shows the topics", s.point.Number)
-		return nil, withHint(err, hint)
+		lacking := slices.IndexFunc(s.o.Topics, func(name string) bool { return findTopic(s.point, name) == nil })
+		err = fmt.Errorf("no point up to %d has %s%s", s.point.Number,
+			strings.Join(s.o.Topics, " together with "), backupcli.SuggestTopic(s.point, s.o.Topics[lacking]))
+		return nil, withHint(err, backupcli.AdviseListing(s.point))
 	}
 	return last, err
-}
-
-// suggestTopic proposes a correction for the first name that a point lacks.
-func suggestTopic(p *backup.Point, names []string) string {
-	var known []string
-	for _, t := range p.Topics {
-		known = append(known, t.Name)
-	}
-	for _, name := range names {
-		if findTopic(p, name) == nil {
-			return cli.Suggest(name, known)
-		}
-	}
-	return ""
 }
 
 // checkRecreated refuses to guess between two topics of one name. Often a producer has created the second.

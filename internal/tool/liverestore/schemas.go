@@ -56,7 +56,7 @@ func (s *session) previewSchemas(ctx context.Context) error {
 			registry.Topic)
 		return nil
 	}
-	old, oldErr := restoreplan.ReadSchemas(ctx, s.repository, source)
+	old, oldErr := s.past.ReadSchemas(ctx, source)
 	stored, storedErr := s.readRegistry(ctx)
 	if err := errors.Join(oldErr, storedErr); err != nil {
 		return err

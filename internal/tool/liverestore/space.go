@@ -60,7 +60,8 @@ func (s *session) previewSpace(ctx context.Context) error {
 		var room int64
 		for _, dir := range described.Dirs {
 			if dir.ErrorCode != kerr.KafkaStorageError.Code && !dir.IsCordoned {
-				room += restoreplan.MeasureRoom(dir.UsableBytes, dir.TotalBytes, s.o.TightSpace)
+				disk := restoreplan.Disk{Free: dir.UsableBytes, Total: dir.TotalBytes}
+				room += restoreplan.MeasureRoom(disk, s.o.TightSpace)
 			}
 		}
 		if room == 0 {
@@ -86,20 +87,24 @@ func (s *session) previewSpace(ctx context.Context) error {
 
 // findRoom returns the least room of the disks that hold one of the partitions, and names that disk. While a partition
 // has no replica yet, any disk may get one.
-func (d disks) findRoom(partitions map[string][]int32, isTight bool) (room int64, name string) {
-	arePlaced := d.holdAll(partitions)
+func (w *diskWatch) findRoom(partitions map[string][]int32, isTight bool) (room int64, name string) {
+	arePlaced := w.disks.holdAll(partitions)
 	room = restoreplan.Unbounded
-	for broker, described := range d {
+	for broker, described := range w.disks {
 		for _, dir := range described.Dirs {
-			own := restoreplan.MeasureRoom(dir.UsableBytes, dir.TotalBytes, isTight)
+			disk := restoreplan.Disk{Free: dir.UsableBytes, Total: dir.TotalBytes}
+			disk.PeakFree = w.peakFree[diskName(broker, dir.Dir)]
+			own := restoreplan.MeasureRoom(disk, isTight)
 			if own < room && (len(dir.Topics) > 0 || !arePlaced) {
 				room = own
-				name = fmt.Sprintf("%q of broker %d", dir.Dir, broker)
+				name = diskName(broker, dir.Dir)
 			}
 		}
 	}
 	return room, name
 }
+
+func diskName(broker int32, dir string) string { return fmt.Sprintf("%q of broker %d", dir, broker) }
 
 func (d disks) holdAll(partitions map[string][]int32) bool {
 	placed := map[client.Partition]bool{}
@@ -126,8 +131,22 @@ func (d disks) holdAll(partitions map[string][]int32) bool {
 type diskWatch struct {
 	disks    disks
 	measured time.Time
+	peakFree map[string]int64 // by diskName
 	// pause says why the copy waits, or is empty.
 	pause string
+}
+
+func (w *diskWatch) update(measured disks) {
+	w.disks = measured
+	if w.peakFree == nil {
+		w.peakFree = map[string]int64{}
+	}
+	for broker, described := range measured {
+		for _, dir := range described.Dirs {
+			name := diskName(broker, dir.Dir)
+			w.peakFree[name] = max(w.peakFree[name], dir.UsableBytes)
+		}
+	}
 }
 
 // watchDisks lets the server send as much as the disks of the incomplete partitions can take.
@@ -135,9 +154,10 @@ func (s *session) watchDisks(ctx context.Context, w *diskWatch, server *serve.Se
 	if len(incomplete) == 0 || time.Since(w.measured) < measureInterval {
 		return
 	}
-	w.disks, _ = s.measureDisks(ctx, w.disks, incomplete) // the preview has reported a lasting failure
+	measured, _ := s.measureDisks(ctx, w.disks, incomplete) // the preview has reported a lasting failure
+	w.update(measured)
 	w.measured = time.Now()
-	room, name := w.disks.findRoom(incomplete, s.o.TightSpace)
+	room, name := w.findRoom(incomplete, s.o.TightSpace)
 	server.Allow(room)
 	w.pause = ""
 	if room == 0 {

@@ -120,17 +120,24 @@ func (r *rebuild) prepare(ctx context.Context, formattedVoters int) (err error) 
 		return err
 	}
 	choice := backupcli.Choice{At: r.flags.At, Number: r.flags.Point}
-	if r.point, err = choice.Or(r.until.After).Read(ctx, r.repository, history, r.Now); err != nil {
+	last, err := choice.Or(r.until.After).Read(ctx, r.repository, history, r.Now)
+	if err != nil {
 		return err
 	}
+	chosen := restoreplan.Choice{Topics: r.Topics, Exclude: r.Exclude, AllowGaps: r.AllowGaps}
+	past, err := r.until.Rewind(ctx, r.repository, last, chosen)
+	if err != nil {
+		return err
+	}
+	r.point = past.Point
 	if err := backupcli.CheckEmptied(r.point, choice); err != nil {
 		return err
 	}
 	topics, err := r.selectTopics()
 	if err != nil {
-		return cli.Failf("%v", err)
+		return err
 	}
-	if err := r.planTopics(ctx, topics); err != nil {
+	if err := r.planTopics(past, topics); err != nil {
 		return err
 	}
 	if err := r.content.WarnOfExpiry(ctx, history, r.Now, ""); err != nil {

@@ -2,7 +2,6 @@ package restore
 
 import (
 	"cmp"
-	"context"
 	"crypto/sha256"
 	"fmt"
 	"maps"
@@ -19,6 +18,7 @@ import (
 	"weir/internal/metadata/format"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
+	"weir/internal/tool/internal/backupcli"
 )
 
 // pointPlan is what each node derives from the point and the flags.
@@ -136,22 +136,19 @@ func (r *rebuild) selectTopics() ([]*backup.Topic, error) {
 	if len(include) > 0 && slices.ContainsFunc(r.point.Topics, isRegistry) {
 		include = append(slices.Clone(include), config.RegistryTopic)
 	}
-	return restoreplan.SelectTopics(r.point, include, r.Exclude)
+	return backupcli.SelectTopics(r.point, include, r.Exclude)
 }
 
-func (r *rebuild) planTopics(ctx context.Context, sources []*backup.Topic) error {
+func (r *rebuild) planTopics(past *restoreplan.Past, sources []*backup.Topic) error {
 	r.planSettings()
 	var topics []restoreplan.Topic
 	for _, source := range sources {
 		topics = append(topics, restoreplan.Topic{Name: source.Name, Source: source})
 	}
-	r.content = restoreplan.New(r.point, topics, restoreplan.Cluster{
+	r.content = past.Plan(topics, restoreplan.Cluster{
 		Brokers: len(r.brokers), Tiering: r.Static.Tiering(),
 		Defaults: r.describeDefaults(), Stored: r.settings[clusterResource()],
-	})
-	if err := r.content.Cut(ctx, r.repository, r.until, r.AllowGaps); err != nil {
-		return err
-	}
+	}, r.Now)
 	r.fileSettings = maps.Clone(r.content.Overruled)
 	for _, planned := range r.content.Topics {
 		if err := r.placeTopic(planned); err != nil {
@@ -189,6 +186,9 @@ func (p *pointPlan) deriveIDs(clusterID string) {
 	h := sha256.New()
 	fmt.Fprintln(h, clusterID, p.point.ClusterID, p.point.Number, p.point.Time.UnixNano(), p.brokers, p.fileSettings)
 	fmt.Fprintln(h, p.until.Time.UnixMilli())
+	if !p.until.Time.IsZero() {
+		fmt.Fprintln(h, p.content.First)
+	}
 	for _, g := range p.content.Groups {
 		for _, o := range g.Offsets {
 			fmt.Fprintln(h, g.ID, o.Topic, o.Partition, o.Offset, o.Metadata)

@@ -21,13 +21,24 @@ func testLiveRunningGroup(t *testing.T, f *liveFixture) {
 	f.addRecords(unread, 0, 5, 6)
 	f.commit(backup.Point{Topics: []backup.Topic{unread}, Groups: []backup.Group{groupAt("running", "unread", 6)}})
 	f.run(0, "topic create nearby")
-	member := f.node.Client(t, kgo.ConsumerGroup("running"), kgo.ConsumeTopics("nearby"))
-	check(t, member.ProduceSync(t.Context(), &kgo.Record{Topic: "nearby"}).FirstErr())
-	check(t, member.PollFetches(t.Context()).Err())
+	join := func(topics ...string) *kgo.Client {
+		member := f.node.Client(t, kgo.ConsumerGroup("running"), kgo.ConsumeTopics(topics...), kgo.DisableAutoCommit())
+		check(t, member.ProduceSync(t.Context(), &kgo.Record{Topic: "nearby"}).FirstErr())
+		check(t, member.PollFetches(t.Context()).Err())
+		return member
+	}
+	member := join("nearby")
+	if preview := f.restore(0, "--topic unread", `"running" has members`); strings.Contains(preview, "would refuse") {
+		t.Error("a group that reads only another topic is an obstacle")
+	}
+	member.Close()
 
+	member = join("nearby", "unread", "awaited")
 	f.restore(0, "--topic unread", "would refuse", `"running"`)
 	f.restore(1, "--topic unread --execute", "nothing was changed", `"running"`)
-	f.restore(0, "--topic unread --as renamed --exclude-group running --execute")
+	f.restore(1, "--topic unread --as awaited --execute", "nothing was changed", `"running"`)
+	f.restore(0, "--topic unread --as renamed --execute")
+	f.restore(0, "--topic unread --as awaited --exclude-group running --execute")
 	f.run(1, "topic describe unread")
 	member.Close()
 

@@ -172,6 +172,7 @@ func testLivePoints(_ *testing.T, f *liveFixture) {
 	f.commit(backup.Point{Topics: again, Faults: []string{"a leader was down"}})
 	f.restore(1, "--topic twice --execute", "--point 2 for the old one", "--point 5 for the new one", "other points")
 	f.restore(1, "--topic once,twise", "did you mean twice?", "weir backup list --from URL --point 5")
+	restore(f.t, f.node, 1, "did you mean twice?", "--from", f.dir, "--point", "5", "--topic", "Twice")
 	f.restore(0, "--topic once", "Point: 5", "all records of once were deleted")
 	f.restore(1, "--topic once --execute", "a leader was down", "--allow-gaps")
 }

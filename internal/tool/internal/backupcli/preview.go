@@ -3,6 +3,7 @@ package backupcli
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"weir/internal/backup"
 	"weir/internal/backup/restoreplan"
@@ -50,11 +51,7 @@ func PrintPlan(e *cli.Env, r *backup.Repository, plan *restoreplan.Plan) error {
 
 // PrintMissing names the planned partitions that lack objects. It lists the objects, and does not read them.
 func PrintMissing(ctx context.Context, e *cli.Env, r *backup.Repository, plan *restoreplan.Plan) error {
-	var topics []*backup.Topic
-	for _, t := range plan.Topics {
-		topics = append(topics, t.Source)
-	}
-	broken, err := r.FindBroken(ctx, topics)
+	broken, err := r.FindBroken(ctx, plan.ListStored())
 	if err != nil {
 		return fmt.Errorf("the objects of %s cannot be listed: %w", r, err)
 	}
@@ -64,7 +61,7 @@ func PrintMissing(ctx context.Context, e *cli.Env, r *backup.Repository, plan *r
 	}
 	if len(names) > 0 {
 		e.Printf("Warning: objects of %s are missing, and weir backup verify names them. "+
-			"Choose another point, or restore the rest with --allow-gaps.\n", cli.Some(names))
+			"Choose another point, or restore the rest with --allow-gaps.\n", cli.Some(slices.Compact(names)))
 	}
 	return nil
 }

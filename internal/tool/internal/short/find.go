@@ -29,7 +29,7 @@ func NotFound(noun, name string, known []string, advice string) error {
 	if found := textfile.Lookalike(name); found != "" {
 		text += ", whose name has " + found
 	}
-	if suggestion := suggest(name, known); suggestion != "" {
+	if suggestion := Suggest(name, known); suggestion != "" {
 		return cli.Failf("%s%s", text, suggestion)
 	}
 	if strings.ContainsAny(name, "*?[|,") {
@@ -38,7 +38,8 @@ func NotFound(noun, name string, known []string, advice string) error {
 	return &cli.Failure{Text: text, Hint: advice, Code: 1}
 }
 
-func suggest(name string, known []string) string {
+// Suggest is cli.Suggest for names whose case matters.
+func Suggest(name string, known []string) string {
 	if i := slices.IndexFunc(known, func(k string) bool { return strings.EqualFold(k, name) }); i >= 0 {
 		return "; did you mean " + known[i] + "?"
 	}

@@ -1,7 +1,6 @@
 package restoreplan
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -107,21 +106,18 @@ func readLog(t *testing.T, r *backup.Repository, topic Topic, from int64) string
 }
 
 func TestCut(t *testing.T) {
-	r, h := writePoints(t, 0)
+	r, _ := writePoints(t, 0)
 	for _, test := range []struct {
 		ms, point, position int64
 		want                string
 	}{
 		{10, 1, 0, ""}, {20, 1, 2, "0"}, {30, 1, 2, "01"}, {31, 1, 2, "012A"}, {40, 2, 2, "012A"},
-		{50, 2, 2, "0123A"}, {60, 2, 2, "0123C"}, {61, 2, 2, "0123C5"}, {9000, 0, 6, "0123C56"},
+		{50, 2, 2, "0123A"}, {60, 2, 2, "0123C"}, {61, 2, 2, "0123C5"}, {9000, 2, 6, "0123C56"},
 	} {
-		until, err := LocateUntil(t.Context(), h, time.UnixMilli(test.ms))
-		must(t, err)
-		p := planPoint(t, r, cmp.Or(until.After, until.Before))
-		must(t, p.Cut(t.Context(), r, until, false))
+		p, _ := planUntil(t, r, time.UnixMilli(test.ms), Choice{})
 		got := readLog(t, r, p.Topics[0], 0)
-		if got != test.want || until.After != test.point || p.Groups[0].Offsets[0].Offset != test.position {
-			t.Errorf("%+v: got %q from point %d, and %v", test, got, until.After, p.Groups)
+		if got != test.want || p.Point.Number != test.point || p.Groups[0].Offsets[0].Offset != test.position {
+			t.Errorf("%+v: got %q from point %d, and %v", test, got, p.Point.Number, p.Groups)
 		}
 		for from := 2; from < len(got); from++ { // as a new leader asks
 			if rest := readLog(t, r, p.Topics[0], int64(from)); len(rest) == 0 || !strings.HasSuffix(got, rest) {
@@ -156,35 +152,12 @@ func TestACutMovesNoGroupForward(t *testing.T) {
 	p := planCopy(nil, nil, nil, at("new", 9), at("rewound", 6))
 	earlier := &backup.Point{Topics: p.Point.Topics, Groups: []backup.Group{at("rewound", 8), at("deleted", 7)}}
 	earlier.Number = 1
-	p.rewindGroups(earlier)
+	p.rewindGroups(earlier, p.Point)
 	got := map[string]int64{}
 	for _, g := range p.Groups {
 		got[g.ID] = g.Offsets[0].Offset
 	}
 	if !maps.Equal(got, map[string]int64{"new": 5, "rewound": 6, "deleted": 7}) {
 		t.Errorf("got %v", got)
-	}
-}
-
-func TestAnOldRecordFromTheFutureCutsNothing(t *testing.T) {
-	s := search{end: 9, untilMs: 5, oldEnd: 2, oldMaxMs: 6}
-	must(t, s.scan(backup.Piece{Entries: buildBatch(0, 4, false)}))
-	if s.offset != 2 {
-		t.Errorf("the cut is at offset %d", s.offset)
-	}
-}
-
-func TestACutNoticesWhatOnlyTheEarlierPointHas(t *testing.T) {
-	for _, test := range []struct {
-		policy string
-		id     byte
-		run    int64
-		losses int
-	}{{"compact", 0, 0, 0}, {"compact", 0, 1, 1}, {"delete", 0, 1, 0}, {"delete", 1, 0, 1}} {
-		old := backup.Topic{Name: "t", ID: uuid.UUID{test.id}, Logs: []backup.Log{{Run: test.run}}}
-		got := planCopy(values{keyPolicy: test.policy}, nil, nil).listLosses(&backup.Point{Topics: []backup.Topic{old}})
-		if len(got) != test.losses {
-			t.Errorf("%+v: got %q", test, got)
-		}
 	}
 }
