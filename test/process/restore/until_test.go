@@ -30,7 +30,7 @@ func TestUntilUndoesDeletionsAndSettings(t *testing.T) {
 	const backUp = `weir backup -b $SERVERS --to backup`
 	sh.run(`weir topic create orders payments -p 1 -b $SERVERS; weir produce payments paid -b $SERVERS
 		seq 3 | weir produce orders --encode -b $SERVERS; ` + backUp)
-	sh.run(`seq 4 6 | weir produce orders --encode -b $SERVERS`)
+	sh.run(`weir produce orders 4 --encode -b $SERVERS; seq 5 6 | weir produce orders --encode -b $SERVERS`)
 	mistake := time.Now().Add(time.Millisecond).Truncate(time.Millisecond)
 	time.Sleep(time.Until(mistake)) // records carry the real time, in whole milliseconds
 	register(live, "later-value", `"string"`)
