@@ -89,6 +89,8 @@ type Step struct {
 	Now   time.Time
 	Wall  clockguard.Bounds // for timestamps and expiry
 	State *State            // all that has been appended, committed or not
+	// Committed is the part of State that is committed. Only Due needs it, and nil stands for all of it.
+	Committed *State
 	// Level is the finalized transaction.version.
 	Level int16
 	// NewID is a producer id that nobody has, -1 when none is at hand.
@@ -232,6 +234,9 @@ func (c *Core) abortLate(s Step, r *Result) {
 	for t := range s.State.Open() {
 		if t.Status != Ongoing || t.TimeoutMs == twoPhase || c.ageMs(s, t) <= int64(t.TimeoutMs) {
 			continue
+		}
+		if s.Committed != nil && s.Committed.Txn(t.ID) != t {
+			continue // its producer waits for this coordinator, and can finish before the next sweep
 		}
 		n, ok := fence(s, t)
 		if !ok {

@@ -149,9 +149,20 @@ func (c *Coordinator) program(m *member, post func(string, write)) coordinator.P
 			if w := m.ledger.Next(); !w.IsZero() && (at.IsZero() || w.Before(at)) {
 				return w, "settle the ledger", m.settleLedger
 			}
-			return at, "deadline", func(v view) (result, error) { return c.decide(m, v, m.spare, m.core.Due), nil }
+			return at, "deadline", func(v view) (result, error) { return c.runDeadline(m, v), nil }
 		},
 	}
+}
+
+func (c *Coordinator) runDeadline(m *member, v view) result {
+	committed, err := c.rt.Committed(m.partition)
+	if err != nil { // the partition is being given up, so no producer will get its response here
+		committed = v.State
+	}
+	return c.decide(m, v, m.spare, func(s txn.Step) txn.Result {
+		s.Committed = committed
+		return m.core.Due(s)
+	})
 }
 
 // decide takes one step of a core with a producer id that it may use, -1 for none.
