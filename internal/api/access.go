@@ -29,6 +29,8 @@ type Authorizer interface {
 	Ready(who acl.Subject) bool
 	// AdmitsEarly reports whether who may send the quorum's requests although Ready is false.
 	AdmitsEarly(who acl.Subject) bool
+	// Policy returns the settings that apply beside the ACLs.
+	Policy() *acl.Policy
 }
 
 // Subject returns the client's principal and address. Inside an Envelope they are those of the original client.
@@ -65,6 +67,10 @@ func (c *Call) allows(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name stri
 // permits is Authorizer.Permits for the client. Without an authorizer everything is permitted.
 func (c *Call) permits(op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool {
 	return c.authorizer == nil || c.authorizer.Permits(c.Subject(), op, kind, name)
+}
+
+func (c *Call) isSuperUser() bool {
+	return c.authorizer == nil || c.authorizer.Policy().IsSuperUser(c.Subject().Principal)
 }
 
 func (c *Call) permitsCluster(op kmsg.ACLOperation) bool {

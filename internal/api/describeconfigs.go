@@ -91,6 +91,10 @@ func describeCaller(c *Call, wanted map[string]bool) (entries []config.Entry) {
 	if wanted[meaning.ReportPrincipal] {
 		entries = append(entries, reportEntry(meaning.ReportPrincipal, "This client's principal.", who.String()))
 	}
+	if wanted[meaning.ReportSuperUser] {
+		const doc = "Whether no ACL limits this client."
+		entries = append(entries, reportEntry(meaning.ReportSuperUser, doc, strconv.FormatBool(c.isSuperUser())))
+	}
 	if wanted[meaning.ReportGroups] {
 		names := strings.Join(who.Groups.Names(), "\n")
 		if len(names) <= math.MaxInt16 { // the limit of a string in a response

@@ -52,6 +52,8 @@ func (g *grants) Ready(who acl.Subject) bool {
 	return !g.loading || g.policy.IsSuperUser(who.Principal)
 }
 
+func (*grants) Policy() *acl.Policy { return new(acl.Policy) }
+
 func (g *grants) AdmitsEarly(who acl.Subject) bool { return g.early && !g.Ready(who) }
 
 // permission is written "READ TOPIC t", or "ALTER CLUSTER".

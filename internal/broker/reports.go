@@ -60,6 +60,16 @@ func (b *Broker) reports() []api.Report {
 		{Key: registry.HealthKey, Doc: "What impairs this broker's schema registry.", Broker: b.reportRegistryHealth},
 		report(inforce.ListenersKey, "The listeners that the unfenced brokers have registered.", b.registeredListeners),
 		report(meaning.ReportOAuth, "This broker's OAuth logins, and who ignores ACLs for groups.", b.describeOAuth),
+		b.loginsReport(),
+	}
+}
+
+func (b *Broker) loginsReport() api.Report {
+	return api.Report{
+		Key: meaning.ReportNodeLogins, Doc: "As whom this node and the dedicated controllers act at other nodes.",
+		Broker: func(ctx context.Context, _ *api.Call) (any, error) {
+			return b.peers.ReportLogins(ctx, b.listVoters(), b.quorum.ControllerAddresses), nil
+		},
 	}
 }
 
@@ -82,7 +92,7 @@ func (b *Broker) controllerReports() []api.Report {
 		obstacleReport(b.peers.FindObstacles), usageReport(func() []tier.Usage { return nil }), b.connectionReport(false),
 	}
 	if !b.o.Node.Broker {
-		return table
+		return append(table, b.loginsReport())
 	}
 	for _, r := range b.reports() {
 		switch r.Key {

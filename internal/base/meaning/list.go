@@ -43,6 +43,8 @@ func listReports() Section {
 			{"0.6", quote(ReportOAuth), "missing OAuth keys, and who ignores ACLs for groups", ""},
 			{"0.6", quote(ReportPrincipal, ReportGroups, ReportOperations),
 				"the client's own name, groups and rights on the cluster; any client may ask the default broker", ""},
+			{"0.7", quote(ReportSuperUser), "whether the client is a super user; any client may ask likewise", ""},
+			{"0.7", quote(ReportNodeLogins), "as whom a broker and the dedicated controllers act at other nodes", ""},
 			{"0.4", quote(ReportRecoveryObstacles), "why controllers cannot ask for log ends", ""},
 			{"0.7", quote(ReportConnections), "whether a node can open new connections to other nodes", ""},
 			{"0.4", quote(ReportRegistryURL, ReportRegistryServer, ReportRegistryHealth, ReportRegistryDeleted),

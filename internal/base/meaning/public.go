@@ -4,7 +4,7 @@ package meaning
 func ArePublic(keys []string) bool {
 	for _, key := range keys {
 		switch key {
-		case ReportRegistryURL, ReportRegistryServer, ReportPrincipal, ReportGroups, ReportOperations:
+		case ReportRegistryURL, ReportRegistryServer, ReportPrincipal, ReportGroups, ReportOperations, ReportSuperUser:
 		default:
 			return false
 		}

@@ -26,6 +26,8 @@ const (
 	ReportPrincipal          = "weir.principal"
 	ReportGroups             = "weir.principal.groups"
 	ReportOperations         = "weir.principal.operations"
+	ReportSuperUser          = "weir.principal.super"
+	ReportNodeLogins         = "weir.node.logins"
 	ReportRegistryURL        = "weir.registry.url"
 	ReportRegistryServer     = "weir.registry.server"
 	ReportRegistryHealth     = "weir.registry.health"

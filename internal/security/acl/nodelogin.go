@@ -1,0 +1,11 @@
+package acl
+
+// NodeLogin is how another node sees a node's connections.
+type NodeLogin struct {
+	Principal   string `json:"principal"` // "" if the other node did not tell
+	Mechanism   string `json:"mechanism"` // "" without SASL
+	IsSuperUser bool   `json:"superUser"`
+}
+
+// NodeLogins holds the logins of nodes, by their ids.
+type NodeLogins map[int32][]NodeLogin
