@@ -10,6 +10,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
+	"weir/internal/metadata/policy"
 )
 
 // loadProtection returns "" also if the viewer may not read the topic's configuration, or it is not available in time.
@@ -22,6 +23,14 @@ func loadProtection(r *web.Request, t *Topic) string {
 		return ""
 	}
 	return reason
+}
+
+// findRefusals reports whether a protection is known to refuse deleting a topic, and deleting its records.
+func findRefusals(r *web.Request, t *Topic) (deletion, trim bool) {
+	r, cancel := r.Briefly()
+	defer cancel()
+	isProtected := loadProtection(r, t) != ""
+	return isProtected, isProtected && !policy.MayTrimDespiteProtection(t.Name)
 }
 
 func renderProtection(reason string) g.Node {

@@ -113,12 +113,13 @@ func (t *Topic) actions(r *web.Request) []g.Node {
 	empty := ui.PostButton(destructive, "Empty", t.link("/topics/empty"))
 	remove := ui.Form("post", "/topics/delete", ui.Hidden("name", t.Name), ui.Button(destructive, "Delete"))
 	mayDelete := r.May(t.right(kmsg.ACLOperationDelete)) || r.May(web.OnCluster(kmsg.ACLOperationDelete))
+	refusesDeletion, refusesTrim := findRefusals(r, t)
 	return []g.Node{
 		r.Offer(g.If(!t.Internal, produce), t.right(kmsg.ACLOperationWrite)),
 		r.Offer(grow, t.right(kmsg.ACLOperationAlter)),
 		r.Offer(replicate, web.OnCluster(kmsg.ACLOperationAlter)),
-		r.Offer(g.If(!t.Internal, empty), t.right(kmsg.ACLOperationDelete)),
-		r.Offer(g.If(mayDelete, remove)),
+		r.Offer(g.If(!t.Internal && !refusesTrim, empty), t.right(kmsg.ACLOperationDelete)),
+		r.Offer(g.If(mayDelete && !refusesDeletion, remove)),
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/console/pagetest"
+	"weir/internal/metadata/policy"
 	"weir/weirtest"
 )
 
@@ -131,4 +132,15 @@ func TestRateMeter(t *testing.T) {
 			t.Errorf("%+v: %v", step, got)
 		}
 	}
+}
+
+func TestProtectedTopicOffersNoDeletion(t *testing.T) {
+	cluster := weirtest.Start(t, weirtest.Topic("kept", 1), weirtest.Topic("free", 1))
+	c := pagetest.New(t, cluster.Bootstrap(), Register)
+	if err := admin.AddProtections(t.Context(), c.Client, []policy.Protection{{Name: "kept"}}, nil); err != nil {
+		t.Fatal(err)
+	}
+	c.Await("/topics/topic?name=kept", "This topic cannot be deleted")
+	c.ExpectNone(c.Get("/topics/topic?name=kept&refresh=1"), "/topics/empty", "/topics/delete")
+	c.Expect(c.Get("/topics/topic?name=free"), "/topics/empty", "/topics/delete")
 }
