@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"encoding/binary"
 	"net/netip"
 	"slices"
@@ -11,37 +12,174 @@ import (
 	"weir/internal/security/principal"
 )
 
-// ACLEffects is what a change of ACLs does beyond its obvious purpose, by the rules of the standard authorizer.
-// Clients can learn neither super.users nor allow.everyone.if.no.acl.found, so the effects are those that are possible.
-type ACLEffects struct {
-	LockedOut bool // a user who could list or change ACLs no longer can
-	Opens     bool // an ALLOW for all users is added, or a DENY removed
-	Closes    bool // the reverse
-	// With allow.everyone.if.no.acl.found, a resource's first ACL closes it to all others, and deleting its last one opens it.
-	First bool
-	Last  bool
-}
-
 // unnamed is a name, or the end of one, that no ACL mentions.
 const unnamed = "\x00"
 
-// PredictACLs returns the effects of adding and removing ACLs. LockedOut is about user, or about any user if that is "".
-func PredictACLs(current, add, remove []acl.Entry, user string) ACLEffects {
-	next := slices.Concat(slices.DeleteFunc(slices.Clone(current), func(e acl.Entry) bool { return slices.Contains(remove, e) }), add)
-	before, after := newACLSet(current), newACLSet(next)
-	effects := ACLEffects{LockedOut: locksOut(before, after, slices.Concat(current, add), user)}
-	if user == "" && mayLockOutMember(next, add) {
-		effects.LockedOut = true
+const everyUser = principal.UserType + ":" + acl.Wildcard
+
+// right is an operation on the cluster, or on all topics.
+type right struct {
+	operation kmsg.ACLOperation
+	kind      kmsg.ACLResourceType
+}
+
+func onCluster(operation kmsg.ACLOperation) right {
+	return right{operation, kmsg.ACLResourceTypeCluster}
+}
+
+// clusterAction is the right without which nodes refuse each other.
+func clusterAction() right { return onCluster(kmsg.ACLOperationClusterAction) }
+
+func (r right) String() string {
+	if r.kind == kmsg.ACLResourceTypeTopic {
+		return ACLName(ACLOperations, int(r.operation)) + " on all topics"
 	}
-	for i, e := range slices.Concat(add, remove) {
-		if e.Principal == principal.User(acl.Wildcard).String() {
-			opens := (i < len(add)) == (e.Permission == kmsg.ACLPermissionTypeAllow)
-			effects.Opens, effects.Closes = effects.Opens || opens, effects.Closes || !opens
+	return ACLName(ACLOperations, int(r.operation)) + " on the cluster"
+}
+
+func (r right) isGranted(s acl.Set, rules acl.Policy, who acl.Subject) bool {
+	name := acl.ClusterName
+	if r.kind == kmsg.ACLResourceTypeTopic {
+		name = unnamed
+	}
+	return rules.Decide(s, who, r.operation, r.kind, name) == acl.Allowed
+}
+
+// loss is a right that a change takes from a principal.
+type loss struct {
+	right right
+	who   string
+}
+
+func (l loss) isFound() bool { return l.right != right{} }
+
+// aclChange is the ACLs before and after a change.
+type aclChange struct {
+	before, after acl.Set
+	changed       []acl.Entry
+	hosts         map[string][]netip.Addr // by the principals in the ACLs that concern nodes
+	principals    []string                // the keys of hosts, in the order of the ACLs
+	deniedGroups  []string                // those of the added DENY rules
+}
+
+func newACLChange(current, add, remove []acl.Entry) aclChange {
+	c := aclChange{changed: slices.Concat(remove, add), hosts: map[string][]netip.Addr{}}
+	isRemoved := map[acl.Entry]bool{}
+	for _, e := range remove {
+		isRemoved[e] = true
+	}
+	kept := slices.DeleteFunc(slices.Clone(current), func(e acl.Entry) bool { return isRemoved[e] })
+	c.before = newACLSet(current).WithRanges(true)
+	c.after = newACLSet(append(kept, add...)).WithRanges(true)
+	for i, e := range slices.Concat(current, add) {
+		if !concernsNodes(e) {
+			continue
 		}
-		was, is := hasACLs(before, e), hasACLs(after, e)
-		effects.First, effects.Last = effects.First || !was && is, effects.Last || was && !is
+		if c.hosts[e.Principal] == nil {
+			c.principals = append(c.principals, e.Principal)
+		}
+		c.hosts[e.Principal] = append(c.hosts[e.Principal], pickAddress(e.Host))
+		if i >= len(current) && isDeny(e) && principal.IsGroup(e.Principal) {
+			c.deniedGroups = append(c.deniedGroups, e.Principal)
+		}
 	}
-	return effects
+	c.deniedGroups = slices.Compact(c.deniedGroups)
+	for name, hosts := range c.hosts {
+		slices.SortFunc(hosts, netip.Addr.Compare)
+		c.hosts[name] = slices.Compact(hosts)
+	}
+	return c
+}
+
+// pickAddress returns an address that an ACL's host matches. The zero value matches only the wildcard.
+func pickAddress(host string) netip.Addr {
+	if address, err := netip.ParseAddr(host); err == nil {
+		return address
+	}
+	if network, err := acl.ParseRange(host); err == nil {
+		return network.Addr()
+	}
+	return netip.Addr{}
+}
+
+// concernsNodes reports whether an ACL is on the cluster or on all topics.
+func concernsNodes(e acl.Entry) bool {
+	isOnAllTopics := e.ResourceType == kmsg.ACLResourceTypeTopic && e.ResourceName == acl.Wildcard
+	return isOnAllTopics || e.ResourceType == kmsg.ACLResourceTypeCluster
+}
+
+func isDeny(e acl.Entry) bool { return e.Permission == kmsg.ACLPermissionTypeDeny }
+
+// findNodeLoss is findLoss for the rights of a node. Whoever lacks CLUSTER_ACTION is none.
+func (c aclChange) findNodeLoss(user string, rules acl.Policy) loss {
+	return c.findLoss(user, rules, clusterAction(), clusterAction(),
+		onCluster(kmsg.ACLOperationDescribe), onCluster(kmsg.ACLOperationDescribeConfigs),
+		onCluster(kmsg.ACLOperationCreate), right{kmsg.ACLOperationRead, kmsg.ACLResourceTypeTopic})
+}
+
+// findLoss returns the first of the rights that a user loses, or that anybody loses if user is "".
+// Unless required is zero, only those count who had that right.
+func (c aclChange) findLoss(user string, rules acl.Policy, required right, rights ...right) loss {
+	subjects := c.listSubjects(user)
+	for _, r := range rights {
+		for _, who := range subjects {
+			counts := required == right{} || required.isGranted(c.before, rules, who)
+			if counts && r.isGranted(c.before, rules, who) && !r.isGranted(c.after, rules, who) {
+				return loss{r, who.Principal.String()}
+			}
+		}
+	}
+	return loss{}
+}
+
+// listSubjects tries the addresses that ACLs name and one more, because a client does not know which one nodes see.
+// An unknown user may be any principal, and a member of the groups that get a DENY.
+func (c aclChange) listSubjects(user string) (subjects []acl.Subject) {
+	add := func(name string, groups ...string) {
+		who, _ := principal.Parse(name)
+		if who.Type == principal.GroupType {
+			who, groups = principal.User(unnamed), append(groups, name)
+		}
+		hosts := slices.Concat([]netip.Addr{{}}, c.hosts[name], c.hosts[everyUser])
+		var groupNames []string
+		for _, group := range groups {
+			parsed, _ := principal.Parse(group)
+			groupNames, hosts = append(groupNames, parsed.Name), append(hosts, c.hosts[group]...)
+		}
+		if members, err := principal.NewGroups(groupNames); err == nil { // no client has a group that is refused
+			who.Groups = members
+		}
+		for _, host := range hosts {
+			subjects = append(subjects, acl.Subject{Principal: who, Host: host})
+		}
+	}
+	if user != "" {
+		add(principal.User(user).String())
+		return subjects
+	}
+	for _, name := range append([]string{principal.User(unnamed).String()}, c.principals...) {
+		add(name)
+		for _, group := range c.deniedGroups {
+			add(name, group)
+		}
+	}
+	return subjects
+}
+
+// findCause returns the changed ACL beside which a loss is shown.
+func (c aclChange) findCause(lost loss) acl.Entry {
+	rank := func(e acl.Entry) int {
+		switch {
+		case !concernsNodes(e), e.ResourceType != lost.right.kind:
+			return 3
+		case e.Principal != lost.who && e.Principal != everyUser:
+			return 2
+		case e.Operation != lost.right.operation && e.Operation != kmsg.ACLOperationAll:
+			return 1
+		}
+		return 0
+	}
+	return slices.MinFunc(c.changed, func(a, b acl.Entry) int { return cmp.Compare(rank(a), rank(b)) })
 }
 
 func newACLSet(entries []acl.Entry) (s acl.Set) {
@@ -64,46 +202,4 @@ func hasACLs(s acl.Set, e acl.Entry) bool {
 		name = unnamed
 	}
 	return acl.Policy{}.Decide(s, acl.Subject{Principal: principal.User(unnamed)}, kmsg.ACLOperationDescribe, e.ResourceType, name) != acl.DeniedNoACL
-}
-
-// locksOut tries the addresses that ACLs name and one more, because a client does not know which one the brokers see.
-func locksOut(before, after acl.Set, entries []acl.Entry, user string) bool {
-	subjects := map[acl.Subject]bool{{Principal: principal.User(user)}: true}
-	for _, e := range entries {
-		if e.ResourceType != kmsg.ACLResourceTypeCluster {
-			continue
-		}
-		who := acl.Subject{Principal: principal.User(user)}
-		if named, ok := principal.Parse(e.Principal); ok && user == "" {
-			who.Principal = named
-		}
-		if host, err := netip.ParseAddr(e.Host); err == nil {
-			who.Host = host
-		}
-		subjects[who] = true
-	}
-	for who := range subjects {
-		for _, policy := range []acl.Policy{{}, {AllowIfNoACL: true}} {
-			for _, op := range []kmsg.ACLOperation{kmsg.ACLOperationAlter, kmsg.ACLOperationDescribe} {
-				may := func(s acl.Set) bool {
-					return policy.Decide(s, who, op, kmsg.ACLResourceTypeCluster, acl.ClusterName) == acl.Allowed
-				}
-				if may(before) && !may(after) {
-					return true
-				}
-			}
-		}
-	}
-	return false
-}
-
-// mayLockOutMember reports whether a new DENY can meet another principal's ALLOW in a group's member.
-func mayLockOutMember(all, added []acl.Entry) bool {
-	operations := []kmsg.ACLOperation{kmsg.ACLOperationAll, kmsg.ACLOperationAlter, kmsg.ACLOperationDescribe}
-	governsACLs := func(e acl.Entry) bool {
-		return e.ResourceType == kmsg.ACLResourceTypeCluster && slices.Contains(operations, e.Operation)
-	}
-	denies := func(e acl.Entry) bool { return governsACLs(e) && e.Permission == kmsg.ACLPermissionTypeDeny }
-	namesGroup := func(e acl.Entry) bool { return governsACLs(e) && principal.IsGroup(e.Principal) }
-	return slices.ContainsFunc(added, denies) && slices.ContainsFunc(all, namesGroup)
 }

@@ -3,6 +3,8 @@
 //
 //	cluster.go        the model: plain data
 //	health.go         the health of a partition, and the roles of its replicas
+//	judge.go          the risks of changes; judgeacls.go and acleffects.go: of ACLs; risk.go: of settings
+//	nodeaccess.go, floors.go    what the judge reads
 //	topics.go, logdirs.go, offsets.go, remote.go, mirrors.go, reassignments.go, acls.go, users.go    small operations
 //
 // Larger operations are packages below it: client (connections), doctor, group, reader, rebalance and txn.

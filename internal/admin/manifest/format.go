@@ -61,7 +61,7 @@ func formatTopics(s *State) *yaml.Node {
 			put(topic, "protected", newValue("true"))
 		}
 		for _, key := range sortKeys(t.Config) {
-			if !strings.HasSuffix(key, ".throttled.replicas") { // these belong to a reassignment
+			if !belongsToReassignment(key) {
 				put(settings, key, newValue(addUnit(key, normalize(key, t.Config[key]))))
 			}
 		}

@@ -65,7 +65,13 @@ func (p *parser) addTopic(n *yaml.Node, name string, f fields) {
 		t.Protected = new(p.readBool(f["protected"], "protected"))
 	}
 	for _, e := range p.readEntries(f["config"]) {
-		t.Config[e.key.Value] = Setting{p.locate(e.key), p.readSetting(e)}
+		setting := Setting{At: p.locate(e.key)}
+		if _, known := config.Lookup(config.ScopeTopic, e.key.Value); known && asksForDefault(e.value) {
+			setting.Reset = true
+		} else {
+			setting.Value = p.readSetting(e)
+		}
+		t.Config[e.key.Value] = setting
 	}
 	p.spec.Topics[name] = t
 }
@@ -103,6 +109,7 @@ func (p *parser) addUser(n *yaml.Node, u User) {
 	}
 	u.At = p.locate(n)
 	p.spec.Users[u.Name] = u
+	p.spec.Accounts[u.Name] = u.At
 	p.spec.Principals["User:"+u.Name] = true
 }
 
@@ -193,13 +200,24 @@ func (p *parser) readQuota(n *yaml.Node) {
 	}
 	for _, key := range limitKeys {
 		if f[key] != nil {
-			q.Limits[key] = p.readLimit(f[key], key)
+			p.addLimit(&q, f[key], key)
 		}
 	}
-	if len(q.Entity) == 0 || len(q.Limits) == 0 {
+	if len(q.Entity) == 0 || len(q.Limits)+len(q.Resets) == 0 {
 		p.failf(n, "a quota needs user, clientId or ip, and a limit such as producer_byte_rate")
 	}
 	p.addQuota(n, q)
+}
+
+func (p *parser) addLimit(q *Quota, n *yaml.Node, key string) {
+	switch {
+	case asksForDefault(n):
+		q.Resets = append(q.Resets, key)
+	case isNull(n):
+		p.failf(n, "%s has no value"+resetAdvice, key)
+	default:
+		q.Limits[key] = p.readLimit(n, key)
+	}
 }
 
 func (p *parser) readLimit(n *yaml.Node, key string) float64 {

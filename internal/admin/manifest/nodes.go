@@ -63,6 +63,9 @@ func (p *parser) readEntries(n *yaml.Node) []entry {
 	return entries
 }
 
+// peekEntries is readEntries without reporting problems.
+func (p *parser) peekEntries(n *yaml.Node) []entry { return (&parser{file: p.file}).readEntries(n) }
+
 func indexEntries(entries []entry) fields {
 	f := fields{}
 	for _, e := range entries {

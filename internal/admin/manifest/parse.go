@@ -40,6 +40,25 @@ type parser struct {
 	nodes          int
 	hasDocument    bool
 	strimziCluster string
+	namespaces     namespaces
+}
+
+func newParser() *parser {
+	return &parser{
+		spec: &Spec{
+			Topics: map[string]Topic{}, Prefixes: map[string]Position{}, Users: map[string]User{},
+			ACLs: map[acl.Entry]Position{}, Principals: map[string]bool{}, Quotas: map[string]Quota{},
+			Accounts: map[string]Position{},
+		},
+		namespaces: namespaces{map[resourceID]placed{}, map[string][]string{}, map[clusterID]bool{}},
+	}
+}
+
+// ListResources returns a file's KafkaTopic and KafkaUser resources, as far as it can be read.
+func ListResources(f File) []Resource {
+	p := newParser()
+	_ = p.readFile(f.Data) // Parse reports the problems of the files that are applied
+	return p.spec.Resources
 }
 
 // Parse reads files into one Spec. Its error has a line for each problem.
@@ -51,16 +70,14 @@ func Parse(files ...File) (*Spec, error) {
 			return nil, fmt.Errorf("%s: the files are larger than %d MiB; apply them in parts", f.Name, MaxBytes>>20)
 		}
 	}
-	p := parser{spec: &Spec{
-		Topics: map[string]Topic{}, Prefixes: map[string]Position{}, Users: map[string]User{},
-		ACLs: map[acl.Entry]Position{}, Principals: map[string]bool{}, Quotas: map[string]Quota{},
-	}}
+	p := newParser()
 	for _, f := range files {
 		p.file = f.Name
 		if err := p.readFile(f.Data); err != nil {
 			p.problems = append(p.problems, err)
 		}
 	}
+	p.checkNamespaces()
 	if len(p.problems) > 0 {
 		return nil, errors.Join(p.problems...)
 	}

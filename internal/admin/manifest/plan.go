@@ -18,8 +18,7 @@ type Plan struct {
 	Changes    []Change
 	Conflicts  []error // differences that no run can remove
 	Warnings   []string
-	Uncompared int  // the existing passwords that may or may not match
-	MayOpen    bool // a resource loses its last ACL, and State.DeniesByDefault is not set
+	Uncompared int // the existing passwords that may or may not match
 
 	// The work, in the order in which it must be done.
 	Configure         []Topic // with only the settings that change
@@ -53,9 +52,12 @@ const (
 type Change struct {
 	Action             Action
 	Kind, Name, Detail string
-	Risk               string // how it can lose records or open access; such a change needs consent
+	Risks              []admin.Risk
 	Command            string // makes a change of a topic by hand
 }
+
+// NeedsConsent reports whether a script needs --yes for the change.
+func (c Change) NeedsConsent() bool { return admin.NeedsConsent(admin.ByApply, c.Risks...) }
 
 // Password is a credential to store.
 type Password struct {
@@ -73,14 +75,15 @@ func NewPlan(spec *Spec, state *State, pruneACLs bool) *Plan {
 	}
 	p.planACLs(spec, state, pruneACLs)
 	for _, name := range sortKeys(spec.Users) {
-		if name != state.Caller {
-			p.planUser(spec.Users[name], state.Users[name], false)
+		if name != state.Judge.Caller {
+			p.planUser(spec.Users[name], state.Users[name], state.Judge)
 		}
 	}
 	// The client cannot connect again once its own password has changed.
-	if caller, declared := spec.Users[state.Caller]; declared {
-		p.planUser(caller, state.Users[state.Caller], true)
+	if caller, declared := spec.Users[state.Judge.Caller]; declared {
+		p.planUser(caller, state.Users[caller.Name], state.Judge)
 	}
+	p.listLeftovers(spec, state)
 	return p
 }
 
@@ -89,8 +92,8 @@ func (p *Plan) HasDrift() bool {
 	return len(p.Conflicts) > 0 || slices.ContainsFunc(p.Changes, func(c Change) bool { return c.Action != Refresh })
 }
 
-func (p *Plan) addChange(action Action, kind, name, detail string) {
-	p.Changes = append(p.Changes, Change{Action: action, Kind: kind, Name: name, Detail: detail})
+func (p *Plan) addChange(action Action, kind, name, detail string, risks ...admin.Risk) {
+	p.Changes = append(p.Changes, Change{Action: action, Kind: kind, Name: name, Detail: detail, Risks: risks})
 }
 
 func (p *Plan) refusef(at Position, format string, args ...any) {
@@ -103,21 +106,29 @@ func (p *Plan) warnf(format string, args ...any) {
 
 func (p *Plan) planQuota(want, have Quota) {
 	changed := map[string]float64{}
+	risks := admin.JudgeQuota(want.Entity.ListNames())
 	for _, key := range sortKeys(want.Limits) {
 		limit := want.Limits[key]
 		switch old, exists := have.Limits[key]; {
 		case !exists:
-			p.addChange(Add, "quota", want.Entity.String(), key+"="+formatLimit(key, limit))
+			p.addChange(Add, "quota", want.Entity.String(), key+"="+formatLimit(key, limit), risks...)
 		case old != limit:
 			detail := describeUpdate(key, formatLimit(key, old), formatLimit(key, limit))
-			p.addChange(Update, "quota", want.Entity.String(), detail)
+			p.addChange(Update, "quota", want.Entity.String(), detail, risks...)
 		default:
 			continue
 		}
 		changed[key] = limit
 	}
-	if len(changed) > 0 {
-		want.Limits = changed
+	var resets []string
+	for _, key := range want.Resets {
+		if old, exists := have.Limits[key]; exists {
+			p.addChange(Remove, "quota", want.Entity.String(), key+"="+formatLimit(key, old))
+			resets = append(resets, key)
+		}
+	}
+	if len(changed)+len(resets) > 0 {
+		want.Limits, want.Resets = changed, resets
 		p.Quotas = append(p.Quotas, want)
 	}
 }
@@ -126,7 +137,7 @@ func describeUpdate(what string, from, to any) string {
 	return fmt.Sprintf("%s %v -> %v", what, from, to)
 }
 
-func (p *Plan) planUser(u User, have Credentials, isCaller bool) {
+func (p *Plan) planUser(u User, have Credentials, judge admin.Judge) {
 	mechanisms := u.Mechanisms
 	if len(mechanisms) == 0 {
 		mechanisms = sortKeys(have)
@@ -140,6 +151,10 @@ func (p *Plan) planUser(u User, have Credentials, isCaller bool) {
 		if exists && old.Login == LoginUnknown {
 			p.Uncompared++
 		}
+		var risks []admin.Risk
+		if exists && u.Password != "" && old.Login != LoginAccepted {
+			risks = judge.JudgePasswords(u.Name, mechanism)
+		}
 		switch {
 		case u.Password == "" && exists && old.Iterations == iterations:
 			continue
@@ -150,15 +165,17 @@ func (p *Plan) planUser(u User, have Credentials, isCaller bool) {
 		case !exists:
 			p.addChange(Add, "user", u.Name, mechanism+" password")
 		case old.Login == LoginRejected:
-			p.addChange(Update, "user", u.Name, mechanism+" password")
+			p.addChange(Update, "user", u.Name, mechanism+" password", risks...)
 		case old.Iterations != iterations:
-			p.addChange(Update, "user", u.Name, describeUpdate(mechanism+" iterations", old.Iterations, iterations))
+			detail := describeUpdate(mechanism+" iterations", old.Iterations, iterations)
+			p.addChange(Update, "user", u.Name, detail, risks...)
 		case old.Login == LoginUnknown:
-			p.addChange(Refresh, "user", u.Name, mechanism+" password, which cannot be compared on this listener")
+			detail := mechanism + " password, which cannot be compared on this listener"
+			p.addChange(Refresh, "user", u.Name, detail, risks...)
 		default:
 			continue
 		}
-		if exists && !isCaller {
+		if exists && u.Name != judge.Caller {
 			p.Rotations = append(p.Rotations, Password{u, mechanism, iterations})
 		} else {
 			p.Passwords = append(p.Passwords, Password{u, mechanism, iterations})

@@ -34,7 +34,7 @@ func TestOnlyLossNeedsConsent(t *testing.T) {
 		"config: {local.retention.ms: 1h}": false,
 	} {
 		p := NewPlan(mustParse(t, "topics: {t: {"+fields+"}}"), newProtectedState(), false)
-		if len(p.Changes) != 1 || (p.Changes[0].Risk != "") != want {
+		if len(p.Changes) != 1 || p.Changes[0].NeedsConsent() != want {
 			t.Errorf("%s gives %+v", fields, p.Changes)
 		}
 	}
@@ -59,7 +59,7 @@ func TestRemovedOrIneffectiveDenyNeedsConsent(t *testing.T) {
 		"User:b, topic: a, deny: read": false, "Group:b, topic: '*', deny: all": false,
 	} {
 		p := NewPlan(mustParse(t, "acls: [{principal: "+fields+"}]"), state, true)
-		if len(p.Changes) != 1 || (p.Changes[0].Risk != "") != want {
+		if len(p.Changes) != 1 || p.Changes[0].NeedsConsent() != want {
 			t.Errorf("%s gives %+v", fields, p.Changes)
 		}
 	}
@@ -71,7 +71,8 @@ func TestOrderOfPasswords(t *testing.T) {
 		spec.Users[name] = User{Name: name, Password: "secret"}
 	}
 	outdated := Credentials{defaultMechanism: {Login: LoginRejected}}
-	state := &State{Caller: "caller", Users: map[string]Credentials{"caller": outdated, "old": outdated}}
+	state := &State{Users: map[string]Credentials{"caller": outdated, "old": outdated}}
+	state.Judge.Caller = "caller"
 	p := NewPlan(spec, state, false)
 	if len(p.Rotations) != 1 || p.Rotations[0].User.Name != "old" || p.Passwords[1].User.Name != "caller" {
 		t.Errorf("%+v", p)
@@ -109,7 +110,7 @@ func TestPruningKeepsTheCallerIn(t *testing.T) {
 		{"acls: []", "allow: describe", "", false},
 	} {
 		state := newState(mustParse(t, c.before))
-		state.Caller = c.caller
+		state.Judge.Caller = c.caller
 		p := NewPlan(mustParse(t, "acls: [{principal: User:ops, cluster: true, "+c.after+"}]"), state, true)
 		if (len(p.Conflicts) > 0) != c.isRefused {
 			t.Errorf("%+v gives %v", c, p.Conflicts)
@@ -176,11 +177,26 @@ func TestLosingTheLastACLNeedsConsent(t *testing.T) {
 	for seed := range uint64(500) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		state := newState(drawACLs(t, r))
-		state.DeniesByDefault = seed%4 == 0
+		deniesByDefault := seed%4 == 0
+		state.Judge.ReadSettings = func() admin.NodeSettings {
+			return admin.NodeSettings{DeniesByDefault: deniesByDefault}
+		}
 		p := NewPlan(drawACLs(t, r), state, true)
-		effects := admin.PredictACLs(state.ACLs, slices.Concat(p.AddACLs...), slices.Concat(p.RemoveACLs...), "")
-		asks := slices.ContainsFunc(p.Changes, func(c Change) bool { return strings.Contains(c.Risk, lastACLRisk) })
-		if want := effects.Last && !state.DeniesByDefault; asks != want || p.MayOpen != want {
+		removed := slices.Concat(p.RemoveACLs...)
+		after := slices.DeleteFunc(slices.Concat(state.ACLs, slices.Concat(p.AddACLs...)), func(e acl.Entry) bool {
+			return slices.Contains(removed, e)
+		})
+		// Each of the three patterns covers the narrower ones.
+		width := map[string]int{"ab": 1, "a": 2, "*": 3}
+		isLast := func(gone acl.Entry) bool {
+			covers := func(e acl.Entry) bool { return width[e.ResourceName] >= width[gone.ResourceName] }
+			return !slices.ContainsFunc(after, covers)
+		}
+		asks := slices.ContainsFunc(p.Changes, func(c Change) bool {
+			opens := func(r admin.Risk) bool { return r.Kind == admin.RiskLastACL }
+			return c.NeedsConsent() && slices.ContainsFunc(c.Risks, opens)
+		})
+		if want := slices.ContainsFunc(removed, isLast) && !deniesByDefault; asks != want {
 			t.Fatalf("seed %d: want consent=%t, got %+v", seed, want, p.Changes)
 		}
 	}

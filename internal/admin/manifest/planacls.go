@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -17,78 +16,34 @@ import (
 // aclsPerRequest is well below the 10,000 records that a controller writes at once.
 const aclsPerRequest = 1000
 
-const lastACLRisk = "No ACL remains on this resource, " +
-	"which opens it to everybody if a node has allow.everyone.if.no.acl.found=true."
-
 func (p *Plan) planACLs(spec *Spec, state *State, prune bool) {
 	missing := maps.Clone(spec.ACLs)
 	var remove []acl.Entry
-	kept := patternSet{}
 	for _, e := range state.ACLs {
 		delete(missing, e)
 		if _, declared := spec.ACLs[e]; prune && !declared && spec.Principals[e.Principal] {
 			remove = append(remove, e)
-		} else {
-			kept.add(e)
 		}
 	}
 	add := slices.SortedFunc(maps.Keys(missing), compareACLs)
 	slices.SortFunc(remove, compareACLs)
+	risks := state.Judge.JudgeACLs(state.ACLs, add, remove)
 	for _, e := range add {
-		kept.add(e)
-		change := Change{Action: Add, Kind: "acl", Name: e.Principal, Detail: describeACL(e)}
+		p.addChange(Add, "acl", e.Principal, describeACL(e), risks[e]...)
+		if isDeny(e) { // the judge has its mistakes
+			continue
+		}
 		// Clusters have such ACLs, so exports do too.
 		for _, mistake := range admin.LikelyACLMistakes(e, "declare a prefix", "give each topic its own ACL") {
-			if isDeny(e) {
-				change.Risk = spec.ACLs[e].Sprintf("this may deny nothing: %s", mistake)
-			} else {
-				p.warnf("%s: %s", spec.ACLs[e], mistake)
-			}
+			p.warnf("%s: %s", spec.ACLs[e], mistake)
 		}
-		p.Changes = append(p.Changes, change)
 	}
 	p.Warnings = slices.Compact(p.Warnings)
 	for _, e := range remove {
-		change := Change{Action: Remove, Kind: "acl", Name: e.Principal, Detail: describeACL(e)}
-		if isDeny(e) {
-			change.Risk = "Without this DENY, other ACLs can allow these requests."
-		}
-		if !state.DeniesByDefault && !kept.covers(e) {
-			change.Risk = strings.TrimSpace(change.Risk + " " + lastACLRisk)
-			p.MayOpen = true
-		}
-		p.Changes = append(p.Changes, change)
+		p.addChange(Remove, "acl", e.Principal, describeACL(e), risks[e]...)
 	}
-	p.checkLockout(state, add, remove)
+	p.refuseLockout(state, risks.List())
 	p.orderACLs(state.ACLs, add, remove)
-}
-
-type resourcePattern struct {
-	kind     kmsg.ACLResourceType
-	name     string
-	isPrefix bool
-}
-
-func newPattern(e acl.Entry) resourcePattern {
-	return resourcePattern{e.ResourceType, e.ResourceName, e.Pattern == kmsg.ACLResourcePatternTypePrefixed}
-}
-
-type patternSet map[resourcePattern]bool
-
-func (s patternSet) add(e acl.Entry) { s[newPattern(e)] = true }
-
-// covers reports whether every resource that an ACL names matches one of the patterns.
-func (s patternSet) covers(e acl.Entry) bool {
-	wildcard := resourcePattern{e.ResourceType, acl.Wildcard, false}
-	if s[wildcard] || newPattern(e) == wildcard {
-		return s[wildcard]
-	}
-	for i := range len(e.ResourceName) {
-		if s[resourcePattern{e.ResourceType, e.ResourceName[:i+1], true}] {
-			return true
-		}
-	}
-	return s[newPattern(e)]
 }
 
 // orderACLs adds DENY rules first and removes them last, and adds ALLOW rules before it removes any. So at every step,
@@ -108,25 +63,19 @@ func (p *Plan) orderACLs(current, add, remove []acl.Entry) {
 	p.RemoveACLs = slices.Concat(batchACLs(allows), batchACLs(denies))
 }
 
-// checkLockout refuses to take away the ACLs by which the caller manages ACLs.
-func (p *Plan) checkLockout(state *State, add, remove []acl.Entry) {
-	current, _ := splitACLs(state.ACLs, isOnCluster)
-	add, _ = splitACLs(add, isOnCluster)
-	remove, _ = splitACLs(remove, isOnCluster)
-	if len(add)+len(remove) == 0 || !admin.PredictACLs(current, add, remove, state.Caller).LockedOut {
-		return
-	}
+// refuseLockout refuses to take away the ACLs by which the caller manages ACLs, because it could not finish the run.
+// Without ACLs on the cluster, the caller is probably a super user.
+func (p *Plan) refuseLockout(state *State, risks []admin.Risk) {
 	const advice = "; keep ALTER and DESCRIBE on the cluster in the files, or make that change with weir acls"
+	locksOut := func(r admin.Risk) bool { return r.Kind == admin.RiskLocksOutCaller }
 	switch {
-	case len(current) == 0: // the caller is a super user, unless the cluster is open to everybody
-		p.warnf("the cluster resource gets its first ACL; " +
-			"with allow.everyone.if.no.acl.found=true, that closes it to all others but super users")
-	case state.Caller == "":
+	case !slices.ContainsFunc(risks, locksOut), !slices.ContainsFunc(state.ACLs, isOnCluster):
+	case state.Judge.Caller == "":
 		p.Conflicts = append(p.Conflicts,
 			errors.New("a principal would lose the right to list or change ACLs, and it may be this client's"+advice))
 	default:
 		p.Conflicts = append(p.Conflicts,
-			fmt.Errorf("this client's user %q would lose the right to list or change ACLs"+advice, state.Caller))
+			fmt.Errorf("this client's user %q would lose the right to list or change ACLs"+advice, state.Judge.Caller))
 	}
 }
 

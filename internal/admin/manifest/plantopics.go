@@ -3,6 +3,7 @@ package manifest
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -42,7 +43,7 @@ func (p *Plan) planTopics(spec *Spec, state *State) {
 		case *want.Protected:
 			p.planProtection(want, state.Policy)
 		default:
-			p.planUnprotection(name, state.Policy, newPrefixes)
+			p.planUnprotection(name, state, newPrefixes)
 		}
 	}
 	if len(p.Protect) > 0 && len(state.Policy.NonEnforcing) > 0 {
@@ -93,6 +94,8 @@ func (p *Plan) planCreation(t Topic, created map[string]string) {
 	if t.Replicas > 0 {
 		details = append(details, fmt.Sprintf("replicas=%d", t.Replicas))
 	}
+	t.Config = maps.Clone(t.Config)
+	maps.DeleteFunc(t.Config, func(_ string, s Setting) bool { return s.Reset })
 	for _, key := range sortKeys(t.Config) {
 		details = append(details, key+"="+addUnit(key, t.Config[key].Value))
 	}
@@ -113,37 +116,48 @@ func (p *Plan) planSize(want Topic, have TopicState) {
 		p.refusef(want.At, "topic %[1]s has %[2]d partitions, and partitions cannot be removed; declare %[2]d, "+
 			"or delete it with all its records: weir topic delete %[1]s", want.Name, have.Partitions)
 	default:
-		p.addChange(Update, "topic", want.Name, describeUpdate("partitions", have.Partitions, want.Partitions))
-		p.warnf("the keys of topic %s will map to other partitions; its idle groups get offset 0 there", want.Name)
+		detail := describeUpdate("partitions", have.Partitions, want.Partitions)
+		p.addChange(Update, "topic", want.Name, detail, admin.JudgeGrowth()...)
 		p.Grow = append(p.Grow, Growth{want, have.Partitions})
 	}
 }
 
-// planSettings also stores a value that equals the default, so that it survives a change of the default.
+// compareSetting also stores a value that equals the default, so that it survives a change of the default.
+func compareSetting(topic, key string, want Setting, have TopicState) (_ Change, differs bool) {
+	old, isOwn := have.Config[key]
+	shown := addUnit(key, old)
+	change := Change{Action: Update, Kind: "topic", Name: topic}
+	if want.Reset {
+		change.Detail = describeUpdate(key, shown, "default")
+		change.Risks = admin.JudgeSetting(key, normalize(key, old), nil)
+		change.Command = "weir topic unset " + topic + " " + key
+		return change, isOwn
+	}
+	if !isOwn {
+		old = have.Inherited[key]
+		shown = strings.TrimSpace(addUnit(key, old) + " (default)")
+	}
+	change.Detail = describeUpdate(key, shown, addUnit(key, want.Value))
+	change.Risks = admin.JudgeSetting(key, normalize(key, old), &want.Value)
+	change.Command = "weir topic set " + topic + " " + cli.Quote(key+"="+want.Value)
+	return change, !isOwn || normalize(key, old) != normalize(key, want.Value)
+}
+
 func (p *Plan) planSettings(want Topic, have TopicState, current admin.Policy) {
 	changed, safe, isRisky := map[string]Setting{}, map[string]Setting{}, false
 	for _, key := range sortKeys(want.Config) {
-		value := want.Config[key].Value
-		old, isOwn := have.Config[key]
-		if isOwn && (old == value || normalize(key, old) == normalize(key, value)) {
+		setting := want.Config[key]
+		change, differs := compareSetting(want.Name, key, setting, have)
+		if !differs {
 			continue
 		}
-		shown := addUnit(key, old)
-		if !isOwn {
-			old = have.Inherited[key]
-			shown = strings.TrimSpace(addUnit(key, old) + " (default)")
-		}
-		risk := admin.DataLossRisk(key, normalize(key, old), &value)
-		p.Changes = append(p.Changes, Change{
-			Action: Update, Kind: "topic", Name: want.Name, Detail: describeUpdate(key, shown, addUnit(key, value)),
-			Risk: risk, Command: "weir topic set " + want.Name + " " + cli.Quote(key+"="+value),
-		})
-		changed[key] = want.Config[key]
-		isRisky = isRisky || risk != ""
-		if risk == "" {
-			safe[key] = want.Config[key]
-		} else if !isOwn {
-			safe[key] = Setting{want.Config[key].At, old}
+		p.Changes = append(p.Changes, change)
+		changed[key] = setting
+		isRisky = isRisky || len(change.Risks) > 0
+		if len(change.Risks) == 0 {
+			safe[key] = setting
+		} else if _, isOwn := have.Config[key]; !isOwn {
+			safe[key] = Setting{At: setting.At, Value: have.Inherited[key]}
 		}
 	}
 	want.Config = changed
@@ -188,7 +202,8 @@ func (p *Plan) planProtection(t Topic, current admin.Policy) {
 	}
 }
 
-func (p *Plan) planUnprotection(topic string, current admin.Policy, newPrefixes []policy.Protection) {
+func (p *Plan) planUnprotection(topic string, state *State, newPrefixes []policy.Protection) {
+	current := state.Policy
 	covers := func(prefix policy.Protection) bool { return prefix.CoversByPrefix(topic) }
 	isProtected, willBeCovered := current.Protects(topic), slices.ContainsFunc(newPrefixes, covers)
 	if !isProtected && !willBeCovered {
@@ -200,12 +215,8 @@ func (p *Plan) planUnprotection(topic string, current admin.Policy, newPrefixes 
 	if willBeCovered {
 		p.Exempt = append(p.Exempt, Unprotection{topic, true})
 	}
-	risk := "Without protection, the topic and its records can be deleted."
-	if shorter := current.HeldByFloor[topic]; shorter != "" {
-		risk = "The topic may lose records at once. It has " + shorter + "."
-	}
 	p.Changes = append(p.Changes, Change{
 		Action: Remove, Kind: "protection", Name: topic, Detail: "this topic",
-		Risk: risk, Command: "weir topic unprotect " + topic + " --yes",
+		Risks: state.Judge.JudgeUnprotection(&current, topic), Command: "weir topic unprotect " + topic + " --yes",
 	})
 }

@@ -3,9 +3,10 @@
 //
 //	spec.go        what files declare
 //	parse.go       files and their limits; nodes.go: YAML's structures; values.go: numbers and settings
-//	native.go      Weir's format; strimzi.go: KafkaTopic and KafkaUser
+//	native.go      Weir's format; strimzi.go: KafkaTopic and KafkaUser; namespaces.go: their namespaces
 //	state.go       what a cluster has; format.go: the same as a file
 //	plan.go        the difference, with users and quotas; plantopics.go and planacls.go: the rest
+//	leftovers.go   what declared things have beyond the files
 package manifest
 
 import (
@@ -14,6 +15,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/admin"
 	"weir/internal/security/acl"
 )
 
@@ -23,9 +25,17 @@ type Spec struct {
 	Prefixes   map[string]Position // the protected ones
 	Users      map[string]User
 	ACLs       map[acl.Entry]Position
-	Principals map[string]bool  // those of the users and the ACLs
+	Principals map[string]bool     // those of the users and the ACLs
+	Accounts   map[string]Position // the declared users, by the name under which brokers know them
+	Resources  []Resource
 	Quotas     map[string]Quota // by Entity.String
 	Warnings   []string
+}
+
+// Resource is a KafkaTopic or a KafkaUser.
+type Resource struct {
+	Kind, Name   string
+	HasTopicName bool // the topic is not named after the resource
 }
 
 // Position is a line of a file.
@@ -55,6 +65,7 @@ type Topic struct {
 type Setting struct {
 	At    Position
 	Value string
+	Reset bool // the default is to apply, so there is no value
 }
 
 // User is a declared SCRAM user. Zero values were not given.
@@ -100,6 +111,19 @@ type Quota struct {
 	At     Position
 	Entity Entity
 	Limits map[string]float64
+	Resets []string // the keys that are to have no limit here
+}
+
+// ListNames returns the entity as requests name it, with nil for the default.
+func (e Entity) ListNames() map[string]*string {
+	names := map[string]*string{}
+	for kind, name := range e {
+		names[kind] = &name
+		if name == admin.DefaultEntity {
+			names[kind] = nil
+		}
+	}
+	return names
 }
 
 func sortKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }

@@ -12,9 +12,7 @@ type State struct {
 	Users  map[string]Credentials
 	ACLs   []acl.Entry
 	Quotas map[string]Quota // by Entity.String
-	Caller string           // the user as whom the client acts, or "" if that is unknown
-
-	DeniesByDefault bool // it is known that no node has allow.everyone.if.no.acl.found
+	Judge  admin.Judge
 }
 
 // TopicState is an existing topic.

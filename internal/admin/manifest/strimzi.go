@@ -41,11 +41,16 @@ func (p *parser) readResource(n *yaml.Node, f fields) {
 	if name == "" {
 		return
 	}
+	hasTopicName := !isNull(indexEntries(p.peekEntries(f["spec"]))["topicName"])
+	p.spec.Resources = append(p.spec.Resources, Resource{kind, name, hasTopicName})
 	if !p.readManaged(metadata) {
 		p.warnf(n, "skipped %s %q, which is paused or not managed", kind, name)
 		return
 	}
 	p.checkStrimziCluster(metadata)
+	if !p.placeResource(n, resourceID{kind, name}, metadata, f["spec"]) {
+		return
+	}
 	if kind == "KafkaTopic" {
 		p.readKafkaTopic(metadata["name"], f["spec"])
 	} else {
@@ -60,6 +65,9 @@ func (p *parser) skipResource(n *yaml.Node, f fields, kind string) {
 		if cli.WithinEdits(fold(kind), fold(known), 1) {
 			p.failf(f["kind"], "unknown kind %q; did you mean %s?", kind, known)
 		}
+	}
+	if kind == "Kafka" {
+		p.noteCluster(f)
 	}
 	p.warnf(n, "skipped a %.40q; only KafkaTopic and KafkaUser are read", kind)
 }
@@ -106,6 +114,7 @@ func (p *parser) readKafkaUser(n, spec *yaml.Node) {
 	}
 	user := p.readAuthentication(n, f["authentication"])
 	p.spec.Principals["User:"+user] = true
+	p.spec.Accounts[user] = p.locate(n)
 	authorization := p.readFields(f["authorization"], "type", "acls")
 	if authorization["type"] != nil {
 		p.readChoice(authorization["type"], "the type of authorization", "simple")
@@ -117,10 +126,10 @@ func (p *parser) readKafkaUser(n, spec *yaml.Node) {
 	limits := p.readFields(f["quotas"], sortKeys(strimziQuotaKeys)...)
 	for _, field := range sortKeys(strimziQuotaKeys) {
 		if key := strimziQuotaKeys[field]; limits[field] != nil {
-			q.Limits[key] = p.readLimit(limits[field], key)
+			p.addLimit(&q, limits[field], key)
 		}
 	}
-	if len(q.Limits) > 0 {
+	if len(q.Limits)+len(q.Resets) > 0 {
 		p.addQuota(f["quotas"], q)
 	}
 }

@@ -100,6 +100,13 @@ func (p *parser) readCount(f fields, key string, least, most int64) int64 {
 	return count
 }
 
+// A missing value is no reset, because a template may have left it out by accident.
+const resetAdvice = "; to reset it, write default"
+
+func asksForDefault(n *yaml.Node) bool {
+	return n.Kind == yaml.ScalarNode && strings.EqualFold(strings.TrimSpace(n.Value), "default")
+}
+
 // readSetting checks only the type. The cluster judges the range, which depends on its version.
 func (p *parser) readSetting(e entry) string {
 	name := e.key.Value
@@ -108,6 +115,9 @@ func (p *parser) readSetting(e entry) string {
 		return p.readUnknownSetting(e)
 	}
 	switch {
+	case isNull(e.value):
+		p.failf(e.value, "%s has no value"+resetAdvice, name)
+		return ""
 	case key.Type == config.TypeBoolean:
 		return strconv.FormatBool(p.readBool(e.value, name))
 	case key.Type == config.TypeInt, key.Type == config.TypeShort, key.Type == config.TypeLong:

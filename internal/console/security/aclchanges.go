@@ -142,7 +142,7 @@ func planDeleteACL(r *web.Request) (*web.Change, error) {
 // aclChange is a previewed change of ACLs.
 type aclChange struct {
 	add, remove []admin.Binding
-	effects     admin.ACLEffects
+	risks       []admin.Risk
 }
 
 func entries(bindings []admin.Binding) (out []acl.Entry) {
@@ -166,7 +166,7 @@ func newACLChange(r *web.Request, add, remove []admin.Binding) (c aclChange, _ e
 	case len(c.add)+len(c.remove) == 0:
 		return c, web.Invalid("These ACLs exist already.")
 	}
-	c.effects = admin.PredictACLs(entries(current), entries(c.add), entries(c.remove), r.Identity.User())
+	c.risks = r.NewJudge().JudgeACLs(entries(current), entries(c.add), entries(c.remove)).List()
 	return c, nil
 }
 
@@ -176,7 +176,7 @@ func planACLs(r *web.Request, verb string, add, remove []admin.Binding) (*web.Ch
 		return nil, err
 	}
 	var commands, descriptions []string
-	preview := c.warnings(r.Identity.User())
+	preview := c.renderMistakes()
 	for _, part := range []struct {
 		heading  string
 		flags    []string
@@ -192,9 +192,7 @@ func planACLs(r *web.Request, verb string, add, remove []admin.Binding) (*web.Ch
 		Title: verb + " ACL: " + strings.Join(descriptions, " instead of "), Action: verb + " ACL", Back: aclsPath,
 		Command: strings.Join(commands, "\n"), Preview: preview, Run: c.run,
 	}
-	if e := c.effects; e.LockedOut || e.Opens || e.Closes || e.Last {
-		change.Confirm = slices.Concat(c.add, c.remove)[0].Principal
-	}
+	change.ShowRisks(c.risks, slices.Concat(c.add, c.remove)[0].Principal)
 	return change, nil
 }
 
@@ -243,32 +241,23 @@ func aclFlags(all []admin.Binding) []string {
 	return flags
 }
 
-func (c aclChange) warnings(user string) g.Group {
-	const ifOpen = "If the brokers have allow.everyone.if.no.acl.found=true, "
-	lockout := "Unless you are a super user, you may no longer be able to list or change ACLs, so you could not undo this."
-	if user == "" {
-		lockout = "A principal loses the right to list or change ACLs, and the console cannot tell whether it is yours. " + lockout
+// renderMistakes leaves a DENY to the judge, if that has found a mistake too.
+func (c aclChange) renderMistakes() (notices g.Group) {
+	isUseless := func(r admin.Risk) bool { return r.Kind == admin.RiskUselessDeny }
+	if len(c.add) == 0 || slices.ContainsFunc(c.risks, isUseless) {
+		return nil
 	}
-	e := c.effects
-	out := g.Group{
-		g.If(e.LockedOut, warning(ui.Bad, "This can lock you out", lockout)),
-		g.If(e.Opens, warning(ui.Warn, "This opens the resource to everyone", "User:* is every client, also one that has not logged in.")),
-		g.If(e.Closes, warning(ui.Warn, "This closes the resource to everyone",
-			"User:* is every client. A DENY stops all but super users. Without an ALLOW for all, each client needs its own.")),
-		g.If(e.First, warning(ui.Warn, "This is the resource's first ACL", ifOpen+"all other clients lose their access to it.")),
-		g.If(e.Last, warning(ui.Warn, "This is the resource's last ACL", ifOpen+"everyone gains access to it. Otherwise only super users have any.")),
+	for _, mistake := range admin.ACLMistakes(c.add[0].Entry(), `choose "starts with"`) {
+		notices = append(notices, warning(ui.Warn, "This ACL may have no effect", mistake))
 	}
-	if len(c.add) > 0 {
-		for _, mistake := range admin.ACLMistakes(c.add[0].Entry(), `choose "starts with"`) {
-			out = append(out, warning(ui.Warn, "This ACL may have no effect", mistake))
-		}
-	}
-	return out
+	return notices
 }
+
+func isSameKind(a, b admin.Risk) bool { return a.Kind == b.Kind }
 
 // run adds before it deletes, so that an edit never leaves the resource without the ACL.
 func (c aclChange) run(r *web.Request) (web.Result, error) {
-	if now, err := newACLChange(r, c.add, c.remove); err != nil || now.effects != c.effects {
+	if now, err := newACLChange(r, c.add, c.remove); err != nil || !slices.EqualFunc(now.risks, c.risks, isSameKind) {
 		return web.Result{}, cmp.Or(err, errors.New("other ACLs have changed since the preview and alter its warnings, so nothing was changed"))
 	}
 	if len(c.add) > 0 {

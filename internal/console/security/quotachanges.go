@@ -158,22 +158,18 @@ func planSetQuota(r *web.Request) (*web.Change, error) {
 		now = limitCell(*old)
 	}
 	_, isIP := q.entity["ip"]
-	forAll := !slices.ContainsFunc(slices.Collect(maps.Values(q.entity)), func(name *string) bool { return name != nil })
 	change := &web.Change{
 		Title: "Set quota " + q.text() + " to " + q.plainValue(), Action: "Set quota", Back: quotasPath,
 		Command: q.command(r, "--add-config", q.key+"="+q.plainValue()),
 		Preview: g.Group{
 			q.facts(ui.Fact{Label: "Now", Value: now}, ui.Fact{Label: "Afterwards", Value: limitCell(q)}),
-			g.If(forAll, warning(ui.Warn, "This limits everyone", "A default applies to each client that has no such quota of its own.")),
 			g.If(isIP || q.key == "request_percentage", h.P(ui.Muted("If the limit applies to the console too, a low one can lock you out."))),
 		},
 		Run: func(r *web.Request) (web.Result, error) {
 			return web.Result{Text: "The quota was set."}, q.alter(r, false, false)
 		},
 	}
-	if forAll {
-		change.Confirm = q.key
-	}
+	change.ShowRisks(admin.JudgeQuota(q.entity), q.key)
 	return change, nil
 }
 

@@ -25,7 +25,7 @@ func awaitGone(t *testing.T, c *pagetest.Console, address, text string) {
 
 func TestACLChanges(t *testing.T) {
 	cluster := weirtest.Start(t, weirtest.Setting("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
-		weirtest.Setting("super.users", "User:ANONYMOUS"))
+		weirtest.Setting("super.users", "User:ANONYMOUS"), weirtest.Setting("allow.everyone.if.no.acl.found", "true"))
 	c := pagetest.New(t, cluster.Bootstrap(), Register)
 	post := func(path string, pairs ...string) string {
 		defaults := []string{"permission", "ALLOW", "principal", "User:<a>", "host", "*", "type", "TOPIC", "pattern", "PREFIXED", "name", "-t", "operation", "READ"}
@@ -86,7 +86,7 @@ func TestUserChangesNeverShowThePassword(t *testing.T) {
 	c.Expect(c.Confirm(stale, ""), "changed since the preview")
 
 	one := hidden(c.Post(setUserPath+"?user=bob", "mechanism", "SCRAM-SHA-256", "password", password, "again", password),
-		"password is replaced", "SCRAM-SHA-512 stays valid", typeName)
+		"old password stops working", "SCRAM-SHA-512 stays valid", typeName)
 	hidden(c.Confirm(one, "bob"), "The password of bob was set.")
 	c.Await(usersPath, `SCRAM-SHA-256">4,096 iterations`)
 	hidden(c.Post(both, "name", "ANONYMOUS", "password", password, "again", password), "This is your own user")

@@ -154,11 +154,11 @@ func planSetUser(r *web.Request) (*web.Change, error) {
 	change.Preview = g.Group{
 		ui.Facts(ui.Fact{Label: "User", Value: ui.Name(user)}, ui.Fact{Label: "Mechanisms", Value: ui.Text(strings.Join(mechanisms, ", "))}),
 		g.If(strings.HasPrefix(user, "User:"), warning(ui.Warn, "The name begins with User:", "That prefix belongs in ACLs, not in a login name.")),
-		g.If(len(kept) < len(existing), warning(ui.Warn, "The user's password is replaced",
-			"Clients and brokers that log in with the old one fail when they next connect.")),
 		g.If(len(kept) > 0, warning(ui.Warn, "The password for "+strings.Join(kept, ", ")+" stays valid", "Choose that mechanism too to replace it.")),
 		selfWarning(r, user, "The console keeps using the old password, and is locked out until you sign in or start it with the new one."),
 	}
+	replaced := slices.DeleteFunc(slices.Clone(existing), func(m string) bool { return slices.Contains(kept, m) })
+	change.ShowRisks(r.NewJudge().JudgePasswords(user, replaced...), user)
 	change.Run = func(r *web.Request) (web.Result, error) {
 		if err := checkMechanisms(r, user, existing); err != nil {
 			return web.Result{}, err
@@ -182,7 +182,7 @@ func planDeleteUser(r *web.Request) (*web.Change, error) {
 	for _, mechanism := range mechanisms {
 		commands = append(commands, userCommand(r, user, "--delete-config", mechanism))
 	}
-	return &web.Change{
+	change := &web.Change{
 		Title: "Delete user " + user, Action: "Delete user", Back: usersPath, Confirm: user, Command: strings.Join(commands, "\n"),
 		Preview: g.Group{
 			warning(ui.Warn, "The user can no longer log in with "+strings.Join(mechanisms, " or "),
@@ -196,7 +196,9 @@ func planDeleteUser(r *web.Request) (*web.Change, error) {
 			err := eachMechanism(mechanisms, func(i int) error { return admin.AlterSCRAM(r.Ctx, r.Client, user, nil, mechanisms[i:i+1]) })
 			return web.Result{Text: "User " + user + " was deleted."}, err
 		},
-	}, nil
+	}
+	change.ShowRisks(r.NewJudge().JudgePasswords(user, mechanisms...), user)
+	return change, nil
 }
 
 // eachMechanism makes one change after the other, because brokers refuse two changes of a user in one request.

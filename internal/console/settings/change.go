@@ -89,13 +89,12 @@ func (o Owner) Plan(r *web.Request, e Entry, target client.Resource) (*web.Chang
 	} else if !o.isTopic() {
 		label = "broker " + o.Name
 	}
-	risk, ignored := o.risk(e, target, edit.Value), o.ignoredByWeir(e)
+	ignored := o.ignoredByWeir(e)
 	change := &web.Change{
 		Title: action + " " + e.Name + " of " + label, Action: action + " " + e.Name, Back: o.ListURL, Command: command(r, target, edit),
 		Preview: g.Group{
 			ui.Facts(ui.Fact{Label: "Now", Value: renderEntry(e)}, ui.Fact{Label: "Afterwards", Value: after}),
 			g.If(ignored != "", ui.Notice(ui.Info, ignored)),
-			g.If(risk != "", ui.Notice(ui.Warn, "This can delete records for good", h.P(g.Text(risk)))),
 		},
 		Run: func(r *web.Request) (web.Result, error) {
 			// The preview judged the risk by the old value.
@@ -105,26 +104,24 @@ func (o Owner) Plan(r *web.Request, e Entry, target client.Resource) (*web.Chang
 			return web.Result{Text: e.Name + " was " + strings.ToLower(action) + "."}, o.explainRefusal(r.Client.Alter(r.Ctx, target, edit))
 		},
 	}
-	if risk != "" {
-		change.Confirm = name
-	}
+	change.ShowRisks(o.judge(e, target, edit.Value), name)
 	return change, edit.Value, nil
 }
 
-// risk says how a change can delete records. A broker's key has the risk of the topics' key whose default it is.
-func (o Owner) risk(e Entry, target client.Resource, value *string) string {
+// judge returns the risks of a change. A broker's key has those of the topics' key whose default it is.
+func (o Owner) judge(e Entry, target client.Resource, value *string) []admin.Risk {
 	if o.isTopic() {
-		return admin.DataLossRisk(e.Name, Value(e), value)
+		return admin.JudgeSetting(e.Name, Value(e), value)
 	}
 	old := Value(e)
 	if target != o.Resource && e.Source != kmsg.ConfigSourceDynamicDefaultBrokerConfig {
 		old = "" // the other brokers may have other values
 	}
-	key := admin.TopicKey(e.Name)
-	if risk := admin.DataLossRisk(key, old, value); risk != "" {
-		return risk + " This applies to every topic that does not set " + key + " itself."
+	risks := admin.JudgeSetting(e.Name, old, value)
+	for i := range risks {
+		risks[i].Text += " This applies to every topic that does not set " + admin.TopicKey(e.Name) + " itself."
 	}
-	return ""
+	return risks
 }
 
 func command(r *web.Request, target client.Resource, edit kmsg.IncrementalAlterConfigsRequestResourceConfig) string {

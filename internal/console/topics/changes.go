@@ -184,13 +184,11 @@ func planAddPartitions(r *web.Request) (*web.Change, error) {
 		}
 		return nil, err
 	}
-	return &web.Change{
+	change := &web.Change{
 		Title: "Add partitions to " + t.Name, Action: "Add partitions", Back: t.URL(),
 		Command: t.command(r, "--alter", "--partitions", ui.ID(total)),
 		Preview: g.Group{
 			ui.Facts(ui.Fact{Label: "Partitions", Value: ui.Text(ui.Number(len(t.Partitions)) + " → " + ui.Number(total))}),
-			ui.Notice(ui.Warn, "This cannot be undone",
-				h.P(g.Text("Keys will map to other partitions, so a key's new records can be read before its old ones."))),
 			renderSkippingGroups(r, t.Name),
 		},
 		Run: func(r *web.Request) (web.Result, error) {
@@ -199,7 +197,9 @@ func planAddPartitions(r *web.Request) (*web.Change, error) {
 			}
 			return web.Result{Text: "Topic " + t.Name + " has " + ui.Count(total, "partition") + " now."}, t.addPartitions(r, int32(total), false)
 		},
-	}, nil
+	}
+	change.ShowRisks(admin.JudgeGrowth(), t.Name)
+	return change, nil
 }
 
 func renderSkippingGroups(r *web.Request, topic string) (notices g.Group) {

@@ -76,14 +76,15 @@ func AddACLs(ctx context.Context, s *short.Session, permission string, sel Selec
 		s.Hint("to read as a member of a group, the principal also needs --group or --group-prefix")
 	}
 	missing := subtract(wanted, current)
-	effects := admin.PredictACLs(toEntries(current), toEntries(missing), nil, "")
-	warnOfEffects(s, effects)
-	isRisky := effects.LockedOut || effects.Opens || effects.Closes
+	risks := s.NewJudge(ctx).JudgeACLs(toEntries(current), toEntries(missing), nil).List()
 	if permission == "DENY" && reachesOtherTopics(wanted) {
+		s.Warn(risks)
 		s.Errorf(otherTopicsWarning)
-		isRisky = true
+		err = s.Confirm(ctx, "add %s", short.Count(len(missing), "ACL"))
+	} else {
+		err = s.ConfirmRisks(ctx, risks, "add %s", short.Count(len(missing), "ACL"))
 	}
-	if err := s.ConfirmIf(ctx, isRisky, "add %s", short.Count(len(missing), "ACL")); err != nil {
+	if err != nil {
 		return err
 	}
 	// All are sent, because the listing may not show a recent deletion yet.
@@ -143,7 +144,7 @@ func DeleteACLs(ctx context.Context, s *short.Session, permission string, sel Se
 	if err := s.Print(tabulateACLs(selected)); err != nil {
 		return err
 	}
-	warnOfEffects(s, admin.PredictACLs(toEntries(current), nil, toEntries(selected), ""))
+	s.Warn(s.NewJudge(ctx).JudgeACLs(toEntries(current), nil, toEntries(selected)).List())
 	if permission == "ALLOW" && reachesOtherTopics(sel.Resources) {
 		s.Errorf(otherTopicsWarning)
 	}
@@ -172,26 +173,6 @@ func awaitACLs(ctx context.Context, s *short.Session, changed []admin.Binding, a
 		now, err := admin.AllACLs(ctx, s.Client)
 		return err != nil || len(subtract(changed, now)) == absent
 	})
-}
-
-func warnOfEffects(s *short.Session, e admin.ACLEffects) {
-	const ifOpen = "with allow.everyone.if.no.acl.found=true, "
-	if e.LockedOut {
-		s.Errorf("Warning: users and nodes that are not super users may lose their rights on the cluster, " +
-			"and could then not undo this.")
-	}
-	if e.Opens {
-		s.Errorf("Warning: this gives access to every client, even one that has not logged in.")
-	}
-	if e.Closes {
-		s.Errorf("Warning: this can take access from every client but the super users.")
-	}
-	if e.First {
-		s.Hint(ifOpen + "a resource's first ACL closes it to all other clients")
-	}
-	if e.Last {
-		s.Errorf("Warning: " + ifOpen + "deleting a resource's last ACL opens it to everyone.")
-	}
 }
 
 func readACLs(ctx context.Context, s *short.Session) ([]admin.Binding, error) {

@@ -30,15 +30,6 @@ func (e Entity) contains(other Entity) bool {
 	return true
 }
 
-func (e Entity) hasName() bool {
-	for _, name := range e {
-		if name != nil {
-			return true
-		}
-	}
-	return false
-}
-
 func (e Entity) cells() []any {
 	cells := make([]any, 3)
 	for i, kind := range []string{"user", "client-id", "ip"} {
@@ -150,7 +141,7 @@ func SetQuotas(ctx context.Context, s *short.Session, entity Entity, args []stri
 		}
 		changes = append(changes, quotaChange{Key: edit.Key, Value: limit})
 	}
-	return alterQuotas(ctx, s, entity, changes, !entity.hasName())
+	return alterQuotas(ctx, s, entity, changes, admin.JudgeQuota(entity))
 }
 
 // UnsetQuotas removes limits.
@@ -162,10 +153,12 @@ func UnsetQuotas(ctx context.Context, s *short.Session, entity Entity, keys []st
 		}
 		changes = append(changes, quotaChange{Key: key, Remove: true})
 	}
-	return alterQuotas(ctx, s, entity, changes, false)
+	return alterQuotas(ctx, s, entity, changes, nil)
 }
 
-func alterQuotas(ctx context.Context, s *short.Session, entity Entity, changes []quotaChange, limitsAll bool) error {
+func alterQuotas(
+	ctx context.Context, s *short.Session, entity Entity, changes []quotaChange, risks []admin.Risk,
+) error {
 	request := admin.NewQuotaEntry(entity)
 	request.Ops = changes
 	if err := admin.AlterQuotas(ctx, s.Client, request, true); err != nil {
@@ -195,7 +188,7 @@ func alterQuotas(ctx context.Context, s *short.Session, entity Entity, changes [
 	if err := s.Print(table); err != nil {
 		return err
 	}
-	if err := s.ConfirmIf(ctx, limitsAll, "limit every client that has no such quota of its own"); err != nil {
+	if err := s.ConfirmRisks(ctx, risks, "change the quotas"); err != nil {
 		return err
 	}
 	if err := admin.AlterQuotas(ctx, s.Client, request, false); err != nil {

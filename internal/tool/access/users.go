@@ -142,11 +142,8 @@ func storePassword(ctx context.Context, s *short.Session, name string, c Credent
 	for _, mechanism := range kept {
 		s.Errorf("Warning: the old password stays valid for %s.", mechanism)
 	}
-	replaces := len(kept) < len(old)
-	if replaces {
-		s.Errorf("Clients and brokers that log in with the old password will fail when they next connect.")
-	}
-	if err := s.ConfirmIf(ctx, replaces, "replace the password of %s", name); err != nil {
+	risks := s.NewJudge(ctx).JudgePasswords(name, subtract(old.mechanisms(), kept)...)
+	if err := s.ConfirmRisks(ctx, risks, "replace the password of %s", name); err != nil {
 		return err
 	}
 	err = alterEach(name, chosen.mechanisms(), func(mechanism string) error {
@@ -179,6 +176,12 @@ func DeleteUsers(ctx context.Context, s *short.Session, names []string) error {
 		return err
 	}
 	s.Errorf("Open connections continue. ACLs and quotas stay, and apply to a later user of the same name.")
+	judge := s.NewJudge(ctx)
+	var risks []admin.Risk
+	for _, name := range names {
+		risks = append(risks, subtract(judge.JudgePasswords(name, users[name].mechanisms()...), risks)...)
+	}
+	s.Warn(risks)
 	if err := s.Confirm(ctx, "delete %s", short.Count(len(names), "user")); err != nil {
 		return err
 	}

@@ -1,7 +1,7 @@
 // Package apply is weir apply and weir export. Package manifest has the format and decides what changes.
 //
-//	load.go      files, folders and passwords
-//	read.go      the cluster's state; login.go: comparing passwords; authorizer.go: what a lack of ACLs means
+//	load.go      files, folders and passwords; kustomize.go: kustomizations; sandbox.go: for weir sandbox
+//	read.go      the cluster's state; login.go: comparing passwords
 //	apply.go     the course of a run
 //	validate.go  asking the cluster whether it would accept a plan
 //	execute.go   making the changes
@@ -13,8 +13,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/manifest"
 	"weir/internal/base/clock"
@@ -35,7 +37,7 @@ type Options struct {
 // Run makes a cluster match a Spec. It changes nothing unless every check passes.
 func Run(ctx context.Context, s *short.Session, spec *manifest.Spec, o Options) error {
 	printWarnings(s, spec.Warnings)
-	plan, err := makePlan(ctx, s.Client, spec, o)
+	plan, err := makePlan(ctx, s, spec, o)
 	if err != nil {
 		return err
 	}
@@ -58,8 +60,10 @@ func Run(ctx context.Context, s *short.Session, spec *manifest.Spec, o Options) 
 	}
 	problems := slices.Concat(plan.Conflicts, refusals)
 	if o.RefuseLoss {
-		for _, c := range listRisky(plan) {
-			problems = append(problems, explainRefusal(c))
+		for _, c := range plan.Changes {
+			if c.NeedsConsent() {
+				problems = append(problems, explainRefusal(c))
+			}
 		}
 	}
 	if len(problems) > 0 {
@@ -68,7 +72,7 @@ func Run(ctx context.Context, s *short.Session, spec *manifest.Spec, o Options) 
 	if err := confirm(ctx, s, spec, o, plan); err != nil {
 		return err
 	}
-	if err := execute(ctx, s, spec, plan); err != nil {
+	if err := execute(ctx, executor{s, spec}, plan); err != nil {
 		s.Errorf("Some changes may have been made. The same command makes the rest.")
 		return err
 	}
@@ -85,7 +89,7 @@ func Run(ctx context.Context, s *short.Session, spec *manifest.Spec, o Options) 
 
 func explainRefusal(c manifest.Change) error {
 	if c.Command == "" {
-		return fmt.Errorf("%s %s: %s", c.Kind, c.Name, c.Risk)
+		return fmt.Errorf("%s %s: %s", c.Kind, c.Name, describeRisks(c))
 	}
 	return fmt.Errorf("a change of topic %s can delete records; to confirm it, run: %s", c.Name, c.Command)
 }
@@ -95,24 +99,18 @@ func fail(code int, problems []error, conclusion string) error {
 	return &cli.Failure{Text: all.Error(), Code: code}
 }
 
-func makePlan(ctx context.Context, c *client.Client, spec *manifest.Spec, o Options) (*manifest.Plan, error) {
-	state, err := readDeclared(ctx, c, spec, o)
+func makePlan(ctx context.Context, s *short.Session, spec *manifest.Spec, o Options) (*manifest.Plan, error) {
+	state, err := readDeclared(ctx, s.Client, spec, o)
 	if err != nil {
 		return nil, err
 	}
-	if err := comparePasswords(ctx, c, spec, state); err != nil {
+	if err := comparePasswords(ctx, s.Client, spec, state); err != nil {
 		return nil, err
 	}
+	unread := readLeftovers(ctx, s.Client, spec, state)
+	state.Judge = s.NewJudge(ctx)
 	plan := manifest.NewPlan(spec, state, o.PruneACLs)
-	if !plan.MayOpen {
-		return plan, nil
-	}
-	if doubt := checkDefaultDenial(ctx, c); doubt != nil {
-		plan.Warnings = append(plan.Warnings, fmt.Sprintf("a resource without ACLs may be open: %v", doubt))
-	} else {
-		state.DeniesByDefault = true
-		plan = manifest.NewPlan(spec, state, o.PruneACLs)
-	}
+	plan.Warnings = append(plan.Warnings, unread...)
 	return plan, nil
 }
 
@@ -123,16 +121,20 @@ var signs = map[manifest.Action]string{
 func printPlan(s *short.Session, plan *manifest.Plan) error {
 	table := cli.Table{Columns: []string{"action", "kind", "name", "detail", "risk"}}
 	for _, c := range plan.Changes {
+		risk := ""
+		if c.NeedsConsent() {
+			risk = describeRisks(c)
+		}
 		if s.Output != "" {
-			table.Add(string(c.Action), c.Kind, c.Name, c.Detail, c.Risk)
+			table.Add(string(c.Action), c.Kind, c.Name, c.Detail, risk)
 			continue
 		}
 		s.Printf("%s %s %s: %s\n", signs[c.Action], c.Kind, c.Name, c.Detail)
-		if c.Risk != "" {
-			s.Printf("  ! %s\n", c.Risk)
+		if risk != "" {
+			s.Printf("  ! %s\n", risk)
 		}
 	}
-	printWarnings(s, plan.Warnings)
+	printWarnings(s, slices.Concat(listLesserRisks(plan), plan.Warnings))
 	return s.PrintData(table)
 }
 
@@ -142,26 +144,63 @@ func printWarnings(s *short.Session, warnings []string) {
 	}
 }
 
-func listRisky(plan *manifest.Plan) []manifest.Change {
-	return slices.DeleteFunc(slices.Clone(plan.Changes), func(c manifest.Change) bool { return c.Risk == "" })
+func describeRisks(c manifest.Change) string {
+	var texts []string
+	for _, risk := range c.Risks {
+		texts = append(texts, risk.Text)
+	}
+	return strings.Join(texts, " ")
 }
 
-// confirm gets consent for the risky changes, and ends a dry run.
+// listLesserRisks returns a line for each risk of the changes that need no consent, with the things that it concerns.
+func listLesserRisks(plan *manifest.Plan) (lines []string) {
+	var risks []admin.Risk
+	subjects := map[admin.Risk][]string{}
+	for _, c := range plan.Changes {
+		if c.NeedsConsent() {
+			continue
+		}
+		for _, risk := range c.Risks {
+			if subjects[risk] == nil {
+				risks = append(risks, risk)
+			}
+			subjects[risk] = append(subjects[risk], c.Kind+" "+c.Name)
+		}
+	}
+	for _, risk := range risks {
+		lines = append(lines, cli.Some(slices.Compact(subjects[risk]))+": "+risk.Text)
+	}
+	return lines
+}
+
+// isSameChange ignores the texts of risks, which may quote an error.
+func isSameChange(a, b manifest.Change) bool {
+	isSameKind := func(a, b admin.Risk) bool { return a.Kind == b.Kind }
+	return a.Action == b.Action && a.Kind == b.Kind && a.Name == b.Name && a.Detail == b.Detail &&
+		slices.EqualFunc(a.Risks, b.Risks, isSameKind)
+}
+
+// confirm asks about the risky changes, and ends a dry run. A script needs --yes only for some of them.
 func confirm(ctx context.Context, s *short.Session, spec *manifest.Spec, o Options, shown *manifest.Plan) error {
-	risky := len(listRisky(shown))
+	risky := 0
+	for _, c := range shown.Changes {
+		if c.NeedsConsent() || len(c.Risks) > 0 && s.Dialogue && !o.RefuseLoss {
+			risky++
+		}
+	}
 	if risky == 0 && !s.DryRun {
 		return nil
 	}
-	err := s.Confirm(ctx, "accept %s that can lose records or open access", short.Count(risky, "change"))
+	err := s.Confirm(ctx, "accept %s", short.Count(risky, "risky change"))
 	if err != nil || s.Yes {
 		return err
 	}
 	// The question may have been open for a long time.
-	current, err := makePlan(ctx, s.Client, spec, o)
+	current, err := makePlan(ctx, s, spec, o)
 	if err != nil {
 		return err
 	}
-	if len(current.Conflicts) > 0 || !slices.Equal(current.Changes, shown.Changes) {
+	if len(current.Conflicts) > 0 || !slices.EqualFunc(current.Changes, shown.Changes, isSameChange) {
 		return cli.Failf("Nothing was changed, because the cluster has changed meanwhile. Run the command again.")
 	}
 	return nil

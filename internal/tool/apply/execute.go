@@ -19,9 +19,21 @@ import (
 	"weir/internal/tool/internal/short"
 )
 
+// changer makes each kind of change.
+type changer interface {
+	configure(context.Context, manifest.Topic) error
+	unprotect(context.Context, manifest.Unprotection) error
+	grow(context.Context, manifest.Growth) error
+	protect(context.Context, []policy.Protection) error
+	setQuota(context.Context, manifest.Quota) error
+	setPassword(context.Context, manifest.Password) error
+	addACLs(context.Context, []acl.Entry) error
+	create(context.Context, []manifest.Topic) error
+	removeACLs(context.Context, []acl.Entry) error
+}
+
 // execute stops at the first failure, because later steps rely on earlier ones.
-func execute(ctx context.Context, s *short.Session, spec *manifest.Spec, plan *manifest.Plan) error {
-	e := executor{s, spec}
+func execute(ctx context.Context, e changer, plan *manifest.Plan) error {
 	steps := slices.Concat(
 		listSteps(plan.Configure, e.configure),
 		listSteps(plan.Unprotect, e.unprotect),
@@ -108,7 +120,11 @@ func newCreation(t manifest.Topic) kmsg.CreateTopicsRequestTopic {
 
 func listEdits(t manifest.Topic) (edits []kmsg.IncrementalAlterConfigsRequestResourceConfig) {
 	for _, key := range slices.Sorted(maps.Keys(t.Config)) {
-		edits = append(edits, client.Set(key, t.Config[key].Value))
+		if t.Config[key].Reset {
+			edits = append(edits, client.Unset(key))
+		} else {
+			edits = append(edits, client.Set(key, t.Config[key].Value))
+		}
 	}
 	return edits
 }
@@ -162,14 +178,10 @@ func (e executor) setQuota(ctx context.Context, q manifest.Quota) error {
 }
 
 func setQuota(ctx context.Context, c *client.Client, q manifest.Quota, validateOnly bool) error {
-	entity := map[string]*string{}
-	for kind, name := range q.Entity {
-		entity[kind] = &name
-		if name == admin.DefaultEntity {
-			entity[kind] = nil
-		}
+	entry := admin.NewQuotaEntry(q.Entity.ListNames())
+	for _, key := range q.Resets {
+		entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: key, Remove: true})
 	}
-	entry := admin.NewQuotaEntry(entity)
 	for key, limit := range q.Limits {
 		entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: key, Value: limit})
 	}

@@ -13,25 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 	"golang.org/x/sync/errgroup"
 
-	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/manifest"
 	"weir/internal/cli"
-	"weir/internal/security/jaas"
 )
-
-// findCaller returns the client's user, or "" where the brokers derive it from a certificate, a ticket or a token.
-func findCaller(props client.Properties) string {
-	if props.Protocol() == "PLAINTEXT" {
-		return "ANONYMOUS"
-	}
-	mechanism, options := props["sasl.mechanism"], jaas.FindOptions(props["sasl.jaas.config"])
-	hasPassword := mechanism == "PLAIN" || slices.Contains(admin.SCRAMMechanisms, mechanism)
-	if !usesSASL(props) || !hasPassword || strings.EqualFold(options["tokenauth"], "true") {
-		return ""
-	}
-	return options["username"]
-}
 
 func usesSASL(props client.Properties) bool { return strings.HasPrefix(props.Protocol(), "SASL_") }
 

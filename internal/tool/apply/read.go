@@ -30,7 +30,7 @@ type reader struct {
 
 // readDeclared reads only what the files name, so that a client needs no other rights.
 func readDeclared(ctx context.Context, c *client.Client, spec *manifest.Spec, o Options) (*manifest.State, error) {
-	r := reader{client: c, state: manifest.State{Caller: findCaller(c.Props)}}
+	r := reader{client: c}
 	namesProtection := len(spec.Prefixes) > 0
 	for _, t := range spec.Topics {
 		namesProtection = namesProtection || t.Protected != nil
@@ -53,6 +53,39 @@ func readDeclared(ctx context.Context, c *client.Client, spec *manifest.Spec, o 
 		}
 	}
 	return &r.state, nil
+}
+
+// readLeftovers adds the settings and quotas that readDeclared did not need. The run does not depend on them, so a
+// failure, such as a missing right, gives only a warning.
+func readLeftovers(ctx context.Context, c *client.Client, spec *manifest.Spec, state *manifest.State) []string {
+	var unconfigured, unread, warnings []string
+	for _, name := range slices.Sorted(maps.Keys(state.Topics)) {
+		if len(spec.Topics[name].Config) == 0 {
+			unconfigured = append(unconfigured, name)
+		}
+	}
+	r := reader{client: c, state: *state}
+	var refusal error
+	err := r.visitSettings(ctx, unconfigured, func(row kmsg.DescribeConfigsResponseResource) error {
+		if err := r.addSettings(row, manifest.Topic{}); err != nil {
+			unread, refusal = append(unread, row.ResourceName), err
+		}
+		return nil
+	})
+	if err != nil {
+		unread, refusal = unconfigured, err
+	}
+	if refusal != nil {
+		warnings = append(warnings, fmt.Sprintf("the settings of %s are not listed: %v", cli.Some(unread), refusal))
+	}
+	if len(spec.Accounts) == 0 || state.Quotas != nil {
+		return warnings
+	}
+	if err := r.readQuotas(ctx); err != nil {
+		warnings = append(warnings, fmt.Sprintf("the users' quotas are not listed: %v", err))
+	}
+	state.Quotas = r.state.Quotas
+	return warnings
 }
 
 // readDeclaredTopics asks by name, because a listing would make a hidden topic look missing.
@@ -148,6 +181,14 @@ func (r *reader) readSizes(ctx context.Context, topics []admin.Topic, needsRepli
 }
 
 func (r *reader) readSettings(ctx context.Context, topics []string, declared map[string]manifest.Topic) error {
+	return r.visitSettings(ctx, topics, func(row kmsg.DescribeConfigsResponseResource) error {
+		return r.addSettings(row, declared[row.ResourceName])
+	})
+}
+
+func (r *reader) visitSettings(
+	ctx context.Context, topics []string, visit func(kmsg.DescribeConfigsResponseResource) error,
+) error {
 	for names := range slices.Chunk(topics, topicsPerRequest) {
 		var resources []client.Resource
 		for _, name := range names {
@@ -159,7 +200,7 @@ func (r *reader) readSettings(ctx context.Context, topics []string, declared map
 			return err
 		}
 		for _, row := range resp.Resources {
-			if err := r.addSettings(row, declared[row.ResourceName]); err != nil {
+			if err := visit(row); err != nil {
 				return fmt.Errorf("reading the settings of topic %s: %w", row.ResourceName, err)
 			}
 		}
@@ -174,12 +215,12 @@ func (r *reader) addSettings(row kmsg.DescribeConfigsResponseResource, want mani
 		return nil
 	}
 	for _, setting := range row.Configs {
-		_, isDeclared := want.Config[setting.Name]
+		declared, isDeclared := want.Config[setting.Name]
 		switch {
 		case setting.Value == nil, setting.IsSensitive:
 		case setting.Source == kmsg.ConfigSourceDynamicTopicConfig:
 			t.Config[setting.Name] = *setting.Value
-		case isDeclared:
+		case isDeclared && !declared.Reset:
 			t.Inherited[setting.Name] = *setting.Value
 		}
 	}

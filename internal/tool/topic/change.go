@@ -172,7 +172,7 @@ func AddPartitions(ctx context.Context, s *short.Session, name string, count int
 	if err := s.Print(cli.Table{Columns: []string{"topic", "old", "new"}, Rows: [][]any{{name, old, total}}}); err != nil {
 		return err
 	}
-	s.Errorf("Partitions cannot be removed again. Keys will map to other partitions, so a key's new records can be read before its old ones.")
+	s.Warn(admin.JudgeGrowth())
 	added := short.Growth{Topic: name, From: int32(old), To: total}
 	idle := added.PreviewGroups(ctx, s, leaveGroups)
 	if err := confirm(ctx, s, topics[0], "add %s to topic %s", short.Count(count, "partition"), name); err != nil {

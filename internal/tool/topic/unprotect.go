@@ -23,7 +23,8 @@ func Unprotect(ctx context.Context, s *short.Session, names, prefixes []string) 
 		return err
 	}
 	current, err := admin.ReadPolicy(ctx, s.Client)
-	if client.IsUnauthorized(err) {
+	isHidden := client.IsUnauthorized(err)
+	if isHidden {
 		s.Hint("without DESCRIBE_CONFIGS on the cluster, no topic can be exempted from a prefix")
 	} else if err != nil {
 		return err
@@ -39,8 +40,8 @@ func Unprotect(ctx context.Context, s *short.Session, names, prefixes []string) 
 		s.Errorf("With --yes, this exempts topic %s from the protected prefixes.", t.Name)
 		after.Exempt = append(after.Exempt, t.Name)
 	}
-	losesRecords := warnOfEndingFloors(s, after)
-	if err := s.ConfirmIf(ctx, losesRecords, "lift the protection"); err != nil {
+	risks := judgeLifting(s.NewJudge(ctx), wanted, after, isHidden)
+	if err := s.ConfirmRisks(ctx, risks, "lift the protection"); err != nil {
 		return err
 	}
 	err = admin.LiftProtections(ctx, s.Client, wanted, exempt)
@@ -57,13 +58,23 @@ func Unprotect(ctx context.Context, s *short.Session, names, prefixes []string) 
 	return s.PrintData(tabulateProtections(wanted))
 }
 
-// warnOfEndingFloors reports whether a topic would fall back to shorter defaults.
-func warnOfEndingFloors(s *short.Session, after admin.Policy) bool {
-	exposed := slices.DeleteFunc(slices.Sorted(maps.Keys(after.HeldByFloor)), after.Protects)
-	for _, topic := range exposed {
-		s.Errorf("Warning: topic %s may lose records at once. It has %s.", topic, after.HeldByFloor[topic])
+// judgeLifting returns the risks of topics that fall back to their brokers' defaults.
+func judgeLifting(judge admin.Judge, lifted []policy.Protection, after admin.Policy, isHidden bool) []admin.Risk {
+	var risks []admin.Risk
+	for _, topic := range slices.DeleteFunc(slices.Sorted(maps.Keys(after.HeldByFloor)), after.Protects) {
+		risks = append(risks, judge.JudgeUnprotection(&after, topic)...)
 	}
-	return len(exposed) > 0
+	for _, p := range lifted {
+		switch {
+		case !isHidden:
+		case p.IsPrefix:
+			risks = append(risks, admin.JudgeHiddenPrefix(p.Name)...)
+		default:
+			risks = append(risks, judge.JudgeUnprotection(nil, p.Name)...)
+		}
+	}
+	// The end of the protection is all that this command is for.
+	return slices.DeleteFunc(risks, func(r admin.Risk) bool { return r.Kind == admin.RiskEndsProtection })
 }
 
 // planExemptions returns the named topics that a prefix would still protect.

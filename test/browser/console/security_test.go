@@ -35,7 +35,7 @@ func TestNewUserCanProduce(t *testing.T) {
 	f.click("WRITE")
 	f.screenshot("acl-add")
 	f.click("Preview")
-	f.waitText("first ACL")
+	f.waitText("Added")
 	f.screenshot("acl-preview")
 	f.pasteCommand()
 	testnode.Until(t, testnode.Patience, "a record of the new user", func() error {

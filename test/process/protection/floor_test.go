@@ -99,3 +99,46 @@ func TestRecordsSurviveAnotherFile(t *testing.T) {
 	expect(t, n, "topic protect orders", 0, "")
 	awaitStart(t, n, "orders", 1)
 }
+
+func TestUnprotectAsksOnlyIfRecordsMayExpire(t *testing.T) {
+	t.Parallel()
+	n := testnode.New(t, testnode.Options{
+		Props:    retentionProps("-1"),
+		Security: &testnode.Security{Protocol: "SASL_PLAINTEXT", Users: []string{"ops"}},
+	})
+	n.Start(t)
+	run := func(user, line string) testnode.Output {
+		flags := []string{"-b", n.Addr, "--command-config", n.Secured.ClientProperties(user)}
+		return testnode.Weir(t, "", append(strings.Fields(line), flags...)...)
+	}
+	as := func(user, line string, code int, text string) {
+		t.Helper()
+		must(t, checkOutput(run(user, line), code, text))
+	}
+	const admin = testnode.AdminUser
+	as(admin, "topic create old young empty unused", 0, "")
+	as(admin, "acl allow ops alter --cluster", 0, "")
+	as(admin, "acl allow ops all --topic *", 0, "")
+	as(admin, "produce young tea", 0, "")
+	produceOld(t, n, "old")
+	testnode.Until(t, testnode.Patience, "the floors", func() error {
+		out := run(admin, "topic protect old young empty unused")
+		if out.Code != 0 || strings.Contains(out.Stderr, "Warning: the retention") {
+			return fmt.Errorf("got %+v", out)
+		}
+		return nil
+	})
+	n.UnsetProp(t, "log.retention.hours")
+	n.Restart(t)
+	n.WaitLeaders(t)
+
+	testnode.Until(t, testnode.Patience, "the shorter default", func() error {
+		return checkOutput(run(admin, "topic unprotect old --dry-run"), 0, "old may lose records")
+	})
+	as("ops", "topic unprotect old", 1, "old may lose records") // it may not read the floors
+	as("ops", "topic unprotect --prefix o", 1, "may lose records")
+	as("ops", "topic unprotect unused", 0, "Removed")
+	as(admin, "topic unprotect old", 1, "old may lose records")
+	as(admin, "topic unprotect young empty", 0, "Removed")
+	awaitStart(t, n, "old", 0)
+}

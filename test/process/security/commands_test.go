@@ -116,7 +116,6 @@ func checkACLCommands(c commandLine) {
 		"alice read dry-run --topic a":      "not an operation",
 		"alice all --topic a --cluster":     "a command of its own",
 		"* read --topic a":                  "add --yes",
-		"alice describe --cluster":          "add --yes",
 	} {
 		c.expect("acl allow "+words, 1, refusal)
 	}

@@ -129,7 +129,7 @@ func isInherited(s Setting, of client.Resource) bool {
 func (s *Session) Configure(ctx context.Context, of client.Resource, subject string, current []Setting, edits []Edit) error {
 	t := cli.Table{Columns: []string{"key", "old", "new"}}
 	var changes []kmsg.IncrementalAlterConfigsRequestResourceConfig
-	var risks []string
+	var risks []admin.Risk
 	for _, edit := range edits {
 		old, err := FindSetting(current, edit.Key)
 		if err != nil {
@@ -143,9 +143,11 @@ func (s *Session) Configure(ctx context.Context, of client.Resource, subject str
 		t.Add(edit.Key, valueCell(old, old.Value), valueCell(old, edit.Value))
 		if edit.Value == nil && isInherited(old, of) {
 			s.Hint("%s is not set for %s, so its value stays", edit.Key, subject)
-		} else if risk := admin.DataLossRisk(admin.TopicKey(edit.Key), *cmp.Or(old.Value, new("")), edit.Value); risk != "" {
+			continue
+		}
+		for _, risk := range admin.JudgeSetting(edit.Key, *cmp.Or(old.Value, new("")), edit.Value) {
 			if old.Value == nil {
-				risk = "The old value is unknown and may differ between brokers, so this may apply: " + risk
+				risk.Text = "The old value is unknown and may differ between brokers, so this may apply: " + risk.Text
 			}
 			risks = append(risks, risk)
 		}
@@ -158,10 +160,7 @@ func (s *Session) Configure(ctx context.Context, of client.Resource, subject str
 		if err := s.Client.CheckAlter(ctx, of, changes...); err != nil && !client.IsUnauthorized(err) {
 			return err
 		}
-		for _, risk := range risks {
-			s.Errorf("%s", risk)
-		}
-		if err := s.Confirm(ctx, "change the settings of %s", subject); err != nil {
+		if err := s.ConfirmRisks(ctx, risks, "change the settings of %s", subject); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"strings"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/cli"
 )
@@ -82,6 +83,26 @@ func (s *Session) ConfirmIf(ctx context.Context, isDangerous bool, format string
 		return nil
 	}
 	return s.Confirm(ctx, format, args...)
+}
+
+// NewJudge returns the judge of this session's changes.
+func (s *Session) NewJudge(ctx context.Context) admin.Judge {
+	return admin.NewJudge(ctx, s.Client, admin.FindCaller(s.Client.Props))
+}
+
+// Warn prints the risks of a change.
+func (s *Session) Warn(risks []admin.Risk) {
+	for _, risk := range risks {
+		s.Errorf("Warning: %s", risk.Text)
+	}
+}
+
+// ConfirmRisks prints the risks of a change, and asks about them on a terminal. A script goes on, unless one of them
+// needs consent.
+func (s *Session) ConfirmRisks(ctx context.Context, risks []admin.Risk, format string, args ...any) error {
+	s.Warn(risks)
+	mustAsk := len(risks) > 0 && s.Dialogue || admin.NeedsConsent(admin.ByCommand, risks...)
+	return s.ConfirmIf(ctx, mustAsk, format, args...)
 }
 
 // EndDryRun ends a command successfully after its preview.

@@ -1,0 +1,188 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"weir/internal/admin/client"
+)
+
+// RiskKind is a way in which a change can do harm.
+type RiskKind int
+
+// The kinds of risk. The first two need consent everywhere.
+const (
+	RiskDeletesRecords RiskKind = iota
+	RiskStopsCluster
+	RiskAffectsNodes // it takes a lesser right from the nodes, or may stop them for all that can be read
+	RiskLocksOutCaller
+	RiskOpensToAll
+	RiskClosesToAll
+	RiskFirstACL
+	RiskLastACL
+	RiskLiftsDeny
+	RiskUselessDeny
+	RiskLimitsAll
+	RiskEndsLogin
+	RiskMovesKeys
+	RiskEndsProtection
+)
+
+// Tool is a set of the programs that ask a Judge.
+type Tool int
+
+// The tools.
+const (
+	ByApply Tool = 1 << iota
+	ByCommand
+	ByConsole
+
+	byAll = ByApply | ByCommand | ByConsole
+)
+
+// riskKinds says which tools need consent: --yes in a script, or a typed name in the console. Apart from the first two
+// kinds, only those that have always needed it do, so that released scripts keep working.
+var riskKinds = [...]struct {
+	title   string
+	consent Tool
+}{
+	RiskDeletesRecords: {"This can delete records for good", byAll},
+	RiskStopsCluster:   {"This can stop the cluster", byAll},
+	RiskAffectsNodes:   {"This may affect the nodes", 0},
+	RiskLocksOutCaller: {"This can lock you out", ByCommand | ByConsole},
+	RiskOpensToAll:     {"This opens the resource to everyone", ByCommand | ByConsole},
+	RiskClosesToAll:    {"This closes the resource to everyone", ByCommand | ByConsole},
+	RiskFirstACL:       {"This is the resource's first ACL", 0},
+	RiskLastACL:        {"This is the resource's last ACL", byAll},
+	RiskLiftsDeny:      {"This lifts a denial", ByApply | ByCommand},
+	RiskUselessDeny:    {"This ACL may have no effect", ByApply | ByCommand},
+	RiskLimitsAll:      {"This limits everyone", ByCommand | ByConsole},
+	RiskEndsLogin:      {"The old password stops working", ByCommand | ByConsole},
+	RiskMovesKeys:      {"This cannot be undone", ByCommand},
+	RiskEndsProtection: {"This ends the protection", ByApply},
+}
+
+// Risk is one way in which a change can do harm. A tool shows it and asks, unless it runs in a script.
+type Risk struct {
+	Kind RiskKind
+	Text string // whole sentences
+}
+
+// Title returns a heading for the text.
+func (r Risk) Title() string { return riskKinds[r.Kind].title }
+
+// NeedsConsent reports whether a tool must not go on with just a warning.
+func NeedsConsent(by Tool, risks ...Risk) bool {
+	return slices.ContainsFunc(risks, func(r Risk) bool { return riskKinds[r.Kind].consent&by != 0 })
+}
+
+// Judge finds the risks of changes, for weir apply, the short commands and the console. It calls its functions only
+// when a verdict depends on them. Without them it knows nothing, and what it does not know counts as a risk.
+type Judge struct {
+	Caller       string // the user who makes the changes, or "" if that is unknown
+	ReadSettings func() NodeSettings
+	ReadLogins   func() NodeLogins
+	// KeepsRecords reports whether a topic is seen to lose no record to its brokers' defaults.
+	KeepsRecords func(topic string) bool
+}
+
+// NewJudge returns a Judge that reads the nodes' settings and logins at most once.
+func NewJudge(ctx context.Context, c *client.Client, caller string) Judge {
+	nodes := sync.OnceValue(func() nodeList { return listNodes(ctx, c) })
+	return Judge{
+		Caller:       caller,
+		ReadSettings: sync.OnceValue(func() NodeSettings { return readNodeSettings(ctx, c, nodes()) }),
+		ReadLogins:   sync.OnceValue(func() NodeLogins { return readNodeLogins(ctx, c, nodes()) }),
+		KeepsRecords: func(topic string) bool { return keepsRecords(ctx, c, topic) },
+	}
+}
+
+func (j Judge) settings() NodeSettings {
+	if j.ReadSettings == nil {
+		return NodeSettings{}
+	}
+	return j.ReadSettings()
+}
+
+func (j Judge) logins() NodeLogins {
+	if j.ReadLogins == nil {
+		return NodeLogins{}
+	}
+	return j.ReadLogins()
+}
+
+// JudgeSetting judges a change of a topic's setting, or of the brokers' default for it. A nil value is a reset.
+func JudgeSetting(key, old string, value *string) []Risk {
+	if text := DataLossRisk(TopicKey(key), old, value); text != "" {
+		return []Risk{{RiskDeletesRecords, text}}
+	}
+	return nil
+}
+
+// JudgeGrowth judges adding partitions to a topic.
+func JudgeGrowth() []Risk {
+	return []Risk{{RiskMovesKeys, "Partitions cannot be removed again. Keys will map to other partitions, " +
+		"so a key's new records can be read before its old ones."}}
+}
+
+// JudgeQuota judges setting a limit for an entity, in which a nil name is the default.
+func JudgeQuota(entity map[string]*string) []Risk {
+	for _, name := range entity {
+		if name != nil {
+			return nil
+		}
+	}
+	return []Risk{{RiskLimitsAll, "A default limits every client that has no such quota of its own."}}
+}
+
+// JudgePasswords judges replacing or deleting the passwords that a user has for some SCRAM mechanisms.
+func (j Judge) JudgePasswords(user string, mechanisms ...string) []Risk {
+	if len(mechanisms) == 0 {
+		return nil
+	}
+	risks := []Risk{{RiskEndsLogin, "Clients that log in with the old password will fail when they next connect."}}
+	if !slices.ContainsFunc(mechanisms, j.settings().mayUse) {
+		return risks
+	}
+	logins := j.logins()
+	for _, login := range logins.Known {
+		if login.Principal == "User:"+user && slices.Contains(mechanisms, login.Mechanism) {
+			const format = "The nodes log in to each other as %q. Unless their files have the stored password, " +
+				"the cluster stops when they next connect."
+			return append(risks, logins.gradeLockout(fmt.Sprintf(format, user)))
+		}
+	}
+	// This needs no consent, because the password can be set back while the nodes' connections last.
+	if !logins.IsComplete {
+		risks = append(risks, Risk{RiskAffectsNodes, "It is unknown as whom the nodes log in to each other. " +
+			"If it is this user, the cluster stops when they next connect."})
+	}
+	return risks
+}
+
+// JudgeUnprotection judges the end of a topic's protection, and with it of its retention floor.
+// current is nil if the policy cannot be read.
+func (j Judge) JudgeUnprotection(current *Policy, topic string) []Risk {
+	risks := []Risk{{RiskEndsProtection, "Without protection, the topic and its records can be deleted."}}
+	cause := unreadFloors
+	if current != nil {
+		if current.HeldByFloor[topic] == "" {
+			return risks
+		}
+		cause = "It has " + current.HeldByFloor[topic] + "."
+	}
+	if j.KeepsRecords != nil && j.KeepsRecords(topic) {
+		return risks
+	}
+	return append(risks, Risk{RiskDeletesRecords, "Topic " + topic + " may lose records at once. " + cause})
+}
+
+// JudgeHiddenPrefix judges the end of a prefix's protection for a client that cannot read the policy.
+func JudgeHiddenPrefix(prefix string) []Risk {
+	text := "The topics that begin with " + prefix + " may lose records at once. " + unreadFloors
+	return []Risk{{RiskDeletesRecords, text}}
+}
+
+const unreadFloors = "Without DESCRIBE_CONFIGS on the cluster, it is unknown whether only the protection keeps them."

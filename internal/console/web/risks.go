@@ -1,0 +1,28 @@
+package web
+
+import (
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+
+	"weir/internal/admin"
+	"weir/internal/console/ui"
+)
+
+// NewJudge returns the judge of the viewer's changes.
+func (r *Request) NewJudge() admin.Judge { return admin.NewJudge(r.Ctx, r.Client, r.Identity.User()) }
+
+// ShowRisks puts risks above the preview. If one of them needs consent, the viewer must type the name.
+func (c *Change) ShowRisks(risks []admin.Risk, name string) {
+	var notices g.Group
+	for _, risk := range risks {
+		tone := ui.Warn
+		if risk.Kind == admin.RiskStopsCluster || risk.Kind == admin.RiskLocksOutCaller {
+			tone = ui.Bad
+		}
+		notices = append(notices, ui.Notice(tone, risk.Title(), h.P(ui.Text(risk.Text))))
+	}
+	c.Preview = append(notices, c.Preview)
+	if admin.NeedsConsent(admin.ByConsole, risks...) {
+		c.Confirm = name
+	}
+}

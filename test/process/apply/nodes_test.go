@@ -1,0 +1,41 @@
+package apply
+
+import (
+	"fmt"
+	"syscall"
+	"testing"
+
+	"weir/test/harness/testnode"
+)
+
+func TestNodesKeepTheirLoginAndRights(t *testing.T) {
+	nodes := testnode.NewCluster(t, testnode.ClusterOptions{
+		Members:  []testnode.Member{{Roles: testnode.ControllerOnly}, {Roles: testnode.BrokerOnly}},
+		Security: &testnode.Security{Protocol: "SASL_PLAINTEXT", Mechanisms: []string{"SCRAM-SHA-512"}},
+		Props:    map[string]string{"allow.everyone.if.no.acl.found": "true"},
+	})
+	nodes.Start(t)
+	c := cluster{Node: nodes.Nodes[1]}.as(testnode.AdminUser)
+	const nodesUser = "users: {" + testnode.NodeUser + ": {password: {env: PASSWORD}}}"
+	t.Setenv("PASSWORD", testnode.Password(testnode.NodeUser))
+	c.apply(t, nodesUser, 0, matches)
+	t.Setenv("PASSWORD", secret)
+	c.apply(t, nodesUser, 1, "The nodes log in to each other")
+
+	const appUser = "users: {app: {password: {env: PASSWORD}}}"
+	c.apply(t, appUser, 0, "Made 1 change.")
+	t.Setenv("PASSWORD", secret+"new")
+	c.apply(t, appUser, 0, "Warning: user app: Clients")
+
+	// The nodes are super users, which the broker can tell only while the controller responds.
+	const firstACL = "acls: [{principal: User:dashboard, cluster: true, allow: describe}]"
+	nodes.Nodes[0].Signal(t, syscall.SIGSTOP)
+	c.apply(t, firstACL, 2, "unknown whether the nodes are super users", "--check")
+	nodes.Nodes[0].Signal(t, syscall.SIGCONT)
+	testnode.Until(t, testnode.Patience, "a run without --yes", func() error {
+		if out := testnode.Weir(t, firstACL, append([]string{"apply", "-"}, c.flags...)...); out.Code != 0 {
+			return fmt.Errorf("got %+v", out)
+		}
+		return nil
+	})
+}
