@@ -87,13 +87,9 @@ func addSandboxFiles(e *cli.Env, o *sandbox.Options, files []string) error {
 	if len(files) == 0 {
 		return nil
 	}
-	spec, err := apply.Load(files, e.Stdin)
+	spec, err := apply.Sandbox{Nodes: o.Nodes, IsTiered: o.IsTiered()}.Load(files, e.Stdin)
 	if err != nil {
 		return err
-	}
-	for name, topic := range spec.Topics {
-		topic.Replicas = min(topic.Replicas, int16(o.Nodes))
-		spec.Topics[name] = topic
 	}
 	o.SCRAM = len(spec.Users) > 0
 	o.Authorizer = len(spec.ACLs) > 0

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -16,6 +17,17 @@ import (
 
 // Load reads files, folders and, for "-", stdin, with the passwords that they refer to. It needs no cluster.
 func Load(paths []string, stdin io.Reader) (*manifest.Spec, error) {
+	spec, err := loadFiles(paths, stdin)
+	if err != nil {
+		return nil, err
+	}
+	if err := readPasswords(spec); err != nil {
+		return nil, err
+	}
+	return spec, nil
+}
+
+func loadFiles(paths []string, stdin io.Reader) (*manifest.Spec, error) {
 	names, warnings, err := listFiles(paths)
 	if err != nil {
 		return nil, err
@@ -36,7 +48,15 @@ func Load(paths []string, stdin io.Reader) (*manifest.Spec, error) {
 		left -= int64(len(file.Data))
 		files = append(files, file)
 	}
-	spec, err := parse(files...)
+	if left > 0 { // otherwise a file is cut short, and the parser refuses them all
+		var unread []string
+		files, unread, err = resolveKustomizations(files)
+		if err != nil {
+			return nil, err
+		}
+		warnings = append(warnings, unread...)
+	}
+	spec, err := manifest.Parse(files...)
 	if err != nil {
 		return nil, err
 	}
@@ -46,11 +66,7 @@ func Load(paths []string, stdin io.Reader) (*manifest.Spec, error) {
 
 // LoadText is Load for text in memory. The name is for messages.
 func LoadText(name string, text []byte) (*manifest.Spec, error) {
-	return parse(manifest.File{Name: name, Data: text})
-}
-
-func parse(files ...manifest.File) (*manifest.Spec, error) {
-	spec, err := manifest.Parse(files...)
+	spec, err := manifest.Parse(manifest.File{Name: name, Data: text})
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +94,8 @@ func listFiles(paths []string) (names, warnings []string, _ error) {
 			case strings.HasPrefix(entry.Name(), "."):
 			case entry.IsDir():
 				warnings = append(warnings, "skipped the subfolder "+name)
-			case slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(name))):
+			case isKustomization(name),
+				slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(name))):
 				names = append(names, name)
 			}
 		}
@@ -133,6 +150,7 @@ func readPassword(u manifest.User) (string, error) {
 		}
 		return short.ReadPasswordFile(path)
 	}
+	u.PasswordEnv = cmp.Or(u.PasswordEnv, u.DefaultVariable())
 	password := os.Getenv(u.PasswordEnv)
 	switch {
 	case password != "":

@@ -60,3 +60,26 @@ func TestEndlessInputIsRefused(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestSandboxTakesTheFilesOfProduction(t *testing.T) {
+	t.Setenv("WEIR_PASSWORD_B", "other")
+	t.Setenv("C", "declared")
+	const text = `
+topics: {t: {replicas: 3, config: {remote.storage.enable: true}}, __consumer_offsets: {}}
+users: {a: {password: {file: /missing}}, b: {password: {env: MISSING}}, c: {password: {env: C}}, d: {}}`
+	for _, isTiered := range []bool{false, true} {
+		spec, err := Sandbox{Nodes: 2, IsTiered: isTiered}.Load([]string{"-"}, strings.NewReader(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		topic := spec.Topics["t"]
+		if len(spec.Topics) != 1 || topic.Replicas != 2 || (len(topic.Config) == 1) != isTiered {
+			t.Errorf("with tiering=%t: %+v", isTiered, spec.Topics)
+		}
+		for user, want := range map[string]string{"a": "a", "b": "other", "c": "declared", "d": "d"} {
+			if got := string(spec.Users[user].Password); got != want || len(spec.Warnings) != 2 {
+				t.Errorf("%s has %q, want %q; warnings %q", user, got, want, spec.Warnings)
+			}
+		}
+	}
+}

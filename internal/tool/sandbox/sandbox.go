@@ -109,6 +109,12 @@ func runWithCluster(e *cli.Env, o Options, signals <-chan os.Signal) (_ Outcome,
 	return runProgram(o.Program, o.buildEnvironment(cluster), signals, guard)
 }
 
+// IsTiered reports whether the overrides give the cluster remote storage.
+func (o Options) IsTiered() bool {
+	settings, err := o.parseSettings() // Run reports the error
+	return err == nil && strings.EqualFold(strings.TrimSpace(settings["remote.log.storage.system.enable"]), "true")
+}
+
 func (o Options) parseSettings() (map[string]string, error) {
 	settings := map[string]string{}
 	if o.Authorizer {

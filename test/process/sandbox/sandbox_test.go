@@ -118,7 +118,7 @@ func TestExitCodes(t *testing.T) {
 		{[]string{"--override=log.dirs=data", "echo"}, "exit status 125", "chooses log.dirs"},
 		{[]string{"--override=num.partition=2", "echo"}, "exit status 125", "did you mean num.partitions"},
 		{[]string{"--apply", writeFile(t, "topic: {}"), "echo"}, "exit status 125", "cluster.yaml:1"},
-		{[]string{"--apply", writeFile(t, "topics: {__consumer_offsets: {}}"), "echo"}, "exit status 125", "offsets"},
+		{[]string{"--apply", writeFile(t, "topics: {a.b: {}, a_b: {}}"), "echo"}, "exit status 125", "collides"},
 	} {
 		p := newProcess(t, c.args...)
 		p.start()

@@ -1,0 +1,52 @@
+package apply
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+
+	"weir/internal/admin"
+	"weir/internal/admin/manifest"
+	"weir/internal/config"
+)
+
+// Sandbox is a temporary cluster, which lacks some things that production has.
+type Sandbox struct {
+	Nodes    int
+	IsTiered bool
+}
+
+// Load reads files like the function Load, and fits them to the sandbox.
+func (s Sandbox) Load(paths []string, stdin io.Reader) (*manifest.Spec, error) {
+	spec, err := loadFiles(paths, stdin)
+	if err != nil {
+		return nil, err
+	}
+	for name, t := range spec.Topics {
+		t.Replicas = min(t.Replicas, int16(s.Nodes))
+		if !s.IsTiered {
+			delete(t.Config, config.TieredKey)
+		}
+		spec.Topics[name] = t
+		if admin.InternalContent(name) != "" { // the brokers create it when they need it
+			delete(spec.Topics, name)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(spec.Users)) {
+		u := spec.Users[name]
+		password, err := readPassword(u)
+		if err != nil {
+			password, err = readPassword(manifest.User{Name: name})
+		}
+		if err != nil {
+			// That is no secret, but clients of a sandbox have all rights without a login anyway.
+			password = name
+			const format = "%s: the password of user %q is not available, so it is the user's name; %s sets another"
+			spec.Warnings = append(spec.Warnings, fmt.Sprintf(format, u.At, name, u.DefaultVariable()))
+		}
+		u.Password = manifest.Secret(password)
+		spec.Users[name] = u
+	}
+	return spec, nil
+}
