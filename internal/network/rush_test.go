@@ -92,7 +92,7 @@ func TestRushBesideStalledPeers(t *testing.T) {
 
 // stall sends the opening of a login and no further message. With trickle it sends some bytes of one.
 func stall(nc net.Conn, opening []byte, trickle bool) {
-	go io.Copy(io.Discard, nc) //nolint:errcheck // it ends when the server closes the connection
+	go io.Copy(io.Discard, nc) // it ends when the server closes the connection
 	if _, err := nc.Write(opening); err != nil || !trickle {
 		return
 	}

@@ -24,7 +24,7 @@ func TestTransactionDoesNotTimeOutWhileItsRecordAwaitsAFollower(t *testing.T) {
 				synctest.Wait()
 			}
 			setISR(r.epoch+1, 1, 2)
-			go r.c.Add(r.ctx, "a", is.ProducerID, is.Epoch, both, 2) //nolint:errcheck // it times out
+			go r.c.Add(r.ctx, "a", is.ProducerID, is.Epoch, both, 2) // it times out
 			time.Sleep(75 * time.Second)
 			setISR(r.epoch+2, 1)
 			time.Sleep(wait)
