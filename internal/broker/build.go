@@ -191,10 +191,7 @@ func (b *Broker) openNetwork() error {
 	node.ValidateSecurity = b.security.Validate
 	*node = adjust(b, *node)
 	b.clients, err = b.listen(n.DataListeners(), n.InterBroker, node.BrokerTable())
-	if err != nil {
-		return err
-	}
-	return b.releasePortsInCluster()
+	return err
 }
 
 // openLifecycle prepares the registration.

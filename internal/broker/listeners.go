@@ -44,15 +44,6 @@ func (b *Broker) listen(list []config.Listener, interBroker string, h network.Ha
 	return s, nil
 }
 
-// releasePortsInCluster closes the clients' ports, which have now proved to be free, until the lifecycle opens them.
-// Clients are refused meanwhile and try another broker. A sole voter may be the whole cluster, so its clients wait.
-func (b *Broker) releasePortsInCluster() error {
-	if slices.Equal(b.listVoters(), []int32{b.o.Node.NodeID}) {
-		return nil
-	}
-	return b.clients.ReleasePorts()
-}
-
 // reachable makes endpoints of what is told to others: a port that was left to
 // the system is the one it chose, and an empty host is this machine's name.
 func reachable(list []config.Listener, s network.Service) []image.Endpoint {

@@ -13,7 +13,7 @@ func (s *Server) ReleasePorts() error {
 	defer s.mu.Unlock()
 	for _, l := range s.o.Listeners {
 		b := s.mu.listeners[l.Name]
-		if b == nil || b.released || l.Port == 0 || s.mu.stopping {
+		if b == nil || l.Port == 0 || s.mu.stopping {
 			continue
 		}
 		b.released = true

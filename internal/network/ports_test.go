@@ -35,7 +35,6 @@ func TestReleasedPortRefusesUntilReopened(t *testing.T) {
 	}
 
 	check(s.ReleasePorts())
-	check(s.ReleasePorts())
 	if err := connect(listenerName); !errors.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("a released port gave %v", err)
 	}

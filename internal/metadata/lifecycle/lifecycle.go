@@ -96,7 +96,7 @@ type Options struct {
 	Answers func(ctx context.Context, b *image.Broker) bool
 	// Ready tells whether this broker may be unfenced, as far as its logs go. It is asked until it has said yes; nil: yes.
 	Ready func() bool
-	// Ports are opened before this broker asks to be unfenced. Their errors end Run. May be nil.
+	// Ports are released during a slow start. Their errors end Run. May be nil.
 	Ports Ports
 	// WantFence reports whether this broker has handed over its partitions; nil: never.
 	WantFence func() bool
@@ -135,7 +135,8 @@ type Lifecycle struct {
 	waiting  atomic.Pointer[string]
 	awaited  atomic.Pointer[chan struct{}] // see Heartbeat
 
-	portsOpened bool // used by Run alone
+	peerSeen      time.Time // since when another broker is known to serve; used by Run alone
+	portsReleased bool      // used by Run alone
 
 	mu       sync.Mutex
 	running  chan struct{} // closed when first unfenced
@@ -225,6 +226,9 @@ func (l *Lifecycle) Run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if err := l.adjustPorts(); err != nil {
+			return err
+		}
 		alarm.Set(again)
 	}
 }
@@ -272,9 +276,6 @@ func (l *Lifecycle) register(ctx context.Context) (time.Duration, error) {
 	known := func(i *image.Image) bool { return i.Features().Metadata > 0 && l.o.Images.Current(i) }
 	if !known(l.o.Images.WaitFor(ctx, known)) {
 		return retryAfter, nil
-	}
-	if err := l.releasePortsForPeers(); err != nil {
-		return 0, err
 	}
 	if l.o.CheckJoin != nil {
 		if err := l.o.CheckJoin(); err != nil {
@@ -404,7 +405,9 @@ func (l *Lifecycle) heartbeat(ctx context.Context) (time.Duration, error) {
 	req.CurrentMetadataOffset = l.o.Images.Image().Provenance.Offset
 	req.WantShutdown = stopping
 	// After the offset is read, so that the logs are judged by that image at least.
-	l.ready = l.ready || l.o.Ready == nil || l.o.Ready()
+	if err := l.becomeReady(); err != nil {
+		return 0, err
+	}
 	handedOver := l.o.WantFence != nil && l.o.WantFence()
 	req.WantFence = (!l.ready || handedOver) && !stopping // both together would say that this process has ended
 	if l.o.AvoidsLeading != nil && l.o.AvoidsLeading() {
@@ -416,11 +419,6 @@ func (l *Lifecycle) heartbeat(ctx context.Context) (time.Duration, error) {
 	req.CordonedLogDirs = [][16]byte{} // to Apache Kafka's controller, null means no change
 	for _, d := range l.o.Cordoned() {
 		req.CordonedLogDirs = append(req.CordonedLogDirs, d)
-	}
-	if !req.WantFence && !stopping {
-		if err := l.openPorts(); err != nil {
-			return 0, err
-		}
 	}
 	awaited := l.awaited.Load()
 	r, err := l.o.Controller.Do(ctx, req)

@@ -23,38 +23,55 @@ func (p *recordedPorts) record(call string) error {
 	return nil
 }
 
-func TestStartingBrokerSendsClientsToOtherBrokers(t *testing.T) {
+func TestSlowStartSendsClientsToOtherBrokers(t *testing.T) {
 	for name, c := range map[string]struct {
-		registered int32
+		peerFenced bool
+		recovery   time.Duration
 		want       []string
 	}{
-		"in a cluster": {2, []string{"release while registering"}},
-		"alone":        {0, nil},
+		"slow":         {false, time.Minute, []string{"release while fenced", "reopen while fenced"}},
+		"quick":        {false, 0, nil},
+		"brief":        {false, queueTimeout / 2, nil},
+		"nowhere else": {true, time.Minute, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := &fake{imgs: newImages(30)}
-				if c.registered != 0 {
-					f.imgs.replay(&records.RegisterBrokerRecord{BrokerID: c.registered})
-				}
+				peer := records.NewRegisterBrokerRecord()
+				peer.BrokerID, peer.Fenced = 2, c.peerFenced
+				f.imgs.replay(&peer)
 				l := newLifecycle(f)
 				ports := &recordedPorts{lifecycle: l}
 				var ready atomic.Bool
 				l.o.Ports, l.o.Ready = ports, ready.Load
 				stop := run(t, l)
-				time.Sleep(time.Minute) // synctest's clock
-				synctest.Wait()
-				if !slices.Equal(ports.calls, c.want) {
-					t.Errorf("during the recovery: got %q, want %q", ports.calls, c.want)
-				}
+				time.Sleep(c.recovery) // synctest's clock
 				ready.Store(true)
 				<-l.Running()
 				time.Sleep(time.Minute) // synctest's clock
 				stop()
-				if want := append(c.want, "reopen while fenced"); !slices.Equal(ports.calls, want) {
-					t.Errorf("got %q, want %q", ports.calls, want)
+				if !slices.Equal(ports.calls, c.want) {
+					t.Errorf("got %q, want %q", ports.calls, c.want)
 				}
 			})
 		})
 	}
+}
+
+func TestClientsWaitAgainWhenTheLastPeerIsFenced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fake{imgs: newImages(30), down: true}
+		f.imgs.replay(&records.RegisterBrokerRecord{BrokerID: 2})
+		l := newLifecycle(f)
+		ports := &recordedPorts{lifecycle: l}
+		l.o.Ports = ports
+		stop := run(t, l)
+		time.Sleep(time.Minute) // synctest's clock
+		f.imgs.replay(&records.RegisterBrokerRecord{BrokerID: 2, Fenced: true})
+		time.Sleep(time.Minute) // synctest's clock
+		stop()
+		if !slices.Equal(ports.calls, []string{"release while registering", "reopen while registering"}) {
+			t.Errorf("got %q", ports.calls)
+		}
+	})
 }

@@ -1,14 +1,12 @@
 package cluster
 
 import (
-	"errors"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -180,35 +178,6 @@ func TestPortInUse(t *testing.T) {
 	}
 	n.Start(t)
 	n.Stop(t)
-}
-
-// A node of a cluster that cannot serve yet refuses clients, so that they try another. It still checks its port first.
-func TestStartingBrokerRefusesClients(t *testing.T) {
-	t.Parallel()
-	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(2, testnode.Member{})})
-	n := c.Node(1)
-	taken, err := new(net.ListenConfig).Listen(t.Context(), "tcp", n.Addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	refused(t, serve(t, n.Properties()), "PLAINTEXT", n.Addr, "in use")
-	if err := taken.Close(); err != nil {
-		t.Fatal(err)
-	}
-	ask := func(address string) error {
-		nc, err := new(net.Dialer).DialContext(t.Context(), "tcp", address)
-		if err != nil {
-			return err
-		}
-		return errors.Join(apiVersions(nc, 10*time.Second), nc.Close())
-	}
-	n.Launch(t)
-	testnode.Until(t, time.Minute, "the controller responds", func() error { return ask(n.Controller) })
-	if err := ask(n.Addr); !errors.Is(err, syscall.ECONNREFUSED) {
-		t.Errorf("without a quorum, a client got %v", err)
-	}
-	c.Node(2).Start(t)
-	n.WaitReady(t)
 }
 
 // TestStopWhileStarting: SIGTERM before the node is up ends it as well.
