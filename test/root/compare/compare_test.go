@@ -22,7 +22,7 @@ import (
 
 var (
 	only     = flag.String("only", "", "run the days that match this pattern, also unusual ones")
-	runCount = flag.Int("runs", 4, "how often a day runs that looked worse")
+	runCount = flag.Int("runs", 4, "the runs in each round of a day that looked worse")
 	busy     = flag.Bool("busy", false, "also use cached traces from an overloaded machine")
 	download = flag.Bool("download", false, "let TestDownload install the client libraries")
 )
@@ -148,19 +148,17 @@ func (c comparison) planRound() map[*system][]day {
 		if slices.ContainsFunc(c.systems, func(s *system) bool { return s.aborted[name] > 1 }) {
 			continue // the test has failed, and more tries are unlikely to help
 		}
-		inDoubt := map[*system]bool{}
+		tested := c.systems[0]
+		wanted := map[*system]int{}
 		for _, reference := range c.systems[1:] {
 			if c.hasVerdict(d, reference, suspect) {
-				inDoubt[c.systems[0]] = true
-				inDoubt[reference] = true
+				rounds := c.judge.countRounds(tested.results[name], reference.results[name]) + 1
+				wanted[reference] = rounds * c.judge.runs
+				wanted[tested] = max(wanted[tested], wanted[reference])
 			}
 		}
 		for _, s := range c.systems {
-			wanted := 1
-			if inDoubt[s] {
-				wanted = c.judge.runs
-			}
-			for range wanted - len(s.results[name]) {
+			for range max(wanted[s], 1) - len(s.results[name]) {
 				plan[s] = append(plan[s], d)
 			}
 		}
@@ -253,5 +251,11 @@ func TestDayThatLookedWorseGetsAllItsRuns(t *testing.T) {
 	want := map[*system][]day{tested: {bad, bad}, better: {bad, bad, bad}}
 	if got := c.planRound(); !reflect.DeepEqual(got, want) {
 		t.Errorf("got the plan %v, want %v", got, want)
+	}
+	tested, better = newSystem(5, 0, 5, 5), newSystem(0, 0, 0, 0, 0, 0)
+	c.systems = []*system{tested, better, same}
+	want = map[*system][]day{tested: {bad, bad, bad, bad}, better: {bad, bad}}
+	if got := c.planRound(); !reflect.DeepEqual(got, want) {
+		t.Errorf("got the second plan %v, want %v", got, want)
 	}
 }

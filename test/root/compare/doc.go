@@ -17,8 +17,9 @@
 //
 // A run of a day leaves a trace, from which count.go derives what each client suffered. judge.go compares the systems.
 // If the first run of a day looks worse on this tree, the day runs four times, on the other system too. A run is bad
-// if it is clearly worse than that system's median. Each bad run of that system excuses one of this tree, and the day
-// fails if half of the runs remain. One lost record with acks=all fails it at once.
+// if it is clearly worse than that system's median. Each bad run of that system excuses one of this tree. The day fails
+// if all four runs remain. While half of them remain, it gets another round of four, and fails after the third.
+// One lost record with acks=all fails it at once.
 // prices.go lists the differences that we accept, and -rewrite copies them into the manual.
 // test/out/compare.txt has the table, and the values of every client. WEIR_KEEP=1 keeps the clients' logs.
 //
@@ -28,6 +29,6 @@
 //
 // Keep the machine idle, because overload lengthens the pauses. A run counts as overloaded if most writes took over
 // 150 ms in the two seconds before its events, or in its last two. A later comparison repeats such runs of the other
-// systems, unless COMPARE_FLAGS has -busy. There you can also give -runs, the number of runs of a day that looked
-// worse, and -parallel, the number of days that run at a time. The default is one for each processor.
+// systems, unless COMPARE_FLAGS has -busy. There you can also give -runs, the number of runs in a round,
+// and -parallel, the number of days that run at a time. The default is one for each processor.
 package compare

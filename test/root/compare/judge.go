@@ -10,6 +10,10 @@ import (
 // kafkaGoRefresh is how often kafka-go asks for metadata. With acks=0 nothing else tells it of a new leader.
 const kafkaGoRefresh = 6 * time.Second
 
+// maxRounds limits the rounds of judge.runs runs. Many pauses depend on the broker that a client picks at random, so
+// one round can show a difference by chance.
+const maxRounds = 3
+
 type verdict string
 
 const (
@@ -29,7 +33,7 @@ type finding struct {
 // judge compares runs of one day on two systems.
 type judge struct {
 	prices []price
-	runs   int // that both systems need on a day that looked worse
+	runs   int // of one round, which both systems need on a day that looked worse
 }
 
 // against returns the judge for one reference.
@@ -84,11 +88,11 @@ func (j judge) compareCell(d day, c cell, ours, theirs []result) finding {
 	}
 	excess, price := j.findExcess(d, c, ours, theirs)
 	firstExcess, _ := j.findExcess(d, c, ours[:1], theirs[:1])
-	isComplete := min(len(ours), len(theirs)) >= j.runs
+	rounds := j.countRounds(ours, theirs)
 	switch {
-	case excess >= 0.5 && isComplete:
+	case excess == 1 && rounds > 0, excess >= 0.5 && rounds >= maxRounds:
 		f.verdict = worse
-	case (excess >= 0.5 || firstExcess > 0) && !isComplete:
+	case excess >= 0.5, firstExcess > 0 && rounds == 0:
 		f.verdict = suspect
 	case excess > 0 && (c.measure == breakdowns || c.measure == missing):
 		f.verdict = unrepeated
@@ -98,6 +102,9 @@ func (j judge) compareCell(d day, c cell, ours, theirs []result) finding {
 	}
 	return f
 }
+
+// countRounds returns how many rounds both systems have completed.
+func (j judge) countRounds(ours, theirs []result) int { return min(len(ours), len(theirs)) / j.runs }
 
 // findExcess returns the share of our runs that are clearly worse than the reference's median, less the share of its
 // own runs that are. A bad run of the reference thus excuses one of ours. A run that a price accepts does not count.

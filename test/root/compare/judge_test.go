@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"slices"
 	"testing"
 
 	"weir/test/harness/gauge"
@@ -61,10 +62,35 @@ func TestJudge(t *testing.T) {
 		{"crashes in twice as many runs", crash, runs{1, 1, 1, 1}, runs{1, 0, 1, 0}, nil, worse},
 	} {
 		j := judge{prices: test.prices, runs: 4}
+		if len(test.ours) == j.runs && len(test.theirs) == j.runs { // the later rounds turn out like the first
+			test.ours = slices.Repeat(test.ours, maxRounds)
+			test.theirs = slices.Repeat(test.theirs, maxRounds)
+		}
 		var got verdict
 		for _, f := range j.compare(nil, makeRuns(test.cell, test.ours...), makeRuns(test.cell, test.theirs...)) {
 			got += f.verdict
 		}
+		if got != test.want {
+			t.Errorf("%s: got %q, want %q", test.name, got, test.want)
+		}
+	}
+}
+
+func TestMixedRoundIsRepeated(t *testing.T) {
+	type runs = []float64
+	wait := cell{client{gauge.Java, producer}, longest}
+	for _, test := range []struct {
+		name         string
+		ours, theirs runs
+		want         verdict
+	}{
+		{"all runs are bad", runs{5, 5, 5, 5}, runs{0, 0, 0, 0}, worse},
+		{"half of the runs are bad", runs{5, 0, 5, 0}, runs{0, 0, 0, 0}, suspect},
+		{"the reference has a bad run", runs{5, 5, 5, 5}, runs{0, 5, 0, 0}, suspect},
+		{"the second round agrees", runs{5, 0, 5, 0, 5, 5, 0, 0}, runs{0, 0, 0, 0, 0, 0, 0, 0}, suspect},
+		{"the second round disagrees", runs{5, 0, 5, 0, 5, 0, 0, 0}, runs{0, 0, 0, 0, 5, 0, 5, 0}, ""},
+	} {
+		got := judge{runs: 4}.compareCell(nil, wait, makeRuns(wait, test.ours...), makeRuns(wait, test.theirs...)).verdict
 		if got != test.want {
 			t.Errorf("%s: got %q, want %q", test.name, got, test.want)
 		}
