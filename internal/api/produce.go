@@ -5,6 +5,7 @@ import (
 	"errors"
 	"iter"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -109,12 +110,12 @@ func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Resp
 	// The records are no longer charged to the memory budget, so nothing may keep them while the commit is awaited.
 	d.req, d.verified = nil, nil
 	d.c = &Call{Conn: c.Conn, Header: c.Header}
-	deadline := p.Clock.Now().Add(produceTimeout(req))
+	timeout := max(produceTimeout(req), time.Nanosecond) // zero would wait forever
 	done := d.commits.Seal()
 	if d.waits[0].replica.Log().FlushesEveryRecord() {
 		c.Conn.NoteSync(done)
 	}
-	return wire.Pending{Done: done, Canceled: ctx.Done(), Deadline: deadline, Finish: d.answer}
+	return wire.Pending{Done: done, Canceled: ctx.Done(), Timeout: timeout, Finish: d.answer}
 }
 
 // appendAll appends every partition's batch, or refuses them all when whole is an

@@ -100,13 +100,25 @@ func TestAcksAllWaitsForTheFollower(t *testing.T) {
 	})
 }
 
+func TestAcksAllWithoutTimeoutDoesNotWaitForever(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, 1, 1, 2)
+		req := produceRequest(-1, 0)
+		req.TimeoutMillis = 0
+		p := r.pending(r.produce(t.Context(), req))
+		if p.Timeout <= 0 || p.Timeout > time.Millisecond {
+			t.Errorf("the timeout is %v", p.Timeout)
+		}
+		p.Finish()
+	})
+}
+
 func TestAcksAllEndsInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, 1, 1, 2)
-		start := time.Now()
 		p := r.pending(r.produce(t.Context(), produceRequest(-1, 0)))
-		if took := p.Deadline.Sub(start); took != time.Second {
-			t.Errorf("took %v", took)
+		if p.Timeout != time.Second {
+			t.Errorf("the timeout is %v", p.Timeout)
 		}
 		// The record is in the log all the same, and the row says where.
 		if row := r.rows(p.Finish())[0]; row.ErrorCode != kerr.RequestTimedOut.Code || row.BaseOffset != 0 {
@@ -143,7 +155,7 @@ func TestNotEnoughReplicas(t *testing.T) {
 		lead(6, 1)
 		select {
 		case <-p.Done:
-		case <-time.After(time.Until(p.Deadline)):
+		case <-time.After(p.Timeout):
 		}
 		// Below min ISR the high watermark does not move: the producer's time runs out,
 		// or it is told that the ISR has shrunk; it is never told that all is well.

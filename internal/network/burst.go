@@ -61,8 +61,9 @@ func (c *Conn) rejoinBurst(w *pendingWaiter, started time.Time) {
 	newest := c.burst.newest
 	c.burst.mu.Unlock()
 	if newest != nil && c.owed.Load() == producerWindow {
-		now := w.clock.Now()
-		w.wait(wire.Pending{Done: newest, Deadline: now.Add(min(now.Sub(started), rejoinMaxDelay))})
+		if took := w.clock.Now().Sub(started); took > 0 {
+			w.wait(wire.Pending{Done: newest, Timeout: min(took, rejoinMaxDelay)})
+		}
 	}
 }
 

@@ -61,20 +61,21 @@ type pendingWaiter struct {
 }
 
 func (w *pendingWaiter) wait(p wire.Pending) {
+	var deadline time.Time
+	var fired <-chan struct{}
+	if p.Timeout > 0 {
+		deadline = w.clock.Now().Add(p.Timeout)
+		w.arm(deadline, p.Timeout)
+		fired = w.alarm.C
+	}
 	for {
-		var fired <-chan struct{}
-		if !p.Deadline.IsZero() {
-			left := p.Deadline.Sub(w.clock.Now())
-			if left <= 0 {
-				return
-			}
-			w.arm(p.Deadline, left)
-			fired = w.alarm.C
-		}
 		select {
 		case <-fired:
 			w.due = time.Time{}
-			continue
+			if left := deadline.Sub(w.clock.Now()); left > 0 {
+				w.arm(deadline, left)
+				continue
+			}
 		case <-p.Done:
 		case <-p.Canceled:
 		case <-w.cut:

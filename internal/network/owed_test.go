@@ -10,14 +10,14 @@ import (
 	"weir/internal/protocol/wire"
 )
 
-func TestPendingResponsesEndAtTheirOwnDeadlines(t *testing.T) {
+func TestTimeoutBeginsAfterTheEarlierResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBubble(t)
 		defer stop(t, b.s)
 		timeouts := map[int32]time.Duration{1: 30 * time.Second, 2: 5 * time.Second, 3: 40 * time.Second, 4: time.Second}
 		b.respond = func(ctx context.Context, h wire.Header) wire.Response {
 			p := b.hold(ctx, h).(wire.Pending)
-			p.Deadline = time.Now().Add(timeouts[h.CorrelationID])
+			p.Timeout = timeouts[h.CorrelationID]
 			return p
 		}
 		b.send(produce(1), produce(2), produce(3), produce(4))
@@ -26,10 +26,12 @@ func TestPendingResponsesEndAtTheirOwnDeadlines(t *testing.T) {
 		b.want("before the earlier deadline", b.answers, 1)
 		b.pass(1)
 		b.want("at the earlier deadline", b.answers, 1, 2)
-		b.pass(35*time.Second - 1)
+		b.pass(40*time.Second - 1)
 		b.want("before the later deadline", b.answers, 1, 2)
 		b.pass(1)
-		b.want("at the later deadline", b.answers, 1, 2, 3, 4)
+		b.want("at the later deadline", b.answers, 1, 2, 3)
+		b.pass(time.Second)
+		b.want("at the last deadline", b.answers, 1, 2, 3, 4)
 	})
 }
 

@@ -106,10 +106,10 @@ func (s *server) handle(c *network.Conn, h wire.Header, body []byte) wire.Respon
 	defer func() { s.running-- }()
 	res := s.handler.Handle(s.handlers, c, h, body)
 	if p, ok := res.(wire.Pending); ok {
-		if p.Deadline.IsZero() {
+		if p.Timeout == 0 {
 			clock.Wait(s.responses, s.n.clock, p.Done)
 		} else {
-			clock.WaitAtMost(s.responses, s.n.clock, p.Done, p.Deadline.Sub(s.n.clock.Now()))
+			clock.WaitAtMost(s.responses, s.n.clock, p.Done, p.Timeout)
 		}
 		return p.Finish()
 	}

@@ -25,13 +25,15 @@ type Fail struct{ Err error }
 
 // Pending is the answer of a Produce that has appended everything and waits for the commit. The connection may execute
 // a following Produce meanwhile, and nothing else. Finish is called exactly once, by the connection's writer, after Done
-// or Canceled is closed, the deadline has passed or the connection has died; it must not block and must not return
+// or Canceled is closed, the timeout has passed or the connection has died; it must not block and must not return
 // another Pending.
 type Pending struct {
 	Done     <-chan struct{}
 	Canceled <-chan struct{} // nil: never
-	Deadline time.Time       // zero: none
-	Finish   func() Response
+	// Timeout begins when the earlier responses have left, because Kafka would only then read the request. Otherwise all
+	// requests in flight would time out together, and each retry would store a copy. Zero means none.
+	Timeout time.Duration
+	Finish  func() Response
 }
 
 // Then returns p with edit applied to its finished response.
