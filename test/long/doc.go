@@ -1,2 +1,2 @@
-// Package long tests the script run, which is behind `make test-long`.
+// Package long tests the scripts behind `make gate` and `make test-long`.
 package long

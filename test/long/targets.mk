@@ -1,4 +1,4 @@
-# The release check, its parts, and their exhaustive forms. The Makefile includes this file.
+# The gate, the long check, their parts, and their exhaustive forms. The Makefile includes this file.
 
 # For each package test/GROUP/NAME, test-NAME runs its usual form with all outside programs, and full-NAME its exhaustive form.
 # Those in test/root have only the first.
@@ -7,19 +7,22 @@ AS_ROOT  := $(notdir $(filter ./test/root/%,$(PACKAGES)))
 NAMES    := $(filter-out $(AS_ROOT),$(notdir $(PACKAGES)))
 # These need neither Apache Kafka nor its clients.
 ONLY_GO  := arm64 compat cutover damage endurance fixes fuzz kube load overload telemetry
-# These have parts of their own in the release check. Every other package, also a new one, runs there in its exhaustive form.
+# These have parts of their own in the long check. Every other package, also a new one, runs there in its exhaustive form.
 SHORTENED := clients cluster endurance fuzz interop migration overload suites
 
 # The timed parts run alone, after the lanes. In a whole run, the lanes leave the tests of these parts out.
-TIMED := test-compare bench-faults bench-clients bench-limits test-resume test-addresses bench-chart bench-console bench-registry bench-apply
-TIMED_LATER = $(if $(WHOLE_CHECK),$(TIMED_NODES)|$(TIMED_PAGES)|$(TIMED_CHART))
+TIMED := test-compare bench-faults bench-clients bench-limits test-resume test-addresses bench-chart bench-console bench-registry bench-apply bench-rush
+TIMED_LATER = $(if $(TIMED_APART),$(TIMED_NODES)|$(TIMED_PAGES)|$(TIMED_CHART))
 
-# The lanes of the release check run side by side. The third mostly computes, in the processor time that the others leave.
+# The lanes of the long check run side by side. The third mostly computes, in the processor time that the others leave.
 LANE_1 := release-cluster $(addprefix full-,$(filter-out $(SHORTENED),$(NAMES))) full-internal release-endurance
 LANE_2 := kafka-diff $(filter-out $(TIMED),$(AS_ROOT:%=test-%)) release-interop test-clients test-migration \
 	release-overload release-fuzz portable $(if $(WEIR_SUITES),test-suites)
 LANE_3 := release-sim release-sim-mirror fuzz race-faults release-mutations
 IDLE   := nice -n 19
+
+# The lanes of the gate, which follow .ci/run. None of their parts may need root or an idle machine.
+GATE_LANES := 'release-cluster' 'full-compat full-wire full-security full-backup full-restore' 'release-sim'
 
 LAST_RELEASE = $(shell sed -n 's/^const Last = "\(.*\)"/\1/p' test/harness/released/released.go)
 
@@ -28,15 +31,23 @@ SIM := $(IDLE) $(GO) test -count=1 -vet=off -timeout 240m -v ./internal/sim
 override WEIR_SUITES := $(call absolute,$(WEIR_SUITES))
 export WEIR_SUITES
 
-.PHONY: test-long $(sort $(LANE_1) $(LANE_2) $(LANE_3) $(TIMED) $(NAMES:%=test-%) $(NAMES:%=full-%)) \
+.PHONY: gate ci test-long $(sort $(LANE_1) $(LANE_2) $(LANE_3) $(TIMED) $(NAMES:%=test-%) $(NAMES:%=full-%)) \
 	sim sim-tiered sim-mirror sim-sites sim-mutations newest-librdkafka release-modules needs-root
 
 # A recipe that names MAKE itself would run even under `make -n`.
 PART_MAKE := $(MAKE)
 
-test-long: ## run or continue the release check, which needs root and Java; PARTS="A B" repeats some parts, and FRESH=1 clears all results
+gate: ## run or continue what a release must pass; needs Java, but not root
+	@MAKE='$(PART_MAKE)' TABLE=gate WHOLE_CHECK=1 test/long/run --first ci $(GATE_LANES)
+
+# With the seeds that CI uses.
+ci:
+	env -u WEIR_SEED .ci/run
+
+test-long: ## run or continue the long check, which needs root and Java; PARTS="A B" runs only some parts
 	@test -n '$(PARTS)$(WEIR_SUITES)' || echo "other projects' suites do not run, because WEIR_SUITES is not set (go doc ./test/kafka/suites)"
-	@MAKE='$(PART_MAKE)' ALL_PARTS='$(LANE_1) $(LANE_2) $(LANE_3) $(TIMED)' WHOLE_CHECK=$(if $(PARTS),,1) LAST_RELEASE=$(LAST_RELEASE) \
+	@MAKE='$(PART_MAKE)' ALL_PARTS='$(LANE_1) $(LANE_2) $(LANE_3) $(TIMED)' TABLE=after-$(LAST_RELEASE) \
+	  WHOLE_CHECK=$(if $(PARTS),,1) TIMED_APART=$(if $(PARTS),,1) \
 	  test/long/run $(if $(PARTS),'$(PARTS)',--last '$(TIMED)' '$(LANE_1)' '$(LANE_2)' '$(LANE_3)')
 
 $(foreach name,$(filter-out $(ONLY_GO),$(NAMES)),test-$(name) full-$(name)): interop-deps

@@ -25,11 +25,11 @@ misses:
 func TestTimedPartsRunLastAndResumeAfterWritingFigures(t *testing.T) {
 	needsPrograms(t)
 	const script = `set -e; root=$PWD/../..; cd "$HOME"
-cp "$root/.gitattributes" .; echo "$1" >Makefile; printf 'test\nran\n' >.gitignore
+echo "$1" >Makefile; printf 'test\nran\n' >.gitignore
 mkdir bench; touch README.md bench/doc.go
 git init -q; git add .; git -c user.name=t -c user.email=t@example.com commit -qm t
 check() { "$root/test/long/run" --last 'measures misses' lane || echo failed >>ran; }
-check; check; touch bench/new.go; check; xargs <ran`
+check; check; touch new.go; check; xargs <ran`
 	cmd := exec.Command("sh", "-c", script, "sh", timedMakefile)
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + t.TempDir()}
 	out, err := cmd.CombinedOutput()
