@@ -130,5 +130,11 @@ func TestRulesThatDefaultsBreak(t *testing.T) {
 	expect(t, n, set+"name.pattern=shop*", 0, "keep working: shop.a")
 	expect(t, n, set+"min.replicas=3 weir.topic.rule.max.replicas=2", 1, "is more than")
 	expectNoWarning(t, n, set+"name.pattern=shop.* weir.topic.rule.max.retention.ms=7d")
-	expectNoWarning(t, n, set+"max.retention.ms=1d log.retention.ms=1d")
+
+	// The shorter default keeps the rule, so its risk to the records is the only warning.
+	out := runWeir(t, n, set+"max.retention.ms=1d log.retention.ms=1d")
+	must(t, checkOutput(out, 0, "Records older than the new retention will be deleted"))
+	if strings.Count(out.Stderr, "Warning") != 1 || strings.Contains(out.Stderr, "change log.retention.ms") {
+		t.Errorf("got %+v", out)
+	}
 }
