@@ -1,13 +1,13 @@
 package apply
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strings"
 
 	"go.yaml.in/yaml/v3"
 
@@ -40,22 +40,7 @@ type kustomization struct {
 	Generators   []any
 	HelmCharts   []any `yaml:"helmCharts"`
 	dir          string
-	applied      map[string][]manifest.Resource // those of the run's files, by absolute path
 }
-
-type patch struct {
-	Path   string
-	Patch  string
-	Target *selector
-}
-
-type replacement struct {
-	Path    string
-	Targets []struct{ Select selector }
-}
-
-// selector chooses resources. Its fields are regular expressions.
-type selector struct{ Group, Kind, Name string }
 
 // resolveKustomizations returns the files without the kustomizations and their patches.
 func resolveKustomizations(files []manifest.File) (_ []manifest.File, warnings []string, _ error) {
@@ -86,15 +71,13 @@ func resolveKustomizations(files []manifest.File) (_ []manifest.File, warnings [
 		applied[makeAbsolute(f.Name)] = manifest.ListResources(f)
 	}
 	for _, name := range slices.Sorted(maps.Keys(kustomizations)) {
-		k := kustomizations[name]
-		k.applied = applied
-		difference, unread := k.findDifference()
-		if difference != "" {
-			const format = "%s: %s, so Kubernetes would get other topics or users than these files declare; " +
+		c := compareKustomization(kustomizations[name], applied)
+		if c.difference != "" {
+			const format = "%s: %s, so Kubernetes may get other topics or users than these files declare; " +
 				"render the folder first: kubectl kustomize %s | weir apply -"
-			return nil, nil, fmt.Errorf(format, name, difference, cli.Quote(filepath.Dir(name)))
+			return nil, nil, fmt.Errorf(format, name, c.difference, cli.Quote(filepath.Dir(name)))
 		}
-		for _, source := range unread {
+		for _, source := range c.unread {
 			const format = "%s: %s is not read; if it has topics or users, apply the output of kubectl kustomize"
 			warnings = append(warnings, fmt.Sprintf(format, name, source))
 		}
@@ -133,87 +116,88 @@ func (k *kustomization) resolve(path string) string {
 	return makeAbsolute(filepath.Join(k.dir, path))
 }
 
-func (k *kustomization) listPatches() []patch {
-	all := slices.Concat(k.Patches, k.JSONPatches)
-	for _, text := range k.MergePatches {
-		if strings.Contains(text, ":") {
-			all = append(all, patch{Patch: text})
-		} else {
-			all = append(all, patch{Path: text})
-		}
-	}
-	return all
+// comparison follows a kustomization's sources, to compare what it would render with the run's files.
+type comparison struct {
+	applied  map[string][]manifest.Resource // those of the run's files, by absolute path
+	included map[string]bool                // the files that were reached
+	isOpen   map[string]bool                // the folders that are being followed
+
+	difference string   // the first that was found
+	unread     []string // the sources that cannot be compared
 }
 
-// findDifference says what rendering would change, or returns "". It also lists the sources that it cannot see.
-func (k *kustomization) findDifference() (difference string, unread []string) {
-	sources := sourceList{files: map[string][]manifest.Resource{}, visited: map[string]bool{}}
-	sources.add(k, k.applied)
-	var resources []manifest.Resource
-	for _, path := range slices.Sorted(maps.Keys(sources.files)) {
-		if _, isApplied := k.applied[path]; !isApplied && len(sources.files[path]) > 0 {
-			return "it includes " + path, nil
-		}
-		resources = append(resources, sources.files[path]...)
-	}
-	for _, path := range slices.Sorted(maps.Keys(k.applied)) {
-		_, isListed := sources.files[path]
-		if !isListed && len(k.applied[path]) > 0 && filepath.Dir(path) == k.resolve(".") {
-			return "it leaves out " + filepath.Base(path), nil
+func compareKustomization(k *kustomization, applied map[string][]manifest.Resource) *comparison {
+	c := &comparison{applied: applied, included: map[string]bool{}, isOpen: map[string]bool{}}
+	c.follow(k, nil)
+	folder := k.resolve(".")
+	for _, path := range slices.Sorted(maps.Keys(applied)) {
+		if !c.included[path] && len(applied[path]) > 0 && filepath.Dir(path) == folder {
+			c.note("it leaves out " + filepath.Base(path))
 		}
 	}
-	for _, each := range sources.kustomizations {
-		if change := each.findChange(resources); change != "" {
-			return change, nil
-		}
-	}
-	return "", sources.unread
+	return c
 }
 
-// sourceList is all that a kustomization includes.
-type sourceList struct {
-	files          map[string][]manifest.Resource
-	kustomizations []*kustomization
-	unread         []string
-	visited        map[string]bool // folders
-}
+func (c *comparison) note(difference string) { c.difference = cmp.Or(c.difference, difference) }
 
-func (s *sourceList) add(k *kustomization, applied map[string][]manifest.Resource) {
-	s.kustomizations = append(s.kustomizations, k)
+// follow adds a kustomization's resources to those that it acts on. A base acts only on its own, but a component also
+// on those of the kustomization that names it.
+func (c *comparison) follow(k *kustomization, resources []manifest.Resource) []manifest.Resource {
 	if len(k.Generators)+len(k.HelmCharts) > 0 {
-		s.unread = append(s.unread, "the output of its generators and charts")
+		c.unread = append(c.unread, "the output of its generators and charts")
 	}
-	for _, source := range slices.Concat(k.Resources, k.Bases, k.Components) {
+	for _, source := range slices.Concat(k.Resources, k.Bases) {
 		path := k.resolve(source)
-		if resources, isApplied := applied[path]; isApplied {
-			s.files[path] = resources
-		} else if !s.addOther(path, applied) {
-			s.unread = append(s.unread, fmt.Sprintf("%.200q", source))
+		own, isFile := c.listResources(path)
+		if isFile {
+			c.included[path] = true
+		} else {
+			own = c.followFolder(k, source, nil)
 		}
+		resources = append(resources, own...)
 	}
+	for _, source := range k.Components {
+		resources = c.followFolder(k, source, resources)
+	}
+	c.note(k.findChange(resources))
+	return resources
 }
 
-// addOther adds a file or a folder that is not among the run's files. It reports false if that cannot be read.
-func (s *sourceList) addOther(path string, applied map[string][]manifest.Resource) bool {
-	if f, isFile := readRegularFile(path); isFile {
-		s.files[path] = manifest.ListResources(f)
-		return true
+func (c *comparison) listResources(path string) (_ []manifest.Resource, isFile bool) {
+	if resources, isApplied := c.applied[path]; isApplied {
+		return resources, true
 	}
-	folder, err := filepath.EvalSymlinks(path)
-	if err != nil || s.visited[folder] {
-		return err == nil
+	f, isFile := readRegularFile(path)
+	resources := manifest.ListResources(f)
+	if len(resources) > 0 {
+		c.note("it includes " + path)
 	}
-	s.visited[folder] = true
+	return resources, isFile
+}
+
+func (c *comparison) followFolder(k *kustomization, source string, resources []manifest.Resource) []manifest.Resource {
+	nested, err := readKustomization(k.resolve(source))
+	if err != nil {
+		c.unread = append(c.unread, fmt.Sprintf("%.200q (%v)", source, err))
+		return resources
+	}
+	folder, err := filepath.EvalSymlinks(nested.dir)
+	if err != nil || c.isOpen[folder] {
+		c.unread = append(c.unread, fmt.Sprintf("%.200q (%v)", source, cmp.Or(err, errors.New("it includes itself"))))
+		return resources
+	}
+	c.isOpen[folder] = true
+	defer delete(c.isOpen, folder)
+	return c.follow(nested, resources)
+}
+
+func readKustomization(folder string) (*kustomization, error) {
 	for _, name := range kustomizationNames {
-		if f, isFile := readRegularFile(filepath.Join(path, name)); isFile {
-			nested, err := parseKustomization(f)
-			if err == nil {
-				s.add(nested, applied)
-			}
-			return err == nil
+		if f, isFile := readRegularFile(filepath.Join(folder, name)); isFile {
+			return parseKustomization(f)
 		}
 	}
-	return false
+	return nil, errors.New("no readable file or kustomization is there")
 }
 
 func readRegularFile(path string) (manifest.File, bool) {
@@ -223,87 +207,4 @@ func readRegularFile(path string) (manifest.File, bool) {
 	}
 	data, err := readAtMost(path, manifest.MaxBytes)
 	return manifest.File{Name: path, Data: data}, err == nil
-}
-
-// findChange says how a kustomization can change some of the resources, or returns "".
-func (k *kustomization) findChange(resources []manifest.Resource) string {
-	isNamedByMetadata := func(r manifest.Resource) bool { return !r.HasTopicName }
-	switch {
-	case len(resources) == 0:
-		return ""
-	case k.NamePrefix+k.NameSuffix != "" && slices.ContainsFunc(resources, isNamedByMetadata):
-		return "it changes names"
-	case len(k.Transformers) > 0:
-		return "it has transformers"
-	case pausesResources(fmt.Sprint(k.Annotations)):
-		return "its annotations decide whether resources are managed"
-	}
-	for _, p := range k.listPatches() {
-		if k.mayChange(p, resources) {
-			return "it patches a KafkaTopic or a KafkaUser"
-		}
-	}
-	for _, r := range k.Replacements {
-		if r.Path != "" {
-			return "it has replacements in " + r.Path
-		}
-		for _, target := range r.Targets {
-			if slices.ContainsFunc(resources, target.Select.matches) {
-				return "it replaces fields of a KafkaTopic or a KafkaUser"
-			}
-		}
-	}
-	return ""
-}
-
-func pausesResources(text string) bool {
-	text = strings.ReplaceAll(text, "~1", "/") // as in the path of a JSON patch
-	return strings.Contains(text, "strimzi.io/managed") || strings.Contains(text, "strimzi.io/pause-reconciliation")
-}
-
-func (s selector) matches(r manifest.Resource) bool {
-	matches := func(pattern, text string) bool {
-		isMatch, err := regexp.MatchString("^(?:"+pattern+")$", text)
-		return pattern == "" || isMatch || err != nil
-	}
-	return matches(s.Group, "kafka.strimzi.io") && matches(s.Kind, r.Kind) && matches(s.Name, r.Name)
-}
-
-// mayChange reports whether a patch can reach one of the resources, and change more than its labels and annotations.
-func (k *kustomization) mayChange(p patch, resources []manifest.Resource) bool {
-	f := manifest.File{Data: []byte(p.Patch)}
-	if p.Target != nil && !slices.ContainsFunc(resources, p.Target.matches) {
-		return false
-	}
-	if p.Path != "" {
-		var isFile bool
-		if f, isFile = readRegularFile(k.resolve(p.Path)); !isFile {
-			return true
-		}
-	}
-	if p.Target == nil && len(manifest.ListResources(f)) == 0 { // the patch itself names its target
-		return false
-	}
-	return !changesOnlyMetadata(string(f.Data))
-}
-
-// changesOnlyMetadata reads a JSON patch or a merge patch.
-func changesOnlyMetadata(text string) bool {
-	if pausesResources(text) || strings.Contains(text, "$patch") || strings.Contains(text, "\n---") {
-		return false
-	}
-	type operation struct{ Op, Path string }
-	var operations []operation
-	if yaml.Unmarshal([]byte(text), &operations) == nil {
-		return !slices.ContainsFunc(operations, func(o operation) bool {
-			field, _, _ := strings.Cut(strings.TrimPrefix(o.Path, "/metadata/"), "/")
-			return o.Op == "move" || !slices.Contains([]string{"labels", "annotations", "namespace"}, field)
-		})
-	}
-	var merged map[string]any
-	if yaml.Unmarshal([]byte(text), &merged) != nil {
-		return false
-	}
-	_, hasSpec := merged["spec"]
-	return !hasSpec
 }

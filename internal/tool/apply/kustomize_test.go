@@ -28,6 +28,7 @@ func TestKustomizationIsRefusedOnlyIfItMatters(t *testing.T) {
 		patch("kind: KafkaTopic, name: other", retention):                                            "",
 		patch("kind: KafkaTopic", label):                                                             "",
 		listed + "patchesStrategicMerge: [../operator/app.yaml]":                                     "",
+		"resources: [orders.yaml, ../renamed]":                                                       "",
 		listed + "replacements: [{targets: [{select: {kind: Deployment}}]}]":                         "",
 
 		patch("kind: KafkaTopic", retention):                                 "it patches",
@@ -41,6 +42,7 @@ func TestKustomizationIsRefusedOnlyIfItMatters(t *testing.T) {
 		listed + "commonAnnotations: {strimzi.io/managed: 'false'}":          "are managed",
 		listed + "replacements: [{targets: [{select: {kind: KafkaTopic}}]}]": "it replaces",
 		listed + "components: [../component]":                                "it changes names",
+		"resources: [../renamed, orders.yaml]\ncomponents: [../component]":   "it changes names",
 		"resources: [orders.yaml, ../base]":                                  "it includes",
 		"resources: [app.yaml]":                                              "it leaves out orders.yaml",
 	} {
@@ -54,6 +56,7 @@ func TestKustomizationIsRefusedOnlyIfItMatters(t *testing.T) {
 			"operator/kustomization.yml":   "resources: [app.yaml]",
 			"operator/app.yaml":            app,
 			"component/kustomization.yaml": "nameSuffix: -x",
+			"renamed/kustomization.yaml":   "resources: [../operator]\ncomponents: [../component]\nnamePrefix: x-",
 			"cycle/kustomization.yaml":     "resources: [../cycle]",
 		} {
 			files[name] = &fstest.MapFile{Data: []byte(text)}
