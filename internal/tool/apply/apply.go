@@ -1,6 +1,7 @@
 // Package apply is weir apply and weir export. Package manifest has the format and decides what changes.
 //
-//	load.go      files, folders and passwords; kustomize.go: kustomizations; sandbox.go: for weir sandbox
+//	load.go      files, folders and passwords; sandbox.go: for weir sandbox
+//	kustomize.go what kustomizations include; patches.go: what they change
 //	read.go      the cluster's state; login.go: comparing passwords
 //	apply.go     the course of a run
 //	validate.go  asking the cluster whether it would accept a plan
@@ -100,16 +101,16 @@ func fail(code int, problems []error, conclusion string) error {
 }
 
 func makePlan(ctx context.Context, s *short.Session, spec *manifest.Spec, o Options) (*manifest.Plan, error) {
-	state, err := readDeclared(ctx, s.Client, spec, o)
-	if err != nil {
+	r := reader{client: s.Client}
+	if err := r.readDeclared(ctx, spec, o); err != nil {
 		return nil, err
 	}
-	if err := comparePasswords(ctx, s.Client, spec, state); err != nil {
+	if err := comparePasswords(ctx, s.Client, spec, &r.state); err != nil {
 		return nil, err
 	}
-	unread := readLeftovers(ctx, s.Client, spec, state)
-	state.Judge = s.NewJudge(ctx)
-	plan := manifest.NewPlan(spec, state, o.PruneACLs)
+	unread := r.readLeftovers(ctx, spec)
+	r.state.Judge = s.NewJudge(ctx)
+	plan := manifest.NewPlan(spec, &r.state, o.PruneACLs)
 	plan.Warnings = append(plan.Warnings, unread...)
 	return plan, nil
 }
@@ -210,14 +211,15 @@ func confirm(ctx context.Context, s *short.Session, spec *manifest.Spec, o Optio
 func awaitMatch(ctx context.Context, s *short.Session, spec *manifest.Spec, o Options) error {
 	const maxPause = 10 * time.Second
 	for pause := 20 * time.Millisecond; ; pause *= 2 {
-		state, err := readDeclared(ctx, s.Client, spec, o)
+		r := reader{client: s.Client}
+		err := r.readDeclared(ctx, spec, o)
 		switch {
 		case client.IsUnauthorized(err), client.IsRejection(err): // the run has changed this client's own access
 			s.Errorf("Warning: this client can no longer read all that the files declare: %v", err)
 			return nil
 		case err != nil:
 			return cli.Wrap("the changes were accepted, but could not be read back: ", err)
-		case !manifest.NewPlan(spec, state, o.PruneACLs).HasDrift():
+		case !manifest.NewPlan(spec, &r.state, o.PruneACLs).HasDrift():
 			return nil
 		case pause > maxPause:
 			return cli.Failf("The changes were accepted, but the cluster still differs. Run the command again.")

@@ -29,8 +29,7 @@ type reader struct {
 }
 
 // readDeclared reads only what the files name, so that a client needs no other rights.
-func readDeclared(ctx context.Context, c *client.Client, spec *manifest.Spec, o Options) (*manifest.State, error) {
-	r := reader{client: c}
+func (r *reader) readDeclared(ctx context.Context, spec *manifest.Spec, o Options) error {
 	namesProtection := len(spec.Prefixes) > 0
 	for _, t := range spec.Topics {
 		namesProtection = namesProtection || t.Protected != nil
@@ -49,42 +48,26 @@ func readDeclared(ctx context.Context, c *client.Client, spec *manifest.Spec, o 
 			continue
 		}
 		if err := part.read(ctx); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return &r.state, nil
+	return nil
 }
 
 // readLeftovers adds the settings and quotas that readDeclared did not need. The run does not depend on them, so a
 // failure, such as a missing right, gives only a warning.
-func readLeftovers(ctx context.Context, c *client.Client, spec *manifest.Spec, state *manifest.State) []string {
-	var unconfigured, unread, warnings []string
-	for _, name := range slices.Sorted(maps.Keys(state.Topics)) {
-		if len(spec.Topics[name].Config) == 0 {
-			unconfigured = append(unconfigured, name)
-		}
+func (r *reader) readLeftovers(ctx context.Context, spec *manifest.Spec) (warnings []string) {
+	hasSettings := func(name string) bool { return len(spec.Topics[name].Config) > 0 }
+	unconfigured := slices.DeleteFunc(slices.Sorted(maps.Keys(r.state.Topics)), hasSettings)
+	if err := r.readSettings(ctx, unconfigured, nil); err != nil {
+		warnings = append(warnings, fmt.Sprintf("some topics may have settings that the files lack: %v", err))
 	}
-	r := reader{client: c, state: *state}
-	var refusal error
-	err := r.visitSettings(ctx, unconfigured, func(row kmsg.DescribeConfigsResponseResource) error {
-		if err := r.addSettings(row, manifest.Topic{}); err != nil {
-			unread, refusal = append(unread, row.ResourceName), err
-		}
-		return nil
-	})
-	if err != nil {
-		unread, refusal = unconfigured, err
-	}
-	if refusal != nil {
-		warnings = append(warnings, fmt.Sprintf("the settings of %s are not listed: %v", cli.Some(unread), refusal))
-	}
-	if len(spec.Accounts) == 0 || state.Quotas != nil {
+	if len(spec.Accounts) == 0 || len(spec.Quotas) > 0 {
 		return warnings
 	}
 	if err := r.readQuotas(ctx); err != nil {
-		warnings = append(warnings, fmt.Sprintf("the users' quotas are not listed: %v", err))
+		warnings = append(warnings, fmt.Sprintf("the users may have quotas that the files lack: %v", err))
 	}
-	state.Quotas = r.state.Quotas
 	return warnings
 }
 
@@ -180,15 +163,9 @@ func (r *reader) readSizes(ctx context.Context, topics []admin.Topic, needsRepli
 	return nil
 }
 
+// readSettings reads on after a refusal, and returns the first.
 func (r *reader) readSettings(ctx context.Context, topics []string, declared map[string]manifest.Topic) error {
-	return r.visitSettings(ctx, topics, func(row kmsg.DescribeConfigsResponseResource) error {
-		return r.addSettings(row, declared[row.ResourceName])
-	})
-}
-
-func (r *reader) visitSettings(
-	ctx context.Context, topics []string, visit func(kmsg.DescribeConfigsResponseResource) error,
-) error {
+	var refusal error
 	for names := range slices.Chunk(topics, topicsPerRequest) {
 		var resources []client.Resource
 		for _, name := range names {
@@ -200,12 +177,13 @@ func (r *reader) visitSettings(
 			return err
 		}
 		for _, row := range resp.Resources {
-			if err := visit(row); err != nil {
-				return fmt.Errorf("reading the settings of topic %s: %w", row.ResourceName, err)
+			err := r.addSettings(row, declared[row.ResourceName])
+			if err != nil && refusal == nil {
+				refusal = fmt.Errorf("reading the settings of topic %s: %w", row.ResourceName, err)
 			}
 		}
 	}
-	return nil
+	return refusal
 }
 
 func (r *reader) addSettings(row kmsg.DescribeConfigsResponseResource, want manifest.Topic) error {
