@@ -76,6 +76,9 @@ users: {a: {password: {file: /missing}}, b: {password: {env: MISSING}}, c: {pass
 		if len(spec.Topics) != 1 || topic.Replicas != 2 || (len(topic.Config) == 1) != isTiered {
 			t.Errorf("with tiering=%t: %+v", isTiered, spec.Topics)
 		}
+		if !strings.Contains(strings.Join(spec.Warnings, "\n"), "no such file") {
+			t.Errorf("no warning names the cause: %q", spec.Warnings)
+		}
 		for user, want := range map[string]string{"a": "a", "b": "other", "c": "declared", "d": "d"} {
 			if got := string(spec.Users[user].Password); got != want || len(spec.Warnings) != 2 {
 				t.Errorf("%s has %q, want %q; warnings %q", user, got, want, spec.Warnings)

@@ -23,27 +23,27 @@ func (s Sandbox) Load(paths []string, stdin io.Reader) (*manifest.Spec, error) {
 	if err != nil {
 		return nil, err
 	}
+	// The brokers create the internal topics when they need them.
+	maps.DeleteFunc(spec.Topics, func(name string, _ manifest.Topic) bool { return admin.InternalContent(name) != "" })
 	for name, t := range spec.Topics {
 		t.Replicas = min(t.Replicas, int16(s.Nodes))
 		if !s.IsTiered {
 			delete(t.Config, config.TieredKey)
 		}
 		spec.Topics[name] = t
-		if admin.InternalContent(name) != "" { // the brokers create it when they need it
-			delete(spec.Topics, name)
-		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(spec.Users)) {
 		u := spec.Users[name]
-		password, err := readPassword(u)
+		password, declaredErr := readPassword(u)
+		err := declaredErr
 		if err != nil {
 			password, err = readPassword(manifest.User{Name: name})
 		}
 		if err != nil {
 			// That is no secret, but clients of a sandbox have all rights without a login anyway.
 			password = name
-			const format = "%s: the password of user %q is not available, so it is the user's name; %s sets another"
-			spec.Warnings = append(spec.Warnings, fmt.Sprintf(format, u.At, name, u.DefaultVariable()))
+			const format = "%s: the password of user %q is its name, unless you set %s: %v"
+			spec.Warnings = append(spec.Warnings, fmt.Sprintf(format, u.At, name, u.DefaultVariable(), declaredErr))
 		}
 		u.Password = manifest.Secret(password)
 		spec.Users[name] = u
