@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"weir/internal/cli"
 )
 
 // For Kubernetes, a cluster is a namespace and a name. Files from two namespaces may thus be for two clusters, or for
@@ -20,42 +22,45 @@ type clusterID struct{ namespace, name string }
 type placed struct {
 	at        Position
 	namespace string
-	spec      *yaml.Node
+	spec      string // from describeTree
 }
 
 // namespaces is what the resources say about where they belong.
 type namespaces struct {
 	resources map[resourceID]placed
-	byKind    map[string][]string // those that hold KafkaTopic and KafkaUser resources
-	clusters  map[clusterID]bool  // the Kafka resources
+	byKind    map[string]map[string]bool // those that hold KafkaTopic and KafkaUser resources
+	clusters  map[clusterID]bool         // the Kafka resources
+}
+
+func newNamespaces() namespaces {
+	return namespaces{
+		resources: map[resourceID]placed{},
+		byKind:    map[string]map[string]bool{"KafkaTopic": {}, "KafkaUser": {}},
+		clusters:  map[clusterID]bool{},
+	}
 }
 
 const separateAdvice = "; apply each namespace's files to its own cluster"
 
-// placeResource reports whether a resource is to be read. It refuses one that another namespace declares differently.
-func (p *parser) placeResource(n *yaml.Node, id resourceID, metadata fields, spec *yaml.Node) bool {
-	namespace := readNamespace(metadata)
-	if known := p.namespaces.byKind[id.kind]; namespace != "" && !slices.Contains(known, namespace) {
-		const maxListed = 10
-		p.namespaces.byKind[id.kind] = append(known[:min(len(known), maxListed-1)], namespace)
+// placeResource records a resource, and reports whether another namespace has declared it already. If the two differ,
+// that is a problem.
+func (p *parser) placeResource(n *yaml.Node, id resourceID, metadata fields, spec *yaml.Node) (isRepeated bool) {
+	this := placed{p.locate(n), readNamespace(metadata), describeTree(spec)}
+	if this.namespace != "" {
+		p.namespaces.byKind[id.kind][this.namespace] = true
 	}
 	first, exists := p.namespaces.resources[id]
-	if !exists {
-		p.namespaces.resources[id] = placed{p.locate(n), namespace, spec}
-		return true
-	}
-	isSame := describeTree(first.spec) == describeTree(spec)
 	switch {
-	case first.namespace == namespace && !isSame:
+	case !exists:
+		p.namespaces.resources[id] = this
+	case first.spec == this.spec:
+	case first.namespace == this.namespace:
 		p.warnf(n, "%s %q is also declared at %s, and Kubernetes would keep only one", id.kind, id.name, first.at)
-		return true
-	case first.namespace == namespace:
-		return true
-	case !isSame:
+	default:
 		p.failf(n, "%s %.80q of namespace %.80q differs from that of namespace %.80q at %s"+separateAdvice,
-			id.kind, id.name, cmp.Or(namespace, "default"), cmp.Or(first.namespace, "default"), first.at)
+			id.kind, id.name, cmp.Or(this.namespace, "default"), cmp.Or(first.namespace, "default"), first.at)
 	}
-	return false
+	return exists && first.namespace != this.namespace
 }
 
 func readNamespace(metadata fields) string {
@@ -76,23 +81,23 @@ func (p *parser) noteCluster(f fields) {
 // checkNamespaces refuses resources that are shown to be for two clusters, and warns of those that may be.
 // One cluster can take its topics from one namespace, and its users from another.
 func (p *parser) checkNamespaces() {
-	var withCluster []string
+	withCluster := map[string]bool{}
 	for _, kind := range sortKeys(p.namespaces.byKind) {
-		names := p.namespaces.byKind[kind]
+		names := sortKeys(p.namespaces.byKind[kind])
 		for _, name := range names {
-			if p.namespaces.clusters[clusterID{name, p.strimziCluster}] && !slices.Contains(withCluster, name) {
-				withCluster = append(withCluster, name)
+			if p.namespaces.clusters[clusterID{name, p.strimziCluster}] {
+				withCluster[name] = true
 			}
 		}
 		if len(names) > 1 {
-			const format = "the %s resources of the namespaces %.200q all go to this cluster; " +
+			const format = "the %s resources of the namespaces %.300q all go to this cluster; " +
 				"if those are for different clusters, apply them separately"
-			p.spec.Warnings = append(p.spec.Warnings, fmt.Sprintf(format, kind, names))
+			p.spec.Warnings = append(p.spec.Warnings, fmt.Sprintf(format, kind, cli.Some(names)))
 		}
 	}
 	if len(withCluster) > 1 {
-		const format = "the namespaces %.200q each have their own cluster %.80q" + separateAdvice
-		p.problems = append(p.problems, fmt.Errorf(format, withCluster, p.strimziCluster))
+		const format = "the namespaces %.300q each have their own cluster %.80q" + separateAdvice
+		p.problems = append(p.problems, fmt.Errorf(format, cli.Some(sortKeys(withCluster)), p.strimziCluster))
 	}
 }
 

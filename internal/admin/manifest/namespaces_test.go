@@ -20,6 +20,10 @@ func TestNamespaces(t *testing.T) {
 	cluster := func(namespace string) string { return resource("Kafka", namespace, "main", "") }
 	const separately = "apply each namespace's files to its own cluster"
 	shop, cart := user("prod", "shop", "Read, Write"), user("dev", "cart", "All")
+	var crowd string
+	for i := range 20 {
+		crowd += user(fmt.Sprint("team", i), fmt.Sprint("user", i), "Read")
+	}
 	for name, c := range map[string]struct{ text, refusal, warning string }{
 		"one user with other rights":  {text: shop + user("dev", "shop", "All"), refusal: separately},
 		"… and without a namespace":   {text: shop + user("", "shop", "All"), refusal: separately},
@@ -29,6 +33,7 @@ func TestNamespaces(t *testing.T) {
 		"one topic twice":             {text: topic("a", "") + topic("b", ""), warning: "all go to"},
 		"other users":                 {text: shop + cart + cluster("prod"), warning: "all go to"},
 		"other users of two clusters": {text: cluster("dev") + shop + cart + cluster("prod"), refusal: separately},
+		"… among many namespaces":     {text: crowd + cluster("team12") + cluster("team15"), refusal: separately},
 		"topics apart from users":     {text: shop + topic("topics", "")},
 		"a missing namespace":         {text: shop + user("", "cart", "All")},
 	} {

@@ -41,6 +41,7 @@ type parser struct {
 	hasDocument    bool
 	strimziCluster string
 	namespaces     namespaces
+	resources      []Resource
 }
 
 func newParser() *parser {
@@ -50,7 +51,7 @@ func newParser() *parser {
 			ACLs: map[acl.Entry]Position{}, Principals: map[string]bool{}, Quotas: map[string]Quota{},
 			Accounts: map[string]Position{},
 		},
-		namespaces: namespaces{map[resourceID]placed{}, map[string][]string{}, map[clusterID]bool{}},
+		namespaces: newNamespaces(),
 	}
 }
 
@@ -58,7 +59,7 @@ func newParser() *parser {
 func ListResources(f File) []Resource {
 	p := newParser()
 	_ = p.readFile(f.Data) // Parse reports the problems of the files that are applied
-	return p.spec.Resources
+	return p.resources
 }
 
 // Parse reads files into one Spec. Its error has a line for each problem.

@@ -27,8 +27,7 @@ type Spec struct {
 	ACLs       map[acl.Entry]Position
 	Principals map[string]bool     // those of the users and the ACLs
 	Accounts   map[string]Position // the declared users, by the name under which brokers know them
-	Resources  []Resource
-	Quotas     map[string]Quota // by Entity.String
+	Quotas     map[string]Quota    // by Entity.String
 	Warnings   []string
 }
 

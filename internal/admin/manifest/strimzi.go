@@ -42,13 +42,14 @@ func (p *parser) readResource(n *yaml.Node, f fields) {
 		return
 	}
 	hasTopicName := !isNull(indexEntries(p.peekEntries(f["spec"]))["topicName"])
-	p.spec.Resources = append(p.spec.Resources, Resource{kind, name, hasTopicName})
+	p.resources = append(p.resources, Resource{kind, name, hasTopicName})
 	if !p.readManaged(metadata) {
 		p.warnf(n, "skipped %s %q, which is paused or not managed", kind, name)
 		return
 	}
 	p.checkStrimziCluster(metadata)
-	if !p.placeResource(n, resourceID{kind, name}, metadata, f["spec"]) {
+	isRepeated := p.placeResource(n, resourceID{kind, name}, metadata, f["spec"])
+	if isRepeated {
 		return
 	}
 	if kind == "KafkaTopic" {
