@@ -35,7 +35,7 @@ func findBroker(r *web.Request) (*watch.Snapshot, admin.Broker, error) {
 	if err != nil {
 		return nil, admin.Broker{}, err
 	}
-	s, err := measuredSnapshot(r)
+	s, err := snapshot(r)
 	if err != nil {
 		return nil, admin.Broker{}, err
 	}

@@ -87,18 +87,6 @@ func snapshot(r *web.Request) (*watch.Snapshot, error) {
 	}
 }
 
-// measuredSnapshot also waits briefly for the log sizes, which follow the first description.
-func measuredSnapshot(r *web.Request) (*watch.Snapshot, error) {
-	s, err := snapshot(r)
-	brief, cancel := r.Briefly()
-	defer cancel()
-	for err == nil && len(s.Measuring) > 0 && brief.Ctx.Err() == nil {
-		time.Sleep(10 * time.Millisecond)
-		s, err = snapshot(r)
-	}
-	return s, err
-}
-
 func describeLogSize(s *watch.Snapshot, b admin.Broker) string {
 	if slices.Contains(s.Measuring, b.ID) {
 		return "…"
@@ -212,7 +200,7 @@ func (d *disks) fullest() g.Node {
 
 func listPage(r *web.Request) (web.Page, error) {
 	page := web.Page{Title: "Brokers"}
-	s, err := measuredSnapshot(r)
+	s, err := snapshot(r)
 	if err != nil {
 		return page, err
 	}
