@@ -3,6 +3,7 @@ package short_test
 import (
 	"context"
 	"html"
+	"net/url"
 	"strings"
 	"testing"
 
@@ -23,6 +24,7 @@ import (
 type sameChange struct {
 	name    string
 	file    string
+	options apply.Options
 	command shorttest.Command
 	form    []string // the console's path, then fields and values
 
@@ -32,21 +34,42 @@ type sameChange struct {
 
 const everywhere = admin.ByApply | admin.ByCommand | admin.ByConsole
 
-func applyText(text string) shorttest.Command {
+func applyText(text string) shorttest.Command { return applyWith(text, apply.Options{}) }
+
+func applyWith(text string, o apply.Options) shorttest.Command {
 	return func(ctx context.Context, s *short.Session) error {
 		spec, err := apply.LoadText("f", []byte(text))
 		if err != nil {
 			return err
 		}
-		return apply.Run(ctx, s, spec, apply.Options{})
+		return apply.Run(ctx, s, spec, o)
 	}
 }
 
-func (c sameChange) addACL(permission, who, operation, topic string) sameChange {
-	resource, key := admin.Binding{ResourceType: "TOPIC", PatternType: "LITERAL", Name: topic}, "topic: "+topic
+// nameResource returns a topic, or the cluster for "", and its key in a file.
+func nameResource(topic string) (resource admin.Binding, key string) {
+	resource, key = admin.Binding{ResourceType: "TOPIC", PatternType: "LITERAL", Name: topic}, "topic: "+topic
 	if topic == "" {
 		resource.ResourceType, resource.Name, key = "CLUSTER", "kafka-cluster", "cluster: true"
 	}
+	return resource, key
+}
+
+// removeACL takes a principal's only ACL.
+func (c sameChange) removeACL(permission, who, operation, topic string) sameChange {
+	resource, key := nameResource(topic)
+	c.file = "acls: [{principal: '" + who + "', " + key + ", allow: []}]"
+	c.options.PruneACLs = true
+	c.command = func(ctx context.Context, s *short.Session) error {
+		return access.DeleteACLs(ctx, s, permission, access.Selection{Principal: who})
+	}
+	query := url.Values{"acl": {permission, who, "*", operation, resource.ResourceType, "LITERAL", resource.Name}}
+	c.form = []string{"/security/acl/delete?" + query.Encode()}
+	return c
+}
+
+func (c sameChange) addACL(permission, who, operation, topic string) sameChange {
+	resource, key := nameResource(topic)
 	c.file = "acls: [{principal: '" + who + "', " + key + ", " + strings.ToLower(permission) + ": " + operation + "}]"
 	c.command = func(ctx context.Context, s *short.Session) error {
 		return access.AddACLs(ctx, s, permission, access.Selection{
@@ -116,16 +139,16 @@ func (c sameChange) check(t *testing.T, cluster *shorttest.Cluster, console *pag
 	}
 	if c.risk == "" {
 		run(short.Session{DryRun: true}, c.command, false)
-		run(shorttest.Answer("no", nil), applyText(c.file), false)
+		run(shorttest.Answer("no", nil), applyWith(c.file, c.options), false)
 		run(shorttest.Answer("no", nil), c.command, false)
 		return
 	}
 	run(shorttest.Answer("no", nil), c.command, true)
-	run(shorttest.Answer("no", nil), applyText(c.file), true)
+	run(shorttest.Answer("no", nil), applyWith(c.file, c.options), true)
 	if c.consent&admin.ByCommand != 0 {
 		run(short.Session{}, c.command, true)
 	}
-	run(short.Session{}, applyText(c.file), c.consent&admin.ByApply != 0)
+	run(short.Session{}, applyWith(c.file, c.options), c.consent&admin.ByApply != 0)
 }
 
 func startSecured(t *testing.T, more ...weirtest.Option) (*weirtest.Cluster, *shorttest.Cluster, *pagetest.Console) {
@@ -168,6 +191,11 @@ func TestToolsAgreeOnRisksForNodes(t *testing.T) {
 	} {
 		c.check(t, cluster, console)
 	}
+	const rights = "acls: [{principal: User:ANONYMOUS, cluster: true, allow: all}, " +
+		"{principal: User:nodes, cluster: true, allow: all}]"
+	cluster.Expect(short.Session{}, applyText(rights), 0, "Made 2 changes")
+	removal := sameChange{name: "the nodes' ACL", risk: "User:nodes, would lose CLUSTER_ACTION", consent: everywhere}
+	removal.removeACL("ALLOW", "User:nodes", "ALL", "").check(t, cluster, console)
 }
 
 func TestToolsAgreeOnRisksForClients(t *testing.T) {
@@ -181,6 +209,11 @@ func TestToolsAgreeOnRisksForClients(t *testing.T) {
 		sameChange{name: "a topic's first ACL", risk: "first ACL"}.addACL("ALLOW", "User:app", "READ", "u"),
 		sameChange{name: "its second ACL"}.addACL("ALLOW", "User:app", "WRITE", "u"),
 		sameChange{name: "a DENY"}.addACL("DENY", "User:guest", "WRITE", "u"),
+		sameChange{name: "its removal", risk: "Without this DENY", consent: admin.ByApply | admin.ByCommand}.
+			removeACL("DENY", "User:guest", "WRITE", "u"),
+		sameChange{name: "a topic's only ACL", risk: "first ACL"}.addACL("ALLOW", "User:solo", "READ", "w"),
+		sameChange{name: "its removal", risk: "opens it to everyone", consent: everywhere}.
+			removeACL("ALLOW", "User:solo", "READ", "w"),
 		sameChange{name: "an ALLOW for all", risk: "access to every client", consent: notApply}.
 			addACL("ALLOW", "User:*", "ALL", "u"),
 		sameChange{name: "a DENY for all", risk: "access from every client", consent: notApply}.
