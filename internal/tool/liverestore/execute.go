@@ -1,7 +1,6 @@
 package liverestore
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,18 +62,24 @@ func (s *session) runSteps(ctx context.Context, server *serve.Server, o serve.Op
 	if err := s.retry(ctx, func() error { return s.storeHolds(ctx) }); err != nil {
 		return fmt.Errorf("the topics' retention cannot be stored: %w", err)
 	}
-	// A consumer that starts too early then reads records twice at worst. A share group's start needs its records.
+	// A consumer that starts too early then finds a position. A share group's start needs its records.
 	positions := s.plan.Groups
 	consumers := slices.DeleteFunc(slices.Clone(positions), func(g backup.Group) bool { return g.Share })
 	groups, err := s.setPositions(ctx, consumers)
-	if err := cmp.Or(err, s.checkStopped(ctx, groups)); err != nil { // a member may have joined since the preview
+	if err != nil {
 		return err
 	}
+	if err := s.setRunningPositions(ctx, groups); err != nil {
+		return err
+	}
+	running := s.listRunningConsumers(groups)
+	positions = slices.DeleteFunc(slices.Clone(positions), isAmong(running))
 	s.restoreSchemas(ctx)
 	if err := s.awaitRecords(ctx, server); err != nil {
 		return err
 	}
 	server.Allow(restoreplan.Unbounded) // a new leader may still compare its last records
+	s.reportEarlyReaders(ctx, running)
 	groups, err = s.setPositions(ctx, positions)
 	if err != nil {
 		return err

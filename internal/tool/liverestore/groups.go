@@ -157,48 +157,12 @@ func (s *session) storeMissing(ctx context.Context, g *groupState) {
 	}
 }
 
-// checkStopped refuses groups that cannot get their positions, and whose members would begin where auto.offset.reset
-// says. Beside the original, they go on reading that.
-func (s *session) checkStopped(ctx context.Context, groups []groupState) error {
-	groups = slices.DeleteFunc(slices.Clone(groups), func(g groupState) bool {
-		return !g.hasMembers || len(g.missing) == 0
-	})
-	if len(groups) == 0 || s.plan.IsBeside() {
-		return nil
-	}
-	var listed []group.Listed
-	for _, g := range groups {
-		listed = append(listed, g.listed)
-	}
-	described := group.Survey(ctx, s.client, listed, readTimeout)
-	var running []string
-	for _, g := range groups {
-		isAtRisk := func(o backup.Offset) bool { return mayRead(described[g.ID], o.Topic, s.isRenamed(o.Topic)) }
-		if slices.ContainsFunc(g.missing, isAtRisk) {
-			running = append(running, strconv.Quote(g.ID))
-		}
-	}
-	if len(running) == 0 {
-		return nil
-	}
-	return fmt.Errorf("these groups are running, and could skip the restored records: %s; stop their consumers, "+
-		"or name a group that no longer reads the topics with --exclude-group", cli.Some(running))
-}
-
-func (s *session) isRenamed(topic string) bool {
-	return topic == s.o.As && findTopic(s.point, s.o.Topics[0]).Name != topic
-}
-
-// mayRead counts a group whose subscriptions are unknown as a reader of its old topic, but not of a new name.
-func mayRead(g *group.Status, topic string, isRenamed bool) bool {
-	subscribes, isKnown := g.Subscribes(topic)
-	return subscribes || (!isKnown && !isRenamed)
-}
+// offsetsPerCommit fit into one batch, even with the longest metadata.
+const offsetsPerCommit = 200
 
 // commit keeps the offsets' metadata, in which Kafka Streams stores its stream time.
 func (s *session) commit(ctx context.Context, id string, offsets []backup.Offset) error {
-	const perRequest = 200 // so many fit into one batch, even with the longest metadata
-	for some := range slices.Chunk(offsets, perRequest) {
+	for some := range slices.Chunk(offsets, offsetsPerCommit) {
 		rows := map[string][]kmsg.OffsetCommitRequestTopicPartition{}
 		for _, o := range some {
 			rows[o.Topic] = append(rows[o.Topic], kmsg.OffsetCommitRequestTopicPartition{

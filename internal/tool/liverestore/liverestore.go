@@ -10,6 +10,7 @@
 //	link.go      the listener and the link
 //	topics.go    creates, fills and opens the topics
 //	groups.go    the groups' positions
+//	running.go   the groups that have members
 //	settings.go  settings, quotas and ACLs
 //	holds.go     stores and reads the work for --finish
 //	legacy.go    what brokers and restores of Weir 0.5 need

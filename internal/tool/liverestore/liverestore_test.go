@@ -166,7 +166,14 @@ func TestADenialGetsAHintUnlessItHasOne(t *testing.T) {
 
 func TestUnknownSubscriptionsCountOnlyForTheOldName(t *testing.T) {
 	rebalancing := &group.Status{Members: make([]group.Member, 1)}
-	if !mayRead(rebalancing, "t", false) || mayRead(rebalancing, "copy", true) {
+	if !mayRead(rebalancing, false, "t", false) || mayRead(rebalancing, false, "copy", true) {
 		t.Error("want a reader of t, and none of the copy")
+	}
+}
+
+func TestAShareGroupMayAwaitItsOldTopic(t *testing.T) {
+	other := &group.Status{Members: []group.Member{{Subscription: &group.Subscription{Topics: []string{"other"}}}}}
+	if mayRead(other, false, "t", false) || !mayRead(other, true, "t", false) || mayRead(other, true, "copy", true) {
+		t.Error("want only the share group as a reader, and only of t")
 	}
 }

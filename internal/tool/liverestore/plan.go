@@ -309,9 +309,12 @@ func (s *session) preview(ctx context.Context) (obstacles []error, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	s.printGroups(groups)
+	s.previewGroups(groups)
 	shortage := s.previewSpace(ctx)
 	obstacles = []error{backupcli.CheckFaults(s.plan, s.o.AllowGaps), s.checkStopped(ctx, groups), shortage}
+	if s.o.Execute && errors.Join(obstacles...) == nil {
+		obstacles = append(obstacles, s.checkTransactions(ctx, groups))
+	}
 	obstacles = slices.DeleteFunc(obstacles, func(err error) bool { return err == nil })
 	if !s.plan.IsBeside() {
 		s.Println("Keep the topics' producers and consumers stopped until the restore has ended.")

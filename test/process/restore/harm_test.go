@@ -9,9 +9,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/backup"
 	"weir/internal/protocol/batch"
@@ -22,29 +20,12 @@ func testLiveRunningGroup(t *testing.T, f *liveFixture) {
 	unread := f.newTopic("unread", 5)
 	f.addRecords(unread, 0, 5, 6)
 	f.commit(backup.Point{Topics: []backup.Topic{unread}, Groups: []backup.Group{groupAt("running", "unread", 6)}})
-	f.run(0, "topic create nearby")
-	member := f.node.Client(t, kgo.ConsumerGroup("running"), kgo.ConsumeTopics("nearby"))
-	check(t, member.ProduceSync(t.Context(), &kgo.Record{Topic: "nearby"}).FirstErr())
-	check(t, member.PollFetches(t.Context()).Err())
-	if preview := f.restore(0, "--topic unread", `"running" has members`); strings.Contains(preview, "would refuse") {
-		t.Error("a group that reads only another topic is an obstacle")
-	}
-	member.Close()
-
-	// Unlike the Java client, this one would leave missing topics out of its subscription.
+	member := f.node.Client(t)
 	heartbeat := func(epoch int32) {
-		req := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-		req.Group = "running"
-		req.MemberID = "waiting"
-		req.MemberEpoch = epoch
-		req.RebalanceTimeoutMillis = 60000
-		req.SubscribedTopicNames = []string{"unread", "awaited"}
-		req.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
-		resp, err := req.RequestWith(t.Context(), f.node.Client(t))
-		check(t, err)
-		check(t, kerr.ErrorForCode(resp.ErrorCode))
+		testnode.Until(t, testnode.Patience, "the heartbeat", func() error {
+			return sendHeartbeat(t.Context(), member, "running", epoch, "unread", "awaited")
+		})
 	}
-	const join, leave = 0, -1
 	heartbeat(join)
 	f.restore(0, "--topic unread", "would refuse", `"running"`)
 	f.restore(1, "--topic unread --execute", "nothing was changed", `"running"`)

@@ -39,7 +39,7 @@ func TestLiveTopics(t *testing.T) {
 		"producers": testLiveProducers, "schemas": testLiveSchemas, "many topics": testLiveManyTopics,
 		"protection": testLiveProtection, "repeating": testLiveRepeating, "running group": testLiveRunningGroup,
 		"faults": testLiveFaults, "tombstones": testLiveTombstones, "unused positions": testLiveUnusedPositions,
-		"wrong times": testLiveWrongTimes,
+		"wrong times": testLiveWrongTimes, "hidden subscribers": testLiveHiddenSubscribers,
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newLiveFixture(t, n)
