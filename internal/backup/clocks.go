@@ -97,18 +97,26 @@ func selectOld(listed []Listed, cutoff time.Time) (old []Listed, misdated []int6
 	return listed[:count], misdated
 }
 
-// measureLeap returns the time between the last two points if a clock that has jumped ahead could explain it, or 0.
-// One such run would otherwise expire all other points but one.
-func measureLeap(listed []Listed, newest Summary, keep time.Duration) time.Duration {
-	listed = slices.DeleteFunc(slices.Clone(listed), func(l Listed) bool { return l.Damage != nil })
-	last := len(listed) - 1
-	if last < 2 || listed[last].Number != newest.Number {
-		return 0
+// Leap is a gap before a point that a clock which has jumped ahead could explain.
+type Leap struct {
+	Point int64
+	Gap   time.Duration
+}
+
+// findLeap returns the latest leap that ends within the time to keep, or zero. Believing it would expire all earlier
+// points but one. A pause looks the same, and only makes them stay longer.
+func findLeap(listed []Listed, cutoff time.Time, keep time.Duration) Leap {
+	isMisdated := FindMisdated(listed)
+	listed = slices.DeleteFunc(slices.Clone(listed), func(l Listed) bool {
+		return l.Damage != nil || isMisdated[l.Number]
+	})
+	for i := len(listed) - 1; i >= 2 && listed[i].Time.After(cutoff); i-- {
+		gap := listed[i].Time.Sub(listed[i-1].Time)
+		usual := listed[i-1].Time.Sub(listed[i-2].Time)
+		isBelieved := !listed[i].Time.After(cutoff.Add(keep)) // else the clock is right again
+		if isBelieved && gap > max(keep, 24*time.Hour) && gap/10 > usual {
+			return Leap{Point: listed[i].Number, Gap: gap}
+		}
 	}
-	leap := newest.Time.Sub(listed[last-1].Time)
-	usual := listed[last-1].Time.Sub(listed[last-2].Time).Abs()
-	if leap <= max(keep, 24*time.Hour) || leap/10 <= usual {
-		return 0
-	}
-	return leap
+	return Leap{}
 }

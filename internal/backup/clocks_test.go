@@ -30,16 +30,19 @@ func TestExpiryWithAWrongClock(t *testing.T) {
 	const y = hoursPerYear
 	for name, test := range map[string]struct {
 		hours []int
-		want  string // the remaining points, the misdated ones, and whether the last run has leapt
+		want  string // the remaining points, the misdated ones, and whether a gap does not count
 	}{
-		"a good clock":          {[]int{1, 2, 3, 4, 5, 6, 7}, "[4 5 6 7] [] false"},
-		"the first is ahead":    {[]int{y, 2, 3, 4, 5, 6, 7}, "[4 5 6 7] [] false"},
-		"one is ahead":          {[]int{1, 2, y, 4, 5, 6, 7, 8}, "[5 6 7 8] [] false"},
-		"the last is ahead":     {[]int{1, 2, 3, 4, y}, "[1 2 3 4 5] [] true"},
-		"one is behind":         {[]int{1, 2, 3, -y, 5}, "[2 3 4 5] [4] false"},
-		"two are behind":        {[]int{1, 2, 3, -2 * y, -y}, "[1 2 3 4 5] [4] false"},
-		"weekly runs":           {[]int{0, 168, 336, 504}, "[3 4] [] false"},
-		"the run after a pause": {[]int{1, 2, 3, y, y + 1}, "[3 4 5] [] false"},
+		"a good clock":       {[]int{1, 2, 3, 4, 5, 6, 7}, "[4 5 6 7] [] false"},
+		"the first is ahead": {[]int{y, 2, 3, 4, 5, 6, 7}, "[4 5 6 7] [] false"},
+		"one is ahead":       {[]int{1, 2, y, 4, 5, 6, 7, 8}, "[5 6 7 8] [] false"},
+		"the last is ahead":  {[]int{1, 2, 3, 4, y}, "[1 2 3 4 5] [] true"},
+		"one is behind":      {[]int{1, 2, 3, -y, 5}, "[2 3 4 5] [4] false"},
+		"two are behind":     {[]int{1, 2, 3, -2 * y, -y}, "[1 2 3 4 5] [4] false"},
+		"weekly runs":        {[]int{0, 168, 336, 504}, "[3 4] [] false"},
+		"two are ahead":      {[]int{1, 2, 3, 4, y, y + 1}, "[2 3 4 5 6] [] true"},
+		"two were ahead":     {[]int{1, 2, 3, 4, y, y + 1, 5, 6, 7, 8, 9}, "[8 9 10 11] [] false"},
+		"long after a pause": {[]int{1, 2, 3, y, y + 1, y + 2, y + 3, y + 4}, "[5 6 7 8] [] false"},
+		"pairs of runs":      {[]int{0, 1, 168, 169, 336, 337, 504, 505}, "[4 5 6 7 8] [] true"},
 	} {
 		r := newRig(t)
 		origin := r.now
@@ -52,7 +55,7 @@ func TestExpiryWithAWrongClock(t *testing.T) {
 		}
 		numbers, err := r.listNumbers(t.Context())
 		r.ok(err)
-		if got := fmt.Sprint(numbers, result.Misdated, result.Leap > 0); got != test.want {
+		if got := fmt.Sprint(numbers, result.Misdated, result.Leap.Gap > 0); got != test.want {
 			t.Errorf("%s: got %s, want %s", name, got, test.want)
 		}
 	}

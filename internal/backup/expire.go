@@ -40,8 +40,8 @@ type Expiry struct {
 	LastComplete int64
 	// Misdated has the points that are dated before the time to keep, but whose times are out of order.
 	Misdated []int64
-	// Leap is set if nothing expires because the newest point follows the previous one by so unusually long.
-	Leap time.Duration
+	// Leap is a gap that does not count toward the age of the points before it, or zero.
+	Leap Leap
 	// Topics names those whose last copy went with the points.
 	Topics []string
 }
@@ -67,18 +67,19 @@ func (r *Repository) Expire(ctx context.Context, newest *Point, rule Retention) 
 	if err != nil {
 		return Expiry{}, err
 	}
-	old, misdated := selectOld(listed, newest.Time.Add(-rule.Keep))
-	plan, needed, err := r.prepareExpiry(ctx, old, newest.Summary, rule)
+	var leap Leap
+	if rule.Wanted == nil { // a full store gets no next point
+		leap = findLeap(listed, newest.Time.Add(-rule.Keep), rule.Keep)
+	}
+	present := newest.Summary
+	present.Time = present.Time.Add(-leap.Gap)
+	old, misdated := selectOld(listed, present.Time.Add(-rule.Keep))
+	plan, needed, err := r.prepareExpiry(ctx, old, present, rule)
 	result := Expiry{Held: plan.held, Restoring: plan.restoring, LastGood: plan.lastGood, LastComplete: plan.complete}
 	result.Misdated = misdated
+	result.Leap = leap
 	if err != nil || (len(plan.expired) == 0 && rule.Wanted == nil) {
 		return result, err
-	}
-	if rule.Wanted == nil { // a full store gets no next point
-		result.Leap = measureLeap(listed, newest.Summary, rule.Keep)
-	}
-	if result.Leap > 0 {
-		return result, nil
 	}
 	for _, number := range plan.expired {
 		// The spare goes first, so that what an interruption leaves is not taken for damage.

@@ -77,9 +77,9 @@ func (s *session) reportExpiry(expiry backup.Expiry) {
 		s.Printf("The last copies of deleted topics with these names have expired: %s.\n",
 			strings.Join(expiry.Topics, ", "))
 	}
-	if expiry.Leap > 0 {
-		s.Errorf("Warning: this point is dated %v after the previous one, so check the clock. "+
-			"No point expires before the next run.", expiry.Leap.Round(time.Minute))
+	if leap := expiry.Leap; leap.Gap > 0 {
+		s.Errorf("Warning: point %d is dated %v after the previous one. Unless the backup was paused, check the clock. "+
+			"That gap does not count toward --keep.", leap.Point, leap.Gap.Round(time.Minute))
 	}
 	if len(expiry.Misdated) > 0 {
 		s.Errorf("Warning: a clock is or was wrong, because the times of these points are out of order: %s. "+
