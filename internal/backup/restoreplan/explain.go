@@ -115,10 +115,8 @@ func (p *Past) explain(plan *Plan, now time.Time) {
 				p.base.Number)
 		}
 	}
-	if p.last.Time.Before(p.until.Time) {
-		plan.notef("Warning: point %d is older than that, so it lacks the records in between.", p.last.Number)
-	}
-	if p.last.Time.After(now.Add(time.Minute)) {
+	p.explainLastPoint(plan, now)
+	if p.last.Time.After(now.Add(clockTolerance)) {
 		plan.notef("Warning: a clock is wrong, because point %d is dated in the future. It may lack the last records.",
 			p.last.Number)
 	}
@@ -146,6 +144,24 @@ func (p *Past) explain(plan *Plan, now time.Time) {
 		} else {
 			plan.notef("Warning: %s: %s.", sentence, names)
 		}
+	}
+}
+
+// explainLastPoint says how to get a better point to end with.
+func (p *Past) explainLastPoint(plan *Plan, now time.Time) {
+	const lacks = "Warning: point %d is older than that, so it lacks the records in between. "
+	const useBest = "Leave out --point and --at to use point %d."
+	switch best := p.until.After; {
+	case best > p.last.Number:
+		plan.notef(lacks+useBest, p.last.Number, best)
+	case best > 0 && best < p.last.Number:
+		plan.notef("Warning: point %d is not the first after that time, so it may lack what was deleted since. "+useBest,
+			p.last.Number, best)
+	case !p.last.Time.Before(p.until.Time):
+	case p.until.Time.After(now.Add(clockTolerance)):
+		plan.notef("Warning: that time is in the future, so nothing is undone; check the time and its zone.")
+	default:
+		plan.notef(lacks+"If the cluster still has them, run weir backup first.", p.last.Number)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 	"weir/internal/tier/store"
 )
@@ -30,17 +31,21 @@ type modelBatch struct {
 	written     time.Time
 	skew        time.Duration
 	bytes       []byte
+	producer    int64 // of a transaction, or noProducer
+	marker      *records.EndTxn
+	key         string // in the registry's topic
 }
 
 type modelLog struct {
 	start, end int64
-	batches    []modelBatch // all that were ever written
+	batches    []modelBatch // all that were ever written, unless compaction has removed them
 }
 
 type modelTopic struct {
-	id      uuid.UUID
-	setting string
-	logs    []modelLog
+	id       uuid.UUID
+	setting  string
+	logs     []modelLog
+	versions []modelVersion // in the registry's topic
 }
 
 // modelState is a cluster's topics by name.
@@ -85,18 +90,27 @@ func (m *model) create(name string, partitions int) {
 	m.state[name] = modelTopic{id: uuid.UUID{m.created}, setting: "1", logs: make([]modelLog, partitions)}
 }
 
-// write appends a batch. Each value names the topic's id and the record's offset.
 func (m *model) write(name string, partition int, count int64, skew time.Duration) {
+	m.append(name, partition, modelBatch{count: count, skew: skew, producer: noProducer})
+}
+
+// append completes a batch. Each value names the topic's id and the record's offset.
+func (m *model) append(name string, partition int, b modelBatch) {
 	t := m.state[name]
 	l := &t.logs[partition]
-	o := batch.NewOptions()
-	o.BaseOffset = l.end
-	b := batch.NewBuilder(o)
-	for i := range count {
-		b.Append(m.now.Add(skew).UnixMilli(), nil, fmt.Append(nil, t.id[0], "@", l.end+i), nil)
+	b.base = l.end
+	b.written = m.now
+	builder := batch.NewBuilder(b.buildOptions())
+	for i := range b.count {
+		key, value := []byte(nil), fmt.Append(nil, t.id[0], "@", l.end+i)
+		if b.marker != nil {
+			key, value = b.marker.ControlKey(), b.marker.ControlValue()
+		}
+		builder.Append(m.now.Add(b.skew).UnixMilli(), key, value, nil)
 	}
-	l.batches = append(slices.Clip(l.batches), modelBatch{l.end, count, m.now, skew, b.Build()})
-	l.end += count
+	b.bytes = builder.Build()
+	l.batches = append(slices.Clip(l.batches), b)
+	l.end += b.count
 }
 
 // change makes one random change.
@@ -108,7 +122,7 @@ func (m *model) change(skews []time.Duration) {
 		return
 	}
 	partition := m.random.IntN(len(t.logs))
-	switch l := &t.logs[partition]; m.random.IntN(24) {
+	switch l := &t.logs[partition]; m.random.IntN(40) {
 	case 0:
 		delete(m.state, name)
 	case 1, 2, 3:
@@ -121,8 +135,15 @@ func (m *model) change(skews []time.Duration) {
 	case 7:
 		t.logs = append(t.logs, modelLog{})
 		m.state[name] = t
+	case 8, 9, 10, 11, 12, 13, 14, 15:
+		m.changeSchemas()
 	default:
-		m.write(name, partition, 1+m.random.Int64N(3), skews[m.random.IntN(len(skews))])
+		b := modelBatch{count: 1 + m.random.Int64N(3), skew: skews[m.random.IntN(len(skews))], producer: noProducer}
+		if m.random.IntN(2) == 0 {
+			m.stepTransaction(name, partition, b)
+		} else {
+			m.append(name, partition, b)
+		}
 	}
 }
 
@@ -171,7 +192,7 @@ func planUntil(t *testing.T, r *backup.Repository, at time.Time, c Choice) (*Pla
 	t.Helper()
 	h, err := r.ReadHistory(t.Context())
 	must(t, err)
-	until, err := LocateUntil(t.Context(), h, at)
+	until, err := LocateUntil(t.Context(), h, at, time.Now())
 	must(t, err)
 	number := until.After
 	if number == 0 {
@@ -190,8 +211,15 @@ func planUntil(t *testing.T, r *backup.Repository, at time.Time, c Choice) (*Pla
 	return past.Plan(topics, Cluster{Brokers: 1}, time.Now()), past
 }
 
+// readRecord is a record with what its batch says.
+type readRecord struct {
+	batch.Record
+	producer int64
+	isMarker bool
+}
+
 // readRecords returns the records from an offset on. It checks that the batches rise, and end where they should.
-func readRecords(t *testing.T, r *backup.Repository, topic Topic, partition int32, from int64) (found []batch.Record) {
+func readRecords(t *testing.T, r *backup.Repository, topic Topic, partition int32, from int64) (found []readRecord) {
 	t.Helper()
 	reader, err := topic.OpenLog(t.Context(), r, partition, from)
 	must(t, err)
@@ -213,7 +241,7 @@ func readRecords(t *testing.T, r *backup.Repository, topic Topic, partition int3
 			for record, err := range b.Records(nil) {
 				must(t, err)
 				if record.Offset >= from {
-					found = append(found, record)
+					found = append(found, readRecord{record, b.ProducerID(), b.IsControl()})
 				}
 			}
 		}

@@ -23,7 +23,7 @@ func TestUntilAgreesWithAModel(t *testing.T) {
 			}
 			var moments []modelPoint
 			for run := range 9 {
-				for range 1 + m.random.IntN(14) {
+				for range 1 + m.random.IntN(20) {
 					m.change(skews)
 					moments = append(moments, modelPoint{taken: m.now.Add(modelStep / 2), state: m.state.clone()})
 					m.now = m.now.Add(modelStep)
@@ -53,7 +53,7 @@ type verdict struct {
 }
 
 func (m *model) checkMoment(moment modelPoint) {
-	plan, _ := planUntil(m.t, m.repository, moment.taken, Choice{})
+	plan, past := planUntil(m.t, m.repository, moment.taken, Choice{})
 	v := verdict{model: m, at: moment.taken, notes: plan.Notes}
 	for _, p := range m.points {
 		if !p.misdated && p.taken.Before(v.at) {
@@ -73,7 +73,11 @@ func (m *model) checkMoment(moment modelPoint) {
 		}
 		i := slices.IndexFunc(plan.Topics, func(t Topic) bool { return t.Name == name })
 		v.require(i >= 0, "%s returns", name)
-		v.checkTopic(plan.Topics[i], was)
+		if name == registry.Topic {
+			v.checkSchemas(past, plan.Topics[i], was)
+		} else {
+			v.checkTopic(plan.Topics[i], was)
+		}
 	}
 }
 
@@ -154,10 +158,16 @@ func (v verdict) checkLog(got Topic, partition int, was modelLog, held []modelLo
 	l := got.Source.Logs[partition]
 	restored := map[int64]bool{}
 	records := readRecords(v.t, v.repository, got, l.Partition, l.Start)
-	for _, r := range records {
-		v.require(string(r.Value) == fmt.Sprint(got.Source.ID[0], "@", r.Offset), "%s has its own records", name)
-		restored[r.Offset] = true
+	var last modelLog
+	if len(held) > 0 {
+		last = held[len(held)-1]
 	}
+	for _, r := range records {
+		isOwn := r.isMarker || string(r.Value) == fmt.Sprint(got.Source.ID[0], "@", r.Offset)
+		v.require(isOwn, "%s has its own records", name)
+		restored[r.Offset] = !last.isAdded(r)
+	}
+	v.checkOutcomes(name, last, records)
 	if len(records) > 0 { // as a new leader asks
 		i := v.random.IntN(len(records))
 		rest := readRecords(v.t, v.repository, got, l.Partition, records[i].Offset)
@@ -166,7 +176,10 @@ func (v verdict) checkLog(got Topic, partition int, was modelLog, held []modelLo
 	if len(held) == 0 {
 		return
 	}
-	last := held[len(held)-1]
+	// Only a deletion can hide how an open transaction ended.
+	isUndecided := v.isNamed(undecided, name)
+	hasOpen := slices.ContainsFunc(held, func(l modelLog) bool { return l.isOpen(0) || l.isOpen(1) })
+	v.require(!isUndecided || (hasOpen && last.start > 0), "the transactions of %s are decided", name)
 	var skewed time.Duration // the least of the fast clocks since the base
 	for _, b := range last.batches {
 		isNew := v.base == nil || b.written.After(v.base.taken)
@@ -180,7 +193,7 @@ func (v verdict) checkLog(got Topic, partition int, was modelLog, held []modelLo
 				v.require(!restored[offset] || b.skew != 0, "%s lacks the later offset %d", name, offset)
 				isNoticed := v.base == nil || v.isNamed(keptEarly, name)
 				v.require(!restored[offset] || isNoticed, "the slow clock in %s is named", name)
-			case restored[offset], offset < was.start:
+			case restored[offset], offset < was.start, isUndecided && isNew:
 			case !isHeld:
 				isExcused := v.base == nil || skewed > 0 || b.skew > 0
 				v.require(isExcused || v.isNamed(lacksRecords, name), "the loss in %s is named", name)
@@ -196,7 +209,7 @@ func (v verdict) checkLog(got Topic, partition int, was modelLog, held []modelLo
 		v.require(!isSound || !v.isNamed(sentence, name), "no clock is blamed in %s", name)
 	}
 	v.require(last.start > 0 || !v.isNamed(lacksRecords, name), "no loss is claimed in %s", name)
-	for _, sentence := range []string{undecided, replacedBefore, replacedAfter} {
+	for _, sentence := range []string{replacedBefore, replacedAfter} {
 		v.require(!v.isNamed(sentence, name), "the copies of %s fit together", name)
 	}
 }
@@ -273,6 +286,54 @@ func TestUntilKeepsWhatAnEndedRunHad(t *testing.T) {
 		got := readRecords(t, m.repository, plan.Topics[0], 0, 0)
 		if len(got) != test.want || !strings.Contains(strings.Join(plan.Notes, ""), keptLate) {
 			t.Errorf("a run of %v: got %d records and %q", test.finished, len(got), plan.Notes)
+		}
+	}
+}
+
+func TestUntilReadsPastPointsFromTheFuture(t *testing.T) {
+	m := newModel(t, 1)
+	m.create("t", 1)
+	for _, skew := range []time.Duration{0, 200 * year, 200 * year, 0} {
+		m.write("t", 0, 1, 0)
+		m.backUp(skew)
+		m.now = m.now.Add(time.Hour)
+	}
+	plan, _ := planUntil(t, m.repository, m.now.Add(-90*time.Minute), Choice{})
+	got := readRecords(t, m.repository, plan.Topics[0], 0, 0)
+	if len(got) != 3 || !strings.Contains(strings.Join(plan.Notes, ""), "not relied on: 2, 3.") {
+		t.Errorf("got %d records and %q", len(got), plan.Notes)
+	}
+}
+
+func TestUntilAdvisesOnTheLastPoint(t *testing.T) {
+	m := newModel(t, 1)
+	origin := m.now
+	m.create("t", 1)
+	for range 3 {
+		m.write("t", 0, 1, 0)
+		m.backUp(0)
+		m.now = m.now.Add(time.Hour)
+	}
+	h, err := m.repository.ReadHistory(t.Context())
+	must(t, err)
+	for _, test := range []struct {
+		minutes time.Duration
+		point   int64
+		want    string
+	}{
+		{30, 1, "in between. Leave out --point and --at to use point 2"}, {30, 2, ""},
+		{30, 3, "deleted since. Leave out --point and --at to use point 2"},
+		{150, 3, "run weir backup first"}, {200, 3, "in the future"},
+	} {
+		until, err := LocateUntil(t.Context(), h, origin.Add(test.minutes*time.Minute), m.now)
+		must(t, err)
+		last, err := m.repository.ReadPoint(t.Context(), test.point)
+		must(t, err)
+		past, err := until.Rewind(t.Context(), m.repository, last, Choice{})
+		must(t, err)
+		notes := strings.Join(past.Plan(nil, Cluster{Brokers: 1}, m.now).Notes, "\n")
+		if !strings.Contains(notes, test.want) || strings.Contains(notes, "Warning") != (test.want != "") {
+			t.Errorf("%+v: got %s", test, notes)
 		}
 	}
 }

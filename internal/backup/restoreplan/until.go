@@ -8,6 +8,9 @@ import (
 	"weir/internal/backup"
 )
 
+// clockTolerance is how far the backup's clock may be ahead of the restore's.
+const clockTolerance = time.Minute
+
 // Until is a time to go back to, with the points on both sides of it. A number is 0 if there is no such point.
 type Until struct {
 	Time   time.Time // zero to restore a point as it is
@@ -21,7 +24,7 @@ type Until struct {
 }
 
 // LocateUntil finds the points around a time, which may be zero.
-func LocateUntil(ctx context.Context, h *backup.History, at time.Time) (Until, error) {
+func LocateUntil(ctx context.Context, h *backup.History, at, now time.Time) (Until, error) {
 	u := Until{Time: at}
 	if at.IsZero() {
 		return u, nil
@@ -30,7 +33,7 @@ func LocateUntil(ctx context.Context, h *backup.History, at time.Time) (Until, e
 	if err != nil {
 		return u, err
 	}
-	isMisdated := backup.FindMisdated(listed)
+	isMisdated := findMisdated(listed, now)
 	for _, l := range listed {
 		switch {
 		case l.Damage != nil:
@@ -45,6 +48,20 @@ func LocateUntil(ctx context.Context, h *backup.History, at time.Time) (Until, e
 		}
 	}
 	return u, nil
+}
+
+// findMisdated distrusts the points from the future once the backup's clock is right again, however many they are.
+func findMisdated(listed []backup.Listed, now time.Time) map[int64]bool {
+	isAhead := func(l backup.Listed) bool { return l.Time.After(now.Add(clockTolerance)) }
+	listed = slices.DeleteFunc(slices.Clone(listed), func(l backup.Listed) bool { return l.Damage != nil })
+	if len(listed) == 0 || isAhead(listed[len(listed)-1]) {
+		return backup.FindMisdated(listed)
+	}
+	isMisdated := backup.FindMisdated(slices.DeleteFunc(slices.Clone(listed), isAhead))
+	for _, l := range listed {
+		isMisdated[l.Number] = isMisdated[l.Number] || isAhead(l)
+	}
+	return isMisdated
 }
 
 // ListPoints returns the points that a restore combines if it is to end with a certain one.

@@ -50,7 +50,7 @@ func (s *session) choosePoint(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	s.until, err = restoreplan.LocateUntil(ctx, s.history, s.o.Until)
+	s.until, err = restoreplan.LocateUntil(ctx, s.history, s.o.Until, time.Now())
 	if err != nil {
 		return err
 	}

@@ -115,7 +115,7 @@ func (r *rebuild) prepare(ctx context.Context, formattedVoters int) (err error) 
 	if err != nil {
 		return err
 	}
-	r.until, err = restoreplan.LocateUntil(ctx, history, r.flags.Until)
+	r.until, err = restoreplan.LocateUntil(ctx, history, r.flags.Until, r.Now)
 	if err != nil {
 		return err
 	}
