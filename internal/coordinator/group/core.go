@@ -110,7 +110,7 @@ type Result struct {
 	// fit into a batch.
 	Atomic bool
 	// Answers are given when all that the step has seen, and Records, is committed.
-	// Should that fail, they are given as [Refuse] makes them. A rejoin without Records does not wait.
+	// Should that fail, they are given as [Refuse] makes them. Without Records, the immediate ones do not wait.
 	Answers []classic.Answer
 	// Then, when set, is called when Records are committed (failed is nil) or were
 	// refused. What it returns is to be carried out like any other Result.

@@ -224,7 +224,7 @@ func (g *Groups) decide(m *member, v groupView, step func(group.Step) group.Resu
 		r.Records[i].Delta = int32(i)
 	}
 	if len(r.Records) == 0 {
-		r.Answers = giveRejoins(r.Answers)
+		r.Answers = giveImmediate(r.Answers)
 	}
 	answers, then, lookup := r.Answers, r.Then, r.Resolve
 	return groupResult{Records: r.Records, Atomic: r.Atomic, Done: g.await(m, v, func(err error) {
@@ -295,15 +295,14 @@ func give(answers []classic.Answer) {
 	}
 }
 
-// giveRejoins does not let a rejoin wait for the commits of other requests, and returns the remaining answers.
-// After a failed join kafka-go forgets its member id, and the group then waits for that member's session to end.
-func giveRejoins(answers []classic.Answer) []classic.Answer {
+// giveImmediate gives the answers that do not wait for the commits of other requests, and returns the rest.
+func giveImmediate(answers []classic.Answer) []classic.Answer {
 	for _, a := range answers {
-		if a.IsRejoin() {
+		if a.IsImmediate() {
 			a.To(a.Response)
 		}
 	}
-	return slices.DeleteFunc(answers, classic.Answer.IsRejoin)
+	return slices.DeleteFunc(answers, classic.Answer.IsImmediate)
 }
 
 // Leads and LeadsNot follow the leaderships of __consumer_offsets.

@@ -232,3 +232,30 @@ func TestRejoinDoesNotWaitForOtherCommits(t *testing.T) {
 		answered(r, "the assignment", sync)
 	})
 }
+
+// Apache Kafka also responds at once. A member that hears of its removal only after an outage has read the backlog by then.
+func TestRemovedMemberIsToldBeforeTheCommit(t *testing.T) {
+	inRig(t, func(r *rig) {
+		m := r.joined()
+		sync := r.sync(m)
+		r.caughtUp()
+		answered(r, "sync", sync)
+		leave := kmsg.NewPtrLeaveGroupRequest()
+		leave.Version, leave.Group, leave.MemberID = 2, "g", m.MemberID
+		left := later(func() kmsg.Response { return r.groups.Leave(r.ctx, leave) })
+		unanswered(r, "the removal", left)
+
+		beat := later(func() error { return r.heartbeat(m) })
+		if err := answered(r, "heartbeat", beat); !errors.Is(err, kerr.UnknownMemberID) {
+			r.Errorf("heartbeat: %v", err)
+		}
+		q := commitRequest(5)
+		q.MemberID, q.Generation = m.MemberID, m.Generation
+		commit := later(func() *kmsg.OffsetCommitResponse { return r.groups.Commit(r.ctx, q) })
+		if res := answered(r, "commit", commit); res.Topics[0].Partitions[0].ErrorCode != kerr.UnknownMemberID.Code {
+			r.Errorf("commit: %+v", res)
+		}
+		r.caughtUp()
+		answered(r, "the removal", left)
+	})
+}

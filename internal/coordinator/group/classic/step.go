@@ -2,6 +2,7 @@ package classic
 
 import (
 	"io"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -38,7 +39,7 @@ const (
 )
 
 // Waiter takes the answer of one request. Cores never call it: they put it into
-// Answers, which are given out once all is committed, unless Answer.IsRejoin.
+// Answers, which are given out once all is committed, unless Answer.IsImmediate.
 type Waiter func(kmsg.Response)
 
 // Waiting is a request that has not been answered.
@@ -53,11 +54,26 @@ type Answer struct {
 	Response kmsg.Response
 }
 
-// IsRejoin reports whether the answer admits a member to a further generation of a classic group. A generation is
-// stored only with its assignment, so this rests on no record. A consumer group's answers name no leader.
-func (a Answer) IsRejoin() bool {
-	r, isJoin := a.Response.(*kmsg.JoinGroupResponse)
-	return isJoin && r.LeaderID != "" && r.Generation > 1
+// IsImmediate reports whether the answer need not wait for the commit of earlier records. There are two kinds:
+//   - A member is admitted to a further generation of a classic group, which is stored only with its assignment.
+//     After a failed join kafka-go forgets its member id, and the group then waits for that member's session to end.
+//   - A member is told that it is unknown. Until then it goes on reading records whose offsets it cannot commit.
+//     Should its removal be lost, it has only rejoined needlessly, as on Apache Kafka.
+func (a Answer) IsImmediate() bool {
+	unknown := kerr.UnknownMemberID.Code
+	switch r := a.Response.(type) {
+	case *kmsg.JoinGroupResponse:
+		return r.LeaderID != "" && r.Generation > 1 // a consumer group's answers name no leader
+	case *kmsg.HeartbeatResponse:
+		return r.ErrorCode == unknown
+	case *kmsg.ConsumerGroupHeartbeatResponse:
+		return r.ErrorCode == unknown
+	case *kmsg.OffsetCommitResponse:
+		return slices.ContainsFunc(r.Topics, func(t kmsg.OffsetCommitResponseTopic) bool {
+			return len(t.Partitions) > 0 && t.Partitions[0].ErrorCode == unknown
+		})
+	}
+	return false
 }
 
 // Step is the moment at which a method is called, and what came of it.
