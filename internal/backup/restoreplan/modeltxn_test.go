@@ -2,7 +2,9 @@ package restoreplan
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
+	"testing"
 
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
@@ -29,6 +31,31 @@ func (m *model) stepTransaction(name string, partition int, b modelBatch) {
 		b = modelBatch{count: 1, producer: b.producer, marker: &records.EndTxn{Commit: m.random.IntN(3) > 0}}
 	}
 	m.append(name, partition, b)
+}
+
+// A marker is lost, and its producer ends another transaction, too rarely among all the other changes.
+func TestUntilAgreesWithAModelOfTrimmedTransactions(t *testing.T) {
+	for seed := range uint64(20) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			m := newModel(t, seed)
+			m.create("t", 1)
+			l := &m.state["t"].logs[0]
+			var moments []modelPoint
+			for range 4 {
+				for range 10 {
+					m.stepTransaction("t", 0, modelBatch{count: 2})
+					m.now = m.now.Add(modelStep)
+				}
+				moments = append(moments, modelPoint{taken: m.now.Add(-modelStep / 2), state: m.state.clone()})
+				l.start = max(l.start, l.end-m.random.Int64N(20))
+				m.backUp(0)
+				m.now = m.now.Add(modelStep)
+			}
+			for _, moment := range moments {
+				m.checkMoment(moment)
+			}
+		})
+	}
 }
 
 func (l modelLog) findBatch(offset int64) (modelBatch, bool) {
@@ -62,7 +89,8 @@ func (v verdict) checkOutcomes(name string, source modelLog, restored []readReco
 			v.require(!bytes.Equal(got.Key, commitKey), "the added marker at offset %d of %s aborts", got.Offset, name)
 			isBack := func(m readRecord) bool { return m.Offset == source.batches[own].base && !source.isAdded(m) }
 			hasOwn := own >= 0 && slices.ContainsFunc(restored, isBack)
-			v.require(!hasOwn, "offset %d of %s keeps its marker", r.Offset, name)
+			mayBeLost := got.Offset < source.start && v.isNamed(lacksRecords, name) // for all that the points show
+			v.require(!hasOwn || mayBeLost, "offset %d of %s keeps its marker", r.Offset, name)
 		} else {
 			v.require(got.Offset == source.batches[own].base, "offset %d of %s has no other's marker", r.Offset, name)
 		}
