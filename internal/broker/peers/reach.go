@@ -16,6 +16,8 @@ import (
 const (
 	// neighbours is how many other brokers a broker tries. Two tell whose fault a failure is, at a linear cost.
 	neighbours = 2
+	// maxNextLeaders is how many more it tries because a failover would make it their follower.
+	maxNextLeaders = 8
 	// relays is how many brokers add the reports of the dedicated controllers, which clients often cannot reach.
 	relays = 3
 )
@@ -27,8 +29,8 @@ type Quorum struct {
 	Bootstrap []string
 }
 
-// TryConnections opens a new connection to each voter and, on a broker, to the next brokers by id. It runs only when a
-// tool asks. With relay, the first brokers add what the dedicated controllers report.
+// TryConnections opens a new connection to each voter and, on a broker, to some brokers. It runs only when a tool
+// asks. With relay, the first brokers add what the dedicated controllers report.
 func (d *Dialer) TryConnections(ctx context.Context, q Quorum, relay bool) []reach.Attempt {
 	img, self := d.o.Image(), d.o.Node.NodeID
 	var active []int32
@@ -49,12 +51,31 @@ func (d *Dialer) TryConnections(ctx context.Context, q Quorum, relay bool) []rea
 		})
 	}
 	if position >= 0 && len(active) > 1 {
-		for step := range min(1+neighbours, len(active)) {
-			id := active[(position+step)%len(active)]
+		for _, id := range chooseBrokers(img, slices.Concat(active[position:], active[:position])) {
 			tasks = append(tasks, func() []reach.Attempt { return []reach.Attempt{d.tryBroker(ctx, img, id)} })
 		}
 	}
 	return gather(d.o.Clock, tasks, func(task func() []reach.Attempt) []reach.Attempt { return task() })
+}
+
+// chooseBrokers returns whom the first broker of a ring tries: itself, its neighbours, and those from which it does
+// not fetch now, but would after a leader's failure.
+func chooseBrokers(img *image.Image, ring []int32) []int32 {
+	self := ring[0]
+	isLeader, isNextLeader := map[int32]bool{}, map[int32]bool{}
+	for _, p := range img.PartitionsOn(self) {
+		if p.Leader == self || !slices.Contains(p.ISR, self) {
+			continue
+		}
+		isLeader[p.Leader] = true
+		canLead := func(id int32) bool { return id != p.Leader && slices.Contains(p.ISR, id) }
+		if next := slices.IndexFunc(p.Replicas, canLead); next >= 0 {
+			isNextLeader[p.Replicas[next]] = true
+		}
+	}
+	near := min(1+neighbours, len(ring))
+	far := slices.DeleteFunc(slices.Clone(ring[near:]), func(id int32) bool { return isLeader[id] || !isNextLeader[id] })
+	return slices.Concat(ring[:near], far[:min(len(far), maxNextLeaders)])
 }
 
 func (d *Dialer) tryBroker(ctx context.Context, img *image.Image, id int32) reach.Attempt {

@@ -20,6 +20,7 @@ import (
 	"weir/internal/network/peer"
 	"weir/internal/protocol/reach"
 	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
 )
 
 // newDialerAmong returns the Dialer of broker 1 in a cluster of that many brokers, of which broker 2 is fenced.
@@ -109,6 +110,44 @@ func TestCrowdOfRequestsSharesAFewConnections(t *testing.T) {
 			t.Errorf("%d connections", dials.Load())
 		}
 	})
+}
+
+func TestBrokerTriesAFewLeadersThatOnlyAFailoverWouldGiveIt(t *testing.T) {
+	var ring []int32
+	var crowd [][]int32
+	for id := int32(1); id <= 50; id++ {
+		ring = append(ring, id)
+		crowd = append(crowd, []int32{99, 52 - id, 1})
+	}
+	for name, c := range map[string]struct {
+		partitions [][]int32 // the replicas, of which the first leads and broker 13 is out of sync
+		want       []int32   // beside the broker and its neighbours
+	}{
+		"the next leader":     {[][]int32{{10, 20, 1}}, []int32{20}},
+		"a neighbour":         {[][]int32{{10, 3, 1}}, nil},
+		"a current leader":    {[][]int32{{10, 20, 1}, {20, 1}}, nil},
+		"its own partitions":  {[][]int32{{1, 20, 30}, {10, 1, 20}}, nil},
+		"a lagging replica":   {[][]int32{{10, 13, 20, 1}}, []int32{20}},
+		"more than the limit": {crowd, []int32{4, 5, 6, 7, 8, 9, 10, 11}},
+	} {
+		delta := image.NewDelta(image.New())
+		topic := records.TopicRecord{Name: "t", TopicID: uuid.UUID{9}}
+		err := delta.Replay(records.Versioned{Record: &topic})
+		for i, replicas := range c.partitions {
+			p := records.PartitionRecord{
+				TopicID: topic.TopicID, PartitionID: int32(i), Replicas: replicas, Leader: replicas[0],
+				ISR: slices.DeleteFunc(slices.Clone(replicas), func(id int32) bool { return id == 13 }),
+			}
+			err = errors.Join(err, delta.Replay(records.Versioned{Record: &p}))
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := chooseBrokers(delta.Apply(image.Provenance{}), ring)
+		if !slices.Equal(got, slices.Concat(ring[:3], c.want)) {
+			t.Errorf("%s: tries %v", name, got)
+		}
+	}
 }
 
 func TestVoterIsSoughtAmongTheBootstrapServers(t *testing.T) {
