@@ -373,14 +373,17 @@ func TestUnreadableRemoteRecordsAreARisk(t *testing.T) {
 }
 
 func TestCertificateIsARiskOnItsLastDay(t *testing.T) {
-	for left, want := range map[time.Duration]Severity{time.Hour: Risk, 48 * time.Hour: Advice} {
+	for left, want := range map[time.Duration]Severity{-time.Hour: Risk, time.Hour: Risk, 48 * time.Hour: Advice} {
 		c := healthy()
 		at := c.Now.Add(left)
 		details := map[string]string{expiryKey: strconv.FormatInt(at.UnixMilli(), 10)}
 		c.addNotices(1, []notice.Notice{{Kind: notice.CertificateExpiring, Subject: "SSL", Count: 9, Details: details}})
 		found := Check(c)
 		if len(found) != 1 || found[0].Severity != want || !strings.HasSuffix(found[0].Why, fmt.Sprintf("ago: expires=%q", at.Format(time.DateTime))) {
-			t.Errorf("with %s left: %+v", left, found)
+			t.Fatalf("with %s left: %+v", left, found)
+		}
+		if strings.HasSuffix(found[0].Title, "SSL has expired") != (left < 0) {
+			t.Errorf("with %s left: %s", left, found[0].Title)
 		}
 	}
 }

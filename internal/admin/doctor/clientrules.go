@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"strings"
 	"time"
 
 	"weir/internal/base/notice"
@@ -55,8 +56,13 @@ var clientRules = []noticeRule{
 		kind: notice.CertificateExpiring, state: true, title: "a certificate of listener %s expires soon",
 		effect: "after that, new TLS connections fail", fix: "replace the keystore; docs/operate/security.md shows how",
 		refine: func(c *Cluster, n Notice, f *Finding) bool {
-			if at, ok := n.expiry(); ok && at.Sub(c.Now) < 24*time.Hour {
+			at, ok := n.expiry()
+			if ok && at.Sub(c.Now) < 24*time.Hour {
 				f.Severity = Risk
+			}
+			if ok && at.Before(c.Now) {
+				f.Title = strings.TrimSuffix(f.Title, "expires soon") + "has expired"
+				f.Why = strings.TrimPrefix(f.Why, "after that, ")
 			}
 			return true
 		},

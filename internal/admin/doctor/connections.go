@@ -10,13 +10,13 @@ import (
 	"weir/internal/protocol/reach"
 )
 
-// failingConnections has one finding for each listener and kind of failure. It sets no Nodes, because all of them are
+// failingConnections has findings for each listener and kind of failure. It sets no Nodes, because all of them are
 // in service: a script that waits for health between restarts must be able to roll out the fix.
 func failingConnections(c *Cluster) []Finding {
 	var out []Finding
 	for _, role := range []reach.Role{reach.Controller, reach.Broker} {
 		for _, outcome := range []reach.Outcome{reach.Rejected, reach.BadAddress, reach.NoResponse} {
-			if failed := c.Connections.list(role, outcome); len(failed) > 0 {
+			for _, failed := range splitByDirection(c.Connections.list(role, outcome)) {
 				out = append(out, explainConnections(failed))
 			}
 		}
@@ -33,6 +33,22 @@ func (all Connections) list(role reach.Role, outcome reach.Outcome) []reach.Atte
 		return cmp.Or(cmp.Compare(a.To, b.To), cmp.Compare(a.From, b.From))
 	})
 	return attempts
+}
+
+// splitByDirection separates a node's own attempts from those at it, if it takes part in all of them. One bad
+// certificate fails in both directions, and a single finding would name all nodes alike.
+func splitByDirection(failed []reach.Attempt) [][]reach.Attempt {
+	if len(failed) == 0 {
+		return nil
+	}
+	for _, id := range []int32{failed[0].From, failed[0].To} {
+		outgoing := slices.DeleteFunc(slices.Clone(failed), func(a reach.Attempt) bool { return a.From != id })
+		incoming := slices.DeleteFunc(slices.Clone(failed), func(a reach.Attempt) bool { return a.To != id })
+		if len(outgoing) > 0 && len(incoming) > 0 && len(outgoing)+len(incoming) == len(failed) {
+			return [][]reach.Attempt{incoming, outgoing}
+		}
+	}
+	return [][]reach.Attempt{failed}
 }
 
 func explainConnections(failed []reach.Attempt) Finding {

@@ -112,6 +112,26 @@ func TestFailingConnectionsAreOneRiskThatLeavesTheClusterHealthy(t *testing.T) {
 	}
 }
 
+func TestNodeThatFailsInBothDirectionsIsNamed(t *testing.T) {
+	const atIt, byIt = "nodes 1, 2 cannot authenticate with broker 3", "node 3 cannot authenticate with brokers 1, 2"
+	for want, fails := range map[string]func(from, to int32) bool{
+		atIt + "; " + byIt: func(from, to int32) bool { return from == 3 || to == 3 },
+		atIt:               failTo(3),
+		byIt:               failFrom(3),
+		"nodes 1, 2, 3 cannot authenticate with brokers 1, 2, 3": failFrom(1, 2, 3),
+	} {
+		c := healthy()
+		tryAll(c, reach.Broker, reach.Rejected, fails)
+		var titles []string
+		for _, f := range failingConnections(c) {
+			titles = append(titles, f.Title)
+		}
+		if got := strings.Join(titles, "; "); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestFailuresAtStoppedRestartingOrCrowdedPeersDoNotCount(t *testing.T) {
 	c := healthy()
 	attempts := func(role reach.Role, outcome reach.Outcome, ids ...int32) Connections {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"weir/internal/security/testcert"
 	"weir/test/harness/testnode"
 )
 
@@ -49,4 +50,28 @@ func TestWrongAddressOfAVoterIsFoundBeforeTheFailover(t *testing.T) {
 	awaitVerdict(t, broker, "safe-to-stop 1", 1, "controllers 2, 3 could not elect a leader")
 	awaitVerdict(t, broker, "doctor --quick", 1, "nodes 1, 2, 4 cannot open new connections to controller 3")
 	awaitVerdict(t, broker, "safe-to-stop 3", 0, "can be stopped")
+}
+
+func TestUntrustedCertificateIsFoundBeforeTheFailover(t *testing.T) {
+	t.Parallel()
+	c := testnode.NewCluster(t, testnode.ClusterOptions{
+		Members:  testnode.Nodes(3, testnode.Member{}),
+		Security: &testnode.Security{Protocol: "PLAINTEXT", ControllerProtocol: "SSL", NoAuthorizer: true},
+	})
+	c.Start(t)
+	leader := c.Node(c.WaitLeader(t, testnode.Patience, -1).Leader)
+	odd := c.Node(leader.ID%3 + 1)
+	stopLeader := fmt.Sprint("safe-to-stop ", leader.ID)
+	awaitVerdict(t, leader, stopLeader, 0, "can be stopped")
+
+	// The node trusts the new authority, so only its peers can tell that they do not.
+	ca, other := odd.Secured.CA, testcert.NewCA(t, "other CA")
+	odd.ReplaceTruststore(t, &ca.Cert, &other.Cert)
+	odd.ReplaceCertificate(t, other)
+	awaitVerdict(t, leader, stopLeader, 1, "could not elect a leader")
+	awaitVerdict(t, leader, "doctor --quick", 1, fmt.Sprint("cannot authenticate with controller ", odd.ID))
+	awaitVerdict(t, leader, fmt.Sprint("safe-to-stop ", odd.ID), 0, "can be stopped")
+
+	odd.ReplaceCertificate(t, ca)
+	awaitVerdict(t, leader, stopLeader, 0, "can be stopped")
 }
