@@ -55,15 +55,17 @@ func (l loss) isFound() bool { return l.right != right{} }
 
 // aclChange is the ACLs before and after a change.
 type aclChange struct {
-	before, after acl.Set
-	changed       []acl.Entry
-	hosts         map[string][]netip.Addr // by the principals in the ACLs that concern nodes
-	principals    []string                // the keys of hosts, in the order of the ACLs
-	deniedGroups  []string                // those of the added DENY rules
+	before, after  acl.Set
+	changed        []acl.Entry
+	hosts          map[string][]netip.Addr // by the principals in the ACLs that concern nodes
+	principals     []string                // the keys of hosts, in the order of the ACLs
+	deniedGroups   []string                // those of the added DENY rules
+	isAimedAtNodes bool
 }
 
 func newACLChange(current, add, remove []acl.Entry) aclChange {
 	c := aclChange{changed: slices.Concat(remove, add), hosts: map[string][]netip.Addr{}}
+	c.isAimedAtNodes = revokesClusterAction(add, remove)
 	isRemoved := map[acl.Entry]bool{}
 	for _, e := range remove {
 		isRemoved[e] = true
@@ -109,6 +111,13 @@ func concernsNodes(e acl.Entry) bool {
 }
 
 func isDeny(e acl.Entry) bool { return e.Permission == kmsg.ACLPermissionTypeDeny }
+
+// revokesClusterAction reports whether a change removes or denies that right by name. Only nodes have a use for it.
+func revokesClusterAction(add, remove []acl.Entry) bool {
+	names := func(e acl.Entry) bool { return e.Operation == kmsg.ACLOperationClusterAction }
+	return slices.ContainsFunc(add, func(e acl.Entry) bool { return names(e) && isDeny(e) }) ||
+		slices.ContainsFunc(remove, func(e acl.Entry) bool { return names(e) && !isDeny(e) })
+}
 
 // findNodeLoss is findLoss for the rights of a node. Whoever lacks CLUSTER_ACTION is none.
 func (c aclChange) findNodeLoss(user string, rules acl.Policy) loss {

@@ -110,6 +110,7 @@ func TestFirstAndLastACLsAreHarmlessWhereAccessIsDeniedByDefault(t *testing.T) {
 func TestRisksOfACLsForNodes(t *testing.T) {
 	open, closed := NodeSettings{IsRead: true, MayBeOpen: true}, NodeSettings{IsRead: true, DeniesByDefault: true}
 	partlyRead := NodeSettings{IsRead: true}
+	usual := NodeSettings{IsRead: true, MayBeOpen: true, HasSuperUsers: true}
 	plain, unknown := newLogins(acl.NodeLogin{Principal: "User:node"}), NodeLogins{}
 	super := newLogins(acl.NodeLogin{Principal: "User:node", IsSuperUser: true})
 	token := newLogins(acl.NodeLogin{Principal: "User:node", Mechanism: "OAUTHBEARER"})
@@ -128,6 +129,8 @@ func TestRisksOfACLsForNodes(t *testing.T) {
 		"… and a single node":          {open, alone, "", first, "", affects},
 		"… and super users":            {open, super, "", first, "", nil},
 		"… and unknown logins":         {open, unknown, "", first, "", stops},
+		"… and unknown super users":    {usual, unknown, "", first, "", affects},
+		"… and other super users":      {usual, plain, "", first, "", stops},
 		"… and nothing readable":       {NodeSettings{}, unknown, "", first, "", stops},
 		"… and an unread controller":   {partlyRead, unknown, "", first, "", affects},
 		"… and an open controller":     {partlyRead, plain, "", first, "", stops},
@@ -138,6 +141,9 @@ func TestRisksOfACLsForNodes(t *testing.T) {
 		"… if another one remains":     {closed, plain, "ALLOW * ALL", "", node, nil},
 		"another's ACL":                {closed, plain, node, "", ops, nil},
 		"… who may be a node":          {closed, unknown, node, "", ops, stops},
+		"… beside super users":         {usual, unknown, node, "", ops, affects},
+		"… with a node's own right":    {usual, unknown, ops, "", "ALLOW node CLUSTER_ACTION", stops},
+		"… or a DENY of that right":    {usual, unknown, node, "DENY node CLUSTER_ACTION", "", stops},
 		"… who cannot be one":          {closed, unknown, node, "", first, nil},
 		"a DENY":                       {closed, plain, node, "DENY node CLUSTER_ACTION", "", stops},
 		"a DENY for all from one host": {closed, plain, node, "DENY * CLUSTER_ACTION - 10.0.0.1", "", stops},

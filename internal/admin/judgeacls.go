@@ -155,6 +155,8 @@ func (j Judge) judgeNodeRights(c aclChange) (worst Risk, worstLoss loss) {
 		}
 		// It is unlikely that only the nodes that cannot be read are open.
 		isLikely := !rules.AllowIfNoACL || j.settings().seemsOpen()
+		// Where there are super users, the nodes are usually among them. Apache Kafka's controllers have to be.
+		isLikely = isLikely && (c.isAimedAtNodes || !j.settings().HasSuperUsers)
 		condition := "If not"
 		if !strings.HasSuffix(anybody.who, unnamed) {
 			condition = "If they are none and act as " + anybody.who

@@ -46,6 +46,8 @@ type NodeSettings struct {
 	IsRead     bool     // at least one broker's were
 	Mechanisms []string // with which those brokers may log in to other nodes
 	MayBeOpen  bool     // one of them sets allow.everyone.if.no.acl.found, whose value is hidden
+	// HasSuperUsers is set if each of them sets super.users, whose value is hidden too.
+	HasSuperUsers bool
 
 	DeniesByDefault bool   // every node is known to deny access to a resource without ACLs
 	Doubt           string // why that is not known
@@ -163,16 +165,20 @@ func surveyBrokers(ctx context.Context, c *client.Client, brokers []int32, keys 
 func readNodeSettings(ctx context.Context, c *client.Client, nodes nodeList) (s NodeSettings) {
 	const (
 		authorizer    = "authorizer.class.name"
+		superUsers    = "super.users"
 		atBrokers     = "sasl.mechanism.inter.broker.protocol"
 		atControllers = "sasl.mechanism.controller.protocol"
 	)
 	doubt := func(format string, args ...any) { s.Doubt = cmp.Or(s.Doubt, fmt.Sprintf(format, args...)) }
-	for i, broker := range surveyBrokers(ctx, c, nodes.serving, openSetting, authorizer, atBrokers, atControllers) {
+	keys := []string{openSetting, authorizer, superUsers, atBrokers, atControllers}
+	for i, broker := range surveyBrokers(ctx, c, nodes.serving, keys...) {
 		id := nodes.serving[i]
 		if broker.err != nil {
 			doubt("the settings of broker %d cannot be read: %v", id, broker.err)
 			continue
 		}
+		_, hasSuperUsers := broker.values[superUsers]
+		s.HasSuperUsers = hasSuperUsers && (s.HasSuperUsers || !s.IsRead)
 		s.IsRead = true
 		s.Mechanisms = append(s.Mechanisms, broker.values[atBrokers], broker.values[atControllers])
 		if _, isSet := broker.values[openSetting]; isSet {
@@ -195,10 +201,11 @@ func readNodeSettings(ctx context.Context, c *client.Client, nodes nodeList) (s 
 
 func readNodeLogins(ctx context.Context, c *client.Client, nodes nodeList) NodeLogins {
 	var reports []acl.NodeLogins
-	for _, broker := range surveyBrokers(ctx, c, nodes.serving, meaning.ReportNodeLogins) {
+	for _, broker := range surveyBrokers(ctx, c, nodes.serving, meaning.ReportNodeLogins, meaning.ReportClock) {
 		var report acl.NodeLogins
-		// Without a report, the broker's logins stay unknown.
-		if err := json.Unmarshal([]byte(broker.values[meaning.ReportNodeLogins]), &report); err == nil {
+		err := json.Unmarshal([]byte(broker.values[meaning.ReportNodeLogins]), &report)
+		// An older Weir counts with an empty report, because unlike Apache Kafka it needs no connection to itself.
+		if _, isWeir := broker.values[meaning.ReportClock]; err == nil || isWeir {
 			reports = append(reports, report)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"syscall"
 	"testing"
 
+	"weir/test/harness/released"
 	"weir/test/harness/testnode"
 )
 
@@ -38,4 +39,55 @@ func TestNodesKeepTheirLoginAndRights(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+func TestFirstClusterACLOnTheLastRelease(t *testing.T) {
+	binary := released.Binary(t, lastWithoutLogins)
+	for name, x := range map[string]struct {
+		nodes      int
+		superUsers string
+		code       int
+	}{
+		"super users":    {2, "User:ANONYMOUS", 0},
+		"a single node":  {1, "", 0},
+		"no super users": {2, "", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			nodes := newOpenCluster(t, testnode.Nodes(x.nodes, testnode.Member{}), x.superUsers)
+			for _, n := range nodes.Nodes {
+				n.SetBinary(binary)
+			}
+			testFirstClusterACL(t, nodes, x.code)
+		})
+	}
+}
+
+func TestFirstClusterACLOnKafka(t *testing.T) {
+	testnode.NeedsInterop(t)
+	members := []testnode.Member{{System: testnode.Apache}}
+	t.Run("super users", func(t *testing.T) { testFirstClusterACL(t, newOpenCluster(t, members, "User:ANONYMOUS"), 0) })
+	// Even a single node sends requests to its own controller.
+	t.Run("no super users", func(t *testing.T) { testFirstClusterACL(t, newOpenCluster(t, members, ""), 1) })
+}
+
+// lastWithoutLogins is 0.6, whose nodes do not report as whom they act.
+const lastWithoutLogins = "afc371a1"
+
+func newOpenCluster(t *testing.T, members []testnode.Member, superUsers string) *testnode.Cluster {
+	props := map[string]string{
+		"authorizer.class.name":          "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+		"allow.everyone.if.no.acl.found": "true",
+	}
+	if superUsers != "" {
+		props["super.users"] = superUsers
+	}
+	return testnode.NewCluster(t, testnode.ClusterOptions{Members: members, Props: props})
+}
+
+func testFirstClusterACL(t *testing.T, nodes *testnode.Cluster, code int) {
+	nodes.Start(t)
+	c := cluster{flags: []string{"-b", nodes.Node(1).Addr}}
+	const firstACL = "acls: [{principal: User:ANONYMOUS, cluster: true, allow: alter}]"
+	c.apply(t, firstACL, code, "unknown whether the nodes are super users")
+	c.apply(t, "topics: {t: {replicas: 1}}\nacls: [{principal: User:ANONYMOUS, topic: t, allow: all}]", 0, "Made 2")
 }
