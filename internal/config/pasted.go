@@ -14,6 +14,8 @@ var (
 	commentStart = regexp.MustCompile(`(^|[\s\p{Zs}])#|#(\s|[^\x00-\x7f])`)
 	// variable leaves out references to config providers, which have a colon, and groups of regular expressions, such as $1.
 	variable = regexp.MustCompile(`^\$([A-Za-z_(]|\{[^:}]*(\}|:-))`)
+	// secondSetting is a further key=value whose key has dots, or is a common one of zookeeper.properties.
+	secondSetting = regexp.MustCompile(`[\s\p{Zs}]([a-z]+(\.[a-z0-9_-]+)+|dataDir|clientPort\w*|tickTime) ?=`)
 )
 
 // Pasted describes what in a value is taken literally although its author probably meant something else, such as
@@ -23,6 +25,9 @@ func Pasted(value string) string {
 	value = Trim(value)
 	if commentStart.MatchString(value) {
 		return `a "#", but a comment needs a line of its own`
+	}
+	if secondSetting.MatchString(value) {
+		return "a second setting, but each setting needs a line of its own"
 	}
 	if found := findLookalike(value); found != "" {
 		return found

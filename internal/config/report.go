@@ -83,6 +83,9 @@ func (h Host) Check(in Input) *Report {
 		return &Report{Problems: l.problems, Warnings: l.warnings}
 	}
 	static := l.assemble(h, all)
+	if static.refusedJoinedLine() {
+		return &Report{Problems: l.problems, Warnings: l.warnings, Harmless: l.harmless}
+	}
 	view := static.Node
 	if static.JoinsByZooKeeper() {
 		view = static.NodeBeforeJoining
@@ -100,6 +103,17 @@ func (h Host) Check(in Input) *Report {
 		r.Static, r.Node = static, node
 	}
 	return r
+}
+
+// refusedJoinedLine reports whether a refused value contains another setting. That setting then seems to be missing,
+// so errors about the combination of the settings would mislead.
+func (s *Static) refusedJoinedLine() bool {
+	for key := range s.refused {
+		if secondSetting.MatchString(s.settings[key].value) {
+			return true
+		}
+	}
+	return false
 }
 
 // followsFromRefused reports whether an error may only be due to a default that replaced a refused value.

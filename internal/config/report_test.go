@@ -40,6 +40,17 @@ func TestCheckReportsEachMistakeOnce(t *testing.T) {
 	}
 }
 
+func TestTwoSettingsOnALineAreOneMistake(t *testing.T) {
+	r := Host{}.Check(Input{Name: "f", Text: []byte("broker.id=1 zookeeper.connect=localhost:2181/myKafka")})
+	if len(r.Problems) != 1 || !strings.Contains(r.Problems[0].Reason, "each setting needs a line of its own") {
+		t.Errorf("got %v", r.Err())
+	}
+	r = Host{}.Check(Input{Name: "f", Text: []byte(combinedNode + "broker.rack=a num.partitions=3")})
+	if r.Err() != nil || len(r.Warnings) != 1 {
+		t.Errorf("a valid value must only get a warning: %v, %v", r.Err(), r.Warnings)
+	}
+}
+
 func TestCheckNamesIgnoredKeys(t *testing.T) {
 	add := "num.io.threads=9\nmetric.reporters=com.example.Reporter\nunclean.leader.election=true\nlog.dir=a\nlog.dirs=b"
 	r := Host{}.Check(Input{Name: "f", Text: []byte(combinedNode + add)})

@@ -128,6 +128,20 @@ func TestRegistrySettingsAreKnown(t *testing.T) {
 	}
 }
 
+func TestOldSettingsGetTheirSuccessors(t *testing.T) {
+	var stderr strings.Builder
+	old := Properties{"request.required.acks": "1"}
+	old.HintUnknown(&cli.Env{Stderr: &stderr})
+	if want := "hint: unknown setting request.required.acks is ignored; use acks instead\n"; stderr.String() != want {
+		t.Errorf("got %q", &stderr)
+	}
+	stderr.Reset()
+	old.HintUnused(&cli.Env{Stderr: &stderr}, []string{"parse.key"})
+	if want := "hint: unknown setting request.required.acks is ignored\n"; stderr.String() != want {
+		t.Errorf("a reader has no acks, but got %q", &stderr)
+	}
+}
+
 func TestCertificatesGetNoHint(t *testing.T) {
 	var stderr strings.Builder
 	Properties{"ssl.keystore.certificate.chain": "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"}.HintUnknown(&cli.Env{Stderr: &stderr})

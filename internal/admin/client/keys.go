@@ -39,6 +39,22 @@ func (p Properties) HintUnknown(e *cli.Env) {
 	own.hintUnknown(e, Keys())
 }
 
+// successorOf returns today's name for a setting of Apache Kafka's Scala clients, which old tutorials use, or "".
+func successorOf(key string) string {
+	return map[string]string{
+		"auto.commit.enable":          "enable.auto.commit",
+		"compression.codec":           "compression.type",
+		"fetch.message.max.bytes":     "max.partition.fetch.bytes",
+		"fetch.wait.max.ms":           "fetch.max.wait.ms",
+		"message.send.max.retries":    "retries",
+		"metadata.broker.list":        "bootstrap.servers",
+		"queue.buffering.max.ms":      "linger.ms",
+		"request.required.acks":       "acks",
+		"socket.receive.buffer.bytes": "receive.buffer.bytes",
+		"zookeeper.connect":           "bootstrap.servers",
+	}[key]
+}
+
 // keyForm tells a key from a line of a password or a private key that lost its continuation backslash.
 var keyForm = lazy.Regexp(`^[a-z][a-z0-9_.-]*$`)
 
@@ -57,6 +73,8 @@ func (p Properties) hintUnknown(e *cli.Env, known []string) {
 			continue
 		}
 		switch suggestion := cli.Suggest(key, known); {
+		case slices.Contains(known, successorOf(key)):
+			e.Hint("unknown setting %s is ignored; use %s instead", key, successorOf(key))
 		case suggestion != "" && textfile.Lookalike(key) != "":
 			e.Hint("unknown setting %s is ignored: it has %s%s", key, textfile.Lookalike(key), suggestion)
 		case suggestion != "", keyForm().MatchString(key) && p[key] != "":

@@ -1,9 +1,7 @@
 package statetopics
 
 import (
-	"encoding/json"
 	"log/slog"
-	"slices"
 
 	"weir/internal/metadata/image"
 )
@@ -41,63 +39,20 @@ func (f FragileOnCreation) Apply(img *image.Image, _ *image.Delta) {
 }
 
 func warnIfFragile(logger *slog.Logger, img *image.Image, t *image.Topic, factorKey string) {
-	brokers := available(img)
-	if len(brokers) < 2 {
+	brokers, alone := 0, 0
+	for range img.Brokers() {
+		brokers++
+	}
+	for _, p := range t.Partitions() {
+		if len(p.Replicas) == 1 {
+			alone++
+		}
+	}
+	if brokers < 2 || alone == 0 {
 		return
 	}
-	plan := cure(t, brokers)
-	if len(plan.Partitions) == 0 {
-		return
-	}
-	file, err := json.Marshal(plan)
-	if err != nil {
-		panic("BUG: " + err.Error()) // numbers and strings
-	}
-	logger.Warn("an internal topic has partitions with one replica: when its broker is down, the groups or transactions in them stop; "+
-		"replicas are added automatically unless the controllers have "+factorKey+"=1 or weir.internal.topics.auto.raise=false; "+
-		"by hand: kafka-reassign-partitions.sh --execute with this file",
-		"topic", t.Name, "partitions", len(plan.Partitions), "file", string(file))
-}
-
-// available lists the brokers that replicas may be put on: those that run first.
-func available(img *image.Image) []int32 {
-	var active, others []int32
-	for b := range img.Brokers() {
-		if b.Active() {
-			active = append(active, b.ID)
-		} else {
-			others = append(others, b.ID)
-		}
-	}
-	return append(active, others...)
-}
-
-// reassignment is a file of kafka-reassign-partitions.sh.
-type reassignment struct {
-	Version    int     `json:"version"`
-	Partitions []moved `json:"partitions"`
-}
-
-type moved struct {
-	Topic     string  `json:"topic"`
-	Partition int32   `json:"partition"`
-	Replicas  []int32 `json:"replicas"`
-}
-
-// cure gives every partition of a topic that has one replica up to three, spread over the brokers.
-func cure(t *image.Topic, brokers []int32) reassignment {
-	plan := reassignment{Version: 1}
-	for id, p := range t.Partitions() {
-		if len(p.Replicas) != 1 {
-			continue
-		}
-		m := moved{t.Name, id, slices.Clone(p.Replicas)}
-		for i := 0; i < len(brokers) && len(m.Replicas) < 3; i++ {
-			if b := brokers[(int(id)+i)%len(brokers)]; !slices.Contains(m.Replicas, b) {
-				m.Replicas = append(m.Replicas, b)
-			}
-		}
-		plan.Partitions = append(plan.Partitions, m)
-	}
-	return plan
+	logger.Warn("an internal topic has partitions with one replica, which stop if their broker does",
+		"topic", t.Name, "partitions", alone,
+		"hint", "the controller adds replicas by itself, unless it has "+factorKey+"=1 or "+
+			"weir.internal.topics.auto.raise=false; in that case, weir doctor prints the command that adds them")
 }

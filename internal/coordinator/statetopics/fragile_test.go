@@ -1,8 +1,9 @@
 package statetopics
 
 import (
-	"encoding/json"
+	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 
 	"weir/internal/config"
@@ -12,8 +13,8 @@ import (
 	"weir/internal/protocol/uuid"
 )
 
-// TestCure: partitions with one replica get up to three, spread over the brokers; others are left alone.
-func TestCure(t *testing.T) {
+// warnInCluster returns what is logged about an offsets topic with these assignments.
+func warnInCluster(t *testing.T, brokers int32, assignments ...[]int32) string {
 	d := image.NewDelta(image.New())
 	replay := func(r records.Metadata) {
 		t.Helper()
@@ -21,29 +22,31 @@ func TestCure(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	for id := range brokers {
+		broker := records.NewRegisterBrokerRecord()
+		broker.BrokerID = id + 1
+		replay(&broker)
+	}
 	topic := uuid.UUID{15: 9}
 	replay(&records.TopicRecord{Name: "__consumer_offsets", TopicID: topic})
-	for id, replicas := range [][]int32{{1}, {2}, {2, 3}, {4}} {
+	for id, replicas := range assignments {
 		r := records.NewPartitionRecord()
 		r.PartitionID, r.TopicID, r.Replicas, r.ISR, r.Leader, r.LeaderEpoch, r.PartitionEpoch = int32(id), topic, replicas, replicas, replicas[0], 0, 0
 		r.Directories = make([]uuid.UUID, len(replicas))
 		replay(&r)
 	}
-	x, ok := d.Apply(image.Provenance{}).Topic("__consumer_offsets")
-	if !ok {
-		t.Fatal("no topic")
+	var log strings.Builder
+	WarnOfFragile(d.Apply(image.Provenance{}), slog.New(slog.NewTextHandler(&log, nil)))
+	return log.String()
+}
+
+func TestWarningOfSingleReplicasIsShort(t *testing.T) {
+	line := warnInCluster(t, 3, append(slices.Repeat([][]int32{{1}}, 49), []int32{2, 3})...)
+	if !strings.Contains(line, "partitions=49") || !strings.Contains(line, "weir doctor") || len(line) > 500 {
+		t.Errorf("got %s", line)
 	}
-	for _, c := range []struct {
-		brokers []int32
-		want    string
-	}{
-		{[]int32{1, 2}, `[{"topic":"__consumer_offsets","partition":0,"replicas":[1,2]},{"topic":"__consumer_offsets","partition":1,"replicas":[2,1]},{"topic":"__consumer_offsets","partition":3,"replicas":[4,2,1]}]`},
-		{[]int32{1, 2, 3, 4}, `[{"topic":"__consumer_offsets","partition":0,"replicas":[1,2,3]},{"topic":"__consumer_offsets","partition":1,"replicas":[2,3,4]},{"topic":"__consumer_offsets","partition":3,"replicas":[4,1,2]}]`},
-	} {
-		got, err := json.Marshal(cure(x, c.brokers))
-		if err != nil || string(got) != `{"version":1,"partitions":`+c.want+`}` {
-			t.Errorf("%v: %s, %v", c.brokers, got, err)
-		}
+	if line := warnInCluster(t, 1, []int32{1}) + warnInCluster(t, 3, []int32{1, 2}); line != "" {
+		t.Errorf("a single broker and a replicated topic need no warning: %s", line)
 	}
 }
 

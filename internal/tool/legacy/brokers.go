@@ -30,7 +30,8 @@ func findBrokers(ctx context.Context, address string, l line, modern string) (st
 		return "", &cli.Failure{Text: err.Error(), Hint: "use " + strings.Join(connect.Servers, ",") + chroot.Served, Code: 1}
 	case err != nil:
 		text := "Cannot find the brokers at " + address + ": " + err.Error()
-		return "", &cli.Failure{Text: text, Hint: "ask the brokers directly: " + modern, Code: 1}
+		hint := "start the cluster as in docs/operate/zookeeper.md, or ask the brokers directly: " + modern
+		return "", &cli.Failure{Text: text, Hint: hint, Code: 1}
 	case len(cluster.Brokers) == 0:
 		return "", &cli.Failure{Text: "No broker is running in the cluster at " + address, Hint: "kafka-server-start.sh starts one", Code: 1}
 	}

@@ -73,6 +73,23 @@ func TestOldCommandLines(t *testing.T) {
 	}
 }
 
+func TestMissingZooKeeperNamesBothWays(t *testing.T) {
+	socket, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	socket.Close()
+	var out strings.Builder
+	tool := Wrap(cli.Command{Name: "topics", Syntax: &cli.Jopt{}}, cli.Command{})
+	args := []string{"--zookeeper", socket.Addr().String(), "--list"}
+	cli.Main(t.Context(), &cli.Env{Stdout: &out, Stderr: &out}, tool, args)
+	for _, want := range []string{"docs/operate/zookeeper.md", "--bootstrap-server 127.0.0.1:9092 --list"} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("want %q in %q", want, &out)
+		}
+	}
+}
+
 func TestTopicConfigsBecomeConfigsFlags(t *testing.T) {
 	changes, err := configChanges(line{newFlag("config", "a=x,y"), newFlag("delete-config", "c"), newFlag("config", "b=1")})
 	if got := strings.Join(changes.args(), " "); err != nil || got != "--delete-config c --add-config a=[x,y],b=1" {

@@ -124,7 +124,8 @@ func (s *shell) waitForSession(ctx context.Context, address string) error {
 	defer s.mu.Unlock()
 	return &cli.Failure{
 		Text: escape.Sprintf("Cannot connect to %s: %s", address, cmp.Or(s.lastLog, "no response")),
-		Hint: "the address must be that of zookeeper-server-start.sh, or of a node's weir.zookeeper.listener",
+		Hint: "the address must be that of zookeeper-server-start.sh, or of a node's weir.zookeeper.listener; " +
+			"see docs/operate/zookeeper.md",
 		Code: 1,
 	}
 }
