@@ -54,10 +54,10 @@ func mirrorCommand() *cobra.Command {
 --promote, --failover, --reverse, --rejoin, --delete and --accept-gaps show a preview; --execute carries it out.
 After an interruption, the same command continues. A pattern is a regular expression for whole names,
 and commas separate several. An action needs no dashes: weir mirror list.`,
-		Example: `  weir mirror -b backup:9092 --create --name dr --source-bootstrap-server main:9092 --topics '.*'
-  weir mirror -b backup:9092 --describe --name dr
-  weir mirror -b backup:9092 --failover --name dr --execute
-  weir mirror -b main:9092 --reverse --name dr --source-bootstrap-server backup:9092`,
+		Example: `  weir mirror -b standby:9092 --create --name dr --source-bootstrap-server main:9092 --topics '.*'
+  weir mirror -b standby:9092 --describe --name dr
+  weir mirror -b standby:9092 --failover --name dr --execute
+  weir mirror -b main:9092 --reverse --name dr --source-bootstrap-server standby:9092`,
 		Args: acceptActionWord,
 	}
 	var o mirror.Options

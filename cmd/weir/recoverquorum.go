@@ -31,7 +31,7 @@ has not received is lost.
 
 Stop all nodes and run it on each survivor, brokers too, as the user that runs the node.
 It shows the node's last record and the plan. Add --execute on one node only, the one with
-the highest epoch, then offset; that takes a backup first. See docs/operate/recovery.md, "Lost quorum".`,
+the highest epoch, then offset; that saves a copy first. See docs/operate/recovery.md, "Lost quorum".`,
 		Example: `  weir recover-quorum -c server.properties
   weir recover-quorum -c server.properties --execute
   weir recover-quorum -c server.properties --from /tmp/copy-of-broker-4 --execute`,

@@ -145,7 +145,7 @@ func repairedRecords(c *Cluster) []Finding {
 			Title:    fmt.Sprintf("broker %d has fetched damaged records again from other replicas, %s", b.ID, count(repaired.Total, "time")),
 			Why:      fmt.Sprintf("the last time at %s: %s", last.Time.Local().Format(time.DateTime), last.Cause),
 			Cures: []Cure{
-				{What: "check the broker's disk and memory, unless its files were removed by hand or restored from a backup"},
+				{What: "check the broker's disk and memory, unless its files were removed or replaced by hand"},
 				{What: fmt.Sprintf("once its replicas are in sync, remove folders such as %s to clear this finding", last.Path)},
 			},
 		}

@@ -79,7 +79,7 @@ var recordRules = []noticeRule{
 		kind: notice.RemoteSegmentDamaged, severity: Risk, lasting: true, title: "a remote segment of %s is damaged or missing",
 		effect: "consumers wait before records that no other segment holds; a damaged offset or time index only slows reads",
 		fix: "if objects are missing, check first that the store's address has not changed and that its directory is mounted; " +
-			"otherwise restore them from a backup or an older version in the bucket, or move the consumers past the segment",
+			"otherwise restore them from a copy or an older version in the bucket, or move consumers past the segment",
 	},
 	{
 		kind: notice.ProducerStateLost, least: repeated, title: "%s refuses records that do not continue their producer's sequence",

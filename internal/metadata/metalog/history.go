@@ -21,7 +21,7 @@ type HistoryError struct {
 
 func (e *HistoryError) Error() string {
 	return fmt.Sprintf("the quorum leader (node %d, epoch %d) has another metadata history than %s: %s. "+
-		"This happens when voters that were newly formatted or restored from a backup elect a leader among themselves, "+
+		"This happens when voters that were newly formatted or rolled back elect a leader among themselves, "+
 		"or when weir recover-quorum ran on older metadata than this node's (see \"Lost quorum\" in docs/operate/recovery.md). "+
 		"This node's metadata and records are unchanged. "+
 		"If weir recover-quorum ran on this node by mistake and the node has not led since, run it again with --undo. "+

@@ -19,13 +19,13 @@ const stepTimeout = 2 * time.Minute
 
 // These steps bring the topic payments back from its mirror.
 const (
-	endMirror = `weir mirror -b "$BACKUP" --failover --name dr --topics payments --execute
+	endMirror = `weir mirror -b "$STANDBY" --failover --name dr --topics payments --execute
 `
-	copyBack = `weir mirror -b "$MAIN" --create --name back --source-bootstrap-server "$BACKUP" --topics payments
+	copyBack = `weir mirror -b "$MAIN" --create --name back --source-bootstrap-server "$STANDBY" --topics payments
 weir mirror -b "$MAIN" --promote --name back --execute
 weir mirror -b "$MAIN" --delete --name back --execute
 `
-	mirrorAgain = `weir mirror -b "$BACKUP" --reverse --name dr --source-bootstrap-server "$MAIN" \
+	mirrorAgain = `weir mirror -b "$STANDBY" --reverse --name dr --source-bootstrap-server "$MAIN" \
   --topics payments --execute
 `
 )
@@ -40,7 +40,7 @@ func readRehearsals(t *testing.T) (r rehearsals) {
 	readBlocks(t, "tiering.md", "Rehearse a restore", &r.startSpare, &r.removeSpare)
 	readBlocks(t, "mirroring.md", "Rehearse a failover", &r.failOver)
 	readBlocks(t, "mirroring.md", "Rejoin", &r.rejoin)
-	r.failOver += `echo trial | weir produce orders -b "$BACKUP"`
+	r.failOver += `echo trial | weir produce orders -b "$STANDBY"`
 	return r
 }
 
@@ -139,9 +139,9 @@ func TestPractiseOnOneMachine(t *testing.T) {
 	sh.run(page.removeSpare)
 
 	sh.run(page.failOver)
-	sh.expect(`weir consume orders -b $BACKUP`, records+"\ntrial")
+	sh.expect(`weir consume orders -b $STANDBY`, records+"\ntrial")
 	sh.run(page.rejoin)
-	sh.expect(`weir consume orders -b $BACKUP`, records)
+	sh.expect(`weir consume orders -b $STANDBY`, records)
 
 	sh.run(`weir topic delete payments -y -b $MAIN`)
 	sh.run(endMirror + copyBack + mirrorAgain)
@@ -149,7 +149,7 @@ func TestPractiseOnOneMachine(t *testing.T) {
 
 	// The topic also returns from a copy of the bucket.
 	sh.run(`weir topic delete payments -y -b $MAIN; echo weir.remote.storage.url=file://$PWD/copy >> spare.properties`)
-	sh.run(page.startSpare + strings.ReplaceAll(copyBack, "$BACKUP", "$SPARE") + page.removeSpare)
+	sh.run(page.startSpare + strings.ReplaceAll(copyBack, "$STANDBY", "$SPARE") + page.removeSpare)
 	sh.expect(`weir consume payments -b $MAIN`, records)
 	sh.run(`kill $(jobs -p); wait`)
 }

@@ -55,7 +55,7 @@ func TestRehearsalsUnderLoad(t *testing.T) {
 
 	// The link still selects new topics.
 	d.run(`weir topic create later -b $MAIN; weir produce later new -b $MAIN`)
-	d.await(`weir consume later -b $BACKUP`, "new")
+	d.await(`weir consume later -b $STANDBY`, "new")
 	t.Logf("%d records acknowledged, stored and consumed", d.orders.NumAcked())
 }
 
@@ -80,11 +80,11 @@ func startDrill(t *testing.T) *drill {
 	d.spare.SetProp(t, "log.dirs", "spare")
 	check(t, os.Symlink(d.spare.Properties(), d.dir+"/spare.properties"))
 
-	d.run(fmt.Sprintf("MAIN=%s BACKUP=%s SPARE=%s", d.live.Node(1).Addr, d.backup.Addr, d.spare.Addr))
+	d.run(fmt.Sprintf("MAIN=%s STANDBY=%s SPARE=%s", d.live.Node(1).Addr, d.backup.Addr, d.spare.Addr))
 	d.run(`weir topic create orders -p 3 -b $MAIN -c remote.storage.enable=true -c segment.ms=1000 -c local.retention.ms=1000
 		weir topic create payments -b $MAIN -c retention.ms=30d
 		seq 100 | weir produce payments -b $MAIN
-		weir mirror -b $BACKUP --create --name dr --source-bootstrap-server $MAIN --topics '.*'`)
+		weir mirror -b $STANDBY --create --name dr --source-bootstrap-server $MAIN --topics '.*'`)
 	d.orders = load.Start(t, load.Config{
 		Topic: "orders", Partitions: 3, Interval: 30 * time.Millisecond, Patience: stepTimeout,
 		Client:  d.live.Client(t, kgo.MetadataMinAge(100*time.Millisecond), kgo.StopProducerOnDataLossDetected()).Opts(),
@@ -119,7 +119,7 @@ func (d *drill) bringBackTopic(round int) {
 	const readNext = `weir consume payments -g billing -n 1 -b $MAIN`
 	end, position := 100*(round+1), 2*round+1
 	d.expect(readNext, fmt.Sprint(position))
-	d.await(`weir group describe billing -b $BACKUP | awk '$1 == "payments" {print $3}'`, fmt.Sprint(position))
+	d.await(`weir group describe billing -b $STANDBY | awk '$1 == "payments" {print $3}'`, fmt.Sprint(position))
 	records := d.run(`weir consume payments -o json -b $MAIN`)
 
 	d.run(`weir topic delete payments -y -b $MAIN`)
@@ -129,7 +129,7 @@ func (d *drill) bringBackTopic(round int) {
 	d.expect(readNext, fmt.Sprint(position+1))
 
 	d.run(fmt.Sprintf(`seq %d %d | weir produce payments -b $MAIN`, end+1, end+100))
-	d.await(`weir consume payments -b $BACKUP`, d.run(fmt.Sprint("seq ", end+100)))
+	d.await(`weir consume payments -b $STANDBY`, d.run(fmt.Sprint("seq ", end+100)))
 }
 
 // awaitOffload waits until new records and their markers have left the live leaders' disks, and returns their numbers.
