@@ -9,7 +9,8 @@ import (
 // SchemaRisk is the consequence of LacksSchemas, and SchemaAdvice its remedy.
 const (
 	SchemaRisk   = "this cluster's schema registry does not follow the source's, so copied records may be decoded with the wrong schema, or not at all"
-	SchemaAdvice = "if the records use schemas, mirror " + config.RegistryTopic + " too, as docs/use/schemas.md describes"
+	SchemaAdvice = "if the records use schemas, mirror " + config.RegistryTopic +
+		" too, as docs/operate/moving-schemas.md describes"
 )
 
 // LacksSchemas reports whether the cluster has a registry, and a link copies records but not the schemas that their ids refer to.
