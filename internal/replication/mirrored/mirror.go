@@ -60,6 +60,9 @@ type runtime struct {
 	droppedFor mirror.Cut
 }
 
+// IsRestoring reports whether the topic is still being copied from a backup.
+func (m Mirror) IsRestoring() bool { return m.topic.IsRestoring() }
+
 // CopiedEnd returns the offset from which no record is a copy.
 func (m Mirror) CopiedEnd() int64 {
 	if t := m.topic; t.State.HasCuts() {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"weir/internal/base/meaning"
 	"weir/internal/config"
 	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/batch"
@@ -368,4 +369,33 @@ func FuzzAppendMirrored(f *testing.F) {
 			t.Fatalf("%v, %+v", e.failed, e.progress(t))
 		}
 	})
+}
+
+func TestOnlyAConsumerOfARestoreWaitsBeyondTheEnd(t *testing.T) {
+	const backup = meaning.BackupSourcePrefix + "1"
+	for _, test := range []struct {
+		name      string
+		source    string
+		state     mirror.State
+		isolation partition.Isolation
+		waits     bool
+	}{
+		{"a consumer", backup, mirror.Mirroring, partition.ReadUncommitted, true},
+		{"a consumer of committed records", backup, mirror.Paused, partition.ReadCommitted, true},
+		{"a follower", backup, mirror.Mirroring, partition.ReadLogEnd, false},
+		{"a finished restore", backup, mirror.Ended, partition.ReadUncommitted, false},
+		{"a mirror of a cluster", "east", mirror.Mirroring, partition.ReadUncommitted, false},
+	} {
+		e := newMirror(t, nil)
+		e.copy(t, stored(0, 0, 1, "a"))
+		Set(e.Replica, &mirror.Topic{State: test.state, SourceClusterID: test.source})
+		got, err := e.Read(partition.ReadRequest{
+			Offset: 9, Isolation: test.isolation, CurrentLeaderEpoch: partition.None, LastFetchedEpoch: partition.None,
+		})
+		got.Release()
+		isReset := errors.As(err, new(*storage.OutOfRangeError))
+		if isReset == test.waits || (test.waits && err != nil) || got.Size > 0 {
+			t.Errorf("%s: got %d bytes and %v", test.name, got.Size, err)
+		}
+	}
 }

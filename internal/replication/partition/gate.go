@@ -14,6 +14,8 @@ type Gate interface {
 	AdmitDeletion() error
 	// CopiedEnd returns the offset from which no record is a copy.
 	CopiedEnd() int64
+	// IsRestoring reports whether the log is still being filled from a backup.
+	IsRestoring() bool
 	// AdjustEpochEnd corrects the end of an epoch for a consumer, which may have learned that epoch from the other log.
 	AdjustEpochEnd(end storage.EpochEnd, asked int32) storage.EpochEnd
 }

@@ -141,7 +141,7 @@ func (r *Replica) readLog(log *storage.Log, q ReadRequest) (Read, error) {
 	case ReadLogEnd:
 		upTo = o.LogEnd
 	}
-	if q.Offset < o.LogStart || q.Offset > o.LogEnd {
+	if q.Offset < o.LogStart || q.Offset > o.LogEnd && !r.mayWaitBeyondEnd(q) {
 		return Read{}, &storage.OutOfRangeError{Name: r.String(), Offset: q.Offset, Start: o.LogStart, End: o.LogEnd}
 	}
 	if q.Offset >= upTo || q.NoRecords {
@@ -161,6 +161,13 @@ func (r *Replica) readLog(log *storage.Log, q ReadRequest) (Read, error) {
 		}
 	}
 	return out, nil
+}
+
+// mayWaitBeyondEnd reports whether a reader may be ahead of the log. Groups get their restored positions before the
+// records, and an error would make them skip or repeat some.
+func (r *Replica) mayWaitBeyondEnd(q ReadRequest) bool {
+	g := r.Gate()
+	return g != nil && g.IsRestoring() && q.Isolation != ReadLogEnd
 }
 
 // diverges compares the reader's last epoch with this log, in which it has the given end.

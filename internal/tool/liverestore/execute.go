@@ -72,14 +72,12 @@ func (s *session) runSteps(ctx context.Context, server *serve.Server, o serve.Op
 	if err := s.setRunningPositions(ctx, groups); err != nil {
 		return err
 	}
-	running := s.listRunningConsumers(groups)
-	positions = slices.DeleteFunc(slices.Clone(positions), isAmong(running))
+	positions = slices.DeleteFunc(slices.Clone(positions), isAmong(s.listRunningConsumers(groups)))
 	s.restoreSchemas(ctx)
 	if err := s.awaitRecords(ctx, server); err != nil {
 		return err
 	}
 	server.Allow(restoreplan.Unbounded) // a new leader may still compare its last records
-	s.reportEarlyReaders(ctx, running)
 	groups, err = s.setPositions(ctx, positions)
 	if err != nil {
 		return err

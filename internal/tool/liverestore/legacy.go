@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
+	"weir/internal/base/meaning"
 	"weir/internal/metadata/hold"
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/cutover"
@@ -119,4 +120,21 @@ func (s *session) deleteLegacyHold(ctx context.Context, id string, p client.Part
 		return fmt.Errorf("the offset of group %q in %s cannot be deleted: %w", id, p, err)
 	}
 	return nil
+}
+
+// letsReadersWait reports whether a broker is known to let a consumer wait beyond the end of a topic that is being
+// restored. Weir 0.6 resets it instead, and also lacks the report that is asked for here.
+func (s *session) letsReadersWait(ctx context.Context, broker int32) bool {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	req.Resources = []kmsg.DescribeConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeBroker, ConfigNames: []string{meaning.ReportSuperUser},
+	}}
+	resp, err := client.SendWhole[*kmsg.DescribeConfigsResponse](ctx, s.client, "describeConfigs", broker, req)
+	if err != nil {
+		s.Errorf("Warning: running groups count as readers, because broker %d does not respond: %v", broker, err)
+		return false
+	}
+	return len(resp.Resources) == 1 && len(resp.Resources[0].Configs) > 0
 }

@@ -13,7 +13,7 @@
 //	running.go   the groups that have members
 //	settings.go  settings, quotas and ACLs
 //	holds.go     stores and reads the work for --finish
-//	legacy.go    what brokers and restores of Weir 0.5 need
+//	legacy.go    what brokers and restores of older releases need
 //	finish.go    --finish, and what it does for share groups
 //	retention.go gives topics their retention back
 package liverestore
@@ -109,6 +109,8 @@ type session struct {
 	oldSchemas *registry.State
 	// holds and legacyHolds are what --finish has found.
 	holds, legacyHolds hold.Set
+	// hasOldBrokers is set if groups are running, and a broker may reset those that read ahead of the copy.
+	hasOldBrokers bool
 	// leftRunning has the running groups that were named for a copy beside the original.
 	leftRunning []string
 	// refused has what the cluster did not accept, and what is not worth keeping the topics from their applications.

@@ -58,16 +58,6 @@ func (s *session) checkStopped(ctx context.Context, groups []groupState) error {
 		quoteGroups(readers), stopAdvice)
 }
 
-// reportEarlyReaders names the groups that have found a topic during its copy. A position beyond the log's end is
-// reset, and the copy may have passed it by then.
-func (s *session) reportEarlyReaders(ctx context.Context, groups []groupState) {
-	for _, g := range s.listReaders(ctx, groups) {
-		const format = "the positions of group %q, which may have read during the copy, and skipped or repeated " +
-			"records; stop its consumers, and move it back with weir group seek (%s)"
-		s.refused = append(s.refused, fmt.Errorf(format, g.ID, formatOffsets(g.missing)))
-	}
-}
-
 // listReaders returns the running groups that may subscribe to a topic in which they lack positions.
 func (s *session) listReaders(ctx context.Context, groups []groupState) []groupState {
 	running := s.listRunning(groups)
@@ -81,7 +71,7 @@ func (s *session) listReaders(ctx context.Context, groups []groupState) []groupS
 	described := group.Survey(ctx, s.client, listed, readTimeout)
 	return slices.DeleteFunc(running, func(g groupState) bool {
 		return !slices.ContainsFunc(g.missing, func(o backup.Offset) bool {
-			return mayRead(described[g.ID], g.Share, o.Topic, s.isRenamed(o.Topic))
+			return mayRead(described[g.ID], g.Share || s.hasOldBrokers, o.Topic, s.isRenamed(o.Topic))
 		})
 	})
 }
@@ -91,10 +81,10 @@ func (s *session) isRenamed(topic string) bool {
 }
 
 // mayRead counts a group whose subscriptions are unknown as a reader of its old topic, but not of a new name.
-// So it does with a share group, which cannot get positions while it has members.
-func mayRead(g *group.Status, isShare bool, topic string, isRenamed bool) bool {
+// So it does with a group that positions cannot protect while it has members, such as a share group.
+func mayRead(g *group.Status, mustStop bool, topic string, isRenamed bool) bool {
 	subscribes, isKnown := g.Subscribes(topic)
-	return subscribes || ((isShare || !isKnown) && !isRenamed)
+	return subscribes || ((mustStop || !isKnown) && !isRenamed)
 }
 
 // previewGroups counts the running consumer groups among those that get their positions.

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/backup"
+	"weir/test/harness/released"
 	"weir/test/harness/testnode"
 )
 
@@ -106,8 +107,8 @@ func sendHeartbeat(ctx context.Context, c *kgo.Client, id string, epoch int32, t
 const join, leave = 0, -1
 
 // startLateSubscriber starts a node, and a group "fast" that reads another topic. Its member subscribes to "orders"
-// just before the restore's check with some number, counted from the commit of its positions.
-func startLateSubscriber(t *testing.T, checkNumber int32) (*liveFixture, *kgo.Client) {
+// just before the restore's first check after the commit of its positions.
+func startLateSubscriber(t *testing.T) (*liveFixture, *kgo.Client) {
 	n := testnode.New(t, testnode.Options{Props: liveProps()})
 	member := n.Client(t)
 	var hasCommitted atomic.Bool
@@ -119,7 +120,7 @@ func startLateSubscriber(t *testing.T, checkNumber int32) (*liveFixture, *kgo.Cl
 		if key != kmsg.ConsumerGroupDescribe || !hasCommitted.Load() {
 			return
 		}
-		if count := checks.Add(1); count != checkNumber {
+		if count := checks.Add(1); count != 1 {
 			return
 		}
 		if err := sendHeartbeat(t.Context(), member, "fast", join, "orders"); err != nil {
@@ -139,7 +140,7 @@ func startLateSubscriber(t *testing.T, checkNumber int32) (*liveFixture, *kgo.Cl
 
 func TestAMemberThatIsFasterThanItsPositionsStopsARestore(t *testing.T) {
 	t.Parallel()
-	f, member := startLateSubscriber(t, 1)
+	f, member := startLateSubscriber(t)
 	f.restore(1, "--topic orders --execute", "unfinished", `could skip the restored records: "fast"`)
 	f.restore(1, "--topic orders --execute", "nothing was changed", `"fast"`)
 	check(t, sendHeartbeat(t.Context(), member, "fast", leave))
@@ -147,11 +148,23 @@ func TestAMemberThatIsFasterThanItsPositionsStopsARestore(t *testing.T) {
 	f.expectPosition("fast", "orders", 6, "old")
 }
 
-func TestAMemberThatReadsDuringTheCopyIsNamed(t *testing.T) {
+func TestOldBrokersNeedStoppedGroups(t *testing.T) {
+	testnode.NeedsInterop(t)
 	t.Parallel()
-	f, _ := startLateSubscriber(t, 2)
-	f.restore(1, "--topic orders --execute", `group "fast"`, "weir group seek (orders-0 at 6)", "all else is done")
-	f.expectRecords("orders", 1, "0@5", "0@6")
+	n := testnode.New(t, testnode.Options{Props: liveProps()})
+	n.SetBinary(released.Binary(t, "afc371a1"))
+	n.Start(t)
+	f := newLiveFixture(t, n)
+	f.commit(backup.Point{
+		Topics: []backup.Topic{f.newTopic("orders", 0)}, Groups: []backup.Group{groupAt("busy", "orders", 0)},
+	})
+	member := n.Client(t)
+	testnode.Until(t, testnode.Patience, "the member", func() error {
+		return sendHeartbeat(t.Context(), member, "busy", join, "other")
+	})
+	f.restore(1, "--topic orders --execute", "nothing was changed", `"busy"`)
+	check(t, sendHeartbeat(t.Context(), member, "busy", leave))
+	f.restore(0, "--topic orders --execute")
 }
 
 func TestARestoreBesideRunningGroupsNeedsTransactions(t *testing.T) {
