@@ -118,6 +118,20 @@ var acceptedPrices = []price{
 			return d.growsWithoutController() && isAffected && hasResumed
 		},
 	},
+	{
+		name: "Sarama and a new topic without a controller",
+		harm: "Writes to a topic that cannot be created fail as early as on Kafka, and Sarama tries again only " +
+			"every 10 s. It can therefore resume later than on the last release, or sooner.",
+		bound:   "as on Kafka: until 11 s after the outage",
+		benefit: "The client's other requests are not held up.",
+		against: []yardstick{lastRelease},
+		accepts: func(d day, c cell, r result) bool {
+			writer := client{gauge.Sarama, newTopic}
+			isAffected := c == cell{writer, longest} || c == cell{writer, failures}
+			hasResumed := r.values[cell{writer, longest}] <= d[0].length.Seconds()+11
+			return d.growsWithoutController() && isAffected && hasResumed
+		},
+	},
 }
 
 func (c client) findsLeadersSlowly() bool {
