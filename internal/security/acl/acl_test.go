@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
-	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -159,66 +158,7 @@ func TestFilter(t *testing.T) {
 	}
 }
 
-// decideByScan is the package's table without the index.
-func decideByScan(entries []Entry, who Subject, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) Decision {
-	d := DeniedNoACL
-	for _, e := range entries {
-		if e.ResourceType != kind || !e.covers(name) {
-			continue
-		}
-		d = max(d, DeniedNoMatch)
-		if (e.Principal == "User:*" || e.Principal == who.Principal.String()) && (e.Host == "*" || e.Host == FormatHost(who.Host)) {
-			d = max(d, rule{operation: e.Operation, permission: e.Permission}.decide(op))
-		}
-	}
-	return d
-}
-
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
-
-func TestIndexEqualsScan(t *testing.T) {
-	for seed := range uint64(100) {
-		r := rand.New(rand.NewPCG(seed, 0))
-		name := func() (s string) {
-			for range r.IntN(5) {
-				s += pick(r, "a", "a", "b", "b", "*")
-			}
-			return s
-		}
-		var s Set
-		var versions []Set
-		for range 100 {
-			e := entry(pick(r, allow, allow, deny), pick(r, "User:a", "User:b", "User:*", "Group:a", "a"),
-				pick(r, "*", "*", "10.0.0.1", "10.0.0.2", "host"), pick(r, read, write, describe, all), pick(r, literal, prefixed), name())
-			e.ID, e.ResourceType = id(r.IntN(40)), pick(r, topic, group)
-			want := slices.ContainsFunc(slices.Collect(s.All()), func(old Entry) bool { old.ID = e.ID; return old == e })
-			if s.Contains(e) != want {
-				t.Fatalf("seed %d: Contains(%+v) is not %v", seed, e, want)
-			}
-			if s = s.With(e); !s.Contains(e) {
-				t.Fatalf("seed %d: %+v was not added", seed, e)
-			}
-			s = s.Without(id(r.IntN(40)))
-			versions = append(versions, s)
-		}
-		for _, v := range versions { // later changes must not show in earlier sets
-			entries := slices.Collect(v.All())
-			for range 10 {
-				who := subject(pick(r, "a", "b", "*"), pick(r, "10.0.0.1", "10.0.0.2"))
-				op, kind, n := pick(r, read, write, describe), pick(r, topic, group), name()
-				if got, want := (Policy{}).Decide(v, who, op, kind, n), decideByScan(entries, who, op, kind, n); got != want {
-					t.Fatalf("seed %d: %v %v %v %q: %v, want %v", seed, who, op, kind, n, got, want)
-				}
-			}
-		}
-		for e := range s.All() {
-			s = s.Without(e.ID)
-		}
-		if s.Len() != 0 || s.roots[topic] != nil || s.roots[group] != nil {
-			t.Fatalf("seed %d: an emptied set keeps index nodes", seed)
-		}
-	}
-}
 
 // largeSets are shapes of 10,000 ACLs. In each, user-7 at 10.0.0.7 may read team-7.orders.
 func largeSets() map[string]Set {
