@@ -209,7 +209,8 @@ func ascending(list []epoch.Entry) bool {
 func (ld *loader) findEnd() (int64, error) {
 	l := ld.l
 	if n := len(ld.segments); n > 0 {
-		end, err := ld.segments[n-1].NextOffset()
+		// Recovery has not checked what lies below the resume point, where a damaged length would pass for the end.
+		end, err := ld.segments[n-1].NextOffsetFrom(ld.findStart(ld.segments[n-1], l.skippedBytes > 0))
 		if err == nil {
 			err = ld.checkLastBatch(ld.segments[n-1], end)
 		}

@@ -308,7 +308,10 @@ func (s *Segment) FirstTimestamp() (int64, bool, error) {
 }
 
 // NextOffset is one more than the last offset in the segment, BaseOffset when it is empty.
-func (s *Segment) NextOffset() (int64, error) {
+func (s *Segment) NextOffset() (int64, error) { return s.NextOffsetFrom(Mark{}) }
+
+// NextOffsetFrom is NextOffset for a segment that matches a mark. It reads nothing below the mark.
+func (s *Segment) NextOffsetFrom(m Mark) (int64, error) {
 	f, err := s.log.acquire(false)
 	if err != nil {
 		return 0, err
@@ -321,11 +324,14 @@ func (s *Segment) NextOffset() (int64, error) {
 	w := newWindow(s, f)
 	defer w.free()
 	end := s.size.Load()
-	next := s.base
-	if err := w.lead(v.last, end); err != nil {
-		return 0, err
+	pos, next := m.Pos, max(m.Next, s.base)
+	if v.last.value >= pos {
+		if err := w.lead(v.last, end); err != nil {
+			return 0, err
+		}
+		pos = v.last.value
 	}
-	for pos := v.last.value; ; {
+	for {
 		h, ok, err := w.header(pos, end)
 		if err != nil {
 			return 0, err
