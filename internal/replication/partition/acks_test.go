@@ -142,3 +142,25 @@ func TestStallEnds(t *testing.T) {
 		}
 	}
 }
+
+func TestHeldWriteOutlastsFailedRenewals(t *testing.T) {
+	e := newReplica(t, nil)
+	lease := new(fakeLease)
+	e.lease = lease
+	e.lead(1, 1, 2)
+	commit, err := e.WaitCommitted(e.produce(t, AcksLeader, "a"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, isRenewed := range []bool{false, false, true} {
+		recheck := lease.recheck
+		if recheck == nil {
+			t.Fatal("the replica does not await the next renewal")
+		}
+		lease.valid, lease.recheck = isRenewed, nil
+		recheck()
+		if commit.Decided() != isRenewed {
+			t.Fatalf("renewed %t, decided %t", isRenewed, commit.Decided())
+		}
+	}
+}
