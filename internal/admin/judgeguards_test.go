@@ -1,0 +1,58 @@
+package admin
+
+import (
+	"testing"
+
+	"weir/internal/security/acl"
+)
+
+func TestWhichToolsNeedConsent(t *testing.T) {
+	const asking = ByCommand | ByConsole
+	want := map[RiskKind]Tool{
+		RiskDeletesRecords: byAll, RiskStopsCluster: byAll, RiskLastACL: byAll,
+		RiskLocksOutCaller: asking, RiskOpensToAll: asking, RiskClosesToAll: asking,
+		RiskLimitsAll: asking, RiskEndsLogin: asking,
+		RiskLiftsDeny: ByApply | ByCommand, RiskUselessDeny: ByApply | ByCommand,
+		RiskMovesKeys: ByCommand, RiskEndsProtection: ByApply,
+	}
+	for kind := range RiskKind(len(riskKinds)) {
+		for _, tool := range []Tool{ByApply, ByCommand, ByConsole} {
+			risk := Risk{Kind: kind}
+			if got := NeedsConsent(tool, risk); got != (want[kind]&tool != 0) {
+				t.Errorf("%q needs consent in tool %d: %t", risk.Title(), tool, got)
+			}
+		}
+	}
+}
+
+func TestRisksOfSettingsAndQuotas(t *testing.T) {
+	checkKinds(t, "a shorter retention", JudgeSetting("retention.ms", "9", new("5")), RiskDeletesRecords)
+	checkKinds(t, "a longer one", JudgeSetting("retention.ms", "5", new("9")))
+	checkKinds(t, "a default quota", JudgeQuota(map[string]*string{"user": nil}), RiskLimitsAll)
+	checkKinds(t, "a user's quota", JudgeQuota(map[string]*string{"user": new("a")}))
+}
+
+func TestWhatTheJudgeCannotReadIsARisk(t *testing.T) {
+	j := Judge{Caller: "me"}
+	checkKinds(t, "a protection", j.JudgeUnprotection(nil, "t"), RiskEndsProtection, RiskDeletesRecords)
+	checkKinds(t, "a prefix", JudgeHiddenPrefix("t"), RiskDeletesRecords)
+	superUsers := newLogins(acl.NodeLogin{Principal: "User:node", IsSuperUser: true})
+	j = newJudge("me", NodeSettings{IsRead: true}, superUsers) // the unread nodes may be open
+	checkKinds(t, "the last ACL", judgeText(j, "", "", "ALLOW a READ t"), RiskLastACL)
+	checkKinds(t, "the cluster's first ACL", judgeText(j, "", "ALLOW you ALTER", ""), RiskLocksOutCaller)
+}
+
+func TestCallerNeedsBothRightsOnTheCluster(t *testing.T) {
+	superUsers := newLogins(acl.NodeLogin{Principal: "User:node", IsSuperUser: true})
+	j := newJudge("me", NodeSettings{IsRead: true, DeniesByDefault: true}, superUsers)
+	for _, denial := range []string{"DENY me ALTER", "DENY me DESCRIBE"} {
+		checkKinds(t, denial, judgeText(j, "ALLOW me ALL", denial, ""), RiskLocksOutCaller)
+	}
+}
+
+func TestGravestLossOfAnyNodeCounts(t *testing.T) {
+	logins := NodeLogins{Known: []acl.NodeLogin{{Principal: "User:a"}, {Principal: "User:b"}}, IsComplete: true}
+	j := newJudge("me", NodeSettings{IsRead: true, DeniesByDefault: true}, logins)
+	risks := judgeText(j, "ALLOW a ALL; ALLOW b ALL", "DENY a DESCRIBE_CONFIGS; DENY b CLUSTER_ACTION", "")
+	checkKinds(t, "two logins", risks, RiskStopsCluster)
+}
