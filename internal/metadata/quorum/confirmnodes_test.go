@@ -101,7 +101,8 @@ func TestConfirmNeedsTheLeaderAndItsVoters(t *testing.T) {
 			for _, m := range c.followers {
 				c.alterPolls(m, x.followers)
 			}
-			if noQuorum, err := c.observer.Confirm(t.Context(), confirmTimeout); noQuorum || (err == nil) != x.confirms {
+			noQuorum, err := c.observer.Confirm(t.Context(), confirmTimeout)
+			if noQuorum || (err == nil) != x.confirms {
 				t.Errorf("%s: no quorum %t, %v", name, noQuorum, err)
 			}
 			time.Sleep(2 * confirmTimeout)
