@@ -42,6 +42,9 @@ type fetcherKey struct {
 }
 
 // following is a partition that is copied.
+//
+// Invariant: only its fetcher gives it away, and only to another fetcher of the same leader, because the receiver
+// continues without comparing the logs.
 type following struct {
 	replica *partition.Replica
 	epoch   int32

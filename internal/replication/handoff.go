@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/invariant"
 	"weir/internal/base/wake"
 	"weir/internal/metadata/image"
 )
@@ -143,6 +144,8 @@ func (f *fetcher) handOff() (isTargetDialing bool) {
 
 // giveLocked moves a partition to another fetcher, which continues where this one has stopped.
 func (f *fetcher) giveLocked(k image.PartitionID, x *following, to *fetcher) {
+	invariant.Check(x.fetcher == f && to != f && to.key.leader == f.key.leader,
+		"%s: a fetcher of leader %d gives it to one of leader %d", x.replica, f.key.leader, to.key.leader)
 	previous := f.parts[k]
 	f.remove(k)
 	to.change(change{key: k, replica: x.replica, epoch: x.epoch, previous: previous})

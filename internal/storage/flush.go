@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/invariant"
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/checkpoint"
@@ -89,11 +90,12 @@ type flusher struct {
 
 	// Written under flushMu.
 	recovery    atomic.Int64
-	syncedEnd   atomic.Int64 // of the records alone; see syncRecords
+	syncedEnd   atomic.Int64 // of the records alone; see syncRecords. Invariant: syncedEnd <= logEnd
 	lastFlushMs atomic.Int64
 	lastSyncMs  atomic.Int64 // of the records alone
 	syncErr     error        // the first failed fsync, which every later flush returns
 	// resumeMark is that of the stored resume point, or nil if there is none.
+	// Invariant: the log end never falls below its Next; see checkTruncated.
 	resumeMark atomic.Pointer[segment.Mark]
 
 	// Guarded by mu. Other parts add to them when they write a snapshot, or create or rename a file.
@@ -206,6 +208,14 @@ func (fl *flusher) restore(w *flushWork) {
 func (fl *flusher) truncateHeld(end int64) {
 	fl.recovery.Store(min(fl.recovery.Load(), end))
 	fl.syncedEnd.Store(min(fl.syncedEnd.Load(), end))
+}
+
+// checkTruncated asserts that nothing vouches for the records from end on. Others will take their offsets, and would
+// otherwise be acknowledged without an fsync, or skipped by a recovery.
+func (fl *flusher) checkTruncated(end int64) {
+	synced, mark := fl.syncedEnd.Load(), fl.resumeMark.Load()
+	invariant.Check(synced <= end, "%s: truncated to %d, but counts as synced up to %d", fl.name, end, synced)
+	invariant.Check(mark == nil || mark.Next <= end, "%s: truncated to %d, below its resume point", fl.name, end)
 }
 
 // markSynced notes what sync has made durable.

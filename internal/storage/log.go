@@ -182,6 +182,9 @@ func (l *Log) publishLocked() {
 	}
 	l.recordExtentLocked()
 	before := l.view.Swap(&v)
+	if before != nil && v.logEnd < before.logEnd {
+		l.flusher.checkTruncated(v.logEnd)
+	}
 	if l.onPublish != nil {
 		l.onPublish(before, &v)
 	}

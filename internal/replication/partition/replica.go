@@ -137,6 +137,7 @@ type Replica struct {
 
 	mu struct {
 		sync.Mutex
+		// Invariant: without a leader, waits and held are empty, so that no write is acknowledged by a follower.
 		leader *isr.Leader // nil unless this replica leads
 		waits  commitQueue
 

@@ -1,5 +1,7 @@
 package partition
 
+import "weir/internal/base/invariant"
+
 // Settled reports whether the replica needs no ISR checks; see isr.Leader.Settled.
 func (r *Replica) Settled() bool {
 	r.mu.Lock()
@@ -17,6 +19,9 @@ func (r *Replica) Relist() {
 
 // unlockChanged releases mu after the leader's state may have changed.
 func (r *Replica) unlockChanged() {
+	if r.mu.leader == nil {
+		invariant.Check(len(r.mu.waits)+len(r.mu.held) == 0, "%s: writes wait at a replica that does not lead", r)
+	}
 	r.releaseHeldLocked()
 	r.releaseStalledLocked()
 	if !r.mu.listed && r.unsettled != nil && r.mu.leader != nil && !r.mu.leader.Settled() {
