@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"context"
 	"net"
 	"slices"
 	"strings"
@@ -105,5 +106,26 @@ func TestSurveyTakesTheResponseOfABrokerThatKnowsTheLeader(t *testing.T) {
 	r.Brokers = []Broker{{ID: 0, State: admin.Up, Address: silent.Addr().String()}, {ID: 1, State: admin.Up, Address: node}}
 	if err := r.surveyQuorum(t.Context()); err != nil || r.Quorum.Leader != 1 || r.broker(1).Seen.IsZero() {
 		t.Errorf("quorum %+v, brokers %+v, error %v", r.Quorum, r.Brokers, err)
+	}
+}
+
+func TestBrokerWithoutAReportLeavesTheOtherConnections(t *testing.T) {
+	t.Parallel()
+	c, err := client.Connect(client.Options{Bootstrap: weirtest.Start(t, weirtest.Nodes(2)).Bootstrap()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	r := &reader{c, &Cluster{}}
+	if err := r.metadata(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	r.Brokers = append(r.Brokers, Broker{ID: 7, State: admin.Up})
+	ctx, cancel := context.WithTimeout(t.Context(), readTimeout)
+	defer cancel()
+	err = r.readConnections(ctx)
+	risks := strings.Join(r.RisksWithout(1), "\n")
+	if err != nil || len(r.Connections) == 0 || !strings.Contains(risks, "the new connections of broker 7") {
+		t.Errorf("connections %v, risks %q, error %v", r.Connections, risks, err)
 	}
 }

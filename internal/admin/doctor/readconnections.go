@@ -19,35 +19,38 @@ type Connections map[reach.Link]reach.Attempt
 // readConnections has the nodes open new connections. A peer that stops or restarts fails them too, so a failure
 // counts only if the peer then shows that it runs, and a second attempt fails as well.
 func (r *reader) readConnections(ctx context.Context) error {
-	first, err := r.askForConnections(ctx)
-	if err != nil {
-		return err
+	unread := map[int32]error{}
+	first := r.askForConnections(ctx, unread)
+	var err error
+	r.Connections, err = r.recheckFailures(ctx, first, unread)
+	for _, id := range slices.Sorted(maps.Keys(unread)) {
+		r.skip(fmt.Sprintf("the new connections of broker %d", id), unread[id])
 	}
+	return err
+}
+
+func (r *reader) recheckFailures(ctx context.Context, first Connections, unread map[int32]error) (Connections, error) {
 	if !first.hasFailure() {
-		r.Connections = first
-		return nil
+		return first, nil
 	}
 	later := r.copyBrokers()
 	later.ID = r.ID
 	later.probe(ctx)
 	if err := later.watchVoters(ctx); err != nil {
-		return err
+		return nil, err
 	}
-	if !later.keepRunning(first).hasFailure() {
-		r.Connections = first
-		return nil
+	first = later.keepRunning(first)
+	if !first.hasFailure() {
+		return first, nil
 	}
 	clock.Sleep(ctx, clock.System{}, reach.RetryAfter)
-	second, err := later.askForConnections(ctx)
-	if err != nil {
-		return err
-	}
-	r.Connections = second.confirm(first)
-	return nil
+	second := later.askForConnections(ctx, unread)
+	return second.confirm(first), nil
 }
 
 // askForConnections asks all brokers at once, since each may wait for a peer that does not respond.
-func (r *reader) askForConnections(ctx context.Context) (Connections, error) {
+// It adds those that give no report to unread.
+func (r *reader) askForConnections(ctx context.Context, unread map[int32]error) Connections {
 	const maxAtOnce = 64
 	living := r.Living()
 	reports, errs := make([][]reach.Attempt, len(living)), make([]error, len(living))
@@ -57,13 +60,13 @@ func (r *reader) askForConnections(ctx context.Context) (Connections, error) {
 	all := Connections{}
 	for i, report := range reports {
 		if errs[i] != nil {
-			return nil, fmt.Errorf("broker %d: %w", living[i], errs[i])
+			unread[living[i]] = errs[i]
 		}
 		for _, a := range report {
 			all[a.Link] = a
 		}
 	}
-	return r.keepRunning(all), nil
+	return r.keepRunning(all)
 }
 
 func readAttempts(ctx context.Context, c *client.Client, id int32) ([]reach.Attempt, error) {

@@ -81,7 +81,7 @@ func TestSlowOrCrowdedPeerIsNoFailure(t *testing.T) {
 		})
 	}
 	slowToken := &peer.Error{Kind: peer.Rejected, Err: fmt.Errorf("no token: %w", context.DeadlineExceeded)}
-	if v := judge(slowToken, true); v.outcome != reach.Unknown {
+	if v := classifyError(slowToken, true); v.outcome != reach.Unknown {
 		t.Errorf("a slow identity provider gives %+v", v)
 	}
 }
@@ -174,7 +174,7 @@ func TestPollingDoesNotFillAPeersLog(t *testing.T) {
 	poll := func(to destination) {
 		all.share(t.Context(), c, to, func() verdict {
 			logins++
-			return judge(&peer.Error{Kind: peer.Rejected, Err: errors.New("wrong password")}, true)
+			return classifyError(&peer.Error{Kind: peer.Rejected, Err: errors.New("wrong password")}, true)
 		})
 	}
 	to := destination{role: reach.Broker, node: 2}

@@ -148,12 +148,12 @@ func (d *Dialer) tryConnection(ctx context.Context, to destination) verdict {
 		if err != nil && ctx.Err() != nil {
 			return verdict{outcome: reach.Unknown}
 		}
-		return judge(err, accepted.Load())
+		return classifyError(err, accepted.Load())
 	})
 }
 
-// judge says what the error of a new connection proves. accepted reports whether TCP had connected.
-func judge(err error, accepted bool) verdict {
+// classifyError says what the error of a new connection proves. accepted reports whether TCP had connected.
+func classifyError(err error, accepted bool) verdict {
 	if err == nil {
 		return verdict{outcome: reach.Connected}
 	}
@@ -185,7 +185,10 @@ func (d *Dialer) tryOwnListener(ctx context.Context, self destination) verdict {
 		defer cancel()
 		for _, address := range self.addresses {
 			conn, err := d.dial(ctx, address)
-			if err == nil && conn.Close() == nil {
+			if err == nil {
+				err = conn.Close()
+			}
+			if err == nil {
 				return verdict{outcome: reach.Connected}
 			}
 		}
