@@ -33,8 +33,9 @@ type Spec struct {
 
 // Resource is a KafkaTopic or a KafkaUser.
 type Resource struct {
-	Kind, Name   string
-	HasTopicName bool // the topic is not named after the resource
+	Version, Kind, Name string
+	Labels              map[string]string
+	HasTopicName        bool // the topic is not named after the resource
 }
 
 // Position is a line of a file.

@@ -31,8 +31,10 @@ func (p *parser) readResource(n *yaml.Node, f fields) {
 		return
 	}
 	p.hasDocument = true
-	if version := p.requireName(n, f, "apiVersion"); !strings.HasPrefix(version, "kafka.strimzi.io/") {
-		p.failf(n, "a %s of %.60q is not supported, only one of kafka.strimzi.io", kind, version)
+	apiVersion := p.requireName(n, f, "apiVersion")
+	version, isStrimzi := strings.CutPrefix(apiVersion, "kafka.strimzi.io/")
+	if !isStrimzi {
+		p.failf(n, "a %s of %.60q is not supported, only one of kafka.strimzi.io", kind, apiVersion)
 		return
 	}
 	p.readFields(n, "apiVersion", "kind", "metadata", "spec", "status")
@@ -42,7 +44,11 @@ func (p *parser) readResource(n *yaml.Node, f fields) {
 		return
 	}
 	hasTopicName := !isNull(indexEntries(p.peekEntries(f["spec"]))["topicName"])
-	p.resources = append(p.resources, Resource{kind, name, hasTopicName})
+	labels := map[string]string{}
+	for _, e := range p.peekEntries(metadata["labels"]) {
+		labels[e.key.Value] = e.value.Value
+	}
+	p.resources = append(p.resources, Resource{version, kind, name, labels, hasTopicName})
 	if !p.readManaged(metadata) {
 		p.warnf(n, "skipped %s %q, which is paused or not managed", kind, name)
 		return

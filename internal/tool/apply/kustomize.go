@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 
@@ -36,13 +37,21 @@ type kustomization struct {
 	MergePatches []string          `yaml:"patchesStrategicMerge"`
 	Annotations  map[string]string `yaml:"commonAnnotations"`
 	Replacements []replacement
-	Transformers []any
+	CommonLabels map[string]string `yaml:"commonLabels"`
+	Labels       []struct{ Pairs map[string]string }
+	Transformers []string
+	ConfigMaps   []generator `yaml:"configMapGenerator"`
+	Secrets      []generator `yaml:"secretGenerator"`
 	Generators   []any
 	HelmCharts   []any `yaml:"helmCharts"`
 	dir          string
 }
 
-// resolveKustomizations returns the files without the kustomizations and their patches.
+// generator makes a ConfigMap or a Secret. Each of its files is PATH or KEY=PATH.
+type generator struct{ Files []string }
+
+// resolveKustomizations returns the files without the kustomizations, their patches, and the resources that Kubernetes
+// gets only as the text of a ConfigMap or a Secret.
 func resolveKustomizations(files []manifest.File) (_ []manifest.File, warnings []string, _ error) {
 	isDefinition := func(f manifest.File) bool { return isKustomization(f.Name) }
 	if !slices.ContainsFunc(files, isDefinition) {
@@ -70,6 +79,7 @@ func resolveKustomizations(files []manifest.File) (_ []manifest.File, warnings [
 	for _, f := range files {
 		applied[makeAbsolute(f.Name)] = manifest.ListResources(f)
 	}
+	included, embedded := map[string]bool{}, map[string]bool{}
 	for _, name := range slices.Sorted(maps.Keys(kustomizations)) {
 		c := compareKustomization(kustomizations[name], applied)
 		if c.difference != "" {
@@ -81,8 +91,20 @@ func resolveKustomizations(files []manifest.File) (_ []manifest.File, warnings [
 			const format = "%s: %s is not read; if it has topics or users, apply the output of kubectl kustomize"
 			warnings = append(warnings, fmt.Sprintf(format, name, source))
 		}
+		maps.Copy(included, c.included)
+		maps.Copy(embedded, c.embedded)
 	}
-	return files, warnings, nil
+	var kept []manifest.File
+	for _, f := range files {
+		path := makeAbsolute(f.Name)
+		if embedded[path] && !included[path] && len(applied[path]) > 0 {
+			const advice = ", which Kubernetes gets only inside a ConfigMap or a Secret; to apply it, give it alone"
+			warnings = append(warnings, "skipped "+f.Name+advice)
+			continue
+		}
+		kept = append(kept, f)
+	}
+	return kept, warnings, nil
 }
 
 func parseKustomization(f manifest.File) (*kustomization, error) {
@@ -120,18 +142,22 @@ func (k *kustomization) resolve(path string) string {
 type comparison struct {
 	applied  map[string][]manifest.Resource // those of the run's files, by absolute path
 	included map[string]bool                // the files that were reached
+	embedded map[string]bool                // the files that become part of a ConfigMap or a Secret
 	isOpen   map[string]bool                // the folders that are being followed
+	labels   labelEdits
 
 	difference string   // the first that was found
 	unread     []string // the sources that cannot be compared
 }
 
 func compareKustomization(k *kustomization, applied map[string][]manifest.Resource) *comparison {
-	c := &comparison{applied: applied, included: map[string]bool{}, isOpen: map[string]bool{}}
+	c := &comparison{
+		applied: applied, included: map[string]bool{}, embedded: map[string]bool{}, isOpen: map[string]bool{},
+	}
 	c.follow(k, nil)
 	folder := k.resolve(".")
 	for _, path := range slices.Sorted(maps.Keys(applied)) {
-		if !c.included[path] && len(applied[path]) > 0 && filepath.Dir(path) == folder {
+		if !c.included[path] && !c.embedded[path] && len(applied[path]) > 0 && filepath.Dir(path) == folder {
 			c.note("it leaves out " + filepath.Base(path))
 		}
 	}
@@ -146,6 +172,12 @@ func (c *comparison) follow(k *kustomization, resources []manifest.Resource) []m
 	if len(k.Generators)+len(k.HelmCharts) > 0 {
 		c.unread = append(c.unread, "the output of its generators and charts")
 	}
+	for _, g := range slices.Concat(k.ConfigMaps, k.Secrets) {
+		for _, source := range g.Files {
+			path := source[strings.Index(source, "=")+1:]
+			c.embedded[k.resolve(path)] = true
+		}
+	}
 	for _, source := range slices.Concat(k.Resources, k.Bases) {
 		path := k.resolve(source)
 		own, isFile := c.listResources(path)
@@ -159,7 +191,10 @@ func (c *comparison) follow(k *kustomization, resources []manifest.Resource) []m
 	for _, source := range k.Components {
 		resources = c.followFolder(k, source, resources)
 	}
-	c.note(k.findChange(resources))
+	if len(resources) > 0 {
+		c.labels.add(k, resources)
+		c.note(k.findChange(resources, c.labels))
+	}
 	return resources
 }
 

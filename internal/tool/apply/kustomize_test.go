@@ -20,6 +20,18 @@ func TestKustomizationIsRefusedOnlyIfItMatters(t *testing.T) {
 	patch := func(target, text string) string {
 		return listed + "patches: [{target: {" + target + "}, patch: " + text + "}]"
 	}
+	transform := func(label, path string) string {
+		return listed + "transformers: ['{apiVersion: builtin, kind: LabelTransformer, metadata: {name: l}, " +
+			"labels: {" + label + ": b}, fieldSpecs: [{path: " + path + ", create: true}]}']\n"
+	}
+	replace := func(path string) string {
+		return listed + "replacements: [{targets: [{select: {kind: KafkaTopic}, fieldPaths: ['" + path + "']}]}]\n"
+	}
+	const (
+		rename  = "patches: [{target: {kind: KafkaTopic}, patch: '" + head + "metadata: {name: new}}'"
+		byLabel = "patches: [{target: {labelSelector: a=b}, patch: " + retention + "}]\n"
+		relabel = "patchesJson6902: [{target: {name: orders}, patch: " + label + "}]"
+	)
 	for kustomization, want := range map[string]string{
 		listed: "",
 		listed + "kind: Kustomization\nnamespace: prod\ncommonLabels: {a: b}\nimages: [{name: app}]": "",
@@ -33,7 +45,6 @@ func TestKustomizationIsRefusedOnlyIfItMatters(t *testing.T) {
 
 		patch("kind: KafkaTopic", retention):                                 "it patches",
 		patch("kind: Kafka.*", retention):                                    "it patches",
-		patch("labelSelector: a=b", retention):                               "it patches",
 		patch("kind: KafkaTopic", pause):                                     "it patches",
 		listed + "patches: [{path: ../base/topic.yaml}]":                     "it patches",
 		listed + "patches: [{path: missing.yaml}]":                           "it patches",
@@ -45,18 +56,48 @@ func TestKustomizationIsRefusedOnlyIfItMatters(t *testing.T) {
 		"resources: [../renamed, orders.yaml]\ncomponents: [../component]":   "it changes names",
 		"resources: [orders.yaml, ../base]":                                  "it includes",
 		"resources: [app.yaml]":                                              "it leaves out orders.yaml",
+
+		listed + rename + "}]": "",
+		listed + rename + ", options: {allowNameChange: true}}]": "it patches",
+		listed + rename + ", options: {allowKindChange: true}}]": "it patches",
+
+		patch("version: v2", retention):                         "",
+		patch("version: v1", retention):                         "it patches",
+		patch("labelSelector: tier=web", retention):             "",
+		patch("labelSelector: 'tier,a'", retention):             "",
+		patch("labelSelector: tier=data", retention):            "it patches",
+		patch("labelSelector: a!=b", retention):                 "it patches",
+		patch("labelSelector: 'tier in (a,b,data)'", retention): "it patches",
+		listed + byLabel + "commonLabels: {c: d}":               "",
+		listed + byLabel + "components: [../labelled]":          "it patches",
+		listed + byLabel + "labels: [{pairs: {a: b}}]":          "it patches",
+		listed + byLabel + relabel:                              "it patches",
+
+		listed + "transformers: [../labelled/labels.yaml]": "",
+		transform("a", "metadata/labels"):                  "",
+		transform("a", "metadata/labels") + byLabel:        "it patches",
+		transform("a", "spec/config"):                      "it has transformers",
+		transform("strimzi.io/cluster", "metadata/labels"): "it has transformers",
+		replace("metadata.labels.a"):                       "",
+		replace("metadata.labels.a") + byLabel:             "it patches",
+		replace("metadata.labels.[strimzi.io/cluster]"):    "it replaces",
+		replace("spec.partitions"):                         "it replaces",
+
+		listed + "configMapGenerator: [{files: [orders.yaml, native.yaml]}]": "",
 	} {
 		const app = "{apiVersion: apps/v1, kind: Deployment, spec: {}}"
 		files := fstest.MapFS{}
 		for name, text := range map[string]string{
 			"prod/Kustomization": kustomization, "prod/app.yaml": app, "prod/native.yaml": "topics: {native: {}}",
-			"prod/orders.yaml":             head + "metadata: {name: orders}, spec: {partitions: 1}}",
+			"prod/orders.yaml":             head + "metadata: {name: orders, labels: {tier: data}}, spec: {}}",
 			"base/kustomization.yaml":      "resources: [topic.yaml]",
 			"base/topic.yaml":              head + "metadata: {name: orders}, spec: {partitions: 2}}",
 			"operator/kustomization.yml":   "resources: [app.yaml]",
 			"operator/app.yaml":            app,
 			"component/kustomization.yaml": "nameSuffix: -x",
 			"renamed/kustomization.yaml":   "resources: [../operator]\ncomponents: [../component]\nnamePrefix: x-",
+			"labelled/kustomization.yaml":  "commonLabels: {a: b}",
+			"labelled/labels.yaml":         "{apiVersion: builtin, kind: LabelTransformer, labels: {a: b}}",
 			"cycle/kustomization.yaml":     "resources: [../cycle]",
 		} {
 			files[name] = &fstest.MapFile{Data: []byte(text)}
@@ -73,5 +114,25 @@ func TestKustomizationIsRefusedOnlyIfItMatters(t *testing.T) {
 		if _, err := Load([]string{filepath.Join(dir, "prod", "orders.yaml")}, nil); err != nil {
 			t.Errorf("one file alone: %v", err)
 		}
+	}
+}
+
+func TestResourceInsideAConfigMapIsSkipped(t *testing.T) {
+	dir := t.TempDir()
+	err := os.CopyFS(dir, fstest.MapFS{
+		"kustomization.yaml": {Data: []byte("configMapGenerator: [{name: m, files: [key=sample.yaml, native.yaml]}]")},
+		"sample.yaml":        {Data: []byte("{apiVersion: kafka.strimzi.io/v1, kind: KafkaTopic, metadata: {name: a}}")},
+		"native.yaml":        {Data: []byte("topics: {native: {}}")},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	spec, err := Load([]string{dir}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, hasNative := spec.Topics["native"]
+	if len(spec.Topics) != 1 || !hasNative || !strings.Contains(fmt.Sprint(spec.Warnings), "sample.yaml") {
+		t.Errorf("topics %v, warnings %q", spec.Topics, spec.Warnings)
 	}
 }

@@ -12,18 +12,30 @@ import (
 )
 
 type patch struct {
-	Path   string
-	Patch  string
-	Target *selector
+	Path    string
+	Patch   string
+	Target  *selector
+	Options struct {
+		AllowNameChange bool `yaml:"allowNameChange"`
+		AllowKindChange bool `yaml:"allowKindChange"`
+	}
 }
 
 type replacement struct {
 	Path    string
-	Targets []struct{ Select selector }
+	Targets []replacementTarget
 }
 
-// selector chooses resources. Its fields are regular expressions.
-type selector struct{ Group, Kind, Name string }
+type replacementTarget struct {
+	Select     selector
+	FieldPaths []string `yaml:"fieldPaths"`
+}
+
+// selector chooses resources.
+type selector struct {
+	Group, Version, Kind, Name string // regular expressions
+	Labels                     string `yaml:"labelSelector"`
+}
 
 func (k *kustomization) listPatches() []patch {
 	all := slices.Concat(k.Patches, k.JSONPatches)
@@ -38,20 +50,18 @@ func (k *kustomization) listPatches() []patch {
 }
 
 // findChange says how a kustomization can change some of the resources, or returns "".
-func (k *kustomization) findChange(resources []manifest.Resource) string {
+func (k *kustomization) findChange(resources []manifest.Resource, edits labelEdits) string {
 	isNamedByMetadata := func(r manifest.Resource) bool { return !r.HasTopicName }
 	switch {
-	case len(resources) == 0:
-		return ""
 	case k.NamePrefix+k.NameSuffix != "" && slices.ContainsFunc(resources, isNamedByMetadata):
 		return "it changes names"
-	case len(k.Transformers) > 0:
+	case slices.ContainsFunc(k.Transformers, k.transformsMoreThanLabels):
 		return "it has transformers"
 	case pausesResources(fmt.Sprint(k.Annotations)):
 		return "its annotations decide whether resources are managed"
 	}
 	for _, p := range k.listPatches() {
-		if k.mayChange(p, resources) {
+		if k.mayReach(p, resources, edits) && k.mayChange(p) {
 			return "it patches a KafkaTopic or a KafkaUser"
 		}
 	}
@@ -60,7 +70,7 @@ func (k *kustomization) findChange(resources []manifest.Resource) string {
 			return "it has replacements in " + r.Path
 		}
 		for _, target := range r.Targets {
-			if target.Select.selectsAny(resources) {
+			if target.Select.selectsAny(resources, edits) && !target.writesOnlyLabels() {
 				return "it replaces fields of a KafkaTopic or a KafkaUser"
 			}
 		}
@@ -73,9 +83,12 @@ func pausesResources(text string) bool {
 	return strings.Contains(text, "strimzi.io/managed") || strings.Contains(text, "strimzi.io/pause-reconciliation")
 }
 
-func (s selector) selectsAny(resources []manifest.Resource) bool {
-	group, kind, name := compilePattern(s.Group), compilePattern(s.Kind), compilePattern(s.Name)
-	isSelected := func(r manifest.Resource) bool { return kind(r.Kind) && name(r.Name) }
+func (s selector) selectsAny(resources []manifest.Resource, edits labelEdits) bool {
+	group, version := compilePattern(s.Group), compilePattern(s.Version)
+	kind, name := compilePattern(s.Kind), compilePattern(s.Name)
+	isSelected := func(r manifest.Resource) bool {
+		return version(r.Version) && kind(r.Kind) && name(r.Name) && edits.mayMatch(s.Labels, r.Labels)
+	}
 	return group("kafka.strimzi.io") && slices.ContainsFunc(resources, isSelected)
 }
 
@@ -88,22 +101,26 @@ func compilePattern(pattern string) (matches func(string) bool) {
 	return compiled.MatchString
 }
 
-// mayChange reports whether a patch can reach one of the resources, and change more than its labels and annotations.
-func (k *kustomization) mayChange(p patch, resources []manifest.Resource) bool {
-	if p.Target != nil && !p.Target.selectsAny(resources) {
-		return false
+func (k *kustomization) readPatch(p patch) (_ manifest.File, isRead bool) {
+	if p.Path == "" {
+		return manifest.File{Data: []byte(p.Patch)}, true
 	}
-	f, isRead := manifest.File{Data: []byte(p.Patch)}, true
-	if p.Path != "" {
-		f, isRead = readRegularFile(k.resolve(p.Path))
+	return readRegularFile(k.resolve(p.Path))
+}
+
+// mayReach reports whether a patch can apply to one of the resources.
+func (k *kustomization) mayReach(p patch, resources []manifest.Resource, edits labelEdits) bool {
+	if p.Target != nil {
+		return p.Target.selectsAny(resources, edits)
 	}
-	if !isRead {
-		return true
-	}
-	if p.Target == nil && len(manifest.ListResources(f)) == 0 { // the patch itself names its target
-		return false
-	}
-	return !changesOnlyMetadata(string(f.Data))
+	f, isRead := k.readPatch(p)
+	return !isRead || len(manifest.ListResources(f)) > 0 // the patch itself names its target
+}
+
+// mayChange reports whether a patch can change more than labels and annotations.
+func (k *kustomization) mayChange(p patch) bool {
+	f, isRead := k.readPatch(p)
+	return !isRead || p.Options.AllowNameChange || p.Options.AllowKindChange || !changesOnlyMetadata(string(f.Data))
 }
 
 // changesOnlyMetadata reads a JSON patch or a merge patch.
