@@ -130,10 +130,13 @@ func (c aclChange) findNodeLoss(user string, rules acl.Policy) loss {
 // Unless required is zero, only those count who had that right.
 func (c aclChange) findLoss(user string, rules acl.Policy, required right, rights ...right) loss {
 	subjects := c.listSubjects(user)
+	if required != (right{}) {
+		lacksIt := func(who acl.Subject) bool { return !required.isGranted(c.before, rules, who) }
+		subjects = slices.DeleteFunc(subjects, lacksIt)
+	}
 	for _, r := range rights {
 		for _, who := range subjects {
-			counts := required == right{} || required.isGranted(c.before, rules, who)
-			if counts && r.isGranted(c.before, rules, who) && !r.isGranted(c.after, rules, who) {
+			if r.isGranted(c.before, rules, who) && !r.isGranted(c.after, rules, who) {
 				return loss{r, who.Principal.String()}
 			}
 		}

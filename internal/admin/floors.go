@@ -25,8 +25,35 @@ var floorKeys = map[string]string{
 	"max.compaction.lag.ms": "log.cleaner.max.compaction.lag.ms",
 }
 
+// brokerSurvey reads keys from some brokers. It returns a result for each, in their order.
+type brokerSurvey func(brokers []int32) []brokerKeys
+
+// cacheSurvey remembers failures too, so that a frozen broker costs one timeout, however many topics it holds.
+// The result is not safe for concurrent use.
+func cacheSurvey(read brokerSurvey) brokerSurvey {
+	known := map[int32]brokerKeys{}
+	return func(brokers []int32) (results []brokerKeys) {
+		missing := slices.DeleteFunc(slices.Clone(brokers), func(id int32) bool {
+			_, isKnown := known[id]
+			return isKnown
+		})
+		for i, result := range read(missing) {
+			known[missing[i]] = result
+		}
+		for _, id := range brokers {
+			results = append(results, known[id])
+		}
+		return results
+	}
+}
+
+func surveyDefaults(ctx context.Context, c *client.Client, brokers []int32) []brokerKeys {
+	keys := append(slices.Collect(maps.Values(floorKeys)), "log.retention.minutes", "log.retention.hours")
+	return surveyBrokers(ctx, c, brokers, keys...)
+}
+
 // keepsRecords reports whether a topic is seen to lose no record when its retention floor ends.
-func keepsRecords(ctx context.Context, c *client.Client, name string) bool {
+func keepsRecords(ctx context.Context, c *client.Client, name string, readDefaults brokerSurvey) bool {
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
 	t, err := DescribeTopic(ctx, c, name)
@@ -41,7 +68,7 @@ func keepsRecords(ctx context.Context, c *client.Client, name string) bool {
 	if len(filled) == 0 {
 		return true
 	}
-	retentionMs, isKnown := readRetentionWithoutFloor(ctx, c, name, filled)
+	retentionMs, isKnown := readRetentionWithoutFloor(ctx, c, name, filled, readDefaults)
 	if !isKnown || retentionMs < 0 {
 		return isKnown
 	}
@@ -53,7 +80,9 @@ func keepsRecords(ctx context.Context, c *client.Client, name string) bool {
 func isSameOffset(a, b Offset) bool { return a.Err == nil && b.Err == nil && a.At == b.At }
 
 // readRetentionWithoutFloor is findShorterRetention for the brokers that hold some partitions of a topic.
-func readRetentionWithoutFloor(ctx context.Context, c *client.Client, topic string, of []Partition) (int64, bool) {
+func readRetentionWithoutFloor(
+	ctx context.Context, c *client.Client, topic string, of []Partition, readDefaults brokerSurvey,
+) (int64, bool) {
 	topicKeys := append(slices.Collect(maps.Keys(floorKeys)), policy.TopicKey)
 	req := client.ConfigsRequest(topicKeys, client.TopicResource(topic))
 	resp, err := client.SendWhole[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", client.AnyNode, req)
@@ -79,9 +108,8 @@ func readRetentionWithoutFloor(ctx context.Context, c *client.Client, topic stri
 		holders = append(holders, p.Replicas...)
 	}
 	slices.Sort(holders)
-	keys := append(slices.Collect(maps.Values(floorKeys)), "log.retention.minutes", "log.retention.hours")
 	var defaults []map[string]string
-	for _, broker := range surveyBrokers(ctx, c, slices.Compact(holders), keys...) {
+	for _, broker := range readDefaults(slices.Compact(holders)) {
 		if broker.err != nil {
 			return 0, false
 		}

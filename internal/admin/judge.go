@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"weir/internal/admin/client"
@@ -28,6 +29,7 @@ const (
 	RiskEndsLogin
 	RiskMovesKeys
 	RiskEndsProtection
+	RiskCutsOff
 )
 
 // Tool is a set of the programs that ask a Judge.
@@ -62,6 +64,7 @@ var riskKinds = [...]struct {
 	RiskEndsLogin:      {"The old password stops working", ByCommand | ByConsole},
 	RiskMovesKeys:      {"This cannot be undone", ByCommand},
 	RiskEndsProtection: {"This ends the protection", ByApply},
+	RiskCutsOff:        {"This can lock you out", ByConsole},
 }
 
 // Risk is one way in which a change can do harm. A tool shows it and asks, unless it runs in a script.
@@ -78,6 +81,11 @@ func NeedsConsent(by Tool, risks ...Risk) bool {
 	return slices.ContainsFunc(risks, func(r Risk) bool { return riskKinds[r.Kind].consent&by != 0 })
 }
 
+// HaveSameKinds compares two verdicts. It ignores the texts, which may quote an error.
+func HaveSameKinds(a, b []Risk) bool {
+	return slices.EqualFunc(a, b, func(a, b Risk) bool { return a.Kind == b.Kind })
+}
+
 // Judge finds the risks of changes, for weir apply, the short commands and the console. It calls its functions only
 // when a verdict depends on them. Without them it knows nothing, and what it does not know counts as a risk.
 type Judge struct {
@@ -88,14 +96,15 @@ type Judge struct {
 	KeepsRecords func(topic string) bool
 }
 
-// NewJudge returns a Judge that reads the nodes' settings and logins at most once.
+// NewJudge returns a Judge that reads the nodes' settings, defaults and logins at most once.
 func NewJudge(ctx context.Context, c *client.Client, caller string) Judge {
 	nodes := sync.OnceValue(func() nodeList { return listNodes(ctx, c) })
+	defaults := cacheSurvey(func(brokers []int32) []brokerKeys { return surveyDefaults(ctx, c, brokers) })
 	return Judge{
 		Caller:       caller,
 		ReadSettings: sync.OnceValue(func() NodeSettings { return readNodeSettings(ctx, c, nodes()) }),
 		ReadLogins:   sync.OnceValue(func() NodeLogins { return readNodeLogins(ctx, c, nodes()) }),
-		KeepsRecords: func(topic string) bool { return keepsRecords(ctx, c, topic) },
+		KeepsRecords: func(topic string) bool { return keepsRecords(ctx, c, topic, defaults) },
 	}
 }
 
@@ -113,12 +122,22 @@ func (j Judge) logins() NodeLogins {
 	return j.ReadLogins()
 }
 
-// JudgeSetting judges a change of a topic's setting, or of the brokers' default for it. A nil value is a reset.
+// JudgeSetting judges a change of a topic's or a broker's setting. A nil value is a reset.
 func JudgeSetting(key, old string, value *string) []Risk {
 	if text := DataLossRisk(TopicKey(key), old, value); text != "" {
 		return []Risk{{RiskDeletesRecords, text}}
 	}
+	if affectsConnections(key) {
+		const text = " decides who can connect. With a wrong value, clients and other nodes are cut off."
+		return []Risk{{RiskCutsOff, key + text}}
+	}
 	return nil
+}
+
+// affectsConnections also recognizes a key that has a listener's prefix.
+func affectsConnections(key string) bool {
+	parts := []string{"listener", "ssl.", "sasl.", "principal.", "max.connection"}
+	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(key, part) })
 }
 
 // JudgeGrowth judges adding partitions to a topic.
@@ -162,21 +181,20 @@ func (j Judge) JudgePasswords(user string, mechanisms ...string) []Risk {
 	return risks
 }
 
-// JudgeUnprotection judges the end of a topic's protection, and with it of its retention floor.
+// JudgeUnprotection judges the loss of a topic's retention floor, which ends with its protection.
 // current is nil if the policy cannot be read.
 func (j Judge) JudgeUnprotection(current *Policy, topic string) []Risk {
-	risks := []Risk{{RiskEndsProtection, "Without protection, the topic and its records can be deleted."}}
 	cause := unreadFloors
 	if current != nil {
 		if current.HeldByFloor[topic] == "" {
-			return risks
+			return nil
 		}
 		cause = "It has " + current.HeldByFloor[topic] + "."
 	}
 	if j.KeepsRecords != nil && j.KeepsRecords(topic) {
-		return risks
+		return nil
 	}
-	return append(risks, Risk{RiskDeletesRecords, "Topic " + topic + " may lose records at once. " + cause})
+	return []Risk{{RiskDeletesRecords, "Topic " + topic + " may lose records at once. " + cause}}
 }
 
 // JudgeHiddenPrefix judges the end of a prefix's protection for a client that cannot read the policy.

@@ -214,11 +214,11 @@ func TestLoginsAreCompleteOnlyIfEveryNodeIsKnown(t *testing.T) {
 func TestRisksOfUnprotection(t *testing.T) {
 	held := &Policy{HeldByFloor: map[string]string{"old": "a floor", "young": "a floor"}}
 	j := Judge{KeepsRecords: func(topic string) bool { return topic == "young" }}
-	checkKinds(t, "old records", j.JudgeUnprotection(held, "old"), RiskEndsProtection, RiskDeletesRecords)
-	checkKinds(t, "young records", j.JudgeUnprotection(held, "young"), RiskEndsProtection)
-	checkKinds(t, "no shorter default", j.JudgeUnprotection(held, "other"), RiskEndsProtection)
-	checkKinds(t, "hidden floors", j.JudgeUnprotection(nil, "other"), RiskEndsProtection, RiskDeletesRecords)
-	checkKinds(t, "hidden floors, nothing to lose", j.JudgeUnprotection(nil, "young"), RiskEndsProtection)
+	checkKinds(t, "old records", j.JudgeUnprotection(held, "old"), RiskDeletesRecords)
+	checkKinds(t, "young records", j.JudgeUnprotection(held, "young"))
+	checkKinds(t, "no shorter default", j.JudgeUnprotection(held, "other"))
+	checkKinds(t, "hidden floors", j.JudgeUnprotection(nil, "other"), RiskDeletesRecords)
+	checkKinds(t, "hidden floors, nothing to lose", j.JudgeUnprotection(nil, "young"))
 }
 
 func TestFindShorterRetention(t *testing.T) {
@@ -243,5 +243,32 @@ func TestFindShorterRetention(t *testing.T) {
 		if got := fmt.Sprint(findShorterRetention(current, inherited, brokers)); got != want {
 			t.Errorf("%s gives %s, want %s", change, got, want)
 		}
+	}
+}
+
+func TestKeysThatDecideWhoConnects(t *testing.T) {
+	for _, key := range []string{
+		"max.connections.per.ip", "listeners", "ssl.truststore.location", "sasl.enabled.mechanisms",
+		"listener.name.internal.ssl.keystore.location", "listener.name.internal.plain.sasl.jaas.config",
+	} {
+		checkKinds(t, key, JudgeSetting(key, "", new("x")), RiskCutsOff)
+		checkKinds(t, "a reset of "+key, JudgeSetting(key, "x", nil), RiskCutsOff)
+	}
+	checkKinds(t, "another key", JudgeSetting("num.io.threads", "8", new("9")))
+}
+
+func TestEachBrokerIsAskedForItsDefaultsOnce(t *testing.T) {
+	var asked []int32
+	read := cacheSurvey(func(brokers []int32) (results []brokerKeys) {
+		asked = append(asked, brokers...)
+		for _, id := range brokers {
+			results = append(results, brokerKeys{err: fmt.Errorf("%d is frozen", id)})
+		}
+		return results
+	})
+	read([]int32{1, 2})
+	got := read([]int32{2, 3})
+	if !slices.Equal(asked, []int32{1, 2, 3}) || fmt.Sprint(got[0].err, got[1].err) != "2 is frozen 3 is frozen" {
+		t.Errorf("asked %v, got %v", asked, got)
 	}
 }

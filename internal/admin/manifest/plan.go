@@ -76,12 +76,12 @@ func NewPlan(spec *Spec, state *State, pruneACLs bool) *Plan {
 	p.planACLs(spec, state, pruneACLs)
 	for _, name := range sortKeys(spec.Users) {
 		if name != state.Judge.Caller {
-			p.planUser(spec.Users[name], state.Users[name], state.Judge)
+			p.planUser(spec.Users[name], state)
 		}
 	}
 	// The client cannot connect again once its own password has changed.
 	if caller, declared := spec.Users[state.Judge.Caller]; declared {
-		p.planUser(caller, state.Users[caller.Name], state.Judge)
+		p.planUser(caller, state)
 	}
 	p.listLeftovers(spec, state)
 	return p
@@ -137,7 +137,8 @@ func describeUpdate(what string, from, to any) string {
 	return fmt.Sprintf("%s %v -> %v", what, from, to)
 }
 
-func (p *Plan) planUser(u User, have Credentials, judge admin.Judge) {
+func (p *Plan) planUser(u User, state *State) {
+	have, judge := state.Users[u.Name], state.Judge
 	mechanisms := u.Mechanisms
 	if len(mechanisms) == 0 {
 		mechanisms = sortKeys(have)
@@ -169,6 +170,12 @@ func (p *Plan) planUser(u User, have Credentials, judge admin.Judge) {
 		case old.Iterations != iterations:
 			detail := describeUpdate(mechanism+" iterations", old.Iterations, iterations)
 			p.addChange(Update, "user", u.Name, detail, risks...)
+		case old.Login == LoginUnknown && !state.CanConsent && admin.NeedsConsent(admin.ByApply, risks...):
+			// It is probably unchanged, so a refusal would fail every run of a harmless script.
+			p.warnf("%s: the %s password of user %q was not stored, because the nodes log in with it and "+
+				"it cannot be compared on this listener; if you have changed it, run weir apply with --yes",
+				u.At, mechanism, u.Name)
+			continue
 		case old.Login == LoginUnknown:
 			detail := mechanism + " password, which cannot be compared on this listener"
 			p.addChange(Refresh, "user", u.Name, detail, risks...)

@@ -209,3 +209,27 @@ func TestOnlyNewTopicsWaitForTheirProtection(t *testing.T) {
 		t.Errorf("%+v", p)
 	}
 }
+
+func TestNodesUncomparedPasswordIsStoredOnlyWithConsent(t *testing.T) {
+	logins := admin.NodeLogins{Known: []acl.NodeLogin{{Principal: "User:nodes", Mechanism: defaultMechanism}}}
+	for name, c := range map[string]struct {
+		user                  string
+		stored                Credential
+		canConsent, isSkipped bool
+	}{
+		"a script":         {"nodes", Credential{4096, LoginUnknown}, false, true},
+		"with --yes":       {"nodes", Credential{4096, LoginUnknown}, true, false},
+		"a known change":   {"nodes", Credential{4096, LoginRejected}, false, false},
+		"other iterations": {"nodes", Credential{8192, LoginUnknown}, false, false},
+		"a client":         {"app", Credential{4096, LoginUnknown}, false, false},
+	} {
+		state := &State{Users: map[string]Credentials{c.user: {defaultMechanism: c.stored}}, CanConsent: c.canConsent}
+		state.Judge.ReadLogins = func() admin.NodeLogins { return logins }
+		user := User{Name: c.user, Password: "secret", Iterations: 4096}
+		p := NewPlan(&Spec{Users: map[string]User{c.user: user}}, state, false)
+		warns := strings.Contains(fmt.Sprint(p.Warnings), "--yes")
+		if warns != c.isSkipped || (len(p.Changes)+len(p.Rotations) == 0) != c.isSkipped {
+			t.Errorf("%s: %+v", name, p)
+		}
+	}
+}

@@ -215,8 +215,11 @@ func (p *Plan) planUnprotection(topic string, state *State, newPrefixes []policy
 	if willBeCovered {
 		p.Exempt = append(p.Exempt, Unprotection{topic, true})
 	}
+	const text = "Without protection, the topic and its records can be deleted."
+	risks := []admin.Risk{{Kind: admin.RiskEndsProtection, Text: text}}
+	risks = append(risks, state.Judge.JudgeUnprotection(&current, topic)...)
 	p.Changes = append(p.Changes, Change{
 		Action: Remove, Kind: "protection", Name: topic, Detail: "this topic",
-		Risks: state.Judge.JudgeUnprotection(&current, topic), Command: "weir topic unprotect " + topic + " --yes",
+		Risks: risks, Command: "weir topic unprotect " + topic + " --yes",
 	})
 }

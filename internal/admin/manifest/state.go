@@ -13,6 +13,8 @@ type State struct {
 	ACLs   []acl.Entry
 	Quotas map[string]Quota // by Entity.String
 	Judge  admin.Judge
+	// CanConsent is set if the run has --yes, or can ask.
+	CanConsent bool
 }
 
 // TopicState is an existing topic.

@@ -1,12 +1,8 @@
 package brokers
 
 import (
-	"slices"
-	"strings"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 	g "maragu.dev/gomponents"
-	h "maragu.dev/gomponents/html"
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
@@ -15,8 +11,6 @@ import (
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
 )
-
-const allBrokers = "all brokers"
 
 func settingsOf(id int32) settings.Owner {
 	return settings.Owner{
@@ -71,9 +65,9 @@ func planConfigure(r *web.Request) (*web.Change, error) {
 	if r.Value("reset") != "" {
 		forAll = e.Source == kmsg.ConfigSourceDynamicDefaultBrokerConfig
 	}
-	target, name := owner.Resource, owner.Name
+	target := owner.Resource
 	if forAll {
-		target.Name, name = "", allBrokers
+		target.Name = ""
 	}
 	change, _, err := owner.Plan(r, e, target)
 	if err != nil {
@@ -82,16 +76,5 @@ func planConfigure(r *web.Request) (*web.Change, error) {
 	if forAll && e.Source == kmsg.ConfigSourceDynamicBrokerConfig {
 		change.Preview = g.Group{change.Preview, ui.Notice(ui.Info, brokerTitle(id)+" keeps its own value until you reset that")}
 	}
-	if affectsConnections(e.Name) {
-		change.Confirm = name
-		change.Preview = g.Group{change.Preview, ui.Notice(ui.Bad, "This can lock you out",
-			h.P(g.Text("The key decides who can connect. With a wrong value, clients, brokers and this console cannot.")))}
-	}
 	return change, nil
-}
-
-func affectsConnections(key string) bool {
-	return slices.ContainsFunc([]string{"listener", "ssl.", "sasl.", "principal.", "max.connection"}, func(part string) bool {
-		return strings.Contains(key, part)
-	})
 }

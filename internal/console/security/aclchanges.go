@@ -253,11 +253,9 @@ func (c aclChange) renderMistakes() (notices g.Group) {
 	return notices
 }
 
-func isSameKind(a, b admin.Risk) bool { return a.Kind == b.Kind }
-
 // run adds before it deletes, so that an edit never leaves the resource without the ACL.
 func (c aclChange) run(r *web.Request) (web.Result, error) {
-	if now, err := newACLChange(r, c.add, c.remove); err != nil || !slices.EqualFunc(now.risks, c.risks, isSameKind) {
+	if now, err := newACLChange(r, c.add, c.remove); err != nil || !admin.HaveSameKinds(now.risks, c.risks) {
 		return web.Result{}, cmp.Or(err, errors.New("other ACLs have changed since the preview and alter its warnings, so nothing was changed"))
 	}
 	if len(c.add) > 0 {

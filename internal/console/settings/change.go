@@ -119,7 +119,9 @@ func (o Owner) judge(e Entry, target client.Resource, value *string) []admin.Ris
 	}
 	risks := admin.JudgeSetting(e.Name, old, value)
 	for i := range risks {
-		risks[i].Text += " This applies to every topic that does not set " + admin.TopicKey(e.Name) + " itself."
+		if risks[i].Kind == admin.RiskDeletesRecords {
+			risks[i].Text += " This applies to every topic that does not set " + admin.TopicKey(e.Name) + " itself."
+		}
 	}
 	return risks
 }

@@ -16,7 +16,8 @@ func (c *Change) ShowRisks(risks []admin.Risk, name string) {
 	var notices g.Group
 	for _, risk := range risks {
 		tone := ui.Warn
-		if risk.Kind == admin.RiskStopsCluster || risk.Kind == admin.RiskLocksOutCaller {
+		switch risk.Kind {
+		case admin.RiskStopsCluster, admin.RiskLocksOutCaller, admin.RiskCutsOff:
 			tone = ui.Bad
 		}
 		notices = append(notices, ui.Notice(tone, risk.Title(), h.P(ui.Text(risk.Text))))

@@ -1,7 +1,7 @@
 // Package apply is weir apply and weir export. Package manifest has the format and decides what changes.
 //
 //	load.go      files, folders and passwords; sandbox.go: for weir sandbox
-//	kustomize.go what kustomizations include; patches.go: what they change
+//	kustomize.go what kustomizations include; patches.go: what they change; labels.go: their labels
 //	read.go      the cluster's state; login.go: comparing passwords
 //	apply.go     the course of a run
 //	validate.go  asking the cluster whether it would accept a plan
@@ -110,6 +110,7 @@ func makePlan(ctx context.Context, s *short.Session, spec *manifest.Spec, o Opti
 	}
 	unread := r.readLeftovers(ctx, spec)
 	r.state.Judge = s.NewJudge(ctx)
+	r.state.CanConsent = (s.Yes || s.Dialogue) && !o.RefuseLoss
 	plan := manifest.NewPlan(spec, &r.state, o.PruneACLs)
 	plan.Warnings = append(plan.Warnings, unread...)
 	return plan, nil
@@ -174,11 +175,9 @@ func listLesserRisks(plan *manifest.Plan) (lines []string) {
 	return lines
 }
 
-// isSameChange ignores the texts of risks, which may quote an error.
 func isSameChange(a, b manifest.Change) bool {
-	isSameKind := func(a, b admin.Risk) bool { return a.Kind == b.Kind }
 	return a.Action == b.Action && a.Kind == b.Kind && a.Name == b.Name && a.Detail == b.Detail &&
-		slices.EqualFunc(a.Risks, b.Risks, isSameKind)
+		admin.HaveSameKinds(a.Risks, b.Risks)
 }
 
 // confirm asks about the risky changes, and ends a dry run. A script needs --yes only for some of them.

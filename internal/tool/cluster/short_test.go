@@ -27,7 +27,8 @@ func TestShortCommands(t *testing.T) {
 	c.Expect(plain, set(AllBrokers, "auto.create.topics.enable=false"), 1, `edit each node's file`)
 	c.Expect(plain, set(AllBrokers, "mesage.max.bytes=1"), 1, `did you mean message.max.bytes\?`)
 	c.Expect(plain, set(7, "message.max.bytes=2MiB"), 1, `broker 7 is not`)
-	c.Expect(short.Session{DryRun: true}, set(2, "listener.name.x.ssl.key.password=hunter2"), 0, `NEW \S+ \(hidden\) \(hidden\) Dry run`)
+	c.Expect(short.Session{DryRun: true}, set(2, "listener.name.x.ssl.key.password=hunter2"), 0,
+		`NEW \S+ \(hidden\) \(hidden\) Warning: \S+password decides who can connect[^=]* Dry run`)
 	c.Expect(plain, set(AllBrokers, "message.max.bytes=2MiB"), 0, `all brokers`)
 	c.Await(plain, show, 0, `2097152 2MiB cluster`)
 	c.Expect(plain, set(2, "message.max.bytes=3MB"), 0, `broker 2`)

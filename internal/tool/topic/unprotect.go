@@ -73,8 +73,7 @@ func judgeLifting(judge admin.Judge, lifted []policy.Protection, after admin.Pol
 			risks = append(risks, judge.JudgeUnprotection(nil, p.Name)...)
 		}
 	}
-	// The end of the protection is all that this command is for.
-	return slices.DeleteFunc(risks, func(r admin.Risk) bool { return r.Kind == admin.RiskEndsProtection })
+	return risks
 }
 
 // planExemptions returns the named topics that a prefix would still protect.

@@ -8,12 +8,14 @@ import (
 	"testing"
 
 	"weir/internal/admin"
+	"weir/internal/console/brokers"
 	"weir/internal/console/pagetest"
 	"weir/internal/console/security"
 	"weir/internal/console/topics"
 	"weir/internal/console/web"
 	"weir/internal/tool/access"
 	"weir/internal/tool/apply"
+	clustertool "weir/internal/tool/cluster"
 	"weir/internal/tool/internal/short"
 	"weir/internal/tool/internal/short/shorttest"
 	"weir/internal/tool/topic"
@@ -23,7 +25,7 @@ import (
 // sameChange is one change in the words of each tool.
 type sameChange struct {
 	name    string
-	file    string
+	file    string // "" if weir apply cannot make the change
 	options apply.Options
 	command shorttest.Command
 	form    []string // the console's path, then fields and values
@@ -144,6 +146,10 @@ func (c sameChange) check(t *testing.T, cluster *shorttest.Cluster, console *pag
 		return
 	}
 	run(shorttest.Answer("no", nil), c.command, true)
+	if c.file == "" {
+		run(short.Session{}, c.command, c.consent&admin.ByCommand != 0)
+		return
+	}
 	run(shorttest.Answer("no", nil), applyWith(c.file, c.options), true)
 	if c.consent&admin.ByCommand != 0 {
 		run(short.Session{}, c.command, true)
@@ -155,6 +161,7 @@ func startSecured(t *testing.T, more ...weirtest.Option) (*weirtest.Cluster, *sh
 	const authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 	nodes := weirtest.Start(t, append(more, weirtest.Setting("authorizer.class.name", authorizer))...)
 	console := pagetest.New(t, nodes.Bootstrap(), func(rt *web.Router) {
+		brokers.Register(rt)
 		security.Register(rt)
 		topics.Register(rt)
 	})
@@ -183,14 +190,20 @@ func TestToolsAgreeOnRisksForNodes(t *testing.T) {
 		s.Reportf("%t", s.NewJudge(ctx).ReadLogins().IsComplete)
 		return nil
 	}, 0, "true")
+	password := sameChange{name: "the nodes' password", risk: `log in to each other as "nodes"`, consent: everywhere}.
+		setPassword("nodes")
+	// This listener cannot compare passwords, so only the iterations show a change.
+	password.file = "users: {nodes: {password: {env: PATH}, iterations: 8192}}"
 	for _, c := range []sameChange{
-		sameChange{name: "the nodes' password", risk: `log in to each other as "nodes"`, consent: everywhere}.
-			setPassword("nodes"),
+		password,
 		sameChange{name: "the cluster's first ACL", risk: "would lose CLUSTER_ACTION", consent: everywhere}.
 			addACL("ALLOW", "User:ANONYMOUS", "ALTER", ""),
 	} {
 		c.check(t, cluster, console)
 	}
+	uncompared := applyText(sameChange{}.setPassword("nodes").file)
+	cluster.Expect(short.Session{}, uncompared, 0, "1 password could not be compared.*was not stored.*--yes")
+	cluster.Expect(short.Session{Yes: true, DryRun: true}, uncompared, 0, "log in to each other.*Dry run")
 	const rights = "acls: [{principal: User:ANONYMOUS, cluster: true, allow: all}, " +
 		"{principal: User:nodes, cluster: true, allow: all}]"
 	cluster.Expect(short.Session{}, applyText(rights), 0, "Made 2 changes")
@@ -223,6 +236,13 @@ func TestToolsAgreeOnRisksForClients(t *testing.T) {
 		sameChange{name: "less retention", risk: "will be deleted", consent: everywhere}.setRetention("9d"),
 		sameChange{name: "the default retention", risk: "will be deleted", consent: everywhere}.setRetention("default"),
 		sameChange{name: "more retention"}.setRetention("40d"),
+		{
+			name: "a limit on connections", risk: "decides who can connect", consent: admin.ByConsole,
+			form: []string{"/brokers/configure", "id", "1", "key", "max.connections.per.ip", "value", "1000"},
+			command: func(ctx context.Context, s *short.Session) error {
+				return clustertool.Set(ctx, s, clustertool.AllBrokers, []string{"max.connections.per.ip=1000"})
+			},
+		},
 		{
 			name: "more partitions", risk: "map to other partitions", consent: admin.ByCommand,
 			file: "topics: {t: {partitions: 2, config: {retention.ms: 40d}}}",

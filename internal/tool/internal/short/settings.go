@@ -125,7 +125,7 @@ func isInherited(s Setting, of client.Resource) bool {
 	}
 }
 
-// Configure makes all edits or none. It asks first if one of them can delete records.
+// Configure makes all edits or none. It asks first if one of them is risky.
 func (s *Session) Configure(ctx context.Context, of client.Resource, subject string, current []Setting, edits []Edit) error {
 	t := cli.Table{Columns: []string{"key", "old", "new"}}
 	var changes []kmsg.IncrementalAlterConfigsRequestResourceConfig
@@ -146,7 +146,7 @@ func (s *Session) Configure(ctx context.Context, of client.Resource, subject str
 			continue
 		}
 		for _, risk := range admin.JudgeSetting(edit.Key, *cmp.Or(old.Value, new("")), edit.Value) {
-			if old.Value == nil {
+			if old.Value == nil && risk.Kind == admin.RiskDeletesRecords {
 				risk.Text = "The old value is unknown and may differ between brokers, so this may apply: " + risk.Text
 			}
 			risks = append(risks, risk)
