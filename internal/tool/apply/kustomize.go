@@ -55,7 +55,7 @@ type generator struct{ Files []string }
 func resolveKustomizations(files []manifest.File) (_ []manifest.File, warnings []string, _ error) {
 	isDefinition := func(f manifest.File) bool { return isKustomization(f.Name) }
 	if !slices.ContainsFunc(files, isDefinition) {
-		return files, nil, nil
+		return files, warnOfUnreadKustomizations(files), nil
 	}
 	kustomizations := map[string]*kustomization{}
 	isPatch := map[string]bool{}
@@ -105,6 +105,35 @@ func resolveKustomizations(files []manifest.File) (_ []manifest.File, warnings [
 		kept = append(kept, f)
 	}
 	return kept, warnings, nil
+}
+
+// warnOfUnreadKustomizations names the kustomizations that would change a file that was given without them.
+func warnOfUnreadKustomizations(files []manifest.File) (warnings []string) {
+	byFolder := map[string][]manifest.File{}
+	for _, f := range files {
+		byFolder[filepath.Dir(f.Name)] = append(byFolder[filepath.Dir(f.Name)], f)
+	}
+	for _, folder := range slices.Sorted(maps.Keys(byFolder)) {
+		k, err := readKustomization(folder)
+		if err != nil { // there is none, or none that Kubernetes could use
+			continue
+		}
+		var resources []manifest.Resource
+		for _, f := range byFolder[folder] {
+			isFile := func(source string) bool { return k.resolve(source) == makeAbsolute(f.Name) }
+			if slices.ContainsFunc(k.Resources, isFile) {
+				resources = append(resources, manifest.ListResources(f)...)
+			}
+		}
+		var edits labelEdits
+		edits.add(k, resources)
+		if change := k.findChange(resources, edits); change != "" && len(resources) > 0 {
+			const format = "the kustomization in %s is ignored, although %s; to obey it, run: " +
+				"kubectl kustomize %s | weir apply -"
+			warnings = append(warnings, fmt.Sprintf(format, folder, change, cli.Quote(folder)))
+		}
+	}
+	return warnings
 }
 
 func parseKustomization(f manifest.File) (*kustomization, error) {

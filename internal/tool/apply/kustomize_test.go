@@ -15,6 +15,7 @@ func TestKustomizationIsRefusedOnlyIfItMatters(t *testing.T) {
 		listed    = "resources: [orders.yaml, app.yaml]\n"
 		retention = `'[{"op": "replace", "path": "/spec/config/retention.ms", "value": 1}]'`
 		label     = `'[{"op": "add", "path": "/metadata/labels/team", "value": "a"}]'`
+		move      = `'[{"op": "add", "path": "/metadata/labels/strimzi.io~1cluster", "value": "b"}]'`
 		pause     = `'[{"op": "add", "path": "/metadata/annotations/strimzi.io~1managed", "value": "false"}]'`
 	)
 	patch := func(target, text string) string {
@@ -47,7 +48,8 @@ func TestKustomizationIsRefusedOnlyIfItMatters(t *testing.T) {
 		patch("kind: Kafka.*", retention):                                    "it patches",
 		patch("kind: KafkaTopic", pause):                                     "it patches",
 		listed + "patches: [{path: ../base/topic.yaml}]":                     "it patches",
-		listed + "patches: [{path: missing.yaml}]":                           "it patches",
+		listed + "patches: [{path: missing.yaml}]":                           "cannot be read",
+		patch("kind: KafkaTopic", move):                                      "it patches",
 		listed + "namePrefix: prod-":                                         "it changes names",
 		listed + "transformers: [t.yaml]":                                    "it has transformers",
 		listed + "commonAnnotations: {strimzi.io/managed: 'false'}":          "are managed",
@@ -111,8 +113,14 @@ func TestKustomizationIsRefusedOnlyIfItMatters(t *testing.T) {
 		if want == "" && (err != nil || len(spec.Topics) != 2) || want != "" && !namesCure {
 			t.Errorf("%s\ngives %v, want %q", kustomization, err, want)
 		}
-		if _, err := Load([]string{filepath.Join(dir, "prod", "orders.yaml")}, nil); err != nil {
-			t.Errorf("one file alone: %v", err)
+		alone, err := Load([]string{filepath.Join(dir, "prod", "orders.yaml")}, nil)
+		if err != nil {
+			t.Fatalf("one file alone: %v", err)
+		}
+		isPatched := want == "it patches" && !strings.Contains(kustomization, "components")
+		warns := strings.Contains(fmt.Sprint(alone.Warnings), "is ignored")
+		if want == "" && warns || isPatched && !warns {
+			t.Errorf("%s\ngives the warnings %q for one file", kustomization, alone.Warnings)
 		}
 	}
 }

@@ -61,9 +61,13 @@ func (k *kustomization) findChange(resources []manifest.Resource, edits labelEdi
 		return "its annotations decide whether resources are managed"
 	}
 	for _, p := range k.listPatches() {
-		if k.mayReach(p, resources, edits) && k.mayChange(p) {
-			return "it patches a KafkaTopic or a KafkaUser"
+		if !k.mayReach(p, resources, edits) || !k.mayChange(p) {
+			continue
 		}
+		if _, isRead := k.readPatch(p); !isRead {
+			return fmt.Sprintf("its patch %.200q cannot be read", p.Path)
+		}
+		return "it patches a KafkaTopic or a KafkaUser"
 	}
 	for _, r := range k.Replacements {
 		if r.Path != "" {
@@ -125,7 +129,8 @@ func (k *kustomization) mayChange(p patch) bool {
 
 // changesOnlyMetadata reads a JSON patch or a merge patch.
 func changesOnlyMetadata(text string) bool {
-	if pausesResources(text) || strings.Contains(text, "$patch") || strings.Contains(text, "\n---") {
+	changesCluster := strings.Contains(strings.ReplaceAll(text, "~1", "/"), clusterLabel)
+	if changesCluster || pausesResources(text) || strings.Contains(text, "$patch") || strings.Contains(text, "\n---") {
 		return false
 	}
 	type operation struct{ Op, Path string }
