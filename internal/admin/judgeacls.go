@@ -126,7 +126,8 @@ func (j Judge) judgeNodeRights(c aclChange) (worst Risk, worstLoss loss) {
 		text := fmt.Sprintf("%s would lose %s, ", who, lost.right)
 		risk := Risk{RiskAffectsNodes, text + "which some of their work needs."}
 		if lost.right == clusterAction() {
-			risk.Text = text + "and then refuse each other until they restart as super users."
+			risk.Text = text + "and then refuse each other until they restart as super users. " +
+				"To prevent that, allow them this right first."
 			if isLikely {
 				risk = j.logins().gradeLockout(risk.Text)
 			}
