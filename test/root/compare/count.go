@@ -9,6 +9,9 @@ import (
 	"weir/test/harness/gauge"
 )
 
+// transactionInterval is the time between the transactions of a writer that does not wait.
+const transactionInterval = 6 * recordInterval
+
 // measure is a kind of harm. More is always worse.
 type measure string
 
@@ -57,6 +60,7 @@ func countHarm(tr trace) result {
 	r := result{values: map[cell]float64{}, examples: map[cell]string{}}
 	replaced := findReplaced(tr.Records)
 	r.countWrites(tr, replaced)
+	r.countBacklogs(tr)
 	for reader := range tr.Expected {
 		r.countReads(tr, reader, replaced)
 	}
@@ -133,6 +137,19 @@ func (r result) countWrites(tr trace, replaced []bool) {
 		}
 		end := cmp.Or(nextSuccess[s], tr.Ended)
 		r.raise(cell{rec.Writer, longest}, end-max(rec.Sent, tr.Began), example)
+	}
+}
+
+// countBacklogs adds up the waits of each transactional writer. It runs one transaction at a time, so its backlog
+// grows through all of them, and one success between two stalls does not end its pause.
+func (r result) countBacklogs(tr trace) {
+	backlogs := map[client]time.Duration{}
+	for _, rec := range tr.Records {
+		late := rec.Acked - max(rec.Sent, tr.Began) - transactionInterval
+		if rec.Writer.Role == transactions && late > 0 {
+			backlogs[rec.Writer] += late
+			r.raise(cell{rec.Writer, longest}, backlogs[rec.Writer]+transactionInterval, tr.describe(rec))
+		}
 	}
 }
 

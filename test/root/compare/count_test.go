@@ -114,3 +114,18 @@ func TestAbortedRecordHarmsOnlyReadersOfCommittedRecords(t *testing.T) {
 		}
 	}
 }
+
+func TestStallsOfATransactionalWriterAddUp(t *testing.T) {
+	const s = time.Second
+	for role, want := range map[role]float64{transactions: 12.8, producer: 9} {
+		writer := client{gauge.KafkaJS, role}
+		r := countHarm(trace{Records: []record{
+			{Writer: writer, Key: "a", Sent: s, Acked: 10 * s, Copies: 1},
+			{Writer: writer, Key: "b", Sent: 10 * s, Acked: 11 * s, Copies: 1},
+			{Writer: writer, Key: "c", Sent: 12 * s, Acked: 17 * s, Copies: 1},
+		}})
+		if got := r.values[cell{writer, longest}]; got != want {
+			t.Errorf("%s: the pause is %g s, want %g", role, got, want)
+		}
+	}
+}
