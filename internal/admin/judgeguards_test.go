@@ -13,7 +13,7 @@ func TestWhichToolsNeedConsent(t *testing.T) {
 		RiskLocksOutCaller: asking, RiskOpensToAll: asking, RiskClosesToAll: asking,
 		RiskLimitsAll: asking, RiskEndsLogin: asking,
 		RiskLiftsDeny: ByApply | ByCommand, RiskUselessDeny: ByApply | ByCommand,
-		RiskMovesKeys: ByCommand, RiskEndsProtection: ByApply,
+		RiskMovesKeys: ByCommand, RiskEndsProtection: ByApply, RiskCutsOff: ByConsole,
 	}
 	for kind := range RiskKind(len(riskKinds)) {
 		for _, tool := range []Tool{ByApply, ByCommand, ByConsole} {
@@ -34,7 +34,7 @@ func TestRisksOfSettingsAndQuotas(t *testing.T) {
 
 func TestWhatTheJudgeCannotReadIsARisk(t *testing.T) {
 	j := Judge{Caller: "me"}
-	checkKinds(t, "a protection", j.JudgeUnprotection(nil, "t"), RiskEndsProtection, RiskDeletesRecords)
+	checkKinds(t, "a protection", j.JudgeUnprotection(nil, "t"), RiskDeletesRecords)
 	checkKinds(t, "a prefix", JudgeHiddenPrefix("t"), RiskDeletesRecords)
 	superUsers := newLogins(acl.NodeLogin{Principal: "User:node", IsSuperUser: true})
 	j = newJudge("me", NodeSettings{IsRead: true}, superUsers) // the unread nodes may be open
