@@ -38,7 +38,8 @@ func (p *pacer) wait(rows int64) {
 	})
 	rows = min(rows, p.rows)
 	_ = p.queued.Acquire(context.Background(), rows) // it fails only when its context ends
-	runtime.Gosched()                                //nolint:forbidigo // no result depends on the order, only the latency of other requests
+	//nolint:forbidigo // no result depends on the order, only the latency of other requests
+	runtime.Gosched()
 	p.queued.Release(rows)
 }
 

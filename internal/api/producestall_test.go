@@ -79,7 +79,8 @@ func TestStalledWritesAreStoredOnlyWhenTheyCanBeAcknowledged(t *testing.T) {
 }
 
 func TestStalledWriteThatIsGivenUpIsNeverStored(t *testing.T) {
-	for name, clientTimeout := range map[string]time.Duration{"by the client": time.Second, "by the broker": time.Hour} {
+	timeouts := map[string]time.Duration{"by the client": time.Second, "by the broker": time.Hour}
+	for name, clientTimeout := range timeouts {
 		synctest.Test(t, func(t *testing.T) {
 			r := newRig(t, 2, 1, 2)
 			r.lease.isCutOff.Store(true)

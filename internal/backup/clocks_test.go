@@ -17,7 +17,8 @@ func TestFindMisdated(t *testing.T) {
 	} {
 		var listed []Listed
 		for i, hour := range hours {
-			listed = append(listed, Listed{Summary: Summary{Number: int64(i + 1), Time: time.Unix(int64(hour)*3600, 0)}})
+			summary := Summary{Number: int64(i + 1), Time: time.Unix(int64(hour)*3600, 0)}
+			listed = append(listed, Listed{Summary: summary})
 		}
 		listed = append(listed, Listed{Damage: new(Damage)})
 		if got := fmt.Sprint(slices.Sorted(maps.Keys(FindMisdated(listed)))); got != want {

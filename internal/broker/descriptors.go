@@ -24,7 +24,8 @@ func (b *Broker) boundConnections(o *network.Options, controller bool) {
 		name, o.MaxSockets, o.ServesNodes = "controller_connections", b.sockets().Controller, func(string) bool { return true }
 	}
 	o.Usage = b.limits.Register(limit.Spec{
-		Name: name, Setting: "ulimit -n, or max.connections of the node or the listener", Effect: "new connections wait, or displace idle ones",
+		Name: name, Setting: "ulimit -n, or max.connections of the node or the listener",
+		Effect: "new connections wait, or displace idle ones",
 	})
 }
 

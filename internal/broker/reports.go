@@ -89,7 +89,8 @@ func (b *Broker) countLibraries() software.Connections {
 // controllerReports is what controller listeners serve. Some keys are null there, as in released versions.
 func (b *Broker) controllerReports() []api.Report {
 	table := []api.Report{
-		obstacleReport(b.peers.FindObstacles), usageReport(func() []tier.Usage { return nil }), b.connectionReport(false),
+		obstacleReport(b.peers.FindObstacles), usageReport(func() []tier.Usage { return nil }),
+		b.connectionReport(false),
 	}
 	if !b.o.Node.Broker {
 		return append(table, b.loginsReport())

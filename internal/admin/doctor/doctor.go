@@ -34,7 +34,8 @@ import (
 // checks, the most dangerous causes first: findings of equal severity stay in this order. A cause must come before its
 // effects, which merge adds to it.
 var checks = []func(*Cluster) []Finding{
-	stalledDisks, failedDirs, fullDisks, damagedReplicas, cutLinks, unequalAccess, obstructedRecovery, failingConnections,
+	stalledDisks, failedDirs, fullDisks, damagedReplicas, cutLinks, unequalAccess, obstructedRecovery,
+	failingConnections,
 	missingOAuthKeys, ignoredGroupACLs, checkGroupsClaims,
 	sharedAddresses, deadBrokers, silentBrokers, differingListeners, damagedRecords,
 	leaderless, orphanThrottles, shortOfInSync, shortOfRacks, stoppedCoordinators, lagging, deadControllers, laggingControllers,

@@ -155,7 +155,8 @@ func (p *Past) explainLastPoint(plan *Plan, now time.Time) {
 	case best > p.last.Number:
 		plan.notef(lacks+useBest, p.last.Number, best)
 	case best > 0 && best < p.last.Number:
-		plan.notef("Warning: point %d is not the first after that time, so it may lack what was deleted since. "+useBest,
+		plan.notef("Warning: point %d is not the first after that time, "+
+			"so it may lack what was deleted since. "+useBest,
 			p.last.Number, best)
 	case !p.last.Time.Before(p.until.Time):
 	case p.until.Time.After(now.Add(clockTolerance)):

@@ -22,7 +22,7 @@ type Cluster struct {
 // Topic is a topic of a point as the cluster is to get it.
 type Topic struct {
 	Name string
-	// Source describes the logs as they are restored. Read them with OpenLog, because they may come from several points.
+	// Source describes the logs as they are restored. Read them with OpenLog, as they may come from several points.
 	Source *backup.Topic
 	// IsBeside is set for a copy whose original exists. Its applications may never move to it.
 	IsBeside bool

@@ -74,7 +74,9 @@ func chooseBrokers(img *image.Image, ring []int32) []int32 {
 		}
 	}
 	near := min(1+neighbours, len(ring))
-	far := slices.DeleteFunc(slices.Clone(ring[near:]), func(id int32) bool { return isLeader[id] || !isNextLeader[id] })
+	far := slices.DeleteFunc(slices.Clone(ring[near:]), func(id int32) bool {
+		return isLeader[id] || !isNextLeader[id]
+	})
 	return slices.Concat(ring[:near], far[:min(len(far), maxNextLeaders)])
 }
 

@@ -8,7 +8,7 @@ import (
 
 // failoverSession is how long a classic member has at least to find its new coordinator after a failure.
 //
-// Apache Kafka moves a coordinator 9 s later than Weir, so a member whose session lasts 10 s, such as Sarama's, survives
+// Apache Kafka moves a coordinator 9 s later than Weir, so a member whose session lasts 10 s, like Sarama's, survives
 // an outage of 19 s there. Longer sessions stay as they are, so that dead members are replaced no later.
 const failoverSession = 19 * time.Second
 

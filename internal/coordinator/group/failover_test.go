@@ -26,7 +26,8 @@ func TestShortSessionsLastLongerAfterAFailover(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.image = d.Apply(image.Provenance{Offset: 1})
-		member := records.GroupMetadataValueMemberMetadata{MemberID: "m", SessionTimeout: int32(c.session.Milliseconds())}
+		timeout := int32(c.session.Milliseconds())
+		member := records.GroupMetadataValueMemberMetadata{MemberID: "m", SessionTimeout: timeout}
 		stored := &records.GroupMetadataValue{
 			ProtocolType: "consumer", Protocol: new("range"), Leader: new("m"), Generation: 1,
 			Members: []records.GroupMetadataValueMemberMetadata{member},

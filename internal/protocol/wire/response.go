@@ -30,8 +30,8 @@ type Fail struct{ Err error }
 type Pending struct {
 	Done     <-chan struct{}
 	Canceled <-chan struct{} // nil: never
-	// Timeout begins when the earlier responses have left, because Kafka would only then read the request. Otherwise all
-	// requests in flight would time out together, and each retry would store a copy. Zero means none.
+	// Timeout begins when the earlier responses have left, because Kafka would only then read the request. Otherwise
+	// all requests in flight would time out together, and each retry would store a copy. Zero means none.
 	Timeout time.Duration
 	Finish  func() Response
 }

@@ -65,7 +65,7 @@ func (m *Repairer) lacksToo(ctx context.Context, job *job, id int32, lost storag
 		e, _, err := batch.NextEntry(raw)
 		return err == nil && e.CheckCRC() && e.HeaderOffset() >= lost.End && !job.log.Config().CleanupCompact
 	}
-	// A replica that is offline returns the same error as one with this damage, but at every offset. It may be opened or
+	// An offline replica returns the same error as one with this damage, but at every offset. It may be opened or
 	// closed at any time, so it must serve both before and after the questions.
 	serves := func() bool {
 		_, err := fetch(max(job.log.HighWatermark(), lost.End))

@@ -126,10 +126,11 @@ func TestKustomizationIsRefusedOnlyIfItMatters(t *testing.T) {
 }
 
 func TestResourceInsideAConfigMapIsSkipped(t *testing.T) {
+	const sample = "{apiVersion: kafka.strimzi.io/v1, kind: KafkaTopic, metadata: {name: a}}"
 	dir := t.TempDir()
 	err := os.CopyFS(dir, fstest.MapFS{
 		"kustomization.yaml": {Data: []byte("configMapGenerator: [{name: m, files: [key=sample.yaml, native.yaml]}]")},
-		"sample.yaml":        {Data: []byte("{apiVersion: kafka.strimzi.io/v1, kind: KafkaTopic, metadata: {name: a}}")},
+		"sample.yaml":        {Data: []byte(sample)},
 		"native.yaml":        {Data: []byte("topics: {native: {}}")},
 	})
 	if err != nil {

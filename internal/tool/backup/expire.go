@@ -78,7 +78,8 @@ func (s *session) reportExpiry(expiry backup.Expiry) {
 			strings.Join(expiry.Topics, ", "))
 	}
 	if leap := expiry.Leap; leap.Gap > 0 {
-		s.Errorf("Warning: point %d is dated %v after the previous one. Unless the backup was paused, check the clock. "+
+		s.Errorf("Warning: point %d is dated %v after the previous one. "+
+			"Unless the backup was paused, check the clock. "+
 			"That gap does not count toward --keep.", leap.Point, leap.Gap.Round(time.Minute))
 	}
 	if len(expiry.Misdated) > 0 {

@@ -15,7 +15,7 @@ import (
 // Driver is a program that runs any number of named clients of one library. It creates each at its first command:
 //
 //	send CLIENT TOPIC PARTITION KEY VALUE     writes a record asynchronously
-//	emit CLIENT TOPIC PARTITION KEY VALUE     does so with acks=0, the default of kafka-go, which alone has this command
+//	emit CLIENT TOPIC PARTITION KEY VALUE     does so with acks=0, the default of kafka-go; no other library has it
 //	commit CLIENT TOPIC PARTITION KEY VALUE   writes a record in a transaction; a new producer follows a failure
 //	abort CLIENT TOPIC PARTITION KEY VALUE    does the same, but aborts the transaction
 //	consume CLIENT TOPIC,...                  reads as the only member of the group CLIENT

@@ -33,7 +33,8 @@ func testLiveUnusedPositions(t *testing.T, f *liveFixture) {
 	f.expectLag("stays", "bills", 3)
 	f.run(0, "group describe shares", "has not used: spare")
 	described := strings.Join(strings.Fields(f.run(0, "group describe stays -o json")), "")
-	if !strings.Contains(described, `"lag":6,"lagComplete":true`) || !strings.Contains(described, `"unused":["spare"]`) {
+	if !strings.Contains(described, `"lag":6,"lagComplete":true`) ||
+		!strings.Contains(described, `"unused":["spare"]`) {
 		t.Errorf("want the lag of both topics, and the unused one: %s", described)
 	}
 

@@ -90,7 +90,8 @@ func TestMixedRoundIsRepeated(t *testing.T) {
 		{"the second round agrees", runs{5, 0, 5, 0, 5, 5, 0, 0}, runs{0, 0, 0, 0, 0, 0, 0, 0}, suspect},
 		{"the second round disagrees", runs{5, 0, 5, 0, 5, 0, 0, 0}, runs{0, 0, 0, 0, 5, 0, 5, 0}, ""},
 	} {
-		got := judge{runs: 4}.compareCell(nil, wait, makeRuns(wait, test.ours...), makeRuns(wait, test.theirs...)).verdict
+		ours, theirs := makeRuns(wait, test.ours...), makeRuns(wait, test.theirs...)
+		got := judge{runs: 4}.compareCell(nil, wait, ours, theirs).verdict
 		if got != test.want {
 			t.Errorf("%s: got %q, want %q", test.name, got, test.want)
 		}

@@ -103,7 +103,8 @@ func TestSaramasNewTopicIsStillComparedWithKafka(t *testing.T) {
 		{apacheKafka, 24, worse},
 	} {
 		j := judge{prices: acceptedPrices, runs: 1}.against(column{yardstick: test.reference})
-		if got := j.compareCell(outage, wait, makeRuns(wait, test.pause), makeRuns(wait, 16)).verdict; got != test.want {
+		got := j.compareCell(outage, wait, makeRuns(wait, test.pause), makeRuns(wait, 16)).verdict
+		if got != test.want {
 			t.Errorf("%+v: got %q", test, got)
 		}
 	}
