@@ -78,7 +78,8 @@ func endpointName(t int8) string {
 }
 
 func (h *DescribeCluster) listBrokers(c *Call, req *kmsg.DescribeClusterRequest, res *kmsg.DescribeClusterResponse) {
-	for b := range h.Images.Image().Brokers() {
+	img := h.Images.Image()
+	for b := range img.Brokers() {
 		e, ok := b.Endpoint(c.Conn.Listener())
 		fenced := b.Fenced || h.FencedItself != nil && h.FencedItself(b)
 		if !ok || (fenced && !(req.Version >= 2 && req.IncludeFencedBrokers)) {
@@ -87,10 +88,19 @@ func (h *DescribeCluster) listBrokers(c *Call, req *kmsg.DescribeClusterRequest,
 		n := kmsg.NewDescribeClusterResponseBroker()
 		n.NodeID, n.Host, n.Port, n.Rack, n.IsFenced = b.ID, e.Host, int32(e.Port), b.Rack, fenced
 		res.Brokers = append(res.Brokers, n)
-		if res.ControllerID < 0 && !fenced {
-			res.ControllerID = b.ID
+		if !fenced {
+			res.ControllerID = chooseForAdmins(img, res.ControllerID, b.ID)
 		}
 	}
+}
+
+// chooseForAdmins returns which of two brokers to name as the controller; chosen is negative if there is none yet.
+// Clients send admin requests there, and any broker forwards them (KIP-500).
+func chooseForAdmins(img *image.Image, chosen, next int32) int32 {
+	if chosen < 0 || img.IsDrained(chosen) && !img.IsDrained(next) {
+		return next
+	}
+	return chosen
 }
 
 func (h *DescribeCluster) listControllers(c *Call, res *kmsg.DescribeClusterResponse) {

@@ -70,6 +70,8 @@ type Fetch struct {
 // Followers tracks which brokers reach this one. Fetched reports false if the sender's broker epoch is not the registered one.
 type Followers interface {
 	Fetched(follower int32, epoch int64, req *kmsg.FetchRequest) bool
+	// NoteServed takes the size of the records in a response, also in that to a consumer.
+	NoteServed(replica int32, bytes int64)
 }
 
 // Starts tells when this broker begins to lead partitions of which a follower has a
@@ -315,7 +317,7 @@ func (d *fetching) read(p *fetchPart) readOutcome {
 	}
 	got, err := d.readVisible(p, partition.ReadRequest{
 		Offset: p.offset, MaxBytes: limit, MinOne: d.size == 0, NoRecords: withheld, Isolation: d.isolation(),
-		CurrentLeaderEpoch: p.leaderEpoch, LastFetchedEpoch: p.epochFor, AnyReplica: d.follower < 0 && d.req.Version >= 11,
+		CurrentLeaderEpoch: p.leaderEpoch, LastFetchedEpoch: p.epochFor, AnyReplica: d.mayReadFromFollower(p),
 	})
 	if err != nil {
 		return d.readFailed(p, got, err)

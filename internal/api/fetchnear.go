@@ -1,5 +1,11 @@
 package api
 
+import (
+	"slices"
+
+	"weir/internal/metadata/image"
+)
+
 // Reading near by (KIP-392): a consumer that tells its rack is sent to an in-sync
 // follower there, if the leader is elsewhere. It goes on reading from it until
 // that follower cannot serve it any more, or it asks for metadata again.
@@ -32,4 +38,17 @@ func (d *fetching) send(p *fetchPart, broker int32) {
 	fp.HighWatermark, fp.LastStableOffset, fp.LogStartOffset = o.HighWatermark, o.LastStable, o.LogStart
 	fp.PreferredReadReplica = broker
 	d.urgent = true
+}
+
+// mayReadFromFollower reports whether this broker serves the fetch even if it does not lead. A drained one sends its
+// consumers back to the leader, which chooses only among the ISR.
+func (d *fetching) mayReadFromFollower(p *fetchPart) bool {
+	if d.follower >= 0 || d.req.Version < 11 {
+		return false
+	}
+	if !d.img.IsDrained(d.f.NodeID) {
+		return true
+	}
+	state := d.img.Partition(image.PartitionID{Topic: p.replica.TopicID(), Partition: p.replica.ID()})
+	return state != nil && slices.Contains(state.ISR, d.f.NodeID)
 }

@@ -24,6 +24,9 @@ func (d *fetching) countReplication(p *fetchPart, n int64) {
 // countResponse counts the header of each response to a follower, as Kafka does. Idle followers fetch twice a second, so
 // a throttle of a few bytes per second stops a move.
 func (d *fetching) countResponse() {
+	if d.size > 0 && d.f.Followers != nil {
+		d.f.Followers.NoteServed(d.follower, d.size)
+	}
 	if d.follower >= 0 && d.f.Throttle != nil {
 		d.f.Throttle.Record(responseHeaderBytes)
 	}

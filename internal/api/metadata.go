@@ -310,10 +310,7 @@ func (d *describing) cluster(res *kmsg.MetadataResponse, clusterID string) {
 			n := kmsg.NewMetadataResponseBroker()
 			n.NodeID, n.Host, n.Port, n.Rack = b.ID, e.Host, int32(e.Port), b.Rack
 			res.Brokers = append(res.Brokers, n)
-			if res.ControllerID < 0 {
-				// Clients send admin requests there; any broker forwards them (KIP-500).
-				res.ControllerID = b.ID
-			}
+			res.ControllerID = chooseForAdmins(d.img, res.ControllerID, b.ID)
 		}
 	}
 	res.ClusterID = &clusterID

@@ -15,6 +15,7 @@ import (
 	"weir/internal/replication"
 	"weir/internal/replication/isr"
 	"weir/internal/replication/lease"
+	"weir/internal/replication/slowness"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
@@ -134,6 +135,7 @@ func (b *Broker) replicaOptions() replication.Options {
 		Connect: b.peers.ConnectToLeader, Window: b.windows, Cores: b.o.Cores,
 		DeletionTime: b.deletionTime, StampTime: b.stampTime, Lease: b.lease,
 		Contact: func(id int32) isr.Contact { return b.watchdog.Contact(id) },
+		Waited:  func(id int32, w isr.Wait) { b.watchdog.NoteWait(id, w) },
 	}.WithSettings(b.o.Static)
 }
 
@@ -215,7 +217,8 @@ func (b *Broker) openLifecycle() {
 		WantFence: b.watchdog.WantFence,
 		GiveUp:    func(err error) bool { return errors.Is(err, storage.ErrNoSpace) },
 
-		AvoidsLeading: func() bool { return b.security.CheckOAuthKeys() != nil },
+		AvoidsLeading: func() bool { return b.security.CheckOAuthKeys() != nil || b.watchdog.AvoidsLeading() },
+		Testify:       func() slowness.Testimony { return b.watchdog.Slowness().Testify() },
 	}.WithSettings(b.o.Static)))
 }
 

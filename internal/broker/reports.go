@@ -12,6 +12,7 @@ import (
 	"weir/internal/broker/peers"
 	"weir/internal/config"
 	"weir/internal/config/inforce"
+	"weir/internal/metadata/drain"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
 	"weir/internal/network"
@@ -20,6 +21,7 @@ import (
 	"weir/internal/protocol/software"
 	"weir/internal/registry"
 	"weir/internal/registry/service"
+	"weir/internal/replication/slowness"
 	"weir/internal/security/sasl"
 	"weir/internal/storage/salvage"
 	"weir/internal/tier"
@@ -61,6 +63,10 @@ func (b *Broker) reports() []api.Report {
 		report(inforce.ListenersKey, "The listeners that the unfenced brokers have registered.", b.registeredListeners),
 		report(meaning.ReportOAuth, "This broker's OAuth logins, and who ignores ACLs for groups.", b.describeOAuth),
 		b.loginsReport(),
+		report(drain.ReportKey, "The drained brokers, and the nodes that would ignore a drain.", func() drain.Report {
+			return drain.Describe(b.image(), b.listVoters())
+		}),
+		report(slowness.ReportKey, "How long this broker waits for each follower.", b.watchdog.Slowness),
 	}
 }
 

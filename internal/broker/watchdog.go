@@ -15,8 +15,8 @@ import (
 // observeDisks must be called before any file is opened.
 func (b *Broker) observeDisks() {
 	dirs := append([]string{b.o.Node.MetadataDir}, b.o.Node.LogDirs...)
-	b.disks = watchdog.Observe(b.o.FS, dirs...)
-	b.counters.TimeFlushes(b.disks, b.clock)
+	b.disks = watchdog.Observe(b.o.FS, b.clock, dirs...)
+	b.counters.TimeFlushes(b.disks)
 	// Neither the watchdog's probes nor the metadata log may wait behind clients, or a busy disk would seem to hang.
 	b.o.FS = vfs.Queued(b.disks, append(dirs, filepath.Join(b.o.Node.MetadataDir, metalog.PartitionDir))...)
 }
@@ -43,6 +43,7 @@ func (b *Broker) openWatchdog() {
 	}
 	if b.o.Node.Broker {
 		o.Replicas, o.Epoch = b.replicas, func() int64 { return b.lifecycle.Epoch() }
+		o.WakeHeartbeat = func() { b.lifecycle.Wake() }
 		o.OnChange = func() {
 			b.lifecycle.Wake()
 			if b.watchdog.State().HandedOver() && b.watchdog.Health().BadDisk() {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"weir/internal/base/sorted"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/policy"
@@ -154,6 +155,9 @@ func (p *plan) addSettings(before *view, d *image.Delta) {
 	}
 	if !p.view.racks.Equal(before.racks) {
 		ofAll |= needsRacks
+	}
+	if !sorted.Equal(img.Drains(), before.image.Drains()) {
+		ofAll |= needsDrains
 	}
 	if ofAll != 0 {
 		p.addAll(ofAll)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/internal/config"
+	"weir/internal/metadata/drain"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/mirrored"
@@ -160,7 +161,7 @@ func (b *workBatch) listPlacements(wanted needs) []placement {
 func (b *workBatch) reconfigure() {
 	img := b.view.image
 	configs := map[*image.Topic]*config.Topic{}
-	for _, p := range b.listPlacements(needsConfig | needsRacks | needsMirrorState) {
+	for _, p := range b.listPlacements(needsConfig | needsRacks | needsDrains | needsMirrorState) {
 		r, err := b.m.Replica(p.topic.ID, p.id)
 		if err != nil {
 			continue // it gets its settings when it is opened
@@ -171,6 +172,10 @@ func (b *workBatch) reconfigure() {
 			r.SetRacks(b.view.racks)
 			b.m.racks.recount.Store(true)
 			b.m.isrs.everyone()
+		}
+		if p.item.needs&needsDrains != 0 {
+			r.SetDrained(drain.ListIn(img, p.part))
+			b.m.isrs.add(r)
 		}
 		if p.item.needs&needsConfig != 0 {
 			if configs[p.topic] == nil {

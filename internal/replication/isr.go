@@ -325,6 +325,8 @@ func (s *proposals) tell(p proposed, row *kmsg.AlterPartitionResponseTopicPartit
 	for _, c := range p.proposal.Changes {
 		if c.Joins {
 			why = append(why, fmt.Sprintf("%d has caught up at %d", c.ID, c.LogEnd))
+		} else if c.Drained {
+			why = append(why, fmt.Sprintf("%d is drained", c.ID))
 		} else if c.Silent {
 			why = append(why, fmt.Sprintf("%d has stopped fetching", c.ID))
 		} else if c.LogEnd < 0 {

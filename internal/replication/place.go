@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/config"
+	"weir/internal/metadata/drain"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/fitness"
@@ -143,14 +144,19 @@ func (b *workBatch) assignRole(r *partition.Replica, p *image.Partition) {
 	if before.LeaderEpoch != p.LeaderEpoch {
 		b.reportLoss(r, p, s.shortfall)
 	}
+	drained := drain.ListIn(b.view.image, p)
 	r.Lead(isr.Assignment{
 		Replicas: p.Replicas, ISR: p.ISR, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch,
 		Recovering: p.Recovering,
 		Racks:      b.view.racks,
+		Drained:    drained,
 	}, b.o.Clock.Now())
+	if before.LeaderEpoch == p.LeaderEpoch && b.view.image.Drains().Len() > 0 { // a reassignment may need one of them
+		r.SetDrained(drained)
+	}
 	// A new leader has nothing to propose before its followers have fetched, or have lagged until a sweep.
 	awaitsFetches := before.LeaderEpoch != p.LeaderEpoch && !p.Recovering && !slices.ContainsFunc(p.ISR, b.isSilent)
-	if !awaitsFetches && !r.Settled() {
+	if (!awaitsFetches || len(drained) > 0) && !r.Settled() {
 		b.m.isrs.add(r)
 	}
 	if before.LeaderEpoch != p.LeaderEpoch {

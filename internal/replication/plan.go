@@ -20,6 +20,7 @@ const (
 	needsRole needs = 1 << iota // also its verdict, and its log if it has none
 	needsConfig
 	needsRacks
+	needsDrains
 	needsMirrorState
 )
 
@@ -100,7 +101,7 @@ func (p *plan) addRemoval(before *image.Image, k image.PartitionID) {
 	}
 	b := p.batchOf(p.findDisk(name, k))
 	// The replica stays if it returns before the disk gets here, and no change is planned for it while it is away.
-	b.itemFor(name).needs |= needsConfig | needsRacks | needsMirrorState
+	b.itemFor(name).needs |= needsConfig | needsRacks | needsDrains | needsMirrorState
 	b.removals = append(b.removals, k)
 }
 

@@ -104,6 +104,8 @@ type Options struct {
 	Lease partition.Lease
 	// Contact reports how recently a follower has fetched; nil: only MaxLag applies.
 	Contact func(broker int32) isr.Contact
+	// Waited is partition.Options.Waited for all replicas.
+	Waited func(follower int32, w isr.Wait)
 	// DeletionTime returns the wall time by which records, producers and kept copies expire; nil: the Clock's.
 	DeletionTime func() time.Time
 	// StampTime returns the wall time from which a kept copy's age counts; nil: the Clock's.
@@ -301,6 +303,7 @@ func New(o Options) *Manager {
 		Truncating: m.prepareTruncation, AllowRefetch: m.ledger.allowRefetch, Lease: o.Lease,
 		InISR: m.inISRAt, Unsettled: m.isrs.addUnsettled, Syncer: &partition.Syncer{Delay: o.Pace.SyncDelay},
 		Marked: func() { m.commitMarks.Add(1) },
+		Waited: m.o.Waited,
 	}
 	return m
 }

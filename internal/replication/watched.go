@@ -2,10 +2,12 @@ package replication
 
 import (
 	"errors"
+	"slices"
 
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/fitness"
+	"weir/internal/replication/partition"
 )
 
 // What package watchdog needs of a Manager. None of it takes a lock that is held during a file operation.
@@ -64,6 +66,11 @@ func (m *Manager) FindBlocker(id image.PartitionID) (dir uuid.UUID, found bool) 
 
 // CheckISRs makes every leader check soon whether its ISR should change.
 func (m *Manager) CheckISRs() { m.isrs.everyone() }
+
+// HasUnreplicatedAcks reports whether any leader has acknowledged records that a successor might lack.
+func (m *Manager) HasUnreplicatedAcks() bool {
+	return slices.ContainsFunc(m.snapshot().replicas, (*partition.Replica).HasUnreplicatedAcks)
+}
 
 // MinISR returns a topic's min.insync.replicas.
 func (m *Manager) MinISR(img *image.Image, topic string) int {

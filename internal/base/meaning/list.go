@@ -52,6 +52,8 @@ func listReports() Section {
 			{"0.5", quote(ReportProtections, ReportTopicProtection), "protected topics", ""},
 			{"0.6", quote(ReportRestoreHolds), "the work for `weir restore --finish`", ""},
 			{"0.6", quote(ReportFloors), "retention floors that are missing, or above a broker's defaults", ""},
+			{"0.7", quote(ReportDrains), "the drained brokers, and the nodes that would ignore a drain", ""},
+			{"0.7", quote(ReportSlowness), "how long a broker waits for each follower, and for its disks", ""},
 		},
 	}
 }
@@ -80,6 +82,7 @@ func listConfigs() Section {
 			{"0.5", quote(EmptyRegistry), "`_schemas` needs no protection", ""},
 			{"0.6", quotePrefix(RestoreHoldPrefix),
 				"a topic id and one task for `weir restore --finish` or unused positions, all in the key", ""},
+			{"0.7", quotePrefix(DrainPrefix), "the broker with this id is [drained](handover.md#draining)", ""},
 		},
 	}
 }
@@ -95,6 +98,7 @@ func listFeatures() Section {
 			{"0.5", quote(FeatureRegistry), "serves the schema registry", ""},
 			{"0.5", quote(FeatureFlushed), "[flushed every write](unclean-recovery.md#flushed-writes)", ""},
 			{"0.6", quote(FeatureGroupACLs), "applies ACLs for groups", ""},
+			{"0.7", quote(FeatureDrain), "obeys drains", ""},
 		},
 	}
 }
@@ -112,7 +116,10 @@ func listFields() Section {
 			{"0.6", fmt.Sprintf("tagged field %d of an Envelope's principal", GroupsTag),
 				"the user's groups, as a JSON array", "skips it, as Weir 0.5 does"},
 			{"0.6", fmt.Sprintf("tagged field %d of a heartbeat", AvoidLeadingTag),
-				"the broker lacks OAuth keys, so brokers that have them should lead", "skips it, as Weir 0.5 does"},
+				"others should lead, because the broker lacks OAuth keys or is drained", "skips it, as Weir 0.5 does"},
+			{"0.7", fmt.Sprintf("tagged field %d of a heartbeat", TestimonyTag),
+				"which followers the broker finds [slow](handover.md#slow-brokers), as JSON",
+				"skips it, as Weir 0.6 does"},
 			{"0.3", "a Vote without partitions", "checks the cluster id", "compares the id, and refuses the rest"},
 			{"0.3", "the client ids that nodes use", "the connection is displaced last", "ignores them"},
 			{"0.6", "the software name `weir` in ApiVersions",

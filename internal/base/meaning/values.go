@@ -36,6 +36,8 @@ const (
 	ReportProtections        = "weir.protections"
 	ReportTopicProtection    = "weir.protection"
 	ReportRestoreHolds       = "weir.restore.holds"
+	ReportDrains             = "weir.drains"
+	ReportSlowness           = "weir.slowness"
 )
 
 // The configs that hold state. They belong to the default broker, except for those with LossPrefix.
@@ -52,6 +54,7 @@ const (
 	MirrorRetiredIDs   = "weir.mirror.retired.producer.ids"
 	LossPrefix         = "weir.loss."
 	RestoreHoldPrefix  = "weir.restore.hold."
+	DrainPrefix        = "weir.drain."
 
 	ProtectedTopicPrefix  = "weir.protection.topic."
 	ProtectedNamesPrefix  = "weir.protection.prefix."
@@ -82,6 +85,7 @@ const (
 	FeatureFlushed     = "weir.flushed"
 	FeatureTopicPolicy = "weir.topic.policy"
 	FeatureRegistry    = "weir.registry"
+	FeatureDrain       = "weir.draining"
 )
 
 // The special values in requests.
@@ -92,6 +96,7 @@ const (
 	MirrorReleaseMember = "weir.mirror.release"     // a member id in OffsetCommit
 	GroupsTag           = 22354                     // a tagged field of an Envelope's principal
 	AvoidLeadingTag     = 22355                     // an empty tagged field of BrokerHeartbeat
+	TestimonyTag        = 22356                     // a tagged field of BrokerHeartbeat, with JSON
 	CompleteLogsEpoch   = 0                         // the previous epoch in a first BrokerRegistration
 	LoadingLogEnd       = -1                        // the offset in a Fetch that announces log ends
 	MissingPrefix       = -2                        // the log start there, and a timestamp in ListOffsets

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"weir/internal/base/clock"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/metalog"
 	"weir/internal/metrics"
@@ -57,7 +56,7 @@ func (c *quorumConn) Write(p []byte) (int, error) {
 }
 
 // TimeFlushes must be called before any log is opened. Without Counters it does nothing.
-func (c *Counters) TimeFlushes(fsys *watchdog.FS, clk clock.Clock) {
+func (c *Counters) TimeFlushes(fsys *watchdog.FS) {
 	if c == nil {
 		return
 	}
@@ -66,7 +65,6 @@ func (c *Counters) TimeFlushes(fsys *watchdog.FS, clk clock.Clock) {
 		Applies: func(name string) bool {
 			return strings.HasSuffix(name, ".log") && filepath.Base(filepath.Dir(name)) != metalog.PartitionDir
 		},
-		Clock:   clk,
 		Observe: c.flushes.Observe,
 	})
 }

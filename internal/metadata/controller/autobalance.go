@@ -200,7 +200,7 @@ func (b *balanceStep) judge(id int32, was sighting) availability {
 	recorded := b.journal.OwnedBy(balance.Controller) && slices.Contains(b.journal.Leaving, id)
 	state := brokerDown
 	switch {
-	case registered && broker.Active() && broker.AllDirsCordoned():
+	case registered && broker.Active() && (broker.AllDirsCordoned() || b.d.Image().IsDrained(id)):
 		state = brokerCordoned
 	case registered && broker.Active():
 		state = brokerUsable
@@ -227,8 +227,11 @@ func (b *balanceStep) anyLeaving() bool {
 	return slices.ContainsFunc(b.holders(brokerDead), func(id int32) bool { return b.brokers[id].settled() })
 }
 
-// mayEvenOut reports whether evening out is due. It waits for a broker that may be restarting.
+// mayEvenOut reports whether evening out is due. It waits for a broker that is drained or may be restarting.
 func (b *balanceStep) mayEvenOut() bool {
+	if b.d.Image().Drains().Len() > 0 {
+		return false
+	}
 	restarting := func(id int32) bool { return !b.brokers[id].flapping() }
 	return b.uneven && b.nowMs >= b.quietMs && !slices.ContainsFunc(b.holders(brokerDown), restarting)
 }

@@ -113,6 +113,9 @@ func (c *Core) incremental(s Step, res image.Resource, configs []kmsg.Incrementa
 	if res == (image.Resource{Type: image.ResourceBroker}) && slices.ContainsFunc(ops, isProtectionOp) {
 		return alterProtections(s.Image, ops)
 	}
+	if res == (image.Resource{Type: image.ResourceBroker}) && slices.ContainsFunc(ops, isDrainOp) {
+		return alterDrains(s, ops)
+	}
 	return c.alterWithMirrors(s, res, ops)
 }
 
@@ -267,6 +270,9 @@ func (c *Core) alterResource(img *image.Image, res image.Resource, ops []configO
 		return nil, invalidConfig(err)
 	}
 	if err := cmp.Or(checkTiering(res, current, after), checkPolicyKeys(res, ops, after)); err != nil {
+		return nil, err
+	}
+	if err := checkDrainKeys(res, ops); err != nil {
 		return nil, err
 	}
 	return recs, nil

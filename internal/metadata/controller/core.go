@@ -55,6 +55,7 @@ type Options struct {
 	RebalanceAfterReturnMs int64 // how long after a broker is in sync again it gets its leaders back; needs RebalanceIntervalMs > 0
 	AddressWaitMs          int64 // how long after a registration clients may still have the broker's old address
 	NewHostWaitMs          int64 // the least such wait for a broker that advertises another host than before
+	RecoveredAfterMs       int64 // how long a broker must not be slow before its first automatic drain ends
 
 	DefaultPartitions        int32 // num.partitions
 	DefaultReplicationFactor int16 // default.replication.factor
@@ -99,6 +100,9 @@ type soft struct {
 	registeredMs       map[int32]int64 // registrations within the last session timeout
 	recheckMs          map[int32]int64 // when to check the leaderless partitions of a broker
 	nextRecoveryWarnMs int64
+
+	sicknesses    map[int32]*sickness
+	nextVerdictMs int64
 }
 
 func newSoft(active bool) soft {
@@ -110,6 +114,7 @@ func newSoft(active bool) soft {
 		probers:      map[BrokerRef]*prober{},
 		registeredMs: map[int32]int64{},
 		recheckMs:    map[int32]int64{},
+		sicknesses:   map[int32]*sickness{},
 	}
 }
 

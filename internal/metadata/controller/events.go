@@ -19,7 +19,7 @@ type brokerEvent interface {
 func (e brokerLeft) brokerID() int32     { return e.id }
 func (e brokerUnfenced) brokerID() int32 { return e.id }
 func (e dirAssigned) brokerID() int32    { return e.broker.ID }
-func (e keysReported) brokerID() int32   { return e.id }
+func (e stanceReported) brokerID() int32 { return e.id }
 
 type brokerLeft struct {
 	id    int32
@@ -37,11 +37,15 @@ type brokerUnfenced struct{ id int32 }
 
 func (e brokerUnfenced) propose(t *transition) { t.unfenced = e.id }
 
-// keysReported lets the rules judge the stored state again. Only this event replaces a leader for its keys, so that
+// stanceReported lets the rules judge the stored state again. Only this event replaces a leader that gives way, so that
 // heartbeats pace the elections if its successors keep resigning.
-type keysReported struct{ id int32 }
+type stanceReported struct{ id int32 }
 
-func (keysReported) propose(t *transition) { t.reviewsLeader, t.unclean = true, forbidden }
+// A drained leader stays until it says that its followers have all that it has acknowledged.
+func (stanceReported) propose(t *transition) {
+	t.reviewsLeader = t.core.getStance(t.stored.Leader) == unwilling
+	t.unclean = forbidden
+}
 
 type isrAltered struct {
 	isr        []int32

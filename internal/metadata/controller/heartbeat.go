@@ -79,8 +79,8 @@ func (c *Core) Heartbeat(s Step, req *kmsg.BrokerHeartbeatRequest) Result {
 	ses := c.soft.brokers[b.ID]
 	c.noteHeartbeat(ses, s.NowMs)
 	ses.reportedOffset = req.CurrentMetadataOffset
-	keysBefore := ses.keys
-	ses.keys = readKeyState(req)
+	stanceBefore := ses.stance
+	ses.stance = readStance(req)
 
 	from, known := c.assess(img, b, req)
 	rule := heartbeatRules[slices.IndexFunc(heartbeatRules, func(r heartbeatRule) bool { return r.from == from && known.has(r.when) })]
@@ -104,14 +104,18 @@ func (c *Core) Heartbeat(s Step, req *kmsg.BrokerHeartbeatRequest) Result {
 		c.returned(ses, s.NowMs)
 		ses.absentDueMs = s.NowMs + c.o.SessionTimeoutMs
 	case rule.to == unfenced && len(res.Records) == 0:
-		res.Records = c.reviewLeaders(img, b.ID, keysBefore)
+		res.Records = c.reviewLeaders(img, b.ID, stanceBefore)
 		if len(res.Records) == 0 {
 			res.Records = c.dropAbsent(img, b.ID, s.NowMs)
 		}
 	}
 
-	if keysBefore == keysMissing && ses.keys == keysPresent && !ses.fenced {
+	if stanceBefore == unwilling && ses.stance == willing && !ses.fenced {
 		c.scheduleReturn(ses, s.NowMs)
+	}
+	noteTestimony(ses, req, &res)
+	if rule.change == noChange { // otherwise the image is out of date
+		c.watchSlowBrokers(s, &res)
 	}
 	if req.Version >= 2 && img.Features().CordonedDirs() {
 		res.Records = append(res.Records, updateCordons(b, req.CordonedLogDirs)...)

@@ -79,7 +79,8 @@ func (c *Core) settled(s Step, img *image.Image) []*image.Broker {
 	var out []*image.Broker
 	for b := range img.Brokers() {
 		ses := c.soft.brokers[b.ID]
-		if b.Active() && !b.AllDirsCordoned() && ses != nil && s.NowMs-ses.unfencedMs >= settledMs {
+		takesReplicas := b.Active() && !b.AllDirsCordoned() && !img.IsDrained(b.ID)
+		if takesReplicas && ses != nil && s.NowMs-ses.unfencedMs >= settledMs {
 			out = append(out, b)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"weir/internal/metadata/image"
+	"weir/internal/replication/slowness"
 )
 
 // session is what the active controller knows of a broker beyond its registration.
@@ -14,7 +15,7 @@ type session struct {
 	shutdownMark   int64 // offset of the records that moved its leaders away; noMark: it is not draining
 	fenced         bool
 	barred         bool // alive, but its heartbeats cannot unfence it
-	keys           keyState
+	stance         stance
 	presence       presence
 	unfencedMs     int64 // when it was last unfenced by this controller
 	absentDueMs    int64 // when its ISRs stop waiting for brokers that have not started; 0: done
@@ -24,6 +25,9 @@ type session struct {
 	diedMs         int64 // when its session last ended without its consent, in this epoch or an earlier one; 0: never
 
 	declines map[image.PartitionID]decline
+
+	testimony       slowness.Testimony // of its last heartbeat
+	hasBadTestimony bool
 }
 
 const (

@@ -277,7 +277,7 @@ func (c *Core) candidates(img *image.Image) []placement.Broker {
 		}
 	}
 	for i, b := range out {
-		out[i].Fenced = b.Fenced || c.givesWay(b.ID, unfenced)
+		out[i].Fenced = b.Fenced || c.givesWay(img, b.ID, unfenced)
 	}
 	return out
 }
@@ -294,7 +294,7 @@ func (c *Core) newPartition(img *image.Image, replicas []int32) *image.Partition
 	if len(p.ISR) == 0 {
 		return nil
 	}
-	p.Leader = c.findLeader(p.ISR)
+	p.Leader = c.findLeader(img, p.ISR)
 	return p
 }
 

@@ -46,7 +46,7 @@ func (c *Core) change(img *image.Image, topic *image.Topic, i int32, p *image.Pa
 		t.untrusted = true
 	}
 
-	if n.IsReassigning() && !t.holdMove && moveFinished(n) && keepsRacks(rule, n) && c.keepsKeys(n) {
+	if n.IsReassigning() && !t.holdMove && moveFinished(n) && keepsRacks(rule, n) && c.keepsLeader(img, n) {
 		n.Replicas, n.ISR, n.Adding, n.Removing = without(n.Replicas, n.Removing...), without(n.ISR, n.Removing...), nil, nil
 	}
 	n.ELR = nil
@@ -116,11 +116,11 @@ func (t *transition) candidate(id int32) bool {
 
 // suitable reports whether a replica is a candidate that does not give way to another one.
 func (t *transition) suitable(id int32) bool {
-	if t.core.getKeyState(id) != keysMissing { // the usual case, which needs no list
+	if !t.core.avoidsLeading(t.img, id) { // the usual case, which needs no list
 		return t.candidate(id)
 	}
 	rivals := slices.DeleteFunc(list(t.next.Replicas), func(other int32) bool { return !t.candidate(other) })
-	return t.candidate(id) && !t.core.givesWay(id, rivals)
+	return t.candidate(id) && !t.core.givesWay(t.img, id, rivals)
 }
 
 // elect returns the next leader, and whether it is a candidate.

@@ -47,6 +47,9 @@ func (i *Image) Equal(j *Image) bool {
 	if !same || !sorted.Equal(i.protections, j.protections) || !sorted.Equal(i.holds, j.holds) {
 		return false
 	}
+	if !sorted.Equal(i.drains, j.drains) {
+		return false
+	}
 	for range i.mirrors.Diff(j.mirrors) {
 		return false
 	}

@@ -59,6 +59,7 @@ type Image struct {
 	mirrors     mirror.Set
 	protections sorted.Map[string, string]
 	holds       sorted.Map[string, string]
+	drains      sorted.Map[int32, string]
 	losses      sorted.Map[PartitionID, Losses]
 	lostBelow   int64
 	latestMs    int64 // the highest TimestampMs since the snapshot

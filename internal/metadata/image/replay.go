@@ -269,6 +269,10 @@ func (d *Delta) config(r *records.ConfigRecord) {
 		d.setHold(r.Name, r.Value)
 		return
 	}
+	if broker, isDrain := ParseDrainKey(r.Name); isDrain && res == (Resource{Type: ResourceBroker}) {
+		d.next.setDrain(broker, r.Value)
+		return
+	}
 	m := maps.Clone(d.next.Configs(res.Type, res.Name))
 	if r.Value == nil {
 		delete(m, r.Name)

@@ -12,6 +12,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/meaning"
+	"weir/internal/metadata/drain"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/policy"
 	"weir/internal/protocol/uuid"
@@ -61,7 +62,7 @@ func (o *ControllerOptions) due(i *image.Image) bool {
 // withOwnFeatures adds what only registrations say: clients cannot finalize it, so ApiVersions does not list it.
 func withOwnFeatures(features []image.FeatureRange) []image.FeatureRange {
 	groupACLs := image.FeatureRange{Name: meaning.FeatureGroupACLs, Max: 1}
-	return append(slices.Clip(features), groupACLs, image.MirrorFeature(), policy.Feature())
+	return append(slices.Clip(features), groupACLs, image.MirrorFeature(), policy.Feature(), drain.Feature())
 }
 
 // register returns the pause before the next attempt, or 0 when none is needed.

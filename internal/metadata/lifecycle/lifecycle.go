@@ -48,6 +48,7 @@ import (
 	"weir/internal/base/wake"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
+	"weir/internal/replication/slowness"
 )
 
 // Controller carries a request to the active controller.
@@ -100,8 +101,10 @@ type Options struct {
 	Ports Ports
 	// WantFence reports whether this broker has handed over its partitions; nil: never.
 	WantFence func() bool
-	// AvoidsLeading reports whether some clients cannot use this broker, so others should lead. May be nil.
+	// AvoidsLeading reports whether others should lead in place of this broker. May be nil.
 	AvoidsLeading func() bool
+	// Testify returns which other brokers this one finds slow. May be nil.
+	Testify func() slowness.Testimony
 	// OfflineDirs lists log directories that have failed since the start.
 	OfflineDirs func() []uuid.UUID
 }
@@ -412,6 +415,9 @@ func (l *Lifecycle) heartbeat(ctx context.Context) (time.Duration, error) {
 	req.WantFence = (!l.ready || handedOver) && !stopping // both together would say that this process has ended
 	if l.o.AvoidsLeading != nil && l.o.AvoidsLeading() {
 		req.UnknownTags.Set(meaning.AvoidLeadingTag, nil)
+	}
+	if err := l.addTestimony(req); err != nil {
+		return 0, err
 	}
 	for _, d := range l.o.OfflineDirs() {
 		req.OfflineLogDirs = append(req.OfflineLogDirs, d)

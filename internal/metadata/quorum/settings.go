@@ -74,6 +74,7 @@ func WithCoreSettings(o controller.Options, s *config.Static) controller.Options
 	o.UncleanIntervalMs, o.RebalanceIntervalMs, o.RebalanceAfterReturnMs = uncleanEvery(s), rebalanceEvery(s), 10_000
 	o.AddressWaitMs, o.NewHostWaitMs = s.AddressWait().Milliseconds(), s.DNSWait().Milliseconds()
 	o.DefaultPartitions, o.DefaultReplicationFactor = s.Int("num.partitions"), int16(s.Int("default.replication.factor"))
+	o.RecoveredAfterMs = 30_000
 	o.NoTopicDeletion = !s.Bool("delete.topic.enable")
 	o.Balancer, o.Config = balancerOptions(s), NewConfigRules(s)
 	o.Tokens.Secret, o.Tokens.MaxLifetimeMs = s.String("delegation.token.secret.key"), s.Long("delegation.token.max.lifetime.ms")

@@ -10,7 +10,8 @@
 //     within replica.lag.time.max.ms or is silent, and who may join them.
 //   - whether the ISR is large enough to accept a write with acks=all.
 //
-// Under weir.min.insync.racks the last two obey package racks.
+// Under weir.min.insync.racks the last two obey package racks. A drained follower
+// stays out of the ISR unless it is needed there (drain.go).
 //
 // The ISR itself is owned by the controller. The leader proposes a change
 // (AlterPartition) and, while the proposal is in flight, assumes the worst of
@@ -49,6 +50,8 @@ type Assignment struct {
 	Recovering bool
 	// Racks is the rule with which a leader epoch begins. SetRacks changes it.
 	Racks racks.Rule
+	// Drained has the replicas whose brokers are drained when a leader epoch begins. SetDrained changes them.
+	Drained []int32
 }
 
 // Broker tells what the image knows of a broker that wants to join an ISR.
@@ -89,6 +92,7 @@ type Change struct {
 	LogEnd  int64 // the follower's, -1 when it has not fetched from this leader
 	Lacking time.Duration
 	Silent  bool // it leaves early, because it does not fetch at all
+	Drained bool // it leaves because its broker is drained
 }
 
 // progress is how far one follower has come.
@@ -113,6 +117,8 @@ type progress struct {
 	removed bool
 	// keepsUp is set when the follower last advanced by all that the leader had for it.
 	keepsUp bool
+
+	timed timedAppend
 }
 
 // Leader is the leader's view of one partition in one leader epoch.
@@ -138,6 +144,8 @@ type Leader struct {
 	minISR        int32
 	racks         racks.Rule
 	tooFewRacks   bool // the rule does not accept the committed ISR
+	drained       []int32
+	appends       int64 // in this leader epoch
 }
 
 // Start is the state in which a replica takes over leadership.
@@ -160,6 +168,7 @@ func NewLeader(s Start) *Leader {
 		followers: make([]*progress, 0, len(s.Assignment.Replicas)),
 		logStart:  s.LogStart, logEnd: s.LogEnd, epochStart: s.LogEnd, commitLimit: math.MaxInt64,
 		highWatermark: min(s.HighWatermark, s.LogEnd), minISR: s.MinISR, racks: s.Assignment.Racks,
+		drained: s.Assignment.Drained,
 	}
 	if s.CommitLimit != nil {
 		l.commitLimit = *s.CommitLimit
@@ -254,6 +263,7 @@ func (l *Leader) Appended(logEnd int64, now time.Time) (moved bool) {
 				p.caughtUp = later(p.caughtUp, now)
 			}
 		}
+		l.timeAppend(logEnd, now)
 	}
 	l.logEnd = logEnd
 	return l.advance()
@@ -399,7 +409,11 @@ func (l *Leader) Holders(offset int64) []int32 {
 // reports the outcome with Committed or Refused; until then Propose is silent.
 // It also renews the candidates, so the high watermark may move.
 func (l *Leader) Propose(now time.Time, maxLag time.Duration, brokers Brokers) *Proposal {
-	l.chooseCandidates(now, maxLag, brokers)
+	spare := l.listSpare(func(id int32) bool {
+		b, _ := brokers(id)
+		return b.Contact == Silent || l.outOfSync(id, now, maxLag)
+	})
+	l.chooseCandidates(now, maxLag, brokers, spare)
 	defer l.advance() // after the proposal, whose new members must not fall below the high watermark
 	if l.pending != nil {
 		return nil
@@ -407,12 +421,13 @@ func (l *Leader) Propose(now time.Time, maxLag time.Duration, brokers Brokers) *
 	var leaving, joining []int32
 	silent := l.silentFollowers(brokers)
 	for _, id := range l.a.ISR {
-		if id != l.self && (l.outOfSync(id, now, maxLag) || slices.Contains(silent, id)) {
+		leavesEarly := slices.Contains(silent, id) || slices.Contains(spare, id)
+		if id != l.self && (l.outOfSync(id, now, maxLag) || leavesEarly) {
 			leaving = append(leaving, id)
 		}
 	}
 	for _, id := range l.a.Replicas {
-		if l.eligible(id, now, maxLag, brokers) && l.reached(id) {
+		if l.eligible(id, now, maxLag, brokers) && l.reached(id) && !slices.Contains(spare, id) {
 			joining = append(joining, id)
 		}
 	}
@@ -425,7 +440,7 @@ func (l *Leader) Propose(now time.Time, maxLag time.Duration, brokers Brokers) *
 		leaves := slices.Contains(leaving, id)
 		if leaves || slices.Contains(joining, id) {
 			c := l.change(id, !leaves, now)
-			c.Silent = slices.Contains(silent, id)
+			c.Silent, c.Drained = slices.Contains(silent, id), slices.Contains(spare, id)
 			changes = append(changes, c)
 		}
 		if !leaves {
@@ -478,10 +493,10 @@ func (l *Leader) eligible(id int32, now time.Time, maxLag time.Duration, brokers
 	return ok && !b.Fenced && !b.ShuttingDown && !b.Offline && b.Contact != Silent && (p.epoch < 0 || p.epoch == b.Epoch)
 }
 
-func (l *Leader) chooseCandidates(now time.Time, maxLag time.Duration, brokers Brokers) {
+func (l *Leader) chooseCandidates(now time.Time, maxLag time.Duration, brokers Brokers, spare []int32) {
 	l.candidates = l.candidates[:0]
 	for _, id := range l.a.Replicas {
-		if p := l.follower(id); l.eligible(id, now, maxLag, brokers) && p.keepsUp {
+		if p := l.follower(id); l.eligible(id, now, maxLag, brokers) && p.keepsUp && !slices.Contains(spare, id) {
 			l.candidates = append(l.candidates, p)
 		}
 	}
@@ -498,6 +513,9 @@ func (l *Leader) reached(id int32) bool {
 // or to be a candidate, so that Propose should be called soon.
 func (l *Leader) Wants(follower int32) bool {
 	if l.pending != nil || slices.Contains(l.a.ISR, follower) {
+		return false
+	}
+	if slices.Contains(l.listSpareIfHealthy(), follower) {
 		return false
 	}
 	p := l.follower(follower)

@@ -5,7 +5,7 @@ import "slices"
 // Settled reports whether Propose has nothing to do, at any time and whatever becomes of the brokers, until another method
 // changes the Leader. That holds if the followers in the ISR have every record, and the others have not fetched since they left it.
 func (l *Leader) Settled() bool {
-	if l.pending != nil || l.a.Recovering || len(l.candidates) > 0 {
+	if l.pending != nil || l.a.Recovering || len(l.candidates) > 0 || l.hasSpareMember() {
 		return false
 	}
 	for _, id := range l.a.ISR {

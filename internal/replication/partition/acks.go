@@ -109,6 +109,13 @@ func (r *Replica) releaseHeldLocked() {
 	}
 }
 
+// HasUnreplicatedAcks reports whether this leader has acknowledged records that its in-sync followers have yet to
+// commit. It takes no lock. Below min.insync.replicas nothing is committed, so there it reports false.
+func (r *Replica) HasUnreplicatedAcks() bool {
+	health, leads := r.Health()
+	return leads && health.InSync >= max(health.Need, 2) && r.ackedEnd.Load() > r.Log().HighWatermark()
+}
+
 func (r *Replica) raiseAckedEnd(end int64) {
 	for {
 		if old := r.ackedEnd.Load(); old >= end || r.ackedEnd.CompareAndSwap(old, end) {

@@ -209,9 +209,13 @@ func (r *Replica) Fetched(f isr.Fetch) bool {
 		r.publishLocked()
 	}
 	wants := ok && l.Wants(f.Follower)
+	wait, hasWait := l.TakeWait(f.Follower, f.Now)
 	r.unlockChanged()
 	if moved {
 		r.notify(Committed)
+	}
+	if hasWait && r.waited != nil {
+		r.waited(f.Follower, wait)
 	}
 	if wants && r.due != nil {
 		r.due(r)

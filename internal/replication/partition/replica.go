@@ -79,6 +79,8 @@ type Options struct {
 	InISR func(r *Replica, leaderEpoch int32) bool
 	// Marked, if set, is called when the log has a storage.CommitMark to be stored. It must not block.
 	Marked func()
+	// Waited, if set, is called with how long a follower took to confirm an append. It must not block.
+	Waited func(follower int32, w isr.Wait)
 }
 
 // Stats counts what happened to one replica since it was opened.
@@ -112,6 +114,7 @@ type Replica struct {
 	allowRefetch func(*Replica, bool) bool
 	inISR        func(*Replica, int32) bool
 	marked       func()
+	waited       func(int32, isr.Wait)
 	announced    atomic.Pointer[announced] // see checkHole
 	// protectedIn is the leader epoch whose leader keeps every tombstone and marker that this follower lacks; see stale.go.
 	protectedIn atomic.Int32
@@ -192,6 +195,7 @@ func New(o Options) *Replica {
 		topic: o.Topic, topicID: o.TopicID, id: o.ID, self: o.Self,
 		clock: o.Clock, buffers: o.Buffers, failed: o.Failed, due: o.Due, truncating: o.Truncating, allowRefetch: o.AllowRefetch,
 		inISR: o.InISR, unsettled: o.Unsettled, syncer: o.Syncer, marked: o.Marked, lease: o.Lease,
+		waited: o.Waited,
 	}
 	if r.syncer == nil {
 		r.syncer = new(Syncer)
@@ -384,6 +388,9 @@ func (r *Replica) SetConfig(c *config.Topic) {
 
 // SetRacks gives a leader a changed rule about racks. A later leadership gets it with its assignment.
 func (r *Replica) SetRacks(rule racks.Rule) { r.stepLeader(func(l *isr.Leader) { l.SetRacks(rule) }) }
+
+// SetDrained gives a leader its drained replicas. A later leadership gets them with its assignment.
+func (r *Replica) SetDrained(ids []int32) { r.stepLeader(func(l *isr.Leader) { l.SetDrained(ids) }) }
 
 // SetThrottled tells whether replication throttles hold for this replica, as
 // leader and as follower (KIP-73).

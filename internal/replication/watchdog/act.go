@@ -42,11 +42,12 @@ var errNoSuccessor = errors.New("too few other replicas are healthy and in sync"
 // actor carries out handovers and returns, in one goroutine.
 type actor struct {
 	*Watchdog
-	backoff   handover.Backoff
-	since     handover.Ticks // when the current cause began
-	fenceSent bool
-	resigned  int32                      // the quorum epoch given up because of the current fault; 0: none
-	confirmed map[image.PartitionID]bool // the replicas in State.Released whose release the controller has confirmed
+	backoff    handover.Backoff
+	since      handover.Ticks // when the current cause began
+	fenceSent  bool
+	resigned   int32 // the quorum epoch given up because of the current fault; 0: none
+	resignedAt handover.Ticks
+	confirmed  map[image.PartitionID]bool // the replicas in State.Released whose release the controller has confirmed
 }
 
 func newActor(w *Watchdog) *actor {
@@ -82,7 +83,7 @@ func (a *actor) run(ctx context.Context, trouble <-chan struct{}) {
 
 func (a *actor) step(ctx context.Context, h *Health) error {
 	err := a.resign(ctx, h)
-	if a.o.Replicas == nil {
+	if a.o.Replicas == nil || !h.hasFault() && !a.State().HandedOver() {
 		return err
 	}
 	img := a.o.Image()

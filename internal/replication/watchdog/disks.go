@@ -42,6 +42,7 @@ type disk struct {
 	syncing  atomic.Bool         // the probe has reached its fsync
 
 	isolatedUntil handover.Ticks
+	written       int64 // bytes, in the current window of package slowness
 }
 
 func (w *Watchdog) checkDisk(d *disk) DirHealth {
@@ -67,6 +68,7 @@ func (d *disk) sample() handover.Sample {
 		NoSpace:   d.activity.noSpace.Swap(false),
 		Bytes:     d.activity.written.Swap(0),
 	}
+	d.written += s.Bytes
 	if d.outcome == nil {
 		return s
 	}

@@ -12,19 +12,18 @@ import (
 	"weir/internal/base/vfs"
 )
 
-// FS is a file system that counts the modifying operations below some directories. It takes no lock,
-// and reads a clock only for a SyncTimer.
+// FS is a file system that counts and times the modifying operations below some directories. It takes no lock.
 type FS struct {
 	vfs.FS
 	dirs      []*activity // longest path first, since directories may be nested
 	elsewhere activity
 	timer     *SyncTimer
+	clock     clock.Clock
 }
 
 // SyncTimer measures the fsyncs of some files.
 type SyncTimer struct {
 	Applies func(name string) bool
-	Clock   clock.Clock
 	Observe func(time.Duration)
 }
 
@@ -32,8 +31,8 @@ type SyncTimer struct {
 func (f *FS) TimeSyncs(t *SyncTimer) { f.timer = t }
 
 // Observe returns fsys with the given directories observed.
-func Observe(fsys vfs.FS, dirs ...string) *FS {
-	f := &FS{FS: fsys}
+func Observe(fsys vfs.FS, clk clock.Clock, dirs ...string) *FS {
+	f := &FS{FS: fsys, clock: clk}
 	for _, dir := range dirs {
 		// The prefix is empty for ".", since joining drops it.
 		f.dirs = append(f.dirs, &activity{path: filepath.Clean(dir), prefix: strings.TrimSuffix(filepath.Join(dir, "x"), "x")})
@@ -62,6 +61,18 @@ type activity struct {
 	running    [2]atomic.Int32
 	written    atomic.Int64
 	noSpace    atomic.Bool
+
+	timed     atomic.Int64 // writes and fsyncs
+	timeSpent atomic.Int64 // a time.Duration
+}
+
+// takeMeanLength returns how long the writes and fsyncs since the last call took on average.
+func (a *activity) takeMeanLength() time.Duration {
+	count := a.timed.Swap(0)
+	if count == 0 {
+		return 0
+	}
+	return time.Duration(a.timeSpent.Swap(0) / count)
 }
 
 func (a *activity) track(op func() error) error {
@@ -86,7 +97,7 @@ func (a *activity) pollLingering() bool {
 
 // Open implements vfs.FS.
 func (f *FS) Open(name string, flag int, perm os.FileMode) (vfs.File, error) {
-	out := &file{activity: f.activityOf(name)}
+	out := &file{activity: f.activityOf(name), clock: f.clock}
 	if f.timer != nil && f.timer.Applies(name) {
 		out.timer = f.timer
 	}
@@ -127,6 +138,17 @@ type file struct {
 	vfs.File
 	activity *activity
 	timer    *SyncTimer // may be nil
+	clock    clock.Clock
+}
+
+// trackTimed is activity.track, and also returns how long the operation took.
+func (f *file) trackTimed(op func() error) (time.Duration, error) {
+	start := f.clock.Now()
+	err := f.activity.track(op)
+	took := f.clock.Now().Sub(start)
+	f.activity.timeSpent.Add(int64(took))
+	f.activity.timed.Add(1)
+	return took, err
 }
 
 type descriptor interface{ Fd() uintptr }
@@ -139,7 +161,7 @@ type osFile struct {
 
 // WriteAt implements vfs.File.
 func (f *file) WriteAt(p []byte, off int64) (n int, err error) {
-	err = f.activity.track(func() error {
+	_, err = f.trackTimed(func() error {
 		n, err = f.File.WriteAt(p, off)
 		return err
 	})
@@ -154,9 +176,9 @@ func (f *file) Truncate(size int64) error {
 
 // Sync implements vfs.File.
 func (f *file) Sync() error {
-	if t := f.timer; t != nil {
-		start := t.Clock.Now()
-		defer func() { t.Observe(t.Clock.Now().Sub(start)) }()
+	took, err := f.trackTimed(f.File.Sync)
+	if f.timer != nil {
+		f.timer.Observe(took)
 	}
-	return f.activity.track(f.File.Sync)
+	return err
 }

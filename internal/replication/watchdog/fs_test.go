@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
 )
 
@@ -31,7 +32,7 @@ func TestOnlyLongOperationsLinger(t *testing.T) {
 }
 
 func TestFilesBelongToTheInnermostDirectory(t *testing.T) {
-	f := Observe(vfs.OS(), "/d/", "/d/meta", "/d2")
+	f := Observe(vfs.OS(), clock.System{}, "/d/", "/d/meta", "/d2")
 	for name, want := range map[string]string{"/d": "/d", "/d/metal-0/x": "/d", "/d/meta/x": "/d/meta", "/d2/x": "/d2", "/d3": ""} {
 		if got := f.activityOf(name).path; got != want {
 			t.Errorf("%s is in %q, want %q", name, got, want)
@@ -40,7 +41,7 @@ func TestFilesBelongToTheInnermostDirectory(t *testing.T) {
 }
 
 func TestWorkingAndRootDirectoriesAreObserved(t *testing.T) {
-	f := Observe(vfs.OS(), "./", "/", "m", "../d")
+	f := Observe(vfs.OS(), clock.System{}, "./", "/", "m", "../d")
 	for name, want := range map[string]string{"t-0/x": ".", ".": ".", "/t-0/x": "/", "m/x": "m", "../d/x": "../d"} {
 		if got := f.activityOf(name).path; got != want {
 			t.Errorf("%s is in %q, want %q", name, got, want)
@@ -50,7 +51,7 @@ func TestWorkingAndRootDirectoriesAreObserved(t *testing.T) {
 
 func TestObservedFileKeepsSendfileAndDoesNotAllocate(t *testing.T) {
 	dir := t.TempDir()
-	f, err := Observe(vfs.OS(), dir).Open(filepath.Join(dir, "f"), os.O_CREATE|os.O_RDWR, 0o644)
+	f, err := Observe(vfs.OS(), clock.System{}, dir).Open(filepath.Join(dir, "f"), os.O_CREATE|os.O_RDWR, 0o644)
 	if err != nil {
 		t.Fatal(err)
 	}

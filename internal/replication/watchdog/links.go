@@ -67,8 +67,12 @@ func (w *Watchdog) Contact(broker int32) isr.Contact {
 	return isr.Contact(l.contact.Load())
 }
 
-// MayHandOver reports whether this broker may soon give up a partition, because its replicas do not reach it.
+// MayHandOver reports whether this broker may soon give up a partition, because it is drained or its replicas do not
+// reach it.
 func (w *Watchdog) MayHandOver(replicas []int32) bool {
+	if w.isDrained() {
+		return true
+	}
 	all := *w.links.Load()
 	silenceOf := func(broker int32) handover.Ticks {
 		if l := all[broker]; l != nil {
@@ -165,21 +169,26 @@ func (w *Watchdog) openLink(ctx context.Context, b *image.Broker) *link {
 }
 
 // sendKeepalive begins with a round trip, or a keepalive would vouch for a link that drops all responses.
-func (w *Watchdog) sendKeepalive(ctx context.Context, conn Conn) (kmsg.Response, error) {
+func (w *Watchdog) sendKeepalive(ctx context.Context, broker int32, conn Conn) (kmsg.Response, error) {
 	if _, err := w.send(ctx, conn, &kmsg.ApiVersionsRequest{Version: 2}, keepaliveTimeout); err != nil {
 		return nil, err
 	}
 	req := kmsg.NewPtrFetchRequest()
 	req.Version, req.SessionEpoch = req.MaxVersion(), -1
 	req.ReplicaID, req.ReplicaState.ID, req.ReplicaState.Epoch = w.o.NodeID, w.o.NodeID, w.o.Epoch()
-	return w.send(ctx, conn, req, keepaliveTimeout)
+	sent := w.o.Clock.Now()
+	res, err := w.send(ctx, conn, req, keepaliveTimeout)
+	if err == nil {
+		w.noteRoundTrip(broker, w.o.Clock.Now().Sub(sent))
+	}
+	return res, err
 }
 
 func (w *Watchdog) sendKeepalives(ctx context.Context, l *link) {
 	conn := w.o.ConnectBroker(l.id)
 	defer func() { conn.Close() }()
 	for w.await(ctx, l.due) {
-		res, err := w.sendKeepalive(ctx, conn)
+		res, err := w.sendKeepalive(ctx, l.id, conn)
 		failed := l.unreachable.Swap(err != nil)
 		if err != nil { // the other side reports the silence
 			conn.Close()

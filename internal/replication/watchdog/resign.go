@@ -14,13 +14,44 @@ import (
 	"weir/internal/replication/handover"
 )
 
-// resign gives up the leadership of the quorum if the metadata disk stalls and the healthy voters are a majority.
-// It does so once per fault, or controllers that are all slow would pass the leadership round forever.
-func (a *actor) resign(ctx context.Context, h *Health) (err error) {
-	if !h.MetadataFault().Stalls() {
-		a.resigned = 0
+// resignAgainAfter paces a drained node that keeps winning the elections.
+const resignAgainAfter handover.Ticks = 20
+
+// resign gives up the leadership of the quorum where another voter would do better.
+func (a *actor) resign(ctx context.Context, h *Health) error {
+	if h.MetadataFault().Stalls() {
+		return a.resignForDisk(ctx, h)
+	}
+	a.resigned = 0
+	if h.drained {
+		return a.resignForDrain(ctx, h)
+	}
+	return nil
+}
+
+// resignForDrain needs a successor that is not drained. This node can still vote for it.
+func (a *actor) resignForDrain(ctx context.Context, h *Health) error {
+	leader, img := a.o.Log.Leader(), a.o.Image()
+	set, _ := a.o.Log.Voters()
+	isSuccessor := func(v kraft.Voter) bool { return v.ID != a.o.NodeID && !img.IsDrained(v.ID) }
+	isTooSoon := a.resignedAt > 0 && h.now-a.resignedAt < resignAgainAfter
+	if leader.ID != a.o.NodeID || isTooSoon || !slices.ContainsFunc(set.Voters(), isSuccessor) {
 		return nil
 	}
+	healthy := a.listHealthyVoters(ctx, set.Voters())
+	hasSuccessor := slices.ContainsFunc(healthy, func(r kraft.Replica) bool { return !img.IsDrained(r.ID) })
+	if !hasSuccessor || len(healthy)+1 <= set.Len()/2 {
+		return errors.New("too few other controllers are healthy")
+	}
+	a.resignedAt = h.now
+	a.log(slog.LevelInfo, "resigning as leader of the metadata quorum", slog.String("cause", h.cause()))
+	a.spawn(func() { a.o.Log.Resign(leader.Epoch) })
+	return nil
+}
+
+// resignForDisk needs the healthy voters to be a majority.
+// It resigns once per fault, or controllers that are all slow would pass the leadership round forever.
+func (a *actor) resignForDisk(ctx context.Context, h *Health) (err error) {
 	leader := a.o.Log.Leader()
 	if leader.ID != a.o.NodeID || a.resigned != 0 {
 		return nil

@@ -7,6 +7,8 @@
 //	act.go            fences the broker or releases replicas, and undoes that
 //	stalls.go         keeps a stalled directory from holding up the others
 //	resign.go         gives up the leadership of the quorum
+//	drain.go          hands over the leaderships of a drained broker
+//	slowness.go       measures the followers and this node for package slowness
 //
 // A stuck write may hold the lock of any log, the metadata log included, and may block the logger. A handover therefore
 // reads only atomics, the last image and the replicas' verdicts, and uses its own connections.
@@ -31,6 +33,7 @@ import (
 	"weir/internal/metadata/racks"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/handover"
+	"weir/internal/replication/slowness"
 )
 
 // Conn is a connection to another node.
@@ -51,6 +54,7 @@ type Replicas interface {
 	HandOver(ids []image.PartitionID) (withdrawn []image.PartitionID)
 	TakeBack(id image.PartitionID)
 	IsHandedOver(id image.PartitionID) bool
+	HasUnreplicatedAcks() bool
 }
 
 // MetadataLog is implemented by *metalog.Log. Only Resign may block.
@@ -83,6 +87,8 @@ type Options struct {
 	Replicas   Replicas
 	Epoch      func() int64
 	OnChange   func() // called when the controller has confirmed a handover, and when one ends
+	// WakeHeartbeat is called when the result of AvoidsLeading has changed.
+	WakeHeartbeat func()
 }
 
 // Health is the evidence of the last tick. It is immutable.
@@ -93,6 +99,7 @@ type Health struct {
 	now    handover.Ticks
 
 	uncontained bool // see handover.Situation
+	drained     bool
 }
 
 // BadDisk reports whether any directory has a fault.
@@ -110,15 +117,23 @@ func (h *Health) MetadataFault() handover.Fault {
 	return handover.Healthy
 }
 
+// hasFault reports whether a disk or a link might justify a handover of replicas.
+func (h *Health) hasFault() bool { return h.BadDisk() || h.isCut() }
+
+func (h *Health) isCut() bool { return len(h.Silent) > 1 || len(h.Silent) == 1 && h.sites }
+
 // cause describes what might justify a handover; it is empty if nothing does.
 func (h *Health) cause() string {
 	var causes []string
+	if h.drained {
+		causes = append(causes, "this broker is drained")
+	}
 	for _, d := range h.Dirs {
 		if d.Fault != handover.Healthy {
 			causes = append(causes, fmt.Sprintf("the disk of %s is %s", d.Path, d.Fault))
 		}
 	}
-	if len(h.Silent) > 1 || len(h.Silent) == 1 && h.sites {
+	if h.isCut() {
 		causes = append(causes, fmt.Sprintf("brokers %v cannot reach this broker", h.Silent))
 	}
 	return strings.Join(causes, "; ")
@@ -137,6 +152,9 @@ type Watchdog struct {
 	awaited     awaitedImage // used by ticks alone
 	yield       atomic.Pointer[yield]
 	interrupted atomic.Pointer[chan struct{}] // closed and replaced by interrupt
+
+	gauges       gauges
+	readyToLeave atomic.Bool // see drain.go
 }
 
 // New returns a Watchdog that does nothing before Run.
@@ -157,6 +175,8 @@ func New(o Options) *Watchdog {
 	w.links.Store(&links{})
 	w.health.Store(&Health{})
 	w.state.Store(&State{})
+	w.gauges.meters.Store(&map[int32]*meter{})
+	w.gauges.report.Store(&slowness.Report{})
 	return w
 }
 
@@ -188,13 +208,18 @@ func (w *Watchdog) Run(ctx context.Context) {
 	w.spawn(func() { newActor(w).run(ctx, trouble) })
 	alarm := clock.NewAlarm(w.o.Clock, w.o.Interval)
 	defer alarm.Stop()
+	due := w.o.Clock.Now().Add(w.o.Interval)
 	for now := handover.Ticks(1); w.await(ctx, alarm.C); now++ {
+		late := w.o.Clock.Now().Sub(due)
 		h := &Health{now: now}
 		for _, d := range w.disks {
 			h.Dirs = append(h.Dirs, w.checkDisk(d))
 		}
 		if w.o.Replicas != nil {
 			img := w.o.Image()
+			w.measureSlowness(now, img, late)
+			h.drained = img.IsDrained(w.o.NodeID)
+			w.followDrain(h.drained)
 			w.containStalls(h, img)
 			// Keepalives never stop once they have begun, because other brokers then expect them.
 			if h.sites = racks.Of(img).On(); w.o.DetectCuts || h.sites || len(*w.links.Load()) > 0 {
@@ -208,6 +233,7 @@ func (w *Watchdog) Run(ctx context.Context) {
 		if h.cause() != "" {
 			wake.Signal(trouble)
 		}
+		due = w.o.Clock.Now().Add(w.o.Interval)
 		alarm.Set(w.o.Interval)
 	}
 	w.tasks.Wait(w.o.Clock)

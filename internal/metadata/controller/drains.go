@@ -1,0 +1,81 @@
+package controller
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/base/meaning"
+	"weir/internal/metadata/drain"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/records"
+)
+
+func isDrainOp(op configOp) bool { return strings.HasPrefix(op.key, meaning.DrainPrefix) }
+
+// alterDrains returns the records with which an operator drains brokers and returns them.
+func alterDrains(s Step, ops []configOp) ([]records.Versioned, *Error) {
+	var recs []records.Versioned
+	for _, op := range ops {
+		id, isValid := image.ParseDrainKey(op.key)
+		if !isValid {
+			return nil, refuse(kerr.InvalidRequest,
+				"%.100q is not %s and a broker's id. A request that changes drains can change nothing else.",
+				op.key, meaning.DrainPrefix)
+		}
+		if op.kind == opDelete {
+			recs = append(recs, endDrain(s.Image, id)...)
+			continue
+		}
+		if err := checkDrain(s, id, op); err != nil {
+			return nil, err
+		}
+		recs = append(recs, drainRecord(id, op.value))
+	}
+	return recs, nil
+}
+
+func checkDrain(s Step, id int32, op configOp) *Error {
+	if op.kind != opSet || drain.Origin(*op.value) != drain.Manual {
+		return refuse(kerr.InvalidConfig, "%s can only be set to %q, or deleted.", op.key, drain.Manual)
+	}
+	if _, registered := s.Image.Broker(id); !registered {
+		return refuse(kerr.BrokerIDNotRegistered, "No broker with id %d is registered.", id)
+	}
+	if unable := drain.ListUnable(s.Image, s.Quorum.Voters); len(unable) > 0 {
+		return refuse(kerr.InvalidConfig, "Nodes %v run Apache Kafka or an older Weir, which ignore a drain: "+
+			"upgrade them, or unregister those that are gone.", unable)
+	}
+	return nil
+}
+
+// endDrain returns no record if the broker is not drained.
+func endDrain(img *image.Image, id int32) []records.Versioned {
+	if !img.IsDrained(id) {
+		return nil
+	}
+	return []records.Versioned{drainRecord(id, nil)}
+}
+
+func drainRecord(id int32, value *string) records.Versioned {
+	return image.ConfigRecord(image.Resource{Type: image.ResourceBroker}, image.DrainKey(id), value)
+}
+
+// checkDrainKeys refuses the drains that have not come through alterDrains.
+func checkDrainKeys(res image.Resource, ops []configOp) *Error {
+	for _, op := range ops {
+		if res.Type == image.ResourceBroker && op.kind != opDelete && isDrainOp(op) {
+			return refuse(kerr.InvalidRequest,
+				"%.100q cannot be set on one broker, or with AlterConfigs; use weir drain.", op.key)
+		}
+	}
+	return nil
+}
+
+// listStandbys returns the drained replicas outside an ISR. They keep copying, and join as soon as it needs them.
+func listStandbys(img *image.Image, p *image.Partition, failing []int32) []int32 {
+	return slices.DeleteFunc(drain.ListIn(img, p), func(id int32) bool {
+		return slices.Contains(p.ISR, id) || slices.Contains(failing, id) || !acceptable(img, p, id)
+	})
+}

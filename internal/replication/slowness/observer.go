@@ -1,0 +1,189 @@
+// Package slowness decides which broker is slow. It is pure: package watchdog measures, and the controller and the
+// doctor draw the verdict.
+//
+//   - observer.go: a leader compares its followers, and forms an opinion of each
+//   - verdict.go: a broker is slow if most of the leaders that have an opinion say so
+//   - report.go: the evidence, and the likely cause
+//
+// Every comparison is between brokers at the same time, so a cluster that is slow as a whole has no slow broker.
+package slowness
+
+import (
+	"math/bits"
+	"slices"
+	"time"
+)
+
+// The rules for one window, which lasts a second.
+const (
+	shortestSlowWait = 25 * time.Millisecond
+	timesItsLike     = 4  // how much longer than the comparable followers a slow one takes
+	timesItsDistance = 10 // a large batch takes several round trips
+
+	lightBytes = 1 << 20 // so little traffic explains no wait
+	heavyBytes = 4 << 20 // with more than this, a broker may be busy rather than slow
+	timesBytes = 4       // followers whose traffic differs more are not comparable
+)
+
+// The rules for a series of windows.
+const (
+	memory    = 6  // windows
+	toAccuse  = 5  // slow ones among them; a hiccup of 2 s touches three
+	toAcquit  = 1  // an accusation lasts while there are more
+	toForget  = 30 // windows in a row without a comparison
+	memoryBit = 1<<memory - 1
+)
+
+// Opinion is what a leader makes of a follower.
+type Opinion string
+
+// The opinions.
+const (
+	Unknown Opinion = "unknown" // there is no traffic, or nothing to compare it with
+	Normal  Opinion = "normal"
+	Slow    Opinion = "slow"
+	Busy    Opinion = "busy" // it copies far more than the others, which explains any wait
+)
+
+// Sample is what a leader has seen of another broker in one window.
+type Sample struct {
+	Broker int32
+	Epoch  int64
+	Rack   string
+	Host   string
+
+	Wait      time.Duration // the mean of all appends
+	HasWait   bool
+	Bytes     int64         // that it has fetched
+	RoundTrip time.Duration // of an empty request; 0 if there was none
+}
+
+// history is what an Observer remembers of one broker.
+type history struct {
+	last     Sample
+	distance time.Duration // the shortest wait or round trip ever, which is no sickness; negative: unknown
+
+	slow       uint8 // a bit for each of the last comparisons
+	idle       int   // windows since the last comparison
+	busy       int   // windows for which it still counts as busy
+	opinion    Opinion
+	wait, like time.Duration // of the last comparison that supported the opinion
+}
+
+// Observer forms one leader's opinions. The zero value is ready.
+type Observer struct {
+	brokers map[int32]*history
+}
+
+// Step takes a window's samples, one for each other registered broker, and returns the opinions in the same order.
+func (o *Observer) Step(samples []Sample) []Peer {
+	known := make(map[int32]*history, len(samples))
+	peers := make([]Peer, len(samples))
+	for i, s := range samples {
+		h := continueHistory(o.brokers[s.Broker], s)
+		known[s.Broker] = h
+		h.measureDistance(s)
+		h.compare(s, samples)
+		peers[i] = h.describe(s)
+	}
+	o.brokers = known
+	return peers
+}
+
+// continueHistory begins again after a restart of the broker. Its distance stays, unless it has moved.
+func continueHistory(h *history, s Sample) *history {
+	next := &history{last: s, distance: -1, opinion: Unknown}
+	switch {
+	case h == nil, h.last.Rack != s.Rack, h.last.Host != s.Host:
+		return next
+	case h.last.Epoch != s.Epoch:
+		next.distance = h.distance
+		return next
+	}
+	return h
+}
+
+func (h *history) measureDistance(s Sample) {
+	if s.RoundTrip > 0 && (h.distance < 0 || s.RoundTrip < h.distance) {
+		h.distance = s.RoundTrip
+	}
+	if s.HasWait && (h.distance < 0 || s.Wait < h.distance) {
+		h.distance = s.Wait
+	}
+}
+
+func (h *history) compare(s Sample, all []Sample) {
+	h.busy = max(h.busy-1, 0)
+	if isBusy(s, all) {
+		h.busy = memory
+	}
+	like, isComparable := findLike(s, all)
+	if !isComparable {
+		h.idle++
+		if h.idle >= toForget {
+			h.slow, h.opinion = 0, Unknown
+			h.wait, h.like = 0, 0
+		}
+		return
+	}
+	h.idle = 0
+	h.slow = h.slow << 1 & memoryBit
+	isSlow := s.Wait >= max(shortestSlowWait, timesItsLike*like, timesItsDistance*h.distance)
+	if isSlow {
+		h.slow |= 1
+	}
+	count := bits.OnesCount8(h.slow)
+	if count >= toAccuse {
+		h.opinion = Slow
+	} else if count <= toAcquit || h.opinion == Unknown {
+		h.opinion = Normal
+	}
+	if isSlow || h.opinion != Slow {
+		h.wait, h.like = s.Wait, like
+	}
+}
+
+func (h *history) describe(s Sample) Peer {
+	p := Peer{Broker: s.Broker, Opinion: h.opinion, WaitMs: toMillis(h.wait), OthersWaitMs: toMillis(h.like)}
+	if h.busy > 0 {
+		p.Opinion = Busy
+	}
+	if !s.HasWait && h.opinion != Slow {
+		p.WaitMs, p.OthersWaitMs = 0, 0
+	} else if h.idle > 0 && s.HasWait {
+		p.WaitMs = toMillis(s.Wait)
+	}
+	return p
+}
+
+func isBusy(s Sample, all []Sample) bool {
+	hasEqual := slices.ContainsFunc(all, func(other Sample) bool {
+		return other.Broker != s.Broker && other.Bytes*timesBytes >= s.Bytes
+	})
+	return s.Bytes >= heavyBytes && !hasEqual
+}
+
+// findLike returns the median wait for the followers that are comparable to one. They have about as much to copy, and
+// are in its rack if any is.
+func findLike(s Sample, all []Sample) (time.Duration, bool) {
+	var anywhere, inRack []time.Duration
+	for _, other := range all {
+		hasLessTraffic := s.Bytes >= lightBytes && other.Bytes*timesBytes < s.Bytes
+		if other.Broker == s.Broker || !other.HasWait || hasLessTraffic {
+			continue
+		}
+		anywhere = append(anywhere, other.Wait)
+		if other.Rack == s.Rack {
+			inRack = append(inRack, other.Wait)
+		}
+	}
+	waits := inRack
+	if len(waits) == 0 {
+		waits = anywhere
+	}
+	if !s.HasWait || len(waits) == 0 {
+		return 0, false
+	}
+	slices.Sort(waits)
+	return waits[len(waits)/2], true
+}
