@@ -3,15 +3,17 @@ package liverestore
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
-	"weir/internal/base/meaning"
+	"weir/internal/cli"
 	"weir/internal/metadata/hold"
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/cutover"
@@ -122,19 +124,36 @@ func (s *session) deleteLegacyHold(ctx context.Context, id string, p client.Part
 	return nil
 }
 
-// letsReadersWait reports whether a broker is known to let a consumer wait beyond the end of a topic that is being
-// restored. Weir 0.6 resets it instead, and also lacks the report that is asked for here.
-func (s *session) letsReadersWait(ctx context.Context, broker int32) bool {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	req := kmsg.NewPtrDescribeConfigsRequest()
-	req.Resources = []kmsg.DescribeConfigsRequestResource{{
-		ResourceType: kmsg.ConfigResourceTypeBroker, ConfigNames: []string{meaning.ReportSuperUser},
-	}}
-	resp, err := client.SendWhole[*kmsg.DescribeConfigsResponse](ctx, s.client, "describeConfigs", broker, req)
-	if err != nil {
-		s.Errorf("Warning: running groups count as readers, because broker %d does not respond: %v", broker, err)
-		return false
+// checkBrokers returns why a consumer that gets ahead of the copy may be reset, or nil if all brokers let it wait.
+// It gives a silent broker time to respond, or to be fenced.
+func (s *session) checkBrokers(ctx context.Context) error {
+	if s.letsReadersWait {
+		return nil
 	}
-	return len(resp.Resources) == 1 && len(resp.Resources[0].Configs) > 0
+	isSilent := func(b survey.Broker) bool { return b.Err != nil }
+	isOld := func(b survey.Broker) bool { return b.Err == nil && !b.LetsReadersWait }
+	deadline := time.Now().Add(readTimeout)
+	isDecided := func() bool {
+		brokers := s.view.Brokers
+		return slices.ContainsFunc(brokers, isOld) || !slices.ContainsFunc(brokers, isSilent) ||
+			time.Now().After(deadline)
+	}
+	if !isDecided() {
+		if err := s.await(ctx, func() (bool, error) { return isDecided(), nil }); err != nil {
+			return fmt.Errorf("the brokers cannot be read: %w", err)
+		}
+	}
+	var causes []string
+	for _, b := range s.view.Brokers {
+		if isOld(b) {
+			causes = append(causes, fmt.Sprintf("broker %d is older than Weir 0.7", b.ID))
+		} else if isSilent(b) {
+			causes = append(causes, fmt.Sprintf("the release of broker %d is unknown (%v)", b.ID, b.Err))
+		}
+	}
+	if len(causes) > 0 {
+		return errors.New(cli.Some(causes))
+	}
+	s.letsReadersWait = true
+	return nil
 }

@@ -109,8 +109,8 @@ type session struct {
 	oldSchemas *registry.State
 	// holds and legacyHolds are what --finish has found.
 	holds, legacyHolds hold.Set
-	// hasOldBrokers is set if groups are running, and a broker may reset those that read ahead of the copy.
-	hasOldBrokers bool
+	// letsReadersWait is set once the brokers have passed checkBrokers, so that a later outage does not undo that.
+	letsReadersWait bool
 	// leftRunning has the running groups that were named for a copy beside the original.
 	leftRunning []string
 	// refused has what the cluster did not accept, and what is not worth keeping the topics from their applications.

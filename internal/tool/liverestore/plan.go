@@ -309,9 +309,6 @@ func (s *session) preview(ctx context.Context) (obstacles []error, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	s.hasOldBrokers = len(s.listRunning(groups)) > 0 && slices.ContainsFunc(s.view.Brokers, func(b survey.Broker) bool {
-		return !s.letsReadersWait(ctx, b.ID)
-	})
 	s.previewGroups(groups)
 	shortage := s.previewSpace(ctx)
 	obstacles = []error{backupcli.CheckFaults(s.plan, s.o.AllowGaps), s.checkStopped(ctx, groups), shortage}
