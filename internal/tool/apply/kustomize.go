@@ -125,9 +125,7 @@ func warnOfUnreadKustomizations(files []manifest.File) (warnings []string) {
 				resources = append(resources, manifest.ListResources(f)...)
 			}
 		}
-		var edits labelEdits
-		edits.add(k, resources)
-		if change := k.findChange(resources, edits); change != "" && len(resources) > 0 {
+		if change := k.findChange(resources, &labelEdits{}); change != "" && len(resources) > 0 {
 			const format = "the kustomization in %s is ignored, although %s; to obey it, run: " +
 				"kubectl kustomize %s | weir apply -"
 			warnings = append(warnings, fmt.Sprintf(format, folder, change, cli.Quote(folder)))
@@ -221,8 +219,7 @@ func (c *comparison) follow(k *kustomization, resources []manifest.Resource) []m
 		resources = c.followFolder(k, source, resources)
 	}
 	if len(resources) > 0 {
-		c.labels.add(k, resources)
-		c.note(k.findChange(resources, c.labels))
+		c.note(k.findChange(resources, &c.labels))
 	}
 	return resources
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"weir/internal/admin/manifest"
 )
 
 func TestKustomizationIsRefusedOnlyIfItMatters(t *testing.T) {
@@ -121,6 +123,32 @@ func TestKustomizationIsRefusedOnlyIfItMatters(t *testing.T) {
 		warns := strings.Contains(fmt.Sprint(alone.Warnings), "is ignored")
 		if want == "" && warns || isPatched && !warns {
 			t.Errorf("%s\ngives the warnings %q for one file", kustomization, alone.Warnings)
+		}
+	}
+}
+
+func TestPatchIsJudgedAsItWasRead(t *testing.T) {
+	const head = "{apiVersion: kafka.strimzi.io/v1, kind: KafkaTopic, metadata: {name: a}"
+	resources := manifest.ListResources(manifest.File{Data: []byte(head + "}")})
+	for text, want := range map[string]struct{ reaches, changes bool }{
+		head + "}":                           {true, false},
+		head + ", spec: {partitions: 2}}":    {true, true},
+		"{kind: Deployment, spec: {}}":       {false, true},
+		"[{path: /metadata/labels/a~1team}]": {false, false},
+
+		"[{path: /metadata/labels/strimzi.io~1cluster}]":                   {false, true},
+		"[{path: /metadata/annotations/strimzi.io~1pause-reconciliation}]": {false, true},
+	} {
+		path := filepath.Join(t.TempDir(), "patch.yaml")
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		p := new(kustomization).loadPatch(patch{Path: path})
+		if err := os.Remove(path); err != nil {
+			t.Fatal(err)
+		}
+		if p.mayReach(resources, labelEdits{}) != want.reaches || p.mayChange != want.changes {
+			t.Errorf("%s: want %+v", text, want)
 		}
 	}
 }

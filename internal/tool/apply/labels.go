@@ -23,14 +23,14 @@ type labelEdits struct {
 }
 
 // add notes what a kustomization may do to the labels of the resources. It ignores the order of its steps.
-func (e *labelEdits) add(k *kustomization, resources []manifest.Resource) {
+func (e *labelEdits) add(k *kustomization, patches []loadedPatch, resources []manifest.Resource) {
 	e.keys = slices.AppendSeq(e.keys, maps.Keys(k.CommonLabels))
 	for _, labels := range k.Labels {
 		e.keys = slices.AppendSeq(e.keys, maps.Keys(labels.Pairs))
 	}
 	e.isAny = e.isAny || len(k.Transformers) > 0
-	for _, p := range k.listPatches() {
-		e.isAny = e.isAny || k.mayReach(p, resources, *e)
+	for _, p := range patches {
+		e.isAny = e.isAny || p.mayReach(resources, *e)
 	}
 	for _, r := range k.Replacements {
 		for _, target := range r.Targets {

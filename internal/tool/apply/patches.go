@@ -11,6 +11,12 @@ import (
 	"weir/internal/admin/manifest"
 )
 
+// These annotations decide whether a resource is managed.
+const (
+	managedAnnotation = "strimzi.io/managed"
+	pauseAnnotation   = "strimzi.io/pause-reconciliation"
+)
+
 type patch struct {
 	Path    string
 	Patch   string
@@ -19,6 +25,14 @@ type patch struct {
 		AllowNameChange bool `yaml:"allowNameChange"`
 		AllowKindChange bool `yaml:"allowKindChange"`
 	}
+}
+
+// loadedPatch is a patch with what its text says. The text is in a file or in the kustomization.
+type loadedPatch struct {
+	patch
+	isRead        bool
+	namesResource bool // a KafkaTopic or a KafkaUser
+	mayChange     bool // more than labels and annotations
 }
 
 type replacement struct {
@@ -49,22 +63,42 @@ func (k *kustomization) listPatches() []patch {
 	return all
 }
 
-// findChange says how a kustomization can change some of the resources, or returns "".
-func (k *kustomization) findChange(resources []manifest.Resource, edits labelEdits) string {
+func (k *kustomization) loadPatch(p patch) loadedPatch {
+	file, isRead := manifest.File{Data: []byte(p.Patch)}, true
+	if p.Path != "" {
+		file, isRead = readRegularFile(k.resolve(p.Path))
+	}
+	if !isRead {
+		return loadedPatch{patch: p, mayChange: true}
+	}
+	mayRename := p.Options.AllowNameChange || p.Options.AllowKindChange
+	return loadedPatch{
+		patch: p, isRead: true, namesResource: len(manifest.ListResources(file)) > 0,
+		mayChange: mayRename || !changesOnlyMetadata(string(file.Data)),
+	}
+}
+
+// findChange says how a kustomization can change some of the resources, or returns "". It adds to the edits.
+func (k *kustomization) findChange(resources []manifest.Resource, edits *labelEdits) string {
+	var patches []loadedPatch
+	for _, p := range k.listPatches() {
+		patches = append(patches, k.loadPatch(p))
+	}
+	edits.add(k, patches, resources)
 	isNamedByMetadata := func(r manifest.Resource) bool { return !r.HasTopicName }
 	switch {
 	case k.NamePrefix+k.NameSuffix != "" && slices.ContainsFunc(resources, isNamedByMetadata):
 		return "it changes names"
 	case slices.ContainsFunc(k.Transformers, k.transformsMoreThanLabels):
 		return "it has transformers"
-	case pausesResources(fmt.Sprint(k.Annotations)):
+	case mentions(fmt.Sprint(k.Annotations), managedAnnotation, pauseAnnotation):
 		return "its annotations decide whether resources are managed"
 	}
-	for _, p := range k.listPatches() {
-		if !k.mayReach(p, resources, edits) || !k.mayChange(p) {
+	for _, p := range patches {
+		if !p.mayReach(resources, *edits) || !p.mayChange {
 			continue
 		}
-		if _, isRead := k.readPatch(p); !isRead {
+		if !p.isRead {
 			return fmt.Sprintf("its patch %.200q cannot be read", p.Path)
 		}
 		return "it patches a KafkaTopic or a KafkaUser"
@@ -74,7 +108,7 @@ func (k *kustomization) findChange(resources []manifest.Resource, edits labelEdi
 			return "it has replacements in " + r.Path
 		}
 		for _, target := range r.Targets {
-			if target.Select.selectsAny(resources, edits) && !target.writesOnlyLabels() {
+			if target.Select.selectsAny(resources, *edits) && !target.writesOnlyLabels() {
 				return "it replaces fields of a KafkaTopic or a KafkaUser"
 			}
 		}
@@ -82,9 +116,10 @@ func (k *kustomization) findChange(resources []manifest.Resource, edits labelEdi
 	return ""
 }
 
-func pausesResources(text string) bool {
+// mentions reports whether a text has one of the keys of labels or annotations.
+func mentions(text string, keys ...string) bool {
 	text = strings.ReplaceAll(text, "~1", "/") // as in the path of a JSON patch
-	return strings.Contains(text, "strimzi.io/managed") || strings.Contains(text, "strimzi.io/pause-reconciliation")
+	return slices.ContainsFunc(keys, func(key string) bool { return strings.Contains(text, key) })
 }
 
 func (s selector) selectsAny(resources []manifest.Resource, edits labelEdits) bool {
@@ -105,32 +140,18 @@ func compilePattern(pattern string) (matches func(string) bool) {
 	return compiled.MatchString
 }
 
-func (k *kustomization) readPatch(p patch) (_ manifest.File, isRead bool) {
-	if p.Path == "" {
-		return manifest.File{Data: []byte(p.Patch)}, true
-	}
-	return readRegularFile(k.resolve(p.Path))
-}
-
-// mayReach reports whether a patch can apply to one of the resources.
-func (k *kustomization) mayReach(p patch, resources []manifest.Resource, edits labelEdits) bool {
+// mayReach reports whether the patch can apply to one of the resources.
+func (p loadedPatch) mayReach(resources []manifest.Resource, edits labelEdits) bool {
 	if p.Target != nil {
 		return p.Target.selectsAny(resources, edits)
 	}
-	f, isRead := k.readPatch(p)
-	return !isRead || len(manifest.ListResources(f)) > 0 // the patch itself names its target
-}
-
-// mayChange reports whether a patch can change more than labels and annotations.
-func (k *kustomization) mayChange(p patch) bool {
-	f, isRead := k.readPatch(p)
-	return !isRead || p.Options.AllowNameChange || p.Options.AllowKindChange || !changesOnlyMetadata(string(f.Data))
+	return !p.isRead || p.namesResource // the patch itself names its target
 }
 
 // changesOnlyMetadata reads a JSON patch or a merge patch.
 func changesOnlyMetadata(text string) bool {
-	changesCluster := strings.Contains(strings.ReplaceAll(text, "~1", "/"), clusterLabel)
-	if changesCluster || pausesResources(text) || strings.Contains(text, "$patch") || strings.Contains(text, "\n---") {
+	changesManagement := mentions(text, clusterLabel, managedAnnotation, pauseAnnotation)
+	if changesManagement || strings.Contains(text, "$patch") || strings.Contains(text, "\n---") {
 		return false
 	}
 	type operation struct{ Op, Path string }
