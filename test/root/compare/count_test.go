@@ -129,3 +129,12 @@ func TestStallsOfATransactionalWriterAddUp(t *testing.T) {
 		}
 	}
 }
+
+// The workload does not use transactionInterval, because a change of its code discards the cached runs.
+func TestTransactionIntervalIsThatOfTheWorkload(t *testing.T) {
+	ticks := countTicksPerRecord(client{gauge.Java, transactions})
+	if interval := time.Duration(ticks) * recordInterval; interval != transactionInterval {
+		t.Errorf("the workload begins a transaction every %s, but transactionInterval is %s",
+			interval, transactionInterval)
+	}
+}
