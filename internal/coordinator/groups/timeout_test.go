@@ -259,3 +259,60 @@ func TestRemovedMemberIsToldBeforeTheCommit(t *testing.T) {
 		answered(r, "the removal", left)
 	})
 }
+
+func TestRemovedMemberOfANewerProtocolIsToldBeforeTheCommit(t *testing.T) {
+	for protocol, beat := range map[string]func(r *rig, epoch int32) (code int16, newEpoch int32){
+		"consumer": func(r *rig, epoch int32) (int16, int32) {
+			q := &kmsg.ConsumerGroupHeartbeatRequest{
+				Version: 1, Group: "g", MemberID: "a", MemberEpoch: epoch, RebalanceTimeoutMillis: 5000,
+				SubscribedTopicNames: []string{"t"}, Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
+			}
+			res := r.groups.ConsumerHeartbeat(r.ctx, q, classic.Client{}).(*kmsg.ConsumerGroupHeartbeatResponse)
+			return res.ErrorCode, res.MemberEpoch
+		},
+		"streams": func(r *rig, epoch int32) (int16, int32) {
+			res := r.streamsBeat(epoch, "t")
+			return res.ErrorCode, res.MemberEpoch
+		},
+	} {
+		inStreamsRig(t, func(r *rig) {
+			r.lead(1)
+			_, epoch := beat(r, 0)
+			r.lead(1, 2)
+			r.fetched(r.replica(0).Log().LogEnd())
+			send := func(epoch int32) <-chan int16 {
+				return later(func() int16 {
+					code, _ := beat(r, epoch)
+					return code
+				})
+			}
+			commit := func() <-chan int16 { return later(func() int16 { return r.commitInTransaction("a", epoch) }) }
+			accepted := commit()
+			unanswered(r, protocol+": the commit of a member", accepted)
+			left := send(-1)
+			unanswered(r, protocol+": the removal", left)
+
+			if code := answered(r, protocol+": heartbeat", send(epoch)); code != kerr.UnknownMemberID.Code {
+				r.Errorf("%s: heartbeat: %v", protocol, kerr.ErrorForCode(code))
+			}
+			if code := answered(r, protocol+": commit", commit()); code != kerr.UnknownMemberID.Code {
+				r.Errorf("%s: commit: %v", protocol, kerr.ErrorForCode(code))
+			}
+			r.fetched(r.replica(0).Log().LogEnd())
+			if answered(r, "the commit of a member", accepted) != 0 || answered(r, "the removal", left) != 0 {
+				r.Errorf("%s: a write has failed", protocol)
+			}
+		})
+	}
+}
+
+// commitInTransaction commits an offset without verifying the transaction, and returns the error code.
+func (r *rig) commitInTransaction(member string, epoch int32) int16 {
+	q := &kmsg.TxnOffsetCommitRequest{
+		Version: 3, TransactionalID: "x", ProducerID: 7, Group: "g", MemberID: member, Generation: epoch,
+		Topics: []kmsg.TxnOffsetCommitRequestTopic{{
+			Topic: "t", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 5}},
+		}},
+	}
+	return r.groups.TxnCommit(r.ctx, q, false).Topics[0].Partitions[0].ErrorCode
+}

@@ -68,6 +68,12 @@ func (a Answer) IsImmediate() bool {
 		return r.ErrorCode == unknown
 	case *kmsg.ConsumerGroupHeartbeatResponse:
 		return r.ErrorCode == unknown
+	case *kmsg.StreamsGroupHeartbeatResponse:
+		return r.ErrorCode == unknown
+	case *kmsg.TxnOffsetCommitResponse:
+		return slices.ContainsFunc(r.Topics, func(t kmsg.TxnOffsetCommitResponseTopic) bool {
+			return len(t.Partitions) > 0 && t.Partitions[0].ErrorCode == unknown
+		})
 	case *kmsg.OffsetCommitResponse:
 		return slices.ContainsFunc(r.Topics, func(t kmsg.OffsetCommitResponseTopic) bool {
 			return len(t.Partitions) > 0 && t.Partitions[0].ErrorCode == unknown
