@@ -319,7 +319,7 @@ func (c *Conn) execute(f frame) error {
 
 // noteFirstRequest records whether the peer is a node. Server.forget takes back the count.
 func (c *Conn) noteFirstRequest(h wire.Header) {
-	c.fromNode.Store(nodeClientID.MatchString(clientID(h)))
+	c.fromNode.Store(c.srv.isNodeClientID(clientID(h)))
 	c.served.Store(true)
 	if c.tls != nil && c.fromNode.Load() {
 		c.bound.handshakes.countNode(addrOf(c.RemoteAddr()), 1)

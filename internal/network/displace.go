@@ -26,8 +26,18 @@ const (
 	displaceShare = 256
 )
 
-// nodeClientID matches the client ids with which Weir's and Apache Kafka's nodes connect to each other.
-var nodeClientID = regexp.MustCompile(`\A(?:\d+\z|(?:broker|node|controller)-\d+-|raft-client-)`)
+// These match the client ids with which Weir's and Apache Kafka's nodes connect to each other.
+var (
+	nodeClientID = regexp.MustCompile(`\A(?:(?:broker|node|controller)-\d+-|raft-client-)`)
+	bareNodeID   = regexp.MustCompile(`\A\d+\z`)
+)
+
+// isNodeClientID reports whether a client id is that of a node. Nodes send their bare id only to controllers, so on a
+// broker's listener a number is an application's.
+func (s *Server) isNodeClientID(id string) bool {
+	isController := s.o.InterBroker == ""
+	return nodeClientID.MatchString(id) || isController && bareNodeID.MatchString(id)
+}
 
 // place is how a new connection was admitted.
 type place int

@@ -1,7 +1,6 @@
 package network
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"log/slog"
@@ -49,7 +48,7 @@ func TestNodesGetIntoAListenerFullOfBusyClients(t *testing.T) {
 	}, new(logs))
 	o.Limits.MaxConnections, o.ServesNodes = 4, func(string) bool { return true }
 	s := start(t, o)
-	fromNode := bytes.Replace(metadata(1), []byte("test"), []byte("1001"), 1)
+	fromNode := withClientID(metadata(1), followerClientID)
 	ask := func(nc net.Conn) {
 		t.Helper()
 		write(t, nc, fromNode)
@@ -66,7 +65,7 @@ func TestNodesGetIntoAListenerFullOfBusyClients(t *testing.T) {
 		write(t, dial(t, s), metadata(1))
 	}
 	probe := dial(t, s)
-	write(t, probe, bytes.Replace(request(18, 2, 1, 0), []byte("test"), []byte("1001"), 1))
+	write(t, probe, withClientID(request(18, 2, 1, 0), followerClientID))
 	wantAnswers(t, probe, 1)
 	if n := s.stats.Evicted.Load(); n != 0 {
 		t.Errorf("%d connections were closed for clients and a probe", n)
@@ -147,9 +146,7 @@ func TestStandbyAdmitsOnlyNodesThatLogIn(t *testing.T) {
 				t.Fatalf("%d connections were closed before %q", n, step)
 			}
 			frame, _ := encodeStep(step)
-			idLen := int(binary.BigEndian.Uint16(frame[12:]))
-			copy(frame[14:], bytes.Repeat([]byte("1"), idLen))
-			write(t, node, frame)
+			write(t, node, withClientID(frame, followerClientID))
 			readAnswer(t, node)
 		}
 		wantClosed(t, established)
@@ -187,11 +184,46 @@ func TestOrderOfDisplacement(t *testing.T) {
 }
 
 func TestNodeClientIDs(t *testing.T) {
-	for id, want := range map[string]bool{
-		"3": true, "broker-2-fetcher-0": true, "raft-client-1": true, "node-1-detector": true, "": false, "3rd-app": false, "broker-app": false,
+	broker, controller := &Server{o: Options{InterBroker: "INTERNAL"}}, &Server{}
+	for id, want := range map[string]struct{ atBroker, atController bool }{
+		"broker-2-fetcher-0": {true, true}, "raft-client-1": {true, true}, "node-1-detector": {true, true},
+		"3": {false, true}, "": {}, "3rd-app": {}, "broker-app": {},
 	} {
-		if nodeClientID.MatchString(id) != want {
-			t.Errorf("%q: want %v", id, want)
+		if broker.isNodeClientID(id) != want.atBroker || controller.isNodeClientID(id) != want.atController {
+			t.Errorf("%q: want %+v", id, want)
 		}
 	}
+}
+
+func TestNumberAsClientIDDisplacesOnlyAtAController(t *testing.T) {
+	for interBroker, want := range map[string]int{listenerName: 0, "": 1} {
+		synctest.Test(t, func(t *testing.T) {
+			o := options(echo, new(logs))
+			o.InterBroker = interBroker
+			o.Limits.MaxConnections, o.ServesNodes = 1, func(string) bool { return true }
+			s := startPipeServer(t, o)
+			established := s.arrive()
+			write(t, established, fetch(1))
+			wantAnswers(t, established, 1)
+			newcomer := s.arrive()
+			defer newcomer.Close()
+			write(t, newcomer, withClientID(metadata(1), "42"))
+			synctest.Wait()
+			if n := s.stats.Evicted.Load(); int(n) != want {
+				t.Errorf("with the inter-broker listener %q, %d connections were closed", interBroker, n)
+			}
+		})
+	}
+}
+
+const followerClientID = "broker-2-fetcher-0"
+
+// withClientID returns a request with another client id.
+func withClientID(frame []byte, id string) []byte {
+	const idStart = 14
+	idEnd := idStart + int(binary.BigEndian.Uint16(frame[idStart-2:]))
+	out := slices.Concat(frame[:idStart], []byte(id), frame[idEnd:])
+	binary.BigEndian.PutUint32(out, uint32(len(out)-4))
+	binary.BigEndian.PutUint16(out[idStart-2:], uint16(len(id)))
+	return out
 }

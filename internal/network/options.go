@@ -54,6 +54,7 @@ type Options struct {
 	Listeners []Listener
 	// InterBroker is the name of the listener that brokers use among themselves. With more than one listener, its
 	// connections are accepted beyond MaxConnections, at the cost of the longest unused connection of another.
+	// It is empty for a controller's listeners.
 	InterBroker string
 	Handler     Handler
 	Logger      *slog.Logger

@@ -1,7 +1,6 @@
 package network
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -185,7 +184,7 @@ func TestProbePassesARush(t *testing.T) {
 		p := newSlowSigner(t, func() { <-time.After(signature) })
 		s := startPipeServer(t, securedOptions(t, p.secure(Security{}), new(logs)))
 		node := p.client(s.connectFrom("192.0.2.9"), nil)
-		write(t, node, bytes.Replace(metadata(1), []byte("test"), []byte("1001"), 1))
+		write(t, node, withClientID(metadata(1), followerClientID))
 		wantAnswers(t, node, 1)
 		hello := clientHello(t)
 		rush := func(first, count int) {

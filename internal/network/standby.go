@@ -88,7 +88,7 @@ func (c *Conn) leaveStandby(h wire.Header) error {
 	s, l, ip := c.srv, c.bound, addrOf(c.RemoteAddr())
 	loggingIn := c.session != nil && c.principal.Load() == nil
 	switch {
-	case !nodeClientID.MatchString(clientID(h)):
+	case !s.isNodeClientID(clientID(h)):
 		l.standby.markClient(c)
 		if _, err := s.awaitPlace(c.ctx, l, ip, false); err != nil {
 			return err
