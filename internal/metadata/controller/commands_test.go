@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/meaning"
+	"weir/internal/metadata/drain"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
@@ -43,7 +44,7 @@ var commands = map[string]func(e *env, t *testing.T, d *datadriven.TestData){
 		topic.Name, topic.TopicID = "half-made", uuid.UUID{15: 9}
 		e.apply(Result{Records: []records.Versioned{{Record: &begin}, {Record: &topic}}})
 	},
-	// register ID [incarnation=N] [dirs=N] [rack=R] [weir] [prev=EPOCH] [version=4] [cluster=c] [max=30]
+	// register ID [incarnation=N] [dirs=N] [rack=R] [weir] [drains] [prev=EPOCH] [version=4] [cluster=c] [max=30]
 	"register": func(e *env, t *testing.T, d *datadriven.TestData) {
 		a := args{t, d}
 		id := atoi(t, d, a.first())
@@ -68,6 +69,10 @@ var commands = map[string]func(e *env, t *testing.T, d *datadriven.TestData){
 		if f := image.MirrorFeature(); a.has("weir") {
 			r.Features = append(r.Features, kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MaxSupportedVersion: f.Max})
 		}
+		if f := drain.Feature(); a.has("drains") {
+			x := kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MaxSupportedVersion: f.Max}
+			r.Features = append(r.Features, x)
+		}
 		if f := FlushedFeature(); a.has("flushed") {
 			x := kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MaxSupportedVersion: f.Max}
 			r.Features = append(r.Features, x)
@@ -77,7 +82,7 @@ var commands = map[string]func(e *env, t *testing.T, d *datadriven.TestData){
 		r.Listeners = append(r.Listeners, l)
 		e.apply(e.core.RegisterBroker(e.step(), r))
 	},
-	// heartbeat ID… [fence] [shutdown] [avoid] [behind] [offline=n] [cordoned=n]: each broker says the same
+	// heartbeat ID… [fence] [shutdown] [avoid] [slow=IDS] [behind] [offline=n] [cordoned=n]: each broker says the same
 	"heartbeat": func(e *env, t *testing.T, d *datadriven.TestData) {
 		a := args{t, d}
 		for _, id := range a.ints("brokers") {
@@ -97,6 +102,10 @@ var commands = map[string]func(e *env, t *testing.T, d *datadriven.TestData){
 			if a.has("avoid") {
 				r.UnknownTags.Set(meaning.AvoidLeadingTag, nil)
 			}
+			if a.has("slow") {
+				slow := strings.ReplaceAll(fmt.Sprint(a.ints("slow")), " ", ",")
+				r.UnknownTags.Set(meaning.TestimonyTag, fmt.Appendf(nil, `{"slow":%s}`, slow))
+			}
 			for _, n := range a.ints("offline") {
 				r.OfflineLogDirs = append(r.OfflineLogDirs, dir(int(id), int(n)))
 			}
@@ -104,6 +113,7 @@ var commands = map[string]func(e *env, t *testing.T, d *datadriven.TestData){
 				r.CordonedLogDirs = append(r.CordonedLogDirs, dir(int(id), int(n)))
 			}
 			res := e.core.Heartbeat(e.step(), r)
+			e.warnings = append(e.warnings, res.Warnings...)
 			e.apply(res)
 			resp := res.Response.(*kmsg.BrokerHeartbeatResponse)
 			fmt.Fprintf(&e.out, "broker %d: caughtUp=%v fenced=%v shutdown=%v\n", id, resp.IsCaughtUp, resp.IsFenced, resp.ShouldShutdown)

@@ -40,6 +40,8 @@ func TestScenarios(t *testing.T) {
 
 // env is one controller with its log applied at once.
 type env struct {
+	warnings []string // of heartbeats
+
 	core   *Core
 	o      Options
 	img    *image.Image
@@ -208,7 +210,7 @@ func (rules) Validate(_ image.Resource, values map[string]string) error {
 			if _, err := strconv.ParseInt(v, 10, 64); err != nil {
 				return fmt.Errorf("Invalid value %s for configuration %s: Not a number of type LONG", v, k)
 			}
-		case "cleanup.policy", keyUnclean:
+		case "cleanup.policy", keyUnclean, "weir.auto.drain.enable", "weir.drain.1":
 		default:
 			return fmt.Errorf("Unknown topic config name: %s", k)
 		}

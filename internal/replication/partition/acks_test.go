@@ -164,3 +164,24 @@ func TestHeldWriteOutlastsFailedRenewals(t *testing.T) {
 		}
 	}
 }
+
+func TestUnreplicatedAcks(t *testing.T) {
+	for name, c := range map[string]struct {
+		minISR int32
+		acks   Acks
+		want   bool
+	}{
+		"acks=1":                    {2, AcksLeader, true},
+		"acks=all":                  {2, AcksAll, false},
+		"below min.insync.replicas": {3, AcksLeader, false}, // the wait would never end
+	} {
+		e := newReplica(t, func(topic *config.Topic) { topic.MinInsyncReplicas = c.minISR })
+		e.Lead(isr.Assignment{Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2}, LeaderEpoch: 1}, start)
+		e.produce(t, c.acks, "a")
+		before := e.HasUnreplicatedAcks()
+		e.Fetched(isr.Fetch{Follower: 2, LeaderEpoch: 1, Offset: 1})
+		if before != c.want || e.HasUnreplicatedAcks() {
+			t.Errorf("%s: %t before the follower has the record, and %t after", name, before, e.HasUnreplicatedAcks())
+		}
+	}
+}

@@ -31,7 +31,9 @@ const (
 	toAccuse  = 5  // slow ones among them; a hiccup of 2 s touches three
 	toAcquit  = 1  // an accusation lasts while there are more
 	toForget  = 30 // windows in a row without a comparison
-	memoryBit = 1<<memory - 1
+	memoryMask = 1<<memory - 1
+
+	excuseWindows = 2 * memory // heavy traffic must excuse a broker until the accusations that it caused have ended
 )
 
 // Opinion is what a leader makes of a follower.
@@ -115,7 +117,7 @@ func (h *history) measureDistance(s Sample) {
 func (h *history) compare(s Sample, all []Sample) {
 	h.busy = max(h.busy-1, 0)
 	if isBusy(s, all) {
-		h.busy = memory
+		h.busy = excuseWindows
 	}
 	like, isComparable := findLike(s, all)
 	if !isComparable {
@@ -127,7 +129,7 @@ func (h *history) compare(s Sample, all []Sample) {
 		return
 	}
 	h.idle = 0
-	h.slow = h.slow << 1 & memoryBit
+	h.slow = h.slow << 1 & memoryMask
 	isSlow := s.Wait >= max(shortestSlowWait, timesItsLike*like, timesItsDistance*h.distance)
 	if isSlow {
 		h.slow |= 1

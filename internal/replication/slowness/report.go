@@ -56,14 +56,14 @@ type Window struct {
 
 // Pulse turns a broker's windows into its Vitals. The zero value is ready.
 type Pulse struct {
-	windows [memory]Window
+	windows [excuseWindows]Window
 	next    int
 }
 
 // Step takes a window, and returns the vitals of the last ones.
 func (p *Pulse) Step(w Window) Vitals {
 	p.windows[p.next] = w
-	p.next = (p.next + 1) % memory
+	p.next = (p.next + 1) % excuseWindows
 	var v Vitals
 	var disk, late time.Duration
 	for _, w := range p.windows {
@@ -71,7 +71,7 @@ func (p *Pulse) Step(w Window) Vitals {
 		disk += w.Disk
 		late += w.Late
 	}
-	v.DiskMs, v.LateMs = toMillis(disk/memory), toMillis(late/memory)
+	v.DiskMs, v.LateMs = toMillis(disk/excuseWindows), toMillis(late/excuseWindows)
 	return v
 }
 

@@ -1,0 +1,128 @@
+package controller
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"weir/internal/base/sorted"
+)
+
+const (
+	drainFirst  = "alter broker\nset weir.drain.1=manual"
+	returnFirst = "alter broker\ndelete weir.drain.1"
+	firstLeaves = "heartbeat brokers=1 avoid"
+)
+
+// newDrainEnv has four brokers that obey drains.
+func newDrainEnv(t *testing.T) *recoveryEnv {
+	e := &recoveryEnv{env: newEnv(30, true), t: t}
+	e.o.RecoveredAfterMs = 30_000
+	e.core = New(e.o)
+	e.apply(e.core.Activate(e.step()))
+	for id := 1; id <= 4; id++ {
+		e.do(fmt.Sprintf("register %d drains", id), fmt.Sprintf("heartbeat brokers=%d", id))
+	}
+	return e
+}
+
+func (e *recoveryEnv) expectDrained(want ...int32) {
+	e.t.Helper()
+	if got := sorted.Keys(e.img.Drains()); !slices.Equal(got, want) {
+		e.t.Fatalf("drained: %v, want %v\n%s", got, want, &e.out)
+	}
+}
+
+func TestWhoLeadsBesideADrainedBroker(t *testing.T) {
+	const led, followed = "create t assign0=(1,2)", "create t assign0=(2,1,3)"
+	for name, c := range map[string]struct {
+		steps  []string
+		leader int32
+	}{
+		"it leads until it is ready":    {[]string{led, drainFirst, "heartbeat brokers=(1,2)"}, 1},
+		"also under a new controller":   {[]string{led, drainFirst, "failover", "heartbeat brokers=(2,1)"}, 1},
+		"it is ready":                   {[]string{led, drainFirst, firstLeaves}, 2},
+		"its successor is yet unheard":  {[]string{led, drainFirst, "failover", firstLeaves}, 2},
+		"a new topic":                   {[]string{drainFirst, led}, 2},
+		"a failover":                    {[]string{followed, drainFirst, "dead brokers=2"}, 3},
+		"a failover without heartbeats": {[]string{followed, drainFirst, "failover", "dead brokers=2"}, 3},
+		"a requested election":          {[]string{drainFirst, led, "elect preferred t-0"}, 2},
+		"an election after its return":  {[]string{drainFirst, led, returnFirst, "elect preferred t-0"}, 1},
+		"the only replica":              {[]string{"create t assign0=1", drainFirst, firstLeaves}, 1},
+		"the last in sync":              {[]string{drainFirst, led, firstLeaves, "dead brokers=2"}, 1},
+		"all are drained": {
+			[]string{led, drainFirst, "alter broker\nset weir.drain.2=manual", firstLeaves}, 1,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := newDrainEnv(t)
+			e.do(c.steps...)
+			e.expect(0, c.leader)
+		})
+	}
+}
+
+func TestNewReplicasAvoidADrainedBroker(t *testing.T) {
+	e := newDrainEnv(t)
+	e.do(drainFirst, "create t partitions=30 rf=3", "create all partitions=8 rf=4")
+	if got := e.img.NumReplicasOn(1); got != 8 || isLeader(e.img, 1) {
+		t.Errorf("broker 1 has %d replicas, want 8; it leads: %t", got, isLeader(e.img, 1))
+	}
+}
+
+func TestBadDrainsAreRefused(t *testing.T) {
+	for steps, want := range map[string]string{
+		"alter broker\nset weir.drain.9=manual":                              "No broker with id 9",
+		"alter broker\nset weir.drain.1=automatic":                           `only be set to "manual"`,
+		"alter broker\nappend weir.drain.1=manual":                           `only be set to "manual"`,
+		"alter broker\nset weir.drain.one=manual":                            "a broker's id",
+		"alter broker\nset weir.drain.1=manual\nset min.insync.replicas=2":   "nothing else",
+		"alter broker name=1\nset weir.drain.1=manual":                       "use weir drain",
+		"register 5;" + drainFirst:                                           "Nodes [5] run Apache Kafka or an older",
+		"alter broker\nset weir.drain.1=manual\nset weir.drain.9=manual":     "No broker with id 9",
+		"alter broker validate-only\nset weir.drain.1=manual\nset weir.x=on": "nothing else",
+	} {
+		e := newDrainEnv(t)
+		e.do(strings.Split(steps, ";")...)
+		e.expectDrained()
+		if !strings.Contains(e.out.String(), want) {
+			t.Errorf("%q does not lead to %q:\n%s", steps, want, &e.out)
+		}
+	}
+}
+
+func TestDrainLastsUntilItIsEnded(t *testing.T) {
+	e := newDrainEnv(t)
+	e.do(drainFirst, "dead brokers=1", "register 1 drains incarnation=2", "failover")
+	e.passSeconds(100, "heartbeat brokers=(1,2,3,4)")
+	e.expectDrained(1)
+	e.do("register 5", returnFirst, returnFirst) // an older node prevents no return
+	e.expectDrained()
+	e.do("unregister 5", drainFirst)
+	e.expectDrained(1)
+	e.do("unregister 1")
+	e.expectDrained()
+}
+
+// Otherwise a drain would make the next failover wait for the session timeout.
+func TestSilentBrokerIsFencedIfADrainedOneCanStepIn(t *testing.T) {
+	for name, c := range map[string]struct {
+		steps  []string
+		silent []int32
+		fenced []int32
+	}{
+		"it can":             {[]string{drainFirst}, []int32{2}, []int32{2}},
+		"it merely lags":     {nil, []int32{2}, nil},
+		"it is silent too":   {[]string{drainFirst}, []int32{2, 1}, []int32{1}},
+		"it is already dead": {[]string{drainFirst, "dead brokers=1"}, []int32{2}, []int32{1}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := newDrainEnv(t)
+			e.do("create t assign0=(2,3,1)", "alter topic name=t\nset min.insync.replicas=2", "isr t-0 isr=(2,3)")
+			e.do(c.steps...)
+			e.declareSilent(e.nowMs, c.silent...)
+			e.expectFenced(c.fenced...)
+		})
+	}
+}

@@ -1,0 +1,116 @@
+package controller
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/meaning"
+)
+
+const (
+	enableDrains = "alter broker\nset weir.auto.drain.enable=true"
+	accuseFourth = "heartbeat brokers=(1,2,3,4) slow=4"
+	accuseNobody = "heartbeat brokers=(1,2,3,4)"
+)
+
+// passSeconds runs the commands once a second.
+func (e *recoveryEnv) passSeconds(seconds int, commands ...string) {
+	for range seconds {
+		e.nowMs += 1000
+		e.do(commands...)
+	}
+}
+
+func TestSlowBrokerIsOnlyReportedByDefault(t *testing.T) {
+	e := newDrainEnv(t)
+	e.do("create t assign0=(4,1,2)")
+	offset := e.offset
+	for range 5 { // its verdict comes and goes
+		e.passSeconds(10, accuseFourth)
+		e.passSeconds(10, accuseNobody)
+	}
+	if len(e.warnings) != 1 || !strings.Contains(e.warnings[0], "broker 4 is slow") || e.offset != offset {
+		t.Errorf("got the warnings %q and %d records", e.warnings, e.offset-offset)
+	}
+	e.passSeconds(30, accuseNobody)
+	e.passSeconds(2, accuseFourth)
+	if len(e.warnings) != 2 {
+		t.Errorf("a new sickness got no warning of its own: %q", e.warnings)
+	}
+}
+
+func TestAutomaticDrainLastsLongerAfterEachRelapse(t *testing.T) {
+	e := newDrainEnv(t)
+	e.do(enableDrains)
+	sicken := func(waitSeconds int) {
+		t.Helper()
+		e.passSeconds(100, accuseFourth)
+		e.passSeconds(waitSeconds-1, accuseNobody)
+		e.expectDrained(4)
+		e.passSeconds(3, accuseNobody)
+		e.expectDrained()
+	}
+	sicken(30)
+	sicken(60)
+	sicken(120)
+	e.passSeconds(4000, accuseNobody)
+	sicken(30)
+}
+
+func TestAutomaticDrainEndsUnderANewControllerWithTheSettingOff(t *testing.T) {
+	e := newDrainEnv(t)
+	e.do(enableDrains)
+	e.passSeconds(2, accuseFourth)
+	e.do("failover", "alter broker\nset weir.auto.drain.enable=false")
+	e.passSeconds(29, accuseNobody)
+	e.do("dead brokers=4")
+	e.passSeconds(100, "heartbeat brokers=(1,2,3)") // a broker that is down has not recovered
+	e.passSeconds(29, accuseNobody)
+	e.expectDrained(4)
+	e.passSeconds(3, accuseNobody)
+	e.expectDrained()
+}
+
+func TestWhenNoFurtherBrokerIsDrained(t *testing.T) {
+	for name, c := range map[string]struct {
+		steps, heartbeats []string
+		drained           []int32
+	}{
+		"two are slow":       {nil, []string{"heartbeat brokers=(1,2,3,4) slow=(3,4)"}, []int32{3}},
+		"another is drained": {[]string{drainFirst}, []string{accuseFourth}, []int32{1}},
+		"a node is older":    {[]string{"register 5"}, []string{accuseFourth}, nil},
+		"it is fenced":       {[]string{"dead brokers=4"}, []string{"heartbeat brokers=(1,2,3) slow=4"}, nil},
+		"an accuser is fenced": {
+			nil, []string{"heartbeat brokers=1 slow=4 fence", "heartbeat brokers=2 slow=4", "heartbeat brokers=4"}, nil,
+		},
+		"this controller has it off": {
+			[]string{"alter broker name=1\nset weir.auto.drain.enable=false"}, []string{accuseFourth}, nil,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := newDrainEnv(t)
+			e.do(enableDrains)
+			e.do(c.steps...)
+			for range 100 {
+				for _, heartbeat := range c.heartbeats {
+					e.passSeconds(1, heartbeat)
+				}
+			}
+			e.expectDrained(c.drained...)
+		})
+	}
+}
+
+func TestUnreadableTestimonyAccusesNobody(t *testing.T) {
+	var ses session
+	var res Result
+	req := kmsg.NewPtrBrokerHeartbeatRequest()
+	req.UnknownTags.Set(meaning.TestimonyTag, []byte(`{"slow":[4],"normal":"all"}`))
+	noteTestimony(&ses, req, &res)
+	noteTestimony(&ses, req, &res)
+	if !ses.testimony.IsEmpty() || len(res.Warnings) != 1 {
+		t.Errorf("got %+v and the warnings %q", ses.testimony, res.Warnings)
+	}
+}
