@@ -7,6 +7,7 @@ import (
 	"weir/internal/base/loggers"
 	"weir/internal/base/vfs"
 	"weir/internal/metadata/metalog"
+	"weir/internal/network"
 	"weir/internal/replication/handover"
 	"weir/internal/replication/served"
 	"weir/internal/replication/watchdog"
@@ -44,6 +45,7 @@ func (b *Broker) openWatchdog() {
 	if b.o.Node.Broker {
 		o.Replicas, o.Epoch = b.replicas, func() int64 { return b.lifecycle.Epoch() }
 		o.WakeHeartbeat = func() { b.lifecycle.Wake() }
+		o.DisconnectSlowProducers = b.disconnectSlowProducers
 		o.OnChange = func() {
 			b.lifecycle.Wake()
 			if b.watchdog.State().HandedOver() && b.watchdog.Health().BadDisk() {
@@ -54,6 +56,12 @@ func (b *Broker) openWatchdog() {
 	b.watchdog = watchdog.New(adjust(b, o.WithSettings(b.o.Static)))
 	if b.o.Node.Broker {
 		b.openMarkers()
+	}
+}
+
+func (b *Broker) disconnectSlowProducers() {
+	if server, ok := b.clients.(*network.Server); ok { // a simulated node receives each request whole
+		server.DisconnectSlowProducers()
 	}
 }
 

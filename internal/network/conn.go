@@ -61,6 +61,7 @@ type Conn struct {
 	fromNode   atomic.Bool  // its client id was that of a node
 	onStandby  atomic.Bool  // it has no place under the limits yet; see standby
 	needsDisk  atomic.Bool  // it has requested more than versions and metadata
+	upload     atomic.Int32 // see DisconnectSlowProducers
 	produces   atomic.Bool  // its latest request was a Produce
 	muteUntil  atomic.Int64 // clock.Nanos: nothing is read or executed before (throttle)
 

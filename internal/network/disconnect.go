@@ -16,6 +16,27 @@ func (s *Server) DisconnectDiskUsers() {
 	}
 }
 
+// The values of Conn.upload.
+const (
+	notUploading   int32 = iota
+	uploading            // a Produce request has begun to arrive
+	stillUploading       // DisconnectSlowProducers has seen that
+)
+
+// DisconnectSlowProducers closes the connections on which one Produce request has been arriving since the previous
+// call. Their clients would learn of a new leader only after they have sent all that is queued.
+func (s *Server) DisconnectSlowProducers() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for c := range s.mu.conns {
+		if c.upload.Load() == stillUploading {
+			c.severed.Store(true)
+			go c.sever()
+		}
+		c.upload.CompareAndSwap(uploading, stillUploading)
+	}
+}
+
 // sever may block, because closing a socket waits for its sendfile, which may wait for a disk. A shutdown does not
 // wait, so it comes first.
 func (c *Conn) sever() {
@@ -28,5 +49,5 @@ func (c *Conn) sever() {
 	c.kill(errStopping)
 }
 
-// Severed reports whether DisconnectDiskUsers has closed the connection. Its client may have retried long ago.
+// Severed reports whether one of the methods above has closed the connection. Its client may have retried long ago.
 func (c *Conn) Severed() bool { return c.severed.Load() }

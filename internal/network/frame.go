@@ -8,6 +8,8 @@ import (
 	"os"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/internal/protocol/wire"
 )
 
@@ -68,6 +70,10 @@ func (c *Conn) readFrame() (frame, error) {
 	key := int16(binary.BigEndian.Uint16(first[sizePrefix:]))
 	if _, known := wire.Supported(key); !known {
 		return frame{}, c.badFrame(first, "unknown API key %d", key)
+	}
+	if key == int16(kmsg.Produce) {
+		c.upload.Store(uploading)
+		defer c.upload.Store(notUploading)
 	}
 	// Who only claims to send a large frame takes no memory from those who do send.
 	if size > inBufferLen {

@@ -3,6 +3,7 @@ package network
 import (
 	"context"
 	"io"
+	"runtime"
 	"testing"
 
 	"weir/internal/protocol/wire"
@@ -46,4 +47,39 @@ func TestDisconnectSparesConnectionsForMetadata(t *testing.T) {
 	}
 	write(t, asking, metadata(2))
 	wantAnswers(t, asking, 2)
+}
+
+func TestOnlySlowProducersAreDisconnected(t *testing.T) {
+	s := start(t, options(echo, new(logs)))
+	stuck, steady, fetching := dial(t, s), dial(t, s), dial(t, s)
+	const half = 12
+	awaitUploads := func(want int) {
+		t.Helper()
+		for count := 0; count != want; runtime.Gosched() {
+			count = 0
+			s.mu.Lock()
+			for c := range s.mu.conns {
+				if c.upload.Load() != notUploading {
+					count++
+				}
+			}
+			s.mu.Unlock()
+		}
+	}
+	write(t, fetching, fetch(1)[:half])
+	write(t, stuck, produce(1)[:half])
+	write(t, steady, produce(1)[:half])
+	awaitUploads(2)
+	s.DisconnectSlowProducers()
+	write(t, steady, produce(1)[half:])
+	wantAnswers(t, steady, 1)
+	write(t, steady, produce(2)[:half])
+	awaitUploads(2)
+	s.DisconnectSlowProducers()
+
+	wantClosed(t, stuck)
+	write(t, steady, produce(2)[half:])
+	wantAnswers(t, steady, 2)
+	write(t, fetching, fetch(1)[half:])
+	wantAnswers(t, fetching, 1)
 }

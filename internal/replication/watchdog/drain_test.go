@@ -33,9 +33,10 @@ func TestDrainedBrokerLeadsUntilItsAcknowledgedRecordsAreCopied(t *testing.T) {
 	c, acks, heartbeats := newCluster(t), &backlog{exists: true}, 0
 	w := c.actor.Watchdog
 	w.o.Replicas, w.o.WakeHeartbeat = acks, func() { heartbeats++ }
+	w.o.DisconnectSlowProducers = func() {}
 	expect := func(holdsAcks, avoidsLeading bool, wantHeartbeats int) {
 		t.Helper()
-		w.followDrain(w.isDrained())
+		w.followDrain(1, w.isDrained())
 		if w.MayHandOver(nil) != holdsAcks || w.AvoidsLeading() != avoidsLeading || heartbeats != wantHeartbeats {
 			t.Fatalf("holds acks=1: %t; avoids leading: %t; %d heartbeats",
 				w.MayHandOver(nil), w.AvoidsLeading(), heartbeats)
@@ -52,6 +53,22 @@ func TestDrainedBrokerLeadsUntilItsAcknowledgedRecordsAreCopied(t *testing.T) {
 	expect(false, false, 2)
 	c.setDrain(1, new("manual"))
 	expect(true, false, 2)
+}
+
+// The partitions that the broker keeps may have slow producers too, which must get through in the end.
+func TestSlowProducersAreDisconnectedOnlyJustAfterTheHandover(t *testing.T) {
+	w, acks := newCluster(t).actor.Watchdog, &backlog{}
+	var now handover.Ticks
+	var calls []handover.Ticks
+	w.o.Replicas, w.o.WakeHeartbeat = acks, func() {}
+	w.o.DisconnectSlowProducers = func() { calls = append(calls, now) }
+	for now = 1; now < 1000; now++ {
+		acks.exists = now < 101
+		w.followDrain(now, now > 50)
+	}
+	if len(calls) != 11 || calls[0] != 101 || calls[10] != 121 {
+		t.Errorf("called at the ticks %v", calls)
+	}
 }
 
 // voters is a quorum that node 1 leads.

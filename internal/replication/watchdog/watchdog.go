@@ -89,6 +89,8 @@ type Options struct {
 	OnChange   func() // called when the controller has confirmed a handover, and when one ends
 	// WakeHeartbeat is called when the result of AvoidsLeading has changed.
 	WakeHeartbeat func()
+	// DisconnectSlowProducers is the method of network.Server.
+	DisconnectSlowProducers func()
 }
 
 // Health is the evidence of the last tick. It is immutable.
@@ -154,7 +156,8 @@ type Watchdog struct {
 	interrupted atomic.Pointer[chan struct{}] // closed and replaced by interrupt
 
 	gauges       gauges
-	readyToLeave atomic.Bool // see drain.go
+	readyToLeave atomic.Bool    // see drain.go
+	readySince   handover.Ticks // used by ticks alone
 }
 
 // New returns a Watchdog that does nothing before Run.
@@ -219,7 +222,7 @@ func (w *Watchdog) Run(ctx context.Context) {
 			img := w.o.Image()
 			w.measureSlowness(now, img, late)
 			h.drained = img.IsDrained(w.o.NodeID)
-			w.followDrain(h.drained)
+			w.followDrain(now, h.drained)
 			w.containStalls(h, img)
 			// Keepalives never stop once they have begun, because other brokers then expect them.
 			if h.sites = racks.Of(img).On(); w.o.DetectCuts || h.sites || len(*w.links.Load()) > 0 {
