@@ -1,7 +1,7 @@
 # The gate, the long check, their parts, and their exhaustive forms. The Makefile includes this file.
 
 # For each package test/GROUP/NAME, test-NAME runs its usual form with all outside programs, and full-NAME its exhaustive form.
-# Those in test/root have only the first.
+# Those in test/root have only the first, except for slowness.
 PACKAGES := $(patsubst %/,./%,$(sort $(dir $(wildcard test/*/*/*_test.go))))
 AS_ROOT  := $(notdir $(filter ./test/root/%,$(PACKAGES)))
 NAMES    := $(filter-out $(AS_ROOT),$(notdir $(PACKAGES)))
@@ -32,7 +32,7 @@ override WEIR_SUITES := $(call absolute,$(WEIR_SUITES))
 export WEIR_SUITES
 
 .PHONY: gate ci test-long $(sort $(LANE_1) $(LANE_2) $(LANE_3) $(TIMED) $(NAMES:%=test-%) $(NAMES:%=full-%)) \
-	sim sim-tiered sim-mirror sim-sites sim-mutations newest-librdkafka release-modules needs-root
+	sim sim-tiered sim-mirror sim-sites sim-mutations full-slowness newest-librdkafka release-modules needs-root
 
 # A recipe that names MAKE itself would run even under `make -n`.
 PART_MAKE := $(MAKE)
@@ -122,6 +122,11 @@ test-applications: needs-root release-modules build
 # Nodes in network namespaces that swap addresses under late DNS; needs root, iproute2 and nftables.
 test-addresses: needs-root build
 	WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 13 ./test/root/addresses
+
+# No broker is called slow where none is sick; needs root (go doc ./test/root/slowness).
+full-slowness: OVERLOAD := -overload 1h
+test-slowness full-slowness: needs-root build
+	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/root/slowness -run '/($(ONLY))' $(OVERLOAD)
 
 # The Helm chart on Kubernetes' control plane; needs root (go doc ./test/root/kubernetes).
 test-kubernetes: needs-root release-modules build interop-deps
