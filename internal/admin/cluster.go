@@ -5,6 +5,7 @@
 //	health.go         the health of a partition, and the roles of its replicas
 //	judge.go          the risks of changes; judgeacls.go and acleffects.go: of ACLs; risk.go: of settings
 //	nodeaccess.go, floors.go    what the judge reads
+//	drains.go         draining a broker; drainpreview.go: what that changes; slowbrokers.go: which broker is slow
 //	topics.go, logdirs.go, offsets.go, remote.go, mirrors.go, reassignments.go, acls.go, users.go    small operations
 //
 // Larger operations are packages below it: client (connections), doctor, group, reader, rebalance and txn.
@@ -21,6 +22,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/base/clockguard"
 	"weir/internal/base/limit"
+	"weir/internal/metadata/drain"
 	"weir/internal/protocol/logend"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/salvage"
@@ -53,6 +55,8 @@ type Broker struct {
 	Bytes   int64 // in its logs, where they are measured; -1 if that has failed
 	Dirs    []Dir
 	Seen    time.Time // when it last fetched the metadata; zero when that is not known
+
+	Drain drain.Origin // "" unless it is drained; see SetDrains
 
 	Truncated salvage.Report
 	Damage    salvage.DamageReport

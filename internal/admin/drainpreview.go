@@ -1,0 +1,187 @@
+package admin
+
+import (
+	"fmt"
+	"slices"
+
+	"weir/internal/cli"
+	"weir/internal/config"
+	"weir/internal/metadata/drain"
+	"weir/internal/metadata/racks"
+)
+
+// fewestCopies is the size below which a drain takes no ISR.
+const fewestCopies = 2
+
+// SetDrains marks the drained brokers.
+func (c *Cluster) SetDrains(drained map[int32]drain.Origin) {
+	for i, b := range c.Brokers {
+		c.Brokers[i].Drain = drained[b.ID]
+	}
+}
+
+// IsDrained reports whether a broker is drained.
+func (c *Cluster) IsDrained(broker int32) bool {
+	return slices.ContainsFunc(c.Brokers, func(b Broker) bool { return b.ID == broker && b.Drain != "" })
+}
+
+// StandsBy reports whether a replica is out of sync only because its broker is drained, and the ISR can spare it.
+func (c *Cluster) StandsBy(t Topic, p Partition, broker int32) bool {
+	if slices.Contains(p.InSync, broker) || len(p.InSync) < max(t.Need(p), fewestCopies) || !c.IsDrained(broker) {
+		return false
+	}
+	role := c.Role(p, broker)
+	return (role == Lagging || role == Unresponsive) && !slices.Contains(p.Damaged, broker) && !c.awaits(p, broker)
+}
+
+// awaits reports whether a reassignment cannot finish unless a replica is in sync, as drain.ListIn decides.
+func (c *Cluster) awaits(p Partition, broker int32) bool {
+	m, _ := c.Reassignment(p)
+	shrinks := len(m.Removing) > len(m.Adding)
+	return !slices.Contains(m.Removing, broker) && (shrinks || slices.Contains(m.Adding, broker))
+}
+
+// KeepReason says why a drained broker goes on serving a partition. It completes "because".
+type KeepReason string
+
+// The reasons, the first two for leading.
+const (
+	OnlyReplica      KeepReason = "there is no other replica"
+	NoSuccessor      KeepReason = "the other replicas are out of sync or drained"
+	NeededForMinISR  KeepReason = "min.insync.replicas requires it"
+	NeededAsSecond   KeepReason = "new records would otherwise have a single copy"
+	NeededForRacks   KeepReason = config.KeyMinRacks + " requires its rack"
+	NeededForMoveEnd KeepReason = "a reassignment waits for it"
+)
+
+// Kept is the partitions that a drained broker goes on serving for one reason.
+type Kept struct {
+	Reason     KeepReason
+	Partitions []Partition
+}
+
+// Leads reports whether the broker leads these partitions, and is not merely in sync.
+func (k Kept) Leads() bool { return k.Reason == OnlyReplica || k.Reason == NoSuccessor }
+
+// Describe returns a sentence without its subject and full stop.
+func (k Kept) Describe() string {
+	verb := "stays in sync for"
+	if k.Leads() {
+		verb = "keeps leading"
+	}
+	return fmt.Sprintf("%s %s, because %s: %s",
+		verb, countPartitions(len(k.Partitions)), k.Reason, cli.Some(k.Partitions))
+}
+
+// DrainPreview is what a drain changes, or has yet to change.
+type DrainPreview struct {
+	Broker    int32
+	Leads     int         // partitions, now
+	HandsOver []Partition // those of them that get another leader
+	LeavesISR int         // partitions whose new records then have one copy fewer
+	Kept      []Kept
+
+	LeadsQuorum        bool
+	HasQuorumSuccessor bool     // a voter that is not drained
+	Unread             []string // what the preview lacks, and why
+}
+
+// PreviewDrain applies the rules of the controller and of package isr to a broker. It leaves the quorum out.
+func (c *Cluster) PreviewDrain(broker int32, rule racks.Rule) DrainPreview {
+	preview, kept := DrainPreview{Broker: broker}, map[KeepReason][]Partition{}
+	for _, t := range c.Topics {
+		for _, p := range t.Partitions {
+			if p.Leader < 0 || !slices.Contains(p.InSync, broker) {
+				continue
+			}
+			reason := c.findKeepReason(t, p, broker, rule)
+			if reason == "" {
+				preview.LeavesISR++
+			} else {
+				kept[reason] = append(kept[reason], p)
+			}
+			if p.Leader != broker {
+				continue
+			}
+			preview.Leads++
+			if !(Kept{Reason: reason}).Leads() {
+				preview.HandsOver = append(preview.HandsOver, p)
+			}
+		}
+	}
+	order := []KeepReason{OnlyReplica, NoSuccessor, NeededForMinISR, NeededAsSecond, NeededForRacks, NeededForMoveEnd}
+	for _, reason := range order {
+		if len(kept[reason]) > 0 {
+			preview.Kept = append(preview.Kept, Kept{reason, kept[reason]})
+		}
+	}
+	return preview
+}
+
+// findKeepReason returns "" if the ISR can spare its member on the broker.
+func (c *Cluster) findKeepReason(t Topic, p Partition, broker int32, rule racks.Rule) KeepReason {
+	isDrained := func(id int32) bool { return id == broker || c.IsDrained(id) }
+	staying := slices.DeleteFunc(slices.Clone(p.InSync), isDrained)
+	switch {
+	case len(p.Replicas) == 1:
+		return OnlyReplica
+	case len(staying) == 0 && p.Leader == broker:
+		return NoSuccessor
+	case len(staying) == 0:
+		staying = append(staying, p.Leader)
+	}
+	findNeed := func(id int32) KeepReason {
+		switch {
+		case len(staying) < t.Need(p):
+			return NeededForMinISR
+		case len(staying) < fewestCopies:
+			return NeededAsSecond
+		case !rule.Met(staying) && rule.Adds(id, staying):
+			return NeededForRacks
+		case c.awaits(p, id):
+			return NeededForMoveEnd
+		}
+		return ""
+	}
+	for _, id := range p.Replicas { // of several drained members, the first ones stay
+		if id == broker {
+			break
+		}
+		if slices.Contains(p.InSync, id) && !slices.Contains(staying, id) && findNeed(id) != "" {
+			staying = append(staying, id)
+		}
+	}
+	return findNeed(broker)
+}
+
+// Describe returns the preview in whole sentences.
+func (p DrainPreview) Describe() []string {
+	lines := []string{fmt.Sprintf("Broker %d leads no partition.", p.Broker)}
+	if p.Leads > 0 {
+		lines[0] = fmt.Sprintf("Broker %d leads %s, and hands over %d.",
+			p.Broker, countPartitions(p.Leads), len(p.HandsOver))
+	}
+	if p.LeadsQuorum && p.HasQuorumSuccessor {
+		lines = append(lines, "It resigns as the leader of the controllers, if enough others are healthy.")
+	} else if p.LeadsQuorum {
+		lines = append(lines, "It keeps leading the controllers, because no other voter can take over.")
+	}
+	if p.LeavesISR > 0 {
+		lines = append(lines, fmt.Sprintf("It leaves the in-sync replicas of %s. It keeps copying them, "+
+			"but new records are acknowledged with one copy fewer.", countPartitions(p.LeavesISR)))
+	}
+	for _, k := range p.Kept {
+		lines = append(lines, "It "+k.Describe()+".")
+	}
+	for _, what := range p.Unread {
+		lines = append(lines, "Not examined: "+what)
+	}
+	return lines
+}
+
+func countPartitions(n int) string {
+	if n == 1 {
+		return "1 partition"
+	}
+	return fmt.Sprintf("%d partitions", n)
+}
