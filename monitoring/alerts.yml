@@ -57,7 +57,32 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value }} partitions have a replica out of sync."
-          action: "Stop no further broker, and check the disk and network of the brokers that are behind."
+          action: "Stop no further broker. Run weir doctor, which tells a drained broker from one whose disk or network is behind."
+      # The rule of weir doctor: two leaders or more find it slow, fewer find it normal, and its traffic is no excuse.
+      - alert: WeirBrokerSlow
+        expr: >-
+          count by (job, follower) (weir_follower_opinion{opinion="slow"}) >= 2
+          unless count by (job, follower) (weir_follower_opinion{opinion="normal"})
+            >= count by (job, follower) (weir_follower_opinion{opinion="slow"})
+          unless on (job, follower) weir_follower_opinion{opinion="busy"}
+          unless max by (job, follower) (label_replace(weir_broker_peak_bytes_per_second >= 4 * 2^20, "follower", "$1", "id", "(.+)"))
+            >= 2 * quantile by (job, follower) (0.5,
+              weir_follower_opinion{opinion="slow"} * on (job, instance) group_left weir_broker_peak_bytes_per_second)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} leaders find broker {{ $labels.follower }} much slower than their other followers."
+          action: "Run weir doctor for the likely cause, and weir drain {{ $labels.follower }} so that clients do not wait for it."
+      # last_over_time keeps a restart of the broker from resetting the six hours.
+      - alert: WeirBrokerDrained
+        expr: min by (job, id) (last_over_time(weir_broker_drained[15m])) == 1
+        for: 6h
+        labels:
+          severity: info
+        annotations:
+          summary: "Broker {{ $labels.id }} has been drained for over six hours, so new records have one copy fewer."
+          action: "Repair or replace it. weir doctor prints the command that returns it to service."
       - alert: WeirBrokerFenced
         expr: max by (job) (kafka_controller_kafkacontroller_fencedbrokercount) > 0
         for: 10m

@@ -90,6 +90,7 @@ func (node *Node) Serve(address string, r *metrics.Registry, s *config.Static) (
 	if node.Broker {
 		node.cleanerMetrics(r)
 		node.damageMetrics(r)
+		r.RegisterSlowness(node.ID, node.Watchdog.Slowness, node.isDrained)
 		node.groupMetrics(r)
 		node.txnMetrics(r)
 		node.shareStateMetrics(r)

@@ -83,3 +83,5 @@ func (node *Node) handoverMetrics() metrics.Handover {
 	}
 	return out
 }
+
+func (node *Node) isDrained() bool { return node.Quorum.Images().Image().IsDrained(node.ID) }

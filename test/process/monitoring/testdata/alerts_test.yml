@@ -61,3 +61,54 @@ tests:
           - {labels: '{alertname="WeirBackupOld", job="failing"}', value: 1}
           - {labels: '{alertname="WeirBackupDown", job="dead"}', value: 1}
           - {labels: '{alertname="WeirBackupPointHeld", job="emptied"}', value: 1}
+  - name: slow brokers, with a job for each case
+    interval: 1m
+    input_series:
+      - {series: 'weir_follower_opinion{job="two", instance="1", follower="9", opinion="slow"}', values: "1x5"}
+      - {series: 'weir_follower_opinion{job="two", instance="2", follower="9", opinion="slow"}', values: "1x5"}
+      - {series: 'weir_follower_opinion{job="one", instance="1", follower="9", opinion="slow"}', values: "1x5"}
+      - {series: 'weir_follower_opinion{job="one", instance="2", follower="9", opinion="unknown"}', values: "1x5"}
+      - {series: 'weir_follower_opinion{job="majority", instance="1", follower="9", opinion="slow"}', values: "1x5"}
+      - {series: 'weir_follower_opinion{job="majority", instance="2", follower="9", opinion="slow"}', values: "1x5"}
+      - {series: 'weir_follower_opinion{job="majority", instance="3", follower="9", opinion="normal"}', values: "1x5"}
+      - {series: 'weir_follower_opinion{job="tie", instance="1", follower="9", opinion="slow"}', values: "1x5"}
+      - {series: 'weir_follower_opinion{job="tie", instance="2", follower="9", opinion="slow"}', values: "1x5"}
+      - {series: 'weir_follower_opinion{job="tie", instance="3", follower="9", opinion="normal"}', values: "1x5"}
+      - {series: 'weir_follower_opinion{job="tie", instance="4", follower="9", opinion="normal"}', values: "1x5"}
+      - {series: 'weir_follower_opinion{job="busy", instance="1", follower="9", opinion="slow"}', values: "1x5"}
+      - {series: 'weir_follower_opinion{job="busy", instance="2", follower="9", opinion="slow"}', values: "1x5"}
+      - {series: 'weir_follower_opinion{job="busy", instance="3", follower="9", opinion="busy"}', values: "1x5"}
+      - {series: 'weir_follower_opinion{job="hot", instance="1", follower="9", opinion="slow"}', values: "1x5"}
+      - {series: 'weir_follower_opinion{job="hot", instance="2", follower="9", opinion="slow"}', values: "1x5"}
+      - {series: 'weir_broker_peak_bytes_per_second{job="hot", instance="1", id="1"}', values: "2000000x5"}
+      - {series: 'weir_broker_peak_bytes_per_second{job="hot", instance="2", id="2"}', values: "2000000x5"}
+      - {series: 'weir_broker_peak_bytes_per_second{job="hot", instance="9", id="9"}', values: "9000000x5"}
+      - {series: 'weir_follower_opinion{job="even", instance="1", follower="9", opinion="slow"}', values: "1x5"}
+      - {series: 'weir_follower_opinion{job="even", instance="2", follower="9", opinion="slow"}', values: "1x5"}
+      - {series: 'weir_broker_peak_bytes_per_second{job="even", instance="1", id="1"}', values: "8000000x5"}
+      - {series: 'weir_broker_peak_bytes_per_second{job="even", instance="2", id="2"}', values: "8000000x5"}
+      - {series: 'weir_broker_peak_bytes_per_second{job="even", instance="9", id="9"}', values: "9000000x5"}
+      - {series: 'weir_follower_opinion{job="quiet", instance="1", follower="9", opinion="slow"}', values: "1x5"}
+      - {series: 'weir_follower_opinion{job="quiet", instance="2", follower="9", opinion="slow"}', values: "1x5"}
+      - {series: 'weir_broker_peak_bytes_per_second{job="quiet", instance="1", id="1"}', values: "1000x5"}
+      - {series: 'weir_broker_peak_bytes_per_second{job="quiet", instance="2", id="2"}', values: "1000x5"}
+      - {series: 'weir_broker_peak_bytes_per_second{job="quiet", instance="9", id="9"}', values: "900000x5"}
+    promql_expr_test:
+      - expr: count by (alertname, job, follower) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="WeirBrokerSlow", job="two", follower="9"}', value: 1}
+          - {labels: '{alertname="WeirBrokerSlow", job="majority", follower="9"}', value: 1}
+          - {labels: '{alertname="WeirBrokerSlow", job="even", follower="9"}', value: 1}
+          - {labels: '{alertname="WeirBrokerSlow", job="quiet", follower="9"}', value: 1}
+  - name: drains
+    interval: 1m
+    input_series:
+      - {series: 'weir_broker_drained{job="restarted", instance="1", id="1"}', values: "1x100 stale _x5 1x300"}
+      - {series: 'weir_broker_drained{job="restarted", instance="2", id="2"}', values: "0x400"}
+      - {series: 'weir_broker_drained{job="returned", instance="1", id="1"}', values: "1x365 0x35"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5h, exp_samples: []}
+      - expr: count by (alertname, job, id) (ALERTS{alertstate="firing"})
+        eval_time: 6h10m
+        exp_samples: [{labels: '{alertname="WeirBrokerDrained", job="restarted", id="1"}', value: 1}]
