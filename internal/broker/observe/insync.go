@@ -15,11 +15,16 @@ func (node *Node) checkInSync() error {
 	if err := node.ready(); err != nil {
 		return err
 	}
-	lagging := 0
-	for _, p := range node.Quorum.Images().Image().PartitionsOn(node.ID) {
+	img := node.Quorum.Images().Image()
+	var outside []image.PartitionID
+	for id, p := range img.PartitionsOn(node.ID) {
 		if isLagging(p, node.ID) {
-			lagging++
+			outside = append(outside, id)
 		}
+	}
+	lagging := len(outside)
+	if img.IsDrained(node.ID) {
+		lagging = node.countLaggingStandbys(img, outside)
 	}
 	if lagging > 0 {
 		return fmt.Errorf("replicas on this broker that are not in sync: %d", lagging)

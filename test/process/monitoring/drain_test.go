@@ -1,0 +1,75 @@
+package monitoring
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"weir/internal/metadata/drain"
+	"weir/internal/metadata/image"
+	"weir/test/harness/testnode"
+)
+
+// Kubernetes takes /insyncz for readiness, so a drained broker that failed it would block every update.
+func TestDrainedBroker(t *testing.T) {
+	c := startCluster(t, testnode.ClusterOptions{
+		Members: testnode.Nodes(3, testnode.Member{}),
+		Props:   map[string]string{"replica.fetch.max.bytes": "1024"},
+	})
+	drained := c.Node(3)
+	c.createTopic(t, "orders", 1, 3, map[string]*string{"follower.replication.throttled.replicas": new("*")})
+	c.until(t, "a leader's opinions of its followers", c.Nodes, func(all scraped) []error {
+		c.produce(t, "orders", 0, 1)
+		return []error{
+			all.positive("weir_follower_wait_seconds"), all.positive("weir_follower_opinion", "opinion", "normal"),
+			all.positive("weir_broker_peak_bytes_per_second"), all.one(0, "weir_broker_drained", "id", "3"),
+		}
+	})
+
+	c.alterBrokers(t, kadm.AlterConfig{Name: image.DrainKey(drained.ID), Value: new(string(drain.Manual))})
+	c.until(t, "the drain", c.Nodes, func(all scraped) []error {
+		return []error{
+			all.one(1, "weir_broker_drained", "id", "3"), all.one(0, "weir_broker_drained", "id", "1"),
+			all.one(2, "kafka_cluster_partition_insyncreplicascount", "topic", "orders"),
+		}
+	})
+	awaitInSyncStatus(t, drained, http.StatusOK)
+
+	const rate = "follower.replication.throttled.rate"
+	c.alterBrokers(t, kadm.AlterConfig{Name: rate, Value: new("1")})
+	testnode.Until(t, testnode.Patience, "a drained broker that falls behind", func() error {
+		c.produce(t, "orders", 0, 5)
+		return checkInSyncStatus(drained, http.StatusServiceUnavailable)
+	})
+	c.alterBrokers(t, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: rate})
+	awaitInSyncStatus(t, drained, http.StatusOK)
+}
+
+func (c *cluster) alterBrokers(t *testing.T, change kadm.AlterConfig) {
+	t.Helper()
+	responses, err := c.admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{change})
+	check(t, err)
+	for _, r := range responses {
+		check(t, r.Err)
+	}
+}
+
+func awaitInSyncStatus(t *testing.T, n *testnode.Node, want int) {
+	t.Helper()
+	testnode.Until(t, testnode.Patience, "/insyncz", func() error { return checkInSyncStatus(n, want) })
+}
+
+func checkInSyncStatus(n *testnode.Node, want int) error {
+	client := http.Client{Timeout: testnode.Patience}
+	res, err := client.Get("http://" + n.Prop(metricsKey) + "/insyncz")
+	if err != nil {
+		return err
+	}
+	if res.StatusCode != want {
+		err = fmt.Errorf("status %d, want %d", res.StatusCode, want)
+	}
+	return errors.Join(err, res.Body.Close())
+}
