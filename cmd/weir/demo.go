@@ -19,7 +19,8 @@ func demoCommand() *cobra.Command {
 		Long: `Starts a cluster of nodes on 127.0.0.1, each a process of its own, creates a topic
 that all of them replicate, writes to it and reads it, and shows each partition's leader.
 
-Type k 2 to kill node 2 (really), s 2 to start it again, q to end. The web console,
+Type k 2 to kill node 2 (really), s 2 to start it again, q to end. w 2 makes node 2
+slow, by pausing it for 200 ms in every 300, until you type w 2 again. The web console,
 whose address is shown, draws the cluster live and can also freeze a node. The data
 is in a temporary directory, removed at the end, unless --data says otherwise.
 Data that is kept can be used by one demo at a time, always with the same --nodes.

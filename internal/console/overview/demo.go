@@ -14,7 +14,9 @@ import (
 
 const demoPath = "/overview/demo"
 
-var demoLabels = map[web.DemoAction]string{web.Kill: "Kill", web.Freeze: "Freeze", web.Thaw: "Thaw", web.Restart: "Restart"}
+var demoLabels = map[web.DemoAction]string{
+	web.Kill: "Kill", web.Freeze: "Freeze", web.Thaw: "Thaw", web.Slow: "Slow", web.Heal: "Heal", web.Restart: "Restart",
+}
 
 func demoNode(r *web.Request, id int32) (web.DemoNode, bool) {
 	if r.Demo != nil {
@@ -35,15 +37,19 @@ func demoButtons(r *web.Request, id int32) g.Node {
 	button := func(action web.DemoAction, signal string) g.Node {
 		hint := fmt.Sprintf("%s node %d", demoLabels[action], id)
 		return ui.Button(ui.Small, demoLabels[action], h.Name("do"), h.Value(string(action)), h.Aria("label", hint),
-			g.If(signal != "" && n.PID == 0, h.Disabled()),
+			g.If(action != web.Restart && n.PID == 0 || action == web.Slow && n.Frozen, h.Disabled()),
 			g.If(signal != "" && n.PID != 0, ui.Tooltip(fmt.Sprintf("kill -%s %d", signal, n.PID))))
 	}
 	freeze := button(web.Freeze, "STOP")
 	if n.Frozen {
 		freeze = button(web.Thaw, "CONT")
 	}
+	slow := button(web.Slow, "")
+	if n.Slow {
+		slow = button(web.Heal, "")
+	}
 	return h.Form(h.Class("demo-buttons"), h.Method("post"), h.Action(demoPath), ui.InPlace(),
-		ui.Hidden("node", ui.ID(id)), button(web.Kill, "KILL"), freeze, button(web.Restart, ""))
+		ui.Hidden("node", ui.ID(id)), button(web.Kill, "KILL"), freeze, slow, button(web.Restart, ""))
 }
 
 // demoCard holds the buttons while there is no map to put them in.
@@ -67,7 +73,7 @@ func planDemoAction(r *web.Request) (*web.Change, error) {
 	action := web.DemoAction(r.Value("do"))
 	label, ok := demoLabels[action]
 	if !ok {
-		return nil, web.Invalid("%q is not one of kill, freeze, thaw and restart.", action)
+		return nil, web.Invalid("%q is not one of kill, freeze, thaw, slow, heal and restart.", action)
 	}
 	return &web.Change{
 		Title: fmt.Sprintf("%s node %d", label, id), Immediate: true, Back: "/",

@@ -72,6 +72,8 @@ const (
 	Kill    DemoAction = "kill"
 	Freeze  DemoAction = "freeze"
 	Thaw    DemoAction = "thaw"
+	Slow    DemoAction = "slow"
+	Heal    DemoAction = "heal"    // ends Slow
 	Restart DemoAction = "restart" // starts a node, after a controlled shutdown if it is running
 )
 
@@ -80,5 +82,6 @@ type DemoNode struct {
 	ID     int32
 	PID    int // 0 if it is not running
 	Frozen bool
-	State  string // for display: running, frozen, killed, stopping, stopped, …
+	Slow   bool
+	State  string // for display: running, slow, frozen, killed, stopping, stopped, …
 }

@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -44,6 +45,8 @@ type node struct {
 	process *os.Process   // nil: not running
 	gone    chan struct{} // closed when the process has ended
 	state   string
+
+	endSlowdown context.CancelFunc // nil unless the state is "slow"
 }
 
 // newCluster lays out directories and settings, and formats.
@@ -185,10 +188,11 @@ func (c *cluster) start(id int) error {
 		err := wait()
 		c.mu.Lock()
 		x.process = nil
+		x.endSlowdownLocked()
 		switch {
 		case err == nil:
 			x.state = "stopped"
-		case x.state == "running", x.state == "frozen":
+		case x.state == "running", x.state == "frozen", x.state == "slow":
 			x.state = "failed, see its log"
 		}
 		c.mu.Unlock()
@@ -203,6 +207,9 @@ func (c *cluster) kill(id int) error { return c.signal(id, syscall.SIGKILL, "kil
 // stop lets a node leave in good order.
 func (c *cluster) stop(id int) error { return c.signal(id, syscall.SIGTERM, "stopping") }
 
+// resume lets a frozen or slow node run at full speed.
+func (c *cluster) resume(id int) error { return c.signal(id, syscall.SIGCONT, "running") }
+
 func (c *cluster) signal(id int, s syscall.Signal, state string) error {
 	x, err := c.node(id)
 	if err != nil {
@@ -213,16 +220,21 @@ func (c *cluster) signal(id int, s syscall.Signal, state string) error {
 	if x.process == nil {
 		return fmt.Errorf("node %d does not run", id)
 	}
-	if frozen := x.state == "frozen"; frozen && s == syscall.SIGTERM { // it could not act on the signal
+	mayBePaused := x.state == "frozen" || x.state == "slow"
+	if s == syscall.SIGCONT && !mayBePaused || s == syscall.SIGSTOP && !isServing(x.state) {
+		return fmt.Errorf("node %d is %s", id, x.state)
+	}
+	x.endSlowdownLocked()
+	if mayBePaused && s == syscall.SIGTERM { // it could not act on the signal
 		if err := x.process.Signal(syscall.SIGCONT); err != nil {
 			return err
 		}
-	} else if s == syscall.SIGCONT && !frozen || s == syscall.SIGSTOP && x.state != "running" {
-		return fmt.Errorf("node %d is %s", id, x.state)
 	}
 	x.state = state
 	return x.process.Signal(s)
 }
+
+func isServing(state string) bool { return state == "running" || state == "slow" }
 
 // close ends all nodes: at once when nobody needs their data any more, else in good order, those that do not go in time the
 // hard way.

@@ -41,7 +41,9 @@ func listenConsole(o Options, c *controls) (*console.Server, error) {
 func (c *controls) Nodes() []web.DemoNode {
 	var nodes []web.DemoNode
 	for _, n := range c.look() {
-		nodes = append(nodes, web.DemoNode{ID: int32(n.id), PID: n.pid, Frozen: n.state == "frozen", State: n.state})
+		nodes = append(nodes, web.DemoNode{
+			ID: int32(n.id), PID: n.pid, Frozen: n.state == "frozen", Slow: n.state == "slow", State: n.state,
+		})
 	}
 	return nodes
 }
@@ -54,8 +56,10 @@ func (c *controls) Control(node int32, action web.DemoAction) error {
 		return c.kill(id)
 	case web.Freeze:
 		return c.signal(id, syscall.SIGSTOP, "frozen")
-	case web.Thaw:
-		return c.signal(id, syscall.SIGCONT, "running")
+	case web.Slow:
+		return c.slowDown(id)
+	case web.Thaw, web.Heal:
+		return c.resume(id)
 	case web.Restart:
 		return c.restart(id)
 	}

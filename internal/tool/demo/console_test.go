@@ -3,8 +3,6 @@ package demo
 import (
 	"io"
 	"net"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -12,16 +10,7 @@ import (
 )
 
 func TestControls(t *testing.T) {
-	dir := t.TempDir()
-	exe := filepath.Join(dir, "node")
-	if err := os.WriteFile(exe, []byte("#!/bin/sh\nexec sleep 600\n"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	c := &controls{cluster: &cluster{exe: exe, nodes: []*node{{id: 1, dir: dir}}}, load: new(load)}
-	if err := c.start(1); err != nil {
-		t.Fatal(err)
-	}
-	defer c.close(true)
+	c := &controls{cluster: startIdleNode(t), load: new(load)}
 	for i, step := range []struct {
 		action web.DemoAction
 		fails  bool
@@ -30,6 +19,9 @@ func TestControls(t *testing.T) {
 		{web.Thaw, true, "running"}, {web.Freeze, false, "frozen"}, {web.Freeze, true, "frozen"}, {web.Thaw, false, "running"},
 		{web.Freeze, false, "frozen"}, {web.Restart, false, "running"}, {web.Kill, false, "killed"}, {web.Freeze, true, "killed"},
 		{web.Restart, false, "running"}, {"other", true, "running"},
+		{web.Heal, true, "running"}, {web.Slow, false, "slow"}, {web.Slow, true, "slow"}, {web.Heal, false, "running"},
+		{web.Slow, false, "slow"}, {web.Restart, false, "running"}, {web.Slow, false, "slow"},
+		{web.Kill, false, "killed"}, {web.Slow, true, "killed"},
 	} {
 		before := c.Nodes()[0]
 		err := c.Control(1, step.action)

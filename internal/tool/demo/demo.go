@@ -3,6 +3,7 @@
 // newcomer sees a failover in the first minute.
 //
 //	cluster.go  the nodes, each a process of its own: weir server FILE
+//	slow.go     makes a node slow
 //	startup.go  the checks of the directory, and of the nodes' start
 //	load.go     a producer and a consumer group, and what they see
 //	tiers.go    tiered storage
@@ -163,10 +164,19 @@ func obey(c *cluster, l *load, line string) (said string, quit bool) {
 	case cmd == "":
 		return "", false
 	}
-	did := map[string]string{"k": "killed", "t": "asked to stop", "s": "started"}[cmd]
-	do := map[string]func(int) error{"k": c.kill, "t": c.stop, "s": c.start}[cmd]
 	l.resetGap()
-	if err := do(id); err != nil {
+	var did string
+	switch cmd {
+	case "k":
+		did, err = "killed", c.kill(id)
+	case "t":
+		did, err = "asked to stop", c.stop(id)
+	case "s":
+		did, err = "started", c.start(id)
+	case "w":
+		did, err = c.toggleSlow(id)
+	}
+	if err != nil {
 		return err.Error(), false
 	}
 	return fmt.Sprintf("node %d was %s", id, did), false
@@ -178,13 +188,13 @@ func parse(line string) (cmd string, id int, err error) {
 	if len(f) == 0 {
 		return "", 0, nil
 	}
-	if len(f) == 1 && len(f[0]) > 1 && strings.Contains("kst", f[0][:1]) { // "k2"
+	if len(f) == 1 && len(f[0]) > 1 && strings.Contains("kstw", f[0][:1]) { // "k2"
 		f = []string{f[0][:1], f[0][1:]}
 	}
 	switch f[0] {
 	case "q":
 		return "q", 0, nil
-	case "k", "s", "t":
+	case "k", "s", "t", "w":
 		if len(f) == 2 {
 			if id, err = strconv.Atoi(f[1]); err == nil {
 				return f[0], id, nil
@@ -192,5 +202,5 @@ func parse(line string) (cmd string, id int, err error) {
 		}
 		return "", 0, fmt.Errorf("%s needs the number of a node, as in: %s 2", f[0], f[0])
 	}
-	return "", 0, fmt.Errorf("%q is not a command: k N kills node N, t N stops it gracefully, s N starts it, q ends", line)
+	return "", 0, fmt.Errorf("%q is not a command: %s", line, commands)
 }

@@ -34,6 +34,7 @@ func TestView(t *testing.T) {
 		topic: topicView{
 			partitions: []kmsg.MetadataResponseTopicPartition{part(1, 1), part(-1)}, controller: 1,
 			tiers: map[int32]string{0: "remote to 9, local from 4"}, acked: 5, writes: 100, reads: 99, gap: 153 * time.Millisecond, err: "the last one",
+			latency: 7 * time.Millisecond,
 		},
 	}
 	var out strings.Builder
@@ -42,6 +43,7 @@ func TestView(t *testing.T) {
 		"1      127.0.0.1:9092   17    running   20 MB    1       active controller", "2      127.0.0.1:9093   -     killed    -        0",
 		"demo-0      1        1 2        1", "demo-0      none", "remote to 9, local from 4",
 		"100 records/s", "5 acknowledged, 0 failed", "153ms", "last error: the last one", "node 2 was killed",
+		"(acks=all, 7ms each)",
 	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("%q is missing in:\n%s", want, out.String())

@@ -38,6 +38,7 @@ type load struct {
 	read     int64
 	lastAck  map[int32]time.Time // of each partition
 	gap      time.Duration       // the longest time that one was without, since resetGap
+	waited   time.Duration       // by the records acknowledged since the last look, together
 	lastErr  string
 	previous counts // at the last look
 }
@@ -137,6 +138,7 @@ func (l *load) answered(r *kgo.Record, err error) {
 			l.gap = max(l.gap, now.Sub(last))
 		}
 		l.acked++
+		l.waited += now.Sub(r.Timestamp)
 		l.lastAck[r.Partition], l.lastErr = now, ""
 	case errors.Is(err, context.Canceled), errors.Is(err, kgo.ErrMaxBuffered): // the end; or nothing is written for a while
 	default:
@@ -180,13 +182,14 @@ type topicView struct {
 	tiers         map[int32]string // by partition; nil without tiered storage
 	controller    int32
 	acked, failed int64
-	writes, reads float64 // per second
+	writes, reads float64       // per second
+	latency       time.Duration // of a write, on average; 0 without writes
 	gap           time.Duration
 	err           string
 }
 
 func (l *load) look(ctx context.Context) topicView {
-	v := topicView{controller: -1}
+	v := l.takeCounts()
 	req := client.MetadataRequest(topic)
 	ctx, cancel := context.WithTimeout(ctx, refresh)
 	defer cancel()
@@ -197,13 +200,22 @@ func (l *load) look(ctx context.Context) topicView {
 	if l.tiered {
 		v.tiers = l.describeTiers(ctx)
 	}
+	return v
+}
+
+// takeCounts returns the load's figures, and begins a new interval for the rates and the latency.
+func (l *load) takeCounts() topicView {
+	var v topicView
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := counts{at: time.Now(), acked: l.acked, read: l.read}
 	if s := now.at.Sub(l.previous.at).Seconds(); !l.previous.at.IsZero() && s > 0 {
 		v.writes, v.reads = float64(now.acked-l.previous.acked)/s, float64(now.read-l.previous.read)/s
 	}
-	l.previous = now
+	if acked := now.acked - l.previous.acked; acked > 0 {
+		v.latency = l.waited / time.Duration(acked)
+	}
+	l.previous, l.waited = now, 0
 	v.acked, v.failed, v.err, v.gap = l.acked, l.failed, l.lastErr, l.gap
 	for _, last := range l.lastAck {
 		v.gap = max(v.gap, now.at.Sub(last)) // one that has not ended yet

@@ -19,7 +19,10 @@ type view struct {
 	said      string // what came of the last command
 }
 
-const usage = "Type, then Enter: k N kills node N, t N stops it, s N starts it, q ends."
+const (
+	commands = "k N kills node N, t N stops, s N starts, w N slows, q ends"
+	usage    = "Type, then Enter: " + commands + "."
+)
 
 // Control sequences of terminals.
 const (
@@ -79,8 +82,14 @@ func (v view) write(out io.Writer) {
 	}
 	_ = t.Flush() // the table goes where the rest goes
 	w := v.topic
-	fmt.Fprintf(out, "\n%.0f records/s written (acks=all), %.0f/s read by group %s\n%d acknowledged, %d failed; longest write gap since the last command: %s\n",
-		w.writes, w.reads, group, w.acked, w.failed, w.gap.Round(time.Millisecond))
+	latency := ""
+	if w.latency > 0 {
+		latency = fmt.Sprintf(", %s each", w.latency.Round(time.Millisecond))
+	}
+	fmt.Fprintf(out, "\n%.0f records/s written (acks=all%s), %.0f/s read by group %s\n",
+		w.writes, latency, w.reads, group)
+	fmt.Fprintf(out, "%d acknowledged, %d failed; longest write gap since the last command: %s\n",
+		w.acked, w.failed, w.gap.Round(time.Millisecond))
 	fmt.Fprintln(out, "schema.registry.url="+v.registry)
 	if w.err != "" {
 		fmt.Fprintln(out, "last error:", w.err)
@@ -100,7 +109,7 @@ func (v view) bootstrapLines() string {
 func (v view) majorityWarning() string {
 	running := 0
 	for _, n := range v.nodes {
-		if n.state == "running" {
+		if isServing(n.state) {
 			running++
 		}
 	}
