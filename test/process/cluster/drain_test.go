@@ -31,7 +31,8 @@ func TestDrainOfTheActiveController(t *testing.T) {
 		s.place(t, topic, [][]int32{{1, 2, 3}, {2, 3, 1}, {3, 1, 2}})
 	}
 	all := s.burdenOn(t, "all", 3)
-	one := s.startLoad(t, load.Config{Topic: "one", Partitions: 3, Writers: []load.Writer{{Plain: true, Options: acksOne}}})
+	writer := load.Writer{Plain: true, Options: acksOne}
+	one := s.startLoad(t, load.Config{Topic: "one", Partitions: 3, Writers: []load.Writer{writer}})
 	n := s.Node(s.WaitLeader(t, testnode.Patience, -1).Leader)
 	other := s.Node(n.ID%3 + 1)
 	group := all.Follow(load.View{Group: s.findGroupAt(t, n.ID)}, kgo.AutoCommitInterval(100*time.Millisecond))
@@ -108,7 +109,8 @@ func awaitCopying(t *testing.T, from, to *testnode.Node) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		testnode.Until(t, testnode.Patience, fmt.Sprintf("broker %d copies partition %d", to.ID, partition), func() error {
+		what := fmt.Sprintf("broker %d copies partition %d", to.ID, partition)
+		testnode.Until(t, testnode.Patience, what, func() error {
 			copied, err := batches(to, "all", partition)
 			if err == nil && len(copied) <= len(before) {
 				return fmt.Errorf("it has %d bytes, and broker %d had %d", len(copied), from.ID, len(before))

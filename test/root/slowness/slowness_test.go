@@ -135,7 +135,8 @@ func moveWithThrottle(t *testing.T, c *cluster) {
 			failOn(t, response.Err)
 		}
 	}
-	target := c.Nodes[slices.IndexFunc(c.Nodes, func(n *testnode.Node) bool { return !slices.Contains(replicas, n.ID) })]
+	isSpare := func(n *testnode.Node) bool { return !slices.Contains(replicas, n.ID) }
+	target := c.Nodes[slices.IndexFunc(c.Nodes, isSpare)]
 	var move kadm.AlterPartitionAssignmentsReq
 	move.Assign("moving", 0, []int32{replicas[0], replicas[1], target.ID})
 	response, err := c.admin.AlterPartitionAssignments(t.Context(), move)
