@@ -33,6 +33,13 @@ A slow disk still takes some writes, so its pause lasts until writes are steady.
 Weir's timeouts grow with the delays that it observes, so a busy host can miss
 [the targets](../operate/failures.md#what-each-failure-costs).
 
+## A slow machine
+
+One of four brokers is sick for 22 s. Twelve partitions with three replicas each have a franz-go producer, and together
+get 120 records of 2 kB a second with ´acks=all´. Weir runs with ´weir.auto.drain.enable=true´, which is not the
+default. The columns of the two systems have the p99 of writes in milliseconds: before the sickness, and from 10 s after
+its onset. Each row is one run, and only Weir has a test build whose disk can be slowed.
+%s
 ## With stock clients
 
 This is what applications with default client settings see when a machine dies, directly and
@@ -70,6 +77,7 @@ type pauseResults struct {
 	clients       failoverFile
 	faults        seriesFile
 	slowDisk      seriesFile
+	slowMachine   slowMachineFile
 	kills         seriesFile
 	shortTimeouts seriesFile
 	sites         seriesFile
@@ -81,6 +89,7 @@ func readPauses() (pauseResults, error) {
 		clientlib.FailoverResult:             &p.clients,
 		string(clientlib.FaultResult):        &p.faults,
 		string(clientlib.SlowDiskResult):     &p.slowDisk,
+		slowMachineResult:                    &p.slowMachine,
 		string(clientlib.KillResult):         &p.kills,
 		string(clientlib.ShortTimeoutResult): &p.shortTimeouts,
 		string(clientlib.SiteResult):         &p.sites,
@@ -97,6 +106,7 @@ func (p pauseResults) render() string {
 	return fmt.Sprintf(pausesPage,
 		p.faults.render("fault", "bench-faults"),
 		p.slowDisk.render("fault", "bench-faults"),
+		p.slowMachine.render(),
 		p.clients.render(),
 		p.kills.render("client", "bench-limits"),
 		p.shortTimeouts.render("client", "bench-clients"),

@@ -1,5 +1,5 @@
 # The benchmarks, and the tests that hold durations to limits. All need an idle machine. The Makefile includes this file.
-.PHONY: bench bench-limits bench-groups bench-chart bench-console bench-registry bench-apply bench-rush bench-backup bench-backup-age bench-scale bench-faults bench-clients soak-detector bench-go
+.PHONY: bench bench-limits bench-groups bench-chart bench-console bench-registry bench-apply bench-rush bench-backup bench-backup-age bench-scale bench-faults bench-slow-machine bench-clients soak-detector bench-go
 
 # make bench-faults bench-clients ROUNDS=10 repeats most faults more often.
 RUNS = $(if $(ROUNDS),-runs '$(ROUNDS)')
@@ -76,8 +76,13 @@ bench-scale: $(if $(WEIR_BIN),,build)
 # Write gaps after silent faults, beside Apache Kafka's; needs root, iproute2, nftables and an idle machine.
 # With more than two clusters at a time, Apache Kafka's nodes do not always start in time on two cores.
 bench-faults: build kafka release-modules
-	$(call publish,fault slow-disk site,WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 2 ./bench \
-	  -run '^Test(Faults|SlowDisk|Sites|IdleCPU)$$' $(RUNS))
+	$(call publish,fault slow-disk slow-machine site,WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) -parallel 2 ./bench \
+	  -run '^Test(Faults|SlowDisk|SlowMachine|Sites|IdleCPU)$$' $(RUNS))
+
+# Only the rows of bench-faults for a slow machine. ONLY selects rows, such as weir/far, and then nothing is published.
+SLOW_MACHINE = WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./bench -run '^TestSlowMachine$$/$(value ONLY)'
+bench-slow-machine: build kafka
+	$(if $(ONLY),$(SLOW_MACHINE),$(call publish,slow-machine,$(SLOW_MACHINE)))
 
 # The pauses of client libraries when a machine dies: directly, behind HAProxy, and with short timeouts. It needs the same.
 bench-clients: build interop-deps
