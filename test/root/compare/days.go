@@ -19,6 +19,7 @@ const (
 	pause    action = "pause"
 	cut      action = "cut"
 	freeze   action = "frozen-disk"
+	slow     action = "slow"
 	noQuorum action = "no-quorum"
 	move     action = "throttled-move"
 	grow     action = "new-topics"
@@ -49,6 +50,7 @@ const (
 	tinyOutage  = 500 * time.Millisecond // shorter than any failover
 	briefOutage = 3 * time.Second        // Weir replaces a leader, and Apache Kafka waits
 	usualOutage = 15 * time.Second       // both replace it
+	slowSpell   = 20 * time.Second       // Weir names a slow broker, and drains it
 	longOutage  = 45 * time.Second       // the clients' requests time out too
 )
 
@@ -75,6 +77,7 @@ func listFixedDays() []day {
 		{{pause, follower, briefOutage}},
 		{{freeze, leader, usualOutage}},
 		{{freeze, controller, briefOutage}},
+		{{slow, leader, slowSpell}},
 		{{action: kill, target: leader}},
 		{{action: replace, target: leader}},
 		{{action: roll}},

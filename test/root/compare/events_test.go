@@ -12,7 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/metadata/drain"
 	"weir/test/harness/clientlib"
+	"weir/test/harness/drains"
+	"weir/test/harness/load"
 	"weir/test/harness/testnode"
 )
 
@@ -29,6 +32,7 @@ func findPerformer(a action) performer {
 		pause:    pauseNode,
 		cut:      cutNode,
 		freeze:   freezeDisk,
+		slow:     slowNode,
 		noQuorum: blockControllers,
 		move:     moveWithThrottle,
 		grow:     addTopicsAndPartitions,
@@ -96,6 +100,39 @@ func freezeDisk(r *run, e event, hold func()) {
 	volume.Freeze(r.t)
 	hold()
 	volume.Thaw(r.t)
+}
+
+// slowNode lengthens the round trips to a node, with automatic draining on. The other systems ignore that setting.
+func slowNode(r *run, e event, hold func()) {
+	// A verdict needs two leaders besides the slow one, and the follower leads nothing else.
+	topic := r.load.prefix + "witness"
+	r.createTopics(describeTopic(topic, nil, r.listIDs(follower, controller, leader)))
+	witness := load.Start(r.t, load.Config{
+		Topic: topic, Partitions: 1, Interval: recordInterval, Client: r.client.Opts(), Patience: adminTimeout,
+	})
+	witness.AwaitProgress(r.t, adminTimeout)
+	setAutomaticDraining(r, new("true"))
+	heal := r.Hosts.AddDelay(r.t, r.ids[e.target], 100*time.Millisecond)
+	hold()
+	heal()
+	r.do("read the drains", func(ctx context.Context) error {
+		report, err := drains.Read(ctx, r.client, r.ids[controller])
+		if errors.Is(err, drains.ErrNoReport) {
+			return nil
+		}
+		if err == nil && report.Drained[r.ids[e.target]] != drain.Automatic {
+			r.t.Errorf("the slow broker was not drained: %+v", report)
+		}
+		return err
+	})
+	setAutomaticDraining(r, nil)
+	witness.Stop(r.t)
+}
+
+func setAutomaticDraining(r *run, value *string) {
+	r.do("change "+drain.AutomaticKey, func(ctx context.Context) error {
+		return drains.AlterCluster(ctx, r.client.Broker(int(r.ids[controller])), drain.AutomaticKey, value)
+	})
 }
 
 // blockControllers ends the quorum, but leaves the brokers connected.
