@@ -233,6 +233,7 @@ func (c *Core) Step(nowMs int64, ev Event) Ready {
 	case Resign:
 		if c.role == Leader {
 			c.enterResigned()
+			c.demoteSuccessors(ev.Avoided)
 		}
 	case Request:
 		c.request(ev)

@@ -61,7 +61,9 @@ type Refused struct{ ID int32 }
 
 // Resign gives up leadership, for a shutdown or after a failed append. A
 // replica that does not lead ignores it.
-type Resign struct{}
+type Resign struct {
+	Avoided []int32 // voters that are to stand for election after the others
+}
 
 // Request is a message from another replica or a tool. Ref comes back in the
 // Reply; the core gives it no meaning.

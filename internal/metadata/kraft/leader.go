@@ -115,6 +115,19 @@ func (c *Core) enterResigned() {
 	c.ending = order
 }
 
+// demoteSuccessors moves some voters to the end of the order of succession.
+func (c *Core) demoteSuccessors(ids []int32) {
+	var first, last []int32
+	for _, id := range c.ending {
+		if slices.Contains(ids, id) {
+			last = append(last, id)
+		} else {
+			first = append(first, id)
+		}
+	}
+	c.ending = slices.Concat(first, last)
+}
+
 func (c *Core) pollResigned() {
 	if c.now >= c.electionAt {
 		if c.set.IsOnly(c.self) {

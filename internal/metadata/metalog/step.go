@@ -415,11 +415,14 @@ func (l *Log) handOn(err error) error {
 }
 
 // Resign gives up leadership in epoch.
-func (l *Log) Resign(epoch int32) {
+func (l *Log) Resign(epoch int32) { l.ResignAvoiding(epoch, nil) }
+
+// ResignAvoiding is Resign, but the avoided voters stand for election after the others.
+func (l *Log) ResignAvoiding(epoch int32, avoided []int32) {
 	l.mu.Lock()
 	defer l.unlock()
 	if l.core.Role() == kraft.Leader && l.core.State().Epoch == epoch {
-		_ = l.step(kraft.Resign{}) // kept in l.err: Poll returns it
+		_ = l.step(kraft.Resign{Avoided: avoided}) // kept in l.err: Poll returns it
 	}
 }
 

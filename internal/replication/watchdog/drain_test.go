@@ -80,7 +80,7 @@ type voters struct {
 
 func (q *voters) Leader() kraft.LeaderAndEpoch { return kraft.LeaderAndEpoch{ID: 1, Epoch: 1} }
 
-func (q *voters) Resign(int32) { q.resignations.Add(1) }
+func (q *voters) ResignAvoiding(int32, []int32) { q.resignations.Add(1) }
 
 func (q *voters) Voters() (kraft.VoterSet, int16) {
 	var list []kraft.Voter

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/sorted"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/kraft/rpc"
 	"weir/internal/replication/handover"
@@ -45,7 +46,11 @@ func (a *actor) resignForDrain(ctx context.Context, h *Health) error {
 	}
 	a.resignedAt = h.now
 	a.log(slog.LevelInfo, "resigning as leader of the metadata quorum", slog.String("cause", h.cause()))
-	a.spawn(func() { a.o.Log.Resign(leader.Epoch) })
+	var drained []int32 // two of them would pass the leadership to each other for ever
+	for id := range sorted.All(img.Drains()) {
+		drained = append(drained, id)
+	}
+	a.spawn(func() { a.o.Log.ResignAvoiding(leader.Epoch, drained) })
 	return nil
 }
 
@@ -63,7 +68,7 @@ func (a *actor) resignForDisk(ctx context.Context, h *Health) (err error) {
 	}
 	a.resigned = leader.Epoch
 	a.log(slog.LevelWarn, "resigning as leader of the metadata quorum", slog.String("cause", h.cause()))
-	a.spawn(func() { a.o.Log.Resign(leader.Epoch) })
+	a.spawn(func() { a.o.Log.ResignAvoiding(leader.Epoch, nil) })
 
 	// That call waits for the disk, so notify the voters from here. This is safe: it only makes them start an election.
 	// The first successor is notified last, when the others are ready to grant its pre-vote.

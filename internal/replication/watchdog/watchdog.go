@@ -57,12 +57,12 @@ type Replicas interface {
 	HasUnreplicatedAcks() bool
 }
 
-// MetadataLog is implemented by *metalog.Log. Only Resign may block.
+// MetadataLog is implemented by *metalog.Log. Only ResignAvoiding may block.
 type MetadataLog interface {
 	Voters() (kraft.VoterSet, int16)
 	Leader() kraft.LeaderAndEpoch
 	HighWatermark() int64
-	Resign(epoch int32)
+	ResignAvoiding(epoch int32, avoided []int32)
 }
 
 // Options configures a Watchdog. None of its functions may block.
