@@ -161,8 +161,8 @@ func (w *World) createTopics() *kmsg.CreateTopicsRequest {
 		if i == 0 {
 			t.NumPartitions = 2
 		}
-		if i == 0 && w.set.Detection == detectSlowDisk {
-			t.NumPartitions = slowDiskPartitions
+		if i == 0 && w.set.hasManyPartitions() {
+			t.NumPartitions = manyPartitions
 		}
 		set := func(key, value string) {
 			c := kmsg.NewCreateTopicsRequestTopicConfig()
@@ -256,8 +256,8 @@ type sending struct {
 
 func (w *World) startClients() {
 	partitions := 3
-	if w.set.Detection == detectSlowDisk {
-		partitions = slowDiskPartitions + 1
+	if w.set.hasManyPartitions() {
+		partitions = manyPartitions + 1
 	}
 	for i := range partitions * w.set.Producers {
 		acks := partition.AcksAll

@@ -58,6 +58,8 @@ type Counters struct {
 
 	Points, ExpiredPoints, KilledBackups int
 
+	ManualDrains, AutomaticDrains, DeathsInDrains, Backlogs int
+
 	Overlapping int // compactions
 	Resumed     int // logs
 
@@ -136,6 +138,10 @@ func (c *Counters) clusterCounts() []named {
 		{"handovers", &c.Handovers},
 		{"partial cuts and full disks survived in time", &c.PartialFaults},
 		{"runs of hiccups without a verdict", &c.Hiccups},
+		{"manual drains", &c.ManualDrains},
+		{"automatic drains", &c.AutomaticDrains},
+		{"deaths of a second broker during a drain", &c.DeathsInDrains},
+		{"drains behind a backlog", &c.Backlogs},
 		{"faults of whole sites", &c.SiteFaults},
 		{"sites lost or cut for good", &c.SiteLosses},
 		{"batches committed by one site", &c.OneSite},

@@ -48,6 +48,9 @@ func (s *Settings) dataDirs() []string {
 	if s.Detection == detectSlowDisk {
 		return dirs
 	}
+	if s.Detection == detectSickness {
+		return dirs[:1]
+	}
 	return dirs[:s.Logs.Dirs]
 }
 

@@ -34,6 +34,9 @@
 //	  transfers.go  planned changes of leader lose no record with acks=1
 //	  handover.go writes resume in time after a partial cut or a full disk
 //	  slowdisk.go a slow disk hands over its own replicas and no others
+//	  drains.go   manual drains amid faults, and a second broker's death; drainchecks.go: what a drain must achieve
+//	  planneddrains.go  drains alone lose no record with acks=1, also behind a backlog
+//	  sickness.go a slow broker is named, drained automatically and returned
 //	  brieffaults.go  a leader that is paused or cut off stops acknowledging acks=1
 //	  pipeline.go   no batch of a producer overtakes one that was refused
 //	  progress.go every ISR becomes full under load; a standing fault changes it only a few times

@@ -27,6 +27,12 @@ func (w *World) startFaults() {
 	if w.set.DynamicQuorum {
 		w.changeVoters()
 	}
+	if w.set.Drains > 0 {
+		w.drainSometimes()
+	}
+	if w.set.AutoDrain {
+		w.after(w.between(150, 400), w.sickenSometimes)
+	}
 	if w.set.Depose {
 		w.after(w.between(0, length/2), func() { w.deposing = true })
 	}

@@ -37,6 +37,8 @@ func kindsOf(seed uint64) (kinds []string) {
 	add(s.Flushed, "Flushed:true")
 	add(s.Standing, "Standing:true")
 	add(s.DynamicQuorum, "DynamicQuorum:true")
+	add(s.Drains > 0 && !s.Detection.scripted(), "Detection:(eager)? .*Drains:[12]")
+	add(s.AutoDrain && !s.Detection.scripted(), "Detection:eager.*AutoDrain:true")
 	return kinds
 }
 

@@ -114,6 +114,8 @@ func (c *checker) metaBatch(b metalog.Batch) error {
 			m.steps, m.arrived = nil, nil
 		case *records.RegisterBrokerRecord:
 			m.arrived = append(m.arrived, r.BrokerID)
+		case *records.ConfigRecord:
+			c.w.checkDrainRecord(r)
 		case *records.ClearElrRecord:
 			for _, t := range c.parts {
 				if p := m.image.Partition(t.id); p != d.Base().Partition(t.id) {
@@ -196,6 +198,7 @@ func (c *checker) partition(t *truth, p *image.Partition, at int64) {
 		"last", p.LastKnownELR, "partition_epoch", p.PartitionEpoch, "recovering", p.Recovering)
 	was := t.newest
 	t.newest = p
+	c.w.checkDrainedISR(t)
 	if !slices.Equal(was.ISR, p.ISR) {
 		t.isrChanges++
 		if t.isrChanges > runawayISRChanges {

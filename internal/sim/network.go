@@ -129,6 +129,9 @@ func (w *World) arrival(last time.Time, key laneKey) time.Time {
 		d += w.between(20, 110)
 	}
 	d += w.slow[route{from: key.from, to: key.to}]
+	if purpose(key.kind) == copyKind {
+		d += w.slow[route{from: key.from, to: key.to, kind: copyKind}]
+	}
 	if purpose(key.kind) == copyKind && (key.from == w.set.Distant || key.to == w.set.Distant) {
 		d += distantMs * time.Millisecond
 	}

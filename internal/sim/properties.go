@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/config"
+	"weir/internal/metadata/drain"
 )
 
 // properties is a server.properties that is being written.
@@ -27,6 +28,9 @@ func (n *node) loadConfig() (_ *config.Static, _ *config.Node, err error) {
 	n.w.setTimeouts(&p)
 	n.w.set.setLogKeys(&p)
 	n.w.set.setCoordinatorKeys(&p)
+	if n.w.set.AutoDrain {
+		p.set(true, drain.AutomaticKey)
+	}
 	if n.w.hasShortDefaults {
 		p.set(1, "log.retention.ms", "log.retention.bytes")
 	}

@@ -55,6 +55,7 @@ func (n *node) scaleDown(options any) {
 		o.AtomicBytes = s.AtomicBytes
 	case *controller.Options:
 		o.RebalanceIntervalMs, o.RebalanceAfterReturnMs, o.Balancer = 400, 200, s.balancerOptions()
+		o.RecoveredAfterMs = w.timeoutMs(recoveredMs, scriptedRecoveredMs)
 	case *replication.Options:
 		n.scaleReplication(o)
 	case *cleaner.Options:
@@ -115,8 +116,11 @@ func (n *node) scaleReplication(o *replication.Options) {
 	if !n.w.set.Detection.scripted() {
 		o.Pace.TransferSpeedup = 30 // as much as the session is shortened
 	}
-	if n.w.set.Detection == detectSlowDisk {
+	if n.w.set.hasSlowDisks() {
 		o.Pace.FollowerDelay = n.delayFollower(o.FS)
+	}
+	if n.w.set.Backlog {
+		o.Fetch.PartitionMax, o.Fetch.PartitionMaxGrows = backlogFetchBytes, false
 	}
 	if n.w.set.Flushed { // faults and other nodes get their turn between an append and its fsync
 		o.Pace.SyncDelay = func() { clock.Sleep(context.Background(), o.Clock, n.w.between(0, oneOf(n.w.random(), 2, 2, 2, 20))) }

@@ -62,6 +62,10 @@ type Settings struct {
 	ResetLatest   bool // share.auto.offset.reset becomes latest once the group has begun
 	SnapshotEvery int  // updates between two snapshots of a share partition
 
+	Drains    int  // how many brokers the operator drains at once, at most
+	Backlog   bool // see drainBehindBacklog
+	AutoDrain bool // weir.auto.drain.enable
+
 	Protected bool // see protectTopics
 	Backups   bool // weir backup runs again and again
 
@@ -107,6 +111,7 @@ func draw(seed uint64) (s Settings, d *rng.Source) {
 	s.drawPrefixRemoval(seed)
 	s.Backups = seed%backupsEvery == backupsRemainder && !s.Mirrored && !s.Detection.scripted()
 	s.drawProtection(seed)
+	s.drawDrains(seed)
 	return s, d
 }
 
@@ -213,4 +218,4 @@ const (
 )
 
 // smallestBatch must hold a broker's registration with all of its features.
-const smallestBatch = 430
+const smallestBatch = 450

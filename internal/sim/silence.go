@@ -21,6 +21,9 @@ const (
 	detectSites    detection = "sites"
 	// detectNothing has no faults, only planned changes of leader.
 	detectNothing detection = "planned"
+	// detectDrains has manual drains, and detectSickness a slow broker.
+	detectDrains   detection = "drains"
+	detectSickness detection = "sickness"
 )
 
 func (d detection) scripted() bool {
@@ -28,7 +31,10 @@ func (d detection) scripted() bool {
 }
 
 func (s *Settings) drawDetection(d *rng.Source) {
-	scripts := []detection{detectOutages, detectHiccups, detectPartial, detectNothing, detectSlowDisk, detectBrief}
+	scripts := []detection{
+		detectOutages, detectHiccups, detectPartial, detectNothing, detectSlowDisk, detectBrief,
+		detectDrains, detectSickness,
+	}
 	switch n := d.IntN(24); {
 	case n < 4:
 		s.Detection = detectEagerly
@@ -98,6 +104,10 @@ func (w *World) runDetectionScript() {
 		w.injectSiteFault()
 	case detectNothing:
 		w.runTransfers()
+	case detectDrains:
+		w.runDrains()
+	case detectSickness:
+		w.injectSickness()
 	default:
 		w.injectHiccups()
 	}

@@ -228,8 +228,8 @@ func byName(c Counters) map[string]int {
 	return out
 }
 
-// TestSameSeedSameRun: a seed replays exactly, down to the log. The seeds include a share group, tiers, mirrors
-// and a backup.
+// TestSameSeedSameRun: a seed replays exactly, down to the log. The seeds include a share group, tiers, mirrors,
+// a backup and a slow broker.
 func TestSameSeedSameRun(t *testing.T) {
 	shares, last := false, uint64(max(*seedsFlag, 4))
 	for seed := uint64(1); seed <= max(last, tieredEvery) || !shares; seed++ {
@@ -242,6 +242,11 @@ func TestSameSeedSameRun(t *testing.T) {
 	for i := range last {
 		requireReplay(t, FirstMirrorSeed+i)
 	}
+	sick := uint64(1)
+	for !settingsOf(sick).AutoDrain {
+		sick++
+	}
+	requireReplay(t, sick)
 }
 
 func requireReplay(t *testing.T, seed uint64) {

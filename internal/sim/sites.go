@@ -44,7 +44,9 @@ func drawSites(d *rng.Source) Settings {
 	s.Sites = oneOf(d, threeSites, twoAndAHalf, twoAndAHalf)
 	s.Nodes, s.Balance, s.Ending, s.Standing = len(s.Sites), false, "", false
 	s.Strict = oneOf(d, neverStrict, neverStrict, alwaysStrict, sometimesStrict)
-	if s.Detection.scripted() {
+	if s.Detection == detectDrains {
+		s.Strict = oneOf(d, neverStrict, alwaysStrict)
+	} else if s.Detection.scripted() {
 		s.Detection, s.Strict = detectSites, neverStrict
 	} else if d.IntN(2) == 0 {
 		s.Detection = detectEagerly

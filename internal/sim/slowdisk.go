@@ -16,8 +16,15 @@ import (
 // A task must not wait while it holds a log's lock. So a slow disk delays only the watchdog's probes, and an operation
 // that stands in for each write of a follower. The writes of leaders are left to the tests of real nodes.
 
-// slowDiskPartitions is the size of the first topic, with which a fetcher serves several directories.
-const slowDiskPartitions = 6
+// manyPartitions is the size of the first topic in some runs. With it a fetcher serves several directories, and a
+// broker follows several leaders.
+const manyPartitions = 6
+
+func (s *Settings) hasManyPartitions() bool { return s.hasSlowDisks() || s.AutoDrain }
+
+func (s *Settings) hasSlowDisks() bool {
+	return s.Detection == detectSlowDisk || s.Detection == detectSickness
+}
 
 // delayFollower returns a function that makes that operation on a replica's disk.
 func (n *node) delayFollower(disk vfs.FS) func(*partition.Replica) {

@@ -71,14 +71,18 @@ func (w *World) slowSomeLinks() {
 	}
 }
 
-// moveLeader assigns a partition to random brokers, and requests a preferred election.
-func (w *World) moveLeader(t *truth) {
+func (w *World) moveLeader(t *truth) { w.reassign(t, w.set.replicas()) }
+
+// reassign assigns a partition to random brokers, and requests a preferred election.
+func (w *World) reassign(t *truth, replicas int16) {
 	var brokers []int32
 	for _, n := range w.nodes {
-		brokers = slices.Insert(brokers, w.dice.IntN(len(brokers)+1), n.id)
+		if w.set.Sites == "" || n.site() != noRack {
+			brokers = slices.Insert(brokers, w.dice.IntN(len(brokers)+1), n.id)
+		}
 	}
 	target := kmsg.AlterPartitionAssignmentsRequestTopicPartition{
-		Partition: t.id.Partition, Replicas: brokers[:w.set.replicas()],
+		Partition: t.id.Partition, Replicas: brokers[:replicas],
 	}
 	move := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	move.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{

@@ -82,6 +82,7 @@ type World struct {
 	damagedStarts string // which of a single node's files with log starts may be damaged
 
 	hasShortDefaults bool // see protectTopics
+	hasOnlyDrains    bool // nothing else may shrink an ISR now
 }
 
 // event is something that happens at a time; events of one time in the order in which
@@ -169,6 +170,18 @@ func (w *World) await(done func() bool, complaint string) bool {
 		w.fail("%s after %v without faults: %s", complaint, recoveryTimeout, w.illness())
 	}
 	return w.err == nil
+}
+
+// poll waits for a condition that is too expensive to test after every event, and reports whether it came about.
+func (w *World) poll(limit time.Duration, done func() bool) bool {
+	deadline := w.clock.Now().Add(limit)
+	for !done() {
+		if w.err != nil || !w.clock.Now().Before(deadline) {
+			return false
+		}
+		w.pass(20 * time.Millisecond)
+	}
+	return true
 }
 
 // settle polls every node that something happened to.
@@ -314,6 +327,8 @@ func (w *World) live() {
 	if w.set.Distant > 0 {
 		w.flood()
 	}
+	w.awaitRecovery()
+	w.outlastDrains()
 	w.awaitFullISRs()
 	if w.set.Balance {
 		w.replaceBroker()
