@@ -6,7 +6,7 @@ import (
 )
 
 // overdueAfter is the age from which a wait is reported although it has not ended.
-const overdueAfter = time.Second
+const overdueAfter = 500 * time.Millisecond
 
 // Wait is how long a follower took to confirm an append.
 type Wait struct {
@@ -31,8 +31,8 @@ func (l *Leader) timeAppend(logEnd int64, now time.Time) {
 	}
 }
 
-// TakeWait returns the wait that a follower's latest fetch has shown, if any. It ignores a follower that is catching
-// up, because no commit waits for that. A drained one counts, or its recovery could not be seen.
+// TakeWait returns a follower's wait that has just ended or is overdue, if any. It ignores a follower that is
+// catching up, because no commit waits for that. A drained one counts, or its recovery could not be seen.
 func (l *Leader) TakeWait(follower int32, now time.Time) (Wait, bool) {
 	p := l.follower(follower)
 	if p == nil || p.timed.end == 0 {

@@ -185,3 +185,19 @@ func TestUnreplicatedAcks(t *testing.T) {
 		}
 	}
 }
+
+func TestWaitsAreReportedWithAndWithoutAFetch(t *testing.T) {
+	e := newReplica(t, func(*config.Topic) {})
+	waits := map[int32]time.Duration{}
+	e.waited = func(follower int32, w isr.Wait) { waits[follower] = w.Length }
+	e.Lead(isr.Assignment{Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2, 3}, LeaderEpoch: 1}, start)
+	e.Fetched(isr.Fetch{Follower: 2, LeaderEpoch: 1, Now: start})
+	e.Fetched(isr.Fetch{Follower: 3, LeaderEpoch: 1, Now: start})
+	e.produce(t, AcksAll, "a")
+	now := e.clock.Now()
+	e.Fetched(isr.Fetch{Follower: 2, LeaderEpoch: 1, Offset: 1, Now: now.Add(time.Millisecond)})
+	e.Propose(now.Add(time.Second), time.Hour, func(int32) (isr.Broker, bool) { return isr.Broker{}, true })
+	if len(waits) != 2 || waits[2] != time.Millisecond || waits[3] != time.Second {
+		t.Errorf("got %v", waits)
+	}
+}

@@ -27,10 +27,11 @@ const (
 
 // The rules for a series of windows.
 const (
-	memory    = 6  // windows
-	toAccuse  = 5  // slow ones among them; a hiccup of 2 s touches three
-	toAcquit  = 1  // an accusation lasts while there are more
-	toForget  = 30 // windows in a row without a comparison
+	memory     = 6  // windows
+	toAccuse   = 5  // slow ones among them; a hiccup of 2 s touches three
+	toAcquit   = 1  // an accusation lasts while there are more
+	waitLasts  = 10 // windows for which a follower without writes is a measure for the others
+	toForget   = 30 // windows in a row without a comparison
 	memoryMask = 1<<memory - 1
 
 	excuseWindows = 2 * memory // heavy traffic must excuse a broker until the accusations that it caused have ended
@@ -65,6 +66,9 @@ type history struct {
 	last     Sample
 	distance time.Duration // the shortest wait or round trip ever, which is no sickness; negative: unknown
 
+	lastWait      time.Duration
+	lastWaitLasts int // windows
+
 	slow       uint8 // a bit for each of the last comparisons
 	idle       int   // windows since the last comparison
 	busy       int   // windows for which it still counts as busy
@@ -80,16 +84,31 @@ type Observer struct {
 // Step takes a window's samples, one for each other registered broker, and returns the opinions in the same order.
 func (o *Observer) Step(samples []Sample) []Peer {
 	known := make(map[int32]*history, len(samples))
-	peers := make([]Peer, len(samples))
+	recent := make([]Sample, len(samples))
 	for i, s := range samples {
 		h := continueHistory(o.brokers[s.Broker], s)
 		known[s.Broker] = h
 		h.measureDistance(s)
-		h.compare(s, samples)
+		recent[i] = h.addLastWait(s)
+	}
+	peers := make([]Peer, len(samples))
+	for i, s := range samples {
+		h := known[s.Broker]
+		h.compare(s, recent)
 		peers[i] = h.describe(s)
 	}
 	o.brokers = known
 	return peers
+}
+
+// HasSuspect reports whether any broker has been slow in one of its last comparisons.
+func (o *Observer) HasSuspect() bool {
+	for _, h := range o.brokers {
+		if h.slow != 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // continueHistory begins again after a restart of the broker. Its distance stays, unless it has moved.
@@ -112,6 +131,18 @@ func (h *history) measureDistance(s Sample) {
 	if s.HasWait && (h.distance < 0 || s.Wait < h.distance) {
 		h.distance = s.Wait
 	}
+}
+
+// addLastWait gives a sample without a wait the broker's last one, if that is recent. A very slow follower makes
+// the producers wait, so that the others get no writes with which it could be compared.
+func (h *history) addLastWait(s Sample) Sample {
+	if s.HasWait {
+		h.lastWait, h.lastWaitLasts = s.Wait, waitLasts
+	} else if h.lastWaitLasts > 0 {
+		h.lastWaitLasts--
+		s.Wait, s.HasWait = h.lastWait, true
+	}
+	return s
 }
 
 func (h *history) compare(s Sample, all []Sample) {

@@ -25,7 +25,10 @@ func (c *cluster) setDrain(broker int32, value *string) {
 type backlog struct {
 	Replicas
 	exists bool
+	checks int
 }
+
+func (b *backlog) CheckISRs() { b.checks++ }
 
 func (b *backlog) HasUnreplicatedAcks() bool { return b.exists }
 
@@ -141,7 +144,8 @@ func TestDrainedNodeResignsIfAnotherCanLeadTheQuorum(t *testing.T) {
 func TestMeasurementsReachTheReport(t *testing.T) {
 	c := newCluster(t)
 	c.replay(&records.RegisterBrokerRecord{BrokerID: 3})
-	w := c.actor.Watchdog
+	w, replicas := c.actor.Watchdog, &backlog{}
+	w.o.Replicas = replicas
 	for now := handover.Ticks(1); now <= 12*windowTicks; now++ {
 		w.measureSlowness(now, c.img, 10*time.Millisecond)
 		w.noteRoundTrip(3, time.Millisecond)
@@ -151,6 +155,9 @@ func TestMeasurementsReachTheReport(t *testing.T) {
 		w.NoteWait(9, isr.Wait{Length: time.Hour, Appends: 1}) // not registered
 		w.NoteServed(2, 10)
 		w.NoteServed(-1, 15)
+	}
+	if replicas.checks != 11 {
+		t.Errorf("%d checks for overdue waits, want one in each window after the first", replicas.checks)
 	}
 	got := w.Slowness()
 	peers := []slowness.Peer{

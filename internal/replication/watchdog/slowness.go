@@ -70,6 +70,9 @@ func (w *Watchdog) measureSlowness(now handover.Ticks, img *image.Image, late ti
 	g := &w.gauges
 	g.late += max(late, 0)
 	samples := w.listPeers(img) // at every tick, so that a new broker's first round trip counts
+	if now%windowTicks == windowTicks-1 && g.observer.HasSuspect() {
+		w.o.Replicas.CheckISRs() // which reports the waits that have not ended
+	}
 	if now%windowTicks != 0 {
 		return
 	}
