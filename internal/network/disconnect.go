@@ -49,5 +49,6 @@ func (c *Conn) sever() {
 	c.kill(errStopping)
 }
 
-// Severed reports whether one of the methods above has closed the connection. Its client may have retried long ago.
+// Severed reports whether DisconnectDiskUsers or DisconnectSlowProducers has closed the connection.
+// Its client may have retried long ago.
 func (c *Conn) Severed() bool { return c.severed.Load() }

@@ -40,6 +40,8 @@ type dueSet struct {
 	wake chan struct{}
 	// unsettled are the replicas whose ISR may change by time or by a broker's state. Sweeps visit no others.
 	unsettled map[*partition.Replica]struct{}
+	// wantsWaits asks the unsettled replicas for their overdue waits.
+	wantsWaits bool
 }
 
 func (d *dueSet) addUnsettled(r *partition.Replica) {
@@ -75,6 +77,27 @@ func (d *dueSet) everyone() {
 	d.all = true
 	d.mu.Unlock()
 	wake.Signal(d.wake)
+}
+
+func (d *dueSet) askForWaits() {
+	d.mu.Lock()
+	d.wantsWaits = true
+	d.mu.Unlock()
+	wake.Signal(d.wake)
+}
+
+// reportWaits does what askForWaits has asked for, if anything.
+func (d *dueSet) reportWaits(clk clock.Clock) {
+	var replicas []*partition.Replica
+	d.mu.Lock()
+	if d.wantsWaits {
+		replicas = slices.Collect(maps.Keys(d.unsettled))
+	}
+	d.wantsWaits = false
+	d.mu.Unlock()
+	for _, r := range replicas {
+		r.ReportOverdueWaits(clk.Now())
+	}
 }
 
 // take empties the list. After a sweep (all) the caller must Relist each replica.
@@ -120,6 +143,7 @@ func (c isrChecks) everyone() {
 // the end of a recovery after an unclean election.
 func (s *proposals) run(ctx context.Context) {
 	for {
+		s.waiting.reportWaits(s.o.Clock)
 		if list := s.next(); len(list) > 0 {
 			s.alter(ctx, list)
 		}

@@ -67,6 +67,13 @@ func (m *Manager) FindBlocker(id image.PartitionID) (dir uuid.UUID, found bool) 
 // CheckISRs makes every leader check soon whether its ISR should change.
 func (m *Manager) CheckISRs() { m.isrs.everyone() }
 
+// ReportOverdueWaits makes the leaders call Options.Waited for the waits that have not ended. It does not block.
+func (m *Manager) ReportOverdueWaits() {
+	for _, d := range m.disks {
+		d.proposals.waiting.askForWaits()
+	}
+}
+
 // HasUnreplicatedAcks reports whether any leader has acknowledged records that a successor might lack.
 func (m *Manager) HasUnreplicatedAcks() bool {
 	return slices.ContainsFunc(m.snapshot().replicas, (*partition.Replica).HasUnreplicatedAcks)

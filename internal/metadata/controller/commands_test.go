@@ -82,7 +82,8 @@ var commands = map[string]func(e *env, t *testing.T, d *datadriven.TestData){
 		r.Listeners = append(r.Listeners, l)
 		e.apply(e.core.RegisterBroker(e.step(), r))
 	},
-	// heartbeat ID… [fence] [shutdown] [avoid] [slow=IDS] [behind] [offline=n] [cordoned=n]: each broker says the same
+	// heartbeat ID… [fence] [shutdown] [avoid] [slow=IDS] [busy=ID] [behind] [offline=n] [cordoned=n]:
+	// each broker says the same
 	"heartbeat": func(e *env, t *testing.T, d *datadriven.TestData) {
 		a := args{t, d}
 		for _, id := range a.ints("brokers") {
@@ -105,6 +106,9 @@ var commands = map[string]func(e *env, t *testing.T, d *datadriven.TestData){
 			if a.has("slow") {
 				slow := strings.ReplaceAll(fmt.Sprint(a.ints("slow")), " ", ",")
 				r.UnknownTags.Set(meaning.TestimonyTag, fmt.Appendf(nil, `{"slow":%s}`, slow))
+			}
+			if a.has("busy") {
+				r.UnknownTags.Set(meaning.TestimonyTag, fmt.Appendf(nil, `{"busy":%v}`, a.ints("busy")))
 			}
 			for _, n := range a.ints("offline") {
 				r.OfflineLogDirs = append(r.OfflineLogDirs, dir(int(id), int(n)))

@@ -74,8 +74,10 @@ func checkDrainKeys(res image.Resource, ops []configOp) *Error {
 }
 
 // listStandbys returns the drained replicas outside an ISR. They keep copying, and join as soon as it needs them.
-func listStandbys(img *image.Image, p *image.Partition, failing []int32) []int32 {
+func (c *Core) listStandbys(img *image.Image, p *image.Partition, failing []int32) []int32 {
 	return slices.DeleteFunc(drain.ListIn(img, p), func(id int32) bool {
-		return slices.Contains(p.ISR, id) || slices.Contains(failing, id) || !acceptable(img, p, id)
+		ses := c.soft.brokers[id]
+		isSilent := slices.Contains(failing, id) || ses != nil && ses.presence == sidelined
+		return isSilent || slices.Contains(p.ISR, id) || !acceptable(img, p, id)
 	})
 }

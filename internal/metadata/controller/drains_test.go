@@ -51,6 +51,9 @@ func TestWhoLeadsBesideADrainedBroker(t *testing.T) {
 		"an election after its return":  {[]string{drainFirst, led, returnFirst, "elect preferred t-0"}, 1},
 		"the only replica":              {[]string{"create t assign0=1", drainFirst, firstLeaves}, 1},
 		"the last in sync":              {[]string{drainFirst, led, firstLeaves, "dead brokers=2"}, 1},
+		"a move to it": {
+			[]string{"create t assign0=2", drainFirst, firstLeaves, "reassign t-0 to=1", "isr t-0 isr=(2,1)"}, 1,
+		},
 		"all are drained": {
 			[]string{led, drainFirst, "alter broker\nset weir.drain.2=manual", firstLeaves}, 1,
 		},

@@ -64,10 +64,11 @@ func (c *Core) findLeader(img *image.Image, brokers []int32) int32 {
 	return brokers[slices.IndexFunc(brokers, func(id int32) bool { return !c.givesWay(img, id, brokers) })]
 }
 
-// keepsLeader reports whether finishing a reassignment now leaves a willing leader, if there is one in the ISR.
+// keepsLeader reports whether finishing a reassignment now leaves a leader with keys, if there is one in the ISR.
+// A drain holds up no reassignment, because it may last for ever.
 func (c *Core) keepsLeader(img *image.Image, p *image.Partition) bool {
-	staying := without(p.ISR, p.Removing...)
-	return slices.ContainsFunc(staying, func(id int32) bool { return !c.givesWay(img, id, p.ISR) })
+	mayLead := func(id int32) bool { return img.IsDrained(id) || !c.givesWay(img, id, p.ISR) }
+	return slices.ContainsFunc(without(p.ISR, p.Removing...), mayLead)
 }
 
 // reviewLeaders runs at a heartbeat of an unfenced broker, which had the given stance before it. If it is unwilling,

@@ -21,8 +21,11 @@ import (
 const (
 	longestReturnWait = 128
 	relapseWithin     = 128 // of the broker's last trouble
-	verdictsPerWait   = 256 // limits the work of a controller with many brokers
 )
+
+// verdictIntervalMs limits the work of a controller with many brokers. Heartbeats drive the check, and no timer,
+// because only they bring news.
+const verdictIntervalMs = 100
 
 // sickness is what the controller remembers of a broker that has been slow or automatically drained.
 type sickness struct {
@@ -58,7 +61,7 @@ func (c *Core) watchSlowBrokers(s Step, res *Result) {
 	if c.o.RecoveredAfterMs <= 0 || s.NowMs < c.soft.nextVerdictMs {
 		return
 	}
-	c.soft.nextVerdictMs = s.NowMs + c.o.RecoveredAfterMs/verdictsPerWait
+	c.soft.nextVerdictMs = s.NowMs + verdictIntervalMs
 	testimonies := map[int32]slowness.Testimony{}
 	for id, ses := range c.soft.brokers {
 		if !ses.fenced {
@@ -76,7 +79,7 @@ func (c *Core) watchSlowBrokers(s Step, res *Result) {
 			mayDrain = false
 		}
 	}
-	c.returnRecovered(s, res)
+	c.returnRecovered(s, slowness.FindSuspects(testimonies), res)
 	c.forgetRecovered(s, res)
 }
 
@@ -120,7 +123,7 @@ func (c *Core) extendReturnWait(sick *sickness) int64 {
 }
 
 // returnRecovered also runs while automatic draining is off, so that turning it off leaves no drain behind.
-func (c *Core) returnRecovered(s Step, res *Result) {
+func (c *Core) returnRecovered(s Step, suspects []slowness.Verdict, res *Result) {
 	for id, origin := range sorted.All(s.Image.Drains()) {
 		if drain.Origin(origin) != drain.Automatic {
 			continue
@@ -129,7 +132,8 @@ func (c *Core) returnRecovered(s Step, res *Result) {
 		if sick.returnWait.Last() == 0 { // an earlier controller has drained it
 			c.extendReturnWait(sick)
 		}
-		if !active(s.Image, id) {
+		isSuspect := slices.ContainsFunc(suspects, func(v slowness.Verdict) bool { return v.Broker == id })
+		if isSuspect || !active(s.Image, id) {
 			sick.troubledMs = s.NowMs
 		}
 		if s.NowMs-sick.troubledMs >= sick.returnWait.Last() {

@@ -73,6 +73,17 @@ func TestAutomaticDrainEndsUnderANewControllerWithTheSettingOff(t *testing.T) {
 	e.expectDrained()
 }
 
+func TestBusyBrokerIsNeitherDrainedNorReturned(t *testing.T) {
+	e := newDrainEnv(t)
+	e.do(enableDrains)
+	isBusy := []string{"heartbeat brokers=3 busy=4", "heartbeat brokers=(1,2,4) slow=4"}
+	e.passSeconds(100, isBusy...)
+	e.expectDrained()
+	e.passSeconds(2, accuseFourth)
+	e.passSeconds(100, isBusy...)
+	e.expectDrained(4)
+}
+
 func TestWhenNoFurtherBrokerIsDrained(t *testing.T) {
 	for name, c := range map[string]struct {
 		steps, heartbeats []string

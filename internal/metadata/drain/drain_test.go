@@ -32,8 +32,9 @@ func TestDrainsSurviveASnapshot(t *testing.T) {
 		t.Errorf("got the drains %v", got)
 	}
 	others := replay(t, storeConfig("weir.drain.05", manual), storeConfig("weir.drain.-1", manual))
-	if img.Equal(others) || !maps.Equal(img.Configs(image.ResourceBroker, ""), others.Configs(image.ResourceBroker, "")) {
-		t.Errorf("only the keys without a broker's id are configs, but got %v", img.Configs(image.ResourceBroker, ""))
+	configs := img.Configs(image.ResourceBroker, "")
+	if img.Equal(others) || !maps.Equal(configs, others.Configs(image.ResourceBroker, "")) {
+		t.Errorf("only the keys without a broker's id are configs, but got %v", configs)
 	}
 }
 

@@ -29,6 +29,7 @@ type Situation struct {
 	Metadata Fault   // of the metadata directory
 	Active   Brokers // unfenced and not shutting down
 	Silent   Brokers // active, but unable to reach this broker
+	Drained  Brokers // they keep up outside the ISRs, and join when another replica leaves
 	Racks    racks.Rule
 	Waited   Ticks // since the trouble last changed
 	// Uncontained means that a directory stalls, and that the broker cannot apply metadata or release single replicas.
@@ -107,9 +108,21 @@ func (s *Situation) cutOff(r Replica) bool {
 func (s *Situation) replaceable(r Replica, healthy Brokers) bool {
 	others := s.others(r, healthy)
 	if r.writable() && !(r.Leader == s.Self && s.cutOff(r)) {
-		return others.Suffice()
+		return others.Suffice() || others.InSync > 0 && s.others(s.addStandbys(r), healthy).Suffice()
 	}
 	return others.InSync > 0 && others.CouldTakeWrites()
+}
+
+// addStandbys returns r as it will be once its drained replicas have joined the ISR.
+func (s *Situation) addStandbys(r Replica) Replica {
+	p := *r.Partition
+	for _, id := range p.Replicas {
+		if s.Drained[id] && !slices.Contains(p.ISR, id) {
+			p.ISR = append(slices.Clip(p.ISR), id)
+		}
+	}
+	r.Partition = &p
+	return r
 }
 
 func (r Replica) writable() bool { return r.Fault == Healthy || r.Fault == Slow }

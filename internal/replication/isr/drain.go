@@ -2,10 +2,10 @@ package isr
 
 import "slices"
 
-// fewestCopies is the size below which a drain takes no ISR, whatever min.insync.replicas is.
+// A drain never shrinks an ISR below this size, whatever min.insync.replicas is.
 const fewestCopies = 2
 
-// SetDrained takes the replicas whose brokers are drained. They stay out of the ISR as far as it can spare them.
+// SetDrained takes the replicas that are to stay out of the ISR, as far as it can spare them.
 func (l *Leader) SetDrained(ids []int32) { l.drained = ids }
 
 // listSpare returns the drained followers that the ISR does not need, whether they are in it or not.

@@ -36,8 +36,10 @@ func TestDrainedFollowerIsInSyncOnlyWhereNeeded(t *testing.T) {
 		"a drained leader stays":    {replicas: ids{1, 2, 3}, isr: ids{1, 2, 3}, drained: ids{1}},
 		"one of two stays":          {replicas: ids{1, 2, 3}, isr: ids{1, 2, 3}, drained: ids{2, 3}, want: ids{1, 2}},
 		"the member is preferred":   {replicas: ids{1, 2, 3}, isr: ids{1, 3}, drained: ids{2, 3}},
-		"it replaces a dead one":    {replicas: ids{1, 2, 3}, isr: ids{1}, drained: ids{3}, lagging: 2, want: ids{1, 3}},
 		"it stays for a silent one": {replicas: ids{1, 2, 3}, isr: ids{1, 2, 3}, drained: ids{3}, silent: 2},
+		"it replaces a dead one": {
+			replicas: ids{1, 2, 3}, isr: ids{1}, drained: ids{3}, lagging: 2, want: ids{1, 3},
+		},
 		"it joins a silent one": {
 			replicas: ids{1, 2, 3}, isr: ids{1, 2}, drained: ids{3}, silent: 2, want: ids{1, 2, 3},
 		},

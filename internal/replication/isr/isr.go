@@ -50,7 +50,7 @@ type Assignment struct {
 	Recovering bool
 	// Racks is the rule with which a leader epoch begins. SetRacks changes it.
 	Racks racks.Rule
-	// Drained has the replicas whose brokers are drained when a leader epoch begins. SetDrained changes them.
+	// Drained has the replicas that are to stay out of the ISR, as a leader epoch begins. SetDrained changes them.
 	Drained []int32
 }
 
@@ -376,13 +376,17 @@ func later(a, b time.Time) time.Time {
 
 // IsReplicated reports whether every follower in the maximal ISR has the records below end. Unlike the high
 // watermark, it ignores min.insync.replicas.
-func (l *Leader) IsReplicated(end int64) bool {
+func (l *Leader) IsReplicated(end int64) bool { return l.ReplicatedEnd() >= end }
+
+// ReplicatedEnd returns the lowest log end among the followers in the maximal ISR, or math.MaxInt64 without any.
+func (l *Leader) ReplicatedEnd() int64 {
+	lowest := int64(math.MaxInt64)
 	for _, id := range l.maximal {
-		if p := l.follower(id); p != nil && p.end < end {
-			return false
+		if p := l.follower(id); p != nil {
+			lowest = min(lowest, p.end)
 		}
 	}
-	return true
+	return lowest
 }
 
 // HasStuckFollower reports whether a follower in the maximal ISR is silent, or has lacked records for over maxLag.

@@ -109,11 +109,10 @@ func (r *Replica) releaseHeldLocked() {
 	}
 }
 
-// HasUnreplicatedAcks reports whether this leader has acknowledged records that its in-sync followers have yet to
-// commit. It takes no lock. Below min.insync.replicas nothing is committed, so there it reports false.
+// HasUnreplicatedAcks reports whether this leader has acknowledged records that a possible successor lacks.
+// It takes no lock.
 func (r *Replica) HasUnreplicatedAcks() bool {
-	health, leads := r.Health()
-	return leads && health.InSync >= max(health.Need, 2) && r.ackedEnd.Load() > r.Log().HighWatermark()
+	return r.status.Load().Leading && r.ackedEnd.Load() > max(r.replicatedEnd.Load(), 0)
 }
 
 func (r *Replica) raiseAckedEnd(end int64) {

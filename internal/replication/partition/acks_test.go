@@ -173,7 +173,7 @@ func TestUnreplicatedAcks(t *testing.T) {
 	}{
 		"acks=1":                    {2, AcksLeader, true},
 		"acks=all":                  {2, AcksAll, false},
-		"below min.insync.replicas": {3, AcksLeader, false}, // the wait would never end
+		"below min.insync.replicas": {3, AcksLeader, true}, // where the high watermark stands still
 	} {
 		e := newReplica(t, func(topic *config.Topic) { topic.MinInsyncReplicas = c.minISR })
 		e.Lead(isr.Assignment{Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2}, LeaderEpoch: 1}, start)
@@ -183,6 +183,18 @@ func TestUnreplicatedAcks(t *testing.T) {
 		if before != c.want || e.HasUnreplicatedAcks() {
 			t.Errorf("%s: %t before the follower has the record, and %t after", name, before, e.HasUnreplicatedAcks())
 		}
+	}
+}
+
+func TestFollowerCanJoinWithoutAcknowledgedRecords(t *testing.T) {
+	e := newReplica(t, func(topic *config.Topic) { topic.MinInsyncReplicas = 2 })
+	e.Lead(isr.Assignment{Replicas: []int32{1, 2}, ISR: []int32{1}, LeaderEpoch: 1}, start)
+	e.Fetched(isr.Fetch{Follower: 2, LeaderEpoch: 1, BrokerEpoch: -1, Now: start})
+	e.produce(t, AcksLeader, "a")
+	alone := e.HasUnreplicatedAcks()
+	p := e.Propose(start, time.Hour, func(int32) (isr.Broker, bool) { return isr.Broker{}, true })
+	if alone || p == nil || !e.HasUnreplicatedAcks() {
+		t.Errorf("alone: %t; after the proposal %v: %t", alone, p, e.HasUnreplicatedAcks())
 	}
 }
 
@@ -196,7 +208,7 @@ func TestWaitsAreReportedWithAndWithoutAFetch(t *testing.T) {
 	e.produce(t, AcksAll, "a")
 	now := e.clock.Now()
 	e.Fetched(isr.Fetch{Follower: 2, LeaderEpoch: 1, Offset: 1, Now: now.Add(time.Millisecond)})
-	e.Propose(now.Add(time.Second), time.Hour, func(int32) (isr.Broker, bool) { return isr.Broker{}, true })
+	e.ReportOverdueWaits(now.Add(time.Second))
 	if len(waits) != 2 || waits[2] != time.Millisecond || waits[3] != time.Second {
 		t.Errorf("got %v", waits)
 	}

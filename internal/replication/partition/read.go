@@ -2,6 +2,7 @@ package partition
 
 import (
 	"errors"
+	"time"
 
 	"weir/internal/replication/isr"
 	"weir/internal/storage"
@@ -221,6 +222,22 @@ func (r *Replica) Fetched(f isr.Fetch) bool {
 		r.due(r)
 	}
 	return ok
+}
+
+// ReportOverdueWaits passes on the waits for followers that are too slow even to fetch.
+func (r *Replica) ReportOverdueWaits(now time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	l := r.mu.leader
+	if l == nil || r.waited == nil {
+		return
+	}
+	for _, id := range l.Assignment().Replicas {
+		wait, hasWait := l.TakeWait(id, now)
+		if hasWait {
+			r.waited(id, wait)
+		}
+	}
 }
 
 // Holders lists the in-sync followers that a consumer at offset may read from, the

@@ -125,6 +125,8 @@ type Replica struct {
 	leaderCommitted atomic.Int64
 	// ackedEnd is the offset after the last record that this process has acknowledged with acks=1.
 	ackedEnd atomic.Int64
+	// replicatedEnd is the last result of isr.Leader.ReplicatedEnd.
+	replicatedEnd atomic.Int64
 	// tail is nil unless a successor has yet to fetch such records.
 	tail atomic.Pointer[tail]
 	// syncRequests counts the requests that the Syncer has yet to serve.
@@ -423,21 +425,8 @@ func (r *Replica) ThrottledFor(follower int32) bool {
 // Propose returns the ISR change that is due, or nil. Its outcome goes to
 // Committed or Refused.
 func (r *Replica) Propose(now time.Time, maxLag time.Duration, brokers isr.Brokers) (p *isr.Proposal) {
-	r.stepLeader(func(l *isr.Leader) {
-		r.reportOverdue(l, now)
-		p = l.Propose(now, maxLag, brokers)
-	})
+	r.stepLeader(func(l *isr.Leader) { p = l.Propose(now, maxLag, brokers) })
 	return p
-}
-
-// reportOverdue passes on the waits for followers that are too slow even to fetch.
-func (r *Replica) reportOverdue(l *isr.Leader, now time.Time) {
-	for _, id := range l.Assignment().Replicas {
-		wait, hasWait := l.TakeWait(id, now)
-		if hasWait && r.waited != nil {
-			r.waited(id, wait)
-		}
-	}
 }
 
 // stepLeader runs step if this replica leads, and publishes the high watermark if it moved.

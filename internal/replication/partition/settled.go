@@ -21,6 +21,8 @@ func (r *Replica) Relist() {
 func (r *Replica) unlockChanged() {
 	if r.mu.leader == nil {
 		invariant.Check(len(r.mu.waits)+len(r.mu.held) == 0, "%s: writes wait at a replica that does not lead", r)
+	} else {
+		r.replicatedEnd.Store(r.mu.leader.ReplicatedEnd())
 	}
 	r.releaseHeldLocked()
 	r.releaseStalledLocked()

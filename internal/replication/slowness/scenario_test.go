@@ -157,7 +157,7 @@ func TestVitalsForgetOldWindows(t *testing.T) {
 }
 
 func TestRepeatedAccusationCountsOnce(t *testing.T) {
-	if got := Judge(map[int32]Testimony{1: {Slow: []int32{2, 2}}, 2: {Slow: []int32{2}}}); got != nil {
+	if got := Judge(map[int32]Testimony{1: {Slow: []int32{2, 2}}, 2: {Slow: []int32{2}}}); len(got) > 0 {
 		t.Errorf("got %v", got)
 	}
 }

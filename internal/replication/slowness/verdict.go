@@ -32,6 +32,11 @@ type Verdict struct {
 
 // Judge returns the slow brokers in order, given the testimonies by broker.
 func Judge(testimonies map[int32]Testimony) []Verdict {
+	return slices.DeleteFunc(FindSuspects(testimonies), func(v Verdict) bool { return v.isExcused(testimonies) })
+}
+
+// FindSuspects is Judge, but includes the brokers that may merely be busy.
+func FindSuspects(testimonies map[int32]Testimony) []Verdict {
 	accusers := map[int32][]int32{}
 	for _, witness := range slices.Sorted(maps.Keys(testimonies)) {
 		for _, id := range testimonies[witness].Slow {
@@ -43,7 +48,7 @@ func Judge(testimonies map[int32]Testimony) []Verdict {
 	var verdicts []Verdict
 	for _, id := range slices.Sorted(maps.Keys(accusers)) {
 		v := Verdict{Broker: id, Accusers: accusers[id]}
-		if v.hasMajority(testimonies) && !v.isExcused(testimonies) {
+		if v.hasMajority(testimonies) {
 			verdicts = append(verdicts, v)
 		}
 	}

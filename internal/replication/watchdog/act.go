@@ -119,6 +119,7 @@ func (a *actor) assess(h *Health, img *image.Image) *handover.Situation {
 		Metadata: h.MetadataFault(),
 		Active:   handover.Brokers{},
 		Silent:   handover.Brokers{},
+		Drained:  handover.Brokers{},
 		Racks:    racks.Of(img),
 		Waited:   h.now - a.since,
 
@@ -127,6 +128,7 @@ func (a *actor) assess(h *Health, img *image.Image) *handover.Situation {
 	for b := range img.Brokers() {
 		if b.ID != s.Self && b.Active() {
 			s.Active[b.ID], s.Silent[b.ID] = true, slices.Contains(h.Silent, b.ID)
+			s.Drained[b.ID] = img.IsDrained(b.ID)
 		}
 	}
 	data := slices.DeleteFunc(slices.Clone(h.Dirs), func(d DirHealth) bool { return !d.Data })

@@ -12,29 +12,28 @@ import (
 
 // For a while after that, it disconnects the producers whose requests crawl through a full link.
 const (
-	freeProducersFor handover.Ticks = 20
-	slowRequest      handover.Ticks = 2
+	disconnectPeriod   handover.Ticks = 20
+	disconnectInterval handover.Ticks = 2
 )
 
-// AvoidsLeading reports whether heartbeats must ask for other brokers to lead.
-func (w *Watchdog) AvoidsLeading() bool { return w.readyToLeave.Load() && w.isDrained() }
+// AvoidsLeading reports whether a heartbeat must ask for other brokers to lead. The result can change back, because a
+// follower can join an ISR without the records that were acknowledged with acks=1.
+func (w *Watchdog) AvoidsLeading() bool { return w.isDrained() && !w.o.Replicas.HasUnreplicatedAcks() }
 
 func (w *Watchdog) isDrained() bool { return w.o.Image().IsDrained(w.o.NodeID) }
 
 // followDrain runs at every tick. It takes no lock of a log.
 func (w *Watchdog) followDrain(now handover.Ticks, isDrained bool) {
-	isReady := isDrained && (w.readyToLeave.Load() || !w.o.Replicas.HasUnreplicatedAcks())
-	wasReady := w.readyToLeave.Swap(isReady)
 	switch {
-	case isReady && !wasReady:
-		w.readySince = now
+	case w.leftAt == 0 && w.AvoidsLeading():
+		w.leftAt = now
 		w.o.WakeHeartbeat()
 		w.log(slog.LevelInfo, "this broker is drained; handing over leadership")
-	case wasReady && !isReady:
-		w.o.WakeHeartbeat()
+	case w.leftAt > 0 && !isDrained:
+		w.leftAt = 0
 		w.log(slog.LevelInfo, "this broker is no longer drained")
 	}
-	if since := now - w.readySince; isReady && since <= freeProducersFor && since%slowRequest == 0 {
+	if since := now - w.leftAt; w.leftAt > 0 && since <= disconnectPeriod && since%disconnectInterval == 0 {
 		w.o.DisconnectSlowProducers()
 	}
 }

@@ -28,7 +28,7 @@ type backlog struct {
 	checks int
 }
 
-func (b *backlog) CheckISRs() { b.checks++ }
+func (b *backlog) ReportOverdueWaits() { b.checks++ }
 
 func (b *backlog) HasUnreplicatedAcks() bool { return b.exists }
 
@@ -50,24 +50,27 @@ func TestDrainedBrokerLeadsUntilItsAcknowledgedRecordsAreCopied(t *testing.T) {
 	expect(true, false, 0)
 	acks.exists = false
 	expect(true, true, 1)
-	acks.exists = true // the high watermark trails a write that all followers have
-	expect(true, true, 1)
+	acks.exists = true // a follower has joined an ISR
+	expect(true, false, 1)
+	acks.exists = false
 	c.setDrain(1, nil)
-	expect(false, false, 2)
+	expect(false, false, 1)
 	c.setDrain(1, new("manual"))
-	expect(true, false, 2)
+	expect(true, true, 2)
 }
 
 // The partitions that the broker keeps may have slow producers too, which must get through in the end.
 func TestSlowProducersAreDisconnectedOnlyJustAfterTheHandover(t *testing.T) {
-	w, acks := newCluster(t).actor.Watchdog, &backlog{}
+	c, acks := newCluster(t), &backlog{}
+	c.setDrain(1, new("manual"))
+	w := c.actor.Watchdog
 	var now handover.Ticks
 	var calls []handover.Ticks
 	w.o.Replicas, w.o.WakeHeartbeat = acks, func() {}
 	w.o.DisconnectSlowProducers = func() { calls = append(calls, now) }
 	for now = 1; now < 1000; now++ {
 		acks.exists = now < 101
-		w.followDrain(now, now > 50)
+		w.followDrain(now, true)
 	}
 	if len(calls) != 11 || calls[0] != 101 || calls[10] != 121 {
 		t.Errorf("called at the ticks %v", calls)

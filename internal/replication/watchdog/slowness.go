@@ -65,13 +65,13 @@ func (w *Watchdog) noteRoundTrip(broker int32, d time.Duration) {
 // Slowness returns what this broker has measured of its followers and of itself. The result is read-only.
 func (w *Watchdog) Slowness() slowness.Report { return *w.gauges.report.Load() }
 
-// measureSlowness runs at every tick, which came so much too late.
+// measureSlowness runs at every tick; late is the tick's delay.
 func (w *Watchdog) measureSlowness(now handover.Ticks, img *image.Image, late time.Duration) {
 	g := &w.gauges
 	g.late += max(late, 0)
 	samples := w.listPeers(img) // at every tick, so that a new broker's first round trip counts
 	if now%windowTicks == windowTicks-1 && g.observer.HasSuspect() {
-		w.o.Replicas.CheckISRs() // which reports the waits that have not ended
+		w.o.Replicas.ReportOverdueWaits()
 	}
 	if now%windowTicks != 0 {
 		return

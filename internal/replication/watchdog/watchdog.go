@@ -55,6 +55,7 @@ type Replicas interface {
 	TakeBack(id image.PartitionID)
 	IsHandedOver(id image.PartitionID) bool
 	HasUnreplicatedAcks() bool
+	ReportOverdueWaits()
 }
 
 // MetadataLog is implemented by *metalog.Log. Only ResignAvoiding may block.
@@ -87,7 +88,7 @@ type Options struct {
 	Replicas   Replicas
 	Epoch      func() int64
 	OnChange   func() // called when the controller has confirmed a handover, and when one ends
-	// WakeHeartbeat is called when the result of AvoidsLeading has changed.
+	// WakeHeartbeat is called when a drain first makes AvoidsLeading true.
 	WakeHeartbeat func()
 	// DisconnectSlowProducers is the method of network.Server.
 	DisconnectSlowProducers func()
@@ -124,7 +125,7 @@ func (h *Health) hasFault() bool { return h.BadDisk() || h.isCut() }
 
 func (h *Health) isCut() bool { return len(h.Silent) > 1 || len(h.Silent) == 1 && h.sites }
 
-// cause describes what might justify a handover; it is empty if nothing does.
+// cause describes the faults and the drain that might justify a handover; it is empty without any.
 func (h *Health) cause() string {
 	var causes []string
 	if h.drained {
@@ -155,9 +156,8 @@ type Watchdog struct {
 	yield       atomic.Pointer[yield]
 	interrupted atomic.Pointer[chan struct{}] // closed and replaced by interrupt
 
-	gauges       gauges
-	readyToLeave atomic.Bool    // see drain.go
-	readySince   handover.Ticks // used by ticks alone
+	gauges gauges
+	leftAt handover.Ticks // when a drain first made it avoid leading, or 0; used by ticks alone
 }
 
 // New returns a Watchdog that does nothing before Run.
