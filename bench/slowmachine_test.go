@@ -106,7 +106,7 @@ func TestSlowMachine(t *testing.T) {
 			if s.faultyDisk {
 				continue
 			}
-			system.Run(s.name, func(t *testing.T) {
+			passed := system.Run(s.name, func(t *testing.T) {
 				warmUp := 2 * time.Second
 				if c == nil || len(c.Nodes) != len(s.listMembers(testnode.Apache)) {
 					if c != nil {
@@ -117,6 +117,9 @@ func TestSlowMachine(t *testing.T) {
 				}
 				rows = append(rows, s.measure(t, c, warmUp))
 			})
+			if !passed {
+				break // the cluster may be broken
+			}
 		}
 	})
 	figures := map[string]any{"rows": rows, "kafka": clientlib.ReadKafkaRelease(t)}
