@@ -153,6 +153,7 @@ func (c *Cluster) addressFault(b Broker) (Finding, bool) {
 			{What: "if HAProxy should hold that address, run weir cluster haproxy again and reload the proxy"},
 			correct,
 		}
+		f.Cures = append(f.Cures, c.offerDrain(b.ID)...)
 	default:
 		return Finding{}, false
 	}

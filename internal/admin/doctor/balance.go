@@ -66,7 +66,7 @@ func emptyBrokers(c *Cluster) []Finding {
 			empty = append(empty, b.ID)
 		}
 	}
-	if len(empty) == 0 || total < minEvenShare*len(c.Brokers) || !c.Balancing.Empty() {
+	if len(empty) == 0 || total < minEvenShare*len(c.Brokers) || !c.Balancing.Empty() || len(c.ListDrained()) > 0 {
 		return nil
 	}
 	return []Finding{{

@@ -28,6 +28,9 @@ func deadBrokers(c *Cluster) (out []Finding) {
 		default:
 			f = c.fencedBroker(b)
 		}
+		if b.State == admin.Silent && b.Drain != "" && !c.leadsAny(b.ID) { // no client needs it
+			f.Severity = Risk
+		}
 		f.Nodes = []int32{b.ID}
 		out = append(out, f)
 	}

@@ -68,6 +68,8 @@ type Cluster struct {
 	Disputes      []Dispute
 	Access        Access
 	OAuth         map[int32]sasl.OAuthStatus // of the live brokers that report it
+	Slow          []admin.SlowBroker
+	Drains        admin.Drains
 	Obstacles     []logend.Obstacle
 	Connections   Connections
 	Unread        []string // what could not be read, and why

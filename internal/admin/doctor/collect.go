@@ -140,6 +140,10 @@ func (r *reader) metadata(ctx context.Context) error {
 		return errors.New(separateClusters(r.Cluster)[0].Title)
 	}
 	r.probe(ctx)
+	if r.AllPartitions { // this comes early, so that the rest is read from other brokers
+		r.read(ctx, "slow brokers", r.readSlowBrokers)
+	}
+	r.read(ctx, "drains", r.readDrains)
 	if !r.withinRights {
 		r.findHiddenTopics(ctx)
 	}
@@ -147,13 +151,13 @@ func (r *reader) metadata(ctx context.Context) error {
 }
 
 func (r *reader) findHiddenTopics(ctx context.Context) {
-	if ids := r.Living(); len(ids) > 0 {
+	if ids := r.listFittestFirst(); len(ids) > 0 {
 		r.read(ctx, "hidden topics", func(ctx context.Context) error { return r.CheckTopicsVisible(ctx, ids[0]) })
 	}
 }
 
 // source prefers a broker that has passed the probe: the bootstrap server may be fenced, with old metadata.
-func (r *reader) source() int32 { return append(r.Living(), client.Routed)[0] }
+func (r *reader) source() int32 { return append(r.listFittestFirst(), client.Routed)[0] }
 
 func (r *reader) brokers(ctx context.Context) error {
 	resp, err := r.Client.Cluster(ctx, "describeCluster", true)

@@ -7,6 +7,7 @@
 //	findings.go   Finding and Cure; the order of danger
 //	verdict.go    merges effects into their causes, orders the fixes, and says what is unhealthy
 //	brokers.go, unlisted.go, nodes.go, addresses.go, votes.go, clocks.go, obstacles.go    checks of brokers, controllers and disks
+//	drains.go     slow brokers and drained ones
 //	readconnections.go, connections.go    the new connections that a failover would need
 //	replicas.go, durability.go, flushing.go, reassignments.go, damage.go, rack*.go    checks of partitions
 //	membership.go, progress.go, positions.go, share.go, streams.go    checks of groups: who reads, how fast, and what may be missed
@@ -37,8 +38,9 @@ var checks = []func(*Cluster) []Finding{
 	stalledDisks, failedDirs, fullDisks, damagedReplicas, cutLinks, unequalAccess, obstructedRecovery,
 	failingConnections,
 	missingOAuthKeys, ignoredGroupACLs, checkGroupsClaims,
-	sharedAddresses, deadBrokers, silentBrokers, differingListeners, damagedRecords,
+	slowBrokers, sharedAddresses, deadBrokers, silentBrokers, differingListeners, damagedRecords,
 	leaderless, orphanThrottles, shortOfInSync, shortOfRacks, stoppedCoordinators, lagging, deadControllers, laggingControllers,
+	drainedBrokers, ignoredDrains,
 	unequalClocks, doubtedClocks, endangeredState, reachedLimits,
 	unequalStores, unsafeRemoteMetadata, lateUploads, troubledMirrors, expiringSchemas, troubledRegistries,
 	hangingTransactions, openTransactions, shareGroupsWithoutState, unreadyStreamsGroups,

@@ -95,7 +95,7 @@ func diagnose(c *Cluster) []Finding {
 		return twinClusters(c)
 	}
 	if c.Quorum.Lost { // the state of partitions is out of date, and no command could change it; a disk may be the cause
-		return slices.Concat(noQuorum(c), stalledDisks(c), fullDisks(c), failedDirs(c))
+		return slices.Concat(noQuorum(c), stalledDisks(c), fullDisks(c), failedDirs(c), slowBrokers(c))
 	}
 	if len(c.Disputes) > 0 { // advice drawn from one broker's view could destroy the other's data
 		cause := unequalAccess(c) // then some brokers hide topics from this client
@@ -103,7 +103,7 @@ func diagnose(c *Cluster) []Finding {
 			cause = disputedMetadata(c)
 		}
 		cause[0].Severity = Broken
-		return slices.Concat(cause, stalledDisks(c), fullDisks(c), failedDirs(c))
+		return slices.Concat(cause, stalledDisks(c), fullDisks(c), failedDirs(c), slowBrokers(c))
 	}
 	var out []Finding
 	for _, check := range checks {

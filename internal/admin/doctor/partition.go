@@ -78,17 +78,23 @@ func ExplainPartition(ctx context.Context, c *client.Client, connectFlags, topic
 		return PartitionReport{Findings: arrange(noQuorum(r.Cluster)), Unread: r.Unread}, nil
 	}
 	r.read(ctx, "settings", r.settings)
+	if slices.ContainsFunc(p.Replicas, r.IsDrained) {
+		r.read(ctx, "slow brokers", r.readSlowBrokers)
+	}
 	r.read(ctx, "reassignments", r.reassignments)
 	r.Cluster.Reassignments = slices.DeleteFunc(r.Cluster.Reassignments, func(m Reassignment) bool { return m.Compare(*p) != 0 })
 	r.Brokers = slices.DeleteFunc(r.Brokers, func(b Broker) bool { return !b.Alive() && !slices.Contains(p.Replicas, b.ID) })
 	for i := range r.Brokers {
+		if !slices.Contains(p.Replicas, r.Brokers[i].ID) {
+			r.Brokers[i].Drain = "" // that does not concern this partition
+		}
 		damage := &r.Brokers[i].Damage
 		damage.Segments = r.DamagedSegments(r.Brokers[i].ID, *p)
 		damage.Total = len(damage.Segments)
 	}
 	report := PartitionReport{Unread: r.Unread, Limited: r.Unauthorized}
 	for _, check := range []func(*Cluster) []Finding{
-		deadBrokers, damagedReplicas, damagedRecords, leaderless, shortOfInSync, lagging,
+		deadBrokers, damagedReplicas, damagedRecords, leaderless, shortOfInSync, lagging, drainedBrokers,
 	} {
 		report.Findings = merge(report.Findings, check(r.Cluster))
 	}

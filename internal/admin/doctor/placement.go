@@ -26,7 +26,7 @@ func (c *Cluster) model(partitions []Partition) *balance.Cluster {
 	}
 	for _, b := range c.Brokers {
 		role := balance.Open
-		if !b.Alive() {
+		if !b.Alive() || b.Drain != "" {
 			role = balance.Closed
 		}
 		m.Brokers = append(m.Brokers, balance.Broker{ID: b.ID, Rack: b.Rack, Role: role})

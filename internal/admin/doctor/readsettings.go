@@ -26,7 +26,7 @@ var (
 func (r *reader) settings(ctx context.Context) error {
 	var failed failures
 	r.Settings, r.TopicSettings = map[int32]Settings{}, map[string]Settings{}
-	for i, id := range r.Living() {
+	for i, id := range r.listFittestFirst() {
 		var topics []client.Resource
 		if i == 0 { // every broker knows those of topics
 			for _, t := range r.Topics {

@@ -118,6 +118,9 @@ func strayLeaders(c *Cluster) []Finding {
 	if keyless, _ := c.listKeyless(); len(keyless) > 0 {
 		return nil // an election would take partitions away from clients with tokens
 	}
+	if len(c.ListDrained()) > 0 {
+		return nil // the others lead its share until it returns
+	}
 	var stray []Partition
 	leads, partitions := map[int32]int{}, 0
 	c.EachPartition(func(_ Topic, p Partition) {

@@ -7,9 +7,12 @@ import (
 	"weir/internal/admin"
 )
 
-// blockers are the replicas of a partition that are not in sync although their brokers live.
+// blockers are the replicas of a partition that are not in sync although their brokers live, and no drain
+// keeps them out.
 func (c *Cluster) blockers(p Partition) []int32 {
-	return slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return slices.Contains(p.InSync, id) || !c.Alive(id) })
+	return slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool {
+		return slices.Contains(p.InSync, id) || !c.Alive(id) || c.standsBy(p, id)
+	})
 }
 
 // dead says whether a replica of the partition is on a dead broker: then that is the cause of what it lacks.

@@ -53,6 +53,7 @@ func (c *Cluster) RisksWithout(id int32) []string {
 		out = append(out, fmt.Sprintf("%s would refuse acks=all (min.insync.replicas) and show consumers no new records: %s", count(len(readOnly), "partition"), some(readOnly)))
 	}
 	out = append(out, c.lastOfRack(id)...)
+	out = append(out, c.risksOfDrains(id)...)
 	out = append(out, c.riskToOAuthKeys(id)...)
 	out = append(out, c.risksToReplication(id)...)
 	out = append(out, c.risksToElection(id)...)

@@ -1,0 +1,193 @@
+package doctor
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/metadata/drain"
+)
+
+// readSlowBrokers ignores a refusal, because the brokers' settings are then refused too, which is reported.
+func (r *reader) readSlowBrokers(ctx context.Context) (err error) {
+	r.Slow, err = admin.ReadSlowBrokers(ctx, r.Client, r.Brokers)
+	return ignoreRefusal(err)
+}
+
+// readDrains ignores a refusal likewise.
+func (r *reader) readDrains(ctx context.Context) (err error) {
+	r.Drains, err = admin.ReadDrains(ctx, r.Client, r.listFittestFirst())
+	r.SetDrains(r.Drains.Drained)
+	return ignoreRefusal(err)
+}
+
+func ignoreRefusal(err error) error {
+	if client.IsUnauthorized(err) {
+		return nil
+	}
+	return err
+}
+
+// listFittestFirst returns the live brokers, with the slow and the drained ones last.
+func (c *Cluster) listFittestFirst() []int32 {
+	var fit, sick []int32
+	for _, id := range c.Living() {
+		if _, isSlow := c.findSlow(id); isSlow || c.IsDrained(id) {
+			sick = append(sick, id)
+		} else {
+			fit = append(fit, id)
+		}
+	}
+	return append(fit, sick...)
+}
+
+func (c *Cluster) findSlow(id int32) (admin.SlowBroker, bool) {
+	if i := slices.IndexFunc(c.Slow, func(s admin.SlowBroker) bool { return s.ID == id }); i >= 0 {
+		return c.Slow[i], true
+	}
+	return admin.SlowBroker{}, false
+}
+
+// ListDrained returns the ids of the drained brokers.
+func (c *Cluster) ListDrained() (ids []int32) {
+	for _, b := range c.Brokers {
+		if b.Drain != "" {
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids
+}
+
+func (c *Cluster) standsBy(p Partition, id int32) bool {
+	t := c.Topic(p.Topic)
+	return t != nil && c.StandsBy(*t, p, id)
+}
+
+func (c *Cluster) leadsAny(id int32) (found bool) {
+	c.EachPartition(func(_ Topic, p Partition) { found = found || p.Leader == id })
+	return found
+}
+
+func describeSlowness(s admin.SlowBroker) string { return some(s.Waits) + "; " + s.DescribeCause() }
+
+// offerDrain returns no fix where weir drain would refuse, or would have no effect.
+func (c *Cluster) offerDrain(id int32) []Cure {
+	hasOther := slices.ContainsFunc(c.Living(), func(other int32) bool { return other != id })
+	if !c.Drains.Supported || len(c.Drains.Unable) > 0 || c.IsDrained(id) || !hasOther || c.Quorum.Lost {
+		return nil
+	}
+	return []Cure{{
+		What:    "or take it out of service, so that clients no longer wait for it",
+		Cost:    "new records have one copy fewer until it returns",
+		Command: fmt.Sprintf("weir drain %d %s", id, c.ConnectFlags),
+	}}
+}
+
+// slowBrokers leaves out the drained ones, whose reminder says whether they are slow.
+func slowBrokers(c *Cluster) (out []Finding) {
+	for _, s := range c.Slow {
+		if c.IsDrained(s.ID) {
+			continue
+		}
+		f := Finding{
+			Severity: Broken, Title: fmt.Sprintf("broker %d is slow", s.ID), Nodes: []int32{s.ID},
+			Why: "writes wait for it to confirm their records: " + describeSlowness(s),
+		}
+		f.Cures = append(c.offerDrain(s.ID), Cure{What: "check its machine, and repair or replace it"})
+		switch {
+		case len(c.Drains.Unable) > 0:
+			f.Why += fmt.Sprintf("; it cannot be drained, because nodes %v would ignore that", c.Drains.Unable)
+			f.Cures = append(f.Cures, Cure{What: "until then, stop it if weir safe-to-stop agrees"})
+		case c.Drains.Automatic:
+			f.Why += "; " + drain.AutomaticKey + " is on, but acts only while no other broker is drained"
+		default:
+			f.Cures = append(f.Cures, Cure{
+				What: "to let the controller drain slow brokers by itself, set " + drain.AutomaticKey + "=true",
+			})
+		}
+		out = append(out, f)
+	}
+	return out
+}
+
+// drainedBrokers names their nodes, so that a script that waits for health does not go on to stop another broker.
+func drainedBrokers(c *Cluster) (out []Finding) {
+	for _, b := range c.Brokers {
+		if b.Drain == "" {
+			continue
+		}
+		f := Finding{
+			Severity: Risk, Title: fmt.Sprintf("broker %d is drained", b.ID), Nodes: []int32{b.ID},
+			Why: "an operator has drained it, and it stays out of service until it is returned",
+		}
+		if b.Drain == drain.Automatic {
+			f.Why = "the controller has drained it because it was slow, and returns it when it has recovered"
+		}
+		f.Why += c.describeStandbys(b.ID)
+		if s, isSlow := c.findSlow(b.ID); isSlow {
+			f.Why += "; it is still slow: " + describeSlowness(s)
+			f.Cures = []Cure{{What: "check its machine, and repair or replace it"}}
+		} else if b.Alive() {
+			f.Why += "; the other brokers do not find it slow now"
+		}
+		f.Cures = append(f.Cures, Cure{
+			What:    "when it is fit, return it to service",
+			Command: fmt.Sprintf("weir drain %d --undo %s", b.ID, c.ConnectFlags),
+		})
+		out = append(out, f)
+	}
+	return out
+}
+
+// describeStandbys is a clause about the partitions that do without a drained broker; "" without any.
+func (c *Cluster) describeStandbys(id int32) string {
+	n := 0
+	c.EachPartition(func(t Topic, p Partition) {
+		if c.StandsBy(t, p, id) {
+			n++
+		}
+	})
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; new records of %s have one copy fewer", count(n, "partition"))
+}
+
+func ignoredDrains(c *Cluster) []Finding {
+	drained, unable := c.ListDrained(), c.Drains.Unable
+	if len(drained) == 0 || len(unable) == 0 {
+		return nil
+	}
+	return []Finding{{
+		Severity: Risk, Title: count(len(unable), "node") + " cannot obey a drain",
+		Why: fmt.Sprintf("Apache Kafka or an older Weir runs on nodes %v. Such a leader waits for the drained "+
+			"brokers %v again, and such a controller elects them", unable, drained),
+		Cures: []Cure{{What: "upgrade these nodes, or unregister those that are gone"}},
+	}}
+}
+
+// risksOfDrains names the drained brokers that partitions would need if another broker stopped. They would rejoin by
+// themselves, but writes would wait for that.
+func (c *Cluster) risksOfDrains(id int32) (risks []string) {
+	rule := c.rackRule()
+	for _, drained := range c.ListDrained() {
+		var needy []Partition
+		c.EachPartition(func(t Topic, p Partition) {
+			if !slices.Contains(p.InSync, id) || !c.StandsBy(t, p, drained) {
+				return
+			}
+			isGone := func(other int32) bool { return other == id || !c.Alive(other) }
+			others := slices.DeleteFunc(slices.Clone(p.InSync), isGone)
+			if len(others) < t.Need(p) || !rule.Keeps(p.InSync, others) && rule.Adds(drained, others) {
+				needy = append(needy, p)
+			}
+		})
+		if len(needy) > 0 {
+			const risk = "%s would need broker %d, which is drained; return it first with weir drain %[2]d --undo"
+			risks = append(risks, fmt.Sprintf(risk, count(len(needy), "partition"), drained))
+		}
+	}
+	return risks
+}
