@@ -46,17 +46,25 @@ func retry(ctx context.Context, step func() error) error {
 }
 
 // readBrokers returns all registered brokers and the ids of the live ones, of which there is at least one.
+// The drained ones come last among those, because they may be slow to respond.
 func (r *runner) readBrokers(ctx context.Context) (all []balance.Broker, live []int32, err error) {
 	res, err := r.Cluster(ctx, "describeCluster", true)
 	if err != nil {
 		return nil, nil, err
 	}
 	slices.SortFunc(res.Brokers, func(a, b kmsg.DescribeClusterResponseBroker) int { return cmp.Compare(a.NodeID, b.NodeID) })
+	var drained []int32
 	for _, b := range res.Brokers {
-		if all = append(all, balance.Broker{ID: b.NodeID, Rack: *cmp.Or(b.Rack, new(""))}); !b.IsFenced {
+		all = append(all, balance.Broker{ID: b.NodeID, Rack: *cmp.Or(b.Rack, new(""))})
+		switch {
+		case b.IsFenced:
+		case r.isDrained(b.NodeID):
+			drained = append(drained, b.NodeID)
+		default:
 			live = append(live, b.NodeID)
 		}
 	}
+	live = append(live, drained...)
 	if len(live) == 0 {
 		err = errors.New("no broker is available")
 	}
@@ -73,6 +81,9 @@ func ask[R kmsg.Response](ctx context.Context, r *runner, req kmsg.Request) (res
 }
 
 func (r *runner) readCluster(ctx context.Context) (*balance.Cluster, []int32, error) {
+	if err := r.readDrains(ctx); err != nil {
+		return nil, nil, err
+	}
 	brokers, live, err := r.readBrokers(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -81,7 +92,11 @@ func (r *runner) readCluster(ctx context.Context) (*balance.Cluster, []int32, er
 		return nil, nil, err
 	}
 	c, err := r.readModel(ctx, brokers, live)
-	return c, live, err
+	if err != nil {
+		return nil, nil, err
+	}
+	closeDrained(c, r.drained)
+	return c, live, nil
 }
 
 func (r *runner) readModel(ctx context.Context, brokers []balance.Broker, live []int32) (*balance.Cluster, error) {
@@ -93,6 +108,10 @@ func (r *runner) readModel(ctx context.Context, brokers []balance.Broker, live [
 	c := &balance.Cluster{Brokers: brokers, Partitions: slices.SortedFunc(maps.Values(partitions), order), MinRacks: r.minRacks}
 	dirs := map[int32]*kmsg.DescribeLogDirsResponse{}
 	for _, id := range live {
+		leads := slices.ContainsFunc(c.Partitions, func(p balance.Partition) bool { return p.Leader == id })
+		if r.isDrained(id) && !leads { // it may not respond, and the leaders know the sizes
+			continue
+		}
 		if dirs[id], err = r.readDirs(ctx, id, nil); err != nil {
 			return nil, err
 		}

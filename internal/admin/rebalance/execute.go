@@ -120,7 +120,12 @@ func (r *runner) runBatch(ctx context.Context, batch []balance.Move, p *progress
 		if err != nil {
 			return err
 		}
-		moves = slices.DeleteFunc(slices.Clone(batch), func(m balance.Move) bool { return !m.CanStart(now[m.ID]) })
+		if err := r.readDrains(ctx); err != nil {
+			return err
+		}
+		moves = slices.DeleteFunc(slices.Clone(batch), func(m balance.Move) bool {
+			return !m.CanStart(now[m.ID]) || favoursAny(m, r.drained)
+		})
 		c, err := r.readConfigs(ctx, topicsOf(moves)...)
 		if err != nil {
 			return err
@@ -131,7 +136,8 @@ func (r *runner) runBatch(ctx context.Context, batch []balance.Move, p *progress
 		return err
 	}
 	if skipped := len(batch) - len(moves); skipped > 0 {
-		r.e.Errorf("skipping %d partitions that have changed since the plan was made", skipped)
+		r.e.Errorf("skipping %d partitions that have changed since the plan was made, or whose target is drained",
+			skipped)
 	}
 	if err := r.owned(ctx, func(state) error { return r.reassign(ctx, moves) }); err != nil {
 		return err
@@ -170,7 +176,7 @@ func (r *runner) poll(ctx context.Context, moves []balance.Move, progress *progr
 		p, exists := now[m.ID]
 		arrived := m.Done(p) || m.Extended(p)
 		switch {
-		case !exists, arrived && (p.Leader == p.Replicas[0] || !slices.Contains(p.ISR, p.Replicas[0])):
+		case !exists, arrived && !needsElection(p, r.drained):
 			progress.complete(m)
 			continue
 		case arrived:
@@ -185,7 +191,16 @@ func (r *runner) poll(ctx context.Context, moves []balance.Move, progress *progr
 	if len(elect) > 0 {
 		problem = errors.Join(problem, r.elect(ctx, elect))
 	}
+	if problem != nil { // a new drain refuses elections
+		problem = errors.Join(problem, r.readDrains(ctx))
+	}
 	return left, errors.Join(problem, r.measure(ctx, left, progress))
+}
+
+// needsElection reports whether the first replica does not lead, but could.
+func needsElection(p balance.Partition, drained []int32) bool {
+	first := p.Replicas[0]
+	return p.Leader != first && slices.Contains(p.ISR, first) && !slices.Contains(drained, first)
 }
 
 func (r *runner) release(ctx context.Context) error {

@@ -13,13 +13,15 @@ import (
 
 // PlanFactor plans a new replication factor for a topic, or returns an error if any partition cannot reach it.
 func PlanFactor(ctx context.Context, c *client.Client, topic string, factor int) (*balance.Cluster, balance.Plan, error) {
-	cluster, live, err := (&runner{Client: c}).readCluster(ctx)
+	r := &runner{Client: c}
+	cluster, live, err := r.readCluster(ctx)
 	if err != nil {
 		return nil, balance.Plan{}, err
 	}
 	plan := balance.Resize(cluster, topic, factor)
 	if len(plan.Stuck) > 0 {
-		return nil, balance.Plan{}, fmt.Errorf("%s cannot change: %s", plan.Stuck[0].ID, plan.Stuck[0].Obstacle)
+		return nil, balance.Plan{}, fmt.Errorf("%s cannot change: %s%s",
+			plan.Stuck[0].ID, plan.Stuck[0].Obstacle, explainDrains(r.drained, nil))
 	}
 	for _, m := range plan.Moves {
 		if i := slices.IndexFunc(m.To, func(id int32) bool { return !slices.Contains(live, id) }); i >= 0 {

@@ -25,12 +25,7 @@ func checkOAuthKeys(moves []balance.Move, live []int32, statuses map[int32]sasl.
 		return nil
 	}
 	for _, id := range slices.Sorted(maps.Keys(causes)) {
-		benefits := func(m balance.Move) bool {
-			getsReplica := slices.Contains(m.To, id) && !slices.Contains(m.From, id)
-			getsLead := m.To[0] == id && m.From[0] != id
-			return getsReplica || getsLead
-		}
-		if slices.ContainsFunc(moves, benefits) {
+		if slices.ContainsFunc(moves, func(m balance.Move) bool { return favours(m, id) }) {
 			return cli.Failf("broker %d cannot verify OAuth tokens: let it reach the identity provider first (%s)",
 				id, escape.Text(causes[id]))
 		}

@@ -14,6 +14,7 @@ import (
 type Proposal struct {
 	Cluster    *balance.Cluster
 	Plan       balance.Plan
+	Drained    []int32
 	Unfinished balance.Journal // the run that executing would resume
 }
 
@@ -24,7 +25,7 @@ func Propose(ctx context.Context, c *client.Client, o Options) (Proposal, error)
 		return Proposal{}, err
 	}
 	cluster, plan, err := r.plan(ctx, s.Journal)
-	return Proposal{Cluster: cluster, Plan: plan, Unfinished: s.Journal}, err
+	return Proposal{Cluster: cluster, Plan: plan, Drained: r.drained, Unfinished: s.Journal}, err
 }
 
 // Execute runs the plan. When it fails or ctx ends, it reverts the moves in progress and removes its throttles.

@@ -32,12 +32,18 @@ type runner struct {
 	owner balance.Owner
 	// minRacks comes with the journal. A change of the replication factor reads neither, as it needs no DESCRIBE_CONFIGS.
 	minRacks int
+
+	drained     []int32 // see readDrains
+	hasNoDrains bool    // the cluster or this client cannot know any
 }
 
 func newRunner(ctx context.Context, e *cli.Env, c *client.Client, o Options) (*runner, state, error) {
 	r := &runner{Client: c, e: e, o: o, owner: balance.Owner("command-" + rand.Text()[:8])}
 	// This settles on a bootstrap server that responds. The client would otherwise wait for a frozen one.
 	if _, err := c.Cluster(ctx, "describeCluster", true); err != nil {
+		return nil, state{}, err
+	}
+	if err := r.readDrains(ctx); err != nil {
 		return nil, state{}, err
 	}
 	s, err := r.readState(ctx)
@@ -89,7 +95,11 @@ func (r *runner) plan(ctx context.Context, j balance.Journal) (*balance.Cluster,
 			return nil, balance.Plan{}, cli.Failf("broker %d is down: start it, or run weir decommission %d", id, id)
 		}
 	}
+	if err := checkEvenOut(loads, r.drained); err != nil && goal == balance.Even {
+		return nil, balance.Plan{}, err
+	}
 	plan := balance.NewPlan(c, goal, r.o.Tolerance)
+	live = slices.DeleteFunc(live, r.isDrained) // the plan gives them nothing, and they may not respond
 	statuses, err := admin.ReadOAuthStatuses(ctx, r.Client, live)
 	if err != nil {
 		return nil, balance.Plan{}, err
@@ -107,5 +117,5 @@ func (r *runner) plan(ctx context.Context, j balance.Journal) (*balance.Cluster,
 	for _, s := range stuck[:min(len(stuck), 5)] {
 		text += fmt.Sprintf("\n  %s: %s", s.ID, s.Obstacle)
 	}
-	return nil, balance.Plan{}, errors.New(text)
+	return nil, balance.Plan{}, errors.New(text + explainDrains(r.drained, r.o.Leaving))
 }

@@ -46,11 +46,11 @@ func (t *tool) execute(ctx context.Context) error {
 		return err
 	}
 	t.Printf("Current partition replica assignment\n\n%s\n\nSave this to use as the --reassignment-json-file option during rollback\n", admin.ReassignmentFile(now))
-	model := t.readModel(ctx)
+	model, drained := t.readModel(ctx)
 	if err := t.sameFactor(withTargets(now, model), wanted); err != nil {
 		return err
 	}
-	review(t.Env, model, wanted, rate)
+	review(t.Env, model, drained, wanted, rate)
 	if rate >= 0 || dirs >= 0 {
 		t.Println("Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.")
 	}

@@ -18,20 +18,21 @@ const reviewTimeout = 10 * time.Second
 // largeCopy takes a minute at the balancer's default throttle.
 const largeCopy = 60 * balance.DefaultRate
 
-// readModel returns the cluster as the planner sees it. If that fails, it says so and returns an empty one.
-func (t *tool) readModel(ctx context.Context) *balance.Cluster {
+// readModel returns the cluster as the planner sees it, and its drained brokers.
+// If that fails, it says so and returns an empty one.
+func (t *tool) readModel(ctx context.Context) (*balance.Cluster, []int32) {
 	ctx, cancel := context.WithTimeout(ctx, reviewTimeout)
 	defer cancel()
-	c, err := rebalance.ReadCluster(ctx, t.Client)
+	c, drained, err := rebalance.ReadCluster(ctx, t.Client)
 	if err != nil {
 		t.Hint("the plan is not checked against the cluster's disks and racks: %v", err)
-		return &balance.Cluster{}
+		return &balance.Cluster{}, nil
 	}
-	return c
+	return c, drained
 }
 
 // review warns of what the planner would have avoided. Like Apache Kafka's tool, it refuses none of it. A negative rate is no throttle.
-func review(e *cli.Env, c *balance.Cluster, wanted []assignment, rate int64) {
+func review(e *cli.Env, c *balance.Cluster, drained []int32, wanted []assignment, rate int64) {
 	moves, dirs := movesOf(wanted), map[balance.Replica]string{}
 	for _, m := range logDirMoves(wanted) {
 		dirs[balance.Replica{ID: m.Partition, Broker: m.broker}] = m.dir
@@ -44,6 +45,7 @@ func review(e *cli.Env, c *balance.Cluster, wanted []assignment, rate int64) {
 	for _, flaw := range slices.Sorted(maps.Keys(flaws)) {
 		e.Hint("%s: %s", flaw, cli.Some(flaws[flaw]))
 	}
+	rebalance.HintDrained(e, c, moves, drained)
 	if rate >= 0 {
 		rebalance.HintDuration(e, c, moves, rate)
 	} else if bytes := bytesToCopy(c, moves); bytes >= largeCopy {

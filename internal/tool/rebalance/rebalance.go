@@ -4,6 +4,7 @@ package rebalance
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/rebalance"
@@ -34,7 +35,7 @@ func Run(ctx context.Context, e *cli.Env, o Options) error {
 	if err != nil {
 		return err
 	}
-	if err := show(e, o, p.Cluster, p.Plan); err != nil {
+	if err := show(e, o, p); err != nil {
 		return err
 	}
 	if !p.Unfinished.Empty() {
@@ -51,7 +52,8 @@ func Run(ctx context.Context, e *cli.Env, o Options) error {
 }
 
 // show prints each broker's load before and after, or with --output every move.
-func show(e *cli.Env, o Options, c *balance.Cluster, plan balance.Plan) error {
+func show(e *cli.Env, o Options, p rebalance.Proposal) error {
+	c, plan := p.Cluster, p.Plan
 	if o.Output != "" {
 		t := cli.Table{Columns: []string{"topic", "partition", "from", "to", "copiedBytes"}}
 		for _, m := range plan.Moves {
@@ -64,8 +66,12 @@ func show(e *cli.Env, o Options, c *balance.Cluster, plan balance.Plan) error {
 	t := cli.Table{Columns: []string{"broker", "rack", "size", "replicas", "leaders", "note"}}
 	for _, b := range c.Brokers {
 		was, now := before[b.ID], after[b.ID]
+		note := notes[b.Role]
+		if b.Role == balance.Closed && slices.Contains(p.Drained, b.ID) {
+			note = "drained"
+		}
 		t.Add(b.ID, b.Rack, cli.Size(was.Bytes)+" → "+cli.Size(now.Bytes), fmt.Sprintf("%d → %d", was.Replicas, now.Replicas),
-			fmt.Sprintf("%d → %d", was.Leaders, now.Leaders), notes[b.Role])
+			fmt.Sprintf("%d → %d", was.Leaders, now.Leaders), note)
 	}
 	if err := e.Show("table", t); err != nil {
 		return err
