@@ -29,7 +29,8 @@ func commandGroups() []commandGroup {
 			"apply", "export", "profile",
 		}},
 		{title: "Run and operate a cluster", commands: []string{
-			"server", "demo", "sandbox", "console", "doctor", "safe-to-stop", "rebalance", "decommission", "plan",
+			"server", "demo", "sandbox", "console", "doctor", "safe-to-stop", "drain", "rebalance", "decommission",
+			"plan",
 		}},
 		{title: "Copy and recover", commands: []string{"backup", "restore", "mirror", "recover-quorum", "adopt"}},
 		{title: "Other commands", namesOnly: true, commands: []string{

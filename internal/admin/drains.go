@@ -105,11 +105,12 @@ func decodeDrains(row kmsg.DescribeConfigsResponseResource) (Drains, error) {
 
 // Drainer drains and returns one broker, which may be too sick to respond. So it talks to another one. Close it.
 type Drainer struct {
-	Drains  // when it was opened
+	Drains  // when it was opened or refreshed
 	Broker  int32
 	Brokers []Broker // all that are registered, with their drains
 
-	c *client.Client // connected to one broker
+	c      *client.Client
+	source int32 // the broker that c is connected to
 }
 
 // OpenDrainer connects to a broker that knows drains, and to the given one only if no other responds.
@@ -143,7 +144,7 @@ func OpenDrainer(ctx context.Context, c *client.Client, id int32) (*Drainer, err
 	if err != nil {
 		return nil, err
 	}
-	d := &Drainer{Drains: drains, Broker: id, c: conn}
+	d := &Drainer{Drains: drains, Broker: id, c: conn, source: source.ID}
 	d.Brokers, err = listBrokers(ctx, conn) // the bootstrap server may be fenced, with old metadata
 	if err != nil {
 		d.Close()
@@ -151,6 +152,15 @@ func OpenDrainer(ctx context.Context, c *client.Client, id int32) (*Drainer, err
 	}
 	(&Cluster{Brokers: d.Brokers}).SetDrains(drains.Drained)
 	return d, nil
+}
+
+// Refresh reads the drains again.
+func (d *Drainer) Refresh(ctx context.Context) error {
+	drains, err := readDrainsAt(ctx, d.c, client.AnyNode, d.source)
+	if err == nil {
+		d.Drains = drains
+	}
+	return err
 }
 
 // Close closes its connection.

@@ -111,11 +111,15 @@ func Health(ctx context.Context, s *short.Session) error {
 	offline, belowMin, under := counts[admin.Leaderless]+counts[admin.LeaderSilent], counts[admin.BelowMinISR], counts[admin.UnderReplicated]
 	faults := slices.DeleteFunc(doctor.Check(c), func(f doctor.Finding) bool { return !f.Unhealthy() })
 	healthy := len(faults) == 0
-	table := cli.Table{Columns: []string{"healthy", "controller", "brokersUp", "brokersDown", "offline", "belowMinIsr", "underReplicated"}}
-	table.Add(healthy, controller, short.List(c.Living()), down, offline, belowMin, under)
-	if !s.IsData() {
-		table.Columns = []string{"healthy", "controller", "up", "down", "offline", "below-min-isr", "under-replicated"}
+	columns := []string{"healthy", "controller", "up", "down", "offline", "below-min-isr", "under-replicated", "drained"}
+	if s.IsData() {
+		columns = []string{
+			"healthy", "controller", "brokersUp", "brokersDown", "offline", "belowMinIsr", "underReplicated",
+			"brokersDrained",
+		}
 	}
+	table := cli.Table{Columns: columns}
+	table.Add(healthy, controller, short.List(c.Living()), down, offline, belowMin, under, short.List(c.ListDrained()))
 	if err := s.Print(table); err != nil || healthy {
 		return err
 	}

@@ -101,7 +101,8 @@ func awaitPartitions(ctx context.Context, s *short.Session, name string, first i
 			return err != nil && !errors.Is(err, admin.ErrNoTopic)
 		}
 		if degraded := slices.DeleteFunc(t.Partitions[first:], isComplete); len(degraded) > 0 {
-			s.Hint("a broker is down, so there are fewer replicas in sync for %s; weir doctor says whether writes are refused", cli.Some(degraded))
+			s.Hint("a broker is down or drained, so there are fewer replicas in sync for %s; "+
+				"weir doctor says whether writes are refused", cli.Some(degraded))
 		}
 		return true
 	})

@@ -176,6 +176,8 @@ func TestDryRunChangesNothing(t *testing.T) {
 		{"topic delete u", "topic list"},
 		{"cluster set message.max.bytes=2MB", "cluster get message.max.bytes"},
 		{"cluster unset message.max.bytes", "cluster get message.max.bytes"},
+		{"drain 1", "drain"},
+		{"drain 1 --undo", "drain"},
 		{"schema register s " + schema, "schema list"},
 		{"schema delete s", "schema list"},
 		{"user create alice --password-file - --mechanism scram-sha-256", "user list"},

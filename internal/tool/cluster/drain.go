@@ -1,0 +1,223 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"weir/internal/admin"
+	"weir/internal/base/clock"
+	"weir/internal/cli"
+	"weir/internal/metadata/drain"
+	"weir/internal/metadata/racks"
+	"weir/internal/tool/internal/short"
+)
+
+const (
+	handoverTimeout = 2 * time.Minute
+	handoverPoll    = 250 * time.Millisecond
+)
+
+// ListDrains prints the drained brokers.
+func ListDrains(ctx context.Context, s *short.Session) error {
+	d, err := admin.OpenDrainer(ctx, s.Client, AllBrokers)
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	if len(d.Drained) == 0 && s.Output == "" {
+		s.Reportf("No broker is drained.")
+		return nil
+	}
+	c, err := d.ReadCluster(ctx)
+	if err != nil {
+		return err
+	}
+	table := cli.Table{Columns: []string{"broker", "drain", "state", "leaders", "inSync"}}
+	if !s.IsData() {
+		table.Columns[4] = "in-sync"
+	}
+	for _, b := range c.Brokers {
+		if b.Drain == "" {
+			continue
+		}
+		state := "up"
+		if !b.Alive() {
+			state = "down"
+		}
+		leaders, inSync := countDuties(c, b.ID)
+		table.Add(b.ID, string(b.Drain), state, leaders, inSync)
+	}
+	if len(d.Drained) > 0 && len(d.Unable) > 0 {
+		s.Errorf("Warning: these nodes run Apache Kafka or an older Weir, and ignore drains: %s",
+			cli.Join(d.Unable, ", "))
+	}
+	return s.Print(table)
+}
+
+func countDuties(c *admin.Cluster, broker int32) (leaders, inSync int) {
+	for _, t := range c.Topics {
+		for _, p := range t.Partitions {
+			if p.Leader == broker {
+				leaders++
+			}
+			if slices.Contains(p.InSync, broker) {
+				inSync++
+			}
+		}
+	}
+	return leaders, inSync
+}
+
+// Drain takes a broker out of service, and waits until it leads only what no other broker can.
+func Drain(ctx context.Context, s *short.Session, id int32) error {
+	d, err := admin.OpenDrainer(ctx, s.Client, id)
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	if err := d.Check(ctx); err != nil {
+		return err
+	}
+	preview, err := d.Preview(ctx)
+	if err != nil {
+		return err
+	}
+	if err := showPreview(s, d.Drained, preview); err != nil {
+		return err
+	}
+	isStored := d.Drained[id] == drain.Manual
+	if err := s.ConfirmIf(ctx, s.Dialogue && !isStored, "drain broker %d", id); err != nil {
+		return err
+	}
+	s.AnnounceCluster()
+	if err := d.Drain(ctx); err != nil {
+		return err
+	}
+	awaitOrigin(ctx, d, drain.Manual)
+	left, err := awaitHandover(ctx, s, id, handoverTimeout, d.ReadCluster)
+	if err != nil {
+		return err
+	}
+	if left.Leads == 0 {
+		s.Reportf("Broker %d is drained, and leads no partition.", id)
+	} else {
+		s.Reportf("Broker %d is drained, and leads only %s that no other broker can lead.",
+			id, short.Count(left.Leads, "partition"))
+	}
+	s.Hint("weir drain %d --undo returns it to service", id)
+	return nil
+}
+
+func showPreview(s *short.Session, drained map[int32]drain.Origin, p admin.DrainPreview) error {
+	switch drained[p.Broker] {
+	case drain.Manual:
+		s.Reportf("Broker %d is already drained.", p.Broker)
+	case drain.Automatic:
+		s.Reportf("Broker %d was drained automatically. After this command, it no longer returns by itself.", p.Broker)
+	}
+	for _, line := range p.Describe() {
+		s.Reportf("%s", line)
+	}
+	columns := []string{"broker", "leads", "handsOver", "leavesIsr", "leadsQuorum"}
+	row := []any{p.Broker, p.Leads, len(p.HandsOver), p.LeavesISR, p.LeadsQuorum}
+	if s.IsData() {
+		kept := cli.Table{Columns: []string{"topic", "partition", "leads", "reason"}}
+		for _, k := range p.Kept {
+			for _, partition := range k.Partitions {
+				kept.Add(partition.Topic, partition.ID, k.Leads(), string(k.Reason))
+			}
+		}
+		columns, row = append(columns, "kept"), append(row, short.Objects(kept))
+	}
+	return s.PrintData(cli.Table{Columns: columns, Rows: [][]any{row}})
+}
+
+// awaitOrigin lets the next command of a script see the change.
+func awaitOrigin(ctx context.Context, d *admin.Drainer, want drain.Origin) {
+	short.Await(ctx, func() bool {
+		err := d.Refresh(ctx)
+		return err != nil || d.Drained[d.Broker] == want
+	})
+}
+
+// awaitHandover returns what the broker is left with.
+func awaitHandover(
+	ctx context.Context, s *short.Session, id int32, timeout time.Duration,
+	read func(context.Context) (*admin.Cluster, error),
+) (admin.DrainPreview, error) {
+	defer s.Status("")
+	fail := func(what string) error {
+		return &cli.Failure{
+			Text: fmt.Sprintf("broker %d is drained, but %s", id, what), Code: 1,
+			Hint: "the drain stays in force; run this command again to keep waiting, or weir doctor for the cause",
+		}
+	}
+	for deadline := time.Now().Add(timeout); ; {
+		c, err := read(ctx)
+		if err != nil {
+			return admin.DrainPreview{}, fail("its progress cannot be read: " + err.Error())
+		}
+		left := c.PreviewDrain(id, racks.Rule{}) // racks do not decide who leads
+		if len(left.HandsOver) == 0 {
+			return left, nil
+		}
+		pending := short.Count(len(left.HandsOver), "partition")
+		if !time.Now().Before(deadline) {
+			return left, fail(fmt.Sprintf("has yet to hand over %s: %s", pending, cli.Some(left.HandsOver)))
+		}
+		s.Status(fmt.Sprintf("waiting for broker %d to hand over %s", id, pending))
+		if !clock.WaitAtMost(ctx, clock.System{}, nil, handoverPoll) {
+			return left, ctx.Err()
+		}
+	}
+}
+
+// Undrain returns a broker to service.
+func Undrain(ctx context.Context, s *short.Session, id int32) error {
+	d, err := admin.OpenDrainer(ctx, s.Client, id)
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	if err := d.CheckBroker(ctx); err != nil {
+		return err
+	}
+	origin := d.Drained[id]
+	row := []any{id, origin != ""}
+	if err := s.PrintData(cli.Table{Columns: []string{"broker", "wasDrained"}, Rows: [][]any{row}}); err != nil {
+		return err
+	}
+	if origin == "" {
+		s.Reportf("Broker %d is not drained.", id)
+	} else if s.DryRun {
+		s.Reportf("Broker %d would return to service.", id)
+	}
+	if s.DryRun {
+		return s.EndDryRun()
+	}
+	s.AnnounceCluster()
+	// This is sent even without a known drain, because that knowledge may be a moment old.
+	if err := d.Return(ctx); err != nil || origin == "" {
+		return err
+	}
+	awaitOrigin(ctx, d, "")
+	s.Reportf("Broker %d is no longer drained, and rejoins the in-sync replicas as it catches up.", id)
+	explainReturn(s, d.Drains)
+	return nil
+}
+
+func explainReturn(s *short.Session, d admin.Drains) {
+	const elect = "weir leader-election --election-type preferred --all-topic-partitions"
+	if d.RebalanceInterval > 0 {
+		s.Reportf("It gets its leaderships back within %.0f s after that.", d.RebalanceInterval.Seconds())
+		s.Hint("to return them sooner, run %s", elect)
+	} else {
+		s.Reportf("Its leaderships stay where they are, because auto.leader.rebalance.enable is false.")
+		s.Hint("to return them once it is in sync, run %s", elect)
+	}
+	if d.Automatic {
+		s.Errorf("Warning: %s is true, so the controller drains it again if it is still slow.", drain.AutomaticKey)
+	}
+}

@@ -1,0 +1,75 @@
+package cluster
+
+import (
+	"context"
+	"net"
+	"strings"
+	"testing"
+
+	"weir/internal/admin"
+	"weir/internal/cli"
+	"weir/internal/tool/internal/short"
+	"weir/internal/tool/internal/short/shorttest"
+	"weir/weirtest"
+)
+
+func forBroker(id int32, run func(context.Context, *short.Session, int32) error) shorttest.Command {
+	return func(ctx context.Context, s *short.Session) error { return run(ctx, s, id) }
+}
+
+func TestDrainAndReturn(t *testing.T) {
+	nodes := weirtest.Start(t, weirtest.Nodes(3), weirtest.Topic("t", 3))
+	silent, err := net.Listen("tcp", "127.0.0.1:0") // a bootstrap server that never responds
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	c := shorttest.Connect(t, silent.Addr().String()+","+nodes.Node(3).Addr())
+	direct := shorttest.Connect(t, nodes.Node(1).Addr())
+	plain, asJSON, dry := short.Session{}, short.Session{Output: "json"}, short.Session{DryRun: true}
+	drain, undo := forBroker(3, Drain), forBroker(3, Undrain)
+
+	c.Expect(plain, forBroker(9, Drain), 1, `there is no broker 9; the brokers are 1, 2, 3`)
+	c.Expect(plain, forBroker(9, Undrain), 1, `there is no broker 9`)
+	c.Await(dry, drain, 0, `leads 1 partition, and hands over 1\..* of 3 partitions.*one copy fewer.*Dry run`)
+	c.Expect(shorttest.Answer("no", nil), drain, 1, `Type yes to drain broker 3: .*Nothing was changed`)
+	c.Expect(plain, ListDrains, 0, `^No broker is drained`)
+
+	c.Expect(asJSON, drain, 0, `"handsOver": 1.*"kept": \[\].*Broker 3 is drained, and leads no partition`)
+	c.Expect(shorttest.Answer("no", nil), drain, 0, `already drained`)
+	c.Await(plain, ListDrains, 0, `IN-SYNC 3 manual up 0 0$`)
+	direct.Await(asJSON, Health, 1, `"underReplicated": 0, "brokersDrained": \[3\].*broker 3 is drained`)
+
+	c.Expect(dry, undo, 0, `would return to service.*Dry run`)
+	direct.Expect(plain, func(ctx context.Context, s *short.Session) error {
+		return Set(ctx, s, AllBrokers, []string{"weir.auto.drain.enable=true"})
+	}, 0, "")
+	c.Expect(plain, undo, 0, `no longer drained.*within 300 s.*leader-election.*drains it again`)
+	c.Await(plain, undo, 0, `Broker 3 is not drained`)
+	direct.Await(asJSON, Health, 0, `"brokersDrained": \[\]`)
+}
+
+func TestWaitEndsWhenOnlyKeptPartitionsRemain(t *testing.T) {
+	movable := admin.Partition{Topic: "t", Leader: 3, Replicas: []int32{3, 1}, InSync: []int32{3, 1}}
+	alone := admin.Partition{Topic: "t", ID: 1, Leader: 3, Replicas: []int32{3}, InSync: []int32{3}}
+	c := &admin.Cluster{Topics: []admin.Topic{{Name: "t", Partitions: []admin.Partition{movable, alone}}}}
+	wait := func() (admin.DrainPreview, error) {
+		read := func(context.Context) (*admin.Cluster, error) { return c, nil }
+		return awaitHandover(t.Context(), &short.Session{Env: &cli.Env{}}, 3, 0, read)
+	}
+	if _, err := wait(); err == nil || !strings.HasSuffix(err.Error(), "has yet to hand over 1 partition: t-0") {
+		t.Errorf("got %v", err)
+	}
+	c.Topics[0].Partitions[0].Leader = 1
+	if left, err := wait(); err != nil || left.Leads != 1 {
+		t.Errorf("got %+v, %v", left, err)
+	}
+}
+
+func TestReturnSaysWhenLeadershipsStay(t *testing.T) {
+	var out strings.Builder
+	explainReturn(&short.Session{Env: &cli.Env{Stdout: &out, Stderr: &out}}, admin.Drains{})
+	if got := out.String(); !strings.Contains(got, "rebalance.enable is false") || strings.Contains(got, "Warning") {
+		t.Errorf("got %q", got)
+	}
+}
