@@ -31,13 +31,15 @@ type sickRow struct {
 	BeforeMs       float64 `json:"p99_before_ms"`
 	LaterMs        float64 `json:"p99_later_ms"`
 	LongestSeconds float64 `json:"longest_seconds"`
-	Unfinished     bool    `json:"unfinished,omitempty"` // the longest wait lasted for the whole sickness
+	Unfinished     bool    `json:"unfinished,omitempty"` // an early write waited for the whole sickness
 	Lost           int     `json:"lost"`
 }
 
 const hiddenText = `
-No broker notices that clients cannot reach it. In the next case that lasts 45 s, and an operator drains Weir's broker
-after 2 s. The table has the longest wait for an acknowledgement in seconds, which includes the client's timeouts.
+No broker notices that clients cannot reach it. In the next case an operator drains Weir's broker after 2 s, and it stays
+hidden until all producers have recovered. Kafka's stays hidden for 45 s. The table has the longest wait for an
+acknowledgement in seconds. That includes the client's timeouts, and
+[depends on chance](client-libraries.md#known-client-faults).
 `
 
 func (f slowMachineFile) render() string {

@@ -29,6 +29,7 @@ const (
 	noticeTime   = 10 * time.Second // a broker must be named by then, and the later p99 counts from then
 	sickTime     = 22 * time.Second
 	hiddenTime   = 45 * time.Second // outlasts the client's timeouts
+	hiddenLimit  = 5 * time.Minute  // each time that franz-go asks the hidden broker for metadata, it loses 40 s
 	operatorTime = 2 * time.Second  // until a hidden broker is drained
 	kafkaWarmUp  = 30 * time.Second
 )
@@ -163,7 +164,7 @@ func (s sickness) findVictim(t *testing.T, c *testnode.Cluster) *testnode.Node {
 }
 
 func (s sickness) measure(t *testing.T, c *testnode.Cluster, warmUp time.Duration) sickRow {
-	watch := new(stopwatch)
+	watch := &stopwatch{unacked: map[*kgo.Record]time.Time{}}
 	loads := startSickLoads(t, c, s.name, watch)
 	time.Sleep(warmUp + healthyTime) // the measured interval is its end
 	victim := s.findVictim(t, c)
@@ -181,6 +182,12 @@ func (s sickness) measure(t *testing.T, c *testnode.Cluster, warmUp time.Duratio
 			row.NamedSeconds = time.Since(onset).Round(time.Millisecond).Seconds()
 		}
 	}
+	// The broker stays hidden until every producer has recovered. Without a drain none can.
+	for s.hidden && row.System == testnode.Ours && watch.hasWaiting(onset) && time.Since(onset) < hiddenLimit {
+		time.Sleep(2 * time.Second) // polls real clients
+		end = time.Now()
+	}
+	row.Unfinished = watch.hasWaiting(onset)
 	heal()
 
 	for _, l := range loads {
@@ -198,7 +205,6 @@ func (s sickness) measure(t *testing.T, c *testnode.Cluster, warmUp time.Duratio
 	row.LaterMs = findP99(watch.listWaits(t, onset.Add(noticeTime), end, time.Now()))
 	longest := slices.Max(watch.listWaits(t, onset, end, end))
 	row.LongestSeconds = longest.Round(time.Millisecond).Seconds()
-	row.Unfinished = longest > end.Sub(onset)-time.Second
 	t.Logf("%+v", row)
 	return row
 }
@@ -288,22 +294,36 @@ func countLost(t *testing.T, l *checked.Load) int {
 
 // stopwatch is a hook of producers that times their records.
 type stopwatch struct {
-	mu     sync.Mutex
-	writes []timedWrite
+	mu      sync.Mutex
+	writes  []timedWrite
+	unacked map[*kgo.Record]time.Time
 }
 
 type timedWrite struct{ sent, acked time.Time }
 
-type sentKey struct{}
-
 func (w *stopwatch) OnProduceRecordBuffered(r *kgo.Record) {
-	r.Context = context.WithValue(r.Context, sentKey{}, time.Now())
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.unacked[r] = time.Now()
 }
 
 func (w *stopwatch) OnProduceRecordUnbuffered(r *kgo.Record, _ error) { // an error fails the load
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.writes = append(w.writes, timedWrite{r.Context.Value(sentKey{}).(time.Time), time.Now()})
+	w.writes = append(w.writes, timedWrite{w.unacked[r], time.Now()})
+	delete(w.unacked, r)
+}
+
+// hasWaiting reports whether a record that was sent about the time of the onset still has no acknowledgement.
+func (w *stopwatch) hasWaiting(onset time.Time) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, sent := range w.unacked {
+		if sent.Before(onset.Add(noticeTime)) {
+			return true
+		}
+	}
+	return false
 }
 
 // listWaits returns how long the records that were sent in an interval had waited by the cutoff.

@@ -95,13 +95,8 @@ var acceptedPrices = []price{
 		benefit: "A failover takes about one second instead of nine.",
 		against: []yardstick{apacheKafka},
 		accepts: func(d day, c cell, r result) bool { // every producer of the comparison has retries
-			if d.findFailover(c, cut, pause, freeze) == 0 && d[0].action != kill {
-				return false
-			}
-			if c.measure != repeats {
-				return c == cell{client{gauge.KafkaGo, consumer}, failures} && r.values[c] <= 3
-			}
-			return c.client.mayRepeat() && r.values[c] <= 6
+			hasFailover := d.findFailover(c, cut, pause, freeze) > 0 || d[0].action == kill
+			return hasFailover && isSmallRepeat(c, r)
 		},
 	},
 	{
@@ -132,6 +127,26 @@ var acceptedPrices = []price{
 			return d.growsWithoutController() && isAffected && hasResumed
 		},
 	},
+	{
+		name: "An automatic drain, if you turn it on",
+		harm: "A slow broker's leaders and coordinators move. As after any such move, kafka-go and the consumers of " +
+			"Sarama and KafkaJS pause, and consumers and producers without idempotence can repeat records.",
+		bound:   "7 s, 6 repeats for each client at about 10 records a second, and 3 failed commits of kafka-go",
+		benefit: "Writes stop waiting for a slow broker within 10 s.",
+		against: []yardstick{apacheKafka, lastRelease},
+		accepts: func(d day, c cell, r result) bool {
+			isPause := c.measure == longest && c.client.findsLeadersSlowly() && r.values[c] <= 7
+			return d[0].action == slow && (isPause || isSmallRepeat(c, r))
+		},
+	},
+}
+
+// isSmallRepeat reports whether a change of leaders and coordinators explains repeats, or a failed commit.
+func isSmallRepeat(c cell, r result) bool {
+	if c.measure != repeats {
+		return c == cell{client{gauge.KafkaGo, consumer}, failures} && r.values[c] <= 3
+	}
+	return c.client.mayRepeat() && r.values[c] <= 6
 }
 
 func (c client) findsLeadersSlowly() bool {

@@ -69,6 +69,11 @@ func TestPricesHaveBounds(t *testing.T) {
 		{event{pause, leader, 3 * s}, cell{acksOne, failures}, 1, false},
 		{event{freeze, leader, 3 * s}, cell{client{gauge.Sarama, consumer}, longest}, 10, true},
 		{event{freeze, leader, 3 * s}, cell{client{gauge.Sarama, consumer}, longest}, 11, false},
+		{event{slow, leader, 20 * s}, cell{client{gauge.KafkaGo, producer}, longest}, 7, true},
+		{event{slow, leader, 20 * s}, cell{client{gauge.KafkaGo, producer}, longest}, 8, false},
+		{event{slow, leader, 20 * s}, cell{client{gauge.Java, producer}, longest}, 3, false},
+		{event{slow, leader, 20 * s}, cell{acksOne, repeats}, 6, true},
+		{event{slow, leader, 20 * s}, cell{acksOne, missing}, 1, false},
 	} {
 		d, c := day{test.event}, test.cell.client
 		r := result{values: map[cell]float64{{c, lossSpan}: test.value, test.cell: test.value}}
