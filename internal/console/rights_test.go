@@ -136,7 +136,7 @@ func checkDeveloperPages(t *testing.T, tm *team) {
 	for page, texts := range map[string][]string{
 		"/":                       {`href="/security"`, `href="/mirrors"`, "Metadata quorum"},
 		"/brokers":                {">Rebalance<", ">Decommission<"},
-		"/brokers/broker 1":       {">Decommission<", ">Configuration<", "Safe to stop?", ">Disks<"},
+		"/brokers/broker 1":       {">Drain<", ">Decommission<", ">Configuration<", "Safe to stop?", ">Disks<"},
 		"/topics":                 {"secret.a", "/records?topic=shared.a"},
 		"/topics/topic billing.a": {">Change replication<"},
 		"/topics/topic shared.a":  {">Produce<", ">Add partitions<", ">Empty<", ">Delete<", ">Configuration<"},
@@ -167,6 +167,7 @@ func checkDeveloperPages(t *testing.T, tm *team) {
 	} {
 		wantTexts(t, typed, alice.send(typed, nil).body, true, "needs the right")
 	}
+	alice.send("/brokers/drain?id=1", url.Values{}).want(http.StatusForbidden, "needs the right")
 	preview := alice.send("/topics/create", url.Values{"name": {"billing.b"}}).want(http.StatusSeeOther)
 	change := preview.header.Get("Location")
 	alice.send(change, url.Values{}).want(http.StatusSeeOther)

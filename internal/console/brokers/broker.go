@@ -47,7 +47,7 @@ func findBroker(r *web.Request) (*watch.Snapshot, admin.Broker, error) {
 
 func brokerTitle(id int32) string { return "Broker " + ui.ID(id) }
 
-func brokerHeader(r *web.Request, b admin.Broker) g.Node {
+func brokerHeader(r *web.Request, s *watch.Snapshot, b admin.Broker) g.Node {
 	where := cmp.Or(b.Address, "Not registered")
 	if b.Rack != "" {
 		where += ", rack " + b.Rack
@@ -57,14 +57,18 @@ func brokerHeader(r *web.Request, b admin.Broker) g.Node {
 		return web.Tab{Link: link, Needs: needs}
 	}
 	decommission := ui.ButtonLink(ui.Plain, "Decommission", ui.URL(decommissionPath, "broker", ui.ID(b.ID)))
+	_, isSlow := s.FindSlow(b.ID)
+	hasNotice := isSlow || b.Drain != "" // which has the button
 	return g.Group{
 		ui.PageHeader(ui.Header{
-			Crumbs: crumbs(), Title: brokerTitle(b.ID), Badges: []g.Node{stateBadge(b.State)}, Subtitle: ui.Text(where),
-			Actions: []g.Node{offerMoves(r, decommission)},
+			Crumbs: crumbs(), Title: brokerTitle(b.ID), Subtitle: ui.Text(where),
+			Badges:  []g.Node{stateBadge(b.State), renderDrainBadges(s, b)},
+			Actions: []g.Node{g.If(!hasNotice, offerDrain(r, s, b)), offerMoves(r, decommission)},
 		}),
 		r.Tabs(tab("Status", web.BrokerPath),
 			tab("Configuration", configPath, web.OnCluster(kmsg.ACLOperationDescribeConfigs))),
 		g.If(b.State == admin.Silent && b.LeadsTo != "", ui.Notice(ui.Bad, "Its advertised address leads to "+b.LeadsTo)),
+		RenderNotices(r, s, b),
 	}
 }
 
@@ -75,13 +79,15 @@ func brokerPage(r *web.Request) (web.Page, error) {
 	}
 	id, l, page := b.ID, loads(s)[b.ID], web.Page{Title: brokerTitle(b.ID)}
 	outOfSync := ui.Stat{Label: "Out of sync", Value: ui.Number(l.outOfSync)}
-	if l.outOfSync > 0 {
+	if l.outOfSync > l.standbys {
 		outOfSync.Tone = ui.Warn
+	} else if l.standbys > 0 {
+		outOfSync.Note = "because it is drained"
 	}
 	dirs, disks := disksCard(r, b)
 	page.Body = g.Group{
 		ui.Live("summary", r.LinkWith(), refresh,
-			brokerHeader(r, b),
+			brokerHeader(r, s, b),
 			web.Incomplete("This is the last known state", s.Err),
 			ui.Stats(
 				ui.Stat{Label: "Leaders", Value: ui.Number(l.leaders), Note: "preferred for " + ui.Number(l.preferred)},
@@ -175,6 +181,8 @@ func roleBadge(role admin.Role) g.Node {
 		return ui.Badge(ui.Neutral, "In sync")
 	case admin.Lagging:
 		return ui.Badge(ui.Warn, "Lagging")
+	case watch.Standby:
+		return ui.Badge(ui.Neutral, "Drained")
 	case admin.Unresponsive:
 		return ui.Badge(ui.Warn, "Not responding")
 	default:
@@ -200,7 +208,8 @@ func replicasTable(r *web.Request, s *watch.Snapshot, id int32, dirs []dir) g.No
 			rows = append(rows, &s.Partitions[i])
 		}
 	}
-	name, role := func(p replica) string { return p.Name().String() }, func(p replica) admin.Role { return s.Role(*p, id) }
+	name := func(p replica) string { return p.Name().String() }
+	role := func(p replica) admin.Role { return s.RoleOrStandby(*p, id) }
 	return ui.Table[replica]{
 		URL: r.URL, Noun: "replicas", PageSize: 25, Search: name, RowID: name,
 		Empty: ui.Empty("No replicas", "The broker has none of the topics that you may describe."),

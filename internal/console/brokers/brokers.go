@@ -3,6 +3,7 @@
 //	brokers.go  all brokers
 //	broker.go   one broker: whether it is safe to stop, its disks and replicas
 //	config.go   its configuration
+//	drain.go    slow and drained brokers, and the changes that drain and return one
 //	plan.go     the forms and previews of rebalance and decommission
 //	job.go      a run, which outlives the request that starts it
 //	moves.go    its progress and cancellation
@@ -32,6 +33,8 @@ const (
 	configurePath    = "/brokers/configure"
 	rebalancePath    = "/brokers/rebalance"
 	decommissionPath = "/brokers/decommission"
+	drainPath        = "/brokers/drain"
+	returnPath       = "/brokers/return"
 	movesPath        = "/brokers/moves"
 	cancelPath       = "/brokers/cancel"
 
@@ -49,6 +52,8 @@ func Register(r *web.Router) {
 	r.Page(movesPath, movesPage)
 	r.Change(rebalancePath, rebalanceForm, planRebalance)
 	r.Change(decommissionPath, decommissionForm, planDecommission)
+	r.Change(drainPath, nil, planDrain)
+	r.Change(returnPath, nil, planReturn)
 	r.Change(cancelPath, nil, planCancel)
 }
 
@@ -110,6 +115,7 @@ type load struct {
 	leaders   int
 	preferred int
 	outOfSync int
+	standbys  int // of those that are out of sync
 }
 
 func loads(s *watch.Snapshot) map[int32]load {
@@ -119,8 +125,11 @@ func loads(s *watch.Snapshot) map[int32]load {
 		for position, id := range p.Replicas {
 			l := all[id]
 			l.replicas++
-			if role := s.Role(*p, id); role == admin.Leader {
+			if role := s.RoleOrStandby(*p, id); role == admin.Leader {
 				l.leaders++
+			} else if role == watch.Standby {
+				l.outOfSync++
+				l.standbys++
 			} else if role != admin.InSync {
 				l.outOfSync++
 			}
@@ -228,6 +237,8 @@ func listPage(r *web.Request) (web.Page, error) {
 		web.Incomplete("This is the last known state", s.Err),
 		web.Incomplete("Sizes and disks are not available", cmp.Or(unlessDenied(s.SizesErr), disksErr)),
 		diskWarnings,
+		web.Incomplete("Slow and drained brokers may not be marked", unlessDenied(s.ReportsErr)),
+		RenderNotices(r, s, s.Brokers...),
 		web.Incomplete("An unfinished rebalance would not be shown", unlessDenied(journalErr)),
 		g.If(!journal.Empty(), ui.Notice(ui.Info, describeRun(journal.Leaving)+" is unfinished", ui.NameLink(movesPath, "Show its progress"))),
 		ui.Card("", listTable(r, s, all).Render(s.Brokers)),
@@ -248,7 +259,9 @@ func listTable(r *web.Request, s *watch.Snapshot, all map[int32]*disks) ui.Table
 		URL: r.URL, Noun: "brokers", Sort: "broker", RowID: func(b admin.Broker) string { return ui.ID(b.ID) },
 		Columns: []ui.Column[admin.Broker]{
 			{Title: "Broker", Compare: ui.By(id), Cell: func(b admin.Broker) g.Node { return brokerLink(b.ID) }},
-			{Title: "State", Cell: func(b admin.Broker) g.Node { return stateBadge(b.State) }},
+			{Title: "State", Cell: func(b admin.Broker) g.Node {
+				return ui.Row(stateBadge(b.State), renderDrainBadges(s, b))
+			}},
 			{Title: "Address", Cell: func(b admin.Broker) g.Node { return ui.Name(cmp.Or(b.Address, "not registered")) }},
 			{Title: "Rack", Cell: func(b admin.Broker) g.Node { return ui.Name(cmp.Or(b.Rack, "–")) }},
 			count("Leaders", func(l load) int { return l.leaders }),

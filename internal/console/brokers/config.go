@@ -21,7 +21,7 @@ func settingsOf(id int32) settings.Owner {
 }
 
 func configPage(r *web.Request) (web.Page, error) {
-	_, b, err := findBroker(r)
+	s, b, err := findBroker(r)
 	if err != nil {
 		return web.Page{}, err
 	}
@@ -29,7 +29,7 @@ func configPage(r *web.Request) (web.Page, error) {
 	if b.State == admin.Up {
 		content = settingsOf(b.ID).Table(r)
 	}
-	return web.Page{Title: brokerTitle(b.ID), Body: g.Group{brokerHeader(r, b), content}}, nil
+	return web.Page{Title: brokerTitle(b.ID), Body: g.Group{brokerHeader(r, s, b), content}}, nil
 }
 
 func loadEntry(r *web.Request) (id int32, e settings.Entry, err error) {

@@ -15,7 +15,8 @@ import (
 const demoPath = "/overview/demo"
 
 var demoLabels = map[web.DemoAction]string{
-	web.Kill: "Kill", web.Freeze: "Freeze", web.Thaw: "Thaw", web.Slow: "Slow", web.Heal: "Heal", web.Restart: "Restart",
+	web.Kill: "Kill", web.Freeze: "Freeze", web.Thaw: "Thaw", web.Restart: "Restart",
+	web.Slow: "Slow", web.Heal: "Heal",
 }
 
 func demoNode(r *web.Request, id int32) (web.DemoNode, bool) {

@@ -27,9 +27,10 @@ const (
 
 // symptoms summarize the cluster's state. When they change, earlier findings are out of date.
 type symptoms struct {
-	health     [admin.Leaderless + 1]int
-	brokers    [admin.Silent + 1]int
-	quorumLost bool
+	health        [admin.Leaderless + 1]int
+	brokers       [admin.Silent + 1]int
+	quorumLost    bool
+	drained, slow int
 }
 
 // report is the result of an examination.
@@ -57,7 +58,7 @@ type examiner struct {
 func (e *examiner) report(r *web.Request, c *cluster) report {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	now := symptoms{c.health, c.brokers, quorumLost(c.Snapshot)}
+	now := symptoms{c.health, c.brokers, quorumLost(c.Snapshot), c.drained, c.slow}
 	if now != e.current {
 		if e.current != (symptoms{}) {
 			e.changed = time.Now()

@@ -18,6 +18,7 @@ import (
 	h "maragu.dev/gomponents/html"
 
 	"weir/internal/admin"
+	"weir/internal/console/brokers"
 	"weir/internal/console/ui"
 	"weir/internal/console/watch"
 	"weir/internal/console/web"
@@ -66,7 +67,8 @@ func content(r *web.Request) (g.Node, error) {
 		c.stats(found),
 		h.Div(h.Class("overview"),
 			ui.Stack(c.replicaMap(r), quorumCard(s)),
-			ui.Stack(findingsCard(found), timelineCard(s), throughputCards(s)),
+			ui.Stack(brokers.RenderNotices(r, s, s.Brokers...),
+				findingsCard(found), timelineCard(s), throughputCards(s)),
 		),
 	}, nil
 }
@@ -92,9 +94,11 @@ type cluster struct {
 	health  [admin.Leaderless + 1]int
 	roles   map[int32]*roleCounts // by broker
 	brokers [admin.Silent + 1]int
+	drained int // brokers
+	slow    int // brokers that are not drained
 }
 
-type roleCounts [admin.Offline + 1]int
+type roleCounts [watch.Standby + 1]int
 
 type row struct {
 	*admin.Partition
@@ -106,6 +110,11 @@ func newCluster(s *watch.Snapshot) *cluster {
 	for _, b := range s.Brokers {
 		c.brokers[b.State]++
 		c.roles[b.ID] = &roleCounts{}
+		if b.Drain != "" {
+			c.drained++
+		} else if _, isSlow := s.FindSlow(b.ID); isSlow {
+			c.slow++
+		}
 	}
 	for i := range s.Partitions {
 		p := &s.Partitions[i]
@@ -113,7 +122,7 @@ func newCluster(s *watch.Snapshot) *cluster {
 		c.health[c.rows[i].health]++
 		for _, id := range p.Replicas {
 			if counts := c.roles[id]; counts != nil {
-				counts[s.Role(*p, id)]++
+				counts[s.RoleOrStandby(*p, id)]++
 			}
 		}
 	}
@@ -132,6 +141,10 @@ func (c *cluster) status() g.Node {
 		return ui.Badge(ui.Bad, "No active controller")
 	case c.health[admin.UnderReplicated] > 0 || c.brokers[admin.Up] < len(c.Brokers):
 		return ui.Badge(ui.Warn, "Degraded")
+	case c.slow > 0:
+		return ui.Badge(ui.Warn, ui.Count(c.slow, "slow broker"))
+	case c.drained > 0:
+		return ui.Badge(ui.Info, ui.Count(c.drained, "drained broker"))
 	case len(c.rows) == 0: // or none that this user may see
 		return ui.Badge(ui.Good, "All brokers up")
 	default:
@@ -148,16 +161,16 @@ func toneIf(n int, tone ui.Tone) ui.Tone {
 
 func (c *cluster) stats(found report) g.Node {
 	missing := len(c.Brokers) - c.brokers[admin.Up]
-	brokers := ui.Stat{
+	up := ui.Stat{
 		Label: "Brokers up", Value: ui.Number(c.brokers[admin.Up]) + " of " + ui.Number(len(c.Brokers)),
 		Tone: toneIf(missing, ui.Warn), URL: "/brokers",
 	}
 	if !c.Quorum.At.IsZero() && !quorumLost(c.Snapshot) {
-		brokers.Note = "Active controller: " + ui.ID(c.Quorum.LeaderID)
+		up.Note = "Active controller: " + ui.ID(c.Quorum.LeaderID)
 	}
 	degraded := c.health[admin.UnderReplicated]
 	return ui.Stats(
-		brokers,
+		up,
 		ui.Stat{Label: "Partitions", Value: ui.Number(len(c.rows)), Note: "in " + ui.Count(len(c.Topics), "topic"), URL: "/topics"},
 		ui.Stat{Label: "Under-replicated", Value: ui.Number(degraded), Note: "short of a replica", Tone: toneIf(degraded, ui.Warn)},
 		ui.Stat{Label: "Unavailable", Value: ui.Number(c.unavailable()), Note: "without a leader", Tone: toneIf(c.unavailable(), ui.Bad)},

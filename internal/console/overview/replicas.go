@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/console/ui"
+	"weir/internal/console/watch"
 	"weir/internal/console/web"
 )
 
@@ -33,6 +34,7 @@ var roleLooks = [...]look{
 	admin.Lagging:      {"lagging", "Lagging", "M8 3.5v4.5l3 2", "its broker is up, but it is not in the ISR"},
 	admin.Unresponsive: {"silent", "No response", "M5.5 6a2.5 2.5 0 1 1 3.5 2.3q-1 .5-1 1.5M8 12.5v.1", "its broker is not fenced yet"},
 	admin.Offline:      {"offline", "Offline", "M4.5 4.5l7 7M11.5 4.5l-7 7", "its broker or its disk is down"},
+	watch.Standby:      {"standby", "Drained", "M6 4.5v7M10 4.5v7", "it keeps copying, but no write waits for it"},
 }
 
 // healthLooks has the states that occur without settings and reassignments, which a snapshot lacks.
@@ -67,11 +69,15 @@ func (c *cluster) replicaMap(r *web.Request) g.Node {
 			ui.Empty("No partitions", "The replicas of the topics that you may describe appear here.",
 				g.If(!r.ReadOnly, ui.ButtonLink(ui.Plain, "Go to topics", "/topics"))))
 	}
-	return ui.CardWith("Replicas", legend(), g.If(len(c.rows) > mapRows, c.tiles()), table.Wrap(view, body))
+	return ui.CardWith("Replicas", c.legend(), g.If(len(c.rows) > mapRows, c.tiles()), table.Wrap(view, body))
 }
 
-func legend() g.Node {
-	return h.Ul(h.Class("map-legend"), g.Map(roleLooks[admin.Leader:], func(l look) g.Node {
+func (c *cluster) legend() g.Node {
+	looks := roleLooks[admin.Leader:watch.Standby]
+	if c.drained > 0 {
+		looks = roleLooks[admin.Leader:]
+	}
+	return h.Ul(h.Class("map-legend"), g.Map(looks, func(l look) g.Node {
 		return h.Li(ui.Tooltip(l.word+": "+l.help), h.Span(h.Class("mark "+l.class), ui.Icon(l.icon)), g.Text(l.word))
 	}))
 }
@@ -79,6 +85,7 @@ func legend() g.Node {
 func (c *cluster) brokerHeading(r *web.Request, b admin.Broker) g.Node {
 	counts := c.roles[b.ID]
 	state, summary, size := "up", ui.Number(counts[admin.Leader]), ""
+	_, isSlow := c.FindSlow(b.ID)
 	switch {
 	case b.State == admin.Down:
 		state, summary = "down", "down"
@@ -86,6 +93,10 @@ func (c *cluster) brokerHeading(r *web.Request, b admin.Broker) g.Node {
 		state, summary = "silent", "wrong address"
 	case b.State == admin.Silent:
 		state, summary = "silent", "no response"
+	case b.Drain != "":
+		state, summary = "drained", "drained"
+	case isSlow:
+		state, summary = "slow", "slow"
 	case b.Bytes >= 0:
 		size = " · " + ui.Size(b.Bytes)
 	}
@@ -95,7 +106,7 @@ func (c *cluster) brokerHeading(r *web.Request, b admin.Broker) g.Node {
 	}
 	return h.Th(h.ID("broker-"+ui.ID(b.ID)), g.Attr("scope", "col"), h.Class("map-broker"), h.Data("state", state),
 		h.A(h.Href(web.BrokerURL(b.ID)), ui.Tooltip(where), h.Span(g.Text("Broker ")), g.Text(ui.ID(b.ID))),
-		h.Span(h.Class("map-note"), g.If(b.State == admin.Up, h.Span(h.Class("map-leads"), g.Text("leads "))),
+		h.Span(h.Class("map-note"), g.If(state == "up", h.Span(h.Class("map-leads"), g.Text("leads "))),
 			g.Text(summary), h.Span(h.Class("map-size"), g.Text(size))),
 		counts.bar(),
 		demoButtons(r, b.ID),
@@ -124,12 +135,12 @@ func (counts *roleCounts) bar() g.Node {
 func (c *cluster) partitionRow(p row) g.Node {
 	roles := make([]admin.Role, len(c.Brokers))
 	for i, b := range c.Brokers {
-		roles[i] = c.Role(*p.Partition, b.ID)
+		roles[i] = c.RoleOrStandby(*p.Partition, b.ID)
 	}
 	leader := slices.Index(roles, admin.Leader)
 	first, last := leader, leader
 	for i, role := range roles {
-		if leader >= 0 && (role == admin.InSync || role == admin.Lagging) {
+		if leader >= 0 && (role == admin.InSync || role == admin.Lagging || role == watch.Standby) {
 			first, last = min(first, i), max(last, i)
 		}
 	}

@@ -2,7 +2,6 @@ package topics
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -71,7 +70,7 @@ func diagnosisRegion(r *web.Request) (g.Node, error) {
 	}
 	nodes := g.Map(report.Findings, func(f doctor.Finding) g.Node {
 		tone := map[doctor.Severity]ui.Tone{doctor.Advice: ui.Info, doctor.Risk: ui.Warn, doctor.Broken: ui.Bad}[f.Severity]
-		return ui.Notice(tone, capitalize(f.Title), h.P(ui.Text(f.Why)), g.Map(f.Cures, renderFix))
+		return ui.Notice(tone, ui.Capitalize(f.Title), h.P(ui.Text(f.Why)), g.Map(f.Cures, renderFix))
 	})
 	if len(report.Choices) > 0 {
 		nodes = append(nodes, ui.Notice(ui.Info, "How it can get a leader, and what is lost", g.Map(report.Choices, renderFix)))
@@ -90,13 +89,6 @@ func diagnosisRegion(r *web.Request) (g.Node, error) {
 }
 
 func renderFix(fix doctor.Cure) g.Node {
-	return h.Div(h.Class("topic-fix"), h.P(ui.Text(capitalize(fix.What))),
+	return h.Div(h.Class("topic-fix"), h.P(ui.Text(ui.Capitalize(fix.What))),
 		g.If(fix.Cost != "", h.P(ui.Muted("Cost: "+fix.Cost))), g.If(fix.Command != "", ui.Command(fix.Command)))
-}
-
-func capitalize(s string) string {
-	if s == "" || s[0] < 'a' || s[0] > 'z' {
-		return s
-	}
-	return strings.ToUpper(s[:1]) + s[1:]
 }

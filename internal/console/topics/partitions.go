@@ -185,6 +185,8 @@ func (s *state) role(p Partition, broker int32) (string, ui.Tone) {
 		return "offline", ui.Bad
 	case slices.Contains(p.InSync, broker):
 		return "in sync", ui.Neutral
+	case s.storage.moves.StandsBy(admin.Topic{MinInSync: s.minISR}, p, broker):
+		return "drained", ui.Neutral
 	}
 	return "out of sync", ui.Warn
 }

@@ -16,14 +16,18 @@ import (
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
 	"weir/internal/metadata/balance"
+	"weir/internal/metadata/drain"
 )
 
-const storageMaxAge = 1500 * time.Millisecond
+const (
+	storageMaxAge   = 1500 * time.Millisecond
+	drainsHeadStart = 100 * time.Millisecond // of one broker, before the next is asked as well
+)
 
 // storage is what the cluster reports beyond metadata. It takes DESCRIBE on the cluster, and pages work without it.
 type storage struct {
 	sizes map[int32]map[balance.ID]int64 // by broker, of those that responded
-	moves admin.Cluster                  // has only the reassignments
+	moves admin.Cluster                  // has only the reassignments, and the live brokers with their drains
 	err   error                          // why something is missing
 }
 
@@ -33,13 +37,39 @@ func loadStorage(r *web.Request, brokers []int32, only *Topic) storage {
 	if only != nil {
 		key += "/" + only.Name
 	}
+	var drained map[int32]drain.Origin
+	var wg sync.WaitGroup
+	wg.Go(func() { drained = loadDrains(r, brokers) }) // apart from the sizes, which wait for a slow broker
 	s, err := web.Cached(r, key, storageMaxAge, func(ctx context.Context, c *client.Client) (storage, error) {
 		ctx, cancel := context.WithTimeout(ctx, refreshWait*3/4)
 		defer cancel()
 		return readStorage(ctx, c, brokers, only), nil
 	})
 	s.err = web.Needs(cmp.Or(err, s.err), "DESCRIBE on the cluster")
+	wg.Wait()
+	for _, id := range slices.Sorted(slices.Values(brokers)) {
+		s.moves.Brokers = append(s.moves.Brokers, admin.Broker{ID: id, State: admin.Up, Drain: drained[id]})
+	}
 	return s
+}
+
+// loadDrains returns nil if the viewer may not read the drains, or they are not available in time. A drained replica
+// then counts as out of sync, which it is.
+func loadDrains(r *web.Request, brokers []int32) map[int32]drain.Origin {
+	load := func(ctx context.Context, c *client.Client) (admin.Drains, error) {
+		ctx, cancel := context.WithTimeout(ctx, refreshWait)
+		defer cancel()
+		read := func(ctx context.Context, id int32) (admin.Drains, error) {
+			return admin.ReadDrains(ctx, c, []int32{id})
+		}
+		drains, _, err := client.FirstSuccess(ctx, brokers, drainsHeadStart, read)
+		return drains, err
+	}
+	drains, err := web.Cached(r, "topics/drains", storageMaxAge, load)
+	if err != nil {
+		return nil
+	}
+	return drains.Drained
 }
 
 func readStorage(ctx context.Context, c *client.Client, brokers []int32, only *Topic) storage {

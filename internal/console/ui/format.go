@@ -130,3 +130,11 @@ func timeElement(t time.Time, text string, attrs ...g.Node) g.Node {
 	exact := t.UTC().Format("2006-01-02T15:04:05.000Z")
 	return h.Time(g.Attr("datetime", exact), h.Title(exact), g.Group(attrs), g.Text(text))
 }
+
+// Capitalize turns a clause into the beginning of a sentence.
+func Capitalize(s string) string {
+	if s == "" || s[0] < 'a' || s[0] > 'z' {
+		return s
+	}
+	return strings.ToUpper(s[:1]) + s[1:]
+}

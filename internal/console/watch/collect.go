@@ -28,6 +28,7 @@ const (
 	sourceLifetime = 5 * time.Second // then another broker is asked: this one may be cut off from the controllers
 	requestTimeout = 5 * time.Second
 	firstWait      = 800 * time.Millisecond
+	reportsWait    = 200 * time.Millisecond // after the first metadata, so that a drain does not begin as a fault
 )
 
 // watcher is an identity's collection.
@@ -65,6 +66,7 @@ func (w *watcher) start(id *web.Identity) (ready <-chan struct{}, err error) {
 		return w.ready, nil
 	}
 	r := &run{watcher: w, rights: id.Rights(), announce: make(chan struct{}), probing: map[int32]bool{}}
+	r.markReady = sync.OnceFunc(func() { close(r.announce) })
 	for _, p := range []*pool{&r.metadata, &r.probes, &r.quorum} {
 		if p.client, err = id.Open(); err != nil {
 			r.close()
@@ -89,6 +91,8 @@ type run struct {
 	quorum   pool
 	announce chan struct{}
 	loops    sync.WaitGroup
+
+	markReady func() // closes announce, once
 
 	// Guarded by the watcher's lock.
 	ended   bool
@@ -184,7 +188,7 @@ func (r *run) describe(ctx context.Context, address string) (d description, err 
 }
 
 func (r *run) watchMetadata(ctx context.Context) {
-	announce := sync.OnceFunc(func() { close(r.announce) })
+	markReadySoon := sync.OnceFunc(func() { time.AfterFunc(reportsWait, r.markReady) })
 	var source string
 	var took time.Duration
 	for chosen := time.Now(); ; {
@@ -205,7 +209,12 @@ func (r *run) watchMetadata(ctx context.Context) {
 				r.startProbes(ctx)
 			}
 		})
-		if announce(); !clock.WaitAtMost(ctx, clock.System{}, nil, pause) {
+		if err == nil {
+			markReadySoon()
+		} else {
+			r.markReady()
+		}
+		if !clock.WaitAtMost(ctx, clock.System{}, nil, pause) {
 			return
 		}
 	}
@@ -242,7 +251,8 @@ func (r *run) startProbes(ctx context.Context) {
 // watchBroker probes and measures one broker until it is fenced.
 func (r *run) watchBroker(ctx context.Context, id int32, all []string) {
 	var measured time.Time
-	sizes := describeGate{rights: r.rights}
+	sizes := describeGate{rights: r.rights, operation: kmsg.ACLOperationDescribe}
+	configs := describeGate{rights: r.rights, operation: kmsg.ACLOperationDescribeConfigs}
 	var verified string // the address, since the last failure
 	for {
 		var b *brokerModel
@@ -276,7 +286,9 @@ func (r *run) watchBroker(ctx context.Context, id int32, all []string) {
 		})
 		if err == nil && time.Since(measured) >= interval {
 			measured = time.Now()
-			r.measure(ctx, b, address, &sizes)
+			if r.readReports(ctx, b, address, &configs) {
+				r.measure(ctx, b, address, &sizes)
+			}
 		}
 		if !clock.WaitAtMost(ctx, clock.System{}, nil, pollInterval) {
 			return
@@ -342,7 +354,7 @@ func (r *run) watchQuorum(ctx context.Context) {
 	case <-ctx.Done():
 		return
 	}
-	gate := describeGate{rights: r.rights}
+	gate := describeGate{rights: r.rights, operation: kmsg.ACLOperationDescribe}
 	for {
 		var state quorumState
 		err := gate.try(ctx, func() (err error) {
@@ -371,15 +383,16 @@ func (r *run) describeQuorum(ctx context.Context) (quorumState, error) {
 	return client.QuorumState(resp)
 }
 
-// describeGate keeps a loop from repeating a request that needs DESCRIBE on the cluster and was denied, although the
+// describeGate keeps a loop from repeating a request that needs a right on the cluster and was denied, although the
 // reported rights allow it. That happens if nodes have different super users.
 type describeGate struct {
-	rights *client.Rights
-	denial error
+	rights    *client.Rights
+	operation kmsg.ACLOperation
+	denial    error
 }
 
 func (g *describeGate) try(ctx context.Context, request func() error) error {
-	right := client.OnCluster(kmsg.ACLOperationDescribe)
+	right := client.OnCluster(g.operation)
 	if g.rights.Lacks(ctx, right) {
 		g.denial = nil // so that a later grant takes effect
 		return right.Denial()
@@ -396,12 +409,7 @@ func (g *describeGate) try(ctx context.Context, request func() error) error {
 
 // Seed returns a client option that replaces the bootstrap servers with the brokers that respond, if there are any.
 func (s *Snapshot) Seed() []kgo.Opt {
-	var up []string
-	for _, b := range s.Brokers {
-		if b.State == admin.Up {
-			up = append(up, b.Address)
-		}
-	}
+	up := s.ListUpAddresses()
 	if len(up) == 0 {
 		return nil
 	}

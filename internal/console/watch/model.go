@@ -52,6 +52,9 @@ type brokerModel struct {
 	sized    time.Time
 	growth   float64 // bytes a second; -1 if unknown
 	sizesErr error
+
+	reports    *reports // nil unless the last request has returned some
+	reportsErr error
 }
 
 type partitionModel struct {
@@ -138,6 +141,7 @@ func (m *model) applyBrokers(now time.Time, cluster *kmsg.DescribeClusterRespons
 		b := keep(described.NodeID)
 		if b.fenced && !described.IsFenced {
 			b.failed, b.probed = false, time.Time{} // those were about its previous run
+			b.reports, b.reportsErr = nil, nil
 		}
 		b.Address, b.fenced = net.JoinHostPort(described.Host, strconv.Itoa(int(described.Port))), described.IsFenced
 		if described.Rack != nil {
@@ -299,5 +303,6 @@ func (m *model) snapshot(now time.Time) *Snapshot {
 	if sized {
 		s.SizesErr = nil
 	}
+	m.combineReports(s)
 	return s
 }

@@ -6,6 +6,7 @@
 //	events.go    the differences between two snapshots
 //	pause.go     the average throughput while nothing was watched
 //	collect.go   the loops that ask;  identify.go  whether an address leads to its broker
+//	reports.go   the drains and the slow brokers, which only Weir reports
 //	pool.go      connections by address
 package watch
 
@@ -32,6 +33,43 @@ type Snapshot struct {
 	SizesErr error     // why no broker reports log sizes
 
 	Measuring []int32 // the brokers whose first log sizes have not arrived yet
+
+	KnowsDrains bool // false for Apache Kafka, and for a viewer who may not read the brokers' configs
+	Slow        []admin.SlowBroker
+	ReportsErr  error // why a broker has not reported drains and slow followers
+}
+
+// Standby is the role of a replica that is out of sync only because its broker is drained.
+const Standby = admin.Offline + 1
+
+// RoleOrStandby is Role, except that it tells a Standby from a replica that lags.
+func (s *Snapshot) RoleOrStandby(p admin.Partition, broker int32) admin.Role {
+	role := s.Role(p, broker)
+	if role == admin.Lagging && s.StandsBy(admin.Topic{}, p, broker) {
+		return Standby
+	}
+	return role
+}
+
+// FindSlow returns the evidence against a broker, if it is slow.
+func (s *Snapshot) FindSlow(broker int32) (admin.SlowBroker, bool) {
+	for _, slow := range s.Slow {
+		if slow.ID == broker {
+			return slow, true
+		}
+	}
+	return admin.SlowBroker{}, false
+}
+
+// ListUpAddresses returns the addresses of the brokers that respond.
+func (s *Snapshot) ListUpAddresses() []string {
+	var up []string
+	for _, b := range s.Brokers {
+		if b.State == admin.Up {
+			up = append(up, b.Address)
+		}
+	}
+	return up
 }
 
 // Quorum is the metadata quorum as its leader describes it.

@@ -220,6 +220,43 @@ func TestOverviewControlsTheDemo(t *testing.T) {
 	b.waitText("All replicas in sync", "Broker 3 joined the ISR")
 }
 
+func TestSlowNodeOfTheDemoIsDrained(t *testing.T) {
+	chromium(t)
+	demo := startProcess(t, "demo", "--console-listen", "127.0.0.1:0")
+	b := newBrowser(t, demo.url)
+	b.do(chromedp.Navigate(demo.url)) // with its token
+	b.waitText("All replicas in sync")
+
+	b.click("Slow node 2")
+	b.waitFor(brokerIs(2, "slow"))
+	b.waitText("Broker 2 is slow", "2 leaders find it slow", "The likely cause is its processor", "weir drain")
+	b.screenshot("demo-slow")
+	b.click("Drain")
+	b.waitText("Drain broker 2", "one copy fewer")
+	b.screenshot("demo-drain-preview")
+	b.click("Drain")
+	b.waitText("Broker 2 is drained")
+
+	b.open("/")
+	b.waitLeadersOff(2)
+	b.waitFor("#map .standby.mark")
+	b.waitText("1 drained broker", "weir doctor at")
+	b.screenshot("demo-drained")
+	b.open("/brokers/broker?id=2")
+	b.waitText("because it is drained")
+	b.screenshot("demo-drained-broker")
+
+	b.open("/")
+	b.click("Heal node 2")
+	b.waitNoText("still slow")
+	b.click("Return to service")
+	b.waitText("Return broker 2 to service")
+	b.click("Return to service")
+	b.waitText("Broker 2 is no longer drained")
+	b.open("/")
+	b.waitText("All replicas in sync")
+}
+
 func TestOverviewOfApacheKafka(t *testing.T) {
 	f := start(t, testnode.ClusterOptions{Members: []testnode.Member{{System: testnode.Apache}}})
 	if _, err := f.admin.CreateTopic(t.Context(), 3, 1, nil, "orders"); err != nil {
