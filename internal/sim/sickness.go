@@ -112,7 +112,7 @@ func (w *World) requireLastingDrain(victim *node) {
 	w.awaitDrainsObeyed()
 	w.requireCommits(4 * scriptedRecoveredMs * time.Millisecond)
 	if !isDrained() || w.count.AutomaticDrains > 1 {
-		w.fail("node %d has returned while it was slow", victim.id)
+		w.fail("node %d has not stayed drained while it was slow: %d drains", victim.id, w.count.AutomaticDrains)
 	}
 }
 
