@@ -211,8 +211,8 @@ func Undrain(ctx context.Context, s *short.Session, id int32) error {
 func explainReturn(s *short.Session, d admin.Drains) {
 	const elect = "weir leader-election --election-type preferred --all-topic-partitions"
 	if d.RebalanceInterval > 0 {
-		s.Reportf("It gets its leaderships back within %.0f s after that.", d.RebalanceInterval.Seconds())
-		s.Hint("to return them sooner, run %s", elect)
+		s.Reportf("It then gets its leaderships back, usually within seconds, and after %.0f s at the latest.",
+			d.RebalanceInterval.Seconds())
 	} else {
 		s.Reportf("Its leaderships stay where they are, because auto.leader.rebalance.enable is false.")
 		s.Hint("to return them once it is in sync, run %s", elect)

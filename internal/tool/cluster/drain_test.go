@@ -44,9 +44,10 @@ func TestDrainAndReturn(t *testing.T) {
 	direct.Expect(plain, func(ctx context.Context, s *short.Session) error {
 		return Set(ctx, s, AllBrokers, []string{"weir.auto.drain.enable=true"})
 	}, 0, "")
-	c.Expect(plain, undo, 0, `no longer drained.*within 300 s.*leader-election.*drains it again`)
+	c.Expect(plain, undo, 0, `no longer drained.*within seconds.*300 s.*drains it again`)
 	c.Await(plain, undo, 0, `Broker 3 is not drained`)
 	direct.Await(asJSON, Health, 0, `"brokersDrained": \[\]`)
+	direct.Await(plain, Brokers, 0, ` up 1 3$`)
 }
 
 func TestWaitEndsWhenOnlyKeptPartitionsRemain(t *testing.T) {
@@ -69,7 +70,7 @@ func TestWaitEndsWhenOnlyKeptPartitionsRemain(t *testing.T) {
 func TestReturnSaysWhenLeadershipsStay(t *testing.T) {
 	var out strings.Builder
 	explainReturn(&short.Session{Env: &cli.Env{Stdout: &out, Stderr: &out}}, admin.Drains{})
-	if got := out.String(); !strings.Contains(got, "rebalance.enable is false") || strings.Contains(got, "Warning") {
+	if got := out.String(); !strings.Contains(got, "leader-election") || strings.Contains(got, "Warning") {
 		t.Errorf("got %q", got)
 	}
 }
