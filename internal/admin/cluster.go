@@ -112,6 +112,8 @@ type Partition struct {
 	Eligible []int32 // ELR: not in sync, but with every committed record
 	LastELR  []int32 // who was eligible before the last was lost
 
+	LacksPrefix []int32 // without their oldest segments, by their brokers' own reports
+
 	Rate  float64              // records a second, where they are measured
 	Epoch int32                // the leader epoch
 	Ends  map[int32]logend.End // without a leader: how far the replicas reach that have reported

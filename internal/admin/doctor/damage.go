@@ -11,18 +11,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
+	"weir/internal/base/meaning"
 	"weir/internal/protocol/logend"
 )
 
 // damage asks each broker for the replicas that it has taken offline. The metadata omits one that no other replica can replace.
 func (r *reader) damage(ctx context.Context) error {
+	return r.readFlaws(ctx, func(p Partition, broker int32) bool { return slices.Contains(p.Replicas, broker) })
+}
+
+// readFlaws records which of the wanted replicas are offline or lack their oldest segments.
+func (r *reader) readFlaws(ctx context.Context, isWanted func(p Partition, broker int32) bool) error {
 	var errs []error
 	for _, id := range r.Living() {
 		var asked []logend.Partition
 		var into []*Partition
 		for _, t := range r.Topics {
 			for i, p := range t.Partitions {
-				if slices.Contains(p.Replicas, id) {
+				if isWanted(p, id) {
 					asked = append(asked, logend.Partition{Topic: p.Topic, ID: p.ID, LeaderEpoch: logend.NoEpoch})
 					into = append(into, &t.Partitions[i])
 				}
@@ -32,15 +38,55 @@ func (r *reader) damage(ctx context.Context) error {
 			continue
 		}
 		q := logend.NewQuery(asked) // its first request shows the error; the ends do not matter here
-		res, err := client.SendTo[kmsg.Response](ctx, r.Client, "listOffsets", id, q.Next())
+		res, err := client.SendTo[*kmsg.ListOffsetsResponse](ctx, r.Client, "listOffsets", id, q.Next())
 		if err != nil {
 			errs = append(errs, fmt.Errorf("broker %d: %w", id, err))
 			continue
 		}
 		q.Handle(res, nil)
 		errs = append(errs, markDamaged(id, into, q.Reports()))
+		r.markMissingPrefixes(id, res)
 	}
 	return errors.Join(errs...)
+}
+
+// markMissingPrefixes relies on the broker's audit. Log starts would mislead, because retention makes them differ too.
+func (c *Cluster) markMissingPrefixes(broker int32, res *kmsg.ListOffsetsResponse) {
+	for _, t := range res.Topics {
+		for _, row := range t.Partitions {
+			p := c.Partition(t.Topic, row.Partition)
+			if p != nil && row.Timestamp == meaning.MissingPrefix && !slices.Contains(p.LacksPrefix, broker) {
+				p.LacksPrefix = append(p.LacksPrefix, broker)
+			}
+		}
+	}
+}
+
+// risksToIntactCopies names the partitions whose remaining in-sync replicas cannot serve all records without a broker.
+func (c *Cluster) risksToIntactCopies(id int32) (risks []string) {
+	var lost, unreadable []Partition
+	c.EachPartition(func(_ Topic, p Partition) {
+		others := c.listInSyncWithout(p, id)
+		if !slices.Contains(p.InSync, id) || len(others) == 0 {
+			return
+		}
+		hasPrefix := func(broker int32) bool { return !slices.Contains(p.LacksPrefix, broker) }
+		isReadable := func(broker int32) bool { return len(c.DamagedSegments(broker, p)) == 0 }
+		if !slices.ContainsFunc(others, hasPrefix) {
+			lost = append(lost, p)
+		} else if isReadable(id) && !slices.ContainsFunc(others, isReadable) { // shared damage can be permanent
+			unreadable = append(unreadable, p)
+		}
+	})
+	if len(lost) > 0 {
+		const risk = "%s would lose the oldest records, which the other in-sync replicas lack until their repair: %s"
+		risks = append(risks, fmt.Sprintf(risk, count(len(lost), "partition"), some(lost)))
+	}
+	if len(unreadable) > 0 {
+		const risk = "%s would have unreadable records, because the other in-sync replicas are damaged: %s"
+		risks = append(risks, fmt.Sprintf(risk, count(len(unreadable), "partition"), some(unreadable)))
+	}
+	return risks
 }
 
 // markDamaged records a broker's offline replicas, and returns the errors that leave a replica's state unknown.

@@ -56,3 +56,31 @@ func TestDamagedAndRepairedRecords(t *testing.T) {
 		}
 	}
 }
+
+func TestStopNeedsAnotherIntactReplica(t *testing.T) {
+	for name, x := range map[string]struct {
+		inSync, lacking, damaged, offline []int32
+		want                              string
+	}{
+		"the other lacks its prefix":  {inSync: []int32{1, 2}, lacking: []int32{2}, want: "lose the oldest records"},
+		"it lacks its prefix itself":  {inSync: []int32{1, 2}, lacking: []int32{1}},
+		"a third has the prefix":      {inSync: []int32{1, 2, 3}, lacking: []int32{2}},
+		"it is out of sync":           {inSync: []int32{2, 3}, lacking: []int32{2, 3}},
+		"the other is damaged":        {inSync: []int32{1, 2}, damaged: []int32{2}, want: "unreadable records"},
+		"all are damaged":             {inSync: []int32{1, 2}, damaged: []int32{1, 2}},
+		"a third is not damaged":      {inSync: []int32{1, 2, 3}, damaged: []int32{2}},
+		"the other was taken offline": {inSync: []int32{1, 2}, offline: []int32{2}, want: "would be offline"},
+	} {
+		c := healthy()
+		c.Topics[0].MinInSync = 1
+		p := &c.Topics[0].Partitions[0]
+		p.InSync, p.LacksPrefix, p.Damaged = x.inSync, x.lacking, x.offline
+		for _, id := range x.damaged {
+			c.Brokers[id-1].Damage = salvage.NewDamageReport([]salvage.DamagedSegment{{Topic: "t"}}, nil)
+		}
+		got := strings.Join(c.RisksWithout(1), "\n")
+		if (got == "") != (x.want == "") || !strings.Contains(got, x.want) {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+}

@@ -178,8 +178,7 @@ func (c *Cluster) risksOfDrains(id int32) (risks []string) {
 			if !slices.Contains(p.InSync, id) || !c.StandsBy(t, p, drained) {
 				return
 			}
-			isGone := func(other int32) bool { return other == id || !c.Alive(other) }
-			others := slices.DeleteFunc(slices.Clone(p.InSync), isGone)
+			others := c.listInSyncWithout(p, id)
 			if len(others) < t.Need(p) || !rule.Keeps(p.InSync, others) && rule.Adds(drained, others) {
 				needy = append(needy, p)
 			}

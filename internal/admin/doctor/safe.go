@@ -12,6 +12,11 @@ import (
 // StopRisks returns the reasons not to stop a node now. There are none if clients would not notice.
 func StopRisks(ctx context.Context, c *client.Client, id int32) ([]string, error) {
 	r := &reader{c, &Cluster{}}
+	readSuccessors := func(ctx context.Context) error {
+		return r.readFlaws(ctx, func(p Partition, broker int32) bool {
+			return broker != id && slices.Contains(p.InSync, id) && slices.Contains(p.InSync, broker)
+		})
+	}
 	parts := []func(context.Context) error{r.metadata, r.settings, r.readOAuth, r.watchVoters, r.readConnections}
 	for _, read := range parts {
 		if err := read(ctx); err != nil {
@@ -21,7 +26,18 @@ func StopRisks(ctx context.Context, c *client.Client, id int32) ([]string, error
 	if !r.Quorum.Lost && !slices.ContainsFunc(r.Brokers, func(b Broker) bool { return b.ID == id }) && !slices.ContainsFunc(r.Quorum.Voters, func(v Voter) bool { return v.ID == id }) {
 		return nil, cli.Failf("there is no node %d", id)
 	}
+	if !r.Quorum.Lost {
+		r.read(ctx, "the other replicas", r.retryAfterChanges(readSuccessors))
+		r.read(ctx, "damaged records", r.truncations)
+	}
 	return r.RisksWithout(id), nil
+}
+
+// listInSyncWithout returns the members of the ISR that would still work if a broker stopped.
+func (c *Cluster) listInSyncWithout(p Partition, id int32) []int32 {
+	return slices.DeleteFunc(slices.Clone(p.InSync), func(other int32) bool {
+		return other == id || !c.Alive(other) || slices.Contains(p.Damaged, other)
+	})
 }
 
 // RisksWithout returns what would fail if a node stopped.
@@ -34,8 +50,7 @@ func (c *Cluster) RisksWithout(id int32) []string {
 		if !slices.Contains(p.InSync, id) {
 			return
 		}
-		others := slices.DeleteFunc(slices.Clone(p.InSync), func(other int32) bool { return other == id || !c.Alive(other) })
-		switch left := len(others); {
+		switch left := len(c.listInSyncWithout(p, id)); {
 		case left == 0:
 			offline = append(offline, p)
 		case left < t.Need(p):
@@ -52,6 +67,7 @@ func (c *Cluster) RisksWithout(id int32) []string {
 	if len(readOnly) > 0 {
 		out = append(out, fmt.Sprintf("%s would refuse acks=all (min.insync.replicas) and show consumers no new records: %s", count(len(readOnly), "partition"), some(readOnly)))
 	}
+	out = append(out, c.risksToIntactCopies(id)...)
 	out = append(out, c.lastOfRack(id)...)
 	out = append(out, c.risksOfDrains(id)...)
 	out = append(out, c.riskToOAuthKeys(id)...)
