@@ -76,6 +76,14 @@ func (r *runner) revert(ctx context.Context, moves []balance.Move) error {
 	if err != nil {
 		return err
 	}
+	brokers, _, err := r.readBrokers(ctx)
+	if err != nil {
+		return err
+	}
+	// The controller refuses an assignment that names such a broker.
+	isUnregistered := func(id int32) bool {
+		return !slices.ContainsFunc(brokers, func(b balance.Broker) bool { return b.ID == id })
+	}
 	var steps []balance.Move
 	sorted := func(ids []int32) []int32 { return slices.Sorted(slices.Values(ids)) }
 	for _, m := range moves {
@@ -85,7 +93,7 @@ func (r *runner) revert(ctx context.Context, moves []balance.Move) error {
 		case m.Running(p):
 			steps = append(steps, balance.Move{ID: m.ID})
 		case p.Reassigning() || m.Done(p) || m.Extended(p) || slices.Equal(p.Replicas, m.From):
-		case slices.Equal(sorted(p.ISR), sorted(m.From)) && len(p.Replicas) == len(m.From):
+		case slices.Equal(sorted(p.Replicas), sorted(m.From)) && !slices.ContainsFunc(m.From, isUnregistered):
 			steps = append(steps, balance.Move{ID: m.ID, To: m.From}) // a cancellation loses the order of the replicas
 		case len(m.Adding()) > 0 && slices.Equal(sorted(p.Replicas), sorted(slices.Concat(m.From, m.Adding()))):
 			err = fmt.Errorf("the metadata still shows the move of %s", m.ID)

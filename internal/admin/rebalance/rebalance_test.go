@@ -74,6 +74,24 @@ func TestRunEndsAlthoughAMovedPartitionGotAnotherReplica(t *testing.T) {
 	}
 }
 
+func TestCancelRestoresTheOrderOfReplicasThatAreOutOfSync(t *testing.T) {
+	t.Parallel()
+	c := startTwoBrokers(t)
+	at := " --bootstrap-server " + c.Node(1).Addr
+	defaults := " --entity-type brokers --entity-default" + at
+	awaitOutput(t, "topics --create --topic t --replica-assignment 1:2"+at, 0, "") // as the cancellation leaves it
+	c.Node(2).Stop(t)
+	awaitOutput(t, "topics --describe --topic t"+at, 0, "Isr: 1\t")
+	move := balance.Move{ID: balance.ID{Topic: "t"}, From: []int32{2, 1}, To: []int32{1, 3}}
+	entry := balance.Begin([]balance.Move{move}, func(string) map[string]string { return nil })[0]
+	for _, e := range append(balance.Journal{}.Claim("killed", nil), entry) {
+		awaitOutput(t, "configs --alter --add-config "+e.Key+"=true"+defaults, 0, "")
+	}
+	awaitOutput(t, "configs --describe"+defaults, 0, entry.Key)
+	awaitOutput(t, "rebalance --cancel"+at, 0, "cancelled")
+	awaitOutput(t, "topics --describe --topic t"+at, 0, "Replicas: 2,1")
+}
+
 func TestFrozenBootstrapServerIsSkipped(t *testing.T) {
 	t.Parallel()
 	c := startTwoBrokers(t)
