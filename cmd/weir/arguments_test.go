@@ -39,3 +39,18 @@ func TestWordsAfterTwoDashesAreNoFlags(t *testing.T) {
 		t.Errorf("the arguments are %q (%v)", got, err)
 	}
 }
+
+func TestDrainFlagsNeedABroker(t *testing.T) {
+	for flag, isRefused := range map[string]bool{"--undo": true, "-y": true, "--dry-run": true, "-ojson": false} {
+		cmd := drainCommand()
+		if err := cmd.ParseFlags([]string{flag}); err != nil {
+			t.Fatal(err)
+		}
+		if err := cmd.Args(cmd, nil); (err != nil) != isRefused {
+			t.Errorf("%s alone: %v", flag, err)
+		}
+		if err := cmd.Args(cmd, []string{"3"}); err != nil {
+			t.Errorf("%s with a broker: %v", flag, err)
+		}
+	}
+}

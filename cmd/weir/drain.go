@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 
@@ -25,8 +24,10 @@ Shows what will change, asks on a terminal, and waits until the leaderships have
 Without a broker, it lists the drained ones.`,
 		Example: "  weir drain 3 --dry-run\n  weir drain 3\n  weir drain 3 --undo\n  weir drain",
 		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 && undo {
-				return errors.New("--undo needs a broker's id; weir drain lists the drained brokers")
+			for _, flag := range []string{"undo", yesFlag, executeFlag, dryRunFlag} {
+				if len(args) == 0 && cmd.Flags().Changed(flag) { // an unset shell variable must not pass for a drain
+					return fmt.Errorf("--%s needs a broker's id; weir drain lists the drained brokers", flag)
+				}
 			}
 			if len(args) != 1 {
 				return arguments(0, 1)(cmd, args)
@@ -40,7 +41,7 @@ Without a broker, it lists the drained ones.`,
 		},
 	}
 	cmd.Flags().BoolVar(&undo, "undo", false, "return the broker to service")
-	return askingCommand(cmd, func(ctx context.Context, s *session, args []string) error {
+	askingCommand(cmd, func(ctx context.Context, s *session, args []string) error {
 		switch {
 		case len(args) == 0:
 			return cluster.ListDrains(ctx, s)
@@ -49,4 +50,6 @@ Without a broker, it lists the drained ones.`,
 		}
 		return cluster.Drain(ctx, s, id)
 	})
+	cmd.Flags().Lookup(yesFlag).Usage = "do not ask; a script is not asked in any case"
+	return cmd
 }

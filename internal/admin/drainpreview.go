@@ -83,6 +83,7 @@ type DrainPreview struct {
 
 	LeadsQuorum        bool
 	HasQuorumSuccessor bool     // a voter that is not drained
+	MayMissTopics      bool     // this client may not see them all
 	Unread             []string // what the preview lacks, and why
 }
 

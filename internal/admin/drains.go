@@ -138,7 +138,7 @@ func OpenDrainer(ctx context.Context, c *client.Client, id int32) (*Drainer, err
 		}
 	}
 	if err != nil {
-		return nil, err
+		return nil, explainRefusal(err)
 	}
 	conn, err := c.OpenAt(source.Address)
 	if err != nil {
@@ -252,7 +252,17 @@ func (d *Drainer) Return(ctx context.Context) error {
 }
 
 func (d *Drainer) alter(ctx context.Context, change kmsg.IncrementalAlterConfigsRequestResourceConfig) error {
-	return d.c.Alter(ctx, client.Resource{Type: kmsg.ConfigResourceTypeBroker}, change)
+	return explainRefusal(d.c.Alter(ctx, client.Resource{Type: kmsg.ConfigResourceTypeBroker}, change))
+}
+
+func explainRefusal(err error) error {
+	if !client.IsUnauthorized(err) {
+		return err
+	}
+	return &cli.Failure{
+		Text: err.Error(), Code: 1, Cause: err,
+		Hint: "listing drains needs DESCRIBE and DESCRIBE_CONFIGS on the cluster, and changing them ALTER_CONFIGS too",
+	}
 }
 
 // ReadCluster returns the brokers and the partitions that this client may see, without the topics' settings.
@@ -271,6 +281,11 @@ func (d *Drainer) ReadCluster(ctx context.Context) (*Cluster, error) {
 		cluster.Topics = append(cluster.Topics, NewTopic(*t.Topic, t))
 	}
 	return cluster, nil
+}
+
+// CheckTopicsVisible returns an error unless ReadCluster is known to return every topic.
+func (d *Drainer) CheckTopicsVisible(ctx context.Context) error {
+	return d.c.CheckTopicsVisible(ctx, d.source)
 }
 
 // Preview returns what a drain does to the broker as it is now.
@@ -293,6 +308,9 @@ func (d *Drainer) Preview(ctx context.Context) (DrainPreview, error) {
 	}
 	preview := cluster.PreviewDrain(d.Broker, racks.Parse(d.rackSettings, byBroker))
 	preview.Unread = unread
+	if err := d.CheckTopicsVisible(ctx); err != nil {
+		preview.Unread, preview.MayMissTopics = append(unread, "hidden topics: "+err.Error()), true
+	}
 	for _, v := range quorum.CurrentVoters {
 		if v.ReplicaID == d.Broker {
 			preview.LeadsQuorum = quorum.LeaderID == d.Broker

@@ -53,6 +53,9 @@ func ListDrains(ctx context.Context, s *short.Session) error {
 		s.Errorf("Warning: these nodes run Apache Kafka or an older Weir, and ignore drains: %s",
 			cli.Join(d.Unable, ", "))
 	}
+	if err := d.CheckTopicsVisible(ctx); err != nil {
+		s.Errorf("Warning: the counts may be too low: %v", err)
+	}
 	return s.Print(table)
 }
 
@@ -84,7 +87,7 @@ func Drain(ctx context.Context, s *short.Session, id int32) error {
 	if err != nil {
 		return err
 	}
-	if err := showPreview(s, d.Drained, preview); err != nil {
+	if err := showPreview(s, d.Brokers, preview); err != nil {
 		return err
 	}
 	isStored := d.Drained[id] == drain.Manual
@@ -100,9 +103,12 @@ func Drain(ctx context.Context, s *short.Session, id int32) error {
 	if err != nil {
 		return err
 	}
-	if left.Leads == 0 {
+	switch {
+	case preview.MayMissTopics:
+		s.Reportf("Broker %d is drained, but may still lead partitions that this client cannot see.", id)
+	case left.Leads == 0:
 		s.Reportf("Broker %d is drained, and leads no partition.", id)
-	} else {
+	default:
 		s.Reportf("Broker %d is drained, and leads only %s that no other broker can lead.",
 			id, short.Count(left.Leads, "partition"))
 	}
@@ -110,14 +116,36 @@ func Drain(ctx context.Context, s *short.Session, id int32) error {
 	return nil
 }
 
-func showPreview(s *short.Session, drained map[int32]drain.Origin, p admin.DrainPreview) error {
-	switch drained[p.Broker] {
-	case drain.Manual:
-		s.Reportf("Broker %d is already drained.", p.Broker)
-	case drain.Automatic:
-		s.Reportf("Broker %d was drained automatically. After this command, it no longer returns by itself.", p.Broker)
+// describeBrokers returns sentences about the state of the brokers, as far as it matters to a drain of one of them.
+func describeBrokers(brokers []admin.Broker, id int32) (lines []string) {
+	var others []int32
+	for _, b := range brokers {
+		if b.ID != id {
+			if b.Drain != "" {
+				others = append(others, b.ID)
+			}
+			continue
+		}
+		switch b.Drain {
+		case drain.Manual:
+			lines = append(lines, fmt.Sprintf("Broker %d is already drained.", id))
+		case drain.Automatic:
+			const text = "Broker %d was drained automatically. After this command, it no longer returns by itself."
+			lines = append(lines, fmt.Sprintf(text, id))
+		}
+		if !b.Alive() {
+			lines = append(lines, fmt.Sprintf("Broker %d is down. A drain keeps it out of service when it starts.", id))
+		}
 	}
-	for _, line := range p.Describe() {
+	if len(others) > 0 {
+		const text = "Other brokers are drained, and take over no leaderships until they are returned: %s."
+		lines = append(lines, fmt.Sprintf(text, cli.Join(others, ", ")))
+	}
+	return lines
+}
+
+func showPreview(s *short.Session, brokers []admin.Broker, p admin.DrainPreview) error {
+	for _, line := range append(describeBrokers(brokers, p.Broker), p.Describe()...) {
 		s.Reportf("%s", line)
 	}
 	columns := []string{"broker", "leads", "handsOver", "leavesIsr", "leadsQuorum"}

@@ -67,6 +67,17 @@ func TestWaitEndsWhenOnlyKeptPartitionsRemain(t *testing.T) {
 	}
 }
 
+func TestPreviewNamesADeadBrokerAndOtherDrains(t *testing.T) {
+	brokers := []admin.Broker{{ID: 1, State: admin.Up, Drain: "manual"}, {ID: 2, State: admin.Up}, {ID: 3}}
+	if got := strings.Join(describeBrokers(brokers, 1), " "); got != "Broker 1 is already drained." {
+		t.Errorf("the drained broker: %q", got)
+	}
+	got := describeBrokers(brokers, 3)
+	if len(got) != 2 || !strings.HasPrefix(got[0], "Broker 3 is down.") || !strings.HasSuffix(got[1], "returned: 1.") {
+		t.Errorf("the dead broker: %q", got)
+	}
+}
+
 func TestReturnSaysWhenLeadershipsStay(t *testing.T) {
 	var out strings.Builder
 	explainReturn(&short.Session{Env: &cli.Env{Stdout: &out, Stderr: &out}}, admin.Drains{})
