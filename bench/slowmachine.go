@@ -36,8 +36,8 @@ type sickRow struct {
 }
 
 const hiddenText = `
-No broker notices that clients cannot reach it. In the next case an operator drains Weir's broker after 2 s, and it stays
-hidden until all producers have recovered. Kafka's stays hidden for 45 s. The table has the longest wait for an
+No broker notices that clients cannot reach it. In the next case an operator drains Weir's broker after 2 s, and it
+stays hidden until all producers have recovered. Kafka's stays hidden for 45 s. The table has the longest wait for an
 acknowledgement in seconds. That includes the client's timeouts, and
 [depends on chance](client-libraries.md#known-client-faults).
 `

@@ -11,7 +11,7 @@ import (
 	"weir/internal/config"
 	"weir/internal/metadata/drain"
 	"weir/internal/metadata/racks"
-	"weir/internal/replication/slowness"
+	"weir/internal/metadata/slowness"
 )
 
 type ids = []int32
@@ -107,7 +107,8 @@ func TestDecodeDrains(t *testing.T) {
 	if d, _ := add(rebalanceKey, "true", 0); d.RebalanceInterval != 5*time.Minute {
 		t.Errorf("leaderships return after %v", d.RebalanceInterval)
 	}
-	if d, _ := add(config.KeyMinRacks, "2", kmsg.ConfigSourceStaticBrokerConfig); racks.Parse(d.rackSettings, nil).On() {
+	fromFile, _ := add(config.KeyMinRacks, "2", kmsg.ConfigSourceStaticBrokerConfig)
+	if racks.Parse(fromFile.rackSettings, nil).On() {
 		t.Error("a file's rule about racks counts")
 	}
 	if _, err := add(drain.ReportKey, "{", 0); err == nil {
@@ -127,10 +128,10 @@ func TestOlderNodesPreventADrainButNotItsEnd(t *testing.T) {
 }
 
 func TestSlowBrokerIsNamedWithOrWithoutItsOwnReport(t *testing.T) {
-	accusation := slowness.Report{Peers: []slowness.Peer{
+	complaint := slowness.Report{Peers: []slowness.Peer{
 		{Broker: 3, Opinion: slowness.Slow, WaitMs: 212.4, OthersWaitMs: 1.26},
 	}}
-	reports := map[int32]slowness.Report{1: accusation, 2: accusation}
+	reports := map[int32]slowness.Report{1: complaint, 2: complaint}
 	check := func(third Broker, want string) {
 		t.Helper()
 		third.ID = 3
@@ -145,7 +146,7 @@ func TestSlowBrokerIsNamedWithOrWithoutItsOwnReport(t *testing.T) {
 	check(Broker{State: Silent}, "broker 2 waits 212ms for it and 1.3ms for others]the cause is unknown")
 	check(Broker{State: Silent, Refuses: true}, "")
 	check(Broker{State: Down}, "")
-	reports[3] = slowness.Report{Vitals: slowness.Vitals{DiskMs: 90}}
+	reports[3] = slowness.Report{LocalStats: slowness.LocalStats{DiskMs: 90}}
 	check(Broker{State: Up}, "its disk, where a write takes 90ms")
 	delete(reports, 1)
 	check(Broker{State: Up}, "")

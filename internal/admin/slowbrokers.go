@@ -9,15 +9,15 @@ import (
 	"time"
 
 	"weir/internal/admin/client"
-	"weir/internal/replication/slowness"
+	"weir/internal/metadata/slowness"
 )
 
 // SlowBroker is a broker for which commits wait much longer than for the others.
 type SlowBroker struct {
-	ID     int32
-	Waits  []Wait          // in order of the leaders
-	Cause  slowness.Cause  // "" if the broker's own report is missing
-	Vitals slowness.Vitals // from that report
+	ID         int32
+	Waits      []Wait              // in order of the leaders
+	Cause      slowness.Cause      // "" if the broker's own report is missing
+	LocalStats slowness.LocalStats // from that report
 }
 
 // Wait is one leader's evidence against a slow broker.
@@ -42,9 +42,10 @@ func roundMs(ms float64) time.Duration {
 func (s SlowBroker) DescribeCause() string {
 	switch s.Cause {
 	case slowness.Disk:
-		return fmt.Sprintf("the likely cause is its disk, where a write takes %v", roundMs(s.Vitals.DiskMs))
+		return fmt.Sprintf("the likely cause is its disk, where a write takes %v", roundMs(s.LocalStats.DiskMs))
 	case slowness.Processor:
-		return fmt.Sprintf("the likely cause is its processor, since its timers fire %v late", roundMs(s.Vitals.LateMs))
+		return fmt.Sprintf("the likely cause is its processor, since its timers fire %v late",
+			roundMs(s.LocalStats.LateMs))
 	case slowness.Network:
 		return "the likely cause is its network, since neither its disk nor its processor stands out"
 	}
@@ -99,14 +100,14 @@ func readSlowness(ctx context.Context, c *client.Client, b Broker) (*slowness.Re
 }
 
 // FindSlowBrokers draws the verdict from the brokers' reports. It leaves out a broker that has stopped, because
-// accusations outlast it.
+// other brokers still report it as slow for a while.
 func FindSlowBrokers(brokers []Broker, reports map[int32]slowness.Report) []SlowBroker {
-	testimonies := map[int32]slowness.Testimony{}
+	summaries := map[int32]slowness.Summary{}
 	for id, report := range reports {
-		testimonies[id] = report.Testify()
+		summaries[id] = report.Summarize()
 	}
 	var slow []SlowBroker
-	for _, v := range slowness.Judge(testimonies) {
+	for _, v := range slowness.FindSlow(summaries) {
 		runs := func(b Broker) bool { return b.ID == v.Broker && b.State != Down && (!b.Refuses || b.Fetches) }
 		if slices.ContainsFunc(brokers, runs) {
 			slow = append(slow, gatherEvidence(v, reports))
@@ -117,9 +118,9 @@ func FindSlowBrokers(brokers []Broker, reports map[int32]slowness.Report) []Slow
 
 func gatherEvidence(v slowness.Verdict, reports map[int32]slowness.Report) SlowBroker {
 	s := SlowBroker{ID: v.Broker}
-	var accusers []slowness.Vitals
-	for _, leader := range v.Accusers {
-		accusers = append(accusers, reports[leader].Vitals)
+	var reporters []slowness.LocalStats
+	for _, leader := range v.Reporters {
+		reporters = append(reporters, reports[leader].LocalStats)
 		for _, p := range reports[leader].Peers {
 			if p.Broker == v.Broker {
 				s.Waits = append(s.Waits, Wait{leader, p.WaitMs, p.OthersWaitMs})
@@ -127,7 +128,7 @@ func gatherEvidence(v slowness.Verdict, reports map[int32]slowness.Report) SlowB
 		}
 	}
 	if own, responded := reports[v.Broker]; responded {
-		s.Cause, s.Vitals = slowness.FindCause(own.Vitals, accusers), own.Vitals
+		s.Cause, s.LocalStats = slowness.FindCause(own.LocalStats, reporters), own.LocalStats
 	}
 	return s
 }

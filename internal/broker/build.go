@@ -11,11 +11,11 @@ import (
 	"weir/internal/metadata/format"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/lifecycle"
+	"weir/internal/metadata/slowness"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication"
 	"weir/internal/replication/isr"
 	"weir/internal/replication/lease"
-	"weir/internal/replication/slowness"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
@@ -218,7 +218,7 @@ func (b *Broker) openLifecycle() {
 		GiveUp:    func(err error) bool { return errors.Is(err, storage.ErrNoSpace) },
 
 		AvoidsLeading: func() bool { return b.security.CheckOAuthKeys() != nil || b.watchdog.AvoidsLeading() },
-		Testify:       func() slowness.Testimony { return b.watchdog.Slowness().Testify() },
+		Slowness:      func() slowness.Summary { return b.watchdog.Slowness().Summarize() },
 	}.WithSettings(b.o.Static)))
 }
 

@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"weir/internal/base/tally"
-	"weir/internal/replication/slowness"
+	"weir/internal/metadata/slowness"
 )
 
 var slownessTable = [...]desc{

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/replication/slowness"
+	"weir/internal/metadata/slowness"
 )
 
 func TestSlowness(t *testing.T) {
@@ -13,7 +13,7 @@ func TestSlowness(t *testing.T) {
 			{Broker: 2, Opinion: slowness.Slow, WaitMs: 62.5},
 			{Broker: 3, Opinion: slowness.Unknown},
 		},
-		Vitals: slowness.Vitals{BytesPerSecond: 5000},
+		LocalStats: slowness.LocalStats{BytesPerSecond: 5000},
 	}
 	r := New()
 	r.RegisterSlowness(1, func() slowness.Report { return report }, func() bool { return true })

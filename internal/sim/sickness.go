@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"weir/internal/metadata/drain"
-	"weir/internal/replication/slowness"
+	"weir/internal/metadata/slowness"
 )
 
 // The first wait of an automatic drain, in runs with the simulation's timeouts and with the product's.
@@ -60,7 +60,7 @@ func (w *World) injectSickness() {
 	const verdictWithin = 10 * time.Second
 	w.awaitCalm()
 	w.pass(2 * time.Second) // for the leaders to measure the healthy brokers
-	victim := w.chooseAccusable()
+	victim := w.chooseComparable()
 	w.hasOnlyDrains = true
 	restore := w.sicken(victim)
 	if !w.poll(verdictWithin, func() bool { return w.isFoundSlow(victim.id) }) {
@@ -81,9 +81,9 @@ func (w *World) injectSickness() {
 	w.awaitRecovery()
 }
 
-// chooseAccusable returns a broker that follows two leaders, each of which has another follower to compare it with.
-func (w *World) chooseAccusable() *node {
-	accusable := slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool {
+// chooseComparable returns a broker that follows two leaders, each of which has another follower to compare it with.
+func (w *World) chooseComparable() *node {
+	candidates := slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool {
 		leaders := map[int32]bool{}
 		for _, t := range w.check.parts {
 			if p := t.newest; p.Leader != n.id && slices.Contains(p.Replicas, n.id) {
@@ -92,16 +92,16 @@ func (w *World) chooseAccusable() *node {
 		}
 		return len(leaders) < 2
 	})
-	return oneOf(w.random(), accusable...)
+	return oneOf(w.random(), candidates...)
 }
 
 // isFoundSlow draws the verdict as the doctor does.
 func (w *World) isFoundSlow(id int32) bool {
-	testimonies := map[int32]slowness.Testimony{}
+	summaries := map[int32]slowness.Summary{}
 	for _, n := range w.nodes {
-		testimonies[n.id] = n.watchdog.Slowness().Testify()
+		summaries[n.id] = n.watchdog.Slowness().Summarize()
 	}
-	return slices.ContainsFunc(slowness.Judge(testimonies), func(v slowness.Verdict) bool { return v.Broker == id })
+	return slices.ContainsFunc(slowness.FindSlow(summaries), func(v slowness.Verdict) bool { return v.Broker == id })
 }
 
 func (w *World) requireLastingDrain(victim *node) {

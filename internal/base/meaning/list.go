@@ -117,7 +117,7 @@ func listFields() Section {
 				"the user's groups, as a JSON array", "skips it, as Weir 0.5 does"},
 			{"0.6", fmt.Sprintf("tagged field %d of a heartbeat", AvoidLeadingTag),
 				"others should lead, because the broker lacks OAuth keys or is drained", "skips it, as Weir 0.5 does"},
-			{"0.7", fmt.Sprintf("tagged field %d of a heartbeat", TestimonyTag),
+			{"0.7", fmt.Sprintf("tagged field %d of a heartbeat", SlownessTag),
 				"which followers the broker finds [slow](handover.md#slow-brokers), as JSON",
 				"skips it, as Weir 0.6 does"},
 			{"0.3", "a Vote without partitions", "checks the cluster id", "compares the id, and refuses the rest"},

@@ -96,7 +96,7 @@ const (
 	MirrorReleaseMember = "weir.mirror.release"     // a member id in OffsetCommit
 	GroupsTag           = 22354                     // a tagged field of an Envelope's principal
 	AvoidLeadingTag     = 22355                     // an empty tagged field of BrokerHeartbeat
-	TestimonyTag        = 22356                     // a tagged field of BrokerHeartbeat, with JSON
+	SlownessTag         = 22356                     // a tagged field of BrokerHeartbeat, with JSON
 	CompleteLogsEpoch   = 0                         // the previous epoch in a first BrokerRegistration
 	LoadingLogEnd       = -1                        // the offset in a Fetch that announces log ends
 	MissingPrefix       = -2                        // the log start there, and a timestamp in ListOffsets

@@ -9,7 +9,7 @@ import (
 	"weir/internal/console/watch"
 	"weir/internal/console/web"
 	"weir/internal/metadata/drain"
-	"weir/internal/replication/slowness"
+	"weir/internal/metadata/slowness"
 )
 
 func TestNotices(t *testing.T) {
@@ -17,7 +17,7 @@ func TestNotices(t *testing.T) {
 	defer id.Close()
 	slow := []admin.SlowBroker{{
 		ID: 2, Waits: []admin.Wait{{Leader: 1, Ms: 70, OthersMs: 1}, {Leader: 3, Ms: 80, OthersMs: 2}},
-		Cause: slowness.Disk, Vitals: slowness.Vitals{DiskMs: 40},
+		Cause: slowness.Disk, LocalStats: slowness.LocalStats{DiskMs: 40},
 	}}
 	for _, c := range []struct {
 		slow  []admin.SlowBroker

@@ -14,7 +14,7 @@ import (
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/metadata/drain"
-	"weir/internal/replication/slowness"
+	"weir/internal/metadata/slowness"
 )
 
 // reports are what one broker says about drains and slow followers. They take DESCRIBE_CONFIGS on the cluster.

@@ -9,17 +9,17 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/metadata/drain"
-	"weir/internal/replication/slowness"
+	"weir/internal/metadata/slowness"
 )
 
 func TestReportsOfSilentBrokersDoNotCount(t *testing.T) {
 	var m model
 	m.resume(at(0))
 	describe(&m, at(0), 0, led(1, 0, 1, 2), led(1, 0, 1))
-	accusation := slowness.Report{Peers: []slowness.Peer{{Broker: 3, Opinion: slowness.Slow, WaitMs: 70}}}
+	complaint := slowness.Report{Peers: []slowness.Peer{{Broker: 3, Opinion: slowness.Slow, WaitMs: 70}}}
 	drains := drain.Report{Drained: map[int32]drain.Origin{3: drain.Manual}}
-	m.brokers[1].reports = &reports{slowness: accusation}
-	m.brokers[2].reports = &reports{slowness: accusation, drains: drains}
+	m.brokers[1].reports = &reports{slowness: complaint}
+	m.brokers[2].reports = &reports{slowness: complaint, drains: drains}
 
 	s := m.snapshot(at(0))
 	if slow, isSlow := s.FindSlow(3); !isSlow || len(slow.Waits) != 2 || !s.KnowsDrains {

@@ -105,10 +105,10 @@ var commands = map[string]func(e *env, t *testing.T, d *datadriven.TestData){
 			}
 			if a.has("slow") {
 				slow := strings.ReplaceAll(fmt.Sprint(a.ints("slow")), " ", ",")
-				r.UnknownTags.Set(meaning.TestimonyTag, fmt.Appendf(nil, `{"slow":%s}`, slow))
+				r.UnknownTags.Set(meaning.SlownessTag, fmt.Appendf(nil, `{"slow":%s}`, slow))
 			}
 			if a.has("busy") {
-				r.UnknownTags.Set(meaning.TestimonyTag, fmt.Appendf(nil, `{"busy":%v}`, a.ints("busy")))
+				r.UnknownTags.Set(meaning.SlownessTag, fmt.Appendf(nil, `{"busy":%v}`, a.ints("busy")))
 			}
 			for _, n := range a.ints("offline") {
 				r.OfflineLogDirs = append(r.OfflineLogDirs, dir(int(id), int(n)))

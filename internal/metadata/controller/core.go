@@ -101,7 +101,7 @@ type soft struct {
 	recheckMs          map[int32]int64 // when to check the leaderless partitions of a broker
 	nextRecoveryWarnMs int64
 
-	sicknesses    map[int32]*sickness
+	slowStates    map[int32]*slowState
 	nextVerdictMs int64
 }
 
@@ -114,7 +114,7 @@ func newSoft(active bool) soft {
 		probers:      map[BrokerRef]*prober{},
 		registeredMs: map[int32]int64{},
 		recheckMs:    map[int32]int64{},
-		sicknesses:   map[int32]*sickness{},
+		slowStates:   map[int32]*slowState{},
 	}
 }
 

@@ -50,13 +50,13 @@ func (c *Core) avoidsLeading(img *image.Image, broker int32) bool {
 	return c.getStance(broker) == unwilling || img.IsDrained(broker)
 }
 
-// givesWay reports whether a broker avoids leading while one of its rivals does not. A rival that is yet unheard may
-// lack keys too, so it is better only than a drained broker.
-func (c *Core) givesWay(img *image.Image, broker int32, rivals []int32) bool {
+// givesWay reports whether a broker avoids leading while one of the candidates does not. One that is yet unheard
+// may lack keys too, so it is better only than a drained broker.
+func (c *Core) givesWay(img *image.Image, broker int32, candidates []int32) bool {
 	isBetter := func(id int32) bool {
 		return !c.avoidsLeading(img, id) && (c.getStance(id) == willing || img.IsDrained(broker))
 	}
-	return c.avoidsLeading(img, broker) && slices.ContainsFunc(rivals, isBetter)
+	return c.avoidsLeading(img, broker) && slices.ContainsFunc(candidates, isBetter)
 }
 
 // findLeader returns the first of the brokers that does not give way to another. They must not be empty.

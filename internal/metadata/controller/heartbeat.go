@@ -113,7 +113,7 @@ func (c *Core) Heartbeat(s Step, req *kmsg.BrokerHeartbeatRequest) Result {
 	if stanceBefore == unwilling && ses.stance == willing && !ses.fenced {
 		c.scheduleReturn(ses, s.NowMs)
 	}
-	noteTestimony(ses, req, &res)
+	noteSlowness(ses, req, &res)
 	if rule.change == noChange { // otherwise the image is out of date
 		c.watchSlowBrokers(s, &res)
 	}

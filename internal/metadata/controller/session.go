@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"weir/internal/metadata/image"
-	"weir/internal/replication/slowness"
+	"weir/internal/metadata/slowness"
 )
 
 // session is what the active controller knows of a broker beyond its registration.
@@ -26,8 +26,8 @@ type session struct {
 
 	declines map[image.PartitionID]decline
 
-	testimony       slowness.Testimony // of its last heartbeat
-	hasBadTestimony bool
+	slowness       slowness.Summary // of its last heartbeat
+	hasBadSlowness bool
 }
 
 const (

@@ -14,7 +14,7 @@ import (
 	"weir/internal/config"
 	"weir/internal/metadata/drain"
 	"weir/internal/metadata/image"
-	"weir/internal/replication/slowness"
+	"weir/internal/metadata/slowness"
 )
 
 // These are multiples of Options.RecoveredAfterMs.
@@ -27,33 +27,33 @@ const (
 // because only they bring news.
 const verdictIntervalMs = 100
 
-// sickness is what the controller remembers of a broker that has been slow or automatically drained.
-type sickness struct {
+// slowState is what the controller remembers of a broker that has been slow or automatically drained.
+type slowState struct {
 	troubledMs int64 // when it was last slow, or down while drained
 	isReported bool
 	returnWait backoff.Delay[int64]
 }
 
-// readTestimony returns what a heartbeat says about other brokers. One that cannot be read accuses nobody.
-func readTestimony(req *kmsg.BrokerHeartbeatRequest) (slowness.Testimony, error) {
-	var t slowness.Testimony
-	value, found := findTag(req, meaning.TestimonyTag)
+// readSlowness returns what a heartbeat says about other brokers. One that cannot be read names nobody.
+func readSlowness(req *kmsg.BrokerHeartbeatRequest) (slowness.Summary, error) {
+	var t slowness.Summary
+	value, found := findTag(req, meaning.SlownessTag)
 	if !found {
 		return t, nil
 	}
 	if err := json.Unmarshal(value, &t); err != nil {
-		return slowness.Testimony{}, fmt.Errorf("ignoring broker %d's report on slow brokers: %w", req.BrokerID, err)
+		return slowness.Summary{}, fmt.Errorf("ignoring broker %d's report on slow brokers: %w", req.BrokerID, err)
 	}
 	return t, nil
 }
 
-// noteTestimony warns once of a series of testimonies that cannot be read.
-func noteTestimony(ses *session, req *kmsg.BrokerHeartbeatRequest, res *Result) {
-	t, err := readTestimony(req)
-	if err != nil && !ses.hasBadTestimony {
+// noteSlowness warns once of a series of summaries that cannot be read.
+func noteSlowness(ses *session, req *kmsg.BrokerHeartbeatRequest, res *Result) {
+	t, err := readSlowness(req)
+	if err != nil && !ses.hasBadSlowness {
 		res.Warnings = append(res.Warnings, err.Error())
 	}
-	ses.testimony, ses.hasBadTestimony = t, err != nil
+	ses.slowness, ses.hasBadSlowness = t, err != nil
 }
 
 // watchSlowBrokers reports slow brokers, drains one if that is allowed, and returns it when it has recovered.
@@ -62,14 +62,14 @@ func (c *Core) watchSlowBrokers(s Step, res *Result) {
 		return
 	}
 	c.soft.nextVerdictMs = s.NowMs + verdictIntervalMs
-	testimonies := map[int32]slowness.Testimony{}
+	summaries := map[int32]slowness.Summary{}
 	for id, ses := range c.soft.brokers {
 		if !ses.fenced {
-			testimonies[id] = ses.testimony
+			summaries[id] = ses.slowness
 		}
 	}
 	mayDrain := s.Image.Drains().Len() == 0 && c.drainsAutomatically(s.Image)
-	for _, v := range slowness.Judge(testimonies) {
+	for _, v := range slowness.FindSlow(summaries) {
 		if !active(s.Image, v.Broker) {
 			continue
 		}
@@ -79,7 +79,7 @@ func (c *Core) watchSlowBrokers(s Step, res *Result) {
 			mayDrain = false
 		}
 	}
-	c.returnRecovered(s, slowness.FindSuspects(testimonies), res)
+	c.returnRecovered(s, slowness.FindSuspects(summaries), res)
 	c.forgetRecovered(s, res)
 }
 
@@ -92,34 +92,34 @@ func (c *Core) drainsAutomatically(img *image.Image) bool {
 	return config.IsTrue(c.o.Config.Default(image.Resource{Type: image.ResourceBroker}, drain.AutomaticKey))
 }
 
-// findSickness begins the record of a broker if there is none.
-func (c *Core) findSickness(broker int32, nowMs int64) *sickness {
-	if c.soft.sicknesses[broker] == nil {
-		c.soft.sicknesses[broker] = &sickness{troubledMs: nowMs}
+// ensureSlowState returns the state of a broker, which it creates if there is none.
+func (c *Core) ensureSlowState(broker int32, nowMs int64) *slowState {
+	if c.soft.slowStates[broker] == nil {
+		c.soft.slowStates[broker] = &slowState{troubledMs: nowMs}
 	}
-	return c.soft.sicknesses[broker]
+	return c.soft.slowStates[broker]
 }
 
 func (c *Core) noteSlow(s Step, v slowness.Verdict, res *Result) {
-	sick := c.findSickness(v.Broker, s.NowMs)
-	sick.troubledMs = s.NowMs
-	if !sick.isReported && !s.Image.IsDrained(v.Broker) {
+	state := c.ensureSlowState(v.Broker, s.NowMs)
+	state.troubledMs = s.NowMs
+	if !state.isReported && !s.Image.IsDrained(v.Broker) {
 		res.Warnings = append(res.Warnings, fmt.Sprintf(
 			"broker %d is slow: brokers %v wait far longer for it than for their other followers; run weir doctor",
-			v.Broker, v.Accusers))
+			v.Broker, v.Reporters))
 	}
-	sick.isReported = true
+	state.isReported = true
 }
 
 func (c *Core) drainSlow(broker int32, res *Result) {
-	waitMs := c.extendReturnWait(c.soft.sicknesses[broker])
+	waitMs := c.extendReturnWait(c.soft.slowStates[broker])
 	res.Records = append(res.Records, drainRecord(broker, new(string(drain.Automatic))))
 	res.Notes = append(res.Notes, fmt.Sprintf(
 		"draining broker %d automatically, until it has not been slow for %d s", broker, waitMs/1000))
 }
 
-func (c *Core) extendReturnWait(sick *sickness) int64 {
-	return sick.returnWait.Next(c.o.RecoveredAfterMs, longestReturnWait*c.o.RecoveredAfterMs)
+func (c *Core) extendReturnWait(state *slowState) int64 {
+	return state.returnWait.Next(c.o.RecoveredAfterMs, longestReturnWait*c.o.RecoveredAfterMs)
 }
 
 // returnRecovered also runs while automatic draining is off, so that turning it off leaves no drain behind.
@@ -128,15 +128,15 @@ func (c *Core) returnRecovered(s Step, suspects []slowness.Verdict, res *Result)
 		if drain.Origin(origin) != drain.Automatic {
 			continue
 		}
-		sick := c.findSickness(id, s.NowMs)
-		if sick.returnWait.Last() == 0 { // an earlier controller has drained it
-			c.extendReturnWait(sick)
+		state := c.ensureSlowState(id, s.NowMs)
+		if state.returnWait.Last() == 0 { // an earlier controller has drained it
+			c.extendReturnWait(state)
 		}
 		isSuspect := slices.ContainsFunc(suspects, func(v slowness.Verdict) bool { return v.Broker == id })
 		if isSuspect || !active(s.Image, id) {
-			sick.troubledMs = s.NowMs
+			state.troubledMs = s.NowMs
 		}
-		if s.NowMs-sick.troubledMs >= sick.returnWait.Last() {
+		if s.NowMs-state.troubledMs >= state.returnWait.Last() {
 			res.Records = append(res.Records, endDrain(s.Image, id)...)
 			res.Notes = append(res.Notes, fmt.Sprintf("ending the automatic drain of broker %d", id))
 		}
@@ -144,15 +144,15 @@ func (c *Core) returnRecovered(s Step, suspects []slowness.Verdict, res *Result)
 }
 
 func (c *Core) forgetRecovered(s Step, res *Result) {
-	for _, id := range slices.Sorted(maps.Keys(c.soft.sicknesses)) {
-		sick := c.soft.sicknesses[id]
-		quietMs := s.NowMs - sick.troubledMs
-		if sick.isReported && quietMs >= c.o.RecoveredAfterMs {
-			sick.isReported = false
+	for _, id := range slices.Sorted(maps.Keys(c.soft.slowStates)) {
+		state := c.soft.slowStates[id]
+		quietMs := s.NowMs - state.troubledMs
+		if state.isReported && quietMs >= c.o.RecoveredAfterMs {
+			state.isReported = false
 			res.Notes = append(res.Notes, fmt.Sprintf("broker %d is no longer reported as slow", id))
 		}
-		if quietMs > sick.returnWait.Last()+relapseWithin*c.o.RecoveredAfterMs {
-			delete(c.soft.sicknesses, id)
+		if quietMs > state.returnWait.Last()+relapseWithin*c.o.RecoveredAfterMs {
+			delete(c.soft.slowStates, id)
 		}
 	}
 }

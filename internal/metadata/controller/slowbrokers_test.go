@@ -11,8 +11,8 @@ import (
 
 const (
 	enableDrains = "alter broker\nset weir.auto.drain.enable=true"
-	accuseFourth = "heartbeat brokers=(1,2,3,4) slow=4"
-	accuseNobody = "heartbeat brokers=(1,2,3,4)"
+	fourthIsSlow = "heartbeat brokers=(1,2,3,4) slow=4"
+	noneIsSlow   = "heartbeat brokers=(1,2,3,4)"
 )
 
 // passSeconds runs the commands once a second.
@@ -28,14 +28,14 @@ func TestSlowBrokerIsOnlyReportedByDefault(t *testing.T) {
 	e.do("create t assign0=(4,1,2)")
 	offset := e.offset
 	for range 5 { // its verdict comes and goes
-		e.passSeconds(10, accuseFourth)
-		e.passSeconds(10, accuseNobody)
+		e.passSeconds(10, fourthIsSlow)
+		e.passSeconds(10, noneIsSlow)
 	}
 	if len(e.warnings) != 1 || !strings.Contains(e.warnings[0], "broker 4 is slow") || e.offset != offset {
 		t.Errorf("got the warnings %q and %d records", e.warnings, e.offset-offset)
 	}
-	e.passSeconds(30, accuseNobody)
-	e.passSeconds(2, accuseFourth)
+	e.passSeconds(30, noneIsSlow)
+	e.passSeconds(2, fourthIsSlow)
 	if len(e.warnings) != 2 {
 		t.Errorf("a new sickness got no warning of its own: %q", e.warnings)
 	}
@@ -46,30 +46,30 @@ func TestAutomaticDrainLastsLongerAfterEachRelapse(t *testing.T) {
 	e.do(enableDrains)
 	sicken := func(waitSeconds int) {
 		t.Helper()
-		e.passSeconds(100, accuseFourth)
-		e.passSeconds(waitSeconds-1, accuseNobody)
+		e.passSeconds(100, fourthIsSlow)
+		e.passSeconds(waitSeconds-1, noneIsSlow)
 		e.expectDrained(4)
-		e.passSeconds(3, accuseNobody)
+		e.passSeconds(3, noneIsSlow)
 		e.expectDrained()
 	}
 	sicken(30)
 	sicken(60)
 	sicken(120)
-	e.passSeconds(4000, accuseNobody)
+	e.passSeconds(4000, noneIsSlow)
 	sicken(30)
 }
 
 func TestAutomaticDrainEndsUnderANewControllerWithTheSettingOff(t *testing.T) {
 	e := newDrainEnv(t)
 	e.do(enableDrains)
-	e.passSeconds(2, accuseFourth)
+	e.passSeconds(2, fourthIsSlow)
 	e.do("failover", "alter broker\nset weir.auto.drain.enable=false")
-	e.passSeconds(29, accuseNobody)
+	e.passSeconds(29, noneIsSlow)
 	e.do("dead brokers=4")
 	e.passSeconds(100, "heartbeat brokers=(1,2,3)") // a broker that is down has not recovered
-	e.passSeconds(29, accuseNobody)
+	e.passSeconds(29, noneIsSlow)
 	e.expectDrained(4)
-	e.passSeconds(3, accuseNobody)
+	e.passSeconds(3, noneIsSlow)
 	e.expectDrained()
 }
 
@@ -79,7 +79,7 @@ func TestBusyBrokerIsNeitherDrainedNorReturned(t *testing.T) {
 	isBusy := []string{"heartbeat brokers=3 busy=4", "heartbeat brokers=(1,2,4) slow=4"}
 	e.passSeconds(100, isBusy...)
 	e.expectDrained()
-	e.passSeconds(2, accuseFourth)
+	e.passSeconds(2, fourthIsSlow)
 	e.passSeconds(100, isBusy...)
 	e.expectDrained(4)
 }
@@ -90,14 +90,14 @@ func TestWhenNoFurtherBrokerIsDrained(t *testing.T) {
 		drained           []int32
 	}{
 		"two are slow":       {nil, []string{"heartbeat brokers=(1,2,3,4) slow=(3,4)"}, []int32{3}},
-		"another is drained": {[]string{drainFirst}, []string{accuseFourth}, []int32{1}},
-		"a node is older":    {[]string{"register 5"}, []string{accuseFourth}, nil},
+		"another is drained": {[]string{drainFirst}, []string{fourthIsSlow}, []int32{1}},
+		"a node is older":    {[]string{"register 5"}, []string{fourthIsSlow}, nil},
 		"it is fenced":       {[]string{"dead brokers=4"}, []string{"heartbeat brokers=(1,2,3) slow=4"}, nil},
-		"an accuser is fenced": {
+		"a reporter is fenced": {
 			nil, []string{"heartbeat brokers=1 slow=4 fence", "heartbeat brokers=2 slow=4", "heartbeat brokers=4"}, nil,
 		},
 		"this controller has it off": {
-			[]string{"alter broker name=1\nset weir.auto.drain.enable=false"}, []string{accuseFourth}, nil,
+			[]string{"alter broker name=1\nset weir.auto.drain.enable=false"}, []string{fourthIsSlow}, nil,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -114,14 +114,14 @@ func TestWhenNoFurtherBrokerIsDrained(t *testing.T) {
 	}
 }
 
-func TestUnreadableTestimonyAccusesNobody(t *testing.T) {
+func TestUnreadableSummaryNamesNobody(t *testing.T) {
 	var ses session
 	var res Result
 	req := kmsg.NewPtrBrokerHeartbeatRequest()
-	req.UnknownTags.Set(meaning.TestimonyTag, []byte(`{"slow":[4],"normal":"all"}`))
-	noteTestimony(&ses, req, &res)
-	noteTestimony(&ses, req, &res)
-	if !ses.testimony.IsEmpty() || len(res.Warnings) != 1 {
-		t.Errorf("got %+v and the warnings %q", ses.testimony, res.Warnings)
+	req.UnknownTags.Set(meaning.SlownessTag, []byte(`{"slow":[4],"normal":"all"}`))
+	noteSlowness(&ses, req, &res)
+	noteSlowness(&ses, req, &res)
+	if !ses.slowness.IsEmpty() || len(res.Warnings) != 1 {
+		t.Errorf("got %+v and the warnings %q", ses.slowness, res.Warnings)
 	}
 }

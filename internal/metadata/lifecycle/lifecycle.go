@@ -47,8 +47,8 @@ import (
 	"weir/internal/base/meaning"
 	"weir/internal/base/wake"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/slowness"
 	"weir/internal/protocol/uuid"
-	"weir/internal/replication/slowness"
 )
 
 // Controller carries a request to the active controller.
@@ -103,8 +103,8 @@ type Options struct {
 	WantFence func() bool
 	// AvoidsLeading reports whether others should lead in place of this broker. May be nil.
 	AvoidsLeading func() bool
-	// Testify returns which other brokers this one finds slow. May be nil.
-	Testify func() slowness.Testimony
+	// Slowness returns which other brokers this one finds slow. May be nil.
+	Slowness func() slowness.Summary
 	// OfflineDirs lists log directories that have failed since the start.
 	OfflineDirs func() []uuid.UUID
 }
@@ -416,7 +416,7 @@ func (l *Lifecycle) heartbeat(ctx context.Context) (time.Duration, error) {
 	if l.o.AvoidsLeading != nil && l.o.AvoidsLeading() {
 		req.UnknownTags.Set(meaning.AvoidLeadingTag, nil)
 	}
-	if err := l.addTestimony(req); err != nil {
+	if err := l.addSlowness(req); err != nil {
 		return 0, err
 	}
 	for _, d := range l.o.OfflineDirs() {

@@ -200,6 +200,8 @@ func (t *Transport) noteFetchResponse(k linkKey, r kraft.FetchResponse) {
 		t.giveUp(fmt.Errorf("node.id %d is that of the active controller at %s; give this node an id of its own and format it again",
 			t.o.NodeID, k))
 		return
+	case r.Leader.ID == t.o.NodeID && r.Code != kraft.OK && len(t.o.Endpoints) > 0:
+		reason = "it still names this node as the leader, which it has been unless its node.id is used twice"
 	case r.Leader.ID == t.o.NodeID:
 		reason = fmt.Sprintf("its leader has this node's id %d; is that node.id used twice?", t.o.NodeID)
 	case r.Leader.ID == kraft.None:

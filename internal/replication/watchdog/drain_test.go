@@ -12,10 +12,10 @@ import (
 
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
+	"weir/internal/metadata/slowness"
 	"weir/internal/protocol/records"
 	"weir/internal/replication/handover"
 	"weir/internal/replication/isr"
-	"weir/internal/replication/slowness"
 )
 
 func (c *cluster) setDrain(broker int32, value *string) {
@@ -167,7 +167,7 @@ func TestMeasurementsReachTheReport(t *testing.T) {
 		{Broker: 2, Opinion: slowness.Normal, WaitMs: 1, OthersWaitMs: 80},
 		{Broker: 3, Opinion: slowness.Slow, WaitMs: 80, OthersWaitMs: 1},
 	}
-	if !slices.Equal(got.Peers, peers) || got.Vitals != (slowness.Vitals{BytesPerSecond: 100, LateMs: 10}) {
+	if !slices.Equal(got.Peers, peers) || got.LocalStats != (slowness.LocalStats{BytesPerSecond: 100, LateMs: 10}) {
 		t.Errorf("got %+v", got)
 	}
 }

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/slowness"
 	"weir/internal/replication/handover"
 	"weir/internal/replication/isr"
-	"weir/internal/replication/slowness"
 )
 
 // windowTicks is the length of a window of package slowness.
@@ -32,7 +32,7 @@ type gauges struct {
 
 	// Used by ticks alone.
 	observer slowness.Observer
-	pulse    slowness.Pulse
+	local    slowness.LocalWindows
 	late     time.Duration // the sum over the window's ticks
 }
 
@@ -69,7 +69,7 @@ func (w *Watchdog) Slowness() slowness.Report { return *w.gauges.report.Load() }
 func (w *Watchdog) measureSlowness(now handover.Ticks, img *image.Image, late time.Duration) {
 	g := &w.gauges
 	g.late += max(late, 0)
-	samples := w.listPeers(img) // at every tick, so that a new broker's first round trip counts
+	samples := w.renewMeters(img) // at every tick, so that a new broker's first round trip counts
 	if now%windowTicks == windowTicks-1 && g.observer.HasSuspect() {
 		w.o.Replicas.ReportOverdueWaits()
 	}
@@ -86,11 +86,11 @@ func (w *Watchdog) measureSlowness(now handover.Ticks, img *image.Image, late ti
 		d.written = 0
 		own.Disk = max(own.Disk, d.activity.takeMeanLength())
 	}
-	g.report.Store(&slowness.Report{Peers: g.observer.Step(samples), Vitals: g.pulse.Step(own)})
+	g.report.Store(&slowness.Report{Peers: g.observer.Step(samples), LocalStats: g.local.Step(own)})
 }
 
-// listPeers returns an empty sample for each other registered broker, and sees to it that each has a meter.
-func (w *Watchdog) listPeers(img *image.Image) []slowness.Sample {
+// renewMeters gives each other registered broker a meter, and returns an empty sample for each.
+func (w *Watchdog) renewMeters(img *image.Image) []slowness.Sample {
 	var samples []slowness.Sample
 	meters := map[int32]*meter{}
 	for b := range img.Brokers() {

@@ -31,9 +31,9 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/racks"
+	"weir/internal/metadata/slowness"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/handover"
-	"weir/internal/replication/slowness"
 )
 
 // Conn is a connection to another node.

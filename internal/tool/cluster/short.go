@@ -111,7 +111,9 @@ func Health(ctx context.Context, s *short.Session) error {
 	offline, belowMin, under := counts[admin.Leaderless]+counts[admin.LeaderSilent], counts[admin.BelowMinISR], counts[admin.UnderReplicated]
 	faults := slices.DeleteFunc(doctor.Check(c), func(f doctor.Finding) bool { return !f.Unhealthy() })
 	healthy := len(faults) == 0
-	columns := []string{"healthy", "controller", "up", "down", "offline", "below-min-isr", "under-replicated", "drained"}
+	columns := []string{
+		"healthy", "controller", "up", "down", "offline", "below-min-isr", "under-replicated", "drained",
+	}
 	if s.IsData() {
 		columns = []string{
 			"healthy", "controller", "brokersUp", "brokersDown", "offline", "belowMinIsr", "underReplicated",

@@ -17,7 +17,7 @@ import (
 
 	"weir/internal/metadata/drain"
 	"weir/internal/metadata/image"
-	"weir/internal/replication/slowness"
+	"weir/internal/metadata/slowness"
 	"weir/test/harness/testnode"
 )
 

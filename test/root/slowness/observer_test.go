@@ -11,7 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/replication/slowness"
+	"weir/internal/metadata/slowness"
 	"weir/test/harness/drains"
 )
 
@@ -27,7 +27,7 @@ type observer struct {
 	mu        sync.Mutex
 	rounds    int
 	judged    map[int32]int    // the rounds in which enough leaders had an opinion of it for a verdict
-	accused   map[int32]int    // the rounds in which any leader found it slow
+	reported  map[int32]int    // the rounds in which any leader found it slow
 	verdicts  map[int32]string // the evidence for the first one
 	drained   map[int32]bool
 	lastError error
@@ -35,7 +35,7 @@ type observer struct {
 
 func startObserver(t *testing.T, client *kgo.Client) *observer {
 	o := &observer{
-		judged: map[int32]int{}, accused: map[int32]int{}, verdicts: map[int32]string{}, drained: map[int32]bool{},
+		judged: map[int32]int{}, reported: map[int32]int{}, verdicts: map[int32]string{}, drained: map[int32]bool{},
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
@@ -91,27 +91,27 @@ func (o *observer) judge(reports map[int32]slowness.Report) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.rounds++
-	testimonies := map[int32]slowness.Testimony{}
-	opinions, isAccused := map[int32]int{}, map[int32]bool{}
-	for witness, report := range reports {
-		testimony := report.Testify()
-		testimonies[witness] = testimony
-		for _, id := range slices.Concat(testimony.Slow, testimony.Normal, testimony.Busy) {
+	summaries := map[int32]slowness.Summary{}
+	opinions, isReported := map[int32]int{}, map[int32]bool{}
+	for reporter, report := range reports {
+		summary := report.Summarize()
+		summaries[reporter] = summary
+		for _, id := range slices.Concat(summary.Slow, summary.Normal, summary.Busy) {
 			opinions[id]++
 		}
-		for _, id := range testimony.Slow {
-			isAccused[id] = true
+		for _, id := range summary.Slow {
+			isReported[id] = true
 		}
 	}
 	for id, count := range opinions {
 		if count >= 2 {
 			o.judged[id]++
 		}
-		if isAccused[id] {
-			o.accused[id]++
+		if isReported[id] {
+			o.reported[id]++
 		}
 	}
-	for _, v := range slowness.Judge(testimonies) {
+	for _, v := range slowness.FindSlow(summaries) {
 		if o.verdicts[v.Broker] == "" {
 			o.verdicts[v.Broker] = fmt.Sprintf("at %s, from %+v", time.Now().Format(time.TimeOnly), reports)
 		}
@@ -129,7 +129,8 @@ func (o *observer) listFindings() (slow, drained []int32) {
 func (o *observer) expectNothing(t *testing.T) {
 	t.Helper()
 	o.stop()
-	t.Logf("of %d rounds, each broker could be judged in %v, and was accused in %v", o.rounds, o.judged, o.accused)
+	t.Logf("of %d rounds, each broker could be judged in %v, and was reported as slow in %v",
+		o.rounds, o.judged, o.reported)
 	for id := int32(1); id <= brokers; id++ {
 		if o.verdicts[id] != "" {
 			t.Errorf("broker %d was found slow %s", id, o.verdicts[id])

@@ -77,7 +77,7 @@ func (c *cluster) run(t *testing.T, d *datadriven.TestData) string {
 }
 
 func (c *cluster) step(t *testing.T, rules string, second int) string {
-	testimonies := map[int32]Testimony{}
+	summaries := map[int32]Summary{}
 	for _, leader := range c.nodes {
 		var samples []Sample
 		for _, follower := range c.nodes {
@@ -92,9 +92,9 @@ func (c *cluster) step(t *testing.T, rules string, second int) string {
 		}
 		r := Report{Peers: leader.observer.Step(samples)}
 		r.BytesPerSecond = int64(readRules(t, rules, second, leader.Broker, 0)["traffic"] * (1 << 20))
-		testimonies[leader.Broker] = r.Testify()
+		summaries[leader.Broker] = r.Summarize()
 	}
-	return fmt.Sprintf("%+v", Judge(testimonies))
+	return fmt.Sprintf("%+v", FindSlow(summaries))
 }
 
 func readRules(t *testing.T, rules string, second int, leader, follower int32) map[string]float64 {
@@ -124,40 +124,40 @@ func readRules(t *testing.T, rules string, second int, leader, follower int32) m
 }
 
 func TestCause(t *testing.T) {
-	healthy := Vitals{DiskMs: 0.2, LateMs: 1}
+	healthy := LocalStats{DiskMs: 0.2, LateMs: 1}
 	for name, c := range map[string]struct {
-		own, other Vitals
+		own, other LocalStats
 		want       Cause
 	}{
 		"nothing stands out":       {healthy, healthy, Network},
-		"slow writes":              {Vitals{DiskMs: 50, LateMs: 1}, healthy, Disk},
-		"late timers":              {Vitals{DiskMs: 1, LateMs: 50}, healthy, Processor},
-		"pauses lengthen writes":   {Vitals{DiskMs: 20, LateMs: 50}, healthy, Processor},
-		"all disks are that slow":  {Vitals{DiskMs: 12}, Vitals{DiskMs: 10}, Network},
-		"all timers are that late": {Vitals{LateMs: 12}, Vitals{LateMs: 10}, Network},
+		"slow writes":              {LocalStats{DiskMs: 50, LateMs: 1}, healthy, Disk},
+		"late timers":              {LocalStats{DiskMs: 1, LateMs: 50}, healthy, Processor},
+		"pauses lengthen writes":   {LocalStats{DiskMs: 20, LateMs: 50}, healthy, Processor},
+		"all disks are that slow":  {LocalStats{DiskMs: 12}, LocalStats{DiskMs: 10}, Network},
+		"all timers are that late": {LocalStats{LateMs: 12}, LocalStats{LateMs: 10}, Network},
 	} {
-		if got := FindCause(c.own, []Vitals{healthy, c.other}); got != c.want {
+		if got := FindCause(c.own, []LocalStats{healthy, c.other}); got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
 	}
 }
 
-func TestVitalsForgetOldWindows(t *testing.T) {
-	var p Pulse
+func TestLocalStatsForgetOldWindows(t *testing.T) {
+	var p LocalWindows
 	got := p.Step(Window{Bytes: 100, Disk: 12 * time.Millisecond, Late: 24 * time.Millisecond})
-	for range excuseWindows - 1 {
+	for range busyWindows - 1 {
 		got = p.Step(Window{Bytes: 10})
 	}
-	if want := (Vitals{BytesPerSecond: 100, DiskMs: 1, LateMs: 2}); got != want {
+	if want := (LocalStats{BytesPerSecond: 100, DiskMs: 1, LateMs: 2}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
-	if got, want := p.Step(Window{}), (Vitals{BytesPerSecond: 10}); got != want {
+	if got, want := p.Step(Window{}), (LocalStats{BytesPerSecond: 10}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 
-func TestRepeatedAccusationCountsOnce(t *testing.T) {
-	if got := Judge(map[int32]Testimony{1: {Slow: []int32{2, 2}}, 2: {Slow: []int32{2}}}); len(got) > 0 {
+func TestRepeatedOpinionCountsOnce(t *testing.T) {
+	if got := FindSlow(map[int32]Summary{1: {Slow: []int32{2, 2}}, 2: {Slow: []int32{2}}}); len(got) > 0 {
 		t.Errorf("got %v", got)
 	}
 }

@@ -12,7 +12,7 @@ const ReportKey = meaning.ReportSlowness
 // Report is what one broker has measured of its followers and of itself.
 type Report struct {
 	Peers []Peer `json:"peers"`
-	Vitals
+	LocalStats
 }
 
 // Peer is a leader's opinion of another broker, with the evidence. The times are 0 without recent writes.
@@ -23,16 +23,16 @@ type Peer struct {
 	OthersWaitMs float64 `json:"others_wait_ms"` // how long the comparable followers take
 }
 
-// Vitals describe a broker's own last seconds.
-type Vitals struct {
-	BytesPerSecond int64   `json:"bytes_per_second"` // see Testimony
+// LocalStats describe a broker's own last seconds.
+type LocalStats struct {
+	BytesPerSecond int64   `json:"bytes_per_second"` // see Summary
 	DiskMs         float64 `json:"disk_ms"`          // the mean length of a write or an fsync on its slowest disk
 	LateMs         float64 `json:"late_ms"`          // how late its timers fire on average
 }
 
-// Testify returns the part of the report from which verdicts are drawn.
-func (r Report) Testify() Testimony {
-	t := Testimony{BytesPerSecond: r.BytesPerSecond}
+// Summarize returns the part of the report from which verdicts are drawn.
+func (r Report) Summarize() Summary {
+	t := Summary{BytesPerSecond: r.BytesPerSecond}
 	for _, p := range r.Peers {
 		switch p.Opinion {
 		case Slow:
@@ -54,24 +54,24 @@ type Window struct {
 	Late  time.Duration
 }
 
-// Pulse turns a broker's windows into its Vitals. The zero value is ready.
-type Pulse struct {
-	windows [excuseWindows]Window
+// LocalWindows turns a broker's windows into its LocalStats. The zero value is ready.
+type LocalWindows struct {
+	windows [busyWindows]Window
 	next    int
 }
 
-// Step takes a window, and returns the vitals of the last ones.
-func (p *Pulse) Step(w Window) Vitals {
+// Step takes a window, and returns the stats of the last ones.
+func (p *LocalWindows) Step(w Window) LocalStats {
 	p.windows[p.next] = w
-	p.next = (p.next + 1) % excuseWindows
-	var v Vitals
+	p.next = (p.next + 1) % busyWindows
+	var v LocalStats
 	var disk, late time.Duration
 	for _, w := range p.windows {
 		v.BytesPerSecond = max(v.BytesPerSecond, w.Bytes)
 		disk += w.Disk
 		late += w.Late
 	}
-	v.DiskMs, v.LateMs = toMillis(disk/excuseWindows), toMillis(late/excuseWindows)
+	v.DiskMs, v.LateMs = toMillis(disk/busyWindows), toMillis(late/busyWindows)
 	return v
 }
 
@@ -88,11 +88,11 @@ const (
 // shortestSlowMs is the least delay of a disk or a timer that can explain a verdict.
 const shortestSlowMs = 8
 
-// FindCause compares the vitals of a slow broker with those of its accusers. What neither its disk nor its processor
-// explains is put down to the network.
-func FindCause(own Vitals, accusers []Vitals) Cause {
+// FindCause compares the stats of a slow broker with those of the leaders that report it. What neither its disk
+// nor its processor explains is put down to the network.
+func FindCause(own LocalStats, reporters []LocalStats) Cause {
 	diskStandsOut, timersStandOut := own.DiskMs >= shortestSlowMs, own.LateMs >= shortestSlowMs
-	for _, other := range accusers {
+	for _, other := range reporters {
 		diskStandsOut = diskStandsOut && own.DiskMs >= 2*other.DiskMs
 		timersStandOut = timersStandOut && own.LateMs >= 2*other.LateMs
 	}

@@ -17,7 +17,7 @@ import (
 // The rules for one window, which lasts a second.
 const (
 	shortestSlowWait = 25 * time.Millisecond
-	timesItsLike     = 4  // how much longer than the comparable followers a slow one takes
+	timesOthers      = 4  // how much longer than the comparable followers a slow one takes
 	timesItsDistance = 10 // a large batch takes several round trips
 
 	lightBytes = 1 << 20 // so little traffic explains no wait
@@ -27,14 +27,14 @@ const (
 
 // The rules for a series of windows.
 const (
-	memory     = 6  // windows
-	toAccuse   = 5  // slow ones among them; a hiccup of 2 s touches three
-	toAcquit   = 1  // an accusation lasts while there are more
-	waitLasts  = 10 // windows for which a follower without writes is a measure for the others
-	toForget   = 30 // windows in a row without a comparison
-	memoryMask = 1<<memory - 1
+	memory          = 6  // windows
+	slowThreshold   = 5  // slow ones among them; a hiccup of 2 s touches three
+	normalThreshold = 1  // a broker stays slow while there are more
+	waitLasts       = 10 // windows for which a follower without writes is a measure for the others
+	toForget        = 30 // windows in a row without a comparison
+	memoryMask      = 1<<memory - 1
 
-	excuseWindows = 2 * memory // heavy traffic must excuse a broker until the accusations that it caused have ended
+	busyWindows = 2 * memory // a broker must count as busy until the waits that its traffic caused are forgotten
 )
 
 // Opinion is what a leader makes of a follower.
@@ -69,11 +69,11 @@ type history struct {
 	lastWait      time.Duration
 	lastWaitLasts int // windows
 
-	slow       uint8 // a bit for each of the last comparisons
-	idle       int   // windows since the last comparison
-	busy       int   // windows for which it still counts as busy
-	opinion    Opinion
-	wait, like time.Duration // of the last comparison that supported the opinion
+	slow         uint8 // a bit for each of the last comparisons
+	idle         int   // windows since the last comparison
+	busy         int   // windows for which it still counts as busy
+	opinion      Opinion
+	wait, others time.Duration // of the last comparison that supported the opinion
 }
 
 // Observer forms one leader's opinions. The zero value is ready.
@@ -89,7 +89,7 @@ func (o *Observer) Step(samples []Sample) []Peer {
 		h := continueHistory(o.brokers[s.Broker], s)
 		known[s.Broker] = h
 		h.measureDistance(s)
-		recent[i] = h.addLastWait(s)
+		recent[i] = h.carryOverWait(s)
 	}
 	peers := make([]Peer, len(samples))
 	for i, s := range samples {
@@ -133,9 +133,9 @@ func (h *history) measureDistance(s Sample) {
 	}
 }
 
-// addLastWait gives a sample without a wait the broker's last one, if that is recent. A very slow follower makes
+// carryOverWait gives a sample without a wait the broker's last one, if that is recent. A very slow follower makes
 // the producers wait, so that the others get no writes with which it could be compared.
-func (h *history) addLastWait(s Sample) Sample {
+func (h *history) carryOverWait(s Sample) Sample {
 	if s.HasWait {
 		h.lastWait, h.lastWaitLasts = s.Wait, waitLasts
 	} else if h.lastWaitLasts > 0 {
@@ -148,36 +148,36 @@ func (h *history) addLastWait(s Sample) Sample {
 func (h *history) compare(s Sample, all []Sample) {
 	h.busy = max(h.busy-1, 0)
 	if isBusy(s, all) {
-		h.busy = excuseWindows
+		h.busy = busyWindows
 	}
-	like, isComparable := findLike(s, all)
+	others, isComparable := findOthersWait(s, all)
 	if !isComparable {
 		h.idle++
 		if h.idle >= toForget {
 			h.slow, h.opinion = 0, Unknown
-			h.wait, h.like = 0, 0
+			h.wait, h.others = 0, 0
 		}
 		return
 	}
 	h.idle = 0
 	h.slow = h.slow << 1 & memoryMask
-	isSlow := s.Wait >= max(shortestSlowWait, timesItsLike*like, timesItsDistance*h.distance)
+	isSlow := s.Wait >= max(shortestSlowWait, timesOthers*others, timesItsDistance*h.distance)
 	if isSlow {
 		h.slow |= 1
 	}
 	count := bits.OnesCount8(h.slow)
-	if count >= toAccuse {
+	if count >= slowThreshold {
 		h.opinion = Slow
-	} else if count <= toAcquit || h.opinion == Unknown {
+	} else if count <= normalThreshold || h.opinion == Unknown {
 		h.opinion = Normal
 	}
 	if isSlow || h.opinion != Slow {
-		h.wait, h.like = s.Wait, like
+		h.wait, h.others = s.Wait, others
 	}
 }
 
 func (h *history) describe(s Sample) Peer {
-	p := Peer{Broker: s.Broker, Opinion: h.opinion, WaitMs: toMillis(h.wait), OthersWaitMs: toMillis(h.like)}
+	p := Peer{Broker: s.Broker, Opinion: h.opinion, WaitMs: toMillis(h.wait), OthersWaitMs: toMillis(h.others)}
 	if h.busy > 0 {
 		p.Opinion = Busy
 	}
@@ -196,9 +196,9 @@ func isBusy(s Sample, all []Sample) bool {
 	return s.Bytes >= heavyBytes && !hasEqual
 }
 
-// findLike returns the median wait for the followers that are comparable to one. They have about as much to copy, and
-// are in its rack if any is.
-func findLike(s Sample, all []Sample) (time.Duration, bool) {
+// findOthersWait returns the median wait for the followers that are comparable to one. They have about as much
+// to copy, and are in its rack if any is.
+func findOthersWait(s Sample, all []Sample) (time.Duration, bool) {
 	var anywhere, inRack []time.Duration
 	for _, other := range all {
 		hasLessTraffic := s.Bytes >= lightBytes && other.Bytes*timesBytes < s.Bytes
