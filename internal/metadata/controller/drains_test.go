@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"weir/internal/base/sorted"
+	"weir/internal/protocol/records"
 )
 
 const (
@@ -127,5 +128,45 @@ func TestSilentBrokerIsFencedIfADrainedOneCanStepIn(t *testing.T) {
 			e.declareSilent(e.nowMs, c.silent...)
 			e.expectFenced(c.fenced...)
 		})
+	}
+}
+
+// setDrain stores a drain directly, because the brokers of the other tests do not list the feature.
+func (e *recoveryEnv) setDrain(id int32, value *string) {
+	e.apply(Result{Records: []records.Versioned{drainRecord(id, value)}})
+}
+
+func TestDeadBrokersReplicasAvoidADrainedBroker(t *testing.T) {
+	for drained, other := range map[int32]int32{4: 5, 5: 4} {
+		e := newBalancerEnv(t)
+		e.setDrain(drained, new("manual"))
+		e.do("dead brokers=3")
+		e.run(testDeadMs + testSettleMs + 5000)
+		e.expectMove([]int32{other}, []int32{3})
+	}
+}
+
+func TestEveningOutWaitsForTheEndOfADrain(t *testing.T) {
+	e := newBalancerEnv(t)
+	e.do("create u assign0=(1,2) assign1=(1,2) assign2=(1,2) assign3=(1,2)")
+	e.setDrain(5, new("manual"))
+	e.run(5 * testSettleMs)
+	if got := e.img.NumReplicasOn(4); got > 0 {
+		t.Fatalf("%d replicas have moved during the drain", got)
+	}
+	e.setDrain(5, nil)
+	e.run(2 * testSettleMs)
+	if e.img.NumReplicasOn(4) == 0 {
+		t.Error("no replica has moved after the drain")
+	}
+}
+
+func TestInternalTopicsDoNotGrowOntoADrainedBroker(t *testing.T) {
+	e := newRecoveryEnv(t, "raise=t")
+	e.setDrain(3, new("manual"))
+	e.do("create t assign0=1")
+	e.expect(60_000, 1)
+	if e.img.NumReplicasOn(2) != 1 || e.img.NumReplicasOn(3) != 0 {
+		t.Errorf("broker 2 has %d replicas, and broker 3 has %d", e.img.NumReplicasOn(2), e.img.NumReplicasOn(3))
 	}
 }

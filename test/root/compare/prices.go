@@ -130,13 +130,18 @@ var acceptedPrices = []price{
 	{
 		name: "An automatic drain, if you turn it on",
 		harm: "A slow broker's leaders and coordinators move. As after any such move, kafka-go and the consumers of " +
-			"Sarama and KafkaJS pause, and consumers and producers without idempotence can repeat records.",
-		bound:   "7 s, 6 repeats for each client at about 10 records a second, and 3 failed commits of kafka-go",
+			"Sarama and KafkaJS pause, and consumers and producers without idempotence can repeat records. " +
+			"kafka-go's default `acks=0` loses records until it finds the new leader.",
+		bound: "a pause of 7 s, 6 s of `acks=0` records, 6 repeats for each client at about 10 records a second, " +
+			"3 failed commits of kafka-go, and one failed transaction of KafkaJS",
 		benefit: "Writes stop waiting for a slow broker within 10 s.",
 		against: []yardstick{apacheKafka, lastRelease},
 		accepts: func(d day, c cell, r result) bool {
 			isPause := c.measure == longest && c.client.findsLeadersSlowly() && r.values[c] <= 7
-			return d[0].action == slow && (isPause || isSmallRepeat(c, r))
+			isLoss := c.measure == missing && c.client.Role == acksZero
+			isBriefLoss := isLoss && r.values[cell{c.client, lossSpan}] <= kafkaGoRefresh.Seconds()
+			isAbort := c == cell{client{gauge.KafkaJS, transactions}, failures} && r.values[c] <= 1
+			return d[0].action == slow && (isPause || isBriefLoss || isAbort || isSmallRepeat(c, r))
 		},
 	},
 }

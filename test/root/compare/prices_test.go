@@ -74,6 +74,9 @@ func TestPricesHaveBounds(t *testing.T) {
 		{event{slow, leader, 20 * s}, cell{client{gauge.Java, producer}, longest}, 3, false},
 		{event{slow, leader, 20 * s}, cell{acksOne, repeats}, 6, true},
 		{event{slow, leader, 20 * s}, cell{acksOne, missing}, 1, false},
+		{event{slow, leader, 20 * s}, blindLoss, 6, true},
+		{event{slow, leader, 20 * s}, blindLoss, 7, false},
+		{event{slow, leader, 20 * s}, cell{client{gauge.KafkaJS, transactions}, failures}, 2, false},
 	} {
 		d, c := day{test.event}, test.cell.client
 		r := result{values: map[cell]float64{{c, lossSpan}: test.value, test.cell: test.value}}
