@@ -36,6 +36,8 @@ type (
 type Cluster struct {
 	admin.Cluster
 
+	seeksSlowBrokers bool
+
 	ControllersOnly bool // it was read through a controller's listener
 	AllPartitions   bool // it was not read for one partition only
 

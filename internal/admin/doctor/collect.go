@@ -34,6 +34,7 @@ const (
 func Collect(ctx context.Context, c *client.Client, o Options) (*Cluster, error) {
 	r := &reader{c, &Cluster{ConnectFlags: o.ConnectFlags, Now: time.Now(), AllPartitions: true}}
 	r.withinRights = c.Rights() != nil
+	r.seeksSlowBrokers = !o.SkipSlowBrokers
 	status := func(what string) {
 		if o.Status != nil {
 			o.Status("examining " + what + " …")
@@ -140,7 +141,7 @@ func (r *reader) metadata(ctx context.Context) error {
 		return errors.New(separateClusters(r.Cluster)[0].Title)
 	}
 	r.probe(ctx)
-	if r.AllPartitions { // this comes early, so that the rest is read from other brokers
+	if r.seeksSlowBrokers { // this comes early, so that the rest is read from other brokers
 		r.read(ctx, "slow brokers", r.readSlowBrokers)
 	}
 	r.read(ctx, "drains", r.readDrains)

@@ -63,6 +63,9 @@ type Options struct {
 	Controllers  bool         // the client is connected to a controller's listener
 	Quick        bool         // do not watch groups for their progress
 	Status       func(string) // receives what is being read; may be nil
+
+	// SkipSlowBrokers is for a health check. Scripts wait for that between restarts, and the next may be the cure.
+	SkipSlowBrokers bool
 }
 
 // Examine returns what weir doctor finds, the worst first.

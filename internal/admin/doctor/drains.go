@@ -94,8 +94,6 @@ func slowBrokers(c *Cluster) (out []Finding) {
 		f := Finding{
 			Severity: Broken, Title: fmt.Sprintf("broker %d is slow", s.ID), Nodes: []int32{s.ID},
 			Why: "writes wait for it to confirm their records: " + describeSlowness(s),
-
-			isOnlySlow: true,
 		}
 		f.Cures = append(c.offerDrain(s.ID), Cure{What: "check its machine, and repair or replace it"})
 		switch {

@@ -95,9 +95,8 @@ func TestSlowAndDrainedBrokers(t *testing.T) {
 			titles = append(titles, fmt.Sprintf("%s: %s", f.Severity, f.Title))
 		}
 		text := fmt.Sprint(found)
-		failsHealthCheck := x.titles != "broken: broker 3 is slow"
 		isWrong := !regexp.MustCompile(x.says).MatchString(text) || x.avoids != "" && strings.Contains(text, x.avoids)
-		isWrong = isWrong || len(found) > 0 && found[0].Unhealthy() != failsHealthCheck
+		isWrong = isWrong || len(found) > 0 && !found[0].Unhealthy()
 		if isWrong || strings.Join(titles, "; ") != x.titles {
 			t.Errorf("want %q with %q and without %q, got %s", x.titles, x.says, x.avoids, text)
 		}

@@ -33,7 +33,6 @@ type Finding struct {
 	Imminent bool
 
 	incomplete bool // a part of the cluster was not examined
-	isOnlySlow bool // it names a slow broker, and no worse effect
 }
 
 // Cure is a way to mend a finding.

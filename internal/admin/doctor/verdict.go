@@ -25,7 +25,6 @@ func merge(earlier, found []Finding) []Finding {
 
 func (f *Finding) absorb(effect Finding) {
 	f.Severity = max(f.Severity, effect.Severity)
-	f.isOnlySlow = f.isOnlySlow && !effect.Unhealthy()
 	f.Why += ". Also, " + effect.Title + ": " + effect.Why
 	for i, fix := range effect.Cures {
 		guess := i == 0 && fix.Command == "" // it says where to look for the cause, which is known
@@ -69,11 +68,7 @@ func orderFixes(fixes []Cure) []Cure {
 
 // Unhealthy reports whether a finding fails a health check: clients suffer, a node or a replica is out of service, or a part of the
 // cluster is unknown. A risky setting does not, because scripts wait for health between restarts.
-// Neither does a slow broker that is in sync, since the next restart may be its cure.
 func (f Finding) Unhealthy() bool {
-	if f.isOnlySlow {
-		return false
-	}
 	return f.Severity == Broken && !f.Imminent || len(f.Nodes) > 0 || f.incomplete
 }
 

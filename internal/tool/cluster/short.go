@@ -92,7 +92,7 @@ func Brokers(ctx context.Context, s *short.Session) error {
 
 // Health prints the state of brokers and partitions. It fails if one of the doctor's findings makes the cluster unhealthy.
 func Health(ctx context.Context, s *short.Session) error {
-	c, err := doctor.Collect(ctx, s.Client, doctor.Options{Quick: true})
+	c, err := doctor.Collect(ctx, s.Client, doctor.Options{Quick: true, SkipSlowBrokers: true})
 	if err != nil {
 		return err
 	}

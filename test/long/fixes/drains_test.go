@@ -46,6 +46,8 @@ func TestSlowBrokerIsDrainedAndReturned(t *testing.T) {
 	r.Topic("pair", "3:4", "min.insync.replicas=1")
 	producer := r.Node(1).Client(t, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	endStarving := starve(t, r.Node(3), producer, "busy", 2)
+	r.Await("broker 3 is slow")
+	expectOutputs(t, r, "weir cluster health $S", "HEALTHY") // a rolling restart may go on
 	r.Follow(advice.Step{
 		Finding: "broker 3 is slow", Fix: "take it out of service",
 		Prints: "Broker 3 is drained, and leads no partition",
