@@ -32,6 +32,10 @@ func ask[T any](ctx context.Context, c *Coordinator, id, name string, timeout ti
 	return answer, kindOf(err)
 }
 
+// getCommitTimeout returns how long a request waits for its commit. Clients have the same default request timeout as
+// brokers, and kafka-python's producer does not survive its own, so the retriable error must come first.
+func (c *Coordinator) getCommitTimeout() time.Duration { return c.o.Timeout - c.o.Timeout/6 }
+
 // submit is one attempt of ask, with a producer id or NoProducerID.
 func submit[T any](ctx context.Context, c *Coordinator, part int32, name string, timeout time.Duration, fresh int64, f step[T]) (out T, wanted bool, err error) {
 	type answer struct {
@@ -147,13 +151,13 @@ func (c *Coordinator) add(
 		r, err := m.core.Add(s, id, producer.ProducerID, producer.Epoch, partitions, version)
 		return r, answer{refused: err, previous: m.endings[id]}
 	}
-	a, err := ask(ctx, c, id, "add", c.o.Timeout, add)
+	a, err := ask(ctx, c, id, "add", c.getCommitTimeout(), add)
 	if err != nil || a.previous == nil {
 		return first(err, a.refused)
 	}
 	ended := a.previous.wait(ctx, c.o.Clock, wait)
 	if ended {
-		a, err = ask(ctx, c, id, "add", c.o.Timeout, add)
+		a, err = ask(ctx, c, id, "add", c.getCommitTimeout(), add)
 	}
 	return first(err, a.refused)
 }
@@ -167,7 +171,8 @@ func (c *Coordinator) Verify(ctx context.Context, id string, producerID int64, e
 		rows []*kerr.Error
 		err  *kerr.Error
 	}
-	a, err := ask(ctx, c, id, "verify", c.o.Timeout, func(m *member, s txn.Step) (txn.Result, answer) {
+	timeout := c.getCommitTimeout()
+	a, err := ask(ctx, c, id, "verify", timeout, func(m *member, s txn.Step) (txn.Result, answer) {
 		rows, err := m.core.Verify(s, id, producerID, epoch, partitions)
 		return txn.Result{}, answer{rows, err}
 	})
@@ -181,7 +186,7 @@ func (c *Coordinator) End(ctx context.Context, id string, was txn.Identity, comm
 	}
 	c.lastEnd.Store(new(c.o.Clock.Now()))
 	var decider *member
-	a, err := ask(ctx, c, id, "end", c.o.Timeout, func(m *member, s txn.Step) (txn.Result, identified) {
+	a, err := ask(ctx, c, id, "end", c.getCommitTimeout(), func(m *member, s txn.Step) (txn.Result, identified) {
 		decider = m
 		r, is, err := m.core.End(s, id, was, commit, version)
 		return r, identified{is: is, err: err}

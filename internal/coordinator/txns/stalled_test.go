@@ -5,6 +5,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"weir/internal/coordinator/txn"
 	"weir/internal/replication/isr"
 )
@@ -33,4 +35,17 @@ func TestTransactionDoesNotTimeOutWhileItsRecordAwaitsAFollower(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestStalledRequestFailsBeforeTheClientTimesOut(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.lead(1)
+		is := r.begun("a")
+		r.lead(1, 2)
+		began := time.Now()
+		_, err := r.c.End(r.ctx, "a", is, true, 2)
+		if waited := time.Since(began); err != kerr.CoordinatorNotAvailable || waited >= r.c.o.Timeout {
+			t.Errorf("got %v after %v, with a request timeout of %v", err, waited, r.c.o.Timeout)
+		}
+	})
 }
