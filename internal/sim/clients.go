@@ -217,7 +217,7 @@ func (w *World) leaderOf(id image.PartitionID) (leader, epoch int32) {
 	if w.set.Detection.scripted() { // the write gap is to be the cluster's, without a client's timeouts on stale metadata
 		n = w.newest()
 	}
-	if !n.up {
+	if n == nil || !n.up {
 		return -1, -1
 	}
 	p := n.q.Images().Image().Partition(id)

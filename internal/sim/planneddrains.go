@@ -42,9 +42,8 @@ func (w *World) drainInQuickSuccession() {
 			w.pass(w.between(0, 300))
 		}
 		w.setDrains(w.chooseDrains(w.set.Drains))
-		// With two drains, a move to fewer replicas may leave only drained ones, and then waits for a return.
 		t := oneOf(w.random(), w.check.parts[:2]...)
-		if w.set.Drains == 1 && w.oneIn(2) {
+		if w.oneIn(2) {
 			w.reassign(t, w.set.replicas()-1)
 			w.pass(requestMs * time.Millisecond)
 			w.awaitDrainsObeyed()

@@ -27,6 +27,10 @@ func (l *Leader) listSpare(isFailing func(id int32) bool) []int32 {
 			kept = append(kept, p.id)
 		}
 	}
+	// One that is needed for its rack also makes up the number, so it comes first.
+	if i := slices.IndexFunc(inside, func(id int32) bool { return l.racks.Adds(id, kept) }); i > 0 {
+		inside[0], inside[i] = inside[i], inside[0]
+	}
 	var spare []int32
 	for _, id := range slices.Concat(inside, outside) {
 		bringsRack := !l.racks.Met(kept) && l.racks.Adds(id, kept)

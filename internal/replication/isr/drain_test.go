@@ -53,6 +53,9 @@ func TestDrainedFollowerIsInSyncOnlyWhereNeeded(t *testing.T) {
 		"it joins for its site": {
 			replicas: ids{1, 2, 3}, isr: ids{1, 2}, drained: ids{3}, racks: sites, want: ids{1, 2, 3},
 		},
+		"one is enough for the number and the site": {
+			replicas: ids{1, 2, 3}, isr: ids{1, 2, 3}, drained: ids{2, 3}, racks: sites, want: ids{1, 3},
+		},
 		"its site has another": {
 			replicas: ids{1, 2, 3, 4}, isr: ids{1, 2, 3, 4}, drained: ids{3}, racks: sites, want: ids{1, 2, 4},
 		},
