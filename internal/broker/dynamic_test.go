@@ -112,6 +112,7 @@ func elsewhere() map[string]string {
 		"remote.fetch.max.wait.ms":                      "../tier/reader/cache_test.go",
 		"remote.list.offsets.request.timeout.ms":        "../tier/reader/cache_test.go",
 		"remote.log.manager.fetch.max.bytes.per.second": "../tier/reader/cache_test.go",
+		"weir.auto.drain.enable":                        "../metadata/controller/slowbrokers_test.go",
 		"weir.min.insync.racks":                         "../metadata/controller/racks_test.go",
 		"weir.min.insync.racks.strict":                  "../metadata/controller/racks_test.go",
 		"remote.log.reader.threads":                     "../tier/reader/cache_test.go",
