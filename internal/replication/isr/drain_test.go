@@ -49,6 +49,9 @@ func TestDrainedFollowerIsInSyncOnlyWhereNeeded(t *testing.T) {
 		"one that lags keeps no other out": {
 			replicas: ids{1, 2, 3}, isr: ids{1}, drained: ids{2, 3}, lagging: 2, want: ids{1, 3},
 		},
+		"neither of two outside is counted on": {
+			replicas: ids{1, 2, 3}, isr: ids{1}, drained: ids{2, 3}, want: ids{1, 2, 3},
+		},
 		"the last of its site": {replicas: ids{1, 2, 3}, isr: ids{1, 2, 3}, drained: ids{3}, racks: sites},
 		"it joins for its site": {
 			replicas: ids{1, 2, 3}, isr: ids{1, 2}, drained: ids{3}, racks: sites, want: ids{1, 2, 3},
