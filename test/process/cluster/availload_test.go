@@ -74,7 +74,11 @@ func (s *cast) burdenOn(t *testing.T, name string, partitions int32) *replicated
 
 // startLoad adds the cluster's client options to c and starts it.
 func (s *cast) startLoad(t *testing.T, c load.Config) *replicatedLoad {
-	c.Client = slices.Concat(s.client.Opts(), []kgo.Opt{kgo.MaxBufferedRecords(1000), kgo.StopProducerOnDataLossDetected()}, c.Client)
+	// franz-go dials a frozen broker once for each queued request.
+	// The TLS dialer ignores the dial timeout in prompt, so it gets the same one here.
+	login := s.Secured.ClientOptionsTimeout(testnode.AdminUser, 2*time.Second)
+	limits := []kgo.Opt{kgo.MaxBufferedRecords(1000), kgo.StopProducerOnDataLossDetected()}
+	c.Client = slices.Concat(s.client.Opts(), login, limits, c.Client)
 	c.Patience, c.RetryReads = cmp.Or(c.Patience, time.Minute), true
 	return &replicatedLoad{load.Start(t, c), s}
 }
