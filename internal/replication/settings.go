@@ -1,12 +1,6 @@
 package replication
 
-import (
-	"strings"
-
-	"weir/internal/config"
-)
-
-const selectorKey = "replica.selector.class"
+import "weir/internal/config"
 
 // WithSettings returns o with the configured settings. The Manager reads those that may change while it runs by itself.
 func (o Options) WithSettings(s *config.Static) Options {
@@ -23,11 +17,12 @@ func (o Options) WithSettings(s *config.Static) Options {
 
 // fetchSettings are those of followers.
 func fetchSettings(s *config.Static) FetchSettings {
+	servesConsumers, _ := s.SelectsNearReplicas() // the handlers refuse an unknown class at the start
 	return FetchSettings{
 		MaxBytesGrows: s.Automatic("replica.fetch.response.max.bytes"), PartitionMaxGrows: s.Automatic("replica.fetch.max.bytes"),
 		Fetchers: int(s.Int("num.replica.fetchers")), MaxWait: s.Millis("replica.fetch.wait.max.ms"),
 		MinBytes: s.Int("replica.fetch.min.bytes"), MaxBytes: s.Int("replica.fetch.response.max.bytes"), PartitionMax: s.Int("replica.fetch.max.bytes"),
 		Backoff: s.Millis("replica.fetch.backoff.ms"), Timeout: s.Millis("replica.socket.timeout.ms"),
-		ServesConsumers: !s.Null(selectorKey) && strings.HasSuffix(s.String(selectorKey), ".RackAwareReplicaSelector"),
+		ServesConsumers: servesConsumers,
 	}
 }
