@@ -80,16 +80,10 @@ func (r *recentIDs) add(id string, now time.Time) bool {
 }
 
 func (s *produceState) namesLostPartition() bool {
-	for i := range s.req.Topics {
-		t := &s.req.Topics[i]
-		topic, err := s.lookup(t)
-		if err != nil {
-			continue // the append reports it
-		}
-		for j := range t.Partitions {
-			if p, _ := topic.Partition(t.Partitions[j].Partition); s.handler.CutOff.mayHaveLost(s.img, p) {
-				return true
-			}
+	for topic, index := range s.visitPartitions {
+		p, _ := topic.Partition(index)
+		if s.handler.CutOff.mayHaveLost(s.img, p) {
+			return true
 		}
 	}
 	return false

@@ -59,6 +59,22 @@ func (s *produceState) lookup(t *kmsg.ProduceRequestTopic) (*image.Topic, error)
 	return topic, nil
 }
 
+// visitPartitions yields the partitions that the request names in known topics.
+func (s *produceState) visitPartitions(yield func(*image.Topic, int32) bool) {
+	for i := range s.req.Topics {
+		t := &s.req.Topics[i]
+		topic, err := s.lookup(t)
+		if err != nil {
+			continue // the append reports it
+		}
+		for j := range t.Partitions {
+			if !yield(topic, t.Partitions[j].Partition) {
+				return
+			}
+		}
+	}
+}
+
 // admit finds a batch's replica, and makes the checks that precede the append. Their order decides which error a
 // client gets. It sets the row's message where an error has one.
 func (s *produceState) admit(w *partitionWrite) error {

@@ -60,20 +60,13 @@ func (s *produceState) awaitStalledPartitions(ctx context.Context) error {
 
 // findStall returns the result of CheckStall for the first stalled partition, or nil.
 func (s *produceState) findStall() <-chan struct{} {
-	for i := range s.req.Topics {
-		t := &s.req.Topics[i]
-		topic, err := s.lookup(t)
+	for topic, index := range s.visitPartitions {
+		replica, err := find(s.img, s.handler.Replicas, topic, index)
 		if err != nil {
 			continue // the append reports it
 		}
-		for j := range t.Partitions {
-			replica, err := find(s.img, s.handler.Replicas, topic, t.Partitions[j].Partition)
-			if err != nil {
-				continue
-			}
-			if stallEnded := replica.CheckStall(); stallEnded != nil {
-				return stallEnded
-			}
+		if stallEnded := replica.CheckStall(); stallEnded != nil {
+			return stallEnded
 		}
 	}
 	return nil
