@@ -92,15 +92,22 @@ func (l *sessionLeader) requirePromptCopies(partition int32) {
 func (l *sessionLeader) requireRest() {
 	l.t.Helper()
 	time.Sleep(2 * time.Second)
-	l.mu.Lock()
-	l.fetches = 0
-	l.mu.Unlock()
-	time.Sleep(time.Second)
+	fetches := l.countFetches(time.Second)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.connections != 1 || l.sessions != 1 || l.fetches > 3 {
-		l.t.Errorf("%d connections, %d sessions and %d fetches in a second", l.connections, l.sessions, l.fetches)
+	if l.connections != 1 || l.sessions != 1 || fetches > 3 {
+		l.t.Errorf("%d connections, %d sessions and %d fetches in a second", l.connections, l.sessions, fetches)
 	}
+}
+
+func (l *sessionLeader) countFetches(during time.Duration) int {
+	l.mu.Lock()
+	before := l.fetches
+	l.mu.Unlock()
+	time.Sleep(during)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.fetches - before
 }
 
 func (s *leaderSession) Closed() bool { return false }

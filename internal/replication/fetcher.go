@@ -337,6 +337,7 @@ func (f *fetcher) next() (req kmsg.Request, atMs int64, ended bool) {
 		Window: f.size.Size(), Spread: f.spread.Load(), Throttled: f.throttled,
 	})
 	f.limitWait(q)
+	f.limitSplitWait(q)
 	if q == nil {
 		if f.hasOutgoing.Load() {
 			at = min(at, f.nowMs()+handOffRetry.Milliseconds())

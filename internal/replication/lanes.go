@@ -34,6 +34,8 @@ const (
 	heavyForMs = 10_000
 	// laneCheckMs is how often the bulk lane looks for replicas that are no longer heavy.
 	laneCheckMs = 1000
+	// splitWaitMs is about the time between two large responses; see limitSplitWait.
+	splitWaitMs = 10
 )
 
 // maxShortResponses is the number of responses in a row that leave a replica below the high watermark before it is
@@ -97,9 +99,6 @@ func (f *fetcher) noteLoad(res *kmsg.FetchResponse) {
 	if f.key.lane == catchUpLane { // its sizes say nothing about the rate of writes
 		return
 	}
-	if f.m.o.Fetch.needsSharedResponses() {
-		return
-	}
 	nowMs := f.nowMs()
 	heavy := f.core.FindHeavy(nowMs, res)
 	if len(heavy) > 0 {
@@ -111,9 +110,25 @@ func (f *fetcher) noteLoad(res *kmsg.FetchResponse) {
 	}
 }
 
-// needsSharedResponses reports whether quiet partitions would wait replica.fetch.wait.max.ms without the heavy ones.
+// limitSplitWait shortens the next fetch, which may be nil, where a partition needs the responses that others cause.
 // A leader responds neither to fewer records than min bytes, nor to a new high watermark alone.
-func (s FetchSettings) needsSharedResponses() bool { return s.MinBytes > 1 || s.ServesConsumers }
+func (f *fetcher) limitSplitWait(req *kmsg.FetchRequest) {
+	settings := &f.m.o.Fetch
+	needsResponses := settings.MinBytes > 1 || settings.ServesConsumers
+	if req != nil && needsResponses && f.key.lane != catchUpLane && f.all.isSplit(f.key) {
+		req.MaxWaitMillis = min(req.MaxWaitMillis, splitWaitMs)
+	}
+}
+
+// isSplit reports whether the replicas of a leader and slot use both the ordinary and the bulk lane.
+func (f *fetchers) isSplit(key fetcherKey) bool {
+	ordinary, bulk := key, key
+	ordinary.lane = ordinaryLane
+	bulk.lane = bulkLane
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.set[ordinary] != nil && f.set[bulk] != nil
+}
 
 func (f *fetchers) markHeavy(from *fetcher, heavy []image.PartitionID, untilMs int64) {
 	f.mu.Lock()

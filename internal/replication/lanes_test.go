@@ -146,6 +146,44 @@ func TestAFollowerThatServesConsumersLearnsOfACommitBesideAHeavyPartition(t *tes
 	})
 }
 
+func TestFetchesAreShortOnlyWhereSplitLanesNeedIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		minBytes        int32
+		servesConsumers bool
+		short           bool
+	}{
+		"defaults":       {1, false, false},
+		"min bytes":      {16 << 10, false, true},
+		"follower reads": {1, true, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			prepare := func(e *env, _ *sessionLeader) {
+				e.o.Fetch.MinBytes, e.o.Fetch.ServesConsumers = c.minBytes, c.servesConsumers
+			}
+			followSessionsAfter(t, prepare, listMembers(2), func(t *testing.T, _ *env, l *sessionLeader) {
+				l.writeLarge(1, largeRecord, 30)
+				time.Sleep(6 * coldRead)
+				l.requirePromptCopies(0)
+				if fetches := l.countFetches(time.Second); (fetches > 20) != c.short {
+					t.Errorf("%d fetches in a second", fetches)
+				}
+				time.Sleep(30*coldRead + heavyForMs*time.Millisecond)
+				l.requireRest()
+			})
+		})
+	}
+}
+
+func TestResponsesOfMinBytesMoveNothing(t *testing.T) {
+	prepare := func(e *env, _ *sessionLeader) { e.o.Fetch.MinBytes = largeRecord }
+	followSessionsAfter(t, prepare, listMembers(2), func(t *testing.T, _ *env, l *sessionLeader) {
+		l.writeSteadily(1, 10)
+		if p := l.get(1); p.moves != 0 || p.fetched != p.end {
+			t.Errorf("got %+v", p)
+		}
+	})
+}
+
 func TestAHeavyPartitionHasItsLaneOnASlowLink(t *testing.T) {
 	prepare := func(_ *env, l *sessionLeader) { l.extraDelay = time.Second }
 	followSessionsAfter(t, prepare, listMembers(2), func(t *testing.T, _ *env, l *sessionLeader) {

@@ -29,6 +29,8 @@ func (c *Core) FindHeavy(nowMs int64, res *kmsg.FetchResponse) []image.Partition
 	bytes, rows := CountRecordBytes(res)
 	// With a small replica.fetch.max.bytes, a partition with a backlog could otherwise never count.
 	maxSmall := min(maxSmallResponse, int(c.o.PartitionMax)/4)
+	// A response that is large only because the leader waited for min bytes shows no load.
+	maxSmall = max(maxSmall, 2*int(c.o.MinBytes))
 	if bytes <= maxSmall {
 		return nil
 	}
