@@ -7,6 +7,8 @@ AS_ROOT  := $(notdir $(filter ./test/root/%,$(PACKAGES)))
 NAMES    := $(filter-out $(AS_ROOT),$(notdir $(PACKAGES)))
 # These need neither Apache Kafka nor its clients.
 ONLY_GO  := arm64 compat cutover damage endurance fixes fuzz kube load overload telemetry
+# These need Apache Kafka, and download their few clients themselves.
+ONLY_KAFKA := backup restore security wire
 # These have parts of their own in the long check. Every other package, also a new one, runs there in its exhaustive form.
 SHORTENED := clients cluster endurance fuzz interop migration overload suites
 
@@ -50,7 +52,8 @@ test-long: ## run or continue the long check, which needs root and Java; PARTS="
 	  WHOLE_CHECK=$(if $(PARTS),,1) TIMED_APART=$(if $(PARTS),,1) \
 	  test/long/run $(if $(PARTS),'$(PARTS)',--last '$(TIMED)' '$(LANE_1)' '$(LANE_2)' '$(LANE_3)')
 
-$(foreach name,$(filter-out $(ONLY_GO),$(NAMES)),test-$(name) full-$(name)): interop-deps
+$(foreach name,$(filter-out $(ONLY_GO) $(ONLY_KAFKA),$(NAMES)),test-$(name) full-$(name)): interop-deps
+$(ONLY_KAFKA:%=test-%) $(ONLY_KAFKA:%=full-%): kafka
 
 # These report their progress and their measurements.
 full-endurance full-overload: TEST := $(GO) test -count=1 -vet=off -v

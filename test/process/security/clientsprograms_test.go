@@ -2,25 +2,21 @@ package security
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"sync"
 	"testing"
 
 	"weir/internal/security/testcert"
+	"weir/test/harness/clientlib"
 	"weir/test/harness/testkdc"
 	"weir/test/harness/testnode"
 )
-
-// confluentKafkaFolder is the virtual environment that TestDownload of test/kafka/clients installs.
-const confluentKafkaFolder = "confluent-kafka-2.16.1"
 
 // runLoginProgram gives a program of testdata its cases as a JSON array, and reads a JSON line for each.
 func runLoginProgram(t *testing.T, cmd *exec.Cmd, client string, cases []loginCase,
@@ -128,14 +124,7 @@ func (n *loginNode) librdkafkaSettings(t *testing.T, c loginCase) map[string]str
 }
 
 func runPythonLogins(t *testing.T, n *loginNode, cases []loginCase) map[loginCase]loginResult {
-	cache, err := os.UserCacheDir()
-	if err != nil {
-		t.Fatal(err)
-	}
-	python := filepath.Join(cmp.Or(os.Getenv("SUITES_HOME"), cache), "weir-tests", confluentKafkaFolder, "bin", "python")
-	if _, err := os.Stat(python); err != nil {
-		t.Fatalf("run make interop-deps: %v", err)
-	}
+	python := clientlib.Installer{MayDownload: true}.Python(t, "confluent-kafka=="+clientlib.LibrdkafkaVersion)
 	return runLoginProgram(t, loginCommand(t, python, "testdata/logins.py"), "confluent-kafka-python", cases, n.librdkafkaSettings)
 }
 
