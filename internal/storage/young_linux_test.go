@@ -18,14 +18,21 @@ import (
 
 // evict drops a file from the page cache, or skips the test where that cannot be done or seen.
 func evict(t *testing.T, path string) {
-	f, err := vfs.OS().Open(path, os.O_RDWR, 0)
+	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	check(t, err)
 	defer f.Close()
-	before := f.Cached(0, 1)
-	check(t, errors.Join(f.Sync(), unix.Fadvise(int(f.(vfs.OSFile).Fd()), 0, 0, unix.FADV_DONTNEED)))
-	if !before || f.Cached(0, 1) {
+	before := hasFirstPage(f)
+	check(t, errors.Join(f.Sync(), unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)))
+	if !before || hasFirstPage(f) {
 		t.Skip("this needs cachestat, and a temporary directory on a disk")
 	}
+}
+
+// hasFirstPage asks the kernel directly, so that a broken File.Cached cannot skip the test.
+func hasFirstPage(f *os.File) bool {
+	var pages unix.Cachestat_t
+	err := unix.Cachestat(uint(f.Fd()), &unix.CachestatRange{Len: 1}, &pages, 0)
+	return err == nil && pages.Cache > 0
 }
 
 // The clock stands still, so the log does not read the stamp, and only the eviction shows the damage.

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"golang.org/x/sys/unix"
 )
 
 func TestWrittenBytesAreLoadedAndHolesAreNot(t *testing.T) {
@@ -24,8 +26,17 @@ func TestWrittenBytesAreLoadedAndHolesAreNot(t *testing.T) {
 	if err := errors.Join(err, f.Truncate(size)); err != nil {
 		t.Fatal(err)
 	}
-	if !f.Cached(0, written) {
+	// The kernel is asked directly, so that a broken Cached cannot skip the test.
+	var pages unix.Cachestat_t
+	err = unix.Cachestat(uint(f.(OSFile).Fd()), &unix.CachestatRange{Len: written}, &pages, 0)
+	if err != nil || int(pages.Cache)*os.Getpagesize() != written {
 		t.Skip("the kernel or the file system does not show its cache")
+	}
+	if !f.Cached(0, written) || !f.Cached(written/2-1, 2) {
+		t.Error("the written bytes are not cached")
+	}
+	if f.Cached(0, size) || f.Cached(size-1, 1) {
+		t.Error("bytes that were neither read nor written are cached")
 	}
 	if !isLoaded(f, 0, written) {
 		t.Error("the written bytes are not loaded")

@@ -14,27 +14,33 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"weir/internal/base/vfs"
 	"weir/test/harness/testnode"
 )
 
 // evict drops a file from the page cache, or skips the test where that cannot be done or seen.
 func evict(t *testing.T, path string) {
-	f, err := vfs.OS().Open(path, os.O_RDWR, 0)
+	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	must(t, err)
 	defer f.Close()
 	var volume unix.Statfs_t
 	must(t, unix.Statfs(path, &volume))
-	if !f.Cached(0, 1) || volume.Type == unix.TMPFS_MAGIC {
+	if !hasFirstPage(f) || volume.Type == unix.TMPFS_MAGIC {
 		t.Skip("this needs cachestat, and a temporary directory on a disk")
 	}
 	testnode.Until(t, patience, "the file has left the page cache", func() error {
-		must(t, errors.Join(f.Sync(), unix.Fadvise(int(f.(vfs.OSFile).Fd()), 0, 0, unix.FADV_DONTNEED)))
-		if f.Cached(0, 1) {
+		must(t, errors.Join(f.Sync(), unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)))
+		if hasFirstPage(f) {
 			return errors.New("it is still there")
 		}
 		return nil
 	})
+}
+
+// hasFirstPage asks the kernel directly, so that a broken File.Cached cannot skip the test.
+func hasFirstPage(f *os.File) bool {
+	var pages unix.Cachestat_t
+	err := unix.Cachestat(uint(f.Fd()), &unix.CachestatRange{Len: 1}, &pages, 0)
+	return err == nil && pages.Cache > 0
 }
 
 // Appends before and after the flip hide it from the file's times, so only the eviction shows it.
