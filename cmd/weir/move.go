@@ -3,9 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
-	"strconv"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -51,7 +48,7 @@ func movePartitionCommand() *cobra.Command {
 		Example: "  weir move partition orders-0 --to 1,2,4\n  weir move partition orders-0 --from 3 --to 4\n" +
 			"  weir move partition orders-0 --from 4 --to-dir /data/weir",
 	}, func(r *adminmove.Request, arg string) error {
-		p, err := parsePartition(arg)
+		p, err := client.ParsePartition(arg)
 		r.Topic, r.Partitions = p.Topic, []int32{p.Partition}
 		return err
 	})
@@ -114,7 +111,7 @@ func moveLeaderCommand() *cobra.Command {
 			if !cmd.Flags().Changed("to") {
 				return errors.New("it needs --to with the broker that is to lead")
 			}
-			p, err = parsePartition(args[0])
+			p, err = client.ParsePartition(args[0])
 			return err
 		}),
 	}
@@ -154,7 +151,7 @@ first if a move belongs to a rebalance or a decommission, because that ends too.
 				return errors.New("give exactly one of these: partitions such as orders-0, --topic, or --all")
 			}
 			for _, arg := range args {
-				p, err := parsePartition(arg)
+				p, err := client.ParsePartition(arg)
 				if err != nil {
 					return err
 				}
@@ -175,13 +172,4 @@ func checkThrottle(rate amount.Bytes) error {
 		return errors.New("the throttle must be between 1B/s and 1PB/s")
 	}
 	return nil
-}
-
-func parsePartition(name string) (client.Partition, error) {
-	i := strings.LastIndexByte(name, '-')
-	number, err := strconv.ParseUint(name[i+1:], 10, 31)
-	if i < 1 || err != nil {
-		return client.Partition{}, fmt.Errorf("%.300q is not a topic and a partition's number, such as orders-0", name)
-	}
-	return client.Partition{Topic: name[:i], Partition: int32(number)}, nil
 }

@@ -1,13 +1,26 @@
 package client
 
 import (
+	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"weir/internal/storage/checkpoint"
 )
 
 // Partition is one partition of a topic.
 type Partition = checkpoint.TopicPartition
+
+// ParsePartition reads a name such as orders-3.
+func ParsePartition(name string) (Partition, error) {
+	i := strings.LastIndexByte(name, '-')
+	number, err := strconv.ParseInt(name[i+1:], 10, 32)
+	if i < 1 || err != nil {
+		return Partition{}, fmt.Errorf("%.300q is not a partition; give a topic and a number, such as orders-0", name)
+	}
+	return Partition{Topic: name[:i], Partition: int32(number)}, nil
+}
 
 // TopicPartitions names some partitions of a topic.
 type TopicPartitions struct {

@@ -2,8 +2,6 @@ package doctor
 
 import (
 	"context"
-	"strconv"
-	"strings"
 	"time"
 
 	"weir/internal/admin"
@@ -15,9 +13,9 @@ import (
 
 // RunPartition shows the replicas of one partition, and what each as its leader would lose.
 func RunPartition(ctx context.Context, e *cli.Env, o Options, name string) error {
-	topic, id, err := parsePartition(name)
+	id, err := client.ParsePartition(name)
 	if err != nil {
-		return err
+		return cli.Failf("%v", err)
 	}
 	o.Env = e
 	c, err := client.Connect(o.Options)
@@ -25,7 +23,7 @@ func RunPartition(ctx context.Context, e *cli.Env, o Options, name string) error
 		return err
 	}
 	defer c.Close()
-	cluster, replicas, err := doctor.ReadPartition(ctx, c, o.Flags(), topic, id)
+	cluster, replicas, err := doctor.ReadPartition(ctx, c, o.Flags(), id.Topic, id.Partition)
 	if cluster == nil {
 		return broken(ctx, err)
 	}
@@ -33,7 +31,7 @@ func RunPartition(ctx context.Context, e *cli.Env, o Options, name string) error
 	if err != nil {
 		return err
 	}
-	p := cluster.Partition(topic, id)
+	p := cluster.Partition(id.Topic, id.Partition)
 	if o.Output == "" {
 		show(e, cluster, *p, replicas)
 	} else if err := e.Show(o.Output, replicaTable(replicas)); err != nil {
@@ -43,15 +41,6 @@ func RunPartition(ctx context.Context, e *cli.Env, o Options, name string) error
 		return cli.Exit(int(severity))
 	}
 	return nil
-}
-
-func parsePartition(name string) (string, int32, error) {
-	i := strings.LastIndexByte(name, '-')
-	id, err := strconv.ParseInt(name[i+1:], 10, 32)
-	if i <= 0 || err != nil || id < 0 {
-		return "", 0, cli.Failf("%q is not a partition; example: orders-3", name)
-	}
-	return name[:i], int32(id), nil
 }
 
 func replicaTable(replicas []doctor.Replica) cli.Table {
