@@ -70,10 +70,10 @@ type Partition struct {
 func (p Partition) Reassigning() bool { return len(p.Adding)+len(p.Removing) > 0 }
 
 // Target returns the replicas that remain once any reassignment has finished.
-func (p Partition) Target() []int32 { return without(p.Replicas, p.Removing) }
+func (p Partition) Target() []int32 { return Without(p.Replicas, p.Removing...) }
 
 // Revertible reports whether cancelling the reassignment leaves a replica that has every committed record.
-func (p Partition) Revertible() bool { return p.Leader >= 0 && len(without(p.ISR, p.Adding)) > 0 }
+func (p Partition) Revertible() bool { return p.Leader >= 0 && len(Without(p.ISR, p.Adding...)) > 0 }
 
 // Cluster is the planner's input. List partitions by topic and number: plans then take a share of every topic.
 type Cluster struct {
@@ -107,6 +107,7 @@ func Sizes(res *kmsg.DescribeLogDirsResponse) map[ID]int64 {
 	return sizes
 }
 
-func without(ids, drop []int32) []int32 {
-	return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(drop, id) })
+// Without returns a copy of items that has none of drop.
+func Without[T comparable](items []T, drop ...T) []T {
+	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return slices.Contains(drop, item) })
 }

@@ -29,10 +29,10 @@ func (j Journal) Claim(owner Owner, leaving []int32) []Edit {
 			edits = append(edits, Edit{Key: o.key()})
 		}
 	}
-	for _, id := range without(leaving, j.Leaving) {
+	for _, id := range Without(leaving, j.Leaving...) {
 		edits = append(edits, record(leavingKey(id)))
 	}
-	for _, id := range without(j.Leaving, leaving) {
+	for _, id := range Without(j.Leaving, leaving...) {
 		edits = append(edits, Forget(id))
 	}
 	return edits

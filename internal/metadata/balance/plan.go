@@ -36,7 +36,7 @@ type Move struct {
 }
 
 // Adding returns the brokers that have to copy the partition.
-func (m Move) Adding() []int32 { return without(m.To, m.From) }
+func (m Move) Adding() []int32 { return Without(m.To, m.From...) }
 
 // Copied returns the bytes that the move copies.
 func (m Move) Copied() int64 { return m.Bytes * int64(len(m.Adding())) }
@@ -56,7 +56,7 @@ func (m Move) Done(p Partition) bool { return !p.Reassigning() && slices.Equal(p
 // those to internal topics when a broker joins, which is also when operators rebalance.
 func (m Move) Extended(p Partition) bool {
 	target := p.Target()
-	return len(target) > len(m.To) && len(without(m.To, target)) == 0 && len(without(m.To, p.ISR)) == 0
+	return len(target) > len(m.To) && len(Without(m.To, target...)) == 0 && len(Without(m.To, p.ISR...)) == 0
 }
 
 // Obstacle is the reason why a partition cannot move.

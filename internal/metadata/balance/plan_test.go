@@ -45,7 +45,7 @@ func (c *Cluster) apply(plan Plan) {
 	for i := range c.Partitions {
 		if p := &c.Partitions[i]; targets[p.ID] != nil {
 			to := targets[p.ID]
-			p.Replicas, p.ISR, p.Leader = to, without(to, without(p.Replicas, p.ISR)), to[0]
+			p.Replicas, p.ISR, p.Leader = to, Without(to, Without(p.Replicas, p.ISR...)...), to[0]
 		}
 	}
 }
@@ -195,7 +195,7 @@ func checkMoves(t *testing.T, c *Cluster, goal Goal, moves []Move) {
 				t.Fatalf("%s goes to %+v", m.ID, c.Brokers[id])
 			}
 		}
-		for _, id := range without(m.From, m.To) {
+		for _, id := range Without(m.From, m.To...) {
 			if taken[c.Brokers[id].Role] += m.Bytes; c.Brokers[id].Role == Closed {
 				t.Fatalf("%s leaves %+v", m.ID, c.Brokers[id])
 			}

@@ -23,7 +23,7 @@ func (c *Cluster) Flaws(moves []Move) map[Flaw][]ID {
 		if !planned {
 			continue
 		}
-		adding := without(to, p.Replicas)
+		adding := Without(to, p.Replicas...)
 		for flaw, found := range map[Flaw]bool{
 			NoSource:      p.Leader < 0 && len(adding) > 0,
 			ClosedTarget:  slices.ContainsFunc(c.Brokers, func(b Broker) bool { return b.Role != Open && slices.Contains(adding, b.ID) }),

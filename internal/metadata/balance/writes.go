@@ -84,7 +84,7 @@ func newExchanger(pl *planner) *exchanger {
 
 func (x *exchanger) hold(p *part) {
 	for _, n := range p.on {
-		if n.Role == Open && p.obstacle == "" && (p.isNew(n) || p.mayCopy()) {
+		if p.isNew(n) || p.mayCopy() {
 			x.held[n.index] = append(x.held[n.index], p)
 		}
 	}

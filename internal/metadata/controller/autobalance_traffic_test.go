@@ -6,6 +6,9 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/metadata/balance"
+	"weir/internal/metadata/image"
 )
 
 // trafficEnv has three brokers, and a topic with twelve partitions on all of them.
@@ -153,5 +156,52 @@ func TestSampleSkipsAPartitionWithoutALeader(t *testing.T) {
 	e.do("dead brokers=4")
 	if _, isWatched := newTrafficSample(e.img).leaders[-1]; isWatched {
 		t.Error("a leader that does not exist would spoil every sample")
+	}
+}
+
+// newStep returns a step of a balancer that wants to even out the brokers.
+func (e *trafficEnv) newStep() *balanceStep {
+	return &balanceStep{
+		balancer: &balancer{uneven: true}, o: e.core.o.Balancer,
+		nowMs: e.nowMs, d: image.NewDelta(e.img), res: &Result{},
+	}
+}
+
+func TestSampleReachesASurveyOnlyWhenItIsComplete(t *testing.T) {
+	e := newTrafficEnv(t, evenLeaders, busyOnFirst)
+	b := e.newStep()
+	for round := range balance.Readings + 3 {
+		b.res, b.nowMs = &Result{}, b.nowMs+testSettleMs
+		b.sampleTraffic()
+		for _, m := range b.res.Measurements {
+			for _, size := range m.copies {
+				size.measured, size.bytes, size.seenMs = true, 1e12+b.nowMs, b.nowMs
+			}
+		}
+		s := &Survey{roles: []balance.Broker{{ID: 1}, {ID: 77}}}
+		b.addTraffic(s)
+		first, isComplete := s.roles[0], round >= balance.Readings
+		if (first.Sample != nil) != isComplete || (len(b.res.Measurements) == 0) != isComplete {
+			t.Fatalf("round %d: %+v and %d requests", round, first, len(b.res.Measurements))
+		}
+		if !isComplete {
+			continue
+		}
+		if rate, _ := first.Sample.Meters[0].Estimate(); rate != 1000 || first.Throttle != b.o.Rate {
+			t.Fatalf("round %d: %d B/s on %+v", round, rate, first)
+		}
+	}
+}
+
+func TestSampleAsksNoBrokerThatHasGone(t *testing.T) {
+	e := newTrafficEnv(t, evenLeaders, busyOnFirst)
+	sample := newTrafficSample(e.img)
+	sample.leaders[77] = &watchedLeader{}
+	e.do("dead brokers=3")
+	b := e.newStep()
+	b.traffic, b.uneven, b.drain = sample, false, true
+	b.sampleTraffic()
+	if len(b.res.Measurements) != 2 {
+		t.Errorf("%d requests", len(b.res.Measurements))
 	}
 }
