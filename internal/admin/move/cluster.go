@@ -64,8 +64,8 @@ func (k cluster) keepLive(ctx context.Context, ids []int32) []int32 {
 	if err != nil {
 		return ids
 	}
-	down := without(ids, live...)
-	return without(ids, down...)
+	down := balance.Without(ids, live...)
+	return balance.Without(ids, down...)
 }
 
 // readDisks describes the given partitions, or all for nil, on those of the brokers that respond.
@@ -181,7 +181,9 @@ func toChange(e moving.Edit, before string) configChange {
 
 func splitList(list string) []string { return strings.Fields(strings.ReplaceAll(list, ",", " ")) }
 
-func listOnlyIn(list, other string) []string { return without(splitList(list), splitList(other)...) }
+func listOnlyIn(list, other string) []string {
+	return balance.Without(splitList(list), splitList(other)...)
+}
 
 // flow is one throttle of one broker.
 type flow struct {

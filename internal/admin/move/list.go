@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/config"
 	"weir/internal/metadata/balance"
 	"weir/internal/metadata/moving"
 )
@@ -134,7 +135,7 @@ func (s snapshot) findMoves() (moves []Running) {
 	for _, m := range s.reassignments {
 		r := Running{
 			Partition: m.Name(), Adding: m.Adding, Removing: m.Removing, Broker: -1, Total: -1,
-			From: without(m.Replicas, m.Adding...), To: without(m.Replicas, m.Removing...),
+			From: balance.Without(m.Replicas, m.Adding...), To: balance.Without(m.Replicas, m.Removing...),
 		}
 		largest := int64(0)
 		for _, id := range r.From {
@@ -175,12 +176,12 @@ func (s snapshot) addDetails(r *Running) {
 		}
 		return
 	}
-	r.IsUpperLimit = isTiered(s.topics[r.Topic]) && anySkips(s.brokers, r.Adding)
+	r.IsUpperLimit = config.Tiered(s.topics[r.Topic]) && anySkips(s.brokers, r.Adding)
 	awaited := r.Adding
 	if len(r.To) < len(r.From) { // the controller then waits for the replicas that stay, too
 		awaited = r.To
 	}
-	if down := without(awaited, s.live...); len(down) > 0 {
+	if down := balance.Without(awaited, s.live...); len(down) > 0 {
 		r.Problem = fmt.Sprintf("broker %d is down", down[0])
 	}
 	if s.leaders[r.Partition] < 0 {
@@ -188,7 +189,7 @@ func (s snapshot) addDetails(r *Running) {
 	}
 	// A reassignment loses the order of the old replicas, which the records have.
 	adopt := func(m balance.Move, by string) {
-		if m.ID == r.Partition && slices.Equal(m.To, r.To) && len(without(m.From, r.From...)) == 0 {
+		if m.ID == r.Partition && slices.Equal(m.To, r.To) && len(balance.Without(m.From, r.From...)) == 0 {
 			r.From, r.StartedBy = m.From, by
 		}
 	}

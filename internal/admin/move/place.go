@@ -32,8 +32,8 @@ func placeOnBrokers(
 	}
 	var moves []balance.Move
 	for i, p := range chosen {
-		m := balance.Move{ID: p.ID, From: without(p.Replicas, p.Adding...), To: targets[i], Bytes: p.Bytes}
-		lagging := without(without(m.To, m.Adding()...), p.ISR...)
+		m := balance.Move{ID: p.ID, From: balance.Without(p.Replicas, p.Adding...), To: targets[i], Bytes: p.Bytes}
+		lagging := balance.Without(balance.Without(m.To, m.Adding()...), p.ISR...)
 		switch {
 		case m.Done(p):
 			continue
@@ -90,7 +90,7 @@ func narrow(c *balance.Cluster, drained []int32, chosen []balance.Partition, r R
 				continue
 			}
 			if r.Replicas > 0 && len(p.Replicas) > r.Replicas { // it needs no replacement
-				p.Replicas = without(p.Replicas, id)
+				p.Replicas = balance.Without(p.Replicas, id)
 			}
 			if model.Broker(id) == nil { // unregistered
 				model.Brokers = append(model.Brokers, balance.Broker{ID: id})
@@ -165,12 +165,12 @@ func spreadLeaders(chosen []balance.Partition, targets [][]int32) {
 	}
 	for _, i := range vacant {
 		// A replica that stays may be out of sync or drained.
-		candidates := without(targets[i], chosen[i].Target()...)
+		candidates := balance.Without(targets[i], chosen[i].Target()...)
 		if len(candidates) == 0 {
 			candidates = targets[i]
 		}
 		first := slices.MinFunc(candidates, func(a, b int32) int { return leads[a] - leads[b] })
-		targets[i] = append([]int32{first}, without(targets[i], first)...)
+		targets[i] = append([]int32{first}, balance.Without(targets[i], first)...)
 		leads[first]++
 	}
 }

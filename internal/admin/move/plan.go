@@ -103,22 +103,21 @@ func Propose(ctx context.Context, c *client.Client, r Request) (Plan, error) {
 
 // checkMinISR warns if a new replication factor makes writes fail.
 func (k cluster) checkMinISR(ctx context.Context, p *Plan) {
-	const key = "min.insync.replicas"
 	i := slices.IndexFunc(p.Moves, func(m balance.Move) bool { return len(m.To) != len(m.From) })
 	if i < 0 {
 		return
 	}
 	topic := p.Moves[i].Topic
-	configs, err := k.c.TopicConfigs(ctx, client.AnyNode, []string{topic}, key)
+	configs, err := k.c.TopicConfigs(ctx, client.AnyNode, []string{topic}, minISRKey)
 	if err != nil {
-		p.notef("%s could not be checked: %v.", key, err)
+		p.notef("%s could not be checked: %v.", minISRKey, err)
 	}
-	least, _ := strconv.Atoi(configs[topic][key]) // 0 if it is unknown
+	least, _ := strconv.Atoi(configs[topic][minISRKey]) // 0 if it is unknown
 	if warning := rebalance.ExplainRefusedWrites(p.Moves, least); warning != "" {
 		p.Warnings = append(p.Warnings, warning)
 	}
 	if len(p.Moves[i].To) <= least {
-		p.notef("With %s=%d, writes with acks=all will fail while any one replica is down.", key, least)
+		p.notef("With %s=%d, writes with acks=all will fail while any one replica is down.", minISRKey, least)
 	}
 }
 
@@ -190,7 +189,7 @@ func ProposeLeader(ctx context.Context, c *client.Client, id client.Partition, b
 	case p.Leader == broker && p.Replicas[0] == broker:
 		return Plan{}, nil
 	}
-	to := append([]int32{broker}, without(p.Replicas, broker)...)
+	to := append([]int32{broker}, balance.Without(p.Replicas, broker)...)
 	return Plan{Moves: []balance.Move{{ID: id, From: p.Replicas, To: to}}, mustLead: true}, nil
 }
 
@@ -241,7 +240,7 @@ func explainEmptyPlan(chosen []balance.Partition, r Request) (Plan, error) {
 		name = chosen[0].ID.String()
 	}
 	var p Plan
-	unused := without(r.To, holders...)
+	unused := balance.Without(r.To, holders...)
 	switch {
 	case r.Dir != "":
 		p.notef("The replicas are in %s already.", r.Dir)
@@ -263,7 +262,7 @@ func explainEmptyPlan(chosen []balance.Partition, r Request) (Plan, error) {
 func (p *Plan) noteLateLeaders(chosen []balance.Partition, drained []int32) {
 	inSync := map[balance.ID][]int32{}
 	for _, partition := range chosen {
-		inSync[partition.ID] = without(partition.ISR, drained...)
+		inSync[partition.ID] = balance.Without(partition.ISR, drained...)
 	}
 	var late []balance.ID
 	for _, m := range p.Moves {
@@ -290,7 +289,7 @@ func choosePartitions(c *balance.Cluster, r Request) (chosen []balance.Partition
 			chosen, ids = append(chosen, p), append(ids, p.Partition)
 		}
 	}
-	if missing := without(r.Partitions, ids...); len(missing) > 0 {
+	if missing := balance.Without(r.Partitions, ids...); len(missing) > 0 {
 		return nil, cli.Failf("there is no partition %s-%d", r.Topic, missing[0])
 	}
 	if len(chosen) == 0 {
@@ -326,8 +325,4 @@ func refuseMoving(id balance.ID) error {
 
 func refuseDrained(broker int32) error {
 	return cli.Failf("broker %d is drained; weir drain %[1]d --undo returns it", broker)
-}
-
-func without[T comparable](items []T, drop ...T) []T {
-	return slices.DeleteFunc(slices.Clone(items), func(item T) bool { return slices.Contains(drop, item) })
 }

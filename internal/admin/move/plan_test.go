@@ -27,7 +27,7 @@ func newModel() *balance.Cluster {
 		id := balance.ID{Topic: topic, Partition: n}
 		p := balance.Partition{ID: id, Leader: replicas[0], Replicas: replicas, ISR: replicas}
 		c.Partitions = append(c.Partitions, p)
-		for _, broker := range without(replicas, 77) {
+		for _, broker := range balance.Without(replicas, 77) {
 			disks[broker][0].Logs[id] = 1000
 		}
 		return &c.Partitions[len(c.Partitions)-1]
@@ -104,6 +104,12 @@ func TestPlans(t *testing.T) {
 		{Request{From: ids{1}, Dir: "/closed"}, "error is cordoned"},
 		{Request{From: ids{1}, Dir: "/nwe"}, "error only /old, /new"},
 		{Request{From: ids{4}, Dir: "/old"}, "error has no replica"},
+		{Request{From: ids{8}, Dir: "/old"}, "error 8 is down"},
+		{Request{From: ids{1}, Rate: -1}, "error negative"},
+		{Request{From: ids{1, 2}, Replicas: -1}, "error negative"},
+		{Request{Dir: "/new"}, "error names its broker"},
+		{Request{From: ids{1}, To: ids{4}, Dir: "/new"}, "error names its broker"},
+		{Request{From: ids{1}, Replicas: 1, Dir: "/new"}, "error names its broker"},
 	} {
 		if x.Topic == "" {
 			x.Topic = "t"
@@ -120,6 +126,53 @@ func TestPlans(t *testing.T) {
 		text, mustFail := strings.CutPrefix(x.want, "error ")
 		if mustFail != (err != nil) || mustFail && !strings.Contains(err.Error(), text) || !mustFail && got != text {
 			t.Errorf("%+v: %q and %v, want %q", x.Request, got, err, x.want)
+		}
+	}
+}
+
+func TestPlansRespectDisksAndSites(t *testing.T) {
+	id := balance.ID{Topic: "t"}
+	toDisk := Request{Topic: "t", From: ids{1}, Dir: "/new"}
+	toBroker := Request{Topic: "t", Partitions: ids{0}, From: ids{1}, To: ids{5}}
+	for _, x := range []struct {
+		Request
+		change func(*balance.Cluster)
+		want   string
+	}{
+		{toDisk, func(c *balance.Cluster) { delete(c.Disks[1][0].Logs, id) }, "is offline"},
+		{toDisk, func(c *balance.Cluster) { c.Disks[1][2].Copies = map[balance.ID]int64{id: 1} }, "moving already"},
+		{toBroker, func(c *balance.Cluster) { c.Disks[5][0].Free = 10 }, string(balance.NoSpace)},
+		{toBroker, func(c *balance.Cluster) { c.MinRacks = 2 }, string(balance.SiteNeeded)},
+	} {
+		c := newModel()
+		x.change(c)
+		if _, err := newPlan(c, nil, x.Request); err == nil || !strings.Contains(err.Error(), x.want) {
+			t.Errorf("got %v, want %q", err, x.want)
+		}
+	}
+}
+
+func TestPlansLetADrainedBrokerKeepItsReplica(t *testing.T) {
+	p, err := newPlan(newModel(), ids{2}, Request{Topic: "t", Partitions: ids{0}, To: ids{4, 2}})
+	if err != nil || len(p.Moves) != 1 {
+		t.Error(p, err)
+	}
+}
+
+func TestAMoveBelongsOnlyToARecordThatMatchesIt(t *testing.T) {
+	for _, x := range []struct {
+		balance.Move
+		want string
+	}{
+		{balance.Move{From: ids{2, 1}, To: ids{1, 3}}, byMove},
+		{balance.Move{From: ids{2, 1}, To: ids{1, 4}}, ""},
+		{balance.Move{From: ids{4, 1}, To: ids{1, 3}}, ""},
+		{balance.Move{From: ids{2, 1}, To: ids{1, 3}, ID: balance.ID{Partition: 1}}, ""},
+	} {
+		r := Running{From: ids{1, 2}, To: ids{1, 3}}
+		snapshot{ledger: moving.Ledger{Copies: []moving.Copy{{Entry: balance.Entry{Move: x.Move}}}}}.addDetails(&r)
+		if r.StartedBy != x.want {
+			t.Errorf("%+v: %q", x.Move, r.StartedBy)
 		}
 	}
 }

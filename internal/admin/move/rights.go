@@ -44,8 +44,7 @@ func CheckRights(ctx context.Context, c *client.Client, needed ...client.Right) 
 		if right.Kind == kmsg.ACLResourceTypeCluster {
 			return !onCluster.Lacks(ctx, right)
 		}
-		allowed := onTopics[right.Name] // positive only if the broker has filled it in
-		return allowed <= 0 || allowed&(1<<right.Operation) != 0
+		return !onTopics.lacks(right)
 	})
 	if len(missing) == 0 {
 		return nil
@@ -53,8 +52,16 @@ func CheckRights(ctx context.Context, c *client.Client, needed ...client.Right) 
 	return &client.Error{Code: missing[0].Denial().Code, Text: "this client lacks " + cli.Some(missing)}
 }
 
+// topicOperations holds the authorized operations of topics.
+type topicOperations map[string]int32
+
+func (o topicOperations) lacks(right client.Right) bool {
+	allowed := o[right.Name] // positive only if the broker has filled it in
+	return allowed > 0 && allowed&(1<<right.Operation) == 0
+}
+
 // readTopicOperations returns the authorized operations of the topics that the rights name.
-func readTopicOperations(ctx context.Context, c *client.Client, rights []client.Right) (map[string]int32, error) {
+func readTopicOperations(ctx context.Context, c *client.Client, rights []client.Right) (topicOperations, error) {
 	var topics []string
 	for _, right := range rights {
 		if right.Kind == kmsg.ACLResourceTypeTopic {
@@ -64,13 +71,13 @@ func readTopicOperations(ctx context.Context, c *client.Client, rights []client.
 	if len(topics) == 0 {
 		return nil, nil
 	}
-	req := client.MetadataRequest(topics...)
+	req := client.MetadataRequest(slices.Compact(slices.Sorted(slices.Values(topics)))...)
 	req.IncludeTopicAuthorizedOperations = true
 	res, err := client.Send[*kmsg.MetadataResponse](ctx, c, "describeTopics", req)
 	if err != nil {
 		return nil, err
 	}
-	operations := map[string]int32{}
+	operations := topicOperations{}
 	for _, t := range res.Topics {
 		if t.ErrorCode == kerr.TopicAuthorizationFailed.Code {
 			t.AuthorizedOperations = 1 << kmsg.ACLOperationUnknown // filled in, and allows nothing

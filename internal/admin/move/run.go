@@ -391,6 +391,10 @@ func Wait(ctx context.Context, c *client.Client, observe func([]Running)) error 
 		if client.IsUnauthorized(err) {
 			return true, nil
 		}
-		return len(l.Copies)+len(l.Disks) == 0, err
+		if err != nil {
+			return false, err
+		}
+		own, _, err := k.splitRecords(ctx, l, nil)
+		return len(own) == 0, err
 	})
 }

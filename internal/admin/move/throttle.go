@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/rebalance"
@@ -61,26 +64,64 @@ func (k cluster) survey(ctx context.Context, begun []balance.ID) (moving.Ledger,
 	if err != nil {
 		return l, v, nil, err
 	}
-	var moves []balance.Move
-	for _, c := range l.Copies {
-		moves = append(moves, c.Move)
+	own, foreign, err := k.splitRecords(ctx, l, begun)
+	if err != nil {
+		return l, v, nil, err
 	}
-	topics, err := k.readTopicConfigs(ctx, moves)
+	copies := slices.DeleteFunc(slices.Clone(own), func(m balance.Move) bool { return len(m.Adding()) == 0 })
+	topics, err := k.readTopicConfigs(ctx, copies)
 	if err != nil {
 		return l, v, nil, err
 	}
 	var brokers []int32
 	var onDisks []balance.ID
 	for _, d := range l.Disks {
-		moves = append(moves, balance.Move{ID: d.ID})
 		brokers, onDisks = append(brokers, d.Broker), append(onDisks, d.ID)
 	}
-	for id, own := range k.readBrokerConfigs(ctx, l.Brokers()) {
-		v.Brokers[fmt.Sprint(id)] = own
+	for id, configs := range k.readBrokerConfigs(ctx, l.Brokers()) {
+		v.Brokers[fmt.Sprint(id)] = configs
 	}
 	v.Topics, v.Disks = topics.of, k.readDisks(ctx, brokers, onDisks)
-	v.Partitions, err = k.ReadPartitions(ctx, moves)
+	partitions, err := k.ReadPartitions(ctx, own)
+	v.Partitions = map[balance.ID]balance.Partition{}
+	maps.Copy(v.Partitions, partitions)
+	presumeMoving(v.Partitions, foreign)
 	return l, v, topics, err
+}
+
+// splitRecords returns the recorded moves. The foreign ones are of topics on which this client lacks the rights to
+// release them, and must not make its own work fail. Those in begun are its own work.
+func (k cluster) splitRecords(
+	ctx context.Context, l moving.Ledger, begun []balance.ID,
+) (own, foreign []balance.Move, _ error) {
+	var moves []balance.Move
+	var needed []client.Right // for each move
+	for _, c := range l.Copies {
+		moves = append(moves, c.Move)
+		needed = append(needed, client.OnTopic(kmsg.ACLOperationAlterConfigs, c.Topic))
+	}
+	for _, d := range l.Disks {
+		moves = append(moves, balance.Move{ID: d.ID, From: []int32{d.Broker}})
+		needed = append(needed, client.OnTopic(kmsg.ACLOperationDescribe, d.Topic))
+	}
+	onTopics, err := readTopicOperations(ctx, k.c, needed)
+	for i, m := range moves {
+		if onTopics.lacks(needed[i]) && !slices.Contains(begun, m.ID) {
+			foreign = append(foreign, m)
+		} else {
+			own = append(own, m)
+		}
+	}
+	return own, foreign, err
+}
+
+// presumeMoving marks partitions as moving to an unknown target. The ledger neither releases nor repairs the
+// copies of those, and keeps the rates for them.
+func presumeMoving(partitions map[balance.ID]balance.Partition, moves []balance.Move) {
+	for _, m := range moves {
+		replicas := slices.Concat(partitions[m.ID].Replicas, m.From)
+		partitions[m.ID] = balance.Partition{ID: m.ID, Replicas: replicas, Removing: replicas}
+	}
 }
 
 // dropEmptyLists deletes the keys that remain if two processes subtract a list's last items at once.

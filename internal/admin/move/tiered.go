@@ -3,10 +3,10 @@ package move
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"weir/internal/admin/client"
 	"weir/internal/cli"
+	"weir/internal/config"
 	"weir/internal/metadata/balance"
 )
 
@@ -14,12 +14,8 @@ import (
 // disks, which is then more than a move copies.
 const skipKey = "follower.fetch.last.tiered.offset.enable"
 
-func isTrue(value string) bool { return strings.EqualFold(strings.TrimSpace(value), "true") }
-
-func isTiered(topic map[string]string) bool { return isTrue(topic["remote.storage.enable"]) }
-
 func anySkips(configs brokerConfigs, brokers []int32) bool {
-	return slices.ContainsFunc(brokers, func(id int32) bool { return isTrue(configs[id][skipKey]) })
+	return slices.ContainsFunc(brokers, func(id int32) bool { return config.IsTrue(configs[id][skipKey]) })
 }
 
 // ExplainSizes says why the moves copy less than their sizes. It returns "" if they do not, or if that cannot be read.
@@ -35,7 +31,7 @@ func ExplainSizes(ctx context.Context, c *client.Client, moves []balance.Move) s
 	brokers := k.readBrokerConfigs(ctx, targets)
 	moves = slices.DeleteFunc(slices.Clone(moves), func(m balance.Move) bool { return !anySkips(brokers, m.Adding()) })
 	topics, err := k.readTopicConfigs(ctx, moves)
-	moves = slices.DeleteFunc(moves, func(m balance.Move) bool { return !isTiered(topics[m.Topic]) })
+	moves = slices.DeleteFunc(moves, func(m balance.Move) bool { return !config.Tiered(topics[m.Topic]) })
 	if err != nil || len(moves) == 0 {
 		return ""
 	}

@@ -30,8 +30,8 @@ func pause(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// retry repeats an idempotent step until it succeeds, is refused permanently or has failed for retryTimeout.
-func retry(ctx context.Context, step func() error) error {
+// Retry repeats an idempotent step until it succeeds, is refused permanently or has failed for retryTimeout.
+func Retry(ctx context.Context, step func() error) error {
 	for deadline := time.Now().Add(retryTimeout); ; {
 		err := step()
 		refusal, refused := errors.AsType[*client.Error](err)

@@ -76,7 +76,7 @@ func (r *runner) readState(ctx context.Context) (state, error) {
 
 // owned retries a step with the current journal, as long as the run belongs to this process.
 func (r *runner) owned(ctx context.Context, step func(state) error) error {
-	return retry(ctx, func() error {
+	return Retry(ctx, func() error {
 		s, err := r.readState(ctx)
 		if err != nil {
 			return err
@@ -103,12 +103,13 @@ func (r *runner) apply(ctx context.Context, edits []balance.Edit) error {
 		if changes = append(changes, change(e.Key, e.Value)); i+1 < len(edits) && edits[i+1].Topic == e.Topic {
 			continue
 		}
-		if err := retry(ctx, func() error { return ignoreDeleted(r.Alter(ctx, resourceOf(e.Topic), changes...)) }); err != nil {
+		err := Retry(ctx, func() error { return ignoreDeleted(r.Alter(ctx, resourceOf(e.Topic), changes...)) })
+		if err != nil {
 			return fmt.Errorf("cannot change %s: %w", e.Key, err)
 		}
 		topics, changes = append(topics, e.Topic), nil
 	}
-	return retry(ctx, func() error {
+	return Retry(ctx, func() error {
 		c, err := r.readConfigs(ctx, topics...)
 		for _, e := range edits {
 			value, set := c[e.Topic][e.Key] // the values of journal keys are hidden

@@ -37,7 +37,7 @@ func (r *runner) isDrained(broker int32) bool { return slices.Contains(r.drained
 // closeDrained keeps plans from giving the drained brokers anything.
 func closeDrained(c *balance.Cluster, drained []int32) {
 	for _, id := range drained {
-		if b := c.Broker(id); b != nil && b.Role == balance.Open {
+		if b := c.Broker(id); b != nil {
 			b.Role = balance.Closed
 		}
 	}

@@ -25,7 +25,7 @@ func (r *runner) execute(ctx context.Context, s state, plan balance.Plan) error 
 		if err := r.resume(ctx); err != nil {
 			return err
 		}
-		if err := retry(ctx, replan); err != nil {
+		if err := Retry(ctx, replan); err != nil {
 			return err
 		}
 	}
@@ -39,7 +39,7 @@ func (r *runner) execute(ctx context.Context, s state, plan balance.Plan) error 
 		if len(r.o.Leaving) == 0 {
 			break
 		}
-		if err := retry(ctx, replan); err != nil {
+		if err := Retry(ctx, replan); err != nil {
 			return err
 		}
 		if len(plan.Moves) == 0 {

@@ -12,13 +12,14 @@ func TestMovesToABrokerWithoutKeys(t *testing.T) {
 		from, to, keyless []int32
 		isRefused         bool
 	}{
-		"a new replica":      {[]int32{1, 2}, []int32{1, 3}, []int32{3}, true},
-		"a new leader":       {[]int32{1, 3}, []int32{3, 1}, []int32{3}, true},
-		"it stays behind":    {[]int32{1, 3}, []int32{2, 3}, []int32{3}, false},
-		"it stays first":     {[]int32{3, 1}, []int32{3, 2}, []int32{3}, false},
-		"it is emptied":      {[]int32{3, 1}, []int32{2, 1}, []int32{3}, false},
-		"all have keys":      {[]int32{1, 2}, []int32{3, 1}, nil, false},
-		"no broker has keys": {[]int32{1, 2}, []int32{3, 1}, []int32{1, 2, 3}, false},
+		"a new replica":       {[]int32{1, 2}, []int32{1, 3}, []int32{3}, true},
+		"a new leader":        {[]int32{1, 3}, []int32{3, 1}, []int32{3}, true},
+		"it stays behind":     {[]int32{1, 3}, []int32{2, 3}, []int32{3}, false},
+		"it stays first":      {[]int32{3, 1}, []int32{3, 2}, []int32{3}, false},
+		"it is emptied":       {[]int32{3, 1}, []int32{2, 1}, []int32{3}, false},
+		"the target has keys": {[]int32{2}, []int32{1}, []int32{3}, false},
+		"all have keys":       {[]int32{1, 2}, []int32{3, 1}, nil, false},
+		"no broker has keys":  {[]int32{1, 2}, []int32{3, 1}, []int32{1, 2, 3}, false},
 	} {
 		statuses := map[int32]sasl.OAuthStatus{1: {Listeners: []sasl.OAuthListener{{}}}}
 		for _, id := range c.keyless {

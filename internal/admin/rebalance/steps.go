@@ -19,9 +19,6 @@ func NewSteps(ctx context.Context, c *client.Client) (Steps, error) {
 	return Steps{r}, r.readDrains(ctx)
 }
 
-// Retry repeats an idempotent step for long enough to outlast a failover, unless it is refused permanently.
-func Retry(ctx context.Context, step func() error) error { return retry(ctx, step) }
-
 // IsDrained reports whether the broker was drained at NewSteps.
 func (s Steps) IsDrained(broker int32) bool { return s.r.isDrained(broker) }
 
@@ -60,12 +57,12 @@ func (s Steps) Revert(ctx context.Context, moves []balance.Move) error {
 	if len(moves) == 0 {
 		return nil
 	}
-	return retry(ctx, func() error { return s.r.revert(ctx, moves) })
+	return Retry(ctx, func() error { return s.r.revert(ctx, moves) })
 }
 
 // Elect returns once the first replica leads each partition that has arrived, unless it is out of sync or drained.
 func (s Steps) Elect(ctx context.Context, moves []balance.Move) error {
-	return retry(ctx, func() error {
+	return Retry(ctx, func() error {
 		now, err := s.ReadPartitions(ctx, moves)
 		if err != nil {
 			return err

@@ -209,7 +209,10 @@ func Cancel(ctx context.Context, s *short.Session, which Selection) error {
 	if err := printMoves(s, moves); err != nil {
 		return err
 	}
-	var warnings []string
+	warnings, err := move.ReviewCancel(ctx, s.Client, moves)
+	if err != nil {
+		return err
+	}
 	if i := slices.IndexFunc(moves, move.Running.InRun); i >= 0 {
 		warnings = append(warnings, fmt.Sprintf("%s belongs to %s, which ends with all its moves and cordons.",
 			moves[i].Partition, moves[i].StartedBy))
