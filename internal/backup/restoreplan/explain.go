@@ -31,7 +31,7 @@ const (
 	created        = "no earlier point has these topics, and they return empty, with their later settings"
 	recreated      = "these topics were created again between two points. To get the other one, give its id to --topic"
 	grown          = "these topics got more partitions between two points, perhaps on the other side of that time"
-	reconfigured   = "these settings changed between two points. They return as before, even if that time was later"
+	reconfigured   = "these settings changed between two points, and get the values of the earlier one"
 	faulty         = "the earlier point is incomplete"
 	damagedSchemas = "damaged objects hide schemas"
 )
@@ -129,8 +129,8 @@ func (p *Past) explain(plan *Plan, now time.Time) {
 			joinNames(p.until.damaged))
 	}
 	if changed := p.listChangedResources(); len(changed) > 0 {
-		plan.notef("These changed between points %d and %d. A restore of the whole cluster takes the earlier ones, "+
-			"even if that time was later: %s.", p.first.Number, p.last.Number, joinNames(changed))
+		plan.notef("Between points %d and %d, the cluster changed its %s. Only a restore of the whole cluster "+
+			"takes the earlier ones.", p.first.Number, p.last.Number, joinNames(changed))
 	}
 	for _, fault := range p.first.ListFaults() {
 		if p.first != p.last {

@@ -37,6 +37,9 @@ func (s *session) execute(ctx context.Context) error {
 		return s.explainFailure(ctx, context.Cause(serving))
 	}
 	s.Printf("\nRestored %s from point %d.\n", short.Count(len(s.plan.Topics), "topic"), s.point.Number)
+	if !s.o.Until.IsZero() {
+		s.Printf("The records from %s on were left out.\n", backupcli.FormatTime(s.o.Until))
+	}
 	if !s.plan.IsBeside() {
 		s.Println("Restart the idempotent and transactional producers of these topics that were running before: " +
 			"they may get PRODUCER_FENCED here. Other topics are not affected.")

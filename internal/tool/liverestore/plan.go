@@ -256,14 +256,17 @@ func (s *session) checkNames(ctx context.Context) error {
 // explainTaken says what a deletion of the topics would cost. Often a producer has created them again.
 func (s *session) explainTaken(ctx context.Context, names []string) error {
 	refusal := fmt.Errorf("a restore never overwrites a topic, and the cluster has %s", cli.Some(names))
-	const keepBoth = takenNameHint + "; deleting it would lose its records, so to keep both the old and the new " +
-		`ones, see "If a client has created the topic again" in docs/operate/backup.md`
+	advice := `to keep both the old and the new ones, see "If a client has created the topic again"`
+	if !s.o.Until.IsZero() { // those steps would append the bad records again
+		advice = `to keep its later good ones, see "Undo a bad deployment"`
+	}
+	hint := takenNameHint + "; deleting it would lose its records, so " + advice + " in docs/operate/backup.md"
 	count, err := s.countOffsets(ctx, names)
 	switch {
 	case err != nil:
-		return withHint(fmt.Errorf("%w, whose records cannot be counted: %w", refusal, err), keepBoth)
+		return withHint(fmt.Errorf("%w, whose records cannot be counted: %w", refusal, err), hint)
 	case count > 0:
-		return withHint(fmt.Errorf("%w, with up to %s", refusal, short.Count(count, "record")), keepBoth)
+		return withHint(fmt.Errorf("%w, with up to %s", refusal, short.Count(count, "record")), hint)
 	}
 	return withHint(fmt.Errorf("%w, without records", refusal), takenNameHint+
 		"; if a client has created it again, stop that client, and delete the topic if it is still empty")

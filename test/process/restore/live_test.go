@@ -127,6 +127,7 @@ func testLiveGroups(t *testing.T, f *liveFixture) {
 	check(t, member.PollFetches(t.Context()).Err())
 
 	f.restore(1, "--topic events --execute", "never overwrites", "--as", "up to 1 record", "would lose")
+	f.restore(1, "--topic events --execute --until 2999-01-01", "Undo a bad deployment")
 	if strings.Contains(f.restore(0, "--topic events --as quiet --no-groups --execute"), "busy") {
 		t.Error("a copy without groups concerns a running group")
 	}

@@ -50,7 +50,7 @@ func TestUntilUndoesDeletionsAndSettings(t *testing.T) {
 		}
 	}
 	output := sh.run(restore + ` -b $SERVERS --topic orders --as good`)
-	for _, want := range []string{"orders-0 (up to 1)", "orders (flush.messages)"} {
+	for _, want := range []string{"orders-0 (up to 1)", "orders (flush.messages)", "on were left out"} {
 		if !strings.Contains(output, want) {
 			t.Errorf("%q is not named: %s", want, output)
 		}
