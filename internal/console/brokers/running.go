@@ -128,6 +128,10 @@ func planCancelMoves(r *web.Request) (*web.Change, error) {
 	if len(moves) == 0 {
 		return nil, web.NotFound("There is no such move. It may have ended.")
 	}
+	warnings, err := move.ReviewCancel(r.Ctx, r.Client, moves)
+	if err != nil {
+		return nil, web.Needs(err, listRights)
+	}
 	change := &web.Change{Action: "Stop and revert", Back: movesPath}
 	if cancelsAll {
 		change.Title = "Cancel all moves"
@@ -141,6 +145,7 @@ func planCancelMoves(r *web.Request) (*web.Change, error) {
 		h.P(g.Text("The replicas stay where they were, and the unfinished copies are deleted.")),
 		g.If(slices.ContainsFunc(moves, move.Running.InRun), ui.Notice(ui.Warn,
 			"This also cancels the rest of the rebalance or decommission")),
+		renderSentences(ui.Warn, warnings),
 		renderPreviewed(moves),
 	}
 	change.Run = func(r *web.Request) (web.Result, error) {

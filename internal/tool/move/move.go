@@ -28,7 +28,7 @@ func Start(ctx context.Context, s *short.Session, r move.Request, wait bool) err
 	if plan.Empty() {
 		return endInPlace(ctx, s, plan, "Nothing to move. "+strings.Join(plan.Notes, " "))
 	}
-	if err := s.Print(tabulatePlan(plan)); err != nil {
+	if err := s.Print(tabulatePlan(s, plan)); err != nil {
 		return err
 	}
 	pace := "without a throttle"
@@ -69,7 +69,7 @@ func endInPlace(ctx context.Context, s *short.Session, plan move.Plan, text stri
 		}
 	}
 	s.Reportf("%s", text)
-	return s.PrintData(tabulatePlan(plan))
+	return s.PrintData(tabulatePlan(s, plan))
 }
 
 func checkExists(ctx context.Context, s *short.Session, topic string, partitions ...int32) error {
@@ -100,7 +100,7 @@ func Lead(ctx context.Context, s *short.Session, p client.Partition, broker int3
 	if plan.Empty() {
 		return endInPlace(ctx, s, plan, fmt.Sprintf("Broker %d leads %s already.", broker, p))
 	}
-	if err := s.Print(tabulatePlan(plan)); err != nil {
+	if err := s.Print(tabulatePlan(s, plan)); err != nil {
 		return err
 	}
 	if s.DryRun {

@@ -117,7 +117,8 @@ func startCluster(t *testing.T) (operator, *testnode.Cluster) {
 func TestMove(t *testing.T) {
 	o, c := startCluster(t)
 	const slowly = " --throttle 1kB/s"
-	o.expect("move topic t --to 2 --dry-run", 0, `16 MB to copy.*nothing was changed`)
+	o.expect("move topic t --to 2 --dry-run", 0, `TO-COPY t 0 1 2 4 MB .*16 MB to copy.*nothing was changed`)
+	o.expect("move topic t --to 2 --dry-run -o json", 0, `"copiedBytes": ?4\d{6}`)
 	o.expect("move list", 0, `Nothing is moving`)
 	o.expect("move topic t --from 2 --to 1", 0, `Nothing to move. t has no replica on broker 2; it is on broker 1`)
 	o.expect("rebalance --sample 6s", 0, `measuring traffic for up to 6s`)

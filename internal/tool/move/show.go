@@ -9,17 +9,23 @@ import (
 	"weir/internal/tool/internal/short"
 )
 
-func tabulatePlan(p move.Plan) cli.Table {
+func tabulatePlan(s *short.Session, p move.Plan) cli.Table {
+	sizeColumn := "to-copy"
+	formatSize := func(bytes int64) any { return cli.Size(bytes) }
+	if s.IsData() {
+		sizeColumn = "copiedBytes"
+		formatSize = func(bytes int64) any { return bytes }
+	}
 	if len(p.DirMoves) > 0 {
-		t := cli.Table{Columns: []string{"topic", "partition", "broker", "fromDir", "toDir", "copiedBytes"}}
+		t := cli.Table{Columns: []string{"topic", "partition", "broker", "fromDir", "toDir", sizeColumn}}
 		for _, m := range p.DirMoves {
-			t.Add(m.Topic, m.Partition, m.Broker, m.From, m.To, m.Bytes)
+			t.Add(m.Topic, m.Partition, m.Broker, m.From, m.To, formatSize(m.Bytes))
 		}
 		return t
 	}
-	t := cli.Table{Columns: []string{"topic", "partition", "from", "to", "copiedBytes"}}
+	t := cli.Table{Columns: []string{"topic", "partition", "from", "to", sizeColumn}}
 	for _, m := range p.Moves {
-		t.Add(m.Topic, m.Partition, m.From, m.To, m.Copied())
+		t.Add(m.Topic, m.Partition, m.From, m.To, formatSize(m.Copied()))
 	}
 	return t
 }
