@@ -217,6 +217,9 @@ func Undrain(ctx context.Context, s *short.Session, id int32) error {
 	if err := s.PrintData(cli.Table{Columns: []string{"broker", "wasDrained"}, Rows: [][]any{row}}); err != nil {
 		return err
 	}
+	if origin != "" {
+		warnIfSlow(ctx, s, d)
+	}
 	if origin == "" {
 		s.Reportf("Broker %d is not drained.", id)
 	} else if s.DryRun {
@@ -234,6 +237,19 @@ func Undrain(ctx context.Context, s *short.Session, id int32) error {
 	s.Reportf("Broker %d is no longer drained, and rejoins the in-sync replicas as it catches up.", id)
 	explainReturn(s, d.Drains)
 	return nil
+}
+
+func warnIfSlow(ctx context.Context, s *short.Session, d *admin.Drainer) {
+	slow, err := admin.ReadSlowBrokers(ctx, s.Client, d.Brokers)
+	for _, b := range slow {
+		if b.ID == d.Broker {
+			s.Errorf("Warning: broker %d is still slow, so writes will wait for it again; %s.", b.ID, b.DescribeCause())
+			return
+		}
+	}
+	if err != nil {
+		s.Errorf("Warning: cannot tell whether broker %d is still slow: %v", d.Broker, err)
+	}
 }
 
 func explainReturn(s *short.Session, d admin.Drains) {

@@ -52,6 +52,8 @@ func TestSlowBrokerIsDrainedAndReturned(t *testing.T) {
 		Finding: "broker 3 is slow", Fix: "take it out of service",
 		Prints: "Broker 3 is drained, and leads no partition",
 	})
+	expectOutputs(t, r, "until weir drain 3 --undo --dry-run $S 2>&1 | grep 'wait for it'; do sleep 1; done",
+		"broker 3 is still slow")
 	endStarving()
 	r.Await("broker 3 is drained")
 	expectOutputs(t, r,
