@@ -377,6 +377,11 @@ func Wait(ctx context.Context, c *client.Client, observe func([]Running)) error 
 		if observe != nil {
 			observe(moves)
 		}
+		own, err := k.findOwnRecords(ctx)
+		if err != nil {
+			return false, err
+		}
+		seen = slices.DeleteFunc(seen, func(id balance.ID) bool { return !own[id] })
 		// Only the moves of the last poll count as begun: an earlier one's partition may be starting another.
 		err = k.tidyIfAllowed(ctx, seen)
 		seen = nil
@@ -387,14 +392,24 @@ func Wait(ctx context.Context, c *client.Client, observe func([]Running)) error 
 			return false, err
 		}
 		// A recorded move may be about to start, or on a broker that is down.
-		l, _, err := k.readLedger(ctx)
-		if client.IsUnauthorized(err) {
-			return true, nil
-		}
-		if err != nil {
-			return false, err
-		}
-		own, _, err := k.splitRecords(ctx, l, nil)
-		return len(own) == 0, err
+		own, err = k.findOwnRecords(ctx)
+		return err == nil && len(own) == 0, err
 	})
+}
+
+// findOwnRecords returns the partitions whose recorded throttles this client may release.
+func (k cluster) findOwnRecords(ctx context.Context) (map[balance.ID]bool, error) {
+	own := map[balance.ID]bool{}
+	l, _, err := k.readLedger(ctx)
+	if client.IsUnauthorized(err) {
+		return own, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	moves, _, err := k.splitRecords(ctx, l, nil)
+	for _, m := range moves {
+		own[m.ID] = true
+	}
+	return own, err
 }

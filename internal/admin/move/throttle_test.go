@@ -43,9 +43,9 @@ func TestThrottledMoveLeavesTheTopicsOfOthersAlone(t *testing.T) {
 				mustStart(c, planCopy("u", 1, 4))
 				c.Do(hide)
 				c.Expect(planCopy("t", 1, 3).Run(c.Ctx, c.Client, func([]Running) { c.Do(finish) }), "")
-				c.Do(func(s *fake.State) { fake.Finish(&s.U) })
 				c.Sleep(moving.StartGrace)
-				c.Expect(Wait(c.Ctx, c.Client, nil), "")
+				finishOther := func([]Running) { c.Do(func(s *fake.State) { fake.Finish(&s.U) }) }
+				c.Expect(Wait(c.Ctx, c.Client, finishOther), "")
 				c.ExpectConfigs("t", 0)
 				c.ExpectConfigs("u", 2)
 				c.ExpectConfigs("", configsOfOneCopy)
