@@ -143,7 +143,8 @@ func cancelMovesCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "cancel [TOPIC-N...]", Short: "Take running moves back",
 		Long: `Returns partitions to their old replicas, and discards the unfinished copies. It asks
-first if a move belongs to a rebalance or a decommission, because that ends too.`,
+first if a move belongs to a rebalance or a decommission, because that ends too, or if
+a partition would fall below min.insync.replicas.`,
 		Example: "  weir move cancel orders-0\n  weir move cancel --topic orders\n  weir move cancel --all",
 		Args: func(cmd *cobra.Command, args []string) error {
 			hasArgs, hasTopic := len(args) > 0, cmd.Flags().Changed("topic")

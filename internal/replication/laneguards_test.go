@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -136,9 +137,9 @@ func TestWrongHandoffViolatesAnInvariant(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			e, from, to := idleFetchers(t)
 			defer func() {
-				violation := recover()
-				if violation == nil {
-					t.Error("the partition was given away")
+				violation, _ := recover().(string)
+				if !strings.HasPrefix(violation, "BUG: ") {
+					t.Error("no invariant was violated")
 				}
 			}()
 			give(e.fetchers.following[firstKey], from, to)

@@ -130,7 +130,7 @@ func planCancelMoves(r *web.Request) (*web.Change, error) {
 	}
 	warnings, err := move.ReviewCancel(r.Ctx, r.Client, moves)
 	if err != nil {
-		return nil, web.Needs(err, listRights)
+		return nil, web.Needs(err, "DESCRIBE on the moving topics")
 	}
 	change := &web.Change{Action: "Stop and revert", Back: movesPath}
 	if cancelsAll {

@@ -217,13 +217,13 @@ func Undrain(ctx context.Context, s *short.Session, id int32) error {
 	if err := s.PrintData(cli.Table{Columns: []string{"broker", "wasDrained"}, Rows: [][]any{row}}); err != nil {
 		return err
 	}
-	if origin != "" {
-		warnIfSlow(ctx, s, d)
-	}
 	if origin == "" {
 		s.Reportf("Broker %d is not drained.", id)
-	} else if s.DryRun {
-		s.Reportf("Broker %d would return to service.", id)
+	} else {
+		warnIfSlow(ctx, s, d)
+		if s.DryRun {
+			s.Reportf("Broker %d would return to service.", id)
+		}
 	}
 	if s.DryRun {
 		return s.EndDryRun()

@@ -86,7 +86,7 @@ func TestCommandsChangeNothingInADryRun(t *testing.T) {
 		c.Expect(Start(c.Ctx, s, move.Request{Topic: "t", To: ids{1, 4}, Rate: 1}, false), "")
 		c.Do(func(s *fake.State) { fake.Finish(&s.T) })
 		s.DryRun = true
-		Lead(c.Ctx, s, client.Partition{Topic: "t"}, 4) // its error carries the exit code 0
+		c.Expect(Lead(c.Ctx, s, client.Partition{Topic: "t"}, 4), cli.Exit(0).Error())
 		c.ExpectReplicas(1, 4)
 		c.Expect(Lead(c.Ctx, s, client.Partition{Topic: "t"}, 1), "")
 		c.ExpectConfigs("t", 2)
