@@ -138,6 +138,9 @@ func (w *World) injectOutages() {
 		w.run(end, nil)
 	}
 	leader := w.awaitCalm()
+	if victim.watchdog.State().Handovers > 0 {
+		w.fail("node %d handed over after its outage had ended", victim.id)
+	}
 	w.slowAllLinks()
 	w.freeze(leader, time.Minute)
 	w.requireFailover(leader, 5*time.Second)

@@ -61,6 +61,14 @@ func (l *Link) Step(t Traffic) (keepalive bool) {
 	return keepalive
 }
 
+// ForgetSilence starts the wait for an early verdict again. Where only Timeout applies, that would take too long.
+func (l *Link) ForgetSilence() {
+	if l.Silence() > 0 {
+		l.sinceReceived = 0
+		l.missed = 0
+	}
+}
+
 // Watched reports whether the other broker has sent a keepalive, so that its silence counts.
 func (l *Link) Watched() bool { return l.expected }
 

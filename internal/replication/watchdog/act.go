@@ -125,9 +125,11 @@ func (a *actor) assess(h *Health, img *image.Image) *handover.Situation {
 
 		Uncontained: h.uncontained,
 	}
+	hasReturned := a.hasReturnedSince(h, img)
 	for b := range img.Brokers() {
 		if b.ID != s.Self && b.Active() {
-			s.Active[b.ID], s.Silent[b.ID] = true, slices.Contains(h.Silent, b.ID)
+			s.Active[b.ID] = true
+			s.Silent[b.ID] = slices.Contains(h.Silent, b.ID) && !hasReturned
 			s.Drained[b.ID] = img.IsDrained(b.ID)
 		}
 	}

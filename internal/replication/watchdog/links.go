@@ -64,7 +64,21 @@ func (w *Watchdog) Contact(broker int32) isr.Contact {
 	if l == nil || l.fetchReceived.Load() {
 		return isr.Heard
 	}
-	return isr.Contact(l.contact.Load())
+	h := w.Health() // first, because a tick publishes it after the contacts
+	contact := isr.Contact(l.contact.Load())
+	if contact != isr.Heard && w.hasReturnedSince(h, w.o.Image()) {
+		return isr.Heard
+	}
+	return contact
+}
+
+// hasReturnedSince reports whether this broker may have been unfenced after a tick. The silence up to then was likely
+// its own outage, from which the others' connections have yet to recover. During a handover it was not.
+//
+// A broker often learns of its fencing and of its return at once, so any change of its registration counts.
+func (w *Watchdog) hasReturnedSince(h *Health, img *image.Image) bool {
+	self, ok := img.Broker(w.o.NodeID)
+	return ok && self != h.registration && self.Active() && !w.State().HandedOver()
 }
 
 // MayHandOver reports whether this broker may soon give up a partition, because it is drained or its replicas do not
@@ -89,6 +103,7 @@ func (w *Watchdog) checkLinks(ctx context.Context, img *image.Image, sites bool)
 	old, next := *w.links.Load(), links{}
 	epoch, fetched := w.o.Epoch(), w.o.Replicas.TakeFetched()
 	followers := sync.OnceValue(func() handover.Brokers { return w.listFollowers(img) })
+	hasReturned := w.hasReturnedSince(w.Health(), img)
 	for b := range img.Brokers() {
 		if b.ID == w.o.NodeID || epoch < 0 {
 			continue
@@ -98,6 +113,9 @@ func (w *Watchdog) checkLinks(ctx context.Context, img *image.Image, sites bool)
 			l = w.openLink(ctx, b)
 		}
 		next[b.ID] = l
+		if hasReturned {
+			l.core.ForgetSilence()
+		}
 		watched := l.core.Watched()
 		due := sites && b.Active() && !l.fetchReceived.Load() && (watched || l.unreachable.Load() || followers()[b.ID])
 		probe := sites && !watched // only keepalives show whether it is unreachable, so fetches must not replace them

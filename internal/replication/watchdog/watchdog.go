@@ -103,6 +103,8 @@ type Health struct {
 
 	uncontained bool // see handover.Situation
 	drained     bool
+
+	registration *image.Broker // of this broker, or nil
 }
 
 // BadDisk reports whether any directory has a fault.
@@ -220,6 +222,7 @@ func (w *Watchdog) Run(ctx context.Context) {
 		}
 		if w.o.Replicas != nil {
 			img := w.o.Image()
+			h.registration, _ = img.Broker(w.o.NodeID)
 			w.measureSlowness(now, img, late)
 			h.drained = img.IsDrained(w.o.NodeID)
 			w.followDrain(now, h.drained)
