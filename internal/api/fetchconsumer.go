@@ -31,6 +31,7 @@ func (f *consumerFetch) serve(ctx context.Context) wire.Response {
 	f.account = f.call.account(quota.Fetch)
 	f.start(f, f.account.CapResponse(f.handler.responseLimit(f.req)))
 	defer f.finish()
+	atArrival := f.img
 	if f.call.authorizer != nil {
 		f.session.reauthorize(f.call, f.img)
 	}
@@ -46,7 +47,7 @@ func (f *consumerFetch) serve(ctx context.Context) wire.Response {
 	}
 	f.awaitStore(ctx, waited)
 
-	f.redirectIfLeaving()
+	f.redirectIfLeaving(atArrival)
 	f.redirectIfCutOff()
 	f.addPrompt()
 	f.noteServed()
