@@ -24,7 +24,7 @@ LANE_3 := release-sim release-sim-mirror fuzz race-faults release-mutations
 IDLE   := nice -n 19
 
 # The lanes of the gate, which follow .ci/run. None of their parts may need root or an idle machine.
-GATE_LANES := 'release-cluster' 'full-compat full-wire full-security full-backup full-restore' 'release-sim'
+GATE_LANES := 'release-cluster full-security' 'full-compat full-wire' 'full-backup' 'release-sim full-restore'
 
 LAST_RELEASE = $(shell sed -n 's/^const Last = "\(.*\)"/\1/p' test/harness/released/released.go)
 
