@@ -13,6 +13,7 @@ import (
 	"weir/internal/cli"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
+	"weir/internal/metadata/balance"
 )
 
 const singleMoveRights = "DESCRIBE, DESCRIBE_CONFIGS, ALTER and ALTER_CONFIGS on the cluster, " +
@@ -77,17 +78,13 @@ func orderReplicas(current, chosen []int32) ([]int32, error) {
 		return nil, web.Invalid("Check %s, one for each replica. The topic's page can change the replication factor.",
 			ui.Count(len(current), "broker"))
 	}
-	joining, ordered := subtract(chosen, current), slices.Clone(current)
+	joining, ordered := balance.Without(chosen, current...), slices.Clone(current)
 	for i, id := range current {
 		if !slices.Contains(chosen, id) {
 			ordered[i], joining = joining[0], joining[1:]
 		}
 	}
 	return ordered, nil
-}
-
-func subtract(ids, others []int32) []int32 {
-	return slices.DeleteFunc(slices.Clone(ids), func(id int32) bool { return slices.Contains(others, id) })
 }
 
 // formatCommand returns a line of weir move. A name that begins with a dash would be read as a flag.
@@ -165,7 +162,7 @@ func previewMove(plan move.Plan) g.Node {
 	}
 	var rows []row
 	for _, m := range plan.Moves {
-		route := renderReplicas(m.From, m.To, subtract(m.To, m.From), subtract(m.From, m.To))
+		route := renderReplicas(m.From, m.To, balance.Without(m.To, m.From...), balance.Without(m.From, m.To...))
 		rows = append(rows, row{m.ID, route, m.Copied()})
 	}
 	for _, m := range plan.DirMoves {

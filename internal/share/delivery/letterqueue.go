@@ -73,13 +73,13 @@ func (s *shipment) findTarget() (target, error) {
 	}
 	t, exists := img.Topic(name)
 	if !exists {
-		if create, _ := broker.Value(createKey); !isTrue(create) {
+		if create, _ := broker.Value(createKey); !config.IsTrue(create) {
 			return target{}, unusableError("the topic does not exist, and " + createKey + " is false")
 		}
 		return target{node: toController}, nil
 	}
 	overrides := img.Configs(image.ResourceTopic, name)
-	if !isTrue(overrides[enableKey]) {
+	if !config.IsTrue(overrides[enableKey]) {
 		return target{}, unusableError("the topic does not have " + enableKey + "=true")
 	}
 	id := image.PartitionID{Topic: t.ID, Partition: s.q.key.Partition % int32(max(t.NumPartitions(), 1))}
@@ -89,8 +89,6 @@ func (s *shipment) findTarget() (target, error) {
 	}
 	return target{node: p.Leader, id: id, maxBytes: maxBatchBytes(broker, overrides)}, nil
 }
-
-func isTrue(value string) bool { return strings.EqualFold(config.Trim(value), "true") }
 
 func maxBatchBytes(broker *config.Effective, overrides map[string]string) int {
 	t, _ := broker.StoredTopic(overrides) // the topic's own brokers warn of invalid values
