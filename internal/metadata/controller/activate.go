@@ -21,6 +21,7 @@ func (c *Core) Activate(s Step) Result {
 	c.soft.nextNoOpMs = s.NowMs + c.o.NoOpIntervalMs
 	c.recoverSoon()
 	c.soft.nextBalanceMs = s.NowMs + c.o.RebalanceIntervalMs
+	c.resumeReturns(s)
 
 	var recs []records.Versioned
 	if s.Image.InTransaction() {
@@ -37,6 +38,17 @@ func (c *Core) Activate(s Step) Result {
 			"newest feature levels and no SCRAM users; if it was formatted otherwise, stop all nodes and format empty directories again"}}
 	}
 	return Result{Records: recs, Notes: []string{"bootstrap records from " + c.o.BootstrapSource}}
+}
+
+// resumeReturns restarts the waits of brokers that the last controller did not give their leaderships back.
+// Any of them may have just registered with a new address.
+func (c *Core) resumeReturns(s Step) {
+	reachableMs := s.NowMs + max(c.o.AddressWaitMs, c.o.NewHostWaitMs)
+	for _, p := range s.Image.Imbalanced() {
+		if ses := c.soft.brokers[p.Replicas[0]]; ses != nil && !ses.fenced {
+			c.scheduleReturn(ses, reachableMs)
+		}
+	}
 }
 
 // bootstrap wraps the bootstrap records in a metadata transaction where their own metadata.version has those.

@@ -270,7 +270,7 @@ func TestElectionsContinueAfterAFullBatch(t *testing.T) {
 			}
 			wait := e.o.RebalanceAfterReturnMs
 			if periodic {
-				e.do("failover")
+				e.core.soft.brokers[1].returnDueMs = 0
 				wait = e.o.RebalanceIntervalMs
 			}
 			e.expect(wait+100, 1)
@@ -297,4 +297,41 @@ func TestLeadershipWaitsForANewHostName(t *testing.T) {
 		e.expect(44_000, early)
 		e.expect(2_000, 1)
 	}
+}
+
+func TestNewControllerGivesLeadershipsBack(t *testing.T) {
+	prepare := func(t *testing.T) *recoveryEnv {
+		e := newRecoveryEnv(t, "")
+		e.do("create t assign0=(1,2,3)", "dead brokers=1")
+		e.start(1)
+		return e
+	}
+	t.Run("in sync", func(t *testing.T) {
+		e := prepare(t)
+		e.do("isr t-0 isr=(1,2,3)", "failover")
+		e.expect(9_000, 2)
+		e.expect(2_000, 1)
+	})
+	t.Run("still catching up", func(t *testing.T) {
+		e := prepare(t)
+		e.do("failover")
+		e.expect(25_000, 2)
+		e.do("isr t-0 isr=(1,2,3)")
+		e.expect(6_000, 1)
+	})
+	t.Run("address or host may be new", func(t *testing.T) {
+		for _, waitsMs := range [][2]int64{{45_000, 0}, {0, 45_000}} {
+			e := prepare(t)
+			e.core.o.AddressWaitMs, e.core.o.NewHostWaitMs = waitsMs[0], waitsMs[1]
+			e.do("isr t-0 isr=(1,2,3)", "failover")
+			e.expect(45_000, 2)
+			e.expect(11_000, 1)
+		}
+	})
+	t.Run("rebalancing is off", func(t *testing.T) {
+		e := prepare(t)
+		e.core.o.RebalanceIntervalMs = 0
+		e.do("isr t-0 isr=(1,2,3)", "failover")
+		e.expect(400_000, 2)
+	})
 }
