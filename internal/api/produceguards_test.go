@@ -64,9 +64,13 @@ func TestClientCannotWriteToACoordinatorsTopic(t *testing.T) {
 	r.change(records.Versioned{Record: &topic}, records.Versioned{Record: &part})
 	r.replicas.byKey[partKey{id: topic.TopicID}] = r.replica(0)
 	req.Topics[0].Topic = topic.Name
-	got := r.rows(r.produce(t.Context(), req))[0].ErrorCode
-	if got != kerr.InvalidTopicException.Code {
-		t.Errorf("got %v", kerr.ErrorForCode(got))
+	for _, id := range []string{"", "producer-1", toolsClient + "2"} {
+		call := r.call()
+		call.Header.ClientID = &id
+		got := r.rows(r.newProduce().Handle(t.Context(), call, req))[0].ErrorCode
+		if got != kerr.InvalidTopicException.Code {
+			t.Errorf("client %q: got %v", id, kerr.ErrorForCode(got))
+		}
 	}
 	r.requireLogEnds(0, "after the refusal")
 }
