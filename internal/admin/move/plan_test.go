@@ -36,6 +36,7 @@ func newModel() *balance.Cluster {
 	add("t", 1, 2, 3)
 	add("t", 2, 3, 1)
 	add("__consumer_offsets", 0, 1, 2)
+	add("__transaction_state", 0, 1, 2, 3)
 	add("orphan", 0, 1, 77)
 	add("offline", 0, 1).Leader = -1
 	add("lagging", 0, 1, 2, 3).ISR = ids{1, 2}
@@ -101,6 +102,8 @@ func TestPlans(t *testing.T) {
 		{Request{Topic: "moving", From: ids{1}, Dir: "/new"}, "error moving already"},
 		{Request{Topic: "offline", Partitions: first, To: ids{2}}, "error no leader"},
 		{Request{Topic: "__consumer_offsets", Replicas: 1}, "error cannot fall"},
+		{Request{Topic: "__transaction_state", Replicas: 2}, "error cannot fall"},
+		{Request{Topic: "__transaction_state", Partitions: first, To: ids{1, 2}, Replicas: 2}, "error cannot fall"},
 		{Request{From: ids{1}, Dir: "/closed"}, "error is cordoned"},
 		{Request{From: ids{1}, Dir: "/nwe"}, "error only /old, /new"},
 		{Request{From: ids{4}, Dir: "/old"}, "error has no replica"},
