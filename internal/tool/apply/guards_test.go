@@ -2,10 +2,13 @@ package apply
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"testing"
 
 	"weir/internal/admin"
 	"weir/internal/admin/manifest"
+	"weir/internal/security/acl"
 	"weir/internal/tool/internal/short"
 	"weir/internal/tool/internal/short/shorttest"
 	"weir/weirtest"
@@ -54,6 +57,27 @@ func TestRunThatIsRefusedChangesNothing(t *testing.T) {
 	for _, change := range []string{"topics: {" + longer + "}", "topics: {t: {partitions: 2}}"} {
 		meanwhile := func() { cluster.Expect(short.Session{}, applyText(change), 0, "Made") }
 		cluster.Expect(shorttest.Answer("yes", meanwhile), applyText(shorter), 1, "has changed meanwhile")
+	}
+}
+
+// The later steps would otherwise give a user its password although one of its DENY rules is missing.
+func TestOneRefusedACLFailsItsStep(t *testing.T) {
+	t.Parallel()
+	cluster := shorttest.Connect(t, weirtest.Start(t,
+		weirtest.Setting("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+		weirtest.Setting("super.users", "User:ANONYMOUS"),
+	).Bootstrap())
+	spec := mustLoad(t, "acls: [{principal: User:a, topic: t, deny: write}]")
+	valid := slices.Collect(maps.Keys(spec.ACLs))[0]
+	invalid := valid
+	invalid.Principal = "without a type"
+	e := executor{&short.Session{Client: cluster.Client}, spec}
+	cluster.Check(e.addACLs(t.Context(), []acl.Entry{valid}))
+	for position := range 3 {
+		entries := slices.Insert([]acl.Entry{valid, valid}, position, invalid)
+		if err := e.addACLs(t.Context(), entries); err == nil {
+			t.Errorf("the refusal at position %d is ignored", position)
+		}
 	}
 }
 
