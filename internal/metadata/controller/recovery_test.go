@@ -308,13 +308,20 @@ func TestNewControllerGivesLeadershipsBack(t *testing.T) {
 	}
 	t.Run("in sync", func(t *testing.T) {
 		e := prepare(t)
-		e.do("isr t-0 isr=(1,2,3)", "failover")
+		e.do("isr t-0 isr=(1,2,3)", "failover", "heartbeat brokers=1")
 		e.expect(9_000, 2)
 		e.expect(2_000, 1)
 	})
+	t.Run("not heard from", func(t *testing.T) {
+		e := prepare(t)
+		e.do("isr t-0 isr=(1,2,3)", "failover")
+		e.expect(25_000, 2)
+		e.do("heartbeat brokers=1")
+		e.expect(6_000, 1)
+	})
 	t.Run("still catching up", func(t *testing.T) {
 		e := prepare(t)
-		e.do("failover")
+		e.do("failover", "heartbeat brokers=1")
 		e.expect(25_000, 2)
 		e.do("isr t-0 isr=(1,2,3)")
 		e.expect(6_000, 1)
@@ -323,7 +330,7 @@ func TestNewControllerGivesLeadershipsBack(t *testing.T) {
 		for _, waitsMs := range [][2]int64{{45_000, 0}, {0, 45_000}} {
 			e := prepare(t)
 			e.core.o.AddressWaitMs, e.core.o.NewHostWaitMs = waitsMs[0], waitsMs[1]
-			e.do("isr t-0 isr=(1,2,3)", "failover")
+			e.do("isr t-0 isr=(1,2,3)", "failover", "heartbeat brokers=1")
 			e.expect(45_000, 2)
 			e.expect(11_000, 1)
 		}
@@ -331,7 +338,7 @@ func TestNewControllerGivesLeadershipsBack(t *testing.T) {
 	t.Run("rebalancing is off", func(t *testing.T) {
 		e := prepare(t)
 		e.core.o.RebalanceIntervalMs = 0
-		e.do("isr t-0 isr=(1,2,3)", "failover")
+		e.do("isr t-0 isr=(1,2,3)", "failover", "heartbeat brokers=1")
 		e.expect(400_000, 2)
 	})
 }

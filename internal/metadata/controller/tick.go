@@ -137,7 +137,8 @@ func (c *Core) giveBack(s Step, d *image.Delta, recs []records.Versioned) []reco
 	slices.Sort(ids)
 	for _, id := range ids {
 		img, b := d.Image(), c.soft.brokers[id]
-		if catchingUp(img, id) {
+		// A presumed broker may have died with the last controller.
+		if b.presence == presumed || catchingUp(img, id) {
 			b.returnDueMs = s.NowMs + b.returnWaitMs
 			continue
 		}
