@@ -71,7 +71,9 @@ func ReviewCancel(ctx context.Context, c *client.Client, moves []Running) (warni
 func (k cluster) findWeakened(ctx context.Context, moves []Running) (map[balance.ID]int, error) {
 	var cancelled []balance.Move
 	for _, m := range moves {
-		cancelled = append(cancelled, m.move())
+		if !m.BetweenDisks() { // such a move changes no ISR, and cancelling it needs no right on its topic
+			cancelled = append(cancelled, m.move())
+		}
 	}
 	if slices.ContainsFunc(moves, Running.InRun) {
 		l, _, err := k.readLedger(ctx)

@@ -244,6 +244,17 @@ func TestCancelLeavesOtherMovesBetweenDisks(t *testing.T) {
 	})
 }
 
+func TestCancelBetweenDisksNeedsNoRightOnItsTopic(t *testing.T) {
+	fake.Run(t, func(c *fake.Cluster) {
+		mustStart(c, planDisk("t"))
+		moves := mustList(c)
+		c.Do(deny("t", kmsg.ACLOperationDescribe))
+		warnings, err := ReviewCancel(c.Ctx, c.Client, moves)
+		c.Expect(err, "")
+		expectText(c, warnings, "")
+	})
+}
+
 func TestCancelWarnsOfFallingBelowMinISR(t *testing.T) {
 	for name, x := range map[string]struct {
 		inSync ids
