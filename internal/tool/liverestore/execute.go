@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"weir/internal/backup"
 	"weir/internal/backup/restoreplan"
@@ -38,7 +39,7 @@ func (s *session) execute(ctx context.Context) error {
 	}
 	s.Printf("\nRestored %s from point %d.\n", short.Count(len(s.plan.Topics), "topic"), s.point.Number)
 	if !s.o.Until.IsZero() {
-		s.Printf("The records from %s on were left out.\n", backupcli.FormatTime(s.o.Until))
+		s.Printf("The records from %s on were left out.\n", s.o.Until.UTC().Format(time.RFC3339Nano))
 	}
 	if !s.plan.IsBeside() {
 		s.Println("Restart the idempotent and transactional producers of these topics that were running before: " +

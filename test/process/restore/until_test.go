@@ -50,7 +50,8 @@ func TestUntilUndoesDeletionsAndSettings(t *testing.T) {
 		}
 	}
 	output := sh.run(restore + ` -b $SERVERS --topic orders --as good`)
-	for _, want := range []string{"orders-0 (up to 1)", "orders (flush.messages)", "on were left out"} {
+	leftOut := mistake.UTC().Format(time.RFC3339Nano) + " on were left out"
+	for _, want := range []string{"orders-0 (up to 1)", "orders (flush.messages)", leftOut} {
 		if !strings.Contains(output, want) {
 			t.Errorf("%q is not named: %s", want, output)
 		}
