@@ -41,6 +41,7 @@ type rig struct {
 	sessions    *Sessions
 	remote      *reader.Reader
 	extents     extentCounter
+	changing    sync.Mutex // a fake controller can commit two changes at once
 }
 
 var rigTopic = uuid.UUID{15: 200}
@@ -68,6 +69,8 @@ func newRig(t testing.TB, partitions int32, isrSet ...int32) *rig {
 
 func (r *rig) change(list ...records.Versioned) {
 	r.Helper()
+	r.changing.Lock()
+	defer r.changing.Unlock()
 	img := r.images.Image()
 	d := image.NewDelta(img)
 	for _, v := range list {
