@@ -106,7 +106,8 @@ func draw(seed uint64) (s Settings, d *rng.Source) {
 	}
 	s.Voters = cmp.Or(s.Voters, s.controllers())
 	s.Cores = oneOf(rng.New(^seed), 1, 1, 1, 1, 1, 1, 8, 16) // from a source of its own, which leaves the other choices as they are
-	s.SmallFetches = seed%5 == 2
+	// A share group writes its state faster than a distant follower can copy it in small fetches.
+	s.SmallFetches = seed%5 == 2 && (s.Distant == 0 || !s.Shares)
 	s.Refuses = seed%3 == 0
 	s.Flushed = seed%flushedEvery == 0
 	s.drawSingleStorage(seed)
