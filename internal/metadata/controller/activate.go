@@ -45,8 +45,9 @@ func (c *Core) Activate(s Step) Result {
 func (c *Core) resumeReturns(s Step) {
 	reachableMs := s.NowMs + max(c.o.AddressWaitMs, c.o.NewHostWaitMs)
 	for _, p := range s.Image.Imbalanced() {
-		if ses := c.soft.brokers[p.Replicas[0]]; ses != nil && !ses.fenced {
-			c.scheduleReturn(ses, reachableMs)
+		if ses := c.soft.brokers[p.Replicas[0]]; ses != nil {
+			ses.reachableMs = reachableMs
+			c.scheduleReturn(ses, s.NowMs)
 		}
 	}
 }

@@ -331,8 +331,8 @@ func TestNewControllerGivesLeadershipsBack(t *testing.T) {
 			e := prepare(t)
 			e.core.o.AddressWaitMs, e.core.o.NewHostWaitMs = waitsMs[0], waitsMs[1]
 			e.do("isr t-0 isr=(1,2,3)", "failover", "heartbeat brokers=1")
-			e.expect(45_000, 2)
-			e.expect(11_000, 1)
+			e.expect(44_000, 2)
+			e.expect(2_000, 1)
 		}
 	})
 	t.Run("rebalancing is off", func(t *testing.T) {

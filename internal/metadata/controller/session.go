@@ -19,7 +19,7 @@ type session struct {
 	presence       presence
 	unfencedMs     int64 // when it was last unfenced by this controller
 	absentDueMs    int64 // when its ISRs stop waiting for brokers that have not started; 0: done
-	reachableMs    int64 // when clients can know its address; 0 if it registered with an earlier controller
+	reachableMs    int64 // when clients can know its address; 0: they do
 	returnDueMs    int64 // when it gets its preferred leaderships back; 0: not waiting
 	returnWaitMs   int64 // the wait, doubled while the broker keeps dying
 	diedMs         int64 // when its session last ended without its consent, in this epoch or an earlier one; 0: never
