@@ -2,10 +2,12 @@ package api
 
 import (
 	"context"
+	"iter"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/metadata/image"
 	"weir/internal/metadata/quorum"
 )
 
@@ -45,6 +47,37 @@ func (a autoCreator) create(ctx context.Context, topics []kmsg.CreateTopicsReque
 		failed[t.Topic] = refuse(cause, text)
 	}
 	return failed
+}
+
+// Ping sends a request to another broker. isPending reports whether its response is still worth waiting for.
+type Ping func(broker int32) (isPending func() bool)
+
+// awaitNewLeaders returns when the leaders of new topics have responded or were replaced. The controller may have
+// chosen a broker that has just fallen silent, and a producer that was sent there would wait for its request timeout.
+func (m *Metadata) awaitNewLeaders(ctx context.Context, names []string) {
+	if m.Ping == nil {
+		return
+	}
+	listTopics := func(img *image.Image) iter.Seq[*image.Topic] {
+		return func(yield func(*image.Topic) bool) {
+			for _, name := range names {
+				t, exists := img.Topic(name)
+				if exists && !yield(t) {
+					return
+				}
+			}
+		}
+	}
+	pings := map[int32]func() bool{}
+	for t := range listTopics(m.Images.Image()) {
+		for _, p := range t.Partitions() {
+			if p.Leader != m.NodeID && p.Leader != image.NoLeader && pings[p.Leader] == nil {
+				pings[p.Leader] = m.Ping(p.Leader)
+			}
+		}
+	}
+	isAwaited := func(b *image.Broker) bool { return pings[b.ID] != nil && pings[b.ID]() }
+	settled(ctx, m.Clock, m.Images, isAwaited, listTopics)
 }
 
 func listTopicNames(topics []kmsg.CreateTopicsRequestTopic) []string {

@@ -84,6 +84,7 @@ type Node struct {
 	Remote *reader.Reader
 
 	Gone, Doubted    func(*image.Broker) bool // see Metadata
+	Ping             Ping                     // see Metadata
 	Moving           Moving                   // see Metadata
 	CutOff           CutOff
 	Throttle         Throttle                 // of leaders, see Fetch
@@ -125,7 +126,7 @@ func (n *Node) BrokerTable() *Table {
 			Images: n.Images, Controller: n.Controller, ClusterID: n.ClusterID, Gone: n.Gone, Doubted: n.Doubted, FindReserved: n.FindReserved,
 			AutoCreate: n.AutoCreateTopics, Created: n.CreatedTopics, Internal: []InternalTopic{n.GroupTopic, n.TxnTopic, n.ShareStateTopic},
 			Clock: n.Clock, Logger: n.Logger, FailureLines: loggers.NewLimiter(1, 1/createFailureLogInterval.Seconds()),
-			Waits: n.Waits, Moving: n.Moving, NodeID: n.NodeID,
+			Waits: n.Waits, Moving: n.Moving, NodeID: n.NodeID, Ping: n.Ping,
 		},
 		&DescribeTopicPartitions{Images: n.Images, MaxPartitions: n.MaxPartitions},
 		&OffsetForLeaderEpoch{Images: n.Images, Replicas: n.Replicas},

@@ -60,6 +60,7 @@ type Metadata struct {
 	// ended, or closed its connections to this node, a moment ago. Nil: never.
 	Doubted func(*image.Broker) bool
 	Moving  Moving
+	Ping    Ping // may be nil
 
 	// FailureLines bounds the warnings about topics that could not be created.
 	FailureLines *loggers.Limiter
@@ -228,6 +229,7 @@ func (m *Metadata) create(ctx context.Context, c *Call, req *kmsg.MetadataReques
 	failed := m.Waits.awaitChange(ctx, kmsg.Metadata, names, limit, func(ctx context.Context) failures {
 		return m.createWithLeaders(ctx, creator, want)
 	})
+	m.awaitNewLeaders(ctx, names)
 	rules := policy.ParseRules(img.Configs(image.ResourceBroker, ""))
 	for _, name := range names {
 		// Clients give up on this code. With an allowed name, they must be able to wait until the topic is created.

@@ -107,6 +107,7 @@ type Broker struct {
 	txns       *txns.Coordinator
 	ids        *api.ProducerIDs
 	waits      *api.ControllerWaits
+	pinger     *peers.Pinger
 	markers    *api.Markers
 
 	shareState *sharestore.Coordinator

@@ -143,10 +143,12 @@ func (b *Broker) replicaOptions() replication.Options {
 
 func (b *Broker) openControllerWaits() {
 	b.waits = api.NewControllerWaits(b.quorum.HearsController, b.quorum.CatchUp, b.clock, b.log(loggers.Network))
+	b.pinger = b.peers.NewPinger()
 }
 
 func (b *Broker) closeControllerWaits(context.Context, ending) error {
 	b.waits.Close()
+	b.pinger.Close()
 	return nil
 }
 
@@ -187,6 +189,7 @@ func (b *Broker) openNetwork() error {
 	node.Remote, node.Reports, node.FindReserved = b.tiering.reader, b.reports(), b.mirroring.links.FindReserved
 	node.Gone, node.Doubted, node.Throttle = served.Gone, served.Doubted, b.replicas.LeaderThrottle()
 	node.Waits = b.waits
+	node.Ping = b.pinger.Ping
 	node.CutOff = api.CutOff{NodeID: n.NodeID, PossibleSuccessors: b.cutOff.PossibleSuccessors}
 	node.Moving = b.replicas.MovingTopics
 	node.Starts, node.Followers, node.FencedItself = b.replicas, b.watchdog, served.FencedItself

@@ -67,7 +67,9 @@ func (d *Dialer) Apply(img *image.Image, delta *image.Delta) { d.tracked.Apply(i
 
 // Connect makes a connection to the listener that brokers use among themselves.
 // Its address is looked up in the image at each dial. A fenced broker leads nothing and may be silent, so requests to it fail at once.
-func (d *Dialer) Connect(node int32, who string) replication.Peer {
+func (d *Dialer) Connect(node int32, who string) replication.Peer { return d.connect(node, who) }
+
+func (d *Dialer) connect(node int32, who string) trackedPeer {
 	o := d.peerOptions(node, who)
 	o.Addresses = func() []string {
 		if d.tracked.isFenced(node) {

@@ -48,7 +48,7 @@ func (c *Client) ProbeVerified(ctx context.Context, loggedIn *Client) error {
 	checked := make(chan struct{})
 	clock.Go(c.o.Clock, func() {
 		defer close(checked)
-		loggedIn.refresh()
+		loggedIn.Refresh()
 	})
 	if err := c.Probe(ctx); err != nil {
 		return err
@@ -59,8 +59,9 @@ func (c *Client) ProbeVerified(ctx context.Context, loggedIn *Client) error {
 	return loggedIn.wrong
 }
 
-// refresh replaces a connection whose other end has vanished, which only a request shows.
-func (c *Client) refresh() {
+// Refresh replaces a connection whose other end has vanished, which only a request shows.
+// It returns when the node has responded, or the attempt has failed.
+func (c *Client) Refresh() {
 	ctx, cancel := clock.WithTimeout(c.life, c.o.Clock, c.o.DialTimeout)
 	defer cancel()
 	for range 2 {
