@@ -39,7 +39,7 @@ type cluster struct {
 
 func newCluster(t *testing.T, kind testnode.System, binary string, l layout) *cluster {
 	c := &cluster{layout: l, volumes: map[int32]*testnode.Volume{}}
-	members := testnode.Nodes(int(l), testnode.Member{System: kind})
+	members := testnode.Nodes(l.nodes, testnode.Member{System: kind})
 	if l == twoNodes {
 		members[1].Roles = testnode.BrokerOnly
 	}
@@ -57,7 +57,9 @@ func newCluster(t *testing.T, kind testnode.System, binary string, l layout) *cl
 			// The same node coordinates and leads in every run.
 			"offsets.topic.num.partitions":         "1",
 			"transaction.state.log.num.partitions": "1",
-			"auto.leader.rebalance.enable":         "false",
+			// With the default of 300 s, a day would wait that long for Apache Kafka.
+			"auto.leader.rebalance.enable":            fmt.Sprint(l.rebalances),
+			"leader.imbalance.check.interval.seconds": "60",
 			// Compaction runs often, and costs little.
 			"log.cleaner.backoff.ms":         "500",
 			"log.cleaner.dedupe.buffer.size": "2097152",
@@ -250,9 +252,11 @@ func (o operator) electPreferred() {
 		if _, err := o.admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, nil); err != nil {
 			return err
 		}
-		return o.checkPartitions(ctx, func(p kadm.PartitionDetail) bool { return p.Leader == p.Replicas[0] })
+		return o.checkPartitions(ctx, hasPreferredLeader)
 	})
 }
+
+func hasPreferredLeader(p kadm.PartitionDetail) bool { return p.Leader == p.Replicas[0] }
 
 func (o operator) checkPartitions(ctx context.Context, isRight func(kadm.PartitionDetail) bool) error {
 	topics, err := o.admin.ListTopicsWithInternal(ctx)

@@ -25,6 +25,7 @@ const (
 	grow     action = "new-topics"
 	backfill action = "backfill"
 	rush     action = "login-rush"
+	giveBack action = "leaders-return"
 )
 
 // target names a node by its job at the start of a day.
@@ -38,13 +39,18 @@ const (
 	onlyController target = "only-controller" // is the only voter of two nodes, and leads no partition
 )
 
-// layout is the number of a cluster's nodes.
-type layout int
+// layout is a kind of cluster.
+type layout struct {
+	nodes int
+	// rebalances gives leaderships back automatically, as by default. Most days choose the leaders themselves.
+	rebalances bool
+}
 
-const (
-	oneNode    layout = 1
-	twoNodes   layout = 2
-	threeNodes layout = 3
+var (
+	oneNode     = layout{nodes: 1}
+	twoNodes    = layout{nodes: 2}
+	threeNodes  = layout{nodes: 3}
+	rebalancing = layout{nodes: 3, rebalances: true}
 )
 
 const (
@@ -69,6 +75,7 @@ func listFixedDays() []day {
 	return []day{
 		{{action: rush}},
 		{{pause, onlyController, longOutage}},
+		{{action: giveBack}},
 		{{cut, leader, longOutage}},
 		{{cut, leader, briefOutage}},
 		{{cut, leader, tinyOutage}},
@@ -146,6 +153,8 @@ func (d day) findLayout() layout {
 		return oneNode
 	case d[0].target == onlyController:
 		return twoNodes
+	case d[0].action == giveBack:
+		return rebalancing
 	}
 	return threeNodes
 }

@@ -38,6 +38,7 @@ func findPerformer(a action) performer {
 		grow:     addTopicsAndPartitions,
 		backfill: writeHeavily,
 		rush:     logInAtOnce,
+		giveBack: awaitReturnOfLeaders,
 	}[a]
 }
 
@@ -80,6 +81,22 @@ func restartAll(r *run, _ event, hold func()) {
 		r.load.awaitProgress() // or the system that starts faster would give its clients less time to recover
 	}
 	r.electPreferred()
+}
+
+// awaitReturnOfLeaders restarts two nodes, and lets the cluster give their leaderships back by itself.
+// The active controller changes while the first node waits for that.
+func awaitReturnOfLeaders(r *run, _ event, hold func()) {
+	for _, which := range []target{leader, controller} {
+		n := r.findNode(which)
+		n.Stop(r.t)
+		n.Start(r.t)
+		r.awaitInSync()
+		r.load.awaitProgress()
+	}
+	hold()
+	r.do("get the preferred leaders back", func(ctx context.Context) error {
+		return r.checkPartitions(ctx, hasPreferredLeader)
+	})
 }
 
 func pauseNode(r *run, e event, hold func()) {
