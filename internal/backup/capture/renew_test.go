@@ -197,4 +197,16 @@ func TestPrepareRetention(t *testing.T) {
 		_, err = PrepareRetention(r.Context(), r.o, false)
 		r.expect("an unknown state is an error", err != nil, true)
 	})
+	runCase(t, "a silent broker may know more topics", func(r *rig) {
+		r.after = func(broker string, res kmsg.Response) {
+			if res, ok := res.(*kmsg.MetadataResponse); ok && broker == "b2:1" && len(res.Topics) > 0 {
+				res.Brokers = nil
+			}
+		}
+		r.connect()
+		defer r.o.Client.Close()
+		rule, err := PrepareRetention(r.Context(), r.o, true)
+		r.check(err)
+		r.expect("no topic counts as unwanted", rule.Wanted == nil, true)
+	})
 }
