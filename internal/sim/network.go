@@ -132,7 +132,7 @@ func (w *World) arrival(last time.Time, key laneKey) time.Time {
 	if purpose(key.kind) == copyKind {
 		d += w.slow[route{from: key.from, to: key.to, kind: copyKind}]
 	}
-	if purpose(key.kind) == copyKind && (key.from == w.set.Distant || key.to == w.set.Distant) {
+	if purpose(key.kind) == copyKind && (w.isDistant(key.from) || w.isDistant(key.to)) {
 		d += distantMs * time.Millisecond
 	}
 	t := w.clock.Now().Add(d + 50*time.Microsecond)
@@ -140,6 +140,15 @@ func (w *World) arrival(last time.Time, key laneKey) time.Time {
 		return last
 	}
 	return t
+}
+
+// isDistant reports whether replication with a node is slow. With small fetches that ends with the faults, because
+// the clients can write more in a round trip than one fetch carries.
+func (w *World) isDistant(node int32) bool {
+	if w.healed && w.set.SmallFetches {
+		return false
+	}
+	return node == w.set.Distant
 }
 
 // arrive is the request at its receiver.

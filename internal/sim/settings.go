@@ -39,7 +39,7 @@ type Settings struct {
 	MinISR       int
 	SessionSlots int   // for fetch sessions
 	Standing     bool  // the run begins with one lasting fault
-	Distant      int32 // replication to and from this node is always slow; 0: none
+	Distant      int32 // replication to and from this node is slow; 0: none
 	Deletes      bool  // records are deleted
 	Damage       bool  // disks are wiped and rolled back
 	Blackouts    int   // power cuts of the whole cluster
@@ -106,8 +106,7 @@ func draw(seed uint64) (s Settings, d *rng.Source) {
 	}
 	s.Voters = cmp.Or(s.Voters, s.controllers())
 	s.Cores = oneOf(rng.New(^seed), 1, 1, 1, 1, 1, 1, 8, 16) // from a source of its own, which leaves the other choices as they are
-	// A share group writes its state faster than a distant follower can copy it in small fetches.
-	s.SmallFetches = seed%5 == 2 && (s.Distant == 0 || !s.Shares)
+	s.SmallFetches = seed%5 == 2
 	s.Refuses = seed%3 == 0
 	s.Flushed = seed%flushedEvery == 0
 	s.drawSingleStorage(seed)
