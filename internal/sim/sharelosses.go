@@ -16,7 +16,8 @@ import (
 type shareStart struct {
 	checked, last int64  // the highest and the latest one seen
 	written       moment // of the last confirmed acknowledgement
-	resumedAt     int64  // the first offset confirmed after a loss of state
+	fetched       moment // the latest fetch of a confirmed record
+	resumedAt     int64  // the first offset that was fetched and confirmed after a loss of state
 }
 
 func (d *deliveries) input(partition int32) *truth { return d.w.check.byID[d.w.inputs[partition].id] }
@@ -68,17 +69,19 @@ func (d *deliveries) maySwitchToLatest(img *image.Image) bool {
 		!slices.ContainsFunc(d.starts, func(s shareStart) bool { return s.written == 0 })
 }
 
-// noteWritten records a confirmed acknowledgement. The first after a loss shows that the partition has a start offset again.
+// noteWritten records a confirmed acknowledgement. If its record was fetched after a loss, it shows where the partition
+// has started again. An older one does not, because an acknowledgement below the start offset succeeds too.
 func (d *deliveries) noteWritten(a acknowledgement) {
 	s := &d.starts[a.partition]
-	if d.stateLostSince(s.written) {
+	if d.stateLostSince(s.fetched) && !d.stateLostSince(a.record.lastFetch) {
 		s.resumedAt = max(s.resumedAt, a.offset)
 	}
+	s.fetched = max(s.fetched, a.record.lastFetch)
 	s.written = max(s.written, a.at)
 }
 
 // mayBeNew reports whether both coordinators may have lost the group, and an offset precedes its new start at the latest one.
 func (d *deliveries) mayBeNew(s *shareStart, offset int64) bool {
 	return d.w.set.ResetLatest && d.w.check.byID[d.state.id].everLost() && d.w.check.byID[d.w.offsets].everLost() &&
-		(offset < s.resumedAt || d.stateLostSince(s.written))
+		(offset < s.resumedAt || d.stateLostSince(s.fetched))
 }
