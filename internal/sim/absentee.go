@@ -56,10 +56,24 @@ func (w *World) loseMachine() {
 			return !w.node(id).serving()
 		})
 	}
-	if !w.await(func() bool { return !slices.ContainsFunc(parts, waits) }, "flushed replicas wait for a lost machine") {
+	isOverdue := func(t *truth) bool { return waits(t) && w.hasWitness(t, absent) }
+	if !w.await(func() bool { return !slices.ContainsFunc(parts, isOverdue) }, "flushed replicas wait for a lost machine") {
 		return
 	}
-	w.count.Events.add("machines lost after flushed writes")
+	if !slices.ContainsFunc(parts, waits) {
+		w.count.Events.add("machines lost after flushed writes")
+	} else {
+		w.count.Events.add("lost machines brought back, because a recovery set records aside")
+	}
 	absent.restartIn(absent.downtime())
 	w.awaitFullISRs()
+}
+
+// hasWitness reports whether a survivor can vouch for the committed records. A broker that found intact records behind
+// a torn write cannot.
+func (w *World) hasWitness(t *truth, absent *node) bool {
+	return slices.ContainsFunc(t.committers, func(id int32) bool {
+		n := w.node(id)
+		return n != absent && (!n.up || !n.hasSetAside)
+	})
 }

@@ -198,6 +198,9 @@ func (c *checker) partition(t *truth, p *image.Partition, at int64) {
 		"last", p.LastKnownELR, "partition_epoch", p.PartitionEpoch, "recovering", p.Recovering)
 	was := t.newest
 	t.newest = p
+	if len(p.ISR) >= c.w.set.MinISR {
+		t.committers = p.ISR
+	}
 	c.w.checkDrainedISR(t)
 	if !slices.Equal(was.ISR, p.ISR) {
 		t.isrChanges++
