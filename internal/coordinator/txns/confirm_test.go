@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/coordinator/txn"
+	"weir/internal/storage/checkpoint"
 )
 
 func TestOnlyTheCurrentCoordinatorRefusesACommit(t *testing.T) {
@@ -31,5 +32,105 @@ func TestOnlyTheCurrentCoordinatorRefusesACommit(t *testing.T) {
 			return nil
 		}
 		commit("id", later, kerr.NotCoordinator)
+	})
+}
+
+func TestOnlyTheCurrentCoordinatorRefusesAWrite(t *testing.T) {
+	other := []checkpoint.TopicPartition{{Topic: "other"}}
+	for _, c := range []struct {
+		name        string
+		add         bool
+		ahead       txn.Identity // added to what the coordinator knows
+		want        *kerr.Error
+		needsLeader bool
+	}{
+		{"unknown partition", false, txn.Identity{}, kerr.TransactionAbortable, true},
+		{"newer epoch", false, txn.Identity{Epoch: 1}, kerr.ProducerFenced, true},
+		{"newer epoch adds", true, txn.Identity{Epoch: 1}, kerr.ProducerFenced, true},
+		{"newer id", false, txn.Identity{ProducerID: 1}, kerr.InvalidProducerIDMapping, true},
+		{"newer id adds", true, txn.Identity{ProducerID: 1}, kerr.InvalidProducerIDMapping, true},
+		{"older epoch", false, txn.Identity{Epoch: -1}, kerr.ProducerFenced, false},
+		{"older epoch adds", true, txn.Identity{Epoch: -1}, kerr.ProducerFenced, false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			inRig(t, func(r *rig) {
+				r.lead(1)
+				is := r.begun("id")
+				write := func(want *kerr.Error) {
+					r.Helper()
+					rows := r.c.Ask(r.ctx, "id", is.ProducerID+c.ahead.ProducerID, is.Epoch+c.ahead.Epoch, other, c.add)
+					if rows[0] != want {
+						r.Errorf("got %v, want %v", rows[0], want)
+					}
+				}
+				write(c.want)
+
+				r.c.o.CatchUpForClient = func(context.Context) error { return context.DeadlineExceeded }
+				if !c.needsLeader {
+					write(c.want)
+					return
+				}
+				write(kerr.CoordinatorNotAvailable)
+
+				r.c.o.CatchUpForClient = func(context.Context) error {
+					r.c.LeadsNot(r.replica)
+					return nil
+				}
+				write(kerr.NotCoordinator)
+			})
+		})
+	}
+}
+
+func TestValidWriteNeedsNoController(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.lead(1)
+		is := r.begun("id")
+		r.c.o.CatchUpForClient = func(context.Context) error { return context.DeadlineExceeded }
+		other := []checkpoint.TopicPartition{{Topic: "other"}}
+		for _, add := range []bool{true, false} {
+			if rows := r.c.Ask(r.ctx, "id", is.ProducerID, is.Epoch, other, add); rows[0] != nil {
+				r.Errorf("with add=%v, got %v", add, rows[0])
+			}
+		}
+	})
+}
+
+func TestOnlyTheCurrentCoordinatorFencesAnUnknownProducer(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.lead(1)
+		is, err := r.init("id", txn.NoIdentity())
+		if err != nil {
+			r.Fatal(err)
+		}
+		r.c.o.CatchUpForClient = func(context.Context) error { return context.DeadlineExceeded }
+		for as, want := range map[txn.Identity]*kerr.Error{
+			{ProducerID: is.ProducerID, Epoch: is.Epoch + 5}: kerr.CoordinatorNotAvailable,
+			{ProducerID: is.ProducerID + 1, Epoch: is.Epoch}: kerr.CoordinatorNotAvailable,
+		} {
+			if _, got := r.init("id", as); got != want {
+				r.Errorf("init as %v: got %v, want %v", as, got, want)
+			}
+			if _, got := r.c.End(r.ctx, "id", as, false, 2); got != want {
+				r.Errorf("abort as %v: got %v, want %v", as, got, want)
+			}
+		}
+	})
+}
+
+func TestOnlyTheCurrentCoordinatorSaysThatNothingIsOpen(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.lead(1)
+		is, err := r.init("id", txn.NoIdentity())
+		if err != nil {
+			r.Fatal(err)
+		}
+		if _, got := r.c.End(r.ctx, "id", is, true, 2); got != kerr.InvalidTxnState {
+			r.Errorf("got %v", got)
+		}
+		r.c.o.CatchUpForClient = func(context.Context) error { return context.DeadlineExceeded }
+		if _, got := r.c.End(r.ctx, "id", is, true, 2); got != kerr.CoordinatorNotAvailable {
+			r.Errorf("without a controller, got %v", got)
+		}
 	})
 }

@@ -1,6 +1,7 @@
 package txns
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -80,6 +81,9 @@ type identified struct {
 	is      txn.Identity
 	aborted bool // by Init
 	err     *kerr.Error
+
+	decider    *member
+	isDoubtful bool
 }
 
 // first prefers the error of the log.
@@ -108,8 +112,11 @@ func (c *Coordinator) Init(ctx context.Context, id string, timeoutMs int32, was 
 			return txn.Result{}, identified{err: err}
 		}
 		r, is, err := m.core.Init(s, id, timeoutMs, was)
-		return r, identified{is: is, err: err, aborted: len(r.Ended) > 0}
+		return r, identified{is: is, err: err, aborted: len(r.Ended) > 0, decider: m, isDoubtful: isDoubtful(s, id, was, err)}
 	})
+	if err == nil && a.isDoubtful {
+		err = c.confirmLeadership(ctx, a.decider)
+	}
 	if notify, ok := ctx.Value(abortKey{}).(func()); ok && err == nil && a.aborted {
 		notify()
 	}
@@ -141,23 +148,27 @@ func (c *Coordinator) add(
 		return kerr.InvalidRequest
 	}
 	type answer struct {
-		refused  *kerr.Error
-		previous *ending
+		refused    *kerr.Error
+		previous   *ending
+		decider    *member
+		isDoubtful bool
 	}
 	add := func(m *member, s txn.Step) (txn.Result, answer) {
 		if err := m.admit(ctx, s, id, s.State.AddDemand(id, partitions)); err != nil {
 			return txn.Result{}, answer{refused: err}
 		}
 		r, err := m.core.Add(s, id, producer.ProducerID, producer.Epoch, partitions, version)
-		return r, answer{refused: err, previous: m.endings[id]}
+		return r, answer{refused: err, previous: m.endings[id], decider: m, isDoubtful: isDoubtful(s, id, producer, err)}
 	}
 	a, err := ask(ctx, c, id, "add", c.getCommitTimeout(), add)
-	if err != nil || a.previous == nil {
-		return first(err, a.refused)
+	if err == nil && a.previous != nil {
+		ended := a.previous.wait(ctx, c.o.Clock, wait)
+		if ended {
+			a, err = ask(ctx, c, id, "add", c.getCommitTimeout(), add)
+		}
 	}
-	ended := a.previous.wait(ctx, c.o.Clock, wait)
-	if ended {
-		a, err = ask(ctx, c, id, "add", c.getCommitTimeout(), add)
+	if err == nil && a.isDoubtful {
+		err = c.confirmLeadership(ctx, a.decider)
 	}
 	return first(err, a.refused)
 }
@@ -168,15 +179,25 @@ func (c *Coordinator) Verify(ctx context.Context, id string, producerID int64, e
 		return nil, kerr.InvalidRequest
 	}
 	type answer struct {
-		rows []*kerr.Error
-		err  *kerr.Error
+		rows       []*kerr.Error
+		err        *kerr.Error
+		decider    *member
+		isDoubtful bool
 	}
+	producer := txn.Identity{ProducerID: producerID, Epoch: epoch}
 	timeout := c.getCommitTimeout()
 	a, err := ask(ctx, c, id, "verify", timeout, func(m *member, s txn.Step) (txn.Result, answer) {
 		rows, err := m.core.Verify(s, id, producerID, epoch, partitions)
-		return txn.Result{}, answer{rows, err}
+		refusal := first(err, cmp.Or(rows...))
+		return txn.Result{}, answer{rows, err, m, isDoubtful(s, id, producer, refusal)}
 	})
-	return a.rows, first(err, a.err)
+	if err == nil && a.isDoubtful {
+		err = c.confirmLeadership(ctx, a.decider)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return a.rows, a.err
 }
 
 // End answers EndTxn. It waits for the outcome to be committed, not for the markers.
@@ -185,14 +206,13 @@ func (c *Coordinator) End(ctx context.Context, id string, was txn.Identity, comm
 		return txn.NoIdentity(), kerr.InvalidRequest
 	}
 	c.lastEnd.Store(new(c.o.Clock.Now()))
-	var decider *member
 	a, err := ask(ctx, c, id, "end", c.getCommitTimeout(), func(m *member, s txn.Step) (txn.Result, identified) {
-		decider = m
 		r, is, err := m.core.End(s, id, was, commit, version)
-		return r, identified{is: is, err: err}
+		refusesCommit := commit && err != nil && err != kerr.ConcurrentTransactions
+		return r, identified{is: is, err: err, decider: m, isDoubtful: refusesCommit || isDoubtful(s, id, was, err)}
 	})
-	if err == nil && commit && a.err != nil && a.err != kerr.ConcurrentTransactions {
-		err = c.confirmLeadership(ctx, decider)
+	if err == nil && a.isDoubtful {
+		err = c.confirmLeadership(ctx, a.decider)
 	}
 	return a.or(err)
 }
@@ -201,20 +221,6 @@ func (c *Coordinator) End(ctx context.Context, id string, was txn.Identity, comm
 func (c *Coordinator) HasActiveProducers() bool {
 	last := c.lastEnd.Load()
 	return last != nil && c.o.Clock.Now().Sub(*last) < time.Minute
-}
-
-// confirmLeadership returns a retriable error unless m is still the coordinator. One that was replaced without knowing
-// it lacks its successor's records, and some applications drop a transaction whose commit is refused.
-func (c *Coordinator) confirmLeadership(ctx context.Context, m *member) *kerr.Error {
-	if err := c.o.CatchUpForClient(ctx); err != nil {
-		c.o.Logger.Debug("transaction coordinator: cannot confirm the refusal of a commit", "err", err)
-		return kerr.CoordinatorNotAvailable
-	}
-	_, err := c.rt.Epoch(m.partition)
-	if err != nil || m.over.Load() {
-		return kerr.NotCoordinator
-	}
-	return nil
 }
 
 // look asks a core for what is committed, and waits for no commit.
