@@ -76,7 +76,7 @@ func TestDrainOfTheActiveController(t *testing.T) {
 	other.Start(t)
 	awaitAll("the drained broker leaves again", isSpared)
 
-	if err := drains.End(t.Context(), s.client.Broker(int(n.ID)), n.ID); err != nil {
+	if err := drains.End(t.Context(), s.Client(t).Broker(int(n.ID)), n.ID); err != nil {
 		t.Fatal(err)
 	}
 	awaitAll("the broker has its leaderships back", isWhole)
