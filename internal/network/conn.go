@@ -224,7 +224,11 @@ func (c *Conn) serve() {
 		close(c.queue)
 		<-c.written
 	}
-	if c.refused != nil || errors.As(err, new(*frameError)) || errors.As(err, new(*failure)) || errors.Is(err, errSessionExpired) {
+	switch {
+	case c.srv.ctx.Err() != nil && c.Quirks().Has(software.OverlooksClose):
+		c.linger()
+		resetOnClose(c.socket)
+	case c.refused != nil || errors.As(err, new(*frameError)) || errors.As(err, new(*failure)) || errors.Is(err, errSessionExpired):
 		c.linger()
 	}
 	c.notifyClose()
