@@ -21,7 +21,8 @@ func awaitSocketError(t *testing.T, nc net.Conn, limit time.Duration) (code int)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(limit); code == 0 && time.Now().Before(end); time.Sleep(time.Millisecond) {
+	for end := time.Now().Add(limit); code == 0 && time.Now().Before(end); {
+		time.Sleep(time.Millisecond) // only a read could wait for the reset, and it would take the response
 		closed := raw.Control(func(fd uintptr) { code, err = unix.GetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_ERROR) })
 		if closed != nil || err != nil {
 			t.Fatal(closed, err)
