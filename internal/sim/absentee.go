@@ -1,6 +1,11 @@
 package sim
 
-import "slices"
+import (
+	"slices"
+	"strings"
+
+	"weir/internal/metadata/metalog"
+)
 
 // With flushed writes, a partition recovers from a power cut while one of its brokers stays down.
 
@@ -45,8 +50,10 @@ func (w *World) loseMachine() {
 	parts := slices.DeleteFunc(slices.Clone(w.check.parts), func(t *truth) bool {
 		return t.wild || t.topic != safeTopic || len(t.newest.Replicas) < 3
 	})
+	oldStrays := map[int32][]string{}
 	for _, n := range w.nodes {
 		n.kill(true)
+		oldStrays[n.id] = n.listStrays()
 		if n != absent {
 			n.restartIn(n.downtime())
 		}
@@ -56,7 +63,12 @@ func (w *World) loseMachine() {
 			return !w.node(id).serving()
 		})
 	}
-	isOverdue := func(t *truth) bool { return waits(t) && w.hasWitness(t, absent) }
+	// A broker whose recovery has set intact records aside cannot vouch for the committed ones.
+	isWitness := func(id int32) bool {
+		isNew := func(folder string) bool { return !slices.Contains(oldStrays[id], folder) }
+		return id != absent.id && !slices.ContainsFunc(w.node(id).listStrays(), isNew)
+	}
+	isOverdue := func(t *truth) bool { return waits(t) && slices.ContainsFunc(t.committers, isWitness) }
 	if !w.await(func() bool { return !slices.ContainsFunc(parts, isOverdue) }, "flushed replicas wait for a lost machine") {
 		return
 	}
@@ -69,11 +81,16 @@ func (w *World) loseMachine() {
 	w.awaitFullISRs()
 }
 
-// hasWitness reports whether a survivor can vouch for the committed records. A broker that found intact records behind
-// a torn write cannot.
-func (w *World) hasWitness(t *truth, absent *node) bool {
-	return slices.ContainsFunc(t.committers, func(id int32) bool {
-		n := w.node(id)
-		return n != absent && (!n.up || !n.hasSetAside)
-	})
+// listStrays returns the folders in which a node has set records of topics aside.
+func (n *node) listStrays() (folders []string) {
+	for _, dir := range n.logDirs() {
+		entries, err := n.disk.ReadDir(dir)
+		n.w.must(err)
+		for _, e := range entries {
+			if strings.HasSuffix(e.Name(), "-stray") && !strings.HasPrefix(e.Name(), metalog.PartitionDir) {
+				folders = append(folders, e.Name())
+			}
+		}
+	}
+	return folders
 }

@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"strings"
 	"time"
 
 	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
-	"weir/internal/metadata/metalog"
 	"weir/internal/replication"
 )
 
@@ -30,7 +28,7 @@ func (t timed) WithAttrs(a []slog.Attr) slog.Handler {
 	return timed{t.Handler.WithAttrs(a), t.clock}
 }
 
-// checkedLog sees the errors and warnings that a broker only logs.
+// checkedLog sees the errors that a broker only logs.
 type checkedLog struct {
 	slog.Handler
 	n *node
@@ -43,18 +41,11 @@ func (l checkedLog) Handle(ctx context.Context, r slog.Record) error {
 			l.n.checkCheckpoint(errors.New(a.String()))
 		}
 	}
-	if strings.HasPrefix(r.Message, "recovery has set records aside") {
-		for a := range r.Attrs {
-			if a.Key == "partition" && a.Value.String() != metalog.PartitionDir {
-				l.n.hasSetAside = true
-			}
-		}
-	}
 	return l.Handler.Handle(ctx, r)
 }
 
 func (n *node) newLoggers() *loggers.Set {
-	level := slog.LevelWarn
+	level := slog.LevelError
 	if n.logger.Enabled(context.Background(), slog.LevelInfo) {
 		level = slog.LevelInfo
 	}

@@ -98,8 +98,6 @@ type process struct {
 	exitErr    error
 	writer     *task               // has just begun a request that a coordinator writes for
 	altering   []image.PartitionID // in the AlterPartition that is under way
-	// hasSetAside means that its recovery has taken intact records out of a topic's log.
-	hasSetAside bool
 }
 
 // parts are what the checks read of the latest broker.
