@@ -228,7 +228,8 @@ func (c *Conn) serve() {
 	case c.srv.ctx.Err() != nil && c.Quirks().Has(software.OverlooksClose):
 		c.linger()
 		resetOnClose(c.socket)
-	case c.refused != nil || errors.As(err, new(*frameError)) || errors.As(err, new(*failure)) || errors.Is(err, errSessionExpired):
+	case c.refused != nil || errors.As(err, new(*frameError)) || errors.As(err, new(*failure)) ||
+		errors.Is(err, errSessionExpired):
 		c.linger()
 	}
 	c.notifyClose()

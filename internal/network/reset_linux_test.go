@@ -23,7 +23,9 @@ func awaitSocketError(t *testing.T, nc net.Conn, limit time.Duration) (code int)
 	}
 	for end := time.Now().Add(limit); code == 0 && time.Now().Before(end); {
 		time.Sleep(time.Millisecond) // only a read could wait for the reset, and it would take the response
-		closed := raw.Control(func(fd uintptr) { code, err = unix.GetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_ERROR) })
+		closed := raw.Control(func(fd uintptr) {
+			code, err = unix.GetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_ERROR)
+		})
 		if closed != nil || err != nil {
 			t.Fatal(closed, err)
 		}

@@ -69,7 +69,8 @@ func (w *World) loseMachine() {
 		return id != absent.id && !slices.ContainsFunc(w.node(id).listStrays(), isNew)
 	}
 	isOverdue := func(t *truth) bool { return waits(t) && slices.ContainsFunc(t.committers, isWitness) }
-	if !w.await(func() bool { return !slices.ContainsFunc(parts, isOverdue) }, "flushed replicas wait for a lost machine") {
+	isSettled := func() bool { return !slices.ContainsFunc(parts, isOverdue) }
+	if !w.await(isSettled, "flushed replicas wait for a lost machine") {
 		return
 	}
 	if !slices.ContainsFunc(parts, waits) {

@@ -29,8 +29,9 @@ func (b *backup) holds(v *volume, l *ledger) bool {
 	return hasFile(b.files, path.Join(v.path, l.t.name))
 }
 
-// joinsHistories reports whether the backup ends in records that were truncated later, exactly where a newer segment begins.
-// Copied over the log, it would leave neither a gap nor an overlap. The manual lists that damage as undetected.
+// joinsHistories reports whether the backup ends in records that were truncated later, exactly where a newer
+// segment begins. Copied over the log, it would leave neither a gap nor an overlap. The manual lists that damage as
+// undetected.
 func (b *backup) joinsHistories(n *node, l *ledger) bool {
 	for _, v := range n.volumes {
 		last := b.findLastBatch(v, l)

@@ -112,7 +112,10 @@ func (c *Coordinator) Init(ctx context.Context, id string, timeoutMs int32, was 
 			return txn.Result{}, identified{err: err}
 		}
 		r, is, err := m.core.Init(s, id, timeoutMs, was)
-		return r, identified{is: is, err: err, aborted: len(r.Ended) > 0, decider: m, isDoubtful: isDoubtful(s, id, was, err)}
+		return r, identified{
+			is: is, err: err, aborted: len(r.Ended) > 0,
+			decider: m, isDoubtful: isDoubtful(s, id, was, err),
+		}
 	})
 	if err == nil && a.isDoubtful {
 		err = c.confirmLeadership(ctx, a.decider)
@@ -158,7 +161,10 @@ func (c *Coordinator) add(
 			return txn.Result{}, answer{refused: err}
 		}
 		r, err := m.core.Add(s, id, producer.ProducerID, producer.Epoch, partitions, version)
-		return r, answer{refused: err, previous: m.endings[id], decider: m, isDoubtful: isDoubtful(s, id, producer, err)}
+		return r, answer{
+			refused: err, previous: m.endings[id],
+			decider: m, isDoubtful: isDoubtful(s, id, producer, err),
+		}
 	}
 	a, err := ask(ctx, c, id, "add", c.getCommitTimeout(), add)
 	if err == nil && a.previous != nil {
