@@ -14,23 +14,36 @@ import (
 	"weir/internal/storage/checkpoint"
 )
 
-// step is a method of a core with its answer.
-type step[T any] func(m *member, s txn.Step) (txn.Result, T)
+// step is a method of a core with its answer. A doubtful answer is a refusal that only the current coordinator
+// may give.
+type step[T any] func(m *member, s txn.Step) (r txn.Result, answer T, doubtful bool)
+
+// outcome is the result of one step.
+type outcome[T any] struct {
+	answer   T
+	wantsID  bool
+	doubtful bool
+	decider  *member
+	err      error
+}
 
 // ask has the partition of a transactional id take a step and waits until all that
 // the step has seen is committed. The step is taken once more, with a producer id,
 // when it wants one.
 func ask[T any](ctx context.Context, c *Coordinator, id, name string, timeout time.Duration, f step[T]) (T, *kerr.Error) {
 	part := c.Partition(id)
-	answer, wanted, err := submit(ctx, c, part, name, timeout, txn.NoProducerID, f)
-	if err == nil && wanted {
+	o := submit(ctx, c, part, name, timeout, txn.NoProducerID, f)
+	if o.err == nil && o.wantsID {
 		fresh, failed := c.o.NewID(ctx)
 		if failed != nil {
-			return answer, kerr.CoordinatorLoadInProgress // Kafka's answer while it waits for a block of ids
+			return o.answer, kerr.CoordinatorLoadInProgress // Kafka's answer while it waits for a block of ids
 		}
-		answer, _, err = submit(ctx, c, part, name, timeout, fresh, f)
+		o = submit(ctx, c, part, name, timeout, fresh, f)
 	}
-	return answer, kindOf(err)
+	if o.err == nil && o.doubtful {
+		return o.answer, c.confirmLeadership(ctx, o.decider)
+	}
+	return o.answer, kindOf(o.err)
 }
 
 // getCommitTimeout returns how long a request waits for its commit. Clients have the same default request timeout as
@@ -38,42 +51,39 @@ func ask[T any](ctx context.Context, c *Coordinator, id, name string, timeout ti
 func (c *Coordinator) getCommitTimeout() time.Duration { return c.o.Timeout - c.o.Timeout/6 }
 
 // submit is one attempt of ask, with a producer id or NoProducerID.
-func submit[T any](ctx context.Context, c *Coordinator, part int32, name string, timeout time.Duration, fresh int64, f step[T]) (out T, wanted bool, err error) {
-	type answer struct {
-		value  T
-		wanted bool
-		err    error
-	}
-	done := make(chan answer, 1)
+func submit[T any](
+	ctx context.Context, c *Coordinator, part int32, name string, timeout time.Duration, fresh int64, f step[T],
+) outcome[T] {
+	done := make(chan outcome[T], 1)
 	c.rt.SubmitInline(part, name, func(m *member, v view) (result, error) {
-		var a answer
+		o := outcome[T]{decider: m}
 		r := c.decide(m, v, fresh, func(s txn.Step) (r txn.Result) {
-			r, a.value = f(m, s)
-			a.wanted, r.WantID = r.WantID, false // ask sees to it
+			r, o.answer, o.doubtful = f(m, s)
+			o.wantsID, r.WantID = r.WantID, false // ask sees to it
 			return r
 		})
-		r.Response = a
+		r.Response = o
 		return r, nil
 	}, func(r any, err error) {
-		a, _ := r.(answer)
-		a.err = err
-		done <- a
+		o, _ := r.(outcome[T])
+		o.err = err
+		done <- o
 	})
 	select {
-	case a := <-done: // on a broker that waits for nobody it is there already
-		return a.value, a.wanted, a.err
+	case o := <-done: // on a broker that waits for nobody it is there already
+		return o
 	default:
 	}
 	late, stop := clock.After(c.o.Clock, timeout)
 	defer stop()
-	a, err := clock.Receive(ctx, c.o.Clock, done, late)
+	o, err := clock.Receive(ctx, c.o.Clock, done, late)
 	switch {
 	case errors.Is(err, clock.ErrLate):
-		return out, false, errNotCommitted
+		return outcome[T]{err: errNotCommitted}
 	case err != nil:
-		return out, false, err
+		return outcome[T]{err: err}
 	}
-	return a.value, a.wanted, a.err
+	return o
 }
 
 // identified is the answer to a producer.
@@ -81,9 +91,6 @@ type identified struct {
 	is      txn.Identity
 	aborted bool // by Init
 	err     *kerr.Error
-
-	decider    *member
-	isDoubtful bool
 }
 
 // first prefers the error of the log.
@@ -107,19 +114,13 @@ func (c *Coordinator) Init(ctx context.Context, id string, timeoutMs int32, was 
 	if timeoutMs > 0 {
 		timeout = time.Duration(timeoutMs) * time.Millisecond
 	}
-	a, err := ask(ctx, c, id, "init", timeout, func(m *member, s txn.Step) (txn.Result, identified) {
+	a, err := ask(ctx, c, id, "init", timeout, func(m *member, s txn.Step) (txn.Result, identified, bool) {
 		if err := m.admit(ctx, s, id, s.State.InitDemand(id)); err != nil {
-			return txn.Result{}, identified{err: err}
+			return txn.Result{}, identified{err: err}, false
 		}
 		r, is, err := m.core.Init(s, id, timeoutMs, was)
-		return r, identified{
-			is: is, err: err, aborted: len(r.Ended) > 0,
-			decider: m, isDoubtful: isDoubtful(s, id, was, err),
-		}
+		return r, identified{is: is, err: err, aborted: len(r.Ended) > 0}, isDoubtful(s, id, was, err)
 	})
-	if err == nil && a.isDoubtful {
-		err = c.confirmLeadership(ctx, a.decider)
-	}
 	if notify, ok := ctx.Value(abortKey{}).(func()); ok && err == nil && a.aborted {
 		notify()
 	}
@@ -151,20 +152,15 @@ func (c *Coordinator) add(
 		return kerr.InvalidRequest
 	}
 	type answer struct {
-		refused    *kerr.Error
-		previous   *ending
-		decider    *member
-		isDoubtful bool
+		refused  *kerr.Error
+		previous *ending
 	}
-	add := func(m *member, s txn.Step) (txn.Result, answer) {
+	add := func(m *member, s txn.Step) (txn.Result, answer, bool) {
 		if err := m.admit(ctx, s, id, s.State.AddDemand(id, partitions)); err != nil {
-			return txn.Result{}, answer{refused: err}
+			return txn.Result{}, answer{refused: err}, false
 		}
 		r, err := m.core.Add(s, id, producer.ProducerID, producer.Epoch, partitions, version)
-		return r, answer{
-			refused: err, previous: m.endings[id],
-			decider: m, isDoubtful: isDoubtful(s, id, producer, err),
-		}
+		return r, answer{refused: err, previous: m.endings[id]}, isDoubtful(s, id, producer, err)
 	}
 	a, err := ask(ctx, c, id, "add", c.getCommitTimeout(), add)
 	if err == nil && a.previous != nil {
@@ -172,9 +168,6 @@ func (c *Coordinator) add(
 		if ended {
 			a, err = ask(ctx, c, id, "add", c.getCommitTimeout(), add)
 		}
-	}
-	if err == nil && a.isDoubtful {
-		err = c.confirmLeadership(ctx, a.decider)
 	}
 	return first(err, a.refused)
 }
@@ -185,21 +178,16 @@ func (c *Coordinator) Verify(ctx context.Context, id string, producerID int64, e
 		return nil, kerr.InvalidRequest
 	}
 	type answer struct {
-		rows       []*kerr.Error
-		err        *kerr.Error
-		decider    *member
-		isDoubtful bool
+		rows []*kerr.Error
+		err  *kerr.Error
 	}
 	producer := txn.Identity{ProducerID: producerID, Epoch: epoch}
 	timeout := c.getCommitTimeout()
-	a, err := ask(ctx, c, id, "verify", timeout, func(m *member, s txn.Step) (txn.Result, answer) {
+	a, err := ask(ctx, c, id, "verify", timeout, func(m *member, s txn.Step) (txn.Result, answer, bool) {
 		rows, err := m.core.Verify(s, id, producerID, epoch, partitions)
 		refusal := first(err, cmp.Or(rows...))
-		return txn.Result{}, answer{rows, err, m, isDoubtful(s, id, producer, refusal)}
+		return txn.Result{}, answer{rows, err}, isDoubtful(s, id, producer, refusal)
 	})
-	if err == nil && a.isDoubtful {
-		err = c.confirmLeadership(ctx, a.decider)
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -212,14 +200,12 @@ func (c *Coordinator) End(ctx context.Context, id string, was txn.Identity, comm
 		return txn.NoIdentity(), kerr.InvalidRequest
 	}
 	c.lastEnd.Store(new(c.o.Clock.Now()))
-	a, err := ask(ctx, c, id, "end", c.getCommitTimeout(), func(m *member, s txn.Step) (txn.Result, identified) {
+	timeout := c.getCommitTimeout()
+	a, err := ask(ctx, c, id, "end", timeout, func(m *member, s txn.Step) (txn.Result, identified, bool) {
 		r, is, err := m.core.End(s, id, was, commit, version)
 		refusesCommit := commit && err != nil && err != kerr.ConcurrentTransactions
-		return r, identified{is: is, err: err, decider: m, isDoubtful: refusesCommit || isDoubtful(s, id, was, err)}
+		return r, identified{is: is, err: err}, refusesCommit || isDoubtful(s, id, was, err)
 	})
-	if err == nil && a.isDoubtful {
-		err = c.confirmLeadership(ctx, a.decider)
-	}
 	return a.or(err)
 }
 
