@@ -224,13 +224,13 @@ func (c *Conn) serve() {
 		close(c.queue)
 		<-c.written
 	}
-	switch {
-	case c.srv.ctx.Err() != nil && c.Quirks().Has(software.OverlooksClose):
+	needsReset := canReset && c.srv.ctx.Err() != nil && c.Quirks().Has(software.OverlooksClose)
+	if needsReset || c.refused != nil || errors.As(err, new(*frameError)) || errors.As(err, new(*failure)) ||
+		errors.Is(err, errSessionExpired) {
 		c.linger()
+	}
+	if needsReset {
 		resetOnClose(c.socket)
-	case c.refused != nil || errors.As(err, new(*frameError)) || errors.As(err, new(*failure)) ||
-		errors.Is(err, errSessionExpired):
-		c.linger()
 	}
 	c.notifyClose()
 	c.kill(err)

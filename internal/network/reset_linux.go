@@ -8,6 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+const canReset = true
+
 // resetOnClose makes Close send a reset. It does nothing while the peer lacks data, which a reset would discard.
 // The socket's writing side must be closed already.
 func resetOnClose(socket net.Conn) {

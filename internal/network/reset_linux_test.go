@@ -4,6 +4,7 @@ package network
 
 import (
 	"context"
+	"crypto/tls"
 	"io"
 	"net"
 	"testing"
@@ -90,5 +91,51 @@ func TestResetDiscardsNothingThatASlowPeerLacks(t *testing.T) {
 	server.Close()
 	if received, err := io.Copy(io.Discard, client); err != nil || received != int64(sent) {
 		t.Errorf("received %d of %d bytes: %v", received, sent, err)
+	}
+}
+
+func introduceAsSarama(handled chan<- struct{}) handlerFunc {
+	return func(_ context.Context, c *Conn, h wire.Header, _ []byte) wire.Response {
+		c.SetSoftware(Software{"sarama", "1.0"})
+		handled <- struct{}{}
+		return ok(h)
+	}
+}
+
+func TestStopResetsACrowdOfTLSClientsAfterTheirResponses(t *testing.T) {
+	const crowd = 200
+	var l logs
+	p := newPKI(t)
+	handled := make(chan struct{}, crowd)
+	o := options(introduceAsSarama(handled), &l)
+	o.Listeners[0].Security = p.secure(Security{})
+	s := start(t, o)
+	var clients []*tls.Conn
+	for range crowd {
+		client := p.client(dial(t, s), nil)
+		write(t, client, metadata(1))
+		<-handled
+		clients = append(clients, client)
+	}
+	stop(t, s) // times out if the connections linger one after another
+	for _, client := range clients {
+		if awaitSocketError(t, client.NetConn(), 10*time.Second) == 0 {
+			t.Fatal("a connection was not reset")
+		}
+		wantAnswers(t, client, 1)
+	}
+}
+
+func TestRunningServerResetsNoClient(t *testing.T) {
+	var l logs
+	handled := make(chan struct{}, 1)
+	s := start(t, options(introduceAsSarama(handled), &l))
+	nc := dial(t, s)
+	write(t, nc, metadata(1))
+	wantAnswers(t, nc, 1)
+	write(t, nc, []byte{0xff, 0xff, 0xff, 0xff}) // a negative size ends the connection
+	wantClosed(t, nc)
+	if code := awaitSocketError(t, nc, 2*lingerTimeout); code != 0 {
+		t.Errorf("the socket's error is %d", code)
 	}
 }

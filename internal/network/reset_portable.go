@@ -4,5 +4,7 @@ package network
 
 import "net"
 
-// resetOnClose leaves the ordinary close, because it cannot tell whether a reset would discard responses.
+// canReset is false because this build cannot tell whether a reset would discard responses.
+const canReset = false
+
 func resetOnClose(net.Conn) {}
