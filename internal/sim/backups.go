@@ -26,7 +26,7 @@ type backup struct {
 }
 
 func (b *backup) holds(v *volume, l *ledger) bool {
-	return hasFile(b.files, path.Join(v.path, l.t.name))
+	return l.w.exists(b.files, path.Join(v.path, l.t.name))
 }
 
 // joinsHistories reports whether the backup ends in records that were truncated later, exactly where a newer
@@ -39,7 +39,7 @@ func (b *backup) joinsHistories(n *node, l *ledger) bool {
 			continue
 		}
 		next := segment.Path(path.Join(v.path, l.t.name), last.NextOffset(), segment.ExtLog, "")
-		if hasFile(n.disk, next) && !hasFile(b.files, next) && l.notes(n).hasReplaced(last) {
+		if n.w.exists(n.disk, next) && !n.w.exists(b.files, next) && l.notes(n).hasReplaced(last) {
 			return true
 		}
 	}
@@ -75,9 +75,10 @@ func (r *replicaNotes) hasReplaced(old batch.Batch) bool {
 	return false
 }
 
-func hasFile(disk *memfs.FS, name string) bool {
-	_, err := disk.Stat(name)
-	return err == nil
+func (w *World) exists(disk *memfs.FS, name string) bool {
+	found, err := vfs.Exists(disk, name)
+	w.must(err)
+	return found
 }
 
 func (w *World) backUpOrRestore(n *node) {
