@@ -2,7 +2,10 @@ package txns
 
 import (
 	"context"
+	"strconv"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -70,7 +73,7 @@ func TestOnlyTheCurrentCoordinatorRefusesAWrite(t *testing.T) {
 					write(c.want)
 					return
 				}
-				write(kerr.CoordinatorNotAvailable)
+				write(kerr.CoordinatorLoadInProgress)
 
 				r.c.o.CatchUpForClient = func(context.Context) error {
 					r.c.LeadsNot(r.replica)
@@ -131,6 +134,72 @@ func TestOnlyTheCurrentCoordinatorSaysThatNothingIsOpen(t *testing.T) {
 		r.c.o.CatchUpForClient = func(context.Context) error { return context.DeadlineExceeded }
 		if _, got := r.c.End(r.ctx, "id", is, true, 2); got != kerr.CoordinatorNotAvailable {
 			r.Errorf("without a controller, got %v", got)
+		}
+	})
+}
+
+// slowController makes each catch-up take d, and counts them.
+func (r *rig) slowController(d time.Duration) *atomic.Int32 {
+	var calls atomic.Int32
+	r.c.o.CatchUpForClient = func(context.Context) error {
+		calls.Add(1)
+		time.Sleep(d)
+		return nil
+	}
+	return &calls
+}
+
+func TestSlowControllerDoesNotHoldUpABrokersRequest(t *testing.T) {
+	other := []checkpoint.TopicPartition{{Topic: "other"}}
+	for name, request := range map[string]func(r *rig, id string) *kerr.Error{
+		"add": func(r *rig, id string) *kerr.Error { return r.c.Add(r.ctx, id, 7, 0, other, 2) },
+		"verify": func(r *rig, id string) *kerr.Error {
+			_, err := r.c.Verify(r.ctx, id, 7, 0, other)
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inRig(t, func(r *rig) {
+				const crowd = 50
+				r.lead(1)
+				calls := r.slowController(1500 * time.Millisecond)
+				requestAll := func(want *kerr.Error, limit time.Duration) {
+					r.Helper()
+					for i := range crowd {
+						began := time.Now()
+						if got := request(r, strconv.Itoa(i)); got != want || time.Since(began) > limit {
+							r.Errorf("got %v after %v, want %v", got, time.Since(began), want)
+						}
+					}
+				}
+				requestAll(kerr.CoordinatorLoadInProgress, maxSharedWait)
+				requestAll(kerr.CoordinatorLoadInProgress, 0)
+				time.Sleep(5 * time.Second)
+				requestAll(kerr.InvalidProducerIDMapping, 0)
+				if calls.Load() != crowd {
+					r.Errorf("%d calls to the controller", calls.Load())
+				}
+
+				// A result serves one refusal, and only for a while.
+				requestAll(kerr.CoordinatorLoadInProgress, maxSharedWait)
+				time.Sleep(2 * keepCatchUpFor)
+				requestAll(kerr.CoordinatorLoadInProgress, maxSharedWait)
+				time.Sleep(2 * time.Second)
+			})
+		})
+	}
+}
+
+func TestProducerGetsItsRefusalFromASlowController(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.lead(1)
+		r.slowController(500 * time.Millisecond)
+		other := []checkpoint.TopicPartition{{Topic: "other"}}
+		if got := r.c.Ask(r.ctx, "id", 7, 0, other, false)[0]; got != kerr.InvalidProducerIDMapping {
+			r.Errorf("through a broker, got %v", got)
+		}
+		if got := r.c.Add(r.ctx, "id", 7, 0, other, 0); got != kerr.InvalidProducerIDMapping {
+			r.Errorf("from a client, got %v", got)
 		}
 	})
 }
