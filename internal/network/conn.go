@@ -224,15 +224,15 @@ func (c *Conn) serve() {
 		close(c.queue)
 		<-c.written
 	}
-	needsReset := canReset && c.srv.ctx.Err() != nil && c.Quirks().Has(software.OverlooksClose)
-	if needsReset || c.refused != nil || errors.As(err, new(*frameError)) || errors.As(err, new(*failure)) ||
+	if c.refused != nil || errors.As(err, new(*frameError)) || errors.As(err, new(*failure)) ||
 		errors.Is(err, errSessionExpired) {
 		c.linger()
 	}
-	if needsReset {
+	c.notifyClose()
+	// A reset can overtake a response, and a producer would then write its records twice.
+	if c.srv.ctx.Err() != nil && c.Quirks().Has(software.OverlooksClose) && !c.produces.Load() {
 		resetOnClose(c.socket)
 	}
-	c.notifyClose()
 	c.kill(err)
 }
 

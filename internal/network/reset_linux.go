@@ -8,10 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-const canReset = true
-
-// resetOnClose makes Close send a reset. It does nothing while the peer lacks data, which a reset would discard.
-// The socket's writing side must be closed already.
+// resetOnClose makes Close send a reset. It does nothing while there is unsent data, which a reset would discard.
 func resetOnClose(socket net.Conn) {
 	tcp, ok := socket.(*net.TCPConn)
 	if !ok {
@@ -21,9 +18,9 @@ func resetOnClose(socket net.Conn) {
 	if err != nil {
 		return
 	}
-	var unacknowledged int
-	closed := raw.Control(func(fd uintptr) { unacknowledged, err = unix.IoctlGetInt(int(fd), unix.SIOCOUTQ) })
-	if closed == nil && err == nil && unacknowledged <= 1 { // the FIN counts as one byte
+	var unsent int
+	closed := raw.Control(func(fd uintptr) { unsent, err = unix.IoctlGetInt(int(fd), unix.SIOCOUTQNSD) })
+	if closed == nil && err == nil && unsent == 0 {
 		_ = tcp.SetLinger(0) // fails only if it is closed already
 	}
 }

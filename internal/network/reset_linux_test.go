@@ -35,26 +35,34 @@ func awaitSocketError(t *testing.T, nc net.Conn, limit time.Duration) (code int)
 }
 
 func TestStopResetsOnlyClientsThatOverlookAClose(t *testing.T) {
-	for name, wantsReset := range map[string]bool{"sarama": true, "apache-kafka-java": false} {
-		t.Run(name, func(t *testing.T) {
+	for _, client := range []struct {
+		role, software string
+		request        []byte
+		wantsReset     bool
+	}{
+		{"consumer", "sarama", fetch(1), true},
+		{"producer", "sarama", produce(1), false},
+		{"consumer", "apache-kafka-java", fetch(1), false},
+	} {
+		t.Run(client.software+" "+client.role, func(t *testing.T) {
 			var l logs
 			handled := make(chan struct{})
 			s := start(t, options(func(_ context.Context, c *Conn, h wire.Header, _ []byte) wire.Response {
-				c.SetSoftware(Software{name, "1.0"})
+				c.SetSoftware(Software{client.software, "1.0"})
 				close(handled)
 				return ok(h)
 			}, &l))
 			nc := dial(t, s)
-			write(t, nc, metadata(1))
+			write(t, nc, client.request)
 			<-handled
 			if err := s.Shutdown(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			limit := 50 * time.Millisecond
-			if wantsReset {
+			if client.wantsReset {
 				limit = 10 * time.Second
 			}
-			if code := awaitSocketError(t, nc, limit); (code != 0) != wantsReset {
+			if code := awaitSocketError(t, nc, limit); (code != 0) != client.wantsReset {
 				t.Errorf("the socket's error is %d", code)
 			}
 			wantAnswers(t, nc, 1)
@@ -83,9 +91,6 @@ func TestResetDiscardsNothingThatASlowPeerLacks(t *testing.T) {
 	sent, err := server.Write(make([]byte, 64<<20))
 	if err == nil {
 		t.Fatal("the buffers did not fill")
-	}
-	if err := server.(*net.TCPConn).CloseWrite(); err != nil {
-		t.Fatal(err)
 	}
 	resetOnClose(server)
 	server.Close()
@@ -117,7 +122,7 @@ func TestStopResetsACrowdOfTLSClientsAfterTheirResponses(t *testing.T) {
 		<-handled
 		clients = append(clients, client)
 	}
-	stop(t, s) // times out if the connections linger one after another
+	stop(t, s)
 	for _, client := range clients {
 		if awaitSocketError(t, client.NetConn(), 10*time.Second) == 0 {
 			t.Fatal("a connection was not reset")

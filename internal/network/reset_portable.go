@@ -4,7 +4,5 @@ package network
 
 import "net"
 
-// canReset is false because this build cannot tell whether a reset would discard responses.
-const canReset = false
-
+// resetOnClose leaves the ordinary close, because it cannot tell whether a reset would discard responses.
 func resetOnClose(net.Conn) {}
