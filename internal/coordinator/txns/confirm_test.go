@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -183,6 +184,7 @@ func TestSlowControllerDoesNotHoldUpABrokersRequest(t *testing.T) {
 				// A result serves one refusal, and only for a while.
 				requestAll(kerr.CoordinatorLoadInProgress, maxSharedWait)
 				time.Sleep(2 * keepCatchUpFor)
+				synctest.Wait()
 				requestAll(kerr.CoordinatorLoadInProgress, maxSharedWait)
 				time.Sleep(2 * time.Second)
 			})
