@@ -48,6 +48,8 @@ func (n *Node) fetchCommittedEnd(ctx context.Context, leader kraft.LeaderAndEpoc
 	switch {
 	case leader.ID == kraft.None:
 		return 0, &NotControllerError{Leader: kraft.None}
+	case leader.ID == n.o.NodeID && n.hasJustWoken(): // it may have been replaced
+		return 0, &NotControllerError{Leader: kraft.None}
 	case leader.ID == n.o.NodeID && n.machine != nil:
 		return max(n.machine.Committed().Offset+1, n.o.Log.HighWatermark()), nil // brokers may learn of a commit before the machine
 	}

@@ -17,8 +17,11 @@ type fetchTimes struct {
 }
 
 // HearsController reports whether the quorum's leader has just responded to this node. The leader itself must have
-// heard a majority instead.
+// heard a majority instead. A node's own pause does not count as silence.
 func (n *Node) HearsController() bool {
+	if n.hasJustWoken() {
+		return true
+	}
 	switch n.Leader().ID {
 	case kraft.None:
 		return false
@@ -27,6 +30,10 @@ func (n *Node) HearsController() bool {
 	}
 	last := n.o.Transport.lastFetched.Load()
 	return last != nil && n.o.Clock.Now().Sub(*last) < maxSilence
+}
+
+func (n *Node) hasJustWoken() bool {
+	return n.o.Transport != nil && n.o.Transport.pauses.hasJustWoken(n.o.Clock)
 }
 
 func (n *Node) hearsMajority() bool {
@@ -53,6 +60,9 @@ func (n *Node) noteFetch(body kraft.RequestBody) {
 	set, _ := n.o.Log.Voters()
 	if _, isVoter := set.Get(fetch.Replica.ID); !isVoter {
 		return
+	}
+	if n.o.Transport != nil {
+		n.o.Transport.pauses.noteMessage(n.o.Clock)
 	}
 	n.fetches.Lock()
 	defer n.fetches.Unlock()

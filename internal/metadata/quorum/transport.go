@@ -65,6 +65,7 @@ type Transport struct {
 	following atomic.Bool           // the last fetch succeeded
 
 	lastFetched atomic.Pointer[time.Time] // when a fetch last succeeded, or nil
+	pauses      pauseDetector
 }
 
 // linkKey names one connection: to a node, or to an address whose node is not known.
@@ -144,6 +145,7 @@ func (t *Transport) ask(s kraft.Send) kraft.ResponseBody {
 		t.following.Store(ok && r.Code == kraft.OK)
 		if ok && r.Code == kraft.OK {
 			t.lastFetched.Store(new(t.o.Clock.Now()))
+			t.pauses.noteMessage(t.o.Clock)
 		}
 		if ok {
 			t.noteFetchResponse(k, r)
