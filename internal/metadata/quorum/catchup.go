@@ -43,12 +43,19 @@ func (n *Node) awaitImage(ctx context.Context, end int64, epoch int32) error {
 	return nil
 }
 
+// isStillLeader reports whether a majority knows of no successor.
+func (n *Node) isStillLeader(ctx context.Context) bool {
+	// The caller's end must not close the connections, which leases use too.
+	p, err := n.pollVoters(context.WithoutCancel(ctx), maxSilence, n.leaderChanged())
+	return err == nil && p.leader.ID == n.o.NodeID
+}
+
 // fetchCommittedEnd returns the leader's high watermark. It uses Fetch, because DescribeQuorum needs a permission that nodes may lack.
 func (n *Node) fetchCommittedEnd(ctx context.Context, leader kraft.LeaderAndEpoch) (int64, error) {
 	switch {
 	case leader.ID == kraft.None:
 		return 0, &NotControllerError{Leader: kraft.None}
-	case leader.ID == n.o.NodeID && n.hasJustWoken(): // it may have been replaced
+	case leader.ID == n.o.NodeID && n.hasJustWoken() && !n.isStillLeader(ctx):
 		return 0, &NotControllerError{Leader: kraft.None}
 	case leader.ID == n.o.NodeID && n.machine != nil:
 		return max(n.machine.Committed().Offset+1, n.o.Log.HighWatermark()), nil // brokers may learn of a commit before the machine
