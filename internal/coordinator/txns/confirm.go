@@ -2,6 +2,7 @@ package txns
 
 import (
 	"context"
+	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -33,18 +34,18 @@ const (
 // it lacks its successor's records, and some applications drop a transaction after a refusal.
 func (c *Coordinator) confirmLeadership(ctx context.Context, m *member, id string, from sender) *kerr.Error {
 	var err error
-	var retry *kerr.Error
 	switch from {
 	case fromClient:
 		err = c.o.CatchUpForClient(ctx)
-		retry = kerr.CoordinatorNotAvailable
 	case fromBroker:
 		err = c.catchUpBriefly(ctx, id)
-		retry = kerr.CoordinatorLoadInProgress // Ask retries this itself
+	}
+	if errors.Is(err, errCatchingUp) {
+		return kerr.CoordinatorLoadInProgress // Ask retries this itself
 	}
 	if err != nil {
 		c.o.Logger.Debug("transaction coordinator: cannot confirm a refusal", "err", err)
-		return retry
+		return kerr.CoordinatorNotAvailable
 	}
 	_, err = c.rt.Epoch(m.partition)
 	if err != nil || m.over.Load() {

@@ -74,7 +74,7 @@ func TestOnlyTheCurrentCoordinatorRefusesAWrite(t *testing.T) {
 					write(c.want)
 					return
 				}
-				write(kerr.CoordinatorLoadInProgress)
+				write(kerr.CoordinatorNotAvailable)
 
 				r.c.o.CatchUpForClient = func(context.Context) error {
 					r.c.LeadsNot(r.replica)
