@@ -75,7 +75,11 @@ func (l *ledger) checkCovered() error {
 // allowDropping lets all that was uploaded go while a node sees tiering turned off. That includes records which are still
 // local: the deletion of their copies may be recorded only when tiering is on again, and replicas have relied on them.
 func (l *ledger) allowDropping(n *node) {
-	if n.q.Images().Image().Configs(image.ResourceTopic, l.t.topic)[deleteOnDisableKey] != "true" {
+	isOff := func(img *image.Image) bool {
+		return img.Configs(image.ResourceTopic, l.t.topic)[deleteOnDisableKey] == "true"
+	}
+	// A node's replicas apply a committed change before its image shows it.
+	if !isOff(n.q.Images().Image()) && !isOff(l.w.check.meta.image) {
 		return
 	}
 	for _, c := range l.remote.copies {
