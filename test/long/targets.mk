@@ -110,7 +110,7 @@ test-deploy: build
 
 # Tests in a network namespace build earlier releases, but cannot download their modules.
 release-modules:
-	@dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && for commit in 90783bea c8268af1 7939d30f $(LAST_RELEASE); do \
+	@dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && for commit in 90783bea c8268af1 7939d30f afc371a1 $(LAST_RELEASE); do \
 	  git archive $$commit go.mod go.sum | tar -x -C "$$dir" && $(GO) -C "$$dir" mod download || exit; done
 
 # Groups and transactions after power cuts of ext4 on loop devices; needs root and the git history.

@@ -13,7 +13,7 @@ import (
 
 // Last is the commit of the last release. The Makefile reads this line, and the test of the deb's upgrade
 // (test/root/deploy/testdata) names the commit too.
-const Last = "afc371a1"
+const Last = "03b32e28"
 
 // Source returns a directory with a commit's files: those below paths, or all.
 func Source(t *testing.T, commit string, paths ...string) string {

@@ -41,7 +41,7 @@ func TestChart(t *testing.T) {
 		"changing-addresses": func(r *release) { measureUpdates(r, false) },
 		"stable-addresses":   func(r *release) { measureUpdates(r, true) },
 	}
-	for _, commit := range []string{"90783bea", "c8268af1", "7939d30f", released.Last} {
+	for _, commit := range []string{"90783bea", "c8268af1", "7939d30f", "afc371a1", released.Last} {
 		image := "weir:" + commit
 		images[image] = released.Binary(t, commit)
 		scenarios["released-"+commit] = func(r *release) { upgradeReleasedChart(r, commit, image) }
