@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/standing"
 	"weir/internal/protocol/software"
 	"weir/internal/replication/partition"
 )
@@ -30,12 +31,12 @@ func (c CutOff) isSuspected() bool {
 }
 
 // mayHaveLost reports whether this broker leads a partition whose next leader may have taken over.
-// That replica is in the ISR and silent, so nothing can be committed here. p may be nil.
+// That replica is silent, and either in the ISR or needed by it, so nothing can be committed here. p may be nil.
 func (c CutOff) mayHaveLost(img *image.Image, p *image.Partition) bool {
 	if !c.isSuspected() || p == nil || p.Leader != c.NodeID {
 		return false
 	}
-	return slices.Contains(c.PossibleSuccessors(), predictSuccessor(img, p))
+	return slices.Contains(c.PossibleSuccessors(), standing.NextLeader(img, p))
 }
 
 // checkCutOff keeps a transactional producer that has found its new coordinator from stalling again at its old leader.

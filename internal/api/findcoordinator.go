@@ -15,6 +15,7 @@ import (
 	"weir/internal/coordinator/sharestate"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/racks"
+	"weir/internal/metadata/standing"
 	"weir/internal/protocol/uuid"
 	"weir/internal/protocol/wire"
 )
@@ -135,7 +136,10 @@ func (h *FindCoordinator) find(c *Call, key string, req *kmsg.FindCoordinatorReq
 	b, ok := img.Broker(p.Leader)
 	hasFencedItself := ok && h.FencedItself != nil && h.FencedItself(b)
 	if hasFencedItself || h.CutOff.mayHaveLost(img, p) {
-		b, ok = img.Broker(predictSuccessor(img, p))
+		// This broker cannot see the election. Without a coordinator, kafka-go would lose its place in a group.
+		if next := standing.NextLeader(img, p); next != image.NoLeader {
+			b, ok = img.Broker(next)
+		}
 	}
 	if !ok || b.Fenced {
 		return fail(kerr.CoordinatorNotAvailable, notAvailable)

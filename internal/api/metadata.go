@@ -16,6 +16,7 @@ import (
 	"weir/internal/base/loggers"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/policy"
+	"weir/internal/metadata/standing"
 	"weir/internal/protocol/uuid"
 	"weir/internal/protocol/wire"
 	"weir/internal/replication/partition"
@@ -382,7 +383,9 @@ func (d *describing) partition(id int32, p *image.Partition) kmsg.MetadataRespon
 		}
 	}
 	if p.Leader == d.self && d.shared != nil && slices.Contains(d.shared.gone, d.self) {
-		r.Leader = predictSuccessor(d.img, p)
+		// A broker whose disk hangs cannot store the election, and so never sees it. It still has to name a leader,
+		// because kafka-go fails writes without one. A wrong prediction costs a client one retry.
+		r.Leader = standing.NextLeader(d.img, p)
 	}
 	switch b, ok := d.img.Broker(r.Leader); {
 	case p.Leader == partition.None, !ok, b.Fenced, d.gone != nil && d.gone(b):

@@ -53,3 +53,17 @@ func TestBrokerThatFencedItselfNamesItsSuccessor(t *testing.T) {
 		}
 	}
 }
+
+// The controller elects broker 3 here; see TestWhoLeadsBesideADrainedBroker.
+func TestCutOffBrokerNamesNoDrainedCoordinator(t *testing.T) {
+	r, cutOff := newCutOffRig(t, 2, 3)
+	change := records.NewPartitionChangeRecord()
+	change.TopicID, change.PartitionID = rigTopic, 0
+	change.Replicas, change.ISR = []int32{1, 2, 3}, []int32{1, 2, 3}
+	r.change(records.Versioned{Record: &change}, drainBroker(2))
+	groups := NewCoordinated(firstPartition{}, InternalTopic{Name: "t"})
+	h := FindCoordinator{Images: r.images, Groups: groups, CutOff: cutOff}
+	if got := h.find(r.call(), "g", &kmsg.FindCoordinatorRequest{}).NodeID; got != 3 {
+		t.Errorf("the coordinator is %d, want 3", got)
+	}
+}

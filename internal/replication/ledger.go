@@ -9,6 +9,7 @@ import (
 	"weir/internal/base/wake"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/racks"
+	"weir/internal/metadata/standing"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/fitness"
 	"weir/internal/replication/partition"
@@ -137,10 +138,7 @@ func (l *ledger) facts(img *image.Image, p *image.Partition, s *state) fitness.F
 		f.MinISR, f.CanReport = l.m.MinISR(img, s.topic), img.Features().Directories()
 		f.LeaderHasPrefix = s.prefixHolder != nil && *s.prefixHolder == p.Leader
 		f.HasRoom = s.hasRoom
-		f.Standby = slices.ContainsFunc(p.ELR, func(id int32) bool {
-			b, ok := img.Broker(id)
-			return ok && b.Active() && b.HasOnlineDir(p.Directory(id))
-		})
+		f.Standby = slices.ContainsFunc(p.ELR, func(id int32) bool { return standing.IsOnline(img, p, id) })
 		f.Uptime = l.o.Clock.Now().Sub(l.m.began) * time.Duration(max(l.o.Pace.Speedup, 1))
 	}
 	return f

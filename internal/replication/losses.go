@@ -7,6 +7,7 @@ import (
 
 	"weir/internal/base/notice"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/standing"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/partition"
 )
@@ -56,8 +57,7 @@ func (b *workBatch) reportLoss(r *partition.Replica, p *image.Partition, had sho
 		return
 	}
 	absent := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool {
-		broker, registered := img.Broker(id)
-		return id == b.o.NodeID || (registered && broker.Active() && broker.HasOnlineDir(p.Directory(id)))
+		return id == b.o.NodeID || standing.IsOnline(img, p, id)
 	})
 	switch {
 	case len(absent) > 0:

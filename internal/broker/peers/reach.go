@@ -9,6 +9,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/standing"
 	"weir/internal/network/peer"
 	"weir/internal/protocol/reach"
 )
@@ -68,10 +69,7 @@ func chooseBrokers(img *image.Image, ring []int32) []int32 {
 			continue
 		}
 		isLeader[p.Leader] = true
-		canLead := func(id int32) bool { return id != p.Leader && slices.Contains(p.ISR, id) }
-		if next := slices.IndexFunc(p.Replicas, canLead); next >= 0 {
-			isNextLeader[p.Replicas[next]] = true
-		}
+		isNextLeader[standing.NextLeader(img, p)] = true
 	}
 	near := min(1+neighbours, len(ring))
 	far := slices.DeleteFunc(slices.Clone(ring[near:]), func(id int32) bool {

@@ -120,7 +120,7 @@ func TestBrokerTriesAFewLeadersThatOnlyAFailoverWouldGiveIt(t *testing.T) {
 		crowd = append(crowd, []int32{99, 52 - id, 1})
 	}
 	for name, c := range map[string]struct {
-		partitions [][]int32 // the replicas, of which the first leads and broker 13 is out of sync
+		partitions [][]int32 // the replicas, of which the first leads; 13 is out of sync, and 14 is drained
 		want       []int32   // beside the broker and its neighbours
 	}{
 		"the next leader":     {[][]int32{{10, 20, 1}}, []int32{20}},
@@ -128,11 +128,17 @@ func TestBrokerTriesAFewLeadersThatOnlyAFailoverWouldGiveIt(t *testing.T) {
 		"a current leader":    {[][]int32{{10, 20, 1}, {20, 1}}, nil},
 		"its own partitions":  {[][]int32{{1, 20, 30}, {10, 1, 20}}, nil},
 		"a lagging replica":   {[][]int32{{10, 13, 20, 1}}, []int32{20}},
+		"a drained replica":   {[][]int32{{10, 14, 20, 1}}, []int32{20}},
 		"more than the limit": {crowd, []int32{4, 5, 6, 7, 8, 9, 10, 11}},
 	} {
 		delta := image.NewDelta(image.New())
 		topic := records.TopicRecord{Name: "t", TopicID: uuid.UUID{9}}
 		err := delta.Replay(records.Versioned{Record: &topic})
+		drained := image.ConfigRecord(image.Resource{Type: image.ResourceBroker}, image.DrainKey(14), new("manual"))
+		err = errors.Join(err, delta.Replay(drained))
+		for _, id := range ring {
+			err = errors.Join(err, delta.Replay(records.Versioned{Record: &records.RegisterBrokerRecord{BrokerID: id}}))
+		}
 		for i, replicas := range c.partitions {
 			p := records.PartitionRecord{
 				TopicID: topic.TopicID, PartitionID: int32(i), Replicas: replicas, Leader: replicas[0],

@@ -9,6 +9,7 @@ import (
 	"weir/internal/metadata/balance"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/moving"
+	"weir/internal/metadata/standing"
 	"weir/internal/protocol/records"
 )
 
@@ -209,9 +210,9 @@ func (b *balanceStep) judge(id int32, was sighting) availability {
 	recorded := b.journal.OwnedBy(balance.Controller) && slices.Contains(b.journal.Leaving, id)
 	state := brokerDown
 	switch {
-	case registered && takesReplicas(b.d.Image(), broker):
+	case standing.TakesReplicas(b.d.Image(), id):
 		state = brokerUsable
-	case registered && broker.Active():
+	case standing.Of(b.d.Image(), id) != standing.Absent:
 		state = brokerCordoned
 	case b.o.DeadMs < 0 || registered && !broker.Fenced:
 	case recorded, was.state == brokerDead, was.state == brokerDown && b.nowMs-was.sinceMs >= b.o.DeadMs:
@@ -256,7 +257,7 @@ func (b *balanceStep) finishMoves() map[balance.Purpose]bool {
 		_, p, state := findPartition(img, e.ID)
 		lost := func(id int32) bool {
 			if active(img, id) {
-				return !acceptable(img, p, id)
+				return !standing.IsOnline(img, p, id)
 			}
 			return b.brokers[id].settled() || b.brokers[id].flapping()
 		}

@@ -186,12 +186,6 @@ func (c *Core) Active() bool { return c.soft.active }
 // Deactivate forgets the soft state when another node leads the quorum.
 func (c *Core) Deactivate() { c.soft = newSoft(false) }
 
-// acceptable reports whether a broker may lead a partition: registered, unfenced, not shutting down, its directory online.
-func acceptable(img *image.Image, p *image.Partition, broker int32) bool {
-	b, ok := img.Broker(broker)
-	return ok && b.Active() && b.HasOnlineDir(p.Directory(broker))
-}
-
 func active(img *image.Image, broker int32) bool {
 	b, ok := img.Broker(broker)
 	return ok && b.Active()

@@ -9,6 +9,7 @@ import (
 	"weir/internal/base/meaning"
 	"weir/internal/metadata/drain"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/standing"
 	"weir/internal/protocol/records"
 )
 
@@ -78,7 +79,7 @@ func (c *Core) listReadyStandbys(img *image.Image, p *image.Partition, failing [
 	return slices.DeleteFunc(drain.ListStandbys(p, img.IsDrained), func(id int32) bool {
 		ses := c.soft.brokers[id]
 		isSilent := slices.Contains(failing, id) || ses != nil && ses.presence == sidelined
-		return isSilent || c.mayLag(id, p.Leader) || !acceptable(img, p, id)
+		return isSilent || c.mayLag(id, p.Leader) || !standing.IsOnline(img, p, id)
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/standing"
 	"weir/internal/protocol/records"
 	"weir/internal/storage/checkpoint"
 )
@@ -101,7 +102,7 @@ func (b *electionBatch) add(name checkpoint.TopicPartition) *Error {
 		e = uncleanElection{requested: true, winner: nobody}
 	}
 	v, changed := c.change(img, t, name.Partition, p, e)
-	available := func(id int32) bool { return acceptable(img, p, id) }
+	available := func(id int32) bool { return standing.IsOnline(img, p, id) }
 	switch {
 	case unclean && leaderIn(v) == nobody && slices.ContainsFunc(p.Replicas, available):
 		c.recoveryOf(image.PartitionID{Topic: t.ID, Partition: name.Partition}, p, nowMs).forcedUntilMs = nowMs + 2*c.o.SessionTimeoutMs

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/standing"
 	"weir/internal/protocol/uuid"
 )
 
@@ -43,7 +44,7 @@ type stanceReported struct{ id int32 }
 
 // A drained leader stays until it says that its followers have all that it has acknowledged.
 func (stanceReported) propose(t *transition) {
-	t.reviewsLeader = t.core.getStance(t.stored.Leader) == unwilling
+	t.reviewsLeader = t.core.getStance(t.stored.Leader) == standing.Unwilling
 	t.unclean = forbidden
 }
 

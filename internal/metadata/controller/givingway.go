@@ -7,27 +7,16 @@ import (
 
 	"weir/internal/base/meaning"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/standing"
 	"weir/internal/protocol/records"
 )
 
-// A broker gives way if it is drained, or lacks the keys that clients with tokens need. It then leads nothing that
-// another broker can lead. It is not fenced, because it has to serve where no other replica is left.
-
-// stance is what a broker's last heartbeat said about leading.
-type stance uint8
-
-const (
-	unheard stance = iota // this controller has had no heartbeat yet
-	willing
-	unwilling
-)
-
-func readStance(req *kmsg.BrokerHeartbeatRequest) stance {
+func readStance(req *kmsg.BrokerHeartbeatRequest) standing.Stance {
 	_, avoidsLeading := findTag(req, meaning.AvoidLeadingTag)
 	if avoidsLeading {
-		return unwilling
+		return standing.Unwilling
 	}
-	return willing
+	return standing.Willing
 }
 
 func findTag(req *kmsg.BrokerHeartbeatRequest, wanted uint32) (value []byte, found bool) {
@@ -39,29 +28,15 @@ func findTag(req *kmsg.BrokerHeartbeatRequest, wanted uint32) (value []byte, fou
 	return value, found
 }
 
-func (c *Core) getStance(broker int32) stance {
+func (c *Core) getStance(broker int32) standing.Stance {
 	if ses := c.soft.brokers[broker]; ses != nil {
 		return ses.stance
 	}
-	return unheard
+	return standing.Unheard
 }
 
-func (c *Core) avoidsLeading(img *image.Image, broker int32) bool {
-	return c.getStance(broker) == unwilling || img.IsDrained(broker)
-}
-
-// givesWay reports whether a broker avoids leading while one of the candidates does not. One that is yet unheard
-// may lack keys too, so it is better only than a drained broker.
 func (c *Core) givesWay(img *image.Image, broker int32, candidates []int32) bool {
-	isBetter := func(id int32) bool {
-		return !c.avoidsLeading(img, id) && (c.getStance(id) == willing || img.IsDrained(broker))
-	}
-	return c.avoidsLeading(img, broker) && slices.ContainsFunc(candidates, isBetter)
-}
-
-// findLeader returns the first of the brokers that does not give way to another. They must not be empty.
-func (c *Core) findLeader(img *image.Image, brokers []int32) int32 {
-	return brokers[slices.IndexFunc(brokers, func(id int32) bool { return !c.givesWay(img, id, brokers) })]
+	return standing.GivesWay(img, c.getStance, broker, candidates)
 }
 
 // keepsLeader reports whether finishing a reassignment now leaves a leader with keys, if there is one in the ISR.
@@ -73,8 +48,8 @@ func (c *Core) keepsLeader(img *image.Image, p *image.Partition) bool {
 
 // reviewLeaders runs at a heartbeat of an unfenced broker, which had the given stance before it. If it is unwilling,
 // a successor may have joined one of its ISRs. If it has become willing, a reassignment may have waited.
-func (c *Core) reviewLeaders(img *image.Image, broker int32, before stance) []records.Versioned {
-	if before == willing && c.getStance(broker) == willing {
+func (c *Core) reviewLeaders(img *image.Image, broker int32, before standing.Stance) []records.Versioned {
+	if before == standing.Willing && c.getStance(broker) == standing.Willing {
 		return nil
 	}
 	affected := matching(img.PartitionsOn(broker), func(p *image.Partition) bool {

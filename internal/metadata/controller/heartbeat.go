@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/standing"
 )
 
 // phase is where a broker is in the life cycle of KIP-631.
@@ -110,7 +111,7 @@ func (c *Core) Heartbeat(s Step, req *kmsg.BrokerHeartbeatRequest) Result {
 		}
 	}
 
-	if stanceBefore == unwilling && ses.stance == willing && !ses.fenced {
+	if stanceBefore == standing.Unwilling && ses.stance == standing.Willing && !ses.fenced {
 		c.scheduleReturn(ses, s.NowMs)
 	}
 	noteSlowness(ses, req, &res)

@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/racks"
+	"weir/internal/metadata/standing"
 	"weir/internal/protocol/records"
 )
 
@@ -74,17 +75,12 @@ func (c *Core) raise(s Step, img *image.Image) (recs []records.Versioned, notes 
 	return recs, notes
 }
 
-// takesReplicas reports whether the controller may put new replicas on a broker by itself.
-func takesReplicas(img *image.Image, b *image.Broker) bool {
-	return b.Active() && !b.AllDirsCordoned() && !img.IsDrained(b.ID)
-}
-
 // settled lists the brokers that may get replicas: active, with room in some directory, and not just come.
 func (c *Core) settled(s Step, img *image.Image) []*image.Broker {
 	var out []*image.Broker
 	for b := range img.Brokers() {
 		ses := c.soft.brokers[b.ID]
-		if takesReplicas(img, b) && ses != nil && s.NowMs-ses.unfencedMs >= settledMs {
+		if standing.TakesReplicas(img, b.ID) && ses != nil && s.NowMs-ses.unfencedMs >= settledMs {
 			out = append(out, b)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/standing"
 	"weir/internal/protocol/logend"
 )
 
@@ -130,7 +131,7 @@ func (c *Core) count(img *image.Image, p *image.Partition, r *recovery, nowMs in
 			}
 			continue
 		}
-		x, withdrawn := r.replicas[id], !acceptable(img, p, id)
+		x, withdrawn := r.replicas[id], !standing.IsOnline(img, p, id)
 		if x == nil || x.brokerEpoch != b.Epoch || x.withdrawn != withdrawn {
 			x = &candidate{brokerEpoch: b.Epoch, withdrawn: withdrawn, silentSinceMs: nowMs}
 			r.replicas[id] = x

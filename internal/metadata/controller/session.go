@@ -5,6 +5,7 @@ import (
 
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/slowness"
+	"weir/internal/metadata/standing"
 )
 
 // session is what the active controller knows of a broker beyond its registration.
@@ -15,7 +16,7 @@ type session struct {
 	shutdownMark   int64 // offset of the records that moved its leaders away; noMark: it is not draining
 	fenced         bool
 	barred         bool // alive, but its heartbeats cannot unfence it
-	stance         stance
+	stance         standing.Stance
 	presence       presence
 	unfencedMs     int64 // when it was last unfenced by this controller
 	absentDueMs    int64 // when its ISRs stop waiting for brokers that have not started; 0: done

@@ -6,6 +6,7 @@ import (
 
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/racks"
+	"weir/internal/metadata/standing"
 	"weir/internal/protocol/records"
 )
 
@@ -57,7 +58,7 @@ func (c *Core) splitByNeed(img *image.Image, broker int32, failing []int32) (spa
 		p, successor := img.Partition(id), false
 		others = others[:0]
 		for _, member := range p.ISR {
-			if member != broker && acceptable(img, p, member) {
+			if member != broker && standing.IsOnline(img, p, member) {
 				others = append(others, member)
 				ses := c.soft.brokers[member]
 				successor = successor || !slices.Contains(failing, member) && (ses == nil || ses.presence != sidelined)

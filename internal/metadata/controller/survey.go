@@ -10,6 +10,7 @@ import (
 	"weir/internal/metadata/balance"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/racks"
+	"weir/internal/metadata/standing"
 )
 
 // Survey asks the driver to send DescribeLogDirs to Brokers, call Plan, and pass the outcome to Core.Planned.
@@ -68,7 +69,7 @@ func (s *Survey) Plan(dirs map[int32]*kmsg.DescribeLogDirsResponse) (out Schedul
 		for i, p := range t.Partitions() {
 			c.Partitions = append(c.Partitions, partitionState(balance.ID{Topic: t.Name, Partition: i}, p))
 			for _, id := range without(p.Replicas, p.ISR...) {
-				out.degraded = out.degraded || p.Leader != image.NoLeader && acceptable(s.image, p, id)
+				out.degraded = out.degraded || p.Leader != image.NoLeader && standing.IsOnline(s.image, p, id)
 			}
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/policy"
 	"weir/internal/metadata/racks"
+	"weir/internal/metadata/standing"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 )
@@ -294,7 +295,7 @@ func (c *Core) newPartition(img *image.Image, replicas []int32) *image.Partition
 	if len(p.ISR) == 0 {
 		return nil
 	}
-	p.Leader = c.findLeader(img, p.ISR)
+	p.Leader = standing.ChooseLeader(img, c.getStance, p.ISR)
 	return p
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/racks"
+	"weir/internal/metadata/standing"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 )
@@ -105,35 +106,37 @@ func (t *transition) available(id int32) bool {
 		b, ok := t.img.Broker(id)
 		return ok && b.HasOnlineDir(t.stored.Directory(id))
 	}
-	return id != t.left && acceptable(t.img, t.stored, id)
+	return id != t.left && standing.IsOnline(t.img, t.stored, id)
 }
 
 // candidate reports whether a replica can lead without losing a committed record.
 func (t *transition) candidate(id int32) bool {
-	n := &t.next
-	return !t.untrusted && (slices.Contains(n.ISR, id) || len(n.ISR) == 0 && slices.Contains(n.ELR, id)) && t.available(id)
+	return !t.untrusted && standing.IsEligible(t.next.ISR, t.next.ELR, id) && t.available(id)
+}
+
+func (t *transition) listCandidates() []int32 {
+	return slices.DeleteFunc(list(t.next.Replicas), func(id int32) bool { return !t.candidate(id) })
 }
 
 // suitable reports whether a replica is a candidate that does not give way to another one.
 func (t *transition) suitable(id int32) bool {
-	if !t.core.avoidsLeading(t.img, id) { // the usual case, which needs no list
+	if !standing.AvoidsLeading(t.img, t.core.getStance, id) { // the usual case, which needs no list
 		return t.candidate(id)
 	}
-	rivals := slices.DeleteFunc(list(t.next.Replicas), func(other int32) bool { return !t.candidate(other) })
-	return t.candidate(id) && !t.core.givesWay(t.img, id, rivals)
+	return t.candidate(id) && !t.core.givesWay(t.img, id, t.listCandidates())
 }
 
 // elect returns the next leader, and whether it is a candidate.
 func (t *transition) elect() (leader int32, clean bool) {
 	replicas := t.next.Replicas
-	first := slices.IndexFunc(replicas, t.suitable)
+	first := standing.ChooseLeader(t.img, t.core.getStance, t.listCandidates())
 	switch {
-	case t.preferFirst && first == 0:
-		return replicas[0], true
+	case t.preferFirst && first == replicas[0]:
+		return first, true
 	case t.suitable(t.stored.Leader), t.candidate(t.stored.Leader) && !t.reviewsLeader:
 		return t.stored.Leader, true
-	case first >= 0:
-		return replicas[first], true
+	case first != image.NoLeader:
+		return first, true
 	case t.winner != nobody:
 		return t.winner, false
 	case len(replicas) == 1 && t.available(replicas[0]):
