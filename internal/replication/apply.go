@@ -31,7 +31,7 @@ func (m *Manager) Apply(img *image.Image, d *image.Delta) {
 		}
 	})
 	if now.settings != before.settings || img.NumBrokers() != before.image.NumBrokers() {
-		m.fetchers.resize()
+		m.fetchers.Resize()
 	}
 	if !joined {
 		work.runHere()
@@ -47,7 +47,7 @@ func (m *Manager) Apply(img *image.Image, d *image.Delta) {
 		m.isrs.everyone() // a broker that was unfenced may join ISRs
 		m.starts.tell(m.o.Clock.Now(), img)
 	}
-	m.fetchers.apply()
+	m.fetchers.Apply()
 }
 
 // buildView derives the settings of an image, and puts those into force that concern the whole broker.

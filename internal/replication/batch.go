@@ -117,7 +117,7 @@ func (b *workBatch) apply() {
 
 	b.m.starts.tell(b.o.Clock.Now(), b.m.image.Load())
 	b.m.drops.start(b.disk)
-	b.m.fetchers.apply()
+	b.m.fetchers.Apply()
 }
 
 func (b *workBatch) remove(k image.PartitionID) {

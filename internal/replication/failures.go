@@ -74,7 +74,7 @@ func (m *Manager) fail(r *partition.Replica, err error, reasons fitness.Reasons)
 		m.o.Logger.Error("replica is offline", "topic", r.Topic(), "partition", r.ID(), "err", err)
 		r.Retire(e)
 		m.leadsNot(r)
-		m.fetchers.stop(r)
+		m.fetchers.Stop(r)
 	}
 }
 

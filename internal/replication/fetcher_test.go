@@ -3,11 +3,8 @@ package replication
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
-	"strconv"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,6 +18,7 @@ import (
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
+	"weir/internal/replication/fetch"
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
 	"weir/internal/replication/partition/partitiontest"
@@ -35,9 +33,9 @@ type fakeLeader struct {
 	mu      sync.Mutex
 	err     error // every request fails with it
 	fetches int
+	clients []string // of the open connections
 	changed chan struct{}
 	remote  *fakeRemote // nil unless its log is tiered
-	hungUp  atomic.Bool // it has closed the connection, and no request has failed yet
 }
 
 func newLeader(t *testing.T, c clock.Clock) *fakeLeader {
@@ -52,8 +50,34 @@ func newLeader(t *testing.T, c clock.Clock) *fakeLeader {
 }
 
 func (l *fakeLeader) Changed(*partition.Replica, partition.News) { wake.Signal(l.changed) }
-func (l *fakeLeader) Closed() bool                               { return l.hungUp.Load() }
+func (l *fakeLeader) Closed() bool                               { return false }
 func (l *fakeLeader) Close()                                     {}
+
+// leaderConnection is listed in its leader's clients until it is closed.
+type leaderConnection struct {
+	*fakeLeader
+	client string
+}
+
+func (l *fakeLeader) connect(_ int32, client string) Peer {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.clients = append(l.clients, client)
+	return &leaderConnection{l, client}
+}
+
+func (c *leaderConnection) Close() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	i := slices.Index(c.clients, c.client)
+	c.clients = slices.Delete(c.clients, i, i+1)
+}
+
+func (l *fakeLeader) listClients() []string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.clients)
+}
 
 func (l *fakeLeader) fail(err error) {
 	l.mu.Lock()
@@ -86,9 +110,9 @@ func (l *fakeLeader) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, e
 		p := kmsg.NewListOffsetsResponseTopicPartition()
 		if p.Offset = l.Log().LogEnd(); q.Topics[0].Partitions[0].Timestamp == -2 {
 			p.Offset = l.Log().LogStart()
-		} else if q.Topics[0].Partitions[0].Timestamp == askLocalStart {
+		} else if q.Topics[0].Partitions[0].Timestamp == -4 {
 			p.Offset = l.Log().LocalStart()
-		} else if q.Topics[0].Partitions[0].Timestamp == askLastTiered {
+		} else if q.Topics[0].Partitions[0].Timestamp == -5 {
 			view, _ := l.remote.View(t1, 0)
 			p.Offset = view.Highest(l.Log().Prefix().Tiers().Epochs)
 		}
@@ -188,15 +212,24 @@ func followAfter(t *testing.T, prepare func(*env), test func(t *testing.T, e *en
 		e := newEnv(t)
 		prepare(e)
 		e.o.Clock = clock.System{}
-		e.o.Connect = func(int32, string) Peer { return l }
-		e.o.Fetch = FetchSettings{Fetchers: 1, MaxWait: 500 * time.Millisecond, MinBytes: 1, MaxBytes: 1 << 20, PartitionMax: 1 << 20, Backoff: time.Second, Timeout: 30 * time.Second}
-		ctx, cancel := context.WithCancel(t.Context())
-		var running sync.WaitGroup
-		running.Go(func() { e.fetchers.run(ctx) })
-		defer running.Wait()
-		defer cancel()
+		e.o.Connect = l.connect
+		e.o.Fetch = fetch.Settings{
+			Fetchers: 1, MaxWait: 500 * time.Millisecond, MinBytes: 1, MaxBytes: 1 << 20, PartitionMax: 1 << 20,
+			Backoff: time.Second, Timeout: 30 * time.Second,
+		}
+		e.fetchers = newFetchers(e.Manager)
+		e.runFetchers()
 		test(t, e, l)
 	})
+}
+
+// runFetchers starts the fetchers in a bubble of virtual time. They stop when the test ends.
+func (e *env) runFetchers() {
+	var running sync.WaitGroup
+	fetchers := e.fetchers
+	running.Go(func() { fetchers.Run(e.t.Context()) })
+	e.t.Cleanup(running.Wait)
+	synctest.Wait()
 }
 
 // elect gives a partition another leader.
@@ -309,10 +342,7 @@ func TestFetcherEndsWithTheRole(t *testing.T) {
 		synctest.Wait()
 		e.replay(elect(t1, 0, 1))
 		time.Sleep(time.Second)
-		e.fetchers.mu.Lock()
-		left := len(e.fetchers.set)
-		e.fetchers.mu.Unlock()
-		if left != 0 {
+		if left := len(l.listClients()); left != 0 {
 			t.Fatalf("%d fetchers are left", left)
 		}
 		before := l.count()
@@ -329,28 +359,21 @@ func TestFetchersAreResized(t *testing.T) {
 		l.lead(3)
 		e.replay(topic("a", t1), part(t1, 0, 2, 3, dirA, 2, 1))
 		mine := e.get(t1, 0)
-		slots := 2
-		for slotOf(replicaKey(mine), slots) == 0 {
-			slots++
-		}
-		n := strconv.Itoa(slots)
 		for i, c := range []struct {
 			record records.Metadata
-			slot   int
+			slot   string
 		}{
-			{brokerSetting("1", "num.replica.fetchers", "1"), 0},
-			{brokerSetting("", "num.replica.fetchers", n), 0}, // the broker's own counts
-			{brokerSetting("1", "num.replica.fetchers", n), slotOf(replicaKey(mine), slots)},
-			{brokerSetting("1", "num.replica.fetchers", "1"), 0},
+			{brokerSetting("1", "num.replica.fetchers", "1"), "0"},
+			{brokerSetting("", "num.replica.fetchers", "2"), "0"}, // the broker's own counts
+			{brokerSetting("1", "num.replica.fetchers", "2"), "1"},
+			{brokerSetting("1", "num.replica.fetchers", "1"), "0"},
 		} {
 			e.replay(c.record)
 			l.produce(t, "v")
 			time.Sleep(time.Second) // virtual: the fetch under way ends
-			e.fetchers.mu.Lock()
-			used := slices.Collect(maps.Keys(e.fetchers.set))
-			e.fetchers.mu.Unlock()
-			if len(used) != 1 || used[0] != (fetcherKey{leader: 2, slot: c.slot}) {
-				t.Fatalf("step %d: fetchers %v, want slot %d alone", i, used, c.slot)
+			used := l.listClients()
+			if !slices.Equal(used, []string{"broker-1-fetcher-" + c.slot}) {
+				t.Fatalf("step %d: fetchers %v, want slot %s alone", i, used, c.slot)
 			}
 			l.produce(t, "w")
 			time.Sleep(time.Second)

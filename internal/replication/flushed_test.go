@@ -1,8 +1,10 @@
 package replication
 
 import (
+	"context"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -61,20 +63,6 @@ func (e *env) wantCommitted(highWatermark, logEnd int64) {
 	}
 }
 
-// wantFetchAfterFlush requires that a follower acknowledges its only record after the next tick, and not before.
-func (e *env) wantFetchAfterFlush() {
-	e.t.Helper()
-	e.clock.Advance(time.Minute)
-	if req, _, _ := e.fetchers.listLocked()[0].next(); req != nil {
-		e.t.Fatalf("a fetch acknowledges an unflushed record: %+v", req)
-	}
-	e.pass(time.Second)
-	req, _, _ := e.fetchers.listLocked()[0].next()
-	if q, ok := req.(*kmsg.FetchRequest); !ok || q.Topics[0].Partitions[0].FetchOffset != 1 {
-		e.t.Fatalf("after the flush, the request is %+v", req)
-	}
-}
-
 func TestRestartedLeaderCommitsOnlyWhatSurvivesAPowerCut(t *testing.T) {
 	e := killedBeforeFlush(t, 1)
 	e.wantCommitted(0, 1)
@@ -123,27 +111,78 @@ func TestRecordsAreCommittedWithoutRoomForWhatDescribesThem(t *testing.T) {
 	}
 }
 
-func TestRestartedFollowerFlushesBeforeItFetches(t *testing.T) {
-	e := killedBeforeFlush(t, 2, 1)
-	if req, _, _ := e.fetchers.listLocked()[0].next(); req == nil {
-		t.Fatal("the follower waits for a tick")
-	}
-	e.noError(e.fs.SyncDir("/"))
-	e.restart(e.dirs.Crash, func() { e.disk = e.fs.Crash(nil) }, flushedTopic(2, 2, 1)...)
-	if end := e.get(t1, 0).Log().LogEnd(); end != 1 {
-		t.Fatalf("after a power cut, the log ends at %d", end)
+// steppedLeader holds each fetch until the test responds.
+type steppedLeader struct {
+	requests  chan *kmsg.FetchRequest
+	responses chan *kmsg.FetchResponse
+}
+
+func (steppedLeader) Closed() bool { return false }
+func (steppedLeader) Close()       {}
+
+func (l steppedLeader) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	l.requests <- req.(*kmsg.FetchRequest)
+	select {
+	case res := <-l.responses:
+		return res, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
 	}
 }
 
+// takeRequest returns the fetch that has arrived, or nil.
+func (l steppedLeader) takeRequest() *kmsg.FetchRequest {
+	synctest.Wait()
+	select {
+	case req := <-l.requests:
+		return req
+	default:
+		return nil
+	}
+}
+
+func (e *env) followSteppedLeader() steppedLeader {
+	l := steppedLeader{make(chan *kmsg.FetchRequest, 1), make(chan *kmsg.FetchResponse)}
+	e.o.Connect = func(int32, string) Peer { return l }
+	e.runFetchers()
+	return l
+}
+
+func TestRestartedFollowerFlushesBeforeItFetches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := killedBeforeFlush(t, 2, 1)
+		if e.followSteppedLeader().takeRequest() == nil {
+			t.Fatal("the follower waits for a tick")
+		}
+		e.noError(e.fs.SyncDir("/"))
+		e.restart(e.dirs.Crash, func() { e.disk = e.fs.Crash(nil) }, flushedTopic(2, 2, 1)...)
+		if end := e.get(t1, 0).Log().LogEnd(); end != 1 {
+			t.Fatalf("after a power cut, the log ends at %d", end)
+		}
+	})
+}
+
 func TestFollowerRepeatsAFailedFlushBeforeItFetches(t *testing.T) {
-	e, faults := newFlushedEnv(t, 2, 1)
-	req, _, _ := e.fetchers.listLocked()[0].next()
-	p := kmsg.NewFetchResponseTopicPartition()
-	p.RecordBatches = singleRecord()
-	res := req.ResponseKind().(*kmsg.FetchResponse)
-	res.Topics = []kmsg.FetchResponseTopic{{Topic: "a", TopicID: t1, Partitions: []kmsg.FetchResponseTopicPartition{p}}}
-	faults.Set(errfs.Rule{Op: errfs.SyncDir, Count: 1, Err: syscall.EMFILE})
-	e.fetchers.listLocked()[0].answered(res)
-	e.wantCommitted(0, 1)
-	e.wantFetchAfterFlush()
+	synctest.Test(t, func(t *testing.T) {
+		e, faults := newFlushedEnv(t, 2, 1)
+		l := e.followSteppedLeader()
+		p := kmsg.NewFetchResponseTopicPartition()
+		p.RecordBatches = singleRecord()
+		res := l.takeRequest().ResponseKind().(*kmsg.FetchResponse)
+		res.Topics = []kmsg.FetchResponseTopic{{TopicID: t1, Partitions: []kmsg.FetchResponseTopicPartition{p}}}
+		faults.Set(errfs.Rule{Op: errfs.SyncDir, Count: 1, Err: syscall.EMFILE})
+		l.responses <- res
+		synctest.Wait()
+		e.wantCommitted(0, 1)
+		e.clock.Advance(time.Minute)
+		if req := l.takeRequest(); req != nil {
+			t.Fatalf("a fetch acknowledges an unflushed record: %+v", req)
+		}
+		e.pass(time.Second)
+		synctest.Wait()
+		e.clock.Advance(time.Second)
+		if req := l.takeRequest(); req == nil || req.Topics[0].Partitions[0].FetchOffset != 1 {
+			t.Fatalf("after the flush, the request is %+v", req)
+		}
+	})
 }

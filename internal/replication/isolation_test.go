@@ -31,16 +31,14 @@ func TestIsolationFreesOtherDirectoriesFromAStuckFetcher(t *testing.T) {
 		synctest.Wait()
 		type outcome struct {
 			endInA, endInB int64
-			fetchers       int
+			connections    int
 		}
 		produceAndExpect := func(when string, want outcome) {
 			t.Helper()
 			l.produce(t, "v")
 			time.Sleep(5 * time.Second) // virtual
 			synctest.Wait()
-			e.fetchers.mu.Lock()
-			defer e.fetchers.mu.Unlock()
-			got := outcome{e.get(t1, 0).Log().LogEnd(), e.get(t1, 1).Log().LogEnd(), len(e.fetchers.set)}
+			got := outcome{e.get(t1, 0).Log().LogEnd(), e.get(t1, 1).Log().LogEnd(), len(l.listClients())}
 			if got != want {
 				t.Errorf("%s: got %+v, want %+v", when, got, want)
 			}
@@ -49,7 +47,7 @@ func TestIsolationFreesOtherDirectoriesFromAStuckFetcher(t *testing.T) {
 		hangs.Store(true)
 		produceAndExpect("before the isolation", outcome{1, 1, 1})
 		e.Isolate([]uuid.UUID{dirA})
-		produceAndExpect("during the isolation", outcome{1, 3, 1})
+		produceAndExpect("during the isolation", outcome{1, 3, 2}) // one is of the stuck fetcher
 		hangs.Store(false)
 		produceAndExpect("after the disk's recovery", outcome{4, 4, 2})
 		e.Isolate(nil)
@@ -58,10 +56,4 @@ func TestIsolationFreesOtherDirectoriesFromAStuckFetcher(t *testing.T) {
 			t.Errorf("%d fetchers were writing to one log, want 1", n)
 		}
 	})
-}
-
-func TestRetiredFetcherWritesNothing(t *testing.T) {
-	f := &fetcher{}
-	f.retired.Store(true)
-	f.write(nil, func() { t.Error("a retired fetcher has changed a log") })
 }

@@ -23,6 +23,7 @@ import (
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
+	"weir/internal/replication/fetch"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
@@ -140,6 +141,7 @@ func (e *env) open() {
 	e.Manager = New(Options{
 		NodeID: self, FS: e.disk, Dirs: e.dirs, Clock: e.clock, Logger: quiet, Buffers: new(batch.Pool), Static: static,
 		Controller: e.ctl, Epoch: func() int64 { return e.epoch }, MaxLag: time.Second,
+		Fetch: fetch.Settings{Timeout: time.Hour},
 	})
 }
 

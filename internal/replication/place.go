@@ -127,10 +127,10 @@ func (b *workBatch) assignRole(r *partition.Replica, p *image.Partition) {
 	if p.Leader != b.o.NodeID {
 		r.Follow(p.Leader, p.LeaderEpoch, p.PartitionEpoch)
 		b.m.leadsNot(r)
-		b.m.fetchers.follow(r, p.Leader, p.LeaderEpoch, slices.Contains(p.ISR, b.o.NodeID))
+		b.m.fetchers.Follow(r, p.Leader, p.LeaderEpoch, slices.Contains(p.ISR, b.o.NodeID))
 		return
 	}
-	b.m.fetchers.unfollow(r)
+	b.m.fetchers.Unfollow(r)
 	if s.verdict.Action == fitness.Refill { // an earlier assignment has overtaken LOST, which is sent again
 		return
 	}
@@ -279,7 +279,7 @@ func (b *workBatch) drop(k image.PartitionID, why string) {
 		name.Topic = e.replica.Topic()
 		e.replica.Retire(&NotHostedError{k.Topic, k.Partition})
 		b.m.leadsNot(e.replica)
-		b.m.fetchers.stop(e.replica)
+		b.m.fetchers.Stop(e.replica)
 	} else {
 		name.Topic = e.offline.Topic
 		if log, _ := b.o.Dirs.Log(name); log != nil && log.TopicID() != k.Topic {

@@ -19,10 +19,16 @@ import (
 
 // download is such a task. Its result holds for one log in one leader epoch.
 type download struct {
-	prefixLoad
 	log         *storage.Log
 	leaderEpoch int32
+
+	done   chan struct{} // closed when prefix and err are set
+	prefix storage.PrefixState
+	err    error
 }
+
+// errPrefixPending says that a download has not ended yet.
+var errPrefixPending = errors.New("waiting for the state of a remote segment")
 
 // pollDownload starts read in a task, and returns errPrefixPending until it can return the result, once.
 func (b *workBatch) pollDownload(
@@ -38,11 +44,8 @@ func (b *workBatch) pollDownload(
 			return d.prefix, d.err
 		}
 	}
-	b.m.fetchers.mu.Lock()
-	ctx := b.m.fetchers.life
-	b.m.fetchers.mu.Unlock()
-	if ctx != nil {
-		d := &download{prefixLoad: prefixLoad{done: make(chan struct{})}, log: log, leaderEpoch: leaderEpoch}
+	if ctx := b.m.fetchers.Lifetime(); ctx != nil {
+		d := &download{done: make(chan struct{}), log: log, leaderEpoch: leaderEpoch}
 		b.m.ledger.update(k, func(s *state) { s.download = d })
 		clock.Go(b.o.Clock, func() {
 			defer close(d.done)

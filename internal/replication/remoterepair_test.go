@@ -22,7 +22,7 @@ func TestOnlyReplicaRepairsItselfFromRemoteStorage(t *testing.T) {
 					e.noError(e.fs.RemoveAll(path))
 				}
 			}, topic(tier.MetadataTopic, uuid.UUID{9}), part(t1, 0, 1, 1, dirA, 1))
-			e.fetchers.life = t.Context()
+			e.runFetchers()
 			journal := notice.NewJournal(e.clock.Now)
 			e.o.Logger = journal.Attach(e.o.Logger)
 			for range 3 {

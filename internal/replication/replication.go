@@ -7,13 +7,13 @@
 //	each disk (disk.go):
 //	  batch.go, place.go ─▶ storage/dirs (create, delete), partition.Replica (Lead, Follow, Retire, SetConfig)
 //	                    ├─▶ verdicts.go, ledger.go ─▶ fitness: may it serve? ─▶ assign.go: to the controller
-//	                    ├─▶ fetchers.go: which leader to copy each partition from; lanes.go, handoff.go
+//	                    ├─▶ package fetch: which leader to copy each partition from
 //	                    └─▶ mirrors.go, reverse.go: the records that a mirror drops before it takes a role
 //	  upkeep.go: flushes, retention and checkpoints
 //	  isr.go: ISR changes, to the controller
 //	  move.go: copies to other disks
 //	  repairhost.go ─▶ package repair: the scrub and repairs
-//	leaders ─────▶ fetcher.go ─▶ follower.Core, partition.Replica (append, truncate); remotestart.go for tiered logs
+//	leaders ─────▶ package fetch ─▶ partition.Replica (append, truncate), fetchhost.go
 //	followers ───▶ starts.go: their waiting fetches end when they have more to ask for
 //
 // The Manager applies images and looks replicas up. Whatever may wait for a disk runs in that disk's goroutines.
@@ -43,6 +43,7 @@ import (
 	"weir/internal/network/window"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
+	"weir/internal/replication/fetch"
 	"weir/internal/replication/isr"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
@@ -95,7 +96,7 @@ type Options struct {
 	Epoch func() int64
 	// Connect makes a connection to the leader with that id, named for logs by who.
 	Connect func(leader int32, who string) Peer
-	Fetch   FetchSettings
+	Fetch   fetch.Settings
 	// Cores is how many cores the default number of fetchers is sized for; 0: one fetcher for each leader.
 	Cores int
 	// Window is the memory by which fetches over long links may grow; nil: they keep their configured sizes.
@@ -138,31 +139,6 @@ type Pace struct {
 // paced shortens a pause as Options.Pace asks.
 func (m *Manager) paced(d time.Duration) time.Duration {
 	return d / time.Duration(max(m.o.Pace.Speedup, 1))
-}
-
-// Peer is a connection to another broker; *peer.Client. A request whose ctx ends
-// takes the connection with it.
-type Peer interface {
-	Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
-	// Closed tells whether the other side has closed the connection, though no request has failed yet.
-	Closed() bool
-	Close()
-}
-
-// FetchSettings are how followers fetch.
-type FetchSettings struct {
-	Fetchers     int           // num.replica.fetchers: connections to each leader
-	MaxWait      time.Duration // replica.fetch.wait.max.ms
-	MinBytes     int32         // replica.fetch.min.bytes
-	MaxBytes     int32         // replica.fetch.response.max.bytes
-	PartitionMax int32         // replica.fetch.max.bytes
-	Backoff      time.Duration // replica.fetch.backoff.ms: the longest pause after a failure
-	Timeout      time.Duration // replica.socket.timeout.ms
-
-	// A limit that is not configured grows on a long link.
-	MaxBytesGrows, PartitionMaxGrows bool
-	// ServesConsumers says that leaders may send consumers to followers (replica.selector.class).
-	ServesConsumers bool
 }
 
 // Intervals are how often the logs are looked after.
@@ -223,7 +199,7 @@ type Manager struct {
 	startup     startup
 	ledger      ledger
 	isrs        isrChecks
-	fetchers    *fetchers
+	fetchers    *fetch.Fetchers
 	transfers   transfers
 	moves       moves
 	refills     refills
@@ -288,11 +264,11 @@ func New(o Options) *Manager {
 	for _, dir := range o.Dirs.AllDirs() {
 		m.disks = append(m.disks, newDisk(m, dir))
 	}
-	m.fetchers = newFetchers(m)
 	samples, sampleMs := int(o.Static.Int("replication.quota.window.num")), int64(o.Static.Int("replication.quota.window.size.seconds"))*1000
 	m.throttles.leader, m.throttles.follower = newThrottle(o.Clock, samples, sampleMs), newThrottle(o.Clock, samples, sampleMs)
 	m.throttles.logDirs = newThrottle(o.Clock, int(o.Static.Int("alter.log.dirs.replication.quota.window.num")),
 		1000*int64(o.Static.Int("alter.log.dirs.replication.quota.window.size.seconds")))
+	m.fetchers = newFetchers(m)
 	m.image.Store(image.New())
 	m.setEffective(config.NewEffective(o.Static, nil, nil))
 	m.dispatcher.view.Store(&view{

@@ -64,7 +64,7 @@ func (s *drops) holdForDrop(r *partition.Replica) bool {
 	}
 	r.Retire(&partition.NotLeaderError{Topic: r.Topic(), Partition: r.ID(), Leader: partition.None, LeaderEpoch: r.Status().LeaderEpoch})
 	s.m.leadsNot(r)
-	s.m.fetchers.stop(r)
+	s.m.fetchers.Stop(r)
 	if !mirrored.Of(r).MustDrop() {
 		return false
 	}

@@ -12,7 +12,6 @@ import (
 func BenchmarkSharedReplication(b *testing.B) {
 	m := &Manager{o: Options{Clock: clock.System{}}, replicas: map[image.PartitionID]*entry{}}
 	m.image.Store(image.New())
-	m.fetchers = newFetchers(m)
 	for p := range int32(1000) {
 		m.replicas[image.PartitionID{Topic: t1, Partition: p}] = &entry{}
 	}
@@ -25,7 +24,6 @@ func BenchmarkSharedReplication(b *testing.B) {
 	}{
 		{"lookup", func() { m.Replica(t1, 7) }},
 		{"leader", func() { m.Starts(2) }},
-		{"follower", func() { m.fetchers.see(2, nil) }},
 		{"throttle", func() { throttle.Exceeded(); throttle.Record(1) }},
 	} {
 		b.Run(c.name, func(b *testing.B) {

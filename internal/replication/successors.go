@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/replication/fetch"
 	"weir/internal/replication/partition"
 )
 
@@ -75,6 +76,6 @@ func (t *transfers) hasLeftEpoch(ctx context.Context, broker Peer, r *partition.
 	if err != nil {
 		return false // the transfer's timeout reports a broker that does not respond
 	}
-	_, err = epochEndIn(res.(*kmsg.OffsetForLeaderEpochResponse))
+	_, err = fetch.EpochEndIn(res.(*kmsg.OffsetForLeaderEpochResponse))
 	return errors.Is(err, kerr.FencedLeaderEpoch)
 }

@@ -78,7 +78,7 @@ func (t *transfers) begin(img *image.Image, d *image.Delta) (finish func()) {
 			r.SetTakingOver(true)
 			incoming = append(incoming, r)
 			waits = append(waits, func() (int32, int64, bool) {
-				return was.Leader, r.Log().LogEnd(), t.m.fetchers.isServed(r)
+				return was.Leader, r.Log().LogEnd(), t.m.fetchers.IsServed(r)
 			})
 		}
 		if !slices.Contains(now.Replicas, t.o.NodeID) { // its log is about to be deleted
@@ -88,7 +88,7 @@ func (t *transfers) begin(img *image.Image, d *image.Delta) (finish func()) {
 	}
 	t.noteMoving(slices.Concat(incoming, outgoing))
 	t.stepDown(img, outgoing)
-	if ctx := t.m.fetchers.lifetime(); ctx != nil {
+	if ctx := t.m.fetchers.Lifetime(); ctx != nil {
 		stopWatching := t.watchSuccessors(ctx, removed)
 		t.awaitTransfers(ctx, waits)
 		stopWatching()

@@ -28,7 +28,7 @@ type duty struct {
 
 // Run fetches from leaders and runs the tasks of every disk, until ctx ends.
 func (m *Manager) Run(ctx context.Context) error {
-	tasks := []func(context.Context){m.dispatcher.run, m.fetchers.run, m.ledger.runAssignments, m.leaderSizes.run}
+	tasks := []func(context.Context){m.dispatcher.run, m.fetchers.Run, m.ledger.runAssignments, m.leaderSizes.run}
 	for _, d := range m.disks.online() {
 		tasks = append(tasks, d.listTasks()...)
 	}

@@ -1,7 +1,6 @@
 package replication
 
 import (
-	"errors"
 	"slices"
 
 	"weir/internal/metadata/image"
@@ -13,32 +12,13 @@ import (
 // What package watchdog needs of a Manager. None of it takes a lock that is held during a file operation.
 
 // TakeFetched returns the leaders to which a fetch was sent since the previous call.
-func (m *Manager) TakeFetched() map[int32]bool {
-	m.fetchers.mu.Lock()
-	defer m.fetchers.mu.Unlock()
-	leaders := map[int32]bool{}
-	for k, f := range m.fetchers.set {
-		if f.fetched.Swap(false) {
-			leaders[k.leader] = true
-		}
-	}
-	return leaders
-}
+func (m *Manager) TakeFetched() map[int32]bool { return m.fetchers.TakeFetched() }
 
-var errReconnect = errors.New("reconnecting after a network failure")
+// Reconnect abandons the requests to a leader that has become reachable again.
+func (m *Manager) Reconnect(leader int32) { m.fetchers.Reconnect(leader) }
 
-// Reconnect abandons the requests to a leader that has become reachable again. TCP would take about as long as the
-// outage has lasted to notice.
-func (m *Manager) Reconnect(leader int32) {
-	m.fetchers.mu.Lock()
-	defer m.fetchers.mu.Unlock()
-	for k, f := range m.fetchers.set {
-		// At most once between two responses, so that a large one gets through a congested link.
-		if k.leader == leader && f.abandon != nil && !f.abandoned.Swap(true) {
-			f.abandon(errReconnect)
-		}
-	}
-}
+// Isolate sets the directories whose replicas share no fetcher with others.
+func (m *Manager) Isolate(dirs []uuid.UUID) { m.fetchers.Isolate(dirs) }
 
 // SetStalled sets whether new logs, and work that serves all directories, must avoid a directory.
 func (m *Manager) SetStalled(dir uuid.UUID, stalled bool) {

@@ -1,4 +1,4 @@
-package replication
+package fetch
 
 import (
 	"context"
@@ -62,14 +62,13 @@ func TestFollowerFillsALongLink(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			follow(t, func(t *testing.T, e *env, l *fakeLeader) {
 				distant := &distantLeader{fakeLeader: l, roundTrip: c.roundTrip, measured: c.measured}
-				e.o.Connect, e.o.Window = func(int32, string) Peer { return distant }, window.NewBudget(1<<30)
+				e.connect, e.o.Window = func(int32, string) Peer { return distant }, window.NewBudget(1<<30)
 				e.o.Fetch.PartitionMax, e.o.Fetch.PartitionMaxGrows, e.o.Fetch.MaxBytesGrows = floor, true, true
 				if c.configure != nil {
 					c.configure(e)
 				}
-				l.lead(3)
-				l.produce(t, slices.Repeat([]string{strings.Repeat("v", 930)}, backlog)...)
-				e.replay(topic("a", t1), part(t1, 0, 2, 3, dirA, 2, 1))
+				l.produce(slices.Repeat([]string{strings.Repeat("v", 930)}, backlog)...)
+				e.replay(topic("a", t1), part(t1, 0, 2, 3, 2, 1))
 				time.Sleep(6 * time.Second) // virtual: long enough only if the link is filled
 				l.mu.Lock()
 				largest, response := distant.largest, distant.lastResponse
@@ -91,7 +90,7 @@ func TestFollowerFillsALongLink(t *testing.T) {
 
 func TestLongLinkTakesNoConnectionsAway(t *testing.T) {
 	for slots, want := range map[int]int{1: longLinkSlots, maxDefaultSlots: maxDefaultSlots} {
-		f := &fetchers{slots: slots, maySpread: true, distant: map[int32]bool{2: true}}
+		f := &Fetchers{slots: slots, maySpread: true, distant: map[int32]bool{2: true}}
 		used := map[int]bool{}
 		for p := range int32(64) {
 			used[f.keyLocked(image.PartitionID{Topic: t1, Partition: p}, 2, ordinaryLane).slot] = true

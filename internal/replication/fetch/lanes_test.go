@@ -1,4 +1,4 @@
-package replication
+package fetch
 
 import (
 	"strings"
@@ -203,13 +203,13 @@ func TestANewMemberNeedsNoNewConnectionWhileAllOthersAreHeavy(t *testing.T) {
 		w := &firewall{delay: hangingDial}
 		w.isClosed.Store(true)
 		synctest.Wait() // the fetchers read Connect
-		e.o.Connect = func(leader int32, client string) Peer {
+		e.connect = func(leader int32, client string) Peer {
 			return &filteredPeer{Peer: l.connect(leader, client), firewall: w}
 		}
 		l.mu.Lock()
 		l.parts[1] = &ledPartition{end: 1}
 		l.mu.Unlock()
-		e.replay(part(t1, 1, 2, 3, dirA, 2, self), changeISR(1, true))
+		e.replay(part(t1, 1, 2, 3, 2, self), changeISR(1, true))
 		requireCopied(t, l, 1, 3*coldRead)
 
 		w.isClosed.Store(false)

@@ -1,4 +1,4 @@
-package replication
+package fetch
 
 import (
 	"maps"
@@ -14,9 +14,7 @@ import (
 // unable to give up their partitions. So they are retired, and new ones continue from the ends of the logs.
 
 // Isolate sets the directories whose replicas share no fetcher with others. It never waits for a disk.
-func (m *Manager) Isolate(dirs []uuid.UUID) { m.fetchers.isolate(dirs) }
-
-func (f *fetchers) isolate(dirs []uuid.UUID) {
+func (f *Fetchers) Isolate(dirs []uuid.UUID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.closed || slices.Equal(dirs, f.isolated) {
@@ -44,18 +42,18 @@ func (f *fetchers) isolate(dirs []uuid.UUID) {
 }
 
 // isolatedDirLocked returns the directory of a replica if that is isolated, and otherwise zero.
-func (f *fetchers) isolatedDirLocked(k image.PartitionID) uuid.UUID {
+func (f *Fetchers) isolatedDirLocked(k image.PartitionID) uuid.UUID {
 	if len(f.isolated) == 0 {
 		return uuid.Zero
 	}
-	if dir := f.m.ledger.get(k).home; slices.Contains(f.isolated, dir) {
+	if dir := f.host.FindDir(k); slices.Contains(f.isolated, dir) {
 		return dir
 	}
 	return uuid.Zero
 }
 
 // retireLocked ends a fetcher without waiting for it. It returns the replica that it is still writing to, or nil.
-func (f *fetchers) retireLocked(x *fetcher) *partition.Replica {
+func (f *Fetchers) retireLocked(x *fetcher) *partition.Replica {
 	delete(f.set, x.key)
 	f.doubts.unwatch(x.key.leader, x.peer)
 	f.doubts.letExpire(x.key.leader)
@@ -79,7 +77,7 @@ func (f *fetcher) write(r *partition.Replica, step func()) {
 	f.writing = r
 	f.mu.Unlock()
 
-	if delay := f.m.o.Pace.FollowerDelay; delay != nil {
+	if delay := f.o.Delay; delay != nil {
 		delay(r)
 	}
 	step()

@@ -1,4 +1,4 @@
-package replication
+package fetch
 
 import (
 	"testing"
@@ -15,15 +15,14 @@ func TestLeadersAreDoubted(t *testing.T) {
 	follow(t, func(t *testing.T, e *env, l *fakeLeader) {
 		b := records.NewRegisterBrokerRecord()
 		b.BrokerID, b.BrokerEpoch = 2, 8
-		e.replay(&b, topic("a", t1), part(t1, 0, 2, 3, dirA, 2, 1))
+		e.replay(&b, topic("a", t1), part(t1, 0, 2, 3, 2, 1))
 		check := func(gone, doubted bool) {
 			t.Helper()
-			if b, _ := e.img.Broker(2); e.Gone(b) != gone || e.Doubted(b) != doubted {
-				t.Errorf("gone %v, doubted %v; want %v, %v", e.Gone(b), e.Doubted(b), gone, doubted)
+			if b, _ := e.img.Broker(2); e.fetchers.Gone(b) != gone || e.fetchers.Doubted(b) != doubted {
+				t.Errorf("gone %v, doubted %v; want %v, %v", e.fetchers.Gone(b), e.fetchers.Doubted(b), gone, doubted)
 			}
 		}
-		l.lead(3)
-		l.produce(t, "a")
+		l.produce("a")
 		synctest.Wait()
 		check(false, false)
 
@@ -49,7 +48,7 @@ func TestLeadersAreDoubted(t *testing.T) {
 		check(false, false)
 
 		l.fail(&peer.Error{Kind: peer.Refused, Gone: true})
-		for b, _ := e.img.Broker(2); !e.Gone(b); {
+		for b, _ := e.img.Broker(2); !e.fetchers.Gone(b); {
 			time.Sleep(time.Millisecond)
 		}
 		check(true, true)
@@ -61,7 +60,7 @@ func TestLeadersAreDoubted(t *testing.T) {
 		check(false, false)
 
 		l.fail(&peer.Error{Kind: peer.Refused, Gone: true})
-		for b, _ := e.img.Broker(2); !e.Gone(b); {
+		for b, _ := e.img.Broker(2); !e.fetchers.Gone(b); {
 			time.Sleep(time.Millisecond)
 		}
 		b.BrokerEpoch = 9 // it is back
@@ -77,21 +76,20 @@ func TestADoubtOutlastsItsFetcher(t *testing.T) {
 		b := records.NewRegisterBrokerRecord()
 		b.BrokerID, b.BrokerEpoch = 2, 8
 		l.fail(&peer.Error{Kind: peer.Refused, Gone: true})
-		e.replay(&b, topic("a", t1), part(t1, 0, 2, 3, dirA, 2, 1))
+		e.replay(&b, topic("a", t1), part(t1, 0, 2, 3, 2, 1))
 		synctest.Wait()
 		old, _ := e.img.Broker(2)
 
 		e.replay(elect(t1, 0, 1))
 		synctest.Wait()
-		if !e.Doubted(old) || e.Gone(old) {
-			t.Errorf("replaced: doubted %v, gone %v", e.Doubted(old), e.Gone(old))
+		if !e.fetchers.Doubted(old) || e.fetchers.Gone(old) {
+			t.Errorf("replaced: doubted %v, gone %v", e.fetchers.Doubted(old), e.fetchers.Gone(old))
 		}
 
 		l.fail(nil)
-		l.lead(5)
 		e.replay(elect(t1, 0, 2))
 		synctest.Wait()
-		if e.Doubted(old) {
+		if e.fetchers.Doubted(old) {
 			t.Error("it leads again, and is still doubted")
 		}
 	})
@@ -124,7 +122,7 @@ func TestRequestsShareOnePollAndTakeNoLock(t *testing.T) {
 		e.fetchers.doubts.changing.Lock()
 		defer e.fetchers.doubts.changing.Unlock()
 		for range 500 {
-			if e.Doubted(leader) || e.Gone(leader) {
+			if e.fetchers.Doubted(leader) || e.fetchers.Gone(leader) {
 				t.Fatal("a healthy leader is doubted")
 			}
 			time.Sleep(pollInterval / 100)

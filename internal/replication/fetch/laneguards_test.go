@@ -1,4 +1,4 @@
-package replication
+package fetch
 
 import (
 	"strings"
@@ -18,7 +18,7 @@ func (f *fetcher) openLane(l lane) *fetcher {
 func TestOnlyACurrentReportPutsAReplicaBehind(t *testing.T) {
 	for name, prepare := range map[string]func(x *following, other *fetcher){
 		"it is current":          func(*following, *fetcher) {},
-		"it is stopped":          func(x *following, other *fetcher) { other.all.unfollow(x.replica) },
+		"it is stopped":          func(x *following, other *fetcher) { other.all.Unfollow(x.replica) },
 		"another fetcher has it": func(x *following, other *fetcher) { x.fetcher = other },
 		"it was replaced":        func(x *following, _ *fetcher) { x.replica = nil },
 		"it has a new epoch":     func(x *following, _ *fetcher) { x.epoch++ },
@@ -39,7 +39,7 @@ func TestLateResponseMakesNoReplicaHeavy(t *testing.T) {
 	e, from, other := idleFetchers(t)
 	x, heavy := e.fetchers.following[firstKey], []image.PartitionID{firstKey}
 	e.fetchers.markHeavy(other, heavy, from.nowMs()+heavyForMs)
-	e.fetchers.unfollow(x.replica)
+	e.fetchers.Unfollow(x.replica)
 	e.fetchers.markHeavy(from, heavy, from.nowMs()+heavyForMs)
 	e.fetchers.releaseLight(from, from.nowMs())
 	if x.heavyUntilMs != 0 || x.target != nil {

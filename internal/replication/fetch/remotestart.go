@@ -1,4 +1,4 @@
-package replication
+package fetch
 
 import (
 	"cmp"
@@ -86,7 +86,8 @@ func (f *fetcher) restartAfter(a follower.Action, p *copied, prefix storage.Pref
 	at, err := p.replica.RestartAfter(a.LeaderEpoch, prefix)
 	if err == nil {
 		p.remoteFailure = ""
-		f.m.o.Logger.Info("continuing after the records in remote storage", "partition", p.replica.String(), "leader", f.key.leader,
+		f.o.Logger.Info("continuing after the records in remote storage",
+			"partition", p.replica.String(), "leader", f.key.leader,
 			"log_end", end, "start", at.Offset)
 	}
 	f.done(a, p, at, err, cut{})
@@ -95,7 +96,8 @@ func (f *fetcher) restartAfter(a follower.Action, p *copied, prefix storage.Pref
 // skipsUploaded reports whether follower.fetch.last.tiered.offset.enable applies to a partition.
 func (f *fetcher) skipsUploaded(p *copied) bool {
 	log := p.replica.Log()
-	return log.Prefix().Tiered() && log.LogStart() == log.LogEnd() && f.m.Effective().Bool("follower.fetch.last.tiered.offset.enable")
+	return log.Prefix().Tiered() && log.LogStart() == log.LogEnd() &&
+		f.host.Effective().Bool("follower.fetch.last.tiered.offset.enable")
 }
 
 // prefersRemote reports whether a partition starts from remote storage although its leader has sent records. It tries that once.
@@ -115,7 +117,7 @@ func (f *fetcher) remoteView(r *partition.Replica) (storage.RemoteView, error) {
 	if !r.Log().Prefix().Tiered() {
 		return nil, errors.New("the topic does not use tiered storage on this broker")
 	}
-	view, loaded := f.m.o.Remote.View(r.TopicID(), r.ID())
+	view, loaded := f.o.Remote.View(r.TopicID(), r.ID())
 	if !loaded {
 		return nil, storage.ErrRemoteUnknown
 	}
@@ -137,7 +139,8 @@ func (f *fetcher) remoteSegments(r *partition.Replica, offset int64) ([]storage.
 func (f *fetcher) retryRemote(a follower.Action, p *copied, err error) {
 	if !errors.Is(err, errPrefixPending) && err.Error() != p.remoteFailure {
 		p.remoteFailure = err.Error()
-		f.m.o.Logger.Warn("cannot start a replica from remote storage yet; retrying", "partition", p.replica.String(), "leader", f.key.leader, "err", err)
+		f.o.Logger.Warn("cannot start a replica from remote storage yet; retrying",
+			"partition", p.replica.String(), "leader", f.key.leader, "err", err)
 	}
 	at := p.replica.Place()
 	f.core.Done(f.nowMs(), follower.Outcome{Action: a, Offset: at.Offset, LastEpoch: at.LastEpoch, LogStart: at.LogStart, Failed: true})
@@ -159,14 +162,15 @@ func (f *fetcher) epochEnd(p *copied, leaderEpoch int32) kmsg.Request {
 	req, rp := kmsg.NewPtrOffsetForLeaderEpochRequest(), kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
 	req.SetVersion(4)
 	rp.Partition, rp.CurrentLeaderEpoch, rp.LeaderEpoch = p.replica.ID(), p.epoch, leaderEpoch
-	req.ReplicaID = f.m.o.NodeID
+	req.ReplicaID = f.o.NodeID
 	req.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{
 		Topic: p.replica.Topic(), Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{rp},
 	}}
 	return req
 }
 
-func epochEndIn(res *kmsg.OffsetForLeaderEpochResponse) (storage.EpochEnd, error) {
+// EpochEndIn returns the result of a request for one partition.
+func EpochEndIn(res *kmsg.OffsetForLeaderEpochResponse) (storage.EpochEnd, error) {
 	if len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1 {
 		return storage.EpochEnd{}, errors.New("the leader's response to OffsetForLeaderEpoch names another partition")
 	}
@@ -216,7 +220,7 @@ func (x *remoteStart) learn(f *fetcher, res kmsg.Response) error {
 		x.localStart = offset
 		return x.listCandidates(f)
 	case *kmsg.OffsetForLeaderEpochResponse:
-		got, err := epochEndIn(res)
+		got, err := EpochEndIn(res)
 		asked := x.candidates[0].LastEpoch()
 		if x.epochEnds[asked] = got.EndOffset; got.Epoch != asked {
 			x.epochEnds[asked] = -1
@@ -256,11 +260,11 @@ func (x *remoteStart) listCandidates(f *fetcher) (err error) {
 
 // loadPrefix starts the task that reads a segment's state.
 func (f *fetcher) loadPrefix(r *partition.Replica, s storage.RemoteSegment, logStart int64) *prefixLoad {
-	ctx, cancel := clock.WithTimeout(f.all.life, f.m.o.Clock, f.m.o.Fetch.Timeout)
+	ctx, cancel := clock.WithTimeout(f.all.life, f.o.Clock, f.o.Fetch.Timeout)
 	l := &prefixLoad{segment: s.ID, cancel: cancel, done: make(chan struct{})}
-	clock.Go(f.m.o.Clock, func() {
+	clock.Go(f.o.Clock, func() {
 		defer cancel()
-		epochs, producers, err := f.m.o.Remote.ReadState(ctx, r.TopicID(), r.ID(), s)
+		epochs, producers, err := f.o.Remote.ReadState(ctx, r.TopicID(), r.ID(), s)
 		if err == nil {
 			l.prefix, err = storage.NewPrefixState(logStart, s, epochs, producers)
 		}

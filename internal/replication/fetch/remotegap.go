@@ -1,4 +1,4 @@
-package replication
+package fetch
 
 import (
 	"cmp"
@@ -52,14 +52,14 @@ type gapStart struct {
 
 // skipGap takes an inquiry that found no segment, and reports whether a gapStart continues it.
 func (f *fetcher) skipGap(x *remoteStart) bool {
-	p, now := x.part, f.m.o.Clock.Now()
+	p, now := x.part, f.o.Clock.Now()
 	if x.localStart <= max(p.replica.Log().LogEnd(), x.logStart) {
 		return false
 	}
 	if p.gap.localStart != x.localStart {
 		p.gap = gapWait{x.localStart, now}
 	}
-	if now.Sub(p.gap.since) < f.m.o.Fetch.Timeout || f.m.image.Load().Features().ListOffsetsVersion() < lastTieredVersion {
+	if now.Sub(p.gap.since) < f.o.Fetch.Timeout || f.host.Image().Features().ListOffsetsVersion() < lastTieredVersion {
 		return false
 	}
 	p.gap.since = now
@@ -85,7 +85,7 @@ func (x *gapStart) request(f *fetcher) kmsg.Request {
 // readCommitted asks for the first local batch as a consumer does, because a follower gets no list of aborted transactions.
 func (x *gapStart) readCommitted(f *fetcher) kmsg.Request {
 	r, req, p := x.part.replica, kmsg.NewPtrFetchRequest(), kmsg.NewFetchRequestTopicPartition()
-	req.SetVersion(f.m.image.Load().Features().FetchVersion())
+	req.SetVersion(f.host.Image().Features().FetchVersion())
 	p.Partition, p.CurrentLeaderEpoch, p.FetchOffset, p.PartitionMaxBytes = r.ID(), x.part.epoch, x.localStart, 1
 	req.ReplicaID, req.IsolationLevel, req.MaxBytes = -1, int8(partition.ReadCommitted), 1
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: r.Topic(), TopicID: r.TopicID(), Partitions: []kmsg.FetchRequestTopicPartition{p}}}
@@ -135,7 +135,7 @@ func (x *gapStart) take(f *fetcher, res kmsg.Response, err error) (more bool) {
 
 // learnEpoch takes the end of an epoch, which is the start of the one after it.
 func (x *gapStart) learnEpoch(res *kmsg.OffsetForLeaderEpochResponse) error {
-	got, err := epochEndIn(res)
+	got, err := EpochEndIn(res)
 	switch {
 	case err != nil:
 		return err
@@ -176,7 +176,8 @@ func (x *gapStart) restart(f *fetcher, res *kmsg.ListOffsetsResponse) error {
 	if known <= last {
 		return fmt.Errorf("the leader's remote segments reach offset %d, and this broker has not read of them yet", last)
 	}
-	f.m.o.Logger.Warn("no remote segment reaches the leader's local start; starting there without the state of earlier producers",
+	f.o.Logger.Warn("no remote segment reaches the leader's local start; "+
+		"starting there without the state of earlier producers",
 		"partition", x.part.replica.String(), "leader", f.key.leader, "start", x.localStart, "aborted_transactions_known", x.abortedKnown)
 	f.restartAfter(x.action, x.part, storage.PrefixState{
 		LogStart: x.logStart, End: x.localStart, Epochs: history.Below(x.localStart), Producers: storage.AbortedSnapshot(x.aborted),

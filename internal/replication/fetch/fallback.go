@@ -1,4 +1,4 @@
-package replication
+package fetch
 
 import (
 	"maps"
@@ -33,7 +33,7 @@ func (f *fetcher) setLink(state linkState) {
 }
 
 // findFallbackLocked returns a connected fetcher that can replace one that cannot connect, or nil.
-func (f *fetchers) findFallbackLocked(failed *fetcher) *fetcher {
+func (f *Fetchers) findFallbackLocked(failed *fetcher) *fetcher {
 	if failed.getLink() != linkDown || failed.retired.Load() {
 		return nil
 	}

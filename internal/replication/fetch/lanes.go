@@ -1,4 +1,4 @@
-package replication
+package fetch
 
 import (
 	"maps"
@@ -42,11 +42,11 @@ const (
 // behind again. With a single one, bursts of writes would move it back and forth while it joins the ISR.
 const maxShortResponses = 16
 
-func (f *fetchers) chooseLane(x *following) lane {
+func (f *Fetchers) chooseLane(x *following) lane {
 	switch {
 	case x.behind:
 		return catchUpLane
-	case clock.Millis(f.m.o.Clock.Now()) < x.heavyUntilMs:
+	case clock.Millis(f.o.Clock.Now()) < x.heavyUntilMs:
 		return bulkLane
 	default:
 		return ordinaryLane
@@ -55,7 +55,7 @@ func (f *fetchers) chooseLane(x *following) lane {
 
 // findConnectedLocked returns the fetcher on which a replica begins. The ordinary one ends when all its replicas are
 // heavy, and writes must not wait for a dial, so the bulk lane serves until a handoff.
-func (f *fetchers) findConnectedLocked(key fetcherKey) *fetcher {
+func (f *Fetchers) findConnectedLocked(key fetcherKey) *fetcher {
 	own := f.fetcherLocked(key)
 	if key.lane != ordinaryLane || own.getLink() == linkUp {
 		return own
@@ -82,7 +82,7 @@ func (f *fetcher) noteProgress(p *copied) {
 	}
 }
 
-func (f *fetchers) setBehind(from *fetcher, p *copied, behind bool) {
+func (f *Fetchers) setBehind(from *fetcher, p *copied, behind bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	k := replicaKey(p.replica)
@@ -113,7 +113,7 @@ func (f *fetcher) noteLoad(res *kmsg.FetchResponse) {
 // limitSplitWait shortens the next fetch, which may be nil, where a partition needs the responses that others cause.
 // A leader responds neither to fewer records than min bytes, nor to a new high watermark alone.
 func (f *fetcher) limitSplitWait(req *kmsg.FetchRequest) {
-	settings := &f.m.o.Fetch
+	settings := &f.o.Fetch
 	needsResponses := settings.MinBytes > 1 || settings.ServesConsumers
 	if req != nil && needsResponses && f.key.lane != catchUpLane && f.all.isSplit(f.key) {
 		req.MaxWaitMillis = min(req.MaxWaitMillis, splitWaitMs)
@@ -121,7 +121,7 @@ func (f *fetcher) limitSplitWait(req *kmsg.FetchRequest) {
 }
 
 // isSplit reports whether the replicas of a leader and slot use both the ordinary and the bulk lane.
-func (f *fetchers) isSplit(key fetcherKey) bool {
+func (f *Fetchers) isSplit(key fetcherKey) bool {
 	ordinary, bulk := key, key
 	ordinary.lane = ordinaryLane
 	bulk.lane = bulkLane
@@ -130,7 +130,7 @@ func (f *fetchers) isSplit(key fetcherKey) bool {
 	return f.set[ordinary] != nil && f.set[bulk] != nil
 }
 
-func (f *fetchers) markHeavy(from *fetcher, heavy []image.PartitionID, untilMs int64) {
+func (f *Fetchers) markHeavy(from *fetcher, heavy []image.PartitionID, untilMs int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, k := range heavy {
@@ -143,7 +143,7 @@ func (f *fetchers) markHeavy(from *fetcher, heavy []image.PartitionID, untilMs i
 }
 
 // releaseLight begins the handoff of replicas that are no longer heavy. Only the goroutine of from calls it.
-func (f *fetchers) releaseLight(from *fetcher, nowMs int64) {
+func (f *Fetchers) releaseLight(from *fetcher, nowMs int64) {
 	keys := slices.SortedFunc(maps.Keys(from.parts), image.PartitionID.Compare)
 	f.mu.Lock()
 	defer f.mu.Unlock()

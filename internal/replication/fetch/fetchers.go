@@ -1,4 +1,4 @@
-package replication
+package fetch
 
 import (
 	"cmp"
@@ -15,11 +15,12 @@ import (
 	"weir/internal/replication/partition"
 )
 
-// fetchers is who copies which partition from where: one fetcher for each leader
+// Fetchers is who copies which partition from where: one fetcher for each leader
 // and slot (num.replica.fetchers). Heavy replicas and those that catch up get their own (lanes.go), and so does
 // a directory that stalls (isolation.go).
-type fetchers struct {
-	m      *Manager
+type Fetchers struct {
+	o      *Options
+	host   Host
 	work   clock.WaitGroup
 	doubts *doubts
 
@@ -57,18 +58,19 @@ type following struct {
 	heavyUntilMs int64 // see lanes.go
 }
 
-func newFetchers(m *Manager) *fetchers {
-	return &fetchers{
-		m: m, slots: m.o.Fetch.Fetchers, distant: map[int32]bool{},
+// New returns fetchers that copy nothing until Run is called.
+func New(host Host, o Options) *Fetchers {
+	return &Fetchers{
+		o: &o, host: host, slots: o.Fetch.Fetchers, distant: map[int32]bool{},
 		set: map[fetcherKey]*fetcher{}, following: map[image.PartitionID]*following{},
-		doubts: newDoubts(func() time.Time { return m.o.Clock.Now() }, m.image.Load),
+		doubts: newDoubts(func() time.Time { return o.Clock.Now() }, host.Image),
 	}
 }
 
-// follow lets r be copied from leader in leaderEpoch, from the next apply on.
-func (f *fetchers) follow(r *partition.Replica, leader, leaderEpoch int32, inISR bool) {
+// Follow lets r be copied from leader in leaderEpoch, from the next Apply on.
+func (f *Fetchers) Follow(r *partition.Replica, leader, leaderEpoch int32, inISR bool) {
 	if leader == partition.None {
-		f.stop(r)
+		f.Stop(r)
 		return
 	}
 	f.mu.Lock()
@@ -109,7 +111,7 @@ func (f *fetchers) follow(r *partition.Replica, leader, leaderEpoch int32, inISR
 }
 
 // keyLocked chooses a partition's fetcher.
-func (f *fetchers) keyLocked(k image.PartitionID, leader int32, lane lane) fetcherKey {
+func (f *Fetchers) keyLocked(k image.PartitionID, leader int32, lane lane) fetcherKey {
 	slots := f.slots
 	if f.spreadsLocked(leader) {
 		slots = max(slots, longLinkSlots)
@@ -139,35 +141,36 @@ const maxDefaultSlots = 8
 const longLinkSlots = 4
 
 // spreadsLocked reports whether a leader's partitions use more connections than num.replica.fetchers.
-func (f *fetchers) spreadsLocked(leader int32) bool { return f.maySpread && f.distant[leader] }
+func (f *Fetchers) spreadsLocked(leader int32) bool { return f.maySpread && f.distant[leader] }
 
 // noteLongLink adds connections to a leader, if the settings allow it.
-func (f *fetchers) noteLongLink(leader int32) {
+func (f *Fetchers) noteLongLink(leader int32) {
 	f.mu.Lock()
 	known := f.distant[leader]
 	f.distant[leader] = true
 	f.mu.Unlock()
 	if !known {
-		f.resize()
-		f.apply()
+		f.Resize()
+		f.Apply()
 	}
 }
 
-// resize spreads what is copied over num.replica.fetchers connections to each leader, from the next apply on.
-func (f *fetchers) resize() {
+// Resize spreads what is copied over num.replica.fetchers connections to each leader, from the next Apply on.
+func (f *Fetchers) Resize() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	settings := f.m.effective.Load()
+	settings := f.host.Effective()
 	// An operator who sets the number of connections, or the size of their responses, has bounded their memory.
-	n, mayGrow := int(settings.Int("num.replica.fetchers")), settings.Automatic("num.replica.fetchers") && f.m.o.Fetch.MaxBytesGrows
+	n := int(settings.Int("num.replica.fetchers"))
+	mayGrow := settings.Automatic("num.replica.fetchers") && f.o.Fetch.MaxBytesGrows
 	if mayGrow {
-		n = defaultSlots(f.m.o.Cores, f.m.image.Load().NumBrokers())
+		n = defaultSlots(f.o.Cores, f.host.Image().NumBrokers())
 	}
 	if n == f.slots && len(f.distant) == 0 {
 		return
 	}
 	if n != max(f.slots, 1) {
-		f.m.o.Logger.Info("The number of fetchers for each leader has changed", "fetchers", n)
+		f.o.Logger.Info("The number of fetchers for each leader has changed", "fetchers", n)
 	}
 	f.slots, f.maySpread = n, mayGrow
 	for k, x := range f.set {
@@ -180,7 +183,7 @@ func (f *fetchers) resize() {
 
 // moved hands on a partition that a retired fetcher has given up. Only then may another one
 // copy it: both would append in the same leader epoch.
-func (f *fetchers) moved(from *fetcher, k image.PartitionID) {
+func (f *Fetchers) moved(from *fetcher, k image.PartitionID) {
 	f.mu.Lock()
 	x := f.following[k]
 	if f.closed || x == nil || x.fetcher != from { // it was stopped, or has another leader, meanwhile
@@ -194,23 +197,26 @@ func (f *fetchers) moved(from *fetcher, k image.PartitionID) {
 }
 
 // reassignLocked gives a partition to the right fetcher, from the next apply on. The old one must be done with it.
-func (f *fetchers) reassignLocked(k image.PartitionID, x *following) {
+func (f *Fetchers) reassignLocked(k image.PartitionID, x *following) {
 	x.setTargetLocked(nil)
 	x.fetcher = f.fetcherLocked(f.keyLocked(k, x.fetcher.key.leader, f.chooseLane(x)))
 	x.refused = false
 	x.fetcher.change(change{key: k, replica: x.replica, epoch: x.epoch})
 }
 
-// stop ends the copying of r soon; what is still appended meanwhile belongs to the
+// Stop ends the copying of r soon; what is still appended meanwhile belongs to the
 // leader epoch that r is in.
-func (f *fetchers) stop(r *partition.Replica) {
+func (f *Fetchers) Stop(r *partition.Replica) {
 	if x := f.unfollow(r); x != nil {
 		x.apply()
 	}
 }
 
-// unfollow is stop from the next apply on. It returns the fetcher that had r, or nil.
-func (f *fetchers) unfollow(r *partition.Replica) *fetcher {
+// Unfollow is Stop from the next Apply on.
+func (f *Fetchers) Unfollow(r *partition.Replica) { f.unfollow(r) }
+
+// unfollow returns the fetcher that had r, or nil.
+func (f *Fetchers) unfollow(r *partition.Replica) *fetcher {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	k := replicaKey(r)
@@ -224,8 +230,8 @@ func (f *fetchers) unfollow(r *partition.Replica) *fetcher {
 	return old.fetcher
 }
 
-// apply lets the fetchers take up what follow and stop have said.
-func (f *fetchers) apply() {
+// Apply lets the fetchers take up what Follow and Stop have said.
+func (f *Fetchers) Apply() {
 	f.mu.Lock()
 	list := f.listLocked()
 	f.mu.Unlock()
@@ -235,7 +241,7 @@ func (f *fetchers) apply() {
 }
 
 // listLocked lists the fetchers in the order of their leaders.
-func (f *fetchers) listLocked() []*fetcher {
+func (f *Fetchers) listLocked() []*fetcher {
 	list := slices.Collect(maps.Values(f.set))
 	slices.SortFunc(list, func(a, b *fetcher) int {
 		return cmp.Or(
@@ -248,12 +254,12 @@ func (f *fetchers) listLocked() []*fetcher {
 	return list
 }
 
-func (f *fetchers) fetcherLocked(k fetcherKey) *fetcher {
+func (f *Fetchers) fetcherLocked(k fetcherKey) *fetcher {
 	if x := f.set[k]; x != nil {
 		return x
 	}
-	x := &fetcher{m: f.m, all: f, key: k, wake: make(chan struct{}, 1)}
-	x.name = fmt.Sprintf("broker-%d-fetcher-%d%s", f.m.o.NodeID, k.slot, k.lane)
+	x := &fetcher{o: f.o, host: f.host, all: f, key: k, wake: make(chan struct{}, 1)}
+	x.name = fmt.Sprintf("broker-%d-fetcher-%d%s", f.o.NodeID, k.slot, k.lane)
 	x.spread.Store(f.spreadsLocked(k.leader))
 	x.open()
 	f.set[k] = x
@@ -264,10 +270,10 @@ func (f *fetchers) fetcherLocked(k fetcherKey) *fetcher {
 	return x
 }
 
-func (f *fetchers) startLocked(x *fetcher) { f.work.Go(f.m.o.Clock, func() { x.run(f.life) }) }
+func (f *Fetchers) startLocked(x *fetcher) { f.work.Go(f.o.Clock, func() { x.run(f.life) }) }
 
 // leave ends x when it has no partition any more and no change waits for it.
-func (f *fetchers) leave(x *fetcher) bool {
+func (f *Fetchers) leave(x *fetcher) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if x.retired.Load() { // its key may belong to another fetcher by now
@@ -281,16 +287,16 @@ func (f *fetchers) leave(x *fetcher) bool {
 	return true
 }
 
-// lifetime returns the context of all fetchers, or nil before they run.
-func (f *fetchers) lifetime() context.Context {
+// Lifetime returns the context of all fetchers, or nil before they run.
+func (f *Fetchers) Lifetime() context.Context {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.life
 }
 
-// run runs the present and future fetchers until ctx ends.
-func (f *fetchers) run(ctx context.Context) {
-	c := f.m.o.Clock
+// Run runs the present and future fetchers until ctx ends.
+func (f *Fetchers) Run(ctx context.Context) {
+	c := f.o.Clock
 	f.mu.Lock()
 	f.life = ctx
 	for _, x := range f.listLocked() {

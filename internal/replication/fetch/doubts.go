@@ -1,4 +1,4 @@
-package replication
+package fetch
 
 import (
 	"maps"
@@ -88,7 +88,7 @@ func (d *doubts) clear(leader int32) {
 }
 
 // see records how the last request to a leader ended.
-func (f *fetchers) see(leader int32, err error) {
+func (f *Fetchers) see(leader int32, err error) {
 	if err == nil {
 		f.doubts.clear(leader)
 		return
@@ -154,15 +154,15 @@ func (d *doubts) poll(now time.Time) {
 
 // Gone reports whether this node has found that the process of a leader has ended, so that no client should be sent
 // there.
-func (m *Manager) Gone(leader *image.Broker) bool {
-	d := m.fetchers.doubts.of(leader.ID)
+func (f *Fetchers) Gone(leader *image.Broker) bool {
+	d := f.doubts.of(leader.ID)
 	return d.concerns(leader) && d.gone
 }
 
 // Doubted reports whether a request for leaders should wait a little: this one has just ended or closed its connection.
-func (m *Manager) Doubted(leader *image.Broker) bool {
-	now := m.o.Clock.Now()
-	m.fetchers.doubts.poll(now)
-	d := m.fetchers.doubts.of(leader.ID)
+func (f *Fetchers) Doubted(leader *image.Broker) bool {
+	now := f.o.Clock.Now()
+	f.doubts.poll(now)
+	d := f.doubts.of(leader.ID)
 	return d.concerns(leader) && now.Sub(d.since) < doubtLasts
 }

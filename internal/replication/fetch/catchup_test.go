@@ -1,4 +1,4 @@
-package replication
+package fetch
 
 import (
 	"context"
@@ -225,11 +225,11 @@ func followSessionsAfter(
 	follow(t, func(t *testing.T, e *env, _ *fakeLeader) {
 		l := &sessionLeader{t: t, parts: map[int32]*ledPartition{}, changed: make(chan struct{})}
 		prepare(e, l)
-		e.o.Connect = l.connect
+		e.connect = l.connect
 		changes := []records.Metadata{topic("a", t1)}
 		for i, p := range partitions {
 			l.parts[int32(i)] = &ledPartition{end: p.end}
-			changes = append(changes, part(t1, int32(i), 2, 3, dirA, 2, self), changeISR(int32(i), p.inISR))
+			changes = append(changes, part(t1, int32(i), 2, 3, 2, self), changeISR(int32(i), p.inISR))
 		}
 		e.replay(changes...)
 		synctest.Wait()
@@ -333,12 +333,9 @@ func TestACancelledHandoffLeavesNothingBehind(t *testing.T) {
 // An empty log that starts above zero is reset at the start of an epoch, but here the leader has already seen it.
 func TestAHandoffKeepsTheLog(t *testing.T) {
 	follow(t, func(t *testing.T, e *env, l *fakeLeader) {
-		l.lead(3)
-		l.produce(t, "a", "b")
-		if _, err := l.DeleteRecords(2); err != nil {
-			t.Fatal(err)
-		}
-		e.replay(topic("a", t1), part(t1, 0, 2, 3, dirA, 2, self), changeISR(0, false))
+		l.produce("a", "b")
+		l.start = 2
+		e.replay(topic("a", t1), part(t1, 0, 2, 3, 2, self), changeISR(0, false))
 		synctest.Wait()
 		l.fail(context.DeadlineExceeded) // after the fetch under way, so that nothing could restore the log
 		time.Sleep(time.Second)

@@ -1,4 +1,4 @@
-package replication
+package fetch
 
 import (
 	"errors"
@@ -46,8 +46,8 @@ func (x *relocation) request(f *fetcher) kmsg.Request {
 
 func (f *fetcher) listOffsets(p *copied, timestamp int64) *kmsg.ListOffsetsRequest {
 	req := kmsg.NewPtrListOffsetsRequest()
-	req.SetVersion(f.m.image.Load().Features().ListOffsetsVersion())
-	req.ReplicaID = f.m.o.NodeID
+	req.SetVersion(f.host.Image().Features().ListOffsetsVersion())
+	req.ReplicaID = f.o.NodeID
 	t := kmsg.NewListOffsetsRequestTopic()
 	t.Topic = p.replica.Topic()
 	rp := kmsg.NewListOffsetsRequestTopicPartition()
@@ -91,7 +91,8 @@ func (f *fetcher) place(x *relocation, told int64) (at partition.Place, lost int
 	ours := r.Log().LogEnd()
 	switch {
 	case x.end < 0 && told < ours:
-		f.m.o.Logger.Warn("this replica has more than its leader: truncating", "partition", r.String(), "leader", f.key.leader, "log_end", ours, "to", told)
+		f.o.Logger.Warn("this replica has more than its leader: truncating",
+			"partition", r.String(), "leader", f.key.leader, "log_end", ours, "to", told)
 		at, lost, err = r.TruncateTo(epoch, told)
 	case x.end < 0:
 		x.end = told
@@ -99,7 +100,8 @@ func (f *fetcher) place(x *relocation, told int64) (at partition.Place, lost int
 	case told <= ours:
 		at, lost, err = r.TruncateTo(epoch, ours) // nothing to cut: fetch on
 	default:
-		f.m.o.Logger.Info("the leader's log begins after the end of this replica's: truncating fully and starting there", "partition", r.String(), "leader", f.key.leader, "log_end", ours, "start", told)
+		f.o.Logger.Info("the leader's log begins after the end of this replica's: truncating fully and starting there",
+			"partition", r.String(), "leader", f.key.leader, "log_end", ours, "start", told)
 		at, lost, err = r.StartAt(epoch, told)
 	}
 	return at, lost, false, err

@@ -1,4 +1,4 @@
-package replication
+package fetch
 
 import (
 	"maps"
@@ -22,8 +22,7 @@ func TestDefaultSlots(t *testing.T) {
 func TestFetchersFollowTheCores(t *testing.T) {
 	follow(t, func(t *testing.T, e *env, l *fakeLeader) {
 		e.o.Cores, e.o.Fetch.MaxBytesGrows = 32, true
-		l.lead(3)
-		e.replay(topic("a", t1), part(t1, 0, 2, 3, dirA, 2, 1))
+		e.replay(topic("a", t1), part(t1, 0, 2, 3, 2, 1))
 		mine := e.get(t1, 0)
 		for i, c := range []struct {
 			what    string
@@ -36,7 +35,7 @@ func TestFetchersFollowTheCores(t *testing.T) {
 			{"a broker more after that", []records.Metadata{broker(5, false)}, 1},
 		} {
 			e.replay(c.records...)
-			l.produce(t, "v")
+			l.produce("v")
 			time.Sleep(time.Second) // virtual: the fetch under way ends
 			e.fetchers.mu.Lock()
 			slots, used := e.fetchers.slots, slices.Collect(maps.Keys(e.fetchers.set))

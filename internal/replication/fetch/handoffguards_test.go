@@ -1,12 +1,15 @@
-package replication
+package fetch
 
-import "testing"
+import (
+	"testing"
+
+	"weir/internal/protocol/uuid"
+)
 
 // idleFetchers returns the fetcher of a partition and the one that catches up from the same leader. Neither runs.
 func idleFetchers(t *testing.T) (e *env, from, to *fetcher) {
 	e = newEnv(t)
-	e.o.Connect = func(int32, string) Peer { return sizedLeader{} }
-	e.replay(topic("a", t1), ledByOther(0, self, 2))
+	e.replay(topic("a", t1), part(t1, 0, 2, 3, 2, self))
 	from = e.fetchers.following[firstKey].fetcher
 	from.takeChanges()
 	key := from.key
@@ -31,7 +34,7 @@ func TestPartitionFallsBackOnlyWhereThatIsSafe(t *testing.T) {
 		"another fetcher has it":  func(from, to *fetcher) { from.all.following[firstKey].fetcher = to },
 		"the other is not dialed": func(_, to *fetcher) { to.setLink(linkUnknown) },
 		"it has another leader":   func(_, to *fetcher) { rekey(to, func(k *fetcherKey) { k.leader++ }) },
-		"it serves a slow disk":   func(_, to *fetcher) { rekey(to, func(k *fetcherKey) { k.dir = dirB }) },
+		"it serves a slow disk":   func(_, to *fetcher) { rekey(to, func(k *fetcherKey) { k.dir = uuid.UUID{1} }) },
 	} {
 		_, from, to := idleFetchers(t)
 		prepare(from, to)
@@ -76,4 +79,10 @@ func TestHandoffIsNotTriedAtEveryFetchWhileItsTargetCannotConnect(t *testing.T) 
 			t.Errorf("link %d: paused: %t", link, hasPaused)
 		}
 	}
+}
+
+func TestRetiredFetcherWritesNothing(t *testing.T) {
+	f := &fetcher{}
+	f.retired.Store(true)
+	f.write(nil, func() { t.Error("a retired fetcher has changed a log") })
 }

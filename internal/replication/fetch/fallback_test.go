@@ -1,4 +1,4 @@
-package replication
+package fetch
 
 import (
 	"context"
@@ -53,7 +53,7 @@ func withFirewall(t *testing.T, partitions []initialState, test func(*testing.T,
 			followSessions(t, partitions, func(t *testing.T, e *env, l *sessionLeader) {
 				w := &firewall{delay: delay}
 				w.isClosed.Store(true)
-				e.o.Connect = func(leader int32, client string) Peer {
+				e.connect = func(leader int32, client string) Peer {
 					return &filteredPeer{Peer: l.connect(leader, client), firewall: w}
 				}
 				test(t, e, l, w)
@@ -96,7 +96,7 @@ func TestNewReplicasFallBackToAnEstablishedConnection(t *testing.T) {
 			l.mu.Lock()
 			l.parts[id] = &ledPartition{end: end}
 			l.mu.Unlock()
-			e.replay(part(t1, id, 2, 3, dirA, 2, self), changeISR(id, false))
+			e.replay(part(t1, id, 2, 3, 2, self), changeISR(id, false))
 		}
 		for id := range int32(count) {
 			add(id+1, 3)
@@ -118,7 +118,7 @@ func TestAMemberFallsBackToTheConnectionOfACopy(t *testing.T) {
 			l.mu.Lock()
 			l.parts[id] = &ledPartition{end: 1}
 			l.mu.Unlock()
-			e.replay(part(t1, id, 2, 3, dirA, 2, self), changeISR(id, true))
+			e.replay(part(t1, id, 2, 3, 2, self), changeISR(id, true))
 			requireCopied(t, l, id, wait+time.Second)
 		}
 		w.isClosed.Store(false)

@@ -1,4 +1,4 @@
-package replication
+package fetch
 
 import (
 	"context"
@@ -28,7 +28,7 @@ const (
 )
 
 // placeLocked begins the handoff of a partition that is on the wrong fetcher, or cancels one that is no longer needed.
-func (f *fetchers) placeLocked(k image.PartitionID, x *following) {
+func (f *Fetchers) placeLocked(k image.PartitionID, x *following) {
 	key := f.keyLocked(k, x.fetcher.key.leader, f.chooseLane(x))
 	if f.closed || key == x.fetcher.key || x.fetcher.retired.Load() {
 		x.setTargetLocked(nil)
@@ -85,7 +85,7 @@ func (f *fetcher) dialAsTarget(ctx context.Context) (atMs int64) {
 }
 
 // wakeSources makes the fetchers of a leader look whether their targets are ready.
-func (f *fetchers) wakeSources(leader int32) {
+func (f *Fetchers) wakeSources(leader int32) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, x := range f.listLocked() {

@@ -1,4 +1,4 @@
-package replication
+package fetch
 
 import (
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -25,7 +25,7 @@ func (f *fetcher) noteRefusals(res *kmsg.FetchResponse) {
 	}
 }
 
-func (f *fetchers) publishRefusal(from *fetcher, p *copied) {
+func (f *Fetchers) publishRefusal(from *fetcher, p *copied) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	x := f.following[replicaKey(p.replica)]
@@ -34,8 +34,8 @@ func (f *fetchers) publishRefusal(from *fetcher, p *copied) {
 	}
 }
 
-// isServed reports whether a follower can expect more records from its leader.
-func (f *fetchers) isServed(r *partition.Replica) bool {
+// IsServed reports whether a follower can expect more records from its leader.
+func (f *Fetchers) IsServed(r *partition.Replica) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	x := f.following[replicaKey(r)]

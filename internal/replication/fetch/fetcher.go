@@ -1,4 +1,4 @@
-package replication
+package fetch
 
 import (
 	"cmp"
@@ -27,11 +27,12 @@ import (
 // A fetcher copies the partitions that one leader leads, one Fetch after another
 // on a connection of its own. Partitions that are given to it while the leader
 // holds a fetch are named by the next one. A leader that has just begun to lead
-// them lets go of the fetch, see starts.go; an Apache leader may hold it up to
+// them lets go of the fetch, see ../starts.go; an Apache leader may hold it up to
 // replica.fetch.wait.max.ms.
 type fetcher struct {
-	m    *Manager
-	all  *fetchers
+	o    *Options
+	host Host
+	all  *Fetchers
 	key  fetcherKey
 	name string
 	wake chan struct{}
@@ -53,7 +54,7 @@ type fetcher struct {
 	nextHandOffMs int64
 
 	fetched   atomic.Bool             // see TakeFetched
-	spread    atomic.Bool             // see fetchers.spreadsLocked
+	spread    atomic.Bool             // see Fetchers.spreadsLocked
 	failing   atomic.Bool             // the last fetch had no response
 	abandoned atomic.Bool             // see Reconnect
 	abandon   context.CancelCauseFunc // ends the current connection; guarded by all.mu
@@ -134,10 +135,10 @@ func (f *fetcher) empty() bool {
 
 // open prepares the conversation.
 func (f *fetcher) open() {
-	s := f.m.o.Fetch
+	s := f.o.Fetch
 	f.parts, f.unflushed = map[image.PartitionID]*copied{}, map[image.PartitionID]bool{}
 	f.outgoing = map[image.PartitionID]*following{}
-	f.size = f.m.o.Window.Open(s.PartitionMax)
+	f.size = f.o.Window.Open(s.PartitionMax)
 	if !s.MaxBytesGrows {
 		f.size.Limit(s.MaxBytes)
 	}
@@ -146,7 +147,8 @@ func (f *fetcher) open() {
 	}
 	f.core = follower.New(follower.Options{
 		MaxBytesGrows: s.MaxBytesGrows, PartitionMaxGrows: s.PartitionMaxGrows,
-		Self: f.m.o.NodeID, MaxWaitMs: int32(s.MaxWait.Milliseconds()), MinBytes: s.MinBytes, MaxBytes: s.MaxBytes, PartitionMax: s.PartitionMax,
+		Self: f.o.NodeID, MaxWaitMs: int32(s.MaxWait.Milliseconds()),
+		MinBytes: s.MinBytes, MaxBytes: s.MaxBytes, PartitionMax: s.PartitionMax,
 		BackoffMs: firstBackoff.Milliseconds(), BackoffMaxMs: s.Backoff.Milliseconds(),
 	})
 }
@@ -167,7 +169,7 @@ func (f *fetcher) run(ctx context.Context) {
 func (f *fetcher) runConnection(ctx context.Context) bool {
 	ctx, abandon := context.WithCancelCause(ctx)
 	defer abandon(nil)
-	p := f.m.o.Connect(f.key.leader, f.name)
+	p := f.host.Connect(f.key.leader, f.name)
 	defer p.Close()
 	attached := f.attach(p, abandon)
 	if !attached {
@@ -189,13 +191,13 @@ func (f *fetcher) runConnection(ctx context.Context) bool {
 			f.wait(ctx, at)
 			continue
 		}
-		sent := f.m.o.Clock.Now()
+		sent := f.o.Clock.Now()
 		res, err := f.ask(ctx, req)
 		switch {
 		case err == nil:
 			f.abandoned.Store(false)
 			f.setLink(linkUp)
-			f.measure(res, f.m.o.Clock.Now().Sub(sent))
+			f.measure(res, f.o.Clock.Now().Sub(sent))
 			f.answered(res)
 			f.timeRoundTrip(ctx)
 		case ctx.Err() == nil:
@@ -209,12 +211,12 @@ func (f *fetcher) runConnection(ctx context.Context) bool {
 
 // closeSession frees the fetcher's place in the leader's session cache, which consumers need too.
 func (f *fetcher) closeSession(ctx context.Context) {
-	req := f.core.Close(follower.Version{Fetch: f.m.image.Load().Features().FetchVersion(), BrokerEpoch: f.m.o.Epoch()})
+	req := f.core.Close(follower.Version{Fetch: f.host.Image().Features().FetchVersion(), BrokerEpoch: f.o.Epoch()})
 	if req == nil || ctx.Err() != nil {
 		return
 	}
 	if _, err := f.ask(ctx, req); err != nil {
-		f.m.o.Logger.Debug("cannot close a fetch session; the leader will evict it", "leader", f.key.leader, "err", err)
+		f.o.Logger.Debug("cannot close a fetch session; the leader will evict it", "leader", f.key.leader, "err", err)
 	}
 }
 
@@ -261,7 +263,7 @@ func (f *fetcher) redial(ctx context.Context) {
 func (f *fetcher) dial(ctx context.Context) {
 	var err error
 	if p, ok := f.peer.(dialingPeer); ok {
-		dialing, stop := clock.WithTimeout(ctx, f.m.o.Clock, f.m.o.Fetch.Timeout)
+		dialing, stop := clock.WithTimeout(ctx, f.o.Clock, f.o.Fetch.Timeout)
 		defer stop()
 		err = p.Connect(dialing)
 	}
@@ -303,9 +305,9 @@ func (f *fetcher) timeRoundTrip(ctx context.Context) {
 			return
 		}
 	}
-	sent := f.m.o.Clock.Now()
+	sent := f.o.Clock.Now()
 	if _, err := f.ask(ctx, &kmsg.ApiVersionsRequest{Version: 2}); err == nil {
-		f.size.SetRoundTrip(f.m.o.Clock.Now().Sub(sent))
+		f.size.SetRoundTrip(f.o.Clock.Now().Sub(sent))
 	}
 }
 
@@ -319,7 +321,7 @@ func (f *fetcher) next() (req kmsg.Request, atMs int64, ended bool) {
 	f.takeChanges()
 	isTargetDialing := f.handOff()
 	if len(f.toSync) > 0 {
-		partition.SyncAll(f.m.o.Clock, f.toSync)
+		partition.SyncAll(f.o.Clock, f.toSync)
 		f.toSync = nil
 	}
 	if f.retired.Load() {
@@ -333,7 +335,7 @@ func (f *fetcher) next() (req kmsg.Request, atMs int64, ended bool) {
 		return nil, f.pauseEndMs, false
 	}
 	q, at := f.core.Request(f.nowMs(), follower.Version{
-		Fetch: f.m.image.Load().Features().FetchVersion(), BrokerEpoch: f.m.o.Epoch(), Hold: f.hold(),
+		Fetch: f.host.Image().Features().FetchVersion(), BrokerEpoch: f.o.Epoch(), Hold: f.hold(),
 		Window: f.size.Size(), Spread: f.spread.Load(), Throttled: f.throttled,
 	})
 	f.limitWait(q)
@@ -374,7 +376,7 @@ func (f *fetcher) answered(res kmsg.Response) {
 
 // hold tells what a missing flush or the throttle of followers holds back; nil: nothing.
 func (f *fetcher) hold() func(image.PartitionID) bool {
-	exceeded := f.m.throttles.follower.Exceeded()
+	exceeded := f.o.Throttle.Exceeded()
 	maps.DeleteFunc(f.unflushed, func(k image.PartitionID, _ bool) bool {
 		return f.parts[k] == nil || !f.parts[k].replica.Log().AwaitsFlush()
 	})
@@ -397,11 +399,11 @@ func (f *fetcher) throttled(k image.PartitionID) bool {
 	if p == nil || !p.replica.ThrottledFollower() || p.inSync || p.replica.TakingOver() {
 		return false
 	}
-	state := f.m.image.Load().Partition(k)
-	return state == nil || !slices.Contains(state.ISR, f.m.o.NodeID)
+	state := f.host.Image().Partition(k)
+	return state == nil || !slices.Contains(state.ISR, f.o.NodeID)
 }
 
-func (f *fetcher) nowMs() int64 { return clock.Millis(f.m.o.Clock.Now()) }
+func (f *fetcher) nowMs() int64 { return clock.Millis(f.o.Clock.Now()) }
 
 // wait sleeps until something is to be done, at the latest at the given time.
 func (f *fetcher) wait(ctx context.Context, atMs int64) {
@@ -409,7 +411,7 @@ func (f *fetcher) wait(ctx context.Context, atMs int64) {
 	if atMs != math.MaxInt64 {
 		d = time.Duration(max(atMs-f.nowMs(), 1)) * time.Millisecond
 	}
-	clock.WaitAtMost(ctx, f.m.o.Clock, f.wake, d)
+	clock.WaitAtMost(ctx, f.o.Clock, f.wake, d)
 }
 
 // takeChanges brings the core up to what the image says. A log is prepared here
@@ -463,7 +465,7 @@ func (f *fetcher) prepare(k image.PartitionID, p *copied) (partition.Place, erro
 func (f *fetcher) begin(c change, p *copied) {
 	at, err := f.prepare(c.key, p)
 	if err != nil { // its role has changed again, or its log has failed: the image or the operator sees to it
-		f.m.o.Logger.Debug("not following", "partition", c.replica.String(), "leader_epoch", c.epoch, "err", err)
+		f.o.Logger.Debug("not following", "partition", c.replica.String(), "leader_epoch", c.epoch, "err", err)
 		return
 	}
 	f.noteUnflushed(c.key, c.replica)
@@ -474,13 +476,13 @@ func (f *fetcher) begin(c change, p *copied) {
 
 // electable reports whether this replica may be in the ISR or the ELR.
 func (f *fetcher) electable(k image.PartitionID) bool {
-	p := f.m.image.Load().Partition(image.PartitionID{Topic: k.Topic, Partition: k.Partition})
-	return p == nil || slices.Contains(p.ISR, f.m.o.NodeID) || slices.Contains(p.ELR, f.m.o.NodeID)
+	p := f.host.Image().Partition(image.PartitionID{Topic: k.Topic, Partition: k.Partition})
+	return p == nil || slices.Contains(p.ISR, f.o.NodeID) || slices.Contains(p.ELR, f.o.NodeID)
 }
 
 // ask sends a request and waits for its answer.
 func (f *fetcher) ask(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-	ctx, stop := clock.WithTimeout(ctx, f.m.o.Clock, f.m.o.Fetch.Timeout)
+	ctx, stop := clock.WithTimeout(ctx, f.o.Clock, f.o.Fetch.Timeout)
 	defer stop()
 	return f.peer.Do(ctx, req)
 }
@@ -502,14 +504,15 @@ func (f *fetcher) lost(err error) {
 	}
 	if !f.failing.Load() {
 		f.failing.Store(true)
-		f.m.o.Logger.Info("fetch from leader failed; retrying", "leader", f.key.leader, "partitions", len(f.parts), "err", err)
+		f.o.Logger.Info("fetch from leader failed; retrying",
+			"leader", f.key.leader, "partitions", len(f.parts), "err", err)
 	}
 }
 
 func (f *fetcher) heard() {
 	if f.failing.Load() {
 		f.failing.Store(false)
-		f.m.o.Logger.Info("fetching from the leader again", "leader", f.key.leader)
+		f.o.Logger.Info("fetching from the leader again", "leader", f.key.leader)
 	}
 	f.all.see(f.key.leader, nil)
 }
@@ -535,21 +538,22 @@ func (f *fetcher) changeLog(a follower.Action, p *copied) {
 	end := p.replica.Log().LogEnd()
 	switch a.Kind {
 	case follower.Append:
-		at, err = f.m.refills.appendIfRoom(p.replica, partition.FollowerAppend{
+		at, err = f.host.Append(p.replica, partition.FollowerAppend{
 			Records: a.Records, LeaderEpoch: a.LeaderEpoch, HighWatermark: a.HighWatermark, LogStart: a.LogStart,
 		})
 		if err == nil && at.Offset < end {
-			f.m.o.Logger.Warn("fetching the whole log again: compaction on the leader may have removed deletions that this replica lacks",
+			f.o.Logger.Warn("fetching the whole log again: "+
+				"compaction on the leader may have removed deletions that this replica lacks",
 				"partition", p.replica.String(), "leader", f.key.leader, "log_end", end, "from", at.Offset)
 		}
 		inSync := err == nil && at.Offset >= max(a.HighWatermark, end) // not if it has just been emptied
 		if inSync && !p.inSync {
-			f.m.ledger.caughtUp(p.replica)
+			f.host.CaughtUp(p.replica)
 		}
 		p.inSync = inSync
 		f.noteProgress(p)
 		if p.replica.ThrottledFollower() {
-			f.m.throttles.follower.Record(int64(len(a.Records)))
+			f.o.Throttle.Record(int64(len(a.Records)))
 		}
 		if (err == nil || storage.Transient(err)) && p.replica.Log().LogStartPending() {
 			f.adopting = append(f.adopting, adoption{a, err})
@@ -558,7 +562,8 @@ func (f *fetcher) changeLog(a follower.Action, p *copied) {
 	case follower.Truncate:
 		at, lost, err = p.replica.TruncateToLeader(a.LeaderEpoch, storage.EpochEnd{Epoch: a.Epoch, EndOffset: a.Offset}, a.LogStart)
 		if err == nil && at.Offset < end {
-			f.m.o.Logger.Info("truncated to the leader's log", "partition", p.replica.String(), "leader", f.key.leader, "epoch", a.Epoch, "leader_log_end", a.Offset,
+			f.o.Logger.Info("truncated to the leader's log",
+				"partition", p.replica.String(), "leader", f.key.leader, "epoch", a.Epoch, "leader_log_end", a.Offset,
 				"from", at.Offset, "to", end-1)
 		}
 	case follower.Relocate:
@@ -577,14 +582,14 @@ type cut struct {
 // done tells the core how an action ended.
 func (f *fetcher) done(a follower.Action, p *copied, at partition.Place, err error, c cut) {
 	if err == nil && c.end > at.Offset {
-		f.m.stats.Truncated.Add(c.end - at.Offset)
-		f.m.reportDropped(p.replica, at.Offset, a.Kind == follower.Truncate && c.lost == 0)
+		f.host.Truncated(p.replica, at.Offset, c.end, a.Kind == follower.Truncate && c.lost == 0)
 	}
 	if c.lost > 0 {
-		f.m.o.Logger.Warn("committed records are lost after an unclean leader election: the new leader does not have them",
+		f.o.Logger.Warn("committed records are lost after an unclean leader election: "+
+			"the new leader does not have them",
 			"partition", p.replica.String(), "leader", f.key.leader, "leader_epoch", a.LeaderEpoch, "from", at.Offset, "to", c.end-1, "committed", c.lost)
 		// A process that dies now must not come back with a high watermark of the history that was given up.
-		f.m.disks.byLog(p.replica.Log()).saveHighWatermarks()
+		f.host.SaveHighWatermark(p.replica)
 	}
 	if err != nil {
 		at = p.replica.Place()
@@ -595,10 +600,12 @@ func (f *fetcher) done(a follower.Action, p *copied, at partition.Place, err err
 	case errors.As(err, new(*partition.EpochError)), errors.Is(err, storage.ErrClosed):
 		out.Stop = true
 	case errors.As(err, new(*storage.BadBatchError)):
-		f.m.o.Logger.Error("the leader sent an invalid record batch; retrying", "partition", p.replica.String(), "leader", f.key.leader, "err", err)
+		f.o.Logger.Error("the leader sent an invalid record batch; retrying",
+			"partition", p.replica.String(), "leader", f.key.leader, "err", err)
 		out.Failed = true
 	default:
-		f.m.o.Logger.Error("cannot replicate a partition; retrying", "partition", p.replica.String(), "leader", f.key.leader, "err", err)
+		f.o.Logger.Error("cannot replicate a partition; retrying",
+			"partition", p.replica.String(), "leader", f.key.leader, "err", err)
 		out.Failed = true
 	}
 	f.noteUnflushed(a.Key, p.replica)
