@@ -229,10 +229,6 @@ func (c *Conn) serve() {
 		c.linger()
 	}
 	c.notifyClose()
-	// A reset can overtake a response, and a producer would then write its records twice.
-	if c.srv.ctx.Err() != nil && c.Quirks().Has(software.OverlooksClose) && !c.produces.Load() {
-		resetOnClose(c.socket)
-	}
 	c.kill(err)
 }
 

@@ -32,9 +32,6 @@ const (
 	RefreshesRarely
 	// HasFewRetries means that a producer fails a transaction after three closed connections.
 	HasFewRetries
-	// OverlooksClose means that it drops an idle connection only after a reset, or while Metadata omits the broker.
-	// After a quick restart, its consumer would fail on the old connection, and wait for 2 s.
-	OverlooksClose
 	// MayBeKafkaGo marks a client without a name. Only the fields of a fetch distinguish kafka-go's reader, which
 	// cannot read an empty batch, from the others.
 	MayBeKafkaGo
@@ -66,7 +63,7 @@ var known = []struct {
 	},
 
 	{named("kgo"), FranzGo, TracksEpochs | NeedsNotLeaderCode},
-	{named("sarama"), Sarama, RefreshesRarely | HasFewRetries | OverlooksClose},
+	{named("sarama"), Sarama, RefreshesRarely | HasFewRetries},
 	{named("kafka-python"), KafkaPython, 0},
 	{named(""), Other, Unnamed},
 }
