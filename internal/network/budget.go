@@ -15,7 +15,8 @@ import (
 const (
 	// entryCost is the charge for one array element of a request: its decoded form, the handler's state and its response row.
 	entryCost = 400
-	// allowance is what a request may use without a lease, so that heartbeats, votes and most fetches never wait for memory.
+	// allowance is what a request may use without an allocation, so that heartbeats, votes and most fetches never wait
+	// for memory.
 	allowance = 64 << 10
 	// minRequestLimit is the least that one request may use beyond its frame, however small the budget is.
 	minRequestLimit = 256 << 20
@@ -40,11 +41,11 @@ func newBudget(total int64, c clock.Clock, stats *Stats) *budget {
 
 // charge is the part of the budget that one request uses; it is released once.
 type charge struct {
-	records *lease // a frame with records
-	frame   int64  // any other frame, and the strings copied from it
-	work    int64  // entries and response
-	leased  int64
-	lease   *lease // nil while frame and work are within the allowance
+	records    *allocation // a frame with records
+	frame      int64       // any other frame, and the strings copied from it
+	work       int64       // entries and response
+	allocated  int64
+	allocation *allocation // nil while frame and work are within the allowance
 }
 
 // chargeFrame takes the memory of a frame, waiting until there is enough or the connection ends.
@@ -54,7 +55,7 @@ func (c *Conn) chargeFrame(size int64, records bool) (ch charge, err error) {
 		ch.frame = 2 * size
 		err = c.chargeWork(c.ctx, &ch, 0)
 	case size > allowance:
-		ch.records = &lease{conn: c, pool: c.srv.budget.records}
+		ch.records = &allocation{conn: c, pool: c.srv.budget.records}
 		err = ch.records.pool.grow(c.ctx, ch.records, size)
 	}
 	if err != nil {
@@ -71,16 +72,16 @@ func (c *Conn) chargeWork(ctx context.Context, ch *charge, work int64) error {
 	}
 	ch.work = max(ch.work, work)
 	need := ch.frame + ch.work
-	if need <= ch.leased+allowance {
+	if need <= ch.allocated+allowance {
 		return nil
 	}
-	if ch.lease == nil {
-		ch.lease = &lease{conn: c, pool: pool}
+	if ch.allocation == nil {
+		ch.allocation = &allocation{conn: c, pool: pool}
 	}
-	if err := pool.grow(ctx, ch.lease, need); err != nil {
+	if err := pool.grow(ctx, ch.allocation, need); err != nil {
 		return err
 	}
-	ch.leased = need
+	ch.allocated = need
 	return nil
 }
 
@@ -98,7 +99,7 @@ func (c *Conn) Reserve(n int64) error {
 // stay within a quarter of the budget.
 func (s *Server) Charge(n int64) { s.budget.general.add(n) }
 
-// reclaim makes a stalled request return its lease: a parked one responds early, and a slow peer is disconnected.
+// reclaim makes a stalled request return its allocation: a parked one responds early, and a slow peer is disconnected.
 func (c *Conn) reclaim() {
 	if c.transfers.Load() == 0 {
 		c.mu.Lock()
@@ -114,7 +115,7 @@ func (c *Conn) reclaim() {
 
 func (ch *charge) release() {
 	ch.records.release()
-	ch.lease.release()
+	ch.allocation.release()
 }
 
 // DefaultBudget is the budget when queued.max.request.bytes does not give one: a quarter of GOMEMLIMIT, or else an

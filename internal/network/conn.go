@@ -54,13 +54,13 @@ type Conn struct {
 	cut        context.CancelCauseFunc
 	ctx        context.Context // ends also when the peer closes or the server stops: waits of handlers end
 	cancel     context.CancelCauseFunc
-	draining   atomic.Bool
+	stopping   atomic.Bool
 	severed    atomic.Bool  // see Severed
 	lastActive atomic.Int64 // clock.Nanos of the last whole frame
 	executing  atomic.Bool  // a request is between its frame and its answer, unless that is owed
 	served     atomic.Bool  // a request has arrived
 	fromNode   atomic.Bool  // its client id was that of a node
-	onStandby  atomic.Bool  // it has no place under the limits yet; see standby
+	inOverflow atomic.Bool  // it has no place under the limits yet; see overflow
 	needsDisk  atomic.Bool  // it has requested more than versions and metadata
 	upload     atomic.Int32 // see DisconnectSlowProducers
 	produces   atomic.Bool  // its latest request was a Produce
@@ -259,7 +259,7 @@ func (c *Conn) loop() error {
 			return err
 		}
 		c.awaitThrottle()
-		if c.draining.Load() {
+		if c.stopping.Load() {
 			return errStopping
 		}
 		f, err := c.readFrame()
@@ -281,14 +281,14 @@ func (c *Conn) execute(f frame) error {
 	c.lastActive.Store(clock.Nanos(started))
 	h, body, err := wire.ParseHeaderReusing(f.buf.b, c.clientID)
 	if err == nil {
-		err = c.leaveStandby(h)
+		err = c.leaveOverflow(h)
 	}
 	if err == nil && h.Key != produceKey {
 		err = c.awaitOwed(0)
 	}
 	if err == nil {
 		c.awaitThrottle()
-		if c.draining.Load() {
+		if c.stopping.Load() {
 			err = errStopping
 		}
 	}
@@ -404,11 +404,11 @@ func (c *Conn) awaitThrottle() {
 	}
 }
 
-// drain lets the running request and the owed answers finish and nothing more begin.
-func (c *Conn) drain() {
-	c.draining.Store(true)
+// stopReading lets the running request and the owed answers finish and nothing more begin.
+func (c *Conn) stopReading() {
+	c.stopping.Store(true)
 	c.cancel(errStopping)
-	// Wakes the reader. It sets deadlines too, and looks at draining after each.
+	// Wakes the reader. It sets deadlines too, and looks at stopping after each.
 	_ = c.nc.SetReadDeadline(time.Unix(1, 0))
 }
 

@@ -43,21 +43,21 @@ func (s *Server) isNodeClientID(id string) bool {
 type place int
 
 const (
-	counted   place = iota // against the limits
-	onStandby              // not counted yet
+	counted    place = iota // against the limits
+	inOverflow              // not counted yet
 )
 
 // awaitPlace is admission.admit, but closes stalled and idle connections while the new one has to wait.
-func (s *Server) awaitPlace(ctx context.Context, l *boundListener, ip netip.Addr, mayStandBy bool) (place, error) {
-	if mayStandBy && len(s.admission.blockers(l.name, ip)) > 0 { // a connection on standby was reported already
+func (s *Server) awaitPlace(ctx context.Context, l *boundListener, ip netip.Addr, mayOverflow bool) (place, error) {
+	if mayOverflow && len(s.admission.blockers(l.name, ip)) > 0 { // a connection in the overflow was reported already
 		s.admission.usage.Report(ip.String() + " on " + l.name)
 	}
 	for ctx.Err() == nil {
 		hasRoom := s.makeRoom(l, ip)
-		if !hasRoom && mayStandBy && s.servesNodes(l) {
-			hasStandbyRoom := l.standby.makeRoom(s.standbyPlaces(), s.o.Clock.Now())
-			if hasStandbyRoom {
-				return onStandby, nil
+		if !hasRoom && mayOverflow && s.servesNodes(l) {
+			hasOverflowRoom := l.overflow.makeRoom(s.overflowPlaces(), s.o.Clock.Now())
+			if hasOverflowRoom {
+				return inOverflow, nil
 			}
 		}
 		wait, cancel := clock.WithTimeout(ctx, s.o.Clock, displaceInterval)
@@ -167,7 +167,7 @@ func (s *Server) occupants(listeners []string) []occupant {
 	var all []occupant
 	s.mu.Lock()
 	for c := range s.mu.conns {
-		if slices.Contains(listeners, c.listener) && c.life.Err() == nil && !c.onStandby.Load() {
+		if slices.Contains(listeners, c.listener) && c.life.Err() == nil && !c.inOverflow.Load() {
 			last := c.lastActive.Load()
 			recent := now - int64(unusedAfter)
 			if c.needsDisk.Load() {

@@ -60,8 +60,8 @@ func TestNodesGetIntoAListenerFullOfBusyClients(t *testing.T) {
 		write(t, dial(t, s), fetch(1))
 		<-parked
 	}
-	// The clients that wait are more than the standby holds, and none of them may displace another.
-	for range 3 * s.standbyPlaces() {
+	// The clients that wait are more than the overflow holds, and none of them may displace another.
+	for range 3 * s.overflowPlaces() {
 		write(t, dial(t, s), metadata(1))
 	}
 	probe := dial(t, s)
@@ -128,7 +128,7 @@ func TestFullListenerClosesOnlyIdleConnections(t *testing.T) {
 	}
 }
 
-func TestStandbyAdmitsOnlyNodesThatLogIn(t *testing.T) {
+func TestOverflowAdmitsOnlyNodesThatLogIn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := securedOptions(t, saslSecurity(), new(logs))
 		o.Limits.MaxConnections, o.ServesNodes = 1, func(string) bool { return true }
@@ -137,7 +137,7 @@ func TestStandbyAdmitsOnlyNodesThatLogIn(t *testing.T) {
 		logIn(t, established)
 		write(t, established, fetch(1))
 		wantAnswers(t, established, 1)
-		for range s.standbyPlaces() {
+		for range s.overflowPlaces() {
 			s.arrive() // silent
 		}
 		node := s.arrive()
@@ -150,6 +150,26 @@ func TestStandbyAdmitsOnlyNodesThatLogIn(t *testing.T) {
 			readAnswer(t, node)
 		}
 		wantClosed(t, established)
+	})
+}
+
+func TestLoginThatLeavesTheOverflowCountsAsUnfinished(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := securedOptions(t, saslSecurity(), new(logs))
+		o.Limits.MaxConnections, o.ServesNodes = 1, func(string) bool { return true }
+		s := startPipeServer(t, o)
+		established := s.arrive()
+		logIn(t, established)
+		waiting := s.arrive()
+		synctest.Wait()
+		if n := s.HalfOpen(); n != 0 {
+			t.Fatalf("%d logins count while the only one is in the overflow", n)
+		}
+		established.Close()
+		expect(t, waiting, "handshake 1 PLAIN", handshakeOK)
+		if n := s.HalfOpen(); n != 1 {
+			t.Errorf("%d unfinished logins count, want 1", n)
+		}
 	})
 }
 

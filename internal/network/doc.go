@@ -28,11 +28,11 @@
 // # Full listeners
 //
 // sockets.go divides the open file limit among a node's ports. admission.go counts connections and makes new ones wait.
-// displace.go decides which idle connection is closed to end that wait. standby.go lets other nodes in meanwhile.
+// displace.go decides which idle connection is closed to end that wait. overflow.go lets other nodes in meanwhile.
 //
 // # Lock order
 //
-// Server.mu or standby.mu, then Conn.mu. admission.mu, hangups.mu, halfOpen.mu, handshakeQueue.mu, ipRates.mu and
+// Server.mu or overflow.mu, then Conn.mu. admission.mu, hangups.mu, halfOpen.mu, handshakeQueue.mu, ipRates.mu and
 // memoryPool.mu are leaves.
 // None is held while reading, writing or executing. transport.mu orders the writes of one TLS connection.
 package network

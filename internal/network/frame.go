@@ -159,7 +159,7 @@ func (c *Conn) fill(n int) error {
 		case m > 0 || err == nil:
 		case have > 0:
 			return c.cutInFrame(err, have, n)
-		case errors.Is(err, os.ErrDeadlineExceeded) && c.draining.Load():
+		case errors.Is(err, os.ErrDeadlineExceeded) && c.stopping.Load():
 			return errStopping
 		case errors.Is(err, os.ErrDeadlineExceeded) && c.owed.Load() > 0:
 			c.readDeadline = time.Time{} // the peer waits for us, not we for it
@@ -175,7 +175,7 @@ func (c *Conn) fill(n int) error {
 // cutInFrame explains an error in the middle of a frame.
 func (c *Conn) cutInFrame(err error, have, want int) error {
 	switch {
-	case c.draining.Load():
+	case c.stopping.Load():
 		return errStopping
 	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
 		if c.session != nil && c.session.state != authenticated {
@@ -211,7 +211,7 @@ func (c *Conn) setReadDeadline(d time.Duration) error {
 	if err := c.nc.SetReadDeadline(at); err != nil {
 		return err
 	}
-	if c.draining.Load() {
+	if c.stopping.Load() {
 		return errStopping
 	}
 	return nil

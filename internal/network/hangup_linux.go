@@ -12,7 +12,7 @@ import (
 )
 
 // hangups tells connections that their peer has closed, while nobody reads from them: a long poll must end then, and
-// rule 8 forbids to read on. One epoll instance watches every connection for EPOLLRDHUP, edge-triggered, so requests
+// rule 7 forbids to read on. One epoll instance watches every connection for EPOLLRDHUP, edge-triggered, so requests
 // cost nothing; closing a socket takes it out by itself.
 type hangups struct {
 	epoll, wake int

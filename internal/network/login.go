@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	// loginAllowance is what a login may receive without a lease; ordinary ones need less.
+	// loginAllowance is what a login may receive without an allocation; ordinary ones need less.
 	loginAllowance = 16 << 10
 	// loginBudget is the memory that all larger logins share. It is no part of queued.max.request.bytes.
 	loginBudget = 32 << 20
@@ -40,8 +40,8 @@ var (
 
 // loginMemory is the charge for everything that a login receives, held until it ends.
 type loginMemory struct {
-	received int64
-	lease    *lease
+	received   int64
+	allocation *allocation
 }
 
 // authenticate completes the TLS handshake and the SASL login that the listener requires.
@@ -89,7 +89,7 @@ func (c *Conn) superviseLogin(login func() error) error {
 	err := login()
 	c.transfers.Add(-1)
 	timer.Stop()
-	c.loginMemory.lease.release()
+	c.loginMemory.allocation.release()
 	c.loginMemory = loginMemory{}
 	if c.life.Err() != nil {
 		err = context.Cause(c.life)
@@ -114,10 +114,10 @@ func (c *Conn) chargeLogin(n int64) error {
 	if m.received += n; m.received <= loginAllowance {
 		return nil
 	}
-	if m.lease == nil {
-		m.lease = &lease{conn: c, pool: c.srv.loginPool}
+	if m.allocation == nil {
+		m.allocation = &allocation{conn: c, pool: c.srv.loginPool}
 	}
-	return m.lease.pool.grow(c.ctx, m.lease, m.received)
+	return m.allocation.pool.grow(c.ctx, m.allocation, m.received)
 }
 
 func (c *Conn) handshakeTLS() error {
@@ -201,7 +201,7 @@ func (c *Conn) serveLoginFrame(frame []byte) error {
 }
 
 func (c *Conn) serveLoginRequest(h wire.Header, body []byte) error {
-	if err := c.leaveStandby(h); err != nil {
+	if err := c.leaveOverflow(h); err != nil {
 		return err
 	}
 	c.srv.halfOpen.awaitPeer(c, true) // a SASL step is too quick to count as a wait for this node
@@ -274,7 +274,7 @@ func (c *Conn) reportLogin(err error) (refused bool) {
 	}
 	args = append(args, "reason", escape.Text(fmt.Sprintf("%.500s", err)))
 	switch {
-	case c.draining.Load():
+	case c.stopping.Load():
 	case isAny(err, errCrowded, errNoPlace, errPerIP, errLoginTimeout, errIdle, errReclaimed, os.ErrDeadlineExceeded):
 		s.stats.LoginsDropped.Add(1)
 		if inSASL || c.transport != nil && c.transport.midHandshake || errors.Is(err, errCrowded) {

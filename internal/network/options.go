@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// maxPending is how many answers of one connection may be owed at once (rule 8).
+	// maxPending is how many answers of one connection may be owed at once (rule 7 of the architecture).
 	maxPending = 64
 	// maxPendingSyncs replaces it once one of them has waited for an fsync. librdkafka sends a request for each batch, so the limit
 	// decides how many batches share an fsync.
@@ -66,7 +66,7 @@ type Options struct {
 	MaxSockets int
 	// Usage counts the connections of each address, and is told when one has to wait. It may be nil.
 	Usage *limit.Limit
-	// ServesNodes reports whether other nodes connect to a listener. They get in even if it is full; see standby.
+	// ServesNodes reports whether other nodes connect to a listener. They get in even if it is full; see overflow.
 	// Nil means that none does.
 	ServesNodes func(listener string) bool
 	// ConnectionRate returns the connection_creation_rate quota of an address (KIP-612). Nil means no quotas.

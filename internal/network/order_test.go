@@ -14,7 +14,7 @@ import (
 	"weir/internal/protocol/wire"
 )
 
-// These tests run rule 8 on pipes inside a synctest bubble: synctest.Wait returns when nothing can move any more, so
+// These tests run rule 7 on pipes inside a synctest bubble: synctest.Wait returns when nothing can move any more, so
 // "was not executed" can be asserted, and throttle times pass at once.
 
 // bubble is one connection of a server whose handler is told what to do by the test.

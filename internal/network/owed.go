@@ -115,6 +115,6 @@ func (c *Conn) settleError(a *answer, err error) {
 	c.refused = fail
 	if _, known := a.resp.(wire.Fail); !known {
 		c.report(err)
-		c.drain()
+		c.stopReading()
 	}
 }

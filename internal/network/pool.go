@@ -15,23 +15,23 @@ const stallLimit = 2 * time.Second
 
 // memoryPool lends memory to requests whose needs grow as they are read, executed and answered.
 //
-// A lease that fits is granted at once, whatever else waits. Those that do not fit take turns as the one overdraft, which never
-// waits again. So growing leases cannot deadlock, large ones are not starved, and the total stays within the limit plus one
-// request. Waiters reclaim the leases of stalled requests.
+// An allocation that fits is granted at once, whatever else waits. Those that do not fit take turns as the one
+// overdraft, which never waits again. So growing allocations cannot deadlock, large ones are not starved, and the total
+// stays within the limit plus one request. Waiters reclaim the allocations of stalled requests.
 type memoryPool struct {
 	limit int64
 	clock clock.Clock
 	stats *Stats
 
-	mu        sync.Mutex
-	used      int64 // by all leases but the overdraft
-	overdraft *lease
-	leases    map[*lease]struct{}
-	waiters   []*lease
+	mu          sync.Mutex
+	used        int64 // by all allocations but the overdraft
+	overdraft   *allocation
+	allocations map[*allocation]struct{}
+	waiters     []*allocation
 }
 
-// lease is the share of a memoryPool that one request holds.
-type lease struct {
+// allocation is the share of a memoryPool that one request holds.
+type allocation struct {
 	conn *Conn
 	pool *memoryPool
 
@@ -44,11 +44,11 @@ type lease struct {
 }
 
 func newMemoryPool(limit int64, c clock.Clock, stats *Stats) *memoryPool {
-	return &memoryPool{limit: limit, clock: c, stats: stats, leases: map[*lease]struct{}{}}
+	return &memoryPool{limit: limit, clock: c, stats: stats, allocations: map[*allocation]struct{}{}}
 }
 
-// grow raises a lease to size bytes, waiting until there is room or ctx ends.
-func (p *memoryPool) grow(ctx context.Context, l *lease, size int64) error {
+// grow raises an allocation to size bytes, waiting until there is room or ctx ends.
+func (p *memoryPool) grow(ctx context.Context, l *allocation, size int64) error {
 	p.mu.Lock()
 	if l.wanted = size; p.grant(l) {
 		p.mu.Unlock()
@@ -71,15 +71,15 @@ func (p *memoryPool) grow(ctx context.Context, l *lease, size int64) error {
 			alarm.Set(stallLimit / 8)
 		case <-ctx.Done():
 			p.mu.Lock()
-			l.granted, p.waiters = nil, slices.DeleteFunc(p.waiters, func(w *lease) bool { return w == l })
+			l.granted, p.waiters = nil, slices.DeleteFunc(p.waiters, func(w *allocation) bool { return w == l })
 			p.mu.Unlock()
 			return context.Cause(ctx)
 		}
 	}
 }
 
-// shortfall is how much must be freed before l fits. Large leases leave a quarter of the pool to the others.
-func (p *memoryPool) shortfall(l *lease) int64 {
+// shortfall is how much must be freed before l fits. Large allocations leave a quarter of the pool to the others.
+func (p *memoryPool) shortfall(l *allocation) int64 {
 	limit := p.limit
 	if l.wanted > limit/16 {
 		limit -= limit / 4
@@ -88,7 +88,7 @@ func (p *memoryPool) shortfall(l *lease) int64 {
 }
 
 // grant gives l what it wants, if possible. mu is held.
-func (p *memoryPool) grant(l *lease) bool {
+func (p *memoryPool) grant(l *allocation) bool {
 	switch {
 	case p.overdraft == l:
 	case p.shortfall(l) <= 0:
@@ -100,13 +100,13 @@ func (p *memoryPool) grant(l *lease) bool {
 		return false
 	}
 	p.stats.BudgetUsed.Add(l.wanted - l.size)
-	l.size, p.leases[l] = l.wanted, struct{}{}
+	l.size, p.allocations[l] = l.wanted, struct{}{}
 	l.conn.progress.Add(1)
 	return true
 }
 
-// release returns the memory of a lease, which may be nil.
-func (l *lease) release() {
+// release returns the memory of an allocation, which may be nil.
+func (l *allocation) release() {
 	if l == nil {
 		return
 	}
@@ -119,7 +119,7 @@ func (l *lease) release() {
 		p.used -= l.size
 	}
 	p.stats.BudgetUsed.Add(-l.size)
-	delete(p.leases, l)
+	delete(p.allocations, l)
 	p.grantWaiters()
 }
 
@@ -132,7 +132,7 @@ func (p *memoryPool) add(n int64) {
 	p.grantWaiters()
 }
 
-// grantWaiters grants the leases that fit now. mu is held.
+// grantWaiters grants the allocations that fit now. mu is held.
 func (p *memoryPool) grantWaiters() {
 	waiting := p.waiters[:0]
 	for _, w := range p.waiters {
@@ -147,16 +147,17 @@ func (p *memoryPool) grantWaiters() {
 	p.waiters = waiting
 }
 
-// pickStalled returns the largest stalled leases, as many as the waiters need. Only the first waiter does this, for all.
-func (p *memoryPool) pickStalled(waiter *lease) []*lease {
+// pickStalled returns the largest stalled allocations, as many as the waiters need. Only the first waiter does this,
+// for all.
+func (p *memoryPool) pickStalled(waiter *allocation) []*allocation {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.waiters) == 0 || p.waiters[0] != waiter {
 		return nil
 	}
 	now := p.clock.Now()
-	var stalled []*lease
-	for l := range p.leases {
+	var stalled []*allocation
+	for l := range p.allocations {
 		if n := l.conn.progress.Load(); n != l.progress {
 			l.progress, l.since = n, now
 		}
@@ -164,7 +165,7 @@ func (p *memoryPool) pickStalled(waiter *lease) []*lease {
 			stalled = append(stalled, l)
 		}
 	}
-	slices.SortFunc(stalled, func(a, b *lease) int { return cmp.Compare(b.size, a.size) })
+	slices.SortFunc(stalled, func(a, b *allocation) int { return cmp.Compare(b.size, a.size) })
 	var need int64
 	for _, w := range p.waiters {
 		need += w.wanted - w.size

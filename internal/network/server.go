@@ -66,7 +66,7 @@ type boundListener struct {
 
 	security   Security
 	handshakes *handshakeQueue
-	standby    standby
+	overflow   overflow
 	nextSearch atomic.Int64 // clock.Nanos before which makeRoom does not look for idle connections
 }
 
@@ -229,7 +229,7 @@ func (s *Server) Remove(name string) error {
 	s.admission.remove(name)
 	for c := range s.mu.conns {
 		if c.listener == name {
-			c.drain()
+			c.stopReading()
 		}
 	}
 	return nil
@@ -271,13 +271,13 @@ func (s *Server) accept(l *boundListener) {
 // serve takes over an admitted connection.
 func (s *Server) serve(l *boundListener, nc net.Conn, admitted place) {
 	listener := l.name
-	halfOpen := admitted != onStandby && l.security.Protocol() != Plaintext // the standby has its own limit
+	halfOpen := admitted != inOverflow && l.security.Protocol() != Plaintext // the overflow has its own limit
 	if halfOpen {
 		s.awaitLoginRoom(l, addrOf(nc.RemoteAddr()))
 	}
 	c, err := newConn(s, l, nc)
 	if err == nil {
-		c.onStandby.Store(admitted == onStandby)
+		c.inOverflow.Store(admitted == inOverflow)
 		s.mu.Lock()
 		if s.mu.stopping || l.life.Err() != nil {
 			err = errStopping
@@ -292,14 +292,14 @@ func (s *Server) serve(l *boundListener, nc net.Conn, admitted place) {
 			s.warn.warn("Connection refused", "listener", listener, "peer", nc.RemoteAddr(), "reason", err)
 		}
 		nc.Close()
-		s.gone(listener, nc, admitted != onStandby)
+		s.gone(listener, nc, admitted != inOverflow)
 		return
 	}
 	if halfOpen {
 		s.halfOpen.add(c)
 	}
-	if admitted == onStandby {
-		l.standby.add(c, s.o.Clock.Now())
+	if admitted == inOverflow {
+		l.overflow.add(c, s.o.Clock.Now())
 	}
 	go func() {
 		defer s.serving.Done()
@@ -314,11 +314,11 @@ func (s *Server) forget(c *Conn) {
 	delete(s.mu.conns, c)
 	s.mu.Unlock()
 	s.halfOpen.remove(c)
-	c.bound.standby.remove(c)
+	c.bound.overflow.remove(c)
 	if c.tls != nil && c.fromNode.Load() {
 		c.bound.handshakes.countNode(addrOf(c.RemoteAddr()), -1)
 	}
-	s.gone(c.listener, c.socket, !c.onStandby.Load())
+	s.gone(c.listener, c.socket, !c.inOverflow.Load())
 }
 
 func (s *Server) gone(listener string, nc net.Conn, counted bool) {
@@ -349,7 +349,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		b.close()
 	}
 	for c := range s.mu.conns {
-		c.drain()
+		c.stopReading()
 	}
 	s.mu.Unlock()
 	done := make(chan struct{})

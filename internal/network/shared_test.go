@@ -11,7 +11,7 @@ import (
 func BenchmarkSharedBudget(b *testing.B) {
 	pool := newMemoryPool(1<<30, clock.System{}, new(Stats))
 	b.RunParallel(func(pb *testing.PB) {
-		l := &lease{conn: new(Conn), pool: pool}
+		l := &allocation{conn: new(Conn), pool: pool}
 		for pb.Next() {
 			if err := pool.grow(b.Context(), l, 1<<20); err != nil {
 				b.Error(err)

@@ -19,7 +19,8 @@ import (
 //   - A delivery count is never above the limit or the number of real deliveries, and rises within a leader epoch.
 //   - A locked record goes to nobody else within a leader epoch.
 //   - A record whose accept or reject was confirmed is not delivered again. An earlier leader that has not yet learned
-//     of its successor may still do so, but only for a fetch that arrives within delivery.Lease of the confirmation.
+//     of its successor may still do so, but only for a fetch that arrives within delivery.MaxConfirmationAge of the
+//     confirmation.
 type deliveries struct {
 	w       *World
 	state   part // of __share_group_state
@@ -213,12 +214,12 @@ func (d *deliveries) deliver(n *node, member string, p *kmsg.ShareFetchResponseT
 
 // checkDelivery compares a delivery with the record's history.
 func (d *deliveries) checkDelivery(r *shared, count int16, epoch int32, arrived time.Time) error {
-	leaseOver := func(since time.Time) bool { return arrived.Sub(since) > delivery.Lease+time.Millisecond }
+	isTooOld := func(since time.Time) bool { return arrived.Sub(since) > delivery.MaxConfirmationAge+time.Millisecond }
 	remembered := r.epoch == epoch && !d.stateLostSince(r.lastFetch)
 	switch {
-	case r.confirmed >= 0 && !d.stateLostSince(r.confirmation) && (r.confirmed <= epoch || leaseOver(r.confirmedAt)):
+	case r.confirmed >= 0 && !d.stateLostSince(r.confirmation) && (r.confirmed <= epoch || isTooOld(r.confirmedAt)):
 		return fmt.Errorf("an accept or reject was confirmed in epoch %d", r.confirmed)
-	case !r.letter.writtenAt.IsZero() && !d.stateLostSince(r.firstFetch) && leaseOver(r.letter.writtenAt):
+	case !r.letter.writtenAt.IsZero() && !d.stateLostSince(r.firstFetch) && isTooOld(r.letter.writtenAt):
 		return errors.New("it is in the dead-letter queue")
 	case int(count) > min(r.times, d.w.set.Deliveries), count < 1, remembered && count <= r.count:
 		return fmt.Errorf("it has the count %d at delivery %d, after %d in epoch %d", count, r.times, r.count, r.epoch)

@@ -167,7 +167,7 @@ func (n *Node) Resign(ctx context.Context) error {
 		return nil
 	}
 	if set, _ := n.o.Log.Voters(); set.Len() < 3 { // the others are no majority
-		if err := n.drain(ctx); err != nil || set.Len() < 2 {
+		if err := n.awaitDelivery(ctx); err != nil || set.Len() < 2 {
 			return err
 		}
 	}

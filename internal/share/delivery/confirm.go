@@ -10,12 +10,13 @@ import (
 	"weir/internal/share"
 )
 
-// Lease is how long before a fetch the last successful write may have begun. If it is older, the fetch waits for another.
+// MaxConfirmationAge is how long before a fetch the last successful write may have begun. If it is older, the fetch
+// waits for another.
 //
 // Nothing tells a leader that it was replaced while it was paused or cut off, or that the group's offsets were reset. The store
 // refuses its writes in both cases. A read would not do: the coordinator that serves it may have been replaced too.
 // Acknowledgements keep a busy partition confirmed, so it needs no further writes.
-const Lease = 200 * time.Millisecond
+const MaxConfirmationAge = 200 * time.Millisecond
 
 // maxConfirmWait bounds a fetch's wait for that write. A client that gives up closes its session, which releases all its records,
 // and franz-go does so ten seconds after the fetch's wait time. A store that always takes longer than this lets nothing be delivered.
@@ -26,7 +27,7 @@ const longAgo = math.MinInt64
 
 // confirm waits until the store has confirmed the state that the rows were acquired from. A row for which that fails is emptied.
 func (f *fetch) confirm(ctx context.Context) {
-	since := clock.Millis(f.Arrived) - Lease.Milliseconds()
+	since := clock.Millis(f.Arrived) - MaxConfirmationAge.Milliseconds()
 	if !slices.ContainsFunc(f.rows, func(row Row) bool { return row.queue != nil && !row.queue.confirms(row.core, since) }) {
 		return
 	}

@@ -43,19 +43,19 @@ func (p *Pool) Open(client string, c Codec, src []byte, brokenLz4 bool) (*Reader
 		return nil, errCodec
 	}
 	class := max(bits.Len64(max(windowOf(c, src), 1)-1), minClass)
-	lease := lease{budget: p.ordinary, client: client, bytes: 1<<class + readerOverhead, home: &p.idle[c][class]}
+	loan := loan{budget: p.ordinary, client: client, bytes: 1<<class + readerOverhead, home: &p.idle[c][class]}
 	if 1<<class > ordinaryWindow {
-		lease.budget = p.large
+		loan.budget = p.large
 	}
 	// The wait is not cancelled: a producer with acks=0 may close its connection as soon as it has sent.
-	if err := lease.budget.Acquire(context.Background(), client, lease.bytes); err != nil {
+	if err := loan.budget.Acquire(context.Background(), client, loan.bytes); err != nil {
 		return nil, err
 	}
-	r, ok := lease.home.Get().(*Reader)
+	r, ok := loan.home.Get().(*Reader)
 	if !ok {
 		r = new(Reader)
 	}
-	r.lease = lease
+	r.loan = loan
 	if err := r.Reset(c, src, brokenLz4); err != nil {
 		p.Close(r)
 		return nil, err
@@ -66,14 +66,14 @@ func (p *Pool) Open(client string, c Codec, src []byte, brokenLz4 bool) (*Reader
 // Close takes back a Reader that Open returned.
 func (p *Pool) Close(r *Reader) {
 	r.Release()
-	l := r.lease
-	r.lease = lease{}
+	l := r.loan
+	r.loan = loan{}
 	l.home.Put(r)
 	l.budget.Release(l.client, l.bytes)
 }
 
-// lease is what a Reader has taken from its Pool.
-type lease struct {
+// loan is what a Reader has taken from its Pool.
+type loan struct {
 	budget *limit.Limit
 	client string
 	bytes  int64

@@ -35,7 +35,7 @@ type Reader struct {
 	lz   lz4Reader
 	sn   snappyReader
 
-	lease lease // zero unless a Pool has lent it
+	loan loan // zero unless a Pool has lent it
 }
 
 // Reset starts reading src, which must not change until the next Reset or Release. brokenLz4 accepts the frame header checksum that

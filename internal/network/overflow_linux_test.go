@@ -11,7 +11,7 @@ import (
 )
 
 // Otherwise each silent peer in the listener's queue would hold a place for a second, and nodes would wait behind all.
-func TestStandbyCountsSilenceInTheListenersQueue(t *testing.T) {
+func TestOverflowCountsSilenceInTheListenersQueue(t *testing.T) {
 	t.Parallel()
 	s := start(t, options(echo, new(logs)))
 	queue, err := net.Listen("tcp", "127.0.0.1:0")
@@ -50,7 +50,7 @@ func TestStandbyCountsSilenceInTheListenersQueue(t *testing.T) {
 		time.Sleep(queued) // only the kernel's own clock ages a socket
 	}
 
-	var b standby
+	var b overflow
 	now := time.Now()
 	b.add(node, now)
 	b.add(silent, now)

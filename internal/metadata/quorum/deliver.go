@@ -11,11 +11,12 @@ import (
 	"weir/internal/metadata/kraft"
 )
 
-const drainPollInterval = 5 * time.Millisecond
+const deliveryPollInterval = 5 * time.Millisecond
 
-// drain waits until every unfenced broker knows what is committed now. It is for a leader whose stop ends the quorum: brokers
-// that miss its last changes, such as the fencing of its own broker, would keep sending clients to it until it returns.
-func (n *Node) drain(ctx context.Context) error {
+// awaitDelivery waits until every unfenced broker knows what is committed now. It is for a leader whose stop ends the
+// quorum: brokers that miss its last changes, such as the fencing of its own broker, would keep sending clients to it
+// until it returns.
+func (n *Node) awaitDelivery(ctx context.Context) error {
 	q, leads := n.Quorum()
 	for committed := q.HighWatermark; leads; q, leads = n.Quorum() {
 		// The image follows the commit, and an older one may still show a broker as fenced.
@@ -32,7 +33,7 @@ func (n *Node) drain(ctx context.Context) error {
 		if lagging < 0 {
 			break
 		}
-		if clock.Sleep(ctx, n.o.Clock, drainPollInterval); ctx.Err() != nil {
+		if clock.Sleep(ctx, n.o.Clock, deliveryPollInterval); ctx.Err() != nil {
 			return fmt.Errorf("broker %d has not fetched the latest metadata: %w", replicas[lagging].Replica.ID, context.Cause(ctx))
 		}
 	}
