@@ -13,6 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"weir/internal/base/wake"
 )
 
 // slowSigner makes every signature of a listener take time, and counts them.
@@ -175,6 +177,26 @@ func TestOrderOfHandshakes(t *testing.T) {
 			t.Errorf("order %q, %d free slots, waiters %v", got, q.free, q.waiters)
 		}
 	})
+}
+
+// Each lost slot would be lost permanently, until no TLS login could compute.
+func TestSlotGrantedToAClientThatLeftIsPassedOn(t *testing.T) {
+	q := newHandshakeQueue(0)
+	var next, leaving turn
+	q.takeOrEnqueue(&next, false)
+	q.takeOrEnqueue(&leaving, false)
+	q.release()
+	if !wake.IsClosed(leaving.granted) || wake.IsClosed(next.granted) {
+		t.Fatal("the slot did not go to the newest handshake alone")
+	}
+	q.withdraw(&leaving)
+	if !wake.IsClosed(next.granted) {
+		t.Fatal("the slot was not passed on")
+	}
+	q.withdraw(&next)
+	if q.free != 1 {
+		t.Errorf("%d slots are free, want 1", q.free)
+	}
 }
 
 // Clients arrive four times as fast as they can be served. The node's probe comes in the middle.
