@@ -2,7 +2,6 @@ package txns
 
 import (
 	"context"
-	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -22,32 +21,14 @@ func isDoubtful(s txn.Step, id string, producer txn.Identity, refusal *kerr.Erro
 	return false
 }
 
-// sender says who has sent a request.
-type sender int
-
-const (
-	fromClient sender = iota
-	fromBroker        // other producers share the request and its connection
-)
-
 // confirmLeadership returns a retriable error unless m is still the coordinator. One that was replaced without knowing
 // it lacks its successor's records, and some applications drop a transaction after a refusal.
-func (c *Coordinator) confirmLeadership(ctx context.Context, m *member, id string, from sender) *kerr.Error {
-	var err error
-	switch from {
-	case fromClient:
-		err = c.o.CatchUpForClient(ctx)
-	case fromBroker:
-		err = c.catchUpBriefly(ctx, id)
-	}
-	if errors.Is(err, errCatchingUp) {
-		return kerr.CoordinatorLoadInProgress // Ask retries this itself
-	}
-	if err != nil {
+func (c *Coordinator) confirmLeadership(ctx context.Context, m *member) *kerr.Error {
+	if err := c.o.CatchUpForClient(ctx); err != nil {
 		c.o.Logger.Debug("transaction coordinator: cannot confirm a refusal", "err", err)
 		return kerr.CoordinatorNotAvailable
 	}
-	_, err = c.rt.Epoch(m.partition)
+	_, err := c.rt.Epoch(m.partition)
 	if err != nil || m.over.Load() {
 		return kerr.NotCoordinator
 	}

@@ -2,10 +2,7 @@ package txns
 
 import (
 	"context"
-	"strconv"
-	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -139,63 +136,13 @@ func TestOnlyTheCurrentCoordinatorSaysThatNothingIsOpen(t *testing.T) {
 	})
 }
 
-// slowController makes each catch-up take d, and counts them.
-func (r *rig) slowController(d time.Duration) *atomic.Int32 {
-	var calls atomic.Int32
-	r.c.o.CatchUpForClient = func(context.Context) error {
-		calls.Add(1)
-		time.Sleep(d)
-		return nil
-	}
-	return &calls
-}
-
-func TestSlowControllerDoesNotHoldUpABrokersRequest(t *testing.T) {
-	other := []checkpoint.TopicPartition{{Topic: "other"}}
-	for name, request := range map[string]func(r *rig, id string) *kerr.Error{
-		"add": func(r *rig, id string) *kerr.Error { return r.c.Add(r.ctx, id, 7, 0, other, 2) },
-		"verify": func(r *rig, id string) *kerr.Error {
-			_, err := r.c.Verify(r.ctx, id, 7, 0, other)
-			return err
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			inRig(t, func(r *rig) {
-				const crowd = 50
-				r.lead(1)
-				calls := r.slowController(1500 * time.Millisecond)
-				requestAll := func(want *kerr.Error, limit time.Duration) {
-					r.Helper()
-					for i := range crowd {
-						began := time.Now()
-						if got := request(r, strconv.Itoa(i)); got != want || time.Since(began) > limit {
-							r.Errorf("got %v after %v, want %v", got, time.Since(began), want)
-						}
-					}
-				}
-				requestAll(kerr.CoordinatorLoadInProgress, maxSharedWait)
-				requestAll(kerr.CoordinatorLoadInProgress, 0)
-				time.Sleep(5 * time.Second)
-				requestAll(kerr.InvalidProducerIDMapping, 0)
-				if calls.Load() != crowd {
-					r.Errorf("%d calls to the controller", calls.Load())
-				}
-
-				// A result serves one refusal, and only for a while.
-				requestAll(kerr.CoordinatorLoadInProgress, maxSharedWait)
-				time.Sleep(2 * keepCatchUpFor)
-				synctest.Wait()
-				requestAll(kerr.CoordinatorLoadInProgress, maxSharedWait)
-				time.Sleep(2 * time.Second)
-			})
-		})
-	}
-}
-
 func TestProducerGetsItsRefusalFromASlowController(t *testing.T) {
 	inRig(t, func(r *rig) {
 		r.lead(1)
-		r.slowController(500 * time.Millisecond)
+		r.c.o.CatchUpForClient = func(context.Context) error {
+			time.Sleep(500 * time.Millisecond) // synctest's clock
+			return nil
+		}
 		other := []checkpoint.TopicPartition{{Topic: "other"}}
 		if got := r.c.Ask(r.ctx, "id", 7, 0, other, false)[0]; got != kerr.InvalidProducerIDMapping {
 			r.Errorf("through a broker, got %v", got)

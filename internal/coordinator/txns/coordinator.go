@@ -77,8 +77,6 @@ type Coordinator struct {
 	hanging *resolver
 	applied atomic.Pointer[image.Image]
 	lastEnd atomic.Pointer[time.Time] // of an EndTxn request; nil before the first
-
-	catchUps catchUps
 }
 
 // member is the core of one partition.
@@ -104,7 +102,7 @@ type (
 
 // New makes a coordinator that leads nothing yet.
 func New(o Options) *Coordinator {
-	c := &Coordinator{o: o, catchUps: catchUps{byID: map[string]*catchUp{}}}
+	c := &Coordinator{o: o}
 	c.life, c.end = context.WithCancel(context.Background())
 	c.markers, c.hanging = newMarkers(c), newResolver(c)
 	c.applied.Store(image.New())

@@ -30,9 +30,7 @@ type outcome[T any] struct {
 // ask has the partition of a transactional id take a step and waits until all that
 // the step has seen is committed. The step is taken once more, with a producer id,
 // when it wants one.
-func ask[T any](
-	ctx context.Context, c *Coordinator, id, name string, from sender, timeout time.Duration, f step[T],
-) (T, *kerr.Error) {
+func ask[T any](ctx context.Context, c *Coordinator, id, name string, timeout time.Duration, f step[T]) (T, *kerr.Error) {
 	part := c.Partition(id)
 	o := submit(ctx, c, part, name, timeout, txn.NoProducerID, f)
 	if o.err == nil && o.wantsID {
@@ -43,7 +41,7 @@ func ask[T any](
 		o = submit(ctx, c, part, name, timeout, fresh, f)
 	}
 	if o.err == nil && o.doubtful {
-		return o.answer, c.confirmLeadership(ctx, o.decider, id, from)
+		return o.answer, c.confirmLeadership(ctx, o.decider)
 	}
 	return o.answer, kindOf(o.err)
 }
@@ -116,7 +114,7 @@ func (c *Coordinator) Init(ctx context.Context, id string, timeoutMs int32, was 
 	if timeoutMs > 0 {
 		timeout = time.Duration(timeoutMs) * time.Millisecond
 	}
-	a, err := ask(ctx, c, id, "init", fromClient, timeout, func(m *member, s txn.Step) (txn.Result, identified, bool) {
+	a, err := ask(ctx, c, id, "init", timeout, func(m *member, s txn.Step) (txn.Result, identified, bool) {
 		if err := m.admit(ctx, s, id, s.State.InitDemand(id)); err != nil {
 			return txn.Result{}, identified{err: err}, false
 		}
@@ -164,15 +162,11 @@ func (c *Coordinator) add(
 		r, err := m.core.Add(s, id, producer.ProducerID, producer.Epoch, partitions, version)
 		return r, answer{refused: err, previous: m.endings[id]}, isDoubtful(s, id, producer, err)
 	}
-	from := fromClient
-	if version >= 2 {
-		from = fromBroker
-	}
-	a, err := ask(ctx, c, id, "add", from, c.getCommitTimeout(), add)
+	a, err := ask(ctx, c, id, "add", c.getCommitTimeout(), add)
 	if err == nil && a.previous != nil {
 		ended := a.previous.wait(ctx, c.o.Clock, wait)
 		if ended {
-			a, err = ask(ctx, c, id, "add", from, c.getCommitTimeout(), add)
+			a, err = ask(ctx, c, id, "add", c.getCommitTimeout(), add)
 		}
 	}
 	return first(err, a.refused)
@@ -189,7 +183,7 @@ func (c *Coordinator) Verify(ctx context.Context, id string, producerID int64, e
 	}
 	producer := txn.Identity{ProducerID: producerID, Epoch: epoch}
 	timeout := c.getCommitTimeout()
-	a, err := ask(ctx, c, id, "verify", fromBroker, timeout, func(m *member, s txn.Step) (txn.Result, answer, bool) {
+	a, err := ask(ctx, c, id, "verify", timeout, func(m *member, s txn.Step) (txn.Result, answer, bool) {
 		rows, err := m.core.Verify(s, id, producerID, epoch, partitions)
 		refusal := first(err, cmp.Or(rows...))
 		return txn.Result{}, answer{rows, err}, isDoubtful(s, id, producer, refusal)
@@ -207,7 +201,7 @@ func (c *Coordinator) End(ctx context.Context, id string, was txn.Identity, comm
 	}
 	c.lastEnd.Store(new(c.o.Clock.Now()))
 	timeout := c.getCommitTimeout()
-	a, err := ask(ctx, c, id, "end", fromClient, timeout, func(m *member, s txn.Step) (txn.Result, identified, bool) {
+	a, err := ask(ctx, c, id, "end", timeout, func(m *member, s txn.Step) (txn.Result, identified, bool) {
 		r, is, err := m.core.End(s, id, was, commit, version)
 		refusesCommit := commit && err != nil && err != kerr.ConcurrentTransactions
 		return r, identified{is: is, err: err}, refusesCommit || isDoubtful(s, id, was, err)

@@ -2,6 +2,7 @@ package quorum
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"time"
@@ -10,27 +11,74 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/backoff"
+	"weir/internal/base/clock"
+	"weir/internal/base/wake"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/kraft/rpc"
 )
 
+// minRoundTimeout is the default of controller.quorum.request.timeout.ms. A sole voter works with any lower value.
+const minRoundTimeout = 2 * time.Second
+
+var errNoConfirmation = errors.New("the voters have not responded")
+
 // CatchUp returns when the image and all subscribers have applied everything that was committed before the call.
+// It asks the voters even on the quorum's leader, which cannot know by itself whether it has been replaced.
+// Concurrent callers share their requests.
 func (n *Node) CatchUp(ctx context.Context) error {
-	var retry backoff.Delay[time.Duration]
+	failure := errNoConfirmation
 	for {
+		r := n.rounds.join()
+		if !clock.Wait(ctx, n.o.Clock, r.done) {
+			return fmt.Errorf("read the end of the metadata log: %w: %w", context.Cause(ctx), failure)
+		}
+		if r.err == nil {
+			return n.awaitImage(ctx, r.poll.committedEnd, r.poll.leader.Epoch)
+		}
+		failure = r.err
+	}
+}
+
+// runRounds polls the voters for the callers of CatchUp, one round at a time, until ctx ends.
+func (n *Node) runRounds(ctx context.Context) {
+	var retry backoff.Delay[time.Duration]
+	for clock.Wait(ctx, n.o.Clock, n.rounds.wanted) {
+		r := n.rounds.begin()
 		changed, leader := n.leaderChanged(), n.Leader()
-		end, err := n.fetchCommittedEnd(ctx, leader)
-		if err == nil {
-			return n.awaitImage(ctx, end, leader.Epoch)
+		if leader.ID == kraft.None {
+			r.err = &NotControllerError{Leader: kraft.None}
+		} else {
+			read := func(id int32, leader kraft.LeaderAndEpoch) voterView {
+				return n.readViewInTurn(ctx, id, leader, r)
+			}
+			r.poll, r.err = n.pollVoters(ctx, n.getRoundTimeout(), changed, read)
 		}
-		if !again(err) && !n.wasReplaced(err) {
-			return fmt.Errorf("read the end of the metadata log: %w", err)
-		}
-		if n.pause(ctx, changed, leader.ID, retry.Next(retryFirst, retryMost)); ctx.Err() != nil {
-			return fmt.Errorf("read the end of the metadata log: %w: %w", context.Cause(ctx), err)
+		close(r.done)
+		if r.err == nil {
+			retry.Reset()
+		} else {
+			n.pause(ctx, changed, leader.ID, retry.Next(retryFirst, retryMost))
 		}
 	}
+}
+
+func (n *Node) getRoundTimeout() time.Duration { return max(n.o.RequestTimeout, minRoundTimeout) }
+
+// readViewInTurn sends a voter one request at a time, so that requests do not pile up at a silent one while the others
+// confirm round after round. It sends nothing once its round has ended.
+func (n *Node) readViewInTurn(ctx context.Context, id int32, leader kraft.LeaderAndEpoch, r *round) voterView {
+	turn := n.rounds.getTurn(id)
+	if clock.Select(ctx, n.o.Clock, r.done, turn, nil) != turn {
+		return voterView{id: id, err: errNoConfirmation}
+	}
+	view := n.readView(ctx, id, catchUps, leader, n.getRoundTimeout())
+	if view.err == nil {
+		wake.Signal(turn)
+	} else { // or each round would dial a stopped voter
+		n.o.Clock.AfterFunc(retryFirst, func() { wake.Signal(turn) })
+	}
+	return view
 }
 
 // awaitImage also waits for the leader's epoch. A new leader's high watermark may be stale, but the first record of its epoch
@@ -43,38 +91,8 @@ func (n *Node) awaitImage(ctx context.Context, end int64, epoch int32) error {
 	return nil
 }
 
-// isStillLeader reports whether a majority knows of no successor.
-func (n *Node) isStillLeader(ctx context.Context) bool {
-	// The caller's end must not close the connections, which leases use too.
-	p, err := n.pollVoters(context.WithoutCancel(ctx), maxSilence, n.leaderChanged())
-	return err == nil && p.leader.ID == n.o.NodeID
-}
-
-// fetchCommittedEnd returns the leader's high watermark. It uses Fetch, because DescribeQuorum needs a permission that nodes may lack.
-func (n *Node) fetchCommittedEnd(ctx context.Context, leader kraft.LeaderAndEpoch) (int64, error) {
-	switch {
-	case leader.ID == kraft.None:
-		return 0, &NotControllerError{Leader: kraft.None}
-	case leader.ID == n.o.NodeID && n.hasJustWoken() && !n.isStillLeader(ctx):
-		return 0, &NotControllerError{Leader: kraft.None}
-	case leader.ID == n.o.NodeID && n.machine != nil:
-		return max(n.machine.Committed().Offset+1, n.o.Log.HighWatermark()), nil // brokers may learn of a commit before the machine
-	}
-	res, err := n.remote(ctx, leader.ID, n.buildEndFetch(leader.Epoch))
-	if err != nil {
-		return 0, err
-	}
-	fetched, err := decodeEndFetch(res)
-	if err != nil {
-		return 0, err
-	}
-	if fetched.Code != kraft.OK {
-		return 0, &NotControllerError{Leader: fetched.Leader.ID}
-	}
-	return fetched.HighWatermark, nil
-}
-
 // buildEndFetch returns a fetch beyond the log's end. It diverges, so the response comes at once and has no records.
+// DescribeQuorum would need a permission that nodes may lack.
 func (n *Node) buildEndFetch(epoch int32) kmsg.Request {
 	req, _ := rpc.EncodeRequest(kraft.FetchRequest{
 		Replica: kraft.Replica{ID: kraft.None}, Epoch: epoch, Offset: math.MaxInt64, LastEpoch: epoch, MaxBytes: 1,

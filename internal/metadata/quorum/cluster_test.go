@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -41,6 +42,7 @@ type netw struct {
 	voters     int32
 	firstVoter int32
 	skews      map[int32]time.Duration // of the wall clocks at start
+	cutOff     atomic.Int32            // the member whose dials hang
 	subscriber Subscriber              // of every member; may be nil
 }
 
@@ -183,9 +185,16 @@ func (w *netw) start(id int32, clusterID string, fs *memfs.FS) *member {
 	m := &member{id: id, addr: addrOf(id), fs: fs, done: make(chan error, 1)}
 	wall := &clock.Skewed{Clock: clock.System{}}
 	wall.StepWall(w.skews[id])
+	dial := func(ctx context.Context, address string) (net.Conn, error) {
+		if w.cutOff.Load() == id {
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+		return w.Dial(ctx, address)
+	}
 	book := NewBook("CONTROLLER", voters)
 	m.tr = NewTransport(TransportOptions{NodeID: id, ClusterID: clusterID, Book: book, Static: []int32{1, 2, 3}[:w.voters], RequestTimeout: 2 * time.Second,
-		Dial: w.Dial, Clock: wall, Logger: quiet})
+		Dial: dial, Clock: wall, Logger: quiet})
 	m.log, err = metalog.Open(metalog.Options{
 		FS: fs, Dir: "/meta", Self: kraft.Replica{ID: id, Dir: uuid.UUID{0: byte(id), 15: 7}}, Voters: voters, Transport: m.tr,
 		Timeouts: kraft.Timeouts{ElectionMs: 1000, FetchMs: 2000, RetryMs: 20, MaxWaitMs: 500, MaxFetch: 1 << 20, BackoffMaxMs: 1000},
@@ -196,8 +205,9 @@ func (w *netw) start(id int32, clusterID string, fs *memfs.FS) *member {
 		w.t.Fatal(err)
 	}
 	m.tr.Bind(m.log)
-	o := Options{NodeID: id, ClusterID: clusterID, Log: m.log, Book: book, Transport: m.tr, Dial: w.Dial, RequestTimeout: 2 * time.Second,
-		Rand: rng.New(uint64(id) + 100), Clock: wall, Logger: quiet, SnapshotBytes: 1 << 30}
+	o := Options{NodeID: id, ClusterID: clusterID, Log: m.log, Book: book, Transport: m.tr, Dial: dial,
+		RequestTimeout: 2 * time.Second, Rand: rng.New(uint64(id) + 100),
+		Clock: wall, Logger: quiet, SnapshotBytes: 1 << 30}
 	if id < w.firstVoter+w.voters {
 		level := records.NewFeatureLevelRecord()
 		level.Name, level.FeatureLevel = "metadata.version", image.MetadataLatest
@@ -237,7 +247,17 @@ func (w *netw) stop(m *member) {
 }
 
 func newNet(t *testing.T) *netw {
-	return &netw{Net: peertest.New(t, peertest.Nobody()), t: t, voters: 3, firstVoter: 1}
+	w := &netw{Net: peertest.New(t, peertest.Nobody()), t: t, voters: 3, firstVoter: 1}
+	w.cutOff.Store(kraft.None)
+	return w
+}
+
+// startAll starts the members from 1 to count.
+func (w *netw) startAll(count int32) (all []*member) {
+	for id := range count {
+		all = append(all, w.start(id+1, cluster, newDisk(w.t)))
+	}
+	return all
 }
 
 // leader waits until one of the members is the active controller.

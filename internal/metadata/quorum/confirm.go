@@ -12,13 +12,12 @@ import (
 	"weir/internal/network/peer"
 )
 
-// Confirm is like CatchUp, but makes one attempt, and also proves that the quorum had no newer leader at the call. A
-// leader that was paused or is cut off cannot know that itself. With an error, noQuorum reports that so many voters
-// refuse connections that nothing can be committed without this node.
+// Confirm is like CatchUp, but makes one attempt, and waits for no earlier one. With an error, noQuorum reports that so
+// many voters refuse connections that nothing can be committed without this node.
 func (n *Node) Confirm(ctx context.Context, timeout time.Duration) (noQuorum bool, err error) {
 	limited, cancel := clock.WithTimeout(ctx, n.o.Clock, timeout)
 	defer cancel()
-	p, err := n.pollVoters(ctx, timeout, n.leaderChanged())
+	p, err := n.pollVoters(ctx, timeout, n.leaderChanged(), n.newViewReader(ctx, timeout))
 	if err != nil {
 		return p.lacksQuorum(), err
 	}
@@ -29,7 +28,7 @@ func (n *Node) Confirm(ctx context.Context, timeout time.Duration) (noQuorum boo
 // that the rest, with this node, are no majority.
 func (n *Node) ProbeOutage(ctx context.Context, timeout time.Duration) bool {
 	// This node forgets its leader during an outage, which must not end the count.
-	p, err := n.pollVoters(ctx, timeout, nil)
+	p, err := n.pollVoters(ctx, timeout, nil, n.newViewReader(ctx, timeout))
 	return err != nil && p.isOutage()
 }
 
@@ -41,7 +40,9 @@ func (n *Node) CountVoters() int {
 
 // pollVoters returns the responses so far, with an error unless they confirm the quorum's leader. It gives up
 // when abort is closed.
-func (n *Node) pollVoters(ctx context.Context, timeout time.Duration, abort <-chan struct{}) (poll, error) {
+func (n *Node) pollVoters(
+	ctx context.Context, timeout time.Duration, abort <-chan struct{}, read viewReader,
+) (poll, error) {
 	p := poll{self: n.o.NodeID, leader: n.Leader()}
 	set, _ := n.o.Log.Voters()
 	for _, v := range set.Voters() {
@@ -51,7 +52,7 @@ func (n *Node) pollVoters(ctx context.Context, timeout time.Duration, abort <-ch
 	views := make(chan voterView, len(asked))
 	for _, id := range asked {
 		// Each request runs to its end, because canceling it would close its connection.
-		clock.Go(n.o.Clock, func() { views <- n.readView(ctx, id, p.leader, timeout) })
+		clock.Go(n.o.Clock, func() { views <- read(id, p.leader) })
 	}
 
 	limited, cancel := clock.WithTimeout(ctx, n.o.Clock, timeout)
@@ -81,14 +82,26 @@ type voterView struct {
 	err          error
 }
 
-func (n *Node) readView(ctx context.Context, id int32, leader kraft.LeaderAndEpoch, timeout time.Duration) voterView {
+// viewReader asks a node whether it knows a successor of the leader.
+type viewReader func(id int32, leader kraft.LeaderAndEpoch) voterView
+
+// newViewReader returns a viewReader whose requests overlap.
+func (n *Node) newViewReader(ctx context.Context, timeout time.Duration) viewReader {
+	return func(id int32, leader kraft.LeaderAndEpoch) voterView {
+		return n.readView(ctx, id, confirmations, leader, timeout)
+	}
+}
+
+func (n *Node) readView(
+	ctx context.Context, id int32, on lane, leader kraft.LeaderAndEpoch, timeout time.Duration,
+) voterView {
 	if id == n.o.NodeID {
 		now := n.Leader()
 		return voterView{id: id, epoch: now.Epoch, leads: now.ID == id, committedEnd: n.o.Log.HighWatermark()}
 	}
 	ctx, cancel := clock.WithTimeout(ctx, n.o.Clock, timeout)
 	defer cancel()
-	res, err := n.controllerClient(id, confirmations).Do(ctx, n.buildEndFetch(leader.Epoch))
+	res, err := n.controllerClient(id, on).Do(ctx, n.buildEndFetch(leader.Epoch))
 	if err != nil {
 		return voterView{id: id, err: err}
 	}

@@ -132,7 +132,8 @@ func TestNodeReportsItsPresentViewToItsOwnPoll(t *testing.T) {
 	runSlowCluster(t, func(t *testing.T, c slowCluster) {
 		m := c.followers[0]
 		earlier := kraft.LeaderAndEpoch{ID: m.id, Epoch: m.Leader().Epoch - 1}
-		if view := m.readView(t.Context(), m.id, earlier, confirmTimeout); view.leads || view.epoch <= earlier.Epoch {
+		view := m.readView(t.Context(), m.id, confirmations, earlier, confirmTimeout)
+		if view.leads || view.epoch <= earlier.Epoch {
 			t.Errorf("got %+v", view)
 		}
 	})

@@ -19,7 +19,7 @@ type fetchTimes struct {
 // HearsController reports whether the quorum's leader has just responded to this node. The leader itself must have
 // heard a majority instead. A node's own pause does not count as silence.
 func (n *Node) HearsController() bool {
-	if n.hasJustWoken() {
+	if n.o.Transport != nil && n.o.Transport.pauses.hasJustWoken(n.o.Clock) {
 		return true
 	}
 	switch n.Leader().ID {
@@ -30,10 +30,6 @@ func (n *Node) HearsController() bool {
 	}
 	last := n.o.Transport.lastFetched.Load()
 	return last != nil && n.o.Clock.Now().Sub(*last) < maxSilence
-}
-
-func (n *Node) hasJustWoken() bool {
-	return n.o.Transport != nil && n.o.Transport.pauses.hasJustWoken(n.o.Clock)
 }
 
 func (n *Node) hearsMajority() bool {

@@ -161,6 +161,9 @@ func TestOneClientCannotTakeEveryLane(t *testing.T) {
 
 func TestClientThatLeavesDuringCatchUpCostsNoConnection(t *testing.T) {
 	withForwardingRig(t, func(t *testing.T, r *forwardingRig) {
+		if err := r.broker.CatchUp(t.Context()); err != nil { // opens the connection
+			t.Fatal(err)
+		}
 		r.fetchDelay.Store(int64(5 * time.Millisecond))
 		dials := len(r.Dials())
 		for range 20 {

@@ -1,7 +1,6 @@
 package quorum
 
 import (
-	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -70,10 +69,7 @@ func (m *member) wake(t *testing.T) {
 func TestWokenNodeWaitsForTheController(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newNet(t)
-		var all []*member
-		for id := range int32(3) {
-			all = append(all, w.start(id+1, cluster, newDisk(t)))
-		}
+		all := w.startAll(3)
 		active := leader(t, all...)
 		follower := others(all, active)[0]
 		time.Sleep(2 * maxSilence)
@@ -88,33 +84,4 @@ func TestWokenNodeWaitsForTheController(t *testing.T) {
 		requireContact(t, maxSilence, false, follower)
 		w.stop(follower)
 	})
-}
-
-func TestWokenLeaderCatchesUpOnlyWithAMajority(t *testing.T) {
-	for _, hasMajority := range []bool{true, false} {
-		synctest.Test(t, func(t *testing.T) {
-			w := newNet(t)
-			var all []*member
-			for id := range int32(3) {
-				all = append(all, w.start(id+1, cluster, newDisk(t)))
-			}
-			active := leader(t, all...)
-			followers := others(all, active)
-			time.Sleep(2 * maxSilence)
-			active.wake(t)
-			w.stop(followers[0])
-			if !hasMajority {
-				w.stop(followers[1])
-			}
-			brief, cancel := context.WithTimeout(t.Context(), maxSilence/4)
-			defer cancel()
-			if err := active.CatchUp(brief); (err == nil) != hasMajority {
-				t.Errorf("with a majority: %t, got %v", hasMajority, err)
-			}
-			if hasMajority {
-				w.stop(followers[1])
-			}
-			w.stop(active)
-		})
-	}
 }

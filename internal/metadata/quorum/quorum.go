@@ -94,6 +94,7 @@ type Node struct {
 
 	lanes   forwardingLanes
 	fetches fetchTimes
+	rounds  *rounds
 
 	leader  atomic.Pointer[kraft.LeaderAndEpoch]
 	changes struct { // closed and replaced when the leader, or who is active, changes
@@ -125,6 +126,7 @@ func New(o Options) *Node {
 	}
 	n := &Node{o: o, images: newImages(o.Clock, o.Log.HighWatermark), loader: image.NewLoader(image.New())}
 	n.lanes.turns = (*limit.Set)(nil).Register(limit.Spec{Max: maxForwarded}) // not reported: waiting here is ordinary
+	n.rounds = newRounds()
 	n.feed.wake = make(chan struct{}, 1)
 	n.snapshot.due = make(chan *image.Image, 1)
 	n.snapshot.formatted = o.Log.FirstLevels()[image.FeatureMetadata]
@@ -213,6 +215,7 @@ func (n *Node) Run(ctx context.Context) error {
 		})
 	}
 	g.Go(func() error { return n.follow(ctx) })
+	g.Go(func() error { n.runRounds(ctx); return nil })
 	g.Go(func() error { n.writeSnapshots(ctx); return nil })
 	return g.Wait()
 }

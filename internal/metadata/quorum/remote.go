@@ -41,6 +41,7 @@ const (
 	partitions                // AlterPartition
 	duties                    // directories, producer ids, registration of controllers
 	confirmations             // Confirm
+	catchUps                  // CatchUp, which outlasts the short timeouts that close Confirm's connection
 	forwarding                // the first of the lanes for what clients wait for (forward.go)
 )
 
