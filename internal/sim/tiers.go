@@ -79,7 +79,9 @@ func (l *ledger) allowDropping(n *node) {
 		return img.Configs(image.ResourceTopic, l.t.topic)[deleteOnDisableKey] == "true"
 	}
 	// A node's replicas apply a committed change before its image shows it.
-	if !isOff(n.q.Images().Image()) && !isOff(l.w.check.meta.image) {
+	own := n.q.Images().Image()
+	isApplying := !n.q.Images().Current(own) && isOff(l.w.check.meta.image)
+	if !isOff(own) && !isApplying {
 		return
 	}
 	for _, c := range l.remote.copies {
