@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -39,10 +40,26 @@ var consoleChanges = []string{
 	"/security/acl", "/security/acl/delete", "/security/user", "/security/user/delete", "/security/quota", "/security/quota/delete",
 }
 
+// These are the routes for drains and moves.
+var (
+	format7ConsolePages = []string{
+		"/topics/move?name=events&partition=0", "/topics/leader?name=events&partition=0", "/brokers/throttle",
+	}
+	format7ConsoleChanges = []string{
+		"/brokers/drain", "/brokers/return",
+		"/brokers/cancel-move", "/brokers/throttle", "/topics/move", "/topics/leader",
+	}
+)
+
 func (s *session) consoleRoutes() (f facts) {
 	t := s.t
+	pages, changes := consolePages, consoleChanges
+	if s.cluster.hasFormat7() {
+		pages = slices.Concat(pages, format7ConsolePages)
+		changes = slices.Concat(changes, format7ConsoleChanges)
+	}
 	addr := s.startConsole("--bootstrap-server", s.node.Addr)
-	for _, path := range consolePages {
+	for _, path := range pages {
 		f.addRoute(t, http.MethodGet, addr, path)
 	}
 	// A route may respond with 404 too, so only the page for an unknown address shows that there is none.
@@ -54,7 +71,7 @@ func (s *session) consoleRoutes() (f facts) {
 	if unknown == "" {
 		t.Fatalf("the console's error page does not match %s", mainElement)
 	}
-	for _, path := range consoleChanges {
+	for _, path := range changes {
 		if message(path) != unknown {
 			f.addf("POST %s", path)
 		}

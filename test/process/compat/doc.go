@@ -10,5 +10,5 @@
 // The last two build a release from git history, unless WEIR_RELEASE_BIN_COMMIT names its binary. Everything in testdata is a
 // release's output: regenerate it to cover more, never to make a failing test pass.
 //
-// Some fixtures hold addresses, so the tests need loopback ports from 21810 to 21929; see ports_test.go.
+// Some fixtures hold addresses, so the tests need loopback ports from 21810 to 21949; see ports_test.go.
 package compat

@@ -14,6 +14,54 @@ import (
 	"weir/test/harness/testnode"
 )
 
+// writeDrains leaves two drained brokers. The first still leads a partition, and the second is down.
+func (r release) writeDrains(t *testing.T, binary string) {
+	c, second := fixture{release: r, layout: drained}.startWithSecondBroker(t, binary)
+	s := c.connect(t)
+	s.createTopicOn("shared", 2, 1)
+	s.produce(s.client, "shared", "before", []byte("v"))
+	s.runTool("drain 2")
+	s.runTool("drain 1")
+	second.Stop(t)
+	c.stop(t)
+	c.save(t)
+}
+
+func (r release) keepAndEndDrains(t *testing.T, binary string) (f facts) {
+	s := fixture{release: r, layout: drained}.restore(t, binary).start(t)
+	addDrains := func(when string) {
+		report, err := drains.Read(t.Context(), s.client, s.node.ID)
+		check(t, err)
+		f.addf("%s: drained %v, unable %v", when, report.Drained, report.Unable)
+	}
+	addDrains("at the start")
+	s.produce(s.client, "shared", "after", []byte("v"))
+	f.addf("table: %s", strings.Join(strings.Fields(s.runTool("drain")), " "))
+	f.addToolJSON(s, "drain")
+	f.addToolJSON(s, "drain 1")
+	f.addToolJSON(s, "cluster brokers")
+	f.addToolJSON(s, "drain 1 --undo")
+	addDrains("after --undo")
+	s.awaitKeys("shared", "before", "after")
+	return f
+}
+
+// listFollowerMetrics covers the metrics that name a slow broker, which a single node lacks.
+func (r release) listFollowerMetrics(t *testing.T, binary string) (f facts) {
+	c, _ := fixture{release: r}.startWithSecondBroker(t, binary)
+	s := c.connect(t)
+	s.createTopicOn("shared", 1, 2)
+	testnode.Until(t, testnode.Patience, "metrics of a follower", func() error {
+		s.produce(s.client, "shared", "k", []byte("v"))
+		f = s.metricsWith("weir_follower_")
+		if len(f) == 0 {
+			return errors.New("there are none")
+		}
+		return nil
+	})
+	return f
+}
+
 // Release 0.6 would ignore a drain, so it must prevent one. A rollback must still read a log that has one.
 func TestDrainAndTheReleaseBeforeIt(t *testing.T) {
 	if !testnode.Full() {

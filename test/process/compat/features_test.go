@@ -54,17 +54,23 @@ var format6Features = []feature{
 	}},
 }
 
-func (r release) features() []feature {
-	if r.hasFormat6() {
-		return slices.Concat(format3Features, format4Features, format5Features, format6Features)
-	}
-	if r.hasFormat5() {
-		return slices.Concat(format3Features, format4Features, format5Features)
-	}
-	if r.hasFormat4() {
-		return slices.Concat(format3Features, format4Features)
-	}
-	return format3Features
+var format7Features = []feature{
+	{"drains", release.writeDrains, map[string]use{
+		"drains":    release.keepAndEndDrains,
+		"followers": release.listFollowerMetrics,
+	}},
+	{"moves", release.writeMoves, map[string]use{"moves": release.continueMoves}},
+}
+
+// featuresByFormat lists each feature under the format version that introduced it.
+var featuresByFormat = [...][]feature{
+	3: format3Features, 4: format4Features, 5: format5Features, 6: format6Features, 7: format7Features,
+}
+
+func (r release) features() []feature { return slices.Concat(featuresByFormat[:r.format+1]...) }
+
+func (r release) introduces(f feature) bool {
+	return slices.ContainsFunc(featuresByFormat[r.format], func(own feature) bool { return own.name == f.name })
 }
 
 type use func(r release, t *testing.T, binary string) facts
@@ -81,6 +87,9 @@ func TestReleasedFeaturesContinue(t *testing.T) {
 		for _, feature := range r.features() {
 			for name, observe := range feature.uses {
 				t.Run(r.commit+"/"+name, func(t *testing.T) {
+					if !r.introduces(feature) {
+						r.skipVariantOfOldRelease(t)
+					}
 					t.Parallel()
 					r.expectOffered(t, map[string]facts{name + ".txt": observe(r, t, testnode.Binary(t))})
 				})

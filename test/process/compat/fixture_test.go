@@ -42,6 +42,8 @@ const (
 	resumable   layout = "resumable"
 	floors      layout = "floors"
 	declared    layout = "declared"
+	drained     layout = "drained"
+	moving      layout = "moving"
 )
 
 func (r release) fixtures() (all []fixture) {
@@ -153,6 +155,10 @@ func (c *cluster) start(t *testing.T, args ...string) *session {
 		c.controller.Start(t)
 	}
 	c.broker.Start(t, args...)
+	return c.connect(t)
+}
+
+func (c *cluster) connect(t *testing.T) *session {
 	s := connect(t, c.broker)
 	s.cluster = c
 	return s
@@ -234,4 +240,18 @@ func (c *cluster) save(t *testing.T) {
 	}
 	check(t, archive.Close())
 	check(t, os.WriteFile(c.testdata(c.name()+".zip"), out.Bytes(), 0o644))
+}
+
+// startWithSecondBroker starts the fixture's node and broker 2, which stays out of the archive.
+func (f fixture) startWithSecondBroker(t *testing.T, binary string) (c *cluster, second *testnode.Node) {
+	members := []testnode.Member{{LogDirs: 2}, {Roles: testnode.BrokerOnly}}
+	pair := testnode.NewCluster(t, testnode.ClusterOptions{Members: members, Props: f.props()})
+	for _, n := range pair.Nodes {
+		n.SetBinary(binary)
+		n.Wipe(t)
+	}
+	first := pair.Node(1)
+	first.SetProp(t, "weir.metrics.listener", freeAddress(t))
+	pair.Start(t)
+	return &cluster{fixture: f, binary: binary, broker: first, controller: first, nodes: pair.Nodes[:1]}, pair.Node(2)
 }

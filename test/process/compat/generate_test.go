@@ -84,6 +84,18 @@ func (s *session) createTopic(name string, partitions int32, configs map[string]
 	check(s.t, err)
 }
 
+// createTopicOn creates a topic with one partition on the given brokers.
+func (s *session) createTopicOn(name string, brokers ...int32) {
+	topic := kmsg.NewCreateTopicsRequestTopic()
+	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, -1, -1
+	topic.ReplicaAssignment = []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: brokers}}
+	req := kmsg.NewPtrCreateTopicsRequest()
+	req.Topics = append(req.Topics, topic)
+	res, err := req.RequestWith(s.t.Context(), s.client)
+	check(s.t, err)
+	check(s.t, kerr.ErrorForCode(res.Topics[0].ErrorCode))
+}
+
 // filler returns a compressible value.
 func filler(size int) []byte { return bytes.Repeat([]byte("weir"), size/4) }
 

@@ -84,6 +84,9 @@ func (c *cluster) setWeirKeys(t *testing.T) {
 		props["weir.admin.log.access.enable"] = "true"
 		props[groupsClaimKey] = "groups"
 	}
+	if c.hasFormat7() {
+		props["weir.auto.drain.enable"] = "true"
+	}
 	for key, value := range props {
 		n.SetProp(t, key, value)
 	}

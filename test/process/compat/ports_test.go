@@ -19,6 +19,7 @@ const (
 	format4ZooKeeperPorts = 21870 // and ten higher
 	format5ZooKeeperPorts = 21890 // likewise
 	format6ZooKeeperPorts = 21910 // likewise
+	format7ZooKeeperPorts = 21930 // likewise
 )
 
 // firstPort returns the range of a fixture with ZooKeeper-era files.
@@ -38,6 +39,9 @@ func (f fixture) firstPort() int {
 	}
 	if f.hasFormat6() {
 		port = format6ZooKeeperPorts
+	}
+	if f.hasFormat7() {
+		port = format7ZooKeeperPorts
 	}
 	if f.killed {
 		port += 10

@@ -26,6 +26,7 @@ var releases = []release{
 	{commit: "c8268af1", format: 4},
 	{commit: "7939d30f", format: 5},
 	{commit: "afc371a1", format: 6},
+	{commit: "03b32e28", format: 7},
 }
 
 // extended reports whether the release has format version 2: security, share and streams state, ZooKeeper-era clusters and
@@ -45,6 +46,9 @@ func (r release) hasFormat5() bool { return r.format >= 5 }
 // hasFormat6 reports whether the release has resume points, merged backups, retention floors and ACLs for groups. Its
 // restores keep their remaining work as holds. weir apply came with them.
 func (r release) hasFormat6() bool { return r.format >= 6 }
+
+// hasFormat7 reports whether the release stores drains, and records of the throttles that weir move has set.
+func (r release) hasFormat7() bool { return r.format >= 7 }
 
 // skipVariantOfOldRelease keeps -short from growing by every variant of a test with each release.
 func (r release) skipVariantOfOldRelease(t *testing.T) {
