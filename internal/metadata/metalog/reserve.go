@@ -41,8 +41,9 @@ func (r *reserve) checkRoom(size int64) error {
 func (l *Log) KeepReserve(bytes int64) {
 	l.reserve.base.Store(bytes)
 	l.mu.Lock()
-	defer l.unlock()
 	l.refillReserve()
+	l.unlock() // the quorum must not wait for the sync
+	l.reportReserve(l.reserve.Sync())
 }
 
 // Reserve returns the log's reserve, for the log directories to borrow from.
@@ -59,8 +60,13 @@ func (l *Log) refillReserve() {
 			r.snapshot = info.Size()
 		}
 	}
-	if err := r.Resize(r.base.Load() + r.snapshot); err != nil {
-		l.o.Logger.Warn("cannot reserve disk space for the metadata log", "file", filepath.Join(l.o.Dir, ReserveName), "err", err)
+	l.reportReserve(r.Resize(r.base.Load() + r.snapshot))
+}
+
+func (l *Log) reportReserve(err error) {
+	if err != nil {
+		file := filepath.Join(l.o.Dir, ReserveName)
+		l.o.Logger.Warn("cannot reserve disk space for the metadata log", "file", file, "err", err)
 	}
 }
 

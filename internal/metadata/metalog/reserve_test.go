@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/memfs"
 )
 
@@ -51,6 +52,34 @@ func TestReserveServesTheLogEachTimeTheDiskFills(t *testing.T) {
 		n.clock.Advance(spaceInterval)
 		if n.poll(); n.DiskFull() || reserved(t, disk) != testReserve {
 			t.Errorf("round %d: %d bytes are reserved afterwards", round, reserved(t, disk))
+		}
+	}
+}
+
+func TestLogStartsOnAFullDiskAfterAnEarlyPowerCut(t *testing.T) {
+	for _, hasEmptyReserve := range []bool{false, true} {
+		disk := newDisk(t)
+		if hasEmptyReserve { // as releases up to 0.7 leave it after such a cut
+			if err := vfs.WriteFileAtomic(disk, "meta/"+ReserveName, nil); err != nil {
+				t.Fatal(err)
+			}
+		}
+		n := open(t, disk, nil)
+		n.poll()
+		n.KeepReserve(testReserve)
+
+		disk = disk.Crash(nil)
+		if got := reserved(t, disk); got != testReserve {
+			t.Fatalf("%d bytes are reserved after the power cut", got)
+		}
+		fill(t, disk)
+		n = open(t, disk, nil)
+		n.KeepReserve(testReserve)
+		n.poll()
+		n.append(2, "delete")
+		n.poll()
+		if !slices.Equal(n.names, []string{"delete"}) {
+			t.Errorf("committed %v", n.names)
 		}
 	}
 }

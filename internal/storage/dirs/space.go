@@ -1,6 +1,7 @@
 package dirs
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -34,7 +35,8 @@ func (s *Set) reserveSpace() {
 			d.RecordSpace(free, total)
 			size = min(size, int64(total/100))
 		}
-		d.reportReserve(reserve.Resize(size))
+		err := reserve.Resize(size)
+		d.reportReserve(errors.Join(err, reserve.Sync()))
 		d.gate = &space.Gate{FS: s.o.FS, Dir: d.Path, Reserve: reserve, Refused: s.o.Full}
 	}
 	s.o.FS = space.Lend(s.o.FS, s.findClaims)
@@ -46,7 +48,8 @@ func (d *Dir) refillReserve() {
 		return
 	}
 	d.gate.Expire()
-	d.reportReserve(d.gate.Reserve.Restore())
+	err := d.gate.Reserve.Restore()
+	d.reportReserve(errors.Join(err, d.gate.Reserve.Sync()))
 }
 
 // reportReserve warns once of a reserve that fails. The logs can do without it, and notice a failed disk themselves.

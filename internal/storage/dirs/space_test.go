@@ -306,6 +306,21 @@ func TestRemovedReserveIsRestored(t *testing.T) {
 	}
 }
 
+func TestReserveSurvivesAPowerCut(t *testing.T) {
+	n := newSmallNode(t, DefaultReserveBytes)
+	expectDurable := func(when string) {
+		info, err := n.disk.Crash(nil).Stat("/a/" + ReserveFile)
+		if err != nil || info.Size() != smallDisk/100 {
+			t.Errorf("%s: %v, %v", when, info, err)
+		}
+	}
+	expectDurable("after the start")
+	noError(t, n.disk.Remove("/a/"+ReserveFile))
+	noError(t, n.disk.SyncDir("/a"))
+	n.set.Dirs()[0].refillReserve()
+	expectDurable("after it was restored")
+}
+
 func TestReserveOfAnotherUserLeavesTheDirectoryOnline(t *testing.T) {
 	for rule, want := range map[*errfs.Rule]int{
 		{Op: errfs.Open, Path: ReserveFile, Err: syscall.EACCES, Count: 1}: smallDisk / 100,

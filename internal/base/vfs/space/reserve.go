@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -33,6 +34,8 @@ type Reserve struct {
 	lacksFiles atomic.Bool
 	failed     bool // the last refill met another error than a lack of space. Guarded by mu
 	backup     atomic.Pointer[Reserve]
+
+	hasNewBytes, hasNewFiles atomic.Bool // since the last Sync
 }
 
 // NewReserve returns the reserve in the file at path. Until Resize it lends what the file holds, and takes nothing back.
@@ -65,6 +68,38 @@ func (r *Reserve) Resize(size int64) error {
 
 // Restore is Refill that also notices when another program has removed or shortened the reserve.
 func (r *Reserve) Restore() error { return r.Resize(r.size.Load()) }
+
+// Sync makes what the reserve has taken survive a power cut. It is separate from the refills, because writes wait for
+// those. A full disk is no error.
+func (r *Reserve) Sync() error {
+	bytesErr := syncIfMarked(&r.hasNewBytes, r.syncBytes)
+	filesErr := syncIfMarked(&r.hasNewFiles, func() error { return r.fs.SyncDir(filepath.Dir(r.path)) })
+	return errors.Join(bytesErr, filesErr)
+}
+
+// syncIfMarked clears the mark first, so that a refill during the sync sets it again.
+func syncIfMarked(mark *atomic.Bool, sync func() error) error {
+	isMarked := mark.Swap(false)
+	if !isMarked {
+		return nil
+	}
+	err := sync()
+	if err != nil {
+		mark.Store(true)
+	}
+	if vfs.OutOfSpace(err) {
+		return nil
+	}
+	return err
+}
+
+func (r *Reserve) syncBytes() error {
+	f, err := r.fs.Open(r.path, os.O_WRONLY, 0)
+	if err != nil {
+		return vfs.IgnoreMissing(err) // the next refill creates it
+	}
+	return errors.Join(f.Sync(), f.Close())
+}
 
 func (r *Reserve) looksComplete() bool {
 	_, spareErr := r.fs.Stat(r.nameSpare(spareFiles))
@@ -110,6 +145,7 @@ func (r *Reserve) createSpares() error {
 		if errors.Is(err, fs.ErrNotExist) {
 			var f vfs.File
 			if f, err = r.fs.Open(r.nameSpare(i), os.O_CREATE|os.O_WRONLY, 0o644); err == nil {
+				r.hasNewFiles.Store(true)
 				err = f.Close()
 			}
 		}
@@ -137,6 +173,12 @@ func (r *Reserve) fillLocked(want int64) (have int64, err error) {
 	}
 	for zeros := make([]byte, min(want-have, chunkBytes)); have < want; {
 		n, err := f.WriteAt(zeros[:min(int64(len(zeros)), want-have)], have)
+		if n > 0 {
+			r.hasNewBytes.Store(true)
+		}
+		if n > 0 && have == 0 { // the file may be new
+			r.hasNewFiles.Store(true)
+		}
 		have += int64(n)
 		switch {
 		case vfs.OutOfSpace(err) && len(zeros) > blockBytes:

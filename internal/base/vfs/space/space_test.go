@@ -1,6 +1,8 @@
 package space
 
 import (
+	"errors"
+	"syscall"
 	"testing"
 
 	"weir/internal/base/vfs"
@@ -40,6 +42,44 @@ func TestClaimsLeaveTheRestAndOutliveTheProcess(t *testing.T) {
 	}
 	if err := write("/b", 60_000, Claim{NewReserve(disk, "/reserve"), 100}); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestReserveSyncsOnlyWhatIsNewAndRetries(t *testing.T) {
+	memory := memfs.New()
+	disk, syncs := errfs.Wrap(memory), 0
+	var failure error
+	disk.Intercept = func(op errfs.Op, _ string) error {
+		if op != errfs.Sync && op != errfs.SyncDir {
+			return nil
+		}
+		syncs++
+		return failure
+	}
+	r := NewReserve(disk, "/reserve")
+	resize := func(size int64, wantSyncs int, wantErr error) {
+		t.Helper()
+		syncs = 0
+		if err := r.Resize(size); err != nil {
+			t.Fatal(err)
+		}
+		if err := r.Sync(); !errors.Is(err, wantErr) || syncs != wantSyncs {
+			t.Fatalf("%d syncs: %v", syncs, err)
+		}
+	}
+	failure = syscall.EIO
+	resize(1000, 2, syscall.EIO)
+	failure = syscall.ENOSPC
+	resize(1000, 2, nil)
+	failure = nil
+	resize(1000, 2, nil)
+	resize(1000, 0, nil)
+	resize(2000, 1, nil)
+
+	survivor := NewReserve(memory.Crash(nil), "/reserve")
+	survivor.size.Store(2000)
+	if !survivor.looksComplete() {
+		t.Error("a power cut took a part of the reserve")
 	}
 }
 
