@@ -7,6 +7,7 @@ import (
 
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
+	"weir/internal/protocol/wire"
 )
 
 func drainBroker(id int32) records.Versioned {
@@ -49,6 +50,34 @@ func TestAdminRequestsAvoidADrainedBroker(t *testing.T) {
 		}
 		if chosen != want {
 			t.Errorf("of %v, got %d, want %d", brokers, chosen, want)
+		}
+	}
+}
+
+func TestLeaderThrottlesADrainedFollowerOnlyForAReassignment(t *testing.T) {
+	rejoining := image.ConfigRecord(image.Resource{Type: image.ResourceBroker}, image.RejoiningKey(2), new("true"))
+	move := records.NewPartitionChangeRecord()
+	move.TopicID, move.PartitionID, move.AddingReplicas = rigTopic, 0, []int32{2}
+	for name, c := range map[string]struct {
+		changes     []records.Versioned
+		isThrottled bool
+	}{
+		"drained":            {[]records.Versioned{drainBroker(2)}, false},
+		"rejoining":          {[]records.Versioned{rejoining}, false},
+		"another is drained": {[]records.Versioned{drainBroker(3)}, true},
+		"added by a move":    {[]records.Versioned{drainBroker(2), {Record: &move}}, true},
+	} {
+		r := newRig(t, 1, 1)
+		r.append(0)
+		r.replica(0).SetThrottled(true, false)
+		r.change(c.changes...)
+		f := r.fetcher()
+		f.Throttle = &fakeThrottle{exceeded: true}
+		q := fetchQuery{order: []int32{0}}.request()
+		q.ReplicaID = 2
+		p := f.Handle(t.Context(), r.call(), q).(*wire.FetchResponse).Topics[0].Partitions[0]
+		if p.ErrorCode != 0 || (p.Size() == 0) != c.isThrottled {
+			t.Errorf("%s: got %d bytes and error %d", name, p.Size(), p.ErrorCode)
 		}
 	}
 }

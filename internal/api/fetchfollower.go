@@ -80,11 +80,10 @@ func (f *followerFetch) checkFollowing(p *fetchPart) error {
 
 // read serves the local log up to its end, including empty batches.
 func (f *followerFetch) read(p *fetchPart, q partition.ReadRequest, previousSize int64) readOutcome {
-	throttle := f.handler.Throttle
-	isThrottled := throttle != nil && p.replica.ThrottledFor(f.replicaID)
+	isThrottled := f.isThrottled(p)
 	// The throttle withholds only the records, so the follower still learns the offsets and may join the ISR.
 	// Records that it has counted already are sent.
-	q.NoRecords = isThrottled && previousSize == 0 && throttle.Exceeded()
+	q.NoRecords = isThrottled && previousSize == 0 && f.handler.Throttle.Exceeded()
 	q.Isolation = partition.ReadLogEnd
 	got, err := p.replica.ReadForFollower(f.replicaID, q)
 	if err != nil {

@@ -1,5 +1,7 @@
 package api
 
+import "weir/internal/metadata/drain"
+
 // Throttle is a limit on replication.
 type Throttle interface {
 	Exceeded() bool
@@ -27,4 +29,13 @@ func (f *followerFetch) countResponseHeader() {
 	if f.handler.Throttle != nil {
 		f.handler.Throttle.Record(responseHeaderBytes)
 	}
+}
+
+// isThrottled reports whether the throttle limits what this follower gets of a partition.
+func (f *followerFetch) isThrottled(p *fetchPart) bool {
+	if f.handler.Throttle == nil || !p.replica.ThrottledFor(f.replicaID) {
+		return false
+	}
+	state := partitionOf(f.img, p)
+	return state == nil || !drain.IsUnthrottled(f.img, state, f.replicaID)
 }

@@ -73,12 +73,16 @@ func TestThrottles(t *testing.T) {
 
 func TestFollowerThrottleHoldsOnlyReplicasOutsideTheISR(t *testing.T) {
 	for name, c := range map[string]struct {
-		isr, elr []int32
-		want     int64
+		isr, elr, adding []int32
+		drainKey         string
+		want             int64
 	}{
-		"in the ISR":  {isr: []int32{2, self}, want: 1},
-		"in the ELR":  {isr: []int32{2}, elr: []int32{self}},
-		"catching up": {isr: []int32{2}},
+		"in the ISR":        {isr: []int32{2, self}, want: 1},
+		"in the ELR":        {isr: []int32{2}, elr: []int32{self}},
+		"catching up":       {isr: []int32{2}},
+		"drained":           {isr: []int32{2}, drainKey: image.DrainKey(self), want: 1},
+		"rejoining":         {isr: []int32{2}, drainKey: image.RejoiningKey(self), want: 1},
+		"drained and added": {isr: []int32{2}, adding: []int32{self}, drainKey: image.DrainKey(self)},
 	} {
 		follow(t, func(t *testing.T, e *env, l *fakeLeader) {
 			e.replay(topic("a", t1), topicSetting("a", followerThrottled, "*"))
@@ -89,6 +93,10 @@ func TestFollowerThrottleHoldsOnlyReplicasOutsideTheISR(t *testing.T) {
 			state := part(t1, 0, 2, 3, dirA, 2, self).(*records.PartitionRecord)
 			state.ISR = c.isr
 			state.EligibleLeaderReplicas = c.elr
+			state.AddingReplicas = c.adding
+			if c.drainKey != "" {
+				e.replay(brokerSetting("", c.drainKey, "manual"))
+			}
 			e.replay(state)
 			synctest.Wait()
 			if got := e.get(t1, 0).Log().LogEnd(); got != c.want {

@@ -58,7 +58,7 @@ type Counters struct {
 
 	Points, ExpiredPoints, KilledBackups int
 
-	ManualDrains, AutomaticDrains, DeathsInDrains, Backlogs int
+	ManualDrains, AutomaticDrains, DeathsInDrains, ThrottledDrains, Backlogs int
 
 	Overlapping int // compactions
 	Resumed     int // logs
@@ -141,6 +141,7 @@ func (c *Counters) clusterCounts() []named {
 		{"manual drains", &c.ManualDrains},
 		{"automatic drains", &c.AutomaticDrains},
 		{"deaths of a second broker during a drain", &c.DeathsInDrains},
+		{"returns of drained brokers under a throttle", &c.ThrottledDrains},
 		{"drains behind a backlog", &c.Backlogs},
 		{"faults of whole sites", &c.SiteFaults},
 		{"sites lost or cut for good", &c.SiteLosses},

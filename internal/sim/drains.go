@@ -142,15 +142,16 @@ func (w *World) outlastDrains() {
 		w.crash(w.node(drained[0]), false)
 	}
 	w.awaitDrainsObeyed()
-	w.loseSecondBroker()
+	w.loseSecondBroker(drained)
 	if got := w.listDrained(drain.Manual); len(got) != len(drained) {
 		w.fail("of the manual drains %v, only %v remain", drained, got)
 	}
-	w.setDrains(nil)
+	haveRejoined := func() bool { return !slices.ContainsFunc(drained, w.check.meta.image.IsRejoining) }
+	w.runUnderThrottle(drained, func() { w.setDrains(nil) }, haveRejoined, "brokers do not rejoin after their drains")
 }
 
 // loseSecondBroker requires that drained brokers take the place of one that dies and stays dead.
-func (w *World) loseSecondBroker() {
+func (w *World) loseSecondBroker(drained []int32) {
 	if w.err != nil {
 		return
 	}
@@ -158,14 +159,15 @@ func (w *World) loseSecondBroker() {
 	if dead == nil {
 		return
 	}
-	dead.kill(false)
 	isReplaced := func() bool {
 		return !slices.ContainsFunc(w.check.parts, func(t *truth) bool {
 			alive := without(t.newest.Replicas, dead.id)
 			return slices.Contains(t.newest.ISR, dead.id) || !w.isEnough(t.newest.ISR, alive)
 		})
 	}
-	if !w.await(isReplaced, "drained brokers do not take the place of a dead one") {
+	const complaint = "drained brokers do not take the place of a dead one"
+	w.runUnderThrottle(drained, func() { dead.kill(false) }, isReplaced, complaint)
+	if !w.await(isReplaced, complaint) {
 		return
 	}
 	w.awaitCommits(recoveryTimeout, "a second broker's death during a drain")

@@ -56,6 +56,7 @@ const (
 	LossPrefix         = "weir.loss."
 	RestoreHoldPrefix  = "weir.restore.hold."
 	DrainPrefix        = "weir.drain."
+	RejoiningPrefix    = DrainPrefix + "rejoining."
 
 	ProtectedTopicPrefix  = "weir.protection.topic."
 	ProtectedNamesPrefix  = "weir.protection.prefix."

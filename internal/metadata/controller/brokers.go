@@ -93,7 +93,7 @@ func (c *Core) UnregisterBroker(s Step, req *kmsg.UnregisterBrokerRequest) Resul
 	if registered {
 		recs = append(recs, records.Versioned{Record: &records.UnregisterBrokerRecord{BrokerID: id, BrokerEpoch: b.Epoch}})
 	}
-	recs = append(recs, endDrain(s.Image, id)...)
+	recs = append(recs, forgetDrain(s.Image, id)...)
 	recs = c.stopAwaiting(s.Image, id, recs)
 	delete(c.soft.brokers, id)
 	return Result{Records: recs, Response: resp, Atomic: true}

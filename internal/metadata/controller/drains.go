@@ -51,12 +51,49 @@ func checkDrain(s Step, id int32, op configOp) *Error {
 	return nil
 }
 
-// endDrain returns no record if the broker is not drained.
+// endDrain returns no record if the broker is not drained. It marks the broker as rejoining first, so that no image
+// lets a throttle hold it back.
 func endDrain(img *image.Image, id int32) []records.Versioned {
-	if !img.IsDrained(id) {
+	switch {
+	case !img.IsDrained(id):
+		return nil
+	case isInAllISRs(img, id):
+		return []records.Versioned{drainRecord(id, nil)}
+	}
+	return []records.Versioned{rejoiningRecord(id, new("true")), drainRecord(id, nil)}
+}
+
+// finishRejoining returns the record that makes a formerly drained broker an ordinary one, when that is due.
+func finishRejoining(img *image.Image, id int32) []records.Versioned {
+	if !img.IsRejoining(id) || !isInAllISRs(img, id) {
 		return nil
 	}
-	return []records.Versioned{drainRecord(id, nil)}
+	return []records.Versioned{rejoiningRecord(id, nil)}
+}
+
+// isInAllISRs ignores the replicas that a reassignment adds, because no drain has kept those out.
+func isInAllISRs(img *image.Image, id int32) bool {
+	for _, p := range img.PartitionsOn(id) {
+		if !slices.Contains(p.ISR, id) && !slices.Contains(p.Adding, id) {
+			return false
+		}
+	}
+	return true
+}
+
+// forgetDrain returns the records that keep a new broker with the same id from inheriting anything of a drain.
+func forgetDrain(img *image.Image, id int32) (recs []records.Versioned) {
+	if img.IsDrained(id) {
+		recs = append(recs, drainRecord(id, nil))
+	}
+	if img.IsRejoining(id) {
+		recs = append(recs, rejoiningRecord(id, nil))
+	}
+	return recs
+}
+
+func rejoiningRecord(id int32, value *string) records.Versioned {
+	return image.ConfigRecord(image.Resource{Type: image.ResourceBroker}, image.RejoiningKey(id), value)
 }
 
 func drainRecord(id int32, value *string) records.Versioned {

@@ -173,3 +173,34 @@ func TestInternalTopicsDoNotGrowOntoADrainedBroker(t *testing.T) {
 		t.Errorf("broker 2 has %d replicas, and broker 3 has %d", e.img.NumReplicasOn(2), e.img.NumReplicasOn(3))
 	}
 }
+
+func TestBrokerIsRejoiningFromTheEndOfItsDrainUntilItIsInSync(t *testing.T) {
+	const beat, firstIsBack, secondIsBack = "heartbeat brokers=1", "isr t-0 isr=(2,3,1)", "isr t-1 isr=(2,3,1)"
+	for name, c := range map[string]struct {
+		steps       []string
+		isRejoining bool
+	}{
+		"still drained":     {[]string{beat}, false},
+		"in no ISR":         {[]string{returnFirst, beat}, true},
+		"in one of two":     {[]string{returnFirst, firstIsBack, beat}, true},
+		"in both":           {[]string{returnFirst, firstIsBack, secondIsBack, beat}, false},
+		"in both all along": {[]string{firstIsBack, secondIsBack, returnFirst}, false},
+		"a move to it runs": {
+			[]string{returnFirst, "create u assign0=2", "reassign u-0 to=(2,1)", firstIsBack, secondIsBack, beat},
+			false,
+		},
+		"after restarts": {
+			[]string{returnFirst, "dead brokers=1", "register 1 drains incarnation=2", "failover", beat, beat}, true,
+		},
+		"unregistered":               {[]string{returnFirst, "unregister 1"}, false},
+		"unregistered while drained": {[]string{"unregister 1"}, false},
+		"set by a client":            {[]string{"alter broker\nset weir.drain.rejoining.1=true"}, false},
+	} {
+		e := newDrainEnv(t)
+		e.do("create t assign0=(2,3,1) assign1=(2,3,1)", drainFirst, "isr t-0 isr=(2,3)", "isr t-1 isr=(2,3)")
+		e.do(c.steps...)
+		if got := e.img.IsRejoining(1); got != c.isRejoining {
+			t.Errorf("%s: rejoining is %t\n%s", name, got, &e.out)
+		}
+	}
+}

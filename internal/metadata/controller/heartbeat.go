@@ -116,6 +116,7 @@ func (c *Core) Heartbeat(s Step, req *kmsg.BrokerHeartbeatRequest) Result {
 	}
 	noteSlowness(ses, req, &res)
 	if rule.change == noChange { // otherwise the image is out of date
+		res.Records = append(res.Records, finishRejoining(img, b.ID)...)
 		c.watchSlowBrokers(s, &res)
 	}
 	if req.Version >= 2 && img.Features().CordonedDirs() {

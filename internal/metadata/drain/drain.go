@@ -59,6 +59,13 @@ func ListStandbys(p *image.Partition, isDrained func(broker int32) bool) []int32
 	return standbys
 }
 
+// IsUnthrottled reports whether a drain exempts a replica from replication throttles, as the ISR would have done.
+// Otherwise the traffic of the in-sync followers could use up a throttle, and the replica would never catch up.
+// A replica that a reassignment adds is not exempt.
+func IsUnthrottled(img *image.Image, p *image.Partition, broker int32) bool {
+	return (img.IsDrained(broker) || img.IsRejoining(broker)) && !slices.Contains(p.Adding, broker)
+}
+
 // isAwaited reports whether a reassignment waits for a replica to be in sync. One that lowers the number of replicas
 // waits for all that stay.
 func isAwaited(p *image.Partition, id int32) bool {

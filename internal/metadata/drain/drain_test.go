@@ -38,6 +38,17 @@ func TestDrainsSurviveASnapshot(t *testing.T) {
 	}
 }
 
+func TestRejoiningSurvivesASnapshotAndIsNoConfig(t *testing.T) {
+	img := replay(t, storeConfig("weir.drain.rejoining.3", new("true")))
+	loaded := replay(t, slices.Collect(img.Records)...)
+	if !loaded.IsRejoining(3) || loaded.IsDrained(3) || !loaded.Equal(img) || loaded.Equal(replay(t)) {
+		t.Errorf("rejoining: %t, drained: %t", loaded.IsRejoining(3), loaded.IsDrained(3))
+	}
+	if configs := loaded.Configs(image.ResourceBroker, ""); len(configs) > 0 {
+		t.Errorf("got the configs %v", configs)
+	}
+}
+
 func TestReassignmentGetsTheReplicasThatItWaitsFor(t *testing.T) {
 	type ids = []int32
 	img := replay(t, storeConfig(image.DrainKey(3), new(string(Manual))))

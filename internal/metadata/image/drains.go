@@ -13,12 +13,19 @@ func DrainKey(broker int32) string { return meaning.DrainPrefix + strconv.Itoa(i
 
 // ParseDrainKey is the inverse of DrainKey.
 func ParseDrainKey(key string) (broker int32, ok bool) {
-	number, hasPrefix := strings.CutPrefix(key, meaning.DrainPrefix)
+	return parseBrokerKey(key, meaning.DrainPrefix)
+}
+
+// RejoiningKey returns the config of the default broker that marks a broker as rejoining. Only the controller sets it.
+func RejoiningKey(broker int32) string { return meaning.RejoiningPrefix + strconv.Itoa(int(broker)) }
+
+func parseBrokerKey(key, prefix string) (broker int32, ok bool) {
+	number, hasPrefix := strings.CutPrefix(key, prefix)
 	if !hasPrefix {
 		return 0, false
 	}
 	id, err := strconv.ParseInt(number, 10, 32)
-	return int32(id), err == nil && id >= 0 && key == DrainKey(int32(id))
+	return int32(id), err == nil && id >= 0 && number == strconv.FormatInt(id, 10)
 }
 
 // Drains returns the values of the DrainKeys, by broker. They are not among the Configs of the default broker, so a
@@ -31,17 +38,26 @@ func (i *Image) IsDrained(broker int32) bool {
 	return isDrained
 }
 
-func (i *Image) setDrain(broker int32, value *string) {
+// IsRejoining reports whether a broker's drain has ended, and it has not been in all its ISRs since.
+func (i *Image) IsRejoining(broker int32) bool {
+	_, isRejoining := i.rejoining.Get(broker)
+	return isRejoining
+}
+
+func setByBroker(values sorted.Map[int32, string], broker int32, value *string) sorted.Map[int32, string] {
 	if value == nil {
-		i.drains = i.drains.Delete(broker)
-		return
+		return values.Delete(broker)
 	}
-	i.drains = i.drains.Set(broker, *value)
+	return values.Set(broker, *value)
 }
 
 func (i *Image) writeDrains(sink recordSink) bool {
-	for broker, value := range sorted.All(i.drains) {
-		if !sink(ConfigRecord(Resource{Type: ResourceBroker}, DrainKey(broker), &value)) {
+	return writeByBroker(sink, i.drains, DrainKey) && writeByBroker(sink, i.rejoining, RejoiningKey)
+}
+
+func writeByBroker(sink recordSink, values sorted.Map[int32, string], keyOf func(int32) string) bool {
+	for broker, value := range sorted.All(values) {
+		if !sink(ConfigRecord(Resource{Type: ResourceBroker}, keyOf(broker), &value)) {
 			return false
 		}
 	}

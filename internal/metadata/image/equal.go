@@ -47,7 +47,7 @@ func (i *Image) Equal(j *Image) bool {
 	if !same || !sorted.Equal(i.protections, j.protections) || !sorted.Equal(i.holds, j.holds) {
 		return false
 	}
-	if !sorted.Equal(i.drains, j.drains) {
+	if !sorted.Equal(i.drains, j.drains) || !sorted.Equal(i.rejoining, j.rejoining) {
 		return false
 	}
 	for range i.mirrors.Diff(j.mirrors) {

@@ -60,6 +60,7 @@ type Image struct {
 	protections sorted.Map[string, string]
 	holds       sorted.Map[string, string]
 	drains      sorted.Map[int32, string]
+	rejoining   sorted.Map[int32, string]
 	losses      sorted.Map[PartitionID, Losses]
 	lostBelow   int64
 	latestMs    int64 // the highest TimestampMs since the snapshot

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"strings"
 
+	"weir/internal/base/meaning"
 	"weir/internal/base/sorted"
 	"weir/internal/metadata/hold"
 	"weir/internal/metadata/mirror"
@@ -270,7 +271,11 @@ func (d *Delta) config(r *records.ConfigRecord) {
 		return
 	}
 	if broker, isDrain := ParseDrainKey(r.Name); isDrain && res == (Resource{Type: ResourceBroker}) {
-		d.next.setDrain(broker, r.Value)
+		d.next.drains = setByBroker(d.next.drains, broker, r.Value)
+		return
+	}
+	if broker, ok := parseBrokerKey(r.Name, meaning.RejoiningPrefix); ok && res == (Resource{Type: ResourceBroker}) {
+		d.next.rejoining = setByBroker(d.next.rejoining, broker, r.Value)
 		return
 	}
 	m := maps.Clone(d.next.Configs(res.Type, res.Name))

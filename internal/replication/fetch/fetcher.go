@@ -15,6 +15,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/wake"
+	"weir/internal/metadata/drain"
 	"weir/internal/metadata/image"
 	"weir/internal/network/peer"
 	"weir/internal/network/window"
@@ -399,8 +400,9 @@ func (f *fetcher) throttled(k image.PartitionID) bool {
 	if p == nil || !p.replica.ThrottledFollower() || p.inSync || p.replica.TakingOver() {
 		return false
 	}
-	state := f.host.Image().Partition(k)
-	return state == nil || !slices.Contains(state.ISR, f.o.NodeID)
+	img := f.host.Image()
+	state := img.Partition(k)
+	return state == nil || !slices.Contains(state.ISR, f.o.NodeID) && !drain.IsUnthrottled(img, state, f.o.NodeID)
 }
 
 func (f *fetcher) nowMs() int64 { return clock.Millis(f.o.Clock.Now()) }
