@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,14 +17,18 @@ const (
 	firstLeaves = "heartbeat brokers=1 avoid"
 )
 
-// newDrainEnv has four brokers that obey drains.
-func newDrainEnv(t *testing.T) *recoveryEnv {
+// newDrainEnv has four brokers that obey drains, or one in each of the given racks.
+func newDrainEnv(t *testing.T, racks ...string) *recoveryEnv {
 	e := &recoveryEnv{env: newEnv(30, true), t: t}
 	e.o.RecoveredAfterMs = 30_000
 	e.core = New(e.o)
 	e.apply(e.core.Activate(e.step()))
-	for id := 1; id <= 4; id++ {
-		e.do(fmt.Sprintf("register %d drains", id), fmt.Sprintf("heartbeat brokers=%d", id))
+	for id := 1; id <= cmp.Or(len(racks), 4); id++ {
+		register := fmt.Sprintf("register %d drains", id)
+		if len(racks) > 0 {
+			register += " weir rack=" + racks[id-1]
+		}
+		e.do(register, fmt.Sprintf("heartbeat brokers=%d", id))
 	}
 	return e
 }

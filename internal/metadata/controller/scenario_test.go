@@ -210,7 +210,7 @@ func (rules) Validate(_ image.Resource, values map[string]string) error {
 			if _, err := strconv.ParseInt(v, 10, 64); err != nil {
 				return fmt.Errorf("Invalid value %s for configuration %s: Not a number of type LONG", v, k)
 			}
-		case "cleanup.policy", keyUnclean, "weir.auto.drain.enable", "weir.drain.1":
+		case "cleanup.policy", keyUnclean, "weir.auto.drain.enable", "weir.drain.1", "weir.min.insync.racks":
 		default:
 			return fmt.Errorf("Unknown topic config name: %s", k)
 		}

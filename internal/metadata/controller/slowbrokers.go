@@ -14,6 +14,7 @@ import (
 	"weir/internal/config"
 	"weir/internal/metadata/drain"
 	"weir/internal/metadata/image"
+	"weir/internal/metadata/racks"
 	"weir/internal/metadata/slowness"
 )
 
@@ -27,10 +28,13 @@ const (
 // because only they bring news.
 const verdictIntervalMs = 100
 
+const textSecondRack = "without it, all in-sync replicas of some partitions would be in one rack"
+
 // slowState is what the controller remembers of a broker that has been slow or automatically drained.
 type slowState struct {
 	troubledMs int64 // when it was last slow, or down while drained
 	isReported bool
+	isSpared   bool // the log says why it is not drained
 	returnWait backoff.Delay[int64]
 }
 
@@ -75,6 +79,10 @@ func (c *Core) watchSlowBrokers(s Step, res *Result) {
 		}
 		c.noteSlow(s, v, res)
 		if mayDrain && len(drain.ListUnable(s.Image, s.Quorum.Voters)) == 0 {
+			if holdsSecondRack(s.Image, v.Broker) {
+				c.noteSpared(v.Broker, res)
+				continue
+			}
 			c.drainSlow(v.Broker, res)
 			mayDrain = false
 		}
@@ -111,6 +119,32 @@ func (c *Core) noteSlow(s Step, v slowness.Verdict, res *Result) {
 	state.isReported = true
 }
 
+// holdsSecondRack reports whether some partition has in-sync copies in two racks only with this broker, and a drain
+// would keep it out of that ISR. A remote site can seem slow merely because its link is narrow.
+func holdsSecondRack(img *image.Image, broker int32) bool {
+	if racks.Of(img).On() { // leaders then keep the broker where its rack is needed
+		return false
+	}
+	twoRacks := racks.New(2, false, racks.ByBroker(img))
+	var others []int32
+	for _, p := range img.PartitionsOn(broker) {
+		others = slices.DeleteFunc(append(others[:0], p.ISR...), func(id int32) bool { return id == broker })
+		isSpare := len(others) > 1 // no drain leaves a leader alone
+		if isSpare && twoRacks.Count(others) == 1 && twoRacks.Adds(broker, others) {
+			return true
+		}
+	}
+	return false
+}
+
+func (c *Core) noteSpared(broker int32, res *Result) {
+	state := c.soft.slowStates[broker]
+	if !state.isSpared {
+		res.Notes = append(res.Notes, fmt.Sprintf("not draining broker %d automatically: %s", broker, textSecondRack))
+	}
+	state.isSpared = true
+}
+
 func (c *Core) drainSlow(broker int32, res *Result) {
 	waitMs := c.extendReturnWait(c.soft.slowStates[broker])
 	res.Records = append(res.Records, drainRecord(broker, new(string(drain.Automatic))))
@@ -122,7 +156,8 @@ func (c *Core) extendReturnWait(state *slowState) int64 {
 	return state.returnWait.Next(c.o.RecoveredAfterMs, longestReturnWait*c.o.RecoveredAfterMs)
 }
 
-// returnRecovered also runs while automatic draining is off, so that turning it off leaves no drain behind.
+// returnRecovered ends the automatic drains of brokers that have recovered, or are needed for their racks. It also runs
+// while automatic draining is off, so that turning it off leaves no drain behind.
 func (c *Core) returnRecovered(s Step, suspects []slowness.Verdict, res *Result) {
 	for id, origin := range sorted.All(s.Image.Drains()) {
 		if drain.Origin(origin) != drain.Automatic {
@@ -136,10 +171,16 @@ func (c *Core) returnRecovered(s Step, suspects []slowness.Verdict, res *Result)
 		if isSuspect || !active(s.Image, id) {
 			state.troubledMs = s.NowMs
 		}
-		if s.NowMs-state.troubledMs >= state.returnWait.Last() {
-			res.Records = append(res.Records, endDrain(s.Image, id)...)
-			res.Notes = append(res.Notes, fmt.Sprintf("ending the automatic drain of broker %d", id))
+		note := fmt.Sprintf("ending the automatic drain of broker %d", id)
+		switch {
+		case s.NowMs-state.troubledMs >= state.returnWait.Last():
+		case holdsSecondRack(s.Image, id):
+			note += ": " + textSecondRack
+		default:
+			continue
 		}
+		res.Records = append(res.Records, endDrain(s.Image, id)...)
+		res.Notes = append(res.Notes, note)
 	}
 }
 
@@ -148,7 +189,7 @@ func (c *Core) forgetRecovered(s Step, res *Result) {
 		state := c.soft.slowStates[id]
 		quietMs := s.NowMs - state.troubledMs
 		if state.isReported && quietMs >= c.o.RecoveredAfterMs {
-			state.isReported = false
+			state.isReported, state.isSpared = false, false
 			res.Notes = append(res.Notes, fmt.Sprintf("broker %d is no longer reported as slow", id))
 		}
 		if quietMs > state.returnWait.Last()+relapseWithin*c.o.RecoveredAfterMs {

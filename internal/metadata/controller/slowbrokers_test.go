@@ -114,6 +114,52 @@ func TestWhenNoFurtherBrokerIsDrained(t *testing.T) {
 	}
 }
 
+func TestAutomaticDrainKeepsCopiesInTwoRacks(t *testing.T) {
+	const onThree, onAll = "create t assign0=(1,2,4)", "create t assign0=(1,2,3,4)"
+	for name, c := range map[string]struct {
+		racks   string
+		steps   []string
+		drained []int32
+	}{
+		"the last of its site":    {"a a a b", []string{onThree}, nil},
+		"only one topic needs it": {"a a b b", []string{onAll, "create u assign0=(4,1,2)"}, nil},
+		"its neighbour lags":      {"a a b b", []string{onAll, "isr t-0 isr=(1,2,4)"}, nil},
+		"its neighbour is there":  {"a a b b", []string{onAll}, []int32{4}},
+		"three racks":             {"a b a c", []string{onThree}, []int32{4}},
+		"one rack":                {"a a a a", []string{onThree}, []int32{4}},
+		"no racks":                {"", []string{onThree}, []int32{4}},
+		"it stays as second copy": {"a a a b", []string{"create t assign0=(1,4)"}, []int32{4}},
+		"leaders keep its rack": {
+			"a a a b", []string{onThree, "alter broker\nset weir.min.insync.racks=2"}, []int32{4},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := newDrainEnv(t, strings.Fields(c.racks)...)
+			e.do(enableDrains)
+			e.do(c.steps...)
+			offset := e.offset
+			e.passSeconds(10, fourthIsSlow)
+			e.expectDrained(c.drained...)
+			if len(e.warnings) != 1 || int(e.offset-offset) != len(c.drained) {
+				t.Errorf("got the warnings %q and %d records", e.warnings, e.offset-offset)
+			}
+		})
+	}
+}
+
+func TestAutomaticDrainEndsWhenItsRackIsNeeded(t *testing.T) {
+	for origin, want := range map[string][]int32{"automatic": nil, "manual": {4}} {
+		e := newDrainEnv(t, "a", "a", "b", "b")
+		e.do(enableDrains, "create t assign0=(1,2,3,4)", "isr t-0 isr=(1,2,3)")
+		e.setDrain(4, &origin)
+		e.passSeconds(10, fourthIsSlow)
+		e.expectDrained(4)
+		e.do("dead brokers=3")
+		e.passSeconds(1, "heartbeat brokers=(1,2,4) slow=4")
+		e.expectDrained(want...)
+	}
+}
+
 func TestUnreadableSummaryNamesNobody(t *testing.T) {
 	var ses session
 	var res Result
