@@ -80,6 +80,35 @@ func TestNewReplicasAvoidADrainedBroker(t *testing.T) {
 	}
 }
 
+func TestNewPartitionsKeepTheirRacksDuringADrain(t *testing.T) {
+	for name, c := range map[string]struct {
+		racks          string
+		factor, onLast int
+	}{
+		"the only broker of its rack": {"a a b b c", 3, 12},
+		"its rack has another":        {"a a b b c c", 3, 0},
+		"other racks suffice":         {"a a b b c", 2, 0},
+	} {
+		racks := strings.Fields(c.racks)
+		e, last := newDrainEnv(t, racks...), int32(len(racks))
+		e.setDrain(last, new("manual"))
+		e.do(fmt.Sprintf("create t partitions=6 rf=%d", c.factor), "partitions t count=12")
+		topic, _ := e.img.Topic("t")
+		for _, p := range topic.Partitions() {
+			spanned := map[string]bool{}
+			for _, id := range p.Replicas {
+				spanned[racks[id-1]] = true
+			}
+			if len(spanned) != c.factor || p.Leader == last || p.Replicas[0] == last {
+				t.Errorf("%s: broker %d leads the replicas %v", name, p.Leader, p.Replicas)
+			}
+		}
+		if got := e.img.NumReplicasOn(last); got != c.onLast || topic.NumPartitions() != 12 {
+			t.Errorf("%s: the drained broker has %d of %d partitions", name, got, topic.NumPartitions())
+		}
+	}
+}
+
 func TestBadDrainsAreRefused(t *testing.T) {
 	for steps, want := range map[string]string{
 		"alter broker\nset weir.drain.9=manual":                              "No broker with id 9",

@@ -260,7 +260,7 @@ func (c *Core) placed(s Step, img *image.Image, req placement.Request) ([]*image
 }
 
 // candidates lists the brokers that may take new replicas: all but those that are leaving just now and those with all directories
-// cordoned. One that has left is fenced, and comes last. So does one that gives way.
+// cordoned. One that has left is fenced, and comes last.
 func (c *Core) candidates(img *image.Image) []placement.Broker {
 	var out []placement.Broker
 	var unfenced []int32
@@ -278,7 +278,7 @@ func (c *Core) candidates(img *image.Image) []placement.Broker {
 		}
 	}
 	for i, b := range out {
-		out[i].Fenced = b.Fenced || c.givesWay(img, b.ID, unfenced)
+		out[i].GivesWay = c.givesWay(img, b.ID, unfenced)
 	}
 	return out
 }

@@ -7,6 +7,9 @@
 //
 // Fenced brokers are taken last and never lead, as in Apache Kafka's own placer. Brokers in controlled shutdown or with all
 // their directories cordoned are not offered to this package at all. The package is pure: dice come from the caller.
+//
+// A broker that gives way, such as a drained one, never leads either. It still copies, so it is taken for the sake of
+// its rack, and comes last only among the brokers that are equally good for that.
 package placement
 
 import (
@@ -19,8 +22,11 @@ type Broker struct {
 	ID       int32
 	Rack     string // "" when the broker has none: all such brokers count as one rack
 	Fenced   bool
-	Replicas int // replicas of any topic that stand on it
+	GivesWay bool // it copies, but is not to lead
+	Replicas int  // replicas of any topic that stand on it
 }
+
+func (b Broker) canLead() bool { return !b.Fenced && !b.GivesWay }
 
 // Rand is the dice. Shuffle is that of math/rand.
 type Rand interface {
@@ -62,7 +68,7 @@ func check(req Request, brokers []Broker) error {
 	if req.ReplicationFactor < 1 {
 		return &Error{fmt.Sprintf("Invalid replication factor %d: the replication factor must be positive.", req.ReplicationFactor)}
 	}
-	if !slices.ContainsFunc(brokers, func(b Broker) bool { return !b.Fenced }) {
+	if !slices.ContainsFunc(brokers, Broker.canLead) {
 		return &Error{"All brokers are currently fenced."}
 	}
 	if req.ReplicationFactor > len(brokers) {
@@ -129,7 +135,7 @@ func (p *placer) partition(factor int) []int32 {
 	}
 	leader := chosen[0]
 	for _, l := range chosen {
-		if !l.Fenced && (leader.Fenced || l.leaders < leader.leaders) {
+		if l.canLead() && l.leaders < leader.leaders {
 			leader = l
 		}
 	}
@@ -149,15 +155,19 @@ func (p *placer) partition(factor int) []int32 {
 // before reports whether a is a better place than b for the next replica of a partition.
 // The first one must be able to lead.
 func (p *placer) before(a, b *load, first bool) bool {
-	switch sites := p.sites && (!first || a.Fenced == b.Fenced); {
-	case sites && (a.Rack == "") != (b.Rack == ""):
+	switch {
+	case first && a.canLead() != b.canLead():
+		return a.canLead()
+	case p.sites && (a.Rack == "") != (b.Rack == ""):
 		return b.Rack == ""
-	case sites && *a.onRack != *b.onRack:
+	case p.sites && *a.onRack != *b.onRack:
 		return *a.onRack < *b.onRack
 	case a.Fenced != b.Fenced:
 		return !a.Fenced
 	case *a.onRack != *b.onRack:
 		return *a.onRack < *b.onRack
+	case a.GivesWay != b.GivesWay:
+		return !a.GivesWay
 	case a.ofTopic != b.ofTopic:
 		return a.ofTopic < b.ofTopic
 	case a.leaders != b.leaders:
@@ -191,7 +201,7 @@ type hop struct {
 
 // passOn searches a chain of take-overs from a broker to one that leads at least two fewer, and performs it.
 func (p *placer) passOn(source *load, partitions [][]int32, led map[int32][]int) bool {
-	if !slices.ContainsFunc(p.loads, func(to *load) bool { return !to.Fenced && to.leaders+1 < source.leaders }) {
+	if !slices.ContainsFunc(p.loads, func(to *load) bool { return to.canLead() && to.leaders+1 < source.leaders }) {
 		return false // the search would visit every partition in vain
 	}
 	reached := map[int32]hop{source.ID: {}}
@@ -199,7 +209,7 @@ func (p *placer) passOn(source *load, partitions [][]int32, led map[int32][]int)
 		for _, i := range led[queue[0]] {
 			for _, id := range partitions[i][1:] {
 				to := p.byID[id]
-				if _, seen := reached[id]; seen || to.Fenced {
+				if _, seen := reached[id]; seen || !to.canLead() {
 					continue
 				}
 				reached[id] = hop{queue[0], i}
