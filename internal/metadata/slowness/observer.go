@@ -9,6 +9,7 @@
 package slowness
 
 import (
+	"cmp"
 	"math/bits"
 	"slices"
 	"time"
@@ -199,24 +200,30 @@ func isBusy(s Sample, all []Sample) bool {
 // findOthersWait returns the median wait for the followers that are comparable to one. They have about as much
 // to copy, and are in its rack if any is.
 func findOthersWait(s Sample, all []Sample) (time.Duration, bool) {
-	var anywhere, inRack []time.Duration
+	var anywhere, inRack []Sample
 	for _, other := range all {
 		hasLessTraffic := s.Bytes >= lightBytes && other.Bytes*timesBytes < s.Bytes
 		if other.Broker == s.Broker || !other.HasWait || hasLessTraffic {
 			continue
 		}
-		anywhere = append(anywhere, other.Wait)
+		anywhere = append(anywhere, other)
 		if other.Rack == s.Rack {
-			inRack = append(inRack, other.Wait)
+			inRack = append(inRack, other)
 		}
 	}
-	waits := inRack
-	if len(waits) == 0 {
-		waits = anywhere
+	others := inRack
+	if len(others) == 0 {
+		others = anywhere
 	}
-	if !s.HasWait || len(waits) == 0 {
+	if !s.HasWait || len(others) == 0 {
 		return 0, false
 	}
-	slices.Sort(waits)
-	return waits[len(waits)/2], true
+	slices.SortStableFunc(others, func(a, b Sample) int { return cmp.Compare(a.Wait, b.Wait) })
+	// Of two in the middle, the upper one may be slow too. The lower one is the measure, unless it may be faster
+	// only because it is nearer or has less to copy.
+	lower, upper := others[(len(others)-1)/2], others[len(others)/2]
+	if lower.Rack == s.Rack && lower.Bytes*timesBytes >= s.Bytes {
+		return lower.Wait, true
+	}
+	return upper.Wait, true
 }

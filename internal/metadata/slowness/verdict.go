@@ -40,7 +40,9 @@ func FindSuspects(summaries map[int32]Summary) []Verdict {
 	reporters := map[int32][]int32{}
 	for _, reporter := range slices.Sorted(maps.Keys(summaries)) {
 		for _, id := range summaries[reporter].Slow {
-			if id != reporter && !slices.Contains(reporters[id], reporter) {
+			// If two find each other slow, the cause is the link between them, such as one between unnamed sites.
+			isMutual := slices.Contains(summaries[id].Slow, reporter)
+			if !isMutual && !slices.Contains(reporters[id], reporter) {
 				reporters[id] = append(reporters[id], reporter)
 			}
 		}
