@@ -283,7 +283,7 @@ func (p *producer) begin(parts []part) {
 // tick makes a new batch now and then, and sends what is to be sent.
 func (p *producer) tick() {
 	w := p.w
-	if len(p.open) < w.set.Window && !w.draining {
+	if len(p.open) < w.set.Window && !w.isEnding {
 		s := &sending{seq: p.seq, count: int32(1 + w.dice.IntN(3))}
 		p.seq += s.count
 		p.open = append(p.open, s)

@@ -158,7 +158,7 @@ func (s *side) runMirrored() {
 	}
 	w.awaitProgress(o.checkFinished)
 	for _, each := range w.worlds {
-		each.draining, each.side.writing = true, false
+		each.isEnding, each.side.writing = true, false
 	}
 	w.awaitProgress(func() error { return errors.Join(s.checkSettled(), s.other.checkSettled()) })
 	for _, l := range s.other.w.tieredLedgers() {
@@ -219,7 +219,7 @@ func (s *side) recreate(kind topicKind) {
 	for end := int64(-1); end != l.end() || len(l.open) > 0 || l.checkEach(l.checkSettled) != nil; w.pause(200, 200) {
 		end = l.end()
 	}
-	if w.draining || !s.other.ledger(name).isMirror() {
+	if w.isEnding || !s.other.ledger(name).isMirror() {
 		return
 	}
 	l.retire()

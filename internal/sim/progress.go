@@ -65,7 +65,7 @@ func (w *World) fullISRs() bool {
 
 // flood writes to one partition several times in each round trip of a distant follower, without waiting for responses.
 func (w *World) flood() {
-	if w.draining {
+	if w.isEnding {
 		return
 	}
 	w.after(distantMs/2*time.Millisecond, w.flood)

@@ -149,7 +149,7 @@ func (s *side) reserveIDs() {
 // intrude sends records and markers to mirrors, and writes with old ids to those that have ended.
 func (s *side) intrude() {
 	w, lanes, used := s.w, s.newLanes(), map[*ledger]int{}
-	for values := 0; !w.draining; w.pause(40, 200) {
+	for values := 0; !w.isEnding; w.pause(40, 200) {
 		targets := slices.DeleteFunc(slices.Clone(w.ledgers), func(l *ledger) bool { return l.mirror == nil })
 		if len(targets) == 0 {
 			continue

@@ -28,7 +28,7 @@ type scan struct {
 
 // readSometimes reads from in-sync replicas. Runs without it leave damage to the cleaner, the scrub and the followers.
 func (w *World) readSometimes() {
-	if w.draining {
+	if w.isEnding {
 		return
 	}
 	w.after(w.around(w.set.Logs.ReadEvery), w.readSometimes)

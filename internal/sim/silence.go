@@ -113,7 +113,7 @@ func (w *World) runDetectionScript() {
 	}
 	w.heal()
 	w.awaitFullISRs()
-	w.draining = true
+	w.isEnding = true
 	w.finish()
 }
 

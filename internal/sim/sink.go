@@ -21,7 +21,7 @@ const (
 func (c *worker) runSink() {
 	c.extraTries = math.MaxInt32
 	c.restartSink()
-	for !c.w.draining {
+	for !c.w.isEnding {
 		if refused := c.writeCheckpoint(); refused != nil {
 			c.restartSink()
 		}

@@ -188,7 +188,7 @@ func (w *World) runStorage() {
 	if w.set.Tiered {
 		w.exerciseTiers()
 	}
-	w.draining = true
+	w.isEnding = true
 	w.awaitProgress(w.checkAllSettled)
 	w.finishBackups()
 	if w.set.Tiered {

@@ -29,7 +29,7 @@ func (c *visitor) run() {
 			c.next, c.positioned = c.stored, at
 		}
 		_, c.next = c.readInput(0, c.next)
-		if !w.draining || c.next != c.stored {
+		if !w.isEnding || c.next != c.stored {
 			c.commit()
 		}
 	}

@@ -75,7 +75,7 @@ type World struct {
 	consumers []*consumer
 	admin     *admin
 	healed    bool // no faults now
-	draining  bool // producers make no new batches
+	isEnding  bool // producers make no new batches
 	check     *checker
 	count     Counters
 
@@ -336,7 +336,7 @@ func (w *World) live() {
 	w.loseSite()
 	w.loseMachine()
 	w.awaitClients()
-	w.draining = true
+	w.isEnding = true
 	w.finish()
 	w.finishBackups()
 	if w.err != nil {

@@ -34,7 +34,7 @@ type pendingBatch struct {
 func (c *writer) run() {
 	w := c.w
 	c.renew()
-	for pace := int(w.set.Pace.Milliseconds()); !w.draining && !c.l.retired; w.pause(pace/2, pace*2) {
+	for pace := int(w.set.Pace.Milliseconds()); !w.isEnding && !c.l.retired; w.pause(pace/2, pace*2) {
 		var batches []pendingBatch
 		for range 1 + w.random().IntN(w.set.Window) {
 			batches = append(batches, c.build())

@@ -35,7 +35,7 @@ func TestDecommissionDuringADrain(t *testing.T) {
 	for _, leaving := range []int32{3, 4} {
 		c := newDrainedCluster()
 		c.Broker(leaving).Role = balance.Leaving
-		plan := balance.NewPlan(c, balance.Drain, balance.DefaultTolerance)
+		plan := balance.NewPlan(c, balance.Evacuate, balance.DefaultTolerance)
 		if len(plan.Stuck) > 0 || c.Loads(plan.Moves)[leaving].Replicas > 0 {
 			t.Errorf("broker %d is not emptied: %+v", leaving, plan)
 		}

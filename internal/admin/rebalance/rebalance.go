@@ -87,7 +87,7 @@ func (r *runner) plan(ctx context.Context, j balance.Journal) (*balance.Cluster,
 	}
 	loads, goal := c.Loads(nil), balance.Even
 	for _, id := range r.o.Leaving {
-		goal = balance.Drain
+		goal = balance.Evacuate
 		if i := slices.IndexFunc(c.Brokers, func(b balance.Broker) bool { return b.ID == id }); i >= 0 {
 			c.Brokers[i].Role = balance.Leaving
 		} else if loads[id].Replicas > 0 || slices.Contains(j.Leaving, id) { // unregistered, and perhaps emptied by this run

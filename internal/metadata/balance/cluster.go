@@ -5,7 +5,7 @@
 //	space.go        disks, and whether copies fit on them
 //	review.go       judges moves that others have planned
 //	resize.go       small plans: a replication factor, a replacement, more racks
-//	plan.go         NewPlan, draining and racks
+//	plan.go         NewPlan, evacuation and racks
 //	level.go        evens out bytes and replica counts
 //	leaders.go      evens out preferred leaders
 //	sample.go       rates of writes, from readings of sizes

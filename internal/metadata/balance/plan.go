@@ -12,13 +12,13 @@ type Goal int8
 
 // The goals.
 const (
-	Even  Goal = iota // any replica, to empty leaving brokers and even out the others
-	Drain             // those of leaving brokers, and up to drainExtra more
+	Even     Goal = iota // any replica, to empty leaving brokers and even out the others
+	Evacuate             // those of leaving brokers, and up to evacuateExtra more
 )
 
-// drainExtra is what Drain may copy on top, as a fraction of what it must. A broker that shares most partitions with
-// the leaving ones can take few of their replicas, and would stay light otherwise.
-const drainExtra = 0.15
+// evacuateExtra is what Evacuate may copy on top, as a fraction of what it must. A broker that shares most
+// partitions with the leaving ones can take few of their replicas, and would stay light otherwise.
+const evacuateExtra = 0.15
 
 // DefaultTolerance is how far from the mean a broker may be, as a fraction of it.
 const DefaultTolerance = 0.05
@@ -287,24 +287,24 @@ func (pl *planner) weigh(weight func(*part) int64) {
 func (pl *planner) place(parts []*part) bool {
 	// One broker that lacks broker.rack must not attract a replica of every partition.
 	racked := !slices.ContainsFunc(pl.open, func(n *node) bool { return n.Rack == "" })
-	var drained int64
+	var evacuated int64
 	for _, p := range parts {
 		if p.obstacle == "" {
-			drained += pl.drain(p)
+			evacuated += pl.evacuate(p)
 		}
 		if p.healthy && racked && pl.goal == Even {
 			pl.spreadOverRacks(p)
 		}
 	}
 	budget := int64(math.MaxInt64)
-	if pl.goal == Drain {
-		budget = int64(float64(drained) * drainExtra)
+	if pl.goal == Evacuate {
+		budget = int64(float64(evacuated) * evacuateExtra)
 	}
 	return pl.level(parts, budget)
 }
 
-// drain takes the partition off leaving brokers and returns the weight moved.
-func (pl *planner) drain(p *part) (weight int64) {
+// evacuate takes the partition off leaving brokers and returns the weight moved.
+func (pl *planner) evacuate(p *part) (weight int64) {
 	for _, from := range p.on {
 		if from.Role != Leaving {
 			continue

@@ -88,7 +88,7 @@ func TestGrowAndShrink(t *testing.T) {
 			for _, i := range r.Perm(6)[:2] {
 				c.Brokers[i].Role = Leaving
 			}
-			requireEven(t, c, NewPlan(c, Drain, DefaultTolerance))
+			requireEven(t, c, NewPlan(c, Evacuate, DefaultTolerance))
 		})
 	}
 }
@@ -142,7 +142,8 @@ func TestObstacles(t *testing.T) {
 		c := newCluster(3, 0)
 		c.Brokers[0].Role = Leaving
 		harm(c, c.add(megabyte, 0, 1))
-		if plan := NewPlan(c, Drain, DefaultTolerance); !reflect.DeepEqual(plan, Plan{Stuck: []Stuck{{ID{Topic: "t0", Partition: 0}, want}}}) {
+		plan := NewPlan(c, Evacuate, DefaultTolerance)
+		if !reflect.DeepEqual(plan, Plan{Stuck: []Stuck{{ID{Topic: "t0", Partition: 0}, want}}}) {
 			t.Errorf("%s: %+v", want, plan)
 		}
 	}
@@ -201,8 +202,8 @@ func checkMoves(t *testing.T, c *Cluster, goal Goal, moves []Move) {
 			}
 		}
 	}
-	if goal == Drain && taken[Open] > taken[Leaving]/5 {
-		t.Fatalf("draining %d bytes moves %d others", taken[Leaving], taken[Open])
+	if goal == Evacuate && taken[Open] > taken[Leaving]/5 {
+		t.Fatalf("evacuating %d bytes moves %d others", taken[Leaving], taken[Open])
 	}
 }
 
@@ -210,7 +211,7 @@ func TestRandomClusters(t *testing.T) {
 	for seed := range uint64(1000) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 0))
-			c, goal, tight := randomCluster(r), []Goal{Even, Even, Drain}[r.IntN(3)], r.IntN(4) == 0
+			c, goal, tight := randomCluster(r), []Goal{Even, Even, Evacuate}[r.IntN(3)], r.IntN(4) == 0
 			if tight {
 				c.Brokers[len(c.Brokers)-1].Space = r.Int64N(1 << 28)
 			}

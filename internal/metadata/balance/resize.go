@@ -79,7 +79,7 @@ func (p *part) compareDispensable(a, b *node) int {
 
 // Replace plans other brokers for the replicas of leaving ones, and changes nothing else.
 func Replace(c *Cluster) Plan {
-	return planEach(c, func(pl *planner, p *part) { pl.drain(p) })
+	return planEach(c, func(pl *planner, p *part) { pl.evacuate(p) })
 }
 
 // Spread plans more racks for healthy partitions, and changes nothing else.
@@ -93,7 +93,7 @@ func Spread(c *Cluster) Plan {
 
 // planEach applies one step of a plan to each partition that can move. A broker's load is its number of replicas.
 func planEach(c *Cluster, step func(*planner, *part)) Plan {
-	pl := newPlanner(c, Drain, 0)
+	pl := newPlanner(c, Evacuate, 0)
 	for _, p := range pl.parts {
 		p.weight = 1
 		for _, n := range p.on {

@@ -49,9 +49,9 @@ func (pl *planner) planWithTraffic(bySize []*part) Plan {
 	return plan
 }
 
-// levelAgain has no budget for a Drain, which place has spent.
+// levelAgain has no budget for an evacuation, which place has spent.
 func (pl *planner) levelAgain(parts []*part) bool {
-	if pl.goal == Drain {
+	if pl.goal == Evacuate {
 		return pl.level(parts, 0)
 	}
 	return pl.level(parts, math.MaxInt64)

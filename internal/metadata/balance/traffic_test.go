@@ -183,7 +183,7 @@ func TestPlanWithoutSampleCopiesNothingBack(t *testing.T) {
 func TestIdleClusterIgnoresTraffic(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		c, goal := randomCluster(r), []Goal{Even, Drain}[r.IntN(2)]
+		c, goal := randomCluster(r), []Goal{Even, Evacuate}[r.IntN(2)]
 		want := NewPlan(c, goal, DefaultTolerance)
 		for i := range c.Partitions {
 			c.Partitions[i].Rate = r.Int64N(idleRate / int64(len(c.Partitions)))
@@ -198,7 +198,7 @@ func TestTrafficKeepsTheRulesOfRacksAndSpace(t *testing.T) {
 	for seed := range uint64(1000) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 0))
-			c, goal, tight := randomCluster(r), []Goal{Even, Even, Drain}[r.IntN(3)], r.IntN(2) == 0
+			c, goal, tight := randomCluster(r), []Goal{Even, Even, Evacuate}[r.IntN(3)], r.IntN(2) == 0
 			for i := 0; tight && i < len(c.Brokers); i++ {
 				c.Brokers[i].Space = r.Int64N(1 << 32)
 			}
@@ -289,12 +289,12 @@ func TestDecommissionSpreadsBusyPartitions(t *testing.T) {
 		}
 		c.apply(NewPlan(c, Even, DefaultTolerance))
 		c.Brokers[0].Role = Leaving
-		plan := NewPlan(c, Drain, DefaultTolerance)
-		checkMoves(t, c, Drain, plan.Moves)
+		plan := NewPlan(c, Evacuate, DefaultTolerance)
+		checkMoves(t, c, Evacuate, plan.Moves)
 		if after, _ := c.busiest(plan.Moves); float64(after) <= 1.15*c.bestPossible() {
 			near++
 		}
-		if c.apply(plan); len(NewPlan(c, Drain, DefaultTolerance).Moves) > 0 {
+		if c.apply(plan); len(NewPlan(c, Evacuate, DefaultTolerance).Moves) > 0 {
 			t.Errorf("seed %d: a second plan has moves", seed)
 		}
 	}

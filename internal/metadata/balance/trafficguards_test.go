@@ -86,7 +86,7 @@ func TestTrafficGivesADecommissionNoOtherWork(t *testing.T) {
 	for seed := range uint64(100) {
 		c := skewedCluster(rand.New(rand.NewPCG(seed, 1)))
 		c.Brokers = append(c.Brokers, Broker{ID: int32(len(c.Brokers)), Role: Leaving})
-		if moves := NewPlan(c, Drain, DefaultTolerance).Moves; len(moves) > 0 {
+		if moves := NewPlan(c, Evacuate, DefaultTolerance).Moves; len(moves) > 0 {
 			t.Fatalf("seed %d: the broker is empty, but there are %d moves", seed, len(moves))
 		}
 	}

@@ -84,7 +84,7 @@ func TestStepExchangesWrites(t *testing.T) {
 		"too fast":     makeTooFast,
 		"noise":        makeNoisy,
 		"leader limit": forbidMoreTraffic,
-		"decommission": func(pl *planner) { pl.goal = Drain },
+		"decommission": func(pl *planner) { pl.goal = Evacuate },
 		"full target":  func(pl *planner) { pl.nodes[1].Space = 0 },
 		"full source":  func(pl *planner) { pl.nodes[0].Space = 0 },
 		"no site":      func(pl *planner) { pl.minRacks, pl.nodes[0].Rack = 2, "a" },
@@ -108,7 +108,7 @@ func TestStepPricesAnExchange(t *testing.T) {
 		"cheap":                        {Even, 20, 0, true},
 		"dear":                         {Even, 21, 0, false},
 		"a further copy":               {Even, 0, 1, false},
-		"more bytes in a decommission": {Drain, 1, 0, false},
+		"more bytes in a decommission": {Evacuate, 1, 0, false},
 	} {
 		x := exchanger{planner: &planner{goal: test.goal}, mean: 100, meanBytes: 100}
 		if x.isAffordable(10, test.bytes, test.copies) != test.want {
@@ -139,7 +139,7 @@ func TestStepLevelsBytes(t *testing.T) {
 	h := hindrances{
 		"too fast":     makeTooFast,
 		"leader limit": forbidMoreTraffic,
-		"decommission": func(pl *planner) { pl.goal = Drain },
+		"decommission": func(pl *planner) { pl.goal = Evacuate },
 	}
 	level := func(pl *planner) { pl.levelAgain(pl.parts) }
 	h.check(t, newCluster(2, 0).addBusy(10, 0).addBusy(10, 0), level)
@@ -331,7 +331,7 @@ func TestStepPutsTrafficBeforeLeaderCounts(t *testing.T) {
 }
 
 func TestStepsHaveNoLeaderLimitWhileBrokersAreEmptied(t *testing.T) {
-	for goal, role := range map[Goal]Role{Even: Leaving, Drain: Open} {
+	for goal, role := range map[Goal]Role{Even: Leaving, Evacuate: Open} {
 		c := newCluster(2, 0).addBusy(10, 0).addBusy(10, 1)
 		c.Brokers[0].Role = role
 		pl := newPlanner(c, goal, DefaultTolerance)
@@ -347,7 +347,7 @@ func TestStepMakesNoNeedlessExchangeEvenOfEmptyReplicas(t *testing.T) {
 	for i := range c.Partitions {
 		c.Partitions[i].Bytes = 0
 	}
-	hindrances{"decommission": func(pl *planner) { pl.goal = Drain }}.check(t, c, func(pl *planner) {
+	hindrances{"decommission": func(pl *planner) { pl.goal = Evacuate }}.check(t, c, func(pl *planner) {
 		pl.levelWrites(1)
 	})
 	x := newExchanger(beginPlan(c, Even))

@@ -31,18 +31,18 @@ type BalancerStatus struct {
 
 // balancer is soft state. What must outlast a failover is in the journal, from which the next controller replans.
 type balancer struct {
-	nextMs  int64
-	brokers map[int32]sighting
-	quietMs int64 // the cluster is not evened out before this time
-	retryMs int64 // no plan is made before this time
-	uneven  bool  // a broker has become usable since the cluster was last evened out
-	drain   bool  // dead brokers may hold replicas
-	rounds  int   // plans to even out the cluster since brokers last changed
-	survey  *Survey
-	batches [][]balance.Move
-	running bool // the journal is this controller's
-	status  BalancerStatus
-	warned  string
+	nextMs   int64
+	brokers  map[int32]sighting
+	quietMs  int64 // the cluster is not evened out before this time
+	retryMs  int64 // no plan is made before this time
+	uneven   bool  // a broker has become usable since the cluster was last evened out
+	evacuate bool  // dead brokers may hold replicas
+	rounds   int   // plans to even out the cluster since brokers last changed
+	survey   *Survey
+	batches  [][]balance.Move
+	running  bool // the journal is this controller's
+	status   BalancerStatus
+	warned   string
 
 	progress progress
 	traffic  *trafficSample // nil unless a plan is due
@@ -102,10 +102,10 @@ func (c *Core) newBalanceStep(nowMs int64, d *image.Delta, res *Result) *balance
 	ours := b.journal.OwnedBy(balance.Controller)
 	if b.running && !ours {
 		b.note("automatic balancing was cancelled or taken over by a command")
-		b.uneven, b.drain, b.survey, b.batches, b.status = false, false, nil, nil, BalancerStatus{}
+		b.uneven, b.evacuate, b.survey, b.batches, b.status = false, false, nil, nil, BalancerStatus{}
 	}
 	if b.running = ours; !ours && !b.journal.Empty() {
-		if b.uneven || b.drain {
+		if b.uneven || b.evacuate {
 			b.warn("automatic balancing waits for weir rebalance or weir decommission; if that was killed, resume or cancel it")
 		}
 		return nil
@@ -124,7 +124,7 @@ func (c *Core) autoBalance(nowMs int64, d *image.Delta, res *Result) {
 	b.endRests()
 	b.sampleTraffic()
 	if len(b.holders(brokerDead)) == 0 {
-		b.drain, b.status.Stuck = false, 0
+		b.evacuate, b.status.Stuck = false, 0
 	}
 	b.status.Remaining = len(b.journal.Moves)
 	for _, batch := range b.batches {
@@ -138,11 +138,11 @@ func (c *Core) autoBalance(nowMs int64, d *image.Delta, res *Result) {
 		b.startBatch()
 	case next >= 0:
 		b.startReplacements(next)
-	case mayPlan && (b.drain && b.anyLeaving() || idle && b.mayEvenOut()):
+	case mayPlan && (b.evacuate && b.anyLeaving() || idle && b.mayEvenOut()):
 		b.survey = b.newSurvey(idle)
 		b.addTraffic(b.survey)
 		res.Survey = b.survey
-	case idle && (!b.o.Enabled || !b.drain):
+	case idle && (!b.o.Enabled || !b.evacuate):
 		b.endRun()
 	}
 }
@@ -177,7 +177,7 @@ func (b *balanceStep) observe() {
 	}
 	if b.brokers = now; changed {
 		b.quietMs, b.traffic = b.nowMs+b.o.SettleMs, nil
-		b.drain, b.status.Stuck, b.rounds = len(b.holders(brokerDead)) > 0, 0, 0
+		b.evacuate, b.status.Stuck, b.rounds = len(b.holders(brokerDead)) > 0, 0, 0
 	}
 }
 

@@ -199,7 +199,7 @@ func TestSampleAsksNoBrokerThatHasGone(t *testing.T) {
 	sample.leaders[77] = &watchedLeader{}
 	e.do("dead brokers=3")
 	b := e.newStep()
-	b.traffic, b.uneven, b.drain = sample, false, true
+	b.traffic, b.uneven, b.evacuate = sample, false, true
 	b.sampleTraffic()
 	if len(b.res.Measurements) != 2 {
 		t.Errorf("%d requests", len(b.res.Measurements))

@@ -16,7 +16,7 @@ type phase uint8
 const (
 	fenced phase = iota
 	unfenced
-	draining // its leaderships have moved, and it waits for the other brokers to learn that
+	stopping // its leaderships have moved, and it waits for the other brokers to learn that
 	stopped  // only a result: the next heartbeat finds the broker fenced
 )
 
@@ -55,15 +55,15 @@ var heartbeatRules = []heartbeatRule{
 
 	{unfenced, exited, stopped, fencing},
 	{unfenced, wantsFence, fenced, fencing},
-	{unfenced, wantsShutdown | leading, draining, shuttingDown},
+	{unfenced, wantsShutdown | leading, stopping, shuttingDown},
 	{unfenced, wantsShutdown, stopped, fencing},
 	{unfenced, diskless, fenced, fencing},
 	{unfenced, otherwise, unfenced, noChange},
 
-	{draining, exited, stopped, fencing},
-	{draining, leading, draining, noChange},
-	{draining, unnoticed, draining, noChange},
-	{draining, otherwise, stopped, fencing},
+	{stopping, exited, stopped, fencing},
+	{stopping, leading, stopping, noChange},
+	{stopping, unnoticed, stopping, noChange},
+	{stopping, otherwise, stopped, fencing},
 }
 
 // Heartbeat handles BrokerHeartbeat: it extends the session, moves the broker to its next phase and records its directories.
@@ -137,7 +137,7 @@ func (c *Core) assess(img *image.Image, b *image.Broker, req *kmsg.BrokerHeartbe
 		diskless.given(allFailed(b.Dirs, req.OfflineLogDirs))
 	switch {
 	case ses.shutdownMark != noMark:
-		return draining, known | leading.given(isLeader(img, b.ID)) | unnoticed.given(!c.appliedByAll(ses.shutdownMark))
+		return stopping, known | leading.given(isLeader(img, b.ID)) | unnoticed.given(!c.appliedByAll(ses.shutdownMark))
 	case ses.fenced:
 		return fenced, known
 	}
@@ -163,7 +163,7 @@ func isLeader(img *image.Image, broker int32) bool {
 	return false
 }
 
-// appliedByAll reports whether every broker that is neither fenced nor draining has reported an offset.
+// appliedByAll reports whether every broker that is neither fenced nor stopping has reported an offset.
 func (c *Core) appliedByAll(offset int64) bool {
 	for _, ses := range c.soft.brokers {
 		if !ses.fenced && ses.shutdownMark == noMark && ses.reportedOffset < offset {

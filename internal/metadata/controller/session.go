@@ -13,7 +13,7 @@ type session struct {
 	epoch          int64
 	contactMs      int64 // last heartbeat in this epoch; noContact: none, the session is not valid
 	reportedOffset int64 // highest metadata offset that the broker says it has applied; -1 unknown
-	shutdownMark   int64 // offset of the records that moved its leaders away; noMark: it is not draining
+	shutdownMark   int64 // offset of the records that moved its leaders away; noMark: it is not stopping
 	fenced         bool
 	barred         bool // alive, but its heartbeats cannot unfence it
 	stance         standing.Stance

@@ -36,7 +36,7 @@ func (b *balanceStep) newSurvey(idle bool) *Survey {
 	s := &Survey{image: b.d.Image(), goal: balance.Even, rate: b.o.Rate}
 	// Restoring lost replicas comes first, unless that is known to be stuck.
 	if !idle || !b.mayEvenOut() || b.anyLeaving() && b.status.Stuck == 0 {
-		s.goal = balance.Drain
+		s.goal = balance.Evacuate
 	}
 	for _, id := range slices.Sorted(maps.Keys(b.brokers)) {
 		seen, role := b.brokers[id], balance.Broker{ID: id, Role: balance.Closed}
@@ -95,7 +95,7 @@ func (c *Core) Planned(s Step, survey *Survey, out Schedule, failure error) (res
 		return res
 	}
 	dead, plan := b.holders(brokerDead), out.plan
-	b.drain, b.status = len(dead) > 0, BalancerStatus{Remaining: len(plan.Moves), Stuck: len(plan.Stuck)}
+	b.evacuate, b.status = len(dead) > 0, BalancerStatus{Remaining: len(plan.Moves), Stuck: len(plan.Stuck)}
 	if survey.goal == balance.Even {
 		// Only an empty plan confirms the result: moves can be skipped or discarded.
 		b.uneven = out.degraded || len(plan.Moves) > 0 && b.rounds < maxBalanceRounds
