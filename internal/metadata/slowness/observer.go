@@ -55,6 +55,7 @@ type Sample struct {
 	Epoch  int64
 	Rack   string
 	Host   string
+	IsNear bool // it is in the leader's rack
 
 	Wait      time.Duration // the mean of all appends
 	HasWait   bool
@@ -222,7 +223,7 @@ func findOthersWait(s Sample, all []Sample) (time.Duration, bool) {
 	// Of two in the middle, the upper one may be slow too. The lower one is the measure, unless it may be faster
 	// only because it is nearer or has less to copy.
 	lower, upper := others[(len(others)-1)/2], others[len(others)/2]
-	if lower.Rack == s.Rack && lower.Bytes*timesBytes >= s.Bytes {
+	if (s.IsNear || lower.Rack == s.Rack) && lower.Bytes*timesBytes >= s.Bytes {
 		return lower.Wait, true
 	}
 	return upper.Wait, true

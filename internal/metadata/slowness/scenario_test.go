@@ -86,6 +86,7 @@ func (c *cluster) step(t *testing.T, rules string, second int) string {
 			}
 			values := readRules(t, rules, second, leader.Broker, follower.Broker)
 			s := follower.Sample
+			s.IsNear = s.Rack != "" && s.Rack == leader.Rack
 			s.Wait, s.HasWait = time.Duration(values["wait"]*1e6), values["wait"] >= 0
 			s.RoundTrip, s.Bytes = time.Duration(values["rtt"]*1e6), int64(values["mb"]*(1<<20))
 			samples = append(samples, s)

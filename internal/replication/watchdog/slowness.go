@@ -93,6 +93,7 @@ func (w *Watchdog) measureSlowness(now handover.Ticks, img *image.Image, late ti
 func (w *Watchdog) renewMeters(img *image.Image) []slowness.Sample {
 	var samples []slowness.Sample
 	meters := map[int32]*meter{}
+	self, isRegistered := img.Broker(w.o.NodeID)
 	for b := range img.Brokers() {
 		if b.ID == w.o.NodeID {
 			continue
@@ -100,6 +101,7 @@ func (w *Watchdog) renewMeters(img *image.Image) []slowness.Sample {
 		s := slowness.Sample{Broker: b.ID, Epoch: b.Epoch}
 		if b.Rack != nil {
 			s.Rack = *b.Rack
+			s.IsNear = isRegistered && self.Rack != nil && *self.Rack == s.Rack
 		}
 		if len(b.Endpoints) > 0 {
 			s.Host = b.Endpoints[0].Host
