@@ -82,9 +82,9 @@ func listConfigs() Section {
 			{"0.5", quote(EmptyRegistry), "`_schemas` needs no protection", ""},
 			{"0.6", quotePrefix(RestoreHoldPrefix),
 				"a topic id and one task for `weir restore --finish` or unused positions, all in the key", ""},
-			{"0.7", quotePrefix(DrainPrefix),
-				"the broker with this id is [drained](handover.md#draining); after 0.7, " +
-					quotePrefix(RejoiningPrefix) + " marks one that is [rejoining](handover.md#throttles)", ""},
+			{"0.7", quotePrefix(DrainPrefix), "the broker with this id is [drained](handover.md#draining)", ""},
+			{"0.8", quotePrefix(RejoiningPrefix),
+				"this broker's drain has ended, but it has yet to [rejoin](handover.md#throttles) some ISRs", ""},
 			{"0.7", quotePrefix(MovePrefix), "the throttles that `weir move` has set", ""},
 		},
 	}
