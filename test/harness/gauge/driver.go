@@ -20,12 +20,15 @@ import (
 //	abort CLIENT TOPIC PARTITION KEY VALUE    does the same, but aborts the transaction
 //	consume CLIENT TOPIC,...                  reads as the only member of the group CLIENT
 //	reread CLIENT TOPIC,...                   does the same from the start
+//	lookup CLIENT TOPIC GROUP                 lets an admin client describe the topic, and read the group's offsets
+//	                                          and the end offsets, as a lag monitor does
 //
 // Each topic has its own thread, so a call that blocks holds up no other topic. The program prints "ready", and then:
 //
 //	CLIENT acked PARTITION VALUE
 //	CLIENT failed PARTITION VALUE TEXT
 //	CLIENT read PARTITION VALUE OFFSET
+//	CLIENT found                              after a lookup that succeeded
 //	CLIENT error TEXT
 type Driver struct {
 	input io.Writer

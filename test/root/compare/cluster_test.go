@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/config"
 	"weir/internal/security/testcert"
 	"weir/test/harness/loopfs"
 	"weir/test/harness/testnode"
@@ -37,9 +38,9 @@ type cluster struct {
 	days    int            // that it has begun
 }
 
-func newCluster(t *testing.T, kind testnode.System, binary string, l layout) *cluster {
+func newCluster(t *testing.T, s *system, l layout) *cluster {
 	c := &cluster{layout: l, volumes: map[int32]*testnode.Volume{}}
-	members := testnode.Nodes(l.nodes, testnode.Member{System: kind})
+	members := testnode.Nodes(l.nodes, testnode.Member{System: s.kind})
 	if l == twoNodes {
 		members[1].Roles = testnode.BrokerOnly
 	}
@@ -66,7 +67,10 @@ func newCluster(t *testing.T, kind testnode.System, binary string, l layout) *cl
 		},
 	})
 	for _, n := range c.Nodes {
-		n.SetBinary(binary)
+		n.SetBinary(s.binary)
+		if s.detectsLate {
+			n.SetProp(t, config.KeyFastDetection, "false")
+		}
 		c.volumes[n.ID] = n.MoveToVolume(t, loopfs.Ext4, 2<<30)
 		c.servers = append(c.servers, n.Addr)
 	}

@@ -27,20 +27,25 @@ var (
 	download = flag.Bool("download", false, "let TestDownload install the client libraries")
 )
 
+// lateSuffix marks what runs with early detection off: a system, and a day in the pattern of -only.
+const lateSuffix = "-late"
+
 type system struct {
 	column
-	kind     testnode.System
-	binary   string
-	identity string // its name in the cache
+	kind        testnode.System
+	binary      string
+	identity    string // its name in the cache
+	detectsLate bool
 }
 
 type comparison struct {
-	judge    judge
-	programs programs
-	cache    cache
-	days     []day
-	systems  []*system           // the first is tested, and the others are its references
-	lanes    *semaphore.Weighted // one for each day that may run at a time
+	judge     judge
+	programs  programs
+	cache     cache
+	days      []day
+	systems   []*system           // the first is tested, and the others are its references
+	lanes     *semaphore.Weighted // one for each day that may run at a time
+	tablePath string
 }
 
 // TestDownload runs before TestCompare, which has no network.
@@ -53,11 +58,35 @@ func TestDownload(t *testing.T) {
 
 func TestCompare(t *testing.T) {
 	testnode.NeedsNamespaces(t)
-	days := selectDays(t)
-	c := comparison{
+	days, lateDays := selectDays(t, *only, testseed.First(t))
+	usual := comparison{
 		judge:    judge{prices: acceptedPrices, runs: *runCount},
-		programs: findPrograms(t), cache: openCache(t, days), days: days, systems: listSystems(t),
-		lanes: semaphore.NewWeighted(countLanes()),
+		programs: findPrograms(t), cache: openCache(t, slices.Concat(days, lateDays)),
+		days: days, systems: listSystems(t),
+		lanes: semaphore.NewWeighted(countLanes()), tablePath: "../../out/compare.txt",
+	}
+	late := usual.withLateDetection(lateDays)
+	fmt.Print(usual.run(t), late.run(t))
+}
+
+// withLateDetection returns the comparison with Apache Kafka in which the tested system has early detection off.
+func (c comparison) withLateDetection(days []day) comparison {
+	tested, kafka := *c.systems[0], *c.systems[len(c.systems)-1]
+	tested.column = newColumn(tested.name+lateSuffix, tested.yardstick)
+	tested.identity += lateSuffix
+	tested.detectsLate = true
+	kafka.column = newColumn(kafka.name, kafka.yardstick) // the cache has its runs of the same days
+	c.systems = []*system{&tested, &kafka}
+	c.days = days
+	c.judge.prices = c.judge.prices[earlyDetectionPrices:]
+	c.tablePath = "../../out/compare" + lateSuffix + ".txt"
+	return c
+}
+
+// run completes and judges all days, and returns the table.
+func (c comparison) run(t *testing.T) string {
+	if len(c.days) == 0 {
+		return ""
 	}
 	c.loadResults(t)
 	for plan := c.planRound(); len(plan) > 0; plan = c.planRound() {
@@ -70,28 +99,36 @@ func TestCompare(t *testing.T) {
 		})
 		c.writeTables(t) // for those who watch, or interrupt, a long run
 	}
-	fmt.Print(c.writeTables(t))
-	for _, d := range days {
+	for _, d := range c.days {
 		for _, reference := range c.systems[1:] {
 			if c.hasVerdict(d, reference, worse) {
-				t.Errorf("%s: clients fare worse than on %s", d, reference.name)
+				t.Errorf("%s: clients fare worse on %s than on %s", d, c.systems[0].name, reference.name)
 			}
 		}
 	}
+	return c.writeTables(t)
 }
 
-func selectDays(t *testing.T) []day {
-	if *only == "" {
-		return listDays(testseed.First(t))
-	}
-	pattern, err := regexp.Compile(*only)
+// selectDays returns the days to run with the default settings, and those to run with early detection off.
+func selectDays(t *testing.T, filter string, seed uint64) (days, lateDays []day) {
+	pattern, err := regexp.Compile(filter)
 	failOn(t, err)
-	all := listAllDays(testseed.First(t))
-	days := slices.DeleteFunc(slices.Clone(all), func(d day) bool { return !pattern.MatchString(d.String()) })
-	if len(days) == 0 {
-		t.Fatalf("%q matches none of the days %v", *only, all)
+	all := listAllDays(seed)
+	if filter == "" {
+		all = listDays(seed)
 	}
-	return days
+	for _, d := range all {
+		if pattern.MatchString(d.String()) {
+			days = append(days, d)
+		}
+		if d.isCutOrPause() && pattern.MatchString(d.String()+lateSuffix) {
+			lateDays = append(lateDays, d)
+		}
+	}
+	if len(days)+len(lateDays) == 0 {
+		t.Fatalf("%q matches none of the days %v", filter, all)
+	}
+	return days, lateDays
 }
 
 func findPrograms(t *testing.T) programs {
@@ -105,8 +142,7 @@ func findPrograms(t *testing.T) programs {
 
 func listSystems(t *testing.T) []*system {
 	newSystem := func(name string, kind testnode.System, binary, identity string) *system {
-		results := column{name, lastRelease, map[string][]result{}, map[string]int{}}
-		return &system{results, kind, binary, identity}
+		return &system{column: newColumn(name, lastRelease), kind: kind, binary: binary, identity: identity}
 	}
 	kafkaName := "kafka-" + clientlib.ReadKafkaRelease(t)
 	kafka := newSystem(kafkaName, testnode.Apache, "", kafkaName)
@@ -186,7 +222,7 @@ func (c comparison) runDays(t *testing.T, s *system, days []day) {
 		l := days[0].findLayout()
 		t.Run("cluster", func(t *testing.T) {
 			var nodes *cluster
-			c.takeTurn(t, days[0], func() { nodes = newCluster(t, s.kind, s.binary, l) })
+			c.takeTurn(t, days[0], func() { nodes = newCluster(t, s, l) })
 			for len(days) > 0 && days[0].findLayout() == l {
 				d := days[0]
 				before := len(s.results[d.String()])
@@ -226,16 +262,15 @@ func (c comparison) recordDay(t *testing.T, s *system, nodes *cluster, d day) {
 	}
 }
 
-// writeTables saves the table and all clients' values in test/out/compare.txt, and returns the table.
+// writeTables saves the table and all clients' values, and returns the table.
 func (c comparison) writeTables(t *testing.T) string {
 	var columns []column
 	for _, s := range c.systems {
 		columns = append(columns, s.column)
 	}
 	table := formatTable(c.judge, c.days, columns)
-	const path = "../../out/compare.txt"
-	failOn(t, os.MkdirAll(filepath.Dir(path), 0o755))
-	failOn(t, os.WriteFile(path, []byte(table+"\n"+formatClients(c.days, columns)), 0o644))
+	failOn(t, os.MkdirAll(filepath.Dir(c.tablePath), 0o755))
+	failOn(t, os.WriteFile(c.tablePath, []byte(table+"\n"+formatClients(c.days, columns)), 0o644))
 	return table
 }
 
@@ -257,5 +292,43 @@ func TestDayThatLookedWorseGetsAllItsRuns(t *testing.T) {
 	want = map[*system][]day{tested: {bad, bad, bad, bad}, better: {bad, bad}}
 	if got := c.planRound(); !reflect.DeepEqual(got, want) {
 		t.Errorf("got the second plan %v, want %v", got, want)
+	}
+}
+
+func TestLateDetectionIsJudgedAgainstKafkaWithoutItsPrices(t *testing.T) {
+	d := day{{pause, leader, briefOutage}}
+	repeated := cell{client{gauge.Sarama, producer}, repeats}
+	usual := comparison{judge: judge{prices: acceptedPrices, runs: 1}, systems: []*system{
+		{column: newColumn("tested", lastRelease), identity: "binary"},
+		{column: newColumn("release", lastRelease)},
+		{column: newColumn("kafka", apacheKafka), identity: "kafka"},
+	}}
+	late := usual.withLateDetection([]day{d})
+	if len(late.systems) != 2 || !late.systems[0].detectsLate || late.systems[0].identity == "binary" {
+		t.Fatalf("got %d systems, of which the first is %+v", len(late.systems), late.systems[0])
+	}
+	if kafka := late.systems[1]; kafka.detectsLate || kafka.identity != "kafka" {
+		t.Errorf("Apache Kafka does not share its traces: %+v", kafka)
+	}
+	for want, c := range map[verdict]comparison{accepted: usual, worse: late} {
+		kafka := c.systems[len(c.systems)-1]
+		c.systems[0].results[d.String()] = makeRuns(repeated, 5)
+		kafka.results[d.String()] = makeRuns(repeated, 0)
+		if !c.hasVerdict(d, kafka, want) {
+			t.Errorf("%s lacks the verdict %q", c.systems[0].name, want)
+		}
+	}
+}
+
+func TestPatternSelectsDaysWithLateDetection(t *testing.T) {
+	for pattern, want := range map[string]string{
+		"^cut-leader-45s":      "[cut-leader-45s] [cut-leader-45s]",
+		"^cut-leader-45s$":     "[cut-leader-45s] []",
+		"^cut-leader-45s-late": "[] [cut-leader-45s]",
+		"^restart-leader-15s":  "[restart-leader-15s] []",
+	} {
+		if got := fmt.Sprint(selectDays(t, pattern, 1)); got != want {
+			t.Errorf("%s: got %s, want %s", pattern, got, want)
+		}
 	}
 }

@@ -61,6 +61,7 @@ func countHarm(tr trace) result {
 	replaced := findReplaced(tr.Records)
 	r.countWrites(tr, replaced)
 	r.countBacklogs(tr)
+	r.countLookups(tr)
 	for reader := range tr.Expected {
 		r.countReads(tr, reader, replaced)
 	}
@@ -149,6 +150,18 @@ func (r result) countBacklogs(tr trace) {
 		if rec.Writer.Role == transactions && late > 0 {
 			backlogs[rec.Writer] += late
 			r.raise(cell{rec.Writer, longest}, backlogs[rec.Writer]+transactionInterval, tr.describe(rec))
+		}
+	}
+}
+
+// countLookups lets the pause of a lookup that failed last until a later one succeeds.
+func (r result) countLookups(tr trace) {
+	for c, lookups := range tr.Lookups {
+		nextSuccess := tr.Ended
+		for _, l := range slices.Backward(lookups) {
+			nextSuccess = cmp.Or(l.Found, nextSuccess)
+			example := fmt.Sprintf("asked at %.1f s", (l.Sent - tr.Began).Seconds())
+			r.raise(cell{c, longest}, nextSuccess-max(l.Sent, tr.Began), example)
 		}
 	}
 }

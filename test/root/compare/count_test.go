@@ -138,3 +138,17 @@ func TestTransactionIntervalIsThatOfTheWorkload(t *testing.T) {
 			interval, transactionInterval)
 	}
 }
+
+func TestFailedLookupPausesUntilTheNextSuccess(t *testing.T) {
+	const s = time.Second
+	recovers, hangs := client{gauge.Sarama, admin}, client{gauge.Java, admin}
+	r := countHarm(trace{Began: 10 * s, Ended: 30 * s, Lookups: map[client][]lookup{
+		recovers: {{Sent: 0, Found: 9 * s}, {Sent: 11 * s}, {Sent: 12 * s}, {Sent: 13 * s, Found: 14 * s}},
+		hangs:    {{Sent: 11 * s, Found: 12 * s}, {Sent: 20 * s}},
+	}})
+	for c, want := range map[client]float64{recovers: 3, hangs: 10} {
+		if got := r.values[cell{c, longest}]; got != want {
+			t.Errorf("%s: got a pause of %g s, want %g", c, got, want)
+		}
+	}
+}

@@ -86,6 +86,7 @@ func listFixedDays() []day {
 		{{freeze, leader, usualOutage}},
 		{{freeze, controller, briefOutage}},
 		{{slow, leader, slowSpell}},
+		{{restart, leader, usualOutage}},
 		{{action: kill, target: leader}},
 		{{action: replace, target: leader}},
 		{{action: roll}},
@@ -141,6 +142,11 @@ func listAllDays(seed uint64) []day {
 		}
 	}
 	return days
+}
+
+// isCutOrPause reports whether the day also runs with early detection off.
+func (d day) isCutOrPause() bool {
+	return len(d) == 1 && (d[0].action == cut || d[0].action == pause)
 }
 
 func (d day) isAmong(days []day) bool {

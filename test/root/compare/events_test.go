@@ -44,9 +44,13 @@ func findPerformer(a action) performer {
 
 func doNothing(_ *run, _ event, hold func()) { hold() }
 
+// restartNode stops a node between two lookups. Most lag monitors ask so seldom that they miss the seconds in which
+// a stopping broker redirects its clients.
 func restartNode(r *run, e event, hold func()) {
 	n := r.findNode(e.target)
+	resume := r.load.suspendLookups()
 	n.Stop(r.t)
+	resume()
 	hold()
 	n.Start(r.t)
 }

@@ -45,7 +45,7 @@ func (j judge) against(reference column) judge {
 }
 
 func listCells() (cells []cell) {
-	roles := []role{producer, newTopic, newPartition, acksZero, transactions, consumer, freshReader, process}
+	roles := []role{producer, newTopic, newPartition, acksZero, transactions, consumer, freshReader, admin, process}
 	clients := []client{crowd}
 	for _, l := range clientlib.Libraries {
 		for _, r := range roles {

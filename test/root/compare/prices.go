@@ -28,6 +28,9 @@ type price struct {
 	accepts              func(d day, c cell, r result) bool
 }
 
+// earlyDetectionPrices is how many of the first prices a user avoids by turning early detection off.
+const earlyDetectionPrices = 5
+
 var acceptedPrices = []price{
 	{
 		name:    "Lost `acks=1` records",
@@ -128,6 +131,18 @@ var acceptedPrices = []price{
 		},
 	},
 	{
+		name: "Sarama's consumer after a quick restart",
+		harm: "A broker can restart before Sarama notices that it was gone. When the broker leads again, the consumer " +
+			"fails once on its old connection, and waits 2 s more.",
+		bound:   "a pause of 5 s",
+		benefit: "Restarts are quick, and Sarama's admin client finds a group's new coordinator.",
+		against: []yardstick{apacheKafka, lastRelease},
+		accepts: func(d day, c cell, r result) bool {
+			isPause := c == cell{client{gauge.Sarama, consumer}, longest}
+			return d.returnsLeadersAfterRestart() && isPause && r.values[c] <= 5
+		},
+	},
+	{
 		name: "An automatic drain, if you turn it on",
 		harm: "A slow broker's leaders and coordinators move. As after any such move, kafka-go and the consumers of " +
 			"Sarama and KafkaJS pause, and consumers and producers without idempotence can repeat records. " +
@@ -156,6 +171,11 @@ func isSmallRepeat(c cell, r result) bool {
 
 func (c client) findsLeadersSlowly() bool {
 	return c.Library == gauge.KafkaGo || c == client{gauge.Sarama, consumer} || c == client{gauge.KafkaJS, consumer}
+}
+
+// returnsLeadersAfterRestart reports whether a broker stops cleanly, starts at once, and gets its leaderships back.
+func (d day) returnsLeadersAfterRestart() bool {
+	return slices.Contains([]action{roll, replace, giveBack}, d[0].action)
 }
 
 // growsWithoutController reports whether clients use new topics while a broker that they reach has no controller.

@@ -26,6 +26,8 @@ const aftermath = 4 * time.Second
 // heartbeatInterval is that of the consumers.
 const heartbeatInterval = 3 * time.Second
 
+const firstNode = 1
+
 // run is one day on one cluster.
 type run struct {
 	*cluster
@@ -39,8 +41,9 @@ func runDay(t *testing.T, c *cluster, all programs, d day) trace {
 	c.beginDay(t)
 	r := &run{cluster: c, operator: newOperator(t, c)}
 	t.Cleanup(r.background.Wait)
+	usual, second := r.assignJobs()
 	r.load = startWorkload(t, all, c.servers, fmt.Sprintf("day%d-", c.days))
-	r.prepareCluster()
+	r.prepareCluster(usual, second)
 	r.addClients()
 	stopWriting := r.load.startWriting()
 	r.load.awaitProgress()
@@ -107,13 +110,25 @@ func (r *run) assignJobs() (usual, second []int32) {
 		r.ids = map[target]int32{onlyController: id, leader: 2}
 		return r.listIDs(leader, onlyController), r.listIDs(leader, onlyController)
 	}
-	r.ids = map[target]int32{controller: id, leader: id%3 + 1, follower: (id+1)%3 + 1}
+	id = r.moveControllerOffFirstNode(id)
+	other := map[int32]int32{2: 3, 3: 2}[id]
+	r.ids = map[target]int32{controller: id, leader: other, follower: firstNode}
 	return r.listIDs(leader, follower, controller), r.listIDs(controller, follower, leader)
 }
 
-func (r *run) prepareCluster() {
+// moveControllerOffFirstNode returns the new active controller, and leaves node 1 free to be the follower.
+// Clients favour that node: kafka-go's consumer asks only the first bootstrap server, and Sarama mostly the first
+// broker of its metadata. Their pauses would otherwise depend on which node has won the election.
+func (r *run) moveControllerOffFirstNode(id int32) int32 {
+	for id == firstNode {
+		r.Node(id).Restart(r.t)
+		id = r.WaitLeader(r.t, adminTimeout, -1).Leader
+	}
+	return id
+}
+
+func (r *run) prepareCluster(usual, second []int32) {
 	r.deleteTopics()
-	usual, second := r.assignJobs()
 	compaction := map[string]string{"cleanup.policy": "compact", "segment.ms": "2000", "min.cleanable.dirty.ratio": "0"}
 	topics := []kmsg.CreateTopicsRequestTopic{describeTopic(r.nameSharedTopic(), nil, usual)}
 	topics = append(topics, describeTopic(r.nameTopic(gauge.KafkaGo, "unacknowledged"), nil, usual))
@@ -141,6 +156,7 @@ func (r *run) addClients() {
 			r.load.addFeed(feed{writer: client{l, transactions}, partition: partition{r.nameSharedTopic(), 0}})
 		}
 		r.load.addReader(client{l, consumer}, "consume", partitions)
+		r.load.addMonitor(l, plain)
 	}
 }
 

@@ -16,6 +16,10 @@ type column struct {
 	aborted   map[string]int      // runs that left no trace, by the day's name
 }
 
+func newColumn(name string, y yardstick) column {
+	return column{name: name, yardstick: y, results: map[string][]result{}, aborted: map[string]int{}}
+}
+
 // formatTable has a row for each day, and below it one for each finding. The first column is the tested system.
 func formatTable(j judge, days []day, columns []column) string {
 	header := []string{"day, or client and measure"}

@@ -10,6 +10,9 @@ import (
 // recordInterval is the time between records with acks=0 or acks=1 to one partition. The other writers are slower.
 const recordInterval = 200 * time.Millisecond
 
+// lookupInterval is the time between the lookups of an admin client that does not wait.
+const lookupInterval = time.Second
+
 // role is a part of an application that is judged by itself.
 type role string
 
@@ -21,6 +24,7 @@ const (
 	transactions role = "transactions"
 	consumer     role = "consumer"
 	freshReader  role = "fresh-reader"
+	admin        role = "admin" // a lag monitor
 	process      role = "process"
 )
 
@@ -67,6 +71,12 @@ type delivery struct {
 	At     time.Duration
 }
 
+// lookup is one round of an admin client's calls.
+type lookup struct {
+	Sent  time.Duration
+	Found time.Duration // zero if it failed, or never ended
+}
+
 type incident struct {
 	Client client
 	At     time.Duration
@@ -80,7 +90,8 @@ type trace struct {
 	Records    []record
 	Deliveries map[client][]delivery
 	Expected   map[client][]partition // what each reader must read
-	Logins     []time.Duration        // how long each client of the crowd tried to log in
+	Lookups    map[client][]lookup
+	Logins     []time.Duration // how long each client of the crowd tried to log in
 	Errors     []incident
 	Breakdowns []incident // crashes and hangs
 }

@@ -31,6 +31,13 @@ type feed struct {
 	newestAck int          // the record's index
 }
 
+// monitor is an admin client that watches the lag of its library's consumer.
+type monitor struct {
+	topic       string
+	isPending   bool
+	newestFound time.Duration // when its latest successful lookup was sent
+}
+
 // workload runs the clients of one day, and records its trace.
 type workload struct {
 	t       *testing.T
@@ -38,17 +45,22 @@ type workload struct {
 	start   time.Time
 	drivers map[gauge.Library]*gauge.Driver
 
-	mu         sync.Mutex
-	trace      trace
-	feeds      []*feed
-	newestRead map[client]map[partition]int
+	mu           sync.Mutex
+	trace        trace
+	feeds        []*feed
+	monitors     map[client]*monitor
+	skipsLookups bool
+	newestRead   map[client]map[partition]int
 }
 
 func startWorkload(t *testing.T, all programs, servers []string, prefix string) *workload {
 	w := &workload{
 		t: t, prefix: prefix, start: time.Now(),
-		drivers:    map[gauge.Library]*gauge.Driver{},
-		trace:      trace{Deliveries: map[client][]delivery{}, Expected: map[client][]partition{}},
+		drivers: map[gauge.Library]*gauge.Driver{},
+		trace: trace{
+			Deliveries: map[client][]delivery{}, Expected: map[client][]partition{}, Lookups: map[client][]lookup{},
+		},
+		monitors:   map[client]*monitor{},
 		newestRead: map[client]map[partition]int{},
 	}
 	for l, program := range all {
@@ -81,6 +93,12 @@ func (w *workload) addFeed(f feed) {
 	w.feeds = append(w.feeds, &f)
 }
 
+func (w *workload) addMonitor(l gauge.Library, topic string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.monitors[client{l, admin}] = &monitor{topic: topic}
+}
+
 func (w *workload) addReader(reader client, verb string, partitions []partition) {
 	w.mu.Lock()
 	w.trace.Expected[reader] = partitions
@@ -105,7 +123,7 @@ func (w *workload) startWriting() (stop func()) {
 		go func() {
 			ticks := time.Tick(recordInterval)
 			for tick := 0; ctx.Err() == nil; tick++ {
-				for _, command := range w.planRecords(l, tick) {
+				for _, command := range append(w.planRecords(l, tick), w.planLookup(l, tick)...) {
 					driver.Send(command)
 				}
 				<-ticks
@@ -171,6 +189,39 @@ func (w *workload) planRecords(l gauge.Library, tick int) (commands []string) {
 	return commands
 }
 
+// suspendLookups returns when no lookup is under way.
+func (w *workload) suspendLookups() (resume func()) {
+	skip := func(skips bool) {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.skipsLookups = skips
+	}
+	skip(true)
+	w.await(w.findPendingLookups)
+	return func() { skip(false) }
+}
+
+func (w *workload) findPendingLookups(behind laggards) {
+	for c, m := range w.monitors {
+		if m.isPending {
+			behind[c] = partition{Topic: m.topic}
+		}
+	}
+}
+
+func (w *workload) planLookup(l gauge.Library, tick int) (commands []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	c := client{l, admin}
+	m := w.monitors[c]
+	if m.isPending || w.skipsLookups || w.hasBrokenDown(c) || tick%int(lookupInterval/recordInterval) != 0 {
+		return nil
+	}
+	m.isPending = true
+	w.trace.Lookups[c] = append(w.trace.Lookups[c], lookup{Sent: w.now()})
+	return []string{fmt.Sprintf("lookup %s %s %s", w.nameClient(c), m.topic, w.nameClient(client{l, consumer}))}
+}
+
 func (w *workload) observe(l gauge.Library, name, line string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -183,6 +234,8 @@ func (w *workload) observe(l gauge.Library, name, line string) {
 	var index, id int
 	_, err := fmt.Sscan(line, &outcome, &index, &id)
 	switch {
+	case c.Role == admin:
+		w.recordLookup(c, outcome == "found", line)
 	case outcome == "error":
 		w.trace.Errors = append(w.trace.Errors, incident{c, w.now(), line})
 	case err != nil || id < 0 || id >= len(w.trace.Records):
@@ -209,6 +262,18 @@ func (w *workload) recordOutcome(id int, acked bool, line string) {
 	} else {
 		w.trace.Errors = append(w.trace.Errors, incident{f.writer, w.now(), line})
 	}
+}
+
+func (w *workload) recordLookup(c client, isFound bool, line string) {
+	m := w.monitors[c]
+	m.isPending = false
+	if !isFound {
+		w.trace.Errors = append(w.trace.Errors, incident{c, w.now(), line})
+		return
+	}
+	latest := &w.trace.Lookups[c][len(w.trace.Lookups[c])-1]
+	latest.Found = w.now()
+	m.newestFound = latest.Sent
 }
 
 // recordLogin takes the outcome of one client of the crowd.
@@ -269,12 +334,18 @@ func (w *workload) checkLaggards(find func(laggards), isOverdue bool) (mustWait 
 	return mustWait
 }
 
-// awaitProgress waits until every client has dealt with a record that is sent from now on.
+// awaitProgress waits until every client has dealt with a record or a lookup that is sent from now on.
 func (w *workload) awaitProgress() {
 	w.mu.Lock()
 	first := max(1, len(w.trace.Records))
 	w.mu.Unlock()
+	start := w.now()
 	w.await(func(behind laggards) {
+		for c, m := range w.monitors {
+			if m.newestFound < start {
+				behind[c] = partition{Topic: m.topic}
+			}
+		}
 		for _, f := range w.feeds {
 			reader := client{f.writer.Library, consumer}
 			if f.newestAck < first {
@@ -288,6 +359,7 @@ func (w *workload) awaitProgress() {
 
 func (w *workload) awaitOutcomes() {
 	w.await(func(behind laggards) {
+		w.findPendingLookups(behind)
 		for _, f := range w.feeds {
 			if len(f.pending) > 0 {
 				behind[f.writer] = f.partition

@@ -5,6 +5,7 @@ const readline = require('readline')
 const brokers = process.argv[3].split(',')
 const kafka = new Kafka({ brokers, logCreator: () => entry => console.error(entry.log.message) })
 const producers = new Map() // promises, by name
+const admins = new Map()
 
 function say(...words) {
   console.log(words.join(' ').replaceAll('\n', ' '))
@@ -48,13 +49,30 @@ async function consume(name, topics, fromBeginning) {
   })
 }
 
+async function lookUp(name, topic, groupId) {
+  if (!admins.has(name)) {
+    const admin = kafka.admin()
+    await admin.connect()
+    admins.set(name, admin)
+  }
+  const admin = admins.get(name)
+  await admin.fetchTopicMetadata({ topics: [topic] })
+  await admin.fetchOffsets({ groupId, topics: [topic] })
+  await admin.fetchTopicOffsets(topic)
+}
+
 say('ready')
 readline.createInterface({ input: process.stdin }).on('line', line => {
-  const [verb, name, topic, partition, key, value] = line.split(' ')
+  const [verb, name, topic, ...rest] = line.split(' ')
   if (verb === 'consume' || verb === 'reread') {
     consume(name, topic.split(','), verb === 'reread').catch(error => say(name, 'error', error))
     return
   }
+  if (verb === 'lookup') {
+    lookUp(name, topic, rest[0]).then(() => say(name, 'found'), error => say(name, 'error', error))
+    return
+  }
+  const [partition, key, value] = rest
   write(verb, name, { topic, messages: [{ partition: Number(partition), key, value }] })
     .then(() => say(name, 'acked', partition, value), error => say(name, 'failed', partition, value, error))
 })

@@ -50,6 +50,21 @@ class Librdkafka:
         return [(m.partition(), m.value(), m.offset())]
 
 
+class LibrdkafkaMonitor:
+    def __init__(self, group):
+        config = {'bootstrap.servers': servers, **settings}
+        self.admin = confluent_kafka.admin.AdminClient(config)
+        # The admin client's list_consumer_group_offsets crashes the process when a coordinator moves, on Kafka too.
+        self.offsets = confluent_kafka.Consumer({**config, 'group.id': group})
+
+    def look_up(self, topic):
+        described = self.admin.describe_topics(confluent_kafka.TopicCollection([topic]))[topic].result()
+        partitions = [confluent_kafka.TopicPartition(topic, p.id) for p in described.partitions]
+        self.offsets.committed(partitions)
+        for end in self.admin.list_offsets({p: confluent_kafka.admin.OffsetSpec.latest() for p in partitions}).values():
+            end.result()
+
+
 class KafkaPython:
     def __init__(self, transactional_id):
         self.client = kafka.KafkaProducer(bootstrap_servers=servers.split(','), transactional_id=transactional_id)
@@ -69,14 +84,40 @@ class KafkaPython:
         return [(r.partition, r.value, r.offset) for records in consumer.poll(1000).values() for r in records]
 
 
+class KafkaPythonMonitor:
+    def __init__(self, group):
+        self.group = group
+        self.admin = None
+
+    def look_up(self, topic):
+        if self.admin is None:
+            self.admin = kafka.KafkaAdminClient(bootstrap_servers=servers.split(','))
+        described = self.admin.describe_topics([topic])[0]
+        if described['error_code']:
+            raise kafka.errors.for_code(described['error_code'])()
+        partitions = [kafka.TopicPartition(topic, p['partition_index']) for p in described['partitions']]
+        self.read_group_offsets()
+        self.admin.list_partition_offsets({p: kafka.admin.OffsetSpec.LATEST for p in partitions})
+
+    def read_group_offsets(self):
+        try:
+            self.admin.list_group_offsets(self.group)
+        except kafka.errors.KafkaError:
+            # This admin client never looks for a group's coordinator again, so only a new one recovers.
+            failed, self.admin = self.admin, None
+            failed.close()
+            raise
+
+
 if library == 'librdkafka':
-    import confluent_kafka
-    Library = Librdkafka
+    import confluent_kafka.admin
+    Library, Monitor = Librdkafka, LibrdkafkaMonitor
 else:
     import kafka
-    Library = KafkaPython
+    Library, Monitor = KafkaPython, KafkaPythonMonitor
 
 producers = {}
+monitors = {}
 locks = collections.defaultdict(threading.Lock)
 
 
@@ -133,9 +174,20 @@ def consume(verb, name, topics):
             time.sleep(0.1)
 
 
+def look_up(_, name, topic, group):
+    try:
+        if name not in monitors:
+            monitors[name] = Monitor(group)
+        monitors[name].look_up(topic)
+        say(name, 'found')
+    except Exception as error:
+        say(name, 'error', repr(error))
+
+
+handlers = {'consume': consume, 'reread': consume, 'lookup': look_up}
 queues = collections.defaultdict(lambda: concurrent.futures.ThreadPoolExecutor(1))
 say('ready')
 for line in sys.stdin:
     words = line.split()
-    queues[words[1], words[2]].submit(consume if words[0] in ('consume', 'reread') else write, *words)
+    queues[words[1], words[2]].submit(handlers.get(words[0], write), *words)
 os._exit(0)  # the consumers never return

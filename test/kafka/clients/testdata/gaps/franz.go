@@ -2,7 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -48,4 +51,26 @@ func openFranzConsumer(group string, topics []string, _ bool) func(context.Conte
 		fetches.EachRecord(func(r *kgo.Record) { say(group, "read", r.Partition, string(r.Value), r.Offset) })
 		return fetches.Err()
 	}
+}
+
+func openFranzAdmin() (lookUp, error) {
+	admin, err := kadm.NewOptClient(kgo.SeedBrokers(servers...))
+	if err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context, topic, group string) error {
+		topics, err := admin.ListTopics(ctx, topic)
+		if err := errors.Join(err, topics.Error()); err != nil {
+			return fmt.Errorf("describe the topic: %w", err)
+		}
+		committed, err := admin.FetchOffsets(ctx, group)
+		if err := errors.Join(err, committed.Error()); err != nil {
+			return fmt.Errorf("read the group's offsets: %w", err)
+		}
+		ends, err := admin.ListEndOffsets(ctx, topic)
+		if err := errors.Join(err, ends.Error()); err != nil {
+			return fmt.Errorf("read the end offsets: %w", err)
+		}
+		return nil
+	}, nil
 }

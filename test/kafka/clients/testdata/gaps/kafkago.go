@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -17,14 +18,18 @@ func openKafkaGoProducer() (func(command), error) {
 	return func(c command) { byVerb[c.verb](c) }, nil
 }
 
+// newKafkaGoTransport returns the default transport, but with its own metadata, as in a process of its own.
+func newKafkaGoTransport() *kafka.Transport {
+	return &kafka.Transport{Dial: kafka.DefaultTransport.(*kafka.Transport).Dial}
+}
+
 func openKafkaGoWriter(acks kafka.RequiredAcks) func(command) {
 	choosePartition := func(m kafka.Message, _ ...int) int { return int(m.WriterData.(command).partition) }
 	w := &kafka.Writer{
 		Addr: kafka.TCP(servers...), Async: true, AllowAutoTopicCreation: true,
 		RequiredAcks: acks,
 		Balancer:     kafka.BalancerFunc(choosePartition),
-		// The default transport, but with its own metadata, as in a process of its own.
-		Transport: &kafka.Transport{Dial: kafka.DefaultTransport.(*kafka.Transport).Dial},
+		Transport:    newKafkaGoTransport(),
 		Completion: func(messages []kafka.Message, err error) {
 			for _, m := range messages {
 				m.WriterData.(command).report(err)
@@ -65,4 +70,52 @@ func openKafkaGoConsumer(group string, topics []string, fromStart bool) func(con
 		}
 		return nil
 	}
+}
+
+func openKafkaGoAdmin() (lookUp, error) {
+	admin := &kafka.Client{Addr: kafka.TCP(servers...), Transport: newKafkaGoTransport()}
+	return func(ctx context.Context, topic, group string) error {
+		partitions, err := listKafkaGoPartitions(ctx, admin, topic)
+		if err != nil {
+			return fmt.Errorf("describe the topic: %w", err)
+		}
+		request := &kafka.OffsetFetchRequest{GroupID: group, Topics: map[string][]int{topic: partitions}}
+		committed, err := admin.OffsetFetch(ctx, request)
+		if err == nil {
+			err = committed.Error
+		}
+		if err != nil {
+			return fmt.Errorf("read the group's offsets: %w", err)
+		}
+		if err := readKafkaGoEnds(ctx, admin, topic, partitions); err != nil {
+			return fmt.Errorf("read the end offsets: %w", err)
+		}
+		return nil
+	}, nil
+}
+
+func listKafkaGoPartitions(ctx context.Context, admin *kafka.Client, topic string) (partitions []int, err error) {
+	metadata, err := admin.Metadata(ctx, &kafka.MetadataRequest{Topics: []string{topic}})
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range metadata.Topics[0].Partitions {
+		partitions = append(partitions, p.ID)
+	}
+	return partitions, metadata.Topics[0].Error
+}
+
+func readKafkaGoEnds(ctx context.Context, admin *kafka.Client, topic string, partitions []int) error {
+	wanted := map[string][]kafka.OffsetRequest{}
+	for _, partition := range partitions {
+		wanted[topic] = append(wanted[topic], kafka.LastOffsetOf(partition))
+	}
+	ends, err := admin.ListOffsets(ctx, &kafka.ListOffsetsRequest{Topics: wanted})
+	if err != nil {
+		return err
+	}
+	for _, end := range ends.Topics[topic] {
+		err = errors.Join(err, end.Error)
+	}
+	return err
 }

@@ -8,6 +8,7 @@ import (
 	"log"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -23,6 +24,7 @@ type command struct {
 	verb, client, topic string
 	partition           int32
 	key, value          string
+	group               string
 }
 
 // library opens clients, each of which is one function.
@@ -30,34 +32,35 @@ type library struct {
 	openProducer     func() (send func(command), err error)
 	openTransactions func(id string) (transact func(command) error, err error)
 	openConsumer     func(group string, topics []string, fromStart bool) (poll func(context.Context) error)
+	openAdmin        func() (lookUp, error)
 }
 
-// client holds the producer of one name.
+// lookUp describes a topic, and reads a group's offsets and the end offsets.
+type lookUp func(ctx context.Context, topic, group string) error
+
+// client holds the producer or the admin client of one name.
 type client struct {
 	library
 	mu       sync.Mutex
 	send     func(command)
 	transact func(command) error
+	lookUp   lookUp
 }
 
 func main() {
 	l := map[string]library{
-		"franz-go": {openFranzProducer, openFranzTransactions, openFranzConsumer},
-		"Sarama":   {openSaramaProducer, openSaramaTransactions, openSaramaConsumer},
-		"kafka-go": {openKafkaGoProducer, nil, openKafkaGoConsumer},
+		"franz-go": {openFranzProducer, openFranzTransactions, openFranzConsumer, openFranzAdmin},
+		"Sarama":   {openSaramaProducer, openSaramaTransactions, openSaramaConsumer, openSaramaAdmin},
+		"kafka-go": {openKafkaGoProducer, nil, openKafkaGoConsumer, openKafkaGoAdmin},
 	}[os.Args[1]]
 	clients := map[string]*client{}
 	queues := map[[2]string]chan command{}
 	say("ready")
 	for in := bufio.NewScanner(os.Stdin); in.Scan(); {
-		var c command
-		fields, err := fmt.Sscan(in.Text(), &c.verb, &c.client, &c.topic, &c.partition, &c.key, &c.value)
-		if fields == 3 {
+		c := parseCommand(in.Text())
+		if c.verb == "consume" || c.verb == "reread" {
 			go l.consume(c)
 			continue
-		}
-		if err != nil {
-			log.Fatal(err)
 		}
 		if clients[c.client] == nil {
 			clients[c.client] = &client{library: l}
@@ -65,10 +68,24 @@ func main() {
 		key := [2]string{c.client, c.topic}
 		if queues[key] == nil {
 			queues[key] = make(chan command, 4096)
-			go clients[c.client].write(queues[key])
+			go clients[c.client].serve(queues[key])
 		}
 		queues[key] <- c
 	}
+}
+
+func parseCommand(line string) command {
+	words := strings.Fields(line)
+	c := command{verb: words[0], client: words[1], topic: words[2]}
+	switch c.verb {
+	case "consume", "reread":
+	case "lookup":
+		c.group = words[3]
+	default:
+		c.partition = int32(must(strconv.Atoi(words[3])))
+		c.key, c.value = words[4], words[5]
+	}
+	return c
 }
 
 func (l library) consume(c command) {
@@ -81,8 +98,12 @@ func (l library) consume(c command) {
 	}
 }
 
-func (cl *client) write(queue <-chan command) {
+func (cl *client) serve(queue <-chan command) {
 	for c := range queue {
+		if c.verb == "lookup" {
+			c.reportLookup(cl.runLookup(c))
+			continue
+		}
 		if c.verb == "commit" || c.verb == "abort" {
 			c.report(cl.runTransaction(c))
 			continue
@@ -116,6 +137,25 @@ func (cl *client) runTransaction(c command) (err error) {
 		cl.transact = nil
 	}
 	return err
+}
+
+// runLookup keeps the admin client after an error, as a long-lived monitor does.
+func (cl *client) runLookup(c command) (err error) {
+	if cl.lookUp == nil {
+		cl.lookUp, err = cl.openAdmin()
+		if err != nil {
+			return err
+		}
+	}
+	return cl.lookUp(context.Background(), c.topic, c.group)
+}
+
+func (c command) reportLookup(err error) {
+	if err != nil {
+		say(c.client, "error", err)
+	} else {
+		say(c.client, "found")
+	}
 }
 
 func (c command) report(err error) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/IBM/sarama"
 )
@@ -85,4 +86,44 @@ func (h saramaHandler) ConsumeClaim(session sarama.ConsumerGroupSession, claim s
 		session.MarkMessage(m, "")
 	}
 	return nil
+}
+
+func openSaramaAdmin() (lookUp, error) {
+	client, err := sarama.NewClient(servers, sarama.NewConfig())
+	if err != nil {
+		return nil, err
+	}
+	admin, err := sarama.NewClusterAdminFromClient(client)
+	if err != nil {
+		return nil, err
+	}
+	return func(_ context.Context, topic, group string) error {
+		partitions, err := listSaramaPartitions(admin, topic)
+		if err != nil {
+			return fmt.Errorf("describe the topic: %w", err)
+		}
+		if _, err := admin.ListConsumerGroupOffsets(group, map[string][]int32{topic: partitions}); err != nil {
+			return fmt.Errorf("read the group's offsets: %w", err)
+		}
+		for _, partition := range partitions {
+			if _, err := client.GetOffset(topic, partition, sarama.OffsetNewest); err != nil {
+				return fmt.Errorf("read the end offsets: %w", err)
+			}
+		}
+		return nil
+	}, nil
+}
+
+func listSaramaPartitions(admin sarama.ClusterAdmin, topic string) (partitions []int32, err error) {
+	topics, err := admin.DescribeTopics([]string{topic})
+	if err != nil {
+		return nil, err
+	}
+	if topics[0].Err != sarama.ErrNoError {
+		return nil, topics[0].Err
+	}
+	for _, p := range topics[0].Partitions {
+		partitions = append(partitions, p.ID)
+	}
+	return partitions, nil
 }

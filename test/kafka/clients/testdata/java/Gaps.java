@@ -4,12 +4,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.Scanner;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.concurrent.locks.LockSupport;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
@@ -17,6 +21,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
 public class Gaps {
     static final Map<String, Object> settings = new HashMap<>();
     static final Map<String, KafkaProducer<String, String>> producers = new ConcurrentHashMap<>();
+    static final Map<String, Admin> admins = new ConcurrentHashMap<>();
 
     public static void main(String[] args) {
         settings.put("bootstrap.servers", args[1]);
@@ -46,6 +51,10 @@ public class Gaps {
         String verb = words[0], name = words[1];
         if (verb.equals("consume") || verb.equals("reread")) {
             consume(name, List.of(words[2].split(",")), verb.equals("reread"));
+            return;
+        }
+        if (verb.equals("lookup")) {
+            lookUp(name, words[2], words[3]);
             return;
         }
         var record = new ProducerRecord<>(words[2], Integer.valueOf(words[3]), words[4], words[5]);
@@ -85,6 +94,21 @@ public class Gaps {
         if (commits) producer.commitTransaction();
         else producer.abortTransaction();
         producers.put(name, producer);
+    }
+
+    static void lookUp(String name, String topic, String group) {
+        try {
+            var admin = admins.computeIfAbsent(name, k -> Admin.create(settings));
+            var ends = new HashMap<TopicPartition, OffsetSpec>();
+            for (var p : admin.describeTopics(List.of(topic)).allTopicNames().get().get(topic).partitions()) {
+                ends.put(new TopicPartition(topic, p.partition()), OffsetSpec.latest());
+            }
+            admin.listConsumerGroupOffsets(group).partitionsToOffsetAndMetadata().get();
+            admin.listOffsets(ends).all().get();
+            say(name + " found");
+        } catch (ExecutionException | InterruptedException | RuntimeException e) {
+            say(name + " error " + e);
+        }
     }
 
     static void consume(String name, List<String> topics, boolean fromStart) {
