@@ -134,6 +134,9 @@ func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Resp
 		return wire.Fail{Err: err}
 	}
 	requestErr := s.admitTransaction(ctx)
+	if errors.Is(requestErr, errVerificationStalled) {
+		return wire.Fail{Err: requestErr}
+	}
 	s.appendAll(ctx, requestErr)
 	if len(s.sequenceErrors) > 0 {
 		s.confirmSequenceErrors(ctx)

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -33,6 +34,11 @@ type Verification struct {
 	Backoff, BackoffMax time.Duration
 	Clock               clock.Clock
 }
+
+// errVerificationStalled closes the connection. On Apache Kafka the client's own timeout does that, which makes the
+// client ask another broker for metadata. After an error code it would retry here, where the leader may be cut off.
+var errVerificationStalled = errors.New("a transactional write was not stored, " +
+	"because its transaction's coordinator did not respond in time")
 
 // verified is what became of the verification of one partition.
 type verified struct {
@@ -81,6 +87,9 @@ func (s *produceState) verify(ctx context.Context) error {
 	began, pause := x.v.Clock.Now(), backoff.Delay[time.Duration]{}
 	for x.round(ctx) && x.add && ctx.Err() == nil && x.v.Clock.Now().Sub(began) < x.v.BackoffMax {
 		clock.Sleep(ctx, x.v.Clock, pause.Next(x.v.Backoff/8, x.v.Backoff))
+	}
+	if slices.ContainsFunc(x.parts, func(p verifying) bool { return errors.Is(p.row.err, kerr.RequestTimedOut) }) {
+		return errVerificationStalled
 	}
 	for i := range x.parts {
 		x.parts[i].row.explain(x.add, s.req.Version)

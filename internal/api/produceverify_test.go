@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/config"
 	"weir/internal/protocol/batch"
+	"weir/internal/protocol/wire"
 	"weir/internal/replication/partition"
 	"weir/internal/storage/checkpoint"
 )
@@ -35,25 +37,36 @@ type staticConfigs struct{ e *config.Effective }
 
 func (c staticConfigs) Effective() *config.Effective { return c.e }
 
+func newVerifyingProduce(t *testing.T, r *rig, txns TxnAsks) *Produce {
+	const file = "process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=C\n"
+	static, _, err := config.Load("test", []byte(file), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &Produce{Images: r.images, Replicas: r.replicas, Clock: r.clock, Verification: Verification{
+		Txns: txns, Configs: staticConfigs{config.NewEffective(static, nil, nil)},
+		Backoff: 20 * time.Millisecond, BackoffMax: time.Second, Clock: r.clock,
+	}}
+}
+
+func newTransactionalRequest() *kmsg.ProduceRequest {
+	o := batch.NewOptions()
+	o.ProducerID, o.ProducerEpoch, o.BaseSequence, o.Transactional = 7, 0, 0, true
+	b := batch.NewBuilder(o)
+	b.Append(time.Now().UnixMilli(), nil, []byte("v"), nil)
+	req := produceRequest(-1, 0)
+	req.TransactionID = new("a")
+	req.Topics[0].Partitions[0].Records = b.Build()
+	return req
+}
+
 // A producer that has gone is not asked for again and again.
 func TestVerificationEndsWithItsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		static, _, err := config.Load("test", []byte("process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=C\n"), nil)
-		if err != nil {
-			t.Fatal(err)
-		}
 		r := newRig(t, 1, 1)
-		o := batch.NewOptions()
-		o.ProducerID, o.ProducerEpoch, o.BaseSequence, o.Transactional = 7, 0, 0, true
-		b := batch.NewBuilder(o)
-		b.Append(time.Now().UnixMilli(), nil, []byte("v"), nil)
-		req, id := produceRequest(-1, 0), "a"
-		req.TransactionID, req.Topics[0].Partitions[0].Records = &id, b.Build()
 		ctx, cancel := context.WithCancel(t.Context())
 		txns := &busyTxns{leave: cancel}
-		p := &Produce{Images: r.images, Replicas: r.replicas, Clock: r.clock, Verification: Verification{
-			Txns: txns, Configs: staticConfigs{config.NewEffective(static, nil, nil)}, Backoff: 20 * time.Millisecond, BackoffMax: time.Second, Clock: r.clock,
-		}}
+		p, req := newVerifyingProduce(t, r, txns), newTransactionalRequest()
 		if row := r.rows(p.Handle(ctx, r.call(), req))[0]; row.ErrorCode != kerr.ConcurrentTransactions.Code {
 			t.Errorf("%+v", row)
 		}
@@ -61,4 +74,33 @@ func TestVerificationEndsWithItsContext(t *testing.T) {
 			t.Errorf("asked %d times", txns.asked)
 		}
 	})
+}
+
+// failingTxns is a coordinator that cannot be asked.
+type failingTxns struct{ err *kerr.Error }
+
+func (f failingTxns) Ask(context.Context, string, int64, int16, []checkpoint.TopicPartition, bool) []*kerr.Error {
+	return []*kerr.Error{f.err}
+}
+
+func (failingTxns) MayHang(*partition.Replica, int64) bool { return false }
+
+func TestStalledVerificationClosesTheConnection(t *testing.T) {
+	r := newRig(t, 1, 1)
+	p := newVerifyingProduce(t, r, failingTxns{kerr.RequestTimedOut})
+	res := p.Handle(t.Context(), r.call(), newTransactionalRequest())
+	if want := (wire.Fail{Err: errVerificationStalled}); res != want {
+		t.Errorf("got %+v, want %+v", res, want)
+	}
+}
+
+func TestVerificationThatFailsAtOnceKeepsTheConnection(t *testing.T) {
+	for _, err := range []*kerr.Error{kerr.CoordinatorNotAvailable, kerr.NetworkException} {
+		r := newRig(t, 1, 1)
+		p := newVerifyingProduce(t, r, failingTxns{err})
+		row := r.rows(p.Handle(t.Context(), r.call(), newTransactionalRequest()))[0]
+		if row.ErrorCode != kerr.NotEnoughReplicas.Code {
+			t.Errorf("after %s: got %+v", err.Message, row)
+		}
+	}
 }

@@ -3,6 +3,7 @@ package groups
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math"
 	"slices"
 
@@ -124,7 +125,13 @@ func (g *Groups) fetchStored(
 		if refused != nil {
 			return groupResult{}, refused
 		}
-		return groupResult{Done: g.await(m, v, func(err error) { to(r, err) })}, nil
+		respond := func(err error) {
+			if errors.Is(err, coordinator.ErrNotCommitted) {
+				err = kerr.NotCoordinator // as on Apache Kafka, so that the client looks for its coordinator again
+			}
+			to(r, err)
+		}
+		return groupResult{Done: g.await(m, v, respond)}, nil
 	})
 }
 

@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/coordinator/group/classic"
+	"weir/internal/storage/checkpoint"
 )
 
 // late is a little more than offsets.commit.timeout.ms of the rig.
@@ -103,7 +105,7 @@ func TestAnswersNotCommitted(t *testing.T) {
 		pass(late)
 		// The join's own answer comes a delay later.
 		for what, err := range map[string]error{
-			"heartbeat": answered(r, "heartbeat", beat), "stable fetch": answered(r, "stable fetch", stable),
+			"heartbeat":      answered(r, "heartbeat", beat),
 			"leave":          kerr.ErrorForCode(answered(r, "leave", left).(*kmsg.LeaveGroupResponse).ErrorCode),
 			"delete offsets": kerr.ErrorForCode(answered(r, "delete offsets", deleted).ErrorCode),
 			"delete":         answered(r, "delete", gone),
@@ -111,6 +113,9 @@ func TestAnswersNotCommitted(t *testing.T) {
 			if !errors.Is(err, kerr.CoordinatorNotAvailable) {
 				r.Errorf("%s: %v", what, err)
 			}
+		}
+		if err := answered(r, "stable fetch", stable); !errors.Is(err, kerr.NotCoordinator) {
+			r.Errorf("stable fetch: %v", err)
 		}
 		pass(time.Second)
 		if j := answered(r, "join", other).(*kmsg.JoinGroupResponse); j.ErrorCode != kerr.CoordinatorNotAvailable.Code {
@@ -315,4 +320,22 @@ func (r *rig) commitInTransaction(member string, epoch int32) int16 {
 		}},
 	}
 	return r.groups.TxnCommit(r.ctx, q, false).Topics[0].Partitions[0].ErrorCode
+}
+
+// stalledTxns is a transaction coordinator that does not respond in time.
+type stalledTxns struct{ Verifier }
+
+func (stalledTxns) Ask(context.Context, string, int64, int16, []checkpoint.TopicPartition, bool) []*kerr.Error {
+	return []*kerr.Error{kerr.RequestTimedOut}
+}
+
+func TestStalledVerificationOfACommitGetsAnErrorThatClientsRetry(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.reconfigure(func(o *Options) { o.Txns = stalledTxns{} })
+		r.lead(1)
+		q := &kmsg.TxnOffsetCommitRequest{Version: 3, TransactionalID: "x", ProducerID: 7, Group: "g"}
+		if _, err := r.groups.verify(r.ctx, q, false); err != kerr.CoordinatorNotAvailable {
+			r.Errorf("got %v", err)
+		}
+	})
 }

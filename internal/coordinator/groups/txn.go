@@ -86,6 +86,8 @@ func (g *Groups) verify(ctx context.Context, q *kmsg.TxnOffsetCommitRequest, add
 		return producer.NoGuard, kerr.InvalidProducerEpoch
 	case refused == kerr.TransactionAbortable && q.Version < 4:
 		return producer.NoGuard, kerr.InvalidTxnState // older clients do not know it
+	case refused == kerr.RequestTimedOut:
+		return producer.NoGuard, kerr.CoordinatorNotAvailable
 	case refused == kerr.NetworkException:
 		// Clients come again after this one without looking for another coordinator.
 		return producer.NoGuard, kerr.CoordinatorLoadInProgress

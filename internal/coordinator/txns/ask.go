@@ -26,16 +26,20 @@ type question struct {
 // partitions are part of the producer's transaction, or with add makes them part of
 // it. The errors are those of the partitions, nil where all is well; when the
 // coordinator cannot be asked, it is COORDINATOR_NOT_AVAILABLE or NETWORK_EXCEPTION.
+// If finding that out has taken most of a client's request timeout, it is REQUEST_TIMED_OUT.
 func (c *Coordinator) Ask(ctx context.Context, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition, add bool) []*kerr.Error {
 	producer := txn.Identity{ProducerID: producerID, Epoch: epoch}
 	until := func(deadline time.Time) time.Duration { return deadline.Sub(c.o.Clock.Now()) }
 	endingDeadline := c.o.Clock.Now().Add(c.o.EndingWait)
+	stallDeadline := c.o.Clock.Now().Add(c.getCommitTimeout())
 	var moveDeadline time.Time
 	var movePause, endingPause backoff.Delay[time.Duration]
 	for {
 		rows := c.askOnce(ctx, id, producer, partitions, add, until(endingDeadline))
 		var pause time.Duration
 		switch {
+		case slices.ContainsFunc(rows, isUnanswered) && until(stallDeadline) <= 0:
+			return all(partitions, kerr.RequestTimedOut)
 		case slices.ContainsFunc(rows, isMoving):
 			if moveDeadline.IsZero() {
 				moveDeadline = c.o.Clock.Now().Add(moveTimeout)
@@ -60,6 +64,10 @@ const moveTimeout = time.Second
 // isMoving reports whether an error can end with the coordinator's failover.
 func isMoving(err *kerr.Error) bool {
 	return err == kerr.NetworkException || err == kerr.NotCoordinator || err == kerr.CoordinatorLoadInProgress
+}
+
+func isUnanswered(err *kerr.Error) bool {
+	return err == kerr.CoordinatorNotAvailable || err == kerr.NetworkException
 }
 
 func (c *Coordinator) askOnce(
