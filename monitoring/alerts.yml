@@ -73,7 +73,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value }} leaders find broker {{ $labels.follower }} much slower than their other followers."
-          action: "Run weir doctor for the likely cause, and weir drain {{ $labels.follower }} so that clients do not wait for it."
+          action: "Run weir doctor for the likely cause, and for whether to drain the broker so that clients do not wait for it."
       # last_over_time keeps a restart of the broker from resetting the six hours.
       - alert: WeirBrokerDrained
         expr: min by (job, id) (last_over_time(weir_broker_drained[15m])) == 1
@@ -83,6 +83,29 @@ groups:
         annotations:
           summary: "Broker {{ $labels.id }} has been drained for over six hours, so new records have one copy fewer."
           action: "Repair or replace it. weir doctor prints the command that returns it to service."
+      # last_over_time bridges scrapes in which a congested broker cannot reach its leaders in time.
+      - alert: WeirDrainedBrokerBehind
+        expr: max by (job, id) (last_over_time(weir_broker_drained_lag_records[5m])) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Drained broker {{ $labels.id }} is {{ humanize $value }} records behind
+            {{- $lag := printf "weir_broker_drained_lag_records{job=%q, id=%q}" $labels.job $labels.id }}
+            {{- with printf "deriv(%s[2m]) >= 0" $lag | query }}, and is not catching up{{ end }}
+            {{- with printf "ceil(%[1]s / -(deriv(%[1]s[2m]) < 0))" $lag | query }}, and needs about
+            {{ . | first | value | humanizeDuration }} to catch up{{ end }}.
+            If another broker fails, writes can stop until it has caught up.
+          action: "Stop no other broker. Repair this one, slow the producers down, or move its replicas. weir doctor estimates what a failure would cost."
+      - alert: WeirDrainedBrokerLagUnknown
+        expr: weir_broker_drained == 1 unless on (job, id) last_over_time(weir_broker_drained_lag_records[5m])
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Drained broker {{ $labels.id }} does not report whether it keeps up with its leaders."
+          action: "Stop no other broker. Run weir doctor, and check this broker's disks and its connections to the others."
       - alert: WeirBrokerFenced
         expr: max by (job) (kafka_controller_kafkacontroller_fencedbrokercount) > 0
         for: 10m

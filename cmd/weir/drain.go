@@ -18,10 +18,12 @@ func drainCommand() *cobra.Command {
 		Short: "Take a running broker out of service, or return it",
 		Long: `Takes a slow or unreachable broker out of service without stopping it. It hands over
 its leaderships and leaves the in-sync replicas, wherever others can replace it. It keeps
-copying, but new records are acknowledged with one copy fewer until it returns.
+copying, but can fall behind, and new records are acknowledged with one copy fewer until
+it returns. If clients cannot reach the broker, stop it once it is drained, because they
+keep trying it for as long as it runs.
 
 Shows what will change, asks on a terminal, and waits until the leaderships have moved.
-Without a broker, it lists the drained ones.`,
+Without a broker, it lists the drained ones, and warns of those that are behind.`,
 		Example: "  weir drain 3 --dry-run\n  weir drain 3\n  weir drain 3 --undo\n  weir drain",
 		Args: func(cmd *cobra.Command, args []string) error {
 			for _, flag := range []string{"undo", yesFlag, executeFlag, dryRunFlag} {

@@ -25,14 +25,40 @@ func (c *Cluster) IsDrained(broker int32) bool {
 	return slices.ContainsFunc(c.Brokers, func(b Broker) bool { return b.ID == broker && b.Drain != "" })
 }
 
-// StandsBy reports whether a replica is out of sync only because its broker is drained, and the ISR can spare it.
-func (c *Cluster) StandsBy(t Topic, p Partition, broker int32) bool {
+// CanSpare reports whether a replica is out of sync only because its broker is drained, and the ISR can spare it.
+func (c *Cluster) CanSpare(t Topic, p Partition, broker int32) bool {
 	if slices.Contains(p.InSync, broker) || len(p.InSync) < max(t.Need(p), fewestCopies) || !c.IsDrained(broker) {
 		return false
 	}
 	role := c.Role(p, broker)
 	return (role == Lagging || role == Unresponsive) && !slices.Contains(p.Damaged, broker) && !c.awaits(p, broker)
 }
+
+// IsOnlyOutsideRack reports whether, apart from a broker in another rack, all of a partition's ISR is in one rack.
+// A broker without a rack may be anywhere.
+func (c *Cluster) IsOnlyOutsideRack(p Partition, broker int32) bool {
+	others := listWithout(p.InSync, broker)
+	if len(others) == 0 {
+		return false
+	}
+	own, rack := c.FindRack(broker), c.FindRack(others[0])
+	isElsewhere := func(id int32) bool { return c.FindRack(id) != rack }
+	return own != "" && rack != "" && own != rack && !slices.ContainsFunc(others, isElsewhere)
+}
+
+// FindRack returns "" for a broker that has no rack or is unknown.
+func (c *Cluster) FindRack(broker int32) string {
+	if i := slices.IndexFunc(c.Brokers, func(b Broker) bool { return b.ID == broker }); i >= 0 {
+		return c.Brokers[i].Rack
+	}
+	return ""
+}
+
+// OneRackCost says what it means that all in-sync replicas of partitions are in one rack.
+const OneRackCost = "the loss of that rack would take them offline, and can lose acknowledged records"
+
+// StopAdvice applies once a broker is drained. Clients go on finding it in their metadata while it runs.
+const StopAdvice = "If clients cannot reach it, stop it too, because they keep trying it for as long as it runs."
 
 // awaits reports whether a reassignment cannot finish unless a replica is in sync, as drain.ListIn decides.
 func (c *Cluster) awaits(p Partition, broker int32) bool {
@@ -79,6 +105,7 @@ type DrainPreview struct {
 	Leads     int         // partitions, now
 	HandsOver []Partition // those of them that get another leader
 	LeavesISR int         // partitions whose new records then have one copy fewer
+	InOneRack []Partition // those of them whose other in-sync replicas all share a rack that it is not in
 	Kept      []Kept
 
 	LeadsQuorum        bool
@@ -100,6 +127,9 @@ func (c *Cluster) PreviewDrain(broker int32, rule racks.Rule) DrainPreview {
 				preview.LeavesISR++
 			} else {
 				kept[reason] = append(kept[reason], p)
+			}
+			if reason == "" && c.IsOnlyOutsideRack(p, broker) {
+				preview.InOneRack = append(preview.InOneRack, p)
 			}
 			if p.Leader != broker {
 				continue
@@ -168,8 +198,14 @@ func (p DrainPreview) Describe() []string {
 		lines = append(lines, "It keeps leading the controllers, because no other voter can take over.")
 	}
 	if p.LeavesISR > 0 {
-		lines = append(lines, fmt.Sprintf("It leaves the in-sync replicas of %s. It keeps copying them, "+
-			"but new records are acknowledged with one copy fewer.", countPartitions(p.LeavesISR)))
+		lines = append(lines, fmt.Sprintf("It leaves the in-sync replicas of %s. "+
+			"New records are then acknowledged with one copy fewer.", countPartitions(p.LeavesISR)),
+			"It goes on copying, but can fall behind without limit. If another broker fails then, "+
+				"writes can stop until it has caught up. weir drain and weir doctor show its lag.")
+	}
+	if len(p.InOneRack) > 0 {
+		lines = append(lines, fmt.Sprintf("All in-sync replicas of %s will then be in one rack, so %s: %s.",
+			countPartitions(len(p.InOneRack)), OneRackCost, cli.Some(p.InOneRack)))
 	}
 	for _, k := range p.Kept {
 		lines = append(lines, "It "+k.Describe()+".")

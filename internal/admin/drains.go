@@ -302,11 +302,7 @@ func (d *Drainer) Preview(ctx context.Context) (DrainPreview, error) {
 	if err != nil {
 		unread = append(unread, "the quorum's leader and the reassignments: "+err.Error())
 	}
-	byBroker := map[int32]string{}
-	for _, b := range cluster.Brokers {
-		byBroker[b.ID] = b.Rack
-	}
-	preview := cluster.PreviewDrain(d.Broker, racks.Parse(d.rackSettings, byBroker))
+	preview := cluster.PreviewDrain(d.Broker, d.RackRule())
 	preview.Unread = unread
 	if err := d.CheckTopicsVisible(ctx); err != nil {
 		preview.Unread, preview.MayMissTopics = append(unread, "hidden topics: "+err.Error()), true
@@ -319,6 +315,31 @@ func (d *Drainer) Preview(ctx context.Context) (DrainPreview, error) {
 		}
 	}
 	return preview, nil
+}
+
+// RackRule returns the rule of weir.min.insync.racks.
+func (d *Drainer) RackRule() racks.Rule {
+	byBroker := map[int32]string{}
+	for _, b := range d.Brokers {
+		byBroker[b.ID] = b.Rack
+	}
+	return racks.Parse(d.rackSettings, byBroker)
+}
+
+// MeasureLags is Cluster.MeasureDrainLags for a result of ReadCluster. It adds to the cluster what DescribeLag needs,
+// and returns what it could not read of that.
+func (d *Drainer) MeasureLags(ctx context.Context, cluster *Cluster) (_ map[int32]DrainLag, unread []string) {
+	if len(d.Drained) == 0 {
+		return nil, nil
+	}
+	unread, err := d.readMinInSync(ctx, cluster)
+	if err != nil {
+		unread = append(unread, "min.insync.replicas: "+err.Error())
+	}
+	if _, err := d.askController(ctx, cluster); err != nil {
+		unread = append(unread, "the reassignments: "+err.Error())
+	}
+	return cluster.MeasureDrainLags(ctx, d.c, LongLagWatch), unread
 }
 
 func (d *Drainer) readMinInSync(ctx context.Context, cluster *Cluster) (unread []string, _ error) {

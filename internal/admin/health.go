@@ -20,11 +20,11 @@ const (
 func (t Topic) Need(p Partition) int { return min(t.MinInSync, len(p.Replicas)) }
 
 // Health returns the state of a partition of t according to the metadata. It is never LeaderSilent.
-// A replica that stands by on a drained broker is not missing.
+// A drained replica that the ISR can spare is not missing.
 func (c *Cluster) Health(t Topic, p Partition) Health {
 	move, moving := c.Reassignment(p)
 	lacks := func(id int32) bool {
-		return !slices.Contains(p.InSync, id) && !slices.Contains(move.Adding, id) && !c.StandsBy(t, p, id)
+		return !slices.Contains(p.InSync, id) && !slices.Contains(move.Adding, id) && !c.CanSpare(t, p, id)
 	}
 	switch {
 	case p.Leader < 0:

@@ -26,7 +26,7 @@ func TestDrainAndReturn(t *testing.T) {
 	o.send(preview, nil).want(http.StatusOK, "one copy fewer", "weir drain")
 	o.confirm(preview, "", "Broker 2 is drained")
 	o.await(broker, "because it is drained")
-	o.await("/", "standby mark")
+	o.await("/", "spared mark")
 	o.await("/", "1 drained broker")
 	o.await("/brokers", ">Drained<")
 	o.await(topic, ">drained<")

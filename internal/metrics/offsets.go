@@ -16,6 +16,8 @@ type Offsets struct {
 	Commits     []Commit // those of one group and topic are adjacent
 	Omitted     Omitted
 	FollowerLag int64 // the largest; may be Unknown
+	ID          int32 // of this broker
+	DrainedLag  int64 // may be Unknown
 }
 
 // Broker is an unfenced broker.
@@ -155,6 +157,9 @@ func (r *Registry) RegisterOffsets(read func(context.Context) Offsets) {
 			labeled{"topics", o.Omitted.Topics}, labeled{"partitions", o.Omitted.Partitions}, labeled{"committed_offsets", o.Omitted.Commits})
 		writeValues(w, "kafka_server_replicafetchermanager_maxlag", "Most records by which a replica here is behind its leader's high watermark.",
 			"clientId", labeled{"Replica", o.FollowerLag})
+		writeValues(w, "weir_broker_drained_lag_records",
+			"Records that this drained broker lacks a second after their commit; 0 without a drain, absent if unknown.",
+			"id", labeled{strconv.Itoa(int(o.ID)), o.DrainedLag})
 	})
 }
 

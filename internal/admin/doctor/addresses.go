@@ -154,6 +154,7 @@ func (c *Cluster) addressFault(b Broker) (Finding, bool) {
 			correct,
 		}
 		f.Cures = append(f.Cures, c.offerDrain(b.ID)...)
+		f.Cures = append(f.Cures, c.offerStop(b.ID)...)
 	default:
 		return Finding{}, false
 	}

@@ -28,7 +28,7 @@ func deadBrokers(c *Cluster) (out []Finding) {
 		default:
 			f = c.fencedBroker(b)
 		}
-		if b.State == admin.Silent && b.Drain != "" && !c.leadsAny(b.ID) { // no client needs it
+		if b.State == admin.Silent && b.Drain != "" && !c.leadsAny(b.ID) { // clients may try it, but do not need it
 			f.Severity = Risk
 		}
 		f.Nodes = []int32{b.ID}

@@ -74,6 +74,7 @@ type Cluster struct {
 	OAuth         map[int32]sasl.OAuthStatus // of the live brokers that report it
 	Slow          []admin.SlowBroker
 	Drains        admin.Drains
+	DrainLags     map[int32]admin.DrainLag // nil if they were not measured
 	Obstacles     []logend.Obstacle
 	Connections   Connections
 	Unread        []string // what could not be read, and why

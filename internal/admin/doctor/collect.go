@@ -89,6 +89,9 @@ func Collect(ctx context.Context, c *client.Client, o Options) (*Cluster, error)
 	read("protections and rules", r.readPolicy)
 	read("features", r.features)
 	read("reassignments", r.reassignments)
+	if r.seeksSlowBrokers {
+		read("the lag of drained brokers", r.measureDrainLags(o.Quick))
+	}
 	if !o.Quick {
 		read("the growth of moving partitions", r.readGrowth)
 		read("the load of partitions", r.readLoad)

@@ -7,7 +7,7 @@
 //	findings.go   Finding and Cure; the order of danger
 //	verdict.go    merges effects into their causes, orders the fixes, and says what is unhealthy
 //	brokers.go, unlisted.go, nodes.go, addresses.go, votes.go, clocks.go, obstacles.go    checks of brokers, controllers and disks
-//	drains.go     slow brokers and drained ones
+//	drains.go     slow brokers and drained ones, with their lag
 //	readconnections.go, connections.go    the new connections that a failover would need
 //	replicas.go, durability.go, flushing.go, reassignments.go, damage.go, rack*.go    checks of partitions
 //	membership.go, progress.go, positions.go, share.go, streams.go    checks of groups: who reads, how fast, and what may be missed
@@ -65,6 +65,7 @@ type Options struct {
 	Status       func(string) // receives what is being read; may be nil
 
 	// SkipSlowBrokers is for a health check. Scripts wait for that between restarts, and the next may be the fix.
+	// It also skips the lag of drained brokers, which fail that check in any case.
 	SkipSlowBrokers bool
 }
 

@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/metadata/drain"
+	"weir/internal/metadata/slowness"
 )
 
 // readSlowBrokers ignores a refusal, because the brokers' settings are then refused too, which is reported.
@@ -21,6 +23,18 @@ func (r *reader) readDrains(ctx context.Context) (err error) {
 	r.Drains, err = admin.ReadDrains(ctx, r.Client, r.listFittestFirst())
 	r.SetDrains(r.Drains.Drained)
 	return ignoreRefusal(err)
+}
+
+// measureDrainLags cannot fail, because each lag says what is unknown of it.
+func (r *reader) measureDrainLags(quick bool) func(context.Context) error {
+	limit := admin.LongLagWatch
+	if quick {
+		limit = admin.ShortLagWatch
+	}
+	return func(ctx context.Context) error {
+		r.DrainLags = r.MeasureDrainLags(ctx, r.Client, limit)
+		return nil
+	}
 }
 
 func ignoreRefusal(err error) error {
@@ -60,9 +74,9 @@ func (c *Cluster) ListDrained() (ids []int32) {
 	return ids
 }
 
-func (c *Cluster) standsBy(p Partition, id int32) bool {
+func (c *Cluster) canSpare(p Partition, id int32) bool {
 	t := c.Topic(p.Topic)
-	return t != nil && c.StandsBy(*t, p, id)
+	return t != nil && c.CanSpare(*t, p, id)
 }
 
 func (c *Cluster) leadsAny(id int32) (found bool) {
@@ -78,11 +92,41 @@ func (c *Cluster) offerDrain(id int32) []Cure {
 	if !c.Drains.Supported || len(c.Drains.Unable) > 0 || c.IsDrained(id) || !hasOther || c.Quorum.Lost {
 		return nil
 	}
+	cost := "new records have one copy fewer until it returns"
+	if n := c.countLeftInOneRack(id); n > 0 {
+		cost = fmt.Sprintf("all in-sync replicas of %s are then in one rack, so %s",
+			count(n, "partition"), admin.OneRackCost)
+	}
 	return []Cure{{
 		What:    "or take it out of service, so that clients no longer wait for it",
-		Cost:    "new records have one copy fewer until it returns",
+		Cost:    cost,
 		Command: fmt.Sprintf("weir drain %d %s", id, c.ConnectFlags),
 	}}
+}
+
+// offerStop is for a broker that clients cannot reach.
+func (c *Cluster) offerStop(id int32) []Cure {
+	if !c.IsDrained(id) && c.offerDrain(id) == nil {
+		return nil
+	}
+	return []Cure{{
+		What: "once it is drained, stop it if weir safe-to-stop agrees, because clients keep trying it while it runs",
+	}}
+}
+
+func (c *Cluster) countLeftInOneRack(id int32) int {
+	return len(c.PreviewDrain(id, c.rackRule()).InOneRack)
+}
+
+// adviseRepair does not blame the machine where only the link to its site may be slow.
+func (c *Cluster) adviseRepair(s admin.SlowBroker) Cure {
+	rack := c.FindRack(s.ID)
+	hasNeighbour := slices.ContainsFunc(c.Living(), func(id int32) bool { return id != s.ID && c.FindRack(id) == rack })
+	if rack == "" || hasNeighbour || s.Cause == slowness.Disk || s.Cause == slowness.Processor {
+		return Cure{What: "check its machine, and repair or replace it"}
+	}
+	return Cure{What: fmt.Sprintf("check the link to rack %q first, and widen it if it is too narrow: "+
+		"this is the only broker that runs there, so its machine may be healthy", rack)}
 }
 
 // slowBrokers leaves out the drained ones, whose reminder says whether they are slow.
@@ -95,8 +139,15 @@ func slowBrokers(c *Cluster) (out []Finding) {
 			Severity: Broken, Title: fmt.Sprintf("broker %d is slow", s.ID), Nodes: []int32{s.ID},
 			Why: "writes wait for it to confirm their records: " + describeSlowness(s),
 		}
-		f.Cures = append(c.offerDrain(s.ID), Cure{What: "check its machine, and repair or replace it"})
-		switch {
+		f.Cures = append(c.offerDrain(s.ID), c.adviseRepair(s))
+		switch inOneRack := c.countLeftInOneRack(s.ID); {
+		case inOneRack > 0:
+			f.Why += fmt.Sprintf("; without it, all in-sync replicas of %s would be in one rack",
+				count(inOneRack, "partition"))
+			if c.Drains.Automatic {
+				f.Why += ", so the controller does not drain it"
+			}
+			f.Cures = append([]Cure{c.adviseRepair(s)}, c.offerDrain(s.ID)...)
 		case len(c.Drains.Unable) > 0:
 			f.Why += fmt.Sprintf("; it cannot be drained, because nodes %v would ignore that", c.Drains.Unable)
 			f.Cures = append(f.Cures, Cure{What: "until then, stop it if weir safe-to-stop agrees"})
@@ -125,10 +176,17 @@ func drainedBrokers(c *Cluster) (out []Finding) {
 		if b.Drain == drain.Automatic {
 			f.Why = "the controller has drained it because it was slow, and returns it when it has recovered"
 		}
-		f.Why += c.describeStandbys(b.ID)
+		f.Why += c.describeSpared(b.ID)
+		lag, isMeasured := c.DrainLags[b.ID]
+		if isMeasured {
+			f.Why += "; " + strings.Join(c.DescribeLag(lag, c.rackRule()), "; ")
+		}
+		if len(lag.Behind) > 0 {
+			f.Title += " and behind its leaders"
+		}
 		if s, isSlow := c.findSlow(b.ID); isSlow {
 			f.Why += "; it is still slow: " + describeSlowness(s)
-			f.Cures = []Cure{{What: "check its machine, and repair or replace it"}}
+			f.Cures = []Cure{c.adviseRepair(s)}
 		} else if b.Alive() {
 			f.Why += "; the other brokers do not find it slow now"
 		}
@@ -136,23 +194,35 @@ func drainedBrokers(c *Cluster) (out []Finding) {
 			What:    "when it is fit, return it to service",
 			Command: fmt.Sprintf("weir drain %d --undo %s", b.ID, c.ConnectFlags),
 		})
+		if len(lag.Behind) > 0 {
+			f.Cures = slices.Insert(f.Cures, len(f.Cures)-1, Cure{What: "until it has caught up, " + admin.LagAdvice})
+		}
 		out = append(out, f)
 	}
 	return out
 }
 
-// describeStandbys is a clause about the partitions that do without a drained broker; "" without any.
-func (c *Cluster) describeStandbys(id int32) string {
-	n := 0
+// describeSpared has clauses about the partitions that do without a drained broker; "" without any.
+func (c *Cluster) describeSpared(id int32) (text string) {
+	var spared int
+	var inOneRack []Partition
 	c.EachPartition(func(t Topic, p Partition) {
-		if c.StandsBy(t, p, id) {
-			n++
+		if !c.CanSpare(t, p, id) {
+			return
+		}
+		spared++
+		if c.IsOnlyOutsideRack(p, id) {
+			inOneRack = append(inOneRack, p)
 		}
 	})
-	if n == 0 {
-		return ""
+	if spared > 0 {
+		text = fmt.Sprintf("; new records of %s have one copy fewer", count(spared, "partition"))
 	}
-	return fmt.Sprintf("; new records of %s have one copy fewer", count(n, "partition"))
+	if len(inOneRack) > 0 {
+		text += fmt.Sprintf("; all in-sync replicas of %s are in one rack (%s), so %s",
+			count(len(inOneRack), "partition"), some(inOneRack), admin.OneRackCost)
+	}
+	return text
 }
 
 func ignoredDrains(c *Cluster) []Finding {
@@ -175,7 +245,7 @@ func (c *Cluster) risksOfDrains(id int32) (risks []string) {
 	for _, drained := range c.ListDrained() {
 		var needy []Partition
 		c.EachPartition(func(t Topic, p Partition) {
-			if !slices.Contains(p.InSync, id) || !c.StandsBy(t, p, drained) {
+			if !slices.Contains(p.InSync, id) || !c.CanSpare(t, p, drained) {
 				return
 			}
 			others := c.listInSyncWithout(p, id)

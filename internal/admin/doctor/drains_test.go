@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -30,6 +31,15 @@ func TestSlowAndDrainedBrokers(t *testing.T) {
 	type harms = []func(*Cluster)
 	silence := func(c *Cluster) { c.Brokers[2].State, c.Brokers[2].Fetches = admin.Silent, true }
 	addOldNode := func(c *Cluster) { c.Drains.Unable = []int32{2} }
+	measure := func(c *Cluster) { c.DrainLags = map[int32]admin.DrainLag{3: {}} }
+	fallBehind := func(c *Cluster) {
+		lag := admin.DrainLag{Behind: c.Topics[0].Partitions, Records: 20000, Written: 500, Copied: 250}
+		c.DrainLags = map[int32]admin.DrainLag{3: lag}
+	}
+	failToMeasure := func(c *Cluster) {
+		c.DrainLags = map[int32]admin.DrainLag{3: {Unmeasured: c.Topics[0].Partitions, Err: errors.New("no response")}}
+	}
+	const unreachable = "risk: broker 3 runs, but cannot be reached at its address"
 	for _, x := range []struct {
 		harms        harms
 		titles       string
@@ -69,6 +79,18 @@ func TestSlowAndDrainedBrokers(t *testing.T) {
 			harms: harms{drainThird, silence}, titles: "risk: broker 3 runs, but cannot be reached at its address",
 			says: "Also, broker 3 is drained", avoids: "weir drain 3 --boot",
 		},
+		{harms: harms{drainThird, silence}, titles: unreachable, says: "stop it if weir safe-to-stop agrees"},
+		{harms: harms{silence}, titles: strings.Replace(unreachable, "risk", "broken", 1), says: "drained, stop it"},
+		{harms: harms{drainThird, measure}, titles: "risk: broker 3 is drained", says: "keeps up", avoids: "behind"},
+		{harms: harms{drainThird}, titles: "risk: broker 3 is drained", avoids: "keeps up"},
+		{
+			harms: harms{drainThird, failToMeasure}, titles: "risk: broker 3 is drained",
+			says: `whether it keeps up with 3 partitions is unknown \(no response`,
+		},
+		{
+			harms: harms{drainThird, fallBehind}, titles: "risk: broker 3 is drained and behind its leaders",
+			says: "20000 records behind.*lag grows.*3 partitions can stop.*about 80 s.*stop no other broker",
+		},
 		{harms: harms{drainThird, func(c *Cluster) { kill(c, 3, false) }}, titles: "risk: broker 3 is down"},
 		{ // it is needed, and has not rejoined
 			harms:  harms{drainThird, func(c *Cluster) { c.Topics[0].Partitions[0].InSync = []int32{1} }},
@@ -99,6 +121,53 @@ func TestSlowAndDrainedBrokers(t *testing.T) {
 		isWrong = isWrong || len(found) > 0 && !found[0].Unhealthy()
 		if isWrong || strings.Join(titles, "; ") != x.titles {
 			t.Errorf("want %q with %q and without %q, got %s", x.titles, x.says, x.avoids, text)
+		}
+	}
+}
+
+func TestBrokerThatStillCatchesUpAfterItsDrainIsNamed(t *testing.T) {
+	c := healthy()
+	drainThird(c)
+	c.Brokers[2].Drain = ""
+	f := Check(c)[0]
+	if f.Title != "broker 3 does not keep up with 3 partitions" || !strings.Contains(f.Why, "failure stops writes") {
+		t.Errorf("%+v", f)
+	}
+}
+
+func TestAdviceForTheOnlyBrokerOfARack(t *testing.T) {
+	for _, x := range []struct {
+		racks        string
+		cause        slowness.Cause
+		isDrained    bool
+		says, avoids string // patterns
+	}{
+		{
+			racks: "east east west", cause: slowness.Network, avoids: "replace|auto.drain",
+			says: `would be in one rack.*link to rack "west".*out of service.*lose acknowledged records weir drain 3`,
+		},
+		{
+			racks: "east east west", cause: slowness.Network, isDrained: true, avoids: "replace",
+			says: `all in-sync replicas of 3 partitions are in one rack.*link to rack "west"`,
+		},
+		{racks: "east east west", cause: slowness.Disk, says: "replace.*out of service", avoids: "link"},
+		{racks: "a b c", cause: slowness.Network, says: `weir drain 3 .*link to rack "c"`, avoids: "one rack"},
+		{racks: "east west west", cause: slowness.Network, says: "weir drain 3 .*replace", avoids: "rack"},
+		{racks: "east west west", cause: slowness.Network, isDrained: true, says: "replace", avoids: "rack"},
+	} {
+		c := healthy()
+		c.Drains.Supported = true
+		for i, rack := range strings.Fields(x.racks) {
+			c.Brokers[i].Rack = rack
+		}
+		slowDownThird(c)
+		c.Slow[0].Cause = x.cause
+		if x.isDrained {
+			drainThird(c)
+		}
+		text := fmt.Sprint(slowBrokers(c), drainedBrokers(c))
+		if !regexp.MustCompile(x.says).MatchString(text) || regexp.MustCompile(x.avoids).MatchString(text) {
+			t.Errorf("%+v: %s", x, text)
 		}
 	}
 }

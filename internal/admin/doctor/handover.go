@@ -80,7 +80,7 @@ func cutLinks(c *Cluster) []Finding {
 	c.EachPartition(func(_ Topic, p Partition) {
 		for _, id := range p.Replicas {
 			switch {
-			case id == p.Leader, c.standsBy(p, id):
+			case id == p.Leader, c.canSpare(p, id):
 			case slices.Contains(p.InSync, id):
 				inSync[link{id, p.Leader}], follows[id] = true, true
 			case !slices.Contains(p.Offline, id) && !slices.Contains(p.Damaged, id) && !c.comes(p, id):

@@ -11,7 +11,7 @@ import (
 // keeps them out.
 func (c *Cluster) blockers(p Partition) []int32 {
 	return slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool {
-		return slices.Contains(p.InSync, id) || !c.Alive(id) || c.standsBy(p, id)
+		return slices.Contains(p.InSync, id) || !c.Alive(id) || c.canSpare(p, id)
 	})
 }
 

@@ -117,7 +117,7 @@ func idleMembers(c *Cluster) (out []Finding) {
 		case len(g.Members) > len(owned):
 			f.Title = fmt.Sprintf("%s has more members than partitions", g)
 			f.Cures = []Cure{{
-				What: "unless they are standbys, run fewer members or add partitions",
+				What: "unless they are spares, run fewer members or add partitions",
 				Cost: "with more partitions, keys map to other partitions",
 			}}
 		case g.Assignor == "range" && canTakeOver(idle[0], busiest):

@@ -40,7 +40,7 @@ func (c *Cluster) missingReplicas(partitions []Partition) (ids []int32) {
 		for _, id := range p.Replicas {
 			failed := c.Role(p, id) > admin.Lagging || slices.Contains(p.Damaged, id)
 			lags := p.Leader >= 0 && c.Role(p, id) == admin.Lagging // without a leader, no replica can catch up
-			if (failed || lags && !c.standsBy(p, id)) && !slices.Contains(ids, id) {
+			if (failed || lags && !c.canSpare(p, id)) && !slices.Contains(ids, id) {
 				ids = append(ids, id)
 			}
 		}

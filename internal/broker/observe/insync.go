@@ -24,7 +24,7 @@ func (node *Node) checkInSync() error {
 	}
 	lagging := len(outside)
 	if img.IsDrained(node.ID) {
-		lagging = node.countLaggingStandbys(img, outside)
+		lagging = node.countLaggingDrained(img, outside)
 	}
 	if lagging > 0 {
 		return fmt.Errorf("replicas on this broker that are not in sync: %d", lagging)

@@ -25,7 +25,7 @@ type offsetMetrics struct {
 func (m *offsetMetrics) read(ctx context.Context) metrics.Offsets {
 	node := m.node
 	if p := node.Lifecycle.Phase(); p != lifecycle.Running && p != lifecycle.Stopping {
-		return metrics.Offsets{FollowerLag: metrics.Unknown} // its metadata may be old
+		return metrics.Offsets{FollowerLag: metrics.Unknown, DrainedLag: metrics.Unknown} // its metadata may be old
 	}
 	img := node.Quorum.Images().Image()
 	s := offsetScrape{img: img, self: node.ID, limit: m.limit, ends: endOffsets{}}
@@ -45,6 +45,7 @@ func (m *offsetMetrics) read(ctx context.Context) metrics.Offsets {
 	}
 	node.fillEndOffsets(ctx, img, s.ends) // after the commits were read, so that none is ahead of its end
 	s.setLags(behind)
+	s.ID, s.DrainedLag = node.ID, node.measureDrainedLag(img, s.ends)
 	if cut := s.Omitted != (metrics.Omitted{}); m.cutting.Swap(cut) != cut && cut {
 		node.Logger.Warn("some offsets are left out of the metrics: raise weir.metrics.offsets.limit to see them", "limit", m.limit,
 			"topics", s.Omitted.Topics, "partitions", s.Omitted.Partitions, "committed_offsets", s.Omitted.Commits)

@@ -79,9 +79,9 @@ func brokerPage(r *web.Request) (web.Page, error) {
 	}
 	id, l, page := b.ID, loads(s)[b.ID], web.Page{Title: brokerTitle(b.ID)}
 	outOfSync := ui.Stat{Label: "Out of sync", Value: ui.Number(l.outOfSync)}
-	if l.outOfSync > l.standbys {
+	if l.outOfSync > l.spared {
 		outOfSync.Tone = ui.Warn
-	} else if l.standbys > 0 {
+	} else if l.spared > 0 {
 		outOfSync.Note = "because it is drained"
 	}
 	replicas := ui.Stat{Label: "Replicas", Value: ui.Number(l.replicas)}
@@ -185,7 +185,7 @@ func roleBadge(role admin.Role) g.Node {
 		return ui.Badge(ui.Neutral, "In sync")
 	case admin.Lagging:
 		return ui.Badge(ui.Warn, "Lagging")
-	case watch.Standby:
+	case watch.Spared:
 		return ui.Badge(ui.Neutral, "Drained")
 	case watch.Joining:
 		return ui.Badge(ui.Info, "Joining")

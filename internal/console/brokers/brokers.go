@@ -129,7 +129,7 @@ type load struct {
 	preferred int
 	joining   int // these do not count as out of sync
 	outOfSync int
-	standbys  int // of those that are out of sync
+	spared    int // of those that are out of sync
 }
 
 func loads(s *watch.Snapshot) map[int32]load {
@@ -141,9 +141,9 @@ func loads(s *watch.Snapshot) map[int32]load {
 			l.replicas++
 			if role := s.DetailedRole(*p, id); role == admin.Leader {
 				l.leaders++
-			} else if role == watch.Standby {
+			} else if role == watch.Spared {
 				l.outOfSync++
-				l.standbys++
+				l.spared++
 			} else if role == watch.Joining {
 				l.joining++
 			} else if role != admin.InSync {

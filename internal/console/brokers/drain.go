@@ -77,7 +77,8 @@ func describeSlowness(slow admin.SlowBroker) string {
 }
 
 func describeDrain(origin drain.Origin) string {
-	const text = "It serves only what no other broker can, so new records have one copy fewer."
+	const text = "It serves only what no other broker can, so new records have one copy fewer. " +
+		"The findings on the overview say whether it keeps up."
 	if origin == drain.Automatic {
 		return text + " The controller drained it, and returns it once it has recovered."
 	}
@@ -125,7 +126,8 @@ func planDrain(r *web.Request) (*web.Change, error) {
 		Preview: g.Map(preview.Describe(), func(line string) g.Node { return h.P(ui.Text(line)) }),
 		Run: func(r *web.Request) (web.Result, error) {
 			err := useDrainer(r, id, func(d *admin.Drainer) error { return d.Drain(r.Ctx) })
-			return web.Result{Text: brokerTitle(id) + " is drained, and is handing over what it leads."}, err
+			text := brokerTitle(id) + " is drained, and is handing over what it leads. " + admin.StopAdvice
+			return web.Result{Text: text}, err
 		},
 	}, nil
 }

@@ -34,7 +34,7 @@ var roleLooks = [...]look{
 	admin.Lagging:      {"lagging", "Lagging", "M8 3.5v4.5l3 2", "its broker is up, but it is not in the ISR"},
 	admin.Unresponsive: {"silent", "No response", "M5.5 6a2.5 2.5 0 1 1 3.5 2.3q-1 .5-1 1.5M8 12.5v.1", "its broker is not fenced yet"},
 	admin.Offline:      {"offline", "Offline", "M4.5 4.5l7 7M11.5 4.5l-7 7", "its broker or its disk is down"},
-	watch.Standby:      {"standby", "Drained", "M6 4.5v7M10 4.5v7", "it keeps copying, but no write waits for it"},
+	watch.Spared:       {"spared", "Drained", "M6 4.5v7M10 4.5v7", "it keeps copying, but no write waits for it"},
 	watch.Joining:      {"joining", "Joining", "M8 3.5v9M3.5 8h9", "a move adds it, and it is still copying"},
 }
 
@@ -77,9 +77,9 @@ func (c *cluster) replicaMap(r *web.Request) g.Node {
 }
 
 func (c *cluster) legend() g.Node {
-	looks := slices.Clone(roleLooks[admin.Leader:watch.Standby])
+	looks := slices.Clone(roleLooks[admin.Leader:watch.Spared])
 	if c.drained > 0 {
-		looks = append(looks, roleLooks[watch.Standby])
+		looks = append(looks, roleLooks[watch.Spared])
 	}
 	if len(c.Reassignments) > 0 {
 		looks = append(looks, roleLooks[watch.Joining], leavingLook)
@@ -147,7 +147,7 @@ func (c *cluster) partitionRow(p row) g.Node {
 	leader := slices.Index(roles, admin.Leader)
 	first, last := leader, leader
 	for i, role := range roles {
-		follows := role == admin.InSync || role == admin.Lagging || role == watch.Standby || role == watch.Joining
+		follows := role == admin.InSync || role == admin.Lagging || role == watch.Spared || role == watch.Joining
 		if leader >= 0 && follows {
 			first, last = min(first, i), max(last, i)
 		}

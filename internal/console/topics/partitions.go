@@ -190,7 +190,7 @@ func (s *state) role(p Partition, broker int32) (string, ui.Tone) {
 		return "in sync", ui.Neutral
 	case slices.Contains(s.storage.listJoining(p), broker):
 		return "joining", ui.Neutral
-	case s.storage.moves.StandsBy(admin.Topic{MinInSync: s.minISR}, p, broker):
+	case s.storage.moves.CanSpare(admin.Topic{MinInSync: s.minISR}, p, broker):
 		return "drained", ui.Neutral
 	}
 	return "out of sync", ui.Warn

@@ -26,7 +26,7 @@ func TestReportsOfSilentBrokersDoNotCount(t *testing.T) {
 		t.Errorf("slow brokers: %+v", s.Slow)
 	}
 	spared, needed := s.DetailedRole(s.Partitions[0], 3), s.DetailedRole(s.Partitions[1], 3)
-	if spared != Standby || needed != admin.Lagging {
+	if spared != Spared || needed != admin.Lagging {
 		t.Errorf("the drained replica is %v where the ISR can spare it, and %v where it cannot", spared, needed)
 	}
 

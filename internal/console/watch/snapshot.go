@@ -45,11 +45,11 @@ type Snapshot struct {
 
 // The roles of replicas that are out of sync for a harmless reason.
 const (
-	Standby = admin.Offline + 1 + iota // its broker is drained
+	Spared  = admin.Offline + 1 + iota // its broker is drained
 	Joining                            // a move adds it, and it is still copying
 )
 
-// DetailedRole is Role, except that it tells Standby and Joining from a replica that lags.
+// DetailedRole is Role, except that it tells Spared and Joining from a replica that lags.
 func (s *Snapshot) DetailedRole(p admin.Partition, broker int32) admin.Role {
 	role := s.Role(p, broker)
 	if role != admin.Lagging {
@@ -59,8 +59,8 @@ func (s *Snapshot) DetailedRole(p admin.Partition, broker int32) admin.Role {
 	switch {
 	case slices.Contains(move.Adding, broker):
 		return Joining
-	case s.StandsBy(admin.Topic{}, p, broker):
-		return Standby
+	case s.CanSpare(admin.Topic{}, p, broker):
+		return Spared
 	}
 	return role
 }

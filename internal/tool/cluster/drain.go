@@ -3,7 +3,9 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"weir/internal/admin"
@@ -19,7 +21,7 @@ const (
 	handoverPoll    = 250 * time.Millisecond
 )
 
-// ListDrains prints the drained brokers.
+// ListDrains prints the drained brokers, and warns of those that are behind.
 func ListDrains(ctx context.Context, s *short.Session) error {
 	d, err := admin.OpenDrainer(ctx, s.Client, AllBrokers)
 	if err != nil {
@@ -34,9 +36,30 @@ func ListDrains(ctx context.Context, s *short.Session) error {
 	if err != nil {
 		return err
 	}
-	table := cli.Table{Columns: []string{"broker", "drain", "state", "leaders", "inSync"}}
-	if !s.IsData() {
-		table.Columns[4] = "in-sync"
+	s.Status("measuring the lag of the drained brokers")
+	lags, unread := d.MeasureLags(ctx, c)
+	s.Status("")
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	warnOfLags(s, c, lags, d.RackRule(), unread)
+	if len(d.Drained) > 0 && len(d.Unable) > 0 {
+		s.Errorf("Warning: these nodes run Apache Kafka or an older Weir, and ignore drains: %s",
+			cli.Join(d.Unable, ", "))
+	}
+	if err := d.CheckTopicsVisible(ctx); err != nil {
+		s.Errorf("Warning: the counts may be too low: %v", err)
+	}
+	return s.Print(tabulateDrains(s, c, lags))
+}
+
+// tabulateDrains shows the lag only at a terminal and as data, because scripts read the last column.
+func tabulateDrains(s *short.Session, c *admin.Cluster, lags map[int32]admin.DrainLag) cli.Table {
+	table := cli.Table{Columns: []string{"broker", "drain", "state", "leaders", "in-sync"}}
+	if s.IsData() {
+		table.Columns = append(table.Columns[:4], "inSync", "lag", "trend", "catchUpSeconds")
+	} else if s.Terminal {
+		table.Columns = append(table.Columns, "lag", "trend")
 	}
 	for _, b := range c.Brokers {
 		if b.Drain == "" {
@@ -47,16 +70,35 @@ func ListDrains(ctx context.Context, s *short.Session) error {
 			state = "down"
 		}
 		leaders, inSync := countDuties(c, b.ID)
-		table.Add(b.ID, string(b.Drain), state, leaders, inSync)
+		lag := lags[b.ID]
+		var records, seconds any
+		if len(lag.Unmeasured) == 0 {
+			records = lag.Records
+		}
+		if lag.Trend() == admin.CatchesUp {
+			seconds = lag.CatchUpSeconds()
+		}
+		row := []any{b.ID, string(b.Drain), state, leaders, inSync, records, string(lag.Trend()), seconds}
+		table.Add(row[:len(table.Columns)]...)
 	}
-	if len(d.Drained) > 0 && len(d.Unable) > 0 {
-		s.Errorf("Warning: these nodes run Apache Kafka or an older Weir, and ignore drains: %s",
-			cli.Join(d.Unable, ", "))
+	return table
+}
+
+func warnOfLags(s *short.Session, c *admin.Cluster, lags map[int32]admin.DrainLag, rule racks.Rule, unread []string) {
+	var isAnyBehind bool
+	for _, id := range slices.Sorted(maps.Keys(lags)) {
+		lag := lags[id]
+		if lag.Trend() != admin.KeepsUp {
+			s.Errorf("Warning: broker %d is drained, and %s.", id, strings.Join(c.DescribeLag(lag, rule), "; "))
+		}
+		if len(lag.Behind) > 0 {
+			s.Hint("until broker %d has caught up, %s", id, admin.LagAdvice)
+			isAnyBehind = true
+		}
 	}
-	if err := d.CheckTopicsVisible(ctx); err != nil {
-		s.Errorf("Warning: the counts may be too low: %v", err)
+	if isAnyBehind && len(unread) > 0 {
+		s.Errorf("Warning: a failure may cost more than that. Not examined: %s", cli.Some(unread))
 	}
-	return s.Print(table)
 }
 
 func countDuties(c *admin.Cluster, broker int32) (leaders, inSync int) {
@@ -112,6 +154,7 @@ func Drain(ctx context.Context, s *short.Session, id int32) error {
 		s.Reportf("Broker %d is drained, and leads only %s that no other broker can lead.",
 			id, short.Count(left.Leads, "partition"))
 	}
+	s.Reportf("%s", admin.StopAdvice)
 	s.Hint("weir drain %d --undo returns it to service", id)
 	return nil
 }
@@ -157,7 +200,7 @@ func showPreview(s *short.Session, brokers []admin.Broker, p admin.DrainPreview)
 				kept.Add(partition.Topic, partition.ID, k.Leads(), string(k.Reason))
 			}
 		}
-		columns, row = append(columns, "kept"), append(row, short.Objects(kept))
+		columns, row = append(columns, "kept", "inOneRack"), append(row, short.Objects(kept), len(p.InOneRack))
 	}
 	return s.PrintData(cli.Table{Columns: columns, Rows: [][]any{row}})
 }

@@ -2,12 +2,16 @@ package cluster
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"net"
+	"regexp"
 	"strings"
 	"testing"
 
 	"weir/internal/admin"
 	"weir/internal/cli"
+	"weir/internal/metadata/racks"
 	"weir/internal/tool/internal/short"
 	"weir/internal/tool/internal/short/shorttest"
 	"weir/weirtest"
@@ -36,8 +40,10 @@ func TestDrainAndReturn(t *testing.T) {
 	c.Expect(plain, ListDrains, 0, `^No broker is drained`)
 
 	c.Expect(asJSON, drain, 0, `"handsOver": 1.*"kept": \[\].*Broker 3 is drained, and leads no partition`)
+	c.Expect(plain, drain, 0, `If clients cannot reach it, stop it`)
 	c.Expect(shorttest.Answer("no", nil), drain, 0, `already drained`)
 	c.Await(plain, ListDrains, 0, `IN-SYNC 3 manual up 0 0$`)
+	c.Await(asJSON, ListDrains, 0, `"inSync": 0, "lag": 0, "trend": "keeps-up", "catchUpSeconds": null`)
 	direct.Await(plain, Brokers, 0, ` up \d+ 3 - 3 \S+ - up 0 3 manual$`)
 	direct.Await(asJSON, Brokers, 0, `"state": "up", "leaders": 0, "replicas": 3, "drain": "manual"`)
 	direct.Await(asJSON, Health, 1, `"underReplicated": 0, "brokersDrained": \[3\].*broker 3 is drained`)
@@ -66,6 +72,36 @@ func TestWaitEndsWhenOnlyKeptPartitionsRemain(t *testing.T) {
 	c.Topics[0].Partitions[0].Leader = 1
 	if left, err := wait(); err != nil || left.Leads != 1 {
 		t.Errorf("got %+v, %v", left, err)
+	}
+}
+
+func TestListShowsTheLag(t *testing.T) {
+	partitions := []admin.Partition{{Topic: "t", Leader: 1, Replicas: []int32{1, 2, 3}, InSync: []int32{1, 2}}}
+	c := &admin.Cluster{
+		Brokers: []admin.Broker{{ID: 3, State: admin.Up, Drain: "manual"}},
+		Topics:  []admin.Topic{{Name: "t", MinInSync: 2, Partitions: partitions}},
+	}
+	for _, x := range []struct {
+		lag           admin.DrainLag
+		row, warnings string
+	}{
+		{row: "0 keeps-up <nil>", warnings: "^$"},
+		{
+			lag: admin.DrainLag{Behind: partitions, Records: 900, Written: 10, Copied: 40}, row: "900 catches-up 30",
+			warnings: "(?s)900 records behind.*about 30 s.*can stop.*stop no other broker.*Not examined: moves",
+		},
+		{
+			lag: admin.DrainLag{Unmeasured: partitions, Err: errors.New("no response")}, row: "<nil> unknown <nil>",
+			warnings: `unknown \(no response\)\.\n$`,
+		},
+	} {
+		var out strings.Builder
+		s, lags := &short.Session{Env: &cli.Env{Stderr: &out}, Output: "json"}, map[int32]admin.DrainLag{3: x.lag}
+		warnOfLags(s, c, lags, racks.Rule{}, []string{"moves"})
+		row := strings.TrimSpace(fmt.Sprintln(tabulateDrains(s, c, lags).Rows[0][5:]...))
+		if row != x.row || !regexp.MustCompile(x.warnings).MatchString(out.String()) {
+			t.Errorf("got %q and %q, want %q", row, &out, x.row)
+		}
 	}
 }
 

@@ -239,7 +239,7 @@ func TestSlowNodeOfTheDemoIsDrained(t *testing.T) {
 
 	b.open("/")
 	b.waitLeadersOff(2)
-	b.waitFor("#map .standby.mark")
+	b.waitFor("#map .spared.mark")
 	b.waitText("1 drained broker", "weir doctor at")
 	b.screenshot("demo-drained")
 	b.open("/brokers/broker?id=2")

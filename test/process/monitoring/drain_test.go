@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -17,10 +18,11 @@ import (
 func TestDrainedBroker(t *testing.T) {
 	c := startCluster(t, testnode.ClusterOptions{
 		Members: testnode.Nodes(3, testnode.Member{}),
+		Faulty:  true,
 		Props:   map[string]string{"replica.fetch.max.bytes": "1024"},
 	})
 	drained := c.Node(3)
-	c.createTopic(t, "orders", 1, 3, map[string]*string{"follower.replication.throttled.replicas": new("*")})
+	c.createTopic(t, "orders", 1, 3, nil)
 	c.until(t, "a leader's opinions of its followers", c.Nodes, func(all scraped) []error {
 		c.produce(t, "orders", 0, 1)
 		return []error{
@@ -37,15 +39,31 @@ func TestDrainedBroker(t *testing.T) {
 		}
 	})
 	awaitInSyncStatus(t, drained, http.StatusOK)
+	c.awaitDrainedLag(t, func(all scraped) error { return all.one(0, drainedLag, "id", "3") })
 
-	const rate = "follower.replication.throttled.rate"
-	c.alterBrokers(t, kadm.AlterConfig{Name: rate, Value: new("1")})
-	testnode.Until(t, testnode.Patience, "a drained broker that falls behind", func() error {
-		c.produce(t, "orders", 0, 5)
-		return checkInSyncStatus(drained, http.StatusServiceUnavailable)
+	drained.Faults(t, "write "+drained.LogDirs[0]+"/orders-0/*.log 400ms")
+	c.produce(t, "orders", 0, 200) // one in each fetch, so this lag outlasts the checks
+	awaitInSyncStatus(t, drained, http.StatusServiceUnavailable)
+	c.awaitDrainedLag(t, func(all scraped) error { return all.positive(drainedLag, "id", "3") })
+	testnode.Until(t, testnode.Patience, "the doctor's finding", func() error {
+		out := testnode.Weir(t, "", "doctor", "--quick", "--bootstrap-server", c.Node(1).Addr)
+		if !strings.Contains(out.Stdout, "records behind in 1 partition (orders-0)") {
+			return fmt.Errorf("%+v", out)
+		}
+		return nil
 	})
-	c.alterBrokers(t, kadm.AlterConfig{Op: kadm.DeleteConfig, Name: rate})
+	drained.Faults(t)
 	awaitInSyncStatus(t, drained, http.StatusOK)
+	c.awaitDrainedLag(t, func(all scraped) error { return all.one(0, drainedLag, "id", "3") })
+}
+
+const drainedLag = "weir_broker_drained_lag_records"
+
+func (c *cluster) awaitDrainedLag(t *testing.T, expect func(scraped) error) {
+	t.Helper()
+	c.until(t, "the lag of the drained broker", c.Nodes, func(all scraped) []error {
+		return []error{expect(all), all.one(0, drainedLag, "id", "1")}
+	})
 }
 
 func (c *cluster) alterBrokers(t *testing.T, change kadm.AlterConfig) {

@@ -107,8 +107,40 @@ tests:
       - {series: 'weir_broker_drained{job="restarted", instance="1", id="1"}', values: "1x100 stale _x5 1x300"}
       - {series: 'weir_broker_drained{job="restarted", instance="2", id="2"}', values: "0x400"}
       - {series: 'weir_broker_drained{job="returned", instance="1", id="1"}', values: "1x365 0x35"}
+      - {series: 'weir_broker_drained_lag_records{job="restarted", instance="1", id="1"}', values: "0x100 stale _x5 0x300"}
+      - {series: 'weir_broker_drained_lag_records{job="returned", instance="1", id="1"}', values: "0x400"}
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5h, exp_samples: []}
       - expr: count by (alertname, job, id) (ALERTS{alertstate="firing"})
         eval_time: 6h10m
         exp_samples: [{labels: '{alertname="WeirBrokerDrained", job="restarted", id="1"}', value: 1}]
+  - name: the lag of drained brokers
+    interval: 30s
+    input_series:
+      - {series: 'weir_broker_drained_lag_records{job="growing", id="3"}', values: "0+1000x20"}
+      - {series: 'weir_broker_drained_lag_records{job="shrinking", id="3"}', values: "40000-1000x20"}
+      - {series: 'weir_broker_drained_lag_records{job="congested", id="3"}', values: "500x17 stale"}
+      - {series: 'weir_broker_drained_lag_records{job="bursts", id="3"}', values: "0x15 9000 9000 0 9000x2"}
+      - {series: 'weir_broker_drained{job="congested", id="3"}', values: "1x20"}
+      - {series: 'weir_broker_drained{job="unknown", id="3"}', values: "1x20"}
+      - {series: 'weir_broker_drained{job="in service", id="3"}', values: "0x20"}
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertstate="firing", alertname="WeirDrainedBrokerLagUnknown"})
+        eval_time: 10m
+        exp_samples: [{labels: '{job="unknown"}', value: 1}]
+    alert_rule_test:
+      - alertname: WeirDrainedBrokerBehind
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {job: growing, id: "3", severity: warning}
+            exp_annotations:
+              summary: "Drained broker 3 is 20k records behind, and is not catching up. If another broker fails, writes can stop until it has caught up."
+              action: &behind "Stop no other broker. Repair this one, slow the producers down, or move its replicas. weir doctor estimates what a failure would cost."
+          - exp_labels: {job: shrinking, id: "3", severity: warning}
+            exp_annotations:
+              summary: "Drained broker 3 is 20k records behind, and needs about 10m 0s to catch up. If another broker fails, writes can stop until it has caught up."
+              action: *behind
+          - exp_labels: {job: congested, id: "3", severity: warning}
+            exp_annotations:
+              summary: "Drained broker 3 is 500 records behind, and is not catching up. If another broker fails, writes can stop until it has caught up."
+              action: *behind
