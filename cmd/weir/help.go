@@ -29,12 +29,12 @@ func commandGroups() []commandGroup {
 			"apply", "export", "profile",
 		}},
 		{title: "Run and operate a cluster", commands: []string{
-			"server", "demo", "sandbox", "console", "doctor", "safe-to-stop", "drain", "rebalance", "decommission",
-			"move", "plan",
+			"server", "demo", "sandbox", "console", "doctor", "top", "safe-to-stop", "drain", "rebalance",
+			"decommission", "move",
 		}},
 		{title: "Copy and recover", commands: []string{"backup", "restore", "mirror", "recover-quorum", "adopt"}},
 		{title: "Other commands", namesOnly: true, commands: []string{
-			"install-tools", "completion", "man-pages", "helm-hook", "zookeeper-server", "version", "help",
+			"plan", "install-tools", "completion", "man-pages", "helm-hook", "zookeeper-server", "version", "help",
 		}},
 		{title: "Apache Kafka's tools, with their usual flags", namesOnly: true, commands: listToolNames()},
 	}

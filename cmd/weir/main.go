@@ -64,7 +64,7 @@ func rootCommand() *cobra.Command {
 	root.AddCommand(rebalanceCommand(), decommissionCommand(), recoverQuorumCommand(), restoreCommand(), zooKeeperServerCommand())
 	root.AddCommand(versionCommand(), adoptCommand(), consoleCommand(), mirrorCommand(), provisionCommand())
 	root.AddCommand(profileCommand(), manPagesCommand(), helmHookCommand())
-	root.AddCommand(drainCommand(), moveCommand())
+	root.AddCommand(drainCommand(), moveCommand(), topCommand())
 	root.AddCommand(sandboxCommand(), sandboxGuardCommand())
 	addShortCommands(root)
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { pageOf(cmd).WriteHelp(cmd.OutOrStdout()) })

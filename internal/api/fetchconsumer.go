@@ -63,6 +63,7 @@ func (f *consumerFetch) respond() *wire.FetchResponse {
 	withinQuota := f.applyQuotas(res)
 	if withinQuota {
 		f.recordReads()
+		f.countReads()
 		if f.prompted != nil {
 			f.call.Conn.Prompts.Known = listBrokers(f.prompted)
 		}

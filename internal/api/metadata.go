@@ -98,7 +98,7 @@ func (m *Metadata) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Res
 	m.awaitMovingTopics(ctx, req)
 	img := settled(ctx, m.Clock, m.Images, m.Doubted, func(i *image.Image) iter.Seq[*image.Topic] { return topicsOf(i, req) })
 	if rows := countRows(img, req); rows >= minPacedRows {
-		m.pace.wait(rows)
+		c.Conn.Pause(func() { m.pace.wait(rows) })
 		img = m.Images.Image()
 	}
 	shared := m.rows.lookup(img, m.Gone)

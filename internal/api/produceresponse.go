@@ -46,6 +46,7 @@ func (s *produceState) recordAppend(w *partitionWrite, a partition.Appended) {
 	s.appended = append(s.appended, w.replica)
 	s.addPrompt(w.topic, w.row)
 	s.call.recordWrite(w.topic)
+	s.call.countWrite(w.topic, len(w.part.Records))
 	w.row.BaseOffset, w.row.LogAppendTime, w.row.LogStartOffset = a.FirstOffset, a.LogAppendTimeMs, a.LogStart
 	if a.FirstOffset > a.LastOffset {
 		w.row.BaseOffset = -1 // a message set without a whole message

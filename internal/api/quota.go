@@ -31,6 +31,7 @@ func (t *Table) dispatchWithQuotas(ctx context.Context, c *Call, handler Handler
 		ctx = c.work
 	}
 	res := t.dispatch(ctx, c, handler)
+	c.markKind(handler)
 	var throttleMs int32
 	if c.work != nil && !exemptFromRequestQuota(c, handler, res) {
 		throttleMs = c.work.charge()
@@ -52,21 +53,25 @@ func exemptFromRequestQuota(c *Call, handler Handler, res wire.Response) bool {
 	if _, silent := res.(wire.NoAnswer); silent {
 		return true
 	}
-	var betweenNodes bool
+	// Nodes probe each other with ordinary requests, and would take a muted connection for a failure.
+	isNode := c.Conn.Quirks().Has(software.IsNode)
+	return (isBetweenNodes(c, handler) || isNode) && c.permitsCluster(kmsg.ACLOperationClusterAction)
+}
+
+// isBetweenNodes reports whether only nodes send such a request. Its handler must have run.
+func isBetweenNodes(c *Call, handler Handler) bool {
 	switch kmsg.Key(c.Header.Key) {
 	case kmsg.Envelope, kmsg.Vote, kmsg.BeginQuorumEpoch, kmsg.EndQuorumEpoch, kmsg.FetchSnapshot, kmsg.UpdateRaftVoter,
 		kmsg.BrokerRegistration, kmsg.BrokerHeartbeat, kmsg.ControllerRegistration, kmsg.AlterPartition, kmsg.AllocateProducerIDs,
 		kmsg.AssignReplicasToDirs, kmsg.WriteTxnMarkers:
-		betweenNodes = true
+		return true
 	case kmsg.AddPartitionsToTxn:
-		betweenNodes = c.Header.Version >= 4
+		return c.Header.Version >= 4
 	case kmsg.Fetch:
 		_, metadataLog := handler.(*MetadataFetch)
-		betweenNodes = metadataLog || c.fromFollower
+		return metadataLog || c.fromFollower
 	}
-	// Nodes probe each other with ordinary requests, and would take a muted connection for a failure.
-	isNode := c.Conn.Quirks().Has(software.IsNode)
-	return (betweenNodes || isNode) && c.permitsCluster(kmsg.ACLOperationClusterAction)
+	return false
 }
 
 // throttle makes a client wait. The connection is muted by the throttle time in a response once that is written (KIP-219), also in

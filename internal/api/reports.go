@@ -21,6 +21,8 @@ type Report struct {
 	Broker func(context.Context, *Call) (any, error)
 	// Topics is set instead for a report about topics. It is called at most once per request, and its result for each topic.
 	Topics func() func(*image.Topic) any
+	// TopicsFor replaces Topics if the report depends on who asks.
+	TopicsFor func(*Call) func(*image.Topic) any
 }
 
 // requestReports reads the reports for one request.
@@ -33,6 +35,9 @@ type reportReader struct {
 
 func bindReports(ctx context.Context, c *Call, table []Report) (bound requestReports) {
 	for _, r := range table {
+		if forCall := r.TopicsFor; forCall != nil {
+			r.Topics = func() func(*image.Topic) any { return forCall(c) }
+		}
 		if r.Topics != nil {
 			once := sync.OnceValue(r.Topics)
 			bound.topic = append(bound.topic, reportReader{r.Key, r.Doc, func(t *image.Topic) (any, error) { return once()(t), nil }})

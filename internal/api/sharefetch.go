@@ -87,6 +87,7 @@ func (h *ShareFetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.R
 		}
 	}
 	x.recordReads(*req.GroupID)
+	x.countReads(s)
 	if throttleMs == 0 { // polling must not keep a client in debt
 		account.Spend(size)
 	}

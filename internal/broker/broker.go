@@ -50,6 +50,7 @@ import (
 	"weir/internal/share/delivery"
 	"weir/internal/storage/cleaner"
 	"weir/internal/storage/dirs"
+	"weir/internal/traffic/meter"
 )
 
 // Options is what a Broker is made of.
@@ -129,6 +130,7 @@ type Broker struct {
 	metrics    *metrics.Server
 	quotas     *clients.Quotas
 	accessLog  *accesslog.Log
+	traffic    *meter.Recorder // nil on a node that is only a controller
 	peers      *peers.Dialer
 	security   *secure.Security
 	disks      *watchdog.FS

@@ -32,6 +32,9 @@ func (b *Broker) listen(list []config.Listener, interBroker string, h network.Ha
 	}
 	o.QuotaWindow = clients.ClientWindow(b.o.Static)
 	controller := slices.Equal(list, controllerListeners(b.o.Node))
+	if !controller {
+		o.Traffic = b.traffic
+	}
 	b.boundConnections(&o, controller)
 	b.logShare(&o, controller)
 	s, err := b.o.Listen(o)

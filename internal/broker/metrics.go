@@ -20,6 +20,9 @@ func (b *Broker) openMetrics() error {
 	if b.authorizer != nil {
 		b.authorizer.RegisterMetrics(r)
 	}
+	if b.traffic != nil {
+		observe.Clients(r, b.traffic, b.o.Static)
+	}
 	if b.zooKeeper != nil {
 		b.zooKeeper.RegisterMetrics(r)
 	}

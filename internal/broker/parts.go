@@ -53,6 +53,7 @@ func (b *Broker) parts() []part {
 		{skip: !broker, start: do(b.openReplicas), run: func(ctx context.Context) error { return b.replicas.Run(ctx) }},
 		{skip: !broker, start: do(b.openCleaner), run: b.runCleaner},
 		b.floorsPart(),
+		b.trafficPart(),
 		{skip: !registry, start: do(b.openRegistry), run: b.runRegistry},
 		{run: func(ctx context.Context) error { b.watchProblems(ctx); return nil }},
 		{start: do(b.openWatchdog), run: func(ctx context.Context) error { b.watchdog.Run(ctx); return nil }},

@@ -67,6 +67,14 @@ func (b *Broker) reports() []api.Report {
 			return drain.Describe(b.image(), b.listVoters())
 		}),
 		report(slowness.ReportKey, "How long this broker waits for each follower.", b.watchdog.Slowness),
+		{
+			Key: meaning.ReportTraffic, Doc: "The clients that cause this broker's load.",
+			Broker: func(_ context.Context, c *api.Call) (any, error) { return c.DescribeTraffic(b.traffic) },
+		},
+		{
+			Key: meaning.ReportTopicUse, Doc: "Who has last written and read the topic on this broker.",
+			TopicsFor: func(c *api.Call) func(*image.Topic) any { return c.DescribeTopicUse(b.traffic) },
+		},
 	}
 }
 

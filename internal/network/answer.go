@@ -16,11 +16,16 @@ type answer struct {
 	resp    wire.Response
 	frame   frame // kept until the answer is complete
 	started time.Time
+	ready   time.Time // when the response was complete, if the clock has been read then
 }
 
 // complete writes the answer and gives back all memory of the request. The caller owns the socket's writing side. After
 // an error the connection must be cut, for a frame may have left in part.
 func (c *Conn) complete(a answer, resp wire.Response) error {
+	if a.ready.IsZero() {
+		a.ready = c.srv.o.Clock.Now()
+	}
+	failed := c.metering.meter != nil && c.srv.stats.Errors.codes.hasError(resp)
 	encoded, err := c.chargeResponse(&a, resp)
 	if err == nil {
 		borrowed := c.growOutput(encoded)
@@ -34,7 +39,9 @@ func (c *Conn) complete(a answer, resp wire.Response) error {
 		f.Release()
 	}
 	c.srv.releaseFrame(a.frame)
-	c.srv.stats.API(a.header.Key).Total.Observe(c.srv.o.Clock.Now().Sub(a.started))
+	now := c.srv.o.Clock.Now()
+	c.srv.stats.API(a.header.Key).Total.Observe(now.Sub(a.started))
+	c.countResponse(a.header.Key, failed, now.Sub(a.ready))
 	return err
 }
 

@@ -80,7 +80,8 @@ type Conn struct {
 	written chan struct{} // closed when the writer goroutine has ended
 	refused *failure      // the writer's: an owed answer that turned out to be a wire.Fail; read after written
 
-	burst burst
+	burst    burst
+	metering metering
 
 	// reading: the reader goroutine only
 	in           inBuffer
@@ -208,6 +209,7 @@ func (c *Conn) Quirks() software.Quirks {
 // SetSoftware is called by the handler of ApiVersions.
 func (c *Conn) SetSoftware(s Software) {
 	c.software.Store(&knownSoftware{s, software.QuirksOf(s.Name, s.Version)})
+	c.noteLibrary()
 }
 
 // serve is the connection's goroutine.
@@ -224,6 +226,7 @@ func (c *Conn) serve() {
 		close(c.queue)
 		<-c.written
 	}
+	c.metering.meter.Close()
 	if c.refused != nil || errors.As(err, new(*frameError)) || errors.As(err, new(*failure)) ||
 		errors.Is(err, errSessionExpired) {
 		c.linger()
@@ -317,15 +320,20 @@ func (c *Conn) execute(f frame) error {
 		c.noteFirstRequest(h)
 	}
 	c.noteUse(kmsg.Key(h.Key))
+	c.identify(h)
 	c.clientID = h.ClientID
 	api := c.srv.stats.API(h.Key)
 	api.Requests.Add(1)
 	api.InBytes.Add(int64(len(f.buf.b)))
+	size, began := len(f.buf.b), c.srv.o.Clock.Now()
 	resp := c.handle(&f, h, body)
-	api.Local.Observe(c.srv.o.Clock.Now().Sub(started))
+	handled := c.srv.o.Clock.Now()
+	api.Local.Observe(handled.Sub(started))
+	c.countRequest(h.Key, size, began, handled)
 	a := answer{header: h, resp: resp, frame: f, started: started}
 	_, pending := resp.(wire.Pending)
 	if !pending && c.owed.Load() == 0 {
+		a.ready = handled
 		return c.complete(a, resp)
 	}
 	c.owe(a)
@@ -360,7 +368,7 @@ func (c *Conn) handle(f *frame, h wire.Header, body []byte) wire.Response {
 		c.mu.Unlock()
 	}
 	c.running, c.burst.requestSize = f.charge, len(body)
-	resp := c.srv.o.Handler.Handle(c.handlerCtx, c, h, body)
+	resp := c.srv.o.Handler.Handle(c.beginWork(), c, h, body)
 	f.charge, c.running = c.running, charge{}
 	if c.handlerCtx.Err() != nil {
 		f.buf = nil // not for reuse: a handler that stopped waiting may have left the request in a coordinator's queue

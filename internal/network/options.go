@@ -11,6 +11,7 @@ import (
 	"weir/internal/base/limit"
 	"weir/internal/network/accesslog"
 	"weir/internal/quota"
+	"weir/internal/traffic/meter"
 )
 
 const (
@@ -62,6 +63,8 @@ type Options struct {
 	Limits      Limits
 	// AccessLog records logins. It may be nil.
 	AccessLog *accesslog.Log
+	// Traffic counts the requests of each client. It may be nil.
+	Traffic *meter.Recorder
 	// MaxSockets is the server's share of the open file limit. It caps every MaxConnections; 0 means no cap.
 	MaxSockets int
 	// Usage counts the connections of each address, and is told when one has to wait. It may be nil.

@@ -61,6 +61,7 @@ func (c *Conn) sendAll(b []byte) error {
 		}
 		n, err := c.nc.Write(b[:min(len(b), writeChunk)])
 		c.srv.stats.BytesOut.Add(int64(n))
+		c.metering.sent += int64(n)
 		if err != nil {
 			return fmt.Errorf("writing: %w", err)
 		}
@@ -250,6 +251,7 @@ func (c *Conn) sendfile(file vfs.File, off, n int64) (int64, error) {
 		c.srv.pipes.release(lent)
 		sent := c.op.off - off
 		c.srv.stats.BytesOut.Add(sent)
+		c.metering.sent += sent
 		c.srv.stats.SendfileBytes.Add(sent)
 		off, n = c.op.off, n-sent
 		if err == nil {

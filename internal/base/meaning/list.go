@@ -54,6 +54,8 @@ func listReports() Section {
 			{"0.6", quote(ReportFloors), "retention floors that are missing, or above a broker's defaults", ""},
 			{"0.7", quote(ReportDrains), "the drained brokers, and the nodes that would ignore a drain", ""},
 			{"0.7", quote(ReportSlowness), "how long a broker waits for each follower, and for its disks", ""},
+			{"0.8", quote(ReportTraffic), "the clients that cause a broker's load", ""},
+			{"0.8", quote(ReportTopicUse), "a topic's last writers and readers on one broker", ""},
 		},
 	}
 }

@@ -12,6 +12,8 @@ const (
 	ReportDamagedLogs        = "weir.damaged.logs"
 	ReportClock              = "weir.clock.report"
 	ReportLimits             = "weir.limits"
+	ReportTraffic            = "weir.traffic"
+	ReportTopicUse           = "weir.topic.use"
 	ReportNotices            = "weir.notices"
 	ReportRemoteStore        = "weir.remote.store"
 	ReportRemoteUsage        = "weir.remote.usage"

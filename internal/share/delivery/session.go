@@ -34,6 +34,17 @@ type Session struct {
 	settings settings
 }
 
+// ListPartitions returns the partitions that the session fetches.
+func (s *Session) ListPartitions() []image.PartitionID {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	ids := make([]image.PartitionID, len(s.slots))
+	for i, slot := range s.slots {
+		ids[i] = slot.id
+	}
+	return ids
+}
+
 // slot is one partition of a session.
 type slot struct {
 	id    image.PartitionID

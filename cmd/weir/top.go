@@ -1,0 +1,51 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"weir/internal/tool/top"
+)
+
+func topCommand() *cobra.Command {
+	var o top.Options
+	cmd := &cobra.Command{
+		Use:   "top",
+		Short: "Show which clients cause the load",
+		Long: `Ranks the clients of all brokers by the brokers' time that they take. A row is a user and
+a client id, and its rates are averages of the last 10 to 15 seconds.
+
+BUSY is the work on a client's requests, without waits for records or commits; 100% is one
+thread. CHANGE compares requests and bytes with those of an hour ago, or of a younger
+broker's first minutes, and is ? where those are unknown. The row "(many ids)" adds up ids
+that were short-lived or too light to be kept apart.
+
+At a terminal the table refreshes. Otherwise it is printed once.`,
+		Example: "  weir top\n  weir top --by topic\n  weir top --changed\n  weir top --output json",
+		Args: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case !slices.Contains([]string{"client", "user", "address", top.ByTopic}, o.By):
+				return fmt.Errorf("--by %q: it can be client, user, address or topic", o.By)
+			case o.Limit < 0:
+				return errors.New("--limit cannot be negative")
+			case o.Changed && o.By == top.ByTopic:
+				return errors.New("--changed compares clients, so it cannot be used with --by topic")
+			}
+			return arguments(0, 0)(cmd, args)
+		},
+	}
+	cmd.Flags().StringVar(&o.By, "by", "client", "one row for each client, user, address or topic")
+	cmd.Flags().IntVar(&o.Limit, "limit", 20, "the number of rows, or 0 for all; JSON and YAML have all by default")
+	cmd.Flags().BoolVar(&o.Changed, "changed", false, "only the rows that have changed threefold within the last hour")
+	cmd.Flags().BoolVar(&o.Once, "once", false, "print once, also at a terminal")
+	return adminCommand(cmd, func(ctx context.Context, s *session, _ []string) error {
+		if s.IsData() && !cmd.Flags().Changed("limit") {
+			o.Limit = 0
+		}
+		return top.Run(ctx, s, o)
+	})
+}

@@ -1,0 +1,126 @@
+package api
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/meaning"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/software"
+	"weir/internal/share/delivery"
+	"weir/internal/traffic"
+	"weir/internal/traffic/meter"
+)
+
+// markKind tells the meter if a connection belongs to a node or to one of Weir's tools. Mirrors and backups name the
+// software of a node, but do not have a node's client id.
+func (c *Call) markKind(handler Handler) {
+	if c.Conn.Meter() == nil || c.Conn.Kind() == traffic.Node {
+		return
+	}
+	claimsNode := isBetweenNodes(c, handler) || c.Conn.HasNodeClientID() && c.Conn.Quirks().Has(software.IsNode)
+	switch {
+	case claimsNode && c.permitsCluster(kmsg.ACLOperationClusterAction):
+		c.Conn.SetKind(traffic.Node)
+	case c.Conn.Quirks().Has(software.ReportsOwnErrors):
+		c.Conn.SetKind(traffic.Tool)
+	}
+}
+
+// readsPassively reports whether a client's fetches leave a topic unused: those of repairs, backups and the console.
+// A mirror and weir consume are readers.
+func (c *Call) readsPassively() bool {
+	if c.Conn.Kind() != traffic.Tool {
+		return c.Conn.Kind() == traffic.Node
+	}
+	id := c.ClientID()
+	return id == "weir-console" || id == "weir-backup" || strings.HasPrefix(id, "weir-backup-")
+}
+
+func (c *Call) countWrite(t *image.Topic, bytes int) {
+	moved := traffic.Moved{Name: t.Name, Bytes: int64(bytes)}
+	c.Conn.Meter().CountTopic(traffic.Access{Topic: t.ID, Write: true}, moved)
+}
+
+// countReads counts the records that a consumer gets. From time to time it also counts the topics for which the
+// consumer only waits, since it depends on them too.
+func (f *consumerFetch) countReads() {
+	m := f.call.Conn.Meter()
+	if m == nil {
+		return
+	}
+	isPassive := f.call.readsPassively()
+	count := func(p *fetchPart, bytes int64) {
+		m.CountTopic(traffic.Access{Topic: p.topicID}, traffic.Moved{Name: p.topic, Bytes: bytes, Passive: isPassive})
+	}
+	for _, p := range f.order {
+		if size := p.row.Size(); size > 0 {
+			count(p, size)
+		}
+	}
+	if isFirst := m.CountFetch(f.size == 0); !isFirst {
+		return
+	}
+	for _, p := range f.session.parts {
+		if p.replica != nil {
+			count(p, 0)
+		}
+	}
+}
+
+// countReads counts the records that a member of a share group gets, and likewise those that it waits for.
+func (x *shareExchange) countReads(s *delivery.Session) {
+	m, img := x.c.Conn.Meter(), x.h.Images.Image()
+	isEmpty := true
+	for _, row := range x.rows {
+		t, exists := img.TopicByID(row.id.Topic)
+		if row.fetched == nil || !exists {
+			continue
+		}
+		moved := traffic.Moved{Name: t.Name}
+		for _, region := range row.fetched.Regions {
+			moved.Bytes += region.N
+		}
+		if moved.Bytes > 0 {
+			isEmpty = false
+			m.CountTopic(traffic.Access{Topic: t.ID}, moved)
+		}
+	}
+	if isFirst := m.CountFetch(isEmpty); !isFirst {
+		return
+	}
+	for _, id := range s.ListPartitions() {
+		if t, exists := img.TopicByID(id.Topic); exists {
+			m.CountTopic(traffic.Access{Topic: t.ID}, traffic.Moved{Name: t.Name})
+		}
+	}
+}
+
+// longValuesVersion is the first version of DescribeConfigs whose values may exceed 32 KiB.
+const longValuesVersion = 4
+
+// DescribeTraffic returns the broker's load, without the topics that the client may not describe.
+func (c *Call) DescribeTraffic(recorder *meter.Recorder) (traffic.Report, error) {
+	if c.Header.Version < longValuesVersion {
+		return traffic.Report{}, errors.New(meaning.ReportTraffic + " needs version 4 of DescribeConfigs")
+	}
+	report := recorder.Report()
+	report.HideTopics(c.seesTopic)
+	return report, nil
+}
+
+// DescribeTopicUse returns a function that describes a topic's use. It names the users only to a client that may read
+// the broker's other reports.
+func (c *Call) DescribeTopicUse(recorder *meter.Recorder) func(*image.Topic) any {
+	describe := recorder.DescribeTopics()
+	seesUsers := c.permitsCluster(kmsg.ACLOperationDescribeConfigs)
+	return func(t *image.Topic) any {
+		use := describe(t.ID)
+		if !seesUsers {
+			use.HideUsers()
+		}
+		return use
+	}
+}

@@ -1,0 +1,199 @@
+package traffic
+
+import (
+	"encoding/json"
+	"errors"
+	"slices"
+	"time"
+
+	"weir/internal/protocol/uuid"
+)
+
+const (
+	// Period is how often Rotate must be called.
+	Period = 5 * time.Second
+	// recentPeriods make up "now". The newest is incomplete.
+	recentPeriods = 3
+	// History has periods of five minutes, for an hour.
+	historyPeriodMs, historyPeriods = 5 * 60_000, 13
+
+	maxRows, maxHistoryRows, maxReportTopics = 1024, 512, 500
+	// manyIDs is the number of short-lived ids from which one user at one address is taken to invent them.
+	manyIDs = 10
+)
+
+// Moment is a time on both clocks. Only the monotonic one decides anything.
+type Moment struct{ MonotonicMs, WallMs int64 }
+
+// Access is a way of using a topic.
+type Access struct {
+	Topic uuid.UUID
+	Write bool
+}
+
+// Moved is how much one access has moved.
+type Moved struct {
+	Name  string // of the topic
+	Bytes int64
+	// Passive marks a look at the records that does not keep the topic in use, such as a backup.
+	Passive bool
+}
+
+// Sample is what one connection has done since its last sample.
+type Sample struct {
+	Source
+	Library string
+	Counts
+	APIs   []API
+	Topics map[Access]Moved
+}
+
+type period struct {
+	startMs int64
+	rows    rows
+}
+
+// Table is one broker's accounting. Its memory is bounded, apart from a fixed amount for each topic.
+type Table struct {
+	recent  []period // the oldest first
+	history []period // likewise; they have only Row.Before
+	number  int64    // of the newest recent period
+
+	topics  map[uuid.UUID]*topic
+	users   int // in all topics
+	uses    int64
+	sinceMs int64
+	brokers []int32
+}
+
+// NewTable returns a table that watches from now on.
+func NewTable(now Moment) *Table {
+	return &Table{
+		recent: []period{{now.MonotonicMs, rows{}}}, topics: map[uuid.UUID]*topic{}, sinceMs: now.MonotonicMs,
+	}
+}
+
+// Add counts a sample, and keeps none of its memory but the strings.
+func (t *Table) Add(s *Sample, now Moment) {
+	current := t.recent[len(t.recent)-1].rows
+	row := current.find(s.Source)
+	row.add(&Row{Library: s.Library, Now: s.Counts, APIs: s.APIs})
+	for access, moved := range s.Topics {
+		t.recordAccess(s.Client, access, moved, now)
+		switch {
+		case moved.Bytes == 0:
+		case access.Write:
+			row.addTopic(TopicBytes{Topic: moved.Name, Written: moved.Bytes})
+		default:
+			row.addTopic(TopicBytes{Topic: moved.Name, Read: moved.Bytes})
+		}
+	}
+	if len(current) > 2*maxRows {
+		current.trim(maxRows)
+	}
+}
+
+// Rotate begins a new period.
+func (t *Table) Rotate(now Moment) {
+	t.number++
+	t.recent = append(t.recent, period{now.MonotonicMs, rows{}})
+	if len(t.recent) <= recentPeriods {
+		return
+	}
+	old := t.recent[0]
+	t.recent = slices.Delete(t.recent, 0, 1)
+	if len(t.history) == 0 || old.startMs-t.history[len(t.history)-1].startMs >= historyPeriodMs {
+		t.history = append(t.history, period{old.startMs, rows{}})
+	}
+	if len(t.history) > historyPeriods {
+		t.history = slices.Delete(t.history, 0, 1)
+	}
+	newest := t.history[len(t.history)-1].rows
+	for source, row := range old.rows {
+		newest.find(source).Before.Add(row.Now)
+	}
+	newest.trim(maxHistoryRows)
+}
+
+// Report is a broker's load. Its size is bounded, and its rows add up to all requests.
+type Report struct {
+	// NowMs is the length of the period that Row.Now and Topics cover: the last 10 to 15 seconds.
+	NowMs int64 `json:"nowMs"`
+	// BeforeMs is the length of the period that Row.Before covers, or 0 if there is none yet. It is the oldest one
+	// that the broker remembers, and began BeforeAgeMs ago.
+	BeforeMs    int64 `json:"beforeMs"`
+	BeforeAgeMs int64 `json:"beforeAgeMs"`
+	// Rows and Topics begin with the heaviest.
+	Rows   []*Row       `json:"rows"`
+	Topics []TopicBytes `json:"topics"`
+}
+
+// Open is the open connections of one source.
+type Open struct {
+	Connections int
+	Library     string
+}
+
+// Report returns the load without the list of topics, for which there is ListTopics.
+func (t *Table) Report(open map[Source]Open, now Moment) Report {
+	report := Report{NowMs: max(now.MonotonicMs-t.recent[0].startMs, 1)}
+	all := rows{}
+	for source, o := range open {
+		all.find(source).add(&Row{Connections: o.Connections, Library: o.Library})
+	}
+	periods := t.recent
+	if len(t.history) > 0 {
+		known := slices.Concat(t.history, t.recent)
+		report.BeforeMs, report.BeforeAgeMs = known[1].startMs-known[0].startMs, now.MonotonicMs-known[0].startMs
+		periods = slices.Concat(t.history[:1], t.recent)
+	}
+	for _, p := range periods {
+		for source, row := range p.rows {
+			all.find(source).add(row)
+		}
+	}
+	all.joinShortLived()
+	all.trim(maxRows)
+	report.Rows = all.rank()
+	return report
+}
+
+// joinShortLived adds up the ids that a client has invented, each for one connection or request.
+func (t rows) joinShortLived() {
+	bySender := map[Source][]*Row{}
+	for _, r := range t {
+		if r.Connections == 0 && r.Now.Connects <= 1 && !r.ManyIDs {
+			sender := r.generalize(withoutID)
+			bySender[sender] = append(bySender[sender], r)
+		}
+	}
+	for _, list := range bySender {
+		if len(list) < manyIDs {
+			continue
+		}
+		for _, r := range list {
+			t.generalize(r, withoutID)
+		}
+	}
+}
+
+// HideTopics removes the topics that a viewer may not see. The rows keep their sums.
+func (r *Report) HideTopics(sees func(topic string) bool) {
+	isHidden := func(t TopicBytes) bool { return !sees(t.Topic) }
+	r.Topics = slices.DeleteFunc(r.Topics, isHidden)
+	for _, row := range r.Rows {
+		row.Topics = slices.DeleteFunc(row.Topics, isHidden)
+	}
+}
+
+// ParseReport decodes a broker's Report.
+func ParseReport(text string) (Report, error) {
+	var r Report
+	if err := json.Unmarshal([]byte(text), &r); err != nil {
+		return Report{}, err
+	}
+	if r.NowMs <= 0 || r.BeforeMs < 0 || slices.Contains(r.Rows, nil) {
+		return Report{}, errors.New("the report is incomplete")
+	}
+	return r, nil
+}
