@@ -17,16 +17,42 @@ func groupCommand() *cobra.Command {
 		Example: "  weir group describe billing\n  weir group seek billing 1h",
 	}
 	cmd.AddCommand(
-		adminCommand(&cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List the groups with their lag", Args: arguments(0, 0)},
-			func(ctx context.Context, s *session, _ []string) error { return group.List(ctx, s) }),
-		adminCommand(&cobra.Command{
-			Use: "describe GROUP...", Short: "Show a group's members, and its lag in every partition", Args: arguments(1, -1),
-		}, group.Describe),
+		listGroupsCommand(),
+		describeGroupsCommand(),
 		seekCommand(),
 		askingCommand(&cobra.Command{Use: "delete GROUP...", Short: "Delete groups without members, and their offsets", Args: arguments(1, -1)}, group.Delete),
 	)
 	pointToTool(cmd, "consumer-groups")
 	return cmd
+}
+
+const lagTimeHelp = `BEHIND is the age of the first unread record. LOSES RECORDS IN is the time until retention may
+delete that record. These columns appear at a terminal or with --time, and need READ on the topics.`
+
+func addTimeFlag(cmd *cobra.Command, o *group.Options) {
+	cmd.Long = cmd.Short + ".\n\n" + lagTimeHelp
+	cmd.Flags().BoolVar(&o.Times, "time", false, "show the lag in time in any table; wait up to 15 s")
+}
+
+func listGroupsCommand() *cobra.Command {
+	var o group.Options
+	cmd := &cobra.Command{
+		Use: "list", Aliases: []string{"ls"}, Short: "List the groups with their lag", Args: arguments(0, 0),
+	}
+	addTimeFlag(cmd, &o)
+	return adminCommand(cmd, func(ctx context.Context, s *session, _ []string) error { return o.List(ctx, s) })
+}
+
+func describeGroupsCommand() *cobra.Command {
+	var o group.Options
+	cmd := &cobra.Command{
+		Use: "describe GROUP...", Args: arguments(1, -1),
+		Short: "Show a group's members, and its lag in every partition",
+	}
+	addTimeFlag(cmd, &o)
+	return adminCommand(cmd, func(ctx context.Context, s *session, ids []string) error {
+		return o.Describe(ctx, s, ids)
+	})
 }
 
 func seekCommand() *cobra.Command {

@@ -58,6 +58,9 @@ type Commit struct {
 	Partial   bool // the limit cut off further partitions of this group and topic
 	Offset    int64
 	End       int64 // the partition's high watermark; may be Unknown
+
+	AgeSeconds           int64 // of the first unread record; may be Unknown
+	RetentionLeftSeconds int64 // until that record may be deleted; Unknown also if it never is
 }
 
 func (c *Commit) lag() int64 {
@@ -98,6 +101,10 @@ var (
 	commitColumns = []column[Commit]{
 		{"kafka_consumergroup_current_offset", "Committed offset.", func(c *Commit) int64 { return c.Offset }},
 		{"kafka_consumergroup_lag", "High watermark minus committed offset; absent while the former is unknown.", (*Commit).lag},
+		{"weir_consumergroup_lag_seconds", "Age of the first unread record; 0 without one, absent if not measured.",
+			func(c *Commit) int64 { return c.AgeSeconds }},
+		{"weir_consumergroup_retention_left_seconds", "Time until retention may delete the first unread record.",
+			func(c *Commit) int64 { return c.RetentionLeftSeconds }},
 	}
 	commitSumColumns = []column[commitSum]{
 		{"kafka_consumergroup_current_offset_sum", "Sum of a group's committed offsets in a topic.",
@@ -106,6 +113,8 @@ var (
 			func(s *commitSum) int64 { return s.lag }},
 		{"weir_consumergroup_lag_unknown_partitions", "Partitions whose lag is unknown because no leader reported a high watermark.",
 			func(s *commitSum) int64 { return s.unknown }},
+		{"weir_consumergroup_lag_untimed_partitions", "Partitions whose lag in seconds is not measured.",
+			func(s *commitSum) int64 { return s.untimed }},
 	}
 )
 
@@ -116,6 +125,7 @@ type commitSum struct {
 	offset  int64
 	lag     int64
 	unknown int64
+	untimed int64
 }
 
 func sumCommits(commits []Commit) (sums []commitSum) {
@@ -133,6 +143,7 @@ func sumCommits(commits []Commit) (sums []commitSum) {
 		s := &sums[len(sums)-1]
 		s.offset, s.lag = add(s.offset, c.Offset, c.Partial), add(s.lag, c.lag(), c.Partial)
 		s.unknown += int64(tally.OneIf(c.End == Unknown))
+		s.untimed += int64(tally.OneIf(c.AgeSeconds == Unknown))
 	}
 	return sums
 }

@@ -70,6 +70,7 @@ func (r *reader) groups(quick bool, read func(string, func(context.Context) erro
 	}
 	read("the topics of groups", r.groupTopics)
 	read("unread records", r.unreadRecords)
+	read("the ages of unread records", r.timeEndangered)
 }
 
 func (c *Cluster) allServed() bool {

@@ -15,6 +15,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/admin/txn"
+	"weir/internal/lag"
 )
 
 // Log is what the checks of groups know of a partition's records. What was not read is zero.
@@ -230,7 +231,8 @@ func (r *reader) recordAges(ctx context.Context, ps []client.Partition) error {
 	ago := func(ms int64) int64 { return max(r.Now.UnixMilli()-ms, 0) }
 	return errors.Join(
 		r.findOldest(ctx, ps),
-		r.listOffsets(ctx, expiring, func(t Topic) int64 { return ago(t.Cleanup.RetentionMs - warningMs(t.Cleanup)) },
+		r.listOffsets(ctx, expiring,
+			func(t Topic) int64 { return ago(t.Cleanup.RetentionMs - lag.WarningMs(t.Cleanup.RetentionMs)) },
 			func(l *Log, offset, _ int64) { l.Expiring = orAll(offset) }),
 		r.listOffsets(ctx, compacted, func(t Topic) int64 { return ago(t.Cleanup.TombstoneMs) },
 			func(l *Log, offset, _ int64) { l.PastTombstones = orAll(offset) }),

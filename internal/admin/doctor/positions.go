@@ -1,22 +1,22 @@
 package doctor
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
 
-	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/cli"
+	"weir/internal/lag"
 )
-
-// warningMs is how long before retention.ms unread records are reported.
-func warningMs(c admin.Cleanup) int64 { return min(c.RetentionMs/4, (24 * time.Hour).Milliseconds()) }
 
 // positionCheck looks at a group's offsets. It reports the first partition that it applies to, and counts the others.
 type positionCheck struct {
 	applies func(t Topic, at group.Position, log Log) bool
+	// escapes, if set, exempts a group that was watched and has made enough progress.
+	escapes func(t Topic, at group.Position, log Log, made lag.Progress) bool
 	// report fills in the reason and the fixes.
 	report func(f *Finding, g Group, t Topic, ps []client.Partition)
 	title  string // with the group and the number of partitions
@@ -24,26 +24,46 @@ type positionCheck struct {
 	active Severity
 }
 
+// findHits returns the group's partitions that a check applies to, in order.
+func (c *Cluster) findHits(check positionCheck, g Group) (hit []client.Partition) {
+	owned := owners(g.Status)
+	for p, at := range g.Positions {
+		// A group keeps the offsets of topics that it no longer reads.
+		isDropped := len(g.Members) > 0 && owned[p] == nil
+		if at.Offset < 0 || at.End < 0 || !c.readable(p) || isDropped || c.reaches(p, at.Offset, at.End) {
+			continue
+		}
+		if c.isBeingRestored(p.Topic) { // the positions arrive before their records
+			continue
+		}
+		t, log := *c.Topic(p.Topic), c.Logs[p]
+		if check.applies(t, at, log) && (check.escapes == nil || !check.escapes(t, at, log, g.progress(p))) {
+			hit = append(hit, p)
+		}
+	}
+	slices.SortFunc(hit, client.Partition.Compare)
+	return hit
+}
+
+// progress is zero for a partition that was not watched.
+func (g Group) progress(p client.Partition) lag.Progress {
+	if g.Before == nil {
+		return lag.Progress{}
+	}
+	before, ok := g.Before.Positions[p]
+	if !ok || before.Offset < 0 || before.End < 0 {
+		return lag.Progress{}
+	}
+	at := g.Positions[p]
+	return lag.Progress{Read: at.Offset - before.Offset, Written: at.End - before.End, Ms: watched.Milliseconds()}
+}
+
 func (c *Cluster) checkPositions(check positionCheck) (out []Finding) {
 	for _, g := range c.Groups {
-		var hit []client.Partition
-		owned := owners(g.Status)
-		for p, at := range g.Positions {
-			// A group keeps the offsets of topics that it no longer reads.
-			if at.Offset < 0 || at.End < 0 || !c.readable(p) || len(g.Members) > 0 && owned[p] == nil || c.reaches(p, at.Offset, at.End) {
-				continue
-			}
-			if c.isBeingRestored(p.Topic) { // the positions arrive before their records
-				continue
-			}
-			if check.applies(*c.Topic(p.Topic), at, c.Logs[p]) {
-				hit = append(hit, p)
-			}
-		}
+		hit := c.findHits(check, g)
 		if len(hit) == 0 {
 			continue
 		}
-		slices.SortFunc(hit, client.Partition.Compare)
 		f := Finding{Severity: Advice, Title: fmt.Sprintf(check.title, g, count(len(hit), "partition"))}
 		if len(g.Members) > 0 {
 			f.Severity = check.active
@@ -88,36 +108,71 @@ func commitsBeyondEnd(c *Cluster) []Finding {
 	})
 }
 
-func expiringUnread(c *Cluster) []Finding {
-	return c.checkPositions(positionCheck{
+func expiringUnread(c *Cluster) []Finding   { return c.checkPositions(c.expiryCheck()) }
+func crowdedOutUnread(c *Cluster) []Finding { return c.checkPositions(c.crowdingCheck()) }
+
+func (c *Cluster) expiryCheck() positionCheck {
+	return positionCheck{
 		title: "retention.ms is about to overtake %s on %s", active: Risk,
 		applies: func(_ Topic, at group.Position, log Log) bool {
 			return !log.Oldest.IsZero() && log.Start <= at.Offset && at.Offset < min(log.Expiring, at.End)
 		},
+		escapes: func(t Topic, at group.Position, log Log, made lag.Progress) bool {
+			return made.Escapes(min(log.Expiring, at.End)-at.Offset, lag.WarningMs(t.Cleanup.RetentionMs))
+		},
 		report: func(f *Finding, g Group, t Topic, ps []client.Partition) {
 			at, log, keep := g.Positions[ps[0]], c.Logs[ps[0]], t.Cleanup.RetentionMs
 			f.Why = fmt.Sprintf("it has not read offsets %d to %d of %s, which may be deleted within %s; the topic keeps %s, and its oldest record is from %s",
-				at.Offset, min(log.Expiring, at.End)-1, ps[0], span(warningMs(t.Cleanup)), span(keep), log.Oldest.Format(time.DateTime))
+				at.Offset, min(log.Expiring, at.End)-1, ps[0], span(lag.WarningMs(keep)), span(keep),
+				log.Oldest.Format(time.DateTime))
+			f.Why += describeTimes(g.Times[ps[0]])
 			f.Cures = c.keepLonger(g, t, fmt.Sprintf("retention.ms=%d", 2*max(keep, c.Now.Sub(log.Oldest).Milliseconds())))
 		},
-	})
+	}
 }
 
-// crowdedOutUnread applies to a group in the oldest tenth of a partition that is nine tenths full.
-func crowdedOutUnread(c *Cluster) []Finding {
-	return c.checkPositions(positionCheck{
+// crowdingCheck applies to a group in the oldest tenth of a partition that is nine tenths full.
+func (c *Cluster) crowdingCheck() positionCheck {
+	return positionCheck{
 		title: "retention.bytes is about to overtake %s on %s", active: Risk,
 		applies: func(t Topic, at group.Position, log Log) bool {
 			limit := t.Cleanup.RetentionBytes
 			return t.Cleanup.Delete && limit >= 0 && log.Bytes >= limit-limit/10 && log.Start <= at.Offset && at.Offset-log.Start < (at.End-log.Start)/10
 		},
+		escapes: func(_ Topic, _ group.Position, _ Log, made lag.Progress) bool { return made.Gains() },
 		report: func(f *Finding, g Group, t Topic, ps []client.Partition) {
 			at, log := g.Positions[ps[0]], c.Logs[ps[0]]
 			f.Why = fmt.Sprintf("it is at offset %d of %s, which has offsets %d to %d and holds %s of the %s that it may keep",
 				at.Offset, ps[0], log.Start, at.End-1, cli.Size(log.Bytes), cli.Size(t.Cleanup.RetentionBytes))
+			f.Why += describeTimes(g.Times[ps[0]])
 			f.Cures = c.keepLonger(g, t, fmt.Sprintf("retention.bytes=%d", 2*max(log.Bytes, t.Cleanup.RetentionBytes)))
 		},
-	})
+	}
+}
+
+// timeEndangered measures the times of the groups that retention is about to overtake.
+func (r *reader) timeEndangered(ctx context.Context) error {
+	var endangered []*group.Status
+	for _, g := range r.Groups {
+		if len(r.findHits(r.expiryCheck(), g))+len(r.findHits(r.crowdingCheck(), g)) > 0 {
+			endangered = append(endangered, g.Status)
+		}
+	}
+	// The findings stand without their times, which need more rights.
+	_ = group.MeasureTimes(ctx, r.Client, endangered, group.Effort{Timeout: 2 * time.Second, Bytes: 16 << 20})
+	return nil
+}
+
+// describeTimes returns a clause to append to a reason, or "" if the times are not measured.
+func describeTimes(t lag.Times) string {
+	if t.Age.Quality == lag.Unmeasured || t.Deadline.Limit == lag.NoLimit {
+		return ""
+	}
+	when := "at any moment"
+	if t.Deadline.Seconds() > 0 {
+		when = fmt.Sprintf("in %s", span(t.Deadline.Ms))
+	}
+	return fmt.Sprintf("; its first unread record is %s old, and may be deleted %s", span(t.Age.Ms), when)
 }
 
 func missedTombstones(c *Cluster) []Finding {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
+	"weir/internal/lag"
 )
 
 // Kind is a type of group.
@@ -47,6 +48,8 @@ type Status struct {
 	OffsetsErr error                         // why the offsets are unknown
 	LagErr     error                         // why a partition or its log could not be read
 	Unused     []string                      // restored copies that it has not moved to
+
+	Times map[client.Partition]lag.Times // set by MeasureTimes; a partition without an entry is not measured
 }
 
 var errNoResponse = errors.New("the coordinator has not described the group")

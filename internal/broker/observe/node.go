@@ -96,7 +96,7 @@ func (node *Node) Serve(address string, r *metrics.Registry, s *config.Static) (
 		node.shareStateMetrics(r)
 		r.RegisterShareDelivery(node.deliveryMetrics)
 		r.RegisterFlushes(func() metrics.Distribution { return distribution([]*network.Latency{&node.Counters.flushes}) })
-		offsets := &offsetMetrics{node: node, limit: int(s.Int("weir.metrics.offsets.limit"))}
+		offsets := &offsetMetrics{node: node, limit: int(s.Int("weir.metrics.offsets.limit")), times: newLagTimes(node)}
 		r.RegisterOffsets(metrics.ShareRead(offsets.read))
 	}
 	routes := metrics.Routes{Live: node.live, Ready: node.ready, InSync: node.newInSyncCheck(s.AddressWait()), Pprof: s.Bool("weir.metrics.pprof.enable")}

@@ -10,7 +10,6 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/lifecycle"
 	"weir/internal/metrics"
-	"weir/internal/protocol/uuid"
 	"weir/internal/replication/partition"
 )
 
@@ -19,6 +18,7 @@ import (
 type offsetMetrics struct {
 	node    *Node
 	limit   int
+	times   *lagTimes
 	cutting atomic.Bool
 }
 
@@ -30,7 +30,7 @@ func (m *offsetMetrics) read(ctx context.Context) metrics.Offsets {
 	img := node.Quorum.Images().Image()
 	s := offsetScrape{img: img, self: node.ID, limit: m.limit, ends: endOffsets{}}
 	if m.limit > 0 {
-		s.addGroups(node.Groups.CommittedStates())
+		s.addGroups(node.Groups.CommittedStates(), node.Clock.Now().UnixMilli())
 		s.addTopics(node.leaderOffsets)
 	}
 	// A replica in the ISR has reached the high watermark, so only the others need their leader's.
@@ -46,6 +46,7 @@ func (m *offsetMetrics) read(ctx context.Context) metrics.Offsets {
 	node.fillEndOffsets(ctx, img, s.ends) // after the commits were read, so that none is ahead of its end
 	s.setLags(behind)
 	s.ID, s.DrainedLag = node.ID, node.measureDrainedLag(img, s.ends)
+	s.setTimes(ctx, m.times, node.Replicas.Effective(), node.Clock.Now().UnixMilli())
 	if cut := s.Omitted != (metrics.Omitted{}); m.cutting.Swap(cut) != cut && cut {
 		node.Logger.Warn("some offsets are left out of the metrics: raise weir.metrics.offsets.limit to see them", "limit", m.limit,
 			"topics", s.Omitted.Topics, "partitions", s.Omitted.Partitions, "committed_offsets", s.Omitted.Commits)
@@ -72,6 +73,8 @@ type offsetScrape struct {
 	self  int32
 	limit int
 	ends  endOffsets // those that are needed
+
+	liveCommits int // how many of the first commits are those of live groups
 }
 
 func (s *offsetScrape) addTopics(offsets func(id image.PartitionID, epoch int32) (oldest, end int64)) {
@@ -106,41 +109,32 @@ func (s *offsetScrape) addTopics(offsets func(id image.PartitionID, epoch int32)
 	}
 }
 
-func (s *offsetScrape) addGroups(states []*group.State) {
-	for _, state := range states {
-		for id, g := range state.Groups() {
-			s.addGroup(id, len(g.Members), state)
-		}
-		for id, g := range state.StreamsGroups() {
-			s.addGroup(id, g.Size(), state)
-		}
-		for id, g := range state.Consumers() {
-			s.addGroup(id, g.Size(), state)
+func (s *offsetScrape) addGroups(states []*group.State, nowMs int64) {
+	chosen, offsets := chooseGroups(s.img, states, s.limit, nowMs)
+	for _, g := range chosen {
+		s.addGroup(g)
+		if g.liveness != idle {
+			s.liveCommits = len(s.Commits)
 		}
 	}
+	s.Omitted.Commits = offsets - int64(len(s.Commits))
 }
 
-func (s *offsetScrape) addGroup(id string, members int, state *group.State) {
-	before := len(s.Commits)
-	for tp, o := range state.Offsets(id) {
-		t, ok := s.img.Topic(tp.Topic)
-		if !ok || o.Offset < 0 || o.TopicID != (uuid.UUID{}) && o.TopicID != t.ID {
-			continue // no position in a topic that exists
-		}
-		if _, ok := t.Partition(tp.Partition); !ok {
+func (s *offsetScrape) addGroup(g candidate) {
+	s.Groups = append(s.Groups, metrics.GroupSize{Group: g.id, Members: int64(g.members)})
+	for tp, o := range g.state.Offsets(g.id) {
+		t, ok := findTopic(s.img, tp, o)
+		if !ok {
 			continue
 		}
 		if len(s.Commits) == s.limit {
-			s.Omitted.Commits++
 			last := &s.Commits[s.limit-1]
-			last.Partial = last.Partial || last.Group == id && last.Topic == tp.Topic
-			continue
+			last.Partial = last.Topic == tp.Topic
+			return
 		}
-		s.Commits = append(s.Commits, metrics.Commit{Group: id, Topic: t.Name, Partition: tp.Partition, Offset: o.Offset})
+		c := metrics.Commit{Group: g.id, Topic: t.Name, Partition: tp.Partition, Offset: o.Offset}
+		s.Commits = append(s.Commits, c)
 		s.ends[image.PartitionID{Topic: t.ID, Partition: tp.Partition}] = metrics.Unknown
-	}
-	if len(s.Commits) > before {
-		s.Groups = append(s.Groups, metrics.GroupSize{Group: id, Members: int64(members)})
 	}
 }
 

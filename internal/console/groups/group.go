@@ -18,7 +18,8 @@ import (
 
 type watched struct {
 	*group.Status
-	lag []ui.Point
+	lag      []ui.Point
+	timesErr error // why some times are not measured
 }
 
 func watchGroup(r *web.Request, id string) (watched, error) {
@@ -33,10 +34,11 @@ func watchGroup(r *web.Request, id string) (watched, error) {
 		if s.MembersErr != nil {
 			return watched{}, web.Needs(s.MembersErr, "DESCRIBE on group %s", id)
 		}
+		timesErr := measureTimes(ctx, r.Identity, c, statuses{id: s})
 		if s.Lag() < 0 || s.LagErr != nil { // a partial sum would look like progress
-			return watched{s, lags.add(id)}, nil
+			return watched{s, lags.add(id), timesErr}, nil
 		}
-		return watched{s, lags.add(id, ui.Point{At: time.Now(), Value: float64(s.Lag())})}, nil
+		return watched{s, lags.add(id, ui.Point{At: time.Now(), Value: float64(s.Lag())}), timesErr}, nil
 	})
 }
 
@@ -55,7 +57,7 @@ func groupPage(r *web.Request) (web.Page, error) {
 	}
 	if w.Consumes() {
 		content = append(content, stats(w.Status), web.Incomplete("The lag is incomplete", w.LagErr), uncommittedNotice(w.Status),
-			offsetsCard(r, w.Status), lagChart(w))
+			timesNotice(w.timesErr), offsetsCard(r, w.Status), lagChart(w))
 	}
 	page.Body = ui.Live("group", r.LinkWith(), refresh, content, ui.Card("Members", membersTable(r, w.Status).Render(w.Members)))
 	return page, nil
@@ -79,7 +81,8 @@ func stats(s *group.Status) g.Node {
 		members.Note = s.Assignor + " assignor"
 	}
 	topics := client.ByTopic(group.Sorted(s.Positions))
-	return ui.Stats(lag, members,
+	age, deadline := timeStats(s)
+	return ui.Stats(lag, age, deadline, members,
 		ui.Stat{Label: "Partitions", Value: ui.Number(len(s.Positions)), Note: "of " + ui.Count(len(topics), "topic")})
 }
 
@@ -137,6 +140,15 @@ func offsetsCard(r *web.Request, s *group.Status) g.Node {
 			column(offset, func(p group.Position) int64 { return p.Offset }),
 			column("Log end", func(p group.Position) int64 { return p.End }),
 			lag,
+			{
+				Title: ageTitle, Numeric: true, Cell: func(p client.Partition) g.Node { return ageCell(s.Times[p]) },
+				Compare: ui.By(func(p client.Partition) int64 { return ageOrder(s.Times[p]) }),
+			},
+			{
+				Title: deadlineTitle, Numeric: true,
+				Cell:    func(p client.Partition) g.Node { return deadlineCell(s.Times[p]) },
+				Compare: ui.By(func(p client.Partition) int64 { return deadlineOrder(s.Times[p]) }),
+			},
 			{Title: "Assigned to", Wide: true, Cell: func(p client.Partition) g.Node {
 				return firstFew(owners[p], 2, func(m group.Member) g.Node { return h.Span(ui.Tooltip(m.ID), ui.Name(m.Client)) })
 			}},

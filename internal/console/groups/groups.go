@@ -3,6 +3,7 @@
 //	list.go     all groups
 //	group.go    one group: members, offsets and lag
 //	readers.go  the groups of one topic
+//	times.go    lag as an age, and the time that retention leaves
 //	history.go  lag over time
 //	summary.go  a group on another area's page
 //	reset.go    the offset reset;  resetform.go  its form

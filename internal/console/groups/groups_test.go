@@ -1,8 +1,10 @@
 package groups
 
 import (
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -41,4 +43,27 @@ func TestLagOfAGroupThatSkipsAPartition(t *testing.T) {
 	if page := c.Get(readersPath + "?name=orders"); !strings.Contains(page, "&lt;billing&gt;") || strings.Contains(page, "elsewhere") {
 		t.Error(page)
 	}
+}
+
+func TestLagInTime(t *testing.T) {
+	cluster := weirtest.Start(t, weirtest.Topic("orders", 1), weirtest.Setting("offsets.topic.num.partitions", "1"))
+	c := pagetest.New(t, cluster.Bootstrap(), Register)
+	for _, at := range []time.Time{time.Now().Add(-1830 * time.Minute), time.UnixMilli(5)} {
+		r := &kgo.Record{Topic: "orders", Timestamp: at}
+		if err := c.Client.ProduceSync(t.Context(), r).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for offset, id := range []string{"behind", "undated", "current"} {
+		if err := group.Store(t.Context(), c.Client, id, group.Offsets{{Topic: "orders"}: int64(offset)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.Await(tablePath, "1 d 6 h")
+	list := c.Get(tablePath + "?sort=behind")
+	if !regexp.MustCompile(`(?s)undated.*not measured.*current.*0 s.*behind.*1 d 6 h.*5 d 17 h`).MatchString(list) {
+		t.Error(list)
+	}
+	c.Expect(c.Get(link(groupPath, "behind")), "1 d 6 h", "5 d 17 h", "by retention.ms")
+	c.ExpectNone(c.Get(link(groupPath, "undated")), ">0 s<")
 }

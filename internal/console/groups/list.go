@@ -15,6 +15,7 @@ import (
 	"weir/internal/admin/group"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
+	"weir/internal/lag"
 )
 
 type statuses map[string]*group.Status
@@ -40,20 +41,25 @@ func listRegion(r *web.Request) (g.Node, error) {
 	}
 	rows := ofType(r, l)
 	wanted := rows
-	if order := strings.TrimPrefix(r.Value("sort"), "-"); order != "members" && order != "lag" {
+	order := strings.TrimPrefix(r.Value("sort"), "-")
+	if !slices.Contains([]string{"members", "lag", "behind", "loses-records-in"}, order) {
 		wanted = listTable(r, nil).Select(rows).Rows
 	}
-	all, err := surveyGroups(r, wanted)
+	all, err := surveyGroups(r, wanted, true)
 	if err != nil {
 		return nil, err
 	}
 	return g.Group{web.Incomplete("Some groups may be missing", l.incomplete), ui.Card("", listTable(r, all).Render(rows))}, nil
 }
 
-func surveyGroups(r *web.Request, wanted []group.Listed) (statuses, error) {
-	key := fmt.Sprintf("groups.survey %x", sha256.Sum256(fmt.Appendf(nil, "%q", wanted)))
+func surveyGroups(r *web.Request, wanted []group.Listed, withTimes bool) (statuses, error) {
+	key := fmt.Sprintf("groups.survey %t %x", withTimes, sha256.Sum256(fmt.Appendf(nil, "%q", wanted)))
 	return web.Cached(r, key, maxAge, func(ctx context.Context, c *client.Client) (statuses, error) {
-		return group.Survey(ctx, c, wanted, brokerTimeout), nil
+		all := group.Survey(ctx, c, wanted, brokerTimeout)
+		if withTimes {
+			_ = measureTimes(ctx, r.Identity, c, all) // a group's own page says why a time is not measured
+		}
+		return all, nil
 	})
 }
 
@@ -72,8 +78,9 @@ func listTable(r *web.Request, all statuses) ui.Table[group.Listed] {
 		}
 	}
 	members, lags := map[string]int{}, map[string]int64{}
+	times := map[string]lag.Times{}
 	for id, s := range all {
-		members[id], lags[id] = len(s.Members), s.Lag()
+		members[id], lags[id], times[id] = len(s.Members), s.Lag(), s.WorstTimes()
 	}
 	types := []ui.Option{{Label: "All types"}}
 	for _, kind := range []group.Kind{group.ClassicKind, group.ConsumerKind, group.ShareKind, group.StreamsKind} {
@@ -102,6 +109,14 @@ func listTable(r *web.Request, all statuses) ui.Table[group.Listed] {
 			{Title: "Topics", Wide: true, Cell: cell(topicsCell)},
 			{Title: "Members", Numeric: true, Compare: ui.By(func(l group.Listed) int { return members[l.ID] }), Cell: cell(membersCell)},
 			{Title: "Lag", Numeric: true, Compare: ui.By(func(l group.Listed) int64 { return lags[l.ID] }), Cell: cell(lagCell)},
+			{
+				Title: ageTitle, Numeric: true, Cell: cell(groupCell(ageCell)),
+				Compare: ui.By(func(l group.Listed) int64 { return ageOrder(times[l.ID]) }),
+			},
+			{
+				Title: deadlineTitle, Numeric: true, Cell: cell(groupCell(deadlineCell)),
+				Compare: ui.By(func(l group.Listed) int64 { return deadlineOrder(times[l.ID]) }),
+			},
 		},
 	}
 }

@@ -90,6 +90,9 @@ func (s *State) Offsets(group string) iter.Seq2[checkpoint.TopicPartition, *Offs
 	}
 }
 
+// AllOffsets yields every committed offset, by group, topic and partition.
+func (s *State) AllOffsets() iter.Seq2[OffsetKey, *Offset] { return sorted.All(s.offsets) }
+
 // Unstable tells whether a transaction that has not ended commits this offset.
 func (s *State) Unstable(group string, tp checkpoint.TopicPartition) bool {
 	return len(s.pending(OffsetKey{group, tp})) > 0

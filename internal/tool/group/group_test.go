@@ -31,7 +31,7 @@ func commit(t *testing.T, c *shorttest.Cluster, id string, offset int64) {
 }
 
 func describe(id string) shorttest.Command {
-	return func(ctx context.Context, s *short.Session) error { return Describe(ctx, s, []string{id}) }
+	return func(ctx context.Context, s *short.Session) error { return Options{}.Describe(ctx, s, []string{id}) }
 }
 
 func seek(id string, m Move) shorttest.Command {
@@ -46,7 +46,7 @@ func TestLagAndSeek(t *testing.T) {
 	c := start(t)
 	commit(t, c, "billing", 4)
 	c.Expect(plain, describe("billing"), 0, `lag ≥1 The lag leaves out 3 records in 1 partition.* t 0 4 5 1 t 1 - 3 -`)
-	c.Expect(asJSON, List, 0, `"topics": \["t"\], "lag": 1, "lagComplete": false`)
+	c.Expect(asJSON, Options{}.List, 0, `"topics": \["t"\], "lag": 1, "lagComplete": false`)
 
 	c.Expect(plain, seek("billing", Move{To: "start"}), 1, `t 0 4 0 -4 t 1 - 0 - The group will read up to 4 records again. Nothing was changed`)
 	c.Expect(yes, seek("biling", Move{To: "start"}), 1, `did you mean billing\?`)
@@ -57,12 +57,12 @@ func TestLagAndSeek(t *testing.T) {
 	c.Expect(shorttest.Answer("yes", func() { commit(t, c, "billing", 2) }), seek("billing", Move{To: "end"}), 1, `changed since the preview`)
 	c.Expect(yes, seek("billing", Move{Offset: new(int64(4))}), 0, `t 0 2 4 2 t 1 - 3 -.*skip up to 2 unread.*outside the log`)
 	c.Expect(yes, seek("billing", Move{To: "1d", Topics: []string{"t:1"}}), 0, `CHANGE t 1 3 0 -3 Moved.* UTC.*, 24 hours ago`)
-	c.Expect(plain, List, 0, `LAG billing classic Empty 0 t 4$`)
+	c.Expect(plain, Options{}.List, 0, `LAG billing classic Empty 0 t 4$`)
 
 	c.Expect(plain, remove("billing"), 1, `--yes`)
 	c.Expect(yes, remove("billing", "bill.*"), 1, `there is no group`)
 	c.Expect(yes, remove("billing"), 0, `Deleted group billing`)
-	c.Expect(asJSON, List, 0, `^\[\]$`)
+	c.Expect(asJSON, Options{}.List, 0, `^\[\]$`)
 }
 
 func TestEveryKindOfConsumer(t *testing.T) {

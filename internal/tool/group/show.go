@@ -17,6 +17,8 @@ import (
 // brokerTimeout bounds the wait for one silent broker, so that the groups of the others are shown.
 const brokerTimeout = 15 * time.Second
 
+type statuses = map[string]*group.Status
+
 func listAvailable(ctx context.Context, c *client.Client) ([]group.Listed, error) {
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
@@ -72,16 +74,18 @@ func topicsOf(g *group.Status) []string {
 }
 
 // List prints every group with its lag.
-func List(ctx context.Context, s *short.Session) error {
+func (o Options) List(ctx context.Context, s *short.Session) error {
 	listed, incomplete := listAvailable(ctx, s.Client)
 	if len(listed) == 0 && incomplete != nil {
 		return incomplete
 	}
 	groups := group.Survey(ctx, s.Client, listed, brokerTimeout)
+	o.measureTimes(ctx, s, listed, groups)
 	table := cli.Table{Columns: []string{"group", "type", "state", "members", "topics", "lag"}}
 	if s.IsData() {
 		table.Columns = append(table.Columns, "lagComplete")
 	}
+	table.Columns = append(table.Columns, o.timeColumns(s)...)
 	var partial error
 	for _, l := range listed {
 		g := groups[l.ID]
@@ -93,29 +97,33 @@ func List(ctx context.Context, s *short.Session) error {
 		if s.IsData() {
 			row = append(row[:5], short.Number(g.Lag()), g.LagComplete())
 		}
-		table.Add(row...)
+		table.Add(append(row, o.groupTimeCells(s, g)...)...)
 	}
 	return short.Failures(s.Print(table), cli.Wrap("the list may lack groups: ", incomplete), partial)
 }
 
 // Describe prints the members of groups, and their lag in every partition of their topics.
-func Describe(ctx context.Context, s *short.Session, ids []string) error {
+func (o Options) Describe(ctx context.Context, s *short.Session, ids []string) error {
 	listed, err := find(ctx, s.Client, ids...)
 	if err != nil {
 		return err
 	}
 	groups := group.Survey(ctx, s.Client, listed, brokerTimeout)
-	data := cli.Table{Columns: []string{
+	o.measureTimes(ctx, s, listed, groups)
+	data := cli.Table{Columns: append([]string{
 		"group", "type", "state", "lag", "lagComplete", "partitions", "members", "unused",
-	}}
+	}, o.timeColumns(s)...)}
 	var failures []error
 	for i, l := range listed {
 		g := groups[l.ID]
-		partitions, members := tables(g)
+		partitions, members := o.tables(s, g)
 		failures = append(failures, unknownPart(g))
 		if s.IsData() {
-			data.Add(g.ID, g.Kind(), g.State, short.Number(g.Lag()), g.LagComplete(),
-				short.Objects(partitions), short.Objects(members), append([]string{}, g.Unused...))
+			row := []any{
+				g.ID, g.Kind(), g.State, short.Number(g.Lag()), g.LagComplete(),
+				short.Objects(partitions), short.Objects(members), append([]string{}, g.Unused...),
+			}
+			data.Add(append(row, o.groupTimeCells(s, g)...)...)
 			continue
 		}
 		if i > 0 {
@@ -155,8 +163,9 @@ func explainMarkers(ctx context.Context, s *short.Session, g *group.Status) {
 	}
 }
 
-func tables(g *group.Status) (partitions, members cli.Table) {
-	partitions.Columns = []string{"topic", "partition", "offset", "end", "lag", "members"}
+func (o Options) tables(s *short.Session, g *group.Status) (partitions, members cli.Table) {
+	partitions.Columns = slices.Concat(
+		[]string{"topic", "partition", "offset", "end", "lag"}, o.timeColumns(s), []string{"members"})
 	members.Columns = []string{"member", "client", "host", "instance", "partitions"}
 	owners := map[client.Partition][]string{} // a share group's partition has several
 	for _, m := range g.Members {
@@ -171,7 +180,8 @@ func tables(g *group.Status) (partitions, members cli.Table) {
 	}
 	for _, p := range group.Sorted(g.Positions) {
 		at := g.Positions[p]
-		partitions.Add(p.Topic, p.Partition, short.Number(at.Offset), short.Number(at.End), short.Number(at.Lag), short.List(owners[p]))
+		row := []any{p.Topic, p.Partition, short.Number(at.Offset), short.Number(at.End), short.Number(at.Lag)}
+		partitions.Add(slices.Concat(row, o.timeCells(s, g.Times[p]), []any{short.List(owners[p])})...)
 	}
 	return partitions, members
 }

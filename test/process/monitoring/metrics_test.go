@@ -1,14 +1,18 @@
 package monitoring
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/test/harness/testnode"
 )
@@ -28,6 +32,7 @@ func TestMetrics(t *testing.T) {
 	}})
 	c.load(t, 1)
 	t.Run("values", c.testValues)
+	t.Run("lag in time", c.testLagInTime)
 	t.Run("names", c.testNames)
 	t.Run("mirror", c.testMirror)
 	t.Run("quotas", c.testQuotas)
@@ -71,6 +76,34 @@ func (c *cluster) testValues(t *testing.T) {
 		}
 		return errs
 	})
+}
+
+// testLagInTime uses partitions on the coordinator and on both other brokers.
+func (c *cluster) testLagInTime(t *testing.T) {
+	const age, left = "weir_consumergroup_lag_seconds", "weir_consumergroup_retention_left_seconds"
+	c.createTopic(t, "aged", 3, 1, map[string]*string{"retention.bytes": new("50000")})
+	written := time.Now().Add(-time.Hour)
+	for p := range int32(3) {
+		r := &kgo.Record{Topic: "aged", Partition: p, Timestamp: written, Value: make([]byte, 10_000)}
+		rand.Read(r.Value)
+		check(t, c.client.ProduceSync(t.Context(), r).FirstErr())
+	}
+	c.commit(t, "behind", "aged", 3, 0)
+	c.commit(t, "current", "aged", 3, 1)
+	c.until(t, "the times of each partition", c.Nodes, func(all scraped) []error {
+		errs := []error{all.none(left, "consumergroup", "current")}
+		for _, p := range []string{"0", "1", "2"} {
+			waited := all.find(age, "consumergroup", "behind", "partition", p).sum()
+			spare := all.find(left, "consumergroup", "behind", "partition", p).sum() // four fifths of the bytes
+			if math.Abs(waited-time.Since(written).Seconds()) > 2 || math.Abs(spare/waited-4) > 0.1 {
+				errs = append(errs, fmt.Errorf("partition %s has waited %v s, and has %v s left", p, waited, spare))
+			}
+			errs = append(errs, all.one(0, age, "consumergroup", "current", "partition", p))
+		}
+		return errs
+	})
+	_, err := c.admin.DeleteTopic(t.Context(), "aged")
+	check(t, err)
 }
 
 func (c *cluster) testNames(t *testing.T) {
@@ -184,6 +217,8 @@ func (c *cluster) testDeadLeader(t *testing.T) {
 			all.none("kafka_consumergroup_lag", "consumergroup", "billing", "partition", partition),
 			all.none("kafka_consumergroup_lag_sum", "consumergroup", "billing"),
 			all.one(1, "weir_consumergroup_lag_unknown_partitions", "consumergroup", "billing"),
+			all.none("weir_consumergroup_lag_seconds", "consumergroup", "billing", "partition", partition),
+			all.one(1, "weir_consumergroup_lag_untimed_partitions", "consumergroup", "billing"),
 		}
 	}
 	victim.Pause(t)

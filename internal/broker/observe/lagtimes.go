@@ -1,0 +1,136 @@
+package observe
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"weir/internal/base/clock"
+	"weir/internal/config"
+	"weir/internal/lag"
+	"weir/internal/lag/probe"
+	"weir/internal/metadata/image"
+	"weir/internal/metadata/policy"
+	"weir/internal/metrics"
+)
+
+const (
+	// lagTimesBytes is how many bytes of records one scrape may read, from all sources together.
+	lagTimesBytes = 16 << 20
+	// lagTimesWait is how long a scrape waits for them. What arrives until lagTimesTimeout serves the next one.
+	lagTimesWait    = time.Second
+	lagTimesTimeout = 5 * time.Second
+)
+
+// lagTimes measures the lag of groups in time.
+type lagTimes struct {
+	clock clock.Clock
+	// open returns the logs of a broker, and a function to call afterwards.
+	open    func(broker int32) (source probe.Source, done func())
+	onError func(broker int32, err error)
+
+	memory probe.Memory
+	busy   sync.Map // the brokers that are being read, so that a hung disk holds only one goroutine
+}
+
+func newLagTimes(node *Node) *lagTimes {
+	return &lagTimes{
+		clock: node.Clock,
+		open: func(broker int32) (probe.Source, func()) {
+			if broker == node.ID {
+				return localLogs{node.Served}, func() {}
+			}
+			c := node.Peers.ConnectForMetrics(broker)
+			return probe.Leader{Send: c.Do}, c.Close
+		},
+		onError: func(broker int32, err error) {
+			node.Logger.Debug("some lags have no time in the metrics", "broker", broker, "err", err)
+		},
+	}
+}
+
+// refresh reads the first unread records from all brokers at once, and returns after lagTimesWait at the latest.
+func (l *lagTimes) refresh(ctx context.Context, byBroker map[int32][]probe.Query, nowMs int64) {
+	l.memory.Trim(slices.Concat(slices.Collect(maps.Values(byBroker))...))
+	var all clock.WaitGroup
+	for broker, queries := range byBroker {
+		if _, isBusy := l.busy.LoadOrStore(broker, true); isBusy {
+			continue
+		}
+		budget := probe.Budget{Bytes: lagTimesBytes / int64(len(byBroker)), LocalOnly: true}
+		all.Go(l.clock, func() {
+			defer l.busy.Delete(broker)
+			ctx, cancel := clock.WithTimeout(ctx, l.clock, lagTimesTimeout)
+			defer cancel()
+			source, done := l.open(broker)
+			defer done()
+			if err := l.memory.Refresh(ctx, source, queries, budget, nowMs); err != nil {
+				l.onError(broker, err)
+			}
+		})
+	}
+	waiting, finish := context.WithCancel(ctx)
+	defer finish()
+	clock.Go(l.clock, func() {
+		all.Wait(l.clock)
+		finish()
+	})
+	clock.Sleep(waiting, l.clock, lagTimesWait)
+}
+
+// setTimes fills in the times of the commits, whose ends must be set.
+func (s *offsetScrape) setTimes(ctx context.Context, times *lagTimes, settings *config.Effective, nowMs int64) {
+	policies := map[string]probe.Policy{}
+	queries := make([]probe.Query, len(s.Commits))
+	byBroker := map[int32][]probe.Query{}
+	for i, c := range s.Commits {
+		queries[i] = probe.Query{Offset: c.Offset, End: c.End, IsLive: i < s.liveCommits}
+		if c.Offset >= c.End {
+			continue
+		}
+		if _, isKnown := policies[c.Topic]; !isKnown {
+			policies[c.Topic] = resolvePolicy(s.img, settings, c.Topic)
+		}
+		t, _ := s.img.Topic(c.Topic)
+		p, _ := t.Partition(c.Partition)
+		queries[i].Partition = probe.Partition{
+			Topic: t.Name, TopicID: t.ID, Index: c.Partition, LeaderEpoch: p.LeaderEpoch,
+		}
+		queries[i].Policy = policies[c.Topic]
+		broker := p.Leader
+		if slices.Contains(p.ISR, s.self) { // it has every record below the high watermark
+			broker = s.self
+		}
+		byBroker[broker] = append(byBroker[broker], queries[i])
+	}
+	times.refresh(ctx, byBroker, nowMs)
+	for i := range s.Commits {
+		s.Commits[i].AgeSeconds, s.Commits[i].RetentionLeftSeconds = toSeconds(times.memory.Times(queries[i], nowMs))
+	}
+}
+
+func resolvePolicy(img *image.Image, settings *config.Effective, topic string) probe.Policy {
+	overrides, _ := policy.ApplyFloor(img, settings, topic)
+	c, _ := settings.StoredTopic(overrides) // the replicas log invalid settings
+	c.ProtectState(topic)
+	return probe.Policy{
+		Retention: lag.Retention{
+			Known: true, Deletes: c.CleanupDelete && !c.CleanupSuspended, Ms: c.RetentionMs, Bytes: c.RetentionBytes,
+		},
+		Compacted: c.CleanupCompact, Tiered: c.RemoteStorage,
+	}
+}
+
+// toSeconds keeps a partial deadline, since an alert should fire by the limit that is known.
+func toSeconds(t lag.Times) (age, left int64) {
+	age, left = metrics.Unknown, metrics.Unknown
+	if t.Age.Quality != lag.Unmeasured {
+		age = t.Age.Seconds()
+	}
+	if t.Deadline.Limit != lag.NoLimit {
+		left = t.Deadline.Seconds()
+	}
+	return age, left
+}

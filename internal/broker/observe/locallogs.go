@@ -1,0 +1,67 @@
+package observe
+
+import (
+	"context"
+
+	"weir/internal/lag"
+	"weir/internal/lag/probe"
+	"weir/internal/replication/partition"
+)
+
+// localLogs is a probe.Source for this broker's replicas. It never reads remote storage.
+type localLogs struct{ replicas Replicas }
+
+func (l localLogs) DescribeLogs(
+	_ context.Context, partitions map[probe.Partition]probe.Policy,
+) (map[probe.Partition]probe.Log, error) {
+	logs := map[probe.Partition]probe.Log{}
+	var failure error
+	for p := range partitions {
+		r, err := l.replicas.Replica(p.TopicID, p.Index)
+		if err != nil {
+			failure = err
+			continue
+		}
+		log := r.Log()
+		logs[p] = probe.Log{Start: log.LogStart(), LocalStart: log.LocalStart(), LocalBytes: log.Size()}
+	}
+	return logs, failure
+}
+
+// ReadBatches leaves a failure to the replica, which reports it, and goes on with the other partitions.
+func (l localLogs) ReadBatches(ctx context.Context, reads []probe.Read) (map[probe.Partition][]byte, error) {
+	batches := map[probe.Partition][]byte{}
+	for _, q := range reads {
+		if ctx.Err() != nil {
+			break
+		}
+		if data, err := l.read(q, len(batches) == 0); err == nil {
+			batches[q.Partition] = data
+		}
+	}
+	return batches, ctx.Err()
+}
+
+// read copies a large batch only if it is the first of a round, and its header is not enough.
+func (l localLogs) read(q probe.Read, isFirst bool) ([]byte, error) {
+	r, err := l.replicas.Replica(q.TopicID, q.Index)
+	if err != nil {
+		return nil, err
+	}
+	got, err := r.Read(partition.ReadRequest{
+		Offset: q.Offset, MaxBytes: int(q.MaxBytes), MinOne: true,
+		AnyReplica: true, Isolation: partition.ReadLogEnd, // a follower learns the high watermark late
+		CurrentLeaderEpoch: q.LeaderEpoch, LastFetchedEpoch: partition.None,
+	})
+	defer got.Release()
+	if err != nil || len(got.Regions) == 0 {
+		return nil, err
+	}
+	head := got.Regions[0]
+	head.N = min(head.N, int64(q.MaxBytes))
+	data, err := head.AppendTo(nil)
+	if err == nil && isFirst && lag.FindRecord(data, q.Offset) == (lag.Record{Offset: q.Offset}) {
+		return got.Regions[0].AppendTo(data[:0])
+	}
+	return data, err
+}

@@ -1,0 +1,125 @@
+package groups
+
+import (
+	"context"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
+	"weir/internal/lag"
+	"weir/internal/lag/probe"
+)
+
+const (
+	ageTitle      = "Behind"
+	deadlineTitle = "Loses records in"
+	notMeasured   = "not measured"
+
+	// The effort is small because pages refresh. What one refresh leaves out comes first in the next.
+	timesTimeout = 1500 * time.Millisecond
+	timesBytes   = 4 << 20
+)
+
+// measureTimes returns why some times are not measured. What it reads is remembered for this viewer alone.
+func measureTimes(ctx context.Context, id *web.Identity, c *client.Client, all statuses) error {
+	memory := web.State(id, func() *probe.Memory { return new(probe.Memory) })
+	effort := group.Effort{Timeout: timesTimeout, Bytes: timesBytes, Memory: memory}
+	return group.MeasureTimes(ctx, c, slices.Collect(maps.Values(all)), effort)
+}
+
+func formatSeconds(n int64) string {
+	if n == 0 {
+		return "0 s"
+	}
+	return ui.Duration(time.Duration(n) * time.Second)
+}
+
+func ageText(a lag.Age) string {
+	switch a.Quality {
+	case lag.Unmeasured:
+		return notMeasured
+	case lag.Partial:
+		return "≥ " + formatSeconds(a.Seconds())
+	default:
+		return formatSeconds(a.Seconds())
+	}
+}
+
+func deadlineText(d lag.Deadline) string {
+	switch {
+	case d.Quality == lag.Unmeasured:
+		return notMeasured
+	case d.Limit == lag.NoLimit:
+		return "–"
+	case d.Quality == lag.Partial && d.Seconds() > 0:
+		return "≤ " + formatSeconds(d.Seconds())
+	}
+	return formatSeconds(d.Seconds())
+}
+
+func ageCell(t lag.Times) g.Node {
+	if t.Age.Quality == lag.Unmeasured {
+		return ui.Muted(notMeasured)
+	}
+	return ui.Text(ageText(t.Age))
+}
+
+func deadlineCell(t lag.Times) g.Node {
+	if t.Deadline.Limit == lag.NoLimit {
+		return ui.Muted(deadlineText(t.Deadline))
+	}
+	return h.Span(ui.Tooltip("by "+string(t.Deadline.Limit)), ui.Text(deadlineText(t.Deadline)))
+}
+
+// groupCell shows a group's worst times. A group without partitions has nothing to measure.
+func groupCell(show func(lag.Times) g.Node) func(*group.Status) g.Node {
+	return func(s *group.Status) g.Node {
+		if len(s.Positions) == 0 && s.LagComplete() {
+			return ui.None()
+		}
+		return show(s.WorstTimes())
+	}
+}
+
+// ageOrder puts what is not measured before zero.
+func ageOrder(t lag.Times) int64 {
+	if t.Age.Quality == lag.Unmeasured {
+		return -1
+	}
+	return t.Age.Ms
+}
+
+func deadlineOrder(t lag.Times) int64 {
+	if t.Deadline.Limit == lag.NoLimit {
+		return math.MaxInt64
+	}
+	return t.Deadline.Ms
+}
+
+func timeStats(s *group.Status) (age, deadline ui.Stat) {
+	t := s.WorstTimes()
+	age = ui.Stat{Label: ageTitle, Value: ageText(t.Age), Note: "age of the first unread record"}
+	deadline = ui.Stat{Label: deadlineTitle, Value: deadlineText(t.Deadline)}
+	switch {
+	case t.Deadline.Limit != lag.NoLimit:
+		deadline.Note = "by " + string(t.Deadline.Limit) + ", if it stops reading"
+	case t.Deadline.Quality == lag.Complete:
+		deadline.Note = "retention threatens nothing unread"
+	}
+	return age, deadline
+}
+
+func timesNotice(reason error) g.Node {
+	if reason == nil {
+		return nil
+	}
+	return ui.Notice(ui.Info, "Some times are not measured", h.P(ui.Text(ui.Capitalize(reason.Error())+".")))
+}

@@ -1,0 +1,128 @@
+package lag
+
+import (
+	"math"
+	"testing"
+
+	"weir/internal/protocol/batch"
+)
+
+const (
+	nowMs  = 1_800_000_000_000
+	hourMs = 3_600_000
+)
+
+func TestMeasure(t *testing.T) {
+	// waiting has 100 unread records of 1000 bytes.
+	waiting := func(ageMs int64) Backlog {
+		return Backlog{First: Record{10, nowMs - ageMs, true}, End: 110, BytesPerOffset: 1000}
+	}
+	keep := func(ms, bytes int64) Retention { return Retention{Known: true, Deletes: true, Ms: ms, Bytes: bytes} }
+	unsized := waiting(hourMs)
+	unsized.BytesPerOffset = 0
+	hourOld, never := Age{hourMs, Complete}, Deadline{Quality: Complete}
+	for name, c := range map[string]struct {
+		backlog   Backlog
+		retention Retention
+		age       Age
+		deadline  Deadline
+	}{
+		"by time":       {waiting(hourMs), keep(3*hourMs, -1), hourOld, Deadline{2 * hourMs, ByTime, Complete}},
+		"by size":       {waiting(hourMs), keep(9*hourMs, 400_000), hourOld, Deadline{3 * hourMs, BySize, Complete}},
+		"time first":    {waiting(hourMs), keep(2*hourMs, 400_000), hourOld, Deadline{hourMs, ByTime, Complete}},
+		"overdue":       {waiting(hourMs), keep(1, -1), hourOld, Deadline{0, ByTime, Complete}},
+		"overfull":      {waiting(hourMs), keep(-1, 1), hourOld, Deadline{0, BySize, Complete}},
+		"a new burst":   {waiting(1), keep(-1, 400_000), Age{1, Complete}, Deadline{30_000, BySize, Complete}},
+		"no limits":     {waiting(hourMs), keep(-1, -1), hourOld, never},
+		"huge limits":   {waiting(hourMs), keep(math.MaxInt64, math.MaxInt64), hourOld, never},
+		"compacted":     {waiting(hourMs), Retention{Known: true, Ms: 1, Bytes: 1}, hourOld, never},
+		"no settings":   {waiting(hourMs), Retention{}, hourOld, Deadline{}},
+		"no size":       {unsized, keep(-1, 400_000), hourOld, Deadline{}},
+		"only the time": {unsized, keep(3*hourMs, 400_000), hourOld, Deadline{2 * hourMs, ByTime, Partial}},
+		"a fast clock":  {waiting(-1000), keep(-1, -1), Age{0, Complete}, never},
+		"the future":    {waiting(-hourMs), keep(hourMs, -1), Age{}, Deadline{}},
+		"no timestamp":  {waiting(nowMs + 1), keep(hourMs, 1), Age{}, Deadline{}},
+		"in seconds":    {waiting(nowMs - nowMs/1000), keep(hourMs, -1), Age{}, Deadline{}},
+		"not found":     {Backlog{First: Record{Offset: 9}, End: 10}, keep(hourMs, -1), Age{}, Deadline{}},
+		"only markers":  {Backlog{First: Record{Offset: 10}, End: 10}, Retention{}, Age{0, Complete}, never},
+	} {
+		if got := Measure(c.backlog, c.retention, nowMs); got != (Times{c.age, c.deadline}) {
+			t.Errorf("%s: got %+v, want %+v and %+v", name, got, c.age, c.deadline)
+		}
+	}
+}
+
+func TestWorst(t *testing.T) {
+	old := Times{Age{9000, Complete}, Deadline{7000, ByTime, Complete}}
+	urgent := Times{Age{2000, Complete}, Deadline{1000, BySize, Complete}}
+	for _, c := range []struct {
+		parts []Times
+		want  Times
+	}{
+		{nil, Times{}},
+		{[]Times{CaughtUp(), CaughtUp()}, CaughtUp()},
+		{[]Times{CaughtUp(), {}}, Times{}},
+		{[]Times{old, CaughtUp(), urgent}, Times{old.Age, urgent.Deadline}},
+		{[]Times{{}, CaughtUp(), old}, Times{Age{9000, Partial}, Deadline{7000, ByTime, Partial}}},
+		{[]Times{old, {}, CaughtUp()}, Times{Age{9000, Partial}, Deadline{7000, ByTime, Partial}}},
+	} {
+		if got := Worst(c.parts...); got != c.want {
+			t.Errorf("%+v: got %+v, want %+v", c.parts, got, c.want)
+		}
+	}
+}
+
+// build returns a batch with a record for each timestamp. A timestamp of 0 leaves a gap, as compaction does.
+func build(base int64, change func(*batch.Options), timestamps ...int64) []byte {
+	o := batch.NewOptions()
+	o.BaseOffset = base
+	if change != nil {
+		change(&o)
+	}
+	b := batch.NewBuilder(o)
+	for i, ts := range timestamps {
+		if ts != 0 {
+			b.AppendAt(int32(i), ts, nil, make([]byte, 100), nil)
+		}
+	}
+	return b.BuildUpTo(int32(len(timestamps) - 1))
+}
+
+func TestFindRecord(t *testing.T) {
+	zstd, _ := batch.ParseCodec("zstd")
+	slow := build(10, nil, 1000, 5000, 9000)
+	packed := build(10, func(o *batch.Options) { o.Codec = zstd }, 1000, 5000, 9000)
+	marker := build(9, func(o *batch.Options) { o.Control = true }, 1)
+	stamped := build(10, func(o *batch.Options) { o.TimestampType, o.LogAppendMs = batch.LogAppendTime, 77 }, 1, 9000)
+	garbled := append(packed[:batch.HeaderLen:batch.HeaderLen], make([]byte, len(packed)-batch.HeaderLen)...)
+	cleaned := build(10, func(o *batch.Options) { o.DeleteHorizonMs = 99 }, 5)
+	legacy := build(10, nil, 1000)
+	legacy[16] = 1 // the magic
+	for name, c := range map[string]struct {
+		data []byte
+		from int64
+		want Record
+	}{
+		"nothing":            {nil, 10, Record{Offset: 10}},
+		"the first record":   {slow, 10, Record{10, 1000, true}},
+		"within a batch":     {slow, 11, Record{11, 5000, true}},
+		"compressed":         {packed, 12, Record{12, 9000, true}},
+		"a header":           {slow[:batch.HeaderLen], 10, Record{10, 1000, true}},
+		"half a header":      {slow[:30], 10, Record{Offset: 10}},
+		"a cut slow batch":   {slow[:100], 11, Record{Offset: 11}},
+		"a cut quick batch":  {build(10, nil, 1000, 1100)[:100], 11, Record{11, 1000, true}},
+		"the broker's time":  {stamped[:100], 11, Record{11, 77, true}},
+		"only a marker":      {marker, 9, Record{Offset: 10}},
+		"after a marker":     {append(marker, slow...), 9, Record{10, 1000, true}},
+		"an emptied batch":   {build(10, nil, 0, 0), 10, Record{Offset: 12}},
+		"a compacted record": {build(10, nil, 1000, 0, 1100), 11, Record{12, 1100, true}},
+		"a compacted tail":   {build(10, nil, 1000, 0), 11, Record{Offset: 12}},
+		"a delete horizon":   {cleaned, 10, Record{10, 5, true}},
+		"garbled records":    {garbled, 11, Record{11, -1, true}},
+		"an old format":      {legacy, 10, Record{10, -1, true}},
+	} {
+		if got := FindRecord(c.data, c.from); got != c.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,114 @@
+package probe
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"weir/internal/lag"
+)
+
+const (
+	// A read starts small, and grows while its batch does not fit. The second size holds a producer's default batch of
+	// 16 KiB, and the last one the largest batch that a topic accepts by default.
+	firstReadBytes = 2112
+	readGrowth     = 8
+	maxReadBytes   = firstReadBytes * readGrowth * readGrowth * readGrowth
+
+	maxRoundBytes = 4 << 20
+	maxRoundReads = 1000
+	// maxFruitlessRounds ends a search that gets nothing, as while remote storage is down.
+	maxFruitlessRounds = 3
+)
+
+// ErrBudget means that there were more records to read than the budget allows.
+var ErrBudget = errors.New("there are too many records to read")
+
+// search looks for the first record from one position on.
+type search struct {
+	position
+	first     lag.Record
+	end       int64
+	isLive    bool
+	waits     int
+	readBytes int32
+	fruitless int
+	isOver    bool
+}
+
+func newSearch(at position, from int64, q Query, waits int) *search {
+	return &search{
+		position: at, first: lag.Record{Offset: from}, end: q.End,
+		isLive: q.IsLive, waits: waits, readBytes: firstReadBytes,
+	}
+}
+
+type searcher struct {
+	source    Source
+	bytesLeft int64
+	keep      func(*search) // is called when a search has advanced
+}
+
+func (r *searcher) run(ctx context.Context, searches []*search) error {
+	for open := range slices.Chunk(searches, maxRoundReads) {
+		for len(open) > 0 {
+			if r.bytesLeft <= 0 {
+				return ErrBudget
+			}
+			if err := r.readRound(ctx, r.chooseRound(open)); err != nil {
+				return err
+			}
+			open = slices.DeleteFunc(open, func(s *search) bool { return s.isOver })
+		}
+	}
+	return nil
+}
+
+// chooseRound returns at least one search, and at most one for each partition.
+func (r *searcher) chooseRound(open []*search) (round []*search) {
+	chosen, room := map[Partition]bool{}, min(r.bytesLeft, maxRoundBytes)
+	for _, s := range open {
+		if chosen[s.Partition] {
+			continue
+		}
+		room -= int64(s.readBytes)
+		if room < 0 && len(round) > 0 {
+			break
+		}
+		chosen[s.Partition] = true
+		round = append(round, s)
+	}
+	return round
+}
+
+func (r *searcher) readRound(ctx context.Context, round []*search) error {
+	reads := make([]Read, len(round))
+	for i, s := range round {
+		reads[i] = Read{Partition: s.Partition, Offset: s.first.Offset, MaxBytes: s.readBytes}
+	}
+	batches, err := r.source.ReadBatches(ctx, reads)
+	isFruitless := true
+	for _, s := range round {
+		if ctx.Err() != nil { // decompression takes time too
+			return ctx.Err()
+		}
+		data, isRead := batches[s.Partition]
+		r.bytesLeft -= int64(len(data))
+		switch next := lag.FindRecord(data, s.first.Offset); {
+		case !isRead:
+			s.isOver = true
+		case next == s.first:
+			s.readBytes = min(s.readBytes*readGrowth, maxReadBytes)
+		default:
+			s.first, s.isOver, isFruitless = next, next.Found || next.Offset >= s.end, false
+			r.keep(s)
+		}
+	}
+	for _, s := range round {
+		if isFruitless {
+			s.fruitless++
+			s.isOver = s.isOver || s.fruitless == maxFruitlessRounds
+		}
+	}
+	return err
+}

@@ -1,0 +1,66 @@
+package lag
+
+import "weir/internal/protocol/batch"
+
+// Record is the result of a search for the first record from some offset on.
+type Record struct {
+	// Offset is that of the record. If none was found, it is where the search has to go on.
+	Offset      int64
+	TimestampMs int64
+	Found       bool
+}
+
+// maxSpreadMs is how far the timestamps of a batch may lie apart for its header to stand for all of them.
+const maxSpreadMs = 500
+
+// FindRecord searches batches for the first record at or after an offset. It skips transaction markers, which consumers
+// never receive. data may end within a batch, since a header is often enough. A record that cannot be decoded, or has a
+// format from before Kafka 0.11, is found without a timestamp.
+func FindRecord(data []byte, from int64) Record {
+	for {
+		size, magic, err := batch.EntryLen(data)
+		switch {
+		case err == nil && magic != 2:
+			return Record{Offset: from, TimestampMs: batch.NoTimestamp, Found: true}
+		case err != nil || len(data) < batch.HeaderLen:
+			return Record{Offset: from}
+		}
+		b, isWhole := batch.Batch(data[:min(size, len(data))]), size <= len(data)
+		if !b.IsControl() && b.Count() > 0 && b.LastOffset() >= from {
+			if r := findInHeader(b, from); r.Found || !isWhole {
+				return r
+			}
+			if r := findInRecords(b, from); r.Found {
+				return r
+			}
+		}
+		from, data = max(from, b.NextOffset()), data[len(b):]
+	}
+}
+
+func findInHeader(b batch.Batch, from int64) Record {
+	r := Record{Offset: max(from, b.BaseOffset()), TimestampMs: b.BaseTimestamp(), Found: true}
+	isCompacted := b.Count() != b.LastOffsetDelta()+1 || b.HasDeleteHorizon()
+	spread := b.MaxTimestamp() - b.BaseTimestamp()
+	switch {
+	case isCompacted:
+		return Record{Offset: from}
+	case b.TimestampType() == batch.LogAppendTime:
+		r.TimestampMs = b.MaxTimestamp()
+	case from > b.BaseOffset() && (spread < 0 || spread > maxSpreadMs):
+		return Record{Offset: from}
+	}
+	return r
+}
+
+func findInRecords(b batch.Batch, from int64) Record {
+	for r, err := range b.Records(nil) {
+		if err != nil {
+			return Record{Offset: from, TimestampMs: batch.NoTimestamp, Found: true}
+		}
+		if r.Offset >= from {
+			return Record{Offset: r.Offset, TimestampMs: r.Timestamp, Found: true}
+		}
+	}
+	return Record{Offset: from}
+}

@@ -1,0 +1,126 @@
+package group
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"weir/internal/admin/group"
+	"weir/internal/lag"
+	"weir/internal/tool/internal/short"
+)
+
+// Options are the flags of List and Describe.
+type Options struct {
+	Times bool // show the lag in time in any table, and take longer to measure it
+}
+
+const notMeasured = "not measured"
+
+// showsTimes is false for a table that a script may read.
+func (o Options) showsTimes(s *short.Session) bool {
+	return o.Times || s.IsData() || s.Terminal || s.Dialogue
+}
+
+// measureTimes never fails the command, which is useful without the times.
+func (o Options) measureTimes(ctx context.Context, s *short.Session, listed []group.Listed, all statuses) {
+	if !o.showsTimes(s) {
+		return
+	}
+	effort, advice := group.Effort{Timeout: 2 * time.Second, Bytes: 16 << 20}, "; --time reads more, and waits longer"
+	if o.Times {
+		effort, advice = group.Effort{Timeout: brokerTimeout, Bytes: 256 << 20}, ""
+	}
+	groups := make([]*group.Status, len(listed))
+	for i, l := range listed {
+		groups[i] = all[l.ID]
+	}
+	err := group.MeasureTimes(ctx, s.Client, groups, effort)
+	if !group.NeedsMoreEffort(err) {
+		advice = ""
+	}
+	if err != nil && (o.Times || !s.IsData()) { // scripts that read JSON may not expect anything on standard error
+		s.Hint("some times are not measured: %v%s", err, advice)
+	}
+}
+
+// timeColumns returns the columns that timeCells fills.
+func (o Options) timeColumns(s *short.Session) []string {
+	switch {
+	case s.IsData():
+		return []string{"lagSeconds", "retentionLeftSeconds", "retentionLimit", "timesComplete"}
+	case o.showsTimes(s):
+		return []string{"behind", "loses records in"}
+	}
+	return nil
+}
+
+func (o Options) timeCells(s *short.Session, t lag.Times) []any {
+	switch {
+	case s.IsData():
+		return timeData(t)
+	case o.showsTimes(s):
+		return []any{ageText(t.Age), deadlineText(t.Deadline)}
+	}
+	return nil
+}
+
+// groupTimeCells is timeCells for a whole group. One without partitions has nothing to measure.
+func (o Options) groupTimeCells(s *short.Session, g *group.Status) []any {
+	cells := o.timeCells(s, g.WorstTimes())
+	if len(g.Positions) == 0 && g.LagComplete() && !s.IsData() {
+		clear(cells)
+	}
+	return cells
+}
+
+func timeData(t lag.Times) []any {
+	var age, left, limit any
+	if t.Age.Quality != lag.Unmeasured {
+		age = t.Age.Seconds()
+	}
+	switch {
+	case t.Deadline.Limit != lag.NoLimit:
+		left, limit = t.Deadline.Seconds(), t.Deadline.Limit
+	case t.Deadline.Quality == lag.Complete:
+		limit = "none"
+	}
+	return []any{age, left, limit, t.Age.Quality == lag.Complete && t.Deadline.Quality == lag.Complete}
+}
+
+func ageText(a lag.Age) string {
+	switch a.Quality {
+	case lag.Unmeasured:
+		return notMeasured
+	case lag.Partial:
+		return "≥" + formatSeconds(a.Seconds())
+	default:
+		return formatSeconds(a.Seconds())
+	}
+}
+
+func deadlineText(d lag.Deadline) string {
+	switch {
+	case d.Quality == lag.Unmeasured:
+		return notMeasured
+	case d.Limit == lag.NoLimit:
+		return "-"
+	case d.Quality == lag.Partial && d.Seconds() > 0:
+		return fmt.Sprintf("≤%s (%s)", formatSeconds(d.Seconds()), d.Limit)
+	}
+	return fmt.Sprintf("%s (%s)", formatSeconds(d.Seconds()), d.Limit)
+}
+
+// formatSeconds uses the two largest units, as in 45s, 14m05s and 6d23h.
+func formatSeconds(n int64) string {
+	const minute, hour, day = 60, 3600, 86400
+	switch {
+	case n >= day:
+		return fmt.Sprintf("%dd%02dh", n/day, n%day/hour)
+	case n >= hour:
+		return fmt.Sprintf("%dh%02dm", n/hour, n%hour/minute)
+	case n >= minute:
+		return fmt.Sprintf("%dm%02ds", n/minute, n%minute)
+	}
+	return fmt.Sprintf("%ds", n)
+}

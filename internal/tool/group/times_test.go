@@ -1,0 +1,104 @@
+package group
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/internal/admin/client"
+	"weir/internal/admin/group"
+	"weir/internal/tool/internal/short"
+	"weir/internal/tool/internal/short/shorttest"
+	"weir/weirtest"
+)
+
+var timed = Options{Times: true}
+
+func describeTimes(id string) shorttest.Command {
+	return func(ctx context.Context, s *short.Session) error { return timed.Describe(ctx, s, []string{id}) }
+}
+
+// startAged gives each topic one batch whose records are 50.5, 30.5 and 10.5 hours old. A group of the same name has
+// read the first.
+func startAged(t *testing.T, topics map[string][]string, more ...weirtest.Option) *shorttest.Cluster {
+	t.Parallel()
+	for name, settings := range topics {
+		more = append(more, weirtest.Topic(name, 1, settings...))
+	}
+	more = append(more, weirtest.Setting("offsets.topic.num.partitions", "1"))
+	c := shorttest.Connect(t, weirtest.Start(t, more...).Bootstrap())
+	producer := client.Library(c.NewClient(kgo.ManualFlushing()))
+	for name := range topics {
+		for _, minutes := range []time.Duration{3030, 1830, 630} {
+			at := time.Now().Add(-minutes * time.Minute)
+			r := &kgo.Record{Topic: name, Key: []byte("k"), Timestamp: at}
+			producer.Produce(t.Context(), r, func(_ *kgo.Record, err error) {
+				if err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		c.Check(producer.Flush(t.Context()))
+		c.Check(group.Store(t.Context(), c.Client, name, group.Offsets{{Topic: name}: 1}))
+	}
+	return c
+}
+
+func TestLagInTime(t *testing.T) {
+	c := startAged(t, map[string][]string{
+		"aging": nil, "compacted": {"cleanup.policy=compact"}, "full": {"retention.bytes=1"},
+	}, weirtest.Topic("two", 2), weirtest.Topic("marked", 1), weirtest.Topic("undated", 1),
+		weirtest.Setting("transaction.state.log.num.partitions", "1"))
+	c.Expect(plain, timed.List, 0, `LAG BEHIND LOSES RECORDS IN .* aging 2 1d06h 5d17h \(retention.ms\) `+
+		`.* compacted 2 1d06h - .* full 2 1d06h 0s \(retention.bytes\)$`)
+	c.Expect(plain, Options{}.List, 0, `TOPICS LAG aging classic Empty 0 aging 2 compacted`)
+	c.Expect(plain, describe("aging"), 0, `LAG MEMBERS aging 0 1 3 2$`)
+	c.Expect(shorttest.Answer("", nil), describe("aging"), 0, `IN MEMBERS aging 0 1 3 2 1d06h 5d17h`)
+	c.Expect(asJSON, describe("aging"), 0, `"lagSeconds":109\d\d\d,.*"lagSeconds": 109\d\d\d, `+
+		`"retentionLeftSeconds": 49\d\d\d\d, "retentionLimit": "retention.ms", "timesComplete": true`)
+
+	store := func(id string, offsets group.Offsets) { c.Check(group.Store(t.Context(), c.Client, id, offsets)) }
+	store("idle", group.Offsets{{Topic: "aging"}: 3})
+	c.Expect(asJSON, describe("idle"), 0,
+		`"lagSeconds": 0, "retentionLeftSeconds": null, "retentionLimit": "none", "timesComplete": true`)
+
+	c.Write("two", 1, 1)
+	store("uncommitted", group.Offsets{{Topic: "two"}: 0})
+	c.Expect(asJSON, describe("uncommitted"), 0,
+		`"lagSeconds": null, "retentionLeftSeconds": null, "retentionLimit": null, "timesComplete": false`)
+	store("uncommitted", group.Offsets{{Topic: "aging"}: 2})
+	c.Expect(plain, timed.List, 0, `aging,two ≥1 ≥10h3\dm ≤6d13h`)
+
+	c.Check(c.ProduceSync(t.Context(), &kgo.Record{Topic: "undated", Timestamp: time.UnixMilli(5)}).FirstErr())
+	store("undated", group.Offsets{{Topic: "undated"}: 0})
+	c.Expect(plain, describeTimes("undated"), 0, `undated 0 0 1 1 not measured not measured`)
+
+	transactional := client.Library(c.NewClient(kgo.TransactionalID("id")))
+	c.Check(transactional.BeginTransaction())
+	c.Check(transactional.ProduceSync(t.Context(), &kgo.Record{Topic: "marked"}).FirstErr())
+	c.Check(transactional.EndTransaction(t.Context(), kgo.TryCommit))
+	store("marked", group.Offsets{{Topic: "marked"}: 1})
+	c.Await(plain, describeTimes("marked"), 0, `marked 0 1 2 1 0s -`)
+}
+
+func TestLagInTimeWithFewRights(t *testing.T) {
+	c := startAged(t, map[string][]string{"described": nil, "read": nil, "secret": nil},
+		weirtest.Setting("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+		weirtest.Setting("allow.everyone.if.no.acl.found", "true"), weirtest.Setting("super.users", "User:root"))
+	c.Check(group.Store(t.Context(), c.Client, "read", group.Offsets{{Topic: "secret"}: 0}))
+	for _, acl := range []*kadm.ACLBuilder{
+		kadm.NewACLs().Topics("secret").Allow("User:other").Operations(kadm.OpAll),
+		kadm.NewACLs().Topics("read").Allow("User:*").Operations(kadm.OpRead),
+		kadm.NewACLs().Topics("described").Allow("User:*").Operations(kadm.OpDescribe),
+	} {
+		acl.ResourcePatternType(kadm.ACLPatternLiteral)
+		_, err := kadm.NewClient(client.Library(c.Client)).CreateACLs(t.Context(), acl)
+		c.Check(err)
+	}
+	c.Await(plain, describeTimes("described"), 0, `3 2 not measured not measured hint: .* READ on the topic is needed$`)
+	c.Expect(plain, describeTimes("read"), 0, `MEMBERS read 0 1 3 2 1d06h not measured hint: .* DESCRIBE_CONFIGS`)
+	c.Expect(asJSON, describe("described"), 0, `"lag": 2, .* "lagSeconds": null, .*false} \]$`)
+}
