@@ -9,10 +9,8 @@ import (
 
 	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/memfs"
-	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/checkpoint"
-	"weir/internal/storage/segment"
 )
 
 // backup is a copy of a node's log directories.
@@ -27,52 +25,6 @@ type backup struct {
 
 func (b *backup) holds(v *volume, l *ledger) bool {
 	return l.w.exists(b.files, path.Join(v.path, l.t.name))
-}
-
-// joinsHistories reports whether the backup ends in records that were truncated later, exactly where a newer
-// segment begins. Copied over the log, it would leave neither a gap nor an overlap. The manual lists that damage as
-// undetected.
-func (b *backup) joinsHistories(n *node, l *ledger) bool {
-	for _, v := range n.volumes {
-		last := b.findLastBatch(v, l)
-		if last == nil {
-			continue
-		}
-		next := segment.Path(path.Join(v.path, l.t.name), last.NextOffset(), segment.ExtLog, "")
-		if n.w.exists(n.disk, next) && !n.w.exists(b.files, next) && l.notes(n).hasReplaced(last) {
-			return true
-		}
-	}
-	return false
-}
-
-// findLastBatch returns the last intact batch of a log in the backup, or nil.
-func (b *backup) findLastBatch(v *volume, l *ledger) batch.Batch {
-	if !b.holds(v, l) {
-		return nil
-	}
-	var last batch.Batch
-	l.w.must(walk(b.files, path.Join(v.path, l.t.name), func(name string, _ fs.FileInfo) {
-		if path.Ext(name) != ".log" {
-			return
-		}
-		raw, err := vfs.ReadFile(b.files, name)
-		l.w.must(err)
-		for next, rest, err := batch.Next(raw); err == nil && next.CheckCRC(); next, rest, err = batch.Next(rest) {
-			last = next
-		}
-	}))
-	return last
-}
-
-// hasReplaced reports whether the node has written a batch of another leader epoch that ends where the given one does.
-func (r *replicaNotes) hasReplaced(old batch.Batch) bool {
-	for _, now := range r.written {
-		if now.NextOffset() == old.NextOffset() && now.LeaderEpoch() != old.LeaderEpoch() {
-			return true
-		}
-	}
-	return false
 }
 
 func (w *World) exists(disk *memfs.FS, name string) bool {
@@ -127,7 +79,6 @@ func (n *node) restoreVolumes() {
 	}
 	volumes, over, keepTimes := n.volumes, w.oneIn(2), w.oneIn(2)
 	over = over && !b.unlisted && !slices.ContainsFunc(w.ledgers, func(l *ledger) bool { return l.needsWhole(n) })
-	over = over && !slices.ContainsFunc(w.ledgers, func(l *ledger) bool { return b.joinsHistories(n, l) })
 	if w.oneIn(3) {
 		volumes = []*volume{oneOf(w.random(), volumes...)}
 	}

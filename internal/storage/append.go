@@ -174,6 +174,9 @@ func (l *Log) writeLocked(in *incoming) error {
 	if err := l.producers.applyLocked(in.bytes, seg); err != nil {
 		return l.undoAppendLocked(in, err)
 	}
+	if v.activeEnd == 0 {
+		l.noteBoundaryLocked()
+	}
 	l.epochs.noteBatches(in.bytes, v.logEnd)
 	v.logEnd = in.last + 1
 	v.activeEnd = seg.Size()

@@ -69,6 +69,7 @@ func (l *Log) AcceptLoss() error {
 	l.mu.Lock()
 	missing := l.auditor.missingSegments()
 	l.auditor.result.Store(&auditResult{})
+	l.boundaries.forgetSplicedLocked()
 	if l.prefix.isGoneLocked() {
 		l.raiseLogStartLocked(l.draft.localStart())
 	}
@@ -207,7 +208,7 @@ func (ld *loader) expected() audit.Expected {
 	e := audit.Expected{
 		Clean: past.HadCleanShutdown && !past.Unlisted && !past.CheckpointLost, LogStart: past.LogStart, RecoveryPoint: past.RecoveryPoint,
 		HighWatermark: past.HighWatermark, Cleaned: past.Cleaned, Committed: past.Committed, Indexed: ld.orphans, Listing: past.Listing,
-		Recorded: ld.recorded, Contiguous: ld.keptGap && !ld.holes,
+		Recorded: ld.recorded, Contiguous: ld.keptGap && !ld.holes, Spliced: ld.l.boundaries.listSplicedLocked(),
 	}
 	if ld.keptGap && ld.compactionRuledOut() {
 		e.Contiguous, e.Cleaned = true, min(past.Cleaned, past.RecoveryPoint)

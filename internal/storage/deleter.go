@@ -101,7 +101,13 @@ func (l *Log) RunDeletes(now time.Time) error {
 		l.deleter.setPendingLocked(append(due, l.deleter.pending...))
 		return storageError(l.Dir(), "delete", err)
 	}
-	return storageError(l.Dir(), "delete", l.deleter.remove(due))
+	err := l.deleter.remove(due)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.draft.gone == nil {
+		l.boundaries.pruneLocked(&l.draft)
+	}
+	return storageError(l.Dir(), "delete", err)
 }
 
 func (dl *deleter) takeDue(now time.Time) (due []deletion) {

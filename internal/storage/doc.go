@@ -11,6 +11,7 @@
 //	  OFFSET.snapshot           producer state below OFFSET          storage/producer
 //	  leader-epoch-checkpoint   where each leader epoch starts       storage/epoch
 //	  partition.metadata        the topic id
+//	  .weir-boundary-*          the leader epoch before a segment    boundaries.go
 //	  *.deleted                 waiting for file.delete.delay.ms
 //	  00…00.snapshot.deleted    the resume point                     resumepoint.go
 //	  *.stray                   set aside by recovery; never read    setaside.go
@@ -41,6 +42,7 @@
 //	identity      identity.go   the topic id
 //	deleter       deleter.go    renamed files that await their removal
 //	auditor       audit.go      how the log differs from its past
+//	boundaryFiles boundaries.go what preceded each segment when it was written
 //
 // The hardest rules are explained at the top of logstart.go, audit.go, truncate.go and resumepoint.go.
 //

@@ -63,7 +63,11 @@ func (ld *loader) rebuildEpochs() error {
 	l.epochs.Replace(nil) // keeps the walk from comparing with them
 	log.logStart = 0      // the epoch before the log start is needed too
 	scan := epochScan{held: epochBatch{epoch: -1}, start: math.MaxInt64, next: log.segments[0].BaseOffset()}
+	var splices []splice
 	for i, seg := range log.segments {
+		if ld.followsOtherRecords(seg.BaseOffset(), &scan) {
+			splices = append(splices, splice{base: seg.BaseOffset(), previous: scan.held.segment})
+		}
 		w := walk{local: &l.local, i: i, seg: seg, next: seg.BaseOffset()}
 		for w.pos < log.end(i) {
 			err := w.finishSegment(&log, func(e segment.Entry) error {
@@ -80,6 +84,7 @@ func (ld *loader) rebuildEpochs() error {
 		}
 	}
 	scan.release(math.MaxInt32)
+	ld.markSpliced(splices, &scan)
 	entries := make([]epoch.Entry, len(scan.batches))
 	for i, b := range scan.batches {
 		entries[i] = epoch.Entry{Epoch: b.epoch, StartOffset: b.start}

@@ -30,6 +30,8 @@ type Log struct {
 	auditor   auditor
 	prefix    RemotePrefix
 
+	boundaries boundaryFiles
+
 	start    startState
 	watchers watchers
 	critical atomic.Int32 // changes in progress that wait for file descriptors
@@ -93,6 +95,7 @@ func newLog(o *Options) *Log {
 		shared: s, health: &l.health, epochs: &l.epochs, identity: &l.identity, flusher: &l.flusher, local: &l.local,
 		producers: &l.producers, auditor: &l.auditor,
 	}
+	l.boundaries = boundaryFiles{shared: s, flusher: &l.flusher}
 	l.cfg.Store(o.Config)
 	l.flusher.lastFlushMs.Store(clock.Millis(l.clock.Now()))
 	l.deleter.dueMs.Store(never)

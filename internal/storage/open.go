@@ -102,6 +102,7 @@ func (ld *loader) load() error {
 		return err
 	}
 	l.producers.listSnapshotsLocked(files)
+	l.boundaries.loadLocked(files)
 	rebuildEpochs, err := ld.loadEpochs(files)
 	if err != nil {
 		return err
@@ -255,7 +256,9 @@ func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 		point = end
 	}
 	l.flusher.recovery.Store(point)
-	if rebuildEpochs || ld.epochsFall || ld.epochsChanged(v.localStart(), end) || ld.epochsMisplaced(v) {
+	l.boundaries.pruneLocked(v)
+	if rebuildEpochs || ld.epochsFall || ld.epochsChanged(v.localStart(), end) || ld.epochsMisplaced(v) ||
+		ld.epochsContradictBoundary(v) {
 		if err := ld.rebuildEpochs(); err != nil {
 			return err
 		}

@@ -230,6 +230,7 @@ func (l *Log) endAtLocked(end int64, keep int, size int64) error {
 	if err != nil {
 		return err
 	}
+	l.boundaries.pruneLocked(v) // a later segment may begin at the same offset, after other records
 	if v.activeEnd = v.active().Size(); v.activeEnd == 0 {
 		v.active().ResetCreated(l.clock.Now().UnixMilli())
 	}

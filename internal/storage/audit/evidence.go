@@ -39,6 +39,8 @@ type Expected struct {
 	Inventory []int64
 	// Indexed are the base offsets of index files that have no log file.
 	Indexed []int64
+	// Spliced are the base offsets of segments that were written after other records than now precede them.
+	Spliced []int64
 	// Listing is the last one before a crash.
 	Listing Listing
 	// Recorded is the extent at the moment when the process was killed.

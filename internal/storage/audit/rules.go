@@ -17,9 +17,11 @@ import (
 //	               leftover indexes                                also an interrupted compaction
 //	               the listing, the extent, Contiguous             also the cleaner's checkpoint
 //	Surplus        segments that a clean shutdown did not leave
+//	               segments that follow other records              the log start
 func Compare(expected Expected, found Found) Findings {
 	var all Findings
-	for _, rule := range []func(*Expected, *Found) Findings{shortTail, diverged, missingPrefix, gaps, surplus} {
+	rules := []func(*Expected, *Found) Findings{shortTail, diverged, missingPrefix, gaps, surplus, spliced}
+	for _, rule := range rules {
 		all = append(all, rule(&expected, &found)...)
 	}
 	return all
@@ -168,6 +170,18 @@ func surplus(e *Expected, f *Found) Findings {
 		}
 	}
 	return nil
+}
+
+func spliced(e *Expected, f *Found) Findings {
+	var all Findings
+	for _, base := range e.Spliced {
+		if base > max(e.LogStart, f.first()) {
+			detail := fmt.Sprintf("the segment at offset %d was written after other records than now precede it, "+
+				"as when an old copy is put over a log", base)
+			all = append(all, Finding{Kind: Surplus, Offset: base, End: f.End, Detail: detail})
+		}
+	}
+	return all
 }
 
 // between returns the ascending offsets that are in [from, to).

@@ -163,6 +163,44 @@ func TestBackupCopiedOverLaterSegmentsIsReported(t *testing.T) {
 	}
 }
 
+func TestCopyOfUncommittedRecordsOverLaterSegmentsIsReported(t *testing.T) {
+	n := newNode(t)
+	n.start()
+	l, _ := n.create(tp("t", 0), uuid.Zero)
+	appendIn := func(leaderEpoch int32) {
+		b := batch.NewBuilder(batch.NewOptions())
+		b.Append(0, nil, []byte("x"), nil)
+		how := storage.Append{LeaderEpoch: leaderEpoch, Assign: true, Origin: producer.OriginClient}
+		_, err := l.Append(b.Build(), how)
+		noError(t, err)
+	}
+	appendIn(0)
+	appendIn(0)
+	n.set.SyncNames()
+	noError(t, n.set.Crash())
+	backup := n.backUp("/a")
+
+	n.start()
+	l = n.mustLog()
+	_, err := l.Truncate(1)
+	noError(t, err)
+	appendIn(1)
+	noError(t, l.Roll())
+	appendIn(1)
+	noError(t, n.set.Close(1))
+	for path, content := range backup {
+		n.write(path, content)
+	}
+	for brokerEpoch := range int64(2) {
+		verdict := n.start().Verdict()
+		report := n.mustLog().Audit(1)
+		if verdict.PreviousEpoch != -1 || report.Damage == nil {
+			t.Fatalf("verdict %+v, findings %v", verdict, report.Findings)
+		}
+		noError(t, n.set.Close(2+brokerEpoch))
+	}
+}
+
 // Only a real file has a change time.
 func TestExtentsRestoredInPlaceAreNotTrusted(t *testing.T) {
 	dir, fsys := t.TempDir(), vfs.OS()

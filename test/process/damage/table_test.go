@@ -29,6 +29,8 @@ func (f files) targets() map[string]string {
 			switch base, ext := path.Base(name), path.Ext(name); {
 			case strings.HasSuffix(name, "/"):
 				out[label+":folder"] = name
+			case strings.HasPrefix(base, ".weir-boundary-"):
+				out[label+":boundary"] = name
 			case base[0] != '0':
 				out[label+":"+base] = name
 			default:
