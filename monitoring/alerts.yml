@@ -250,6 +250,42 @@ groups:
         annotations:
           summary: "Group {{ $labels.consumergroup }} has members but makes no progress in {{ $labels.topic }}-{{ $labels.partition }}."
           action: "Find the member that owns the partition with kafka-consumer-groups --describe, and read its log."
+      # Both rules apply in the last quarter of a record's life, and at most in its last day.
+      - alert: WeirConsumerLosingRecords
+        expr: >-
+          min by (job, consumergroup, topic) (
+            weir_consumergroup_retention_left_seconds < 86400
+            and 3 * weir_consumergroup_retention_left_seconds < weir_consumergroup_lag_seconds
+            unless delta(weir_consumergroup_retention_left_seconds[10m]) > 0
+            unless delta(weir_consumergroup_lag_seconds[10m]) < 0
+            unless kafka_consumergroup_lag + deriv(kafka_consumergroup_lag[10m]) * weir_consumergroup_retention_left_seconds < 0
+          )
+          and on (job, consumergroup) (
+            max_over_time(kafka_consumergroup_members[1d]) > 0 or changes(kafka_consumergroup_current_offset[1d]) > 0
+          )
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Retention may delete records of {{ $labels.topic }} that group {{ $labels.consumergroup }} has not read, in {{ $value | humanizeDuration }}."
+          action: "Run weir doctor, which prints a command that keeps the records longer. Then start or speed up the group's consumers."
+      # Many idle groups are abandoned, so they share one alert.
+      - alert: WeirIdleGroupsLosingRecords
+        expr: >-
+          count by (job) (count by (job, consumergroup) (
+            weir_consumergroup_retention_left_seconds < 86400
+            and 3 * weir_consumergroup_retention_left_seconds < weir_consumergroup_lag_seconds
+            unless delta(weir_consumergroup_retention_left_seconds[10m]) > 0
+            unless on (job, consumergroup) (
+              max_over_time(kafka_consumergroup_members[1d]) > 0 or changes(kafka_consumergroup_current_offset[1d]) > 0
+            )
+          ))
+        for: 5m
+        labels:
+          severity: info
+        annotations:
+          summary: "Retention may soon delete unread records of {{ $value }} groups that have been idle for a day."
+          action: "Run weir doctor, which names them. Start the groups that are still needed, and delete the others."
       - alert: WeirConsumerLagUnknown
         expr: sum by (job, instance) (weir_consumergroup_lag_unknown_partitions) > 0
         for: 10m

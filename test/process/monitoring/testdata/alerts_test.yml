@@ -28,6 +28,70 @@ tests:
           - {labels: '{alertname="WeirMirrorLagging", link="dr"}', value: 1}
           - {labels: '{alertname="WeirMirrorCutoverUnfinished", link="dr"}', value: 1}
           - {labels: '{alertname="WeirMirrorIncomplete", link="clash"}', value: 1}
+  - name: retention
+    interval: 1m
+    input_series:
+      - {series: 'weir_consumergroup_retention_left_seconds{job="b", consumergroup="stalled", topic="t"}', values: "7200-60x30"}
+      - {series: 'weir_consumergroup_lag_seconds{job="b", consumergroup="stalled", topic="t"}', values: "597600+60x30"}
+      - {series: 'kafka_consumergroup_lag{job="b", consumergroup="stalled", topic="t"}', values: "50x30"}
+      - {series: 'kafka_consumergroup_current_offset{job="b", consumergroup="stalled", topic="t"}', values: "7x30"}
+      - {series: 'kafka_consumergroup_members{job="b", consumergroup="stalled"}', values: "1x30"}
+      - {series: 'weir_consumergroup_retention_left_seconds{job="b", consumergroup="slow", topic="t"}', values: "7200-30x30"}
+      - {series: 'weir_consumergroup_lag_seconds{job="b", consumergroup="slow", topic="t"}', values: "597600+30x30"}
+      - {series: 'kafka_consumergroup_lag{job="b", consumergroup="slow", topic="t"}', values: "90+1x30"}
+      - {series: 'kafka_consumergroup_current_offset{job="b", consumergroup="slow", topic="t"}', values: "7+1x30"}
+      - {series: 'kafka_consumergroup_members{job="b", consumergroup="slow"}', values: "0x30"}
+      - {series: 'weir_consumergroup_retention_left_seconds{job="b", consumergroup="overtaken", topic="t"}', values: "0x30"}
+      - {series: 'weir_consumergroup_lag_seconds{job="b", consumergroup="overtaken", topic="t"}', values: "700000+60x30"}
+      - {series: 'kafka_consumergroup_lag{job="b", consumergroup="overtaken", topic="t"}', values: "50x30"}
+      - {series: 'kafka_consumergroup_current_offset{job="b", consumergroup="overtaken", topic="t"}', values: "7x30"}
+      - {series: 'kafka_consumergroup_members{job="b", consumergroup="overtaken"}', values: "1x30"}
+      - {series: 'weir_consumergroup_retention_left_seconds{job="b", consumergroup="gaining", topic="t"}', values: "0x30"}
+      - {series: 'weir_consumergroup_lag_seconds{job="b", consumergroup="gaining", topic="t"}', values: "700000-60x30"}
+      - {series: 'kafka_consumergroup_lag{job="b", consumergroup="gaining", topic="t"}', values: "90000x30"}
+      - {series: 'kafka_consumergroup_current_offset{job="b", consumergroup="gaining", topic="t"}', values: "7+100x30"}
+      - {series: 'kafka_consumergroup_members{job="b", consumergroup="gaining"}', values: "1x30"}
+      - {series: 'weir_consumergroup_retention_left_seconds{job="b", consumergroup="finishing", topic="t"}', values: "7200-60x30"}
+      - {series: 'weir_consumergroup_lag_seconds{job="b", consumergroup="finishing", topic="t"}', values: "597600+60x30"}
+      - {series: 'kafka_consumergroup_lag{job="b", consumergroup="finishing", topic="t"}', values: "50-1x30"}
+      - {series: 'kafka_consumergroup_current_offset{job="b", consumergroup="finishing", topic="t"}', values: "7+1x30"}
+      - {series: 'kafka_consumergroup_members{job="b", consumergroup="finishing"}', values: "1x30"}
+      - {series: 'weir_consumergroup_retention_left_seconds{job="b", consumergroup="unwritten", topic="t"}', values: "600+6x30"}
+      - {series: 'weir_consumergroup_lag_seconds{job="b", consumergroup="unwritten", topic="t"}', values: "6000+60x30"}
+      - {series: 'kafka_consumergroup_lag{job="b", consumergroup="unwritten", topic="t"}', values: "50x30"}
+      - {series: 'kafka_consumergroup_current_offset{job="b", consumergroup="unwritten", topic="t"}', values: "7x30"}
+      - {series: 'kafka_consumergroup_members{job="b", consumergroup="unwritten"}', values: "1x30"}
+      - {series: 'weir_consumergroup_retention_left_seconds{job="b", consumergroup="early", topic="t"}', values: "3600-60x30"}
+      - {series: 'weir_consumergroup_lag_seconds{job="b", consumergroup="early", topic="t"}', values: "0+60x30"}
+      - {series: 'kafka_consumergroup_lag{job="b", consumergroup="early", topic="t"}', values: "50x30"}
+      - {series: 'kafka_consumergroup_current_offset{job="b", consumergroup="early", topic="t"}', values: "7x30"}
+      - {series: 'kafka_consumergroup_members{job="b", consumergroup="early"}', values: "1x30"}
+      - {series: 'weir_consumergroup_retention_left_seconds{job="b", consumergroup="long", topic="t"}', values: "200000-60x30"}
+      - {series: 'weir_consumergroup_lag_seconds{job="b", consumergroup="long", topic="t"}', values: "900000+60x30"}
+      - {series: 'kafka_consumergroup_lag{job="b", consumergroup="long", topic="t"}', values: "50x30"}
+      - {series: 'kafka_consumergroup_current_offset{job="b", consumergroup="long", topic="t"}', values: "7x30"}
+      - {series: 'kafka_consumergroup_members{job="b", consumergroup="long"}', values: "1x30"}
+      - {series: 'weir_consumergroup_retention_left_seconds{job="b", consumergroup="abandoned", topic="t"}', values: "7200-60x30"}
+      - {series: 'weir_consumergroup_lag_seconds{job="b", consumergroup="abandoned", topic="t"}', values: "597600+60x30"}
+      - {series: 'kafka_consumergroup_lag{job="b", consumergroup="abandoned", topic="t"}', values: "50x30"}
+      - {series: 'kafka_consumergroup_current_offset{job="b", consumergroup="abandoned", topic="t"}', values: "7x30"}
+      - {series: 'kafka_consumergroup_members{job="b", consumergroup="abandoned"}', values: "0x30"}
+    promql_expr_test:
+      - expr: count by (alertname, consumergroup) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="WeirConsumerLosingRecords", consumergroup="stalled"}', value: 1}
+          - {labels: '{alertname="WeirConsumerLosingRecords", consumergroup="slow"}', value: 1}
+          - {labels: '{alertname="WeirConsumerLosingRecords", consumergroup="overtaken"}', value: 1}
+          - {labels: '{alertname="WeirIdleGroupsLosingRecords"}', value: 1}
+    alert_rule_test:
+      - alertname: WeirIdleGroupsLosingRecords
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {job: b, severity: info}
+            exp_annotations:
+              summary: "Retention may soon delete unread records of 1 groups that have been idle for a day."
+              action: "Run weir doctor, which names them. Start the groups that are still needed, and delete the others."
   - name: racks
     interval: 1m
     input_series:
