@@ -24,7 +24,7 @@ type DrainLag struct {
 
 	Watched         time.Duration
 	Written, Copied float64 // records per second in those partitions
-	IsCopiedAtMost  bool    // it stored records too seldom for more than an upper bound
+	IsCopiedRough   bool    // it stored records too seldom to show that it catches up
 
 	Unmeasured []Partition
 	Err        error // the first reason for that
@@ -50,7 +50,7 @@ func (l DrainLag) Trend() Trend {
 		return UnknownTrend
 	case l.Copied <= l.Written:
 		return FallsBehind
-	case l.IsCopiedAtMost:
+	case l.IsCopiedRough:
 		return UnknownTrend
 	}
 	return CatchesUp
@@ -98,8 +98,8 @@ func (l DrainLag) describeTrend() string {
 	if l.Copied == l.Written {
 		development = "does not shrink"
 	}
-	if l.IsCopiedAtMost {
-		copied = "at most " + copied
+	if l.IsCopiedRough {
+		copied = "roughly " + copied
 	}
 	return fmt.Sprintf("the lag %s, because producers write %s records a second and it copies %s",
 		development, formatRate(l.Written), copied)
@@ -139,8 +139,8 @@ func (l DrainLag) describeOutage() string {
 		return end
 	}
 	length := amount.Roughly(math.Ceil(float64(l.Records) / l.Copied))
-	if l.IsCopiedAtMost {
-		return end + ", which would now take at least " + length
+	if l.IsCopiedRough {
+		return end + ", which would now take roughly " + length
 	}
 	return end + ", which would now take about " + length
 }

@@ -70,7 +70,7 @@ func TestLagOfADrainedBroker(t *testing.T) {
 		},
 		"one large fetch": {
 			leader: growing(20000, 500), drained: inBursts(5, 8), trend: FallsBehind, seconds: 10,
-			says: "copies at most 400; .* at least 58 s$",
+			says: "copies roughly 400; .* roughly 58 s$",
 		},
 		"one large fetch, and few writes": {
 			leader: growing(20000, 5), drained: inBursts(5, 8), trend: UnknownTrend, seconds: 10,

@@ -238,15 +238,15 @@ func (w *lagWatch) summarize() {
 	for _, partitions := range w.groupByLeader() {
 		w.lag.Records += last.leaders.sum(partitions) - last.copies.sum(partitions)
 		w.lag.Written += computeRate(partitions, first.leaders, last.leaders, w.lag.Watched)
-		copied, isAtMost := w.estimateCopyRate(partitions)
+		copied, isRough := w.estimateCopyRate(partitions)
 		w.lag.Copied += copied
-		w.lag.IsCopiedAtMost = w.lag.IsCopiedAtMost || isAtMost
+		w.lag.IsCopiedRough = w.lag.IsCopiedRough || isRough
 	}
 }
 
 // estimateCopyRate measures from one step to another, because a window that begins just before a large fetch arrives
 // would show a broker as catching up that is not.
-func (w *lagWatch) estimateCopyRate(partitions []client.Partition) (perSecond float64, isAtMost bool) {
+func (w *lagWatch) estimateCopyRate(partitions []client.Partition) (perSecond float64, isRough bool) {
 	steps := w.listSteps(partitions)
 	if len(steps) == 0 {
 		return 0, true
