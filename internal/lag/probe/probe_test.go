@@ -24,6 +24,7 @@ type fakeSource struct {
 	log         Log
 	valueBytes  int
 	markersFrom int64 // 0 for none
+	moreRecords int64 // in each batch
 	isEmpty     bool
 	reads       []Read
 	bytes       int
@@ -46,7 +47,9 @@ func (f *fakeSource) ReadBatches(_ context.Context, reads []Read) (map[Partition
 		o := batch.NewOptions()
 		o.BaseOffset, o.Control = r.Offset, f.markersFrom > 0 && r.Offset >= f.markersFrom
 		b := batch.NewBuilder(o)
-		b.Append(nowMs-(end-r.Offset)*1000, nil, make([]byte, f.valueBytes), nil)
+		for i := range 1 + f.moreRecords {
+			b.Append(nowMs-(end-r.Offset-i)*1000, nil, make([]byte, f.valueBytes), nil)
+		}
 		data := b.Build()
 		if f.isEmpty || i > 0 && len(data) > int(r.MaxBytes) {
 			data = nil
@@ -94,6 +97,12 @@ func TestEachPositionIsReadOnce(t *testing.T) {
 		expect(t, refresh(t, m, source, ample, queries...), 90, 90, 60, 1, 0, -1, -1)
 		expect(t, []int64{int64(len(source.reads))}, 3)
 	}
+}
+
+func TestOneBatchServesAllGroupsWithinIt(t *testing.T) {
+	m, source, oneRead := new(Memory), &fakeSource{moreRecords: 9}, Budget{Bytes: 1}
+	expect(t, refresh(t, m, source, oneRead, at(0, 59), at(0, 50), at(0, 60)), 41, 50, -1)
+	expect(t, refresh(t, m, source, oneRead, at(0, 60), at(0, 65), at(0, 5)), 40, 35, -1)
 }
 
 func TestChangedLogsAreReadAgain(t *testing.T) {

@@ -55,7 +55,7 @@ func (r *searcher) run(ctx context.Context, searches []*search) error {
 			if r.bytesLeft <= 0 {
 				return ErrBudget
 			}
-			if err := r.readRound(ctx, r.chooseRound(open)); err != nil {
+			if err := r.readRound(ctx, open); err != nil {
 				return err
 			}
 			open = slices.DeleteFunc(open, func(s *search) bool { return s.isOver })
@@ -81,34 +81,38 @@ func (r *searcher) chooseRound(open []*search) (round []*search) {
 	return round
 }
 
-func (r *searcher) readRound(ctx context.Context, round []*search) error {
-	reads := make([]Read, len(round))
+// readRound reads for some of the open searches. The others use those batches too, if their records are among them.
+func (r *searcher) readRound(ctx context.Context, open []*search) error {
+	round := r.chooseRound(open)
+	reads, readFrom := make([]Read, len(round)), map[Partition]int64{}
 	for i, s := range round {
 		reads[i] = Read{Partition: s.Partition, Offset: s.first.Offset, MaxBytes: s.readBytes}
+		readFrom[s.Partition] = s.first.Offset
 	}
 	batches, err := r.source.ReadBatches(ctx, reads)
 	isFruitless := true
-	for _, s := range round {
+	for _, s := range open {
 		if ctx.Err() != nil { // decompression takes time too
 			return ctx.Err()
 		}
-		data, isRead := batches[s.Partition]
-		r.bytesLeft -= int64(len(data))
-		switch next := lag.FindRecord(data, s.first.Offset); {
-		case !isRead:
-			s.isOver = true
-		case next == s.first:
-			s.readBytes = min(s.readBytes*readGrowth, maxReadBytes)
-		default:
+		if s.first.Offset < readFrom[s.Partition] {
+			continue
+		}
+		if next := lag.FindRecord(batches[s.Partition], s.first.Offset); next != s.first {
 			s.first, s.isOver, isFruitless = next, next.Found || next.Offset >= s.end, false
 			r.keep(s)
 		}
 	}
 	for _, s := range round {
+		data, isRead := batches[s.Partition]
+		r.bytesLeft -= int64(len(data))
+		if s.first.Offset == readFrom[s.Partition] {
+			s.readBytes = min(s.readBytes*readGrowth, maxReadBytes)
+		}
 		if isFruitless {
 			s.fruitless++
-			s.isOver = s.isOver || s.fruitless == maxFruitlessRounds
 		}
+		s.isOver = s.isOver || !isRead || s.fruitless == maxFruitlessRounds
 	}
 	return err
 }
