@@ -183,9 +183,9 @@ func TestLossExcusesOnlyTheGapThatItExplains(t *testing.T) {
 	}
 }
 
-func TestWriteWaitsForItsCommitIfTheLeaseEndsBeforeTheAppend(t *testing.T) {
+func TestWriteWaitsForItsCommitIfThePermitEndsBeforeTheAppend(t *testing.T) {
 	r := newRig(t, 2, 1, 2)
-	r.lease.isCutOff.Store(true)
+	r.permit.isCutOff.Store(true)
 	s := newProduceState(r.newProduce(), r.call(), produceRequest(1, 1))
 	s.appendAll(t.Context(), nil)
 	got := r.rows(s.finishResponse())[0].ErrorCode
@@ -216,7 +216,7 @@ func TestUnknownPartitionsDoNotHideAStall(t *testing.T) {
 		unknown := produceRequest(1, 0).Topics[0]
 		unknown.Topic = "unknown"
 		req.Topics = slices.Insert(req.Topics, 0, unknown)
-		r.lease.isCutOff.Store(true)
+		r.permit.isCutOff.Store(true)
 		r.produce(t.Context(), req)
 		r.requireLogEnds(0, "during the stall")
 	})
@@ -225,10 +225,10 @@ func TestUnknownPartitionsDoNotHideAStall(t *testing.T) {
 func TestStalledWriteSeesThatItsTopicWasDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, 2, 1, 2)
-		r.lease.isCutOff.Store(true)
+		r.permit.isCutOff.Store(true)
 		time.AfterFunc(time.Millisecond, func() {
 			r.images.publish(image.New())
-			r.lease.renew()
+			r.permit.renew()
 		})
 		r.produce(t.Context(), produceRequest(1, 0, 1))
 		r.requireLogEnds(0, "after the deletion")
@@ -256,10 +256,10 @@ func TestRepeatsAreFoundAcrossEntriesOfOneTopicOnly(t *testing.T) {
 func TestStalledWriteIsCheckedAgainWhenItIsWoken(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, next := newRig(t, 2, 1, 2), newRig(t, 2, 1, 2)
-		r.lease.isCutOff.Store(true)
-		next.lease.isCutOff.Store(true)
+		r.permit.isCutOff.Store(true)
+		next.permit.isCutOff.Store(true)
 		r.replicas.byKey[partKey{id: rigTopic}] = next.replica(1) // a second stall, which does not end
-		time.AfterFunc(time.Millisecond, r.lease.renew)
+		time.AfterFunc(time.Millisecond, r.permit.renew)
 		r.produce(t.Context(), produceRequest(1, 1, 0))
 		r.requireLogEnds(0, "during the second stall")
 	})

@@ -14,27 +14,27 @@ import (
 	"weir/internal/replication/isr"
 )
 
-// fakeLease is valid until the broker is cut off, which affects only partition 1.
-type fakeLease struct {
+// fakePermit is valid until the broker is cut off, which affects only partition 1.
+type fakePermit struct {
 	isCutOff atomic.Bool
 
 	mu       sync.Mutex
 	rechecks []func()
 }
 
-func (l *fakeLease) Covers(id image.PartitionID, _ isr.Assignment) bool {
+func (l *fakePermit) Covers(id image.PartitionID, _ isr.Assignment) bool {
 	return !l.isCutOff.Load() || id.Partition != 1
 }
 
-func (l *fakeLease) IsSilent(int32) bool { return l.isCutOff.Load() }
+func (l *fakePermit) IsSilent(int32) bool { return l.isCutOff.Load() }
 
-func (l *fakeLease) Notify(recheck func()) {
+func (l *fakePermit) Notify(recheck func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.rechecks = append(l.rechecks, recheck)
 }
 
-func (l *fakeLease) renew() {
+func (l *fakePermit) renew() {
 	l.isCutOff.Store(false)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -57,7 +57,7 @@ func TestStalledWritesAreStoredOnlyWhenTheyCanBeAcknowledged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const crowd = 200
 		r := newRig(t, 2, 1, 2)
-		r.lease.isCutOff.Store(true)
+		r.permit.isCutOff.Store(true)
 		responses := make(chan wire.Response, crowd)
 		for i := range int32(crowd) {
 			req := produceRequest(1, 0, 1)
@@ -66,7 +66,7 @@ func TestStalledWritesAreStoredOnlyWhenTheyCanBeAcknowledged(t *testing.T) {
 		}
 		time.Sleep(minHoldTimeout - time.Second)
 		r.requireLogEnds(0, "during the stall")
-		r.lease.renew()
+		r.permit.renew()
 		for range crowd {
 			for _, row := range r.rows(<-responses) {
 				if row.ErrorCode != 0 {
@@ -83,7 +83,7 @@ func TestStalledWriteThatIsGivenUpIsNeverStored(t *testing.T) {
 	for name, clientTimeout := range timeouts {
 		synctest.Test(t, func(t *testing.T) {
 			r := newRig(t, 2, 1, 2)
-			r.lease.isCutOff.Store(true)
+			r.permit.isCutOff.Store(true)
 			ctx, cancel := context.WithTimeout(t.Context(), clientTimeout)
 			defer cancel()
 			began := time.Now()
@@ -91,7 +91,7 @@ func TestStalledWriteThatIsGivenUpIsNeverStored(t *testing.T) {
 			if took := time.Since(began); !closes || !errors.Is(fail.Err, errStalled) || took > minHoldTimeout {
 				t.Errorf("%s: got %v after %v", name, fail.Err, took)
 			}
-			r.lease.renew()
+			r.permit.renew()
 			synctest.Wait()
 			r.requireLogEnds(0, name)
 		})
@@ -101,10 +101,10 @@ func TestStalledWriteThatIsGivenUpIsNeverStored(t *testing.T) {
 func TestStalledWriteIsNotStoredAfterItsOwnTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, 2, 1, 2)
-		r.lease.isCutOff.Store(true)
+		r.permit.isCutOff.Store(true)
 		req := produceRequest(1, 0, 1)
 		req.TimeoutMillis = 5000
-		time.AfterFunc(6*time.Second, r.lease.renew)
+		time.AfterFunc(6*time.Second, r.permit.renew)
 		fail, closes := r.produce(t.Context(), req).(wire.Fail)
 		if !closes || !errors.Is(fail.Err, errStalled) {
 			t.Errorf("got %v, want a closed connection", fail.Err)
@@ -116,7 +116,7 @@ func TestStalledWriteIsNotStoredAfterItsOwnTimeout(t *testing.T) {
 func TestStallHoldsNoOtherWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, 2, 1, 2)
-		r.lease.isCutOff.Store(true)
+		r.permit.isCutOff.Store(true)
 		r.produce(t.Context(), produceRequest(0, 0, 1))
 		r.pending(r.produce(t.Context(), produceRequest(-1, 0, 1)))
 		r.requireLogEnds(2, "with acks=0 and acks=all")

@@ -115,7 +115,7 @@ func (h *MetadataFetch) Handle(ctx context.Context, c *Call, r kmsg.Request) wir
 		return unanswered(ctx)
 	}
 	out := fetchAnswer(req, res.(kraft.FetchResponse), regions, leaderNode(h.Raft, res, c.Conn.Listener()))
-	// In a healthy cluster, brokers send such fetches to standbys to learn their epochs.
+	// In a healthy cluster, brokers send such fetches to the other voters to learn their epochs.
 	out.Uncounted = body.(kraft.FetchRequest).Offset == math.MaxInt64
 	return out
 }

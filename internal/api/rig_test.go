@@ -31,7 +31,7 @@ import (
 // rig is a broker with node id 1 without network, controller and disk: an image
 // that tests change, and real replicas on a file system in memory.
 type rig struct {
-	lease fakeLease
+	permit fakePermit
 	testing.TB
 	producerIDs *limit.Pool
 	clock       clock.Clock
@@ -88,7 +88,7 @@ func (r *rig) open(p int32) *partition.Replica {
 	o.Producer.Pool = r.producerIDs
 	o.Extents = &r.extents
 	replica := partitiontest.New(r, storagetest.Open(r, o), partition.Options{
-		TopicID: rigTopic, Clock: r.clock, Lease: &r.lease,
+		TopicID: rigTopic, Clock: r.clock, Permit: &r.permit,
 	})
 	r.replicas.byKey[partKey{id: rigTopic, partition: p}] = replica
 	return replica

@@ -15,7 +15,7 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication"
 	"weir/internal/replication/isr"
-	"weir/internal/replication/lease"
+	"weir/internal/replication/permit"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
@@ -96,9 +96,9 @@ func (b *Broker) dirOffline(d *dirs.Dir, logs []*storage.Log, err error) {
 	}
 }
 
-// openLease prepares the lease, which the replicas need. It uses the later parts only once the node runs.
-func (b *Broker) openLease() {
-	o := lease.Options{
+// openPermit prepares the permit, which the replicas need. It uses the later parts only once the node runs.
+func (b *Broker) openPermit() {
+	o := permit.Options{
 		Term:        b.silence.ShortestTimeout(),
 		MayBeFenced: b.silence.MayBeFenced(),
 		CountVoters: b.quorum.CountVoters,
@@ -111,8 +111,8 @@ func (b *Broker) openLease() {
 		Clock:       b.clock,
 		Logger:      b.log(loggers.Replication),
 	}
-	b.lease = lease.New(o)
-	b.cutOff = lease.NewCutOff(o, func() []int32 { return b.watchdog.Health().Silent })
+	b.permit = permit.New(o)
+	b.cutOff = permit.NewCutOff(o, func() []int32 { return b.watchdog.Health().Silent })
 }
 
 // openReplicas makes the replica manager follow the image.
@@ -135,7 +135,7 @@ func (b *Broker) replicaOptions() replication.Options {
 		NodeID: b.o.Node.NodeID, FS: b.o.FS, Dirs: b.dirs, Clock: b.clock, Logger: b.log(loggers.Replication), Buffers: b.buffers,
 		Controller: b.quorum, Epoch: func() int64 { return b.lifecycle.Epoch() }, Leaderships: replication.AllLeaderships{b.groups, b.txns, b.shareState, b.delivery},
 		Connect: b.peers.ConnectToLeader, Window: b.windows, Cores: b.o.Cores,
-		DeletionTime: b.deletionTime, StampTime: b.stampTime, Lease: b.lease,
+		DeletionTime: b.deletionTime, StampTime: b.stampTime, Permit: b.permit,
 		Contact: func(id int32) isr.Contact { return b.watchdog.Contact(id) },
 		Waited:  func(id int32, w isr.Wait) { b.watchdog.NoteWait(id, w) },
 	}.WithSettings(b.o.Static)

@@ -138,7 +138,7 @@ func (l *ledger) facts(img *image.Image, p *image.Partition, s *state) fitness.F
 		f.MinISR, f.CanReport = l.m.MinISR(img, s.topic), img.Features().Directories()
 		f.LeaderHasPrefix = s.prefixHolder != nil && *s.prefixHolder == p.Leader
 		f.HasRoom = s.hasRoom
-		f.Standby = slices.ContainsFunc(p.ELR, func(id int32) bool { return standing.IsOnline(img, p, id) })
+		f.ELRIsOnline = slices.ContainsFunc(p.ELR, func(id int32) bool { return standing.IsOnline(img, p, id) })
 		f.Uptime = l.o.Clock.Now().Sub(l.m.began) * time.Duration(max(l.o.Pace.Speedup, 1))
 	}
 	return f

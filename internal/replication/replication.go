@@ -101,8 +101,8 @@ type Options struct {
 	Cores int
 	// Window is the memory by which fetches over long links may grow; nil: they keep their configured sizes.
 	Window *window.Budget
-	// Lease is passed to every replica, and may be nil.
-	Lease partition.Lease
+	// Permit is passed to every replica, and may be nil.
+	Permit partition.Permit
 	// Contact reports how recently a follower has fetched; nil: only MaxLag applies.
 	Contact func(broker int32) isr.Contact
 	// Waited is partition.Options.Waited for all replicas.
@@ -278,7 +278,7 @@ func New(o Options) *Manager {
 	})
 	m.common = partition.Options{
 		Self: o.NodeID, Clock: o.Clock, Buffers: o.Buffers, Failed: m.report, Due: m.isrs.add,
-		Truncating: m.prepareTruncation, AllowRefetch: m.ledger.allowRefetch, Lease: o.Lease,
+		Truncating: m.prepareTruncation, AllowRefetch: m.ledger.allowRefetch, Permit: o.Permit,
 		InISR: m.inISRAt, Unsettled: m.isrs.addUnsettled, Syncer: &partition.Syncer{Delay: o.Pace.SyncDelay},
 		Marked: func() { m.commitMarks.Add(1) },
 		Waited: m.o.Waited,

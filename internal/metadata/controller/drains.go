@@ -111,9 +111,9 @@ func checkDrainKeys(res image.Resource, ops []configOp) *Error {
 	return nil
 }
 
-// listReadyStandbys returns the standbys that can be expected to join a partition's ISR at once.
-func (c *Core) listReadyStandbys(img *image.Image, p *image.Partition, failing []int32) []int32 {
-	return slices.DeleteFunc(drain.ListStandbys(p, img.IsDrained), func(id int32) bool {
+// listReadySpares returns the spares that can be expected to join a partition's ISR at once.
+func (c *Core) listReadySpares(img *image.Image, p *image.Partition, failing []int32) []int32 {
+	return slices.DeleteFunc(drain.ListSpares(p, img.IsDrained), func(id int32) bool {
 		ses := c.soft.brokers[id]
 		isSilent := slices.Contains(failing, id) || ses != nil && ses.presence == sidelined
 		return isSilent || c.mayLag(id, p.Leader) || !standing.IsOnline(img, p, id)

@@ -64,7 +64,7 @@ func (c *Core) splitByNeed(img *image.Image, broker int32, failing []int32) (spa
 				successor = successor || !slices.Contains(failing, member) && (ses == nil || ses.presence != sidelined)
 			}
 		}
-		others = append(others, c.listReadyStandbys(img, p, failing)...)
+		others = append(others, c.listReadySpares(img, p, failing)...)
 		if successor && len(others) >= c.minISR(img, t) && rule.Accepts(others) {
 			spare = append(spare, id)
 		} else {

@@ -206,8 +206,8 @@ func (c *Core) Step(nowMs int64, v View) Output {
 		case v.Active:
 			c.judge(p, &out)
 		case mayFailWithLeader && leader.state != responsive && p.consent == OptedIn:
-			// A standby probes the broker of a suspect leader, so that it has a verdict as soon as it is elected.
-			// The leader's whole rack may be gone, and a controller registers none, so it probes all racks.
+			// An inactive controller probes the broker of a suspect leader, so that it has a verdict as soon as it is
+			// elected. The leader's whole rack may be gone, and a controller registers none, so it probes all racks.
 			c.judge(p, &out)
 			c.suspect(p, &out)
 		}

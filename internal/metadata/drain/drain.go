@@ -47,16 +47,16 @@ func ListIn(img *image.Image, p *image.Partition) []int32 {
 	return drained
 }
 
-// ListStandbys returns the drained replicas outside a partition's ISR. They keep copying, and join when it needs them.
+// ListSpares returns the drained replicas outside a partition's ISR. They keep copying, and join when it needs them.
 // A replica that a reassignment waits for is none, because only its lag keeps it out.
-func ListStandbys(p *image.Partition, isDrained func(broker int32) bool) []int32 {
-	var standbys []int32
+func ListSpares(p *image.Partition, isDrained func(broker int32) bool) []int32 {
+	var spares []int32
 	for _, id := range p.Replicas {
 		if isDrained(id) && !isAwaited(p, id) && !slices.Contains(p.ISR, id) {
-			standbys = append(standbys, id)
+			spares = append(spares, id)
 		}
 	}
-	return standbys
+	return spares
 }
 
 // IsUnthrottled reports whether a drain exempts a replica from replication throttles, as the ISR would have done.

@@ -25,7 +25,7 @@ func TestPollOfVoters(t *testing.T) {
 		outage              bool
 	}{
 		{"one voter", "L", observer, true, false, false},
-		{"a silent standby", "Lf-", observer, true, false, false},
+		{"a silent follower", "Lf-", observer, true, false, false},
 		{"a leader that is cut off", "L--", 0, false, false, false},
 		{"cut off with the leader", "Lf---", 1, false, false, false},
 		{"a leader that was replaced", "Lnn", 0, false, false, false},

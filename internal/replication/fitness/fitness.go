@@ -75,13 +75,13 @@ const (
 
 // Facts is what a broker knows about one of its replicas.
 type Facts struct {
-	Self      int32
-	Partition *image.Partition
-	MinISR    int
-	Racks     racks.Rule
-	CanReport bool // the metadata version has directories
-	Standby   bool // a member of the ELR could be elected now
-	Uptime    time.Duration
+	Self        int32
+	Partition   *image.Partition
+	MinISR      int
+	Racks       racks.Rule
+	CanReport   bool // the metadata version has directories
+	ELRIsOnline bool // a member of the ELR could be elected now
+	Uptime      time.Duration
 
 	Reasons Reasons
 	Home    uuid.UUID // the directory of its log; zero until that is open

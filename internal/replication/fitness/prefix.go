@@ -14,14 +14,14 @@ import (
 // repairStagger separates the repairs of two followers, which would otherwise leave the ISR together.
 const repairStagger = time.Second
 
-// standbyWait is how long the members of the ELR get to start. Without it, the node that is first after a restart of
+// elrWait is how long the members of the ELR get to start. Without it, the node that is first after a restart of
 // the whole cluster would make them delete their intact copies.
-const standbyWait = 30 * time.Second
+const elrWait = 30 * time.Second
 
 // prefixRepair is what a verdict remembers about such a replica.
 type prefixRepair struct {
 	dueAt           time.Duration // zero while no repair is possible
-	waitEnd         time.Duration // of standbyWait; zero until the partition has had a leader
+	waitEnd         time.Duration // of elrWait; zero until the partition has had a leader
 	triedToLeaveELR bool
 	keptInELR       bool // the controller has ignored that, as Apache Kafka's does
 }
@@ -29,7 +29,7 @@ type prefixRepair struct {
 func (s *situation) planPrefixRepair() prefixRepair {
 	plan := s.previous.prefix
 	if plan.waitEnd == 0 && s.Partition.Leader != image.NoLeader {
-		plan.waitEnd = s.Uptime + standbyWait
+		plan.waitEnd = s.Uptime + elrWait
 	}
 	plan.keptInELR = s.isKeptInELR()
 	if !s.canRepairPrefix() {
@@ -86,11 +86,11 @@ func (s *situation) awaitsSuccessor() bool {
 }
 
 func (s *situation) canGiveWay() bool {
-	return s.CanReport && s.Partition.Leader == s.Self && (s.others.InSync > 0 || s.Standby)
+	return s.CanReport && s.Partition.Leader == s.Self && (s.others.InSync > 0 || s.ELRIsOnline)
 }
 
-// awaitsStandby reports whether a leader may still get a replica to give way to.
-func (s *situation) awaitsStandby() bool {
+// awaitsELR reports whether a leader may still get a replica to give way to.
+func (s *situation) awaitsELR() bool {
 	end := s.previous.prefix.waitEnd
 	return s.blocksElection() && s.hasSuccessor() && (end == 0 || s.Uptime < end)
 }

@@ -12,7 +12,7 @@ func TestMissingPrefix(t *testing.T) {
 	const none = image.NoLeader
 	all, gone, same := ids(1, 2, 3), uuid.DirLost, uuid.Zero
 	plain := func(*Facts) {}
-	standby := func(f *Facts) { f.Standby = true }
+	withELR := func(f *Facts) { f.ELRIsOnline = true }
 	noRoom := func(f *Facts) { f.LeaderHasPrefix = true }
 	repairable := func(f *Facts) { f.LeaderHasPrefix, f.HasRoom = true, true }
 	oldVersion := func(f *Facts) { f.CanReport, f.Active, f.HasRoom = false, false, true }
@@ -27,7 +27,7 @@ func TestMissingPrefix(t *testing.T) {
 		"no leader":                  {none, nil, ids(1, 2), here, plain, Serve, here},
 		"elected, the ELR is down":   {1, ids(1), ids(2), here, plain, Close, same},
 		"elected, the ELR is empty":  {1, ids(1), nil, here, plain, AcceptLoss, same},
-		"elected, the ELR runs":      {1, ids(1), ids(2), here, standby, Close, gone},
+		"elected, the ELR runs":      {1, ids(1), ids(2), here, withELR, Close, gone},
 		"elected in a full ISR":      {1, all, nil, here, plain, Close, gone},
 		"the successor is undecided": {2, ids(2), ids(1), gone, plain, Withdraw, gone},
 		"the successor has failed":   {none, nil, ids(1, 2), gone, plain, Serve, here},
@@ -59,8 +59,8 @@ func TestLeaderWithoutPrefixWaitsForTheELROnlyAfterAStart(t *testing.T) {
 	}
 	v := decide(Verdict{}, 0, image.NoLeader, nil, ids(1, 2), Serve)
 	v = decide(v, time.Hour, 1, ids(1), ids(2), Close)
-	v = decide(v, time.Hour+standbyWait-1, 1, ids(1), ids(2), Close)
-	decide(v, time.Hour+standbyWait, 1, ids(1), ids(2), AcceptLoss)
+	v = decide(v, time.Hour+elrWait-1, 1, ids(1), ids(2), Close)
+	decide(v, time.Hour+elrWait, 1, ids(1), ids(2), AcceptLoss)
 
 	following := decide(Verdict{}, 0, 2, ids(1, 2), nil, Serve)
 	decide(following, time.Hour, 1, ids(1), ids(2), AcceptLoss)

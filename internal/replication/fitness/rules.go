@@ -48,7 +48,7 @@ var rules = []rule{
 	// A Partial log goes on: no replica is known to be better, so it takes part in the election.
 
 	{LacksPrefix, (*situation).canGiveWay, Close, lost},
-	{LacksPrefix, (*situation).awaitsStandby, Close, unchanged},
+	{LacksPrefix, (*situation).awaitsELR, Close, unchanged},
 	{LacksPrefix, (*situation).lastResort, AcceptLoss, unchanged},
 
 	{Refilling, nil, Refill, lost},

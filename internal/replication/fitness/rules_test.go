@@ -23,7 +23,7 @@ func TestRules(t *testing.T) {
 	const none = image.NoLeader
 	all, gone, same := ids(1, 2, 3), uuid.DirLost, uuid.Zero
 	idle := func(f Facts) Facts { f.Active = false; return f }
-	standby := func(f Facts) Facts { f.Standby = true; return f }
+	withELR := func(f Facts) Facts { f.ELRIsOnline = true; return f }
 	returning := func(f Facts) Facts { f.Returning = true; return f }
 	for name, c := range map[string]struct {
 		facts  Facts
@@ -48,7 +48,7 @@ func TestRules(t *testing.T) {
 		"unreadable and elected":          {facts(Unreadable, 1, ids(1), nil, here), Close, gone},
 		"unreadable without a leader":     {facts(Unreadable, none, nil, nil, here), Close, same},
 		"blocking, the ELR is down":       {facts(Damaged|Blocking, 1, ids(1), ids(2), here), Serve, here},
-		"blocking, the ELR runs":          {standby(facts(Damaged|Blocking, 1, ids(1), ids(2), here)), Withdraw, gone},
+		"blocking, the ELR runs":          {withELR(facts(Damaged|Blocking, 1, ids(1), ids(2), here)), Withdraw, gone},
 		"refilling and elected":           {facts(Refilling, 1, all, nil, here), Refill, gone},
 		"unavailable":                     {facts(Unavailable, 2, ids(2), nil, gone), Serve, same},
 		"damaged in a full ISR":           {facts(Damaged, 1, all, nil, here), Withdraw, gone},

@@ -109,16 +109,16 @@ func (s *Situation) cutOff(r Replica) bool {
 func (s *Situation) replaceable(r Replica, healthy Brokers) bool {
 	others := s.others(r, healthy)
 	if r.writable() && !(r.Leader == s.Self && s.cutOff(r)) {
-		return others.Suffice() || others.InSync > 0 && s.others(s.addStandbys(r), healthy).Suffice()
+		return others.Suffice() || others.InSync > 0 && s.others(s.addSpares(r), healthy).Suffice()
 	}
 	return others.InSync > 0 && others.CouldTakeWrites()
 }
 
-// addStandbys returns r as it will be once its drained replicas have joined the ISR.
-func (s *Situation) addStandbys(r Replica) Replica {
+// addSpares returns r as it will be once its drained replicas have joined the ISR.
+func (s *Situation) addSpares(r Replica) Replica {
 	p := *r.Partition
-	standbys := drain.ListStandbys(r.Partition, func(id int32) bool { return s.Drained[id] })
-	p.ISR = slices.Concat(p.ISR, standbys)
+	spares := drain.ListSpares(r.Partition, func(id int32) bool { return s.Drained[id] })
+	p.ISR = slices.Concat(p.ISR, spares)
 	r.Partition = &p
 	return r
 }

@@ -8,14 +8,15 @@ import (
 )
 
 // A write with acks=1 is usually acknowledged as soon as it is appended. It is held in two cases: with flush.messages=1
-// until the leader's fsync, and without a lease until the ISR has it. If that lasts, further writes wait before
+// until the leader's fsync, and without a permit until the ISR has it. If that lasts, further writes wait before
 // they are appended, so that a producer that gives up and retries stores no copies.
 
 // stallAfter is how long a follower must lack records before writes wait without being appended.
 const stallAfter = 2 * time.Second
 
-// Lease says whether a leader is sure that it has not been replaced. Package lease implements it. No method may block.
-type Lease interface {
+// Permit says whether a leader is sure that it has not been replaced. Package permit implements it. No method may
+// block.
+type Permit interface {
 	Covers(id image.PartitionID, a isr.Assignment) bool
 	// IsSilent reports whether another broker has stopped fetching from this one.
 	IsSilent(broker int32) bool
@@ -34,8 +35,8 @@ func (r *Replica) tryAcknowledgeLocked(end int64) bool {
 	if end > r.Log().CommitLimit() {
 		return false
 	}
-	if r.lease != nil && !r.mu.leader.IsReplicated(end) {
-		covered := r.checkLeaseLocked()
+	if r.permit != nil && !r.mu.leader.IsReplicated(end) {
+		covered := r.checkPermitLocked()
 		if !covered {
 			return false
 		}
@@ -44,20 +45,20 @@ func (r *Replica) tryAcknowledgeLocked(end int64) bool {
 	return true
 }
 
-// checkLeaseLocked reports whether the lease covers this leader. If not, recheckLease will be called.
-func (r *Replica) checkLeaseLocked() bool {
+// checkPermitLocked reports whether the permit covers this leader. If not, recheckPermit will be called.
+func (r *Replica) checkPermitLocked() bool {
 	id := image.PartitionID{Topic: r.topicID, Partition: r.id}
-	covered := r.lease.Covers(id, r.mu.leader.Assignment())
-	if !covered && !r.mu.awaitsLease {
-		r.mu.awaitsLease = true
-		r.lease.Notify(r.recheckLease)
+	covered := r.permit.Covers(id, r.mu.leader.Assignment())
+	if !covered && !r.mu.awaitsPermit {
+		r.mu.awaitsPermit = true
+		r.permit.Notify(r.recheckPermit)
 	}
 	return covered
 }
 
-func (r *Replica) recheckLease() {
+func (r *Replica) recheckPermit() {
 	r.mu.Lock()
-	r.mu.awaitsLease = false
+	r.mu.awaitsPermit = false
 	r.unlockChanged()
 }
 
@@ -77,13 +78,13 @@ func (r *Replica) CheckStall() <-chan struct{} {
 }
 
 func (r *Replica) checkStallLocked() bool {
-	if r.lease == nil || r.mu.leader == nil {
+	if r.permit == nil || r.mu.leader == nil {
 		return false
 	}
-	if !r.mu.leader.HasStuckFollower(r.clock.Now(), stallAfter, r.lease.IsSilent) {
+	if !r.mu.leader.HasStuckFollower(r.clock.Now(), stallAfter, r.permit.IsSilent) {
 		return false
 	}
-	return !r.checkLeaseLocked()
+	return !r.checkPermitLocked()
 }
 
 // releaseStalledLocked wakes the writes that wait to be appended, once they may be.

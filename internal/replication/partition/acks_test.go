@@ -12,47 +12,47 @@ import (
 	"weir/internal/replication/isr"
 )
 
-type fakeLease struct {
+type fakePermit struct {
 	valid   bool
 	silent  int32
 	recheck func()
 }
 
-func (l *fakeLease) Covers(image.PartitionID, isr.Assignment) bool { return l.valid }
-func (l *fakeLease) IsSilent(broker int32) bool                    { return broker == l.silent }
-func (l *fakeLease) Notify(recheck func())                         { l.recheck = recheck }
+func (l *fakePermit) Covers(image.PartitionID, isr.Assignment) bool { return l.valid }
+func (l *fakePermit) IsSilent(broker int32) bool                    { return broker == l.silent }
+func (l *fakePermit) Notify(recheck func())                         { l.recheck = recheck }
 
-func TestLeaderWithoutALeaseHoldsAcksOne(t *testing.T) {
+func TestLeaderWithoutAPermitHoldsAcksOne(t *testing.T) {
 	assign := func(e *env, leaderEpoch, partitionEpoch int32, members ...int32) {
 		a := isr.Assignment{Replicas: []int32{1, 2, 3, 4}, ISR: members, LeaderEpoch: leaderEpoch}
 		a.PartitionEpoch = partitionEpoch
 		e.Lead(a, start)
 	}
 	fetch := func(e *env, follower int32) { e.Fetched(isr.Fetch{Follower: follower, LeaderEpoch: 1, Offset: 1}) }
-	for name, end := range map[string]func(*env, *fakeLease){
-		"replicated":    func(e *env, _ *fakeLease) { fetch(e, 3) },
-		"smaller ISR":   func(e *env, _ *fakeLease) { assign(e, 1, 2, 1, 2) },
-		"elected again": func(e *env, _ *fakeLease) { assign(e, 2, 2, 1) },
-		"replaced":      func(e *env, _ *fakeLease) { e.Follow(3, 2, 2) },
-		"renewed": func(_ *env, l *fakeLease) {
+	for name, end := range map[string]func(*env, *fakePermit){
+		"replicated":    func(e *env, _ *fakePermit) { fetch(e, 3) },
+		"smaller ISR":   func(e *env, _ *fakePermit) { assign(e, 1, 2, 1, 2) },
+		"elected again": func(e *env, _ *fakePermit) { assign(e, 2, 2, 1) },
+		"replaced":      func(e *env, _ *fakePermit) { e.Follow(3, 2, 2) },
+		"renewed": func(_ *env, l *fakePermit) {
 			l.valid = true
 			l.recheck()
 		},
 	} {
 		e := newReplica(t, func(c *config.Topic) { c.MinInsyncReplicas = 4 }) // so the high watermark cannot move
-		lease := new(fakeLease)
-		e.lease = lease
+		permit := new(fakePermit)
+		e.permit = permit
 		assign(e, 1, 1, 1, 2, 3)
 		commit, err := e.WaitCommitted(e.produce(t, AcksLeader, "a"))
 		if err != nil {
 			t.Fatal(err)
 		}
 		fetch(e, 2)
-		lease.recheck()
+		permit.recheck()
 		if commit == nil || commit.Decided() {
 			t.Fatalf("%s: acknowledged although a possible successor lacks the record", name)
 		}
-		end(e, lease)
+		end(e, permit)
 		refused := errors.As(commit.Err(), new(*NotLeaderError))
 		_, acked := e.ForgetAcked(0)
 		if !commit.Decided() || refused != (name == "replaced") || acked == refused {
@@ -61,34 +61,34 @@ func TestLeaderWithoutALeaseHoldsAcksOne(t *testing.T) {
 	}
 }
 
-func TestAcksOneIsNotHeldWithALeaseOrWithoutFollowers(t *testing.T) {
+func TestAcksOneIsNotHeldWithAPermitOrWithoutFollowers(t *testing.T) {
 	for valid, members := range map[bool][]int32{true: {1, 2, 3}, false: {1}} {
 		e := newReplica(t, nil)
-		e.lease = &fakeLease{valid: valid}
+		e.permit = &fakePermit{valid: valid}
 		e.lead(1, members...)
 		if e.produce(t, AcksLeader, "a").Held {
-			t.Errorf("held with the ISR %v; the lease is valid: %t", members, valid)
+			t.Errorf("held with the ISR %v; the permit is valid: %t", members, valid)
 		}
 	}
 }
 
-func TestWritesStallOnlyWithoutALeaseAndBehindAStuckFollower(t *testing.T) {
+func TestWritesStallOnlyWithoutAPermitAndBehindAStuckFollower(t *testing.T) {
 	const inSync, outOfSync = 2, 3
 	for name, c := range map[string]struct {
-		lease  fakeLease
+		permit fakePermit
 		lacked time.Duration // by the follower in the ISR
 		want   bool
 	}{
 		"a brief hold":                      {lacked: stallAfter},
 		"a long hold":                       {lacked: stallAfter + time.Millisecond, want: true},
-		"a silent follower, and no write":   {lease: fakeLease{silent: inSync}, want: true},
-		"a silent follower outside the ISR": {lease: fakeLease{silent: outOfSync}},
+		"a silent follower, and no write":   {permit: fakePermit{silent: inSync}, want: true},
+		"a silent follower outside the ISR": {permit: fakePermit{silent: outOfSync}},
 		"an idle partition":                 {},
-		"a lease":                           {lease: fakeLease{valid: true, silent: inSync}, lacked: time.Minute},
+		"a permit":                          {permit: fakePermit{valid: true, silent: inSync}, lacked: time.Minute},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			e := newReplica(t, nil)
-			e.lease, e.Replica.clock = &c.lease, clock.System{}
+			e.permit, e.Replica.clock = &c.permit, clock.System{}
 			e.Lead(isr.Assignment{Replicas: []int32{1, 2, 3}, ISR: []int32{1, inSync}, LeaderEpoch: 1}, time.Now())
 			e.Fetched(isr.Fetch{Follower: inSync, LeaderEpoch: 1, Now: time.Now()})
 			time.Sleep(time.Hour)
@@ -104,24 +104,24 @@ func TestWritesStallOnlyWithoutALeaseAndBehindAStuckFollower(t *testing.T) {
 }
 
 func TestStallEnds(t *testing.T) {
-	for name, end := range map[string]func(*env, *fakeLease){
-		"renewed": func(_ *env, l *fakeLease) {
+	for name, end := range map[string]func(*env, *fakePermit){
+		"renewed": func(_ *env, l *fakePermit) {
 			l.valid = true
 			l.recheck()
 		},
-		"the follower returns": func(e *env, l *fakeLease) {
+		"the follower returns": func(e *env, l *fakePermit) {
 			l.silent = 0
 			e.Fetched(isr.Fetch{Follower: 2, LeaderEpoch: 1})
 		},
-		"smaller ISR": func(e *env, _ *fakeLease) {
+		"smaller ISR": func(e *env, _ *fakePermit) {
 			e.Lead(isr.Assignment{Replicas: []int32{1, 2}, ISR: []int32{1}, LeaderEpoch: 1, PartitionEpoch: 9}, start)
 		},
-		"replaced": func(e *env, _ *fakeLease) { e.Follow(2, 2, 9) },
-		"retired":  func(e *env, _ *fakeLease) { e.Retire(errors.New("deleted")) },
+		"replaced": func(e *env, _ *fakePermit) { e.Follow(2, 2, 9) },
+		"retired":  func(e *env, _ *fakePermit) { e.Retire(errors.New("deleted")) },
 	} {
 		e := newReplica(t, nil)
-		lease := &fakeLease{silent: 2}
-		e.lease = lease
+		permit := &fakePermit{silent: 2}
+		e.permit = permit
 		e.lead(1, 1, 2)
 		stallEnded := e.CheckStall()
 		hasEnded := func() bool {
@@ -132,11 +132,11 @@ func TestStallEnds(t *testing.T) {
 				return false
 			}
 		}
-		lease.recheck()
+		permit.recheck()
 		if stallEnded == nil || hasEnded() {
 			t.Fatalf("%s: writes do not wait after a failed renewal", name)
 		}
-		end(e, lease)
+		end(e, permit)
 		if !hasEnded() {
 			t.Errorf("%s: writes still wait", name)
 		}
@@ -145,19 +145,19 @@ func TestStallEnds(t *testing.T) {
 
 func TestHeldWriteOutlastsFailedRenewals(t *testing.T) {
 	e := newReplica(t, nil)
-	lease := new(fakeLease)
-	e.lease = lease
+	permit := new(fakePermit)
+	e.permit = permit
 	e.lead(1, 1, 2)
 	commit, err := e.WaitCommitted(e.produce(t, AcksLeader, "a"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, isRenewed := range []bool{false, false, true} {
-		recheck := lease.recheck
+		recheck := permit.recheck
 		if recheck == nil {
 			t.Fatal("the replica does not await the next renewal")
 		}
-		lease.valid, lease.recheck = isRenewed, nil
+		permit.valid, permit.recheck = isRenewed, nil
 		recheck()
 		if commit.Decided() != isRenewed {
 			t.Fatalf("renewed %t, decided %t", isRenewed, commit.Decided())

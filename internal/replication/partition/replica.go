@@ -62,7 +62,7 @@ type Options struct {
 	Clock   clock.Clock
 	Buffers *batch.Pool // shared by all replicas
 	Syncer  *Syncer     // shared too; nil makes one for this replica
-	Lease   Lease       // nil: a leader always acknowledges acks=1 alone
+	Permit  Permit      // nil: a leader always acknowledges acks=1 alone
 	// Failed is told of errors of the log's disk or data, with no lock held.
 	Failed func(r *Replica, err error)
 	// Due is told that an ISR change may be due now, with no lock held; nil: nobody.
@@ -104,7 +104,7 @@ type Replica struct {
 	clock   clock.Clock
 	buffers *batch.Pool
 	syncer  *Syncer
-	lease   Lease
+	permit  Permit
 	stats   Stats
 	failed  func(*Replica, error)
 	due     func(*Replica)
@@ -149,8 +149,8 @@ type Replica struct {
 		txnGaps map[int64]int64 // see NoteTransactionGap
 		listed  bool            // see Options.Unsettled
 
-		held        commitQueue // see Appended.Held
-		awaitsLease bool        // Lease.Notify has yet to call back
+		held         commitQueue // see Appended.Held
+		awaitsPermit bool        // Permit.Notify has yet to call back
 
 		stallEnded chan struct{} // see CheckStall; nil while no write waits for it
 	}
@@ -196,7 +196,7 @@ func New(o Options) *Replica {
 	r := &Replica{
 		topic: o.Topic, topicID: o.TopicID, id: o.ID, self: o.Self,
 		clock: o.Clock, buffers: o.Buffers, failed: o.Failed, due: o.Due, truncating: o.Truncating, allowRefetch: o.AllowRefetch,
-		inISR: o.InISR, unsettled: o.Unsettled, syncer: o.Syncer, marked: o.Marked, lease: o.Lease,
+		inISR: o.InISR, unsettled: o.Unsettled, syncer: o.Syncer, marked: o.Marked, permit: o.Permit,
 		waited: o.Waited,
 	}
 	if r.syncer == nil {

@@ -1,4 +1,4 @@
-package lease
+package permit
 
 import (
 	"context"
@@ -21,14 +21,14 @@ const term = 600 * time.Millisecond
 var testPartition = image.PartitionID{Topic: uuid.UUID{15: 9}}
 
 type rig struct {
-	*Lease
+	*Permit
 	t *testing.T
 
 	cutOff, failing, noQuorum, noHeartbeats, outage atomic.Bool
 	delay, heartbeatDelay, polls, voters            atomic.Int64
 }
 
-// run passes a rig whose lease is in use. The partition has leader epoch 1.
+// run passes a rig whose permit is in use. The partition has leader epoch 1.
 func run(t *testing.T, test func(*rig)) { runWith(t, true, test) }
 
 func runWith(t *testing.T, mayBeFenced bool, test func(*rig)) {
@@ -43,7 +43,7 @@ func runWith(t *testing.T, mayBeFenced bool, test func(*rig)) {
 		img := d.Apply(image.Provenance{Offset: 1})
 		r := &rig{t: t}
 		r.voters.Store(3)
-		r.Lease = New(Options{
+		r.Permit = New(Options{
 			Term: term, Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler),
 			MayBeFenced: mayBeFenced,
 			CountVoters: func() int { return int(r.voters.Load()) },
@@ -54,7 +54,7 @@ func runWith(t *testing.T, mayBeFenced bool, test func(*rig)) {
 			Confirm:     r.confirm,
 		})
 		if r.covers() && mayBeFenced {
-			t.Error("the lease is valid before its first renewal")
+			t.Error("the permit is valid before its first renewal")
 		}
 		go r.Run(t.Context())
 		synctest.Wait()
@@ -92,7 +92,7 @@ func (r *rig) expect(want bool, when string) {
 	}
 }
 
-func TestLeaseLastsThroughBriefFaultsAndSlowLinks(t *testing.T) {
+func TestPermitLastsThroughBriefFaultsAndSlowLinks(t *testing.T) {
 	run(t, func(r *rig) {
 		r.failing.Store(true)
 		time.AfterFunc(term/2, func() { r.failing.Store(false) })
@@ -102,7 +102,7 @@ func TestLeaseLastsThroughBriefFaultsAndSlowLinks(t *testing.T) {
 	})
 }
 
-func TestExpiredLeaseNeedsAHeartbeat(t *testing.T) {
+func TestExpiredPermitNeedsAHeartbeat(t *testing.T) {
 	run(t, func(r *rig) {
 		r.failing.Store(true)
 		r.noHeartbeats.Store(true)
@@ -116,7 +116,7 @@ func TestExpiredLeaseNeedsAHeartbeat(t *testing.T) {
 	})
 }
 
-func TestExpiredLeaseSkipsTheHeartbeatOnlyInAnOutage(t *testing.T) {
+func TestExpiredPermitSkipsTheHeartbeatOnlyInAnOutage(t *testing.T) {
 	for _, outage := range []bool{true, false} {
 		run(t, func(r *rig) {
 			time.Sleep(2 * idleTimeout)
@@ -126,7 +126,7 @@ func TestExpiredLeaseSkipsTheHeartbeatOnlyInAnOutage(t *testing.T) {
 			r.outage.Store(outage)
 			r.delay.Store(int64(time.Millisecond)) // or the renewal could end before the call that starts it
 			if r.covers() {
-				t.Error("the lease of an idle broker has not expired")
+				t.Error("the permit of an idle broker has not expired")
 			}
 			time.Sleep(term / 10)
 			if got := r.covers(); got != outage {
@@ -146,7 +146,7 @@ func TestLateConfirmationGrantsNothing(t *testing.T) {
 	})
 }
 
-func TestLeaseIsNotNeededWhereNoLeaderIsReplaced(t *testing.T) {
+func TestPermitIsNotNeededWhereNoLeaderIsReplaced(t *testing.T) {
 	runWith(t, false, func(r *rig) {
 		r.failing.Store(true)
 		r.noHeartbeats.Store(true)
@@ -163,10 +163,10 @@ func TestLeaseIsNotNeededWhereNoLeaderIsReplaced(t *testing.T) {
 	})
 }
 
-func TestLeaseExcludesLeadersThatAreAboutToEnd(t *testing.T) {
+func TestPermitExcludesLeadersThatAreAboutToEnd(t *testing.T) {
 	run(t, func(r *rig) {
 		if r.Covers(testPartition, isr.Assignment{LeaderEpoch: 0}) {
-			t.Error("the lease covers a leader that the image has replaced")
+			t.Error("the permit covers a leader that the image has replaced")
 		}
 		r.cutOff.Store(true)
 		r.expect(false, "before a handover")
@@ -185,12 +185,12 @@ func TestRenewalsPauseWithoutWrites(t *testing.T) {
 		r.Notify(func() { rechecked <- r.covers() })
 		r.covers()
 		if !<-rechecked {
-			t.Error("a write did not renew the lease")
+			t.Error("a write did not renew the permit")
 		}
 	})
 }
 
-func TestLeaseReturnsOverLongLinks(t *testing.T) {
+func TestPermitReturnsOverLongLinks(t *testing.T) {
 	for _, roundTrip := range []time.Duration{250 * time.Millisecond, 400 * time.Millisecond, 440 * time.Millisecond} {
 		run(t, func(r *rig) {
 			r.failing.Store(true)
@@ -276,7 +276,7 @@ func TestOldHeartbeatDoesNotEndAGap(t *testing.T) {
 		r.failing.Store(true)
 		r.noHeartbeats.Store(true)
 		time.Sleep(2 * term)
-		r.noQuorum.Store(true) // this renews the lease, and leaves a heartbeat under way
+		r.noQuorum.Store(true) // this renews the permit, and leaves a heartbeat under way
 		time.Sleep(term + term/6)
 		r.noHeartbeats.Store(false)
 		r.expect(true, "without a quorum")

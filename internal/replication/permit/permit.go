@@ -1,14 +1,14 @@
-// Package lease decides when a broker's leaders may acknowledge writes with acks=1 without their followers.
+// Package permit decides when a broker's leaders may acknowledge writes with acks=1 without their followers.
 //
 // Weir replaces a silent leader after about a second. If that leader went on acknowledging, it would later truncate
 // all those records. So it acknowledges alone only for a short term after the metadata quorum has confirmed that its
-// image is current. Otherwise a write waits until the ISR has it, or the lease is renewed.
+// image is current. Otherwise a write waits until the ISR has it, or the permit is renewed.
 // With one or two voters, that wait ends after Apache Kafka's session timeout; see hasGivenUp.
 //
 // cutoff.go guesses when this broker has in fact been replaced, so that it can send clients elsewhere.
 //
-// The lease binds no controller, and no promise about acks=all depends on it.
-package lease
+// The permit binds no controller, and no promise about acks=all depends on it.
+package permit
 
 import (
 	"context"
@@ -23,7 +23,7 @@ import (
 	"weir/internal/replication/isr"
 )
 
-// Options configures a Lease.
+// Options configures a Permit.
 type Options struct {
 	// Term must not exceed the shortest pause after which a node is declared silent.
 	Term time.Duration
@@ -51,14 +51,14 @@ type Options struct {
 type grant struct {
 	began time.Time // the start of the renewal, which orders those that overlap
 	until time.Time
-	// graceUntil is how long the lease can be renewed without a heartbeat. It is never before until.
+	// graceUntil is how long the permit can be renewed without a heartbeat. It is never before until.
 	graceUntil time.Time
 	// noQuorum means that no controller has confirmed the grant: none can respond, or this broker has given up.
 	noQuorum bool
 }
 
-// Lease implements partition.Lease for all replicas of a broker. Its methods may be called from any goroutine.
-type Lease struct {
+// Permit implements partition.Permit for all replicas of a broker. Its methods may be called from any goroutine.
+type Permit struct {
 	o     Options
 	grant atomic.Pointer[grant]
 	used  atomic.Bool // since the last renewal began
@@ -71,15 +71,15 @@ type Lease struct {
 	outage  time.Duration // how long renewals have failed, without the pauses of this process
 }
 
-// New returns a Lease that is not valid before Run has renewed it.
-func New(o Options) *Lease {
-	l := &Lease{o: o, wake: make(chan struct{}, 1)}
+// New returns a Permit that is not valid before Run has renewed it.
+func New(o Options) *Permit {
+	l := &Permit{o: o, wake: make(chan struct{}, 1)}
 	l.grant.Store(&grant{})
 	return l
 }
 
 // Covers reports whether the leader of a partition may acknowledge alone. It does not block.
-func (l *Lease) Covers(id image.PartitionID, a isr.Assignment) bool {
+func (l *Permit) Covers(id image.PartitionID, a isr.Assignment) bool {
 	if !l.used.Load() {
 		l.used.Store(true)
 		wake.Signal(l.wake)
@@ -100,16 +100,16 @@ func (l *Lease) Covers(id image.PartitionID, a isr.Assignment) bool {
 }
 
 // IsSilent reports whether another broker has stopped fetching from this one. It does not block.
-func (l *Lease) IsSilent(broker int32) bool { return l.o.IsSilent(broker) }
+func (l *Permit) IsSilent(broker int32) bool { return l.o.IsSilent(broker) }
 
 // Notify calls recheck once, in a new goroutine, after the next attempt at a renewal.
-func (l *Lease) Notify(recheck func()) {
+func (l *Permit) Notify(recheck func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.waiters = append(l.waiters, recheck)
 }
 
-func (l *Lease) notifyWaiters() {
+func (l *Permit) notifyWaiters() {
 	l.mu.Lock()
 	waiters := l.waiters
 	l.waiters = nil

@@ -54,7 +54,7 @@ func TestReplacedLeaderDoesNotAcknowledgeAlone(t *testing.T) {
 	}
 	conn = dial(t, successor.Addr)
 	for range 10 {
-		time.Sleep(100 * time.Millisecond) // together longer than a lease
+		time.Sleep(100 * time.Millisecond) // together longer than a permit
 		if err := sendWithAcksOne(t, conn)(); err != nil {
 			t.Fatalf("a write without a quorum got %v", err)
 		}

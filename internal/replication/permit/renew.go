@@ -1,4 +1,4 @@
-package lease
+package permit
 
 import (
 	"context"
@@ -15,8 +15,8 @@ const (
 	kafkaSessionTimeout = 9 * time.Second
 )
 
-// Run renews the lease while it is in use, until ctx ends.
-func (l *Lease) Run(ctx context.Context) {
+// Run renews the permit while it is in use, until ctx ends.
+func (l *Permit) Run(ctx context.Context) {
 	var polls clock.WaitGroup
 	defer polls.Wait(l.o.Clock)
 	for clock.Wait(ctx, l.o.Clock, l.wake) {
@@ -24,7 +24,7 @@ func (l *Lease) Run(ctx context.Context) {
 	}
 }
 
-func (l *Lease) renewUntilIdle(ctx context.Context, polls *clock.WaitGroup) {
+func (l *Permit) renewUntilIdle(ctx context.Context, polls *clock.WaitGroup) {
 	var lastUse time.Time
 	l.endOutage() // nothing is known about the idle time
 	for ctx.Err() == nil {
@@ -43,7 +43,7 @@ func (l *Lease) renewUntilIdle(ctx context.Context, polls *clock.WaitGroup) {
 }
 
 // renew starts one renewal, and returns the time from its start to that of the next.
-func (l *Lease) renew(ctx context.Context, polls *clock.WaitGroup) time.Duration {
+func (l *Permit) renew(ctx context.Context, polls *clock.WaitGroup) time.Duration {
 	if !l.o.MayBeFenced {
 		l.notifyWaiters() // they wait for a handover that may no longer be due
 		return l.o.Term / 3
@@ -68,7 +68,7 @@ func (l *Lease) renew(ctx context.Context, polls *clock.WaitGroup) time.Duration
 }
 
 // poll counts the term from before its requests, so that responses that are read after a pause grant nothing.
-func (l *Lease) poll(ctx context.Context, began time.Time, heartbeatErr error) {
+func (l *Permit) poll(ctx context.Context, began time.Time, heartbeatErr error) {
 	defer l.notifyWaiters()
 	asked := l.o.Clock.Now()
 	noQuorum, err := l.o.Confirm(ctx, l.o.Term)
@@ -90,7 +90,7 @@ func (l *Lease) poll(ctx context.Context, began time.Time, heartbeatErr error) {
 	}
 }
 
-func (l *Lease) storeGrant(g *grant) {
+func (l *Permit) storeGrant(g *grant) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !g.began.Before(l.grant.Load().began) {
@@ -99,13 +99,13 @@ func (l *Lease) storeGrant(g *grant) {
 }
 
 // addOutage counts no more than a renewal can take. After a long pause, this broker has probably been replaced.
-func (l *Lease) addOutage(elapsed time.Duration) {
+func (l *Permit) addOutage(elapsed time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.outage += min(elapsed, l.longestRenewal())
 }
 
-func (l *Lease) endOutage() {
+func (l *Permit) endOutage() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.outage = 0
@@ -113,7 +113,7 @@ func (l *Lease) endOutage() {
 
 // hasGivenUp reports whether to acknowledge without a confirmation, as Apache Kafka does. With one or two voters, a
 // single lost machine looks like a cut, and must not stop writes for longer than Kafka takes to replace a leader.
-func (l *Lease) hasGivenUp(thisRenewal time.Duration) bool {
+func (l *Permit) hasGivenUp(thisRenewal time.Duration) bool {
 	voters := l.countVoters()
 	if voters == 0 || voters >= 3 {
 		return false
@@ -125,7 +125,7 @@ func (l *Lease) hasGivenUp(thisRenewal time.Duration) bool {
 
 // countVoters falls back on the registered controllers, because a broker that finds a static quorum through bootstrap
 // servers does not know its voters.
-func (l *Lease) countVoters() int {
+func (l *Permit) countVoters() int {
 	voters := l.o.CountVoters()
 	if voters > 0 {
 		return voters
@@ -134,4 +134,4 @@ func (l *Lease) countVoters() int {
 }
 
 // longestRenewal allows for the earlier polls, the heartbeat and a new poll.
-func (l *Lease) longestRenewal() time.Duration { return 3 * l.o.Term }
+func (l *Permit) longestRenewal() time.Duration { return 3 * l.o.Term }

@@ -1,4 +1,4 @@
-package lease
+package permit
 
 import (
 	"context"
@@ -15,8 +15,8 @@ import (
 
 var errNoResponse = errors.New("no response")
 
-// runIdle passes a lease whose renewals the test starts itself. Its only voter responds at once.
-func runIdle(t *testing.T, test func(*testing.T, *Lease)) {
+// runIdle passes a permit whose renewals the test starts itself. Its only voter responds at once.
+func runIdle(t *testing.T, test func(*testing.T, *Permit)) {
 	synctest.Test(t, func(t *testing.T) {
 		test(t, New(Options{
 			Term: term, MayBeFenced: true, Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler),
@@ -50,7 +50,7 @@ func TestWhatOnePollGrants(t *testing.T) {
 		"a failure":          {pollTime, false, errNoResponse, 0, 0},
 		"there is no quorum": {pollTime, true, errNoResponse, heartbeatTime + term*5/2, heartbeatTime + term*5/2},
 	} {
-		runIdle(t, func(t *testing.T, l *Lease) {
+		runIdle(t, func(t *testing.T, l *Permit) {
 			l.o.Confirm = respondAfter(c.pollTime, c.noQuorum, c.err)
 			l.outage = time.Second
 			began := time.Now()
@@ -69,7 +69,7 @@ func TestWhatOnePollGrants(t *testing.T) {
 }
 
 func TestExpiredGrantCoversNothing(t *testing.T) {
-	runIdle(t, func(t *testing.T, l *Lease) {
+	runIdle(t, func(t *testing.T, l *Permit) {
 		now := time.Now()
 		l.grant.Store(&grant{until: now, graceUntil: now.Add(term), noQuorum: true})
 		if l.Covers(testPartition, isr.Assignment{}) {
@@ -84,7 +84,7 @@ func TestExpiredGrantCoversNothing(t *testing.T) {
 }
 
 func TestOnlyARecentResponseCountsAsAHeartbeat(t *testing.T) {
-	runIdle(t, func(t *testing.T, l *Lease) {
+	runIdle(t, func(t *testing.T, l *Permit) {
 		l.heartbeat = l.startHeartbeat(t.Context())
 		<-l.heartbeat.done
 		time.Sleep(term)
@@ -100,7 +100,7 @@ func TestOnlyARecentResponseCountsAsAHeartbeat(t *testing.T) {
 }
 
 func TestIdleTimeEndsAnOutage(t *testing.T) {
-	runIdle(t, func(t *testing.T, l *Lease) {
+	runIdle(t, func(t *testing.T, l *Permit) {
 		l.o.Confirm = respondAfter(0, false, errNoResponse)
 		l.outage = kafkaSessionTimeout
 		l.Covers(testPartition, isr.Assignment{})
@@ -113,7 +113,7 @@ func TestIdleTimeEndsAnOutage(t *testing.T) {
 }
 
 func TestRenewalAwaitsThePollsUnderWay(t *testing.T) {
-	runIdle(t, func(t *testing.T, l *Lease) {
+	runIdle(t, func(t *testing.T, l *Permit) {
 		l.o.Heartbeat = func(context.Context) error {
 			t.Error("it waits for a heartbeat although there is no quorum")
 			return nil
@@ -128,7 +128,7 @@ func TestRenewalAwaitsThePollsUnderWay(t *testing.T) {
 
 func TestWaitersAreNotifiedOnce(t *testing.T) {
 	for _, mayBeFenced := range []bool{true, false} {
-		runIdle(t, func(t *testing.T, l *Lease) {
+		runIdle(t, func(t *testing.T, l *Permit) {
 			l.o.MayBeFenced = mayBeFenced
 			calls := make(chan bool, 2)
 			l.Notify(func() { calls <- true })

@@ -1,4 +1,4 @@
-package lease
+package permit
 
 import (
 	"context"
@@ -16,7 +16,7 @@ type heartbeat struct {
 	validUntil time.Time
 }
 
-func (l *Lease) startHeartbeat(ctx context.Context) *heartbeat {
+func (l *Permit) startHeartbeat(ctx context.Context) *heartbeat {
 	h := &heartbeat{done: make(chan struct{})}
 	began := l.o.Clock.Now()
 	timeout := 3 * l.o.Term
@@ -36,7 +36,7 @@ func (l *Lease) startHeartbeat(ctx context.Context) *heartbeat {
 // awaitHeartbeat waits a term for a recent response to a heartbeat. It gives up early only if no controller can
 // respond. A quorum that needs this node's vote may have replaced this broker's leaders while it was paused, and the
 // wait lets the image catch up.
-func (l *Lease) awaitHeartbeat(ctx context.Context) error {
+func (l *Permit) awaitHeartbeat(ctx context.Context) error {
 	limited, cancel := clock.WithTimeout(ctx, l.o.Clock, l.o.Term)
 	defer cancel()
 	clock.Go(l.o.Clock, func() {

@@ -1,4 +1,4 @@
-package lease
+package permit
 
 import (
 	"context"
@@ -28,7 +28,7 @@ type CutOff struct {
 	suspects   atomic.Bool
 }
 
-// NewCutOff takes the lease's options, and a function that returns the active brokers that have stopped fetching.
+// NewCutOff takes the permit's options, and a function that returns the active brokers that have stopped fetching.
 func NewCutOff(o Options, listSilent func() []int32) *CutOff {
 	return &CutOff{o: o, listSilent: listSilent}
 }
