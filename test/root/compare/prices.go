@@ -92,14 +92,17 @@ var acceptedPrices = []price{
 	{
 		name: "Repeats after an early failover",
 		harm: "Consumers and producers without idempotence can repeat records, and kafka-go reports a failed commit. " +
-			"A producer without retries, such as the default one of kafka-python 2.0, reports errors instead.",
+			"A producer without retries, such as the default one of kafka-python 2.0, reports errors instead. " +
+			"So do the admin clients of all libraries but Java's, as after any move of a leader or a coordinator.",
 		bound: "6 repeats for each client at about 10 records a second, and 3 failed commits; " +
-			"without retries, an error for each write that the old leader refuses",
+			"without retries, an error for each write that the old leader refuses; " +
+			"2 failed lookups, or those of 6 s with kafka-go and franz-go",
 		benefit: "A failover takes about one second instead of nine.",
 		against: []yardstick{apacheKafka},
 		accepts: func(d day, c cell, r result) bool { // every producer of the comparison has retries
-			hasFailover := d.findFailover(c, cut, pause, freeze) > 0 || d[0].action == kill
-			return hasFailover && isSmallRepeat(c, r)
+			length := d.findFailover(c, cut, pause, freeze)
+			hasFailover := length > 0 || d[0].action == kill
+			return hasFailover && (isSmallRepeat(c, r) || isFailedLookup(c, r, length))
 		},
 	},
 	{
@@ -143,12 +146,26 @@ var acceptedPrices = []price{
 		},
 	},
 	{
+		name: "kafka-python's transactions in a long cut",
+		harm: "With early detection off, a transaction waits for as long as its coordinator is cut off. " +
+			"On Kafka the producer fails for good after 30 s, and a new one can resume sooner.",
+		bound:   "the length of the cut, and 5 s more",
+		benefit: "The producer and its transaction survive.",
+		against: []yardstick{apacheKafka},
+		accepts: func(d day, c cell, r result) bool {
+			writer := client{gauge.KafkaPython, transactions}
+			hasSurvived := r.values[cell{writer, failures}] == 0
+			isPause := c == cell{writer, longest} && r.values[c] <= longOutage.Seconds()+5
+			return d.findFailover(c, cut) == longOutage && isPause && hasSurvived
+		},
+	},
+	{
 		name: "An automatic drain, if you turn it on",
 		harm: "A slow broker's leaders and coordinators move. As after any such move, kafka-go and the consumers of " +
 			"Sarama and KafkaJS pause, and consumers and producers without idempotence can repeat records. " +
-			"kafka-go's default `acks=0` loses records until it finds the new leader.",
+			"kafka-go's default `acks=0` loses records until it finds the new leader, and admin clients can fail.",
 		bound: "a pause of 7 s, 6 s of `acks=0` records, 6 repeats for each client at about 10 records a second, " +
-			"3 failed commits of kafka-go, and one failed transaction of KafkaJS",
+			"3 failed commits of kafka-go, one failed transaction of KafkaJS, and lookups as after an early failover",
 		benefit: "Writes stop waiting for a slow broker within 10 s.",
 		against: []yardstick{apacheKafka, lastRelease},
 		accepts: func(d day, c cell, r result) bool {
@@ -156,7 +173,8 @@ var acceptedPrices = []price{
 			isLoss := c.measure == missing && c.client.Role == acksZero
 			isBriefLoss := isLoss && r.values[cell{c.client, lossSpan}] <= kafkaGoRefresh.Seconds()
 			isAbort := c == cell{client{gauge.KafkaJS, transactions}, failures} && r.values[c] <= 1
-			return d[0].action == slow && (isPause || isBriefLoss || isAbort || isSmallRepeat(c, r))
+			isRetry := isSmallRepeat(c, r) || isFailedLookup(c, r, 0)
+			return d[0].action == slow && (isPause || isBriefLoss || isAbort || isRetry)
 		},
 	},
 }
@@ -167,6 +185,20 @@ func isSmallRepeat(c cell, r result) bool {
 		return c == cell{client{gauge.KafkaGo, consumer}, failures} && r.values[c] <= 3
 	}
 	return c.client.mayRepeat() && r.values[c] <= 6
+}
+
+// isFailedLookup reports whether a change of leaders and coordinators explains an admin client's errors, or the pause
+// that they add to an outage.
+func isFailedLookup(c cell, r result, outage time.Duration) bool {
+	limit := 2.0
+	if c.client.Library == gauge.KafkaGo || c.client.Library == gauge.FranzGo {
+		limit = float64(kafkaGoRefresh / lookupInterval) // franz-go keeps its metadata almost as long
+	}
+	failed := r.values[cell{c.client, failures}]
+	if c.client.Role != admin || c.client.Library == gauge.Java || failed == 0 || failed > limit {
+		return false
+	}
+	return c.measure == failures || c.measure == longest && r.values[c] <= outage.Seconds()+failed+1
 }
 
 func (c client) findsLeadersSlowly() bool {
