@@ -40,6 +40,18 @@ func TestAskReportsAStallBeforeTheClientTimesOut(t *testing.T) {
 	})
 }
 
+func TestAskReportsAStallOfAnotherBroker(t *testing.T) {
+	inRig(t, func(r *rig) {
+		gate := make(chan struct{})
+		r.down, r.gate, r.coordinatorID = true, gate, 2
+		r.setImage(1, 2)
+		time.AfterFunc(r.c.getCommitTimeout(), func() { close(gate) })
+		if got := r.c.Ask(r.ctx, "a", 7, 0, both, true)[0]; got != kerr.RequestTimedOut {
+			r.Errorf("got %v", got)
+		}
+	})
+}
+
 func TestAskDoesNotReportAMissingCoordinatorAsAStall(t *testing.T) {
 	inRig(t, func(r *rig) {
 		r.coordinatorID = -1
