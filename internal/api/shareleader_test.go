@@ -51,7 +51,8 @@ func TestShareLocksEndIfAnotherBrokerMayHaveLed(t *testing.T) {
 }
 
 func TestDeposedShareLeaderDeliversNothing(t *testing.T) {
-	for _, pause := range []time.Duration{delivery.MaxConfirmationAge + time.Millisecond, 2 * time.Second, time.Minute} {
+	shortest := delivery.MaxConfirmationAge + time.Millisecond
+	for _, pause := range []time.Duration{shortest, 2 * time.Second, time.Minute} {
 		shareTest(t, 1, 2, func(r *shareRig, a, _ *shareMember) {
 			r.expect(a.fetch(2, 0), "p0 0-1x1 [0 1]")
 			r.expectError(a.acknowledge(0, 1, share.Release), nil)

@@ -35,8 +35,8 @@ func (b *Broker) parts() []part {
 		{run: b.keepReserve},
 		{run: func(ctx context.Context) error { return b.silence.Watch(ctx, b.quorum) }},
 		{skip: !controller, run: func(ctx context.Context) error { return b.liveness.Run(ctx) }},
-		// The controller resigns after the broker has drained, which needs a controller to ask.
-		{skip: !controller, run: b.registerController, stop: stops{draining: b.resign}},
+		// The controller resigns after the broker has left, which needs a controller to ask.
+		{skip: !controller, run: b.registerController, stop: stops{leaving: b.resign}},
 		{skip: !broker, start: do(b.openControllerWaits), stop: stops{disconnecting: b.closeControllerWaits}},
 
 		// From here on, the order is also that in which the parts see a new image.
@@ -45,7 +45,7 @@ func (b *Broker) parts() []part {
 		{skip: !tiered, start: do(b.openTiering), run: b.runTiering, stop: stops{disconnecting: b.closeTiering}},
 		{
 			skip: !broker, check: b.checkCoordinators, start: try(b.openCoordinators),
-			stop: stops{draining: b.drainCoordinators, closing: b.closeCoordinators},
+			stop: stops{leaving: b.stopCoordinatorsEarly, closing: b.closeCoordinators},
 		},
 		{skip: !broker, start: do(b.openMirroring), run: b.runCopier, stop: stops{endingTasks: b.stopLinks}},
 		{skip: !broker, start: do(b.openPermit), run: func(ctx context.Context) error { b.permit.Run(ctx); return nil }},
@@ -58,14 +58,17 @@ func (b *Broker) parts() []part {
 		{run: func(ctx context.Context) error { b.watchProblems(ctx); return nil }},
 		{start: do(b.openWatchdog), run: func(ctx context.Context) error { b.watchdog.Run(ctx); return nil }},
 		// Listeners are bound before the registration, which needs their ports. They accept nothing yet.
-		{check: b.checkHandlers, start: try(b.openNetwork), stop: stops{draining: b.drainListeners, disconnecting: b.disconnect}},
-		{skip: !registry, start: try(b.bindRegistry), stop: stops{draining: b.closeRegistryPort}},
+		{
+			check: b.checkHandlers, start: try(b.openNetwork),
+			stop: stops{leaving: b.stopListeners, disconnecting: b.disconnect},
+		},
+		{skip: !registry, start: try(b.bindRegistry), stop: stops{leaving: b.closeRegistryPort}},
 		{
 			skip: !broker, start: do(b.openLifecycle), run: func(ctx context.Context) error { return b.lifecycle.Run(ctx) },
-			stop: stops{draining: b.leave},
+			stop: stops{leaving: b.leave},
 		},
 		{skip: !broker, run: func(ctx context.Context) error { return b.runOnceCaughtUp(ctx, b.announceLogEnds) }},
-		{start: try(b.openZooKeeper), stop: stops{draining: b.closeZooKeeper}},
+		{start: try(b.openZooKeeper), stop: stops{leaving: b.closeZooKeeper}},
 		{start: try(b.openMetrics), stop: stops{detaching: b.closeMetrics}},
 
 		// Everything is built, so the tasks may run and other nodes may reach the controller.

@@ -30,8 +30,9 @@ type stops map[stage]func(context.Context, ending) error
 type stage int
 
 const (
-	// draining hands work over and lets requests finish. Tasks still run, because both need the controller and the replicas.
-	draining stage = iota
+	// leaving hands work over and lets requests finish. Tasks still run, because both need the controller and the
+	// replicas.
+	leaving stage = iota
 	// endingTasks cancels the tasks and waits for them.
 	endingTasks
 	// disconnecting closes what lets requests in.

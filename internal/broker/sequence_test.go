@@ -20,7 +20,7 @@ func TestFailedStartStopsWhatItReached(t *testing.T) {
 	entry := func(name string, err error) part {
 		return part{
 			start: try(func() error { steps = append(steps, "start-"+name); return err }),
-			stop:  stops{draining: step("drain-"+name, errStop), closing: step("close-"+name, nil)},
+			stop:  stops{leaving: step("leave-"+name, errStop), closing: step("close-"+name, nil)},
 		}
 	}
 	skipped := entry("skipped", nil)
@@ -32,7 +32,7 @@ func TestFailedStartStopsWhatItReached(t *testing.T) {
 	if err := b.stop(t.Context(), abandoned); !errors.Is(err, errStop) {
 		t.Errorf("stop: %v", err)
 	}
-	if got, want := strings.Join(steps, " "), "start-a start-b drain-b drain-a close-b close-a"; got != want {
+	if got, want := strings.Join(steps, " "), "start-a start-b leave-b leave-a close-b close-a"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

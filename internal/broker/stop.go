@@ -110,8 +110,9 @@ func (b *Broker) cancelWhenLeaderless(ctx context.Context, cancel context.Cancel
 	}
 }
 
-// drainListeners lets the requests of clients finish. A kill also cuts the controller's connections before anything else stops.
-func (b *Broker) drainListeners(ctx context.Context, how ending) error {
+// stopListeners lets the requests of clients finish. A kill also cuts the controller's connections before anything else
+// stops.
+func (b *Broker) stopListeners(ctx context.Context, how ending) error {
 	switch {
 	case how == killed:
 		return b.closeListeners(ctx, how)
@@ -139,8 +140,8 @@ func (b *Broker) disconnect(ctx context.Context, how ending) error {
 	return err
 }
 
-// drainCoordinators stops the coordinators while replicas still commit their writes.
-func (b *Broker) drainCoordinators(_ context.Context, how ending) error {
+// stopCoordinatorsEarly stops the coordinators while replicas still commit their writes.
+func (b *Broker) stopCoordinatorsEarly(_ context.Context, how ending) error {
 	if how != abandoned {
 		b.stopCoordinators()
 		b.lastEpoch = b.lifecycle.Epoch()
@@ -148,7 +149,7 @@ func (b *Broker) drainCoordinators(_ context.Context, how ending) error {
 	return nil
 }
 
-// closeCoordinators stops the coordinators of a failed start, which are not drained.
+// closeCoordinators stops the coordinators of a failed start, which never served.
 func (b *Broker) closeCoordinators(_ context.Context, how ending) error {
 	if how == abandoned {
 		b.stopCoordinators()

@@ -28,7 +28,7 @@ type Server struct {
 // Routes is what a Server serves besides /metrics.
 type Routes struct {
 	Live   Check // fails when the process should be restarted
-	Ready  Check // fails when it should get no traffic (still recovering, fenced, draining)
+	Ready  Check // fails when it should get no traffic (still recovering, fenced, stopping)
 	InSync Check // fails while a rolling restart should not go on to the next node
 	Pprof  bool  // serve /debug/pprof/
 

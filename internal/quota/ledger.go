@@ -151,6 +151,6 @@ func (l *Ledger) Room(q Quota, nowMs int64) (size int, waitMs int32) {
 // Spend counts a response that Room has allowed. It may be larger, and several may have been allowed at once. The excess is a debt
 // that outlasts the window.
 func (l *Ledger) Spend(q Quota, nowMs int64, size float64) {
-	l.drain(q, nowMs, size)
+	l.spend(q, nowMs, size)
 	l.rateOf(q, nowMs).Record(nowMs, size)
 }

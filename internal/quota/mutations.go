@@ -44,7 +44,7 @@ func (l *Ledger) Allow(q Quota, nowMs int64, strict bool) *Allowance {
 // Settle removes what a request has taken from its group's bucket.
 func (l *Ledger) Settle(q Quota, nowMs int64, a *Allowance) { l.Spend(q, nowMs, a.taken) }
 
-func (l *Ledger) drain(q Quota, nowMs int64, tokens float64) {
+func (l *Ledger) spend(q Quota, nowMs int64, tokens float64) {
 	u := l.refill(q, nowMs)
 	u.bucket.tokens -= tokens
 	u.expiresMs += int64(roundMs(tokens / q.Limit * 1000))

@@ -72,7 +72,7 @@ type submitted struct {
 // runHere returns when the work is done, however long a disk takes.
 func (s submitted) runHere() {
 	for _, b := range s.batches {
-		s.dispatcher.drain(b.disk)
+		s.dispatcher.applyQueued(b.disk)
 		<-b.done // another goroutine may have taken the batch
 	}
 }
@@ -110,14 +110,14 @@ func (x *dispatcher) startWorkers(batches []*workBatch) context.Context {
 			if delay := x.m.o.Pace.ApplyDelay; delay != nil {
 				delay()
 			}
-			x.drain(b.disk)
+			x.applyQueued(b.disk)
 		})
 	}
 	return x.life
 }
 
-// drain applies a disk's batches until none is left. It returns at once if another goroutine is doing that.
-func (x *dispatcher) drain(d *disk) {
+// applyQueued applies a disk's batches until none is left. It returns at once if another goroutine is doing that.
+func (x *dispatcher) applyQueued(d *disk) {
 	x.mu.Lock()
 	for d.queue.running == nil && d.queue.pending != nil {
 		b := d.queue.pending

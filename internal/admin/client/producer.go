@@ -264,8 +264,8 @@ func WithGrace(parent context.Context) (context.Context, context.CancelFunc) {
 	return ctx, func() { stop(); cancel() }
 }
 
-// Drain waits for the answers to all records. When the context ends first, the producer is closed and the rest fail.
-func (p *Producer) Drain(ctx context.Context) {
+// AwaitResponses waits for all records. If the context ends first, the producer is closed and the rest fail.
+func (p *Producer) AwaitResponses(ctx context.Context) {
 	if p.Flush(ctx) == nil {
 		return
 	}

@@ -30,7 +30,7 @@ const (
 	readTimeout    = 30 * time.Second
 	writeTimeout   = time.Minute
 	idleTimeout    = 2 * time.Minute
-	drainTimeout   = 2 * time.Second
+	closeTimeout   = 2 * time.Second
 )
 
 // Listeners are the broker's listeners for clients; see secure.Security.
@@ -160,7 +160,7 @@ func (p *Port) Close(ctx context.Context) error {
 		return p.socket.Close()
 	}
 	defer p.peers.CloseIdleConnections()
-	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
+	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()
 	err := p.server.Shutdown(ctx)
 	if ctx.Err() != nil {

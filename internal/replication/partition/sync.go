@@ -50,11 +50,11 @@ func (s *Syncer) enqueue(r *Replica) {
 	q.waiting = append(q.waiting, r)
 	if q.workers < maxSyncs {
 		q.workers++
-		clock.Go(r.clock, func() { s.drain(q) })
+		clock.Go(r.clock, func() { s.runQueue(q) })
 	}
 }
 
-func (s *Syncer) drain(q *syncQueue) {
+func (s *Syncer) runQueue(q *syncQueue) {
 	for r := s.take(q); r != nil; r = s.take(q) {
 		covered := r.syncRequests.Load()
 		r.sync()

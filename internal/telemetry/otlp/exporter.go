@@ -26,7 +26,7 @@ import (
 const (
 	// maxRequest limits a request that holds several pushes.
 	maxRequest = 1 << 20
-	// flushTimeout is how long Close waits for the queue to drain.
+	// flushTimeout is how long Close waits for the queue to empty.
 	flushTimeout = 2 * time.Second
 )
 
@@ -63,11 +63,11 @@ type Exporter struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	mu      sync.Mutex
-	queue   [][]byte
-	drained chan struct{} // closed when the sending goroutine ends; nil while there is none
-	closed  bool
-	stats   Stats
+	mu     sync.Mutex
+	queue  [][]byte
+	idle   chan struct{} // closed when the sending goroutine ends; nil while there is none
+	closed bool
+	stats  Stats
 }
 
 // New returns an exporter, which connects when it has something to send.
@@ -114,8 +114,8 @@ func (e *Exporter) enqueue(push []byte) error {
 	}
 	e.queue = append(e.queue, push)
 	e.stats.QueuedBytes += int64(len(push))
-	if e.drained == nil {
-		e.drained = make(chan struct{})
+	if e.idle == nil {
+		e.idle = make(chan struct{})
 		clock.Go(e.o.Clock, func() {
 			for pushes := e.take(); len(pushes) > 0; pushes = e.take() {
 				e.deliver(pushes)
@@ -130,8 +130,8 @@ func (e *Exporter) take() [][]byte {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if len(e.queue) == 0 {
-		close(e.drained)
-		e.queue, e.drained = nil, nil
+		close(e.idle)
+		e.queue, e.idle = nil, nil
 		return nil
 	}
 	n, size := 1, len(e.queue[0])
@@ -179,15 +179,15 @@ func (e *Exporter) warn(message string, args ...any) {
 func (e *Exporter) Close(ctx context.Context) {
 	e.mu.Lock()
 	e.closed = true
-	drained := e.drained
+	idle := e.idle
 	e.mu.Unlock()
 	defer e.client.CloseIdleConnections()
 	defer e.cancel()
-	if drained == nil {
+	if idle == nil {
 		return
 	}
 	ctx, cancel := clock.WithTimeout(ctx, e.o.Clock, flushTimeout)
 	defer cancel()
 	defer context.AfterFunc(ctx, e.cancel)()
-	<-drained
+	<-idle
 }

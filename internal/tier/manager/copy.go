@@ -29,7 +29,7 @@ type debt struct {
 	at    time.Time
 }
 
-func (d *debt) drain(now time.Time, bytesPerSecond int64) {
+func (d *debt) repay(now time.Time, bytesPerSecond int64) {
 	d.bytes, d.at = max(0, d.bytes-now.Sub(d.at).Seconds()*float64(bytesPerSecond)), now
 }
 

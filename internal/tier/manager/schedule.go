@@ -215,7 +215,7 @@ func (m *Manager) enqueueLocked(j *job, l lane, now time.Time) (due time.Time) {
 // dispatchLocked starts workers. Each does one piece of work, so partitions take turns.
 func (m *Manager) dispatchLocked(ctx context.Context, limits limits) {
 	now := m.o.Clock.Now()
-	m.mu.quota.drain(now, limits.bytesPerSecond)
+	m.mu.quota.repay(now, limits.bytesPerSecond)
 	for l, most := range [lanes]int{copying: limits.copiers, purging: limits.purgers} {
 		l, pool := lane(l), &m.mu.pools[l]
 		for len(pool.queue) > 0 && pool.workers < most {

@@ -189,7 +189,7 @@ func send(ctx context.Context, e *cli.Env, lines *reader, p *client.Producer, wa
 	for r := f.next(ctx); r != nil; r = f.next(ctx) {
 		p.Produce(sending, r, told)
 	}
-	p.Drain(sending)
+	p.AwaitResponses(sending)
 	return f.end(ctx)
 }
 
@@ -251,7 +251,7 @@ func inTurn(ctx context.Context, lines *reader, p *client.Producer) error {
 	for r := f.next(ctx); r != nil; r = f.next(ctx) {
 		answer := make(chan error, 1)
 		p.Produce(sending, r, func(_ *kgo.Record, err error) { answer <- err })
-		p.Drain(sending)
+		p.AwaitResponses(sending)
 		if sending.Err() != nil {
 			return sending.Err()
 		}

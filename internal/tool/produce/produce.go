@@ -78,7 +78,7 @@ func Run(ctx context.Context, e *cli.Env, cluster client.Options, o Options) err
 		t.add()
 		p.Produce(sending, in.record, func(r *kgo.Record, err error) { t.done(in.line, r, err) })
 	})
-	p.Drain(sending)
+	p.AwaitResponses(sending)
 	return t.result(topic.Name, inputErr)
 }
 

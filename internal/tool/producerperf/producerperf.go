@@ -226,7 +226,7 @@ func (l *load) send(ctx context.Context, n int64, pace *perf.Pace) error {
 	if !began.IsZero() {
 		return l.commit(sending)
 	}
-	l.producer.Drain(sending)
+	l.producer.AwaitResponses(sending)
 	return nil
 }
 

@@ -93,7 +93,7 @@ func produce(ctx context.Context, e *cli.Env, args []string) error {
 	for ; (most < 0 || i < most) && pace.Wait(ctx) == nil; i++ {
 		out.Produce(sending, n.record(i, start), n.answered)
 	}
-	out.Drain(sending)
+	out.AwaitResponses(sending)
 	took := time.Since(start)
 	n.out.say("shutdown_complete", nil)
 	n.mu.Lock()
