@@ -58,8 +58,11 @@ class LibrdkafkaMonitor:
         self.offsets = confluent_kafka.Consumer({**config, 'group.id': group})
 
     def look_up(self, topic):
-        described = self.admin.describe_topics(confluent_kafka.TopicCollection([topic]))[topic].result()
-        partitions = [confluent_kafka.TopicPartition(topic, p.id) for p in described.partitions]
+        # describe_topics would ask the broker that is named as the controller, which Apache Kafka picks at random.
+        described = self.admin.list_topics(topic).topics[topic]
+        if described.error:
+            raise confluent_kafka.KafkaException(described.error)
+        partitions = [confluent_kafka.TopicPartition(topic, index) for index in described.partitions]
         self.offsets.committed(partitions)
         for end in self.admin.list_offsets({p: confluent_kafka.admin.OffsetSpec.latest() for p in partitions}).values():
             end.result()

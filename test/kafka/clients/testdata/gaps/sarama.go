@@ -98,12 +98,16 @@ func openSaramaAdmin() (lookUp, error) {
 		return nil, err
 	}
 	return func(_ context.Context, topic, group string) error {
-		partitions, err := listSaramaPartitions(admin, topic)
+		partitions, err := client.Partitions(topic)
 		if err != nil {
-			return fmt.Errorf("describe the topic: %w", err)
+			return fmt.Errorf("list the partitions: %w", err)
 		}
 		if _, err := admin.ListConsumerGroupOffsets(group, map[string][]int32{topic: partitions}); err != nil {
 			return fmt.Errorf("read the group's offsets: %w", err)
+		}
+		// DescribeTopics would ask the broker that is named as the controller, which Apache Kafka picks at random.
+		if err := client.RefreshMetadata(topic); err != nil {
+			return fmt.Errorf("describe the topic: %w", err)
 		}
 		for _, partition := range partitions {
 			if _, err := client.GetOffset(topic, partition, sarama.OffsetNewest); err != nil {
@@ -112,18 +116,4 @@ func openSaramaAdmin() (lookUp, error) {
 		}
 		return nil
 	}, nil
-}
-
-func listSaramaPartitions(admin sarama.ClusterAdmin, topic string) (partitions []int32, err error) {
-	topics, err := admin.DescribeTopics([]string{topic})
-	if err != nil {
-		return nil, err
-	}
-	if topics[0].Err != sarama.ErrNoError {
-		return nil, topics[0].Err
-	}
-	for _, p := range topics[0].Partitions {
-		partitions = append(partitions, p.ID)
-	}
-	return partitions, nil
 }
