@@ -23,7 +23,8 @@ it returns. If clients cannot reach the broker, stop it once it is drained, beca
 keep trying it for as long as it runs.
 
 Shows what will change, asks on a terminal, and waits until the leaderships have moved.
-Without a broker, it lists the drained ones, and warns of those that are behind.`,
+Without a broker, it lists the drained ones, and warns of those that are behind. It
+watches those for up to 10 s, to see whether they catch up.`,
 		Example: "  weir drain 3 --dry-run\n  weir drain 3\n  weir drain 3 --undo\n  weir drain",
 		Args: func(cmd *cobra.Command, args []string) error {
 			for _, flag := range []string{"undo", yesFlag, executeFlag, dryRunFlag} {

@@ -14,8 +14,9 @@ import (
 
 // LagAdvice says what to do about a drained broker that is behind. Ending the drain is no fix, because writes do not
 // wait for a replica outside the ISR either way.
-const LagAdvice = "stop no other broker; repair this one's network, disk or processor, or else slow the producers " +
-	"down, or move its replicas to other brokers with weir decommission"
+const LagAdvice = "start any broker that is down, and stop no other broker; repair this one's network, disk or " +
+	"processor, or else slow the producers down; if there is a spare broker, and this one is not the last of " +
+	"its rack, weir decommission can move its replicas"
 
 // DrainLag is how far a drained broker is behind its leaders, in the partitions whose ISRs it has left.
 type DrainLag struct {
@@ -28,6 +29,7 @@ type DrainLag struct {
 
 	Unmeasured []Partition
 	Err        error // the first reason for that
+	IsDown     bool  // the drained broker itself, so nothing was measured
 }
 
 // Trend is how a lag develops.
@@ -70,6 +72,10 @@ func (l *DrainLag) skip(p Partition, reason error) {
 func (c *Cluster) DescribeLag(l DrainLag, rule racks.Rule) (clauses []string) {
 	if l.Trend() == KeepsUp {
 		return []string{"it keeps up with its leaders"}
+	}
+	if l.IsDown {
+		exposure := c.describeExposure(DrainLag{Behind: l.Unmeasured}, rule)
+		return append([]string{"it is down or unreachable"}, exposure...)
 	}
 	if len(l.Behind) > 0 {
 		distance := fmt.Sprintf("it is %s behind in %s (%s)",

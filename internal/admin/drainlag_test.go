@@ -89,7 +89,7 @@ func TestLagOfADrainedBroker(t *testing.T) {
 			says: "21000 records behind",
 		},
 		"it is down": {
-			change: func(c *Cluster) { c.Brokers[2].State = Down }, trend: UnknownTrend, says: "broker 3 is down",
+			change: func(c *Cluster) { c.Brokers[2].State = Down }, trend: UnknownTrend, says: "^it is down",
 		},
 		"its leader is silent": {
 			change: func(c *Cluster) { c.Brokers[0].State = Silent }, trend: UnknownTrend, says: "broker 1 is down or",
@@ -107,7 +107,7 @@ func TestLagOfADrainedBroker(t *testing.T) {
 				x.change(c)
 			}
 			w := lagWatch{cluster: c, broker: 3}
-			w.read = func(_ context.Context, broker, _ int32, asked []client.Partition) (partitionOffsets, error) {
+			w.read = func(_ context.Context, broker int32, asked []client.Partition) (partitionOffsets, error) {
 				end, err := map[int32]logModel{1: x.leader, 3: x.drained}[broker](time.Since(began).Seconds())
 				if err != nil {
 					return nil, err
@@ -129,7 +129,7 @@ func TestFetchesFromTwoLeadersDoNotPassForAHighRate(t *testing.T) {
 		second := Partition{Topic: "t", ID: 1, Leader: 2, Replicas: ids{2, 1, 3}, InSync: ids{2, 1}}
 		c.Topics[0].Partitions = append(c.Topics[0].Partitions, second)
 		w := lagWatch{cluster: c, broker: 3}
-		w.read = func(_ context.Context, broker, _ int32, asked []client.Partition) (partitionOffsets, error) {
+		w.read = func(_ context.Context, broker int32, asked []client.Partition) (partitionOffsets, error) {
 			ends := partitionOffsets{}
 			for _, p := range asked {
 				model := growing(20000, 400)
@@ -182,13 +182,40 @@ func TestPreviewNamesPartitionsThatEndUpInOneRack(t *testing.T) {
 		{racks: "east,east,"},
 	} {
 		c, byBroker := newClusterWithoutThird(), map[int32]string{}
-		c.Topics[0].Partitions[0].InSync = ids{1, 2, 3}
 		for i, rack := range strings.Split(x.racks, ",") {
 			c.Brokers[i].Rack, byBroker[c.Brokers[i].ID] = rack, rack
 		}
-		text := strings.Join(c.PreviewDrain(3, racks.New(x.minRacks, false, byBroker)).Describe(), " ")
-		if strings.Contains(text, "in-sync replicas of 1 partition will then be in one rack") != x.isNamed {
-			t.Errorf("%+v: %s", x, text)
+		for _, isr := range []ids{{1, 2, 3}, {1, 2}} { // a slow broker may have dropped out before its drain
+			c.Topics[0].Partitions[0].InSync = isr
+			text := strings.Join(c.PreviewDrain(3, racks.New(x.minRacks, false, byBroker)).Describe(), " ")
+			if strings.Contains(text, "in-sync replicas of 1 partition will then be in one rack") != x.isNamed {
+				t.Errorf("%+v with the ISR %v: %s", x, isr, text)
+			}
 		}
+	}
+}
+
+func TestPreviewStatesTheCostForABrokerThatIsOutOfSync(t *testing.T) {
+	c := newClusterWithoutThird()
+	describe := func(broker int32) string { return strings.Join(c.PreviewDrain(broker, racks.Rule{}).Describe(), " ") }
+	if text := describe(3); !regexp.MustCompile("1 partition, and stays outside.*writes can stop").MatchString(text) {
+		t.Errorf("a spare replica: %s", text)
+	}
+	if text := describe(4); text != "Broker 4 leads no partition." {
+		t.Errorf("no replica: %s", text)
+	}
+	c.Topics[0].MinInSync = 3
+	if text := describe(3); text != "Broker 3 leads no partition." {
+		t.Errorf("a replica that is needed: %s", text)
+	}
+}
+
+func TestStoppedDrainedBrokerIsShownWithItsCost(t *testing.T) {
+	c := newClusterWithoutThird()
+	c.Brokers[2].State = Down
+	lag := (&lagWatch{cluster: c, broker: 3}).run(t.Context(), LongLagWatch)
+	text := strings.Join(c.DescribeLag(lag, racks.Rule{}), "; ")
+	if !regexp.MustCompile("^it is down.*if another broker fails.*1 partition can stop").MatchString(text) {
+		t.Error(text)
 	}
 }

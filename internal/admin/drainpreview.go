@@ -58,7 +58,8 @@ func (c *Cluster) FindRack(broker int32) string {
 const OneRackCost = "the loss of that rack would take them offline, and can lose acknowledged records"
 
 // StopAdvice applies once a broker is drained. Clients go on finding it in their metadata while it runs.
-const StopAdvice = "If clients cannot reach it, stop it too, because they keep trying it for as long as it runs."
+const StopAdvice = "If clients cannot reach it, stop it too once weir safe-to-stop agrees, " +
+	"because they keep trying it for as long as it runs."
 
 // awaits reports whether a reassignment cannot finish unless a replica is in sync, as drain.ListIn decides.
 func (c *Cluster) awaits(p Partition, broker int32) bool {
@@ -105,7 +106,8 @@ type DrainPreview struct {
 	Leads     int         // partitions, now
 	HandsOver []Partition // those of them that get another leader
 	LeavesISR int         // partitions whose new records then have one copy fewer
-	InOneRack []Partition // those of them whose other in-sync replicas all share a rack that it is not in
+	StaysOut  int         // partitions whose ISRs lack it already, and do not take it back
+	InOneRack []Partition // those of both kinds whose other in-sync replicas all share a rack that it is not in
 	Kept      []Kept
 
 	LeadsQuorum        bool
@@ -119,13 +121,17 @@ func (c *Cluster) PreviewDrain(broker int32, rule racks.Rule) DrainPreview {
 	preview, kept := DrainPreview{Broker: broker}, map[KeepReason][]Partition{}
 	for _, t := range c.Topics {
 		for _, p := range t.Partitions {
-			if p.Leader < 0 || !slices.Contains(p.InSync, broker) {
+			if p.Leader < 0 || !slices.Contains(p.Replicas, broker) {
 				continue
 			}
 			reason := c.findKeepReason(t, p, broker, rule)
-			if reason == "" {
+			isInSync := slices.Contains(p.InSync, broker)
+			switch {
+			case reason == "" && isInSync:
 				preview.LeavesISR++
-			} else {
+			case reason == "":
+				preview.StaysOut++
+			case isInSync:
 				kept[reason] = append(kept[reason], p)
 			}
 			if reason == "" && c.IsOnlyOutsideRack(p, broker) {
@@ -149,7 +155,7 @@ func (c *Cluster) PreviewDrain(broker int32, rule racks.Rule) DrainPreview {
 	return preview
 }
 
-// findKeepReason returns "" if the ISR can spare its member on the broker.
+// findKeepReason returns "" if the ISR can do without the replica on the broker.
 func (c *Cluster) findKeepReason(t Topic, p Partition, broker int32, rule racks.Rule) KeepReason {
 	isDrained := func(id int32) bool { return id == broker || c.IsDrained(id) }
 	staying := slices.DeleteFunc(slices.Clone(p.InSync), isDrained)
@@ -199,9 +205,15 @@ func (p DrainPreview) Describe() []string {
 	}
 	if p.LeavesISR > 0 {
 		lines = append(lines, fmt.Sprintf("It leaves the in-sync replicas of %s. "+
-			"New records are then acknowledged with one copy fewer.", countPartitions(p.LeavesISR)),
-			"It goes on copying, but can fall behind without limit. If another broker fails then, "+
-				"writes can stop until it has caught up. weir drain and weir doctor show its lag.")
+			"New records are then acknowledged with one copy fewer.", countPartitions(p.LeavesISR)))
+	}
+	if p.StaysOut > 0 {
+		lines = append(lines, fmt.Sprintf("It is outside the in-sync replicas of %s, and stays outside even if "+
+			"it keeps up. New records there have one copy fewer.", countPartitions(p.StaysOut)))
+	}
+	if p.LeavesISR+p.StaysOut > 0 {
+		lines = append(lines, "It copies while it runs, but can fall behind without limit. If another broker fails "+
+			"then, writes can stop until it has caught up. weir drain and weir doctor show its lag.")
 	}
 	if len(p.InOneRack) > 0 {
 		lines = append(lines, fmt.Sprintf("All in-sync replicas of %s will then be in one rack, so %s: %s.",

@@ -27,11 +27,11 @@ const (
 	stepsOfASteadyRate = 5
 )
 
-// MeasureDrainLags compares the drained brokers' log ends with their leaders' high watermarks. It returns as soon as
+// MeasureDrainLags compares the drained brokers' log ends with those of their leaders. It returns as soon as
 // they keep up, and otherwise watches them for up to limit. It needs DESCRIBE on the topics.
 func (c *Cluster) MeasureDrainLags(ctx context.Context, conn *client.Client, limit time.Duration) map[int32]DrainLag {
-	read := func(ctx context.Context, broker, as int32, partitions []client.Partition) (partitionOffsets, error) {
-		return readEnds(ctx, conn, broker, as, partitions)
+	read := func(ctx context.Context, broker int32, partitions []client.Partition) (partitionOffsets, error) {
+		return readEnds(ctx, conn, broker, partitions)
 	}
 	lags := map[int32]DrainLag{}
 	var mu sync.Mutex
@@ -60,13 +60,14 @@ func (o partitionOffsets) sum(partitions []client.Partition) (total int64) {
 	return total
 }
 
-// readEnds returns the offsets that are known, beside the first error.
+// readEnds returns the log ends that are known, beside the first error. It does not ask as a consumer, because a new
+// leader refuses that while it waits for the drained broker.
 func readEnds(
-	ctx context.Context, c *client.Client, broker, as int32, partitions []client.Partition,
+	ctx context.Context, c *client.Client, broker int32, partitions []client.Partition,
 ) (ends partitionOffsets, failure error) {
 	ctx, cancel := context.WithTimeout(ctx, sickTimeout)
 	defer cancel()
-	req := offsetsRequest(partitions, as, HighWatermark)
+	req := offsetsRequest(partitions, AnyReplica, HighWatermark)
 	resp, err := client.SendTo[*kmsg.ListOffsetsResponse](ctx, c, "listOffsets", broker, req)
 	if err != nil && ctx.Err() != nil {
 		return nil, fmt.Errorf("broker %d did not respond in time", broker)
@@ -92,7 +93,7 @@ func readEnds(
 type lagWatch struct {
 	cluster *Cluster
 	broker  int32
-	read    func(ctx context.Context, broker, as int32, partitions []client.Partition) (partitionOffsets, error)
+	read    func(ctx context.Context, broker int32, partitions []client.Partition) (partitionOffsets, error)
 
 	lag     DrainLag    // Behind has the partitions that have not been seen to keep up
 	samples []lagSample // each has all of those
@@ -144,6 +145,7 @@ func (w *lagWatch) selectPartitions() {
 			switch {
 			case !isOutside || p.Leader < 0 || slices.Contains(move.Adding, w.broker):
 			case !c.Alive(w.broker):
+				w.lag.IsDown = true
 				w.lag.skip(p, fmt.Errorf("broker %d is down or unreachable", w.broker))
 			case !c.Alive(p.Leader):
 				w.lag.skip(p, fmt.Errorf("broker %d is down or unreachable", p.Leader))
@@ -172,7 +174,7 @@ func (w *lagWatch) takeSample(ctx context.Context) (s lagSample, failure error) 
 	for leader, partitions := range w.groupByLeader() {
 		all = append(all, partitions...)
 		wg.Go(func() {
-			ends, err := w.read(ctx, leader, consumerID, partitions)
+			ends, err := w.read(ctx, leader, partitions)
 			mu.Lock()
 			defer mu.Unlock()
 			maps.Copy(s.leaders, ends)
@@ -182,7 +184,7 @@ func (w *lagWatch) takeSample(ctx context.Context) (s lagSample, failure error) 
 	wg.Wait()
 	s.at = time.Now()
 	var err error
-	s.copies, err = w.read(ctx, w.broker, AnyReplica, all)
+	s.copies, err = w.read(ctx, w.broker, all)
 	return s, cmp.Or(err, failure)
 }
 

@@ -152,7 +152,8 @@ func slowBrokers(c *Cluster) (out []Finding) {
 			f.Why += fmt.Sprintf("; it cannot be drained, because nodes %v would ignore that", c.Drains.Unable)
 			f.Cures = append(f.Cures, Cure{What: "until then, stop it if weir safe-to-stop agrees"})
 		case c.Drains.Automatic:
-			f.Why += "; " + drain.AutomaticKey + " is on, but acts only while no other broker is drained"
+			f.Why += "; " + drain.AutomaticKey + " is on, but acts only while no other broker is drained, " +
+				"and spares the last in-sync broker of a second rack"
 		default:
 			f.Cures = append(f.Cures, Cure{
 				What: "to let the controller drain slow brokers by itself, set " + drain.AutomaticKey + "=true",
@@ -176,9 +177,10 @@ func drainedBrokers(c *Cluster) (out []Finding) {
 		if b.Drain == drain.Automatic {
 			f.Why = "the controller has drained it because it was slow, and returns it when it has recovered"
 		}
-		f.Why += c.describeSpared(b.ID)
+		spared := c.describeSpared(b.ID)
+		f.Why += spared
 		lag, isMeasured := c.DrainLags[b.ID]
-		if isMeasured {
+		if isMeasured && (spared != "" || lag.Trend() != admin.KeepsUp) { // no visible partition is no evidence
 			f.Why += "; " + strings.Join(c.DescribeLag(lag, c.rackRule()), "; ")
 		}
 		if len(lag.Behind) > 0 {
@@ -254,7 +256,8 @@ func (c *Cluster) risksOfDrains(id int32) (risks []string) {
 			}
 		})
 		if len(needy) > 0 {
-			const risk = "%s would need broker %d, which is drained; return it first with weir drain %[2]d --undo"
+			const risk = "%s would need broker %d, which is drained; return it first with weir drain %[2]d --undo, " +
+				"and wait until it is in sync"
 			risks = append(risks, fmt.Sprintf(risk, count(len(needy), "partition"), drained))
 		}
 	}

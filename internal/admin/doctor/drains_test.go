@@ -172,13 +172,38 @@ func TestAdviceForTheOnlyBrokerOfARack(t *testing.T) {
 	}
 }
 
+func TestDoctorSaysWhyASlowBrokerIsNotDrainedAutomatically(t *testing.T) {
+	c := healthy()
+	c.Drains.Supported, c.Drains.Automatic = true, true
+	drainThird(c)
+	c.Brokers[2].Drain = "" // it has dropped out of the ISRs by itself
+	slowDownThird(c)
+	if why := slowBrokers(c)[0].Why; !strings.Contains(why, "spares the last in-sync broker of a second rack") {
+		t.Errorf("without racks: %s", why)
+	}
+	c.Brokers[0].Rack, c.Brokers[1].Rack, c.Brokers[2].Rack = "east", "east", "west"
+	if why := slowBrokers(c)[0].Why; !strings.Contains(why, "in one rack, so the controller does not drain it") {
+		t.Errorf("alone in its rack: %s", why)
+	}
+}
+
+func TestDrainedBrokerDoesNotKeepUpWithHiddenTopics(t *testing.T) {
+	c := healthy()
+	drainThird(c)
+	c.Topics, c.DrainLags = nil, map[int32]admin.DrainLag{3: {}}
+	if why := drainedBrokers(c)[0].Why; strings.Contains(why, "keeps up") {
+		t.Error(why)
+	}
+}
+
 func TestStopRisksDuringADrain(t *testing.T) {
 	c := healthy()
 	drainThird(c)
 	if risks := c.RisksWithout(3); len(risks) > 0 {
 		t.Errorf("the drained broker: %q", risks)
 	}
-	const want = "3 partitions would need broker 3, which is drained; return it first with weir drain 3 --undo"
+	const want = "3 partitions would need broker 3, which is drained; return it first with weir drain 3 --undo, " +
+		"and wait until it is in sync"
 	if risks := c.RisksWithout(2); !slices.Contains(risks, want) {
 		t.Errorf("another broker: %q", risks)
 	}

@@ -47,14 +47,15 @@ func ListDrains(ctx context.Context, s *short.Session) error {
 		s.Errorf("Warning: these nodes run Apache Kafka or an older Weir, and ignore drains: %s",
 			cli.Join(d.Unable, ", "))
 	}
-	if err := d.CheckTopicsVisible(ctx); err != nil {
-		s.Errorf("Warning: the counts may be too low: %v", err)
+	hidden := d.CheckTopicsVisible(ctx)
+	if hidden != nil {
+		s.Errorf("Warning: the counts may be too low, and a lag may be missed: %v", hidden)
 	}
-	return s.Print(tabulateDrains(s, c, lags))
+	return s.Print(tabulateDrains(s, c, lags, hidden != nil))
 }
 
 // tabulateDrains shows the lag only at a terminal and as data, because scripts read the last column.
-func tabulateDrains(s *short.Session, c *admin.Cluster, lags map[int32]admin.DrainLag) cli.Table {
+func tabulateDrains(s *short.Session, c *admin.Cluster, lags map[int32]admin.DrainLag, mayMissTopics bool) cli.Table {
 	table := cli.Table{Columns: []string{"broker", "drain", "state", "leaders", "in-sync"}}
 	if s.IsData() {
 		table.Columns = append(table.Columns[:4], "inSync", "lag", "trend", "catchUpSeconds")
@@ -71,14 +72,18 @@ func tabulateDrains(s *short.Session, c *admin.Cluster, lags map[int32]admin.Dra
 		}
 		leaders, inSync := countDuties(c, b.ID)
 		lag := lags[b.ID]
+		trend := lag.Trend()
+		if mayMissTopics && trend == admin.KeepsUp {
+			trend = admin.UnknownTrend
+		}
 		var records, seconds any
-		if len(lag.Unmeasured) == 0 {
+		if len(lag.Unmeasured) == 0 && !mayMissTopics {
 			records = lag.Records
 		}
-		if lag.Trend() == admin.CatchesUp {
+		if trend == admin.CatchesUp {
 			seconds = lag.CatchUpSeconds()
 		}
-		row := []any{b.ID, string(b.Drain), state, leaders, inSync, records, string(lag.Trend()), seconds}
+		row := []any{b.ID, string(b.Drain), state, leaders, inSync, records, string(trend), seconds}
 		table.Add(row[:len(table.Columns)]...)
 	}
 	return table
@@ -154,9 +159,15 @@ func Drain(ctx context.Context, s *short.Session, id int32) error {
 		s.Reportf("Broker %d is drained, and leads only %s that no other broker can lead.",
 			id, short.Count(left.Leads, "partition"))
 	}
-	s.Reportf("%s", admin.StopAdvice)
+	if isUp(d.Brokers, id) {
+		s.Reportf("%s", admin.StopAdvice)
+	}
 	s.Hint("weir drain %d --undo returns it to service", id)
 	return nil
+}
+
+func isUp(brokers []admin.Broker, id int32) bool {
+	return slices.ContainsFunc(brokers, func(b admin.Broker) bool { return b.ID == id && b.Alive() })
 }
 
 // describeBrokers returns sentences about the state of the brokers, as far as it matters to a drain of one of them.
@@ -263,7 +274,7 @@ func Undrain(ctx context.Context, s *short.Session, id int32) error {
 	if origin == "" {
 		s.Reportf("Broker %d is not drained.", id)
 	} else {
-		warnIfSlow(ctx, s, d)
+		warnIfUnfit(ctx, s, d)
 		if s.DryRun {
 			s.Reportf("Broker %d would return to service.", id)
 		}
@@ -279,14 +290,20 @@ func Undrain(ctx context.Context, s *short.Session, id int32) error {
 	awaitOrigin(ctx, d, "")
 	s.Reportf("Broker %d is no longer drained, and rejoins the in-sync replicas as it catches up.", id)
 	explainReturn(s, d.Drains)
+	s.Hint("stop no other broker until weir cluster health passes")
 	return nil
 }
 
-func warnIfSlow(ctx context.Context, s *short.Session, d *admin.Drainer) {
+func warnIfUnfit(ctx context.Context, s *short.Session, d *admin.Drainer) {
+	if !isUp(d.Brokers, d.Broker) {
+		s.Errorf("Warning: broker %d is down, so it returns to service only after you start it.", d.Broker)
+		return
+	}
 	slow, err := admin.ReadSlowBrokers(ctx, s.Client, d.Brokers)
 	for _, b := range slow {
 		if b.ID == d.Broker {
-			s.Errorf("Warning: broker %d is still slow, so writes will wait for it again; %s.", b.ID, b.DescribeCause())
+			s.Errorf("Warning: broker %d is still slow, so writes will wait for it again once it is in sync; %s.",
+				b.ID, b.DescribeCause())
 			return
 		}
 	}
@@ -305,6 +322,6 @@ func explainReturn(s *short.Session, d admin.Drains) {
 		s.Hint("to return them once it is in sync, run %s", elect)
 	}
 	if d.Automatic {
-		s.Errorf("Warning: %s is true, so the controller drains it again if it is still slow.", drain.AutomaticKey)
+		s.Errorf("Warning: %s is true, so the controller may drain it again if it is still slow.", drain.AutomaticKey)
 	}
 }

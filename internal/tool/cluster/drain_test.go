@@ -40,7 +40,7 @@ func TestDrainAndReturn(t *testing.T) {
 	c.Expect(plain, ListDrains, 0, `^No broker is drained`)
 
 	c.Expect(asJSON, drain, 0, `"handsOver": 1.*"kept": \[\].*Broker 3 is drained, and leads no partition`)
-	c.Expect(plain, drain, 0, `If clients cannot reach it, stop it`)
+	c.Expect(plain, drain, 0, `If clients cannot reach it, stop it too once weir safe-to-stop agrees`)
 	c.Expect(shorttest.Answer("no", nil), drain, 0, `already drained`)
 	c.Await(plain, ListDrains, 0, `IN-SYNC 3 manual up 0 0$`)
 	c.Await(asJSON, ListDrains, 0, `"inSync": 0, "lag": 0, "trend": "keeps-up", "catchUpSeconds": null`)
@@ -52,7 +52,7 @@ func TestDrainAndReturn(t *testing.T) {
 	direct.Expect(plain, func(ctx context.Context, s *short.Session) error {
 		return Set(ctx, s, AllBrokers, []string{"weir.auto.drain.enable=true"})
 	}, 0, "")
-	c.Expect(plain, undo, 0, `no longer drained.*within seconds.*300 s.*drains it again`)
+	c.Expect(plain, undo, 0, `no longer drained.*within seconds.*300 s.*may drain it again.*stop no other broker`)
 	c.Await(plain, undo, 0, `Broker 3 is not drained`)
 	direct.Await(asJSON, Health, 0, `"brokersDrained": \[\]`)
 	direct.Await(plain, Brokers, 0, ` up 1 3 -$`)
@@ -98,7 +98,7 @@ func TestListShowsTheLag(t *testing.T) {
 		var out strings.Builder
 		s, lags := &short.Session{Env: &cli.Env{Stderr: &out}, Output: "json"}, map[int32]admin.DrainLag{3: x.lag}
 		warnOfLags(s, c, lags, racks.Rule{}, []string{"moves"})
-		row := strings.TrimSpace(fmt.Sprintln(tabulateDrains(s, c, lags).Rows[0][5:]...))
+		row := strings.TrimSpace(fmt.Sprintln(tabulateDrains(s, c, lags, false).Rows[0][5:]...))
 		if row != x.row || !regexp.MustCompile(x.warnings).MatchString(out.String()) {
 			t.Errorf("got %q and %q, want %q", row, &out, x.row)
 		}
@@ -113,6 +113,15 @@ func TestPreviewNamesADeadBrokerAndOtherDrains(t *testing.T) {
 	got := describeBrokers(brokers, 3)
 	if len(got) != 2 || !strings.HasPrefix(got[0], "Broker 3 is down.") || !strings.HasSuffix(got[1], "returned: 1.") {
 		t.Errorf("the dead broker: %q", got)
+	}
+}
+
+func TestReturnWarnsOfABrokerThatIsDown(t *testing.T) {
+	var out strings.Builder
+	d := &admin.Drainer{Broker: 3, Brokers: []admin.Broker{{ID: 3}}}
+	warnIfUnfit(t.Context(), &short.Session{Env: &cli.Env{Stderr: &out}}, d)
+	if got := out.String(); !strings.Contains(got, "broker 3 is down") {
+		t.Errorf("got %q", got)
 	}
 }
 

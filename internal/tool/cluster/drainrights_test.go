@@ -33,6 +33,7 @@ func TestDrainWithFewRights(t *testing.T) {
 	allow(kadm.NewACLs().Clusters(), kadm.OpAlterConfigs)
 	c.Await(plain, drain, 0, `may still lead partitions that this client cannot see`)
 	c.Expect(plain, ListDrains, 0, `the counts may be too low`)
+	c.Expect(short.Session{Output: "json"}, ListDrains, 0, `"lag": null, "trend": "unknown"`)
 	allow(kadm.NewACLs().Topics("*"), kadm.OpDescribe)
 	c.Await(plain, drain, 0, `is drained, and leads no partition`)
 }
