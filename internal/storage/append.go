@@ -175,7 +175,7 @@ func (l *Log) writeLocked(in *incoming) error {
 		return l.undoAppendLocked(in, err)
 	}
 	if v.activeEnd == 0 {
-		l.noteBoundaryLocked()
+		l.noteBoundaryLocked(in.bytes)
 	}
 	l.epochs.noteBatches(in.bytes, v.logEnd)
 	v.logEnd = in.last + 1

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"weir/internal/base/vfs"
+	"weir/internal/protocol/batch"
 )
 
 // An old copy that is put over a log replaces every file that it has, and leaves the newer segments. If it ends in
@@ -19,11 +20,20 @@ import (
 // segment, and that stands for all earlier records: two logs that agree on an offset's epoch are equal up to it.
 // The file is empty, so it cannot be torn, and a start reads nothing more. Only if the leader epochs contradict it
 // does Open rebuild them, and the batches decide.
+//
+// A file can outlive its segment, because Apache Kafka and older releases remove none. So it also names the epoch of
+// the segment's first batch. A later segment with that base offset and epoch has the same records before it.
 
 // boundary is what such a file says.
 type boundary struct {
 	base  int64 // of the segment
 	epoch int32 // of the record before it, or spliced
+	first int32 // the epoch of its first batch
+}
+
+// contradicts reports whether b is about the same segment as found, but names another epoch before it.
+func (b boundary) contradicts(found boundary) bool {
+	return b.base == found.base && b.first == found.first && b.epoch != found.epoch
 }
 
 // spliced replaces the epoch of a boundary that the batches have contradicted, so that the finding survives a restart.
@@ -31,10 +41,10 @@ const spliced = -1
 
 const (
 	boundaryPrefix = ".weir-boundary-"
-	boundaryFormat = boundaryPrefix + "%d.%d"
+	boundaryFormat = boundaryPrefix + "%d.%d.%d"
 )
 
-func (b boundary) name() string { return fmt.Sprintf(boundaryFormat, b.base, b.epoch) }
+func (b boundary) name() string { return fmt.Sprintf(boundaryFormat, b.base, b.epoch, b.first) }
 
 // boundaryFiles owns those files. Its methods only log their failures, because a log must work on a full disk.
 type boundaryFiles struct {
@@ -51,7 +61,7 @@ func (bf *boundaryFiles) loadLocked(files []fs.DirEntry) {
 			continue
 		}
 		var b boundary
-		_, err := fmt.Sscanf(f.Name(), boundaryFormat, &b.base, &b.epoch)
+		_, err := fmt.Sscanf(f.Name(), boundaryFormat, &b.base, &b.epoch, &b.first)
 		if err == nil && b.name() == f.Name() {
 			bf.list = append(bf.list, b)
 		}
@@ -111,17 +121,16 @@ func (bf *boundaryFiles) forgetSplicedLocked() {
 }
 
 // noteBoundaryLocked is called when the active segment gets its first batch.
-func (l *Log) noteBoundaryLocked() {
+func (l *Log) noteBoundaryLocked(first batch.Entry) {
 	base := l.draft.active().BaseOffset()
 	if before, known := l.epochs.History().At(base - 1); known {
-		l.boundaries.addLocked(boundary{base, before})
+		l.boundaries.addLocked(boundary{base: base, epoch: before, first: first.LeaderEpoch()})
 	}
 }
 
-// expectsOtherEpoch reports whether a segment was written after a record of another leader epoch than the given one.
-func (ld *loader) expectsOtherEpoch(base int64, leaderEpoch int32) bool {
-	differs := func(b boundary) bool { return b.base == base && b.epoch != leaderEpoch }
-	return slices.ContainsFunc(ld.l.boundaries.list, differs)
+// expectsOtherEpoch reports whether a segment was written after a record of another leader epoch than was found.
+func (ld *loader) expectsOtherEpoch(found boundary) bool {
+	return slices.ContainsFunc(ld.l.boundaries.list, func(b boundary) bool { return b.contradicts(found) })
 }
 
 // epochsContradictBoundary reports whether an epoch begins with a segment, after another epoch than it should.
@@ -132,7 +141,8 @@ func (ld *loader) epochsContradictBoundary(v *view) bool {
 	for _, b := range ld.l.boundaries.list {
 		before, _ := history.At(b.base - 1)
 		first, _ := history.At(b.base)
-		if b.base > v.localStart() && before != first && before != b.epoch && !slices.Contains(known, b.base) {
+		found := boundary{base: b.base, epoch: before, first: first}
+		if b.base > v.localStart() && before != first && b.contradicts(found) && !slices.Contains(known, b.base) {
 			return true
 		}
 	}
@@ -142,23 +152,24 @@ func (ld *loader) epochsContradictBoundary(v *view) bool {
 // splice is a segment whose boundary the last batch before it contradicts.
 type splice struct {
 	base     int64
+	first    int32 // the epoch of its first batch
 	previous int64 // the base offset of the segment with that batch
 }
 
 // followsOtherRecords compares a segment's boundary with the last batch that a scan has met before it.
-func (ld *loader) followsOtherRecords(base int64, scan *epochScan) bool {
+func (ld *loader) followsOtherRecords(base int64, first int32, scan *epochScan) bool {
 	mayBeCompacted := base <= ld.past.Cleaned || ld.past.Unlisted || ld.past.CheckpointLost
 	if scan.held.epoch < 0 || scan.next < base && mayBeCompacted {
 		return false
 	}
-	return ld.expectsOtherEpoch(base, scan.held.epoch)
+	return ld.expectsOtherEpoch(boundary{base: base, epoch: scan.held.epoch, first: first})
 }
 
 // markSpliced stores what a scan has found. A single batch whose epoch is out of order is left to the repair.
 func (ld *loader) markSpliced(found []splice, scan *epochScan) {
 	for _, s := range found {
 		if !slices.Contains(scan.odd, s.previous) {
-			ld.l.boundaries.addLocked(boundary{s.base, spliced})
+			ld.l.boundaries.addLocked(boundary{base: s.base, epoch: spliced, first: s.first})
 		}
 	}
 }

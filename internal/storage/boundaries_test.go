@@ -356,11 +356,11 @@ func TestBoundariesAcceptOneHistory(t *testing.T) {
 func TestBoundariesGoWithTheirSegments(t *testing.T) {
 	e := newEnv(t, nil)
 	e.writeLayout("00|01|22|")
-	if got := e.listBoundaries(); !slices.Equal(got, []string{".weir-boundary-2.0", ".weir-boundary-4.1"}) {
+	if got := e.listBoundaries(); !slices.Equal(got, []string{".weir-boundary-2.0.0", ".weir-boundary-4.1.2"}) {
 		t.Errorf("got %v", got)
 	}
 	e.deleteBelow(4)
-	if got := e.listBoundaries(); !slices.Equal(got, []string{".weir-boundary-4.1"}) {
+	if got := e.listBoundaries(); !slices.Equal(got, []string{".weir-boundary-4.1.2"}) {
 		t.Errorf("after retention: %v", got)
 	}
 }
@@ -373,5 +373,39 @@ func TestAppendNeedsNoBoundary(t *testing.T) {
 	same(t, "offsets", e.offsets(), seq(0, 4))
 	if got := e.listBoundaries(); len(got) > 0 {
 		t.Errorf("got %v", got)
+	}
+}
+
+func TestBoundariesOfReplacedSegmentsAreIgnored(t *testing.T) {
+	for _, layout := range []string{"22|33", "22|22", "22|", "22|.3|44"} {
+		for _, losesEpochs := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s/%t", layout, losesEpochs), func(t *testing.T) {
+				e := newEnv(t, nil)
+				e.writeLayout("0000|11")
+				outdated := e.listBoundaries()
+				_, err := e.log.Truncate(2)
+				check(t, err)
+				e.writeLayout(layout)
+				check(t, e.log.Close())
+				e.checkpoint()
+
+				// Apache Kafka and Weir 0.7 neither write nor remove these files.
+				for _, name := range e.listBoundaries() {
+					check(t, e.fs.Remove(path.Join(testDir, name)))
+				}
+				e.write(outdated[0], "")
+				if losesEpochs {
+					check(t, e.fs.Remove(path.Join(testDir, checkpoint.LeaderEpochFile)))
+				}
+				e.open()
+				e.writeLayout("55")
+				for _, clean := range []bool{false, true} {
+					e.reopen(clean)
+					if e.isSpliced() {
+						t.Fatalf("findings: %v", e.log.Audit(9).Findings)
+					}
+				}
+			})
+		}
 	}
 }

@@ -65,12 +65,13 @@ func (ld *loader) rebuildEpochs() error {
 	scan := epochScan{held: epochBatch{epoch: -1}, start: math.MaxInt64, next: log.segments[0].BaseOffset()}
 	var splices []splice
 	for i, seg := range log.segments {
-		if ld.followsOtherRecords(seg.BaseOffset(), &scan) {
-			splices = append(splices, splice{base: seg.BaseOffset(), previous: scan.held.segment})
-		}
 		w := walk{local: &l.local, i: i, seg: seg, next: seg.BaseOffset()}
 		for w.pos < log.end(i) {
 			err := w.finishSegment(&log, func(e segment.Entry) error {
+				base := seg.BaseOffset()
+				if e.Pos == 0 && ld.followsOtherRecords(base, e.LeaderEpoch(), &scan) {
+					splices = append(splices, splice{base: base, first: e.LeaderEpoch(), previous: scan.held.segment})
+				}
 				scan.add(e.Entry, seg, true)
 				return nil
 			})

@@ -308,7 +308,8 @@ func (ld *loader) agreeOnEpoch(e batch.Entry, from int64) {
 	if !known || first != b.LeaderEpoch() || last != b.LeaderEpoch() {
 		// The new entry is about to replace a higher epoch, which may be that of an old copy.
 		before, _ := l.epochs.History().At(from - 1)
-		ld.epochsFall = ld.epochsFall || before > b.LeaderEpoch() && ld.expectsOtherEpoch(from, before)
+		found := boundary{base: from, epoch: before, first: b.LeaderEpoch()}
+		ld.epochsFall = ld.epochsFall || before > b.LeaderEpoch() && ld.expectsOtherEpoch(found)
 		l.epochs.truncate(b.BaseOffset())
 		l.epochs.noteBatch(e, from)
 		if b.LeaderEpoch() > ld.recoveredEpoch.Epoch {
