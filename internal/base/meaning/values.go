@@ -58,7 +58,7 @@ const (
 	LossPrefix         = "weir.loss."
 	RestoreHoldPrefix  = "weir.restore.hold."
 	DrainPrefix        = "weir.drain."
-	RejoiningPrefix    = DrainPrefix + "rejoining."
+	RejoiningPrefix    = "weir.rejoining."
 
 	ProtectedTopicPrefix  = "weir.protection.topic."
 	ProtectedNamesPrefix  = "weir.protection.prefix."

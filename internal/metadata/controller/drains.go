@@ -13,7 +13,9 @@ import (
 	"weir/internal/protocol/records"
 )
 
-func isDrainOp(op configOp) bool { return strings.HasPrefix(op.key, meaning.DrainPrefix) }
+func isDrainOp(op configOp) bool {
+	return strings.HasPrefix(op.key, meaning.DrainPrefix) || strings.HasPrefix(op.key, meaning.RejoiningPrefix)
+}
 
 // alterDrains returns the records with which an operator drains brokers and returns them.
 func alterDrains(s Step, ops []configOp) ([]records.Versioned, *Error) {

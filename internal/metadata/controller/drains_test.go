@@ -7,7 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"weir/internal/base/meaning"
 	"weir/internal/base/sorted"
+	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 )
 
@@ -228,7 +230,7 @@ func TestBrokerIsRejoiningFromTheEndOfItsDrainUntilItIsInSync(t *testing.T) {
 		},
 		"unregistered":               {[]string{returnFirst, "unregister 1"}, false},
 		"unregistered while drained": {[]string{"unregister 1"}, false},
-		"set by a client":            {[]string{"alter broker\nset weir.drain.rejoining.1=true"}, false},
+		"set by a client":            {[]string{"alter broker\nset weir.rejoining.1=true"}, false},
 	} {
 		e := newDrainEnv(t)
 		e.do("create t assign0=(2,3,1) assign1=(2,3,1)", drainFirst, "isr t-0 isr=(2,3)", "isr t-1 isr=(2,3)")
@@ -236,5 +238,12 @@ func TestBrokerIsRejoiningFromTheEndOfItsDrainUntilItIsInSync(t *testing.T) {
 		if got := e.img.IsRejoining(1); got != c.isRejoining {
 			t.Errorf("%s: rejoining is %t\n%s", name, got, &e.out)
 		}
+	}
+}
+
+// Weir 0.7 takes every key with the prefix of drains for a drain, and refuses to delete one that names no broker.
+func TestMarkOfARejoiningBrokerCanBeDeletedAfterARollback(t *testing.T) {
+	if key := image.RejoiningKey(1); strings.HasPrefix(key, meaning.DrainPrefix) {
+		t.Errorf("the key is %s", key)
 	}
 }

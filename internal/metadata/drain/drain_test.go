@@ -39,7 +39,7 @@ func TestDrainsSurviveASnapshot(t *testing.T) {
 }
 
 func TestRejoiningSurvivesASnapshotAndIsNoConfig(t *testing.T) {
-	img := replay(t, storeConfig("weir.drain.rejoining.3", new("true")))
+	img := replay(t, storeConfig("weir.rejoining.3", new("true")))
 	loaded := replay(t, slices.Collect(img.Records)...)
 	if !loaded.IsRejoining(3) || loaded.IsDrained(3) || !loaded.Equal(img) || loaded.Equal(replay(t)) {
 		t.Errorf("rejoining: %t, drained: %t", loaded.IsRejoining(3), loaded.IsDrained(3))
