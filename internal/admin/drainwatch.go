@@ -116,7 +116,7 @@ func (w *lagWatch) run(ctx context.Context, limit time.Duration) DrainLag {
 		return w.lag
 	}
 	first, err := w.takeSample(ctx)
-	w.giveUp(first.lacks, cmp.Or(err, errNoResult))
+	w.markUnmeasured(first.lacks, cmp.Or(err, errNoResult))
 	w.addSample(first)
 	for len(w.lag.Behind) > 0 && !w.knowsRate() && time.Since(first.at) < limit && ctx.Err() == nil {
 		clock.Sleep(ctx, clock.System{}, lagPollInterval)
@@ -127,7 +127,7 @@ func (w *lagWatch) run(ctx context.Context, limit time.Duration) DrainLag {
 		}
 	}
 	if w.measureSpan() < drain.MaxLag { // the missing records may just have been in flight
-		w.giveUp(func(Partition) bool { return true }, cmp.Or(err, ctx.Err(), errNoResult))
+		w.markUnmeasured(func(Partition) bool { return true }, cmp.Or(err, ctx.Err(), errNoResult))
 	}
 	if len(w.lag.Behind) > 0 {
 		w.summarize()
@@ -156,7 +156,7 @@ func (w *lagWatch) selectPartitions() {
 	}
 }
 
-func (w *lagWatch) giveUp(isUnknown func(Partition) bool, reason error) {
+func (w *lagWatch) markUnmeasured(isUnknown func(Partition) bool, reason error) {
 	for _, p := range w.lag.Behind {
 		if isUnknown(p) {
 			w.lag.skip(p, reason)

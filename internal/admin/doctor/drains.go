@@ -192,13 +192,13 @@ func drainedBrokers(c *Cluster) (out []Finding) {
 		} else if b.Alive() {
 			f.Why += "; the other brokers do not find it slow now"
 		}
+		if len(lag.Behind) > 0 {
+			f.Cures = append(f.Cures, Cure{What: "until it has caught up, " + admin.LagAdvice})
+		}
 		f.Cures = append(f.Cures, Cure{
 			What:    "when it is fit, return it to service",
 			Command: fmt.Sprintf("weir drain %d --undo %s", b.ID, c.ConnectFlags),
 		})
-		if len(lag.Behind) > 0 {
-			f.Cures = slices.Insert(f.Cures, len(f.Cures)-1, Cure{What: "until it has caught up, " + admin.LagAdvice})
-		}
 		out = append(out, f)
 	}
 	return out

@@ -34,7 +34,7 @@ const textSecondRack = "without it, all in-sync replicas of some partitions woul
 type slowState struct {
 	troubledMs int64 // when it was last slow, or down while drained
 	isReported bool
-	isSpared   bool // the log says why it is not drained
+	isExempt   bool // the log has said why it is not drained
 	returnWait backoff.Delay[int64]
 }
 
@@ -80,7 +80,7 @@ func (c *Core) watchSlowBrokers(s Step, res *Result) {
 		c.noteSlow(s, v, res)
 		if mayDrain && len(drain.ListUnable(s.Image, s.Quorum.Voters)) == 0 {
 			if holdsSecondRack(s.Image, v.Broker) {
-				c.noteSpared(v.Broker, res)
+				c.noteExempt(v.Broker, res)
 				continue
 			}
 			c.drainSlow(v.Broker, res)
@@ -137,12 +137,12 @@ func holdsSecondRack(img *image.Image, broker int32) bool {
 	return false
 }
 
-func (c *Core) noteSpared(broker int32, res *Result) {
+func (c *Core) noteExempt(broker int32, res *Result) {
 	state := c.soft.slowStates[broker]
-	if !state.isSpared {
+	if !state.isExempt {
 		res.Notes = append(res.Notes, fmt.Sprintf("not draining broker %d automatically: %s", broker, textSecondRack))
 	}
-	state.isSpared = true
+	state.isExempt = true
 }
 
 func (c *Core) drainSlow(broker int32, res *Result) {
@@ -171,13 +171,13 @@ func (c *Core) returnRecovered(s Step, suspects []slowness.Verdict, res *Result)
 		if isSuspect || !active(s.Image, id) {
 			state.troubledMs = s.NowMs
 		}
-		note := fmt.Sprintf("ending the automatic drain of broker %d", id)
-		switch {
-		case s.NowMs-state.troubledMs >= state.returnWait.Last():
-		case holdsSecondRack(s.Image, id):
-			note += ": " + textSecondRack
-		default:
+		hasRecovered := s.NowMs-state.troubledMs >= state.returnWait.Last()
+		if !hasRecovered && !holdsSecondRack(s.Image, id) {
 			continue
+		}
+		note := fmt.Sprintf("ending the automatic drain of broker %d", id)
+		if !hasRecovered {
+			note += ": " + textSecondRack
 		}
 		res.Records = append(res.Records, endDrain(s.Image, id)...)
 		res.Notes = append(res.Notes, note)
@@ -189,7 +189,7 @@ func (c *Core) forgetRecovered(s Step, res *Result) {
 		state := c.soft.slowStates[id]
 		quietMs := s.NowMs - state.troubledMs
 		if state.isReported && quietMs >= c.o.RecoveredAfterMs {
-			state.isReported, state.isSpared = false, false
+			state.isReported, state.isExempt = false, false
 			res.Notes = append(res.Notes, fmt.Sprintf("broker %d is no longer reported as slow", id))
 		}
 		if quietMs > state.returnWait.Last()+relapseWithin*c.o.RecoveredAfterMs {
