@@ -30,9 +30,7 @@ func topicCommand() *cobra.Command {
 	cmd.AddCommand(
 		listTopicsCommand(),
 		createTopicCommand(),
-		adminCommand(&cobra.Command{
-			Use: "describe TOPIC...", Short: "Show a topic's leaders, replicas, offsets and settings", Args: arguments(1, -1),
-		}, topic.Describe),
+		describeTopicCommand(),
 		adminCommand(config, func(ctx context.Context, s *session, args []string) error {
 			return topic.Config(ctx, s, args[0], args[1:], all)
 		}),
@@ -65,24 +63,44 @@ func topicCommand() *cobra.Command {
 	return cmd
 }
 
+func describeTopicCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "describe TOPIC...", Args: arguments(1, -1),
+		Short: "Show a topic's leaders, replicas, offsets, settings, writers and readers",
+	}
+	showsUse := cmd.Flags().Bool("usage", false, "show the writers, readers and last use also without a terminal")
+	return adminCommand(cmd, func(ctx context.Context, s *session, names []string) error {
+		return topic.Describe(ctx, s, names, *showsUse)
+	})
+}
+
 func listTopicsCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List the topics, or with --size find the largest",
-		Example: "  weir topic list --size\n  weir topic list --size --all --broker 2",
+		Use: "list", Aliases: []string{"ls"}, Short: "List the topics, or find the largest or the unused ones",
+		Example: "  weir topic list --size\n  weir topic list --size --all --broker 2\n  weir topic list --unused 30d",
 	}
 	f := cmd.Flags()
 	all := f.BoolP("all", "a", false, "list the internal topics too")
 	bySize := f.Bool("size", false, "show the disk space of all replicas, largest first; remote storage is not counted")
 	brokers := f.Int32Slice("broker", nil, "with --size: count only the replicas on the brokers with these `ids`")
+	var unused amount.Span
+	f.Var(&unused, "unused", "list only the topics that nobody has written or read for this `time`, such as 30d")
 	cmd.Args = cobra.MatchAll(arguments(0, 0), func(cmd *cobra.Command, _ []string) error {
+		const century = 100 * 365 * 24 * 3600
+		if f.Changed("unused") && (unused < 1 || unused > century) {
+			return errors.New("--unused is between a second and 100 years")
+		}
 		if *bySize {
-			return nil
+			return refuseFlags(cmd, "does not go with --size", "unused")
 		}
 		return refuseFlags(cmd, "needs --size", "broker")
 	})
 	return adminCommand(cmd, func(ctx context.Context, s *session, _ []string) error {
 		if *bySize {
 			return topic.ListSizes(ctx, s, *all, *brokers)
+		}
+		if unused > 0 {
+			return topic.ListUnused(ctx, s, *all, time.Duration(float64(unused)*float64(time.Second)))
 		}
 		return topic.List(ctx, s, *all)
 	})

@@ -29,14 +29,23 @@ func (c *Call) markKind(handler Handler) {
 	}
 }
 
-// readsPassively reports whether a client's fetches leave a topic unused: those of repairs, backups and the console.
-// A mirror and weir consume are readers.
+// readsPassively reports whether a client's fetches leave a topic unused: those of repairs, backups, the console,
+// and the commands that look at records to measure lag. A mirror and weir consume are readers.
 func (c *Call) readsPassively() bool {
 	if c.Conn.Kind() != traffic.Tool {
 		return c.Conn.Kind() == traffic.Node
 	}
-	id := c.ClientID()
-	return id == "weir-console" || id == "weir-backup" || strings.HasPrefix(id, "weir-backup-")
+	return isPassiveTool(c.ClientID())
+}
+
+// isPassiveTool takes a command's client id, such as weir-group-describe.
+func isPassiveTool(id string) bool {
+	rest, isWeir := strings.CutPrefix(id, "weir-")
+	switch command, _, _ := strings.Cut(rest, "-"); command {
+	case "backup", "doctor", "cluster", "group":
+		return isWeir
+	}
+	return id == "weir-console" || id == "weir-safe-to-stop"
 }
 
 func (c *Call) countWrite(t *image.Topic, bytes int) {

@@ -23,7 +23,8 @@ func Readers(ctx context.Context, c *client.Client, topics ...string) (readers [
 	all := survey{c: c, topics: topics, skipsUnused: true}.read(ctx, listed, readersTimeout)
 	for _, l := range listed {
 		g := all[l.ID]
-		if err = cmp.Or(err, g.OffsetsErr); len(g.Positions) > 0 {
+		err = cmp.Or(err, g.OffsetsErr, g.MembersErr)
+		if len(g.Positions) > 0 {
 			readers = append(readers, g)
 		}
 	}

@@ -3,6 +3,7 @@ package load
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math"
 	"slices"
 	"time"
@@ -72,7 +73,7 @@ func readTopics(ctx context.Context, c *client.Client, broker int32, topics []st
 			case isReported:
 				report.use, report.err = traffic.ParseTopicUse(text)
 			case values[name] == nil && err != nil:
-				report.err = err
+				report.err = cmp.Or(errors.Unwrap(err), err) // without the name, which may be that of another topic
 			default:
 				report.err = ErrNoReport
 			}
@@ -92,10 +93,15 @@ func (u *TopicUse) add(broker int32, report topicReport) {
 	mergeSide(&u.Reads, report.use.Reads)
 }
 
+// mergeLast takes the later of each time, because an age stands still while its broker is down.
+func mergeLast(a, b traffic.Last) traffic.Last {
+	return traffic.Last{AgeMs: min(a.AgeMs, b.AgeMs), WallMs: max(a.WallMs, b.WallMs)}
+}
+
 func mergeSide(into *traffic.Side, from traffic.Side) {
 	into.Omitted = into.Omitted || from.Omitted
-	if into.Last == nil || from.Last != nil && from.Last.AgeMs < into.Last.AgeMs {
-		into.Last = from.Last
+	if from.Last != nil {
+		into.Last = new(mergeLast(*cmp.Or(into.Last, from.Last), *from.Last))
 	}
 	for _, user := range from.Users {
 		i := slices.IndexFunc(into.Users, func(u traffic.User) bool { return u.Client == user.Client })
@@ -104,9 +110,7 @@ func mergeSide(into *traffic.Side, from traffic.Side) {
 			continue
 		}
 		into.Users[i].BytesPerSecond += user.BytesPerSecond
-		if user.Last.AgeMs < into.Users[i].Last.AgeMs {
-			into.Users[i].Last = user.Last
-		}
+		into.Users[i].Last = mergeLast(into.Users[i].Last, user.Last)
 	}
 	slices.SortFunc(into.Users, func(a, b traffic.User) int {
 		return cmp.Or(cmp.Compare(b.BytesPerSecond, a.BytesPerSecond), cmp.Compare(a.Last.AgeMs, b.Last.AgeMs),

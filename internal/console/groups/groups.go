@@ -29,7 +29,7 @@ import (
 const (
 	listPath    = "/groups"
 	tablePath   = "/groups/table"
-	groupPath   = "/groups/group"
+	groupPath   = web.GroupPath
 	readersPath = "/groups/readers"
 	resetPath   = "/groups/reset"
 	deletePath  = "/groups/delete"

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,6 +16,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/group"
+	"weir/internal/admin/usage"
 	"weir/internal/base/lazy"
 	"weir/internal/console/settings"
 	"weir/internal/console/ui"
@@ -231,8 +233,12 @@ func planDelete(r *web.Request) (*web.Change, error) {
 	}
 	ctx, cancel := context.WithTimeout(r.Ctx, refreshWait)
 	defer cancel()
+	var use *usage.Topic
+	var wg sync.WaitGroup
+	wg.Go(func() { use = t.readUsage(ctx, r.Client) })
 	starts := admin.LeaderOffsets(ctx, r.Client, t.Partitions, admin.LogStart)
 	records := offsetSpan(starts, admin.LeaderOffsets(ctx, r.Client, t.Partitions, admin.HighWatermark))
+	wg.Wait()
 	internal := admin.InternalContent(t.Name)
 	return &web.Change{
 		Title: "Delete topic " + t.Name, Action: "Delete topic", Back: t.URL(), Confirm: t.Name, Command: t.command(r, "--delete"),
@@ -242,6 +248,7 @@ func planDelete(r *web.Request) (*web.Change, error) {
 			ui.Facts(ui.Fact{Label: "Topic id", Value: ui.Code(t.ID.String())},
 				ui.Fact{Label: "Partitions", Value: ui.Text(ui.Number(len(t.Partitions)))},
 				ui.Fact{Label: "Records, at most", Value: ui.Text(ui.NumberOrDash(records))}),
+			h.H2(g.Text("Who uses it")), ui.Facts(listLastUses(use)...), renderGaps(use), renderUsers(use),
 		},
 		Run: func(r *web.Request) (web.Result, error) {
 			return web.Result{Text: "Topic " + t.Name + " was deleted.", Next: "/topics", NextLabel: "Go to topics"}, t.deleteByID(r)

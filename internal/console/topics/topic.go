@@ -132,6 +132,7 @@ func (t *Topic) Page(r *web.Request, content ...g.Node) web.Page {
 		web.Tab{Link: tab("Partitions", web.TopicPath, "name")},
 		web.Tab{Link: records, Needs: []web.Right{t.right(kmsg.ACLOperationRead)}},
 		web.Tab{Link: tab("Consumers", web.ReadersPath, "name")},
+		web.Tab{Link: tab("Usage", usagePath, "name")},
 		web.Tab{
 			Link:  tab("Configuration", "/topics/config", "name"),
 			Needs: []web.Right{t.right(kmsg.ACLOperationDescribeConfigs)},

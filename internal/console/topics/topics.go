@@ -8,6 +8,7 @@
 //	details.go      its record counts, rates and retention
 //	partitions.go   a topic's partitions
 //	partition.go    one partition, and why it is unhealthy
+//	usage.go        its writers, readers and last use
 //	config.go       the configuration and changes to it
 //	changes.go      create, add partitions, delete
 //	empty.go        delete all records
@@ -30,6 +31,8 @@ func Register(r *web.Router) {
 	r.Page(web.TopicPath, partitionsPage)
 	r.Page(web.PartitionPath, partitionPage)
 	r.Region("/topics/diagnosis", diagnosisRegion)
+	r.Page(usagePath, usagePage)
+	r.Region(usageRegionPath, usageRegion)
 	r.Page("/topics/config", configPage)
 	r.Change("/topics/create", createForm, planCreate)
 	r.Change("/topics/configure", configureForm, planConfigure)

@@ -6,6 +6,7 @@ import "weir/internal/console/ui"
 const (
 	TopicPath     = "/topics/topic"
 	PartitionPath = "/topics/partition"
+	GroupPath     = "/groups/group"
 	ReadersPath   = "/topics/groups"
 	MovePath      = "/topics/move"
 	LeaderPath    = "/topics/leader"
@@ -23,3 +24,6 @@ func PartitionURL(topic string, partition int32) string {
 
 // BrokerURL returns the address of a broker's page.
 func BrokerURL(id int32) string { return ui.URL(BrokerPath, "id", ui.ID(id)) }
+
+// GroupURL returns the address of a group's page.
+func GroupURL(id string) string { return ui.URL(GroupPath, "id", id) }

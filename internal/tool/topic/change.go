@@ -272,7 +272,7 @@ func Delete(ctx context.Context, s *short.Session, names []string) error {
 	if err := s.Print(table); err != nil {
 		return err
 	}
-	warnOfReaders(ctx, s, names)
+	warnOfUsers(ctx, s, topics, names)
 	if err := s.Confirm(ctx, "delete %s and all records", short.Count(len(topics), "topic")); err != nil {
 		return err
 	}

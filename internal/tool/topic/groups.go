@@ -7,6 +7,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/admin/group"
 	"weir/internal/admin/reader"
 	"weir/internal/cli/amount"
 	"weir/internal/tool/internal/short"
@@ -30,8 +31,8 @@ func warnOfUnread(ctx context.Context, s *short.Session, topic string, deleted [
 }
 
 // warnOfReaders names the groups of topics that are about to be deleted.
-func warnOfReaders(ctx context.Context, s *short.Session, topics []string) {
-	for _, g := range short.FindReaders(ctx, s, topics...) {
+func warnOfReaders(s *short.Session, groups []*group.Status) {
+	for _, g := range groups {
 		_, uncommitted := g.Uncommitted()
 		unread := "up to " + short.Count(max(g.Lag(), 0)+uncommitted, "unread record")
 		if g.LagErr != nil {

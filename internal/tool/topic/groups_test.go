@@ -24,7 +24,8 @@ func TestPreviewsNameTheGroups(t *testing.T) {
 
 	c.Expect(dryRun, trim("t", 2), 0, `0 0 2 5 Dry run`)
 	c.Expect(dryRun, trim("t", 4), 0, `5 Group billing loses up to 2 unread records. Dry run`)
-	c.Expect(dryRun, remove("t"), 0, `1 Group billing, with 0 members, .* 3 unread records. Dry run`)
+	c.Expect(dryRun, remove("t"), 0,
+		`1 Last write to t: .* Last read of t: none .* Group billing, with 0 members, .* 3 unread records. Dry run`)
 	c.Expect(dryRun, func(ctx context.Context, s *Session) error {
 		return Trim(ctx, s, "t", nil, reader.Position{Time: new(time.Now().Add(7 * time.Hour))})
 	}, 0, `UTC.* 7 hours in the future. Group billing loses up to 3`)

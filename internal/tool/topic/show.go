@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/admin/reader"
+	"weir/internal/admin/usage"
 	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/metadata/mirror"
@@ -68,15 +70,22 @@ func readMoves(ctx context.Context, s *short.Session, topics []admin.Topic) []ad
 }
 
 // Describe prints the partitions and settings of topics. It prints what it can read, and fails if that is not everything.
-func Describe(ctx context.Context, s *short.Session, names []string) error {
+// It adds their use at a terminal, in JSON and with showsUse. What is missing of that is no failure.
+func Describe(ctx context.Context, s *short.Session, names []string, showsUse bool) error {
 	topics, err := short.FindTopics(ctx, s.Client, names...)
 	if err != nil {
 		return err
 	}
+	showsUse = showsUse || s.IsData() || s.Terminal || s.Dialogue
+	var awaitUse func() []*usage.Topic
+	if showsUse {
+		reading := startReadingUse(ctx, s, topics)
+		awaitUse = sync.OnceValue(func() []*usage.Topic { return <-reading })
+	}
 	mirrors, err := admin.ReadMirrors(ctx, s.Client, short.Unique(names)...)
 	failures := []error{err}
 	data := cli.Table{Columns: []string{
-		"topic", "id", "replicas", "partitions", "settings", "tiers", "mirror", "protected",
+		"topic", "id", "replicas", "partitions", "settings", "tiers", "mirror", "protected", "use",
 	}}
 	moves := readMoves(ctx, s, topics)
 	for i, t := range topics {
@@ -100,7 +109,7 @@ func Describe(ctx context.Context, s *short.Session, names []string) error {
 		failures = append(failures, err, offsetsErr, protectionErr)
 		if s.IsData() {
 			data.Add(t.Name, t.ID.String(), t.ReplicationFactor(moves...), short.Objects(partitions), short.Objects(settings), short.Objects(tiers),
-				mirrorCell(mirrors[t.Name]), protection != "")
+				mirrorCell(mirrors[t.Name]), protection != "", encodeUse(awaitUse()[i]))
 			continue
 		}
 		if i > 0 {
@@ -123,6 +132,9 @@ func Describe(ctx context.Context, s *short.Session, names []string) error {
 				s.Println()
 				failures = append(failures, s.Print(table))
 			}
+		}
+		if showsUse {
+			failures = append(failures, printUse(s, awaitUse()[i]))
 		}
 	}
 	if s.IsData() {

@@ -17,7 +17,7 @@ func create(n New, names ...string) shorttest.Command {
 }
 
 func describe(names ...string) shorttest.Command {
-	return func(ctx context.Context, s *Session) error { return Describe(ctx, s, names) }
+	return func(ctx context.Context, s *Session) error { return Describe(ctx, s, names, false) }
 }
 
 func remove(names ...string) shorttest.Command {

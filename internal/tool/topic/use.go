@@ -1,0 +1,203 @@
+package topic
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/admin"
+	"weir/internal/admin/group"
+	"weir/internal/admin/load"
+	"weir/internal/admin/usage"
+	"weir/internal/cli"
+	"weir/internal/cli/amount"
+	"weir/internal/tool/internal/short"
+	"weir/internal/traffic"
+)
+
+// useTimeout is how long a silent broker holds up a command for which the use is only an addition.
+const useTimeout = 3 * time.Second
+
+// ListUnused prints the topics that nobody has used for a period. Those that it cannot judge go to standard error, so
+// that no script takes them for unused.
+func ListUnused(ctx context.Context, s *short.Session, internal bool, period time.Duration) error {
+	topics, err := readTopics(ctx, s, internal)
+	if err != nil {
+		return err
+	}
+	verdicts := usage.Judge(ctx, s.Client, topics, period)
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	table := cli.Table{Columns: []string{"topic", "partitions", "last write", "last read"}}
+	if s.IsData() {
+		table.Columns = []string{"topic", "partitions", "use"}
+	}
+	doubts := map[string][]string{}
+	for _, v := range verdicts {
+		switch {
+		case v.IsUnused && s.IsData():
+			table.Add(v.Name, len(v.Partitions), encodeUse(v.Topic))
+		case v.IsUnused:
+			table.Add(v.Name, len(v.Partitions), v.DescribeLast(v.Use.Writes), v.DescribeLast(v.Use.Reads))
+		case v.Doubt != "":
+			doubts[v.Doubt] = append(doubts[v.Doubt], v.Name)
+		}
+	}
+	if err := s.Print(table); err != nil {
+		return err
+	}
+	for _, doubt := range slices.Sorted(maps.Keys(doubts)) {
+		s.Errorf("Cannot judge %s: %s.", strings.Join(doubts[doubt], ", "), strings.TrimSuffix(doubt, "."))
+	}
+	return nil
+}
+
+// startReadingUse reads in the background, so that its wait for a silent broker overlaps with others.
+func startReadingUse(ctx context.Context, s *short.Session, topics []admin.Topic) <-chan []*usage.Topic {
+	result := make(chan []*usage.Topic, 1)
+	topics = slices.Clone(topics)
+	for i := range topics { // locate updates the caller's partitions
+		topics[i].Partitions = slices.Clone(topics[i].Partitions)
+	}
+	go func() {
+		ctx, cancel := context.WithTimeout(ctx, useTimeout)
+		defer cancel()
+		result <- usage.Read(ctx, s.Client, topics, useTimeout)
+	}()
+	return result
+}
+
+func printUse(s *short.Session, t *usage.Topic) error {
+	s.Printf("\nLast write:     %s\nLast read:      %s\nNewest record:  %s\n",
+		t.DescribeLast(t.Use.Writes), t.DescribeLast(t.Use.Reads), t.DescribeNewestRecord())
+	for _, gap := range t.ListGaps() {
+		s.Printf("Incomplete:     %s\n", gap)
+	}
+	table := cli.Table{Columns: []string{"role", "client", "user", "group", "bytes/s", "last use"}}
+	for _, u := range t.ListUsers() {
+		groups := cmp.Or(cli.Some(u.Groups), "-")
+		if c := u.Client; c != nil {
+			rate := amount.FormatBytes(math.Round(c.BytesPerSecond))
+			id, user := load.DescribeID(c.Client), load.DescribeUser(c.Client)
+			table.Add(u.Role, id, user, groups, rate, t.DescribeAge(c.Last))
+		} else {
+			table.Add(u.Role, nil, nil, groups, nil, nil)
+		}
+	}
+	if len(table.Rows) == 0 {
+		return nil
+	}
+	s.Println()
+	return s.Print(table)
+}
+
+// useData is a topic's use in JSON. What is unknown is null.
+type useData struct {
+	LastWrite      *time.Time  `json:"lastWrite"`
+	LastRead       *time.Time  `json:"lastRead"`
+	NewestRecord   *time.Time  `json:"newestRecord"`
+	WatchedSeconds *float64    `json:"watchedSeconds"`
+	Writers        []userData  `json:"writers"`
+	Readers        []userData  `json:"readers"`
+	Groups         []groupData `json:"groups"`
+	Incomplete     []string    `json:"incomplete"`
+}
+
+type userData struct {
+	ClientID       string     `json:"clientId"`
+	User           string     `json:"user"`
+	Groups         []string   `json:"groups,omitempty"`
+	BytesPerSecond float64    `json:"bytesPerSecond"`
+	LastUse        *time.Time `json:"lastUse"`
+}
+
+type groupData struct {
+	Group   string `json:"group"`
+	Members *int   `json:"members"` // that read the topic
+}
+
+func encodeUse(t *usage.Topic) useData {
+	data := useData{
+		LastWrite: encodeLast(t.Use.Writes.Last), LastRead: encodeLast(t.Use.Reads.Last),
+		Writers: []userData{}, Readers: []userData{}, Groups: []groupData{}, Incomplete: short.List(t.ListGaps()),
+	}
+	if !t.NewestRecord.IsZero() && t.NewestRecord.UTC().Year() <= 9999 { // JSON has no later dates
+		data.NewestRecord = new(t.NewestRecord.UTC())
+	}
+	if t.UseErr == nil {
+		data.WatchedSeconds = new(t.Watched().Seconds())
+	}
+	for _, u := range t.ListUsers() {
+		if u.Client == nil {
+			continue
+		}
+		user := userData{u.Client.ID, u.Client.User, u.Groups, u.Client.BytesPerSecond, encodeLast(&u.Client.Last)}
+		if u.Role == usage.Writer {
+			data.Writers = append(data.Writers, user)
+		} else {
+			data.Readers = append(data.Readers, user)
+		}
+	}
+	for _, g := range t.Groups {
+		row := groupData{Group: g.ID}
+		if g.MembersErr == nil {
+			row.Members = new(len(t.ListMembers(g)))
+		}
+		data.Groups = append(data.Groups, row)
+	}
+	return data
+}
+
+func encodeLast(last *traffic.Last) *time.Time {
+	if last == nil {
+		return nil
+	}
+	return new(time.UnixMilli(last.WallMs).UTC())
+}
+
+// warnOfUsers names the clients and groups of topics that are about to be deleted. If no question follows, it leaves
+// the clients out, so that a script waits for nothing more.
+func warnOfUsers(ctx context.Context, s *short.Session, topics []admin.Topic, names []string) {
+	if s.Yes && !s.DryRun {
+		warnOfReaders(s, short.FindReaders(ctx, s, names...))
+		return
+	}
+	groups := map[string]*group.Status{}
+	var gaps []string
+	for _, t := range usage.Read(ctx, s.Client, topics, useTimeout) {
+		s.Errorf("Last write to %s: %s%s.", t.Name, t.DescribeLast(t.Use.Writes), nameClients(t, t.Use.Writes))
+		s.Errorf("Last read of %s: %s%s.", t.Name, t.DescribeLast(t.Use.Reads), nameClients(t, t.Use.Reads))
+		if t.Use.Writes.Last == nil && !t.NewestRecord.IsZero() {
+			s.Errorf("Newest record of %s: %s.", t.Name, t.DescribeNewestRecord())
+		}
+		for _, g := range t.Groups {
+			groups[g.ID] = g
+		}
+		gaps = append(gaps, t.ListGaps()...)
+	}
+	for _, gap := range short.Unique(gaps) {
+		s.Hint("%s", gap)
+	}
+	byID := func(a, b *group.Status) int { return cmp.Compare(a.ID, b.ID) }
+	warnOfReaders(s, slices.SortedFunc(maps.Values(groups), byID))
+}
+
+// nameClients returns the end of a sentence, with the most recent clients first.
+func nameClients(t *usage.Topic, side traffic.Side) string {
+	byAge := func(a, b traffic.User) int { return cmp.Compare(b.Last.WallMs, a.Last.WallMs) }
+	var names []string
+	for _, u := range slices.SortedFunc(slices.Values(side.Users), byAge) {
+		id, user := load.DescribeID(u.Client), load.DescribeUser(u.Client)
+		names = append(names, fmt.Sprintf("%s (%s, %s)", id, user, t.DescribeAge(u.Last)))
+	}
+	if names == nil {
+		return ""
+	}
+	return ". Clients: " + cli.Some(names)
+}
