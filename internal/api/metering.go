@@ -69,6 +69,9 @@ func (f *consumerFetch) countReads() {
 			count(p, size)
 		}
 	}
+	if f.size == 0 && (f.maxWait() <= 0 || f.req.MinBytes <= 0) {
+		m.Count(int16(kmsg.Fetch), traffic.Counts{NoWaitFetches: 1})
+	}
 	if isFirst := m.CountFetch(f.size == 0); !isFirst {
 		return
 	}

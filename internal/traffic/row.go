@@ -105,6 +105,8 @@ type Counts struct {
 	Throttled    int64 `json:"throttled,omitempty"`
 	EmptyFetches int64 `json:"emptyFetches,omitempty"`
 	Connects     int64 `json:"connects,omitempty"`
+	// NoWaitFetches counts the empty fetches that did not let the broker wait for records.
+	NoWaitFetches int64 `json:"noWaitFetches,omitempty"`
 }
 
 // Add adds other counts.
@@ -119,6 +121,7 @@ func (c *Counts) Add(o Counts) {
 	c.Throttled += o.Throttled
 	c.EmptyFetches += o.EmptyFetches
 	c.Connects += o.Connects
+	c.NoWaitFetches += o.NoWaitFetches
 }
 
 // API is the share of one kind of request.
@@ -159,6 +162,8 @@ type Row struct {
 	Now         Counts `json:"now"`
 	// Before is for the report's earlier period.
 	Before Counts `json:"before,omitzero"`
+	// ByPeriod divides Now.Requests among the periods of Report.PeriodsMs.
+	ByPeriod [recentPeriods]int64 `json:"byPeriod,omitzero"`
 	// APIs and Topics divide Now. They hold only the heaviest entries.
 	APIs   []API        `json:"apis,omitempty"`
 	Topics []TopicBytes `json:"topics,omitempty"`
@@ -171,6 +176,9 @@ func (r *Row) add(o *Row) {
 	r.Connections += o.Connections
 	r.Now.Add(o.Now)
 	r.Before.Add(o.Before)
+	for i, requests := range o.ByPeriod {
+		r.ByPeriod[i] += requests
+	}
 	for _, a := range o.APIs {
 		r.APIs = AddAPI(r.APIs, a)
 		if len(r.APIs) > maxAPIs {

@@ -119,6 +119,8 @@ func (t *Table) Rotate(now Moment) {
 type Report struct {
 	// NowMs is the length of the period that Row.Now and Topics cover: the last 10 to 15 seconds.
 	NowMs int64 `json:"nowMs"`
+	// PeriodsMs divides NowMs, the oldest period first.
+	PeriodsMs [recentPeriods]int64 `json:"periodsMs"`
 	// BeforeMs is the length of the period that Row.Before covers, or 0 if there is none yet. It is the oldest one
 	// that the broker remembers, and began BeforeAgeMs ago.
 	BeforeMs    int64 `json:"beforeMs"`
@@ -141,15 +143,23 @@ func (t *Table) Report(open map[Source]Open, now Moment) Report {
 	for source, o := range open {
 		all.find(source).add(&Row{Connections: o.Connections, Library: o.Library})
 	}
-	periods := t.recent
 	if len(t.history) > 0 {
 		known := slices.Concat(t.history, t.recent)
 		report.BeforeMs, report.BeforeAgeMs = known[1].startMs-known[0].startMs, now.MonotonicMs-known[0].startMs
-		periods = slices.Concat(t.history[:1], t.recent)
-	}
-	for _, p := range periods {
-		for source, row := range p.rows {
+		for source, row := range t.history[0].rows {
 			all.find(source).add(row)
+		}
+	}
+	for i, p := range t.recent {
+		endMs := now.MonotonicMs
+		if i+1 < len(t.recent) {
+			endMs = t.recent[i+1].startMs
+		}
+		report.PeriodsMs[i] = endMs - p.startMs
+		for source, row := range p.rows {
+			sum := all.find(source)
+			sum.add(row)
+			sum.ByPeriod[i] += row.Now.Requests
 		}
 	}
 	all.joinShortLived()
@@ -175,6 +185,22 @@ func (t rows) joinShortLived() {
 			t.generalize(r, withoutID)
 		}
 	}
+}
+
+// IsSteady reports whether a row's requests have gone on throughout the report's time, unlike those of a burst.
+// It returns false until the broker has run for a whole such time.
+func (r *Report) IsSteady(row *Row) bool {
+	// A period that has just begun may have no requests by chance.
+	const minPeriodMs, maxDip = 500, 5
+	if r.NowMs < (recentPeriods-1)*Period.Milliseconds()-minPeriodMs {
+		return false
+	}
+	for i, ms := range r.PeriodsMs {
+		if ms >= minPeriodMs && maxDip*row.ByPeriod[i]*r.NowMs < row.Now.Requests*ms {
+			return false
+		}
+	}
+	return true
 }
 
 // HideTopics removes the topics that a viewer may not see. The rows keep their sums.

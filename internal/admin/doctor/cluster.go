@@ -77,6 +77,7 @@ type Cluster struct {
 	DrainLags     map[int32]admin.DrainLag // nil if they were not measured
 	Obstacles     []logend.Obstacle
 	Connections   Connections
+	Waste         Waste
 	Unread        []string // what could not be read, and why
 	Denied        []string // for a client with Rights, what would otherwise be in Unread for lack of rights
 	Unauthorized  bool     // something was not examined for lack of rights

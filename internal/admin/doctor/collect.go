@@ -91,6 +91,7 @@ func Collect(ctx context.Context, c *client.Client, o Options) (*Cluster, error)
 	read("reassignments", r.reassignments)
 	if r.seeksSlowBrokers {
 		read("the lag of drained brokers", r.measureDrainLags(o.Quick))
+		read("the load of clients", r.readWaste)
 	}
 	if !o.Quick {
 		read("the growth of moving partitions", r.readGrowth)

@@ -17,6 +17,7 @@
 //	inforce.go, listeners.go    lines of files that are not in force, and nodes that differ
 //	notices.go    events that brokers report;  grouprules.go, recordrules.go, clientrules.go  what each kind means
 //	errorrules.go  errors that one client or transactional id keeps getting
+//	loops.go      clients that waste the brokers' time
 //	libraries.go  the timeouts that connected clients need for a quick failover
 //	commands.go   the commands that cure, ready to paste
 //	partition.go  weir doctor partition T-3: who may lead, and what each choice loses
@@ -45,6 +46,7 @@ var checks = []func(*Cluster) []Finding{
 	unequalStores, unsafeRemoteMetadata, lateUploads, troubledMirrors, expiringSchemas, troubledRegistries,
 	hangingTransactions, openTransactions, shareGroupsWithoutState, unreadyStreamsGroups,
 	blockedGroups, stalledGroups, wrongAssignments, commitsBeyondEnd, expiringUnread, crowdedOutUnread,
+	findLoopingClients,
 	votersByRack, replicasByRack, brokersWithoutRack, misspeltRacks,
 	singleReplicas, noSpareReplica, weakAcks, uncleanAllowed, unflushedState,
 	votelessControllers, singleController, evenControllers, strayLeaders,
@@ -65,7 +67,7 @@ type Options struct {
 	Status       func(string) // receives what is being read; may be nil
 
 	// SkipSlowBrokers is for a health check. Scripts wait for that between restarts, and the next may be the fix.
-	// It also skips the lag of drained brokers, which fail that check in any case.
+	// It also skips the lag of drained brokers, which fail that check in any case, and the load of clients.
 	SkipSlowBrokers bool
 }
 

@@ -46,6 +46,21 @@ func Read(ctx context.Context, c *client.Client) (Load, error) {
 	if err != nil {
 		return Load{}, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	return readReports(ctx, c, brokers), nil
+}
+
+// ReadFrom asks some brokers, and waits for them until the context ends.
+func ReadFrom(ctx context.Context, c *client.Client, ids []int32) Load {
+	var brokers []broker
+	for _, id := range ids {
+		brokers = append(brokers, broker{NodeID: id})
+	}
+	return readReports(ctx, c, brokers)
+}
+
+func readReports(ctx context.Context, c *client.Client, brokers []broker) Load {
 	l := Load{Reports: map[int32]traffic.Report{}}
 	reports, errs := askAll(brokers, func(id int32) (traffic.Report, error) { return readReport(ctx, c, id) })
 	for i, b := range brokers {
@@ -55,7 +70,7 @@ func Read(ctx context.Context, c *client.Client) (Load, error) {
 			l.Reports[b.NodeID] = reports[i]
 		}
 	}
-	return l, nil
+	return l
 }
 
 type broker = kmsg.DescribeClusterResponseBroker
@@ -74,7 +89,7 @@ func listBrokers(ctx context.Context, c *client.Client) ([]broker, error) {
 }
 
 func askAll[T any](brokers []broker, ask func(id int32) (T, error)) ([]T, []error) {
-	const parallelRequests = 32
+	const parallelRequests = 1024 // so that none waits for a silent one
 	results, errs := make([]T, len(brokers)), make([]error, len(brokers))
 	clock.All(clock.System{}, len(brokers), parallelRequests, func(i int) {
 		if brokers[i].IsFenced {
@@ -87,8 +102,6 @@ func askAll[T any](brokers []broker, ask func(id int32) (T, error)) ([]T, []erro
 }
 
 func readReport(ctx context.Context, c *client.Client, id int32) (traffic.Report, error) {
-	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
-	defer cancel()
 	req := client.ConfigsRequest([]string{meaning.ReportTraffic}, client.BrokerResource(id))
 	resp, err := client.SendWhole[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", id, req)
 	if err != nil {
