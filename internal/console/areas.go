@@ -15,6 +15,7 @@ package console
 
 import (
 	"weir/internal/console/brokers"
+	"weir/internal/console/clients"
 	"weir/internal/console/connect"
 	"weir/internal/console/groups"
 	"weir/internal/console/mirrors"
@@ -34,6 +35,7 @@ func newRouter(o web.Options, registry registrySource, connectClient *connect.Cl
 	records.Register(r, registry.openDecoder, registry.forPages())
 	subjects.Register(r, registry.forPages())
 	groups.Register(r)
+	clients.Register(r)
 	transactions.Register(r)
 	mirrors.Register(r)
 	connect.Register(r, connectClient)

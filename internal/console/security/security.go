@@ -25,7 +25,7 @@ const (
 	setUserPath     = "/security/user"
 	deleteUserPath  = "/security/user/delete"
 	quotasPath      = "/security/quotas"
-	setQuotaPath    = "/security/quota"
+	setQuotaPath    = web.QuotaPath
 	deleteQuotaPath = "/security/quota/delete"
 
 	maxNameBytes = 4096 // far below what a request can carry

@@ -12,6 +12,7 @@ const (
 	LeaderPath    = "/topics/leader"
 	BrokerPath    = "/brokers/broker"
 	MovesPath     = "/brokers/moves"
+	QuotaPath     = "/security/quota"
 )
 
 // TopicURL returns the address of a topic's page.

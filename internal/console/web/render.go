@@ -29,6 +29,7 @@ func sections() []ui.Section {
 		{Label: "Topics", URL: "/topics", Icon: ui.IconTopics, Key: "t"},
 		{Label: "Schemas", URL: "/schemas", Icon: ui.IconSchemas, Key: "c"},
 		{Label: "Groups", URL: "/groups", Icon: ui.IconGroups, Key: "g"},
+		{Label: "Clients", URL: "/clients", Icon: ui.IconUser, Key: "l"},
 		{Label: "Transactions", URL: "/transactions", Icon: ui.IconTransactions, Key: "x"},
 		{Label: "Mirrors", URL: "/mirrors", Icon: ui.IconMirrors, Key: "m"},
 		{Label: "Connect", URL: "/connect", Icon: ui.IconConnect, Key: "n"},

@@ -1,0 +1,57 @@
+package clients
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/internal/admin/load"
+	"weir/internal/console/pagetest"
+	"weir/internal/traffic"
+	"weir/weirtest"
+)
+
+func TestClientIDsStayText(t *testing.T) {
+	const id = `a"><script>`
+	cluster := weirtest.Start(t)
+	app, err := kgo.NewClient(kgo.SeedBrokers(cluster.Bootstrap()), kgo.ClientID(id), kgo.AllowAutoTopicCreation())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer app.Close()
+	if err := app.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	c := pagetest.New(t, cluster.Bootstrap(), Register)
+	for view, want := range map[string]string{
+		"client": "/security/quota?client-id=a%22%3E%3Cscript%3E&key=", "user": "ANONYMOUS",
+		"address": "127.0.0.1", "topic": "orders",
+	} {
+		body := c.Get(tablePath + "?view=" + view)
+		c.Expect(body, want)
+		if strings.Contains(body, "<script>") {
+			t.Errorf("the id is markup: %s", body)
+		}
+	}
+	c.Expect(c.Get(pagePath+"?view=other"), "The view must be")
+}
+
+func TestNoQuotaIsProposedForSomeoneElse(t *testing.T) {
+	node := &load.Row{Source: traffic.Source{Client: traffic.Client{Kind: traffic.Node}, Address: "10.0.0.1"}}
+	for by, clients := range map[load.By][]traffic.Client{
+		load.ByClient: {
+			{User: "shop"}, {User: "shop", ManyIDs: true}, {User: "shop", ID: traffic.Name("a\n")},
+			{User: traffic.Name("a\n"), ID: "till"}, {User: "broker", ID: "fetcher", Kind: traffic.Node},
+		},
+		load.ByUser:    {{User: "ANONYMOUS"}},
+		load.ByAddress: {{}},
+	} {
+		for _, c := range clients {
+			row := &load.Row{Source: traffic.Source{Client: c, Address: node.Address}}
+			if q, canLimit := proposeQuota(row, by, []*load.Row{row, node}); canLimit {
+				t.Errorf("%+v gets %+v", c, q)
+			}
+		}
+	}
+}

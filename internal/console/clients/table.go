@@ -1,0 +1,149 @@
+package clients
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+
+	"weir/internal/admin/load"
+	"weir/internal/admin/waste"
+	"weir/internal/console/ui"
+	"weir/internal/console/web"
+	"weir/internal/traffic"
+)
+
+type column = ui.Column[*load.Row]
+
+func newNumberColumn[T any](title string, value func(T) float64, format func(float64) string) ui.Column[T] {
+	cell := func(row T) g.Node { return ui.Text(format(value(row))) }
+	return ui.Column[T]{Title: title, Numeric: true, Compare: ui.By(value), Cell: cell}
+}
+
+func formatBytes(perSecond float64) string { return ui.Size(int64(perSecond)) }
+func formatBusy(threads float64) string    { return fmt.Sprintf("%.1f%%", 100*threads) }
+
+func showRows(r *web.Request, address *url.URL, by load.By, rows []*load.Row) g.Node {
+	columns := append(listNameColumns(by),
+		newNumberColumn("Conns", func(r *load.Row) float64 { return float64(r.Connections) }, ui.Compact),
+		newNumberColumn("Req/s", func(r *load.Row) float64 { return r.Now.Requests }, ui.Compact),
+		newNumberColumn("Busy", func(r *load.Row) float64 { return r.Now.Busy }, formatBusy),
+		newNumberColumn("In/s", func(r *load.Row) float64 { return r.Now.BytesIn }, formatBytes),
+		newNumberColumn("Out/s", func(r *load.Row) float64 { return r.Now.BytesOut }, formatBytes),
+		newNumberColumn("Errors/s", func(r *load.Row) float64 { return r.Now.Errors }, ui.Compact),
+		column{Title: "Change", Cell: showChange},
+		column{Title: "Mostly", Cell: func(r *load.Row) g.Node { return showText(r.DescribeMostly()) }},
+		column{Cell: func(row *load.Row) g.Node {
+			q, canLimit := proposeQuota(row, by, rows)
+			return g.If(canLimit, offerQuota(r, "Limit", q))
+		}},
+	)
+	return ui.Table[*load.Row]{
+		URL: address, Noun: "clients", Columns: columns, PageSize: 25,
+		RowID: func(r *load.Row) string { return fmt.Sprintf("%q %t %t", listNames(r.Source), r.ManyIDs, r.ManyUsers) },
+		Search: func(r *load.Row) string {
+			words := slices.Concat(listNames(r.Source), r.Addresses, r.Libraries)
+			return strings.Join(append(words, r.DescribeMostly()), " ")
+		},
+	}.Render(rows)
+}
+
+func listNames(s traffic.Source) []string { return []string{s.User, s.ID, s.Address, string(s.Kind)} }
+
+func listNameColumns(by load.By) []column {
+	first := func(title string, name func(*load.Row) string) column {
+		return column{Title: title, Compare: ui.By(name), Cell: func(r *load.Row) g.Node {
+			if by == load.ByClient {
+				return g.Group{showText(name(r)), h.Div(ui.Muted(summarize(r.Libraries)))}
+			}
+			return g.Group{showText(name(r)), g.If(r.Kind == traffic.Node, ui.Muted(" "+load.DescribeID(r.Client)))}
+		}}
+	}
+	user := func(r *load.Row) string { return load.DescribeUser(r.Client) }
+	addresses := column{Title: "Address", Cell: func(r *load.Row) g.Node {
+		return h.Span(ui.Tooltip(strings.Join(r.Addresses, ", ")), ui.Text(summarize(r.Addresses)))
+	}}
+	switch by {
+	case load.ByUser:
+		return []column{first("User", user), addresses}
+	case load.ByAddress:
+		return []column{first("Address", func(r *load.Row) string { return r.Address })}
+	}
+	return []column{
+		first("Client id", func(r *load.Row) string { return load.DescribeID(r.Client) }),
+		{Title: "User", Compare: ui.By(user), Cell: func(r *load.Row) g.Node { return showText(user(r)) }},
+		addresses,
+	}
+}
+
+// showText is ui.Name for what the broker has escaped already.
+func showText(text string) g.Node {
+	if text == "" {
+		return ui.None()
+	}
+	return g.El("bdi", h.Class("name"), ui.Text(text))
+}
+
+func showChange(r *load.Row) g.Node {
+	if !r.HasBefore {
+		return h.Span(ui.Tooltip("Its past is not known"), ui.Muted("?"))
+	}
+	if change := r.DescribeChange(); change != "" {
+		return ui.Badge(ui.Info, change)
+	}
+	return ui.None()
+}
+
+func summarize(names []string) string {
+	if len(names) <= 1 {
+		return strings.Join(names, "")
+	}
+	return fmt.Sprintf("%s +%d", names[0], len(names)-1)
+}
+
+// proposeQuota returns a quota without a value for exactly the row, or false if none can name it, or if it would limit
+// nodes or every client.
+func proposeQuota(r *load.Row, by load.By, all []*load.Row) (waste.Fix, bool) {
+	q := waste.Fix{User: r.User, ClientID: r.ID, Key: waste.RequestKey}
+	switch api := r.FindMainAPI(); {
+	case api == "Produce":
+		q.Key = "producer_byte_rate"
+	case (api == "Fetch" || api == "ShareFetch") && r.Now.Read > 0:
+		q.Key = "consumer_byte_rate"
+	}
+	switch {
+	case r.Kind == traffic.Node:
+		return q, false
+	case by == load.ByAddress:
+		isNodeThere := func(other *load.Row) bool { return other.Kind == traffic.Node && other.Address == r.Address }
+		q = waste.Fix{IP: r.Address, Key: waste.ConnectionKey}
+		return q, r.Address != "" && !slices.ContainsFunc(all, isNodeThere)
+	case by == load.ByUser:
+		return q, waste.CanName(r.User) && r.User != waste.Anonymous
+	}
+	return q, waste.CanName(r.User) && waste.CanName(r.ID)
+}
+
+func newTopicTable(address *url.URL) ui.Table[*load.TopicRow] {
+	name := func(r *load.TopicRow) string { return r.Topic }
+	return ui.Table[*load.TopicRow]{
+		URL: address, Noun: "topics", Search: name, RowID: name, PageSize: 25,
+		Empty: ui.Empty("No traffic", "No client writes or reads a topic that you may describe."),
+		Columns: []ui.Column[*load.TopicRow]{
+			{Title: "Topic", Compare: ui.By(name), Cell: func(r *load.TopicRow) g.Node {
+				return ui.NameLink(web.TopicURL(r.Topic), r.Topic)
+			}},
+			newNumberColumn("In/s", func(r *load.TopicRow) float64 { return r.Written }, formatBytes),
+			newNumberColumn("Out/s", func(r *load.TopicRow) float64 { return r.Read }, formatBytes),
+			{Title: "Mostly by", Cell: func(r *load.TopicRow) g.Node {
+				if r.Main == nil {
+					return ui.None()
+				}
+				return showText(waste.DescribeClient(*r.Main))
+			}},
+		},
+	}
+}
