@@ -6,7 +6,6 @@ import (
 
 	"weir/internal/base/notice"
 	"weir/internal/protocol/software"
-	"weir/internal/protocol/wire"
 )
 
 // This file counts the errors that have no notice of their own, so that the doctor can name whoever keeps getting them.
@@ -43,7 +42,7 @@ func (t *Table) reportOtherError(c *Call, req kmsg.Request, response any) {
 	}
 	key := kmsg.Key(req.Key())
 	var fault int16
-	t.visitErrorCodes(response, func(code int16) {
+	t.errorCodes.Visit(response, func(code int16) {
 		if fault == 0 && isClientFault(key, code) {
 			fault = code
 		}
@@ -56,32 +55,6 @@ func (t *Table) reportOtherError(c *Call, req kmsg.Request, response any) {
 		kind, subject = notice.ClientError, c.shortClientID()+"@"+c.Conn.Address()
 	}
 	c.report(kind, subject, "error", errorName(fault), "api", key.Name())
-}
-
-// visitErrorCodes calls visit with each code other than 0. It spares the most frequent responses the reflection.
-func (t *Table) visitErrorCodes(response any, visit func(code int16)) {
-	visitError := func(code int16) {
-		if code != 0 {
-			visit(code)
-		}
-	}
-	switch res := response.(type) {
-	case *kmsg.ProduceResponse:
-		for i := range res.Topics {
-			for j := range res.Topics[i].Partitions {
-				visitError(res.Topics[i].Partitions[j].ErrorCode)
-			}
-		}
-	case *wire.FetchResponse:
-		visitError(res.ErrorCode)
-		for i := range res.Topics {
-			for j := range res.Topics[i].Partitions {
-				visitError(res.Topics[i].Partitions[j].ErrorCode)
-			}
-		}
-	default:
-		t.errorCodes.Visit(response, visit)
-	}
 }
 
 // isClientFault reports whether an error lasts until somebody changes the application or its settings.

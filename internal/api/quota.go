@@ -2,12 +2,9 @@ package api
 
 import (
 	"context"
-	"sync/atomic"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/clock"
 	"weir/internal/network"
 	"weir/internal/protocol/software"
 	"weir/internal/protocol/wire"
@@ -27,8 +24,8 @@ func (c *Call) account(kind quota.Kind) clients.Account {
 // Fetch applies consumer_byte_rate itself, and the active controller controller_mutation_rate.
 func (t *Table) dispatchWithQuotas(ctx context.Context, c *Call, handler Handler) wire.Response {
 	if account := c.account(quota.Request); account.Limited() {
-		c.work = &workTimer{Context: ctx, clock: t.clock, started: t.clock.Now(), account: account}
-		ctx = c.work
+		c.work = &workCharge{timer: network.StartWorkTimer(ctx, t.clock), account: account}
+		ctx = c.work.timer
 	}
 	res := t.dispatch(ctx, c, handler)
 	c.markKind(handler)
@@ -99,37 +96,18 @@ type throttledResponse interface {
 	kmsg.SetThrottleResponse
 }
 
-// workTimer is the context of a request under request_percentage. It measures the time until the handler returns or first waits:
-// for records, a commit, a coordinator or the controller. That is what occupies a request thread in Kafka. Every such wait watches
-// the context, so the first call of Done stops the timer.
-type workTimer struct {
-	context.Context
-	clock   clock.Clock
-	started time.Time
+// workCharge charges a request's work to its request_percentage.
+type workCharge struct {
+	timer   *network.WorkTimer
 	account clients.Account
-	spent   atomic.Pointer[time.Duration] // nil while the timer runs
 	charged bool
 }
 
-// Done implements context.Context.
-func (w *workTimer) Done() <-chan struct{} {
-	w.stop()
-	return w.Context.Done()
-}
-
-func (w *workTimer) stop() time.Duration {
-	if w.spent.Load() == nil {
-		d := w.clock.Now().Sub(w.started)
-		w.spent.CompareAndSwap(nil, &d)
-	}
-	return *w.spent.Load()
-}
-
-// charge records the time and returns the throttle time. It returns 0 for a nil timer, and when it is called again.
-func (w *workTimer) charge() int32 {
+// charge records the time and returns the throttle time. It returns 0 if w is nil, and when it is called again.
+func (w *workCharge) charge() int32 {
 	if w == nil || w.charged {
 		return 0
 	}
 	w.charged = true
-	return w.account.RecordWork(w.stop())
+	return w.account.RecordWork(w.timer.Stop())
 }

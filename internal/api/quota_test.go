@@ -62,9 +62,9 @@ func TestWithheldFetchLosesNoUpdate(t *testing.T) {
 func TestWorkEndsAtTheFirstWait(t *testing.T) {
 	c := clock.NewManual(time.Unix(1e9, 0))
 	account := quotaForAll(c, quota.Request, 1).Account(quota.Request, quota.Client{User: "alice"})
-	w := &workTimer{Context: t.Context(), clock: c, started: c.Now(), account: account}
+	w := &workCharge{timer: network.StartWorkTimer(t.Context(), c), account: account}
 	c.Advance(105 * time.Millisecond) // 1 % of 10.5 s
-	_, cancel := context.WithTimeout(w, time.Hour)
+	_, cancel := context.WithTimeout(w.timer, time.Hour)
 	defer cancel()
 	c.Advance(time.Minute)
 	if first, second := w.charge(), w.charge(); first != 500 || second != 0 {

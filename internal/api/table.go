@@ -35,7 +35,7 @@ type Call struct {
 	accessLog *accesslog.Log // may be nil
 
 	quotas       *clients.Quotas // nil: none
-	work         *workTimer      // nil unless a request_percentage applies
+	work         *workCharge     // nil unless a request_percentage applies
 	fromFollower bool            // set by Fetch
 	reported     bool            // a notice explains why the request was refused
 }

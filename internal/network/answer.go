@@ -22,10 +22,9 @@ type answer struct {
 // complete writes the answer and gives back all memory of the request. The caller owns the socket's writing side. After
 // an error the connection must be cut, for a frame may have left in part.
 func (c *Conn) complete(a answer, resp wire.Response) error {
-	if a.ready.IsZero() {
+	if a.ready.IsZero() && c.metering.meter != nil {
 		a.ready = c.srv.o.Clock.Now()
 	}
-	failed := c.metering.meter != nil && c.srv.stats.Errors.codes.hasError(resp)
 	encoded, err := c.chargeResponse(&a, resp)
 	if err == nil {
 		borrowed := c.growOutput(encoded)
@@ -41,7 +40,7 @@ func (c *Conn) complete(a answer, resp wire.Response) error {
 	c.srv.releaseFrame(a.frame)
 	now := c.srv.o.Clock.Now()
 	c.srv.stats.API(a.header.Key).Total.Observe(now.Sub(a.started))
-	c.countResponse(a.header.Key, failed, now.Sub(a.ready))
+	c.countResponse(a.header.Key, now.Sub(a.ready))
 	return err
 }
 
@@ -85,14 +84,14 @@ func (c *Conn) write(h wire.Header, resp wire.Response) error {
 		}
 		return err
 	case *wire.FetchResponse:
-		c.srv.stats.Errors.countFetch(r)
+		c.metering.failed = c.srv.stats.Errors.countFetch(r)
 		err := c.writeFetch(h, r)
 		if err == nil {
 			c.mute(r.ThrottleMillis)
 		}
 		return err
 	case *wire.ShareFetchResponse:
-		c.srv.stats.Errors.countMessage(h.Key, r.Body)
+		c.metering.failed = c.srv.stats.Errors.count(h.Key, r.Body)
 		err := c.writeFetch(h, r)
 		if err == nil {
 			c.mute(r.Body.ThrottleMillis)
@@ -101,6 +100,7 @@ func (c *Conn) write(h wire.Header, resp wire.Response) error {
 	case wire.NoAnswer:
 		return nil
 	case wire.Fail:
+		c.metering.failed = true
 		return &failure{h, r.Err}
 	default:
 		// A handler that returns nothing, or a Pending from Finish, leaves its client waiting for ever: close instead.
@@ -151,7 +151,7 @@ func (c *Conn) returnOutput(borrowed *buffer) {
 
 // writeMessage encodes a response and sends it, unless it may wait for the next one.
 func (c *Conn) writeMessage(h wire.Header, r kmsg.Response) error {
-	c.srv.stats.Errors.countMessage(h.Key, r)
+	c.metering.failed = c.srv.stats.Errors.count(h.Key, r)
 	c.out = wire.AppendResponse(c.out, h, r)
 	if c.more && len(c.out) < keepOut/2 {
 		return nil

@@ -325,11 +325,11 @@ func (c *Conn) execute(f frame) error {
 	api := c.srv.stats.API(h.Key)
 	api.Requests.Add(1)
 	api.InBytes.Add(int64(len(f.buf.b)))
-	size, began := len(f.buf.b), c.srv.o.Clock.Now()
+	size := len(f.buf.b)
 	resp := c.handle(&f, h, body)
 	handled := c.srv.o.Clock.Now()
 	api.Local.Observe(handled.Sub(started))
-	c.countRequest(h.Key, size, began, handled)
+	c.countRequest(h.Key, size, handled)
 	a := answer{header: h, resp: resp, frame: f, started: started}
 	_, pending := resp.(wire.Pending)
 	if !pending && c.owed.Load() == 0 {

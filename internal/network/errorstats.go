@@ -27,7 +27,7 @@ type ErrorStats struct {
 	apis    [maxKey]atomic.Pointer[codeCounts]
 }
 
-// Enable starts counting. Before that no response is inspected.
+// Enable starts counting.
 func (s *ErrorStats) Enable() { s.enabled.Store(true) }
 
 // Counts yields each code that responses of an API have had, and how often.
@@ -43,7 +43,7 @@ func (s *ErrorStats) Counts(key int16) iter.Seq2[int16, int64] {
 }
 
 func (s *ErrorStats) add(key, code int16) {
-	if code == 0 {
+	if !s.enabled.Load() {
 		return
 	}
 	if code < minErrorCode || code > maxErrorCode {
@@ -55,23 +55,20 @@ func (s *ErrorStats) add(key, code int16) {
 	s.apis[key].Load()[code-minErrorCode].Add(1)
 }
 
-func (s *ErrorStats) countFetch(r *wire.FetchResponse) {
-	if !s.enabled.Load() || r.Uncounted {
-		return
+func (s *ErrorStats) countFetch(r *wire.FetchResponse) (hasError bool) {
+	if r.Uncounted {
+		return false
 	}
-	s.add(int16(kmsg.Fetch), r.ErrorCode)
-	for i := range r.Topics {
-		for j := range r.Topics[i].Partitions {
-			s.add(int16(kmsg.Fetch), r.Topics[i].Partitions[j].ErrorCode)
-		}
-	}
+	return s.count(int16(kmsg.Fetch), r)
 }
 
-func (s *ErrorStats) countMessage(key int16, r kmsg.Response) {
-	if !s.enabled.Load() {
-		return
-	}
-	s.codes.Visit(r, func(code int16) { s.add(key, code) })
+// count returns whether the response has an error, even before Enable.
+func (s *ErrorStats) count(key int16, response any) (hasError bool) {
+	s.codes.Visit(response, func(code int16) {
+		hasError = true
+		s.add(key, code)
+	})
+	return hasError
 }
 
 // ErrorCodes finds the error codes in responses of any type. It is safe for concurrent use.
@@ -81,10 +78,34 @@ type ErrorCodes struct {
 
 // Visit calls visit with each code other than 0, at every level of a response.
 func (e *ErrorCodes) Visit(response any, visit func(code int16)) {
-	if res, ok := response.(*kmsg.MetadataResponse); ok {
-		visitMetadata(res, visit)
-		return
+	switch res := response.(type) { // the most frequent and the largest responses avoid reflection
+	case *kmsg.ProduceResponse:
+		for i := range res.Topics {
+			for j := range res.Topics[i].Partitions {
+				visitError(res.Topics[i].Partitions[j].ErrorCode, visit)
+			}
+		}
+	case *wire.FetchResponse:
+		visitError(res.ErrorCode, visit)
+		for i := range res.Topics {
+			for j := range res.Topics[i].Partitions {
+				visitError(res.Topics[i].Partitions[j].ErrorCode, visit)
+			}
+		}
+	case *kmsg.MetadataResponse:
+		visitError(res.ErrorCode, visit)
+		for i := range res.Topics {
+			visitError(res.Topics[i].ErrorCode, visit)
+			for j := range res.Topics[i].Partitions {
+				visitError(res.Topics[i].Partitions[j].ErrorCode, visit)
+			}
+		}
+	default:
+		e.visitByReflection(response, visit)
 	}
+}
+
+func (e *ErrorCodes) visitByReflection(response any, visit func(code int16)) {
 	v := reflect.Indirect(reflect.ValueOf(response))
 	layout, ok := e.layouts.Load(v.Type())
 	if !ok {
@@ -93,20 +114,9 @@ func (e *ErrorCodes) Visit(response any, visit func(code int16)) {
 	layout.(*errorLayout).walk(v, visit)
 }
 
-// visitMetadata avoids reflection for the response with the most rows.
-func visitMetadata(res *kmsg.MetadataResponse, visit func(code int16)) {
-	visitError := func(code int16) {
-		if code != 0 {
-			visit(code)
-		}
-	}
-	visitError(res.ErrorCode)
-	for i := range res.Topics {
-		topic := &res.Topics[i]
-		visitError(topic.ErrorCode)
-		for j := range topic.Partitions {
-			visitError(topic.Partitions[j].ErrorCode)
-		}
+func visitError(code int16, visit func(code int16)) {
+	if code != 0 {
+		visit(code)
 	}
 }
 

@@ -17,11 +17,14 @@ func TestErrorStats(t *testing.T) {
 	heartbeat := &kmsg.HeartbeatResponse{ErrorCode: 27}
 	var s ErrorStats
 	count := func() {
-		s.countMessage(produce.Key(), produce)
-		s.countMessage(heartbeat.Key(), heartbeat)
+		s.count(produce.Key(), produce)
+		s.count(heartbeat.Key(), heartbeat)
 		s.countFetch(fetch)
 	}
 	count() // not counted
+	if !s.countFetch(fetch) || s.countFetch(new(wire.FetchResponse)) {
+		t.Error("before Enable, it does not tell which response has an error")
+	}
 	s.Enable()
 	count()
 	for key, want := range map[kmsg.Key]map[int16]int64{
@@ -41,7 +44,7 @@ func TestEveryResponseHasErrorCodesThatAreFound(t *testing.T) {
 	s.Enable()
 	for key := range int16(maxKey) {
 		if _, ok := wire.Supported(key); ok {
-			s.countMessage(key, kmsg.ResponseForKey(key))
+			s.count(key, kmsg.ResponseForKey(key))
 		}
 	}
 	for typ, layout := range s.codes.layouts.Range {

@@ -1,4 +1,4 @@
-package api
+package network
 
 import (
 	"slices"
@@ -18,11 +18,11 @@ func TestErrorCodesAreTheSameWithoutReflection(t *testing.T) {
 		{Partitions: []wire.FetchPartition{{}, {ErrorCode: 6}}},
 		{Partitions: []wire.FetchPartition{{ErrorCode: 1}}},
 	}}
-	var table Table
+	var codes ErrorCodes
 	for _, res := range []any{produce, fetch} {
 		var got, want []int16
-		table.visitErrorCodes(res, func(code int16) { got = append(got, code) })
-		table.errorCodes.Visit(res, func(code int16) { want = append(want, code) })
+		codes.Visit(res, func(code int16) { got = append(got, code) })
+		codes.visitByReflection(res, func(code int16) { want = append(want, code) })
 		if len(got) == 0 || !slices.Equal(got, want) {
 			t.Errorf("%T: got %v, want %v", res, got, want)
 		}
