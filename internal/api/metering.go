@@ -1,17 +1,12 @@
 package api
 
 import (
-	"errors"
-	"strings"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/base/meaning"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/software"
 	"weir/internal/share/delivery"
 	"weir/internal/traffic"
-	"weir/internal/traffic/meter"
 )
 
 // markKind tells the meter if a connection belongs to a node or to one of Weir's tools. Mirrors and backups name the
@@ -29,23 +24,13 @@ func (c *Call) markKind(handler Handler) {
 	}
 }
 
-// readsPassively reports whether a client's fetches leave a topic unused: those of repairs, backups, the console,
-// and the commands that look at records to measure lag. A mirror and weir consume are readers.
+// readsPassively reports whether a client's fetches leave a topic unused. A node without the right to act as one is
+// marked as a tool.
 func (c *Call) readsPassively() bool {
 	if c.Conn.Kind() != traffic.Tool {
 		return c.Conn.Kind() == traffic.Node
 	}
-	return isPassiveTool(c.ClientID())
-}
-
-// isPassiveTool takes a command's client id, such as weir-group-describe.
-func isPassiveTool(id string) bool {
-	rest, isWeir := strings.CutPrefix(id, "weir-")
-	switch command, _, _ := strings.Cut(rest, "-"); command {
-	case "backup", "doctor", "cluster", "group":
-		return isWeir
-	}
-	return id == "weir-console" || id == "weir-safe-to-stop"
+	return c.Conn.HasNodeClientID() || traffic.IsPassiveTool(c.ClientID())
 }
 
 func (c *Call) countWrite(t *image.Topic, bytes int) {
@@ -72,7 +57,8 @@ func (f *consumerFetch) countReads() {
 	if f.size == 0 && (f.maxWait() <= 0 || f.req.MinBytes <= 0) {
 		m.Count(int16(kmsg.Fetch), traffic.Counts{NoWaitFetches: 1})
 	}
-	if isFirst := m.CountFetch(f.size == 0); !isFirst {
+	isFirst := m.CountFetch(f.size == 0)
+	if !isFirst {
 		return
 	}
 	for _, p := range f.session.parts {
@@ -100,39 +86,13 @@ func (x *shareExchange) countReads(s *delivery.Session) {
 			m.CountTopic(traffic.Access{Topic: t.ID}, moved)
 		}
 	}
-	if isFirst := m.CountFetch(isEmpty); !isFirst {
+	isFirst := m.CountFetch(isEmpty)
+	if !isFirst {
 		return
 	}
 	for _, id := range s.ListPartitions() {
 		if t, exists := img.TopicByID(id.Topic); exists {
 			m.CountTopic(traffic.Access{Topic: t.ID}, traffic.Moved{Name: t.Name})
 		}
-	}
-}
-
-// longValuesVersion is the first version of DescribeConfigs whose values may exceed 32 KiB.
-const longValuesVersion = 4
-
-// DescribeTraffic returns the broker's load, without the topics that the client may not describe.
-func (c *Call) DescribeTraffic(recorder *meter.Recorder) (traffic.Report, error) {
-	if c.Header.Version < longValuesVersion {
-		return traffic.Report{}, errors.New(meaning.ReportTraffic + " needs version 4 of DescribeConfigs")
-	}
-	report := recorder.Report()
-	report.HideTopics(c.seesTopic)
-	return report, nil
-}
-
-// DescribeTopicUse returns a function that describes a topic's use. It names the users only to a client that may read
-// the broker's other reports.
-func (c *Call) DescribeTopicUse(recorder *meter.Recorder) func(*image.Topic) any {
-	describe := recorder.DescribeTopics()
-	seesUsers := c.permitsCluster(kmsg.ACLOperationDescribeConfigs)
-	return func(t *image.Topic) any {
-		use := describe(t.ID)
-		if !seesUsers {
-			use.HideUsers()
-		}
-		return use
 	}
 }

@@ -48,7 +48,7 @@ func TestMirrorsAreDescribedByNameAndWithoutCredentials(t *testing.T) {
 	r := newSecuredRig(t)
 	r.node.Reports = []Report{
 		{Key: mirror.StatusKey, Broker: func(context.Context, *Call) (any, error) { return []mirror.LinkStatus{{Link: "east"}}, nil }},
-		{Key: mirror.StatusKey, Topics: func() func(*image.Topic) any {
+		{Key: mirror.StatusKey, Topics: func(*Call) func(*image.Topic) any {
 			return func(t *image.Topic) any { return []mirror.Status{{TopicID: t.ID}} }
 		}},
 	}

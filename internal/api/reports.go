@@ -3,14 +3,18 @@ package api
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/meaning"
 	"weir/internal/base/notice"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
+	"weir/internal/traffic"
+	"weir/internal/traffic/meter"
 )
 
 // Report is a read-only key of DescribeConfigs through which a part of the node shows its state to weir doctor and other tools.
@@ -20,9 +24,7 @@ type Report struct {
 	// Broker reads a report about the node. It is called at most once per request, because it may take seconds.
 	Broker func(context.Context, *Call) (any, error)
 	// Topics is set instead for a report about topics. It is called at most once per request, and its result for each topic.
-	Topics func() func(*image.Topic) any
-	// TopicsFor replaces Topics if the report depends on who asks.
-	TopicsFor func(*Call) func(*image.Topic) any
+	Topics func(*Call) func(*image.Topic) any
 }
 
 // requestReports reads the reports for one request.
@@ -35,11 +37,8 @@ type reportReader struct {
 
 func bindReports(ctx context.Context, c *Call, table []Report) (bound requestReports) {
 	for _, r := range table {
-		if forCall := r.TopicsFor; forCall != nil {
-			r.Topics = func() func(*image.Topic) any { return forCall(c) }
-		}
 		if r.Topics != nil {
-			once := sync.OnceValue(r.Topics)
+			once := sync.OnceValue(func() func(*image.Topic) any { return r.Topics(c) })
 			bound.topic = append(bound.topic, reportReader{r.Key, r.Doc, func(t *image.Topic) (any, error) { return once()(t), nil }})
 		} else {
 			once := sync.OnceValues(func() (any, error) { return r.Broker(ctx, c) })
@@ -95,4 +94,31 @@ func (c *Call) VisibleNotices(journal *notice.Journal) []notice.Notice {
 		return c.permitsCluster(kmsg.ACLOperationDescribe)
 	}
 	return slices.DeleteFunc(all, func(n notice.Notice) bool { return !n.Redact(sees) })
+}
+
+// longValuesVersion is the first version of DescribeConfigs whose values may exceed 32 KiB.
+const longValuesVersion = 4
+
+// DescribeTraffic returns the broker's load, without the topics that the client may not describe.
+func (c *Call) DescribeTraffic(recorder *meter.Recorder) (traffic.Report, error) {
+	if c.Header.Version < longValuesVersion {
+		return traffic.Report{}, errors.New(meaning.ReportTraffic + " needs version 4 of DescribeConfigs")
+	}
+	report := recorder.Report()
+	report.HideTopics(c.seesTopic)
+	return report, nil
+}
+
+// DescribeTopicUse returns a function that describes a topic's use. It names the users only to a client that may read
+// the broker's other reports.
+func (c *Call) DescribeTopicUse(recorder *meter.Recorder) func(*image.Topic) any {
+	describe := recorder.DescribeTopics()
+	seesUsers := c.permitsCluster(kmsg.ACLOperationDescribeConfigs)
+	return func(t *image.Topic) any {
+		use := describe(t.ID)
+		if !seesUsers {
+			use.HideUsers()
+		}
+		return use
+	}
 }

@@ -15,7 +15,7 @@ func TestReportsAreReadByNameAndOncePerRequest(t *testing.T) {
 		{Key: "json", Broker: func(context.Context, *Call) (any, error) { reads++; return []int{1}, nil }},
 		{Key: "text", Broker: func(context.Context, *Call) (any, error) { return "s3://bucket", nil }},
 		{Key: "fails", Broker: func(context.Context, *Call) (any, error) { return nil, broken }},
-		{Key: "json", Topics: func() func(*image.Topic) any {
+		{Key: "json", Topics: func(*Call) func(*image.Topic) any {
 			reads++
 			return func(t *image.Topic) any { return []string{t.Name} }
 		}},

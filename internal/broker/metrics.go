@@ -21,7 +21,7 @@ func (b *Broker) openMetrics() error {
 		b.authorizer.RegisterMetrics(r)
 	}
 	if b.traffic != nil {
-		observe.Clients(r, b.traffic, b.o.Static)
+		r.RegisterTraffic(b.traffic.ReportClients, b.o.Static.Bool(observe.ClientNamesKey))
 	}
 	if b.zooKeeper != nil {
 		b.zooKeeper.RegisterMetrics(r)

@@ -31,9 +31,12 @@ import (
 func (b *Broker) reports() []api.Report {
 	return []api.Report{
 		report(mirror.StatusKey, "The mirror links that this broker runs.", b.mirroring.links.LinkStatus),
-		{Key: mirror.StatusKey, Doc: "How the partitions that this broker leads are mirrored.", Topics: func() func(*image.Topic) any {
-			return func(t *image.Topic) any { return b.mirroring.MirrorStatus(t.ID) }
-		}},
+		{
+			Key: mirror.StatusKey, Doc: "How the partitions that this broker leads are mirrored.",
+			Topics: func(*api.Call) func(*image.Topic) any {
+				return func(t *image.Topic) any { return b.mirroring.MirrorStatus(t.ID) }
+			},
+		},
 		obstacleReport(b.collectObstacles),
 		b.connectionReport(true),
 		{
@@ -73,7 +76,7 @@ func (b *Broker) reports() []api.Report {
 		},
 		{
 			Key: meaning.ReportTopicUse, Doc: "Who has last written and read the topic on this broker.",
-			TopicsFor: func(c *api.Call) func(*image.Topic) any { return c.DescribeTopicUse(b.traffic) },
+			Topics: func(c *api.Call) func(*image.Topic) any { return c.DescribeTopicUse(b.traffic) },
 		},
 	}
 }
@@ -142,7 +145,8 @@ func obstacleReport(find func(context.Context) []logend.Obstacle) api.Report {
 }
 
 func usageReport(usage func() []tier.Usage) api.Report {
-	return api.Report{Key: tier.UsageKey, Doc: "How the partitions that this broker leads use remote storage.", Topics: func() func(*image.Topic) any {
+	const doc = "How the partitions that this broker leads use remote storage."
+	return api.Report{Key: tier.UsageKey, Doc: doc, Topics: func(*api.Call) func(*image.Topic) any {
 		byTopic := map[string][]tier.Usage{}
 		for _, u := range usage() {
 			byTopic[u.Topic] = append(byTopic[u.Topic], u)

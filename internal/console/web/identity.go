@@ -16,13 +16,11 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/security/principal"
+	"weir/internal/traffic"
 )
 
 // clientIdleTimeout is how long an unused Kafka client stays open. Once it is closed, the identity causes no load.
 const clientIdleTimeout = 15 * time.Second
-
-// clientID is how the console appears in brokers' logs and quotas.
-const clientID = "weir-console"
 
 // ErrClosed is returned for work that begins after sign-out or shutdown.
 var ErrClosed = errors.New("the session has ended")
@@ -99,7 +97,7 @@ func (id *Identity) OpenForJob() (*client.Client, error) {
 
 // Open returns a client, which the caller closes.
 func (a Access) Open(more ...kgo.Opt) (*client.Client, error) {
-	o := client.Options{Bootstrap: a.Bootstrap, Name: clientID, Login: a.Login, Rights: a.rights}
+	o := client.Options{Bootstrap: a.Bootstrap, Name: traffic.ConsoleClientID, Login: a.Login, Rights: a.rights}
 	return client.Open(o, maps.Clone(a.Properties), slices.Concat([]kgo.Opt{kgo.DisableClientMetrics()}, more)...)
 }
 

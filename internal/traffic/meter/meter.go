@@ -17,7 +17,7 @@ const (
 )
 
 // Meter counts for one connection. Its lock is shared only with the collection, every few seconds.
-// A nil Meter counts nothing.
+// The methods that count, SetKind and Close do nothing if it is nil.
 type Meter struct {
 	recorder *Recorder
 
@@ -44,6 +44,9 @@ func (m *Meter) SetLibrary(library string) {
 
 // SetKind marks the connection, including the requests that have not been collected yet.
 func (m *Meter) SetKind(kind traffic.Kind) {
+	if m == nil {
+		return
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.sample.Kind = kind
@@ -74,7 +77,10 @@ func (m *Meter) CountTopic(access traffic.Access, moved traffic.Moved) {
 	if m.sample.Topics == nil {
 		m.sample.Topics = map[traffic.Access]traffic.Moved{}
 	}
-	moved.Bytes += m.sample.Topics[access].Bytes
+	if earlier, ok := m.sample.Topics[access]; ok {
+		moved.Bytes += earlier.Bytes
+		moved.Passive = moved.Passive && earlier.Passive
+	}
 	m.sample.Topics[access] = moved
 	isFull := len(m.sample.Topics) >= maxTopics
 	m.mu.Unlock()

@@ -131,6 +131,19 @@ func (r *Recorder) collectLocked() traffic.Moment {
 func (r *Recorder) Report() traffic.Report {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	report := r.reportClientsLocked()
+	report.Topics = r.table.ListTopics()
+	return report
+}
+
+// ReportClients is Report without the topics, whose listing holds up new connections.
+func (r *Recorder) ReportClients() traffic.Report {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.reportClientsLocked()
+}
+
+func (r *Recorder) reportClientsLocked() traffic.Report {
 	now := r.collectLocked()
 	open := map[traffic.Source]traffic.Open{}
 	for m := range r.meters {
@@ -139,9 +152,7 @@ func (r *Recorder) Report() traffic.Report {
 		m.mu.Unlock()
 		open[source] = traffic.Open{Connections: open[source].Connections + 1, Library: library}
 	}
-	report := r.table.Report(open, now)
-	report.Topics = r.table.ListTopics()
-	return report
+	return r.table.Report(open, now)
 }
 
 // DescribeTopics collects the latest requests, and returns a function that describes a topic's use.

@@ -1,4 +1,4 @@
-package api
+package traffic
 
 import "testing"
 
@@ -8,7 +8,7 @@ func TestMonitoringLeavesTopicsUnused(t *testing.T) {
 		"weir-cluster-health": true, "weir-group-list": true,
 		"weir-consume": false, "weir-console-consumer": false, "weir-mirror": false, "backup": false,
 	} {
-		if got := isPassiveTool(id); got != want {
+		if got := IsPassiveTool(id); got != want {
 			t.Errorf("%s: got %v, want %v", id, got, want)
 		}
 	}
