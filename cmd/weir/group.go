@@ -31,7 +31,7 @@ delete that record. These columns appear at a terminal or with --time, and need 
 
 func addTimeFlag(cmd *cobra.Command, o *group.Options) {
 	cmd.Long = cmd.Short + ".\n\n" + lagTimeHelp
-	cmd.Flags().BoolVar(&o.Times, "time", false, "show the lag in time in any table; wait up to 15 s")
+	cmd.Flags().BoolVar(&o.Times, "time", false, "show the lag in time in any output; wait up to 15 s")
 }
 
 func listGroupsCommand() *cobra.Command {

@@ -3,6 +3,7 @@
 //
 //	lag.go      the times of one partition, and those of several together
 //	record.go   finds the first unread record in batches
+//	text.go     how times are written
 //	warning.go  when retention is close enough for a warning
 package lag
 

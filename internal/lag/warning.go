@@ -10,10 +10,10 @@ type Progress struct {
 	Ms      int64
 }
 
-// Gains reports whether the lag shrinks. Then retention.bytes, which moves only with the writes, falls behind.
-func (p Progress) Gains() bool { return p.Read > max(p.Written, 0) }
+// IsCatchingUp reports whether the lag shrinks. Then retention.bytes, which moves only with writes, falls behind.
+func (p Progress) IsCatchingUp() bool { return p.Read > max(p.Written, 0) }
 
-// Escapes reports whether the lag shrinks, and the group is fast enough to read some offsets within a time.
-func (p Progress) Escapes(offsets, withinMs int64) bool {
-	return p.Gains() && float64(p.Read)*float64(withinMs) >= float64(offsets)*float64(p.Ms)
+// CatchesUpInTime reports whether the lag shrinks, and the group is fast enough to read some offsets within a time.
+func (p Progress) CatchesUpInTime(offsets, withinMs int64) bool {
+	return p.IsCatchingUp() && float64(p.Read)*float64(withinMs) >= float64(offsets)*float64(p.Ms)
 }

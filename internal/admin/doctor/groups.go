@@ -30,6 +30,8 @@ const (
 type Group struct {
 	*group.Status
 	Before *group.Status // the reading before it was watched; nil if it was read only once
+
+	TimesErr error // one reason why Times may be incomplete
 }
 
 func (g Group) String() string {
@@ -70,7 +72,7 @@ func (r *reader) groups(quick bool, read func(string, func(context.Context) erro
 	}
 	read("the topics of groups", r.groupTopics)
 	read("unread records", r.unreadRecords)
-	read("the ages of unread records", r.timeEndangered)
+	read("the ages of unread records", r.measureEndangeredGroups)
 }
 
 func (c *Cluster) allServed() bool {

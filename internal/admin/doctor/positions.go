@@ -15,8 +15,8 @@ import (
 // positionCheck looks at a group's offsets. It reports the first partition that it applies to, and counts the others.
 type positionCheck struct {
 	applies func(t Topic, at group.Position, log Log) bool
-	// escapes, if set, exempts a group that was watched and has made enough progress.
-	escapes func(t Topic, at group.Position, log Log, made lag.Progress) bool
+	// isSafe, if set, exempts a group that was watched and has made enough progress.
+	isSafe func(t Topic, at group.Position, log Log, made lag.Progress) bool
 	// report fills in the reason and the fixes.
 	report func(f *Finding, g Group, t Topic, ps []client.Partition)
 	title  string // with the group and the number of partitions
@@ -37,7 +37,7 @@ func (c *Cluster) findHits(check positionCheck, g Group) (hit []client.Partition
 			continue
 		}
 		t, log := *c.Topic(p.Topic), c.Logs[p]
-		if check.applies(t, at, log) && (check.escapes == nil || !check.escapes(t, at, log, g.progress(p))) {
+		if check.applies(t, at, log) && (check.isSafe == nil || !check.isSafe(t, at, log, g.progress(p))) {
 			hit = append(hit, p)
 		}
 	}
@@ -109,7 +109,7 @@ func commitsBeyondEnd(c *Cluster) []Finding {
 }
 
 func expiringUnread(c *Cluster) []Finding   { return c.checkPositions(c.expiryCheck()) }
-func crowdedOutUnread(c *Cluster) []Finding { return c.checkPositions(c.crowdingCheck()) }
+func crowdedOutUnread(c *Cluster) []Finding { return c.checkPositions(c.sizeLimitCheck()) }
 
 func (c *Cluster) expiryCheck() positionCheck {
 	return positionCheck{
@@ -117,54 +117,61 @@ func (c *Cluster) expiryCheck() positionCheck {
 		applies: func(_ Topic, at group.Position, log Log) bool {
 			return !log.Oldest.IsZero() && log.Start <= at.Offset && at.Offset < min(log.Expiring, at.End)
 		},
-		escapes: func(t Topic, at group.Position, log Log, made lag.Progress) bool {
-			return made.Escapes(min(log.Expiring, at.End)-at.Offset, lag.WarningMs(t.Cleanup.RetentionMs))
+		isSafe: func(t Topic, at group.Position, log Log, made lag.Progress) bool {
+			return made.CatchesUpInTime(min(log.Expiring, at.End)-at.Offset, lag.WarningMs(t.Cleanup.RetentionMs))
 		},
 		report: func(f *Finding, g Group, t Topic, ps []client.Partition) {
 			at, log, keep := g.Positions[ps[0]], c.Logs[ps[0]], t.Cleanup.RetentionMs
 			f.Why = fmt.Sprintf("it has not read offsets %d to %d of %s, which may be deleted within %s; the topic keeps %s, and its oldest record is from %s",
 				at.Offset, min(log.Expiring, at.End)-1, ps[0], span(lag.WarningMs(keep)), span(keep),
 				log.Oldest.Format(time.DateTime))
-			f.Why += describeTimes(g.Times[ps[0]])
+			f.Why += g.describeTimes(ps[0])
 			f.Cures = c.keepLonger(g, t, fmt.Sprintf("retention.ms=%d", 2*max(keep, c.Now.Sub(log.Oldest).Milliseconds())))
 		},
 	}
 }
 
-// crowdingCheck applies to a group in the oldest tenth of a partition that is nine tenths full.
-func (c *Cluster) crowdingCheck() positionCheck {
+// sizeLimitCheck applies to a group in the oldest tenth of a partition that is nine tenths full.
+func (c *Cluster) sizeLimitCheck() positionCheck {
 	return positionCheck{
 		title: "retention.bytes is about to overtake %s on %s", active: Risk,
 		applies: func(t Topic, at group.Position, log Log) bool {
 			limit := t.Cleanup.RetentionBytes
 			return t.Cleanup.Delete && limit >= 0 && log.Bytes >= limit-limit/10 && log.Start <= at.Offset && at.Offset-log.Start < (at.End-log.Start)/10
 		},
-		escapes: func(_ Topic, _ group.Position, _ Log, made lag.Progress) bool { return made.Gains() },
+		isSafe: func(_ Topic, _ group.Position, _ Log, made lag.Progress) bool { return made.IsCatchingUp() },
 		report: func(f *Finding, g Group, t Topic, ps []client.Partition) {
 			at, log := g.Positions[ps[0]], c.Logs[ps[0]]
 			f.Why = fmt.Sprintf("it is at offset %d of %s, which has offsets %d to %d and holds %s of the %s that it may keep",
 				at.Offset, ps[0], log.Start, at.End-1, cli.Size(log.Bytes), cli.Size(t.Cleanup.RetentionBytes))
-			f.Why += describeTimes(g.Times[ps[0]])
+			f.Why += g.describeTimes(ps[0])
 			f.Cures = c.keepLonger(g, t, fmt.Sprintf("retention.bytes=%d", 2*max(log.Bytes, t.Cleanup.RetentionBytes)))
 		},
 	}
 }
 
-// timeEndangered measures the times of the groups that retention is about to overtake.
-func (r *reader) timeEndangered(ctx context.Context) error {
+// measureEndangeredGroups measures the times of the groups that retention is about to overtake.
+func (r *reader) measureEndangeredGroups(ctx context.Context) error {
 	var endangered []*group.Status
 	for _, g := range r.Groups {
-		if len(r.findHits(r.expiryCheck(), g))+len(r.findHits(r.crowdingCheck(), g)) > 0 {
+		if len(r.findHits(r.expiryCheck(), g))+len(r.findHits(r.sizeLimitCheck(), g)) > 0 {
 			endangered = append(endangered, g.Status)
 		}
 	}
-	// The findings stand without their times, which need more rights.
-	_ = group.MeasureTimes(ctx, r.Client, endangered, group.Effort{Timeout: 2 * time.Second, Bytes: 16 << 20})
+	// The findings stand without their times, which need more rights, so they only mention a failure.
+	err := group.MeasureTimes(ctx, r.Client, endangered, group.Effort{Timeout: 2 * time.Second, Bytes: 16 << 20})
+	for i := range r.Groups {
+		r.Groups[i].TimesErr = err
+	}
 	return nil
 }
 
-// describeTimes returns a clause to append to a reason, or "" if the times are not measured.
-func describeTimes(t lag.Times) string {
+// describeTimes returns a clause to append to a reason. It may be empty.
+func (g Group) describeTimes(p client.Partition) string {
+	t := g.Times[p]
+	if t.Deadline.Quality == lag.Unmeasured && g.TimesErr != nil {
+		return fmt.Sprintf("; the time that is left is not measured: %v", g.TimesErr)
+	}
 	if t.Age.Quality == lag.Unmeasured || t.Deadline.Limit == lag.NoLimit {
 		return ""
 	}

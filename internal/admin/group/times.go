@@ -3,6 +3,7 @@ package group
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -14,8 +15,10 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/config"
 	"weir/internal/lag"
 	"weir/internal/lag/probe"
+	"weir/internal/metadata/mirror"
 )
 
 // Effort bounds a measurement of times.
@@ -34,6 +37,9 @@ var (
 func NeedsMoreEffort(err error) bool {
 	return errors.Is(err, errNotRead) || errors.Is(err, probe.ErrBudget)
 }
+
+// HasNoPartitions reports whether the group is known to have no lag that could be timed.
+func (s *Status) HasNoPartitions() bool { return len(s.Positions) == 0 && s.LagComplete() }
 
 // WorstTimes returns the largest age and the earliest deadline of the group's partitions.
 func (s *Status) WorstTimes() lag.Times {
@@ -139,7 +145,6 @@ func findTargets(ctx context.Context, c *client.Client, topics []string) (map[cl
 func readPolicies(
 	ctx context.Context, c *client.Client, topics []kmsg.MetadataResponseTopic,
 ) (map[string]probe.Policy, error) {
-	const tieredKey = "remote.storage.enable"
 	var allowed []string
 	var denial error
 	for _, t := range topics {
@@ -152,25 +157,44 @@ func readPolicies(
 	if len(allowed) == 0 {
 		return nil, denial
 	}
-	keys := []string{"cleanup.policy", string(lag.ByTime), string(lag.BySize)}
-	configs, err := c.TopicConfigs(ctx, client.AnyNode, allowed, append(keys, tieredKey)...)
+	keys := slices.Concat(retentionKeys, []string{config.TieredKey, mirror.StateKey})
+	configs, err := c.TopicConfigs(ctx, client.AnyNode, allowed, keys...)
 	policies := map[string]probe.Policy{}
 	for topic, values := range configs {
-		var cleanup admin.Cleanup
-		isKnown := true
-		for _, key := range keys {
-			value, isSet := values[key]
-			cleanup.Set(key, value)
-			isKnown = isKnown && isSet
-		}
-		policies[topic] = probe.Policy{
-			Retention: lag.Retention{
-				Known: isKnown, Deletes: cleanup.Delete, Ms: cleanup.RetentionMs, Bytes: cleanup.RetentionBytes,
-			},
-			Compacted: cleanup.Compact, Tiered: values[tieredKey] == "true",
-		}
+		var reason error
+		policies[topic], reason = parsePolicy(topic, values)
+		err = cmp.Or(err, reason)
 	}
 	return policies, cmp.Or(err, denial)
+}
+
+var retentionKeys = []string{"cleanup.policy", string(lag.ByTime), string(lag.BySize)}
+
+// parsePolicy returns an error along with a policy whose retention is not known.
+func parsePolicy(topic string, values client.ConfigValues) (probe.Policy, error) {
+	var cleanup admin.Cleanup
+	settings := config.Topic{RemoteStorage: config.Tiered(values)}
+	for _, key := range retentionKeys {
+		value, isSet := values[key]
+		if !isSet {
+			return probe.Policy{Tiered: settings.RemoteStorage}, fmt.Errorf("topic %s has no %s", topic, key)
+		}
+		cleanup.Set(key, value)
+	}
+	settings.CleanupDelete, settings.CleanupCompact = cleanup.Delete, cleanup.Compact
+	settings.RetentionMs, settings.RetentionBytes = cleanup.RetentionMs, cleanup.RetentionBytes
+	if state, ok := values[mirror.StateKey]; ok {
+		var summary mirror.Summary
+		if err := json.Unmarshal([]byte(state), &summary); err != nil {
+			return probe.Policy{Tiered: settings.RemoteStorage}, fmt.Errorf("the mirror state of %s: %w", topic, err)
+		}
+		settings.Mirrored = summary.State != mirror.Ended
+	}
+	policy := probe.NewPolicy(topic, settings)
+	if !policy.Known {
+		return policy, fmt.Errorf("%s is a mirror, so its source decides when records are deleted", topic)
+	}
+	return policy, nil
 }
 
 // refreshLeaders reads from all leaders at once, so that a silent one costs only its own partitions.

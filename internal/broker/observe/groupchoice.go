@@ -21,7 +21,7 @@ type liveness uint8
 
 const (
 	hasMembers liveness = iota
-	commits
+	hasCommittedRecently
 	idle
 )
 
@@ -104,7 +104,7 @@ func (c *groupChoice) offer(g candidate) {
 	case g.members > 0:
 		g.liveness, g.commitMs = hasMembers, 0 // by id, so that the same groups are shown at each scrape
 	case c.nowMs-g.commitMs <= activeMs:
-		g.liveness = commits
+		g.liveness = hasCommittedRecently
 	default:
 		g.liveness = idle
 	}

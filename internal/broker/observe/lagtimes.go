@@ -114,13 +114,8 @@ func (s *offsetScrape) setTimes(ctx context.Context, times *lagTimes, settings *
 func resolvePolicy(img *image.Image, settings *config.Effective, topic string) probe.Policy {
 	overrides, _ := policy.ApplyFloor(img, settings, topic)
 	c, _ := settings.StoredTopic(overrides) // the replicas log invalid settings
-	c.ProtectState(topic)
-	return probe.Policy{
-		Retention: lag.Retention{
-			Known: true, Deletes: c.CleanupDelete && !c.CleanupSuspended, Ms: c.RetentionMs, Bytes: c.RetentionBytes,
-		},
-		Compacted: c.CleanupCompact, Tiered: c.RemoteStorage,
-	}
+	c.Mirrored = !img.MirrorOf(topic).Writable()
+	return probe.NewPolicy(topic, *c)
 }
 
 // toSeconds keeps a partial deadline, since an alert should fire by the limit that is known.

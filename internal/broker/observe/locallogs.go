@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"cmp"
 	"context"
 
 	"weir/internal/lag"
@@ -28,18 +29,21 @@ func (l localLogs) DescribeLogs(
 	return logs, failure
 }
 
-// ReadBatches leaves a failure to the replica, which reports it, and goes on with the other partitions.
 func (l localLogs) ReadBatches(ctx context.Context, reads []probe.Read) (map[probe.Partition][]byte, error) {
 	batches := map[probe.Partition][]byte{}
+	var failure error
 	for _, q := range reads {
 		if ctx.Err() != nil {
 			break
 		}
-		if data, err := l.read(q, len(batches) == 0); err == nil {
-			batches[q.Partition] = data
+		data, err := l.read(q, len(batches) == 0)
+		if err != nil {
+			failure = &probe.ReadError{Partition: q.Partition, Err: err}
+			continue
 		}
+		batches[q.Partition] = data
 	}
-	return batches, ctx.Err()
+	return batches, cmp.Or(ctx.Err(), failure)
 }
 
 // read copies a large batch only if it is the first of a round, and its header is not enough.

@@ -21,7 +21,6 @@ import (
 const (
 	ageTitle      = "Behind"
 	deadlineTitle = "Loses records in"
-	notMeasured   = "not measured"
 
 	// The effort is small because pages refresh. What one refresh leaves out comes first in the next.
 	timesTimeout = 1500 * time.Millisecond
@@ -42,47 +41,26 @@ func formatSeconds(n int64) string {
 	return ui.Duration(time.Duration(n) * time.Second)
 }
 
-func ageText(a lag.Age) string {
-	switch a.Quality {
-	case lag.Unmeasured:
-		return notMeasured
-	case lag.Partial:
-		return "≥ " + formatSeconds(a.Seconds())
-	default:
-		return formatSeconds(a.Seconds())
-	}
-}
-
-func deadlineText(d lag.Deadline) string {
-	switch {
-	case d.Quality == lag.Unmeasured:
-		return notMeasured
-	case d.Limit == lag.NoLimit:
-		return "–"
-	case d.Quality == lag.Partial && d.Seconds() > 0:
-		return "≤ " + formatSeconds(d.Seconds())
-	}
-	return formatSeconds(d.Seconds())
-}
+var timeStyle = lag.Style{Seconds: formatSeconds, AtLeast: "≥ ", AtMost: "≤ ", NoDeadline: "–"}
 
 func ageCell(t lag.Times) g.Node {
 	if t.Age.Quality == lag.Unmeasured {
-		return ui.Muted(notMeasured)
+		return ui.Muted(lag.NotMeasured)
 	}
-	return ui.Text(ageText(t.Age))
+	return ui.Text(timeStyle.FormatAge(t.Age))
 }
 
 func deadlineCell(t lag.Times) g.Node {
 	if t.Deadline.Limit == lag.NoLimit {
-		return ui.Muted(deadlineText(t.Deadline))
+		return ui.Muted(timeStyle.FormatDeadline(t.Deadline))
 	}
-	return h.Span(ui.Tooltip("by "+string(t.Deadline.Limit)), ui.Text(deadlineText(t.Deadline)))
+	return h.Span(ui.Tooltip("by "+string(t.Deadline.Limit)), ui.Text(timeStyle.FormatDeadline(t.Deadline)))
 }
 
-// groupCell shows a group's worst times. A group without partitions has nothing to measure.
+// groupCell shows a group's worst times.
 func groupCell(show func(lag.Times) g.Node) func(*group.Status) g.Node {
 	return func(s *group.Status) g.Node {
-		if len(s.Positions) == 0 && s.LagComplete() {
+		if s.HasNoPartitions() {
 			return ui.None()
 		}
 		return show(s.WorstTimes())
@@ -106,8 +84,8 @@ func deadlineOrder(t lag.Times) int64 {
 
 func timeStats(s *group.Status) (age, deadline ui.Stat) {
 	t := s.WorstTimes()
-	age = ui.Stat{Label: ageTitle, Value: ageText(t.Age), Note: "age of the first unread record"}
-	deadline = ui.Stat{Label: deadlineTitle, Value: deadlineText(t.Deadline)}
+	age = ui.Stat{Label: ageTitle, Value: timeStyle.FormatAge(t.Age), Note: "age of the first unread record"}
+	deadline = ui.Stat{Label: deadlineTitle, Value: timeStyle.FormatDeadline(t.Deadline)}
 	switch {
 	case t.Deadline.Limit != lag.NoLimit:
 		deadline.Note = "by " + string(t.Deadline.Limit) + ", if it stops reading"

@@ -192,11 +192,13 @@ func (l Leader) ReadBatches(ctx context.Context, reads []Read) (map[Partition][]
 			partition, isAsked := asked[topicPartition{cmp.Or(t.Topic, names[t.TopicID]), p.Partition}]
 			if isAsked && p.ErrorCode == 0 {
 				batches[partition] = p.RecordBatches
+			} else if isAsked && err == nil {
+				err = &ReadError{partition, kerr.ErrorForCode(p.ErrorCode)}
 			}
 		}
 	}
 	if fetched.ThrottleMillis > 0 {
 		return batches, ErrThrottled
 	}
-	return batches, kerr.ErrorForCode(fetched.ErrorCode)
+	return batches, cmp.Or(kerr.ErrorForCode(fetched.ErrorCode), err)
 }

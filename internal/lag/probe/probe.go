@@ -2,6 +2,7 @@
 // budget, and remembers what it has read, so that a group that stands still costs one read.
 //
 //	probe.go   queries, and the memory of their results
+//	policy.go  what the settings of a topic mean for its records
 //	search.go  reads records in rounds, until the budget is used up
 //	leader.go  a source that sends Kafka's requests to a partition's leader
 package probe
@@ -9,6 +10,7 @@ package probe
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -23,13 +25,6 @@ type Partition struct {
 	TopicID     uuid.UUID
 	Index       int32
 	LeaderEpoch int32
-}
-
-// Policy is what the settings of a topic mean for its records.
-type Policy struct {
-	lag.Retention
-	Compacted bool
-	Tiered    bool
 }
 
 // Query asks for the times of a group that is at Offset in a partition that ends at End.
@@ -61,6 +56,7 @@ type Source interface {
 	DescribeLogs(ctx context.Context, partitions map[Partition]Policy) (map[Partition]Log, error)
 	// ReadBatches gets each partition at most once, and leaves out those that fail. As in a fetch, a batch that exceeds
 	// MaxBytes is sure to arrive only if it is the first. With an error it still returns what has arrived.
+	// Any error but a *ReadError ends the refresh.
 	ReadBatches(ctx context.Context, reads []Read) (map[Partition][]byte, error)
 }
 
@@ -148,10 +144,15 @@ func (m *Memory) Refresh(ctx context.Context, source Source, queries []Query, bu
 	logs, logsErr := source.DescribeLogs(ctx, partitions)
 	live, idle := m.planSearches(queries, logs, budget.LocalOnly, nowMs)
 	r := searcher{source: source, bytesLeft: budget.Bytes, keep: func(s *search) { m.keep(s, nowMs) }}
-	if err := r.run(ctx, live); err != nil {
-		return err
+	err := r.run(ctx, live)
+	if err == nil {
+		err = r.run(ctx, idle)
 	}
-	return cmp.Or(r.run(ctx, idle), logsErr)
+	err = cmp.Or(err, r.skipped)
+	if err != nil && logsErr != nil {
+		return fmt.Errorf("%w, and %w", logsErr, err)
+	}
+	return cmp.Or(err, logsErr)
 }
 
 // planSearches stores the logs, and returns the searches that are needed, in the order of their urgency.

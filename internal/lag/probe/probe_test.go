@@ -6,8 +6,10 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/config"
 	"weir/internal/lag"
 	"weir/internal/protocol/batch"
 )
@@ -174,7 +176,56 @@ func TestRemoteRecordsAreReadOnlyIfAllowed(t *testing.T) {
 }
 
 func TestSearchEndsIfNothingArrives(t *testing.T) {
-	expect(t, refresh(t, new(Memory), &fakeSource{isEmpty: true}, ample, at(0, 1), at(1, 1)), -1, -1)
+	m := new(Memory)
+	err := m.Refresh(t.Context(), &fakeSource{isEmpty: true}, []Query{at(0, 1), at(1, 1)}, ample, nowMs)
+	if age := m.Times(at(0, 1), nowMs).Age; !errors.Is(err, errNoRecords) || age.Quality != lag.Unmeasured {
+		t.Errorf("got %+v, and the error %v", age, err)
+	}
+}
+
+// failingSource has a leader that refuses to read partition 0.
+type failingSource struct{ fakeSource }
+
+func (f *failingSource) ReadBatches(ctx context.Context, reads []Read) (map[Partition][]byte, error) {
+	if reads[0].Index != 0 {
+		return f.fakeSource.ReadBatches(ctx, reads)
+	}
+	rows := []kmsg.FetchResponseTopicPartition{{ErrorCode: kerr.KafkaStorageError.Code}}
+	return Leader{Send: func(context.Context, kmsg.Request) (kmsg.Response, error) {
+		return &kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{{Topic: "t", Partitions: rows}}}, nil
+	}}.ReadBatches(ctx, reads)
+}
+
+func TestFailedPartitionIsNamedAndOthersAreRead(t *testing.T) {
+	m, failing, other := new(Memory), at(0, 1), at(1, 1)
+	failing.IsLive = true
+	err := m.Refresh(t.Context(), new(failingSource), []Query{failing, other}, ample, nowMs)
+	if age := m.Times(other, nowMs).Age; !errors.Is(err, kerr.KafkaStorageError) || age.Seconds() != 99 {
+		t.Errorf("got %+v, and the error %v", age, err)
+	}
+}
+
+func TestPolicyHasNoDeadlineThatLogsIgnore(t *testing.T) {
+	backlog := lag.Backlog{First: lag.Record{TimestampMs: nowMs, Found: true}, End: end}
+	none := lag.Deadline{Quality: lag.Complete}
+	for _, c := range []struct {
+		topic               string
+		suspended, mirrored bool
+		want                lag.Deadline
+	}{
+		{topic: "plain", want: lag.Deadline{Ms: 1000, Limit: lag.ByTime, Quality: lag.Complete}},
+		{topic: "suspended", suspended: true, want: none},
+		{topic: "__consumer_offsets", want: none},
+		{topic: "mirror", mirrored: true},
+	} {
+		policy := NewPolicy(c.topic, config.Topic{
+			CleanupDelete: true, RetentionMs: 1000, RetentionBytes: -1,
+			CleanupSuspended: c.suspended, Mirrored: c.mirrored,
+		})
+		if got := lag.Measure(backlog, policy.Retention, nowMs).Deadline; got != c.want {
+			t.Errorf("%s: got %+v, want %+v", c.topic, got, c.want)
+		}
+	}
 }
 
 func TestLeaderSendsNothingThatWouldBeDenied(t *testing.T) {
@@ -207,7 +258,7 @@ func TestLeaderSendsNothingThatWouldBeDenied(t *testing.T) {
 	sized, hidden := at(0, 1), at(0, 1)
 	sized.Policy.Retention, hidden.Topic = lag.Retention{Known: true, Deletes: true, Bytes: 1}, "hidden"
 	err := new(Memory).Refresh(t.Context(), leader, []Query{sized, hidden, at(0, 2), sized}, ample, nowMs)
-	if !errors.Is(err, ErrThrottled) || fetches != 1 {
+	if !errors.Is(err, ErrThrottled) || !errors.Is(err, ErrMayNotRead) || fetches != 1 {
 		t.Errorf("%d fetches, and the error %v", fetches, err)
 	}
 }

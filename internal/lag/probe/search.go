@@ -1,8 +1,10 @@
 package probe
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"weir/internal/lag"
@@ -17,23 +19,37 @@ const (
 
 	maxRoundBytes = 4 << 20
 	maxRoundReads = 1000
-	// maxFruitlessRounds ends a search that gets nothing, as while remote storage is down.
-	maxFruitlessRounds = 3
+	// maxIdleRounds ends a search that gets nothing, as while remote storage is down.
+	maxIdleRounds = 3
 )
 
 // ErrBudget means that there were more records to read than the budget allows.
 var ErrBudget = errors.New("there are too many records to read")
 
+var errNoRecords = errors.New("the broker returns no records")
+
+// ReadError is the failure of one partition, after which the others are still read.
+type ReadError struct {
+	Partition Partition
+	Err       error
+}
+
+func (e *ReadError) Error() string {
+	return fmt.Sprintf("cannot read %s-%d: %v", e.Partition.Topic, e.Partition.Index, e.Err)
+}
+
+func (e *ReadError) Unwrap() error { return e.Err }
+
 // search looks for the first record from one position on.
 type search struct {
 	position
-	first     lag.Record
-	end       int64
-	isLive    bool
-	waits     int
-	readBytes int32
-	fruitless int
-	isOver    bool
+	first      lag.Record
+	end        int64
+	isLive     bool
+	waits      int
+	readBytes  int32
+	idleRounds int // in which no search advanced
+	isOver     bool
 }
 
 func newSearch(at position, from int64, q Query, waits int) *search {
@@ -47,6 +63,7 @@ type searcher struct {
 	source    Source
 	bytesLeft int64
 	keep      func(*search) // is called when a search has advanced
+	skipped   error         // the first *ReadError
 }
 
 func (r *searcher) run(ctx context.Context, searches []*search) error {
@@ -90,7 +107,10 @@ func (r *searcher) readRound(ctx context.Context, open []*search) error {
 		readFrom[s.Partition] = s.first.Offset
 	}
 	batches, err := r.source.ReadBatches(ctx, reads)
-	isFruitless := true
+	if errors.As(err, new(*ReadError)) {
+		r.skipped, err = cmp.Or(r.skipped, err), nil
+	}
+	hasAdvanced := false
 	for _, s := range open {
 		if ctx.Err() != nil { // decompression takes time too
 			return ctx.Err()
@@ -99,7 +119,7 @@ func (r *searcher) readRound(ctx context.Context, open []*search) error {
 			continue
 		}
 		if next := lag.FindRecord(batches[s.Partition], s.first.Offset); next != s.first {
-			s.first, s.isOver, isFruitless = next, next.Found || next.Offset >= s.end, false
+			s.first, s.isOver, hasAdvanced = next, next.Found || next.Offset >= s.end, true
 			r.keep(s)
 		}
 	}
@@ -109,10 +129,13 @@ func (r *searcher) readRound(ctx context.Context, open []*search) error {
 		if s.first.Offset == readFrom[s.Partition] {
 			s.readBytes = min(s.readBytes*readGrowth, maxReadBytes)
 		}
-		if isFruitless {
-			s.fruitless++
+		if !hasAdvanced {
+			s.idleRounds++
 		}
-		s.isOver = s.isOver || !isRead || s.fruitless == maxFruitlessRounds
+		if s.idleRounds == maxIdleRounds {
+			r.skipped = cmp.Or[error](r.skipped, &ReadError{s.Partition, errNoRecords})
+		}
+		s.isOver = s.isOver || !isRead || s.idleRounds == maxIdleRounds
 	}
 	return err
 }

@@ -12,14 +12,15 @@ import (
 
 // Options are the flags of List and Describe.
 type Options struct {
-	Times bool // show the lag in time in any table, and take longer to measure it
+	Times bool // show the lag in time in any output, and take longer to measure it
 }
 
-const notMeasured = "not measured"
+var timeStyle = lag.Style{Seconds: formatSeconds, AtLeast: "≥", AtMost: "≤", NoDeadline: "-"}
 
-// showsTimes is false for a table that a script may read.
+// showsTimes is false for output that a script may read. Measuring fetches records, which takes time, and uses up a
+// quota that applications may share.
 func (o Options) showsTimes(s *short.Session) bool {
-	return o.Times || s.IsData() || s.Terminal || s.Dialogue
+	return o.Times || !s.IsData() && (s.Terminal || s.Dialogue)
 }
 
 // measureTimes never fails the command, which is useful without the times.
@@ -39,7 +40,7 @@ func (o Options) measureTimes(ctx context.Context, s *short.Session, listed []gr
 	if !group.NeedsMoreEffort(err) {
 		advice = ""
 	}
-	if err != nil && (o.Times || !s.IsData()) { // scripts that read JSON may not expect anything on standard error
+	if err != nil {
 		s.Hint("some times are not measured: %v%s", err, advice)
 	}
 }
@@ -47,28 +48,28 @@ func (o Options) measureTimes(ctx context.Context, s *short.Session, listed []gr
 // timeColumns returns the columns that timeCells fills.
 func (o Options) timeColumns(s *short.Session) []string {
 	switch {
+	case !o.showsTimes(s):
+		return nil
 	case s.IsData():
 		return []string{"lagSeconds", "retentionLeftSeconds", "retentionLimit", "timesComplete"}
-	case o.showsTimes(s):
-		return []string{"behind", "loses records in"}
 	}
-	return nil
+	return []string{"behind", "loses records in"}
 }
 
 func (o Options) timeCells(s *short.Session, t lag.Times) []any {
 	switch {
+	case !o.showsTimes(s):
+		return nil
 	case s.IsData():
 		return timeData(t)
-	case o.showsTimes(s):
-		return []any{ageText(t.Age), deadlineText(t.Deadline)}
 	}
-	return nil
+	return []any{timeStyle.FormatAge(t.Age), describeDeadline(t.Deadline)}
 }
 
-// groupTimeCells is timeCells for a whole group. One without partitions has nothing to measure.
+// groupTimeCells is timeCells for a whole group.
 func (o Options) groupTimeCells(s *short.Session, g *group.Status) []any {
 	cells := o.timeCells(s, g.WorstTimes())
-	if len(g.Positions) == 0 && g.LagComplete() && !s.IsData() {
+	if g.HasNoPartitions() && !s.IsData() {
 		clear(cells)
 	}
 	return cells
@@ -88,27 +89,12 @@ func timeData(t lag.Times) []any {
 	return []any{age, left, limit, t.Age.Quality == lag.Complete && t.Deadline.Quality == lag.Complete}
 }
 
-func ageText(a lag.Age) string {
-	switch a.Quality {
-	case lag.Unmeasured:
-		return notMeasured
-	case lag.Partial:
-		return "≥" + formatSeconds(a.Seconds())
-	default:
-		return formatSeconds(a.Seconds())
+// describeDeadline names the limit too.
+func describeDeadline(d lag.Deadline) string {
+	if d.Limit == lag.NoLimit {
+		return timeStyle.FormatDeadline(d)
 	}
-}
-
-func deadlineText(d lag.Deadline) string {
-	switch {
-	case d.Quality == lag.Unmeasured:
-		return notMeasured
-	case d.Limit == lag.NoLimit:
-		return "-"
-	case d.Quality == lag.Partial && d.Seconds() > 0:
-		return fmt.Sprintf("≤%s (%s)", formatSeconds(d.Seconds()), d.Limit)
-	}
-	return fmt.Sprintf("%s (%s)", formatSeconds(d.Seconds()), d.Limit)
+	return fmt.Sprintf("%s (%s)", timeStyle.FormatDeadline(d), d.Limit)
 }
 
 // formatSeconds uses the two largest units, as in 45s, 14m05s and 6d23h.

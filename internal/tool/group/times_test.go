@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
+	"weir/internal/admin/load"
 	"weir/internal/tool/internal/short"
 	"weir/internal/tool/internal/short/shorttest"
 	"weir/weirtest"
@@ -55,19 +56,20 @@ func TestLagInTime(t *testing.T) {
 	c.Expect(plain, timed.List, 0, `LAG BEHIND LOSES RECORDS IN .* aging 2 1d06h 5d17h \(retention.ms\) `+
 		`.* compacted 2 1d06h - .* full 2 1d06h 0s \(retention.bytes\)$`)
 	c.Expect(plain, Options{}.List, 0, `TOPICS LAG aging classic Empty 0 aging 2 compacted`)
+	c.Expect(asJSON, Options{}.List, 0, `"lagComplete": true ?} \]$`)
 	c.Expect(plain, describe("aging"), 0, `LAG MEMBERS aging 0 1 3 2$`)
 	c.Expect(shorttest.Answer("", nil), describe("aging"), 0, `IN MEMBERS aging 0 1 3 2 1d06h 5d17h`)
-	c.Expect(asJSON, describe("aging"), 0, `"lagSeconds":109\d\d\d,.*"lagSeconds": 109\d\d\d, `+
+	c.Expect(asJSON, describeTimes("aging"), 0, `"lagSeconds":109\d\d\d,.*"lagSeconds": 109\d\d\d, `+
 		`"retentionLeftSeconds": 49\d\d\d\d, "retentionLimit": "retention.ms", "timesComplete": true`)
 
 	store := func(id string, offsets group.Offsets) { c.Check(group.Store(t.Context(), c.Client, id, offsets)) }
 	store("idle", group.Offsets{{Topic: "aging"}: 3})
-	c.Expect(asJSON, describe("idle"), 0,
+	c.Expect(asJSON, describeTimes("idle"), 0,
 		`"lagSeconds": 0, "retentionLeftSeconds": null, "retentionLimit": "none", "timesComplete": true`)
 
 	c.Write("two", 1, 1)
 	store("uncommitted", group.Offsets{{Topic: "two"}: 0})
-	c.Expect(asJSON, describe("uncommitted"), 0,
+	c.Expect(asJSON, describeTimes("uncommitted"), 0,
 		`"lagSeconds": null, "retentionLeftSeconds": null, "retentionLimit": null, "timesComplete": false`)
 	store("uncommitted", group.Offsets{{Topic: "aging"}: 2})
 	c.Expect(plain, timed.List, 0, `aging,two ≥1 ≥10h3\dm ≤6d13h`)
@@ -100,5 +102,30 @@ func TestLagInTimeWithFewRights(t *testing.T) {
 	}
 	c.Await(plain, describeTimes("described"), 0, `3 2 not measured not measured hint: .* READ on the topic is needed$`)
 	c.Expect(plain, describeTimes("read"), 0, `MEMBERS read 0 1 3 2 1d06h not measured hint: .* DESCRIBE_CONFIGS`)
-	c.Expect(asJSON, describe("described"), 0, `"lag": 2, .* "lagSeconds": null, .*false} \]$`)
+	c.Expect(asJSON, describeTimes("described"), 0,
+		`"lag": 2, .* "lagSeconds": null, .*false} \] hint: .* READ on the topic is needed$`)
+}
+
+func TestMeasuringLeavesATopicUnread(t *testing.T) {
+	c := startAged(t, map[string][]string{"abandoned": nil})
+	expectReaders := func(want int) {
+		t.Helper()
+		uses, err := load.ReadTopicUse(t.Context(), c.Client, "abandoned")
+		c.Check(err)
+		if got := uses["abandoned"].Reads.Users; len(got) != want {
+			t.Errorf("the readers are %+v, want %d", got, want)
+		}
+	}
+	c.Client = c.NewClient(kgo.ClientID("weir-group-list"))
+	c.Expect(plain, timed.List, 0, `abandoned 2 1d06h`)
+	expectReaders(0)
+
+	// A scrape fetches as a node, which may lack the right to be marked as one.
+	asScrape := []kgo.Opt{kgo.ClientID("broker-2-metrics"), kgo.ConsumeTopics("abandoned")}
+	c.Check(client.Library(c.NewClient(asScrape...)).PollFetches(t.Context()).Err())
+	expectReaders(0)
+
+	asConsume := []kgo.Opt{kgo.ClientID("weir-consume"), kgo.ConsumeTopics("abandoned")}
+	c.Check(client.Library(c.NewClient(asConsume...)).PollFetches(t.Context()).Err())
+	expectReaders(1)
 }
