@@ -21,7 +21,7 @@ func (b *Broker) openMetrics() error {
 		b.authorizer.RegisterMetrics(r)
 	}
 	if b.traffic != nil {
-		r.RegisterTraffic(b.traffic.ReportClients, b.o.Static.Bool(observe.ClientNamesKey))
+		r.RegisterTraffic(b.traffic.ReportClients, observe.ShowsClientNames(b.o.Static))
 	}
 	if b.zooKeeper != nil {
 		b.zooKeeper.RegisterMetrics(r)
