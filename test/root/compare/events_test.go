@@ -49,7 +49,9 @@ func doNothing(_ *run, _ event, hold func()) { hold() }
 func restartNode(r *run, e event, hold func()) {
 	n := r.findNode(e.target)
 	resume := r.load.suspendLookups()
+	nextLookup := time.After(6 * time.Second) // franz-go reuses its metadata for 5 s, which a quick stop would meet
 	n.Stop(r.t)
+	<-nextLookup
 	resume()
 	hold()
 	n.Start(r.t)
