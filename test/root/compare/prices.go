@@ -33,9 +33,10 @@ const earlyDetectionPrices = 5
 
 var acceptedPrices = []price{
 	{
-		name:    "Lost `acks=1` records",
-		harm:    "A leader that is cut off from the other nodes loses acknowledged records. `acks=all` prevents it.",
-		bound:   "the first second of the cut",
+		name: "Lost `acks=1` records",
+		harm: "A leader that is cut off from the other nodes loses acknowledged records. `acks=all` prevents it.",
+		bound: "the first second of the cut; with one or two voters, a cut of over 9 s loses " +
+			"all its records, as on Kafka",
 		benefit: "A failover takes about one second instead of nine.",
 		against: []yardstick{apacheKafka},
 		accepts: func(d day, c cell, r result) bool {
