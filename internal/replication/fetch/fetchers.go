@@ -128,8 +128,9 @@ func slotOf(k image.PartitionID, n int) int {
 	return int(h % uint32(max(n, 1)))
 }
 
-// defaultSlots takes the place of the default of num.replica.fetchers. The fetchers of all leaders together get half the cores,
-// so their memory and the sessions that they take do not grow with the cluster. Fenced brokers count, or a failure would move partitions.
+// defaultSlots takes the place of the default of num.replica.fetchers. The fetchers of all leaders together get half
+// the cores, so their memory and the sessions that they take do not grow with the cluster. Fenced brokers count, or a
+// failure would move partitions.
 func defaultSlots(cores, brokers int) int {
 	return min(max(cores/2/max(brokers-1, 1), 1), maxDefaultSlots)
 }

@@ -136,8 +136,8 @@ var acceptedPrices = []price{
 	},
 	{
 		name: "Sarama's consumer after a quick restart",
-		harm: "A broker can restart before Sarama notices that it was gone. When the broker leads again, the consumer " +
-			"fails once on its old connection, and waits 2 s more.",
+		harm: "A broker can restart before Sarama notices that it was gone. When the broker leads again, " +
+			"the consumer fails once on its old connection, and waits 2 s more.",
 		bound:   "a pause of 5 s",
 		benefit: "Restarts are quick, and Sarama's admin client finds a group's new coordinator.",
 		against: []yardstick{apacheKafka, lastRelease},
