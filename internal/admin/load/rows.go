@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
+	"weir/internal/protocol/software"
 	"weir/internal/protocol/wire"
 	"weir/internal/traffic"
 )
@@ -93,8 +95,17 @@ func insertName(list []string, name string) []string {
 	return slices.Insert(list, i, name)
 }
 
+// describeLibrary leaves out the version that Weir sends, which is the same in every release.
+func describeLibrary(library string) string {
+	if strings.HasPrefix(library, software.WeirName+" ") {
+		return software.WeirName
+	}
+	return library
+}
+
 func (r *Row) add(from *traffic.Row, report *traffic.Report) {
-	r.Addresses, r.Libraries = insertName(r.Addresses, from.Address), insertName(r.Libraries, from.Library)
+	r.Addresses = insertName(r.Addresses, from.Address)
+	r.Libraries = insertName(r.Libraries, describeLibrary(from.Library))
 	r.Connections += from.Connections
 	r.Now.Add(toRates(from.Now, report.NowMs))
 	r.Before.Add(toRates(from.Before, report.BeforeMs))
