@@ -12,6 +12,9 @@ import (
 	"weir/internal/traffic"
 )
 
+// maxIDRunes keeps one long id from widening every line. JSON has it in full.
+const maxIDRunes = 60
+
 func tabulate(l load.Load, o Options, isData bool) cli.Table {
 	unmeasured := []int32{}
 	for _, u := range l.Unmeasured {
@@ -56,7 +59,7 @@ func tabulateText(shown, rest []*load.Row, by load.By) cli.Table {
 	}
 	for _, r := range shown {
 		cells := map[string]string{
-			"user": load.DescribeUser(r.Client), "client": shorten(load.DescribeID(r.Client)),
+			"user": load.DescribeUser(r.Client), "client": shorten(load.DescribeID(r.Client), maxIDRunes),
 			"address": summarize(r.Addresses),
 		}
 		if r.Kind == traffic.Node && by != load.ByClient {
@@ -79,7 +82,7 @@ func tabulateText(shown, rest []*load.Row, by load.By) cli.Table {
 			sum.Now.Add(r.Now)
 		}
 		names := slices.Repeat([]any{"-"}, len(t.Columns))
-		names[0] = fmt.Sprintf("(%d others)", len(rest))
+		names[0] = fmt.Sprintf("(%d more)", len(rest))
 		add(names, &sum, "", "", "-")
 	}
 	t.Columns = append(t.Columns, "conns", "req/s", "busy", "in/s", "out/s", "errors/s", "change", "mostly", "library")
@@ -122,7 +125,7 @@ func tabulateTopics(rows []*load.TopicRow, limit int, isData bool, unmeasured []
 	for _, r := range shown {
 		main := "-"
 		if r.Main != nil {
-			main = fmt.Sprintf("%s (%s)", shorten(load.DescribeID(*r.Main)), load.DescribeUser(*r.Main))
+			main = fmt.Sprintf("%s (%s)", shorten(load.DescribeID(*r.Main), maxIDRunes), load.DescribeUser(*r.Main))
 		}
 		t.Add(r.Topic, formatBytes(r.Written), formatBytes(r.Read), main)
 	}
@@ -131,18 +134,21 @@ func tabulateTopics(rows []*load.TopicRow, limit int, isData bool, unmeasured []
 		for _, r := range rest {
 			written, read = written+r.Written, read+r.Read
 		}
-		t.Add(fmt.Sprintf("(%d others)", len(rest)), formatBytes(written), formatBytes(read), "-")
+		t.Add(fmt.Sprintf("(%d more)", len(rest)), formatBytes(written), formatBytes(read), "-")
 	}
 	return t
 }
 
-// shorten keeps one long id from widening every line. JSON has it in full.
-func shorten(name string) string {
-	const maxRunes = 60
-	if runes := []rune(name); len(runes) > maxRunes {
-		return string(runes[:maxRunes]) + "..."
+// shorten leaves out the middle of a long name, because the clients of one application often differ only at the end.
+func shorten(name string, maxRunes int) string {
+	const gap = "..."
+	runes := []rune(name)
+	if len(runes) <= maxRunes {
+		return name
 	}
-	return name
+	head := (maxRunes - len(gap)) / 2
+	tail := maxRunes - len(gap) - head
+	return string(runes[:head]) + gap + string(runes[len(runes)-tail:])
 }
 
 func summarize(names []string) string {

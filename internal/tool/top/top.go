@@ -2,7 +2,6 @@
 package top
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"time"
@@ -10,15 +9,11 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/admin/load"
 	"weir/internal/base/clock"
-	"weir/internal/base/escape"
 	"weir/internal/cli"
 	"weir/internal/tool/internal/short"
 )
 
-const (
-	refreshInterval = 2 * time.Second
-	clearScreen     = "\x1b[H\x1b[2J"
-)
+const refreshInterval = 2 * time.Second
 
 // ByTopic is the value of Options.By beside those of load.By.
 const ByTopic = "topic"
@@ -45,7 +40,7 @@ func Run(ctx context.Context, s *short.Session, o Options) error {
 		return s.Print(tabulate(l, o, s.IsData()))
 	}
 	for ctx.Err() == nil {
-		if err := draw(s, l, err, o); err != nil {
+		if err := draw(s.Stdout, l, err, o); err != nil {
 			return err
 		}
 		clock.Sleep(ctx, clock.System{}, refreshInterval)
@@ -60,25 +55,14 @@ func read(ctx context.Context, c *client.Client) (load.Load, error) {
 	if err != nil || len(l.Reports) > 0 {
 		return l, err
 	}
-	first := l.Unmeasured[0]
-	return l, cli.Wrap(fmt.Sprintf("The load is not measured. Broker %d: ", first.Broker), first.Cause)
+	return l, explainUnmeasured(l.Unmeasured[0])
 }
 
-// draw replaces the screen with one write, so that it does not flicker. A failure to read replaces the table.
-func draw(s *short.Session, l load.Load, readErr error, o Options) error {
-	var screen bytes.Buffer
-	fmt.Fprintf(&screen, "%s%s  averages of the last 10 to 15 s; Ctrl-C ends\n\n",
-		clearScreen, time.Now().Format(time.TimeOnly))
-	if readErr != nil {
-		fmt.Fprintln(&screen, escape.Text(readErr.Error()))
-	} else {
-		for _, u := range l.Unmeasured {
-			fmt.Fprintln(&screen, "Warning:", escape.Text(u.String()))
-		}
-		if err := (&cli.Env{Stdout: &screen}).Show("table", tabulate(l, o, false)); err != nil {
-			return err
-		}
+func explainUnmeasured(u load.Unmeasured) error {
+	cause := u.Cause
+	if client.IsUnauthorized(cause) {
+		const hint = "this needs the right DESCRIBE_CONFIGS on the cluster"
+		cause = &cli.Failure{Text: cause.Error(), Hint: hint, Cause: cause}
 	}
-	_, err := s.Stdout.Write(screen.Bytes())
-	return err
+	return cli.Wrap(fmt.Sprintf("The load is not measured. Broker %d: ", u.Broker), cause)
 }
