@@ -14,7 +14,7 @@ func TestUsageReportShowsOnlyItsTopic(t *testing.T) {
 	})
 	const none = `{"segments":0,"bytes":0}`
 	want := `[{"partition":1,"stored":` + none + `,"pending":` + none + `,"expired":` + none + `,"onlyBytes":0,"waitMs":5}]`
-	if got, err := json.Marshal(r.Topics()(&image.Topic{Name: "t"})); err != nil || string(got) != want {
+	if got, err := json.Marshal(r.Topics(nil)(&image.Topic{Name: "t"})); err != nil || string(got) != want {
 		t.Errorf("got %s, %v; want %s", got, err, want)
 	}
 }

@@ -12,8 +12,8 @@ import (
 // checkMirrorReports makes a broker check each stop that it reports.
 func (n *node) checkMirrorReports(reports []api.Report) {
 	r := &reports[slices.IndexFunc(reports, func(r api.Report) bool { return r.Key == mirror.StatusKey && r.Topics != nil })]
-	n.mirrors = r.Topics()
-	r.Topics = func() func(*image.Topic) any {
+	n.mirrors = r.Topics(nil) // the status is the same for every caller
+	r.Topics = func(*api.Call) func(*image.Topic) any {
 		return func(t *image.Topic) any { return n.reportMirror(t.ID) }
 	}
 }
