@@ -172,7 +172,8 @@ func (t *Table) Report(open map[Source]Open, now Moment) Report {
 func (t rows) joinShortLived() {
 	bySender := map[Source][]*Row{}
 	for _, r := range t {
-		if r.Connections == 0 && r.Now.Connects <= 1 && !r.ManyIDs {
+		hasLasted := r.Now.Connects == 0 && r.Now.Requests > 1 // its connection is older than the report
+		if r.Connections == 0 && r.Now.Connects <= 1 && !hasLasted && !r.ManyIDs {
 			sender := r.generalize(withoutID)
 			bySender[sender] = append(bySender[sender], r)
 		}

@@ -70,6 +70,18 @@ func TestInventedIDsAddUpToOneRow(t *testing.T) {
 	}
 }
 
+func TestClientsThatEndTogetherKeepTheirNames(t *testing.T) {
+	table := NewTable(at(0))
+	for i := range 2 * manyIDs {
+		s := sample(fmt.Sprint("service-", i), 100)
+		s.Connects = 0
+		table.Add(s, at(1))
+	}
+	if rows := table.Report(nil, at(2)).Rows; len(rows) != 2*manyIDs {
+		t.Errorf("got %d rows, want %d", len(rows), 2*manyIDs)
+	}
+}
+
 func TestManyUsersKeepTheSumAndTheBound(t *testing.T) {
 	table := NewTable(at(0))
 	for i := range 5 * maxRows {

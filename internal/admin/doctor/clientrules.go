@@ -42,7 +42,7 @@ var clientRules = []noticeRule{
 	},
 	{
 		kind: notice.ClientThrottled, title: "a quota delays %s", effect: "its requests wait, so it may fall behind or time out",
-		fix: "if that is not intended, raise the quota; weir configs --describe --entity-type users (or clients) lists the quotas",
+		fix: "if that is not intended, raise the quota; weir quota list shows the quotas",
 	},
 	{
 		kind: notice.RequestTooLarge, title: "requests from %s are too large", effect: "the broker closes the connection",
