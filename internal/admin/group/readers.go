@@ -15,7 +15,18 @@ import (
 const readersTimeout = 5 * time.Second
 
 // Readers returns the groups with offsets or assignments in any of the topics, by id. With an error, there may be more.
-func Readers(ctx context.Context, c *client.Client, topics ...string) (readers []*Status, _ error) {
+func Readers(ctx context.Context, c *client.Client, topics ...string) ([]*Status, error) {
+	return findReaders(ctx, c, topics, func(g *Status) error { return g.OffsetsErr })
+}
+
+// ReadersStrictly is Readers, but also returns an error if any group's members are unknown.
+func ReadersStrictly(ctx context.Context, c *client.Client, topics ...string) ([]*Status, error) {
+	return findReaders(ctx, c, topics, func(g *Status) error { return cmp.Or(g.OffsetsErr, g.MembersErr) })
+}
+
+func findReaders(
+	ctx context.Context, c *client.Client, topics []string, check func(*Status) error,
+) (readers []*Status, _ error) {
 	listing, cancel := context.WithTimeout(ctx, readersTimeout)
 	defer cancel()
 	listed, err := ListAvailable(listing, c)
@@ -23,7 +34,7 @@ func Readers(ctx context.Context, c *client.Client, topics ...string) (readers [
 	all := survey{c: c, topics: topics, skipsUnused: true}.read(ctx, listed, readersTimeout)
 	for _, l := range listed {
 		g := all[l.ID]
-		err = cmp.Or(err, g.OffsetsErr, g.MembersErr)
+		err = cmp.Or(err, check(g))
 		if len(g.Positions) > 0 {
 			readers = append(readers, g)
 		}

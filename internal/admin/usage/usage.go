@@ -44,7 +44,7 @@ func Read(ctx context.Context, c *client.Client, topics []admin.Topic, timeout t
 	var groups []*group.Status
 	var err error
 	var wg sync.WaitGroup
-	wg.Go(func() { groups, err = group.Readers(ctx, c, listNames(topics)...) })
+	wg.Go(func() { groups, err = group.ReadersStrictly(ctx, c, listNames(topics)...) })
 	all := readBrokers(ctx, c, topics, timeout)
 	wg.Wait()
 	addGroups(all, groups, err)

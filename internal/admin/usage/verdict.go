@@ -53,7 +53,7 @@ func Judge(ctx context.Context, c *client.Client, topics []admin.Topic, period t
 	var groupsErr error
 	var d duties
 	var wg sync.WaitGroup
-	wg.Go(func() { groups, groupsErr = group.Readers(ctx, c) })
+	wg.Go(func() { groups, groupsErr = group.ReadersStrictly(ctx, c) })
 	wg.Go(func() { d = readDuties(ctx, c, topics) })
 	all := readBrokers(ctx, c, topics, judgeTimeout)
 	wg.Wait()

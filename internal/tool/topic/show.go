@@ -70,13 +70,13 @@ func readMoves(ctx context.Context, s *short.Session, topics []admin.Topic) []ad
 }
 
 // Describe prints the partitions and settings of topics. It prints what it can read, and fails if that is not everything.
-// It adds their use at a terminal, in JSON and with showsUse. What is missing of that is no failure.
+// It adds their use with showsUse, and in text for a terminal. What is missing of that is no failure.
 func Describe(ctx context.Context, s *short.Session, names []string, showsUse bool) error {
 	topics, err := short.FindTopics(ctx, s.Client, names...)
 	if err != nil {
 		return err
 	}
-	showsUse = showsUse || s.IsData() || s.Terminal || s.Dialogue
+	showsUse = showsUse || !s.IsData() && (s.Terminal || s.Dialogue) // a script must not wait for all brokers
 	var awaitUse func() []*usage.Topic
 	if showsUse {
 		reading := startReadingUse(ctx, s, topics)
@@ -108,8 +108,12 @@ func Describe(ctx context.Context, s *short.Session, names []string, showsUse bo
 		protection, protectionErr := admin.ExplainProtection(ctx, s.Client, t.Name)
 		failures = append(failures, err, offsetsErr, protectionErr)
 		if s.IsData() {
+			var use any
+			if showsUse {
+				use = encodeUse(awaitUse()[i])
+			}
 			data.Add(t.Name, t.ID.String(), t.ReplicationFactor(moves...), short.Objects(partitions), short.Objects(settings), short.Objects(tiers),
-				mirrorCell(mirrors[t.Name]), protection != "", encodeUse(awaitUse()[i]))
+				mirrorCell(mirrors[t.Name]), protection != "", use)
 			continue
 		}
 		if i > 0 {
