@@ -58,7 +58,7 @@ func (f *consumerFetch) countReads() {
 		m.Count(int16(kmsg.Fetch), traffic.Counts{NoWaitFetches: 1})
 	}
 	isFirst := m.CountFetch(f.size == 0)
-	if !isFirst {
+	if !isFirst && !f.isFull { // a full fetch may name other topics than the last one
 		return
 	}
 	for _, p := range f.session.parts {

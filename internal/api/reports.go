@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/meaning"
@@ -104,16 +105,19 @@ func (c *Call) DescribeTraffic(recorder *meter.Recorder) (traffic.Report, error)
 	if c.Header.Version < longValuesVersion {
 		return traffic.Report{}, errors.New(meaning.ReportTraffic + " needs version 4 of DescribeConfigs")
 	}
+	if !c.seesClientIDs() {
+		return traffic.Report{}, kerr.ClusterAuthorizationFailed
+	}
 	report := recorder.Report()
 	report.HideTopics(c.seesTopic)
 	return report, nil
 }
 
-// DescribeTopicUse returns a function that describes a topic's use. It names the users only to a client that may read
-// the broker's other reports.
+// DescribeTopicUse returns a function that describes a topic's use. It names the users only to a client that may see
+// their ids.
 func (c *Call) DescribeTopicUse(recorder *meter.Recorder) func(*image.Topic) any {
 	describe := recorder.DescribeTopics()
-	seesUsers := c.permitsCluster(kmsg.ACLOperationDescribeConfigs)
+	seesUsers := c.seesClientIDs()
 	return func(t *image.Topic) any {
 		use := describe(t.ID)
 		if !seesUsers {
@@ -121,4 +125,9 @@ func (c *Call) DescribeTopicUse(recorder *meter.Recorder) func(*image.Topic) any
 		}
 		return use
 	}
+}
+
+// seesClientIDs requires the right to list all groups, because the default id of Java's consumer contains its group.
+func (c *Call) seesClientIDs() bool {
+	return c.permitsCluster(kmsg.ACLOperationDescribeConfigs) && c.permitsCluster(kmsg.ACLOperationDescribe)
 }

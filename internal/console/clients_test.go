@@ -15,6 +15,8 @@ func TestClientsPageKeepsToTheViewersRights(t *testing.T) {
 	tm.wantDenials(false)
 
 	tm.grant(onCluster(kadm.OpDescribeConfigs))
+	alice.await("/clients/table", ", and also ") // client ids can contain the names of groups
+	tm.grant(onCluster(kadm.OpDescribe))
 	alice.await("/clients/table", ">admin<")
 	for _, page := range []string{"/clients/table", "/clients/table?view=topic"} {
 		wantTexts(t, page, alice.send(page, nil).body, false, "secret.a", ">Limit<")

@@ -14,6 +14,9 @@ import (
 	"weir/internal/base/clock"
 )
 
+// loadTimeout leaves time to name a loop on the other brokers if one stalls.
+const loadTimeout = 6 * time.Second
+
 // Waste is the clients that loop.
 type Waste struct {
 	Loops      []waste.Loop
@@ -22,7 +25,7 @@ type Waste struct {
 
 // readWaste reads twice if it finds a loop, since a burst that has just ended can pass for one for a moment.
 func (r *reader) readWaste(ctx context.Context) error {
-	l := load.ReadFrom(ctx, r.Client, r.Living())
+	l := load.ReadFrom(ctx, r.Client, r.Living(), loadTimeout)
 	first := waste.Find(l, nil)
 	if len(first) == 0 {
 		r.noteUnmeasured(l)
@@ -33,7 +36,7 @@ func (r *reader) readWaste(ctx context.Context) error {
 		return err
 	}
 	clock.Sleep(ctx, clock.System{}, time.Second)
-	l = load.ReadFrom(ctx, r.Client, r.Living())
+	l = load.ReadFrom(ctx, r.Client, r.Living(), loadTimeout)
 	r.noteUnmeasured(l)
 	r.Waste.Loops = slices.DeleteFunc(waste.Find(l, quotas), func(later waste.Loop) bool {
 		return !slices.ContainsFunc(first, func(earlier waste.Loop) bool { return earlier.Client == later.Client })

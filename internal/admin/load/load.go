@@ -46,21 +46,21 @@ func Read(ctx context.Context, c *client.Client) (Load, error) {
 	if err != nil {
 		return Load{}, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
-	defer cancel()
-	return readReports(ctx, c, brokers), nil
+	return readReports(ctx, c, brokers, reportTimeout), nil
 }
 
-// ReadFrom asks some brokers, and waits for them until the context ends.
-func ReadFrom(ctx context.Context, c *client.Client, ids []int32) Load {
+// ReadFrom asks some brokers, and waits for them at most for timeout.
+func ReadFrom(ctx context.Context, c *client.Client, ids []int32, timeout time.Duration) Load {
 	var brokers []broker
 	for _, id := range ids {
 		brokers = append(brokers, broker{NodeID: id})
 	}
-	return readReports(ctx, c, brokers)
+	return readReports(ctx, c, brokers, timeout)
 }
 
-func readReports(ctx context.Context, c *client.Client, brokers []broker) Load {
+func readReports(ctx context.Context, c *client.Client, brokers []broker, timeout time.Duration) Load {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	l := Load{Reports: map[int32]traffic.Report{}}
 	reports, errs := askAll(brokers, func(id int32) (traffic.Report, error) { return readReport(ctx, c, id) })
 	for i, b := range brokers {

@@ -115,7 +115,8 @@ func (t *Topic) ListGaps() []string {
 	switch {
 	case !writes.Omitted && !reads.Omitted:
 	case len(writes.Users)+len(reads.Users) == 0:
-		gaps = append(gaps, "the clients' names need DESCRIBE_CONFIGS on the cluster, or have been forgotten")
+		gaps = append(gaps, "the clients' names need DESCRIBE and DESCRIBE_CONFIGS on the cluster, "+
+			"or have been forgotten")
 	default:
 		gaps = append(gaps, "there have been more clients than the brokers keep names for")
 	}

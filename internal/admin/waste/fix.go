@@ -200,12 +200,17 @@ func (l *Loop) chooseAddress(all []sample) *Fix {
 			address = a
 		}
 	}
-	ip, err := netip.ParseAddr(address)
-	if err != nil || ip == netip.IPv6Loopback() || address == "127.0.0.1" {
+	if !IsRemote(address) {
 		return nil
 	}
 	if slices.ContainsFunc(all, func(s sample) bool { return s.Address == address && s.Kind != traffic.Application }) {
 		return nil
 	}
 	return &Fix{IP: address, Key: ConnectionKey, Value: allowedConnects}
+}
+
+// IsRemote reports whether an address is known, and is not the one from which a node's own machine connects.
+func IsRemote(address string) bool {
+	ip, err := netip.ParseAddr(address)
+	return err == nil && ip != netip.IPv6Loopback() && address != "127.0.0.1"
 }

@@ -99,7 +99,7 @@ func showTable(r *web.Request) (g.Node, error) {
 		if errors.Is(first.Cause, load.ErrNoReport) {
 			return ui.Empty("The load is not measured", ui.Capitalize(first.String())+"."), nil
 		}
-		return nil, web.Needs(first.Cause, "%s", getReadRight())
+		return nil, web.Needs(first.Cause, "%s, and also %s", getReadRight(), web.OnCluster(kmsg.ACLOperationDescribe))
 	}
 	var content g.Group
 	for _, loop := range m.loops[:min(len(m.loops), maxLoops)] {

@@ -120,7 +120,7 @@ func proposeQuota(r *load.Row, by load.By, all []*load.Row) (waste.Fix, bool) {
 	case by == load.ByAddress:
 		isNodeThere := func(other *load.Row) bool { return other.Kind == traffic.Node && other.Address == r.Address }
 		q = waste.Fix{IP: r.Address, Key: waste.ConnectionKey}
-		return q, r.Address != "" && !slices.ContainsFunc(all, isNodeThere)
+		return q, waste.IsRemote(r.Address) && !slices.ContainsFunc(all, isNodeThere)
 	case by == load.ByUser:
 		return q, waste.CanName(r.User) && r.User != waste.Anonymous
 	}

@@ -61,7 +61,7 @@ func read(ctx context.Context, c *client.Client) (load.Load, error) {
 func explainUnmeasured(u load.Unmeasured) error {
 	cause := u.Cause
 	if client.IsUnauthorized(cause) {
-		const hint = "this needs the right DESCRIBE_CONFIGS on the cluster"
+		const hint = "this needs the rights DESCRIBE and DESCRIBE_CONFIGS on the cluster"
 		cause = &cli.Failure{Text: cause.Error(), Hint: hint, Cause: cause}
 	}
 	return cli.Wrap(fmt.Sprintf("The load is not measured. Broker %d: ", u.Broker), cause)

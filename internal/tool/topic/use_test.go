@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"weir/internal/admin/group"
 	"weir/internal/tool/internal/short/shorttest"
@@ -35,7 +37,8 @@ func TestUse(t *testing.T) {
 
 	c.Await(plain, describeUse("busy"), 0, `Newest record: 2.* writer "shop\S+ \S+ - .* reader till \S+ ledger `)
 	c.Expect(plain, describeUse("kept"), 0, `Last write: none .* Newest record: none .* reader - - audit - -`)
-	c.Expect(asJSON, describe("busy"), 0, `"readers": ?\[\{"clientId": ?"till",.*"group": ?"ledger", ?"members": ?1`)
+	c.Expect(asJSON, describeUse("busy"), 0, `"readers": ?\[\{"clientId": ?"till",.*"group": ?"ledger", ?"members": ?1`)
+	c.Expect(asJSON, describe("busy"), 0, `"use": ?null`)
 	if output, _ := c.Output(plain, describe("busy")); strings.Contains(output, "Last write") {
 		t.Errorf("the output for scripts has changed: %s", output)
 	}
@@ -45,4 +48,19 @@ func TestUse(t *testing.T) {
 		`LAST READ idle 1 [^:]*judge kept: groups .*: audit. Cannot judge dlq.a: it takes the dead letters[^:]*$`)
 	c.Expect(asJSON, listUnused(time.Hour), 0, `^\[ ?\] .*Cannot judge idle: the brokers have watched it for only`)
 	c.Expect(yes, remove("idle"), 0, ` 1 Deleted topic idle.$`)
+}
+
+func TestJobThatPollsEmptyTopicsReadsEach(t *testing.T) {
+	t.Parallel()
+	cluster := weirtest.Start(t, weirtest.Topic("first", 1), weirtest.Topic("second", 1))
+	c := shorttest.Connect(t, cluster.Bootstrap())
+	job := c.NewClient(kgo.ClientID("job"), kgo.MaxVersions(kversion.V2_8_0())) // it names topics
+	for _, topic := range []string{"first", "second"} {
+		req := kmsg.NewPtrFetchRequest()
+		partitions := []kmsg.FetchRequestTopicPartition{kmsg.NewFetchRequestTopicPartition()}
+		req.Topics = []kmsg.FetchRequestTopic{{Topic: topic, Partitions: partitions}}
+		_, err := req.RequestWith(t.Context(), job.SeedBrokers()[0])
+		c.Check(err)
+	}
+	c.Await(plain, describeUse("second"), 0, `reader job `)
 }
