@@ -54,7 +54,10 @@ func TestJobThatPollsEmptyTopicsReadsEach(t *testing.T) {
 	t.Parallel()
 	cluster := weirtest.Start(t, weirtest.Topic("first", 1), weirtest.Topic("second", 1))
 	c := shorttest.Connect(t, cluster.Bootstrap())
-	job := c.NewClient(kgo.ClientID("job"), kgo.MaxVersions(kversion.V2_8_0())) // it names topics
+	byName := kgo.MaxVersions(kversion.V2_8_0())
+	job, err := kgo.NewClient(kgo.SeedBrokers(cluster.Bootstrap()), kgo.ClientID("job"), byName)
+	c.Check(err)
+	defer job.Close()
 	for _, topic := range []string{"first", "second"} {
 		req := kmsg.NewPtrFetchRequest()
 		partitions := []kmsg.FetchRequestTopicPartition{kmsg.NewFetchRequestTopicPartition()}
