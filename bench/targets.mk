@@ -1,5 +1,5 @@
 # The benchmarks, and the tests that hold durations to limits. All need an idle machine. The Makefile includes this file.
-.PHONY: bench bench-limits bench-groups bench-chart bench-console bench-registry bench-apply bench-add-broker bench-rebalance bench-rush bench-backup bench-backup-age bench-scale bench-faults bench-slow-machine bench-clients soak-detector bench-go
+.PHONY: bench bench-limits bench-groups bench-chart bench-console bench-registry bench-apply bench-add-broker bench-rebalance bench-rush bench-top bench-backup bench-backup-age bench-scale bench-faults bench-slow-machine bench-clients soak-detector bench-go
 
 # make bench-faults bench-clients ROUNDS=10 repeats most faults more often.
 RUNS = $(if $(ROUNDS),-runs '$(ROUNDS)')
@@ -61,6 +61,11 @@ bench-add-broker: build
 # How much of a rebalance is copied before a fourth broker carries most of its share of skewed traffic.
 bench-rebalance: build
 	WEIR_BIN='$(abspath $(BIN))' $(GO) test -count=1 -vet=off -v ./bench -run '^TestNewBrokerRelief$$' -rebalance
+
+# weir top with 5,000 connections, and a neighbour's writes beside a loop, before and after the doctor's quota.
+bench-top: export WEIR_BIN = $(abspath $(BIN))
+bench-top: build
+	WEIR_FULL=1 $(TIMED_TEST) ./test/process/quota ./test/long/fixes -run '^Test(TopWith5000Connections|QuotaProtectsTheNeighbourOfALoop)$$'
 
 # 6,000 TLS clients, or CLIENTS, connect at once to Weir and to Apache Kafka, beside an established producer.
 bench-rush: build kafka
