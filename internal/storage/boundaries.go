@@ -19,7 +19,7 @@ import (
 // So each segment has a file that such a copy lacks as well. It names the leader epoch of the record before the
 // segment, and that stands for all earlier records: two logs that agree on an offset's epoch are equal up to it.
 // The file is empty, so it cannot be torn, and a start reads nothing more. Only if the leader epochs contradict it
-// does Open rebuild them, and the batches decide.
+// does Open rebuild them, and the batches decide (boundarycheck.go).
 //
 // A file can outlive its segment, because Apache Kafka and older releases remove none. So it also names the epoch of
 // the segment's first batch. A later segment with that base offset and epoch has the same records before it.
@@ -51,7 +51,7 @@ type boundaryFiles struct {
 	*shared
 	flusher *flusher
 
-	list []boundary // guarded by mu
+	byBase map[int64][]boundary // guarded by mu
 }
 
 // loadLocked finds the boundaries among the files of the log's directory.
@@ -63,16 +63,16 @@ func (bf *boundaryFiles) loadLocked(files []fs.DirEntry) {
 		var b boundary
 		_, err := fmt.Sscanf(f.Name(), boundaryFormat, &b.base, &b.epoch, &b.first)
 		if err == nil && b.name() == f.Name() {
-			bf.list = append(bf.list, b)
+			bf.byBase[b.base] = append(bf.byBase[b.base], b)
 		}
 	}
 }
 
 func (bf *boundaryFiles) addLocked(b boundary) {
-	if slices.Contains(bf.list, b) {
+	if slices.Contains(bf.byBase[b.base], b) {
 		return
 	}
-	bf.list = append(bf.list, b)
+	bf.byBase[b.base] = append(bf.byBase[b.base], b)
 	bf.flusher.unsyncedNames = true
 	f, err := bf.fs.Open(filepath.Join(bf.dir.Path(), b.name()), os.O_RDONLY|os.O_CREATE, 0o644)
 	if err != nil {
@@ -83,93 +83,52 @@ func (bf *boundaryFiles) addLocked(b boundary) {
 	f.Close()
 }
 
-func (bf *boundaryFiles) removeLocked(matches func(boundary) bool) {
-	bf.list = slices.DeleteFunc(bf.list, func(b boundary) bool {
-		if !matches(b) {
-			return false
+// removeLocked removes all that is known about the segments with these base offsets.
+func (bf *boundaryFiles) removeLocked(bases []int64) {
+	for _, base := range bases {
+		for _, b := range bf.byBase[base] {
+			err := vfs.IgnoreMissing(bf.fs.Remove(filepath.Join(bf.dir.Path(), b.name())))
+			if err != nil {
+				bf.logger.Warn("cannot remove an outdated file", "partition", bf.name, "err", err)
+			}
 		}
+		delete(bf.byBase, base)
 		bf.flusher.unsyncedNames = true
-		err := vfs.IgnoreMissing(bf.fs.Remove(filepath.Join(bf.dir.Path(), b.name())))
-		if err != nil {
-			bf.logger.Warn("cannot remove an outdated file", "partition", bf.name, "err", err)
-		}
-		return true
-	})
+	}
 }
 
-// pruneLocked removes the boundaries whose segments are gone.
-func (bf *boundaryFiles) pruneLocked(v *view) {
-	bf.removeLocked(func(b boundary) bool { return v.segments[v.floor(b.base)].BaseOffset() != b.base })
-}
-
-// listSplicedLocked returns the ascending base offsets of the segments that follow records of another history.
-func (bf *boundaryFiles) listSplicedLocked() []int64 {
+// listBasesLocked returns the ascending base offsets that match.
+func (bf *boundaryFiles) listBasesLocked(matches func(base int64) bool) []int64 {
 	var bases []int64
-	for _, b := range bf.list {
-		if b.epoch == spliced {
-			bases = append(bases, b.base)
+	for base := range bf.byBase {
+		if matches(base) {
+			bases = append(bases, base)
 		}
 	}
 	slices.Sort(bases)
 	return bases
 }
 
-// forgetSplicedLocked removes all that is known about those segments.
-func (bf *boundaryFiles) forgetSplicedLocked() {
-	bases := bf.listSplicedLocked()
-	bf.removeLocked(func(b boundary) bool { return slices.Contains(bases, b.base) })
+// pruneLocked removes the boundaries whose segments are gone.
+func (bf *boundaryFiles) pruneLocked(v *view) {
+	isGone := func(base int64) bool { return v.segments[v.floor(base)].BaseOffset() != base }
+	bf.removeLocked(bf.listBasesLocked(isGone))
 }
 
-// noteBoundaryLocked is called when the active segment gets its first batch.
+// isSplicedLocked reports whether a segment follows records of another history.
+func (bf *boundaryFiles) isSplicedLocked(base int64) bool {
+	return slices.ContainsFunc(bf.byBase[base], func(b boundary) bool { return b.epoch == spliced })
+}
+
+func (bf *boundaryFiles) listSplicedLocked() []int64 { return bf.listBasesLocked(bf.isSplicedLocked) }
+
+func (bf *boundaryFiles) forgetSplicedLocked() { bf.removeLocked(bf.listSplicedLocked()) }
+
+// noteBoundaryLocked is called when the active segment gets its first batch. The file must exist before that batch is
+// published, so that the flush which covers the batch also syncs the file's name.
 func (l *Log) noteBoundaryLocked(first batch.Entry) {
 	base := l.draft.active().BaseOffset()
 	if before, known := l.epochs.History().At(base - 1); known {
 		l.boundaries.addLocked(boundary{base: base, epoch: before, first: first.LeaderEpoch()})
-	}
-}
-
-// expectsOtherEpoch reports whether a segment was written after a record of another leader epoch than was found.
-func (ld *loader) expectsOtherEpoch(found boundary) bool {
-	return slices.ContainsFunc(ld.l.boundaries.list, func(b boundary) bool { return b.contradicts(found) })
-}
-
-// epochsContradictBoundary reports whether an epoch begins with a segment, after another epoch than it should.
-// Two histories can meet only where an epoch begins.
-func (ld *loader) epochsContradictBoundary(v *view) bool {
-	history := ld.l.epochs.History()
-	known := ld.l.boundaries.listSplicedLocked()
-	for _, b := range ld.l.boundaries.list {
-		before, _ := history.At(b.base - 1)
-		first, _ := history.At(b.base)
-		found := boundary{base: b.base, epoch: before, first: first}
-		if b.base > v.localStart() && before != first && b.contradicts(found) && !slices.Contains(known, b.base) {
-			return true
-		}
-	}
-	return false
-}
-
-// splice is a segment whose boundary the last batch before it contradicts.
-type splice struct {
-	base     int64
-	first    int32 // the epoch of its first batch
-	previous int64 // the base offset of the segment with that batch
-}
-
-// followsOtherRecords compares a segment's boundary with the last batch that a scan has met before it.
-func (ld *loader) followsOtherRecords(base int64, first int32, scan *epochScan) bool {
-	mayBeCompacted := base <= ld.past.Cleaned || ld.past.Unlisted || ld.past.CheckpointLost
-	if scan.held.epoch < 0 || scan.next < base && mayBeCompacted {
-		return false
-	}
-	return ld.expectsOtherEpoch(boundary{base: base, epoch: scan.held.epoch, first: first})
-}
-
-// markSpliced stores what a scan has found. A single batch whose epoch is out of order is left to the repair.
-func (ld *loader) markSpliced(found []splice, scan *epochScan) {
-	for _, s := range found {
-		if !slices.Contains(scan.odd, s.previous) {
-			ld.l.boundaries.addLocked(boundary{base: s.base, epoch: spliced, first: s.first})
-		}
 	}
 }

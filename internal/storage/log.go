@@ -95,7 +95,7 @@ func newLog(o *Options) *Log {
 		shared: s, health: &l.health, epochs: &l.epochs, identity: &l.identity, flusher: &l.flusher, local: &l.local,
 		producers: &l.producers, auditor: &l.auditor,
 	}
-	l.boundaries = boundaryFiles{shared: s, flusher: &l.flusher}
+	l.boundaries = boundaryFiles{shared: s, flusher: &l.flusher, byBase: map[int64][]boundary{}}
 	l.cfg.Store(o.Config)
 	l.flusher.lastFlushMs.Store(clock.Millis(l.clock.Now()))
 	l.deleter.dueMs.Store(never)
