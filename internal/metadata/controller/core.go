@@ -44,7 +44,7 @@ type Options struct {
 	// BrokerHere says that the broker with this node id runs in this process. It holds the lock of its directories, so an earlier
 	// incarnation cannot be alive.
 	BrokerHere bool
-	// FastDetection lets sessions deviate from SessionTimeoutMs; see supersedes and DiscountPause.
+	// FastDetection lets a session end before SessionTimeoutMs; see supersedes.
 	FastDetection bool
 
 	SessionTimeoutMs       int64 // broker.session.timeout.ms

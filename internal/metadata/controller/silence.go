@@ -107,7 +107,7 @@ const minPauseMs = 1000
 // DiscountPause extends the sessions by the time for which this controller did not run, and so could not read heartbeats.
 // The driver calls it before each step, with the last result of NextTick.
 func (c *Core) DiscountPause(dueMs, nowMs int64) {
-	if !c.o.FastDetection || dueMs > nowMs-minPauseMs {
+	if dueMs > nowMs-minPauseMs {
 		return
 	}
 	for _, ses := range c.soft.brokers {

@@ -99,14 +99,17 @@ func TestSuccessorEndsUnconfirmedSession(t *testing.T) {
 }
 
 func TestControllerPauseEndsNoSession(t *testing.T) {
-	e := newSilenceEnv(t)
-	due := e.nowMs + 500
-	e.nowMs += 60_000
-	e.core.DiscountPause(due, e.nowMs)
-	e.do("wait 8000")
-	e.expectFenced()
-	e.do("wait 500")
-	e.expectFenced(1, 2, 3)
+	for _, detectsEarly := range []bool{true, false} {
+		e := newSilenceEnv(t)
+		e.core.o.FastDetection = detectsEarly
+		due := e.nowMs + 500
+		e.nowMs += 60_000
+		e.core.DiscountPause(due, e.nowMs)
+		e.do("wait 8000")
+		e.expectFenced()
+		e.do("wait 500")
+		e.expectFenced(1, 2, 3)
+	}
 }
 
 func TestProbeMajorityWritesOnlyWithoutFrequentIdleRecords(t *testing.T) {
