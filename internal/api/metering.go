@@ -62,7 +62,8 @@ func (f *consumerFetch) countReads() {
 		return
 	}
 	for _, p := range f.session.parts {
-		if p.replica != nil {
+		isCounted := p.row != nil && p.row.Size() > 0
+		if p.replica != nil && !isCounted {
 			count(p, 0)
 		}
 	}
@@ -70,7 +71,11 @@ func (f *consumerFetch) countReads() {
 
 // countReads counts the records that a member of a share group gets, and likewise those that it waits for.
 func (x *shareExchange) countReads(s *delivery.Session) {
-	m, img := x.c.Conn.Meter(), x.h.Images.Image()
+	m := x.c.Conn.Meter()
+	if m == nil {
+		return
+	}
+	img := x.h.Images.Image()
 	isEmpty := true
 	for _, row := range x.rows {
 		t, exists := img.TopicByID(row.id.Topic)
