@@ -19,7 +19,7 @@ const (
 † A record failed, or another error reached the application.
 
 Without the proxy, franz-go's pause [depends on chance](client-libraries.md#known-client-faults) on both systems,
-because it requests metadata from a random broker. So few samples do not show where it resumes sooner.
+because it requests metadata from a random broker.
 
 ´make bench-clients´ measured these at commit %s, on %d cores (%s) with HAProxy %s.
 Each of three nodes drops all packets once, for %.0f s, while all clients run. One of the three coordinates the groups.

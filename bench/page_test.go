@@ -43,7 +43,7 @@ func mustRender(t *testing.T, f resultFile) map[string]string {
 
 func exampleResult(compilerPercent float64) *result {
 	kafkaCPU := usages{{100, compilerPercent}, {100, compilerPercent}}
-	return &result{Name: sustainedName, Kafka: "9.8.7", KafkaCPU: kafkaCPU, Rows: []*row{
+	return &result{Name: "java", Kafka: "9.8.7", KafkaCPU: kafkaCPU, Rows: []*row{
 		{figure{Name: rateRow, Unit: "MB/s", More: true}, map[side][]float64{weirSide: {20, 30}, kafkaSide: {50, 50}}},
 		{figure{Name: cpuRow, Unit: "s/GB"}, map[side][]float64{weirSide: {1, 5}, kafkaSide: {4, 8}}},
 	}}
@@ -63,7 +63,7 @@ func TestOnlyWarmResultsAreHeadlines(t *testing.T) {
 		{tablesFile, "it was not warm", false, true},
 		{summaryFile, "Apache Kafka 9.8.7", true, true},
 		{summaryFile, "| 25.0 MB/s | 50.0 MB/s | 0.50 |", true, false},
-		{summaryFile, "- Sustained writes: 5.0 %. Rate was worse with Weir even so (ratio 0.50).\n", false, true},
+		{summaryFile, "- Java producer: 5.0 %. Rate was worse with Weir even so (ratio 0.50).\n", false, true},
 		{"README.md", "| 25.0 MB/s | 50.0 MB/s |", true, false},
 		{"README.md", "(too noisy to tell) | 3.00 s/GB | 6.00 s/GB |", true, false},
 		{"README.zh-CN.md", "（波动太大，无法判断） | 3.00 s/GB | 6.00 s/GB |", true, false},

@@ -25,8 +25,8 @@ Each sample is one fault. A few samples show the size of a pause, but not a smal
 ## The cluster's own time
 
 Three nodes with default settings each have a network namespace and a file system, and two such clusters run at a time.
-Every second run hits the quorum leader, and a fault ends after 20 s. The client offers a record to every broker
-each 50 ms, so no client timeout is included. Afterwards every acknowledged record is read back.
+Every second run hits the quorum leader, and a fault ends after 20 s. The client sends a record to every broker
+every 50 ms, so no client timeout is included. Afterwards every acknowledged record is read back.
 %s
 A slow disk still takes some writes, so its pause lasts until writes are steady.
 %s
@@ -35,10 +35,10 @@ Weir's timeouts grow with the delays that it observes, so a busy host can miss
 
 ## A slow machine
 
-One of four brokers is sick for 22 s. Twelve partitions with three replicas each have a franz-go producer, and together
+One of four brokers is slow for 22 s. Twelve partitions with three replicas each have a franz-go producer, and together
 get 120 records of 2 kB a second with ´acks=all´. Weir runs with ´weir.auto.drain.enable=true´, which is not the
-default. The columns of the two systems have the p99 of writes in milliseconds: before the sickness, and from 10 s after
-its onset. Each row is one run, and only Weir has a test build whose disk can be slowed.
+default. The columns of the two systems have the p99 of writes in milliseconds: before the fault, and from 10 s after
+its start. Each row is one run, and only Weir has a test build whose disk can be slowed.
 %s
 ## With stock clients
 

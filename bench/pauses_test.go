@@ -36,8 +36,8 @@ func TestHeadlinePausesNeedBothSystems(t *testing.T) {
 			clientlib.Series{Name: "Java producer", System: system, Seconds: seconds})
 		for _, s := range seconds {
 			p.clients.Figures.Failover.Pauses = append(p.clients.Figures.Failover.Pauses,
-				clientlib.Pause{Client: "Java 1.2 consumer", System: system, Seconds: s, Unfinished: s == 45},
-				clientlib.Pause{Client: "Java 1.2 consumer", System: system, Seconds: 99, Proxied: true})
+				clientlib.Pause{Client: "Java 1.2 producer", System: system, Seconds: s, Unfinished: s == 45},
+				clientlib.Pause{Client: "Java 1.2 producer", System: system, Seconds: 99, Proxied: true})
 		}
 	}
 	record(testnode.Ours, 1, 1)
@@ -49,6 +49,7 @@ func TestHeadlinePausesNeedBothSystems(t *testing.T) {
 	for _, want := range []string{
 		"killed | 1.00 s (2 samples) | 45.00 s (3 samples) |",
 		"dies | 1.0 s (2 samples) | over 45 s (3 samples) |",
+		"dies, behind HAProxy | 99.0 s (2 samples) | 99.0 s (3 samples) |",
 		"| 超过 45 s（3 个样本） |",
 	} {
 		if !strings.Contains(got, want) {

@@ -25,9 +25,9 @@ type headline struct {
 var headlines = []headline{
 	{"start", startRow, "time from a node's start to its first response", "节点从启动到首次响应的时间"},
 	{"start", idleRow, "resident memory of an idle node", "一个空闲节点的常驻内存"},
-	{"start", privateRow, "its private part, without the pages of program files", "其中的私有内存（不含程序文件的页面）"},
-	{sustainedName, rateRow, "sustained write rate, with three replicas on one disk", "持续写入速率（三副本，共用一块磁盘）"},
-	{sustainedName, cpuRow, "the brokers' CPU time for those writes", "broker 处理这些写入的 CPU 时间"},
+	{"java", rateRow, "write rate of Java's producer", "Java 生产者的写入速率"},
+	{"java", cpuRow, "the brokers' CPU time for those writes", "broker 处理这些写入的 CPU 时间"},
+	{"kcat", rateRow, "write rate of librdkafka's producer", "librdkafka 生产者的写入速率"},
 }
 
 // readme is the front page in one language.

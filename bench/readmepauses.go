@@ -13,6 +13,7 @@ type pauseWords struct {
 	heading  string
 	killed   string // takes the library
 	dead     string // takes the library and the role
+	proxied  string // is appended to dead
 	producer string
 	consumer string
 	over     string
@@ -24,6 +25,7 @@ var (
 		heading:  "median pause after a failure",
 		killed:   "%s producer, when a broker's process is killed",
 		dead:     "%s %s, when a broker's machine dies",
+		proxied:  ", behind HAProxy",
 		producer: "producer",
 		consumer: "consumer",
 		over:     "over",
@@ -33,6 +35,7 @@ var (
 		heading:  "故障后的中断时间（中位数）",
 		killed:   "%s 生产者，broker 进程被杀死",
 		dead:     "%s %s，broker 所在机器宕机",
+		proxied:  "，经过 HAProxy",
 		producer: "生产者",
 		consumer: "消费者",
 		over:     "超过",
@@ -43,6 +46,30 @@ var (
 // render returns the rows for which one run has measured both systems.
 func (w pauseWords) render(p pauseResults) string {
 	lines := [][]string{{"[" + w.heading + "](" + pausesFile + ")", weirSide.title(), kafkaSide.title()}}
+	for _, c := range []struct {
+		library, role, word string
+		isProxied           bool
+	}{
+		{"Java", "producer", w.producer, false},
+		{"Java", "producer", w.producer, true},
+		{"Java", "consumer", w.consumer, false},
+		{"librdkafka", "producer", w.producer, false},
+	} {
+		ours := p.clients.findPauses(c.library, c.role, testnode.Ours, c.isProxied)
+		theirs := p.clients.findPauses(c.library, c.role, testnode.Apache, c.isProxied)
+		if len(ours) == 0 || len(theirs) == 0 {
+			continue
+		}
+		label := fmt.Sprintf(w.dead, c.library, c.word)
+		if c.isProxied {
+			label += w.proxied
+		}
+		lines = append(lines, []string{
+			label,
+			w.formatCell(formatPause(ours[len(ours)/2]), len(ours)),
+			w.formatCell(formatPause(theirs[len(theirs)/2]), len(theirs)),
+		})
+	}
 	ours := p.kills.find("Java producer", testnode.Ours)
 	theirs := p.kills.find("Java producer", testnode.Apache)
 	if len(ours.Seconds) > 0 && len(theirs.Seconds) > 0 {
@@ -52,20 +79,6 @@ func (w pauseWords) render(p pauseResults) string {
 			w.formatCell(formatMedian(theirs), len(theirs.Seconds)),
 		})
 	}
-	for _, c := range []struct{ library, role, word string }{
-		{"Java", "consumer", w.consumer},
-		{"librdkafka", "producer", w.producer},
-	} {
-		ours := p.clients.findDirectPauses(c.library, c.role, testnode.Ours)
-		theirs := p.clients.findDirectPauses(c.library, c.role, testnode.Apache)
-		if len(ours) > 0 && len(theirs) > 0 {
-			lines = append(lines, []string{
-				fmt.Sprintf(w.dead, c.library, c.word),
-				w.formatCell(formatPause(ours[len(ours)/2]), len(ours)),
-				w.formatCell(formatPause(theirs[len(theirs)/2]), len(theirs)),
-			})
-		}
-	}
 	return markdown(lines, 1)
 }
 
@@ -73,12 +86,12 @@ func (w pauseWords) formatCell(seconds string, samples int) string {
 	return fmt.Sprintf(w.cell, strings.ReplaceAll(seconds, "over", w.over), samples)
 }
 
-// findDirectPauses returns a client's pauses without the proxy, the shortest first.
-func (f failoverFile) findDirectPauses(library, role string, system testnode.System) []clientlib.Pause {
+// findPauses returns a client's pauses with or without the proxy, the shortest first.
+func (f failoverFile) findPauses(library, role string, system testnode.System, isProxied bool) []clientlib.Pause {
 	var pauses []clientlib.Pause
 	for _, p := range f.Figures.Failover.Pauses {
 		isClient := strings.HasPrefix(p.Client, library) && strings.HasSuffix(p.Client, role)
-		if isClient && p.System == system && !p.Proxied {
+		if isClient && p.System == system && p.Proxied == isProxied {
 			pauses = append(pauses, p)
 		}
 	}
