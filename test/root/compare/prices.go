@@ -20,7 +20,8 @@ const (
 	apacheKafka
 )
 
-// price is a way in which Weir may be worse than another system. The manual prints its texts.
+// price is a way in which Weir may be worse than another system. docs/internals/testing.md prints its texts.
+// What users see of it also belongs in docs/reference/known-limits.md.
 type price struct {
 	name                 string
 	harm, bound, benefit string
@@ -28,16 +29,19 @@ type price struct {
 	accepts              func(d day, c cell, r result) bool
 }
 
+// quickFailover is the benefit of early detection.
+const quickFailover = "A quick failover."
+
 // earlyDetectionPrices is how many of the first prices a user avoids by turning early detection off.
 const earlyDetectionPrices = 5
 
 var acceptedPrices = []price{
 	{
 		name: "Lost `acks=1` records",
-		harm: "A leader that is cut off from the other nodes loses acknowledged records. `acks=all` prevents it.",
+		harm: "A leader that is cut off from the other nodes loses acknowledged records.",
 		bound: "the first second of the cut; with one or two voters, a cut of over 9 s loses " +
 			"all its records, as on Kafka",
-		benefit: "A failover takes about one second instead of nine.",
+		benefit: quickFailover,
 		against: []yardstick{apacheKafka},
 		accepts: func(d day, c cell, r result) bool {
 			isLoss := c.measure == missing && c.client.hasAcksOne()
@@ -47,10 +51,9 @@ var acceptedPrices = []price{
 	{
 		name: "Lost `acks=0` records",
 		harm: "In an outage that Kafka would have waited out, such as a hung disk, or a cut or a pause of under 9 s, " +
-			"the old leader loses what it is sent until the client looks for a new one. " +
-			"`acks=0` is the default of kafka-go, so set `RequiredAcks` in its `Writer`.",
+			"the old leader loses what it is sent until the client looks for a new one.",
 		bound:   "the records of the outage's first 9 s, and of 6 s more",
-		benefit: "A failover takes about one second instead of nine.",
+		benefit: quickFailover,
 		against: []yardstick{apacheKafka},
 		accepts: func(d day, c cell, r result) bool {
 			length := d.findFailover(c, cut, pause, freeze)
@@ -64,7 +67,7 @@ var acceptedPrices = []price{
 		name: "Slower `acks=1` writes",
 		harm: "Writes wait at a leader that hears neither the active controller nor one of its in-sync followers, " +
 			"as in a cut. After two seconds a write waits without being stored, so its retries make no copies. " +
-			"Writes also wait while two followers stall together. Kafka goes on acknowledging.",
+			"Writes also wait while two followers stall together.",
 		bound: "with three or more voters, the length of the outage and 2 s more; with fewer, 9 s and 2 s more; " +
 			"for two followers, 5 s",
 		benefit: "With three or more voters, the rest of a cut loses nothing, however long it lasts.",
@@ -82,7 +85,7 @@ var acceptedPrices = []price{
 		harm: "After an outage of under 9 s, kafka-go and the consumers of Sarama and KafkaJS resume later, " +
 			"because they look for a new leader only at fixed intervals.",
 		bound:   "7 s after the outage",
-		benefit: "A failover takes about one second instead of nine.",
+		benefit: quickFailover,
 		against: []yardstick{apacheKafka},
 		accepts: func(d day, c cell, r result) bool {
 			length := d.findFailover(c, cut, pause, freeze)
@@ -92,13 +95,11 @@ var acceptedPrices = []price{
 	},
 	{
 		name: "Repeats after an early failover",
-		harm: "Consumers and producers without idempotence can repeat records, and kafka-go reports a failed commit. " +
-			"A producer without retries, such as the default one of kafka-python 2.0, reports errors instead. " +
-			"So do the admin clients of all libraries but Java's, as after any move of a leader or a coordinator.",
-		bound: "6 repeats for each client at about 10 records a second, and 3 failed commits; " +
+		harm: "Clients repeat records or report errors, as after any move of a leader or a coordinator.",
+		bound: "6 repeats for each client at about 10 records a second, and 3 failed commits of kafka-go; " +
 			"without retries, an error for each write that the old leader refuses; " +
 			"2 failed lookups, or those of 6 s with kafka-go and franz-go",
-		benefit: "A failover takes about one second instead of nine.",
+		benefit: quickFailover,
 		against: []yardstick{apacheKafka},
 		accepts: func(d day, c cell, r result) bool { // every producer of the comparison has retries
 			length := d.findFailover(c, cut, pause, freeze)
@@ -107,9 +108,8 @@ var acceptedPrices = []price{
 		},
 	},
 	{
-		name: "KafkaJS and a new topic as the controllers fail",
-		harm: "A broker needs a second to notice that it hears no controller. A request for a new topic waits " +
-			"meanwhile, and KafkaJS's producer then often fails on its other topics too.",
+		name:    "KafkaJS and a new topic as the controllers fail",
+		harm:    "The request waits for the second that a broker needs to notice the failure.",
 		bound:   "until 7 s after the outage",
 		benefit: "The first write to a new topic succeeds without retries.",
 		against: []yardstick{apacheKafka},
@@ -121,9 +121,8 @@ var acceptedPrices = []price{
 		},
 	},
 	{
-		name: "Sarama and a new topic without a controller",
-		harm: "Writes to a topic that cannot be created fail as early as on Kafka, and Sarama tries again only " +
-			"every 10 s. It can therefore resume later than on the last release, or sooner.",
+		name:    "Sarama and a new topic without a controller",
+		harm:    "Such writes fail as early as on Kafka, and Sarama retries only every 10 s.",
 		bound:   "as on Kafka: until 11 s after the outage",
 		benefit: "The client's other requests are not held up.",
 		against: []yardstick{lastRelease},
@@ -147,9 +146,8 @@ var acceptedPrices = []price{
 		},
 	},
 	{
-		name: "kafka-python's transactions in a long cut",
-		harm: "With early detection off, a transaction waits for as long as its coordinator is cut off. " +
-			"On Kafka the producer fails for good after 30 s, and a new one can resume sooner.",
+		name:    "kafka-python's transactions in a long cut",
+		harm:    "With early detection off they wait, where on Kafka the producer fails permanently after 30 s.",
 		bound:   "the length of the cut, and 5 s more",
 		benefit: "The producer and its transaction survive.",
 		against: []yardstick{apacheKafka},
@@ -162,9 +160,7 @@ var acceptedPrices = []price{
 	},
 	{
 		name: "An automatic drain, if you turn it on",
-		harm: "A slow broker's leaders and coordinators move. As after any such move, kafka-go and the consumers of " +
-			"Sarama and KafkaJS pause, and consumers and producers without idempotence can repeat records. " +
-			"kafka-go's default `acks=0` loses records until it finds the new leader, and admin clients can fail.",
+		harm: "A slow broker's leaders and coordinators move.",
 		bound: "a pause of 7 s, 6 s of `acks=0` records, 6 repeats for each client at about 10 records a second, " +
 			"3 failed commits of kafka-go, one failed transaction of KafkaJS, and lookups as after an early failover",
 		benefit: "Writes stop waiting for a slow broker within 10 s.",
