@@ -49,10 +49,7 @@ func (n *Node) runRounds(ctx context.Context) {
 		if leader.ID == kraft.None {
 			r.err = &NotControllerError{Leader: kraft.None}
 		} else {
-			read := func(id int32, leader kraft.LeaderAndEpoch) voterView {
-				return n.readViewInTurn(ctx, id, leader, r)
-			}
-			r.poll, r.err = n.pollVoters(ctx, n.getRoundTimeout(), changed, read)
+			r.poll, r.err = n.runRound(ctx, r, changed)
 		}
 		close(r.done)
 		if r.err == nil {
@@ -63,6 +60,35 @@ func (n *Node) runRounds(ctx context.Context) {
 	}
 }
 
+// runRound ends when the voters or a new commit confirm the leader, or when changed is closed.
+func (n *Node) runRound(ctx context.Context, r *round, changed <-chan struct{}) (poll, error) {
+	running, cancel := context.WithCancel(ctx)
+	defer cancel()
+	fromLeader := make(chan voterView, 1)
+	read := func(id int32, leader kraft.LeaderAndEpoch) voterView {
+		view := n.readViewInTurn(ctx, id, leader, r)
+		if id == leader.ID {
+			fromLeader <- view
+		}
+		return view
+	}
+	watch := func() voterView { return voterView{id: kraft.None, isNewCommit: n.awaitCommit(running, fromLeader)} }
+	return n.pollVoters(ctx, n.getRoundTimeout(), changed, read, watch)
+}
+
+// awaitCommit reports whether the leader has committed a record that it appended after its response. A majority was
+// then still in its epoch. This serves a node that reaches too few voters itself.
+func (n *Node) awaitCommit(ctx context.Context, fromLeader <-chan voterView) bool {
+	view, err := clock.Receive(ctx, n.o.Clock, fromLeader, nil)
+	if err != nil || !view.leads || view.logEnd == 0 {
+		return false
+	}
+	isNew := func(img *image.Image) bool {
+		return img.Provenance.Epoch == view.epoch && img.Provenance.Offset >= view.logEnd
+	}
+	return isNew(n.images.WaitFor(ctx, isNew))
+}
+
 func (n *Node) getRoundTimeout() time.Duration { return max(n.o.RequestTimeout, minRoundTimeout) }
 
 // readViewInTurn sends a voter one request at a time, so that requests do not pile up at a silent one while the others
@@ -70,6 +96,10 @@ func (n *Node) getRoundTimeout() time.Duration { return max(n.o.RequestTimeout, 
 func (n *Node) readViewInTurn(ctx context.Context, id int32, leader kraft.LeaderAndEpoch, r *round) voterView {
 	turn := n.rounds.getTurn(id)
 	if clock.Select(ctx, n.o.Clock, r.done, turn, nil) != turn {
+		return voterView{id: id, err: errNoConfirmation}
+	}
+	if wake.IsClosed(r.done) { // Select chooses at random if both are ready
+		wake.Signal(turn)
 		return voterView{id: id, err: errNoConfirmation}
 	}
 	view := n.readView(ctx, id, catchUps, leader, n.getRoundTimeout())

@@ -39,9 +39,9 @@ func (n *Node) CountVoters() int {
 }
 
 // pollVoters returns the responses so far, with an error unless they confirm the quorum's leader. It gives up
-// when abort is closed.
+// when abort is closed. It waits for other evidence as it does for a voter.
 func (n *Node) pollVoters(
-	ctx context.Context, timeout time.Duration, abort <-chan struct{}, read viewReader,
+	ctx context.Context, timeout time.Duration, abort <-chan struct{}, read viewReader, evidence ...func() voterView,
 ) (poll, error) {
 	p := poll{self: n.o.NodeID, leader: n.Leader()}
 	set, _ := n.o.Log.Voters()
@@ -49,16 +49,19 @@ func (n *Node) pollVoters(
 		p.voters = append(p.voters, v.ID)
 	}
 	asked := p.listNodes()
-	views := make(chan voterView, len(asked))
+	views := make(chan voterView, len(asked)+len(evidence))
 	for _, id := range asked {
 		// Each request runs to its end, because canceling it would close its connection.
 		clock.Go(n.o.Clock, func() { views <- read(id, p.leader) })
+	}
+	for _, await := range evidence {
+		clock.Go(n.o.Clock, func() { views <- await() })
 	}
 
 	limited, cancel := clock.WithTimeout(ctx, n.o.Clock, timeout)
 	defer cancel()
 	failures := errors.New("too few voters confirm the quorum's leader")
-	for range asked {
+	for range cap(views) {
 		view, err := clock.Receive(limited, n.o.Clock, views, abort)
 		if err != nil {
 			return p, errors.Join(failures, err)
@@ -79,6 +82,8 @@ type voterView struct {
 	leads        bool  // in the epoch that was asked for
 	claimsLead   bool  // in any epoch; false for this node
 	committedEnd int64 // if it leads
+	logEnd       int64 // if it leads; 0 if unknown
+	isNewCommit  bool  // no node's view, but the result of awaitCommit
 	err          error
 }
 
@@ -109,13 +114,17 @@ func (n *Node) readView(
 	if err != nil {
 		return voterView{id: id, err: fmt.Errorf("node %d: %w", id, err)}
 	}
-	return voterView{
+	view := voterView{
 		id:           id,
 		epoch:        fetched.Leader.Epoch,
 		leads:        fetched.Code == kraft.OK,
 		claimsLead:   fetched.Leader.ID == id,
 		committedEnd: fetched.HighWatermark,
 	}
+	if fetched.Diverging != nil && fetched.Diverging.Epoch == leader.Epoch {
+		view.logEnd = fetched.Diverging.Offset
+	}
+	return view
 }
 
 // poll counts the responses to one round of requests.
@@ -126,6 +135,7 @@ type poll struct {
 
 	leaderResponded bool
 	otherLeads      bool // another node says that it leads
+	hasNewCommit    bool
 	committedEnd    int64
 	agreeing        int // voters that know no later epoch
 	down            int // voters that refuse connections
@@ -142,6 +152,9 @@ func (p *poll) listNodes() []int32 {
 func (p *poll) add(v voterView) {
 	if v.claimsLead {
 		p.otherLeads = true
+	}
+	if v.isNewCommit {
+		p.hasNewCommit = true
 	}
 	agrees := v.err == nil && v.epoch <= p.leader.Epoch
 	if agrees && v.leads {
@@ -162,7 +175,9 @@ func (p *poll) add(v voterView) {
 // blocksMajority reports whether no majority can form without one of so many voters.
 func (p *poll) blocksMajority(count int) bool { return 2*count >= len(p.voters) }
 
-func (p *poll) isConfirmed() bool { return p.leaderResponded && p.blocksMajority(p.agreeing) }
+func (p *poll) isConfirmed() bool {
+	return p.leaderResponded && (p.hasNewCommit || p.blocksMajority(p.agreeing))
+}
 
 // isOutage is false while a leader outlasts its majority, because it can still send what it has committed.
 func (p *poll) isOutage() bool { return !p.otherLeads && p.down > 0 && p.blocksMajority(p.down) }

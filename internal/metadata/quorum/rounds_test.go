@@ -167,3 +167,60 @@ func TestRoundsDoNotPileUpAtAVoterThatIsGone(t *testing.T) {
 		})
 	}
 }
+
+func TestNoRequestIsSentForARoundThatHasEnded(t *testing.T) {
+	runSlowCluster(t, func(t *testing.T, c slowCluster) {
+		polls := c.delayPolls(c.active, 0)
+		ended := &round{done: make(chan struct{})}
+		close(ended.done)
+		for range 50 {
+			c.observer.readViewInTurn(t.Context(), c.active.id, c.observer.Leader(), ended)
+		}
+		if polls.Load() > 0 {
+			t.Errorf("the controller got %d requests", polls.Load())
+		}
+		if err := catchUpWithin(t, c.observer, time.Millisecond); err != nil {
+			t.Errorf("the next round: %v", err)
+		}
+	})
+}
+
+func TestNodeThatReachesOnlyTheLeaderCatchesUp(t *testing.T) {
+	for name, host := range map[string]peertest.Host{"silent": peertest.Hangs(), "refusing": peertest.Nobody()} {
+		t.Run(name, func(t *testing.T) {
+			runSlowCluster(t, func(t *testing.T, c slowCluster) {
+				for _, m := range c.followers { // their own connections to the leader stay
+					c.Set(m.addr, host)
+					c.HangUp(m.addr)
+				}
+				for range 10 {
+					if err := catchUpWithin(t, c.observer, time.Second); err != nil {
+						t.Fatal(err)
+					}
+				}
+				mustRegister(t, c.active, 10)
+				mustCatchUpWith(t, c.observer, 10)
+			})
+		})
+	}
+}
+
+func TestLeaderThatCommitsNothingNewConfirmsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, all := startSlowCluster(t)
+		active, observer := leader(t, all[:3]...), all[3]
+		defer w.stop(active)
+		defer w.stop(observer)
+		time.Sleep(time.Second)
+		mustRegister(t, active, 10) // the observer applies it during the call
+		for _, m := range others(all[:3], active) {
+			w.Unset(m.addr)
+			m.tr.Close()
+			defer w.stop(m)
+			w.HangUp(m.addr)
+		}
+		if catchUpWithin(t, observer, 10*time.Second) == nil {
+			t.Error("the observer has trusted a leader without a majority")
+		}
+	})
+}
