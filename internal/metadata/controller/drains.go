@@ -73,10 +73,15 @@ func finishRejoining(img *image.Image, id int32) []records.Versioned {
 	return []records.Versioned{rejoiningRecord(id, nil)}
 }
 
-// isInAllISRs ignores the replicas that a reassignment adds, because no drain has kept those out.
+// isInAllISRs ignores the replicas that a reassignment adds, because no drain has kept those out. It also ignores
+// offline replicas, which may never return. A partition without a leader counts: its replica still has to catch up.
 func isInAllISRs(img *image.Image, id int32) bool {
+	b, isRegistered := img.Broker(id)
+	if !isRegistered {
+		return true
+	}
 	for _, p := range img.PartitionsOn(id) {
-		if !slices.Contains(p.ISR, id) && !slices.Contains(p.Adding, id) {
+		if !slices.Contains(p.ISR, id) && !slices.Contains(p.Adding, id) && b.HasOnlineDir(p.Directory(id)) {
 			return false
 		}
 	}

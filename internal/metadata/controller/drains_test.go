@@ -212,15 +212,21 @@ func TestInternalTopicsDoNotGrowOntoADrainedBroker(t *testing.T) {
 
 func TestBrokerIsRejoiningFromTheEndOfItsDrainUntilItIsInSync(t *testing.T) {
 	const beat, firstIsBack, secondIsBack = "heartbeat brokers=1", "isr t-0 isr=(2,3,1)", "isr t-1 isr=(2,3,1)"
+	secondDirFails := []string{
+		returnFirst, "dead brokers=1", "register 1 drains dirs=2 incarnation=2", beat,
+		"assign t-1 broker=1 dir=2", "heartbeat brokers=1 offline=2",
+	}
 	for name, c := range map[string]struct {
 		steps       []string
 		isRejoining bool
 	}{
-		"still drained":     {[]string{beat}, false},
-		"in no ISR":         {[]string{returnFirst, beat}, true},
-		"in one of two":     {[]string{returnFirst, firstIsBack, beat}, true},
-		"in both":           {[]string{returnFirst, firstIsBack, secondIsBack, beat}, false},
-		"in both all along": {[]string{firstIsBack, secondIsBack, returnFirst}, false},
+		"still drained":      {[]string{beat}, false},
+		"in no ISR":          {[]string{returnFirst, beat}, true},
+		"in one of two":      {[]string{returnFirst, firstIsBack, beat}, true},
+		"in both":            {[]string{returnFirst, firstIsBack, secondIsBack, beat}, false},
+		"in both all along":  {[]string{firstIsBack, secondIsBack, returnFirst}, false},
+		"one is offline":     {slices.Concat(secondDirFails, []string{firstIsBack, beat}), false},
+		"and the other lags": {slices.Concat(secondDirFails, []string{beat}), true},
 		"a move to it runs": {
 			[]string{returnFirst, "create u assign0=2", "reassign u-0 to=(2,1)", firstIsBack, secondIsBack, beat},
 			false,
