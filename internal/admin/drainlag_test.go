@@ -177,7 +177,7 @@ func TestPreviewNamesPartitionsThatEndUpInOneRack(t *testing.T) {
 		{racks: "east,east,west", minRacks: 2}, // it stays in sync
 		{racks: "east,north,west"},
 		{racks: "east,east,east"},
-		{racks: "east,,west"},
+		{racks: "east,,west", isNamed: true}, // the second broker may be in the east
 		{racks: ",,west"},
 		{racks: "east,east,"},
 	} {

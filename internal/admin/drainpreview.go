@@ -34,18 +34,6 @@ func (c *Cluster) CanSpare(t Topic, p Partition, broker int32) bool {
 	return (role == Lagging || role == Unresponsive) && !slices.Contains(p.Damaged, broker) && !c.awaits(p, broker)
 }
 
-// IsOnlyOutsideRack reports whether, apart from a broker in another rack, all of a partition's ISR is in one rack.
-// A broker without a rack may be anywhere.
-func (c *Cluster) IsOnlyOutsideRack(p Partition, broker int32) bool {
-	others := listWithout(p.InSync, broker)
-	if len(others) == 0 {
-		return false
-	}
-	own, rack := c.FindRack(broker), c.FindRack(others[0])
-	isElsewhere := func(id int32) bool { return c.FindRack(id) != rack }
-	return own != "" && rack != "" && own != rack && !slices.ContainsFunc(others, isElsewhere)
-}
-
 // FindRack returns "" for a broker that has no rack or is unknown.
 func (c *Cluster) FindRack(broker int32) string {
 	if i := slices.IndexFunc(c.Brokers, func(b Broker) bool { return b.ID == broker }); i >= 0 {
@@ -134,7 +122,7 @@ func (c *Cluster) PreviewDrain(broker int32, rule racks.Rule) DrainPreview {
 			case isInSync:
 				kept[reason] = append(kept[reason], p)
 			}
-			if reason == "" && c.IsOnlyOutsideRack(p, broker) {
+			if reason == "" && racks.HoldsSecondRack(c.FindRack, broker, p.InSync) {
 				preview.InOneRack = append(preview.InOneRack, p)
 			}
 			if p.Leader != broker {

@@ -9,6 +9,7 @@ import (
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/metadata/drain"
+	"weir/internal/metadata/racks"
 	"weir/internal/metadata/slowness"
 )
 
@@ -213,7 +214,7 @@ func (c *Cluster) describeSpared(id int32) (text string) {
 			return
 		}
 		spared++
-		if c.IsOnlyOutsideRack(p, id) {
+		if racks.HoldsSecondRack(c.FindRack, id, p.InSync) {
 			inOneRack = append(inOneRack, p)
 		}
 	})

@@ -125,12 +125,15 @@ func holdsSecondRack(img *image.Image, broker int32) bool {
 	if racks.Of(img).On() { // leaders then keep the broker where its rack is needed
 		return false
 	}
-	twoRacks := racks.New(2, false, racks.ByBroker(img))
-	var others []int32
+	byBroker := racks.ByBroker(img)
+	rackOf := func(id int32) string { return byBroker[id] }
 	for _, p := range img.PartitionsOn(broker) {
-		others = slices.DeleteFunc(append(others[:0], p.ISR...), func(id int32) bool { return id == broker })
-		isSpare := len(others) > 1 // no drain leaves a leader alone
-		if isSpare && twoRacks.Count(others) == 1 && twoRacks.Adds(broker, others) {
+		others := len(p.ISR)
+		if slices.Contains(p.ISR, broker) {
+			others--
+		}
+		isSpare := others > 1 // no drain leaves a leader alone
+		if isSpare && racks.HoldsSecondRack(rackOf, broker, p.ISR) {
 			return true
 		}
 	}

@@ -117,6 +117,23 @@ func (r Rule) Count(brokers []int32) (n int) {
 	return n
 }
 
+// HoldsSecondRack reports whether an ISR spans two racks with a broker, and only one without it. The broker need not be
+// a member. A member without a rack may be in that one rack.
+func HoldsSecondRack(rackOf func(broker int32) string, broker int32, isr []int32) bool {
+	own, first := rackOf(broker), ""
+	for _, id := range isr {
+		rack := rackOf(id)
+		if id == broker || rack == "" {
+			continue
+		}
+		first = cmp.Or(first, rack)
+		if rack == own || rack != first {
+			return false
+		}
+	}
+	return own != "" && first != ""
+}
+
 // Met reports whether the brokers span enough racks.
 func (r Rule) Met(brokers []int32) bool { return !r.On() || r.Count(brokers) >= r.Min }
 
