@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/coordinator/txns"
 	"weir/internal/metadata/image"
 	"weir/internal/network"
 	"weir/internal/protocol/wire"
@@ -134,7 +135,7 @@ func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Resp
 		return wire.Fail{Err: err}
 	}
 	requestErr := s.admitTransaction(ctx)
-	if errors.Is(requestErr, errVerificationStalled) {
+	if errors.Is(requestErr, txns.ErrStalled) {
 		return wire.Fail{Err: requestErr}
 	}
 	s.appendAll(ctx, requestErr)

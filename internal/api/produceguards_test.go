@@ -89,8 +89,8 @@ type fixedTxns struct{ verdict *kerr.Error }
 
 func (f fixedTxns) Ask(
 	_ context.Context, _ string, _ int64, _ int16, partitions []checkpoint.TopicPartition, _ bool,
-) []*kerr.Error {
-	return slices.Repeat([]*kerr.Error{f.verdict}, len(partitions))
+) ([]*kerr.Error, error) {
+	return slices.Repeat([]*kerr.Error{f.verdict}, len(partitions)), nil
 }
 
 func (fixedTxns) MayHang(*partition.Replica, int64) bool { return false }

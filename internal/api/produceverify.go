@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -35,11 +36,6 @@ type Verification struct {
 	Clock               clock.Clock
 }
 
-// errVerificationStalled closes the connection. On Apache Kafka the client's own timeout does that, which makes the
-// client ask another broker for metadata. After an error code it would retry here, where the leader may be cut off.
-var errVerificationStalled = errors.New("a transactional write was not stored, " +
-	"because its transaction's coordinator did not respond in time")
-
 // verified is what became of the verification of one partition.
 type verified struct {
 	guard producer.Guard
@@ -56,6 +52,8 @@ type verification struct {
 	add   bool
 	parts []verifying
 	rows  map[*kmsg.ProduceRequestTopicPartition]*verified
+
+	stalled error // of Ask, if a partition has needed its response
 }
 
 // verifying is one partition with a transactional batch.
@@ -88,8 +86,10 @@ func (s *produceState) verify(ctx context.Context) error {
 	for x.round(ctx) && x.add && ctx.Err() == nil && x.v.Clock.Now().Sub(began) < x.v.BackoffMax {
 		clock.Sleep(ctx, x.v.Clock, pause.Next(x.v.Backoff/8, x.v.Backoff))
 	}
-	if slices.ContainsFunc(x.parts, func(p verifying) bool { return errors.Is(p.row.err, kerr.RequestTimedOut) }) {
-		return errVerificationStalled
+	if x.stalled != nil {
+		// This closes the connection. On Apache Kafka the client's own timeout does that, which makes the client ask
+		// another broker for metadata. After an error code it would retry here, where the leader may be cut off.
+		return fmt.Errorf("a transactional write was not stored: %w", x.stalled)
 	}
 	for i := range x.parts {
 		x.parts[i].row.explain(x.add, s.req.Version)
@@ -141,7 +141,11 @@ func (x *verification) round(ctx context.Context) (hanging bool) {
 	if len(ask) == 0 {
 		return false
 	}
-	for i, err := range x.v.Txns.Ask(ctx, x.id, x.is.ProducerID, x.is.Epoch, ask, x.add) {
+	refusals, stalled := x.v.Txns.Ask(ctx, x.id, x.is.ProducerID, x.is.Epoch, ask, x.add)
+	if slices.ContainsFunc(asking, func(p *verifying) bool { return p.row.err == nil }) {
+		x.stalled = stalled
+	}
+	for i, err := range refusals {
 		p := asking[i]
 		if err == nil && p.row.guard != producer.NoGuard && x.v.Txns.MayHang(p.replica, x.is.ProducerID) {
 			err = kerr.ConcurrentTransactions // an earlier transaction has lost its marker

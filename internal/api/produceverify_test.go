@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/config"
+	"weir/internal/coordinator/txns"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/wire"
 	"weir/internal/replication/partition"
@@ -24,11 +26,13 @@ type busyTxns struct {
 	leave context.CancelFunc
 }
 
-func (b *busyTxns) Ask(_ context.Context, _ string, _ int64, _ int16, ps []checkpoint.TopicPartition, _ bool) []*kerr.Error {
+func (b *busyTxns) Ask(
+	_ context.Context, _ string, _ int64, _ int16, ps []checkpoint.TopicPartition, _ bool,
+) ([]*kerr.Error, error) {
 	b.asked++
 	b.leave()
 	time.Sleep(10 * time.Millisecond) // in a bubble: without end this takes a second
-	return make([]*kerr.Error, len(ps))
+	return make([]*kerr.Error, len(ps)), nil
 }
 
 func (*busyTxns) MayHang(*partition.Replica, int64) bool { return true }
@@ -76,28 +80,28 @@ func TestVerificationEndsWithItsContext(t *testing.T) {
 	})
 }
 
-// failingTxns is a coordinator that cannot be asked.
-type failingTxns struct{ err *kerr.Error }
+// stalledTxns is a coordinator that does not respond in time.
+type stalledTxns struct{ fixedTxns }
 
-func (f failingTxns) Ask(context.Context, string, int64, int16, []checkpoint.TopicPartition, bool) []*kerr.Error {
-	return []*kerr.Error{f.err}
+func (stalledTxns) Ask(
+	context.Context, string, int64, int16, []checkpoint.TopicPartition, bool,
+) ([]*kerr.Error, error) {
+	return nil, txns.ErrStalled
 }
-
-func (failingTxns) MayHang(*partition.Replica, int64) bool { return false }
 
 func TestStalledVerificationClosesTheConnection(t *testing.T) {
 	r := newRig(t, 1, 1)
-	p := newVerifyingProduce(t, r, failingTxns{kerr.RequestTimedOut})
+	p := newVerifyingProduce(t, r, stalledTxns{})
 	res := p.Handle(t.Context(), r.call(), newTransactionalRequest())
-	if want := (wire.Fail{Err: errVerificationStalled}); res != want {
-		t.Errorf("got %+v, want %+v", res, want)
+	if failure, _ := res.(wire.Fail); !errors.Is(failure.Err, txns.ErrStalled) {
+		t.Errorf("got %+v", res)
 	}
 }
 
 func TestVerificationThatFailsAtOnceKeepsTheConnection(t *testing.T) {
 	for _, err := range []*kerr.Error{kerr.CoordinatorNotAvailable, kerr.NetworkException} {
 		r := newRig(t, 1, 1)
-		p := newVerifyingProduce(t, r, failingTxns{err})
+		p := newVerifyingProduce(t, r, fixedTxns{err})
 		row := r.rows(p.Handle(t.Context(), r.call(), newTransactionalRequest()))[0]
 		if row.ErrorCode != kerr.NotEnoughReplicas.Code {
 			t.Errorf("after %s: got %+v", err.Message, row)

@@ -30,7 +30,9 @@ type TxnViews interface {
 // TxnAsks asks the coordinator of a transactional id, on whatever broker it is; see
 // txns.Coordinator.
 type TxnAsks interface {
-	Ask(ctx context.Context, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition, add bool) []*kerr.Error
+	Ask(
+		ctx context.Context, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition, add bool,
+	) ([]*kerr.Error, error)
 	MayHang(r *partition.Replica, producerID int64) bool
 }
 

@@ -325,8 +325,10 @@ func (r *rig) commitInTransaction(member string, epoch int32) int16 {
 // stalledTxns is a transaction coordinator that does not respond in time.
 type stalledTxns struct{ Verifier }
 
-func (stalledTxns) Ask(context.Context, string, int64, int16, []checkpoint.TopicPartition, bool) []*kerr.Error {
-	return []*kerr.Error{kerr.RequestTimedOut}
+func (stalledTxns) Ask(
+	context.Context, string, int64, int16, []checkpoint.TopicPartition, bool,
+) ([]*kerr.Error, error) {
+	return nil, context.DeadlineExceeded
 }
 
 func TestStalledVerificationOfACommitGetsAnErrorThatClientsRetry(t *testing.T) {

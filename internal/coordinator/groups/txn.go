@@ -20,9 +20,11 @@ import (
 // Verifier asks the coordinator of a transactional id, on whatever broker it is,
 // whether partitions are part of the producer's transaction (KIP-890), or with add
 // makes them part of it. The errors are those of the partitions, nil where all is
-// well.
+// well. It fails as a whole if the coordinator does not respond in time.
 type Verifier interface {
-	Ask(ctx context.Context, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition, add bool) []*kerr.Error
+	Ask(
+		ctx context.Context, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition, add bool,
+	) ([]*kerr.Error, error)
 	MayHang(r *partition.Replica, producerID int64) bool
 }
 
@@ -74,10 +76,16 @@ func (g *Groups) verify(ctx context.Context, q *kmsg.TxnOffsetCommitRequest, add
 	case guard == producer.NoGuard && !g.o.Txns.MayHang(r, q.ProducerID):
 		return guard, nil // the transaction is open here already
 	}
-	refused := g.o.Txns.Ask(ctx, q.TransactionalID, q.ProducerID, q.ProducerEpoch, []checkpoint.TopicPartition{{Topic: OffsetsTopic, Partition: id}}, add)[0]
-	switch {
-	case err != nil:
+	partitions := []checkpoint.TopicPartition{{Topic: OffsetsTopic, Partition: id}}
+	rows, stalled := g.o.Txns.Ask(ctx, q.TransactionalID, q.ProducerID, q.ProducerEpoch, partitions, add)
+	if err != nil {
 		return producer.NoGuard, coordinator.KindOf(err)
+	}
+	if stalled != nil {
+		return producer.NoGuard, kerr.CoordinatorNotAvailable
+	}
+	refused := rows[0]
+	switch {
 	case refused == nil && guard != producer.NoGuard && g.o.Txns.MayHang(r, q.ProducerID):
 		return producer.NoGuard, kerr.CoordinatorLoadInProgress // an earlier transaction has lost its marker
 	case refused == nil:
@@ -86,8 +94,6 @@ func (g *Groups) verify(ctx context.Context, q *kmsg.TxnOffsetCommitRequest, add
 		return producer.NoGuard, kerr.InvalidProducerEpoch
 	case refused == kerr.TransactionAbortable && q.Version < 4:
 		return producer.NoGuard, kerr.InvalidTxnState // older clients do not know it
-	case refused == kerr.RequestTimedOut:
-		return producer.NoGuard, kerr.CoordinatorNotAvailable
 	case refused == kerr.NetworkException:
 		// Clients come again after this one without looking for another coordinator.
 		return producer.NoGuard, kerr.CoordinatorLoadInProgress

@@ -2,6 +2,7 @@ package txns
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"weir/internal/base/backoff"
 	"weir/internal/base/clock"
 	"weir/internal/coordinator/txn"
+	"weir/internal/metadata/image"
 	"weir/internal/storage/checkpoint"
 )
 
@@ -22,12 +24,17 @@ type question struct {
 	answer     chan []*kerr.Error
 }
 
+// ErrStalled is the only error of Ask as a whole.
+var ErrStalled = errors.New("the transaction's coordinator did not respond in time")
+
 // Ask asks the coordinator of a transactional id, on whatever broker it is, whether
 // partitions are part of the producer's transaction, or with add makes them part of
 // it. The errors are those of the partitions, nil where all is well; when the
 // coordinator cannot be asked, it is COORDINATOR_NOT_AVAILABLE or NETWORK_EXCEPTION.
-// If finding that out has taken most of a client's request timeout, it is REQUEST_TIMED_OUT.
-func (c *Coordinator) Ask(ctx context.Context, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition, add bool) []*kerr.Error {
+// If finding that out has taken most of a client's request timeout, Ask returns ErrStalled instead.
+func (c *Coordinator) Ask(
+	ctx context.Context, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition, add bool,
+) ([]*kerr.Error, error) {
 	producer := txn.Identity{ProducerID: producerID, Epoch: epoch}
 	until := func(deadline time.Time) time.Duration { return deadline.Sub(c.o.Clock.Now()) }
 	endingDeadline := c.o.Clock.Now().Add(c.o.EndingWait)
@@ -35,11 +42,17 @@ func (c *Coordinator) Ask(ctx context.Context, id string, producerID int64, epoc
 	var moveDeadline time.Time
 	var movePause, endingPause backoff.Delay[time.Duration]
 	for {
-		rows := c.askOnce(ctx, id, producer, partitions, add, until(endingDeadline))
+		img := c.o.Image()
+		rows := c.askOnce(ctx, img, id, producer, partitions, add, until(endingDeadline))
+		if slices.ContainsFunc(rows, isUnknown) {
+			if doubt := c.confirmCoordinator(ctx, img, c.Partition(id)); doubt != nil {
+				rows = all(partitions, doubt)
+			}
+		}
 		var pause time.Duration
 		switch {
 		case slices.ContainsFunc(rows, isUnanswered) && until(stallDeadline) <= 0:
-			return all(partitions, kerr.RequestTimedOut)
+			return nil, ErrStalled
 		case slices.ContainsFunc(rows, isMoving):
 			if moveDeadline.IsZero() {
 				moveDeadline = c.o.Clock.Now().Add(moveTimeout)
@@ -49,11 +62,11 @@ func (c *Coordinator) Ask(ctx context.Context, id string, producerID int64, epoc
 			pause = min(endingPause.Next(time.Millisecond, c.o.EndingBackoff), until(endingDeadline))
 		}
 		if pause <= 0 {
-			return rows
+			return rows, nil
 		}
 		clock.Sleep(ctx, c.o.Clock, pause)
 		if ctx.Err() != nil {
-			return rows
+			return rows, nil
 		}
 	}
 }
@@ -71,10 +84,10 @@ func isUnanswered(err *kerr.Error) bool {
 }
 
 func (c *Coordinator) askOnce(
-	ctx context.Context, id string, producer txn.Identity, partitions []checkpoint.TopicPartition, add bool,
-	wait time.Duration,
+	ctx context.Context, img *image.Image, id string, producer txn.Identity, partitions []checkpoint.TopicPartition,
+	add bool, wait time.Duration,
 ) []*kerr.Error {
-	leader, exists := leaderOf(c.o.Image(), checkpoint.TopicPartition{Topic: Topic, Partition: c.Partition(id)})
+	leader, exists := leaderOf(img, checkpoint.TopicPartition{Topic: Topic, Partition: c.Partition(id)})
 	switch {
 	case !exists || leader < 0:
 		return all(partitions, kerr.CoordinatorNotAvailable)

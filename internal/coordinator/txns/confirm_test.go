@@ -2,7 +2,10 @@ package txns
 
 import (
 	"context"
+	"strconv"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -59,7 +62,8 @@ func TestOnlyTheCurrentCoordinatorRefusesAWrite(t *testing.T) {
 				is := r.begun("id")
 				write := func(want *kerr.Error) {
 					r.Helper()
-					rows := r.c.Ask(r.ctx, "id", is.ProducerID+c.ahead.ProducerID, is.Epoch+c.ahead.Epoch, other, c.add)
+					as := txn.Identity{ProducerID: is.ProducerID + c.ahead.ProducerID, Epoch: is.Epoch + c.ahead.Epoch}
+					rows := r.ask(r.c, "id", as, other, c.add)
 					if rows[0] != want {
 						r.Errorf("got %v, want %v", rows[0], want)
 					}
@@ -75,6 +79,8 @@ func TestOnlyTheCurrentCoordinatorRefusesAWrite(t *testing.T) {
 
 				r.c.o.CatchUpForClient = func(context.Context) error {
 					r.c.LeadsNot(r.replica)
+					r.imageEpoch++
+					r.setImage(1, 2)
 					return nil
 				}
 				write(kerr.NotCoordinator)
@@ -90,7 +96,7 @@ func TestValidWriteNeedsNoController(t *testing.T) {
 		r.c.o.CatchUpForClient = func(context.Context) error { return context.DeadlineExceeded }
 		other := []checkpoint.TopicPartition{{Topic: "other"}}
 		for _, add := range []bool{true, false} {
-			if rows := r.c.Ask(r.ctx, "id", is.ProducerID, is.Epoch, other, add); rows[0] != nil {
+			if rows := r.ask(r.c, "id", is, other, add); rows[0] != nil {
 				r.Errorf("with add=%v, got %v", add, rows[0])
 			}
 		}
@@ -144,11 +150,68 @@ func TestProducerGetsItsRefusalFromASlowController(t *testing.T) {
 			return nil
 		}
 		other := []checkpoint.TopicPartition{{Topic: "other"}}
-		if got := r.c.Ask(r.ctx, "id", 7, 0, other, false)[0]; got != kerr.InvalidProducerIDMapping {
+		if got := r.ask(r.c, "id", stranger, other, false)[0]; got != kerr.InvalidProducerIDMapping {
 			r.Errorf("through a broker, got %v", got)
 		}
 		if got := r.c.Add(r.ctx, "id", 7, 0, other, 0); got != kerr.InvalidProducerIDMapping {
 			r.Errorf("from a client, got %v", got)
+		}
+	})
+}
+
+// startOtherBroker returns a broker that asks the rig's coordinator. The caller stops it.
+func (r *rig) startOtherBroker() *Coordinator {
+	o := r.c.o
+	o.NodeID = 2
+	o.Connect = func(int32, string) Node { return remoteCoordinator{r} }
+	return New(o)
+}
+
+func TestRefusedProducersAndASlowControllerDelayNoOtherProducer(t *testing.T) {
+	const delay = 800 * time.Millisecond
+	for _, add := range []bool{false, true} {
+		inRig(t, func(r *rig) {
+			r.lead(1)
+			healthy := r.begun("healthy")
+			r.c.o.CatchUpForClient = func(context.Context) error {
+				time.Sleep(delay) // synctest's clock
+				return nil
+			}
+			leader := r.startOtherBroker()
+			defer leader.Stop()
+			began := time.Now()
+			var crowd sync.WaitGroup
+			defer crowd.Wait()
+			for i := range 50 {
+				crowd.Go(func() {
+					got := r.ask(leader, strconv.Itoa(i), stranger, both[:1], add)[0]
+					if waited := time.Since(began); got != kerr.InvalidProducerIDMapping || waited != delay {
+						r.Errorf("with add=%v, a refused producer got %v after %v", add, got, waited)
+					}
+				})
+				synctest.Wait()
+			}
+			if got := r.ask(leader, "healthy", healthy, both[:1], add)[0]; got != nil || time.Since(began) > 0 {
+				r.Errorf("with add=%v, the healthy producer got %v after %v", add, got, time.Since(began))
+			}
+		})
+	}
+}
+
+func TestBrokerPassesOnNoRefusalOfAReplacedCoordinator(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.lead(1)
+		leader := r.startOtherBroker()
+		defer leader.Stop()
+		synctest.Wait()
+		leader.o.CatchUpForClient = func(context.Context) error {
+			r.coordinatorID = -1
+			r.imageEpoch++
+			r.setImage(1, 2)
+			return nil
+		}
+		if got := r.ask(leader, "id", stranger, both[:1], true)[0]; got != kerr.CoordinatorNotAvailable {
+			r.Errorf("got %v", got)
 		}
 	})
 }

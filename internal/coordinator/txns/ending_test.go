@@ -1,6 +1,7 @@
 package txns
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 	"testing"
@@ -30,7 +31,7 @@ func (r *rig) holdEnding(id string) txn.Identity {
 func (r *rig) expectAdd(id string, is txn.Identity, want *kerr.Error, wait time.Duration) {
 	r.Helper()
 	start := time.Now()
-	got := r.c.askOnce(r.ctx, id, is, both, true, defaultEndingWait)[0]
+	got := r.c.askOnce(r.ctx, r.c.o.Image(), id, is, both, true, defaultEndingWait)[0]
 	if got != want || time.Since(start) != wait {
 		r.Errorf("got %v after %v, want %v after %v", got, time.Since(start), want, wait)
 	}
@@ -96,7 +97,15 @@ func (n remoteCoordinator) Do(ctx context.Context, req kmsg.Request) (kmsg.Respo
 	res := kmsg.NewPtrAddPartitionsToTxnResponse()
 	for _, q := range req.(*kmsg.AddPartitionsToTxnRequest).Transactions {
 		rows := make([]kmsg.AddPartitionsToTxnResponseTransactionTopicPartition, 1)
-		if err := n.r.c.Add(ctx, q.TransactionalID, q.ProducerID, q.ProducerEpoch, both[:1], 2); err != nil {
+		var err *kerr.Error
+		if q.VerifyOnly {
+			var refusals []*kerr.Error
+			refusals, err = n.r.c.Verify(ctx, q.TransactionalID, q.ProducerID, q.ProducerEpoch, both[:1])
+			err = first(err, cmp.Or(refusals...))
+		} else {
+			err = n.r.c.Add(ctx, q.TransactionalID, q.ProducerID, q.ProducerEpoch, both[:1], 2)
+		}
+		if err != nil {
 			rows[0].ErrorCode = err.Code
 		}
 		res.Transactions = append(res.Transactions, kmsg.AddPartitionsToTxnResponseTransaction{
@@ -115,13 +124,10 @@ func TestWaitingProducersLeaveTheConnectionsToOthers(t *testing.T) {
 	for delay, want := range markerDelays {
 		inRig(t, func(r *rig) {
 			r.lead(1)
-			o := r.c.o
-			o.NodeID = 2
-			o.Connect = func(int32, string) Node { return remoteCoordinator{r} }
-			leader := New(o)
+			leader := r.startOtherBroker()
 			defer leader.Stop()
 			add := func(id string, is txn.Identity) *kerr.Error {
-				return leader.Ask(r.ctx, id, is.ProducerID, is.Epoch, both[:1], true)[0]
+				return r.ask(leader, id, is, both[:1], true)[0]
 			}
 			results := make(chan *kerr.Error, connectionsPerBroker)
 			for i := range connectionsPerBroker {
@@ -164,16 +170,14 @@ func TestAWriteWaitsForMarkersAsLongAsConfigured(t *testing.T) {
 				r.c.o = r.c.o.WithSettings(static)
 				r.lead(1)
 				leader := r.c
-				if o := r.c.o; node != o.NodeID {
-					o.NodeID = node
-					o.Connect = func(int32, string) Node { return remoteCoordinator{r} }
-					leader = New(o)
+				if node != r.c.o.NodeID {
+					leader = r.startOtherBroker()
 					defer leader.Stop()
 				}
 				next := r.holdEnding("a")
 				defer close(r.gate)
 				start := time.Now()
-				got := leader.Ask(r.ctx, "a", next.ProducerID, next.Epoch, both[:1], true)[0]
+				got := r.ask(leader, "a", next, both[:1], true)[0]
 				if got != kerr.ConcurrentTransactions || time.Since(start) != want {
 					r.Errorf("with %s ms, broker %d got %v after %v", setting, node, got, time.Since(start))
 				}

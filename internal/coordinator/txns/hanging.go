@@ -218,9 +218,12 @@ func (s *suspect) hasEnded() bool {
 // addAgain leaves the outcome to the producer or its timeout. An abort would take records out of a transaction that
 // the producer can still commit.
 func (h *resolver) addAgain(ctx context.Context, s *suspect, id string) error {
-	refused := h.c.Ask(ctx, id, s.ID, s.Epoch, []checkpoint.TopicPartition{s.name()}, true)[0]
-	if refused != nil {
-		return fmt.Errorf("add %s to the transaction of %q: %w", s.replica, id, refused)
+	refused, err := h.c.Ask(ctx, id, s.ID, s.Epoch, []checkpoint.TopicPartition{s.name()}, true)
+	if err == nil && refused[0] != nil {
+		err = refused[0]
+	}
+	if err != nil {
+		return fmt.Errorf("add %s to the transaction of %q: %w", s.replica, id, err)
 	}
 	h.c.o.Logger.Info("transaction coordinator: added a partition to its open transaction again",
 		"id", id, "partition", s.replica.String(), "first_offset", s.TxnStart)

@@ -160,7 +160,8 @@ func (c *Coordinator) add(
 			return txn.Result{}, answer{refused: err}, false
 		}
 		r, err := m.core.Add(s, id, producer.ProducerID, producer.Epoch, partitions, version)
-		return r, answer{refused: err, previous: m.endings[id]}, isDoubtful(s, id, producer, err)
+		doubtful := isAhead(s, id, producer, err) || version < 2 && isUnknown(err) // from 2 on, a broker asks
+		return r, answer{refused: err, previous: m.endings[id]}, doubtful
 	}
 	a, err := ask(ctx, c, id, "add", c.getCommitTimeout(), add)
 	if err == nil && a.previous != nil {
@@ -172,7 +173,7 @@ func (c *Coordinator) add(
 	return first(err, a.refused)
 }
 
-// Verify answers AddPartitionsToTxn that only asks; see txn.Core.
+// Verify answers AddPartitionsToTxn that only asks; see txn.Core. Its caller confirms some refusals; see isUnknown.
 func (c *Coordinator) Verify(ctx context.Context, id string, producerID int64, epoch int16, partitions []checkpoint.TopicPartition) ([]*kerr.Error, *kerr.Error) {
 	if id == "" {
 		return nil, kerr.InvalidRequest
@@ -186,7 +187,7 @@ func (c *Coordinator) Verify(ctx context.Context, id string, producerID int64, e
 	a, err := ask(ctx, c, id, "verify", timeout, func(m *member, s txn.Step) (txn.Result, answer, bool) {
 		rows, err := m.core.Verify(s, id, producerID, epoch, partitions)
 		refusal := first(err, cmp.Or(rows...))
-		return txn.Result{}, answer{rows, err}, isDoubtful(s, id, producer, refusal)
+		return txn.Result{}, answer{rows, err}, isAhead(s, id, producer, refusal)
 	})
 	if err != nil {
 		return nil, err

@@ -43,6 +43,7 @@ type rig struct {
 	nextID  int64
 
 	coordinatorID int32 // in the next image; 0 is this broker
+	imageEpoch    int32 // the leader epoch in the next image
 
 	mu      sync.Mutex
 	image   *image.Image
@@ -90,6 +91,7 @@ func (r *rig) setImage(leaders ...int32) {
 		for p, leader := range leaders {
 			x := records.NewPartitionRecord()
 			x.PartitionID, x.TopicID, x.Replicas, x.ISR, x.Leader = int32(p), id, []int32{1, 2}, []int32{1, 2}, leader
+			x.LeaderEpoch = r.imageEpoch
 			replay(&x, 0)
 		}
 	}
