@@ -8,12 +8,15 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/jcmturner/gokrb5/v8/client"
 	"github.com/jcmturner/gokrb5/v8/config"
 	"github.com/jcmturner/gokrb5/v8/credentials"
+	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
+	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 	"github.com/jcmturner/gokrb5/v8/iana/nametype"
 	"github.com/jcmturner/gokrb5/v8/keytab"
 	"github.com/jcmturner/gokrb5/v8/messages"
@@ -98,9 +101,31 @@ func grantingService(realm string) types.PrincipalName {
 	return types.PrincipalName{NameType: nametype.KRB_NT_SRV_INST, NameString: []string{"krbtgt", realm}}
 }
 
-// request asks the KDC of a realm for a ticket. A gokrb5 client per request leaves none of its goroutines running.
+// request asks the KDC of a realm for a ticket.
 func (l *login) request(tgt credential, realm string, service types.PrincipalName, renewal bool) (credential, error) {
-	c := client.NewWithKeytab(tgt.client.name.PrincipalNameString(), tgt.client.realm, keytab.New(), l.conf)
+	ticket, err := requestTicket(l.conf, tgt, realm, service, renewal)
+	// gokrb5 keeps only the text of the KDC's error.
+	if err == nil || !strings.Contains(err.Error(), errorcode.Lookup(errorcode.KRB_AP_ERR_MODIFIED)) {
+		return ticket, err
+	}
+	// Apache Directory Server computes a wrong checksum of a request that names a type which it does not know.
+	conf := *l.conf
+	older := slices.DeleteFunc(slices.Clone(conf.LibDefaults.DefaultTGSEnctypeIDs), isSHA2)
+	if len(older) == 0 {
+		return ticket, err
+	}
+	conf.LibDefaults.DefaultTGSEnctypeIDs = older
+	return requestTicket(&conf, tgt, realm, service, renewal)
+}
+
+func isSHA2(id int32) bool {
+	return id == etypeID.AES256_CTS_HMAC_SHA384_192 || id == etypeID.AES128_CTS_HMAC_SHA256_128
+}
+
+// requestTicket uses a gokrb5 client of its own, which leaves no goroutine running.
+func requestTicket(conf *config.Config, tgt credential, realm string, service types.PrincipalName, renewal bool,
+) (credential, error) {
+	c := client.NewWithKeytab(tgt.client.name.PrincipalNameString(), tgt.client.realm, keytab.New(), conf)
 	defer c.Destroy()
 	_, reply, err := c.TGSREQGenerateAndExchange(service, realm, tgt.ticket, tgt.key, renewal)
 	return newCredential(tgt.client, reply.KDCRepFields), err
@@ -148,6 +173,7 @@ func (l *login) useKeytab() (credential, error) {
 	if err != nil {
 		return credential{}, err
 	}
+	request.PAData = nil // RFC 4120 forbids an empty list, and Apache Directory Server cannot decode one
 	c := client.NewWithKeytab(owner.name.PrincipalNameString(), owner.realm, newest, &conf, client.DisablePAFXFAST(true))
 	reply, err := c.ASExchange(owner.realm, request, 0)
 	if err != nil {
