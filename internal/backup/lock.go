@@ -43,7 +43,7 @@ type locker interface {
 //
 // A bucket has no locks, so there the writer holds a lease, and work's context ends if another takes that over.
 // onWait is called before waiting to see whether the holder still runs. Two writers can overlap briefly, which is
-// safe because neither can replace the other's objects.
+// safe if neither can replace the other's objects. In other stores a fence prevents the overlap.
 func (r *Repository) WithLock(ctx context.Context, holder string, onWait func(other string),
 	work func(context.Context) error,
 ) error {
@@ -69,6 +69,10 @@ func (r *Repository) withLease(ctx context.Context, holder string, onWait func(s
 		return err
 	}
 	if err := r.writeLease(ctx, holder, 0); err != nil {
+		return err
+	}
+	defer r.fence.Store(nil)
+	if err := r.fenceIfNeeded(ctx, holder); err != nil {
 		return err
 	}
 	held, cancel := context.WithCancelCause(ctx)
@@ -104,8 +108,12 @@ func (r *Repository) readLease(ctx context.Context) (lease, error) {
 	return lease{holder: holder, renewal: renewal}, err
 }
 
+func formatLease(holder string, renewal int) string {
+	return fmt.Sprintf("%s\n%d%s", holder, renewal, onRequest)
+}
+
 func (r *Repository) writeLease(ctx context.Context, holder string, renewal int) error {
-	text := fmt.Sprintf("%s\n%d%s", holder, renewal, onRequest)
+	text := formatLease(holder, renewal)
 	err := r.retry(ctx, func() error {
 		_, err := r.o.Store.Put(ctx, r.o.Prefix+lockKey, strings.NewReader(text))
 		return err
@@ -166,27 +174,39 @@ func (r *Repository) awaitLease(ctx context.Context, onWait func(string)) error 
 	return nil
 }
 
-// renewLease returns when ctx ends or the lease is lost. It writes only when it must, because a bucket may keep every
-// version of an object.
+// renewLease returns when ctx ends or the lease is lost.
 func (r *Repository) renewLease(ctx context.Context, holder string) error {
 	for renewal := 1; ; renewal++ {
 		clock.Sleep(ctx, r.o.Clock, checkEvery)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		// An outage of the store must not end the writer, whose runs report it.
-		current, err := r.readLease(ctx)
-		if err != nil {
-			continue
-		}
-		// Release 0.5 takes an unchanged lease without asking, but cannot continue this backup.
-		if current.holder != holder && current.holder != "" && strings.HasSuffix(current.renewal, onRequest) {
-			return r.refuse(current)
-		}
-		if current.holder != holder || current.isChallenged() {
-			_ = r.replaceLease(ctx, holder, renewal)
+		if err := r.checkLease(ctx, holder, renewal); err != nil {
+			return err
 		}
 	}
+}
+
+// checkLease fails only if the lease is lost. It writes only when it must, because a bucket may keep every version of
+// an object.
+func (r *Repository) checkLease(ctx context.Context, holder string, renewal int) error {
+	readAt := r.o.Clock.Now()
+	current, err := r.readLease(ctx)
+	if err != nil {
+		return nil // an outage of the store must not end the writer, whose runs report it
+	}
+	// Release 0.5 takes an unchanged lease without asking, but cannot continue this backup.
+	if current.holder != holder && current.holder != "" && strings.HasSuffix(current.renewal, onRequest) {
+		return r.refuse(current)
+	}
+	if current.holder != holder || current.isChallenged() {
+		_ = r.replaceLease(ctx, holder, renewal)
+		return nil
+	}
+	if f := r.fence.Load(); f != nil {
+		f.extend(readAt)
+	}
+	return nil
 }
 
 // releaseLease only saves the next writer its wait, so a failure is no error.

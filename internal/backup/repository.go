@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/internal/base/clock"
@@ -28,6 +29,8 @@ type Options struct {
 	Patience time.Duration
 	// OnRetry is told now and then of a request that keeps failing. It may be nil.
 	OnRetry func(error)
+	// OnNotAtomic is called if a writer finds that the store may let it replace an object. It may be nil.
+	OnNotAtomic func(reason error)
 }
 
 // Repository is a backup. It is safe for concurrent use, and changes the store only through a Writer.
@@ -35,7 +38,8 @@ type Repository struct {
 	o       Options
 	zstd    layout.Zstd
 	buffers sync.Pool
-	spare   chan []byte // for reading ahead; each is allocated on its first use
+	spare   chan []byte           // for reading ahead; each is allocated on its first use
+	fence   atomic.Pointer[fence] // set while a writer needs one
 
 	mu         sync.Mutex
 	reportedAt time.Time // of the last call of OnRetry

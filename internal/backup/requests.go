@@ -177,7 +177,13 @@ func (r *Repository) checkPresent(ctx context.Context, t *Topic) error {
 }
 
 func (r *Repository) create(ctx context.Context, key string, data []byte) error {
-	err := r.retry(ctx, func() error { return r.o.Store.Create(ctx, r.o.Prefix+key, data) })
+	write := func(ctx context.Context) error { return r.o.Store.Create(ctx, r.o.Prefix+key, data) }
+	err := r.retry(ctx, func() error {
+		if f := r.fence.Load(); f != nil {
+			return f.run(ctx, write)
+		}
+		return write(ctx)
+	})
 	if err != nil {
 		return store.WithCause(err, ErrNotStored)
 	}

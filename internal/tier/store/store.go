@@ -55,6 +55,13 @@ type Creator interface {
 	Create(ctx context.Context, key string, data []byte) error
 }
 
+// ConditionProber is a Creator whose Create is atomic only if its server enforces a condition on writes.
+type ConditionProber interface {
+	// ProbeCondition returns nil if Create is atomic. It tries to write an existing object again, with the given
+	// content, so it leaves nothing to delete.
+	ProbeCondition(ctx context.Context, key string, content []byte) error
+}
+
 // Discarder is a Creator that has a cheaper way to delete what Create has stored.
 type Discarder interface {
 	// Discard is Delete without any listing.

@@ -54,7 +54,8 @@ type Store struct {
 	o      Options
 	client *minio.Core
 
-	lacksConditions atomic.Bool
+	// What the server has been seen to do with If-None-Match.
+	enforcesCondition, rejectsCondition atomic.Bool
 }
 
 // New returns a store without contacting it.
@@ -113,6 +114,8 @@ func (s *Store) explain(ctx context.Context, key string, err error) error {
 		return fmt.Errorf("%s: %w", where, store.ErrNotFound)
 	case response.Code == "InvalidObjectState":
 		return fmt.Errorf("%s: %w", where, store.ErrArchived)
+	case response.Code == "SecondLevelDomainForbidden", response.Code == "PathStyleDomainForbidden": // OSS and COS
+		return fmt.Errorf("%s: %w; set path-style=false in the URL (%s)", where, store.ErrDenied, said)
 	case response.StatusCode == http.StatusForbidden, response.StatusCode == http.StatusUnauthorized,
 		response.Code == "ExpiredToken", response.Code == "InvalidToken":
 		return fmt.Errorf("%s: %w; check the credentials and their permissions (%s)", where, store.ErrDenied, said)

@@ -303,7 +303,11 @@ func TestDiscardSendsOneRequest(t *testing.T) {
 func TestFullAndFailedStoresAreToldApart(t *testing.T) {
 	codes := map[int]string{400: "XMinioAdminBucketQuotaExceeded", 409: "Conflict", 500: "Broken", 507: "NoSpace"}
 	for status, code := range codes {
-		s := serve(t, staticKeys(), func(w http.ResponseWriter, _ *http.Request) {
+		s := serve(t, staticKeys(), func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodHead {
+				w.WriteHeader(http.StatusNotFound)
+				return
+			}
 			w.WriteHeader(status)
 			fmt.Fprintf(w, "<Error><Code>%s</Code></Error>", code)
 		})

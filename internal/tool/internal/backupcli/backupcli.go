@@ -63,6 +63,10 @@ func Open(ctx context.Context, e *cli.Env, fsys vfs.FS, p Place) (*backup.Reposi
 		Store: objects, Prefix: o.Prefix, Name: settings.String(),
 		Compress: o.Compress, Keys: o.Keys, Clock: clock.System{}, Patience: backup.DefaultPatience,
 		OnRetry: func(err error) { e.Errorf("A request to the store keeps failing, and is repeated: %v", err) },
+		OnNotAtomic: func(reason error) {
+			e.Errorf("Warning: only the lease keeps two writers apart in this store, so never start a second "+
+				"weir backup for this URL (%v).", reason)
+		},
 	})
 	if err := r.Probe(ctx); err != nil {
 		return nil, cli.Failf("%v", err)
