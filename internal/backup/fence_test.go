@@ -91,7 +91,7 @@ func TestFenceLetsTheHolderWrite(t *testing.T) {
 			ended := make(chan error)
 			go func() { ended <- holder.create(ctx, "k", []byte("slow")) }()
 			for range 3 {
-				time.Sleep(LeaseTerm + time.Second)
+				clock.Sleep(ctx, r.o.Clock, LeaseTerm+time.Second)
 				other, _ := r.connect(0)
 				if err := other.WithLock(ctx, "other", func(string) {}, nil); !errors.Is(err, ErrLocked) {
 					r.Errorf("another writer got %v", err)
@@ -108,7 +108,7 @@ func TestFenceLetsTheHolderWrite(t *testing.T) {
 		holder, link := r.connect(0)
 		r.ok(holder.WithLock(r.Context(), "holder", nil, func(ctx context.Context) error {
 			link.isCut.Store(true)
-			time.Sleep(time.Hour)
+			clock.Sleep(ctx, r.o.Clock, time.Hour)
 			link.isCut.Store(false)
 			return holder.create(ctx, "k", []byte("later"))
 		}))

@@ -8,17 +8,16 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/jcmturner/gokrb5/v8/client"
 	"github.com/jcmturner/gokrb5/v8/config"
 	"github.com/jcmturner/gokrb5/v8/credentials"
-	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
 	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
 	"github.com/jcmturner/gokrb5/v8/iana/nametype"
 	"github.com/jcmturner/gokrb5/v8/keytab"
+	"github.com/jcmturner/gokrb5/v8/krberror"
 	"github.com/jcmturner/gokrb5/v8/messages"
 	"github.com/jcmturner/gokrb5/v8/types"
 
@@ -104,14 +103,14 @@ func grantingService(realm string) types.PrincipalName {
 // request asks the KDC of a realm for a ticket.
 func (l *login) request(tgt credential, realm string, service types.PrincipalName, renewal bool) (credential, error) {
 	ticket, err := requestTicket(l.conf, tgt, realm, service, renewal)
-	// gokrb5 keeps only the text of the KDC's error.
-	if err == nil || !strings.Contains(err.Error(), errorcode.Lookup(errorcode.KRB_AP_ERR_MODIFIED)) {
+	failure, _ := errors.AsType[krberror.Krberror](err)
+	if failure.RootCause != krberror.KDCError { // gokrb5 drops the code of the KDC's refusal
 		return ticket, err
 	}
 	// Apache Directory Server computes a wrong checksum of a request that names a type which it does not know.
 	conf := *l.conf
 	older := slices.DeleteFunc(slices.Clone(conf.LibDefaults.DefaultTGSEnctypeIDs), isSHA2)
-	if len(older) == 0 {
+	if len(older) == 0 || len(older) == len(conf.LibDefaults.DefaultTGSEnctypeIDs) {
 		return ticket, err
 	}
 	conf.LibDefaults.DefaultTGSEnctypeIDs = older

@@ -25,7 +25,6 @@ import (
 // pre-authentication data, and refuses a request for a service ticket that names a SHA-2 type.
 type strictKDC struct {
 	*realm
-	refusal int32
 
 	mu         sync.Mutex
 	sessionKey types.EncryptionKey
@@ -34,8 +33,8 @@ type strictKDC struct {
 
 const kdcKeyType = etypeID.AES128_CTS_HMAC_SHA1_96
 
-func startStrictKDC(t *testing.T, refusal int32, defaults string) (*strictKDC, *Client) {
-	k := &strictKDC{realm: newRealm(t), refusal: refusal}
+func startStrictKDC(t *testing.T, defaults string) (*strictKDC, *Client) {
+	k := &strictKDC{realm: newRealm(t)}
 	if err := k.keys.AddEntry("krbtgt/A.TEST", "A.TEST", "password", k.clock.Now(), 1, kdcKeyType); err != nil {
 		t.Fatal(err)
 	}
@@ -85,12 +84,19 @@ func (k *strictKDC) respond(request []byte) []byte {
 	body := second.ReqBody
 	k.offers = append(k.offers, body.EType)
 	if slices.Max(body.EType) > etypeID.AES256_CTS_HMAC_SHA1_96 {
-		refusal := messages.NewKRBError(body.SName, body.Realm, k.refusal, "")
-		return must(refusal.Marshal())
+		return refuse(body, errorcode.KRB_AP_ERR_MODIFIED)
+	}
+	if body.SName.PrincipalNameString() != "kafka/host" {
+		return refuse(body, errorcode.KDC_ERR_S_PRINCIPAL_UNKNOWN)
 	}
 	fields := k.grant(body, msgtype.KRB_TGS_REP, k.sessionKey, keyusage.TGS_REP_ENCPART_SESSION_KEY)
 	reply := messages.TGSRep{KDCRepFields: fields}
 	return must(reply.Marshal())
+}
+
+func refuse(body messages.KDCReqBody, code int32) []byte {
+	refusal := messages.NewKRBError(body.SName, body.Realm, code, "")
+	return must(refusal.Marshal())
 }
 
 func (k *strictKDC) grant(b messages.KDCReqBody, kind int, key types.EncryptionKey, usage uint32,
@@ -114,19 +120,16 @@ func (k *strictKDC) grant(b messages.KDCReqBody, kind int, key types.EncryptionK
 }
 
 func TestLoginAtStrictKDC(t *testing.T) {
-	const modified, unknown = errorcode.KRB_AP_ERR_MODIFIED, errorcode.KDC_ERR_S_PRINCIPAL_UNKNOWN
-	for _, c := range []struct {
-		refusal                     int32
-		defaults, offers, wantError string
-	}{
-		{modified, "", "[[18 17 20 19] [18 17]]", ""},
-		{modified, "default_tgs_enctypes=aes128-cts-hmac-sha1-96", "[[18 17 20 19] [18 17]]", ""},
-		{modified, "permitted_enctypes=aes128-sha2 aes128-cts", "[[19 17] [17]]", ""},
-		{modified, "permitted_enctypes=aes128-cts", "[[17]]", ""},
-		{unknown, "", "[[18 17 20 19]]", "KDC_ERR_S_PRINCIPAL_UNKNOWN"},
+	for _, c := range []struct{ host, defaults, offers, wantError string }{
+		{"host", "", "[[18 17 20 19] [18 17]]", ""},
+		{"host", "default_tgs_enctypes=aes128-cts-hmac-sha1-96", "[[18 17 20 19] [18 17]]", ""},
+		{"host", "permitted_enctypes=aes128-sha2 aes128-cts", "[[19 17] [17]]", ""},
+		{"host", "permitted_enctypes=aes128-cts", "[[17]]", ""},
+		{"unknown", "", "[[18 17 20 19] [18 17]]", "KDC_ERR_S_PRINCIPAL_UNKNOWN"},
+		{"unknown", "permitted_enctypes=aes128-cts", "[[17]]", "KDC_ERR_S_PRINCIPAL_UNKNOWN"},
 	} {
-		kdc, client := startStrictKDC(t, c.refusal, c.defaults)
-		s, request, err := client.Authenticate(t.Context(), "host:9092")
+		kdc, client := startStrictKDC(t, c.defaults)
+		s, request, err := client.Authenticate(t.Context(), c.host+":9092")
 		if err == nil {
 			_, err = converse(kdc.server, s.Challenge, request, unchanged)
 		}
