@@ -162,6 +162,8 @@ type Row struct {
 	Now         Counts `json:"now"`
 	// Before is for the report's earlier period.
 	Before Counts `json:"before,omitzero"`
+	// BeforeLateMs is how much of that period had passed when the source first appeared.
+	BeforeLateMs int64 `json:"beforeLateMs,omitempty"`
 	// ByPeriod divides Now.Requests among the periods of Report.PeriodsMs.
 	ByPeriod [recentPeriods]int64 `json:"byPeriod,omitzero"`
 	// APIs and Topics divide Now. They hold only the heaviest entries.
@@ -175,7 +177,7 @@ func (r *Row) add(o *Row) {
 	r.Library = max(r.Library, o.Library)
 	r.Connections += o.Connections
 	r.Now.Add(o.Now)
-	r.Before.Add(o.Before)
+	r.AddBefore(o.Before, o.BeforeLateMs)
 	for i, requests := range o.ByPeriod {
 		r.ByPeriod[i] += requests
 	}
@@ -189,6 +191,17 @@ func (r *Row) add(o *Row) {
 	for _, t := range o.Topics {
 		r.addTopic(t)
 	}
+}
+
+// AddBefore adds counts that began lateMs into the earlier period.
+func (r *Row) AddBefore(c Counts, lateMs int64) {
+	if c == (Counts{}) {
+		return
+	}
+	if r.Before == (Counts{}) || lateMs < r.BeforeLateMs {
+		r.BeforeLateMs = lateMs
+	}
+	r.Before.Add(c)
 }
 
 func (r *Row) addTopic(t TopicBytes) {

@@ -16,6 +16,8 @@ const (
 	recentPeriods = 3
 	// History has periods of five minutes, for an hour.
 	historyPeriodMs, historyPeriods = 5 * 60_000, 13
+	// minBeforeMs is more than one period, of which a client that has just begun may have filled only a little.
+	minBeforeMs = int64(Period/time.Millisecond) * 3 / 2
 
 	maxRows, maxHistoryRows, maxReportTopics = 1024, 512, 500
 	// manyIDs is the number of short-lived ids from which one user at one address is taken to invent them.
@@ -108,11 +110,11 @@ func (t *Table) Rotate(now Moment) {
 	if len(t.history) > historyPeriods {
 		t.history = slices.Delete(t.history, 0, 1)
 	}
-	newest := t.history[len(t.history)-1].rows
+	newest := t.history[len(t.history)-1]
 	for source, row := range old.rows {
-		newest.find(source).Before.Add(row.Now)
+		newest.rows.find(source).AddBefore(row.Now, old.startMs-newest.startMs)
 	}
-	newest.trim(maxHistoryRows)
+	newest.rows.trim(maxHistoryRows)
 }
 
 // Report is a broker's load. Its size is bounded, and its rows add up to all requests.
@@ -143,8 +145,8 @@ func (t *Table) Report(open map[Source]Open, now Moment) Report {
 	for source, o := range open {
 		all.find(source).add(&Row{Connections: o.Connections, Library: o.Library})
 	}
-	if len(t.history) > 0 {
-		known := slices.Concat(t.history, t.recent)
+	known := slices.Concat(t.history, t.recent)
+	if len(t.history) > 0 && known[1].startMs-known[0].startMs >= minBeforeMs {
 		report.BeforeMs, report.BeforeAgeMs = known[1].startMs-known[0].startMs, now.MonotonicMs-known[0].startMs
 		for source, row := range t.history[0].rows {
 			all.find(source).add(row)
@@ -202,6 +204,17 @@ func (r *Report) IsSteady(row *Row) bool {
 		}
 	}
 	return true
+}
+
+// MeasureBeforeMs returns the time that a row's Before covers. It returns 0 for a row that is new: one that has no
+// past, too little for a rate, or that appeared in the later half of all that the broker remembers.
+func (r *Report) MeasureBeforeMs(row *Row) int64 {
+	ms := r.BeforeMs - row.BeforeLateMs
+	isNew := row.BeforeLateMs > 0 && (ms < minBeforeMs || 2*row.BeforeLateMs > r.BeforeAgeMs)
+	if isNew || row.Before == (Counts{}) {
+		return 0
+	}
+	return ms
 }
 
 // HideTopics removes the topics that a viewer may not see. The rows keep their sums.

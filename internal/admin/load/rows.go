@@ -108,7 +108,6 @@ func (r *Row) add(from *traffic.Row, report *traffic.Report) {
 	r.Libraries = insertName(r.Libraries, describeLibrary(from.Library))
 	r.Connections += from.Connections
 	r.Now.Add(toRates(from.Now, report.NowMs))
-	r.Before.Add(toRates(from.Before, report.BeforeMs))
 	for _, a := range from.APIs {
 		counts := traffic.Counts{Requests: a.Requests, BusyNanos: a.BusyNanos}
 		addTo(r.APIs, wire.Name(a.Key), toRates(counts, report.NowMs))
@@ -124,13 +123,21 @@ func (l Load) Group(by By) []*Row {
 	for _, id := range slices.Sorted(maps.Keys(l.Reports)) {
 		report := l.Reports[id]
 		isForgotten := findForgotten(&report)
+		pasts := map[traffic.Source]*traffic.Row{} // summed first, since one id or address may have replaced another
 		for _, from := range report.Rows {
 			key := by.selectKey(from.Source)
 			if rows[key] == nil {
 				rows[key] = &Row{Source: key, HasBefore: true, APIs: map[string]Rates{}, Topics: map[string]Rates{}}
 			}
 			rows[key].add(from, &report)
-			if report.BeforeMs == 0 || by == ByClient && isForgotten(from) {
+			pasts[key] = cmp.Or(pasts[key], &traffic.Row{Source: key})
+			pasts[key].AddBefore(from.Before, from.BeforeLateMs)
+		}
+		for key, past := range pasts {
+			switch ms := report.MeasureBeforeMs(past); {
+			case ms > 0:
+				rows[key].Before.Add(toRates(past.Before, ms))
+			case report.BeforeMs == 0 || by == ByClient && isForgotten(key.Client):
 				rows[key].HasBefore = false
 			}
 		}
@@ -147,14 +154,14 @@ func (l Load) Group(by By) []*Row {
 }
 
 // findForgotten returns a function that reports whether a client's past may be in a sum over many ids.
-func findForgotten(report *traffic.Report) func(*traffic.Row) bool {
+func findForgotten(report *traffic.Report) func(traffic.Client) bool {
 	users, anyUser := map[string]bool{}, false
 	for _, r := range report.Rows {
 		if r.ManyIDs && r.Before.Requests > 0 {
 			users[r.User], anyUser = true, anyUser || r.ManyUsers
 		}
 	}
-	return func(r *traffic.Row) bool { return !r.ManyIDs && r.Before.Requests == 0 && (anyUser || users[r.User]) }
+	return func(c traffic.Client) bool { return !c.ManyIDs && (anyUser || users[c.User]) }
 }
 
 func findLargest(m map[string]Rates, size func(Rates) float64) (name string) {
