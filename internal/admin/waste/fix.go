@@ -61,6 +61,8 @@ func newLimits(quotas []admin.Quota) *limits {
 			var names quota.Client
 			level.User, names.User = match("user")
 			level.ID, names.ID = match("client-id")
+			// The reports have only this form of a long or odd name.
+			names = quota.Client{User: traffic.Name(names.User), ID: traffic.Name(names.ID)}
 			l.requests.Set(level, names, value)
 		}
 		if value, isSet := q.Limits[ConnectionKey]; isSet {
@@ -110,14 +112,18 @@ func (l *Loop) chooseFix(all []sample, quotas []admin.Quota) *Fix {
 	if l.Kind == Reconnects { // a delay ends with its connection, so request_percentage would not slow it
 		fix = l.chooseAddress(all)
 	} else {
-		fix = l.chooseClient(quotas)
+		fix = l.chooseClient()
 	}
 	if fix == nil {
 		return nil
 	}
+	covers := fix.findCovered(quotas)
+	if fix.Key == RequestKey && !covers(traffic.Source{Client: l.Client}) {
+		return nil
+	}
 	useful := map[int32]float64{}
 	for _, s := range all {
-		if !fix.covers(s.Source) {
+		if !covers(s.Source) {
 			continue
 		}
 		useful[s.broker] += s.threads(s.Now.BusyNanos)
@@ -142,11 +148,22 @@ func (l *Loop) chooseFix(all []sample, quotas []admin.Quota) *Fix {
 	return fix
 }
 
-func (f *Fix) covers(s traffic.Source) bool {
+// findCovered returns a function that reports whether the fix would apply to a source. A more specific quota wins.
+func (f *Fix) findCovered(quotas []admin.Quota) func(traffic.Source) bool {
 	if f.IP != "" {
-		return s.Address == f.IP
+		return func(s traffic.Source) bool { return s.Address == f.IP }
 	}
-	return s.Kind != traffic.Node && s.User == f.User && (f.ClientID == "" || s.ID == f.ClientID)
+	level := quota.Level{User: quota.Named}
+	if f.ClientID != "" {
+		level.ID = quota.Named
+	}
+	const marker = -1
+	with := newLimits(quotas)
+	with.requests.Set(level, quota.Client{User: f.User, ID: f.ClientID}, marker)
+	return func(s traffic.Source) bool {
+		limit, _ := with.findRequestLimit(s.Client)
+		return s.Kind != traffic.Node && limit == marker
+	}
 }
 
 // choosePercentage leaves room for the useful work on every broker, and for a small part of the loop, because a quota
@@ -168,19 +185,13 @@ func choosePercentage(wasted float64, useful map[int32]float64) float64 {
 }
 
 // chooseClient prefers the user and the id together, which override every other quota.
-func (l *Loop) chooseClient(quotas []admin.Quota) *Fix {
+func (l *Loop) chooseClient() *Fix {
 	switch {
 	case !canNameUser(l.User):
 		return nil
 	case CanName(l.ID):
 		return &Fix{User: l.User, ClientID: l.ID, Key: RequestKey}
 	case l.User == Anonymous: // that is every client of a cluster without logins
-		return nil
-	}
-	const marker = -1
-	with := newLimits(quotas)
-	with.requests.Set(quota.Level{User: quota.Named}, quota.Client{User: l.User}, marker)
-	if limit, _ := with.findRequestLimit(l.Client); limit != marker {
 		return nil
 	}
 	return &Fix{User: l.User, Key: RequestKey}

@@ -78,7 +78,12 @@ var (
 	reconnect = send(kmsg.Produce, 900, 1).with(func(a *app) { a.counts.Connects = 300 })
 	reading   = send(kmsg.Fetch, 5, 1).with(func(a *app) { a.broker, a.counts.Read = 1, 1e6 })
 	ofShop    = map[string]*string{"user": new("shop")}
+	longID    = strings.Repeat("x", 300)
 )
+
+func limitID(id string) []admin.Quota {
+	return limit(RequestKey, 900, map[string]*string{"user": new("shop"), "client-id": &id})
+}
 
 func TestWhatCountsAsALoop(t *testing.T) {
 	const none = Kind(-1)
@@ -109,6 +114,7 @@ func TestWhatCountsAsALoop(t *testing.T) {
 		"a wait of 1 ms":      {[]app{spinning.with(func(a *app) { a.counts.NoWaitFetches = 0 })}, nil, none},
 		"a commit per record": {[]app{send(kmsg.OffsetCommit, 900, 2), reading}, nil, none},
 		"lasting connections": {[]app{reconnect.with(func(a *app) { a.counts.Requests = 90_000 })}, nil, none},
+		"a long id held down": {[]app{throttled.as("shop", traffic.Name(longID))}, limitID(longID), none},
 		"held down":           {[]app{throttled}, limit(RequestKey, 30, ofShop), none},
 		"a limited address":   {[]app{reconnect}, limit(ConnectionKey, 300, map[string]*string{"ip": nil}), none},
 	} {
@@ -156,6 +162,14 @@ func TestTheQuotaForALoop(t *testing.T) {
 		},
 		"overridden": {
 			[]app{manyIDs}, limit(RequestKey, 900, map[string]*string{"user": new("shop"), "client-id": nil}), "", "",
+		},
+		"a neighbour with its own quota": {[]app{manyIDs, neighbour}, limitID("till"), user, "no other client"},
+		"a busy neighbour with its own quota": {
+			[]app{manyIDs, send(kmsg.Produce, 90_000, 9).as("shop", "till")}, limitID("till"), user, "no other client",
+		},
+		"a shortened id": {[]app{metadata.as("shop", traffic.Name(longID))}, limitID("till"), user, "of this user"},
+		"a shortened id with its own quota": {
+			[]app{metadata.as("shop", traffic.Name(longID))}, limitID(longID), "", "",
 		},
 		"everybody":        {[]app{metadata.as("ANONYMOUS", "")}, nil, "", ""},
 		"an escaped user":  {[]app{metadata.as(traffic.Name("a\n"), "spinner")}, nil, "", ""},
