@@ -21,6 +21,7 @@ const loadTimeout = 6 * time.Second
 type Waste struct {
 	Loops      []waste.Loop
 	Unmeasured []int32 // the brokers whose share is missing
+	QuotasErr  error   // why the loops were judged without the quotas
 }
 
 // readWaste reads twice if it finds a loop, since a burst that has just ended can pass for one for a moment.
@@ -31,9 +32,12 @@ func (r *reader) readWaste(ctx context.Context) error {
 		r.noteUnmeasured(l)
 		return nil
 	}
-	quotas, err := admin.ReadQuotas(ctx, r.Client)
+	limited, cancel := context.WithTimeout(ctx, probeTimeout) // the second reading needs the rest of the time
+	defer cancel()
+	quotas, err := admin.ReadQuotas(limited, r.Client)
 	if err != nil {
-		return err
+		r.Waste.QuotasErr = err
+		r.skip("the quotas", err)
 	}
 	clock.Sleep(ctx, clock.System{}, time.Second)
 	l = load.ReadFrom(ctx, r.Client, r.Living(), loadTimeout)
@@ -68,6 +72,9 @@ func findLoopingClients(c *Cluster) (out []Finding) {
 		if ids := c.Waste.Unmeasured; len(ids) > 0 {
 			f.Why += fmt.Sprintf("; %s %s not measured",
 				verbFor(len(ids), "broker ", "brokers ")+some(ids), verbFor(len(ids), "is", "are"))
+		}
+		if c.Waste.QuotasErr != nil {
+			f.Why += "; " + waste.UnreadQuotas
 		}
 		if loop.Fix == nil {
 			f.Why += "; " + loop.DescribeMissingFix()

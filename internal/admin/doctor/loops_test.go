@@ -2,14 +2,18 @@ package doctor
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/admin"
 	"weir/internal/admin/load"
 	"weir/internal/admin/waste"
 	"weir/internal/traffic"
+	"weir/test/harness/fakecluster"
 )
 
 func TestOnlyAFailedReportMakesTheExaminationIncomplete(t *testing.T) {
@@ -30,4 +34,44 @@ func TestOnlyAFailedReportMakesTheExaminationIncomplete(t *testing.T) {
 	if !strings.Contains(found[0].Why, "are not measured") || len(found[0].Cures) != 1 {
 		t.Errorf("without a quota: %+v", found[0])
 	}
+}
+
+// examineLoop returns the finding about a loop on broker 1, and the parts that were not read.
+func examineLoop(c *fakecluster.Cluster) (Finding, []string) {
+	c.Helper()
+	c.ReportLoop()
+	r := &reader{c.Client, &Cluster{}}
+	r.Brokers = slices.Grow(r.Brokers, 2)[:2]
+	for i := range r.Brokers {
+		r.Brokers[i].ID, r.Brokers[i].State = int32(i+1), admin.Up
+	}
+	r.read(c.Ctx, "the load of clients", r.readWaste)
+	found := findLoopingClients(r.Cluster)
+	if len(found) != 1 {
+		c.Fatalf("found %+v; unread: %q", found, r.Unread)
+	}
+	return found[0], r.Unread
+}
+
+func TestLoopIsNamedWithoutTheQuotas(t *testing.T) {
+	fakecluster.Run(t, func(c *fakecluster.Cluster) {
+		if f, unread := examineLoop(c); strings.Contains(f.Why, waste.UnreadQuotas) || len(unread) > 0 {
+			c.Errorf("with the quotas: %q; unread: %q", f.Why, unread)
+		}
+		c.Do((*fakecluster.State).FailQuotas)
+		if f, unread := examineLoop(c); !strings.Contains(f.Why, waste.UnreadQuotas) || len(unread) != 1 {
+			c.Errorf("without the quotas: %q; unread: %q", f.Why, unread)
+		}
+	})
+}
+
+func TestLoopIsNamedWhileAnotherBrokerStalls(t *testing.T) {
+	fakecluster.Run(t, func(c *fakecluster.Cluster) {
+		c.Do(func(s *fakecluster.State) { s.Sick = []int32{2} })
+		began := time.Now()
+		f, _ := examineLoop(c)
+		if took := time.Since(began); !strings.Contains(f.Why, "broker 2 is not measured") || took > 15*time.Second {
+			c.Errorf("after %s: %q", took, f.Why)
+		}
+	})
 }

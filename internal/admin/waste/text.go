@@ -52,6 +52,9 @@ func (l *Loop) DescribeEvidence() string {
 	return text + fmt.Sprintf(", which takes %.0f%% of one thread's time on the brokers", 100*l.Busy)
 }
 
+// UnreadQuotas is what to add to a loop that was found without knowing the quotas.
+const UnreadQuotas = "the quotas could not be read, so one may limit it already, or override a new one"
+
 // DescribeMissingFix says why a loop has no Fix, and what to do instead.
 func (l *Loop) DescribeMissingFix() string {
 	if l.Kind == Reconnects {

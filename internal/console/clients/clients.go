@@ -73,7 +73,8 @@ func showPage(r *web.Request) (web.Page, error) {
 
 type measurement struct {
 	load.Load
-	loops []waste.Loop
+	loops     []waste.Loop
+	quotasErr error // why the loops were judged without the quotas
 }
 
 func measure(ctx context.Context, c *client.Client) (measurement, error) {
@@ -81,8 +82,10 @@ func measure(ctx context.Context, c *client.Client) (measurement, error) {
 	if err != nil || len(waste.Find(l, nil)) == 0 {
 		return measurement{Load: l}, err
 	}
-	quotas, err := admin.ReadQuotas(ctx, c)
-	return measurement{l, waste.Find(l, quotas)}, err
+	ctx, cancel := context.WithTimeout(ctx, refresh)
+	defer cancel()
+	quotas, quotasErr := admin.ReadQuotas(ctx, c)
+	return measurement{l, waste.Find(l, quotas), quotasErr}, nil
 }
 
 func showTable(r *web.Request) (g.Node, error) {
@@ -103,7 +106,7 @@ func showTable(r *web.Request) (g.Node, error) {
 	}
 	var content g.Group
 	for _, loop := range m.loops[:min(len(m.loops), maxLoops)] {
-		content = append(content, showLoop(r, loop))
+		content = append(content, showLoop(r, loop, m.quotasErr))
 	}
 	content = append(content, showUnmeasured(m.Unmeasured))
 	address := &url.URL{Path: pagePath, RawQuery: r.URL.RawQuery}
@@ -122,7 +125,7 @@ func showUnmeasured(brokers []load.Unmeasured) g.Node {
 	}))
 }
 
-func showLoop(r *web.Request, loop waste.Loop) g.Node {
+func showLoop(r *web.Request, loop waste.Loop, quotasErr error) g.Node {
 	advice := loop.DescribeMissingFix()
 	var button g.Node
 	if fix := loop.Fix; fix != nil {
@@ -133,6 +136,7 @@ func showLoop(r *web.Request, loop waste.Loop) g.Node {
 	return ui.Notice(ui.Warn, "Client "+waste.DescribeClient(loop.Client)+" "+loop.Describe(),
 		h.P(ui.Textf("%s. %s.", ui.Capitalize(loop.DescribeEvidence()), ui.Capitalize(loop.DescribeRepair()))),
 		h.P(ui.Text(ui.Capitalize(advice)+".")),
+		g.If(quotasErr != nil, h.P(ui.Textf("%s (%v).", ui.Capitalize(waste.UnreadQuotas), quotasErr))),
 		g.If(button != nil, ui.Row(button)))
 }
 

@@ -1,14 +1,19 @@
 package clients
 
 import (
+	"context"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/admin/load"
+	"weir/internal/admin/waste"
+	"weir/internal/base/clock"
 	"weir/internal/console/pagetest"
 	"weir/internal/traffic"
+	"weir/test/harness/fakecluster"
 	"weir/weirtest"
 )
 
@@ -54,4 +59,29 @@ func TestNoQuotaIsProposedForSomeoneElse(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestNoQuotaIsProposedForLoopback(t *testing.T) {
+	for address, want := range map[string]bool{"127.0.0.1": false, "::1": false, "": false, "10.0.0.7": true} {
+		row := &load.Row{Source: traffic.Source{Address: address}}
+		q, canLimit := proposeQuota(row, load.ByAddress, []*load.Row{row})
+		if canLimit != want || canLimit && (q.IP != address || q.Key != waste.ConnectionKey) {
+			t.Errorf("%q: got %+v and %t", address, q, canLimit)
+		}
+	}
+}
+
+func TestTableAppearsWithoutTheQuotas(t *testing.T) {
+	fakecluster.Run(t, func(c *fakecluster.Cluster) {
+		c.Cleanup(func() { clock.Sleep(context.Background(), clock.System{}, time.Minute) }) // for its clients to end
+		console := pagetest.New(c.T, c.Address(), Register)
+		c.ReportLoop()
+		const unread = "The quotas could not be read"
+		if body := console.Get(tablePath); !strings.Contains(body, "in a loop") || strings.Contains(body, unread) {
+			c.Errorf("with the quotas: %s", body)
+		}
+		c.Do((*fakecluster.State).FailQuotas)
+		c.Sleep(refresh)
+		console.Expect(console.Get(tablePath), "asks for metadata in a loop", unread, "<table", "Req/s")
+	})
 }

@@ -1,10 +1,9 @@
-// Package fakecluster plays a cluster for the tests of the tools that move replicas. It copies nothing, so a move
-// runs until the test ends it.
+// Package fakecluster plays a cluster for the tests of tools, mainly those that move replicas. It copies nothing, so a
+// move runs until the test ends it.
 package fakecluster
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"slices"
 	"strings"
@@ -36,6 +35,7 @@ type State struct {
 	Sick     []int32           // these describe neither their disks nor their configs
 	ToSecond []balance.Replica // these are moving to /b
 	Before   func(kmsg.Request)
+	After    func(kmsg.Response) // may change the response
 }
 
 // Reassign starts a move, or cancels it for no brokers.
@@ -102,7 +102,7 @@ func Run(t *testing.T, test func(*Cluster)) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer cancel()
-		conn, err := client.Connect(client.Options{Bootstrap: fmt.Sprint("127.0.0.1:", c.ports[0])})
+		conn, err := client.Connect(client.Options{Bootstrap: c.Address()})
 		if err != nil {
 			t.Fatal(err)
 		}

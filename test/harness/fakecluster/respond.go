@@ -72,6 +72,9 @@ func (c *Cluster) respond(broker int32, req kmsg.Request) kmsg.Response {
 			res.Topics = append(res.Topics, s.elect(s.find(t.Topic)))
 		}
 	}
+	if s.After != nil {
+		s.After(response)
+	}
 	return response
 }
 
