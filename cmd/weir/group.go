@@ -27,7 +27,8 @@ func groupCommand() *cobra.Command {
 }
 
 const lagTimeHelp = `BEHIND is the age of the first unread record. LOSES RECORDS IN is the time until retention may
-delete that record. These columns appear at a terminal or with --time, and need READ on the topics.`
+delete that record. These columns appear at a terminal or with --time, and need READ on the topics.
+With --time, reading the records may use up a fetch quota that applications share.`
 
 func addTimeFlag(cmd *cobra.Command, o *group.Options) {
 	cmd.Long = cmd.Short + ".\n\n" + lagTimeHelp

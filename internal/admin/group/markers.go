@@ -100,6 +100,12 @@ func CountMarkerLag(ctx context.Context, c *client.Client, s *Status) (int64, er
 			nearEnd[p] = at.Offset
 		}
 	}
+	if len(nearEnd) == 0 {
+		return 0, nil
+	}
+	if allowed := readAllowance(ctx, c); allowed.bytes == 0 {
+		return 0, allowed.reason
+	}
 	starts, _, err := ListOffsets(ctx, c, Sorted(nearEnd), Earliest)
 	if err != nil {
 		return 0, err

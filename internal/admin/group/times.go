@@ -24,8 +24,10 @@ import (
 // Effort bounds a measurement of times.
 type Effort struct {
 	Timeout time.Duration
-	Bytes   int64         // of records, from all brokers together
-	Memory  *probe.Memory // of earlier measurements; may be nil
+	Bytes   int64   // of records, from all brokers together
+	Memory  *Memory // of earlier measurements; may be nil
+	// UsesQuota allows reading until a quota delays the reads, and with them the applications that share it.
+	UsesQuota bool
 }
 
 var (
@@ -33,9 +35,10 @@ var (
 	errNotRead            = errors.New("the records were not read")
 )
 
-// NeedsMoreEffort reports whether MeasureTimes has run out of time or bytes.
+// NeedsMoreEffort reports whether MeasureTimes has run out of time or bytes, or has spared a quota.
 func NeedsMoreEffort(err error) bool {
-	return errors.Is(err, errNotRead) || errors.Is(err, probe.ErrBudget)
+	return errors.Is(err, errNotRead) || errors.Is(err, probe.ErrBudget) ||
+		errors.Is(err, errSharedQuota) || errors.Is(err, errUnknownQuotas)
 }
 
 // HasNoPartitions reports whether the group is known to have no lag that could be timed.
@@ -59,7 +62,7 @@ func MeasureTimes(ctx context.Context, c *client.Client, groups []*Status, effor
 	ctx, cancel := context.WithTimeout(ctx, effort.Timeout)
 	defer cancel()
 	nowMs := time.Now().UnixMilli()
-	memory := cmp.Or(effort.Memory, new(probe.Memory))
+	memory := cmp.Or(effort.Memory, new(Memory))
 	targets, targetsErr := findTargets(ctx, c, listTopicsWithBacklog(groups))
 	byLeader := map[int32][]probe.Query{}
 	for _, g := range groups {
@@ -69,13 +72,13 @@ func MeasureTimes(ctx context.Context, c *client.Client, groups []*Status, effor
 			}
 		}
 	}
-	memory.Trim(slices.Concat(slices.Collect(maps.Values(byLeader))...))
-	readErr := refreshLeaders(ctx, c, memory, byLeader, effort.Bytes, nowMs)
+	memory.records.Trim(slices.Concat(slices.Collect(maps.Values(byLeader))...))
+	readErr := refreshLeaders(ctx, c, memory, byLeader, effort, nowMs)
 	for _, g := range groups {
 		g.Times = map[client.Partition]lag.Times{}
 		for p, at := range g.Positions {
 			if t, ok := targets[p]; ok && at.hasBacklog() {
-				g.Times[p] = memory.Times(t.query(g, at), nowMs)
+				g.Times[p] = memory.records.Times(t.query(g, at), nowMs)
 			} else if at.Lag == 0 && at.End >= 0 && at.Offset <= at.End {
 				g.Times[p] = lag.CaughtUp()
 			}
@@ -199,8 +202,15 @@ func parsePolicy(topic string, values client.ConfigValues) (probe.Policy, error)
 
 // refreshLeaders reads from all leaders at once, so that a silent one costs only its own partitions.
 func refreshLeaders(
-	ctx context.Context, c *client.Client, memory *probe.Memory, byLeader map[int32][]probe.Query, bytes, nowMs int64,
+	ctx context.Context, c *client.Client, memory *Memory, byLeader map[int32][]probe.Query, effort Effort, nowMs int64,
 ) error {
+	if len(byLeader) == 0 {
+		return nil
+	}
+	allowed, share := allowAll(), effort.Bytes/int64(len(byLeader))
+	if !effort.UsesQuota {
+		allowed = memory.findAllowance(ctx, c)
+	}
 	leaders := slices.Sorted(maps.Keys(byLeader))
 	failures := make([]error, len(leaders))
 	var wg sync.WaitGroup
@@ -208,8 +218,17 @@ func refreshLeaders(
 		source := probe.Leader{Send: func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 			return client.SendTo[kmsg.Response](ctx, c, "readRecordTimes", leader, req)
 		}}
-		budget := probe.Budget{Bytes: bytes / int64(len(leaders))}
-		wg.Go(func() { failures[i] = memory.Refresh(ctx, source, byLeader[leader], budget, nowMs) })
+		budget := probe.Budget{Bytes: min(share, allowed.bytes)}
+		wg.Go(func() {
+			err := memory.records.Refresh(ctx, source, byLeader[leader], budget, nowMs)
+			switch {
+			case errors.Is(err, probe.ErrThrottled):
+				memory.keepAllowance(allowance{0, probe.ErrThrottled}, throttledPause)
+			case errors.Is(err, probe.ErrBudget) && allowed.bytes < share:
+				err = allowed.reason
+			}
+			failures[i] = err
+		})
 	}
 	wg.Wait()
 	return cmp.Or(failures...)

@@ -15,7 +15,6 @@ import (
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
 	"weir/internal/lag"
-	"weir/internal/lag/probe"
 )
 
 const (
@@ -29,7 +28,7 @@ const (
 
 // measureTimes returns why some times are not measured. What it reads is remembered for this viewer alone.
 func measureTimes(ctx context.Context, id *web.Identity, c *client.Client, all statuses) error {
-	memory := web.State(id, func() *probe.Memory { return new(probe.Memory) })
+	memory := web.State(id, func() *group.Memory { return new(group.Memory) })
 	effort := group.Effort{Timeout: timesTimeout, Bytes: timesBytes, Memory: memory}
 	return group.MeasureTimes(ctx, c, slices.Collect(maps.Values(all)), effort)
 }

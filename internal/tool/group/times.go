@@ -30,7 +30,7 @@ func (o Options) measureTimes(ctx context.Context, s *short.Session, listed []gr
 	}
 	effort, advice := group.Effort{Timeout: 2 * time.Second, Bytes: 16 << 20}, "; --time reads more, and waits longer"
 	if o.Times {
-		effort, advice = group.Effort{Timeout: brokerTimeout, Bytes: 256 << 20}, ""
+		effort, advice = group.Effort{Timeout: brokerTimeout, Bytes: 256 << 20, UsesQuota: true}, ""
 	}
 	groups := make([]*group.Status, len(listed))
 	for i, l := range listed {

@@ -2,15 +2,20 @@ package group
 
 import (
 	"context"
+	"errors"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/admin/load"
+	"weir/internal/lag/probe"
 	"weir/internal/tool/internal/short"
 	"weir/internal/tool/internal/short/shorttest"
 	"weir/weirtest"
@@ -128,4 +133,80 @@ func TestMeasuringLeavesATopicUnread(t *testing.T) {
 	asConsume := []kgo.Opt{kgo.ClientID("weir-consume"), kgo.ConsumeTopics("abandoned")}
 	c.Check(client.Library(c.NewClient(asConsume...)).PollFetches(t.Context()).Err())
 	expectReaders(1)
+}
+
+// fetchCounter adds up the responses to a client's fetches.
+type fetchCounter struct{ bytes atomic.Int64 }
+
+func (f *fetchCounter) OnBrokerRead(_ kgo.BrokerMetadata, key int16, bytes int, _, _ time.Duration, _ error) {
+	if key == kmsg.Fetch.Int16() {
+		f.bytes.Add(int64(bytes))
+	}
+}
+
+// startLimited gives the group busy a backlog of 20 kB in each of ten partitions, and its user 10 kB/s.
+func startLimited(t *testing.T, more ...weirtest.Option) (*shorttest.Cluster, *fetchCounter) {
+	const partitions = 10
+	c := startAged(t, nil, append(more, weirtest.Topic("busy", partitions))...)
+	producer := c.NewClient(
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	offsets := group.Offsets{}
+	for p := range int32(partitions) {
+		r := &kgo.Record{Topic: "busy", Partition: p, Value: make([]byte, 20_000)}
+		c.Check(producer.ProduceSync(t.Context(), r).FirstErr())
+		offsets[client.Partition{Topic: "busy", Partition: p}] = 0
+	}
+	c.Check(group.Store(t.Context(), c.Client, "busy", offsets))
+	_, err := kadm.NewClient(client.Library(c.Client)).AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
+		Entity: kadm.ClientQuotaEntity{{Type: "user", Name: new("ANONYMOUS")}},
+		Ops:    []kadm.AlterClientQuotaOp{{Key: "consumer_byte_rate", Value: 10_000}},
+	}})
+	c.Check(err)
+	c.Await(plain, listQuotas, 0, `^1$`)
+	fetched := new(fetchCounter)
+	c.Client = c.NewClient(kgo.WithHooks(fetched))
+	return c, fetched
+}
+
+func listQuotas(ctx context.Context, s *short.Session) error {
+	quotas, err := admin.ReadQuotas(ctx, s.Client)
+	s.Printf("%d", len(quotas))
+	return err
+}
+
+func TestMeasuringSparesASharedQuota(t *testing.T) {
+	c, fetched := startLimited(t)
+	c.Expect(shorttest.Answer("", nil), describe("busy"), 0, `busy 0 0 1 1 not measured .* use up a quota .* --time`)
+	if n := fetched.bytes.Load(); n > 0 {
+		t.Errorf("%d bytes were fetched", n)
+	}
+	c.Expect(plain, describeTimes("busy"), 0, `0 1 1 \d+s .* a quota delays the reads`)
+}
+
+func TestMeasuringReadsLittleIfTheQuotasAreHidden(t *testing.T) {
+	c, fetched := startLimited(t,
+		weirtest.Setting("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+		weirtest.Setting("allow.everyone.if.no.acl.found", "true"), weirtest.Setting("super.users", "User:root"))
+	acl := kadm.NewACLs().Clusters().Allow("User:*").Operations(kadm.OpDescribe)
+	acl.ResourcePatternType(kadm.ACLPatternLiteral)
+	_, err := kadm.NewClient(client.Library(c.Client)).CreateACLs(t.Context(), acl)
+	c.Check(err)
+	c.Await(plain, listQuotas, 1, ``)
+
+	// As in the console, each measurement goes on where the last one has ended.
+	listed, err := group.ListAvailable(t.Context(), c.Client)
+	c.Check(err)
+	busy := []*group.Status{group.Survey(t.Context(), c.Client, listed, time.Minute)["busy"]}
+	effort := group.Effort{Timeout: time.Minute, Bytes: 1 << 30, Memory: new(group.Memory)}
+	measure := func() error { return group.MeasureTimes(t.Context(), c.Client, busy, effort) }
+	if err := measure(); !group.NeedsMoreEffort(err) || fetched.bytes.Load() > 100_000 {
+		t.Fatalf("%d bytes were fetched, and the error is %v", fetched.bytes.Load(), err)
+	}
+	if err := measure(); !errors.Is(err, probe.ErrThrottled) {
+		t.Fatalf("the second measurement returns %v", err)
+	}
+	before := fetched.bytes.Load()
+	if err := measure(); !errors.Is(err, probe.ErrThrottled) || fetched.bytes.Load() != before {
+		t.Errorf("it has fetched again after a delay, and the error is %v", err)
+	}
 }
