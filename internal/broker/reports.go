@@ -9,6 +9,7 @@ import (
 	"weir/internal/base/meaning"
 	"weir/internal/base/notice"
 	"weir/internal/broker/authorizer"
+	"weir/internal/broker/observe"
 	"weir/internal/broker/peers"
 	"weir/internal/config"
 	"weir/internal/config/inforce"
@@ -77,6 +78,13 @@ func (b *Broker) reports() []api.Report {
 		{
 			Key: meaning.ReportTopicUse, Doc: "Who has last written and read the topic on this broker.",
 			Topics: func(c *api.Call) func(*image.Topic) any { return c.DescribeTopicUse(b.traffic) },
+		},
+		{
+			Key: meaning.ReportCleanupSuspended, Doc: "Whether an invalid setting has stopped the topic's cleanup.",
+			Topics: func(*api.Call) func(*image.Topic) any {
+				img, settings := b.image(), b.eff()
+				return func(t *image.Topic) any { return observe.ResolveTopic(img, settings, t.Name).CleanupSuspended }
+			},
 		},
 	}
 }

@@ -15,6 +15,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/base/meaning"
 	"weir/internal/config"
 	"weir/internal/lag"
 	"weir/internal/lag/probe"
@@ -160,7 +161,7 @@ func readPolicies(
 	if len(allowed) == 0 {
 		return nil, denial
 	}
-	keys := slices.Concat(retentionKeys, []string{config.TieredKey, mirror.StateKey})
+	keys := slices.Concat(retentionKeys, []string{config.TieredKey, mirror.StateKey, meaning.ReportCleanupSuspended})
 	configs, err := c.TopicConfigs(ctx, client.AnyNode, allowed, keys...)
 	policies := map[string]probe.Policy{}
 	for topic, values := range configs {
@@ -186,6 +187,7 @@ func parsePolicy(topic string, values client.ConfigValues) (probe.Policy, error)
 	}
 	settings.CleanupDelete, settings.CleanupCompact = cleanup.Delete, cleanup.Compact
 	settings.RetentionMs, settings.RetentionBytes = cleanup.RetentionMs, cleanup.RetentionBytes
+	settings.CleanupSuspended = values[meaning.ReportCleanupSuspended] == "true"
 	if state, ok := values[mirror.StateKey]; ok {
 		var summary mirror.Summary
 		if err := json.Unmarshal([]byte(state), &summary); err != nil {

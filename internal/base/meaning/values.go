@@ -14,6 +14,7 @@ const (
 	ReportLimits             = "weir.limits"
 	ReportTraffic            = "weir.traffic"
 	ReportTopicUse           = "weir.topic.use"
+	ReportCleanupSuspended   = "weir.cleanup.suspended"
 	ReportNotices            = "weir.notices"
 	ReportRemoteStore        = "weir.remote.store"
 	ReportRemoteUsage        = "weir.remote.usage"

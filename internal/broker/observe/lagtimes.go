@@ -91,7 +91,7 @@ func (s *offsetScrape) setTimes(ctx context.Context, times *lagTimes, settings *
 			continue
 		}
 		if _, isKnown := policies[c.Topic]; !isKnown {
-			policies[c.Topic] = resolvePolicy(s.img, settings, c.Topic)
+			policies[c.Topic] = probe.NewPolicy(c.Topic, *ResolveTopic(s.img, settings, c.Topic))
 		}
 		t, _ := s.img.Topic(c.Topic)
 		p, _ := t.Partition(c.Partition)
@@ -111,11 +111,12 @@ func (s *offsetScrape) setTimes(ctx context.Context, times *lagTimes, settings *
 	}
 }
 
-func resolvePolicy(img *image.Image, settings *config.Effective, topic string) probe.Policy {
+// ResolveTopic returns the settings that a topic's logs follow on this broker.
+func ResolveTopic(img *image.Image, settings *config.Effective, topic string) *config.Topic {
 	overrides, _ := policy.ApplyFloor(img, settings, topic)
 	c, _ := settings.StoredTopic(overrides) // the replicas log invalid settings
 	c.Mirrored = !img.MirrorOf(topic).Writable()
-	return probe.NewPolicy(topic, *c)
+	return c
 }
 
 // toSeconds keeps a partial deadline, since an alert should fire by the limit that is known.
