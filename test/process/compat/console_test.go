@@ -51,9 +51,14 @@ var (
 	}
 )
 
+// unreleasedConsolePages are in no release's testdata yet. The next release records them with the others.
+var unreleasedConsolePages = []string{
+	"/clients", "/clients/table", "/topics/usage?name=events", "/topics/users?name=events",
+}
+
 func (s *session) consoleRoutes() (f facts) {
 	t := s.t
-	pages, changes := consolePages, consoleChanges
+	pages, changes := slices.Concat(consolePages, unreleasedConsolePages), consoleChanges
 	if s.cluster.hasFormat7() {
 		pages = slices.Concat(pages, format7ConsolePages)
 		changes = slices.Concat(changes, format7ConsoleChanges)

@@ -37,7 +37,13 @@ func TestReleasedInterfacesRemain(t *testing.T) {
 	for _, r := range releases {
 		t.Run(r.commit, func(t *testing.T) {
 			t.Parallel()
-			r.expectOffered(t, r.interfacesOf(t, testnode.Binary(t)))
+			current := r.interfacesOf(t, testnode.Binary(t))
+			r.expectOffered(t, current)
+			for _, path := range unreleasedConsolePages {
+				if r.extended() && !slices.Contains(current["console.txt"], "GET "+path+" 200") {
+					t.Errorf("the console no longer offers %s", path)
+				}
+			}
 		})
 	}
 }
