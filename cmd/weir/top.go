@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"weir/internal/admin/load"
 	"weir/internal/tool/top"
 )
 
@@ -28,11 +29,11 @@ At a terminal the table refreshes. Otherwise it is printed once.`,
 		Example: "  weir top\n  weir top --by topic\n  weir top --changed\n  weir top --output json",
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
-			case !slices.Contains([]string{"client", "user", "address", top.ByTopic}, o.By):
+			case !slices.Contains(load.ListGroupings(), load.By(o.By)):
 				return fmt.Errorf("--by %q: it can be client, user, address or topic", o.By)
 			case o.Limit < 0:
 				return errors.New("--limit cannot be negative")
-			case o.Changed && o.By == top.ByTopic:
+			case o.Changed && load.By(o.By) == load.ByTopic:
 				return errors.New("--changed compares clients, so it cannot be used with --by topic")
 			}
 			return arguments(0, 0)(cmd, args)

@@ -17,15 +17,16 @@ type Rates struct {
 	Requests, Busy, BytesIn, BytesOut, Written, Read, Errors, Throttled, EmptyFetches, Connects float64
 }
 
-func perSecond(n, ms int64) float64 { return float64(n) * 1000 / float64(max(ms, 1)) }
+// PerSecond returns the rate of a count over some milliseconds.
+func PerSecond(n, ms int64) float64 { return float64(n) * 1000 / float64(max(ms, 1)) }
 
 func toRates(c traffic.Counts, ms int64) Rates {
 	return Rates{
-		Requests: perSecond(c.Requests, ms), Busy: perSecond(c.BusyNanos, ms) / 1e9,
-		BytesIn: perSecond(c.BytesIn, ms), BytesOut: perSecond(c.BytesOut, ms),
-		Written: perSecond(c.Written, ms), Read: perSecond(c.Read, ms),
-		Errors: perSecond(c.Errors, ms), Throttled: perSecond(c.Throttled, ms),
-		EmptyFetches: perSecond(c.EmptyFetches, ms), Connects: perSecond(c.Connects, ms),
+		Requests: PerSecond(c.Requests, ms), Busy: PerSecond(c.BusyNanos, ms) / 1e9,
+		BytesIn: PerSecond(c.BytesIn, ms), BytesOut: PerSecond(c.BytesOut, ms),
+		Written: PerSecond(c.Written, ms), Read: PerSecond(c.Read, ms),
+		Errors: PerSecond(c.Errors, ms), Throttled: PerSecond(c.Throttled, ms),
+		EmptyFetches: PerSecond(c.EmptyFetches, ms), Connects: PerSecond(c.Connects, ms),
 	}
 }
 
@@ -51,7 +52,11 @@ const (
 	ByClient  By = "client"
 	ByUser    By = "user"
 	ByAddress By = "address"
+	ByTopic   By = "topic" // its rows come from GroupByTopic
 )
+
+// ListGroupings returns all values of By.
+func ListGroupings() []By { return []By{ByClient, ByUser, ByAddress, ByTopic} }
 
 func (by By) selectKey(s traffic.Source) traffic.Source {
 	var key traffic.Source
@@ -233,8 +238,8 @@ func (l Load) GroupByTopic() []*TopicRow {
 	for _, report := range l.Reports {
 		for _, t := range report.Topics {
 			rows[t.Topic] = cmp.Or(rows[t.Topic], &TopicRow{Topic: t.Topic})
-			rows[t.Topic].Written += perSecond(t.Written, report.NowMs)
-			rows[t.Topic].Read += perSecond(t.Read, report.NowMs)
+			rows[t.Topic].Written += PerSecond(t.Written, report.NowMs)
+			rows[t.Topic].Read += PerSecond(t.Read, report.NowMs)
 		}
 	}
 	most := map[string]float64{}
@@ -270,3 +275,14 @@ func DescribeID(c traffic.Client) string {
 	}
 	return c.ID
 }
+
+// Summarize returns the first name and the number of the others, or "" if there is none.
+func Summarize(names []string) string {
+	if len(names) <= 1 {
+		return strings.Join(names, "")
+	}
+	return fmt.Sprintf("%s +%d", names[0], len(names)-1)
+}
+
+// FormatBusy returns Rates.Busy in percent of one thread.
+func FormatBusy(threads float64) string { return fmt.Sprintf("%.1f%%", 100*threads) }

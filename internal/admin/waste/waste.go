@@ -77,7 +77,7 @@ type sample struct {
 	report *traffic.Report
 }
 
-func (s sample) perSecond(n int64) float64   { return float64(n) * 1000 / float64(s.report.NowMs) }
+func (s sample) perSecond(n int64) float64   { return load.PerSecond(n, s.report.NowMs) }
 func (s sample) threads(nanos int64) float64 { return s.perSecond(nanos) / 1e9 }
 
 func (s sample) findAPI(key kmsg.Key) traffic.API {

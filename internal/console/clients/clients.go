@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,7 +29,6 @@ const (
 	tablePath = "/clients/table"
 
 	refresh  = 3 * time.Second
-	byTopic  = load.By("topic")
 	maxLoops = 3 // that get a notice
 )
 
@@ -42,12 +42,11 @@ func Register(rt *web.Router) {
 func getReadRight() web.Right { return web.OnCluster(kmsg.ACLOperationDescribeConfigs) }
 
 func parseGrouping(r *web.Request) (load.By, error) {
-	switch by := cmp.Or(load.By(r.Value("view")), load.ByClient); by {
-	case load.ByClient, load.ByUser, load.ByAddress, byTopic:
-		return by, nil
-	default:
+	by := cmp.Or(load.By(r.Value("view")), load.ByClient)
+	if !slices.Contains(load.ListGroupings(), by) {
 		return "", web.Invalid("The view must be client, user, address or topic, not %.40q.", by)
 	}
+	return by, nil
 }
 
 func showPage(r *web.Request) (web.Page, error) {
@@ -56,7 +55,7 @@ func showPage(r *web.Request) (web.Page, error) {
 		return web.Page{}, err
 	}
 	var tabs []ui.Link
-	for _, by := range []load.By{load.ByClient, load.ByUser, load.ByAddress, byTopic} {
+	for _, by := range load.ListGroupings() {
 		name := string(by)
 		tabs = append(tabs, ui.Link{Label: "By " + name, URL: ui.URL(pagePath, "view", name), Current: by == current})
 	}
@@ -110,7 +109,7 @@ func showTable(r *web.Request) (g.Node, error) {
 	}
 	content = append(content, showUnmeasured(m.Unmeasured))
 	address := &url.URL{Path: pagePath, RawQuery: r.URL.RawQuery}
-	if by == byTopic {
+	if by == load.ByTopic {
 		return append(content, newTopicTable(address).Render(m.GroupByTopic())), nil
 	}
 	return append(content, showRows(r, address, by, m.Group(by))), nil

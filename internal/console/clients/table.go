@@ -24,18 +24,17 @@ func newNumberColumn[T any](title string, value func(T) float64, format func(flo
 }
 
 func formatBytes(perSecond float64) string { return ui.Size(int64(perSecond)) }
-func formatBusy(threads float64) string    { return fmt.Sprintf("%.1f%%", 100*threads) }
 
 func showRows(r *web.Request, address *url.URL, by load.By, rows []*load.Row) g.Node {
 	columns := append(listNameColumns(by),
 		newNumberColumn("Conns", func(r *load.Row) float64 { return float64(r.Connections) }, ui.Compact),
 		newNumberColumn("Req/s", func(r *load.Row) float64 { return r.Now.Requests }, ui.Compact),
-		newNumberColumn("Busy", func(r *load.Row) float64 { return r.Now.Busy }, formatBusy),
+		newNumberColumn("Busy", func(r *load.Row) float64 { return r.Now.Busy }, load.FormatBusy),
 		newNumberColumn("In/s", func(r *load.Row) float64 { return r.Now.BytesIn }, formatBytes),
 		newNumberColumn("Out/s", func(r *load.Row) float64 { return r.Now.BytesOut }, formatBytes),
 		newNumberColumn("Errors/s", func(r *load.Row) float64 { return r.Now.Errors }, ui.Compact),
 		column{Title: "Change", Cell: showChange},
-		column{Title: "Mostly", Cell: func(r *load.Row) g.Node { return showText(r.DescribeMostly()) }},
+		column{Title: "Mostly", Cell: func(r *load.Row) g.Node { return ui.EscapedName(r.DescribeMostly()) }},
 		column{Cell: func(row *load.Row) g.Node {
 			q, canLimit := proposeQuota(row, by, rows)
 			return g.If(canLimit, offerQuota(r, "Limit", q))
@@ -57,14 +56,14 @@ func listNameColumns(by load.By) []column {
 	first := func(title string, name func(*load.Row) string) column {
 		return column{Title: title, Compare: ui.By(name), Cell: func(r *load.Row) g.Node {
 			if by == load.ByClient {
-				return g.Group{showText(name(r)), h.Div(ui.Muted(summarize(r.Libraries)))}
+				return g.Group{ui.EscapedName(name(r)), h.Div(ui.Muted(load.Summarize(r.Libraries)))}
 			}
-			return g.Group{showText(name(r)), g.If(r.Kind == traffic.Node, ui.Muted(" "+load.DescribeID(r.Client)))}
+			return g.Group{ui.EscapedName(name(r)), g.If(r.Kind == traffic.Node, ui.Muted(" "+load.DescribeID(r.Client)))}
 		}}
 	}
 	user := func(r *load.Row) string { return load.DescribeUser(r.Client) }
 	addresses := column{Title: "Address", Cell: func(r *load.Row) g.Node {
-		return h.Span(ui.Tooltip(strings.Join(r.Addresses, ", ")), ui.Text(summarize(r.Addresses)))
+		return h.Span(ui.Tooltip(strings.Join(r.Addresses, ", ")), ui.Text(load.Summarize(r.Addresses)))
 	}}
 	switch by {
 	case load.ByUser:
@@ -74,17 +73,9 @@ func listNameColumns(by load.By) []column {
 	}
 	return []column{
 		first("Client id", func(r *load.Row) string { return load.DescribeID(r.Client) }),
-		{Title: "User", Compare: ui.By(user), Cell: func(r *load.Row) g.Node { return showText(user(r)) }},
+		{Title: "User", Compare: ui.By(user), Cell: func(r *load.Row) g.Node { return ui.EscapedName(user(r)) }},
 		addresses,
 	}
-}
-
-// showText is ui.Name for what the broker has escaped already.
-func showText(text string) g.Node {
-	if text == "" {
-		return ui.None()
-	}
-	return g.El("bdi", h.Class("name"), ui.Text(text))
 }
 
 func showChange(r *load.Row) g.Node {
@@ -95,13 +86,6 @@ func showChange(r *load.Row) g.Node {
 		return ui.Badge(ui.Info, change)
 	}
 	return ui.None()
-}
-
-func summarize(names []string) string {
-	if len(names) <= 1 {
-		return strings.Join(names, "")
-	}
-	return fmt.Sprintf("%s +%d", names[0], len(names)-1)
 }
 
 // proposeQuota returns a quota without a value for exactly the row, or false if none can name it, or if it would limit
@@ -142,7 +126,7 @@ func newTopicTable(address *url.URL) ui.Table[*load.TopicRow] {
 				if r.Main == nil {
 					return ui.None()
 				}
-				return showText(waste.DescribeClient(*r.Main))
+				return ui.EscapedName(waste.DescribeClient(*r.Main))
 			}},
 		},
 	}

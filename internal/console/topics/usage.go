@@ -79,9 +79,8 @@ func renderUsers(t *usage.Topic) g.Node {
 			return show(u.Client)
 		}
 	}
-	// The brokers have already quoted odd names, which ui.Name would do again.
 	name := func(describe func(traffic.Client) string) func(usage.User) g.Node {
-		return cell(func(u *traffic.User) g.Node { return g.El("bdi", h.Class("name"), ui.Text(describe(u.Client))) })
+		return cell(func(u *traffic.User) g.Node { return ui.EscapedName(describe(u.Client)) })
 	}
 	rate := func(u *traffic.User) g.Node { return ui.Text(ui.Size(int64(u.BytesPerSecond)) + "/s") }
 	return ui.Table[usage.User]{

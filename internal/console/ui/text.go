@@ -65,6 +65,14 @@ func Name(s string) g.Node {
 	return g.El("bdi", h.Class("name"), g.If(short != s, Tooltip(s)), g.Text(escape.Name(short)))
 }
 
+// EscapedName is Name for what a broker has escaped and shortened already.
+func EscapedName(s string) g.Node {
+	if s == "" {
+		return None()
+	}
+	return g.El("bdi", h.Class("name"), Text(s))
+}
+
 // ShortName is Name for a narrow place: beyond limit characters it keeps both ends, and the whole name is its tooltip.
 func ShortName(s string, limit int) g.Node {
 	short := shortenTo(s, limit, limit/2)

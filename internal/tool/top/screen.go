@@ -84,7 +84,7 @@ func (w window) fitTable(t *cli.Table, o Options) ([]string, error) {
 	if o.Changed {
 		needed = append(needed, "change")
 	}
-	if o.By == ByTopic {
+	if load.By(o.By) == load.ByTopic {
 		needed = t.Columns
 	}
 	optional = slices.DeleteFunc(optional, func(column string) bool { return slices.Contains(needed, column) })

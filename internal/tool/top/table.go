@@ -20,10 +20,10 @@ func tabulate(l load.Load, o Options, isData bool) cli.Table {
 	for _, u := range l.Unmeasured {
 		unmeasured = append(unmeasured, u.Broker)
 	}
-	if o.By == ByTopic {
+	by := load.By(o.By)
+	if by == load.ByTopic {
 		return tabulateTopics(l.GroupByTopic(), o.Limit, isData, unmeasured)
 	}
-	by := load.By(o.By)
 	rows := l.Group(by)
 	if o.Changed {
 		rows = slices.DeleteFunc(rows, func(r *load.Row) bool { return r.DescribeChange() == "" })
@@ -45,9 +45,9 @@ func split[T any](rows []T, limit int) (shown, rest []T) {
 func tabulateText(shown, rest []*load.Row, by load.By) cli.Table {
 	var t cli.Table
 	add := func(names []any, r *load.Row, change, mostly, library string) {
-		t.Add(append(names, r.Connections, formatRate(r.Now.Requests), fmt.Sprintf("%.1f%%", 100*r.Now.Busy),
+		t.Add(append(names, r.Connections, formatRate(r.Now.Requests), load.FormatBusy(r.Now.Busy),
 			formatBytes(r.Now.BytesIn), formatBytes(r.Now.BytesOut), formatRate(r.Now.Errors),
-			cmp.Or(change, "-"), cmp.Or(mostly, "-"), library)...)
+			cmp.Or(change, "-"), cmp.Or(mostly, "-"), cmp.Or(library, "-"))...)
 	}
 	switch by {
 	case load.ByUser:
@@ -60,7 +60,7 @@ func tabulateText(shown, rest []*load.Row, by load.By) cli.Table {
 	for _, r := range shown {
 		cells := map[string]string{
 			"user": load.DescribeUser(r.Client), "client": shorten(load.DescribeID(r.Client), maxIDRunes),
-			"address": summarize(r.Addresses),
+			"address": cmp.Or(load.Summarize(r.Addresses), "-"),
 		}
 		if r.Kind == traffic.Node && by != load.ByClient {
 			cells[t.Columns[0]] += " " + load.DescribeID(r.Client)
@@ -73,7 +73,7 @@ func tabulateText(shown, rest []*load.Row, by load.By) cli.Table {
 		if !r.HasBefore {
 			change = "?"
 		}
-		add(names, r, change, r.DescribeMostly(), summarize(r.Libraries))
+		add(names, r, change, r.DescribeMostly(), load.Summarize(r.Libraries))
 	}
 	if len(rest) > 0 {
 		var sum load.Row
@@ -83,7 +83,7 @@ func tabulateText(shown, rest []*load.Row, by load.By) cli.Table {
 		}
 		names := slices.Repeat([]any{"-"}, len(t.Columns))
 		names[0] = fmt.Sprintf("(%d more)", len(rest))
-		add(names, &sum, "", "", "-")
+		add(names, &sum, "", "", "")
 	}
 	t.Columns = append(t.Columns, "conns", "req/s", "busy", "in/s", "out/s", "errors/s", "change", "mostly", "library")
 	return t
@@ -149,16 +149,6 @@ func shorten(name string, maxRunes int) string {
 	head := (maxRunes - len(gap)) / 2
 	tail := maxRunes - len(gap) - head
 	return string(runes[:head]) + gap + string(runes[len(runes)-tail:])
-}
-
-func summarize(names []string) string {
-	switch len(names) {
-	case 0:
-		return "-"
-	case 1:
-		return names[0]
-	}
-	return fmt.Sprintf("%s +%d", names[0], len(names)-1)
 }
 
 func formatRate(perSecond float64) string {

@@ -15,9 +15,6 @@ import (
 
 const refreshInterval = 2 * time.Second
 
-// ByTopic is the value of Options.By beside those of load.By.
-const ByTopic = "topic"
-
 // Options are the command's flags.
 type Options struct {
 	By      string

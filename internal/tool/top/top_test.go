@@ -43,7 +43,7 @@ func TestScreenFitsWindow(t *testing.T) {
 		{window{30, 10}, Options{By: "client", Limit: 20}, []string{"counter-"}},
 		{window{45, 24}, Options{By: "address", Limit: 20}, []string{"192.168.100.200"}},
 		{window{45, 24}, Options{By: "user", Limit: 20, Changed: true}, []string{"CHANGE"}},
-		{window{20, 24}, Options{By: ByTopic, Limit: 20}, []string{"IN/S"}},
+		{window{20, 24}, Options{By: "topic", Limit: 20}, []string{"IN/S"}},
 		{window{math.MaxInt, math.MaxInt}, Options{By: "client"}, []string{"title\n\n", "consumer-199 ", "LIBRARY"}},
 	} {
 		lines, err := c.layOut("title", newCrowd(), c.Options)
