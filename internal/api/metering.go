@@ -34,8 +34,8 @@ func (c *Call) readsPassively() bool {
 }
 
 func (c *Call) countWrite(t *image.Topic, bytes int) {
-	moved := traffic.Moved{Name: t.Name, Bytes: int64(bytes)}
-	c.Conn.Meter().CountTopic(traffic.Access{Topic: t.ID, Write: true}, moved)
+	transfer := traffic.Transfer{Name: t.Name, Bytes: int64(bytes)}
+	c.Conn.Meter().CountTopic(traffic.Access{Topic: t.ID, Write: true}, transfer)
 }
 
 // countReads counts the records that a consumer gets. From time to time it also counts the topics for which the
@@ -47,7 +47,8 @@ func (f *consumerFetch) countReads() {
 	}
 	isPassive := f.call.readsPassively()
 	count := func(p *fetchPart, bytes int64) {
-		m.CountTopic(traffic.Access{Topic: p.topicID}, traffic.Moved{Name: p.topic, Bytes: bytes, Passive: isPassive})
+		transfer := traffic.Transfer{Name: p.topic, Bytes: bytes, Passive: isPassive}
+		m.CountTopic(traffic.Access{Topic: p.topicID}, transfer)
 	}
 	for _, p := range f.order {
 		if size := p.row.Size(); size > 0 {
@@ -82,13 +83,13 @@ func (x *shareExchange) countReads(s *delivery.Session) {
 		if row.fetched == nil || !exists {
 			continue
 		}
-		moved := traffic.Moved{Name: t.Name}
+		transfer := traffic.Transfer{Name: t.Name}
 		for _, region := range row.fetched.Regions {
-			moved.Bytes += region.N
+			transfer.Bytes += region.N
 		}
-		if moved.Bytes > 0 {
+		if transfer.Bytes > 0 {
 			isEmpty = false
-			m.CountTopic(traffic.Access{Topic: t.ID}, moved)
+			m.CountTopic(traffic.Access{Topic: t.ID}, transfer)
 		}
 	}
 	isFirst := m.CountFetch(isEmpty)
@@ -97,7 +98,7 @@ func (x *shareExchange) countReads(s *delivery.Session) {
 	}
 	for _, id := range s.ListPartitions() {
 		if t, exists := img.TopicByID(id.Topic); exists {
-			m.CountTopic(traffic.Access{Topic: t.ID}, traffic.Moved{Name: t.Name})
+			m.CountTopic(traffic.Access{Topic: t.ID}, traffic.Transfer{Name: t.Name})
 		}
 	}
 }

@@ -32,7 +32,7 @@ type HintTopic struct {
 }
 
 // Save returns what Restore needs.
-func (t *Table) Save(stoppedEpoch int64, now Moment) Hint {
+func (t *Table) Save(stoppedEpoch int64, now ClockReading) Hint {
 	h := Hint{Version: hintVersion, StoppedEpoch: stoppedEpoch, Brokers: t.brokers}
 	h.Topics = make([]HintTopic, 0, len(t.topics))
 	for id := range t.topics {
@@ -43,12 +43,12 @@ func (t *Table) Save(stoppedEpoch int64, now Moment) Hint {
 
 // Restore fills a new table. Watching continues only if the hint is from the end of the broker's previous run, whose
 // epoch is cleanEpoch. After a crash or a run of another program, uses may be missing.
-func (t *Table) Restore(h Hint, cleanEpoch int64, now Moment) {
+func (t *Table) Restore(h Hint, cleanEpoch int64, now ClockReading) {
 	isComplete := cleanEpoch >= 0 && h.StoppedEpoch == cleanEpoch
 	t.brokers = h.Brokers
 	for _, saved := range h.Topics {
 		restored := t.findTopic(saved.ID, "", now)
-		restored.writes, restored.reads = t.restoreSide(saved.Writes, now), t.restoreSide(saved.Reads, now)
+		restored.writes, restored.reads = t.restoreActivity(saved.Writes, now), t.restoreActivity(saved.Reads, now)
 		if isComplete {
 			restored.sinceMs = now.MonotonicMs - saved.WatchedMs
 			t.sinceMs = min(t.sinceMs, restored.sinceMs)
@@ -56,12 +56,12 @@ func (t *Table) Restore(h Hint, cleanEpoch int64, now Moment) {
 	}
 }
 
-func (t *Table) restoreSide(saved Side, now Moment) side {
+func (t *Table) restoreActivity(saved Activity, now ClockReading) activity {
 	if saved.Last == nil {
-		return side{}
+		return activity{}
 	}
-	restore := func(l Last) Moment { return Moment{now.MonotonicMs - l.AgeMs, l.WallMs} }
-	s := side{isUsed: true, omitted: saved.Omitted, last: restore(*saved.Last)}
+	restore := func(l Last) ClockReading { return ClockReading{now.MonotonicMs - l.AgeMs, l.WallMs} }
+	s := activity{isUsed: true, omitted: saved.Omitted, last: restore(*saved.Last)}
 	for _, u := range saved.Users {
 		s.users = append(s.users, &user{client: u.Client, last: restore(u.Last)})
 		t.users++

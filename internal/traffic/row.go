@@ -21,7 +21,7 @@ const (
 	Tool        Kind = "tool" // Weir's commands, console, backups and mirrors
 )
 
-// Client is a user and a client id. Both have passed through Name.
+// Client is a user and a client id. Both have passed through SanitizeName.
 type Client struct {
 	User string `json:"user"`
 	ID   string `json:"id"`
@@ -51,8 +51,8 @@ const (
 	cutMark      = "..."
 )
 
-// Name returns a client's text as short, printable UTF-8. Ordinary names stay as they are.
-func Name(text string) string {
+// SanitizeName returns a client's text as short, printable UTF-8. Ordinary names stay as they are.
+func SanitizeName(text string) string {
 	name := escape.Name(text[:min(len(text), 2*maxNameBytes)])
 	if len(name) <= maxNameBytes {
 		return name
@@ -60,7 +60,7 @@ func Name(text string) string {
 	return strings.ToValidUTF8(name[:maxNameBytes], "") + cutMark
 }
 
-// IsExact reports whether Name has certainly left a name unchanged, so that a quota can use it.
+// IsExact reports whether SanitizeName has certainly left a name unchanged, so that a quota can use it.
 func IsExact(name string) bool {
 	return !strings.HasPrefix(name, `"`) && !strings.HasSuffix(name, cutMark)
 }

@@ -24,8 +24,8 @@ const (
 	manyIDs = 10
 )
 
-// Moment is a time on both clocks. Only the monotonic one decides anything.
-type Moment struct{ MonotonicMs, WallMs int64 }
+// ClockReading is a time on both clocks. Only the monotonic one decides anything.
+type ClockReading struct{ MonotonicMs, WallMs int64 }
 
 // Access is a way of using a topic.
 type Access struct {
@@ -33,8 +33,8 @@ type Access struct {
 	Write bool
 }
 
-// Moved is how much one access has moved.
-type Moved struct {
+// Transfer is the bytes of one access.
+type Transfer struct {
 	Name  string // of the topic
 	Bytes int64
 	// Passive marks a look at the records that does not keep the topic in use, such as a backup.
@@ -47,7 +47,7 @@ type Sample struct {
 	Library string
 	Counts
 	APIs   []API
-	Topics map[Access]Moved
+	Topics map[Access]Transfer
 }
 
 type period struct {
@@ -69,25 +69,25 @@ type Table struct {
 }
 
 // NewTable returns a table that watches from now on.
-func NewTable(now Moment) *Table {
+func NewTable(now ClockReading) *Table {
 	return &Table{
 		recent: []period{{now.MonotonicMs, rows{}}}, topics: map[uuid.UUID]*topic{}, sinceMs: now.MonotonicMs,
 	}
 }
 
 // Add counts a sample, and keeps none of its memory but the strings.
-func (t *Table) Add(s *Sample, now Moment) {
+func (t *Table) Add(s *Sample, now ClockReading) {
 	current := t.recent[len(t.recent)-1].rows
 	row := current.find(s.Source)
 	row.add(&Row{Library: s.Library, Now: s.Counts, APIs: s.APIs})
-	for access, moved := range s.Topics {
-		t.recordAccess(s.Client, access, moved, now)
+	for access, transfer := range s.Topics {
+		t.recordAccess(s.Client, access, transfer, now)
 		switch {
-		case moved.Bytes == 0:
+		case transfer.Bytes == 0:
 		case access.Write:
-			row.addTopic(TopicBytes{Topic: moved.Name, Written: moved.Bytes})
+			row.addTopic(TopicBytes{Topic: transfer.Name, Written: transfer.Bytes})
 		default:
-			row.addTopic(TopicBytes{Topic: moved.Name, Read: moved.Bytes})
+			row.addTopic(TopicBytes{Topic: transfer.Name, Read: transfer.Bytes})
 		}
 	}
 	if len(current) > 2*maxRows {
@@ -96,7 +96,7 @@ func (t *Table) Add(s *Sample, now Moment) {
 }
 
 // Rotate begins a new period.
-func (t *Table) Rotate(now Moment) {
+func (t *Table) Rotate(now ClockReading) {
 	t.number++
 	t.recent = append(t.recent, period{now.MonotonicMs, rows{}})
 	if len(t.recent) <= recentPeriods {
@@ -139,7 +139,7 @@ type Open struct {
 }
 
 // Report returns the load without the list of topics, for which there is ListTopics.
-func (t *Table) Report(open map[Source]Open, now Moment) Report {
+func (t *Table) Report(open map[Source]Open, now ClockReading) Report {
 	report := Report{NowMs: max(now.MonotonicMs-t.recent[0].startMs, 1)}
 	all := rows{}
 	for source, o := range open {

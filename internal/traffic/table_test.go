@@ -14,7 +14,7 @@ import (
 
 const hourMs = 3_600_000
 
-func at(ms int64) Moment { return Moment{MonotonicMs: ms, WallMs: 1e12 + ms} }
+func at(ms int64) ClockReading { return ClockReading{MonotonicMs: ms, WallMs: 1e12 + ms} }
 
 func sample(id string, requests int64) *Sample {
 	return &Sample{
@@ -26,9 +26,9 @@ func sample(id string, requests int64) *Sample {
 
 func topicID(n int) uuid.UUID { return uuid.UUID{1, byte(n), byte(n >> 8)} }
 
-func use(id string, topic int, write bool, moved Moved) *Sample {
+func use(id string, topic int, write bool, transfer Transfer) *Sample {
 	s := sample(id, 1)
-	s.Topics = map[Access]Moved{{topicID(topic), write}: moved}
+	s.Topics = map[Access]Transfer{{topicID(topic), write}: transfer}
 	return s
 }
 
@@ -101,14 +101,14 @@ func TestManyUsersKeepTheSumAndTheBound(t *testing.T) {
 
 func TestTopicKeepsItsHeaviestUsersAndIgnoresPassiveOnes(t *testing.T) {
 	table := NewTable(at(0))
-	table.Add(use("heavy", 1, true, Moved{Name: "orders", Bytes: 5000}), at(1000))
+	table.Add(use("heavy", 1, true, Transfer{Name: "orders", Bytes: 5000}), at(1000))
 	for i := range 100 {
-		table.Add(use(fmt.Sprint("light-", i), 1, true, Moved{Name: "orders", Bytes: 1}), at(2000))
+		table.Add(use(fmt.Sprint("light-", i), 1, true, Transfer{Name: "orders", Bytes: 1}), at(2000))
 	}
-	table.Add(use("weir-backup", 1, false, Moved{Name: "orders", Bytes: 7, Passive: true}), at(2000))
+	table.Add(use("weir-backup", 1, false, Transfer{Name: "orders", Bytes: 7, Passive: true}), at(2000))
 	got := table.DescribeTopic(topicID(1), at(5000))
 	writers := got.Writes.Users
-	if len(writers) != maxSideUsers || writers[0].ID != "heavy" || writers[0].BytesPerSecond != 1000 {
+	if len(writers) != maxActivityUsers || writers[0].ID != "heavy" || writers[0].BytesPerSecond != 1000 {
 		t.Errorf("writers: %+v", writers)
 	}
 	if !got.Writes.Omitted || got.Writes.Last.AgeMs != 3000 || got.Reads.Last != nil || got.WatchedMs != 4000 {
@@ -137,17 +137,17 @@ func TestWatchingContinuesOnlyWithCompleteEvidence(t *testing.T) {
 	} {
 		old := NewTable(at(0))
 		old.SetBrokers([]int32{1, 2}, at(0))
-		old.Add(use("ledger", 1, false, Moved{Name: "orders"}), at(0))
+		old.Add(use("ledger", 1, false, Transfer{Name: "orders"}), at(0))
 		data, _ := old.Save(c.stopped, at(hourMs)).Encode()
 		hint, err := ParseHint(data)
 		if err != nil {
 			t.Fatal(err)
 		}
-		start := Moment{WallMs: 9e12} // the wall clock has jumped
+		start := ClockReading{WallMs: 9e12} // the wall clock has jumped
 		table := NewTable(start)
 		table.Restore(hint, c.clean, start)
 		table.SetBrokers(c.brokers, start)
-		got := table.DescribeTopic(topicID(1), Moment{10, 9e12})
+		got := table.DescribeTopic(topicID(1), ClockReading{10, 9e12})
 		if got.WatchedMs != c.watchedMs || got.Reads.Last.AgeMs != hourMs+10 || got.Reads.Users[0].ID != "ledger" {
 			t.Errorf("%s: %+v", name, got)
 		}
@@ -175,7 +175,7 @@ func TestMemoryWithAMillionIDsAnd50000Topics(t *testing.T) {
 	var most int64
 	for i := range ids {
 		now := at(int64(i) * 2 * hourMs / int64(ids))
-		table.Add(use(Name(fmt.Sprint(i, padding)), i%50_000, i%3 == 0, Moved{Name: "topic", Bytes: 1}), now)
+		table.Add(use(SanitizeName(fmt.Sprint(i, padding)), i%50_000, i%3 == 0, Transfer{Name: "topic", Bytes: 1}), now)
 		if i%(ids/50) == 0 {
 			table.Rotate(now)
 		}
@@ -196,7 +196,7 @@ func FuzzParse(f *testing.F) {
 	f.Add(`{"version":1,"topics":[{"watchedMs":5,"reads":{"last":{"ageMs":1},"users":[{"id":"a"}]}}]}`)
 	f.Add("\x1b[2J\xff" + strings.Repeat("é", 300))
 	f.Fuzz(func(t *testing.T, text string) {
-		name := Name(text)
+		name := SanitizeName(text)
 		if !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) ||
 			len(name) > maxNameBytes+len(cutMark) || IsExact(name) && name != text {
 			t.Errorf("%q became %q", text, name)

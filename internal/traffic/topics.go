@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// maxSideUsers bounds the writers of one topic, and its readers.
-	maxSideUsers = 8
+	// maxActivityUsers bounds the writers of one topic, and its readers.
+	maxActivityUsers = 8
 	// maxUsers bounds them in all topics together.
 	maxUsers = 12_000
 )
@@ -40,15 +40,15 @@ func (w window) sum(number int64) (total int64) {
 
 type user struct {
 	client Client
-	last   Moment
+	last   ClockReading
 	window
 }
 
-// side is a topic's writing or its reading.
-type side struct {
+// activity is a topic's writing or its reading.
+type activity struct {
 	isUsed  bool
 	omitted bool // users have been forgotten
-	last    Moment
+	last    ClockReading
 	window
 	users []*user
 }
@@ -56,10 +56,10 @@ type side struct {
 type topic struct {
 	name          string
 	sinceMs       int64 // when this broker first saw it
-	writes, reads side
+	writes, reads activity
 }
 
-func (t *Table) findTopic(id uuid.UUID, name string, now Moment) *topic {
+func (t *Table) findTopic(id uuid.UUID, name string, now ClockReading) *topic {
 	found := t.topics[id]
 	if found == nil {
 		found = &topic{sinceMs: now.MonotonicMs}
@@ -71,14 +71,14 @@ func (t *Table) findTopic(id uuid.UUID, name string, now Moment) *topic {
 	return found
 }
 
-func (t *Table) recordAccess(c Client, access Access, moved Moved, now Moment) {
-	used := t.findTopic(access.Topic, moved.Name, now)
+func (t *Table) recordAccess(c Client, access Access, transfer Transfer, now ClockReading) {
+	used := t.findTopic(access.Topic, transfer.Name, now)
 	s := &used.reads
 	if access.Write {
 		s = &used.writes
 	}
-	s.add(t.number, moved.Bytes)
-	if moved.Passive {
+	s.add(t.number, transfer.Bytes)
+	if transfer.Passive {
 		return
 	}
 	t.uses++
@@ -90,10 +90,10 @@ func (t *Table) recordAccess(c Client, access Access, moved Moved, now Moment) {
 		t.users++
 	}
 	s.users[i].last = now
-	s.users[i].add(t.number, moved.Bytes)
-	if len(s.users) > maxSideUsers {
+	s.users[i].add(t.number, transfer.Bytes)
+	if len(s.users) > maxActivityUsers {
 		slices.SortFunc(s.users, t.compareUsers)
-		s.users, s.omitted = slices.Delete(s.users, maxSideUsers, len(s.users)), true
+		s.users, s.omitted = slices.Delete(s.users, maxActivityUsers, len(s.users)), true
 		t.users--
 	}
 	if t.users > maxUsers {
@@ -109,7 +109,7 @@ func (t *Table) compareUsers(a, b *user) int {
 	return cmp.Or(cmp.Compare(b.sum(t.number), a.sum(t.number)), cmp.Compare(b.last.MonotonicMs, a.last.MonotonicMs))
 }
 
-func (t *Table) sides(yield func(*side) bool) {
+func (t *Table) activities(yield func(*activity) bool) {
 	for _, used := range t.topics {
 		if !yield(&used.writes) || !yield(&used.reads) {
 			return
@@ -120,7 +120,7 @@ func (t *Table) sides(yield func(*side) bool) {
 // forgetUsers keeps the names of half of maxUsers. The topics keep their last uses.
 func (t *Table) forgetUsers() {
 	all := make([]*user, 0, t.users)
-	for s := range t.sides {
+	for s := range t.activities {
 		all = append(all, s.users...)
 	}
 	slices.SortFunc(all, t.compareUsers)
@@ -129,7 +129,7 @@ func (t *Table) forgetUsers() {
 	for _, u := range all[:t.users] {
 		kept[u] = true
 	}
-	for s := range t.sides {
+	for s := range t.activities {
 		before := len(s.users)
 		s.users = slices.DeleteFunc(s.users, func(u *user) bool { return !kept[u] })
 		s.omitted = s.omitted || len(s.users) < before
@@ -140,7 +140,7 @@ func (t *Table) forgetUsers() {
 }
 
 // SetTopics begins to watch new topics, and forgets deleted ones.
-func (t *Table) SetTopics(all iter.Seq2[uuid.UUID, string], exists func(uuid.UUID) bool, now Moment) {
+func (t *Table) SetTopics(all iter.Seq2[uuid.UUID, string], exists func(uuid.UUID) bool, now ClockReading) {
 	for id, name := range all {
 		t.findTopic(id, name, now)
 	}
@@ -153,7 +153,7 @@ func (t *Table) SetTopics(all iter.Seq2[uuid.UUID, string], exists func(uuid.UUI
 }
 
 // SetBrokers notes the registered brokers. One that leaves takes its evidence with it, so watching begins again.
-func (t *Table) SetBrokers(ids []int32, now Moment) {
+func (t *Table) SetBrokers(ids []int32, now ClockReading) {
 	if slices.ContainsFunc(t.brokers, func(id int32) bool { return !slices.Contains(ids, id) }) {
 		t.sinceMs = now.MonotonicMs
 	}
@@ -187,8 +187,8 @@ type User struct {
 	BytesPerSecond float64 `json:"bytesPerSecond,omitempty"`
 }
 
-// Side is the writing or the reading of a topic. A consumer that waits for records counts as a reader.
-type Side struct {
+// Activity is the writing or the reading of a topic. A consumer that waits for records counts as a reader.
+type Activity struct {
 	// Last is nil if no use is known.
 	Last  *Last  `json:"last,omitempty"`
 	Users []User `json:"users,omitempty"`
@@ -199,30 +199,30 @@ type Side struct {
 // TopicUse is what a broker knows about the use of a topic.
 type TopicUse struct {
 	// WatchedMs is for how long no use can have gone unnoticed. It is measured like Last.AgeMs.
-	WatchedMs int64 `json:"watchedMs"`
-	Writes    Side  `json:"writes,omitzero"`
-	Reads     Side  `json:"reads,omitzero"`
+	WatchedMs int64    `json:"watchedMs"`
+	Writes    Activity `json:"writes,omitzero"`
+	Reads     Activity `json:"reads,omitzero"`
 }
 
 // DescribeTopic returns the use of a topic.
-func (t *Table) DescribeTopic(id uuid.UUID, now Moment) TopicUse {
+func (t *Table) DescribeTopic(id uuid.UUID, now ClockReading) TopicUse {
 	used := t.topics[id]
 	if used == nil {
 		return TopicUse{}
 	}
 	return TopicUse{
 		WatchedMs: now.MonotonicMs - max(t.sinceMs, used.sinceMs),
-		Writes:    t.describeSide(&used.writes, now), Reads: t.describeSide(&used.reads, now),
+		Writes:    t.describeActivity(&used.writes, now), Reads: t.describeActivity(&used.reads, now),
 	}
 }
 
-func (t *Table) describeSide(s *side, now Moment) Side {
+func (t *Table) describeActivity(s *activity, now ClockReading) Activity {
 	if !s.isUsed {
-		return Side{}
+		return Activity{}
 	}
-	describe := func(m Moment) Last { return Last{now.MonotonicMs - m.MonotonicMs, m.WallMs} }
+	describe := func(m ClockReading) Last { return Last{now.MonotonicMs - m.MonotonicMs, m.WallMs} }
 	seconds := float64(max(now.MonotonicMs-t.recent[0].startMs, 1)) / 1000
-	described := Side{Last: new(describe(s.last)), Omitted: s.omitted}
+	described := Activity{Last: new(describe(s.last)), Omitted: s.omitted}
 	for _, u := range s.users {
 		described.Users = append(described.Users, User{u.client, describe(u.last), float64(u.sum(t.number)) / seconds})
 	}
@@ -231,7 +231,7 @@ func (t *Table) describeSide(s *side, now Moment) Side {
 
 // HideUsers removes the names of users and clients.
 func (u *TopicUse) HideUsers() {
-	for _, s := range []*Side{&u.Writes, &u.Reads} {
+	for _, s := range []*Activity{&u.Writes, &u.Reads} {
 		s.Users, s.Omitted = nil, s.Last != nil
 	}
 }

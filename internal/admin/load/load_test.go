@@ -42,7 +42,7 @@ func TestGroupAddsRatesOverBrokers(t *testing.T) {
 
 func TestUnusedNeedsEveryBrokersEvidence(t *testing.T) {
 	const dayMs = 86_400_000
-	used := func(ageMs int64) traffic.Side { return traffic.Side{Last: &traffic.Last{AgeMs: ageMs}} }
+	used := func(ageMs int64) traffic.Activity { return traffic.Activity{Last: &traffic.Last{AgeMs: ageMs}} }
 	for name, c := range map[string]struct {
 		second topicReport
 		want   bool

@@ -21,9 +21,9 @@ func TestWeirHasNoVersionAmongLibraries(t *testing.T) {
 
 // observe feeds a broker's table with 100 requests in each second for which nameAt returns a client id.
 func observe(seconds int64, nameAt func(second int64) string) Load {
-	table := traffic.NewTable(traffic.Moment{})
+	table := traffic.NewTable(traffic.ClockReading{})
 	for second := range seconds {
-		now := traffic.Moment{MonotonicMs: 1000 * second}
+		now := traffic.ClockReading{MonotonicMs: 1000 * second}
 		if second > 0 && second%5 == 0 {
 			table.Rotate(now)
 		}
@@ -32,7 +32,7 @@ func observe(seconds int64, nameAt func(second int64) string) Load {
 			table.Add(&traffic.Sample{Source: source, Counts: traffic.Counts{Requests: 100}}, now)
 		}
 	}
-	report := table.Report(nil, traffic.Moment{MonotonicMs: 1000 * seconds})
+	report := table.Report(nil, traffic.ClockReading{MonotonicMs: 1000 * seconds})
 	return Load{Reports: map[int32]traffic.Report{1: report}}
 }
 

@@ -24,7 +24,7 @@ type TopicUse struct {
 
 // IsUnusedFor reports whether every broker has watched for that long, and none has seen a use in that time.
 func (u *TopicUse) IsUnusedFor(d time.Duration) bool {
-	isQuiet := func(s traffic.Side) bool { return s.Last == nil || s.Last.AgeMs >= d.Milliseconds() }
+	isQuiet := func(s traffic.Activity) bool { return s.Last == nil || s.Last.AgeMs >= d.Milliseconds() }
 	return len(u.Unmeasured) == 0 && u.WatchedMs >= d.Milliseconds() && isQuiet(u.Writes) && isQuiet(u.Reads)
 }
 
@@ -89,8 +89,8 @@ func (u *TopicUse) add(broker int32, report topicReport) {
 		return
 	}
 	u.WatchedMs = min(u.WatchedMs, report.use.WatchedMs)
-	mergeSide(&u.Writes, report.use.Writes)
-	mergeSide(&u.Reads, report.use.Reads)
+	mergeActivity(&u.Writes, report.use.Writes)
+	mergeActivity(&u.Reads, report.use.Reads)
 }
 
 // mergeLast takes the later of each time, because an age stands still while its broker is down.
@@ -98,7 +98,7 @@ func mergeLast(a, b traffic.Last) traffic.Last {
 	return traffic.Last{AgeMs: min(a.AgeMs, b.AgeMs), WallMs: max(a.WallMs, b.WallMs)}
 }
 
-func mergeSide(into *traffic.Side, from traffic.Side) {
+func mergeActivity(into *traffic.Activity, from traffic.Activity) {
 	into.Omitted = into.Omitted || from.Omitted
 	if from.Last != nil {
 		into.Last = new(mergeLast(*cmp.Or(into.Last, from.Last), *from.Last))

@@ -7,9 +7,9 @@ import (
 )
 
 func TestBrokerThatWasDownHidesNoLaterUse(t *testing.T) {
-	var merged traffic.Side
+	var merged traffic.Activity
 	for _, last := range []traffic.Last{{AgeMs: 10, WallMs: 1000}, {AgeMs: 50, WallMs: 9000}} {
-		mergeSide(&merged, traffic.Side{Last: &last, Users: []traffic.User{{Last: last}}})
+		mergeActivity(&merged, traffic.Activity{Last: &last, Users: []traffic.User{{Last: last}}})
 	}
 	want := traffic.Last{AgeMs: 10, WallMs: 9000}
 	if *merged.Last != want || merged.Users[0].Last != want {

@@ -117,7 +117,7 @@ func TestLastUseClaimsOnlyWhatWasWatched(t *testing.T) {
 	topic := newQuietTopic()
 	expect := func(last *traffic.Last, want string) {
 		t.Helper()
-		if got := topic.DescribeLast(traffic.Side{Last: last}); got != want {
+		if got := topic.DescribeLast(traffic.Activity{Last: last}); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -55,7 +55,7 @@ func (t *Topic) ListUsers() (users []User) {
 // mayBe reports whether a reader can be a member. Groups name no users, and clients share ids, so it must be fetching.
 func mayBe(u traffic.User, m group.Member) bool {
 	const pause = 3 * traffic.Period
-	return !u.ManyIDs && traffic.Name(m.Client) == u.ID && u.Last.AgeMs < pause.Milliseconds()
+	return !u.ManyIDs && traffic.SanitizeName(m.Client) == u.ID && u.Last.AgeMs < pause.Milliseconds()
 }
 
 // ListMembers returns the members of a group that are assigned a partition of the topic.
@@ -79,20 +79,20 @@ func (t *Topic) DescribeAge(last traffic.Last) string {
 }
 
 // DescribeLast says when the topic was last written or read.
-func (t *Topic) DescribeLast(side traffic.Side) string {
+func (t *Topic) DescribeLast(activity traffic.Activity) string {
 	// A broker begins to watch a new topic within this time.
 	const listingMs = 60_000
 	switch {
-	case side.Last == nil && t.UseErr != nil:
+	case activity.Last == nil && t.UseErr != nil:
 		return "not measured"
-	case side.Last == nil && t.Use.WatchedMs == 0:
+	case activity.Last == nil && t.Use.WatchedMs == 0:
 		return "none seen, but watching has only begun"
-	case side.Last == nil:
+	case activity.Last == nil:
 		return "none in " + amount.Roughly(t.Watched().Seconds()) + " of watching"
-	case t.UseErr != nil || side.Last.AgeMs > t.Use.WatchedMs+listingMs:
-		return t.DescribeAge(*side.Last) + ", or later"
+	case t.UseErr != nil || activity.Last.AgeMs > t.Use.WatchedMs+listingMs:
+		return t.DescribeAge(*activity.Last) + ", or later"
 	}
-	return t.DescribeAge(*side.Last)
+	return t.DescribeAge(*activity.Last)
 }
 
 // DescribeNewestRecord says what the logs show of the last write.

@@ -94,7 +94,7 @@ func judge(t *Topic, d duties, period time.Duration) Verdict {
 }
 
 func (t *Topic) showsUse(period time.Duration) bool {
-	isRecent := func(s traffic.Side) bool { return s.Last != nil && s.Last.AgeMs < period.Milliseconds() }
+	isRecent := func(s traffic.Activity) bool { return s.Last != nil && s.Last.AgeMs < period.Milliseconds() }
 	hasMembers := func(g *group.Status) bool { return len(t.ListMembers(g)) > 0 }
 	return isRecent(t.Use.Writes) || isRecent(t.Use.Reads) || slices.ContainsFunc(t.Groups, hasMembers) ||
 		t.ReadAt.Sub(t.NewestRecord).Abs() < period

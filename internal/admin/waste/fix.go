@@ -62,7 +62,7 @@ func newLimits(quotas []admin.Quota) *limits {
 			level.User, names.User = match("user")
 			level.ID, names.ID = match("client-id")
 			// The reports have only this form of a long or odd name.
-			names = quota.Client{User: traffic.Name(names.User), ID: traffic.Name(names.ID)}
+			names = quota.Client{User: traffic.SanitizeName(names.User), ID: traffic.SanitizeName(names.ID)}
 			l.requests.Set(level, names, value)
 		}
 		if value, isSet := q.Limits[ConnectionKey]; isSet {

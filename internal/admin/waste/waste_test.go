@@ -44,9 +44,9 @@ func run(apps []app) load.Load {
 	const seconds = 32
 	l := load.Load{Reports: map[int32]traffic.Report{}}
 	for broker := range int32(2) {
-		table, open := traffic.NewTable(traffic.Moment{}), map[traffic.Source]traffic.Open{}
+		table, open := traffic.NewTable(traffic.ClockReading{}), map[traffic.Source]traffic.Open{}
 		for second := range int64(seconds) {
-			now := traffic.Moment{MonotonicMs: 1000 * second}
+			now := traffic.ClockReading{MonotonicMs: 1000 * second}
 			if second%5 == 0 {
 				table.Rotate(now)
 			}
@@ -60,7 +60,7 @@ func run(apps []app) load.Load {
 				open[a.Source] = traffic.Open{Connections: a.connections}
 			}
 		}
-		l.Reports[broker] = table.Report(open, traffic.Moment{MonotonicMs: 1000 * seconds})
+		l.Reports[broker] = table.Report(open, traffic.ClockReading{MonotonicMs: 1000 * seconds})
 	}
 	return l
 }
@@ -114,7 +114,7 @@ func TestWhatCountsAsALoop(t *testing.T) {
 		"a wait of 1 ms":      {[]app{spinning.with(func(a *app) { a.counts.NoWaitFetches = 0 })}, nil, none},
 		"a commit per record": {[]app{send(kmsg.OffsetCommit, 900, 2), reading}, nil, none},
 		"lasting connections": {[]app{reconnect.with(func(a *app) { a.counts.Requests = 90_000 })}, nil, none},
-		"a long id held down": {[]app{throttled.as("shop", traffic.Name(longID))}, limitID(longID), none},
+		"a long id held down": {[]app{throttled.as("shop", traffic.SanitizeName(longID))}, limitID(longID), none},
 		"held down":           {[]app{throttled}, limit(RequestKey, 30, ofShop), none},
 		"a limited address":   {[]app{reconnect}, limit(ConnectionKey, 300, map[string]*string{"ip": nil}), none},
 	} {
@@ -154,7 +154,7 @@ func TestTheQuotaForALoop(t *testing.T) {
 		"a shared id":   {[]app{metadata, send(kmsg.Produce, 1000, 9).at("10.0.0.8")}, nil, both + "6", "at 10.0.0.8"},
 		"a busy fleet":  {[]app{metadata, send(kmsg.Produce, 90_000, 9).at("10.0.0.8")}, nil, "", ""},
 		"many ids":      {[]app{manyIDs, neighbour}, nil, user, "till of user shop"},
-		"an escaped id": {[]app{metadata.as("shop", traffic.Name("a\n"))}, nil, user, "of this user"},
+		"an escaped id": {[]app{metadata.as("shop", traffic.SanitizeName("a\n"))}, nil, user, "of this user"},
 		"a star":        {[]app{metadata.as("shop", "*")}, nil, user, "of this user"},
 		"a shell's words": {
 			[]app{metadata.as("CN=a b", "$(x)'")}, nil,
@@ -167,12 +167,14 @@ func TestTheQuotaForALoop(t *testing.T) {
 		"a busy neighbour with its own quota": {
 			[]app{manyIDs, send(kmsg.Produce, 90_000, 9).as("shop", "till")}, limitID("till"), user, "no other client",
 		},
-		"a shortened id": {[]app{metadata.as("shop", traffic.Name(longID))}, limitID("till"), user, "of this user"},
+		"a shortened id": {
+			[]app{metadata.as("shop", traffic.SanitizeName(longID))}, limitID("till"), user, "of this user",
+		},
 		"a shortened id with its own quota": {
-			[]app{metadata.as("shop", traffic.Name(longID))}, limitID(longID), "", "",
+			[]app{metadata.as("shop", traffic.SanitizeName(longID))}, limitID(longID), "", "",
 		},
 		"everybody":        {[]app{metadata.as("ANONYMOUS", "")}, nil, "", ""},
-		"an escaped user":  {[]app{metadata.as(traffic.Name("a\n"), "spinner")}, nil, "", ""},
+		"an escaped user":  {[]app{metadata.as(traffic.SanitizeName("a\n"), "spinner")}, nil, "", ""},
 		"a refused user":   {[]app{metadata.as("User:a", "spinner")}, nil, "", ""},
 		"an address":       {[]app{reconnect, neighbour}, nil, "--ip=10.0.0.7 connection_creation_rate=10", "till"},
 		"a node's address": {[]app{reconnect, node}, nil, "", ""},

@@ -46,8 +46,8 @@ func TestNoQuotaIsProposedForSomeoneElse(t *testing.T) {
 	node := &load.Row{Source: traffic.Source{Client: traffic.Client{Kind: traffic.Node}, Address: "10.0.0.1"}}
 	for by, clients := range map[load.By][]traffic.Client{
 		load.ByClient: {
-			{User: "shop"}, {User: "shop", ManyIDs: true}, {User: "shop", ID: traffic.Name("a\n")},
-			{User: traffic.Name("a\n"), ID: "till"}, {User: "broker", ID: "fetcher", Kind: traffic.Node},
+			{User: "shop"}, {User: "shop", ManyIDs: true}, {User: "shop", ID: traffic.SanitizeName("a\n")},
+			{User: traffic.SanitizeName("a\n"), ID: "till"}, {User: "broker", ID: "fetcher", Kind: traffic.Node},
 		},
 		load.ByUser:    {{User: "ANONYMOUS"}},
 		load.ByAddress: {{}},

@@ -58,7 +58,8 @@ func listNameColumns(by load.By) []column {
 			if by == load.ByClient {
 				return g.Group{ui.EscapedName(name(r)), h.Div(ui.Muted(load.Summarize(r.Libraries)))}
 			}
-			return g.Group{ui.EscapedName(name(r)), g.If(r.Kind == traffic.Node, ui.Muted(" "+load.DescribeID(r.Client)))}
+			nodes := g.If(r.Kind == traffic.Node, ui.Muted(" "+load.DescribeID(r.Client)))
+			return g.Group{ui.EscapedName(name(r)), nodes}
 		}}
 	}
 	user := func(r *load.Row) string { return load.DescribeUser(r.Client) }

@@ -189,10 +189,10 @@ func warnOfUsers(ctx context.Context, s *short.Session, topics []admin.Topic, na
 }
 
 // nameClients returns the end of a sentence, with the most recent clients first.
-func nameClients(t *usage.Topic, side traffic.Side) string {
+func nameClients(t *usage.Topic, activity traffic.Activity) string {
 	byAge := func(a, b traffic.User) int { return cmp.Compare(b.Last.WallMs, a.Last.WallMs) }
 	var names []string
-	for _, u := range slices.SortedFunc(slices.Values(side.Users), byAge) {
+	for _, u := range slices.SortedFunc(slices.Values(activity.Users), byAge) {
 		id, user := load.DescribeID(u.Client), load.DescribeUser(u.Client)
 		names = append(names, fmt.Sprintf("%s (%s, %s)", id, user, t.DescribeAge(u.Last)))
 	}

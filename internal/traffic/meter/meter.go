@@ -31,7 +31,7 @@ func (m *Meter) SetClientID(id string) {
 	m.flush()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.sample.ID = traffic.Name(id)
+	m.sample.ID = traffic.SanitizeName(id)
 }
 
 // SetLibrary names the client's software.
@@ -39,7 +39,7 @@ func (m *Meter) SetLibrary(library string) {
 	const maxBytes = 64
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.sample.Library = traffic.Name(string([]byte(library[:min(len(library), maxBytes)])))
+	m.sample.Library = traffic.SanitizeName(string([]byte(library[:min(len(library), maxBytes)])))
 }
 
 // SetKind marks the connection, including the requests that have not been collected yet.
@@ -64,24 +64,24 @@ func (m *Meter) Count(key int16, c traffic.Counts) {
 }
 
 // CountTopic adds a use of a topic.
-func (m *Meter) CountTopic(access traffic.Access, moved traffic.Moved) {
+func (m *Meter) CountTopic(access traffic.Access, transfer traffic.Transfer) {
 	if m == nil {
 		return
 	}
 	m.mu.Lock()
 	if access.Write {
-		m.sample.Written += moved.Bytes
+		m.sample.Written += transfer.Bytes
 	} else {
-		m.sample.Read += moved.Bytes
+		m.sample.Read += transfer.Bytes
 	}
 	if m.sample.Topics == nil {
-		m.sample.Topics = map[traffic.Access]traffic.Moved{}
+		m.sample.Topics = map[traffic.Access]traffic.Transfer{}
 	}
 	if earlier, ok := m.sample.Topics[access]; ok {
-		moved.Bytes += earlier.Bytes
-		moved.Passive = moved.Passive && earlier.Passive
+		transfer.Bytes += earlier.Bytes
+		transfer.Passive = transfer.Passive && earlier.Passive
 	}
-	m.sample.Topics[access] = moved
+	m.sample.Topics[access] = transfer
 	isFull := len(m.sample.Topics) >= maxTopics
 	m.mu.Unlock()
 	if isFull {
@@ -125,7 +125,7 @@ func (m *Meter) flush() {
 }
 
 // moveTo empties the meter into the table. The caller holds the recorder's lock.
-func (m *Meter) moveTo(table *traffic.Table, now traffic.Moment) {
+func (m *Meter) moveTo(table *traffic.Table, now traffic.ClockReading) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := &m.sample

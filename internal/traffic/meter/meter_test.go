@@ -15,7 +15,7 @@ func openMeter() *Meter {
 }
 
 func countProduce(m *Meter) {
-	m.CountTopic(traffic.Access{Write: true}, traffic.Moved{Name: "orders", Bytes: 100})
+	m.CountTopic(traffic.Access{Write: true}, traffic.Transfer{Name: "orders", Bytes: 100})
 	m.Count(0, traffic.Counts{Requests: 1, BytesIn: 150})
 	m.Count(0, traffic.Counts{BytesOut: 50})
 }

@@ -75,15 +75,15 @@ func (r *Recorder) readHint() (traffic.Hint, error) {
 	return traffic.ParseHint(data)
 }
 
-func (r *Recorder) now() traffic.Moment {
+func (r *Recorder) now() traffic.ClockReading {
 	now := r.o.Clock.Now()
-	return traffic.Moment{MonotonicMs: now.Sub(r.started).Milliseconds(), WallMs: now.UnixMilli()}
+	return traffic.ClockReading{MonotonicMs: now.Sub(r.started).Milliseconds(), WallMs: now.UnixMilli()}
 }
 
 // Open returns the meter of a new connection.
 func (r *Recorder) Open(user, clientID, address string) *Meter {
 	m := &Meter{recorder: r}
-	m.sample.User, m.sample.ID, m.sample.Address = traffic.Name(user), traffic.Name(clientID), address
+	m.sample.User, m.sample.ID, m.sample.Address = traffic.SanitizeName(user), traffic.SanitizeName(clientID), address
 	m.sample.Connects = 1
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -119,7 +119,7 @@ func (r *Recorder) rotate(listsTopics bool) {
 	}
 }
 
-func (r *Recorder) collectLocked() traffic.Moment {
+func (r *Recorder) collectLocked() traffic.ClockReading {
 	now := r.now()
 	for m := range r.meters {
 		m.moveTo(r.table, now)
