@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/admin"
+	"weir/internal/admin/client"
 	"weir/internal/admin/load"
 	"weir/internal/admin/waste"
 	"weir/internal/traffic"
@@ -68,6 +69,12 @@ func TestLoopIsNamedWithoutTheQuotas(t *testing.T) {
 func TestLoopIsNamedWhileAnotherBrokerStalls(t *testing.T) {
 	fakecluster.Run(t, func(c *fakecluster.Cluster) {
 		c.Do(func(s *fakecluster.State) { s.Sick = []int32{2} })
+		patient, err := client.Connect(client.Options{
+			Bootstrap: c.Address(), Properties: []string{"default.api.timeout.ms=600000"},
+		})
+		c.Expect(err, "")
+		defer patient.Close()
+		c.Client = patient
 		began := time.Now()
 		f, _ := examineLoop(c)
 		if took := time.Since(began); !strings.Contains(f.Why, "broker 2 is not measured") || took > 15*time.Second {
