@@ -2,12 +2,15 @@ package doctor
 
 import (
 	"context"
+	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
@@ -68,10 +71,18 @@ func TestLoopIsNamedWithoutTheQuotas(t *testing.T) {
 
 func TestLoopIsNamedWhileAnotherBrokerStalls(t *testing.T) {
 	fakecluster.Run(t, func(c *fakecluster.Cluster) {
-		c.Do(func(s *fakecluster.State) { s.Sick = []int32{2} })
-		patient, err := client.Connect(client.Options{
-			Bootstrap: c.Address(), Properties: []string{"default.api.timeout.ms=600000"},
-		})
+		cluster, err := c.Client.Cluster(c.Ctx, "describeCluster", false)
+		c.Expect(err, "")
+		stalled := fmt.Sprint("127.0.0.1:", cluster.Brokers[1].Port)
+		dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+			if address == stalled {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			return new(net.Dialer).DialContext(c.Ctx, network, address)
+		}
+		options := client.Options{Bootstrap: c.Address(), Properties: []string{"default.api.timeout.ms=600000"}}
+		patient, err := client.Connect(options, kgo.Dialer(dial))
 		c.Expect(err, "")
 		defer patient.Close()
 		c.Client = patient
