@@ -12,6 +12,7 @@ import (
 
 	"weir/internal/base/meaning"
 	"weir/internal/base/notice"
+	"weir/internal/capacity"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/traffic"
@@ -95,6 +96,12 @@ func (c *Call) VisibleNotices(journal *notice.Journal) []notice.Notice {
 		return c.permitsCluster(kmsg.ACLOperationDescribe)
 	}
 	return slices.DeleteFunc(all, func(n notice.Notice) bool { return !n.Redact(sees) })
+}
+
+// HideTopics returns a forecast without the names of the topics that the client may not describe.
+func (c *Call) HideTopics(report capacity.Report) capacity.Report {
+	report.HideTopics(c.seesTopic)
+	return report
 }
 
 // longValuesVersion is the first version of DescribeConfigs whose values may exceed 32 KiB.

@@ -80,6 +80,12 @@ func (b *Broker) reports() []api.Report {
 			Topics: func(c *api.Call) func(*image.Topic) any { return c.DescribeTopicUse(b.traffic) },
 		},
 		{
+			Key: meaning.ReportCapacity, Doc: "When this broker's disks will be full, and which topics fill them.",
+			Broker: func(_ context.Context, c *api.Call) (any, error) {
+				return c.HideTopics(b.replicas.ForecastDisks()), nil
+			},
+		},
+		{
 			Key: meaning.ReportCleanupSuspended, Doc: "Whether an invalid setting has stopped the topic's cleanup.",
 			Topics: func(*api.Call) func(*image.Topic) any {
 				img, settings := b.image(), b.eff()

@@ -30,6 +30,7 @@ type disk struct {
 	repairer  *repair.Repairer
 	salvage   *salvage.Store // the copies of truncated records
 	flushMark flushMark
+	sizes     sizeHistory
 	moveBegun chan struct{}
 	// pausedMoves has the last logged error of each move that waits. Only runMoves uses it.
 	pausedMoves map[checkpoint.TopicPartition]string

@@ -180,6 +180,7 @@ func (l *Log) writeLocked(in *incoming) error {
 	l.epochs.noteBatches(in.bytes, v.logEnd)
 	v.logEnd = in.last + 1
 	v.activeEnd = seg.Size()
+	v.written += int64(len(in.bytes))
 	l.publishLocked()
 	return nil
 }

@@ -127,6 +127,7 @@ type view struct {
 	gone      error // ErrClosed, or why the log cannot be used any more
 
 	truncations uint64 // since Open; work that released the lock compares it
+	written     int64  // bytes that were appended since Open
 }
 
 func (v *view) active() *segment.Segment { return v.segments[len(v.segments)-1] }
@@ -234,6 +235,12 @@ func (l *Log) RecoveryPoint() int64 { return l.flusher.recovery.Load() }
 
 // Size is the number of bytes of all segments.
 func (l *Log) Size() int64 { return l.view.Load().size() }
+
+// Measure returns the size, and the bytes that were appended since the log was opened.
+func (l *Log) Measure() (size, written int64) {
+	v := l.view.Load()
+	return v.size(), v.written
+}
 
 // Config is the topic's configuration; read-only.
 func (l *Log) Config() *config.Topic { return l.cfg.Load() }

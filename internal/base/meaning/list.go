@@ -56,6 +56,7 @@ func listReports() Section {
 			{"0.7", quote(ReportSlowness), "how long a broker waits for each follower, and for its disks", ""},
 			{"0.8", quote(ReportTraffic), "the clients that cause a broker's load", ""},
 			{"0.8", quote(ReportTopicUse), "a topic's last writers and readers on one broker", ""},
+			{"0.8", quote(ReportCapacity), "when a broker's disks will be full, and which topics fill them", ""},
 			{"0.8", quote(ReportCleanupSuspended), "whether an invalid setting has stopped a topic's cleanup", ""},
 		},
 	}

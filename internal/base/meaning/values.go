@@ -12,6 +12,7 @@ const (
 	ReportDamagedLogs        = "weir.damaged.logs"
 	ReportClock              = "weir.clock.report"
 	ReportLimits             = "weir.limits"
+	ReportCapacity           = "weir.capacity"
 	ReportTraffic            = "weir.traffic"
 	ReportTopicUse           = "weir.topic.use"
 	ReportCleanupSuspended   = "weir.cleanup.suspended"

@@ -1,0 +1,87 @@
+package capacity
+
+import (
+	"time"
+
+	"weir/internal/protocol/uuid"
+)
+
+const (
+	dayMs = 24 * 3600_000
+	// historyMs is long enough to remember a weekly job.
+	historyMs = 8 * dayMs
+
+	// The sum of all topics decides whether a disk grows, so it has more detail than each topic.
+	totalDetail, topicDetail = 32, 2
+)
+
+// ReadingInterval returns the time between the readings of a disk. It bounds their cost on a disk with many replicas.
+func ReadingInterval(replicas int) time.Duration {
+	return 2*time.Second + time.Duration(replicas)*300*time.Microsecond
+}
+
+// Topic is a reading of one topic's replicas on a disk.
+type Topic struct {
+	ID        uuid.UUID
+	Name      string
+	Retention Retention
+	Size      int64
+	// InSync leaves out the replicas that are copying old records, whose growth ends when they have caught up.
+	InSync Replicas
+}
+
+// Replicas is a sum over replicas.
+type Replicas struct {
+	Count   int
+	Size    int64
+	Written int64 // bytes since the logs were opened
+}
+
+// History remembers the sizes of one disk's topics. Its zero value is empty. It is not safe for concurrent use.
+type History struct {
+	total  series
+	topics map[uuid.UUID]*topicHistory
+}
+
+type topicHistory struct {
+	Topic // the last reading
+	series
+}
+
+// Record takes a reading of all topics on the disk. The times must come from a clock that never jumps.
+func (h *History) Record(nowMs int64, topics []Topic) {
+	if h.topics == nil {
+		h.topics, h.total = map[uuid.UUID]*topicHistory{}, newSeries(nowMs, totalDetail)
+	} else if nowMs <= h.total.last().atMs {
+		return
+	}
+	var totalGrown int64
+	for _, t := range topics {
+		if known := h.topics[t.ID]; known != nil {
+			totalGrown += known.record(nowMs, t)
+		} else {
+			h.topics[t.ID] = &topicHistory{Topic: t, series: newSeries(nowMs, topicDetail)}
+		}
+	}
+	for id, t := range h.topics {
+		if t.last().atMs < nowMs {
+			totalGrown -= t.InSync.Size
+			delete(h.topics, id)
+		}
+	}
+	if nowMs > h.total.last().atMs {
+		h.total.add(nowMs, totalGrown, 0)
+	}
+}
+
+// record returns the topic's growth. It skips an interval in which replicas came, left or were opened again.
+func (t *topicHistory) record(nowMs int64, next Topic) (grown int64) {
+	var written int64
+	if next.InSync.Count == t.InSync.Count && next.InSync.Written >= t.InSync.Written {
+		written = next.InSync.Written - t.InSync.Written
+		grown = min(next.InSync.Size-t.InSync.Size, written)
+	}
+	t.Topic = next
+	t.add(nowMs, grown, written)
+	return grown
+}

@@ -1,0 +1,80 @@
+// Package capacity is the core of the forecast that says when a disk will be full, and which topics fill it.
+// It also defines the report that tools read.
+//
+//	retention.go  the size at which a topic levels off
+//	series.go     one size over time
+//	history.go    the sizes of a disk's topics
+//	forecast.go   what follows from them
+package capacity
+
+import "time"
+
+// Report describes the online log directories of one broker.
+type Report struct {
+	Dirs []Dir `json:"dirs"`
+}
+
+// Dir is a log directory's last measurement, and its forecast.
+type Dir struct {
+	Path string `json:"path"`
+	// Total and Free are bytes of the volume. Total is 0 if they are unknown.
+	Total int64 `json:"total"`
+	Free  int64 `json:"free"`
+	Forecast
+}
+
+// Forecast says where a disk is heading.
+type Forecast struct {
+	// WatchedMs is the length of the history, which begins again at each start of the broker.
+	WatchedMs int64 `json:"watchedMs"`
+	// FullInMs is the time until the disk refuses records. It is 0 if that is not expected, or has happened.
+	FullInMs int64 `json:"fullInMs,omitempty"`
+
+	// Growing has the topics that will fill the disk, the worst first. Without FullInMs, it has those that took the
+	// most recently used space. It is empty if the logs have hardly grown.
+	Growing []Growth `json:"growing,omitempty"`
+	// Others sums the growing topics that are too small, too many or not visible to the client.
+	Others Others `json:"others,omitzero"`
+	// PeriodMs is the time, until now, in which the growth was measured.
+	PeriodMs int64 `json:"periodMs,omitempty"`
+}
+
+// FullIn returns FullInMs as a duration.
+func (f Forecast) FullIn() time.Duration { return time.Duration(f.FullInMs) * time.Millisecond }
+
+// Growth describes a topic's replicas in one directory. All figures are bytes.
+type Growth struct {
+	Topic string `json:"topic"`
+	Size  int64  `json:"size"`
+	// Grown is the net growth in the period. Copies for moves and for replicas that catch up do not count.
+	Grown int64 `json:"grown"`
+	// Ceiling is the size at which retention will stop the growth, or 0 if nothing will.
+	Ceiling int64 `json:"ceiling,omitempty"`
+}
+
+// Others is a sum over topics.
+type Others struct {
+	Topics int   `json:"topics"`
+	Grown  int64 `json:"grown"`
+}
+
+func (o *Others) add(g Growth) {
+	o.Topics++
+	o.Grown += g.Grown
+}
+
+// HideTopics moves the topics that a client may not describe into the sums.
+func (r *Report) HideTopics(isVisible func(topic string) bool) {
+	for i := range r.Dirs {
+		d := &r.Dirs[i]
+		all := d.Growing
+		d.Growing = nil
+		for _, g := range all {
+			if isVisible(g.Topic) {
+				d.Growing = append(d.Growing, g)
+			} else {
+				d.Others.add(g)
+			}
+		}
+	}
+}

@@ -1,0 +1,76 @@
+package replication
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"weir/internal/base/vfs/space"
+	"weir/internal/capacity"
+)
+
+// sizeHistory is a disk's history for the forecast.
+type sizeHistory struct {
+	// These belong to recordSizes.
+	began, next time.Time
+
+	mu      sync.Mutex // never held while the disk is used
+	history capacity.History
+}
+
+// recordSizes adds a reading to the disk's history, if one is due.
+func (d *disk) recordSizes(now time.Time) {
+	s := &d.sizes
+	if now.Before(s.next) {
+		return
+	}
+	if s.began.IsZero() {
+		s.began = now
+	}
+	topics, replicas := d.readTopics()
+	s.next = now.Add(capacity.ReadingInterval(replicas))
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.history.Record(d.o.Clock.Now().Sub(s.began).Milliseconds(), topics)
+}
+
+// readTopics sums the disk's replicas by topic.
+func (d *disk) readTopics() (topics []capacity.Topic, replicas int) {
+	img := d.m.image.Load()
+	all := d.m.snapshot().byDisk[d]
+	for _, r := range all {
+		log := r.Log()
+		if len(topics) == 0 || topics[len(topics)-1].Name != r.Topic() {
+			retention := capacity.FindRetention(log.Config(), d.o.Intervals.Retention.Milliseconds())
+			topics = append(topics, capacity.Topic{ID: r.TopicID(), Name: r.Topic(), Retention: retention})
+		}
+		t := &topics[len(topics)-1]
+		size, written := log.Measure()
+		t.Size += size
+		if p := img.Partition(replicaKey(r)); p != nil && slices.Contains(p.ISR, d.o.NodeID) {
+			t.InSync.Count++
+			t.InSync.Size += size
+			t.InSync.Written += written
+		}
+	}
+	return topics, len(all)
+}
+
+// ForecastDisks says how full each online directory is, and where it is heading. It never waits for a disk.
+func (m *Manager) ForecastDisks() capacity.Report {
+	var report capacity.Report
+	for _, d := range m.disks.online() {
+		report.Dirs = append(report.Dirs, d.forecast())
+	}
+	return report
+}
+
+func (d *disk) forecast() capacity.Dir {
+	free, total := d.dir.RecordedSpace()
+	dir := capacity.Dir{Path: d.dir.Path, Total: int64(total), Free: int64(free)}
+	d.sizes.mu.Lock()
+	defer d.sizes.mu.Unlock()
+	dir.Forecast = d.sizes.history.Forecast(dir.Total, dir.Free-int64(space.Headroom(total)))
+	return dir
+}
