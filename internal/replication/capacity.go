@@ -7,6 +7,7 @@ import (
 
 	"weir/internal/base/vfs/space"
 	"weir/internal/capacity"
+	"weir/internal/config"
 )
 
 // sizeHistory is a disk's history for the forecast.
@@ -42,7 +43,7 @@ func (d *disk) readTopics() (topics []capacity.Topic, replicas int) {
 	for _, r := range all {
 		log := r.Log()
 		if len(topics) == 0 || topics[len(topics)-1].Name != r.Topic() {
-			retention := capacity.FindRetention(log.Config(), d.o.Intervals.Retention.Milliseconds())
+			retention := findRetention(log.Config(), d.o.Intervals.Retention)
 			topics = append(topics, capacity.Topic{ID: r.TopicID(), Name: r.Topic(), Retention: retention})
 		}
 		t := &topics[len(topics)-1]
@@ -55,6 +56,22 @@ func (d *disk) readTopics() (topics []capacity.Topic, replicas int) {
 		}
 	}
 	return topics, len(all)
+}
+
+// findRetention returns what limits a topic's logs on this broker's disks.
+func findRetention(t *config.Topic, checkInterval time.Duration) capacity.Retention {
+	r := capacity.Retention{
+		Bytes: -1, Ms: -1, SegmentBytes: int64(t.SegmentBytes), SegmentMs: t.SegmentMs,
+		CheckMs: checkInterval.Milliseconds(), DeleteDelayMs: t.FileDeleteDelayMs,
+	}
+	switch {
+	case !t.CleanupDelete || t.CleanupSuspended:
+	case t.RemoteStorage && !t.RemoteCopyDisabled:
+		r.Bytes, r.Ms = t.LocalRetentionBytes, t.LocalRetentionMs
+	default: // a mirrored topic follows its source, whose retention it has copied
+		r.Bytes, r.Ms = t.RetentionBytes, t.RetentionMs
+	}
+	return r
 }
 
 // ForecastDisks says how full each online directory is, and where it is heading. It never waits for a disk.
