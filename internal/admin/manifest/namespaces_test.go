@@ -37,7 +37,7 @@ func TestNamespaces(t *testing.T) {
 		"topics apart from users":     {text: shop + topic("topics", "")},
 		"a missing namespace":         {text: shop + user("", "cart", "All")},
 	} {
-		spec, err := Parse(File{"f", []byte(c.text)})
+		spec, err := Parse(File{Name: "f", Data: []byte(c.text)})
 		if (err != nil) != (c.refusal != "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -28,14 +28,19 @@ const (
 
 // File is a name for messages, and the bytes as they were saved.
 type File struct {
-	Name string
-	Data []byte
+	Name  string
+	Data  []byte
+	Place Place
 }
+
+// Place overrides the namespace and the label strimzi.io/cluster of a file's resources, where it is not empty.
+type Place struct{ Namespace, Cluster string }
 
 // parser collects problems instead of stopping at the first.
 type parser struct {
 	spec           *Spec
 	file           string
+	place          Place // of the file
 	problems       []error
 	nodes          int
 	hasDocument    bool
@@ -74,6 +79,7 @@ func Parse(files ...File) (*Spec, error) {
 	p := newParser()
 	for _, f := range files {
 		p.file = f.Name
+		p.place = f.Place
 		if err := p.readFile(f.Data); err != nil {
 			p.problems = append(p.problems, err)
 		}
@@ -109,7 +115,7 @@ func (p *parser) readFile(data []byte) error {
 			return nil
 		}
 		if err != nil {
-			return p.explainSyntax(text, err)
+			return ExplainSyntax(p.file, text, err)
 		}
 		if !p.countNodes(&document, 0) {
 			return fmt.Errorf("%s: the document is too large or too deep once its aliases are expanded",
@@ -163,15 +169,16 @@ var (
 
 const templateAdvice = "; if the file is a template, render it first"
 
-func (p *parser) explainSyntax(text string, err error) error {
-	where, message := p.file, strings.TrimPrefix(err.Error(), "yaml: ")
+// ExplainSyntax adds the likely cause to an error of the YAML library.
+func ExplainSyntax(file, text string, err error) error {
+	where, message := file, strings.TrimPrefix(err.Error(), "yaml: ")
 	if match := unknownAnchor().FindStringSubmatch(message); match != nil { // the name may be a password
 		before, _, _ := strings.Cut(text, "*"+match[1])
-		at := Position{p.file, 1 + strings.Count(before, "\n")}
+		at := Position{file, 1 + strings.Count(before, "\n")}
 		return fmt.Errorf("%s: this alias has no anchor; text that begins with * needs quotes", at)
 	}
 	if match := syntaxLine().FindStringSubmatch(message); match != nil {
-		where, message = p.file+":"+match[1], match[2]
+		where, message = file+":"+match[1], match[2]
 	}
 	switch {
 	case strings.Contains(text, "{{"):

@@ -44,7 +44,7 @@ items:
 
 func mustParse(t *testing.T, text string) *Spec {
 	t.Helper()
-	spec, err := Parse(File{"f", []byte(text)})
+	spec, err := Parse(File{Name: "f", Data: []byte(text)})
 	if err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}
@@ -99,7 +99,7 @@ func TestSettingValues(t *testing.T) {
 		"retention.ms: 1e-1": refused, "preallocate: 1": refused, "min.cleanable.dirty.ratio: NaN": refused,
 	} {
 		got := refused
-		spec, err := Parse(File{"f", []byte("topics:\n t:\n  config:\n   " + line)})
+		spec, err := Parse(File{Name: "f", Data: []byte("topics:\n t:\n  config:\n   " + line)})
 		if err == nil {
 			key, _, _ := strings.Cut(line, ":")
 			got = spec.Topics["t"].Config[key].Value
@@ -153,7 +153,7 @@ func TestErrors(t *testing.T) {
 		{strings.Repeat("#", MaxBytes+1), "larger than 8 MiB"},
 		{"[" + strings.Repeat("a,", maxEntries), "entries"},
 	} {
-		_, err := Parse(File{"f", []byte(c[0])})
+		_, err := Parse(File{Name: "f", Data: []byte(c[0])})
 		if got := fmt.Sprint(err); !strings.Contains(got, c[1]) || strings.Contains(got, "hunter2") {
 			t.Errorf("%.80q gives %s; want %s", c[0], got, c[1])
 		}
@@ -194,7 +194,7 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte(sample))
 	f.Add([]byte(strimziSample))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		spec, err := Parse(File{"f", data})
+		spec, err := Parse(File{Name: "f", Data: data})
 		if err != nil {
 			return
 		}

@@ -91,6 +91,9 @@ func (p *parser) readManaged(metadata fields) bool {
 // checkStrimziCluster keeps the rights that are meant for one cluster from being granted on another.
 func (p *parser) checkStrimziCluster(metadata fields) {
 	label := indexEntries(p.readEntries(metadata["labels"]))["strimzi.io/cluster"]
+	if p.place.Cluster != "" {
+		label = &yaml.Node{Value: p.place.Cluster, Line: metadata["name"].Line}
+	}
 	switch {
 	case label == nil:
 	case p.strimziCluster == "":

@@ -17,8 +17,8 @@ import (
 	"weir/internal/cli"
 )
 
-// A kustomization defines what Kubernetes gets from its folder. This command does not render one, so it refuses a
-// kustomization that can change which KafkaTopic and KafkaUser resources there are, or what they declare.
+// A kustomization defines what Kubernetes gets from its folder. This command does not render one. It accepts one that
+// lists the same topics and users as the run, and whose edits are all known to be harmless.
 
 var kustomizationNames = []string{"kustomization.yaml", "kustomization.yml", "Kustomization"}
 
@@ -26,41 +26,53 @@ func isKustomization(path string) bool {
 	return slices.Contains(kustomizationNames, filepath.Base(path))
 }
 
-type kustomization struct {
-	Resources    []string
-	Bases        []string
-	Components   []string
-	NamePrefix   string `yaml:"namePrefix"`
-	NameSuffix   string `yaml:"nameSuffix"`
-	Patches      []patch
-	JSONPatches  []patch           `yaml:"patchesJson6902"`
-	MergePatches []string          `yaml:"patchesStrategicMerge"`
-	Annotations  map[string]string `yaml:"commonAnnotations"`
-	Replacements []replacement
-	CommonLabels map[string]string `yaml:"commonLabels"`
-	Labels       []struct{ Pairs map[string]string }
-	Transformers []string
-	ConfigMaps   []generator `yaml:"configMapGenerator"`
-	Secrets      []generator `yaml:"secretGenerator"`
-	Generators   []any
-	HelmCharts   []any `yaml:"helmCharts"`
-	dir          string
-}
-
-// generator makes a ConfigMap or a Secret. Each of its files is PATH or KEY=PATH.
-type generator struct{ Files []string }
-
 // resolveKustomizations returns the files without the kustomizations, their patches, and the resources that Kubernetes
-// gets only as the text of a ConfigMap or a Secret.
-func resolveKustomizations(files []manifest.File) (_ []manifest.File, warnings []string, _ error) {
-	isDefinition := func(f manifest.File) bool { return isKustomization(f.Name) }
-	if !slices.ContainsFunc(files, isDefinition) {
+// gets only as the text of a ConfigMap or a Secret. Each file has the place that its kustomization gives it.
+func resolveKustomizations(files []manifest.File) (kept []manifest.File, warnings []string, _ error) {
+	if !slices.ContainsFunc(files, func(f manifest.File) bool { return isKustomization(f.Name) }) {
 		return files, warnOfUnreadKustomizations(files), nil
 	}
+	folders, files, err := reviewFolders(files)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, r := range folders {
+		if r.doubt != "" {
+			const format = "%s: %s, so Kubernetes may get other topics or users than these files declare; " +
+				"render the folder first: kubectl kustomize %s | weir apply -"
+			return nil, nil, fmt.Errorf(format, r.name, r.doubt, cli.Quote(filepath.Dir(r.name)))
+		}
+		for _, part := range r.unread {
+			const format = "%s: %s is not read; if it adds or changes topics or users, " +
+				"apply the output of kubectl kustomize"
+			warnings = append(warnings, fmt.Sprintf(format, r.name, part))
+		}
+	}
+	for _, f := range files {
+		path := makeAbsolute(f.Name)
+		places := listPlaces(folders, path)
+		isEmbedded := slices.ContainsFunc(folders, func(r *review) bool { return r.embedded[path] })
+		switch {
+		case len(places) > 0:
+			for _, place := range places {
+				kept = append(kept, manifest.File{Name: f.Name, Data: f.Data, Place: place})
+			}
+		case isEmbedded && len(manifest.ListResources(f)) > 0:
+			const advice = ", which Kubernetes gets only inside a ConfigMap or a Secret; to apply it, give it alone"
+			warnings = append(warnings, "skipped "+f.Name+advice)
+		default:
+			kept = append(kept, f)
+		}
+	}
+	return kept, warnings, nil
+}
+
+// reviewFolders reviews each kustomization, and returns the files that are neither kustomizations nor patches.
+func reviewFolders(files []manifest.File) (folders []*review, _ []manifest.File, _ error) {
 	kustomizations := map[string]*kustomization{}
 	isPatch := map[string]bool{}
 	for _, f := range files {
-		if !isDefinition(f) {
+		if !isKustomization(f.Name) {
 			continue
 		}
 		k, err := parseKustomization(f)
@@ -73,41 +85,31 @@ func resolveKustomizations(files []manifest.File) (_ []manifest.File, warnings [
 		}
 	}
 	files = slices.DeleteFunc(slices.Clone(files), func(f manifest.File) bool {
-		return isDefinition(f) || isPatch[makeAbsolute(f.Name)]
+		return isKustomization(f.Name) || isPatch[makeAbsolute(f.Name)]
 	})
 	applied := map[string][]manifest.Resource{}
 	for _, f := range files {
 		applied[makeAbsolute(f.Name)] = manifest.ListResources(f)
 	}
-	included, embedded := map[string]bool{}, map[string]bool{}
 	for _, name := range slices.Sorted(maps.Keys(kustomizations)) {
-		c := compareKustomization(kustomizations[name], applied)
-		if c.difference != "" {
-			const format = "%s: %s, so Kubernetes may get other topics or users than these files declare; " +
-				"render the folder first: kubectl kustomize %s | weir apply -"
-			return nil, nil, fmt.Errorf(format, name, c.difference, cli.Quote(filepath.Dir(name)))
-		}
-		for _, source := range c.unread {
-			const format = "%s: %s is not read; if it has topics or users, apply the output of kubectl kustomize"
-			warnings = append(warnings, fmt.Sprintf(format, name, source))
-		}
-		maps.Copy(included, c.included)
-		maps.Copy(embedded, c.embedded)
+		folders = append(folders, reviewFolder(name, kustomizations[name], applied))
 	}
-	var kept []manifest.File
-	for _, f := range files {
-		path := makeAbsolute(f.Name)
-		if embedded[path] && !included[path] && len(applied[path]) > 0 {
-			const advice = ", which Kubernetes gets only inside a ConfigMap or a Secret; to apply it, give it alone"
-			warnings = append(warnings, "skipped "+f.Name+advice)
-			continue
-		}
-		kept = append(kept, f)
-	}
-	return kept, warnings, nil
+	return folders, files, nil
 }
 
-// warnOfUnreadKustomizations names the kustomizations that would change a file that was given without them.
+// listPlaces returns where the outermost kustomizations that include a file put its resources.
+func listPlaces(folders []*review, path string) (places []manifest.Place) {
+	for _, r := range folders {
+		place, isIncluded := r.places[path]
+		isNested := slices.ContainsFunc(folders, func(other *review) bool { return other.nested[r.folder] })
+		if isIncluded && !isNested && !slices.Contains(places, place) {
+			places = append(places, place)
+		}
+	}
+	return places
+}
+
+// warnOfUnreadKustomizations names the kustomizations that may change a file that was given without them.
 func warnOfUnreadKustomizations(files []manifest.File) (warnings []string) {
 	byFolder := map[string][]manifest.File{}
 	for _, f := range files {
@@ -125,131 +127,101 @@ func warnOfUnreadKustomizations(files []manifest.File) (warnings []string) {
 				resources = append(resources, manifest.ListResources(f)...)
 			}
 		}
-		if change := k.findChange(resources, &labelEdits{}); change != "" && len(resources) > 0 {
+		if doubt := findDoubt(k.listEdits(resources, nil)); doubt != "" {
 			const format = "the kustomization in %s is ignored, although %s; to obey it, run: " +
 				"kubectl kustomize %s | weir apply -"
-			warnings = append(warnings, fmt.Sprintf(format, folder, change, cli.Quote(folder)))
+			warnings = append(warnings, fmt.Sprintf(format, folder, doubt, cli.Quote(folder)))
 		}
 	}
 	return warnings
 }
 
-func parseKustomization(f manifest.File) (*kustomization, error) {
-	const maxBytes = 1 << 20
-	if len(f.Data) > maxBytes {
-		return nil, fmt.Errorf("%s is too large for a kustomization", f.Name)
-	}
-	k := &kustomization{dir: filepath.Dir(f.Name)}
-	text, err := textfile.Decode(f.Data)
-	if err == nil {
-		err = yaml.Unmarshal([]byte(text), k)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s is not a valid kustomization: %w", f.Name, err)
-	}
-	return k, nil
+// review is what a kustomization and those that it includes do with the run's files. Its paths are absolute.
+type review struct {
+	name, folder string
+	applied      map[string][]manifest.Resource // of the run's files
+	places       map[string]manifest.Place      // of the files that are included
+	embedded     map[string]bool                // the files that become part of a ConfigMap or a Secret
+	nested       map[string]bool                // the folders that are included
+	isOpen       map[string]bool                // the folders that are being followed
+	edits        []edit
+
+	doubt  string // the first reason to refuse it
+	unread []string
 }
 
-// makeAbsolute returns the path itself if the working directory is unknown, since all paths then stay relative.
-func makeAbsolute(path string) string {
-	if absolute, err := filepath.Abs(path); err == nil {
-		return absolute
+func reviewFolder(name string, k *kustomization, applied map[string][]manifest.Resource) *review {
+	r := &review{
+		name: name, folder: k.resolve("."), applied: applied, places: map[string]manifest.Place{},
+		embedded: map[string]bool{}, nested: map[string]bool{}, isOpen: map[string]bool{},
 	}
-	return filepath.Clean(path)
-}
-
-func (k *kustomization) resolve(path string) string {
-	if filepath.IsAbs(path) {
-		return filepath.Clean(path)
-	}
-	return makeAbsolute(filepath.Join(k.dir, path))
-}
-
-// comparison follows a kustomization's sources, to compare what it would render with the run's files.
-type comparison struct {
-	applied  map[string][]manifest.Resource // those of the run's files, by absolute path
-	included map[string]bool                // the files that were reached
-	embedded map[string]bool                // the files that become part of a ConfigMap or a Secret
-	isOpen   map[string]bool                // the folders that are being followed
-	labels   labelEdits
-
-	difference string   // the first that was found
-	unread     []string // the sources that cannot be compared
-}
-
-func compareKustomization(k *kustomization, applied map[string][]manifest.Resource) *comparison {
-	c := &comparison{
-		applied: applied, included: map[string]bool{}, embedded: map[string]bool{}, isOpen: map[string]bool{},
-	}
-	c.follow(k, nil)
-	folder := k.resolve(".")
+	r.follow(k, nil)
+	r.doubt = cmp.Or(r.doubt, findDoubt(r.edits))
 	for _, path := range slices.Sorted(maps.Keys(applied)) {
-		if !c.included[path] && !c.embedded[path] && len(applied[path]) > 0 && filepath.Dir(path) == folder {
-			c.note("it leaves out " + filepath.Base(path))
+		_, isIncluded := r.places[path]
+		if !isIncluded && !r.embedded[path] && len(applied[path]) > 0 && filepath.Dir(path) == r.folder {
+			r.doubt = cmp.Or(r.doubt, "it leaves out "+filepath.Base(path))
 		}
 	}
-	return c
+	return r
 }
 
-func (c *comparison) note(difference string) { c.difference = cmp.Or(c.difference, difference) }
-
-// follow adds a kustomization's resources to those that it acts on. A base acts only on its own, but a component also
-// on those of the kustomization that names it.
-func (c *comparison) follow(k *kustomization, resources []manifest.Resource) []manifest.Resource {
-	if len(k.Generators)+len(k.HelmCharts) > 0 {
-		c.unread = append(c.unread, "the output of its generators and charts")
-	}
-	for _, g := range slices.Concat(k.ConfigMaps, k.Secrets) {
+// follow adds a kustomization's files to those that it acts on. A base acts only on its own, but a component also on
+// those of the kustomization that names it.
+func (r *review) follow(k *kustomization, paths []string) []string {
+	r.unread = append(r.unread, k.listUnreadKeys()...)
+	for _, g := range slices.Concat(k.ConfigMapGenerator, k.SecretGenerator) {
 		for _, source := range g.Files {
-			path := source[strings.Index(source, "=")+1:]
-			c.embedded[k.resolve(path)] = true
+			r.embedded[k.resolve(source[strings.Index(source, "=")+1:])] = true
 		}
 	}
 	for _, source := range slices.Concat(k.Resources, k.Bases) {
 		path := k.resolve(source)
-		own, isFile := c.listResources(path)
-		if isFile {
-			c.included[path] = true
-		} else {
-			own = c.followFolder(k, source, nil)
+		if _, isApplied := r.applied[path]; isApplied {
+			paths = append(paths, path)
+			continue
 		}
-		resources = append(resources, own...)
+		f, isFile := readRegularFile(path)
+		if !isFile {
+			paths = append(paths, r.followFolder(k, source, nil)...)
+		} else if len(manifest.ListResources(f)) > 0 {
+			r.doubt = cmp.Or(r.doubt, "it includes "+path)
+		}
 	}
 	for _, source := range k.Components {
-		resources = c.followFolder(k, source, resources)
+		paths = r.followFolder(k, source, paths)
 	}
-	if len(resources) > 0 {
-		c.note(k.findChange(resources, &c.labels))
+	var resources []manifest.Resource
+	for _, path := range paths {
+		resources = append(resources, r.applied[path]...)
 	}
-	return resources
+	edits := k.listEdits(resources, r.edits)
+	r.edits = append(r.edits, edits...)
+	place := k.findPlace(edits)
+	for _, path := range paths {
+		r.places[path] = manifest.Place{
+			Namespace: cmp.Or(place.Namespace, r.places[path].Namespace),
+			Cluster:   cmp.Or(place.Cluster, r.places[path].Cluster),
+		}
+	}
+	return paths
 }
 
-func (c *comparison) listResources(path string) (_ []manifest.Resource, isFile bool) {
-	if resources, isApplied := c.applied[path]; isApplied {
-		return resources, true
-	}
-	f, isFile := readRegularFile(path)
-	resources := manifest.ListResources(f)
-	if len(resources) > 0 {
-		c.note("it includes " + path)
-	}
-	return resources, isFile
-}
-
-func (c *comparison) followFolder(k *kustomization, source string, resources []manifest.Resource) []manifest.Resource {
+func (r *review) followFolder(k *kustomization, source string, paths []string) []string {
 	nested, err := readKustomization(k.resolve(source))
 	if err != nil {
-		c.unread = append(c.unread, fmt.Sprintf("%.200q (%v)", source, err))
-		return resources
+		r.unread = append(r.unread, fmt.Sprintf("%.200q (%v)", source, err))
+		return paths
 	}
 	folder, err := filepath.EvalSymlinks(nested.dir)
-	if err != nil || c.isOpen[folder] {
-		c.unread = append(c.unread, fmt.Sprintf("%.200q (%v)", source, cmp.Or(err, errors.New("it includes itself"))))
-		return resources
+	if err != nil || r.isOpen[folder] {
+		r.unread = append(r.unread, fmt.Sprintf("%.200q (%v)", source, cmp.Or(err, errors.New("it includes itself"))))
+		return paths
 	}
-	c.isOpen[folder] = true
-	defer delete(c.isOpen, folder)
-	return c.follow(nested, resources)
+	r.nested[nested.dir] = true
+	r.isOpen[folder] = true
+	defer delete(r.isOpen, folder)
+	return r.follow(nested, paths)
 }
 
 func readKustomization(folder string) (*kustomization, error) {
@@ -259,6 +231,46 @@ func readKustomization(folder string) (*kustomization, error) {
 		}
 	}
 	return nil, errors.New("no readable file or kustomization is there")
+}
+
+func parseKustomization(f manifest.File) (*kustomization, error) {
+	const maxBytes = 1 << 20
+	if len(f.Data) > maxBytes {
+		return nil, fmt.Errorf("%s is too large for a kustomization", f.Name)
+	}
+	k := &kustomization{dir: filepath.Dir(f.Name)}
+	text, err := textfile.Decode(f.Data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", f.Name, err)
+	}
+	var document yaml.Node
+	if err := yaml.Unmarshal([]byte(text), &document); err != nil {
+		return nil, manifest.ExplainSyntax(f.Name, text, err)
+	}
+	for _, root := range document.Content {
+		for pair := range slices.Chunk(root.Content, 2) {
+			pair[0].Value = strings.ToLower(pair[0].Value) // kustomize ignores the case of keys
+		}
+		if err := root.Decode(k); err != nil {
+			return nil, fmt.Errorf("%s is not a valid kustomization: %w", f.Name, err)
+		}
+	}
+	return k, nil
+}
+
+func (k *kustomization) resolve(path string) string {
+	if filepath.IsAbs(path) {
+		return filepath.Clean(path)
+	}
+	return makeAbsolute(filepath.Join(k.dir, path))
+}
+
+// makeAbsolute returns the path itself if the working directory is unknown, since all paths then stay relative.
+func makeAbsolute(path string) string {
+	if absolute, err := filepath.Abs(path); err == nil {
+		return absolute
+	}
+	return filepath.Clean(path)
 }
 
 func readRegularFile(path string) (manifest.File, bool) {

@@ -33,7 +33,8 @@ func TestKustomizationIsRefusedOnlyIfItMatters(t *testing.T) {
 	const (
 		rename  = "patches: [{target: {kind: KafkaTopic}, patch: '" + head + "metadata: {name: new}}'"
 		byLabel = "patches: [{target: {labelSelector: a=b}, patch: " + retention + "}]\n"
-		relabel = "patchesJson6902: [{target: {name: orders}, patch: " + label + "}]"
+		relabel = "patchesJson6902: [{target: {name: orders}, " +
+			"patch: '[{op: add, path: /metadata/labels/a, value: b}]'}]"
 	)
 	for kustomization, want := range map[string]string{
 		listed: "",
@@ -46,46 +47,46 @@ func TestKustomizationIsRefusedOnlyIfItMatters(t *testing.T) {
 		"resources: [orders.yaml, ../renamed]":                                                       "",
 		listed + "replacements: [{targets: [{select: {kind: Deployment}}]}]":                         "",
 
-		patch("kind: KafkaTopic", retention):                                 "it patches",
-		patch("kind: Kafka.*", retention):                                    "it patches",
-		patch("kind: KafkaTopic", pause):                                     "it patches",
-		listed + "patches: [{path: ../base/topic.yaml}]":                     "it patches",
-		listed + "patches: [{path: missing.yaml}]":                           "cannot be read",
-		patch("kind: KafkaTopic", move):                                      "it patches",
-		listed + "namePrefix: prod-":                                         "it changes names",
-		listed + "transformers: [t.yaml]":                                    "it has transformers",
-		listed + "commonAnnotations: {strimzi.io/managed: 'false'}":          "are managed",
-		listed + "replacements: [{targets: [{select: {kind: KafkaTopic}}]}]": "it replaces",
-		listed + "components: [../component]":                                "it changes names",
-		"resources: [../renamed, orders.yaml]\ncomponents: [../component]":   "it changes names",
+		patch("kind: KafkaTopic", retention):                                 "its patches",
+		patch("kind: Kafka.*", retention):                                    "its patches",
+		patch("kind: KafkaTopic", pause):                                     "its patches",
+		listed + "patches: [{path: ../base/topic.yaml}]":                     "its patches",
+		listed + "patches: [{path: missing.yaml}]":                           "its patches may change anything",
+		patch("kind: KafkaTopic", move):                                      "its patches",
+		listed + "namePrefix: prod-":                                         "its namePrefix",
+		listed + "transformers: [t.yaml]":                                    "its transformers",
+		listed + "commonAnnotations: {strimzi.io/managed: 'false'}":          "strimzi.io/managed",
+		listed + "replacements: [{targets: [{select: {kind: KafkaTopic}}]}]": "its replacements",
+		listed + "components: [../component]":                                "its namePrefix",
+		"resources: [../renamed, orders.yaml]\ncomponents: [../component]":   "its namePrefix",
 		"resources: [orders.yaml, ../base]":                                  "it includes",
 		"resources: [app.yaml]":                                              "it leaves out orders.yaml",
 
 		listed + rename + "}]": "",
-		listed + rename + ", options: {allowNameChange: true}}]": "it patches",
-		listed + rename + ", options: {allowKindChange: true}}]": "it patches",
+		listed + rename + ", options: {allowNameChange: true}}]": "its patches",
+		listed + rename + ", options: {allowKindChange: true}}]": "its patches",
 
 		patch("version: v2", retention):                         "",
-		patch("version: v1", retention):                         "it patches",
+		patch("version: v1", retention):                         "its patches",
 		patch("labelSelector: tier=web", retention):             "",
 		patch("labelSelector: 'tier,a'", retention):             "",
-		patch("labelSelector: tier=data", retention):            "it patches",
-		patch("labelSelector: a!=b", retention):                 "it patches",
-		patch("labelSelector: 'tier in (a,b,data)'", retention): "it patches",
+		patch("labelSelector: tier=data", retention):            "its patches",
+		patch("labelSelector: a!=b", retention):                 "its patches",
+		patch("labelSelector: 'tier in (a,b,data)'", retention): "its patches",
 		listed + byLabel + "commonLabels: {c: d}":               "",
-		listed + byLabel + "components: [../labelled]":          "it patches",
-		listed + byLabel + "labels: [{pairs: {a: b}}]":          "it patches",
-		listed + byLabel + relabel:                              "it patches",
+		listed + byLabel + "components: [../labelled]":          "its patches",
+		listed + byLabel + "labels: [{pairs: {a: b}}]":          "its patches",
+		listed + byLabel + relabel:                              "its patches",
 
 		listed + "transformers: [../labelled/labels.yaml]": "",
 		transform("a", "metadata/labels"):                  "",
-		transform("a", "metadata/labels") + byLabel:        "it patches",
-		transform("a", "spec/config"):                      "it has transformers",
-		transform("strimzi.io/cluster", "metadata/labels"): "it has transformers",
+		transform("a", "metadata/labels") + byLabel:        "its patches",
+		transform("a", "spec/config"):                      "its transformers",
+		transform("strimzi.io/cluster", "metadata/labels"): "its transformers",
 		replace("metadata.labels.a"):                       "",
-		replace("metadata.labels.a") + byLabel:             "it patches",
-		replace("metadata.labels.[strimzi.io/cluster]"):    "it replaces",
-		replace("spec.partitions"):                         "it replaces",
+		replace("metadata.labels.a") + byLabel:             "its patches",
+		replace("metadata.labels.[strimzi.io/cluster]"):    "its replacements",
+		replace("spec.partitions"):                         "its replacements",
 
 		listed + "configMapGenerator: [{files: [orders.yaml, native.yaml]}]": "",
 	} {
@@ -119,7 +120,7 @@ func TestKustomizationIsRefusedOnlyIfItMatters(t *testing.T) {
 		if err != nil {
 			t.Fatalf("one file alone: %v", err)
 		}
-		isPatched := want == "it patches" && !strings.Contains(kustomization, "components")
+		isPatched := want == "its patches" && !strings.Contains(kustomization, "components")
 		warns := strings.Contains(fmt.Sprint(alone.Warnings), "is ignored")
 		if want == "" && warns || isPatched && !warns {
 			t.Errorf("%s\ngives the warnings %q for one file", kustomization, alone.Warnings)
@@ -127,29 +128,106 @@ func TestKustomizationIsRefusedOnlyIfItMatters(t *testing.T) {
 	}
 }
 
-func TestPatchIsJudgedAsItWasRead(t *testing.T) {
-	const head = "{apiVersion: kafka.strimzi.io/v1, kind: KafkaTopic, metadata: {name: a}"
-	resources := manifest.ListResources(manifest.File{Data: []byte(head + "}")})
-	for text, want := range map[string]struct{ reaches, changes bool }{
-		head + "}":                           {true, false},
-		head + ", spec: {partitions: 2}}":    {true, true},
-		"{kind: Deployment, spec: {}}":       {false, true},
-		"[{path: /metadata/labels/a~1team}]": {false, false},
+// loadFolders writes the files, and loads the folders.
+func loadFolders(t *testing.T, texts map[string]string, folders ...string) (*manifest.Spec, error) {
+	t.Helper()
+	files := fstest.MapFS{}
+	for name, text := range texts {
+		files[name] = &fstest.MapFile{Data: []byte(text)}
+	}
+	t.Chdir(t.TempDir())
+	if err := os.CopyFS(".", files); err != nil {
+		t.Fatal(err)
+	}
+	return Load(folders, nil)
+}
 
-		"[{path: /metadata/labels/strimzi.io~1cluster}]":                   {false, true},
-		"[{path: /metadata/annotations/strimzi.io~1pause-reconciliation}]": {false, true},
+func TestFoldersOfTwoClustersAreNotMerged(t *testing.T) {
+	const (
+		kafka = "{apiVersion: kafka.strimzi.io/v1, kind: Kafka, metadata: {name: main}}\n---\n"
+		user  = "{apiVersion: kafka.strimzi.io/v1, kind: KafkaUser, " +
+			"metadata: {name: %s, namespace: %q, labels: {strimzi.io/cluster: main}}, " +
+			"spec: {authorization: {acls: [{resource: {type: topic, name: %s}, operation: Read}]}}}\n"
+		patch = "patches: [{target: {kind: KafkaUser}, patch: '[{op: add, path: /metadata/namespace, value: NAME}]'}]"
+	)
+	shop, other := fmt.Sprintf(user, "shop", "", "a"), fmt.Sprintf(user, "other", "", "a")
+	wider := fmt.Sprintf(user, "shop", "", "b")
+	for _, c := range []struct{ key, prod, dev, want string }{
+		{"namespace: NAME", shop, wider, `of namespace "dev" differs`},
+		{patch, shop, wider, "differs"},
+		{"components: [../NAME-place]", shop, wider, `of namespace "dev" differs`},
+		{"namespace: NAME", kafka + shop, kafka + other, "each have their own cluster"},
+		{"commonLabels: {strimzi.io/cluster: NAME}", shop, other, `for the cluster "dev"`},
+		{"labels: [{pairs: {strimzi.io/cluster: NAME}}]", shop, other, `for the cluster "dev"`},
+		{"namespace: one", fmt.Sprintf(user, "shop", "x", "b"), shop, "puts both into"},
+
+		{"namespace: NAME", shop, shop, ""},
+		{"namespace: NAME", kafka + shop, other, ""},
+		{"namespace: one", kafka + shop, kafka + other, ""},
+		{"commonLabels: {strimzi.io/cluster: one}", shop, other, ""},
+		{patch, shop, other, ""},
 	} {
-		path := filepath.Join(t.TempDir(), "patch.yaml")
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
+		files := map[string]string{"prod/a.yaml": c.prod, "dev/a.yaml": c.dev}
+		for _, name := range []string{"prod", "dev"} {
+			files[name+"/kustomization.yaml"] = "resources: [a.yaml]\n" + strings.ReplaceAll(c.key, "NAME", name)
+			files[name+"-place/kustomization.yaml"] = "namespace: " + name
 		}
-		p := new(kustomization).loadPatch(patch{Path: path})
-		if err := os.Remove(path); err != nil {
-			t.Fatal(err)
+		_, err := loadFolders(t, files, "prod", "dev")
+		if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%+v: %v", c, err)
 		}
-		if p.mayReach(resources, labelEdits{}) != want.reaches || p.mayChange != want.changes {
-			t.Errorf("%s: want %+v", text, want)
+	}
+
+	files := map[string]string{
+		"base/a.yaml": kafka + shop, "base/kustomization.yaml": "resources: [a.yaml]\nnamespace: base",
+		"prod/kustomization.yaml": "resources: [../base]\nnamespace: prod",
+	}
+	if _, err := loadFolders(t, files, "base", "prod"); err != nil {
+		t.Errorf("an overlay with its base: %v", err)
+	}
+}
+
+func TestKeysOfAKustomization(t *testing.T) {
+	const topic = "{apiVersion: kafka.strimzi.io/v1, kind: KafkaTopic, metadata: {name: a}, spec: {topicName: a}}"
+	const scale = ", patch: '[{op: add, path: /spec/replicas, value: 3}]'}]"
+	patch := func(text string) string { return "patches: [{target: {kind: KafkaTopic}, patch: '" + text + "'}]" }
+	for key, want := range map[string]string{
+		"namePrefix: x-\nimages: []\nsortOptions: {}":                 "",
+		"namePrefix: x-\npatches: [{target: {name: x-a}" + scale:      "",
+		"labels: [{pairs: {a: b}, fields: [{path: spec/podLabels}]}]": "",
+		patch("{metadata: {name: a, finalizers: [f]}}"):               "",
+
+		"helmCharts: [{name: c}]":  `the key "helmcharts" is not read`,
+		"configurations: [c.yaml]": `the key "configurations" is not read`,
+		"tomorrow: true":           `the key "tomorrow" is not read`,
+
+		"namePrefix: x-\npatchesJson6902: [{target: {name: x-a}" + scale:    "render the folder",
+		"Patches: [{target: {name: a}" + scale:                              "render the folder",
+		"labels: [{pairs: {a: b}, fields: [{path: spec/config}]}]":          "render the folder",
+		patch("[{op: replace, path: /spec, value: {template: 1}}]"):         "render the folder",
+		patch("[{op: move, from: /spec/config, path: /status}]"):            "render the folder",
+		patch("{$patch: delete, metadata: {name: a}}"):                      "render the folder",
+		patch("{1: a, spec: {partitions: 2}}"):                              "render the folder",
+		"patches: [{patch: '{kind: List, items: [" + topic + "]}'}]":        "render the folder",
+		"replacements: [{targets: [{fieldPaths: [metadata.annotations]}]}]": "render the folder",
+	} {
+		files := map[string]string{"a.yaml": topic, "kustomization.yaml": "resources: [a.yaml]\n" + key}
+		spec, err := loadFolders(t, files, ".")
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = strings.Join(spec.Warnings, "\n")
 		}
+		isRefused := want == "render the folder"
+		if (got == "") != (want == "") || !strings.Contains(got, want) || (err != nil) != isRefused {
+			t.Errorf("%s\ngives %q, want %q", key, got, want)
+		}
+	}
+}
+
+func TestMistypedKustomizationNamesTheCause(t *testing.T) {
+	_, err := loadFolders(t, map[string]string{"kustomization.yaml": "resources:\n\t- a.yaml"}, ".")
+	if !strings.Contains(fmt.Sprint(err), "not with tabs") {
+		t.Error(err)
 	}
 }
 
