@@ -68,8 +68,8 @@ func holdFile(name string) error {
 	return errors.Join(&fs.PathError{Op: "lock", Path: name, Err: err}, unix.Close(fd))
 }
 
-// checkInContainer returns the report of a Kafka node that is configured by its environment.
-func checkInContainer(in config.Input, readOnly bool, logger *slog.Logger) (report *config.Report, err error) {
+// checkEnvironment reads either all KAFKA_CFG_* variables or none.
+func checkEnvironment(in config.Input, readOnly bool, logger *slog.Logger) (report *config.Report, err error) {
 	usesBitnami := container.UsesBitnami(in)
 	if usesBitnami {
 		logger.Info("KAFKA_CFG_* variables are read as KAFKA_*, and Bitnami's cluster id as " + clusterIDVariable)

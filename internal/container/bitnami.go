@@ -19,14 +19,13 @@ func isBitnamiSetting(entry string) bool {
 	return strings.HasPrefix(entry, bitnamiPrefix) && !serviceLink().MatchString(entry)
 }
 
-func plainName(bitnamiName string) string {
-	return "KAFKA_" + strings.TrimPrefix(bitnamiName, bitnamiPrefix)
+func plainName(name string) string {
+	return "KAFKA_" + strings.TrimPrefix(name, bitnamiPrefix)
 }
 
-// UsesBitnami reports whether the KAFKA_CFG_* variables are read. Earlier builds ran a node that gets its role
-// elsewhere without them. That stays so, because a leftover one could change its id, directory or retention.
+// UsesBitnami reports whether all KAFKA_CFG_* variables are read. For a node that gets its role elsewhere, see Mixed.
 func UsesBitnami(in config.Input) bool {
-	return slices.ContainsFunc(in.Environ, isBitnamiSetting) && !maySet(in, "process.roles", "zookeeper.connect")
+	return slices.ContainsFunc(in.Environ, isBitnamiSetting) && !maySet(in, roleKeys...)
 }
 
 // maySet reports whether one of the keys is set, or the input is malformed, which loading it reports.

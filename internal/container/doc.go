@@ -3,6 +3,7 @@
 //
 //	variables.go the environment, and warnings about the parts of it that cannot work
 //	bitnami.go   Bitnami's names for the variables
+//	mixed.go     Bitnami's names beside a plain variable for the role
 //	security.go  Bitnami's variables that ask for security
 //	unread.go    whether a node is less secure without a KAFKA_CFG_* variable
 //	services.go  the variables of servers that are not Kafka nodes
