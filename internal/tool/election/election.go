@@ -2,11 +2,14 @@
 package election
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -137,7 +140,7 @@ func elect(ctx context.Context, e *cli.Env, c *client.Client, unclean bool, mean
 	if err != nil {
 		return err
 	}
-	var done, needless []client.Partition
+	var done, needless, unavailable []client.Partition
 	var failed []string
 	for _, r := range results {
 		switch {
@@ -146,6 +149,9 @@ func elect(ctx context.Context, e *cli.Env, c *client.Client, unclean bool, mean
 		case errors.Is(r.Err, kerr.ElectionNotNeeded):
 			needless = append(needless, r.Partition)
 		default:
+			if errors.Is(r.Err, kerr.PreferredLeaderNotAvailable) {
+				unavailable = append(unavailable, r.Partition)
+			}
 			failed = append(failed, fmt.Sprintf("Error completing leader election (%s) for partition: %s: %v", kind, r.Partition, r.Err))
 		}
 	}
@@ -159,7 +165,46 @@ func elect(ctx context.Context, e *cli.Env, c *client.Client, unclean bool, mean
 		return nil
 	}
 	e.Println(escape.Join(failed))
+	for _, id := range findDrained(ctx, c, unavailable) {
+		e.Hint("the preferred leader, broker %d, is drained; weir drain %[1]d --return ends that", id)
+	}
 	return cli.Failf("%d replica(s) could not be elected", len(failed))
+}
+
+// findDrained returns the drained ones among the partitions' preferred leaders. It only explains a failure, so it
+// returns none if the cluster does not tell in time.
+func findDrained(ctx context.Context, c *client.Client, partitions []client.Partition) []int32 {
+	const timeout = 3 * time.Second
+	if len(partitions) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	drainer, err := admin.OpenDrainer(ctx, c, -1)
+	if err != nil {
+		return nil
+	}
+	defer drainer.Close()
+	isFailed := map[client.Partition]bool{}
+	topics := map[string]bool{}
+	for _, p := range partitions {
+		isFailed[p] = true
+		topics[p.Topic] = true
+	}
+	resp, err := c.Metadata(ctx, "describeTopics", slices.Collect(maps.Keys(topics))...)
+	if err != nil {
+		return nil
+	}
+	drained := map[int32]bool{}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			name := client.Partition{Topic: *cmp.Or(t.Topic, new("")), Partition: p.Partition}
+			if isFailed[name] && len(p.Replicas) > 0 && drainer.Drained[p.Replicas[0]] != "" {
+				drained[p.Replicas[0]] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(drained))
 }
 
 func join(list []client.Partition) string {

@@ -3,6 +3,7 @@ package rebalance
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -23,6 +24,17 @@ type Options struct {
 
 // Run shows, executes or cancels a plan.
 func Run(ctx context.Context, e *cli.Env, o Options) error {
+	const rights = "a plan needs DESCRIBE and DESCRIBE_CONFIGS on the cluster, and DESCRIBE on all topics; " +
+		"--execute and --cancel also need ALTER and ALTER_CONFIGS on the cluster, and ALTER_CONFIGS on the topics"
+	err := run(ctx, e, o)
+	failure, isFailure := errors.AsType[*cli.Failure](err)
+	if !client.IsUnauthorized(err) || isFailure && failure.Hint != "" {
+		return err
+	}
+	return &cli.Failure{Text: err.Error(), Hint: rights, Code: 1, Cause: err}
+}
+
+func run(ctx context.Context, e *cli.Env, o Options) error {
 	o.Env = e
 	c, err := client.Connect(o.Options.Options)
 	if err != nil {

@@ -3,6 +3,7 @@ package bootstrap
 import (
 	"errors"
 	"os"
+	"strings"
 	"testing"
 
 	"weir/internal/config"
@@ -60,6 +61,19 @@ func TestBrokerSettingsAreComparedWithTheControllers(t *testing.T) {
 		if got != want {
 			t.Errorf("%s: got %s, want %s", line, got, want)
 		}
+	}
+}
+
+func TestARefusalNamesTheVariablesForAZooKeeperService(t *testing.T) {
+	const file = "zookeeper.connect=z\nsuper.users=User:a\n" +
+		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+	static, _, err := config.Load("b", []byte(file), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = checkProtections(static, controllerSettings{})
+	if err == nil || !strings.HasSuffix(err.Error(), "values of KAFKA_AUTHORIZER_CLASS_NAME, KAFKA_SUPER_USERS") {
+		t.Error(err)
 	}
 }
 

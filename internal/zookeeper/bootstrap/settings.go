@@ -31,17 +31,32 @@ type controllerSettings struct {
 
 // checkProtections refuses a broker whose protection of data or access would be lost. The running node warns of other differences.
 func checkProtections(static *config.Static, c controllerSettings) error {
-	refuse := func(key, value, effect, more string) error {
-		return static.Refuse(key, fmt.Sprintf("the controllers have %s=%s, which decides %s; "+
-			"add %s=%s to the controllers' file (zookeeper.properties) and restart them%s", key, c.values[key], effect, key, value, more))
+	refuse := func(key, value, effect, more string, related ...string) error {
+		const format = "the controllers have %s=%s, which decides %s; " +
+			"add %s=%s to the controllers' file (zookeeper.properties) and restart them%s. " +
+			"In a compose file, give the ZooKeeper service this broker's values of %s"
+		variables := listVariables(static, append([]string{key}, related...))
+		return static.Refuse(key, fmt.Sprintf(format, key, c.values[key], effect, key, value, more, variables))
 	}
 	switch {
 	case static.Authorizer() && c.values[keyAuthorizer] == "":
-		return refuse(keyAuthorizer, static.String(keyAuthorizer), "who may change topics, settings and ACLs", "; brokers then need "+securedWalk)
+		return refuse(keyAuthorizer, static.String(keyAuthorizer), "who may change topics, settings and ACLs",
+			"; brokers then need "+securedWalk, "super.users", "allow.everyone.if.no.acl.found")
 	case !static.Bool(keyDeletion) && c.values[keyDeletion] != "false":
 		return refuse(keyDeletion, "false", "whether topics can be deleted", "")
 	}
 	return nil
+}
+
+// listVariables names the variables for those of the keys that are set.
+func listVariables(static *config.Static, keys []string) string {
+	var names []string
+	for _, key := range keys {
+		if _, isSet := static.Raw(key); isSet {
+			names = append(names, "KAFKA_"+strings.ToUpper(strings.ReplaceAll(key, ".", "_")))
+		}
+	}
+	return strings.Join(names, ", ")
 }
 
 func raisesMinISR(static *config.Static, c controllerSettings) bool {

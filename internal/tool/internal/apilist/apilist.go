@@ -22,9 +22,17 @@ func Print(ctx context.Context, e *cli.Env, c *client.Client, output cli.Format)
 		return err
 	}
 	t := cli.Table{Columns: []string{"broker", "key", "name", "min", "max", "usable"}}
-	for _, b := range cluster.Brokers {
-		req := client.VersionsRequest()
-		resp, err := client.SendTo[*kmsg.ApiVersionsResponse](ctx, c, "apiVersions", b.NodeID, req)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results := askAll(ctx, c, cluster.Brokers)
+	for i, b := range cluster.Brokers {
+		r := <-results[i]
+		resp, err := r.resp, r.err
+		// Health checks rely on this: in a container, the other brokers' published ports do not exist.
+		if err != nil && !e.Native() && output == "" && ctx.Err() == nil {
+			e.Printf("%s -> ERROR: %v\n", formatNode(b), err)
+			continue
+		}
 		if err != nil {
 			return err
 		}
@@ -32,18 +40,40 @@ func Print(ctx context.Context, e *cli.Env, c *client.Client, output cli.Format)
 			t.Add(b.NodeID, a.ApiKey, name, a.MinVersion, a.MaxVersion, usable)
 		})
 		if output == "" {
-			rack := "null"
-			if b.Rack != nil {
-				rack = *b.Rack
-			}
-			e.Printf("%s:%d (id: %d rack: %s isFenced: %t) -> (\n%s\n)\n", b.Host, b.Port, b.NodeID, rack, b.IsFenced,
-				escape.Lines(strings.Join(lines, ",\n")))
+			e.Printf("%s -> (\n%s\n)\n", formatNode(b), escape.Lines(strings.Join(lines, ",\n")))
 		}
 	}
 	if output != "" {
 		return e.Show(output, t)
 	}
 	return nil
+}
+
+type result struct {
+	resp *kmsg.ApiVersionsResponse
+	err  error
+}
+
+// askAll asks the nodes at once, so that the timeouts of unreachable ones do not add up.
+func askAll(ctx context.Context, c *client.Client, nodes []kmsg.DescribeClusterResponseBroker) (all []chan result) {
+	for _, b := range nodes {
+		done := make(chan result, 1)
+		all = append(all, done)
+		go func() {
+			req := client.VersionsRequest()
+			resp, err := client.SendTo[*kmsg.ApiVersionsResponse](ctx, c, "apiVersions", b.NodeID, req)
+			done <- result{resp, err}
+		}()
+	}
+	return all
+}
+
+func formatNode(b kmsg.DescribeClusterResponseBroker) string {
+	rack := "null"
+	if b.Rack != nil {
+		rack = *b.Rack
+	}
+	return fmt.Sprintf("%s:%d (id: %d rack: %s isFenced: %t)", b.Host, b.Port, b.NodeID, rack, b.IsFenced)
 }
 
 // describe has a line for each API of brokers, and for any other that the node serves.
