@@ -99,9 +99,13 @@ func readRetentionWithoutFloor(
 	}
 	var inherited []string
 	for _, entry := range row.Configs {
-		if floorKeys[entry.Name] != "" && entry.Source != kmsg.ConfigSourceDynamicTopicConfig {
+		hasEffect := floorKeys[entry.Name] != "" && appliesTo(current["cleanup.policy"], entry.Name)
+		if hasEffect && entry.Source != kmsg.ConfigSourceDynamicTopicConfig {
 			inherited = append(inherited, entry.Name)
 		}
+	}
+	if len(inherited) == 0 { // the topic's own settings decide, and this client may not be allowed to read the defaults
+		return -1, true
 	}
 	var holders []int32
 	for _, p := range of {

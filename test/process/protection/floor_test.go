@@ -120,9 +120,14 @@ func TestUnprotectAsksOnlyIfRecordsMayExpire(t *testing.T) {
 	as(admin, "acl allow ops alter --cluster", 0, "")
 	as(admin, "acl allow ops all --topic *", 0, "")
 	as(admin, "produce young tea", 0, "")
+	as(admin, "topic create ledger timeless", 0, "")
+	as(admin, "topic set ledger retention.ms=-1 retention.bytes=-1 cleanup.policy=delete", 0, "")
+	as(admin, "topic set timeless retention.ms=-1 cleanup.policy=delete", 0, "")
+	as(admin, "produce ledger tea", 0, "")
+	as(admin, "produce timeless tea", 0, "")
 	produceOld(t, n, "old")
 	testnode.Until(t, testnode.Patience, "the floors", func() error {
-		out := run(admin, "topic protect old young empty unused")
+		out := run(admin, "topic protect old young empty unused ledger timeless")
 		if out.Code != 0 || strings.Contains(out.Stderr, "Warning: the retention") {
 			return fmt.Errorf("got %+v", out)
 		}
@@ -138,6 +143,8 @@ func TestUnprotectAsksOnlyIfRecordsMayExpire(t *testing.T) {
 	as("ops", "topic unprotect old", 1, "old may lose records") // it may not read the floors
 	as("ops", "topic unprotect --prefix o", 1, "may lose records")
 	as("ops", "topic unprotect unused", 0, "Removed")
+	as("ops", "topic unprotect ledger", 0, "Removed")
+	as("ops", "topic unprotect timeless", 1, "timeless may lose records") // a default may limit its size
 	as(admin, "topic unprotect old", 1, "old may lose records")
 	as(admin, "topic unprotect young empty", 0, "Removed")
 	awaitStart(t, n, "old", 0)
