@@ -102,12 +102,16 @@ func listChangedConfigs(a, b *backup.Topic) []string {
 // explain adds the notes on which points are used, and on what they leave open.
 func (p *Past) explain(plan *Plan, now time.Time) {
 	until := p.until.Time.UTC().Format(time.RFC3339Nano)
-	if p.base.Number == 0 {
+	switch {
+	case p.until.isLegacy:
+		plan.notef("Weir 0.6 began this restore, so it has the records of point %d up to %s, "+
+			"and that point's settings, ACLs and schemas.", p.last.Number, until)
+	case p.base.Number == 0:
 		plan.notef("Each partition ends before its first record of %s or later.", until)
 		plan.notef("Warning: no point is known to be older than that. Settings are those of point %d, "+
 			"whatever was deleted before it is missing, and groups do not repeat what they have read since.",
 			p.first.Number)
-	} else {
+	default:
 		plan.notef("This is the state of point %d, taken at %s, with the records that were added up to %s.",
 			p.base.Number, p.base.Time.UTC().Format(time.RFC3339), until)
 		if len(plan.Groups) > 0 {

@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/backup"
+	"weir/internal/backup/restoreplan"
 	"weir/internal/base/clock"
 	"weir/internal/base/meaning"
 	"weir/internal/metadata/mirror"
@@ -107,4 +109,25 @@ func TestABrokerThatFallsSilentKeepsItsRelease(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+func TestOnlyTheSameRestoreOfAnOlderReleaseIsContinued(t *testing.T) {
+	point := backup.Summary{Number: 2, ClusterID: "old", Time: time.UnixMilli(9)}
+	until := restoreplan.Until{Time: time.UnixMilli(5), Before: 1, After: 2}
+	base := nameSource(point, restoreplan.Until{})
+	for source, want := range map[string]bool{
+		base + "-until-5": true, base + "-until-5-from-1": false, base + "-until-6": false, base: false,
+	} {
+		link := mirror.Link{Name: "restore-all", Counter: 1, SourceClusterID: source}
+		finished := survey.Topic{Name: "t", Mirror: &mirror.Topic{Link: link.Name, SourceClusterID: source}}
+		for name, view := range map[string]*survey.View{
+			"unfinished": {State: mirror.Set{}.With(link.Edits()...)},
+			"finished":   {Topics: []survey.Topic{finished}},
+		} {
+			s := &session{link: link.Name, view: view, until: until}
+			if got := s.chooseUntil(point).IsLegacy(); got != want {
+				t.Errorf("%s, %s: got %t", name, source, got)
+			}
+		}
+	}
 }

@@ -21,7 +21,7 @@ var errTakenOver = errors.New("another command has taken this restore over, or h
 // listen opens the port from which the brokers fetch.
 func (s *session) listen(ctx context.Context) (net.Listener, serve.Options, error) {
 	o := serve.Options{
-		Repository: s.repository, ClusterID: s.nameSource(s.point.Summary),
+		Repository: s.repository, ClusterID: s.source,
 		Topics: s.plan.Topics, BytesPerSecond: s.o.BytesPerSecond,
 	}
 	local, err := s.findLocalHost(ctx)

@@ -102,6 +102,7 @@ type session struct {
 	until   restoreplan.Until
 	past    *restoreplan.Past
 	point   *backup.Point // that of past
+	source  string        // see nameSource
 	plan    *restoreplan.Plan
 	// wantsAllSchemas is set if the flags choose the registry's topic itself.
 	wantsAllSchemas bool

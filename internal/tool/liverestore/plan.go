@@ -35,7 +35,7 @@ func (s *session) findCopy(t target) *survey.Topic {
 		return nil
 	}
 	m := found.Mirror
-	isSame := m.SourceID == t.Source.ID && m.SourceClusterID == s.nameSource(s.point.Summary)
+	isSame := m.SourceID == t.Source.ID && m.SourceClusterID == s.source
 	if !isSame || (m.Link != s.link && !m.Writable()) {
 		return nil
 	}

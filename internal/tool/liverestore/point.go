@@ -29,14 +29,30 @@ func nameLink(o Options) string {
 }
 
 // nameSource returns the cluster id under which a point is served. The link stores it, and each topic keeps it.
-func (s *session) nameSource(p backup.Summary) string {
+func nameSource(p backup.Summary, until restoreplan.Until) string {
 	sum := sha256.Sum256(fmt.Append(nil, p.ClusterID, p.Time.UnixNano()))
 	name := fmt.Sprintf("%s%d-%x", meaning.BackupSourcePrefix, p.Number, sum[:6])
-	if s.o.Until.IsZero() {
+	if until.Time.IsZero() {
 		return name
 	}
-	first := s.until.ListPoints(p.Number)[0]
-	return fmt.Sprintf("%s-until-%d%s%d", name, s.o.Until.UnixMilli(), backup.SourceFirst, first)
+	name = fmt.Sprintf("%s-until-%d", name, until.Time.UnixMilli())
+	if until.IsLegacy() {
+		return name
+	}
+	return fmt.Sprintf("%s%s%d", name, backup.SourceFirst, until.ListPoints(p.Number)[0])
+}
+
+// chooseUntil keeps to the way of Weir 0.6, if that has begun or finished the same restore.
+func (s *session) chooseUntil(p backup.Summary) restoreplan.Until {
+	sources := s.listRestoredSources()
+	if link := s.view.State.Link(s.link); link != nil {
+		sources = []string{link.SourceClusterID}
+	}
+	legacy := s.until.AsLegacy(p.Number)
+	if slices.Contains(sources, nameSource(p, legacy)) {
+		return legacy
+	}
+	return s.until
 }
 
 // isRestored reports whether a restore has created a topic.
@@ -107,7 +123,9 @@ func (s *session) choosePoint(ctx context.Context) (err error) {
 // usePoint restores a point, or with --until the state that the points up to it show.
 func (s *session) usePoint(ctx context.Context, p *backup.Point) (err error) {
 	chosen := restoreplan.Choice{Topics: s.o.Topics, Exclude: s.o.Exclude, AllowGaps: s.o.AllowGaps}
-	s.past, err = s.until.Rewind(ctx, s.repository, p, chosen)
+	until := s.chooseUntil(p.Summary)
+	s.source = nameSource(p.Summary, until)
+	s.past, err = until.Rewind(ctx, s.repository, p, chosen)
 	if err != nil {
 		return err
 	}
@@ -137,7 +155,7 @@ func (s *session) resumePoint(ctx context.Context, source string) error {
 		choice = backupcli.Choice{Number: number}
 	}
 	p, err := choice.Read(ctx, s.repository, s.history, time.Now())
-	if err == nil && s.nameSource(p.Summary) != source {
+	if err == nil && nameSource(p.Summary, s.chooseUntil(p.Summary)) != source {
 		err = errors.New("this command names another point or backup, or another --until, or cuts elsewhere")
 	}
 	if err != nil {
@@ -155,10 +173,8 @@ func IsFixedTime(text string) bool {
 	return firstErr == nil && secondErr == nil && first.Equal(second)
 }
 
-// findRestoredPoint returns the newest point from which the command's topics were restored. It returns nil if one of
-// them was not, or if this backup does not have that point.
-func (s *session) findRestoredPoint(ctx context.Context) (*backup.Point, error) {
-	var sources []string
+// listRestoredSources returns the cluster ids from which the command's topics were restored.
+func (s *session) listRestoredSources() (sources []string) {
 	for _, t := range s.view.Topics {
 		if !isRestored(t) {
 			continue
@@ -168,6 +184,13 @@ func (s *session) findRestoredPoint(ctx context.Context) (*backup.Point, error) 
 			sources = append(sources, t.Mirror.SourceClusterID)
 		}
 	}
+	return sources
+}
+
+// findRestoredPoint returns the newest point from which the command's topics were restored. It returns nil if one of
+// them was not, or if this backup does not have that point.
+func (s *session) findRestoredPoint(ctx context.Context) (*backup.Point, error) {
+	sources := s.listRestoredSources()
 	if len(sources) == 0 || len(sources) < len(s.o.Topics) {
 		return nil, nil
 	}
@@ -183,7 +206,7 @@ func (s *session) findRestoredPoint(ctx context.Context) (*backup.Point, error) 
 	case err != nil:
 		return nil, withHint(fmt.Errorf("an earlier restore used point %d, which cannot be read: %w", number, err),
 			"choose another with --point, or "+anotherCopyHint)
-	case s.nameSource(p.Summary) != newest || !hasTopics(p, s.o.Topics):
+	case nameSource(p.Summary, s.chooseUntil(p.Summary)) != newest || !hasTopics(p, s.o.Topics):
 		return nil, nil
 	}
 	return p, nil
