@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/internal/admin"
+	"weir/internal/metadata/balance"
 	"weir/internal/protocol/logend"
 	"weir/internal/storage/salvage"
 )
@@ -113,6 +114,36 @@ func TestReplace(t *testing.T) {
 	cures := c.replace(2, c.Topics[0].Partitions[:2])
 	if len(cures) != 1 || !strings.Contains(cures[0].Command, `"partition":0,"replicas":[1,4,3]},{"topic":"t","partition":1,"replicas":[5,3,1]`) {
 		t.Errorf("got %+v", cures)
+	}
+}
+
+func TestADeadBrokerIsDecommissionedOnlyIfThatWouldWork(t *testing.T) {
+	journal, err := balance.ReadJournal(map[string]string{balance.JournalPrefix + "leaving.5": ""})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, change := range map[string]func(*Cluster){
+		"nothing":         func(*Cluster) {},
+		"a second is out": func(c *Cluster) { c.Brokers[4].State = admin.Silent },
+		"hidden topics":   func(c *Cluster) { c.Unauthorized = true },
+		"another run":     func(c *Cluster) { c.Balancing = journal },
+		"a move": func(c *Cluster) {
+			c.Reassignments = []Reassignment{{Partition: Partition{Topic: "other"}}}
+		},
+		"no leader": func(c *Cluster) {
+			p := &c.Topics[0].Partitions[0]
+			p.Leader, p.InSync = -1, []int32{2}
+		},
+	} {
+		c := healthy()
+		c.Brokers = append(c.Brokers, Broker{ID: 4, State: admin.Up}, Broker{ID: 5, State: admin.Up})
+		kill(c, 2, false)
+		change(c)
+		fixes := fmt.Sprint(c.fencedBroker(c.Brokers[1]).Cures)
+		want := name == "nothing"
+		if strings.Contains(fixes, "weir decommission 2 ") != want || strings.Contains(fixes, `"replicas":`) == want {
+			t.Errorf("%s: %s", name, fixes)
+		}
 	}
 }
 

@@ -45,14 +45,14 @@ func (c *Cluster) resize(moves []balance.Move) string {
 	return c.formatMove("topic "+t.Name, moves)
 }
 
-// formatMove completes a line. It consents to the warnings that the fix has as its cost.
+// formatMove completes a line. It consents to fewer replicas, but leaves the question about failing writes to the user.
 func (c *Cluster) formatMove(what string, moves []balance.Move) string {
 	if m := moves[0]; len(m.To) != len(m.From) {
 		what += fmt.Sprintf(" --replicas %d", len(m.To))
 	}
 	switch {
 	case slices.ContainsFunc(moves, c.refusesWrites): // a throttle would prolong that
-		what += " --no-throttle --yes"
+		what += " --no-throttle"
 	case slices.ContainsFunc(moves, func(m balance.Move) bool { return len(m.To) < len(m.From) }):
 		what += " --yes"
 	}

@@ -73,7 +73,7 @@ func TestFixesAreOneLineWhereThatDoesTheSame(t *testing.T) {
 	}{
 		{"t", 1, 1, "weir move partition t-0 --to 1,2 --replicas 2 --bootstrap-server"},
 		{"t", 1, 3, "weir move topic t --replicas 2 --bootstrap-server"},
-		{"t", 2, 3, "weir move topic t --replicas 2 --no-throttle --yes"},
+		{"t", 2, 3, "weir move topic t --replicas 2 --no-throttle --bootstrap-server"},
 		{"t", 1, 2, "echo "}, // the line would change the third partition too
 		{"-t", 1, 3, "echo "},
 	} {

@@ -74,10 +74,32 @@ func (c *Cluster) replace(gone int32, partitions []Partition) []Cure {
 	if len(plan.Moves) == 0 {
 		return nil
 	}
+	partitionCount := count(len(plan.Moves), "partition")
+	if len(plan.Moves) > 1 && c.canDecommission(gone, plan) {
+		return []Cure{{
+			What: fmt.Sprintf("or, if it is permanently gone, decommission it: this shows the plan for its %s, "+
+				"and --execute copies them to other brokers", partitionCount),
+			Cost: copyCost, Command: fmt.Sprintf("weir decommission %d %s", gone, c.ConnectFlags),
+		}}
+	}
 	return []Cure{{
-		What: fmt.Sprintf("or, if it is permanently gone, copy its replicas to other brokers (%s)", count(len(plan.Moves), "partition")) + leftOut(plan),
+		What: fmt.Sprintf("or, if it is permanently gone, copy its replicas to other brokers (%s)", partitionCount) +
+			leftOut(plan),
 		Cost: copyCost, Command: c.execute(plan.Moves),
 	}}
+}
+
+// canDecommission reports whether weir decommission would accept a broker. It moves all replicas or none.
+func (c *Cluster) canDecommission(gone int32, plan balance.Plan) bool {
+	replicas := 0
+	c.EachPartition(func(_ Topic, p Partition) {
+		if slices.Contains(p.Replicas, gone) {
+			replicas++
+		}
+	})
+	isInTheWay := func(b Broker) bool { return b.ID != gone && b.State != admin.Up }
+	return len(plan.Moves) == replicas && len(c.Reassignments) == 0 && c.Balancing.Empty() && !c.Unauthorized &&
+		!slices.ContainsFunc(c.Brokers, isInTheWay)
 }
 
 // raise gives partitions that have fewer than n replicas that many.

@@ -3,6 +3,7 @@ package overview
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -148,7 +149,7 @@ func (r report) stat() ui.Stat {
 	return stat
 }
 
-func findingsCard(r report) g.Node {
+func findingsCard(r report, s *watch.Snapshot) g.Node {
 	note := h.Span(h.Class("muted"), ui.Code("weir doctor"), g.Text(" at "), ui.Clock(r.at), g.Text(" "), ui.Zone(),
 		g.If(r.quick, g.Text("; consumer groups are still being checked")))
 	var body g.Node
@@ -162,7 +163,8 @@ func findingsCard(r report) g.Node {
 	case len(r.findings) == 0:
 		body = ui.Notice(ui.Good, "Nothing is wrong that can be seen from outside")
 	default:
-		body = h.Div(h.Class("findings"), h.TabIndex("0"), g.Map(r.findings, finding))
+		render := func(f doctor.Finding) g.Node { return finding(f, f.Severity == doctor.Broken && !hasNotice(f, s)) }
+		body = h.Div(h.Class("findings"), h.TabIndex("0"), g.Map(r.findings, render))
 	}
 	return ui.CardWith("Findings", note, h.ID("findings"), body, g.If(len(r.denied) > 0, deniedParts(r.denied)))
 }
@@ -174,8 +176,14 @@ func deniedParts(parts []string) g.Node {
 			"READ on all topics, and DESCRIBE on all groups and transactional ids.")))
 }
 
-func finding(f doctor.Finding) g.Node {
-	return h.Details(h.ID(fmt.Sprintf("finding-%x", f.Title)), g.If(f.Severity == doctor.Broken, h.Open()),
+// hasNotice reports whether a notice above the findings already describes the slow broker that a finding is about.
+func hasNotice(f doctor.Finding, s *watch.Snapshot) bool {
+	isMeant := func(slow admin.SlowBroker) bool { return f.Title == fmt.Sprintf("broker %d is slow", slow.ID) }
+	return slices.ContainsFunc(s.Slow, isMeant)
+}
+
+func finding(f doctor.Finding, isOpen bool) g.Node {
+	return h.Details(h.ID(fmt.Sprintf("finding-%x", f.Title)), g.If(isOpen, h.Open()),
 		h.Summary(ui.Badge(severityTones[f.Severity], severityWords[f.Severity]), h.Strong(ui.Text(f.Title))),
 		h.P(h.Class("muted"), ui.Text(f.Why)),
 		g.Map(f.Cures, func(fix doctor.Cure) g.Node {

@@ -68,7 +68,7 @@ func content(r *web.Request) (g.Node, error) {
 		h.Div(h.Class("overview"),
 			ui.Stack(c.replicaMap(r), quorumCard(s)),
 			ui.Stack(brokers.RenderNotices(r, s, s.Brokers...),
-				findingsCard(found), timelineCard(s), throughputCards(s)),
+				findingsCard(found, s), timelineCard(s), throughputCards(s)),
 		),
 	}, nil
 }

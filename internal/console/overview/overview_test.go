@@ -7,12 +7,14 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/admin/doctor"
 	"weir/internal/console/watch"
 	"weir/internal/console/web"
 	"weir/test/harness/testnode"
@@ -115,6 +117,21 @@ func TestLongNamesKeepBothEnds(t *testing.T) {
 	err := examples(watch.Event{Count: 1, Examples: []client.Partition{p}}).Render(&b)
 	if html := b.String(); err != nil || !strings.Contains(html, ">production.europe…ents.retries.v2-11<") || !strings.Contains(html, `title="`+p.String()) {
 		t.Error(html, err)
+	}
+}
+
+func TestASlowBrokerIsDescribedOnce(t *testing.T) {
+	slow := []admin.SlowBroker{{ID: 2}}
+	found := doctor.Check(&doctor.Cluster{Slow: slow})
+	found = slices.DeleteFunc(found, func(f doctor.Finding) bool { return !strings.Contains(f.Title, "slow") })
+	for hasNotice, s := range map[bool]*watch.Snapshot{true: {Slow: slow}, false: {}} {
+		var html strings.Builder
+		if err := findingsCard(report{findings: found, at: time.Now()}, s).Render(&html); err != nil {
+			t.Fatal(err)
+		}
+		if len(found) != 1 || strings.Contains(html.String(), " open") == hasNotice {
+			t.Errorf("with a notice: %t: %s", hasNotice, &html)
+		}
 	}
 }
 

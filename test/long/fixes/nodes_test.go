@@ -60,7 +60,7 @@ func TestDeadNodeIsOneFindingWithTheFixesOfBothRoles(t *testing.T) {
 	if found := slices.DeleteFunc(r.Findings(), func(f advice.Finding) bool { return f.Severity == "advice" }); len(found) != 1 {
 		t.Errorf("%+v", found)
 	}
-	r.Follow(advice.Step{Finding: "broker 3 is down", Fix: "copy its replicas"})
+	r.Follow(advice.Step{Finding: "broker 3 is down", Fix: "decommission it", Execute: true})
 	r.Follow(advice.Step{Finding: "broker 3 has no replicas and is down", Fix: "remove its registration"})
 	r.Follow(advice.Step{Finding: "controller 3 does not follow", Fix: "take it out of the quorum"})
 	awaitHealth(r)
