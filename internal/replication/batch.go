@@ -181,6 +181,7 @@ func (b *workBatch) reconfigure() {
 			if configs[p.topic] == nil {
 				configs[p.topic] = b.view.topicConfig(p.topic.Name, b.o.Logger)
 			}
+			b.disk.noteConfig(r.Log().Config(), configs[p.topic])
 			r.SetConfig(configs[p.topic])
 			b.throttle(img, r)
 		}

@@ -31,6 +31,7 @@ type disk struct {
 	salvage   *salvage.Store // the copies of truncated records
 	flushMark flushMark
 	sizes     sizeHistory
+	early     earlyRetention
 	moveBegun chan struct{}
 	// pausedMoves has the last logged error of each move that waits. Only runMoves uses it.
 	pausedMoves map[checkpoint.TopicPartition]string

@@ -12,6 +12,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/wake"
+	"weir/internal/replication/handover"
 	"weir/internal/storage/checkpoint"
 )
 
@@ -21,7 +22,8 @@ const (
 	sizesRefresh, sizesExpiry = 10 * time.Second, time.Minute
 )
 
-// leaderSizes learns how large the logs of other brokers are, with one request for all logs of a broker.
+// leaderSizes learns how large the logs of other brokers are, and which of them are short of space. It sends one
+// request for all logs of a broker.
 type leaderSizes struct {
 	o    *Options
 	wake chan struct{}
@@ -34,6 +36,7 @@ type leaderSizes struct {
 type sizeReport struct {
 	at    time.Time
 	sizes map[checkpoint.TopicPartition]uint64
+	short map[checkpoint.TopicPartition]bool // their disk is short of space
 }
 
 func newLeaderSizes(o *Options) *leaderSizes {
@@ -42,6 +45,12 @@ func newLeaderSizes(o *Options) *leaderSizes {
 
 // find never waits for the leader. The size is zero if the leader has responded without it, as when an ACL is missing.
 func (l *leaderSizes) find(leader int32, name checkpoint.TopicPartition) (size uint64, responded bool) {
+	report := l.findReport(leader)
+	return report.sizes[name], report.sizes != nil
+}
+
+// findReport returns the zero value unless the broker has responded recently. It requests a new report if one is due.
+func (l *leaderSizes) findReport(leader int32) sizeReport {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	report, found := l.reports[leader]
@@ -51,9 +60,9 @@ func (l *leaderSizes) find(leader int32, name checkpoint.TopicPartition) (size u
 		wake.Signal(l.wake)
 	}
 	if !found || age >= sizesExpiry {
-		return 0, false
+		return sizeReport{}
 	}
-	return report.sizes[name], true
+	return report
 }
 
 func (l *leaderSizes) run(ctx context.Context) {
@@ -69,41 +78,61 @@ func (l *leaderSizes) refresh(ctx context.Context) {
 	leaders := slices.Sorted(maps.Keys(l.wanted))
 	l.mu.Unlock()
 	for _, leader := range leaders {
-		sizes, err := l.request(ctx, leader)
+		report, err := l.request(ctx, leader)
 		if err != nil {
 			l.o.Logger.Debug("cannot learn the sizes of a leader's logs", "leader", leader, "err", err)
 		}
 		l.mu.Lock()
 		delete(l.wanted, leader)
 		if err == nil {
-			l.reports[leader] = sizeReport{l.o.Clock.Now(), sizes}
+			l.reports[leader] = report
 		}
 		l.mu.Unlock()
 	}
 }
 
-func (l *leaderSizes) request(ctx context.Context, leader int32) (map[checkpoint.TopicPartition]uint64, error) {
+func (l *leaderSizes) request(ctx context.Context, leader int32) (sizeReport, error) {
 	ctx, cancel := clock.WithTimeout(ctx, l.o.Clock, sizesTimeout)
 	defer cancel()
 	peer := l.o.Connect(leader, fmt.Sprintf("broker-%d-repair", l.o.NodeID))
 	defer peer.Close()
 	response, err := peer.Do(ctx, kmsg.NewPtrDescribeLogDirsRequest())
 	if err != nil {
-		return nil, err
+		return sizeReport{}, err
 	}
 	described, ok := response.(*kmsg.DescribeLogDirsResponse)
 	if !ok {
-		return nil, fmt.Errorf("unexpected response %T", response)
+		return sizeReport{}, fmt.Errorf("unexpected response %T", response)
 	}
-	sizes := map[checkpoint.TopicPartition]uint64{}
+	report := sizeReport{
+		at:    l.o.Clock.Now(),
+		sizes: map[checkpoint.TopicPartition]uint64{},
+		short: map[checkpoint.TopicPartition]bool{},
+	}
 	for _, dir := range described.Dirs {
-		for _, t := range dir.Topics {
-			for _, p := range t.Partitions {
-				if !p.IsFuture && p.Size > 0 {
-					sizes[checkpoint.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = uint64(p.Size)
-				}
+		report.add(dir)
+	}
+	return report, nil
+}
+
+func (r sizeReport) add(dir kmsg.DescribeLogDirsResponseDir) {
+	isShort := isShortOfSpace(dir)
+	for _, t := range dir.Topics {
+		for _, p := range t.Partitions {
+			if p.IsFuture || p.Size <= 0 {
+				continue
+			}
+			name := checkpoint.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+			r.sizes[name] = uint64(p.Size)
+			if isShort {
+				r.short[name] = true
 			}
 		}
 	}
-	return sizes, nil
+}
+
+// isShortOfSpace judges another broker's directory. Negative sizes are unknown.
+func isShortOfSpace(dir kmsg.DescribeLogDirsResponseDir) bool {
+	return dir.TotalBytes > 0 && dir.UsableBytes >= 0 &&
+		!handover.HasRoom(uint64(dir.UsableBytes), uint64(dir.TotalBytes))
 }

@@ -9,7 +9,7 @@
 //	                    ├─▶ verdicts.go, ledger.go ─▶ fitness: may it serve? ─▶ assign.go: to the controller
 //	                    ├─▶ package fetch: which leader to copy each partition from
 //	                    └─▶ mirrors.go, reverse.go: the records that a mirror drops before it takes a role
-//	  upkeep.go: flushes, retention and checkpoints
+//	  upkeep.go: flushes, retention and checkpoints; shortage.go: early retention
 //	  isr.go: ISR changes, to the controller
 //	  move.go: copies to other disks
 //	  repairhost.go ─▶ package repair: the scrub and repairs

@@ -142,19 +142,22 @@ func (d *disk) maintain(r *partition.Replica, now time.Time) {
 
 // cleanUp removes what has been deleted.
 func (d *disk) cleanUp(now time.Time) {
-	d.reclaim()
+	d.reclaim(now)
 	d.dir.Tick(now)
 	d.m.drops.start(d)
 }
 
-// reclaim skips file.delete.delay.ms if the disk is short of space. Reads under way keep their files open.
-func (d *disk) reclaim() {
+// reclaim skips retention's timer and file.delete.delay.ms if the disk is short of space. Reads under way keep their
+// files open.
+func (d *disk) reclaim(now time.Time) {
 	free, total, err := d.o.FS.Free(d.dir.Path)
 	d.dir.RecordSpace(free, total)
 	if err != nil { // a directory that fails is reported by its logs
 		return
 	}
-	if handover.HasRoom(free, total) && !d.dir.UsesReserve() {
+	isShort := !handover.HasRoom(free, total) || d.dir.UsesReserve()
+	d.retainEarly(now, isShort)
+	if !isShort {
 		return
 	}
 	d.dir.ExpediteDeletions()
@@ -164,8 +167,9 @@ func (d *disk) reclaim() {
 }
 
 // retain deletes segments by age, size and log start offset.
-func (d *disk) retain(now time.Time) {
-	replicas := d.listReplicas()
+func (d *disk) retain(now time.Time) { d.retainReplicas(d.listReplicas(), now) }
+
+func (d *disk) retainReplicas(replicas []*partition.Replica, now time.Time) {
 	for _, r := range replicas { // so that one checkpoint stores all new log starts
 		r.Log().PrepareRetention(now)
 	}
