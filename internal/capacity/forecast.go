@@ -9,20 +9,23 @@ import (
 // A forecast examines periods of many lengths that end now. A period predicts a full disk if the logs grew all through
 // it, and the topics' expected growth covers the room that is left. A topic is expected to go on as it did:
 //
-//   - for at most trust times the period, so that a burst predicts little;
+//   - for at most timeTrust times the period;
 //   - up to the ceiling of its retention;
-//   - beyond its earlier peak only by trust times what it has passed that peak already, so that a cycle predicts little.
+//   - by at most peakTrust times the bytes by which it has passed its earlier peak, so that a burst or a cycle predicts
+//     little.
+//
+// A runaway is thus announced when it has taken about a third of the room that it found.
 const (
-	trust = 3
+	timeTrust, peakTrust = 3, 1.8
+	// On the first day, a nightly job has no earlier peak yet.
+	firstDayMs, firstDayPeakTrust = 26 * 3600_000, 1.2
 
 	shortestPeriodMs = 12_000
+	minReadings      = 4
 	horizonMs        = 7 * dayMs
 
-	// enough is the part of the room that the expected growth must cover. A topic that has filled the disk before, and
-	// was trimmed, is expected to reach only just its earlier peak.
-	enough = 0.9
-	// disproof is the multiple of its ceiling at which a growing topic shows that its retention does not work.
-	disproof = 1.25
+	// tolerance is the multiple of its ceiling that a topic may hold while its retention counts as working.
+	tolerance = 1.1
 
 	maxNamed = 10
 	// minShare is the least growth of a named topic, as a part of the largest.
@@ -35,13 +38,16 @@ func (h *History) Forecast(total, room int64) Forecast {
 		return Forecast{}
 	}
 	nowMs := h.total.last().atMs
-	f := Forecast{WatchedMs: nowMs - h.total.points[0].atMs}
+	f := Forecast{WatchedMs: h.total.lengthMs()}
 	if total <= 0 {
 		return f
 	}
+	// A topic that was trimmed after it had filled the disk is expected to reach only its earlier peak, just short of
+	// the end. That must be enough for a warning.
+	margin := min(room/10, total/40)
 	var trends []trend
-	for periodMs := min(f.WatchedMs, horizonMs); periodMs >= shortestPeriodMs && room > 0; periodMs -= periodMs / 5 {
-		found, fullInMs := h.predict(nowMs, periodMs, float64(room))
+	for _, periodMs := range h.listPeriods() {
+		found, fullInMs := h.predict(nowMs, periodMs, float64(room), float64(margin))
 		// A longer period measures better, unless the growth has clearly quickened since.
 		if fullInMs > 0 && (f.FullInMs == 0 || fullInMs < f.FullInMs/2) {
 			trends, f.FullInMs, f.PeriodMs = found, fullInMs, recentPart(periodMs)
@@ -55,6 +61,21 @@ func (h *History) Forecast(total, room int64) Forecast {
 	return f
 }
 
+// listPeriods returns the lengths of the periods, the longest first. Where the history allows it, each third of a
+// period is a whole number of days, so that daily cycles cancel out.
+func (h *History) listPeriods() (periodsMs []int64) {
+	const stepMs = 3 * dayMs
+	longestMs := min(h.total.lengthMs(), horizonMs)
+	for ms := longestMs / stepMs * stepMs; ms > stepMs; ms -= stepMs {
+		periodsMs = append(periodsMs, ms)
+	}
+	shortestMs := max(shortestPeriodMs, minReadings*h.intervalMs)
+	for ms := min(longestMs, stepMs); ms >= shortestMs; ms -= ms / 5 {
+		periodsMs = append(periodsMs, ms)
+	}
+	return periodsMs
+}
+
 // recentPart returns the part of a period in which rates are measured. The growth may have begun in the rest.
 func recentPart(periodMs int64) int64 { return periodMs * 2 / 3 }
 
@@ -63,7 +84,8 @@ type trend struct {
 	topic   *topicHistory
 	grown   float64
 	ceiling float64 // may be infinite
-	rate    float64 // per millisecond, as its share of the disk's net growth
+	share   float64 // its part of the disk's growth
+	rate    float64 // per millisecond
 	weight  float64 // by which the topics are ranked
 }
 
@@ -71,26 +93,29 @@ type trend struct {
 func (t trend) room() float64 { return max(t.ceiling-float64(t.topic.InSync.Size), 0) }
 
 // predict returns the time until the disk is full, or 0 if the period does not predict that.
-func (h *History) predict(nowMs, periodMs int64, room float64) (trends []trend, fullInMs int64) {
-	steadyRate := h.measureSteadyRate(nowMs, periodMs)
-	atMost := steadyRate * float64(min(trust*periodMs, horizonMs))
-	if atMost < enough*room {
+func (h *History) predict(nowMs, periodMs int64, room, margin float64) (trends []trend, fullInMs int64) {
+	thirds := h.measureRates(nowMs, periodMs/3, 3)
+	atMost := thirds[0] * float64(min(timeTrust*periodMs, horizonMs))
+	if room <= 0 || atMost < room-margin || h.hasSlowedDown(nowMs, periodMs) {
 		return nil, 0
 	}
 	recentMs := recentPart(periodMs)
 	trends = h.listTrends(nowMs, recentMs)
-	var gross, expected float64
+	var gross float64
 	for _, t := range trends {
 		gross += t.grown
 	}
-	netRate := h.total.measureGrowth(nowMs-recentMs, nowMs) / float64(recentMs)
 	for i, t := range trends {
-		share := t.grown / gross
-		trends[i].rate = share * netRate
-		expected += min(share*atMost, t.room(), t.topic.findReach(nowMs-periodMs))
+		trends[i].share = t.grown / gross
 	}
-	if expected < enough*room {
+	if h.expectGrowth(trends, periodMs, atMost) < room-margin {
 		return nil, 0
+	}
+
+	// The median is right if the growth changed in the middle third, and the mean if it comes in steps.
+	netRate := max(thirds[1], h.total.measureGrowth(nowMs-recentMs, nowMs)/float64(recentMs))
+	for i, t := range trends {
+		trends[i].rate = t.share * netRate
 	}
 	ms := findTimeToFill(trends, room)
 	for i, t := range trends {
@@ -99,56 +124,74 @@ func (h *History) predict(nowMs, periodMs int64, room float64) (trends []trend, 
 	return trends, max(int64(ms), 1)
 }
 
-// measureSteadyRate returns the growth per millisecond in the period's slowest third, or 0 if it has just slowed down.
-func (h *History) measureSteadyRate(nowMs, periodMs int64) float64 {
-	thirdMs := periodMs / 3
-	rate := h.measureSlowestRate(nowMs, thirdMs, 3)
-	if rate <= 0 {
-		return 0
-	}
-	// Without this, a warning would long outlast the quota that has ended its cause.
+// hasSlowedDown reports whether a growth that was continuous in the period's middle third has just fallen far below
+// that. Without this, a warning would long outlast the quota that has ended its cause.
+func (h *History) hasSlowedDown(nowMs, periodMs int64) bool {
 	const parts = 9
-	latest := h.measureSlowestRate(nowMs, thirdMs/parts, 1)
-	usual := h.measureSlowestRate(nowMs-thirdMs, thirdMs/parts, parts)
-	if usual > 0 && latest < usual/2 {
-		return 0
+	thirdMs := periodMs / 3
+	usual := h.measureRates(nowMs-thirdMs, thirdMs/parts, parts)[0]
+	latest := h.measureRates(nowMs, thirdMs/parts, 1)[0]
+	return usual > 0 && latest < usual/2
+}
+
+// measureRates returns the growth per millisecond in so many consecutive parts before a time, the slowest first.
+func (h *History) measureRates(endMs, partMs int64, parts int) []float64 {
+	rates := make([]float64, parts)
+	for i := range rates {
+		rates[i] = h.total.measureGrowth(endMs-partMs, endMs) / float64(partMs)
+		endMs -= partMs
 	}
-	return rate
+	slices.Sort(rates)
+	return rates
 }
 
-// measureSlowestRate examines so many consecutive parts before a time.
-func (h *History) measureSlowestRate(endMs, partMs, parts int64) float64 {
-	least := math.Inf(1)
-	for i := range parts {
-		least = min(least, h.total.measureGrowth(endMs-(i+1)*partMs, endMs-i*partMs))
+// expectGrowth returns the bytes that the topics are expected to add, each up to its share of a limit.
+func (h *History) expectGrowth(trends []trend, periodMs int64, atMost float64) float64 {
+	trust := float64(peakTrust)
+	if h.total.lengthMs() < firstDayMs {
+		trust = firstDayPeakTrust
 	}
-	return least / float64(partMs)
+	var rising, returning float64
+	for _, t := range trends {
+		limit := min(t.share*atMost, t.room())
+		if recent := t.topic.measureExcess(periodMs / 3); recent > 0 {
+			rising += min(limit, trust*t.topic.measureExcess(periodMs), timeTrust*3*recent)
+		} else {
+			returning += min(limit, -recent)
+		}
+	}
+	// The topics' peaks need not have been at the same time.
+	return rising + min(returning, -h.total.measureExcess(0))
 }
 
-// findReach returns how much more the topic's past lets it grow, given its peak before a time.
-func (t *topicHistory) findReach(sinceMs int64) float64 {
-	beyond := float64(t.last().size) - t.findPeakBefore(sinceMs)
-	return max(trust*beyond, -beyond)
-}
-
-// listTrends returns the topics that have grown in a period, in the order of their names.
+// listTrends returns the topics that have grown in a period.
 func (h *History) listTrends(nowMs, periodMs int64) (trends []trend) {
-	for _, t := range h.topics {
+	for _, t := range h.ordered {
 		size, written := t.estimate(nowMs - periodMs)
 		grown := float64(t.last().size) - size
 		if grown <= 0 {
 			continue
 		}
-		writingMs := min(periodMs, nowMs-t.points[0].atMs)
-		rate := (float64(t.last().written) - written) * 1000 / float64(writingMs)
+		rate := (float64(t.last().written) - written) * 1000 / float64(min(periodMs, t.lengthMs()))
 		ceiling := t.Retention.Ceiling(rate, t.InSync.Count)
-		if float64(t.InSync.Size) > disproof*ceiling {
+		if t.exceedsRetention() {
 			ceiling = math.Inf(1)
 		}
 		trends = append(trends, trend{topic: t, grown: grown, ceiling: ceiling, weight: grown})
 	}
-	slices.SortFunc(trends, func(a, b trend) int { return cmp.Compare(a.topic.Name, b.topic.Name) })
 	return trends
+}
+
+// exceedsRetention reports whether a topic holds clearly more than retention would have left of what it was sent, as
+// when uploads fail or timestamps lie in the future.
+func (t *topicHistory) exceedsRetention() bool {
+	now, keptMs := t.last(), t.lengthMs()
+	if t.Retention.Ms >= 0 {
+		keptMs = min(keptMs, max(t.Retention.Ms, t.Retention.CheckMs))
+	}
+	earlier := t.points[max(t.search(now.atMs-keptMs)-1, 0)]
+	rate := float64(now.written-earlier.written) * 1000 / float64(max(keptMs, 1))
+	return float64(t.InSync.Size) > tolerance*t.Retention.Ceiling(rate, t.InSync.Count)
 }
 
 // findTimeToFill returns the milliseconds until the topics have taken the room, or have all levelled off.

@@ -12,7 +12,7 @@ const (
 	historyMs = 8 * dayMs
 
 	// The sum of all topics decides whether a disk grows, so it has more detail than each topic.
-	totalDetail, topicDetail = 32, 2
+	totalDetail, topicDetail = 32, 3
 )
 
 // ReadingInterval returns the time between the readings of a disk. It bounds their cost on a disk with many replicas.
@@ -39,8 +39,10 @@ type Replicas struct {
 
 // History remembers the sizes of one disk's topics. Its zero value is empty. It is not safe for concurrent use.
 type History struct {
-	total  series
-	topics map[uuid.UUID]*topicHistory
+	total      series
+	topics     map[uuid.UUID]*topicHistory
+	ordered    []*topicHistory // as in the last reading
+	intervalMs int64           // between the last two readings
 }
 
 type topicHistory struct {
@@ -55,13 +57,19 @@ func (h *History) Record(nowMs int64, topics []Topic) {
 	} else if nowMs <= h.total.last().atMs {
 		return
 	}
+	h.intervalMs = nowMs - h.total.last().atMs
 	var totalGrown int64
+	clear(h.ordered)
+	h.ordered = h.ordered[:0]
 	for _, t := range topics {
-		if known := h.topics[t.ID]; known != nil {
-			totalGrown += known.record(nowMs, t)
+		known := h.topics[t.ID]
+		if known == nil {
+			known = &topicHistory{Topic: t, series: newSeries(nowMs, topicDetail)}
+			h.topics[t.ID] = known
 		} else {
-			h.topics[t.ID] = &topicHistory{Topic: t, series: newSeries(nowMs, topicDetail)}
+			totalGrown += known.record(nowMs, t)
 		}
+		h.ordered = append(h.ordered, known)
 	}
 	for id, t := range h.topics {
 		if t.last().atMs < nowMs {
@@ -69,7 +77,7 @@ func (h *History) Record(nowMs int64, topics []Topic) {
 			delete(h.topics, id)
 		}
 	}
-	if nowMs > h.total.last().atMs {
+	if h.intervalMs > 0 {
 		h.total.add(nowMs, totalGrown, 0)
 	}
 }

@@ -28,6 +28,8 @@ func newSeries(nowMs, detail int64) series {
 
 func (s *series) last() point { return s.points[len(s.points)-1] }
 
+func (s *series) lengthMs() int64 { return s.last().atMs - s.points[0].atMs }
+
 // add appends a reading that differs from the last by the given bytes.
 func (s *series) add(nowMs, grown, written int64) {
 	last := s.last()
@@ -94,11 +96,12 @@ func (s *series) measureGrowth(fromMs, toMs int64) float64 {
 	return to - from
 }
 
-// findPeakBefore returns the largest size that is known from up to a time.
-func (s *series) findPeakBefore(atMs int64) float64 {
-	peak, _ := s.estimate(atMs)
-	for _, p := range s.points[:s.search(atMs)] {
+// measureExcess returns by how much the last size exceeds the largest one that is at least so old.
+func (s *series) measureExcess(ageMs int64) float64 {
+	now := s.last()
+	peak, _ := s.estimate(now.atMs - ageMs)
+	for _, p := range s.points[:s.search(now.atMs-ageMs)] {
 		peak = max(peak, float64(p.peak))
 	}
-	return peak
+	return float64(now.size) - peak
 }
