@@ -33,13 +33,13 @@ func checkInContainer(in config.Input, readOnly bool, logger *slog.Logger) (*con
 		warn(mixed, "this node already has data; a node that starts without data reads them")
 		return checkEnvironment(in, readOnly, logger)
 	}
-	read, unread := mixed.WithoutAccess(plain)
+	read, unread := mixed.WithoutRisks(plain)
 	if _, err := tryEnvironment(read.Rename(in)); err != nil && !isMarked {
 		warn(mixed, "the node could not start with them: "+err.Error())
 		return checkEnvironment(in, readOnly, logger)
 	}
 	if len(unread.Settings) > 0 {
-		warn(unread, "they could open a node that the plain variables secure")
+		warn(unread, "they may be leftovers, and could open this node or cost it records")
 	}
 	logger.Info("these variables are read as KAFKA_*", "variables", read.Names())
 	report, err := checkEnvironment(read.Rename(in), readOnly, logger)

@@ -53,6 +53,11 @@ func TestNewNodeReadsBitnamiVariablesThatNothingElseSets(t *testing.T) {
 			"listeners", "A://0.0.0.0:9092", unread,
 		},
 		{nodeWithRole + withSASL + inRackEast, "broker.rack", "east", ""},
+		{joiningNode + "KAFKA_CFG_LOG_RETENTION_MS=1", "log.retention.ms", "1", ""},
+		{
+			joiningNode + "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://a:9092 KAFKA_CFG_LOG_RETENTION_MS=1",
+			"log.retention.ms", "", unread,
+		},
 	} {
 		dir := t.TempDir()
 		report, log, err := loadContainer(t, c.variables+" KAFKA_LOG_DIRS="+dir)

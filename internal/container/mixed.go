@@ -28,6 +28,7 @@ var (
 		{"inter.broker.listener.name", "security.inter.broker.protocol"},
 	}
 	accessKey = lazy.Regexp(`listener|security|sasl|ssl|super\.users|\bacl\b|authorizer|principal|delegation`)
+	lossKey   = lazy.Regexp(`retention|cleanup\.policy|unclean|min\.insync|replication\.factor`)
 )
 
 // Mixed describes the variables of such a node.
@@ -65,14 +66,15 @@ func FindMixed(in config.Input) Mixed {
 	return Mixed{plain[role].File, slices.DeleteFunc(bitnami, func(s config.Setting) bool { return isSet[s.Key] })}
 }
 
-// WithoutAccess leaves out the settings that decide about access, if the node is secured without them. They may be
-// leftovers that would open it.
-func (m Mixed) WithoutAccess(report *config.Report) (kept, dropped Mixed) {
+// WithoutRisks leaves out the settings that may be dangerous leftovers: those about access, if the node is secured
+// without them, and those that can cost records, if the plain variables advertise the node, as in other images' files.
+func (m Mixed) WithoutRisks(report *config.Report) (kept, dropped Mixed) {
 	isSecured := report.Static.Authorizer() ||
 		slices.ContainsFunc(report.Node.Listeners, func(l config.Listener) bool { return !isPlaintext(l) })
+	_, isAdvertised := report.Static.Raw("advertised.listeners")
 	kept.Role, dropped.Role = m.Role, m.Role
 	for _, s := range m.Settings {
-		if isSecured && accessKey().MatchString(s.Key) {
+		if isSecured && accessKey().MatchString(s.Key) || isAdvertised && lossKey().MatchString(s.Key) {
 			dropped.Settings = append(dropped.Settings, s)
 		} else {
 			kept.Settings = append(kept.Settings, s)
