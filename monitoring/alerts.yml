@@ -136,6 +136,31 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.dir }} on {{ $labels.instance }} is {{ $labels.fault }}."
           action: "Free space or repair the disk; the broker returns to service by itself (docs/operate/failures.md)."
+      - alert: WeirDiskSpaceLow
+        expr: 100 * weir_disk_free_bytes / weir_disk_size_bytes < 15
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The disk of {{ $labels.dir }} on {{ $labels.instance }} has only {{ printf "%.0f" $value }} % free.'
+          action: "Run weir doctor, which names the topics that have grown. Enlarge the disk, or move replicas away."
+      # In both rules, last_over_time bridges scrapes in which the forecast is absent.
+      - alert: WeirDiskFillingUp
+        expr: last_over_time(weir_disk_full_in_seconds[5m])
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of {{ $labels.dir }} on {{ $labels.instance }} will be full in {{ $value | humanizeDuration }}."
+          action: "Run weir doctor, which names the topics that fill it and their writers. Limit those, or make room."
+      # The count keeps the forecast of a single scrape from paging.
+      - alert: WeirDiskFullSoon
+        expr: last_over_time(weir_disk_full_in_seconds[5m]) < 4 * 3600 and count_over_time(weir_disk_full_in_seconds[5m]) > 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "The disk of {{ $labels.dir }} on {{ $labels.instance }} will be full in {{ $value | humanizeDuration }}."
+          action: "Run weir doctor, and limit the writer that it names. Then make room (docs/operate/troubleshooting.md)."
       - alert: WeirDamagedSegments
         expr: weir_log_damaged_segments > 0
         for: 10m

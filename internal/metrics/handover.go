@@ -23,24 +23,31 @@ var handoverTable = [...]desc{
 	{"weir_handovers_total", "Times that this broker has handed over partitions.", noLabels},
 }
 
-// RegisterHandover exports what f returns at each scrape; f must not block. While a disk is hung, a scrape has only
-// these metrics and the process's own, because the other sources take locks that a stuck write may hold.
+// RegisterHandover exports what f returns at each scrape; f must not block. While a disk is hung, a scrape has only the
+// process's metrics and those of showAlways, because the other sources take locks that a stuck write may hold.
 func (r *Registry) RegisterHandover(f func() Handover) {
-	lockFree := New()
-	lockFree.showHandover(f)
 	r.showHandover(f)
 	r.choose = func() *Registry {
 		for _, d := range f().Disks {
 			if d.Hung {
-				return lockFree
+				return r.lockFree
 			}
 		}
 		return r
 	}
 }
 
+// showAlways is show for a source that never waits for a disk.
+func (r *Registry) showAlways(table []desc, emit func(emitter)) {
+	if r.lockFree == nil {
+		r.lockFree = New()
+	}
+	r.lockFree.show(table, emit)
+	r.show(table, emit)
+}
+
 func (r *Registry) showHandover(f func() Handover) {
-	r.show(handoverTable[:], func(e emitter) {
+	r.showAlways(handoverTable[:], func(e emitter) {
 		h := f()
 		for dir, d := range h.Disks {
 			dir = escape.Name(dir)

@@ -27,7 +27,9 @@ type Registry struct {
 	reg     *prometheus.Registry
 	streams []stream
 	choose  func() *Registry // see RegisterHandover; may be nil
-	now     func() time.Time
+
+	lockFree *Registry // what is served while a disk is hung
+	now      func() time.Time
 }
 
 // stream writes metrics that do not pass through the Prometheus registry.

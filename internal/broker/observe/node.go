@@ -88,6 +88,7 @@ func (node *Node) Serve(address string, r *metrics.Registry, s *config.Static) (
 	node.registerLoginMetrics(r)
 	r.RegisterHandover(node.handoverMetrics)
 	if node.Broker {
+		r.RegisterCapacity(node.Replicas.ForecastDisks)
 		node.cleanerMetrics(r)
 		node.damageMetrics(r)
 		r.RegisterSlowness(node.ID, node.Watchdog.Slowness, node.isDrained)

@@ -44,6 +44,8 @@ func (c *cluster) testManual(t *testing.T) {
 	// This metric exists only while a rebalance has waited for five seconds, which none does here.
 	const waiting = "weir_group_rebalance_waiting_seconds"
 	rows := map[string]string{waiting: "gauge     " + waiting + "{group}\n"}
+	const fullIn = "weir_disk_full_in_seconds" // no disk fills here either
+	rows[fullIn] = "gauge     " + fullIn + "{dir}\n"
 	for _, s := range scrape(t, c.Nodes...) {
 		if strings.HasPrefix(s.name, "go_") || strings.HasPrefix(s.name, "process_") {
 			continue

@@ -208,3 +208,29 @@ tests:
             exp_annotations:
               summary: "Drained broker 3 is 500 records behind, and is not catching up. If another broker fails, writes can stop until it has caught up."
               action: *behind
+  - name: disks
+    interval: 1m
+    input_series:
+      - {series: 'weir_disk_size_bytes{instance="1", dir="/low"}', values: "1000x40"}
+      - {series: 'weir_disk_free_bytes{instance="1", dir="/low"}', values: "100x25 500x14"}
+      - {series: 'weir_disk_size_bytes{instance="1", dir="/dip"}', values: "1000x40"}
+      - {series: 'weir_disk_free_bytes{instance="1", dir="/dip"}', values: "200x17 100 100 100 200x19"}
+      - {series: 'weir_disk_full_in_seconds{instance="1", dir="/slow"}', values: "90000x9 stale 90000x8 stale 90000x4 stale"}
+      - {series: 'weir_disk_full_in_seconds{instance="1", dir="/fast"}', values: "_x15 600x4 stale 600 stale"}
+      - {series: 'weir_disk_full_in_seconds{instance="1", dir="/once"}', values: "_x18 600 stale"}
+    promql_expr_test:
+      - expr: count by (alertname, dir) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="WeirDiskSpaceLow", dir="/low"}', value: 1}
+          - {labels: '{alertname="WeirDiskFillingUp", dir="/slow"}', value: 1}
+          - {labels: '{alertname="WeirDiskFullSoon", dir="/fast"}', value: 1}
+      - {expr: 'ALERTS', eval_time: 35m, exp_samples: []}
+    alert_rule_test:
+      - alertname: WeirDiskFullSoon
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {instance: "1", dir: /fast, severity: critical}
+            exp_annotations:
+              summary: "The disk of /fast on 1 will be full in 10m 0s."
+              action: "Run weir doctor, and limit the writer that it names. Then make room (docs/operate/troubleshooting.md)."
