@@ -80,13 +80,12 @@ func (b Broker) Alive() bool { return b.State == Up }
 
 // Dir is a log directory.
 type Dir struct {
-	Path         string
-	Error        string
-	Total, Free  int64  // bytes; 0 when the broker does not tell
-	LargestTopic string // of the replicas in it
-	Stalled      bool   // its disk is hung or very slow
-	Cordoned     bool
-	Receiving    bool // a replica is being moved here from another directory
+	Path        string
+	Error       string
+	Total, Free int64 // bytes; 0 when the broker does not tell
+	Stalled     bool  // its disk is hung or very slow
+	Cordoned    bool
+	Receiving   bool // a replica is being moved here from another directory
 }
 
 // Topic is a topic with what matters of its settings.

@@ -42,15 +42,9 @@ func (b *Broker) AddDirs(resp LogDirs) {
 		if err := client.Refused(d.ErrorCode, nil); err != nil && !dir.Stalled {
 			dir.Error = err.Error()
 		}
-		largest := int64(0)
 		for _, t := range d.Topics {
-			sum := int64(0)
 			for _, p := range t.Partitions {
-				sum += p.Size
 				dir.Receiving = dir.Receiving || p.IsFuture
-			}
-			if sum > largest {
-				largest, dir.LargestTopic = sum, t.Topic
 			}
 		}
 		b.Dirs = append(b.Dirs, dir)

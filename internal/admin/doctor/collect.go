@@ -92,6 +92,8 @@ func Collect(ctx context.Context, c *client.Client, o Options) (*Cluster, error)
 	if r.seeksSlowBrokers {
 		read("the lag of drained brokers", r.measureDrainLags(o.Quick))
 		read("the load of clients", r.readWaste)
+		read("the growth on disks", r.readForecasts)
+		read("the writers of growing topics", r.readWriters)
 	}
 	if !o.Quick {
 		read("the growth of moving partitions", r.readGrowth)

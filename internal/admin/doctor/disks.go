@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
-	"strings"
-	"time"
 
 	"weir/internal/admin"
+	"weir/internal/admin/filling"
 	"weir/internal/base/vfs/space"
+	"weir/internal/capacity"
 	"weir/internal/cli"
-	"weir/internal/config"
 	"weir/internal/metadata/balance"
 )
 
@@ -27,52 +27,156 @@ func (c *Cluster) addDisks(b *Broker, resp admin.LogDirs) {
 	}
 }
 
-// fullDisks reports the disks that are filling up, and those that running moves will fill.
-func fullDisks(c *Cluster) []Finding {
-	var out []Finding
+// shortDisk is a log directory that is short of space, or will be.
+type shortDisk struct {
+	Dir
+	broker     Broker
+	disk       balance.Disk
+	forecast   capacity.Forecast
+	isMeasured bool // the broker has reported the forecast
+
+	arriving     []balance.ID // the partitions that moves bring
+	copied, need int64        // the bytes of those that have arrived, and that have yet to if they do not fit
+}
+
+func (d shortDisk) measureUsed() float64 { return 1 - float64(d.Free)/float64(max(d.Total, 1)) }
+
+func (d shortDisk) isFull() bool { return isFull(d.Dir) }
+
+// isFull reports whether a directory refuses records.
+func isFull(d Dir) bool { return d.Total > 0 && uint64(d.Free) < space.Headroom(uint64(d.Total)) }
+
+func (c *Cluster) hasFullDisk() bool {
+	return slices.ContainsFunc(c.Brokers, func(b Broker) bool { return slices.ContainsFunc(b.Dirs, isFull) })
+}
+
+func (c *Cluster) listShortDisks() (all []shortDisk) {
 	shortages := c.model(nil).Shortages(nil, nil)
 	for _, b := range c.Brokers {
-		for _, d := range b.Dirs {
-			used := 1 - float64(d.Free)/float64(max(d.Total, 1))
-			i := slices.IndexFunc(shortages, func(s balance.Shortage) bool { return s.Broker == b.ID && cmp.Or(s.Dir, d.Path) == d.Path })
-			if d.Total == 0 || used < space.Filling && i < 0 {
+		for _, dir := range b.Dirs {
+			d := shortDisk{Dir: dir, broker: b, disk: c.disk(b.ID, dir.Path)}
+			d.forecast, d.isMeasured = c.Filling.Forecasts.Find(b.ID, d.Path)
+			i := slices.IndexFunc(shortages, func(s balance.Shortage) bool {
+				return s.Broker == b.ID && cmp.Or(s.Dir, d.Path) == d.Path
+			})
+			if d.Total == 0 || d.measureUsed() < space.Filling && i < 0 && d.forecast.FullInMs == 0 {
 				continue
 			}
-			f := Finding{
-				Severity: Risk, Title: fmt.Sprintf("the disk below %s of broker %d is %.0f %% full", d.Path, b.ID, used*100),
-				Why: fmt.Sprintf("%s of %s are free; with less than %s the broker takes no more records from clients",
-					cli.Size(d.Free), cli.Size(d.Total), cli.Size(int64(space.Headroom(uint64(d.Total))))),
-			}
-			if d.Free == 0 { // a broker also reports that when the volume refuses its writes
-				f.Why += "; if df shows free space, the volume has no inodes left (df -i), or a quota is used up"
-			}
-			if used >= nearlyFull {
-				f.Severity = Broken
-			} else if used < space.Filling {
-				f.Title = fmt.Sprintf("the disk below %s of broker %d will soon be full", d.Path, b.ID)
-			}
-			if f.Imminent = used < nearlyFull || uint64(d.Free) >= space.Headroom(uint64(d.Total)); !f.Imminent {
-				f.Nodes = []int32{b.ID}
-			}
-			disk := c.disk(b.ID, d.Path)
-			arriving, copied := c.arriving(b.ID, disk)
+			d.arriving, d.copied = c.arriving(b.ID, d.disk)
 			if i >= 0 {
-				arriving = append(arriving, shortages[i].Partitions...)
-				f.Why += fmt.Sprintf("; moves have yet to copy %s to it", cli.Size(shortages[i].Need))
+				d.arriving = append(d.arriving, shortages[i].Partitions...)
+				d.need = shortages[i].Need
 			}
-			if f.Cures = c.cancelArrivals(b.ID, disk, arriving); len(arriving) == 0 {
-				f.Cures = c.useOtherDisks(b, d)
-			}
-			abandoning, restored := c.abandonRestores(disk)
-			f.Cures = append(f.Cures, abandoning...)
-			if spare(d)+copied+restored <= 0 { // cancelling is not enough
-				f.Cures = append(f.Cures, c.freeSpace(d, disk, f.Severity)...)
-			}
-			f.Cures = append(f.Cures, Cure{What: "give it a larger disk, or move replicas to other brokers (weir rebalance)"})
-			out = append(out, f)
+			all = append(all, d)
 		}
 	}
+	return all
+}
+
+// compareUrgency puts full disks first, then those that will be full soonest, and then the fullest.
+func compareUrgency(a, b shortDisk) int {
+	leftMs := func(d shortDisk) int64 {
+		if d.isFull() {
+			return 0
+		}
+		return cmp.Or(d.forecast.FullInMs, math.MaxInt64)
+	}
+	return cmp.Or(cmp.Compare(leftMs(a), leftMs(b)), cmp.Compare(b.measureUsed(), a.measureUsed()))
+}
+
+// fullDisks reports the disks that are short of space, and those that growth or running moves will fill.
+func fullDisks(c *Cluster) (out []Finding) {
+	var groups [][]shortDisk // by cause, each with its most urgent disk first
+	for _, d := range slices.SortedStableFunc(slices.Values(c.listShortDisks()), compareUrgency) {
+		if i := slices.IndexFunc(groups, func(g []shortDisk) bool { return d.sharesCauseWith(g[0]) }); i >= 0 {
+			groups[i] = append(groups[i], d)
+		} else {
+			groups = append(groups, []shortDisk{d})
+		}
+	}
+	for _, group := range groups {
+		f := Finding{
+			Severity: Risk, Title: titleDisks(group), Why: c.explainDisks(group), Cures: c.relieveDisks(group),
+			Imminent: !group[0].isFull(), namesEffectsOnly: true,
+		}
+		for _, d := range group {
+			if d.measureUsed() >= nearlyFull {
+				f.Severity = Broken
+			}
+			if d.isFull() && !slices.Contains(f.Nodes, d.broker.ID) {
+				f.Nodes = append(f.Nodes, d.broker.ID)
+			}
+		}
+		out = append(out, f)
+	}
 	return out
+}
+
+func titleDisks(group []shortDisk) string {
+	first := group[0]
+	var ids []int32
+	var used float64
+	for _, d := range group {
+		ids = append(ids, d.broker.ID)
+		used = max(used, d.measureUsed())
+	}
+	slices.Sort(ids)
+	ids = slices.Compact(ids)
+	subject, verb := fmt.Sprintf("the disk below %s of broker %d", first.Path, first.broker.ID), "is"
+	if len(group) > 1 {
+		subject, verb = "the disks of "+verbFor(len(ids), "broker ", "brokers ")+some(ids), "are up to"
+	}
+	switch {
+	case used >= space.Filling:
+		return fmt.Sprintf("%s %s %.0f %% full", subject, verb, used*100)
+	case first.forecast.FullInMs > 0:
+		return subject + " will be full in about " + filling.FormatTime(first.forecast.FullInMs)
+	}
+	return subject + " will soon be full"
+}
+
+// explainDisks gives the figures of the most urgent disk.
+func (c *Cluster) explainDisks(group []shortDisk) string {
+	d := group[0]
+	why := fmt.Sprintf("%s of %s are free", cli.Size(d.Free), cli.Size(d.Total))
+	if len(group) > 1 {
+		why += fmt.Sprintf(" below %s of broker %d", d.Path, d.broker.ID)
+	}
+	switch {
+	case d.Free == 0: // a broker also reports that when the volume refuses its writes
+		why += " (or its inodes or quota are used up), so the broker takes no more records"
+	case d.isFull():
+		why += ", so the broker takes no more records"
+	case d.forecast.FullInMs > 0:
+		why += ", which lasts about " + filling.FormatTime(d.forecast.FullInMs)
+	default:
+		headroom := int64(space.Headroom(uint64(d.Total)))
+		why += fmt.Sprintf("; below %s the broker takes no more records", cli.Size(headroom))
+	}
+	if d.need > 0 {
+		why += fmt.Sprintf("; moves have yet to copy %s to it", cli.Size(d.need))
+	}
+	return why + "; " + c.describeGrowth(d)
+}
+
+// relieveDisks limits the writers, makes room, and only then deletes.
+func (c *Cluster) relieveDisks(group []shortDisk) []Cure {
+	first := group[0]
+	fixes := c.limitWriters(first)
+	fixes = append(fixes, c.cancelArrivals(first.broker.ID, first.disk, first.arriving)...)
+	for _, d := range group[:min(len(group), maxSimilar)] {
+		if len(d.arriving) == 0 && spare(d.Dir) <= 0 {
+			fixes = append(fixes, c.useOtherDisks(d.broker, d.Dir)...)
+		}
+	}
+	abandoning, restored := c.abandonRestores(first.disk)
+	fixes = append(fixes, abandoning...)
+	// Cancelling comes before any deletion, unless it is not enough.
+	cancellable := first.copied + restored
+	if spare(first.Dir)+cancellable <= 0 || first.forecast.FullInMs > 0 && cancellable+first.need == 0 {
+		fixes = append(fixes, c.freeSpace(first)...)
+	}
+	return append(fixes, Cure{What: "make room: enlarge the disk, or move replicas to other brokers (weir rebalance)"})
 }
 
 // spare returns the bytes that a disk can take before it is reported. They are negative once it is.
@@ -147,56 +251,4 @@ func (c *Cluster) useOtherDisks(b Broker, full Dir) []Cure {
 		What: "move " + some(moved) + " to the broker's other disks" + inParts(len(moved), maxCommandItems),
 		Cost: "disk load while they are copied", Command: c.moveToDirs(b.ID, moved, dirs),
 	}}
-}
-
-// freeSpace offers to delete records only if that can end the finding, or if writes are about to fail.
-func (c *Cluster) freeSpace(d Dir, disk balance.Disk, severity Severity) []Cure {
-	var logs int64
-	for _, size := range disk.Logs {
-		logs += size
-	}
-	if disk.Logs == nil || spare(d)+logs > 0 {
-		return c.shrinkTopic(d.LargestTopic)
-	}
-	fixes := []Cure{{What: "find out what else fills the disk: the logs in this directory take only " + cli.Size(logs)}}
-	if severity == Broken {
-		fixes = append(fixes, c.shrinkTopic(d.LargestTopic)...)
-	}
-	return fixes
-}
-
-// shrinkTopic lists the ways to free the space of a disk's largest topic. How much to give up is the operator's choice, so trims
-// and deletions have no command to paste.
-func (c *Cluster) shrinkTopic(name string) []Cure {
-	t := c.Topic(name)
-	deletion := Cure{What: fmt.Sprintf("or delete %s, if it is no longer needed (weir topic delete)", name), Cost: "all its records are lost", LosesData: true}
-	switch {
-	case strings.HasPrefix(name, "__"):
-		return []Cure{{What: fmt.Sprintf("the largest topic there is the internal %s, which you must not trim or delete: "+
-			"check the broker's log for failed compactions, or free the space of another topic (weir log-dirs --describe)", name)}}
-	case t == nil:
-		return nil
-	case !t.Cleanup.Delete:
-		return []Cure{{What: fmt.Sprintf("let compaction shrink %s, the largest topic there: lower its min.compaction.lag.ms and "+
-			"min.cleanable.dirty.ratio; this needs space for the records that stay in a segment", name)}, deletion}
-	case c.isTiered(name) && !config.IsTrue(c.TopicSettings[name][copyDisabledKey].Value):
-		return c.shortenLocalRetention(t)
-	}
-	return []Cure{c.shortenRetention(t), {
-		What: fmt.Sprintf("or trim %s to a time or offset (weir topic trim), which frees whole segments only", name),
-		Cost: "the records before it are lost", LosesData: true,
-	}, deletion}
-}
-
-// shortenRetention proposes one day, or half of a retention that is already as short.
-func (c *Cluster) shortenRetention(t *Topic) Cure {
-	keep := 24 * time.Hour
-	if ms := t.Cleanup.RetentionMs; ms >= 0 && ms <= keep.Milliseconds() {
-		keep = time.Duration(ms/2) * time.Millisecond
-	}
-	return Cure{
-		What: fmt.Sprintf("keep less of %s, the largest topic there: here %s, which frees space only if it has older records", t.Name, keep),
-		Cost: "its older records are deleted from all its partitions and replicas, also those that no group has read", LosesData: true,
-		Command: c.setTopic(t.Name, fmt.Sprintf("retention.ms=%d", keep.Milliseconds())),
-	}
 }

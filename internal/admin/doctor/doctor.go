@@ -7,6 +7,7 @@
 //	findings.go   Finding and Cure; the order of danger
 //	verdict.go    merges effects into their causes, orders the fixes, and says what is unhealthy
 //	brokers.go, unlisted.go, nodes.go, addresses.go, votes.go, clocks.go, obstacles.go    checks of brokers, controllers and disks
+//	disks.go      disks that are short of space;  readgrowth.go, growth.go  who fills them;  shrink.go  what to delete
 //	drains.go     slow brokers and drained ones, with their lag
 //	readconnections.go, connections.go    the new connections that a failover would need
 //	replicas.go, durability.go, flushing.go, reassignments.go, damage.go, rack*.go    checks of partitions
@@ -67,7 +68,8 @@ type Options struct {
 	Status       func(string) // receives what is being read; may be nil
 
 	// SkipSlowBrokers is for a health check. Scripts wait for that between restarts, and the next may be the fix.
-	// It also skips the lag of drained brokers, which fail that check in any case, and the load of clients.
+	// It also skips the lag of drained brokers, which fail that check in any case, the load of clients, and
+	// the disks' forecasts.
 	SkipSlowBrokers bool
 }
 

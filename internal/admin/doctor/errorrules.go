@@ -60,8 +60,10 @@ var errorRules = []noticeRule{
 }
 
 // adviseOnError gives the fix for the errors whose names do not suggest one.
-func adviseOnError(_ *Cluster, n Notice, f *Finding) bool {
+func adviseOnError(c *Cluster, n Notice, f *Finding) bool {
 	switch n.Details["error"] {
+	case kerr.OutOfOrderSequenceNumber.Message: // it follows each batch that a full disk has refused
+		return !c.hasFullDisk()
 	case kerr.ProducerFenced.Message, kerr.InvalidProducerEpoch.Message:
 		f.Cures[0].What = "give each running producer its own transactional.id: one that starts fences the other"
 	case kerr.UnknownTopicOrPartition.Message:

@@ -32,7 +32,8 @@ type Finding struct {
 	// Imminent is set if clients do not suffer yet, whatever the severity.
 	Imminent bool
 
-	incomplete bool // a part of the cluster was not examined
+	incomplete       bool // a part of the cluster was not examined
+	namesEffectsOnly bool // its effects need no explanations of their own
 }
 
 // Cure is a way to mend a finding.

@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/admin/load"
 )
 
 // readFencedDisks reads the directories of brokers that run although they are fenced: a disk is the usual reason.
@@ -37,6 +38,9 @@ func (r *reader) readDisksDirectly(ctx context.Context, b *Broker) error {
 	resp, err := admin.ReadLogDirs(ctx, c, client.AnyNode, nil)
 	if resp != nil {
 		r.addDisks(b, resp)
+	}
+	if r.seeksSlowBrokers && slices.ContainsFunc(b.Dirs, func(d Dir) bool { return spare(d) < 0 }) {
+		r.Filling.addForecast(b.ID, load.ReadForecast(ctx, c, client.AnyNode, b.ID))
 	}
 	return err
 }

@@ -17,18 +17,19 @@ func TestFullDiskIsNeverGivenALongerOrUselessRetention(t *testing.T) {
 	} {
 		c := healthy()
 		c.Topics[0].Cleanup = cleanup
-		c.Brokers[0].Dirs[0].Free, c.Brokers[0].Dirs[0].LargestTopic = 0, "t"
+		c.Brokers[0].Dirs[0].Free = 0
+		c.grow("t")
 		found := Check(c)
 		if len(found) != 1 {
 			t.Fatalf("%+v: %+v", cleanup, found)
 		}
-		if _, got, _ := strings.Cut(found[0].Cures[1].Command, "retention.ms="); got != want {
+		if _, got, _ := strings.Cut(strings.Join(listCommands(found[0]), " "), "retention.ms="); got != want {
 			t.Errorf("%+v: proposes %q, want %q", cleanup, got, want)
 		}
 	}
 }
 
-func TestFullDiskNamesItsLargestTopicAndTheRemediesThatApply(t *testing.T) {
+func TestFullDiskNamesTheGrowingTopicAndTheRemediesThatApply(t *testing.T) {
 	for _, x := range []struct {
 		topic        string
 		cleanup      admin.Cleanup
@@ -41,7 +42,8 @@ func TestFullDiskNamesItsLargestTopicAndTheRemediesThatApply(t *testing.T) {
 	} {
 		c := healthy()
 		c.Topics[0].Name, c.Topics[0].Cleanup = x.topic, x.cleanup
-		c.Brokers[0].Dirs[0].Free, c.Brokers[0].Dirs[0].LargestTopic = 0, x.topic
+		c.Brokers[0].Dirs[0].Free = 0
+		c.grow(x.topic)
 		got := fmt.Sprint(fullDisks(c)[0].Cures)
 		if !strings.Contains(got, x.topic) || strings.Contains(got, "topic trim") != x.trim || strings.Contains(got, "topic delete") != x.remove {
 			t.Errorf("%s: %s", x.topic, got)

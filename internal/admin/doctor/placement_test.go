@@ -15,7 +15,8 @@ func withMove(size, copied int64) *Cluster {
 	p := &c.Topics[0].Partitions[0]
 	p.Replicas, c.Topics[0].Cleanup.Delete = []int32{1, 2, 4, 3}, true
 	c.Reassignments = []Reassignment{{Partition: *p, Adding: []int32{4}, Removing: []int32{3}}}
-	c.Brokers = append(c.Brokers, Broker{ID: 4, State: admin.Up, Dirs: []Dir{{Path: "/data", Total: 1000, Free: 1000 - copied, LargestTopic: "t"}}})
+	dirs := []Dir{{Path: "/data", Total: 1000, Free: 1000 - copied}}
+	c.Brokers = append(c.Brokers, Broker{ID: 4, State: admin.Up, Dirs: dirs})
 	c.Disks = map[int32][]balance.Disk{
 		1: {{Path: "/data", Logs: map[balance.ID]int64{p.Name(): size}}},
 		4: {{Path: "/data", Free: 1000 - copied, Logs: map[balance.ID]int64{p.Name(): copied}}},
@@ -67,7 +68,8 @@ func TestFixesPlaceReplicasAsThePlannerDoes(t *testing.T) {
 
 func TestDiskThatOtherFilesFillCostsNoRecords(t *testing.T) {
 	c := withMove(10, 10)
-	c.Brokers[0].Dirs[0].Free, c.Brokers[0].Dirs[0].LargestTopic = 100, "t"
+	c.Brokers[0].Dirs[0].Free = 100
+	c.grow("t")
 	if got := fmt.Sprint(fullDisks(c)); !strings.Contains(got, "only 10 B") || strings.Contains(got, "retention") {
 		t.Error(got)
 	}

@@ -85,6 +85,8 @@ var recordRules = []noticeRule{
 		kind: notice.ProducerStateLost, least: repeated, title: "%s refuses records that do not continue their producer's sequence",
 		effect: "the producer retries, fails or aborts its transaction",
 		fix:    "fix any error that the producer got before; if it pauses for longer than producer.id.expiration.ms, raise that",
+		// A batch that a full disk has refused leaves a gap, which is not the producer's fault.
+		refine: func(c *Cluster, _ Notice, _ *Finding) bool { return !c.hasFullDisk() },
 	},
 }
 

@@ -15,7 +15,11 @@ func TestAFullDiskGivesUpTheUnfinishedCopyFirst(t *testing.T) {
 		c := healthy()
 		c.addMirrors(mirror.Mirroring, "").Mirror.SourceClusterID = source
 		b := &c.Brokers[0]
-		b.Dirs = []Dir{{Path: "/d", Total: 100, Free: 1, LargestTopic: "t"}}
+		b.Dirs = []Dir{{Path: "/d", Total: 100, Free: 1}}
+		c.grow("t")
+		if isRestore {
+			c.grow("t.2")
+		}
 		logs := map[balance.ID]int64{{Topic: "t"}: 60, {Topic: "t.2"}: 39}
 		c.Disks = map[int32][]balance.Disk{b.ID: {{Path: "/d", Logs: logs}}}
 		cures := fullDisks(c)[0].Cures

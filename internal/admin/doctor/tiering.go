@@ -130,7 +130,8 @@ func (c *Cluster) shortenLocalRetention(t *Topic) []Cure {
 		}
 	}
 	return []Cure{{
-		What:    fmt.Sprintf("keep less of %s, the largest topic there, on the local disks: here %s, which frees only what is uploaded", t.Name, span(keep)),
+		What: fmt.Sprintf("keep less of %s on the local disks: here %s, which frees only what is uploaded",
+			t.Name, span(keep)),
 		Cost:    "its older records are read from remote storage",
 		Command: c.setTopic(t.Name, localRetentionKey+"="+strconv.FormatInt(keep, 10)),
 	}}

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -46,8 +47,10 @@ func TestFullDiskShortensOnlyTheLocalRetentionOfATieredTopic(t *testing.T) {
 	c := healthy()
 	c.Topics[0].Cleanup = admin.Cleanup{Delete: true, RetentionMs: week, RetentionBytes: -1}
 	c.TopicSettings = map[string]Settings{"t": {config.TieredKey: {Value: "true"}, localRetentionKey: {Value: "-2"}}}
-	c.Brokers[0].Dirs = []Dir{{Path: "/data", Total: 1000, Free: 100, LargestTopic: "t"}}
-	if found := Check(c); len(found) != 1 || found[0].Cures[0].Command != c.setTopic("t", "local.retention.ms=3600000") {
+	c.Brokers[0].Dirs = []Dir{{Path: "/data", Total: 1000, Free: 100}}
+	c.grow("t")
+	want := []string{c.setTopic("t", "local.retention.ms=3600000")}
+	if found := Check(c); len(found) != 1 || !slices.Equal(listCommands(found[0]), want) {
 		t.Errorf("%+v", found)
 	}
 }

@@ -25,7 +25,10 @@ func merge(earlier, found []Finding) []Finding {
 
 func (f *Finding) absorb(effect Finding) {
 	f.Severity = max(f.Severity, effect.Severity)
-	f.Why += ". Also, " + effect.Title + ": " + effect.Why
+	f.Why += ". Also, " + effect.Title
+	if !f.namesEffectsOnly {
+		f.Why += ": " + effect.Why
+	}
 	for i, fix := range effect.Cures {
 		guess := i == 0 && fix.Command == "" // it says where to look for the cause, which is known
 		if !guess && !slices.Contains(f.Cures, fix) {

@@ -1,4 +1,4 @@
-// Package load reads the brokers' accounting and merges it: who causes the load, and who uses a topic.
+// Package load reads the brokers' accounting and merges it: who causes the load, who uses a topic, and what grows.
 // Commands, the doctor and the console share it. A broker that cannot report is listed as not measured.
 package load
 
@@ -51,11 +51,14 @@ func Read(ctx context.Context, c *client.Client) (Load, error) {
 
 // ReadFrom asks some brokers, and waits for them at most for timeout.
 func ReadFrom(ctx context.Context, c *client.Client, ids []int32, timeout time.Duration) Load {
-	var brokers []broker
+	return readReports(ctx, c, toBrokers(ids), timeout)
+}
+
+func toBrokers(ids []int32) (brokers []broker) {
 	for _, id := range ids {
 		brokers = append(brokers, broker{NodeID: id})
 	}
-	return readReports(ctx, c, brokers, timeout)
+	return brokers
 }
 
 func readReports(ctx context.Context, c *client.Client, brokers []broker, timeout time.Duration) Load {
@@ -102,18 +105,26 @@ func askAll[T any](brokers []broker, ask func(id int32) (T, error)) ([]T, []erro
 }
 
 func readReport(ctx context.Context, c *client.Client, id int32) (traffic.Report, error) {
-	req := client.ConfigsRequest([]string{meaning.ReportTraffic}, client.BrokerResource(id))
-	resp, err := client.SendWhole[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", id, req)
+	text, err := readBrokerReport(ctx, c, id, id, meaning.ReportTraffic)
 	if err != nil {
 		return traffic.Report{}, err
+	}
+	return traffic.ParseReport(text)
+}
+
+func readBrokerReport(ctx context.Context, c *client.Client, node, id int32, key string) (string, error) {
+	req := client.ConfigsRequest([]string{key}, client.BrokerResource(id))
+	resp, err := client.SendWhole[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", node, req)
+	if err != nil {
+		return "", err
 	}
 	row, err := client.Single(resp.Resources)
 	if err != nil {
-		return traffic.Report{}, err
+		return "", err
 	}
-	text, isReported := client.ValuesOf(row)[meaning.ReportTraffic]
+	text, isReported := client.ValuesOf(row)[key]
 	if !isReported {
-		return traffic.Report{}, ErrNoReport
+		return "", ErrNoReport
 	}
-	return traffic.ParseReport(text)
+	return text, nil
 }

@@ -28,22 +28,24 @@ const (
 	allowedConnects = 10
 )
 
-// Fix is a quota that holds a loop down. Its entity is those of User, ClientID and IP that are not empty.
+// Fix is a quota that holds a client down. Its entity is those of User, ClientID and IP that are not empty.
 type Fix struct {
 	User, ClientID, IP string
 	Key                string
 	Value              float64
 	// Others is who shares the quota and does not loop, sorted. It includes the same client at other addresses.
 	Others []traffic.Source
+	// OtherTopics is where the client of a Flood writes besides, sorted.
+	OtherTopics []string
 }
 
 // limits is the quotas that can hold a loop down.
 type limits struct {
-	requests quota.Limits
+	clients  quota.Limits       // of one key
 	connects map[string]float64 // by address; the default has ""
 }
 
-func newLimits(quotas []admin.Quota) *limits {
+func newLimits(quotas []admin.Quota, key string) *limits {
 	l := &limits{connects: map[string]float64{}}
 	for _, q := range quotas {
 		match := func(kind string) (quota.Match, string) {
@@ -56,14 +58,14 @@ func newLimits(quotas []admin.Quota) *limits {
 			}
 			return quota.Named, *name
 		}
-		if value, isSet := q.Limits[RequestKey]; isSet {
+		if value, isSet := q.Limits[key]; isSet {
 			var level quota.Level
 			var names quota.Client
 			level.User, names.User = match("user")
 			level.ID, names.ID = match("client-id")
 			// The reports have only this form of a long or odd name.
 			names = quota.Client{User: traffic.SanitizeName(names.User), ID: traffic.SanitizeName(names.ID)}
-			l.requests.Set(level, names, value)
+			l.clients.Set(level, names, value)
 		}
 		if value, isSet := q.Limits[ConnectionKey]; isSet {
 			_, address := match("ip")
@@ -73,18 +75,18 @@ func newLimits(quotas []admin.Quota) *limits {
 	return l
 }
 
-func (l *limits) findRequestLimit(c traffic.Client) (float64, bool) {
+func (l *limits) findClientLimit(c traffic.Client) (float64, bool) {
 	id := c.ID
 	if c.ManyIDs {
 		id = unknownID
 	}
-	found, isLimited := l.requests.Find(quota.Client{User: c.User, ID: id})
+	found, isLimited := l.clients.Find(quota.Client{User: c.User, ID: id})
 	return found.Limit, isLimited
 }
 
 func (l *limits) holdsDown(s sample, kind Kind) bool {
 	if kind != Reconnects {
-		_, isLimited := l.findRequestLimit(s.Client)
+		_, isLimited := l.findClientLimit(s.Client)
 		return isLimited && s.Now.Throttled > 0
 	}
 	limit, isLimited := l.connects[s.Address]
@@ -112,7 +114,7 @@ func (l *Loop) chooseFix(all []sample, quotas []admin.Quota) *Fix {
 	if l.Kind == Reconnects { // a delay ends with its connection, so request_percentage would not slow it
 		fix = l.chooseAddress(all)
 	} else {
-		fix = l.chooseClient()
+		fix = chooseClient(l.Client, RequestKey)
 	}
 	if fix == nil {
 		return nil
@@ -135,10 +137,7 @@ func (l *Loop) chooseFix(all []sample, quotas []admin.Quota) *Fix {
 			fix.Others = append(fix.Others, s.Source)
 		}
 	}
-	slices.SortFunc(fix.Others, func(a, b traffic.Source) int {
-		return cmp.Or(a.Compare(b.Client), cmp.Compare(a.Address, b.Address))
-	})
-	fix.Others = slices.Compact(fix.Others)
+	fix.sortOthers()
 	if fix.Key == RequestKey {
 		fix.Value = choosePercentage(l.peakBusy, useful)
 	}
@@ -146,6 +145,13 @@ func (l *Loop) chooseFix(all []sample, quotas []admin.Quota) *Fix {
 		return nil
 	}
 	return fix
+}
+
+func (f *Fix) sortOthers() {
+	slices.SortFunc(f.Others, func(a, b traffic.Source) int {
+		return cmp.Or(a.Compare(b.Client), cmp.Compare(a.Address, b.Address))
+	})
+	f.Others = slices.Compact(f.Others)
 }
 
 // findCovered returns a function that reports whether the fix would apply to a source. A more specific quota wins.
@@ -158,10 +164,10 @@ func (f *Fix) findCovered(quotas []admin.Quota) func(traffic.Source) bool {
 		level.ID = quota.Named
 	}
 	const marker = -1
-	with := newLimits(quotas)
-	with.requests.Set(level, quota.Client{User: f.User, ID: f.ClientID}, marker)
+	with := newLimits(quotas, f.Key)
+	with.clients.Set(level, quota.Client{User: f.User, ID: f.ClientID}, marker)
 	return func(s traffic.Source) bool {
-		limit, _ := with.findRequestLimit(s.Client)
+		limit, _ := with.findClientLimit(s.Client)
 		return s.Kind != traffic.Node && limit == marker
 	}
 }
@@ -185,16 +191,16 @@ func choosePercentage(wasted float64, useful map[int32]float64) float64 {
 }
 
 // chooseClient prefers the user and the id together, which override every other quota.
-func (l *Loop) chooseClient() *Fix {
+func chooseClient(c traffic.Client, key string) *Fix {
 	switch {
-	case !canNameUser(l.User):
+	case !canNameUser(c.User):
 		return nil
-	case CanName(l.ID):
-		return &Fix{User: l.User, ClientID: l.ID, Key: RequestKey}
-	case l.User == Anonymous: // that is every client of a cluster without logins
+	case CanName(c.ID):
+		return &Fix{User: c.User, ClientID: c.ID, Key: key}
+	case c.User == Anonymous: // that is every client of a cluster without logins
 		return nil
 	}
-	return &Fix{User: l.User, Key: RequestKey}
+	return &Fix{User: c.User, Key: key}
 }
 
 // chooseAddress limits the address that connects most, unless nodes or the operator's commands may need it.

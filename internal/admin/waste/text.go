@@ -65,12 +65,19 @@ func (l *Loop) DescribeMissingFix() string {
 
 // DescribeCost says whom the quota slows.
 func (f *Fix) DescribeCost() string {
-	scope := "all requests with this user and client id"
+	slowed := "all requests"
+	if f.Key == WriteKey {
+		slowed = "all writes"
+	}
+	scope := slowed + " with this user and client id"
 	switch {
 	case f.IP != "":
 		scope = "all new connections from " + f.IP
 	case f.ClientID == "":
-		scope = "all requests of this user that have no more specific quota"
+		scope = slowed + " of this user that have no more specific quota"
+	}
+	if len(f.OtherTopics) > 0 {
+		scope += ", including those to " + cli.Some(f.OtherTopics)
 	}
 	if len(f.Others) == 0 {
 		return "it slows " + scope + "; no other client shares it now"

@@ -1,4 +1,5 @@
 // Package waste finds the clients that waste the brokers' time in a loop, and chooses a quota for each.
+// It also chooses one for a writer that fills a disk.
 // It is pure. The doctor and the console present its results.
 package waste
 
@@ -146,7 +147,7 @@ func Find(l load.Load, quotas []admin.Quota) []Loop {
 		}
 	}
 	var loops []Loop
-	limits := newLimits(quotas)
+	limits := newLimits(quotas, RequestKey)
 	for _, own := range byClient {
 		if loop, isFound := judge(own, limits); isFound {
 			loop.Fix = loop.chooseFix(all, quotas)

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-var fullDiskTitle = regexp.MustCompile(`(?m)^(RISK|BROKEN)  the disk below .* is \d+ % full$`)
+var fullDiskTitle = regexp.MustCompile(`(?m)^(RISK|BROKEN)  the disks? .* (is|are up to) \d+ % full$`)
 
 // IgnoreHostDisk gives a report of weir doctor the exit code that it would have without its findings of full disks.
 // Nodes share their disk with the host, and only the build with faults hides how full that is.

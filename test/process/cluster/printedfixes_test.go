@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/admin/client"
+	"weir/internal/admin/load"
 	"weir/internal/base/clock"
 	"weir/internal/base/loggers"
 	"weir/internal/base/vfs"
@@ -22,6 +24,12 @@ import (
 
 // startInProcess runs a single node on a disk and a clock that the test controls. Its topic "t" has an old record and a new one.
 func startInProcess(t *testing.T, disk vfs.FS, wall clock.Clock, tiered bool) *advice.Rig {
+	t.Helper()
+	return startWithOldRecords(t, disk, wall, tiered, 1)
+}
+
+// startWithOldRecords gives each old record a segment of its own.
+func startWithOldRecords(t *testing.T, disk vfs.FS, wall clock.Clock, tiered bool, count int) *advice.Rig {
 	t.Helper()
 	n := testnode.New(t, testnode.Options{Props: map[string]string{
 		"log.retention.check.interval.ms": "100", "log.initial.task.delay.ms": "0", "log.segment.delete.delay.ms": "0", "log.roll.hours": "1",
@@ -43,12 +51,34 @@ func startInProcess(t *testing.T, disk vfs.FS, wall clock.Clock, tiered bool) *a
 	noError(t, err)
 	t.Cleanup(func() { noError(t, b.Shutdown(context.Background())) })
 	wantWeir(t, 0, []string{"topics", "--bootstrap-server", n.Addr, "--create", "--topic", "t", "--config", fmt.Sprint("remote.storage.enable=", tiered)})
-	old := &kgo.Record{Topic: "t", Value: make([]byte, topicDiskBytes*9/10), Timestamp: time.Now().Add(-150 * time.Hour)}
-	noError(t, n.Client(t, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.UnknownTopicRetries(-1)).ProduceSync(t.Context(), old).FirstErr())
+	writer := n.Client(t, kgo.ClientID("filler"), kgo.ProducerBatchCompression(kgo.NoCompression()),
+		kgo.UnknownTopicRetries(-1))
+	if _, isSmall := disk.(topicDisk); isSmall {
+		awaitSizeHistory(t, n)
+	}
+	for i := range count {
+		at := time.Now().Add(time.Duration(2*i-150) * time.Hour)
+		old := &kgo.Record{Topic: "t", Value: make([]byte, topicDiskBytes*9/10/count), Timestamp: at}
+		noError(t, writer.ProduceSync(t.Context(), old).FirstErr())
+	}
 	produceValues(t, n, "t", "new")
 	r := advice.New(t, n)
 	r.Topic("bystander", "1")
 	return r
+}
+
+// awaitSizeHistory waits until the broker would notice a topic's growth.
+func awaitSizeHistory(t *testing.T, n *testnode.Node) {
+	t.Helper()
+	c, err := client.Connect(client.Options{Bootstrap: n.Addr})
+	noError(t, err)
+	defer c.Close()
+	testnode.Until(t, testnode.Patience, "the broker records sizes", func() error {
+		if f := load.ReadForecast(t.Context(), c, n.ID, n.ID); len(f.Dirs) == 0 || f.Dirs[0].WatchedMs == 0 {
+			return fmt.Errorf("%+v", f)
+		}
+		return nil
+	})
 }
 
 func awaitOnlyTheNewRecord(t *testing.T, n *testnode.Node) {
@@ -86,6 +116,13 @@ func TestPrintedRetentionFreesAFullDisk(t *testing.T) {
 	r := startInProcess(t, topicDisk{vfs.OS()}, clock.System{}, false)
 	r.Follow(advice.Step{Finding: "% full", Fix: "only if it has older records", Loses: []string{"t"}})
 	awaitOnlyTheNewRecord(t, r.Node(1))
+}
+
+func TestPrintedQuotaAndCapEndTheGrowthOfATopic(t *testing.T) {
+	t.Parallel()
+	r := startWithOldRecords(t, topicDisk{vfs.OS()}, clock.System{}, false, 6)
+	r.Follow(advice.Step{Finding: "% full", Fix: "limit the writer", Stays: true, Prints: "filler"})
+	r.Follow(advice.Step{Finding: "% full", Fix: "can exceed that by a segment", Loses: []string{"t"}})
 }
 
 func TestPrintedLocalRetentionFreesAFullDiskWithoutALoss(t *testing.T) {
