@@ -157,14 +157,24 @@ func disksCard(r *web.Request, b admin.Broker) ([]dir, g.Node) {
 		}
 		return replicas, bytes
 	}
-	return dirs, ui.Card("Disks", ui.Table[dir]{Noun: "log directories", Columns: []ui.Column[dir]{
+	var gr growth
+	if mayReadForecasts(r) {
+		gr, err = readGrowth(brief, b.ID, dirs)
+	}
+	fullIn := gr.renderFullIn
+	if err != nil && brief.Ctx.Err() != nil { // a later refresh has it
+		fullIn, err = func(dir) g.Node { return ui.Muted("…") }, nil
+	}
+	notices := g.Group{web.Incomplete("The forecast is not available", err), gr.renderNotices(dirs)}
+	return dirs, append(notices, ui.Card("Disks", ui.Table[dir]{Noun: "log directories", Columns: []ui.Column[dir]{
 		{Title: "Directory", Cell: func(d dir) g.Node { return h.Span(h.Class("mono"), ui.Name(d.Dir)) }},
 		{Title: "State", Cell: dirBadge},
 		{Title: "Replicas", Numeric: true, Cell: func(d dir) g.Node { n, _ := sum(d); return ui.Text(ui.Number(n)) }},
 		{Title: "Logs", Numeric: true, Cell: func(d dir) g.Node { _, bytes := sum(d); return ui.Text(ui.Size(bytes)) }},
 		{Title: "Free", Numeric: true, Cell: func(d dir) g.Node { return ui.Text(ui.SizeOrDash(d.UsableBytes)) }},
+		{Title: "Full in", Cell: fullIn},
 		{Title: "Disk used", Wide: true, Cell: usage},
-	}}.Render(dirs))
+	}}.Render(dirs)))
 }
 
 func dirBadge(d dir) g.Node {

@@ -2,6 +2,7 @@
 //
 //	brokers.go  all brokers
 //	broker.go   one broker: whether it is safe to stop, its disks and replicas
+//	forecast.go when its disks will be full, and what fills them
 //	config.go   its configuration
 //	drain.go    slow and drained brokers, and the changes that drain and return one
 //	plan.go     the forms and previews of rebalance and decommission
@@ -28,6 +29,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	clientload "weir/internal/admin/load"
 	"weir/internal/console/ui"
 	"weir/internal/console/watch"
 	"weir/internal/console/web"
@@ -172,11 +174,13 @@ func readDirs(ctx context.Context, c *client.Client, id int32, replicas map[stri
 }
 
 type disks struct {
-	dirs []dir
-	err  error
+	dirs     []dir
+	err      error
+	forecast clientload.Forecast
 }
 
 func readAllDisks(r *web.Request, s *watch.Snapshot) (map[int32]*disks, error) {
+	withForecasts := mayReadForecasts(r)
 	return web.Cached(r, "brokers.disks", 2*refresh, func(ctx context.Context, c *client.Client) (map[int32]*disks, error) {
 		all := map[int32]*disks{}
 		var wg sync.WaitGroup
@@ -185,6 +189,9 @@ func readAllDisks(r *web.Request, s *watch.Snapshot) (map[int32]*disks, error) {
 				d := &disks{}
 				all[b.ID] = d
 				wg.Go(func() { d.dirs, d.err = readDirs(ctx, c, b.ID, map[string][]int32{}) })
+				if withForecasts {
+					wg.Go(func() { d.forecast = clientload.ReadForecasts(ctx, c, []int32{b.ID}, brokerTimeout)[b.ID] })
+				}
 			}
 		}
 		wg.Wait()
@@ -219,7 +226,7 @@ func (d *disks) fullest() g.Node {
 	case slices.ContainsFunc(d.dirs, func(d dir) bool { return d.ErrorCode != 0 }):
 		return ui.Badge(ui.Bad, "A disk is offline")
 	}
-	return ui.Row(usage(slices.MaxFunc(d.dirs, ui.By(usedShare))),
+	return ui.Row(usage(slices.MaxFunc(d.dirs, ui.By(usedShare))), renderForecastBadge(d.forecast),
 		g.If(slices.ContainsFunc(d.dirs, func(d dir) bool { return d.IsCordoned }), ui.Badge(ui.Neutral, "Cordoned")))
 }
 
