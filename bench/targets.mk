@@ -1,5 +1,5 @@
 # The benchmarks, and the tests that hold durations to limits. All need an idle machine. The Makefile includes this file.
-.PHONY: bench bench-limits bench-groups bench-chart bench-console bench-registry bench-apply bench-add-broker bench-rebalance bench-rush bench-top bench-backup bench-backup-age bench-scale bench-faults bench-slow-machine bench-clients soak-detector bench-go
+.PHONY: bench bench-limits bench-groups bench-chart bench-console bench-registry bench-apply bench-add-broker bench-rebalance bench-rush bench-top bench-plan bench-backup bench-backup-age bench-scale bench-faults bench-slow-machine bench-clients soak-detector bench-go
 
 # make bench-faults bench-clients ROUNDS=10 repeats most faults more often.
 RUNS = $(if $(ROUNDS),-runs '$(ROUNDS)')
@@ -66,6 +66,10 @@ bench-rebalance: build
 bench-top: export WEIR_BIN = $(abspath $(BIN))
 bench-top: build
 	WEIR_FULL=1 $(TIMED_TEST) ./test/process/quota ./test/long/fixes -run '^Test(TopWith5000Connections|QuotaProtectsTheNeighbourOfALoop)$$'
+
+# The time of weir plan for 100,000 partitions, on few and on many brokers and zones.
+bench-plan:
+	$(TIMED_TEST) ./internal/sizing -run '^$$' -bench '^BenchmarkJudge$$' -benchtime 1x
 
 # 6,000 TLS clients, or CLIENTS, connect at once to Weir and to Apache Kafka, beside an established producer.
 bench-rush: build kafka

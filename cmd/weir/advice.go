@@ -10,9 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/internal/cli"
-	"weir/internal/cli/amount"
 	"weir/internal/tool/doctor"
-	"weir/internal/tool/plan"
 )
 
 // runReport runs a command that reports on a cluster. A report on the wrong cluster misleads, so it names one that was not typed.
@@ -100,52 +98,5 @@ func safeCommand() *cobra.Command {
 	}
 	addClusterFlags(cmd)
 	outputFlag(cmd, &o.Output)
-	return cmd
-}
-
-func planCommand() *cobra.Command {
-	var data, rate, capacity, network amount.Bytes
-	var retention amount.Span
-	var growth, headroom amount.Part
-	var format cli.Format
-	l := plan.Load{}
-	cmd := &cobra.Command{
-		Use:   "plan",
-		Short: "How many brokers a cluster needs, with the arithmetic",
-		Example: `  weir plan --data 10TB --broker-capacity 2TB --replication-factor 2
-  weir plan --rate 50MB/s --retention 7d --broker-capacity 4TB --growth 50% --headroom 20% --failures 1`,
-		Args: cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
-			l.Data, l.Rate, l.Capacity, l.Network = float64(data), float64(rate), float64(capacity), float64(network)
-			l.Retention, l.Growth, l.Headroom = float64(retention), float64(growth), float64(headroom)
-			switch {
-			case capacity == 0:
-				return errors.New("--broker-capacity is missing: the size of one broker's disks; example: --broker-capacity 2TB")
-			case data == 0 && (rate == 0 || retention == 0):
-				return errors.New("how much is to be kept? --data 10TB, or --rate 50MB/s with --retention 7d")
-			case l.Local > l.Retention:
-				return errors.New("--local-retention needs a --retention that is at least as long")
-			case headroom >= 1:
-				return errors.New("--headroom: nothing of the disks is left")
-			case l.Replicas < 1 || l.Failures < 0 || l.Consumers < 0:
-				return errors.New("--replication-factor is 1 or more, --failures and --consumers are 0 or more")
-			}
-			return l.Print(cli.System("weir plan", buildVersion()), format)
-		},
-	}
-	f := cmd.Flags()
-	f.Var(&data, "data", "what is kept, one copy of it")
-	f.Var(&rate, "rate", "what is written each second")
-	f.Var(&retention, "retention", "for how long it is kept")
-	f.Var((*amount.Span)(&l.Local), "local-retention", "with tiered storage: for how long it stays on the brokers' disks")
-	f.Var(&capacity, "broker-capacity", "the size of one broker's disks")
-	f.Var((*amount.Bytes)(&l.DiskSize), "disk-size", "the size of one disk, to count them")
-	f.Var(&network, "broker-network", "what one broker's network carries each second, one way: 10Gbit, 125MB")
-	f.IntVar(&l.Consumers, "consumers", 1, "how often each record is read")
-	f.IntVar(&l.Replicas, "replication-factor", 3, "copies of each record")
-	f.Var(&growth, "growth", "how much more is to fit later")
-	f.Var(&headroom, "headroom", "what part of each disk stays free")
-	f.IntVar(&l.Failures, "failures", 0, "brokers that may be lost while the others hold everything")
-	outputFlag(cmd, &format)
 	return cmd
 }

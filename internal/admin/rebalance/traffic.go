@@ -32,7 +32,7 @@ func (r *runner) weighTraffic(ctx context.Context, c *balance.Cluster, loads map
 	for i := range c.Brokers {
 		c.Brokers[i].Throttle = r.o.Rate
 	}
-	r.noSample = sampleTraffic(ctx, c, cmp.Or(r.o.SampleTime, DefaultSampleTime), r.readSizes)
+	r.noSample = SampleTraffic(ctx, c, cmp.Or(r.o.SampleTime, DefaultSampleTime), r.readSizes)
 	return ctx.Err()
 }
 
@@ -44,12 +44,12 @@ func (r *runner) readSizes(ctx context.Context, broker int32) (map[balance.ID]in
 	return balance.Sizes(res), nil
 }
 
-// sizeReader returns the bytes of each replica on a broker.
-type sizeReader func(ctx context.Context, broker int32) (map[balance.ID]int64, error)
+// SizeReader returns the bytes of each replica on a broker.
+type SizeReader func(ctx context.Context, broker int32) (map[balance.ID]int64, error)
 
-// sampleTraffic watches the leaders' logs grow, and sets the partitions' rates. After a failure it sets none, because
+// SampleTraffic watches the leaders' logs grow, and sets the partitions' rates. After a failure it sets none, because
 // a silent broker would pass for an idle one.
-func sampleTraffic(ctx context.Context, c *balance.Cluster, length time.Duration, read sizeReader) error {
+func SampleTraffic(ctx context.Context, c *balance.Cluster, length time.Duration, read SizeReader) error {
 	samples := map[int32]*balance.Sample{}
 	for _, b := range c.Brokers {
 		samples[b.ID] = &balance.Sample{}
@@ -79,7 +79,7 @@ func sampleTraffic(ctx context.Context, c *balance.Cluster, length time.Duration
 
 // readLeaders takes one reading from all leaders at once.
 func readLeaders(
-	ctx context.Context, read sizeReader, brokers []balance.Broker, samples map[int32]*balance.Sample,
+	ctx context.Context, read SizeReader, brokers []balance.Broker, samples map[int32]*balance.Sample,
 ) error {
 	ctx, cancel := context.WithTimeout(ctx, readingTimeout)
 	defer cancel()
@@ -94,7 +94,7 @@ func readLeaders(
 	return cmp.Or(failures...)
 }
 
-func readLeader(ctx context.Context, read sizeReader, broker int32, meters []balance.Meter) error {
+func readLeader(ctx context.Context, read SizeReader, broker int32, meters []balance.Meter) error {
 	sizes, err := read(ctx, broker)
 	if err != nil {
 		return err

@@ -28,7 +28,7 @@ func sampleTwoBrokers(
 			bytes, err := size(ctx, broker, time.Since(start))
 			return map[balance.ID]int64{{Topic: "t", Partition: broker}: bytes}, err
 		}
-		err = sampleTraffic(t.Context(), c, DefaultSampleTime, read)
+		err = SampleTraffic(t.Context(), c, DefaultSampleTime, read)
 		took = time.Since(start)
 	})
 	return [2]int64{c.Partitions[0].Rate, c.Partitions[1].Rate}, took, err
@@ -75,7 +75,7 @@ func TestSampleSkipsWhatABrokerDoesNotList(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
-		err := sampleTraffic(t.Context(), c, 5*time.Second, func(context.Context, int32) (map[balance.ID]int64, error) {
+		err := SampleTraffic(t.Context(), c, 5*time.Second, func(context.Context, int32) (map[balance.ID]int64, error) {
 			if time.Since(start) == 3*time.Second { // its disk stalls
 				return nil, nil
 			}

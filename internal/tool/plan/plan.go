@@ -1,4 +1,5 @@
-// Package plan is weir plan: how many brokers a cluster needs, with the arithmetic shown.
+// Package plan is weir plan: how many brokers a cluster needs, with the arithmetic shown. plan.go works from typed
+// figures. The other files measure a running cluster, and print how package sizing judges it.
 package plan
 
 import (

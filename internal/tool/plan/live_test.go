@@ -1,0 +1,117 @@
+package plan
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weir/internal/admin/client"
+	"weir/internal/admin/load"
+	"weir/internal/cli"
+	"weir/internal/metadata/balance"
+	"weir/internal/sizing"
+	"weir/internal/traffic"
+)
+
+// sampleTwoBrokers samples 100 partitions that broker 1 leads and broker 2 follows.
+func sampleTwoBrokers(t *testing.T, change func(*measurement), size func(ms int64) (int64, error)) *measurement {
+	m := &measurement{}
+	m.Topics = map[string]sizing.Topic{"t": parseTopic("t", client.ConfigValues{"cleanup.policy": "delete"}, 0)}
+	for id := range int32(2) {
+		dir := sizing.Dir{Disk: balance.Disk{Free: 1e12}, Total: 1e12}
+		m.Brokers = append(m.Brokers, sizing.Broker{ID: id + 1, Dirs: []sizing.Dir{dir}})
+	}
+	for i := range int32(100) {
+		p := balance.Partition{ID: balance.ID{Topic: "t", Partition: i}, Leader: 1, Replicas: []int32{1, 2}}
+		p.ISR = p.Replicas
+		m.Partitions = append(m.Partitions, sizing.Partition{Partition: p, HasSize: true})
+	}
+	change(m)
+	synctest.Test(t, func(t *testing.T) {
+		start := time.Now()
+		read := func(context.Context, int32) (map[balance.ID]int64, error) {
+			bytes, err := size(time.Since(start).Milliseconds())
+			if err != nil {
+				return nil, err
+			}
+			sizes := map[balance.ID]int64{}
+			for _, p := range m.Partitions {
+				sizes[p.ID] = bytes
+			}
+			return sizes, nil
+		}
+		if err := m.sample(t.Context(), DefaultSampleTime, read); err != nil {
+			t.Fatal(err)
+		}
+	})
+	return m
+}
+
+func TestSampleSaysWhatItMissed(t *testing.T) {
+	steady := func(ms int64) (int64, error) { return ms, nil }
+	keep := func(*measurement) {}
+	for name, x := range map[string]struct {
+		change      func(*measurement)
+		size        func(ms int64) (int64, error)
+		isUncertain bool
+		want        []string
+	}{
+		"steady": {keep, steady, false, []string{
+			"writes 100 kB/s, reads not measured", "no retention, and 8.64 GB more each day", "disk in 115.74 days",
+		}},
+		"a silent leader": {func(m *measurement) { m.Brokers[0].Dirs = nil }, steady, false, []string{"writes 100 kB/s"}},
+		"one burst": {keep, func(ms int64) (int64, error) { return min(ms, 2000), nil }, true, []string{
+			"writes came in bursts",
+		}},
+		"idle": {keep, func(int64) (int64, error) { return 5, nil }, false, []string{"there were none in the sample"}},
+		"silent in the sample": {keep, func(int64) (int64, error) { return 0, context.DeadlineExceeded }, true, []string{
+			"writes not measured", "of broker 1: no response", "of 100 of 100 partitions",
+		}},
+	} {
+		m := sampleTwoBrokers(t, x.change, x.size)
+		var b strings.Builder
+		if err := newResult(m, Options{}).print(&cli.Env{Stdout: &b}); err != nil || m.IsUncertain != x.isUncertain {
+			t.Errorf("%s: %v, uncertain: %v", name, err, m.IsUncertain)
+		}
+		for _, want := range x.want {
+			if !strings.Contains(b.String(), want) || strings.Contains(b.String(), "NaN") {
+				t.Errorf("%s: want %q in\n%s", name, want, &b)
+			}
+		}
+	}
+}
+
+func TestReadsNeedEveryBroker(t *testing.T) {
+	report := traffic.Report{NowMs: 2000, Topics: []traffic.TopicBytes{{Topic: "t", Read: 10}}}
+	l := load.Load{Reports: map[int32]traffic.Report{1: report, 2: report}}
+	var whole, partial measurement
+	whole.setReads(l)
+	l.Unmeasured = []load.Unmeasured{{Broker: 3, Cause: load.ErrNoReport}}
+	partial.setReads(l)
+	if whole.Reads["t"] != 10 || partial.Reads != nil || len(partial.gaps) != 1 {
+		t.Error(whole.Reads, partial.Reads, partial.gaps)
+	}
+}
+
+func TestRetentionOnTheBrokersDisks(t *testing.T) {
+	const tiered = "remote.storage.enable=true "
+	for settings, wantMs := range map[string]int64{
+		"local.retention.ms=5":                                       100,
+		"cleanup.policy=compact":                                     -1,
+		"cleanup.policy=compact,delete":                              100,
+		tiered + "local.retention.ms=5":                              5,
+		tiered + "local.retention.ms=-2":                             100,
+		tiered + "local.retention.ms=5 remote.log.copy.disable=true": 100,
+	} {
+		values := client.ConfigValues{"cleanup.policy": "delete", "retention.ms": "100"}
+		for setting := range strings.FieldsSeq(settings) {
+			key, value, _ := strings.Cut(setting, "=")
+			values[key] = value
+		}
+		if r := parseTopic("t", values, 0).Retention; r.Ms != wantMs || r.Bytes != -1 {
+			t.Errorf("%s: %+v", settings, r)
+		}
+	}
+}
