@@ -84,7 +84,8 @@ func (m *model) findRemovable() {
 			continue
 		}
 		// A broker that is no controller is easier to remove.
-		if need.CanRemove == No || slices.Contains(m.Voters, need.Removable) && !slices.Contains(m.Voters, l.Brokers[0]) {
+		isEasier := slices.Contains(m.Voters, need.Removable) && !slices.Contains(m.Voters, l.Brokers[0])
+		if need.CanRemove == No || isEasier {
 			need.CanRemove, need.Removable = Yes, l.Brokers[0]
 		}
 	}

@@ -61,12 +61,14 @@ func TestSampleSaysWhatItMissed(t *testing.T) {
 		"steady": {keep, steady, false, []string{
 			"writes 100 kB/s, reads not measured", "no retention, and 8.64 GB more each day", "disk in 115.74 days",
 		}},
-		"a silent leader": {func(m *measurement) { m.Brokers[0].Dirs = nil }, steady, false, []string{"writes 100 kB/s"}},
+		"a silent leader": {func(m *measurement) { m.Brokers[0].Dirs = nil }, steady, false, []string{
+			"writes 100 kB/s",
+		}},
 		"one burst": {keep, func(ms int64) (int64, error) { return min(ms, 2000), nil }, true, []string{
 			"writes came in bursts",
 		}},
 		"idle": {keep, func(int64) (int64, error) { return 5, nil }, false, []string{"there were none in the sample"}},
-		"silent in the sample": {keep, func(int64) (int64, error) { return 0, context.DeadlineExceeded }, true, []string{
+		"falls silent": {keep, func(int64) (int64, error) { return 0, context.DeadlineExceeded }, true, []string{
 			"writes not measured", "of broker 1: no response", "of 100 of 100 partitions",
 		}},
 	} {

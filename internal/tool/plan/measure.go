@@ -201,7 +201,8 @@ func (m *measurement) readMoves(ctx context.Context, c *client.Client, source in
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	req := kmsg.NewPtrListPartitionReassignmentsRequest()
-	res, err := client.SendTo[*kmsg.ListPartitionReassignmentsResponse](ctx, c, "listPartitionReassignments", source, req)
+	const call = "listPartitionReassignments"
+	res, err := client.SendTo[*kmsg.ListPartitionReassignmentsResponse](ctx, c, call, source, req)
 	if err != nil {
 		m.addGap("moves under way, whose old and new replicas both count: %v", explain(err, "DESCRIBE on the cluster"))
 		return
@@ -243,7 +244,7 @@ func (m *measurement) readVoters(ctx context.Context, c *client.Client, source i
 		apart, hasZones = balance.Without(apart, b.ID), hasZones || b.Zone != ""
 	}
 	if hasZones && len(apart) > 0 {
-		m.addGap("the zones of the controllers that are not brokers (%s); each loss must leave a majority", cli.Some(apart))
+		m.addGap("the zones of the controllers without a broker (%s); each loss must leave a majority", cli.Some(apart))
 	}
 }
 
@@ -264,7 +265,8 @@ func (m *measurement) setReads(l load.Load) {
 	if len(l.Unmeasured) > 0 {
 		causes := map[int32]error{}
 		for _, u := range l.Unmeasured {
-			causes[u.Broker] = fmt.Errorf("%w; --consumers states them", explain(u.Cause, "DESCRIBE_CONFIGS on the cluster"))
+			cause := explain(u.Cause, "DESCRIBE_CONFIGS on the cluster")
+			causes[u.Broker] = fmt.Errorf("%w; --consumers states them", cause)
 		}
 		m.addBrokerGaps("the reads", causes)
 		return
@@ -281,6 +283,7 @@ func (m *measurement) setReads(l load.Load) {
 	}
 	if len(cut) > 0 {
 		slices.Sort(cut)
-		m.addGap("the reads beyond the %d busiest topics of %s; --consumers states them", reportedTopics, nameBrokers(cut))
+		m.addGap("the reads beyond the %d busiest topics of %s; --consumers states them",
+			reportedTopics, nameBrokers(cut))
 	}
 }

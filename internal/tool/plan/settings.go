@@ -37,7 +37,8 @@ func (m *measurement) readSettings(ctx context.Context, c *client.Client, source
 	defer cancel()
 	checkMs, err := m.readClusterSettings(limited, c, source)
 	if err != nil {
-		m.addGap("the brokers' settings, for which the defaults count: %v", explain(err, "DESCRIBE_CONFIGS on the cluster"))
+		m.addGap("the brokers' settings, for which the defaults count: %v",
+			explain(err, "DESCRIBE_CONFIGS on the cluster"))
 	}
 	var names []string
 	for _, p := range m.Partitions {
@@ -117,7 +118,8 @@ func parseTopic(name string, values client.ConfigValues, checkMs int64) sizing.T
 		MinISR: int(max(parseNumber(values["min.insync.replicas"], 1), 1)),
 		// The share coordinator trims its topic itself.
 		IsCompacted: cleanup.Compact || name == "__share_group_state",
-		IsTiered:    config.IsTrue(values["remote.storage.enable"]) && !config.IsTrue(values["remote.log.copy.disable"]),
+		IsTiered: config.IsTrue(values["remote.storage.enable"]) &&
+			!config.IsTrue(values["remote.log.copy.disable"]),
 	}
 	limit := func(key string) int64 {
 		const asRetention = -2

@@ -40,11 +40,34 @@ func (b *bytesByLeader) measureRates(length time.Duration) (rates []float64) {
 	return rates
 }
 
-// startUnevenWrites writes to topics whose partitions receive between 40 kB/s and 1.2 MB/s.
+// unevenRate is the bytes per second of startUnevenWrites, with the batches' headers.
+const unevenRate = 20 * (34_500 + 12*70)
+
+func isNear(got, want, tolerance float64) bool { return math.Abs(got-want) <= tolerance*want }
+
+// awaitSteadyRates returns the brokers' rates once the producer has no backlog.
+func (b *bytesByLeader) awaitSteadyRates(t *testing.T) (rates []float64) {
+	rates = b.measureRates(time.Second)
+	testnode.Until(t, 2*time.Minute, "steady writes", func() error {
+		before := slices.Max(rates)
+		rates = b.measureRates(2 * time.Second)
+		var sum float64
+		for _, rate := range rates {
+			sum += rate
+		}
+		if !isNear(sum, unevenRate, 0.05) || !isNear(before, slices.Max(rates), 0.1) {
+			return fmt.Errorf("the brokers take %.0f", rates[1:])
+		}
+		return nil
+	})
+	return rates
+}
+
+// startUnevenWrites writes to topics whose partitions receive between 10 and 300 kB/s.
 func startUnevenWrites(t *testing.T, c *testnode.Cluster, counts *bytesByLeader) (stop func()) {
 	var records []kgo.Record
 	for topic, sizes := range map[string][]int{
-		"hot": {60_000, 20_000, 9000}, "warm": {8000, 12_000, 4000, 6000, 10_000}, "cool": {2000, 2000, 3000, 2000},
+		"hot": {15_000, 5000, 2250}, "warm": {2000, 3000, 1000, 1500, 2500}, "cool": {500, 500, 750, 500},
 	} {
 		testnode.Until(t, time.Minute, "the topic", func() error {
 			settings := map[string]*string{"min.insync.replicas": new("2"), "retention.ms": new("600000")}
@@ -111,14 +134,22 @@ func checkPlanAgainstKill(t *testing.T, system testnode.System) {
 	c.Start(t)
 	var counts bytesByLeader
 	defer startUnevenWrites(t, c, &counts)()
-	out := testnode.Weir(t, "", "plan", "-b", c.Node(1).Addr, "--sample", "4s", "-o", "json")
+	var out testnode.Output
 	var plans []struct {
+		Total              struct{ BytesPerSecond float64 }
 		ReadBytesPerSecond *float64
 		Losses             []plannedLoss
 	}
-	if err := json.Unmarshal([]byte(out.Stdout), &plans); err != nil || len(plans[0].Losses) != 4+3 {
-		t.Fatalf("%v: %+v", err, out)
-	}
+	testnode.Until(t, 2*time.Minute, "a sample in which the producer keeps up", func() error {
+		out = testnode.Weir(t, "", "plan", "-b", c.Node(1).Addr, "--sample", "3s", "-o", "json")
+		if err := json.Unmarshal([]byte(out.Stdout), &plans); err != nil || len(plans[0].Losses) != 4+3 {
+			t.Fatalf("%v: %+v", err, out)
+		}
+		if rate := plans[0].Total.BytesPerSecond; !isNear(rate, unevenRate, 0.05) {
+			return fmt.Errorf("the plan has measured %.0f", rate)
+		}
+		return nil
+	})
 	if (plans[0].ReadBytesPerSecond == nil) != (system == testnode.Apache) {
 		t.Errorf("only Weir reports reads: %s", out.Stdout)
 	}
@@ -133,20 +164,14 @@ func checkPlanAgainstKill(t *testing.T, system testnode.System) {
 	}
 	c.Node(loss.Brokers[0]).Kill(t)
 	predicted := loss.BusiestSurvivor
-	testnode.Until(t, time.Minute, "the writes to settle as predicted", func() error {
-		first, rates := counts.measureRates(2*time.Second), counts.measureRates(2*time.Second)
-		measured := rates[predicted.Broker]
-		t.Logf("without broker %d: predicted %+v, measured %.0f", loss.Brokers[0], predicted, rates[1:])
-		isSettled := math.Abs(first[predicted.Broker]-measured) < 0.1*measured
-		for _, rate := range []float64{measured, slices.Max(rates)} {
-			if !isSettled || math.Abs(predicted.BytesPerSecondAfter-rate) > 0.15*rate {
-				return fmt.Errorf("predicted %+v, measured %.0f", predicted, rates[1:])
-			}
+	rates := counts.awaitSteadyRates(t)
+	t.Logf("without broker %d: predicted %+v, measured %.0f", loss.Brokers[0], predicted, rates[1:])
+	for _, rate := range []float64{rates[predicted.Broker], slices.Max(rates)} {
+		if !isNear(predicted.BytesPerSecondAfter, rate, 0.15) {
+			t.Error("the prediction is off by more than 15 %")
 		}
-		return nil
-	})
+	}
 	out = testnode.Weir(t, "", "plan", "-b", c.Node(predicted.Broker).Addr, "--sample", "1s")
-	t.Log(out.Stdout)
 	if want := fmt.Sprintf("the disks of broker %d: down", loss.Brokers[0]); !strings.Contains(out.Stdout, want) {
 		t.Errorf("%+v", out)
 	}
@@ -173,7 +198,6 @@ func TestPlanNeedsOnlyRightsToDescribe(t *testing.T) {
 		settings := c.Secured.ClientProperties(user)
 		testnode.Until(t, 30*time.Second, "the plan of "+user, func() error {
 			out := testnode.Weir(t, "", "plan", "-b", c.Node(1).Addr, "--command-config", settings, "--sample", "1s")
-			t.Log(out.Stdout)
 			for _, text := range []string{"needs DESCRIBE on", "needs DESCRIBE_CONFIGS on", "writes not measured"} {
 				if out.Code != 0 || strings.Contains(out.Stdout, text) != lacksRights {
 					return fmt.Errorf("%q: %+v", text, out)
