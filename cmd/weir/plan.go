@@ -65,7 +65,8 @@ and sizes a new one.`,
 	f.Var(&data, "data", "what is kept, one copy of it")
 	f.Var(&rate, "rate", "what is written each second")
 	f.Var(&retention, "retention", "for how long it is kept")
-	f.Var((*amount.Span)(&l.Local), "local-retention", "with tiered storage: for how long it stays on the brokers' disks")
+	f.Var((*amount.Span)(&l.Local), "local-retention",
+		"with tiered storage: for how long it stays on the brokers' disks")
 	f.Var(&capacity, "broker-capacity", "the size of one broker's disks")
 	f.Var((*amount.Bytes)(&l.DiskSize), "disk-size", "the size of one disk, to count them")
 	f.Var(&network, "broker-network", "what one broker's network carries each second, one way: 10Gbit, 125MB")
