@@ -15,8 +15,7 @@ import (
 func applyMemoryLimit(static *config.Static, logger *slog.Logger) {
 	found := platform.FindMemoryLimit()
 	if os.Getenv("GOMEMLIMIT") == "" && found.Bytes > 0 {
-		// The last quarter is for the program's code, socket buffers and dirty pages. The spare heap is never resident.
-		debug.SetMemoryLimit(found.Bytes/4*3 + spareHeap)
+		debug.SetMemoryLimit(found.Heap() + spareHeap) // the spare heap is never resident
 	}
 	budget := static.Long("queued.max.request.bytes")
 	if budget <= 0 {

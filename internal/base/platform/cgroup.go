@@ -17,9 +17,25 @@ type MemoryLimit struct {
 }
 
 // Memory returns the bytes of FindMemoryLimit at the first call, or 1 GiB if they are unknown.
-func Memory() int64 { return firstMemory() }
+func Memory() int64 { return firstLimit().Bytes }
 
-var firstMemory = sync.OnceValue(func() int64 { return cmp.Or(FindMemoryLimit().Bytes, 1<<30) })
+// Heap returns the heap that Memory allows.
+func Heap() int64 { return firstLimit().Heap() }
+
+var firstLimit = sync.OnceValue(func() MemoryLimit { return cmp.Or(FindMemoryLimit(), MemoryLimit{Bytes: 1 << 30}) })
+
+// idleMappedBytes is what an idle node has mapped, with a margin. Little of it is resident, so only ulimit counts it.
+const idleMappedBytes = 128 << 20
+
+// Heap returns the bytes that are left for the heap. The last quarter is for the program's code, socket buffers and
+// dirty pages.
+func (m MemoryLimit) Heap() int64 {
+	quarter := m.Bytes / 4
+	if strings.HasPrefix(m.Source, "ulimit") {
+		return min(3*quarter, max(m.Bytes-idleMappedBytes, quarter))
+	}
+	return 3 * quarter
+}
 
 func (m *MemoryLimit) lower(bytes int64, source string) {
 	if bytes > 0 && (m.Bytes == 0 || bytes < m.Bytes) {

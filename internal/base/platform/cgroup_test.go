@@ -59,3 +59,17 @@ func FuzzCgroupFiles(f *testing.F) {
 		}
 	})
 }
+
+func TestHeapLeavesRoomForWhatUlimitCounts(t *testing.T) {
+	const mib = 1 << 20
+	for limit, want := range map[MemoryLimit]int64{
+		{256 * mib, "/sys/fs/cgroup/memory.max"}: 192 * mib,
+		{128 * mib, "ulimit -d"}:                 32 * mib,
+		{256 * mib, "ulimit -d"}:                 128 * mib,
+		{512 * mib, "ulimit -d"}:                 384 * mib,
+	} {
+		if got := limit.Heap(); got != want {
+			t.Errorf("%v leaves %d bytes, want %d", limit, got, want)
+		}
+	}
+}
