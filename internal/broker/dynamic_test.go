@@ -56,6 +56,7 @@ func elsewhere() map[string]string {
 		"group.consumer.assignment.interval.ms":          "../config/groups_test.go",
 		"listeners":                                      "listeners_test.go",
 		"weir.clock.max.skew.ms":                         "clockguard_test.go",
+		"weir.partitions.max.bytes":                      "../metadata/controller/room_test.go",
 		"weir.remote.storage.keep.objects":               "../tier/manager/keep_test.go",
 		"weir.zookeeper.chroot":                          "zookeeper_test.go",
 		"weir.admin.log.access.enable":                   "accesslog_test.go",

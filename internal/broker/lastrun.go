@@ -37,7 +37,7 @@ func (b *Broker) checkRestorePlan() error {
 // listRegisteredFeatures returns the features of the registration.
 func (b *Broker) listRegisteredFeatures() []image.FeatureRange {
 	img := b.image()
-	features := format.Registered(b.served(), img)
+	features := append(format.Registered(b.served(), img), b.state.partitions.Features...)
 	if b.o.Static.Registry() {
 		features = append(features, policy.RegistryFeature())
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"weir/internal/api"
@@ -88,12 +89,13 @@ func (b *Broker) openQuorum() error {
 	}
 	b.quotas = clients.New(b.clock, clients.ClientWindow(s), clients.MutationWindow(s))
 	o.Contacts, o.Quotas, o.ClockGuard = b.silence, b.quotas, b.clockGuard
-	o.SharedClock = b.o.SharedClock
+	o.SharedClock, o.PartitionLimit = b.o.SharedClock, b.state.partitions
 	b.quorum = quorum.New(adjust(b, o.WithSettings(s)))
 	b.security.Attach(b.dirs.ClusterID(), b.metalog, b.quorum.Images())
 	b.quorum.Subscribe(quotas.Updater{Quotas: b.quotas, Logger: b.logger})
 	b.quorum.Subscribe(b.silence)
 	b.quorum.Subscribe(b.state.tokens)
+	b.quorum.Subscribe(b.state.partitions)
 	if b.liveness != nil {
 		b.quorum.Subscribe(b.liveness)
 	}
@@ -114,6 +116,7 @@ func (b *Broker) controllerCore() (*controller.Core, error) {
 		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), BrokerHere: n.Broker,
 		Supported: b.served(), Bootstrap: bootstrap, BootstrapSource: "the formatted directory", BootstrapLost: lost,
 		Tokens: controller.TokenOptions{Random: rand.Reader, Limit: b.state.tokens.Limit}, Raise: statetopics.Raised(s),
+		PartitionLimit: b.state.partitions.Limit,
 	}, s))), nil
 }
 
@@ -152,7 +155,8 @@ func ControllerEndpoints(n *config.Node) []kraft.Endpoint {
 func (b *Broker) controllerRegistration() lifecycle.ControllerOptions {
 	return lifecycle.ControllerOptions{
 		NodeID: b.o.Node.NodeID, Incarnation: uuid.Random(b.o.Rand()), Endpoints: reachable(b.o.Node.ControllerAddresses, b.control),
-		Features: b.served(), Controller: b.quorum, Images: b.quorum.Images(), Clock: b.clock, Logger: b.log(loggers.Lifecycle),
+		Features:   slices.Concat(b.served(), b.state.partitions.Features),
+		Controller: b.quorum, Images: b.quorum.Images(), Clock: b.clock, Logger: b.log(loggers.Lifecycle),
 	}
 }
 

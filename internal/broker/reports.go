@@ -14,6 +14,7 @@ import (
 	"weir/internal/config"
 	"weir/internal/config/inforce"
 	"weir/internal/metadata/drain"
+	"weir/internal/metadata/footprint"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
 	"weir/internal/metadata/slowness"
@@ -54,6 +55,9 @@ func (b *Broker) reports() []api.Report {
 			Key: notice.ReportKey, Doc: "What has recently held up clients or removed data on this broker.",
 			Broker: func(_ context.Context, c *api.Call) (any, error) { return c.VisibleNotices(b.notices), nil },
 		},
+		report(footprint.ReportKey, "The memory that topics take, and who created them.", func() footprint.Report {
+			return b.state.partitions.Report(b.image(), b.listVoters())
+		}),
 		report(tier.StoreKey, "The store of this broker's tiered storage.", func() string { return b.tiering.store }),
 		usageReport(b.tiering.usage),
 		report(software.ReportKey, "The client libraries that are connected to this broker.", b.countLibraries),

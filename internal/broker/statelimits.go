@@ -13,11 +13,13 @@ import (
 type stateLimits struct {
 	producers, txns, groups *limit.Pool
 	tokens                  quorum.TokenLimit
+	partitions              *quorum.PartitionLimit
 }
 
 func newStateLimits(set *limit.Set, s *config.Static, n *config.Node) stateLimits {
 	memory := limit.Memory()
 	l := stateLimits{tokens: quorum.NewTokenLimit(set, s, memory)}
+	l.partitions = quorum.NewPartitionLimit(set, s, n.NodeID, limit.Heap())
 	if n.Broker {
 		l.producers, l.txns, l.groups = producer.NewPool(set, s, memory), txns.NewPool(set, s, memory), groups.NewPool(set, s, memory)
 	}

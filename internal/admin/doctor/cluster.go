@@ -15,6 +15,7 @@ import (
 	"weir/internal/base/notice"
 	"weir/internal/config/inforce"
 	"weir/internal/metadata/balance"
+	"weir/internal/metadata/footprint"
 	"weir/internal/metadata/hold"
 	"weir/internal/metadata/moving"
 	"weir/internal/mirror/survey"
@@ -82,6 +83,8 @@ type Cluster struct {
 	Unread        []string // what could not be read, and why
 	Denied        []string // for a client with Rights, what would otherwise be in Unread for lack of rights
 	Unauthorized  bool     // something was not examined for lack of rights
+
+	PartitionMemory footprint.Report // of all brokers
 
 	OtherClusters []string // those that some of the bootstrap servers belong to
 

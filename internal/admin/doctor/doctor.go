@@ -19,6 +19,7 @@
 //	notices.go    events that brokers report;  grouprules.go, recordrules.go, clientrules.go  what each kind means
 //	errorrules.go  errors that one client or transactional id keeps getting
 //	loops.go      clients that waste the brokers' time
+//	partitionmemory.go  nodes whose memory fills with partitions, and who creates those
 //	libraries.go  the timeouts that connected clients need for a quick failover
 //	commands.go   the commands that cure, ready to paste
 //	partition.go  weir doctor partition T-3: who may lead, and what each choice loses
@@ -44,6 +45,7 @@ var checks = []func(*Cluster) []Finding{
 	leaderless, orphanThrottles, shortOfInSync, shortOfRacks, stoppedCoordinators, lagging, deadControllers, laggingControllers,
 	drainedBrokers, ignoredDrains,
 	unequalClocks, doubtedClocks, endangeredState, reachedLimits,
+	findCrowdedNodes,
 	unequalStores, unsafeRemoteMetadata, lateUploads, troubledMirrors, expiringSchemas, troubledRegistries,
 	hangingTransactions, openTransactions, shareGroupsWithoutState, unreadyStreamsGroups,
 	blockedGroups, stalledGroups, wrongAssignments, commitsBeyondEnd, expiringUnread, crowdedOutUnread,

@@ -1,12 +1,19 @@
 package doctor
 
-import "fmt"
+import (
+	"fmt"
+
+	"weir/internal/metadata/footprint"
+)
 
 // reachedLimits reports what clients have filled on a broker.
 func reachedLimits(c *Cluster) []Finding {
 	var out []Finding
 	for _, b := range c.Brokers {
 		for _, l := range b.Limits {
+			if l.Name == footprint.LimitName && len(c.listCrowdedNodes()) > 0 {
+				continue // findCrowdedNodes says more
+			}
 			f := Finding{
 				Severity: Advice, Title: fmt.Sprintf("broker %d has recently reached its limit %s", b.ID, l.Name),
 				Why: fmt.Sprintf("%d of %d are in use; at the limit, %s", l.Used, l.Max, l.Effect),

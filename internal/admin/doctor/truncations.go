@@ -15,6 +15,7 @@ import (
 	"weir/internal/base/clockguard"
 	"weir/internal/base/limit"
 	"weir/internal/base/notice"
+	"weir/internal/metadata/footprint"
 	"weir/internal/protocol/software"
 	"weir/internal/registry"
 	"weir/internal/storage/salvage"
@@ -27,11 +28,13 @@ func (r *reader) truncations(ctx context.Context) error {
 	for _, id := range r.Living() {
 		b := r.broker(id)
 		var notices []notice.Notice
+		var memory footprint.Report
 		var libraries software.Connections
 		r.Registries[id] = new(registry.Health)
 		reports := map[string]any{
 			salvage.ReportKey: &b.Truncated, salvage.DamageKey: &b.Damage, clockguard.ReportKey: &b.Clock.Verdict,
 			limit.ReportKey: &b.Limits, notice.ReportKey: &notices, software.ReportKey: &libraries, registry.HealthKey: r.Registries[id],
+			footprint.ReportKey: &memory,
 		}
 		req := client.ConfigsRequest(slices.Sorted(maps.Keys(reports)), client.BrokerResource(id))
 		resp, err := client.SendWhole[*kmsg.DescribeConfigsResponse](ctx, r.Client, "describeConfigs", id, req)
@@ -47,6 +50,7 @@ func (r *reader) truncations(ctx context.Context) error {
 			}
 		}
 		r.addNotices(id, notices)
+		r.addPartitionMemory(memory)
 		for library, n := range libraries {
 			r.Libraries[library] += n
 		}

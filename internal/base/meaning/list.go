@@ -56,6 +56,7 @@ func listReports() Section {
 			{"0.7", quote(ReportSlowness), "how long a broker waits for each follower, and for its disks", ""},
 			{"0.8", quote(ReportTraffic), "the clients that cause a broker's load", ""},
 			{"0.8", quote(ReportTopicUse), "a topic's last writers and readers on one broker", ""},
+			{"0.8", quote(ReportPartitionMemory), "the memory that topics take on each node, and who created them", ""},
 			{"0.8", quote(ReportCapacity), "when a broker's disks will be full, and which topics fill them", ""},
 			{"0.8", quote(ReportCleanupSuspended), "whether an invalid setting has stopped a topic's cleanup", ""},
 		},
@@ -106,6 +107,8 @@ func listFeatures() Section {
 			{"0.5", quote(FeatureFlushed), "[flushed every write](unclean-recovery.md#flushed-writes)", ""},
 			{"0.6", quote(FeatureGroupACLs), "applies ACLs for groups", ""},
 			{"0.7", quote(FeatureDrain), "obeys drains", ""},
+			{"0.8", quote(FeaturePartitionMemory),
+				"the level is its [limit for topics](../reference/resource-limits.md#partitions), in MiB", ""},
 		},
 	}
 }

@@ -12,6 +12,7 @@ const (
 	ReportDamagedLogs        = "weir.damaged.logs"
 	ReportClock              = "weir.clock.report"
 	ReportLimits             = "weir.limits"
+	ReportPartitionMemory    = "weir.partition.memory"
 	ReportCapacity           = "weir.capacity"
 	ReportTraffic            = "weir.traffic"
 	ReportTopicUse           = "weir.topic.use"
@@ -92,6 +93,8 @@ const (
 	FeatureTopicPolicy = "weir.topic.policy"
 	FeatureRegistry    = "weir.registry"
 	FeatureDrain       = "weir.draining"
+
+	FeaturePartitionMemory = "weir.partition.mib"
 )
 
 // The special values in requests.

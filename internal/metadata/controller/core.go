@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/limit"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/policy"
@@ -72,6 +73,9 @@ type Options struct {
 	Balancer BalancerOptions
 	Tokens   TokenOptions
 
+	// PartitionLimit counts the requests that are refused for lack of memory. It may be nil.
+	PartitionLimit *limit.Limit
+
 	Config ConfigRules
 }
 
@@ -133,6 +137,8 @@ type Step struct {
 	Quorum     Quorum
 	Direct     bool // a client sent the request to the controller itself, so no broker has validated it
 	Forwarded  bool // a broker passes the request on for a client, and does not make it itself
+	// Client describes the sender for the log. It is empty for a node's own request.
+	Client string
 	// Mutations is what the client's quota allows it to create or delete; nil: no limit.
 	Mutations *quota.Allowance
 }

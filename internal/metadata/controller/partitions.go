@@ -93,7 +93,11 @@ func (c *Core) addPartitions(s Step, img *image.Image, rt *kmsg.CreatePartitions
 	case rt.Assignment != nil && int(additional) != len(rt.Assignment):
 		return nil, refuse(kerr.InvalidReplicaAssignment, "Attempted to add %d additional partition(s), but only %d assignment(s) were specified.", additional, len(rt.Assignment))
 	}
-	parts, err := c.morePartitions(s, img, t, rt, int(additional))
+	free := measureRoom(s, img)
+	parts, err := c.morePartitions(s, img, free, t, rt, int(additional))
+	if err == nil {
+		err = c.checkRoom(s, free, free.countGrowth(parts))
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +108,9 @@ func (c *Core) addPartitions(s Step, img *image.Image, rt *kmsg.CreatePartitions
 	return recs, nil
 }
 
-func (c *Core) morePartitions(s Step, img *image.Image, t *image.Topic, rt *kmsg.CreatePartitionsRequestTopic, additional int) ([]*image.Partition, *Error) {
+func (c *Core) morePartitions(
+	s Step, img *image.Image, free room, t *image.Topic, rt *kmsg.CreatePartitionsRequestTopic, additional int,
+) ([]*image.Partition, *Error) {
 	first, ok := t.Partition(0)
 	if !ok {
 		return nil, refuse(kerr.UnknownServerError, "Invalid state: topic %s appears to have no partitions.", t.Name)
@@ -118,7 +124,7 @@ func (c *Core) morePartitions(s Step, img *image.Image, t *image.Topic, rt *kmsg
 		for _, p := range t.Partitions() {
 			req.Existing = append(req.Existing, targetOf(p))
 		}
-		return c.placed(s, img, req)
+		return c.placeInRoom(s, img, free, req)
 	}
 	var out []*image.Partition
 	for i, a := range rt.Assignment {

@@ -16,7 +16,10 @@ import (
 func (c *Core) AlterPartitionReassignments(s Step, req *kmsg.AlterPartitionAssignmentsRequest) Result {
 	resp := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	resp.Version, resp.AllowReplicationFactorChange = req.Version, req.AllowReplicationFactorChange
-	batch := moveBatch{core: c, img: s.Image, factorMayChange: req.AllowReplicationFactorChange, seen: map[checkpoint.TopicPartition]bool{}}
+	batch := moveBatch{
+		core: c, step: s, room: measureRoom(s, s.Image), factorMayChange: req.AllowReplicationFactorChange,
+		seen: map[checkpoint.TopicPartition]bool{},
+	}
 	for _, topic := range req.Topics {
 		out := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: topic.Topic}
 		for _, entry := range topic.Partitions {
@@ -34,7 +37,8 @@ func (c *Core) AlterPartitionReassignments(s Step, req *kmsg.AlterPartitionAssig
 // moveBatch collects the records of one reassignment request.
 type moveBatch struct {
 	core            *Core
-	img             *image.Image
+	step            Step
+	room            room // what the accepted entries have left
 	factorMayChange bool
 	seen            map[checkpoint.TopicPartition]bool
 	recs            []records.Versioned
@@ -46,7 +50,7 @@ func (m *moveBatch) add(name checkpoint.TopicPartition, target []int32) *Error {
 		return refuse(kerr.InvalidRequest, "The request names this partition more than once.")
 	}
 	m.seen[name] = true
-	t, ok := m.img.Topic(name.Topic)
+	t, ok := m.step.Image.Topic(name.Topic)
 	if !ok {
 		return refuse(kerr.UnknownTopicOrPartition, "Unable to find a topic named %s.", name.Topic)
 	}
@@ -58,17 +62,20 @@ func (m *moveBatch) add(name checkpoint.TopicPartition, target []int32) *Error {
 	var e event
 	var err *Error
 	if target == nil {
-		e, err = moveCancelled{}, m.core.checkCancel(m.img, t, name.Partition, p)
+		e, err = moveCancelled{}, m.core.checkCancel(m.step.Image, t, name.Partition, p)
 	} else {
-		e, err = moveStarted{target}, checkMove(m.img, p, target, m.factorMayChange)
+		e, err = moveStarted{target}, checkMove(m.step.Image, p, target, m.factorMayChange)
 		if err == nil {
-			err = checkCountRules(m.img, t.Name, policy.Replicas, len(targetOf(p)), len(target))
+			err = checkCountRules(m.step.Image, t.Name, policy.Replicas, len(targetOf(p)), len(target))
+		}
+		if err == nil {
+			err = m.takeRoom(t.Name, p, target)
 		}
 	}
 	if err != nil {
 		return err
 	}
-	if v, ok := m.core.change(m.img, t, name.Partition, p, e); ok {
+	if v, ok := m.core.change(m.step.Image, t, name.Partition, p, e); ok {
 		m.recs = append(m.recs, v)
 	}
 	return nil

@@ -143,7 +143,8 @@ func (c *Core) createTopic(s Step, img *image.Image, rt *kmsg.CreateTopicsReques
 	if err != nil {
 		return nil, none, err
 	}
-	parts, err := c.newPartitions(s, img, rt)
+	free := measureRoomForTopic(s, img, rt.Topic, mirrored)
+	parts, err := c.newPartitions(s, img, free, rt)
 	if err != nil {
 		return nil, none, err
 	}
@@ -151,6 +152,9 @@ func (c *Core) createTopic(s Step, img *image.Image, rt *kmsg.CreateTopicsReques
 		if err := c.checkCreationRules(img, rt.Topic, parts, configs); err != nil {
 			return nil, none, err
 		}
+	}
+	if err := c.checkRoom(s, free, free.countGrowth(parts)); err != nil {
+		return nil, none, err
 	}
 	id := uuid.Random(s.Rand)
 	topic := records.NewTopicRecord()
@@ -214,7 +218,9 @@ func (c *Core) newTopicConfigs(img *image.Image, rt *kmsg.CreateTopicsRequestTop
 	return configs, recs, nil
 }
 
-func (c *Core) newPartitions(s Step, img *image.Image, rt *kmsg.CreateTopicsRequestTopic) ([]*image.Partition, *Error) {
+func (c *Core) newPartitions(
+	s Step, img *image.Image, free room, rt *kmsg.CreateTopicsRequestTopic,
+) ([]*image.Partition, *Error) {
 	if len(rt.ReplicaAssignment) > 0 {
 		return c.manualPartitions(img, rt)
 	}
@@ -231,13 +237,15 @@ func (c *Core) newPartitions(s Step, img *image.Image, rt *kmsg.CreateTopicsRequ
 	if factor == -1 {
 		factor = c.o.DefaultReplicationFactor
 	}
-	return c.placed(s, img, placement.Request{Partitions: int(n), ReplicationFactor: int(factor)})
+	return c.placeInRoom(s, img, free, placement.Request{Partitions: int(n), ReplicationFactor: int(factor)})
 }
 
 // placed lets the placer choose and makes the partitions.
-func (c *Core) placed(s Step, img *image.Image, req placement.Request) ([]*image.Partition, *Error) {
+func (c *Core) placed(
+	s Step, img *image.Image, req placement.Request, brokers []placement.Broker,
+) ([]*image.Partition, *Error) {
 	req.Sites = racks.Of(img).On()
-	assignments, err := placement.Place(req, c.candidates(img), s.Rand)
+	assignments, err := placement.Place(req, brokers, s.Rand)
 	if err != nil {
 		var reason *placement.Error
 		if !errors.As(err, &reason) {

@@ -46,7 +46,10 @@ func (n *Node) local(ctx context.Context, req kmsg.Request, direct bool) (kmsg.R
 	f, reportThrottle := n.chargeMutations(ctx, req, f)
 	defer n.noteHeartbeat(req)()
 	res, err := n.machine.Do(ctx, kmsg.NameForKey(req.Key()), n.write(func(s controller.Step) controller.Result {
-		_, forClient := clientOf(ctx)
+		from, forClient := clientOf(ctx)
+		if forClient {
+			s.Client = from.describe().String()
+		}
 		s.Direct, s.Forwarded, s.Principal = direct, forClient && !direct, principalOf(ctx)
 		return f(s)
 	}))

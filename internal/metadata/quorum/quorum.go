@@ -60,6 +60,8 @@ type Options struct {
 	SharedClock bool
 	// Quotas may be nil.
 	Quotas MutationQuotas
+	// PartitionLimit learns who creates topics through this node. It may be nil.
+	PartitionLimit *PartitionLimit
 	// AskBroker carries the requests of unclean recovery and balancing. It must not block, and calls done exactly once within a bounded time.
 	// Nil: no broker can be reached.
 	AskBroker func(b *image.Broker, req kmsg.Request, done func(kmsg.Response, error))

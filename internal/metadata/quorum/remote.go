@@ -159,6 +159,7 @@ func (n *Node) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) 
 			}
 		}
 		if err == nil && !notController(res) {
+			n.o.PartitionLimit.recordCreator(ctx, req, res)
 			return res, nil
 		}
 		if err == nil {

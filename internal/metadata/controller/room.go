@@ -1,0 +1,137 @@
+package controller
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/base/meaning"
+	"weir/internal/config"
+	"weir/internal/metadata/controller/placement"
+	"weir/internal/metadata/footprint"
+	"weir/internal/metadata/image"
+	"weir/internal/metadata/mirror"
+	"weir/internal/protocol/uuid"
+)
+
+// room is the memory that the nodes have left for one topic. The zero value has no limit.
+type room struct {
+	nodes     []footprint.Node
+	newTopics int
+}
+
+// isInternal reports whether the cluster itself depends on a topic.
+func isInternal(topic string) bool { return config.HoldsState(topic) || topic == config.RegistryTopic }
+
+// measureRoom returns the room for partitions or replicas that are added to existing topics.
+func measureRoom(s Step, img *image.Image) room {
+	return room{nodes: footprint.ListLimited(img, s.Quorum.Voters)}
+}
+
+// measureRoomForTopic returns the room for a new topic. mirrored is the value of mirror.CreateKey, if it has one.
+func measureRoomForTopic(s Step, img *image.Image, name string, mirrored *string) room {
+	if isInternal(name) || mirrored != nil && isRestore(img, *mirrored) {
+		return room{}
+	}
+	r := measureRoom(s, img)
+	r.newTopics = 1
+	return r
+}
+
+// isRestore reports whether a new mirror's source is a backup. newMirror refuses an invalid value.
+func isRestore(img *image.Image, mirrored string) bool {
+	t, err := mirror.ParseCreation(uuid.Zero, mirrored)
+	link := img.Mirrors().Link(t.Link)
+	return err == nil && link != nil && strings.HasPrefix(link.SourceClusterID, meaning.BackupSourcePrefix)
+}
+
+// countGrowth returns what new partitions add.
+func (r room) countGrowth(parts []*image.Partition) footprint.Growth {
+	g := footprint.Growth{Topics: r.newTopics, Partitions: len(parts), Replicas: map[int32]int{}}
+	for _, p := range parts {
+		for _, id := range p.Replicas {
+			g.Replicas[id]++
+		}
+	}
+	return g
+}
+
+// listFull returns the nodes that cannot take a change.
+func (r room) listFull(g footprint.Growth) []footprint.Node {
+	return slices.DeleteFunc(slices.Clone(r.nodes), func(n footprint.Node) bool { return n.Fits(g) })
+}
+
+// checkRoom refuses a change that would take a node beyond its limit.
+func (c *Core) checkRoom(s Step, r room, g footprint.Growth) *Error {
+	full := r.listFull(g)
+	if len(full) == 0 {
+		return nil
+	}
+	c.o.PartitionLimit.Report(s.Client)
+	n := full[0]
+	return refuse(kerr.PolicyViolation,
+		"Not enough memory: topics would take %d KiB on %s, which has %d replicas and a limit of %d KiB. "+
+			"Delete unused topics, give the node more memory, or raise %s. Run weir doctor to see who creates topics.",
+		n.Grow(g).Used>>10, n, n.Replicas, n.Max>>10, footprint.Key)
+}
+
+// placeInRoom places new partitions, and avoids the brokers that they would overfill if the others are as safe a place.
+// The caller still has to check the room.
+func (c *Core) placeInRoom(s Step, img *image.Image, r room, req placement.Request) ([]*image.Partition, *Error) {
+	all := c.candidates(img)
+	parts, err := c.placed(s, img, req, all)
+	if err != nil {
+		return nil, err
+	}
+	full := r.listFull(r.countGrowth(parts))
+	others := slices.DeleteFunc(slices.Clone(all), func(b placement.Broker) bool {
+		return slices.ContainsFunc(full, func(n footprint.Node) bool { return n.ID == b.ID })
+	})
+	if len(others) == len(all) || measureSpread(others, req) != measureSpread(all, req) {
+		return parts, nil
+	}
+	if elsewhere, err := c.placed(s, img, req, others); err == nil {
+		return elsewhere, nil
+	}
+	return parts, nil // the lack of memory is the cause to report
+}
+
+// spread counts the places that the replicas of one partition can reach.
+type spread struct{ racks, liveRacks, liveBrokers int }
+
+func measureSpread(brokers []placement.Broker, req placement.Request) spread {
+	racks, liveRacks, live := map[string]bool{}, map[string]bool{}, 0
+	for _, b := range brokers {
+		racks[b.Rack] = true
+		if !b.Fenced {
+			liveRacks[b.Rack] = true
+			live++
+		}
+	}
+	factor := req.ReplicationFactor
+	return spread{min(len(racks), factor), min(len(liveRacks), factor), min(live, factor)}
+}
+
+// takeRoom charges the new replicas of a reassignment, and refuses them if they raise the replication factor and do not
+// fit. Other moves are never refused, because they may empty a lost broker.
+func (m *moveBatch) takeRoom(topic string, p *image.Partition, target []int32) *Error {
+	g := footprint.Growth{Replicas: map[int32]int{}}
+	factor := len(target)
+	for _, id := range target {
+		if !slices.Contains(p.Replicas, id) {
+			g.Replicas[id] = 1
+		} else if !active(m.step.Image, id) {
+			factor-- // a new replica may stand in for it
+		}
+	}
+	if factor > len(targetOf(p)) && !isInternal(topic) {
+		if err := m.core.checkRoom(m.step, m.room, g); err != nil {
+			return err
+		}
+	}
+	for i, n := range m.room.nodes {
+		m.room.nodes[i] = n.Grow(g)
+	}
+	return nil
+}
