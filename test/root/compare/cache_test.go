@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"reflect"
 	"runtime"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -50,7 +49,10 @@ func openCache(t *testing.T, days []day) cache {
 // readEventCode returns the code of a day's performers, and of the functions in their files that they use.
 func readEventCode(t *testing.T, d day) string {
 	unvisited := map[string]ast.Node{}
-	declarations := slices.Concat(parseFile(t, "events_test.go").Decls, parseFile(t, "rush_test.go").Decls)
+	var declarations []ast.Decl
+	for _, path := range []string{"events_test.go", "rush_test.go", "runaway_test.go"} {
+		declarations = append(declarations, parseFile(t, path).Decls...)
+	}
 	for _, declaration := range declarations {
 		if function, ok := declaration.(*ast.FuncDecl); ok {
 			unvisited[function.Name.Name] = function

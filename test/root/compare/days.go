@@ -24,6 +24,7 @@ const (
 	move     action = "throttled-move"
 	grow     action = "new-topics"
 	backfill action = "backfill"
+	fill     action = "runaway-topic"
 	rush     action = "login-rush"
 	giveBack action = "leaders-return"
 )
@@ -92,6 +93,7 @@ func listFixedDays() []day {
 		{{action: roll}},
 		{{action: move}},
 		{{action: grow}},
+		{{action: fill, length: usualOutage}},
 		{{action: backfill}, {pause, leader, briefOutage}},
 		{{action: noQuorum, length: usualOutage}, {action: grow}},
 	}

@@ -37,6 +37,7 @@ func findPerformer(a action) performer {
 		move:     moveWithThrottle,
 		grow:     addTopicsAndPartitions,
 		backfill: writeHeavily,
+		fill:     fillDisks,
 		rush:     logInAtOnce,
 		giveBack: awaitReturnOfLeaders,
 	}[a]
