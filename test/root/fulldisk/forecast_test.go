@@ -31,7 +31,7 @@ func TestForecastAtHalfOfTheWay(t *testing.T) {
 			// The free space is no measure of the way, because XFS sets aside space for growing files.
 			half := time.Duration(r.disk.Available(r)/2) * time.Second / steadyRate
 			refusal := r.writeSteadily(c.topics)
-			time.Sleep(half)
+			time.Sleep(half) // the time is what the forecast is about
 			f, made := r.readForecast(), time.Now()
 			err := <-refusal
 			took := time.Since(made)
@@ -58,7 +58,7 @@ func (r *rig) writeSteadily(topics int) <-chan error {
 		var err error
 		value, began := make([]byte, recordBytes), time.Now()
 		for i := 0; err == nil; i++ {
-			time.Sleep(time.Until(began.Add(time.Duration(i) * interval)))
+			time.Sleep(time.Until(began.Add(time.Duration(i) * interval))) // paces the writes
 			err = c.ProduceSync(r.Context(), &kgo.Record{Topic: nameGrowing(i % topics), Value: value}).FirstErr()
 		}
 		refusal <- err
