@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"weir/internal/cli/amount"
 	"weir/internal/tool/group"
 )
 
@@ -20,7 +22,7 @@ func groupCommand() *cobra.Command {
 		listGroupsCommand(),
 		describeGroupsCommand(),
 		seekCommand(),
-		askingCommand(&cobra.Command{Use: "delete GROUP...", Short: "Delete groups without members, and their offsets", Args: arguments(1, -1)}, group.Delete),
+		deleteGroupsCommand(),
 	)
 	pointToTool(cmd, "consumer-groups")
 	return cmd
@@ -85,4 +87,41 @@ func seekCommand() *cobra.Command {
 	cmd.Flags().Int64Var(&shift, "shift", 0, "move by this `number` of offsets; a negative one moves back")
 	cmd.Flags().StringArrayVarP(&m.Topics, "topic", "t", nil, "only this `topic`, or its partitions as in orders:0,2; may be repeated")
 	return askingCommand(cmd, func(ctx context.Context, s *session, args []string) error { return group.Seek(ctx, s, args[0], m) })
+}
+
+func deleteGroupsCommand() *cobra.Command {
+	var abandoned group.Abandoned
+	var unused amount.Span
+	cmd := &cobra.Command{
+		Use: "delete GROUP...", Short: "Delete groups without members, and their offsets",
+		Long: `Shows groups without members, asks, and deletes them with their offsets.
+
+Instead of naming the groups, you can select abandoned ones with both --match and --unused.
+A group that has had a member or a commit within that time is kept. This needs READ on the
+topic __consumer_offsets. You can interrupt the command, and run it again.`,
+		Example: `  weir group delete billing
+  weir group delete --match 'reply-.*' --unused 1d --dry-run`,
+	}
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		const century = 100 * 365 * 86400
+		hasMatch, hasUnused := cmd.Flags().Changed("match"), cmd.Flags().Changed("unused")
+		switch {
+		case !hasMatch && !hasUnused:
+			return arguments(1, -1)(cmd, args)
+		case !hasMatch || !hasUnused || len(args) > 0:
+			return errors.New("give either the names of groups, or both --match and --unused")
+		case unused < 1 || unused > century:
+			return errors.New("--unused is between a second and 100 years")
+		}
+		abandoned.Unused = time.Duration(float64(unused) * float64(time.Second))
+		return nil
+	}
+	cmd.Flags().StringVar(&abandoned.Match, "match", "", "select the groups whose whole id matches this `regexp`")
+	cmd.Flags().Var(&unused, "unused", "select only groups without a member or a commit for this `time`, such as 1d")
+	return askingCommand(cmd, func(ctx context.Context, s *session, args []string) error {
+		if len(args) > 0 {
+			return group.Delete(ctx, s, args)
+		}
+		return abandoned.Delete(ctx, s)
+	})
 }

@@ -180,7 +180,7 @@ func (n *Node) groups() []Handler {
 		&OffsetDelete{n.Images, n.Groups},
 		&DescribeGroups{n.Groups},
 		&ListGroups{n.Groups},
-		&DeleteGroups{n.Groups},
+		&DeleteGroups{n.Groups, n.Clock},
 	}
 }
 

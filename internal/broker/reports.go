@@ -90,6 +90,12 @@ func (b *Broker) reports() []api.Report {
 			},
 		},
 		{
+			Key: meaning.ReportProducers, Doc: "The topic's open transactions and producer ids on this broker.",
+			Topics: func(c *api.Call) func(*image.Topic) any {
+				return c.ReportProducers(b.image(), b.replicas, b.o.Node.NodeID)
+			},
+		},
+		{
 			Key: meaning.ReportCleanupSuspended, Doc: "Whether an invalid setting has stopped the topic's cleanup.",
 			Topics: func(*api.Call) func(*image.Topic) any {
 				img, settings := b.image(), b.eff()

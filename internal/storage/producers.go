@@ -70,6 +70,13 @@ func (ps *Producers) Active() []ProducerState {
 	return out
 }
 
+// TakeCensus samples at most n producers; see producer.State.TakeCensus.
+func (ps *Producers) TakeCensus(n int, seen map[int64]bool) producer.Census {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	return ps.state.TakeCensus(n, seen)
+}
+
 // Count is the number of known producer ids.
 func (ps *Producers) Count() int {
 	ps.mu.Lock()

@@ -108,6 +108,10 @@ const (
 // apiTimeout is the default of default.api.timeout.ms for silent nodes and for the library's lookups.
 const apiTimeout = 5 * time.Second
 
+// maxResponseBytes leaves room for a list of millions of groups, which cannot be asked for in parts. It is less than
+// the size that a TLS alert seems to announce, so that the library still recognizes one.
+const maxResponseBytes = 320 << 20
+
 // Connect prepares a client; the first request dials. Further options are for those that produce and consume.
 func Connect(o Options, more ...kgo.Opt) (*Client, error) {
 	props, err := Load(o.Config, o.Properties)
@@ -136,6 +140,7 @@ func Open(o Options, props Properties, more ...kgo.Opt) (*Client, error) {
 	opts := []kgo.Opt{
 		kgo.SeedBrokers(seeds...), kgo.ClientID(props.Or("client.id", o.Name)), kgo.SoftwareNameAndVersion(SoftwareName, SoftwareVersion),
 		libraryRetries(props.Duration("default.api.timeout.ms", apiTimeout)),
+		kgo.BrokerMaxReadBytes(maxResponseBytes),
 		kgo.MetadataMinAge(10 * time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 50*time.Millisecond + rand.N(50*time.Millisecond) }),
 	}

@@ -80,6 +80,7 @@ type Cluster struct {
 	Connections   Connections
 	Waste         Waste
 	Filling       Filling
+	Leaks         Leaks
 	Unread        []string // what could not be read, and why
 	Denied        []string // for a client with Rights, what would otherwise be in Unread for lack of rights
 	Unauthorized  bool     // something was not examined for lack of rights

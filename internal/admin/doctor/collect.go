@@ -104,6 +104,11 @@ func Collect(ctx context.Context, c *client.Client, o Options) (*Cluster, error)
 	read("transactions", r.transactions)
 	r.groups(o.Quick, read)
 	read("open transactions", r.openTransactions)
+	if r.seeksSlowBrokers {
+		read("the number of producer ids", r.readProducerCensus)
+		read("the number of transactional ids", r.readTransactionCrowds)
+		read("the clients behind leaks", r.readLeakUsers)
+	}
 	read("controllers again", r.confirmQuorum)
 	if r.withinRights && !r.Unauthorized { // last, and only if in doubt: brokers log a denial for what is hidden
 		r.findHiddenTopics(ctx)

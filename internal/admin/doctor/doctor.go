@@ -20,6 +20,7 @@
 //	errorrules.go  errors that one client or transactional id keeps getting
 //	loops.go      clients that waste the brokers' time
 //	partitionmemory.go  nodes whose memory fills with partitions, and who creates those
+//	readleaks.go, leaks.go    applications that leave groups, producer ids or transactional ids behind
 //	libraries.go  the timeouts that connected clients need for a quick failover
 //	commands.go   the commands that cure, ready to paste
 //	partition.go  weir doctor partition T-3: who may lead, and what each choice loses
@@ -49,7 +50,7 @@ var checks = []func(*Cluster) []Finding{
 	unequalStores, unsafeRemoteMetadata, lateUploads, troubledMirrors, expiringSchemas, troubledRegistries,
 	hangingTransactions, openTransactions, shareGroupsWithoutState, unreadyStreamsGroups,
 	blockedGroups, stalledGroups, wrongAssignments, commitsBeyondEnd, expiringUnread, crowdedOutUnread,
-	findLoopingClients,
+	findLoopingClients, leakedGroups, leakedProducerIDs, leakedTransactionalIDs,
 	votersByRack, replicasByRack, brokersWithoutRack, misspeltRacks,
 	singleReplicas, noSpareReplica, weakAcks, uncleanAllowed, unflushedState,
 	votelessControllers, singleController, evenControllers, strayLeaders,
@@ -72,6 +73,7 @@ type Options struct {
 	// SkipSlowBrokers is for a health check. Scripts wait for that between restarts, and the next may be the fix.
 	// It also skips the lag of drained brokers, which fail that check in any case, the load of clients, and
 	// the disks' forecasts.
+	// Nor does it read leaks and groups without members, which cannot fail that check.
 	SkipSlowBrokers bool
 }
 

@@ -66,7 +66,16 @@ func (r *reader) groups(quick bool, read func(string, func(context.Context) erro
 	if down := slices.DeleteFunc(slices.Clone(r.Topic(offsetsTopic).Partitions), r.served); len(down) > 0 {
 		r.skip("some groups", errors.New("their coordinator is down"), r.missingReplicas(down)...)
 	}
-	read("groups", r.surveyGroups)
+	var listed []group.Listed
+	read("groups", func(ctx context.Context) (err error) {
+		listed, err = r.listGroups(ctx)
+		return err
+	})
+	read("the use of groups without members", func(ctx context.Context) (err error) {
+		listed, err = r.readGroupCrowds(ctx, listed)
+		return err
+	})
+	read("groups", func(ctx context.Context) error { return r.surveyGroups(ctx, listed) })
 	if !quick {
 		read("the progress of groups", r.watchGroups)
 	}
@@ -85,15 +94,24 @@ func (c *Cluster) hasSilentBroker() bool {
 	return slices.ContainsFunc(c.Brokers, func(b Broker) bool { return b.State == admin.Silent })
 }
 
-func (r *reader) surveyGroups(ctx context.Context) error {
+// listGroups returns the groups that read topics. A health check needs only those with members.
+func (r *reader) listGroups(ctx context.Context) ([]group.Listed, error) {
+	list := group.ListAvailable
+	if !r.seeksSlowBrokers {
+		list = group.ListRunning
+	}
 	listCtx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
-	listed, listErr := group.ListAvailable(listCtx, r.Client)
+	listed, listErr := list(listCtx, r.Client)
 	listErr = errors.Join(listErr, r.readLegacyHolds(listCtx, listed))
 	listed = slices.DeleteFunc(listed, group.Listed.IsHoldGroup)
 	listed = slices.DeleteFunc(listed, func(g group.Listed) bool { return !g.Consumes() || g.State == "Dead" })
+	return listed, listErr
+}
+
+func (r *reader) surveyGroups(ctx context.Context, listed []group.Listed) error {
 	if len(listed) == 0 {
-		return listErr
+		return nil
 	}
 	// The starts come first, so that a group that keeps up is not seen below them.
 	startsErr := r.logStarts(ctx)
@@ -101,7 +119,7 @@ func (r *reader) surveyGroups(ctx context.Context) error {
 	for _, s := range found {
 		r.Groups = append(r.Groups, Group{Status: s})
 	}
-	return errors.Join(listErr, startsErr, err)
+	return errors.Join(startsErr, err)
 }
 
 func (r *reader) survey(ctx context.Context, listed []group.Listed) ([]*group.Status, error) {

@@ -177,12 +177,12 @@ func addOffset(offsets map[client.Partition]map[int64]bool, p client.Partition, 
 
 // findOpen records the earliest open transaction of each partition.
 func (r *reader) findOpen(ctx context.Context, ps []client.Partition) error {
-	producers, err := txn.Producers(ctx, r.Client, -1, ps)
+	producers, err := txn.OpenProducers(ctx, r.Client, -1, ps)
 	for p, active := range producers {
 		r.updateLog(p, func(l *Log) {
 			for i, one := range active {
 				start := one.CurrentTxnStartOffset
-				if start >= 0 && (l.Open == nil || start < l.Open.CurrentTxnStartOffset) {
+				if l.Open == nil || start < l.Open.CurrentTxnStartOffset {
 					l.Open = &active[i]
 				}
 			}

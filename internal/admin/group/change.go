@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -68,8 +67,15 @@ func DeleteEach(ctx context.Context, c *client.Client, ids []string, existing []
 	for _, id := range ids {
 		refused[id] = fmt.Errorf("the response says nothing about group '%s'", id)
 	}
+	wasSeen := map[string]bool{}
+	for _, l := range existing {
+		_, wasAsked := refused[l.ID]
+		if wasAsked {
+			wasSeen[l.ID] = true
+		}
+	}
 	for _, g := range resp.Groups {
-		refused[g.Group] = delivery.Refused(g.ErrorCode, g.ErrorMessage, slices.ContainsFunc(existing, func(l Listed) bool { return l.ID == g.Group }))
+		refused[g.Group] = delivery.Refused(g.ErrorCode, g.ErrorMessage, wasSeen[g.Group])
 	}
 	return refused, nil
 }

@@ -8,6 +8,7 @@
 //	target.go     --to-earliest, --shift-by and the other ways to say where offsets go
 //	change.go     resets and deletes a group of any type that has no members
 //	list.go       lists of groups
+//	crowds.go     very many groups with generated ids;  activity.go  which groups are in use
 //	share.go      share groups: members, start offsets and lag
 //	streams.go    streams groups, and internal topics of Kafka Streams applications
 //	survey.go     members and offsets of many groups of any type;  lag.go  their lag

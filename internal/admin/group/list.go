@@ -16,6 +16,27 @@ type Listed struct {
 	ID, Type, Protocol, State string
 }
 
+// IsEmpty reports whether the group is listed as having no members.
+func (l Listed) IsEmpty() bool { return l.State == "Empty" }
+
+// Find looks for a group in a list that is in the order of the ids.
+func Find(listed []Listed, id string) (Listed, bool) {
+	i, ok := slices.BinarySearchFunc(listed, id, func(l Listed, id string) int { return cmp.Compare(l.ID, id) })
+	if !ok {
+		return Listed{}, false
+	}
+	return listed[i], true
+}
+
+// ListIDs returns the ids of groups.
+func ListIDs(listed []Listed) []string {
+	ids := make([]string, len(listed))
+	for i, l := range listed {
+		ids[i] = l.ID
+	}
+	return ids
+}
+
 // Filter says which groups are wanted; an empty list is for all. Types and states are taken in upper and lower case.
 type Filter struct {
 	Types, Protocols, States []string
@@ -31,11 +52,22 @@ func List(ctx context.Context, c *client.Client, f Filter) ([]Listed, error) {
 }
 
 // ListAvailable returns the groups of the brokers that respond, and an error if a coordinator may be missing.
-func ListAvailable(ctx context.Context, c *client.Client) ([]Listed, error) {
+func ListAvailable(ctx context.Context, c *client.Client) ([]Listed, error) { return list(ctx, c, nil) }
+
+// ListRunning is ListAvailable for the groups with members. Brokers before 2.6 cannot filter, and return all groups.
+func ListRunning(ctx context.Context, c *client.Client) ([]Listed, error) {
+	states := []string{"PreparingRebalance", "CompletingRebalance", "Stable", "Assigning", "Reconciling", "NotReady"}
+	return list(ctx, c, states)
+}
+
+func list(ctx context.Context, c *client.Client, states []string) ([]Listed, error) {
+	req := kmsg.NewPtrListGroupsRequest()
+	req.StatesFilter = states
 	var all []Listed
 	var refusal error
-	err := eachShard(ctx, c, "listGroups", kmsg.NewPtrListGroupsRequest(), func(resp *kmsg.ListGroupsResponse) {
+	err := eachShard(ctx, c, "listGroups", req, func(resp *kmsg.ListGroupsResponse) {
 		refusal = cmp.Or(refusal, client.Refused(resp.ErrorCode, nil))
+		all = slices.Grow(all, len(resp.Groups))
 		for _, g := range resp.Groups {
 			all = append(all, Listed{ID: g.Group, Type: cmp.Or(g.GroupType, "classic"), Protocol: g.ProtocolType, State: g.GroupState})
 		}

@@ -31,6 +31,8 @@ func findReaders(
 	defer cancel()
 	listed, err := ListAvailable(listing, c)
 	listed = slices.DeleteFunc(listed, Listed.IsHoldGroup)
+	listed, omitted := OmitCrowds(listed)
+	err = cmp.Or(err, omitted)
 	all := survey{c: c, topics: topics, skipsUnused: true}.read(ctx, listed, readersTimeout)
 	for _, l := range listed {
 		g := all[l.ID]

@@ -52,6 +52,9 @@ type Status struct {
 	Times map[client.Partition]lag.Times // set by MeasureTimes; a partition without an entry is not measured
 }
 
+// groupsAtOnce bounds a request, and so the memory and the time that a broker spends on it.
+const groupsAtOnce = 2000
+
 var errNoResponse = errors.New("the coordinator has not described the group")
 
 type survey struct {
@@ -63,7 +66,7 @@ type survey struct {
 	skipsUnused bool // Status.Unused is not needed
 }
 
-// Survey reads groups with a few requests to each broker. It waits up to timeout for the coordinators and again for the
+// Survey reads groups in batches. It waits up to timeout for the coordinators and again for the
 // partition leaders; a group or broker that fails does not affect the others.
 func Survey(ctx context.Context, c *client.Client, listed []Listed, timeout time.Duration) map[string]*Status {
 	return survey{c: c}.read(ctx, listed, timeout)
@@ -79,7 +82,10 @@ func SurveyTopic(ctx context.Context, c *client.Client, listed []Listed, topic s
 
 func (s survey) read(ctx context.Context, listed []Listed, timeout time.Duration) map[string]*Status {
 	s.groups, s.ids = map[string]*Status{}, map[Kind][]string{}
-	for _, l := range listed {
+	// Groups with members come first, in case the time does not suffice for all.
+	running := slices.DeleteFunc(slices.Clone(listed), Listed.IsEmpty)
+	empty := slices.DeleteFunc(slices.Clone(listed), func(l Listed) bool { return !l.IsEmpty() })
+	for _, l := range slices.Concat(running, empty) {
 		s.groups[l.ID] = &Status{Listed: l, Positions: map[client.Partition]Position{}, MembersErr: errNoResponse, OffsetsErr: errNoResponse}
 		if s.c.Rights().IsGroupDenied(l.ID) {
 			denial := client.Refused(kerr.GroupAuthorizationFailed.Code, nil)
@@ -97,10 +103,15 @@ func (s survey) read(ctx context.Context, listed []Listed, timeout time.Duration
 			return
 		}
 		wg.Go(func() {
-			err := read(coordinators, ids)
-			for _, id := range ids {
-				if f := field(s.groups[id]); err != nil && errors.Is(*f, errNoResponse) {
-					*f = err
+			var err error
+			for batch := range slices.Chunk(ids, groupsAtOnce) {
+				if err == nil || coordinators.Err() == nil { // after the timeout, the rest shares the last error
+					err = read(coordinators, batch)
+				}
+				for _, id := range batch {
+					if f := field(s.groups[id]); err != nil && errors.Is(*f, errNoResponse) {
+						*f = err
+					}
 				}
 			}
 		})

@@ -25,7 +25,7 @@ type Hanging struct {
 // no coordinator will end. Coordinators are asked last, so they know of every live transaction that was seen.
 // If some partitions have moved, it returns what it has found in the others along with the error.
 func FindHanging(ctx context.Context, c *client.Client, broker int32, ps []client.Partition, limit time.Duration) ([]Hanging, error) {
-	found, incomplete := Producers(ctx, c, broker, ps)
+	found, incomplete := OpenProducers(ctx, c, broker, ps)
 	if found == nil {
 		return nil, incomplete
 	}
@@ -34,7 +34,7 @@ func FindHanging(ctx context.Context, c *client.Client, broker int32, ps []clien
 	var ids []int64
 	for at, active := range found {
 		for _, one := range active {
-			if one.CurrentTxnStartOffset >= 0 && now.Sub(time.UnixMilli(one.LastTimestamp)) > limit {
+			if now.Sub(time.UnixMilli(one.LastTimestamp)) > limit {
 				old, ids = append(old, Hanging{at, one}), append(ids, one.ProducerID)
 			}
 		}
@@ -61,7 +61,7 @@ func keepOpen(ctx context.Context, c *client.Client, broker int32, found []Hangi
 	for _, h := range found {
 		ps = append(ps, h.Partition)
 	}
-	now, err := Producers(ctx, c, broker, slices.Compact(ps))
+	now, err := OpenProducers(ctx, c, broker, slices.Compact(ps))
 	return slices.DeleteFunc(found, func(h Hanging) bool {
 		return !slices.ContainsFunc(now[h.Partition], func(p Producer) bool {
 			return p.ProducerID == h.ProducerID && p.CurrentTxnStartOffset == h.CurrentTxnStartOffset

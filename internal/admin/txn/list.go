@@ -19,6 +19,9 @@ type Listed struct {
 	Coordinator int32
 }
 
+// IsOpen reports whether the id has a transaction that its coordinator has not completed.
+func (l Listed) IsOpen() bool { return slices.Contains(openStates, l.TransactionState) }
+
 // List asks every broker for the transactions that it coordinates. With an error it returns those of the other brokers.
 func List(ctx context.Context, c *client.Client, req *kmsg.ListTransactionsRequest) ([]Listed, error) {
 	var out []Listed

@@ -58,6 +58,7 @@ func listReports() Section {
 			{"0.8", quote(ReportTopicUse), "a topic's last writers and readers on one broker", ""},
 			{"0.8", quote(ReportPartitionMemory), "the memory that topics take on each node, and who created them", ""},
 			{"0.8", quote(ReportCapacity), "when a broker's disks will be full, and which topics fill them", ""},
+			{"0.8", quote(ReportProducers), "a topic's open transactions, and how many producer ids it has", ""},
 			{"0.8", quote(ReportCleanupSuspended), "whether an invalid setting has stopped a topic's cleanup", ""},
 		},
 	}

@@ -17,6 +17,7 @@ const (
 	ReportTraffic            = "weir.traffic"
 	ReportTopicUse           = "weir.topic.use"
 	ReportCleanupSuspended   = "weir.cleanup.suspended"
+	ReportProducers          = "weir.producers"
 	ReportNotices            = "weir.notices"
 	ReportRemoteStore        = "weir.remote.store"
 	ReportRemoteUsage        = "weir.remote.usage"

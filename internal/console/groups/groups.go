@@ -14,7 +14,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
+	"sync/atomic"
 	"time"
 
 	g "maragu.dev/gomponents"
@@ -37,6 +37,11 @@ const (
 	refresh       = 2 * time.Second
 	maxAge        = refresh * 3 / 4
 	brokerTimeout = 3 * time.Second // then a page shows what the other brokers have returned
+	probeTimeout  = time.Second
+
+	// A list of more than longList groups is costly for the brokers, so it is kept for longListAge.
+	longList    = 50_000
+	longListAge = time.Minute
 )
 
 // Register adds the pages.
@@ -57,25 +62,54 @@ func link(path, id string) string { return ui.URL(path, "id", id) }
 type listing struct {
 	groups     []group.Listed // by id
 	incomplete error
+	// ordinary are the groups that lists show, and omitted says which others they leave out.
+	ordinary []group.Listed
+	omitted  error
 }
 
 func listGroups(r *web.Request) (listing, error) {
-	return web.Cached(r, "groups.list", maxAge, func(ctx context.Context, c *client.Client) (listing, error) {
-		ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
-		defer cancel()
-		groups, err := group.ListAvailable(ctx, c)
+	isLong, err := web.Cached(r, "groups.long", time.Hour, func(context.Context, *client.Client) (*atomic.Bool, error) {
+		return new(atomic.Bool), nil
+	})
+	if err != nil {
+		return listing{}, err
+	}
+	age := maxAge
+	if isLong.Load() {
+		age = longListAge
+	}
+	return web.Cached(r, "groups.list", age, func(ctx context.Context, c *client.Client) (listing, error) {
+		groups, err := readList(ctx, c)
+		isLong.Store(len(groups) > longList)
 		if len(groups) == 0 {
 			return listing{}, err
 		}
-		return listing{groups, err}, nil
+		ordinary, omitted := group.OmitCrowds(groups)
+		return listing{groups, err, ordinary, omitted}, nil
 	})
+}
+
+// readList waits beyond brokerTimeout if the brokers respond, so that only the length of the list can be the cause.
+func readList(ctx context.Context, c *client.Client) ([]group.Listed, error) {
+	brief, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+	groups, err := group.ListAvailable(brief, c)
+	if err == nil || brief.Err() == nil {
+		return groups, err
+	}
+	probe, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	if _, silent := group.ListRunning(probe, c); silent != nil {
+		return groups, err
+	}
+	return group.ListAvailable(ctx, c)
 }
 
 // findGroup returns the type of a group, which decides how it is described.
 func findGroup(r *web.Request, id string) (group.Listed, error) {
 	l, err := listGroups(r)
-	if i, ok := slices.BinarySearchFunc(l.groups, id, func(l group.Listed, id string) int { return cmp.Compare(l.ID, id) }); ok {
-		return l.groups[i], nil
+	if found, ok := group.Find(l.groups, id); ok {
+		return found, nil
 	}
 	return group.Listed{}, cmp.Or(err, l.incomplete, web.NotFound("The group %s does not exist, or you lack DESCRIBE on it.", escape.Name(id)))
 }

@@ -49,7 +49,11 @@ func listRegion(r *web.Request) (g.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	return g.Group{web.Incomplete("Some groups may be missing", l.incomplete), ui.Card("", listTable(r, all).Render(rows))}, nil
+	return g.Group{
+		web.Incomplete("Some groups may be missing", l.incomplete),
+		web.Incomplete("There are too many groups to show", l.omitted),
+		ui.Card("", listTable(r, all).Render(rows)),
+	}, nil
 }
 
 func surveyGroups(r *web.Request, wanted []group.Listed, withTimes bool) (statuses, error) {
@@ -65,7 +69,8 @@ func surveyGroups(r *web.Request, wanted []group.Listed, withTimes bool) (status
 
 func ofType(r *web.Request, l listing) []group.Listed {
 	kind := group.Kind(r.Value("type"))
-	return slices.DeleteFunc(slices.Clone(l.groups), func(l group.Listed) bool { return kind != "" && l.Kind() != kind })
+	isOther := func(l group.Listed) bool { return kind != "" && l.Kind() != kind }
+	return slices.DeleteFunc(slices.Clone(l.ordinary), isOther)
 }
 
 func listTable(r *web.Request, all statuses) ui.Table[group.Listed] {

@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net/url"
@@ -38,12 +39,13 @@ func readersRegion(r *web.Request) (g.Node, error) {
 		return nil, err
 	}
 	all, err := web.Cached(r, "groups.readers "+topic, maxAge, func(ctx context.Context, c *client.Client) (statuses, error) {
-		consumers := slices.DeleteFunc(slices.Clone(l.groups), func(l group.Listed) bool { return !l.Consumes() })
+		consumers := slices.DeleteFunc(slices.Clone(l.ordinary), func(l group.Listed) bool { return !l.Consumes() })
 		return group.SurveyTopic(ctx, c, consumers, topic, brokerTimeout), nil
 	})
 	if err != nil {
 		return nil, err
 	}
+	l.incomplete = cmp.Or(l.incomplete, l.omitted)
 	var rows []*group.Status
 	for _, id := range slices.Sorted(maps.Keys(all)) {
 		if s := all[id]; len(s.Positions) > 0 {

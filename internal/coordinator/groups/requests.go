@@ -247,7 +247,7 @@ func (g *Groups) List(ctx context.Context, states, types []string) ([]kmsg.ListG
 	if loading > 0 {
 		return nil, kerr.CoordinatorLoadInProgress
 	}
-	out := []kmsg.ListGroupsResponseGroup{}
+	var parts [][]kmsg.ListGroupsResponseGroup // joined once, since growing a long list would copy it many times
 	for _, id := range ids {
 		some, err := read(ctx, g, id, func(c *group.Core, s group.Step) []kmsg.ListGroupsResponseGroup { return c.List(s, states, types) })
 		switch {
@@ -255,10 +255,10 @@ func (g *Groups) List(ctx context.Context, states, types []string) ([]kmsg.ListG
 		case err != nil:
 			return nil, err
 		default:
-			out = append(out, some...)
+			parts = append(parts, some)
 		}
 	}
-	return out, nil
+	return slices.Concat(parts...), nil
 }
 
 // Delete removes a group with its offsets.

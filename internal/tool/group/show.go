@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -28,10 +29,7 @@ func listAvailable(ctx context.Context, c *client.Client) ([]group.Listed, error
 // find returns groups by their exact ids. It fails unless all exist.
 func find(ctx context.Context, c *client.Client, ids ...string) ([]group.Listed, error) {
 	all, incomplete := listAvailable(ctx, c)
-	known := make([]string, len(all))
-	for i, l := range all {
-		known[i] = l.ID
-	}
+	known := group.ListIDs(all)
 	var found []group.Listed
 	for _, id := range short.Unique(ids) {
 		i, ok := slices.BinarySearch(known, id)
@@ -79,27 +77,46 @@ func (o Options) List(ctx context.Context, s *short.Session) error {
 	if len(listed) == 0 && incomplete != nil {
 		return incomplete
 	}
-	groups := group.Survey(ctx, s.Client, listed, brokerTimeout)
-	o.measureTimes(ctx, s, listed, groups)
 	table := cli.Table{Columns: []string{"group", "type", "state", "members", "topics", "lag"}}
 	if s.IsData() {
 		table.Columns = append(table.Columns, "lagComplete")
 	}
 	table.Columns = append(table.Columns, o.timeColumns(s)...)
+	ordinary, omitted := group.OmitCrowds(listed)
+	groups := statuses{}
+	for part := range slices.Chunk(ordinary, group.MaxWithCrowds) {
+		maps.Copy(groups, group.Survey(ctx, s.Client, part, brokerTimeout))
+	}
+	o.measureTimes(ctx, s, ordinary, groups)
+	if omitted != nil && o.showsTimes(s) {
+		s.Hint("some times are not measured: %v", omitted)
+	}
 	var partial error
-	for _, l := range listed {
-		g := groups[l.ID]
-		partial = cmp.Or(partial, unknownPart(g))
-		row := []any{g.ID, g.Kind(), g.State, len(g.Members), topicsOf(g), lagText(g)}
-		if g.MembersErr != nil {
-			row[3] = nil
+	// The crowds are read part by part, since only their rows fit into memory.
+	for part := range slices.Chunk(listed, group.MaxWithCrowds) {
+		unread := slices.DeleteFunc(slices.Clone(part), func(l group.Listed) bool { return groups[l.ID] != nil })
+		crowd := group.Survey(ctx, s.Client, unread, brokerTimeout)
+		if ctx.Err() != nil {
+			return ctx.Err()
 		}
-		if s.IsData() {
-			row = append(row[:5], short.Number(g.Lag()), g.LagComplete())
+		for _, l := range part {
+			g := cmp.Or(groups[l.ID], crowd[l.ID])
+			partial = cmp.Or(partial, unknownPart(g))
+			table.Add(o.listRow(s, g)...)
 		}
-		table.Add(append(row, o.groupTimeCells(s, g)...)...)
 	}
 	return short.Failures(s.Print(table), cli.Wrap("the list may lack groups: ", incomplete), partial)
+}
+
+func (o Options) listRow(s *short.Session, g *group.Status) []any {
+	row := []any{g.ID, g.Kind(), g.State, len(g.Members), topicsOf(g), lagText(g)}
+	if g.MembersErr != nil {
+		row[3] = nil
+	}
+	if s.IsData() {
+		row = append(row[:5], short.Number(g.Lag()), g.LagComplete())
+	}
+	return append(row, o.groupTimeCells(s, g)...)
 }
 
 // Describe prints the members of groups, and their lag in every partition of their topics.

@@ -43,7 +43,7 @@ func abort(ctx context.Context, c *client.Client, p *cli.Parsed) error {
 	marker := kmsg.NewWriteTxnMarkersRequestMarker()
 	marker.ProducerID, marker.ProducerEpoch, marker.CoordinatorEpoch = p.Long("producer-id"), int16(p.Number("producer-epoch")), p.Number("coordinator-epoch")
 	if p.Has("start-offset") {
-		found, err := txn.Producers(ctx, c, -1, []client.Partition{at})
+		found, err := txn.OpenProducers(ctx, c, -1, []client.Partition{at})
 		if err != nil {
 			return err
 		}

@@ -1,0 +1,149 @@
+package group
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/admin/client"
+)
+
+const (
+	offsetsTopic = "__consumer_offsets"
+	// activityFetchBytes bounds a response, and so what a broker holds for it.
+	activityFetchBytes = 4 << 20
+)
+
+// Activity finds the groups that are in use. No request returns the time of a commit, and a consumer that is not a
+// member may commit the same offset again and again. But every commit, join and leave adds a record to
+// __consumer_offsets, so Activity reads that topic. It needs READ on it.
+type Activity struct {
+	c    *client.Client
+	next Offsets
+}
+
+// WatchActivity returns an Activity that begins now.
+func WatchActivity(ctx context.Context, c *client.Client) (*Activity, error) {
+	ps, err := Scope(ctx, c, []Topic{{Name: offsetsTopic}})
+	if err != nil {
+		return nil, err
+	}
+	ends, err := Known(ctx, c, ps, Latest)
+	return &Activity{c, ends}, err
+}
+
+// WatchActivitySince returns an Activity that begins at a time of the brokers' clocks.
+func WatchActivitySince(ctx context.Context, c *client.Client, since time.Time) (*Activity, error) {
+	a, err := WatchActivity(ctx, c) // first, so that no record falls between the two lookups
+	if err != nil {
+		return nil, err
+	}
+	first, err := Known(ctx, c, Sorted(a.next), max(since.UnixMilli(), 0))
+	for p, offset := range first {
+		if offset >= 0 {
+			a.next[p] = min(a.next[p], offset)
+		}
+	}
+	return a, err
+}
+
+// Read calls use with the group of each record that has been written since the last call. With an error, it may have
+// missed some.
+func (a *Activity) Read(ctx context.Context, use func(id string)) error {
+	ends, err := Known(ctx, a.c, Sorted(a.next), Latest)
+	if err != nil {
+		return err
+	}
+	metadata, err := a.c.Metadata(ctx, "describeTopics", offsetsTopic)
+	if err != nil {
+		return err
+	}
+	topic, err := client.Single(metadata.Topics)
+	if err != nil {
+		return err
+	}
+	leaders := map[int32]int32{}
+	for _, p := range topic.Partitions {
+		leaders[p.Partition] = p.Leader
+	}
+	for {
+		unread := map[int32][]kmsg.FetchRequestTopicPartition{}
+		for p, offset := range a.next {
+			if offset >= ends[p] {
+				continue
+			}
+			leader, isListed := leaders[p.Partition]
+			if !isListed || leader < 0 {
+				return fmt.Errorf("%s has no leader", p)
+			}
+			part := kmsg.NewFetchRequestTopicPartition()
+			part.Partition, part.FetchOffset, part.PartitionMaxBytes = p.Partition, offset, activityFetchBytes
+			unread[leader] = append(unread[leader], part)
+		}
+		if len(unread) == 0 {
+			return nil
+		}
+		for leader, parts := range unread {
+			wanted := kmsg.FetchRequestTopic{Topic: offsetsTopic, TopicID: topic.TopicID, Partitions: parts}
+			if err := a.fetch(ctx, leader, wanted, use); err != nil {
+				return fmt.Errorf("broker %d: %w", leader, err)
+			}
+		}
+	}
+}
+
+func (a *Activity) fetch(ctx context.Context, leader int32, wanted kmsg.FetchRequestTopic, use func(string)) error {
+	req := kmsg.NewPtrFetchRequest()
+	req.MaxBytes, req.Topics = activityFetchBytes, []kmsg.FetchRequestTopic{wanted}
+	req.MinBytes, req.MaxWaitMillis = 1, 5000
+	resp, err := client.SendTo[*kmsg.FetchResponse](ctx, a.c, "fetch", leader, req)
+	if err != nil {
+		return err
+	}
+	hasAdvanced := false
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			at := client.Partition{Topic: offsetsTopic, Partition: p.Partition}
+			options := kgo.ProcessFetchPartitionOpts{Offset: a.next[at], Topic: at.Topic, Partition: at.Partition}
+			read, next := kgo.ProcessFetchPartition(options, &p, kgo.DefaultDecompressor(), nil)
+			if err := cmp.Or(client.Refused(p.ErrorCode, nil), read.Err); err != nil {
+				return fmt.Errorf("%s: %w", at, err)
+			}
+			for _, r := range read.Records {
+				if r.Value == nil {
+					continue // an expiry or a deletion is no use
+				}
+				id, isReadable := parseGroupID(r.Key)
+				if !isReadable {
+					return fmt.Errorf("%s: the record at offset %d names no group", at, r.Offset)
+				}
+				use(id)
+			}
+			hasAdvanced = hasAdvanced || next > a.next[at]
+			a.next[at] = max(a.next[at], next)
+		}
+	}
+	if !hasAdvanced && resp.ThrottleMillis == 0 {
+		return errors.New("it returns no records of " + offsetsTopic)
+	}
+	return nil
+}
+
+// parseGroupID reads a key of any type. Each has two bytes for its type, and then the group as a string.
+func parseGroupID(key []byte) (id string, ok bool) {
+	const start = 4
+	if len(key) < start {
+		return "", false
+	}
+	end := start + int(binary.BigEndian.Uint16(key[2:]))
+	if end > len(key) {
+		return "", false
+	}
+	return string(key[start:end]), true
+}
