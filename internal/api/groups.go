@@ -54,6 +54,7 @@ func member(c *Call) classic.Client {
 		host = h
 	}
 	from := classic.Client{ID: c.ClientID(), Host: "/" + host} // as Java prints an address without a name
+	from.Principal = c.Subject().Principal.String()
 	if c.authorizer != nil {
 		later := &Call{authorizer: c.authorizer, client: new(c.Subject())} // it outlives the request
 		from.MayDescribe = later.seesTopic

@@ -23,11 +23,15 @@ func reachedLimits(c *Cluster) []Finding {
 			if l.Full {
 				f.Severity, f.Title = Risk, fmt.Sprintf("broker %d is at or near its limit %s", b.ID, l.Name)
 			}
-			if l.Holders != "" {
-				f.Why += "; the largest holders are " + l.Holders
+			if l.Reached > 0 {
+				f.Why += "; it was reached " + count(int(l.Reached), "time")
 			}
-			if l.Client != "" {
-				f.Why += fmt.Sprintf("; it was reached %s, last by %s", count(int(l.Reached), "time"), l.Client)
+			// The last client to meet a limit is often not the one that has filled it.
+			switch {
+			case l.Holders != "":
+				f.Why += "; the largest holders are " + l.Holders
+			case l.Client != "":
+				f.Why += "; the last client that it affected is " + l.Client
 			}
 			if l.Setting != "" {
 				f.Cures = append(f.Cures, Cure{

@@ -24,6 +24,9 @@ func TestLimitsAreReportedUntilTheyCalmDown(t *testing.T) {
 	if f := examine(); len(f) != 1 || f[0].Severity != Risk || !strings.Contains(f[0].Why, "192.0.2.7 (400)") {
 		t.Errorf("while it is full: %+v", f)
 	}
+	if why := examine()[0].Why; strings.Contains(why, "192.0.2.8") {
+		t.Errorf("the client that was kept out is named beside the holder: %s", why)
+	}
 	if fix := examine()[0].Cures[1]; !strings.Contains(fix.What, "ulimit -n") || !strings.Contains(fix.Cost, "restart") {
 		t.Errorf("the setting, or that it needs a restart, is missing: %+v", fix)
 	}

@@ -42,6 +42,7 @@ type Limit struct {
 	spec        Spec
 	used        int64
 	holders     map[string]int64
+	describe    func() string // replaces holders in reports, for a Pool; may be nil
 	waiters     []*waiter
 	reached     int64
 	lastReached time.Time
@@ -235,6 +236,15 @@ func (l *Limit) TopHolders(n int) []Holder {
 
 // DescribeHolders returns the largest holders as safe text, such as "10.0.0.7 (400), 10.0.0.8 (3)".
 func (l *Limit) DescribeHolders() string {
+	if l == nil {
+		return ""
+	}
+	l.mu.Lock()
+	describe := l.describe
+	l.mu.Unlock()
+	if describe != nil {
+		return describe()
+	}
 	var parts []string
 	for _, h := range l.TopHolders(namedHolders) {
 		parts = append(parts, fmt.Sprintf("%s (%d)", printable(h.Client), h.Amount))
@@ -253,17 +263,6 @@ func (l *Limit) fitsLocked(n int64) bool { return l.spec.Max <= 0 || n <= l.spec
 
 func (l *Limit) addLocked(client string, n int64) {
 	l.used += n
-	l.attributeLocked(client, n)
-}
-
-// attribute lists client as the holder of n more of a use that is counted separately.
-func (l *Limit) attribute(client string, n int64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.attributeLocked(client, n)
-}
-
-func (l *Limit) attributeLocked(client string, n int64) {
 	if client == "" {
 		return
 	}

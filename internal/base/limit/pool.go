@@ -10,7 +10,7 @@ import (
 
 // The parts of a pool's limit that are admitted beyond it.
 const (
-	reserveDivisor = 4 // for all clients
+	reserveDivisor = 4 // for all clients of one principal
 	clientDivisor  = 64
 	growthDivisor  = 2 // for state that exists and grows
 )
@@ -18,6 +18,10 @@ const (
 // hostDivisor gives the part of the reserve for one principal at one address, since many clients number their client ids. It is a
 // part of what the other hosts have left, so n hosts that leak together stop at 1/(n+3) each, and a newcomer still finds room.
 const hostDivisor = 4
+
+// othersDivisor gives the part of other principals' loans by which a principal's reserve shrinks. So a principal that
+// is alone has the whole reserve, each leaves half of what it found to the next, and all together borrow at most two.
+const othersDivisor = 2
 
 // maxClientIDBytes bounds what an account keeps of a client id.
 const maxClientIDBytes = 128
@@ -50,8 +54,8 @@ func (e *FullError) Error() string {
 }
 
 // Pool limits state that outlives its client's connection, and whose owner is not stored. Up to the limit it admits everyone
-// and records no owners. Beyond it, each client may borrow a little from a reserve, so the one that keeps creating state is
-// refused and the others are not; the limit lists the borrowers as its holders.
+// and records no owners. Beyond it, each client may borrow a little from the reserve of its principal, so the one that
+// keeps creating state is refused and the others are not. The limit lists the borrowers as its holders.
 // The reserve stays open however far loaded or replicated state exceeds the limit.
 // It is safe for concurrent use. A nil Pool admits everything.
 type Pool struct {
@@ -59,15 +63,24 @@ type Pool struct {
 	spec   Spec
 	filled atomic.Bool
 
-	mu       sync.Mutex
-	lent     int64            // a host counts with at most its part, or one could use up the reserve by growing
-	hosts    map[Client]int64 // by principal and address
-	accounts map[Client]int64
+	// A host and a principal count with at most their parts in the next sum, or one could use up a reserve by growing.
+	mu         sync.Mutex
+	accounts   map[Client]int64
+	hosts      map[Client]int64 // by principal and address
+	principals map[Client]int64
+	lent       int64
 }
 
 // NewPool registers a limit with a positive maximum and returns its pool.
 func NewPool(s *Set, spec Spec) *Pool {
-	return &Pool{limit: s.Register(spec), spec: spec, hosts: map[Client]int64{}, accounts: map[Client]int64{}}
+	p := &Pool{
+		limit: s.Register(spec), spec: spec,
+		accounts: map[Client]int64{}, hosts: map[Client]int64{}, principals: map[Client]int64{},
+	}
+	p.limit.mu.Lock()
+	defer p.limit.mu.Unlock()
+	p.limit.describe = p.describeBorrowers
+	return p
 }
 
 // Add counts state that exists, or with a negative n no longer does. It never refuses.
@@ -97,7 +110,8 @@ func (p *Pool) admit(c Client, n int64, grows bool) (*Loan, error) {
 	}
 	after, free := p.Used()+n, p.spec.Max
 	if grows {
-		free += p.spec.Max / growthDivisor
+		// The loans of several principals together leave as much room for growth as those of one.
+		free += p.spec.Max/growthDivisor + max(p.Lent()-p.part(reserveDivisor), 0)
 	}
 	if after <= free || free < 0 { // the sum overflows for a limit that nothing reaches
 		return nil, nil
@@ -113,7 +127,9 @@ func (p *Pool) admit(c Client, n int64, grows bool) (*Loan, error) {
 func (p *Pool) lend(c Client, n int64) *Loan {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	held, free := p.hosts[c.host()], p.part(reserveDivisor)-p.lent
+	own := p.capPrincipal(p.principals[c.principal()])
+	others := p.lent - own
+	held, free := p.hosts[c.host()], p.part(reserveDivisor)-own-others/othersDivisor
 	if n > free || held+n > max((free+p.capHost(held))/hostDivisor, 1) || p.accounts[c]+n > p.part(clientDivisor) {
 		return nil
 	}
@@ -127,14 +143,20 @@ func (p *Pool) part(divisor int64) int64 { return max(p.spec.Max/divisor, 1) }
 // capHost returns how much of a host's loans counts as lent.
 func (p *Pool) capHost(held int64) int64 { return min(held, p.part(reserveDivisor*hostDivisor)) }
 
+// capPrincipal returns how much of a principal's loans counts as lent.
+func (p *Pool) capPrincipal(held int64) int64 { return min(held, p.part(reserveDivisor)) }
+
 func (c Client) host() Client { return Client{Principal: c.Principal, Address: c.Address} }
 
+func (c Client) principal() Client { return Client{Principal: c.Principal} }
+
 func (p *Pool) bookLocked(c Client, n int64) {
-	before := p.hosts[c.host()]
-	p.lent += p.capHost(before+n) - p.capHost(before)
+	ofHost, ofPrincipal := p.hosts[c.host()], p.principals[c.principal()]
+	counted := p.capHost(ofHost+n) - p.capHost(ofHost)
+	p.lent += p.capPrincipal(ofPrincipal+counted) - p.capPrincipal(ofPrincipal)
+	addOrDelete(p.principals, c.principal(), counted)
 	addOrDelete(p.hosts, c.host(), n)
 	addOrDelete(p.accounts, c, n)
-	p.limit.attribute(c.String(), n)
 }
 
 func addOrDelete(m map[Client]int64, c Client, n int64) {
@@ -143,7 +165,7 @@ func addOrDelete(m map[Client]int64, c Client, n int64) {
 	}
 }
 
-// Lent returns how much of the reserve is in use.
+// Lent returns how much of the reserves is in use.
 func (p *Pool) Lent() int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -39,7 +39,7 @@ func TestAFullPoolRefusesOnlyThoseWhoKeepCreating(t *testing.T) {
 		{"one client", func(int) Client { return Client{"User:a", "10.0.0.1", "leaky"} }, 6400 + 100},
 		{"numbered client ids at its address", func(i int) Client { return Client{"User:a", "10.0.0.1", strconv.Itoa(i)} }, 6400 + 400},
 		{"another principal there", func(int) Client { return Client{"User:b", "10.0.0.1", "leaky"} }, 6400 + 500},
-		{"every address", func(i int) Client { return Client{"User:a", strconv.Itoa(i), ""} }, 6400 + 1600},
+		{"every address", func(i int) Client { return Client{"User:a", strconv.Itoa(i), ""} }, 6400 + 1650},
 	} {
 		if loans = append(loans, fill(t, p, step.client)...); p.Used() != step.used {
 			t.Errorf("%s was refused at %d, want %d", step.who, p.Used(), step.used)
@@ -51,7 +51,7 @@ func TestAFullPoolRefusesOnlyThoseWhoKeepCreating(t *testing.T) {
 	for _, loan := range loans {
 		loan.Return()
 	}
-	if p.Lent() != 0 || len(p.hosts)+len(p.accounts) != 0 {
+	if p.Lent() != 0 || len(p.principals)+len(p.hosts)+len(p.accounts) != 0 {
 		t.Errorf("%d is still lent, to %v", p.Lent(), p.accounts)
 	}
 }
@@ -120,7 +120,9 @@ func TestAPoolNamesItsLargestBorrowers(t *testing.T) {
 	p := NewPool(nil, Spec{Name: "state", Max: 6400})
 	p.Add(6400)
 	loan, err := p.Admit(Client{"User:a", "192.0.2.1", "leaky"}, 50)
-	if got := p.limit.DescribeHolders(); err != nil || got != "User:a at 192.0.2.1, client id leaky (50)" || p.Used() != 6400 {
+	p.Add(50)
+	const want = "User:a at 192.0.2.1, client id leaky (50), apart from 6400 whose holders are not recorded"
+	if got := p.limit.DescribeHolders(); err != nil || got != want || p.Used() != 6450 {
 		t.Fatalf("holders %q, used %d, %v", got, p.Used(), err)
 	}
 	if loan.Return(); p.limit.DescribeHolders() != "" {

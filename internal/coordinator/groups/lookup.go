@@ -113,7 +113,8 @@ func (m *member) admitResults(v groupView, q *consumer.Resolve, found *consumer.
 }
 
 func clientOfLookup(q *consumer.Resolve) limit.Client {
-	return limit.Client{Principal: "a pattern's consumer", Address: strings.TrimPrefix(q.Sender.Host, "/"), ID: q.Sender.ID}
+	from := q.Sender
+	return limit.Client{Principal: from.Principal, Address: strings.TrimPrefix(from.Host, "/"), ID: from.ID}
 }
 
 func (g *Groups) usesPattern(partition int32, id, text string) bool {

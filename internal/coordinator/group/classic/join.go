@@ -16,6 +16,8 @@ import (
 type Client struct {
 	ID   string
 	Host string
+	// Principal is the one whose share of the node's limits the sender uses. Cores only pass it on.
+	Principal string
 	// MayDescribe reports whether the sender may describe a topic; nil without an authorizer. Cores only pass it on.
 	MayDescribe func(topic string) bool
 }
