@@ -91,3 +91,24 @@ func (c *Catalog) Partitions() []Partition {
 	slices.SortFunc(all, func(a, b Partition) int { return cmp.Or(a.TopicID.Compare(b.TopicID), cmp.Compare(a.Index, b.Index)) })
 	return all
 }
+
+// Emptied returns the partitions whose segments have all been deleted, in no order. Of each, the catalog still knows
+// where the deleted records ended.
+func (c *Catalog) Emptied() []image.PartitionID {
+	var ids []image.PartitionID
+	for id, l := range c.partitions {
+		if len(l.segments) == 0 {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// Forget removes a partition of a deleted topic, unless it has a segment. It reports whether the partition is gone.
+func (c *Catalog) Forget(id image.PartitionID) bool {
+	if l := c.partitions[id]; l != nil && len(l.segments) > 0 {
+		return false
+	}
+	delete(c.partitions, id)
+	return true
+}

@@ -7,6 +7,7 @@
 //	                     ├─▶ copy.go, purge.go: bounded workers ─▶ samestore.go, the store, write.go
 //	                     ├─▶ confirm.go: checks copies before their local segments go; orphans.go: those without a topic
 //	                     └─▶ health.go: probes a failing store; usage.go: counters
+//	forget.go: drops deleted topics from the feeds, once their segments are gone
 //	lease.go: this broker's lease; owner.go: those of other clusters, which can forbid an upload or a deletion
 //
 // Three rules keep records safe from lost responses and deposed leaders:

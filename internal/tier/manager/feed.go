@@ -23,7 +23,7 @@ type feed struct {
 	id      image.PartitionID
 	loaded  atomic.Bool
 	failing atomic.Bool // reading it has failed for longer than an election takes
-	listed  sync.Map    // the set of partitions that it has had records of, by image.PartitionID
+	listed  sync.Map    // the set of partitions that the catalog knows, by image.PartitionID
 
 	mu struct {
 		sync.Mutex
@@ -91,6 +91,22 @@ func (f *feed) partitions() []tier.Partition {
 	return f.mu.catalog.Partitions()
 }
 
+func (f *feed) listEmptied() []image.PartitionID {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.mu.catalog.Emptied()
+}
+
+// forget removes a partition of a deleted topic, unless it has a segment.
+func (f *feed) forget(id image.PartitionID) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	gone := f.mu.catalog.Forget(id)
+	if gone {
+		f.listed.Delete(id)
+	}
+}
+
 // advance applies the records that were read from one position to another. It does nothing if the feed is no longer at
 // the first, because a replaced reader may still deliver a response. It returns the partitions that have changed, and
 // whether the feed has become loaded.
@@ -102,7 +118,11 @@ func (f *feed) advance(from, to position, segments []*tier.Segment) (changed []i
 	}
 	for _, s := range segments {
 		id := image.PartitionID{Topic: s.Partition.TopicID, Partition: s.Partition.Index}
-		if f.listed.LoadOrStore(id, nil); f.mu.catalog.Apply(s) && f.loaded.Load() {
+		if !f.mu.catalog.Apply(s) {
+			continue
+		}
+		f.listed.LoadOrStore(id, nil)
+		if f.loaded.Load() {
 			changed = append(changed, id)
 		}
 	}
@@ -120,6 +140,7 @@ func (f *feed) reset(from position) bool {
 	}
 	f.loaded.Store(false)
 	f.mu.catalog = tier.Catalog{}
+	f.listed.Clear()
 	f.moveLocked(startPosition)
 	return true
 }

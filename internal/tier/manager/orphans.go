@@ -1,6 +1,7 @@
 package manager
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -15,7 +16,7 @@ const orphanGraces = 10
 
 // findOrphans looks for segments without a topic. It finishes their deletion if that is recorded as started. It only reports the
 // others, because a topic can also be missing after the cluster's metadata was restored from an older copy.
-func (m *Manager) findOrphans(now time.Time) {
+func (m *Manager) findOrphans(ctx context.Context, now time.Time) {
 	var due []*feed
 	m.mu.Lock()
 	img := m.mu.image
@@ -23,6 +24,7 @@ func (m *Manager) findOrphans(now time.Time) {
 		due, m.mu.nextOrphans = sortedValues(m.mu.feeds), now.Add(m.o.Grace)
 	}
 	m.mu.Unlock()
+	m.forgetDeleted(ctx, img, due)
 	before := now.Add(-orphanGraces * m.o.Grace).UnixMilli()
 	for _, f := range due {
 		for _, p := range f.partitions() {

@@ -139,7 +139,7 @@ func (m *Manager) step(ctx context.Context) bool {
 	}
 	if now := m.o.Clock.Now(); !now.Before(m.nextTick) {
 		m.nextTick = now.Add(m.o.Tick)
-		m.tick(now)
+		m.tick(ctx, now)
 	}
 	m.renewLease(ctx, m.o.Clock.Now())
 	m.createTopic()
@@ -164,7 +164,7 @@ func (m *Manager) step(ctx context.Context) bool {
 }
 
 // tick marks the jobs whose time has come. For the others it costs a few comparisons.
-func (m *Manager) tick(now time.Time) {
+func (m *Manager) tick(ctx context.Context, now time.Time) {
 	deletionMs := m.o.DeletionTime().UnixMilli()
 	var due, visits []*job
 	m.mu.Lock()
@@ -186,7 +186,7 @@ func (m *Manager) tick(now time.Time) {
 	for _, j := range visits {
 		m.visit(j, now)
 	}
-	m.findOrphans(now)
+	m.findOrphans(ctx, now)
 }
 
 // createTopic asks for the metadata topic while a tiered partition lacks it.
