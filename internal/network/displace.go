@@ -81,41 +81,56 @@ func (s *Server) servesNodes(l *boundListener) bool {
 
 // makeRoom closes connections that keep a new one waiting. It returns false if there are some, but none may be closed.
 // As in Kafka, max.connections makes clients wait for each other, and no connection that is in use gives way to them.
-// But idle ones do, if their address has a crowd or if other nodes need the listener.
+// But idle ones do: before a slow login if their address has a crowd, and after it if other nodes need the listener.
 func (s *Server) makeRoom(l *boundListener, ip netip.Addr) bool {
 	blockers := s.admission.blockers(l.name, ip)
 	if len(blockers) == 0 {
+		return true
+	}
+	idle, most := s.findIdle(l, blockers)
+	leaked := slices.DeleteFunc(slices.Clone(idle), func(o occupant) bool { return o.siblings < crowd })
+	if len(leaked) > 0 {
+		s.evictFirst(leaked, most)
 		return true
 	}
 	closed := s.closeStalled(blockers, ip)
 	if closed {
 		return true
 	}
+	s.evictFirst(idle, most)
+	return len(idle) > 0
+}
+
+// findIdle returns the idle connections that may give way to a new one of l, and how many of them may do so at once.
+func (s *Server) findIdle(l *boundListener, blockers []string) (idle []occupant, most int) {
 	// Peers that may never log in must not drive out those that have.
 	if s.halfOpen.count(blockers...) >= crowd {
-		return false
+		return nil, 0
 	}
 	now := clock.Nanos(s.o.Clock.Now())
 	if now < l.nextSearch.Load() {
-		return false
+		return nil, 0
 	}
 	anyAddress := s.servesNodes(l)
 	all := s.occupants(blockers)
-	most := max(len(all)/displaceShare, 1)
-	idle := slices.DeleteFunc(all, func(o occupant) bool {
+	most = max(len(all)/displaceShare, 1)
+	idle = slices.DeleteFunc(all, func(o occupant) bool {
 		return o.inUse || o.node || !anyAddress && o.siblings < crowd
 	})
 	if len(idle) == 0 {
 		l.nextSearch.Store(now + int64(searchInterval))
-		return false
 	}
+	return idle, most
+}
+
+// evictFirst closes up to n of these connections, all from the address that gives way first.
+func (s *Server) evictFirst(idle []occupant, n int) {
 	slices.SortFunc(idle, compareOccupants)
-	for _, o := range idle[:min(most, len(idle))] {
+	for _, o := range idle[:min(n, len(idle))] {
 		if o.address == idle[0].address {
 			s.evict(o.conn)
 		}
 	}
-	return true
 }
 
 // shed closes n connections of these listeners, for a node or for a lowered limit. If it must, it closes connections

@@ -191,7 +191,8 @@ func (c *Conn) readLoginFrame() (*buffer, error) {
 
 func (c *Conn) serveLoginFrame(frame []byte) error {
 	if c.session.state == awaitRawToken {
-		return c.applyOutcome(wire.Header{}, c.session.receiveToken(c.ctx, frame, c.srv.o.Clock.Now()))
+		out := c.runLoginStep(func() outcome { return c.session.receiveToken(c.ctx, frame, c.srv.o.Clock.Now()) })
+		return c.applyOutcome(wire.Header{}, out)
 	}
 	h, body, err := wire.ParseHeader(frame)
 	if err != nil {
@@ -200,11 +201,17 @@ func (c *Conn) serveLoginFrame(frame []byte) error {
 	return c.serveLoginRequest(h, body)
 }
 
+// runLoginStep does not count the time of a step against the peer, because a mechanism may wait for its keys.
+func (c *Conn) runLoginStep(step func() outcome) outcome {
+	c.srv.halfOpen.awaitNode(c)
+	defer c.srv.halfOpen.awaitPeer(c, true)
+	return step()
+}
+
 func (c *Conn) serveLoginRequest(h wire.Header, body []byte) error {
 	if err := c.leaveOverflow(h); err != nil {
 		return err
 	}
-	c.srv.halfOpen.awaitPeer(c, true) // a SASL step is too quick to count as a wait for this node
 	started := c.srv.o.Clock.Now()
 	c.lastActive.Store(clock.Nanos(started))
 	switch kmsg.Key(h.Key) {
@@ -217,7 +224,7 @@ func (c *Conn) serveLoginRequest(h wire.Header, body []byte) error {
 	api := c.srv.stats.API(h.Key)
 	api.Requests.Add(1)
 	api.InBytes.Add(int64(len(body)))
-	out := c.session.receiveRequest(c.ctx, h, body, started)
+	out := c.runLoginStep(func() outcome { return c.session.receiveRequest(c.ctx, h, body, started) })
 	if !out.delegate {
 		err := c.applyOutcome(h, out)
 		api.Total.Observe(c.srv.o.Clock.Now().Sub(started))

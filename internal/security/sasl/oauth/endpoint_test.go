@@ -39,7 +39,9 @@ func TestKeySetReloads(t *testing.T) {
 	expect := func(step string, wait time.Duration, id string, keys int, total int32) {
 		t.Helper()
 		c.Advance(wait)
-		if got := set.find(t.Context(), id); len(got) != keys || requests.Load() != total {
+		got := set.find(t.Context(), id)
+		awaitLoad(set)
+		if len(got) != keys || requests.Load() != total {
 			t.Fatalf("%s: %d keys after %d requests, want %d after %d", step, len(got), requests.Load(), keys, total)
 		}
 	}
@@ -55,7 +57,10 @@ func TestKeySetReloads(t *testing.T) {
 	expect("recovery", time.Second, "third", 0, 4)
 	expect("withdrawn key", 0, "first", 0, 4)
 	document.Store([]byte(`{"keys":[]}`))
-	expect("all withdrawn", time.Hour, "second", 0, 5)
+	c.Advance(time.Hour)
+	set.find(t.Context(), "second") // starts the reload, and does not wait for it
+	awaitLoad(set)
+	expect("all withdrawn", 0, "second", 0, 5)
 }
 
 func TestUnusableKeySets(t *testing.T) {

@@ -24,6 +24,11 @@ import (
 // pollAndWait returns when the reload that a poll has started, if any, has ended.
 func pollAndWait(t *testing.T, set *KeySet) {
 	NewServer(Signed{Keys: set}).(sasl.Poller).Poll(t.Context())
+	awaitLoad(set)
+}
+
+// awaitLoad returns when no reload runs.
+func awaitLoad(set *KeySet) {
 	set.mu.Lock()
 	done := set.loading
 	set.mu.Unlock()
@@ -54,6 +59,34 @@ func TestWithdrawnKeyIsDroppedWithoutALogin(t *testing.T) {
 	pollAndWait(t, set)
 	if len(set.find(t.Context(), "old")) != 0 {
 		t.Error("the withdrawn key is still accepted")
+	}
+}
+
+func TestOnlyUnknownKeysWaitForAReloadThatHangs(t *testing.T) {
+	c, known, next := newClock(), newKey(t, "known"), newKey(t, "next")
+	var hangs atomic.Bool
+	released := make(chan struct{})
+	e := serve(t, c, func(w http.ResponseWriter, _ *http.Request) {
+		keys := []jose.JSONWebKey{known}
+		if hangs.Load() {
+			<-released
+			keys = append(keys, next)
+		}
+		_, _ = w.Write(keySetJSON(t, keys...))
+	})
+	defer close(released)
+	set, err := LoadKeySet(t.Context(), e, time.Hour, slog.New(slog.DiscardHandler))
+	check(t, err)
+	hangs.Store(true)
+	c.Advance(time.Hour)
+	for id, waits := range map[string]bool{"known": false, "": false, "next": true} {
+		if done := set.reloadIfDue(t.Context(), id); (done != nil) != waits {
+			t.Errorf("key id %q: waits is %t", id, !waits)
+		}
+	}
+	released <- struct{}{}
+	if len(set.find(t.Context(), "next")) != 1 {
+		t.Error("the new key is not found")
 	}
 }
 
