@@ -7,7 +7,6 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"os"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -70,6 +69,7 @@ type Conn struct {
 	interrupt  context.CancelCauseFunc // of handlerCtx; guarded by mu
 	progress   atomic.Uint64           // counts reads, writes and grants of memory
 	transfers  atomic.Int32            // frames being read or written
+	sending    atomic.Bool             // a response has begun to leave, and the socket has not taken all of it
 
 	// owed counts answers not yet written. Only the reader raises it; while it is 0 the reader writes answers itself,
 	// otherwise only the writer goroutine touches the fields under "writing".
@@ -95,6 +95,7 @@ type Conn struct {
 	out           []byte // encoded responses that are not sent yet
 	more          bool   // another response is owed, so out need not be sent now
 	gather        wire.Gather
+	sendQueue     sendQueue
 	op            sendOp
 	sendfileFn    func(fd uintptr) bool
 	corkFn        func(fd uintptr)
@@ -133,10 +134,8 @@ func newConn(s *Server, l *boundListener, nc net.Conn) (*Conn, error) {
 	if !ok {
 		return c, nil
 	}
-	if s.o.SendBuffer > 0 {
-		if err := tcp.SetWriteBuffer(s.o.SendBuffer); err != nil {
-			return nil, err
-		}
+	if err := c.sendQueue.open(tcp, s.o.SendBuffer); err != nil {
+		return nil, err
 	}
 	if s.o.ReceiveBuffer > 0 {
 		if err := tcp.SetReadBuffer(s.o.ReceiveBuffer); err != nil {
@@ -428,6 +427,7 @@ func (c *Conn) kill(cause error) {
 	c.mu.Lock()
 	c.cut(cause)
 	c.mu.Unlock()
+	c.discardIfStuck(cause)
 	c.socket.Close() // closing a tls.Conn would write, and could block
 	c.settled.Broadcast()
 }
@@ -485,7 +485,7 @@ func (c *Conn) report(err error) {
 	case errors.Is(err, errShortRegion):
 		s.stats.ShortRegions.Add(1)
 		s.warn.warn("Connection closed: records went away while they were sent", "listener", c.listener, "peer", c.RemoteAddr(), "reason", err)
-	case errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, errReclaimed):
+	case isTooSlow(err):
 		s.stats.SlowClosed.Add(1)
 		s.warn.warn("Connection closed: too slow", "listener", c.listener, "peer", c.RemoteAddr(), "reason", err)
 	default:

@@ -37,6 +37,7 @@ type sendOp struct {
 // armWrite gives the peer WriteTimeout from now, moving the deadline only when a sixteenth of it has passed.
 func (c *Conn) armWrite() error {
 	c.progress.Add(1)
+	c.sending.Store(true)
 	patience := c.srv.o.WriteTimeout
 	now := c.srv.o.Clock.Now()
 	if c.writeDeadline.Sub(now) >= patience-patience/16 {
@@ -47,11 +48,17 @@ func (c *Conn) armWrite() error {
 }
 
 // send writes bytes that end an answer.
-func (c *Conn) send(b []byte) error {
+func (c *Conn) send(b []byte) (err error) {
 	if c.tls != nil {
-		return c.sendEncrypted(b, true)
+		err = c.sendEncrypted(b, true)
+	} else {
+		err = c.sendAll(b)
 	}
-	return c.sendAll(b)
+	if err == nil {
+		c.sending.Store(false)
+		c.sendQueue.endResponse()
+	}
+	return err
 }
 
 func (c *Conn) sendAll(b []byte) error {
@@ -62,6 +69,7 @@ func (c *Conn) sendAll(b []byte) error {
 		n, err := c.nc.Write(b[:min(len(b), writeChunk)])
 		c.srv.stats.BytesOut.Add(int64(n))
 		c.metering.sent += int64(n)
+		c.sendQueue.add(int64(n))
 		if err != nil {
 			return fmt.Errorf("writing: %w", err)
 		}
@@ -252,6 +260,7 @@ func (c *Conn) sendfile(file vfs.File, off, n int64) (int64, error) {
 		sent := c.op.off - off
 		c.srv.stats.BytesOut.Add(sent)
 		c.metering.sent += sent
+		c.sendQueue.add(sent)
 		c.srv.stats.SendfileBytes.Add(sent)
 		off, n = c.op.off, n-sent
 		if err == nil {

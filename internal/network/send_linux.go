@@ -5,7 +5,9 @@ package network
 import (
 	"errors"
 	"io"
+	"math"
 	"net"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -17,6 +19,32 @@ func (c *Conn) enableRawSends(tcp *net.TCPConn) (err error) {
 	c.sendfileFn, c.corkFn = c.sendfileStep, c.corkStep
 	c.raw, err = tcp.SyscallConn()
 	return err
+}
+
+// measureRoundTrip returns the shortest round trip of a socket so far, or 0 if the kernel does not tell.
+func measureRoundTrip(tcp *net.TCPConn) time.Duration {
+	raw, err := tcp.SyscallConn()
+	if err != nil {
+		return 0
+	}
+	var info *unix.TCPInfo
+	controlErr := raw.Control(func(fd uintptr) {
+		info, err = unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
+	})
+	if controlErr != nil || err != nil || info.Min_rtt == math.MaxUint32 { // that means no sample
+		return 0
+	}
+	return time.Duration(info.Min_rtt) * time.Microsecond
+}
+
+// limitUnsent makes writes wait while the socket holds n bytes that it has not sent yet. It fails only on a closed
+// socket, which the next write reports, or in a sandbox that lacks the option, where the connection works without it.
+func limitUnsent(tcp *net.TCPConn, n int) {
+	raw, err := tcp.SyscallConn()
+	if err != nil {
+		return
+	}
+	_ = raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, n) })
 }
 
 // sendfileStep sends c.op.left bytes; false means that the socket is full.
