@@ -161,6 +161,14 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.dir }} on {{ $labels.instance }} will be full in {{ $value | humanizeDuration }}."
           action: "Run weir doctor, and limit the writer that it names. Then make room (docs/operate/troubleshooting.md)."
+      - alert: WeirDiskRefusesTopics
+        expr: weir_disk_refused_topics > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The disk of {{ $labels.dir }} on {{ $labels.instance }} is nearly full, and refuses the topics that are filling it."
+          action: "Run weir doctor, which names them. Limit their writers, and make room (docs/operate/troubleshooting.md)."
       - alert: WeirDamagedSegments
         expr: weir_log_damaged_segments > 0
         for: 10m

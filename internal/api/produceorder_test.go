@@ -35,6 +35,7 @@ func (r *rig) loseLeadership() (regain func()) {
 func TestBatchDoesNotOvertakeARefusedOne(t *testing.T) {
 	for name, beginFault := range map[string]func(*rig) (end func()){
 		"not the leader": (*rig).loseLeadership,
+		"filling a disk": (*rig).refuseGrowth,
 		"unknown topic": func(r *rig) func() {
 			img := r.images.Image()
 			r.images.publish(new(fakeImages).Image())

@@ -12,6 +12,7 @@ import (
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/wire"
 	"weir/internal/replication/partition"
+	"weir/internal/storage"
 )
 
 // commitWait is a partition whose row is not final until its commit is decided.
@@ -104,6 +105,9 @@ func (s *produceState) fail(row *kmsg.ProduceResponseTopicPartition, err error) 
 	}
 	if kindOfMirror(err) != nil || errors.Is(err, errRetryInOrder) {
 		row.ErrorMessage = new(err.Error())
+	}
+	if growth, ok := errors.AsType[*storage.GrowthError](err); ok {
+		row.ErrorMessage = new(growth.Error())
 	}
 	if invalid, ok := errors.AsType[*batch.InvalidRecordError](err); ok && len(invalid.RecordErrors) > 0 {
 		s.addRecordErrors(row, invalid)

@@ -9,6 +9,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/base/limit"
 	"weir/internal/base/vfs/memfs"
+	"weir/internal/base/vfs/space"
 	"weir/internal/metadata/image"
 	"weir/internal/network"
 	"weir/internal/protocol/batch"
@@ -42,6 +43,8 @@ type rig struct {
 	remote      *reader.Reader
 	extents     extentCounter
 	changing    sync.Mutex // a fake controller can commit two changes at once
+
+	gate *space.Gate
 }
 
 var rigTopic = uuid.UUID{15: 200}
@@ -54,6 +57,7 @@ func newRig(t testing.TB, partitions int32, isrSet ...int32) *rig {
 		replicas: &fakeReplicas{byKey: map[partKey]*partition.Replica{}},
 	}
 	r.sessions = NewSessions(r.clock, 10)
+	r.gate = &space.Gate{FS: r.fs, Dir: "/", Reserve: space.NewReserve(r.fs, "/reserve")}
 	topic := records.NewTopicRecord()
 	topic.Name, topic.TopicID = "t", rigTopic
 	changes := []records.Versioned{{Record: &topic}}
@@ -87,6 +91,7 @@ func (r *rig) open(p int32) *partition.Replica {
 	o.FS, o.Clock = r.fs, r.clock
 	o.Producer.Pool = r.producerIDs
 	o.Extents = &r.extents
+	o.Gate = r.gate
 	replica := partitiontest.New(r, storagetest.Open(r, o), partition.Options{
 		TopicID: rigTopic, Clock: r.clock, Permit: &r.permit,
 	})

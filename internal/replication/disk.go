@@ -32,6 +32,7 @@ type disk struct {
 	flushMark flushMark
 	sizes     sizeHistory
 	early     earlyRetention
+	runaways  runaways
 	moveBegun chan struct{}
 	// pausedMoves has the last logged error of each move that waits. Only runMoves uses it.
 	pausedMoves map[checkpoint.TopicPartition]string

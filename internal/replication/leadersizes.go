@@ -13,6 +13,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/base/wake"
 	"weir/internal/replication/handover"
+	"weir/internal/replication/runaway"
 	"weir/internal/storage/checkpoint"
 )
 
@@ -133,6 +134,15 @@ func (r sizeReport) add(dir kmsg.DescribeLogDirsResponseDir) {
 
 // isShortOfSpace judges another broker's directory. Negative sizes are unknown.
 func isShortOfSpace(dir kmsg.DescribeLogDirsResponseDir) bool {
-	return dir.TotalBytes > 0 && dir.UsableBytes >= 0 &&
-		!handover.HasRoom(uint64(dir.UsableBytes), uint64(dir.TotalBytes))
+	if dir.TotalBytes <= 0 || dir.UsableBytes < 0 {
+		return false
+	}
+	var logs int64
+	for _, t := range dir.Topics {
+		for _, p := range t.Partitions {
+			logs += p.Size
+		}
+	}
+	free, total := uint64(dir.UsableBytes), uint64(dir.TotalBytes)
+	return !handover.HasRoom(free, total) || runaway.MayRefuse(dir.TotalBytes, findRoom(free, total), logs)
 }

@@ -56,6 +56,8 @@ type env struct {
 	files *storage.FileLimiter // nil: none
 	disk  vfs.FS               // what the Manager sees of fs
 	late  bool                 // open leaves it to the test to load the logs
+
+	reserveBytes int64 // with 0 the directories have no gate
 }
 
 // fakeController takes requests and answers what the test says.
@@ -120,6 +122,7 @@ func (e *env) open() {
 	quiet := slog.New(slog.DiscardHandler)
 	e.dirs, err = dirs.Open(dirs.Options{
 		FS: e.disk, LogDirs: []string{"/a", "/b"}, NodeID: self, Clock: e.clock, Rand: rng.New(1), Logger: quiet,
+		ReserveBytes: e.reserveBytes,
 		Log: func(checkpoint.TopicPartition) storage.Options {
 			return storage.Options{Config: defaults, Files: e.files}
 		},

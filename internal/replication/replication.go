@@ -10,6 +10,7 @@
 //	                    ├─▶ package fetch: which leader to copy each partition from
 //	                    └─▶ mirrors.go, reverse.go: the records that a mirror drops before it takes a role
 //	  upkeep.go: flushes, retention and checkpoints; shortage.go: early retention
+//	  runaways.go ─▶ package runaway: which topics a nearly full disk refuses
 //	  isr.go: ISR changes, to the controller
 //	  move.go: copies to other disks
 //	  repairhost.go ─▶ package repair: the scrub and repairs

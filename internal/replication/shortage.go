@@ -19,10 +19,8 @@ type earlyRetention struct {
 	changed atomic.Pointer[time.Time] // when a topic's retention by age last changed; may be nil
 }
 
-// findEarlyInterval returns the time between two early runs. It bounds their cost on a disk with many replicas.
-func findEarlyInterval(replicas int) time.Duration {
-	return time.Second + time.Duration(replicas)*50*time.Microsecond
-}
+// restPerReplica bounds the cost of frequent visits to all replicas of a disk.
+const restPerReplica = 50 * time.Microsecond
 
 // noteConfig is called before a replica gets a new configuration.
 func (d *disk) noteConfig(before, after *config.Topic) {
@@ -42,7 +40,7 @@ func (d *disk) retainEarly(now time.Time, isShort bool) {
 		return
 	}
 	replicas := d.listReplicas()
-	d.early.next = now.Add(d.m.paced(findEarlyInterval(len(replicas))))
+	d.early.next = now.Add(d.m.paced(time.Second + time.Duration(len(replicas))*restPerReplica))
 	if !isShort {
 		replicas = slices.DeleteFunc(replicas, func(r *partition.Replica) bool { return !d.hasShortFollower(r) })
 	}

@@ -155,7 +155,8 @@ func (d *disk) reclaim(now time.Time) {
 	if err != nil { // a directory that fails is reported by its logs
 		return
 	}
-	isShort := !handover.HasRoom(free, total) || d.dir.UsesReserve()
+	hasSuspects := d.judgeTopics(now, free, total)
+	isShort := hasSuspects || !handover.HasRoom(free, total) || d.dir.UsesReserve()
 	d.retainEarly(now, isShort)
 	if !isShort {
 		return

@@ -81,12 +81,16 @@ func (l *Log) appendLocked(b []byte, a Append) (Appended, error) {
 		Origin: a.Origin, Guard: a.Guard, Unverified: a.Unverified, TxnVersion: a.TxnVersion, AfterGap: a.AfterGap,
 	})
 	if err != nil {
-		return Appended{}, fmt.Errorf("partition %s: %w", l.name, err)
+		return Appended{}, fmt.Errorf("partition %s: %w", l.name, l.explainGap(err, in.bytes, a))
 	}
 	if duplicate {
 		return duplicateOf(original, v.logStart), nil
 	}
 	if err := l.admitRecords(in.bytes); err != nil {
+		return Appended{}, err
+	}
+	// This comes second, so that a disk that is full all the same is still handed over.
+	if err := l.admitGrowth(in.bytes, a); err != nil {
 		return Appended{}, err
 	}
 	if err := l.maybeRollLocked(&in); err != nil {

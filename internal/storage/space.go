@@ -58,10 +58,17 @@ func (l *Log) Reclaim() error {
 }
 
 // needsRollToCompact holds when the active segment is most of the log, so a log that does not shrink is rolled ever more rarely.
-// The last inodes are left to deletions.
+// A log that compacts early is rolled sooner. The last inodes are left to deletions.
 func (l *Log) needsRollToCompact(v *view) bool {
 	const minBytes = 64 << 10
-	return l.cfg.Load().Compacts() && v.activeEnd > max(minBytes, l.Size()/2) && (l.gate == nil || !l.gate.Reserve.LacksFiles())
+	if !l.cfg.Load().Compacts() || l.gate != nil && l.gate.Reserve.LacksFiles() {
+		return false
+	}
+	share := int64(2)
+	if l.CompactsEarly() {
+		share = 64
+	}
+	return v.activeEnd > max(minBytes, l.Size()/share)
 }
 
 func (l *Log) reclaimDeleted() error {

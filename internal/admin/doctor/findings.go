@@ -111,7 +111,7 @@ func diagnose(c *Cluster) []Finding {
 		out = merge(out, check(c))
 	}
 	rules := slices.Concat(lossRules, warningRules, recordRules, groupRules, clientRules, errorRules,
-		tierNoticeRules, mirrorNoticeRules, rackNoticeRules)
+		tierNoticeRules, mirrorNoticeRules, rackNoticeRules, runawayRules)
 	for _, rule := range rules {
 		out = merge(out, rule.check(c))
 	}

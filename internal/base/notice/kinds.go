@@ -54,6 +54,7 @@ const (
 	AckedRecordsDropped Kind = "acked_records_dropped"
 	SegmentMissing      Kind = "segment_missing"
 	RepairLacksSpace    Kind = "repair_lacks_space"
+	TopicFillsDisk      Kind = "topic_fills_disk"
 
 	CompactionFailed Kind = "compaction_failed"
 	CleanupSuspended Kind = "cleanup_suspended"
@@ -199,6 +200,7 @@ var specs = map[Kind]spec{
 	AckedRecordsDropped: loss("records that were acknowledged with acks=1 are lost: the new leader had not fetched them"),
 	SegmentMissing:      {scope: Topic, message: "a segment file was removed or replaced", level: slog.LevelError},
 	RepairLacksSpace:    {scope: Topic, message: "a repair waits for disk space", level: slog.LevelWarn},
+	TopicFillsDisk:      warning(Topic, "a nearly full disk refuses a topic that is filling it"),
 
 	CompactionFailed: {scope: Topic, message: "a log cannot be compacted; skipping it until it is repaired", level: slog.LevelError, everyLine: true},
 	CleanupSuspended: {scope: Topic, message: "retention and compaction are suspended until the ignored setting is corrected", level: slog.LevelError},

@@ -89,6 +89,7 @@ func (node *Node) Serve(address string, r *metrics.Registry, s *config.Static) (
 	r.RegisterHandover(node.handoverMetrics)
 	if node.Broker {
 		r.RegisterCapacity(node.Replicas.ForecastDisks)
+		r.RegisterRefusedTopics(node.Replicas.VisitRefusals)
 		node.cleanerMetrics(r)
 		node.damageMetrics(r)
 		r.RegisterSlowness(node.ID, node.Watchdog.Slowness, node.isDrained)

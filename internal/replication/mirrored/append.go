@@ -201,7 +201,9 @@ func (w *writer) flush() error {
 		return nil
 	}
 	m, bytes := w.m, int64(len(w.pending))
-	_, err := w.log.Append(w.pending, storage.Append{LeaderEpoch: w.epoch, Origin: producer.OriginReplication, TxnVersion: -1})
+	_, err := w.log.Append(w.pending, storage.Append{
+		LeaderEpoch: w.epoch, Origin: producer.OriginReplication, TxnVersion: -1, FromSource: true,
+	})
 	if errors.Is(err, producer.ErrInvalidTxnState) {
 		return &UnmirrorableError{Offset: w.first, Reason: err.Error(), LostMarker: true}
 	}

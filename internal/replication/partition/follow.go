@@ -145,7 +145,10 @@ func (r *Replica) appendFetched(log *storage.Log, q FollowerAppend) error {
 	r.noteCutBatch(log, q)
 	for rest := q.Records; len(rest) > 0; {
 		n := fit(rest, int(log.Config().SegmentBytes))
-		_, err := log.Append(rest[:n], storage.Append{LeaderEpoch: q.LeaderEpoch, Origin: producer.OriginReplication, TxnVersion: -1, DeferSync: true})
+		_, err := log.Append(rest[:n], storage.Append{
+			LeaderEpoch: q.LeaderEpoch, Origin: producer.OriginReplication, TxnVersion: -1, DeferSync: true,
+			FromLeader: true,
+		})
 		if err != nil {
 			return err
 		}

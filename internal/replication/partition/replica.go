@@ -574,6 +574,9 @@ func (r *Replica) notEnoughLocked(after bool) error {
 // report passes errors of the disk on to the owner; others are the caller's
 // own business. No lock is held.
 func (r *Replica) report(err error) {
+	if errors.As(err, new(*storage.GrowthError)) { // the owner has ordered it
+		return
+	}
 	var disk *storage.DiskError
 	var corrupt *storage.CorruptError
 	if errors.As(err, &disk) || errors.As(err, &corrupt) {

@@ -196,6 +196,7 @@ type job struct {
 	c       *storage.Compaction
 	backlog backlog
 	now     int64
+	isEarly bool // it runs only because the log is filling its disk
 }
 
 // next finds the log with the largest dirty share among those that are due, and takes it.
@@ -228,7 +229,9 @@ func (c *Cleaner) next() (job, bool) {
 			return
 		}
 		seen.dirtier, seen.delay = max(seen.dirtier, j.backlog.dirtyRatio()), max(seen.delay, j.backlog.overdueMs)
-		if j.backlog.worthRun(log.Config()) && (best.log == nil || c.precedes(j, best)) && !c.isBusy(log) {
+		isDue := j.backlog.worthRun(log.Config())
+		j.isEarly = !isDue && j.backlog.readyBytes > 0 && log.CompactsEarly()
+		if (isDue || j.isEarly) && (best.log == nil || c.precedes(j, best)) && !c.isBusy(log) {
 			best = j
 		}
 	})
@@ -319,7 +322,7 @@ func (c *Cleaner) do(ctx context.Context, cfg Config, j job) bool {
 	defer c.o.Batches.Put(scratch)
 	r := run{
 		ctx: ctx, c: j.c, topic: j.log.Config(), cfg: cfg, throttle: &c.throttle, keys: keys, backlog: j.backlog, nowMs: j.now,
-		stampMs: c.o.StampTime().UnixMilli(), scratch: scratch,
+		stampMs: c.o.StampTime().UnixMilli(), scratch: scratch, isEarly: j.isEarly,
 		rate:    func() float64 { return c.o.Config().sane().MaxBytesPerSecond },
 		durable: func(upTo int64) error { return c.o.Checkpoints.SaveRecoveryPoint(j.p, upTo) },
 	}

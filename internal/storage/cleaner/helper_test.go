@@ -12,6 +12,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
 	"weir/internal/base/vfs/memfs"
+	"weir/internal/base/vfs/space"
 	"weir/internal/config"
 	"weir/internal/protocol/batch"
 	"weir/internal/storage"
@@ -37,6 +38,8 @@ func topicConfig() *config.Topic {
 
 // env is one compacted log, its checkpoints, and a cleaner.
 type env struct {
+	gate *space.Gate // may be nil
+
 	t       testing.TB
 	disk    *memfs.FS
 	fs      vfs.FS
@@ -80,7 +83,7 @@ func (e *env) open(clean bool) {
 
 func (e *env) tryOpen(clean bool) error {
 	l, err := storage.Open(storage.Options{
-		FS: e.fs, Dir: testDir, Topic: "t", Config: e.cfg, Clock: e.clock,
+		FS: e.fs, Dir: testDir, Topic: "t", Config: e.cfg, Clock: e.clock, Gate: e.gate,
 		Evidence: storage.Evidence{RecoveryPoint: e.point, HadCleanShutdown: clean, Cleaned: e.cleaned},
 		Lowered: func(p int64) error {
 			e.point = min(e.point, p)

@@ -139,6 +139,11 @@ func (w *rewriter) flush() error {
 	if err := w.c.Admit(len(w.pending)); err != nil {
 		return err
 	}
+	if w.isEarly {
+		if err := w.c.AdmitEarly(w.out.Size() + int64(len(w.pending))); err != nil {
+			return err
+		}
+	}
 	_, err := w.out.Append(w.pending, w.pendingLast)
 	w.unpaid += len(w.pending)
 	w.pending = w.pending[:0]

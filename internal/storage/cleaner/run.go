@@ -30,6 +30,7 @@ type run struct {
 	throttle *throttle
 	rate     func() float64
 	durable  func(upTo int64) error // stores a recovery point of at least upTo
+	isEarly  bool                   // see job
 
 	result
 	learned map[*segment.Segment]*fingerprint

@@ -71,6 +71,9 @@ func (s *Set) BorrowFrom(backup *space.Reserve) {
 // UsesReserve reports whether the directory has run out of space. Unlike statfs, it also shows an exhausted quota.
 func (d *Dir) UsesReserve() bool { return d.gate != nil && d.gate.Reserve.InUse() }
 
+// Restrict replaces the restrictions of the topics that are filling the directory.
+func (d *Dir) Restrict(byTopic map[string]space.Restriction) { d.gate.Restrict(byTopic) }
+
 // admitLog refuses a new partition of a client's topic on a nearly full disk.
 func (d *Dir) admitLog(p checkpoint.TopicPartition) error {
 	const emptyLogBytes = 8 << 10 // a block for its folder, and one for its topic id

@@ -263,6 +263,16 @@ func (s *Segment) FindTimestamp(ts, from int64, buf *batch.Buffers) (Found, bool
 	}
 }
 
+// MeasureOlder returns about how many bytes precede the first record with a timestamp above ts. It trusts the indexes.
+func (s *Segment) MeasureOlder(ts int64) (int64, error) {
+	byTime, err := s.times.floor(ts)
+	if err != nil {
+		return 0, err
+	}
+	byOffset, err := s.offsets.floor(byTime.value)
+	return min(byOffset.value, s.Size()), err
+}
+
 // LargestTimestamp is the largest timestamp in the segment and the last offset of its (first) batch; (-1, BaseOffset)
 // when no record has one.
 func (s *Segment) LargestTimestamp() (TimestampOffset, error) {

@@ -26,6 +26,8 @@ type Gate struct {
 
 	credit  atomic.Int64
 	refusal atomic.Pointer[refusal] // nil if the file system may be asked
+
+	restrictions atomic.Pointer[map[string]Restriction] // may be nil
 }
 
 // Admit returns an error that wraps ENOSPC unless there is room for size bytes of records. It usually costs one atomic addition.

@@ -1,0 +1,29 @@
+package space
+
+// Restriction is how a nearly full directory treats a topic that is filling it. The zero value restricts nothing.
+type Restriction struct {
+	// CompactsEarly lets compaction ignore its thresholds, as long as its output fits into Room.
+	CompactsEarly   bool
+	LeadersRefuse   bool
+	FollowersRefuse bool
+
+	Grown, Room int64 // bytes
+}
+
+// Restrict replaces the restrictions, which are keyed by topic. The caller must not change the map afterwards.
+func (g *Gate) Restrict(byTopic map[string]Restriction) {
+	if g != nil {
+		g.restrictions.Store(&byTopic)
+	}
+}
+
+// FindRestriction takes no lock.
+func (g *Gate) FindRestriction(topic string) Restriction {
+	if g == nil {
+		return Restriction{}
+	}
+	if byTopic := g.restrictions.Load(); byTopic != nil {
+		return (*byTopic)[topic]
+	}
+	return Restriction{}
+}

@@ -1,0 +1,159 @@
+// Package runaway is the core that decides which topics a nearly full disk refuses, so that the others can go on.
+//
+// Room is the free space that clients' records may use. When it falls below 4 % of the volume, a Judge starts to count
+// each topic's growth. It refuses a topic that has grown by more than the room that is left, so one runaway stops at
+// about 2 %. It forgets the growth once the room is above 5 %.
+//
+// These never cause a refusal:
+//
+//   - a volume that is mostly filled by other files, or whose size is unknown;
+//   - replicas that are out of sync, and so copy old records;
+//   - records beyond retention that wait for the deletion of their segment, which make a steady topic rise and fall;
+//   - a topic that will level off within the room;
+//   - growth of less than 0.1 % of the volume, so that a disk which something else fills is handed over as a full one.
+package runaway
+
+import (
+	"maps"
+
+	"weir/internal/capacity"
+	"weir/internal/protocol/uuid"
+)
+
+// These divide the volume's size.
+const (
+	startBelow  = 25
+	forgetAbove = 20
+	leastGrowth = 1000
+)
+
+// followerFactor times the room is the growth at which followers stop too. That is late, so that they can copy all
+// that a leader with an equal disk has accepted.
+const followerFactor = 4
+
+// Level is how a disk treats a topic. Each level includes those before it.
+type Level uint8
+
+// The levels.
+const (
+	Free            Level = iota
+	Suspect               // the disk counts as short of space, so retention and compaction should not wait
+	LeadersRefuse         // new records are refused
+	FollowersRefuse       // copies of other brokers' records are refused too
+)
+
+// Disk is a reading of a log directory. All sizes are bytes.
+type Disk struct {
+	Total, Room int64
+	Logs        int64   // the size of all logs, including those of internal topics
+	Topics      []Topic // those that may be refused
+}
+
+// Topic is a reading of one topic's replicas on a disk.
+type Topic struct {
+	ID        uuid.UUID
+	Name      string
+	Retention capacity.Retention
+	Replicas  []Replica
+}
+
+// Replica is a reading of one log.
+type Replica struct {
+	Partition  int32
+	Size       int64
+	Written    int64 // since the log was opened
+	Expired    int64 // the part of Size that is older than retention allows; see Judge.NeedsExpired
+	InSync     bool
+	HasDeleted bool // its first offset is gone
+}
+
+// Verdict is about a topic that is not Free.
+type Verdict struct {
+	Topic string
+	Level Level
+	Grown int64
+}
+
+// Judge watches one disk. Its zero value is ready. It is not safe for concurrent use.
+type Judge struct {
+	isCounting bool
+	lastMs     int64
+	accounts   map[uuid.UUID]*account
+}
+
+// MayRefuse reports whether a disk with these sizes is full enough to refuse a topic.
+func MayRefuse(total, room, logs int64) bool {
+	return holdsMostlyLogs(total, logs) && 2*room < total/startBelow
+}
+
+func holdsMostlyLogs(total, logs int64) bool { return total > 0 && logs >= total/2 }
+
+// NeedsReading reports whether Step has to be called. It spares a disk with room the cost of reading its logs.
+func (j *Judge) NeedsReading(total, room int64) bool {
+	return len(j.accounts) > 0 || total > 0 && room < total/startBelow
+}
+
+// NeedsExpired reports whether the next Step uses Replica.Expired of a topic. Measuring it reads files.
+func (j *Judge) NeedsExpired(topic uuid.UUID) bool {
+	a := j.accounts[topic]
+	return a != nil && a.level >= Suspect
+}
+
+// Step takes a reading, and returns the verdicts in the order of its topics. The times must never jump.
+func (j *Judge) Step(nowMs int64, d Disk) (verdicts []Verdict) {
+	limit := d.Total / startBelow
+	if len(j.accounts) > 0 && j.isCounting {
+		limit = d.Total / forgetAbove
+	}
+	j.isCounting = d.Room < limit && holdsMostlyLogs(d.Total, d.Logs)
+	elapsedMs := nowMs - j.lastMs
+	j.lastMs = nowMs
+
+	before := j.accounts
+	j.accounts = make(map[uuid.UUID]*account, len(before))
+	for _, t := range d.Topics {
+		a := before[t.ID]
+		if a == nil && !j.isCounting {
+			continue
+		}
+		if a == nil {
+			a = &account{}
+		}
+		j.accounts[t.ID] = a
+		a.record(t, elapsedMs, j.isCounting)
+		a.setLevel(j.findLevel(a, t, d))
+		if a.level > Free {
+			verdicts = append(verdicts, Verdict{Topic: t.Name, Level: a.level, Grown: a.sumGrowth()})
+		}
+	}
+	if !j.isCounting {
+		// Such followers are about to copy what they were refused, which would not count as growth.
+		maps.DeleteFunc(j.accounts, func(_ uuid.UUID, a *account) bool { return !a.hasHeldFollowers })
+	}
+	return verdicts
+}
+
+func (j *Judge) findLevel(a *account, t Topic, d Disk) Level {
+	least := d.Total / leastGrowth
+	limit := max(d.Room, least)
+	grown := a.sumGrowth()
+	if !j.isCounting || 2*grown <= limit {
+		return Free
+	}
+	// A topic is a suspect for one reading first, in which it is examined and early retention can help.
+	if a.level == Free {
+		return Suspect
+	}
+	// Without room the disk is either full for all, or takes writes in blocks that are reserved for root.
+	if d.Room <= 0 && a.level == Suspect {
+		return Suspect
+	}
+	kept := grown - max(a.sumSurplusGrowth(), 0)
+	switch {
+	case kept <= limit || a.levelsOffWithin(t, d.Room):
+		return Suspect
+	case kept <= followerFactor*d.Room:
+		return LeadersRefuse
+	}
+	return FollowersRefuse
+}
