@@ -35,6 +35,8 @@ At a terminal the table refreshes. Otherwise it is printed once.`,
 				return errors.New("--limit cannot be negative")
 			case o.Changed && load.By(o.By) == load.ByTopic:
 				return errors.New("--changed compares clients, so it cannot be used with --by topic")
+			case o.Errors && load.By(o.By) == load.ByTopic:
+				return errors.New("--errors selects clients, so it cannot be used with --by topic")
 			}
 			return arguments(0, 0)(cmd, args)
 		},
@@ -42,6 +44,7 @@ At a terminal the table refreshes. Otherwise it is printed once.`,
 	cmd.Flags().StringVar(&o.By, "by", "client", "one row for each client, user, address or topic")
 	cmd.Flags().IntVar(&o.Limit, "limit", 20, "the number of rows, or 0 for all; JSON and YAML have all by default")
 	cmd.Flags().BoolVar(&o.Changed, "changed", false, "only the rows that have changed threefold within the last hour")
+	cmd.Flags().BoolVar(&o.Errors, "errors", false, "only the rows whose requests fail or are refused")
 	cmd.Flags().BoolVar(&o.Once, "once", false, "print once, also at a terminal")
 	return adminCommand(cmd, func(ctx context.Context, s *session, _ []string) error {
 		if s.IsData() && !cmd.Flags().Changed("limit") {

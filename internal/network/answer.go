@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/protocol/wire"
+	"weir/internal/traffic"
 )
 
 // answer is a request that has been executed, and what it is to be answered with.
@@ -84,14 +85,14 @@ func (c *Conn) write(h wire.Header, resp wire.Response) error {
 		}
 		return err
 	case *wire.FetchResponse:
-		c.metering.failed = c.srv.stats.Errors.countFetch(r)
+		c.metering.errorCode = c.srv.stats.Errors.countFetch(r)
 		err := c.writeFetch(h, r)
 		if err == nil {
 			c.mute(r.ThrottleMillis)
 		}
 		return err
 	case *wire.ShareFetchResponse:
-		c.metering.failed = c.srv.stats.Errors.count(h.Key, r.Body)
+		c.metering.errorCode = c.srv.stats.Errors.count(h.Key, r.Body)
 		err := c.writeFetch(h, r)
 		if err == nil {
 			c.mute(r.Body.ThrottleMillis)
@@ -100,7 +101,7 @@ func (c *Conn) write(h wire.Header, resp wire.Response) error {
 	case wire.NoAnswer:
 		return nil
 	case wire.Fail:
-		c.metering.failed = true
+		c.metering.errorCode = traffic.ConnectionClosed
 		return &failure{h, r.Err}
 	default:
 		// A handler that returns nothing, or a Pending from Finish, leaves its client waiting for ever: close instead.
@@ -151,7 +152,7 @@ func (c *Conn) returnOutput(borrowed *buffer) {
 
 // writeMessage encodes a response and sends it, unless it may wait for the next one.
 func (c *Conn) writeMessage(h wire.Header, r kmsg.Response) error {
-	c.metering.failed = c.srv.stats.Errors.count(h.Key, r)
+	c.metering.errorCode = c.srv.stats.Errors.count(h.Key, r)
 	c.out = wire.AppendResponse(c.out, h, r)
 	if c.more && len(c.out) < keepOut/2 {
 		return nil

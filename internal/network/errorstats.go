@@ -1,6 +1,7 @@
 package network
 
 import (
+	"cmp"
 	"iter"
 	"reflect"
 	"sync"
@@ -55,20 +56,20 @@ func (s *ErrorStats) add(key, code int16) {
 	s.apis[key].Load()[code-minErrorCode].Add(1)
 }
 
-func (s *ErrorStats) countFetch(r *wire.FetchResponse) (hasError bool) {
+func (s *ErrorStats) countFetch(r *wire.FetchResponse) (first int16) {
 	if r.Uncounted {
-		return false
+		return 0
 	}
 	return s.count(int16(kmsg.Fetch), r)
 }
 
-// count returns whether the response has an error, even before Enable.
-func (s *ErrorStats) count(key int16, response any) (hasError bool) {
+// count returns the response's first error code, or 0, even before Enable.
+func (s *ErrorStats) count(key int16, response any) (first int16) {
 	s.codes.Visit(response, func(code int16) {
-		hasError = true
+		first = cmp.Or(first, code)
 		s.add(key, code)
 	})
-	return hasError
+	return first
 }
 
 // ErrorCodes finds the error codes in responses of any type. It is safe for concurrent use.

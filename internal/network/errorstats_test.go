@@ -22,7 +22,7 @@ func TestErrorStats(t *testing.T) {
 		s.countFetch(fetch)
 	}
 	count() // not counted
-	if !s.countFetch(fetch) || s.countFetch(new(wire.FetchResponse)) {
+	if s.countFetch(fetch) == 0 || s.countFetch(new(wire.FetchResponse)) != 0 {
 		t.Error("before Enable, it does not tell which response has an error")
 	}
 	s.Enable()

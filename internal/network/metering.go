@@ -18,8 +18,8 @@ type metering struct {
 	work *WorkTimer // of the latest request
 
 	// These belong to whoever writes, and have not been counted yet.
-	sent   int64 // bytes
-	failed bool  // the response has an error
+	sent      int64 // bytes
+	errorCode int16
 }
 
 // Meter returns the connection's meter, which may be nil. It may be used only inside Handle, as may the next methods.
@@ -72,10 +72,10 @@ func (c *Conn) countRequest(key int16, size int, handled time.Time) {
 func (c *Conn) countResponse(key int16, took time.Duration) {
 	m := &c.metering
 	counts := traffic.Counts{BytesOut: m.sent, BusyNanos: int64(meter.EstimateSend(took, m.sent))}
-	if m.failed {
-		counts.Errors = 1
+	if m.errorCode != 0 {
+		counts.Errors, counts.ErrorCode = 1, m.errorCode
 	}
-	m.sent, m.failed = 0, false
+	m.sent, m.errorCode = 0, 0
 	if c.muteUntil.Load() != 0 {
 		counts.Throttled = 1
 	}

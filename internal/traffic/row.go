@@ -107,7 +107,12 @@ type Counts struct {
 	Connects     int64 `json:"connects,omitempty"`
 	// NoWaitFetches counts the empty fetches that did not let the broker wait for records.
 	NoWaitFetches int64 `json:"noWaitFetches,omitempty"`
+	// ErrorCode is one of the errors. A sum takes that of a part with more errors than it has so far.
+	ErrorCode int16 `json:"errorCode,omitempty"`
 }
+
+// ConnectionClosed is the ErrorCode of a request that closed its connection. It is none of Kafka's.
+const ConnectionClosed = -2
 
 // Add adds other counts.
 func (c *Counts) Add(o Counts) {
@@ -117,6 +122,9 @@ func (c *Counts) Add(o Counts) {
 	c.BytesOut += o.BytesOut
 	c.Written += o.Written
 	c.Read += o.Read
+	if o.Errors > c.Errors {
+		c.ErrorCode = o.ErrorCode
+	}
 	c.Errors += o.Errors
 	c.Throttled += o.Throttled
 	c.EmptyFetches += o.EmptyFetches

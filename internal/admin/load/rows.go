@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"weir/internal/protocol/software"
 	"weir/internal/protocol/wire"
 	"weir/internal/traffic"
@@ -80,6 +82,7 @@ type Row struct {
 	Addresses, Libraries []string // sorted
 	Connections          int
 	Now                  Rates
+	errors               traffic.Counts // for their code
 	// Before is from the oldest period that the brokers remember, about an hour ago. It is valid if HasBefore.
 	Before    Rates
 	HasBefore bool
@@ -113,6 +116,7 @@ func (r *Row) add(from *traffic.Row, report *traffic.Report) {
 	r.Libraries = insertName(r.Libraries, describeLibrary(from.Library))
 	r.Connections += from.Connections
 	r.Now.Add(toRates(from.Now, report.NowMs))
+	r.errors.Add(from.Now)
 	for _, a := range from.APIs {
 		counts := traffic.Counts{Requests: a.Requests, BusyNanos: a.BusyNanos}
 		addTo(r.APIs, wire.Name(a.Key), toRates(counts, report.NowMs))
@@ -196,6 +200,18 @@ func (r *Row) DescribeMostly() string {
 		return api
 	}
 	return api + " " + topic
+}
+
+// DescribeError returns the name of one of the row's errors, or "".
+func (r *Row) DescribeError() string {
+	switch code := r.errors.ErrorCode; code {
+	case 0:
+		return ""
+	case traffic.ConnectionClosed:
+		return "connection closed"
+	default:
+		return kerr.TypedErrorForCode(code).Message
+	}
 }
 
 // DescribeChange returns "new", "stopped" or a factor such as "10x" if requests or bytes have changed at least

@@ -32,7 +32,7 @@ func showRows(r *web.Request, address *url.URL, by load.By, rows []*load.Row) g.
 		newNumberColumn("Busy", func(r *load.Row) float64 { return r.Now.Busy }, load.FormatBusy),
 		newNumberColumn("In/s", func(r *load.Row) float64 { return r.Now.BytesIn }, formatBytes),
 		newNumberColumn("Out/s", func(r *load.Row) float64 { return r.Now.BytesOut }, formatBytes),
-		newNumberColumn("Errors/s", func(r *load.Row) float64 { return r.Now.Errors }, ui.Compact),
+		column{Title: "Errors/s", Numeric: true, Compare: ui.By(readErrorRate), Cell: showErrors},
 		column{Title: "Change", Cell: showChange},
 		column{Title: "Mostly", Cell: func(r *load.Row) g.Node { return ui.EscapedName(r.DescribeMostly()) }},
 		column{Cell: func(row *load.Row) g.Node {
@@ -48,6 +48,12 @@ func showRows(r *web.Request, address *url.URL, by load.By, rows []*load.Row) g.
 			return strings.Join(append(words, r.DescribeMostly()), " ")
 		},
 	}.Render(rows)
+}
+
+func readErrorRate(r *load.Row) float64 { return r.Now.Errors }
+
+func showErrors(r *load.Row) g.Node {
+	return g.Group{ui.Text(ui.Compact(r.Now.Errors)), h.Div(ui.Muted(r.DescribeError()))}
 }
 
 func listNames(s traffic.Source) []string { return []string{s.User, s.ID, s.Address, string(s.Kind)} }

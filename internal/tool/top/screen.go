@@ -84,6 +84,9 @@ func (w window) fitTable(t *cli.Table, o Options) ([]string, error) {
 	if o.Changed {
 		needed = append(needed, "change")
 	}
+	if o.Errors {
+		needed = append(needed, "errors/s")
+	}
 	if load.By(o.By) == load.ByTopic {
 		needed = t.Columns
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"weir/internal/admin/load"
 	"weir/internal/cli"
@@ -28,6 +29,9 @@ func tabulate(l load.Load, o Options, isData bool) cli.Table {
 	if o.Changed {
 		rows = slices.DeleteFunc(rows, func(r *load.Row) bool { return r.DescribeChange() == "" })
 	}
+	if o.Errors {
+		rows = slices.DeleteFunc(rows, func(r *load.Row) bool { return r.Now.Errors == 0 })
+	}
 	shown, rest := split(rows, o.Limit)
 	if isData {
 		return tabulateData(shown, unmeasured)
@@ -46,7 +50,7 @@ func tabulateText(shown, rest []*load.Row, by load.By) cli.Table {
 	var t cli.Table
 	add := func(names []any, r *load.Row, change, mostly, library string) {
 		t.Add(append(names, r.Connections, formatRate(r.Now.Requests), load.FormatBusy(r.Now.Busy),
-			formatBytes(r.Now.BytesIn), formatBytes(r.Now.BytesOut), formatRate(r.Now.Errors),
+			formatBytes(r.Now.BytesIn), formatBytes(r.Now.BytesOut), formatErrors(r),
 			cmp.Or(change, "-"), cmp.Or(mostly, "-"), cmp.Or(library, "-"))...)
 	}
 	switch by {
@@ -94,6 +98,7 @@ func tabulateData(rows []*load.Row, unmeasured []int32) cli.Table {
 		"user", "clientId", "kind", "manyIds", "manyUsers", "addresses", "libraries", "connections",
 		"requestsPerSecond", "busy", "bytesInPerSecond", "bytesOutPerSecond", "errorsPerSecond", "throttledPerSecond",
 		"emptyFetchesPerSecond", "connectsPerSecond", "requestsPerSecondByApi", "mostly", "change", "unmeasuredBrokers",
+		"error",
 	}}
 	for _, r := range rows {
 		apis := map[string]float64{}
@@ -107,7 +112,7 @@ func tabulateData(rows []*load.Row, unmeasured []int32) cli.Table {
 		t.Add(r.User, r.ID, cmp.Or(r.Kind, "application"), r.ManyIDs, r.ManyUsers,
 			append([]string{}, r.Addresses...), append([]string{}, r.Libraries...), r.Connections,
 			r.Now.Requests, r.Now.Busy, r.Now.BytesIn, r.Now.BytesOut, r.Now.Errors, r.Now.Throttled,
-			r.Now.EmptyFetches, r.Now.Connects, apis, r.DescribeMostly(), change, unmeasured)
+			r.Now.EmptyFetches, r.Now.Connects, apis, r.DescribeMostly(), change, unmeasured, r.DescribeError())
 	}
 	return t
 }
@@ -156,6 +161,10 @@ func formatRate(perSecond float64) string {
 		return fmt.Sprintf("%.1f", perSecond)
 	}
 	return fmt.Sprintf("%.0f", perSecond)
+}
+
+func formatErrors(r *load.Row) string {
+	return strings.TrimSpace(formatRate(r.Now.Errors) + " " + r.DescribeError())
 }
 
 func formatBytes(perSecond float64) string { return amount.FormatBytes(math.Round(perSecond)) }

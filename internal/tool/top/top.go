@@ -20,6 +20,7 @@ type Options struct {
 	By      string
 	Limit   int // of rows; 0 means all
 	Changed bool
+	Errors  bool
 	Once    bool
 }
 

@@ -23,6 +23,11 @@ func newCrowd() load.Load {
 		row.User, row.Address, row.Library = "shop", "192.168.100.200", "apache-kafka-java 4.4.0"
 		row.ID = fmt.Sprintf("counter-e45658e4-b58a-42c6-be88-8882054274e9-StreamThread-1-consumer-%03d", i)
 		row.Now = traffic.Counts{Requests: 1000, BusyNanos: int64(200-i) * 1e6}
+		if i == 150 {
+			row.Now.Add(traffic.Counts{Errors: 1, ErrorCode: traffic.ConnectionClosed})
+			row.Now.Add(traffic.Counts{Errors: 29, ErrorCode: kerr.PolicyViolation.Code})
+			row.Now.Add(traffic.Counts{Errors: 10, ErrorCode: kerr.NotController.Code})
+		}
 		report.Rows = append(report.Rows, row)
 	}
 	return load.Load{
@@ -41,6 +46,7 @@ func TestScreenFitsWindow(t *testing.T) {
 		{window{80, 24}, Options{By: "client"}, []string{"-000 ", "(182 more)"}},
 		{window{80, 24}, Options{By: "client", Limit: 2}, []string{"(198 more)"}},
 		{window{30, 10}, Options{By: "client", Limit: 20}, []string{"counter-"}},
+		{window{80, 24}, Options{By: "client", Limit: 20, Errors: true}, []string{"-150 ", "4.0 POLICY_VIOLATION"}},
 		{window{45, 24}, Options{By: "address", Limit: 20}, []string{"192.168.100.200"}},
 		{window{45, 24}, Options{By: "user", Limit: 20, Changed: true}, []string{"CHANGE"}},
 		{window{20, 24}, Options{By: "topic", Limit: 20}, []string{"IN/S"}},

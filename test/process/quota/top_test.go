@@ -22,7 +22,7 @@ import (
 )
 
 type topRow struct {
-	ClientID, Kind                           string
+	ClientID, Kind, Error                    string
 	Connections                              int
 	RequestsPerSecond, Busy, ErrorsPerSecond float64
 }
@@ -82,6 +82,9 @@ func TestTopAndTopicUse(t *testing.T) {
 		}
 		return nil
 	})
+	if got := runTop(t, n)[`"a\x1b[2J\xff"`].Error; got != "UNKNOWN_TOPIC_OR_PARTITION" {
+		t.Errorf("the error is %q", got)
+	}
 	if rows := runTop(t, n); rows[disguised].Kind != "application" || rows["weir-console"].Kind != "tool" {
 		t.Errorf("rows: %+v", rows)
 	}
