@@ -24,17 +24,16 @@ func Heap() int64 { return firstLimit().Heap() }
 
 var firstLimit = sync.OnceValue(func() MemoryLimit { return cmp.Or(FindMemoryLimit(), MemoryLimit{Bytes: 1 << 30}) })
 
-// idleMappedBytes is what an idle node has mapped, with a margin. Little of it is resident, so only ulimit counts it.
-const idleMappedBytes = 128 << 20
+// idleMappedBytes is what an idle node has mapped. Little of it is resident, so only ulimit counts it.
+const idleMappedBytes = 96 << 20
 
 // Heap returns the bytes that are left for the heap. The last quarter is for the program's code, socket buffers and
 // dirty pages.
 func (m MemoryLimit) Heap() int64 {
-	quarter := m.Bytes / 4
 	if strings.HasPrefix(m.Source, "ulimit") {
-		return min(3*quarter, max(m.Bytes-idleMappedBytes, quarter))
+		return max((m.Bytes-idleMappedBytes)/4*3, m.Bytes/4)
 	}
-	return 3 * quarter
+	return m.Bytes / 4 * 3
 }
 
 func (m *MemoryLimit) lower(bytes int64, source string) {

@@ -65,8 +65,8 @@ func TestHeapLeavesRoomForWhatUlimitCounts(t *testing.T) {
 	for limit, want := range map[MemoryLimit]int64{
 		{256 * mib, "/sys/fs/cgroup/memory.max"}: 192 * mib,
 		{128 * mib, "ulimit -d"}:                 32 * mib,
-		{256 * mib, "ulimit -d"}:                 128 * mib,
-		{512 * mib, "ulimit -d"}:                 384 * mib,
+		{256 * mib, "ulimit -d"}:                 120 * mib,
+		{512 * mib, "ulimit -d"}:                 312 * mib,
 	} {
 		if got := limit.Heap(); got != want {
 			t.Errorf("%v leaves %d bytes, want %d", limit, got, want)

@@ -17,7 +17,7 @@ import (
 	"weir/internal/protocol/uuid"
 )
 
-// smallLimit has room for 135 partitions with a replica each.
+// smallLimit has room for 126 partitions with a replica each.
 const smallLimit = 1 << 20
 
 // roomEnv has brokers 1 to 4 without limits, and the topics of mirrorEnv on broker 1.
@@ -97,13 +97,13 @@ func TestTopicLoopStopsAtTheLimit(t *testing.T) {
 	s := e.step()
 	s.Client = "router"
 	for i, row := range e.createAll(s, append(topics, newTopic("small", 1, 4))...) {
-		if i < 10 || row.Topic == "small" {
+		if i < 9 || row.Topic == "small" {
 			e.expect(row.ErrorCode, row.ErrorMessage, "")
 		} else {
 			e.expect(row.ErrorCode, row.ErrorMessage, "raise "+footprint.Key)
 		}
 	}
-	if status := e.core.o.PartitionLimit.Status(); status.Reached != 10 || status.LastClient != "router" {
+	if status := e.core.o.PartitionLimit.Status(); status.Reached != 11 || status.LastClient != "router" {
 		t.Errorf("the refusals were counted as %+v", status)
 	}
 
@@ -132,7 +132,7 @@ func TestEveryKindOfGrowthNeedsRoom(t *testing.T) {
 	e.tryTopic(newAssignedTopic("a", 100, 2), "")
 	e.tryTopic(newAssignedTopic("b", 100, 3), "")
 	refused := e.moveAll("a", 100, 2, 3)
-	if n := footprint.Measure(e.img, 3); refused != 69 || n.Used > n.Max {
+	if n := footprint.Measure(e.img, 3); refused != 86 || n.Used > n.Max {
 		t.Errorf("%d new replicas were refused, which leaves %+v", refused, n)
 	}
 }
@@ -168,9 +168,9 @@ func TestLimitSparesInternalTopicsRestoresAndMoves(t *testing.T) {
 func TestNewPartitionsAvoidAFullBroker(t *testing.T) {
 	e := newRoomEnv(t)
 	e.shrink(2)
-	e.tryTopic(newAssignedTopic("filler", 135, 2), "")
+	e.tryTopic(newAssignedTopic("filler", 126, 2), "")
 	e.tryTopic(newTopic("elsewhere", 8, 3), "")
-	if n := e.img.NumReplicasOn(2); n != 135 {
+	if n := e.img.NumReplicasOn(2); n != 126 {
 		t.Errorf("the full broker has %d replicas", n)
 	}
 	e.tryTopic(newTopic("everywhere", 8, 4), "on broker 2")

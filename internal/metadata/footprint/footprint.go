@@ -22,11 +22,11 @@ const (
 	LimitName = "partition_bytes"
 )
 
-// These are measured sizes of the live heap, with the peak at a restart. Every node holds the metadata of all topics
-// and partitions, and a broker holds its replicas too.
+// These are measured sizes of the heap, rounded up for the peaks of a restart and a failover. Every node holds the
+// metadata of all topics and partitions, and a broker holds its replicas too.
 const (
-	topicBytes     = 1024
-	partitionBytes = 512
+	topicBytes     = 4 << 10
+	partitionBytes = 1 << 10
 	replicaBytes   = 7 << 10
 )
 

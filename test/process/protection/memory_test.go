@@ -57,14 +57,14 @@ func TestTopicLoopIsRefusedAndNamed(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if created.Load() != 10 {
-		t.Fatalf("%d more topics were created, but 10 fit", created.Load())
+	if created.Load() != 9 {
+		t.Fatalf("%d more topics were created, but 9 fit", created.Load())
 	}
 	results := askFor("next", "first")
 	if !errors.Is(results["next"], kerr.UnknownTopicOrPartition) || results["first"] != nil {
 		t.Errorf("at the limit, Metadata returns %v", results)
 	}
-	expect(t, broker, "doctor --quick", 1, "with client id session-router (132 partitions in 11 topics)")
+	expect(t, broker, "doctor --quick", 1, "with client id session-router (120 partitions in 10 topics)")
 
 	expect(t, broker, "topic delete first --yes", 0, "")
 	testnode.Until(t, testnode.Patience, "room after a deletion", func() error { return askFor("next")["next"] })
