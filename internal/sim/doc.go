@@ -38,6 +38,7 @@
 //	  planneddrains.go  drains alone lose no record with acks=1, also behind a backlog
 //	  sickness.go a slow broker is named, drained automatically and returned
 //	  brieffaults.go  a leader that is paused or cut off stops acknowledging acks=1
+//	  runaways.go   in every seventh seed, also of storage runs, one topic fills its disks, and only it is refused
 //	  pipeline.go   no batch of a producer overtakes one that was refused
 //	  progress.go every ISR becomes full under load; a standing fault changes it only a few times
 //	  sites.go    every sixteenth seed spans sites, which fail too; sitelosses.go: the loss of one for good

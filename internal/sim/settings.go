@@ -69,6 +69,7 @@ type Settings struct {
 
 	Protected bool // see protectTopics
 	Backups   bool // weir backup runs again and again
+	Runaway   bool // one topic fills its disks
 
 	Logs   LogSettings
 	Tier   TierSettings
@@ -114,6 +115,7 @@ func draw(seed uint64) (s Settings, d *rng.Source) {
 	s.Backups = seed%backupsEvery == backupsRemainder && !s.Mirrored && !s.Detection.scripted()
 	s.drawProtection(seed)
 	s.drawDrains(seed)
+	s.drawRunaway(seed)
 	return s, d
 }
 

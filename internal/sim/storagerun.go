@@ -185,6 +185,7 @@ func (w *World) runStorage() {
 		}
 		return nil
 	})
+	w.floodCalmly()
 	if w.set.Tiered {
 		w.exerciseTiers()
 	}

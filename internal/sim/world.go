@@ -83,6 +83,8 @@ type World struct {
 
 	hasShortDefaults bool // see protectTopics
 	hasOnlyDrains    bool // nothing else may shrink an ISR now
+
+	flooding *flood // while the faults last; may be nil
 }
 
 // event is something that happens at a time; events of one time in the order in which
@@ -310,6 +312,7 @@ func (w *World) live() {
 	if w.set.Backups {
 		w.backupJob.start()
 	}
+	w.floodAmidFaults()
 	if w.set.Storage {
 		w.runStorage()
 		return
@@ -330,6 +333,7 @@ func (w *World) live() {
 	w.awaitRecovery()
 	w.outlastDrains()
 	w.awaitFullISRs()
+	w.floodCalmly()
 	if w.set.Balance {
 		w.replaceBroker()
 	}
@@ -376,6 +380,7 @@ func (w *World) heal() {
 		w.touch(n)
 	}
 	w.settle()
+	w.endFloodAmidFaults()
 	w.awaitFreedDisks()
 }
 
