@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -108,6 +109,8 @@ func planForCluster(cmd *cobra.Command, l plan.Load, o plan.Options) error {
 		return errors.New("--headroom: nothing of the disks is left")
 	case l.Failures < 0 || l.Consumers < 0:
 		return errors.New("--failures and --consumers are 0 or more")
+	case l.Failures > math.MaxInt16:
+		return errors.New("--failures is more than any cluster has brokers")
 	case o.SampleTime < time.Second:
 		return errors.New("--sample must be at least 1s")
 	}

@@ -24,6 +24,7 @@ func TestPlanReadsAClusterOnlyWhenAsked(t *testing.T) {
 func TestPlanRefusesFiguresThatItWouldIgnore(t *testing.T) {
 	for line, want := range map[string]string{
 		"--profile missing --retention 1d":             "--retention describes a new cluster",
+		"--profile missing --failures 9999999":         "more than any",
 		"--profile missing --sample 0":                 "at least 1s",
 		"--profile missing --headroom 100%":            "nothing of the disks",
 		"--data 1TB --broker-capacity 1TB --sample 3s": "--sample watches a running cluster",

@@ -21,12 +21,17 @@ type Cluster struct {
 	Brokers    []Broker // all that are registered or have replicas, in the order of ids
 	Partitions []Partition
 	Topics     map[string]Topic // lacks those whose settings are unknown
-	Voters     []int32          // of the controllers' quorum
+	Voters     []int32          // of the controllers' quorum; none if the cluster does not list them
+	DownVoters []int32
 	Racks      racks.Rule
 
 	Reads map[string]float64 // bytes per second that consumers read from each topic; nil if not measured
+
+	// LacksState means that something which can stop writes is unknown: a topic, a setting, or whether a node runs.
+	LacksState bool
 	// IsUncertain means that topics may be missing, or that the rates were too unsteady to rely on.
 	IsUncertain bool
+	LacksReads  bool // of some topics
 }
 
 // Broker is a broker with its working log directories.
@@ -55,7 +60,9 @@ type Topic struct {
 	Retention   capacity.Retention // on the brokers' disks
 	MinISR      int
 	IsCompacted bool
-	IsTiered    bool
+	// CompactionLagMs is how long new records are exempt from compaction.
+	CompactionLagMs int64
+	IsTiered        bool
 }
 
 // Options are what the operator has stated.

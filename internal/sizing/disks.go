@@ -6,8 +6,9 @@ import (
 	"slices"
 )
 
-// sameFree is by how many bytes two readings of one file system's free space may differ.
-const sameFree = 4 << 20
+// sameFree is by how many bytes two readings of one file system's free space may differ. A busy broker writes
+// between them, and one disk that counts twice would double the capacity.
+const sameFree = 256 << 20
 
 // volume is a file system with log directories of one broker. All figures are bytes.
 type volume struct {

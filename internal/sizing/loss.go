@@ -27,10 +27,14 @@ type service struct {
 	writes Verdict
 }
 
+// withSpare is the verdict for writes that wait until a drained broker is in sync again.
+const withSpare Verdict = "with a spare"
+
 // serve elects as package standing does: the first replica in sync, and a drained one only if there is no other.
 func (m *model) serve(p *part, o outage) service {
 	var s service
 	var buffer [8]int32
+	var spares []int32
 	inSync, live := buffer[:0], 0
 	for _, id := range p.Replicas {
 		n := m.byID[id]
@@ -39,6 +43,9 @@ func (m *model) serve(p *part, o outage) service {
 		}
 		live++
 		if p.Leader < 0 || !slices.Contains(p.ISR, id) {
+			if n.IsDrained {
+				spares = append(spares, id)
+			}
 			continue
 		}
 		inSync = append(inSync, id)
@@ -46,22 +53,20 @@ func (m *model) serve(p *part, o outage) service {
 			s.leader = n
 		}
 	}
-	if live < len(p.Replicas) { // a drained broker returns to the ISR when another replica fails
-		for _, id := range p.Replicas {
-			if n := m.byID[id]; n.IsDrained && !o[n.index] && !slices.Contains(inSync, id) {
-				inSync = append(inSync, id)
-			}
-		}
-	}
 	s.out = p.rate*float64(live-1) + p.reads
 	if p.topic.IsTiered {
 		s.out += p.rate
 	}
+	accepts := func(isr []int32) bool {
+		return len(isr) >= min(p.topic.MinISR, len(p.Replicas)) && m.Racks.Accepts(isr)
+	}
 	switch {
-	case s.leader == nil || len(inSync) < min(p.topic.MinISR, len(p.Replicas)) || !m.Racks.Accepts(inSync):
+	case s.leader == nil || !accepts(append(inSync, spares...)):
 		s.writes = No
 	case p.limit == UnknownLimit:
 		s.writes = Unknown
+	case !accepts(inSync):
+		s.writes = withSpare
 	default:
 		s.writes = Yes
 	}
@@ -89,13 +94,11 @@ func (m *model) judgeLosses() {
 	}
 	losses := []Loss{}
 	for _, n := range m.nodes {
-		losses = append(losses, m.judgeLoss([]*node{n}, n.parts, writes))
+		losses = append(losses, m.judgeLoss("", []*node{n}, n.parts, writes))
 	}
 	zones := m.listZones()
 	for _, zone := range slices.Sorted(maps.Keys(zones)) {
-		loss := m.judgeLoss(zones[zone], zoneParts[zone], writes)
-		loss.Zone = zone
-		losses = append(losses, loss)
+		losses = append(losses, m.judgeLoss(zone, zones[zone], zoneParts[zone], writes))
 	}
 	slices.SortStableFunc(losses, func(a, b Loss) int { return compareHarm(b, a) })
 	m.report.Losses = losses
@@ -118,13 +121,14 @@ func compareHarm(a, b Loss) int {
 	traffic := func(l Loss) Figure { return cmp.Or(l.Survivor, &Survivor{}).After }
 	return cmp.Or(
 		compareBools(a.LosesQuorum, b.LosesQuorum), cmp.Compare(a.Stopped, b.Stopped),
+		compareBools(a.WritesGoOn != Yes, b.WritesGoOn != Yes),
 		compareBools(a.RebuiltFits == No, b.RebuiltFits == No), compareBools(a.NetworkFits == No, b.NetworkFits == No),
 		cmp.Compare(traffic(a), traffic(b)), cmp.Compare(a.Fullest, b.Fullest))
 }
 
 // judgeLoss visits only the partitions of the lost brokers. writesNow counts all partitions by their verdict.
-func (m *model) judgeLoss(lost []*node, affected []*part, writesNow map[Verdict]int) Loss {
-	var loss Loss
+func (m *model) judgeLoss(zone string, lost []*node, affected []*part, writesNow map[Verdict]int) Loss {
+	loss := Loss{Zone: zone}
 	for _, n := range lost {
 		loss.Brokers = append(loss.Brokers, n.ID)
 	}
@@ -142,15 +146,7 @@ func (m *model) judgeLoss(lost []*node, affected []*part, writesNow map[Verdict]
 		count(p, m.serve(p, now), -1)
 		count(p, m.serve(p, then), 1)
 	}
-	loss.Stopped, loss.LosesQuorum = writes[No], m.losesQuorum(then)
-	switch {
-	case loss.Stopped > 0 || loss.LosesQuorum:
-		loss.WritesGoOn = No
-	case writes[Unknown] > 0:
-		loss.WritesGoOn = Unknown
-	default:
-		loss.WritesGoOn = Yes
-	}
+	m.judgeWrites(&loss, then, writes)
 	var peak float64
 	for i, n := range m.nodes {
 		if then[i] || !m.report.Total.Rate.IsKnown() {
@@ -168,16 +164,40 @@ func (m *model) judgeLoss(lost []*node, affected []*part, writesNow map[Verdict]
 }
 
 func (m *model) lacksTraffic() bool {
-	return m.IsUncertain || m.report.Unmeasured > 0 || !m.report.Reads.IsKnown()
+	return m.IsUncertain || m.LacksReads || m.report.Unmeasured > 0 || !m.report.Reads.IsKnown()
 }
 
-// losesQuorum takes a controller that is no broker to be alive, and to be in none of the brokers' zones.
-func (m *model) losesQuorum(o outage) bool {
-	lost := 0
+// judgeWrites sets the verdict of a loss from those of all partitions.
+func (m *model) judgeWrites(loss *Loss, o outage, writes map[Verdict]int) {
+	down, apart := m.countVoters(o)
+	isMajority := func(voters int) bool { return 2*voters > len(m.Voters) }
+	left := len(m.Voters) - down
+	loss.Stopped, loss.LosesQuorum = writes[No], down > 0 && !isMajority(left)
+	loss.WritesGoOn = Unknown
+	switch {
+	case loss.Stopped > 0 || loss.LosesQuorum:
+		loss.WritesGoOn = No
+	case writes[Unknown] > 0 || m.LacksState:
+	case writes[withSpare] > 0:
+		loss.Condition = SpareCatchesUp
+	case len(m.Voters) == 0 || loss.Zone != "" && !isMajority(left-apart):
+		loss.Condition = VotersElsewhere
+	case loss.Zone != "" && slices.ContainsFunc(m.nodes, func(n *node) bool { return n.Zone == "" && !n.IsDown }):
+		loss.Condition = BrokersElsewhere
+	default:
+		loss.WritesGoOn = Yes
+	}
+}
+
+// countVoters returns how many are down, and how many of the others are no brokers, so that their zones are unknown.
+func (m *model) countVoters(o outage) (down, apart int) {
 	for _, id := range m.Voters {
-		if n := m.byID[id]; n != nil && o[n.index] {
-			lost++
+		switch n := m.byID[id]; {
+		case slices.Contains(m.DownVoters, id) || n != nil && o[n.index]:
+			down++
+		case n == nil:
+			apart++
 		}
 	}
-	return lost > 0 && 2*lost >= len(m.Voters)
+	return down, apart
 }

@@ -70,17 +70,24 @@ func (m *model) findSmallestBroker() {
 func (m *model) findRemovable() {
 	need := &m.report.Need
 	isUnmeasured := slices.ContainsFunc(m.nodes, func(n *node) bool { return n.IsDown || !n.volumes[0].isKnown() })
+	takers := slices.DeleteFunc(slices.Clone(m.nodes), func(n *node) bool {
+		return n.IsDrained || !slices.ContainsFunc(n.volumes, (*volume).takesReplicas)
+	})
 	isOverfull := slices.ContainsFunc(m.report.Disks, func(d Disk) bool { return d.Fits == No })
 	switch {
 	case need.Brokers >= len(m.nodes) || isOverfull:
 		need.CanRemove = No
 		return
-	case need.IsLowerBound || isUnmeasured || m.report.Total.Rate == 0:
+	case need.IsLowerBound || m.LacksState || isUnmeasured || m.report.Total.Rate == 0:
 		return
 	}
 	need.CanRemove = No
 	for _, l := range slices.Backward(m.report.Losses) {
 		if l.Zone != "" || l.RebuiltFits != Yes || l.NetworkFits == No || l.LosesQuorum || l.narrows {
+			continue
+		}
+		// A drained or cordoned broker is no spare for the others.
+		if len(takers) <= need.Brokers && slices.Contains(takers, m.byID[l.Brokers[0]]) {
 			continue
 		}
 		// A broker that is no controller is easier to remove.

@@ -27,7 +27,11 @@ func (p *part) project(isKnown bool, growth float64) {
 		p.limit = UnknownLimit
 		return
 	case math.IsInf(ceiling, 1) && p.topic.IsCompacted:
+		// Compaction skips the newest records, as if they had a retention.
+		r.Ms = p.topic.CompactionLagMs
 		p.limit = ByCompaction
+		p.atRetention += r.Ceiling(rate, 1)
+		p.afterGrowth += r.Ceiling(p.rate, 1)
 		return
 	case math.IsInf(ceiling, 1):
 		p.limit = Unlimited

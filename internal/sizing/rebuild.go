@@ -85,7 +85,7 @@ func (m *model) rebuild(loss *Loss, o outage, affected []*part) {
 	switch {
 	case loss.Stranded > 0:
 		loss.RebuiltFits = No
-	case loss.Rebuilt == 0:
+	case loss.Rebuilt == 0 && !m.LacksState:
 		loss.RebuiltFits = Yes
 	default:
 		loss.RebuiltFits = judge(loss.Fullest, 1-m.Headroom, m.report.IsLowerBound)

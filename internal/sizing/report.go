@@ -74,7 +74,7 @@ type Usage struct {
 // Limit is what decides a topic's future size.
 type Limit string
 
-// The limits. With the first two a topic may grow, and with the others it counts at its present size.
+// The limits.
 const (
 	ByTime       Limit = "time"
 	BySize       Limit = "size"
@@ -105,6 +105,16 @@ type Disk struct {
 	Endless Figure `json:"unlimitedBytesPerSecond"`
 }
 
+// Condition is something that the cluster does not show, and on which writes depend.
+type Condition string
+
+// The conditions.
+const (
+	SpareCatchesUp   Condition = "a drained broker catches up"
+	VotersElsewhere  Condition = "most controllers are elsewhere"
+	BrokersElsewhere Condition = "brokers without a zone are elsewhere"
+)
+
 // Loss is what happens when a zone is lost, or a single broker if Zone is empty.
 type Loss struct {
 	Zone    string  `json:"zone,omitempty"`
@@ -113,6 +123,8 @@ type Loss struct {
 	WritesGoOn  Verdict `json:"writesGoOn"`
 	Stopped     int     `json:"stoppedPartitions"` // that refuse writes with acks=all, including those that do now
 	LosesQuorum bool    `json:"losesQuorum"`
+	// Condition is set if it is the only reason why WritesGoOn is unknown.
+	Condition Condition `json:"writesGoOnIf,omitempty"`
 
 	Survivor *Survivor `json:"busiestSurvivor"` // nil without survivors or rates
 	// Network is the largest part of its network that a survivor uses.

@@ -18,6 +18,7 @@ import (
 // newCluster has a broker for each zone given, with an empty disk of 1,000 bytes. Topic t keeps records for 10 s.
 func newCluster(zones ...string) *Cluster {
 	c := &Cluster{Topics: map[string]Topic{"t": {MinISR: 2, Retention: capacity.Retention{Bytes: -1, Ms: 10_000}}}}
+	c.Voters = []int32{-1, -2, -3} // no brokers
 	for i, zone := range zones {
 		c.Brokers = append(c.Brokers, Broker{ID: int32(i + 1), Zone: zone, Dirs: []Dir{newDir("/a", 1000)}})
 	}
@@ -43,7 +44,8 @@ func (c *Cluster) add(bytes, rate int64, replicas ...int32) *Partition {
 }
 
 func (r Report) lossOf(ids ...int32) Loss {
-	return r.Losses[slices.IndexFunc(r.Losses, func(l Loss) bool { return slices.Equal(l.Brokers, ids) })]
+	isWanted := func(l Loss) bool { return slices.Equal(l.Brokers, ids) && (len(ids) > 1 || l.Zone == "") }
+	return r.Losses[slices.IndexFunc(r.Losses, isWanted)]
 }
 
 func (r Report) diskOf(broker int32, dir string) Disk {
@@ -61,6 +63,8 @@ func TestFutureSizes(t *testing.T) {
 	keep := func(bytes, ms int64) Topic { return Topic{Retention: capacity.Retention{Bytes: bytes, Ms: ms}} }
 	compacted := keep(-1, -1)
 	compacted.IsCompacted = true
+	lagging := compacted
+	lagging.CompactionLagMs, lagging.Retention.SegmentBytes, lagging.Retention.SegmentMs = 10_000, 200, 1e9
 	for name, x := range map[string]struct {
 		topic                    Topic
 		rate                     int64
@@ -74,6 +78,7 @@ func TestFutureSizes(t *testing.T) {
 		"idle":            {keep(-1, 10_000), 0, ByPresent, 100, 200, Yes},
 		"idle at a limit": {keep(100, 10_000), 0, ByPresent, 100, 100, Yes},
 		"compacted":       {compacted, 30, ByCompaction, 100, 200, Yes},
+		"compacted late":  {lagging, 40, ByCompaction, 700, 1200, No},
 		"endless":         {keep(-1, -1), 30, Unlimited, 100, 200, Unknown},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -101,6 +106,10 @@ func TestDirectories(t *testing.T) {
 	expect(t, "disks", len(r.Disks), 4)
 	expect(t, "own disk", r.diskOf(1, "/b").AtRetention, 300)
 	expect(t, "shared disk", r.diskOf(2, "/a").AtRetention, 650)
+	busy := newCluster("")
+	busy.Brokers[0].Dirs = []Dir{newDir("/a", 1e12), newDir("/b", 1e12)}
+	busy.Brokers[0].Dirs[1].Free -= 50e6
+	expect(t, "written between the readings", len(Judge(busy, Options{}).Disks), 1)
 	expect(t, "stated capacity", Judge(c, Options{Capacity: 5000}).diskOf(2, "/a").AtRetention, 600)
 }
 
@@ -135,14 +144,16 @@ func TestWritesAfterALoss(t *testing.T) {
 		lost   []int32
 		want   Verdict
 	}{
-		"a broker":      {func(*Cluster) {}, []int32{1}, Yes},
-		"two in a zone": {func(*Cluster) {}, []int32{1, 2}, No},
-		"one lags":      {func(c *Cluster) { c.Partitions[0].ISR = []int32{1, 2} }, []int32{1}, No},
-		"one is down":   {func(c *Cluster) { c.Brokers[2].IsDown = true }, []int32{1}, No},
-		"no leader":     {func(c *Cluster) { c.Partitions[0].Leader = -1 }, []int32{4}, No},
-		"a drained one returns": {func(c *Cluster) {
-			c.Partitions[0].ISR, c.Brokers[2].IsDrained = []int32{1, 2}, true
-		}, []int32{1}, Yes},
+		"a broker":        {func(*Cluster) {}, []int32{1}, Yes},
+		"two in a zone":   {func(*Cluster) {}, []int32{1, 2}, No},
+		"one lags":        {func(c *Cluster) { c.Partitions[0].ISR = []int32{1, 2} }, []int32{1}, No},
+		"one is down":     {func(c *Cluster) { c.Brokers[2].IsDown = true }, []int32{1}, No},
+		"no leader":       {func(c *Cluster) { c.Partitions[0].Leader = -1 }, []int32{4}, No},
+		"unlisted voters": {func(c *Cluster) { c.Voters = nil }, []int32{1}, Unknown},
+		"a voter is down": {func(c *Cluster) {
+			c.Voters, c.DownVoters = []int32{4, 8, 9}, []int32{9}
+		}, []int32{4}, No},
+		"unknown state": {func(c *Cluster) { c.LacksState = true }, []int32{1}, Unknown},
 		"strict racks": {func(c *Cluster) {
 			c.Racks = racks.New(2, true, map[int32]string{1: "a", 2: "a", 3: "b"})
 		}, []int32{3}, No},
@@ -154,6 +165,34 @@ func TestWritesAfterALoss(t *testing.T) {
 		c.add(0, 10, 1, 2, 3)
 		x.change(c)
 		expect(t, name, Judge(c, Options{}).lossOf(x.lost...).WritesGoOn, x.want)
+	}
+}
+
+func TestWritesThatDependOnSomethingUnseen(t *testing.T) {
+	for name, x := range map[string]struct {
+		change func(c *Cluster)
+		want   Condition
+	}{
+		"nothing":                    {func(*Cluster) {}, ""},
+		"one voter apart":            {func(c *Cluster) { c.Voters = []int32{3, 4, 9} }, ""},
+		"all voters apart":           {func(c *Cluster) { c.Voters = []int32{7, 8, 9} }, VotersElsewhere},
+		"one apart, one in the zone": {func(c *Cluster) { c.Voters = []int32{1, 4, 9} }, VotersElsewhere},
+		"ZooKeeper":                  {func(c *Cluster) { c.Voters = nil }, VotersElsewhere},
+		"no zone":                    {func(c *Cluster) { c.Brokers[3].Zone = "" }, BrokersElsewhere},
+		"a needless spare": {func(c *Cluster) {
+			c.add(0, 0, 1, 3, 4, 5).ISR, c.Brokers[4].IsDrained = []int32{1, 3, 4}, true
+		}, ""},
+		"a needed spare": {func(c *Cluster) {
+			c.Partitions[0].ISR, c.Brokers[2].IsDrained = []int32{1, 4}, true
+		}, SpareCatchesUp},
+	} {
+		c := newCluster("a", "a", "b", "c", "c")
+		c.Voters = []int32{1, 3, 4}
+		c.add(0, 10, 1, 3, 4)
+		x.change(c)
+		loss := Judge(c, Options{}).lossOf(1, 2)
+		expect(t, name, loss.Condition, x.want)
+		expect(t, name, loss.WritesGoOn == Yes, x.want == "")
 	}
 }
 
@@ -202,6 +241,8 @@ func TestNetwork(t *testing.T) {
 	expect(t, "measured reads", Judge(c, Options{Network: 20}).lossOf(1).Network, 2)
 	expect(t, "stated reads", Judge(c, Options{Network: 20, Consumers: new(1.0)}).lossOf(1).NetworkFits, Yes)
 	expect(t, "brokers", Judge(c, Options{Network: 10}).Need.Brokers, 5)
+	c.LacksReads = true
+	expect(t, "some reads unknown", Judge(c, Options{Network: 100}).lossOf(1).NetworkFits, Unknown)
 }
 
 func TestNeedAndRemoval(t *testing.T) {
@@ -215,6 +256,7 @@ func TestNeedAndRemoval(t *testing.T) {
 		"unsteady":       {func(c *Cluster) { c.IsUncertain = true }, 3, Unknown},
 		"idle":           {func(c *Cluster) { c.Partitions[0].Rate, c.Partitions[1].Rate = 0, 0 }, 3, Unknown},
 		"a rate missing": {func(c *Cluster) { c.Partitions[0].HasRate = false }, 3, Unknown},
+		"unknown state":  {func(c *Cluster) { c.LacksState = true }, 3, Unknown},
 		"one is silent":  {func(c *Cluster) { c.Brokers[5].Dirs = nil }, 3, Unknown},
 		"one is small":   {func(c *Cluster) { c.Brokers[5].Dirs[0] = newDir("/a", 160) }, 5, Yes},
 		"equal zones": {func(c *Cluster) {
@@ -241,6 +283,21 @@ func TestRemovalKeepsEveryZone(t *testing.T) {
 	if need := Judge(c, Options{}).Need; need.CanRemove != Yes || need.Removable > 2 {
 		t.Errorf("%+v", need)
 	}
+}
+
+func TestDrainedBrokerIsNoSpare(t *testing.T) {
+	c := newCluster("", "", "", "")
+	c.add(10, 10, 1, 2)
+	c.Brokers[3].IsDrained, c.Voters = true, []int32{4, 8, 9} // which makes the others the first choice
+	need := Judge(c, Options{Failures: 2}).Need
+	expect(t, "brokers", need.Brokers, 3)
+	expect(t, "removable", need.Removable, 4)
+}
+
+func TestBrokerOfHiddenTopicsIsNotEmpty(t *testing.T) {
+	c := newCluster("", "")
+	c.LacksState = true
+	expect(t, "rebuilt replicas", Judge(c, Options{}).lossOf(1).RebuiltFits, Unknown)
 }
 
 func TestNothingMeasuredIsNotZero(t *testing.T) {

@@ -32,7 +32,7 @@ func (r *runner) weighTraffic(ctx context.Context, c *balance.Cluster, loads map
 	for i := range c.Brokers {
 		c.Brokers[i].Throttle = r.o.Rate
 	}
-	r.noSample = SampleTraffic(ctx, c, cmp.Or(r.o.SampleTime, DefaultSampleTime), r.readSizes)
+	r.noSample = SampleTraffic(ctx, c, cmp.Or(r.o.SampleTime, DefaultSampleTime), idleReadings, r.readSizes)
 	return ctx.Err()
 }
 
@@ -48,8 +48,8 @@ func (r *runner) readSizes(ctx context.Context, broker int32) (map[balance.ID]in
 type SizeReader func(ctx context.Context, broker int32) (map[balance.ID]int64, error)
 
 // SampleTraffic watches the leaders' logs grow, and sets the partitions' rates. After a failure it sets none, because
-// a silent broker would pass for an idle one.
-func SampleTraffic(ctx context.Context, c *balance.Cluster, length time.Duration, read SizeReader) error {
+// a silent broker would pass for an idle one. It ends early if the first maxIdle readings show no growth.
+func SampleTraffic(ctx context.Context, c *balance.Cluster, length time.Duration, maxIdle int, read SizeReader) error {
 	samples := map[int32]*balance.Sample{}
 	for _, b := range c.Brokers {
 		samples[b.ID] = &balance.Sample{}
@@ -60,7 +60,7 @@ func SampleTraffic(ctx context.Context, c *balance.Cluster, length time.Duration
 		}
 	}
 	for i := range balance.Readings {
-		if i == idleReadings && !hasGrown(samples) {
+		if i == maxIdle && !hasGrown(samples) {
 			break
 		}
 		if i > 0 {

@@ -28,7 +28,7 @@ func sampleTwoBrokers(
 			bytes, err := size(ctx, broker, time.Since(start))
 			return map[balance.ID]int64{{Topic: "t", Partition: broker}: bytes}, err
 		}
-		err = SampleTraffic(t.Context(), c, DefaultSampleTime, read)
+		err = SampleTraffic(t.Context(), c, DefaultSampleTime, idleReadings, read)
 		took = time.Since(start)
 	})
 	return [2]int64{c.Partitions[0].Rate, c.Partitions[1].Rate}, took, err
@@ -75,12 +75,13 @@ func TestSampleSkipsWhatABrokerDoesNotList(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
-		err := SampleTraffic(t.Context(), c, 5*time.Second, func(context.Context, int32) (map[balance.ID]int64, error) {
+		read := func(context.Context, int32) (map[balance.ID]int64, error) {
 			if time.Since(start) == 3*time.Second { // its disk stalls
 				return nil, nil
 			}
 			return map[balance.ID]int64{id: 1e9 + time.Since(start).Milliseconds()}, nil
-		})
+		}
+		err := SampleTraffic(t.Context(), c, 5*time.Second, idleReadings, read)
 		if rate := c.Partitions[0].Rate; rate != 1000 || err != nil {
 			t.Error(rate, err)
 		}

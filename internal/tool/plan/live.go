@@ -92,7 +92,7 @@ func (r *result) explainTopics() {
 		r.m.addGap("the final size of %s: no retention and no writes, so the present size counts", cli.Some(kept))
 	}
 	if len(compacted) > 0 {
-		r.m.addGap("the final size of %s: compacted, so the present size counts", cli.Some(compacted))
+		r.m.addGap("the final size of %s: compacted, so new keys would add to it", cli.Some(compacted))
 	}
 	if r.Total.Rate == 0 {
 		r.m.addGap("the usual writes: there were none in the sample; try a longer --sample, or a busy hour")
@@ -121,8 +121,11 @@ func (r *result) describeFirstFull() (text string) {
 }
 
 func (r *result) explainBrokers() {
-	var down, drained, sharing []int32
+	var down, drained, sharing, sizeless []int32
 	for _, b := range r.m.Brokers {
+		if slices.ContainsFunc(b.Dirs, func(d sizing.Dir) bool { return d.Total == 0 }) {
+			sizeless = append(sizeless, b.ID)
+		}
 		if b.IsDown {
 			down = append(down, b.ID)
 		} else if b.IsDrained {
@@ -135,8 +138,16 @@ func (r *result) explainBrokers() {
 		}
 	}
 	slices.Sort(sharing)
+	if r.o.Capacity > 0 {
+		r.assume("each broker has %s for its logs alone, as --broker-capacity states", bytes(r.o.Capacity))
+	} else if len(sizeless) > 0 {
+		r.m.addGap("the size of the disks of %s; --broker-capacity states it", nameBrokers(sizeless))
+	}
 	if len(down) > 0 {
 		r.assume("each loss comes on top of what is down now: %s", nameBrokers(down))
+	}
+	if len(r.m.DownVoters) > 0 {
+		r.assume("each loss comes on top of the controllers that are down now: %s", cli.Some(r.m.DownVoters))
 	}
 	if len(drained) > 0 {
 		r.assume("drained, and given no rebuilt replicas: %s", nameBrokers(drained))

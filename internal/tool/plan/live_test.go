@@ -2,10 +2,14 @@ package plan
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/load"
@@ -64,12 +68,19 @@ func TestSampleSaysWhatItMissed(t *testing.T) {
 		"a silent leader": {func(m *measurement) { m.Brokers[0].Dirs = nil }, steady, false, []string{
 			"writes 100 kB/s",
 		}},
+		"no disk size": {func(m *measurement) { m.Brokers[1].Dirs[0].Total = 0 }, steady, false, []string{
+			"not measured  0 B", "the size of the disks of broker 2",
+		}},
 		"one burst": {keep, func(ms int64) (int64, error) { return min(ms, 2000), nil }, true, []string{
 			"writes came in bursts",
+		}},
+		"a late burst": {keep, func(ms int64) (int64, error) { return max(ms, 8000), nil }, true, []string{
+			"for 10s", "writes 20 kB/s",
 		}},
 		"idle": {keep, func(int64) (int64, error) { return 5, nil }, false, []string{"there were none in the sample"}},
 		"falls silent": {keep, func(int64) (int64, error) { return 0, context.DeadlineExceeded }, true, []string{
 			"writes not measured", "of broker 1: no response", "of 100 of 100 partitions",
+			"broker 2  not measured",
 		}},
 	} {
 		m := sampleTwoBrokers(t, x.change, x.size)
@@ -94,6 +105,51 @@ func TestReadsNeedEveryBroker(t *testing.T) {
 	partial.setReads(l)
 	if whole.Reads["t"] != 10 || partial.Reads != nil || len(partial.gaps) != 1 {
 		t.Error(whole.Reads, partial.Reads, partial.gaps)
+	}
+}
+
+func TestVotersThatAreDownOrUnknown(t *testing.T) {
+	for name, x := range map[string]struct {
+		fetchedMs  []int64 // voter 0 leads
+		err        error
+		down       []int32
+		lacksState bool
+	}{
+		"all fetch":    {fetchedMs: []int64{90_000, 89_500, 88_000}},
+		"two are down": {fetchedMs: []int64{90_000, 60_000, -1}, down: []int32{1, 2}},
+		"no times":     {fetchedMs: []int64{-1, -1, -1}},
+		"ZooKeeper":    {err: kerr.UnsupportedVersion},
+		"no response":  {err: context.DeadlineExceeded, lacksState: true},
+	} {
+		var quorum kmsg.DescribeQuorumResponseTopicPartition
+		for id, ms := range x.fetchedMs {
+			voter := kmsg.DescribeQuorumResponseTopicPartitionReplicaState{ReplicaID: int32(id), LastFetchTimestamp: ms}
+			quorum.CurrentVoters = append(quorum.CurrentVoters, voter)
+		}
+		var m measurement
+		m.setVoters(quorum, x.err)
+		if !slices.Equal(m.DownVoters, x.down) || m.LacksState != x.lacksState {
+			t.Errorf("%s: %+v", name, m)
+		}
+	}
+}
+
+func TestRemovalNamesItsConditions(t *testing.T) {
+	r := &result{m: &measurement{}}
+	r.Need.Removable, r.m.Voters = 4, []int32{1}
+	r.Topics = []sizing.TopicUsage{{Topic: "__consumer_offsets", Limit: sizing.ByCompaction}}
+	r.Topics[0].Rate = 1
+	if got := r.describeRemoval(); got != " Broker 4 could be emptied and removed." {
+		t.Error(got)
+	}
+	r.Topics[0].Topic, r.o.Capacity, r.m.Voters = "users", 4e12, []int32{4}
+	const want = "if each broker has 4 TB and the compacted topics do not grow and its controller stays"
+	if got := r.describeRemoval(); !strings.Contains(got, want) {
+		t.Error(got)
+	}
+	r.m.Voters = nil
+	if got := r.describeRemoval(); !strings.Contains(got, "runs no controller") {
+		t.Error(got)
 	}
 }
 

@@ -9,13 +9,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/load"
 	"weir/internal/base/clock"
-	"weir/internal/cli"
 	"weir/internal/metadata/balance"
 	"weir/internal/sizing"
 )
@@ -25,6 +25,8 @@ const (
 	reportedTopics = 500
 	// requestTimeout is how long a silent broker holds up one step.
 	requestTimeout = 10 * time.Second
+	// voterSilence is how long a controller may not have fetched before it counts as down.
+	voterSilence = 3 * time.Second
 )
 
 // measurement is a cluster, with what could not be found out about it.
@@ -82,7 +84,7 @@ func measure(ctx context.Context, c *client.Client, o Options) (*measurement, er
 }
 
 func (m *measurement) readLayout(ctx context.Context, c *client.Client) error {
-	cluster, err := c.Cluster(ctx, "describeCluster", true)
+	brokers, err := listBrokers(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -90,13 +92,9 @@ func (m *measurement) readLayout(ctx context.Context, c *client.Client) error {
 	if err != nil {
 		return err
 	}
-	brokers := map[int32]sizing.Broker{}
-	for _, b := range cluster.Brokers {
-		brokers[b.NodeID] = sizing.Broker{ID: b.NodeID, Zone: *cmp.Or(b.Rack, new("")), IsDown: b.IsFenced}
-	}
 	for _, t := range topics {
 		if err := client.Refused(t.ErrorCode, nil); err != nil {
-			m.IsUncertain = true
+			m.IsUncertain, m.LacksState = true, true
 			m.addGap("topic %s: %v", *t.Topic, err)
 		}
 		for _, p := range t.Partitions {
@@ -115,6 +113,32 @@ func (m *measurement) readLayout(ctx context.Context, c *client.Client) error {
 		return errors.New("no broker is available")
 	}
 	return nil
+}
+
+// listBrokers includes the fenced ones if the cluster can list them.
+func listBrokers(ctx context.Context, c *client.Client) (map[int32]sizing.Broker, error) {
+	brokers := map[int32]sizing.Broker{}
+	add := func(id int32, rack *string, isFenced bool) {
+		brokers[id] = sizing.Broker{ID: id, Zone: *cmp.Or(rack, new("")), IsDown: isFenced}
+	}
+	cluster, err := c.Cluster(ctx, "describeCluster", true)
+	if err == nil {
+		for _, b := range cluster.Brokers {
+			add(b.NodeID, b.Rack, b.IsFenced)
+		}
+		return brokers, nil
+	}
+	if !errors.Is(err, kerr.UnsupportedVersion) { // as before Apache Kafka 2.8
+		return nil, err
+	}
+	metadata, err := c.Metadata(ctx, "listNodes")
+	if err != nil {
+		return nil, err
+	}
+	for _, b := range metadata.Brokers {
+		add(b.NodeID, b.Rack, false)
+	}
+	return brokers, nil
 }
 
 func (m *measurement) listLive() (ids []int32) {
@@ -145,6 +169,7 @@ func (m *measurement) readDirs(ctx context.Context, c *client.Client) (responsiv
 		}
 		if errs[i] != nil {
 			causes[b.ID] = explain(errs[i], "DESCRIBE on the cluster")
+			m.LacksState = m.LacksState || !b.IsDown // one that has just failed is still listed as in sync
 		} else {
 			m.setDirs(&m.Brokers[i], responses[i])
 		}
@@ -170,8 +195,6 @@ func (m *measurement) setDirs(b *sizing.Broker, res admin.LogDirs) {
 		totals[d.Dir] = max(d.TotalBytes, 0)
 		if err := client.Refused(d.ErrorCode, nil); err != nil {
 			m.addGap("directory %s of broker %d, which counts as lost: %v", d.Dir, b.ID, err)
-		} else if d.TotalBytes <= 0 {
-			m.addGap("the size of directory %s of broker %d; --broker-capacity states it", d.Dir, b.ID)
 		}
 	}
 	for _, d := range balance.DisksOf(res) {
@@ -222,29 +245,35 @@ func (m *measurement) readMoves(ctx context.Context, c *client.Client, source in
 func (m *measurement) readVoters(ctx context.Context, c *client.Client, source int32) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	req := kmsg.NewPtrDescribeQuorumRequest()
-	req.Topics = []kmsg.DescribeQuorumRequestTopic{
-		{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}},
+	req := client.QuorumRequest()
+	res, err := client.SendTo[*kmsg.DescribeQuorumResponse](ctx, c, "describeMetadataQuorum", source, req)
+	var quorum kmsg.DescribeQuorumResponseTopicPartition
+	if err == nil {
+		quorum, err = client.QuorumState(res)
 	}
-	res, err := client.SendWhole[*kmsg.DescribeQuorumResponse](ctx, c, "describeMetadataQuorum", source, req)
-	if err != nil {
-		m.addGap("whether the controllers keep their majority: %v", explain(err, "DESCRIBE on the cluster"))
+	m.setVoters(quorum, err)
+}
+
+func (m *measurement) setVoters(quorum kmsg.DescribeQuorumResponseTopicPartition, err error) {
+	const what = "whether the controllers keep their majority"
+	if errors.Is(err, kerr.UnsupportedVersion) {
+		m.addGap("%s: the cluster uses ZooKeeper, or is too old to list them", what)
 		return
 	}
-	for _, t := range res.Topics {
-		for _, p := range t.Partitions {
-			for _, voter := range p.CurrentVoters {
-				m.Voters = append(m.Voters, voter.ReplicaID)
-			}
+	if err != nil {
+		m.LacksState = true
+		m.addGap("%s: %v", what, explain(err, "DESCRIBE on the cluster"))
+		return
+	}
+	var nowMs int64 // on the leader's clock; 0 before Apache Kafka 3.3, which reports no times
+	for _, node := range slices.Concat(quorum.CurrentVoters, quorum.Observers) {
+		nowMs = max(nowMs, node.LastFetchTimestamp)
+	}
+	for _, voter := range quorum.CurrentVoters {
+		m.Voters = append(m.Voters, voter.ReplicaID)
+		if voter.ReplicaID != quorum.LeaderID && nowMs-voter.LastFetchTimestamp > voterSilence.Milliseconds() {
+			m.DownVoters = append(m.DownVoters, voter.ReplicaID)
 		}
-	}
-	apart := slices.Sorted(slices.Values(m.Voters))
-	hasZones := false
-	for _, b := range m.Brokers {
-		apart, hasZones = balance.Without(apart, b.ID), hasZones || b.Zone != ""
-	}
-	if hasZones && len(apart) > 0 {
-		m.addGap("the zones of the controllers without a broker (%s); each loss must leave a majority", cli.Some(apart))
 	}
 }
 
@@ -282,6 +311,7 @@ func (m *measurement) setReads(l load.Load) {
 		}
 	}
 	if len(cut) > 0 {
+		m.LacksReads = true
 		slices.Sort(cut)
 		m.addGap("the reads beyond the %d busiest topics of %s; --consumers states them",
 			reportedTopics, nameBrokers(cut))

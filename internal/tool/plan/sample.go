@@ -62,7 +62,7 @@ func (m *measurement) sample(ctx context.Context, length time.Duration, read reb
 		return sizes, nil
 	}
 	start := time.Now()
-	if err := rebalance.SampleTraffic(ctx, &model, length, readOrSkip); err != nil {
+	if err := rebalance.SampleTraffic(ctx, &model, length, balance.Readings, readOrSkip); err != nil {
 		return err
 	}
 	m.sampled = time.Since(start)
@@ -85,7 +85,7 @@ func (m *measurement) judgeSample(watchers map[int32]*watcher) {
 	for id, w := range watchers {
 		if w.failure != nil {
 			causes[id] = explain(w.failure, "DESCRIBE on the cluster")
-			m.IsUncertain = true
+			m.IsUncertain, m.LacksState = true, true
 		}
 		rate, noise := w.meter.Estimate()
 		rates += float64(rate)

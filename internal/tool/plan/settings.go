@@ -28,7 +28,7 @@ func listTopicKeys() []string {
 	return []string{
 		"cleanup.policy", "retention.ms", "retention.bytes", "segment.ms", "segment.bytes", "file.delete.delay.ms",
 		"remote.storage.enable", "remote.log.copy.disable", "local.retention.ms", "local.retention.bytes",
-		"min.insync.replicas", meaning.ReportCleanupSuspended,
+		"min.insync.replicas", "min.compaction.lag.ms", meaning.ReportCleanupSuspended,
 	}
 }
 
@@ -37,6 +37,7 @@ func (m *measurement) readSettings(ctx context.Context, c *client.Client, source
 	defer cancel()
 	checkMs, err := m.readClusterSettings(limited, c, source)
 	if err != nil {
+		m.LacksState = true
 		m.addGap("the brokers' settings, for which the defaults count: %v",
 			explain(err, "DESCRIBE_CONFIGS on the cluster"))
 	}
@@ -68,7 +69,7 @@ func (m *measurement) readSettings(ctx context.Context, c *client.Client, source
 	limited, cancel = context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	if err := c.CheckTopicsVisible(limited, source); err != nil {
-		m.IsUncertain = true
+		m.IsUncertain, m.LacksState = true, true
 		m.addGap("topics that ACLs may hide: %v", err)
 	}
 }
@@ -117,7 +118,8 @@ func parseTopic(name string, values client.ConfigValues, checkMs int64) sizing.T
 	t := sizing.Topic{
 		MinISR: int(max(parseNumber(values["min.insync.replicas"], 1), 1)),
 		// The share coordinator trims its topic itself.
-		IsCompacted: cleanup.Compact || name == "__share_group_state",
+		IsCompacted:     cleanup.Compact || name == "__share_group_state",
+		CompactionLagMs: parseNumber(values["min.compaction.lag.ms"], 0),
 		IsTiered: config.IsTrue(values["remote.storage.enable"]) &&
 			!config.IsTrue(values["remote.log.copy.disable"]),
 	}

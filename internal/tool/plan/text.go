@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"weir/internal/cli"
@@ -100,24 +101,15 @@ func (r *result) tabulateDisks() cli.Table {
 		if disks[d.Broker] > 1 {
 			name += " " + d.Dirs[0]
 		}
-		future := func(used sizing.Figure) string {
-			if !d.Size.IsKnown() {
-				return qualify(formatBytes(used), r.IsLowerBound)
-			}
-			return qualify(formatPart(used/d.Size), r.IsLowerBound)
-		}
-		cells := []string{future(d.AtRetention)}
+		row := []any{name, formatBytes(d.Size), formatUse(d.Now, d.Size)}
 		if r.o.Growth > 0 {
-			cells = append(cells, future(d.AfterGrowth))
+			row = append(row, qualify(formatUse(d.AtRetention, d.Size), r.IsLowerBound))
 		}
+		last := qualify(formatUse(d.AfterGrowth, d.Size), r.IsLowerBound)
 		if d.Fits == sizing.No {
-			cells[len(cells)-1] += ": too full"
+			last += ": too full"
 		}
-		row := []any{name, formatBytes(d.Size), formatPart(d.Now / d.Size)}
-		for _, cell := range cells {
-			row = append(row, cell)
-		}
-		t.Add(row...)
+		t.Add(append(row, last)...)
 	}
 	t.Rows = shorten(t.Rows)
 	return t
@@ -152,6 +144,8 @@ func describeWrites(l sizing.Loss) string {
 		return "stop: too few controllers"
 	case l.Stopped > 0:
 		return "stop on " + countPartitions(l.Stopped)
+	case l.Condition != "":
+		return "only if " + string(l.Condition)
 	case l.WritesGoOn == sizing.Unknown:
 		return notMeasured
 	}
@@ -174,7 +168,7 @@ func (r *result) describeRebuild(l sizing.Loss) string {
 	switch {
 	case l.Stranded > 0:
 		return fmt.Sprintf("no broker for %d of %d", l.Stranded, l.Stranded+l.Rebuilt)
-	case l.Rebuilt == 0:
+	case l.RebuiltFits == sizing.Yes && l.Rebuilt == 0:
 		return "none"
 	case l.RebuiltFits == sizing.Yes:
 		return "fit: " + use
@@ -245,16 +239,37 @@ func (r *result) conclude() string {
 	case need.Brokers > present:
 	case slices.ContainsFunc(r.Disks, func(d sizing.Disk) bool { return d.Fits == sizing.No }):
 		text += " A disk gets too full unless replicas move: see weir rebalance."
-	case need.CanRemove == sizing.Yes && slices.Contains(r.m.Voters, need.Removable):
-		text += fmt.Sprintf(" Broker %d could be removed, but its node is also a controller.", need.Removable)
 	case need.CanRemove == sizing.Yes:
-		text += fmt.Sprintf(" Broker %d could be removed.", need.Removable)
+		text += r.describeRemoval()
 	case need.CanRemove == sizing.Unknown:
 		text += " Too little was measured to say whether one could be removed."
 	default:
 		text += " None can be removed."
 	}
 	return text
+}
+
+// describeRemoval has its conditions in the same sentence, because an operator may read no further.
+func (r *result) describeRemoval() string {
+	var conditions []string
+	if r.o.Capacity > 0 {
+		conditions = append(conditions, "each broker has "+bytes(r.o.Capacity))
+	}
+	if slices.ContainsFunc(r.Topics, func(t sizing.TopicUsage) bool {
+		return t.Limit == sizing.ByCompaction && t.Rate > 0 && !strings.HasPrefix(t.Topic, "__")
+	}) {
+		conditions = append(conditions, "the compacted topics do not grow")
+	}
+	if slices.Contains(r.m.Voters, r.Need.Removable) {
+		conditions = append(conditions, "its controller stays or is replaced")
+	} else if len(r.m.Voters) == 0 {
+		conditions = append(conditions, "its node runs no controller")
+	}
+	text := fmt.Sprintf(" Broker %d could be emptied and removed", r.Need.Removable)
+	if len(conditions) > 0 {
+		text += ", if " + strings.Join(conditions, " and ")
+	}
+	return text + "."
 }
 
 func countPartitions(n int) string {
@@ -290,6 +305,13 @@ func formatRate(f sizing.Figure) string {
 		return notMeasured
 	}
 	return bytes(float64(f)) + "/s"
+}
+
+func formatUse(used, size sizing.Figure) string {
+	if !size.IsKnown() {
+		return formatBytes(used)
+	}
+	return formatPart(used / size)
 }
 
 // formatPart rounds up, so that what does not fit never shows as 100 %.
