@@ -21,7 +21,7 @@ const (
 	unknownKeyInterval = 10 * time.Second
 	// fileInterval is the longest time for which a key file is not read again.
 	fileInterval = time.Second
-	// reloadWait is how long a login with an unknown key id waits for a reload.
+	// reloadWait is how long a login waits for a reload before it uses the old keys.
 	reloadWait = 3 * time.Second
 	// warningInterval is how often a lasting failure is logged.
 	warningInterval = time.Minute
@@ -99,7 +99,7 @@ func (k *KeySet) find(ctx context.Context, id string) []jose.JSONWebKey {
 	return k.matching(id)
 }
 
-// awaitReload starts a reload if one is due, and waits briefly for it unless the key id is known.
+// awaitReload starts a reload if one is due, and waits briefly for it if the login needs it.
 func (k *KeySet) awaitReload(ctx context.Context, id string) {
 	if done := k.reloadIfDue(ctx, id); done != nil {
 		ctx, cancel := context.WithTimeout(ctx, reloadWait)
@@ -145,8 +145,9 @@ func (k *KeySet) reloadIfDue(ctx context.Context, id string) <-chan struct{} {
 		return nil
 	}
 	done := k.startReload(context.WithoutCancel(ctx)) // the endpoint's timeout ends it
-	if known || len(k.keys) == 0 && k.backoff.Last() > 0 {
-		return nil // a slow or failing provider must not slow logins down
+	// A slow or failing provider must not slow logins down. A file is quick to read, and may have withdrawn the key.
+	if known && !k.endpoint.IsFile() || (known || len(k.keys) == 0) && k.backoff.Last() > 0 {
+		return nil
 	}
 	return done
 }

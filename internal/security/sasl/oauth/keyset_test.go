@@ -11,6 +11,8 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"net/url"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -87,6 +89,19 @@ func TestOnlyUnknownKeysWaitForAReloadThatHangs(t *testing.T) {
 	released <- struct{}{}
 	if len(set.find(t.Context(), "next")) != 1 {
 		t.Error("the new key is not found")
+	}
+}
+
+func TestTheFirstLoginSeesThatAFileHasWithdrawnItsKey(t *testing.T) {
+	c, path := newClock(), t.TempDir()+"/keys.json"
+	check(t, os.WriteFile(path, keySetJSON(t, newKey(t, "old")), 0o600))
+	e := Endpoint{URL: &url.URL{Scheme: "file", Path: path}, Clock: c}
+	set, err := LoadKeySet(t.Context(), e, time.Hour, slog.New(slog.DiscardHandler))
+	check(t, err)
+	check(t, os.WriteFile(path, keySetJSON(t, newKey(t, "new")), 0o600))
+	c.Advance(fileInterval)
+	if len(set.find(t.Context(), "old")) != 0 {
+		t.Error("the withdrawn key is accepted")
 	}
 }
 
