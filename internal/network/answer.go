@@ -166,7 +166,9 @@ func (c *Conn) flush() error {
 		return nil
 	}
 	c.transfers.Add(1)
+	c.sendQueue.beginResponse(int64(len(c.out)), nil)
 	err := c.send(c.out)
+	c.sendQueue.endResponse()
 	c.transfers.Add(-1)
 	if c.out = c.out[:0]; cap(c.out) > keepOut {
 		c.out = nil

@@ -99,17 +99,14 @@ func (c *Conn) Reserve(n int64) error {
 // stay within a quarter of the budget.
 func (s *Server) Charge(n int64) { s.budget.general.add(n) }
 
-// reclaim makes a stalled request return its allocation: a parked one responds early, and a slow peer is disconnected.
+// reclaim makes a stalled request return its allocation: a parked one responds early, and a slow transfer ends.
 func (c *Conn) reclaim() {
 	if c.transfers.Load() == 0 {
 		c.mu.Lock()
 		c.interrupt(fmt.Errorf("%w: %w", errReclaimed, context.DeadlineExceeded))
 		c.mu.Unlock()
-	} else if c.life.Err() == nil {
-		if c.Protocol() == Plaintext || c.principal.Load() != nil { // a login reports its own end
-			c.report(errReclaimed)
-		}
-		c.kill(errReclaimed)
+	} else {
+		c.endTransfer(errReclaimed)
 	}
 }
 

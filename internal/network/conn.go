@@ -69,7 +69,8 @@ type Conn struct {
 	interrupt  context.CancelCauseFunc // of handlerCtx; guarded by mu
 	progress   atomic.Uint64           // counts reads, writes and grants of memory
 	transfers  atomic.Int32            // frames being read or written
-	sending    atomic.Bool             // a response has begun to leave, and the socket has not taken all of it
+
+	sendingSince atomic.Int64 // clock.Nanos when the latest piece of a response began to leave; 0 between responses
 
 	// owed counts answers not yet written. Only the reader raises it; while it is 0 the reader writes answers itself,
 	// otherwise only the writer goroutine touches the fields under "writing".

@@ -169,7 +169,7 @@ type occupant struct {
 	siblings   int  // connections of its address, itself included
 	dominant   bool // its address has a crowd, and more than a quarter of all connections
 	node       bool
-	inUse      bool // it is new, has a request in progress, or has just had one
+	inUse      bool // it is new, has just had a request, or has one in progress that it has not left unread
 	writing    bool // it awaits the response to a Produce, so its client would send those records again
 	served     bool // it has sent a request
 	loggingIn  bool
@@ -188,9 +188,10 @@ func (s *Server) occupants(listeners []string) []occupant {
 			if c.needsDisk.Load() {
 				recent = now - int64(idleAfter)
 			}
+			busy := c.executing.Load() || c.owed.Load() > 0 || c.transfers.Load() > 0
 			all = append(all, occupant{
 				conn: c, address: addrOf(c.RemoteAddr()), node: c.fromNode.Load(), served: c.served.Load(), lastActive: last,
-				inUse:     last > recent || c.executing.Load() || c.owed.Load() > 0 || c.transfers.Load() > 0,
+				inUse:     last > recent || busy && c.unreadFor(now) < idleAfter,
 				loggingIn: c.Protocol() != Plaintext && c.principal.Load() == nil,
 				writing:   c.produces.Load() && (c.executing.Load() || c.owed.Load() > 0),
 			})

@@ -18,6 +18,9 @@
 // A connection closes after the earlier answers have left: on a bad frame, on wire.Fail, at the end of the peer's
 // stream. It closes at once when writing fails or the server's patience at shutdown ends.
 //
+// sendqueue.go limits what the kernel queues for a peer. unread.go ends the responses of peers that do not read, if the
+// node needs their memory or files back, or stops.
+//
 // # Secured listeners
 //
 // Before its first request a connection completes the TLS handshake and the SASL login (login.go). session.go is the SASL state
@@ -32,7 +35,7 @@
 //
 // # Lock order
 //
-// Server.mu or overflow.mu, then Conn.mu. admission.mu, hangups.mu, halfOpen.mu, handshakeQueue.mu, ipRates.mu and
-// memoryPool.mu are leaves.
+// Server.mu or overflow.mu, then Conn.mu. admission.mu, hangups.mu, halfOpen.mu, handshakeQueue.mu, ipRates.mu,
+// sendQueue.mu and memoryPool.mu are leaves.
 // None is held while reading, writing or executing. transport.mu orders the writes of one TLS connection.
 package network

@@ -22,8 +22,8 @@ const (
 	maxPendingSyncs = 512
 	// sendfileMin is the smallest region worth a system call of its own.
 	sendfileMin = 32 << 10
-	// defaultWriteTimeout is how long a peer may take to accept the next writeChunk bytes of an answer.
-	defaultWriteTimeout = 60 * time.Second
+	// The default of WriteTimeout lies between these. The longest stands for never.
+	shortestWriteTimeout, longestWriteTimeout = time.Minute, 10 * 365 * 24 * time.Hour
 	// defaultLoginTimeout is the longest that Kafka's clients try to set up a connection (socket.connection.setup.timeout.max.ms).
 	defaultLoginTimeout = 30 * time.Second
 	// The default of MaxHalfOpen lies between these. It should exceed most rushes, because nodes wait at it too.
@@ -85,7 +85,7 @@ type Options struct {
 	// SendBuffer and ReceiveBuffer are socket.send.buffer.bytes and socket.receive.buffer.bytes; 0 or less: the
 	// system's choice.
 	SendBuffer, ReceiveBuffer int
-	// WriteTimeout is how long a peer may take to accept the next part of an answer; 0: 60 s.
+	// WriteTimeout is how long a peer may take to accept the next writeChunk bytes of a response; 0: as IdleTimeout.
 	WriteTimeout time.Duration
 	// LoginTimeout is how long the TLS handshake and the SASL login may take together; 0: 30 s.
 	LoginTimeout time.Duration
@@ -110,7 +110,7 @@ func (o *Options) validate() error {
 		names[l.Name] = true
 	}
 	if o.WriteTimeout == 0 {
-		o.WriteTimeout = defaultWriteTimeout
+		o.WriteTimeout = chooseWriteTimeout(o.IdleTimeout)
 	}
 	if o.QuotaWindow == (quota.Window{}) {
 		o.QuotaWindow = quota.Window{Samples: 11, SampleMs: 1000}
@@ -122,4 +122,12 @@ func (o *Options) validate() error {
 		o.MaxHalfOpen = int(min(max(DefaultBudget()/loginAllowance, fewestHalfOpen), mostHalfOpen))
 	}
 	return nil
+}
+
+// chooseWriteTimeout gives a client that does not read at least as long as one that does not ask, as Kafka does.
+func chooseWriteTimeout(idle time.Duration) time.Duration {
+	if idle <= 0 || idle > longestWriteTimeout {
+		return longestWriteTimeout
+	}
+	return max(idle+idle/15, shortestWriteTimeout) // armWrite may give a sixteenth less
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"weir/internal/base/clock"
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/wire"
 )
@@ -37,9 +38,9 @@ type sendOp struct {
 // armWrite gives the peer WriteTimeout from now, moving the deadline only when a sixteenth of it has passed.
 func (c *Conn) armWrite() error {
 	c.progress.Add(1)
-	c.sending.Store(true)
 	patience := c.srv.o.WriteTimeout
 	now := c.srv.o.Clock.Now()
+	c.sendingSince.Store(clock.Nanos(now))
 	if c.writeDeadline.Sub(now) >= patience-patience/16 {
 		return nil
 	}
@@ -55,8 +56,7 @@ func (c *Conn) send(b []byte) (err error) {
 		err = c.sendAll(b)
 	}
 	if err == nil {
-		c.sending.Store(false)
-		c.sendQueue.endResponse()
+		c.sendingSince.Store(0)
 	}
 	return err
 }
@@ -93,7 +93,9 @@ func (c *Conn) writeFetch(h wire.Header, r wire.RegionResponse) error {
 	if err := r.Encode(g, h); err != nil {
 		return err
 	}
+	c.sendQueue.beginResponse(g.Size, g.Parts)
 	defer func() {
+		c.sendQueue.endResponse()
 		g.Reset()
 		if cap(g.Buf) > keepOut {
 			*g = wire.Gather{}

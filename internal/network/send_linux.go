@@ -47,6 +47,13 @@ func limitUnsent(tcp *net.TCPConn, n int) {
 	_ = raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, n) })
 }
 
+// mayBeDeleted reports whether an open file has no name any more, or the system does not tell.
+func mayBeDeleted(f fder) bool {
+	var stat unix.Stat_t
+	err := unix.Fstat(int(f.Fd()), &stat)
+	return err != nil || stat.Nlink == 0
+}
+
 // sendfileStep sends c.op.left bytes; false means that the socket is full.
 func (c *Conn) sendfileStep(fd uintptr) bool {
 	op := &c.op

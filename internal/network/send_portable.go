@@ -17,6 +17,9 @@ func measureRoundTrip(*net.TCPConn) time.Duration { return 0 }
 // limitUnsent leaves the send queue to the kernel.
 func limitUnsent(*net.TCPConn, int) {}
 
+// mayBeDeleted does not find out. Without limitUnsent, only responses that exceed the send buffer are affected.
+func mayBeDeleted(fder) bool { return true }
+
 // setCork is never called, as c.raw is nil.
 func (*Conn) setCork(bool) error { return errors.ErrUnsupported }
 

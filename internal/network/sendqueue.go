@@ -2,8 +2,11 @@ package network
 
 import (
 	"net"
-	"os"
+	"sync"
 	"time"
+
+	"weir/internal/base/vfs"
+	"weir/internal/protocol/wire"
 )
 
 // The range of the limit on what waits in a socket for the peer's window. Bytes in flight do not count.
@@ -11,6 +14,9 @@ const (
 	minUnsentBytes = 256 << 10
 	maxUnsentBytes = 1 << 30 // more than a kernel is likely to allow
 )
+
+// usualSendBuffer is the most that Linux queues for a socket by default (net.ipv4.tcp_wmem).
+const usualSendBuffer = 4 << 20
 
 // chooseUnsentLimit returns the limit with which each response begins. A short queue slows a long link, so it grows
 // with each millisecond of the round trip.
@@ -23,8 +29,13 @@ func chooseUnsentLimit(roundTrip time.Duration) int64 {
 type sendQueue struct {
 	socket *net.TCPConn // nil if the queue is not limited
 	first  int64        // the limit when a response begins
-	limit  int64
-	taken  int64 // by the socket, of the current response
+
+	mu    sync.Mutex
+	limit int64
+	// Of the current response:
+	size  int64
+	taken int64 // by the socket
+	parts []wire.Part
 }
 
 // open gives a socket a fixed send buffer. With 0 it leaves the buffer to the kernel, and limits the queue.
@@ -33,37 +44,65 @@ func (q *sendQueue) open(socket *net.TCPConn, bufferBytes int) error {
 		return socket.SetWriteBuffer(bufferBytes)
 	}
 	q.socket, q.first = socket, chooseUnsentLimit(measureRoundTrip(socket))
-	q.setLimit(q.first)
+	q.endResponse()
 	return nil
+}
+
+// beginResponse announces a response. Its files must stay open until endResponse.
+func (q *sendQueue) beginResponse(size int64, parts []wire.Part) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.size, q.taken, q.parts = size, 0, parts
 }
 
 // add counts n more bytes of a response. They raise the limit to half their sum, which is at most what has left.
 func (q *sendQueue) add(n int64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
 	q.taken += n
 	if half := min(q.taken/2, maxUnsentBytes); half >= 2*q.limit {
-		q.setLimit(half)
+		q.setLimitLocked(half)
 	}
 }
 
 func (q *sendQueue) endResponse() {
-	q.taken = 0
-	q.setLimit(q.first)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.size, q.taken, q.parts = 0, 0, nil
+	q.setLimitLocked(q.first)
 }
 
-func (q *sendQueue) setLimit(n int64) {
+// acceptRest lets the kernel take the rest of the current response. It returns false if that is too large, or if the
+// limit is not what holds it back.
+func (q *sendQueue) acceptRest() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.socket == nil || q.limit == maxUnsentBytes || q.size == 0 || q.size-q.taken > usualSendBuffer {
+		return false
+	}
+	q.setLimitLocked(maxUnsentBytes) // this wakes the writer
+	return true
+}
+
+// acquireFiles returns the files of the current response, which the caller must release.
+func (q *sendQueue) acquireFiles() (files []vfs.Region) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, p := range q.parts {
+		if p.Region.File == nil {
+			continue
+		}
+		acquired := p.Region.File.Acquire()
+		if acquired {
+			files = append(files, p.Region)
+		}
+	}
+	return files
+}
+
+func (q *sendQueue) setLimitLocked(n int64) {
 	if q.socket != nil && n != q.limit {
 		q.limit = n
 		limitUnsent(q.socket, int(n))
-	}
-}
-
-func isTooSlow(cause error) bool { return isAny(cause, os.ErrDeadlineExceeded, errReclaimed) }
-
-// discardIfStuck makes the close a reset if the peer has stopped reading within a response, which can then never be
-// completed. After any other close the kernel keeps the queued responses, and goes on sending them.
-func (c *Conn) discardIfStuck(cause error) {
-	tcp, ok := c.socket.(*net.TCPConn)
-	if ok && c.sending.Load() && isTooSlow(cause) {
-		_ = tcp.SetLinger(0) // it fails only if the connection has ended already
 	}
 }

@@ -174,6 +174,68 @@ func TestAConsumerWhoseMemoryIsReclaimedIsReset(t *testing.T) {
 	}
 }
 
+// stall returns a connection whose client seems not to have read for d.
+func (s sender) stall(t *testing.T, d time.Duration) *Conn {
+	c := <-s.conns
+	for awaitFullQueue(t, c) < minUnsentBytes/2 {
+		t.Log("the queue is still filling")
+	}
+	c.sendingSince.Add(-int64(d))
+	return c
+}
+
+func (s sender) deleteFile(t *testing.T) {
+	if err := os.Remove(s.file.Name()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestAResponseThatFitsInTheKernelOutlivesItsMemoryAndFile(t *testing.T) {
+	t.Parallel()
+	for _, withTLS := range []bool{false, true} {
+		for _, deleted := range []bool{false, true} {
+			s, nc := startSender(t, 1<<20, withTLS, func(*Options) {})
+			c := s.stall(t, unreadIfDeleted)
+			if deleted {
+				s.deleteFile(t)
+				s.endUnread()
+			} else {
+				c.reclaim()
+			}
+			select {
+			case <-s.file.closed:
+			case <-time.After(5 * time.Second):
+				t.Fatalf("with TLS %t and deletion %t, the file is still open", withTLS, deleted)
+			}
+			wantAnswers(t, nc, 1)
+			if limit := readUnsentLimit(t, c); int64(limit) != c.sendQueue.first {
+				t.Errorf("the limit is %d after the response", limit)
+			}
+		}
+	}
+}
+
+func TestALargeResponseIsCutOnlyIfItLongHoldsADeletedFile(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		unread         time.Duration
+		deleted, reset bool
+	}{{time.Hour, false, false}, {unreadIfDeleted / 2, true, false}, {unreadIfDeleted, true, true}} {
+		s, nc := startSender(t, 8<<20, false, func(*Options) {})
+		s.stall(t, tc.unread)
+		if tc.deleted {
+			s.deleteFile(t)
+		}
+		s.endUnread()
+		if tc.reset {
+			wantReset(t, nc)
+		} else {
+			wantAnswers(t, nc, 1)
+		}
+		<-s.file.closed
+	}
+}
+
 // The response is complete, but most of it is still in the kernel when the connection closes.
 func TestOtherClosesDeliverWhatIsQueued(t *testing.T) {
 	t.Parallel()

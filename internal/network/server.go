@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/wake"
 )
 
 // Causes of a cancelled request context. A stopping server still sends responses, so its cause wraps context.Canceled,
@@ -189,6 +190,7 @@ func (s *Server) Start() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.mu.accepts = true
+	s.accepting.Go(s.watchUnread)
 	for _, b := range s.mu.listeners {
 		s.accepting.Go(func() { s.accept(b) })
 	}
@@ -358,6 +360,10 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		s.serving.Wait()
 		close(done)
 	}()
+	for !wake.IsClosed(done) && ctx.Err() == nil {
+		s.endUnread()
+		clock.WaitAtMost(ctx, s.o.Clock, done, unreadAtStop/4)
+	}
 	var err error
 	select {
 	case <-done:
