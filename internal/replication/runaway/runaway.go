@@ -78,6 +78,7 @@ type Verdict struct {
 type Judge struct {
 	isCounting bool
 	lastMs     int64
+	mostRoom   int64 // since the count began
 	accounts   map[uuid.UUID]*account
 }
 
@@ -104,6 +105,9 @@ func (j *Judge) Step(nowMs int64, d Disk) (verdicts []Verdict) {
 	limit := d.Total / startBelow
 	if len(j.accounts) > 0 && j.isCounting {
 		limit = d.Total / forgetAbove
+	}
+	if len(j.accounts) == 0 || !j.isCounting || d.Room > j.mostRoom {
+		j.mostRoom = d.Room
 	}
 	j.isCounting = d.Room < limit && holdsMostlyLogs(d.Total, d.Logs)
 	elapsedMs := nowMs - j.lastMs
@@ -137,7 +141,9 @@ func (j *Judge) findLevel(a *account, t Topic, d Disk) Level {
 	least := d.Total / leastGrowth
 	limit := max(d.Room, least)
 	grown := a.sumGrowth()
-	if !j.isCounting || 2*grown <= limit {
+	// XFS sets space aside for growing files. Growth into that space takes no room.
+	taken := j.mostRoom - d.Room
+	if !j.isCounting || 2*min(grown, taken) <= limit {
 		return Free
 	}
 	// A topic is a suspect for one reading first, in which it is examined and early retention can help.
@@ -148,7 +154,7 @@ func (j *Judge) findLevel(a *account, t Topic, d Disk) Level {
 	if d.Room <= 0 && a.level == Suspect {
 		return Suspect
 	}
-	kept := grown - max(a.sumSurplusGrowth(), 0)
+	kept := min(grown-max(a.sumSurplusGrowth(), 0), taken)
 	switch {
 	case kept <= limit || a.levelsOffWithin(t, d.Room):
 		return Suspect

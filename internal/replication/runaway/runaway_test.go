@@ -136,6 +136,31 @@ func TestBlocksThatAreReservedForRootCauseNoRefusal(t *testing.T) {
 	requireAdmitted(t, d, topic)
 }
 
+func TestGrowthIntoPreallocatedSpaceIsNotRefused(t *testing.T) {
+	d := newFillingDisk()
+	topic := d.add("topic", 1, 20*mb, keep(-1, -1))
+	d.leave(volume, 1)
+	for range 600 {
+		d.others -= 20 * mb * stepMs / 1000
+		d.step()
+	}
+	requireAdmitted(t, d, topic)
+	d.run(hourMs)
+	requireStopped(t, d, 0.45, 0.55, topic)
+}
+
+// The rate of the moment suggests a ceiling that does not fit, but as much expires as is written.
+func TestSawtoothWithACycleIsNotRefused(t *testing.T) {
+	d := newModelDisk()
+	d.addArchive(500 * gb)
+	steady := d.add("steady", 60, 17*mb, keep(-1, 2*hourMs))
+	d.noise = func() float64 { return 0.25 + 1.5*float64(d.nowMs/hourMs%2) }
+	d.run(8 * hourMs)
+	d.total, d.others = volume, volume-d.peak-gb
+	d.run(4 * hourMs)
+	requireAdmitted(t, d, steady)
+}
+
 func TestRunawayIsRefusedUntilThereIsRoom(t *testing.T) {
 	for name, makeRoom := range map[string]func(*modelDisk, *modelTopic){
 		"a larger disk":       func(d *modelDisk, _ *modelTopic) { d.total += 50 * gb },
