@@ -37,7 +37,6 @@ func (h *History) Forecast(total, room int64) Forecast {
 	if h.topics == nil {
 		return Forecast{}
 	}
-	nowMs := h.total.last().atMs
 	f := Forecast{WatchedMs: h.total.lengthMs()}
 	if total <= 0 {
 		return f
@@ -47,15 +46,18 @@ func (h *History) Forecast(total, room int64) Forecast {
 	margin := min(room/10, total/40)
 	var trends []trend
 	for _, periodMs := range h.listPeriods() {
-		found, fullInMs := h.predict(nowMs, periodMs, float64(room), float64(margin))
 		// A longer period measures better, unless the growth has clearly quickened since.
-		if fullInMs > 0 && (f.FullInMs == 0 || fullInMs < f.FullInMs/2) {
+		beatMs := int64(math.MaxInt64)
+		if f.FullInMs > 0 {
+			beatMs = f.FullInMs / 2
+		}
+		found, fullInMs := h.predict(periodMs, beatMs, float64(room), float64(margin))
+		if fullInMs > 0 && fullInMs < beatMs {
 			trends, f.FullInMs, f.PeriodMs = found, fullInMs, recentPart(periodMs)
 		}
 	}
 	if f.FullInMs == 0 {
-		f.PeriodMs = h.findRecentGrowth(total)
-		trends = h.listTrends(nowMs, f.PeriodMs)
+		return h.explainPast(total, room)
 	}
 	f.nameTopics(trends)
 	return f
@@ -84,22 +86,32 @@ type trend struct {
 	topic   *topicHistory
 	grown   float64
 	ceiling float64 // may be infinite
+	sent    float64 // per second, whatever was deleted
 	share   float64 // its part of the disk's growth
 	rate    float64 // per millisecond
 	weight  float64 // by which the topics are ranked
+
+	stoppedMs int64
+	isSettled bool
 }
 
 // room returns how much more retention lets the topic grow.
 func (t trend) room() float64 { return max(t.ceiling-float64(t.topic.InSync.Size), 0) }
 
-// predict returns the time until the disk is full, or 0 if the period does not predict that.
-func (h *History) predict(nowMs, periodMs int64, room, margin float64) (trends []trend, fullInMs int64) {
+// predict returns the time until the disk is full. That is 0 if the period predicts none, or none below beatMs.
+func (h *History) predict(periodMs, beatMs int64, room, margin float64) (trends []trend, fullInMs int64) {
+	nowMs := h.total.last().atMs
 	thirds := h.measureRates(nowMs, periodMs/3, 3)
 	atMost := thirds[0] * float64(min(timeTrust*periodMs, horizonMs))
 	if room <= 0 || atMost < room-margin || h.hasSlowedDown(nowMs, periodMs) {
 		return nil, 0
 	}
 	recentMs := recentPart(periodMs)
+	// The median is right if the growth changed in the middle third, and the mean if it comes in steps.
+	netRate := max(thirds[1], h.total.measureGrowth(nowMs-recentMs, nowMs)/float64(recentMs))
+	if (room-margin)/netRate >= float64(beatMs) { // this saves a pass over all topics
+		return nil, 0
+	}
 	trends = h.listTrends(nowMs, recentMs)
 	var gross float64
 	for _, t := range trends {
@@ -111,13 +123,10 @@ func (h *History) predict(nowMs, periodMs int64, room, margin float64) (trends [
 	if h.expectGrowth(trends, periodMs, atMost) < room-margin {
 		return nil, 0
 	}
-
-	// The median is right if the growth changed in the middle third, and the mean if it comes in steps.
-	netRate := max(thirds[1], h.total.measureGrowth(nowMs-recentMs, nowMs)/float64(recentMs))
 	for i, t := range trends {
 		trends[i].rate = t.share * netRate
 	}
-	ms := findTimeToFill(trends, room)
+	ms := min(findTimeToFill(trends, room, margin), horizonMs)
 	for i, t := range trends {
 		trends[i].weight = min(t.rate*ms, t.room())
 	}
@@ -177,7 +186,7 @@ func (h *History) listTrends(nowMs, periodMs int64) (trends []trend) {
 		if t.exceedsRetention() {
 			ceiling = math.Inf(1)
 		}
-		trends = append(trends, trend{topic: t, grown: grown, ceiling: ceiling, weight: grown})
+		trends = append(trends, trend{topic: t, grown: grown, ceiling: ceiling, sent: rate, weight: grown})
 	}
 	return trends
 }
@@ -194,8 +203,9 @@ func (t *topicHistory) exceedsRetention() bool {
 	return float64(t.InSync.Size) > tolerance*t.Retention.Ceiling(rate, t.InSync.Count)
 }
 
-// findTimeToFill returns the milliseconds until the topics have taken the room, or have all levelled off.
-func findTimeToFill(trends []trend, room float64) float64 {
+// findTimeToFill returns the milliseconds until the topics have taken the room, or one has levelled off within the
+// margin. The time that a trickle then needs for the rest would hide the danger.
+func findTimeToFill(trends []trend, room, margin float64) float64 {
 	levelsInMs := func(t trend) float64 { return t.room() / t.rate }
 	slices.SortStableFunc(trends, func(a, b trend) int { return cmp.Compare(levelsInMs(a), levelsInMs(b)) })
 	var rate, ms float64
@@ -209,34 +219,21 @@ func findTimeToFill(trends []trend, room float64) float64 {
 		ms = levelsInMs(t)
 		room -= t.room()
 		rate -= t.rate
-	}
-	return ms
-}
-
-// findRecentGrowth returns the time in which the logs took the last tenth of the volume, or as much as they ever did.
-// It is 0 if they have not taken a hundredth.
-func (h *History) findRecentGrowth(total int64) (periodMs int64) {
-	now := h.total.last()
-	most := total / 100
-	for _, p := range slices.Backward(h.total.points) {
-		if grown := now.size - p.size; grown > most {
-			most, periodMs = grown, now.atMs-p.atMs
-		}
-		if most >= total/10 {
+		if room <= margin || rate <= 0 {
 			break
 		}
 	}
-	return periodMs
+	return ms
 }
 
 func (f *Forecast) nameTopics(trends []trend) {
 	slices.SortStableFunc(trends, func(a, b trend) int { return cmp.Compare(b.weight, a.weight) })
 	for i, t := range trends {
-		g := Growth{Topic: t.topic.Name, Size: t.topic.Size, Grown: int64(t.grown)}
-		if t.ceiling < math.MaxInt64/2 {
-			g.Ceiling = int64(t.ceiling)
+		g := Growth{
+			Topic: t.topic.Name, Size: t.topic.Size, Grown: int64(t.grown),
+			StoppedMs: t.stoppedMs, IsSettled: t.isSettled,
 		}
-		if i < maxNamed && t.weight >= minShare*trends[0].weight {
+		if i < maxNamed && t.weight >= minShare*max(trends[0].weight, float64(f.OtherFiles)) {
 			f.Growing = append(f.Growing, g)
 		} else {
 			f.Others.add(g)

@@ -129,7 +129,7 @@ func TestWarningEndsWithItsCause(t *testing.T) {
 	}
 	debug.writes = steadily(fillsIn(1000 * hourMs))
 	d.run(20 * minuteMs)
-	if f := d.forecast(); f.FullInMs > 0 || !slices.Equal(listNames(f), []string{"debug"}) {
+	if f := d.forecast(); f.FullInMs > 0 || !slices.Equal(listUnsettled(f), []string{"debug"}) {
 		t.Errorf("after a quota: %+v", f)
 	}
 
@@ -173,6 +173,34 @@ func TestFullDiskNamesWhatFilledIt(t *testing.T) {
 	f := d.forecast()
 	if f.FullInMs > 0 || !slices.Equal(listNames(f), []string{"debug"}) || f.Growing[0].Size != debug.size {
 		t.Errorf("%+v", f)
+	}
+}
+
+func TestTrickleDoesNotHideATopicThatLevelsOffAtTheEnd(t *testing.T) {
+	debug := newTopic("debug", steadily(fillsIn(10*hourMs))).keepBytes(975 * gb)
+	d := newDisk(debug, newTopic("heartbeats", steadily(1)))
+	d.runUntilUsed(0.7)
+	if f := d.forecast(); f.FullInMs < 2*hourMs || f.FullInMs > 4*hourMs {
+		t.Errorf("%+v", f)
+	}
+}
+
+func TestExtremeSettings(t *testing.T) {
+	values := []int64{-1, 0, 1, math.MaxInt64}
+	for i := range 4 * 4 * 4 {
+		debug := newTopic("debug", steadily(fillsIn(hourMs)))
+		d := newDisk(debug, newTopic("idle", steadily(0)), newTopic("heartbeats", steadily(1)))
+		for range 70 {
+			d.write()
+			d.readings = []Topic{debug.read(), d.topics[1].read(), d.topics[2].read()}
+			slack := max(values[i/16], 0)
+			d.readings[0].Retention = Retention{values[i%4], values[i/4%4], slack, slack, slack, slack}
+			d.history.Record(d.nowMs, d.total-d.room(), d.readings)
+			f := d.forecast()
+			if f.FullInMs < 0 || f.FullInMs > horizonMs || f.OtherFiles < 0 || f.Others.Grown < 0 {
+				t.Fatalf("%+v: %+v", d.readings[0].Retention, f)
+			}
+		}
 	}
 }
 
@@ -220,7 +248,7 @@ func BenchmarkManyTopics(b *testing.B) {
 	b.Run("reading", func(b *testing.B) {
 		for b.Loop() {
 			d.nowMs++
-			d.history.Record(d.nowMs, d.readings)
+			d.history.Record(d.nowMs, d.total-d.room(), d.readings)
 		}
 	})
 	b.Run("forecast", func(b *testing.B) {

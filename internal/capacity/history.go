@@ -1,6 +1,7 @@
 package capacity
 
 import (
+	"cmp"
 	"time"
 
 	"weir/internal/protocol/uuid"
@@ -39,7 +40,9 @@ type Replicas struct {
 
 // History remembers the sizes of one disk's topics. Its zero value is empty. It is not safe for concurrent use.
 type History struct {
-	total      series
+	total      series // the sum of the topics
+	volume     series // all that is on the volume; written is the topics' part of that
+	used       int64  // its last reading, or 0
 	topics     map[uuid.UUID]*topicHistory
 	ordered    []*topicHistory // as in the last reading
 	intervalMs int64           // between the last two readings
@@ -50,10 +53,13 @@ type topicHistory struct {
 	series
 }
 
-// Record takes a reading of all topics on the disk. The times must come from a clock that never jumps.
-func (h *History) Record(nowMs int64, topics []Topic) {
+// Record takes a reading of all topics on the disk, and of the volume's used bytes, which are 0 if they are unknown.
+// The times must come from a clock that never jumps.
+func (h *History) Record(nowMs, used int64, topics []Topic) {
 	if h.topics == nil {
-		h.topics, h.total = map[uuid.UUID]*topicHistory{}, newSeries(nowMs, totalDetail)
+		h.topics = map[uuid.UUID]*topicHistory{}
+		h.total = newSeries(nowMs, totalDetail)
+		h.volume = newSeries(nowMs, totalDetail)
 	} else if nowMs <= h.total.last().atMs {
 		return
 	}
@@ -77,8 +83,12 @@ func (h *History) Record(nowMs int64, topics []Topic) {
 			delete(h.topics, id)
 		}
 	}
+	used = cmp.Or(used, h.used)
+	volumeGrown := used - cmp.Or(h.used, used)
+	h.used = used
 	if h.intervalMs > 0 {
 		h.total.add(nowMs, totalGrown, 0)
+		h.volume.add(nowMs, volumeGrown, totalGrown)
 	}
 }
 

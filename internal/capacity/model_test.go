@@ -170,7 +170,7 @@ func (d *modelDisk) step() {
 	for _, t := range d.topics {
 		d.readings = append(d.readings, t.read())
 	}
-	d.history.Record(d.nowMs, d.readings)
+	d.history.Record(d.nowMs, d.total-d.room(), d.readings)
 }
 
 func (d *modelDisk) run(ms int64) {

@@ -4,7 +4,8 @@
 //	retention.go  the size at which a topic levels off
 //	series.go     one size over time
 //	history.go    the sizes of a disk's topics
-//	forecast.go   what follows from them
+//	forecast.go   when the disk will be full
+//	past.go       what took the last space, if there is no such time
 package capacity
 
 import "time"
@@ -31,10 +32,13 @@ type Forecast struct {
 	FullInMs int64 `json:"fullInMs,omitempty"`
 
 	// Growing has the topics that will fill the disk, the worst first. Without FullInMs, it has those that took the
-	// most recently used space. It is empty if the logs have hardly grown.
+	// most recently used space. It is empty if the logs took hardly any of that.
 	Growing []Growth `json:"growing,omitempty"`
 	// Others sums the growing topics that are too small, too many or not visible to the client.
 	Others Others `json:"others,omitzero"`
+	// OtherFiles is the bytes that anything else took, such as other programs or copies of replicas. It is 0 with
+	// FullInMs.
+	OtherFiles int64 `json:"otherFiles,omitempty"`
 	// PeriodMs is the time, until now, in which the growth was measured.
 	PeriodMs int64 `json:"periodMs,omitempty"`
 }
@@ -42,14 +46,21 @@ type Forecast struct {
 // FullIn returns FullInMs as a duration.
 func (f Forecast) FullIn() time.Duration { return time.Duration(f.FullInMs) * time.Millisecond }
 
-// Growth describes a topic's replicas in one directory. All figures are bytes.
+// Growth describes a topic's replicas in one directory. Its sizes are bytes.
 type Growth struct {
 	Topic string `json:"topic"`
 	Size  int64  `json:"size"`
 	// Grown is the net growth in the period. Copies for moves and for replicas that catch up do not count.
 	Grown int64 `json:"grown"`
-	// Ceiling is the size at which retention will stop the growth, or 0 if nothing will.
-	Ceiling int64 `json:"ceiling,omitempty"`
+	// StoppedMs is the time since the growth ended or slowed to a trickle, or 0 if it goes on.
+	StoppedMs int64 `json:"stoppedMs,omitempty"`
+	// IsSettled is set if the growth needs no action. A topic that stopped only for lack of space is not settled.
+	IsSettled bool `json:"isSettled,omitempty"`
+}
+
+// MeasureRate returns the bytes per second by which a topic grew until it stopped.
+func (f Forecast) MeasureRate(g Growth) float64 {
+	return float64(g.Grown) * 1000 / float64(max(f.PeriodMs-g.StoppedMs, 1))
 }
 
 // Others is a sum over topics.

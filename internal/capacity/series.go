@@ -96,6 +96,26 @@ func (s *series) measureGrowth(fromMs, toMs int64) float64 {
 	return to - from
 }
 
+// findArrival returns the first point from a time on that has a size. It falls back on the last point.
+func (s *series) findArrival(fromMs int64, size float64) point {
+	for _, p := range s.points[s.search(fromMs):] {
+		if float64(p.peak) >= size {
+			return p
+		}
+	}
+	return s.last()
+}
+
+// findPeak returns the largest size between two times, each rounded up to a point.
+func (s *series) findPeak(fromMs, toMs int64) int64 {
+	points := s.points[s.search(fromMs) : s.search(toMs)+1]
+	peak := points[0].size
+	for _, p := range points[1:] {
+		peak = max(peak, p.peak)
+	}
+	return peak
+}
+
 // measureExcess returns by how much the last size exceeds the largest one that is at least so old.
 func (s *series) measureExcess(ageMs int64) float64 {
 	now := s.last()

@@ -2,7 +2,7 @@ package replication
 
 import (
 	"slices"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/internal/base/vfs/space"
@@ -14,12 +14,13 @@ import (
 type sizeHistory struct {
 	// These belong to recordSizes.
 	began, next time.Time
+	history     capacity.History
 
-	mu      sync.Mutex // never held while the disk is used
-	history capacity.History
+	// latest is made at each reading, because that is too costly for each scrape and request. It may be nil.
+	latest atomic.Pointer[capacity.Forecast]
 }
 
-// recordSizes adds a reading to the disk's history, if one is due.
+// recordSizes adds a reading to the disk's history, if one is due, and renews the forecast.
 func (d *disk) recordSizes(now time.Time) {
 	s := &d.sizes
 	if now.Before(s.next) {
@@ -31,9 +32,14 @@ func (d *disk) recordSizes(now time.Time) {
 	topics, replicas := d.readTopics()
 	s.next = now.Add(capacity.ReadingInterval(replicas))
 
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.history.Record(d.o.Clock.Now().Sub(s.began).Milliseconds(), topics)
+	free, total := d.dir.RecordedSpace()
+	used := int64(total) - int64(free)
+	if total > 0 {
+		used = max(used, 1) // 0 would mean unknown
+	}
+	s.history.Record(d.o.Clock.Now().Sub(s.began).Milliseconds(), used, topics)
+	forecast := s.history.Forecast(int64(total), int64(free)-int64(space.Headroom(total)))
+	s.latest.Store(&forecast)
 }
 
 // readTopics sums the disk's replicas by topic.
@@ -74,7 +80,8 @@ func findRetention(t *config.Topic, checkInterval time.Duration) capacity.Retent
 	return r
 }
 
-// ForecastDisks says how full each online directory is, and where it is heading. It never waits for a disk.
+// ForecastDisks says how full each online directory is, and where it is heading. It waits for neither a disk nor a
+// reading. The caller must not change the lists of topics.
 func (m *Manager) ForecastDisks() capacity.Report {
 	var report capacity.Report
 	for _, d := range m.disks.online() {
@@ -86,8 +93,8 @@ func (m *Manager) ForecastDisks() capacity.Report {
 func (d *disk) forecast() capacity.Dir {
 	free, total := d.dir.RecordedSpace()
 	dir := capacity.Dir{Path: d.dir.Path, Total: int64(total), Free: int64(free)}
-	d.sizes.mu.Lock()
-	defer d.sizes.mu.Unlock()
-	dir.Forecast = d.sizes.history.Forecast(dir.Total, dir.Free-int64(space.Headroom(total)))
+	if latest := d.sizes.latest.Load(); latest != nil {
+		dir.Forecast = *latest
+	}
 	return dir
 }

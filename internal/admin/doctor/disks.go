@@ -2,13 +2,16 @@ package doctor
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"math"
 	"slices"
+	"time"
 
 	"weir/internal/admin"
 	"weir/internal/admin/filling"
+	"weir/internal/admin/load"
 	"weir/internal/base/vfs/space"
 	"weir/internal/capacity"
 	"weir/internal/cli"
@@ -17,6 +20,9 @@ import (
 
 // nearlyFull is the used fraction of a disk from which there is no time to lose.
 const nearlyFull = 0.95
+
+// firstLoad is the time after a broker's start in which quick growth is usually a load of initial records.
+const firstLoad = time.Hour
 
 func (c *Cluster) addDisks(b *Broker, resp admin.LogDirs) {
 	if b.AddDirs(resp); c.Disks == nil {
@@ -42,6 +48,12 @@ type shortDisk struct {
 func (d shortDisk) measureUsed() float64 { return 1 - float64(d.Free)/float64(max(d.Total, 1)) }
 
 func (d shortDisk) isFull() bool { return isFull(d.Dir) }
+
+// mayBeLoading reports whether the only sign of trouble is a young broker's forecast.
+func (d shortDisk) mayBeLoading() bool {
+	return d.measureUsed() < space.Filling && d.need == 0 &&
+		d.forecast.FullInMs > 0 && d.forecast.WatchedMs < firstLoad.Milliseconds()
+}
 
 // isFull reports whether a directory refuses records.
 func isFull(d Dir) bool { return d.Total > 0 && uint64(d.Free) < space.Headroom(uint64(d.Total)) }
@@ -96,10 +108,13 @@ func fullDisks(c *Cluster) (out []Finding) {
 	}
 	for _, group := range groups {
 		f := Finding{
-			Severity: Risk, Title: titleDisks(group), Why: c.explainDisks(group), Cures: c.relieveDisks(group),
+			Severity: Advice, Title: titleDisks(group), Why: c.explainDisks(group), Cures: c.relieveDisks(group),
 			Imminent: !group[0].isFull(), namesEffectsOnly: true,
 		}
 		for _, d := range group {
+			if !d.mayBeLoading() { // scripts load a new cluster, and then expect the exit code 0
+				f.Severity = max(f.Severity, Risk)
+			}
 			if d.measureUsed() >= nearlyFull {
 				f.Severity = Broken
 			}
@@ -142,16 +157,18 @@ func (c *Cluster) explainDisks(group []shortDisk) string {
 	if len(group) > 1 {
 		why += fmt.Sprintf(" below %s of broker %d", d.Path, d.broker.ID)
 	}
+	headroom := cli.Size(int64(space.Headroom(uint64(d.Total))))
 	switch {
 	case d.Free == 0: // a broker also reports that when the volume refuses its writes
 		why += " (or its inodes or quota are used up), so the broker takes no more records"
+	case errors.Is(c.Filling.Forecasts[d.broker.ID].Err, load.ErrNoReport):
+		why += fmt.Sprintf("; Weir refuses records below %s, and on Apache Kafka the directory fails at 0 B", headroom)
 	case d.isFull():
 		why += ", so the broker takes no more records"
 	case d.forecast.FullInMs > 0:
 		why += ", which lasts about " + filling.FormatTime(d.forecast.FullInMs)
 	default:
-		headroom := int64(space.Headroom(uint64(d.Total)))
-		why += fmt.Sprintf("; below %s the broker takes no more records", cli.Size(headroom))
+		why += fmt.Sprintf("; below %s the broker takes no more records", headroom)
 	}
 	if d.need > 0 {
 		why += fmt.Sprintf("; moves have yet to copy %s to it", cli.Size(d.need))

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"weir/internal/admin/filling"
 	"weir/internal/admin/load"
@@ -17,34 +16,27 @@ import (
 const (
 	// minBlame is the part of a disk's growth from which a topic or a writer is worth acting on.
 	minBlame = 0.2
-	// freshGrowth is how long growth counts as going on, although the disk is neither full nor forecast to be.
-	freshGrowth = time.Hour
-	// levelShare is the part of its ceiling from which a topic may have levelled off. The ceiling allows for segments.
-	levelShare = 0.8
+	// minMention is the part from which a topic is named as one of several causes.
+	minMention = 0.02
 )
 
-// listGrowing returns the topics that the advice may concern. Without a forecast, the report has those that took the
-// last space, which may have been long ago.
+// listGrowing returns the topics that the advice may concern.
 func (d shortDisk) listGrowing() []capacity.Growth {
-	f := d.forecast
-	if f.FullInMs > 0 {
-		return f.Growing
+	return slices.DeleteFunc(slices.Clone(d.forecast.Growing), func(g capacity.Growth) bool { return g.IsSettled })
+}
+
+// sumGrowth returns the bytes that the topics and other files have taken.
+func (d shortDisk) sumGrowth() int64 {
+	total := d.forecast.Others.Grown + d.forecast.OtherFiles
+	for _, g := range d.forecast.Growing {
+		total += g.Grown
 	}
-	if !d.isFull() && f.PeriodMs > freshGrowth.Milliseconds() {
-		return nil
-	}
-	return slices.DeleteFunc(slices.Clone(f.Growing), func(g capacity.Growth) bool {
-		return g.Ceiling > 0 && float64(g.Size) >= levelShare*float64(g.Ceiling)
-	})
+	return total
 }
 
 // measureBlame returns a topic's part of the disk's growth.
 func (d shortDisk) measureBlame(g capacity.Growth) float64 {
-	total := d.forecast.Others.Grown
-	for _, other := range d.forecast.Growing {
-		total += other.Grown
-	}
-	return float64(g.Grown) / float64(max(total, 1))
+	return float64(g.Grown) / float64(max(d.sumGrowth(), 1))
 }
 
 // sharesCauseWith reports whether the topic that fills d most also fills another disk.
@@ -103,7 +95,7 @@ func (c *Cluster) estimateRatePerLeader(d shortDisk, g capacity.Growth, use *loa
 			leaders[p.Leader] = true
 		}
 	}
-	return max(written, load.PerSecond(g.Grown, d.forecast.PeriodMs)) / float64(max(len(leaders), 1))
+	return max(written, d.forecast.MeasureRate(g)) / float64(max(len(leaders), 1))
 }
 
 // limitWriters returns the quotas that slow the growth. They come first, because a runaway takes any freed space.
@@ -132,7 +124,7 @@ func (c *Cluster) limitWriters(d shortDisk) (fixes []Cure) {
 	}
 	var topics []string
 	for _, g := range d.listGrowing() {
-		if !strings.HasPrefix(g.Topic, "__") && !c.isRestoring(g.Topic) {
+		if d.measureBlame(g) >= minMention && !strings.HasPrefix(g.Topic, "__") && !c.isRestoring(g.Topic) {
 			topics = append(topics, g.Topic)
 		}
 	}
@@ -140,7 +132,7 @@ func (c *Cluster) limitWriters(d shortDisk) (fixes []Cure) {
 		return fixes
 	}
 	return []Cure{{What: "if the growth is a mistake, stop or limit the writers of " + some(topics) +
-		"; weir topic describe lists them, and weir acl deny keeps one out"}}
+		"; weir topic describe lists them, and weir quota set limits one"}}
 }
 
 func (c *Cluster) isRestoring(topic string) bool {

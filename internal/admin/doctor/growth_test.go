@@ -105,6 +105,50 @@ func TestForecastIsOneRiskThatFailsNoHealthCheck(t *testing.T) {
 	}
 }
 
+func TestFirstLoadIsOnlyAdvice(t *testing.T) {
+	isYoung := func(f *capacity.Forecast) { f.WatchedMs = 30_000 }
+	for freeMB, want := range map[int64]Severity{300: Advice, 120: Risk, 40: Broken} {
+		if f := findOnlyDiskFinding(t, withRunaway(freeMB, time.Minute, isYoung)); f.Severity != want {
+			t.Errorf("with %d MB free: %+v", freeMB, f)
+		}
+	}
+}
+
+func TestAdviceForATopicThatWasRefusedHoursAgo(t *testing.T) {
+	c := withRunaway(30, 0, func(f *capacity.Forecast) {
+		f.Growing[0].StoppedMs = 5 * time.Hour.Milliseconds()
+		f.PeriodMs += f.Growing[0].StoppedMs
+	})
+	c.setWriters(newWriter("shipper", 0))
+	f := findOnlyDiskFinding(t, c)
+	want := []string{limitShipper, c.setTopic("debug", fmt.Sprint("retention.bytes=", 100*mb))}
+	if !strings.Contains(f.Why, "until 5 hours ago") || !slices.Equal(listCommands(f)[:2], want) {
+		t.Errorf("%+v", f)
+	}
+
+	c.setWriters(newWriter("billing", 10_000), newWriter("shipper", 0))
+	if first := findOnlyDiskFinding(t, c).Cures[0]; first.Command != "" {
+		t.Errorf("a small writer is blamed: %+v", first)
+	}
+}
+
+func TestSmallTopicIsNotBlamedForAHiddenOne(t *testing.T) {
+	c := withRunaway(10, 0, func(f *capacity.Forecast) { f.Others = capacity.Others{Topics: 1, Grown: 9000 * mb} })
+	if fixes := findOnlyDiskFinding(t, c).Cures; strings.Contains(fmt.Sprint(fixes), "debug") {
+		t.Errorf("%+v", fixes)
+	}
+}
+
+func TestNoClaimThatKafkaRefusesRecords(t *testing.T) {
+	for _, freeMB := range []int64{10, 120} {
+		c := withRunaway(freeMB, 0)
+		c.Filling.Forecasts[1] = load.Forecast{Err: load.ErrNoReport}
+		if why := fullDisks(c)[0].Why; strings.Contains(why, "no more records") {
+			t.Error(why)
+		}
+	}
+}
+
 func TestGrowthWithoutAForecastIsNoFinding(t *testing.T) {
 	if found := fullDisks(withRunaway(300, 0)); len(found) > 0 {
 		t.Errorf("%+v", found)
@@ -150,10 +194,15 @@ func TestNoDeletionToPasteWithoutEvidence(t *testing.T) {
 	}{
 		"unmeasured": {unmeasured, "growth is not measured (it runs Apache Kafka"},
 		"protected":  {protected, "debug is protected"},
-		"no growth":  {withRunaway(10, 0, func(f *capacity.Forecast) { f.Growing = nil }), "hardly grown in the 7 days"},
-		"long ago":   {withRunaway(120, 0, func(f *capacity.Forecast) { f.PeriodMs = week }), "in the last 7 days"},
-		"level": {
-			withRunaway(10, 0, func(f *capacity.Forecast) { f.Growing[0].Ceiling = 210 * mb }), "no single topic",
+		"no growth": {
+			withRunaway(10, 0, func(f *capacity.Forecast) { f.Growing, f.PeriodMs = nil, 0 }),
+			"hardly grown in the 7 days",
+		},
+		"settled": {
+			withRunaway(10, 0, func(f *capacity.Forecast) { f.Growing[0].IsSettled = true }), "no single topic",
+		},
+		"other files": {
+			withRunaway(10, 0, func(f *capacity.Forecast) { f.OtherFiles = 600 * mb }), "find the other files",
 		},
 		"one of many": {
 			withRunaway(10, 0, func(f *capacity.Forecast) { f.Others = capacity.Others{Topics: 50, Grown: 900 * mb} }),

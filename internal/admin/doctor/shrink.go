@@ -15,10 +15,17 @@ func (c *Cluster) freeSpace(d shortDisk) []Cure {
 	for _, size := range d.disk.Logs {
 		logs += size
 	}
-	if d.disk.Logs == nil || spare(d.Dir)+logs > 0 {
+	var fixes []Cure
+	switch f := d.forecast; {
+	case d.disk.Logs != nil && spare(d.Dir)+logs <= 0:
+		what := "find out what else fills the disk: the logs in this directory take only " + cli.Size(logs)
+		fixes = []Cure{{What: what}}
+	case f.OtherFiles > d.sumGrowth()/2:
+		fixes = []Cure{{What: "unless replicas were copied here, find the other files that took " +
+			cli.Size(f.OtherFiles) + " of the volume (du -x)"}}
+	default:
 		return c.shrinkGrowingTopic(d)
 	}
-	fixes := []Cure{{What: "find out what else fills the disk: the logs in this directory take only " + cli.Size(logs)}}
 	if d.measureUsed() >= nearlyFull {
 		fixes = append(fixes, c.shrinkGrowingTopic(d)...)
 	}
@@ -32,9 +39,9 @@ func (c *Cluster) shrinkGrowingTopic(d shortDisk) []Cure {
 	}
 	what := "or trim a topic whose old records you can spare (weir topic trim); " +
 		"no single topic is known to fill the disk"
-	if !d.isMeasured {
-		what = "or find the topic that grows by running weir topic list --size twice, stop its writer, " +
-			"and trim it (weir topic trim)"
+	if d.forecast.PeriodMs == 0 { // also after a restart, which forgets the growth
+		what = "or find the topic that grew by comparing weir topic list --size with earlier sizes, " +
+			"stop its writer, and trim it (weir topic trim)"
 	}
 	return []Cure{{What: what, Cost: "the trimmed records are lost", LosesData: true}}
 }

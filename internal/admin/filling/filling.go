@@ -50,7 +50,7 @@ func FindWriters(f capacity.Forecast, g capacity.Growth, use *load.TopicUse) (wr
 		}
 	}
 	// On a full disk only a few small writes succeed, and those say nothing about who has filled it.
-	ratesExplain := total > 0 && total >= load.PerSecond(g.Grown, f.PeriodMs)/2
+	ratesExplain := total > 0 && total >= f.MeasureRate(g)/2
 	isAlone := len(writers) == 1 && !use.Writes.Omitted && len(use.Unmeasured) == 0
 	for i := range writers {
 		switch {
@@ -67,7 +67,7 @@ func FindWriters(f capacity.Forecast, g capacity.Growth, use *load.TopicUse) (wr
 
 // Describe returns a clause about the topics that have grown, and their writers.
 func Describe(f capacity.Forecast, uses map[string]*load.TopicUse) string {
-	if len(f.Growing) == 0 && f.Others.Topics == 0 {
+	if f.PeriodMs == 0 {
 		return "the topics have hardly grown in the " + FormatTime(f.WatchedMs) + " that the broker has watched"
 	}
 	var parts []string
@@ -79,12 +79,25 @@ func Describe(f capacity.Forecast, uses map[string]*load.TopicUse) string {
 			continue
 		}
 		writers := describeWriters(FindWriters(f, g, uses[g.Topic]))
-		parts = append(parts, fmt.Sprintf("%s grew by %s (%s)", g.Topic, cli.Size(g.Grown), writers))
+		var until string
+		if g.StoppedMs > 0 {
+			until = " until " + FormatTime(g.StoppedMs) + " ago"
+		}
+		parts = append(parts, fmt.Sprintf("%s grew by %s%s (%s)", g.Topic, cli.Size(g.Grown), until, writers))
 	}
-	if len(parts) == 0 {
-		parts = append(parts, "topics that this client may not describe grew by "+cli.Size(others.Grown))
-	} else if others.Grown > f.Growing[0].Grown/10 {
-		parts = append(parts, "other topics by "+cli.Size(others.Grown))
+	var most int64
+	if len(f.Growing) > 0 {
+		most = f.Growing[0].Grown
+	}
+	if others.Grown > max(most, f.OtherFiles)/10 {
+		subject := "other topics"
+		if len(parts) == 0 {
+			subject = "small topics, or those that this client may not describe, grew"
+		}
+		parts = append(parts, subject+" by "+cli.Size(others.Grown))
+	}
+	if len(parts) == 0 || f.OtherFiles > most/2 {
+		parts = append(parts, "other files or copies of replicas took "+cli.Size(f.OtherFiles))
 	}
 	return "in the last " + FormatTime(f.PeriodMs) + ", " + strings.Join(parts, ", ")
 }
