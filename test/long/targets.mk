@@ -13,7 +13,7 @@ ONLY_KAFKA := backup restore security wire
 SHORTENED := clients cluster endurance fuzz interop migration overload suites
 
 # The timed parts run alone, after the lanes. In a whole run, the lanes leave the tests of these parts out.
-TIMED := test-compare bench-faults bench-clients bench-limits test-resume test-addresses bench-chart bench-console bench-registry bench-apply bench-rush bench-top bench-plan
+TIMED := test-compare bench-faults bench-clients bench-limits test-resume test-addresses test-badapps bench-chart bench-console bench-registry bench-apply bench-rush bench-top bench-plan
 TIMED_LATER = $(if $(TIMED_APART),$(TIMED_NODES)|$(TIMED_PAGES)|$(TIMED_CHART))
 
 # The lanes of the long check run side by side. The third mostly computes, in the processor time that the others leave.
@@ -148,6 +148,10 @@ test-compare: needs-root $(if $(WEIR_BIN),,build) kafka release-modules ## compa
 # Full ext4 and XFS file systems on loop devices; needs root and xfsprogs.
 test-fulldisk: needs-root build kafka
 	WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/root/fulldisk
+
+# Bad applications beside a bystander, on nodes with 512 MiB; needs root and xfsprogs (go doc ./test/root/badapps).
+test-badapps: needs-root build
+	WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/root/badapps -run '/($(ONLY))'
 
 # What the Kafka release KAFKA_VERSION has and Weir lacks; prints nothing if only documented differences remain.
 kafka-diff:
