@@ -20,6 +20,7 @@ type runaways struct {
 	judge    runaway.Judge
 	next     time.Time
 	suspects int
+	refuses  bool                     // the last verdicts had a refusal
 	refused  atomic.Pointer[[]string] // the sorted names of topics; may be nil
 }
 
@@ -29,6 +30,7 @@ func (d *disk) judgeTopics(now time.Time, free, total uint64) bool {
 	room := findRoom(free, total)
 	if !d.m.Effective().Bool(refusalKey) || !s.judge.NeedsReading(int64(total), room) {
 		s.judge = runaway.Judge{}
+		s.refuses = false
 		d.restrict(nil, room)
 		return false
 	}
@@ -38,9 +40,24 @@ func (d *disk) judgeTopics(now time.Time, free, total uint64) bool {
 		reading := d.readGrowth(replicas)
 		reading.Total = int64(total)
 		reading.Room = room
-		d.restrict(s.judge.Step(now.Sub(d.m.began).Milliseconds(), reading), room)
+		verdicts := s.judge.Step(now.Sub(d.m.began).Milliseconds(), reading)
+		postponed := d.postponeFirstRefusal(verdicts)
+		if !postponed {
+			d.restrict(verdicts, room)
+		}
 	}
 	return s.suspects > 0
+}
+
+// postponeFirstRefusal lets the next reading decide if the file system may have hidden some of the room.
+func (d *disk) postponeFirstRefusal(verdicts []runaway.Verdict) bool {
+	s := &d.runaways
+	hasRefused := s.refuses
+	s.refuses = slices.ContainsFunc(verdicts, func(v runaway.Verdict) bool { return v.Level >= runaway.LeadersRefuse })
+	if hasRefused || !s.refuses {
+		return false
+	}
+	return d.dir.ReleasePreallocated()
 }
 
 // findRoom returns the bytes that clients' records may still take. It may be negative.

@@ -41,6 +41,21 @@ func CanAllocate(f File, size int64) (bool, error) {
 	return err == nil, err
 }
 
+// ReleasePreallocated makes XFS give up the space that it holds beyond the ends of growing files, by asking for more
+// than the volume has. That costs a sync of the volume. It returns false on other file systems.
+func ReleasePreallocated(f File) (bool, error) {
+	d, ok := f.(interface{ Fd() uintptr })
+	if !ok {
+		return false, nil
+	}
+	var s unix.Statfs_t
+	if err := unix.Fstatfs(int(d.Fd()), &s); err != nil || s.Type != unix.XFS_SUPER_MAGIC {
+		return false, err
+	}
+	_, err := CanAllocate(f, int64(s.Blocks*uint64(s.Bsize)))
+	return true, err
+}
+
 func allocateBriefly(f File, fd int, size int64) error {
 	info, err := f.Stat()
 	if err != nil {

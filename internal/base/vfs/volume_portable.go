@@ -27,5 +27,8 @@ func Rotates(string) bool { return false }
 // CanAllocate cannot ask the file system here, so FS.Free decides.
 func CanAllocate(File, int64) (bool, error) { return false, nil }
 
+// ReleasePreallocated knows of no such space here.
+func ReleasePreallocated(File) (bool, error) { return false, nil }
+
 // MeasureUnused knows of no space that FS.Free leaves out.
 func MeasureUnused(File) (uint64, error) { return 0, nil }

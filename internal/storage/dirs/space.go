@@ -74,6 +74,15 @@ func (d *Dir) UsesReserve() bool { return d.gate != nil && d.gate.Reserve.InUse(
 // Restrict replaces the restrictions of the topics that are filling the directory.
 func (d *Dir) Restrict(byTopic map[string]space.Restriction) { d.gate.Restrict(byTopic) }
 
+// ReleasePreallocated reports whether the volume may now show more free space. It may take as long as a sync.
+func (d *Dir) ReleasePreallocated() bool {
+	released, err := d.gate.ReleasePreallocated()
+	if err != nil {
+		d.log.Warn("cannot release preallocated disk space", "dir", d.Path, "err", err)
+	}
+	return released
+}
+
 // admitLog refuses a new partition of a client's topic on a nearly full disk.
 func (d *Dir) admitLog(p checkpoint.TopicPartition) error {
 	const emptyLogBytes = 8 << 10 // a block for its folder, and one for its topic id

@@ -1,5 +1,11 @@
 package space
 
+import (
+	"errors"
+
+	"weir/internal/base/vfs"
+)
+
 // Restriction is how a nearly full directory treats a topic that is filling it. The zero value restricts nothing.
 type Restriction struct {
 	// CompactsEarly lets compaction ignore its thresholds, as long as its output fits into Room.
@@ -15,6 +21,21 @@ func (g *Gate) Restrict(byTopic map[string]Restriction) {
 	if g != nil {
 		g.restrictions.Store(&byTopic)
 	}
+}
+
+// ReleasePreallocated reports whether the volume may now show more free space; see vfs.ReleasePreallocated.
+func (g *Gate) ReleasePreallocated() (bool, error) {
+	if g == nil {
+		return false, nil
+	}
+	g.Reserve.mu.Lock()
+	defer g.Reserve.mu.Unlock()
+	f, err := g.Reserve.openLocked()
+	if err != nil {
+		return false, err
+	}
+	released, err := vfs.ReleasePreallocated(f)
+	return released, errors.Join(err, f.Close())
 }
 
 // FindRestriction takes no lock.
