@@ -41,9 +41,13 @@ func (h *History) Forecast(total, room int64) Forecast {
 	if total <= 0 {
 		return f
 	}
+	if room <= 0 {
+		return h.explainPast(total, room)
+	}
+	lasting := room + h.measureBriefUse()
 	// A topic that was trimmed after it had filled the disk is expected to reach only its earlier peak, just short of
 	// the end. That must be enough for a warning.
-	margin := min(room/10, total/40)
+	margin := min(lasting/10, total/40)
 	var trends []trend
 	for _, periodMs := range h.listPeriods() {
 		// A longer period measures better, unless the growth has clearly quickened since.
@@ -51,7 +55,7 @@ func (h *History) Forecast(total, room int64) Forecast {
 		if f.FullInMs > 0 {
 			beatMs = f.FullInMs / 2
 		}
-		found, fullInMs := h.predict(periodMs, beatMs, float64(room), float64(margin))
+		found, fullInMs := h.predict(periodMs, beatMs, float64(lasting), float64(margin))
 		if fullInMs > 0 && fullInMs < beatMs {
 			trends, f.FullInMs, f.PeriodMs = found, fullInMs, recentPart(periodMs)
 		}
@@ -61,6 +65,17 @@ func (h *History) Forecast(total, room int64) Forecast {
 	}
 	f.nameTopics(trends)
 	return f
+}
+
+// measureBriefUse returns the bytes that anything but the logs' records has taken only lately. XFS can set aside most
+// of the free space for growing files, and gives it back when it is needed.
+func (h *History) measureBriefUse() (bytes int64) {
+	const briefMs = 5 * 60_000
+	now := h.volume.last()
+	for _, p := range h.volume.points[h.volume.search(now.atMs-briefMs):] {
+		bytes = max(bytes, (now.size-p.size)-(now.written-p.written))
+	}
+	return bytes
 }
 
 // listPeriods returns the lengths of the periods, the longest first. Where the history allows it, each third of a
@@ -103,7 +118,7 @@ func (h *History) predict(periodMs, beatMs int64, room, margin float64) (trends 
 	nowMs := h.total.last().atMs
 	thirds := h.measureRates(nowMs, periodMs/3, 3)
 	atMost := thirds[0] * float64(min(timeTrust*periodMs, horizonMs))
-	if room <= 0 || atMost < room-margin || h.hasSlowedDown(nowMs, periodMs) {
+	if atMost < room-margin || h.hasSlowedDown(nowMs, periodMs) {
 		return nil, 0
 	}
 	recentMs := recentPart(periodMs)

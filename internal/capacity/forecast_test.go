@@ -153,6 +153,20 @@ func TestRunawayAfterATrim(t *testing.T) {
 	}
 }
 
+func TestOtherFilesCountOnceTheyLast(t *testing.T) {
+	d := newDisk(newTopic("debug", steadily(fillsIn(100*minuteMs))))
+	d.run(50 * minuteMs)
+	d.others = 400 * gb
+	d.step()
+	if f := d.forecast(); f.FullInMs < 45*minuteMs {
+		t.Errorf("just after space was set aside: %+v", f)
+	}
+	d.run(6 * minuteMs)
+	if f := d.forecast(); f.FullInMs == 0 || f.FullInMs > 4*minuteMs {
+		t.Errorf("when it has stayed in use: %+v", f)
+	}
+}
+
 func TestQuickerGrowthReplacesSlowGrowth(t *testing.T) {
 	d := newDisk(newTopic("audit", steadily(fillsIn(10*dayMs))))
 	d.run(5 * dayMs)
