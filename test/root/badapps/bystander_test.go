@@ -57,7 +57,7 @@ func (b *bystander) startLoad(t *testing.T, topic string, interval time.Duration
 		Topic: topic, Partitions: nodeCount, Client: b.options, Writers: []load.Writer{w},
 		Interval: interval, Patience: patience,
 	})
-	m := &meter{name: "the writes to " + topic, rest: interval}
+	m := &meter{t: t, name: "the writes to " + topic, rest: interval}
 	b.loads = append(b.loads, l)
 	b.meters = append(b.meters, m)
 	repeatUntilTheEnd(t, 10*time.Millisecond, func(context.Context) error {
@@ -74,7 +74,7 @@ func (b *bystander) startGroup(t *testing.T, l *load.Load) {
 	})...)
 	must(t, err)
 	t.Cleanup(member.Close)
-	m := &meter{name: "the group's commits", rest: l.Interval}
+	m := &meter{t: t, name: "the group's commits", rest: l.Interval}
 	b.group = l.NewReader(load.View{Group: "ledger"})
 	b.meters = append(b.meters, m)
 	repeatUntilTheEnd(t, l.Interval, func(ctx context.Context) error {
@@ -101,11 +101,13 @@ func repeatUntilTheEnd(t *testing.T, rest time.Duration, step func(context.Conte
 		for ctx := t.Context(); ctx.Err() == nil; sleep(ctx, rest) {
 			err := step(ctx)
 			if err != nil && ctx.Err() == nil {
-				t.Errorf("the bystander, at %s: %v", time.Now().Format(time.TimeOnly), err)
+				t.Errorf("the bystander, at %s: %v", formatNow(), err)
 			}
 		}
 	})
 }
+
+func formatNow() string { return time.Now().Format(time.TimeOnly) }
 
 func sleep(ctx context.Context, d time.Duration) { clock.Sleep(ctx, clock.System{}, d) }
 
@@ -179,12 +181,13 @@ func (retryLog) Level() kgo.LogLevel { return kgo.LogLevelInfo }
 func (l retryLog) Log(_ kgo.LogLevel, message string, fields ...any) {
 	line := fmt.Sprint(message, " ", fields)
 	if retryPattern.MatchString(line) && l.t.Context().Err() == nil {
-		l.t.Logf("the bystander's client, at %s: %s", time.Now().Format(time.TimeOnly), line)
+		l.t.Logf("the bystander's client, at %s: %s", formatNow(), line)
 	}
 }
 
 // meter measures for how long any one partition of an activity stands still.
 type meter struct {
+	t    *testing.T
 	name string
 	rest time.Duration // the activity's own wait between two steps, which is no pause
 
@@ -199,10 +202,14 @@ func (m *meter) note(counts load.Counts) {
 	defer m.mu.Unlock()
 	m.updateLongest()
 	for p, count := range counts {
-		if count > m.counts[p] {
-			m.counts[p] = count
-			m.movedAt[p] = time.Now()
+		if count <= m.counts[p] {
+			continue
 		}
+		if pause := time.Since(m.movedAt[p]) - m.rest; m.counts[p] > 0 && pause > pauseLimit {
+			m.t.Logf("%s, partition %d: a pause of %.1f s ended at %s", m.name, p, pause.Seconds(), formatNow())
+		}
+		m.counts[p] = count
+		m.movedAt[p] = time.Now()
 	}
 }
 

@@ -89,7 +89,7 @@ func (c *cluster) runTool(t *testing.T, args ...string) testnode.Output {
 	start := time.Now()
 	out := testnode.Weir(t, "", slices.Concat(args, connection)...)
 	took := time.Since(start).Round(time.Millisecond)
-	t.Logf("weir %s: exit code %d after %v", strings.Join(args, " "), out.Code, took)
+	t.Logf("weir %s: exit code %d after %v, at %s", strings.Join(args, " "), out.Code, took, formatNow())
 	return out
 }
 

@@ -37,7 +37,7 @@ func createTopicsInALoop(a *application) {
 	})
 	topics, err := a.cluster.admin.ListTopics(a.Context())
 	must(a.T, err)
-	a.Logf("refused after %d topics", len(topics))
+	a.Logf("refused after %d topics, at %s", len(topics), formatNow())
 	if len(topics) < 2500 {
 		a.Error("that is far fewer than the manual promises for this memory")
 	}
