@@ -49,6 +49,23 @@ func (a autoCreator) create(ctx context.Context, topics []kmsg.CreateTopicsReque
 	return failed
 }
 
+// CheckRoom returns why the nodes lack the memory to create a topic automatically for a client.
+type CheckRoom func(client quorum.Origin, topic kmsg.CreateTopicsRequestTopic) error
+
+// refuseWithoutRoom returns the topics that CheckRoom refuses.
+func (m *Metadata) refuseWithoutRoom(client quorum.Origin, topics []kmsg.CreateTopicsRequestTopic) failures {
+	failed := failures{}
+	if m.CheckRoom == nil {
+		return failed
+	}
+	for _, topic := range topics {
+		if err := m.CheckRoom(client, topic); err != nil {
+			failed[topic.Topic] = refuse(kerr.PolicyViolation, err.Error())
+		}
+	}
+	return failed
+}
+
 // Ping sends a request to another broker. isPending reports whether its response is still worth waiting for.
 type Ping func(broker int32) (isPending func() bool)
 

@@ -1,6 +1,8 @@
 package broker
 
 import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/internal/base/limit"
 	"weir/internal/config"
 	"weir/internal/coordinator/groups"
@@ -24,4 +26,8 @@ func newStateLimits(set *limit.Set, s *config.Static, n *config.Node) stateLimit
 		l.producers, l.txns, l.groups = producer.NewPool(set, s, memory), txns.NewPool(set, s, memory), groups.NewPool(set, s, memory)
 	}
 	return l
+}
+
+func (b *Broker) checkRoom(client quorum.Origin, topic kmsg.CreateTopicsRequestTopic) error {
+	return b.state.partitions.CheckAutomatic(b.image(), b.listVoters(), client, topic)
 }

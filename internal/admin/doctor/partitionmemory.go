@@ -11,13 +11,9 @@ import (
 )
 
 const (
-	// The shares of a node's limit from which the doctor gives advice, and reports a risk.
-	crowdedPercent = 60
-	fullPercent    = 90
+	crowdedPercent = 60 // of a node's limit, from which the doctor gives advice
 	namedCreators  = 3
 )
-
-func percentUsed(n footprint.Node) int64 { return 100 * n.Used / max(n.Max, 1) }
 
 // addPartitionMemory merges a broker's report. All brokers report the same nodes, but each has its own clients.
 func (c *Cluster) addPartitionMemory(report footprint.Report) {
@@ -30,9 +26,9 @@ func (c *Cluster) addPartitionMemory(report footprint.Report) {
 // listCrowdedNodes returns the fullest first.
 func (c *Cluster) listCrowdedNodes() []footprint.Node {
 	nodes := slices.DeleteFunc(slices.Clone(c.PartitionMemory.Nodes), func(n footprint.Node) bool {
-		return percentUsed(n) < crowdedPercent
+		return n.PercentUsed() < crowdedPercent
 	})
-	slices.SortStableFunc(nodes, func(a, b footprint.Node) int { return cmp.Compare(percentUsed(b), percentUsed(a)) })
+	slices.SortStableFunc(nodes, func(a, b footprint.Node) int { return cmp.Compare(b.PercentUsed(), a.PercentUsed()) })
 	return nodes
 }
 
@@ -45,19 +41,14 @@ func findCrowdedNodes(c *Cluster) []Finding {
 	fullest := nodes[0]
 	f := Finding{
 		Severity: Advice,
-		Title:    fmt.Sprintf("topics take %d %% of the memory that %s has for them", percentUsed(fullest), fullest),
-		Why: fmt.Sprintf("the cluster has %s, and that node has %s; new topics and partitions are refused at %d MiB",
-			count(len(c.Topics), "topic"), count(fullest.Replicas, "replica"), fullest.Max>>20),
-		Cures: []Cure{
-			{What: "stop any application that keeps creating topics, and delete those that nobody uses"},
-			{What: "or give the nodes more memory, or add brokers and run weir rebalance"},
-			{
-				What: "or raise " + footprint.Key + " with weir cluster set",
-				Cost: "a node that runs out of memory ends, and cannot start again without more",
-			},
-		},
+		Title:    fmt.Sprintf("topics take %d %% of the memory that %s has for them", fullest.PercentUsed(), fullest),
+		Why: fmt.Sprintf("the cluster has %s, and that node has %s; "+
+			"automatic creation stops at %d %%, and new topics and partitions are refused at %s",
+			count(len(c.Topics), "topic"), count(fullest.Replicas, "replica"),
+			footprint.FullPercent, count(int(fullest.Max), "byte")),
+		Cures: listMemoryCures(fullest),
 	}
-	if percentUsed(fullest) >= fullPercent {
+	if fullest.PercentUsed() >= footprint.FullPercent {
 		f.Severity = Risk
 	}
 	if len(nodes) > 1 {
@@ -65,6 +56,28 @@ func findCrowdedNodes(c *Cluster) []Finding {
 	}
 	f.Why += "; " + describeCreators(c.PartitionMemory.Creators)
 	return []Finding{f}
+}
+
+// listMemoryCures raises only one node's limit, because a value for the cluster would lower those of larger nodes.
+func listMemoryCures(n footprint.Node) []Cure {
+	relieve := "or give that node more memory"
+	raise := fmt.Sprintf("weir configs --bootstrap-controller and --entity-type brokers --entity-name %d", n.ID)
+	if n.IsBroker {
+		relieve += ", or move replicas from it to brokers that have room with weir move"
+		raise = fmt.Sprintf("weir cluster set --broker %d", n.ID)
+	}
+	last := Cure{
+		What: "or raise " + footprint.Key + " with " + raise,
+		Cost: "a node that runs out of memory ends, and cannot start again without more",
+	}
+	if n.IsFenced {
+		last = Cure{What: "or, as that broker is down, unregister it if it is retired"}
+	}
+	return []Cure{
+		{What: "stop any application that keeps creating topics, and delete those that nobody uses"},
+		{What: relieve},
+		last,
+	}
 }
 
 func describeCreators(rows []footprint.Creator) string {

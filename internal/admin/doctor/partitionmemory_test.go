@@ -19,7 +19,7 @@ func TestCrowdedNodeIsReportedWithTheCreator(t *testing.T) {
 		c.addPartitionMemory(footprint.Report{Nodes: nodes, Creators: []footprint.Creator{shop, router}})
 		c.addPartitionMemory(footprint.Report{Nodes: nodes, Creators: []footprint.Creator{router}})
 		c.addPartitionMemory(footprint.Report{}) // of Apache Kafka
-		if used >= fullPercent {
+		if used >= footprint.FullPercent {
 			c.Brokers = []admin.Broker{{ID: 1, Limits: []limit.Pressure{{Name: footprint.LimitName, Reached: 1}}}}
 		}
 		return append(findCrowdedNodes(c), reachedLimits(c)...)
@@ -37,6 +37,18 @@ func TestCrowdedNodeIsReportedWithTheCreator(t *testing.T) {
 		isNamed := strings.Contains(f.Title, "controller 9") && strings.Contains(f.Why, creator)
 		if f.Severity != severity || f.Unhealthy() || !isNamed {
 			t.Errorf("at %d %%: %+v", used, f)
+		}
+	}
+}
+
+func TestMemoryCureSuitsTheNode(t *testing.T) {
+	for want, n := range map[string]footprint.Node{
+		"weir cluster set --broker 2": {ID: 2, IsBroker: true},
+		"--bootstrap-controller":      {ID: 9},
+		"unregister it":               {ID: 2, IsBroker: true, IsFenced: true},
+	} {
+		if cures := listMemoryCures(n); !strings.Contains(cures[len(cures)-1].What, want) {
+			t.Errorf("the cures for %+v lack %q: %+v", n, want, cures)
 		}
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/base/meaning"
-	"weir/internal/config"
 	"weir/internal/metadata/controller/placement"
 	"weir/internal/metadata/footprint"
 	"weir/internal/metadata/image"
@@ -21,9 +20,6 @@ type room struct {
 	newTopics int
 }
 
-// isInternal reports whether the cluster itself depends on a topic.
-func isInternal(topic string) bool { return config.HoldsState(topic) || topic == config.RegistryTopic }
-
 // measureRoom returns the room for partitions or replicas that are added to existing topics.
 func measureRoom(s Step, img *image.Image) room {
 	return room{nodes: footprint.ListLimited(img, s.Quorum.Voters)}
@@ -31,7 +27,7 @@ func measureRoom(s Step, img *image.Image) room {
 
 // measureRoomForTopic returns the room for a new topic. mirrored is the value of mirror.CreateKey, if it has one.
 func measureRoomForTopic(s Step, img *image.Image, name string, mirrored *string) room {
-	if isInternal(name) || mirrored != nil && isRestore(img, *mirrored) {
+	if footprint.IsExempt(name) || mirrored != nil && isRestore(img, *mirrored) {
 		return room{}
 	}
 	r := measureRoom(s, img)
@@ -70,31 +66,38 @@ func (c *Core) checkRoom(s Step, r room, g footprint.Growth) *Error {
 	}
 	c.o.PartitionLimit.Report(s.Client)
 	n := full[0]
+	state := ""
+	if n.IsFenced {
+		state = " That broker is down. If it is retired, move its replicas and unregister it."
+	}
 	return refuse(kerr.PolicyViolation,
-		"Not enough memory: topics would take %d KiB on %s, which has %d replicas and a limit of %d KiB. "+
+		"Not enough memory: topics would take %d bytes on %s, whose limit is %d.%s "+
 			"Delete unused topics, give the node more memory, or raise %s. Run weir doctor to see who creates topics.",
-		n.Grow(g).Used>>10, n, n.Replicas, n.Max>>10, footprint.Key)
+		n.Grow(g).Used, n, n.Max, state, footprint.Key)
 }
 
 // placeInRoom places new partitions, and avoids the brokers that they would overfill if the others are as safe a place.
 // The caller still has to check the room.
 func (c *Core) placeInRoom(s Step, img *image.Image, r room, req placement.Request) ([]*image.Partition, *Error) {
-	all := c.candidates(img)
-	parts, err := c.placed(s, img, req, all)
+	brokers := c.candidates(img)
+	parts, err := c.placed(s, img, req, brokers)
 	if err != nil {
 		return nil, err
 	}
-	full := r.listFull(r.countGrowth(parts))
-	others := slices.DeleteFunc(slices.Clone(all), func(b placement.Broker) bool {
-		return slices.ContainsFunc(full, func(n footprint.Node) bool { return n.ID == b.ID })
-	})
-	if len(others) == len(all) || measureSpread(others, req) != measureSpread(all, req) {
-		return parts, nil
+	for { // each placement may find other brokers full
+		full := r.listFull(r.countGrowth(parts))
+		others := slices.DeleteFunc(slices.Clone(brokers), func(b placement.Broker) bool {
+			return slices.ContainsFunc(full, func(n footprint.Node) bool { return n.ID == b.ID })
+		})
+		if len(others) == len(brokers) || measureSpread(others, req) != measureSpread(brokers, req) {
+			return parts, nil
+		}
+		elsewhere, err := c.placed(s, img, req, others)
+		if err != nil {
+			return parts, nil // the lack of memory is the cause to report
+		}
+		parts, brokers = elsewhere, others
 	}
-	if elsewhere, err := c.placed(s, img, req, others); err == nil {
-		return elsewhere, nil
-	}
-	return parts, nil // the lack of memory is the cause to report
 }
 
 // spread counts the places that the replicas of one partition can reach.
@@ -125,7 +128,7 @@ func (m *moveBatch) takeRoom(topic string, p *image.Partition, target []int32) *
 			factor-- // a new replica may stand in for it
 		}
 	}
-	if factor > len(targetOf(p)) && !isInternal(topic) {
+	if factor > len(targetOf(p)) && !footprint.IsExempt(topic) {
 		if err := m.core.checkRoom(m.step, m.room, g); err != nil {
 			return err
 		}

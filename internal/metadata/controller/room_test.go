@@ -143,6 +143,9 @@ func TestLimitSparesInternalTopicsRestoresAndMoves(t *testing.T) {
 	e.tryTopic(newAssignedTopic("b", 200, 3, 4), "")
 	e.shrink(1, 2, 3, 4)
 	e.tryTopic(newTopic("ordinary", 1, 1), footprint.Key)
+	if row := e.createAll(e.step(), newTopic("a", 1, 1))[0]; row.ErrorCode != kerr.TopicAlreadyExists.Code {
+		t.Errorf("an application that creates its topics at every start gets error %d", row.ErrorCode)
+	}
 
 	for name := range strings.FieldsSeq("__consumer_offsets __transaction_state __share_group_state _schemas") {
 		e.tryTopic(newAssignedTopic(name, 2, 1), "")
@@ -181,6 +184,58 @@ func TestNewPartitionsAvoidAFullBroker(t *testing.T) {
 	e.editBroker(4, func(b *image.Broker) { b.Fenced = false })
 	e.editBroker(2, func(b *image.Broker) { b.Rack = new("b") })
 	e.tryTopic(newTopic("one-rack", 8, 2), "on broker 2")
+}
+
+func TestNewPartitionsAvoidSeveralFullBrokers(t *testing.T) {
+	e := newRoomEnv(t)
+	e.tryTopic(newAssignedTopic("filler", 110, 2, 3, 4), "")
+	e.tryTopic(newAssignedTopic("large", 135, 1), "")
+	e.shrink(2, 3, 4)
+	for i := range 6 {
+		e.tryTopic(newTopic(fmt.Sprint("t", i), 1, 1), "")
+	}
+}
+
+func TestBrokerThatIsDownCountsOnlyWithReplicasOrAVote(t *testing.T) {
+	e := newRoomEnv(t)
+	e.tryTopic(newAssignedTopic("old", 1, 1, 3), "")
+	e.tryTopic(newAssignedTopic("large", 1200, 1), "")
+	e.shrink(4)
+	e.editBroker(4, func(b *image.Broker) { b.Fenced = true })
+	e.tryTopic(newTopic("a", 1, 1), "")
+
+	s := e.step()
+	s.Quorum.Voters = []int32{1, 4}
+	row := e.createAll(s, newTopic("b", 1, 1))[0]
+	e.expect(row.ErrorCode, row.ErrorMessage, "on broker 4")
+
+	e.shrink(3)
+	e.editBroker(3, func(b *image.Broker) { b.Fenced = true })
+	e.tryTopic(newTopic("b", 1, 1), "on broker 3, whose limit is 1048576. That broker is down.")
+}
+
+func TestAutomaticCreationStopsOnlyForNodesThatItCannotAvoid(t *testing.T) {
+	e := newRoomEnv(t)
+	expect := func(voters []int32, factor int, want int32) {
+		t.Helper()
+		if n, found := footprint.FindNearlyFull(e.img, voters, factor); n.ID != want || found != (want != 0) {
+			t.Errorf("with factor %d and voters %v, found %+v, want node %d", factor, voters, n, want)
+		}
+	}
+	expect(nil, 5, 0)
+	e.shrink(2)
+	e.tryTopic(newAssignedTopic("a", 110, 2), "")
+	expect(nil, 4, 0)
+	e.tryTopic(newAssignedTopic("b", 5, 2), "")
+	expect(nil, 4, 2)
+	expect(nil, 3, 0)
+
+	e.change("@2 weir.partitions.max.bytes=-1", "")
+	e.tryTopic(newAssignedTopic("c", 800, 1), "")
+	small := image.Controller{ID: 9, Features: footprint.ListFeatures(smallLimit)}
+	e.commit(Result{Records: []records.Versioned{small.Record()}})
+	expect([]int32{9}, 1, 9)
+	expect(nil, 1, 0)
 }
 
 func TestDedicatedControllerLimitsTheMetadata(t *testing.T) {

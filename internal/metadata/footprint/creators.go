@@ -22,7 +22,7 @@ type Report struct {
 type Creator struct {
 	User       string `json:"user"`
 	Address    string `json:"address"`
-	ClientID   string `json:"client_id"`
+	ClientID   string `json:"clientId"`
 	Topics     int    `json:"topics"`
 	Partitions int    `json:"partitions"`
 }

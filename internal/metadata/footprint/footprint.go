@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"weir/internal/base/meaning"
+	"weir/internal/config"
 	"weir/internal/metadata/image"
 )
 
@@ -20,6 +21,8 @@ const (
 	Key = "weir.partitions.max.bytes"
 	// LimitName is the limit's name in metrics and logs.
 	LimitName = "partition_bytes"
+	// FullPercent is the share of a limit at which automatic creation stops.
+	FullPercent = 90
 )
 
 // These are measured sizes of the heap, rounded up for the peaks of a restart and a failover. Every node holds the
@@ -31,6 +34,9 @@ const (
 )
 
 const mib = 1 << 20
+
+// IsExempt reports whether the cluster itself depends on a topic, so that no limit may refuse it.
+func IsExempt(topic string) bool { return config.HoldsState(topic) || topic == config.RegistryTopic }
 
 // ListFeatures returns what a node with this limit adds to its registration. The level is the limit in MiB.
 func ListFeatures(maxBytes int64) []image.FeatureRange {
@@ -45,6 +51,7 @@ func ListFeatures(maxBytes int64) []image.FeatureRange {
 type Node struct {
 	ID       int32 `json:"id"`
 	IsBroker bool  `json:"broker"`
+	IsFenced bool  `json:"fenced"`
 	Replicas int   `json:"replicas"`
 	Used     int64 `json:"used"`
 	Max      int64 `json:"max"` // 0 is no limit
@@ -58,13 +65,16 @@ func (n Node) String() string {
 	return "controller " + strconv.Itoa(int(n.ID))
 }
 
+// PercentUsed returns how full a node with a limit is.
+func (n Node) PercentUsed() int64 { return 100 * n.Used / max(n.Max, 1) }
+
 // Measure returns the use and the limit of a node.
 func Measure(img *image.Image, id int32) Node {
 	n := Node{ID: id, Replicas: img.NumReplicasOn(id)}
 	n.Used = estimate(img.NumTopics(), img.NumPartitions(), n.Replicas)
 	var features []image.FeatureRange
 	if b, ok := img.Broker(id); ok {
-		n.IsBroker, features = true, b.Features
+		n.IsBroker, n.IsFenced, features = true, b.Fenced, b.Features
 	} else if c, ok := img.Controller(id); ok {
 		features = c.Features
 	}
@@ -96,12 +106,14 @@ func findLimit(img *image.Image, id int32, features []image.FeatureRange) int64 
 	return max(int64(listed.Max), 0) * mib
 }
 
-// ListLimited returns the nodes that have a limit. Fenced brokers count, because they must be able to start again.
-// A controller's registration outlives its removal from the quorum, so only the voters count.
+// ListLimited returns the nodes that have a limit. A fenced broker counts if it has replicas or a vote, because it
+// must be able to start again. A controller's registration outlives its removal from the quorum, so only voters count.
 func ListLimited(img *image.Image, voters []int32) []Node {
 	var nodes []Node
 	for b := range img.Brokers() {
-		nodes = append(nodes, Measure(img, b.ID))
+		if !b.Fenced || img.NumReplicasOn(b.ID) > 0 || slices.Contains(voters, b.ID) {
+			nodes = append(nodes, Measure(img, b.ID))
+		}
 	}
 	for _, id := range voters {
 		if _, isBroker := img.Broker(id); !isBroker {
@@ -109,6 +121,18 @@ func ListLimited(img *image.Image, voters []int32) []Node {
 		}
 	}
 	return slices.DeleteFunc(nodes, func(n Node) bool { return n.Max == 0 })
+}
+
+// FindNearlyFull returns a node beyond FullPercent that a new topic with this replication factor cannot avoid.
+func FindNearlyFull(img *image.Image, voters []int32, factor int) (Node, bool) {
+	full := slices.DeleteFunc(ListLimited(img, voters), func(n Node) bool { return n.PercentUsed() < FullPercent })
+	if i := slices.IndexFunc(full, func(n Node) bool { return !n.IsBroker }); i >= 0 {
+		return full[i], true
+	}
+	if len(full) > 0 && img.NumBrokers()-len(full) < factor {
+		return full[0], true
+	}
+	return Node{}, false
 }
 
 // Growth is what a change adds to the cluster.

@@ -3,6 +3,7 @@ package quorum
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/netip"
 	"strings"
 	"sync"
@@ -59,6 +60,23 @@ func (l *PartitionLimit) Apply(img *image.Image, d *image.Delta) {
 	for _, t := range d.RemovedTopics() {
 		delete(l.creators, t.Name)
 	}
+}
+
+// CheckAutomatic refuses to create a topic automatically near the limit, so that a loop leaves room for deliberate
+// creations. The broker has to decide, because both kinds reach the controller as the same request.
+func (l *PartitionLimit) CheckAutomatic(
+	img *image.Image, voters []int32, from Origin, topic kmsg.CreateTopicsRequestTopic,
+) error {
+	if footprint.IsExempt(topic.Topic) {
+		return nil
+	}
+	n, isFull := footprint.FindNearlyFull(img, voters, max(int(topic.ReplicationFactor), 1))
+	if !isFull {
+		return nil
+	}
+	l.Limit.Report(from.describe().String())
+	return fmt.Errorf("topics take %d %% of %s on %s, and none is created automatically from %d %%; run weir doctor",
+		n.PercentUsed(), footprint.Key, n, footprint.FullPercent)
 }
 
 // recordCreator notes the topics that the client of ctx has created or grown. l may be nil.

@@ -71,6 +71,21 @@ func TestTopicLoopIsRefusedAndNamed(t *testing.T) {
 	expect(t, broker, "topic create last", 1, "raise weir.partitions.max.bytes")
 	expect(t, broker, "cluster set weir.partitions.max.bytes=-1", 0, "")
 	expect(t, broker, "topic create last", 0, "")
+
+	// Eleven topics take 91 % of this limit, and one more fits.
+	expect(t, broker, "cluster set weir.partitions.max.bytes=1230000", 0, "")
+	testnode.Until(t, testnode.Patience, "the lower limit", func() error {
+		res, err := kadm.NewClient(client).ValidateCreateTopics(t.Context(), 24, 1, nil, "large")
+		if err == nil && !errors.Is(res["large"].Err, kerr.PolicyViolation) {
+			return fmt.Errorf("the result is %+v", res["large"])
+		}
+		return err
+	})
+	if err := askFor("automatic")["automatic"]; !errors.Is(err, kerr.UnknownTopicOrPartition) {
+		t.Errorf("an automatic creation near the limit returns %v", err)
+	}
+	expect(t, broker, "topic create deliberate", 0, "")
+	testnode.Until(t, testnode.Patience, "an internal topic", func() error { return askFor("_schemas")["_schemas"] })
 }
 
 func TestSmallControllerLimitsPartitions(t *testing.T) {
