@@ -50,10 +50,10 @@ func TestAnUnreadResponseDoesNotDelayAStop(t *testing.T) {
 			stop(t, s.Server)
 			close(stopped)
 		}()
+		defer func() { <-stopped }()
 		<-time.After(unreadAtStop / 2)
 		wantClosed(t, paused)
 		wantAnswers(t, reading, 1)
-		<-stopped
 	})
 }
 
