@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/internal/base/meaning"
+	"weir/internal/config"
 	"weir/internal/metadata/controller/placement"
 	"weir/internal/metadata/footprint"
 	"weir/internal/metadata/image"
@@ -20,6 +21,9 @@ type room struct {
 	newTopics int
 }
 
+// IsInternal reports whether the cluster itself depends on a topic, so that no limit may refuse it.
+func IsInternal(topic string) bool { return config.HoldsState(topic) || topic == config.RegistryTopic }
+
 // measureRoom returns the room for partitions or replicas that are added to existing topics.
 func measureRoom(s Step, img *image.Image) room {
 	return room{nodes: footprint.ListLimited(img, s.Quorum.Voters)}
@@ -27,7 +31,7 @@ func measureRoom(s Step, img *image.Image) room {
 
 // measureRoomForTopic returns the room for a new topic. mirrored is the value of mirror.CreateKey, if it has one.
 func measureRoomForTopic(s Step, img *image.Image, name string, mirrored *string) room {
-	if footprint.IsExempt(name) || mirrored != nil && isRestore(img, *mirrored) {
+	if IsInternal(name) || mirrored != nil && isRestore(img, *mirrored) {
 		return room{}
 	}
 	r := measureRoom(s, img)
@@ -128,7 +132,7 @@ func (m *moveBatch) takeRoom(topic string, p *image.Partition, target []int32) *
 			factor-- // a new replica may stand in for it
 		}
 	}
-	if factor > len(targetOf(p)) && !footprint.IsExempt(topic) {
+	if factor > len(targetOf(p)) && !IsInternal(topic) {
 		if err := m.core.checkRoom(m.step, m.room, g); err != nil {
 			return err
 		}

@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"weir/internal/base/meaning"
-	"weir/internal/config"
 	"weir/internal/metadata/image"
 )
 
@@ -34,9 +33,6 @@ const (
 )
 
 const mib = 1 << 20
-
-// IsExempt reports whether the cluster itself depends on a topic, so that no limit may refuse it.
-func IsExempt(topic string) bool { return config.HoldsState(topic) || topic == config.RegistryTopic }
 
 // ListFeatures returns what a node with this limit adds to its registration. The level is the limit in MiB.
 func ListFeatures(maxBytes int64) []image.FeatureRange {

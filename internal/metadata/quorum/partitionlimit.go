@@ -13,6 +13,7 @@ import (
 
 	"weir/internal/base/limit"
 	"weir/internal/config"
+	"weir/internal/metadata/controller"
 	"weir/internal/metadata/footprint"
 	"weir/internal/metadata/image"
 )
@@ -67,7 +68,7 @@ func (l *PartitionLimit) Apply(img *image.Image, d *image.Delta) {
 func (l *PartitionLimit) CheckAutomatic(
 	img *image.Image, voters []int32, from Origin, topic kmsg.CreateTopicsRequestTopic,
 ) error {
-	if footprint.IsExempt(topic.Topic) {
+	if controller.IsInternal(topic.Topic) {
 		return nil
 	}
 	n, isFull := footprint.FindNearlyFull(img, voters, max(int(topic.ReplicationFactor), 1))
