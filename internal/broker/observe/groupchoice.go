@@ -3,7 +3,9 @@ package observe
 import (
 	"cmp"
 	"container/heap"
+	"maps"
 	"slices"
+	"sync"
 
 	"weir/internal/base/tally"
 	"weir/internal/coordinator/group"
@@ -29,6 +31,7 @@ const (
 type candidate struct {
 	id       string
 	state    *group.State
+	place    int // of the state among all
 	members  int
 	offsets  int
 	commitMs int64 // the latest
@@ -44,47 +47,94 @@ type groupChoice struct {
 	offered int64 // offsets of all groups
 }
 
-// chooseGroups returns the groups whose offsets fill the limit, the most important first, and the number of all
-// offsets. It walks the states once, and its memory does not grow with the number of abandoned groups.
-func chooseGroups(img *image.Image, states []*group.State, limit int, nowMs int64) (chosen []candidate, offsets int64) {
-	choice := groupChoice{limit: limit, nowMs: nowMs}
+// offsetsPerScrape is about how many offsets a scrape searches for groups without members that are worth showing.
+const offsetsPerScrape = 100_000
+
+// groupChooser chooses the groups of each scrape. Among very many offsets, a scrape looks only at the groups with
+// members, those that the last scrape showed, and the next part of the others. The zero value is ready for use.
+type groupChooser struct {
+	mu     sync.Mutex
+	sweeps []sweep // one for each state
+
+	offsetsAtOnce int // replaces offsetsPerScrape in tests
+}
+
+// sweep is what a scrape leaves to the next about one state.
+type sweep struct {
+	shown []string
+	next  string // the group with which the search goes on
+}
+
+// choose returns the groups whose offsets fill the limit, the most important first, and the number of all offsets.
+func (c *groupChooser) choose(
+	img *image.Image, states []*group.State, limit int, nowMs int64,
+) (chosen []candidate, offsets int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	stored := 0
 	for _, state := range states {
-		members := countMembers(state)
-		var g candidate
-		for key, o := range state.AllOffsets() {
-			if g.state == nil || key.Group != g.id {
-				choice.offer(g)
-				g = candidate{id: key.Group, state: state, members: members[key.Group]}
-			}
-			if _, ok := findTopic(img, key.TopicPartition, o); ok {
-				g.offsets++
-				g.commitMs = max(g.commitMs, o.CommitMs)
-			}
-		}
-		choice.offer(g)
+		stored += state.NumOffsets()
+	}
+	parts := 1 + stored/max(cmp.Or(c.offsetsAtOnce, offsetsPerScrape), 2*limit)
+	if parts == 1 || len(c.sweeps) != len(states) { // after a failover, no group is missing at first
+		c.sweeps, parts = make([]sweep, len(states)), 1
+	}
+	choice := groupChoice{limit: limit, nowMs: nowMs}
+	for i, state := range states {
+		next := choice.search(img, candidate{state: state, place: i}, c.sweeps[i], state.NumOffsets()/parts+1)
+		c.sweeps[i] = sweep{next: next}
+	}
+	for _, g := range choice.groups {
+		c.sweeps[g.place].shown = append(c.sweeps[g.place].shown, g.id)
 	}
 	slices.SortFunc(choice.groups, choice.compare)
+	if parts > 1 {
+		return choice.groups, int64(stored)
+	}
 	return choice.groups, choice.offered
 }
 
-// countMembers leaves out the groups that have none.
-func countMembers(state *group.State) map[string]int {
-	members := map[string]int{}
-	add := func(id string, n int) {
-		if n > 0 {
-			members[id] = n
+// search offers groups of the state of blank: the known ones, and the others in about n offsets. It returns the group
+// with which the next search begins.
+func (c *groupChoice) search(img *image.Image, blank candidate, last sweep, n int) (next string) {
+	known := map[string]int{} // with their members
+	for _, id := range last.shown {
+		known[id] = 0
+	}
+	maps.Insert(known, blank.state.MemberCounts())
+	for id, members := range known {
+		g := blank
+		g.id, g.members = id, members
+		for tp, o := range g.state.Offsets(id) {
+			g.add(img, tp, o)
+		}
+		c.offer(g)
+	}
+	g := blank
+	for key, o := range blank.state.OffsetsFrom(last.next) {
+		if key.Group != g.id {
+			if n <= 0 {
+				next = key.Group
+				break
+			}
+			c.offer(g)
+			g = blank
+			g.id = key.Group
+		}
+		n--
+		if _, isKnown := known[g.id]; !isKnown {
+			g.add(img, key.TopicPartition, o)
 		}
 	}
-	for id, g := range state.Groups() {
-		add(id, len(g.Members))
+	c.offer(g)
+	return next
+}
+
+func (g *candidate) add(img *image.Image, tp checkpoint.TopicPartition, o *group.Offset) {
+	if _, ok := findTopic(img, tp, o); ok {
+		g.offsets++
+		g.commitMs = max(g.commitMs, o.CommitMs)
 	}
-	for id, g := range state.StreamsGroups() {
-		add(id, g.Size())
-	}
-	for id, g := range state.Consumers() {
-		add(id, g.Size())
-	}
-	return members
 }
 
 // findTopic reports whether an offset is a position in a partition that exists.

@@ -19,6 +19,7 @@ type offsetMetrics struct {
 	node    *Node
 	limit   int
 	times   *lagTimes
+	chooser groupChooser
 	cutting atomic.Bool
 }
 
@@ -30,7 +31,7 @@ func (m *offsetMetrics) read(ctx context.Context) metrics.Offsets {
 	img := node.Quorum.Images().Image()
 	s := offsetScrape{img: img, self: node.ID, limit: m.limit, ends: endOffsets{}}
 	if m.limit > 0 {
-		s.addGroups(node.Groups.CommittedStates(), node.Clock.Now().UnixMilli())
+		s.addGroups(&m.chooser, node.Groups.CommittedStates(), node.Clock.Now().UnixMilli())
 		s.addTopics(node.leaderOffsets)
 	}
 	// A replica in the ISR has reached the high watermark, so only the others need their leader's.
@@ -109,8 +110,8 @@ func (s *offsetScrape) addTopics(offsets func(id image.PartitionID, epoch int32)
 	}
 }
 
-func (s *offsetScrape) addGroups(states []*group.State, nowMs int64) {
-	chosen, offsets := chooseGroups(s.img, states, s.limit, nowMs)
+func (s *offsetScrape) addGroups(chooser *groupChooser, states []*group.State, nowMs int64) {
+	chosen, offsets := chooser.choose(s.img, states, s.limit, nowMs)
 	for _, g := range chosen {
 		s.addGroup(g)
 		if g.liveness != idle {

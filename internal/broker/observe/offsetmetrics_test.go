@@ -77,7 +77,7 @@ func TestAbandonedGroupsPushNoLiveOneOut(t *testing.T) {
 		16: "quiet:1 wide:0 assigns:0 a0:0 a1:0, 14 live",
 	} {
 		s := offsetScrape{img: imageWithTopic(t, 10), limit: limit, ends: endOffsets{}}
-		s.addGroups(states, testNowMs)
+		s.addGroups(new(groupChooser), states, testNowMs)
 		var shown []string
 		for _, g := range s.Groups {
 			shown = append(shown, fmt.Sprintf("%s:%d", g.Group, g.Members))
@@ -92,12 +92,34 @@ func TestAbandonedGroupsPushNoLiveOneOut(t *testing.T) {
 	}
 }
 
+func TestScrapesSearchManyGroupsInParts(t *testing.T) {
+	img, chooser := imageWithTopic(t, 1), groupChooser{offsetsAtOnce: 100}
+	state := abandonedGroups(250).Apply(0, groupRecords("z-early", 0, 1, time.Minute))
+	for i, want := range []string{
+		"z-early a0 a1", // the first scrape searches all
+		"z-joined z-early a0", "z-joined z-early a0",
+		"z-joined z-assigns z-early", "z-joined z-assigns z-early", "z-joined z-assigns z-early",
+	} {
+		chosen, offsets := chooser.choose(img, []*group.State{state}, 3, testNowMs)
+		var ids []string
+		for _, g := range chosen {
+			ids = append(ids, g.id)
+		}
+		if got := strings.Join(ids, " "); got != want || offsets != int64(state.NumOffsets()) {
+			t.Errorf("scrape %d: got %q of %d offsets, want %q", i, got, offsets, want)
+		}
+		state = state.Apply(0, slices.Concat(groupRecords("z-joined", 1, 1, 0), groupRecords("z-assigns", 0, 1, 0)))
+	}
+}
+
 func BenchmarkMillionGroups(b *testing.B) {
 	img, states := imageWithTopic(b, 1), []*group.State{abandonedGroups(1_000_000)}
+	var chooser groupChooser
+	chooser.choose(img, states, 10_000, testNowMs) // only the first scrape searches all groups
 	b.ReportAllocs()
 	for b.Loop() {
 		s := offsetScrape{img: img, limit: 10_000, ends: endOffsets{}}
-		s.addGroups(states, testNowMs)
+		s.addGroups(&chooser, states, testNowMs)
 	}
 }
 

@@ -75,31 +75,6 @@ func (c *Core) DescribeConsumer(s Step, id string) kmsg.ConsumerGroupDescribeRes
 	return g.Describe(s.Image, c.config.Consumer.Assignors[0])
 }
 
-// listConsumers is List of the consumer groups.
-func (c *Core) listConsumers(s Step, states, types []string) []kmsg.ListGroupsResponseGroup {
-	out := []kmsg.ListGroupsResponseGroup{}
-	if !matches(types, classic.Consumer) {
-		return out
-	}
-	for id, g := range s.State.Consumers() {
-		e := kmsg.NewListGroupsResponseGroup()
-		e.Group, e.ProtocolType, e.GroupType, e.GroupState = id, classic.Consumer, classic.Consumer, g.State().String()
-		if matches(states, e.GroupState) {
-			out = append(out, e)
-		}
-	}
-	return out
-}
-
-// ConsumerStates counts the consumer groups in each state.
-func (c *Core) ConsumerStates(s Step) map[consumer.State]int {
-	out := map[consumer.State]int{}
-	for _, g := range s.State.Consumers() {
-		out[g.State()]++
-	}
-	return out
-}
-
 // MayFetch is whether a member may read the group's offsets.
 func (s *State) MayFetch(q *kmsg.OffsetFetchRequestGroup) *kerr.Error {
 	if g := s.Consumer(q.Group); g != nil {

@@ -2,7 +2,6 @@ package group
 
 import (
 	"io"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -16,7 +15,6 @@ import (
 	"weir/internal/coordinator/group/share"
 	"weir/internal/coordinator/group/streams"
 	"weir/internal/metadata/image"
-	"weir/internal/protocol/records"
 )
 
 // Config is what the core depends on.
@@ -51,8 +49,10 @@ type soft struct {
 	// groups are those that differ from what is stored, or did: they have members
 	// with sessions, or somebody is about to join.
 	groups map[string]*classic.Group
-	sizes  map[string]int64 // of groups; see measure
-	bytes  int64            // the sum of sizes
+	// running has those of groups that are not empty; see measure.
+	running map[string]*classic.Group
+	sizes   map[string]int64 // of groups; see measure
+	bytes   int64            // the sum of sizes
 	// consumers has what is not stored of consumer groups that have been used.
 	consumers map[string]*consumer.Soft
 	hashes    consumer.Hashes
@@ -82,7 +82,7 @@ func New(c *Config, rand io.Reader) *Core {
 func noSoft() soft {
 	return soft{
 		groups: map[string]*classic.Group{}, sizes: map[string]int64{}, consumers: map[string]*consumer.Soft{},
-		lowered: map[OffsetKey]*Offset{},
+		lowered: map[OffsetKey]*Offset{}, running: map[string]*classic.Group{},
 	}
 }
 
@@ -456,61 +456,10 @@ func (c *Core) Describe(s Step, id string, version int16) (kmsg.DescribeGroupsRe
 func (c *Core) Missing(now time.Time) []*classic.Missing {
 	var out []*classic.Missing
 	st := c.step(Step{Now: now})
-	for _, g := range c.soft.groups {
+	for _, g := range c.soft.running {
 		if m := g.Missing(st); m != nil {
 			out = append(out, m)
 		}
 	}
 	return out
-}
-
-// States counts the groups in each state.
-func (c *Core) States(s Step) map[classic.State]int {
-	out := map[classic.State]int{}
-	for id, v := range s.State.Groups() {
-		out[c.stateOf(id, v)]++
-	}
-	return out
-}
-
-func (c *Core) stateOf(id string, v *records.GroupMetadataValue) classic.State {
-	switch g := c.soft.groups[id]; {
-	case g != nil:
-		return g.State()
-	case len(v.Members) > 0:
-		return classic.Stable // as it will be when it is looked at
-	}
-	return classic.Empty
-}
-
-// List yields the groups in any of the given states and of any of the given
-// types; an empty filter takes all. Filters are compared without regard to case.
-func (c *Core) List(s Step, states, types []string) []kmsg.ListGroupsResponseGroup {
-	const kind = "classic"
-	out := c.listConsumers(s, states, types)
-	out = append(out, s.State.listShares(states, types)...)
-	out = append(out, s.State.listStreams(states, types)...)
-	if !matches(types, kind) {
-		return out
-	}
-	for id, v := range s.State.Groups() {
-		e := kmsg.NewListGroupsResponseGroup()
-		e.Group, e.ProtocolType, e.GroupType, e.GroupState = id, v.ProtocolType, kind, c.stateOf(id, v).String()
-		if g := c.soft.groups[id]; g != nil {
-			e.ProtocolType = g.ProtocolType()
-		}
-		if matches(states, e.GroupState) {
-			out = append(out, e)
-		}
-	}
-	return out
-}
-
-func matches(filter []string, value string) bool {
-	for _, f := range filter {
-		if strings.EqualFold(strings.TrimSpace(f), value) {
-			return true
-		}
-	}
-	return len(filter) == 0
 }

@@ -139,6 +139,9 @@ func (s *sim) check() error {
 	if err := s.checkSizes(); err != nil {
 		return err
 	}
+	if err := s.checkListing(); err != nil {
+		return err
+	}
 	return s.checkConsumers()
 }
 

@@ -153,18 +153,6 @@ func (s Step) DescribeShare(id string) kmsg.ShareGroupDescribeResponseGroup {
 	return d
 }
 
-func (s *State) listShares(states, types []string) (out []kmsg.ListGroupsResponseGroup) {
-	if !matches(types, share.Type) {
-		return nil
-	}
-	for id, g := range sorted.All(s.shares) {
-		if matches(states, g.State()) {
-			out = append(out, kmsg.ListGroupsResponseGroup{Group: id, ProtocolType: share.Type, GroupType: share.Type, GroupState: g.State()})
-		}
-	}
-	return out
-}
-
 // ShareStats counts share groups by state, and the group epochs that were begun.
 type ShareStats struct {
 	Empty      int
@@ -175,12 +163,11 @@ type ShareStats struct {
 // ShareStats returns the counts of this partition.
 func (c *Core) ShareStats(s Step) ShareStats {
 	out := ShareStats{Rebalances: c.soft.shares.rebalances}
-	for _, g := range sorted.All(s.State.shares) {
-		if g.Size() == 0 {
-			out.Empty++
-		} else {
+	for id := range s.State.MemberCounts() {
+		if s.State.isShareGroup(id) {
 			out.Stable++
 		}
 	}
+	out.Empty = s.State.shares.Len() - out.Stable
 	return out
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"weir/internal/base/sorted"
+	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/group/consumer"
 	"weir/internal/coordinator/group/share"
 	"weir/internal/coordinator/group/streams"
@@ -104,11 +105,18 @@ func (c *Core) GroupBytes(s *State, id string) int64 {
 	return s.sizes.get(id, kindSum, "") + c.soft.sizes[id]
 }
 
-// measure counts a classic or streams group's soft state again. It follows every change of it.
+// measure counts a classic or streams group's soft state again, and notes whether a classic group is
+// running. It follows every change of that state.
 func (c *Core) measure(id string) {
 	n := c.soft.streams.groups[id].Bytes()
-	if g := c.soft.groups[id]; g != nil {
+	g := c.soft.groups[id]
+	if g != nil {
 		n += g.Bytes()
+	}
+	if g != nil && g.State() != classic.Empty {
+		c.soft.running[id] = g
+	} else {
+		delete(c.soft.running, id)
 	}
 	c.soft.bytes += n - c.soft.sizes[id]
 	if n == 0 {
@@ -141,6 +149,7 @@ func (s *State) measure(r *Record) {
 	default:
 		return
 	}
+	s.countMembers(p.group)
 	if own {
 		p.kind = kindGroup
 	}

@@ -24,6 +24,7 @@ type State struct {
 	consumers sorted.Map[string, *consumer.Group]
 	shares    sorted.Map[string, *share.Group]
 	streams   sorted.Map[string, *streams.Group]
+	members   sorted.Map[string, int] // how many each group has, without the empty groups
 	offsets   sorted.Map[OffsetKey, *Offset]
 	open      sorted.Map[pendingKey, *Offset]
 	sizes     sizes
@@ -67,6 +68,30 @@ func (s *State) Consumers() iter.Seq2[string, *consumer.Group] { return sorted.A
 // Groups yields all classic groups by id.
 func (s *State) Groups() iter.Seq2[string, *records.GroupMetadataValue] { return sorted.All(s.groups) }
 
+// MemberCounts yields the groups of all types that have members, by id.
+func (s *State) MemberCounts() iter.Seq2[string, int] { return sorted.All(s.members) }
+
+// countMembers follows every record of a group.
+func (s *State) countMembers(id string) {
+	n := 0
+	if v := s.Group(id); v != nil {
+		n = len(v.Members)
+	} else if g := s.Consumer(id); g != nil {
+		n = g.Size()
+	} else if g := s.Share(id); g != nil {
+		n = g.Size()
+	} else if g := s.Streams(id); g != nil {
+		n = g.Size()
+	}
+	switch old, _ := s.members.Get(id); n {
+	case old:
+	case 0:
+		sorted.Remove(s.draft, &s.members, id)
+	default:
+		sorted.Put(s.draft, &s.members, id, n)
+	}
+}
+
 // NumGroups counts the groups that can have offsets.
 func (s *State) NumGroups() int { return s.groups.Len() + s.consumers.Len() + s.streams.Len() }
 
@@ -90,8 +115,10 @@ func (s *State) Offsets(group string) iter.Seq2[checkpoint.TopicPartition, *Offs
 	}
 }
 
-// AllOffsets yields every committed offset, by group, topic and partition.
-func (s *State) AllOffsets() iter.Seq2[OffsetKey, *Offset] { return sorted.All(s.offsets) }
+// OffsetsFrom yields the committed offsets by group, topic and partition, beginning with a group that need not exist.
+func (s *State) OffsetsFrom(group string) iter.Seq2[OffsetKey, *Offset] {
+	return sorted.From(s.offsets, firstOf(group))
+}
 
 // Unstable tells whether a transaction that has not ended commits this offset.
 func (s *State) Unstable(group string, tp checkpoint.TopicPartition) bool {

@@ -214,27 +214,3 @@ func (s *State) DescribeStreams(img *image.Image, id string, reported streams.Pr
 	d.Group, d.ErrorCode, d.ErrorMessage = id, err.Kind.Code, err.Message()
 	return d
 }
-
-// listStreams is List of the streams groups.
-func (s *State) listStreams(states, types []string) (out []kmsg.ListGroupsResponseGroup) {
-	if !matches(types, streams.Protocol) {
-		return nil
-	}
-	for id, g := range s.StreamsGroups() {
-		e, state := kmsg.NewListGroupsResponseGroup(), g.State()
-		e.Group, e.ProtocolType, e.GroupType, e.GroupState = id, streams.Protocol, streams.Protocol, state.String()
-		if matches(states, e.GroupState) || state == streams.NotReady && matches(states, "not_ready") { // Kafka's spelling
-			out = append(out, e)
-		}
-	}
-	return out
-}
-
-// StreamsStates counts the streams groups in each state.
-func (s *State) StreamsStates() map[streams.State]int {
-	out := map[streams.State]int{}
-	for _, g := range s.StreamsGroups() {
-		out[g.State()]++
-	}
-	return out
-}

@@ -247,18 +247,28 @@ func (g *Groups) List(ctx context.Context, states, types []string) ([]kmsg.ListG
 	if loading > 0 {
 		return nil, kerr.CoordinatorLoadInProgress
 	}
-	var parts [][]kmsg.ListGroupsResponseGroup // joined once, since growing a long list would copy it many times
+	filter, bound := group.Filter{States: states, Types: types}, 0
+	var listings []group.Listing
 	for _, id := range ids {
-		some, err := read(ctx, g, id, func(c *group.Core, s group.Step) []kmsg.ListGroupsResponseGroup { return c.List(s, states, types) })
+		l, err := read(ctx, g, id, (*group.Core).List)
 		switch {
 		case err == kerr.NotCoordinator: // lost meanwhile: another broker tells of them
 		case err != nil:
 			return nil, err
 		default:
-			parts = append(parts, some)
+			listings = append(listings, l)
+			bound += l.Bound(filter)
 		}
 	}
-	return slices.Concat(parts...), nil
+	// The walk takes place outside of the partitions' loops, so that no commit or heartbeat waits for it.
+	var out []kmsg.ListGroupsResponseGroup
+	for _, l := range listings {
+		if ctx.Err() != nil {
+			return nil, kerr.CoordinatorNotAvailable
+		}
+		out = l.Append(slices.Grow(out, bound-len(out)), filter)
+	}
+	return out, nil
 }
 
 // Delete removes a group with its offsets.
@@ -304,25 +314,18 @@ func (g *Groups) Summary(ctx context.Context) Summary {
 	ids, loading := g.rt.Active()
 	out.Partitions, out.Loading = len(ids)+loading, loading
 	for _, id := range ids {
-		one, err := read(ctx, g, id, func(c *group.Core, s group.Step) Summary {
-			return Summary{
-				Offsets: s.State.NumOffsets(), States: c.States(s), Consumers: c.ConsumerStates(s), Streams: s.State.StreamsStates(),
-				Waiting: c.Missing(s.Now), Stats: c.Stats(),
-			}
+		type snapshot struct {
+			Summary
+			listing group.Listing
+		}
+		one, err := read(ctx, g, id, func(c *group.Core, s group.Step) snapshot {
+			return snapshot{Summary{Offsets: s.State.NumOffsets(), Waiting: c.Missing(s.Now), Stats: c.Stats()}, c.List(s)}
 		})
 		if err != nil {
 			continue // not ours any more
 		}
 		out.Offsets += one.Offsets
-		for state, n := range one.States {
-			out.States[state] += n
-		}
-		for state, n := range one.Consumers {
-			out.Consumers[state] += n
-		}
-		for state, n := range one.Streams {
-			out.Streams[state] += n
-		}
+		one.listing.CountStates(out.States, out.Consumers, out.Streams)
 		out.Waiting = append(out.Waiting, one.Waiting...)
 		out.Commits, out.Deletions = out.Commits+one.Commits, out.Deletions+one.Deletions
 		out.Expirations, out.Rebalances = out.Expirations+one.Expirations, out.Rebalances+one.Rebalances
