@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"context"
 	"errors"
 	"runtime"
 	"testing"
@@ -372,4 +373,18 @@ func BenchmarkCommit(b *testing.B) {
 		}
 	}
 	r.groups.Stop()
+}
+
+func TestListIsNotBuiltForAClientThatHasGone(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.joined()
+		ctx, cancel := context.WithCancel(r.ctx)
+		if listed, err := r.groups.List(ctx, nil, nil); err != nil || len(listed) != 1 {
+			r.Errorf("got %v, %v", listed, err)
+		}
+		cancel()
+		if listed, err := r.groups.List(ctx, nil, nil); err == nil || listed != nil {
+			r.Errorf("after the client has gone: got %v, %v", listed, err)
+		}
+	})
 }

@@ -24,10 +24,24 @@ func (f *Filter) UnknownStates() []string {
 	return out
 }
 
+// selectsOnlyOpen reports whether a list can do without the idle ids, of which there may be millions.
+func (f *Filter) selectsOnlyOpen() bool {
+	for status, name := range names {
+		if Status(status).complete() && slices.Contains(f.States, name) {
+			return false
+		}
+	}
+	return len(f.States) > 0
+}
+
 // List names the transactional ids that a filter lets pass, in order.
 func (c *Core) List(s Step, f *Filter) []*Txn {
+	candidates := s.State.All()
+	if f.selectsOnlyOpen() {
+		candidates = s.State.Open()
+	}
 	var out []*Txn
-	for t := range s.State.All() {
+	for t := range candidates {
 		_, named := slices.BinarySearch(f.ProducerIDs, t.ProducerID)
 		switch {
 		case len(f.ProducerIDs) > 0 && !named,
