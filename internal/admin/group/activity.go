@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 )
 
@@ -51,6 +52,44 @@ func WatchActivitySince(ctx context.Context, c *client.Client, since time.Time) 
 		}
 	}
 	return a, err
+}
+
+// ReadClusterTime returns a time that the cluster's clocks have reached: that of the active controller. A client that
+// cannot describe the quorum gets that of the newest record of __consumer_offsets, which may be much earlier.
+func ReadClusterTime(ctx context.Context, c *client.Client) (time.Time, error) {
+	if ms := readControllerMs(ctx, c); ms > 0 {
+		return time.UnixMilli(ms), nil
+	}
+	ps, err := Scope(ctx, c, []Topic{{Name: offsetsTopic}})
+	if err != nil {
+		return time.Time{}, err
+	}
+	const newestRecord = -3 // brokers before 3.0 return the oldest, which is safe too
+	var ms int64
+	req := admin.OffsetsRequest(ps, newestRecord)
+	err = eachShard(ctx, c, "listOffsets", req, func(resp *kmsg.ListOffsetsResponse) {
+		for _, t := range resp.Topics {
+			for _, p := range t.Partitions {
+				ms = max(ms, p.Timestamp)
+			}
+		}
+	})
+	return time.UnixMilli(ms), err
+}
+
+// readControllerMs returns 0 if the time is unknown.
+func readControllerMs(ctx context.Context, c *client.Client) (ms int64) {
+	ctx, cancel := context.WithTimeout(ctx, readersTimeout)
+	defer cancel()
+	resp, err := client.Send[*kmsg.DescribeQuorumResponse](ctx, c, "describeMetadataQuorum", client.QuorumRequest())
+	if err != nil {
+		return 0
+	}
+	state, _ := client.QuorumState(resp) // a refusal has no voters
+	for _, v := range state.CurrentVoters {
+		ms = max(ms, v.LastCaughtUpTimestamp)
+	}
+	return ms
 }
 
 // Read calls use with the group of each record that has been written since the last call. With an error, it may have

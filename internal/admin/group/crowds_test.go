@@ -3,6 +3,7 @@ package group_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -17,6 +18,7 @@ type crowd struct {
 	groups  []group.Listed
 	request kmsg.Request
 	batches [][]string // of DescribeGroups
+	states  []string   // of the last ListGroups
 }
 
 func newCrowd(size int) *crowd {
@@ -35,6 +37,7 @@ func (c *crowd) play(s *fakecluster.State) {
 func (c *crowd) respond(res kmsg.Response) {
 	switch res := res.(type) {
 	case *kmsg.ListGroupsResponse:
+		c.states = c.request.(*kmsg.ListGroupsRequest).StatesFilter
 		for _, l := range c.groups {
 			res.Groups = append(res.Groups, kmsg.ListGroupsResponseGroup{Group: l.ID, GroupState: l.State})
 		}
@@ -81,6 +84,22 @@ func TestReadersLeaveOutACrowdAndSaySo(t *testing.T) {
 		c.Expect(err, "10000 groups without members, named reply-*, are left out")
 		if !slices.Equal(group.IDs(readers), []string{"billing", "reply-99999999"}) {
 			c.Errorf("%d readers", len(readers))
+		}
+	})
+}
+
+func TestListAsksForEmptyGroupsOnlyIfTheyAreWanted(t *testing.T) {
+	fakecluster.Run(t, func(c *fakecluster.Cluster) {
+		coordinator := newCrowd(2)
+		c.Do(coordinator.play)
+		for states, want := range map[string]int{"stable": 1, "Stable empty": 4, "": 4} {
+			listed, err := group.List(c.Ctx, c.Client, group.Filter{States: strings.Fields(states)})
+			c.Expect(err, "")
+			c.Do(func(*fakecluster.State) {
+				if len(listed) != want || slices.Contains(coordinator.states, "not_ready") != (want == 1) {
+					c.Errorf("%q: %d groups, by the filter %q", states, len(listed), coordinator.states)
+				}
+			})
 		}
 	})
 }

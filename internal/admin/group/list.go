@@ -44,7 +44,11 @@ type Filter struct {
 
 // List lists groups by name. Brokers before 3.8 name no types: their groups are classic.
 func List(ctx context.Context, c *client.Client, f Filter) ([]Listed, error) {
-	all, err := ListAvailable(ctx, c)
+	read := ListAvailable
+	if f.selectsOnlyRunning() {
+		read = ListRunning
+	}
+	all, err := read(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -56,8 +60,21 @@ func ListAvailable(ctx context.Context, c *client.Client) ([]Listed, error) { re
 
 // ListRunning is ListAvailable for the groups with members. Brokers before 2.6 cannot filter, and return all groups.
 func ListRunning(ctx context.Context, c *client.Client) ([]Listed, error) {
-	states := []string{"PreparingRebalance", "CompletingRebalance", "Stable", "Assigning", "Reconciling", "NotReady"}
-	return list(ctx, c, states)
+	return list(ctx, c, runningStates)
+}
+
+var runningStates = []string{
+	"PreparingRebalance", "CompletingRebalance", "Stable", "Assigning", "Reconciling",
+	"NotReady", "not_ready", // Apache Kafka's filter knows only the second spelling
+}
+
+func (f Filter) selectsOnlyRunning() bool {
+	for _, state := range f.States {
+		if !slices.ContainsFunc(runningStates, func(running string) bool { return strings.EqualFold(running, state) }) {
+			return false
+		}
+	}
+	return len(f.States) > 0
 }
 
 func list(ctx context.Context, c *client.Client, states []string) ([]Listed, error) {

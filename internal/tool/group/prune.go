@@ -40,10 +40,11 @@ type pruning struct {
 
 // Delete previews the groups, asks, and deletes those of them that are still unused.
 func (a Abandoned) Delete(ctx context.Context, s *short.Session) error {
-	return a.deleteUnusedSince(ctx, s, time.Now().Add(-a.Unused))
+	return a.deleteAt(ctx, s, time.Now())
 }
 
-func (a Abandoned) deleteUnusedSince(ctx context.Context, s *short.Session, since time.Time) error {
+// deleteAt is Delete for a client whose clock shows now.
+func (a Abandoned) deleteAt(ctx context.Context, s *short.Session, now time.Time) error {
 	if _, err := regexp.Compile(a.Match); err != nil {
 		return cli.Misusef("--match needs a regular expression: %v", err)
 	}
@@ -59,13 +60,14 @@ func (a Abandoned) deleteUnusedSince(ctx context.Context, s *short.Session, sinc
 	for _, l := range chosen {
 		p.unused[l.ID] = true
 	}
-	if err := p.dropUsedSince(ctx, since); err != nil {
+	since, err := p.dropRecent(ctx, now, a.Unused)
+	if err != nil {
 		return cli.Wrap("nothing was deleted, because __consumer_offsets, which shows the groups in use, "+
 			"could not be read: ", err)
 	}
+	when := amount.DescribeTime(since, time.Now())
 	if used := len(chosen) - len(p.unused); used > 0 {
-		s.Errorf("Keeping %s with a commit or a member since %s.",
-			short.Count(used, "group"), amount.DescribeTime(since, time.Now()))
+		s.Errorf("Keeping %s with a commit or a member since %s.", short.Count(used, "group"), when)
 	}
 	chosen = p.keepUnused(chosen)
 	if len(chosen) == 0 {
@@ -74,6 +76,7 @@ func (a Abandoned) deleteUnusedSince(ctx context.Context, s *short.Session, sinc
 	if err := s.Print(previewDeletion(s, chosen)); err != nil {
 		return err
 	}
+	s.Errorf("These groups have had no member and no commit since %s.", when)
 	if err := s.Confirm(ctx, "delete %s and all offsets", short.Count(len(chosen), "group")); err != nil {
 		return err
 	}
@@ -104,17 +107,29 @@ func (a Abandoned) selectEmpty(s *short.Session, all []group.Listed) []group.Lis
 	})
 	if running > 0 {
 		s.Errorf("Keeping %s with members.", short.Count(running, "group"))
+	} else if len(chosen) == 0 {
+		s.Hint("--match is a regular expression for the whole id, in which .* stands for any text")
 	}
 	return chosen
 }
 
-func (p *pruning) dropUsedSince(ctx context.Context, since time.Time) (err error) {
+// dropRecent drops the groups that have been used within a span, and returns when that began. It ends at the earlier
+// of the client's and the cluster's time, so that one wrong clock cannot make a group seem unused.
+func (p *pruning) dropRecent(ctx context.Context, now time.Time, span time.Duration) (since time.Time, _ error) {
 	p.Status("reading the recent commits …")
 	defer p.Status("")
-	if p.activity, err = group.WatchActivitySince(ctx, p.Client, since); err != nil {
-		return err
+	reached, err := group.ReadClusterTime(ctx, p.Client)
+	if err != nil {
+		return since, err
 	}
-	return p.dropUsed(ctx)
+	if reached.Before(now) {
+		now = reached
+	}
+	since = now.Add(-span)
+	if p.activity, err = group.WatchActivitySince(ctx, p.Client, since); err != nil {
+		return since, err
+	}
+	return since, p.dropUsed(ctx)
 }
 
 func (p *pruning) dropUsed(ctx context.Context) error {
