@@ -52,7 +52,7 @@ func (c *Core) List(s Step) Listing {
 	return l
 }
 
-// Filter selects the groups in any of the states and of any of the types, regardless of case. An empty list selects all.
+// Filter selects the groups in any of the states and of any of the types, in any case. An empty list selects all.
 type Filter struct{ States, Types []string }
 
 func (f Filter) selectsEmpty() bool { return matches(f.States, classic.Empty.String()) }

@@ -391,7 +391,8 @@ func (s *sim) control(t *testing.T, d *datadriven.TestData, a args, word func(in
 	case "describe":
 		s.describe(word(0), int16(a.num("v", 6)))
 	case "list":
-		for _, g := range s.core.List(s.now0()).Append(nil, Filter{words(a.get("states", "")), words(a.get("types", ""))}) {
+		filter := Filter{words(a.get("states", "")), words(a.get("types", ""))}
+		for _, g := range s.core.List(s.now0()).Append(nil, filter) {
 			s.printf("%s %q %s %s\n", g.Group, g.ProtocolType, g.GroupState, g.GroupType)
 		}
 	case "after":

@@ -319,7 +319,8 @@ func (g *Groups) Summary(ctx context.Context) Summary {
 			listing group.Listing
 		}
 		one, err := read(ctx, g, id, func(c *group.Core, s group.Step) snapshot {
-			return snapshot{Summary{Offsets: s.State.NumOffsets(), Waiting: c.Missing(s.Now), Stats: c.Stats()}, c.List(s)}
+			counts := Summary{Offsets: s.State.NumOffsets(), Waiting: c.Missing(s.Now), Stats: c.Stats()}
+			return snapshot{counts, c.List(s)}
 		})
 		if err != nil {
 			continue // not ours any more
