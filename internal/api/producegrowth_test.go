@@ -27,6 +27,18 @@ func TestRefusalOfAGrowingTopicNamesItsCause(t *testing.T) {
 	}
 }
 
+func TestOldProducersGetARefusalThatTheyRetry(t *testing.T) {
+	for version, want := range map[int16]*kerr.Error{3: kerr.NotLeaderForPartition, 4: kerr.KafkaStorageError} {
+		r := newRig(t, 1, 1)
+		r.refuseGrowth()
+		req := produceRequest(-1, 0)
+		req.Version = version
+		if row := r.rows(r.newProduce().Handle(r.Context(), r.call(), req))[0]; row.ErrorCode != want.Code {
+			t.Errorf("version %d: got %+v", version, row)
+		}
+	}
+}
+
 func TestBatchesInFlightKeepTheirOrderThroughARefusal(t *testing.T) {
 	r := newRig(t, 1, 1)
 	write := r.newSequencedWriter()

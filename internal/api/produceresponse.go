@@ -109,6 +109,9 @@ func (s *produceState) fail(row *kmsg.ProduceResponseTopicPartition, err error) 
 	if growth, ok := errors.AsType[*storage.GrowthError](err); ok {
 		row.ErrorMessage = new(growth.Error())
 	}
+	if s.res.Version < 4 && errors.Is(err, storage.ErrNoSpace) {
+		row.ErrorCode = kerr.NotLeaderForPartition.Code // these clients know no storage error, and would not retry
+	}
 	if invalid, ok := errors.AsType[*batch.InvalidRecordError](err); ok && len(invalid.RecordErrors) > 0 {
 		s.addRecordErrors(row, invalid)
 	}
