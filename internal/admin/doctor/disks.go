@@ -108,8 +108,8 @@ func fullDisks(c *Cluster) (out []Finding) {
 	}
 	for _, group := range groups {
 		f := Finding{
-			Severity: Advice, Title: titleDisks(group), Why: c.explainDisks(group), Cures: c.relieveDisks(group),
-			Imminent: !group[0].isFull(), namesEffectsOnly: true,
+			Severity: Advice, Title: titleDisks(group), Why: c.explainDisks(group) + c.describeRefusals(group),
+			Cures: c.relieveDisks(group), Imminent: !group[0].isFull(), namesEffectsOnly: true,
 		}
 		for _, d := range group {
 			if !d.mayBeLoading() { // scripts load a new cluster, and then expect the exit code 0

@@ -132,6 +132,18 @@ func TestAdviceForATopicThatWasRefusedHoursAgo(t *testing.T) {
 	}
 }
 
+func TestRefusedTopicIsPartOfItsDisksFinding(t *testing.T) {
+	for dir, want := range map[string]int{"/data": 1, "/undescribed": 2} {
+		c := withRunaway(40, 0)
+		details := map[string]string{"dir": dir}
+		c.addNotices(2, []notice.Notice{{Kind: notice.TopicFillsDisk, Subject: "debug", Count: 9, Details: details}})
+		found := slices.DeleteFunc(Check(c), func(f Finding) bool { return !strings.Contains(f.Title, "disk") })
+		if len(found) != want || strings.Count(fmt.Sprint(found), "refuses the writes to debug") != 1 {
+			t.Errorf("%s: %+v", dir, found)
+		}
+	}
+}
+
 func TestSmallTopicIsNotBlamedForAHiddenOne(t *testing.T) {
 	c := withRunaway(10, 0, func(f *capacity.Forecast) { f.Others = capacity.Others{Topics: 1, Grown: 9000 * mb} })
 	if fixes := findOnlyDiskFinding(t, c).Cures; strings.Contains(fmt.Sprint(fixes), "debug") {

@@ -1,19 +1,40 @@
 package doctor
 
-import "weir/internal/base/notice"
+import (
+	"slices"
 
+	"weir/internal/base/escape"
+	"weir/internal/base/notice"
+)
+
+// runawayRules report a refusal only if its disk has no finding, as when the log directories cannot be described.
 var runawayRules = []noticeRule{{
 	kind: notice.TopicFillsDisk, severity: Risk, state: true,
 	title:  "a nearly full disk refuses the writes to %s, which is filling it",
-	effect: "its producers get the retriable KAFKA_STORAGE_ERROR, or its followers fall behind; other topics go on",
+	effect: "its producers get the retriable KAFKA_STORAGE_ERROR, and other topics go on",
 	fix: "stop or limit the topic's writers, which weir top names, and then make room: enlarge the disk, " +
 		"or move partitions to other brokers; writes resume by themselves",
-	refine: func(_ *Cluster, _ Notice, f *Finding) bool {
-		f.Cures = append(f.Cures, Cure{
-			What:      "or shorten the topic's retention with weir topic set, which frees the space within seconds",
-			Cost:      "its oldest records are deleted",
-			LosesData: true,
-		})
-		return true
+	refine: func(c *Cluster, n Notice, _ *Finding) bool {
+		return !slices.ContainsFunc(c.listShortDisks(), n.isAboutDisk)
 	},
 }}
+
+func (n Notice) isAboutDisk(d shortDisk) bool {
+	return n.Broker == d.broker.ID && n.Details["dir"] == d.Path
+}
+
+// describeRefusals returns the end of the explanation for disks that refuse topics, and "" for others.
+func (c *Cluster) describeRefusals(group []shortDisk) string {
+	var topics []string
+	for topic, n := range c.Notices[notice.TopicFillsDisk] {
+		if !c.isOutdated(n) && slices.ContainsFunc(group, n.isAboutDisk) {
+			topics = append(topics, escape.Name(topic))
+		}
+	}
+	if len(topics) == 0 {
+		return ""
+	}
+	slices.Sort(topics)
+	return "; until there is room, Weir refuses the writes to " + some(topics) +
+		" with the retriable KAFKA_STORAGE_ERROR, so that other topics can go on"
+}

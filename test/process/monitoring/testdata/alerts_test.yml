@@ -218,6 +218,8 @@ tests:
       - {series: 'weir_disk_full_in_seconds{instance="1", dir="/slow"}', values: "90000x9 stale 90000x8 stale 90000x4 stale"}
       - {series: 'weir_disk_full_in_seconds{instance="1", dir="/fast"}', values: "_x15 600x4 stale 600 stale"}
       - {series: 'weir_disk_full_in_seconds{instance="1", dir="/once"}', values: "_x18 600 stale"}
+      - {series: 'weir_disk_refused_topics{instance="1", dir="/refusing"}', values: "0x17 1x5 0x16"}
+      - {series: 'weir_disk_refused_topics{instance="1", dir="/briefly"}', values: "0x19 1 0x19"}
     promql_expr_test:
       - expr: count by (alertname, dir) (ALERTS{alertstate="firing"})
         eval_time: 20m
@@ -225,6 +227,7 @@ tests:
           - {labels: '{alertname="WeirDiskSpaceLow", dir="/low"}', value: 1}
           - {labels: '{alertname="WeirDiskFillingUp", dir="/slow"}', value: 1}
           - {labels: '{alertname="WeirDiskFullSoon", dir="/fast"}', value: 1}
+          - {labels: '{alertname="WeirDiskRefusesTopics", dir="/refusing"}', value: 1}
       - {expr: 'ALERTS', eval_time: 35m, exp_samples: []}
     alert_rule_test:
       - alertname: WeirDiskFullSoon
