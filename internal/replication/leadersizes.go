@@ -23,7 +23,7 @@ const (
 	sizesRefresh, sizesExpiry = 10 * time.Second, time.Minute
 )
 
-// leaderSizes learns how large the logs of other brokers are, and which of them are short of space. It sends one
+// leaderSizes learns how large the logs of other brokers are, and how much space their disks have. It sends one
 // request for all logs of a broker.
 type leaderSizes struct {
 	o    *Options
@@ -35,9 +35,22 @@ type leaderSizes struct {
 }
 
 type sizeReport struct {
-	at    time.Time
+	at    time.Time // when it was requested
 	sizes map[checkpoint.TopicPartition]uint64
-	short map[checkpoint.TopicPartition]bool // their disk is short of space
+	disks map[checkpoint.TopicPartition]*peerDisk
+}
+
+// peerDisk is the space of another broker's log directory. The zero value is a directory of unknown size.
+type peerDisk struct {
+	total, room int64
+	isShort     bool
+}
+
+func (r sizeReport) findDisk(name checkpoint.TopicPartition) peerDisk {
+	if d := r.disks[name]; d != nil {
+		return *d
+	}
+	return peerDisk{}
 }
 
 func newLeaderSizes(o *Options) *leaderSizes {
@@ -46,17 +59,18 @@ func newLeaderSizes(o *Options) *leaderSizes {
 
 // find never waits for the leader. The size is zero if the leader has responded without it, as when an ACL is missing.
 func (l *leaderSizes) find(leader int32, name checkpoint.TopicPartition) (size uint64, responded bool) {
-	report := l.findReport(leader)
+	report := l.findReport(leader, sizesRefresh)
 	return report.sizes[name], report.sizes != nil
 }
 
-// findReport returns the zero value unless the broker has responded recently. It requests a new report if one is due.
-func (l *leaderSizes) findReport(leader int32) sizeReport {
+// findReport returns the zero value unless the broker has responded recently. It requests a new report if the last
+// one is as old as refresh.
+func (l *leaderSizes) findReport(leader int32, refresh time.Duration) sizeReport {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	report, found := l.reports[leader]
 	age := l.o.Clock.Now().Sub(report.at)
-	if !found || age >= sizesRefresh {
+	if !found || age >= refresh {
 		l.wanted[leader] = true
 		wake.Signal(l.wake)
 	}
@@ -78,21 +92,28 @@ func (l *leaderSizes) refresh(ctx context.Context) {
 	l.mu.Lock()
 	leaders := slices.Sorted(maps.Keys(l.wanted))
 	l.mu.Unlock()
+	var requests clock.WaitGroup // a silent broker must not delay the others' reports
 	for _, leader := range leaders {
-		report, err := l.request(ctx, leader)
-		if err != nil {
-			l.o.Logger.Debug("cannot learn the sizes of a leader's logs", "leader", leader, "err", err)
-		}
-		l.mu.Lock()
-		delete(l.wanted, leader)
-		if err == nil {
-			l.reports[leader] = report
-		}
-		l.mu.Unlock()
+		requests.Go(l.o.Clock, func() { l.update(ctx, leader) })
+	}
+	requests.Wait(l.o.Clock)
+}
+
+func (l *leaderSizes) update(ctx context.Context, leader int32) {
+	report, err := l.request(ctx, leader)
+	if err != nil {
+		l.o.Logger.Debug("cannot learn the sizes of a leader's logs", "leader", leader, "err", err)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.wanted, leader)
+	if err == nil {
+		l.reports[leader] = report
 	}
 }
 
 func (l *leaderSizes) request(ctx context.Context, leader int32) (sizeReport, error) {
+	began := l.o.Clock.Now()
 	ctx, cancel := clock.WithTimeout(ctx, l.o.Clock, sizesTimeout)
 	defer cancel()
 	peer := l.o.Connect(leader, fmt.Sprintf("broker-%d-repair", l.o.NodeID))
@@ -106,9 +127,9 @@ func (l *leaderSizes) request(ctx context.Context, leader int32) (sizeReport, er
 		return sizeReport{}, fmt.Errorf("unexpected response %T", response)
 	}
 	report := sizeReport{
-		at:    l.o.Clock.Now(),
+		at:    began,
 		sizes: map[checkpoint.TopicPartition]uint64{},
-		short: map[checkpoint.TopicPartition]bool{},
+		disks: map[checkpoint.TopicPartition]*peerDisk{},
 	}
 	for _, dir := range described.Dirs {
 		report.add(dir)
@@ -117,25 +138,23 @@ func (l *leaderSizes) request(ctx context.Context, leader int32) (sizeReport, er
 }
 
 func (r sizeReport) add(dir kmsg.DescribeLogDirsResponseDir) {
-	isShort := isShortOfSpace(dir)
+	space := new(measurePeerDisk(dir))
 	for _, t := range dir.Topics {
 		for _, p := range t.Partitions {
-			if p.IsFuture || p.Size <= 0 {
+			if p.IsFuture {
 				continue
 			}
 			name := checkpoint.TopicPartition{Topic: t.Topic, Partition: p.Partition}
-			r.sizes[name] = uint64(p.Size)
-			if isShort {
-				r.short[name] = true
-			}
+			r.sizes[name] = uint64(max(p.Size, 0))
+			r.disks[name] = space
 		}
 	}
 }
 
-// isShortOfSpace judges another broker's directory. Negative sizes are unknown.
-func isShortOfSpace(dir kmsg.DescribeLogDirsResponseDir) bool {
+// measurePeerDisk treats negative sizes as unknown.
+func measurePeerDisk(dir kmsg.DescribeLogDirsResponseDir) peerDisk {
 	if dir.TotalBytes <= 0 || dir.UsableBytes < 0 {
-		return false
+		return peerDisk{}
 	}
 	var logs int64
 	for _, t := range dir.Topics {
@@ -144,5 +163,7 @@ func isShortOfSpace(dir kmsg.DescribeLogDirsResponseDir) bool {
 		}
 	}
 	free, total := uint64(dir.UsableBytes), uint64(dir.TotalBytes)
-	return !handover.HasRoom(free, total) || runaway.MayRefuse(dir.TotalBytes, findRoom(free, total), logs)
+	room := findRoom(free, total)
+	isShort := !handover.HasRoom(free, total) || runaway.MayRefuse(dir.TotalBytes, room, logs)
+	return peerDisk{total: dir.TotalBytes, room: room, isShort: isShort}
 }

@@ -8,18 +8,25 @@ import (
 	"weir/internal/base/notice"
 	"weir/internal/base/vfs/space"
 	"weir/internal/config"
+	"weir/internal/metadata/racks"
+	"weir/internal/replication/fitness"
 	"weir/internal/replication/partition"
 	"weir/internal/replication/runaway"
+	"weir/internal/storage/checkpoint"
 )
 
 // refusalKey turns the refusal of topics that fill a disk on and off.
 const refusalKey = "weir.disk.growth.refusal.enable"
+
+// roomRefresh is how often a disk with suspects asks other brokers for their room.
+const roomRefresh = time.Second
 
 // runaways drives a disk's runaway.Judge. Only judgeTopics uses it, except for refused.
 type runaways struct {
 	judge    runaway.Judge
 	next     time.Time
 	suspects int
+	since    time.Time                // of the first reading with suspects
 	refuses  bool                     // the last verdicts had a refusal
 	refused  atomic.Pointer[[]string] // the sorted names of topics; may be nil
 }
@@ -31,7 +38,7 @@ func (d *disk) judgeTopics(now time.Time, free, total uint64) bool {
 	if !d.m.Effective().Bool(refusalKey) || !s.judge.NeedsReading(int64(total), room) {
 		s.judge = runaway.Judge{}
 		s.refuses = false
-		d.restrict(nil, room)
+		d.restrict(nil, runaway.Disk{})
 		return false
 	}
 	if !now.Before(s.next) {
@@ -41,9 +48,12 @@ func (d *disk) judgeTopics(now time.Time, free, total uint64) bool {
 		reading.Total = int64(total)
 		reading.Room = room
 		verdicts := s.judge.Step(now.Sub(d.m.began).Milliseconds(), reading)
+		if s.suspects == 0 {
+			s.since = now
+		}
 		postponed := d.postponeFirstRefusal(verdicts)
 		if !postponed {
-			d.restrict(verdicts, room)
+			d.restrict(verdicts, reading)
 		}
 	}
 	return s.suspects > 0
@@ -99,7 +109,7 @@ func (d *disk) measureExpired(r *partition.Replica, retentionMs int64) int64 {
 }
 
 // restrict passes verdicts on to the disk's logs, and to the doctor.
-func (d *disk) restrict(verdicts []runaway.Verdict, room int64) {
+func (d *disk) restrict(verdicts []runaway.Verdict, reading runaway.Disk) {
 	s := &d.runaways
 	if len(verdicts) == 0 && s.suspects == 0 {
 		return
@@ -107,18 +117,17 @@ func (d *disk) restrict(verdicts []runaway.Verdict, room int64) {
 	s.suspects = len(verdicts)
 	restrictions := map[string]space.Restriction{}
 	var refused []string
+	room := max(reading.Room, 0)
 	for _, v := range verdicts {
+		spared, leadsOthers := d.findSpared(v.Topic, reading.Total)
+		refuses := v.Level == runaway.LeadersRefuse
 		restrictions[v.Topic] = space.Restriction{
-			CompactsEarly:   true,
-			LeadersRefuse:   v.Level >= runaway.LeadersRefuse,
-			FollowersRefuse: v.Level >= runaway.FollowersRefuse,
-			Grown:           v.Grown,
-			Room:            max(room, 0),
+			CompactsEarly: true, LeadersRefuse: refuses, Spared: spared, Grown: v.Grown, Room: room,
 		}
-		if v.Level >= runaway.LeadersRefuse {
+		if refuses && leadsOthers {
 			refused = append(refused, v.Topic)
 			notice.Report(d.o.Logger, notice.TopicFillsDisk, v.Topic,
-				"dir", d.dir.Path, "grown_bytes", v.Grown, "room_bytes", max(room, 0))
+				"dir", d.dir.Path, "grown_bytes", v.Grown, "room_bytes", room)
 		}
 	}
 	d.dir.Restrict(restrictions)
@@ -130,6 +139,36 @@ func (d *disk) restrict(verdicts []runaway.Verdict, room int64) {
 			notice.Forget(d.o.Logger, notice.TopicFillsDisk, topic)
 		}
 	}
+}
+
+// findSpared returns the partitions of a topic that can go on without this disk, so that it may fill up and be handed
+// over. It also reports whether the disk leads any of the other partitions. It never waits for a broker.
+func (d *disk) findSpared(topic string, total int64) (spared map[int32]bool, leadsOthers bool) {
+	img := d.m.image.Load()
+	minISR := d.m.MinISR(img, topic)
+	rule := racks.Of(img)
+	spared = map[int32]bool{}
+	for _, r := range d.m.snapshot().byDisk[d] {
+		if r.Topic() != topic {
+			continue
+		}
+		p := img.Partition(replicaKey(r))
+		hasRoom := func(broker int32) bool { return slices.Contains(p.ISR, broker) && d.hasRoomAt(broker, r, total) }
+		if p != nil && fitness.CountOthers(p, d.o.NodeID, minISR, rule, hasRoom).Suffice() {
+			spared[r.ID()] = true
+		} else if r.Status().Leading {
+			leadsOthers = true
+		}
+	}
+	return spared, leadsOthers
+}
+
+// hasRoomAt reports whether another broker is known to have room for a partition. A report from before this disk was
+// nearly full does not count: an equal disk has filled just as fast.
+func (d *disk) hasRoomAt(broker int32, r *partition.Replica, total int64) bool {
+	report := d.m.leaderSizes.findReport(broker, roomRefresh)
+	other := report.findDisk(checkpoint.TopicPartition{Topic: r.Topic(), Partition: r.ID()})
+	return !report.at.Before(d.runaways.since) && runaway.CanTakeOver(total, other.total, other.room)
 }
 
 func (d *disk) listRefused() []string {

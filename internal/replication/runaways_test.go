@@ -1,11 +1,15 @@
 package replication
 
 import (
+	"context"
 	"errors"
+	"io"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/notice"
 	"weir/internal/base/vfs"
@@ -38,6 +42,7 @@ func newCrampedDisk(t *testing.T, changes ...records.Metadata) *crampedDisk {
 	e.open()
 	e.o.Intervals.Retention = 5 * time.Minute
 	d := &crampedDisk{FS: e.fs, e: e, journal: notice.NewJournal(e.clock.Now)}
+	e.o.Connect = func(int32, string) Peer { return sizedLeader{err: io.EOF} }
 	e.o.FS, e.o.Logger = d, d.journal.Attach(e.o.Logger)
 	e.replay(append(changes, topic("b", t2), part(t2, 0, 1, 0, dirA, 1))...)
 	for range 3 {
@@ -133,22 +138,111 @@ func TestNearlyFullDiskRefusesOnlyTheTopicThatFillsIt(t *testing.T) {
 	}
 }
 
-func TestWhichReplicasANearlyFullDiskRefuses(t *testing.T) {
+func TestReplicasThatANearlyFullDiskNeverRefuses(t *testing.T) {
 	for name, c := range map[string]struct {
 		topic     string
 		partition records.Metadata
-		isRefused bool
 	}{
-		"a follower":            {"a", ledByOther(0, self, 2), true},
-		"one that catches up":   {"a", ledByOther(0, 2), false},
-		"an internal topic":     {"__transaction_state", part(t1, 0, 1, 0, dirA, 1), false},
-		"the remote log's list": {"__remote_log_metadata", part(t1, 0, 1, 0, dirA, 1), false},
+		"a follower":            {"a", ledByOther(0, self, 2)},
+		"one that catches up":   {"a", ledByOther(0, 2)},
+		"an internal topic":     {"__transaction_state", part(t1, 0, 1, 0, dirA, 1)},
+		"the remote log's list": {"__remote_log_metadata", part(t1, 0, 1, 0, dirA, 1)},
 	} {
 		d := newCrampedDisk(t, topic(c.topic, t1), c.partition)
-		if isRefused := d.fill(); isRefused != c.isRefused || d.roomPercent() > 0.8 {
+		if isRefused := d.fill(); isRefused || d.isReported() {
 			t.Errorf("%s: refused: %t, with %.2f %% of room", name, isRefused, d.roomPercent())
 		}
 	}
+}
+
+// roomyPeer holds the empty partition 0 of topic a, on a volume like the crampedDisk's.
+type roomyPeer struct {
+	sizedLeader
+	room int64
+}
+
+func (p roomyPeer) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	res, err := sizedLeader{sizes: []int64{0}, err: p.err}.Do(ctx, req)
+	dir := &res.(*kmsg.DescribeLogDirsResponse).Dirs[0]
+	dir.TotalBytes, dir.UsableBytes = smallVolume, p.room+int64(space.Headroom(smallVolume))
+	return res, err
+}
+
+func newReplicatedCrampedDisk(t *testing.T, minISR string, isr ...int32) *crampedDisk {
+	p := part(t1, 0, self, 0, dirA, self, 2, 3).(*records.PartitionRecord)
+	p.ISR = isr
+	return newCrampedDisk(t, topic("a", t1), topicSetting("a", "min.insync.replicas", minISR), p)
+}
+
+func TestLeaderRefusesOnlyWhatOtherBrokersCannotTakeOver(t *testing.T) {
+	roomy := roomyPeer{room: smallVolume / 2}
+	cramped := roomyPeer{room: smallVolume / 25}
+	failing := roomyPeer{room: smallVolume / 2, sizedLeader: sizedLeader{err: io.EOF}}
+	all := []int32{self, 2, 3}
+	for name, c := range map[string]struct {
+		minISR    string
+		isr       []int32
+		third     Peer // the second broker has room
+		isRefused bool
+	}{
+		"both have room":        {"2", all, roomy, false},
+		"one is enough":         {"1", all, failing, false},
+		"one is nearly full":    {"2", all, cramped, true},
+		"one does not respond":  {"2", all, failing, true},
+		"one has no known size": {"2", all, sizedLeader{sizes: []int64{1}}, true},
+		"one is out of sync":    {"2", []int32{self, 2}, roomy, true},
+		"all three are needed":  {"3", all, roomy, true},
+	} {
+		d := newReplicatedCrampedDisk(t, c.minISR, c.isr...)
+		d.e.o.Connect = func(broker int32, _ string) Peer { return map[int32]Peer{2: roomy, 3: c.third}[broker] }
+		if isRefused := d.fill(); isRefused != c.isRefused || d.isReported() != c.isRefused {
+			t.Errorf("%s: refused: %t, reported: %t", name, isRefused, d.isReported())
+		}
+	}
+}
+
+func TestRefusalFollowsTheRoomOfOtherBrokers(t *testing.T) {
+	d := newReplicatedCrampedDisk(t, "2", self, 2, 3)
+	d.fill()
+	for _, room := range []int64{smallVolume / 2, 0} {
+		d.e.o.Connect = func(int32, string) Peer { return roomyPeer{room: room} }
+		d.e.runFor(2 * time.Second)
+		if err := d.write(); (err != nil) != (room == 0) || d.isReported() != (room == 0) {
+			t.Errorf("with %d bytes of room elsewhere: %v; reported: %t", room, err, d.isReported())
+		}
+	}
+}
+
+func TestRoomThatWasReportedBeforeTheDiskFilledDoesNotCount(t *testing.T) {
+	d := newReplicatedCrampedDisk(t, "1", self, 2)
+	silent := d.e.o.Connect
+	d.e.o.Connect = func(int32, string) Peer { return roomyPeer{room: smallVolume / 2} }
+	d.e.leaderSizes.findReport(2, sizesRefresh)
+	d.e.runFor(upkeepEvery)
+	d.e.o.Connect = silent
+	if !d.fill() {
+		t.Error("the topic has filled the disk")
+	}
+}
+
+func TestSilentBrokerDoesNotDelayTheReportOfAnother(t *testing.T) {
+	e := newEnv(t)
+	asked := make(chan struct{})
+	e.o.Connect = func(broker int32, _ string) Peer {
+		if broker == 3 {
+			close(asked)
+			return roomyPeer{}
+		}
+		select {
+		case <-asked:
+		case <-time.After(10 * time.Second):
+			t.Error("broker 3 is asked only after broker 2")
+		}
+		return roomyPeer{}
+	}
+	e.leaderSizes.findReport(2, sizesRefresh)
+	e.leaderSizes.findReport(3, sizesRefresh)
+	e.leaderSizes.refresh(t.Context())
 }
 
 // Each segment is 3.2 % of the volume, and is deleted when 0.7 % are left.

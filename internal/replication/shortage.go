@@ -55,6 +55,6 @@ func (d *disk) hasShortFollower(r *partition.Replica) bool {
 	}
 	name := checkpoint.TopicPartition{Topic: r.Topic(), Partition: r.ID()}
 	return slices.ContainsFunc(p.Replicas, func(broker int32) bool {
-		return broker != d.o.NodeID && d.m.leaderSizes.findReport(broker).short[name]
+		return broker != d.o.NodeID && d.m.leaderSizes.findReport(broker, sizesRefresh).findDisk(name).isShort
 	})
 }

@@ -21,11 +21,10 @@ func (e *GrowthError) Error() string {
 
 func (e *GrowthError) Unwrap() error { return ErrNoSpace }
 
-// admitGrowth refuses records if the disk restricts their topic. It admits a move from another directory, which an
-// error would cancel.
+// admitGrowth refuses a leader's records if the disk restricts their topic. It admits all copies of a leader's log.
 func (l *Log) admitGrowth(batches []byte, a Append) error {
 	r := l.gate.FindRestriction(l.topic)
-	refuses := r.LeadersRefuse && (a.Assign || a.FromSource) || r.FollowersRefuse && a.FromLeader
+	refuses := r.LeadersRefuse && !r.Spared[l.partition] && (a.Assign || a.FromSource)
 	if !refuses || holdsOnlyMarkers(batches) {
 		return nil
 	}

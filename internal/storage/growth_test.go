@@ -16,25 +16,25 @@ func (e *env) restrict(r space.Restriction) *space.Gate {
 
 func TestWhichAppendsARestrictionRefuses(t *testing.T) {
 	for name, c := range map[string]struct {
-		batches               []byte
-		append                Append
-		byLeaders, byEveryone bool
+		batches   []byte
+		append    Append
+		isRefused bool
 	}{
-		"a producer": {build(spec{}), Append{Assign: true}, true, true},
-		"a mirror":   {build(spec{}), Append{FromSource: true}, true, true},
-		"a follower": {build(spec{}), Append{FromLeader: true}, false, true},
-		"a move":     {build(spec{}), Append{}, false, false},
-		"a marker":   {marker(1, 0, false, 0), Append{Assign: true}, false, false},
+		"a producer":           {build(spec{}), Append{Assign: true}, true},
+		"a mirror":             {build(spec{}), Append{FromSource: true}, true},
+		"a follower or a move": {build(spec{}), Append{}, false},
+		"a marker":             {marker(1, 0, false, 0), Append{Assign: true}, false},
 	} {
-		for followers, want := range map[bool]bool{false: c.byLeaders, true: c.byEveryone} {
+		for isSpared, want := range map[bool]bool{false: c.isRefused, true: false} {
 			e := newEnv(t, nil)
-			gate := e.restrict(space.Restriction{LeadersRefuse: true, FollowersRefuse: followers})
+			spared := map[int32]bool{e.log.Partition(): isSpared, e.log.Partition() + 1: true}
+			gate := e.restrict(space.Restriction{LeadersRefuse: true, Spared: spared})
 			gate.Refused = func(string) { t.Errorf("%s: the disk is handed over", name) }
 			c.append.LeaderEpoch, c.append.Origin, c.append.TxnVersion = 9, producer.OriginReplication, -1
 			_, err := e.log.Append(c.batches, c.append)
 			isRefused := errors.As(err, new(*GrowthError)) && Transient(err) && !DiskFailed(err)
 			if isRefused != want || !want && err != nil {
-				t.Errorf("%s, followers refuse: %t: got %v", name, followers, err)
+				t.Errorf("%s, spared: %t: got %v", name, isSpared, err)
 			}
 		}
 	}

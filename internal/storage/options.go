@@ -131,8 +131,8 @@ type Append struct {
 	DeferExtent bool
 	// DeferSync leaves the fsync of flush.messages=1 to the caller, which must acknowledge nothing beyond CommitLimit; see SyncRecords.
 	DeferSync bool
-	// FromLeader is set by a follower, and FromSource by the leader of a mirror. See GrowthError.
-	FromLeader, FromSource bool
+	// FromSource is set by the leader of a mirror. See GrowthError.
+	FromSource bool
 }
 
 // Appended is what an append did.

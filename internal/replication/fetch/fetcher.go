@@ -601,8 +601,6 @@ func (f *fetcher) done(a follower.Action, p *copied, at partition.Place, err err
 	case err == nil:
 	case errors.As(err, new(*partition.EpochError)), errors.Is(err, storage.ErrClosed):
 		out.Stop = true
-	case errors.As(err, new(*storage.GrowthError)): // the disk reports it
-		out.Failed = true
 	case errors.As(err, new(*storage.BadBatchError)):
 		f.o.Logger.Error("the leader sent an invalid record batch; retrying",
 			"partition", p.replica.String(), "leader", f.key.leader, "err", err)

@@ -147,7 +147,6 @@ func (r *Replica) appendFetched(log *storage.Log, q FollowerAppend) error {
 		n := fit(rest, int(log.Config().SegmentBytes))
 		_, err := log.Append(rest[:n], storage.Append{
 			LeaderEpoch: q.LeaderEpoch, Origin: producer.OriginReplication, TxnVersion: -1, DeferSync: true,
-			FromLeader: true,
 		})
 		if err != nil {
 			return err

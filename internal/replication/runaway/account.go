@@ -15,8 +15,6 @@ type account struct {
 	replicas map[int32]replicaAccount
 	// writingMs is the time in which the rates are measured. A refusal stops it, or the topic would soon look harmless.
 	writingMs int64
-	// hasHeldFollowers means that replicas have fallen behind during a refusal, and have not caught up.
-	hasHeldFollowers bool
 }
 
 type replicaAccount struct {
@@ -31,7 +29,7 @@ type replicaAccount struct {
 }
 
 // record takes a reading. The growth of a replica that has left the disk is forgotten with it.
-func (a *account) record(t Topic, elapsedMs int64, isCounting bool) {
+func (a *account) record(t Topic, elapsedMs int64) {
 	if a.level == Free {
 		a.writingMs = 0
 	}
@@ -40,19 +38,16 @@ func (a *account) record(t Topic, elapsedMs int64, isCounting bool) {
 	}
 	before := a.replicas
 	a.replicas = make(map[int32]replicaAccount, len(t.Replicas))
-	isBehind := false
 	for _, next := range t.Replicas {
 		r, known := before[next.Partition]
-		isComparable := known && isCounting && r.last.InSync && next.InSync && next.Written >= r.last.Written
+		isComparable := known && r.last.InSync && next.InSync && next.Written >= r.last.Written
 		if known {
 			r.recordGrowth(next, isComparable, a.level)
 		}
 		r.last = next
 		a.recordSurplus(&r, t.Retention, isComparable)
 		a.replicas[next.Partition] = r
-		isBehind = isBehind || !next.InSync
 	}
-	a.hasHeldFollowers = a.hasHeldFollowers && isBehind
 }
 
 func (r *replicaAccount) recordGrowth(next Replica, isComparable bool, level Level) {
@@ -104,11 +99,6 @@ func findSurplus(r Replica, retention capacity.Retention, rate float64) int64 {
 // findRate returns bytes per second.
 func (a *account) findRate(r replicaAccount) float64 {
 	return float64(r.written) * 1000 / float64(max(a.writingMs, 1))
-}
-
-func (a *account) setLevel(level Level) {
-	a.level = level
-	a.hasHeldFollowers = a.hasHeldFollowers || level == FollowersRefuse
 }
 
 func (a *account) sumGrowth() (sum int64) {

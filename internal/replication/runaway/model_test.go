@@ -129,7 +129,7 @@ func (d *modelDisk) step() {
 	isShort := false
 	for _, t := range d.topics {
 		isShort = isShort || t.level > Free
-		isRefused := t.level == FollowersRefuse || t.level == LeadersRefuse && !t.follows
+		isRefused := t.level == LeadersRefuse && !t.follows
 		for _, l := range t.logs {
 			var bytes int64
 			if !isRefused {

@@ -4,6 +4,9 @@
 // each topic's growth. It refuses a topic that has grown by more than the room that is left, so one runaway stops at
 // about 2 %. It forgets the growth once the room is above 5 %.
 //
+// Only leaders refuse. A follower that stopped copying would hold up acks=all writes and transaction markers until it
+// left the ISR, whereas a full one leaves at once.
+//
 // These never cause a refusal:
 //
 //   - a volume that is mostly filled by other files, or whose size is unknown;
@@ -14,8 +17,6 @@
 package runaway
 
 import (
-	"maps"
-
 	"weir/internal/capacity"
 	"weir/internal/protocol/uuid"
 )
@@ -27,19 +28,14 @@ const (
 	leastGrowth = 1000
 )
 
-// followerFactor times the room is the growth at which followers stop too. That is late, so that they can copy all
-// that a leader with an equal disk has accepted.
-const followerFactor = 4
-
 // Level is how a disk treats a topic. Each level includes those before it.
 type Level uint8
 
 // The levels.
 const (
-	Free            Level = iota
-	Suspect               // the disk counts as short of space, so retention and compaction should not wait
-	LeadersRefuse         // new records are refused
-	FollowersRefuse       // copies of other brokers' records are refused too
+	Free          Level = iota
+	Suspect             // the disk counts as short of space, so retention and compaction should not wait
+	LeadersRefuse       // new records are refused
 )
 
 // Disk is a reading of a log directory. All sizes are bytes.
@@ -76,15 +72,19 @@ type Verdict struct {
 
 // Judge watches one disk. Its zero value is ready. It is not safe for concurrent use.
 type Judge struct {
-	isCounting bool
-	lastMs     int64
-	mostRoom   int64 // since the count began
-	accounts   map[uuid.UUID]*account
+	lastMs   int64
+	mostRoom int64                  // since the count began
+	accounts map[uuid.UUID]*account // empty unless it counts
 }
 
 // MayRefuse reports whether a disk with these sizes is full enough to refuse a topic.
 func MayRefuse(total, room, logs int64) bool {
 	return holdsMostlyLogs(total, logs) && 2*room < total/startBelow
+}
+
+// CanTakeOver reports whether another broker's disk has clearly more room than a disk that counts growth.
+func CanTakeOver(ownTotal, otherTotal, otherRoom int64) bool {
+	return otherTotal > 0 && otherRoom >= min(ownTotal, otherTotal)/forgetAbove
 }
 
 func holdsMostlyLogs(total, logs int64) bool { return total > 0 && logs >= total/2 }
@@ -103,13 +103,16 @@ func (j *Judge) NeedsExpired(topic uuid.UUID) bool {
 // Step takes a reading, and returns the verdicts in the order of its topics. The times must never jump.
 func (j *Judge) Step(nowMs int64, d Disk) (verdicts []Verdict) {
 	limit := d.Total / startBelow
-	if len(j.accounts) > 0 && j.isCounting {
+	if len(j.accounts) > 0 {
 		limit = d.Total / forgetAbove
 	}
-	if len(j.accounts) == 0 || !j.isCounting || d.Room > j.mostRoom {
+	if d.Room >= limit || !holdsMostlyLogs(d.Total, d.Logs) {
+		*j = Judge{}
+		return nil
+	}
+	if len(j.accounts) == 0 || d.Room > j.mostRoom {
 		j.mostRoom = d.Room
 	}
-	j.isCounting = d.Room < limit && holdsMostlyLogs(d.Total, d.Logs)
 	elapsedMs := nowMs - j.lastMs
 	j.lastMs = nowMs
 
@@ -117,22 +120,15 @@ func (j *Judge) Step(nowMs int64, d Disk) (verdicts []Verdict) {
 	j.accounts = make(map[uuid.UUID]*account, len(before))
 	for _, t := range d.Topics {
 		a := before[t.ID]
-		if a == nil && !j.isCounting {
-			continue
-		}
 		if a == nil {
 			a = &account{}
 		}
 		j.accounts[t.ID] = a
-		a.record(t, elapsedMs, j.isCounting)
-		a.setLevel(j.findLevel(a, t, d))
+		a.record(t, elapsedMs)
+		a.level = j.findLevel(a, t, d)
 		if a.level > Free {
 			verdicts = append(verdicts, Verdict{Topic: t.Name, Level: a.level, Grown: a.sumGrowth()})
 		}
-	}
-	if !j.isCounting {
-		// Such followers are about to copy what they were refused, which would not count as growth.
-		maps.DeleteFunc(j.accounts, func(_ uuid.UUID, a *account) bool { return !a.hasHeldFollowers })
 	}
 	return verdicts
 }
@@ -143,7 +139,7 @@ func (j *Judge) findLevel(a *account, t Topic, d Disk) Level {
 	grown := a.sumGrowth()
 	// XFS sets space aside for growing files. Growth into that space takes no room.
 	taken := j.mostRoom - d.Room
-	if !j.isCounting || 2*min(grown, taken) <= limit {
+	if 2*min(grown, taken) <= limit {
 		return Free
 	}
 	// A topic is a suspect for one reading first, in which it is examined and early retention can help.
@@ -155,11 +151,8 @@ func (j *Judge) findLevel(a *account, t Topic, d Disk) Level {
 		return Suspect
 	}
 	kept := min(grown-max(a.sumSurplusGrowth(), 0), taken)
-	switch {
-	case kept <= limit || a.levelsOffWithin(t, d.Room):
+	if kept <= limit || a.levelsOffWithin(t, d.Room) {
 		return Suspect
-	case kept <= followerFactor*d.Room:
-		return LeadersRefuse
 	}
-	return FollowersRefuse
+	return LeadersRefuse
 }

@@ -235,30 +235,6 @@ func TestRestartHalvesTheRoomThatARunawayLeaves(t *testing.T) {
 	requireStopped(t, d, 0.9, 1, runaway)
 }
 
-func TestFollowerOnASmallerDiskStopsLateAndStaysStopped(t *testing.T) {
-	d := newFillingDisk()
-	runaway := d.add("runaway", 1, 20*mb, keep(-1, -1))
-	runaway.follows = true
-	d.run(hourMs)
-	requireStopped(t, d, 0.7, 0.8, runaway)
-
-	runaway.logs[0].behind = true
-	d.others -= 100 * gb
-	d.run(stepMs)
-	if runaway.level != Free {
-		t.Error("the follower does not resume when there is room")
-	}
-	d.run(3 * hourMs)
-	requireStopped(t, d, 0.7, 0.8, runaway)
-
-	d.others -= 100 * gb
-	runaway.logs[0].behind = false
-	d.run(stepMs)
-	if d.judge.NeedsReading(d.total, d.room()) {
-		t.Error("the judge remembers a follower that has caught up")
-	}
-}
-
 // drawSteadyDisk returns a disk whose topics have long reached their retention.
 func drawSteadyDisk(random *rng.Source) *modelDisk {
 	d := newModelDisk()

@@ -9,9 +9,10 @@ import (
 // Restriction is how a nearly full directory treats a topic that is filling it. The zero value restricts nothing.
 type Restriction struct {
 	// CompactsEarly lets compaction ignore its thresholds, as long as its output fits into Room.
-	CompactsEarly   bool
-	LeadersRefuse   bool
-	FollowersRefuse bool
+	CompactsEarly bool
+	LeadersRefuse bool
+	// Spared are the partitions that leaders do not refuse, because other brokers have room to take them over.
+	Spared map[int32]bool
 
 	Grown, Room int64 // bytes
 }
