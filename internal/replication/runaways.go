@@ -166,7 +166,7 @@ func (d *disk) findSpared(topic string, total int64) (spared map[int32]bool, lea
 // hasRoomAt reports whether another broker is known to have room for a partition. A report from before this disk was
 // nearly full does not count: an equal disk has filled just as fast.
 func (d *disk) hasRoomAt(broker int32, r *partition.Replica, total int64) bool {
-	report := d.m.leaderSizes.findReport(broker, roomRefresh)
+	report := d.m.leaderSizes.findReport(broker, d.m.paced(roomRefresh))
 	other := report.findDisk(checkpoint.TopicPartition{Topic: r.Topic(), Partition: r.ID()})
 	return !report.at.Before(d.runaways.since) && runaway.CanTakeOver(total, other.total, other.room)
 }

@@ -18,6 +18,7 @@ import (
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/replication/partition"
+	"weir/internal/replication/runaway"
 	"weir/internal/storage"
 )
 
@@ -152,6 +153,34 @@ func TestReplicasThatANearlyFullDiskNeverRefuses(t *testing.T) {
 		if isRefused := d.fill(); isRefused || d.isReported() {
 			t.Errorf("%s: refused: %t, with %.2f %% of room", name, isRefused, d.roomPercent())
 		}
+	}
+}
+
+func TestReplicaThatHasCaughtUpIsNotRefusedAsLeader(t *testing.T) {
+	d := newCrampedDisk(t, topic("a", t1), ledByOther(0, 2))
+	for d.roomPercent() > 1.5 {
+		d.e.noError(d.write())
+	}
+	d.e.replay(part(t1, 0, self, 2, dirA, self, 2))
+	for range 2 {
+		d.e.noError(d.write())
+	}
+}
+
+func TestReadingShowsWhatRetentionHasGivenUp(t *testing.T) {
+	d := newCrampedDisk(t, topic("a", t1), part(t1, 0, 1, 0, dirA, 1))
+	d.fill()
+	r := d.e.get(t1, 0)
+	read := func() runaway.Replica {
+		return d.e.diskOf(r).readGrowth([]*partition.Replica{r}).Topics[0].Replicas[0]
+	}
+	d.e.replay(topicSetting("a", "retention.ms", "1"))
+	if got := read(); got.Expired != got.Size || got.HasDeleted {
+		t.Errorf("before the deletion: %+v", got)
+	}
+	d.e.runFor(2 * time.Second)
+	if got := read(); got.Expired != 0 || !got.HasDeleted {
+		t.Errorf("after the deletion: %+v", got)
 	}
 }
 

@@ -3,7 +3,9 @@ package sim
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -178,6 +180,8 @@ func (w *World) floodCalmly() {
 	if !w.set.Runaway || w.err != nil {
 		return
 	}
+	// A later removal would show as plenty of room for a moment, and a leader would leave the topic to a handover.
+	w.await(w.removeDeletedFlood, "the first flood's logs stay")
 	f := w.beginFlood("second")
 	f.awaitWithoutOthers(func() bool { return f.runaway.refusals > 0 }, "the runaway is not refused")
 	until := w.clock.Now().Add(2 * lagMs * time.Millisecond)
@@ -198,6 +202,25 @@ func (w *World) floodCalmly() {
 	f.runaway.requireAllRecords()
 	f.end()
 	w.count.Events.add("runaway contained")
+}
+
+// removeDeletedFlood spares deleted logs their delay, and reports whether those of the runaway are gone.
+func (w *World) removeDeletedFlood() (isGone bool) {
+	isFlood := func(e fs.DirEntry) bool {
+		return strings.HasPrefix(e.Name(), bulkPrefix+"-runaway-") && strings.HasSuffix(e.Name(), "-delete")
+	}
+	isGone = true
+	for _, n := range w.nodes {
+		if !n.up {
+			continue
+		}
+		for _, dir := range n.dirs.Dirs() {
+			dir.ExpediteDeletions()
+			entries, err := n.disk.ReadDir(dir.Path)
+			isGone = isGone && err == nil && !slices.ContainsFunc(entries, isFlood)
+		}
+	}
+	return isGone
 }
 
 // awaitWithoutOthers gives back the room that the run's other topics and its metadata take meanwhile.

@@ -14,6 +14,18 @@ func (e *env) restrict(r space.Restriction) *space.Gate {
 	return e.log.gate
 }
 
+func TestRestrictionDoesNotHideAGapThatMayBeARetry(t *testing.T) {
+	e := newEnv(t, nil)
+	e.restrict(space.Restriction{LeadersRefuse: true})
+	gap := producer.ErrOutOfOrderSequence
+	for refusal, isReplaced := range map[error]bool{gap: true, errors.Join(gap, &producer.ForgottenError{}): false} {
+		err := e.log.explainGap(refusal, build(spec{}), Append{Assign: true})
+		if errors.As(err, new(*GrowthError)) != isReplaced {
+			t.Errorf("replaced: want %t", isReplaced)
+		}
+	}
+}
+
 func TestWhichAppendsARestrictionRefuses(t *testing.T) {
 	for name, c := range map[string]struct {
 		batches   []byte
