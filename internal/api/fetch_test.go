@@ -223,6 +223,27 @@ func TestFetchOfDeletedTopic(t *testing.T) {
 	})
 }
 
+// The image of a mass deletion is published long after its first replicas were retired.
+func TestMassDeletionDoesNotHoldFetches(t *testing.T) {
+	for replicaID, want := range map[int32]time.Duration{-1: maxRetirementWait, 2: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			r, start := newRig(t, 20, 1), time.Now()
+			req := fetchQuery{wait: time.Minute, order: all(20)}.request()
+			req.ReplicaID = replicaID
+			done := make(chan wire.Response, 1)
+			go func() { done <- r.fetcher().Handle(t.Context(), r.call(), req) }()
+			synctest.Wait()
+			for _, p := range all(20) {
+				r.replicas.drop(rigTopic, p)
+			}
+			<-done
+			if took := time.Since(start); took != want {
+				t.Errorf("the fetch of replica %d took %v, want %v", replicaID, took, want)
+			}
+		})
+	}
+}
+
 func TestFetchEndsAtOnceWhenItsPartitionsMoveAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, start := newRig(t, 3, 1), time.Now()

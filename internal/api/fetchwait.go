@@ -59,25 +59,32 @@ func (f *fetchState) readAfterWake(ctx context.Context) {
 	f.readNews()
 }
 
-// awaitRetirements returns the image to read by. A replica is retired just before the image without it is published.
-// Waiting for that image lets the response say that the topic is gone.
+// awaitRetirements returns the image to read by. A replica is retired before the image without it is published, which
+// takes seconds if thousands are deleted. Waiting for that image lets the response say that the topic is gone.
+// A follower does not need that, and the commits of its other partitions would wait too.
 func (f *fetchState) awaitRetirements(ctx context.Context) *image.Image {
 	h := f.handler
-	img := h.Images.Image()
+	if f.session.follower {
+		return h.Images.Image()
+	}
 	for _, p := range f.session.pending() {
 		if p.replica == nil {
 			continue
 		}
 		_, err := h.Replicas.Replica(p.topicID, p.key.partition)
-		if _, isRetired := errors.AsType[*replication.NotHostedError](err); !isRetired {
-			continue
+		if _, isRetired := errors.AsType[*replication.NotHostedError](err); isRetired {
+			return f.awaitRemoval(ctx, p) // the others are almost always in the same image
 		}
-		limited, cancel := clock.WithTimeout(ctx, h.Clock, maxRetirementWait)
-		img = h.Images.WaitFor(limited, func(next *image.Image) bool {
-			state := partitionOf(next, p)
-			return state == nil || !slices.Contains(state.Replicas, h.NodeID)
-		})
-		cancel()
 	}
-	return img
+	return h.Images.Image()
+}
+
+func (f *fetchState) awaitRemoval(ctx context.Context, p *fetchPart) *image.Image {
+	h := f.handler
+	limited, cancel := clock.WithTimeout(ctx, h.Clock, maxRetirementWait)
+	defer cancel()
+	return h.Images.WaitFor(limited, func(next *image.Image) bool {
+		state := partitionOf(next, p)
+		return state == nil || !slices.Contains(state.Replicas, h.NodeID)
+	})
 }
