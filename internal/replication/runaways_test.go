@@ -109,7 +109,7 @@ func (d *crampedDisk) isReported() bool {
 
 func turnRefusalOff() records.Metadata {
 	r := records.NewConfigRecord()
-	r.ResourceType, r.Name, r.Value = image.ResourceBroker, refusalKey, new("false")
+	r.ResourceType, r.Name, r.Value = image.ResourceBroker, "weir.disk.growth.refusal.enable", new("false")
 	return &r
 }
 

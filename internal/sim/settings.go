@@ -67,9 +67,9 @@ type Settings struct {
 	Backlog   bool // see drainBehindBacklog
 	AutoDrain bool // weir.auto.drain.enable
 
+	Runaway   bool // one topic fills its disks
 	Protected bool // see protectTopics
 	Backups   bool // weir backup runs again and again
-	Runaway   bool // one topic fills its disks
 
 	Logs   LogSettings
 	Tier   TierSettings

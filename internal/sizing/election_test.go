@@ -44,7 +44,7 @@ func TestElectsAsTheControllerDoes(t *testing.T) {
 		p, img := c.add(0, 10, replicas...), newImage(t, c)
 		for _, leader := range isr {
 			p.Leader, p.ISR = leader, isr
-			got := int32(image.NoLeader)
+			got := image.NoLeader
 			if survivor := Judge(c, Options{}).lossOf(leader).Survivor; survivor.After > 0 {
 				got = survivor.Broker
 			}

@@ -58,7 +58,7 @@ func measure(ctx context.Context, c *client.Client, o Options) (*measurement, er
 		return nil, err
 	}
 	responsive := m.readDirs(ctx, c)
-	source := int32(client.AnyNode)
+	source := client.AnyNode
 	if len(responsive) > 0 {
 		source = responsive[0]
 	}

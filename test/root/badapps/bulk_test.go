@@ -129,7 +129,7 @@ func stopReading(a *application) {
 	// The kernel's send queues do not count against ulimit, but a container is charged for them.
 	proc, err := procfs.NewDefaultFS()
 	must(a.T, err)
-	sockets, err := proc.NetTCP()
+	sockets, err := proc.NetTCP() //nolint:staticcheck // its replacement is another library, for one reading
 	must(a.T, err)
 	var stuck, queued uint64
 	for _, s := range sockets {
