@@ -12,6 +12,7 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/salvage"
 )
 
 // loading is what is known of one directory from Find until its logs are open.
@@ -222,7 +223,7 @@ func (l *loading) scan() error {
 		case storage.Deleted:
 			l.dir.doom(doomed{path: path, due: s.o.Clock.Now().Add(s.deleteDelay(p))})
 		case storage.Stray:
-			s.log.Warn("keeping a stray log; remove it by hand when it is not wanted", "dir", path)
+			s.logStray(path)
 		default:
 			if link {
 				l.dir.linked[path] = true
@@ -231,4 +232,14 @@ func (l *loading) scan() error {
 		}
 	}
 	return nil
+}
+
+// logStray says whether a stray folder goes away by itself.
+func (s *Set) logStray(path string) {
+	expiry, expires := salvage.FindExpiry(s.o.FS, path)
+	if expires {
+		s.log.Info("keeping a copy of truncated or damaged records until it expires", "dir", path, "expires", expiry)
+		return
+	}
+	s.log.Warn("keeping a stray log; remove it by hand when it is not wanted", "dir", path)
 }

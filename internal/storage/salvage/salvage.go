@@ -12,6 +12,7 @@ import (
 	"hash/crc64"
 	"io/fs"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -111,6 +112,7 @@ func (s *Store) write(c *Copy, log *storage.Log, room int64) error {
 	if err := s.FS.MkdirAll(c.Path, 0o755); err != nil {
 		return err
 	}
+	var bases []int64
 	for c.KeptEnd < c.End {
 		raw, base, next, err := readBatches(log, c.KeptEnd, min(room-c.Bytes, fileBytes))
 		if errors.As(err, new(*storage.CorruptError)) {
@@ -127,8 +129,28 @@ func (s *Store) write(c *Copy, log *storage.Log, room int64) error {
 			return err
 		}
 		c.KeptEnd, c.Bytes = next, c.Bytes+int64(len(raw))
+		bases = append(bases, base)
 	}
-	return s.writeNote(c)
+	if err := s.writeNote(c); err != nil {
+		return err
+	}
+	s.addIndexes(c.Path, bases)
+	return nil
+}
+
+// addIndexes creates an empty offset index for each segment of a finished copy. Apache Kafka opens stray logs when it
+// starts, and logs an error for a segment without one. It then builds the index, so these need no sync and may fail.
+func (s *Store) addIndexes(dir string, bases []int64) {
+	for _, base := range bases {
+		f, err := s.FS.Open(segment.Path(dir, base, segment.ExtIndex, ""), os.O_WRONLY|os.O_CREATE, 0o644)
+		if err == nil {
+			err = f.Close()
+		}
+		if err != nil {
+			s.Logger.Warn("cannot create an index file; the copied records are intact", "dir", dir, "err", err)
+			return
+		}
+	}
 }
 
 func (s *Store) notePath(dir string) string {
@@ -180,13 +202,9 @@ func (s *Store) load(dir string) error {
 		if _, _, kind, err := storage.ParseDirName(e.Name()); err != nil || kind != storage.Stray {
 			continue
 		}
-		var c Copy
 		path := filepath.Join(dir, e.Name())
-		note, err := vfs.ReadFile(s.FS, s.notePath(path))
+		c, err := readNote(s.FS, s.notePath(path))
 		if err == nil {
-			err = json.Unmarshal(note, &c)
-		}
-		if err == nil && !c.Time.IsZero() {
 			c.Path = path
 			copies = append(copies, c)
 		} else if !errors.Is(err, fs.ErrNotExist) {
@@ -198,6 +216,30 @@ func (s *Store) load(dir string) error {
 	}
 	s.byDir[dir] = copies
 	return nil
+}
+
+func readNote(fsys vfs.FS, path string) (Copy, error) {
+	var c Copy
+	note, err := vfs.ReadFile(fsys, path)
+	if err == nil {
+		err = json.Unmarshal(note, &c)
+	}
+	if err == nil && c.Time.IsZero() {
+		err = errors.New("the note has no time")
+	}
+	return c, err
+}
+
+// FindExpiry returns when Expire will delete the stray folder at path. It reports false for a folder that stays, which
+// includes one whose note is unreadable.
+func FindExpiry(fsys vfs.FS, path string) (time.Time, bool) {
+	for _, name := range []string{noteFile, evidenceNoteFile} {
+		c, err := readNote(fsys, filepath.Join(path, name))
+		if err == nil && !c.WholeLog {
+			return c.Time.Add(Retention), true
+		}
+	}
+	return time.Time{}, false
 }
 
 // List returns the copies in a log directory, without those that an operator has removed.
