@@ -372,19 +372,23 @@ func IsLeftover(fsys vfs.FS, dir, name string) bool {
 	return err == nil && !slices.ContainsFunc(files, func(f fs.DirEntry) bool { return !strings.HasPrefix(f.Name(), first) })
 }
 
-// MakeDir makes a directory and its parents and syncs the names of those that are new.
-func MakeDir(fsys vfs.FS, path string) error {
+// MakeDir makes a data directory and its parents and syncs the names of those that are new. A new data directory is
+// closed to other users, because it will hold records and credentials. An existing one keeps its mode.
+func MakeDir(fsys vfs.FS, path string) error { return makeDir(fsys, path, 0o750) }
+
+func makeDir(fsys vfs.FS, path string, perm fs.FileMode) error {
 	there, err := vfs.Exists(fsys, path)
 	if err != nil || there {
 		return err
 	}
 	parent := filepath.Dir(path)
 	if parent != path {
-		if err := MakeDir(fsys, parent); err != nil {
+		// Parents stay open: root may format a directory, and then give only that one to the node's user.
+		if err := makeDir(fsys, parent, 0o755); err != nil {
 			return err
 		}
 	}
-	if err := fsys.MkdirAll(path, 0o755); err != nil {
+	if err := fsys.MkdirAll(path, perm); err != nil {
 		return err
 	}
 	return fsys.SyncDir(parent)
