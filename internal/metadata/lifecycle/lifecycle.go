@@ -87,6 +87,7 @@ type Options struct {
 	Controller Controller
 	Images     Images
 	Interval   time.Duration // broker.heartbeat.interval.ms
+	Session    time.Duration // broker.session.timeout.ms
 	Clock      clock.Clock
 	Logger     *slog.Logger
 	// GiveUp tells that a controller that answers a request with err will go on to:
@@ -140,6 +141,7 @@ type Lifecycle struct {
 
 	peerSeen      time.Time // since when another broker is known to serve; used by Run alone
 	portsReleased bool      // used by Run alone
+	waitLogged    time.Time // when logSessionWait last wrote a line; used by Run alone
 
 	mu       sync.Mutex
 	running  chan struct{} // closed when first unfenced
@@ -329,6 +331,7 @@ func (l *Lifecycle) register(ctx context.Context) (time.Duration, error) {
 	default:
 		return 0, fmt.Errorf("registration of node %d refused: %w", l.o.NodeID, err)
 	}
+	l.waitLogged = time.Time{}
 	l.epoch.Store(res.BrokerEpoch)
 	l.phase.Store(int32(Fenced))
 	l.waitFor(catchingUp)
@@ -354,9 +357,26 @@ func (l *Lifecycle) duplicate(ctx context.Context) (time.Duration, error) {
 		return 0, fmt.Errorf("registration refused: node id %d is in use by a broker that is alive: incarnation %s at %s, this one is %s at %s",
 			l.o.NodeID, other.Incarnation, places(other.Endpoints), l.o.Incarnation, places(l.o.Endpoints))
 	}
-	l.o.Logger.Warn("another broker with this node id is registered, and its session has not ended: waiting for that", "node", l.o.NodeID,
-		"registered", other.Incarnation, "at", places(other.Endpoints), "this", l.o.Incarnation)
+	l.logSessionWait(other)
 	return retryDuplicate, nil
+}
+
+// logSessionWait announces the wait once, because the session of a stopped broker ends by itself. It then warns once
+// for each session timeout that passes.
+func (l *Lifecycle) logSessionWait(other *image.Broker) {
+	now := l.o.Clock.Now()
+	attrs := []any{"node", l.o.NodeID, "registered", other.Incarnation, "at", places(other.Endpoints),
+		"this", l.o.Incarnation, "session_timeout", l.o.Session}
+	switch {
+	case l.waitLogged.IsZero():
+		l.o.Logger.Info("waiting for the session of the previous broker with this node id to expire", attrs...)
+	case now.Sub(l.waitLogged) > l.o.Session:
+		l.o.Logger.Warn("another broker with this node id is registered, and its session has not ended in time; "+
+			"check whether it still runs", attrs...)
+	default:
+		return
+	}
+	l.waitLogged = now
 }
 
 // reportGone tells the controller that an earlier incarnation has ended (see the

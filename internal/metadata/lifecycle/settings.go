@@ -9,6 +9,7 @@ import (
 // WithSettings returns o with the configured settings.
 func (o Options) WithSettings(s *config.Static) Options {
 	o.Interval = s.Millis("broker.heartbeat.interval.ms")
+	o.Session = s.Millis("broker.session.timeout.ms")
 	return o
 }
 
