@@ -98,6 +98,9 @@ type LinkStatus struct {
 	Conflicts []string `json:"conflicts,omitempty"`
 	// Denied are selected topics that the source does not let the link read.
 	Denied []string `json:"denied,omitempty"`
+	// GroupsPending means that Groups.Count says nothing about the source yet. Its groups are read only for a link that
+	// selects some and has a mirror.
+	GroupsPending bool `json:"groupsPending,omitempty"`
 	// ActiveGroups are not copied, or only in part, because they have members or their own offsets here.
 	ActiveGroups []string `json:"activeGroups,omitempty"`
 	// ShareGroups are selected groups of the source whose positions could not be stored.

@@ -57,13 +57,15 @@ func (r *runner) runGroupStep(ctx context.Context, x *round) {
 func (r *runner) copyGroups(ctx context.Context, x *round) error {
 	pass, earlier := plan.NewPass(x.topics.Final), r.groups.lastPass
 	r.groups.lastPass = nil
-	if x.link.Groups == "" || len(x.topics.Copying)+len(x.topics.Final) == 0 {
+	idle := x.link.Groups == "" || len(x.topics.Copying)+len(x.topics.Final) == 0
+	if idle {
 		r.groups, earlier = groupMemory{}, pass
 		r.next.Groups.Count, r.next.ActiveGroups, r.next.ShareGroups, r.next.skippedGroups = 0, nil, nil, nil
 	} else if err := r.copyOffsets(ctx, x, pass); err != nil {
 		return err
 	}
 	r.groups.lastPass = pass
+	r.next.GroupsPending = idle
 	var settled []plan.Mirror
 	for _, m := range x.topics.Final {
 		switch {

@@ -336,3 +336,15 @@ func TestRejoinedTopicRecoversOnceItHasCaughtUpAndOffsetsAreStored(t *testing.T)
 		wantRecovered(1000)
 	})
 }
+
+func TestGroupsArePendingUntilTheLinkHasAMirror(t *testing.T) {
+	inRig(t, func(r *rig) {
+		if s := r.start(mirror.Link{Topics: "later", Groups: ".*"}); !s.GroupsPending {
+			t.Errorf("without a mirror, the status is %+v", s)
+		}
+		r.src.change(func() { r.src.topics["later"] = r.src.topics["orders"] })
+		if s := r.status(); s.GroupsPending || s.Topics.Count != 1 {
+			t.Errorf("with a mirror, the status is %+v", s)
+		}
+	})
+}

@@ -110,3 +110,15 @@ func TestFailoverSoonAfterARejoinWarnsOfSkippedInputs(t *testing.T) {
 		}
 	}
 }
+
+func TestRightsAreSuspectedOnlyAfterTheGroupsWereRead(t *testing.T) {
+	for _, pending := range []bool{false, true} {
+		s, out := newSession(Options{})
+		status := mirror.LinkStatus{GroupsPending: pending}
+		s.view.Links = map[string]mirror.LinkStatus{"dr": status}
+		s.reportGroups(&mirror.Link{Name: "dr", Groups: "billing"}, status)
+		if strings.Contains(out.String(), "DESCRIBE") == pending || strings.Contains(out.String(), "yet") != pending {
+			t.Errorf("pending=%t: %s", pending, out)
+		}
+	}
+}

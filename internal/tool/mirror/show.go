@@ -64,6 +64,10 @@ func (s *session) reportGroups(link *mirror.Link, status mirror.LinkStatus) {
 	if _, reported := s.view.Links[link.Name]; !reported || status.Groups.AgeMs < 0 || link.Paused {
 		return
 	}
+	if status.GroupsPending && link.Groups != "" {
+		s.Reportf("The link is not copying the offsets of groups yet.")
+		return
+	}
 	age := (time.Duration(status.Groups.AgeMs) * time.Millisecond).Round(100 * time.Millisecond)
 	s.Reportf("The offsets of %s were copied %s ago.", short.Count(status.Groups.Count, "group"), age)
 	if status.Groups.Count == 0 && len(status.ActiveGroups) == 0 && link.Groups != "" {
