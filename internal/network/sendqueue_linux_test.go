@@ -149,7 +149,8 @@ func TestAConfiguredSendBufferIsNotLimited(t *testing.T) {
 	t.Parallel()
 	s, nc := startSender(t, 2<<20, false, func(o *Options) { o.SendBuffer = 1 << 20 })
 	wantAnswers(t, nc, 1)
-	if limit := readUnsentLimit(t, <-s.conns); limit != 0 {
+	// Without a limit, some kernels report the largest unsigned number.
+	if limit := readUnsentLimit(t, <-s.conns); limit != 0 && limit != -1 {
 		t.Errorf("the limit is %d", limit)
 	}
 }
