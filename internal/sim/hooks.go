@@ -95,7 +95,7 @@ func (n *node) checkCheckpoint(err error) {
 
 // noteProbe records whether a controller learns the node's log ends. It returns what to call in place of done.
 func (n *node) noteProbe(req kmsg.Request, done func(kmsg.Response, error)) func(kmsg.Response, error) {
-	if req.Key() == int16(kmsg.DescribeLogDirs) {
+	if req.Key() == int16(kmsg.DescribeLogDirs) || req.Key() == int16(kmsg.AlterReplicaLogDirs) {
 		return done
 	}
 	n.unprobed = true

@@ -69,6 +69,9 @@ func (w *waitReporter) hint(format string, args ...any) {
 	}
 }
 
+// HintOnce prints a hint once, if the client belongs to a command.
+func (c *Client) HintOnce(format string, args ...any) { c.waits.hint(format, args...) }
+
 func (w *waitReporter) hintSilence(address string) {
 	w.hint("waiting for %s, which does not respond: the node may be starting, frozen or unreachable", address)
 }

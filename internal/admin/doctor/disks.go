@@ -63,13 +63,13 @@ func (c *Cluster) hasFullDisk() bool {
 }
 
 func (c *Cluster) listShortDisks() (all []shortDisk) {
-	shortages := c.model(nil).Shortages(nil, nil)
+	shortages := c.model(nil).Review(balance.Intent{}).Shortages
 	for _, b := range c.Brokers {
 		for _, dir := range b.Dirs {
 			d := shortDisk{Dir: dir, broker: b, disk: c.disk(b.ID, dir.Path)}
 			d.forecast, d.isMeasured = c.Filling.Forecasts.Find(b.ID, d.Path)
 			i := slices.IndexFunc(shortages, func(s balance.Shortage) bool {
-				return s.Broker == b.ID && cmp.Or(s.Dir, d.Path) == d.Path
+				return s.Broker == b.ID && s.Dir == d.Path
 			})
 			if d.Total == 0 || d.measureUsed() < space.Filling && i < 0 && d.forecast.FullInMs == 0 {
 				continue

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -14,9 +15,31 @@ import (
 // looksLikeFlag reports whether a move's topic cannot be an argument.
 func looksLikeFlag(m balance.Move) bool { return strings.HasPrefix(m.Topic, "-") }
 
-// refusesWrites reports whether acks=all fails until a move's new replicas are in sync.
-func (c *Cluster) refusesWrites(m balance.Move) bool {
-	return len(m.From) < min(c.Topic(m.Topic).MinInSync, len(m.To))
+// review judges moves as the command that makes them will.
+func (c *Cluster) review(moves []balance.Move) balance.Review {
+	var partitions []Partition
+	minISR := map[string]int{}
+	for _, m := range moves {
+		partitions = append(partitions, *c.Partition(m.Topic, m.Partition))
+		minISR[m.Topic] = c.Topic(m.Topic).MinInSync
+	}
+	model := c.model(partitions)
+	model.MinISR = minISR
+	return model.Review(balance.Intent{Moves: moves})
+}
+
+// addRisks extends the cost of moves by what their review finds.
+func (c *Cluster) addRisks(cost string, moves []balance.Move) string {
+	review := c.review(moves)
+	for _, flaw := range slices.Sorted(maps.Keys(review.Flaws)) {
+		cost += "; " + string(flaw)
+	}
+	for _, s := range review.Shortages {
+		if len(s.Excess) > 0 {
+			cost += fmt.Sprintf("; %s of broker %d lacks the space for %s", s.Dir, s.Broker, some(s.Excess))
+		}
+	}
+	return cost
 }
 
 // execute returns the command that makes moves between brokers.
@@ -50,10 +73,10 @@ func (c *Cluster) formatMove(what string, moves []balance.Move) string {
 	if m := moves[0]; len(m.To) != len(m.From) {
 		what += fmt.Sprintf(" --replicas %d", len(m.To))
 	}
-	switch {
-	case slices.ContainsFunc(moves, c.refusesWrites): // a throttle would prolong that
+	switch flaws := c.review(moves).Flaws; {
+	case len(flaws[balance.RefusedWrites]) > 0: // a throttle would prolong that
 		what += " --no-throttle"
-	case slices.ContainsFunc(moves, func(m balance.Move) bool { return len(m.To) < len(m.From) }):
+	case len(flaws[balance.FewerReplicas]) > 0:
 		what += " --yes"
 	}
 	return fmt.Sprintf("weir move %s %s", what, c.ConnectFlags)

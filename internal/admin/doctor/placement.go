@@ -79,13 +79,14 @@ func (c *Cluster) replace(gone int32, partitions []Partition) []Cure {
 		return []Cure{{
 			What: fmt.Sprintf("or, if it is permanently gone, decommission it: this shows the plan for its %s, "+
 				"and --execute copies them to other brokers", partitionCount),
-			Cost: copyCost, Command: fmt.Sprintf("weir decommission %d %s", gone, c.ConnectFlags),
+			Cost:    c.addRisks(copyCost, plan.Moves),
+			Command: fmt.Sprintf("weir decommission %d %s", gone, c.ConnectFlags),
 		}}
 	}
 	return []Cure{{
 		What: fmt.Sprintf("or, if it is permanently gone, copy its replicas to other brokers (%s)", partitionCount) +
 			leftOut(plan),
-		Cost: copyCost, Command: c.execute(plan.Moves),
+		Cost: c.addRisks(copyCost, plan.Moves), Command: c.execute(plan.Moves),
 	}}
 }
 
@@ -105,13 +106,9 @@ func (c *Cluster) canDecommission(gone int32, plan balance.Plan) bool {
 // raise gives partitions that have fewer than n replicas that many.
 func (c *Cluster) raise(partitions []Partition, n int) Cure {
 	plan := balance.Resize(c.movable(partitions), "", n)
-	cost := copyCost
-	if slices.ContainsFunc(plan.Moves, c.refusesWrites) {
-		cost += "; writes with acks=all fail meanwhile, unless you first lower min.insync.replicas"
-	}
 	return Cure{
 		What: fmt.Sprintf("give each partition %d replicas", n) + leftOut(plan),
-		Cost: cost, Command: c.resize(plan.Moves),
+		Cost: c.addRisks(copyCost, plan.Moves), Command: c.resize(plan.Moves),
 	}
 }
 
@@ -149,7 +146,10 @@ func crowdedRacks(c *Cluster) []Finding {
 		Severity: Advice, Title: fmt.Sprintf("the replicas of %s share a rack, although another has none", count(len(ids), "partition")),
 		Why: "the loss of that rack takes several or all replicas of " + some(ids) +
 			"; they were placed by hand, while a rack was down, or before broker.rack was set",
-		Cures: []Cure{{What: "spread them over the racks" + leftOut(plan), Cost: copyCost, Command: c.execute(plan.Moves)}},
+		Cures: []Cure{{
+			What: "spread them over the racks" + leftOut(plan),
+			Cost: c.addRisks(copyCost, plan.Moves), Command: c.execute(plan.Moves),
+		}},
 	}}
 }
 
@@ -176,7 +176,7 @@ func unevenFactors(c *Cluster) (out []Finding) {
 			Why: fmt.Sprintf("the usual number is %d, but not for %s; an incomplete or repeated reassignment leaves this", usual, some(odd)),
 			Cures: []Cure{{
 				What: fmt.Sprintf("use a replication factor of %d throughout", usual) + leftOut(plan),
-				Cost: "missing replicas are copied, and surplus ones are removed", Command: c.resize(plan.Moves),
+				Cost: c.addRisks("missing replicas are copied", plan.Moves), Command: c.resize(plan.Moves),
 			}},
 		})
 	}

@@ -159,7 +159,8 @@ func (c *Cluster) spreadOverSites(rule racks.Rule, partitions []Partition) []Cur
 		return []Cure{{What: "start more brokers in the other sites, and give these partitions replicas there"}}
 	}
 	return []Cure{{
-		What: "add replicas in other sites" + inParts(len(moves), maxCommandItems), Cost: copyCost, Command: c.execute(moves),
+		What: "add replicas in other sites" + inParts(len(moves), maxCommandItems),
+		Cost: c.addRisks(copyCost, moves), Command: c.execute(moves),
 	}}
 }
 

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -62,17 +61,16 @@ func (r *reader) readSizes(ctx context.Context, byBroker map[int32]map[string][]
 	return sizes, nil
 }
 
-// throttleOf returns the key and the rate that limit a backlog, or 0 if none of its topics is throttled.
+// throttleOf returns the key and the rate that limit a backlog, or 0 if none of its replicas is throttled.
 func (c *Cluster) throttleOf(f balance.Flow, b balance.Backlog) (key string, rate int64) {
-	prefix := "follower.replication.throttled."
-	if f.Sending {
-		prefix = "leader.replication.throttled."
+	key, listKey := f.Side.RateKey(), f.Side.ReplicasKey()
+	inForce := balance.BrokerConfigs{Own: map[string]string{key: c.Settings[f.Broker][key].Value}}
+	t := balance.Throttles{Brokers: map[int32]balance.BrokerConfigs{f.Broker: inForce}}
+	for _, id := range b.Partitions {
+		t.Topics = map[string]map[string]string{id.Topic: {listKey: c.TopicSettings[id.Topic][listKey].Value}}
+		rate = max(rate, t.FindSlowest(id, []balance.Flow{f}, 0))
 	}
-	rate, err := strconv.ParseInt(c.Settings[f.Broker][prefix+"rate"].Value, 10, 64)
-	if err != nil || !slices.ContainsFunc(b.Partitions, func(id balance.ID) bool { return c.TopicSettings[id.Topic][prefix+"replicas"].Value != "" }) {
-		return "", 0
-	}
-	return prefix + "rate", rate
+	return key, rate
 }
 
 // slowMoves reports throttles under which the running moves need more than a day, or never end.
@@ -81,7 +79,7 @@ func slowMoves(c *Cluster) []Finding {
 	var longest float64
 	needed, backlogs := int64(balance.DefaultRate), c.model(nil).Backlogs(nil)
 	for _, broker := range c.Living() {
-		for _, flow := range []balance.Flow{{Broker: broker}, {Broker: broker, Sending: true}} {
+		for _, flow := range balance.ListFlows([]int32{broker}, []int32{broker}) {
 			b, written := backlogs[flow], int64(0)
 			for _, id := range b.Partitions {
 				written += c.Growth[id]

@@ -5,9 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"time"
 
@@ -16,23 +15,47 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
-	"weir/internal/admin/rebalance"
 	"weir/internal/metadata/balance"
-	"weir/internal/metadata/moving"
 )
 
 // brokerTimeout keeps a broker that hangs from holding up the moves of the others.
 const brokerTimeout = 5 * time.Second
 
-// cluster reads and changes a cluster.
-type cluster struct {
-	rebalance.Steps
-	c *client.Client
+// readBrokers returns all registered brokers and the ids of the live ones, of which there is at least one.
+// The drained ones come last among those, because they may be slow to respond.
+func (e *Engine) readBrokers(ctx context.Context) (all []balance.Broker, live []int32, err error) {
+	res, err := e.c.Cluster(ctx, "describeCluster", true)
+	if err != nil {
+		return nil, nil, err
+	}
+	slices.SortFunc(res.Brokers, func(a, b kmsg.DescribeClusterResponseBroker) int {
+		return cmp.Compare(a.NodeID, b.NodeID)
+	})
+	var drained []int32
+	for _, b := range res.Brokers {
+		all = append(all, balance.Broker{ID: b.NodeID, Rack: *cmp.Or(b.Rack, new(""))})
+		switch {
+		case b.IsFenced:
+		case e.isDrained(b.NodeID):
+			drained = append(drained, b.NodeID)
+		default:
+			live = append(live, b.NodeID)
+		}
+	}
+	live = append(live, drained...)
+	if len(live) == 0 {
+		err = errors.New("no broker is available")
+	}
+	return all, live, err
 }
 
-func connect(ctx context.Context, c *client.Client) (cluster, error) {
-	steps, err := rebalance.NewSteps(ctx, c)
-	return cluster{steps, c}, err
+// ask sends a request to the first live broker. Reading from one broker keeps metadata from going back in time.
+func ask[R kmsg.Response](ctx context.Context, e *Engine, req kmsg.Request) (res R, err error) {
+	_, live, err := e.readBrokers(ctx)
+	if err != nil {
+		return res, err
+	}
+	return client.SendTo[R](ctx, e.c, kmsg.NameForKey(req.Key()), live[0], req)
 }
 
 // askEach returns the responses of the brokers. The caller treats the others as unknown.
@@ -56,11 +79,11 @@ func askEach[T any](ctx context.Context, ids []int32, ask func(context.Context, 
 }
 
 // keepLive leaves out the brokers that are known to be down, because a request would wait for them.
-func (k cluster) keepLive(ctx context.Context, ids []int32) []int32 {
+func (e *Engine) keepLive(ctx context.Context, ids []int32) []int32 {
 	if len(ids) == 0 {
 		return nil
 	}
-	live, err := k.ReadLive(ctx)
+	_, live, err := e.readBrokers(ctx)
 	if err != nil {
 		return ids
 	}
@@ -68,8 +91,75 @@ func (k cluster) keepLive(ctx context.Context, ids []int32) []int32 {
 	return balance.Without(ids, down...)
 }
 
+// ReadModel returns the planner's model of the topics that the client may see, and the live brokers.
+func (e *Engine) ReadModel(ctx context.Context) (*balance.Cluster, []int32, error) {
+	brokers, live, err := e.readBrokers(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	partitions, err := e.readTopics(ctx, nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	c := &balance.Cluster{Brokers: brokers, Partitions: sortPartitions(partitions), Drained: e.drained}
+	dirs := map[int32]*kmsg.DescribeLogDirsResponse{}
+	for _, id := range live {
+		leads := slices.ContainsFunc(c.Partitions, func(p balance.Partition) bool { return p.Leader == id })
+		if e.isDrained(id) && !leads { // it may not respond, and the leaders know the sizes
+			continue
+		}
+		dirs[id], err = e.ReadDirs(ctx, id)
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+	c.Measure(dirs)
+	return c, live, nil
+}
+
+// readModelOf returns a model with only the partitions of some moves, and those that are moving already.
+func (e *Engine) readModelOf(ctx context.Context, moves []balance.Move) (*balance.Cluster, error) {
+	running, err := e.readReassignments(ctx)
+	if err != nil {
+		return nil, err
+	}
+	moves = slices.Clone(moves)
+	for _, m := range running {
+		moves = append(moves, balance.Move{ID: m.Name()})
+	}
+	all, err := e.readPartitions(ctx, moves)
+	if err != nil {
+		return nil, err
+	}
+	partitions := map[balance.ID]balance.Partition{}
+	var asked []int32
+	for _, m := range moves {
+		if p, exists := all[m.ID]; exists {
+			partitions[m.ID] = p
+			asked = append(append(asked, p.Leader), m.Adding()...)
+		}
+	}
+	c := &balance.Cluster{Partitions: sortPartitions(partitions)}
+	c.Brokers, _, err = e.readBrokers(ctx)
+	c.SetDisks(e.readDisks(ctx, asked, slices.Collect(maps.Keys(partitions))))
+	return c, err
+}
+
+func sortPartitions(partitions map[balance.ID]balance.Partition) []balance.Partition {
+	return slices.SortedFunc(maps.Values(partitions), func(a, b balance.Partition) int { return a.Compare(b.ID) })
+}
+
+// ReadDirs describes all replicas of a broker.
+func (e *Engine) ReadDirs(ctx context.Context, broker int32) (*kmsg.DescribeLogDirsResponse, error) {
+	res, err := admin.ReadLogDirs(ctx, e.c, broker, nil)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read replica sizes from broker %d: %w", broker, err)
+	}
+	return res, nil
+}
+
 // readDisks describes the given partitions, or all for nil, on those of the brokers that respond.
-func (k cluster) readDisks(ctx context.Context, brokers []int32, partitions []balance.ID) map[int32][]balance.Disk {
+func (e *Engine) readDisks(ctx context.Context, brokers []int32, partitions []balance.ID) map[int32][]balance.Disk {
 	var only map[string][]int32
 	if partitions != nil {
 		only = map[string][]int32{}
@@ -77,8 +167,8 @@ func (k cluster) readDisks(ctx context.Context, brokers []int32, partitions []ba
 	for _, t := range client.ByTopic(partitions) {
 		only[t.Name] = slices.Compact(t.Partitions)
 	}
-	return askEach(ctx, k.keepLive(ctx, brokers), func(ctx context.Context, id int32) ([]balance.Disk, error) {
-		res, err := admin.ReadLogDirs(ctx, k.c, id, only)
+	return askEach(ctx, e.keepLive(ctx, brokers), func(ctx context.Context, id int32) ([]balance.Disk, error) {
+		res, err := admin.ReadLogDirs(ctx, e.c, id, only)
 		if err != nil {
 			return nil, err
 		}
@@ -86,134 +176,101 @@ func (k cluster) readDisks(ctx context.Context, brokers []int32, partitions []ba
 	})
 }
 
-// brokerConfigs holds the dynamic configs that brokers have for themselves, and skipKey wherever it is set.
-type brokerConfigs = map[int32]map[string]string
-
-// readBrokerConfigs leaves out the brokers that do not respond.
-func (k cluster) readBrokerConfigs(ctx context.Context, brokers []int32) brokerConfigs {
-	return askEach(ctx, k.keepLive(ctx, brokers), func(ctx context.Context, id int32) (map[string]string, error) {
-		res, err := k.c.Configs(ctx, false, client.BrokerResource(id))
-		if err != nil {
-			return nil, err
-		}
-		own := map[string]string{}
-		for _, c := range res[0].Configs {
-			if c.Value != nil && (c.Source == kmsg.ConfigSourceDynamicBrokerConfig || c.Name == skipKey) {
-				own[c.Name] = *c.Value
-			}
-		}
-		return own, nil
-	})
-}
-
-func (k cluster) readLedger(ctx context.Context) (moving.Ledger, map[string]string, error) {
-	configs, err := k.ReadConfigs(ctx, "")
-	if err != nil {
-		return moving.Ledger{}, nil, err
-	}
-	l, err := moving.Read(configs[""])
-	return l, configs[""], err
-}
-
-// topicConfigs holds the dynamic configs of topics.
-type topicConfigs map[string]map[string]string
-
-func (t topicConfigs) of(topic string) map[string]string { return t[topic] }
-
-func (k cluster) readTopicConfigs(ctx context.Context, moves []balance.Move) (topicConfigs, error) {
-	var topics []string
+func listTopics(moves []balance.Move) []string {
+	names := map[string]bool{}
 	for _, m := range moves {
-		topics = append(topics, m.Topic)
+		names[m.Topic] = true
 	}
-	return k.ReadConfigs(ctx, topics...)
+	return slices.Sorted(maps.Keys(names))
 }
 
-type configChange = kmsg.IncrementalAlterConfigsRequestResourceConfig
+func (e *Engine) readReassignments(ctx context.Context) ([]admin.Reassignment, error) {
+	listed, err := e.c.Reassignments(ctx)
+	return admin.NewReassignments(listed), err
+}
 
-// apply makes edits that were computed from the given topic configs.
-func (k cluster) apply(ctx context.Context, edits []moving.Edit, before topicConfigs) error {
-	var changes []configChange
-	for i, e := range edits {
-		if !slices.ContainsFunc(changes, func(c configChange) bool { return c.Name == e.Key }) {
-			changes = append(changes, toChange(e, before[e.Topic][e.Key]))
+// readPartitions describes the topics of the moves.
+func (e *Engine) readPartitions(ctx context.Context, moves []balance.Move) (map[balance.ID]balance.Partition, error) {
+	if len(moves) == 0 {
+		return nil, nil
+	}
+	return e.readTopics(ctx, listTopics(moves))
+}
+
+// readTopics describes the partitions of some topics, or of all for nil.
+func (e *Engine) readTopics(ctx context.Context, topics []string) (map[balance.ID]balance.Partition, error) {
+	req := kmsg.NewPtrListPartitionReassignmentsRequest()
+	running, err := ask[*kmsg.ListPartitionReassignmentsResponse](ctx, e, req)
+	if err != nil {
+		return nil, err
+	}
+	out, denial, err := e.readMetadata(ctx, topics)
+	if err := cmp.Or(err, denial); err != nil {
+		return nil, err
+	}
+	for _, m := range admin.NewReassignments(running.Topics) {
+		if p, ok := out[m.Name()]; ok {
+			p.Replicas, p.Adding, p.Removing = m.Replicas, m.Adding, m.Removing
+			out[p.ID] = p
 		}
-		if i+1 < len(edits) && resourceOf(edits[i+1]) == resourceOf(e) {
-			continue
+	}
+	return out, nil
+}
+
+// readMetadata is readTopics without the reassignments. It leaves out the topics that are refused, and returns one cause.
+func (e *Engine) readMetadata(
+	ctx context.Context, topics []string,
+) (_ map[balance.ID]balance.Partition, refusal, _ error) {
+	res, err := ask[*kmsg.MetadataResponse](ctx, e, client.MetadataRequest(topics...))
+	if err != nil {
+		return nil, nil, err
+	}
+	out := map[balance.ID]balance.Partition{}
+	for _, t := range res.Topics {
+		refusal = cmp.Or(refusal, ignoreDeleted(client.Refused(t.ErrorCode, nil)))
+		for _, p := range t.Partitions {
+			id := balance.ID{Topic: *cmp.Or(t.Topic, new("")), Partition: p.Partition}
+			out[id] = balance.Partition{ID: id, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR}
 		}
-		err := rebalance.Retry(ctx, func() error {
-			err := k.c.Alter(ctx, resourceOf(e), changes...)
-			if errors.Is(err, kerr.UnknownTopicOrPartition) {
-				return nil
-			}
-			return err
-		})
-		if err != nil {
-			return fmt.Errorf("cannot change %s: %w", e.Key, err)
-		}
-		changes = nil
 	}
-	return nil
+	return out, refusal, nil
 }
 
-func resourceOf(e moving.Edit) client.Resource {
-	if e.Topic != "" {
-		return client.TopicResource(e.Topic)
-	}
-	return client.Resource{Type: kmsg.ConfigResourceTypeBroker, Name: e.Broker}
-}
-
-// toChange adds to or subtracts from a topic's list, so that moves of the same topic keep each other's items.
-func toChange(e moving.Edit, before string) configChange {
-	switch {
-	case e.Value == "":
-		return client.Unset(e.Key)
-	case e.Topic == "":
-		return client.Set(e.Key, e.Value)
-	}
-	op, items := kmsg.IncrementalAlterConfigOpAppend, listOnlyIn(e.Value, before)
-	if len(items) == 0 {
-		op, items = kmsg.IncrementalAlterConfigOpSubtract, listOnlyIn(before, e.Value)
-	}
-	change := client.Set(e.Key, strings.Join(items, ","))
-	change.Op = op
-	return change
-}
-
-func splitList(list string) []string { return strings.Fields(strings.ReplaceAll(list, ",", " ")) }
-
-func listOnlyIn(list, other string) []string {
-	return balance.Without(splitList(list), splitList(other)...)
-}
-
-// flow is one throttle of one broker.
-type flow struct {
-	broker int32
-	limit  moving.Limit
-}
-
-// flowsBetween returns the throttles that can hold up a copy between brokers.
-func flowsBetween(from, adding []int32) (flows []flow) {
-	if len(adding) == 0 {
+func ignoreDeleted(err error) error {
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return nil
 	}
-	for _, id := range from {
-		flows = append(flows, flow{id, moving.Sending})
-	}
-	for _, id := range adding {
-		flows = append(flows, flow{id, moving.Receiving})
-	}
-	return flows
+	return err
 }
 
-func brokersOf(flows []flow) (ids []int32) {
-	for _, f := range flows {
-		ids = append(ids, f.broker)
+// reassign starts moves, or cancels those whose To is nil.
+func (e *Engine) reassign(ctx context.Context, moves []balance.Move) error {
+	if len(moves) == 0 {
+		return nil
 	}
-	return slices.Compact(slices.Sorted(slices.Values(ids)))
+	targets := map[client.Partition][]int32{}
+	for _, m := range moves {
+		targets[m.ID] = m.To
+	}
+	results, err := admin.Reassign(ctx, e.c, targets, nil)
+	for _, p := range results {
+		if ignoreDeleted(p.Err) != nil && !errors.Is(p.Err, kerr.NoReassignmentInProgress) {
+			return fmt.Errorf("cannot reassign %s: %w", p.Partition, p.Err)
+		}
+	}
+	return err
 }
 
-// findRate returns the bytes per second, or 0 if there is no limit.
-func (f flow) findRate(defaults map[string]string, own brokerConfigs) int64 {
-	rate, _ := strconv.ParseInt(cmp.Or(own[f.broker][f.limit.Key()], defaults[f.limit.Key()]), 10, 64) // 0 if unset
-	return rate
+// requestDirs tells the brokers on which disks to create the replicas that they are about to get.
+func (e *Engine) requestDirs(ctx context.Context, dirs map[balance.Replica]string) error {
+	for _, r := range balance.NewDirRequests(dirs) {
+		res, err := client.SendTo[*kmsg.AlterReplicaLogDirsResponse](ctx, e.c, "alterReplicaLogDirs", r.Broker, r.Request)
+		if err != nil {
+			return fmt.Errorf("cannot choose the disks of broker %d: %w", r.Broker, err)
+		}
+		if err := r.Check(res); err != nil {
+			return err
+		}
+	}
+	return nil
 }

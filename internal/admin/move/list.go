@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
-	"weir/internal/config"
+	"weir/internal/cli"
 	"weir/internal/metadata/balance"
 	"weir/internal/metadata/moving"
 )
@@ -29,7 +28,9 @@ type Running struct {
 	IsUpperLimit     bool   // Total includes records in remote storage, which are not copied
 	Rate             int64  // the throttle in bytes per second; 0: none; -1: unknown
 	StartedBy        string // by the record of its throttle; "" if it has none
-	Problem          string // why it cannot advance
+	Problem          string // why it does not advance
+
+	isBlocked bool // the problem lasts until someone repairs the cluster
 }
 
 // BetweenDisks reports whether the replica stays on its broker.
@@ -44,121 +45,189 @@ func (r Running) dirMove() DirMove {
 	return DirMove{Replica: balance.Replica{ID: r.Partition, Broker: r.Broker}, From: r.FromDir, To: r.ToDir}
 }
 
-func (r Running) flows() []flow {
+// listFlows returns the throttles that the move passes if one of the given brokers sends.
+func (r Running) listFlows(senders ...int32) []balance.Flow {
 	if r.BetweenDisks() {
-		return []flow{{r.Broker, moving.BetweenDisks}}
+		return []balance.Flow{{Broker: r.Broker, Side: balance.DiskSide}}
 	}
-	return flowsBetween(r.From, r.Adding)
+	return balance.ListFlows(senders, r.Adding)
 }
 
-// List returns all running moves in order of partition, whoever started them. It cannot see the moves between the disks
-// of a broker that does not respond.
-func List(ctx context.Context, c *client.Client) ([]Running, error) {
-	k, err := connect(ctx, c)
-	if err != nil {
-		return nil, err
+// Listing is the running moves in order of partition, whoever started them.
+type Listing struct {
+	Moves []Running
+	// Silent brokers have not described their disks. Their moves between disks are listed only if this package has
+	// throttled them.
+	Silent []int32
+}
+
+// ExplainGaps says which moves may be missing, or returns "" if none can.
+func (l Listing) ExplainGaps() string {
+	if len(l.Silent) == 0 {
+		return ""
 	}
-	return k.list(ctx, nil)
+	return fmt.Sprintf("there is no response from %s, so a move between disks there is missing unless weir move "+
+		"has throttled it", nameBrokers(l.Silent))
+}
+
+// List returns all running moves.
+func List(ctx context.Context, c *client.Client) (Listing, error) {
+	e, err := Connect(ctx, c)
+	if err != nil {
+		return Listing{}, err
+	}
+	return e.list(ctx, nil)
 }
 
 // snapshot is what a list is made from.
 type snapshot struct {
 	reassignments []admin.Reassignment
-	leaders       map[balance.ID]int32
+	expected      []DirMove // moves between disks that are known to have begun
+	partitions    map[balance.ID]balance.Partition
 	live          []int32
 	disks         map[int32][]balance.Disk
 	ledger        moving.Ledger
-	defaults      map[string]string
-	topics        topicConfigs // without those that this client may not read
-	brokers       brokerConfigs
-	hidesConfigs  bool
+	throttles     balance.Throttles // without the topics that this client may not read
+	hidesDefaults bool
 }
 
-// list returns the moves of some partitions, or of all for nil.
-func (k cluster) list(ctx context.Context, only []balance.ID) ([]Running, error) {
+// list returns the moves of a plan's partitions, or all for nil.
+func (e *Engine) list(ctx context.Context, of *Plan) (Listing, error) {
 	var s snapshot
-	listed, err := k.c.Reassignments(ctx)
+	brokers, live, err := e.readBrokers(ctx)
 	if err != nil {
-		return nil, err
+		return Listing{}, err
 	}
-	s.reassignments = slices.DeleteFunc(admin.NewReassignments(listed), func(m admin.Reassignment) bool {
-		return only != nil && !slices.Contains(only, m.Name())
-	})
-	if s.live, err = k.ReadLive(ctx); err != nil {
-		return nil, err
+	s.live = live
+	s.ledger, s.throttles.Defaults, err = e.ReadLedger(ctx)
+	s.hidesDefaults = client.IsUnauthorized(err)
+	if err != nil && !s.hidesDefaults {
+		return Listing{}, err
 	}
-	s.disks = k.readDisks(ctx, s.live, only)
-	moves := s.findMoves()
-	if len(moves) == 0 {
-		return nil, ctx.Err()
-	}
-	if err := k.readDetails(ctx, &s, moves); err != nil {
-		return nil, err
-	}
-	for i := range moves {
-		s.addDetails(&moves[i])
-	}
-	return moves, nil
-}
-
-func (k cluster) readDetails(ctx context.Context, s *snapshot, moves []Running) error {
-	var flows []flow
-	var topics []string
-	for _, m := range moves {
-		flows, topics = append(flows, m.flows()...), append(topics, m.Topic)
-	}
-	topics = slices.Compact(topics)
-	res, err := client.Send[*kmsg.MetadataResponse](ctx, k.c, "describeTopics", client.MetadataRequest(topics...))
+	s.reassignments, err = e.readReassignments(ctx)
 	if err != nil {
-		return err
+		return Listing{}, err
 	}
-	s.leaders = map[balance.ID]int32{}
-	for _, t := range res.Topics {
-		for _, p := range t.Partitions {
-			s.leaders[balance.ID{Topic: *cmp.Or(t.Topic, new("")), Partition: p.Partition}] = p.Leader
+	if of == nil {
+		err = e.readAll(ctx, &s)
+	} else {
+		err = e.readPlanned(ctx, &s, *of)
+	}
+	if err != nil {
+		return Listing{}, err
+	}
+	l := Listing{Moves: s.findMoves()}
+	for _, b := range brokers {
+		if _, responds := s.disks[b.ID]; of == nil && !responds {
+			l.Silent = append(l.Silent, b.ID)
 		}
 	}
-	s.ledger, s.defaults, err = k.readLedger(ctx)
-	if err == nil {
-		s.topics, err = k.ReadConfigs(ctx, topics...)
+	if of != nil {
+		l.Moves = slices.DeleteFunc(l.Moves, func(r Running) bool { return r.BetweenDisks() && !of.hasDirMove(r) })
 	}
-	if client.IsUnauthorized(err) {
-		s.hidesConfigs = true
+	if err := e.readThrottles(ctx, &s, l.Moves); err != nil {
+		return Listing{}, err
+	}
+	for i := range l.Moves {
+		s.addDetails(&l.Moves[i])
+	}
+	return l, ctx.Err()
+}
+
+func (e *Engine) readAll(ctx context.Context, s *snapshot) error {
+	s.disks = e.readDisks(ctx, s.live, nil)
+	var recorded []DirMove
+	for _, d := range s.ledger.Disks {
+		recorded = append(recorded, DirMove{Replica: d.Replica, To: d.Dir})
+	}
+	return e.readMoving(ctx, s, recorded)
+}
+
+// readMoving describes the partitions that are being reassigned, and those of moves between disks that have begun.
+// Listing needs no right on a topic, so a hidden one only lacks these details.
+func (e *Engine) readMoving(ctx context.Context, s *snapshot, begun []DirMove) (err error) {
+	moves := s.listReassigned()
+	for _, m := range begun {
+		moves = append(moves, balance.Move{ID: m.ID})
+	}
+	if len(moves) > 0 {
+		s.partitions, _, err = e.readMetadata(ctx, listTopics(moves))
+	}
+	for _, m := range begun {
+		if slices.Contains(s.partitions[m.ID].Replicas, m.Broker) {
+			s.expected = append(s.expected, m)
+		}
+	}
+	return err
+}
+
+// readPlanned asks only the brokers that take part, so that a sick one elsewhere delays nothing.
+func (e *Engine) readPlanned(ctx context.Context, s *snapshot, p Plan) error {
+	isPlanned := map[balance.ID]bool{}
+	for _, m := range p.Moves {
+		isPlanned[m.ID] = true
+	}
+	s.reassignments = slices.DeleteFunc(s.reassignments, func(m admin.Reassignment) bool { return !isPlanned[m.Name()] })
+	if err := e.readMoving(ctx, s, p.DirMoves); err != nil {
+		return err
+	}
+	var asked []int32
+	for _, m := range s.reassignments {
+		asked = append(append(asked, s.partitions[m.Name()].Leader), m.Adding...)
+	}
+	for _, m := range s.expected {
+		asked = append(asked, m.Broker)
+	}
+	s.disks = e.readDisks(ctx, asked, p.partitions())
+	return nil
+}
+
+func (s snapshot) listReassigned() (moves []balance.Move) {
+	for _, m := range s.reassignments {
+		moves = append(moves, balance.Move{ID: m.Name()})
+	}
+	return moves
+}
+
+func (e *Engine) readThrottles(ctx context.Context, s *snapshot, moves []Running) error {
+	if len(moves) == 0 || s.hidesDefaults {
 		return nil
 	}
-	s.brokers = k.readBrokerConfigs(ctx, brokersOf(flows))
-	return err
+	var flows []balance.Flow
+	for _, m := range moves {
+		flows = append(flows, m.listFlows(s.partitions[m.Partition].Leader)...)
+	}
+	responsive := slices.DeleteFunc(listBrokers(flows), func(id int32) bool {
+		_, responds := s.disks[id]
+		return !responds
+	})
+	s.throttles.Brokers = e.readBrokerConfigs(ctx, responsive)
+	var err error
+	s.throttles.Topics, err = e.readTopicSettings(ctx, listTopics(s.listReassigned()))
+	if client.IsUnauthorized(err) {
+		return nil
+	}
+	return ignoreDeleted(err)
 }
 
 // findMoves returns the moves with their progress.
 func (s snapshot) findMoves() (moves []Running) {
 	for _, m := range s.reassignments {
-		r := Running{
-			Partition: m.Name(), Adding: m.Adding, Removing: m.Removing, Broker: -1, Total: -1,
-			From: balance.Without(m.Replicas, m.Adding...), To: balance.Without(m.Replicas, m.Removing...),
-		}
-		largest := int64(0)
-		for _, id := range r.From {
-			if dir, bytes := findLog(s.disks[id], r.Partition); dir != "" {
-				largest = max(largest, bytes)
-				r.Total = largest * int64(len(m.Adding))
-			}
-		}
-		for _, id := range m.Adding {
-			_, bytes := findLog(s.disks[id], r.Partition)
-			r.Copied += min(bytes, largest)
-		}
-		moves = append(moves, r)
+		moves = append(moves, s.measure(m))
 	}
-	for broker, disks := range s.disks {
-		for _, d := range disks {
+	for _, broker := range slices.Sorted(maps.Keys(s.disks)) {
+		for _, d := range s.disks[broker] {
 			for id, copied := range d.Copies {
-				from, total := findLog(disks, id)
-				moves = append(moves, Running{
-					Partition: id, From: []int32{broker}, To: []int32{broker}, Broker: broker,
-					FromDir: from, ToDir: d.Path, Copied: min(copied, total), Total: total,
-				})
+				from, total := findLog(s.disks[broker], id)
+				r := newDiskMove(DirMove{Replica: balance.Replica{ID: id, Broker: broker}, From: from, To: d.Path})
+				r.Copied, r.Total = min(copied, total), total
+				moves = append(moves, r)
 			}
+		}
+	}
+	for _, m := range s.expected {
+		if _, responds := s.disks[m.Broker]; !responds {
+			moves = append(moves, newDiskMove(m))
 		}
 	}
 	slices.SortFunc(moves, func(a, b Running) int {
@@ -167,25 +236,42 @@ func (s snapshot) findMoves() (moves []Running) {
 	return moves
 }
 
+func (s snapshot) measure(m admin.Reassignment) Running {
+	r := Running{
+		Partition: m.Name(), Adding: m.Adding, Removing: m.Removing, Broker: -1, Total: -1,
+		From: balance.Without(m.Replicas, m.Adding...), To: balance.Without(m.Replicas, m.Removing...),
+	}
+	largest := int64(0)
+	for _, id := range m.Replicas {
+		dir, bytes := findLog(s.disks[id], r.Partition)
+		isSource := slices.Contains(r.From, id) || id == s.partitions[r.Partition].Leader
+		if dir != "" && isSource {
+			largest = max(largest, bytes)
+			r.Total = largest * int64(len(m.Adding))
+		}
+	}
+	for _, id := range m.Adding {
+		_, bytes := findLog(s.disks[id], r.Partition)
+		r.Copied += min(bytes, largest)
+	}
+	return r
+}
+
+func newDiskMove(m DirMove) Running {
+	on := []int32{m.Broker}
+	return Running{Partition: m.ID, From: on, To: on, Broker: m.Broker, FromDir: m.From, ToDir: m.To, Total: -1}
+}
+
 func (s snapshot) addDetails(r *Running) {
 	r.Rate = s.findRate(*r)
+	r.IsUpperLimit = skipsRemote(s.throttles, r.Topic, r.Adding)
+	r.Problem, r.isBlocked = s.findProblem(*r)
 	if r.BetweenDisks() {
 		replica := r.dirMove().Replica
 		if slices.ContainsFunc(s.ledger.Disks, func(d moving.DiskCopy) bool { return d.Replica == replica }) {
 			r.StartedBy = byMove
 		}
 		return
-	}
-	r.IsUpperLimit = config.Tiered(s.topics[r.Topic]) && anySkips(s.brokers, r.Adding)
-	awaited := r.Adding
-	if len(r.To) < len(r.From) { // the controller then waits for the replicas that stay, too
-		awaited = r.To
-	}
-	if down := balance.Without(awaited, s.live...); len(down) > 0 {
-		r.Problem = fmt.Sprintf("broker %d is down", down[0])
-	}
-	if s.leaders[r.Partition] < 0 {
-		r.Problem = "there is no leader to copy from"
 	}
 	// A reassignment loses the order of the old replicas, which the records have.
 	adopt := func(m balance.Move, by string) {
@@ -196,9 +282,61 @@ func (s snapshot) addDetails(r *Running) {
 	for _, c := range s.ledger.Copies {
 		adopt(c.Move, byMove)
 	}
-	for _, e := range s.ledger.Journal.Moves {
-		adopt(e.Move, nameRun(s.ledger.Journal))
+	for _, entry := range s.ledger.Journal.Moves {
+		adopt(entry.Move, nameRun(s.ledger.Journal))
 	}
+}
+
+// findProblem says why a move cannot end, as far as one reading shows that.
+func (s snapshot) findProblem(r Running) (problem string, isBlocked bool) {
+	p, exists := s.partitions[r.Partition]
+	if exists && !r.BetweenDisks() && p.Leader < 0 {
+		return "there is no leader to copy from", true
+	}
+	receivers, awaited := r.Adding, r.Adding
+	if r.BetweenDisks() {
+		receivers, awaited = r.To, r.To
+	}
+	if len(r.To) < len(r.From) { // the controller then waits for the replicas that stay, too
+		awaited = r.To
+	}
+	if down := balance.Without(awaited, s.live...); len(down) > 0 {
+		return fmt.Sprintf("broker %d is down", down[0]), true
+	}
+	for _, id := range receivers {
+		if problem := s.checkReceiver(r, id); problem != "" {
+			return problem, true
+		}
+	}
+	lagging := balance.Without(r.To, p.ISR...)
+	if exists && !r.BetweenDisks() && len(lagging) > 0 && len(balance.Without(r.Adding, p.ISR...)) == 0 {
+		return fmt.Sprintf("the replica on broker %d is out of sync", lagging[0]), false
+	}
+	return "", false
+}
+
+// checkReceiver says why a live broker cannot finish its copy, or returns "".
+func (s snapshot) checkReceiver(r Running, broker int32) string {
+	disks, responds := s.disks[broker]
+	if !responds {
+		return fmt.Sprintf("broker %d does not respond", broker)
+	}
+	dir, copied := findLog(disks, r.Partition)
+	size := r.Total / int64(max(len(r.Adding), 1))
+	if r.BetweenDisks() {
+		dir, copied = r.ToDir, r.Copied
+	}
+	i := slices.IndexFunc(disks, func(d balance.Disk) bool { return d.Path == dir })
+	switch {
+	case i < 0:
+		return fmt.Sprintf("broker %d has not opened the new replica", broker)
+	case disks[i].Free == 0:
+		return fmt.Sprintf("%s of broker %d is full", dir, broker)
+	case disks[i].Free < size-copied && !r.IsUpperLimit:
+		return fmt.Sprintf("%s of broker %d has only %s free for the remaining %s",
+			dir, broker, cli.Size(disks[i].Free), cli.Size(size-copied))
+	}
+	return ""
 }
 
 func nameRun(j balance.Journal) string {
@@ -212,21 +350,16 @@ func nameRun(j balance.Journal) string {
 }
 
 // findRate returns the lowest rate that applies to a move.
-func (s snapshot) findRate(r Running) (lowest int64) {
-	if s.hidesConfigs {
+func (s snapshot) findRate(r Running) int64 {
+	if s.hidesDefaults || !r.BetweenDisks() && s.throttles.Topics[r.Topic] == nil {
 		return -1
 	}
-	for _, f := range r.flows() {
-		list := splitList(s.topics[r.Topic][balance.Side(f.limit).ReplicasKey()])
-		item := fmt.Sprintf("%d:%d", r.Partition.Partition, f.broker)
-		isListed := slices.Contains(list, "*") || slices.Contains(list, item)
-		isIdle := f.limit == moving.Sending && f.broker != s.leaders[r.Partition]
-		if f.limit != moving.BetweenDisks && (!isListed || isIdle) {
-			continue
-		}
-		if rate := f.findRate(s.defaults, s.brokers); rate > 0 && (lowest == 0 || rate < lowest) {
-			lowest = rate
-		}
+	return s.throttles.FindSlowest(r.Partition, r.listFlows(s.partitions[r.Partition].Leader), 0)
+}
+
+func listBrokers(flows []balance.Flow) (ids []int32) {
+	for _, f := range flows {
+		ids = append(ids, f.Broker)
 	}
-	return lowest
+	return slices.Compact(slices.Sorted(slices.Values(ids)))
 }

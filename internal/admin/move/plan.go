@@ -1,27 +1,14 @@
-// Package move moves chosen replicas to other brokers or disks, and lists, throttles and cancels the moves of any tool.
-// It uses only Kafka's requests. Its only state is the record of its throttles, which is in the cluster (package
-// moving), so that any process can remove them.
-//
-//	plan.go      requests and plans; place.go chooses the brokers, review.go and rights.go judge them
-//	run.go       starting, awaiting and cancelling
-//	list.go      the running moves; tiered.go: those that copy less than their size
-//	throttle.go  changing and removing throttles; cluster.go reads and writes them
 package move
 
 import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
-	"time"
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
-	"weir/internal/admin/rebalance"
 	"weir/internal/cli"
-	"weir/internal/cli/amount"
 	"weir/internal/metadata/balance"
-	"weir/internal/metadata/moving"
 	"weir/internal/metadata/racks"
 )
 
@@ -49,11 +36,11 @@ type DirMove struct {
 type Plan struct {
 	Moves    []balance.Move // in order of partition
 	DirMoves []DirMove
-	Rate     int64
-	Warnings []string // these need consent
-	Notes    []string
+	Rate     int64 // that is asked for
+	Review
 
-	mustLead bool // the plan fails unless the first replicas lead afterwards
+	KeepsLeaders bool // the plan is out of date if it would remove a replica that leads
+	mustLead     bool // the plan fails unless the first replicas lead afterwards
 }
 
 // Empty reports whether everything is in place already. Notes then says where.
@@ -74,88 +61,27 @@ func Propose(ctx context.Context, c *client.Client, r Request) (Plan, error) {
 	if err := checkRights(ctx, c, r); err != nil {
 		return Plan{}, err
 	}
-	model, drained, err := rebalance.ReadCluster(ctx, c)
+	e, err := Connect(ctx, c)
 	if err != nil {
 		return Plan{}, err
 	}
-	k, err := connect(ctx, c)
+	model, _, err := e.ReadModel(ctx)
 	if err != nil {
 		return Plan{}, err
 	}
-	defaults, err := k.ReadConfigs(ctx, "")
+	defaults, err := e.readConfigs(ctx, "")
 	if err != nil && (r.Rate > 0 || !client.IsUnauthorized(err)) {
 		return Plan{}, explainThrottleError(err)
 	}
 	model.MinRacks = racks.Parse(defaults[""], nil).Min
-	p, err := newPlan(model, drained, r)
+	p, err := newPlan(model, model.Drained, r)
 	if err != nil || p.Empty() {
 		return p, err
 	}
-	k.checkMinISR(ctx, &p)
-	if note := ExplainSizes(ctx, c, p.Moves); note != "" {
-		p.Notes = append(p.Notes, note)
-	}
-	if r.Rate > 0 {
-		k.noteRates(ctx, &p, model, defaults[""])
-	}
+	review := e.Review(ctx, model, p)
+	review.Notes = append(p.Notes, review.Notes...)
+	p.Review = review
 	return p, nil
-}
-
-// checkMinISR warns if a new replication factor makes writes fail.
-func (k cluster) checkMinISR(ctx context.Context, p *Plan) {
-	i := slices.IndexFunc(p.Moves, func(m balance.Move) bool { return len(m.To) != len(m.From) })
-	if i < 0 {
-		return
-	}
-	topic := p.Moves[i].Topic
-	configs, err := k.c.TopicConfigs(ctx, client.AnyNode, []string{topic}, minISRKey)
-	if err != nil {
-		p.notef("%s could not be checked: %v.", minISRKey, err)
-	}
-	least, _ := strconv.Atoi(configs[topic][minISRKey]) // 0 if it is unknown
-	if warning := rebalance.ExplainRefusedWrites(p.Moves, least); warning != "" {
-		p.Warnings = append(p.Warnings, warning)
-	}
-	if len(p.Moves[i].To) <= least {
-		p.notef("With %s=%d, writes with acks=all will fail while any one replica is down.", minISRKey, least)
-	}
-}
-
-// noteRates names the throttles that apply instead of the plan's, and says how long it takes unless that is short.
-func (k cluster) noteRates(ctx context.Context, p *Plan, model *balance.Cluster, defaults map[string]string) {
-	var flows []flow
-	for _, m := range p.Moves {
-		flows = append(flows, flowsBetween(m.From, m.Adding())...)
-	}
-	for _, m := range p.DirMoves {
-		flows = append(flows, flow{m.Broker, moving.BetweenDisks})
-	}
-	own, slowest := k.readBrokerConfigs(ctx, brokersOf(flows)), int64(0)
-	for _, f := range flows {
-		rate := f.findRate(defaults, own)
-		if rate == 0 {
-			rate = p.Rate
-		}
-		if slowest == 0 || rate < slowest {
-			slowest = rate
-		}
-	}
-	if slowest > 0 && slowest != p.Rate {
-		p.notef("A throttle of %s/s is set already, and applies instead; weir move throttle changes it.",
-			cli.Size(slowest))
-	}
-	seconds := model.CopySeconds(p.Moves, slowest)
-	if len(p.DirMoves) > 0 {
-		seconds = float64(p.Copied()) / float64(slowest) / float64(len(brokersOf(flows)))
-	}
-	if slowest > 0 && seconds >= time.Minute.Seconds() {
-		p.notef("At %s/s, copying takes about %s. It never ends if producers write faster than that.",
-			cli.Size(slowest), amount.Roughly(seconds))
-	}
-}
-
-func (p *Plan) notef(format string, args ...any) {
-	p.Notes = append(p.Notes, fmt.Sprintf(format, args...))
 }
 
 // ProposeLeader plans to make a replica the leader. It also becomes the preferred one, so that it keeps the leadership.
@@ -163,11 +89,11 @@ func ProposeLeader(ctx context.Context, c *client.Client, id client.Partition, b
 	if err := checkRights(ctx, c, Request{}); err != nil {
 		return Plan{}, err
 	}
-	k, err := connect(ctx, c)
+	e, err := Connect(ctx, c)
 	if err != nil {
 		return Plan{}, err
 	}
-	now, err := k.ReadPartitions(ctx, []balance.Move{{ID: id}})
+	now, err := e.readPartitions(ctx, []balance.Move{{ID: id}})
 	if err != nil {
 		return Plan{}, err
 	}
@@ -180,7 +106,7 @@ func ProposeLeader(ctx context.Context, c *client.Client, id client.Partition, b
 	case !slices.Contains(p.Replicas, broker):
 		return Plan{}, cli.Failf("broker %d has no replica of %s, which is on %s",
 			broker, id, cli.Join(p.Replicas, ","))
-	case k.IsDrained(broker):
+	case e.isDrained(broker):
 		return Plan{}, refuseDrained(broker)
 	case p.Leader < 0:
 		return Plan{}, cli.Failf("%s has no leader; weir doctor partition %[1]s shows what each replica would lose", id)
@@ -218,11 +144,6 @@ func newPlan(c *balance.Cluster, drained []int32, r Request) (Plan, error) {
 	if shrinks && admin.InternalContent(r.Topic) != "" {
 		return Plan{}, cli.Failf("%s holds the state of the brokers, so its replication factor cannot fall", r.Topic)
 	}
-	dirs := map[balance.Replica]string{}
-	for _, m := range p.DirMoves {
-		dirs[m.Replica] = m.To
-	}
-	p.Warnings = Review(c, p.Moves, dirs)
 	p.noteLateLeaders(chosen, drained)
 	return p, nil
 }

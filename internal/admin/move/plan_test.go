@@ -70,9 +70,10 @@ func TestPlans(t *testing.T) {
 		{Request{Topic: "lagging", Partitions: first, To: ids{3, 1, 2}},
 			"lagging-0 [3 1 2] The first replica of lagging-0 is out of sync or drained, so it cannot lead yet."},
 		{Request{Topic: "lagging", To: ids{1, 2}, Replicas: 2},
-			"lagging-0 [1 2] the replication factor falls: lagging-0"},
+			"lagging-0 [1 2] " + string(balance.FewerReplicas) + ": lagging-0"},
 		{Request{To: ids{1, 2, 3}, Replicas: 3}, "t-0 [1 2 3] t-1 [2 3 1] t-2 [3 1 2]"},
-		{Request{To: ids{1}, Replicas: 1}, "t-0 [1] t-1 [1] t-2 [1] the replication factor falls: t-0, t-1, t-2"},
+		{Request{To: ids{1}, Replicas: 1},
+			"t-0 [1] t-1 [1] t-2 [1] " + string(balance.FewerReplicas) + ": t-0, t-1, t-2"},
 		{Request{Topic: "orphan", From: ids{77}, To: ids{2}}, "orphan-0 [1 2]"},
 		{Request{Topic: "moving", To: ids{4}}, "moving-0 [4]"},
 		{Request{From: ids{1}, Dir: "/new/"}, "t-0 /old>/new t-2 /old>/new"},
@@ -118,6 +119,7 @@ func TestPlans(t *testing.T) {
 			x.Topic = "t"
 		}
 		p, err := newPlan(newModel(), ids{9}, x.Request)
+		p.Warnings = Judge(newModel(), p.intent(), moving.Ledger{}).Warnings
 		var words []string
 		for _, m := range p.Moves {
 			words = append(words, fmt.Sprint(m.ID, m.To))
@@ -144,7 +146,7 @@ func TestPlansRespectDisksAndSites(t *testing.T) {
 	}{
 		{toDisk, func(c *balance.Cluster) { delete(c.Disks[1][0].Logs, id) }, "is offline"},
 		{toDisk, func(c *balance.Cluster) { c.Disks[1][2].Copies = map[balance.ID]int64{id: 1} }, "moving already"},
-		{toBroker, func(c *balance.Cluster) { c.Disks[5][0].Free = 10 }, string(balance.NoSpace)},
+		{toBroker, func(c *balance.Cluster) { c.Disks[5][0].Free = 10; c.SetDisks(c.Disks) }, string(balance.NoSpace)},
 		{toBroker, func(c *balance.Cluster) { c.MinRacks = 2 }, string(balance.SiteNeeded)},
 	} {
 		c := newModel()
@@ -190,7 +192,8 @@ func TestAMoveNamesTheDeadBrokerThatItWaitsFor(t *testing.T) {
 		{Running{From: ids{1, 2, 8}, To: ids{1, 2}}, ""},
 		{Running{From: ids{1, 8}, To: ids{2, 8}, Adding: ids{2}}, ""},
 	} {
-		snapshot{live: ids{1, 2}}.addDetails(&x.Running)
+		disks := map[int32][]balance.Disk{2: {{Path: "/a", Free: 1, Logs: map[balance.ID]int64{{}: 0}}}}
+		snapshot{live: ids{1, 2}, disks: disks}.addDetails(&x.Running)
 		if x.Problem != x.want {
 			t.Errorf("%+v, want %q", x.Running, x.want)
 		}

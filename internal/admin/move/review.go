@@ -7,91 +7,242 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
+	"time"
 
 	"weir/internal/admin/client"
 	"weir/internal/cli"
+	"weir/internal/cli/amount"
 	"weir/internal/metadata/balance"
+	"weir/internal/metadata/moving"
 )
 
-const minISRKey = "min.insync.replicas"
+// Review is balance.Review in words. The commands and the console show it with every plan.
+type Review struct {
+	Warnings []string // a terminal is asked about these
+	Notes    []string
+	// NeedsConsent is true if weir move has never let a script pass one of the warnings without --yes.
+	NeedsConsent bool
+	Applies      int64 // the highest rate at which a copy will really run; 0: no throttle
 
-// Review returns what the planner would have avoided in moves. dirs has the log directories that they ask for.
-func Review(c *balance.Cluster, moves []balance.Move, dirs map[balance.Replica]string) (warnings []string) {
-	for _, s := range c.Shortages(moves, dirs) {
-		warnings = append(warnings, fmt.Sprintf(
-			"broker %d lacks disk space: %s must be copied for %s, and %s has %s free; a full disk refuses writes",
-			s.Broker, cli.Size(s.Need), cli.Some(s.Partitions), cmp.Or(s.Dir, "it"), cli.Size(s.Free)))
-	}
-	flaws := c.Flaws(moves)
-	for _, flaw := range slices.Sorted(maps.Keys(flaws)) {
-		warnings = append(warnings, fmt.Sprintf("%s: %s", flaw, cli.Some(flaws[flaw])))
-	}
-	return warnings
+	dirs map[balance.Replica]string // the disks to request
 }
 
-// ReviewCancel warns of the partitions that Cancel would leave with too few replicas in sync for writes.
-func ReviewCancel(ctx context.Context, c *client.Client, moves []Running) (warnings []string, _ error) {
-	k, err := connect(ctx, c)
+func (r *Review) notef(format string, args ...any) {
+	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
+}
+
+func (r *Review) warnf(format string, args ...any) {
+	r.Warnings = append(r.Warnings, fmt.Sprintf(format, args...))
+}
+
+// DescribePace returns the end of a sentence about the copies.
+func (r Review) DescribePace() string {
+	if r.Applies == 0 {
+		return "without a throttle"
+	}
+	return fmt.Sprintf("at up to %s/s per broker", cli.Size(r.Applies))
+}
+
+// Review reads the configs that matter to a plan, and judges it. What it cannot read becomes a note.
+func (e *Engine) Review(ctx context.Context, model *balance.Cluster, p Plan) Review {
+	return e.review(ctx, model, p, false)
+}
+
+// ReviewRun is Review for the plan of a Run, which replaces the rate of an unfinished one.
+func (e *Engine) ReviewRun(ctx context.Context, model *balance.Cluster, p Plan) Review {
+	return e.review(ctx, model, p, true)
+}
+
+func (e *Engine) review(ctx context.Context, model *balance.Cluster, p Plan, isRun bool) Review {
+	changed := slices.DeleteFunc(slices.Clone(p.Moves), func(m balance.Move) bool { return isSameSet(m.From, m.To) })
+	c := *model
+	unread := e.ReadMinISR(ctx, &c, changed)
+	l, defaults, err := e.ReadLedger(ctx)
+	if err == nil {
+		c.Throttles.Defaults = maps.Clone(defaults)
+		c.Throttles.Brokers = e.readBrokerConfigs(ctx, listCopyingBrokers(model, p))
+	} else if p.Rate > 0 || !client.IsUnauthorized(err) {
+		unread = append(unread, fmt.Sprintf("The throttles that are set could not be checked: %v.", err))
+	}
+	for _, side := range []balance.Side{balance.LeaderSide, balance.FollowerSide} {
+		if isRun && !l.Journal.ForeignRate(defaults, side) {
+			delete(c.Throttles.Defaults, side.RateKey())
+		}
+	}
+	r := Judge(&c, p.intent(), l)
+	r.Notes = append(r.Notes, unread...)
+	var tiered int64
+	for _, m := range changed {
+		if skipsRemote(c.Throttles, m.Topic, m.Adding()) {
+			tiered += m.Copied()
+		}
+	}
+	if tiered > 0 {
+		r.notef("Sizes and times are upper limits: of %s in tiered topics, "+
+			"only what is not yet in remote storage is copied.", cli.Size(tiered))
+	}
+	return r
+}
+
+// listCopyingBrokers leaves out the old replicas that do not lead, because one may be on a sick broker that is leaving.
+func listCopyingBrokers(c *balance.Cluster, p Plan) (ids []int32) {
+	receivers := map[balance.ID][]int32{}
+	for _, m := range p.Moves {
+		receivers[m.ID] = m.Adding()
+	}
+	flows := Plan{DirMoves: p.DirMoves}.listFlows()
+	for _, partition := range c.Partitions {
+		flows = append(flows, balance.ListFlows([]int32{partition.Leader}, receivers[partition.ID])...)
+	}
+	return listBrokers(flows)
+}
+
+// ReadMinISR gives a model the configs of the topics that move. It returns a note if it cannot read them all.
+func (e *Engine) ReadMinISR(ctx context.Context, c *balance.Cluster, moves []balance.Move) (notes []string) {
+	topics, err := e.readTopicSettings(ctx, listTopics(moves))
+	c.Throttles.Topics, c.MinISR = topics, map[string]int{}
+	for topic, values := range topics {
+		c.MinISR[topic], _ = strconv.Atoi(values[minISRKey]) // 0 if it is unknown
+	}
 	if err != nil {
-		return nil, err
+		return []string{fmt.Sprintf("%s could not be checked: %v.", minISRKey, err)}
 	}
-	weakened, err := k.findWeakened(ctx, moves)
-	if err != nil || len(weakened) == 0 {
-		return nil, err
-	}
-	ids := slices.SortedFunc(maps.Keys(weakened), balance.ID.Compare)
-	var topics []string
-	for _, t := range client.ByTopic(ids) {
-		topics = append(topics, t.Name)
-	}
-	configs, _ := c.TopicConfigs(ctx, client.AnyNode, topics, minISRKey) // cancelling needs no right to read them
-	var below, unknown []balance.ID
-	for _, id := range ids {
-		least, err := strconv.Atoi(configs[id.Topic][minISRKey])
-		if err != nil {
-			unknown = append(unknown, id)
-		} else if weakened[id] < least {
-			below = append(below, id)
-		}
-	}
-	if len(below) > 0 {
-		warnings = append(warnings, fmt.Sprintf(
-			"%s will fall below %s, so writes with acks=all will fail until the old replicas have caught up.",
-			cli.Some(below), minISRKey))
-	}
-	if len(unknown) > 0 {
-		warnings = append(warnings, fmt.Sprintf("%s may fall below %s, which could not be read.",
-			cli.Some(unknown), minISRKey))
-	}
-	return warnings, nil
+	return nil
 }
 
-// findWeakened returns the partitions from which Cancel takes a new replica that is in sync while an old one is not,
-// and how many stay in sync. A partition with all its replicas in sync takes writes, however few they are.
-func (k cluster) findWeakened(ctx context.Context, moves []Running) (map[balance.ID]int, error) {
-	var cancelled []balance.Move
-	for _, m := range moves {
-		if !m.BetweenDisks() { // such a move changes no ISR, and cancelling it needs no right on its topic
-			cancelled = append(cancelled, m.move())
-		}
+func (p Plan) intent() balance.Intent {
+	in := balance.Intent{Moves: p.Moves, Dirs: map[balance.Replica]string{}, Rate: p.Rate, DiskRate: p.Rate}
+	for _, m := range p.DirMoves {
+		in.Dirs[m.Replica] = m.To
 	}
-	if slices.ContainsFunc(moves, Running.InRun) {
-		l, _, err := k.readLedger(ctx)
-		if err != nil {
-			return nil, err
-		}
-		for _, e := range l.Journal.Moves {
-			cancelled = append(cancelled, e.Move)
-		}
-	}
-	now, err := k.ReadPartitions(ctx, cancelled)
-	weakened := map[balance.ID]int{}
-	for _, m := range cancelled {
-		p := now[m.ID]
-		staying := len(balance.Without(p.ISR, p.Adding...))
-		if p.Revertible() && staying < len(p.ISR) && staying < len(m.From) {
-			weakened[m.ID] = staying
-		}
-	}
-	return weakened, err
+	return in
 }
+
+// Judge is the pure part of a review. The ledger tells whose the rates are.
+func Judge(c *balance.Cluster, in balance.Intent, l moving.Ledger) Review {
+	found := c.Review(in)
+	r := Review{Applies: cmp.Or(found.Fastest, in.Rate), dirs: found.Dirs}
+	for _, s := range found.Shortages {
+		r.warnf("broker %d lacks disk space: %s must be copied for %s, and %s has %s free; a full disk refuses writes",
+			s.Broker, cli.Size(s.Need), cli.Some(s.Partitions), s.Dir, cli.Size(s.Free))
+		r.NeedsConsent = true
+	}
+	for _, flaw := range slices.Sorted(maps.Keys(found.Flaws)) {
+		if flaw != balance.RefusedWrites {
+			r.warnf("%s: %s", flaw, cli.Some(found.Flaws[flaw]))
+			r.NeedsConsent = r.NeedsConsent || flaw != balance.LostRack
+		}
+	}
+	r.explainWrites(c, in.Moves, found.Flaws[balance.RefusedWrites])
+	r.explainDirs()
+	r.explainRates(found, in, l)
+	return r
+}
+
+// explainWrites says when writes with acks=all will fail.
+func (r *Review) explainWrites(c *balance.Cluster, moves []balance.Move, refusing []balance.ID) {
+	factors := map[balance.ID]int{}
+	for _, p := range c.Partitions {
+		factors[p.ID] = len(p.Target())
+	}
+	if len(refusing) > 0 {
+		first := refusing[0]
+		r.warnf("With %s=%d, writes with acks=all to %s will fail until the new replicas have caught up. "+
+			"To avoid that, set it to %d on the topic until then.",
+			minISRKey, c.MinISR[first.Topic], cli.Some(refusing), factors[first])
+	}
+	resized := slices.IndexFunc(moves, func(m balance.Move) bool { return len(m.To) != factors[m.ID] })
+	if resized < 0 {
+		return
+	}
+	r.NeedsConsent = r.NeedsConsent || len(refusing) > 0
+	if m := moves[resized]; len(m.To) <= c.MinISR[m.Topic] {
+		r.notef("With %s=%d, writes with acks=all will fail while any one replica is down.", minISRKey, c.MinISR[m.Topic])
+	}
+}
+
+func (r *Review) explainDirs() {
+	for _, request := range balance.NewDirRequests(r.dirs) {
+		var places []string
+		for _, dir := range request.Request.Dirs {
+			var ids []balance.ID
+			for _, id := range request.Partitions {
+				if r.dirs[balance.Replica{ID: id, Broker: request.Broker}] == dir.Dir {
+					ids = append(ids, id)
+				}
+			}
+			places = append(places, fmt.Sprintf("%s gets %s", dir.Dir, cli.Some(ids)))
+		}
+		r.notef("Not every disk of broker %d has enough space, so %s.", request.Broker, strings.Join(places, "; "))
+	}
+}
+
+func (r *Review) explainRates(found balance.Review, in balance.Intent, l moving.Ledger) {
+	asked := cmp.Or(in.Rate, in.DiskRate)
+	for _, same := range groupRates(found.Overrides) {
+		text := explainOverride(same, asked, l.HasSet(same[0]))
+		if asked > 0 && same[0].Bytes > asked {
+			r.warnf("The copies will be faster than %s/s. %s", cli.Size(asked), text)
+		} else {
+			r.notef("%s", text)
+		}
+	}
+	for _, same := range groupRates(found.Replaced) {
+		r.notef("Until the moves end, the throttle replaces the %s/s in the configuration file of %s.",
+			cli.Size(same[0].Bytes), nameBrokers(listOwners(same)))
+	}
+	if found.Seconds >= time.Minute.Seconds() && found.Slowest > 0 {
+		r.notef("At %s/s, copying takes at least %s. It never ends if producers write faster than that.",
+			cli.Size(found.Slowest), amount.Roughly(found.Seconds))
+	}
+}
+
+// groupRates splits sorted rates into those that have the same value and source.
+func groupRates(rates []balance.Rate) (groups [][]balance.Rate) {
+	for i, rate := range rates {
+		if i == 0 || rate.Bytes != rates[i-1].Bytes || rate.Source != rates[i-1].Source {
+			groups = append(groups, nil)
+		}
+		groups[len(groups)-1] = append(groups[len(groups)-1], rate)
+	}
+	return groups
+}
+
+func listOwners(rates []balance.Rate) (ids []int32) {
+	for _, rate := range rates {
+		ids = append(ids, rate.Broker)
+	}
+	return slices.Compact(ids)
+}
+
+// explainOverride says whose a rate is, and how to change it.
+func explainOverride(same []balance.Rate, asked int64, isOfMoves bool) string {
+	applies := "and applies instead"
+	if asked == 0 {
+		applies = "and applies"
+	}
+	text := fmt.Sprintf("A throttle of %s/s is set already", cli.Size(same[0].Bytes))
+	owners := listOwners(same)
+	var keys []string
+	for _, rate := range same {
+		keys = append(keys, rate.Side.RateKey())
+	}
+	where, entity := "for the whole cluster", "--entity-default"
+	switch {
+	case isOfMoves:
+		return fmt.Sprintf("%s for other moves, %s; weir move throttle changes it for all.", text, applies)
+	case same[0].Source == balance.InFile:
+		return fmt.Sprintf("%s in the configuration file of %s, %s.", text, nameBrokers(owners), applies)
+	case same[0].Source == balance.OnBroker && len(owners) == 1:
+		where, entity = "on "+nameBrokers(owners), fmt.Sprint("--entity-name ", owners[0])
+	case same[0].Source == balance.OnBroker:
+		where, entity = "on "+nameBrokers(owners), "--entity-name BROKER"
+	}
+	return fmt.Sprintf("%s %s, %s. While the moves run, weir move throttle changes it. If nobody needs it, remove it: "+
+		"weir configs --alter --entity-type brokers %s --delete-config %s",
+		text, where, applies, entity, strings.Join(slices.Compact(slices.Sorted(slices.Values(keys))), ","))
+}
+
+// RequestDirs tells the brokers which disks a review has chosen, for moves that another tool is about to start.
+func (e *Engine) RequestDirs(ctx context.Context, r Review) error { return e.requestDirs(ctx, r.dirs) }

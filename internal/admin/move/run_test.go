@@ -60,9 +60,9 @@ func mustStart(c *fake.Cluster, p Plan) {
 
 func mustList(c *fake.Cluster) []Running {
 	c.Helper()
-	moves, err := List(c.Ctx, c.Client)
+	l, err := List(c.Ctx, c.Client)
 	c.Expect(err, "")
-	return moves
+	return l.Moves
 }
 
 func expectNoThrottles(c *fake.Cluster) {
@@ -173,7 +173,7 @@ func TestStartLeavesNothingIfThePlanIsOutOfDate(t *testing.T) {
 func TestStartRefusesMoreThanItCanThrottle(t *testing.T) {
 	fake.Run(t, func(c *fake.Cluster) {
 		p := planCopy("t", 1, 3)
-		p.Moves = slices.Repeat(p.Moves, maxThrottled)
+		p.Moves = slices.Repeat(p.Moves, balance.MaxThrottled)
 		c.Expect(p.Start(c.Ctx, c.Client), "can be throttled at once")
 	})
 }
@@ -206,13 +206,22 @@ func TestRunWithoutAThrottleNeedsNoConfigs(t *testing.T) {
 }
 
 func TestMoveBetweenDisksMustBeSeenToArrive(t *testing.T) {
-	for want, end := range map[string]change{
-		"does not describe its disks": func(s *fake.State) { s.Fenced = ids{2} },
-		"broker 2 does not describe":  func(s *fake.State) { s.Sick = ids{2} },
-		"did not arrive":              func(s *fake.State) { s.ToSecond = nil },
+	for want, silence := range map[string]change{
+		"broker 2 is down":          func(s *fake.State) { s.Fenced = ids{2} },
+		"broker 2 does not respond": func(s *fake.State) { s.Sick = ids{2} },
 	} {
 		fake.Run(t, func(c *fake.Cluster) {
-			c.Expect(planDisk("t").Run(c.Ctx, c.Client, func([]Running) { c.Do(end) }), want)
+			var problems []string
+			err := planDisk("t").Run(c.Ctx, c.Client, func(moves []Running) {
+				if len(moves) == 0 || moves[0].Problem == "" {
+					c.Do(silence)
+					return
+				}
+				problems = append(problems, moves[0].Problem)
+				c.Do(func(s *fake.State) { s.Fenced, s.Sick, s.ToSecond, silence = nil, nil, nil, func(*fake.State) {} })
+			})
+			c.Expect(err, "did not arrive")
+			expectText(c, problems, want)
 		})
 	}
 }
@@ -281,7 +290,7 @@ func TestCancelWarnsOfFallingBelowMinISR(t *testing.T) {
 func beginRebalance(s *fake.State) {
 	moves := slices.Concat(planCopy("t", 3, 4).Moves, planCopy("u", 3, 4).Moves)
 	s.Edit(balance.Journal{}.Claim("killed", nil)...)
-	s.Edit(balance.Begin(moves, topicConfigs{}.of)...)
+	s.Edit(balance.Begin(moves, configs{}.of)...)
 	fake.Reassign(&s.T, 3, 4)
 	fake.Reassign(&s.U, 3, 4)
 }

@@ -11,28 +11,29 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
-	"weir/internal/admin/rebalance"
 	"weir/internal/cli"
 	"weir/internal/metadata/balance"
 	"weir/internal/metadata/moving"
 )
 
+var sides = []balance.Side{balance.LeaderSide, balance.FollowerSide, balance.DiskSide}
+
 // Tidy removes the throttles of the moves that have ended.
 func Tidy(ctx context.Context, c *client.Client) error {
-	k, err := connect(ctx, c)
+	e, err := Connect(ctx, c)
 	if err != nil {
 		return err
 	}
-	_, err = k.tidy(ctx, nil)
+	_, err = e.tidy(ctx, nil)
 	return err
 }
 
 // tidy returns once there is nothing to change, and reports whether throttles of this package remain.
 // begun lists partitions whose moves are known not to be starting.
-func (k cluster) tidy(ctx context.Context, begun []balance.ID) (remain bool, err error) {
+func (e *Engine) tidy(ctx context.Context, begun []balance.ID) (remain bool, err error) {
 	var shortened []string // topics
-	err = rebalance.Retry(ctx, func() error {
-		l, v, topics, err := k.survey(ctx, begun)
+	err = retry(ctx, func() error {
+		l, v, topics, err := e.survey(ctx, begun)
 		if err != nil {
 			return err
 		}
@@ -42,14 +43,14 @@ func (k cluster) tidy(ctx context.Context, begun []balance.ID) (remain bool, err
 			edits = l.Release(v)
 		}
 		if len(edits) == 0 {
-			return k.dropEmptyLists(ctx, shortened)
+			return e.dropEmptyLists(ctx, shortened)
 		}
-		for _, e := range edits {
-			if e.Topic != "" {
-				shortened = append(shortened, e.Topic)
+		for _, edit := range edits {
+			if edit.Topic != "" {
+				shortened = append(shortened, edit.Topic)
 			}
 		}
-		if err := k.apply(ctx, edits, topics); err != nil {
+		if err := e.apply(ctx, edits, topics); err != nil {
 			return err
 		}
 		return errors.New("the change of the throttles has not taken effect")
@@ -58,18 +59,18 @@ func (k cluster) tidy(ctx context.Context, begun []balance.ID) (remain bool, err
 }
 
 // survey reads the ledger first, so that everything else is at least as new.
-func (k cluster) survey(ctx context.Context, begun []balance.ID) (moving.Ledger, moving.View, topicConfigs, error) {
+func (e *Engine) survey(ctx context.Context, begun []balance.ID) (moving.Ledger, moving.View, configs, error) {
 	v := moving.View{Now: time.Now(), Begun: begun, Brokers: map[string]map[string]string{}}
-	l, _, err := k.readLedger(ctx)
+	l, _, err := e.ReadLedger(ctx)
 	if err != nil {
 		return l, v, nil, err
 	}
-	own, foreign, err := k.splitRecords(ctx, l, begun)
+	own, foreign, err := e.splitRecords(ctx, l, begun)
 	if err != nil {
 		return l, v, nil, err
 	}
 	copies := slices.DeleteFunc(slices.Clone(own), func(m balance.Move) bool { return len(m.Adding()) == 0 })
-	topics, err := k.readTopicConfigs(ctx, copies)
+	topics, err := e.readConfigs(ctx, listTopics(copies)...)
 	if err != nil {
 		return l, v, nil, err
 	}
@@ -78,11 +79,11 @@ func (k cluster) survey(ctx context.Context, begun []balance.ID) (moving.Ledger,
 	for _, d := range l.Disks {
 		brokers, onDisks = append(brokers, d.Broker), append(onDisks, d.ID)
 	}
-	for id, configs := range k.readBrokerConfigs(ctx, l.Brokers()) {
-		v.Brokers[fmt.Sprint(id)] = configs
+	for id, b := range e.readBrokerConfigs(ctx, l.Brokers()) {
+		v.Brokers[fmt.Sprint(id)] = b.Own
 	}
-	v.Topics, v.Disks = topics.of, k.readDisks(ctx, brokers, onDisks)
-	partitions, err := k.ReadPartitions(ctx, own)
+	v.Topics, v.Disks = topics.of, e.readDisks(ctx, brokers, onDisks)
+	partitions, err := e.readPartitions(ctx, own)
 	v.Partitions = map[balance.ID]balance.Partition{}
 	maps.Copy(v.Partitions, partitions)
 	presumeMoving(v.Partitions, foreign)
@@ -91,7 +92,7 @@ func (k cluster) survey(ctx context.Context, begun []balance.ID) (moving.Ledger,
 
 // splitRecords returns the recorded moves. The foreign ones are of topics on which this client lacks the rights to
 // release them, and must not make its own work fail. Those in begun are its own work.
-func (k cluster) splitRecords(
+func (e *Engine) splitRecords(
 	ctx context.Context, l moving.Ledger, begun []balance.ID,
 ) (own, foreign []balance.Move, _ error) {
 	var moves []balance.Move
@@ -104,7 +105,7 @@ func (k cluster) splitRecords(
 		moves = append(moves, balance.Move{ID: d.ID, From: []int32{d.Broker}})
 		needed = append(needed, client.OnTopic(kmsg.ACLOperationDescribe, d.Topic))
 	}
-	onTopics, err := readTopicOperations(ctx, k.c, needed)
+	onTopics, err := readTopicOperations(ctx, e.c, needed)
 	for i, m := range moves {
 		if onTopics.lacks(needed[i]) && !slices.Contains(begun, m.ID) {
 			foreign = append(foreign, m)
@@ -125,57 +126,90 @@ func presumeMoving(partitions map[balance.ID]balance.Partition, moves []balance.
 }
 
 // dropEmptyLists deletes the keys that remain if two processes subtract a list's last items at once.
-func (k cluster) dropEmptyLists(ctx context.Context, topics []string) error {
-	configs, err := k.ReadConfigs(ctx, topics...)
+func (e *Engine) dropEmptyLists(ctx context.Context, topics []string) error {
+	all, err := e.readConfigs(ctx, topics...)
 	if err != nil {
 		return err
 	}
 	var edits []moving.Edit
-	for topic, values := range configs {
+	for topic, values := range all {
 		for _, side := range []balance.Side{balance.LeaderSide, balance.FollowerSide} {
 			if value, isSet := values[side.ReplicasKey()]; isSet && value == "" {
 				edits = append(edits, moving.Edit{Edit: balance.Edit{Topic: topic, Key: side.ReplicasKey()}})
 			}
 		}
 	}
-	return k.apply(ctx, edits, nil)
+	return e.apply(ctx, edits, nil)
 }
 
 // tidyIfAllowed is tidy for work that needs no throttle, and therefore no rights to configs.
-func (k cluster) tidyIfAllowed(ctx context.Context, begun []balance.ID) error {
-	remain, err := k.tidy(ctx, begun)
+func (e *Engine) tidyIfAllowed(ctx context.Context, begun []balance.ID) error {
+	remain, err := e.tidy(ctx, begun)
 	if err == nil || client.IsUnauthorized(err) && !remain {
 		return nil
 	}
 	return fmt.Errorf("throttles may remain, which weir move wait removes: %w", err)
 }
 
-// throttle records and throttles moves that are about to start, and waits until their brokers know of it.
-func (k cluster) throttle(ctx context.Context, moves []balance.Move, dirMoves []DirMove, rate int64) error {
-	l, _, err := k.readLedger(ctx)
+// throttle records and throttles the moves of a plan that are about to start, and waits until their brokers know of it.
+func (e *Engine) throttle(ctx context.Context, p Plan) error {
+	l, _, err := e.ReadLedger(ctx)
 	if err != nil {
 		return err
 	}
-	topics, err := k.readTopicConfigs(ctx, moves)
+	topics, err := e.readConfigs(ctx, listTopics(p.Moves)...)
 	if err != nil {
 		return err
 	}
 	var disks []moving.DiskCopy
-	for _, m := range dirMoves {
+	for _, m := range p.DirMoves {
 		disks = append(disks, moving.DiskCopy{Replica: m.Replica, Dir: m.To})
 	}
-	edits := l.Begin(moving.Start{Unix: time.Now().Unix(), Rate: rate}, moves, disks, topics.of)
-	if err := k.apply(ctx, edits, topics); err != nil {
+	edits := l.Begin(moving.Start{Unix: time.Now().Unix(), Rate: p.Rate}, p.Moves, disks, topics.of)
+	if err := e.apply(ctx, edits, topics); err != nil {
 		return err
 	}
-	return k.awaitRecord(ctx, edits)
+	if err := e.awaitRecord(ctx, edits); err != nil {
+		return err
+	}
+	return e.throttleOldBrokers(ctx, p)
+}
+
+// throttleOldBrokers gives a plan's rate to those of its brokers that ignore the cluster-wide one, and have none.
+// Record the moves first, or the rates would pass for unused.
+func (e *Engine) throttleOldBrokers(ctx context.Context, p Plan) error {
+	flows := p.listFlows()
+	brokers := listBrokers(flows)
+	e.readVersions(ctx, brokers)
+	brokers = slices.DeleteFunc(brokers, func(id int32) bool { return !e.ignoresDefaults[id] })
+	if len(brokers) == 0 {
+		return nil
+	}
+	l, _, err := e.ReadLedger(ctx)
+	if err != nil {
+		return err
+	}
+	old := e.readBrokerConfigs(ctx, brokers)
+	var edits []moving.Edit
+	for _, id := range slices.Sorted(maps.Keys(old)) {
+		for _, side := range sides {
+			if slices.Contains(flows, balance.Flow{Broker: id, Side: side}) && old[id].Own[side.RateKey()] == "" {
+				more, _ := l.SetRate(moving.Limit(side), fmt.Sprint(id), "", p.Rate) // it replaces nothing
+				edits = append(edits, more...)
+			}
+		}
+	}
+	if err := e.apply(ctx, edits, nil); err != nil {
+		return err
+	}
+	return e.awaitRecord(ctx, edits)
 }
 
 // awaitRecord waits until the first edit can be read back, so that what follows sees the ledger with it. It gives up
 // without an error, because another process may have released the record already.
-func (k cluster) awaitRecord(ctx context.Context, edits []moving.Edit) error {
+func (e *Engine) awaitRecord(ctx context.Context, edits []moving.Edit) error {
 	for end := time.Now().Add(lagTimeout); len(edits) > 0 && time.Now().Before(end); {
-		_, defaults, err := k.readLedger(ctx)
+		_, defaults, err := e.ReadLedger(ctx)
 		if _, isSet := defaults[edits[0].Key]; isSet || err != nil {
 			return err
 		}
@@ -205,21 +239,21 @@ func ProposeRate(ctx context.Context, c *client.Client, rate int64) (RateChange,
 	if rate < 1 {
 		return RateChange{}, cli.Failf("the throttle must be at least 1 B/s")
 	}
-	k, err := connect(ctx, c)
+	e, err := Connect(ctx, c)
 	if err != nil {
 		return RateChange{}, err
 	}
-	change, _, err := k.planRate(ctx, rate)
+	change, _, err := e.planRate(ctx, rate)
 	return change, err
 }
 
 // Apply sets the throttle, also for moves that had none. It replaces no throttle that the proposal has not warned of.
 func (r RateChange) Apply(ctx context.Context, c *client.Client) error {
-	k, err := connect(ctx, c)
+	e, err := Connect(ctx, c)
 	if err != nil {
 		return err
 	}
-	now, edits, err := k.planRate(ctx, r.Rate)
+	now, edits, err := e.planRate(ctx, r.Rate)
 	if err != nil {
 		return err
 	}
@@ -227,47 +261,47 @@ func (r RateChange) Apply(ctx context.Context, c *client.Client) error {
 		return cli.Failf("someone has set a throttle meanwhile, so nothing was changed")
 	}
 	// The moves are recorded before the rates, which Tidy would otherwise take for unused.
-	var moves []balance.Move
-	var dirMoves []DirMove
+	unrecorded := Plan{Rate: r.Rate}
 	for _, m := range now.Moves {
 		switch {
 		case m.StartedBy != "":
 		case m.BetweenDisks():
-			dirMoves = append(dirMoves, m.dirMove())
+			unrecorded.DirMoves = append(unrecorded.DirMoves, m.dirMove())
 		default:
-			moves = append(moves, m.move())
+			unrecorded.Moves = append(unrecorded.Moves, m.move())
 		}
 	}
-	if err := k.throttle(ctx, moves, dirMoves, r.Rate); err != nil {
+	if err := e.throttle(ctx, unrecorded); err != nil {
 		return err
 	}
-	if err := k.apply(ctx, edits, nil); err != nil {
+	if err := e.apply(ctx, edits, nil); err != nil {
 		return err
 	}
-	if err := k.awaitRecord(ctx, edits); err != nil {
+	if err := e.awaitRecord(ctx, edits); err != nil {
 		return err
 	}
-	_, err = k.tidy(ctx, nil)
+	_, err = e.tidy(ctx, nil)
 	return err
 }
 
-func (k cluster) planRate(ctx context.Context, rate int64) (RateChange, []moving.Edit, error) {
-	moves, err := k.list(ctx, nil)
+func (e *Engine) planRate(ctx context.Context, rate int64) (RateChange, []moving.Edit, error) {
+	listing, err := e.list(ctx, nil)
 	if err != nil {
 		return RateChange{}, nil, err
 	}
+	moves := listing.Moves
 	if len(moves) == 0 {
 		return RateChange{}, nil, cli.Failf("nothing is moving; a new move takes --throttle")
 	}
-	l, _, err := k.readLedger(ctx)
+	l, _, err := e.ReadLedger(ctx)
 	if err != nil {
 		return RateChange{}, nil, err
 	}
-	var flows []flow
+	var flows []balance.Flow
 	for _, m := range moves {
-		flows = append(flows, m.flows()...)
+		flows = append(flows, m.listFlows(m.From...)...)
 	}
-	change, own := RateChange{Rate: rate, Moves: moves}, k.readBrokerConfigs(ctx, brokersOf(flows))
+	change, own := RateChange{Rate: rate, Moves: moves}, e.readBrokerConfigs(ctx, listBrokers(flows))
 	var edits []moving.Edit
 	set := func(limit moving.Limit, broker, current, whose string) {
 		more, replaced := l.SetRate(limit, broker, current, rate)
@@ -277,12 +311,12 @@ func (k cluster) planRate(ctx context.Context, rate int64) (RateChange, []moving
 				"%s has %s=%s, which is replaced until the moves end.", whose, limit.Key(), replaced))
 		}
 	}
-	for _, limit := range []moving.Limit{moving.Sending, moving.Receiving, moving.BetweenDisks} {
-		usesDefault := false
-		for _, id := range brokersOf(flows) {
-			switch current := own[id][limit.Key()]; {
-			case !slices.Contains(flows, flow{id, limit}):
-			case current == "":
+	for _, side := range sides {
+		limit, usesDefault := moving.Limit(side), false
+		for _, id := range listBrokers(flows) {
+			switch current := own[id].Own[limit.Key()]; {
+			case !slices.Contains(flows, balance.Flow{Broker: id, Side: side}):
+			case current == "" && !own[id].IgnoresDefaults:
 				usesDefault = true
 			default:
 				set(limit, fmt.Sprint(id), current, fmt.Sprintf("Broker %d", id))

@@ -63,9 +63,9 @@ func TestThrottledMoveLeavesTheTopicsOfOthersAlone(t *testing.T) {
 func TestTwoMovesOfOnePartitionLeaveNoThrottle(t *testing.T) {
 	fake.Run(t, func(c *fake.Cluster) {
 		start := moving.Start{Unix: time.Now().Unix(), Rate: 1000}
-		slow := moving.Ledger{}.Begin(start, planCopy("t", 1, 4).Moves, nil, topicConfigs{}.of)
+		slow := moving.Ledger{}.Begin(start, planCopy("t", 1, 4).Moves, nil, configs{}.of)
 		records, lists := slow[:configsOfOneCopy], slow[configsOfOneCopy:]
-		k := cluster{c: c.Client}
+		k := newEngine(c.Client)
 		c.Expect(k.apply(c.Ctx, records, nil), "")
 		mustStart(c, planCopy("t", 1, 3))
 		c.Expect(k.apply(c.Ctx, lists, nil), "")

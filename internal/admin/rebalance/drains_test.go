@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/cli"
 	"weir/internal/metadata/balance"
 )
 
@@ -40,7 +39,7 @@ func TestDecommissionDuringADrain(t *testing.T) {
 			t.Errorf("broker %d is not emptied: %+v", leaving, plan)
 		}
 		for _, m := range plan.Moves {
-			if favoursAny(m, []int32{3}) {
+			if m.Favours(3) {
 				t.Errorf("broker %d leaves, and the drained one gains: %+v", leaving, m)
 			}
 		}
@@ -57,22 +56,15 @@ func TestEveningOutWaitsOnlyForADrainedBrokerWithReplicas(t *testing.T) {
 	}
 }
 
-func TestRunElectsNoDrainedBroker(t *testing.T) {
-	p := balance.Partition{Leader: 1, Replicas: []int32{3, 1}, ISR: []int32{3, 1}}
-	if needsElection(p, []int32{3}) || !needsElection(p, []int32{2}) {
-		t.Error("the election does not depend on the drain of the first replica")
-	}
-}
-
 func TestOnlyNewReplicasOnADrainedBrokerGetAWarning(t *testing.T) {
 	c := newDrainedCluster()
 	var moves []balance.Move
 	for _, p := range c.Partitions[:4] { // the last is not on broker 3 yet
 		moves = append(moves, balance.Move{ID: p.ID, To: []int32{1, 3}})
 	}
-	var out strings.Builder
-	HintDrained(&cli.Env{Stderr: &out}, c, moves, []int32{2, 3})
-	if strings.Count(out.String(), "is drained") != 1 || !strings.HasSuffix(out.String(), "sync: t-3\n") {
-		t.Errorf("got %q", out.String())
+	c.Drained = []int32{2, 3}
+	flawed := c.Review(balance.Intent{Moves: moves}).Flaws[balance.DrainedTarget]
+	if len(flawed) != 1 || flawed[0].Partition != 3 {
+		t.Errorf("got %v", flawed)
 	}
 }

@@ -25,7 +25,7 @@ func checkOAuthKeys(moves []balance.Move, live []int32, statuses map[int32]sasl.
 		return nil
 	}
 	for _, id := range slices.Sorted(maps.Keys(causes)) {
-		if slices.ContainsFunc(moves, func(m balance.Move) bool { return favours(m, id) }) {
+		if slices.ContainsFunc(moves, func(m balance.Move) bool { return m.Favours(id) }) {
 			return cli.Failf("broker %d cannot verify OAuth tokens: let it reach the identity provider first (%s)",
 				id, escape.Text(causes[id]))
 		}

@@ -1,10 +1,9 @@
-// Package rebalance moves replicas to balance a cluster or to empty brokers. It uses only Kafka's admin requests and keeps its state
-// in the cluster (balance.Journal), so a run can be resumed or cancelled from any machine.
+// Package rebalance plans moves that balance a cluster, empty brokers or change a replication factor. It uses only
+// Kafka's admin requests. Package move reviews and runs the plans.
 package rebalance
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,6 +11,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/admin/move"
 	"weir/internal/cli"
 	"weir/internal/metadata/balance"
 	"weir/internal/metadata/racks"
@@ -27,104 +27,130 @@ type Options struct {
 	SampleTime    time.Duration // for which traffic is watched; 0: DefaultSampleTime
 	IgnoreTraffic bool
 
-	Observe func(Progress) // receives the progress in place of the terminal, first when the run is claimed; may be nil
+	Observe func(move.Progress) // receives the progress in place of the terminal, first when the run is claimed; may be nil
 }
 
-type runner struct {
-	*client.Client
-	e     *cli.Env
-	o     Options
-	owner balance.Owner
-	// minRacks comes with the journal. A change of the replication factor reads neither, as it needs no DESCRIBE_CONFIGS.
-	minRacks int
-
-	drained     []int32 // see readDrains
-	hasNoDrains bool    // the cluster or this client cannot know any
-	noSample    error   // why the last plan could not weigh traffic
+// Proposal is a plan that is shown first and executed later.
+type Proposal struct {
+	Cluster    *balance.Cluster
+	Plan       balance.Plan
+	Review     move.Review
+	Unfinished balance.Journal // the run that executing would resume
+	NoSample   error           // why traffic could not be measured
 }
 
-func newRunner(ctx context.Context, e *cli.Env, c *client.Client, o Options) (*runner, state, error) {
-	r := &runner{Client: c, e: e, o: o, owner: balance.Owner("command-" + rand.Text()[:8])}
-	// This settles on a bootstrap server that responds. The client would otherwise wait for a frozen one.
-	if _, err := c.Cluster(ctx, "describeCluster", true); err != nil {
-		return nil, state{}, err
-	}
-	if err := r.readDrains(ctx); err != nil {
-		return nil, state{}, err
-	}
-	s, err := r.readState(ctx)
-	r.minRacks = racks.Parse(s.defaults, nil).Min
-	return r, s, err
-}
-
-// executeOrCancel cancels the run if it fails or ctx ends.
-func (r *runner) executeOrCancel(ctx context.Context, s state, plan balance.Plan) error {
-	err := r.execute(ctx, s, plan)
-	if err == nil || errors.Is(err, errTakenOver) {
-		return err
-	}
-	cleanup, stop := context.WithTimeout(context.WithoutCancel(ctx), retryTimeout)
-	defer stop()
-	if failure := r.cancel(cleanup); errors.As(failure, new(cordonsLeft)) {
-		r.e.Errorf("%v", failure)
-	} else if failure != nil {
-		r.e.Errorf("moves and throttles may remain (%v); resume with --execute or clean up with --cancel", failure)
-	}
-	return err
-}
-
-// plan reads the cluster, and returns an error for what cannot be done.
-func (r *runner) plan(ctx context.Context, j balance.Journal) (*balance.Cluster, balance.Plan, error) {
-	for _, id := range j.Leaving {
-		if !slices.Contains(r.o.Leaving, id) {
-			return nil, balance.Plan{}, cli.Failf(
-				"a decommission is unfinished: run weir decommission %s with --execute or --cancel", cli.Join(j.Leaving, " "))
-		}
-	}
-	c, live, err := r.readCluster(ctx)
+// Propose plans a rebalance, or the decommission of o.Leaving. It changes nothing.
+func Propose(ctx context.Context, c *client.Client, o Options) (Proposal, error) {
+	e, err := move.Connect(ctx, c)
 	if err != nil {
-		return nil, balance.Plan{}, err
+		return Proposal{}, err
 	}
-	loads, goal := c.Loads(nil), balance.Even
-	for _, id := range r.o.Leaving {
-		goal = balance.Evacuate
-		if i := slices.IndexFunc(c.Brokers, func(b balance.Broker) bool { return b.ID == id }); i >= 0 {
-			c.Brokers[i].Role = balance.Leaving
-		} else if loads[id].Replicas > 0 || slices.Contains(j.Leaving, id) { // unregistered, and perhaps emptied by this run
+	l, defaults, err := e.ReadLedger(ctx)
+	if err != nil {
+		return Proposal{}, err
+	}
+	p := Proposal{Unfinished: l.Journal}
+	if len(balance.Without(l.Journal.Leaving, o.Leaving...)) > 0 {
+		return p, cli.Failf("a decommission is unfinished: run weir decommission %s with --execute or --cancel",
+			cli.Join(l.Journal.Leaving, " "))
+	}
+	var live []int32
+	p.Cluster, live, err = readCluster(ctx, c, e)
+	if err != nil {
+		return p, err
+	}
+	p.Cluster.MinRacks = racks.Parse(defaults, nil).Min
+	loads := p.Cluster.Loads(nil)
+	goal, err := p.setGoal(o.Leaving, loads, live)
+	if err != nil {
+		return p, err
+	}
+	p.NoSample = weighTraffic(ctx, e, o, p.Cluster, loads)
+	if err := ctx.Err(); err != nil {
+		return p, err
+	}
+	p.Plan = balance.NewPlan(p.Cluster, goal, o.Tolerance)
+	live = balance.Without(live, p.Cluster.Drained...) // the plan gives them nothing, and they may not respond
+	statuses, err := admin.ReadOAuthStatuses(ctx, c, live)
+	if err != nil {
+		return p, err
+	}
+	if err := checkOAuthKeys(p.Plan.Moves, live, statuses); err != nil {
+		return p, err
+	}
+	if err := p.checkStuck(o.Leaving); err != nil {
+		return p, err
+	}
+	p.Review = e.ReviewRun(ctx, p.Cluster, p.toMoves(o))
+	return p, nil
+}
+
+// readCluster returns the model of the whole cluster, in which drained brokers are closed, and the live brokers.
+func readCluster(ctx context.Context, c *client.Client, e *move.Engine) (*balance.Cluster, []int32, error) {
+	model, live, err := e.ReadModel(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := c.CheckTopicsVisible(ctx, live[0]); err != nil { // a broker would pass for empty
+		return nil, nil, err
+	}
+	closeDrained(model, model.Drained)
+	return model, live, nil
+}
+
+// setGoal marks the leaving brokers in the model, and returns an error for what cannot be done.
+func (p Proposal) setGoal(leaving []int32, loads map[int32]balance.Load, live []int32) (balance.Goal, error) {
+	c := p.Cluster
+	for _, id := range leaving {
+		switch {
+		case c.Broker(id) != nil:
+			c.Broker(id).Role = balance.Leaving
+		case loads[id].Replicas > 0 || slices.Contains(p.Unfinished.Leaving, id): // unregistered, and perhaps emptied by this run
 			c.Brokers = append(c.Brokers, balance.Broker{ID: id, Role: balance.Leaving})
-		} else {
-			return nil, balance.Plan{}, cli.Failf("there is no broker %d", id)
+		default:
+			return 0, cli.Failf("there is no broker %d", id)
 		}
+	}
+	if len(leaving) > 0 {
+		return balance.Evacuate, nil
 	}
 	for id := range loads {
-		if goal == balance.Even && !slices.Contains(live, id) {
-			return nil, balance.Plan{}, cli.Failf("broker %d is down: start it, or run weir decommission %d", id, id)
+		if !slices.Contains(live, id) {
+			return 0, cli.Failf("broker %d is down: start it, or run weir decommission %d", id, id)
 		}
 	}
-	if err := checkEvenOut(loads, r.drained); err != nil && goal == balance.Even {
-		return nil, balance.Plan{}, err
-	}
-	if err := r.weighTraffic(ctx, c, loads); err != nil {
-		return nil, balance.Plan{}, err
-	}
-	plan := balance.NewPlan(c, goal, r.o.Tolerance)
-	live = slices.DeleteFunc(live, r.isDrained) // the plan gives them nothing, and they may not respond
-	statuses, err := admin.ReadOAuthStatuses(ctx, r.Client, live)
-	if err != nil {
-		return nil, balance.Plan{}, err
-	}
-	if err := checkOAuthKeys(plan.Moves, live, statuses); err != nil {
-		return nil, balance.Plan{}, err
-	}
-	stuck := slices.DeleteFunc(plan.Stuck, func(s balance.Stuck) bool {
-		return s.Obstacle == balance.Reassigning && slices.ContainsFunc(j.Moves, func(e balance.Entry) bool { return e.ID == s.ID })
+	return balance.Even, checkEvenOut(loads, c.Drained)
+}
+
+// checkStuck refuses a decommission that would leave replicas behind. The moves of the unfinished run will end first.
+func (p Proposal) checkStuck(leaving []int32) error {
+	stuck := slices.DeleteFunc(slices.Clone(p.Plan.Stuck), func(s balance.Stuck) bool {
+		isInRun := slices.ContainsFunc(p.Unfinished.Moves, func(e balance.Entry) bool { return e.ID == s.ID })
+		return s.Obstacle == balance.Reassigning && isInRun
 	})
 	if len(stuck) == 0 {
-		return c, plan, nil
+		return nil
 	}
 	text := fmt.Sprintf("cannot decommission: %d partitions cannot move, among them", len(stuck))
 	for _, s := range stuck[:min(len(stuck), 5)] {
 		text += fmt.Sprintf("\n  %s: %s", s.ID, s.Obstacle)
 	}
-	return nil, balance.Plan{}, errors.New(text + explainDrains(r.drained, r.o.Leaving))
+	return errors.New(text + explainDrains(p.Cluster.Drained, leaving))
+}
+
+func (p Proposal) toMoves(o Options) move.Plan {
+	return move.Plan{Moves: p.Plan.Moves, Rate: o.Rate, Review: p.Review}
+}
+
+// Execute runs the plan. When it fails or ctx ends, it reverts the moves in progress and removes its throttles.
+func (p Proposal) Execute(ctx context.Context, e *cli.Env, c *client.Client, o Options) error {
+	replan := func(ctx context.Context) (move.Plan, error) {
+		next, err := Propose(ctx, c, o)
+		return next.toMoves(o), err
+	}
+	run := move.Run{
+		Plan: p.toMoves(o), Leaving: o.Leaving, Owners: p.Unfinished.Owners, Replan: replan,
+		Env: e, ConnectFlags: o.Flags(), Observe: o.Observe,
+	}
+	return run.Execute(ctx, c)
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/admin/move"
 	"weir/internal/base/clock"
 	"weir/internal/cli"
 	"weir/internal/metadata/balance"
@@ -22,26 +23,23 @@ const (
 	idleReadings = 3
 )
 
-// weighTraffic gives the model its rates, or records why it cannot. It fails only if ctx ends.
-func (r *runner) weighTraffic(ctx context.Context, c *balance.Cluster, loads map[int32]balance.Load) error {
-	r.noSample = nil
+// weighTraffic gives the model its rates, or returns why it cannot.
+func weighTraffic(ctx context.Context, e *move.Engine, o Options, c *balance.Cluster, loads map[int32]balance.Load) error {
 	holdsReplicas := func(id int32) bool { return loads[id].Replicas > 0 }
-	if r.o.IgnoreTraffic || len(r.o.Leaving) > 0 && !slices.ContainsFunc(r.o.Leaving, holdsReplicas) {
+	if o.IgnoreTraffic || len(o.Leaving) > 0 && !slices.ContainsFunc(o.Leaving, holdsReplicas) {
 		return nil
 	}
 	for i := range c.Brokers {
-		c.Brokers[i].Throttle = r.o.Rate
+		c.Brokers[i].Throttle = o.Rate
 	}
-	r.noSample = SampleTraffic(ctx, c, cmp.Or(r.o.SampleTime, DefaultSampleTime), idleReadings, r.readSizes)
-	return ctx.Err()
-}
-
-func (r *runner) readSizes(ctx context.Context, broker int32) (map[balance.ID]int64, error) {
-	res, err := r.readDirs(ctx, broker, nil)
-	if err != nil {
-		return nil, err
+	readSizes := func(ctx context.Context, broker int32) (map[balance.ID]int64, error) {
+		res, err := e.ReadDirs(ctx, broker)
+		if err != nil {
+			return nil, err
+		}
+		return balance.Sizes(res), nil
 	}
-	return balance.Sizes(res), nil
+	return SampleTraffic(ctx, c, cmp.Or(o.SampleTime, DefaultSampleTime), idleReadings, readSizes)
 }
 
 // SizeReader returns the bytes of each replica on a broker.

@@ -92,7 +92,7 @@ func TestSampleIsLeftOutIfUnwantedOrNothingHasToLeave(t *testing.T) {
 	for _, o := range []Options{{IgnoreTraffic: true}, {Leaving: []int32{2}}} {
 		c := &balance.Cluster{Brokers: []balance.Broker{{ID: 1}, {ID: 2}}}
 		o.SampleTime = time.Millisecond
-		if err := (&runner{o: o}).weighTraffic(t.Context(), c, nil); err != nil || c.Brokers[0].Sample != nil {
+		if err := weighTraffic(t.Context(), nil, o, c, nil); err != nil || c.Brokers[0].Sample != nil {
 			t.Errorf("%+v: %v, %+v", o, err, c.Brokers)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"weir/internal/admin/client"
+	"weir/internal/admin/move"
 	"weir/internal/admin/rebalance"
 	"weir/internal/base/wake"
 	"weir/internal/cli"
@@ -35,9 +36,9 @@ type job struct {
 	claimed chan struct{} // closed once the cluster has accepted the run
 	done    chan struct{} // closed after the throttles are removed, or that has failed
 
-	progress  rebalance.Progress // guarded by the lock of messages
-	err       error              // set before done is closed
-	cancelled bool               // likewise
+	progress  move.Progress // guarded by the lock of messages
+	err       error         // set before done is closed
+	cancelled bool          // likewise
 }
 
 // messages keeps the last lines that the tool has printed.
@@ -62,7 +63,7 @@ func (m *messages) text() string {
 
 func (m *messages) env() *cli.Env { return &cli.Env{Stdout: io.Discard, Stderr: m} }
 
-func (j *job) observe(p rebalance.Progress) {
+func (j *job) observe(p move.Progress) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.progress = p; !wake.IsClosed(j.claimed) {
@@ -70,7 +71,7 @@ func (j *job) observe(p rebalance.Progress) {
 	}
 }
 
-func (j *job) currentProgress() rebalance.Progress {
+func (j *job) currentProgress() move.Progress {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.progress

@@ -69,7 +69,7 @@ func planLeader(r *web.Request) (*web.Change, error) {
 		Preview: g.Group{
 			h.P(ui.Textf("%s becomes the leader, and the preferred one. Clients switch to it by themselves.",
 				brokerTitle(leader))),
-			renderSentences(ui.Warn, plan.Warnings), renderSentences(ui.Info, plan.Notes),
+			ui.Sentences(ui.Warn, plan.Warnings), ui.Sentences(ui.Info, plan.Notes),
 		},
 		Run: func(r *web.Request) (web.Result, error) {
 			if _, err := what.topic.Reload(r.Ctx, r.Client); err != nil {

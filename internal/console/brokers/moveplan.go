@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	g "maragu.dev/gomponents"
-	h "maragu.dev/gomponents/html"
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/move"
@@ -150,8 +149,8 @@ func planMove(r *web.Request) (*web.Change, error) {
 	return change, nil
 }
 
-func renderSentences(tone ui.Tone, sentences []string) g.Node {
-	return g.Map(sentences, func(s string) g.Node { return ui.Notice(tone, "", h.P(ui.Text(ui.Capitalize(s)))) })
+func renderReview(r move.Review) g.Node {
+	return g.Group{ui.Sentences(ui.Warn, r.Warnings), ui.Sentences(ui.Info, r.Notes)}
 }
 
 func previewMove(plan move.Plan) g.Node {
@@ -177,9 +176,9 @@ func previewMove(plan move.Plan) g.Node {
 		ui.Stats(
 			ui.Stat{Label: "Partitions that move", Value: ui.Number(len(rows))},
 			ui.Stat{Label: "To copy", Value: ui.Size(plan.Copied())},
-			ui.Stat{Label: "Throttle per broker", Value: describeRate(plan.Rate)},
+			ui.Stat{Label: "Throttle per broker", Value: describeRate(plan.Applies)},
 		),
-		renderSentences(ui.Warn, plan.Warnings), renderSentences(ui.Info, plan.Notes),
+		renderReview(plan.Review),
 		table.Render(rows[:min(len(rows), maxListedMoves)]), renderRest(len(rows)),
 		ui.Notice(ui.Info, "The console removes the throttle when the move ends",
 			g.Text("You can close the page. Signing out or stopping the console cancels the move. "+

@@ -11,7 +11,7 @@ import (
 	h "maragu.dev/gomponents/html"
 
 	"weir/internal/admin/client"
-	"weir/internal/admin/rebalance"
+	"weir/internal/admin/move"
 	"weir/internal/base/wake"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
@@ -22,7 +22,7 @@ func readJournal(r *web.Request, maxAge time.Duration) (balance.Journal, error) 
 	j, err := web.Cached(r, "brokers.journal", maxAge, func(ctx context.Context, c *client.Client) (balance.Journal, error) {
 		ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 		defer cancel()
-		return rebalance.ReadJournal(ctx, c)
+		return move.ReadJournal(ctx, c)
 	})
 	return j, web.Needs(err, "DESCRIBE_CONFIGS on the cluster")
 }
@@ -32,9 +32,10 @@ func movesPage(r *web.Request) (web.Page, error) {
 	running := j != nil && !wake.IsClosed(j.done)
 	journal, err := readJournal(r, time.Second/2)
 	if err == nil && j != nil && !running && !journal.Empty() { // the cached one may be from before the end
-		journal, err = rebalance.ReadJournal(r.Ctx, r.Client)
+		journal, err = move.ReadJournal(r.Ctx, r.Client)
 	}
-	moves, listErr := loadRunning(r)
+	listing, listErr := loadRunning(r)
+	moves := listing.Moves
 	var content g.Group
 	switch {
 	case running:
@@ -56,6 +57,9 @@ func movesPage(r *web.Request) (web.Page, error) {
 	}
 	if len(moves) > 0 {
 		content = append(content, renderRunning(r, moves))
+	}
+	if gaps := listing.ExplainGaps(); gaps != "" {
+		content = append(content, ui.Sentences(ui.Info, []string{gaps + "."}))
 	}
 	content = append(content, renderMoveOutcomes(r))
 	if j != nil && j.text() != "" {
@@ -100,7 +104,7 @@ func unfinished(r *web.Request, j balance.Journal) g.Node {
 }
 
 func planCancel(r *web.Request) (*web.Change, error) {
-	journal, err := rebalance.ReadJournal(r.Ctx, r.Client)
+	journal, err := move.ReadJournal(r.Ctx, r.Client)
 	if err != nil {
 		return nil, web.Needs(err, moveRights)
 	}
@@ -128,7 +132,7 @@ func cancelOwn(r *web.Request, j *job) (web.Result, error) {
 	case <-r.Ctx.Done():
 		return web.Result{Text: "The cancellation has begun and is still reverting moves."}, nil
 	}
-	journal, err := rebalance.ReadJournal(r.Ctx, r.Client)
+	journal, err := move.ReadJournal(r.Ctx, r.Client)
 	switch {
 	case !j.cancelled:
 		return web.Result{}, errors.New("the run had already ended")
@@ -144,13 +148,13 @@ func cancelOther(r *web.Request, previewed balance.Journal) (web.Result, error) 
 		return web.Result{}, err
 	}
 	defer c.Close()
-	journal, err := rebalance.ReadJournal(r.Ctx, c)
+	journal, err := move.ReadJournal(r.Ctx, c)
 	if err == nil && !slices.Equal(journal.Owners, previewed.Owners) {
 		err = errors.New("the previewed run has ended or was taken over, so nothing was cancelled")
 	}
 	var log messages
 	if err == nil {
-		err = rebalance.Cancel(r.Ctx, log.env(), c, rebalance.Options{Options: r.Identity.CommandOptions()})
+		err = move.CancelRun(r.Ctx, log.env(), c, r.Identity.CommandOptions().Flags())
 	}
 	return web.Result{Text: "The run was cancelled.", Details: ui.Pre(log.text())}, web.Needs(err, moveRights)
 }

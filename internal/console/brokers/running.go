@@ -1,9 +1,11 @@
 package brokers
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	g "maragu.dev/gomponents"
@@ -18,14 +20,25 @@ import (
 
 const listRights = "DESCRIBE on the cluster"
 
-func loadRunning(r *web.Request) ([]move.Running, error) {
-	load := func(ctx context.Context, c *client.Client) ([]move.Running, error) {
+// stallWatch remembers the progress that an identity's pages have seen.
+type stallWatch struct {
+	mu sync.Mutex
+	move.Watch
+}
+
+func loadRunning(r *web.Request) (move.Listing, error) {
+	watch := web.State(r.Identity, func() *stallWatch { return &stallWatch{} })
+	load := func(ctx context.Context, c *client.Client) (move.Listing, error) {
 		ctx, cancel := context.WithTimeout(ctx, 2*brokerTimeout)
 		defer cancel()
-		return move.List(ctx, c)
+		l, err := move.List(ctx, c)
+		watch.mu.Lock()
+		defer watch.mu.Unlock()
+		watch.Check(time.Now(), l.Moves)
+		return l, err
 	}
-	moves, err := web.Cached(r, "brokers.running", time.Second/2, load)
-	return moves, web.Needs(err, listRights)
+	l, err := web.Cached(r, "brokers.running", time.Second/2, load)
+	return l, web.Needs(err, listRights)
 }
 
 // identifyMove returns a key that is unique among the running moves.
@@ -93,7 +106,7 @@ func describeRate(rate int64) string {
 
 func renderRoute(m move.Running) g.Node {
 	if m.BetweenDisks() {
-		return renderDisks(m.Broker, m.FromDir, m.ToDir)
+		return renderDisks(m.Broker, cmp.Or(m.FromDir, "unknown"), m.ToDir)
 	}
 	return renderReplicas(m.From, m.To, m.Adding, m.Removing)
 }
@@ -113,14 +126,16 @@ func renderCopied(m move.Running) g.Node {
 	if m.Total >= 0 {
 		copied = ui.Meter(float64(m.Copied), float64(m.Total), ui.Info, ui.Size(m.Copied)+" of "+ui.Size(m.Total))
 	}
-	return ui.Row(h.Span(h.Class("nowrap"), copied), g.If(m.Problem != "", ui.Badge(ui.Warn, ui.Capitalize(m.Problem))))
+	problem := h.Span(h.Class("wrap"), ui.Badge(ui.Warn, "Waiting"), ui.Text(" "+ui.Capitalize(m.Problem)))
+	return ui.Row(h.Span(h.Class("nowrap"), copied), g.If(m.Problem != "", problem))
 }
 
 func planCancelMoves(r *web.Request) (*web.Change, error) {
-	moves, err := move.List(r.Ctx, r.Client)
+	listing, err := move.List(r.Ctx, r.Client)
 	if err != nil {
 		return nil, web.Needs(err, listRights)
 	}
+	moves := listing.Moves
 	cancelsAll := r.Value("all") != ""
 	if !cancelsAll {
 		moves = slices.DeleteFunc(moves, func(m move.Running) bool { return identifyMove(m) != r.Value("move") })
@@ -145,7 +160,7 @@ func planCancelMoves(r *web.Request) (*web.Change, error) {
 		h.P(g.Text("The replicas stay where they were, and the unfinished copies are deleted.")),
 		g.If(slices.ContainsFunc(moves, move.Running.InRun), ui.Notice(ui.Warn,
 			"This also cancels the rest of the rebalance or decommission")),
-		renderSentences(ui.Warn, warnings),
+		ui.Sentences(ui.Warn, warnings),
 		renderPreviewed(moves),
 	}
 	change.Run = func(r *web.Request) (web.Result, error) {
@@ -160,7 +175,7 @@ func planCancelMoves(r *web.Request) (*web.Change, error) {
 
 // cancelMoves leaves alone the moves that have begun since the preview.
 func cancelMoves(r *web.Request, c *client.Client, previewed []move.Running) error {
-	moves, err := move.List(r.Ctx, c)
+	listing, err := move.List(r.Ctx, c)
 	if err != nil {
 		return err
 	}
@@ -168,7 +183,9 @@ func cancelMoves(r *web.Request, c *client.Client, previewed []move.Running) err
 	for _, m := range previewed {
 		reviewed[identifyMove(m)] = m
 	}
-	moves = slices.DeleteFunc(moves, func(m move.Running) bool { return !isSameMove(m, reviewed[identifyMove(m)]) })
+	moves := slices.DeleteFunc(listing.Moves, func(m move.Running) bool {
+		return !isSameMove(m, reviewed[identifyMove(m)])
+	})
 	if len(moves) == 0 {
 		return errors.New("the previewed move has ended or was replaced, so nothing was cancelled")
 	}

@@ -68,7 +68,7 @@ func planThrottle(r *web.Request) (*web.Change, error) {
 		Command: r.Command("move", "throttle", throttleText(r)),
 		Preview: g.Group{
 			h.P(ui.Textf("Each broker may send, and receive, %s for the moves in progress.", describeRate(rate))),
-			renderSentences(ui.Warn, planned.Warnings), renderPreviewed(planned.Moves),
+			ui.Sentences(ui.Warn, planned.Warnings), renderPreviewed(planned.Moves),
 			h.P(ui.Muted("The console removes this throttle when the moves end. " +
 				"On Apache Kafka, run weir move wait if you sign out or stop the console earlier.")),
 		},

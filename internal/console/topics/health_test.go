@@ -68,7 +68,7 @@ func TestPagesAndDoctorAgreeWhileATopicGrows(t *testing.T) {
 	agree("Healthy", false)
 
 	preview := c.Post("/topics/replication", "name", "grows", "replicas", "3")
-	c.Expect(preview, "Writes will be interrupted")
+	c.Expect(preview, "will fail until the new replicas have caught up")
 	c.Expect(c.Confirm(preview, ""), "The reassignment has started.")
 	c.Await(pages[1], "Reassignment in progress")
 	agree("Below min ISR", true)

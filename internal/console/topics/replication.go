@@ -50,7 +50,6 @@ func planReplication(r *web.Request) (*web.Change, error) {
 	if len(plan.Moves) == 0 {
 		return nil, web.Invalid("Every partition has %s already.", ui.Count(factor, "replica"))
 	}
-	slices.SortFunc(plan.Moves, ui.By(func(m balance.Move) int32 { return m.Partition }))
 	change := &web.Change{
 		Title: "Change the replication factor of " + t.Name, Action: "Start the reassignment", Back: t.URL(),
 		Command: "echo " + web.Quote(admin.MovesFile(plan.Moves)) + " | " +
@@ -60,23 +59,19 @@ func planReplication(r *web.Request) (*web.Change, error) {
 				return web.Result{}, err
 			}
 			result := web.Result{Text: "The reassignment has started. It continues if you close the console.", NextLabel: "Show the progress"}
-			return result, web.Needs(rebalance.StartMoves(r.Ctx, r.Client, plan.Moves), "ALTER on the cluster")
+			return result, web.Needs(plan.Start(r.Ctx, r.Client), "ALTER on the cluster")
 		},
 	}
 	shrinks := slices.ContainsFunc(plan.Moves, func(m balance.Move) bool { return len(m.To) < len(m.From) })
 	if shrinks {
 		change.Confirm = t.Name
 	}
-	minISR := loadMinISR(r, t)
-	refusal := rebalance.ExplainRefusedWrites(plan.Moves, minISR)
 	change.Preview = g.Group{
 		ui.Facts(ui.Fact{Label: "Replication factor", Value: ui.Textf("%s → %d", t.loadFactors(r), factor)},
 			ui.Fact{Label: "Partitions that change", Value: ui.Text(ui.Number(len(plan.Moves)))},
 			ui.Fact{Label: "To copy", Value: ui.Text(ui.Size(plan.Copied()))}),
-		g.If(shrinks, ui.Notice(ui.Warn, "Replicas will be deleted", h.P(g.Text("The topic will survive fewer failures.")))),
-		g.If(refusal != "", ui.Notice(ui.Warn, "Writes will be interrupted", h.P(g.Text(refusal)))),
-		renderNoSpare(int(factor), minISR),
-		g.If(plan.Copied() > 0, ui.Notice(ui.Info, "Copying is not throttled",
+		ui.Sentences(ui.Warn, plan.Warnings), ui.Sentences(ui.Info, plan.Notes),
+		g.If(plan.Copied() > 0 && plan.Applies == 0, ui.Notice(ui.Info, "Copying is not throttled",
 			h.P(g.Text("To limit its rate, run the command below with --throttle instead, and later with --verify.")))),
 		renderMoves(cluster, plan.Moves),
 	}

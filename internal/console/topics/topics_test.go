@@ -57,7 +57,7 @@ func TestChanges(t *testing.T) {
 
 	c.Expect(c.Post("/topics/replication", "name", "a.b", "replicas", "4"), "too few live")
 	shrink := c.Post("/topics/replication", "name", "a.b", "replicas", "1")
-	c.Expect(shrink, "Replicas will be deleted", typeName)
+	c.Expect(shrink, "replicas will be deleted", typeName)
 	c.Expect(c.Confirm(c.Post("/topics/replication", "name", "a.b", "replicas", "3"), ""), "The reassignment has started.")
 	c.Await("/topics/partition?name=a.b&partition=2", "3 of 3")
 	c.Expect(c.Confirm(shrink, "a.b"), "has changed since the plan was made")

@@ -42,3 +42,8 @@ func Notice(tone Tone, title string, content ...g.Node) g.Node {
 		h.Div(h.Class("notice-body"), g.If(title != "", h.Strong(Text(title))), g.Group(content)),
 	)
 }
+
+// Sentences shows each text as a notice of its own.
+func Sentences(tone Tone, texts []string) g.Node {
+	return g.Map(texts, func(text string) g.Node { return Notice(tone, "", h.P(Text(Capitalize(text)))) })
+}

@@ -10,8 +10,8 @@ const (
 	batchSeconds = 60
 	// batchCopies bounds the replicas that one broker copies at a time.
 	batchCopies = 50
-	// batchReplicas keeps a topic's list of throttled replicas below the 32,767 bytes that a value may have.
-	batchReplicas = 1400
+	// MaxThrottled replicas keep a topic's list of them below the 32,767 bytes that a value may have.
+	MaxThrottled = 1400
 )
 
 // Batches splits moves into groups that run one after another. Each move joins the first batch in which its
@@ -40,9 +40,9 @@ func (w liveWrites) admit(batch int, m Move, adding []int32, throttle int64) boo
 	if m.Rate == 0 || len(adding) == 0 {
 		return true
 	}
-	needs := liveWrites{{batch, Flow{m.leader, true}}: m.Rate * int64(len(m.From)-1+len(adding))}
+	needs := liveWrites{{batch, Flow{m.leader, LeaderSide}}: m.Rate * int64(len(m.From)-1+len(adding))}
 	for _, id := range adding {
-		needs[batchFlow{batch, Flow{id, false}}] = m.Rate
+		needs[batchFlow{batch, Flow{id, FollowerSide}}] = m.Rate
 	}
 	for f, need := range needs {
 		if w[f] > 0 && w[f]+need > throttle/2 {
@@ -70,7 +70,7 @@ func batchWave(moves []Move, rate int64) [][]Move {
 			at = max(at, shares[id].batch)
 		}
 		for ; ; at++ {
-			full := at < len(batches) && replicas[at] >= batchReplicas
+			full := at < len(batches) && replicas[at] >= MaxThrottled
 			if full && at == firstOpen {
 				firstOpen++
 			}

@@ -2,8 +2,9 @@
 // configuration changes that go with them. It is pure; weir rebalance, weir decommission and the controller drive it.
 //
 //	cluster.go      the planner's input
-//	space.go        disks, and whether copies fit on them
-//	review.go       judges moves that others have planned
+//	space.go        disks, and on which of them copies fit
+//	throttles.go    the rates that apply to copies
+//	review.go       judges moves, whoever has planned them
 //	resize.go       small plans: a replication factor, a replacement, more racks
 //	plan.go         NewPlan, evacuation and racks
 //	level.go        evens out bytes and replica counts
@@ -48,6 +49,8 @@ type Broker struct {
 
 	Throttle int64   // bytes per second at which it will copy; 0 if that is not known
 	Sample   *Sample // nil without one
+
+	diskSpace []int64 // Space by disk; nil unless several disks accept replicas
 }
 
 // ID names a partition.
@@ -82,6 +85,11 @@ type Cluster struct {
 	Disks      map[int32][]Disk // of the brokers that have described them
 	Stalls     []Stall
 	MinRacks   int // weir.min.insync.racks, or 0 if that is off
+
+	// Only a review reads these.
+	Drained   []int32
+	MinISR    map[string]int // min.insync.replicas of the topics for which it is known
+	Throttles Throttles
 }
 
 // Broker returns nil for a broker that is not listed.

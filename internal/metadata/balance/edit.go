@@ -120,7 +120,7 @@ func (t throttleLists) get(id listID) []string {
 	if list, ok := t.changed[id]; ok {
 		return list
 	}
-	return strings.Fields(strings.ReplaceAll(t.configs(id.topic)[id.side.ReplicasKey()], ",", " "))
+	return SplitList(t.configs(id.topic)[id.side.ReplicasKey()])
 }
 
 // add lists replicas and returns the brokers whose replica was not throttled before.

@@ -34,10 +34,16 @@ type Side string
 const (
 	LeaderSide   Side = "leader"
 	FollowerSide Side = "follower"
+	DiskSide     Side = "disk" // both ends of a copy between a broker's disks
 )
 
 // RateKey is the broker key that holds the side's rate.
-func (s Side) RateKey() string { return string(s) + ".replication.throttled.rate" }
+func (s Side) RateKey() string {
+	if s == DiskSide {
+		return "replica.alter.log.dirs.io.max.bytes.per.second"
+	}
+	return string(s) + ".replication.throttled.rate"
+}
 
 // ReplicasKey is the topic key that lists the side's throttled replicas.
 func (s Side) ReplicasKey() string { return string(s) + ".replication.throttled.replicas" }

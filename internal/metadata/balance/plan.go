@@ -134,11 +134,11 @@ func (c *Cluster) Loads(moves []Move) map[int32]Load {
 // node is a broker while a plan is made.
 type node struct {
 	Broker
-	index   int
-	rack    int
-	largest int64 // bytes of the largest replica that one of its disks can take
-	load    int64 // in the unit of the current phase
-	led     int64 // the traffic of the partitions whose first replica it has
+	index  int
+	rack   int
+	diskOf map[*part]int // where in diskSpace its new replicas are counted
+	load   int64         // in the unit of the current phase
+	led    int64         // the traffic of the partitions whose first replica it has
 }
 
 // part is a partition while a plan is made.
@@ -178,8 +178,8 @@ func newPlanner(c *Cluster, goal Goal, tolerance float64) *planner {
 	byID, racks := map[int32]*node{}, map[string]int{}
 	for i, b := range c.Brokers {
 		racks[b.Rack] = cmp.Or(racks[b.Rack], i+1)
-		_, most, _ := c.free(b.ID)
-		n := &node{Broker: b, index: i, rack: racks[b.Rack], largest: usable(most)}
+		n := &node{Broker: b, index: i, rack: racks[b.Rack], diskOf: map[*part]int{}}
+		n.diskSpace = slices.Clone(b.diskSpace)
 		byID[b.ID], pl.nodes = n, append(pl.nodes, n)
 		if b.Role == Open {
 			pl.open = append(pl.open, n)
@@ -394,7 +394,7 @@ func (pl *planner) destination(p *part, from *node) (best *node) {
 
 func (pl *planner) fits(p *part, to *node) bool {
 	pl.checks++
-	return !slices.Contains(p.on, to) && (p.Bytes <= min(to.Space, to.largest) || !p.isNew(to))
+	return !slices.Contains(p.on, to) && (to.hasSpace(p) || !p.isNew(to))
 }
 
 // allows reports whether a replica can move without crowding a rack.
@@ -426,10 +426,10 @@ func (p *part) move(from, to *node) {
 	to.load += p.weight
 	// Space that a move frees is not counted on: the move may be the last to run.
 	if p.isNew(from) {
-		from.Space += p.Bytes
+		from.release(p)
 	}
 	if p.isNew(to) {
-		to.Space -= p.Bytes
+		to.reserve(p)
 	}
 }
 

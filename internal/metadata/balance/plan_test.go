@@ -287,7 +287,7 @@ func TestBatchesAreBounded(t *testing.T) {
 		for _, batch := range Batches(moves, rate) {
 			bytes, copies := map[int32]int64{}, map[int32]int{}
 			for i, m := range batch {
-				if seen[m.ID] || 3*i >= batchReplicas {
+				if seen[m.ID] || 3*i >= MaxThrottled {
 					t.Fatalf("rate %d: %s is repeated, or overfills its batch", rate, m.ID)
 				}
 				seen[m.ID] = true

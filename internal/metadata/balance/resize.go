@@ -54,7 +54,8 @@ func (pl *planner) resize(p *part, factor int) Obstacle {
 		if to == nil {
 			return TooFewBrokers
 		}
-		p.on, to.load, to.Space = append(p.on, to), to.load+p.weight, to.Space-p.Bytes
+		p.on, to.load = append(p.on, to), to.load+p.weight
+		to.reserve(p)
 	}
 	for len(p.on) > factor {
 		from := slices.MaxFunc(p.on, p.compareDispensable)

@@ -1,41 +1,126 @@
 package balance
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 )
 
-// Flaw is something in a move that the planner would have avoided.
+// Intent is what someone is about to start.
+type Intent struct {
+	Moves          []Move             // only their ID and To are read
+	Dirs           map[Replica]string // the log directories that are asked for
+	Rate, DiskRate int64              // bytes per second between brokers, and between disks; 0: no throttle
+}
+
+// Flaw is something in a move that its operator may not want.
 type Flaw string
 
 // The flaws.
 const (
 	NoSource      Flaw = "there is no leader to copy from, so the move waits until an old replica leads again"
 	ClosedTarget  Flaw = "a new replica is on a broker that is cordoned or has no working disk"
-	FewerReplicas Flaw = "the replication factor falls"
+	DrainedTarget Flaw = "a new replica is on a broker that is drained, so it will neither lead nor stay in sync"
+	FewerReplicas Flaw = "the replication factor falls, so replicas will be deleted, and the topic will survive fewer failures"
 	FewerRacks    Flaw = "the replicas will be in fewer racks than they could be"
+	LostRack      Flaw = "the replicas will be in fewer racks than now, because one rack has no broker left for them"
+	RefusedWrites Flaw = "writes with acks=all fail meanwhile, unless you first lower min.insync.replicas"
 )
 
-// Flaws returns the partitions whose moves have each flaw. It reads only the ID and To of a move.
-func (c *Cluster) Flaws(moves []Move) map[Flaw][]ID {
-	targets, flaws, crowded := targetsOf(moves), map[Flaw][]ID{}, c.CrowdedTest()
-	for _, p := range c.Partitions {
-		to, planned := targets[p.ID]
-		if !planned {
-			continue
+// Review is what moves will do to the cluster, together with those that are running.
+type Review struct {
+	Dirs      map[Replica]string // the disks to request for new replicas, because their brokers' own choice may not fit
+	Shortages []Shortage
+	Flaws     map[Flaw][]ID
+
+	Slowest, Fastest int64   // the rates that apply to the copies; 0 if none is throttled
+	Overrides        []Rate  // these apply instead of the intended rate
+	Replaced         []Rate  // of brokers' files; the intended rate replaces these
+	Seconds          float64 // that the busiest throttle needs, if nothing more is written
+}
+
+// Review judges moves, whoever has planned them. Time is about linear in the cluster's replicas.
+func (c *Cluster) Review(in Intent) Review {
+	r := Review{Dirs: map[Replica]string{}, Flaws: c.findFlaws(in.Moves)}
+	transfers := c.listTransfers(in)
+	for _, b := range c.Brokers {
+		for id, dir := range chooseDisks(c.Disks[b.ID], transfers[b.ID]) {
+			r.Dirs[Replica{id, b.ID}] = dir
 		}
-		adding := Without(to, p.Replicas...)
-		for flaw, found := range map[Flaw]bool{
-			NoSource:      p.Leader < 0 && len(adding) > 0,
-			ClosedTarget:  slices.ContainsFunc(c.Brokers, func(b Broker) bool { return b.Role != Open && slices.Contains(adding, b.ID) }),
-			FewerReplicas: len(to) < len(p.Target()),
-			FewerRacks:    crowded(to),
-		} {
-			if found {
-				flaws[flaw] = append(flaws[flaw], p.ID)
+		for _, d := range c.Disks[b.ID] {
+			if s, isShort := findShortage(b.ID, d, transfers[b.ID]); isShort {
+				r.Shortages = append(r.Shortages, s)
 			}
 		}
 	}
+	r.addRates(c.Throttles, in, transfers)
+	return r
+}
+
+// FindUnfit returns the partitions whose moves have to be left out so that no disk fills.
+func (r Review) FindUnfit() map[ID]bool {
+	unfit := map[ID]bool{}
+	for _, s := range r.Shortages {
+		for _, id := range s.Excess {
+			unfit[id] = true
+		}
+	}
+	return unfit
+}
+
+func (c *Cluster) findFlaws(moves []Move) map[Flaw][]ID {
+	targets, flaws, isCrowded := targetsOf(moves), map[Flaw][]ID{}, c.CrowdedTest()
+	isClosed, rackOf := map[int32]bool{}, map[int32]string{}
+	for _, b := range c.Brokers {
+		isClosed[b.ID], rackOf[b.ID] = b.Role != Open, b.Rack
+	}
+	for _, p := range c.Partitions {
+		to, isPlanned := targets[p.ID]
+		if !isPlanned {
+			continue
+		}
+		addIf := func(isFound bool, flaw Flaw) {
+			if isFound {
+				flaws[flaw] = append(flaws[flaw], p.ID)
+			}
+		}
+		from, adding := p.Target(), Without(to, p.Replicas...)
+		if len(to) == len(from) && len(Without(to, from...)) == 0 { // only the order changes
+			continue
+		}
+		addIf(p.Leader < 0 && len(adding) > 0, NoSource)
+		addIf(slices.ContainsFunc(adding, func(id int32) bool { return isClosed[id] }), ClosedTarget)
+		addIf(len(Without(adding, c.Drained...)) < len(adding), DrainedTarget)
+		addIf(len(to) < len(from), FewerReplicas)
+		addIf(c.stopsWrites(p, len(adding)), RefusedWrites)
+		if isCrowded(to) {
+			addIf(true, FewerRacks)
+		} else {
+			addIf(len(to) >= len(from) && losesRack(from, to, rackOf), LostRack)
+		}
+	}
 	return flaws
+}
+
+// stopsWrites reports whether a partition takes writes with acks=all now, but not while it gains replicas. With fewer
+// replicas than min.insync.replicas it needs only those, and new ones count from the start of their copy.
+func (c *Cluster) stopsWrites(p Partition, added int) bool {
+	least := c.MinISR[p.Topic]
+	return len(p.ISR) >= min(least, len(p.Replicas)) && len(p.ISR) < min(least, len(p.Replicas)+added)
+}
+
+// losesRack is false if one of the brokers has no rack, because that one may stand anywhere.
+func losesRack(from, to []int32, rackOf map[int32]string) bool {
+	collect := func(ids []int32) (racks []string) {
+		for _, id := range ids {
+			if !slices.Contains(racks, rackOf[id]) {
+				racks = append(racks, rackOf[id])
+			}
+		}
+		return racks
+	}
+	before, after := collect(from), collect(to)
+	return len(after) < len(before) && !slices.Contains(before, "") && !slices.Contains(after, "")
 }
 
 // CrowdedTest returns a function that reports whether replicas share a rack although an open broker's rack has none of them.
@@ -59,10 +144,41 @@ func (c *Cluster) CrowdedTest() func(replicas []int32) bool {
 	}
 }
 
-// Flow is one direction of a broker's replication, which has a throttle of its own.
-type Flow struct {
-	Broker  int32
-	Sending bool
+func (r *Review) addRates(t Throttles, in Intent, transfers map[int32][]transfer) {
+	seconds, overrides, replaced := map[Flow]float64{}, map[Rate]bool{}, map[Rate]bool{}
+	for broker, list := range transfers {
+		for _, x := range list {
+			asked := in.Rate
+			if x.local {
+				asked = in.DiskRate
+			}
+			flows := x.listFlows(broker)
+			applies := t.FindSlowest(x.ID, flows, asked)
+			for _, f := range flows {
+				rate := t.find(x.ID, f, asked)
+				if rate.Bytes == 0 {
+					continue
+				}
+				seconds[f] += float64(x.bytes) / float64(rate.Bytes)
+				r.Seconds = max(r.Seconds, seconds[f])
+				if !x.isIntended {
+					continue
+				}
+				if applies > asked || rate.Bytes < asked {
+					overrides[rate] = true
+				}
+				if inFile := t.findInFile(f); rate.Source == Asked && inFile.Bytes > 0 && inFile.Bytes != asked {
+					replaced[inFile] = true
+				}
+			}
+			if x.isIntended && applies > 0 {
+				r.Slowest = min(cmp.Or(r.Slowest, applies), applies)
+				r.Fastest = max(r.Fastest, applies)
+			}
+		}
+	}
+	r.Overrides = slices.SortedFunc(maps.Keys(overrides), Rate.compare)
+	r.Replaced = slices.SortedFunc(maps.Keys(replaced), Rate.compare)
 }
 
 // Backlog is what remains to be copied in a flow.
@@ -71,15 +187,12 @@ type Backlog struct {
 	Partitions []ID // once for each new replica
 }
 
-// Backlogs returns what the running moves and the given ones have yet to copy between brokers.
+// Backlogs returns what the running moves and the given ones have yet to copy.
 func (c *Cluster) Backlogs(moves []Move) map[Flow]Backlog {
-	backlogs, pending := map[Flow]Backlog{}, c.pending(moves, nil)
+	backlogs, pending := map[Flow]Backlog{}, c.listTransfers(Intent{Moves: moves})
 	for _, to := range c.Brokers {
 		for _, t := range pending[to.ID] {
-			if t.local || t.leader < 0 {
-				continue
-			}
-			for _, f := range []Flow{{to.ID, false}, {t.leader, true}} {
+			for _, f := range t.listFlows(to.ID) {
 				backlogs[f] = Backlog{backlogs[f].Bytes + t.bytes, append(backlogs[f].Partitions, t.ID)}
 			}
 		}
@@ -87,11 +200,45 @@ func (c *Cluster) Backlogs(moves []Move) map[Flow]Backlog {
 	return backlogs
 }
 
-// CopySeconds returns how long the busiest flow needs at a throttle in bytes per second, if nothing more is written.
-func (c *Cluster) CopySeconds(moves []Move, rate int64) float64 {
-	var most int64
-	for _, b := range c.Backlogs(moves) {
-		most = max(most, b.Bytes)
+// Favours reports whether a move gives one of the brokers a replica or a preferred leadership.
+func (m Move) Favours(brokers ...int32) bool {
+	return slices.ContainsFunc(brokers, func(id int32) bool {
+		return slices.Contains(m.Adding(), id) || m.To[0] == id && m.From[0] != id
+	})
+}
+
+// NewHarmlessPlan is NewPlan for a run that has nobody to ask. It leaves out the moves that would stop writes or fill a
+// disk, and returns the disks to request for the others.
+func NewHarmlessPlan(c *Cluster, goal Goal, tolerance float64) (Plan, map[Replica]string) {
+	// The planner then evens the brokers out with other partitions. One that has lost a replica takes no such writes anyway.
+	held := *c
+	held.Stalls = slices.Clone(c.Stalls)
+	for _, p := range c.Partitions {
+		if c.stopsWrites(p, 1) {
+			held.Stalls = append(held.Stalls, Stall{p.ID, EveningOut})
+		}
 	}
-	return float64(most) / float64(max(rate, 1))
+	plan := NewPlan(&held, goal, tolerance)
+	review := c.Review(Intent{Moves: plan.Moves})
+	harmful := review.FindUnfit()
+	for _, id := range review.Flaws[RefusedWrites] {
+		harmful[id] = true
+	}
+	plan.Drop(c, harmful)
+	maps.DeleteFunc(review.Dirs, func(r Replica, _ string) bool { return harmful[r.ID] })
+	return plan, review.Dirs
+}
+
+// Drop takes moves out of a plan. Those that were to empty a broker are then stuck for lack of space.
+func (p *Plan) Drop(c *Cluster, dropped map[ID]bool) {
+	isLeaving := func(id int32) bool { return c.Broker(id) != nil && c.Broker(id).Role == Leaving }
+	var kept []Move
+	for _, m := range p.Moves {
+		if !dropped[m.ID] {
+			kept = append(kept, m)
+		} else if slices.ContainsFunc(m.From, isLeaving) {
+			p.Stuck = append(p.Stuck, Stuck{m.ID, NoSpace})
+		}
+	}
+	p.Moves = kept
 }

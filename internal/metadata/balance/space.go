@@ -78,34 +78,82 @@ func (c *Cluster) SetDisks(disks map[int32][]Disk) {
 			p.Bytes = max(p.Bytes, size)
 		}
 	}
-	pending := c.pending(nil, nil)
+	pending := c.listTransfers(Intent{})
 	for i := range c.Brokers {
 		b := &c.Brokers[i]
-		free, _, accepts := c.free(b.ID)
-		if b.Role == Open && !accepts {
+		described, isKnown := disks[b.ID]
+		b.Space, b.diskSpace = unlimited, nil
+		if !isKnown {
+			continue
+		}
+		open := keepOpen(described)
+		if b.Role == Open && len(open) == 0 {
 			b.Role = Closed
 		}
-		b.Space = usable(free)
-		for _, t := range pending[b.ID] {
-			if !t.local {
-				b.Space = max(b.Space-t.bytes, 0)
-			}
+		b.setSpace(open, pending[b.ID])
+	}
+}
+
+// keepOpen returns the disks that accept replicas.
+func keepOpen(disks []Disk) []Disk {
+	return slices.DeleteFunc(slices.Clone(disks), func(d Disk) bool { return d.Cordoned })
+}
+
+func (b *Broker) setSpace(open []Disk, running []transfer) {
+	b.Space = 0
+	space := measureSpace(open, running)
+	for i := range space {
+		space[i] = max(space[i], 0)
+		b.Space = min(b.Space+space[i], unlimited)
+	}
+	if len(space) > 1 {
+		b.diskSpace = space
+	}
+	for _, t := range running {
+		if t.dir == "" {
+			b.Space = max(b.Space-t.bytes, 0)
 		}
 	}
 }
 
-// free returns the free bytes of all disks of a broker that accept replicas and of the best one, and whether there is any.
-func (c *Cluster) free(broker int32) (sum, most int64, accepts bool) {
-	disks, known := c.Disks[broker]
-	if !known {
-		return unlimited, unlimited, true
-	}
-	for _, d := range disks {
-		if !d.Cordoned {
-			sum, most, accepts = min(sum+d.Free, unlimited), max(most, d.Free), true
+// measureSpace returns what each disk can take on top of the transfers that are bound for it.
+func measureSpace(disks []Disk, transfers []transfer) []int64 {
+	space := make([]int64, len(disks))
+	for i, d := range disks {
+		space[i] = usable(d.Free)
+		for _, t := range transfers {
+			if t.dir != "" && t.dir == d.Path {
+				space[i] -= t.bytes
+			}
 		}
 	}
-	return sum, most, accepts
+	return space
+}
+
+func findRoomiest(space []int64) int { return slices.Index(space, slices.Max(space)) }
+
+// hasSpace reports whether a new replica fits on one of the broker's disks.
+func (n *node) hasSpace(p *part) bool {
+	return p.Bytes <= n.Space && (n.diskSpace == nil || p.Bytes <= slices.Max(n.diskSpace))
+}
+
+// reserve counts a new replica against the disk that has the most space.
+func (n *node) reserve(p *part) {
+	n.Space -= p.Bytes
+	if n.diskSpace != nil {
+		disk := findRoomiest(n.diskSpace)
+		n.diskSpace[disk] -= p.Bytes
+		n.diskOf[p] = disk
+	}
+}
+
+// release undoes reserve.
+func (n *node) release(p *part) {
+	n.Space += p.Bytes
+	if n.diskSpace != nil {
+		n.diskSpace[n.diskOf[p]] += p.Bytes
+		delete(n.diskOf, p)
+	}
 }
 
 // Replica is a partition on a broker.
@@ -131,12 +179,24 @@ type transfer struct {
 	leader int32
 	dir    string // "" until the broker has chosen
 	local  bool   // it comes from another disk of the same broker
+
+	isIntended bool // it is part of the moves under review
 }
 
-// pending returns what each broker has yet to copy for the running moves and the given ones, which replace them.
-// dirs has the directories that are asked for.
-func (c *Cluster) pending(moves []Move, dirs map[Replica]string) map[int32][]transfer {
-	targets, pending := targetsOf(moves), map[int32][]transfer{}
+// listFlows returns the throttles that a transfer to a broker passes.
+func (t transfer) listFlows(to int32) []Flow {
+	switch {
+	case t.local:
+		return []Flow{{to, DiskSide}}
+	case t.leader < 0:
+		return nil
+	}
+	return []Flow{{t.leader, LeaderSide}, {to, FollowerSide}}
+}
+
+// listTransfers returns what each broker has yet to copy for the running moves and the intended ones, which replace them.
+func (c *Cluster) listTransfers(in Intent) map[int32][]transfer {
+	targets, dirs, pending := targetsOf(in.Moves), in.Dirs, map[int32][]transfer{}
 	for _, p := range c.Partitions {
 		to, planned := targets[p.ID]
 		if !planned {
@@ -145,7 +205,7 @@ func (c *Cluster) pending(moves []Move, dirs map[Replica]string) map[int32][]tra
 		for _, id := range to {
 			r := Replica{p.ID, id}
 			now, copied := c.find(r)
-			t := transfer{ID: p.ID, leader: p.Leader, dir: cmp.Or(dirs[r], now)}
+			t := transfer{ID: p.ID, leader: p.Leader, dir: cmp.Or(dirs[r], now), isIntended: planned || dirs[r] != ""}
 			t.local = slices.Contains(p.ISR, id) || slices.Contains(p.Replicas, id) && !slices.Contains(p.Adding, id)
 			if t.dir != now {
 				copied = 0
@@ -171,39 +231,69 @@ func targetsOf(moves []Move) map[ID][]int32 {
 	return targets
 }
 
-// Shortage is a broker or disk that moves would fill. Space that they free does not count, as that may happen last.
-type Shortage struct {
-	Broker     int32
-	Dir        string // "" if the broker has yet to choose
-	Need, Free int64
-	Partitions []ID
-}
-
-// Shortages judges the running moves together with the given ones. dirs has the directories that those ask for.
-func (c *Cluster) Shortages(moves []Move, dirs map[Replica]string) (all []Shortage) {
-	pending := c.pending(moves, dirs)
-	for _, b := range c.Brokers {
-		lacks := func(dir string, free int64, counts func(transfer) bool) bool {
-			s := Shortage{Broker: b.ID, Dir: dir, Free: free}
-			for _, t := range pending[b.ID] {
-				if counts(t) {
-					s.Need, s.Partitions = s.Need+t.bytes, append(s.Partitions, t.ID)
-				}
-			}
-			if s.Need <= usable(free) {
-				return false
-			}
-			all = append(all, s)
-			return true
-		}
-		for _, d := range c.Disks[b.ID] {
-			lacks(d.Path, d.Free, func(t transfer) bool { return t.dir == d.Path })
-		}
-		sum, most, accepts := c.free(b.ID)
-		unplaced := slices.ContainsFunc(pending[b.ID], func(t transfer) bool { return t.dir == "" })
-		if accepts && unplaced && !lacks("", sum, func(t transfer) bool { return !t.local }) {
-			lacks("", most, func(t transfer) bool { return t.dir == "" && t.bytes > usable(most) }) // a replica cannot span disks
+// chooseDisks gives transfers a disk, the largest first, until the rest fits wherever the broker puts it. A broker
+// chooses without knowing a replica's size. It returns the choices that the broker has to be told.
+func chooseDisks(disks []Disk, transfers []transfer) map[ID]string {
+	open := keepOpen(disks)
+	if len(open) == 0 {
+		return nil
+	}
+	var unplaced []*transfer
+	var rest int64
+	for i, t := range transfers {
+		if t.dir == "" {
+			unplaced = append(unplaced, &transfers[i])
+			rest += t.bytes
 		}
 	}
-	return all
+	slices.SortStableFunc(unplaced, func(a, b *transfer) int { return cmp.Compare(b.bytes, a.bytes) })
+	space, chosen := measureSpace(open, transfers), map[ID]string{}
+	for _, t := range unplaced {
+		if rest <= slices.Min(space) {
+			break
+		}
+		disk := findRoomiest(space)
+		t.dir = open[disk].Path
+		space[disk] -= t.bytes
+		rest -= t.bytes
+		if t.isIntended && len(open) > 1 {
+			chosen[t.ID] = t.dir
+		}
+	}
+	return chosen
+}
+
+// Shortage is a disk that moves would fill. Space that they free does not count, as that may happen last.
+type Shortage struct {
+	Broker     int32
+	Dir        string
+	Need, Free int64
+	Partitions []ID
+	Excess     []ID // the intended moves without which the others fit
+}
+
+func findShortage(broker int32, d Disk, transfers []transfer) (Shortage, bool) {
+	s := Shortage{Broker: broker, Dir: d.Path, Free: d.Free}
+	left := usable(d.Free)
+	var intended []transfer
+	for _, t := range transfers {
+		if t.dir == "" || t.dir != d.Path {
+			continue
+		}
+		s.Need += t.bytes
+		s.Partitions = append(s.Partitions, t.ID)
+		if t.isIntended {
+			intended = append(intended, t)
+		} else {
+			left -= t.bytes
+		}
+	}
+	for _, t := range intended {
+		if t.bytes > left {
+			s.Excess = append(s.Excess, t.ID)
+		} else {
+			left -= t.bytes
+		}
+	}
+	return s, s.Need > usable(d.Free)
 }

@@ -25,7 +25,7 @@ func TestPlansLeaveSpaceForRunningMovesAndSplitNoReplica(t *testing.T) {
 			x.disks[i].Path = fmt.Sprint("/", i)
 		}
 		c.SetDisks(map[int32][]Disk{1: {{Path: "/d", Logs: map[ID]int64{a: 1000, b: 1000}}}, 2: x.disks})
-		plan, shortages := NewPlan(c, Evacuate, 0), c.Shortages([]Move{{ID: b, To: []int32{2}}}, nil)
+		plan, shortages := NewPlan(c, Evacuate, 0), c.Review(Intent{Moves: []Move{{ID: b, To: []int32{2}}}}).Shortages
 		if (len(plan.Moves) == 1) != x.fits || (len(shortages) == 0) != x.fits {
 			t.Errorf("%s: plan %+v, shortages %+v", x.name, plan, shortages)
 		}

@@ -338,8 +338,8 @@ func TestCopiesCanCatchUpAtTheThrottle(t *testing.T) {
 			flows := map[Flow]int64{}
 			for _, m := range batch {
 				for _, id := range m.Adding() {
-					flows[Flow{id, false}] += m.Rate
-					flows[Flow{m.From[0], true}] += 3 * m.Rate
+					flows[Flow{id, FollowerSide}] += m.Rate
+					flows[Flow{m.From[0], LeaderSide}] += 3 * m.Rate
 				}
 			}
 			for f, rate := range flows {

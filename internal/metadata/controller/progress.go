@@ -146,18 +146,11 @@ func (b *balanceStep) stalled(id balance.ID, p *image.Partition) bool {
 
 // throttleDelayMs is how long the lowest throttle on the partition's brokers may keep a healthy move waiting.
 func (b *balanceStep) throttleDelayMs(p *image.Partition) int64 {
-	rate := b.o.Rate
-	lower := func(configs map[string]string) {
-		for _, side := range []balance.Side{balance.LeaderSide, balance.FollowerSide} {
-			if n, err := strconv.ParseInt(configs[side.RateKey()], 10, 64); err == nil {
-				rate = min(rate, n)
-			}
-		}
-	}
-	lower(b.defaults())
+	t := balance.Throttles{Defaults: b.defaults(), Brokers: map[int32]balance.BrokerConfigs{}}
 	for _, id := range p.Replicas {
-		lower(b.d.Image().Configs(image.ResourceBroker, strconv.Itoa(int(id))))
+		t.Brokers[id] = balance.BrokerConfigs{Own: b.d.Image().Configs(image.ResourceBroker, strconv.Itoa(int(id)))}
 	}
+	rate := t.FindSlowest(balance.ID{}, balance.ListFlows(p.Replicas, p.Replicas), b.o.Rate)
 	return int64(len(b.journal.Moves)) * turnBytes * 1000 / max(rate, 1)
 }
 

@@ -1,12 +1,15 @@
 package controller
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/config"
 	"weir/internal/metadata/balance"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/racks"
@@ -22,18 +25,37 @@ type Survey struct {
 	roles []balance.Broker
 	goal  balance.Goal
 	rate  int64
+
+	defaultMinISR string
 }
 
-// Schedule is the outcome of a Survey.
+// Schedule is the outcome of a Survey. The driver sends its DirRequests, and reports those that fail with Refuse.
 type Schedule struct {
+	DirRequests []balance.DirRequest
+
+	cluster  *balance.Cluster
 	plan     balance.Plan
 	batches  [][]balance.Move
-	degraded bool // a live replica is out of sync, so the plan had to leave its partition out
+	rate     int64
+	degraded bool  // a live replica is out of sync, so the plan had to leave its partition out
+	refusal  error // of a DirRequest
+}
+
+// Refuse leaves out the moves of a request that has failed, because they could fill a disk.
+func (s *Schedule) Refuse(r balance.DirRequest, cause error) {
+	dropped := map[balance.ID]bool{}
+	for _, id := range r.Partitions {
+		dropped[id] = true
+	}
+	s.plan.Drop(s.cluster, dropped)
+	s.batches = balance.Batches(s.plan.Moves, s.rate)
+	s.refusal = cause
 }
 
 // newSurvey plans for replacements alone unless the balancer is idle.
 func (b *balanceStep) newSurvey(idle bool) *Survey {
 	s := &Survey{image: b.d.Image(), goal: balance.Even, rate: b.o.Rate}
+	s.defaultMinISR = b.core.topicConfig(s.image, "", keyMinISR)
 	// Restoring lost replicas comes first, unless that is known to be stuck.
 	if !idle || !b.mayEvenOut() || b.anyLeaving() && b.status.Stuck == 0 {
 		s.goal = balance.Evacuate
@@ -65,7 +87,10 @@ func (b *balanceStep) newSurvey(idle bool) *Survey {
 func (s *Survey) Plan(dirs map[int32]*kmsg.DescribeLogDirsResponse) (out Schedule) {
 	c := balance.Cluster{Brokers: s.roles, Stalls: balance.ReadStalls(s.image.Configs(image.ResourceBroker, ""))}
 	c.MinRacks = racks.Of(s.image).Min
+	c.MinISR = map[string]int{}
 	for t := range s.image.Topics() {
+		minISR := cmp.Or(s.image.Configs(image.ResourceTopic, t.Name)[keyMinISR], s.defaultMinISR)
+		c.MinISR[t.Name], _ = strconv.Atoi(config.Trim(minISR)) // it was validated when it was set
 		for i, p := range t.Partitions() {
 			c.Partitions = append(c.Partitions, partitionState(balance.ID{Topic: t.Name, Partition: i}, p))
 			for _, id := range without(p.Replicas, p.ISR...) {
@@ -74,7 +99,9 @@ func (s *Survey) Plan(dirs map[int32]*kmsg.DescribeLogDirsResponse) (out Schedul
 		}
 	}
 	c.Measure(dirs)
-	out.plan = balance.NewPlan(&c, s.goal, balance.DefaultTolerance)
+	plan, chosen := balance.NewHarmlessPlan(&c, s.goal, balance.DefaultTolerance)
+	out.cluster, out.plan, out.rate = &c, plan, s.rate
+	out.DirRequests = balance.NewDirRequests(chosen)
 	out.batches = balance.Batches(out.plan.Moves, s.rate)
 	return out
 }
@@ -110,7 +137,9 @@ func (c *Core) Planned(s Step, survey *Survey, out Schedule, failure error) (res
 		b.uneven = b.uneven || len(b.batches) > 0 // they give way
 		b.batches, b.running = out.batches, true
 	}
-	if len(plan.Stuck) > 0 {
+	if out.refusal != nil {
+		b.warn("automatic balancing leaves out the replicas whose disk it cannot choose: " + out.refusal.Error())
+	} else if len(plan.Stuck) > 0 {
 		b.warn(fmt.Sprintf("automatic balancing cannot move %d partitions off dead brokers %v: %s",
 			len(plan.Stuck), dead, plan.Stuck[0].Obstacle))
 	}

@@ -33,16 +33,11 @@ type Limit string
 const (
 	Sending      = Limit(balance.LeaderSide)
 	Receiving    = Limit(balance.FollowerSide)
-	BetweenDisks = Limit("disk")
+	BetweenDisks = Limit(balance.DiskSide)
 )
 
 // Key is the broker key that holds the rate.
-func (l Limit) Key() string {
-	if l == BetweenDisks {
-		return "replica.alter.log.dirs.io.max.bytes.per.second"
-	}
-	return balance.Side(l).RateKey()
-}
+func (l Limit) Key() string { return balance.Side(l).RateKey() }
 
 // Ledger is what weir move has changed and not yet undone.
 type Ledger struct {
@@ -172,4 +167,16 @@ func (l Ledger) Brokers() (ids []int32) {
 		}
 	}
 	return ids
+}
+
+// HasSet reports whether a rate is that of weir move or of the balancing run.
+func (l Ledger) HasSet(r balance.Rate) bool {
+	broker := ""
+	if r.Source == balance.OnBroker {
+		broker = fmt.Sprint(r.Broker)
+	}
+	isRecorded := slices.ContainsFunc(l.rates, func(own rate) bool {
+		return own.limit == Limit(r.Side) && own.broker == broker && parse(own.bytes) == r.Bytes
+	})
+	return isRecorded || r.Source == balance.OnCluster && !l.Journal.ForeignRate(l.defaults, r.Side)
 }

@@ -3,18 +3,20 @@ package quorum
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/metadata/controller"
+	"weir/internal/metadata/image"
 )
 
 // survey asks the remaining brokers for their replica sizes, one at a time. The plan is made where the last response
 // arrives, outside the controller's goroutine.
 func (n *Node) survey(s *controller.Survey, dirs map[int32]*kmsg.DescribeLogDirsResponse) {
 	if len(dirs) == len(s.Brokers) {
-		n.submitPlan(s, s.Plan(dirs), nil)
+		n.requestDirs(s, s.Plan(dirs), 0)
 		return
 	}
 	if n.o.AskBroker == nil {
@@ -33,6 +35,26 @@ func (n *Node) survey(s *controller.Survey, dirs map[int32]*kmsg.DescribeLogDirs
 			return
 		}
 		n.survey(s, dirs)
+	})
+}
+
+// requestDirs tells the brokers on which disks to create their new replicas, one at a time from the given request on.
+func (n *Node) requestDirs(s *controller.Survey, out controller.Schedule, next int) {
+	if next == len(out.DirRequests) {
+		n.submitPlan(s, out, nil)
+		return
+	}
+	r := out.DirRequests[next]
+	// Only a broker that has described its disks can have one chosen.
+	broker := s.Brokers[slices.IndexFunc(s.Brokers, func(b *image.Broker) bool { return b.ID == r.Broker })]
+	n.o.AskBroker(broker, r.Request, func(res kmsg.Response, err error) {
+		if err == nil {
+			err = r.Check(res.(*kmsg.AlterReplicaLogDirsResponse))
+		}
+		if err != nil {
+			out.Refuse(r, err)
+		}
+		n.requestDirs(s, out, next+1)
 	})
 }
 

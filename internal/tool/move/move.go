@@ -31,16 +31,12 @@ func Start(ctx context.Context, s *short.Session, r move.Request, wait bool) err
 	if err := s.Print(tabulatePlan(s, plan)); err != nil {
 		return err
 	}
-	pace := "without a throttle"
-	if plan.Rate > 0 {
-		pace = fmt.Sprintf("at up to %s/s per broker", cli.Size(plan.Rate))
-	}
-	s.Errorf("%s to copy, %s.", cli.Size(plan.Copied()), pace)
+	s.Errorf("%s to copy, %s.", cli.Size(plan.Copied()), plan.DescribePace())
 	for _, note := range plan.Notes {
 		s.Errorf("%s", note)
 	}
 	count := short.Count(len(plan.Moves)+len(plan.DirMoves), "move")
-	if err := confirmWarnings(ctx, s, plan.Warnings, "start "+count); err != nil {
+	if err := s.ConfirmReview(ctx, plan.Warnings, plan.NeedsConsent, "start "+count); err != nil {
 		return err
 	}
 	if !wait {
@@ -50,7 +46,7 @@ func Start(ctx context.Context, s *short.Session, r move.Request, wait bool) err
 		s.Reportf("Started %s. weir move wait shows the progress, and on Apache Kafka removes the throttle.", count)
 		return nil
 	}
-	err = plan.Run(ctx, s.Client, newProgress(s.Env).show)
+	err = plan.Run(ctx, s.Client, showProgress(s.Env))
 	s.Status("")
 	if errors.Is(err, context.Canceled) {
 		s.Errorf("Interrupted. The running moves are taken back, and their throttles removed.")
@@ -79,13 +75,6 @@ func checkExists(ctx context.Context, s *short.Session, topic string, partitions
 	}
 	_, err = short.Partitions(t, partitions)
 	return err
-}
-
-func confirmWarnings(ctx context.Context, s *short.Session, warnings []string, action string) error {
-	for _, warning := range warnings {
-		s.Errorf("Warning: %s", warning)
-	}
-	return s.ConfirmIf(ctx, len(warnings) > 0, "%s", action)
 }
 
 // Lead makes a broker the leader of a partition.
@@ -118,11 +107,19 @@ func List(ctx context.Context, s *short.Session) error {
 	if err := move.CheckRights(ctx, s.Client, client.OnCluster(kmsg.ACLOperationDescribe)); err != nil {
 		return err
 	}
-	moves, err := move.List(ctx, s.Client)
+	moves, err := listMoves(ctx, s)
 	if err != nil {
 		return err
 	}
 	return printMoves(s, moves)
+}
+
+func listMoves(ctx context.Context, s *short.Session) ([]move.Running, error) {
+	l, err := move.List(ctx, s.Client)
+	if gaps := l.ExplainGaps(); gaps != "" {
+		s.Hint("%s", gaps)
+	}
+	return l.Moves, err
 }
 
 // Wait returns when no move runs.
@@ -130,7 +127,7 @@ func Wait(ctx context.Context, s *short.Session) error {
 	if err := move.CheckRights(ctx, s.Client, client.OnCluster(kmsg.ACLOperationDescribe)); err != nil {
 		return err
 	}
-	err := move.Wait(ctx, s.Client, newProgress(s.Env).show)
+	err := move.Wait(ctx, s.Client, showProgress(s.Env))
 	s.Status("")
 	if err != nil {
 		return err
@@ -156,7 +153,7 @@ func Throttle(ctx context.Context, s *short.Session, rate int64) error {
 	if err := printMoves(s, change.Moves); err != nil {
 		return err
 	}
-	if err := confirmWarnings(ctx, s, change.Warnings, "change the throttle"); err != nil {
+	if err := s.ConfirmReview(ctx, change.Warnings, true, "change the throttle"); err != nil {
 		return err
 	}
 	if err := change.Apply(ctx, s.Client); err != nil {
@@ -190,7 +187,7 @@ func Cancel(ctx context.Context, s *short.Session, which Selection) error {
 	if err := move.CheckRights(ctx, s.Client, client.OnCluster(kmsg.ACLOperationAlter)); err != nil {
 		return err
 	}
-	moves, err := move.List(ctx, s.Client)
+	moves, err := listMoves(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -218,7 +215,7 @@ func Cancel(ctx context.Context, s *short.Session, which Selection) error {
 			moves[i].Partition, moves[i].StartedBy))
 	}
 	count := short.Count(len(moves), "move")
-	if err := confirmWarnings(ctx, s, warnings, "cancel "+count); err != nil {
+	if err := s.ConfirmReview(ctx, warnings, true, "cancel "+count); err != nil {
 		return err
 	}
 	if err := move.Cancel(ctx, s.Client, moves); err != nil || len(moves) == 0 {

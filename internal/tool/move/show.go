@@ -1,6 +1,7 @@
 package move
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -42,7 +43,7 @@ func printMoves(s *short.Session, moves []move.Running) error {
 	for _, m := range moves {
 		from, to := cli.Join(m.From, ","), cli.Join(m.To, ",")
 		if m.BetweenDisks() {
-			from, to = from+":"+m.FromDir, to+":"+m.ToDir
+			from, to = from+":"+cmp.Or(m.FromDir, "unknown"), to+":"+m.ToDir
 		}
 		throttle := "unknown"
 		if m.Rate == 0 {
@@ -68,46 +69,22 @@ func tabulateData(moves []move.Running) cli.Table {
 	return t
 }
 
-// describeCopied sums up the progress of moves.
-func describeCopied(moves ...move.Running) string {
-	var copied, total int64
-	of := "of"
-	for _, m := range moves {
-		if m.Total < 0 {
-			return "unknown"
-		}
-		if m.IsUpperLimit {
-			of = "of at most"
-		}
-		copied, total = copied+m.Copied, total+m.Total
+func describeCopied(m move.Running) string {
+	switch {
+	case m.Total < 0:
+		return "unknown"
+	case m.IsUpperLimit:
+		return fmt.Sprintf("%s of at most %s", cli.Size(m.Copied), cli.Size(m.Total))
 	}
-	return fmt.Sprintf("%s %s %s", cli.Size(copied), of, cli.Size(total))
+	return fmt.Sprintf("%s of %s", cli.Size(m.Copied), cli.Size(m.Total))
 }
 
-// lineInterval is how often progress is printed where there is no terminal.
-const lineInterval = 10 * time.Second
-
-type progress struct {
-	e       *cli.Env
-	printed time.Time
-}
-
-func newProgress(e *cli.Env) *progress { return &progress{e: e} }
-
-func (p *progress) show(moves []move.Running) {
-	if len(moves) == 0 {
-		return
-	}
-	line := fmt.Sprintf("%s running; copied: %s", short.Count(len(moves), "move"), describeCopied(moves...))
-	for _, m := range moves {
-		if m.Problem != "" {
-			line += fmt.Sprintf("; %s waits, because %s", m.Partition, m.Problem)
-			break
+func showProgress(e *cli.Env) func([]move.Running) {
+	var meter move.Meter
+	show := move.NewPrinter(e)
+	return func(moves []move.Running) {
+		if len(moves) > 0 {
+			show(meter.Measure(time.Now(), moves))
 		}
-	}
-	p.e.Status(line)
-	if !p.e.Live && time.Since(p.printed) >= lineInterval {
-		p.printed = time.Now()
-		p.e.Errorf("%s", line)
 	}
 }

@@ -45,11 +45,17 @@ func (t *tool) execute(ctx context.Context) error {
 		return err
 	}
 	t.Printf("Current partition replica assignment\n\n%s\n\nSave this to use as the --reassignment-json-file option during rollback\n", admin.ReassignmentFile(now))
-	model, drained := t.readModel(ctx)
+	model, engine := t.readModel(ctx)
 	if err := t.sameFactor(withTargets(now, model), wanted); err != nil {
 		return err
 	}
-	review(t.Env, model, drained, wanted, rate)
+	t.readMinISR(ctx, engine, model, wanted)
+	reviewed := review(t.Env, model, wanted, rate)
+	if engine != nil {
+		if err := engine.RequestDirs(ctx, reviewed); err != nil {
+			t.Hint("a disk may fill: %v", err)
+		}
+	}
 	if rate >= 0 || dirs >= 0 {
 		t.Println("Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.")
 	}

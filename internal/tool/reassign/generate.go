@@ -44,12 +44,13 @@ func (t *tool) generate(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	model, drained := t.readModel(ctx)
+	model, engine := t.readModel(ctx)
 	proposed, err := propose(withTargets(current, model), t.avoidClosed(targets, model))
 	if err != nil {
 		return err
 	}
-	review(t.Env, model, drained, proposed, -1)
+	t.readMinISR(ctx, engine, model, proposed)
+	review(t.Env, model, proposed, -1)
 	if bytes := bytesToCopy(model, movesOf(proposed)); bytes > 0 {
 		t.Hint("this plan copies %s, and ignores where replicas are; weir rebalance and weir decommission leave most in place", cli.Size(bytes))
 	}

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	adminmove "weir/internal/admin/move"
-	"weir/internal/admin/rebalance"
 	"weir/internal/cli"
 	"weir/internal/metadata/balance"
+	"weir/internal/metadata/moving"
 )
 
 // reviewTimeout keeps a broker that hangs from holding up a move away from it.
@@ -17,34 +17,52 @@ const reviewTimeout = 10 * time.Second
 // largeCopy takes a minute at the balancer's default throttle.
 const largeCopy = 60 * balance.DefaultRate
 
-// readModel returns the cluster as the planner sees it, and its drained brokers.
-// If that fails, it says so and returns an empty one.
-func (t *tool) readModel(ctx context.Context) (*balance.Cluster, []int32) {
+// readModel returns the cluster as the planner sees it. If that fails, it says so and returns an empty one, and no engine.
+func (t *tool) readModel(ctx context.Context) (*balance.Cluster, *adminmove.Engine) {
 	ctx, cancel := context.WithTimeout(ctx, reviewTimeout)
 	defer cancel()
-	c, drained, err := rebalance.ReadCluster(ctx, t.Client)
+	engine, err := adminmove.Connect(ctx, t.Client)
+	var c *balance.Cluster
+	if err == nil {
+		c, _, err = engine.ReadModel(ctx)
+	}
 	if err != nil {
 		t.Hint("the plan is not checked against the cluster's disks and racks: %v", err)
 		return &balance.Cluster{}, nil
 	}
-	return c, drained
+	return c, engine
 }
 
-// review warns of what the planner would have avoided. Like Apache Kafka's tool, it refuses none of it. A negative rate is no throttle.
-func review(e *cli.Env, c *balance.Cluster, drained []int32, wanted []assignment, rate int64) {
-	moves, dirs := movesOf(wanted), map[balance.Replica]string{}
-	for _, m := range logDirMoves(wanted) {
-		dirs[balance.Replica{ID: m.Partition, Broker: m.broker}] = m.dir
+// readMinISR completes the model for a review, as far as the client's rights allow.
+func (t *tool) readMinISR(ctx context.Context, engine *adminmove.Engine, c *balance.Cluster, wanted []assignment) {
+	if engine == nil {
+		return
 	}
-	for _, warning := range adminmove.Review(c, moves, dirs) {
-		e.Hint("%s", warning)
+	ctx, cancel := context.WithTimeout(ctx, reviewTimeout)
+	defer cancel()
+	for _, note := range engine.ReadMinISR(ctx, c, movesOf(wanted)) {
+		t.Hint("%s", note)
 	}
-	rebalance.HintDrained(e, c, moves, drained)
+}
+
+// review prints the review of a plan. Like Apache Kafka's tool, it refuses nothing. A negative rate is no throttle.
+// The tool sets each broker's own rate, so no other applies instead.
+func review(e *cli.Env, c *balance.Cluster, wanted []assignment, rate int64) adminmove.Review {
+	in := balance.Intent{Moves: movesOf(wanted), Dirs: map[balance.Replica]string{}}
 	if rate >= 0 {
-		rebalance.HintDuration(e, c, moves, rate)
-	} else if bytes := bytesToCopy(c, moves); bytes >= largeCopy {
+		in.Rate = max(rate, 1)
+	}
+	for _, m := range logDirMoves(wanted) {
+		in.Dirs[balance.Replica{ID: m.Partition, Broker: m.broker}] = m.dir
+	}
+	r := adminmove.Judge(c, in, moving.Ledger{})
+	for _, text := range slices.Concat(r.Warnings, r.Notes) {
+		e.Hint("%s", text)
+	}
+	if bytes := bytesToCopy(c, in.Moves); rate < 0 && bytes >= largeCopy {
 		e.Hint("without --throttle, %s are copied at full speed, which can slow down clients", cli.Size(bytes))
 	}
+	return r
 }
 
 func movesOf(wanted []assignment) (moves []balance.Move) {
@@ -57,7 +75,7 @@ func movesOf(wanted []assignment) (moves []balance.Move) {
 // bytesToCopy includes what remains of the running moves.
 func bytesToCopy(c *balance.Cluster, moves []balance.Move) (bytes int64) {
 	for flow, backlog := range c.Backlogs(moves) {
-		if flow.Sending {
+		if flow.Side == balance.LeaderSide {
 			bytes += backlog.Bytes
 		}
 	}

@@ -37,7 +37,7 @@ func TestReview(t *testing.T) {
 		{[]int32{1, 3}, nil, -1, "--throttle"},
 	} {
 		var out strings.Builder
-		review(&cli.Env{Stderr: &out}, c, nil, []assignment{{Partition: id, Replicas: x.to, Dirs: x.dirs}}, x.rate)
+		review(&cli.Env{Stderr: &out}, c, []assignment{{Partition: id, Replicas: x.to, Dirs: x.dirs}}, x.rate)
 		if got := out.String(); !strings.Contains(got, x.want) || strings.Count(got, "\n") != min(len(x.want), 1) {
 			t.Errorf("%+v: %q", x, got)
 		}

@@ -12,6 +12,7 @@ import (
 	"weir/internal/admin/rebalance"
 	"weir/internal/cli"
 	"weir/internal/metadata/balance"
+	"weir/internal/tool/internal/short"
 )
 
 // Options are the flags of both commands.
@@ -19,6 +20,7 @@ type Options struct {
 	rebalance.Options
 	Output  cli.Format
 	Execute bool
+	Yes     bool // do not ask about the warnings
 	Cancel  bool
 }
 
@@ -42,7 +44,7 @@ func run(ctx context.Context, e *cli.Env, o Options) error {
 	}
 	defer c.Close()
 	if o.Cancel {
-		return rebalance.Cancel(ctx, e, c, o.Options)
+		return move.CancelRun(ctx, e, c, o.Flags())
 	}
 	if o.SampleTime > rebalance.DefaultSampleTime {
 		e.Errorf("measuring traffic for up to %s", o.SampleTime)
@@ -63,8 +65,12 @@ func run(ctx context.Context, e *cli.Env, o Options) error {
 	if len(p.Plan.Moves)+len(o.Leaving) == 0 && p.Unfinished.Empty() {
 		return nil
 	}
-	if note := move.ExplainSizes(ctx, c, p.Plan.Moves); note != "" {
+	for _, note := range p.Review.Notes {
 		e.Errorf("%s", note)
+	}
+	s := short.Session{Env: e, Yes: o.Yes || !o.Execute}
+	if err := s.ConfirmReview(ctx, p.Review.Warnings, false, "run this plan"); err != nil {
+		return err
 	}
 	if !o.Execute {
 		e.Hint("nothing was changed; add --execute to run this plan")
@@ -96,7 +102,7 @@ func show(e *cli.Env, o Options, p rebalance.Proposal) error {
 	for _, b := range c.Brokers {
 		was, now := before[b.ID], after[b.ID]
 		note := notes[b.Role]
-		if b.Role == balance.Closed && slices.Contains(p.Drained, b.ID) {
+		if b.Role == balance.Closed && slices.Contains(c.Drained, b.ID) {
 			note = "drained"
 		}
 		row := []any{
@@ -114,9 +120,8 @@ func show(e *cli.Env, o Options, p rebalance.Proposal) error {
 	if len(plan.Moves) == 0 {
 		e.Printf("\nnothing to move\n")
 	} else {
-		e.Printf("\n%d partitions change (--output table lists them); %s to copy, at up to %s/s per broker\n",
-			len(plan.Moves), cli.Size(plan.Copied()), cli.Size(o.Rate))
-		rebalance.HintDuration(e, c, plan.Moves, o.Rate)
+		e.Printf("\n%d partitions change (--output table lists them); %s to copy, %s\n",
+			len(plan.Moves), cli.Size(plan.Copied()), p.Review.DescribePace())
 	}
 	return nil
 }

@@ -3,10 +3,8 @@ package topic
 import (
 	"context"
 	"slices"
-	"strconv"
 
 	"weir/internal/admin"
-	"weir/internal/admin/client"
 	"weir/internal/admin/rebalance"
 	"weir/internal/cli"
 	"weir/internal/metadata/balance"
@@ -33,7 +31,6 @@ func SetReplicas(ctx context.Context, s *short.Session, name string, factor int)
 	if shrinks && (t.Internal || admin.InternalContent(name) != "") {
 		return cli.Failf("%s holds the state of the brokers, so this command does not remove its replicas", name)
 	}
-	slices.SortFunc(plan.Moves, func(a, b balance.Move) int { return a.Compare(b.ID) })
 	for _, m := range plan.Moves {
 		table.Add(m.Partition, short.List(m.From), short.List(m.To))
 	}
@@ -41,33 +38,20 @@ func SetReplicas(ctx context.Context, s *short.Session, name string, factor int)
 		return err
 	}
 	if plan.Copied() > 0 {
-		s.Errorf("The brokers will copy %s, without a throttle.", cli.Size(plan.Copied()))
+		s.Errorf("The brokers will copy %s, %s.", cli.Size(plan.Copied()), plan.DescribePace())
 	}
-	if shrinks {
-		s.Errorf("Replicas will be deleted, so the topic will survive fewer failures.")
+	for _, note := range plan.Notes {
+		s.Errorf("%s", note)
 	}
-	warnOfMinISR(ctx, s, name, factor, plan.Moves)
+	for _, warning := range plan.Warnings {
+		s.Errorf("Warning: %s", warning)
+	}
 	if err := confirm(ctx, s, t, "give topic %s %s", name, replicas); err != nil {
 		return err
 	}
-	if err := rebalance.StartMoves(ctx, s.Client, plan.Moves); err != nil {
+	if err := plan.Start(ctx, s.Client); err != nil {
 		return err
 	}
 	s.Reportf("The reassignment has started. weir topic describe %s shows its progress.", name)
 	return nil
-}
-
-func warnOfMinISR(ctx context.Context, s *short.Session, name string, factor int, moves []balance.Move) {
-	const key = "min.insync.replicas"
-	configs, err := s.Client.TopicConfigs(ctx, client.AnyNode, []string{name}, key)
-	if err != nil {
-		s.Hint("%s could not be checked: %v", key, err)
-	}
-	least, _ := strconv.Atoi(configs[name][key]) // 0 if it is unknown
-	if warning := rebalance.ExplainRefusedWrites(moves, least); warning != "" {
-		s.Errorf("%s", warning)
-	}
-	if factor <= least {
-		s.Errorf("With %s=%d, writes with acks=all will fail while any one replica is down.", key, least)
-	}
 }

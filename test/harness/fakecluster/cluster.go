@@ -31,11 +31,16 @@ type State struct {
 	Denied   []client.Right
 	Fenced   []int32
 	Drained  []int32
-	NoDrains bool              // as on Apache Kafka
-	Sick     []int32           // these describe neither their disks nor their configs
-	ToSecond []balance.Replica // these are moving to /b
-	Before   func(kmsg.Request)
-	After    func(kmsg.Response) // may change the response
+	NoDrains bool                       // as on Apache Kafka
+	Sick     []int32                    // these describe neither their disks nor their configs
+	ToSecond []balance.Replica          // these are moving to /b
+	OldKafka bool                       // the brokers ignore cluster-wide rates
+	Free     map[int32][2]int64         // bytes on /a and /b; unknown for other brokers
+	Chosen   map[balance.Replica]string // the disks that were requested for replicas yet to be created
+	// RefusesCordoned refuses assignments that name a cordoned broker, as Apache Kafka does.
+	RefusesCordoned bool
+	Before          func(kmsg.Request)
+	After           func(kmsg.Response) // may change the response
 }
 
 // Reassign starts a move, or cancels it for no brokers.
@@ -90,6 +95,7 @@ type Cluster struct {
 func Run(t *testing.T, test func(*Cluster)) {
 	c := &Cluster{state: State{T: newPartition("t"), U: newPartition("u")}}
 	c.state.Configs = map[string]map[string]string{"": {}, "t": {}, "u": {}, "1": {}, "2": {}, "3": {}, "4": {}}
+	c.state.Free, c.state.Chosen = map[int32][2]int64{}, map[balance.Replica]string{}
 	for i := range int32(brokers) {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {

@@ -28,6 +28,9 @@ func (c *Cluster) respond(broker int32, req kmsg.Request) kmsg.Response {
 	case *kmsg.ApiVersionsResponse:
 		for key := range kmsg.DescribeCluster.Int16() + 1 {
 			newest := min(kmsg.RequestForKey(key).MaxVersion(), 9)
+			if s.OldKafka && key == kmsg.ApiVersions.Int16() {
+				newest = 3
+			}
 			res.ApiKeys = append(res.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key, MaxVersion: newest})
 		}
 	case *kmsg.DescribeClusterResponse:
@@ -60,7 +63,11 @@ func (c *Cluster) respond(broker int32, req kmsg.Request) kmsg.Response {
 	case *kmsg.DescribeLogDirsResponse:
 		res.Dirs = s.describeDirs(broker)
 	case *kmsg.AlterReplicaLogDirsResponse:
-		s.moveToDir(broker, req.(*kmsg.AlterReplicaLogDirsRequest).Dirs[0])
+		for _, dir := range req.(*kmsg.AlterReplicaLogDirsRequest).Dirs {
+			for _, t := range dir.Topics {
+				s.moveToDir(broker, t.Topic, dir.Dir)
+			}
+		}
 		success := []kmsg.AlterReplicaLogDirsResponseTopicPartition{{}}
 		res.Topics = []kmsg.AlterReplicaLogDirsResponseTopic{{Partitions: success}}
 	case *kmsg.ListPartitionReassignmentsResponse:
@@ -178,9 +185,18 @@ func (s *State) alterConfigs(r kmsg.IncrementalAlterConfigsRequestResource) int1
 
 func (s *State) describeDirs(broker int32) []kmsg.DescribeLogDirsResponseDir {
 	dirs := []kmsg.DescribeLogDirsResponseDir{{Dir: "/a"}, {Dir: "/b"}}
+	if free, isKnown := s.Free[broker]; isKnown {
+		for i := range dirs {
+			dirs[i].TotalBytes, dirs[i].UsableBytes = 1e6, free[i]
+		}
+	}
 	add := func(dir int, topic string) {
+		size := int64(1000)
+		if _, isKnown := s.Free[broker]; isKnown && slices.Contains(s.find(topic).Adding, broker) {
+			size = 0
+		}
 		dirs[dir].Topics = append(dirs[dir].Topics, kmsg.DescribeLogDirsResponseDirTopic{
-			Topic: topic, Partitions: []kmsg.DescribeLogDirsResponseDirTopicPartition{{Size: 1000, IsFuture: dir > 0}},
+			Topic: topic, Partitions: []kmsg.DescribeLogDirsResponseDirTopicPartition{{Size: size, IsFuture: dir > 0}},
 		})
 	}
 	for _, p := range []balance.Partition{s.T, s.U} {
@@ -194,10 +210,14 @@ func (s *State) describeDirs(broker int32) []kmsg.DescribeLogDirsResponseDir {
 	return dirs
 }
 
-func (s *State) moveToDir(broker int32, to kmsg.AlterReplicaLogDirsRequestDir) {
-	replica := balance.Replica{ID: balance.ID{Topic: to.Topics[0].Topic}, Broker: broker}
+func (s *State) moveToDir(broker int32, topic, dir string) {
+	replica := balance.Replica{ID: balance.ID{Topic: topic}, Broker: broker}
+	if !slices.Contains(s.find(topic).Replicas, broker) {
+		s.Chosen[replica] = dir
+		return
+	}
 	s.ToSecond = balance.Without(s.ToSecond, replica)
-	if to.Dir == "/b" {
+	if dir == "/b" {
 		s.ToSecond = append(s.ToSecond, replica)
 	}
 }
@@ -218,7 +238,11 @@ func (s *State) reassign(req *kmsg.AlterPartitionAssignmentsRequest) int16 {
 	if code := s.check(kmsg.ACLOperationAlter, ""); code != 0 {
 		return code
 	}
+	isCordoned := func(id int32) bool { return s.Configs[fmt.Sprint(id)]["cordoned.log.dirs"] == "*" }
 	for _, t := range req.Topics {
+		if s.RefusesCordoned && slices.ContainsFunc(t.Partitions[0].Replicas, isCordoned) {
+			return kerr.InvalidReplicaAssignment.Code
+		}
 		Reassign(s.find(t.Topic), t.Partitions[0].Replicas...)
 	}
 	return 0

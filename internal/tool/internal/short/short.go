@@ -85,6 +85,15 @@ func (s *Session) ConfirmIf(ctx context.Context, isDangerous bool, format string
 	return s.Confirm(ctx, format, args...)
 }
 
+// ConfirmReview prints the warnings about a change, and asks about them on a terminal. A script goes on, unless they
+// need consent.
+func (s *Session) ConfirmReview(ctx context.Context, warnings []string, needsConsent bool, action string) error {
+	for _, warning := range warnings {
+		s.Errorf("Warning: %s", warning)
+	}
+	return s.ConfirmIf(ctx, len(warnings) > 0 && (needsConsent || s.Dialogue), "%s", action)
+}
+
 // NewJudge returns the judge of this session's changes.
 func (s *Session) NewJudge(ctx context.Context) admin.Judge {
 	return admin.NewJudge(ctx, s.Client, admin.FindCaller(s.Client.Props))
