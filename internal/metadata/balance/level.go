@@ -1,9 +1,6 @@
 package balance
 
-import (
-	"cmp"
-	"slices"
-)
+import "slices"
 
 // leveler moves replicas from heavy brokers to light ones. Every step lowers the sum of squared loads, so it ends.
 type leveler struct {
@@ -13,6 +10,8 @@ type leveler struct {
 	mean    float64
 	budget  int64   // weight that may still be copied
 	slack   float64 // a broker within this distance of the mean needs no move
+
+	lists [][]rankedPart // by broker; candidates reuses them
 }
 
 // stage is a kind of step, the cheapest first.
@@ -73,32 +72,47 @@ func (l *leveler) uneven(from, to *node, slack float64) bool {
 
 // candidates lists the replicas that may leave each broker. They are in golden-ratio order, in which every prefix has
 // a like share of all topics: a new broker gets a sample of the traffic, not the one largest topic.
-func (l *leveler) candidates(s stage) [][]*part {
-	lists := make([][]*part, len(l.nodes))
+// The lists are valid until the next call.
+func (l *leveler) candidates(s stage) [][]rankedPart {
+	if l.lists == nil {
+		l.allocateLists()
+	}
+	for i, list := range l.lists {
+		l.lists[i] = list[:0]
+	}
 	for _, p := range l.movable {
 		for _, n := range p.on {
-			if n.Role == Open && (p.isNew(n) || s != redirect && p.mayCopy() && l.budget > 0) {
-				lists[n.index] = append(lists[n.index], p)
+			if n.Role == Open && (s != redirect && p.mayCopy() && l.budget > 0 || p.isNew(n)) {
+				l.lists[n.index] = append(l.lists[n.index], newRankedPart(p, n))
 			}
 		}
 	}
-	type ranked struct { // sorting these follows no pointers
-		rank uint64
-		part *part
+	for _, list := range l.lists {
+		slices.Sort(list)
 	}
-	var order []ranked
-	for i, list := range lists {
-		order = order[:0]
-		for _, p := range list {
-			order = append(order, ranked{rank(p.index, i), p})
-		}
-		slices.SortFunc(order, func(a, b ranked) int { return cmp.Compare(a.rank, b.rank) })
-		for j, r := range order {
-			list[j] = r.part
-		}
-	}
-	return lists
+	return slices.Clone(l.lists)
 }
+
+func (l *leveler) allocateLists() {
+	counts := make([]int, len(l.nodes))
+	for _, p := range l.movable {
+		for _, n := range p.on {
+			counts[n.index]++
+		}
+	}
+	for _, count := range counts {
+		l.lists = append(l.lists, make([]rankedPart, 0, count))
+	}
+}
+
+// rankedPart has a rank in its upper half and a partition's index in its lower half. Plain numbers sort fastest.
+type rankedPart uint64
+
+func newRankedPart(p *part, n *node) rankedPart {
+	return rankedPart(rank(p.index, n.index)>>32<<32 | uint64(p.index))
+}
+
+func (l *leveler) partOf(r rankedPart) *part { return l.parts[uint32(r)] }
 
 // rank shifts each block of partitions by a hash, so that two brokers do not always give up the same ones.
 func rank(partition, broker int) uint64 {
@@ -126,8 +140,9 @@ func (l *leveler) sweep(s stage) (progress bool) {
 			continue
 		}
 		lists[from.index] = list[1:]
-		if to := l.receiver(list[0], from, s); to != nil {
-			l.move(list[0], from, to)
+		p := l.partOf(list[0])
+		if to := l.receiver(p, from, s); to != nil {
+			l.move(p, from, to)
 			i, progress = len(l.byLoad)-1, true
 		}
 	}
@@ -136,7 +151,7 @@ func (l *leveler) sweep(s stage) (progress bool) {
 
 // receiver returns the lightest broker that should take the replica, or nil.
 func (l *leveler) receiver(p *part, from *node, s stage) *node {
-	if p.price(from) > l.budget {
+	if p.weight > l.budget && p.price(from) > l.budget { // the price is slow to find, and at most the weight
 		return nil
 	}
 	near := l.mean * l.tolerance / 2
@@ -175,10 +190,11 @@ func (l *leveler) swap() (progress bool) {
 }
 
 // cheapestSwap returns the smallest pair of replicas whose exchange at least halves the gap, or nil.
-func (l *leveler) cheapestSwap(from, to *node, gives, takes []*part) (give, take *part) {
+func (l *leveler) cheapestSwap(from, to *node, gives, takes []rankedPart) (give, take *part) {
 	gap := from.load - to.load
-	for _, g := range gives[:min(len(gives), swapSample)] {
-		for _, t := range takes[:min(len(takes), swapSample)] {
+	for _, given := range gives[:min(len(gives), swapSample)] {
+		for _, taken := range takes[:min(len(takes), swapSample)] {
+			g, t := l.partOf(given), l.partOf(taken)
 			shift := 4 * (g.weight - t.weight)
 			if shift < gap || shift > 3*gap || give != nil && g.weight+t.weight >= give.weight+take.weight {
 				continue

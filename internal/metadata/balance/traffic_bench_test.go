@@ -20,11 +20,16 @@ func cpuTime(b *testing.B) time.Duration {
 
 // BenchmarkPlanWithTraffic plans for 100,000 partitions. Traffic may at most double the CPU time and the memory.
 func BenchmarkPlanWithTraffic(b *testing.B) {
-	for _, change := range []string{"20 brokers join", "one broker joins"} {
+	for _, change := range []string{"20 brokers join", "one broker joins", "unequal racks"} {
 		c := largeCluster(100_000)
 		c.Brokers[0].Role = Open
 		if change == "one broker joins" {
 			c.Brokers = c.Brokers[:81]
+		}
+		if change == "unequal racks" {
+			for i := range c.Brokers {
+				c.Brokers[i].Rack = []string{"a", "b", "c"}[min(i, 81)%3]
+			}
 		}
 		r := rand.New(rand.NewPCG(1, 0))
 		for i := range c.Partitions {
