@@ -16,9 +16,10 @@ type exchanger struct {
 	writes    []int64   // by broker
 	mean      float64   // of writes
 	meanBytes float64
-	typical   float64 // bytes of a replica
-	mayAdd    bool    // an exchange may add copies to the plan, and not only replace them
-	copying   []bool  // by broker: it had new replicas at the start
+	rackBytes map[int]float64 // the mean bytes in each rack that keeps its brokers far from meanBytes
+	typical   float64         // bytes of a replica
+	mayAdd    bool            // an exchange may add copies to the plan, and not only replace them
+	copying   []bool          // by broker: it had new replicas at the start
 	maxChecks int
 }
 
@@ -71,6 +72,7 @@ func newExchanger(pl *planner) *exchanger {
 		x.meanBytes += float64(n.load) / float64(len(pl.open))
 		x.held[n.index] = make([]*part, 0, counts[n.index])
 	}
+	x.findUnequalRacks()
 	for _, p := range pl.busy {
 		x.hold(p)
 	}
@@ -82,6 +84,30 @@ func newExchanger(pl *planner) *exchanger {
 	return x
 }
 
+// findUnequalRacks sets rackBytes. Bytes have been evened out as far as the racks allow, so what a rack holds now is
+// its share.
+func (x *exchanger) findUnequalRacks() {
+	x.rackBytes = map[int]float64{}
+	for _, rack := range x.listRacks() {
+		var mean float64
+		for _, n := range rack {
+			mean += float64(n.load) / float64(len(rack))
+		}
+		if math.Abs(mean-x.meanBytes) > x.bytesSlack() {
+			x.rackBytes[rack[0].rack] = mean
+		}
+	}
+}
+
+// listRacks returns the open brokers of each rack.
+func (x *exchanger) listRacks() [][]*node {
+	racks := make([][]*node, len(x.nodes)+1)
+	for _, n := range x.open {
+		racks[n.rack] = append(racks[n.rack], n)
+	}
+	return slices.DeleteFunc(racks, func(rack []*node) bool { return rack == nil })
+}
+
 func (x *exchanger) hold(p *part) {
 	for _, n := range p.on {
 		if p.isNew(n) || p.mayCopy() {
@@ -90,10 +116,25 @@ func (x *exchanger) hold(p *part) {
 	}
 }
 
-// run makes one exchange for each busy broker in turn, until there is none, and reports whether it made any.
+// run reports whether it made any exchange. Unequal racks are first evened out each by itself, because the search
+// would spend all its checks on the gaps between them, which it can rarely close.
 func (x *exchanger) run() (changed bool) {
-	x.maxChecks = x.checks + max(minChecks, checksPerPartition*len(x.parts))
-	order := slices.Clone(x.open)
+	budget := max(minChecks, checksPerPartition*len(x.parts))
+	end := x.checks + budget
+	if len(x.rackBytes) > 0 {
+		for _, rack := range x.listRacks() {
+			exchanged := x.runAmong(rack, x.checks+budget*3/4/len(x.open)*len(rack))
+			changed = changed || exchanged
+		}
+	}
+	exchanged := x.runAmong(x.open, end)
+	return changed || exchanged
+}
+
+// runAmong makes one exchange for each busy broker in turn, until there is none, and reports whether it made any.
+func (x *exchanger) runAmong(brokers []*node, maxChecks int) (changed bool) {
+	x.maxChecks = maxChecks
+	order := slices.Clone(brokers)
 	for progress := true; progress; {
 		progress = false
 		slices.SortStableFunc(order, func(a, b *node) int { return cmp.Compare(x.writes[a.index], x.writes[b.index]) })
@@ -225,8 +266,17 @@ func (x *exchanger) keepsBalance(give, take offer, from, to *node) bool {
 	return x.keepsBytes(from, take.weight-give.weight) && x.keepsBytes(to, give.weight-take.weight)
 }
 
-// keepsBytes reports whether a broker stays well within the tolerance after a change, or gets no further from it.
+// keepsBytes reports whether a broker stays near the bytes that its rack allows after a change, or gets no further
+// from them.
 func (x *exchanger) keepsBytes(n *node, change int64) bool {
-	distance := func(load int64) float64 { return math.Abs(float64(load) - x.meanBytes) }
-	return distance(n.load+change) <= max(distance(n.load), x.meanBytes*x.tolerance*3/4)
+	share, slack := x.meanBytes, x.bytesSlack()
+	if mean, ok := x.rackBytes[n.rack]; ok {
+		// Away from the cluster's mean, the tolerance applies to the whole gap between two brokers.
+		share, slack = mean, slack/2
+	}
+	distance := func(load int64) float64 { return math.Abs(float64(load) - share) }
+	return distance(n.load+change) <= max(distance(n.load), slack)
 }
+
+// bytesSlack returns a distance from the mean that is well within the tolerance.
+func (x *exchanger) bytesSlack() float64 { return x.meanBytes * x.tolerance * 3 / 4 }
