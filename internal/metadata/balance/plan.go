@@ -227,6 +227,7 @@ func (pl *planner) plan() Plan {
 	pl.placeAll(bySize, pl.place)
 	if pl.goal == Even || pl.copiesAny() {
 		pl.levelLeaders(func(*part) bool { return true })
+		pl.spreadTopicLeaders()
 	}
 	return pl.result(bySize)
 }

@@ -42,11 +42,27 @@ func (pl *planner) planWithTraffic(bySize []*part) Plan {
 			break
 		}
 	}
+	if pl.goal == Even || copies {
+		pl.spreadBesideTraffic()
+	}
 	plan := pl.result(bySize)
 	pl.orderForRelief(plan.Moves, now.busiest())
 	pl.describeTraffic(&plan)
 	plan.Unsteady = !now.isEven(pl.tolerance) && noiseFactor*now.noise > now.busiest()/3
 	return plan
+}
+
+// spreadBesideTraffic spreads each topic's leaders. From their new places the traffic can sometimes be evened out
+// further, which a second plan would otherwise do.
+func (pl *planner) spreadBesideTraffic() {
+	for range maxRounds {
+		if spread := pl.spreadTopicLeaders(); !spread {
+			return
+		}
+		if reordered := pl.levelBusyLeaders(false, 0.5); !reordered {
+			return
+		}
+	}
 }
 
 // levelAgain has no budget for an evacuation, which place has spent.
