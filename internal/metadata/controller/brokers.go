@@ -1,7 +1,9 @@
 package controller
 
 import (
+	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -94,9 +96,26 @@ func (c *Core) UnregisterBroker(s Step, req *kmsg.UnregisterBrokerRequest) Resul
 		recs = append(recs, records.Versioned{Record: &records.UnregisterBrokerRecord{BrokerID: id, BrokerEpoch: b.Epoch}})
 	}
 	recs = append(recs, forgetDrain(s.Image, id)...)
+	running := registered && c.validSession(id, b.Epoch, s.NowMs)
+	uncordoning, warnings := forgetCordon(s.Image, id, running)
+	recs = append(recs, uncordoning...)
 	recs = c.stopAwaiting(s.Image, id, recs)
 	delete(c.soft.brokers, id)
-	return Result{Records: recs, Response: resp, Atomic: true}
+	return Result{Records: recs, Response: resp, Warnings: warnings, Atomic: true}
+}
+
+// forgetCordon keeps a new broker from inheriting the cordon of an unregistered one with the same id. A broker that is
+// still running registers again by itself, so its cordon stays.
+func forgetCordon(img *image.Image, id int32, running bool) (recs []records.Versioned, warnings []string) {
+	broker := image.Resource{Type: image.ResourceBroker, Name: strconv.Itoa(int(id))}
+	if _, cordoned := img.Configs(broker.Type, broker.Name)[keyCordoned]; !cordoned {
+		return nil, nil
+	}
+	if running {
+		const format = "unregistered broker %d seems to be running, so its %s stays and applies to any broker with its id"
+		return nil, []string{fmt.Sprintf(format, id, keyCordoned)}
+	}
+	return []records.Versioned{image.ConfigRecord(broker, keyCordoned, nil)}, nil
 }
 
 // RegisterController handles ControllerRegistration (KIP-919).
