@@ -3,12 +3,15 @@
 //
 //	cluster.go      the planner's input
 //	space.go        disks, and on which of them copies fit
+//	dirrequests.go  tells brokers which disks were chosen
 //	throttles.go    the rates that apply to copies
 //	review.go       judges moves, whoever has planned them
 //	resize.go       small plans: a replication factor, a replacement, more racks
 //	plan.go         NewPlan, evacuation and racks
 //	level.go        evens out bytes and replica counts
 //	leaders.go      evens out preferred leaders
+//	topicleaders.go spreads each topic's leaders
+//	leadercycles.go finds cycles of leaderships to exchange
 //	sample.go       rates of writes, from readings of sizes
 //	traffic.go      compares layouts by their traffic
 //	writes.go       evens out the writes to replicas
