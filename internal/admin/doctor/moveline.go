@@ -28,8 +28,11 @@ func (c *Cluster) review(moves []balance.Move) balance.Review {
 	return model.Review(balance.Intent{Moves: moves})
 }
 
-// addRisks extends the cost of moves by what their review finds.
+// addRisks extends the cost of moves by what their review finds. Without moves there is no cost.
 func (c *Cluster) addRisks(cost string, moves []balance.Move) string {
+	if len(moves) == 0 {
+		return ""
+	}
 	review := c.review(moves)
 	for _, flaw := range slices.Sorted(maps.Keys(review.Flaws)) {
 		cost += "; " + string(flaw)

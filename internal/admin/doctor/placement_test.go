@@ -86,3 +86,21 @@ func TestRaisingWarnsOfRefusedWrites(t *testing.T) {
 		}
 	}
 }
+
+func TestMoveThatStopsWritesIsNotBlamedOnItsBrokers(t *testing.T) {
+	c := withMove(500, 100)
+	p := &c.Topics[0].Partitions[0]
+	p.Leader, p.Replicas, p.InSync = 3, []int32{4, 3}, []int32{3}
+	c.Reassignments[0].Partition = *p
+	if found := fmt.Sprint(shortOfInSync(c)); !strings.Contains(found, "wait for the move of t-0") ||
+		strings.Contains(found, "lag behind") {
+		t.Errorf("with only the new replica missing: %s", found)
+	}
+	if cure := c.raise([]Partition{*p}, 3); cure.Command != "" || cure.Cost != "" {
+		t.Errorf("a moving partition cannot be raised, so nothing is copied: %+v", cure)
+	}
+	p.Replicas = []int32{2, 4, 3}
+	if found := fmt.Sprint(shortOfInSync(c)); !strings.Contains(found, "lag behind") {
+		t.Errorf("with an old replica missing too: %s", found)
+	}
+}
