@@ -60,7 +60,8 @@ func run(ctx context.Context, e *cli.Env, o Options) error {
 		e.Errorf("%s", note)
 	}
 	if !p.Unfinished.Empty() {
-		e.Errorf("an unfinished run has started %d moves; --execute resumes it, --cancel ends it", len(p.Unfinished.Moves))
+		e.Errorf("an unfinished run has started %s; --execute resumes it, --cancel ends it",
+			short.Count(len(p.Unfinished.Moves), "move"))
 	}
 	if len(p.Plan.Moves)+len(o.Leaving) == 0 && p.Unfinished.Empty() {
 		return nil
@@ -117,11 +118,20 @@ func show(e *cli.Env, o Options, p rebalance.Proposal) error {
 	if err := e.Show("table", t); err != nil {
 		return err
 	}
-	if len(plan.Moves) == 0 {
-		e.Printf("\nnothing to move\n")
-	} else {
-		e.Printf("\n%d partitions change (--output table lists them); %s to copy, %s\n",
-			len(plan.Moves), cli.Size(plan.Copied()), p.Review.DescribePace())
-	}
+	e.Printf("\n%s\n", summarize(p))
 	return nil
+}
+
+func summarize(p rebalance.Proposal) string {
+	changes := fmt.Sprintf("%d partitions change (--output table lists them)", len(p.Plan.Moves))
+	switch len(p.Plan.Moves) {
+	case 0:
+		return "nothing to move"
+	case 1:
+		changes = "1 partition changes (--output table shows it)"
+	}
+	if !slices.ContainsFunc(p.Plan.Moves, func(m balance.Move) bool { return len(m.Adding()) > 0 }) {
+		return changes + "; only leaders change, so nothing is copied"
+	}
+	return fmt.Sprintf("%s; %s to copy, %s", changes, cli.Size(p.Plan.Copied()), p.Review.DescribePace())
 }
