@@ -127,9 +127,10 @@ func isOutdated(m balance.Move, p balance.Partition) bool {
 func isSameSet(a, b []int32) bool { return len(a) == len(b) && len(balance.Without(a, b...)) == 0 }
 
 // restoreOrder puts the replicas of cancelled moves back in order, which a cancellation loses. That decides only the
-// preferred leader, so a failure is a hint. Apache Kafka refuses to name a cordoned broker, which is retried for patience.
-func (e *Engine) restoreOrder(ctx context.Context, moves []balance.Move, patience time.Duration) {
-	refusalsEnd := time.Now().Add(patience)
+// preferred leader, so a failure is a hint. Apache Kafka refuses an assignment that names a cordoned broker, and may
+// do so for cordonLag after the cordon was lifted.
+func (e *Engine) restoreOrder(ctx context.Context, moves []balance.Move, cordonLag time.Duration) {
+	refusalsEnd := time.Now().Add(cordonLag)
 	err := retry(ctx, func() error {
 		steps, err := e.listReorderings(ctx, moves)
 		if err != nil || len(steps) == 0 {
@@ -142,7 +143,8 @@ func (e *Engine) restoreOrder(ctx context.Context, moves []balance.Move, patienc
 		return err
 	})
 	if err != nil {
-		e.hint("the replicas are back, but another of them may be the preferred leader; weir move leader chooses it (%v)", err)
+		e.hint("the replicas are back, but another of them may be the preferred leader; "+
+			"weir move leader chooses it (%v)", err)
 	}
 }
 
@@ -177,8 +179,8 @@ func (e *Engine) revertOnDisks(ctx context.Context, p Plan) error {
 	var unreachable error
 	for _, r := range l.Moves {
 		if r.Total < 0 {
-			unreachable = fmt.Errorf("cannot cancel the move of %s to %s, because %s; it goes on when the broker returns",
-				r.Partition, r.ToDir, r.Problem)
+			unreachable = fmt.Errorf("cannot cancel the move of %s to %s, because %s; "+
+				"it goes on when the broker returns", r.Partition, r.ToDir, r.Problem)
 			continue
 		}
 		if err := e.cancelOnDisk(ctx, r); err != nil {

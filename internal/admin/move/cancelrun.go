@@ -33,6 +33,7 @@ func (r *runner) takeOverAndCancel(ctx context.Context) error {
 		return err
 	}
 	if s.Empty() {
+		r.releaseBrokerRates(ctx) // the run may have been killed just before that
 		r.Env.Errorf("nothing to cancel")
 		return nil
 	}
@@ -62,27 +63,33 @@ func (r *runner) cancel(ctx context.Context) error {
 	if refusal != nil && !errors.Is(refusal, errNoOldReplica) {
 		return refusal
 	}
-	left := r.liftCordons(ctx, s.Cordons)
+	// The throttles go first, because a cordoned broker may hang. This also notices a new owner, who needs the cordons.
+	if err := r.release(ctx); err != nil {
+		return err
+	}
+	var left leftovers
+	if refusal != nil {
+		if err := r.keepThrottled(ctx, moves); err != nil {
+			return err
+		}
+		left = append(left, refusal.Error()+"; that move goes on with its throttle, and weir move list shows it")
+	}
+	left = append(left, r.liftCordons(ctx, s.Cordons)...)
 	if len(s.Cordons) > 0 {
 		r.restoreOrder(ctx, moves, uncordonTimeout)
 	} else {
 		r.restoreOrder(ctx, moves, 0)
 	}
-	if err := r.release(ctx); err != nil {
-		return err
-	}
-	if refusal != nil {
-		if err := r.keepThrottled(ctx, moves); err != nil {
-			return err
-		}
-		left = append(left, fmt.Sprintf("%v; that move goes on with its throttle, and weir move list shows it", refusal))
-	}
 	if _, err := r.closeJournal(ctx); err != nil {
 		return err
 	}
-	r.Env.Errorf("cancelled; finished moves stay and the throttles of this run are removed. --execute continues from here")
+	r.Env.Errorf("cancelled; finished moves stay and the throttles of this run are removed. " +
+		"--execute continues from here")
 	if len(left) > 0 {
 		return left
+	}
+	for _, c := range s.Cordons {
+		r.Env.Errorf("the run's cordon of broker %d is lifted", c.Broker)
 	}
 	return nil
 }
@@ -126,22 +133,27 @@ func (r *runner) cordon(ctx context.Context, s state, id int32) error {
 // liftCordons returns those that stay, because only a running broker accepts a change of its own configs.
 func (r *runner) liftCordons(ctx context.Context, cordons []balance.Cordon) (left leftovers) {
 	for _, c := range cordons {
-		change := client.Set(cordonKey, c.Before)
-		if c.Before == "" {
-			change = client.Unset(cordonKey)
-		}
-		err := retry(ctx, func() error {
-			if len(r.keepLive(ctx, []int32{c.Broker})) == 0 {
-				return finalError{errors.New("it is down")}
-			}
-			return r.c.Alter(ctx, client.BrokerResource(c.Broker), change)
-		})
-		if err != nil {
+		if err := r.liftCordon(ctx, c); err != nil {
 			left = append(left, fmt.Sprintf("broker %d stays cordoned (%v); once it runs:\n  %s",
 				c.Broker, err, r.formatUncordon(c)))
 		}
 	}
 	return left
+}
+
+func (r *runner) liftCordon(ctx context.Context, c balance.Cordon) error {
+	ctx, cancel := context.WithTimeout(ctx, slowTimeout)
+	defer cancel()
+	change := client.Set(cordonKey, c.Before)
+	if c.Before == "" {
+		change = client.Unset(cordonKey)
+	}
+	return retry(ctx, func() error {
+		if len(r.keepLive(ctx, []int32{c.Broker})) == 0 {
+			return finalError{errors.New("it is down")}
+		}
+		return r.c.Alter(ctx, client.BrokerResource(c.Broker), change)
+	})
 }
 
 // formatUncordon returns the command line that undoes a cordon.

@@ -18,8 +18,12 @@ import (
 	"weir/internal/metadata/balance"
 )
 
-// brokerTimeout keeps a broker that hangs from holding up the moves of the others.
-const brokerTimeout = 5 * time.Second
+const (
+	// quickTimeout keeps a broker that hangs from holding up the moves of the others.
+	quickTimeout = 5 * time.Second
+	// slowTimeout is how long a broker may take before its silence has consequences.
+	slowTimeout = 30 * time.Second
+)
 
 // readBrokers returns all registered brokers and the ids of the live ones, of which there is at least one.
 // The drained ones come last among those, because they may be slow to respond.
@@ -58,9 +62,12 @@ func ask[R kmsg.Response](ctx context.Context, e *Engine, req kmsg.Request) (res
 	return client.SendTo[R](ctx, e.c, kmsg.NameForKey(req.Key()), live[0], req)
 }
 
-// askEach returns the responses of the brokers. The caller treats the others as unknown.
-func askEach[T any](ctx context.Context, ids []int32, ask func(context.Context, int32) (T, error)) map[int32]T {
-	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+// askEach returns the responses of the live brokers among ids. The caller treats the others as unknown.
+func askEach[T any](
+	ctx context.Context, e *Engine, ids []int32, ask func(context.Context, int32) (T, error),
+) map[int32]T {
+	ids = e.keepLive(ctx, ids)
+	ctx, cancel := context.WithTimeout(ctx, e.brokerTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var wg sync.WaitGroup
@@ -167,7 +174,7 @@ func (e *Engine) readDisks(ctx context.Context, brokers []int32, partitions []ba
 	for _, t := range client.ByTopic(partitions) {
 		only[t.Name] = slices.Compact(t.Partitions)
 	}
-	return askEach(ctx, e.keepLive(ctx, brokers), func(ctx context.Context, id int32) ([]balance.Disk, error) {
+	return askEach(ctx, e, brokers, func(ctx context.Context, id int32) ([]balance.Disk, error) {
 		res, err := admin.ReadLogDirs(ctx, e.c, id, only)
 		if err != nil {
 			return nil, err
@@ -217,7 +224,7 @@ func (e *Engine) readTopics(ctx context.Context, topics []string) (map[balance.I
 	return out, nil
 }
 
-// readMetadata is readTopics without the reassignments. It leaves out the topics that are refused, and returns one cause.
+// readMetadata is readTopics without the reassignments. It leaves out refused topics, and returns one cause.
 func (e *Engine) readMetadata(
 	ctx context.Context, topics []string,
 ) (_ map[balance.ID]balance.Partition, refusal, _ error) {
@@ -264,7 +271,8 @@ func (e *Engine) reassign(ctx context.Context, moves []balance.Move) error {
 // requestDirs tells the brokers on which disks to create the replicas that they are about to get.
 func (e *Engine) requestDirs(ctx context.Context, dirs map[balance.Replica]string) error {
 	for _, r := range balance.NewDirRequests(dirs) {
-		res, err := client.SendTo[*kmsg.AlterReplicaLogDirsResponse](ctx, e.c, "alterReplicaLogDirs", r.Broker, r.Request)
+		res, err := client.SendTo[*kmsg.AlterReplicaLogDirsResponse](
+			ctx, e.c, "alterReplicaLogDirs", r.Broker, r.Request)
 		if err != nil {
 			return fmt.Errorf("cannot choose the disks of broker %d: %w", r.Broker, err)
 		}

@@ -109,7 +109,7 @@ func (e *Engine) readBrokerConfigs(ctx context.Context, brokers []int32) map[int
 		}
 		return b, nil
 	}
-	return askEach(ctx, e.keepLive(ctx, brokers), read)
+	return askEach(ctx, e, brokers, read)
 }
 
 // readVersions learns which of the brokers ignore a cluster-wide rate. Apache Kafka has applied one since 3.9, which
@@ -125,7 +125,7 @@ func (e *Engine) readVersions(ctx context.Context, brokers []int32) {
 			return api.ApiKey == kmsg.ApiVersions.Int16() && api.MaxVersion < 4
 		}), nil
 	}
-	maps.Copy(e.ignoresDefaults, askEach(ctx, e.keepLive(ctx, unknown), isOld))
+	maps.Copy(e.ignoresDefaults, askEach(ctx, e, unknown, isOld))
 }
 
 // skipsRemote reports whether a copy of a topic to one of the brokers leaves out what is in remote storage.

@@ -5,7 +5,7 @@
 //	plan.go      plans for chosen replicas; place.go chooses their brokers, and rights.go checks the client's rights
 //	review.go    what any plan will do, in words
 //	run.go       starts moves, and follows them to their end
-//	journal.go   runs the plan of a rebalance or a decommission in batches
+//	journal.go   runs the plan of a rebalance or a decommission in batches; batch.go runs one of those
 //	cancel.go    takes back moves; cancelrun.go takes back a whole run, with its cordons
 //	list.go      the running moves, and what holds them up; progress.go watches them over time
 //	throttle.go  sets, changes and removes throttles
@@ -43,6 +43,7 @@ type Engine struct {
 	c    *client.Client
 	hint func(format string, args ...any)
 
+	brokerTimeout   time.Duration // of askEach
 	drained         []int32
 	hasNoDrains     bool           // the cluster or this client cannot know any
 	ignoresDefaults map[int32]bool // of the brokers that have told their version
@@ -59,7 +60,7 @@ func Connect(ctx context.Context, c *client.Client) (*Engine, error) {
 }
 
 func newEngine(c *client.Client) *Engine {
-	return &Engine{c: c, hint: c.HintOnce, ignoresDefaults: map[int32]bool{}}
+	return &Engine{c: c, hint: c.HintOnce, brokerTimeout: quickTimeout, ignoresDefaults: map[int32]bool{}}
 }
 
 // readDrains updates the drained brokers. A client that may not read them sees none.

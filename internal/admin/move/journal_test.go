@@ -67,7 +67,7 @@ func TestBatchSkipsWhatNoLongerMakesSense(t *testing.T) {
 		runAfter(t, name, meanwhile, func(c *fake.Cluster) {
 			x := testRun{moves: newMoves(ids{1, 2}, ids{1, 3})}
 			c.Expect(x.execute(c.Ctx, c), "")
-			x.expectPrinted(c, "skipping 1 partitions")
+			x.expectPrinted(c, "skipping t-0")
 			expectNoThrottles(c)
 		})
 	}
@@ -182,6 +182,7 @@ func TestCancellationLiftsItsCordonBeforeItRestoresTheOrder(t *testing.T) {
 		c.Expect(x.execute(ctx, c), context.Canceled.Error())
 		c.ExpectReplicas(1, 2)
 		expectNoThrottles(c)
+		x.expectPrinted(c, "cordon of broker 1 is lifted")
 		c.Do(func(s *fake.State) { expectText(c, []string{s.Configs["1"][cordonKey]}, "/b") })
 	})
 }
@@ -220,7 +221,8 @@ func TestMoveThatCannotBeCancelledKeepsItsThrottleOutsideTheRun(t *testing.T) {
 
 func TestOldKafkaGetsARateOnEachBroker(t *testing.T) {
 	expectRateAndFinish := func(s *fake.State) {
-		if s.Configs["1"][balance.LeaderSide.RateKey()] != "1000" || s.Configs["3"][balance.FollowerSide.RateKey()] != "7" {
+		sent, received := s.Configs["1"][balance.LeaderSide.RateKey()], s.Configs["3"][balance.FollowerSide.RateKey()]
+		if sent != "1000" || received != "7" {
 			t.Errorf("the configs are %v", s.Configs)
 		}
 		finish(s)
@@ -344,8 +346,23 @@ func TestStepsWithoutMovesSendNothing(t *testing.T) {
 	var e Engine // it has no client
 	ctx := t.Context()
 	_, readErr := e.readConfigs(ctx)
-	if err := errors.Join(readErr, e.reassign(ctx, nil), e.cancelReassignments(ctx, nil), e.elect(ctx, nil)); err != nil {
+	err := errors.Join(readErr, e.reassign(ctx, nil), e.cancelReassignments(ctx, nil), e.elect(ctx, nil))
+	if err != nil {
 		t.Error(err)
+	}
+}
+
+func TestETALeavesOutTheBurstAtTheStartOfAThrottle(t *testing.T) {
+	var m Meter
+	measure := func(seconds, copied int64) string {
+		return m.Measure(time.Unix(seconds, 0), []Running{{Copied: copied, Total: 1000, Rate: 10}}).Text
+	}
+	measure(1, 0)
+	if text := measure(2, 500); strings.Contains(text, "ETA") {
+		t.Error(text)
+	}
+	if text := measure(22, 700); !strings.Contains(text, "10 B/s, ETA 30s") {
+		t.Error(text)
 	}
 }
 
@@ -365,7 +382,8 @@ func TestStalledCopyIsNamedInsteadOfAnETA(t *testing.T) {
 	} {
 		moves := []Running{{Partition: balance.ID{Topic: "t"}, Copied: step.copied, Total: step.total, Rate: 9}}
 		text := m.Measure(now, moves).Text
-		if !strings.Contains(text, step.want) || strings.Contains(text, "waits") != strings.Contains(step.want, "waits") {
+		mustWait := strings.Contains(step.want, "waits")
+		if !strings.Contains(text, step.want) || strings.Contains(text, "waits") != mustWait {
 			t.Errorf("%+v: %s", step, text)
 		}
 		now = now.Add(stallTimeout)

@@ -167,7 +167,9 @@ func (e *Engine) readPlanned(ctx context.Context, s *snapshot, p Plan) error {
 	for _, m := range p.Moves {
 		isPlanned[m.ID] = true
 	}
-	s.reassignments = slices.DeleteFunc(s.reassignments, func(m admin.Reassignment) bool { return !isPlanned[m.Name()] })
+	s.reassignments = slices.DeleteFunc(s.reassignments, func(m admin.Reassignment) bool {
+		return !isPlanned[m.Name()]
+	})
 	if err := e.readMoving(ctx, s, p.DirMoves); err != nil {
 		return err
 	}
@@ -175,7 +177,7 @@ func (e *Engine) readPlanned(ctx context.Context, s *snapshot, p Plan) error {
 	for _, m := range s.reassignments {
 		asked = append(append(asked, s.partitions[m.Name()].Leader), m.Adding...)
 	}
-	for _, m := range s.expected {
+	for _, m := range p.DirMoves { // not only the expected ones, because this client may not see their topic
 		asked = append(asked, m.Broker)
 	}
 	s.disks = e.readDisks(ctx, asked, p.partitions())

@@ -81,7 +81,8 @@ func TestPlans(t *testing.T) {
 		{Request{Partitions: first, To: ids{1, 4}},
 			"t-0 [1 4] the replicas will be in fewer racks than they could be: t-0"},
 		{Request{Partitions: first, From: ids{1}, Dir: "/tiny"}, "t-0 /old>/tiny broker 1 lacks disk space: " +
-			"1 kB must be copied for t-0, and /tiny has 10 B free; a full disk refuses writes"},
+			"1 kB must be copied for t-0, and /tiny has 10 B free, of which moves may use 90%; " +
+			"a full disk refuses writes"},
 
 		{Request{Partitions: first, To: ids{4}}, "error --replicas 1"},
 		{Request{Partitions: first, To: ids{2, 7}}, "error 7 is cordoned"},

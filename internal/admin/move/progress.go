@@ -1,6 +1,7 @@
 package move
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -13,6 +14,8 @@ import (
 const (
 	// stallTimeout is how long a move may come no closer to its end before that counts as a problem.
 	stallTimeout = 30 * time.Second
+	// burstWindow is how long brokers average a rate by default. Within the first one, copies can be much faster.
+	burstWindow = 11 * time.Second
 	// lineInterval is how often progress is printed where there is no terminal.
 	lineInterval = 10 * time.Second
 )
@@ -68,8 +71,9 @@ type Meter struct {
 	watch   Watch
 	waiting []balance.Move // those of a run that have not started
 	total   int64
-	start   time.Time
-	initial int64 // bytes copied at start
+	first   time.Time // of the readings
+	start   time.Time // from which the rate is measured
+	initial int64     // bytes copied at start
 }
 
 // Measure takes a reading of the running moves.
@@ -91,7 +95,9 @@ func (m *Meter) Measure(now time.Time, moves []Running) Progress {
 	}
 	m.total = max(m.total, listed)
 	p := Progress{Copied: m.total - left, Total: m.total, Text: fmt.Sprintf("%d running", len(moves))}
-	if m.start.IsZero() {
+	m.first = cmp.Or(m.first, now)
+	isThrottled := slices.ContainsFunc(moves, func(r Running) bool { return r.Rate != 0 })
+	if m.start.IsZero() || isThrottled && now.Sub(m.first) < burstWindow {
 		m.start, m.initial = now, p.Copied
 	}
 	if len(m.waiting) > 0 {

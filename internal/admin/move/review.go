@@ -124,7 +124,8 @@ func Judge(c *balance.Cluster, in balance.Intent, l moving.Ledger) Review {
 	found := c.Review(in)
 	r := Review{Applies: cmp.Or(found.Fastest, in.Rate), dirs: found.Dirs}
 	for _, s := range found.Shortages {
-		r.warnf("broker %d lacks disk space: %s must be copied for %s, and %s has %s free; a full disk refuses writes",
+		r.warnf("broker %d lacks disk space: %s must be copied for %s, and %s has %s free, "+
+			"of which moves may use 90%%; a full disk refuses writes",
 			s.Broker, cli.Size(s.Need), cli.Some(s.Partitions), s.Dir, cli.Size(s.Free))
 		r.NeedsConsent = true
 	}
@@ -149,8 +150,8 @@ func (r *Review) explainWrites(c *balance.Cluster, moves []balance.Move, refusin
 	if len(refusing) > 0 {
 		first := refusing[0]
 		r.warnf("With %s=%d, writes with acks=all to %s will fail until the new replicas have caught up. "+
-			"To avoid that, set it to %d on the topic until then.",
-			minISRKey, c.MinISR[first.Topic], cli.Some(refusing), factors[first])
+			"To keep them working, set it to %d first (weir topic set %s %[1]s=%[4]d), and restore it afterwards.",
+			minISRKey, c.MinISR[first.Topic], cli.Some(refusing), factors[first], first.Topic)
 	}
 	resized := slices.IndexFunc(moves, func(m balance.Move) bool { return len(m.To) != factors[m.ID] })
 	if resized < 0 {
@@ -158,7 +159,8 @@ func (r *Review) explainWrites(c *balance.Cluster, moves []balance.Move, refusin
 	}
 	r.NeedsConsent = r.NeedsConsent || len(refusing) > 0
 	if m := moves[resized]; len(m.To) <= c.MinISR[m.Topic] {
-		r.notef("With %s=%d, writes with acks=all will fail while any one replica is down.", minISRKey, c.MinISR[m.Topic])
+		r.notef("With %s=%d, writes with acks=all will fail while any one replica is down.",
+			minISRKey, c.MinISR[m.Topic])
 	}
 }
 

@@ -284,6 +284,9 @@ func (e *Engine) findMissing(ctx context.Context, p Plan) (missing []balance.ID,
 	}
 	disks := e.readDisks(ctx, listBrokers(Plan{DirMoves: p.DirMoves}.listFlows()), p.partitions())
 	for _, m := range p.DirMoves {
+		if _, responds := disks[m.Broker]; !responds {
+			return nil, fmt.Errorf("broker %d does not describe its disks", m.Broker)
+		}
 		if dir, _ := findLog(disks[m.Broker], m.ID); dir != m.To {
 			missing = append(missing, m.ID)
 		}

@@ -218,7 +218,9 @@ func TestMoveBetweenDisksMustBeSeenToArrive(t *testing.T) {
 					return
 				}
 				problems = append(problems, moves[0].Problem)
-				c.Do(func(s *fake.State) { s.Fenced, s.Sick, s.ToSecond, silence = nil, nil, nil, func(*fake.State) {} })
+				c.Do(func(s *fake.State) {
+					s.Fenced, s.Sick, s.ToSecond, silence = nil, nil, nil, func(*fake.State) {}
+				})
 			})
 			c.Expect(err, "did not arrive")
 			expectText(c, problems, want)

@@ -179,21 +179,25 @@ func (e *Engine) throttle(ctx context.Context, p Plan) error {
 // Record the moves first, or the rates would pass for unused.
 func (e *Engine) throttleOldBrokers(ctx context.Context, p Plan) error {
 	flows := p.listFlows()
-	brokers := listBrokers(flows)
+	brokers := balance.Without(listBrokers(flows), e.drained...) // those send nothing, and may not respond
 	e.readVersions(ctx, brokers)
-	brokers = slices.DeleteFunc(brokers, func(id int32) bool { return !e.ignoresDefaults[id] })
-	if len(brokers) == 0 {
+	if !slices.ContainsFunc(brokers, func(id int32) bool { return e.ignoresDefaults[id] }) {
 		return nil
 	}
 	l, _, err := e.ReadLedger(ctx)
 	if err != nil {
 		return err
 	}
-	old := e.readBrokerConfigs(ctx, brokers)
+	described := e.readBrokerConfigs(ctx, brokers)
 	var edits []moving.Edit
-	for _, id := range slices.Sorted(maps.Keys(old)) {
+	for _, id := range brokers {
+		b, responds := described[id]
+		if !responds {
+			e.hint("broker %d does not respond, so the throttle may not apply to it", id)
+		}
 		for _, side := range sides {
-			if slices.Contains(flows, balance.Flow{Broker: id, Side: side}) && old[id].Own[side.RateKey()] == "" {
+			isUsed := slices.Contains(flows, balance.Flow{Broker: id, Side: side})
+			if isUsed && b.IgnoresDefaults && b.Own[side.RateKey()] == "" {
 				more, _ := l.SetRate(moving.Limit(side), fmt.Sprint(id), "", p.Rate) // it replaces nothing
 				edits = append(edits, more...)
 			}

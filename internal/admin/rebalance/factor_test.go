@@ -14,7 +14,8 @@ func TestPlanFactorNeedsOnlyDescribe(t *testing.T) {
 	t.Parallel()
 	n := testnode.New(t, testnode.Options{Security: &testnode.Security{Users: []string{"viewer"}}})
 	n.Start(t)
-	acls := kadm.NewACLs().Allow("User:viewer").AllowHosts().Clusters().Topics("*").ResourcePatternType(kadm.ACLPatternLiteral)
+	acls := kadm.NewACLs().Allow("User:viewer").AllowHosts().Clusters().Topics("*").
+		ResourcePatternType(kadm.ACLPatternLiteral)
 	if _, err := n.Admin(t).CreateACLs(t.Context(), acls.Operations(kadm.OpDescribe)); err != nil {
 		t.Fatal(err)
 	}

@@ -27,7 +27,7 @@ type Options struct {
 	SampleTime    time.Duration // for which traffic is watched; 0: DefaultSampleTime
 	IgnoreTraffic bool
 
-	Observe func(move.Progress) // receives the progress in place of the terminal, first when the run is claimed; may be nil
+	Observe func(move.Progress) // see move.Run
 }
 
 // Proposal is a plan that is shown first and executed later.
@@ -105,7 +105,8 @@ func (p Proposal) setGoal(leaving []int32, loads map[int32]balance.Load, live []
 		switch {
 		case c.Broker(id) != nil:
 			c.Broker(id).Role = balance.Leaving
-		case loads[id].Replicas > 0 || slices.Contains(p.Unfinished.Leaving, id): // unregistered, and perhaps emptied by this run
+		case loads[id].Replicas > 0 || slices.Contains(p.Unfinished.Leaving, id):
+			// It is unregistered, and this run may have emptied it.
 			c.Brokers = append(c.Brokers, balance.Broker{ID: id, Role: balance.Leaving})
 		default:
 			return 0, cli.Failf("there is no broker %d", id)
@@ -132,6 +133,9 @@ func (p Proposal) checkStuck(leaving []int32) error {
 		return nil
 	}
 	text := fmt.Sprintf("cannot decommission: %d partitions cannot move, among them", len(stuck))
+	if len(stuck) == 1 {
+		text = "cannot decommission: 1 partition cannot move"
+	}
 	for _, s := range stuck[:min(len(stuck), 5)] {
 		text += fmt.Sprintf("\n  %s: %s", s.ID, s.Obstacle)
 	}

@@ -24,7 +24,9 @@ const (
 )
 
 // weighTraffic gives the model its rates, or returns why it cannot.
-func weighTraffic(ctx context.Context, e *move.Engine, o Options, c *balance.Cluster, loads map[int32]balance.Load) error {
+func weighTraffic(
+	ctx context.Context, e *move.Engine, o Options, c *balance.Cluster, loads map[int32]balance.Load,
+) error {
 	holdsReplicas := func(id int32) bool { return loads[id].Replicas > 0 }
 	if o.IgnoreTraffic || len(o.Leaving) > 0 && !slices.ContainsFunc(o.Leaving, holdsReplicas) {
 		return nil

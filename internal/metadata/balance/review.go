@@ -21,7 +21,8 @@ const (
 	NoSource      Flaw = "there is no leader to copy from, so the move waits until an old replica leads again"
 	ClosedTarget  Flaw = "a new replica is on a broker that is cordoned or has no working disk"
 	DrainedTarget Flaw = "a new replica is on a broker that is drained, so it will neither lead nor stay in sync"
-	FewerReplicas Flaw = "the replication factor falls, so replicas will be deleted, and the topic will survive fewer failures"
+	FewerReplicas Flaw = "the replication factor falls, so replicas will be deleted, " +
+		"and the topic will survive fewer failures"
 	FewerRacks    Flaw = "the replicas will be in fewer racks than they could be"
 	LostRack      Flaw = "the replicas will be in fewer racks than now, because one rack has no broker left for them"
 	RefusedWrites Flaw = "writes with acks=all fail meanwhile, unless you first lower min.insync.replicas"
@@ -123,8 +124,8 @@ func losesRack(from, to []int32, rackOf map[int32]string) bool {
 	return len(after) < len(before) && !slices.Contains(before, "") && !slices.Contains(after, "")
 }
 
-// CrowdedTest returns a function that reports whether replicas share a rack although an open broker's rack has none of them.
-// As in a plan, racks count only if every open broker has one.
+// CrowdedTest returns a function that reports whether replicas share a rack although an open broker's rack has none
+// of them. As in a plan, racks count only if every open broker has one.
 func (c *Cluster) CrowdedTest() func(replicas []int32) bool {
 	rackOf, open := map[int32]string{}, map[string]bool{}
 	for _, b := range c.Brokers {
@@ -210,7 +211,8 @@ func (m Move) Favours(brokers ...int32) bool {
 // NewHarmlessPlan is NewPlan for a run that has nobody to ask. It leaves out the moves that would stop writes or fill a
 // disk, and returns the disks to request for the others.
 func NewHarmlessPlan(c *Cluster, goal Goal, tolerance float64) (Plan, map[Replica]string) {
-	// The planner then evens the brokers out with other partitions. One that has lost a replica takes no such writes anyway.
+	// The planner then evens the brokers out with other partitions. One that has lost a replica takes no such
+	// writes anyway.
 	held := *c
 	held.Stalls = slices.Clone(c.Stalls)
 	for _, p := range c.Partitions {

@@ -99,7 +99,8 @@ func TestReviewFindsTheMovesThatStopWrites(t *testing.T) {
 		{3, ids{1, 2}, ids{1, 2}, ids{2, 1}, false},
 		{3, ids{1, 2}, ids{1}, ids{1, 3}, false}, // they fail already, and the move is the cure
 	} {
-		c := &Cluster{MinISR: map[string]int{"": x.minISR}, Partitions: []Partition{{Leader: 1, Replicas: x.from, ISR: x.isr}}}
+		c := &Cluster{MinISR: map[string]int{"": x.minISR}}
+		c.Partitions = []Partition{{Leader: 1, Replicas: x.from, ISR: x.isr}}
 		if got := c.Review(Intent{Moves: []Move{{To: x.to}}}).Flaws[RefusedWrites]; (len(got) > 0) != x.want {
 			t.Errorf("%+v: %v", x, got)
 		}
@@ -132,7 +133,8 @@ func TestReviewSaysWhenARackIsGivenUp(t *testing.T) {
 			c.Brokers = append(c.Brokers, Broker{ID: int32(i + 1), Rack: string(rack)})
 		}
 		c.Brokers[2].Role = Leaving
-		if flaws := c.Review(Intent{Moves: []Move{{To: []int32{1, 2}}}}).Flaws; len(flaws) != want || len(flaws[LostRack]) != want {
+		flaws := c.Review(Intent{Moves: []Move{{To: []int32{1, 2}}}}).Flaws
+		if len(flaws) != want || len(flaws[LostRack]) != want {
 			t.Errorf("%s: %v", racks, flaws)
 		}
 	}
@@ -158,20 +160,23 @@ func TestReviewFindsTheRateThatApplies(t *testing.T) {
 			Defaults: both("5"), Brokers: map[int32]BrokerConfigs{1: {Own: both("999")}, 2: {Own: both("999")}},
 		}, asked: 100, want: 999, overrides: 2},
 		"an ignored default": {Throttles: Throttles{
-			Defaults: both("5"), Brokers: map[int32]BrokerConfigs{1: {IgnoresDefaults: true}, 2: {IgnoresDefaults: true}},
+			Defaults: both("5"),
+			Brokers:  map[int32]BrokerConfigs{1: {IgnoresDefaults: true}, 2: {IgnoresDefaults: true}},
 		}, asked: 100, want: 100},
 		"a file": {Throttles: Throttles{Brokers: map[int32]BrokerConfigs{1: {File: both("5")}}},
 			asked: 100, want: 100, replaced: 1},
 		"no throttle": {Throttles: Throttles{Defaults: both("5")}},
 		"no throttle, but the topic has one": {Throttles: Throttles{
-			Brokers: map[int32]BrokerConfigs{1: {File: both("5")}}, Topics: map[string]values{"t": {LeaderSide.ReplicasKey(): "*"}},
+			Brokers: map[int32]BrokerConfigs{1: {File: both("5")}},
+			Topics:  map[string]values{"t": {LeaderSide.ReplicasKey(): "*"}},
 		}, want: 5, overrides: 1},
 	} {
 		c, moves := newEmptying([]int64{1000}, []int64{1e6})
 		c.Throttles = x.Throttles
 		r := c.Review(Intent{Moves: moves, Rate: x.asked})
 		isTimed := x.want == 0 && r.Seconds == 0 || r.Seconds == 1000/float64(x.want)
-		if r.Slowest != x.want || r.Fastest != x.want || len(r.Overrides) != x.overrides || len(r.Replaced) != x.replaced || !isTimed {
+		if r.Slowest != x.want || r.Fastest != x.want ||
+			len(r.Overrides) != x.overrides || len(r.Replaced) != x.replaced || !isTimed {
 			t.Errorf("%s: %+v", name, r)
 		}
 	}
@@ -182,10 +187,13 @@ func TestDirRequestsAreGroupedAndAcceptAMissingReplica(t *testing.T) {
 	requests := NewDirRequests(map[Replica]string{
 		at("t", 0, 1): "/b", at("t", 1, 1): "/a", at("t", 2, 1): "/a", at("u", 0, 1): "/a", at("t", 0, 2): "/a",
 	})
-	if dirs := requests[0].Request.Dirs; len(requests) != 2 || len(dirs) != 2 || len(dirs[0].Topics[0].Partitions) != 2 {
+	dirs := requests[0].Request.Dirs
+	if len(requests) != 2 || len(dirs) != 2 || len(dirs[0].Topics[0].Partitions) != 2 {
 		t.Fatalf("%+v", requests)
 	}
-	for code, isAccepted := range map[int16]bool{0: true, kerr.ReplicaNotAvailable.Code: true, kerr.LogDirNotFound.Code: false} {
+	for code, isAccepted := range map[int16]bool{
+		0: true, kerr.ReplicaNotAvailable.Code: true, kerr.LogDirNotFound.Code: false,
+	} {
 		res := &kmsg.AlterReplicaLogDirsResponse{Topics: []kmsg.AlterReplicaLogDirsResponseTopic{
 			{Partitions: []kmsg.AlterReplicaLogDirsResponseTopicPartition{{ErrorCode: code}}},
 		}}

@@ -33,7 +33,8 @@ func listDisks(res *kmsg.DescribeLogDirsResponse, toleratedError int16) (disks [
 		if dir.ErrorCode != 0 && dir.ErrorCode != toleratedError {
 			continue
 		}
-		d := Disk{Path: dir.Dir, Free: unlimited, Cordoned: dir.IsCordoned, Logs: map[ID]int64{}, Copies: map[ID]int64{}}
+		d := Disk{Path: dir.Dir, Free: unlimited, Cordoned: dir.IsCordoned}
+		d.Logs, d.Copies = map[ID]int64{}, map[ID]int64{}
 		if dir.TotalBytes > 0 {
 			d.Free = min(max(dir.UsableBytes, 0), unlimited)
 		}
@@ -66,8 +67,8 @@ func (c *Cluster) Measure(dirs map[int32]*kmsg.DescribeLogDirsResponse) {
 	c.SetRates()
 }
 
-// SetDisks fills in sizes and space, and closes the brokers none of whose disks accepts replicas. A broker without an entry is
-// taken to have space.
+// SetDisks fills in sizes and space, and closes the brokers none of whose disks accepts replicas. A broker without
+// an entry is taken to have space.
 func (c *Cluster) SetDisks(disks map[int32][]Disk) {
 	c.Disks = disks
 	for i := range c.Partitions {
@@ -194,7 +195,8 @@ func (t transfer) listFlows(to int32) []Flow {
 	return []Flow{{t.leader, LeaderSide}, {to, FollowerSide}}
 }
 
-// listTransfers returns what each broker has yet to copy for the running moves and the intended ones, which replace them.
+// listTransfers returns what each broker has yet to copy for the running moves and the intended ones, which
+// replace them.
 func (c *Cluster) listTransfers(in Intent) map[int32][]transfer {
 	targets, dirs, pending := targetsOf(in.Moves), in.Dirs, map[int32][]transfer{}
 	for _, p := range c.Partitions {

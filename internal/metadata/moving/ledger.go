@@ -159,14 +159,15 @@ func (l Ledger) Empty() bool { return len(l.Copies)+len(l.Disks)+len(l.rates) ==
 // Default returns a cluster-wide rate as text, or "" if there is none.
 func (l Ledger) Default(limit Limit) string { return l.defaults[limit.Key()] }
 
-// Brokers returns the brokers whose own rates have been replaced.
+// Brokers returns the brokers whose own rates have been set or replaced, in order.
 func (l Ledger) Brokers() (ids []int32) {
 	for _, r := range l.rates {
 		if r.broker != "" {
 			ids = append(ids, int32(parse(r.broker)))
 		}
 	}
-	return ids
+	slices.Sort(ids)
+	return slices.Compact(ids)
 }
 
 // HasSet reports whether a rate is that of weir move or of the balancing run.
