@@ -193,6 +193,9 @@ func (c *Cluster) relieveDisks(group []shortDisk) []Cure {
 	if spare(first.Dir)+cancellable <= 0 || first.forecast.FullInMs > 0 && cancellable+first.need == 0 {
 		fixes = append(fixes, c.freeSpace(first)...)
 	}
+	if !first.broker.Alive() { // a full disk can fence its broker, and a rebalance needs them all
+		return append(fixes, Cure{What: "make room: enlarge the disk"})
+	}
 	return append(fixes, Cure{What: "make room: enlarge the disk, or move replicas to other brokers (weir rebalance)"})
 }
 

@@ -104,3 +104,13 @@ func TestMoveThatStopsWritesIsNotBlamedOnItsBrokers(t *testing.T) {
 		t.Errorf("with an old replica missing too: %s", found)
 	}
 }
+
+func TestRebalanceIsNotSuggestedForAFencedBroker(t *testing.T) {
+	for state, want := range map[admin.BrokerState]bool{admin.Up: true, admin.Down: false} {
+		c := withMove(2000, 990)
+		c.Brokers[3].State = state
+		if fixes := fmt.Sprint(c.relieveDisks(c.listShortDisks())); strings.Contains(fixes, "weir rebalance") != want {
+			t.Errorf("in state %v: %s", state, fixes)
+		}
+	}
+}
