@@ -271,7 +271,8 @@ func TestSilentBrokersMovesStayListed(t *testing.T) {
 		l, err := List(c.Ctx, c.Client)
 		c.Expect(err, "")
 		expectText(c, []string{l.ExplainGaps()}, "no response from broker 2")
-		if len(l.Moves) != 2 || l.Moves[0].Problem != "broker 2 is down" || l.Moves[0].ToDir != "/b" {
+		if len(l.Moves) != 2 || l.Moves[0].ToDir != "/b" ||
+			l.Moves[0].Problem != "broker 2 is down or fenced (weir doctor shows why)" {
 			t.Fatalf("%+v", l)
 		}
 		c.Expect(Cancel(c.Ctx, c.Client, l.Moves), "it goes on when the broker returns")
@@ -363,6 +364,17 @@ func TestETALeavesOutTheBurstAtTheStartOfAThrottle(t *testing.T) {
 	}
 	if text := measure(22, 700); !strings.Contains(text, "10 B/s, ETA 30s") {
 		t.Error(text)
+	}
+}
+
+func TestReplicaGetsAMomentToOpen(t *testing.T) {
+	var w Watch
+	for _, age := range []time.Duration{0, lagTimeout - 1, lagTimeout} {
+		moves := []Running{{Problem: "broker 3 " + notOpened}}
+		w.Check(time.Unix(1, 0).Add(age), moves)
+		if isNamed := moves[0].Problem != ""; isNamed != (age == lagTimeout) {
+			t.Errorf("after %v: %q", age, moves[0].Problem)
+		}
 	}
 }
 

@@ -17,6 +17,9 @@ import (
 // byMove is Running.StartedBy for the moves that this package has throttled.
 const byMove = "weir move"
 
+// notOpened ends the problem that every move has for a moment at its start.
+const notOpened = "has not opened the new replica"
+
 // Running is a move that has not ended.
 type Running struct {
 	client.Partition
@@ -303,7 +306,7 @@ func (s snapshot) findProblem(r Running) (problem string, isBlocked bool) {
 		awaited = r.To
 	}
 	if down := balance.Without(awaited, s.live...); len(down) > 0 {
-		return fmt.Sprintf("broker %d is down", down[0]), true
+		return fmt.Sprintf("broker %d is down or fenced (weir doctor shows why)", down[0]), true
 	}
 	for _, id := range receivers {
 		if problem := s.checkReceiver(r, id); problem != "" {
@@ -331,7 +334,7 @@ func (s snapshot) checkReceiver(r Running, broker int32) string {
 	i := slices.IndexFunc(disks, func(d balance.Disk) bool { return d.Path == dir })
 	switch {
 	case i < 0:
-		return fmt.Sprintf("broker %d has not opened the new replica", broker)
+		return fmt.Sprintf("broker %d %s", broker, notOpened)
 	case disks[i].Free == 0:
 		return fmt.Sprintf("%s of broker %d is full", dir, broker)
 	case disks[i].Free < size-copied && !r.IsUpperLimit:

@@ -184,12 +184,13 @@ func TestAMoveBelongsOnlyToARecordThatMatchesIt(t *testing.T) {
 }
 
 func TestAMoveNamesTheDeadBrokerThatItWaitsFor(t *testing.T) {
+	const isDown = "broker 8 is down or fenced (weir doctor shows why)"
 	for _, x := range []struct {
 		Running
 		want string
 	}{
-		{Running{From: ids{1, 2}, To: ids{1, 8}, Adding: ids{8}}, "broker 8 is down"},
-		{Running{From: ids{1, 2, 8}, To: ids{1, 8}}, "broker 8 is down"},
+		{Running{From: ids{1, 2}, To: ids{1, 8}, Adding: ids{8}}, isDown},
+		{Running{From: ids{1, 2, 8}, To: ids{1, 8}}, isDown},
 		{Running{From: ids{1, 2, 8}, To: ids{1, 2}}, ""},
 		{Running{From: ids{1, 8}, To: ids{2, 8}, Adding: ids{2}}, ""},
 	} {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"weir/internal/base/escape"
@@ -21,7 +22,10 @@ const (
 )
 
 // Watch finds the moves that stall without a cause that one reading shows. Its zero value is ready.
-type Watch struct{ marks map[balance.Replica]mark }
+type Watch struct {
+	marks     map[balance.Replica]mark
+	firstSeen map[balance.Replica]time.Time
+}
 
 // mark is the moment at which a move was closest to its end.
 type mark struct {
@@ -29,14 +33,19 @@ type mark struct {
 	left, copied int64
 }
 
-// Check takes a reading of the running moves, and sets the Problem of those that have stalled.
+// Check takes a reading of the running moves, and sets the Problem of those that have stalled. It clears that of
+// a move which is only starting.
 func (w *Watch) Check(now time.Time, moves []Running) {
-	marks := map[balance.Replica]mark{}
+	marks, firstSeen := map[balance.Replica]mark{}, map[balance.Replica]time.Time{}
 	for i, m := range moves {
+		key := balance.Replica{ID: m.Partition, Broker: m.Broker}
+		firstSeen[key] = cmp.Or(w.firstSeen[key], now)
+		if strings.HasSuffix(m.Problem, notOpened) && now.Sub(firstSeen[key]) < lagTimeout {
+			moves[i].Problem = ""
+		}
 		if m.Total < 0 {
 			continue
 		}
-		key := balance.Replica{ID: m.Partition, Broker: m.Broker}
 		best, isKnown := w.marks[key]
 		if left := m.Total - m.Copied; !isKnown || left < best.left || m.Copied < best.copied {
 			best = mark{now, left, m.Copied}
@@ -46,7 +55,7 @@ func (w *Watch) Check(now time.Time, moves []Running) {
 			moves[i].Problem = explainStall(m, m.Copied > best.copied, idle.Round(time.Second))
 		}
 	}
-	w.marks = marks
+	w.marks, w.firstSeen = marks, firstSeen
 }
 
 func explainStall(m Running, isCopying bool, idle time.Duration) string {

@@ -117,7 +117,8 @@ func (p Proposal) setGoal(leaving []int32, loads map[int32]balance.Load, live []
 	}
 	for id := range loads {
 		if !slices.Contains(live, id) {
-			return 0, cli.Failf("broker %d is down: start it, or run weir decommission %d", id, id)
+			return 0, cli.Failf("broker %d is down or fenced (weir doctor shows why): "+
+				"bring it back, or run weir decommission %[1]d", id)
 		}
 	}
 	return balance.Even, checkEvenOut(loads, c.Drained)
