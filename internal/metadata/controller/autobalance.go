@@ -44,6 +44,8 @@ type balancer struct {
 	status   BalancerStatus
 	warned   string
 
+	isPlanFresh bool // no batch of the plan has started, so its review still holds
+
 	progress progress
 	traffic  *trafficSample // nil unless a plan is due
 
@@ -129,6 +131,9 @@ func (c *Core) autoBalance(nowMs int64, d *image.Delta, res *Result) {
 	b.status.Remaining = len(b.journal.Moves)
 	for _, batch := range b.batches {
 		b.status.Remaining += len(batch)
+	}
+	if b.survey != nil {
+		b.status.Remaining += len(b.survey.batch)
 	}
 	busy, next := running[balance.EveningOut], b.nextReplacements()
 	idle, mayPlan := !busy && len(b.batches) == 0, b.o.Enabled && nowMs >= b.retryMs
@@ -290,12 +295,32 @@ func (b *balanceStep) startBatch() {
 	b.startMoves(moves)
 }
 
+// startMoves has all batches but a plan's first reviewed again, because the plan may be hours old. Disks fill meanwhile,
+// topics change, and a broker that restarts forgets which disks were chosen.
 func (b *balanceStep) startMoves(moves []balance.Move) {
+	if b.isPlanFresh {
+		b.isPlanFresh = false
+		b.beginMoves(moves)
+		return
+	}
+	if moves = b.keepStartable(moves); len(moves) > 0 {
+		b.survey = b.newSurvey(false)
+		b.survey.batch = moves
+		b.res.Survey = b.survey
+	}
+}
+
+func (b *balanceStep) keepStartable(moves []balance.Move) []balance.Move {
 	img := b.d.Image()
-	moves = slices.DeleteFunc(moves, func(m balance.Move) bool {
+	return slices.DeleteFunc(moves, func(m balance.Move) bool {
 		_, _, state := findPartition(img, m.ID)
 		return !m.CanStart(state)
 	})
+}
+
+func (b *balanceStep) beginMoves(moves []balance.Move) {
+	img := b.d.Image()
+	moves = b.keepStartable(moves)
 	b.edit(b.journal.Throttle(b.defaults(), b.o.Rate))
 	b.edit(balance.Begin(moves, b.topicConfigs))
 	for _, m := range moves {

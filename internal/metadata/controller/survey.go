@@ -25,6 +25,7 @@ type Survey struct {
 	roles []balance.Broker
 	goal  balance.Goal
 	rate  int64
+	batch []balance.Move // unless empty, these are reviewed, and no plan is made
 
 	defaultMinISR string
 }
@@ -99,11 +100,26 @@ func (s *Survey) Plan(dirs map[int32]*kmsg.DescribeLogDirsResponse) (out Schedul
 		}
 	}
 	c.Measure(dirs)
-	plan, chosen := balance.NewHarmlessPlan(&c, s.goal, balance.DefaultTolerance)
+	plan, chosen := s.chooseMoves(&c)
 	out.cluster, out.plan, out.rate = &c, plan, s.rate
 	out.DirRequests = balance.NewDirRequests(chosen)
 	out.batches = balance.Batches(out.plan.Moves, s.rate)
 	return out
+}
+
+// chooseMoves returns moves that neither stop writes nor fill a disk, and the disks to request for them.
+func (s *Survey) chooseMoves(c *balance.Cluster) (balance.Plan, map[balance.Replica]string) {
+	if len(s.batch) == 0 {
+		return balance.NewHarmlessPlan(c, s.goal, balance.DefaultTolerance)
+	}
+	plan, review := balance.Plan{Moves: s.batch}, c.Review(balance.Intent{Moves: s.batch})
+	harmful := review.FindUnfit()
+	for _, id := range review.Flaws[balance.RefusedWrites] {
+		harmful[id] = true
+	}
+	plan.Drop(c, harmful)
+	maps.DeleteFunc(review.Dirs, func(r balance.Replica, _ string) bool { return harmful[r.ID] })
+	return plan, review.Dirs
 }
 
 // Planned takes the outcome of a survey, or the reason why it failed.
@@ -116,16 +132,31 @@ func (c *Core) Planned(s Step, survey *Survey, out Schedule, failure error) (res
 	if c.soft.balancer.survey = nil; b == nil || !current {
 		return res
 	}
-	b.retryMs = s.NowMs + b.o.SettleMs
-	if failure != nil {
+	switch {
+	case failure != nil:
 		b.warn("automatic balancing cannot read replica sizes; retrying: " + failure.Error())
-		return res
+		b.retryMs = s.NowMs + b.o.SettleMs
+		if len(survey.batch) > 0 { // the later batches may rely on this one
+			b.batches, b.uneven = nil, true
+		}
+	case len(survey.batch) > 0:
+		b.beginMoves(out.plan.Moves)
+		b.warnOfOmissions(out)
+	default:
+		b.adoptPlan(survey.goal, out)
+		b.warnOfOmissions(out)
 	}
+	return res
+}
+
+func (b *balanceStep) adoptPlan(goal balance.Goal, out Schedule) {
+	b.retryMs = b.nowMs + b.o.SettleMs
 	dead, plan := b.holders(brokerDead), out.plan
 	b.evacuate, b.status = len(dead) > 0, BalancerStatus{Remaining: len(plan.Moves), Stuck: len(plan.Stuck)}
-	if survey.goal == balance.Even {
+	if goal == balance.Even {
 		// Only an empty plan confirms the result: moves can be skipped or discarded.
-		b.uneven = out.degraded || len(plan.Moves) > 0 && b.rounds < maxBalanceRounds
+		isUnfinished := len(plan.Moves) > 0 || out.refusal != nil
+		b.uneven = out.degraded || isUnfinished && b.rounds < maxBalanceRounds
 		b.rounds++
 	}
 	if len(plan.Moves) == 0 {
@@ -135,15 +166,17 @@ func (c *Core) Planned(s Step, survey *Survey, out Schedule, failure error) (res
 			len(plan.Moves), plan.Copied(), dead))
 		b.edit(b.journal.Claim(balance.Controller, dead))
 		b.uneven = b.uneven || len(b.batches) > 0 // they give way
-		b.batches, b.running = out.batches, true
+		b.batches, b.running, b.isPlanFresh = out.batches, true, true
 	}
+}
+
+func (b *balanceStep) warnOfOmissions(out Schedule) {
 	if out.refusal != nil {
 		b.warn("automatic balancing leaves out the replicas whose disk it cannot choose: " + out.refusal.Error())
-	} else if len(plan.Stuck) > 0 {
+	} else if stuck := out.plan.Stuck; len(stuck) > 0 {
 		b.warn(fmt.Sprintf("automatic balancing cannot move %d partitions off dead brokers %v: %s",
-			len(plan.Stuck), dead, plan.Stuck[0].Obstacle))
+			len(stuck), b.holders(brokerDead), stuck[0].Obstacle))
 	}
-	return res
 }
 
 // maxBalanceRounds keeps the balancer from chasing sizes that change as fast as it moves replicas.
