@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	"weir/internal/base/vfs"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
@@ -89,6 +91,34 @@ func TestOwnership(t *testing.T) {
 	} {
 		var r Report
 		n.User = c.user
+		r.checkOwnership(t.Context(), n)
+		requireFindings(t, &r, c.want...)
+	}
+}
+
+func TestKafkasReadOnlySnapshotsAreUsable(t *testing.T) {
+	const snapshot = "__cluster_metadata-0/00000000000000000000-0000000000.checkpoint"
+	const segment = "__cluster_metadata-0/00000000000000000000.log"
+	const broken = "broken: files that this user cannot read and write: "
+	n := newNode(t, map[string][]byte{snapshot: nil, snapshot + ".deleted": nil, segment: nil})
+	dir := n.Config.MetadataDir + "/"
+	for _, c := range []struct {
+		file   string
+		denied uint32
+		want   []string
+	}{
+		{snapshot, unix.W_OK, nil},
+		{snapshot + ".deleted", unix.W_OK, nil},
+		{snapshot, unix.R_OK, []string{broken + dir + snapshot + ":"}},
+		{segment, unix.W_OK, []string{broken + dir + segment + ":"}},
+	} {
+		n.User.Access = func(path string, mode uint32) error {
+			if path == dir+c.file && mode&c.denied != 0 {
+				return syscall.EACCES
+			}
+			return nil
+		}
+		var r Report
 		r.checkOwnership(t.Context(), n)
 		requireFindings(t, &r, c.want...)
 	}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -61,11 +62,7 @@ func (r *Report) checkAccess(n Node, o *ownership, path string, checkOwner bool)
 		r.noteUnread(err)
 		return nil
 	}
-	mode := uint32(unix.R_OK | unix.W_OK)
-	if info.IsDir() {
-		mode |= unix.X_OK
-	}
-	if err := n.User.Access(path, mode); err != nil {
+	if err := n.User.Access(path, neededAccess(info)); err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
 			o.denied = append(o.denied, path)
 		}
@@ -80,4 +77,16 @@ func (r *Report) checkAccess(n Node, o *ownership, path string, checkOwner bool)
 	entries, err := n.FS.ReadDir(path)
 	r.noteUnread(err)
 	return entries
+}
+
+// neededAccess returns the mode of access(2) that a node needs for a file or directory.
+func neededAccess(info fs.FileInfo) uint32 {
+	switch {
+	case info.IsDir():
+		return unix.R_OK | unix.W_OK | unix.X_OK
+	case strings.Contains(info.Name(), ".checkpoint"):
+		// Kafka makes its metadata snapshots read-only, and they stay so as .checkpoint.deleted. No node changes one.
+		return unix.R_OK
+	}
+	return unix.R_OK | unix.W_OK
 }
