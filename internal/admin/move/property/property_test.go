@@ -33,17 +33,22 @@ type world struct {
 
 	needsWait bool           // a command has left its throttles to weir move wait
 	cordoned  map[int32]bool // the cordons that are the operator's to lift
-	started   map[string]int // moves by origin, over all seeds
+	started   map[string]int // requests for moves by origin, over all seeds
 }
 
 func TestMovesOfEveryOrigin(t *testing.T) {
-	started, seeds := map[string]int{}, testseed.List(t, usualSeeds)
-	for _, seed := range seeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { runSeed(t, seed, started) })
+	started, usualRuns := map[string]int{}, 0
+	for _, seed := range testseed.List(t, usualSeeds) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			if seed <= usualSeeds {
+				usualRuns++
+			}
+			runSeed(t, seed, started)
+		})
 	}
-	t.Logf("moves by origin: %v", started)
+	t.Logf("requests for moves, by origin: %v", started)
 	for _, origin := range []string{byMove, byDiskMove, byRebalance, byDecommission, bySetReplicas, byBalancer} {
-		if started[origin] == 0 && len(started) > 0 && len(seeds) >= usualSeeds {
+		if started[origin] == 0 && usualRuns == usualSeeds {
 			t.Errorf("no seed has a move by %s", origin)
 		}
 	}
