@@ -146,10 +146,27 @@ func (e *Engine) readModelOf(ctx context.Context, moves []balance.Move) (*balanc
 			asked = append(append(asked, p.Leader), m.Adding()...)
 		}
 	}
+	disks := e.readDisks(ctx, asked, nil) // only this shows the moves between disks
+	addDiskMoves(partitions, disks)
 	c := &balance.Cluster{Partitions: sortPartitions(partitions)}
 	c.Brokers, _, err = e.readBrokers(ctx)
-	c.SetDisks(e.readDisks(ctx, asked, slices.Collect(maps.Keys(partitions))))
+	c.SetDisks(disks)
 	return c, err
+}
+
+// addDiskMoves adds the other partitions that move between disks, with only those replicas.
+func addDiskMoves(partitions map[balance.ID]balance.Partition, disks map[int32][]balance.Disk) {
+	others := map[balance.ID]balance.Partition{}
+	for broker, described := range disks {
+		for _, d := range described {
+			for id := range d.Copies {
+				if _, isKnown := partitions[id]; !isKnown {
+					others[id] = balance.Partition{ID: id, Replicas: append(others[id].Replicas, broker)}
+				}
+			}
+		}
+	}
+	maps.Copy(partitions, others)
 }
 
 func sortPartitions(partitions map[balance.ID]balance.Partition) []balance.Partition {

@@ -204,11 +204,15 @@ func (c *Cluster) listTransfers(in Intent) map[int32][]transfer {
 		if !planned {
 			to = p.Target()
 		}
+		if planned || p.Reassigning() { // a replica that leaves goes on with its move between disks until then
+			to = slices.Concat(to, Without(Without(p.Replicas, p.Adding...), to...))
+		}
 		for _, id := range to {
 			r := Replica{p.ID, id}
 			now, copied := c.find(r)
-			t := transfer{ID: p.ID, leader: p.Leader, dir: cmp.Or(dirs[r], now), isIntended: planned || dirs[r] != ""}
+			t := transfer{ID: p.ID, leader: p.Leader, dir: cmp.Or(dirs[r], now)}
 			t.local = slices.Contains(p.ISR, id) || slices.Contains(p.Replicas, id) && !slices.Contains(p.Adding, id)
+			t.isIntended = planned && !t.local || dirs[r] != ""
 			if t.dir != now {
 				copied = 0
 			}
