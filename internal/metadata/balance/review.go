@@ -220,7 +220,11 @@ func NewHarmlessPlan(c *Cluster, goal Goal, tolerance float64) (Plan, map[Replic
 			held.Stalls = append(held.Stalls, Stall{p.ID, EveningOut})
 		}
 	}
-	plan := NewPlan(&held, goal, tolerance)
+	return c.DropHarmful(NewPlan(&held, goal, tolerance))
+}
+
+// DropHarmful returns a plan without the moves that would stop writes or fill a disk, and the disks to request.
+func (c *Cluster) DropHarmful(plan Plan) (Plan, map[Replica]string) {
 	review := c.Review(Intent{Moves: plan.Moves})
 	harmful := review.FindUnfit()
 	for _, id := range review.Flaws[RefusedWrites] {

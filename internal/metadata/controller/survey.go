@@ -112,14 +112,7 @@ func (s *Survey) chooseMoves(c *balance.Cluster) (balance.Plan, map[balance.Repl
 	if len(s.batch) == 0 {
 		return balance.NewHarmlessPlan(c, s.goal, balance.DefaultTolerance)
 	}
-	plan, review := balance.Plan{Moves: s.batch}, c.Review(balance.Intent{Moves: s.batch})
-	harmful := review.FindUnfit()
-	for _, id := range review.Flaws[balance.RefusedWrites] {
-		harmful[id] = true
-	}
-	plan.Drop(c, harmful)
-	maps.DeleteFunc(review.Dirs, func(r balance.Replica, _ string) bool { return harmful[r.ID] })
-	return plan, review.Dirs
+	return c.DropHarmful(balance.Plan{Moves: s.batch})
 }
 
 // Planned takes the outcome of a survey, or the reason why it failed.
