@@ -39,10 +39,13 @@ const (
 
 // RateKey is the broker key that holds the side's rate.
 func (s Side) RateKey() string {
-	if s == DiskSide {
-		return "replica.alter.log.dirs.io.max.bytes.per.second"
+	switch s {
+	case LeaderSide:
+		return "leader.replication.throttled.rate"
+	case FollowerSide:
+		return "follower.replication.throttled.rate"
 	}
-	return string(s) + ".replication.throttled.rate"
+	return "replica.alter.log.dirs.io.max.bytes.per.second"
 }
 
 // ReplicasKey is the topic key that lists the side's throttled replicas.

@@ -199,15 +199,11 @@ func (t transfer) listFlows(to int32) []Flow {
 // replace them.
 func (c *Cluster) listTransfers(in Intent) map[int32][]transfer {
 	targets, dirs, pending := targetsOf(in.Moves), in.Dirs, map[int32][]transfer{}
+	var brokers []int32
 	for _, p := range c.Partitions {
 		to, planned := targets[p.ID]
-		if !planned {
-			to = p.Target()
-		}
-		if planned || p.Reassigning() { // a replica that leaves goes on with its move between disks until then
-			to = slices.Concat(to, Without(Without(p.Replicas, p.Adding...), to...))
-		}
-		for _, id := range to {
+		brokers = appendHolders(brokers[:0], p, to)
+		for _, id := range brokers {
 			r := Replica{p.ID, id}
 			now, copied := c.find(r)
 			t := transfer{ID: p.ID, leader: p.Leader, dir: cmp.Or(dirs[r], now)}
@@ -227,6 +223,19 @@ func (c *Cluster) listTransfers(in Intent) map[int32][]transfer {
 		}
 	}
 	return pending
+}
+
+// appendHolders appends the brokers of a partition's target, which for nil is its present one, and its old replicas.
+// A replica that leaves goes on with its move between disks until then.
+func appendHolders(brokers []int32, p Partition, to []int32) []int32 {
+	brokers = append(brokers, to...)
+	for _, id := range p.Replicas {
+		isAbandoned := to != nil && slices.Contains(p.Adding, id)
+		if !isAbandoned && !slices.Contains(to, id) {
+			brokers = append(brokers, id)
+		}
+	}
+	return brokers
 }
 
 func targetsOf(moves []Move) map[ID][]int32 {
