@@ -14,12 +14,16 @@ func TestOnlyRetentionThatRunsLimitsATopicsGrowth(t *testing.T) {
 		topic config.Topic
 		want  int64
 	}{
-		"deleting":            {config.Topic{CleanupDelete: true}, whole},
-		"compacted":           {config.Topic{CleanupCompact: true}, unlimited},
-		"suspended":           {config.Topic{CleanupDelete: true, CleanupSuspended: true}, unlimited},
-		"tiered":              {config.Topic{CleanupDelete: true, RemoteStorage: true}, local},
-		"tiered, suspended":   {config.Topic{CleanupDelete: true, RemoteStorage: true, CleanupSuspended: true}, unlimited},
-		"tiered, not copying": {config.Topic{CleanupDelete: true, RemoteStorage: true, RemoteCopyDisabled: true}, whole},
+		"deleting":  {config.Topic{CleanupDelete: true}, whole},
+		"compacted": {config.Topic{CleanupCompact: true}, unlimited},
+		"suspended": {config.Topic{CleanupDelete: true, CleanupSuspended: true}, unlimited},
+		"tiered":    {config.Topic{CleanupDelete: true, RemoteStorage: true}, local},
+		"tiered, suspended": {
+			config.Topic{CleanupDelete: true, RemoteStorage: true, CleanupSuspended: true}, unlimited,
+		},
+		"tiered, not copying": {
+			config.Topic{CleanupDelete: true, RemoteStorage: true, RemoteCopyDisabled: true}, whole,
+		},
 	} {
 		c.topic.RetentionBytes, c.topic.RetentionMs = whole, whole
 		c.topic.LocalRetentionBytes, c.topic.LocalRetentionMs = local, local

@@ -4,7 +4,9 @@ import "slices"
 
 // expectsOtherEpoch reports whether a segment was written after a record of another leader epoch than was found.
 func (ld *loader) expectsOtherEpoch(found boundary) bool {
-	return slices.ContainsFunc(ld.l.boundaries.byBase[found.base], func(b boundary) bool { return b.contradicts(found) })
+	return slices.ContainsFunc(ld.l.boundaries.byBase[found.base], func(b boundary) bool {
+		return b.contradicts(found)
+	})
 }
 
 // epochsContradictBoundary reports whether an epoch begins with a segment, after another epoch than it should.

@@ -177,7 +177,9 @@ func TestAdviceConcernsTheGrowingTopicInOrderOfHarm(t *testing.T) {
 			t.Error(text)
 		}
 		if f.Cures[0].Command != limitShipper || !strings.HasPrefix(f.Cures[1].What, "make room") ||
-			slices.ContainsFunc(f.Cures[2:], func(fix Cure) bool { return !strings.HasPrefix(fix.Cost, "loses data") }) {
+			slices.ContainsFunc(f.Cures[2:], func(fix Cure) bool {
+				return !strings.HasPrefix(fix.Cost, "loses data")
+			}) {
 			t.Errorf("%+v", f.Cures)
 		}
 	}

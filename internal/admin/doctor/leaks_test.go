@@ -57,7 +57,8 @@ func encodeFirstBatch(producerID int64) []byte {
 	}
 	b.Length = int32(len(b.AppendTo(nil)) - lengthEnd)
 	raw := b.AppendTo(nil)
-	binary.BigEndian.PutUint32(raw[checksumStart:], crc32.Checksum(raw[checksumEnd:], crc32.MakeTable(crc32.Castagnoli)))
+	checksum := crc32.Checksum(raw[checksumEnd:], crc32.MakeTable(crc32.Castagnoli))
+	binary.BigEndian.PutUint32(raw[checksumStart:], checksum)
 	return raw
 }
 

@@ -88,7 +88,8 @@ func describeCreators(rows []footprint.Creator) string {
 			count(c.Partitions, "partition"), count(c.Topics, "topic")))
 	}
 	if len(parts) == 0 {
-		return "the running brokers have seen none of them created; the log of administrative changes names the creators"
+		return "the running brokers have seen none of them created; " +
+			"the log of administrative changes names the creators"
 	}
 	return "since the brokers started, most were created by " + strings.Join(parts, ", ")
 }

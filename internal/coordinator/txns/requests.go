@@ -30,7 +30,9 @@ type outcome[T any] struct {
 // ask has the partition of a transactional id take a step and waits until all that
 // the step has seen is committed. The step is taken once more, with a producer id,
 // when it wants one.
-func ask[T any](ctx context.Context, c *Coordinator, id, name string, timeout time.Duration, f step[T]) (T, *kerr.Error) {
+func ask[T any](
+	ctx context.Context, c *Coordinator, id, name string, timeout time.Duration, f step[T],
+) (T, *kerr.Error) {
 	part := c.Partition(id)
 	o := submit(ctx, c, part, name, timeout, txn.NoProducerID, f)
 	if o.err == nil && o.wantsID {

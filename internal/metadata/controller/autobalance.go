@@ -295,8 +295,8 @@ func (b *balanceStep) startBatch() {
 	b.startMoves(moves)
 }
 
-// startMoves has all batches but a plan's first reviewed again, because the plan may be hours old. Disks fill meanwhile,
-// topics change, and a broker that restarts forgets which disks were chosen.
+// startMoves has all batches but a plan's first reviewed again, because the plan may be hours old. Disks fill
+// meanwhile, topics change, and a broker that restarts forgets which disks were chosen.
 func (b *balanceStep) startMoves(moves []balance.Move) {
 	if b.isPlanFresh {
 		b.isPlanFresh = false

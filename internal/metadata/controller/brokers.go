@@ -112,7 +112,8 @@ func forgetCordon(img *image.Image, id int32, running bool) (recs []records.Vers
 		return nil, nil
 	}
 	if running {
-		const format = "unregistered broker %d seems to be running, so its %s stays and applies to any broker with its id"
+		const format = "unregistered broker %d seems to be running, so its %s stays " +
+			"and applies to any broker with its id"
 		return nil, []string{fmt.Sprintf(format, id, keyCordoned)}
 	}
 	return []records.Versioned{image.ConfigRecord(broker, keyCordoned, nil)}, nil

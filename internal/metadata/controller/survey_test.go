@@ -74,7 +74,8 @@ func (e *surveyEnv) drive(s *Survey) {
 
 func (e *surveyEnv) describeDirs(broker int32) *kmsg.DescribeLogDirsResponse {
 	res := &kmsg.DescribeLogDirsResponse{Dirs: []kmsg.DescribeLogDirsResponseDir{
-		{Dir: "/a", TotalBytes: 1 << 40, UsableBytes: e.free[0]}, {Dir: "/b", TotalBytes: 1 << 40, UsableBytes: e.free[1]},
+		{Dir: "/a", TotalBytes: 1 << 40, UsableBytes: e.free[0]},
+		{Dir: "/b", TotalBytes: 1 << 40, UsableBytes: e.free[1]},
 	}}
 	for t := range e.img.Topics() {
 		for i, p := range t.Partitions() {

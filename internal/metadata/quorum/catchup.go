@@ -111,12 +111,13 @@ func (n *Node) readViewInTurn(ctx context.Context, id int32, leader kraft.Leader
 	return view
 }
 
-// awaitImage also waits for the leader's epoch. A new leader's high watermark may be stale, but the first record of its epoch
-// follows all that was committed before.
+// awaitImage also waits for the leader's epoch. A new leader's high watermark may be stale, but the first record
+// of its epoch follows all that was committed before.
 func (n *Node) awaitImage(ctx context.Context, end int64, epoch int32) error {
 	reached := func(img *image.Image) bool { return img.Provenance.Offset >= end-1 && img.Provenance.Epoch >= epoch }
 	if img := n.images.WaitFor(ctx, reached); !reached(img) {
-		return fmt.Errorf("the metadata is applied up to offset %d of %d: %w", img.Provenance.Offset, end-1, context.Cause(ctx))
+		return fmt.Errorf("the metadata is applied up to offset %d of %d: %w",
+			img.Provenance.Offset, end-1, context.Cause(ctx))
 	}
 	return nil
 }

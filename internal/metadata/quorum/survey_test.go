@@ -32,7 +32,9 @@ func (d *unequalDisks) ask(b *image.Broker, req kmsg.Request, done func(kmsg.Res
 			{Dir: "/full", TotalBytes: 1e9, UsableBytes: 1}, {Dir: "/empty", TotalBytes: 1e9, UsableBytes: 1e9},
 		}
 		if b.ID == 11 {
-			sizes := []kmsg.DescribeLogDirsResponseDirTopicPartition{{Partition: 0, Size: 1e8}, {Partition: 1, Size: 1e8}}
+			sizes := []kmsg.DescribeLogDirsResponseDirTopicPartition{
+				{Partition: 0, Size: 1e8}, {Partition: 1, Size: 1e8},
+			}
 			res.Dirs[0].Topics = []kmsg.DescribeLogDirsResponseDirTopic{{Topic: "t", Partitions: sizes}}
 		}
 		go done(res, nil)
@@ -53,7 +55,8 @@ func (d *unequalDisks) hasStarted() bool { return d.node.Images().Image().NumRep
 
 // enableBalancing gives the active controller a core that balances, and connections to the brokers.
 func (d *unequalDisks) enableBalancing(t *testing.T) {
-	static, _, err := config.Load("test", []byte("process.roles=controller\nnode.id=1\ncontroller.listener.names=C\n"), nil)
+	const file = "process.roles=controller\nnode.id=1\ncontroller.listener.names=C\n"
+	static, _, err := config.Load("test", []byte(file), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +66,9 @@ func (d *unequalDisks) enableBalancing(t *testing.T) {
 		*n.o.Core = *controller.New(controller.Options{
 			NodeID: 1, ClusterID: cluster, SessionTimeoutMs: time.Hour.Milliseconds(), Config: NewConfigRules(static),
 			Supported: []image.FeatureRange{{Name: image.FeatureMetadata, Min: 7, Max: image.MetadataLatest}},
-			Balancer:  controller.BalancerOptions{Enabled: true, IntervalMs: 1000, SettleMs: 1000, DeadMs: -1, Rate: 1e6},
+			Balancer: controller.BalancerOptions{
+				Enabled: true, IntervalMs: 1000, SettleMs: 1000, DeadMs: -1, Rate: 1e6,
+			},
 		})
 		return n.o.Core.Activate(s)
 	}

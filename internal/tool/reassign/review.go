@@ -17,7 +17,8 @@ const reviewTimeout = 10 * time.Second
 // largeCopy takes a minute at the balancer's default throttle.
 const largeCopy = 60 * balance.DefaultRate
 
-// readModel returns the cluster as the planner sees it. If that fails, it says so and returns an empty one, and no engine.
+// readModel returns the cluster as the planner sees it. If that fails, it says so and returns an empty one,
+// and no engine.
 func (t *tool) readModel(ctx context.Context) (*balance.Cluster, *adminmove.Engine) {
 	ctx, cancel := context.WithTimeout(ctx, reviewTimeout)
 	defer cancel()

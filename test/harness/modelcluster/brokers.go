@@ -201,15 +201,17 @@ func (s *State) describeDirs(b *broker, req *kmsg.DescribeLogDirsRequest) *kmsg.
 			Dir: d.path, TotalBytes: d.capacity, UsableBytes: max(b.measureFree(d), 0), IsCordoned: s.IsCordoned(b.id),
 		}
 		for id, log := range b.logs {
-			isAsked := req.Topics == nil || slices.ContainsFunc(req.Topics, func(t kmsg.DescribeLogDirsRequestTopic) bool {
-				return t.Topic == id.Topic && slices.Contains(t.Partitions, id.Partition)
-			})
+			isAsked := req.Topics == nil ||
+				slices.ContainsFunc(req.Topics, func(t kmsg.DescribeLogDirsRequestTopic) bool {
+					return t.Topic == id.Topic && slices.Contains(t.Partitions, id.Partition)
+				})
 			for r := log; isAsked && r != nil; r = r.future {
 				if r.disk == d {
 					rows := []kmsg.DescribeLogDirsResponseDirTopicPartition{
 						{Partition: id.Partition, Size: r.bytes, IsFuture: r != log},
 					}
-					dir.Topics = append(dir.Topics, kmsg.DescribeLogDirsResponseDirTopic{Topic: id.Topic, Partitions: rows})
+					topic := kmsg.DescribeLogDirsResponseDirTopic{Topic: id.Topic, Partitions: rows}
+					dir.Topics = append(dir.Topics, topic)
 				}
 			}
 		}

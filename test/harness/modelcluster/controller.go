@@ -100,7 +100,8 @@ func (s *State) EnableBalancing() {
 
 func (s *State) step() controller.Step {
 	return controller.Step{
-		NowMs: s.nowMs, Rand: s.dice, Image: s.Image, NextOffset: s.offset, Quorum: controller.Quorum{Voters: []int32{1}},
+		NowMs: s.nowMs, Rand: s.dice, Image: s.Image, NextOffset: s.offset,
+		Quorum: controller.Quorum{Voters: []int32{1}},
 	}
 }
 
@@ -215,7 +216,9 @@ func (s *State) Start(id int32) {
 	req := kmsg.NewPtrBrokerRegistrationRequest()
 	req.Version, req.BrokerID, req.ClusterID = 4, id, clusterID
 	req.IncarnationID = uuid.UUID{0: 1, 13: byte(s.offset >> 8), 14: byte(s.offset), 15: byte(id)}
-	req.Listeners = []kmsg.BrokerRegistrationRequestListener{{Name: "PLAINTEXT", Host: fmt.Sprint("host", id), Port: 9092}}
+	req.Listeners = []kmsg.BrokerRegistrationRequestListener{
+		{Name: "PLAINTEXT", Host: fmt.Sprint("host", id), Port: 9092},
+	}
 	req.Features = []kmsg.BrokerRegistrationRequestFeature{
 		{Name: image.FeatureMetadata, MinSupportedVersion: 7, MaxSupportedVersion: image.MetadataLatest},
 	}
@@ -285,7 +288,8 @@ func (s *State) CreateTopic(name string, partitions ...Layout) bool {
 		assignment := kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: p.Replicas}
 		topic.ReplicaAssignment, sizes = append(topic.ReplicaAssignment, assignment), append(sizes, p.Bytes)
 	}
-	r := s.core.CreateTopics(s.step(), &kmsg.CreateTopicsRequest{Version: 7, Topics: []kmsg.CreateTopicsRequestTopic{topic}})
+	req := &kmsg.CreateTopicsRequest{Version: 7, Topics: []kmsg.CreateTopicsRequestTopic{topic}}
+	r := s.core.CreateTopics(s.step(), req)
 	if len(r.Records) == 0 {
 		return false
 	}
@@ -293,7 +297,9 @@ func (s *State) CreateTopic(name string, partitions ...Layout) bool {
 	for i, p := range partitions {
 		for _, id := range p.Replicas {
 			b := s.brokers[id-1]
-			b.logs[balance.ID{Topic: name, Partition: int32(i)}] = &replica{disk: b.sortDisks()[len(b.disks)-1], bytes: p.Bytes}
+			b.logs[balance.ID{Topic: name, Partition: int32(i)}] = &replica{
+				disk: b.sortDisks()[len(b.disks)-1], bytes: p.Bytes,
+			}
 		}
 	}
 	s.apply(r)

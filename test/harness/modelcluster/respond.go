@@ -73,7 +73,8 @@ func (s *State) describeTopics(asked *broker, req *kmsg.MetadataRequest) *kmsg.M
 	res.ClusterID, res.ControllerID = new(clusterID), asked.id
 	for _, b := range s.brokers {
 		if !b.isDown {
-			res.Brokers = append(res.Brokers, kmsg.MetadataResponseBroker{NodeID: b.id, Host: "127.0.0.1", Port: b.port})
+			listed := kmsg.MetadataResponseBroker{NodeID: b.id, Host: "127.0.0.1", Port: b.port}
+			res.Brokers = append(res.Brokers, listed)
 		}
 	}
 	topics := req.Topics
@@ -86,7 +87,9 @@ func (s *State) describeTopics(asked *broker, req *kmsg.MetadataRequest) *kmsg.M
 		row := kmsg.MetadataResponseTopic{Topic: named.Topic, AuthorizedOperations: allOperations}
 		if t, exists := s.Image.Topic(*named.Topic); exists {
 			for i, p := range t.Partitions() {
-				partition := kmsg.MetadataResponseTopicPartition{Partition: i, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR}
+				partition := kmsg.MetadataResponseTopicPartition{
+					Partition: i, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR,
+				}
 				row.Partitions = append(row.Partitions, partition)
 			}
 		} else {
@@ -111,7 +114,9 @@ func (s *State) describeConfigs(req *kmsg.DescribeConfigsRequest) *kmsg.Describe
 			row.ErrorCode = kerr.UnknownTopicOrPartition.Code
 		}
 		for _, e := range entries {
-			entry := kmsg.DescribeConfigsResponseResourceConfig{Name: e.Name, Value: e.Value, Source: kmsg.ConfigSource(e.Source)}
+			entry := kmsg.DescribeConfigsResponseResourceConfig{
+				Name: e.Name, Value: e.Value, Source: kmsg.ConfigSource(e.Source),
+			}
 			row.Configs = append(row.Configs, entry)
 		}
 		res.Resources = append(res.Resources, row)
@@ -144,5 +149,7 @@ func (s *State) describeTopic(name string, keys []string) []config.Entry {
 
 // keepKeys keeps all entries for nil.
 func keepKeys(entries []config.Entry, keys []string) []config.Entry {
-	return slices.DeleteFunc(entries, func(e config.Entry) bool { return keys != nil && !slices.Contains(keys, e.Name) })
+	return slices.DeleteFunc(entries, func(e config.Entry) bool {
+		return keys != nil && !slices.Contains(keys, e.Name)
+	})
 }

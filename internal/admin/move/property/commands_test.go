@@ -121,7 +121,9 @@ func (w *world) noteEnd(s *modelcluster.State, c *command, err error) {
 		s.Logf("%s was killed", c.name)
 		said = ""
 	} else {
-		lines := slices.DeleteFunc(strings.Split(said, "\n"), func(l string) bool { return strings.HasPrefix(l, "moves: ") })
+		lines := slices.DeleteFunc(strings.Split(said, "\n"), func(l string) bool {
+			return strings.HasPrefix(l, "moves: ")
+		})
 		s.Logf("%s has ended: %s", c.name, strings.Join(lines, " | "))
 	}
 	w.needsWait = w.needsWait || c.isKilled || strings.Contains(said, "weir move wait") ||
@@ -184,7 +186,8 @@ func (w *world) drawPartition() (p balance.Partition) {
 
 // decline plays an operator who accepts every warning but that of a full disk.
 func decline(r move.Review) error {
-	if i := slices.IndexFunc(r.Warnings, func(w string) bool { return strings.Contains(w, "lacks disk space") }); i >= 0 {
+	isShortage := func(w string) bool { return strings.Contains(w, "lacks disk space") }
+	if i := slices.IndexFunc(r.Warnings, isShortage); i >= 0 {
 		return errors.New("declined: " + r.Warnings[i])
 	}
 	return nil
@@ -201,7 +204,8 @@ func (w *world) moveToBroker() {
 
 func (w *world) moveToDisk() {
 	p := w.drawPartition()
-	r := move.Request{Topic: p.Topic, Partitions: []int32{p.Partition}, From: []int32{pick(w.dice, p.Replicas)}, Dir: "/d0"}
+	from := []int32{pick(w.dice, p.Replicas)}
+	r := move.Request{Topic: p.Topic, Partitions: []int32{p.Partition}, From: from, Dir: "/d0"}
 	w.Do(func(s *modelcluster.State) {
 		if s.FindDir(balance.Replica{ID: p.ID, Broker: r.From[0]}) == r.Dir {
 			r.Dir = "/d1"

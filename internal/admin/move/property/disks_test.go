@@ -25,7 +25,8 @@ func TestBatchLeavesSpaceForMoveBetweenDisks(t *testing.T) {
 			modelcluster.Run(t, o, func(c *modelcluster.Cluster) {
 				runBesideDiskMove(c, moves)
 				c.Do(func(s *modelcluster.State) {
-					if dir := s.FindDir(balance.Replica{ID: arriving.ID, Broker: 2}); dir != "/d1" || len(s.Faults) > 0 {
+					dir := s.FindDir(balance.Replica{ID: arriving.ID, Broker: 2})
+					if dir != "/d1" || len(s.Faults) > 0 {
 						c.Errorf("the new replica is in %q; faults: %q", dir, s.Faults)
 					}
 				})

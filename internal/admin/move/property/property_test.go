@@ -98,7 +98,9 @@ func (w *world) drawTopics() map[string][]modelcluster.Layout {
 		name := fmt.Sprint("t", i)
 		w.topics = append(w.topics, name)
 		for range 3 + w.dice.IntN(4) {
-			p := modelcluster.Layout{Replicas: w.drawSome(w.brokers[:3], factor), Bytes: megabyte + w.dice.Int64N(40*megabyte)}
+			p := modelcluster.Layout{
+				Replicas: w.drawSome(w.brokers[:3], factor), Bytes: megabyte + w.dice.Int64N(40*megabyte),
+			}
 			layouts[name] = append(layouts[name], p)
 		}
 	}

@@ -210,8 +210,8 @@ func judgeByPreview(path string, form ...string) func(*modelcluster.Cluster) ver
 	}
 }
 
-// judgeByDoctor follows the advice to give the topic a second replica. The doctor warns of failing writes, and leaves the
-// disks and the rate to the command that it suggests.
+// judgeByDoctor follows the advice to give the topic a second replica. The doctor warns of failing writes, and
+// leaves the disks and the rate to the command that it suggests.
 func judgeByDoctor(c *modelcluster.Cluster) verdict {
 	findings, err := doctor.Examine(c.Context(), connect(c), doctor.Options{Quick: true, SkipSlowBrokers: true})
 	if err != nil {

@@ -1,3 +1,3 @@
-// Package agreement has only a test. It shows that the commands, the console, the doctor and automatic balancing judge a
-// move alike.
+// Package agreement has only a test. It shows that the commands, the console, the doctor and automatic balancing judge
+// a move alike.
 package agreement
