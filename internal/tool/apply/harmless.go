@@ -27,7 +27,7 @@ var (
 	// harmlessField matches the fields that decide nothing about a topic or a user. A field is a path with dots.
 	harmlessField = lazy.Regexp(`^(metadata\.|status\b|spec\.(template|.*([lL]abels|annotations|[sS]elector))\b)`)
 	// decisiveField matches the exceptions.
-	decisiveField = lazy.Regexp(`\*|^metadata\.(name|\$patch|labels\.strimzi\.io/cluster|` +
+	decisiveField = lazy.Regexp(`\*|^metadata\.(name|\$patch|labels(\.strimzi\.io/cluster|\.\$patch)?|` +
 		`annotations\.strimzi\.io/(managed|pause-reconciliation))$`)
 )
 

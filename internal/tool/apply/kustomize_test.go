@@ -66,6 +66,11 @@ func TestKustomizationIsRefusedOnlyIfItMatters(t *testing.T) {
 		listed + rename + ", options: {allowNameChange: true}}]": "its patches",
 		listed + rename + ", options: {allowKindChange: true}}]": "its patches",
 
+		patch("kind: KafkaTopic", "'[{op: remove, path: /metadata/labels}]'"):                 "its patches",
+		patch("kind: KafkaTopic", "'[{op: replace, path: /metadata/labels, value: {a: b}}]'"): "its patches",
+		patch("kind: KafkaTopic", "'{metadata: {labels: null}}'"):                             "its patches",
+		patch("kind: KafkaTopic", "'{metadata: {labels: {$patch: delete}}}'"):                 "its patches",
+
 		patch("version: v2", retention):                         "",
 		patch("version: v1", retention):                         "its patches",
 		patch("labelSelector: tier=web", retention):             "",
