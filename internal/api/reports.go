@@ -14,6 +14,7 @@ import (
 	"weir/internal/base/notice"
 	"weir/internal/capacity"
 	"weir/internal/config"
+	"weir/internal/metadata/footprint"
 	"weir/internal/metadata/image"
 	"weir/internal/traffic"
 	"weir/internal/traffic/meter"
@@ -132,6 +133,14 @@ func (c *Call) DescribeTopicUse(recorder *meter.Recorder) func(*image.Topic) any
 		}
 		return use
 	}
+}
+
+// HideCreators takes the creators out of a report, unless the client may see their ids.
+func (c *Call) HideCreators(report footprint.Report) footprint.Report {
+	if !c.seesClientIDs() {
+		report.Creators = nil
+	}
+	return report
 }
 
 // seesClientIDs requires the right to list all groups, because the default id of Java's consumer contains its group.

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/capacity"
+	"weir/internal/metadata/footprint"
 	"weir/internal/network"
 	"weir/internal/protocol/software"
 	"weir/internal/protocol/wire"
@@ -149,5 +150,15 @@ func TestOnlyNodesAndToolsThatLookReadPassively(t *testing.T) {
 				t.Errorf("%s: got the kind %v, and passive: %t", name, kind, isPassive)
 			}
 		})
+	}
+}
+
+func TestCreatorsAreNamedOnlyWithBothRightsOnTheCluster(t *testing.T) {
+	r, _ := newUsedRig(t)
+	report := footprint.Report{Nodes: make([]footprint.Node, 1), Creators: []footprint.Creator{{ClientID: "till"}}}
+	for user, want := range map[string]int{"operator": 1, "auditor": 0} {
+		if got := r.callForReport(user).HideCreators(report); len(got.Creators) != want || len(got.Nodes) != 1 {
+			t.Errorf("%s got %+v", user, got)
+		}
 	}
 }

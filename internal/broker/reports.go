@@ -55,9 +55,12 @@ func (b *Broker) reports() []api.Report {
 			Key: notice.ReportKey, Doc: "What has recently held up clients or removed data on this broker.",
 			Broker: func(_ context.Context, c *api.Call) (any, error) { return c.VisibleNotices(b.notices), nil },
 		},
-		report(footprint.ReportKey, "The memory that topics take, and who created them.", func() footprint.Report {
-			return b.state.partitions.Report(b.image(), b.listVoters())
-		}),
+		{
+			Key: footprint.ReportKey, Doc: "The memory that topics take, and who created them.",
+			Broker: func(_ context.Context, c *api.Call) (any, error) {
+				return c.HideCreators(b.state.partitions.Report(b.image(), b.listVoters())), nil
+			},
+		},
 		report(tier.StoreKey, "The store of this broker's tiered storage.", func() string { return b.tiering.store }),
 		usageReport(b.tiering.usage),
 		report(software.ReportKey, "The client libraries that are connected to this broker.", b.countLibraries),

@@ -88,7 +88,7 @@ func describeCreators(rows []footprint.Creator) string {
 			count(c.Partitions, "partition"), count(c.Topics, "topic")))
 	}
 	if len(parts) == 0 {
-		return "the running brokers have seen none of them created; " +
+		return "the running brokers have seen none of them created, or you lack DESCRIBE on the cluster; " +
 			"the log of administrative changes names the creators"
 	}
 	return "since the brokers started, most were created by " + strings.Join(parts, ", ")
