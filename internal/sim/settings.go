@@ -222,4 +222,4 @@ const (
 )
 
 // smallestBatch must hold a broker's registration with all of its features.
-const smallestBatch = 450
+const smallestBatch = 500
