@@ -107,6 +107,7 @@ type Cleaner struct {
 		// setbacks counts each log's unsuccessful runs since any run last succeeded.
 		setbacks map[*storage.Log]int
 		bad      map[*storage.Log]Uncleanable
+		recent   map[*storage.Log]recentRuns
 		tables   []*keyTable // of ended runs, for the next ones; let go when there is nothing to do
 	}
 }
@@ -124,6 +125,7 @@ func New(o Options) *Cleaner {
 	}
 	c := &Cleaner{o: o, throttle: throttle{clock: o.Clock}, wake: make(chan struct{}, 1)}
 	c.mu.setbacks = map[*storage.Log]int{}
+	c.mu.recent = map[*storage.Log]recentRuns{}
 	c.mu.busy, c.mu.bad = map[*storage.Log]bool{}, map[*storage.Log]Uncleanable{}
 	return c
 }
@@ -327,9 +329,11 @@ func (c *Cleaner) do(ctx context.Context, cfg Config, j job) bool {
 		durable: func(upTo int64) error { return c.o.Checkpoints.SaveRecoveryPoint(j.p, upTo) },
 	}
 	began := c.o.Clock.Now()
+	r.nowMs -= c.findGrace(j.log, began).Milliseconds()
 	resumeRetention := j.log.PauseRetention()
 	err := r.clean()
 	r.took = c.o.Clock.Now().Sub(began)
+	c.recordRun(j.log, began, r.took)
 	if err == nil && r.end > j.backlog.dirty {
 		err = c.o.Checkpoints.SetCleaned(j.p, j.log, r.end)
 	}
@@ -428,6 +432,7 @@ func (c *Cleaner) prune(there map[*storage.Log]bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	maps.DeleteFunc(c.mu.setbacks, func(log *storage.Log, _ int) bool { return !there[log] })
+	maps.DeleteFunc(c.mu.recent, func(log *storage.Log, _ recentRuns) bool { return !there[log] })
 	for log := range c.mu.bad {
 		if !there[log] {
 			delete(c.mu.bad, log)
