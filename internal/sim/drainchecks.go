@@ -9,7 +9,7 @@ import (
 )
 
 // checkDrainRecord follows a committed config record, which the checker's image already has.
-func (w *World) checkDrainRecord(r *records.ConfigRecord) {
+func (w *World) checkDrainRecord(r *records.ConfigRecord, after *image.Image) {
 	id, isDrain := image.ParseDrainKey(r.Name)
 	if !isDrain {
 		return
@@ -27,7 +27,7 @@ func (w *World) checkDrainRecord(r *records.ConfigRecord) {
 	if !w.set.AutoDrain {
 		w.fail("broker %d is drained automatically, although %s is off", id, drain.AutomaticKey)
 	}
-	if ids := w.listDrained(drain.Automatic); len(ids) > 1 {
+	if ids := listDrainedIn(after, drain.Automatic); len(ids) > 1 {
 		w.fail("brokers %v are drained automatically at the same time", ids)
 	}
 }

@@ -83,8 +83,12 @@ func (w *World) setDrains(ids []int32) {
 }
 
 // listDrained returns the brokers that the committed metadata drains for one reason, in order.
-func (w *World) listDrained(origin drain.Origin) (ids []int32) {
-	for id, value := range sorted.All(w.check.meta.image.Drains()) {
+func (w *World) listDrained(origin drain.Origin) []int32 {
+	return listDrainedIn(w.check.meta.image, origin)
+}
+
+func listDrainedIn(img *image.Image, origin drain.Origin) (ids []int32) {
+	for id, value := range sorted.All(img.Drains()) {
 		if drain.Origin(value) == origin {
 			ids = append(ids, id)
 		}

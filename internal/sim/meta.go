@@ -20,7 +20,8 @@ import (
 type metaTruth struct {
 	batches map[int64]metaBatch // by base offset
 	next    int64
-	image   *image.Image           // after all records below next, those of an open transaction included
+	pending *image.Image           // after all records below next, those of an open transaction included
+	image   *image.Image           // without an open transaction, which the next controller may abort
 	images  map[int64]*image.Image // by offset, where no transaction is open
 	steps   []metaStep             // of an open transaction, or of a batch
 	arrived []int32                // brokers that registered in it
@@ -41,7 +42,8 @@ type metaBatch struct {
 }
 
 func newMetaTruth() metaTruth {
-	return metaTruth{batches: map[int64]metaBatch{}, image: image.New(), images: map[int64]*image.Image{}}
+	empty := image.New()
+	return metaTruth{batches: map[int64]metaBatch{}, pending: empty, image: empty, images: map[int64]*image.Image{}}
 }
 
 // metaCheck is told by one node's metadata log what is committed.
@@ -103,11 +105,12 @@ func (c *checker) metaBatch(b metalog.Batch) error {
 	m.next = b.Last + 1
 	for i, r := range b.Records {
 		at := b.Base + int64(i)
-		d := image.NewDelta(m.image)
+		d := image.NewDelta(m.pending)
 		if err := d.Replay(r); err != nil {
 			return err
 		}
-		m.image = d.Apply(image.Provenance{Offset: at, Epoch: b.Epoch, TimestampMs: b.TimestampMs})
+		m.pending = d.Apply(image.Provenance{Offset: at, Epoch: b.Epoch, TimestampMs: b.TimestampMs})
+		m.image = m.pending.Visible()
 		switch r := r.Record.(type) {
 		case *records.AbortTransactionRecord:
 			c.w.count.Transactions++
@@ -115,21 +118,21 @@ func (c *checker) metaBatch(b metalog.Batch) error {
 		case *records.RegisterBrokerRecord:
 			m.arrived = append(m.arrived, r.BrokerID)
 		case *records.ConfigRecord:
-			c.w.checkDrainRecord(r)
+			c.w.checkDrainRecord(r, m.pending)
 		case *records.ClearElrRecord:
 			for _, t := range c.parts {
-				if p := m.image.Partition(t.id); p != d.Base().Partition(t.id) {
+				if p := m.pending.Partition(t.id); p != d.Base().Partition(t.id) {
 					m.steps = append(m.steps, metaStep{t, at, p})
 				}
 			}
 		case *records.PartitionChangeRecord:
 			id := image.PartitionID{Topic: r.TopicID, Partition: r.PartitionID}
 			if t := c.byID[id]; t != nil {
-				m.steps = append(m.steps, metaStep{t, at, m.image.Partition(id)})
+				m.steps = append(m.steps, metaStep{t, at, m.pending.Partition(id)})
 			}
 		}
 	}
-	if m.image.InTransaction() {
+	if m.pending.InTransaction() {
 		return nil
 	}
 	m.images[b.Last] = m.image
