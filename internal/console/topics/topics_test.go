@@ -39,6 +39,7 @@ func TestChanges(t *testing.T) {
 	}
 	create()
 	c.Expect(c.Post("/topics/create", "name", "a.b"), "Check your input", "already exists")
+	c.Expect(c.Post("/topics/create", "name", "c", "replicas", "4"), "Check your input", "eplication factor")
 	c.Expect(c.Post("/topics/create", "name", "c", "config", "retention.ms"), "one key=value per line, not")
 	c.Expect(c.Post("/topics/create", "name", "__transaction_state"), "The brokers create __transaction_state themselves")
 	c.Expect(c.Post("/topics/configure", "name", "a.b", "key", "min.insync.replicas", "value", "2"), "No replica to spare")

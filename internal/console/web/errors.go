@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	g "maragu.dev/gomponents"
@@ -77,6 +78,17 @@ func IsDenied(err error) bool {
 		errors.Is(err, kerr.TransactionalIDAuthorizationFailed) || errors.Is(err, kerr.DelegationTokenAuthorizationFailed)
 }
 
+// inputErrors are the cluster's refusals of what a user has entered.
+var inputErrors = []error{
+	kerr.InvalidReplicationFactor, kerr.InvalidReplicaAssignment, kerr.InvalidPartitions, kerr.InvalidTopicException,
+	kerr.TopicAlreadyExists, kerr.InvalidConfig, kerr.InvalidGroupID, kerr.MessageTooLarge, kerr.InvalidRecord,
+}
+
+func isBadInput(err error) bool {
+	return errors.As(err, new(cli.Misuse)) ||
+		slices.ContainsFunc(inputErrors, func(refusal error) bool { return errors.Is(err, refusal) })
+}
+
 // describeFailedChange is describeError with a warning if it is unknown whether the change was made.
 func describeFailedChange(err error) problem {
 	p := describeError(err)
@@ -112,7 +124,7 @@ func describeError(err error) problem {
 		p.title = "The cluster refused the connection"
 	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.GroupIDNotFound), errors.Is(err, kerr.TransactionalIDNotFound):
 		p.status, p.title = http.StatusNotFound, "Not found"
-	case errors.As(err, new(cli.Misuse)):
+	case isBadInput(err):
 		p.status, p.title = http.StatusBadRequest, "Check your input"
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, new(net.Error)), errors.As(err, new(client.NoResponseError)):
 		p.status, p.title = http.StatusGatewayTimeout, "The cluster does not respond"
