@@ -21,6 +21,16 @@ func check(t *testing.T, errs ...error) {
 	}
 }
 
+// A service's user often has a home directory that cannot be created.
+func TestUnusableDirectoryNamesTheVariable(t *testing.T) {
+	home := filepath.Join(t.TempDir(), "file")
+	check(t, os.WriteFile(home, nil, 0o600))
+	err := Store{Dir: filepath.Join(home, "weir")}.Write("prod", nil)
+	if err == nil || !strings.Contains(err.Error(), "set "+DirVariable) || !strings.Contains(err.Error(), home) {
+		t.Errorf("got %v", err)
+	}
+}
+
 func TestFilesArePrivate(t *testing.T) {
 	s := Store{Dir: filepath.Join(t.TempDir(), "weir")}
 	check(t, s.Write("prod", nil), os.Chmod(filepath.Join(s.Dir, "profiles", "prod.properties"), 0o644))

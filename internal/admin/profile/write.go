@@ -19,7 +19,7 @@ func (s Store) Write(name string, settings map[string]string) error {
 		return err
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return err
+		return fmt.Errorf("%w; set %s to a directory in which this user can write", err, DirVariable)
 	}
 	if err := os.Chmod(filepath.Dir(path), 0o700); err != nil { // it may have been made by hand
 		return err
