@@ -194,7 +194,8 @@ the rest lower. A ratio is marked as noisy if the rounds of the two overlap, so 
 The two systems take turns, with the same ´server.properties´. The rows that name Java or librdkafka use those clients' default settings.
 Except at its start, Apache Kafka is warm: its JVM spends less than 5 %% of its CPU time on compiling.
 %s
-Only the sustained writes, which come from a light test client, last long enough to wait for the disk. The other loads fit in the page cache.
+Only the sustained writes, which come from a light test client, last long enough to wait for the disk.
+The other loads fit in the page cache.
 
 Apache Kafka sends records unchecked. Weir [verifies them](../internals/damage.md#detection), unless they were appended
 or verified [within about a minute](../internals/damage.md#recent-checks), as in these loads.

@@ -155,6 +155,7 @@ func TestReadOnlyRefusesEveryStep(t *testing.T) {
 func TestErrorsHaveStatusAndExplanation(t *testing.T) {
 	s := newSite(t, false)
 	denied := client.Refused(kerr.TopicAuthorizationFailed.Code, nil)
+	invalid := client.Refused(kerr.InvalidReplicationFactor.Code, nil)
 	for path, c := range map[string]struct {
 		err    error
 		status int
@@ -163,7 +164,7 @@ func TestErrorsHaveStatusAndExplanation(t *testing.T) {
 		"/denied":  {Needs(denied, "READ on topic %s", "a"), http.StatusForbidden, "needs the right READ on topic a"},
 		"/other":   {Needs(errors.New("<b>"), "READ"), http.StatusBadGateway, "&lt;b&gt;"},
 		"/missing": {kerr.UnknownTopicOrPartition, http.StatusNotFound, "Not found"},
-		"/factor":  {client.Refused(kerr.InvalidReplicationFactor.Code, nil), http.StatusBadRequest, "Check your input"},
+		"/factor":  {invalid, http.StatusBadRequest, "Check your input"},
 		"/slow":    {context.DeadlineExceeded, http.StatusGatewayTimeout, "does not respond"},
 	} {
 		s.Page(path, func(*Request) (Page, error) { return Page{}, c.err })
