@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"regexp"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -140,13 +141,18 @@ var plagues = map[string]func(t *testing.T, x *scene, id int32){
 	"a failing disk": func(t *testing.T, x *scene, id int32) {
 		since := mark(t, x.Node(id))
 		x.Node(id).Faults(t, "write *.log EIO")
-		says(t, x.Node(id), since, "offline") // its only directory: the node ends, as Apache Kafka's does
+		// It is the only directory, so the node ends, as Apache Kafka's does.
 		testnode.Until(t, testnode.Patience, "the node ends", func() error {
 			if x.Node(id).Running() {
 				return fmt.Errorf("node %d runs", id)
 			}
 			return nil
 		})
+		// The first write that fails is to a partition or to the metadata log.
+		logged := x.Node(id).LogText(t)[since:]
+		if !strings.Contains(logged, "offline") && !strings.Contains(logged, "metadata log failed") {
+			t.Fatalf("node %d ended without reporting its failed disk", id)
+		}
 		x.load.AwaitProgress(t, testnode.Patience)
 		x.Node(id).Faults(t)
 		x.Node(id).Start(t)
