@@ -138,7 +138,11 @@ func (w *World) floodAmidFaults() {
 	if !w.set.Runaway {
 		return
 	}
+	// The preparation needs progress, which the kills of new quorum leaders can prevent for any length of time.
+	isHasty := w.set.Hasty
+	w.set.Hasty = false
 	f := w.beginFlood("first")
+	w.set.Hasty = isHasty
 	w.flooding = f
 	if w.oneIn(2) {
 		w.after(w.between(500, 1200), func() {
@@ -180,6 +184,10 @@ func (w *World) floodCalmly() {
 	if !w.set.Runaway || w.err != nil {
 		return
 	}
+	// A distant follower's round trip can exceed the writers' timeout.
+	distant := w.set.Distant
+	w.set.Distant = 0
+	defer func() { w.set.Distant = distant }()
 	// A later removal would show as plenty of room for a moment, and a leader would leave the topic to a handover.
 	w.await(w.removeDeletedFlood, "the first flood's logs stay")
 	f := w.beginFlood("second")

@@ -48,6 +48,7 @@ func (c stallingClock) stall() {
 	n.logger.Info("- coordinator stalls", "partition", r.String())
 	deadline, end := w.clock.Now().Add(maxStall), r.Log().LogEnd()
 	late := func() bool { return !w.clock.Now().Before(deadline) }
+	w.after(maxStall, func() { w.touch(n) }) // a node that is stopping has no timer left to wake it
 	w.isolate(n, maxStall)
 	c.Until(func() bool { return late() || !w.check.present(*c.partition, n.id) })
 	clear(w.blocked)
