@@ -21,16 +21,22 @@ type Subscriber interface {
 // Images is the cluster as this node has applied it. It is safe for use by many
 // goroutines.
 type Images struct {
-	clock     clock.Clock
-	current   atomic.Pointer[image.Image]
-	committed func() int64 // the offset below which the metadata log is committed, -1 while unknown
+	clock   clock.Clock
+	current atomic.Pointer[image.Image]
+	log     commitSource
 
 	mu      sync.Mutex
 	changed chan struct{} // closed at the next publish; nil while nobody waits
 }
 
-func newImages(c clock.Clock, committed func() int64) *Images {
-	i := &Images{clock: c, committed: committed}
+// commitSource is the part of metalog.Log that knows what is committed.
+type commitSource interface {
+	HighWatermark() int64
+	CaughtUp(offset int64, epoch int32) bool
+}
+
+func newImages(c clock.Clock, log commitSource) *Images {
+	i := &Images{clock: c, log: log}
 	i.current.Store(image.New())
 	return i
 }
@@ -42,8 +48,9 @@ func (i *Images) Image() *image.Image { return i.current.Load() }
 // committed. False while it does not know: the images of a node that starts are
 // the past, as it is read from the log.
 func (i *Images) Current(img *image.Image) bool {
-	end := i.committed()
-	return end >= 0 && img.Provenance.Offset >= end-1
+	end, at := i.log.HighWatermark(), img.Provenance
+	// A follower's high watermark never passes its log end, so it cannot show that the follower is behind.
+	return end >= 0 && at.Offset >= end-1 && i.log.CaughtUp(at.Offset, at.Epoch)
 }
 
 // WaitFor returns the first image that satisfies ok, or the present one when ctx

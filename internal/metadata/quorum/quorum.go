@@ -126,7 +126,7 @@ func New(o Options) *Node {
 	if o.AtomicBytes == 0 {
 		o.AtomicBytes = 1 << 20
 	}
-	n := &Node{o: o, images: newImages(o.Clock, o.Log.HighWatermark), loader: image.NewLoader(image.New())}
+	n := &Node{o: o, images: newImages(o.Clock, o.Log), loader: image.NewLoader(image.New())}
 	n.lanes.turns = (*limit.Set)(nil).Register(limit.Spec{Max: maxForwarded}) // not reported: waiting here is ordinary
 	n.rounds = newRounds()
 	n.feed.wake = make(chan struct{}, 1)

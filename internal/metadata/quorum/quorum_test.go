@@ -289,7 +289,7 @@ func TestNoControllerIsAnErrorInTime(t *testing.T) {
 
 func TestWaitForEndsWithItsContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		i := newImages(clock.System{}, func() int64 { return 0 })
+		i := newImages(clock.System{}, followerLog{})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		begun := time.Now()
