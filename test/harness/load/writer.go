@@ -2,9 +2,11 @@ package load
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -30,10 +32,16 @@ func (p *producer) run() {
 		p.Client = p.load.Client
 	}
 	for p.awaitTurn() {
-		if err := p.runClient(p.load.t.Context()); err != nil {
-			p.noteError(err)
-			sleep(p.load.stopping, backoff)
+		err := p.runClient(p.load.t.Context())
+		if err == nil {
+			continue
 		}
+		if p.MayMissCoordinator && errors.Is(err, syscall.ECONNREFUSED) {
+			p.load.t.Logf("writer %d starts a new client: %v", p.id, err)
+		} else {
+			p.noteError(err)
+		}
+		sleep(p.load.stopping, backoff)
 	}
 }
 
