@@ -3,9 +3,7 @@ package sim
 import (
 	"context"
 	"fmt"
-	"io/fs"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -138,11 +136,11 @@ func (w *World) floodAmidFaults() {
 	if !w.set.Runaway {
 		return
 	}
-	// The preparation needs progress, which the kills of new quorum leaders can prevent for any length of time.
-	isHasty := w.set.Hasty
-	w.set.Hasty = false
+	// The preparation needs progress, which lost messages and kills can prevent for any length of time.
+	wasHealed := w.healed
+	w.healed = true
 	f := w.beginFlood("first")
-	w.set.Hasty = isHasty
+	w.healed = wasHealed
 	w.flooding = f
 	if w.oneIn(2) {
 		w.after(w.between(500, 1200), func() {
@@ -188,13 +186,12 @@ func (w *World) floodCalmly() {
 	distant := w.set.Distant
 	w.set.Distant = 0
 	defer func() { w.set.Distant = distant }()
-	// A later removal would show as plenty of room for a moment, and a leader would leave the topic to a handover.
-	w.await(w.removeDeletedFlood, "the first flood's logs stay")
 	f := w.beginFlood("second")
-	f.awaitWithoutOthers(func() bool { return f.runaway.refusals > 0 }, "the runaway is not refused")
+	f.ignoreOtherFiles()
+	w.await(func() bool { return f.runaway.refusals > 0 }, "the runaway is not refused")
 	until := w.clock.Now().Add(2 * lagMs * time.Millisecond)
 	written := len(f.steady.acknowledged)
-	f.awaitWithoutOthers(func() bool {
+	w.await(func() bool {
 		return w.clock.Now().After(until) && len(f.steady.acknowledged) > written+10
 	}, "the steady topic makes no progress")
 	if f.steady.refusals+f.steady.failures+f.runaway.failures > 0 {
@@ -212,52 +209,15 @@ func (w *World) floodCalmly() {
 	w.count.Events.add("runaway contained")
 }
 
-// removeDeletedFlood spares deleted logs their delay, and reports whether those of the runaway are gone.
-func (w *World) removeDeletedFlood() (isGone bool) {
-	isFlood := func(e fs.DirEntry) bool {
-		return strings.HasPrefix(e.Name(), bulkPrefix+"-runaway-") && strings.HasSuffix(e.Name(), "-delete")
-	}
-	isGone = true
-	for _, n := range w.nodes {
-		if !n.up {
-			continue
-		}
-		for _, dir := range n.dirs.Dirs() {
-			dir.ExpediteDeletions()
-			entries, err := n.disk.ReadDir(dir.Path)
-			isGone = isGone && err == nil && !slices.ContainsFunc(entries, isFlood)
-		}
-	}
-	return isGone
-}
-
-// awaitWithoutOthers gives back the room that the run's other topics and its metadata take meanwhile.
-func (f *flood) awaitWithoutOthers(isDone func() bool, complaint string) {
-	w := f.w
-	others := f.measureOthers()
-	succeeded := w.poll(recoveryTimeout, func() bool {
-		before := others
-		others = f.measureOthers()
-		for i, n := range w.nodes {
-			n.shortage.disk.Foreign -= others[i] - before[i]
-		}
-		return isDone()
-	})
-	if !succeeded && w.err == nil {
-		w.fail("%s: %s", complaint, w.illness())
-	}
-}
-
-// measureOthers returns for each node the bytes outside the flood's logs.
-func (f *flood) measureOthers() (used []int64) {
+// ignoreOtherFiles lets only the flood's logs change the room. On so small a disk, one compaction could take all of it.
+func (f *flood) ignoreOtherFiles() {
 	for _, n := range f.w.nodes {
-		own := &memfs.Volume{}
 		for _, dir := range n.logDirs() {
-			own.Dirs = append(own.Dirs, dir+"/"+f.runaway.topic+"-0", dir+"/"+f.steady.topic+"-0")
+			folders := []string{dir + "/" + f.runaway.topic + "-0", dir + "/" + f.steady.topic + "-0"}
+			n.shortage.disk.Counted = append(n.shortage.disk.Counted, folders...)
 		}
-		used = append(used, n.disk.Room(own)-n.disk.Room(&memfs.Volume{Dirs: n.logDirs()}))
 	}
-	return used
+	f.leaveRoom(crampedBytes / 20)
 }
 
 // requireAllRecords compares the leader's log with what was acknowledged.

@@ -15,7 +15,8 @@ const inodeBytes = 64
 type Volume struct {
 	Dirs     []string
 	Capacity int64
-	Foreign  int64 // bytes that other programs use
+	Foreign  int64    // bytes that other programs use
+	Counted  []string // unless empty, only these folders below Dirs take up room
 }
 
 // Room returns the free bytes of a volume. It is negative if a power cut has brought back more files than fit.
@@ -23,7 +24,11 @@ func (f *FS) Room(v *Volume) int64 {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	room := v.Capacity - v.Foreign
-	for _, dir := range v.Dirs {
+	counted := v.Counted
+	if len(counted) == 0 {
+		counted = v.Dirs
+	}
+	for _, dir := range counted {
 		if n, err := f.walkLocked(split(dir)); err == nil { // a missing directory uses nothing
 			room -= n.measure()
 		}
