@@ -116,7 +116,10 @@ func startLoad(t *testing.T, c *testnode.Cluster) upgradeLoad {
 	l := load.Start(t, load.Config{
 		Topic: loadTopic, Partitions: loadPartitions, Interval: time.Millisecond, Patience: stepTimeout,
 		Client:  c.Client(t, kgo.MetadataMinAge(100*time.Millisecond), kgo.StopProducerOnDataLossDetected()).Opts(),
-		Writers: []load.Writer{{Sync: true}, {TransactionalID: "transactional", AbortEvery: 2, MayMissCoordinator: true}},
+		Writers: []load.Writer{
+			{Sync: true},
+			{TransactionalID: "transactional", AbortEvery: 2, MayMissCoordinator: true},
+		},
 	})
 	commits := kgo.AutoCommitInterval(100 * time.Millisecond)
 	refresh := kgo.MetadataMaxAge(time.Second) // see the faults in docs/reference/client-libraries.md
