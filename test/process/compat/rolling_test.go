@@ -115,7 +115,7 @@ type upgradeLoad struct {
 func startLoad(t *testing.T, c *testnode.Cluster) upgradeLoad {
 	l := load.Start(t, load.Config{
 		Topic: loadTopic, Partitions: loadPartitions, Interval: time.Millisecond, Patience: stepTimeout,
-		Client:  c.Client(t, kgo.MetadataMinAge(100*time.Millisecond), kgo.StopProducerOnDataLossDetected()).Opts(),
+		Client: c.Client(t, kgo.MetadataMinAge(100*time.Millisecond), kgo.StopProducerOnDataLossDetected()).Opts(),
 		Writers: []load.Writer{
 			{Sync: true},
 			{TransactionalID: "transactional", AbortEvery: 2, MayMissCoordinator: true},
