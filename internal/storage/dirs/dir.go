@@ -43,6 +43,8 @@ type Dir struct {
 	reserveFailed atomic.Bool   // a failure of the reserve was logged, and lasts
 	free, total   atomic.Uint64 // see RecordSpace
 
+	consumed consumedMark
+
 	// writeMu is held while a checkpoint or the inventory is written. It guards the fields that describe those files.
 	writeMu    sync.Mutex
 	onDisk     map[string]checkpoint.Offsets // by file name

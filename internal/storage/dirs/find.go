@@ -122,6 +122,11 @@ func (l *loading) find() error {
 	if err := l.scan(); err != nil {
 		return err
 	}
+	if l.lacksFolder() {
+		if err := d.consumeFlushMark(); err != nil {
+			return err
+		}
+	}
 	l.queue = slices.Clone(l.found)
 	l.cleaned, _ = l.readOffsets(checkpoint.CleanerOffsetFile, "compaction starts again")
 	d.mu.Lock()

@@ -236,6 +236,11 @@ func (l *loading) openAndEnter(f found, past storage.Evidence, progress func(sto
 	if err != nil {
 		return err
 	}
+	if log.LogEnd() < max(past.RecoveryPoint, past.HighWatermark) {
+		if err := l.dir.consumeFlushMark(); err != nil {
+			return giveUp(log, err)
+		}
+	}
 	if log.RecoveryPoint() > past.RecoveryPoint {
 		l.pointsBehind.Store(true)
 	}

@@ -1,0 +1,63 @@
+package dirs
+
+import (
+	"os"
+	"testing"
+
+	"weir/internal/protocol/uuid"
+)
+
+// The first start may end before it registers, and it overwrites the checkpoints that show what is missing.
+func TestFlushMarkDoesNotOutliveTheEvidenceOfALoss(t *testing.T) {
+	for name, c := range map[string]struct {
+		damage     func(n *node) error
+		wantSecond bool
+	}{
+		"nothing is lost":  {func(*node) error { return nil }, true},
+		"a folder is gone": {func(n *node) error { return n.disk.RemoveAll("/b/t-1") }, false},
+		"a log is emptied": {func(n *node) error {
+			f, err := n.disk.Open("/b/t-1/00000000000000000000.log", os.O_WRONLY|os.O_TRUNC, 0)
+			if err != nil {
+				return err
+			}
+			return f.Close()
+		}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := newNode(t)
+			n.runInEpoch7()
+			l, d := n.set.Log(tp("t", 1))
+			l.SetHighWatermark(l.LogEnd())
+			noError(t, d.WriteHighWatermarks())
+			n.set.MarkFlushed(7)
+			noError(t, n.disk.SyncVolume("/b"))
+			startAfterPowerCut := func(damage func(*node) error) bool {
+				noError(t, n.set.Crash())
+				n.disk = n.disk.Crash(nil)
+				noError(t, damage(n))
+				o := n.options()
+				o.FS = n.disk
+				return n.startWith(o).WasFlushed(7, []uuid.UUID{idOfA, idOfB})
+			}
+			// The missing log may have been deleted on purpose, which only the broker can tell.
+			if !startAfterPowerCut(c.damage) {
+				t.Error("the first start has no mark")
+			}
+			if got := startAfterPowerCut(func(*node) error { return nil }); got != c.wantSecond {
+				t.Errorf("the second start has the mark: %t", got)
+			}
+		})
+	}
+}
+
+func TestConsumedFlushMarkCanBeRevoked(t *testing.T) {
+	n := newNode(t)
+	n.runInEpoch7()
+	n.set.MarkFlushed(7)
+	d := n.set.Dirs()[0]
+	noError(t, d.consumeFlushMark())
+	d.UnmarkFlushed()
+	if text := d.readFlushMarkLocked(); text != "" {
+		t.Errorf("the mark is still %q", text)
+	}
+}
