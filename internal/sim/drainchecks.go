@@ -8,7 +8,7 @@ import (
 	"weir/internal/protocol/records"
 )
 
-// checkDrainRecord follows a committed config record, which the checker's image already has.
+// checkDrainRecord follows a committed config record. The image already has it, even in an open transaction.
 func (w *World) checkDrainRecord(r *records.ConfigRecord, after *image.Image) {
 	id, isDrain := image.ParseDrainKey(r.Name)
 	if !isDrain {
