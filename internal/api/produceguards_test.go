@@ -142,11 +142,10 @@ func newLossRig(t *testing.T, nextProducerID int64) *rig {
 		t.Fatal(err)
 	}
 	r.change(records.Versioned{Record: &records.ProducerIdsRecord{NextProducerID: nextProducerID}})
-	never := func(image.PartitionID) bool { return false }
 	for _, leader := range []int32{image.NoLeader, 1} {
 		c := records.NewPartitionChangeRecord()
 		c.TopicID, c.PartitionID, c.Leader, c.LeaderRecoveryState = rigTopic, 0, leader, 1
-		r.change(r.images.Image().WithLosses([]records.Versioned{{Record: &c}}, 0, never)...)
+		r.change(r.images.Image().WithLosses([]records.Versioned{{Record: &c}}, 0)...)
 	}
 	assignment := isr.Assignment{Replicas: []int32{1, 2}, ISR: []int32{1}, LeaderEpoch: 6, PartitionEpoch: 6}
 	r.replica(0).Lead(assignment, r.clock.Now())

@@ -26,7 +26,7 @@ func TestProducerContinuesAfterLostBatches(t *testing.T) {
 		for _, leader := range []int32{image.NoLeader, 1} {
 			c := records.NewPartitionChangeRecord()
 			c.TopicID, c.PartitionID, c.Leader, c.LeaderRecoveryState = rigTopic, 0, leader, 1
-			r.change(r.images.Image().WithLosses([]records.Versioned{{Record: &c}}, 0, func(image.PartitionID) bool { return false })...)
+			r.change(r.images.Image().WithLosses([]records.Versioned{{Record: &c}}, 0)...)
 		}
 		replica.Lead(isr.Assignment{Replicas: []int32{1, 2}, ISR: []int32{1}, LeaderEpoch: 6, PartitionEpoch: 6}, r.clock.Now())
 		for i, sequence := range []int32{6, 5, 6, 5, 6} {

@@ -72,14 +72,10 @@ func (b *workBatch) reportLoss(r *partition.Replica, p *image.Partition, had sho
 // The metadata does not say whether records were missing, so it is recalled as a doubt.
 func (b *workBatch) recallLoss(img *image.Image, r *partition.Replica) {
 	losses := img.Losses(replicaKey(r))
-	if len(losses) == 0 {
+	if len(losses) == 0 || r.Log().FlushesEveryRecord() {
 		return
 	}
-	last, earlier := losses.Last(), losses[:len(losses)-1]
-	durable := last.NextProducerID == earlier.Last().NextProducerID // see image.WithLosses
-	if durable && r.Log().FlushesEveryRecord() {
-		return
-	}
+	last := losses.Last()
 	notice.Recall(b.o.Logger, notice.TailUnverified, r.Topic(), time.UnixMilli(last.TimeMs),
 		"partition", r.String(), "leader_epoch", last.Epoch)
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"weir/internal/base/notice"
-	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 )
 
@@ -14,13 +13,11 @@ func TestLaterLeaderRecallsAStoredLossForADay(t *testing.T) {
 	for name, c := range map[string]struct {
 		age      time.Duration
 		interval string
-		durable  bool
 		want     int
 	}{
-		"recent":                 {time.Hour, "100", false, 1},
-		"expired":                {25 * time.Hour, "100", false, 0},
-		"flushed":                {time.Hour, "1", true, 0},
-		"flushed only afterward": {time.Hour, "1", false, 1},
+		"recent":  {time.Hour, "100", 1},
+		"expired": {25 * time.Hour, "100", 0},
+		"flushed": {time.Hour, "1", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			e := newEnv(t)
@@ -34,8 +31,7 @@ func TestLaterLeaderRecallsAStoredLossForADay(t *testing.T) {
 				return &r
 			}
 			election, at := []records.Versioned{{Record: elect(2, 1)}}, e.clock.Now().Add(-c.age)
-			durable := func(image.PartitionID) bool { return c.durable }
-			for _, v := range e.img.WithLosses(election, at.UnixMilli(), durable) {
+			for _, v := range e.img.WithLosses(election, at.UnixMilli()) {
 				e.replay(v.Record)
 			}
 			e.replay(elect(self, 0))

@@ -131,11 +131,6 @@ func (c *checker) noteLoss(t *truth, l loss) {
 func (w *World) awaitClients() {
 	if w.set.Workers {
 		w.await(w.workersResumed, "a transactional id or a partition of the input gets no transaction through")
-		for _, t := range w.check.parts {
-			if below := w.check.meta.image.Losses(t.id).Last().NextProducerID; below > 0 && w.set.Flushed && !t.wild && !w.set.Damage {
-				w.fail("%s retires the producer ids below %d, although every record was flushed", t.name, below)
-			}
-		}
 	}
 	if w.set.Shares {
 		w.await(w.check.shares.resumed, "the share group gets no new records")

@@ -26,7 +26,7 @@ import (
 func (r *rig) lose(topic string, id uuid.UUID) {
 	d := image.NewDelta(r.groups.image())
 	replay := func(m records.Metadata) {
-		for _, v := range d.Image().WithLosses([]records.Versioned{{Record: m}}, time.Now().UnixMilli(), func(image.PartitionID) bool { return false }) {
+		for _, v := range d.Image().WithLosses([]records.Versioned{{Record: m}}, time.Now().UnixMilli()) {
 			if err := d.Replay(v); err != nil {
 				r.Fatal(err)
 			}

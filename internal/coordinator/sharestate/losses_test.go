@@ -30,7 +30,7 @@ func newLossRig(t *testing.T) *lossRig {
 
 func (r *lossRig) replay(m records.Metadata) {
 	d := image.NewDelta(r.step.Image)
-	for _, v := range r.step.Image.WithLosses([]records.Versioned{{Record: m}}, 2000, func(image.PartitionID) bool { return false }) {
+	for _, v := range r.step.Image.WithLosses([]records.Versioned{{Record: m}}, 2000) {
 		if err := d.Replay(v); err != nil {
 			r.Fatal(err)
 		}

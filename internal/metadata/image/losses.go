@@ -114,8 +114,8 @@ func (d *Delta) AddsLoss(topic uuid.UUID) bool {
 }
 
 // WithLosses returns a controller's records, preceded by a loss for each election among them that leaves its leader recovering.
-// A loss of a durable partition retires no producer ids, because no producer has lost a record there.
-func (i *Image) WithLosses(recs []records.Versioned, nowMs int64, durable func(PartitionID) bool) []records.Versioned {
+// Flushed topics get one too, because the disks that held their newest records may have been replaced.
+func (i *Image) WithLosses(recs []records.Versioned, nowMs int64) []records.Versioned {
 	if i.latestMs > nowMs { // a machine without a battery for its clock returns from a power cut in the past
 		nowMs = i.latestMs + idleWriteMs
 	}
@@ -132,7 +132,7 @@ func (i *Image) WithLosses(recs []records.Versioned, nowMs int64, durable func(P
 			loss := Loss{Epoch: p.LeaderEpoch + 1, TimeMs: earlier.Stamp(nowMs), NextProducerID: i.NextProducerID()}
 			// A recovering leader takes no writes, so a clean election in its place loses nothing further.
 			clean := slices.Contains(p.ISR, r.Leader) || slices.Contains(p.ELR, r.Leader)
-			if durable(id) || p.Recovering && clean && len(earlier) > 0 {
+			if p.Recovering && clean && len(earlier) > 0 {
 				loss.NextProducerID = earlier.Last().NextProducerID
 			}
 			out = append(out, encodeLosses(id, slices.Concat(earlier[max(len(earlier)+1-maxLosses, 0):], Losses{loss})))

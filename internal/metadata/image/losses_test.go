@@ -23,16 +23,16 @@ func applyAt(t *testing.T, img *Image, ms int64, recs ...records.Versioned) *Ima
 func TestLossesAreKeptUntilTheirTopicIsDeleted(t *testing.T) {
 	img := applyAt(t, manyPartitions(t, 1, 2), 0, records.Versioned{Record: &records.ProducerIdsRecord{NextProducerID: 3000}})
 	id, clean := electionOf(img, -1)
-	if img = applyAt(t, img, 0, img.WithLosses(clean, 1, notDurable)...); img.HasLosses() {
+	if img = applyAt(t, img, 0, img.WithLosses(clean, 1)...); img.HasLosses() {
 		t.Fatal("a clean election is a loss")
 	}
 	for ms := range int64(maxLosses + 3) {
 		_, unclean := electionOf(img, 1)
-		recs, before := img.WithLosses(unclean, 10*ms, notDurable), img.Losses(id).Last()
+		recs, before := img.WithLosses(unclean, 10*ms), img.Losses(id).Last()
 		if img = applyAt(t, img, 0, recs[0]); img.Losses(id).Last() != before {
 			t.Fatal("a loss shows before its election")
 		}
-		img = applyAt(t, img, 0, img.WithLosses(unclean, 10*ms, notDurable)...) // by the next controller
+		img = applyAt(t, img, 0, img.WithLosses(unclean, 10*ms)...) // by the next controller
 		if got, want := img.Losses(id), (Loss{img.Partition(id).LeaderEpoch, 10 * ms, 3000}); got.Last() != want || len(got) != min(int(ms)+1, maxLosses) {
 			t.Fatalf("got %v, want a list that ends with %v", got, want)
 		}
@@ -50,7 +50,7 @@ func TestLossesAreKeptUntilTheirTopicIsDeleted(t *testing.T) {
 func TestLossFollowsEarlierCommitsWhenTheClockWentBack(t *testing.T) {
 	img := applyAt(t, applyAt(t, manyPartitions(t, 1, 1), 90_000), 5000)
 	id, unclean := electionOf(img, 1)
-	losses := applyAt(t, img, 5000, img.WithLosses(unclean, 5000, notDurable)...).Losses(id)
+	losses := applyAt(t, img, 5000, img.WithLosses(unclean, 5000)...).Losses(id)
 	if len(losses.Since(90_400)) != 1 || len(losses.Since(losses.Stamp(5001))) != 0 {
 		t.Errorf("%v does not separate the commits before and after it", losses)
 	}
@@ -68,14 +68,4 @@ func FuzzLosses(f *testing.F) {
 			t.Errorf("%v %v became %v %v", id, losses, again, same)
 		}
 	})
-}
-
-func notDurable(PartitionID) bool { return false }
-
-func TestLossOfADurablePartitionRetiresNoProducer(t *testing.T) {
-	img := applyAt(t, manyPartitions(t, 1, 1), 0, records.Versioned{Record: &records.ProducerIdsRecord{NextProducerID: 3000}})
-	id, unclean := electionOf(img, 1)
-	if img = applyAt(t, img, 0, img.WithLosses(unclean, 1, func(PartitionID) bool { return true })...); len(img.Losses(id)) != 1 || img.RetiredBelow() != 0 {
-		t.Errorf("got %v", img.Losses(id))
-	}
 }

@@ -164,7 +164,7 @@ func (n *Node) write(f step) statemachine.Write[*image.Image, records.Versioned]
 		if n.o.Log.DiskFull() && !slices.ContainsFunc(r.Records, changesState) {
 			r.Records = nil // the reserve is for records that free space
 		}
-		r.Records = v.State.WithLosses(r.Records, v.Now.UnixMilli(), n.o.Core.Durable(v.State, &r))
+		r.Records = v.State.WithLosses(r.Records, v.Now.UnixMilli())
 		size, err := encodedSize(r.Records)
 		if err == nil && r.Response != nil {
 			err = checkReplay(v.State, r.Records)
