@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"weir/internal/base/rng"
 	"weir/internal/metadata/balance"
@@ -30,11 +29,6 @@ func (w *World) replaceBroker() {
 	n := w.node(voters + 1)
 	filled := func() bool { return w.check.meta.image.NumReplicasOn(n.id) > 0 && !w.balancing() && w.fullISRs() }
 	emptied := func() bool { return w.check.meta.image.NumReplicasOn(n.id) == 0 && !w.balancing() }
-	if w.set.Runaway && w.check.meta.image.NumReplicasOn(n.id) == 0 {
-		// A plan during a flood leaves out the moves that would fill a disk, and only a broker's return causes another.
-		n.kill(false)
-		n.restartIn(2 * sessionMs * time.Millisecond)
-	}
 	w.await(filled, "balancing has not settled")
 	w.deleteLateBulk() // its only replica could not be moved off a dead broker
 	if !w.await(filled, "balancing has not settled") {

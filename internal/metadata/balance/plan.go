@@ -93,6 +93,8 @@ type Plan struct {
 	Moves []Move // in the order in which they should run: for early relief, or without traffic largest first
 	Stuck []Stuck
 
+	Postponed bool // a later plan may even out more, because this one lacked disk space or has had moves dropped
+
 	WeighsTraffic bool        // false for an idle cluster, and without a sample
 	Unsteady      bool        // the rates are too uncertain to show all but large differences
 	Hot           []Partition // each has more than a broker's share of the traffic; the busiest first
@@ -165,6 +167,8 @@ type planner struct {
 	busy      []*part // those that are written to, the busiest first; nil if traffic plays no part
 	checks    int     // placements considered, which bound the search for exchanges, and by which tests measure cost
 	maxLed    int64   // no broker may end up leading more traffic
+
+	lackedSpace bool // a placement was rejected for that reason
 }
 
 // NewPlan empties leaving brokers, spreads partitions over racks, and evens out bytes, replica counts, traffic and
@@ -395,7 +399,12 @@ func (pl *planner) destination(p *part, from *node) (best *node) {
 
 func (pl *planner) fits(p *part, to *node) bool {
 	pl.checks++
-	return !slices.Contains(p.on, to) && (to.hasSpace(p) || !p.isNew(to))
+	if slices.Contains(p.on, to) {
+		return false
+	}
+	hasSpace := to.hasSpace(p) || !p.isNew(to)
+	pl.lackedSpace = pl.lackedSpace || !hasSpace
+	return hasSpace
 }
 
 // allows reports whether a replica can move without crowding a rack.
@@ -435,6 +444,7 @@ func (p *part) move(from, to *node) {
 }
 
 func (pl *planner) result(parts []*part) (plan Plan) {
+	plan.Postponed = pl.goal == Even && pl.lackedSpace
 	leaving := map[int32]bool{}
 	for _, n := range pl.nodes {
 		leaving[n.ID] = n.Role == Leaving

@@ -244,6 +244,8 @@ func (p *Plan) Drop(c *Cluster, dropped map[ID]bool) {
 			kept = append(kept, m)
 		} else if slices.ContainsFunc(m.From, isLeaving) {
 			p.Stuck = append(p.Stuck, Stuck{m.ID, NoSpace})
+		} else {
+			p.Postponed = true
 		}
 	}
 	p.Moves = kept

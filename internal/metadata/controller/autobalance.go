@@ -35,6 +35,7 @@ type balancer struct {
 	brokers  map[int32]sighting
 	quietMs  int64 // the cluster is not evened out before this time
 	retryMs  int64 // no plan is made before this time
+	resumeMs int64 // when evening out is tried again for the sake of postponed moves; 0: there are none
 	uneven   bool  // a broker has become usable since the cluster was last evened out
 	evacuate bool  // dead brokers may hold replicas
 	rounds   int   // plans to even out the cluster since brokers last changed
@@ -105,6 +106,7 @@ func (c *Core) newBalanceStep(nowMs int64, d *image.Delta, res *Result) *balance
 	if b.running && !ours {
 		b.note("automatic balancing was cancelled or taken over by a command")
 		b.uneven, b.evacuate, b.survey, b.batches, b.status = false, false, nil, nil, BalancerStatus{}
+		b.resumeMs = 0
 	}
 	if b.running = ours; !ours && !b.journal.Empty() {
 		if b.uneven || b.evacuate {
@@ -124,6 +126,7 @@ func (c *Core) autoBalance(nowMs int64, d *image.Delta, res *Result) {
 	b.watchCopies()
 	running := b.finishMoves()
 	b.endRests()
+	b.resumePostponed()
 	b.sampleTraffic()
 	if len(b.holders(brokerDead)) == 0 {
 		b.evacuate, b.status.Stuck = false, 0

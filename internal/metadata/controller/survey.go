@@ -132,14 +132,27 @@ func (c *Core) Planned(s Step, survey *Survey, out Schedule, failure error) (res
 		if len(survey.batch) > 0 { // the later batches may rely on this one
 			b.batches, b.uneven = nil, true
 		}
+		return res
 	case len(survey.batch) > 0:
 		b.beginMoves(out.plan.Moves)
-		b.warnOfOmissions(out)
 	default:
 		b.adoptPlan(survey.goal, out)
-		b.warnOfOmissions(out)
+	}
+	b.warnOfOmissions(out)
+	if out.plan.Postponed {
+		b.resumeMs = s.NowMs + resumeSettles*b.o.SettleMs
 	}
 	return res
+}
+
+// resumeSettles spaces out the plans of a cluster whose disks stay full.
+const resumeSettles = 6
+
+// resumePostponed asks for another plan, because no event says that a disk has space again.
+func (b *balanceStep) resumePostponed() {
+	if b.resumeMs != 0 && b.nowMs >= b.resumeMs {
+		b.uneven, b.rounds, b.resumeMs = true, 0, 0
+	}
 }
 
 func (b *balanceStep) adoptPlan(goal balance.Goal, out Schedule) {
@@ -151,6 +164,7 @@ func (b *balanceStep) adoptPlan(goal balance.Goal, out Schedule) {
 		isUnfinished := len(plan.Moves) > 0 || out.refusal != nil
 		b.uneven = out.degraded || isUnfinished && b.rounds < maxBalanceRounds
 		b.rounds++
+		b.resumeMs = 0
 	}
 	if len(plan.Moves) == 0 {
 		b.endRun()

@@ -24,6 +24,7 @@ type surveyEnv struct {
 	failure   error    // of every survey
 	refusal   error    // of every request for disks
 	requested map[balance.Replica]string
+	surveys   int
 }
 
 func newSurveyEnv(t *testing.T) *surveyEnv {
@@ -50,6 +51,7 @@ func (e *surveyEnv) run(ms int64) {
 }
 
 func (e *surveyEnv) drive(s *Survey) {
+	e.surveys++
 	dirs := map[int32]*kmsg.DescribeLogDirsResponse{}
 	for _, b := range s.Brokers {
 		dirs[b.ID] = e.describeDirs(b.ID)
@@ -238,4 +240,78 @@ func TestBatchThatCannotBeReviewedIsPlannedAgain(t *testing.T) {
 	e.failure = nil
 	e.run(2 * testSettleMs)
 	e.expectMoving("t", true)
+}
+
+func TestBalancingResumesWhenSpaceIsFreed(t *testing.T) {
+	e := newSurveyEnv(t)
+	roomy := e.free
+	e.free = [2]int64{replicaBytes / 2, replicaBytes / 2}
+	e.crowd("t")
+	const intervals = 5
+	e.run(intervals * resumeSettles * testSettleMs)
+	e.expectMoving("t", false)
+	if e.surveys > intervals {
+		t.Errorf("%d surveys in %d intervals", e.surveys, intervals)
+	}
+
+	e.free = roomy
+	e.run((resumeSettles + 1) * testSettleMs)
+	e.expectMoving("t", true)
+	for range 4 {
+		e.finishMoves("t")
+		e.run(testSettleMs)
+	}
+	e.expectNoSurvey()
+}
+
+func TestFullDisksOfAnEvenClusterCauseNoPlans(t *testing.T) {
+	e := newSurveyEnv(t)
+	e.free = [2]int64{replicaBytes / 2, replicaBytes / 2}
+	e.do("create t assign0=1 assign1=2 assign2=3")
+	e.run(2 * testSettleMs)
+	e.expectNoSurvey()
+}
+
+func TestBalancingResumesAfterALastingRefusalOfDisks(t *testing.T) {
+	e := newSurveyEnv(t)
+	e.free[0], e.refusal = replicaBytes/2, errors.New("the disk has failed")
+	e.crowd("t")
+	e.run((maxBalanceRounds + 3) * testSettleMs)
+	e.expectMoving("t", false)
+	e.refusal = nil
+	e.run((resumeSettles + 1) * testSettleMs)
+	e.expectRequested("t", "/b")
+}
+
+func TestPlanThatLacksNothingEndsTheRetries(t *testing.T) {
+	e := newSurveyEnv(t)
+	e.free = [2]int64{replicaBytes / 2, replicaBytes / 2}
+	e.crowd("t")
+	e.run(2 * testSettleMs)
+	e.do("delete t", "dead brokers=3")
+	e.run(1000)
+	e.start(3)
+	e.run(2 * testSettleMs)
+	e.expectNoSurvey()
+}
+
+func (e *surveyEnv) expectNoSurvey() {
+	e.t.Helper()
+	e.surveys = 0
+	e.run(3 * resumeSettles * testSettleMs)
+	if e.surveys > 0 {
+		e.t.Errorf("%d surveys of a cluster that needs no move", e.surveys)
+	}
+}
+
+func TestCancellationEndsTheRetries(t *testing.T) {
+	e := startSecondBatch(t, func(e *surveyEnv) { e.free = [2]int64{1, 1} })
+	if !e.core.soft.balancer.running || e.core.soft.balancer.resumeMs == 0 {
+		t.Fatalf("no run has postponed moves: %+v", e.core.soft.balancer)
+	}
+	var res Result
+	b := e.core.newBalanceStep(e.nowMs, image.NewDelta(e.img), &res)
+	b.edit(b.journal.Close(b.defaults()))
+	e.apply(res)
+	e.expectNoSurvey()
 }
