@@ -92,8 +92,7 @@ type Load struct {
 type Plan struct {
 	Moves []Move // in the order in which they should run: for early relief, or without traffic largest first
 	Stuck []Stuck
-
-	Postponed bool // a later plan may even out more, because this one lacked disk space or has had moves dropped
+	Full  []int32 // brokers that might get more replicas if they had the space
 
 	WeighsTraffic bool        // false for an idle cluster, and without a sample
 	Unsteady      bool        // the rates are too uncertain to show all but large differences
@@ -141,6 +140,7 @@ type node struct {
 	diskOf map[*part]int // where in diskSpace its new replicas are counted
 	load   int64         // in the unit of the current phase
 	led    int64         // the traffic of the partitions whose first replica it has
+	isFull bool          // it has lacked the space for a replica
 }
 
 // part is a partition while a plan is made.
@@ -167,8 +167,6 @@ type planner struct {
 	busy      []*part // those that are written to, the busiest first; nil if traffic plays no part
 	checks    int     // placements considered, which bound the search for exchanges, and by which tests measure cost
 	maxLed    int64   // no broker may end up leading more traffic
-
-	lackedSpace bool // a placement was rejected for that reason
 }
 
 // NewPlan empties leaving brokers, spreads partitions over racks, and evens out bytes, replica counts, traffic and
@@ -399,20 +397,20 @@ func (pl *planner) destination(p *part, from *node) (best *node) {
 
 func (pl *planner) fits(p *part, to *node) bool {
 	pl.checks++
-	if slices.Contains(p.on, to) {
-		return false
-	}
-	hasSpace := to.hasSpace(p) || !p.isNew(to)
-	pl.lackedSpace = pl.lackedSpace || !hasSpace
-	return hasSpace
+	return !slices.Contains(p.on, to) && (to.hasSpace(p) || !p.isNew(to))
 }
 
-// allows reports whether a replica can move without crowding a rack.
+// allows reports whether a replica can move without crowding a rack. It notes a lack of space.
 func (pl *planner) allows(p *part, from, to *node) bool {
 	if pl.minRacks > 0 && to.Rack == "" && from.Rack != "" { // it would count for no site
 		return false
 	}
-	return pl.fits(p, to) && (from.rack == to.rack || p.inRack(to.rack, from) <= p.inRack(from.rack, from))
+	fits := pl.fits(p, to)
+	if slices.Contains(p.on, to) || from.rack != to.rack && p.inRack(to.rack, from) > p.inRack(from.rack, from) {
+		return false
+	}
+	to.isFull = to.isFull || !fits
+	return fits
 }
 
 // inRack counts the replicas that stay in a rack, apart from one.
@@ -444,10 +442,12 @@ func (p *part) move(from, to *node) {
 }
 
 func (pl *planner) result(parts []*part) (plan Plan) {
-	plan.Postponed = pl.goal == Even && pl.lackedSpace
 	leaving := map[int32]bool{}
 	for _, n := range pl.nodes {
 		leaving[n.ID] = n.Role == Leaving
+		if n.isFull {
+			plan.Full = append(plan.Full, n.ID)
+		}
 	}
 	for _, p := range parts {
 		to := p.Replicas

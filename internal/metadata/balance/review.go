@@ -245,7 +245,7 @@ func (p *Plan) Drop(c *Cluster, dropped map[ID]bool) {
 		} else if slices.ContainsFunc(m.From, isLeaving) {
 			p.Stuck = append(p.Stuck, Stuck{m.ID, NoSpace})
 		} else {
-			p.Postponed = true
+			p.Full = append(p.Full, Without(m.Adding(), p.Full...)...)
 		}
 	}
 	p.Moves = kept

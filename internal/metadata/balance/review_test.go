@@ -202,11 +202,3 @@ func TestDirRequestsAreGroupedAndAcceptAMissingReplica(t *testing.T) {
 		}
 	}
 }
-
-// Otherwise a replacement that lacks space would be followed by an evening out that nobody has asked for.
-func TestStuckReplacementPostponesNothing(t *testing.T) {
-	c, _ := newEmptying([]int64{1000}, []int64{10})
-	if plan, _ := NewHarmlessPlan(c, Evacuate, 0); len(plan.Stuck) != 1 || plan.Postponed {
-		t.Errorf("%+v", plan)
-	}
-}

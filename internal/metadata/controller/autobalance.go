@@ -35,10 +35,10 @@ type balancer struct {
 	brokers  map[int32]sighting
 	quietMs  int64 // the cluster is not evened out before this time
 	retryMs  int64 // no plan is made before this time
-	resumeMs int64 // when evening out is tried again for the sake of postponed moves; 0: there are none
 	uneven   bool  // a broker has become usable since the cluster was last evened out
 	evacuate bool  // dead brokers may hold replicas
 	rounds   int   // plans to even out the cluster since brokers last changed
+	retry    spaceRetry
 	survey   *Survey
 	batches  [][]balance.Move
 	running  bool // the journal is this controller's
@@ -106,9 +106,10 @@ func (c *Core) newBalanceStep(nowMs int64, d *image.Delta, res *Result) *balance
 	if b.running && !ours {
 		b.note("automatic balancing was cancelled or taken over by a command")
 		b.uneven, b.evacuate, b.survey, b.batches, b.status = false, false, nil, nil, BalancerStatus{}
-		b.resumeMs = 0
+		b.retry = spaceRetry{}
 	}
 	if b.running = ours; !ours && !b.journal.Empty() {
+		b.retry = spaceRetry{} // it would resume what the operator cancels
 		if b.uneven || b.evacuate {
 			b.warn("automatic balancing waits for weir rebalance or weir decommission; if that was killed, resume or cancel it")
 		}
@@ -126,7 +127,7 @@ func (c *Core) autoBalance(nowMs int64, d *image.Delta, res *Result) {
 	b.watchCopies()
 	running := b.finishMoves()
 	b.endRests()
-	b.resumePostponed()
+	b.beginRetry()
 	b.sampleTraffic()
 	if len(b.holders(brokerDead)) == 0 {
 		b.evacuate, b.status.Stuck = false, 0
@@ -245,6 +246,8 @@ func (b *balanceStep) anyLeaving() bool {
 	return slices.ContainsFunc(b.holders(brokerDead), func(id int32) bool { return b.brokers[id].settled() })
 }
 
+func (b *balancer) wantsEvenPlan() bool { return b.uneven || b.retry.isDue }
+
 // mayEvenOut reports whether evening out is due. It waits for a broker that is drained or may be restarting,
 // and for the sample of the traffic.
 func (b *balanceStep) mayEvenOut() bool {
@@ -252,7 +255,7 @@ func (b *balanceStep) mayEvenOut() bool {
 		return false
 	}
 	restarting := func(id int32) bool { return !b.brokers[id].flapping() }
-	return b.uneven && b.nowMs >= b.quietMs && !slices.ContainsFunc(b.holders(brokerDown), restarting)
+	return b.wantsEvenPlan() && b.nowMs >= b.quietMs && !slices.ContainsFunc(b.holders(brokerDown), restarting)
 }
 
 // finishMoves releases moves that have ended and reverts those that are stalled or whose destination is lost. It returns the

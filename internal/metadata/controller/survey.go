@@ -132,39 +132,36 @@ func (c *Core) Planned(s Step, survey *Survey, out Schedule, failure error) (res
 		if len(survey.batch) > 0 { // the later batches may rely on this one
 			b.batches, b.uneven = nil, true
 		}
-		return res
 	case len(survey.batch) > 0:
 		b.beginMoves(out.plan.Moves)
+		b.warnOfOmissions(out)
 	default:
 		b.adoptPlan(survey.goal, out)
-	}
-	b.warnOfOmissions(out)
-	if out.plan.Postponed {
-		b.resumeMs = s.NowMs + resumeSettles*b.o.SettleMs
+		b.warnOfOmissions(out)
 	}
 	return res
-}
-
-// resumeSettles spaces out the plans of a cluster whose disks stay full.
-const resumeSettles = 6
-
-// resumePostponed asks for another plan, because no event says that a disk has space again.
-func (b *balanceStep) resumePostponed() {
-	if b.resumeMs != 0 && b.nowMs >= b.resumeMs {
-		b.uneven, b.rounds, b.resumeMs = true, 0, 0
-	}
 }
 
 func (b *balanceStep) adoptPlan(goal balance.Goal, out Schedule) {
 	b.retryMs = b.nowMs + b.o.SettleMs
 	dead, plan := b.holders(brokerDead), out.plan
+	if goal == balance.Even && !b.uneven {
+		if !b.retry.hasFoundSpace(plan) {
+			if out.degraded { // the plan has left partitions out, so it may not have noticed the full brokers
+				plan.Full = b.retry.full
+			}
+			b.scheduleRetry(plan)
+			return
+		}
+		b.rounds = 0
+	}
 	b.evacuate, b.status = len(dead) > 0, BalancerStatus{Remaining: len(plan.Moves), Stuck: len(plan.Stuck)}
 	if goal == balance.Even {
 		// Only an empty plan confirms the result: moves can be skipped or discarded.
 		isUnfinished := len(plan.Moves) > 0 || out.refusal != nil
 		b.uneven = out.degraded || isUnfinished && b.rounds < maxBalanceRounds
 		b.rounds++
-		b.resumeMs = 0
+		b.scheduleRetry(plan)
 	}
 	if len(plan.Moves) == 0 {
 		b.endRun()
@@ -183,6 +180,8 @@ func (b *balanceStep) warnOfOmissions(out Schedule) {
 	} else if stuck := out.plan.Stuck; len(stuck) > 0 {
 		b.warn(fmt.Sprintf("automatic balancing cannot move %d partitions off dead brokers %v: %s",
 			len(stuck), b.holders(brokerDead), stuck[0].Obstacle))
+	} else if full := b.retry.full; len(full) > 0 {
+		b.warn(fmt.Sprintf("automatic balancing lacks disk space on brokers %v, and will try again", full))
 	}
 }
 

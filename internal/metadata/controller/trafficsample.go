@@ -36,7 +36,7 @@ const (
 // sampleTraffic records the sizes that have arrived and asks for the next ones, when that is due.
 func (b *balanceStep) sampleTraffic() {
 	img, intervalMs := b.d.Image(), b.o.SettleMs/readingsPerSettle
-	if !b.o.Enabled || !b.uneven && !b.evacuate || intervalMs < minReadingMs {
+	if !b.o.Enabled || !b.wantsEvenPlan() && !b.evacuate || intervalMs < minReadingMs {
 		b.traffic = nil
 		return
 	}
