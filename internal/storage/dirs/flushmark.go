@@ -50,7 +50,7 @@ func (d *Dir) removeFlushMark() error {
 	return d.removeFlushMarkFile()
 }
 
-// consumeFlushMark moves the mark into memory, because a log is missing or too short. This run can still tell whether
+// consumeFlushMark moves the mark into memory, because a log's folder is missing. This run can still tell whether
 // that log matters. The next one could not, because this one overwrites the checkpoints that show the loss.
 func (d *Dir) consumeFlushMark() error {
 	d.consumed.mu.Lock()

@@ -11,17 +11,19 @@ import (
 func TestFlushMarkDoesNotOutliveTheEvidenceOfALoss(t *testing.T) {
 	for name, c := range map[string]struct {
 		damage     func(n *node) error
+		wantFirst  bool
 		wantSecond bool
 	}{
-		"nothing is lost":  {func(*node) error { return nil }, true},
-		"a folder is gone": {func(n *node) error { return n.disk.RemoveAll("/b/t-1") }, false},
+		"nothing is lost": {func(*node) error { return nil }, true, true},
+		// It may have been deleted on purpose, which only the broker can tell.
+		"a folder is gone": {func(n *node) error { return n.disk.RemoveAll("/b/t-1") }, true, false},
 		"a log is emptied": {func(n *node) error {
 			f, err := n.disk.Open("/b/t-1/00000000000000000000.log", os.O_WRONLY|os.O_TRUNC, 0)
 			if err != nil {
 				return err
 			}
 			return f.Close()
-		}, false},
+		}, false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
@@ -39,9 +41,8 @@ func TestFlushMarkDoesNotOutliveTheEvidenceOfALoss(t *testing.T) {
 				o.FS = n.disk
 				return n.startWith(o).WasFlushed(7, []uuid.UUID{idOfA, idOfB})
 			}
-			// The missing log may have been deleted on purpose, which only the broker can tell.
-			if !startAfterPowerCut(c.damage) {
-				t.Error("the first start has no mark")
+			if got := startAfterPowerCut(c.damage); got != c.wantFirst {
+				t.Errorf("the first start has the mark: %t", got)
 			}
 			if got := startAfterPowerCut(func(*node) error { return nil }); got != c.wantSecond {
 				t.Errorf("the second start has the mark: %t", got)

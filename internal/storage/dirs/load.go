@@ -237,7 +237,7 @@ func (l *loading) openAndEnter(f found, past storage.Evidence, progress func(sto
 		return err
 	}
 	if log.LogEnd() < max(past.RecoveryPoint, past.HighWatermark) {
-		if err := l.dir.consumeFlushMark(); err != nil {
+		if err := l.dir.removeFlushMark(); err != nil {
 			return giveUp(log, err)
 		}
 	}
