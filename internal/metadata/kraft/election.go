@@ -105,13 +105,16 @@ func (c *Core) count() {
 
 // lose ends a nomination that can no longer succeed.
 func (c *Core) lose() {
+	// A log that lacks the leader's addition lacks its address too. Only a fetch from a bootstrap server brings it.
+	_, isListed := c.set.Get(c.state.Leader)
+	mayBeReached := c.state.Leader == None || isListed
 	switch {
 	case c.role == Candidate:
 		c.enterProspective()
 		// Rivals learn of a split vote at the same moment. Without a random pause, they would split the next one too.
 		c.retryAt = c.now + int64(c.rand.IntN(quickMs/2))
-	case c.quick: // ask again when the short wait ends
-	case c.state.Leader != None && c.state.Leader != c.self.ID && c.isVoter(): // no new leader announces itself to a removed voter
+	case c.quick && mayBeReached: // ask again when the short wait ends
+	case isListed && c.state.Leader != c.self.ID && c.isVoter(): // no new leader announces itself to a removed voter
 		c.enterFollower(c.state.Epoch, c.state.Leader)
 	default:
 		c.electionAt = c.now + c.electionWait()
@@ -234,6 +237,9 @@ func (c *Core) voteResponse(s sent, id uint64, body ResponseBody) {
 	}
 	if c.role != Prospective && c.role != Candidate || s.preVote != (c.role == Prospective) {
 		return
+	}
+	if answered && r.Leader.ID == s.to && !c.silence.Silent {
+		c.quick = false // the leader is alive, and would not announce itself to a voter that it has removed
 	}
 	for i := range c.ballots {
 		b := &c.ballots[i]
