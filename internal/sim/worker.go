@@ -51,6 +51,10 @@ type grant struct {
 	at   moment
 
 	asked, given time.Time
+
+	// isShared: another instance has the identity too, because the coordinator lost a grant. Once one of the two has ended
+	// a transaction, the same request of the other looks like a retry, and gets the same next identity.
+	isShared bool
 }
 
 // fences reports whether the identity is later than another.

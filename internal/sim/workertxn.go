@@ -48,9 +48,11 @@ func (c *worker) requestIdentity() *kerr.Error {
 
 // become takes an identity that no other instance has had since the coordinator's last loss.
 func (c *worker) become(is txn.Identity, at moment, asked time.Time) {
-	s, states, g := &c.w.slots[c.slot], c.w.check.byID[c.w.states], grant{is, c.life, at, asked, c.w.clock.Now()}
+	s, states, g := &c.w.slots[c.slot], c.w.check.byID[c.w.states], grant{is, c.life, at, asked, c.w.clock.Now(), false}
 	c.w.logger.Info("- identity", "client", c.lanes, "is", is)
-	if old, ok := s.grants[is]; ok && old.life != c.life && !states.lostSince(min(old.at, at)) {
+	old, ok := s.grants[is]
+	g.isShared = ok && (old.life != c.life || old.isShared)
+	if ok && old.life != c.life && !states.lostSince(min(old.at, at)) && !c.mayRepeatTwin(is) {
 		c.w.fail("%s: instances %d and %d were both given %+v", c.id(), old.life, c.life, is)
 	}
 	if s.newest.life == 0 || g.fences(s.newest) || states.lostSince(s.newest.at) {
@@ -59,10 +61,18 @@ func (c *worker) become(is txn.Identity, at moment, asked time.Time) {
 	s.grants[is], c.is, c.seq, c.unsure = g, is, 0, false
 }
 
+// mayRepeatTwin reports whether another instance with this one's identity may have raised it to next.
+func (c *worker) mayRepeatTwin(next txn.Identity) bool {
+	return c.w.slots[c.slot].grants[c.is].isShared && next == txn.Identity{ProducerID: c.is.ProducerID, Epoch: c.is.Epoch + 1}
+}
+
 // write is ask for what a producer writes: no other may have been given a later identity before.
 func (c *worker) write(kind string, to image.PartitionID, ask func() (kmsg.Response, *kerr.Error)) (kmsg.Response, *kerr.Error) {
 	newest := c.w.slots[c.slot].newest
 	res, refused := ask()
+	if _, isEnd := res.(*kmsg.EndTxnResponse); isEnd && c.mayRepeatTwin(newest.Identity) {
+		return res, refused
+	}
 	if refused == nil && newest.fences(c.w.slots[c.slot].grants[c.is]) && !c.w.check.lostIn(newest.at, c.w.states, to) {
 		c.w.fail("%s: %s of a zombie with %+v succeeds: %+v had been given out", c.id(), kind, c.is, newest.Identity)
 	}
