@@ -177,6 +177,9 @@ func (n *Node) Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error) 
 			return nil, fmt.Errorf("%w: %v", context.Cause(ctx), last)
 		}
 		n.pause(ctx, changed, leader, retry.Next(retryFirst, retryMost))
+		if n.Leader() != asked { // a new leader refuses requests only until it is active
+			retry.Reset()
+		}
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("%w: %v", context.Cause(ctx), last)
 		}
