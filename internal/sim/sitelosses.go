@@ -23,16 +23,19 @@ func (w *World) loseSite() {
 		other = 'b'
 	}
 	unclean := w.countUncleanOfSafeTopics()
-	mustElect := true
+	mustElect, mayHandOver := true, false
 	switch story := w.random().IntN(3); {
 	case story == 0 || w.set.Sites == threeSites && story == 1 || lost == noRack:
 	case story == 1:
-		mustElect = w.cutFirst(lost, other)
+		mustElect, mayHandOver = w.cutFirst(lost, other), !w.strict()
 	default:
 		mustElect = w.returnBehind(other)
 	}
 	w.cutOff(w.routes(lost, 0))
 	w.count.SiteLosses++
+	if mustElect && mayHandOver {
+		mustElect = !w.handsOverBeforeFencing(other)
+	}
 	if mustElect {
 		w.requireTakeover(lost)
 	} else {
@@ -86,6 +89,18 @@ func (w *World) cutFirst(lost, other byte) bool {
 		return true
 	}
 	return w.strict()
+}
+
+// handsOverBeforeFencing reports whether a site yields to the other one because of their cut, before the controller has
+// noticed that the other one is lost.
+func (w *World) handsOverBeforeFencing(site byte) bool {
+	hasHandedOver := func() bool {
+		return slices.ContainsFunc(w.nodesIn(site), func(n *node) bool {
+			return n.up && n.watchdog.State().HandedOver()
+		})
+	}
+	w.run(w.clock.Now().Add(sessionMs*time.Millisecond), hasHandedOver)
+	return hasHandedOver()
 }
 
 // returnBehind lets a site be away and return, but keeps it from copying. It reports whether a leader must be found without

@@ -52,8 +52,8 @@ type grant struct {
 
 	asked, given time.Time
 
-	// isShared: another instance has the identity too, because the coordinator lost a grant. Once one of the two has ended
-	// a transaction, the same request of the other looks like a retry, and gets the same next identity.
+	// isShared: another instance has the identity too, because the coordinator lost a grant. Once one of the two
+	// has ended a transaction, the same request of the other looks like a retry, and gets the same next identity.
 	isShared bool
 }
 

@@ -63,7 +63,8 @@ func (c *worker) become(is txn.Identity, at moment, asked time.Time) {
 
 // mayRepeatTwin reports whether another instance with this one's identity may have raised it to next.
 func (c *worker) mayRepeatTwin(next txn.Identity) bool {
-	return c.w.slots[c.slot].grants[c.is].isShared && next == txn.Identity{ProducerID: c.is.ProducerID, Epoch: c.is.Epoch + 1}
+	isNext := next == txn.Identity{ProducerID: c.is.ProducerID, Epoch: c.is.Epoch + 1}
+	return isNext && c.w.slots[c.slot].grants[c.is].isShared
 }
 
 // write is ask for what a producer writes: no other may have been given a later identity before.
