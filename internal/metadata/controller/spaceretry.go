@@ -30,5 +30,6 @@ func (b *balanceStep) beginRetry() {
 // full disk would make the balancer chase the sizes and traffic of the other brokers forever.
 func (r spaceRetry) hasFoundSpace(plan balance.Plan) bool {
 	wasFull := func(id int32) bool { return slices.Contains(r.full, id) }
-	return slices.ContainsFunc(plan.Moves, func(m balance.Move) bool { return slices.ContainsFunc(m.Adding(), wasFull) })
+	fills := func(m balance.Move) bool { return slices.ContainsFunc(m.Adding(), wasFull) }
+	return slices.ContainsFunc(plan.Moves, fills)
 }

@@ -48,8 +48,9 @@ func TestVoterAsksABootstrapServerForAnUnlistedLeader(t *testing.T) {
 		n := h.nodes[1]
 		state := QuorumState{Epoch: n.core.State().Epoch + 1, Leader: unlisted, Voted: Replica{ID: None}}
 		c := New(Options{
-			Self: n.self, Endpoints: n.endpoints, Timeouts: h.t, State: &state, Log: n.core.Log(), Members: n.core.members,
-			Rand: dice{h.rnd}, Committed: Position{Offset: n.core.Log().End + 1, Epoch: state.Epoch},
+			Self: n.self, Endpoints: n.endpoints, Timeouts: h.t, State: &state, Log: n.core.Log(),
+			Members: n.core.members, Rand: dice{h.rnd},
+			Committed: Position{Offset: n.core.Log().End + 1, Epoch: state.Epoch},
 		})
 		if isHurried {
 			c.Step(0, Refused{ID: unlisted})

@@ -29,12 +29,14 @@ func TestProducerAfterLostTransactionStateDisks(t *testing.T) {
 			commitAsNewProducer(t, s, version, "first")
 			awaitCommitted(t, s, "out", "first")
 			s.Node(4).Stop(t)
-			s.until(t, testnode.Patience, txnState, "two in sync", func(p kadm.PartitionDetail) bool { return len(p.ISR) == 2 })
+			hasTwo := func(p kadm.PartitionDetail) bool { return len(p.ISR) == 2 }
+			s.until(t, testnode.Patience, txnState, "two in sync", hasTwo)
 			commitAsNewProducer(t, s, version, "second")
 			awaitCommitted(t, s, "out", "first", "second")
 
 			cutPower(t, s.Node(2), s.Node(3))
-			s.until(t, testnode.Patience, txnState, "no leader", func(p kadm.PartitionDetail) bool { return p.Leader < 0 })
+			isLeaderless := func(p kadm.PartitionDetail) bool { return p.Leader < 0 }
+			s.until(t, testnode.Patience, txnState, "no leader", isLeaderless)
 			s.Node(2).Wipe(t)
 			s.Node(3).Wipe(t)
 			startTogether(t, s.Node(2), s.Node(3), s.Node(4))
@@ -85,8 +87,8 @@ func commitAsNewProducer(t *testing.T, s *cast, version int, value string) {
 
 func awaitCommitted(t *testing.T, s *cast, topic string, want ...string) {
 	t.Helper()
-	c := s.Client(t, append(slices.Clone(prompt), kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-		kgo.FetchMaxWait(100*time.Millisecond))...)
+	c := s.Client(t, append(slices.Clone(prompt), kgo.ConsumeTopics(topic),
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(100*time.Millisecond))...)
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
 	defer cancel()
