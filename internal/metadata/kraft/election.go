@@ -105,21 +105,26 @@ func (c *Core) count() {
 
 // lose ends a nomination that can no longer succeed.
 func (c *Core) lose() {
-	// A log that lacks the leader's addition lacks its address too. Only a fetch from a bootstrap server brings it.
-	_, isListed := c.set.Get(c.state.Leader)
-	mayBeReached := c.state.Leader == None || isListed
 	switch {
 	case c.role == Candidate:
 		c.enterProspective()
 		// Rivals learn of a split vote at the same moment. Without a random pause, they would split the next one too.
 		c.retryAt = c.now + int64(c.rand.IntN(quickMs/2))
-	case c.quick && mayBeReached: // ask again when the short wait ends
-	case isListed && c.state.Leader != c.self.ID && c.isVoter(): // no new leader announces itself to a removed voter
+	case c.quick && !c.lacksLeader(): // ask again when the short wait ends
+	case c.state.Leader != None && !c.lacksLeader() && c.state.Leader != c.self.ID && c.isVoter():
+		// No new leader announces itself to a removed voter.
 		c.enterFollower(c.state.Epoch, c.state.Leader)
 	default:
 		c.electionAt = c.now + c.electionWait()
 		c.enterUnattached(c.state.Epoch)
 	}
+}
+
+// lacksLeader reports whether the log ends before the leader became a voter. The leader's address may then be unknown,
+// until a bootstrap server tells it. A leader that removes itself is unlisted too, but the log has reached its epoch.
+func (c *Core) lacksLeader() bool {
+	_, isListed := c.set.Get(c.state.Leader)
+	return c.state.Leader != None && !isListed && c.log.lastEpoch() < c.state.Epoch
 }
 
 func (c *Core) pollUnattached() {
@@ -140,7 +145,7 @@ func (c *Core) pollNominee() {
 	}
 	role := c.role
 	if c.now >= c.electionAt {
-		if c.role == Prospective && !c.quick {
+		if c.role == Prospective && (!c.quick || c.lacksLeader()) {
 			c.lose() // follow again, or wait and look for a leader
 		} else {
 			c.noteSlowRound()

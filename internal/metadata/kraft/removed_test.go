@@ -39,20 +39,28 @@ func TestRemovedVoterReturnsToALeaderThatItTookForDead(t *testing.T) {
 	}
 }
 
-// The node has no address for a leader that its log does not list.
+// The node has no address for a leader that its log does not list. No voter responds to it.
 func TestVoterAsksABootstrapServerForAnUnlistedLeader(t *testing.T) {
 	const unlisted = 9
-	for _, isHurried := range []bool{false, true} {
+	for name, x := range map[string]struct{ isHurried, isIncomplete bool }{
+		"its round times out":              {},
+		"its hurried round times out":      {isHurried: true},
+		"it rejects itself":                {isIncomplete: true},
+		"it is hurried and rejects itself": {isHurried: true, isIncomplete: true},
+	} {
 		h := newHarness(1)
 		h.startDynamic(t, 2, 2)
 		n := h.nodes[1]
 		state := QuorumState{Epoch: n.core.State().Epoch + 1, Leader: unlisted, Voted: Replica{ID: None}}
-		c := New(Options{
+		o := Options{
 			Self: n.self, Endpoints: n.endpoints, Timeouts: h.t, State: &state, Log: n.core.Log(),
 			Members: n.core.members, Rand: dice{h.rnd},
-			Committed: Position{Offset: n.core.Log().End + 1, Epoch: state.Epoch},
-		})
-		if isHurried {
+		}
+		if x.isIncomplete {
+			o.Committed = Position{Offset: o.Log.End + 1, Epoch: state.Epoch}
+		}
+		c := New(o)
+		if x.isHurried {
 			c.Step(0, Refused{ID: unlisted})
 		}
 		asks := false
@@ -60,7 +68,37 @@ func TestVoterAsksABootstrapServerForAnUnlistedLeader(t *testing.T) {
 			asks = slices.ContainsFunc(c.Step(now, Tick{}).Send, func(s Send) bool { return s.To == None })
 		}
 		if !asks {
-			t.Errorf("hurried %t: the voter is %s, and has asked no bootstrap server", isHurried, c.Role())
+			t.Errorf("%s: the voter is %s, and has asked no bootstrap server", name, c.Role())
+		}
+	}
+}
+
+func TestElectionIsQuickWhenALeaderDiesWhileRemovingItself(t *testing.T) {
+	for seed := range uint64(30) {
+		h := newHarness(seed + 1)
+		h.startDynamic(t, 3, 3)
+		leader := h.requireProgress(t)
+		h.run(50, 0)
+		ahead, behind := h.nodes[leader.id%3+1], h.nodes[(leader.id+1)%3+1]
+		h.hold = true
+		h.toggleVoter(leader, leader)
+		h.run(10, 0)
+		h.propose(leader, 1)
+		h.flush(ahead)
+		h.run(10, 0)
+		if behind.core.set.Has(leader.self) || len(ahead.log) <= len(behind.log) {
+			t.Fatalf("seed %d: the followers' logs have %d and %d records", seed, len(ahead.log), len(behind.log))
+		}
+
+		h.crash(leader.id)
+		h.hold = false
+		for _, n := range []*node{ahead, behind} {
+			h.flush(n)
+			h.step(n, Refused{ID: leader.id})
+		}
+		h.run(h.t.ElectionMs/2, 0)
+		if role := ahead.core.Role(); role != Leader {
+			t.Errorf("seed %d: the voter with the longest log is %s", seed, role)
 		}
 	}
 }
