@@ -114,7 +114,7 @@ func (l *Log) repair() (bool, error) {
 		l.pending.at = l.stall.at
 		return false, nil
 	}
-	t, err := l.prepareTrim(*l.latest(), l.store.LogEnd())
+	t, err := l.prepareOpenTrim(*l.latest())
 	switch {
 	case noRoom(err):
 		l.noSpace(err)

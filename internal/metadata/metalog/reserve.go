@@ -114,7 +114,7 @@ func (l *Log) reclaim() error {
 	}
 	l.reclaimed = *id
 	defer l.refillReserve()
-	t, err := l.prepareTrim(*id, l.store.LogEnd())
+	t, err := l.prepareOpenTrim(*id)
 	switch {
 	case errors.Is(err, errNothingBelow):
 	case err != nil:

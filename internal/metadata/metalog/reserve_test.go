@@ -111,3 +111,31 @@ func TestFullVotersElectAndKeepUpIndefinitely(t *testing.T) {
 		}
 	}
 }
+
+func TestLogOutlastsAProgramThatTakesAllFreedSpace(t *testing.T) {
+	disk := newDisk(t)
+	n := open(t, disk, nil)
+	n.poll()
+	n.KeepReserve(testReserve)
+	n.append(1, "a")
+	n.poll()
+	b := n.batches[len(n.batches)-1]
+	if err := n.WriteSnapshot(b.Last, b.Epoch, b.TimestampMs, slices.Values(topics("a"))); err != nil {
+		t.Fatal(err)
+	}
+
+	disk.SetCapacity(1)
+	if err := vfs.WriteFileAtomic(n.o.FS, "meta/drains-the-reserve", []byte("x")); !noRoom(err) {
+		t.Fatalf("a write on the full disk returned %v", err)
+	}
+	n.clock.Advance(spaceInterval)
+	n.poll()
+
+	disk.SetCapacity(1 << 30)
+	n.clock.Advance(spaceInterval)
+	n.append(1, "b")
+	n.poll()
+	if !slices.Equal(n.names, []string{"a", "b"}) || n.DiskFull() {
+		t.Errorf("committed %v, full: %t", n.names, n.DiskFull())
+	}
+}

@@ -132,6 +132,15 @@ func (l *Log) removeSegment(fsys vfs.FS, base int64, keep bool) error {
 	return fsys.Remove(l.segmentPath(base))
 }
 
+// prepareOpenTrim is prepareTrim for the running log. Reopening it writes small files and must not fail, but if the
+// reserve is empty, another program may be taking every byte that is freed.
+func (l *Log) prepareOpenTrim(id kraft.Position) (trim, error) {
+	if err := l.reserve.checkRoom(1); err != nil {
+		return trim{}, err
+	}
+	return l.prepareTrim(id, l.store.LogEnd())
+}
+
 // trimOpen commits a trim of the running log. It is called by Poll, with mu held; an error is fatal.
 func (l *Log) trimOpen(t trim) error {
 	end := l.store.LogEnd()
