@@ -22,7 +22,7 @@ const (
 	runawayRemainder = 3
 
 	crampedBytes      = 2 << 20
-	initialRoomBytes  = crampedBytes / 20
+	initialFreeBytes  = crampedBytes / 20
 	ballastBytes      = crampedBytes * 7 / 50 // four of them make the logs over half of the volume
 	runawayBatchBytes = 2 << 10
 	steadyBatchBytes  = 200
@@ -59,7 +59,7 @@ func (w *World) beginFlood(name string) *flood {
 	for _, n := range w.nodes {
 		n.shortage = &shortage{n: n, disk: &memfs.Volume{Dirs: n.logDirs(), Capacity: crampedBytes}}
 	}
-	f.leaveRoom(initialRoomBytes)
+	f.leaveRoom(initialFreeBytes)
 	f.keepWriting(&f.runaway, runawayBatchBytes, func() bool { return f.isOver })
 	f.keepWriting(&f.steady, steadyBatchBytes, func() bool { return f.isOver })
 	return f
@@ -218,7 +218,7 @@ func (f *flood) ignoreOtherFiles() {
 			n.shortage.disk.Counted = append(n.shortage.disk.Counted, folders...)
 		}
 	}
-	f.leaveRoom(initialRoomBytes)
+	f.leaveRoom(initialFreeBytes)
 }
 
 // requireAllRecords compares the leader's log with what was acknowledged.

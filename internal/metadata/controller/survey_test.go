@@ -29,7 +29,7 @@ type surveyEnv struct {
 
 func newSurveyEnv(t *testing.T) *surveyEnv {
 	e := &surveyEnv{balancerEnv: &balancerEnv{recoveryEnv: newRecoveryEnv(t, "")}}
-	e.free, e.requested = [2]int64{100 * replicaBytes, 100 * replicaBytes}, map[balance.Replica]string{}
+	e.free, e.requested = ampleSpace, map[balance.Replica]string{}
 	e.enable()
 	return e
 }
