@@ -2,7 +2,7 @@ package network
 
 import "net"
 
-// DisconnectDiskUsers closes every connection that may depend on a disk, even one whose handler is blocked.
+// DisconnectDiskUsers closes every connection that may be waiting for a disk, even one whose handler is blocked.
 // New connections are still accepted.
 func (s *Server) DisconnectDiskUsers() {
 	s.mu.Lock()
@@ -11,9 +11,17 @@ func (s *Server) DisconnectDiskUsers() {
 		if !c.needsDisk.Load() {
 			continue // kafka-go would miss a refresh of its metadata, and run out of retries before the next
 		}
+		if !c.isBusy() {
+			continue // librdkafka's admin client would wait for the fenced broker until its call times out
+		}
 		c.severed.Store(true)
 		go c.sever()
 	}
+}
+
+// isBusy reports whether a request is arriving, running or waiting for its response.
+func (c *Conn) isBusy() bool {
+	return c.executing.Load() || c.owed.Load() > 0 || c.transfers.Load() > 0
 }
 
 // The values of Conn.upload.

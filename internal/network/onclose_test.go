@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"runtime"
+	"sync"
 	"testing"
 
 	"weir/internal/protocol/wire"
@@ -32,21 +33,54 @@ func TestClosedByPeer(t *testing.T) {
 	}
 }
 
-func TestDisconnectSparesConnectionsForMetadata(t *testing.T) {
-	s := start(t, options(echo, new(logs)))
-	asking, reading := dial(t, s), dial(t, s)
-	write(t, reading, fetch(1))
-	write(t, reading, metadata(2))
-	wantAnswers(t, reading, 1, 2)
-	write(t, asking, metadata(1))
-	wantAnswers(t, asking, 1)
+func TestDisconnectClosesOnlyConnectionsThatMayWaitForADisk(t *testing.T) {
+	const stuck = 100 // a correlation id
+	arrived, thawed := make(chan struct{}), make(chan struct{})
+	thaw := sync.OnceFunc(func() { close(thawed) })
+	s := start(t, options(func(ctx context.Context, c *Conn, h wire.Header, body []byte) wire.Response {
+		if h.CorrelationID == stuck {
+			arrived <- struct{}{}
+			if h.Key == produceKey {
+				return wire.Pending{Done: thawed, Finish: func() wire.Response { return ok(h) }}
+			}
+			<-thawed
+		}
+		return echo(ctx, c, h, body)
+	}, new(logs)))
+	defer thaw()
+	asking, idle, reading, writing := dial(t, s), dial(t, s), dial(t, s), dial(t, s)
+	write(t, idle, fetch(1))
+	wantAnswers(t, idle, 1)
+	write(t, writing, produce(stuck))
+	<-arrived
+	awaitNoExecution(s)
+	write(t, asking, metadata(stuck))
+	write(t, reading, fetch(stuck))
+	<-arrived
+	<-arrived
 
 	s.DisconnectDiskUsers()
 	if _, err := io.ReadAll(reading); err != nil {
-		t.Errorf("the connection that has fetched: %v, want its end", err)
+		t.Errorf("the connection with a fetch: %v, want its end", err)
 	}
-	write(t, asking, metadata(2))
-	wantAnswers(t, asking, 2)
+	if _, err := io.ReadAll(writing); err != nil {
+		t.Errorf("the connection with a write: %v, want its end", err)
+	}
+	thaw()
+	wantAnswers(t, asking, stuck)
+	write(t, idle, fetch(2))
+	wantAnswers(t, idle, 2)
+}
+
+func awaitNoExecution(s *Server) {
+	for isExecuting := true; isExecuting; runtime.Gosched() {
+		isExecuting = false
+		s.mu.Lock()
+		for c := range s.mu.conns {
+			isExecuting = isExecuting || c.executing.Load()
+		}
+		s.mu.Unlock()
+	}
 }
 
 func TestOnlySlowProducersAreDisconnected(t *testing.T) {
