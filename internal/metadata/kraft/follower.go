@@ -67,6 +67,7 @@ func (c *Core) fetchResponse(id uint64, body ResponseBody) {
 		return
 	}
 	c.fetch.timeoutAt, c.fetch.once = c.now+c.t.FetchMs, true
+	c.quick = false // or the next refusal would not shorten the new timeout
 	c.fetch.hw = max(c.fetch.hw, r.HighWatermark)
 	switch {
 	case r.Diverging != nil:

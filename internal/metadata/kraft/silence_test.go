@@ -40,6 +40,29 @@ func TestOneVerdictDeposesNoLeader(t *testing.T) {
 	}
 }
 
+func TestFalseAlarmDoesNotSlowTheNextElection(t *testing.T) {
+	h, leader, followers := electOfThree(t, 1)
+	for _, n := range followers {
+		h.step(n, Silence{Leader: leader, Silent: true})
+		h.step(n, Silence{Leader: leader})
+	}
+	h.propose(h.nodes[leader.ID], 1) // the waiting fetches return before the voters act
+	h.settle()
+	h.run(1000, 0)
+	if got := h.nodes[leader.ID].core.Role(); got != Leader {
+		t.Fatalf("after the false alarm the leader is %s", got)
+	}
+
+	h.crash(leader.ID)
+	for _, n := range followers {
+		h.step(n, Refused{ID: leader.ID})
+	}
+	h.run(5*quickMs, 0)
+	if _, ok := h.leaders[leader.Epoch+1]; !ok {
+		t.Errorf("no successor was elected\n%s", &h.out)
+	}
+}
+
 func TestSimultaneousVerdictsDoNotSplitTheVote(t *testing.T) {
 	h, leader, followers := electOfThree(t, 1)
 	h.crash(leader.ID)
