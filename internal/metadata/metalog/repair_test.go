@@ -227,6 +227,28 @@ func TestRepairWaitsForRoom(t *testing.T) {
 	}
 }
 
+func TestRepairWaitsWhileTheReserveIsEmpty(t *testing.T) {
+	q := newQuorum(t, 3)
+	q.write("a", 5)
+	lead := q.leader()
+	lead.KeepReserve(testReserve)
+	lead.snapshot() // no records follow it, so the repair has nothing to copy
+	q.run(2000)
+	flipBit(t, lead.disk, testSegment, 70)
+	emptyReserve(t, lead.disk, lead.Log)
+	q.nodes[observer] = &member{disk: newDisk(t)}
+	q.start(observer)
+	q.run(2000)
+	if lead.stopped != nil {
+		t.Fatalf("the leader has stopped: %v", lead.stopped)
+	}
+	lead.disk.SetCapacity(1 << 30)
+	q.run(3000)
+	if len(q.nodes[observer].names) != 5 {
+		t.Errorf("the new node has %v", q.nodes[observer].names)
+	}
+}
+
 // Apache Kafka does not start beside a partial snapshot whose name lacks an offset and an epoch.
 func TestInterruptedRepairLeavesNamesThatKafkaCanParse(t *testing.T) {
 	s := newSnapshotted(t, 1<<20, 9, 5)

@@ -112,9 +112,12 @@ func (l *Log) reclaim() error {
 	if id == nil || *id == l.reclaimed || l.stall != nil {
 		return nil
 	}
+	t, err := l.prepareOpenTrim(*id)
+	if errors.Is(err, errEmptyReserve) {
+		return nil // it is cheap to try again
+	}
 	l.reclaimed = *id
 	defer l.refillReserve()
-	t, err := l.prepareOpenTrim(*id)
 	switch {
 	case errors.Is(err, errNothingBelow):
 	case err != nil:

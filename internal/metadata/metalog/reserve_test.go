@@ -124,10 +124,7 @@ func TestLogOutlastsAProgramThatTakesAllFreedSpace(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	disk.SetCapacity(1)
-	if err := vfs.WriteFileAtomic(n.o.FS, "meta/drains-the-reserve", []byte("x")); !noRoom(err) {
-		t.Fatalf("a write on the full disk returned %v", err)
-	}
+	emptyReserve(t, disk, n.Log)
 	n.clock.Advance(spaceInterval)
 	n.poll()
 
@@ -137,5 +134,45 @@ func TestLogOutlastsAProgramThatTakesAllFreedSpace(t *testing.T) {
 	n.poll()
 	if !slices.Equal(n.names, []string{"a", "b"}) || n.DiskFull() {
 		t.Errorf("committed %v, full: %t", n.names, n.DiskFull())
+	}
+}
+
+func TestLogFreesItsSpaceOnceTheReserveIsNoLongerEmpty(t *testing.T) {
+	disk := newDisk(t)
+	n := open(t, disk, nil)
+	n.poll()
+	n.KeepReserve(testReserve)
+	n.append(1, "a")
+	n.poll()
+	b := n.batches[len(n.batches)-1]
+	if err := n.WriteSnapshot(b.Last, b.Epoch, b.TimestampMs, slices.Values(topics("a"))); err != nil {
+		t.Fatal(err)
+	}
+	emptyReserve(t, disk, n.Log)
+	n.clock.Advance(spaceInterval)
+	n.poll()
+	if start := n.store.LogStart(); start != 0 {
+		t.Fatalf("with an empty reserve the log was trimmed to offset %d", start)
+	}
+
+	disk.SetCapacity(1 << 30)
+	free, total, err := disk.Free("meta")
+	if err != nil {
+		t.Fatal(err)
+	}
+	disk.SetCapacity(total - free + testReserve/2)
+	n.clock.Advance(spaceInterval)
+	n.poll()
+	if start := n.store.LogStart(); start != n.latest().Offset {
+		t.Errorf("the log starts at offset %d, and its snapshot ends at %d", start, n.latest().Offset)
+	}
+}
+
+// emptyReserve acts as a program that takes every byte that is freed.
+func emptyReserve(t *testing.T, disk *memfs.FS, l *Log) {
+	t.Helper()
+	disk.SetCapacity(1)
+	if err := vfs.WriteFileAtomic(l.o.FS, "meta/drains-the-reserve", []byte("x")); !noRoom(err) {
+		t.Fatalf("a write on the full disk returned %v", err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	"weir/internal/base/vfs"
 	"weir/internal/metadata/kraft"
@@ -132,11 +133,13 @@ func (l *Log) removeSegment(fsys vfs.FS, base int64, keep bool) error {
 	return fsys.Remove(l.segmentPath(base))
 }
 
+var errEmptyReserve = fmt.Errorf("%s is empty: %w", ReserveName, syscall.ENOSPC)
+
 // prepareOpenTrim is prepareTrim for the running log. Reopening it writes small files and must not fail, but if the
 // reserve is empty, another program may be taking every byte that is freed.
 func (l *Log) prepareOpenTrim(id kraft.Position) (trim, error) {
-	if err := l.reserve.checkRoom(1); err != nil {
-		return trim{}, err
+	if l.reserve.checkRoom(1) != nil {
+		return trim{}, errEmptyReserve
 	}
 	return l.prepareTrim(id, l.store.LogEnd())
 }
