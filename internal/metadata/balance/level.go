@@ -164,7 +164,10 @@ func (l *leveler) receiver(p *part, from *node, s stage) *node {
 			return nil
 		case s == direct && (float64(to.load) >= l.mean || float64(to.load+p.weight) > l.mean+near):
 			return nil
-		case l.allows(p, from, to) && !l.overloads(p.ledBy(from), from, to):
+		case !l.allows(p, from, to):
+		case !to.canHold(p):
+			to.isFull = true
+		case !l.overloads(p.ledBy(from), from, to):
 			return to
 		}
 	}
@@ -202,7 +205,13 @@ func (l *leveler) cheapestSwap(from, to *node, gives, takes []rankedPart) (give,
 			if l.overloads(g.ledBy(from)-t.ledBy(to), from, to) {
 				continue
 			}
-			if g.price(from)+t.price(to) <= l.budget && l.allows(g, from, to) && l.allows(t, to, from) {
+			switch {
+			case g.price(from)+t.price(to) > l.budget, !l.allows(g, from, to), !l.allows(t, to, from):
+			case !to.canHold(g):
+				to.isFull = true
+			case !from.canHold(t):
+				from.isFull = true
+			default:
 				give, take = g, t
 			}
 		}

@@ -397,20 +397,22 @@ func (pl *planner) destination(p *part, from *node) (best *node) {
 
 func (pl *planner) fits(p *part, to *node) bool {
 	pl.checks++
-	return !slices.Contains(p.on, to) && (to.hasSpace(p) || !p.isNew(to))
+	return !slices.Contains(p.on, to) && to.canHold(p)
 }
 
-// allows reports whether a replica can move without crowding a rack. It notes a lack of space.
+// canHold reports whether the broker has the partition's data already, or the space for it.
+func (n *node) canHold(p *part) bool { return n.hasSpace(p) || !p.isNew(n) }
+
+// allows reports whether a replica can move without crowding a rack. The caller checks the space.
 func (pl *planner) allows(p *part, from, to *node) bool {
 	if pl.minRacks > 0 && to.Rack == "" && from.Rack != "" { // it would count for no site
 		return false
 	}
-	fits := pl.fits(p, to)
-	if slices.Contains(p.on, to) || from.rack != to.rack && p.inRack(to.rack, from) > p.inRack(from.rack, from) {
+	pl.checks++
+	if slices.Contains(p.on, to) {
 		return false
 	}
-	to.isFull = to.isFull || !fits
-	return fits
+	return from.rack == to.rack || p.inRack(to.rack, from) <= p.inRack(from.rack, from)
 }
 
 // inRack counts the replicas that stay in a rack, apart from one.

@@ -207,7 +207,11 @@ func (x *exchanger) collectOffers(parts iter.Seq2[int, *part], from, to *node, m
 		}
 		x.checks++
 		scanned++
-		if o.copies <= maxCopies && x.allows(p, from, to) {
+		switch {
+		case o.copies > maxCopies, !x.allows(p, from, to):
+		case !to.canHold(p):
+			to.isFull = true
+		default:
 			offers = append(offers, o)
 		}
 		if len(offers) == exchangeSample || scanned == maxScanned {
