@@ -38,7 +38,6 @@ type balancer struct {
 	uneven   bool  // a broker has become usable since the cluster was last evened out
 	evacuate bool  // dead brokers may hold replicas
 	rounds   int   // plans to even out the cluster since brokers last changed
-	retry    spaceRetry
 	survey   *Survey
 	batches  [][]balance.Move
 	running  bool // the journal is this controller's
@@ -46,6 +45,8 @@ type balancer struct {
 	warned   string
 
 	isPlanFresh bool // no batch of the plan has started, so its review still holds
+
+	spaceRetry spaceRetry
 
 	progress progress
 	traffic  *trafficSample // nil unless a plan is due
@@ -103,13 +104,14 @@ func (c *Core) newBalanceStep(nowMs int64, d *image.Delta, res *Result) *balance
 	}
 	b.observe()
 	ours := b.journal.OwnedBy(balance.Controller)
+	if !ours && (b.running || !b.journal.Empty()) {
+		b.spaceRetry = spaceRetry{} // it would resume what the operator cancels
+	}
 	if b.running && !ours {
 		b.note("automatic balancing was cancelled or taken over by a command")
 		b.uneven, b.evacuate, b.survey, b.batches, b.status = false, false, nil, nil, BalancerStatus{}
-		b.retry = spaceRetry{}
 	}
 	if b.running = ours; !ours && !b.journal.Empty() {
-		b.retry = spaceRetry{} // it would resume what the operator cancels
 		if b.uneven || b.evacuate {
 			b.warn("automatic balancing waits for weir rebalance or weir decommission; if that was killed, resume or cancel it")
 		}
@@ -246,7 +248,7 @@ func (b *balanceStep) anyLeaving() bool {
 	return slices.ContainsFunc(b.holders(brokerDead), func(id int32) bool { return b.brokers[id].settled() })
 }
 
-func (b *balancer) wantsEvenPlan() bool { return b.uneven || b.retry.isDue }
+func (b *balancer) wantsEvenPlan() bool { return b.uneven || b.spaceRetry.isDue }
 
 // mayEvenOut reports whether evening out is due. It waits for a broker that is drained or may be restarting,
 // and for the sample of the traffic.

@@ -14,14 +14,23 @@ type spaceRetry struct {
 }
 
 // scheduleRetry follows each plan that evens out the cluster.
-func (b *balanceStep) scheduleRetry(plan balance.Plan) {
-	b.retry = spaceRetry{full: plan.Full, dueMs: b.nowMs + restWindows*max(b.o.StallMs, b.o.SettleMs)}
+func (b *balanceStep) scheduleRetry(full []int32) {
+	b.spaceRetry = spaceRetry{full: full, dueMs: b.nowMs + restWindows*max(b.o.StallMs, b.o.SettleMs)}
+}
+
+// postponeRetry follows a retry that has found no space.
+func (b *balanceStep) postponeRetry(out Schedule) {
+	full := out.plan.Full
+	if out.degraded { // the plan has left partitions out, so it may not have noticed the full brokers
+		full = b.spaceRetry.full
+	}
+	b.scheduleRetry(full)
 }
 
 // beginRetry makes a plan due when its time has come.
 func (b *balanceStep) beginRetry() {
-	if len(b.retry.full) > 0 && !b.retry.isDue && b.nowMs >= b.retry.dueMs {
-		b.retry.isDue = true
+	if len(b.spaceRetry.full) > 0 && !b.spaceRetry.isDue && b.nowMs >= b.spaceRetry.dueMs {
+		b.spaceRetry.isDue = true
 		b.traffic = nil // a stuck replacement keeps an old sample
 	}
 }

@@ -179,7 +179,7 @@ func TestRetryEndsWhenItsRunIsCancelled(t *testing.T) {
 	e.crowd("t")
 	e.run(2 * testSettleMs)
 	e.expectMoving("t", true)
-	if len(e.core.soft.balancer.retry.full) == 0 {
+	if len(e.core.soft.balancer.spaceRetry.full) == 0 {
 		t.Fatal("the plan has not lacked space")
 	}
 	e.editJournal(balance.Journal.Close)

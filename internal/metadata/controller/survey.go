@@ -146,11 +146,8 @@ func (b *balanceStep) adoptPlan(goal balance.Goal, out Schedule) {
 	b.retryMs = b.nowMs + b.o.SettleMs
 	dead, plan := b.holders(brokerDead), out.plan
 	if goal == balance.Even && !b.uneven {
-		if !b.retry.hasFoundSpace(plan) {
-			if out.degraded { // the plan has left partitions out, so it may not have noticed the full brokers
-				plan.Full = b.retry.full
-			}
-			b.scheduleRetry(plan)
+		if !b.spaceRetry.hasFoundSpace(plan) {
+			b.postponeRetry(out)
 			return
 		}
 		b.rounds = 0
@@ -161,7 +158,7 @@ func (b *balanceStep) adoptPlan(goal balance.Goal, out Schedule) {
 		isUnfinished := len(plan.Moves) > 0 || out.refusal != nil
 		b.uneven = out.degraded || isUnfinished && b.rounds < maxBalanceRounds
 		b.rounds++
-		b.scheduleRetry(plan)
+		b.scheduleRetry(plan.Full)
 	}
 	if len(plan.Moves) == 0 {
 		b.endRun()
@@ -180,7 +177,7 @@ func (b *balanceStep) warnOfOmissions(out Schedule) {
 	} else if stuck := out.plan.Stuck; len(stuck) > 0 {
 		b.warn(fmt.Sprintf("automatic balancing cannot move %d partitions off dead brokers %v: %s",
 			len(stuck), b.holders(brokerDead), stuck[0].Obstacle))
-	} else if full := b.retry.full; len(full) > 0 {
+	} else if full := b.spaceRetry.full; len(full) > 0 {
 		b.warn(fmt.Sprintf("automatic balancing lacks disk space on brokers %v, and will try again", full))
 	}
 }
