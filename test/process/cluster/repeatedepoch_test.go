@@ -23,16 +23,16 @@ func TestProducerAfterLostTransactionStateDisks(t *testing.T) {
 	for _, version := range []int{1, 2} {
 		t.Run(fmt.Sprintf("transaction version %d", version), func(t *testing.T) {
 			t.Parallel()
-			s := startFlushed(t, 4)
+			s := startFlushed(t)
 			s.place(t, txnState, [][]int32{{2, 3, 4}}, "min.insync.replicas=2", "cleanup.policy=compact")
 			s.place(t, "out", [][]int32{{5}})
 			commitAsNewProducer(t, s, version, "first")
-			awaitCommitted(t, s, "out", "first")
+			awaitCommitted(t, s, "first")
 			s.Node(4).Stop(t)
 			hasTwo := func(p kadm.PartitionDetail) bool { return len(p.ISR) == 2 }
 			s.until(t, testnode.Patience, txnState, "two in sync", hasTwo)
 			commitAsNewProducer(t, s, version, "second")
-			awaitCommitted(t, s, "out", "first", "second")
+			awaitCommitted(t, s, "first", "second")
 
 			cutPower(t, s.Node(2), s.Node(3))
 			isLeaderless := func(p kadm.PartitionDetail) bool { return p.Leader < 0 }
@@ -42,17 +42,17 @@ func TestProducerAfterLostTransactionStateDisks(t *testing.T) {
 			startTogether(t, s.Node(2), s.Node(3), s.Node(4))
 			s.full(t, txnState)
 			commitAsNewProducer(t, s, version, "third")
-			awaitCommitted(t, s, "out", "first", "second", "third")
+			awaitCommitted(t, s, "first", "second", "third")
 		})
 	}
 }
 
-// startFlushed starts a controller, which is node 1, and brokers that flush every record.
-func startFlushed(t *testing.T, brokers int) *cast {
+// startFlushed starts a controller, which is node 1, and four brokers that flush every record.
+func startFlushed(t *testing.T) *cast {
 	t.Helper()
 	s := hire(t, testnode.ClusterOptions{
 		Members: append(testnode.Nodes(1, testnode.Member{Roles: testnode.ControllerOnly}),
-			testnode.Nodes(brokers, testnode.Member{Roles: testnode.BrokerOnly})...),
+			testnode.Nodes(4, testnode.Member{Roles: testnode.BrokerOnly})...),
 		Props: map[string]string{
 			"broker.session.timeout.ms": "2000", "broker.heartbeat.interval.ms": "200",
 			"log.flush.interval.messages": "1", "transaction.state.log.num.partitions": "1",
@@ -63,9 +63,9 @@ func startFlushed(t *testing.T, brokers int) *cast {
 	return s
 }
 
-func newTransactor(t *testing.T, s *cast, version int, id string) *kgo.Client {
+func newTransactor(t *testing.T, s *cast, version int) *kgo.Client {
 	t.Helper()
-	opts := append(slices.Clone(prompt), kgo.TransactionalID(id), kgo.TransactionTimeout(time.Minute))
+	opts := append(slices.Clone(prompt), kgo.TransactionalID("app"), kgo.TransactionTimeout(time.Minute))
 	if version == 1 {
 		opts = append(opts, kgo.MaxVersions(kversion.V3_7_0()))
 	}
@@ -74,7 +74,7 @@ func newTransactor(t *testing.T, s *cast, version int, id string) *kgo.Client {
 
 func commitAsNewProducer(t *testing.T, s *cast, version int, value string) {
 	t.Helper()
-	c := newTransactor(t, s, version, "app")
+	c := newTransactor(t, s, version)
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), testnode.Patience)
 	defer cancel()
@@ -85,9 +85,9 @@ func commitAsNewProducer(t *testing.T, s *cast, version int, value string) {
 	t.Logf("%q is committed at offset %d by producer %d in epoch %d", value, r.Offset, r.ProducerID, r.ProducerEpoch)
 }
 
-func awaitCommitted(t *testing.T, s *cast, topic string, want ...string) {
+func awaitCommitted(t *testing.T, s *cast, want ...string) {
 	t.Helper()
-	c := s.Client(t, append(slices.Clone(prompt), kgo.ConsumeTopics(topic),
+	c := s.Client(t, append(slices.Clone(prompt), kgo.ConsumeTopics("out"),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(100*time.Millisecond))...)
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
@@ -97,6 +97,6 @@ func awaitCommitted(t *testing.T, s *cast, topic string, want ...string) {
 		c.PollFetches(ctx).EachRecord(func(r *kgo.Record) { got = append(got, string(r.Value)) })
 	}
 	if !slices.Equal(got, want) {
-		t.Fatalf("%s has %q, want %q", topic, got, want)
+		t.Fatalf("the topic has %q, want %q", got, want)
 	}
 }
