@@ -11,7 +11,8 @@ func (s *Server) DisconnectDiskUsers() {
 		if !c.needsDisk.Load() {
 			continue // kafka-go would miss a refresh of its metadata, and run out of retries before the next
 		}
-		if !c.isBusy() {
+		// A fetch session reports no error for a partition without news, so it must end even between two requests.
+		if !c.isBusy() && !c.hasFetched.Load() {
 			continue // librdkafka's admin client would wait for the fenced broker until its call times out
 		}
 		c.severed.Store(true)

@@ -35,6 +35,7 @@ func TestClosedByPeer(t *testing.T) {
 
 func TestDisconnectClosesOnlyConnectionsThatMayWaitForADisk(t *testing.T) {
 	const stuck = 100 // a correlation id
+	listOffsets := func(correlationID int32) []byte { return request(2, 1, correlationID, 10) }
 	arrived, thawed := make(chan struct{}), make(chan struct{})
 	thaw := sync.OnceFunc(func() { close(thawed) })
 	s := start(t, options(func(ctx context.Context, c *Conn, h wire.Header, body []byte) wire.Response {
@@ -48,27 +49,29 @@ func TestDisconnectClosesOnlyConnectionsThatMayWaitForADisk(t *testing.T) {
 		return echo(ctx, c, h, body)
 	}, new(logs)))
 	defer thaw()
-	asking, idle, reading, writing := dial(t, s), dial(t, s), dial(t, s), dial(t, s)
-	write(t, idle, fetch(1))
+	asking, idle, consuming, reading, writing := dial(t, s), dial(t, s), dial(t, s), dial(t, s), dial(t, s)
+	write(t, idle, listOffsets(1))
 	wantAnswers(t, idle, 1)
+	write(t, consuming, fetch(1))
+	write(t, consuming, metadata(2))
+	wantAnswers(t, consuming, 1, 2)
 	write(t, writing, produce(stuck))
 	<-arrived
 	awaitNoExecution(s)
 	write(t, asking, metadata(stuck))
-	write(t, reading, fetch(stuck))
+	write(t, reading, listOffsets(stuck))
 	<-arrived
 	<-arrived
 
 	s.DisconnectDiskUsers()
-	if _, err := io.ReadAll(reading); err != nil {
-		t.Errorf("the connection with a fetch: %v, want its end", err)
-	}
-	if _, err := io.ReadAll(writing); err != nil {
-		t.Errorf("the connection with a write: %v, want its end", err)
+	for name, nc := range map[string]io.Reader{"between fetches": consuming, "reading": reading, "writing": writing} {
+		if _, err := io.ReadAll(nc); err != nil {
+			t.Errorf("the connection that is %s: %v, want its end", name, err)
+		}
 	}
 	thaw()
 	wantAnswers(t, asking, stuck)
-	write(t, idle, fetch(2))
+	write(t, idle, listOffsets(2))
 	wantAnswers(t, idle, 2)
 }
 

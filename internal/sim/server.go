@@ -71,7 +71,7 @@ func (s *server) Addr(string) net.Addr {
 	return &net.TCPAddr{IP: net.ParseIP(s.listener.Host), Port: s.listener.Port}
 }
 
-// DisconnectDiskUsers implements network.Service. Every simulated connection counts as one.
+// DisconnectDiskUsers implements network.Service. Every simulated connection counts as one, even if it is idle.
 func (s *server) DisconnectDiskUsers() { s.DisconnectAll() }
 
 // DisconnectAll closes the connections. Responses that are on their way may still arrive.
