@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/meaning"
+	"weir/internal/protocol/software"
 	"weir/internal/protocol/wire"
 	"weir/internal/replication/partition"
 	"weir/internal/storage"
@@ -113,6 +114,9 @@ func (l *ListOffsets) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.
 				err = kerr.InvalidRequest
 			}
 			rp.ErrorCode = code(err)
+			if rp.ErrorCode == kerr.FencedLeaderEpoch.Code && c.Conn.Quirks().Has(software.KeepsFencedEpoch) {
+				rp.ErrorCode = kerr.NotLeaderForPartition.Code
+			}
 			l.addDamagedReach(req, t.Topic, q, &rp)
 			if req.Version == 0 && rp.OldStyleOffsets == nil {
 				rp.OldStyleOffsets = []int64{}

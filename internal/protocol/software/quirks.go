@@ -28,6 +28,9 @@ const (
 	// NeedsNotLeaderCode means that a consumer follows a leader hint only if the error is NOT_LEADER_OR_FOLLOWER.
 	// After FENCED_LEADER_EPOCH it may get the old leader from a broker that lags, and then waits for 5 s.
 	NeedsNotLeaderCode
+	// KeepsFencedEpoch means that the admin client repeats ListOffsets with the same leader epoch after
+	// FENCED_LEADER_EPOCH. It asks for metadata only after NOT_LEADER_OR_FOLLOWER.
+	KeepsFencedEpoch
 	// RefreshesRarely means that a consumer asks for metadata only every ten minutes, unless a fetch fails.
 	RefreshesRarely
 	// HasFewRetries means that a producer fails a transaction after three closed connections.
@@ -56,7 +59,7 @@ var known = []struct {
 	{named("apache-kafka-java"), Java, TracksEpochs},
 	{between(release{3, 0}, release{4, 4}, "apache-kafka-java"), Java, RefreshesOnFetchError},
 
-	{usesLibrdkafka, Librdkafka, TracksEpochs},
+	{usesLibrdkafka, Librdkafka, TracksEpochs | KeepsFencedEpoch},
 	{
 		between(release{2, 5}, release{2, 16}, "librdkafka", "confluent-kafka-go", "confluent-kafka-dotnet"),
 		Librdkafka, FollowsMovedAddress,

@@ -4,6 +4,7 @@ import "testing"
 
 func TestKnownSoftware(t *testing.T) {
 	const weir = ReportsOwnErrors | NeedsEmptyBatches
+	const librdkafka = TracksEpochs | KeepsFencedEpoch
 	for _, c := range []struct {
 		name, version string
 		library       Library
@@ -13,10 +14,10 @@ func TestKnownSoftware(t *testing.T) {
 		{"weir", "1", Weir, weir},
 		{"apache-kafka-java", "2.8.2", Java, TracksEpochs},
 		{"apache-kafka-java", "4.3.1", Java, TracksEpochs | RefreshesOnFetchError},
-		{"librdkafka", "2.4.0", Librdkafka, TracksEpochs},
-		{"confluent-kafka-go", "2.5.0", Librdkafka, TracksEpochs | FollowsMovedAddress},
-		{"confluent-kafka-python", "2.8.2", Librdkafka, TracksEpochs},
-		{"some-binding", "1.0-rdkafka-2.8.0", Librdkafka, TracksEpochs | FollowsMovedAddress},
+		{"librdkafka", "2.4.0", Librdkafka, librdkafka},
+		{"confluent-kafka-go", "2.5.0", Librdkafka, librdkafka | FollowsMovedAddress},
+		{"confluent-kafka-python", "2.8.2", Librdkafka, librdkafka},
+		{"some-binding", "1.0-rdkafka-2.8.0", Librdkafka, librdkafka | FollowsMovedAddress},
 		{"kgo", "1.20.0", FranzGo, TracksEpochs | NeedsNotLeaderCode},
 		{"sarama", "1.61.1", Sarama, RefreshesRarely | HasFewRetries},
 		{"kafka-python", "2.2.0", KafkaPython, 0},
