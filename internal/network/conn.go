@@ -61,7 +61,7 @@ type Conn struct {
 	fromNode   atomic.Bool  // its client id was that of a node
 	inOverflow atomic.Bool  // it has no place under the limits yet; see overflow
 	needsDisk  atomic.Bool  // it has requested more than versions and metadata
-	hasFetched atomic.Bool  // its client may have a fetch session
+	hasRecords atomic.Bool  // it has carried a Produce or a Fetch
 	upload     atomic.Int32 // see DisconnectSlowProducers
 	produces   atomic.Bool  // its latest request was a Produce
 	muteUntil  atomic.Int64 // clock.Nanos: nothing is read or executed before (throttle)
@@ -359,8 +359,8 @@ func (c *Conn) noteUse(key kmsg.Key) {
 	if !c.needsDisk.Load() && key != kmsg.Metadata && key != kmsg.ApiVersions {
 		c.needsDisk.Store(true)
 	}
-	if key == kmsg.Fetch && !c.hasFetched.Load() {
-		c.hasFetched.Store(true)
+	if !c.hasRecords.Load() && (key == kmsg.Produce || key == kmsg.Fetch) {
+		c.hasRecords.Store(true)
 	}
 }
 

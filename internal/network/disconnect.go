@@ -2,8 +2,8 @@ package network
 
 import "net"
 
-// DisconnectDiskUsers closes every connection that may be waiting for a disk, even one whose handler is blocked.
-// New connections are still accepted.
+// DisconnectDiskUsers closes the connections of producers and consumers, and all others that may be waiting for a
+// disk, even if their handlers are blocked. New connections are still accepted.
 func (s *Server) DisconnectDiskUsers() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -11,18 +11,13 @@ func (s *Server) DisconnectDiskUsers() {
 		if !c.needsDisk.Load() {
 			continue // kafka-go would miss a refresh of its metadata, and run out of retries before the next
 		}
-		// A fetch session reports no error for a partition without news, so it must end even between two requests.
-		if !c.isBusy() && !c.hasFetched.Load() {
+		// Only the end of the connection tells an acks=0 producer, or a fetch session without news, to move on.
+		if !c.executing.Load() && !c.hasRecords.Load() {
 			continue // librdkafka's admin client would wait for the fenced broker until its call times out
 		}
 		c.severed.Store(true)
 		go c.sever()
 	}
-}
-
-// isBusy reports whether a request is arriving, running or waiting for its response.
-func (c *Conn) isBusy() bool {
-	return c.executing.Load() || c.owed.Load() > 0 || c.transfers.Load() > 0
 }
 
 // The values of Conn.upload.

@@ -188,9 +188,10 @@ func (s *Server) occupants(listeners []string) []occupant {
 			if c.needsDisk.Load() {
 				recent = now - int64(idleAfter)
 			}
+			busy := c.executing.Load() || c.owed.Load() > 0 || c.transfers.Load() > 0
 			all = append(all, occupant{
 				conn: c, address: addrOf(c.RemoteAddr()), node: c.fromNode.Load(), served: c.served.Load(), lastActive: last,
-				inUse:     last > recent || c.isBusy() && c.unreadFor(now) < idleAfter,
+				inUse:     last > recent || busy && c.unreadFor(now) < idleAfter,
 				loggingIn: c.Protocol() != Plaintext && c.principal.Load() == nil,
 				writing:   c.produces.Load() && (c.executing.Load() || c.owed.Load() > 0),
 			})

@@ -3,6 +3,7 @@ package network
 import (
 	"context"
 	"io"
+	"net"
 	"runtime"
 	"sync"
 	"testing"
@@ -33,46 +34,44 @@ func TestClosedByPeer(t *testing.T) {
 	}
 }
 
-func TestDisconnectClosesOnlyConnectionsThatMayWaitForADisk(t *testing.T) {
+func TestDisconnectSparesOnlyIdleLookupsAndMetadata(t *testing.T) {
 	const stuck = 100 // a correlation id
 	listOffsets := func(correlationID int32) []byte { return request(2, 1, correlationID, 10) }
 	arrived, thawed := make(chan struct{}), make(chan struct{})
 	thaw := sync.OnceFunc(func() { close(thawed) })
-	s := start(t, options(func(ctx context.Context, c *Conn, h wire.Header, body []byte) wire.Response {
+	s := start(t, options(func(_ context.Context, _ *Conn, h wire.Header, _ []byte) wire.Response {
 		if h.CorrelationID == stuck {
 			arrived <- struct{}{}
-			if h.Key == produceKey {
-				return wire.Pending{Done: thawed, Finish: func() wire.Response { return ok(h) }}
-			}
 			<-thawed
 		}
-		return echo(ctx, c, h, body)
+		return ok(h)
 	}, new(logs)))
 	defer thaw()
-	asking, idle, consuming, reading, writing := dial(t, s), dial(t, s), dial(t, s), dial(t, s), dial(t, s)
-	write(t, idle, listOffsets(1))
-	wantAnswers(t, idle, 1)
-	write(t, consuming, fetch(1))
-	write(t, consuming, metadata(2))
-	wantAnswers(t, consuming, 1, 2)
-	write(t, writing, produce(stuck))
-	<-arrived
+	connect := func(first []byte) net.Conn {
+		nc := dial(t, s)
+		write(t, nc, first)
+		write(t, nc, metadata(2))
+		wantAnswers(t, nc, 1, 2)
+		return nc
+	}
+	asking, idle, waiting := connect(metadata(1)), connect(listOffsets(1)), connect(listOffsets(1))
+	closed := map[string]net.Conn{"consumer": connect(fetch(1)), "producer": connect(produce(1)), "lookup": waiting}
 	awaitNoExecution(s)
 	write(t, asking, metadata(stuck))
-	write(t, reading, listOffsets(stuck))
+	write(t, waiting, listOffsets(stuck))
 	<-arrived
 	<-arrived
 
 	s.DisconnectDiskUsers()
-	for name, nc := range map[string]io.Reader{"between fetches": consuming, "reading": reading, "writing": writing} {
+	for name, nc := range closed {
 		if _, err := io.ReadAll(nc); err != nil {
-			t.Errorf("the connection that is %s: %v, want its end", name, err)
+			t.Fatalf("the connection of the %s: %v, want its end", name, err)
 		}
 	}
 	thaw()
 	wantAnswers(t, asking, stuck)
-	write(t, idle, listOffsets(2))
-	wantAnswers(t, idle, 2)
+	write(t, idle, listOffsets(3))
+	wantAnswers(t, idle, 3)
 }
 
 func awaitNoExecution(s *Server) {
