@@ -207,6 +207,9 @@ func (n *Node) Become(t testing.TB, s System) {
 // SetBinary selects the weir that the next Start runs and that Wipe formats with.
 func (n *Node) SetBinary(path string) { n.binary = path }
 
+// Binary returns the weir that the next Start runs.
+func (n *Node) Binary() string { return n.binary }
+
 // LimitOpenFiles sets the limit on open files for the next Start.
 func (n *Node) LimitOpenFiles(limit int) { n.openFiles = limit }
 

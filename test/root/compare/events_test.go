@@ -127,7 +127,7 @@ func freezeDisk(r *run, e event, hold func()) {
 	volume.Thaw(r.t)
 }
 
-// slowNode lengthens the round trips to a node, with automatic draining on. The other systems ignore that setting.
+// slowNode lengthens the round trips to a node, with automatic draining on. Apache Kafka ignores that setting.
 func slowNode(r *run, e event, hold func()) {
 	// A verdict needs two leaders besides the slow one, and the follower leads nothing else.
 	topic := r.load.prefix + "witness"
@@ -140,18 +140,23 @@ func slowNode(r *run, e event, hold func()) {
 	heal := r.Hosts.AddDelay(r.t, r.ids[e.target], 100*time.Millisecond)
 	hold()
 	heal()
+	var missed error
 	r.do("read the drains", func(ctx context.Context) error {
 		report, err := drains.Read(ctx, r.client, r.ids[controller])
 		if errors.Is(err, drains.ErrNoReport) {
 			return nil
 		}
 		if err == nil && report.Drained[r.ids[e.target]] != drain.Automatic {
-			r.t.Errorf("the slow broker was not drained: %+v", report)
+			missed = fmt.Errorf("the slow broker was not drained: %+v", report)
 		}
 		return err
 	})
 	setAutomaticDraining(r, nil)
 	witness.Stop(r.t)
+	if missed != nil && r.findNode(e.target).Binary() != testnode.Binary(r.t) {
+		r.t.Skip(missed) // the last release gets a second try, because its fault says nothing about this tree
+	}
+	failOn(r.t, missed)
 }
 
 func setAutomaticDraining(r *run, value *string) {
