@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"testing"
-	"time"
 
 	"weir/test/harness/testnode"
 )
@@ -22,16 +21,13 @@ func TestConfluentAdminFindsEndOffsetsAfterLeadersMove(t *testing.T) {
 	lookUp := startOffsetLookups(t, m.addrs[0])
 	awaitOffset := func(when string) {
 		t.Helper()
-		var got []string
-		for range 50 {
-			line := lookUp()
-			if line == "0" {
-				return
+		testnode.Until(t, testnode.Patience, "the end offset "+when, func() error {
+			got := lookUp()
+			if got != "0" {
+				return fmt.Errorf("the lookup returned %s", got)
 			}
-			got = append(got, line)
-			time.Sleep(100 * time.Millisecond)
-		}
-		t.Fatalf("%s, the lookups returned %v", when, got)
+			return nil
+		})
 	}
 	awaitOffset("at first")
 
