@@ -91,6 +91,7 @@ type Uncleanable struct {
 	Bytes     int64 // that could be cleaned
 
 	repairs, logStart int64 // when the failed run began
+	firstBase         int64 // of the oldest segment then, which may lie below the log start until it is deleted
 	since             time.Time
 }
 
@@ -382,6 +383,7 @@ func (c *Cleaner) failed(j job, err error) {
 	c.mu.bad[j.log] = Uncleanable{
 		Partition: j.p, Dir: j.log.Dir(), Err: err, Bytes: j.backlog.readyBytes,
 		repairs: j.c.Repairs(), logStart: j.c.Offsets().LogStart, since: c.o.Clock.Now(),
+		firstBase: j.c.Segments()[0].BaseOffset(),
 	}
 	c.Stats.UncleanablePartitions.Store(int64(len(c.mu.bad)))
 }
@@ -398,7 +400,11 @@ func (c *Cleaner) readmit(log *storage.Log) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	u, bad := c.mu.bad[log]
-	if bad && (log.Health().Repairs() != u.repairs || log.LogStart() != u.logStart || c.o.Clock.Now().Sub(u.since) >= retryUncleanable) {
+	if !bad {
+		return
+	}
+	hasShrunk := log.LogStart() != u.logStart || log.Local().Segments()[0].BaseOffset() != u.firstBase
+	if hasShrunk || log.Health().Repairs() != u.repairs || c.o.Clock.Now().Sub(u.since) >= retryUncleanable {
 		delete(c.mu.bad, log)
 		notice.Forget(c.o.Logger, notice.CompactionFailed, u.Partition.Topic)
 	}

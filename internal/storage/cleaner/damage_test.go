@@ -188,6 +188,27 @@ func TestDamageBelowTheLogStartDoesNotStopCompaction(t *testing.T) {
 	e.expect("3-3[3:a=2]")
 }
 
+func TestCompactionResumesWhenTheDamagedSegmentIsDeleted(t *testing.T) {
+	e := newEnv(t, nil)
+	e.puts("x=1", "y=1")
+	e.roll()
+	e.puts("a=1", "a=2")
+	e.roll()
+	_, err := e.log.SetLogStart(2)
+	e.check(err)
+	// The segment is deleted later than the start moves, and a run may fail on it in between.
+	run, err := e.log.BeginCompaction()
+	e.check(err)
+	e.cleaner.failed(job{p: part, log: e.log, c: run}, errors.New("its index is damaged"))
+	if e.cleaner.Step(t.Context()) {
+		t.Fatal("an uncleanable log was compacted")
+	}
+	_, err = e.log.Retain(e.cleaner.o.Clock.Now())
+	e.check(err)
+	e.clean()
+	e.expect("3-3[3:a=2]")
+}
+
 func TestBaseOffsetThatMovesInAGapDuringARunCostsNoValue(t *testing.T) {
 	e := newEnv(t, nil)
 	e.log.Abandon()
