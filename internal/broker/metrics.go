@@ -52,7 +52,7 @@ func (b *Broker) observed() *observe.Node {
 		ClockGuard: b.clockGuard, Counters: b.counters, Dirs: b.dirs, Metalog: b.metalog, Transport: b.transport, Quorum: b.quorum,
 		Peers: b.peers, Quotas: b.quotas, Watchdog: b.watchdog, Silence: b.silence, Servers: b.servers(),
 		Replicas: b.replicas, Cleaner: b.cleaner, Groups: b.groups, Txns: b.txns, ShareState: b.shareState, Delivery: b.delivery,
-		Lifecycle: b.lifecycle, Limits: b.limits, MaxConnections: b.sockets().Metrics,
+		Lifecycle: b.lifecycle, Limits: b.limits, Buffers: b.buffers, MaxConnections: b.sockets().Metrics,
 	}
 	if node.Broker {
 		node.Served = b.servedReplicas()

@@ -19,6 +19,7 @@ import (
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
 	"weir/internal/network/gate"
+	"weir/internal/protocol/batch"
 )
 
 // DefaultAddress is where the console listens unless told otherwise.
@@ -60,6 +61,7 @@ type Server struct {
 	posts    slots
 	visitors slots // sign-in forms that are being read or wait for signIns
 	signIns  slots
+	buffers  batch.Pool // apart from the node's, because a search holds a window while it matches
 
 	token    string        // what viewers must present; "" if none is needed
 	shared   *web.Identity // of all viewers, unless they sign in
@@ -69,6 +71,8 @@ type Server struct {
 	provider    *sso.Provider // nil without single sign-on
 	ssoRequests slots         // apart from signIns, so that passwords work while the provider hangs
 }
+
+const maxDecompressionBytes = 24 << 20
 
 // Listen checks that the options are safe for this cluster, and binds the address. Call Start, and Close in any case.
 func Listen(o Options, c Cluster) (*Server, error) {
@@ -93,6 +97,7 @@ func Listen(o Options, c Cluster) (*Server, error) {
 		visitors: make(slots, maxVisitors), signIns: make(slots, maxSignIns),
 		sessions: newSessions(), throttle: newThrottle(), ssoRequests: make(slots, maxSSORequests),
 	}
+	s.buffers.Readers.SetBudget(o.Limits, "console_decompression", maxDecompressionBytes)
 	if o.OIDC.IsSet() {
 		s.provider, err = newProvider(o, c)
 		if err != nil {
@@ -129,7 +134,9 @@ func Listen(o Options, c Cluster) (*Server, error) {
 func (s *Server) Start(bootstrap string) <-chan error {
 	s.cluster.Bootstrap = bootstrap
 	if s.cluster.mode != signIn {
-		access := web.Access{Bootstrap: bootstrap, ConfigFile: s.cluster.configFile, Properties: s.cluster.props}
+		access := web.Access{
+			Bootstrap: bootstrap, ConfigFile: s.cluster.configFile, Properties: s.cluster.props, Buffers: &s.buffers,
+		}
 		if s.cluster.mode == ownCredentials {
 			access.Principal = ownPrincipal(s.cluster)
 		}

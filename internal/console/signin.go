@@ -202,6 +202,7 @@ func (s *Server) startSession(
 ) (cookie, name string, err error) {
 	access := web.Access{
 		Bootstrap: s.cluster.Bootstrap, ConfigFile: s.cluster.configFile, Properties: s.cluster.props, Login: login,
+		Buffers: &s.buffers,
 	}
 	reported, groups, err := checkLogin(ctx, access)
 	if err != nil {

@@ -1,9 +1,14 @@
 package lag
 
 import (
+	"log/slog"
 	"math"
+	"runtime"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"weir/internal/base/limit"
 	"weir/internal/protocol/batch"
 )
 
@@ -121,8 +126,58 @@ func TestFindRecord(t *testing.T) {
 		"garbled records":    {garbled, 11, Record{11, -1, true}},
 		"an old format":      {legacy, 10, Record{10, -1, true}},
 	} {
-		if got := FindRecord(c.data, c.from); got != c.want {
+		if got := FindRecord(c.data, c.from, nil); got != c.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}
 	}
+}
+
+// buildSized returns a batch whose records have those sizes, and the timestamps 1000, 2000 and so on.
+func buildSized(codec batch.Codec, sizes ...int) []byte {
+	o := batch.NewOptions()
+	o.Codec = codec
+	b := batch.NewBuilder(o)
+	for i, size := range sizes {
+		b.Append(int64(i+1)*1000, nil, make([]byte, size), nil)
+	}
+	return b.Build()
+}
+
+func TestFindRecordHoldsNoRecord(t *testing.T) {
+	const large = maxInflatedBytes/2 + 1
+	for _, codec := range []batch.Codec{batch.Gzip, batch.Snappy, batch.Lz4, batch.Zstd} {
+		data := buildSized(codec, large, 10, large, 10)
+		for from, want := range map[int64]int64{1: 2000, 2: 3000, 3: 3000} { // the last lies too deep
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			got := FindRecord(data, from, nil)
+			runtime.ReadMemStats(&after)
+			if got != (Record{from, want, true}) {
+				t.Errorf("%s from %d: got %+v, want the timestamp %d", codec, from, got, want)
+			}
+			if allocated := after.TotalAlloc - before.TotalAlloc; allocated >= large {
+				t.Errorf("%s from %d: %d bytes were allocated", codec, from, allocated)
+			}
+		}
+	}
+}
+
+func TestFindRecordWaitsForThePool(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var pool batch.Pool
+		pool.Readers.SetBudget(limit.NewSet(time.Now, slog.New(slog.DiscardHandler)), "decompression", 1)
+		data := buildSized(batch.Gzip, 10, 10)
+		found := make(chan Record, 1)
+		for range batch.Batch(data).Records(pool.Get()) {
+			go func() { found <- FindRecord(data, 1, &pool) }()
+			synctest.Wait()
+			if len(found) > 0 {
+				t.Error("the search did not wait for memory")
+			}
+			break
+		}
+		if got := <-found; got != (Record{1, 2000, true}) {
+			t.Errorf("got %+v", got)
+		}
+	})
 }

@@ -13,10 +13,13 @@ type Record struct {
 // maxSpreadMs is how far the timestamps of a batch may lie apart for its header to stand for all of them.
 const maxSpreadMs = 500
 
+// maxInflatedBytes bounds the time that one search spends in a batch, which may inflate to a thousand times its size.
+const maxInflatedBytes = 32 << 20
+
 // FindRecord searches batches for the first record at or after an offset. It skips transaction markers, which consumers
 // never receive. data may end within a batch, since a header is often enough. A record that cannot be decoded, or has a
-// format from before Kafka 0.11, is found without a timestamp.
-func FindRecord(data []byte, from int64) Record {
+// format from before Kafka 0.11, is found without a timestamp. pool bounds the memory, and may be nil.
+func FindRecord(data []byte, from int64, pool *batch.Pool) Record {
 	for {
 		size, magic, err := batch.EntryLen(data)
 		switch {
@@ -30,7 +33,7 @@ func FindRecord(data []byte, from int64) Record {
 			if r := findInHeader(b, from); r.Found || !isWhole {
 				return r
 			}
-			if r := findInRecords(b, from); r.Found {
+			if r := findInRecords(b, from, pool); r.Found {
 				return r
 			}
 		}
@@ -53,13 +56,18 @@ func findInHeader(b batch.Batch, from int64) Record {
 	return r
 }
 
-func findInRecords(b batch.Batch, from int64) Record {
-	for r, err := range b.Records(nil) {
+// findInRecords gives a record that lies too deep in its batch the timestamp of the last one that it has reached.
+func findInRecords(b batch.Batch, from int64, pool *batch.Pool) Record {
+	buffers := pool.GetFor("the measurement of a group's lag")
+	defer pool.Put(buffers)
+	inflated := 0
+	for r, err := range b.Stamps(buffers) {
 		if err != nil {
 			return Record{Offset: from, TimestampMs: batch.NoTimestamp, Found: true}
 		}
-		if r.Offset >= from {
-			return Record{Offset: r.Offset, TimestampMs: r.Timestamp, Found: true}
+		inflated += r.Inflates
+		if r.Offset >= from || inflated > maxInflatedBytes {
+			return Record{Offset: max(r.Offset, from), TimestampMs: r.Timestamp, Found: true}
 		}
 	}
 	return Record{Offset: from}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"math"
 	"slices"
 
@@ -27,17 +28,23 @@ func (s *State) derive() builder {
 
 // Apply returns the state after the records, and an error for each record that it had to skip. It keeps none of their bytes.
 func (s *State) Apply(records []Record) (*State, []error) {
-	b := s.derive()
 	var skipped []error
-	for _, r := range records {
+	next := s.ApplyEach(slices.Values(records), func(err error) { skipped = append(skipped, err) })
+	return next, skipped
+}
+
+// ApplyEach is Apply for a stream. It keeps no reference to the bytes of a record.
+func (s *State) ApplyEach(records iter.Seq[Record], onSkip func(error)) *State {
+	b := s.derive()
+	for r := range records {
 		if err := b.apply(r); err != nil {
-			skipped = append(skipped, fmt.Errorf("record at offset %d: %w", r.Offset, err))
+			onSkip(fmt.Errorf("record at offset %d: %w", r.Offset, err))
 			if err != errOutOfSequence {
 				b.stats.Unreadable++
 			}
 		}
 	}
-	return b.State, skipped
+	return b.State
 }
 
 // Emptied returns the state from which to reload a topic that has lost records. It is empty, but assigns neither an id that s

@@ -1,7 +1,7 @@
 package storage
 
 import (
-	"bytes"
+	"crypto/sha256"
 	"errors"
 	"slices"
 
@@ -50,18 +50,29 @@ func (ld *loader) holdsOriginal(f logFile, compacted batch.Entry) (found bool, e
 		if e.LastOffset() < compacted.LastOffset() {
 			return true
 		}
-		found = isCompactedFrom(compacted, e)
+		buffers := ld.l.local.batches.GetFor("the recovery of a compaction")
+		defer ld.l.local.batches.Put(buffers)
+		found = isCompactedFrom(compacted, e, buffers)
 		return false
 	})
 	return found, err
 }
 
 // isCompactedFrom compares the first record that compaction has kept, or the header of a batch that it has emptied.
-func isCompactedFrom(compacted, original batch.Entry) bool {
-	for kept, keptErr := range compacted.Records(nil) {
-		for r, err := range original.Records(nil) {
-			if keptErr == nil && err == nil && r.Offset == kept.Offset {
-				return r.Timestamp == kept.Timestamp && bytes.Equal(r.Key, kept.Key) && bytes.Equal(r.Value, kept.Value)
+// It compares hashes, because only one batch may be decompressed at a time.
+func isCompactedFrom(compacted, original batch.Entry, buffers *batch.Buffers) bool {
+	var kept *recordDigest
+	for r, err := range compacted.Records(buffers) {
+		if err != nil {
+			return false
+		}
+		kept = new(digestRecord(r))
+		break
+	}
+	if kept != nil {
+		for r, err := range original.Records(buffers) {
+			if err == nil && r.Offset == kept.offset {
+				return digestRecord(r) == *kept
 			}
 		}
 		return false
@@ -70,6 +81,15 @@ func isCompactedFrom(compacted, original batch.Entry) bool {
 	b, okB := original.Batch()
 	return okA && okB && a.LastOffset() == b.LastOffset() && a.ProducerID() == b.ProducerID() &&
 		a.BaseSequence() == b.BaseSequence() && a.MaxTimestamp() == b.MaxTimestamp()
+}
+
+type recordDigest struct {
+	offset, timestamp int64
+	key, value        [sha256.Size]byte
+}
+
+func digestRecord(r batch.Record) recordDigest {
+	return recordDigest{r.Offset, r.Timestamp, sha256.Sum256(r.Key), sha256.Sum256(r.Value)}
 }
 
 // visitBatches reads a log file without its indexes, until visit returns false.

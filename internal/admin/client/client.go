@@ -44,6 +44,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/cli"
 	"weir/internal/network/dropout"
+	"weir/internal/protocol/batch"
 )
 
 // Options say which cluster is meant.
@@ -64,6 +65,8 @@ type Options struct {
 	Rights *Rights
 	// Doctor is set by weir doctor, whose hints must not recommend it.
 	Doctor bool
+	// Buffers bounds the decompression of fetched records. A client inside a node must have it.
+	Buffers *batch.Pool
 
 	consumer bool     // set by NewConsumer
 	open     openFunc // nil for TCP
@@ -85,7 +88,8 @@ func (o Options) Flags() string {
 // Client is a connection to a cluster. Close it.
 type Client struct {
 	library
-	Props Properties
+	Props   Properties
+	Buffers *batch.Pool // that of Options; may be nil
 
 	waits       *waitReporter
 	name        string
@@ -170,6 +174,7 @@ func Open(o Options, props Properties, more ...kgo.Opt) (*Client, error) {
 		return nil, err
 	}
 	return &Client{
+		Buffers: o.Buffers,
 		library: kc, Props: props, waits: waits, noteTopic: view.noteTopic, rights: o.Rights,
 		name: o.Name, bootstrap: o.Bootstrap, controllers: o.Controllers, changes: changes, login: o.Login, seeds: seeds,
 	}, nil

@@ -8,11 +8,11 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/protocol/batch"
 )
 
 const (
@@ -149,20 +149,9 @@ func (a *Activity) fetch(ctx context.Context, leader int32, wanted kmsg.FetchReq
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			at := client.Partition{Topic: offsetsTopic, Partition: p.Partition}
-			options := kgo.ProcessFetchPartitionOpts{Offset: a.next[at], Topic: at.Topic, Partition: at.Partition}
-			read, next := kgo.ProcessFetchPartition(options, &p, kgo.DefaultDecompressor(), nil)
-			if err := cmp.Or(client.Refused(p.ErrorCode, nil), read.Err); err != nil {
+			next, err := a.visitBatches(p.RecordBatches, a.next[at], use)
+			if err := cmp.Or(client.Refused(p.ErrorCode, nil), err); err != nil {
 				return fmt.Errorf("%s: %w", at, err)
-			}
-			for _, r := range read.Records {
-				if r.Value == nil {
-					continue // an expiry or a deletion is no use
-				}
-				id, isReadable := parseGroupID(r.Key)
-				if !isReadable {
-					return fmt.Errorf("%s: the record at offset %d names no group", at, r.Offset)
-				}
-				use(id)
 			}
 			hasAdvanced = hasAdvanced || next > a.next[at]
 			a.next[at] = max(a.next[at], next)
@@ -170,6 +159,47 @@ func (a *Activity) fetch(ctx context.Context, leader int32, wanted kmsg.FetchReq
 	}
 	if !hasAdvanced && resp.ThrottleMillis == 0 {
 		return errors.New("it returns no records of " + offsetsTopic)
+	}
+	return nil
+}
+
+// visitBatches calls use for the records from an offset on, and returns the offset after the last whole batch.
+func (a *Activity) visitBatches(data []byte, next int64, use func(string)) (int64, error) {
+	buffers := a.c.Buffers.GetFor("a reader of " + offsetsTopic)
+	defer a.c.Buffers.Put(buffers)
+	for len(data) > 0 {
+		entry, rest, err := batch.NextEntry(data)
+		switch {
+		case errors.Is(err, batch.ErrShort): // a response may end within a batch
+			return next, nil
+		case err != nil:
+			return next, err
+		case !entry.CheckCRC():
+			return next, fmt.Errorf("the batch at offset %d has a wrong CRC", next)
+		}
+		if b, ok := entry.Batch(); !ok || !b.IsControl() {
+			if err := visitRecords(entry, next, buffers, use); err != nil {
+				return next, err
+			}
+		}
+		data, next = rest, max(next, entry.LastOffset()+1)
+	}
+	return next, nil
+}
+
+func visitRecords(entry batch.Entry, from int64, buffers *batch.Buffers, use func(string)) error {
+	for r, err := range entry.Records(buffers) {
+		if err != nil {
+			return err
+		}
+		if r.Offset < from || r.Value == nil { // an expiry or a deletion is no use
+			continue
+		}
+		id, isReadable := parseGroupID(r.Key)
+		if !isReadable {
+			return fmt.Errorf("the record at offset %d names no group", r.Offset)
+		}
+		use(id)
 	}
 	return nil
 }

@@ -220,7 +220,7 @@ func refreshLeaders(
 		source := probe.Leader{Send: func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 			return client.SendTo[kmsg.Response](ctx, c, "readRecordTimes", leader, req)
 		}}
-		budget := probe.Budget{Bytes: min(share, allowed.bytes)}
+		budget := probe.Budget{Bytes: min(share, allowed.bytes), Buffers: c.Buffers}
 		wg.Go(func() {
 			err := memory.records.Refresh(ctx, source, byLeader[leader], budget, nowMs)
 			switch {

@@ -68,7 +68,7 @@ func newAbortedSet(list []kmsg.FetchResponseTopicPartitionAbortedTransaction) *a
 }
 
 // classify must see the batches in order.
-func (a *abortedSet) classify(e batch.Entry, unstable bool) Kind {
+func (a *abortedSet) classify(e batch.Entry, unstable bool, buffers *batch.Buffers) Kind {
 	b, ok := e.Batch()
 	if !ok {
 		return Plain
@@ -78,7 +78,7 @@ func (a *abortedSet) classify(e batch.Entry, unstable bool) Kind {
 	}
 	switch {
 	case b.IsControl():
-		k := controlKind(b)
+		k := controlKind(b, buffers)
 		if k == AbortMarker {
 			delete(a.producers, b.ProducerID())
 		}
@@ -93,8 +93,8 @@ func (a *abortedSet) classify(e batch.Entry, unstable bool) Kind {
 	return Committed
 }
 
-func controlKind(b batch.Batch) Kind {
-	for r, err := range b.Records(nil) {
+func controlKind(b batch.Batch, buffers *batch.Buffers) Kind {
+	for r, err := range b.Records(buffers) {
 		if err == nil && len(r.Key) >= 4 {
 			switch binary.BigEndian.Uint16(r.Key[2:]) {
 			case 0:
@@ -110,8 +110,8 @@ func controlKind(b batch.Batch) Kind {
 // decode visits the span's records in a response, inflating one at a time. It returns false if there was no whole batch.
 func (rd *Reader) decode(ctx context.Context, s *Span, p *kmsg.FetchResponseTopicPartition, visit Visitor) (found bool) {
 	transactions := newAbortedSet(p.AbortedTransactions)
-	buffers := rd.Buffers.GetFor("a viewer of " + rd.Topic.Name)
-	defer rd.Buffers.Put(buffers)
+	buffers := rd.Client.Buffers.GetFor("a viewer of " + rd.Topic.Name)
+	defer rd.Client.Buffers.Put(buffers)
 	for rest := p.RecordBatches; len(rest) > 0 && !s.Done(); {
 		entry, after, err := batch.NextEntry(rest)
 		if errors.Is(err, batch.ErrShort) {
@@ -125,7 +125,8 @@ func (rd *Reader) decode(ctx context.Context, s *Span, p *kmsg.FetchResponseTopi
 			return true
 		}
 		rest = after
-		r := Record{Topic: rd.Topic.Name, Partition: s.Partition, Entry: entry, Kind: transactions.classify(entry, s.unstable)}
+		kind := transactions.classify(entry, s.unstable, buffers)
+		r := Record{Topic: rd.Topic.Name, Partition: s.Partition, Entry: entry, Kind: kind}
 		if entry.LastOffset() < s.Next {
 			continue
 		}

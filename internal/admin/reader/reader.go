@@ -21,7 +21,6 @@ import (
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/base/clock"
-	"weir/internal/protocol/batch"
 )
 
 // A broker exceeds these sizes only to return a single larger batch.
@@ -68,7 +67,6 @@ type Reader struct {
 	Committed bool          // return only what a read_committed consumer gets
 	RetryFor  time.Duration // how long a partition may fail before it is given up
 	Fetches   chan struct{} // its capacity bounds the fetches of all readers that share it; nil for no limit
-	Buffers   *batch.Pool   // may be nil
 
 	retrying bool // a partition failed in this read
 }

@@ -14,6 +14,7 @@ import (
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/policy"
 	"weir/internal/metrics"
+	"weir/internal/protocol/batch"
 )
 
 const (
@@ -26,7 +27,8 @@ const (
 
 // lagTimes measures the lag of groups in time.
 type lagTimes struct {
-	clock clock.Clock
+	clock   clock.Clock
+	buffers *batch.Pool
 	// open returns the logs of a broker, and a function to call afterwards.
 	open    func(broker int32) (source probe.Source, done func())
 	onError func(broker int32, err error)
@@ -37,10 +39,11 @@ type lagTimes struct {
 
 func newLagTimes(node *Node) *lagTimes {
 	return &lagTimes{
-		clock: node.Clock,
+		clock:   node.Clock,
+		buffers: node.Buffers,
 		open: func(broker int32) (probe.Source, func()) {
 			if broker == node.ID {
-				return localLogs{node.Served}, func() {}
+				return localLogs{node.Served, node.Buffers}, func() {}
 			}
 			c := node.Peers.ConnectForMetrics(broker)
 			return probe.Leader{Send: c.Do}, c.Close
@@ -59,7 +62,7 @@ func (l *lagTimes) refresh(ctx context.Context, byBroker map[int32][]probe.Query
 		if _, isBusy := l.busy.LoadOrStore(broker, true); isBusy {
 			continue
 		}
-		budget := probe.Budget{Bytes: lagTimesBytes / int64(len(byBroker)), LocalOnly: true}
+		budget := probe.Budget{Bytes: lagTimesBytes / int64(len(byBroker)), LocalOnly: true, Buffers: l.buffers}
 		all.Go(l.clock, func() {
 			defer l.busy.Delete(broker)
 			ctx, cancel := clock.WithTimeout(ctx, l.clock, lagTimesTimeout)

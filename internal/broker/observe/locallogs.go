@@ -6,11 +6,15 @@ import (
 
 	"weir/internal/lag"
 	"weir/internal/lag/probe"
+	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
 )
 
 // localLogs is a probe.Source for this broker's replicas. It never reads remote storage.
-type localLogs struct{ replicas Replicas }
+type localLogs struct {
+	replicas Replicas
+	buffers  *batch.Pool
+}
 
 func (l localLogs) DescribeLogs(
 	_ context.Context, partitions map[probe.Partition]probe.Policy,
@@ -64,7 +68,7 @@ func (l localLogs) read(q probe.Read, isFirst bool) ([]byte, error) {
 	head := got.Regions[0]
 	head.N = min(head.N, int64(q.MaxBytes))
 	data, err := head.AppendTo(nil)
-	if err == nil && isFirst && lag.FindRecord(data, q.Offset) == (lag.Record{Offset: q.Offset}) {
+	if err == nil && isFirst && lag.FindRecord(data, q.Offset, l.buffers) == (lag.Record{Offset: q.Offset}) {
 		return got.Regions[0].AppendTo(data[:0])
 	}
 	return data, err

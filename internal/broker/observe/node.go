@@ -17,6 +17,7 @@ import (
 	"weir/internal/metadata/quorum"
 	"weir/internal/metrics"
 	"weir/internal/network"
+	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
 	"weir/internal/quota/clients"
 	"weir/internal/replication"
@@ -36,6 +37,7 @@ type Node struct {
 	Logger *slog.Logger
 
 	Limits         *limit.Set
+	Buffers        *batch.Pool
 	MaxConnections int // of the metrics port; 0: its default
 
 	ClockGuard *clockguard.Guard

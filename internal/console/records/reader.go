@@ -16,7 +16,7 @@ type topicReader struct{ *reader.Reader }
 
 func (a *area) newReader(r *web.Request, t *topics.Topic, retryFor time.Duration) topicReader {
 	return topicReader{&reader.Reader{
-		Client: r.Client, Topic: t.Topic, Fetches: a.fetches, Buffers: &a.buffers, Committed: r.Value("committed") != "", RetryFor: retryFor,
+		Client: r.Client, Topic: t.Topic, Fetches: a.fetches, Committed: r.Value("committed") != "", RetryFor: retryFor,
 	}}
 }
 

@@ -26,7 +26,6 @@ import (
 	"weir/internal/base/limit"
 	"weir/internal/console/subjects"
 	"weir/internal/console/web"
-	"weir/internal/protocol/batch"
 )
 
 //go:embed records.css
@@ -39,15 +38,12 @@ const (
 	maxDownloads = 2
 )
 
-const maxDecompressionBytes = 24 << 20
-
 type area struct {
 	decoder   func(*web.Request) (*decode.Decoder, error)
 	fetches   semaphore
 	searches  semaphore
 	downloads semaphore
 	compiles  *limit.Limit
-	buffers   batch.Pool // apart from the node's, because a search holds a window while it matches
 
 	registry      subjects.Registry
 	lookupTimeout time.Duration
@@ -56,7 +52,6 @@ type area struct {
 func newArea(limits *limit.Set) *area {
 	a := &area{fetches: make(semaphore, maxFetches), searches: make(semaphore, maxSearches), downloads: make(semaphore, maxDownloads)}
 	a.compiles = limits.Register(limit.Spec{Name: "console_patterns", Max: maxCompiles, Effect: "searches in the console wait for each other"})
-	a.buffers.Readers.SetBudget(limits, "console_decompression", maxDecompressionBytes)
 	return a
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"weir/internal/admin/client"
+	"weir/internal/protocol/batch"
 	"weir/internal/security/principal"
 	"weir/internal/traffic"
 )
@@ -33,6 +34,7 @@ type Access struct {
 	ConfigFile string // what equivalent commands pass as --command-config; "" for none
 	Properties client.Properties
 	Login      sasl.Mechanism // of a user who signed in; otherwise nil
+	Buffers    *batch.Pool    // shared by all identities
 
 	rights *client.Rights // set by NewIdentity
 }
@@ -97,7 +99,9 @@ func (id *Identity) OpenForJob() (*client.Client, error) {
 
 // Open returns a client, which the caller closes.
 func (a Access) Open(more ...kgo.Opt) (*client.Client, error) {
-	o := client.Options{Bootstrap: a.Bootstrap, Name: traffic.ConsoleClientID, Login: a.Login, Rights: a.rights}
+	o := client.Options{
+		Bootstrap: a.Bootstrap, Name: traffic.ConsoleClientID, Login: a.Login, Rights: a.rights, Buffers: a.Buffers,
+	}
 	return client.Open(o, maps.Clone(a.Properties), slices.Concat([]kgo.Opt{kgo.DisableClientMetrics()}, more)...)
 }
 

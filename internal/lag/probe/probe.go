@@ -16,6 +16,7 @@ import (
 	"sync"
 
 	"weir/internal/lag"
+	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
 )
 
@@ -62,8 +63,9 @@ type Source interface {
 
 // Budget bounds one refresh, beside the deadline of its context.
 type Budget struct {
-	Bytes     int64 // of batches; the last one may exceed it
-	LocalOnly bool  // read nothing from remote storage
+	Bytes     int64       // of batches; the last one may exceed it
+	LocalOnly bool        // read nothing from remote storage
+	Buffers   *batch.Pool // bounds decompression; nil only outside a node
 }
 
 const (
@@ -143,7 +145,8 @@ func (m *Memory) Refresh(ctx context.Context, source Source, queries []Query, bu
 	}
 	logs, logsErr := source.DescribeLogs(ctx, partitions)
 	live, idle := m.planSearches(queries, logs, budget.LocalOnly, nowMs)
-	r := searcher{source: source, bytesLeft: budget.Bytes, keep: func(s *search) { m.keep(s, nowMs) }}
+	keep := func(s *search) { m.keep(s, nowMs) }
+	r := searcher{source: source, buffers: budget.Buffers, bytesLeft: budget.Bytes, keep: keep}
 	err := r.run(ctx, live)
 	if err == nil {
 		err = r.run(ctx, idle)

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"weir/internal/lag"
+	"weir/internal/protocol/batch"
 )
 
 const (
@@ -61,6 +62,7 @@ func newSearch(at position, from int64, q Query, waits int) *search {
 
 type searcher struct {
 	source    Source
+	buffers   *batch.Pool
 	bytesLeft int64
 	keep      func(*search) // is called when a search has advanced
 	skipped   error         // the first *ReadError
@@ -118,7 +120,7 @@ func (r *searcher) readRound(ctx context.Context, open []*search) error {
 		if s.first.Offset < readFrom[s.Partition] {
 			continue
 		}
-		if next := lag.FindRecord(batches[s.Partition], s.first.Offset); next != s.first {
+		if next := lag.FindRecord(batches[s.Partition], s.first.Offset, r.buffers); next != s.first {
 			s.first, s.isOver, hasAdvanced = next, next.Found || next.Offset >= s.end, true
 			r.keep(s)
 		}

@@ -26,7 +26,8 @@
 //
 //	offset 8, size 4, CRC-32 4, magic 1, attributes 1, (magic 1: timestamp 8), key length 4, key, value length 4, value
 //
-// Files by subject: batch.go the v2 view; record.go its records; builder.go; validate.go what a leader checks on produce;
+// Files by subject: batch.go the v2 view; record.go and stamps.go its records; builder.go;
+// validate.go what a leader checks on produce;
 // entry.go one view over all three magics, for logs that hold old entries; message.go magic 0 and 1; upconvert.go and
 // downconvert.go for old clients; filter.go and selection.go what compaction leaves; buffers.go pooled scratch memory. Package
 // compress has the codecs.

@@ -1,7 +1,6 @@
 package service
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -175,46 +174,57 @@ func (r *reader) publish() {
 	close(r.s.view.Swap(&v).replaced)
 }
 
+// apply holds one record at a time, because a small response may inflate to gigabytes.
 func (r *reader) apply(data []byte) error {
-	buffers := r.s.o.Buffers.Get()
-	records, to, err := parseBatches(data, r.position, buffers)
-	r.s.o.Buffers.Put(buffers)
+	buffers := r.s.o.Buffers.GetFor("the schema registry")
+	defer r.s.o.Buffers.Put(buffers)
+	var to position
+	var err, firstCause error
+	records := func(yield func(registry.Record) bool) { to, err = visitBatches(data, r.position, buffers, yield) }
+	skipped := 0
+	state := r.state.ApplyEach(records, func(cause error) {
+		firstCause = cmp.Or(firstCause, cause)
+		skipped++
+	})
 	if err != nil {
 		return err
 	}
-	r.position = to
-	var skipped []error
-	if r.state, skipped = r.state.Apply(records); len(skipped) > 0 {
-		r.s.o.Logger.Warn("skipping unreadable records", "topic", registry.Topic, "records", len(skipped), "err", skipped[0])
+	r.state, r.position = state, to
+	if skipped > 0 {
+		r.s.o.Logger.Warn("skipping unreadable records", "topic", registry.Topic, "records", skipped, "err", firstCause)
 	}
 	return nil
 }
 
-// parseBatches returns the records from a position on, and the position after them. A damaged batch is never skipped: it may
-// hold ids, and the leader may repair it.
-func parseBatches(data []byte, at position, buffers *batch.Buffers) ([]registry.Record, position, error) {
-	var records []registry.Record
+// visitBatches yields the records from a position on, and returns the position after them. A damaged batch is never
+// skipped: it may hold ids, and the leader may repair it.
+func visitBatches(
+	data []byte, at position, buffers *batch.Buffers, yield func(registry.Record) bool,
+) (position, error) {
 	for len(data) > 0 {
 		entry, rest, err := batch.NextEntry(data)
 		switch {
 		case errors.Is(err, batch.ErrShort): // a response may end within a batch
-			return records, at, nil
+			return at, nil
 		case err != nil:
-			return nil, at, err
+			return at, err
 		case !entry.CheckCRC():
-			return nil, at, errors.New("a batch fails its checksum")
+			return at, errors.New("a batch fails its checksum")
 		}
 		if b, ok := entry.Batch(); !ok || !b.IsControl() {
 			for r, err := range entry.Records(buffers) {
 				if err != nil {
-					return nil, at, err
+					return at, err
 				}
-				if r.Offset >= at.next {
-					records = append(records, registry.Record{Offset: r.Offset, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value)})
+				if r.Offset < at.next {
+					continue
+				}
+				if !yield(registry.Record{Offset: r.Offset, Key: r.Key, Value: r.Value}) {
+					return at, nil
 				}
 			}
 		}
 		data, at = rest, position{next: max(at.next, entry.LastOffset()+1), lastEpoch: entry.LeaderEpoch()}
 	}
-	return records, at, nil
+	return at, nil
 }

@@ -167,15 +167,25 @@ func (f *feed) await(ctx context.Context, c clock.Clock, offset int64) error {
 	}
 }
 
-// skipped is a record that says nothing that this version understands.
+// skipped counts the records that say nothing that this version understands, and describes the first.
 type skipped struct {
+	count  int
 	offset int64
 	cause  error
 }
 
+func (s *skipped) add(offset int64, cause error) {
+	if s.count == 0 {
+		s.offset, s.cause = offset, cause
+	}
+	s.count++
+}
+
 // parseBatches returns the records of a fetch response from a position on, and the position after them. A damaged batch
 // ends them with an error, since another replica may still have it.
-func parseBatches(data []byte, at position, buffers *batch.Buffers) (segments []*tier.Segment, to position, bad []skipped, err error) {
+func parseBatches(
+	data []byte, at position, buffers *batch.Buffers,
+) (segments []*tier.Segment, to position, bad skipped, err error) {
 	for to = at; len(data) > 0; {
 		var e batch.Entry
 		if e, data, err = batch.NextEntry(data); errors.Is(err, batch.ErrShort) {
@@ -193,7 +203,7 @@ func parseBatches(data []byte, at position, buffers *batch.Buffers) (segments []
 					s, err = tier.ParseRecord(r.Value)
 				}
 				if err != nil {
-					bad = append(bad, skipped{max(r.Offset, to.next), err})
+					bad.add(max(r.Offset, to.next), err)
 				} else if s != nil {
 					segments = append(segments, s)
 				}

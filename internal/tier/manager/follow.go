@@ -189,9 +189,10 @@ func (f *follower) apply(x *feed, at position, row *kmsg.FetchResponseTopicParti
 	buffers := f.m.o.Buffers.Get()
 	segments, to, bad, err := parseBatches(row.RecordBatches, at, buffers)
 	f.m.o.Buffers.Put(buffers)
-	if len(bad) > 0 {
+	if bad.count > 0 {
 		notice.Report(f.m.o.Logger, notice.RemoteMetadataDamaged, tier.MetadataTopic,
-			"partition", x.id.Partition, "offset", bad[0].offset, "records", len(bad), "cause", fmt.Sprint("skipped: ", bad[0].cause))
+			"partition", x.id.Partition, "offset", bad.offset, "records", bad.count,
+			"cause", fmt.Sprint("skipped: ", bad.cause))
 	}
 	if len(row.RecordBatches) == 0 && to.next < to.end && row.HighWatermark < to.end {
 		// Either a new leader is catching up, or an unclean election has removed the end. ListOffsets tells them apart.
