@@ -126,7 +126,7 @@ func pauseNodes(t *testing.T, c *hostedCluster) {
 // same time, so both meet the same machine.
 func TestIdleCPU(t *testing.T) {
 	testnode.NeedsNamespaces(t)
-	last := startIdleCluster(t, released.Binary(t, released.Last))
+	last := startIdleCluster(t, released.Binary(t))
 	ours := startIdleCluster(t, testnode.Binary(t))
 	time.Sleep(5 * time.Second) // lets startup work finish
 	before := map[*hostedCluster]float64{ours: cpu(t, ours), last: cpu(t, last)}

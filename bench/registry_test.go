@@ -89,7 +89,7 @@ func TestRegistryFailover(t *testing.T) {
 func TestRegistryLoadAndLookups(t *testing.T) {
 	b := newRegistryBench(t)
 	ours := b.newFilledRegistry(testnode.Binary(t))
-	last := b.newFilledRegistry(released.Binary(t, released.Last))
+	last := b.newFilledRegistry(released.Binary(t))
 	for range 3 {
 		b.measureRegistry(ours)
 		b.measureRegistry(last)

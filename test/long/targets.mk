@@ -108,10 +108,10 @@ test-packaging: needs-root build
 test-deploy: build
 	WEIR_GUEST=1 WEIR_BIN='$(abspath $(BIN))' $(GO) test -count=1 -vet=off -v -timeout 90m -parallel 3 ./test/root/deploy -run '$(ONLY)'
 
-# Tests in a network namespace build earlier releases, but cannot download their modules.
+# Tests in a network namespace build the last release, but cannot download its modules.
 release-modules:
-	@dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && for commit in 90783bea c8268af1 7939d30f afc371a1 $(LAST_RELEASE); do \
-	  git archive $$commit go.mod go.sum | tar -x -C "$$dir" && $(GO) -C "$$dir" mod download || exit; done
+	@dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && \
+	  git archive $(LAST_RELEASE) go.mod go.sum | tar -x -C "$$dir" && $(GO) -C "$$dir" mod download
 
 # Groups and transactions after power cuts of ext4 on loop devices; needs root and the git history.
 test-powercut: needs-root build kafka release-modules

@@ -1,4 +1,5 @@
-// Package released gives tests the sources and binaries of earlier releases, from the git history.
+// Package released gives tests the source and the binary of the last release, from the git history. Tests run no older
+// release. The variable WEIR_RELEASE_BIN_<commit> can name the binary, which saves building it.
 package released
 
 import (
@@ -13,10 +14,10 @@ import (
 
 // Last is the commit of the last release. The Makefile reads this line, and the test of the deb's upgrade
 // (test/root/deploy/testdata) names the commit too.
-const Last = "03b32e28"
+const Last = "49e06831"
 
-// Source returns a directory with a commit's files: those below paths, or all.
-func Source(t *testing.T, commit string, paths ...string) string {
+// Source returns a directory with the release's files: those below paths, or all.
+func Source(t *testing.T, paths ...string) string {
 	t.Helper()
 	root, err := testnode.Root()
 	if err != nil {
@@ -24,15 +25,15 @@ func Source(t *testing.T, commit string, paths ...string) string {
 	}
 	dir := t.TempDir()
 	archive := filepath.Join(dir, "source.tar")
-	run(t, commit, append([]string{"git", "-C", root, "archive", "-o", archive, commit}, paths...)...)
-	run(t, commit, "tar", "-C", dir, "-xf", archive)
+	run(t, append([]string{"git", "-C", root, "archive", "-o", archive, Last}, paths...)...)
+	run(t, "tar", "-C", dir, "-xf", archive)
 	return dir
 }
 
-// Binary returns the path of a commit's weir. It builds one unless WEIR_RELEASE_BIN_<commit> names it.
-func Binary(t *testing.T, commit string) string {
+// Binary returns the path of the release's weir. It builds one unless WEIR_RELEASE_BIN_<commit> names it.
+func Binary(t *testing.T) string {
 	t.Helper()
-	variable := "WEIR_RELEASE_BIN_" + commit
+	variable := "WEIR_RELEASE_BIN_" + Last
 	if path := os.Getenv(variable); path != "" {
 		path, err := filepath.Abs(path)
 		if err == nil {
@@ -43,15 +44,15 @@ func Binary(t *testing.T, commit string) string {
 		}
 		return path
 	}
-	dir := Source(t, commit)
-	run(t, commit, "go", "-C", dir, "build", "-buildvcs=false", "-o", "weir", "./cmd/weir")
+	dir := Source(t)
+	run(t, "go", "-C", dir, "build", "-buildvcs=false", "-o", "weir", "./cmd/weir")
 	return filepath.Join(dir, "weir")
 }
 
-func run(t *testing.T, commit string, args ...string) {
+func run(t *testing.T, args ...string) {
 	t.Helper()
 	if out, err := exec.CommandContext(t.Context(), args[0], args[1:]...).CombinedOutput(); err != nil {
 		t.Fatalf("cannot build release %s: fetch the full git history (git fetch --unshallow) or set WEIR_RELEASE_BIN_%[1]s to its binary\n"+
-			"%s: %v\n%s", commit, strings.Join(args, " "), err, out)
+			"%s: %v\n%s", Last, strings.Join(args, " "), err, out)
 	}
 }

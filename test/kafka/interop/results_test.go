@@ -30,7 +30,6 @@ func mustRunOn(t *testing.T, address, stdin, line string) {
 	}
 }
 
-// test/process/compat has the lines whose exit code or standard output differs between the names. These are the messages.
 func TestMessagesUnderTheNameWeir(t *testing.T) {
 	t.Parallel()
 	n := testnode.New(t, testnode.Options{System: testnode.Ours})

@@ -5,7 +5,6 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/test/harness/released"
 	"weir/test/harness/testnode"
 )
 
@@ -41,27 +40,6 @@ func TestNodesKeepTheirLoginAndRights(t *testing.T) {
 	})
 }
 
-func TestFirstClusterACLOnTheLastRelease(t *testing.T) {
-	binary := released.Binary(t, lastWithoutLogins)
-	for name, x := range map[string]struct {
-		nodes      int
-		superUsers string
-		code       int
-	}{
-		"super users":    {2, "User:ANONYMOUS", 0},
-		"a single node":  {1, "", 0},
-		"no super users": {2, "", 1},
-	} {
-		t.Run(name, func(t *testing.T) {
-			nodes := newOpenCluster(t, testnode.Nodes(x.nodes, testnode.Member{}), x.superUsers)
-			for _, n := range nodes.Nodes {
-				n.SetBinary(binary)
-			}
-			testFirstClusterACL(t, nodes, x.code)
-		})
-	}
-}
-
 func TestFirstClusterACLOnKafka(t *testing.T) {
 	testnode.NeedsInterop(t)
 	members := []testnode.Member{{System: testnode.Apache}}
@@ -69,9 +47,6 @@ func TestFirstClusterACLOnKafka(t *testing.T) {
 	// Even a single node sends requests to its own controller.
 	t.Run("no super users", func(t *testing.T) { testFirstClusterACL(t, newOpenCluster(t, members, ""), 1) })
 }
-
-// lastWithoutLogins is 0.6, whose nodes do not report as whom they act.
-const lastWithoutLogins = "afc371a1"
 
 func newOpenCluster(t *testing.T, members []testnode.Member, superUsers string) *testnode.Cluster {
 	props := map[string]string{

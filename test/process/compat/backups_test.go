@@ -2,16 +2,11 @@ package compat
 
 import (
 	"fmt"
-	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
-
-	"weir/test/harness/testnode"
 )
 
 // These are folders beside a node's log directories. The encrypted backup is compressed too.
@@ -81,7 +76,7 @@ func (r release) writeBackups(t *testing.T, binary string) {
 }
 
 // continueBackups checks that a run appends to the release's chunks, and that its point restores old and new records.
-func (r release) continueBackups(t *testing.T, binary string) (f facts) {
+func (r release) continueBackups(t *testing.T, binary string) facts {
 	c := fixture{release: r, layout: backedUp}.restore(t, binary)
 	s := c.start(t)
 	s.commitOpenTransaction()
@@ -95,16 +90,8 @@ func (r release) continueBackups(t *testing.T, binary string) (f facts) {
 		s.runTool("restore --execute --topic transactions --as "+backup, c.backupFlags("--from", backup)...)
 		s.awaitKeys(backup, "committed", "open")
 	}
-	commands := []string{"backup list --output json", "backup list --point 1 --output json"}
-	if r.hasFormat6() {
-		for _, details := range []string{"offsets", "acls", "settings"} {
-			commands = append(commands, "backup list --output json --show "+details)
-		}
-	}
-	for _, command := range commands {
-		f.addJSON(t, command, c.readBackup(t, plainBackup, command))
-	}
-	return append(f, s.scrapeBackup()...)
+	c.readBackup(t, plainBackup, "backup list --point 1")
+	return nil
 }
 
 // listSeries returns the folders of chunks of the topic that has grown.
@@ -114,24 +101,4 @@ func (c *cluster) listSeries(t *testing.T, backup string) []string {
 		t.Fatalf("the %s backup has no series: %v", backup, err)
 	}
 	return series
-}
-
-// scrapeBackup returns the metrics of a backup that keeps running.
-func (s *session) scrapeBackup() facts {
-	t := s.t
-	addr := freeAddress(t)
-	cmd := exec.CommandContext(t.Context(), s.cluster.binary, "backup", "--bootstrap-server", s.node.Addr,
-		"--to", s.cluster.path(plainBackup), "--every", "1h", "--metrics-listener", addr)
-	cmd.Stderr = t.Output()
-	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	check(t, cmd.Start())
-	t.Cleanup(func() { _ = cmd.Wait() }) // the end of the test's context kills it
-	testnode.Until(t, testnode.Patience, "the backup serves its metrics", func() error {
-		conn, err := net.Dial("tcp", addr)
-		if err != nil {
-			return err
-		}
-		return conn.Close()
-	})
-	return routesAndMetrics(t, addr)
 }

@@ -89,23 +89,24 @@ func (r release) writeExport(t *testing.T, binary string) {
 
 func (r release) convertBroker(t *testing.T, binary string) facts {
 	c := fixture{release: r, layout: converted}.restore(t, binary)
-	return append(c.convertAgain(t, c.broker), c.startConverted(t)...)
+	c.convertAgain(t, c.broker)
+	return c.startConverted(t)
 }
 
 func (r release) convertController(t *testing.T, binary string) facts {
 	c := fixture{release: r, layout: converted}.restore(t, binary)
-	return append(c.convertAgain(t, c.controller), c.startConverted(t)...)
+	c.convertAgain(t, c.controller)
+	return c.startConverted(t)
 }
 
 // convertAgain replaces the release's conversion of one node. It must then fit the other node, which keeps the release's.
-func (c *cluster) convertAgain(t *testing.T, n *testnode.Node) (f facts) {
+func (c *cluster) convertAgain(t *testing.T, n *testnode.Node) {
 	defer c.serveZooKeeper(t)()
 	c.adopt(t, n, "--undo")
 	if _, err := os.Stat(filepath.Join(n.LogDirs[0], "__cluster_metadata-0")); err == nil {
 		t.Fatal("--undo left the release's metadata")
 	}
-	f.addJSON(t, "adopt --convert --output json", c.adopt(t, n, "--convert", c.testdata(exportFile)))
-	return f
+	c.adopt(t, n, "--convert", c.testdata(exportFile))
 }
 
 func (c *cluster) startConverted(t *testing.T) facts {

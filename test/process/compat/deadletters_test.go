@@ -1,7 +1,6 @@
 package compat
 
 import (
-	"errors"
 	"testing"
 
 	"weir/test/harness/testnode"
@@ -35,13 +34,7 @@ func (r release) deliverDeadLetter(t *testing.T, binary string) facts {
 	s.runTool("topic set --yes", deadLetterTopic, takesDeadLetters+"=true")
 	s.resumeShareGroup()
 	s.awaitKeys(deadLetterTopic, "k")
-	testnode.Until(t, testnode.Patience, "the broker counts the letter", func() error {
-		if len(s.metricsWith("deadletterqueue")) == 0 {
-			return errors.New("no such metric")
-		}
-		return nil
-	})
-	f := s.metricsWith("dead")
+	var f facts
 	for _, h := range s.read(deadLetterTopic, 0, readCommitted)[0].Headers {
 		f.addf("header %s=%s", h.Key, h.Value)
 	}

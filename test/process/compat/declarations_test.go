@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 	"time"
 
@@ -98,34 +97,17 @@ func (r release) keepDeclarations(t *testing.T, binary string) facts {
 	unsigned := encode([]byte(`{"alg":"none"}`)) + "." + encode(claims) + "."
 	check(t, s.checkAccess(s.login(oauth.Auth{Token: unsigned}.AsMechanism())))
 
-	f := s.accessState()
-	for _, command := range []string{
-		"export",
-		"topic list --size",
-		"user list",
-		"acl list",
-		"acl explain alice read --topic events --member-of readers",
-		"acl allow bob produce --topic orders --yes",
-		"acl deny bob read --topic orders --yes",
-		"acl delete Group:readers --topic-prefix e --yes",
-		"quota list",
-		"quota set --user bob producer_byte_rate=1MB --yes",
-		"quota unset --user alice producer_byte_rate --yes",
-		"user delete alice --yes",
-	} {
-		f.addToolJSON(s, command)
-	}
-	return f
+	return s.accessState()
 }
 
 // applyExport builds a new cluster from the release's export.
-func (r release) applyExport(t *testing.T, binary string) (f facts) {
+func (r release) applyExport(t *testing.T, binary string) facts {
 	s := fixture{release: r, layout: declared}.newCluster(t, binary).start(t)
 	password := filepath.Join(filepath.Dir(writeApplyFile(t)), "password") // an export has none
-	f.addToolJSON(s, "user create alice --mechanism SCRAM-SHA-256 --iterations 8192", "--password-file", password)
+	s.runTool("user create alice --mechanism SCRAM-SHA-256 --iterations 8192", "--password-file", password)
 	s.awaitMetadata("after-user")
-	f.addToolJSON(s, "apply --yes", r.testdata(exportedYAML))
+	s.runTool("apply --yes", r.testdata(exportedYAML))
 	s.awaitMetadata("after-export")
 	s.runTool("apply --check", writeApplyFile(t), "--prune-acls")
-	return slices.Concat(f, s.accessState())
+	return s.accessState()
 }

@@ -2,7 +2,6 @@ package compat
 
 import (
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -14,19 +13,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/test/harness/released"
 	"weir/test/harness/testnode"
 )
 
 func TestReleasedDirectoriesOpenWhole(t *testing.T) {
-	for _, r := range releases {
-		if r.generating() {
-			t.Run("generate", func(t *testing.T) {
-				binary := r.binary(t)
-				for _, f := range r.fixtures() {
-					t.Run(f.name(), func(t *testing.T) { f.generate(t, binary) })
-				}
-			})
-		}
+	if *generate {
+		t.Run("generate", func(t *testing.T) {
+			binary := released.Binary(t)
+			for _, f := range lastRelease().fixtures() {
+				t.Run(f.name(), func(t *testing.T) { f.generate(t, binary) })
+			}
+		})
 	}
 	t.Parallel() // only now, because the other tests need the fixtures
 	for _, r := range releases {
@@ -51,7 +49,7 @@ func TestReleasedDirectoriesOpenWhole(t *testing.T) {
 
 // openAndContinue starts the cluster and goes on with its work. trusted says whether the directories prove that no record was lost.
 func (c *cluster) openAndContinue(t *testing.T, trusted bool) {
-	released := c.folders(t)
+	stored := c.folders(t)
 	s := c.start(t)
 	s.expectState(c.readLines(t, c.name()+".txt"))
 	c.expectRegistration(t, trusted)
@@ -74,7 +72,7 @@ func (c *cluster) openAndContinue(t *testing.T, trusted bool) {
 	c.start(t).expectState(upgraded)
 	c.expectRegistration(t, true)
 	for _, folder := range c.folders(t) {
-		if !slices.Contains(released, folder) {
+		if !slices.Contains(stored, folder) {
 			t.Errorf("something was set aside in %s", folder)
 		}
 	}
@@ -100,7 +98,7 @@ func (c *cluster) folders(t *testing.T) (folders []string) {
 // is unclean exactly if it did not.
 func (c *cluster) expectRegistration(t *testing.T, trusted bool) {
 	t.Helper()
-	_, metrics := request(t, http.MethodGet, c.controller.Prop("weir.metrics.listener")+"/metrics", nil)
+	_, metrics := get(t, c.controller.Prop("weir.metrics.listener")+"/metrics")
 	m := uncleanElections.FindStringSubmatch(metrics)
 	if m == nil {
 		t.Fatalf("no %s in:\n%s", uncleanElections, metrics)

@@ -2,16 +2,20 @@ package compat
 
 import (
 	"bytes"
+	"io"
+	"net/http"
 	"os/exec"
 	"slices"
 	"strings"
 	"testing"
 
+	"weir/test/harness/released"
 	"weir/test/harness/testnode"
 )
 
 // A feature is a kind of stored data beyond the common fixtures. write stores it with the release's binary. Each use
 // goes on from there, and must observe at least what it observed with that binary (NAME.txt).
+// It returns facts about the data, and none about the form of a command's output or the names of metrics.
 type feature struct {
 	name  string
 	write func(r release, t *testing.T, binary string)
@@ -55,16 +59,19 @@ var format6Features = []feature{
 }
 
 var format7Features = []feature{
-	{"drains", release.writeDrains, map[string]use{
-		"drains":    release.keepAndEndDrains,
-		"followers": release.listFollowerMetrics,
-	}},
+	{"drains", release.writeDrains, map[string]use{"drains": release.keepAndEndDrains}},
 	{"moves", release.writeMoves, map[string]use{"moves": release.continueMoves}},
+}
+
+var format8Features = []feature{
+	{"boundaries", release.writeBoundaries, map[string]use{"boundaries": release.checkBoundaries}},
+	{"topic-uses", release.writeTopicUses, map[string]use{"topic-uses": release.continueWatching}},
 }
 
 // featuresByFormat lists each feature under the format version that introduced it.
 var featuresByFormat = [...][]feature{
 	3: format3Features, 4: format4Features, 5: format5Features, 6: format6Features, 7: format7Features,
+	8: format8Features,
 }
 
 func (r release) features() []feature { return slices.Concat(featuresByFormat[:r.format+1]...) }
@@ -77,13 +84,10 @@ type use func(r release, t *testing.T, binary string) facts
 
 func TestReleasedFeaturesContinue(t *testing.T) {
 	t.Parallel() // after any fixtures are generated
+	if *generate {
+		lastRelease().recordFeatures(t)
+	}
 	for _, r := range releases {
-		if !r.hasFormat3() {
-			continue
-		}
-		if r.generating() {
-			r.recordFeatures(t)
-		}
 		for _, feature := range r.features() {
 			for name, observe := range feature.uses {
 				t.Run(r.commit+"/"+name, func(t *testing.T) {
@@ -91,7 +95,7 @@ func TestReleasedFeaturesContinue(t *testing.T) {
 						r.skipVariantOfOldRelease(t)
 					}
 					t.Parallel()
-					r.expectOffered(t, map[string]facts{name + ".txt": observe(r, t, testnode.Binary(t))})
+					r.expectFacts(t, name+".txt", observe(r, t, testnode.Binary(t)))
 				})
 			}
 		}
@@ -99,13 +103,25 @@ func TestReleasedFeaturesContinue(t *testing.T) {
 }
 
 func (r release) recordFeatures(t *testing.T) {
-	binary := r.binary(t)
+	binary := released.Binary(t)
 	for _, feature := range r.features() {
 		if !t.Run("generate/"+feature.name, func(t *testing.T) { feature.write(r, t, binary) }) {
 			continue
 		}
 		for name, observe := range feature.uses {
-			t.Run("record/"+name, func(t *testing.T) { r.record(t, map[string]facts{name + ".txt": observe(r, t, binary)}) })
+			t.Run("record/"+name, func(t *testing.T) {
+				observed := observe(r, t, binary)
+				slices.Sort(observed)
+				r.writeLines(t, name+".txt", slices.Compact(observed))
+			})
+		}
+	}
+}
+
+func (r release) expectFacts(t *testing.T, name string, got facts) {
+	for _, line := range r.readLines(t, name) {
+		if !slices.Contains(got, line) {
+			t.Errorf("%s: no longer found: %s", r.testdata(name), line)
 		}
 	}
 }
@@ -129,15 +145,15 @@ func (s *session) runTool(command string, args ...string) string {
 	return mustRun(s.t, s.cluster.binary, slices.Concat(strings.Fields(command), args, []string{"--bootstrap-server", s.node.Addr})...)
 }
 
-// addToolJSON runs a command, and adds the fields of its JSON output.
-func (f *facts) addToolJSON(s *session, command string, args ...string) {
-	s.t.Helper()
-	command += " --output json"
-	f.addJSON(s.t, command, s.runTool(command, args...))
-}
-
-// metricsWith lists the metrics that have a word in their names.
-func (s *session) metricsWith(word string) facts {
-	all := routesAndMetrics(s.t, s.node.Prop("weir.metrics.listener"))
-	return slices.DeleteFunc(all, func(line string) bool { return !strings.Contains(line, word) })
+// get returns the status and body of HOST:PORT/PATH.
+func get(t *testing.T, target string) (status int, body string) {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+target, nil)
+	check(t, err)
+	res, err := http.DefaultClient.Do(req)
+	check(t, err)
+	defer res.Body.Close()
+	raw, err := io.ReadAll(res.Body)
+	check(t, err)
+	return res.StatusCode, string(raw)
 }

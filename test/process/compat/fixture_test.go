@@ -44,6 +44,8 @@ const (
 	declared    layout = "declared"
 	drained     layout = "drained"
 	moving      layout = "moving"
+	bounded     layout = "boundaries"
+	watched     layout = "topic-uses"
 )
 
 func (r release) fixtures() (all []fixture) {

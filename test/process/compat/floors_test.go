@@ -22,13 +22,7 @@ func (r release) writeFloor(t *testing.T, binary string) {
 	s.runTool("topic protect --prefix billing.")
 	s.runTool("topic unprotect billing.exempt --yes")
 	s.runTool("cluster set --yes weir.topic.rule.min.retention.bytes=1000")
-	testnode.Until(t, testnode.Patience, "a retention floor", func() error {
-		log, err := os.ReadFile(c.findFirstSegment(t, "__cluster_metadata-0"))
-		if err == nil && !bytes.Contains(log, []byte("weir.protection.floor.")) {
-			return errors.New("the metadata log has none")
-		}
-		return err
-	})
+	c.awaitFloor(t)
 	c.stop(t)
 	c.save(t)
 }
@@ -51,9 +45,7 @@ func (r release) enforceFloor(t *testing.T, binary string) facts {
 	if !errors.Is(err, kerr.PolicyViolation) {
 		t.Errorf("creating a topic below the rule for retention.bytes: %v", err)
 	}
-	var f facts
-	f.addToolJSON(s, "topic protections")
-	return f
+	return nil
 }
 
 func (s *session) awaitEmpty(topic string) {
@@ -67,5 +59,15 @@ func (s *session) awaitEmpty(topic string) {
 			return errors.New("it has records")
 		}
 		return nil
+	})
+}
+
+func (c *cluster) awaitFloor(t *testing.T) {
+	testnode.Until(t, testnode.Patience, "a retention floor", func() error {
+		log, err := os.ReadFile(c.findFirstSegment(t, "__cluster_metadata-0"))
+		if err == nil && !bytes.Contains(log, []byte("weir.protection.floor.")) {
+			return errors.New("the metadata log has none")
+		}
+		return err
 	})
 }

@@ -160,7 +160,7 @@ func (s *session) trim() {
 	}
 }
 
-// writeCompacted leaves a cleaned log with gaps, a tombstone and a batch in S2.
+// writeCompacted leaves a cleaned log with gaps, a tombstone and a batch in snappy.
 func (s *session) writeCompacted() {
 	s.createTopic("compacted", 1, map[string]*string{
 		"cleanup.policy":            new("compact"),
@@ -171,25 +171,20 @@ func (s *session) writeCompacted() {
 		s.produce(s.client, "compacted", string(rune('a'+i%3)), filler(100+4*i))
 	}
 	s.produce(s.client, "compacted", "a", nil)
-	s.produceBatch("compacted", s.cluster.s2Batch("s2-kept", "s2-replaced"))
+	s.produceBatch("compacted", buildSnappyBatch("s2-kept", "s2-replaced"))
 	s.produce(s.client, "compacted", "roll-1", filler(segmentFiller))
 	s.awaitKeys("compacted", "b", "c", "a", "s2-kept", "s2-replaced", "roll-1")
 }
 
-// s2Batch returns a batch that is marked as snappy and compressed with S2, which format version 1 may hold.
-// Later releases refuse it and get plain snappy.
-func (r release) s2Batch(keys ...string) batch.Batch {
-	encode := s2.Encode //nolint:staticcheck // stored data may have this format
-	if r.extended() {
-		encode = s2.EncodeSnappy
-	}
+// buildSnappyBatch returns a batch that is one raw snappy block. In format version 1, it is compressed with S2.
+func buildSnappyBatch(keys ...string) batch.Batch {
 	builder := batch.NewBuilder(batch.NewOptions())
 	for _, key := range keys {
 		builder.Append(time.Now().UnixMilli(), []byte(key), filler(400), nil)
 	}
 	const lengthAt, crcAt, attributesAt = 8, 17, 21
 	b := builder.Build()
-	b = append(b[:batch.HeaderLen], encode(nil, b.RecordBytes())...)
+	b = append(b[:batch.HeaderLen], s2.EncodeSnappy(nil, b.RecordBytes())...)
 	binary.BigEndian.PutUint32(b[lengthAt:], uint32(len(b)-batch.OverheadLen))
 	binary.BigEndian.PutUint16(b[attributesAt:], uint16(batch.Snappy))
 	binary.BigEndian.PutUint32(b[crcAt:], b.ComputeCRC())

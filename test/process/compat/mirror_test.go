@@ -54,7 +54,7 @@ func (s *session) awaitCopy(source *session, topics ...string) {
 var unknownLag = regexp.MustCompile(`"(lag\w*|groupsAgeMs)": *null`)
 
 // resumeAndPromote checks that the link copies what the source got in the meantime, and that a promotion ends it.
-func (r release) resumeAndPromote(t *testing.T, binary string) (f facts) {
+func (r release) resumeAndPromote(t *testing.T, binary string) facts {
 	source := r.restoreSource(t, binary).start(t)
 	source.commitOpenTransaction()
 	last := source.produce(source.client, "events", "meanwhile", []byte("v"))
@@ -70,18 +70,13 @@ func (r release) resumeAndPromote(t *testing.T, binary string) (f facts) {
 		}
 		return nil
 	})
-	f.addToolJSON(s, "mirror --list")
-	f.addToolJSON(s, "mirror --describe --name dr")
-	f.addToolJSON(s, "topic describe events")
-	f = append(f, s.metricsWith("mirror")...)
-
-	f.addToolJSON(s, "mirror --promote --name dr --quiet-period 1ms --timeout 1m --execute")
-	f.addToolJSON(source, "mirror --reverse --name dr", "--source-bootstrap-server", s.node.Addr)
+	s.runTool("mirror --promote --name dr --quiet-period 1ms --timeout 1m --execute")
+	source.runTool("mirror --reverse --name dr", "--source-bootstrap-server", s.node.Addr)
 	if offset := s.produce(s.client, "events", "promoted", []byte("v")); offset != last+1 {
 		t.Errorf("the first write got offset %d, but the source's last was %d", offset, last)
 	}
 	expectNoDamage(t, s.node.LogText(t))
-	return append(f, s.offsetState("classic", "empty")...)
+	return s.offsetState("classic", "empty")
 }
 
 // failOver leaves the source stopped, so everything that it finds was stored by the release.
@@ -92,7 +87,7 @@ func (r release) failOver(t *testing.T, binary string) facts {
 	if s.newClient().ProduceSync(t.Context(), &kgo.Record{Topic: "events"}).FirstErr() == nil {
 		t.Error("a mirror took a write")
 	}
-	f.addToolJSON(s, "mirror --failover --name dr --execute")
+	s.runTool("mirror --failover --name dr --execute")
 	s.produce(s.client, "transactions", "failed-over", []byte("v"))
 	s.awaitKeys("transactions", "committed", "failed-over")
 	return f

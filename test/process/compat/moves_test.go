@@ -45,9 +45,9 @@ func (r release) writeMoves(t *testing.T, binary string) {
 func (r release) continueMoves(t *testing.T, binary string) (f facts) {
 	s := fixture{release: r, layout: moving}.restore(t, binary).start(t)
 	f.addThrottles(s, "at the start")
-	f.addToolJSON(s, "move list")
-	f.addToolJSON(s, "move throttle 3B/s --yes")
-	f.addToolJSON(s, "move cancel --all --yes")
+	s.runTool("move list")
+	s.runTool("move throttle 3B/s --yes")
+	s.runTool("move cancel --all --yes")
 	s.runTool("move wait")
 	testnode.Until(t, testnode.Patience, "the records of the moves are removed", func() error {
 		if configs := s.listThrottles(); strings.Contains(configs, meaning.MovePrefix) {
@@ -60,7 +60,7 @@ func (r release) continueMoves(t *testing.T, binary string) (f facts) {
 		replicas, records := s.topic(topic).Partitions[0].Replicas, s.read(topic, 0, readCommitted)
 		f.addf("%s: replicas %v, %d records", topic, replicas, len(records))
 	}
-	f.addToolJSON(s, "move partition copied-0 --from 1 --no-throttle --yes", "--to-dir", s.node.LogDirs[1])
+	s.runTool("move partition copied-0 --from 1 --no-throttle --yes", "--to-dir", s.node.LogDirs[1])
 	return f
 }
 

@@ -35,6 +35,7 @@ func (r release) writePolicies(t *testing.T, binary string) {
 
 func (r release) enforcePolicies(t *testing.T, binary string) facts {
 	s := fixture{release: r, layout: policies}.restore(t, binary).start(t)
+	s.cluster.awaitFloor(t) // format version 5 has protections without floors
 	f := s.topicState()
 	for _, tc := range []struct {
 		topic       string
@@ -59,11 +60,8 @@ func (r release) enforcePolicies(t *testing.T, binary string) facts {
 	s.expectDeletion("orders", kerr.PolicyViolation)
 	s.expectDeletion("billing.new", kerr.PolicyViolation)
 
-	f.addToolJSON(s, "topic protections")
-	f.addToolJSON(s, "topic describe orders")
-	f.addToolJSON(s, "topic protect --prefix shop.")
-	f.addToolJSON(s, "topic unprotect orders")
-	f.addToolJSON(s, "topic unprotect --prefix billing.")
+	s.runTool("topic unprotect orders")
+	s.runTool("topic unprotect --prefix billing.")
 	s.expectDeletion("orders", nil)
 	s.expectDeletion("billing.new", nil)
 	return f

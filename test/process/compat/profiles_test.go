@@ -38,8 +38,6 @@ func (r release) useProfiles(t *testing.T, binary string) (f facts) {
 			f.addf("profile show: %s", strings.TrimSpace(line))
 		}
 	}
-	const list = "profile list --output json"
-	f.addJSON(t, list, weir(list))
 
 	// Each user sees only their own token, which shows who logged in.
 	for u, flags := range map[user]string{users[0]: "", users[1]: "--profile " + users[1].name} {

@@ -6,14 +6,13 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 	"testing"
 
 	"weir/test/harness/released"
 )
 
-// A release is a commit whose promises later versions keep. To add one, list it here and run the tests with -generate=COMMIT.
+// A release is a commit whose stored data later versions open.
 type release struct {
 	commit string
 	format int // the version of its stored data
@@ -27,20 +26,22 @@ var releases = []release{
 	{commit: "7939d30f", format: 5},
 	{commit: "afc371a1", format: 6},
 	{commit: "03b32e28", format: 7},
+	{commit: "49e06831", format: 8},
 }
 
+func lastRelease() release { return releases[len(releases)-1] }
+
 // extended reports whether the release has format version 2: security, share and streams state, ZooKeeper-era clusters and
-// the hints that prove a killed broker intact. The console came with them.
+// the hints that prove a killed broker intact.
 func (r release) extended() bool { return r.format >= 2 }
 
 // hasFormat3 reports whether the release has Kafka 4.4's levels, tiered buckets, mirror links, ZooKeeper exports and profiles.
-// The short commands and the promise about the chart's values came with them.
 func (r release) hasFormat3() bool { return r.format >= 3 }
 
 // hasFormat4 reports whether the release stores schemas, losses, and leases in a bucket.
 func (r release) hasFormat4() bool { return r.format >= 4 }
 
-// hasFormat5 reports whether the release has backups, protections and rules for topics. Single sign-on came with them.
+// hasFormat5 reports whether the release has backups, protections and rules for topics.
 func (r release) hasFormat5() bool { return r.format >= 5 }
 
 // hasFormat6 reports whether the release has resume points, merged backups, retention floors and ACLs for groups. Its
@@ -53,44 +54,25 @@ func (r release) hasFormat7() bool { return r.format >= 7 }
 // skipVariantOfOldRelease keeps -short from growing by every variant of a test with each release.
 func (r release) skipVariantOfOldRelease(t *testing.T) {
 	t.Helper()
-	if testing.Short() && r != releases[len(releases)-1] {
+	if testing.Short() && r != lastRelease() {
 		t.Skip("with -short, only the last release has this variant: make test-compat")
 	}
 }
 
-var generate = flag.String("generate", "", "rewrite the testdata of this release with its binary")
-
-func (r release) generating() bool { return *generate == r.commit }
+var generate = flag.Bool("generate", false, "rewrite the testdata of the last release with its binary")
 
 func TestMain(m *testing.M) {
 	// The tests spend much of their time waiting for nodes. A -parallel on the command line overrides this.
 	if err := flag.Set("test.parallel", fmt.Sprint(max(6, runtime.GOMAXPROCS(0)))); err != nil {
 		panic(err)
 	}
-	flag.Parse()
-	if *generate != "" && !slices.ContainsFunc(releases, release.generating) {
-		fmt.Fprintf(os.Stderr, "-generate=%s: no such release\n", *generate)
-		os.Exit(2)
-	}
 	m.Run()
 }
 
 func TestOtherTestsUseTheLastRelease(t *testing.T) {
-	if last := releases[len(releases)-1].commit; released.Last != last {
+	if last := lastRelease().commit; released.Last != last {
 		t.Errorf("released.Last is %s, but the last release is %s", released.Last, last)
 	}
-}
-
-// source returns a directory with the release's files from git history: those below paths, or all.
-func (r release) source(t *testing.T, paths ...string) string {
-	t.Helper()
-	return released.Source(t, r.commit, paths...)
-}
-
-// binary returns the path of the released weir.
-func (r release) binary(t *testing.T) string {
-	t.Helper()
-	return released.Binary(t, r.commit)
 }
 
 func (r release) testdata(name string) string { return filepath.Join("testdata", r.commit, name) }
@@ -99,13 +81,21 @@ func (r release) readLines(t *testing.T, name string) []string {
 	t.Helper()
 	text, err := os.ReadFile(r.testdata(name))
 	check(t, err)
-	return strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")
+	var lines []string
+	for line := range strings.Lines(string(text)) {
+		lines = append(lines, strings.TrimSuffix(line, "\n"))
+	}
+	return lines
 }
 
 func (r release) writeLines(t *testing.T, name string, lines []string) {
 	t.Helper()
 	check(t, os.MkdirAll(r.testdata(""), 0o755))
-	check(t, os.WriteFile(r.testdata(name), []byte(strings.Join(lines, "\n")+"\n"), 0o644))
+	var text []byte
+	for _, line := range lines {
+		text = fmt.Appendln(text, line)
+	}
+	check(t, os.WriteFile(r.testdata(name), text, 0o644))
 }
 
 func check(t *testing.T, errs ...error) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/test/harness/released"
 	"weir/test/harness/testnode"
 )
 
@@ -84,22 +85,14 @@ func (s *session) finishRestore() (f facts) {
 	return slices.Concat(f, s.offsetState("classic", "consumer", "empty"), s.shareOffsetState(), s.accessState())
 }
 
-// This tree's command finishes a copy that a release has begun, and makes another, on the release's broker.
+// This tree's command finishes a copy that the last release has begun, and makes another, on that release's broker.
 func TestRestoreIntoReleasedBroker(t *testing.T) {
 	if !testnode.Full() {
 		t.Skip("needs the released binary: set WEIR_FULL=1")
 	}
-	for _, r := range releases {
-		if r.hasFormat5() {
-			t.Run(r.commit, r.restoreIntoOwnBroker)
-		}
-	}
-}
-
-func (r release) restoreIntoOwnBroker(t *testing.T) {
-	released, current := r.binary(t), testnode.Binary(t)
+	old, current := released.Binary(t), testnode.Binary(t)
 	n := testnode.New(t, testnode.Options{Props: map[string]string{"offsets.topic.num.partitions": "1"}})
-	n.SetBinary(released)
+	n.SetBinary(old)
 	n.Wipe(t)
 	n.Start(t)
 	run := func(binary, command, want string) {
@@ -111,16 +104,16 @@ func (r release) restoreIntoOwnBroker(t *testing.T) {
 		}
 	}
 	dir := testnode.TempDir(t)
-	run(released, "topic create t -c retention.ms=7777777 -c delete.retention.ms=0", "")
+	run(old, "topic create t -c retention.ms=7777777 -c delete.retention.ms=0", "")
 	for _, value := range []string{"a", "b", "c"} {
-		run(released, "produce t "+value, "")
-		run(released, "backup --to "+dir, "")
+		run(old, "produce t "+value, "")
+		run(old, "backup --to "+dir, "")
 	}
 	// The gap is a hole, at which the broker stops if it applies the limit of a mirror.
 	chunks, err := filepath.Glob(dir + "/logs/t/*/*.chunk")
 	check(t, err, os.Remove(chunks[1]))
 	restore := "restore --execute --topic t --from " + dir
-	run(released, restore+" --as begun", "unfinished")
+	run(old, restore+" --as begun", "unfinished")
 	run(current, restore+" --as begun --allow-gaps", "continues")
 	run(current, restore+" --as fresh --allow-gaps --rate 200B", "Restored 1 topic")
 	run(current, "restore --finish --execute --topic begun", "of 1 topic")

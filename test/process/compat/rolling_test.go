@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/test/harness/load"
+	"weir/test/harness/released"
 	"weir/test/harness/testnode"
 )
 
@@ -25,16 +26,10 @@ func TestRollingUpgradeUnderLoad(t *testing.T) {
 	if !testnode.Full() {
 		t.Skip("needs the released binary: set WEIR_FULL=1")
 	}
-	for _, r := range releases {
-		t.Run(r.commit, r.upgradeUnderLoad)
-	}
-}
-
-func (r release) upgradeUnderLoad(t *testing.T) {
-	released := r.binary(t)
+	old := released.Binary(t)
 	for _, dynamic := range []bool{false, true} {
 		t.Run(fmt.Sprintf("dynamic=%t", dynamic), func(t *testing.T) {
-			c := startReleasedCluster(t, released, testnode.ClusterOptions{Dynamic: dynamic})
+			c := startReleasedCluster(t, old, testnode.ClusterOptions{Dynamic: dynamic})
 			admin := newAdmin(t, c)
 			_, err := admin.CreateTopic(t.Context(), loadPartitions, 3, nil, loadTopic)
 			check(t, err)
@@ -54,7 +49,7 @@ func (r release) upgradeUnderLoad(t *testing.T) {
 	}
 }
 
-// startReleasedCluster starts three nodes that a release has formatted.
+// startReleasedCluster starts three nodes that the last release has formatted.
 func startReleasedCluster(t *testing.T, binary string, o testnode.ClusterOptions) *testnode.Cluster {
 	props := map[string]string{
 		"min.insync.replicas":                      "2",

@@ -13,33 +13,26 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/test/harness/load"
+	"weir/test/harness/released"
 	"weir/test/harness/testnode"
 	"weir/test/harness/tierload"
 )
 
+// A cluster with a tiered topic and its mirror are upgraded in turns, so both run mixed versions at once.
 func TestRollingUpgradeOfLinksAndTieredTopics(t *testing.T) {
 	if !testnode.Full() {
 		t.Skip("needs the released binary: set WEIR_FULL=1")
 	}
-	for _, r := range releases {
-		if r.hasFormat3() {
-			t.Run(r.commit, r.upgradeLinkedClusters)
-		}
-	}
-}
-
-// upgradeLinkedClusters upgrades a cluster with a tiered topic and its mirror in turns, so both run mixed versions at once.
-func (r release) upgradeLinkedClusters(t *testing.T) {
-	released, current, bucket := r.binary(t), testnode.Binary(t), testnode.TempDir(t)
+	old, current, bucket := released.Binary(t), testnode.Binary(t), testnode.TempDir(t)
 	props := tierload.Props(3)
 	props["weir.remote.storage.url"] = "file://" + bucket
-	source := startReleasedCluster(t, released, testnode.ClusterOptions{Props: props})
-	backup := startReleasedCluster(t, released, testnode.ClusterOptions{ClusterID: otherClusterID})
+	source := startReleasedCluster(t, old, testnode.ClusterOptions{Props: props})
+	backup := startReleasedCluster(t, old, testnode.ClusterOptions{ClusterID: otherClusterID})
 	mirror := func(binary, args string) {
 		mustRun(t, binary, append([]string{"mirror", "--bootstrap-server", backup.Node(1).Addr, "--name", "dr"}, strings.Fields(args)...)...)
 	}
 	l := tierload.Start(t, source, 3)
-	mirror(released, "--create --topics .* --source-bootstrap-server "+source.Node(1).Addr)
+	mirror(old, "--create --topics .* --source-bootstrap-server "+source.Node(1).Addr)
 	view := load.View{Client: backup.Client(t, kgo.MetadataMinAge(100*time.Millisecond)).Opts()}
 	copied := l.Follow(view)
 	awaitProgress := func() {

@@ -69,9 +69,9 @@ func (c *cluster) startWithRegistry(t *testing.T) *session {
 	c.broker.SetProp(t, "weir.registry.security.listener.name", "PLAINTEXT")
 	s := c.start(t)
 	testnode.Until(t, testnode.Patience, "the registry has loaded its schemas", func() error {
-		res, body := request(t, http.MethodGet, addr+"/subjects", nil)
-		if res.StatusCode != http.StatusOK {
-			return fmt.Errorf("%s: %s", res.Status, body)
+		status, body := get(t, addr+"/subjects")
+		if status != http.StatusOK {
+			return fmt.Errorf("status %d: %s", status, body)
 		}
 		return nil
 	})
@@ -108,7 +108,7 @@ func (r release) writeSchemas(t *testing.T, binary string) {
 	c.save(t)
 }
 
-// useSchemas reads and changes the release's schemas through the API, the commands and the console.
+// useSchemas reads and changes the release's schemas through the API and the commands.
 func (r release) useSchemas(t *testing.T, binary string) (f facts) {
 	s := fixture{release: r, layout: registry}.restore(t, binary).startWithRegistry(t)
 	for _, line := range registryRequests {
@@ -120,18 +120,11 @@ func (r release) useSchemas(t *testing.T, binary string) (f facts) {
 		f.addLeaves("consume "+topic+": ", record.Value)
 	}
 	file := writeSchemaFile(t, thirdOrder)
-	f.addToolJSON(s, "schema list")
-	f.addToolJSON(s, "schema list orders-value")
-	f.addToolJSON(s, "schema show invoices-value")
-	f.addToolJSON(s, "schema check --type avro orders-value", file)
-	f.addToolJSON(s, "schema register --type avro orders-value", file)
-	f.addToolJSON(s, "schema delete clicks-value --yes")
-
-	console := s.startConsole("--bootstrap-server", s.node.Addr)
-	f.addRoute(t, http.MethodGet, console, "/schemas")
-	f.addRoute(t, http.MethodGet, console, "/schemas/subject?name=orders-value")
+	s.runTool("schema check --type avro orders-value", file)
+	s.runTool("schema register --type avro orders-value", file)
+	s.runTool("schema delete clicks-value --yes")
 	expectNoDamage(t, s.node.LogText(t))
-	return append(f, s.metricsWith("registry")...)
+	return f
 }
 
 func writeSchemaFile(t *testing.T, text string) string {

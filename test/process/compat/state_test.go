@@ -129,7 +129,7 @@ func (s *session) znodeState() (f facts) {
 		"ls /", "ls " + chroot + "/brokers/topics", "get " + chroot + "/cluster/id", "get " + chroot + "/config/topics/events",
 	} {
 		args := append([]string{"zookeeper-shell", "127.0.0.1:" + s.cluster.controller.Prop("clientPort")}, strings.Fields(command)...)
-		out := strings.TrimSpace(run(s.t, s.cluster.binary, args...))
+		out := strings.TrimSpace(mustRun(s.t, s.cluster.binary, args...))
 		f.addf("znode %s: %s", command, out[strings.LastIndex(out, "\n")+1:])
 	}
 	return f

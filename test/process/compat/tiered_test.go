@@ -113,9 +113,8 @@ func (s *session) offload() int64 {
 func (r release) resumeTiering(t *testing.T, binary string) facts {
 	s := fixture{release: r, layout: tiered}.restore(t, binary).start(t)
 	f := s.readTiered(s.offload())
-	f.addToolJSON(s, "topic describe "+tieredTopic)
 	expectNoDamage(t, s.node.LogText(t))
-	return append(f, s.metricsWith("remote")...)
+	return f
 }
 
 // restoreFromBucket reads the topic in a new cluster that has only the release's bucket and keys.

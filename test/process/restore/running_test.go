@@ -16,7 +16,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/backup"
-	"weir/test/harness/released"
 	"weir/test/harness/testnode"
 )
 
@@ -146,25 +145,6 @@ func TestAMemberThatIsFasterThanItsPositionsStopsARestore(t *testing.T) {
 	check(t, sendHeartbeat(t.Context(), member, "fast", leave))
 	f.restore(0, "--topic orders --execute")
 	f.expectPosition("fast", "orders", 6, "old")
-}
-
-func TestOldBrokersNeedStoppedGroups(t *testing.T) {
-	testnode.NeedsInterop(t)
-	t.Parallel()
-	n := testnode.New(t, testnode.Options{Props: liveProps()})
-	n.SetBinary(released.Binary(t, "afc371a1"))
-	n.Start(t)
-	f := newLiveFixture(t, n)
-	f.commit(backup.Point{
-		Topics: []backup.Topic{f.newTopic("orders", 0)}, Groups: []backup.Group{groupAt("busy", "orders", 0)},
-	})
-	member := n.Client(t)
-	testnode.Until(t, testnode.Patience, "the member", func() error {
-		return sendHeartbeat(t.Context(), member, "busy", join, "other")
-	})
-	f.restore(1, "--topic orders --execute", "nothing was changed", `"busy"`)
-	check(t, sendHeartbeat(t.Context(), member, "busy", leave))
-	f.restore(0, "--topic orders --execute")
 }
 
 func TestARestoreBesideRunningGroupsNeedsTransactions(t *testing.T) {

@@ -23,7 +23,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/meaning"
-	"weir/test/harness/released"
 	"weir/test/harness/testnode"
 )
 
@@ -208,46 +207,32 @@ func TestDoctorNoticesAWrongClaimName(t *testing.T) {
 
 func TestGroupsWithAControllerThatIgnoresThem(t *testing.T) {
 	testnode.NeedsInterop(t)
-	for name, system := range map[string]testnode.System{"Kafka": testnode.Apache, "0.5.0": testnode.Ours} {
-		t.Run(name, func(t *testing.T) {
-			controller := testnode.Member{Roles: testnode.ControllerOnly, System: system}
-			c := newOAuthCluster(t, testnode.Member{Roles: testnode.BrokerOnly}, controller)
-			if system == testnode.Ours {
-				c.Node(2).SetBinary(released.Binary(t, "7939d30f"))
-			}
-			c.Start(t)
-			n := c.Node(1)
-			administer(t, n, "acls --add --allow-principal User:alice --operation All --topic own --topic denied")
-			administer(t, n, "acls --add --deny-principal Group:billing --operation All --topic denied")
-			administer(t, n, "acls --add --allow-principal Group:billing --operation All --topic team")
-			alice := &tableClient{addr: n.Addr, token: unsignedToken("alice", "billing")}
-			defer alice.close()
-			const refused = "TOPIC_AUTHORIZATION_FAILED"
-			for topic, errorName := range map[string]string{"own": "", "denied": refused, "team": refused} {
-				req := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 30000}
-				req.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: 1, ReplicationFactor: 1}}
-				mustSucceed(t, alice.expect(req, errorName))
-			}
-			wantFinding(t, n, "runs on nodes [2]", true)
-		})
+	controller := testnode.Member{Roles: testnode.ControllerOnly, System: testnode.Apache}
+	c := newOAuthCluster(t, testnode.Member{Roles: testnode.BrokerOnly}, controller)
+	c.Start(t)
+	n := c.Node(1)
+	administer(t, n, "acls --add --allow-principal User:alice --operation All --topic own --topic denied")
+	administer(t, n, "acls --add --deny-principal Group:billing --operation All --topic denied")
+	administer(t, n, "acls --add --allow-principal Group:billing --operation All --topic team")
+	alice := &tableClient{addr: n.Addr, token: unsignedToken("alice", "billing")}
+	defer alice.close()
+	const refused = "TOPIC_AUTHORIZATION_FAILED"
+	for topic, errorName := range map[string]string{"own": "", "denied": refused, "team": refused} {
+		req := &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 30000}
+		req.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: 1, ReplicationFactor: 1}}
+		mustSucceed(t, alice.expect(req, errorName))
 	}
+	wantFinding(t, n, "runs on nodes [2]", true)
 }
 
-func TestBrokerWithoutKeysJoinsOtherControllers(t *testing.T) {
+func TestBrokerWithoutKeysJoinsKafkasController(t *testing.T) {
 	testnode.NeedsInterop(t)
-	for name, system := range map[string]testnode.System{"Kafka": testnode.Apache, "0.5.0": testnode.Ours} {
-		t.Run(name, func(t *testing.T) {
-			controller := testnode.Member{Roles: testnode.ControllerOnly, System: system}
-			c := newOAuthCluster(t, testnode.Member{Roles: testnode.BrokerOnly}, controller)
-			if system == testnode.Ours {
-				c.Node(2).SetBinary(released.Binary(t, "7939d30f"))
-			}
-			useProvider(t, c.Node(1))
-			c.Start(t)
-			administer(t, c.Node(1), "topic create t")
-			wantFinding(t, c.Node(1), "cannot verify OAuth tokens", true)
-		})
-	}
+	controller := testnode.Member{Roles: testnode.ControllerOnly, System: testnode.Apache}
+	c := newOAuthCluster(t, testnode.Member{Roles: testnode.BrokerOnly}, controller)
+	useProvider(t, c.Node(1))
+	c.Start(t)
+	administer(t, c.Node(1), "topic create t")
+	wantFinding(t, c.Node(1), "cannot verify OAuth tokens", true)
 }
 
 // useProvider makes a node verify tokens with the key of a provider that is down at first.

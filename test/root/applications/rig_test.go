@@ -46,7 +46,7 @@ type machine struct {
 func newRig(t *testing.T, nodes int) *rig {
 	testnode.NeedsNamespaces(t)
 	applications := install(t)
-	oldBinary := released.Binary(t, released.Last)
+	oldBinary := released.Binary(t)
 	t.Parallel()
 	r := &rig{T: t, parent: t, dir: testnode.TempDir(t), programs: map[string]*program{}}
 	r.cluster = testnode.NewCluster(t, testnode.ClusterOptions{

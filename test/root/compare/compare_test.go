@@ -148,7 +148,7 @@ func listSystems(t *testing.T) []*system {
 	kafka := newSystem(kafkaName, testnode.Apache, "", kafkaName)
 	kafka.yardstick = apacheKafka
 	releaseName := "weir-" + released.Last
-	release := newSystem(releaseName, testnode.Ours, released.Binary(t, released.Last), releaseName)
+	release := newSystem(releaseName, testnode.Ours, released.Binary(t), releaseName)
 	// The same binary and seed resume an interrupted comparison.
 	hash := hashFile(t, testnode.Binary(t))
 	tested := newSystem("tested", testnode.Ours, testnode.Binary(t), fmt.Sprint(hash, "-seed", testseed.First(t)))

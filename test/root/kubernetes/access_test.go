@@ -17,9 +17,8 @@ func addAccessToReleasedChart(r *release) {
 	r.issueCertificate(r.domain(), "*."+r.domain())
 	r.run("kubectl", "create", "secret", "generic", "weir-admin", "--from-literal=password="+password)
 	r.run("kubectl", "create", "secret", "generic", "shop", "--from-literal=password=first\n", "--from-literal=b=next")
-	const lastWithoutAccess = "7939d30f"
-	oldChart := filepath.Join(released.Source(r.t, lastWithoutAccess, chartFolder), chartFolder)
-	r.run("helm", "install", "weir", oldChart, "--set=replicas=1,controllers=1,image=weir:"+lastWithoutAccess,
+	oldChart := filepath.Join(released.Source(r.t, chartFolder), chartFolder)
+	r.run("helm", "install", "weir", oldChart, "--set=replicas=1,controllers=1,image="+releasedImage,
 		"--set=tls.secretName=weir-tls,auth.adminSecretName=weir-admin",
 		`--set-json=topics={"orders": {"partitions": 2, "config": {"retention.ms": "14d"}}, "audit": {}}`)
 	r.must(r.upgrade())

@@ -22,29 +22,25 @@ import (
 )
 
 const (
-	chartFolder  = "packaging/helm/weir"
-	chart        = "../../../" + chartFolder
-	currentImage = "weir:current"
-	pauseLimit   = 3 * time.Second
+	chartFolder   = "packaging/helm/weir"
+	chart         = "../../../" + chartFolder
+	currentImage  = "weir:current"
+	releasedImage = "weir:" + released.Last
+	pauseLimit    = 3 * time.Second
 )
 
 func TestChart(t *testing.T) {
 	testnode.NeedsNamespaces(t)
-	images := map[string]string{currentImage: testnode.Binary(t)}
+	images := map[string]string{currentImage: testnode.Binary(t), releasedImage: released.Binary(t)}
 	scenarios := map[string]func(*release){
 		"secured":            operateSecuredSample,
-		"narrow-rights":      upgradeWithNarrowRights,
+		"released":           upgradeReleasedChart,
 		"named-rights":       installWithNamedRights,
 		"access":             addAccessToReleasedChart,
 		"backup":             restoreLostRelease,
 		"template":           reinstallFromTemplate,
 		"changing-addresses": func(r *release) { measureUpdates(r, false) },
 		"stable-addresses":   func(r *release) { measureUpdates(r, true) },
-	}
-	for _, commit := range []string{"90783bea", "c8268af1", "7939d30f", "afc371a1", released.Last} {
-		image := "weir:" + commit
-		images[image] = released.Binary(t, commit)
-		scenarios["released-"+commit] = func(r *release) { upgradeReleasedChart(r, commit, image) }
 	}
 	cluster := kube.Start(t, images, "../../out/kubernetes")
 	for name, scenario := range scenarios {
@@ -92,10 +88,10 @@ func operateSecuredSample(r *release) {
 	r.weir("doctor")
 }
 
-func upgradeReleasedChart(r *release, releasedCommit, releasedImage string) {
+func upgradeReleasedChart(r *release) {
 	r.ca = testcert.NewCA(r.t, "authority")
 	cert := r.issueCertificate(r.domain(), "*."+r.domain())
-	oldChart := filepath.Join(released.Source(r.t, releasedCommit, chartFolder), chartFolder)
+	oldChart := filepath.Join(released.Source(r.t, chartFolder), chartFolder)
 	r.run("helm", "install", "weir", oldChart, "--values=testdata/released.yaml", "--set=image="+releasedImage, "--wait")
 	node := r.connect(kgo.SeedBrokers(r.domain()+":9094"), kgo.DialTLSConfig(&tls.Config{RootCAs: r.ca.Pool(), Certificates: []tls.Certificate{cert.TLS()}}))
 	defer node.Close()
@@ -117,7 +113,7 @@ func upgradeReleasedChart(r *release, releasedCommit, releasedImage string) {
 		r.checkEqual("cluster id, brokers, topic id and claims", before, identify())
 		r.awaitCertificate(cert)
 	}
-	r.step("upgrade", func() { r.must(r.upgrade("--set=hooks.adopt=true,image=" + currentImage)) })
+	r.step("upgrade", func() { r.must(r.upgrade("--set=image=" + currentImage)) })
 	checkRelease(currentImage)
 	r.stepInPlace("renew the certificate", func() {
 		cert = r.issueCertificate(cert.Leaf.DNSNames...)

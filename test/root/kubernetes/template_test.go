@@ -32,8 +32,8 @@ func reinstallFromTemplate(r *release) {
 	}
 	r.ca = testcert.NewCA(r.t, "authority")
 	r.issueCertificate(r.domain(), "*."+r.domain())
-	oldChart := filepath.Join(released.Source(r.t, "c8268af1", chartFolder), chartFolder)
-	apply(oldChart, secured, "--set=image=weir:c8268af1")
+	oldChart := filepath.Join(released.Source(r.t, chartFolder), chartFolder)
+	apply(oldChart, secured, "--set=image="+releasedImage)
 	r.awaitPods()
 	r.weir("topic", "create", topic)
 	remove()

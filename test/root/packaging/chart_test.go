@@ -15,6 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"weir/test/harness/released"
 	"weir/test/harness/testnode"
 )
 
@@ -301,42 +302,40 @@ var valueSamples = map[string]struct{ json, needs, objects string }{
 	"external.allowAnonymous": {json: `true,external.type="NodePort"`},
 }
 
-// test/process/compat records the values of each release.
+// helm upgrade --reuse-values puts the released defaults in the place of today's.
 func TestChartRendersReleasedValues(t *testing.T) {
 	needsSandbox(t)
-	files, err := filepath.Glob(source(t, "test/process/compat/testdata") + "/*/values.yaml")
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no released values: %v", err)
+	const folder = "packaging/helm/weir"
+	file := filepath.Join(released.Source(t, folder), folder, "values.yaml")
+	reused := newDir(t) + "/weir"
+	local.run(t, "cp", "-r", source(t, folder), reused)
+	write(t, reused+"/values.yaml", read(t, file))
+	for _, values := range []string{"replicas=3", allFeatures} {
+		want := local.run(t, "helm", "template", source(t, folder), "-f", file, "--set", values)
+		if local.run(t, "helm", "template", reused, "--set", values) != want {
+			t.Errorf("with %s, the manifests depend on a newer default", values)
+		}
 	}
+}
+
+func TestChartValuesReachTheManifests(t *testing.T) {
+	needsSandbox(t)
 	samples := map[string]string{
 		"string": `"sample"`, "list": `[{"name":"sample"}]`, "map": `{"key":"sample"}`, "int": "4", "bool": "true",
 	}
-	for _, file := range files {
-		// --reuse-values puts the released defaults in the place of today's.
-		reused := newDir(t) + "/weir"
-		local.run(t, "cp", "-r", source(t, "packaging/helm/weir"), reused)
-		write(t, reused+"/values.yaml", read(t, file))
-		for _, values := range []string{"replicas=3", allFeatures} {
-			want := local.run(t, "helm", "template", source(t, "packaging/helm/weir"), "-f", file, "--set", values)
-			if local.run(t, "helm", "template", reused, "--set", values) != want {
-				t.Errorf("%s: with %s, the manifests depend on a newer default", file, values)
-			}
+	// With five replicas, the sample is valid for both numbers.
+	helm := []string{"helm", "template", "weir", "--set-json", "replicas=5"}
+	for name, kind := range listChartValues(t, source(t, "packaging/helm/weir")) {
+		sample := cmp.Or(valueSamples[name].json, samples[kind])
+		chart := source(t, "packaging/helm/weir")
+		if objects := valueSamples[name].objects; objects != "" {
+			chart = chartWithObjects(t, objects)
 		}
-		// With five replicas, the sample is valid for both numbers.
-		helm := []string{"helm", "template", "weir", "-f", file, "--set-json", "replicas=5"}
-		for line := range strings.Lines(read(t, filepath.Join(filepath.Dir(file), "chart.txt"))) {
-			name, kind, _ := strings.Cut(strings.TrimSpace(line), " ")
-			sample := cmp.Or(valueSamples[name].json, samples[kind])
-			chart := source(t, "packaging/helm/weir")
-			if objects := valueSamples[name].objects; objects != "" {
-				chart = chartWithObjects(t, objects)
-			}
-			base := append(slices.Clone(helm), chart, "--set="+valueSamples[name].needs)
-			unchanged := local.run(t, base...)
-			text := local.run(t, append(base, "--set-json", name+"="+sample)...)
-			if text == unchanged || strings.Contains(sample, "sample") && !strings.Contains(text, "sample") {
-				t.Errorf("%s: %s does not reach the manifests", file, name)
-			}
+		base := append(slices.Clone(helm), chart, "--set="+valueSamples[name].needs)
+		unchanged := local.run(t, base...)
+		text := local.run(t, append(base, "--set-json", name+"="+sample)...)
+		if text == unchanged || strings.Contains(sample, "sample") && !strings.Contains(text, "sample") {
+			t.Errorf("%s does not reach the manifests", name)
 		}
 	}
 }

@@ -40,7 +40,7 @@ func TestDurableWrites(t *testing.T) {
 			case "kafka":
 				r.runAs(testnode.Apache, "")
 			case "release":
-				r.runAs(testnode.Ours, released.Binary(t, oldRelease))
+				r.runAs(testnode.Ours, released.Binary(t))
 			default:
 				r.start()
 			}

@@ -14,20 +14,17 @@ import (
 	"weir/test/harness/testnode"
 )
 
-const (
-	oldRelease     = "90783bea" // the last one that does not reconcile
-	transactionLog = "__transaction_state"
-)
+const transactionLog = "__transaction_state"
 
 // Longer than the lost tails, so that a stale position is in range again.
 var newValues = []string{"new 1", "new 2", "new 3", "new 4", "new 5"}
 
-// expectEverywhere runs verify now, under Apache Kafka, under Weir again, and under the old release.
+// expectEverywhere runs verify now, under Apache Kafka, under Weir again, and under the last release.
 func (r *rig) expectEverywhere(verify func()) {
 	verify()
 	r.runAs(testnode.Apache, "")
 	verify()
-	for _, binary := range []string{testnode.Binary(r), released.Binary(r.T, oldRelease)} {
+	for _, binary := range []string{testnode.Binary(r), released.Binary(r.T)} {
 		r.runAs(testnode.Ours, binary)
 		verify()
 	}
@@ -143,9 +140,9 @@ func TestCoordinatorBehindTopics(t *testing.T) {
 	}
 }
 
-func TestUpgradeHealsStuckTransactions(t *testing.T) {
+func TestWeirHealsStuckTransactionsOfKafka(t *testing.T) {
 	r := newRig(t, 1)
-	r.runAs(testnode.Ours, released.Binary(t, oldRelease))
+	r.runAs(testnode.Apache, "")
 	r.create(nil, "dead", "behind", "hanging")
 	dead, behind, hanging := r.newProducer("dead"), r.newProducer("behind"), r.newProducer("hanging")
 	old := slices.Repeat([]string{"old"}, 20) // each raises the epoch

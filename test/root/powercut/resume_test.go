@@ -29,8 +29,7 @@ func TestResumePointUnderOtherPrograms(t *testing.T) {
 	}{
 		{"tree", testnode.Ours, testnode.Binary(t), true},
 		{"kafka", testnode.Apache, "", false},
-		{"release", testnode.Ours, released.Binary(t, released.Last), true},
-		{"older-release", testnode.Ours, released.Binary(t, "7939d30f"), false},
+		{"release", testnode.Ours, released.Binary(t), true},
 	} {
 		point := r.writeUpToResumePoint(next.topic)
 		r.write(next.topic, "lost")

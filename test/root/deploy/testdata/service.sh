@@ -44,7 +44,7 @@ use_both_disks() {
 
 upgrade() {
   quietly dpkg -i released.deb
-  prints 03b32e2 weir version
+  prints 49e0683 weir version
   configure num.partitions=2
   format
   quietly systemctl enable --now weir
