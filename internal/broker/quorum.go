@@ -56,7 +56,7 @@ func (b *Broker) openQuorum() error {
 	var err error
 	b.metalog, err = metalog.Open(adjust(b, metalog.Options{
 		FS: b.o.FS, Dir: meta.Path, Self: kraft.Replica{ID: n.NodeID, Dir: meta.ID},
-		Endpoints: ControllerEndpoints(n), Voters: voters,
+		Endpoints: ControllerEndpoints(n), Voters: voters, Seeds: len(b.transport.Bootstrap()),
 		Clock: b.clock, Rand: b.o.Rand(), Logger: b.log(loggers.Controller), Transport: b.transport, DeletionTime: b.deletionTime,
 		CheckLevels: func(levels metalog.Levels) error { return format.CheckLevels(b.served(), levels) },
 	}.WithSettings(s)))

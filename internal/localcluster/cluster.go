@@ -100,7 +100,7 @@ func (c *Cluster) reservePorts(n *Node) error {
 	return nil
 }
 
-// nominateFirst makes node 1 start as a candidate that has voted for itself in epoch 1. Otherwise every voter would
+// nominateFirst makes node 1 start as a candidate for which all have voted in epoch 1. Otherwise every voter would
 // listen for a leader for one to two seconds first. A shorter election timeout would save that too, but never elect
 // on a slow disk.
 func (c *Cluster) nominateFirst() error {
@@ -112,11 +112,16 @@ func (c *Cluster) nominateFirst() error {
 	for _, n := range c.nodes {
 		state.CurrentVoters = append(state.CurrentVoters, records.QuorumStateDataCurrentVoter{VoterID: n.id})
 	}
-	dir := filepath.Join(c.nodes[0].dir, metalog.PartitionDir)
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
+	for _, n := range c.nodes { // a voter without this file would first wait for all others
+		dir := filepath.Join(n.dir, metalog.PartitionDir)
+		if err := os.MkdirAll(dir, 0o755); err != nil {
+			return err
+		}
+		if err := checkpoint.WriteQuorumState(vfs.OS(), filepath.Join(dir, "quorum-state"), &state, 0); err != nil {
+			return err
+		}
 	}
-	return checkpoint.WriteQuorumState(vfs.OS(), filepath.Join(dir, "quorum-state"), &state, 0)
+	return nil
 }
 
 // running returns the nodes that serve clients or are starting.

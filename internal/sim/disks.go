@@ -63,16 +63,18 @@ func (n *node) backUp() {
 // damage wipes the stopped node's data or rolls it back to the last backup, and reboots the machine.
 func (n *node) damage() {
 	w := n.w
-	// A voter that forgets its votes and log amid other faults is beyond Raft; replaceVoter covers that case alone.
-	lost := func(e fs.DirEntry) bool {
-		return e.Name() != checkpoint.MetaFile && (n.id > voters || !strings.Contains(e.Name(), "metadata"))
-	}
 	partitionsOnly, rollBack := w.dice.IntN(3) == 0, n.backup != nil && w.dice.IntN(2) == 0
-	if partitionsOnly { // checkpoints and the marker of a clean shutdown stay
-		lost = func(e fs.DirEntry) bool { return e.IsDir() && !strings.Contains(e.Name(), "metadata") }
+	// A voter cannot notice that its votes and log were rolled back.
+	losesMetadata := !partitionsOnly && n.mayLoseMetadata() && (n.id > voters || !rollBack)
+	lost := func(e fs.DirEntry) bool {
+		if partitionsOnly && !e.IsDir() { // checkpoints and the marker of a clean shutdown stay
+			return false
+		}
+		return e.Name() != checkpoint.MetaFile && (losesMetadata || !strings.Contains(e.Name(), "metadata"))
 	}
 	w.check.harmed[n.id] = true
-	n.logger.Info("- disk damaged", "rolled_back", rollBack, "partitions_only", partitionsOnly)
+	n.logger.Info("- disk damaged", "rolled_back", rollBack, "partitions_only", partitionsOnly,
+		"metadata_lost", losesMetadata)
 	entries, err := n.disk.ReadDir(logDir)
 	w.must(err)
 	for _, e := range entries {
@@ -85,6 +87,10 @@ func (n *node) damage() {
 		w.must(copyTree(n.disk, n.backup, logDir, lost))
 	} else {
 		w.count.Wipes++
+	}
+	if losesMetadata && n.id <= voters {
+		w.count.Events.add("voters emptied amid other faults")
+		w.must(n.formatQuorum())
 	}
 	w.must(n.disk.SyncVolume(logDir))
 	n.mount(n.disk.Crash(nil))

@@ -21,7 +21,7 @@
 //	  faults.go   crashes, power cuts, network faults, pauses, failing disks, wall clock steps
 //	  blackouts.go  power cuts of the whole cluster; disks.go: wiped and rolled-back disks
 //	  absentee.go   a machine that stays down after a power cut, with flushed writes
-//	  voters.go   a single node, or voters that are added and removed
+//	  voters.go   a single node, or voters that are added, removed or emptied
 //	  deletions.go  DeleteRecords at any offset
 //	  stall.go    coordinators deposed in the middle of a step
 //	  check.go    what must hold after every step; meta.go: of the metadata log;
@@ -103,8 +103,8 @@
 // A node is the real broker. Its goroutines start and wait through package clock, so they run here as coroutines, one at a time.
 // Only network.Server is replaced, because it waits in the kernel. The operator's requests go straight to the controller.
 // Changes of voters go straight to the metadata log.
-// A voter loses its metadata only while no other
-// fault is active. In a storage run, producers write their own transaction markers.
+// A voter's metadata is emptied only in a static quorum whose other voters have joined, and is never rolled back.
+// In a storage run, producers write their own transaction markers.
 //
 // # Running
 //

@@ -63,7 +63,7 @@ var fieldEnds = map[string][]int{".index": {3, 7}, ".timeindex": {7, 11}, ".txni
 // flipBit damages any file. It chooses the type first, so that the many indexes do not crowd out the few checkpoints.
 func (n *node) flipBit() {
 	w, dirs := n.w, n.logDirs()
-	if n.id > voters { // a voter that forgets its votes and log amid other faults is beyond Raft
+	if n.id > voters { // a voter cannot notice every change of its votes and log
 		dirs = append(dirs, logDir)
 	}
 	byType := map[string][]string{}

@@ -1,8 +1,9 @@
 package sim
 
 import (
+	"errors"
 	"hash/fnv"
-	"path"
+	"io/fs"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -266,12 +267,16 @@ func (c *checker) joined(t *truth, was, p *image.Partition, at int64) {
 	}
 }
 
-// voted requires a vote to be on disk when it is granted.
+// voted requires a vote to be on disk when it is granted. A voter without the file asks all others after each start.
 func (c *checker) voted(n *node, req kraft.VoteRequest) {
 	if req.PreVote {
 		return
 	}
-	s, _, err := checkpoint.ReadQuorumState(n.disk, path.Join(logDir, metalog.PartitionDir, "quorum-state"))
+	s, _, err := checkpoint.ReadQuorumState(n.disk, quorumStatePath)
+	if errors.Is(err, fs.ErrNotExist) {
+		c.w.count.Events.add("votes of joining voters")
+		return
+	}
 	if err != nil || s.LeaderEpoch < req.Epoch || s.LeaderEpoch == req.Epoch && s.VotedID != req.Candidate.ID {
 		c.w.fail("node %d votes for %d in epoch %d, but has stored %+v (error: %v)", n.id, req.Candidate.ID, req.Epoch, s, err)
 	}

@@ -2,15 +2,20 @@ package sim
 
 import (
 	"fmt"
+	"path"
 	"slices"
 
 	"weir/internal/base/rng"
 	"weir/internal/base/vfs"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/metalog"
+	"weir/internal/protocol/records"
+	"weir/internal/storage/checkpoint"
 )
 
 const voters = 3 // at most
+
+const quorumStatePath = logDir + "/" + metalog.PartitionDir + "/" + checkpoint.QuorumStateFile
 
 // drawQuorum gives some clusters a single node, and others voters that change.
 func (s *Settings) drawQuorum(d *rng.Source) {
@@ -58,6 +63,34 @@ func (n *node) formatQuorum() error {
 		return err
 	}
 	return metalog.WriteFirstSnapshot(n.disk, logDir, &set, levels, n.wall.Now().UnixMilli())
+}
+
+// mayLoseMetadata reports whether the cluster must survive if the node's metadata log is emptied now. A record may be on
+// only two voters, so the others must have joined.
+func (n *node) mayLoseMetadata() bool {
+	if n.id > voters {
+		return true
+	}
+	if n.w.set.DynamicQuorum || n.w.set.Voters < voters {
+		return false
+	}
+	return !slices.ContainsFunc(n.w.nodes[:voters], func(other *node) bool {
+		_, err := other.disk.Stat(quorumStatePath)
+		return other != n && err != nil
+	})
+}
+
+// skipJoining lets a stopped, empty voter take part in elections at once, as one of Apache Kafka does.
+func (n *node) skipJoining() error {
+	if err := n.disk.MkdirAll(path.Dir(quorumStatePath), 0o755); err != nil {
+		return err
+	}
+	state := records.NewQuorumStateData()
+	state.LeaderEpoch, state.LeaderID, state.VotedID = 0, kraft.None, kraft.None
+	if err := checkpoint.WriteQuorumState(n.disk, quorumStatePath, &state, 1); err != nil {
+		return err
+	}
+	return n.disk.SyncVolume(logDir)
 }
 
 // changeVoters adds and removes voters while faults last. A further fault often hits while the change is uncommitted.

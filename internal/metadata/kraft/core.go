@@ -15,7 +15,6 @@ type Timeouts struct {
 	MaxWaitMs    int64 // how long a fetch may wait at the leader; Kafka uses 500
 	MaxFetch     int32 // fetch.max.bytes
 	BackoffMaxMs int64 // election.backoff.max.ms
-	FormationMs  int64 // how long a majority with empty logs waits for the other voters; see formation
 }
 
 // Options is what a Core starts from.
@@ -23,7 +22,7 @@ type Options struct {
 	Self      Replica
 	Endpoints []Endpoint
 	Timeouts  Timeouts
-	State     *QuorumState // nil: there is no quorum-state file
+	State     *QuorumState // nil: there is no quorum-state file; see joining
 	Log       Outline
 	Members   Members
 	Rand      Rand
@@ -31,6 +30,8 @@ type Options struct {
 	// Committed is a position that this replica once saw committed. If its log has lost it, the replica still
 	// votes for no log without it, its own included.
 	Committed Position
+	// Seeds is the number of bootstrap servers, without this node's own address.
+	Seeds int
 }
 
 // Core is one replica. It is not safe for concurrent use.
@@ -63,7 +64,7 @@ type Core struct {
 	ending []int32  // resigned: voters still to be told, the best successor first
 	quick  bool     // the leader's process is gone: hurry (C3(d))
 
-	formation formation
+	joining *joining // nil once this replica can rely on its own disk
 
 	silence    Silence // the standing verdict on the last leader
 	slowRounds int     // see noteSlowRound
@@ -99,6 +100,7 @@ type fetchState struct {
 	sentAt     int64
 	once       bool  // a fetch succeeded in this epoch
 	missed     bool  // the last fetch, to the leader, was not answered
+	isCounted  bool  // the last fetch had our id
 	hw         int64 // the leader's, as last heard
 	appending  bool  // the driver was told to append and has not reported yet
 	installing bool  // a snapshot is being downloaded
@@ -108,7 +110,7 @@ type sent struct {
 	to      int32
 	epoch   int32
 	preVote bool
-	kind    byte // v(ote) b(egin) e(nd) f(etch)
+	kind    byte // v(ote) b(egin) e(nd) f(etch) j(oin)
 }
 
 // waiting is a fetch that the leader holds until there is something to say.
@@ -131,6 +133,8 @@ func New(o Options) *Core {
 	c.refreshMembers()
 	if o.State != nil {
 		c.state = *o.State
+	} else if c.isVoter() || len(c.endpoints) > 0 {
+		c.beginJoining(o.Seeds)
 	}
 	c.stored = c.state
 	if last := c.log.lastEpoch(); last > c.state.Epoch { // quorum-state was lost or is older than the log
@@ -242,6 +246,9 @@ func (c *Core) Step(nowMs int64, ev Event) Ready {
 	default:
 		invariant.Check(false, "kraft: unknown event %T", ev)
 	}
+	c.finishSearch()
+	c.finishJoining()
+	c.askWitnesses()
 	// A change of voters may still come back as Unwritten, so nothing acts on it before the next step. Deadline asks for one.
 	if b := c.ready.Control; b == nil || !b.Within {
 		c.poll()
@@ -254,7 +261,7 @@ func (c *Core) finish() Ready {
 	c.log.check()
 	r := c.ready
 	c.ready = Ready{}
-	if c.state != c.stored {
+	if c.state != c.stored && c.joining == nil {
 		invariant.Check(c.state.Epoch >= c.stored.Epoch, "kraft: epoch goes back from %d to %d", c.stored.Epoch, c.state.Epoch)
 		s := c.state
 		c.stored, r.QuorumState = s, &s
@@ -290,7 +297,9 @@ func (c *Core) poll() {
 }
 
 // Deadline is when to Tick at the latest, in milliseconds.
-func (c *Core) Deadline() int64 {
+func (c *Core) Deadline() int64 { return min(c.roleDeadline(), c.nextInquiry()) }
+
+func (c *Core) roleDeadline() int64 {
 	switch c.role {
 	case Unattached:
 		if !c.isElectable() {
@@ -425,4 +434,6 @@ func (c *Core) forget() {
 
 // MustFlush reports that the log has records whose flush somebody waits for: a
 // voter acknowledges, and a leader commits, only what is durable.
-func (c *Core) MustFlush() bool { return c.isVoter() && c.log.Flushed < c.log.End }
+func (c *Core) MustFlush() bool {
+	return (c.isVoter() || c.joining != nil) && c.log.Flushed < c.log.End
+}

@@ -10,7 +10,8 @@
 // What a Ready asks for is done in the order of its fields. The one rule that
 // safety rests on: QuorumState is durable before anything after it leaves the
 // process. A vote, an epoch or a candidacy that others could learn of is never
-// forgotten by a power cut, so no replica votes twice in an epoch.
+// forgotten by a power cut, so no replica votes twice in an epoch. A voter
+// without a QuorumState may have lost it, and asks all others first (joining.go).
 //
 // The core keeps an outline of the log (where it starts and ends, which leader
 // epoch began where, how much is flushed) and never sees a record. The driver

@@ -46,6 +46,9 @@ func (c *Core) leave() {
 func (c *Core) enterProspective() {
 	c.leave()
 	c.role = Prospective
+	if c.joining != nil {
+		c.joining.hasStood = true
+	}
 	c.electionAt = c.now + c.electionWait()
 	if c.quick {
 		c.electionAt = c.now + c.quickWait(1, 2)
@@ -95,7 +98,7 @@ func (c *Core) count() {
 	case yes >= c.set.majority():
 		if c.role == Candidate {
 			c.enterLeader()
-		} else if c.mayStand() {
+		} else if c.maySupport(c.self.ID, c.state.Epoch+1, c.log.last()) {
 			c.enterCandidate(c.state.Epoch + 1)
 		}
 	case no > len(c.ballots)-c.set.majority():
@@ -168,11 +171,13 @@ func (c *Core) pollNominee() {
 }
 
 func (c *Core) voteRequest(ref uint64, q VoteRequest) {
-	switch {
-	case q.Candidate.ID < 0 || q.Last.Offset < 0 || q.Last.Epoch < 0 || q.Epoch < 0 || c.exhaustsEpochs(q.Epoch) ||
-		q.PreVote && q.Last.Epoch > q.Epoch || !q.PreVote && q.Last.Epoch >= q.Epoch:
+	if q.Candidate.ID < 0 || q.Last.Offset < 0 || q.Last.Epoch < 0 || q.Epoch < 0 || c.exhaustsEpochs(q.Epoch) ||
+		q.PreVote && q.Last.Epoch > q.Epoch || !q.PreVote && q.Last.Epoch >= q.Epoch {
 		c.reply(ref, VoteResponse{Head: c.head(InvalidRequest)})
 		return
+	}
+	c.noteCandidate(q)
+	switch {
 	case q.Epoch < c.state.Epoch:
 		c.reply(ref, VoteResponse{Head: c.head(FencedLeaderEpoch)})
 		return
@@ -182,9 +187,6 @@ func (c *Core) voteRequest(ref uint64, q VoteRequest) {
 	if q.Voter.ID != None && !q.Voter.is(c.self) {
 		c.reply(ref, VoteResponse{Head: c.head(InvalidVoterKey)})
 		return
-	}
-	if q.Last.Offset > 0 {
-		c.noteRecords(q.Candidate.ID, true)
 	}
 	ok := c.grants(q)
 	if ok && q.PreVote {
@@ -209,7 +211,11 @@ func (c *Core) exhaustsEpochs(epoch int32) bool {
 
 // grants is the rule of KIP-595 and KIP-996.
 func (c *Core) grants(q VoteRequest) bool {
-	if q.Last.Compare(c.committed) < 0 {
+	epoch := q.Epoch
+	if q.PreVote {
+		epoch++
+	}
+	if q.Last.Compare(c.committed) < 0 || !c.maySupport(q.Candidate.ID, epoch, q.Last) {
 		return false
 	}
 	upToDate := q.Last.Compare(c.log.last()) >= 0
@@ -229,14 +235,11 @@ func (c *Core) grants(q VoteRequest) bool {
 	if v := c.state.Voted; v.ID != None {
 		return v.is(q.Candidate)
 	}
-	return c.state.Leader == None && upToDate && (q.Last.Offset > 0 || !c.defersToRecords())
+	return c.state.Leader == None && upToDate
 }
 
 func (c *Core) voteResponse(s sent, id uint64, body ResponseBody) {
 	r, answered := body.(VoteResponse)
-	if answered && s.preVote && r.Code == OK {
-		c.noteRecords(s.to, !r.Granted)
-	}
 	if answered && c.learn(r.Head) {
 		return
 	}

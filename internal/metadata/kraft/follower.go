@@ -44,8 +44,15 @@ func (c *Core) pollFetch() {
 	}
 	c.fetch.sentAt = c.now
 	last := c.log.last()
-	c.fetch.inflight = c.send(to, 'f', FetchRequest{Replica: c.self, Epoch: c.state.Epoch, Offset: last.Offset,
-		LastEpoch: last.Epoch, HighWatermark: c.hw, MaxWaitMs: c.t.MaxWaitMs, MaxBytes: c.t.MaxFetch})
+	q := FetchRequest{Replica: c.self, Epoch: c.state.Epoch, Offset: last.Offset,
+		LastEpoch: last.Epoch, HighWatermark: c.hw, MaxWaitMs: c.t.MaxWaitMs, MaxBytes: c.t.MaxFetch}
+	c.fetch.isCounted = c.mayAcknowledge()
+	if !c.fetch.isCounted {
+		q.Replica = Replica{ID: None}
+	} else if c.awaitsHighWatermark() {
+		q.MaxWaitMs = 0
+	}
+	c.fetch.inflight = c.send(to, 'f', q)
 }
 
 func (c *Core) fetchResponse(id uint64, body ResponseBody) {
@@ -53,6 +60,9 @@ func (c *Core) fetchResponse(id uint64, body ResponseBody) {
 		return
 	}
 	c.fetch.inflight = 0
+	if c.joining != nil {
+		c.joining.unaskedSeeds--
+	}
 	r, answered := body.(FetchResponse)
 	c.fetch.missed = !answered && !c.fetch.missed
 	if !answered {
@@ -69,6 +79,9 @@ func (c *Core) fetchResponse(id uint64, body ResponseBody) {
 	c.fetch.timeoutAt, c.fetch.once = c.now+c.t.FetchMs, true
 	c.quick = false // or the next refusal would not shorten the new timeout
 	c.fetch.hw = max(c.fetch.hw, r.HighWatermark)
+	if c.fetch.isCounted && r.Diverging == nil && r.Snapshot == nil {
+		c.noteCommitted(r.HighWatermark)
+	}
 	switch {
 	case r.Diverging != nil:
 		c.diverge(*r.Diverging)

@@ -68,6 +68,7 @@ type node struct {
 
 	endpoints []Endpoint
 	committed Position // Options.Committed
+	seeds     int
 }
 
 type dice struct{ r *rand.Rand }
@@ -111,7 +112,7 @@ func (h *harness) start(id int32) {
 	}
 	n.core = New(Options{
 		Self: n.self, Endpoints: n.endpoints, Timeouts: h.t, State: n.state, Log: o, Members: m,
-		Rand: dice{h.rnd}, NowMs: h.now, Committed: n.committed,
+		Rand: dice{h.rnd}, NowMs: h.now, Committed: n.committed, Seeds: n.seeds,
 	})
 	n.quiet = 255
 	h.step(n, Tick{})
@@ -312,6 +313,22 @@ func (h *harness) crash(id int32) {
 		rest = append(rest, packet{from: id, to: p.from, id: p.id})
 	}
 	h.net = rest
+}
+
+// wipe stops a node and empties its disk. No response to the old process reaches the next one.
+func (h *harness) wipe(id int32) {
+	h.crash(id)
+	n := h.nodes[id]
+	n.log, n.state, n.flushed, n.snap = nil, nil, 0, nil
+	h.net = slices.DeleteFunc(h.net, func(p packet) bool { return p.to == id && p.req == nil })
+	for _, other := range h.nodes {
+		for ref, p := range other.pending {
+			if p.from == id {
+				p.id = 0
+				other.pending[ref] = p
+			}
+		}
+	}
 }
 
 // deliver hands over the packet at index i; lost ones come back as no answer.

@@ -152,7 +152,7 @@ func command(t *testing.T, h *harness, d *datadriven.TestData) {
 	case "full":
 		n.full = d.HasArg("on")
 	case "wipe":
-		n.log, n.state, n.flushed, n.snap = nil, nil, 0, nil
+		h.wipe(n.id)
 	case "cut":
 		h.cut[[2]int32{int32(from), int32(to)}] = true
 	case "isolate":

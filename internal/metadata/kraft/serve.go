@@ -33,6 +33,7 @@ func (c *Core) request(ev Request) {
 }
 
 func (c *Core) response(ev Response) {
+	c.noteWitnessResponse(ev)
 	s, ok := c.sent[ev.ID]
 	if !ok {
 		return // of an earlier role or epoch

@@ -2,12 +2,13 @@ package kraft
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"weir/test/harness/testseed"
 )
 
-// TestSimulation runs random clusters with loss, cuts and power cuts. The
+// TestSimulation runs random clusters with loss, cuts, power cuts and lost disks. The
 // harness checks after each step: one leader an epoch, one vote an epoch, and
 // the same committed records everywhere. When all is well again, a leader must
 // come up and all logs must become equal.
@@ -105,6 +106,12 @@ func (h *harness) disturb() {
 	case 6:
 		if n.core != nil {
 			h.step(n, Resign{})
+		}
+	case 7: // as long as a majority keeps its disks
+		isEmptied := func(v Voter) bool { return v.ID == n.id || h.nodes[v.ID].state == nil }
+		if len(slices.DeleteFunc(slices.Clone(n.static.voters), isEmptied)) >= n.static.majority() {
+			h.wipe(n.id)
+			h.start(n.id)
 		}
 	}
 	for _, id := range ids {

@@ -23,8 +23,6 @@ type quorum struct {
 	queue   []func()
 	cut     map[int32]bool // isolated
 	mayStop bool
-
-	formationMs int64
 }
 
 type member struct {
@@ -101,7 +99,7 @@ func (q *quorum) startOn(id int32, disk vfs.FS) {
 	o.Voters = []kraft.Voter{{Replica: kraft.Replica{ID: 1}}, {Replica: kraft.Replica{ID: 2}}, {Replica: kraft.Replica{ID: 3}}}
 	o.Rand, o.Transport = q.dice.Split(), wire{q, id}
 	o.Limits.SegmentBytes, o.Limits.RetentionBytes = 4096, 1
-	o.Timeouts.MaxFetch, o.Timeouts.FormationMs = 700, q.formationMs
+	o.Timeouts.MaxFetch = 700
 	l, err := Open(o)
 	if err != nil {
 		q.t.Fatal(err)

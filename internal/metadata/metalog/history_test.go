@@ -72,6 +72,18 @@ func (q *quorum) stop(ids ...int32) {
 	q.run(3) // requests under way fail
 }
 
+// startSecondHistory starts the stopped voters 2 and 3 with empty disks. They meet an empty stand-in for voter 1.
+func (q *quorum) startSecondHistory() {
+	survivor := q.nodes[1]
+	for id := int32(1); id <= 3; id++ {
+		q.nodes[id] = &member{disk: newDisk(q.t)}
+		q.start(id)
+	}
+	q.run(10)
+	q.stop(1)
+	q.nodes[1] = survivor
+}
+
 func newObservedQuorum(t *testing.T) *quorum {
 	q := newQuorum(t, 3)
 	q.nodes[observer] = &member{disk: newDisk(t)}
@@ -157,10 +169,7 @@ func TestNodeOfAnotherHistoryStops(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				for _, fresh := range []int32{2, 3} {
-					q.nodes[fresh].disk = newDisk(t)
-					q.start(fresh)
-				}
+				q.startSecondHistory()
 				build(q, "new", c.fresh)
 				q.wantStop(id)
 			})

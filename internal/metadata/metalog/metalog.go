@@ -26,6 +26,7 @@ type Options struct {
 	Self      kraft.Replica
 	Endpoints []kraft.Endpoint // this node's controller listeners
 	Voters    []kraft.Voter    // controller.quorum.voters; empty with dynamic voters
+	Seeds     int              // the number of bootstrap servers, without this node's own address
 	Timeouts  kraft.Timeouts
 	Limits    Limits
 	Clock     clock.Clock
@@ -148,7 +149,7 @@ type Log struct {
 	retryInstall bool
 	stats        Stats
 	timed        timedAppend
-	formation    formationReport
+	warnOfWaitAt time.Time // see reportWait; zero while this voter waits for nobody
 	pending      pendingRepair
 	reserveAt    time.Time      // when the reserve is refilled next; zero while it is complete
 	reclaimed    kraft.Position // the last snapshot below which the log was to make room
@@ -264,6 +265,7 @@ func (l *Log) Voters() (kraft.VoterSet, int16) {
 type members struct {
 	voters  kraft.VoterSet
 	version int16
+	awaited []int32
 }
 
 // Bootstrap returns the records that the first active controller of a cluster

@@ -174,7 +174,7 @@ func (l *Log) openCore(hint committedHint, state *kraft.QuorumState) error {
 		l.writers.stored = kraft.LeaderAndEpoch{ID: state.Leader, Epoch: state.Epoch}
 	}
 	l.core = kraft.New(kraft.Options{Self: l.o.Self, Endpoints: l.o.Endpoints, Timeouts: l.o.Timeouts, State: state,
-		Log: outline, Members: members, Rand: l.o.Rand, NowMs: l.nowMs(), Committed: hint.End})
+		Log: outline, Members: members, Rand: l.o.Rand, NowMs: l.nowMs(), Committed: hint.End, Seeds: l.o.Seeds})
 	if err := l.applyHint(hint); err != nil {
 		return err
 	}

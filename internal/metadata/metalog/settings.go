@@ -1,16 +1,9 @@
 package metalog
 
 import (
-	"math"
-
 	"weir/internal/config"
 	"weir/internal/metadata/kraft"
 )
-
-// formationTimeouts is how many election timeouts a new cluster waits for an absent voter, which may have metadata.
-const formationTimeouts = 15
-
-const keyWaitForAll = "weir.quorum.wait.for.all.voters"
 
 // WithSettings returns o with the configured timeouts and limits.
 func (o Options) WithSettings(s *config.Static) Options {
@@ -21,18 +14,11 @@ func (o Options) WithSettings(s *config.Static) Options {
 func timeouts(s *config.Static) kraft.Timeouts {
 	return kraft.Timeouts{
 		ElectionMs: s.Long("controller.quorum.election.timeout.ms"), FetchMs: s.Long("controller.quorum.fetch.timeout.ms"),
-		RetryMs: s.Long("controller.quorum.retry.backoff.ms"), FormationMs: formationMs(s),
+		RetryMs: s.Long("controller.quorum.retry.backoff.ms"),
 		// An idle leader must respond several times within the fetch timeout.
 		MaxWaitMs: min(500, max(1, s.Long("controller.quorum.fetch.timeout.ms")/4)),
 		MaxFetch:  s.Int("controller.quorum.fetch.max.bytes"), BackoffMaxMs: s.Long("controller.quorum.election.backoff.max.ms"),
 	}
-}
-
-func formationMs(s *config.Static) int64 {
-	if s.Bool(keyWaitForAll) {
-		return math.MaxInt64
-	}
-	return formationTimeouts * s.Long("controller.quorum.election.timeout.ms")
 }
 
 func metadataLimits(s *config.Static) Limits {

@@ -53,7 +53,7 @@ func (l *Log) poke() {
 func (l *Log) publish() {
 	l.countCommit()
 	voters, version := l.core.Voters()
-	l.members.Store(&members{voters, version})
+	l.members.Store(&members{voters, version, l.core.Awaited()})
 	leader := l.leaderNow()
 	if old := l.leader.Load(); old == nil || *old != leader {
 		l.leader.Store(&leader)
@@ -166,7 +166,7 @@ func (l *Log) do(r kraft.Ready) error {
 			l.fresh = nil
 		}
 	}
-	l.reportFormation()
+	l.reportWait()
 	l.store.SetHighWatermark(max(r.HighWatermark, 0))
 	if unwritten != nil {
 		l.noSpace(unwritten)

@@ -445,6 +445,9 @@ func TestWrongClusterEnds(t *testing.T) {
 		const foreign = "AAAAAAAAAAAAAAAAAAAABA"
 		w := newNet(t)
 		all := []*member{w.start(1, cluster, newDisk(t)), w.start(2, cluster, newDisk(t))}
+		replaced := w.start(3, cluster, newDisk(t))
+		leader(t, append(all, replaced)...)
+		w.stop(replaced)
 		leader(t, all...)
 		odd := w.start(3, foreign, newDisk(t))
 		err := <-odd.done

@@ -186,15 +186,33 @@ func (t *Transport) exchange(ctx context.Context, c *peer.Client, body kraft.Req
 		return nil, nil, err
 	}
 	req, ok := rpc.EncodeRequest(body, t.o.ClusterID, v)
-	if !ok { // a voter from before KIP-996: the core knows what to make of it
-		q := body.(kraft.VoteRequest)
-		return kraft.VoteResponse{Head: kraft.Head{Code: kraft.UnsupportedVersion, Leader: kraft.LeaderAndEpoch{ID: kraft.None, Epoch: q.Epoch}}}, nil, nil
+	if !ok {
+		return t.replacePreVote(ctx, c, body.(kraft.VoteRequest))
 	}
 	res, err := c.Do(ctx, req)
 	if err != nil {
 		return nil, nil, err
 	}
 	return rpc.DecodeResponse(res)
+}
+
+// replacePreVote responds for a voter from before KIP-996, which knows no pre-votes. A joining voter needs to know whether
+// its epoch is later, and a fetch tells that.
+func (t *Transport) replacePreVote(
+	ctx context.Context, c *peer.Client, q kraft.VoteRequest,
+) (kraft.ResponseBody, []rpc.Node, error) {
+	body, nodes, err := t.exchange(ctx, c, kraft.FetchRequest{Replica: kraft.Replica{ID: kraft.None}, MaxBytes: 1})
+	if err != nil {
+		return nil, nil, err
+	}
+	head := body.(kraft.FetchResponse).Head
+	if head.Code != kraft.NotLeader && head.Code != kraft.FencedLeaderEpoch {
+		return nil, nil, fmt.Errorf("it has responded to a fetch of epoch 0 with error code %d", head.Code)
+	}
+	if head.Leader.Epoch <= q.Epoch {
+		head.Leader = kraft.LeaderAndEpoch{ID: kraft.None, Epoch: q.Epoch}
+	}
+	return kraft.VoteResponse{Head: kraft.Head{Code: kraft.UnsupportedVersion, Leader: head.Leader}}, nodes, nil
 }
 
 // target finds where a request goes. Without a receiver it is the next of those

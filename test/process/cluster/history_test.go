@@ -3,19 +3,18 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
 	"weir/test/harness/testnode"
 )
 
-// Two newly formatted voters elect a leader. The third, which has the data, stops; the documented way back keeps its topic.
+// Two newly formatted voters elect a leader with an empty stand-in for the third. When that returns with the data, it stops;
+// the documented way back keeps its topic.
 func TestSurvivorOfAnotherHistoryStops(t *testing.T) {
 	t.Parallel()
-	c := testnode.NewCluster(t, testnode.ClusterOptions{
-		Members: testnode.Nodes(3, testnode.Member{}),
-		Props:   map[string]string{"controller.quorum.election.timeout.ms": "300"}, // empty voters wait 15 of them for the third
-	})
+	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{})})
 	c.Start(t)
 	makeTopic(t, c, "kept", 1, 3)
 	survivor, fresh := c.Node(1), c.Nodes[1:]
@@ -36,8 +35,13 @@ func TestSurvivorOfAnotherHistoryStops(t *testing.T) {
 	}
 	survivor.Stop(t) // a controlled shutdown has seen the topic committed
 	wipe()
-	fresh[0].Launch(t)
-	fresh[1].Start(t)
+	dir := survivor.LogDirs[0]
+	noError(t, os.Rename(dir, dir+".kept"))
+	survivor.Wipe(t)
+	c.Start(t)
+	survivor.Stop(t)
+	noError(t, errors.Join(os.RemoveAll(dir), os.Rename(dir+".kept", dir)))
+	c.WaitLeader(t, testnode.Patience, survivor.ID)
 	survivor.SetProp(t, "controller.quorum.election.timeout.ms", "10000") // it waits half of that to learn who leads
 	survivor.Launch(t)
 	testnode.Until(t, testnode.Patience, "the survivor stops", func() error {
@@ -51,10 +55,9 @@ func TestSurvivorOfAnotherHistoryStops(t *testing.T) {
 	}
 
 	wipe()
-	survivor.SetProp(t, "controller.quorum.election.timeout.ms", "300")
-	survivor.Launch(t)
+	survivor.UnsetProp(t, "controller.quorum.election.timeout.ms")
+	c.Start(t)
 	for _, n := range fresh {
-		n.Start(t)
 		awaitTopic(n)
 	}
 }

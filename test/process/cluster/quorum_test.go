@@ -129,11 +129,13 @@ func TestCatchUpBySnapshot(t *testing.T) {
 	})
 	late, voter := c.Node(5), c.Node(3)
 	for _, n := range c.Nodes {
-		if n != late && n != voter {
+		if n != late {
 			n.Launch(t)
 		}
 	}
 	c.Node(4).WaitReady(t)
+	awaitThreeVoters(t, c)
+	voter.Stop(t)
 	for i := range 12 {
 		makeTopic(t, c, fmt.Sprintf("topic-%02d", i), 4, 1)
 	}

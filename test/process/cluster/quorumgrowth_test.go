@@ -56,20 +56,7 @@ func growToThree(t *testing.T, c *testnode.Cluster, dynamic bool) {
 		for _, n := range added {
 			format(n, "-t $CLUSTER_ID")
 		}
-		first.Launch(t)
-		added[0].Start(t)
-		first.WaitReady(t)
-		describe := documentedCommand(t, c, first, "describe --replication")
-		testnode.Until(t, testnode.Patience, "lag 0 for node 2", func() error {
-			out := testnode.Weir(t, "", describe...)
-			for line := range strings.Lines(out.Stdout) {
-				if f := strings.Fields(line); len(f) > 3 && f[0] == "2" && f[3] == "0" { // NodeId DirectoryId LogEndOffset Lag
-					return nil
-				}
-			}
-			return fmt.Errorf("%+v", out)
-		})
-		added[1].Start(t)
+		c.Start(t)
 	}
 	awaitThreeVoters(t, c)
 }

@@ -192,7 +192,7 @@ func TestCluster(t *testing.T) {
 		t.Skip("slow: WEIR_FULL=1")
 	}
 	for name, members := range map[string][]testnode.Member{
-		"combined": testnode.Nodes(3, testnode.Member{}),
+		"combined": {{}, {Roles: testnode.BrokerOnly}, {}, {}},
 		"separate": {{Roles: testnode.ControllerOnly}, {Roles: testnode.BrokerOnly}, {Roles: testnode.BrokerOnly}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -205,12 +205,14 @@ func TestCluster(t *testing.T) {
 				restore(t, n, 0, "is ready", "--execute", "--force", "--replicas", "2,3")
 			}
 			// The empty replica comes first, and must not lead.
-			(&testnode.Cluster{Nodes: []*testnode.Node{c.Node(1), c.Node(3)}}).Start(t)
+			(&testnode.Cluster{Nodes: append([]*testnode.Node{c.Node(1)}, c.Nodes[2:]...)}).Start(t)
 			testnode.Until(t, testnode.Patience, "the controller waits for broker 2", func() error {
-				if !strings.Contains(c.Node(1).LogText(t)+c.Node(3).LogText(t), "no leader until brokers [2]") {
-					return errors.New("not logged")
+				for _, n := range c.Controllers() {
+					if strings.Contains(n.LogText(t), "no leader until brokers [2]") {
+						return nil
+					}
 				}
-				return nil
+				return errors.New("not logged")
 			})
 			c.Node(2).Start(t)
 			expect(t, c.Node(3), want)

@@ -111,7 +111,7 @@ func (s *site) awaitLine(text string) {
 }
 
 // startNotes are true while a cluster forms: the other voters are not up yet.
-var startNotes = regexp.MustCompile("waiting for a leader of the metadata quorum")
+var startNotes = regexp.MustCompile("waiting for a leader of the metadata quorum|waits for voters that may have newer")
 
 // wantNoAlarm uses the cluster as a newcomer would, and then reads the doctor's report and all logs.
 func (s *site) wantNoAlarm(broker string) {

@@ -56,7 +56,6 @@ offsets.topic.replication.factor: {{ $factor }}
 transaction.state.log.replication.factor: {{ $factor }}
 min.insync.replicas: {{ $minISR }}
 transaction.state.log.min.isr: {{ $minISR }}
-weir.quorum.wait.for.all.voters: true
 {{- if .Values.stableAddresses }}
 weir.address.change.wait.ms: 0
 {{- end }}
