@@ -360,7 +360,11 @@ func (w *World) failDisk(n *node) {
 	}
 	n.faulty, n.dark = true, w.dice.IntN(2) == 0
 	op := []errfs.Op{errfs.Write, errfs.Sync, errfs.Rename}[w.dice.IntN(3)] // not Read: the checkers read, too
-	n.errfs.Set(errfs.Rule{Op: op, Skip: w.dice.IntN(20), Err: syscall.EIO})
+	rule := errfs.Rule{Op: op, Skip: w.dice.IntN(20), Err: syscall.EIO}
+	if disk := n.disk; op == errfs.Sync { // the next process can still read what the disk has refused
+		rule.Before = func() { w.must(disk.FailWriteback("/")) }
+	}
+	n.errfs.Set(rule)
 }
 
 // well tells whether the cluster has recovered: everything is written, and every replica

@@ -119,6 +119,9 @@ func (l *Log) writeOut() (w *flushWork, staged []string, err error) {
 			return w, nil, storageError(w.dir, "close", err)
 		}
 	}
+	if err := l.flusher.rewriteKeptSnapshot(w.dir); err != nil {
+		return w, nil, storageError(w.dir, "close", err)
+	}
 	if !w.topicID.IsZero() {
 		err = checkpoint.StagePartitionMetadata(l.fs, filepath.Join(w.dir, checkpoint.PartitionFile), checkpoint.PartitionMetadata{TopicID: w.topicID})
 		staged = append(staged, checkpoint.PartitionFile)

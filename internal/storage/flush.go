@@ -94,6 +94,8 @@ type flusher struct {
 	lastFlushMs atomic.Int64
 	lastSyncMs  atomic.Int64 // of the records alone
 	syncErr     error        // the first failed fsync, which every later flush returns
+	// keptSnapshot is the offset of a snapshot that must be written again before its sync, or 0; see unsynced.go.
+	keptSnapshot int64
 	// resumeMark is that of the stored resume point, or nil if there is none.
 	// Invariant: the log end never falls below its Next; see checkTruncated.
 	resumeMark atomic.Pointer[segment.Mark]
@@ -275,6 +277,9 @@ func (fl *flusher) syncFiles(w *flushWork) error {
 		if err := s.Flush(); err != nil {
 			return err
 		}
+	}
+	if err := fl.rewriteKeptSnapshot(w.dir); err != nil {
+		return err
 	}
 	for _, o := range w.snapshots {
 		if err := fl.syncSnapshot(w.dir, o); err != nil {

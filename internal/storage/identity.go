@@ -43,8 +43,9 @@ func (i *identity) open(id uuid.UUID) error {
 		return i.stage(id)
 	case errors.Is(err, fs.ErrNotExist) && id.IsZero():
 		// The process before may have died before it put the file in place. Whole, it is right.
+		// It is written again, because its sync may have failed.
 		if m, err = checkpoint.ReadPartitionMetadata(i.fs, vfs.StagedName(file)); err == nil {
-			i.topicID, i.topicIDUnsaved = m.TopicID, true
+			return i.stage(m.TopicID)
 		}
 		return nil
 	case errors.Is(err, fs.ErrNotExist):

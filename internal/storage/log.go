@@ -39,7 +39,8 @@ type Log struct {
 	commitMark atomic.Pointer[CommitMark]  // may be nil
 	behind     atomic.Pointer[WriteBehind] // may be nil
 
-	skippedBytes int64 // fixed after Open
+	skippedBytes  int64       // fixed after Open
+	awaitsRewrite atomic.Bool // by WriteBehind; see unsynced.go
 
 	// Written under flushMu; see truncate.go.
 	truncationUnsynced atomic.Bool

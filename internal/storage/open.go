@@ -113,6 +113,9 @@ func (ld *loader) load() error {
 	if err := ld.recover(); err != nil {
 		return err
 	}
+	if err := ld.markRollUnsynced(); err != nil {
+		return err
+	}
 	end, err := ld.findEnd()
 	if err != nil {
 		return err

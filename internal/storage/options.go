@@ -67,6 +67,9 @@ type Evidence struct {
 	// Checkpointed by storage/dirs; 0 when the checkpoint has no entry.
 	RecoveryPoint int64
 	LogStart      int64
+	// SyncedEnd is an offset below which the records are known to be on disk, for a log without a recovery point.
+	// Recovery still checks them, but they are not written again; see unsynced.go.
+	SyncedEnd int64
 	// LogStartCopy is the log start in the checksummed copy of its checkpoint; 0 when unknown.
 	LogStartCopy int64
 	// Unlisted means that the recovery point checkpoint has no entry for the log, which may have been copied here with gaps

@@ -130,6 +130,9 @@ func (ld *loader) recoverSegment(i int, unsafe bool, remaining int) (torn bool, 
 	replay := ld.newReplay(s, from, unsafe)
 	known := segment.Known{Mark: from, Whole: replay.whole, KeepIndexes: ld.kill != nil}
 	r, err := s.Recover(known, replay.prepareCut, replay.visit)
+	if err == nil && unsafe {
+		ld.markUnsynced(replay, known)
+	}
 	if ld.kill != nil {
 		return false, ld.confirmKill(i, r.NextOffset, err)
 	}

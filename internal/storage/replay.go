@@ -17,10 +17,12 @@ type replay struct {
 	next    int64
 	last    placedBatch
 	run     placedBatch // the batches since the last gap, which are all misplaced if one is
+
+	unsyncedPos int64 // of the first batch that is not known to be on disk; -1 if there is none
 }
 
 func (ld *loader) newReplay(s *segment.Segment, from segment.Mark, unsafe bool) *replay {
-	r := &replay{ld: ld, segment: s, unsafe: unsafe, next: from.Next}
+	r := &replay{ld: ld, segment: s, unsafe: unsafe, next: from.Next, unsyncedPos: -1}
 	if ld.kill != nil {
 		r.whole = ld.kill.whole[s.BaseOffset()]
 	}
@@ -49,6 +51,9 @@ func (r *replay) visit(e segment.Entry) error {
 		ld.agreeOnEpoch(e.Entry, r.next)
 	}
 	r.next = e.LastOffset() + 1
+	if r.unsyncedPos < 0 && r.next > max(ld.past.RecoveryPoint, ld.past.SyncedEnd) {
+		r.unsyncedPos = e.Pos
+	}
 	return ld.l.producers.replayOne(e.Entry, r.segment)
 }
 

@@ -48,6 +48,9 @@ func NewWriteBehind(o WriteBehindOptions) *WriteBehind {
 // Watch adds a log. It takes no lock of the log.
 func (w *WriteBehind) Watch(l *Log) {
 	l.behind.Store(w)
+	if l.awaitsRewrite.Load() {
+		w.writes.add(l)
+	}
 	if w.countNewChunks(l) > 0 {
 		w.syncs.add(l)
 	}
@@ -83,7 +86,7 @@ func (l *Log) isInUse() bool {
 }
 
 // RunWrites makes the kernel write each full chunk, until ctx ends. It leaves out the last, partial chunk, because an
-// append to a page that is being written may have to wait.
+// append to a page that is being written may have to wait. It first rewrites what a log's recovery has marked.
 func (w *WriteBehind) RunWrites(ctx context.Context) {
 	for {
 		next, ok := w.writes.take(ctx)
@@ -91,7 +94,11 @@ func (w *WriteBehind) RunWrites(ctx context.Context) {
 			return
 		}
 		l, s := next.log, next.active
+		w.report(l, l.rewriteUnsynced())
 		repairs, size := l.health.Repairs(), s.Size()
+		if size < w.o.ChunkBytes {
+			continue
+		}
 		err := s.StartWriteback(size - size%w.o.ChunkBytes)
 		w.report(l, l.backgroundError(s, repairs, err))
 	}

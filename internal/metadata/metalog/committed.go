@@ -78,6 +78,29 @@ func (l *Log) writeHint(h committedHint) error {
 	return errors.Join(err, f.Close())
 }
 
+// findSyncedEnd returns the offset below which a start need not write the log again. Below the newest snapshot,
+// repairClosed mends what never reached the disk.
+func (l *Log) findSyncedEnd(h committedHint) (end int64) {
+	if id := l.latest(); id != nil {
+		end = id.Offset
+	}
+	if h.Durable {
+		end = max(end, h.End.Offset)
+	}
+	return end
+}
+
+// correctHint keeps the hint from vouching for records that the log has lost, whose next copy may fail to be synced.
+func (l *Log) correctHint(h committedHint) {
+	if !h.Durable || h.End.Offset <= l.store.LogEnd() {
+		return
+	}
+	h.Durable = false
+	if err := l.writeHint(h); err != nil {
+		l.o.Logger.Warn("cannot record the committed metadata offset; continuing", "file", l.hintPath(), "err", err)
+	}
+}
+
 // applyHint compares the opened log with the hint.
 func (l *Log) applyHint(h committedHint) error {
 	end := l.store.LogEnd()

@@ -57,16 +57,18 @@ func Open(o Options) (*Log, error) {
 	if err := l.checkSegments(hint, state); err != nil {
 		return nil, err
 	}
-	if err := l.openStore(); err != nil {
+	if err := l.openStore(l.findSyncedEnd(hint)); err != nil {
 		return nil, err
 	}
+	l.correctHint(hint)
 	if err := l.openCore(hint, state); err != nil {
 		return nil, errors.Join(err, l.store.Close())
 	}
 	return l, nil
 }
 
-func (l *Log) openStore() error {
+// openStore recovers the log, whose records below syncedEnd are known to be on disk.
+func (l *Log) openStore(syncedEnd int64) error {
 	lim := l.o.Limits
 	store, err := storage.Open(storage.Options{
 		FS: l.o.FS, Dir: l.dir, Topic: "__cluster_metadata", TopicID: uuid.MetadataTopic,
@@ -79,7 +81,7 @@ func (l *Log) openStore() error {
 			CompressionType: "producer", TimestampType: "CreateTime", TimestampBeforeMaxMs: math.MaxInt64, TimestampAfterMaxMs: math.MaxInt64,
 			MinInsyncReplicas: 1,
 		},
-		Clock: l.o.Clock, Logger: l.o.Logger,
+		Clock: l.o.Clock, Logger: l.o.Logger, Evidence: storage.Evidence{SyncedEnd: syncedEnd},
 	})
 	if err != nil {
 		return err
@@ -90,7 +92,7 @@ func (l *Log) openStore() error {
 	if err := l.fitStore(); err != nil {
 		return errors.Join(err, l.store.Close())
 	}
-	// Whatever the last process left in the page cache counts as flushed from now on.
+	// The flush rewrites what the last process may have left in the page cache, so all of it counts as flushed.
 	if err := l.store.Flush(l.store.LogEnd()); err != nil {
 		return errors.Join(err, l.store.Close())
 	}

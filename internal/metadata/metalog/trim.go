@@ -153,7 +153,7 @@ func (l *Log) trimOpen(t trim) error {
 	if err := l.commitTrim(t); err != nil {
 		return err
 	}
-	if err := l.openStore(); err != nil {
+	if err := l.openStore(l.store.RecoveryPoint()); err != nil {
 		return err
 	}
 	if l.store.LogEnd() != end {

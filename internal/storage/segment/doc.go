@@ -24,7 +24,7 @@
 // Close, Abandon): the owner's append lock sees to that. Everything else may run at any time in any goroutine. Readers
 // take no lock that Append holds for longer than it takes to note where a batch stands (recent.go) or to read the file's
 // stamp (intact.go): they load the size and an immutable view of each index. Flush holds the segment's lock only while it
-// hands index entries to the page cache, not while it syncs.
+// hands bytes to the page cache, not while it syncs.
 //
 // Intact bytes below Size never change, except by TruncateTo and Recover: a reader that runs into those gets an error or
 // bytes that are no more, so the owner must not let anyone read above what it may cut (the high watermark).
@@ -48,5 +48,5 @@
 // txnindex.go the index files; handle.go opening and closing; dir.go the directory; names.go; errors.go;
 // verify.go checks of batches; intact.go and intactappend.go the batches that were verified recently;
 // repair.go checks and replacement of indexes, and overwriting of damaged bytes;
-// mark.go places from which a recovery can begin.
+// mark.go places from which a recovery can begin; unsynced.go rewriting what a dead process may not have synced.
 package segment

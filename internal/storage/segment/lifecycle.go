@@ -25,6 +25,9 @@ func (s *Segment) Flush() error {
 
 // FlushRecords is Flush without the indexes, so it needs no disk space.
 func (s *Segment) FlushRecords() error {
+	if err := s.rewriteRecords(); err != nil {
+		return err
+	}
 	if err := s.log.sync(); err != nil {
 		return err
 	}
@@ -49,8 +52,11 @@ func (s *Segment) StartWriteback(n int64) error {
 // such a file succeed, but its content is lost when it is closed.
 func (s *Segment) CheckPresent() error { return s.log.checkName() }
 
-// WriteOut writes index entries that are only in memory, and syncs nothing.
+// WriteOut writes whatever a sync of the files would otherwise miss, and syncs nothing.
 func (s *Segment) WriteOut() error {
+	if err := s.RewriteUnsynced(); err != nil {
+		return err
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return errors.Join(s.offsets.spill(0), s.times.spill(0))

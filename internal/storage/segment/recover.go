@@ -35,6 +35,7 @@ func (s *Segment) TruncateAt(offset, size int64) (int64, error) {
 		return 0, err
 	}
 	s.size.Store(size)
+	s.truncateUnsyncedLocked(size)
 	s.MarkVerified(size, math.MaxInt64)
 	if err := s.txns.truncate(offset); err != nil {
 		return 0, err
@@ -161,7 +162,7 @@ func (s *Segment) LastIndexed() (int64, error) {
 //
 // keep is called with the range of bytes that is about to be cut; its error prevents the cut.
 //
-// Nothing is synced: call Flush.
+// Nothing is synced: call MarkUnsynced and Flush.
 func (s *Segment) Recover(known Known, keep func(from, to int64) error, visit func(Entry) error) (Recovered, error) {
 	r, err := s.recoverBatches(known, keep, visit)
 	if err == nil {
@@ -243,6 +244,7 @@ func (s *Segment) startRecovery(known Known) (int64, error) {
 	}
 	s.recent.forget()
 	s.forgetIntact()
+	s.unsynced.Store(nil)
 	s.size.Store(m.Pos)
 	// What a dead process wrote may not be on disk yet: the next Flush has to sync the bytes that are found.
 	s.log.dirty.Store(true)

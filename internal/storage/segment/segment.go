@@ -58,6 +58,7 @@ type Segment struct {
 
 	evicted atomic.Bool // see Evict
 
+	unsynced   atomic.Pointer[unsynced] // nil unless a rewrite is due
 	unverified unverified
 	intact     atomic.Pointer[intact] // nil while nothing is known
 	badIndex   func(error)

@@ -8,7 +8,7 @@
 //     until then a name operation may be lost, but never half of a rename.
 //
 // Crash makes the file system that the next start of the machine finds. The old one goes on working, for goroutines
-// that have not noticed yet.
+// that have not noticed yet. FailWriteback leaves bytes that can be read, but that no Sync stores.
 package memfs
 
 import (
