@@ -22,7 +22,7 @@ var errCutOff = errors.New("a transactional write was not stored, " +
 // and it serves every committed record. The zero value is never cut off.
 type CutOff struct {
 	NodeID int32
-	// PossibleSuccessors is the method of permit.CutOff.
+	// PossibleSuccessors is the method of cutoff.Monitor.
 	PossibleSuccessors func() []int32
 }
 

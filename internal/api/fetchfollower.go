@@ -55,16 +55,8 @@ func (f *followerFetch) planWait() (limit time.Duration, newLeadership <-chan st
 // authorize accepts every partition, because the rule of the API has checked CLUSTER_ACTION.
 func (*followerFetch) authorize(*fetchPart) error { return nil }
 
-// checkReplica accepts the partition's followers, and the successor that fetches a former leader's last records.
+// checkReplica accepts the partition's followers.
 func (f *followerFetch) checkReplica(p *fetchPart) error {
-	err := f.checkFollowing(p)
-	if err != nil && p.replica.ServesTail(f.replicaID, p.leaderEpoch) {
-		return nil
-	}
-	return err
-}
-
-func (f *followerFetch) checkFollowing(p *fetchPart) error {
 	if err := p.replica.CheckEpoch(p.leaderEpoch); err != nil {
 		return err
 	}
@@ -85,7 +77,7 @@ func (f *followerFetch) read(p *fetchPart, q partition.ReadRequest, previousSize
 	// Records that it has counted already are sent.
 	q.NoRecords = isThrottled && previousSize == 0 && f.handler.Throttle.Exceeded()
 	q.Isolation = partition.ReadLogEnd
-	got, err := p.replica.ReadForFollower(f.replicaID, q)
+	got, err := p.replica.Read(q)
 	if err != nil {
 		return f.failRead(p, got, err)
 	}

@@ -160,17 +160,6 @@ func TestConversionHasItsOwnLimit(t *testing.T) {
 	}
 }
 
-func TestSuccessorGetsTheTailOfItsFormerLeader(t *testing.T) {
-	r, req := newRig(t, 1, 1, 2), buildFetch(2, 0)
-	r.append(0)
-	r.replica(0).TransferTo(2, 5, 5)
-	req.Topics[0].Partitions[0].CurrentLeaderEpoch = 4
-	row := r.serveFirstRow(req)
-	if row.ErrorCode != 0 || row.Size() == 0 {
-		t.Errorf("got %d bytes and error %d", row.Size(), row.ErrorCode)
-	}
-}
-
 func TestWrongEpochIsRefusedAtOnceWhereNoWaitWouldHelp(t *testing.T) {
 	for replicaID, epoch := range map[int32]int32{2: 3, -1: 5} {
 		synctest.Test(t, func(t *testing.T) {

@@ -113,7 +113,7 @@ func (n *Node) BrokerTable() *Table {
 		versions,
 		&Produce{
 			Images: n.Images, Replicas: n.Replicas, Clock: n.Clock, Doubted: n.Doubted, Moving: n.Moving,
-			Waits: n.Waits, Prompts: prompts, CutOff: n.CutOff,
+			Waits: n.Waits, Prompts: prompts, CutOff: n.CutOff, Configs: n.Configs,
 			Verification: Verification{Txns: n.Txns, Configs: n.Configs, Backoff: n.TxnBackoff, BackoffMax: n.TxnBackoffMax, Clock: n.Clock},
 		},
 		&Fetch{

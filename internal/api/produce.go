@@ -41,6 +41,8 @@ type Produce struct {
 	Doubted      func(*image.Broker) bool // see Metadata
 	Moving       Moving
 	CutOff       CutOff
+	// Configs tells whether acks=1 waits for the commit. With nil, it does.
+	Configs Configs
 	// Waits confirms that this broker still leads. With nil, nothing is confirmed.
 	Waits *ControllerWaits
 
@@ -101,7 +103,7 @@ type partitionWrite struct {
 }
 
 func newProduceState(p *Produce, c *Call, req *kmsg.ProduceRequest) *produceState {
-	s := &produceState{handler: p, conn: c.Conn, acks: partition.Acks(req.Acks), call: c, req: req}
+	s := &produceState{handler: p, conn: c.Conn, acks: p.chooseAcks(req), call: c, req: req}
 	s.img = p.Images.Image()
 	s.res.Default()
 	s.res.Version = req.Version
@@ -129,9 +131,6 @@ func (p *Produce) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Resp
 	req := as[*kmsg.ProduceRequest](r)
 	s := newProduceState(p, c, req)
 	if err := s.checkCutOff(); err != nil {
-		return wire.Fail{Err: err}
-	}
-	if err := s.awaitStalledPartitions(ctx); err != nil {
 		return wire.Fail{Err: err}
 	}
 	requestErr := s.admitTransaction(ctx)

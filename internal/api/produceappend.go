@@ -18,6 +18,9 @@ func (s *produceState) appendBatch(ctx context.Context, w *partitionWrite) (part
 		Records: w.part.Records, Version: s.req.Version, Acks: s.acks, Quiet: true,
 		Guard: w.guard, Unverified: s.isUnverified, Client: s.conn.Address(),
 	}
+	if s.acks == partition.AcksAll {
+		request.Commits = &s.commits
+	}
 	appended, err := w.replica.AppendAsLeader(request)
 	if err == nil {
 		return appended, nil

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -182,17 +180,6 @@ func TestLossExcusesOnlyTheGapThatItExplains(t *testing.T) {
 	}
 }
 
-func TestWriteWaitsForItsCommitIfThePermitEndsBeforeTheAppend(t *testing.T) {
-	r := newRig(t, 2, 1, 2)
-	r.permit.isCutOff.Store(true)
-	s := newProduceState(r.newProduce(), r.call(), produceRequest(1, 1))
-	s.appendAll(t.Context(), nil)
-	got := r.rows(s.finishResponse())[0].ErrorCode
-	if got != kerr.RequestTimedOut.Code {
-		t.Errorf("got %v", kerr.ErrorForCode(got))
-	}
-}
-
 func TestWriteFailsIfTheLeadershipEndsJustAfterTheAppend(t *testing.T) {
 	r := newRig(t, 1, 1, 2)
 	s := newProduceState(r.newProduce(), r.call(), produceRequest(-1, 0))
@@ -204,34 +191,10 @@ func TestWriteFailsIfTheLeadershipEndsJustAfterTheAppend(t *testing.T) {
 	}
 	r.loseLeadership()
 	s.recordAppend(w, appended)
+	s.finishResponse()
 	if w.row.ErrorCode != kerr.NotLeaderForPartition.Code {
 		t.Errorf("got %v", kerr.ErrorForCode(w.row.ErrorCode))
 	}
-}
-
-func TestUnknownPartitionsDoNotHideAStall(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r, req := newRig(t, 2, 1, 2), produceRequest(1, 9, 1, 0)
-		unknown := produceRequest(1, 0).Topics[0]
-		unknown.Topic = "unknown"
-		req.Topics = slices.Insert(req.Topics, 0, unknown)
-		r.permit.isCutOff.Store(true)
-		r.produce(t.Context(), req)
-		r.requireLogEnds(0, "during the stall")
-	})
-}
-
-func TestStalledWriteSeesThatItsTopicWasDeleted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, 2, 1, 2)
-		r.permit.isCutOff.Store(true)
-		time.AfterFunc(time.Millisecond, func() {
-			r.images.publish(image.New())
-			r.permit.renew()
-		})
-		r.produce(t.Context(), produceRequest(1, 0, 1))
-		r.requireLogEnds(0, "after the deletion")
-	})
 }
 
 func TestRepeatsAreFoundAcrossEntriesOfOneTopicOnly(t *testing.T) {
@@ -250,18 +213,6 @@ func TestRepeatsAreFoundAcrossEntriesOfOneTopicOnly(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestStalledWriteIsCheckedAgainWhenItIsWoken(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r, next := newRig(t, 2, 1, 2), newRig(t, 2, 1, 2)
-		r.permit.isCutOff.Store(true)
-		next.permit.isCutOff.Store(true)
-		r.replicas.byKey[partKey{id: rigTopic}] = next.replica(1) // a second stall, which does not end
-		time.AfterFunc(time.Millisecond, r.permit.renew)
-		r.produce(t.Context(), produceRequest(1, 1, 0))
-		r.requireLogEnds(0, "during the second stall")
-	})
 }
 
 func TestSequenceErrorOfADeletedTopicIsWithdrawn(t *testing.T) {
@@ -288,5 +239,14 @@ func TestTransactionIsNoWayAroundTheLimitOfProducers(t *testing.T) {
 	}
 	if end := r.replica(0).Log().LogEnd(); end == 0 || end > 65 {
 		t.Errorf("%d producers have written", end)
+	}
+}
+
+func (r *rig) requireLogEnds(want int64, when string) {
+	r.Helper()
+	for p := range int32(2) {
+		if end := r.replica(p).Log().LogEnd(); end != want {
+			r.Fatalf("%s, partition %d has %d records, want %d", when, p, end, want)
+		}
 	}
 }

@@ -42,7 +42,7 @@ func (s *produceState) addTopic(t *kmsg.ProduceRequestTopic, firstRow int) {
 	s.res.Topics = append(s.res.Topics, topic)
 }
 
-// recordAppend fills the row of a batch that is in the log, and starts the wait for its commit if it needs one.
+// recordAppend fills the row of a batch that is in the log, and notes the wait for its commit if it has one.
 func (s *produceState) recordAppend(w *partitionWrite, a partition.Appended) {
 	s.appended = append(s.appended, w.replica)
 	s.addPrompt(w.topic, w.row)
@@ -51,18 +51,9 @@ func (s *produceState) recordAppend(w *partitionWrite, a partition.Appended) {
 	w.row.BaseOffset, w.row.LogAppendTime, w.row.LogStartOffset = a.FirstOffset, a.LogAppendTimeMs, a.LogStart
 	if a.FirstOffset > a.LastOffset {
 		w.row.BaseOffset = -1 // a message set without a whole message
-		return
 	}
-	if s.acks != partition.AcksAll && !a.Held {
-		return
-	}
-	commit, err := s.commits.Add(w.replica, a)
-	if err != nil {
-		s.fail(w.row, err)
-		return
-	}
-	if commit != nil {
-		s.waits = append(s.waits, commitWait{replica: w.replica, commit: commit, row: w.row})
+	if a.Commit != nil {
+		s.waits = append(s.waits, commitWait{replica: w.replica, commit: a.Commit, row: w.row})
 	}
 }
 

@@ -32,7 +32,6 @@ import (
 // rig is a broker with node id 1 without network, controller and disk: an image
 // that tests change, and real replicas on a file system in memory.
 type rig struct {
-	permit fakePermit
 	testing.TB
 	producerIDs *limit.Pool
 	clock       clock.Clock
@@ -93,7 +92,7 @@ func (r *rig) open(p int32) *partition.Replica {
 	o.Extents = &r.extents
 	o.Gate = r.gate
 	replica := partitiontest.New(r, storagetest.Open(r, o), partition.Options{
-		TopicID: rigTopic, Clock: r.clock, Permit: &r.permit,
+		TopicID: rigTopic, Clock: r.clock,
 	})
 	r.replicas.byKey[partKey{id: rigTopic, partition: p}] = replica
 	return replica

@@ -45,7 +45,7 @@ import (
 	"weir/internal/registry/rest"
 	"weir/internal/registry/service"
 	"weir/internal/replication"
-	"weir/internal/replication/permit"
+	"weir/internal/replication/cutoff"
 	"weir/internal/replication/watchdog"
 	"weir/internal/share/delivery"
 	"weir/internal/storage/cleaner"
@@ -121,8 +121,7 @@ type Broker struct {
 	liveness   *liveness.Watch
 	silence    *peers.SilenceMonitor
 	watchdog   *watchdog.Watchdog
-	permit     *permit.Permit
-	cutOff     *permit.CutOff
+	cutOff     *cutoff.Monitor
 	clockGuard *clockguard.Guard
 	maxSkew    maxSkew
 	clients    network.Service

@@ -14,8 +14,8 @@ import (
 	"weir/internal/metadata/slowness"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication"
+	"weir/internal/replication/cutoff"
 	"weir/internal/replication/isr"
-	"weir/internal/replication/permit"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/dirs"
@@ -96,23 +96,15 @@ func (b *Broker) dirOffline(d *dirs.Dir, logs []*storage.Log, err error) {
 	}
 }
 
-// openPermit prepares the permit, which the replicas need. It uses the later parts only once the node runs.
-func (b *Broker) openPermit() {
-	o := permit.Options{
-		Term:        b.silence.ShortestTimeout(),
-		MayBeFenced: b.silence.MayBeFenced(),
-		CountVoters: b.quorum.CountVoters,
-		IsSilent:    func(broker int32) bool { return b.watchdog.Contact(broker) == isr.Silent },
-		MayHandOver: func(replicas []int32) bool { return b.watchdog.MayHandOver(replicas) },
-		Heartbeat:   func(ctx context.Context) error { return b.lifecycle.Heartbeat(ctx) },
-		ProbeOutage: b.quorum.ProbeOutage,
-		Confirm:     b.quorum.Confirm,
-		Image:       b.quorum.Images().Image,
-		Clock:       b.clock,
-		Logger:      b.log(loggers.Replication),
-	}
-	b.permit = permit.New(o)
-	b.cutOff = permit.NewCutOff(o, func() []int32 { return b.watchdog.Health().Silent })
+// openCutOff prepares the check for a cut. It uses the later parts only once the node runs.
+func (b *Broker) openCutOff() {
+	b.cutOff = cutoff.New(cutoff.Options{
+		MayBeFenced:    b.silence.MayBeFenced(),
+		ListSilent:     func() []int32 { return b.watchdog.Health().Silent },
+		Confirm:        b.quorum.Confirm,
+		ConfirmTimeout: b.silence.ShortestTimeout(),
+		Clock:          b.clock,
+	})
 }
 
 // openReplicas makes the replica manager follow the image.
@@ -135,7 +127,7 @@ func (b *Broker) replicaOptions() replication.Options {
 		NodeID: b.o.Node.NodeID, FS: b.o.FS, Dirs: b.dirs, Clock: b.clock, Logger: b.log(loggers.Replication), Buffers: b.buffers,
 		Controller: b.quorum, Epoch: func() int64 { return b.lifecycle.Epoch() }, Leaderships: replication.AllLeaderships{b.groups, b.txns, b.shareState, b.delivery},
 		Connect: b.peers.ConnectToLeader, Window: b.windows, Cores: b.o.Cores,
-		DeletionTime: b.deletionTime, StampTime: b.stampTime, Permit: b.permit,
+		DeletionTime: b.deletionTime, StampTime: b.stampTime,
 		Contact: func(id int32) isr.Contact { return b.watchdog.Contact(id) },
 		Waited:  func(id int32, w isr.Wait) { b.watchdog.NoteWait(id, w) },
 	}.WithSettings(b.o.Static)

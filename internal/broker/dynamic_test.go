@@ -55,6 +55,7 @@ func elsewhere() map[string]string {
 		"group.streams.assignment.interval.ms":           "../coordinator/groups/settings_test.go",
 		"group.consumer.assignment.interval.ms":          "../config/groups_test.go",
 		"listeners":                                      "listeners_test.go",
+		"weir.acks.one.commit.enable":                    "../api/produceacks_test.go",
 		"weir.disk.growth.refusal.enable":                "../replication/runaways_test.go",
 		"weir.clock.max.skew.ms":                         "clockguard_test.go",
 		"weir.partitions.max.bytes":                      "../metadata/controller/room_test.go",

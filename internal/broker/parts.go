@@ -49,10 +49,9 @@ func (b *Broker) parts() []part {
 		},
 		{skip: !broker, start: do(b.openMirroring), run: b.runCopier, stop: stops{endingTasks: b.stopLinks}},
 		{
-			skip: !broker, start: do(b.openPermit),
-			run: func(ctx context.Context) error { b.permit.Run(ctx); return nil },
+			skip: !broker, start: do(b.openCutOff),
+			run: func(ctx context.Context) error { b.cutOff.Run(ctx); return nil },
 		},
-		{skip: !broker, run: func(ctx context.Context) error { b.cutOff.Run(ctx); return nil }},
 		{skip: !broker, start: do(b.openReplicas), run: func(ctx context.Context) error { return b.replicas.Run(ctx) }},
 		{skip: !broker, start: do(b.openCleaner), run: b.runCleaner},
 		b.floorsPart(),

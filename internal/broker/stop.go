@@ -23,7 +23,7 @@ func (b *Broker) leave(ctx context.Context, how ending) error {
 	if errors.Is(err, errVotersStopped) {
 		b.logger.Info("stopping without a controller", "reason", err)
 		b.votersStopped = true
-		b.replicas.AwaitTails(ctx)
+		b.replicas.AwaitUndecidedWrites(ctx)
 		return nil
 	}
 	if err != nil {
@@ -31,6 +31,7 @@ func (b *Broker) leave(ctx context.Context, how ending) error {
 	} else {
 		b.replicas.AwaitSuccessors(ctx)
 	}
+	b.replicas.AwaitUndecidedWrites(ctx)
 	switch {
 	case b.o.Static.IsPod():
 		b.linger(ctx, redirectFor)

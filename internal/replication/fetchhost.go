@@ -44,10 +44,7 @@ func (h fetchHost) Append(r *partition.Replica, q partition.FollowerAppend) (par
 
 func (h fetchHost) CaughtUp(r *partition.Replica) { h.m.ledger.caughtUp(r) }
 
-func (h fetchHost) Truncated(r *partition.Replica, from, end int64, uncommitted bool) {
-	h.m.stats.Truncated.Add(end - from)
-	h.m.reportDropped(r, from, uncommitted)
-}
+func (h fetchHost) Truncated(records int64) { h.m.stats.Truncated.Add(records) }
 
 func (h fetchHost) SaveHighWatermark(r *partition.Replica) {
 	h.m.disks.byLog(r.Log()).saveHighWatermarks()

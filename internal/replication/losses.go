@@ -79,11 +79,3 @@ func (b *workBatch) recallLoss(img *image.Image, r *partition.Replica) {
 	notice.Recall(b.o.Logger, notice.TailUnverified, r.Topic(), time.UnixMilli(last.TimeMs),
 		"partition", r.String(), "leader_epoch", last.Epoch)
 }
-
-// reportDropped reports the acks=1 records that a former leader has removed with its uncommitted tail. Other removals are either
-// fetched again or reported as a loss of committed records.
-func (m *Manager) reportDropped(r *partition.Replica, from int64, uncommitted bool) {
-	if last, found := r.ForgetAcked(from); found && uncommitted {
-		notice.Report(m.o.Logger, notice.AckedRecordsDropped, r.Topic(), "partition", r.String(), "from", from, "to", last)
-	}
-}

@@ -5,10 +5,8 @@ import (
 	"testing"
 
 	"weir/internal/base/notice"
-	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
-	"weir/internal/replication/partition"
 )
 
 func TestNewLeaderReportsWhatIsLost(t *testing.T) {
@@ -64,30 +62,6 @@ func TestSuspendedCleanupIsReportedUntilItResumes(t *testing.T) {
 	e.replay(topicSetting("t", "retention.ms", "1000"))
 	if got := journal.Notices(); len(got) != 0 {
 		t.Errorf("after the correction: %+v", got)
-	}
-}
-
-func TestFormerLeaderReportsOnlyAcknowledgedRecords(t *testing.T) {
-	e := newEnv(t)
-	journal := notice.NewJournal(e.clock.Now)
-	e.o.Logger = journal.Attach(slog.New(slog.DiscardHandler))
-	e.replay(topic("t", t1), part(t1, 0, self, 0, dirA, self, 2))
-	r := e.get(t1, 0)
-	for _, acks := range []partition.Acks{partition.AcksLeader, partition.AcksLeader, partition.AcksAll, partition.AcksNone} {
-		b := batch.NewBuilder(batch.NewOptions())
-		b.Append(start.UnixMilli(), nil, nil, nil)
-		_, err := r.AppendAsLeader(partition.AppendRequest{Records: b.Build(), Version: 9, Acks: acks})
-		e.noError(err)
-	}
-	e.reportDropped(r, 2, true)
-	if got := journal.Notices(); len(got) != 0 {
-		t.Errorf("without acks=1: %+v", got)
-	}
-	e.reportDropped(r, 1, true)
-	e.reportDropped(r, 1, true)  // another leader's records
-	e.reportDropped(r, 0, false) // the log is fetched again
-	if got := journal.Notices(); len(got) != 1 || got[0].Kind != notice.AckedRecordsDropped || got[0].Count != 1 {
-		t.Errorf("with acks=1: %+v", got)
 	}
 }
 

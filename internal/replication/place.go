@@ -48,7 +48,7 @@ func (b *workBatch) placeAll(img *image.Image, list []placement) {
 		p := &list[i]
 		b.noteProgress()
 		if b.isSuperseded(p.key(), p.part) {
-			// Only the new role can wait: what a deposed leader still acknowledges with acks=1 is lost.
+			// Only the new role can wait: what a deposed leader still takes with acks=0 is lost.
 			if r, err := b.m.Replica(p.topic.ID, p.id); err == nil {
 				b.stopIfDeposed(r, p.part)
 			}

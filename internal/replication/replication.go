@@ -3,6 +3,7 @@
 // followers, deleted topics go away, configurations take effect.
 //
 //	image delta ─▶ apply.go ─▶ transfer.go: a planned change of leader waits for the last records
+//	                       │       └─▶ undecided.go: a former leader asks what became of its last writes
 //	                       └─▶ plan.go, dispatch.go: which disk has to do what
 //	each disk (disk.go):
 //	  batch.go, place.go ─▶ storage/dirs (create, delete), partition.Replica (Lead, Follow, Retire, SetConfig)
@@ -102,8 +103,6 @@ type Options struct {
 	Cores int
 	// Window is the memory by which fetches over long links may grow; nil: they keep their configured sizes.
 	Window *window.Budget
-	// Permit is passed to every replica, and may be nil.
-	Permit partition.Permit
 	// Contact reports how recently a follower has fetched; nil: only MaxLag applies.
 	Contact func(broker int32) isr.Contact
 	// Waited is partition.Options.Waited for all replicas.
@@ -202,6 +201,7 @@ type Manager struct {
 	isrs        isrChecks
 	fetchers    *fetch.Fetchers
 	transfers   transfers
+	undecided   undecidedWrites
 	moves       moves
 	refills     refills
 	leaderSizes *leaderSizes
@@ -256,6 +256,7 @@ func New(o Options) *Manager {
 	}
 	m.isrs = isrChecks{m}
 	m.transfers = transfers{m: m, o: &m.o, skipped: map[int32]time.Time{}}
+	m.undecided = undecidedWrites{m: m, o: &m.o, byLeader: map[int32][]formerLeader{}}
 	m.moves = moves{m: m, o: &m.o}
 	m.refills.m = m
 	m.leaderSizes = newLeaderSizes(&m.o)
@@ -279,7 +280,7 @@ func New(o Options) *Manager {
 	})
 	m.common = partition.Options{
 		Self: o.NodeID, Clock: o.Clock, Buffers: o.Buffers, Failed: m.report, Due: m.isrs.add,
-		Truncating: m.prepareTruncation, AllowRefetch: m.ledger.allowRefetch, Permit: o.Permit,
+		Truncating: m.prepareTruncation, AllowRefetch: m.ledger.allowRefetch,
 		InISR: m.inISRAt, Unsettled: m.isrs.addUnsettled, Syncer: &partition.Syncer{Delay: o.Pace.SyncDelay},
 		Marked: func() { m.commitMarks.Add(1) },
 		Waited: m.o.Waited,

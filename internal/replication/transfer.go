@@ -15,9 +15,9 @@ import (
 	"weir/internal/replication/partition"
 )
 
-// A transfer is a planned change of leader, which must keep the records that were acknowledged with acks=1.
-// The old leader stops appending, but serves its successor's fetches until that has them all. The successor applies
-// the change only when its fetch is refused. To every other node, both merely seem to read the metadata late.
+// A transfer is a planned change of leader. The successor keeps fetching in the old leader epoch, and applies the change
+// only when its fetch is refused. To every other node, it merely seems to read the metadata late. That keeps the last
+// records of a leader that does not wait for their commit: those with acks=0, and on release 0.8 those with acks=1.
 
 const (
 	// transferStall ends a wait in which no transfer makes progress.
@@ -64,34 +64,27 @@ func isTransfer(img *image.Image, was, now *image.Partition) bool {
 // It gives up all leaderships before it waits, so two brokers that swap partitions do not wait for each other.
 func (t *transfers) begin(img *image.Image, d *image.Delta) (finish func()) {
 	var waits []transferProgress
-	var incoming, outgoing, removed []*partition.Replica
+	var incoming, outgoing []*partition.Replica
 	for _, r := range t.m.listChangedReplicas(d) {
 		was, now := d.Base().Partition(replicaKey(r)), img.Partition(replicaKey(r))
-		if was == nil || now == nil {
+		if was == nil || now == nil || !isTransfer(img, was, now) {
 			continue
 		}
-		planned := isTransfer(img, was, now)
-		switch {
-		case planned && was.Leader == t.o.NodeID:
+		switch t.o.NodeID {
+		case was.Leader:
 			outgoing = append(outgoing, r)
-		case planned && now.Leader == t.o.NodeID:
+		case now.Leader:
 			r.SetTakingOver(true)
 			incoming = append(incoming, r)
 			waits = append(waits, func() (int32, int64, bool) {
 				return was.Leader, r.Log().LogEnd(), t.m.fetchers.IsServed(r)
 			})
 		}
-		if !slices.Contains(now.Replicas, t.o.NodeID) { // its log is about to be deleted
-			waits = append(waits, tailOfRemoved(r, planned))
-			removed = append(removed, r)
-		}
 	}
 	t.noteMoving(slices.Concat(incoming, outgoing))
 	t.stepDown(img, outgoing)
 	if ctx := t.m.fetchers.Lifetime(); ctx != nil {
-		stopWatching := t.watchSuccessors(ctx, removed)
 		t.awaitTransfers(ctx, waits)
-		stopWatching()
 	}
 	return func() {
 		for _, r := range incoming {
@@ -106,19 +99,12 @@ func (t *transfers) stepDown(img *image.Image, leaders []*partition.Replica) {
 	t.m.dispatcher.submit(func(p *plan) {
 		for _, r := range leaders {
 			next := img.Partition(replicaKey(r))
-			p.addJob(replicaName(r), func(*view) { r.TransferTo(next.Leader, next.LeaderEpoch, next.PartitionEpoch) })
+			p.addJob(replicaName(r), func(*view) {
+				r.StepDown(next.Leader, next.LeaderEpoch, next.PartitionEpoch)
+				t.m.undecided.add(r)
+			})
 		}
 	}).runOnDisks()
-}
-
-// tailOfRemoved also waits for a leader that has yet to step down, so that a short stall of its disk loses nothing.
-func tailOfRemoved(r *partition.Replica, stepsDown bool) transferProgress {
-	return func() (int32, int64, bool) {
-		if stepsDown && r.Status().Leading {
-			return partition.None, 0, true // no other broker is to blame for a timeout
-		}
-		return r.PendingTail()
-	}
 }
 
 // listChangedReplicas omits topics whose mirror state changes too, because holdForDrop must see their old leader epoch.
@@ -137,7 +123,7 @@ func (m *Manager) listChangedReplicas(d *image.Delta) (changed []*partition.Repl
 	return changed
 }
 
-// AwaitSuccessors lets the new leaders fetch what this broker has acknowledged. It follows a controlled shutdown.
+// AwaitSuccessors returns when this broker has applied the elections of its successors. It follows a controlled shutdown.
 func (m *Manager) AwaitSuccessors(ctx context.Context) {
 	var waits []transferProgress
 	for _, r := range m.list() {
@@ -145,20 +131,8 @@ func (m *Manager) AwaitSuccessors(ctx context.Context) {
 			// Until the shutdown is applied here, the replica may still lead, or have an election ahead of it.
 			self, registered := m.image.Load().Broker(m.o.NodeID)
 			current := registered && self.Epoch == m.o.Epoch()
-			if (current && self.Active()) || leadsOthers(r) {
-				return m.o.NodeID, 0, true
-			}
-			return r.PendingTail()
+			return m.o.NodeID, 0, (current && self.Active()) || leadsOthers(r)
 		})
-	}
-	m.transfers.awaitTransfers(ctx, waits)
-}
-
-// AwaitTails finishes only the transfers that have begun. It is for a shutdown in which no election can follow.
-func (m *Manager) AwaitTails(ctx context.Context) {
-	var waits []transferProgress
-	for _, r := range m.list() {
-		waits = append(waits, r.PendingTail)
 	}
 	m.transfers.awaitTransfers(ctx, waits)
 }
@@ -225,7 +199,7 @@ func (t *transfers) pollTransfers(waits []transferProgress, now time.Time) pendi
 
 // abandonTransfers also skips the slow brokers for a while, or each queued delta would wait for them again.
 func (t *transfers) abandonTransfers(pending pendingTransfers, waited time.Duration) {
-	t.o.Logger.Warn("leadership transfer timed out; the new leader may lack records that were written with acks=1",
+	t.o.Logger.Warn("leadership transfer timed out; the new leader may lack the last uncommitted records",
 		"partitions", len(pending.waits), "brokers", slices.Sorted(maps.Keys(pending.peers)), "waited", waited)
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -1,17 +1,12 @@
 package replication
 
 import (
-	"context"
 	"io"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"weir/internal/protocol/records"
-	"weir/internal/replication/partition"
 )
 
 func unfencedBroker(id int32) records.Metadata {
@@ -110,62 +105,6 @@ func TestFailoverWaitsForNoTransfer(t *testing.T) {
 		l.fail(io.EOF)
 		time.Sleep(time.Second)
 		e.requireWait(0, elect(t1, 0, self))
-	})
-}
-
-// hastySuccessor leaves leader epoch 3 at a given time without fetching, as Apache Kafka does.
-type hastySuccessor struct {
-	Peer
-	leadsAt time.Time
-}
-
-func (s hastySuccessor) Do(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
-	asked := req.(*kmsg.OffsetForLeaderEpochRequest).Topics[0].Partitions[0]
-	rows := []kmsg.OffsetForLeaderEpochResponseTopicPartition{{ErrorCode: kerr.NotLeaderForPartition.Code}}
-	if asked.CurrentLeaderEpoch == 3 && time.Now().After(s.leadsAt) {
-		rows[0].ErrorCode = kerr.FencedLeaderEpoch.Code
-	}
-	return &kmsg.OffsetForLeaderEpochResponse{Topics: []kmsg.OffsetForLeaderEpochResponseTopic{{Partitions: rows}}}, nil
-}
-
-func TestRemovedLeaderWaitsOnlyUntilItsSuccessorLeads(t *testing.T) {
-	follow(t, func(t *testing.T, e *env, l *fakeLeader) {
-		synctest.Wait() // until the fetchers run
-		e.replay(unfencedBroker(self), topic("a", t1))
-		for p := range int32(2) {
-			e.replay(part(t1, p, self, 3, dirA, 1, 2))
-			(&fakeLeader{Replica: e.get(t1, p)}).produce(t, "acknowledged")
-		}
-		successor := hastySuccessor{l, time.Now().Add(time.Second)}
-		e.o.Connect = func(int32, string) Peer { return successor }
-		e.requireWait(time.Second, part(t1, 0, 2, 4, dirA, 2), part(t1, 1, 2, 4, dirA, 2))
-	})
-}
-
-// The successor neither fetches nor leads here.
-func TestFormerLeaderWaitsOnlyBeforeItsTailIsGone(t *testing.T) {
-	follow(t, func(t *testing.T, e *env, _ *fakeLeader) {
-		synctest.Wait() // until the fetchers run
-		e.replay(unfencedBroker(self), topic("a", t1))
-		var replicas []*partition.Replica
-		for p := range int32(3) {
-			e.replay(part(t1, p, self, 3, dirA, 1, 2))
-			replicas = append(replicas, e.get(t1, p))
-		}
-		for _, r := range replicas[1:] {
-			(&fakeLeader{Replica: r}).produce(t, "acknowledged")
-		}
-		moveAway := func(p int32) records.Metadata { return part(t1, p, 2, 4, dirA, 2) }
-		e.requireWait(0, moveAway(0))
-		e.requireWait(0, elect(t1, 1, 2))
-		e.requireWait(transferStall, moveAway(2))
-
-		time.Sleep(transferLimit)
-		began := time.Now()
-		e.AwaitSuccessors(t.Context())
-		if waited := time.Since(began); waited < transferStall || waited >= transferLimit {
-			t.Errorf("the shutdown waited for %v", waited)
-		}
 	})
 }
 

@@ -1,12 +1,10 @@
 package replication
 
 import (
-	"slices"
 
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/fitness"
-	"weir/internal/replication/partition"
 )
 
 // What package watchdog needs of a Manager. None of it takes a lock that is held during a file operation.
@@ -52,11 +50,6 @@ func (m *Manager) ReportOverdueWaits() {
 	for _, d := range m.disks {
 		d.proposals.waiting.askForWaits()
 	}
-}
-
-// HasUnreplicatedAcks reports whether any leader has acknowledged records that a successor might lack.
-func (m *Manager) HasUnreplicatedAcks() bool {
-	return slices.ContainsFunc(m.snapshot().replicas, (*partition.Replica).HasUnreplicatedAcks)
 }
 
 // MinISR returns a topic's min.insync.replicas.

@@ -1,19 +1,12 @@
 package sim
 
-import (
-	"slices"
-	"time"
-)
-
-// replicationLag bounds how long a record needs to reach the followers in a scripted run without slow links.
-const replicationLag = 40 * time.Millisecond
+import "time"
 
 // injectBriefFaults pauses a leader and cuts it off, for less than Kafka's session timeout, while it takes writes with
-// acks=1. A pause may lose only the records that were on their way to the followers, and a cut also its first second.
+// acks=1. No acknowledged record may be lost.
 func (w *World) injectBriefFaults() {
-	w.requireLossWithin(0, w.freeze)
-	w.requireLossWithin(time.Second, oneOf(w.random(), w.isolate, w.cutFromBrokers, w.cutWithController))
-	w.requireWritesWithoutQuorum()
+	w.requireNoLoss(w.freeze)
+	w.requireNoLoss(oneOf(w.random(), w.isolate, w.cutFromBrokers, w.cutWithController))
 }
 
 // startPinnedWriter starts a writer that stays with the present leader, like a client on its side of a cut.
@@ -25,9 +18,8 @@ func (w *World) startPinnedWriter() *leaderWriter {
 	return writer
 }
 
-func (w *World) requireLossWithin(grace time.Duration, inject func(*node, time.Duration)) {
+func (w *World) requireNoLoss(inject func(*node, time.Duration)) {
 	writer := w.startPinnedWriter()
-	began := w.clock.Now()
 	length := w.between(500, 3000)
 	inject(w.node(writer.to), length)
 	w.pass(length + 200*time.Millisecond)
@@ -36,10 +28,6 @@ func (w *World) requireLossWithin(grace time.Duration, inject func(*node, time.D
 	// although every ISR may be full.
 	w.pass(peerTimeoutMs * time.Millisecond)
 	w.awaitCalm()
-	writer.acked = slices.DeleteFunc(writer.acked, func(a ackedBatch) bool {
-		into := a.sentAt.Sub(began)
-		return into > -replicationLag && into < grace
-	})
 	writer.requireCommitted()
 }
 
@@ -58,34 +46,6 @@ func (w *World) cutWithController(victim *node, d time.Duration) {
 			if isInside(from) != isInside(to) {
 				w.block(route{from: from.id, to: to.id}, d)
 			}
-		}
-	}
-}
-
-// requireWritesWithoutQuorum kills all nodes but one leader, which must go on acknowledging.
-func (w *World) requireWritesWithoutQuorum() {
-	writer := w.startPinnedWriter()
-	leader := w.node(writer.truth.newest.Leader)
-	writer.to = leader.id
-	for _, n := range w.nodes {
-		if n != leader {
-			n.kill(false)
-		}
-	}
-	w.requireSteadyWrites(writer)
-	const longerThanALease = 1600 * time.Millisecond
-	w.freeze(leader, longerThanALease)
-	w.pass(longerThanALease + replicationLag)
-	w.requireSteadyWrites(writer)
-	writer.stopped = true
-}
-
-func (w *World) requireSteadyWrites(writer *leaderWriter) {
-	for range 6 {
-		before := len(writer.acked)
-		w.pass(300 * time.Millisecond)
-		if len(writer.acked) == before {
-			w.fail("%s: node %d takes no writes with acks=1 while the others are down", writer.part.name, writer.to)
 		}
 	}
 }

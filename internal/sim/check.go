@@ -432,7 +432,11 @@ func (c *checker) acked(p *producer, s *sending, first int64) {
 	}
 	for i := len(t.committed) - 1; i >= 0; i-- {
 		if e := t.committed[i]; e.base == first {
-			if e.pid != p.pid || e.seq != s.seq || e.count != s.count {
+			isSame := e.pid == p.pid && e.seq == s.seq && e.count == s.count
+			if p.acks != partition.AcksAll { // the batch names no producer
+				isSame = e.crc == s.crc
+			}
+			if !isSame {
 				c.w.fail("%s: sequence %d of producer %d was acked at offset %d, where %s stands", t.name, s.seq, p.pid, first, e)
 			}
 			return

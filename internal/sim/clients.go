@@ -252,6 +252,7 @@ type sending struct {
 	seq, count int32
 	sent       bool
 	at         moment // of the last attempt
+	crc        uint32 // of the last attempt's batch
 }
 
 func (w *World) startClients() {
@@ -344,7 +345,9 @@ func (p *producer) batch(s *sending) []byte {
 	for i := range s.count {
 		b.Append(p.w.clock.Now().UnixMilli(), nil, fmt.Appendf(nil, "%d/%d", p.pid, s.seq+i), nil)
 	}
-	return b.Build()
+	built := b.Build()
+	s.crc = batch.Batch(built).CRC()
+	return built
 }
 
 func (p *producer) answered(s *sending, try int, res kmsg.Response, err error) {
@@ -358,6 +361,8 @@ func (p *producer) answered(s *sending, try int, res kmsg.Response, err error) {
 		p.remove(s)
 		if err != nil {
 			p.to = -1
+		} else {
+			w.check.acked(p, s, first)
 		}
 		return
 	}

@@ -58,7 +58,7 @@ type Counters struct {
 
 	Points, ExpiredPoints, KilledBackups int
 
-	ManualDrains, AutomaticDrains, DeathsInDrains, ThrottledDrains, Backlogs int
+	ManualDrains, AutomaticDrains, DeathsInDrains, ThrottledDrains int
 
 	Overlapping int // compactions
 	Resumed     int // logs
@@ -142,7 +142,6 @@ func (c *Counters) clusterCounts() []named {
 		{"automatic drains", &c.AutomaticDrains},
 		{"deaths of a second broker during a drain", &c.DeathsInDrains},
 		{"returns of drained brokers under a throttle", &c.ThrottledDrains},
-		{"drains behind a backlog", &c.Backlogs},
 		{"faults of whole sites", &c.SiteFaults},
 		{"sites lost or cut for good", &c.SiteLosses},
 		{"batches committed by one site", &c.OneSite},

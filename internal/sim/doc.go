@@ -31,13 +31,13 @@
 //	  balance.go  automatic balancing empties and refills a broker across controller failovers
 //	  history.go  a node that meets another metadata history stops
 //	  silence.go  silent nodes are replaced in time; pauses and slow links cause no verdict
-//	  transfers.go  planned changes of leader lose no record with acks=1
+//	  transfers.go  planned changes of leader lose no acknowledged record, and keep no refused one
 //	  handover.go writes resume in time after a partial cut or a full disk
 //	  slowdisk.go a slow disk hands over its own replicas and no others
 //	  drains.go   manual drains amid faults, and a second broker's death; drainchecks.go: what a drain must achieve
-//	  planneddrains.go  drains alone lose no record with acks=1, also behind a backlog
+//	  planneddrains.go  drains alone lose no record with acks=1
 //	  sickness.go a slow broker is named, drained automatically and returned
-//	  brieffaults.go  a leader that is paused or cut off stops acknowledging acks=1
+//	  brieffaults.go  a leader that is paused or cut off loses no record with acks=1
 //	  runaways.go   in every seventh seed, also of storage runs, one topic fills its disks, and only it is refused
 //	  pipeline.go   no batch of a producer overtakes one that was refused
 //	  progress.go every ISR becomes full under load; a standing fault changes it only a few times

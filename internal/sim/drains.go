@@ -19,7 +19,6 @@ func (s *Settings) drawDrains(seed uint64) {
 	case s.Storage || s.Nodes == 1:
 	case s.Detection == detectDrains:
 		s.Drains = 1 + d.IntN(2)
-		s.Backlog = s.Sites == "" && d.IntN(3) == 0
 	case s.Detection == detectSickness:
 		s.AutoDrain, s.Pace = d.IntN(4) > 0, 100*time.Millisecond
 	case s.Detection.scripted():

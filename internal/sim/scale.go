@@ -119,9 +119,6 @@ func (n *node) scaleReplication(o *replication.Options) {
 	if n.w.set.hasSlowDisks() {
 		o.Pace.FollowerDelay = n.delayFollower(o.FS)
 	}
-	if n.w.set.Backlog {
-		o.Fetch.PartitionMax, o.Fetch.PartitionMaxGrows = backlogFetchBytes, false
-	}
 	if n.w.set.Flushed { // faults and other nodes get their turn between an append and its fsync
 		o.Pace.SyncDelay = func() { clock.Sleep(context.Background(), o.Clock, n.w.between(0, oneOf(n.w.random(), 2, 2, 2, 20))) }
 	}

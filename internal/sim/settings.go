@@ -64,7 +64,6 @@ type Settings struct {
 	SnapshotEvery int  // updates between two snapshots of a share partition
 
 	Drains    int  // how many brokers the operator drains at once, at most
-	Backlog   bool // see drainBehindBacklog
 	AutoDrain bool // weir.auto.drain.enable
 
 	Runaway   bool // one topic fills its disks

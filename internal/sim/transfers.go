@@ -6,7 +6,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
 )
 
@@ -15,14 +14,14 @@ type leaderWriter struct {
 	producer
 	truth   *truth
 	acked   []ackedBatch
-	pinned  bool // it does not follow the leader
+	refused []uint32 // the checksums of the batches that got an error
+	pinned  bool     // it does not follow the leader
 	stopped bool
 }
 
 type ackedBatch struct {
 	offset int64
 	crc    uint32
-	sentAt time.Time
 }
 
 func (w *World) startLeaderWriter(part int) *leaderWriter {
@@ -57,6 +56,30 @@ func (w *World) runTransfers() {
 	w.pass(time.Second)
 	for _, writer := range writers {
 		writer.requireCommitted()
+	}
+	w.requireTrueResults()
+}
+
+// requireTrueResults changes a leader once at a time. A producer would repeat a refused batch, so none may be stored.
+func (w *World) requireTrueResults() {
+	writer := w.startLeaderWriter(w.dice.IntN(2))
+	for range 3 {
+		w.slowSomeLinks()
+		w.pass(100 * time.Millisecond)
+		if w.oneIn(3) {
+			w.node(writer.truth.newest.Leader).shutDown()
+		} else {
+			w.moveLeader(writer.truth)
+		}
+		w.awaitCalm()
+	}
+	writer.stopped = true
+	w.pass(time.Second)
+	writer.requireCommitted()
+	for _, e := range writer.truth.committed {
+		if slices.Contains(writer.refused, e.crc) {
+			w.fail("%s: the batch at offset %d is committed, although it was refused", writer.part.name, e.base)
+		}
 	}
 }
 
@@ -99,15 +122,17 @@ func (p *leaderWriter) write() {
 	}
 	p.w.after(p.w.between(1, 8), p.write)
 	p.seq++
-	req := p.request(&sending{seq: p.seq, count: 1})
-	sent, _, err := batch.Next(req.Topics[0].Partitions[0].Records)
-	p.w.must(err)
-	sentAt := p.w.clock.Now()
-	p.w.request(p.key(), req, func(a answer, err error) {
+	sent := &sending{seq: p.seq, count: 1}
+	p.w.request(p.key(), p.request(sent), func(a answer, err error) {
 		if err == nil && codeIn(a.res) == nil {
 			offset := a.res.(*kmsg.ProduceResponse).Topics[0].Partitions[0].BaseOffset
-			p.acked = append(p.acked, ackedBatch{offset: offset, crc: sent.CRC(), sentAt: sentAt})
-		} else if leader := p.truth.newest.Leader; leader > 0 && !p.pinned {
+			p.acked = append(p.acked, ackedBatch{offset: offset, crc: sent.crc})
+			return
+		}
+		if err == nil {
+			p.refused = append(p.refused, sent.crc)
+		}
+		if leader := p.truth.newest.Leader; leader > 0 && !p.pinned {
 			p.to = leader
 		}
 	})

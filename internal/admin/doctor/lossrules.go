@@ -42,14 +42,6 @@ var lossRules = []noticeRule{
 		},
 	},
 	{
-		kind: notice.AckedRecordsDropped, lasting: true, together: true, title: "a change of leader lost acks=1 records of %s",
-		effect: "the former leader had acknowledged them before the new one fetched them",
-		fix:    "produce them again, and use acks=all for records that must not be lost",
-		refine: func(c *Cluster, n Notice, _ *Finding) bool { // the finding about a copy says more
-			return !c.hasTruncated(func(x salvage.Copy) bool { return x.Topic == n.Subject })
-		},
-	},
-	{
 		kind: notice.SegmentMissing, severity: Risk, lasting: true, together: true, title: "a segment file of %s was removed or replaced",
 		effect: "the broker can serve those records only while it has the file open",
 		fix: "before the broker restarts, save what weir consume still reads; stop whatever removes files from log.dirs, " +

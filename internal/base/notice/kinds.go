@@ -47,14 +47,13 @@ const (
 	RemoteReadFailed      Kind = "remote_read_failed"
 	RemoteSegmentDamaged  Kind = "remote_segment_damaged"
 
-	RecordsLost         Kind = "records_lost"
-	ReplicasSkipped     Kind = "replicas_skipped"
-	TailUnverified      Kind = "tail_unverified"
-	StateTopicDeleted   Kind = "state_topic_deleted"
-	AckedRecordsDropped Kind = "acked_records_dropped"
-	SegmentMissing      Kind = "segment_missing"
-	RepairLacksSpace    Kind = "repair_lacks_space"
-	TopicFillsDisk      Kind = "topic_fills_disk"
+	RecordsLost       Kind = "records_lost"
+	ReplicasSkipped   Kind = "replicas_skipped"
+	TailUnverified    Kind = "tail_unverified"
+	StateTopicDeleted Kind = "state_topic_deleted"
+	SegmentMissing    Kind = "segment_missing"
+	RepairLacksSpace  Kind = "repair_lacks_space"
+	TopicFillsDisk    Kind = "topic_fills_disk"
 
 	CompactionFailed Kind = "compaction_failed"
 	CleanupSuspended Kind = "cleanup_suspended"
@@ -193,14 +192,13 @@ var specs = map[Kind]spec{
 		message: "a log was lost during its move; its unfinished copy takes its place and may lack the newest records",
 	},
 
-	RecordsLost:         loss("records are lost: the new leader lacks some or all of its log"),
-	ReplicasSkipped:     loss("leading after an unclean leader election; records that only absent replicas have are lost"),
-	TailUnverified:      {scope: Topic, message: "no replica is known to be complete; the newest records may be lost", level: slog.LevelWarn, crowded: true},
-	StateTopicDeleted:   loss("an internal topic was deleted, and with it all state of its coordinators"),
-	AckedRecordsDropped: loss("records that were acknowledged with acks=1 are lost: the new leader had not fetched them"),
-	SegmentMissing:      {scope: Topic, message: "a segment file was removed or replaced", level: slog.LevelError},
-	RepairLacksSpace:    {scope: Topic, message: "a repair waits for disk space", level: slog.LevelWarn},
-	TopicFillsDisk:      warning(Topic, "a nearly full disk refuses a topic that is filling it"),
+	RecordsLost:       loss("records are lost: the new leader lacks some or all of its log"),
+	ReplicasSkipped:   loss("leading after an unclean leader election; records that only absent replicas have are lost"),
+	TailUnverified:    {scope: Topic, message: "no replica is known to be complete; the newest records may be lost", level: slog.LevelWarn, crowded: true},
+	StateTopicDeleted: loss("an internal topic was deleted, and with it all state of its coordinators"),
+	SegmentMissing:    {scope: Topic, message: "a segment file was removed or replaced", level: slog.LevelError},
+	RepairLacksSpace:  {scope: Topic, message: "a repair waits for disk space", level: slog.LevelWarn},
+	TopicFillsDisk:    warning(Topic, "a nearly full disk refuses a topic that is filling it"),
 
 	CompactionFailed: {scope: Topic, message: "a log cannot be compacted; skipping it until it is repaired", level: slog.LevelError, everyLine: true},
 	CleanupSuspended: {scope: Topic, message: "retention and compaction are suspended until the ignored setting is corrected", level: slog.LevelError},

@@ -137,7 +137,6 @@ type Lifecycle struct {
 	reported int64
 	ready    bool // Options.Ready has said yes; used by Run alone
 	waiting  atomic.Pointer[string]
-	awaited  atomic.Pointer[chan struct{}] // see Heartbeat
 
 	peerSeen      time.Time // since when another broker is known to serve; used by Run alone
 	portsReleased bool      // used by Run alone
@@ -180,18 +179,6 @@ const (
 // Wake sends a heartbeat at once: something that it tells has changed.
 func (l *Lifecycle) Wake() {
 	wake.Signal(l.wake)
-}
-
-// Heartbeat returns when the controller has accepted a heartbeat that was sent after the call. Calls must not overlap.
-func (l *Lifecycle) Heartbeat(ctx context.Context) error {
-	accepted := make(chan struct{}, 1)
-	l.awaited.Store(&accepted)
-	defer l.awaited.Store(nil)
-	l.Wake()
-	if _, err := clock.Receive(ctx, l.o.Clock, accepted, nil); err != nil {
-		return fmt.Errorf("wait for the response to a heartbeat: %w", err)
-	}
-	return nil
 }
 
 // Shutdown asks the controller to move leaderships away and waits until it has,
@@ -446,7 +433,6 @@ func (l *Lifecycle) heartbeat(ctx context.Context) (time.Duration, error) {
 	for _, d := range l.o.Cordoned() {
 		req.CordonedLogDirs = append(req.CordonedLogDirs, d)
 	}
-	awaited := l.awaited.Load()
 	r, err := l.o.Controller.Do(ctx, req)
 	if err != nil && stopping && l.Phase() != Stopped && l.o.GiveUp != nil && l.o.GiveUp(err) {
 		l.o.Logger.Warn("controlled shutdown failed; stopping anyway", "err", err)
@@ -466,9 +452,6 @@ func (l *Lifecycle) heartbeat(ctx context.Context) (time.Duration, error) {
 	default:
 		l.waitFor("the controller refuses heartbeats: " + err.Error())
 		return retryAfter, nil
-	}
-	if awaited != nil {
-		wake.Signal(*awaited)
 	}
 	switch {
 	case !l.ready:

@@ -24,20 +24,6 @@ func (n *Node) Confirm(ctx context.Context, timeout time.Duration) (noQuorum boo
 	return false, n.awaitImage(limited, p.committedEnd, p.leader.Epoch)
 }
 
-// ProbeOutage reports whether no controller can respond: no other node leads, and so many voters refuse connections
-// that the rest, with this node, are no majority.
-func (n *Node) ProbeOutage(ctx context.Context, timeout time.Duration) bool {
-	// This node forgets its leader during an outage, which must not end the count.
-	p, err := n.pollVoters(ctx, timeout, nil, n.newViewReader(ctx, timeout))
-	return err != nil && p.isOutage()
-}
-
-// CountVoters returns the size of the quorum, or 0 if this node does not know its voters.
-func (n *Node) CountVoters() int {
-	set, _ := n.o.Log.Voters()
-	return len(set.Voters())
-}
-
 // pollVoters returns the responses so far, with an error unless they confirm the quorum's leader. It gives up
 // when abort is closed. It waits for other evidence as it does for a voter.
 func (n *Node) pollVoters(
@@ -80,7 +66,6 @@ type voterView struct {
 	id           int32
 	epoch        int32
 	leads        bool  // in the epoch that was asked for
-	claimsLead   bool  // in any epoch; false for this node
 	committedEnd int64 // if it leads
 	logEnd       int64 // if it leads; 0 if unknown
 	isNewCommit  bool  // no node's view, but the result of awaitCommit
@@ -118,7 +103,6 @@ func (n *Node) readView(
 		id:           id,
 		epoch:        fetched.Leader.Epoch,
 		leads:        fetched.Code == kraft.OK,
-		claimsLead:   fetched.Leader.ID == id,
 		committedEnd: fetched.HighWatermark,
 	}
 	if fetched.Diverging != nil && fetched.Diverging.Epoch == leader.Epoch {
@@ -134,7 +118,6 @@ type poll struct {
 	voters []int32
 
 	leaderResponded bool
-	otherLeads      bool // another node says that it leads
 	hasNewCommit    bool
 	committedEnd    int64
 	agreeing        int // voters that know no later epoch
@@ -150,9 +133,6 @@ func (p *poll) listNodes() []int32 {
 }
 
 func (p *poll) add(v voterView) {
-	if v.claimsLead {
-		p.otherLeads = true
-	}
 	if v.isNewCommit {
 		p.hasNewCommit = true
 	}
@@ -178,9 +158,6 @@ func (p *poll) blocksMajority(count int) bool { return 2*count >= len(p.voters) 
 func (p *poll) isConfirmed() bool {
 	return p.leaderResponded && (p.hasNewCommit || p.blocksMajority(p.agreeing))
 }
-
-// isOutage is false while a leader outlasts its majority, because it can still send what it has committed.
-func (p *poll) isOutage() bool { return !p.otherLeads && p.down > 0 && p.blocksMajority(p.down) }
 
 func (p *poll) lacksQuorum() bool {
 	absent := p.down

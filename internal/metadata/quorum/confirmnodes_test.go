@@ -110,19 +110,13 @@ func TestConfirmNeedsTheLeaderAndItsVoters(t *testing.T) {
 	}
 }
 
-func TestOutageNeedsRefusalsAndNoLeader(t *testing.T) {
+func TestRefusingVotersMeanNoQuorum(t *testing.T) {
 	runSlowCluster(t, func(t *testing.T, c slowCluster) {
 		for _, m := range c.followers {
 			c.Unset(m.addr)
 		}
 		if noQuorum, err := c.observer.Confirm(t.Context(), confirmTimeout); !noQuorum || err == nil {
 			t.Errorf("most voters refuse connections: no quorum %t, %v", noQuorum, err)
-		}
-		if c.observer.ProbeOutage(t.Context(), confirmTimeout) {
-			t.Error("an outage is reported although the leader responds")
-		}
-		if !c.active.ProbeOutage(t.Context(), confirmTimeout) {
-			t.Error("the last voter reports no outage")
 		}
 	})
 }

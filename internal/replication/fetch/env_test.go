@@ -79,12 +79,12 @@ func follow(t *testing.T, test func(*testing.T, *env, *fakeLeader)) {
 	})
 }
 
-func (e *env) Image() *image.Image                            { return e.latest.Load() }
-func (e *env) Connect(leader int32, clientID string) Peer     { return e.connect(leader, clientID) }
-func (*env) FindDir(image.PartitionID) uuid.UUID              { return uuid.Zero }
-func (*env) CaughtUp(*partition.Replica)                      {}
-func (*env) Truncated(*partition.Replica, int64, int64, bool) {}
-func (*env) SaveHighWatermark(*partition.Replica)             {}
+func (e *env) Image() *image.Image                        { return e.latest.Load() }
+func (e *env) Connect(leader int32, clientID string) Peer { return e.connect(leader, clientID) }
+func (*env) FindDir(image.PartitionID) uuid.UUID          { return uuid.Zero }
+func (*env) CaughtUp(*partition.Replica)                  {}
+func (*env) Truncated(int64)                              {}
+func (*env) SaveHighWatermark(*partition.Replica)         {}
 
 func (e *env) Effective() *config.Effective {
 	return config.NewEffective(e.static, e.Image().Configs(image.ResourceBroker, ""), nil)

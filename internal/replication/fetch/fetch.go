@@ -42,8 +42,8 @@ type Host interface {
 	Append(*partition.Replica, partition.FollowerAppend) (partition.Place, error)
 	// CaughtUp is called when a replica has reached its leader's high watermark.
 	CaughtUp(*partition.Replica)
-	// Truncated is called when a replica has dropped the records from one offset up to its former end.
-	Truncated(r *partition.Replica, from, end int64, uncommitted bool)
+	// Truncated is called when a replica has dropped records from its end.
+	Truncated(records int64)
 	// SaveHighWatermark stores a replica's high watermark before it returns.
 	SaveHighWatermark(*partition.Replica)
 }

@@ -584,7 +584,7 @@ type cut struct {
 // done tells the core how an action ended.
 func (f *fetcher) done(a follower.Action, p *copied, at partition.Place, err error, c cut) {
 	if err == nil && c.end > at.Offset {
-		f.host.Truncated(p.replica, at.Offset, c.end, a.Kind == follower.Truncate && c.lost == 0)
+		f.host.Truncated(c.end - at.Offset)
 	}
 	if c.lost > 0 {
 		f.o.Logger.Warn("committed records are lost after an unclean leader election: "+

@@ -6,10 +6,6 @@ const (
 	keepaliveAfter Ticks = 3 // longer than an idle fetch with the default replica.fetch.wait.max.ms
 	overdueAfter   Ticks = 4
 	silentAfter    Ticks = 8
-
-	quietAfter Ticks = 3 // reached within a second of a cut
-	// handedOverAfter is the silence after which a handover has happened, if one is possible.
-	handedOverAfter = silentAfter + SiteTimeout + 4
 )
 
 // Link tracks the fetches between this broker and one incarnation of another.
@@ -63,7 +59,7 @@ func (l *Link) Step(t Traffic) (keepalive bool) {
 
 // ForgetSilence starts the wait for an early verdict again. Where only Timeout applies, that would take too long.
 func (l *Link) ForgetSilence() {
-	if l.Silence() > 0 {
+	if l.expected && !l.NoEarlyVerdict && l.sinceReceived > 0 {
 		l.sinceReceived = 0
 		l.missed = 0
 	}
@@ -83,26 +79,4 @@ func (l *Link) Contact() isr.Contact {
 		return isr.Overdue
 	}
 	return isr.Silent
-}
-
-// Silence returns the time since the last fetch, or 0 if that can lead to no early verdict.
-func (l *Link) Silence() Ticks {
-	if l.NoEarlyVerdict || !l.expected {
-		return 0
-	}
-	return l.sinceReceived
-}
-
-// IsImpending reports whether the silence of a partition's replicas may soon make its leader hand it over.
-// That takes two of them, or one if the cluster spans sites.
-func IsImpending(replicas []int32, silenceOf func(broker int32) Ticks, sites bool) bool {
-	quiet := 0
-	isRecent := false
-	for _, id := range replicas {
-		if silence := silenceOf(id); silence >= quietAfter {
-			quiet++
-			isRecent = isRecent || silence < handedOverAfter
-		}
-	}
-	return isRecent && (quiet > 1 || sites)
 }

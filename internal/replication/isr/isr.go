@@ -376,28 +376,6 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// IsReplicated reports whether every follower in the maximal ISR has the records below end. Unlike the high
-// watermark, it ignores min.insync.replicas.
-func (l *Leader) IsReplicated(end int64) bool { return l.ReplicatedEnd() >= end }
-
-// ReplicatedEnd returns the lowest log end among the followers in the maximal ISR, or math.MaxInt64 without any.
-func (l *Leader) ReplicatedEnd() int64 {
-	lowest := int64(math.MaxInt64)
-	for _, id := range l.maximal {
-		if p := l.follower(id); p != nil {
-			lowest = min(lowest, p.end)
-		}
-	}
-	return lowest
-}
-
-// HasStuckFollower reports whether a follower in the maximal ISR is silent, or has lacked records for over maxLag.
-func (l *Leader) HasStuckFollower(now time.Time, maxLag time.Duration, isSilent func(broker int32) bool) bool {
-	return slices.ContainsFunc(l.maximal, func(id int32) bool {
-		return l.follower(id) != nil && (l.outOfSync(id, now, maxLag) || isSilent(id))
-	})
-}
-
 // Holders lists the in-sync followers whose logs reach to offset, the furthest
 // first: those that a consumer at offset may read from (KIP-392).
 func (l *Leader) Holders(offset int64) []int32 {

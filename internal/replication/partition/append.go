@@ -10,7 +10,7 @@ import (
 // Acks is how many replicas must have a record before its producer is answered.
 type Acks int16
 
-// The values of acks.
+// The values of acks. AcksLeader has Apache Kafka's meaning here: by default, package api passes AcksAll in its place.
 const (
 	AcksNone   Acks = 0
 	AcksLeader Acks = 1
@@ -41,14 +41,17 @@ type AppendRequest struct {
 	InEpoch *int32
 	// Client names the producer if its batch has to wait for memory to be decompressed.
 	Client string
+	// Commits, if set, gets the wait for the batch's commit. Unlike with a later WaitCommitted, the leader cannot
+	// change in between.
+	Commits *CommitGroup
 }
 
 // Appended is what AppendAsLeader did.
 type Appended struct {
 	storage.Appended
 	LeaderEpoch int32
-	// Held means that the response to acks=1 must wait; see CommitGroup.Add.
-	Held bool
+	// Commit is the wait that AppendRequest.Commits asks for, or nil if there is nothing to wait for.
+	Commit *Commit
 }
 
 // AppendAsLeader validates the batch by the topic's rules and appends it.
@@ -105,7 +108,8 @@ func (r *Replica) append(q AppendRequest, checked batch.Checked) (Appended, erro
 	}
 	a, err := r.Log().Append(checked.Batch, storage.Append{
 		LeaderEpoch: s.LeaderEpoch, Origin: q.Origin, Assign: true, Guard: q.Guard, TxnVersion: q.TxnVersion, Unverified: q.Unverified,
-		AfterGap: q.AfterGap, DeferExtent: q.Quiet, DeferSync: true,
+		AfterGap: q.AfterGap, DeferExtent: q.Quiet,
+		DeferSync: q.Acks != AcksLeader, // that response waits for no commit, which would cover the sync
 	})
 	if err == nil && a.Duplicate {
 		err = r.admit(Write{ProducerID: checked.Batch.ProducerID(), Duplicate: true, Original: a.LastOffset})
@@ -125,8 +129,8 @@ func (r *Replica) append(q AppendRequest, checked batch.Checked) (Appended, erro
 		r.Tell()
 	}
 	out := Appended{Appended: a, LeaderEpoch: s.LeaderEpoch}
-	if q.Acks == AcksLeader {
-		out.Held = !r.tryAcknowledge(a.LastOffset + 1)
+	if q.Commits != nil && a.FirstOffset <= a.LastOffset {
+		out.Commit = r.addWait(q.Commits, out)
 	}
 	return out, nil
 }

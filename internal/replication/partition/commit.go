@@ -12,7 +12,7 @@ type CommitGroup struct {
 	done      chan struct{} // nil until the first commit is added
 }
 
-// Seal returns a channel that is closed when all commits have an outcome, or nil if there are none. Call it once, after the last Add.
+// Seal returns a channel that is closed when all commits have an outcome, or nil if there are none. Call it once, after the last append.
 func (g *CommitGroup) Seal() <-chan struct{} {
 	if g.done != nil {
 		g.countDown()
@@ -26,41 +26,31 @@ func (g *CommitGroup) countDown() {
 	}
 }
 
-// Add is like Replica.WaitCommitted, but the commit shares the group's channel.
-// With a.Held it waits only until acks=1 may be acknowledged.
-func (g *CommitGroup) Add(r *Replica, a Appended) (*Commit, error) {
+// addWait returns nil if the records of a are committed already. The caller holds role, and leads in a's epoch.
+func (r *Replica) addWait(g *CommitGroup, a Appended) *Commit {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	l := r.mu.leader
-	if s := r.status.Load(); l == nil || s.LeaderEpoch != a.LeaderEpoch {
-		return nil, r.notLeader(s)
-	}
-	queue := &r.mu.waits
-	switch {
-	case a.Held:
-		acknowledged := r.tryAcknowledgeLocked(a.LastOffset + 1)
-		if acknowledged {
-			return nil, nil
-		}
-		queue = &r.mu.held
-	case l.HighWatermark() > a.LastOffset:
-		if !l.Enough() {
-			return nil, r.notEnoughLocked(true)
-		}
-		return nil, nil
+	isPassed := r.mu.leader.HighWatermark() > a.LastOffset
+	if isPassed && r.mu.leader.Enough() {
+		return nil
 	}
 	if g.done == nil {
 		g.done = make(chan struct{})
 	}
 	g.undecided.Add(1)
-	c := &Commit{until: a.LastOffset + 1, group: g}
-	heap.Push(queue, c)
-	return c, nil
+	c := &Commit{until: a.LastOffset + 1, epoch: a.LeaderEpoch, group: g}
+	if isPassed {
+		c.decide(r.notEnoughLocked(true))
+	} else {
+		heap.Push(&r.mu.waits, c)
+	}
+	return c
 }
 
-// Commit is the wait of one append: for the high watermark with acks=all, or as acks.go says with acks=1.
+// Commit is the wait of one append for the high watermark.
 type Commit struct {
 	until   int64 // the offset after its records
+	epoch   int32 // the leader epoch of the append
 	index   int
 	group   *CommitGroup
 	decided atomic.Bool
@@ -86,9 +76,18 @@ func (c *Commit) Err() error { return c.err }
 // WaitCommitted returns nil when the records of a are committed already, else
 // what to wait for. The caller gives up with Forget.
 func (r *Replica) WaitCommitted(a Appended) (*Commit, error) {
+	r.role.RLock()
+	defer r.role.RUnlock()
+	if err := r.leadsIn(a.LeaderEpoch); err != nil {
+		return nil, err
+	}
 	g := new(CommitGroup)
 	defer g.Seal()
-	return g.Add(r, a)
+	c := r.addWait(g, a)
+	if c != nil && c.Decided() {
+		return nil, c.Err()
+	}
+	return c, nil
 }
 
 // Forget ends a wait early (the producer's timeout has passed).
@@ -96,7 +95,7 @@ func (r *Replica) Forget(c *Commit) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.mu.waits.remove(c)
-	r.mu.held.remove(c)
+	r.mu.former.remove(c)
 }
 
 // commitQueue is a heap by offset.
@@ -132,4 +131,11 @@ func (q *commitQueue) remove(c *Commit) {
 	if c.index >= 0 && c.index < len(*q) && (*q)[c.index] == c {
 		heap.Remove(q, c.index)
 	}
+}
+
+func (q *commitQueue) failAll(err error) {
+	for _, c := range *q {
+		c.decide(err)
+	}
+	*q = nil
 }

@@ -78,7 +78,6 @@ func (r *Replica) following(leaderEpoch int32, f func(*storage.Log) error) (at P
 // The caller must not fetch while the log reports AwaitsFlush; see SyncAll.
 func (r *Replica) AppendAsFollower(q FollowerAppend) (Place, error) {
 	return r.following(q.LeaderEpoch, func(log *storage.Log) error {
-		r.tail.Store(nil)
 		r.leaderStart.Store(q.LogStart)
 		r.leaderCommitted.Store(q.HighWatermark)
 		if err := r.followDeletedTransactions(log, q); err != nil {
@@ -241,7 +240,6 @@ func (r *Replica) truncate(log *storage.Log, to, leaderStart int64) error {
 // cut runs a truncation.
 func (r *Replica) cut(leaderEpoch int32, f func(*storage.Log) error) (at Place, lost int64, err error) {
 	at, err = r.following(leaderEpoch, func(log *storage.Log) error {
-		r.tail.Store(nil)
 		hw := log.HighWatermark()
 		if err := f(log); err != nil {
 			return err

@@ -203,7 +203,7 @@ func (r *Replica) Fetched(f isr.Fetch) bool {
 	l := r.mu.leader
 	if l == nil {
 		r.mu.Unlock()
-		return r.ServesTail(f.Follower, f.LeaderEpoch)
+		return false
 	}
 	moved, ok := l.Fetched(f)
 	if moved {

@@ -13,7 +13,7 @@
 //   - offsets.go: offsets by time and by leader epoch, and deletion of records.
 //
 // A Gate can refuse writes: gate.go. Appends share their fsyncs: sync.go.
-// A former leader serves its successor: transfer.go. Writes with acks=1 can be held: acks.go.
+// The writes that still wait at a planned change of leader get their result later: stepdown.go.
 //
 // A Replica has no goroutine and no timer. Who waits for something to change
 // registers a Watcher.
@@ -33,7 +33,6 @@ package partition
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -62,7 +61,6 @@ type Options struct {
 	Clock   clock.Clock
 	Buffers *batch.Pool // shared by all replicas
 	Syncer  *Syncer     // shared too; nil makes one for this replica
-	Permit  Permit      // nil: a leader always acknowledges acks=1 alone
 	// Failed is told of errors of the log's disk or data, with no lock held.
 	Failed func(r *Replica, err error)
 	// Due is told that an ISR change may be due now, with no lock held; nil: nobody.
@@ -104,7 +102,6 @@ type Replica struct {
 	clock   clock.Clock
 	buffers *batch.Pool
 	syncer  *Syncer
-	permit  Permit
 	stats   Stats
 	failed  func(*Replica, error)
 	due     func(*Replica)
@@ -123,12 +120,6 @@ type Replica struct {
 	leaderStart atomic.Int64
 	// leaderCommitted is the high watermark in the last response of any leader, or -1.
 	leaderCommitted atomic.Int64
-	// ackedEnd is the offset after the last record that this process has acknowledged with acks=1.
-	ackedEnd atomic.Int64
-	// replicatedEnd is the last result of isr.Leader.ReplicatedEnd.
-	replicatedEnd atomic.Int64
-	// tail is nil unless a successor has yet to fetch such records.
-	tail atomic.Pointer[tail]
 	// syncRequests counts the requests that the Syncer has yet to serve.
 	syncRequests atomic.Int64
 
@@ -142,17 +133,13 @@ type Replica struct {
 
 	mu struct {
 		sync.Mutex
-		// Invariant: without a leader, waits and held are empty, so that no write is acknowledged by a follower.
+		// Invariant: without a leader, waits is empty, so that only a leader's high watermark acknowledges a write.
 		leader *isr.Leader // nil unless this replica leads
 		waits  commitQueue
+		former commitQueue // see StepDown
 
 		txnGaps map[int64]int64 // see NoteTransactionGap
 		listed  bool            // see Options.Unsettled
-
-		held         commitQueue // see Appended.Held
-		awaitsPermit bool        // Permit.Notify has yet to call back
-
-		stallEnded chan struct{} // see CheckStall; nil while no write waits for it
 	}
 	watch struct {
 		sync.Mutex
@@ -196,7 +183,7 @@ func New(o Options) *Replica {
 	r := &Replica{
 		topic: o.Topic, topicID: o.TopicID, id: o.ID, self: o.Self,
 		clock: o.Clock, buffers: o.Buffers, failed: o.Failed, due: o.Due, truncating: o.Truncating, allowRefetch: o.AllowRefetch,
-		inISR: o.InISR, unsettled: o.Unsettled, syncer: o.Syncer, marked: o.Marked, permit: o.Permit,
+		inISR: o.InISR, unsettled: o.Unsettled, syncer: o.Syncer, marked: o.Marked,
 		waited: o.Waited,
 	}
 	if r.syncer == nil {
@@ -254,7 +241,6 @@ func (r *Replica) Lead(a isr.Assignment, now time.Time) {
 	if a.LeaderEpoch < was.LeaderEpoch || (a.LeaderEpoch == was.LeaderEpoch && a.PartitionEpoch <= was.PartitionEpoch) {
 		return
 	}
-	r.tail.Store(nil)
 	end := r.Log().LogEnd()
 	r.Log().AssignEpoch(a.LeaderEpoch, end)
 	leader := isr.NewLeader(isr.Start{
@@ -265,12 +251,8 @@ func (r *Replica) Lead(a isr.Assignment, now time.Time) {
 	r.mu.leader = leader
 	r.mu.txnGaps = nil
 	r.publishHealthLocked()
-	held := r.mu.held // their records are still in the leader's log
-	r.mu.held = nil
-	r.failWaitsLocked(&NotLeaderError{Topic: r.topic, Partition: r.id, Leader: r.self, LeaderEpoch: a.LeaderEpoch})
-	r.mu.held = held
 	r.status.Store(&Status{Leader: r.self, LeaderEpoch: a.LeaderEpoch, PartitionEpoch: a.PartitionEpoch, Leading: true, EpochStart: end})
-	r.setHighWatermarkLocked(leader.HighWatermark())
+	r.publishLocked() // writes of this replica's previous epoch are still in the log, and go on waiting
 	r.unlockChanged()
 	r.notify(Readable)
 }
@@ -325,7 +307,6 @@ func (r *Replica) Retire(err error) {
 	defer r.role.Unlock()
 	r.mu.Lock()
 	r.mu.leader = nil
-	r.tail.Store(nil)
 	s := *r.status.Load()
 	s.Leading, s.Leader = false, None
 	r.status.Store(&s)
@@ -408,18 +389,14 @@ func (r *Replica) ThrottledFollower() bool { return r.throttledFollower.Load() }
 func (r *Replica) ThrottledLeader() bool { return r.throttledLeader.Load() }
 
 // ThrottledFor tells whether the limit for leaders holds for what a follower gets
-// from this one: it does until commits or a transfer wait for the follower.
+// from this one: it does until commits wait for the follower.
 func (r *Replica) ThrottledFor(follower int32) bool {
 	if !r.throttledLeader.Load() {
 		return false
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.mu.leader != nil && r.mu.leader.InMaximalISR(follower) {
-		return false
-	}
-	successor, _, pending := r.PendingTail()
-	return !pending || follower != successor
+	return r.mu.leader == nil || !r.mu.leader.InMaximalISR(follower)
 }
 
 // Propose returns the ISR change that is due, or nil. Its outcome goes to
@@ -555,11 +532,7 @@ func (r *Replica) setHighWatermarkLocked(hw int64) {
 }
 
 func (r *Replica) failWaitsLocked(err error) {
-	for _, w := range slices.Concat(r.mu.waits, r.mu.held) {
-		w.decide(err)
-	}
-	r.mu.waits, r.mu.held = nil, nil
-	r.releaseStalledLocked()
+	r.mu.waits.failAll(err)
 }
 
 func (r *Replica) notEnoughLocked(after bool) error {

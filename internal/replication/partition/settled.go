@@ -20,12 +20,8 @@ func (r *Replica) Relist() {
 // unlockChanged releases mu after the leader's state may have changed.
 func (r *Replica) unlockChanged() {
 	if r.mu.leader == nil {
-		invariant.Check(len(r.mu.waits)+len(r.mu.held) == 0, "%s: writes wait at a replica that does not lead", r)
-	} else {
-		r.replicatedEnd.Store(r.mu.leader.ReplicatedEnd())
+		invariant.Check(len(r.mu.waits) == 0, "%s: writes wait at a replica that does not lead", r)
 	}
-	r.releaseHeldLocked()
-	r.releaseStalledLocked()
 	if !r.mu.listed && r.unsettled != nil && r.mu.leader != nil && !r.mu.leader.Settled() {
 		r.mu.listed = true
 		r.unsettled(r)

@@ -8,7 +8,7 @@ import (
 )
 
 // With flush.messages=1, an append does not wait for its fsync. A leader leaves that to the Syncer, and holds back the high
-// watermark and the responses to acks=1. A follower calls SyncAll before it fetches again, because a fetch acknowledges its log.
+// watermark. A follower calls SyncAll before it fetches again, because a fetch acknowledges its log.
 
 // maxSyncs limits the fsyncs that run side by side for a log directory or a fetcher. Each occupies a thread.
 const maxSyncs = 32
@@ -107,9 +107,7 @@ func (r *Replica) sync() {
 	}
 }
 
-// applyCommitLimitLocked passes a leader's synced end to the core and to the producers with acks=1. It reports whether the high
-// watermark has moved.
+// applyCommitLimitLocked passes a leader's synced end to the core. It reports whether the high watermark has moved.
 func (r *Replica) applyCommitLimitLocked() bool {
-	r.releaseHeldLocked()
 	return r.mu.leader.SetCommitLimit(r.Log().CommitLimit())
 }

@@ -52,13 +52,13 @@ func (d *slowDisk) newLeader(dir string, inSync ...int32) *env {
 }
 
 // send appends an idempotent producer's batch, whose response must have to wait.
-func (d *slowDisk) send(e *env, acks Acks, sequence int32) *Commit {
+func (d *slowDisk) send(e *env, sequence int32) *Commit {
 	d.Helper()
 	o := batch.NewOptions()
 	o.ProducerID, o.ProducerEpoch, o.BaseSequence = 1, 0, sequence
 	b := batch.NewBuilder(o)
 	b.Append(start.UnixMilli(), nil, []byte("x"), nil)
-	a, err := e.AppendAsLeader(AppendRequest{Records: b.Build(), Version: 9, Acks: acks})
+	a, err := e.AppendAsLeader(AppendRequest{Records: b.Build(), Version: 9, Acks: AcksAll})
 	if err != nil {
 		d.Fatal(err)
 	}
@@ -92,43 +92,55 @@ func (d *slowDisk) wantStarted(want int32) {
 }
 
 func TestAppendsDuringASyncShareTheNext(t *testing.T) {
-	for _, acks := range []Acks{AcksLeader, AcksAll} {
-		onSlowDisk(t, nil, func(d *slowDisk) {
-			e := d.newLeader("/a/t-0", 1)
-			first, retried, second, third := d.send(e, acks, 0), d.send(e, acks, 0), d.send(e, acks, 1), d.send(e, acks, 2)
-			d.wantAcked(false, first, retried)
-			d.finishSync()
-			d.wantAcked(true, first, retried)
-			d.wantAcked(false, second, third)
-			d.finishSync()
-			d.wantAcked(true, second, third)
-			d.wantStarted(2)
-		})
-	}
+	onSlowDisk(t, nil, func(d *slowDisk) {
+		e := d.newLeader("/a/t-0", 1)
+		first, retried, second, third := d.send(e, 0), d.send(e, 0), d.send(e, 1), d.send(e, 2)
+		d.wantAcked(false, first, retried)
+		d.finishSync()
+		d.wantAcked(true, first, retried)
+		d.wantAcked(false, second, third)
+		d.finishSync()
+		d.wantAcked(true, second, third)
+		d.wantStarted(2)
+	})
+}
+
+func TestLeaderThatAcknowledgesAloneSyncsFirst(t *testing.T) {
+	onSlowDisk(t, nil, func(d *slowDisk) {
+		e := d.newLeader("/a/t-0", 1, 2)
+		result := make(chan error, 1)
+		go func() {
+			_, err := e.AppendAsLeader(AppendRequest{Records: oneBatch("a"), Version: 9, Acks: AcksLeader})
+			result <- err
+		}()
+		synctest.Wait()
+		if len(result) > 0 {
+			d.Fatal("the append has returned before its sync")
+		}
+		d.finishSync()
+		if err := <-result; err != nil {
+			d.Fatal(err)
+		}
+	})
 }
 
 func TestFollowerFetchesWhileTheLeaderSyncs(t *testing.T) {
 	onSlowDisk(t, nil, func(d *slowDisk) {
 		e := d.newLeader("/a/t-0", 1, 2)
-		all, alone := d.send(e, AcksAll, 0), d.send(e, AcksLeader, 1)
+		all := d.send(e, 0)
 		if !e.Fetched(isr.Fetch{Follower: 2, LeaderEpoch: 1, BrokerEpoch: -1, Offset: 1, Now: start}) {
 			d.Fatal("the fetch is refused")
 		}
 		d.wantAcked(false, all)
 		d.finishSync()
 		d.wantAcked(true, all)
-		d.finishSync()
-		d.wantAcked(true, alone)
-		if last, found := e.ForgetAcked(0); !found || last != 1 || e.Log().HighWatermark() != 1 {
-			d.Fatalf("acknowledged up to %d with %+v", last, e.Log().Offsets())
-		}
 	})
 }
 
 func TestLeaderResignsDuringAHungSync(t *testing.T) {
 	onSlowDisk(t, nil, func(d *slowDisk) {
 		e := d.newLeader("/a/t-0", 1)
-		commits := []*Commit{d.send(e, AcksAll, 0), d.send(e, AcksLeader, 1)}
+		commits := []*Commit{d.send(e, 0), d.send(e, 1)}
 		e.Follow(2, 2, 1)
 		d.finishSync()
 		for _, c := range commits {
@@ -136,8 +148,8 @@ func TestLeaderResignsDuringAHungSync(t *testing.T) {
 				d.Errorf("got %v", c.Err())
 			}
 		}
-		if _, acked := e.ForgetAcked(0); acked || e.Log().HighWatermark() != 0 {
-			d.Errorf("acknowledged: %t, with %+v", acked, e.Log().Offsets())
+		if e.Log().HighWatermark() != 0 {
+			d.Errorf("committed: %+v", e.Log().Offsets())
 		}
 	})
 }
@@ -145,7 +157,7 @@ func TestLeaderResignsDuringAHungSync(t *testing.T) {
 func TestFailedSyncAcknowledgesNothing(t *testing.T) {
 	onSlowDisk(t, syscall.EIO, func(d *slowDisk) {
 		e := d.newLeader("/a/t-0", 1)
-		commits := []*Commit{d.send(e, AcksAll, 0), d.send(e, AcksLeader, 1)}
+		commits := []*Commit{d.send(e, 0), d.send(e, 1)}
 		d.fs.Set() // a second fsync would succeed, as on Linux
 		d.finishSync()
 		for _, c := range commits {
@@ -162,21 +174,21 @@ func TestFailedSyncAcknowledgesNothing(t *testing.T) {
 func TestSyncsAreLimitedForEachDirectory(t *testing.T) {
 	onSlowDisk(t, nil, func(d *slowDisk) {
 		for i := range maxSyncs + 1 {
-			d.send(d.newLeader(fmt.Sprint("/a/t-", i), 1), AcksAll, 0)
+			d.send(d.newLeader(fmt.Sprint("/a/t-", i), 1), 0)
 		}
 		d.wantStarted(maxSyncs)
 		d.finishSync()
 		d.wantStarted(maxSyncs + 1)
-		d.send(d.newLeader("/b/t-0", 1), AcksAll, 0)
+		d.send(d.newLeader("/b/t-0", 1), 0)
 		d.wantStarted(maxSyncs + 2)
 	})
 }
 
-// A response to acks=1 has no timeout, and no later sync would come.
+// No later sync would come.
 func TestEndOfFlushingReleasesWaitingProducers(t *testing.T) {
 	onSlowDisk(t, nil, func(d *slowDisk) {
 		e := d.newLeader("/a/t-0", 1)
-		commits := []*Commit{d.send(e, AcksAll, 0), d.send(e, AcksLeader, 1)}
+		commits := []*Commit{d.send(e, 0), d.send(e, 1)}
 		cfg := storagetest.Config()
 		cfg.FlushMessages = 1000
 		e.SetConfig(cfg)

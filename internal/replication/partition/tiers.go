@@ -63,7 +63,6 @@ func (r *Replica) Roll(force bool) error {
 // known to be there are treated as in a truncation.
 func (r *Replica) RestartAfter(leaderEpoch int32, h storage.PrefixState) (Place, error) {
 	return r.following(leaderEpoch, func(log *storage.Log) error {
-		r.tail.Store(nil)
 		if h.End <= log.LogEnd() {
 			return nil
 		}

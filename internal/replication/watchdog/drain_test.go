@@ -22,55 +22,46 @@ func (c *cluster) setDrain(broker int32, value *string) {
 	c.replay(&records.ConfigRecord{ResourceType: image.ResourceBroker, Name: image.DrainKey(broker), Value: value})
 }
 
-type backlog struct {
+type overdueCounter struct {
 	Replicas
-	exists bool
 	checks int
 }
 
-func (b *backlog) ReportOverdueWaits() { b.checks++ }
+func (b *overdueCounter) ReportOverdueWaits() { b.checks++ }
 
-func (b *backlog) HasUnreplicatedAcks() bool { return b.exists }
-
-func TestDrainedBrokerLeadsUntilItsAcknowledgedRecordsAreCopied(t *testing.T) {
-	c, acks, heartbeats := newCluster(t), &backlog{exists: true}, 0
+func TestDrainedBrokerAsksAtOnceForOtherLeaders(t *testing.T) {
+	c, heartbeats := newCluster(t), 0
 	w := c.actor.Watchdog
-	w.o.Replicas, w.o.WakeHeartbeat = acks, func() { heartbeats++ }
+	w.o.WakeHeartbeat = func() { heartbeats++ }
 	w.o.DisconnectSlowProducers = func() {}
-	expect := func(holdsAcks, avoidsLeading bool, wantHeartbeats int) {
+	expect := func(avoidsLeading bool, wantHeartbeats int) {
 		t.Helper()
-		w.followDrain(1, w.isDrained())
-		if w.MayHandOver(nil) != holdsAcks || w.AvoidsLeading() != avoidsLeading || heartbeats != wantHeartbeats {
-			t.Fatalf("holds acks=1: %t; avoids leading: %t; %d heartbeats",
-				w.MayHandOver(nil), w.AvoidsLeading(), heartbeats)
+		w.followDrain(1, w.AvoidsLeading())
+		if w.AvoidsLeading() != avoidsLeading || heartbeats != wantHeartbeats {
+			t.Fatalf("avoids leading: %t; %d heartbeats", w.AvoidsLeading(), heartbeats)
 		}
 	}
-	expect(false, false, 0)
+	expect(false, 0)
 	c.setDrain(1, new("manual"))
-	expect(true, false, 0)
-	acks.exists = false
-	expect(true, true, 1)
-	acks.exists = true // a follower has joined an ISR
-	expect(true, false, 1)
-	acks.exists = false
+	expect(true, 1)
+	expect(true, 1)
 	c.setDrain(1, nil)
-	expect(false, false, 1)
+	expect(false, 1)
 	c.setDrain(1, new("manual"))
-	expect(true, true, 2)
+	expect(true, 2)
 }
 
 // The partitions that the broker keeps may have slow producers too, which must get through in the end.
 func TestSlowProducersAreDisconnectedOnlyJustAfterTheHandover(t *testing.T) {
-	c, acks := newCluster(t), &backlog{}
+	c := newCluster(t)
 	c.setDrain(1, new("manual"))
 	w := c.actor.Watchdog
 	var now handover.Ticks
 	var calls []handover.Ticks
-	w.o.Replicas, w.o.WakeHeartbeat = acks, func() {}
+	w.o.WakeHeartbeat = func() {}
 	w.o.DisconnectSlowProducers = func() { calls = append(calls, now) }
 	for now = 1; now < 1000; now++ {
-		acks.exists = now < 101
-		w.followDrain(now, true)
+		w.followDrain(now, now >= 101)
 	}
 	if len(calls) != 11 || calls[0] != 101 || calls[10] != 121 {
 		t.Errorf("called at the ticks %v", calls)
@@ -134,7 +125,7 @@ func TestDrainedNodeResignsIfAnotherCanLeadTheQuorum(t *testing.T) {
 			a.o.ConnectController = func(id int32) Conn { return voterConn{slices.Contains(q.down, id)} }
 			var err error
 			for now := range 2 * resignAgainAfter { // it wins every election
-				err = a.resign(t.Context(), &Health{now: now + 1, drained: a.isDrained()})
+				err = a.resign(t.Context(), &Health{now: now + 1, drained: a.AvoidsLeading()})
 			}
 			a.tasks.Wait(a.o.Clock)
 			if got := q.resignations.Load(); got != c.want || (err != nil) != (c.want == 0 && c.down != nil) {
@@ -147,7 +138,7 @@ func TestDrainedNodeResignsIfAnotherCanLeadTheQuorum(t *testing.T) {
 func TestMeasurementsReachTheReport(t *testing.T) {
 	c := newCluster(t)
 	c.replay(&records.RegisterBrokerRecord{BrokerID: 3})
-	w, replicas := c.actor.Watchdog, &backlog{}
+	w, replicas := c.actor.Watchdog, &overdueCounter{}
 	w.o.Replicas = replicas
 	for now := handover.Ticks(1); now <= 12*windowTicks; now++ {
 		w.measureSlowness(now, c.img, 10*time.Millisecond)

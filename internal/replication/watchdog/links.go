@@ -30,7 +30,6 @@ type link struct {
 	unreachable atomic.Bool // the last keepalive got no response
 
 	contact atomic.Uint32 // an isr.Contact
-	silence atomic.Int64  // in ticks; 0 unless the broker is active
 	due     chan struct{} // a keepalive
 	stop    context.CancelFunc
 
@@ -81,22 +80,6 @@ func (w *Watchdog) hasReturnedSince(h *Health, img *image.Image) bool {
 	return ok && self != h.registration && self.Active() && !w.State().HandedOver()
 }
 
-// MayHandOver reports whether this broker may soon give up a partition, because it is drained or its replicas do not
-// reach it.
-func (w *Watchdog) MayHandOver(replicas []int32) bool {
-	if w.isDrained() {
-		return true
-	}
-	all := *w.links.Load()
-	silenceOf := func(broker int32) handover.Ticks {
-		if l := all[broker]; l != nil {
-			return handover.Ticks(l.silence.Load())
-		}
-		return 0
-	}
-	return handover.IsImpending(replicas, silenceOf, w.Health().sites)
-}
-
 // checkLinks steps the link to every other broker and returns the active ones that are silent. With sites, no leader may
 // remove the last follower of a site, so only a verdict here ends a cut.
 func (w *Watchdog) checkLinks(ctx context.Context, img *image.Image, sites bool) (silent []int32) {
@@ -121,11 +104,6 @@ func (w *Watchdog) checkLinks(ctx context.Context, img *image.Image, sites bool)
 		probe := sites && !watched // only keepalives show whether it is unreachable, so fetches must not replace them
 		if l.step(fetched[b.ID] && !probe, due); l.core.Watched() != watched {
 			w.log(slog.LevelInfo, "watching link for cuts", slog.Int("broker", int(b.ID)))
-		}
-		if b.Active() {
-			l.silence.Store(int64(l.core.Silence()))
-		} else {
-			l.silence.Store(0)
 		}
 		cut := l.core.Contact() == isr.Silent && b.Active()
 		if cut {

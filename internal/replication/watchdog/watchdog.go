@@ -54,7 +54,6 @@ type Replicas interface {
 	HandOver(ids []image.PartitionID) (withdrawn []image.PartitionID)
 	TakeBack(id image.PartitionID)
 	IsHandedOver(id image.PartitionID) bool
-	HasUnreplicatedAcks() bool
 	ReportOverdueWaits()
 }
 

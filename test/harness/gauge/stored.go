@@ -14,15 +14,6 @@ import (
 // CheckStored requires that the log has every acknowledged record, and those of idempotent producers once and in order.
 // All producers must write to one topic. options configure the client that reads it.
 func CheckStored(t *testing.T, limit time.Duration, gauges []*Gauge, options ...kgo.Opt) {
-	checkStored(t, limit, gauges, true, options)
-}
-
-// CheckStoredWithoutFaults is CheckStored after a run in which nothing failed, so records with acks=1 count too.
-func CheckStoredWithoutFaults(t *testing.T, limit time.Duration, gauges []*Gauge, options ...kgo.Opt) {
-	checkStored(t, limit, gauges, false, options)
-}
-
-func checkStored(t *testing.T, limit time.Duration, gauges []*Gauge, hadFaults bool, options []kgo.Opt) {
 	gauges = slices.DeleteFunc(slices.Clone(gauges), func(g *Gauge) bool { return g.Role != Producer })
 	acked := map[*Gauge][]stamp{}
 	for _, g := range gauges {
@@ -42,8 +33,7 @@ func checkStored(t *testing.T, limit time.Duration, gauges []*Gauge, hadFaults b
 		}
 		lost := slices.DeleteFunc(acked[g], func(s stamp) bool { return found[s] })
 		t.Logf("%s: %d of %d acknowledged records are lost", g.Name, len(lost), len(acked[g]))
-		mayLose := hadFaults && g.Library == Sarama // its default is acks=1
-		if len(lost) > 0 && !mayLose {
+		if len(lost) > 0 {
 			t.Errorf("%s: acknowledged records are lost: %v", g.Name, lost)
 		}
 	}

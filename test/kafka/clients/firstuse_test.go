@@ -67,7 +67,7 @@ func (m *meter) produceFirst(t *testing.T, l gauge.Library) {
 	gauges := []*gauge.Gauge{producer}
 	gauge.AwaitProgress(t, gapPatience, gauges)
 	producer.CheckNoErrors(t)
-	gauge.CheckStoredWithoutFaults(t, gapPatience, gauges, kgo.SeedBrokers(m.addrs...))
+	gauge.CheckStored(t, gapPatience, gauges, kgo.SeedBrokers(m.addrs...))
 }
 
 func (m *meter) consumeFirst(t *testing.T, l gauge.Library) {

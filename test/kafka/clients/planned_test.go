@@ -39,7 +39,7 @@ func TestPlannedChangesLoseNothing(t *testing.T) {
 	}
 	t.Log("longest pauses:", producer.TakeGaps())
 	producer.CheckNoErrors(t)
-	gauge.CheckStoredWithoutFaults(t, gapPatience, gauges, kgo.SeedBrokers(m.addrs...))
+	gauge.CheckStored(t, gapPatience, gauges, kgo.SeedBrokers(m.addrs...))
 }
 
 // rotateReplicas gives each partition a preferred leader that depends on the round, and elects it.

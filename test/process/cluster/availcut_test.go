@@ -70,7 +70,7 @@ func notShown(t *testing.T, s *cast) {
 	s.place(t, "shown", [][]int32{{4, 5, 6}})
 	s.must(t, "shown", "a")
 	s.Wires.Cut(4, 6)
-	s.must(t, "shown", "b", acksOne...)
+	s.leaveUncommitted(t, 4, "shown", "b")
 	if at, err := s.latest(t.Context(), 4, "shown"); err != nil || at != 1 {
 		t.Errorf("the latest offset is %d, %v while node 6 lacks a record", at, err)
 	}
@@ -96,7 +96,7 @@ func offsetNotKnown(t *testing.T, s *cast) {
 	// Node 6 lives and is in the ISR, and fetches from nobody.
 	s.Wires.Cut(4, 6)
 	s.Wires.Cut(5, 6)
-	s.must(t, "shown", "d", acksOne...)
+	s.leaveUncommitted(t, 4, "shown", "d")
 	testnode.Until(t, testnode.Patience, "node 5 has the record", func() error {
 		four, err4 := batches(s.Node(4), "shown", 0)
 		five, err5 := batches(s.Node(5), "shown", 0)
@@ -141,7 +141,7 @@ func laggard(t *testing.T, s *cast) {
 	since, before := mark(t, s.Node(4)), s.metric(t, 4, shrinks)
 	s.must(t, "laggard", "held by all")
 	s.Wires.Cut(4, 6)
-	s.must(t, "laggard", "lacking", acksOne...)
+	s.leaveUncommitted(t, 4, "laggard", "lacking")
 	s.until(t, testnode.Patience, "laggard", "the laggard is not in the ISR", func(p kadm.PartitionDetail) bool { return !slices.Contains(p.ISR, 6) })
 	if s.fenced(t)[6] {
 		t.Error("the laggard, which the controllers reach, is fenced")
@@ -206,9 +206,7 @@ func cutOff(t *testing.T, s *cast) {
 	s.place(t, "split", [][]int32{{4, 5, 6}}, "min.insync.replicas=2")
 	s.must(t, "split", "a")
 	isolate(s, 4)
-	if code, err := s.direct(t, 4, "split", "lost one", 1, 1000); err != nil || code != 0 {
-		t.Errorf("acks=1 to the leader that is cut off: %v, %v", kerr.ErrorForCode(code), err)
-	}
+	readAcksOne := sendRecord(t, dial(t, s.Node(4).Addr), "split", "lost one", 1)
 	if code, err := s.direct(t, 4, "split", "lost all", -1, 1000); err != nil || code == 0 {
 		t.Errorf("acks=all to the leader that is cut off: %v, %v", kerr.ErrorForCode(code), err)
 	}
@@ -231,6 +229,9 @@ func cutOff(t *testing.T, s *cast) {
 		t.Errorf("the leader cut off shows up to offset %d", at)
 	}
 	s.Wires.HealAll()
+	if err := readAcksOne(); err == nil {
+		t.Error("the leader that was cut off has acknowledged a write with acks=1")
+	}
 	// Until then node 4 tells clients that it leads with a full ISR.
 	testnode.Until(t, testnode.Patience, "node 4 knows of the new leader", func() error {
 		if four, err := s.told(t.Context(), 4, "split"); err != nil || four.LeaderEpoch < five.LeaderEpoch {

@@ -175,7 +175,7 @@ func fetchSessions(t *testing.T, s *cast) {
 	}
 }
 
-// B5: acks=0 has no answer, and a bad one closes the connection; acks=1 waits for no follower; acks=all for those in sync.
+// B5: acks=0 has no answer, and a bad one closes the connection; acks=1 and acks=all wait for the followers in sync.
 func acks(t *testing.T, s *cast) {
 	s.place(t, "acks", [][]int32{{1, 2, 3}})
 	s.must(t, "acks", "node 1 leads")
@@ -209,11 +209,13 @@ func acks(t *testing.T, s *cast) {
 	pausable := s.brother(t, 1)
 	s.Node(pausable).Pause(t)
 	defer s.Node(pausable).Signal(t, syscall.SIGCONT)
-	if code, err := s.direct(t, 1, "acks", "one", 1, 500); err != nil || code != 0 {
-		t.Errorf("acks=1 with an ISR member that stands still: %v, %v", kerr.ErrorForCode(code), err)
-	}
+	readAcksOne := sendRecord(t, dial(t, s.Node(1).Addr), "acks", "one", 1)
 	if code, err := s.direct(t, 1, "acks", "all", -1, 500); err != nil || code != kerr.RequestTimedOut.Code {
 		t.Errorf("acks=all with an ISR member that stands still: %v, %v", kerr.ErrorForCode(code), err)
+	}
+	s.Node(pausable).Signal(t, syscall.SIGCONT)
+	if err := readAcksOne(); err != nil || !slices.Contains(s.read(t, "acks"), "one") {
+		t.Errorf("acks=1 got %v, or its record is not committed", err)
 	}
 }
 
@@ -230,7 +232,7 @@ func (s *cast) brother(t *testing.T, id int32) int32 {
 	return 0
 }
 
-// B6: below min.insync.replicas acks=all is refused and appends nothing, acks=1 is taken and not shown, and consumers go on
+// B6: below min.insync.replicas acks=all and acks=1 are refused and append nothing, and consumers go on
 // reading what is committed.
 func tooFew(t *testing.T, s *cast) {
 	down := s.brother(t, 1)
@@ -242,19 +244,16 @@ func tooFew(t *testing.T, s *cast) {
 	if !errors.Is(err, kerr.NotEnoughReplicas) {
 		t.Errorf("acks=all with one in sync of two needed: %v", err)
 	}
-	if offset := s.must(t, "few", "hidden", acksOne...); offset != 1 {
-		t.Errorf("acks=1 was given offset %d: the refused record was appended", offset)
+	if err := sendRecord(t, dial(t, s.Node(1).Addr), "few", "refused", 1)(); !errors.Is(err, kerr.NotEnoughReplicas) {
+		t.Errorf("acks=1 with one in sync of two needed: %v", err)
 	}
 	if got := s.read(t, "few"); !slices.Equal(got, []string{"committed"}) {
 		t.Errorf("consumers read %q", got)
 	}
 	s.back(t, down, "few")
-	testnode.Until(t, testnode.Patience, "the record shows", func() error {
-		if got := s.read(t, "few"); !slices.Equal(got, []string{"committed", "hidden"}) {
-			return fmt.Errorf("consumers read %q", got)
-		}
-		return nil
-	})
+	if offset := s.must(t, "few", "next", acksOne...); offset != 1 {
+		t.Errorf("the next record has offset %d: a refused one was appended", offset)
+	}
 }
 
 // read is partition 0 of a topic as far as it is committed.
@@ -309,9 +308,7 @@ func truncates(t *testing.T, s *cast) {
 	}
 	// The first answers the fetches that the followers had under way; they find it when they wake.
 	for _, value := range []string{"under way", "lost"} {
-		if code, err := s.direct(t, 1, "cut", value, 1, 2000); err != nil || code != 0 {
-			t.Errorf("acks=1: %v, %v", kerr.ErrorForCode(code), err)
-		}
+		s.leaveUncommitted(t, 1, "cut", value)
 	}
 	s.Node(1).Kill(t)
 	for _, id := range []int32{2, 3} {

@@ -67,8 +67,6 @@ func TestDrainOfTheActiveController(t *testing.T) {
 		t.Fatalf("after its restart the broker reports %+v, %v", report, err)
 	}
 
-	one.Stop(t) // a kill may lose what its followers lack
-	one.Verify(t)
 	other.Kill(t)
 	awaitAll("the drained broker rejoins the ISRs", func(p kadm.PartitionDetail) bool {
 		return p.Leader > 0 && slices.Contains(p.ISR, n.ID) && !slices.Contains(p.ISR, other.ID)
@@ -81,7 +79,7 @@ func TestDrainOfTheActiveController(t *testing.T) {
 	}
 	awaitAll("the broker has its leaderships back", isWhole)
 	all.end(t)
-	one.settle(t)
+	one.end(t)
 	group.AwaitAcked(t)
 }
 

@@ -15,6 +15,9 @@ import (
 func TestLogWhoseLeaderCommittedInheritedRecordsWins(t *testing.T) {
 	t.Parallel()
 	s := startBrokers(t, testnode.Ours, testnode.Ours, testnode.Ours)
+	alone := kadm.AlterConfig{Name: "weir.acks.one.commit.enable", Value: new("false")}
+	_, err := s.admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{alone})
+	noError(t, err)
 	first, second, third := s.Node(2), s.Node(3), s.Node(4)
 	writeAlone := func(leader int32, value string) {
 		s.until(t, testnode.Patience, "t", "one replica leads alone", func(p kadm.PartitionDetail) bool {

@@ -62,7 +62,7 @@ func listCells() (cells []cell) {
 
 // isForbidden reports whether one occurrence fails the test, whatever the other systems do.
 func (c cell) isForbidden() bool {
-	return c.measure == unaborted || c.measure == missing && c.client.writes() && !c.client.mayLose()
+	return c.measure == unaborted || c.measure == missing && c.client.writes() && c.client.Role != acksZero
 }
 
 func (j judge) compare(d day, ours, theirs []result) (findings []finding) {

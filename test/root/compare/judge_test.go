@@ -17,7 +17,7 @@ func makeRuns(c cell, values ...float64) (runs []result) {
 func TestJudge(t *testing.T) {
 	type runs = []float64
 	acksAll, acksOne := client{gauge.Java, producer}, client{gauge.Sarama, producer}
-	wait, loss, crash := cell{acksAll, longest}, cell{acksOne, missing}, cell{acksAll, breakdowns}
+	wait, loss, crash := cell{acksAll, longest}, cell{client{gauge.Java, consumer}, missing}, cell{acksAll, breakdowns}
 	upToFive := []price{{name: "five", accepts: func(_ day, c cell, r result) bool { return r.values[c] <= 5 }}}
 	blindLoss := cell{client{gauge.KafkaGo, acksZero}, missing}
 	none := runs{0, 0, 0, 0}
@@ -53,6 +53,7 @@ func TestJudge(t *testing.T) {
 		{"a loss within its price", loss, runs{5}, none, upToFive, accepted},
 		{"a loss above its price", loss, runs{6, 6, 6, 6}, none, upToFive, worse},
 		{"any loss with acks=all", cell{acksAll, missing}, runs{0, 1}, runs{9}, upToFive, worse},
+		{"any loss with acks=1", cell{acksOne, missing}, runs{0, 1}, runs{9}, upToFive, worse},
 		{"any aborted record", cell{acksAll, unaborted}, runs{1}, runs{1}, upToFive, worse},
 		{"a crash has no price", crash, runs{1, 0, 1, 0}, none, upToFive, worse},
 		{"a crash that the reference has too", crash, runs{1}, runs{1}, nil, ""},

@@ -33,21 +33,9 @@ type price struct {
 const quickFailover = "A quick failover."
 
 // earlyDetectionPrices is how many of the first prices a user avoids by turning early detection off.
-const earlyDetectionPrices = 5
+const earlyDetectionPrices = 3
 
 var acceptedPrices = []price{
-	{
-		name: "Lost `acks=1` records",
-		harm: "A leader that is cut off from the other nodes loses acknowledged records.",
-		bound: "the first second of the cut; with one or two voters, a cut of over 9 s loses " +
-			"all its records, as on Kafka",
-		benefit: quickFailover,
-		against: []yardstick{apacheKafka},
-		accepts: func(d day, c cell, r result) bool {
-			isLoss := c.measure == missing && c.client.hasAcksOne()
-			return isLoss && d.findFailover(c, cut) > 0 && r.values[cell{c.client, lossSpan}] <= 1
-		},
-	},
 	{
 		name: "Lost `acks=0` records",
 		harm: "In an outage that Kafka would have waited out, such as a hung disk, or a cut or a pause of under 9 s, " +
@@ -61,23 +49,6 @@ var acceptedPrices = []price{
 			kafkaWaits := length > 0 && length < kafkaSessionTimeout || d.findFailover(c, freeze) > 0
 			limit := min(length, kafkaSessionTimeout) + kafkaGoRefresh
 			return isLoss && kafkaWaits && r.values[cell{c.client, lossSpan}] <= limit.Seconds()
-		},
-	},
-	{
-		name: "Slower `acks=1` writes",
-		harm: "Writes wait at a leader that hears neither the active controller nor one of its in-sync followers, " +
-			"as in a cut. After two seconds a write waits without being stored, so its retries make no copies. " +
-			"Writes also wait while two followers stall together.",
-		bound: "with three or more voters, the length of the outage and 2 s more; with fewer, 9 s and 2 s more; " +
-			"for two followers, 5 s",
-		benefit: "With three or more voters, the rest of a cut loses nothing, however long it lasts.",
-		against: []yardstick{apacheKafka},
-		accepts: func(d day, c cell, r result) bool {
-			length := d.findFailover(c, cut)
-			if d.findLayout() == twoNodes {
-				length = min(d[0].length, kafkaSessionTimeout)
-			}
-			return c.measure == longest && c.client.hasAcksOne() && length > 0 && r.values[c] <= length.Seconds()+2
 		},
 	},
 	{
@@ -105,6 +76,19 @@ var acceptedPrices = []price{
 			length := d.findFailover(c, cut, pause, freeze)
 			hasFailover := length > 0 || d[0].action == kill
 			return hasFailover && (isSmallRepeat(c, r) || isFailedLookup(c, r, length))
+		},
+	},
+	{
+		name: "Slower `acks=1` writes",
+		harm: "A write with `acks=1` waits for its commit. It therefore waits while a replica in the ISR is silent, " +
+			"and is repeated if its leader fails meanwhile.",
+		bound:   "the length of the outage and 2 s more; 6 repeats at about 10 records a second",
+		benefit: "No acknowledged record is lost.",
+		against: []yardstick{apacheKafka, lastRelease},
+		accepts: func(d day, c cell, r result) bool {
+			length := d.findOutage()
+			isPause := c.measure == longest && r.values[c] <= length.Seconds()+2
+			return c.client.hasAcksOne() && length > 0 && (isPause || isSmallRepeat(c, r))
 		},
 	},
 	{
@@ -219,6 +203,16 @@ func (d day) growsWithoutController() bool {
 func (c client) mayRepeat() bool {
 	isIdempotent := slices.Contains([]gauge.Library{gauge.Java, gauge.FranzGo, gauge.KafkaPython}, c.Library)
 	return c.Role == consumer || c.writes() && c.Role != transactions && !isIdempotent
+}
+
+// findOutage returns the length of the day's longest outage that can hold up a commit.
+func (d day) findOutage() (length time.Duration) {
+	for _, e := range d {
+		if slices.Contains([]action{cut, pause, freeze, noQuorum}, e.action) {
+			length = max(length, e.length)
+		}
+	}
+	return length
 }
 
 // findFailover returns the length of the day's longest outage of these kinds that makes Weir replace a leader.

@@ -38,11 +38,8 @@ func TestPricesHaveBounds(t *testing.T) {
 		value float64
 		want  bool
 	}{
-		{event{cut, leader, 3 * s}, cell{acksOne, missing}, 1, true},
-		{event{cut, leader, 3 * s}, cell{acksOne, missing}, 1.2, false},
-		{event{cut, leader, s / 2}, cell{acksOne, missing}, 0.2, false},
-		{event{cut, follower, 3 * s}, cell{acksOne, missing}, 0.2, false},
-		{event{pause, leader, 3 * s}, cell{acksOne, missing}, 0.2, false},
+		{event{cut, leader, 3 * s}, cell{acksOne, missing}, 0.2, false},
+		{event{pause, follower, 3 * s}, cell{acksOne, longest}, 5, true},
 		{event{cut, leader, 3 * s}, cell{acksOne, longest}, 5, true},
 		{event{cut, leader, 3 * s}, cell{acksOne, longest}, 6, false},
 		{event{action: move}, cell{acksOne, longest}, 2, false},
@@ -51,9 +48,9 @@ func TestPricesHaveBounds(t *testing.T) {
 		{event{pause, leader, 15 * s}, cell{acksOne, repeats}, 7, false},
 		{event{pause, leader, 15 * s}, cell{client{gauge.Sarama, consumer}, repeats}, 7, false},
 		{event{cut, leader, 45 * s}, cell{acksOne, longest}, 47, true},
-		{event{pause, onlyController, 45 * s}, cell{acksOne, longest}, 11, true},
-		{event{pause, onlyController, 45 * s}, cell{acksOne, longest}, 12, false},
-		{event{pause, onlyController, 45 * s}, cell{acksOne, repeats}, 1, false},
+		{event{pause, onlyController, 45 * s}, cell{acksOne, longest}, 47, true},
+		{event{pause, onlyController, 45 * s}, cell{acksOne, longest}, 48, false},
+		{event{pause, onlyController, 45 * s}, cell{acksOne, repeats}, 7, false},
 		{event{cut, leader, 3 * s}, blindLoss, 9, true},
 		{event{cut, leader, 3 * s}, blindLoss, 10, false},
 		{event{pause, leader, 3 * s}, blindLoss, 9, true},

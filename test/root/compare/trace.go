@@ -42,12 +42,12 @@ func (c client) writes() bool {
 	return slices.Contains([]role{producer, newTopic, newPartition, acksZero, transactions}, c.Role)
 }
 
-// hasAcksOne reports whether the leader alone acknowledges the client's records.
+// hasAcksOne reports whether the client writes with acks=1.
 func (c client) hasAcksOne() bool {
 	return c.Library == gauge.Sarama && c.writes() && c.Role != transactions
 }
 
-// mayLose reports whether the client takes a record for written before all in-sync replicas have it.
+// mayLose reports whether Apache Kafka or the last release can lose the client's records. This tree can only with acks=0.
 func (c client) mayLose() bool { return c.hasAcksOne() || c.Role == acksZero }
 
 type partition struct {

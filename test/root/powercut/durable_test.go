@@ -64,7 +64,7 @@ func (r *rig) newStreams() []*stream {
 	streams := []*stream{r.newTransactionStream(), r.newOffsetStream("transactions")}
 	for i := range 6 {
 		var opts []kgo.Opt
-		if i%2 == 1 && len(r.volumes) == 1 {
+		if i%2 == 1 {
 			opts = append(opts, kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
 		}
 		streams = append(streams, r.newRecordStream(fmt.Sprint("records", i), opts...))

@@ -1,4 +1,4 @@
-package permit
+package cutoff
 
 import (
 	"context"
@@ -27,20 +27,23 @@ func (o outage) confirm(ctx context.Context, timeout time.Duration) (bool, error
 	return o.noQuorum, context.DeadlineExceeded
 }
 
-func (o outage) watch(t *testing.T, isOver *atomic.Bool) *CutOff {
-	options := Options{Term: term, MayBeFenced: !o.hasOptedOut, Confirm: o.confirm, Clock: clock.System{}}
-	c := NewCutOff(options, func() []int32 {
+func (o outage) watch(t *testing.T, isOver *atomic.Bool) *Monitor {
+	listSilent := func() []int32 {
 		if isOver.Load() {
 			return nil
 		}
 		return o.silent
+	}
+	c := New(Options{
+		MayBeFenced: !o.hasOptedOut, ListSilent: listSilent, Confirm: o.confirm, ConfirmTimeout: 600 * time.Millisecond,
+		Clock: clock.System{},
 	})
 	go c.Run(t.Context())
 	return c
 }
 
 // expectSuccessors checks at every tenth of a second.
-func expectSuccessors(t *testing.T, c *CutOff, length time.Duration, want ...int32) {
+func expectSuccessors(t *testing.T, c *Monitor, length time.Duration, want ...int32) {
 	t.Helper()
 	for end := time.Now().Add(length); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 		if got := c.PossibleSuccessors(); !slices.Equal(got, want) {
