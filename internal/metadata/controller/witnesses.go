@@ -100,7 +100,7 @@ func (c *Core) dropWitnessesOfOldMinISR(img *image.Image, recs []records.Version
 }
 
 // isWitnessed reports whether a recovery may pass over the brokers that are down. They get a session timeout to
-// return, because they may hold records that were written with acks=1.
+// return, because they may hold records that a leader has acknowledged alone.
 func (c *Core) isWitnessed(img *image.Image, id image.PartitionID, t tally, nowMs int64) bool {
 	r := c.soft.recoveries[id]
 	if !img.Features().ELR() || len(t.reported) < 2 || t.expected || nowMs-r.sinceMs < c.o.SessionTimeoutMs {

@@ -22,7 +22,7 @@
 // If the first run of a day looks worse on this tree, the day runs four times, on the other system too. A run is bad
 // if it is clearly worse than that system's median. Each bad run of that system excuses one of this tree. The day fails
 // if all four runs remain. While half of them remain, it gets another round of four, and fails after the third.
-// One lost record with acks=all fails it at once.
+// One lost record that was acknowledged fails it at once.
 // prices.go lists the differences that we accept, and -rewrite copies them into the manual.
 // test/out/compare.txt has the table, and the values of every client. WEIR_KEEP=1 keeps the clients' logs.
 //
