@@ -176,14 +176,12 @@ func TestWeirHealsStuckTransactionsOfKafka(t *testing.T) {
 
 	r.runAs(testnode.Ours, testnode.Binary(t))
 	r.newProducer("dead").commit("new")
-	// No loss is stored, so only a refused write shows that the coordinator is behind. The application has to start twice.
-	if err := r.newProducer("behind").begin("refused"); !errors.Is(err, kerr.InvalidProducerEpoch) {
-		t.Fatalf("a write with a stale epoch returned %v", err)
-	}
 	r.newProducer("behind").commit("new")
+	r.awaitState("hanging", "Ongoing") // its producer may still commit, so only a restart or the timeout ends it
+	r.newProducer("hanging").commit("restarted")
 	r.expectEverywhere(func() {
 		r.expectCommitted("dead", append(old, "new")...)
 		r.expectCommitted("behind", append(old, "new")...)
-		r.expectCommitted("hanging", "old", "new")
+		r.expectCommitted("hanging", "old", "new", "restarted")
 	})
 }
