@@ -65,8 +65,8 @@ func (n *node) formatQuorum() error {
 	return metalog.WriteFirstSnapshot(n.disk, logDir, &set, levels, n.wall.Now().UnixMilli())
 }
 
-// mayLoseMetadata reports whether the cluster must survive if the node's metadata log is emptied now. A record may be on
-// only two voters, so the others must have joined.
+// mayLoseMetadata reports whether the cluster must survive if the node's metadata log is emptied now. A record may
+// be on only two voters, so the others must have joined.
 func (n *node) mayLoseMetadata() bool {
 	if n.id > voters {
 		return true

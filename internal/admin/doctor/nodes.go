@@ -15,7 +15,8 @@ func noQuorum(c *Cluster) []Finding {
 	}
 	return []Finding{{
 		Severity: Broken, Title: "the controllers have no leader", Why: why,
-		Cures: []Cure{{What: "start the controllers that are down: more than half of the voters must run; " +
+		Cures: []Cure{{What: "start the controllers that are down: more than half of the voters must run, " +
+			"and all of them while one is new or has lost its disk; " +
 			"if their disks are lost, read docs/operate/recovery.md before formatting any"}, {
 			What: "or, if a majority is permanently lost, stop all nodes and make a survivor the only voter (this shows the plan)",
 			Cost: "metadata that the survivor had not received is lost, and lost voters that return with their old disks " +

@@ -81,7 +81,7 @@ func (h *harness) commit(t *testing.T) {
 	h.propose(leader, 1)
 	h.run(100, 0)
 	if hw := leader.core.HighWatermark(); hw != int64(len(leader.log)) {
-		t.Fatalf("node %d has committed %d of %d records\n%s", leader.id, hw, len(leader.log), tail(h.out.String(), 2000))
+		t.Fatalf("%d of %d records are committed\n%s", hw, len(leader.log), tail(h.out.String(), 2000))
 	}
 }
 
@@ -224,17 +224,99 @@ func TestDeposedLeaderCommitsNothingWithAnEmptiedVoter(t *testing.T) {
 	})
 }
 
+// respond gives the same response to each request that node 1 has sent.
+func (h *harness) respond(body ResponseBody) {
+	sent := h.net
+	h.net = nil
+	for _, p := range sent {
+		h.step(h.nodes[1], Response{From: p.to, ID: p.id, Body: body})
+	}
+}
+
+// newLoneVoter starts only node 1, and tells it the epoch and leader of the others.
+func newLoneVoter(t *testing.T, isDynamic bool, others LeaderAndEpoch) (*harness, *node) {
+	t.Helper()
+	h := newVoters(t, 1, 3, isDynamic)
+	h.start(1)
+	h.respond(VoteResponse{Head: Head{Code: FencedLeaderEpoch, Leader: others}})
+	return h, h.nodes[1]
+}
+
+func (h *harness) isGranted(n *node, q VoteRequest) bool {
+	q.Voter = n.self
+	n.ref++
+	n.pending[n.ref] = packet{from: q.Candidate.ID}
+	h.step(n, Request{From: q.Candidate.ID, Ref: n.ref, Body: q})
+	return h.net[len(h.net)-1].resp.(VoteResponse).Granted
+}
+
 func TestEmptiedVoterDoesNotVoteInAnEpochThatAnotherHasReached(t *testing.T) {
+	h, n := newLoneVoter(t, false, LeaderAndEpoch{ID: None, Epoch: 5})
+	for id := int32(2); id <= 3; id++ {
+		h.isGranted(n, VoteRequest{Epoch: 5, Candidate: Replica{ID: id}, PreVote: true})
+	}
+	if h.isGranted(n, VoteRequest{Epoch: 5, Candidate: Replica{ID: 2}}) {
+		t.Error("it votes in epoch 5, in which it may have voted for node 3")
+	}
+	if !h.isGranted(n, VoteRequest{Epoch: 6, Candidate: Replica{ID: 2}}) {
+		t.Error("it does not vote in epoch 6")
+	}
+}
+
+func TestEmptiedVoterDoesNotTrustADelayedRequest(t *testing.T) {
+	h, n := newLoneVoter(t, false, LeaderAndEpoch{ID: None, Epoch: 5})
+	last := Position{Offset: 9, Epoch: 4}
+	for _, epoch := range []int32{4, 5} {
+		h.isGranted(n, VoteRequest{Epoch: epoch, Candidate: Replica{ID: 3}, Last: last, PreVote: true})
+		got := h.isGranted(n, VoteRequest{Epoch: 5, Candidate: Replica{ID: 2}, Last: last, PreVote: true})
+		if got != (epoch == 5) {
+			t.Errorf("after node 3 has told its log in epoch %d, the pre-vote is granted: %t", epoch, got)
+		}
+	}
+}
+
+func TestNewVoterHearsThoseThatAskIt(t *testing.T) {
 	h := newVoters(t, 1, 3, false)
-	rival := h.nodes[2]
-	rival.state = &QuorumState{Epoch: 5, Leader: None, Voted: rival.self}
-	h.nodes[3].state = &QuorumState{Epoch: 5, Leader: None, Voted: h.nodes[3].self}
-	h.isolate(h.nodes[3])
-	h.cut[[2]int32{1, 3}], h.cut[[2]int32{3, 1}] = false, false
-	h.startEach(h.nodes[1], rival, h.nodes[3])
-	h.awaitLeader(t, 10_000)
-	if id, isLed := h.leaders[5]; isLed {
-		t.Errorf("node %d won epoch 5, in which node 1 may have voted for the other candidate", id)
+	h.start(1)
+	h.isGranted(h.nodes[1], VoteRequest{Candidate: Replica{ID: 2}, PreVote: true})
+	wantAwaited(t, h.nodes[1], 3)
+}
+
+func TestControllerStoresItsStateOnlyAfterTheLog(t *testing.T) {
+	eachCluster(t, 3, func(t *testing.T, h *harness, _ *node, others []*node) {
+		h.wipe(others[0].id)
+		h.add(4, dirOf(4), others[0].static, nil)
+		joiners := []*node{others[0], h.nodes[4]}
+		h.hold = true
+		h.startEach(joiners...)
+		h.run(300, 0)
+		for _, n := range joiners {
+			if len(n.log) == 0 || n.state != nil {
+				t.Errorf("node %d has %d unflushed records, and the state %+v", n.id, len(n.log), n.state)
+			}
+		}
+		h.hold = false
+		for _, n := range joiners {
+			h.flush(n)
+		}
+		h.run(300, 0)
+		for _, n := range joiners {
+			if n.state == nil {
+				t.Errorf("node %d has not joined", n.id)
+			}
+		}
+	})
+}
+
+func TestEmptiedVoterAcknowledgesNothingWhileTheVotersMayYetChange(t *testing.T) {
+	leader := LeaderAndEpoch{ID: 2, Epoch: 5}
+	h, _ := newLoneVoter(t, true, leader)
+	for i, want := range []int32{None, 1} {
+		records := encode([]entryOnDisk{{epoch: 5, kind: 'd'}})
+		h.respond(FetchResponse{Head: Head{Leader: leader}, HighWatermark: 2, Records: records})
+		if got := h.net[0].req.(FetchRequest).Replica.ID; got != want {
+			t.Errorf("with %d of 2 records it fetches as node %d", i+1, got)
+		}
 	}
 }
 
@@ -369,4 +451,22 @@ func TestStandaloneControllerFoundsOnlyAClusterThatDoesNotExist(t *testing.T) {
 	}
 	h.startEach(h.nodes[1], h.nodes[2]) // one server is new too, and one is down
 	h.awaitLeader(t, 50)
+}
+
+func TestEmptiedVoterJoinsOnlyWhenTheCommittedRecordsAreFlushed(t *testing.T) {
+	leader := LeaderAndEpoch{ID: 2, Epoch: 5}
+	h, n := newLoneVoter(t, false, leader)
+	h.hold = true
+	for range 2 { // the first fetch was sent before the other voter had responded
+		h.flush(n)
+		records := encode([]entryOnDisk{{epoch: 5, kind: 'd'}})
+		h.respond(FetchResponse{Head: Head{Leader: leader}, HighWatermark: 2, Records: records})
+	}
+	if n.state != nil {
+		t.Error("it has joined with a record that a power cut would remove")
+	}
+	h.flush(n)
+	if n.state == nil {
+		t.Error("it has not joined")
+	}
 }

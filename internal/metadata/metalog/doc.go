@@ -14,7 +14,7 @@
 //	<dir>/.weir-reserve                            disk space for this log on a full disk
 //	<dir>/__cluster_metadata-0/
 //	    partition.metadata                         topic id 00…01
-//	    quorum-state                               epoch, leader, vote; fsynced before use; absent until a voter has joined
+//	    quorum-state                               epoch, leader, vote; fsynced before use; see package kraft
 //	    00000000000000000000.log .index .timeindex segments, as of any Kafka log
 //	    00000000000000000000.log.damaged           damaged below a snapshot; kept for the operator
 //	    leader-epoch-checkpoint

@@ -107,9 +107,9 @@ func (t *Transport) explainLocked() string {
 		return "a voter's address leads to another node; wait for DNS to catch up, or correct the address"
 	}
 	if awaited := t.log.Awaited(); len(awaited) > 0 {
-		return fmt.Sprintf("this voter is new or has lost its disk, so it waits for the voters %v; start them, or correct "+
-			`their addresses; if one is permanently lost, see "A voter waits for another" in docs/operate/recovery.md`,
-			awaited)
+		return fmt.Sprintf("this voter is new or has lost its disk, so it waits for the voters %v; "+
+			"start them, or correct their addresses; "+
+			`if one is permanently lost, see "A voter waits for another" in docs/operate/recovery.md`, awaited)
 	}
 	set, version := t.log.Voters()
 	if version == 0 && set.Len() == 0 && len(t.o.Endpoints) > 0 && t.log.LogEnd() > 0 {

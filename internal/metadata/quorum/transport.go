@@ -196,8 +196,8 @@ func (t *Transport) exchange(ctx context.Context, c *peer.Client, body kraft.Req
 	return rpc.DecodeResponse(res)
 }
 
-// replacePreVote responds for a voter from before KIP-996, which knows no pre-votes. A joining voter needs to know whether
-// its epoch is later, and a fetch tells that.
+// replacePreVote responds for a voter from before KIP-996, which knows no pre-votes. A joining voter needs to know
+// whether its epoch is later, and a fetch tells that.
 func (t *Transport) replacePreVote(
 	ctx context.Context, c *peer.Client, q kraft.VoteRequest,
 ) (kraft.ResponseBody, []rpc.Node, error) {

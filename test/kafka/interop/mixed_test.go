@@ -43,6 +43,25 @@ func TestMixedQuorum(t *testing.T) {
 	followed(t, c)
 }
 
+// An emptied voter hears Apache Kafka's voters, copies the log from their leader, and then counts toward the majority.
+func TestEmptiedVoterRejoinsKafkaVoters(t *testing.T) {
+	t.Parallel()
+	testnode.Oracle(t)
+	kafka := testnode.Member{System: testnode.Apache, Roles: testnode.ControllerOnly}
+	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: []testnode.Member{kafka, kafka, {}}})
+	c.Start(t)
+	everyBrokerCreates(t, c, "before")
+	emptied := c.Node(3)
+	emptied.Stop(t)
+	leader := c.Node(c.WaitLeader(t, testnode.Patience, emptied.ID).Leader)
+	emptied.Wipe(t)
+	emptied.Start(t)
+	followed(t, c)
+	leader.Kill(t)
+	c.WaitLeader(t, testnode.Patience, leader.ID)
+	everyBrokerCreates(t, c, "after")
+}
+
 // Brokers of both systems live under controllers of either.
 func TestMixedRoles(t *testing.T) {
 	t.Parallel()

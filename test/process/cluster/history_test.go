@@ -10,8 +10,8 @@ import (
 	"weir/test/harness/testnode"
 )
 
-// Two newly formatted voters elect a leader with an empty stand-in for the third. When that returns with the data, it stops;
-// the documented way back keeps its topic.
+// Two newly formatted voters elect a leader with an empty stand-in for the third. When that returns with the data,
+// it stops; the documented way back keeps its topic.
 func TestSurvivorOfAnotherHistoryStops(t *testing.T) {
 	t.Parallel()
 	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{})})
