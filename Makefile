@@ -108,7 +108,7 @@ CONCURRENT = $$(grep -rlE --include='*.go' '^\s*go \w|\.(Go|AfterFunc)\(' ./cmd 
 # The ZooKeeper client library races with itself when a new session sets a watch, so its own code is not checked.
 RACE := -race '-gcflags=github.com/go-zookeeper/zk=-race=false -dwarf=false'
 # These tests repeat one scenario for each bit, write or tick of the clock. `make test` runs them without the detector.
-SWEEPS := PowerCut|FlippedB|CrashAtEvery|NodeOfAnotherHistory|EmptyVoters|WaitForAllVoters|ManyAppends|Restarted.*Clock
+SWEEPS := PowerCut|FlippedB|CrashAtEvery|NodeOfAnotherHistory|EmptyVoters|ManyAppends|Restarted.*Clock
 SWEEPS := $(SWEEPS)|EqualsFullRecovery|ResumeIsRecovery|ResumeTornTail|LongSearch|HolesStopOnly|LargeFencing
 race:
 	CGO_ENABLED=1 WEIR_SEEDS=5 $(CACHED_TEST) -p $(JOBS) -short $(RACE) -skip '^TestLargeRecord|$(SWEEPS)' $(CONCURRENT)
