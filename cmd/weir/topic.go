@@ -130,7 +130,7 @@ func createTopicCommand() *cobra.Command {
 	var n topic.New
 	cmd := &cobra.Command{
 		Use: "create NAME...", Short: "Create topics", Long: "Creates topics. " + unitsHelp,
-		Example: "  weir topic create orders -p 6 -r 3 -c min.insync.replicas=2 -c retention.ms=7d",
+		Example: "  weir topic create orders -p 6 -r 3 -c retention.ms=7d",
 		Args: cobra.MatchAll(arguments(1, -1), func(cmd *cobra.Command, _ []string) error {
 			given := cmd.Flags().Changed
 			if given("partitions") && n.Partitions < 1 || (given("replicas") || given("replication-factor")) && n.Replicas < 1 {
@@ -141,7 +141,7 @@ func createTopicCommand() *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.Int32VarP(&n.Partitions, "partitions", "p", 0, "the `number` of partitions (default: the brokers' num.partitions)")
-	f.Int16VarP(&n.Replicas, "replicas", "r", 0, "the `number` of replicas of each partition (default: the brokers' default.replication.factor)")
+	f.Int16VarP(&n.Replicas, "replicas", "r", 0, "the `number` of replicas of each partition (default: default.replication.factor if it is set, or up to 3)")
 	f.Var(f.Lookup("replicas").Value, "replication-factor", "Apache Kafka's name for --replicas")
 	f.Lookup("replication-factor").Hidden = true
 	f.StringArrayVarP(&n.Settings, "config", "c", nil, "a setting, as `key=value`; may be repeated")

@@ -115,7 +115,7 @@ func (c *Cluster) describeExposure(l DrainLag, rule racks.Rule) (clauses []strin
 	var waiting, exposed int
 	for _, p := range l.Behind {
 		t := c.Topic(p.Topic)
-		refuses := func(isr []int32) bool { return len(isr) < t.Need(p) || !rule.Accepts(isr) }
+		refuses := func(isr []int32) bool { return len(isr) < c.Need(*t, p) || !rule.Accepts(isr) }
 		refusesWithout := func(id int32) bool { return refuses(listWithout(p.InSync, id)) }
 		if refuses(p.InSync) {
 			waiting++

@@ -27,7 +27,7 @@ func (c *Cluster) IsDrained(broker int32) bool {
 
 // CanSpare reports whether a replica is out of sync only because its broker is drained, and the ISR can spare it.
 func (c *Cluster) CanSpare(t Topic, p Partition, broker int32) bool {
-	if slices.Contains(p.InSync, broker) || len(p.InSync) < max(t.Need(p), fewestCopies) || !c.IsDrained(broker) {
+	if slices.Contains(p.InSync, broker) || len(p.InSync) < max(c.Need(t, p), fewestCopies) || !c.IsDrained(broker) {
 		return false
 	}
 	role := c.Role(p, broker)
@@ -157,7 +157,7 @@ func (c *Cluster) findKeepReason(t Topic, p Partition, broker int32, rule racks.
 	}
 	findNeed := func(id int32) KeepReason {
 		switch {
-		case len(staying) < t.Need(p):
+		case len(staying) < c.Need(t, p):
 			return NeededForMinISR
 		case len(staying) < fewestCopies:
 			return NeededAsSecond

@@ -15,9 +15,18 @@ const (
 	Leaderless
 )
 
-// Need returns how many of p's replicas must be in sync for acks=all. Replicas that a reassignment adds count, as they do for
+// Need returns how many of p's replicas must be in sync for acks=all. Those that are still joining do not count, as for
 // the partition's leader (isr.Leader.Need).
-func (t Topic) Need(p Partition) int { return min(t.MinInSync, len(p.Replicas)) }
+func (c *Cluster) Need(t Topic, p Partition) int {
+	move, _ := c.Reassignment(p)
+	counted := len(p.Replicas)
+	for _, id := range move.Adding {
+		if slices.Contains(p.Replicas, id) && !slices.Contains(p.InSync, id) && !slices.Contains(p.Eligible, id) {
+			counted--
+		}
+	}
+	return min(t.MinInSync, counted)
+}
 
 // Health returns the state of a partition of t according to the metadata. It is never LeaderSilent.
 // A drained replica that the ISR can spare is not missing.
@@ -29,7 +38,7 @@ func (c *Cluster) Health(t Topic, p Partition) Health {
 	switch {
 	case p.Leader < 0:
 		return Leaderless
-	case len(p.InSync) < t.Need(p):
+	case len(p.InSync) < c.Need(t, p):
 		return BelowMinISR
 	case slices.ContainsFunc(p.Replicas, lacks):
 		return UnderReplicated

@@ -17,7 +17,7 @@ func TestHealth(t *testing.T) {
 		{"two behind", 2, 1, []int32{1}, nil, 0, BelowMinISR, BelowMinISR},
 		{"unknown minimum", 0, 1, []int32{1}, nil, 0, UnderReplicated, UnderReplicated},
 		{"grows from two", 2, 1, []int32{1, 2}, []int32{3}, 0, Reassigning, Reassigning},
-		{"grows from one", 2, 1, []int32{1}, []int32{2, 3}, 0, BelowMinISR, BelowMinISR},
+		{"grows from one", 2, 1, []int32{1}, []int32{2, 3}, 0, Reassigning, Reassigning},
 		{"silent follower", 2, 1, []int32{1, 2, 3}, nil, 3, Healthy, UnderReplicated},
 		{"silent leader", 2, 1, []int32{1, 2, 3}, nil, 1, Healthy, LeaderSilent},
 		{"no leader", 2, -1, nil, nil, 0, Leaderless, Leaderless},

@@ -28,7 +28,7 @@ func txnTopic(s *config.Static) InternalTopic {
 		Replicas: int16(s.FixedOr("transaction.state.log.replication.factor", 0)),
 		Configs: map[string]string{
 			"cleanup.policy": "compact", "compression.type": "uncompressed", "unclean.leader.election.enable": "false",
-			"min.insync.replicas": strconv.Itoa(int(s.Int("transaction.state.log.min.isr"))),
+			"min.insync.replicas": s.MinISRToStore("transaction.state.log.min.isr"),
 			"segment.bytes":       strconv.Itoa(int(s.Int("transaction.state.log.segment.bytes"))),
 		},
 	}
@@ -41,7 +41,7 @@ func ShareStateTopic(s *config.Static) InternalTopic {
 		Replicas: int16(s.FixedOr("share.coordinator.state.topic.replication.factor", 0)),
 		Configs: map[string]string{
 			"cleanup.policy": "delete", "compression.type": "producer", "retention.ms": "-1",
-			"min.insync.replicas": strconv.Itoa(int(s.Int("share.coordinator.state.topic.min.isr"))),
+			"min.insync.replicas": s.MinISRToStore("share.coordinator.state.topic.min.isr"),
 			"segment.bytes":       strconv.Itoa(int(s.Int("share.coordinator.state.topic.segment.bytes"))),
 		},
 	}

@@ -1,11 +1,18 @@
 package config
 
+import (
+	"strconv"
+
+	"weir/internal/base/meaning"
+)
+
 // KeyFastDetection turns early verdicts on failures on or off.
 const KeyFastDetection = "weir.fast.failure.detection.enable"
 
 const (
 	keyFetchers = "num.replica.fetchers"
 	keyCleaners = "log.cleaner.threads"
+	keyMinISR   = "min.insync.replicas"
 )
 
 // automaticKeys are the keys whose value Weir chooses unless the operator sets it, even to its default. Add none: files copied
@@ -17,6 +24,7 @@ var automaticKeys = []string{
 	keyCleaners, "log.cleaner.dedupe.buffer.size", "log.cleaner.io.buffer.size",
 	"offsets.topic.replication.factor", "transaction.state.log.replication.factor", "share.coordinator.state.topic.replication.factor",
 	"num.partitions", "default.replication.factor",
+	keyMinISR, "transaction.state.log.min.isr", "share.coordinator.state.topic.min.isr",
 }
 
 func resolveAutomatic(set func(key string) (string, bool)) map[string]bool {
@@ -46,6 +54,14 @@ func (r resolved) FixedOr(key string, automatic int32) int32 {
 		return automatic
 	}
 	return r.Int(key)
+}
+
+// MinISRToStore returns the min.insync.replicas that a key of the file gives a new cluster or a new internal topic.
+func (s *Static) MinISRToStore(key string) string {
+	if s.Automatic(key) {
+		return meaning.BuiltInMinISR
+	}
+	return strconv.Itoa(int(s.Int(key)))
 }
 
 // FastDetection reports whether a failure may be detected before the timeout in key expires.

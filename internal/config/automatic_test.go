@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// The manual's twenty keys are released, and the list is closed. A new automatic feature needs a weir.* key of its own.
+// The manual's list of these keys is closed. A new automatic feature needs a weir.* key of its own.
 func TestNoFurtherKeyIsAutomatic(t *testing.T) {
 	var documented []string
 	for _, d := range unwrittenDefaults() {
@@ -13,8 +13,8 @@ func TestNoFurtherKeyIsAutomatic(t *testing.T) {
 	}
 	// Package login reads these for each listener.
 	perListener := []string{"sasl.oauthbearer.allow.unverified.issuer", "sasl.oauthbearer.allow.unverified.audience"}
-	if got := slices.Concat(automaticKeys, perListener); len(got) != 20 || !slices.Equal(got, documented) {
-		t.Errorf("the presence of %d keys is a setting, want 20:\n%v\nthe manual lists:\n%v", len(got), got, documented)
+	if got := slices.Concat(automaticKeys, perListener); len(got) != 23 || !slices.Equal(got, documented) {
+		t.Errorf("the presence of %d keys is a setting, want 23:\n%v\nthe manual lists:\n%v", len(got), got, documented)
 	}
 	defer func() {
 		if recover() == nil {

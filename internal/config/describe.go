@@ -3,6 +3,8 @@ package config
 import (
 	"maps"
 	"slices"
+
+	"weir/internal/base/meaning"
 )
 
 // Where a value comes from: the numbers of DescribeConfigs' config_source.
@@ -47,6 +49,15 @@ func (e *Effective) DescribeTopic(overrides map[string]string) []Entry {
 			continue
 		}
 		entry := Entry{Name: k.Name, Type: int8(k.Type), Doc: k.Doc}
+		if k.Name == keyMinISR && raw == meaning.LoweredMinISR {
+			// It counts as inherited, so that no tool copies it to another topic, or tries to remove it.
+			entry.Synonyms = []Synonym{
+				{Name: k.Name, Value: canonical(k, raw), Source: SourceClusterDefault},
+				{Name: k.Name, Value: k.Default, Source: SourceDefault},
+			}
+			out = append(out, entry.finish(canonical(k, raw)))
+			continue
+		}
 		if set {
 			entry.Synonyms = append(entry.Synonyms, Synonym{Name: k.Name, Value: canonical(k, raw), Source: SourceTopic})
 		} else {
@@ -123,7 +134,10 @@ func (e *Effective) DescribeClusterDefault() []Entry {
 		if k, _, ok := BaseKey(name); ok {
 			value = canonical(k, raw)
 		}
-		entry.Synonyms = slices.DeleteFunc(entry.Synonyms, func(s Synonym) bool { return s.Source != SourceClusterDefault })
+		isBuiltIn := name == keyMinISR && raw == meaning.BuiltInMinISR
+		entry.Synonyms = slices.DeleteFunc(entry.Synonyms, func(s Synonym) bool {
+			return s.Source != SourceClusterDefault && (!isBuiltIn || s.Source != SourceDefault)
+		})
 		out = append(out, entry.finish(value))
 	}
 	return out
@@ -179,6 +193,9 @@ func (e *Effective) brokerSynonyms(name string) []Synonym {
 		for _, n := range names {
 			if v, ok := lookup(n); ok {
 				s := Synonym{Name: n, Value: &v, Source: source}
+				if n == keyMinISR && v == meaning.BuiltInMinISR {
+					s.Value = canonical(k, v)
+				}
 				if hidden {
 					s.Value = nil
 				}
@@ -195,12 +212,21 @@ func (e *Effective) brokerSynonyms(name string) []Synonym {
 		}
 		return "", false
 	})
+	if name == keyMinISR && e.clusterDefault[name] == meaning.BuiltInMinISR {
+		out[len(out)-1].Value = canonical(k, meaning.BuiltInMinISR) // the default; see IsBuiltInMinISR
+	}
 	for i, s := range out {
 		if s.Name == name {
 			return out[i:]
 		}
 	}
 	return nil
+}
+
+// IsBuiltInMinISR reports whether a synonym shows that nobody has chosen the cluster's min.insync.replicas. Only then is
+// its default 2.
+func IsBuiltInMinISR(s Synonym) bool {
+	return s.Name == keyMinISR && s.Source == SourceDefault && s.Value != nil && *s.Value == "2"
 }
 
 // canonical rewrites a value as Kafka returns it; one that does not parse is returned as stored.

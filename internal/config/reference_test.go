@@ -71,6 +71,8 @@ func unwrittenDefaults() []unwrittenDefault {
 		exactly = "The topic is created with exactly this factor, so it cannot be created while there are fewer brokers."
 		decides = "The active controller's value applies to topics that this broker creates automatically."
 		own     = "This broker's value applies to them."
+		falls   = "which falls to 1 while a topic has fewer than three replicas."
+		keeps   = "The topic keeps this value."
 		warns   = "A listener for signed OAuth tokens that expects no value for this claim starts with a warning."
 		refuses = "With ~false~, such a listener stops the start."
 	)
@@ -101,7 +103,15 @@ func unwrittenDefaults() []unwrittenDefault {
 		{"transaction.state.log.replication.factor", grows, exactly},
 		{"share.coordinator.state.topic.replication.factor", grows, exactly},
 		{"num.partitions", decides, own},
-		{"default.replication.factor", decides + " A mirror gets as many replicas as its source has.", own + " It applies to mirrors too."},
+		{
+			"default.replication.factor",
+			"A topic gets [three replicas](../start/concepts.md#the-defaults), or one on each broker if there are " +
+				"fewer. " + decides + " A mirror gets as many replicas as its source has, unless that has only one.",
+			"A topic gets exactly this many. This broker's value applies to its automatic topics and to mirrors.",
+		},
+		{"min.insync.replicas", "A new cluster stores 2, " + falls, "A new cluster stores this value for all topics."},
+		{"transaction.state.log.min.isr", "The topic gets 2, " + falls, keeps},
+		{"share.coordinator.state.topic.min.isr", "The topic gets 2, " + falls, keeps},
 		{"sasl.oauthbearer.allow.unverified.issuer", warns, refuses},
 		{"sasl.oauthbearer.allow.unverified.audience", warns, refuses},
 	}

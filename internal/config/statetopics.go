@@ -17,6 +17,9 @@ func IsStateTopic(name string) bool {
 // Apache Kafka, clients do not see the latter as internal.
 func HoldsState(name string) bool { return IsStateTopic(name) || name == remoteLogTopic }
 
+// HasOwnMinISR reports whether a topic is created with a min.insync.replicas from a broker key of its own.
+func HasOwnMinISR(name string) bool { return HoldsState(name) && name != offsetsTopic }
+
 // ProtectState undoes the settings that would delete a coordinator's state from the named topic, wherever they were set,
 // and returns them. Call it before t is shared.
 func (t *Topic) ProtectState(name string) (ignored []Warning) {

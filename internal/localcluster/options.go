@@ -49,7 +49,6 @@ func (n *Node) configure(o Options, voters string) error {
 		"inter.broker.listener.name":           "INTERNAL",
 		"controller.listener.names":            "CONTROLLER",
 		"controller.quorum.voters":             voters,
-		"default.replication.factor":           strconv.Itoa(min(o.Nodes, 3)),
 		"group.initial.rebalance.delay.ms":     "0",
 		"offsets.topic.num.partitions":         "3",
 		"transaction.state.log.num.partitions": "3",

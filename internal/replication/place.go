@@ -147,6 +147,7 @@ func (b *workBatch) assignRole(r *partition.Replica, p *image.Partition) {
 	drained := drain.ListIn(b.view.image, p)
 	r.Lead(isr.Assignment{
 		Replicas: p.Replicas, ISR: p.ISR, LeaderEpoch: p.LeaderEpoch, PartitionEpoch: p.PartitionEpoch,
+		Joining:    p.ListJoining(),
 		Recovering: p.Recovering,
 		Racks:      b.view.racks,
 		Drained:    drained,

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/config"
 	"weir/internal/coordinator/groups"
 	"weir/internal/coordinator/sharestore"
 	"weir/internal/coordinator/txns"
@@ -177,7 +178,7 @@ func (w *World) createTopics() *kmsg.CreateTopicsRequest {
 		}
 		if w.set.Storage && name == wildTopic {
 			set("min.insync.replicas", "1")
-		} else {
+		} else if !w.set.leavesMinISRUnset() || config.HasOwnMinISR(name) {
 			set("min.insync.replicas", fmt.Sprint(w.set.MinISR))
 		}
 		if w.set.Storage {

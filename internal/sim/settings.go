@@ -170,6 +170,12 @@ func (s *Settings) drawHazards(d *rng.Source) {
 	}
 }
 
+// leavesMinISRUnset reports whether topics get their minimum from the built-in default. Window decides, so that some
+// runs do and no draw is needed.
+func (s *Settings) leavesMinISRUnset() bool {
+	return s.MinISR == 2 && s.replicas() == 3 && s.Window == 1
+}
+
 // useSingleNode leaves one node, and drops the settings that need a second.
 func (s *Settings) useSingleNode() {
 	s.Nodes, s.Voters, s.MinISR = 1, 1, 1

@@ -178,12 +178,12 @@ func (c *Cluster) risksToReplication(id int32) []string {
 		left := slices.DeleteFunc(slices.Clone(p.Replicas), func(replica int32) bool {
 			return replica == id || !c.Alive(replica) || !slices.Contains(p.InSync, replica)
 		})
-		if len(left) == 0 || len(left) < t.Need(p) { // RisksWithout names it anyway
+		if len(left) == 0 || len(left) < c.Need(t, p) { // RisksWithout names it anyway
 			return
 		}
 		next := left[0]
 		inSync := slices.DeleteFunc(left, func(replica int32) bool { return !n.canConnect(replica, next) })
-		if len(inSync) < t.Need(p) {
+		if len(inSync) < c.Need(t, p) {
 			stuck = append(stuck, p)
 		}
 	})

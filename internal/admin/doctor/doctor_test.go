@@ -220,13 +220,13 @@ func TestOutageCountsThePartitionsThatMissAReplica(t *testing.T) {
 	}
 }
 
-func TestGrowingOntoDeadBrokersRefusesWrites(t *testing.T) {
+func TestGrowingOntoDeadBrokersRefusesNoWrite(t *testing.T) {
 	c := healthy()
 	p := &c.Topics[0].Partitions[0]
 	p.Replicas, p.InSync = []int32{1, 8, 9}, []int32{1}
 	c.Brokers = append(c.Brokers, Broker{ID: 8}, Broker{ID: 9})
 	c.Reassignments = []Reassignment{{Partition: *p, Adding: []int32{8, 9}}}
-	if f := Check(c)[0]; f.Severity != Broken || !strings.Contains(f.Why, "1 partition refuses acks=all") {
+	if f := Check(c)[0]; f.Severity != Risk || !strings.Contains(f.Why, "the reassignment of 1 partition waits") {
 		t.Errorf("%+v", f)
 	}
 }

@@ -252,7 +252,7 @@ func (c *Cluster) risksOfDrains(id int32) (risks []string) {
 				return
 			}
 			others := c.listInSyncWithout(p, id)
-			if len(others) < t.Need(p) || !rule.Keeps(p.InSync, others) && rule.Adds(drained, others) {
+			if len(others) < c.Need(t, p) || !rule.Keeps(p.InSync, others) && rule.Adds(drained, others) {
 				needy = append(needy, p)
 			}
 		})

@@ -38,7 +38,14 @@ func weakAcks(c *Cluster) []Finding {
 
 func weakDefaultAcks(c *Cluster) []Finding {
 	inherits := func(t Topic) bool { return !t.MinSource && t.MinInSync == 1 && c.TopicSettings[t.Name] != nil }
-	names := c.userTopics(func(t Topic) bool { return inherits(t) && c.factorOf(t) >= 3 })
+	// The built-in minimum is 1 until all partitions have three replicas.
+	isGrowing := func(p Partition) bool {
+		move, _ := c.Reassignment(p)
+		return len(p.Replicas)-len(move.Adding) < 3
+	}
+	names := c.userTopics(func(t Topic) bool {
+		return inherits(t) && c.factorOf(t) >= 3 && !slices.ContainsFunc(t.Partitions, isGrowing)
+	})
 	if names == nil || c.lacksWrittenProtection("min.insync.replicas") {
 		return nil
 	}
@@ -52,6 +59,29 @@ func weakDefaultAcks(c *Cluster) []Finding {
 			{What: "raise the cluster's default to 2", Cost: cost, Command: c.setDefault("min.insync.replicas=2")},
 			{What: "or raise it for these topics only" + inParts(len(names), maxCommands), Cost: strictAckCost, Command: c.setTopics(names, "min.insync.replicas=2")},
 		},
+	}}
+}
+
+// twoReplicas reports topics that acknowledge with one copy, although the cluster has brokers for a third replica.
+func twoReplicas(c *Cluster) []Finding {
+	if len(c.openBrokers()) < 3 {
+		return nil
+	}
+	var pairs []Partition
+	names := c.userTopics(func(t Topic) bool { return t.MinInSync == 1 && c.factorOf(t) == 2 })
+	for _, name := range names {
+		for _, p := range c.Topic(name).Partitions {
+			if len(c.targetOf(p)) == 2 && p.Leader >= 0 {
+				pairs = append(pairs, p)
+			}
+		}
+	}
+	if pairs == nil {
+		return nil
+	}
+	return []Finding{{
+		Severity: Advice, Title: "two replicas only: " + some(names), Why: weakAcksRisk,
+		Cures: []Cure{c.raise(pairs, 3)},
 	}}
 }
 

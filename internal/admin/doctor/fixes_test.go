@@ -30,6 +30,10 @@ type trouble struct {
 var troubles = []trouble{
 	{name: "weak", cause: threeReplicas, step: advice.Step{Finding: "inherit min.insync.replicas=1: weak", Fix: "raise it for these topics only"}, works: takesWrites},
 	{name: "weak-default", cause: threeReplicas, step: advice.Step{Finding: "inherit min.insync.replicas=1: weak-default", Fix: "the cluster's default"}, works: takesWrites},
+	{
+		name: "pair", step: advice.Step{Finding: "two replicas only: pair", Fix: "give each partition"},
+		cause: func(p *patient) { p.rig.Topic(p.name, "1:2", "min.insync.replicas=1") }, works: takesWrites,
+	},
 	{name: "unclean", slow: true, step: advice.Step{Finding: "inherit unclean.leader.election.enable=true", Fix: "wait for a replica"}, cause: func(p *patient) {
 		threeReplicas(p)
 		p.weir("configs --alter --entity-type brokers --entity-default --add-config unclean.leader.election.enable=true")
@@ -192,6 +196,7 @@ func TestPrintedFixesEndTheirTroubles(t *testing.T) {
 		"log.retention.check.interval.ms": "100", "log.initial.task.delay.ms": "0",
 	}})
 	c.Start(t)
+	c.Node(1).UseKafkasMinimum(t)
 	advice.New(t, c.Nodes...).Topic("bystander", "1:2:3", "min.insync.replicas=2")
 	for _, x := range troubles {
 		if x.slow && !testnode.Full() {

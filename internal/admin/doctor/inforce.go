@@ -149,17 +149,19 @@ func unsafeDefaults(c *Cluster) (out []Finding) {
 		return known && s.Source == inforce.Default
 	}
 	var temporary []int32
-	var seesController, factorSet bool
+	var seesKafkaController, factorSet bool
 	for _, n := range c.NodeSettings {
-		seesController, factorSet = seesController || n.Controller, factorSet || !isDefault(n, factorKey)
+		seesKafkaController = seesKafkaController || n.Controller && !n.Weir
+		factorSet = factorSet || !isDefault(n, factorKey)
 		if n.Broker && isDefault(n, "log.dirs") && isDefault(n, "log.dir") {
 			temporary = append(temporary, n.ID)
 		}
 	}
-	if seesController && !factorSet && len(c.Living()) >= safeFactor {
+	if seesKafkaController && !factorSet && len(c.Living()) >= safeFactor {
 		out = append(out, Finding{
 			Severity: Advice, Title: "new topics get one replica by default",
-			Why:   "no node sets " + factorKey + ", so a topic that is created without a factor is lost with one disk",
+			Why: "no node sets " + factorKey + ", so a topic that Apache Kafka's controller creates without a factor " +
+				"is lost with one disk",
 			Cures: []Cure{{What: fmt.Sprintf("put %s=%d in the files of all controllers, and restart them one at a time", factorKey, safeFactor)}},
 		})
 	}

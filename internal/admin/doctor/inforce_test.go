@@ -19,7 +19,7 @@ func (c *Cluster) setFiles(stored map[string]string, common string, files ...str
 	}
 }
 
-const safeFile = "log.dirs=/data default.replication.factor=3"
+const safeFile = "log.dirs=/data"
 
 var settingCauses = []cause{
 	{func(c *Cluster) {
@@ -32,7 +32,10 @@ var settingCauses = []cause{
 	},
 		Advice, "log.retention.hours=1 in the file of node 1 is not in force", "will be deleted"},
 	{func(c *Cluster) { c.setFiles(nil, safeFile, "", "log.retention.ms=5000", "") }, Risk, "log.retention.ms differs on broker 2", "will be deleted"},
-	{func(c *Cluster) { c.setFiles(nil, "log.dirs=/data", "", "", "") }, Advice, "new topics get one replica by default", "default.replication.factor=3"},
+	{func(c *Cluster) {
+		c.setFiles(nil, "log.dirs=/data", "", "", "")
+		c.NodeSettings[0].Weir = false
+	}, Advice, "new topics get one replica by default", "default.replication.factor=3"},
 	{func(c *Cluster) { c.setFiles(nil, "default.replication.factor=1", "log.dir=/a", "", "log.dirs=/b") },
 		Advice, "the data of broker 2 is in /tmp by default", "log.dirs"},
 	{func(c *Cluster) {

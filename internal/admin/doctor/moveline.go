@@ -18,14 +18,10 @@ func looksLikeFlag(m balance.Move) bool { return strings.HasPrefix(m.Topic, "-")
 // review judges moves as the command that makes them will.
 func (c *Cluster) review(moves []balance.Move) balance.Review {
 	var partitions []Partition
-	minISR := map[string]int{}
 	for _, m := range moves {
 		partitions = append(partitions, *c.Partition(m.Topic, m.Partition))
-		minISR[m.Topic] = c.Topic(m.Topic).MinInSync
 	}
-	model := c.model(partitions)
-	model.MinISR = minISR
-	return model.Review(balance.Intent{Moves: moves})
+	return c.model(partitions).Review(balance.Intent{Moves: moves})
 }
 
 // addRisks extends the cost of moves by what their review finds. Without moves there is no cost.
@@ -71,15 +67,12 @@ func (c *Cluster) resize(moves []balance.Move) string {
 	return c.formatMove("topic "+t.Name, moves)
 }
 
-// formatMove completes a line. It consents to fewer replicas, but leaves the question about failing writes to the user.
+// formatMove completes a line. It consents to fewer replicas.
 func (c *Cluster) formatMove(what string, moves []balance.Move) string {
 	if m := moves[0]; len(m.To) != len(m.From) {
 		what += fmt.Sprintf(" --replicas %d", len(m.To))
 	}
-	switch flaws := c.review(moves).Flaws; {
-	case len(flaws[balance.RefusedWrites]) > 0: // a throttle would prolong that
-		what += " --no-throttle"
-	case len(flaws[balance.FewerReplicas]) > 0:
+	if len(c.review(moves).Flaws[balance.FewerReplicas]) > 0 {
 		what += " --yes"
 	}
 	return fmt.Sprintf("weir move %s %s", what, c.ConnectFlags)

@@ -54,10 +54,6 @@ func TestAMoveChangesNoFindingAboutTheReplicationFactor(t *testing.T) {
 			before := titles(c)
 			c.moveLastReplicas()
 			during := titles(c)
-			if minISR > factor { // the joining replica raises the minimum that is in force, so writes really fail
-				isRefusal := func(title string) bool { return strings.HasSuffix(title, "refuse acks=all") }
-				during = slices.DeleteFunc(during, isRefusal)
-			}
 			if !slices.Equal(during, before) {
 				t.Errorf("%s, %d replicas, %d in sync:\n%q\nwant\n%q", name, factor, minISR, during, before)
 			}
@@ -73,7 +69,7 @@ func TestFixesAreOneLineWhereThatDoesTheSame(t *testing.T) {
 	}{
 		{"t", 1, 1, "weir move partition t-0 --to 1,2 --replicas 2 --bootstrap-server"},
 		{"t", 1, 3, "weir move topic t --replicas 2 --bootstrap-server"},
-		{"t", 2, 3, "weir move topic t --replicas 2 --no-throttle --bootstrap-server"},
+		{"t", 2, 3, "weir move topic t --replicas 2 --bootstrap-server"},
 		{"t", 1, 2, "echo "}, // the line would change the third partition too
 		{"-t", 1, 3, "echo "},
 	} {

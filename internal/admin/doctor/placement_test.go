@@ -75,26 +75,13 @@ func TestDiskThatOtherFilesFillCostsNoRecords(t *testing.T) {
 	}
 }
 
-func TestRaisingWarnsOfRefusedWrites(t *testing.T) {
-	for minISR, want := range map[int]bool{1: false, 2: true} {
-		c := healthy()
-		c.Topics[0].MinInSync = minISR
-		p := c.Partition("t", 0)
-		p.Replicas, p.InSync = []int32{1}, []int32{1}
-		if cost := c.raise([]Partition{*p}, 3).Cost; strings.Contains(cost, "acks=all fail") != want {
-			t.Errorf("min.insync.replicas=%d: %s", minISR, cost)
-		}
-	}
-}
-
-func TestMoveThatStopsWritesIsNotBlamedOnItsBrokers(t *testing.T) {
+func TestJoiningReplicaDoesNotCountForTheMinimum(t *testing.T) {
 	c := withMove(500, 100)
 	p := &c.Topics[0].Partitions[0]
 	p.Leader, p.Replicas, p.InSync = 3, []int32{4, 3}, []int32{3}
 	c.Reassignments[0].Partition = *p
-	if found := fmt.Sprint(shortOfInSync(c)); !strings.Contains(found, "wait for the move of t-0") ||
-		strings.Contains(found, "lag behind") {
-		t.Errorf("with only the new replica missing: %s", found)
+	if found := shortOfInSync(c); found != nil {
+		t.Errorf("with only the new replica missing: %v", found)
 	}
 	if cure := c.raise([]Partition{*p}, 3); cure.Command != "" || cure.Cost != "" {
 		t.Errorf("a moving partition cannot be raised, so nothing is copied: %+v", cure)

@@ -110,7 +110,7 @@ func replicasByRack(c *Cluster) (out []Finding) {
 		case !rule.On() || moving:
 		case !rule.Met(p.Replicas):
 			few = append(few, p)
-		case survivors < t.Need(p):
+		case survivors < c.Need(t, p):
 			fragile = append(fragile, p)
 		}
 	})

@@ -45,7 +45,7 @@ func leaderless(c *Cluster) []Finding {
 func (c *Cluster) atMinInSync(id int32) string {
 	n := 0
 	c.EachPartition(func(t Topic, p Partition) {
-		if p.Leader >= 0 && len(p.InSync) == t.Need(p) && slices.Contains(p.Replicas, id) && !slices.Contains(p.InSync, id) {
+		if p.Leader >= 0 && len(p.InSync) == c.Need(t, p) && slices.Contains(p.Replicas, id) && !slices.Contains(p.InSync, id) {
 			n++
 		}
 	})
@@ -100,39 +100,14 @@ func shortOfInSync(c *Cluster) []Finding {
 		return nil
 	}
 	p, behind := short[0], c.missingReplicas(short)
+	check := Cure{What: fmt.Sprintf("check the logs and disks of brokers %v: they are running but lag behind", behind)}
 	return []Finding{{
 		Severity: Broken, Nodes: behind,
 		Title: fmt.Sprintf("%s of %s %s acks=all", count(len(short), "partition"), some(slices.Compact(topics)), verbFor(len(short), "refuses", "refuse")),
 		Why: fmt.Sprintf("%d replicas must be in sync (min.insync.replicas); %s has %d, and waits for %v; %s",
-			c.Topic(p.Topic).Need(p), p, len(p.InSync), c.blockers(p), stalledWatermark),
-		Cures: append(c.helpCatchUp(short), c.acceptFewer(short)...),
+			c.Need(*c.Topic(p.Topic), p), p, len(p.InSync), c.blockers(p), stalledWatermark),
+		Cures: append([]Cure{check}, c.acceptFewer(short)...),
 	}}
-}
-
-// helpCatchUp tells apart the replicas that a move is still copying, because nothing is wrong with their brokers.
-func (c *Cluster) helpCatchUp(short []Partition) (cures []Cure) {
-	var moving, others []Partition
-	for _, p := range short {
-		isOld := func(id int32) bool { return !c.comes(p, id) }
-		if missing := c.missingReplicas([]Partition{p}); len(missing) > 0 && !slices.ContainsFunc(missing, isOld) {
-			moving = append(moving, p)
-		} else {
-			others = append(others, p)
-		}
-	}
-	if len(others) > 0 {
-		cures = append(cures, Cure{
-			What: fmt.Sprintf("check the logs and disks of brokers %v: they are running but lag behind",
-				c.missingReplicas(others)),
-		})
-	}
-	if len(moving) > 0 {
-		cures = append(cures, Cure{
-			What: fmt.Sprintf("wait for the move of %s, whose new replicas count before they have caught up; "+
-				"weir move list shows its progress, and weir move throttle speeds it up", some(moving)),
-		})
-	}
-	return cures
 }
 
 // lagging brokers live, but some of their replicas are not in sync.

@@ -53,7 +53,7 @@ func (c *Cluster) RisksWithout(id int32) []string {
 		switch left := len(c.listInSyncWithout(p, id)); {
 		case left == 0:
 			offline = append(offline, p)
-		case left < t.Need(p):
+		case left < c.Need(t, p):
 			readOnly = append(readOnly, p)
 		}
 	})

@@ -130,37 +130,32 @@ func Judge(c *balance.Cluster, in balance.Intent, l moving.Ledger) Review {
 		r.NeedsConsent = true
 	}
 	for _, flaw := range slices.Sorted(maps.Keys(found.Flaws)) {
-		if flaw != balance.RefusedWrites {
-			r.warnf("%s: %s", flaw, cli.Some(found.Flaws[flaw]))
-			r.NeedsConsent = r.NeedsConsent || flaw != balance.LostRack
-		}
+		r.warnf("%s: %s", flaw, cli.Some(found.Flaws[flaw]))
+		r.NeedsConsent = r.NeedsConsent || flaw != balance.LostRack
 	}
-	r.explainWrites(c, in.Moves, found.Flaws[balance.RefusedWrites])
+	r.explainWrites(c, in.Moves)
 	r.explainDirs()
 	r.explainRates(found, in, l)
 	return r
 }
 
-// explainWrites says when writes with acks=all will fail.
-func (r *Review) explainWrites(c *balance.Cluster, moves []balance.Move, refusing []balance.ID) {
+// explainWrites says when a new replication factor leaves no replica to spare.
+func (r *Review) explainWrites(c *balance.Cluster, moves []balance.Move) {
 	factors := map[balance.ID]int{}
 	for _, p := range c.Partitions {
 		factors[p.ID] = len(p.Target())
-	}
-	if len(refusing) > 0 {
-		first := refusing[0]
-		r.warnf("With %s=%d, writes with acks=all to %s will fail until the new replicas have caught up. "+
-			"To keep them working, set it to %d first (weir topic set %s %[1]s=%[4]d), and restore it afterwards.",
-			minISRKey, c.MinISR[first.Topic], cli.Some(refusing), factors[first], first.Topic)
 	}
 	resized := slices.IndexFunc(moves, func(m balance.Move) bool { return len(m.To) != factors[m.ID] })
 	if resized < 0 {
 		return
 	}
-	r.NeedsConsent = r.NeedsConsent || len(refusing) > 0
 	if m := moves[resized]; len(m.To) <= c.MinISR[m.Topic] {
-		r.notef("With %s=%d, writes with acks=all will fail while any one replica is down.",
-			minISRKey, c.MinISR[m.Topic])
+		exception := ""
+		if len(m.To) == 2 && c.MinISR[m.Topic] == 2 {
+			exception = " That does not apply to the built-in default, which falls to 1 for two replicas."
+		}
+		r.notef("With %s=%d, writes with acks=all will fail while any one replica is down.%s",
+			minISRKey, c.MinISR[m.Topic], exception)
 	}
 }
 

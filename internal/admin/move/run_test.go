@@ -114,7 +114,6 @@ func TestProposeNamesWhatAffectsWritesAndSpeed(t *testing.T) {
 		want  string
 	}{
 		{set("t", minISRKey, "2"), ""},
-		{set("t", minISRKey, "3"), "until the new replicas have caught up"},
 		{set("t", minISRKey, "3"), "while any one replica is down"},
 		{deny("t", describeConfigs), "could not be checked"},
 		{set("3", balance.FollowerSide.RateKey(), "5"), "5 B/s is set already"},

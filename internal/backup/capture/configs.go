@@ -172,7 +172,9 @@ func (r *run) readResources(ctx context.Context, what string, kind kmsg.ConfigRe
 	names ...string,
 ) {
 	for some := range slices.Chunk(names, namesPerRequest) {
-		res, ok := callAny[*kmsg.DescribeConfigsResponse](ctx, r, newConfigsRequest(kind, some))
+		req := newConfigsRequest(kind, some)
+		req.IncludeSynonyms = kind == kmsg.ConfigResourceTypeBroker
+		res, ok := callAny[*kmsg.DescribeConfigsResponse](ctx, r, req)
 		if !ok || res.Version == 0 { // such a cluster has dynamic configs only for topics
 			return
 		}
@@ -195,6 +197,11 @@ func (r *run) addSetting(kind kmsg.ConfigResourceType, resource string, row conf
 		return
 	}
 	setting := backup.Setting{ResourceType: int8(kind), Resource: resource, Key: row.Name, Value: *row.Value}
+	for _, s := range row.ConfigSynonyms {
+		if config.IsBuiltInMinISR(config.Synonym{Name: s.Name, Value: s.Value, Source: int8(s.Source)}) {
+			setting.Value = meaning.BuiltInMinISR
+		}
+	}
 	r.point.Settings = append(r.point.Settings, setting)
 }
 

@@ -25,7 +25,9 @@ type Section struct {
 
 // List returns every meaning.
 func List() []Section {
-	return []Section{listReports(), listConfigs(), listFeatures(), listFields(), listRecords(), listTexts()}
+	return []Section{
+		listReports(), listConfigs(), listMinimums(), listFeatures(), listFields(), listRecords(), listTexts(),
+	}
 }
 
 func listReports() Section {
@@ -92,6 +94,20 @@ func listConfigs() Section {
 			{"0.8", quotePrefix(RejoiningPrefix),
 				"this broker's drain has ended, but it has yet to [rejoin](handover.md#throttles) some ISRs", ""},
 			{"0.7", quotePrefix(MovePrefix), "the throttles that `weir move` has set", ""},
+			{"0.9", quotePrefix(GrowingPrefix) + fmt.Sprintf(" of broker %d", GrowingBroker),
+				"nobody has chosen the replication factor of the topic with this id, so it gains replicas", ""},
+		},
+	}
+}
+
+func listMinimums() Section {
+	return Section{
+		Title: "The built-in minimum",
+		Intro: "A leading zero marks a stored `min.insync.replicas` that nobody has chosen.",
+		Kafka: "Kafka reads the number and obeys it, but its controller never adjusts it.",
+		Entries: []Entry{
+			{"0.9", quote(BuiltInMinISR), "the default of a new cluster, or of an internal topic with its own", ""},
+			{"0.9", quote(LoweredMinISR), "replaces that default while a topic has fewer than three replicas", ""},
 		},
 	}
 }

@@ -46,7 +46,8 @@ const (
 	ReportSlowness           = "weir.slowness"
 )
 
-// The configs that hold state. They belong to the default broker, except for those with LossPrefix.
+// The configs that hold state. They belong to the default broker, except for those with LossPrefix
+// or GrowingPrefix.
 const (
 	BalancingPrefix    = "weir.balancing."
 	StalledMovePrefix  = "weir.balancer.stalled."
@@ -63,6 +64,7 @@ const (
 	RestoreHoldPrefix  = "weir.restore.hold."
 	DrainPrefix        = "weir.drain."
 	RejoiningPrefix    = "weir.rejoining."
+	GrowingPrefix      = "weir.growing."
 
 	ProtectedTopicPrefix  = "weir.protection.topic."
 	ProtectedNamesPrefix  = "weir.protection.prefix."
@@ -84,6 +86,9 @@ const (
 	RestoreOriginPrefix   = "restore-"      // in the value of AdoptedExport
 	RehearsalOriginPrefix = "rehearsal-"    // in the value of AdoptedExport
 	BackupSourcePrefix    = "backup-point-" // in the cluster id of a link's source
+	GrowingBroker         = -999            // the keys with GrowingPrefix belong to this broker id
+	BuiltInMinISR         = "02"            // as min.insync.replicas: 2, which nobody has chosen
+	LoweredMinISR         = "01"            // as a topic's min.insync.replicas: 1, while it has under three replicas
 )
 
 // The features that nodes list in their registrations. They are never finalized.

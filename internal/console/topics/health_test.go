@@ -2,13 +2,11 @@ package topics
 
 import (
 	"crypto/rand"
-	"errors"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/admin/client"
@@ -17,7 +15,7 @@ import (
 	"weir/weirtest"
 )
 
-// The leader counts the replicas that a reassignment adds, so growing from one replica to three suspends acks=all.
+// The leader does not count the replicas that are joining, so a topic takes writes while it grows from one to three.
 func TestPagesAndDoctorAgreeWhileATopicGrows(t *testing.T) {
 	cluster := weirtest.Start(t, weirtest.Nodes(3))
 	c := pagetest.New(t, cluster.Bootstrap(), Register)
@@ -53,29 +51,28 @@ func TestPagesAndDoctorAgreeWhileATopicGrows(t *testing.T) {
 		})
 	}
 	pages := []string{"/topics", "/topics/topic?name=grows", "/topics/partition?name=grows&partition=0"}
-	agree := func(health string, wantRefused bool) {
+	agree := func(health string) {
 		t.Helper()
 		for _, page := range pages {
 			c.Await(page, ">"+health+"<")
 		}
-		if got := refused(doctor.Examine(ctx, c.Client, doctor.Options{Quick: true})); got != wantRefused {
-			t.Errorf("the pages say %q, but the doctor reports refused writes: %v", health, got)
+		if refused(doctor.Examine(ctx, c.Client, doctor.Options{Quick: true})) {
+			t.Errorf("the pages say %q, but the doctor reports refused writes", health)
 		}
-		if err := produceOnce(t, cluster.Bootstrap()); wantRefused != errors.Is(err, kerr.NotEnoughReplicas) || !wantRefused && err != nil {
+		if err := produceOnce(t, cluster.Bootstrap()); err != nil {
 			t.Errorf("the pages say %q, but a write with acks=all returns %v", health, err)
 		}
 	}
-	agree("Healthy", false)
+	agree("Healthy")
 
 	preview := c.Post("/topics/replication", "name", "grows", "replicas", "3")
-	c.Expect(preview, "will fail until the new replicas have caught up")
 	c.Expect(c.Confirm(preview, ""), "The reassignment has started.")
 	c.Await(pages[1], "Reassignment in progress")
-	agree("Below min ISR", true)
+	agree("Reassigning")
 
 	throttle(kadm.DeleteConfig)
 	c.Await(pages[2], "3 of 3")
-	agree("Healthy", false)
+	agree("Healthy")
 }
 
 // produceOnce writes a record with acks=all and does not retry.

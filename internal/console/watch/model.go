@@ -41,7 +41,6 @@ type model struct {
 
 	moves      RecentMoves
 	hidesMoves bool
-	minISRs    map[string]int // of the moving topics
 
 	beforePause *model // the measurements of the previous period, until this one has a sample
 }

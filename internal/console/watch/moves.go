@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -112,7 +111,6 @@ func (r *run) watchMoves(ctx context.Context) {
 			m.moves.Record(now, moves)
 			m.hidesMoves = web.IsDenied(err) // after other errors the moves expire, and count as under-replication
 		})
-		r.readMinISRs(ctx, moves)
 		r.markRead(&r.hasMoves)
 		if !clock.WaitAtMost(ctx, clock.System{}, nil, pollInterval) {
 			return
@@ -138,35 +136,6 @@ func (r *run) listMoves(ctx context.Context) ([]admin.Reassignment, error) {
 	return admin.NewReassignments(resp.Topics), client.Refused(resp.ErrorCode, resp.ErrorMessage)
 }
 
-// readMinISRs reads the setting of moving topics, because joining replicas can raise what acks=all needs.
-// It stays unknown for a topic whose configuration the viewer may not read.
-func (r *run) readMinISRs(ctx context.Context, moves []admin.Reassignment) {
-	const key = "min.insync.replicas"
-	var topics []client.Resource
-	r.update(func(m *model, _ time.Time) {
-		for _, move := range moves {
-			if m.partition(move.Name()) != nil {
-				topics = append(topics, client.TopicResource(move.Topic))
-			}
-		}
-	})
-	if len(topics) == 0 {
-		return
-	}
-	req := client.ConfigsRequest([]string{key}, slices.Compact(topics)...)
-	resp, err := askSource[*kmsg.DescribeConfigsResponse](ctx, r, req)
-	if err != nil {
-		return // the earlier values stay, and the metadata's loop reports brokers that do not respond
-	}
-	values := map[string]int{}
-	for _, row := range resp.Resources {
-		if n, err := strconv.Atoi(client.ValuesOf(row)[key]); err == nil {
-			values[row.ResourceName] = n
-		}
-	}
-	r.update(func(m *model, _ time.Time) { m.minISRs = values })
-}
-
 // askSource sends a request to the broker whose metadata is used, and then to others. Each gets its own copy, because
 // the library sets the version in it.
 func askSource[R kmsg.Response, Q any, P interface {
@@ -189,7 +158,4 @@ func (m *model) addMoves(now time.Time, s *Snapshot) {
 		return
 	}
 	s.Reassignments = m.moves.Match(now, s.Partitions)
-	for _, move := range s.Reassignments {
-		s.Topic(move.Topic).MinInSync = m.minISRs[move.Topic]
-	}
 }

@@ -86,7 +86,4 @@ func TestMoveHidesNoFault(t *testing.T) {
 
 	m = newMovingModel()
 	wantHealth(t, "when no list confirms the move", m.snapshot(at(7)), admin.UnderReplicated)
-
-	m.minISRs = map[string]int{"t": 3}
-	wantHealth(t, "when the move makes acks=all fail", m.snapshot(at(1)), admin.BelowMinISR)
 }

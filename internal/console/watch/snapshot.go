@@ -22,7 +22,7 @@ import (
 
 // Snapshot is the cluster at one moment. Do not modify it.
 type Snapshot struct {
-	admin.Cluster // without settings, except min.insync.replicas of moving topics
+	admin.Cluster // without settings
 
 	At         time.Time         // when a broker last described the cluster; zero if none has yet
 	Err        error             // why the latest attempt failed

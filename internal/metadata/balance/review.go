@@ -23,9 +23,8 @@ const (
 	DrainedTarget Flaw = "a new replica is on a broker that is drained, so it will neither lead nor stay in sync"
 	FewerReplicas Flaw = "the replication factor falls, so replicas will be deleted, " +
 		"and the topic will survive fewer failures"
-	FewerRacks    Flaw = "the replicas will be in fewer racks than they could be"
-	LostRack      Flaw = "the replicas will be in fewer racks than now, because one rack has no broker left for them"
-	RefusedWrites Flaw = "writes with acks=all fail meanwhile, unless you first lower min.insync.replicas"
+	FewerRacks Flaw = "the replicas will be in fewer racks than they could be"
+	LostRack   Flaw = "the replicas will be in fewer racks than now, because one rack has no broker left for them"
 )
 
 // Review is what moves will do to the cluster, together with those that are running.
@@ -93,7 +92,6 @@ func (c *Cluster) findFlaws(moves []Move) map[Flaw][]ID {
 		addIf(slices.ContainsFunc(adding, func(id int32) bool { return isClosed[id] }), ClosedTarget)
 		addIf(len(Without(adding, c.Drained...)) < len(adding), DrainedTarget)
 		addIf(len(to) < len(from), FewerReplicas)
-		addIf(c.stopsWrites(p, len(adding)), RefusedWrites)
 		if isCrowded(to) {
 			addIf(true, FewerRacks)
 		} else {
@@ -101,13 +99,6 @@ func (c *Cluster) findFlaws(moves []Move) map[Flaw][]ID {
 		}
 	}
 	return flaws
-}
-
-// stopsWrites reports whether a partition takes writes with acks=all now, but not while it gains replicas. With fewer
-// replicas than min.insync.replicas it needs only those, and new ones count from the start of their copy.
-func (c *Cluster) stopsWrites(p Partition, added int) bool {
-	least := c.MinISR[p.Topic]
-	return len(p.ISR) >= min(least, len(p.Replicas)) && len(p.ISR) < min(least, len(p.Replicas)+added)
 }
 
 // losesRack is false if one of the brokers has no rack, because that one may stand anywhere.
@@ -208,28 +199,16 @@ func (m Move) Favours(brokers ...int32) bool {
 	})
 }
 
-// NewHarmlessPlan is NewPlan for a run that has nobody to ask. It leaves out the moves that would stop writes or fill a
+// NewHarmlessPlan is NewPlan for a run that has nobody to ask. It leaves out the moves that would fill a
 // disk, and returns the disks to request for the others.
 func NewHarmlessPlan(c *Cluster, goal Goal, tolerance float64) (Plan, map[Replica]string) {
-	// The planner then evens the brokers out with other partitions. One that has lost a replica takes no such
-	// writes anyway.
-	held := *c
-	held.Stalls = slices.Clone(c.Stalls)
-	for _, p := range c.Partitions {
-		if c.stopsWrites(p, 1) {
-			held.Stalls = append(held.Stalls, Stall{p.ID, EveningOut})
-		}
-	}
-	return c.DropHarmful(NewPlan(&held, goal, tolerance))
+	return c.DropHarmful(NewPlan(c, goal, tolerance))
 }
 
-// DropHarmful returns a plan without the moves that would stop writes or fill a disk, and the disks to request.
+// DropHarmful returns a plan without the moves that would fill a disk, and the disks to request.
 func (c *Cluster) DropHarmful(plan Plan) (Plan, map[Replica]string) {
 	review := c.Review(Intent{Moves: plan.Moves})
 	harmful := review.FindUnfit()
-	for _, id := range review.Flaws[RefusedWrites] {
-		harmful[id] = true
-	}
 	plan.Drop(c, harmful)
 	maps.DeleteFunc(review.Dirs, func(r Replica, _ string) bool { return harmful[r.ID] })
 	return plan, review.Dirs

@@ -3,7 +3,6 @@ package balance
 import (
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -81,48 +80,6 @@ func TestNoDiskFillsWhereverTheBrokerPutsTheRest(t *testing.T) {
 				t.Fatalf("seed %d: %s may get %d of %d bytes", seed, d.Path, most, d.Free)
 			}
 		}
-	}
-}
-
-func TestReviewFindsTheMovesThatStopWrites(t *testing.T) {
-	type ids = []int32
-	for _, x := range []struct {
-		minISR        int
-		from, isr, to ids
-		want          bool
-	}{
-		{2, ids{1}, ids{1}, ids{2}, true},
-		{2, ids{1}, ids{1}, ids{1, 2}, true},
-		{3, ids{1, 2}, ids{1, 2}, ids{1, 3}, true},
-		{1, ids{1}, ids{1}, ids{2}, false},
-		{2, ids{1, 2}, ids{1, 2}, ids{3, 4}, false},
-		{3, ids{1, 2}, ids{1, 2}, ids{2, 1}, false},
-		{3, ids{1, 2}, ids{1}, ids{1, 3}, false}, // they fail already, and the move is the cure
-	} {
-		c := &Cluster{MinISR: map[string]int{"": x.minISR}}
-		c.Partitions = []Partition{{Leader: 1, Replicas: x.from, ISR: x.isr}}
-		if got := c.Review(Intent{Moves: []Move{{To: x.to}}}).Flaws[RefusedWrites]; (len(got) > 0) != x.want {
-			t.Errorf("%+v: %v", x, got)
-		}
-	}
-}
-
-func TestHarmlessPlanEvensOutWithTheOtherTopics(t *testing.T) {
-	c := &Cluster{Brokers: []Broker{{ID: 1}, {ID: 2}}, MinISR: map[string]int{"strict": 2, "lax": 1}}
-	for _, topic := range []string{"lax", "strict"} {
-		for n := range int32(4) {
-			c.Partitions = append(c.Partitions,
-				Partition{ID: ID{Topic: topic, Partition: n}, Leader: 1, Replicas: []int32{1}, ISR: []int32{1}})
-		}
-	}
-	c.SetDisks(nil)
-	plan, _ := NewHarmlessPlan(c, Even, DefaultTolerance)
-	if len(plan.Moves) != 4 || slices.ContainsFunc(plan.Moves, func(m Move) bool { return m.Topic == "strict" }) {
-		t.Errorf("%+v", plan.Moves)
-	}
-	c.Brokers[0].Role = Leaving
-	if plan, _ := NewHarmlessPlan(c, Evacuate, DefaultTolerance); len(plan.Moves) != 4 {
-		t.Errorf("%+v", plan.Moves)
 	}
 }
 

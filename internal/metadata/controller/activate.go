@@ -30,7 +30,8 @@ func (c *Core) Activate(s Step) Result {
 		recs = append(recs, records.Versioned{Record: &r})
 	}
 	if s.Image.Visible().Features().Metadata != 0 || len(c.o.Bootstrap) == 0 {
-		return Result{Records: recs}
+		// A controller of Apache Kafka, or of an earlier release, may have changed topics without their minimums.
+		return Result{Records: append(recs, c.adjustAllMinimums(s.Image.Visible())...)}
 	}
 	recs = append(recs, c.bootstrap(s.Image.Visible())...)
 	if c.o.BootstrapLost {
@@ -57,10 +58,12 @@ func (c *Core) bootstrap(img *image.Image) []records.Versioned {
 	d := image.NewDelta(img)
 	recs := replay(d, nil, c.o.Bootstrap)
 	after := d.Image()
-	if after.Features().ELR() {
-		if _, ok := after.Configs(image.ResourceBroker, "")[keyMinISR]; !ok {
-			recs = append(recs, image.ConfigRecord(image.Resource{Type: image.ResourceBroker}, keyMinISR, ptr(c.staticMinISR())))
-		}
+	minISR := c.o.BootstrapMinISR
+	if minISR == "" && after.Features().ELR() {
+		minISR = c.staticMinISR()
+	}
+	if _, isSet := after.Configs(image.ResourceBroker, "")[keyMinISR]; !isSet && minISR != "" {
+		recs = append(recs, image.ConfigRecord(image.Resource{Type: image.ResourceBroker}, keyMinISR, &minISR))
 	}
 	if !after.Features().Transactions() {
 		return recs

@@ -160,9 +160,9 @@ func (c *Core) replaceAll(s Step, res image.Resource, configs []kmsg.AlterConfig
 	}
 	slices.SortFunc(ops, func(a, b configOp) int { return strings.Compare(a.key, b.key) })
 	var dropped []string
-	for key := range s.Image.Configs(res.Type, res.Name) {
+	for key, value := range s.Image.Configs(res.Type, res.Name) {
 		// Clients cannot read this value to send it back, and without it the rehearsal of a restore would change the store.
-		if !named[key] && key != config.KeyAdoptedExport {
+		if !named[key] && key != config.KeyAdoptedExport && !isBuiltInMinimum(key, value) {
 			dropped = append(dropped, key)
 		}
 	}
@@ -248,6 +248,9 @@ func (c *Core) alterResource(img *image.Image, res image.Resource, ops []configO
 		}
 		if err := checkRackSetting(img, res, op.key, value); err != nil {
 			return nil, err
+		}
+		if value == nil && isBuiltInMinimum(op.key, old) {
+			continue
 		}
 		if value == nil {
 			delete(after, op.key)

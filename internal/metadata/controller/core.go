@@ -59,16 +59,18 @@ type Options struct {
 	RecoveredAfterMs       int64 // how long a broker must not be slow before its first automatic drain ends
 
 	DefaultPartitions        int32 // num.partitions
-	DefaultReplicationFactor int16 // default.replication.factor
+	DefaultReplicationFactor int16 // default.replication.factor; 0 if it is not set
 	NoTopicDeletion          bool  // delete.topic.enable=false
 
 	Supported []image.FeatureRange // features this node supports, metadata.version and kraft.version included
 
 	Bootstrap       []records.Versioned // what an empty log starts with
+	BootstrapMinISR string              // the min.insync.replicas to store with them; "" stores only what the ELR needs
 	BootstrapSource string              // where they come from, for the log
 	BootstrapLost   bool                // the directory had none, so they are the defaults
 
 	Raise []RaisedTopic // internal topics whose replication factor grows with the cluster
+	Grow  bool          // so do the topics that got fewer replicas than the default
 
 	Balancer BalancerOptions
 	Tokens   TokenOptions

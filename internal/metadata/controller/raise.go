@@ -31,6 +31,9 @@ const (
 	raiseAtATime = 10
 )
 
+// raises reports whether any topic may gain replicas by itself.
+func (c *Core) raises() bool { return len(c.o.Raise) > 0 || c.o.Grow }
+
 // raise begins to add replicas to internal topics that have fewer than they should and could.
 func (c *Core) raise(s Step, img *image.Image) (recs []records.Versioned, notes []string) {
 	brokers, rule := c.settled(s, img), racks.Of(img)

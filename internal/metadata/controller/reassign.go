@@ -18,7 +18,7 @@ func (c *Core) AlterPartitionReassignments(s Step, req *kmsg.AlterPartitionAssig
 	resp.Version, resp.AllowReplicationFactorChange = req.Version, req.AllowReplicationFactorChange
 	batch := moveBatch{
 		core: c, step: s, room: measureRoom(s, s.Image), factorMayChange: req.AllowReplicationFactorChange,
-		seen: map[checkpoint.TopicPartition]bool{},
+		seen: map[checkpoint.TopicPartition]bool{}, chosen: map[string]bool{},
 	}
 	for _, topic := range req.Topics {
 		out := kmsg.AlterPartitionAssignmentsResponseTopic{Topic: topic.Topic}
@@ -41,6 +41,7 @@ type moveBatch struct {
 	room            room // what the accepted entries have left
 	factorMayChange bool
 	seen            map[checkpoint.TopicPartition]bool
+	chosen          map[string]bool // the growing topics to which the request gives another factor, which is to stay
 	recs            []records.Versioned
 }
 
@@ -77,6 +78,14 @@ func (m *moveBatch) add(name checkpoint.TopicPartition, target []int32) *Error {
 	}
 	if v, ok := m.core.change(m.step.Image, t, name.Partition, p, e); ok {
 		m.recs = append(m.recs, v)
+	}
+	factor := len(target)
+	if target == nil {
+		factor = len(p.Replicas) - len(p.Adding)
+	}
+	if factor != len(targetOf(p)) && m.step.Image.IsGrowing(t.ID) && !m.chosen[t.Name] {
+		m.chosen[t.Name] = true
+		m.recs = append(m.recs, image.GrowingRecord(t.ID, false))
 	}
 	return nil
 }

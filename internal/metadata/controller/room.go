@@ -137,8 +137,13 @@ func (m *moveBatch) takeRoom(topic string, p *image.Partition, target []int32) *
 			return err
 		}
 	}
-	for i, n := range m.room.nodes {
-		m.room.nodes[i] = n.Grow(g)
-	}
+	m.room.take(g)
 	return nil
+}
+
+// take charges a change to the nodes.
+func (r room) take(g footprint.Growth) {
+	for i, n := range r.nodes {
+		r.nodes[i] = n.Grow(g)
+	}
 }

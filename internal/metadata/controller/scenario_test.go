@@ -81,6 +81,7 @@ func (e *env) step() Step {
 
 // apply appends the records of a result and prints it.
 func (e *env) apply(r Result) {
+	r.Records = e.core.WithMinimums(e.img, r.Records)
 	if len(r.Records) > 0 {
 		d := image.NewDelta(e.img)
 		for _, v := range r.Records {

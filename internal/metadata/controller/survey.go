@@ -1,15 +1,12 @@
 package controller
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/config"
 	"weir/internal/metadata/balance"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/racks"
@@ -26,8 +23,6 @@ type Survey struct {
 	goal  balance.Goal
 	rate  int64
 	batch []balance.Move // unless empty, these are reviewed, and no plan is made
-
-	defaultMinISR string
 }
 
 // Schedule is the outcome of a Survey. The driver sends its DirRequests, and reports those that fail with Refuse.
@@ -56,7 +51,6 @@ func (s *Schedule) Refuse(r balance.DirRequest, cause error) {
 // newSurvey plans for replacements alone unless the balancer is idle.
 func (b *balanceStep) newSurvey(idle bool) *Survey {
 	s := &Survey{image: b.d.Image(), goal: balance.Even, rate: b.o.Rate}
-	s.defaultMinISR = b.core.topicConfig(s.image, "", keyMinISR)
 	// Restoring lost replicas comes first, unless that is known to be stuck.
 	if !idle || !b.mayEvenOut() || b.anyLeaving() && b.status.Stuck == 0 {
 		s.goal = balance.Evacuate
@@ -88,10 +82,7 @@ func (b *balanceStep) newSurvey(idle bool) *Survey {
 func (s *Survey) Plan(dirs map[int32]*kmsg.DescribeLogDirsResponse) (out Schedule) {
 	c := balance.Cluster{Brokers: s.roles, Stalls: balance.ReadStalls(s.image.Configs(image.ResourceBroker, ""))}
 	c.MinRacks = racks.Of(s.image).Min
-	c.MinISR = map[string]int{}
 	for t := range s.image.Topics() {
-		minISR := cmp.Or(s.image.Configs(image.ResourceTopic, t.Name)[keyMinISR], s.defaultMinISR)
-		c.MinISR[t.Name], _ = strconv.Atoi(config.Trim(minISR)) // it was validated when it was set
 		for i, p := range t.Partitions() {
 			c.Partitions = append(c.Partitions, partitionState(balance.ID{Topic: t.Name, Partition: i}, p))
 			for _, id := range without(p.Replicas, p.ISR...) {

@@ -10,8 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/metadata/balance"
-	"weir/internal/metadata/image"
-	"weir/internal/protocol/records"
 )
 
 // replicaBytes is so large that a broker gets one replica in each batch.
@@ -126,49 +124,6 @@ func (e *surveyEnv) finishMoves(topic string) {
 	}
 }
 
-// strictFile is a controller's file with min.insync.replicas=2.
-type strictFile struct{ rules }
-
-func (f strictFile) Default(res image.Resource, key string) string {
-	if key == keyMinISR {
-		return "2"
-	}
-	return f.rules.Default(res, key)
-}
-
-func TestBalancingLeavesOutMovesThatStopWrites(t *testing.T) {
-	for where, set := range map[string]func(*surveyEnv){
-		"topic":   func(e *surveyEnv) { e.do("alter topic name=strict\nset min.insync.replicas=2") },
-		"cluster": func(e *surveyEnv) { e.do("alter default\nset min.insync.replicas=2") },
-		"file": func(e *surveyEnv) {
-			// With eligible leader replicas, the file's value would be stored as the cluster's default.
-			e.do("cluster no-elr")
-			e.start(1, 2, 3)
-			e.enable()
-			e.core.o.Config = strictFile{}
-			e.crowd("strict")
-		},
-	} {
-		t.Run(where, func(t *testing.T) {
-			e := newSurveyEnv(t)
-			e.crowd("strict")
-			set(e)
-			e.crowd("tolerant")
-			e.do("alter topic name=tolerant\nset min.insync.replicas=1")
-			e.run(2 * testSettleMs)
-			e.expectMoving("tolerant", true)
-			for range 10 {
-				e.expectMoving("strict", false)
-				e.finishMoves("tolerant")
-				e.run(testSettleMs)
-			}
-			if n := e.img.NumReplicasOn(1); n != 6 {
-				t.Errorf("broker 1 has %d replicas, want only those of the strict topic", n)
-			}
-		})
-	}
-}
-
 func TestDeadBrokerIsReplacedWhateverTheMinimumISR(t *testing.T) {
 	for _, least := range []int{1, 2, 3} {
 		e := newSurveyEnv(t)
@@ -225,10 +180,6 @@ func TestLaterBatchesAreReviewedAgain(t *testing.T) {
 	startSecondBatch(t, func(*surveyEnv) {}).expectMoving("t", true)
 	startSecondBatch(t, func(e *surveyEnv) { e.free[0] = 1 }).expectRequested("t", "/b")
 	startSecondBatch(t, func(e *surveyEnv) { e.free = [2]int64{1, 1} }).expectMoving("t", false)
-	startSecondBatch(t, func(e *surveyEnv) {
-		topic := image.Resource{Type: image.ResourceTopic, Name: "t"}
-		e.apply(Result{Records: []records.Versioned{image.ConfigRecord(topic, keyMinISR, new("2"))}})
-	}).expectMoving("t", false)
 	startSecondBatch(t, func(e *surveyEnv) {
 		e.free[0], e.refusal = 1, errors.New("the disk has failed")
 	}).expectMoving("t", false)

@@ -41,9 +41,13 @@ func (c *Core) Tick(s Step) Result {
 		}
 		res.Records = replay(d, res.Records, moved)
 	}
-	if len(c.o.Raise) > 0 && due(&c.soft.nextRaiseMs, raiseIntervalMs, s.NowMs) {
+	if c.raises() && due(&c.soft.nextRaiseMs, raiseIntervalMs, s.NowMs) {
 		recs, notes := c.raise(s, d.Image())
 		res.Records, res.Notes = replay(d, res.Records, recs), append(res.Notes, notes...)
+		if c.o.Grow {
+			recs, notes = c.grow(s, d.Image())
+			res.Records, res.Notes = replay(d, res.Records, recs), append(res.Notes, notes...)
+		}
 	}
 	if due(&c.soft.balancer.nextMs, c.o.Balancer.IntervalMs, s.NowMs) {
 		c.autoBalance(s.NowMs, d, &res)
@@ -82,7 +86,7 @@ func (c *Core) NextTick() int64 {
 			next = min(next, duty.at)
 		}
 	}
-	if len(c.o.Raise) > 0 {
+	if c.raises() {
 		next = min(next, c.soft.nextRaiseMs)
 	}
 	for _, dueMs := range c.soft.recheckMs {

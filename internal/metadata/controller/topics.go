@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/meaning"
 	"weir/internal/config"
 	"weir/internal/metadata/controller/placement"
 	"weir/internal/metadata/image"
@@ -69,6 +70,7 @@ func (c *Core) CreateTopics(s Step, req *kmsg.CreateTopicsRequest) Result {
 	}
 	d := image.NewDelta(s.Image)
 	var recs []records.Versioned
+	total := 0
 	for i := range req.Topics {
 		rt := &req.Topics[i]
 		if n := count[rt.Topic]; n != 1 {
@@ -87,7 +89,8 @@ func (c *Core) CreateTopics(s Step, req *kmsg.CreateTopicsRequest) Result {
 		} else {
 			created, answer, err = c.createTopic(s, d.Image(), rt)
 		}
-		if err == nil && len(recs)+len(created) > maxRecordsPerRequest {
+		counted := len(slices.DeleteFunc(slices.Clone(created), isDefaultsRecord))
+		if err == nil && total+counted > maxRecordsPerRequest {
 			err = refuse(kerr.PolicyViolation, textTooManyRecords)
 		}
 		if err == nil {
@@ -98,12 +101,23 @@ func (c *Core) CreateTopics(s Step, req *kmsg.CreateTopicsRequest) Result {
 			continue
 		}
 		recs = replay(d, recs, created)
+		total += counted
 		resp.Topics = append(resp.Topics, answer)
 	}
 	if req.ValidateOnly {
 		recs = nil
 	}
 	return Result{Records: recs, Response: resp, Atomic: true}
+}
+
+// isDefaultsRecord reports whether Weir has added a record to a new topic. It does not count against the request, which
+// would otherwise be refused where Apache Kafka accepts it.
+func isDefaultsRecord(v records.Versioned) bool {
+	r, ok := v.Record.(*records.ConfigRecord)
+	if !ok || r.Value == nil {
+		return false
+	}
+	return isBuiltInMinimum(r.Name, *r.Value) || strings.HasPrefix(r.Name, meaning.GrowingPrefix)
 }
 
 func refusedTopic(name string, err *Error) kmsg.CreateTopicsResponseTopic {
@@ -148,6 +162,7 @@ func (c *Core) createTopic(s Step, img *image.Image, rt *kmsg.CreateTopicsReques
 	if err != nil {
 		return nil, none, err
 	}
+	configRecords = lowerNewMinimum(img, rt.Topic, parts[0], configs, configRecords)
 	if mirrored == nil {
 		if err := c.checkCreationRules(img, rt.Topic, parts, configs); err != nil {
 			return nil, none, err
@@ -168,6 +183,10 @@ func (c *Core) createTopic(s Step, img *image.Image, rt *kmsg.CreateTopicsReques
 	recs = append(append(recs, records.Versioned{Record: &topic}), configRecords...)
 	for i, p := range parts {
 		recs = append(recs, p.Record(image.PartitionID{Topic: id, Partition: int32(i)}, img.Features()))
+	}
+	leavesFactor := rt.ReplicationFactor == -1 && len(rt.ReplicaAssignment) == 0
+	if leavesFactor && len(parts[0].Replicas) < c.defaultFactor(img) {
+		recs = append(recs, image.GrowingRecord(id, true))
 	}
 	answer := kmsg.NewCreateTopicsResponseTopic()
 	answer.Topic, answer.TopicID = rt.Topic, id
@@ -230,14 +249,14 @@ func (c *Core) newPartitions(
 	case rt.NumPartitions < -1 || rt.NumPartitions == 0:
 		return nil, refuse(kerr.InvalidPartitions, "Number of partitions was set to an invalid non-positive value.")
 	}
-	n, factor := rt.NumPartitions, rt.ReplicationFactor
+	n, factor := rt.NumPartitions, int(rt.ReplicationFactor)
 	if n == -1 {
 		n = c.o.DefaultPartitions
 	}
 	if factor == -1 {
-		factor = c.o.DefaultReplicationFactor
+		factor = c.chooseFactor(img)
 	}
-	return c.placeInRoom(s, img, free, placement.Request{Partitions: int(n), ReplicationFactor: int(factor)})
+	return c.placeInRoom(s, img, free, placement.Request{Partitions: int(n), ReplicationFactor: factor})
 }
 
 // placed lets the placer choose and makes the partitions.

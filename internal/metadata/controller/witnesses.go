@@ -47,7 +47,8 @@ func (c *Core) addWitness(img *image.Image, b *image.Broker) {
 	for id, p := range img.PartitionsOn(b.ID) {
 		t, _ := img.TopicByID(id.Topic)
 		eligible := slices.Contains(p.ISR, b.ID) || slices.Contains(p.ELR, b.ID)
-		othersCanCommit := len(without(p.ISR, b.ID)) >= c.minISR(img, t)
+		need := min(c.minISR(img, t), len(p.Replicas)-len(p.Adding)) // a leader does not wait for joining replicas
+		othersCanCommit := len(without(p.ISR, b.ID)) >= need
 		if eligible && !othersCanCommit && !p.Recovering && previous.HasOnlineDir(p.Directory(b.ID)) {
 			brokers := append(c.witnessesOf(id, p), BrokerRef{b.ID, b.Epoch})
 			c.soft.witnesses[id] = witnesses{p.PartitionEpoch, brokers}

@@ -50,6 +50,9 @@ func (i *Image) Equal(j *Image) bool {
 	if !sorted.Equal(i.drains, j.drains) || !sorted.Equal(i.rejoining, j.rejoining) {
 		return false
 	}
+	if !sorted.Equal(i.growing, j.growing) {
+		return false
+	}
 	for range i.mirrors.Diff(j.mirrors) {
 		return false
 	}

@@ -61,6 +61,7 @@ type Image struct {
 	holds       sorted.Map[string, string]
 	drains      sorted.Map[int32, string]
 	rejoining   sorted.Map[int32, string]
+	growing     sorted.Map[sorted.ID, bool]
 	losses      sorted.Map[PartitionID, Losses]
 	lostBelow   int64
 	latestMs    int64 // the highest TimestampMs since the snapshot

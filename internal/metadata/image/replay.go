@@ -173,6 +173,7 @@ func (d *Delta) removeTopic(r *records.RemoveTopicRecord) error {
 		}
 	}
 	d.next.partitions -= t.NumPartitions()
+	d.setGrowing(t.ID, false)
 	sorted.Remove(d.openDraft(), &d.next.topics, t.Name)
 	sorted.Remove(d.openDraft(), &d.next.topicsByID, sorted.ID(t.ID))
 	delete(d.changed.topics, t.ID)
@@ -253,6 +254,10 @@ func (d *Delta) clearELR(r *records.ClearElrRecord) error {
 func (d *Delta) config(r *records.ConfigRecord) {
 	if id, losses, ok := decodeLosses(r); ok {
 		d.setLosses(id, losses)
+		return
+	}
+	if topic, ok := parseGrowing(r); ok {
+		d.setGrowing(topic, r.Value != nil)
 		return
 	}
 	res := Resource{r.ResourceType, r.ResourceName}

@@ -10,7 +10,7 @@ import "weir/internal/protocol/records"
 func (i *Image) Records(yield func(records.Versioned) bool) {
 	i = i.Visible()
 	_ = i.writeFeatures(yield) && i.writeCluster(yield) && i.writeTopics(yield) && i.writeConfigs(yield) &&
-		i.writeProtections(yield) && i.writeHolds(yield) && i.writeDrains(yield) &&
+		i.writeProtections(yield) && i.writeHolds(yield) && i.writeDrains(yield) && i.writeGrowing(yield) &&
 		i.writeMirrors(yield) && i.writeLosses(yield) && writeStored(i.quotas, yield) && i.writeProducerIDs(yield) &&
 		writeStored(i.aclRecords, yield) && writeStored(i.scram, yield) && writeStored(i.tokens, yield) && writeStored(i.unknown, yield)
 }

@@ -57,6 +57,16 @@ func (p *Partition) Directory(broker int32) uuid.UUID {
 // IsReassigning reports whether replicas are being added or removed.
 func (p *Partition) IsReassigning() bool { return len(p.Adding) > 0 || len(p.Removing) > 0 }
 
+// ListJoining returns the replicas that are being added, and are not yet in the ISR or the ELR.
+func (p *Partition) ListJoining() (joining []int32) {
+	for _, id := range p.Adding {
+		if !slices.Contains(p.ISR, id) && !slices.Contains(p.ELR, id) {
+			joining = append(joining, id)
+		}
+	}
+	return joining
+}
+
 // HasPreferredLeader reports whether the first replica leads.
 func (p *Partition) HasPreferredLeader() bool {
 	return len(p.Replicas) > 0 && p.Leader == p.Replicas[0]

@@ -1,8 +1,10 @@
 package policy
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"regexp"
 	"strconv"
 
@@ -32,6 +34,9 @@ const (
 	onlyCompacted Measure = "only compacted"
 )
 
+// MinInSyncRuleKey is the key of the lower bound of MinInSync.
+const MinInSyncRuleKey = "weir.topic.rule.min.insync.replicas"
+
 func measures() []Measure {
 	return []Measure{Partitions, Replicas, MinInSync, RetentionMs, RetentionBytes}
 }
@@ -44,7 +49,7 @@ func (m Measure) keys() (minKey, maxKey string) {
 	case Replicas:
 		return "weir.topic.rule.min.replicas", "weir.topic.rule.max.replicas"
 	case MinInSync:
-		return "weir.topic.rule.min.insync.replicas", "weir.topic.rule.max.insync.replicas"
+		return MinInSyncRuleKey, "weir.topic.rule.max.insync.replicas"
 	case RetentionBytes:
 		return "weir.topic.rule.min.retention.bytes", ""
 	default:
@@ -139,6 +144,12 @@ func (r *Rules) add(key, text string) error {
 		r.pattern = pattern
 	}
 	return nil
+}
+
+// Bounds returns the lowest and the highest value that the rules allow for a measure.
+func (r Rules) Bounds(m Measure) (least, most int64) {
+	minKey, maxKey := m.keys()
+	return r.bounds[minKey], cmp.Or(r.bounds[maxKey], math.MaxInt64)
 }
 
 // IsEmpty reports whether the rules allow everything.

@@ -164,6 +164,7 @@ func (n *Node) write(f step) statemachine.Write[*image.Image, records.Versioned]
 		if n.o.Log.DiskFull() && !slices.ContainsFunc(r.Records, changesState) {
 			r.Records = nil // the reserve is for records that free space
 		}
+		r.Records = n.o.Core.WithMinimums(v.State, r.Records)
 		r.Records = v.State.WithLosses(r.Records, v.Now.UnixMilli())
 		size, err := encodedSize(r.Records)
 		if err == nil && r.Response != nil {

@@ -6,6 +6,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/clockguard"
+	"weir/internal/base/meaning"
 	"weir/internal/config"
 	"weir/internal/metadata/controller"
 	"weir/internal/metadata/kraft"
@@ -73,7 +74,12 @@ func WithCoreSettings(o controller.Options, s *config.Static) controller.Options
 	o.NoOpIntervalMs, o.RecoveryTimeoutMs = s.Long("metadata.max.idle.interval.ms"), s.Long("weir.unclean.recovery.timeout.ms")
 	o.UncleanIntervalMs, o.RebalanceIntervalMs, o.RebalanceAfterReturnMs = uncleanEvery(s), rebalanceEvery(s), 10_000
 	o.AddressWaitMs, o.NewHostWaitMs = s.AddressWait().Milliseconds(), s.DNSWait().Milliseconds()
-	o.DefaultPartitions, o.DefaultReplicationFactor = s.Int("num.partitions"), int16(s.Int("default.replication.factor"))
+	o.DefaultPartitions = s.Int("num.partitions")
+	o.DefaultReplicationFactor = int16(s.FixedOr("default.replication.factor", 0))
+	o.Grow = s.Bool("weir.internal.topics.auto.raise")
+	if s.Automatic("min.insync.replicas") {
+		o.BootstrapMinISR = meaning.BuiltInMinISR
+	}
 	o.RecoveredAfterMs = 30_000
 	o.NoTopicDeletion = !s.Bool("delete.topic.enable")
 	o.Balancer, o.Config = balancerOptions(s), NewConfigRules(s)

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -127,14 +128,15 @@ func ReplicationFactor(img *image.Image, configured int16, s *kmsg.MetadataRespo
 	if configured > 0 {
 		return configured
 	}
-	n := img.NumBrokers()
+	const usual = 3
+	source := math.MaxInt16
 	for _, p := range s.Partitions {
-		n = min(n, len(p.Replicas)) // a reassignment raises the number for some partitions
+		source = min(source, len(p.Replicas)) // a reassignment raises the number for some partitions
 	}
-	if n <= 1 {
+	if source <= 1 || img.NumBrokers() < min(source, usual) { // with the default it grows as brokers join
 		return -1
 	}
-	return int16(min(n, 1<<15-1))
+	return int16(min(source, img.NumBrokers()))
 }
 
 // Beyond returns how far an offset of the source lies beyond the cut of a Final topic. A later partition has no cut.

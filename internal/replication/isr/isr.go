@@ -45,6 +45,8 @@ type Assignment struct {
 	ISR            []int32
 	LeaderEpoch    int32
 	PartitionEpoch int32
+	// Joining has the replicas that a reassignment adds, and that are in neither the ISR nor the ELR.
+	Joining []int32
 	// Recovering is set after an unclean election (leaderRecoveryState 1) until
 	// the leader proposes an ISR in the state RECOVERED.
 	Recovering bool
@@ -231,8 +233,17 @@ func (l *Leader) Assignment() Assignment { return l.a }
 func (l *Leader) InFlight(p *Proposal) bool { return p != nil && l.pending == p }
 
 // Need is how many replicas must be in sync for a write with acks=all:
-// min(min.insync.replicas, replication factor).
-func (l *Leader) Need() int { return min(int(l.minISR), len(l.a.Replicas)) }
+// min(min.insync.replicas, replication factor). Joining replicas do not count, or adding one would stop writes.
+func (l *Leader) Need() int { return min(int(l.minISR), len(l.a.Replicas)-len(l.a.Joining)) }
+
+// keepJoining returns the joining replicas of a newer state that have never counted in this leader epoch. One that has
+// left the ISR may be in the ELR, so nothing may be committed without it, but a proposal's response does not tell that.
+func (l *Leader) keepJoining(a Assignment) []int32 {
+	return slices.DeleteFunc(slices.Clone(a.Joining), func(id int32) bool {
+		hasCounted := slices.Contains(l.a.Replicas, id) && !slices.Contains(l.a.Joining, id)
+		return hasCounted || slices.Contains(a.ISR, id)
+	})
+}
 
 // Enough reports whether the committed ISR satisfies Need and the rule about racks.
 func (l *Leader) Enough() bool { return len(l.a.ISR) >= l.Need() && !l.tooFewRacks }
@@ -522,9 +533,10 @@ func (l *Leader) Committed(a Assignment, now time.Time) (taken, moved bool) {
 				p.removed, p.keepsUp = true, false
 			}
 		}
+		a.Joining = l.keepJoining(a)
 		l.a, l.pending = a, nil
 	case a.PartitionEpoch == l.a.PartitionEpoch && !slices.Equal(a.Replicas, l.a.Replicas):
-		l.a.Replicas = a.Replicas
+		l.a.Replicas, l.a.Joining = a.Replicas, l.keepJoining(a)
 	default:
 		return false, false
 	}

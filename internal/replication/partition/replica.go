@@ -431,7 +431,7 @@ func (r *Replica) Committed(p *isr.Proposal, a isr.Assignment, now time.Time) {
 	l := r.mu.leader
 	ours := l != nil && l.InFlight(p) && a.LeaderEpoch == p.LeaderEpoch
 	if ours {
-		a.Replicas = l.Assignment().Replicas
+		a.Replicas, a.Joining = l.Assignment().Replicas, l.Assignment().Joining
 	}
 	r.mu.Unlock()
 	if ours {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/meaning"
 	"weir/internal/base/rng"
 	"weir/internal/config"
 	"weir/internal/coordinator"
@@ -113,7 +114,10 @@ func TopicOf(s *config.Static) (t Topic, err error) {
 	t.Configs = map[string]string{
 		"cleanup.policy": "delete", config.TieredKey: "false",
 		"retention.ms":        strconv.FormatInt(number("retention.ms", -1, -1, math.MaxInt64), 10),
-		"min.insync.replicas": strconv.FormatInt(number("min.isr", 2, 1, math.MaxInt16), 10),
+		"min.insync.replicas": meaning.BuiltInMinISR,
+	}
+	if minISR := number("min.isr", 0, 1, math.MaxInt16); minISR > 0 {
+		t.Configs["min.insync.replicas"] = strconv.FormatInt(minISR, 10)
 	}
 	if s.Long("log.retention.bytes") >= 0 {
 		t.Configs["retention.bytes"] = "-1"

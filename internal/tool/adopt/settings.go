@@ -78,6 +78,7 @@ func (r *Report) checkSettings(p *plan) {
 	for _, w := range config.NewEffective(p.Static, added, nil).Ignored() {
 		r.add(Broken, titleCannotConvert, "the file that the export was made with has an invalid %s: %s", w.Key, w.Message)
 	}
+	r.checkDefaults(p.Node, config.NewEffective(p.Static, p.clusterSettings(), nil))
 	if p.Config.Controller {
 		r.checkControllerKeys(p)
 		r.checkControllerPort(p)
@@ -229,6 +230,9 @@ func (r *Report) checkControllerKeys(p *plan) {
 		{"transaction.state.log.replication.factor", Advice, raised},
 	} {
 		value, _ := own.Value(k.name)
+		if k.name == "default.replication.factor" && own.Automatic(k.name) {
+			value = "" // it depends on the number of brokers
+		}
 		if theirs := p.export.Settings[k.name]; theirs != "" && !strings.EqualFold(theirs, value) {
 			r.add(k.severity, k.title, "%s", propertyLine(k.name, theirs))
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin/client"
 	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/metadata/policy"
@@ -32,6 +33,10 @@ func previewRules(ctx context.Context, s *short.Session, current []short.Setting
 		s.Hint("retention.bytes can delete records sooner than this rule says; %s bounds it", leastSize)
 	}
 	for _, d := range listDefaults(current, values) {
+		if d.isAutomatic {
+			_, most := rules.Bounds(d.measure)
+			d.value = min(automaticReplicas, most, int64(len(client.Library(s.Client).DiscoveredBrokers())))
+		}
 		if rules.CheckChange("", nil, policy.Measures{d.measure: d.value}) != nil {
 			s.Errorf("Warning: the default of %s breaks the rule. New topics without their own value will be "+
 				"refused, also automatic ones, until you change %s.", d.measure, d.key)
@@ -58,7 +63,11 @@ type topicDefault struct {
 	measure policy.Measure
 	key     string
 	value   int64
+	// isAutomatic says that nobody has set the replication factor, so the controller fits it to the cluster.
+	isAutomatic bool
 }
+
+const automaticReplicas = 3
 
 // listDefaults returns the defaults that one broker's settings reveal, after the edits.
 func listDefaults(current []short.Setting, edited map[string]string) []topicDefault {
@@ -90,7 +99,8 @@ func listDefaults(current []short.Setting, edited map[string]string) []topicDefa
 			if value < 0 {
 				value = math.MaxInt64 // unlimited retention
 			}
-			defaults = append(defaults, topicDefault{measure, key, value})
+			isAutomatic := measure == policy.Replicas && !slices.Contains(written, name)
+			defaults = append(defaults, topicDefault{measure, key, value, isAutomatic})
 			return
 		}
 	}

@@ -80,7 +80,7 @@ func newCluster(exe, dir string, n int, tiered bool) (*cluster, error) {
 		voters = append(voters, fmt.Sprintf("%d@127.0.0.1:%d", i, control))
 	}
 	for _, x := range c.nodes {
-		if err := c.format(x, voters, min(n, 3)); err != nil {
+		if err := c.format(x, voters); err != nil {
 			return nil, err
 		}
 	}
@@ -100,7 +100,7 @@ func freePort(wish int) (int, error) {
 	return port, l.Close()
 }
 
-func (c *cluster) format(x *node, voters []string, factor int) error {
+func (c *cluster) format(x *node, voters []string) error {
 	if err := os.MkdirAll(x.dir, 0o755); err != nil {
 		return err
 	}
@@ -110,14 +110,11 @@ listeners=PLAINTEXT://127.0.0.1:%d,CONTROLLER://127.0.0.1:%d
 controller.listener.names=CONTROLLER
 controller.quorum.voters=%s
 log.dirs=%s
-default.replication.factor=%d
-offsets.topic.replication.factor=%d
-min.insync.replicas=%d
 group.initial.rebalance.delay.ms=0
 weir.registry.listener=127.0.0.1:%d
-`, x.id, x.port, x.control, strings.Join(voters, ","), filepath.Join(x.dir, "data"), factor, factor, max(factor-1, 1), x.registry)
+`, x.id, x.port, x.control, strings.Join(voters, ","), filepath.Join(x.dir, "data"), x.registry)
 	if c.store != "" {
-		properties += tieringProperties(c.store, factor)
+		properties += tieringProperties(c.store)
 	}
 	if err := os.WriteFile(x.settings(), []byte(properties), 0o644); err != nil {
 		return err

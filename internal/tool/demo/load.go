@@ -68,12 +68,6 @@ func (l *load) prepare(ctx context.Context) error {
 	req := kmsg.NewPtrCreateTopicsRequest()
 	t := kmsg.NewCreateTopicsRequestTopic()
 	t.Topic, t.NumPartitions, t.ReplicationFactor = topic, partitions, int16(min(l.nodes, 3))
-	if l.nodes >= 3 {
-		two := "2"
-		c := kmsg.NewCreateTopicsRequestTopicConfig()
-		c.Name, c.Value = "min.insync.replicas", &two
-		t.Configs = append(t.Configs, c)
-	}
 	if l.tiered {
 		t.Configs = append(t.Configs, tieringConfigs()...)
 	}

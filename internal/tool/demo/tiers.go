@@ -12,15 +12,13 @@ import (
 )
 
 // tieringProperties make a node upload and delete within seconds, so that there is something to watch.
-func tieringProperties(store string, factor int) string {
+func tieringProperties(store string) string {
 	return fmt.Sprintf(`weir.remote.storage.url=%s
 rlmm.config.remote.log.metadata.topic.num.partitions=3
-rlmm.config.remote.log.metadata.topic.replication.factor=%d
-rlmm.config.remote.log.metadata.topic.min.isr=%d
 remote.log.manager.task.interval.ms=1000
 log.retention.check.interval.ms=1000
 log.initial.task.delay.ms=1000
-`, &url.URL{Scheme: "file", Path: store}, factor, max(factor-1, 1))
+`, &url.URL{Scheme: "file", Path: store})
 }
 
 func tieringConfigs() []kmsg.CreateTopicsRequestTopicConfig {

@@ -52,7 +52,7 @@ func (o operator) await(line, pattern string) {
 // expectNoThrottles also looks for the records of throttles.
 func (o operator) expectNoThrottles() {
 	o.Helper()
-	o.await("configs --describe --entity-type brokers --entity-default", `are:( min.insync.replicas=1 \S+ \S+)?$`)
+	o.await("configs --describe --entity-type brokers --entity-default", `are:( min.insync.replicas=2 \S+ \S+ \S+)?$`)
 	o.await("configs --describe --topic t", `are:$`)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/backup"
 	"weir/internal/backup/restoreplan"
+	"weir/internal/base/meaning"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 )
@@ -35,7 +36,11 @@ func (r *rebuild) planSettings() {
 				cmp.Or(config.OneLine(s.Resource), "the cluster"), config.OneLine(err.Error()))
 		}
 	}
-	if minISR := config.NewEffective(r.Static, cluster, nil).Int(keyMinISR); int(minISR) > len(r.brokers) {
+	if cluster[keyMinISR] == meaning.BuiltInMinISR && !r.Static.Automatic(keyMinISR) {
+		cluster[keyMinISR] = r.Static.MinISRToStore(keyMinISR)
+	}
+	minISR := config.NewEffective(r.Static, cluster, nil).Int(keyMinISR)
+	if int(minISR) > len(r.brokers) && cluster[keyMinISR] != meaning.BuiltInMinISR {
 		cluster[keyMinISR] = strconv.Itoa(len(r.brokers))
 		r.notef("The cluster's %s is %d instead of %d.", keyMinISR, len(r.brokers), minISR)
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 
+	"weir/internal/base/meaning"
 	"weir/internal/config"
 	"weir/internal/metadata/format"
 	"weir/internal/metadata/image"
@@ -75,8 +76,10 @@ func (n *node) writeSnapshot(build recordBuilder, o Options) error {
 	}
 	base := d.Image()
 	recs := slices.Concat(slices.Collect[records.Versioned](base.Records), build(base))
-	if !slices.ContainsFunc(recs, setsClusterMinISR) && base.Features().ELR() { // as in every new cluster
-		recs = append(recs, image.ConfigRecord(image.Resource{Type: image.ResourceBroker}, keyMinISR, new(strconv.Itoa(int(o.Static.Int(keyMinISR))))))
+	needsMinISR := base.Features().ELR() || o.Static.Automatic(keyMinISR)
+	if needsMinISR && !slices.ContainsFunc(recs, setsClusterMinISR) { // as in every new cluster
+		minISR := o.Static.MinISRToStore(keyMinISR)
+		recs = append(recs, image.ConfigRecord(image.Resource{Type: image.ResourceBroker}, keyMinISR, &minISR))
 	}
 	content := metalog.Content{ID: positionOf(recs), TimestampMs: o.Now.UnixMilli(), Version: n.stored.Version, Records: slices.Values(recs)}
 	if n.stored.Version > 0 {
@@ -155,7 +158,10 @@ func (p *plan) records(base *image.Image) (recs []records.Versioned) {
 
 func (p *plan) metadataTopicConfigs() map[string]string {
 	configs := maps.Clone(p.metadataTopic.Configs)
-	configs["retention.bytes"] = "-1" // a controller's file need not show the brokers' default
+	configs["retention.bytes"] = "-1"                // a controller's file need not show the brokers' default
+	if configs[keyMinISR] == meaning.BuiltInMinISR { // the controller fits it to the replicas
+		return configs
+	}
 	if minISR, err := strconv.Atoi(configs[keyMinISR]); err == nil && minISR > len(p.replicas) {
 		configs[keyMinISR] = strconv.Itoa(len(p.replicas))
 	}

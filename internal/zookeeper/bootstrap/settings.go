@@ -27,6 +27,7 @@ type controllerSettings struct {
 	values        map[string]string
 	explicit      map[string]bool // not a default
 	uncleanInFile string          // what decides without a stored value
+	builtInMinISR bool            // nobody has chosen the cluster's minimum
 }
 
 // checkProtections refuses a broker whose protection of data or access would be lost. The running node warns of other differences.
@@ -59,10 +60,11 @@ func listVariables(static *config.Static, keys []string) string {
 	return strings.Join(names, ", ")
 }
 
+// raisesMinISR reports whether the file's minimum is to be stored. It replaces the built-in one even if it is lower.
 func raisesMinISR(static *config.Static, c controllerSettings) bool {
 	_, set := static.Raw(keyMinISR)
 	current, _ := strconv.Atoi(c.values[keyMinISR])
-	return set && int(static.Int(keyMinISR)) > current
+	return set && (c.builtInMinISR || int(static.Int(keyMinISR)) > current)
 }
 
 // reconcile compares the broker's file with the controllers' settings, and raises the cluster's min.insync.replicas to the file's.
@@ -96,7 +98,7 @@ func (b Bootstrap) reconcile(ctx context.Context, static *config.Static, c confi
 		if err != nil {
 			return c, err
 		}
-		b.Logger.Info("raised the cluster's "+keyMinISR+" to the value in this broker's file", "from", settings.values[keyMinISR], "to", value)
+		b.Logger.Info("set the cluster's "+keyMinISR+" to the value in this broker's file", "from", settings.values[keyMinISR], "to", value)
 	}
 	members := strings.Split(settings.values["controller.quorum.bootstrap.servers"], ",")
 	c.Others, c.Unclean = slices.DeleteFunc(members, func(m string) bool { return m == "" }), settings.uncleanInFile
@@ -161,6 +163,9 @@ func describeSettings(ctx context.Context, v config.Voter) (controllerSettings, 
 		for _, s := range entry.ConfigSynonyms {
 			if s.Name == config.KeyUnclean && s.Source == kmsg.ConfigSourceStaticBrokerConfig && s.Value != nil {
 				c.uncleanInFile = *s.Value
+			}
+			if config.IsBuiltInMinISR(config.Synonym{Name: s.Name, Value: s.Value, Source: int8(s.Source)}) {
+				c.builtInMinISR = true
 			}
 		}
 	}

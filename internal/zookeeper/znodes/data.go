@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/base/meaning"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 )
@@ -135,7 +136,12 @@ func target(p *image.Partition) []int32 {
 func (t *Tree) configs(n node) map[string]string {
 	switch n.kind {
 	case topicConfig:
-		return t.img.Configs(image.ResourceTopic, n.name)
+		values := t.img.Configs(image.ResourceTopic, n.name)
+		if values["min.insync.replicas"] == meaning.LoweredMinISR { // nobody has set it
+			values = maps.Clone(values)
+			delete(values, "min.insync.replicas")
+		}
+		return values
 	case brokerConfig:
 		return t.brokerConfigs(n.name)
 	case quotaConfig:
@@ -147,6 +153,9 @@ func (t *Tree) configs(n node) map[string]string {
 func (t *Tree) brokerConfigs(resource string) map[string]string {
 	values := maps.Clone(t.img.Configs(image.ResourceBroker, resource))
 	maps.DeleteFunc(values, func(key, _ string) bool { return !showsBrokerKey(key) })
+	if values["min.insync.replicas"] == meaning.BuiltInMinISR {
+		values["min.insync.replicas"] = "2"
+	}
 	return values
 }
 

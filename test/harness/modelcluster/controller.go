@@ -154,7 +154,7 @@ func (s *State) TakesWrites(p balance.Partition) bool {
 			s.t.Error(err)
 		}
 	}
-	return len(p.ISR) >= min(least, len(p.Replicas))
+	return len(p.ISR) >= min(least, len(p.Replicas)-len(balance.Without(p.Adding, p.ISR...)))
 }
 
 // tick lets nothing come between a review and the start of its moves, because no review could know of it.

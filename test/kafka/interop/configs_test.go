@@ -65,6 +65,7 @@ func TestConfigs(t *testing.T) {
 			datadriven.Walk(t, filepath.Join("testdata", "configs"), func(t *testing.T, path string) {
 				n := testnode.New(t, testnode.Options{System: system, LogDirs: 2})
 				n.Start(t)
+				n.UseKafkasMinimum(t)
 				c := configurer{t: t, system: system, n: n, client: n.Client(t)}
 				datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 					c.t = t

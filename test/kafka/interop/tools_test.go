@@ -74,6 +74,7 @@ func TestTools(t *testing.T) {
 					}
 					n := testnode.New(t, testnode.Options{System: p.cluster, LogDirs: 2})
 					n.Start(t)
+					n.UseKafkasMinimum(t)
 					s := newStage(p, n)
 					s.name("", n)
 					datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string { return s.run(t, d) })
@@ -122,9 +123,10 @@ func playOnThree(t *testing.T, folder string, dynamicVoters bool) {
 			p.require(t)
 			c := testnode.NewCluster(t, testnode.ClusterOptions{
 				Members: testnode.Nodes(3, testnode.Member{System: p.cluster}), Dynamic: dynamicVoters,
-				Props: map[string]string{"auto.leader.rebalance.enable": "false"},
+				Props: map[string]string{"auto.leader.rebalance.enable": "false", "default.replication.factor": "1"},
 			})
 			c.Start(t)
+			c.Node(1).UseKafkasMinimum(t)
 			s := newStage(p, c.Nodes...)
 			for _, n := range c.Nodes {
 				s.name(fmt.Sprint(n.ID), n)

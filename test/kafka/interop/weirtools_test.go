@@ -22,6 +22,7 @@ func TestToolsOnWeir(t *testing.T) {
 				"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS",
 			}})
 			n.Start(t)
+			n.UseKafkasMinimum(t)
 			s := newStage(p, n)
 			s.name("", n)
 			datadriven.Walk(t, filepath.Join("testdata", "tools-apache"), func(t *testing.T, path string) {

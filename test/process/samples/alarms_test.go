@@ -122,8 +122,8 @@ func (s *site) wantNoAlarm(broker string) {
 	run("consume orders --group kitchen --from-beginning")
 	s.wantNoFinding(broker)
 	// This true alarm shows that each node has run its periodic checks.
-	const provoked = "is not in force: min.insync.replicas=3 is stored"
-	run("cluster set min.insync.replicas=3")
+	const provoked = "is not in force: message.max.bytes=1000000 is stored"
+	run("cluster set message.max.bytes=1000000")
 	s.awaitLine(provoked)
 	for _, path := range s.logs {
 		for _, line := range regexp.MustCompile(`level=(WARN|ERROR).*`).FindAllString(s.read(path), -1) {
@@ -151,7 +151,7 @@ func (s *site) wantNoFinding(broker string) {
 
 func TestSingleSample(t *testing.T) {
 	s := newSite(t)
-	s.startNode("single", s.sample("single")+"min.insync.replicas=1\n", "--standalone") // the default, for the provoked alarm
+	s.startNode("single", s.sample("single"), "--standalone")
 	s.wantNoAlarm(s.addresses["127.0.0.1:9092"])
 }
 

@@ -165,5 +165,27 @@ func startNode(t *testing.T, kafka bool, settings ...string) *node {
 	if err := n.run(program, server, n.properties()); err != nil {
 		t.Fatal(err)
 	}
+	if !kafka {
+		n.useKafkasMinimum(t)
+	}
 	return n
+}
+
+// useKafkasMinimum stores the min.insync.replicas of a new cluster of Apache Kafka, which the transcripts show.
+func (n *node) useKafkasMinimum(t *testing.T) {
+	t.Helper()
+	c, err := dial(n.main)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeBroker,
+		Configs:      []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "min.insync.replicas", Value: new("1")}},
+	}}
+	res, err := c.do(req, 1)
+	if err != nil || res.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode != 0 {
+		t.Fatalf("storing the minimum: %+v, %v", res, err)
+	}
 }

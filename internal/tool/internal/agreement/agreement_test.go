@@ -61,7 +61,7 @@ func listSituations() []situation {
 	nothing := func(*modelcluster.State) {}
 	return []situation{
 		{"harmless", roomy / 2, nothing, verdict{}},
-		{"one replica of two required", roomy / 2, requireTwo, verdict{stopsWrites: true}},
+		{"one replica of two required", roomy / 2, requireTwo, verdict{}},
 		{"a full and an empty disk", replicaBytes / 2, nothing, verdict{chosenDir: "/d1"}},
 		{"a leftover rate", roomy / 2, leaveRate, verdict{otherRate: cli.Size(leftoverRate)}},
 	}
@@ -221,12 +221,7 @@ func judgeByDoctor(c *modelcluster.Cluster) verdict {
 		for _, cure := range f.Cures {
 			if strings.HasPrefix(cure.Command, "weir move topic t --replicas 2") {
 				r := move.Request{Topic: "t", Replicas: 2, Rate: askedRate}
-				if strings.Contains(cure.Command, "--no-throttle") {
-					r.Rate = 0
-				}
-				v := judgeByCommand(startMove(r))(c)
-				v.stopsWrites = strings.Contains(cure.Cost, string(balance.RefusedWrites))
-				return v
+				return judgeByCommand(startMove(r))(c)
 			}
 		}
 	}
@@ -234,13 +229,12 @@ func judgeByDoctor(c *modelcluster.Cluster) verdict {
 	return verdict{}
 }
 
-// judgeByBalancer sees the verdict in what happens. Having nobody to ask, it leaves out the moves that stop writes.
+// judgeByBalancer sees the verdict in what happens.
 func judgeByBalancer(c *modelcluster.Cluster) verdict {
 	c.Do((*modelcluster.State).EnableBalancing)
 	v, isMoving := observe(c)
-	if v.stopsWrites {
-		c.Error("automatic balancing has stopped writes")
+	if !isMoving {
+		c.Error("automatic balancing has moved nothing")
 	}
-	v.stopsWrites = !isMoving
 	return v
 }

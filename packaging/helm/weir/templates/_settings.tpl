@@ -45,17 +45,10 @@ ssl.keystore.certificate.chain: ${dir:/run/weir/tls:tls.crt}
 
 {{/* The settings that `config` may replace, as YAML. The node fills in ${pod:…}; see internal/container/pod.go. */}}
 {{- define "weir.defaultSettings" -}}
-{{- $factor := min 3 .Values.replicas }}
-{{- $minISR := ternary 2 1 (eq $factor 3) }}
 {{- include "weir.listeners" . }}
 log.dirs: /var/lib/kafka/data/log
 config.providers: env
 config.providers.env.class: org.apache.kafka.common.config.provider.EnvVarConfigProvider
-default.replication.factor: {{ $factor }}
-offsets.topic.replication.factor: {{ $factor }}
-transaction.state.log.replication.factor: {{ $factor }}
-min.insync.replicas: {{ $minISR }}
-transaction.state.log.min.isr: {{ $minISR }}
 {{- if .Values.stableAddresses }}
 weir.address.change.wait.ms: 0
 {{- end }}
