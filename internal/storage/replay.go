@@ -51,7 +51,7 @@ func (r *replay) visit(e segment.Entry) error {
 		ld.agreeOnEpoch(e.Entry, r.next)
 	}
 	r.next = e.LastOffset() + 1
-	if r.unsyncedPos < 0 && r.next > max(ld.past.RecoveryPoint, ld.past.SyncedEnd) {
+	if r.unsyncedPos < 0 && r.next > ld.findSyncedEnd() {
 		r.unsyncedPos = e.Pos
 	}
 	return ld.l.producers.replayOne(e.Entry, r.segment)

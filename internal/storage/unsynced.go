@@ -19,6 +19,15 @@ import (
 // still cached, unless a flush is faster. Transaction indexes and most snapshots need no mark, because recovery
 // builds them again.
 
+// findSyncedEnd returns the offset below which the records are known to be on disk.
+func (ld *loader) findSyncedEnd() int64 {
+	end := max(ld.past.RecoveryPoint, ld.past.SyncedEnd)
+	if ld.point != nil { // it was stored only once the earlier segments were synced
+		end = max(end, ld.point.Base)
+	}
+	return end
+}
+
 // markUnsynced follows the recovery of a segment that may be torn.
 func (ld *loader) markUnsynced(r *replay, known segment.Known) {
 	if r.unsyncedPos < 0 {

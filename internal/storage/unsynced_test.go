@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"weir/internal/base/clock"
 	"weir/internal/base/rng"
@@ -231,4 +232,34 @@ func TestDamageKeptAfterAKillDoesNotFailTheFlush(t *testing.T) {
 	if l.RecoveryPoint() != 10 {
 		t.Errorf("the recovery point is %d", l.RecoveryPoint())
 	}
+}
+
+func TestSegmentsBeforeTheResumePointAreNotRewritten(t *testing.T) {
+	e, faults := faulty(t, nil)
+	e.append(spec{})
+	check(t, e.log.Roll())
+	check(t, e.log.Flush(-1))
+	e.append(spec{})
+	check(t, e.log.storePoint(e.syncActive()))
+	e.clean = false
+	e.log.Abandon()
+	faults.Set(errfs.Rule{Op: errfs.Write, Path: "*.log", Err: syscall.EIO})
+	e.openWith(true)
+	check(t, e.log.Close())
+}
+
+func TestFlushedLogGetsItsResumePointBeforeOthers(t *testing.T) {
+	runBehind(t, "behind a log that waits longer", func(t *testing.T, e behindEnv) {
+		e.append(spec{size: testChunkBytes})
+		time.Sleep(time.Second)
+		flushed := newEnv(t, func(c *config.Topic) { c.FlushMessages = 1 })
+		e.log.behind.Load().Watch(flushed.log)
+		flushed.append(spec{size: testChunkBytes})
+		time.Sleep(time.Minute/flushedSpeedup + maxSyncPause)
+		synctest.Wait()
+		if !flushed.hasResumePoint() || e.hasResumePoint() {
+			t.Errorf("resume points: flushed %v, other %v", flushed.hasResumePoint(), e.hasResumePoint())
+		}
+		e.expectPoint(true)
+	})
 }

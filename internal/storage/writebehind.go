@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -16,6 +17,10 @@ const (
 	defaultChunkBytes = 4 << 20
 	// producersPerChunk makes the points of a log with many producers rarer, because each point stores all of them.
 	producersPerChunk = 2048
+
+	// flushedSpeedup divides the delay for a log that flushes every record. Its points are cheap, because the records
+	// are synced, and after a kill its first acknowledgement waits for the rewrite of all records above the point.
+	flushedSpeedup = 12
 
 	// The pause after the fsyncs of a segment leaves the disk to the metadata log and to other flushes.
 	minSyncPause = 5 * time.Millisecond
@@ -149,7 +154,7 @@ type logQueue struct {
 	added chan struct{}
 
 	mu      sync.Mutex
-	entries []queuedLog
+	entries []queuedLog // the first is due first
 	queued  map[*Log]bool
 }
 
@@ -170,7 +175,16 @@ func (q *logQueue) add(l *Log) {
 		return
 	}
 	q.queued[l] = true
-	q.entries = append(q.entries, queuedLog{log: l, active: l.view.Load().active(), due: q.clock.Now().Add(q.delay)})
+	delay := q.delay
+	if l.FlushesEveryRecord() {
+		delay /= flushedSpeedup
+	}
+	entry := queuedLog{log: l, active: l.view.Load().active(), due: q.clock.Now().Add(delay)}
+	at := len(q.entries)
+	for at > 0 && q.entries[at-1].due.After(entry.due) {
+		at--
+	}
+	q.entries = slices.Insert(q.entries, at, entry)
 	wake.Signal(q.added)
 }
 
@@ -182,9 +196,12 @@ func (q *logQueue) take(ctx context.Context) (queuedLog, bool) {
 			clock.Wait(ctx, q.clock, q.added)
 			continue
 		}
-		clock.Sleep(ctx, q.clock, min(first.due.Sub(q.clock.Now()), q.delay))
-		q.removeFirst()
-		return first, ctx.Err() == nil
+		wait := first.due.Sub(q.clock.Now())
+		if wait <= 0 {
+			return q.removeFirst(), true
+		}
+		// A log that is added meanwhile may be due earlier.
+		clock.Sleep(ctx, q.clock, min(wait, q.delay/flushedSpeedup))
 	}
 	return queuedLog{}, false
 }
@@ -198,10 +215,12 @@ func (q *logQueue) peek() (queuedLog, bool) {
 	return q.entries[0], true
 }
 
-func (q *logQueue) removeFirst() {
+func (q *logQueue) removeFirst() queuedLog {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	delete(q.queued, q.entries[0].log)
+	first := q.entries[0]
+	delete(q.queued, first.log)
 	q.entries[0] = queuedLog{}
 	q.entries = q.entries[1:]
+	return first
 }
