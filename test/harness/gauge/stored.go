@@ -39,6 +39,21 @@ func CheckStored(t *testing.T, limit time.Duration, gauges []*Gauge, options ...
 	}
 }
 
+// CheckNoRepeats requires that the log has no record twice, also of producers without idempotence.
+func CheckNoRepeats(t *testing.T, limit time.Duration, producers []*Gauge, options ...kgo.Opt) {
+	stored := readStored(t, limit, producers[0].Spec, options)
+	for _, g := range producers {
+		found := map[stamp]bool{}
+		for _, s := range stored[g.Name] {
+			found[s] = true
+		}
+		total := len(stored[g.Name])
+		if total == 0 || len(found) < total {
+			t.Errorf("%s: %d of %d stored records are repeats", g.Name, total-len(found), total)
+		}
+	}
+}
+
 // readStored returns the records of each producer, up to a marker that it writes to each partition.
 func readStored(t *testing.T, limit time.Duration, spec Spec, options []kgo.Opt) map[string][]stamp {
 	ctx, cancel := context.WithTimeout(t.Context(), limit)

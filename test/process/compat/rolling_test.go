@@ -101,7 +101,7 @@ func awaitBalance(t *testing.T, admin *kadm.Client) {
 	})
 }
 
-// upgradeLoad is an idempotent and a transactional writer, and a consumer group of each protocol.
+// upgradeLoad is an idempotent and a transactional writer, one with acks=1, and a consumer group of each protocol.
 type upgradeLoad struct {
 	*load.Load
 	classic, consumer *load.Reader
@@ -113,6 +113,7 @@ func startLoad(t *testing.T, c *testnode.Cluster) upgradeLoad {
 		Client: c.Client(t, kgo.MetadataMinAge(100*time.Millisecond), kgo.StopProducerOnDataLossDetected()).Opts(),
 		Writers: []load.Writer{
 			{Sync: true},
+			{Plain: true, Options: []kgo.Opt{kgo.RequiredAcks(kgo.LeaderAck())}}, // the last release acknowledges it alone
 			{TransactionalID: "transactional", AbortEvery: 2, MayMissCoordinator: true},
 		},
 	})
