@@ -79,16 +79,15 @@ var acceptedPrices = []price{
 		},
 	},
 	{
-		name: "Slower `acks=1` writes",
-		harm: "A write with `acks=1` waits for its commit. It therefore waits while a replica in the ISR is silent, " +
-			"and is repeated if its leader fails meanwhile.",
-		bound:   "the length of the outage and 2 s more; 6 repeats at about 10 records a second",
+		name:    "Slower `acks=1` writes",
+		harm:    "A write with `acks=1` waits for its commit, and so for each replica in the ISR that is silent.",
+		bound:   "the length of the outage and 2 s more",
 		benefit: "No acknowledged record is lost.",
 		against: []yardstick{apacheKafka, lastRelease},
 		accepts: func(d day, c cell, r result) bool {
 			length := d.findOutage()
 			isPause := c.measure == longest && r.values[c] <= length.Seconds()+2
-			return c.client.hasAcksOne() && length > 0 && (isPause || isSmallRepeat(c, r))
+			return c.client.hasAcksOne() && length > 0 && isPause
 		},
 	},
 	{

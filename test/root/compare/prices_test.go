@@ -50,7 +50,7 @@ func TestPricesHaveBounds(t *testing.T) {
 		{event{cut, leader, 45 * s}, cell{acksOne, longest}, 47, true},
 		{event{pause, onlyController, 45 * s}, cell{acksOne, longest}, 47, true},
 		{event{pause, onlyController, 45 * s}, cell{acksOne, longest}, 48, false},
-		{event{pause, onlyController, 45 * s}, cell{acksOne, repeats}, 7, false},
+		{event{pause, onlyController, 45 * s}, cell{acksOne, repeats}, 1, false},
 		{event{cut, leader, 3 * s}, blindLoss, 9, true},
 		{event{cut, leader, 3 * s}, blindLoss, 10, false},
 		{event{pause, leader, 3 * s}, blindLoss, 9, true},
