@@ -191,11 +191,20 @@ func TestConvertedEnsembleRefusesAnotherExport(t *testing.T) {
 		c.write(fmt.Sprintf("zk-%d/myid", n), fmt.Sprint(n))
 		c.write(fmt.Sprintf("zk-%d/version-2/snapshot.0", n), "ZooKeeper's")
 		c.servers = append(c.servers, fmt.Sprintf("127.0.0.1:%d", port))
-		if n < 3 {
-			c.convertWith("right", file)
-			c.controllers = append(c.controllers, c.weir("zookeeper-server", file))
-		}
+		c.convertWith("right", file)
+		c.controllers = append(c.controllers, c.weir("zookeeper-server", file))
 	}
+	// A new quorum needs all its members once. Then the third gets ZooKeeper's directory back.
+	for _, member := range c.controllers {
+		member.waitFor(`msg="leader of the metadata quorum"`)
+	}
+	c.controllers[2].terminate()
+	c.controllers = c.controllers[:2]
+	if err := os.RemoveAll(filepath.Join(c.dir, "zk-3")); err != nil {
+		t.Fatal(err)
+	}
+	c.write("zk-3/myid", "3")
+	c.write("zk-3/version-2/snapshot.0", "ZooKeeper's")
 	c.weir("zookeeper-server", "zk-3.properties").fail("written by ZooKeeper")
 	c.write("server.properties", fmt.Sprintf("listeners=PLAINTEXT://%s\nlog.dirs=data\nzookeeper.connect=%s\n", c.addresses[0], c.connectString()))
 	c.brokers[0] = c.replaceExport("server", "server.properties")
