@@ -165,3 +165,26 @@ func TestTelemetry(t *testing.T) {
 		requireFindings(t, &r, want...)
 	}
 }
+
+func TestDifferentDefaultsAreNamed(t *testing.T) {
+	const (
+		title   = "advice: Weir behaves differently by default: "
+		factor  = title + "a new topic gets three replicas"
+		acks    = title + "acks=1 waits for the commit"
+		minimum = title + "a new cluster has min.insync.replicas=2, but this one keeps 1"
+	)
+	for text, want := range map[string][]string{
+		"":                             {factor, acks, minimum},
+		"default.replication.factor=1": {acks, minimum},
+		"min.insync.replicas=2\nweir.acks.one.commit.enable=true": {factor},
+	} {
+		s, _, err := config.Load("f", []byte(text), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var r Report
+		n := Node{Static: s, Config: &config.Node{Broker: true, Controller: true}}
+		r.checkDefaults(n, config.NewEffective(s, nil, nil))
+		requireFindings(t, &r, want...)
+	}
+}

@@ -38,6 +38,19 @@ func TestOnlyTheFirstMemberOfAnAllEmptyQuorumFounds(t *testing.T) {
 	}
 }
 
+func TestAnyMinimumInAFileReplacesTheBuiltInOne(t *testing.T) {
+	controller := controllerSettings{values: map[string]string{keyMinISR: "2"}, builtInMinISR: true}
+	for line, want := range map[string]bool{"": false, "min.insync.replicas=1": true, "min.insync.replicas=2": true} {
+		static, _, err := config.Load("b", []byte("zookeeper.connect=z\n"+line), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := raisesMinISR(static, controller); got != want {
+			t.Errorf("%q is stored: %v", line, got)
+		}
+	}
+}
+
 func TestBrokerSettingsAreComparedWithTheControllers(t *testing.T) {
 	controller := controllerSettings{values: map[string]string{keyDeletion: "true", keyMinISR: "2", "num.partitions": "1"}}
 	for line, want := range map[string]string{

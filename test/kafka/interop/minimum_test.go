@@ -23,8 +23,11 @@ func TestKafkaAgreesOnTheBuiltInMinimum(t *testing.T) {
 	c.Node(4).Start(t)
 	c.Node(1).Start(t)
 	kafka := c.Node(1)
+	topics := func(args ...string) testnode.Output {
+		return testnode.Weir(t, "", append([]string{"topics", "--bootstrap-server", kafka.Addr}, args...)...)
+	}
 	create := func(args ...string) {
-		if out := kafka.Tool(t, "", "topics", append([]string{"--create", "--topic"}, args...)...); out.Code != 0 {
+		if out := topics(append([]string{"--create", "--topic"}, args...)...); out.Code != 0 {
 			t.Fatalf("creating %v: %+v", args, out)
 		}
 	}
@@ -35,7 +38,7 @@ func TestKafkaAgreesOnTheBuiltInMinimum(t *testing.T) {
 	create("three", "--replica-assignment", "1:2:3")
 	await := func(topic, want string) {
 		testnode.Until(t, 90*time.Second, topic+" with "+want, func() error {
-			out := kafka.Tool(t, "", "topics", "--describe", "--topic", topic)
+			out := topics("--describe", "--topic", topic)
 			if !strings.Contains(out.Stdout, want) {
 				return fmt.Errorf("it is %s", out.Stdout)
 			}

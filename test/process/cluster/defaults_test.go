@@ -108,7 +108,7 @@ func TestTopicsOfTheFirstBrokerGainReplicas(t *testing.T) {
 	s.topic(t, "first", 1, -1)
 	s.topic(t, "chosen", 1, 1)
 	s.commitSome(t)
-	writer := s.Client(t, kgo.TransactionalID("writer"))
+	writer := s.Node(1).Client(t, kgo.TransactionalID("writer"))
 	if _, _, err := writer.ProducerID(t.Context()); err != nil {
 		t.Fatal(err)
 	}

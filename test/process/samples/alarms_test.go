@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"go.yaml.in/yaml/v3"
 
@@ -80,7 +81,7 @@ func (s *site) launch(end os.Signal, env []string, args ...string) string {
 
 func (s *site) startNode(host, text string, formatArgs ...string) {
 	file := filepath.Join(s.dir, host+".properties")
-	s.check(os.WriteFile(file, []byte(s.localize(host, text)), 0o600))
+	s.check(os.WriteFile(file, []byte(s.localize(host, text)+"\n"+overruledLine+"\n"), 0o600))
 	s.weir(append([]string{"storage", "format", "-c", file, "-t", testnode.ClusterID}, formatArgs...)...)
 	s.logs = append(s.logs, s.launch(os.Kill, nil, "server", file))
 }
@@ -97,10 +98,13 @@ func (s *site) sample(name string) string {
 	return s.read("../../../packaging/config/" + name + ".properties")
 }
 
+// alarmPatience covers the slowest alarm, which needs two checks a minute apart.
+const alarmPatience = 3 * time.Minute
+
 func (s *site) awaitLine(text string) {
 	s.Helper()
 	for _, path := range s.logs {
-		testnode.Until(s, testnode.Patience, "the line "+text, func() error {
+		testnode.Until(s, alarmPatience, "the line "+text, func() error {
 			log, err := os.ReadFile(path)
 			if err == nil && !strings.Contains(string(log), text) {
 				err = fmt.Errorf("%s has:\n%s", path, log)
@@ -114,7 +118,16 @@ func (s *site) awaitLine(text string) {
 var startNotes = regexp.MustCompile("waiting for a leader of the metadata quorum|waits for voters that may have newer")
 
 // wantNoAlarm uses the cluster as a newcomer would, and then reads the doctor's report and all logs.
+// The nodes must have overruledLine.
 func (s *site) wantNoAlarm(broker string) {
+	s.wantOnlyAlarm(broker, "message.max.bytes=1000000", "is not in force: message.max.bytes=1000000 is stored")
+}
+
+// overruledLine repeats a default, so that a stored value can provoke an alarm on every node.
+const overruledLine = "message.max.bytes=1048588"
+
+// wantOnlyAlarm is wantNoAlarm with the cluster-wide setting that provokes an alarm, and that alarm's text.
+func (s *site) wantOnlyAlarm(broker, setting, provoked string) {
 	s.awaitLine("msg=serving")
 	run := func(line string) string { return s.weir(strings.Fields(line + " --bootstrap-server " + broker)...) }
 	run("topic create orders")
@@ -122,8 +135,7 @@ func (s *site) wantNoAlarm(broker string) {
 	run("consume orders --group kitchen --from-beginning")
 	s.wantNoFinding(broker)
 	// This true alarm shows that each node has run its periodic checks.
-	const provoked = "is not in force: message.max.bytes=1000000 is stored"
-	run("cluster set message.max.bytes=1000000")
+	run("cluster set --yes " + setting)
 	s.awaitLine(provoked)
 	for _, path := range s.logs {
 		for _, line := range regexp.MustCompile(`level=(WARN|ERROR).*`).FindAllString(s.read(path), -1) {
@@ -163,9 +175,10 @@ func TestCombinedSample(t *testing.T) {
 
 func TestDedicatedSamples(t *testing.T) {
 	s := newSite(t)
-	s.startThree("controller", s.sample("controller"))
-	s.startThree("broker", s.sample("broker"))
-	s.wantNoAlarm(s.addresses["broker1:9092"])
+	const line = "min.insync.replicas=2\n" // controllers do not look at overruledLine
+	s.startThree("controller", s.sample("controller")+line)
+	s.startThree("broker", s.sample("broker")+line)
+	s.wantOnlyAlarm(s.addresses["broker1:9092"], "min.insync.replicas=3", "min.insync.replicas=3 is stored")
 }
 
 func TestFirstCluster(t *testing.T) {
@@ -189,7 +202,7 @@ func TestCompose(t *testing.T) {
 	text = regexp.MustCompile(`localhost:(\d)9092`).ReplaceAllString(text, "weir$1:9094") // the published ports
 	s.check(yaml.Unmarshal([]byte(text), &file))
 	for host, service := range file.Services {
-		var env []string
+		env := []string{"KAFKA_MESSAGE_MAX_BYTES=1048588"} // overruledLine
 		for name, value := range service.Environment {
 			env = append(env, name+"="+s.localize(host, value))
 		}
@@ -204,5 +217,6 @@ func TestDemo(t *testing.T) {
 	s.launch(os.Interrupt, nil, "demo", "--data", data, "--rate", "10", "--console-listen", "127.0.0.1:0")
 	s.logs = []string{data + "/node-1/log", data + "/node-2/log", data + "/node-3/log"}
 	s.awaitLine("msg=serving")
-	s.wantNoAlarm(regexp.MustCompile(`PLAINTEXT://([^,]+)`).FindStringSubmatch(s.read(data + "/node-1/server.properties"))[1])
+	broker := regexp.MustCompile(`PLAINTEXT://([^,]+)`).FindStringSubmatch(s.read(data + "/node-1/server.properties"))[1]
+	s.wantOnlyAlarm(broker, "min.insync.replicas=1", "one replica is enough for acks=all")
 }
