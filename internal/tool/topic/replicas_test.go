@@ -28,7 +28,7 @@ func TestSetReplicas(t *testing.T) {
 	c.Await(plain, describe("t"), 0, `1 partition, 1 replica`)
 
 	dryRun := Session{DryRun: true}
-	c.Await(dryRun, set(3), 0, `With min.insync.replicas=2, .* until the new replicas .* set it to 1 `)
+	c.Await(dryRun, set(2), 0, `With min.insync.replicas=2, .* while any one replica is down`)
 	c.Await(yes, set(2), 0, `has started`)
 	c.Await(dryRun, set(3), 0, `without a throttle\. Dry run`)
 

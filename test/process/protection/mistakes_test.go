@@ -124,7 +124,7 @@ func TestRulesThatDefaultsBreak(t *testing.T) {
 	expect(t, n, set+"min.replication.factor=3 --broker 1", 1, "weir.topic.rule.min.replicas")
 	expect(t, n, set+"min.partitions=50", 0, "change num.partitions")
 	expect(t, n, set+"min.replicas=3", 0, "change default.replication.factor")
-	expect(t, n, set+"min.insync.replicas=2", 0, "change min.insync.replicas")
+	expect(t, n, set+"min.insync.replicas=3", 0, "change min.insync.replicas")
 	expect(t, n, set+"max.retention.ms=6d", 0, "change log.retention.ms")
 	expect(t, n, set+"max.retention.ms=30d log.retention.ms=-1", 0, "change log.retention.ms")
 	expect(t, n, set+"name.pattern=shop*", 0, "keep working: shop.a")
