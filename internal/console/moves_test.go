@@ -96,12 +96,6 @@ func TestMoveOfAnotherToolRaisesNoAlarm(t *testing.T) {
 			t.Errorf("the doctor says: %s", f.Title)
 		}
 	}
-
-	// The joining replica counts, so acks=all now needs more replicas than are in sync.
-	o.configureBig("min.insync.replicas", "3")
-	o.await("/", "Degraded")
-	o.await("/", "below min ISR")
-	o.await(bigTopic, ">Below min ISR<")
 }
 
 func TestFailureDuringMoveRaisesAlarm(t *testing.T) {

@@ -51,6 +51,10 @@ func judge(n Node, name string, nodes []Node) (x Ignored, loses bool) {
 	if x.Winner, known = n.Effective(name); known && x.Winner.Value != x.Line.Value {
 		return x, true
 	}
+	builtIn := config.Synonym{Name: name, Value: new(n.Values[Default][name]), Source: config.SourceDefault}
+	if config.IsBuiltInMinISR(builtIn) {
+		return x, true
+	}
 	for _, role := range deciders(k) {
 		// If only some nodes of the role have the value, FindDifferences reports that.
 		groups := GroupByValue(nodes, role, name)
@@ -85,6 +89,8 @@ func (x Ignored) Reason() string {
 		return fmt.Sprintf("it applies only in part, because the %ss act on this key too, and have %s", x.Role, x.Winner)
 	case x.Role != "":
 		return fmt.Sprintf("the %ss decide this key, and have %s", x.Role, x.Winner)
+	case x.Winner.Value == x.Line.Value:
+		return "the cluster has stored the built-in default, which falls to 1 for topics with fewer than three replicas"
 	case x.Winner.Source == File:
 		return fmt.Sprintf("%s in the same file takes precedence", x.Winner)
 	case x.Winner.Source == Default:

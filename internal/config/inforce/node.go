@@ -54,7 +54,10 @@ type Setting struct {
 
 func (s Setting) String() string { return s.Name + "=" + config.OneLine(s.Text) }
 
-const rolesKey = "process.roles"
+const (
+	rolesKey  = "process.roles"
+	factorKey = "default.replication.factor"
+)
 
 // NewRequest asks a node for the keys that concern other nodes too.
 func NewRequest(node int32) *kmsg.DescribeConfigsRequest {
@@ -150,6 +153,9 @@ func (n Node) Effective(name string) (Setting, bool) {
 	}
 	for _, source := range sources {
 		for _, synonym := range names {
+			if source == Default && synonym == factorKey && n.Weir {
+				return newSetting(synonym, "3", source), true // it describes 1, for clients of small clusters
+			}
 			if text, set := n.Values[source][synonym]; set {
 				return newSetting(synonym, text, source), true
 			}

@@ -232,6 +232,9 @@ func (r *rig) Do(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
 }
 
 func (r *rig) createLocked(t kmsg.CreateTopicsRequestTopic) {
+	if t.ReplicationFactor == -1 {
+		t.ReplicationFactor = 2 // one on each broker
+	}
 	id := r.addTopicLocked(t.Topic, t.NumPartitions, t.ReplicationFactor)
 	for _, c := range t.Configs {
 		if c.Name != mirror.CreateKey {
