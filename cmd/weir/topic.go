@@ -141,7 +141,8 @@ func createTopicCommand() *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.Int32VarP(&n.Partitions, "partitions", "p", 0, "the `number` of partitions (default: the brokers' num.partitions)")
-	f.Int16VarP(&n.Replicas, "replicas", "r", 0, "the `number` of replicas of each partition (default: default.replication.factor if it is set, or up to 3)")
+	f.Int16VarP(&n.Replicas, "replicas", "r", 0,
+		"the `number` of replicas of each partition (default: default.replication.factor if it is set, or up to 3)")
 	f.Var(f.Lookup("replicas").Value, "replication-factor", "Apache Kafka's name for --replicas")
 	f.Lookup("replication-factor").Hidden = true
 	f.StringArrayVarP(&n.Settings, "config", "c", nil, "a setting, as `key=value`; may be repeated")

@@ -223,8 +223,8 @@ func (e *Effective) brokerSynonyms(name string) []Synonym {
 	return nil
 }
 
-// IsBuiltInMinISR reports whether a synonym shows that nobody has chosen the cluster's min.insync.replicas. Only then is
-// its default 2.
+// IsBuiltInMinISR reports whether a synonym shows that nobody has chosen the cluster's min.insync.replicas.
+// Only then is its default 2.
 func IsBuiltInMinISR(s Synonym) bool {
 	return s.Name == keyMinISR && s.Source == SourceDefault && s.Value != nil && *s.Value == "2"
 }

@@ -45,7 +45,8 @@ func leaderless(c *Cluster) []Finding {
 func (c *Cluster) atMinInSync(id int32) string {
 	n := 0
 	c.EachPartition(func(t Topic, p Partition) {
-		if p.Leader >= 0 && len(p.InSync) == c.Need(t, p) && slices.Contains(p.Replicas, id) && !slices.Contains(p.InSync, id) {
+		isMissing := slices.Contains(p.Replicas, id) && !slices.Contains(p.InSync, id)
+		if p.Leader >= 0 && len(p.InSync) == c.Need(t, p) && isMissing {
 			n++
 		}
 	})

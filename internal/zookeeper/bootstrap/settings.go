@@ -98,7 +98,8 @@ func (b Bootstrap) reconcile(ctx context.Context, static *config.Static, c confi
 		if err != nil {
 			return c, err
 		}
-		b.Logger.Info("set the cluster's "+keyMinISR+" to the value in this broker's file", "from", settings.values[keyMinISR], "to", value)
+		b.Logger.Info("set the cluster's "+keyMinISR+" to the value in this broker's file",
+			"from", settings.values[keyMinISR], "to", value)
 	}
 	members := strings.Split(settings.values["controller.quorum.bootstrap.servers"], ",")
 	c.Others, c.Unclean = slices.DeleteFunc(members, func(m string) bool { return m == "" }), settings.uncleanInFile

@@ -217,6 +217,7 @@ func TestDemo(t *testing.T) {
 	s.launch(os.Interrupt, nil, "demo", "--data", data, "--rate", "10", "--console-listen", "127.0.0.1:0")
 	s.logs = []string{data + "/node-1/log", data + "/node-2/log", data + "/node-3/log"}
 	s.awaitLine("msg=serving")
-	broker := regexp.MustCompile(`PLAINTEXT://([^,]+)`).FindStringSubmatch(s.read(data + "/node-1/server.properties"))[1]
+	file := s.read(data + "/node-1/server.properties")
+	broker := regexp.MustCompile(`PLAINTEXT://([^,]+)`).FindStringSubmatch(file)[1]
 	s.wantOnlyAlarm(broker, "min.insync.replicas=1", "one replica is enough for acks=all")
 }

@@ -182,7 +182,9 @@ func (n *node) useKafkasMinimum(t *testing.T) {
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeBroker,
-		Configs:      []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "min.insync.replicas", Value: new("1")}},
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
+			{Name: "min.insync.replicas", Value: new("1")},
+		},
 	}}
 	res, err := c.do(req, 1)
 	if err != nil || res.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode != 0 {
