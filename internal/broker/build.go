@@ -215,7 +215,7 @@ func (b *Broker) openLifecycle() {
 		WantFence: b.watchdog.WantFence,
 		GiveUp:    func(err error) bool { return errors.Is(err, storage.ErrNoSpace) },
 
-		AvoidsLeading: func() bool { return b.security.CheckOAuthKeys() != nil || b.watchdog.AvoidsLeading() },
+		AvoidsLeading: func() bool { return b.security.CheckOAuthKeys() != nil || b.image().IsDrained(n.NodeID) },
 		Slowness:      func() slowness.Summary { return b.watchdog.Slowness().Summarize() },
 	}.WithSettings(b.o.Static)))
 }

@@ -29,7 +29,7 @@ func (b *Broker) leave(ctx context.Context, how ending) error {
 	if err != nil {
 		b.logger.Warn("controlled shutdown failed; stopping anyway", "err", err)
 	} else {
-		b.replicas.AwaitSuccessors(ctx)
+		b.replicas.AwaitElections(ctx)
 	}
 	b.replicas.AwaitUndecidedWrites(ctx)
 	switch {

@@ -29,6 +29,7 @@ type workBatch struct {
 	// These fields change under dispatcher.mu, and only while the batch is pending.
 	view             *view
 	items            []workItem
+	stepDowns        []func()
 	removals         []image.PartitionID
 	jobs             []func(*view)
 	revokesFlushMark bool
@@ -104,7 +105,11 @@ func (b *workBatch) apply() {
 	if b.revokesFlushMark {
 		b.disk.revokeFlushMark()
 	}
-	for _, k := range b.removals { // first, because a new topic may need the name
+	for _, stepDown := range b.stepDowns {
+		b.noteProgress()
+		stepDown()
+	}
+	for _, k := range b.removals { // early, because a new topic may need the name
 		b.noteProgress()
 		b.remove(k)
 	}

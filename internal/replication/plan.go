@@ -116,6 +116,13 @@ func (p *plan) addJob(name checkpoint.TopicPartition, job func(*view)) {
 	b.jobs = append(b.jobs, job)
 }
 
+// addStepDown plans the end of a leadership. Unlike a job, it precedes the replica's removal on a disk that is behind.
+func (p *plan) addStepDown(r *partition.Replica, stepDown func()) {
+	b := p.batchOf(p.findDisk(replicaName(r), replicaKey(r)))
+	b.itemFor(replicaName(r))
+	b.stepDowns = append(b.stepDowns, stepDown)
+}
+
 // findDisk returns the disk that must do the work on a partition, or nil if any may.
 func (p *plan) findDisk(name checkpoint.TopicPartition, k image.PartitionID) *disk {
 	all := p.m.disks

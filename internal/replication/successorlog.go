@@ -13,8 +13,14 @@ import (
 	"weir/internal/storage/checkpoint"
 )
 
-// logQuery asks a leader where an earlier epoch ends in its log, and how far that log is committed. Both requests name
-// the leader's epoch, so that the responses describe the same log.
+// The timestamps that make ListOffsets return the ends of a log.
+const (
+	latestOffset   int64 = -1
+	earliestOffset int64 = -2
+)
+
+// logQuery asks a leader where an earlier epoch ends in its log, where that log starts, and how far it is committed.
+// All requests name the leader's epoch, so that the responses describe the same log.
 type logQuery struct {
 	formerLeader
 	log    partition.SuccessorLog
@@ -34,10 +40,13 @@ func decideWrites(ctx context.Context, leader Peer, self int32, queue []formerLe
 	queries := newLogQueries(queue)
 	err := queries.readEpochEnds(ctx, leader, self)
 	if err == nil {
-		err = queries.readHighWatermarks(ctx, leader)
+		err = queries.readOffsets(ctx, leader, earliestOffset)
+	}
+	if err == nil {
+		err = queries.readOffsets(ctx, leader, latestOffset)
 	}
 	for _, q := range queries.list {
-		if q.hasEnd {
+		if q.hasEnd && q.log.LogStart >= 0 {
 			q.replica.DecideWrites(q.log)
 		}
 		if err != nil {
@@ -61,7 +70,7 @@ func newLogQueries(queue []formerLeader) *logQueries {
 		}
 		q := &logQuery{formerLeader: f}
 		q.log = partition.SuccessorLog{
-			Leader: f.leader, LeaderEpoch: f.leaderEpoch, AskedEpoch: epoch, HighWatermark: -1,
+			Leader: f.leader, LeaderEpoch: f.leaderEpoch, AskedEpoch: epoch, LogStart: -1, HighWatermark: -1,
 		}
 		queries.list = append(queries.list, q)
 		queries.byName[name] = q
@@ -84,52 +93,55 @@ func (qs *logQueries) readEpochEnds(ctx context.Context, leader Peer, self int32
 	}
 	for _, t := range res.(*kmsg.OffsetForLeaderEpochResponse).Topics {
 		for _, row := range t.Partitions {
-			q := qs.takeRow(t.Topic, row.Partition, row.ErrorCode)
-			if q != nil {
+			qs.applyRow(t.Topic, row.Partition, row.ErrorCode, func(q *logQuery) {
 				q.hasEnd = true
 				q.log.End = storage.EpochEnd{Epoch: row.LeaderEpoch, EndOffset: row.EndOffset}
-			}
+			})
 		}
 	}
 	return nil
 }
 
-// readHighWatermarks asks as a consumer, because a replica would get the log's end.
-func (qs *logQueries) readHighWatermarks(ctx context.Context, leader Peer) error {
-	const consumer, latest = -1, -1
+// readOffsets asks as a consumer, because a replica would get the log's end in place of the high watermark.
+func (qs *logQueries) readOffsets(ctx context.Context, leader Peer, which int64) error {
+	const consumer = -1
 	var rows wire.ByTopic[kmsg.ListOffsetsRequestTopic]
 	for _, q := range qs.list {
 		t := rows.Of(q.replica.TopicID(), kmsg.NewListOffsetsRequestTopic)
 		t.Topic = q.replica.Topic()
 		t.Partitions = append(t.Partitions, kmsg.ListOffsetsRequestTopicPartition{
-			Partition: q.replica.ID(), CurrentLeaderEpoch: q.leaderEpoch, Timestamp: latest,
+			Partition: q.replica.ID(), CurrentLeaderEpoch: q.leaderEpoch, Timestamp: which,
 		})
 	}
 	res, err := leader.Do(ctx, &kmsg.ListOffsetsRequest{Version: 6, ReplicaID: consumer, Topics: rows.Topics})
 	if err != nil {
-		return fmt.Errorf("read the high watermarks: %w", err)
+		return fmt.Errorf("list offsets: %w", err)
 	}
 	for _, t := range res.(*kmsg.ListOffsetsResponse).Topics {
 		for _, row := range t.Partitions {
-			q := qs.takeRow(t.Topic, row.Partition, row.ErrorCode)
-			if q != nil {
-				q.log.HighWatermark = row.Offset
-			}
+			qs.applyRow(t.Topic, row.Partition, row.ErrorCode, func(q *logQuery) {
+				if which == earliestOffset {
+					q.log.LogStart = row.Offset
+				} else {
+					q.log.HighWatermark = row.Offset
+				}
+			})
 		}
 	}
 	return nil
 }
 
-// takeRow returns the query of a row that has no error. A retriable error usually means that the broker does not lead
-// yet, or has yet to commit what it has inherited.
-func (qs *logQueries) takeRow(topic string, id int32, code int16) *logQuery {
+// applyRow calls store for a row without an error, and refuses the writes after an error that will last. A retriable
+// one usually means that the broker does not lead yet, or has yet to commit what it has inherited.
+func (qs *logQueries) applyRow(topic string, id int32, code int16, store func(*logQuery)) {
 	q := qs.byName[checkpoint.TopicPartition{Topic: topic, Partition: id}]
-	if q == nil || code == 0 {
-		return q
-	}
-	if err := kerr.ErrorForCode(code); !kerr.IsRetriable(err) {
+	err := kerr.ErrorForCode(code)
+	switch {
+	case q == nil:
+	case err == nil:
+		store(q)
+	case !kerr.IsRetriable(err):
 		q.refuseWrites()
 		qs.denial = fmt.Errorf("%s: %w", q.replica, err)
 	}
-	return nil
 }

@@ -45,14 +45,19 @@ type movingTopics struct {
 	until time.Time // clients wait no longer
 }
 
-// transferProgress returns the broker that a replica waits for, if any, and an offset that rises meanwhile.
-type transferProgress func() (peer int32, offset int64, pending bool)
+// takeover is a replica that has been elected, and still fetches from its predecessor.
+type takeover struct {
+	replica     *partition.Replica
+	predecessor int32
+}
 
-// isTransfer reports whether a partition's leader was replaced although it has not failed.
+// isReplaced reports whether a partition has gone from one leader to another in a clean election.
+func isReplaced(was, now *image.Partition) bool {
+	return now.Leader != was.Leader && now.Leader != image.NoLeader && !now.Recovering
+}
+
+// isTransfer reports whether a leader that was replaced has not failed.
 func isTransfer(img *image.Image, was, now *image.Partition) bool {
-	if now.Leader == was.Leader || now.Leader == image.NoLeader || now.Recovering {
-		return false
-	}
 	old, registered := img.Broker(was.Leader)
 	if !registered || old.Fenced {
 		return false
@@ -60,31 +65,36 @@ func isTransfer(img *image.Image, was, now *image.Partition) bool {
 	return old.InControlledShutdown || slices.Contains(now.ISR, old.ID) || !slices.Contains(now.Replicas, old.ID)
 }
 
+// mayReachSuccessor reports whether this broker has lost a leadership for no known fault. That is more than isTransfer
+// accepts, because a broker that reads the metadata late also sees its later removal from the ISR, or its fencing.
+func (t *transfers) mayReachSuccessor(img *image.Image, r *partition.Replica) bool {
+	self, registered := img.Broker(t.o.NodeID)
+	return registered && (!self.Fenced || self.InControlledShutdown) && !t.m.IsHandedOver(replicaKey(r))
+}
+
 // begin carries out this broker's part in the transfers of a delta. Call finish once that is applied.
 // It gives up all leaderships before it waits, so two brokers that swap partitions do not wait for each other.
 func (t *transfers) begin(img *image.Image, d *image.Delta) (finish func()) {
-	var waits []transferProgress
+	var takeovers []takeover
 	var incoming, outgoing []*partition.Replica
 	for _, r := range t.m.listChangedReplicas(d) {
 		was, now := d.Base().Partition(replicaKey(r)), img.Partition(replicaKey(r))
-		if was == nil || now == nil || !isTransfer(img, was, now) {
+		if was == nil || now == nil || !isReplaced(was, now) {
 			continue
 		}
-		switch t.o.NodeID {
-		case was.Leader:
+		switch {
+		case was.Leader == t.o.NodeID && t.mayReachSuccessor(img, r):
 			outgoing = append(outgoing, r)
-		case now.Leader:
+		case now.Leader == t.o.NodeID && isTransfer(img, was, now):
 			r.SetTakingOver(true)
 			incoming = append(incoming, r)
-			waits = append(waits, func() (int32, int64, bool) {
-				return was.Leader, r.Log().LogEnd(), t.m.fetchers.IsServed(r)
-			})
+			takeovers = append(takeovers, takeover{replica: r, predecessor: was.Leader})
 		}
 	}
 	t.noteMoving(slices.Concat(incoming, outgoing))
 	t.stepDown(img, outgoing)
 	if ctx := t.m.fetchers.Lifetime(); ctx != nil {
-		t.awaitTransfers(ctx, waits)
+		t.awaitTransfers(ctx, takeovers)
 	}
 	return func() {
 		for _, r := range incoming {
@@ -99,7 +109,7 @@ func (t *transfers) stepDown(img *image.Image, leaders []*partition.Replica) {
 	t.m.dispatcher.submit(func(p *plan) {
 		for _, r := range leaders {
 			next := img.Partition(replicaKey(r))
-			p.addJob(replicaName(r), func(*view) {
+			p.addStepDown(r, func() {
 				r.StepDown(next.Leader, next.LeaderEpoch, next.PartitionEpoch)
 				t.m.undecided.add(r)
 			})
@@ -123,18 +133,19 @@ func (m *Manager) listChangedReplicas(d *image.Delta) (changed []*partition.Repl
 	return changed
 }
 
-// AwaitSuccessors returns when this broker has applied the elections of its successors. It follows a controlled shutdown.
-func (m *Manager) AwaitSuccessors(ctx context.Context) {
-	var waits []transferProgress
-	for _, r := range m.list() {
-		waits = append(waits, func() (int32, int64, bool) {
-			// Until the shutdown is applied here, the replica may still lead, or have an election ahead of it.
-			self, registered := m.image.Load().Broker(m.o.NodeID)
-			current := registered && self.Epoch == m.o.Epoch()
-			return m.o.NodeID, 0, (current && self.Active()) || leadsOthers(r)
-		})
+// AwaitElections follows a controlled shutdown. It waits a limited time until this broker has applied that shutdown, and
+// the elections of its successors.
+func (m *Manager) AwaitElections(ctx context.Context) {
+	ctx, cancel := clock.WithTimeout(ctx, m.o.Clock, m.transfers.transferTime(transferLimit))
+	defer cancel()
+	for ctx.Err() == nil && (m.isActiveInImage() || slices.ContainsFunc(m.list(), leadsOthers)) {
+		clock.Sleep(ctx, m.o.Clock, transferPoll)
 	}
-	m.transfers.awaitTransfers(ctx, waits)
+}
+
+func (m *Manager) isActiveInImage() bool {
+	self, registered := m.image.Load().Broker(m.o.NodeID)
+	return registered && self.Epoch == m.o.Epoch() && self.Active()
 }
 
 // SumReplicatedOffsets returns a number that grows while this broker and others replicate new records.
@@ -153,7 +164,7 @@ func leadsOthers(r *partition.Replica) bool {
 }
 
 // awaitTransfers returns when nothing is pending, or after a bounded time.
-func (t *transfers) awaitTransfers(ctx context.Context, waits []transferProgress) {
+func (t *transfers) awaitTransfers(ctx context.Context, waits []takeover) {
 	began := t.o.Clock.Now()
 	progressed := began
 	var last pendingTransfers
@@ -179,19 +190,18 @@ func (t *transfers) awaitTransfers(ctx context.Context, waits []transferProgress
 
 // pendingTransfers is what a wait still lacks.
 type pendingTransfers struct {
-	waits     []transferProgress
+	waits     []takeover
 	peers     map[int32]bool
 	offsetSum int64
 }
 
-func (t *transfers) pollTransfers(waits []transferProgress, now time.Time) pendingTransfers {
+func (t *transfers) pollTransfers(waits []takeover, now time.Time) pendingTransfers {
 	out := pendingTransfers{peers: map[int32]bool{}}
-	for _, progress := range waits {
-		peer, offset, pending := progress()
-		if pending && !t.isSkipped(peer, now) {
-			out.waits = append(out.waits, progress)
-			out.peers[peer] = true
-			out.offsetSum += offset
+	for _, w := range waits {
+		if t.m.fetchers.IsServed(w.replica) && !t.isSkipped(w.predecessor, now) {
+			out.waits = append(out.waits, w)
+			out.peers[w.predecessor] = true
+			out.offsetSum += w.replica.Log().LogEnd()
 		}
 	}
 	return out

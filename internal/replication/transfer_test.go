@@ -115,7 +115,7 @@ func TestShutdownWaitsUntilItIsApplied(t *testing.T) {
 			e.replay(&records.BrokerRegistrationChangeRecord{BrokerID: self, BrokerEpoch: e.epoch, Fenced: 1})
 		})
 		began := time.Now()
-		e.AwaitSuccessors(t.Context())
+		e.AwaitElections(t.Context())
 		if waited := time.Since(began); waited < time.Second || waited >= transferStall {
 			t.Errorf("the shutdown waited for %v", waited)
 		}

@@ -44,7 +44,7 @@ func (u *undecidedWrites) add(r *partition.Replica) {
 	u.enqueue(formerLeader{replica: r, deadline: deadline, leader: s.Leader, leaderEpoch: s.LeaderEpoch})
 }
 
-// enqueue has the partition's present leader asked, unless nothing is left to decide or no result can be expected.
+// enqueue schedules a query to the partition's current leader. It refuses the writes if no result can be expected.
 func (u *undecidedWrites) enqueue(f formerLeader) {
 	if !hasUndecidedWrites(f.replica) {
 		return
@@ -67,7 +67,7 @@ func (u *undecidedWrites) enqueue(f formerLeader) {
 	}
 }
 
-// take returns what a leader is to be asked. If that is nothing, the caller must end.
+// take returns a leader's pending queries. If there are none, the caller must exit.
 func (u *undecidedWrites) take(leader int32) []formerLeader {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/replication/partition"
@@ -21,6 +22,7 @@ import (
 type successor struct {
 	epoch     int32
 	commitsAt time.Time
+	logStart  int64
 	hangs     bool
 	err       error       // of each request
 	denial    *kerr.Error // of each row of ListOffsets
@@ -56,7 +58,9 @@ func (s *successor) listOffsets(asked kmsg.ListOffsetsRequestTopic) kmsg.Respons
 	t := kmsg.ListOffsetsResponseTopic{Topic: asked.Topic}
 	for _, q := range asked.Partitions {
 		row := kmsg.ListOffsetsResponseTopicPartition{Partition: q.Partition, Offset: 7}
-		if s.denial != nil {
+		if q.Timestamp == earliestOffset {
+			row.Offset = s.logStart
+		} else if s.denial != nil {
 			row.ErrorCode = s.denial.Code
 		} else if time.Now().Before(s.commitsAt) {
 			row.ErrorCode = kerr.OffsetNotAvailable.Code
@@ -75,16 +79,20 @@ func (e *env) leadWithWaitingWrites(partitions int32, successors map[int32]*succ
 	for p := range partitions {
 		e.replay(part(t1, p, self, 3, dirA, 1, 2, 3))
 		for i := range writes[p] {
-			b := batch.NewBuilder(batch.NewOptions())
-			b.Append(time.Now().UnixMilli(), nil, nil, nil)
-			a, err := e.get(t1, p).AppendAsLeader(partition.AppendRequest{
-				Records: b.Build(), Version: 9, Acks: partition.AcksAll, Commits: &partition.CommitGroup{},
-			})
-			e.noError(err)
-			writes[p][i] = a.Commit
+			writes[p][i] = e.appendWaiting(e.get(t1, p))
 		}
 	}
 	return writes
+}
+
+func (e *env) appendWaiting(r *partition.Replica) *partition.Commit {
+	b := batch.NewBuilder(batch.NewOptions())
+	b.Append(r.Now().UnixMilli(), nil, nil, nil)
+	a, err := r.AppendAsLeader(partition.AppendRequest{
+		Records: b.Build(), Version: 9, Acks: partition.AcksAll, Commits: &partition.CommitGroup{},
+	})
+	e.noError(err)
+	return a.Commit
 }
 
 func isRefused(c *partition.Commit) bool {
@@ -139,7 +147,7 @@ func TestCrowdOfPartitionsSharesItsRequestsBesideAHungSuccessor(t *testing.T) {
 		e.replay(elections...)
 		time.Sleep(10 * time.Millisecond)
 		e.requireTrueResults(writes[1:]...)
-		if got := healthy.requests.Load(); got > 6 {
+		if got := healthy.requests.Load(); got > 9 {
 			t.Errorf("%d requests", got)
 		}
 		e.requireShutdownWait(transferLimit - 10*time.Millisecond)
@@ -169,6 +177,7 @@ func TestWritesAreRefusedIfNoResultCanBeExpected(t *testing.T) {
 	}{
 		"a failover":                {successor: &successor{epoch: 4}, then: fenced},
 		"the successor has ended":   {successor: &successor{epoch: 3, err: io.EOF}},
+		"the epoch was deleted":     {successor: &successor{epoch: 4, logStart: 1}},
 		"an ACL is missing":         {successor: &successor{epoch: 4, denial: kerr.TopicAuthorizationFailed}},
 		"the successor never leads": {successor: &successor{epoch: 3}, wait: undecidedLimit},
 	} {
@@ -199,4 +208,47 @@ func TestUndecidedWritesEndWithTheirTopicOrItsLastLeader(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestFormerLeaderThatReadsTheMetadataLateGivesTrueResults(t *testing.T) {
+	shrink := records.NewPartitionChangeRecord()
+	shrink.TopicID, shrink.PartitionID, shrink.ISR = t1, 0, []int32{2, 3}
+	stop := &records.BrokerRegistrationChangeRecord{BrokerID: self, BrokerEpoch: 1, InControlledShutdown: 1}
+	fence := &records.BrokerRegistrationChangeRecord{BrokerID: self, BrokerEpoch: 1, Fenced: 1}
+	drain, shutdown := []records.Metadata{elect(t1, 0, 2), &shrink}, []records.Metadata{stop, elect(t1, 0, 2), fence}
+	for _, delta := range [][]records.Metadata{drain, shutdown} {
+		follow(t, func(_ *testing.T, e *env, _ *fakeLeader) {
+			writes := e.leadWithWaitingWrites(1, map[int32]*successor{2: {epoch: 4}})
+			e.replay(delta...)
+			e.requireShutdownWait(0)
+			e.requireTrueResults(writes...)
+		})
+	}
+}
+
+// A handover follows a fault, so the successor may be out of reach.
+func TestHandoverRefusesTheWaitingWritesAtOnce(t *testing.T) {
+	follow(t, func(t *testing.T, e *env, _ *fakeLeader) {
+		writes := e.leadWithWaitingWrites(1, map[int32]*successor{2: {hangs: true}})
+		e.HandOver([]image.PartitionID{{Topic: t1}})
+		e.replay(elect(t1, 0, 2))
+		synctest.Wait()
+		if !writes[0][0].Decided() || writes[0][0].Err() == nil {
+			t.Errorf("decided %t with %v", writes[0][0].Decided(), writes[0][0].Err())
+		}
+	})
+}
+
+func TestMoveFromADiskThatIsBehindGivesTrueResults(t *testing.T) {
+	e := newHungEnv(t)
+	e.o.Connect = func(int32, string) Peer { return &successor{epoch: 4} }
+	e.await("the fetchers run", func() bool { return e.fetchers.Lifetime() != nil })
+	e.replay(unfencedBroker(self), topic("c", t3), part(t3, 0, self, 3, dirA, 1, 2, 3))
+	write := e.appendWaiting(e.get(t3, 0))
+	e.hangInAppend()
+	e.advanceUntil("the disk is left behind", runBeside(func() { e.replay(leaderChange(t1, self)) }))
+	e.advanceUntil("the move is published", runBeside(func() { e.replay(part(t3, 0, 2, 4, dirA, 2, 3)) }))
+	e.gate.release()
+	e.advanceUntil("the write is decided", write.Decided)
+	e.noError(write.Err())
 }

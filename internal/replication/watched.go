@@ -1,7 +1,6 @@
 package replication
 
 import (
-
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/fitness"

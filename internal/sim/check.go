@@ -424,7 +424,7 @@ func (c *checker) each(n *node, log *storage.Log, from, upTo int64, f func(b bat
 	}
 }
 
-// acked: what is acked with acks=all is committed, where the answer says.
+// acked: what is acked is committed, where the answer says.
 func (c *checker) acked(p *producer, s *sending, first int64) {
 	t := c.byID[p.part.id]
 	if t.lostSince(s.at) || first < t.floor {

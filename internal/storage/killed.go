@@ -41,15 +41,12 @@ func (ld *loader) gatherKillEvidence() error {
 // index could not be rebuilt.
 func (r *replay) tolerateDamage(e segment.Entry) error {
 	kill, ps := r.ld.kill, &r.ld.l.producers
-	b, ok := e.Batch()
-	if !ok {
-		return nil
-	}
-	kill.transactional = kill.transactional || b.IsTransactional() || b.IsControl()
+	b, isBatch := e.Batch() // a message of an old format has no producer
+	kill.transactional = kill.transactional || isBatch && (b.IsTransactional() || b.IsControl())
 	if e.Pos < r.whole && !e.CheckCRC() {
 		kill.damage = &segment.CorruptError{File: r.segment.LogPath(), Pos: e.Pos, Reason: "the CRC is wrong"}
 		cause := ps.health.segmentError(ps.dir.Path(), "load producers", r.segment, r.next, kill.damage)
-		if b.ProducerID() != batch.NoProducerID && !ps.state.Suspended() {
+		if isBatch && b.ProducerID() != batch.NoProducerID && !ps.state.Suspended() {
 			ps.suspendLocked(r.next, cause)
 		}
 	}

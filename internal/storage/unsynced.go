@@ -12,7 +12,7 @@ import (
 
 // When the disk refuses a write, Linux keeps the pages readable, marks them as clean, and reports the error once. The
 // next process then reads valid records and syncs them with success, although they are not on the disk. It cannot know
-// whether that has happened, because the failing disk would have had to store the news.
+// whether that has happened, because the failure could only have been recorded on the failing disk.
 //
 // So whatever recovery keeps without knowing that it was synced is written again before a flush covers it. Recovery
 // only marks it, because writing would slow every start. WriteBehind then writes the records while their pages are
@@ -56,7 +56,8 @@ func (ld *loader) markRollUnsynced() error {
 
 // rewriteUnsynced rewrites the marked segments, once. What it leaves is rewritten by the next flush.
 func (l *Log) rewriteUnsynced() error {
-	if !l.awaitsRewrite.Swap(false) {
+	isDue := l.awaitsRewrite.Swap(false)
+	if !isDue {
 		return nil
 	}
 	for _, s := range l.view.Load().segments {

@@ -200,8 +200,7 @@ func (q *logQueue) take(ctx context.Context) (queuedLog, bool) {
 		if wait <= 0 {
 			return q.removeFirst(), true
 		}
-		// A log that is added meanwhile may be due earlier.
-		clock.Sleep(ctx, q.clock, min(wait, q.delay/flushedSpeedup))
+		clock.WaitAtMost(ctx, q.clock, q.added, wait) // a log that is added meanwhile may be due earlier
 	}
 	return queuedLog{}, false
 }

@@ -69,9 +69,6 @@ func listPage(r *web.Request) (web.Page, error) {
 	size := int64(-1)
 	for _, t := range all {
 		row := newTopicRow(t, s, 0)
-		if row.worst == admin.Reassigning { // it counts as healthy, but added replicas can raise what acks=all needs
-			row = newTopicRow(t, s, loadMinISR(r, t))
-		}
 		if partitions += len(t.Partitions); row.size >= 0 {
 			size = max(size, 0) + row.size
 		}

@@ -90,7 +90,7 @@ func (l *Log) findSyncedEnd(h committedHint) (end int64) {
 	return end
 }
 
-// correctHint keeps the hint from vouching for records that the log has lost, whose next copy may fail to be synced.
+// correctHint clears Durable if the hint covers records that the log has lost, since their next copy may not be synced.
 func (l *Log) correctHint(h committedHint) {
 	if !h.Durable || h.End.Offset <= l.store.LogEnd() {
 		return

@@ -17,7 +17,10 @@ import (
 func (n *Node) Confirm(ctx context.Context, timeout time.Duration) (noQuorum bool, err error) {
 	limited, cancel := clock.WithTimeout(ctx, n.o.Clock, timeout)
 	defer cancel()
-	p, err := n.pollVoters(ctx, timeout, n.leaderChanged(), n.newViewReader(ctx, timeout))
+	read := func(id int32, leader kraft.LeaderAndEpoch) voterView {
+		return n.readView(ctx, id, confirmations, leader, timeout)
+	}
+	p, err := n.pollVoters(ctx, timeout, n.leaderChanged(), read)
 	if err != nil {
 		return p.lacksQuorum(), err
 	}
@@ -74,13 +77,6 @@ type voterView struct {
 
 // viewReader asks a node whether it knows a successor of the leader.
 type viewReader func(id int32, leader kraft.LeaderAndEpoch) voterView
-
-// newViewReader returns a viewReader whose requests overlap.
-func (n *Node) newViewReader(ctx context.Context, timeout time.Duration) viewReader {
-	return func(id int32, leader kraft.LeaderAndEpoch) voterView {
-		return n.readView(ctx, id, confirmations, leader, timeout)
-	}
-}
 
 func (n *Node) readView(
 	ctx context.Context, id int32, on lane, leader kraft.LeaderAndEpoch, timeout time.Duration,

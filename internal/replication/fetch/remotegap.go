@@ -135,7 +135,7 @@ func (x *gapStart) take(f *fetcher, res kmsg.Response, err error) (more bool) {
 
 // learnEpoch takes the end of an epoch, which is the start of the one after it.
 func (x *gapStart) learnEpoch(res *kmsg.OffsetForLeaderEpochResponse) error {
-	got, err := EpochEndIn(res)
+	got, err := epochEndIn(res)
 	switch {
 	case err != nil:
 		return err

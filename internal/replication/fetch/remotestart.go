@@ -169,8 +169,8 @@ func (f *fetcher) epochEnd(p *copied, leaderEpoch int32) kmsg.Request {
 	return req
 }
 
-// EpochEndIn returns the result of a request for one partition.
-func EpochEndIn(res *kmsg.OffsetForLeaderEpochResponse) (storage.EpochEnd, error) {
+// epochEndIn returns the result of a request for one partition.
+func epochEndIn(res *kmsg.OffsetForLeaderEpochResponse) (storage.EpochEnd, error) {
 	if len(res.Topics) != 1 || len(res.Topics[0].Partitions) != 1 {
 		return storage.EpochEnd{}, errors.New("the leader's response to OffsetForLeaderEpoch names another partition")
 	}
@@ -220,7 +220,7 @@ func (x *remoteStart) learn(f *fetcher, res kmsg.Response) error {
 		x.localStart = offset
 		return x.listCandidates(f)
 	case *kmsg.OffsetForLeaderEpochResponse:
-		got, err := EpochEndIn(res)
+		got, err := epochEndIn(res)
 		asked := x.candidates[0].LastEpoch()
 		if x.epochEnds[asked] = got.EndOffset; got.Epoch != asked {
 			x.epochEnds[asked] = -1

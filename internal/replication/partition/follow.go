@@ -274,3 +274,9 @@ func (r *Replica) Place() Place {
 	o := log.Offsets()
 	return Place{Offset: o.LogEnd, LastEpoch: epoch, LogStart: log.DurableLogStart()}
 }
+
+// SetTakingOver marks a follower that has been elected, and fetches its predecessor's last records before it leads.
+func (r *Replica) SetTakingOver(on bool) { r.takingOver.Store(on) }
+
+// TakingOver returns the mark of SetTakingOver.
+func (r *Replica) TakingOver() bool { return r.takingOver.Load() }

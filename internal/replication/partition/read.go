@@ -94,7 +94,11 @@ func (r *Replica) Read(q ReadRequest) (Read, error) {
 		return Read{}, err
 	}
 	wasBehind := q.AnyReplica && r.mayLack(q.Offset) // it may catch up, or be emptied, during the read
-	out, err := r.readInEpoch(epoch, q)
+	out, err := onLog(r, func(log *storage.Log) (Read, error) { return r.readLog(log, q) })
+	out.LeaderEpoch = epoch
+	if err != nil {
+		r.report(err)
+	}
 	resetsReader := out.Diverging != nil || err != nil && errors.As(err, new(*storage.OutOfRangeError))
 	if resetsReader && q.AnyReplica && (wasBehind || r.mayLack(q.Offset)) {
 		return Read{}, ErrBehind
@@ -109,15 +113,6 @@ func (r *Replica) mayLack(offset int64) bool {
 	}
 	o, committed := r.Log().Offsets(), r.leaderCommitted.Load()
 	return committed < 0 || o.LogEnd < committed || r.leaderStart.Load() <= offset && offset < o.LogStart
-}
-
-func (r *Replica) readInEpoch(epoch int32, q ReadRequest) (Read, error) {
-	out, err := onLog(r, func(log *storage.Log) (Read, error) { return r.readLog(log, q) })
-	out.LeaderEpoch = epoch
-	if err != nil {
-		r.report(err)
-	}
-	return out, err
 }
 
 func (r *Replica) readLog(log *storage.Log, q ReadRequest) (Read, error) {

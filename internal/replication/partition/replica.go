@@ -297,7 +297,7 @@ func (r *Replica) followLocked(leader, leaderEpoch, partitionEpoch int32) {
 	}
 	r.mu.leader = nil
 	r.status.Store(&Status{Leader: leader, LeaderEpoch: leaderEpoch, PartitionEpoch: partitionEpoch})
-	r.failWaitsLocked(&NotLeaderError{Topic: r.topic, Partition: r.id, Leader: leader, LeaderEpoch: leaderEpoch})
+	r.mu.waits.failAll(&NotLeaderError{Topic: r.topic, Partition: r.id, Leader: leader, LeaderEpoch: leaderEpoch})
 }
 
 // Retire ends the replica's life here: the topic was deleted, the partition
@@ -310,7 +310,7 @@ func (r *Replica) Retire(err error) {
 	s := *r.status.Load()
 	s.Leading, s.Leader = false, None
 	r.status.Store(&s)
-	r.failWaitsLocked(err)
+	r.mu.waits.failAll(err)
 	r.mu.Unlock()
 	r.notify(Readable)
 }
@@ -529,10 +529,6 @@ func (r *Replica) setHighWatermarkLocked(hw int64) {
 		}
 	}
 	log.SetHighWatermark(hw)
-}
-
-func (r *Replica) failWaitsLocked(err error) {
-	r.mu.waits.failAll(err)
 }
 
 func (r *Replica) notEnoughLocked(after bool) error {

@@ -45,6 +45,8 @@ type SuccessorLog struct {
 	// End is where the latest epoch up to AskedEpoch ends in that log.
 	AskedEpoch int32
 	End        storage.EpochEnd
+	// LogStart was read after End.
+	LogStart int64
 	// HighWatermark is negative while the leader does not know it.
 	HighWatermark int64
 }
@@ -54,8 +56,10 @@ type SuccessorLog struct {
 func (r *Replica) DecideWrites(s SuccessorLog) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	// A leader says that a deleted epoch ends at its log start, even if it never had that epoch.
+	hasEpoch := s.End.Epoch == s.AskedEpoch && s.End.EndOffset > s.LogStart
 	for _, c := range slices.Clone(r.mu.former) {
-		isStored := s.End.Epoch == c.epoch && c.until <= s.End.EndOffset
+		isStored := hasEpoch && c.until <= s.End.EndOffset
 		switch {
 		case c.epoch != s.AskedEpoch:
 		case !isStored:
@@ -74,9 +78,3 @@ func (r *Replica) RefuseUndecidedWrites(leader, leaderEpoch int32) {
 	defer r.mu.Unlock()
 	r.mu.former.failAll(r.notLeader(&Status{Leader: leader, LeaderEpoch: leaderEpoch}))
 }
-
-// SetTakingOver marks a follower that has been elected, and fetches its predecessor's last records before it leads.
-func (r *Replica) SetTakingOver(on bool) { r.takingOver.Store(on) }
-
-// TakingOver returns the mark of SetTakingOver.
-func (r *Replica) TakingOver() bool { return r.takingOver.Load() }

@@ -7,8 +7,9 @@ import (
 	"weir/internal/base/clock"
 )
 
-// With flush.messages=1, an append does not wait for its fsync. A leader leaves that to the Syncer, and holds back the high
-// watermark. A follower calls SyncAll before it fetches again, because a fetch acknowledges its log.
+// With flush.messages=1, only an append with AcksLeader waits for its fsync. Otherwise a leader leaves that to the
+// Syncer, and holds back the high watermark. A follower calls SyncAll before it fetches again, because a fetch
+// acknowledges its log.
 
 // maxSyncs limits the fsyncs that run side by side for a log directory or a fetcher. Each occupies a thread.
 const maxSyncs = 32
@@ -96,7 +97,7 @@ func (r *Replica) sync() {
 	moved := r.advanceLocked()
 	failed := err != nil && r.Log() == log // SwapLog closes a log once its copy is flushed
 	if failed && log.CommitLimit() < end { // a full disk may have refused only an index
-		r.failWaitsLocked(err)
+		r.mu.waits.failAll(err)
 	}
 	r.unlockChanged()
 	if moved {

@@ -12,9 +12,6 @@ const (
 	disconnectInterval handover.Ticks = 2
 )
 
-// AvoidsLeading reports whether a heartbeat must ask for other brokers to lead, because this one is drained.
-func (w *Watchdog) AvoidsLeading() bool { return w.o.Image().IsDrained(w.o.NodeID) }
-
 // followDrain runs at every tick. It takes no lock of a log.
 func (w *Watchdog) followDrain(now handover.Ticks, isDrained bool) {
 	switch {

@@ -30,25 +30,18 @@ type overdueCounter struct {
 func (b *overdueCounter) ReportOverdueWaits() { b.checks++ }
 
 func TestDrainedBrokerAsksAtOnceForOtherLeaders(t *testing.T) {
-	c, heartbeats := newCluster(t), 0
-	w := c.actor.Watchdog
+	w, heartbeats := newCluster(t).actor.Watchdog, 0
 	w.o.WakeHeartbeat = func() { heartbeats++ }
 	w.o.DisconnectSlowProducers = func() {}
-	expect := func(avoidsLeading bool, wantHeartbeats int) {
-		t.Helper()
-		w.followDrain(1, w.AvoidsLeading())
-		if w.AvoidsLeading() != avoidsLeading || heartbeats != wantHeartbeats {
-			t.Fatalf("avoids leading: %t; %d heartbeats", w.AvoidsLeading(), heartbeats)
+	for i, step := range []struct {
+		isDrained  bool
+		heartbeats int
+	}{{false, 0}, {true, 1}, {true, 1}, {false, 1}, {true, 2}} {
+		w.followDrain(1, step.isDrained)
+		if heartbeats != step.heartbeats {
+			t.Fatalf("after step %d: %d heartbeats, want %d", i, heartbeats, step.heartbeats)
 		}
 	}
-	expect(false, 0)
-	c.setDrain(1, new("manual"))
-	expect(true, 1)
-	expect(true, 1)
-	c.setDrain(1, nil)
-	expect(false, 1)
-	c.setDrain(1, new("manual"))
-	expect(true, 2)
 }
 
 // The partitions that the broker keeps may have slow producers too, which must get through in the end.
@@ -125,7 +118,7 @@ func TestDrainedNodeResignsIfAnotherCanLeadTheQuorum(t *testing.T) {
 			a.o.ConnectController = func(id int32) Conn { return voterConn{slices.Contains(q.down, id)} }
 			var err error
 			for now := range 2 * resignAgainAfter { // it wins every election
-				err = a.resign(t.Context(), &Health{now: now + 1, drained: a.AvoidsLeading()})
+				err = a.resign(t.Context(), &Health{now: now + 1, drained: a.o.Image().IsDrained(a.o.NodeID)})
 			}
 			a.tasks.Wait(a.o.Clock)
 			if got := q.resignations.Load(); got != c.want || (err != nil) != (c.want == 0 && c.down != nil) {

@@ -87,7 +87,7 @@ type Options struct {
 	Replicas   Replicas
 	Epoch      func() int64
 	OnChange   func() // called when the controller has confirmed a handover, and when one ends
-	// WakeHeartbeat is called when a drain first makes AvoidsLeading true.
+	// WakeHeartbeat is called when a drain begins.
 	WakeHeartbeat func()
 	// DisconnectSlowProducers is the method of network.Server.
 	DisconnectSlowProducers func()
