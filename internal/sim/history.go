@@ -40,7 +40,8 @@ func (w *World) forkHistory() {
 		f.reached = append(f.reached, n.q.Images().Image().Provenance.Offset)
 		n.kill(false)
 		if n.id != survivor && n.id <= voters {
-			w.must(errors.Join(n.format(), n.skipJoining()))
+			w.must(n.format())
+			w.must(n.skipJoining())
 			f.founders = append(f.founders, n)
 			n.restartIn(w.between(200, 220)) // nothing of the old history is still on its way
 		}

@@ -207,7 +207,7 @@ func (t *Transport) replacePreVote(
 	}
 	head := body.(kraft.FetchResponse).Head
 	if head.Code != kraft.NotLeader && head.Code != kraft.FencedLeaderEpoch {
-		return nil, nil, fmt.Errorf("it has responded to a fetch of epoch 0 with error code %d", head.Code)
+		return nil, nil, fmt.Errorf("unexpected error code %d for a fetch in epoch 0", head.Code)
 	}
 	if head.Leader.Epoch <= q.Epoch {
 		head.Leader = kraft.LeaderAndEpoch{ID: kraft.None, Epoch: q.Epoch}
