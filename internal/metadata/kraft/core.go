@@ -170,6 +170,7 @@ func New(o Options) *Core {
 
 func (c *Core) refreshMembers() {
 	c.set, c.version, _ = c.members.current()
+	c.addWitnesses()
 }
 
 // Role is what this replica is doing.
@@ -200,6 +201,9 @@ func (c *Core) Incomplete() bool { return c.log.last().Compare(c.committed) < 0 
 
 // Voters is the voter set in force and the kraft.version.
 func (c *Core) Voters() (VoterSet, int16) { return c.set, c.version }
+
+// IsSoleVoter reports whether this replica knows that it is the only voter.
+func (c *Core) IsSoleVoter() bool { return c.set.IsOnly(c.self) && !c.needsLeader() }
 
 // VotersAt is the voter set and kraft.version as of just before offset.
 func (c *Core) VotersAt(offset int64) (VoterSet, int16) { return c.members.At(offset) }
@@ -321,6 +325,9 @@ func (c *Core) isVoter() bool { return c.set.Has(c.self) }
 // isElectable reports whether this replica stands for election: it is a voter, or does not know its removal to be committed.
 // Voters that lack the removal may need its vote, which it refuses to their shorter logs. It has no ballot in its own election.
 func (c *Core) isElectable() bool {
+	if c.needsLeader() {
+		return false
+	}
 	if c.isVoter() {
 		return true
 	}

@@ -28,7 +28,7 @@ func (c *Core) nextFetch() int64 {
 }
 
 // alone reports that there is nobody to fetch from.
-func (c *Core) alone() bool { return c.state.Leader == None && c.set.IsOnly(c.self) }
+func (c *Core) alone() bool { return c.state.Leader == None && c.IsSoleVoter() }
 
 // pollFetch sends the next fetch: to the leader, or to anybody who may know it.
 func (c *Core) pollFetch() {
@@ -60,9 +60,7 @@ func (c *Core) fetchResponse(id uint64, body ResponseBody) {
 		return
 	}
 	c.fetch.inflight = 0
-	if c.joining != nil {
-		c.joining.unaskedSeeds--
-	}
+	c.noteSeedAsked()
 	r, answered := body.(FetchResponse)
 	c.fetch.missed = !answered && !c.fetch.missed
 	if !answered {
@@ -79,6 +77,7 @@ func (c *Core) fetchResponse(id uint64, body ResponseBody) {
 	c.fetch.timeoutAt, c.fetch.once = c.now+c.t.FetchMs, true
 	c.quick = false // or the next refusal would not shorten the new timeout
 	c.fetch.hw = max(c.fetch.hw, r.HighWatermark)
+	c.noteLeader(r.HighWatermark)
 	if c.fetch.isCounted && r.Diverging == nil && r.Snapshot == nil {
 		c.noteCommitted(r.HighWatermark)
 	}

@@ -13,6 +13,8 @@ import (
 //     that is at least as good as each of theirs.
 //   - It has joined when its own log and epoch imply all that. Only then does it store a QuorumState, so a restart with
 //     a part of the log begins anew.
+//
+// A part of the log may name the voters of long ago, even this one alone; see needsLeader and search.
 
 // joining is what such a controller has learned since it started.
 type joining struct {
@@ -20,31 +22,51 @@ type joining struct {
 	retryAt   int64 // when to ask again those that have not responded
 	hasStood  bool  // its election timeout has passed at least once
 
-	ownVoters    []Control // what made it the only voter, while it searches for an existing cluster; see beginJoining
-	unaskedSeeds int
+	leader    int32    // the last one that has responded to a fetch
+	committed Position // the highest high watermark heard, with its leader's epoch
+
+	search   *search // nil once it has ended
+	wasAlone bool    // it has started as the only voter, and then found a leader
 }
 
-// beginJoining is called at a start without a QuorumState. A node that was formatted as the only voter has no other to
-// ask, but may have been a member of a cluster before. So it first fetches from each bootstrap server, as an observer.
+// beginJoining is called at a start without a QuorumState.
 func (c *Core) beginJoining(seeds int) {
-	c.joining = &joining{retryAt: c.now}
-	if seeds > 0 && c.version > 0 && c.log.End == 0 && c.set.IsOnly(c.self) {
-		c.joining.ownVoters, c.joining.unaskedSeeds = c.members.Log, seeds
-		c.members.Log = nil
-		c.refreshMembers()
-	}
+	c.joining = &joining{retryAt: c.now, leader: None}
+	c.addWitnesses()
+	c.beginSearch(seeds)
 }
 
-// finishSearch makes such a node the only voter again if no bootstrap server has known of an election.
-func (c *Core) finishSearch() {
+// noteLeader takes the high watermark of a successful fetch. That of a new leader is stale, so the epoch counts too.
+func (c *Core) noteLeader(hw int64) {
 	j := c.joining
-	if j == nil || j.ownVoters == nil || j.unaskedSeeds > 0 || c.state.Epoch > 0 {
+	if j == nil {
 		return
 	}
-	c.members.Log, j.ownVoters = j.ownVoters, nil
-	c.refreshMembers()
-	c.electionAt = c.now
+	j.leader = c.state.Leader
+	if heard := (Position{Offset: max(hw, 0), Epoch: c.state.Epoch}); heard.Compare(j.committed) > 0 {
+		j.committed = heard
+	}
+	c.abandonOwnCluster()
 }
+
+// mayLackVoters reports whether records that this replica has yet to copy may name other voters.
+func (c *Core) mayLackVoters() bool {
+	j := c.joining
+	return j != nil && (j.search != nil || c.version > 0 && c.log.last().Compare(j.committed) < 0)
+}
+
+// needsLeader reports whether this replica must stay out of elections, because the voters that it knows may be a former
+// quorum. If they include the leader, that witness rules out an outdated candidate.
+func (c *Core) needsLeader() bool {
+	if !c.mayLackVoters() {
+		return false
+	}
+	_, isListed := c.set.Get(c.joining.leader)
+	return !isListed
+}
+
+// AwaitsLeader reports whether this replica has no leader, and can do nothing until the other voters have one.
+func (c *Core) AwaitsLeader() bool { return c.needsLeader() && !c.fetch.once && !c.mayFoundCluster() }
 
 // witness is another voter's account of what the joining one may have promised.
 type witness struct {
@@ -69,20 +91,28 @@ func (w *witness) hear(epoch int32) {
 	}
 }
 
-func (w *witness) lowerBound(to Position) {
+func (w *witness) tightenBound(to Position) {
 	if to.Compare(w.bound) < 0 {
 		w.bound = to
 	}
 }
 
-// listWitnesses returns the witness of each other voter, by id.
-func (c *Core) listWitnesses() []*witness {
-	j, ids := c.joining, c.others()
-	for _, id := range ids {
+// addWitnesses gives each new voter a witness. A removed voter keeps its own, as the removal may be truncated.
+func (c *Core) addWitnesses() {
+	j := c.joining
+	if j == nil {
+		return
+	}
+	for _, id := range c.others() {
 		if !slices.ContainsFunc(j.witnesses, func(w witness) bool { return w.id == id }) {
 			j.witnesses = append(j.witnesses, witness{id: id})
 		}
 	}
+}
+
+// listWitnesses returns the witness of each other voter.
+func (c *Core) listWitnesses() []*witness {
+	j, ids := c.joining, c.others()
 	var current []*witness
 	for i := range j.witnesses {
 		if slices.Contains(ids, j.witnesses[i].id) {
@@ -172,7 +202,7 @@ func (c *Core) noteCandidate(q VoteRequest) {
 			w.hear(0)
 		}
 		if w.isHeard && q.Epoch >= w.epoch {
-			w.lowerBound(q.Last)
+			w.tightenBound(q.Last)
 		}
 	}
 }
@@ -184,7 +214,7 @@ func (c *Core) noteCommitted(hw int64) {
 		return
 	}
 	for _, w := range c.listWitnesses() {
-		w.lowerBound(Position{Offset: max(hw, 0), Epoch: c.state.Epoch})
+		w.tightenBound(Position{Offset: max(hw, 0), Epoch: c.state.Epoch})
 	}
 }
 
@@ -199,7 +229,7 @@ func (c *Core) mayAcknowledge() bool {
 	if c.joining == nil {
 		return true
 	}
-	if !c.isVoter() || c.version > 0 && c.log.End < c.fetch.hw { // the rest of the log may name other voters
+	if !c.isVoter() || c.mayLackVoters() {
 		return false
 	}
 	return !slices.ContainsFunc(c.listWitnesses(), func(w *witness) bool { return !w.isHeard })
@@ -213,13 +243,16 @@ func (c *Core) maySupport(candidate int32, epoch int32, last Position) bool {
 	objects := func(w *witness) bool {
 		return w.id != candidate && (!w.isHeard || epoch <= w.epoch || last.Compare(w.bound) < 0)
 	}
-	return c.isVoter() && !slices.ContainsFunc(c.listWitnesses(), objects)
+	return c.isVoter() && !c.needsLeader() && !slices.ContainsFunc(c.listWitnesses(), objects)
 }
 
 // hasJoined reports whether Raft's own rules now keep every promise that this replica may have forgotten.
 func (c *Core) hasJoined() bool {
 	if !c.isVoter() { // it has promised nothing if the current voters do not include it
 		_, _, votersAt := c.members.current()
+		if c.joining.wasAlone && votersAt < 0 { // a restart would find the voters of 0-0.checkpoint again
+			return false
+		}
 		isDurable := c.log.Flushed > max(votersAt, 0)
 		return isDurable && c.fetch.hw > 0 && c.log.End >= c.fetch.hw && c.log.lastEpoch() == c.state.Epoch
 	}

@@ -51,8 +51,7 @@ func (l *Log) readHint() (committedHint, error) {
 func (l *Log) saveHint() {
 	h := l.hint
 	l.mu.Lock()
-	set, _ := l.core.Voters()
-	h.Dir, h.Durable, h.Alone = l.o.Self.Dir, h.End.Offset <= l.core.Log().Flushed, set.IsOnly(l.o.Self)
+	h.Dir, h.Durable, h.Alone = l.o.Self.Dir, h.End.Offset <= l.core.Log().Flushed, l.core.IsSoleVoter()
 	older := h.End.Offset == 0 || h.End.Offset < l.history.committed || l.core.Incomplete()
 	l.mu.Unlock()
 	if older {

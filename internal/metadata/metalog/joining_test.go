@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"weir/internal/metadata/kraft"
 )
 
 func (q *quorum) wantEverywhere(want []string, what any) {
@@ -89,5 +91,38 @@ func TestVotersThatStartTogetherDoNotWarn(t *testing.T) {
 	q.run(10_000)
 	if text.Len() > 0 || q.nodes[1].HighWatermark() <= 0 {
 		t.Errorf("its high watermark is %d, and it has logged:\n%s", q.nodes[1].HighWatermark(), text)
+	}
+}
+
+func TestSoleVoterWithoutItsStateSaysWhyItWaits(t *testing.T) {
+	q := newQuorum(t, 3)
+	q.stop(1, 2, 3)
+	m := q.nodes[1]
+	o := options(newDisk(t), q.clock)
+	o.Voters, o.Transport = nil, wire{q, 1}
+	set, err := kraft.NewVoterSet([]kraft.Voter{{Replica: o.Self, MaxVersion: 1}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := WriteFirstSnapshot(o.FS, o.Dir, &set, nil, 0); err != nil {
+		t.Fatal(err)
+	}
+	for _, o.Seeds = range []int{0, 2, 0} {
+		l, err := Open(o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.testNode, m.down = &testNode{Log: l, listener: &listener{log: l}, t: t, clock: q.clock}, false
+		l.Register(m.listener)
+		text := m.recordLog()
+		q.run(4000)
+		isWarned, leads := strings.Contains(text.String(), "waits for a leader"), l.Leader().ID == o.Self.ID
+		if want := o.Seeds > 0; isWarned != want || l.AwaitsLeader() != want || leads == want {
+			t.Errorf("with %d bootstrap servers its leader is %v, and it has logged:\n%s", o.Seeds, l.Leader(), text)
+		}
+		q.stop(1)
+		if err := o.FS.Remove(l.statePath()); err != nil && o.Seeds == 0 {
+			t.Fatal(err)
+		}
 	}
 }

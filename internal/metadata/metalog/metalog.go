@@ -266,6 +266,8 @@ type members struct {
 	voters  kraft.VoterSet
 	version int16
 	awaited []int32
+
+	awaitsLeader bool
 }
 
 // Bootstrap returns the records that the first active controller of a cluster

@@ -53,7 +53,7 @@ func (l *Log) poke() {
 func (l *Log) publish() {
 	l.countCommit()
 	voters, version := l.core.Voters()
-	l.members.Store(&members{voters, version, l.core.Awaited()})
+	l.members.Store(&members{voters, version, l.core.Awaited(), l.core.AwaitsLeader()})
 	leader := l.leaderNow()
 	if old := l.leader.Load(); old == nil || *old != leader {
 		l.leader.Store(&leader)

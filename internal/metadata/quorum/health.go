@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/metadata/kraft"
+	"weir/internal/metadata/metalog"
 	"weir/internal/network/peer"
 )
 
@@ -105,6 +106,9 @@ func (t *Transport) explainLocked() string {
 	}
 	if t.o.Clock.Now().Sub(t.health.misled) < sayEvery {
 		return "a voter's address leads to another node; wait for DNS to catch up, or correct the address"
+	}
+	if t.log.AwaitsLeader() {
+		return metalog.LeaderWaitAdvice
 	}
 	if awaited := t.log.Awaited(); len(awaited) > 0 {
 		return fmt.Sprintf("this voter is new or has lost its disk, so it waits for the voters %v; "+
