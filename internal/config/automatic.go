@@ -56,6 +56,10 @@ func (r resolved) FixedOr(key string, automatic int32) int32 {
 	return r.Int(key)
 }
 
+// DefaultReplicas is the replication factor of a topic for which nobody has chosen one. It is the least with which a
+// partition can lose a replica and still have the built-in min.insync.replicas.
+const DefaultReplicas = 3
+
 // MinISRToStore returns the min.insync.replicas that a key of the file gives a new cluster or a new internal topic.
 func (s *Static) MinISRToStore(key string) string {
 	if s.Automatic(key) {

@@ -3,10 +3,16 @@ package client
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/meaning"
+	"weir/internal/config"
 )
+
+const keyMinISR = "min.insync.replicas"
 
 // Resource is something that has settings.
 type Resource struct {
@@ -36,12 +42,15 @@ type ConfigValues map[string]string
 
 // TopicConfigs reads some keys of topics from a node, or from AnyNode. It leaves out the topics that are refused, and returns one
 // such refusal beside the others. The map is nil if no response has arrived.
+// A min.insync.replicas of 2 that nobody has chosen is spelled as it is stored.
 func (c *Client) TopicConfigs(ctx context.Context, node int32, topics []string, keys ...string) (map[string]ConfigValues, error) {
 	var resources []Resource
 	for _, name := range topics {
 		resources = append(resources, TopicResource(name))
 	}
-	resp, err := SendTo[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", node, ConfigsRequest(keys, resources...))
+	req := ConfigsRequest(keys, resources...)
+	req.IncludeSynonyms = slices.Contains(keys, keyMinISR)
+	resp, err := SendTo[*kmsg.DescribeConfigsResponse](ctx, c, "describeConfigs", node, req)
 	if err != nil {
 		return nil, err
 	}
@@ -51,6 +60,9 @@ func (c *Client) TopicConfigs(ctx context.Context, node int32, topics []string, 
 			err = fmt.Errorf("topic %s: %w", r.ResourceName, Refused(r.ErrorCode, r.ErrorMessage))
 		} else {
 			all[r.ResourceName] = ValuesOf(r)
+		}
+		if InheritsBuiltInMinISR(r) && all[r.ResourceName][keyMinISR] == "2" {
+			all[r.ResourceName][keyMinISR] = meaning.BuiltInMinISR
 		}
 	}
 	return all, err
@@ -145,4 +157,17 @@ func (c *Client) ListConfigured(ctx context.Context, of kmsg.ConfigResourceType)
 		}
 	}
 	return out, nil
+}
+
+// InheritsBuiltInMinISR reports whether nobody has chosen the min.insync.replicas of a topic or a broker. It needs the
+// synonyms.
+func InheritsBuiltInMinISR(r kmsg.DescribeConfigsResponseResource) bool {
+	for _, entry := range r.Configs {
+		for _, s := range entry.ConfigSynonyms {
+			if config.IsBuiltInMinISR(config.Synonym{Name: s.Name, Value: s.Value, Source: int8(s.Source)}) {
+				return entry.Source == kmsg.ConfigSourceDynamicDefaultBrokerConfig
+			}
+		}
+	}
+	return false
 }

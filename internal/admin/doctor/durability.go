@@ -26,7 +26,9 @@ const (
 
 // weakAcks are replicated topics where one replica is enough for acks=all.
 func weakAcks(c *Cluster) []Finding {
-	names := c.userTopics(func(t Topic) bool { return t.MinSource && t.MinInSync == 1 && c.factorOf(t) >= 3 })
+	names := c.userTopics(func(t Topic) bool {
+		return t.MinSource && t.MinInSync == 1 && c.factorOf(t) >= config.DefaultReplicas
+	})
 	if names == nil {
 		return nil
 	}
@@ -41,10 +43,10 @@ func weakDefaultAcks(c *Cluster) []Finding {
 	// The built-in minimum is 1 until all partitions have three replicas.
 	isGrowing := func(p Partition) bool {
 		move, _ := c.Reassignment(p)
-		return len(p.Replicas)-len(move.Adding) < 3
+		return len(p.Replicas)-len(move.Adding) < config.DefaultReplicas
 	}
 	names := c.userTopics(func(t Topic) bool {
-		return inherits(t) && c.factorOf(t) >= 3 && !slices.ContainsFunc(t.Partitions, isGrowing)
+		return inherits(t) && c.factorOf(t) >= config.DefaultReplicas && !slices.ContainsFunc(t.Partitions, isGrowing)
 	})
 	if names == nil || c.lacksWrittenProtection("min.insync.replicas") {
 		return nil
@@ -64,7 +66,7 @@ func weakDefaultAcks(c *Cluster) []Finding {
 
 // twoReplicas reports topics that acknowledge with one copy, although the cluster has brokers for a third replica.
 func twoReplicas(c *Cluster) []Finding {
-	if len(c.openBrokers()) < 3 {
+	if len(c.openBrokers()) < config.DefaultReplicas {
 		return nil
 	}
 	var pairs []Partition
@@ -81,7 +83,7 @@ func twoReplicas(c *Cluster) []Finding {
 	}
 	return []Finding{{
 		Severity: Advice, Title: "two replicas only: " + some(names), Why: weakAcksRisk,
-		Cures: []Cure{c.raise(pairs, 3)},
+		Cures: []Cure{c.raise(pairs, config.DefaultReplicas)},
 	}}
 }
 

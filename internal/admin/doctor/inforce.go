@@ -143,7 +143,7 @@ func differingSettings(c *Cluster) (out []Finding) {
 
 // unsafeDefaults reports defaults that suit only a trial on one machine. Writing the default into the files accepts it.
 func unsafeDefaults(c *Cluster) (out []Finding) {
-	const factorKey, safeFactor = "default.replication.factor", 3
+	const factorKey = "default.replication.factor"
 	isDefault := func(n inforce.Node, key string) bool {
 		s, known := n.Effective(key)
 		return known && s.Source == inforce.Default
@@ -157,12 +157,14 @@ func unsafeDefaults(c *Cluster) (out []Finding) {
 			temporary = append(temporary, n.ID)
 		}
 	}
-	if seesKafkaController && !factorSet && len(c.Living()) >= safeFactor {
+	if seesKafkaController && !factorSet && len(c.Living()) >= config.DefaultReplicas {
 		out = append(out, Finding{
 			Severity: Advice, Title: "new topics get one replica by default",
 			Why: "no node sets " + factorKey + ", so a topic that Apache Kafka's controller creates without a factor " +
 				"is lost with one disk",
-			Cures: []Cure{{What: fmt.Sprintf("put %s=%d in the files of all controllers, and restart them one at a time", factorKey, safeFactor)}},
+			Cures: []Cure{{What: fmt.Sprintf(
+				"put %s=%d in the files of all controllers, and restart them one at a time",
+				factorKey, config.DefaultReplicas)}},
 		})
 	}
 	if temporary != nil && len(c.Brokers) > 1 {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"weir/internal/admin"
+	"weir/internal/config"
 )
 
 // blockers are the replicas of a partition that are not in sync although their brokers live, and no drain
@@ -150,14 +151,15 @@ func singleReplicas(c *Cluster) []Finding {
 	var out []Finding
 	if names, alone := c.unreplicated(func(t Topic) bool { return t.Internal && !c.gainsReplicas(t) }); alone != nil {
 		out = append(out, Finding{
-			Severity: Risk, Title: "one replica only: " + some(names), Why: internalRisk, Cures: []Cure{c.raise(alone, min(3, len(targets)))},
+			Severity: Risk, Title: "one replica only: " + some(names), Why: internalRisk,
+			Cures: []Cure{c.raise(alone, min(config.DefaultReplicas, len(targets)))},
 		})
 	}
 	if names, alone := c.unreplicated(func(t Topic) bool { return !t.Internal }); alone != nil {
 		out = append(out, Finding{
 			Severity: Risk, Title: "one replica only: " + some(names),
 			Why:   fmt.Sprintf("when its broker is down, a partition is too, and when its disk is lost, so are the records (%s)", count(len(alone), "partition")),
-			Cures: []Cure{c.raise(alone, min(3, len(targets)))},
+			Cures: []Cure{c.raise(alone, min(config.DefaultReplicas, len(targets)))},
 		})
 	}
 	if names, alone := c.unreplicated(func(t Topic) bool { return t.Internal && c.gainsReplicas(t) }); alone != nil {

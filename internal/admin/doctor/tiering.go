@@ -109,7 +109,7 @@ func unsafeRemoteMetadata(c *Cluster) []Finding {
 	add(t.Cleanup.RetentionMs >= 0, "retention.ms", "-1")
 	add(t.Cleanup.RetentionBytes >= 0, "retention.bytes", "-1")
 	add(config.IsTrue(c.TopicSettings[t.Name][uncleanKey].Value) && c.factorOf(*t) > 1, uncleanKey, "false")
-	add(t.MinInSync == 1 && c.factorOf(*t) >= 3, "min.insync.replicas", "2")
+	add(t.MinInSync == 1 && c.factorOf(*t) >= config.DefaultReplicas, "min.insync.replicas", "2")
 	if causes == nil {
 		return nil
 	}

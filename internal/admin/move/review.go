@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/internal/admin/client"
+	"weir/internal/base/meaning"
 	"weir/internal/cli"
 	"weir/internal/cli/amount"
 	"weir/internal/metadata/balance"
@@ -101,10 +102,7 @@ func listCopyingBrokers(c *balance.Cluster, p Plan) (ids []int32) {
 // ReadMinISR gives a model the configs of the topics that move. It returns a note if it cannot read them all.
 func (e *Engine) ReadMinISR(ctx context.Context, c *balance.Cluster, moves []balance.Move) (notes []string) {
 	topics, err := e.readTopicSettings(ctx, listTopics(moves))
-	c.Throttles.Topics, c.MinISR = topics, map[string]int{}
-	for topic, values := range topics {
-		c.MinISR[topic], _ = strconv.Atoi(values[minISRKey]) // 0 if it is unknown
-	}
+	c.Throttles.Topics = topics
 	if err != nil {
 		return []string{fmt.Sprintf("%s could not be checked: %v.", minISRKey, err)}
 	}
@@ -149,13 +147,11 @@ func (r *Review) explainWrites(c *balance.Cluster, moves []balance.Move) {
 	if resized < 0 {
 		return
 	}
-	if m := moves[resized]; len(m.To) <= c.MinISR[m.Topic] {
-		exception := ""
-		if len(m.To) == 2 && c.MinISR[m.Topic] == 2 {
-			exception = " That does not apply to the built-in default, which falls to 1 for two replicas."
-		}
-		r.notef("With %s=%d, writes with acks=all will fail while any one replica is down.%s",
-			minISRKey, c.MinISR[m.Topic], exception)
+	m := moves[resized]
+	value := c.Throttles.Topics[m.Topic][minISRKey]
+	minISR, _ := strconv.Atoi(value) // 0 if it is unknown
+	if len(m.To) <= minISR && value != meaning.BuiltInMinISR {
+		r.notef("With %s=%d, writes with acks=all will fail while any one replica is down.", minISRKey, minISR)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"weir/internal/backup"
+	"weir/internal/base/meaning"
 	"weir/internal/config"
 )
 
@@ -74,11 +75,22 @@ func (p *Plan) pinInherited(t Topic, c Cluster) map[string]string {
 	}
 	old, isInherited := t.Source.Inherited[keyMinISR]
 	minISR := c.Defaults[keyMinISR]
+	if c.HasBuiltInMinISR && t.Replicas < config.DefaultReplicas && !p.hadBuiltInMinISR(t.Source) {
+		minISR = "1"
+	}
 	isWeaker := IsLower(minISR, old) && IsLower(minISR, strconv.Itoa(t.Replicas))
 	if isInherited && (isWeaker || minISR == "") {
 		pinned[keyMinISR] = old
 	}
 	return pinned
+}
+
+// hadBuiltInMinISR reports whether nobody had asked for the minimum of 2 that a topic inherited.
+func (p *Plan) hadBuiltInMinISR(t *backup.Topic) bool {
+	isBuiltIn := func(s backup.Setting) bool {
+		return s.Resource == "" && s.Key == keyMinISR && s.Value == meaning.BuiltInMinISR
+	}
+	return t.Replicas >= config.DefaultReplicas && slices.ContainsFunc(p.Point.Settings, isBuiltIn)
 }
 
 // findOldValue returns the value that was in force for a topic.

@@ -17,6 +17,8 @@ type Cluster struct {
 	Defaults map[string]string
 	// Stored has cluster-wide broker configs that are known to hold on every broker. It may be nil.
 	Stored map[string]string
+	// HasBuiltInMinISR says that the default min.insync.replicas falls to 1 for a topic with few replicas.
+	HasBuiltInMinISR bool
 }
 
 // Topic is a topic of a point as the cluster is to get it.

@@ -168,3 +168,26 @@ func TestASmallRestoreFitsOnAnyDiskThatTakesWrites(t *testing.T) {
 		}
 	}
 }
+
+func TestPlanPinsAChosenMinimumThatWouldFall(t *testing.T) {
+	for _, test := range []struct {
+		stored, want      string
+		replicas, brokers int
+		isTargetBuiltIn   bool
+	}{
+		{"2", "2", 3, 2, true},
+		{"2", "2", 2, 3, true},
+		{"2", "", 3, 3, true},
+		{"2", "", 3, 2, false},
+		{"02", "", 3, 2, true},
+		{"02", "2", 2, 2, true}, // a rule has kept it from falling
+	} {
+		source := &backup.Topic{Name: "t", Replicas: test.replicas, Inherited: values{keyMinISR: "2"}}
+		point := &backup.Point{Settings: []backup.Setting{{Key: keyMinISR, Value: test.stored}}}
+		c := Cluster{Brokers: test.brokers, Defaults: values{keyMinISR: "2"}, HasBuiltInMinISR: test.isTargetBuiltIn}
+		got := New(point, []Topic{{Name: "t", Source: source}}, c).Topics[0].Configs
+		if got[keyMinISR] != test.want {
+			t.Errorf("%+v: got %v", test, got)
+		}
+	}
+}

@@ -91,7 +91,6 @@ type Cluster struct {
 
 	// Only a review reads these.
 	Drained   []int32
-	MinISR    map[string]int // min.insync.replicas of the topics for which it is known
 	Throttles Throttles
 }
 

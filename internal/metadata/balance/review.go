@@ -199,12 +199,6 @@ func (m Move) Favours(brokers ...int32) bool {
 	})
 }
 
-// NewHarmlessPlan is NewPlan for a run that has nobody to ask. It leaves out the moves that would fill a
-// disk, and returns the disks to request for the others.
-func NewHarmlessPlan(c *Cluster, goal Goal, tolerance float64) (Plan, map[Replica]string) {
-	return c.DropHarmful(NewPlan(c, goal, tolerance))
-}
-
 // DropHarmful returns a plan without the moves that would fill a disk, and the disks to request.
 func (c *Cluster) DropHarmful(plan Plan) (Plan, map[Replica]string) {
 	review := c.Review(Intent{Moves: plan.Moves})

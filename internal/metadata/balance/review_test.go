@@ -65,7 +65,7 @@ func TestNoDiskFillsWhereverTheBrokerPutsTheRest(t *testing.T) {
 			free[i] = r.Int64N(3000)
 		}
 		c, _ := newEmptying(sizes, free)
-		plan, dirs := NewHarmlessPlan(c, Evacuate, 0)
+		plan, dirs := c.DropHarmful(NewPlan(c, Evacuate, 0))
 		if len(plan.Moves)+len(plan.Stuck) != len(sizes) {
 			t.Fatalf("seed %d: %+v", seed, plan)
 		}

@@ -1,6 +1,8 @@
 package controller
 
 import (
+	"cmp"
+
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 )
@@ -58,11 +60,8 @@ func (c *Core) bootstrap(img *image.Image) []records.Versioned {
 	d := image.NewDelta(img)
 	recs := replay(d, nil, c.o.Bootstrap)
 	after := d.Image()
-	minISR := c.o.BootstrapMinISR
-	if minISR == "" && after.Features().ELR() {
-		minISR = c.staticMinISR()
-	}
-	if _, isSet := after.Configs(image.ResourceBroker, "")[keyMinISR]; !isSet && minISR != "" {
+	if _, isSet := after.Configs(image.ResourceBroker, "")[keyMinISR]; !isSet && after.Features().ELR() {
+		minISR := cmp.Or(c.o.BootstrapMinISR, c.staticMinISR())
 		recs = append(recs, image.ConfigRecord(image.Resource{Type: image.ResourceBroker}, keyMinISR, &minISR))
 	}
 	if !after.Features().Transactions() {

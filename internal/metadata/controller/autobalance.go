@@ -13,7 +13,8 @@ import (
 	"weir/internal/protocol/records"
 )
 
-// BalancerOptions configures automatic balancing. A disabled balancer still cleans up after an earlier controller.
+// BalancerOptions configures automatic balancing. A disabled balancer still adds replicas to growing topics,
+// and cleans up after an earlier controller.
 type BalancerOptions struct {
 	Enabled    bool
 	IntervalMs int64 // between checks; 0 turns off everything
@@ -47,6 +48,10 @@ type balancer struct {
 	isPlanFresh bool // no batch of the plan has started, so its review still holds
 
 	spaceRetry spaceRetry
+
+	nextGrowthMs  int64
+	growthRetryMs int64   // until then, a survey for growth needs a broker
+	growthTried   []int32 // that is not among these
 
 	progress progress
 	traffic  *trafficSample // nil unless a plan is due
@@ -121,8 +126,8 @@ func (c *Core) newBalanceStep(nowMs int64, d *image.Delta, res *Result) *balance
 }
 
 // autoBalance finishes running moves, then starts the next batch, asks for a plan or ends the run.
-func (c *Core) autoBalance(nowMs int64, d *image.Delta, res *Result) {
-	b := c.newBalanceStep(nowMs, d, res)
+func (c *Core) autoBalance(s Step, d *image.Delta, res *Result) {
+	b := c.newBalanceStep(s.NowMs, d, res)
 	if b == nil {
 		return
 	}
@@ -142,7 +147,7 @@ func (c *Core) autoBalance(nowMs int64, d *image.Delta, res *Result) {
 		b.status.Remaining += len(b.survey.batch)
 	}
 	busy, next := running[balance.EveningOut], b.nextReplacements()
-	idle, mayPlan := !busy && len(b.batches) == 0, b.o.Enabled && nowMs >= b.retryMs
+	idle, mayPlan := !busy && len(b.batches) == 0, b.o.Enabled && s.NowMs >= b.retryMs
 	switch {
 	case running[balance.Replacement] || b.survey != nil:
 	case !busy && len(b.batches) > 0 && next <= 0:
@@ -153,8 +158,11 @@ func (c *Core) autoBalance(nowMs int64, d *image.Delta, res *Result) {
 		b.survey = b.newSurvey(idle)
 		b.addTraffic(b.survey)
 		res.Survey = b.survey
-	case idle && (!b.o.Enabled || !b.evacuate):
-		b.endRun()
+	case idle:
+		b.surveyGrowth(s)
+		if b.survey == nil && (!b.o.Enabled || !b.evacuate) {
+			b.endRun()
+		}
 	}
 }
 
@@ -333,7 +341,7 @@ func (b *balanceStep) beginMoves(moves []balance.Move) {
 	b.edit(balance.Begin(moves, b.topicConfigs))
 	for _, m := range moves {
 		_, p, _ := findPartition(img, m.ID)
-		b.commit(m.ID, moveStarted{m.To}, checkMove(img, p, m.To, false))
+		b.commit(m.ID, moveStarted{m.To}, checkMove(img, p, m.To, true))
 	}
 }
 
@@ -371,9 +379,15 @@ func (b *balanceStep) topicConfigs(topic string) map[string]string {
 
 func (b *balanceStep) note(text string) { b.res.Notes, b.warned = append(b.res.Notes, text), "" }
 
-// warn logs a lasting condition once.
+// warn logs a lasting condition of an enabled balancer once.
 func (b *balanceStep) warn(text string) {
-	if b.o.Enabled && text != b.warned {
+	if b.o.Enabled {
+		b.warnOnce(text)
+	}
+}
+
+func (b *balanceStep) warnOnce(text string) {
+	if text != b.warned {
 		b.res.Warnings, b.warned = append(b.res.Warnings, text), text
 	}
 }

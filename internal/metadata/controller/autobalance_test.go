@@ -21,6 +21,7 @@ type balancerEnv struct {
 	*recoveryEnv
 	pending *Survey
 	copied  func() int64
+	disks   map[int32]kmsg.DescribeLogDirsResponseDir // by default, they are empty and have no limit
 }
 
 func newBalancerEnv(t *testing.T) *balancerEnv {
@@ -48,7 +49,7 @@ func (e *balancerEnv) run(ms int64) {
 			dirs := map[int32]*kmsg.DescribeLogDirsResponse{}
 			var failure error
 			for _, b := range s.Brokers {
-				dirs[b.ID] = &kmsg.DescribeLogDirsResponse{Dirs: []kmsg.DescribeLogDirsResponseDir{{}}}
+				dirs[b.ID] = &kmsg.DescribeLogDirsResponse{Dirs: []kmsg.DescribeLogDirsResponseDir{e.disks[b.ID]}}
 				if !active(e.img, b.ID) {
 					failure = fmt.Errorf("broker %d is down", b.ID)
 				}

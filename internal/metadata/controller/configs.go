@@ -249,7 +249,7 @@ func (c *Core) alterResource(img *image.Image, res image.Resource, ops []configO
 		if err := checkRackSetting(img, res, op.key, value); err != nil {
 			return nil, err
 		}
-		if value == nil && isBuiltInMinimum(op.key, old) {
+		if value == nil && res.Type == image.ResourceTopic && isBuiltInMinimum(op.key, old) {
 			continue
 		}
 		if value == nil {

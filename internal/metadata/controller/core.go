@@ -65,7 +65,7 @@ type Options struct {
 	Supported []image.FeatureRange // features this node supports, metadata.version and kraft.version included
 
 	Bootstrap       []records.Versioned // what an empty log starts with
-	BootstrapMinISR string              // the min.insync.replicas to store with them; "" stores only what the ELR needs
+	BootstrapMinISR string              // the min.insync.replicas to store if they enable the ELR; "": the file's
 	BootstrapSource string              // where they come from, for the log
 	BootstrapLost   bool                // the directory had none, so they are the defaults
 
@@ -235,12 +235,17 @@ const (
 
 // minISR is min(min.insync.replicas, replication factor) of a topic.
 func (c *Core) minISR(img *image.Image, t *image.Topic) int {
-	n, err := strconv.Atoi(config.Trim(c.topicConfig(img, t.Name, keyMinISR)))
-	if err != nil {
-		n = 1 // Kafka's default; a stored value was validated when it was set
-	}
+	n := c.configuredMinISR(img, t)
 	if p, ok := t.Partition(0); ok {
 		n = min(n, len(p.Replicas))
+	}
+	return n
+}
+
+func (c *Core) configuredMinISR(img *image.Image, t *image.Topic) int {
+	n, err := strconv.Atoi(config.Trim(c.topicConfig(img, t.Name, keyMinISR)))
+	if err != nil {
+		return 1 // Kafka's default; a stored value was validated when it was set
 	}
 	return n
 }

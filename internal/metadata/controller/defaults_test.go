@@ -77,38 +77,21 @@ func TestConfiguredFactorIsExact(t *testing.T) {
 	e.expectOutput("create u rf=-1", "INVALID_REPLICATION_FACTOR")
 }
 
-func TestOnlyTopicsWithoutAChosenFactorGrow(t *testing.T) {
-	e := newDefaultsEnv(t, 1)
-	e.do("create t rf=-1", "create one rf=1", "create assigned assign0=(1)", "create resized rf=-1")
-	e.do("create cancelled rf=-1", "create deleted rf=-1", "delete deleted")
-	e.start(2, 3)
-	e.do("reassign resized-0 to=(1,2)", "isr resized-0 isr=(1,2)", "failover", "wait 20000")
-	e.expectFactor("t", 3, true)
-	e.expectMinimum("t", 1)
-	e.do("reassign cancelled-0 cancel", "isr t-0 isr=(1,2)")
-	e.expectMinimum("t", 1)
-	e.do("isr t-0 isr=(1,2,3)")
-	e.expectMinimum("t", 2)
-	e.do("wait 20000")
-	for name, want := range map[string]int{"t": 3, "one": 1, "assigned": 1, "resized": 2, "cancelled": 1} {
-		e.expectFactor(name, want, false)
-	}
-}
-
-func TestGrowthSurvivesASnapshotAndIsPaced(t *testing.T) {
-	e := newDefaultsEnv(t, 1)
-	e.do("create t partitions=40 rf=-1", "create u partitions=40 rf=-1")
-	d := image.NewDelta(image.New())
-	replay(d, nil, slices.Collect[records.Versioned](e.img.Records))
-	e.img = d.Image()
-	e.start(2, 3)
-	e.do("wait 60000")
-	running := 0
-	for range e.img.Reassigning() {
-		running++
-	}
-	if running != growAtATime {
-		t.Errorf("%d partitions are being copied, want %d", running, growAtATime)
+func TestDefaultFactorCountsARestartingBroker(t *testing.T) {
+	for _, brokers := range [][]int32{{1, 2, 3}, {1, 2, 3, 4}} {
+		e := newDefaultsEnv(t, brokers...)
+		b, _ := e.img.Broker(3)
+		r := records.NewBrokerRegistrationChangeRecord()
+		r.BrokerID, r.BrokerEpoch, r.InControlledShutdown = 3, b.Epoch, 1
+		e.apply(Result{Records: []records.Versioned{{Record: &r, Version: 1}}})
+		e.do("create t partitions=6 rf=-1")
+		e.expectFactor("t", 3, false)
+		e.expectMinimum("t", 2)
+		for _, p := range e.img.PartitionsOn(3) {
+			if len(brokers) > 3 || p.Replicas[0] == 3 || slices.Contains(p.ISR, 3) {
+				t.Errorf("among brokers %v, the leaving one is in %+v", brokers, p)
+			}
+		}
 	}
 }
 
@@ -168,6 +151,77 @@ func TestInternalTopicKeepsItsOwnBuiltInMinimum(t *testing.T) {
 	e.expectMinimum(name, 1)
 	e.do("reassign "+name+"-0 to=(1,2,3)", "isr "+name+"-0 isr=(1,2,3)")
 	e.expectMinimum(name, 2)
+}
+
+func TestInternalTopicObeysAChosenMinimum(t *testing.T) {
+	const name = "__transaction_state"
+	for _, key := range []string{keyMinISR, policy.MinInSyncRuleKey} {
+		e := newDefaultsEnv(t, 1, 2)
+		e.do("create "+name+" assign0=(1,2)", "alter topic name="+name+"\nset min.insync.replicas=02")
+		e.expectMinimum(name, 1)
+		e.setForCluster(key, "2")
+		e.expectMinimum(name, 2)
+		e.do("failover")
+		e.expectMinimum(name, 2)
+		e.setForCluster(key, "1")
+		e.expectMinimum(name, 1)
+	}
+}
+
+func TestMinimumFallsOnlyOnceEveryPartitionHasALeader(t *testing.T) {
+	e := newDefaultsEnv(t, 1, 2, 3, 4)
+	e.do("create t assign0=(1,2,3) assign1=(3,4,1)", "reassign t-0 to=(1,2)", "dead brokers=2", "dead brokers=1")
+	e.do("reassign t-1 to=(3,4)", "failover")
+	e.expectMinimum("t", 2)
+	e.expectState(image.NoLeader, nil, []int32{1, 2})
+	e.do("heartbeat brokers=2")
+	e.expectMinimum("t", 1)
+	e.expectState(2, []int32{2}, nil)
+}
+
+func TestBrokersDecideTheMinimumWithoutTheELR(t *testing.T) {
+	e := &recoveryEnv{env: newEnv(30, false), t: t}
+	e.o.BootstrapMinISR, e.o.Config = meaning.BuiltInMinISR, anyKeys{}
+	e.core = New(e.o)
+	e.apply(e.core.Activate(e.step()))
+	e.start(1, 2)
+	expectNothingStored := func() {
+		t.Helper()
+		cluster, topic := e.img.Configs(image.ResourceBroker, ""), e.img.Configs(image.ResourceTopic, "t")
+		if cluster[keyMinISR] != "" || topic[keyMinISR] != "" {
+			t.Fatalf("%v and %v override the brokers' values", cluster, topic)
+		}
+	}
+	e.do("create t assign0=(1,2)")
+	expectNothingStored()
+
+	e = newDefaultsEnv(t, 1, 2)
+	e.do("create t assign0=(1,2)")
+	e.expectMinimum("t", 1)
+	e.apply(Result{Records: []records.Versioned{{Record: &records.FeatureLevelRecord{Name: image.FeatureELR}}}})
+	e.expectMinimum("t", 2)
+	e.do("alter default\ndelete min.insync.replicas")
+	expectNothingStored()
+}
+
+func TestRedirectedMoveRefusesNoWrite(t *testing.T) {
+	for _, x := range []struct {
+		from, first, second        string
+		replicas, adding, removing []int32
+	}{
+		{"(1)", "(1,2)", "(1,3)", []int32{1, 3}, []int32{3}, nil},
+		{"(1)", "(1,2)", "(1,2,3)", []int32{1, 2, 3}, []int32{2, 3}, nil},
+		{"(1)", "(1,2,3)", "(1,2)", []int32{1, 2}, []int32{2}, nil},
+		{"(1)", "(2)", "(3)", []int32{3, 1}, []int32{3}, []int32{1}},
+		{"(1,4)", "(1,2)", "(1,3)", []int32{1, 3, 2, 4}, []int32{3}, []int32{2, 4}}, // no write is at stake
+	} {
+		e := newDefaultsEnv(t, 1, 2, 3, 4)
+		e.do("create t assign0="+x.from, setMinISR(2), "reassign t-0 to="+x.first, "reassign t-0 to="+x.second)
+		p := e.first("t")
+		if fmt.Sprint(p.Replicas, p.Adding, p.Removing) != fmt.Sprint(x.replicas, x.adding, x.removing) {
+			t.Errorf("%+v: got %+v", x, p)
+		}
+	}
 }
 
 func TestNewControllerAdjustsWhatAnotherHasLeft(t *testing.T) {

@@ -16,6 +16,6 @@
 // (rules/brokers.md), features.go, events.go and transition.go (how a partition changes; README.md),
 // elections.go, alterpartition.go, topics.go, partitions.go, configs.go, producerids.go, tick.go, activate.go,
 // acls.go, scram.go, tokens.go, quotas.go; automatic balancing: autobalance.go, survey.go, progress.go, replacement.go,
-// trafficsample.go; the throttles that weir move has left: movethrottles.go;
+// trafficsample.go, growth.go; the throttles that weir move has left: movethrottles.go;
 // drained and slow brokers: drains.go, givingway.go, slowbrokers.go.
 package controller

@@ -95,6 +95,12 @@ func (e moveStarted) propose(t *transition) {
 	if len(n.Adding) == 0 {
 		n.Adding = p.Adding // also those that now leave, or a cancellation would take them for original replicas
 	}
+	// A redirect would turn the replicas that are still joining into old ones, and writes would wait for them.
+	joining := p.ListJoining()
+	if p.Leader != image.NoLeader && len(p.Replicas)-len(joining) < t.core.configuredMinISR(t.img, t.topic) {
+		abandoned := without(joining, e.target...)
+		n.Adding, n.Removing = without(union(n.Adding, joining), abandoned...), without(n.Removing, abandoned...)
+	}
 	n.Replicas, t.unclean = slices.Concat(e.target, n.Removing), forbidden
 }
 

@@ -3,6 +3,7 @@ package controller
 import (
 	"maps"
 	"slices"
+	"strconv"
 
 	"weir/internal/base/meaning"
 	"weir/internal/config"
@@ -13,9 +14,7 @@ import (
 
 // The built-in min.insync.replicas is 2, but 1 for a topic with fewer than three replicas. The controller stores both,
 // so that Apache Kafka's nodes apply them too. Their spelling tells them from values that somebody has chosen.
-
-// safeReplicas is the fewest replicas with which a partition can lose one and still have the built-in minimum.
-const safeReplicas = 3
+// It stores neither without the ELR, because brokers' files then count, and a stored value would override them.
 
 // WithMinimums adds to the records of a step those that keep the built-in minimum in step with them.
 func (c *Core) WithMinimums(img *image.Image, recs []records.Versioned) []records.Versioned {
@@ -25,7 +24,8 @@ func (c *Core) WithMinimums(img *image.Image, recs []records.Versioned) []record
 	}
 	d := image.NewDelta(img)
 	for _, v := range recs {
-		if d.Replay(v) != nil {
+		err := d.Replay(v)
+		if err != nil {
 			return recs // the caller checks them, and refuses the request
 		}
 	}
@@ -33,10 +33,10 @@ func (c *Core) WithMinimums(img *image.Image, recs []records.Versioned) []record
 	if affectsAll {
 		return append(recs, c.adjustAllMinimums(after)...)
 	}
-	isBuiltIn := hasBuiltInMinimum(after)
+	cluster := readClusterMinimum(after)
 	for _, name := range names {
 		if t, exists := after.Topic(name); exists {
-			recs = append(recs, c.adjustMinimum(after, t, isBuiltIn)...)
+			recs = append(recs, c.adjustMinimum(after, t, cluster)...)
 		}
 	}
 	return recs
@@ -48,12 +48,15 @@ func listAffectedMinimums(img *image.Image, recs []records.Versioned) (names []s
 	for _, v := range recs {
 		switch r := v.Record.(type) {
 		case *records.PartitionChangeRecord:
-			if r.Replicas == nil && r.AddingReplicas == nil && r.RemovingReplicas == nil {
+			changesReplicas := r.Replicas != nil || r.AddingReplicas != nil || r.RemovingReplicas != nil
+			if !changesReplicas && !refillsISR(img, r) {
 				continue
 			}
 			if t, exists := img.TopicByID(r.TopicID); exists {
 				affected[t.Name] = true
 			}
+		case *records.FeatureLevelRecord:
+			return nil, true
 		case *records.ConfigRecord:
 			if r.Name != keyMinISR && r.Name != policy.MinInSyncRuleKey {
 				continue
@@ -69,41 +72,66 @@ func listAffectedMinimums(img *image.Image, recs []records.Versioned) (names []s
 	return slices.Sorted(maps.Keys(affected)), false
 }
 
-// hasBuiltInMinimum reports whether nobody has chosen the cluster's minimum, or demanded one with a rule.
-func hasBuiltInMinimum(img *image.Image) bool {
-	stored := img.Configs(image.ResourceBroker, "")[keyMinISR]
-	if stored != meaning.BuiltInMinISR {
+func refillsISR(img *image.Image, r *records.PartitionChangeRecord) bool {
+	if len(r.ISR) == 0 {
 		return false
 	}
+	p := img.Partition(image.PartitionID{Topic: r.TopicID, Partition: r.PartitionID})
+	return p != nil && hasEmptyISR(p)
+}
+
+func hasEmptyISR(p *image.Partition) bool { return len(p.ISR) == 0 }
+
+// clusterMinimum is what the cluster's settings say about topics without a chosen minimum.
+type clusterMinimum struct {
+	isBuiltIn bool // nobody has chosen a value
+	allowsOne bool // nobody can have asked for more
+}
+
+func readClusterMinimum(img *image.Image) clusterMinimum {
+	stored := img.Configs(image.ResourceBroker, "")[keyMinISR]
+	value, _ := strconv.Atoi(config.Trim(stored))
 	least, _ := rulesOf(img).Bounds(policy.MinInSync)
-	return least < 2
+	isBuiltIn := stored == meaning.BuiltInMinISR
+	return clusterMinimum{isBuiltIn, (isBuiltIn || value == 1) && least < 2 && img.Features().ELR()}
+}
+
+// mayLower takes a small topic's own value, or "".
+func (m clusterMinimum) mayLower(topic, stored string) bool {
+	if config.HasOwnMinISR(topic) {
+		return m.allowsOne && stored == meaning.BuiltInMinISR
+	}
+	return m.allowsOne && m.isBuiltIn && stored == ""
 }
 
 func (c *Core) adjustAllMinimums(img *image.Image) (recs []records.Versioned) {
-	isBuiltIn := hasBuiltInMinimum(img)
+	cluster := readClusterMinimum(img)
 	for t := range img.Topics() {
-		recs = append(recs, c.adjustMinimum(img, t, isBuiltIn)...)
+		recs = append(recs, c.adjustMinimum(img, t, cluster)...)
 	}
 	return recs
 }
 
 // adjustMinimum lowers a topic's minimum once all its partitions are small, and restores it once none is.
-func (c *Core) adjustMinimum(img *image.Image, t *image.Topic, isBuiltIn bool) []records.Versioned {
+func (c *Core) adjustMinimum(img *image.Image, t *image.Topic, cluster clusterMinimum) []records.Versioned {
 	res := image.Resource{Type: image.ResourceTopic, Name: t.Name}
 	stored := img.Configs(res.Type, res.Name)[keyMinISR]
 	if stored == meaning.LoweredMinISR {
 		var usual *string
+		mayStay := cluster.mayLower(t.Name, "")
 		if config.HasOwnMinISR(t.Name) {
-			usual, isBuiltIn = new(meaning.BuiltInMinISR), true
+			usual, mayStay = new(meaning.BuiltInMinISR), cluster.allowsOne
 		}
 		// A redirected move counts its earlier targets as old replicas, although they may be empty.
-		if isBuiltIn && (hasPartition(t, isSmall) || hasPartition(t, (*image.Partition).IsReassigning)) {
+		if mayStay && (hasPartition(t, isSmall) || hasPartition(t, (*image.Partition).IsReassigning)) {
 			return nil
 		}
 		return []records.Versioned{image.ConfigRecord(res, keyMinISR, usual)}
 	}
 	isLarge := func(p *image.Partition) bool { return !isSmall(p) }
-	if !mayLowerMinimum(t.Name, stored, isBuiltIn) || hasPartition(t, isLarge) {
+	// A partition without an ISR needs its ELR to elect a leader. To keep that ELR under a minimum of 1 is not safe
+	// either: an election leaves the other members in it, and the new leader would commit without them.
+	if !cluster.mayLower(t.Name, stored) || hasPartition(t, isLarge) || hasPartition(t, hasEmptyISR) {
 		return nil
 	}
 	recs := []records.Versioned{image.ConfigRecord(res, keyMinISR, new(meaning.LoweredMinISR))}
@@ -115,16 +143,8 @@ func (c *Core) adjustMinimum(img *image.Image, t *image.Topic, isBuiltIn bool) [
 	return append(clearELR(img, recs), recs...)
 }
 
-// mayLowerMinimum takes the topic's own value, or "", and the result of hasBuiltInMinimum.
-func mayLowerMinimum(topic, stored string, isBuiltIn bool) bool {
-	if config.HasOwnMinISR(topic) {
-		return stored == meaning.BuiltInMinISR
-	}
-	return stored == "" && isBuiltIn
-}
-
 // isSmall reports whether a partition has too few replicas for the built-in minimum, apart from those being added.
-func isSmall(p *image.Partition) bool { return len(p.Replicas)-len(p.Adding) < safeReplicas }
+func isSmall(p *image.Partition) bool { return len(p.Replicas)-len(p.Adding) < config.DefaultReplicas }
 
 func hasPartition(t *image.Topic, matches func(*image.Partition) bool) bool {
 	for _, p := range t.Partitions() {
@@ -139,7 +159,7 @@ func hasPartition(t *image.Topic, matches func(*image.Partition) bool) bool {
 func lowerNewMinimum(
 	img *image.Image, topic string, first *image.Partition, configs map[string]string, recs []records.Versioned,
 ) []records.Versioned {
-	if !isSmall(first) || !mayLowerMinimum(topic, configs[keyMinISR], hasBuiltInMinimum(img)) {
+	if !isSmall(first) || !readClusterMinimum(img).mayLower(topic, configs[keyMinISR]) {
 		return recs
 	}
 	configs[keyMinISR] = meaning.LoweredMinISR
@@ -147,7 +167,7 @@ func lowerNewMinimum(
 	return append(recs, image.ConfigRecord(res, keyMinISR, new(meaning.LoweredMinISR)))
 }
 
-// isBuiltInMinimum reports whether the controller has stored a value. Clients did not set it, and cannot remove it.
+// isBuiltInMinimum reports whether the controller has stored a value. Clients did not set it.
 func isBuiltInMinimum(key, value string) bool {
 	return key == keyMinISR && (value == meaning.BuiltInMinISR || value == meaning.LoweredMinISR)
 }

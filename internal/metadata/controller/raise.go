@@ -31,8 +31,8 @@ const (
 	raiseAtATime = 10
 )
 
-// raises reports whether any topic may gain replicas by itself.
-func (c *Core) raises() bool { return len(c.o.Raise) > 0 || c.o.Grow }
+// raises reports whether any internal topic may gain replicas by itself.
+func (c *Core) raises() bool { return len(c.o.Raise) > 0 }
 
 // raise begins to add replicas to internal topics that have fewer than they should and could.
 func (c *Core) raise(s Step, img *image.Image) (recs []records.Versioned, notes []string) {

@@ -83,6 +83,7 @@ func (m *moveBatch) add(name checkpoint.TopicPartition, target []int32) *Error {
 	if target == nil {
 		factor = len(p.Replicas) - len(p.Adding)
 	}
+	// Rebalancing and decommissioning keep the factor, so only another one counts as a choice.
 	if factor != len(targetOf(p)) && m.step.Image.IsGrowing(t.ID) && !m.chosen[t.Name] {
 		m.chosen[t.Name] = true
 		m.recs = append(m.recs, image.GrowingRecord(t.ID, false))

@@ -83,7 +83,7 @@ func (c *Core) checkRoom(s Step, r room, g footprint.Growth) *Error {
 // placeInRoom places new partitions, and avoids the brokers that they would overfill if the others are as safe a place.
 // The caller still has to check the room.
 func (c *Core) placeInRoom(s Step, img *image.Image, r room, req placement.Request) ([]*image.Partition, *Error) {
-	brokers := c.candidates(img)
+	brokers := c.candidates(img, req.ReplicationFactor)
 	parts, err := c.placed(s, img, req, brokers)
 	if err != nil {
 		return nil, err

@@ -23,6 +23,8 @@ type Survey struct {
 	goal  balance.Goal
 	rate  int64
 	batch []balance.Move // unless empty, these are reviewed, and no plan is made
+
+	growth *growth // unless nil, it makes the plan
 }
 
 // Schedule is the outcome of a Survey. The driver sends its DirRequests, and reports those that fail with Refuse.
@@ -98,12 +100,15 @@ func (s *Survey) Plan(dirs map[int32]*kmsg.DescribeLogDirsResponse) (out Schedul
 	return out
 }
 
-// chooseMoves returns moves that neither stop writes nor fill a disk, and the disks to request for them.
+// chooseMoves returns moves that fill no disk, and the disks to request for them.
 func (s *Survey) chooseMoves(c *balance.Cluster) (balance.Plan, map[balance.Replica]string) {
-	if len(s.batch) == 0 {
-		return balance.NewHarmlessPlan(c, s.goal, balance.DefaultTolerance)
+	switch {
+	case s.growth != nil:
+		return c.DropHarmful(s.growth.plan(s.image, c, s.rate))
+	case len(s.batch) > 0:
+		return c.DropHarmful(balance.Plan{Moves: s.batch})
 	}
-	return c.DropHarmful(balance.Plan{Moves: s.batch})
+	return c.DropHarmful(balance.NewPlan(c, s.goal, balance.DefaultTolerance))
 }
 
 // Planned takes the outcome of a survey, or the reason why it failed.
@@ -117,6 +122,8 @@ func (c *Core) Planned(s Step, survey *Survey, out Schedule, failure error) (res
 		return res
 	}
 	switch {
+	case survey.growth != nil:
+		b.beginGrowth(out.plan.Moves, failure)
 	case failure != nil:
 		b.warn("automatic balancing cannot read replica sizes; retrying: " + failure.Error())
 		b.retryMs = s.NowMs + b.o.SettleMs

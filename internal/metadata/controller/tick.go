@@ -44,13 +44,9 @@ func (c *Core) Tick(s Step) Result {
 	if c.raises() && due(&c.soft.nextRaiseMs, raiseIntervalMs, s.NowMs) {
 		recs, notes := c.raise(s, d.Image())
 		res.Records, res.Notes = replay(d, res.Records, recs), append(res.Notes, notes...)
-		if c.o.Grow {
-			recs, notes = c.grow(s, d.Image())
-			res.Records, res.Notes = replay(d, res.Records, recs), append(res.Notes, notes...)
-		}
 	}
 	if due(&c.soft.balancer.nextMs, c.o.Balancer.IntervalMs, s.NowMs) {
-		c.autoBalance(s.NowMs, d, &res)
+		c.autoBalance(s, d, &res)
 		c.releaseThrottles(s.NowMs, d, &res)
 	}
 	if due(&c.soft.nextTokenCheckMs, c.tokenCheckIntervalMs(), s.NowMs) {

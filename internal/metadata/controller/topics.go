@@ -286,26 +286,34 @@ func (c *Core) placed(
 	return out, nil
 }
 
-// candidates lists the brokers that may take new replicas: all but those that are leaving just now and those with all directories
-// cordoned. One that has left is fenced, and comes last.
-func (c *Core) candidates(img *image.Image) []placement.Broker {
-	var out []placement.Broker
+// candidates lists the brokers that may take new replicas: all but those with all directories cordoned. One that has
+// left is fenced, and comes last. One that is leaving just now counts as fenced, and only if the factor needs it.
+func (c *Core) candidates(img *image.Image, factor int) []placement.Broker {
+	var out, leaving []placement.Broker
 	var unfenced []int32
 	for b := range img.Brokers() {
-		if b.InControlledShutdown && !b.Fenced || b.AllDirsCordoned() {
+		if b.AllDirsCordoned() {
 			continue
 		}
 		rack := ""
 		if b.Rack != nil {
 			rack = *b.Rack
 		}
-		out = append(out, placement.Broker{ID: b.ID, Rack: rack, Fenced: b.Fenced, Replicas: img.NumReplicasOn(b.ID)})
+		candidate := placement.Broker{ID: b.ID, Rack: rack, Fenced: !b.Active(), Replicas: img.NumReplicasOn(b.ID)}
+		if b.InControlledShutdown && !b.Fenced {
+			leaving = append(leaving, candidate)
+			continue
+		}
+		out = append(out, candidate)
 		if !b.Fenced {
 			unfenced = append(unfenced, b.ID)
 		}
 	}
 	for i, b := range out {
 		out[i].GivesWay = c.givesWay(img, b.ID, unfenced)
+	}
+	if len(out) < factor && len(out)+len(leaving) >= factor && len(unfenced) > 0 {
+		return append(out, leaving...)
 	}
 	return out
 }

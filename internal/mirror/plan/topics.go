@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/uuid"
@@ -128,13 +129,12 @@ func ReplicationFactor(img *image.Image, configured int16, s *kmsg.MetadataRespo
 	if configured > 0 {
 		return configured
 	}
-	const usual = 3
 	source := math.MaxInt16
 	for _, p := range s.Partitions {
 		source = min(source, len(p.Replicas)) // a reassignment raises the number for some partitions
 	}
-	if source <= 1 || img.NumBrokers() < min(source, usual) { // with the default it grows as brokers join
-		return -1
+	if source <= 1 || img.NumBrokers() < min(source, config.DefaultReplicas) {
+		return -1 // with the default it grows as brokers join
 	}
 	return int16(min(source, img.NumBrokers()))
 }

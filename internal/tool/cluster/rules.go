@@ -35,7 +35,7 @@ func previewRules(ctx context.Context, s *short.Session, current []short.Setting
 	for _, d := range listDefaults(current, values) {
 		if d.isAutomatic {
 			_, most := rules.Bounds(d.measure)
-			d.value = min(automaticReplicas, most, int64(len(client.Library(s.Client).DiscoveredBrokers())))
+			d.value = min(config.DefaultReplicas, most, int64(len(client.Library(s.Client).DiscoveredBrokers())))
 		}
 		if rules.CheckChange("", nil, policy.Measures{d.measure: d.value}) != nil {
 			s.Errorf("Warning: the default of %s breaks the rule. New topics without their own value will be "+
@@ -66,8 +66,6 @@ type topicDefault struct {
 	// isAutomatic says that nobody has set the replication factor, so the controller fits it to the cluster.
 	isAutomatic bool
 }
-
-const automaticReplicas = 3
 
 // listDefaults returns the defaults that one broker's settings reveal, after the edits.
 func listDefaults(current []short.Setting, edited map[string]string) []topicDefault {

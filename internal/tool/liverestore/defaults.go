@@ -19,11 +19,12 @@ func (s *session) readDefaults(ctx context.Context) (restoreplan.Cluster, error)
 		if b.Err != nil {
 			continue
 		}
-		described, err := s.client.Configs(ctx, false, client.BrokerResource(b.ID))
+		described, err := s.client.Configs(ctx, true, client.BrokerResource(b.ID))
 		if err != nil {
 			return c, err
 		}
 		addDefaults(&c, client.ValuesOf(described[0]))
+		c.HasBuiltInMinISR = c.HasBuiltInMinISR || client.InheritsBuiltInMinISR(described[0])
 	}
 	if len(c.Defaults) == 0 {
 		return c, errors.New("no broker has described its configs")

@@ -5,8 +5,9 @@
 // the fewest replicas at all; what is still equal is decided by dice. So a topic spreads evenly by itself (6 brokers, 10
 // partitions, 3 replicas: exactly 5 replicas on each broker and one or two leaders), whatever stands on the brokers already.
 //
-// Fenced brokers are taken last and never lead, as in Apache Kafka's own placer. Brokers in controlled shutdown or with all
-// their directories cordoned are not offered to this package at all. The package is pure: dice come from the caller.
+// Fenced brokers are taken last and never lead, as in Apache Kafka's own placer. Brokers with all their directories
+// cordoned are not offered to this package, and those in controlled shutdown only as fenced ones, if they are needed.
+// The package is pure: dice come from the caller.
 //
 // A broker that gives way, such as a drained one, never leads either. It still copies, so it is taken for the sake of
 // its rack, and comes last only among the brokers that are equally good for that.
