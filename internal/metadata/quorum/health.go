@@ -25,11 +25,13 @@ type health struct {
 	told    time.Time
 	misled  time.Time  // when a dial last reached the wrong node
 	wrong   chan error // gets one error when this node belongs elsewhere
+
+	replaced map[int32]bool // voters at whose address a node with another directory id responds
 }
 
 func (h *health) init(now time.Time) {
 	h.errs, h.foreign, h.since, h.wrong = map[string]string{}, map[string]string{}, now, make(chan error, 1)
-	h.refused, h.brokers = map[string]string{}, map[string]bool{}
+	h.refused, h.brokers, h.replaced = map[string]string{}, map[string]bool{}, map[int32]bool{}
 }
 
 func (k linkKey) String() string {
@@ -87,6 +89,7 @@ func (t *Transport) reportLeaderLocked() {
 		}
 		h.told, h.since = time.Time{}, time.Time{}
 		clear(h.refused)
+		clear(h.replaced)
 	case h.since.IsZero():
 		h.since = now
 	case now.Sub(h.since) >= sayAfter && now.Sub(h.told) >= sayEvery:
@@ -100,7 +103,8 @@ func (t *Transport) reportLeaderLocked() {
 
 // explainLocked names the likely reason why there is no leader, and what to do.
 func (t *Transport) explainLocked() string {
-	const lost = "if a majority of the voters is permanently lost, see weir recover-quorum --help"
+	const lost = `a voter that has lost its disk needs all others, see "A voter waits for another" in ` +
+		"docs/operate/recovery.md; if a majority of the voters is permanently lost, see weir recover-quorum --help"
 	if len(t.health.brokers) > 0 {
 		return useControllerPort
 	}
@@ -109,6 +113,11 @@ func (t *Transport) explainLocked() string {
 	}
 	if t.log.AwaitsLeader() {
 		return metalog.LeaderWaitAdvice
+	}
+	if replaced := slices.Sorted(maps.Keys(t.health.replaced)); len(replaced) > 0 {
+		return fmt.Sprintf("the nodes at the addresses of the voters %v have other directory ids, and so no vote; "+
+			"start the voters that are down, or correct their addresses; "+
+			`if all nodes run and those disks are lost, follow "Lost quorum" in docs/operate/recovery.md`, replaced)
 	}
 	if awaited := t.log.Awaited(); len(awaited) > 0 {
 		return fmt.Sprintf("this voter is new or has lost its disk, so it waits for the voters %v; "+
@@ -221,6 +230,19 @@ func (t *Transport) noteFetchResponse(k linkKey, r kraft.FetchResponse) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.health.refused[k.String()] = reason
+}
+
+// noteVoteResponse keeps whether another node has responded for a voter of a dynamic quorum. body may be nil.
+func (t *Transport) noteVoteResponse(voter kraft.Replica, body kraft.ResponseBody) {
+	r, hasResponded := body.(kraft.VoteResponse)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch {
+	case r.Code == kraft.InvalidVoterKey && !voter.Dir.IsZero():
+		t.health.replaced[voter.ID] = true
+	case !hasResponded, r.Code == kraft.OK: // other errors precede the check of the directory id
+		delete(t.health.replaced, voter.ID)
+	}
 }
 
 // Wrong gets an error when this node can never join the quorum that its settings name.

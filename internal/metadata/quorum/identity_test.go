@@ -3,6 +3,7 @@ package quorum
 import (
 	"log/slog"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -13,6 +14,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/metadata/kraft"
 	"weir/internal/network/peer/peertest"
+	"weir/internal/protocol/uuid"
 	"weir/internal/protocol/wire"
 )
 
@@ -84,6 +86,55 @@ func TestLeaderStaysReachableAtItsBootstrapAddress(t *testing.T) {
 		tr.ask(kraft.Send{To: kraft.None, Body: kraft.FetchRequest{Replica: kraft.Replica{ID: 2}, Epoch: active.log.Leader().Epoch, MaxBytes: 1}})
 		if got := book.Addresses(1); !slices.Equal(got, []string{active.addr, public}) {
 			t.Errorf("the leader's addresses are %v", got)
+		}
+	})
+}
+
+func TestReasonsForNoLeaderFollowTheLatestVoteResponse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newNet(t)
+		w.voters = 1
+		voter := leader(t, w.start(1, cluster, newDisk(t)))
+		defer w.stop(voter)
+		book := NewBook("CONTROLLER", nil)
+		book.noteReached(1, voter.addr)
+		tr := NewTransport(TransportOptions{
+			NodeID: 2, ClusterID: cluster, Book: book, RequestTimeout: 2 * time.Second,
+			Dial: w.Dial, Clock: clock.System{}, Logger: slog.New(slog.DiscardHandler),
+		})
+		defer tr.Close()
+		tr.Bind(voter.log)
+		epoch := voter.log.Leader().Epoch
+		request := func(epoch int32, dir uuid.UUID) kraft.VoteRequest {
+			return kraft.VoteRequest{
+				Epoch: epoch, Candidate: kraft.Replica{ID: 2}, Voter: kraft.Replica{ID: 1, Dir: dir}, PreVote: true,
+			}
+		}
+		wantReplaced := func(step string, q kraft.VoteRequest, want bool) {
+			t.Helper()
+			tr.ask(kraft.Send{To: 1, Body: q})
+			if hint := tr.explainLocked(); strings.Contains(hint, "voters [1] have other directory ids") != want {
+				t.Errorf("%s: the hint is %q", step, hint)
+			}
+		}
+		lostDir := uuid.UUID{0xde, 0xad}
+		wantReplaced("another disk", request(epoch, lostDir), true)
+		wantReplaced("an old epoch, which proves nothing", request(epoch-1, lostDir), true)
+		wantReplaced("the voter itself", request(epoch, uuid.Zero), false)
+		wantReplaced("another disk again", request(epoch, lostDir), true)
+
+		w.Set(voter.addr, peertest.Nobody())
+		w.HangUpAll()
+		wantReplaced("no response", request(epoch, lostDir), false)
+		tr.offerVote(voter.addr, request(epoch, lostDir))
+		if tr.health.errs[voter.addr] == "" {
+			t.Errorf("the errors are %v", tr.health.errs)
+		}
+		w.Set(voter.addr, peertest.Serves(voter.serve))
+		time.Sleep(10 * time.Second) // synctest's clock
+		tr.offerVote(voter.addr, request(epoch, lostDir))
+		if stale, ok := tr.health.errs[voter.addr]; ok {
+			t.Errorf("the address responds, but is still reported with %q", stale)
 		}
 	})
 }

@@ -127,6 +127,8 @@ func (t *Transport) offerVote(addr string, q kraft.VoteRequest) (kraft.VoteRespo
 	}
 	if err != nil {
 		t.failed(k, err)
+	} else {
+		t.heard(k)
 	}
 	r, ok := body.(kraft.VoteResponse)
 	if ok && r.Code != kraft.OK {

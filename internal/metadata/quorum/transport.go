@@ -171,7 +171,11 @@ func (t *Transport) ask(s kraft.Send) kraft.ResponseBody {
 	if r, ok := body.(kraft.FetchResponse); ok && r.Code != kraft.OK {
 		t.expire(k, c)
 	}
-	return t.followMove(k, s, body, wrong != nil || errors.Is(err, errAnotherNode))
+	body = t.followMove(k, s, body, wrong != nil || errors.Is(err, errAnotherNode))
+	if q, isVote := s.Body.(kraft.VoteRequest); isVote {
+		t.noteVoteResponse(q.Voter, body)
+	}
+	return body
 }
 
 func (t *Transport) exchange(ctx context.Context, c *peer.Client, body kraft.RequestBody) (kraft.ResponseBody, []rpc.Node, error) {
