@@ -109,6 +109,9 @@ func (e noServerError) Unwrap() error { return e.error }
 
 var errNoController = errors.New("there is no controller")
 
+// ErrNoActiveController means that a controller has responded, and knows no leader of the quorum.
+var ErrNoActiveController = fmt.Errorf("%w that leads the quorum", errNoController)
+
 // sendToController needs a client of its own, because the library learns addresses only from brokers.
 func (c *Client) sendToController(ctx context.Context, id int32, req kmsg.Request) (kmsg.Response, error) {
 	resp, err := c.sendToAny(ctx, c.clusterRequest(false))
@@ -124,6 +127,9 @@ func (c *Client) sendToController(ctx context.Context, id int32, req kmsg.Reques
 		}
 	}
 	i := slices.IndexFunc(cluster.Brokers, func(n kmsg.DescribeClusterResponseBroker) bool { return n.NodeID == id })
+	if id < 0 {
+		return nil, cmp.Or(Refused(cluster.ErrorCode, cluster.ErrorMessage), ErrNoActiveController)
+	}
 	if i < 0 {
 		return nil, cmp.Or(Refused(cluster.ErrorCode, cluster.ErrorMessage), fmt.Errorf("%w %d", errNoController, id))
 	}

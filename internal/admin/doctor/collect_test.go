@@ -73,6 +73,14 @@ func TestCollectNoticesAQuorumThatIsLostMeanwhile(t *testing.T) {
 	}
 }
 
+func TestHarmlessFixesOfALostQuorumComeFirst(t *testing.T) {
+	cures := Check(&Cluster{Quorum: Quorum{Lost: true}})[0].Cures
+	risky := slices.IndexFunc(cures, func(c Cure) bool { return c.LosesData })
+	if risky != 2 || !strings.HasPrefix(cures[0].What, "start ") || !strings.Contains(cures[1].What, "A voter waits") {
+		t.Errorf("%+v", cures)
+	}
+}
+
 func TestOneSilentBrokerIsNoLostQuorum(t *testing.T) {
 	t.Parallel()
 	found := collectWithFault(t, func(nodes *weirtest.Cluster) {

@@ -75,6 +75,10 @@ func explainConnections(failed []reach.Attempt) Finding {
 	sources, targets := nameIDs("node", slices.Compact(from)), nameIDs(string(failed[0].Role), to)
 	f := Finding{Severity: Risk, Title: sources + " cannot open new connections to " + targets, Why: why}
 	address := Cure{What: "correct advertised.listeners of " + targets + ", and restart one node at a time"}
+	if failed[0].Role == reach.Controller {
+		address.What = "correct controller.quorum.voters of " + sources + ", if that is set, " +
+			"or advertised.listeners of " + targets + ", and restart one node at a time"
+	}
 	switch failed[0].Outcome {
 	case reach.Rejected:
 		f.Title = sources + " cannot authenticate with " + targets

@@ -157,3 +157,13 @@ func TestFailuresAtStoppedRestartingOrCrowdedPeersDoNotCount(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAFailedConnectionToAControllerPointsToTheListOfVoters(t *testing.T) {
+	for role, want := range map[reach.Role]bool{reach.Controller: true, reach.Broker: false} {
+		link := reach.Link{From: 3, To: 2, Role: role}
+		f := explainConnections([]reach.Attempt{{Link: link, Outcome: reach.NoResponse}})
+		if strings.Contains(f.Cures[1].What, "controller.quorum.voters of node 3") != want {
+			t.Errorf("%s: %+v", role, f.Cures)
+		}
+	}
+}

@@ -9,15 +9,19 @@ import (
 func noQuorum(c *Cluster) []Finding {
 	why := "no majority of them is alive and connected: nothing can be created or changed, and no partition gets a new leader"
 	for _, b := range c.Brokers {
-		if !b.Alive() {
-			why += fmt.Sprintf("; broker %d is down", b.ID)
+		if !b.Alive() { // a broker that starts without a quorum does not serve either
+			why += fmt.Sprintf("; broker %d is down or still waits for a leader", b.ID)
 		}
 	}
 	return []Finding{{
 		Severity: Broken, Title: "the controllers have no leader", Why: why,
-		Cures: []Cure{{What: "start the controllers that are down: more than half of the voters must run, " +
-			"and all of them while one is new or has lost its disk; " +
-			"if their disks are lost, read docs/operate/recovery.md before formatting any"}, {
+		Cures: []Cure{{
+			What: "start the controllers that are down, which loses nothing: more than half of the voters must run, " +
+				"and all of them while one is new or has lost its disk; its log names those that it waits for",
+		}, {
+			What: `or, if one is permanently lost, read "A voter waits for another" in docs/operate/recovery.md ` +
+				"before formatting any",
+		}, {
 			What: "or, if a majority is permanently lost, stop all nodes and make a survivor the only voter (this shows the plan)",
 			Cost: "metadata that the survivor had not received is lost, and lost voters that return with their old disks " +
 				"could form a second cluster",

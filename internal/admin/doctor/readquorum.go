@@ -142,5 +142,6 @@ func (r *reader) setQuorum(resp *kmsg.DescribeQuorumResponse, err error) error {
 }
 
 func meansNoLeader(err error) bool {
-	return errors.Is(err, kerr.RequestTimedOut) || errors.Is(err, kerr.NotLeaderForPartition) || errors.Is(err, kerr.NotController)
+	return errors.Is(err, kerr.RequestTimedOut) || errors.Is(err, kerr.NotLeaderForPartition) ||
+		errors.Is(err, kerr.NotController) || errors.Is(err, client.ErrNoActiveController)
 }

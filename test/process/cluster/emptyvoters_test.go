@@ -64,6 +64,8 @@ func TestTwoEmptiedVotersStartNoEmptyCluster(t *testing.T) {
 			n.Launch(t)
 		}
 		awaitWaiting(t, c, c.Node(1), c.Node(3))
+		wantWeir(t, 2, []string{"doctor", "--quick", "--bootstrap-controller", c.Node(1).Controller},
+			"the controllers have no leader", "A voter waits for another")
 		c.Node(3).Start(t)
 		wantValues(t, c.Node(3), "early", "a")
 	})
