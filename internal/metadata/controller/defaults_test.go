@@ -161,7 +161,7 @@ func TestInternalTopicObeysAChosenMinimum(t *testing.T) {
 		e.expectMinimum(name, 1)
 		e.setForCluster(key, "2")
 		e.expectMinimum(name, 2)
-		e.do("failover")
+		e.setForCluster(key, "3") // the topic is judged again, now with the restored value
 		e.expectMinimum(name, 2)
 		e.setForCluster(key, "1")
 		e.expectMinimum(name, 1)
