@@ -34,7 +34,7 @@ func clusterCommands() []*cobra.Command {
 	set := &cobra.Command{
 		Use: "set KEY=VALUE...", Short: "Change settings of all brokers, or of one", Args: arguments(1, -1),
 		Long:    "Changes dynamic settings of all brokers, or of one. It asks first if a change can delete records.\n" + unitsHelp,
-		Example: "  weir cluster set min.insync.replicas=2",
+		Example: "  weir cluster set message.max.bytes=2MiB",
 	}
 	unset := &cobra.Command{Use: "unset KEY...", Short: "Remove settings that set has made", Args: arguments(1, -1)}
 	for _, cmd := range []*cobra.Command{set, unset} {

@@ -22,7 +22,8 @@ func addShortCommands(root *cobra.Command) {
 	root.AddCommand(userCommand(), aclCommand(), quotaCommand())
 	for _, cmd := range root.Commands() {
 		if cmd.Name() == "cluster" {
-			cmd.Long, cmd.Example = cmd.Short+".", "  weir cluster info\n  weir cluster health\n  weir cluster set min.insync.replicas=2"
+			cmd.Long = cmd.Short + "."
+			cmd.Example = "  weir cluster info\n  weir cluster health\n  weir cluster set message.max.bytes=2MiB"
 			cmd.AddCommand(clusterCommands()...)
 			listBothKinds(cmd)
 		}

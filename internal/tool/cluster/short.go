@@ -181,7 +181,7 @@ func brokerSettings(ctx context.Context, c *client.Client, broker int32) ([]shor
 	case !slices.Contains(up, broker):
 		return nil, 0, cli.Failf("broker %d is not among those that are up: %s", broker, cli.Join(up, ", "))
 	}
-	settings, err := short.Settings(ctx, c, brokerResource(broker))
+	settings, err := short.SettingsToShow(ctx, c, brokerResource(broker))
 	return settings, broker, err
 }
 
@@ -244,13 +244,16 @@ func Unset(ctx context.Context, s *short.Session, broker int32, keys []string) e
 }
 
 func configure(ctx context.Context, s *short.Session, broker int32, edits []short.Edit) error {
-	current, _, err := brokerSettings(ctx, s.Client, broker)
+	current, read, err := brokerSettings(ctx, s.Client, broker)
 	if err != nil {
 		return err
 	}
 	subject := "broker " + strconv.Itoa(int(broker))
 	if broker == AllBrokers {
 		previewRules(ctx, s, current, edits)
+		if err := prepareMinimum(ctx, s, read, edits); err != nil {
+			return err
+		}
 		subject = "all brokers"
 		for i, setting := range current {
 			if setting.Source == kmsg.ConfigSourceDynamicBrokerConfig || setting.Source == kmsg.ConfigSourceStaticBrokerConfig {

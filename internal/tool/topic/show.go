@@ -89,7 +89,7 @@ func Describe(ctx context.Context, s *short.Session, names []string, showsUse bo
 	}}
 	moves := readMoves(ctx, s, topics)
 	for i, t := range topics {
-		all, err := short.Settings(ctx, s.Client, client.TopicResource(t.Name))
+		all, err := short.SettingsToShow(ctx, s.Client, client.TopicResource(t.Name))
 		if err != nil {
 			failures = append(failures, fmt.Errorf("the settings of %s are unknown: %w", t.Name, err))
 		}
@@ -224,5 +224,5 @@ func loadSettings(ctx context.Context, s *short.Session, name string) ([]short.S
 	if _, err := short.FindTopic(ctx, s.Client, name); err != nil {
 		return nil, err
 	}
-	return short.Settings(ctx, s.Client, client.TopicResource(name))
+	return short.SettingsToShow(ctx, s.Client, client.TopicResource(name))
 }

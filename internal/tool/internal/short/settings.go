@@ -3,6 +3,7 @@ package short
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -21,6 +22,8 @@ type Setting = kmsg.DescribeConfigsResponseResourceConfig
 type Edit struct {
 	Key   string
 	Value *string
+	// Default is what a reset stores instead of removing the key, unless it is empty.
+	Default string
 }
 
 // ParseEdits reads KEY=VALUE arguments, and converts values with units.
@@ -39,7 +42,7 @@ func ParseEdits(args []string) ([]Edit, error) {
 		if err != nil {
 			return nil, cli.Misuse(err.Error())
 		}
-		edits = append(edits, Edit{key, &value})
+		edits = append(edits, Edit{Key: key, Value: &value})
 	}
 	return edits, nil
 }
@@ -55,7 +58,11 @@ func Resets(keys []string) []Edit {
 
 // Settings returns the settings of a topic or a broker, sorted by key.
 func Settings(ctx context.Context, c *client.Client, of client.Resource) ([]Setting, error) {
-	described, err := c.Configs(ctx, false, of)
+	return readSettings(ctx, c, of, false)
+}
+
+func readSettings(ctx context.Context, c *client.Client, of client.Resource, withSynonyms bool) ([]Setting, error) {
+	described, err := c.Configs(ctx, withSynonyms, of)
 	if err != nil {
 		return nil, err
 	}
@@ -110,6 +117,7 @@ func sourceName(source kmsg.ConfigSource) string {
 		kmsg.ConfigSourceDynamicDefaultBrokerConfig: "cluster",
 		kmsg.ConfigSourceStaticBrokerConfig:         "file",
 		kmsg.ConfigSourceDefaultConfig:              "default",
+		sourceBuiltIn:                               "default",
 	}[source], "unknown")
 }
 
@@ -118,7 +126,7 @@ func isInherited(s Setting, of client.Resource) bool {
 	switch s.Source {
 	case kmsg.ConfigSourceDynamicBrokerConfig:
 		return of.Type == kmsg.ConfigResourceTypeTopic
-	case kmsg.ConfigSourceDynamicDefaultBrokerConfig:
+	case kmsg.ConfigSourceDynamicDefaultBrokerConfig, sourceBuiltIn:
 		return of.Name != ""
 	default:
 		return s.Source == kmsg.ConfigSourceStaticBrokerConfig || s.Source == kmsg.ConfigSourceDefaultConfig
@@ -135,13 +143,20 @@ func (s *Session) Configure(ctx context.Context, of client.Resource, subject str
 		if err != nil {
 			return err
 		}
-		if edit.Value == nil {
-			changes = append(changes, client.Unset(edit.Key))
-		} else {
+		switch {
+		case edit.Value != nil:
 			changes = append(changes, client.Set(edit.Key, *edit.Value))
+		case edit.Default != "":
+			changes = append(changes, client.Set(edit.Key, edit.Default))
+		default:
+			changes = append(changes, client.Unset(edit.Key))
 		}
-		t.Add(edit.Key, valueCell(old, old.Value), valueCell(old, edit.Value))
-		if edit.Value == nil && isInherited(old, of) {
+		oldCell := valueCell(old, old.Value)
+		if old.Source == sourceBuiltIn && !s.IsData() {
+			oldCell = fmt.Sprint(oldCell, " (default)")
+		}
+		t.Add(edit.Key, oldCell, valueCell(old, edit.Value))
+		if edit.Value == nil && edit.Default == "" && isInherited(old, of) {
 			s.Hint("%s is not set for %s, so its value stays", edit.Key, subject)
 			continue
 		}

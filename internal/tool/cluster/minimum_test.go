@@ -1,0 +1,53 @@
+package cluster
+
+import (
+	"context"
+	"testing"
+
+	"weir/internal/tool/internal/short"
+	"weir/internal/tool/internal/short/shorttest"
+	"weir/internal/tool/topic"
+	"weir/weirtest"
+)
+
+func unsetMinimum(ctx context.Context, s *short.Session) error {
+	return Unset(ctx, s, AllBrokers, []string{short.MinISRKey})
+}
+
+func TestBuiltInMinimumIsShownAndRestored(t *testing.T) {
+	nodes := weirtest.Start(t, weirtest.Nodes(3), weirtest.Topic("triple", 1))
+	c := shorttest.Connect(t, nodes.Bootstrap())
+	var plain short.Session
+	create := func(name string, settings ...string) shorttest.Command {
+		return func(ctx context.Context, s *short.Session) error {
+			return topic.Create(ctx, s, []string{name}, topic.New{Partitions: 1, Replicas: 2, Settings: settings})
+		}
+	}
+	set := func(value string) shorttest.Command {
+		return func(ctx context.Context, s *short.Session) error {
+			return Set(ctx, s, AllBrokers, []string{short.MinISRKey + "=" + value})
+		}
+	}
+	ofCluster := func(ctx context.Context, s *short.Session) error { return Config(ctx, s, AllBrokers, nil, false) }
+	ofPair := func(ctx context.Context, s *short.Session) error { return topic.Config(ctx, s, "pair", nil, false) }
+	c.Expect(plain, create("pair"), 0, `Created`)
+	c.Expect(plain, create("own", "min.insync.replicas=1"), 0, `Created`)
+	c.Await(plain, ofCluster, 0, `min.insync.replicas 2 - default`)
+	c.Await(plain, ofPair, 0, `min.insync.replicas 1 - default`)
+
+	c.Await(short.Session{DryRun: true}, set("2"), 0, `2 \(default\) 2 .*one replica is down: pair Dry run`)
+	c.Expect(plain, set("2"), 0, `Changed`)
+	c.Await(plain, ofCluster, 0, `min.insync.replicas 2 - cluster`)
+	c.Await(plain, ofPair, 0, `min.insync.replicas 2 - cluster`)
+	c.Expect(plain, set("1"), 0, `Changed`)
+	c.Await(plain, ofPair, 0, `min.insync.replicas 1 - cluster`)
+
+	c.Expect(plain, unsetMinimum, 0, `the default is 2`)
+	c.Await(plain, ofCluster, 0, `min.insync.replicas 2 - default`)
+	c.Await(plain, ofPair, 0, `min.insync.replicas 1 - default`)
+}
+
+func TestUnsetDoesNotOverrideTheMinimumOfTheFile(t *testing.T) {
+	nodes := weirtest.Start(t, weirtest.Setting(short.MinISRKey, "3"))
+	shorttest.Connect(t, nodes.Bootstrap()).Expect(short.Session{}, unsetMinimum, 1, `cannot be removed`)
+}

@@ -1,0 +1,53 @@
+package short
+
+import (
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/admin/client"
+	"weir/internal/config"
+)
+
+// MinISRKey is the one setting whose default the controller stores, so that brokers describe it as the cluster's.
+const MinISRKey = "min.insync.replicas"
+
+// sourceBuiltIn marks that default. It is no source of the protocol.
+const sourceBuiltIn kmsg.ConfigSource = -2
+
+// SettingsToShow is Settings with the built-in min.insync.replicas marked as a default.
+func SettingsToShow(ctx context.Context, c *client.Client, of client.Resource) ([]Setting, error) {
+	settings, err := readSettings(ctx, c, of, true)
+	for i, s := range settings {
+		if s.Name != MinISRKey || s.Source != kmsg.ConfigSourceDynamicDefaultBrokerConfig {
+			continue
+		}
+		if hasBuiltInSynonym(s) || of.Type == kmsg.ConfigResourceTypeTopic && isLowered(ctx, c, s) {
+			settings[i].Source = sourceBuiltIn
+		}
+	}
+	return settings, err
+}
+
+func hasBuiltInSynonym(s Setting) bool {
+	for _, x := range s.ConfigSynonyms {
+		if config.IsBuiltInMinISR(config.Synonym{Name: x.Name, Value: x.Value, Source: int8(x.Source)}) {
+			return true
+		}
+	}
+	return false
+}
+
+// isLowered reports whether a topic seems to inherit a minimum of 1 from a cluster that has another.
+func isLowered(ctx context.Context, c *client.Client, minimum Setting) bool {
+	isOne := func(s Setting) bool { return s.Value != nil && *s.Value == "1" }
+	if !isOne(minimum) {
+		return false
+	}
+	cluster, err := Settings(ctx, c, client.Resource{Type: kmsg.ConfigResourceTypeBroker})
+	if err != nil {
+		return false // a topic's user may lack this right, and then sees the source that the broker has named
+	}
+	return slices.ContainsFunc(cluster, func(s Setting) bool { return s.Name == MinISRKey && !isOne(s) })
+}
