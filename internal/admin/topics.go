@@ -75,6 +75,9 @@ func (t Topic) ReplicationFactor(moves ...Reassignment) (factor int) {
 	return factor
 }
 
+// ShrinkGuide names the steps for a cluster that is to have fewer brokers than its topics have replicas.
+const ShrinkGuide = `docs/operate/routine.md, "Shrink below three brokers"`
+
 // InternalContent says what is lost with an internal topic, and returns "" for other topics.
 func InternalContent(topic string) string {
 	switch topic {

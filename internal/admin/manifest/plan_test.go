@@ -233,3 +233,11 @@ func TestNodesUncomparedPasswordIsStoredOnlyWithConsent(t *testing.T) {
 		}
 	}
 }
+
+func TestFileWithFewerReplicasMayBeEdited(t *testing.T) {
+	state := &State{Topics: map[string]TopicState{"t": {Partitions: 1, Replicas: 3}}}
+	p := NewPlan(mustParse(t, "topics: {t: {replicas: 1}}"), state, false)
+	if len(p.Conflicts) != 1 || !strings.Contains(fmt.Sprint(p.Conflicts), "change or remove that line") {
+		t.Errorf("conflicts: %v", p.Conflicts)
+	}
+}

@@ -104,7 +104,12 @@ func (p *Plan) planCreation(t Topic, created map[string]string) {
 }
 
 func (p *Plan) planSize(want Topic, have TopicState) {
-	if want.Replicas > 0 && want.Replicas != have.Replicas {
+	if want.Replicas > 0 && want.Replicas < have.Replicas {
+		p.refusef(want.At, "topic %[1]s has a replication factor of %[2]d, more than the file's %[3]d; change or "+
+			"remove that line, or to keep fewer copies, first run: weir topic set-replicas %[1]s %[3]d",
+			want.Name, have.Replicas, want.Replicas)
+	}
+	if want.Replicas > have.Replicas {
 		p.refusef(want.At, "topic %[1]s has a replication factor of %[2]d, and replicas are never moved here; "+
 			"first run: weir topic set-replicas %[1]s %[3]d", want.Name, have.Replicas, want.Replicas)
 	}

@@ -141,6 +141,9 @@ func (r *runner) execute(ctx context.Context, s state) error {
 			"then run weir cluster unregister --id %[1]d", id)
 	}
 	for _, c := range cordons {
+		if c.Before == "*" {
+			c.Before = "" // restoring it would keep the broker cordoned
+		}
 		r.Env.Hint("to keep broker %d instead, lift its cordon and then run weir rebalance: %s",
 			c.Broker, r.formatUncordon(c))
 	}

@@ -142,7 +142,8 @@ func newPlan(c *balance.Cluster, drained []int32, r Request) (Plan, error) {
 	}
 	shrinks := slices.ContainsFunc(p.Moves, func(m balance.Move) bool { return len(m.To) < len(m.From) })
 	if shrinks && admin.InternalContent(r.Topic) != "" {
-		return Plan{}, cli.Failf("%s holds the state of the brokers, so its replication factor cannot fall", r.Topic)
+		return Plan{}, cli.Failf("%s holds the state of the brokers, so its replication factor cannot fall "+
+			"except with weir reassign-partitions: %s", r.Topic, admin.ShrinkGuide)
 	}
 	p.noteLateLeaders(chosen, drained)
 	return p, nil

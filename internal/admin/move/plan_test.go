@@ -103,7 +103,7 @@ func TestPlans(t *testing.T) {
 		{Request{Topic: "moving", To: ids{5}}, "error moving already"},
 		{Request{Topic: "moving", From: ids{1}, Dir: "/new"}, "error moving already"},
 		{Request{Topic: "offline", Partitions: first, To: ids{2}}, "error no leader"},
-		{Request{Topic: "__consumer_offsets", Replicas: 1}, "error cannot fall"},
+		{Request{Topic: "__consumer_offsets", Replicas: 1}, "error except with weir reassign-partitions"},
 		{Request{Topic: "__transaction_state", Replicas: 2}, "error cannot fall"},
 		{Request{Topic: "__transaction_state", Partitions: first, To: ids{1, 2}, Replicas: 2}, "error cannot fall"},
 		{Request{From: ids{1}, Dir: "/closed"}, "error is cordoned"},

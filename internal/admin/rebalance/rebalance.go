@@ -140,7 +140,11 @@ func (p Proposal) checkStuck(leaving []int32) error {
 	for _, s := range stuck[:min(len(stuck), 5)] {
 		text += fmt.Sprintf("\n  %s: %s", s.ID, s.Obstacle)
 	}
-	return errors.New(text + explainDrains(p.Cluster.Drained, leaving))
+	text += explainDrains(p.Cluster.Drained, leaving)
+	if slices.ContainsFunc(stuck, func(s balance.Stuck) bool { return s.Obstacle == balance.TooFewBrokers }) {
+		text += "\nadd a broker first, or keep fewer copies with weir topic set-replicas: " + admin.ShrinkGuide
+	}
+	return errors.New(text)
 }
 
 func (p Proposal) toMoves(o Options) move.Plan {

@@ -53,6 +53,17 @@ func TestCancelFailsIfACordonRemains(t *testing.T) {
 	})
 }
 
+func TestDecommissionSaysHowToShrinkAndToLiftAnEarlierCordon(t *testing.T) {
+	t.Parallel()
+	c := startTwoBrokers(t)
+	at := " --bootstrap-server " + c.Node(1).Addr
+	awaitOutput(t, "topics --create --topic pair --replica-assignment 2:1"+at, 0, "Created")
+	awaitOutput(t, "configs --alter --broker 2 --add-config cordoned.log.dirs=*"+at, 0, "")
+	awaitOutput(t, "decommission 2"+at, 1, "keep fewer copies with weir topic set-replicas")
+	awaitOutput(t, "topic set-replicas pair 1 --yes"+at, 0, "")
+	awaitOutput(t, "decommission 2 --execute"+at, 0, "--delete-config cordoned.log.dirs")
+}
+
 func TestRunEndsAlthoughAMovedPartitionGotAnotherReplica(t *testing.T) {
 	t.Parallel()
 	c := startTwoBrokers(t)

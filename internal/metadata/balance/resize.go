@@ -7,6 +7,7 @@ import (
 
 // Resize plans a new replication factor, at least 1, for one topic, or with "" for all. It only adds or only removes replicas of a
 // partition. New ones go to the racks that the partition uses least. Leaders stay, and replicas that are out of sync go first.
+// Those on cordoned brokers go next.
 func Resize(c *Cluster, topic string, factor int) (plan Plan) {
 	pl := newPlanner(c, Even, 0)
 	if slices.ContainsFunc(pl.open, func(n *node) bool { return n.Rack == "" }) {
@@ -70,10 +71,12 @@ func (p *part) compareDispensable(a, b *node) int {
 		switch {
 		case n.ID == p.Leader:
 			return 0
-		case slices.Contains(p.ISR, n.ID):
-			return 1
+		case !slices.Contains(p.ISR, n.ID):
+			return 3
+		case n.Role != Open:
+			return 2
 		}
-		return 2
+		return 1
 	}
 	return cmp.Or(tier(a)-tier(b), p.inRack(a.rack, a)-p.inRack(b.rack, b), cmp.Compare(a.load, b.load))
 }

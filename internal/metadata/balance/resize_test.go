@@ -27,10 +27,12 @@ func TestResize(t *testing.T) {
 		"thins the crowded rack": {racks("a", "b", "a"), []Partition{on(1, 2, 3)}, 2, "[1 2]"},
 		"keeps the leader":       {racks("", "", ""), []Partition{{Leader: 3, Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2, 3}}}, 1, "[3]"},
 		"keeps what is in sync":  {racks("a", "b", "a"), []Partition{{Leader: 1, Replicas: []int32{1, 2, 3}, ISR: []int32{1, 3}}}, 2, "[1 3]"},
-		"skips what is right":    {racks("", ""), []Partition{on(1, 2), on(2)}, 2, "[2 1]"},
-		"too few brokers":        {racks("", ""), []Partition{on(1)}, 3, string(TooFewBrokers)},
-		"no space":               {racks("", ""), []Partition{{Bytes: 101, Leader: 1, Replicas: []int32{1}}}, 2, string(NoSpace)},
-		"no leader":              {racks("", ""), []Partition{{Leader: -1, Replicas: []int32{1, 2}}}, 1, string(NoLeader)},
+		"drops the cordoned": {[]Broker{{ID: 1}, {ID: 2}, {ID: 3, Role: Closed}},
+			[]Partition{on(1, 2, 3)}, 2, "[1 2]"},
+		"skips what is right": {racks("", ""), []Partition{on(1, 2), on(2)}, 2, "[2 1]"},
+		"too few brokers":     {racks("", ""), []Partition{on(1)}, 3, string(TooFewBrokers)},
+		"no space":            {racks("", ""), []Partition{{Bytes: 101, Leader: 1, Replicas: []int32{1}}}, 2, string(NoSpace)},
+		"no leader":           {racks("", ""), []Partition{{Leader: -1, Replicas: []int32{1, 2}}}, 1, string(NoLeader)},
 	} {
 		for i := range tc.partitions {
 			tc.partitions[i].ID = ID{Topic: "t", Partition: int32(i)}

@@ -29,7 +29,8 @@ func SetReplicas(ctx context.Context, s *short.Session, name string, factor int)
 	}
 	shrinks := slices.ContainsFunc(plan.Moves, func(m balance.Move) bool { return len(m.To) < len(m.From) })
 	if shrinks && (t.Internal || admin.InternalContent(name) != "") {
-		return cli.Failf("%s holds the state of the brokers, so this command does not remove its replicas", name)
+		return cli.Failf("%s holds the state of the brokers, so this command does not remove its replicas; "+
+			"weir reassign-partitions does: %s", name, admin.ShrinkGuide)
 	}
 	for _, m := range plan.Moves {
 		table.Add(m.Partition, short.List(m.From), short.List(m.To))

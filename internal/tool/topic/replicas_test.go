@@ -33,5 +33,5 @@ func TestSetReplicas(t *testing.T) {
 	c.Await(dryRun, set(3), 0, `without a throttle\. Dry run`)
 
 	shrink := func(ctx context.Context, s *Session) error { return SetReplicas(ctx, s, offsets, 1) }
-	c.Await(yes, shrink, 1, `does not remove its replicas`)
+	c.Await(yes, shrink, 1, `does not remove its replicas; weir reassign-partitions`)
 }
