@@ -6,14 +6,26 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/base/meaning"
 	"weir/internal/broker/observe"
+	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
 )
 
 func TestHangingTransactionsAndWeakAcksAreLogged(t *testing.T) {
 	n := newNode(t, begin)
 	n.topic("weak", []int32{1, 2, 3})
+	n.topic("lowered", []int32{1, 2, 3})
+	n.replay(&records.ConfigRecord{
+		ResourceType: image.ResourceTopic, ResourceName: "lowered",
+		Name: "min.insync.replicas", Value: new(meaning.LoweredMinISR),
+	})
+	growing := topicRecords(uuid.UUID{0: 3}, "growing", dirA, 1, []int32{1, 2, 3})
+	growing[1].(*records.PartitionRecord).AddingReplicas = []int32{2, 3}
+	n.replay(growing...)
 	o := batch.NewOptions()
 	o.ProducerID, o.ProducerEpoch, o.BaseSequence, o.Transactional = 7, 0, 0, true
 	b := batch.NewBuilder(o)
@@ -32,7 +44,7 @@ func TestHangingTransactionsAndWeakAcksAreLogged(t *testing.T) {
 	} {
 		out.Reset()
 		for range 3 {
-			risks.CheckPartitions(n.replicas, begin.Add(c.after))
+			risks.CheckPartitions(n.replicas, n.img, begin.Add(c.after))
 		}
 		if strings.Count(out.String(), "\n") != 1 || !strings.Contains(out.String(), c.want) {
 			t.Errorf("after %s, want one line with %s:\n%s", c.after, c.want, &out)

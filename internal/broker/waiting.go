@@ -70,7 +70,7 @@ func (b *Broker) watchProblems(ctx context.Context) {
 		}
 		stalls.Check(b.replicas, b.clock.Now())
 		if round++; round%riskRounds == 1 {
-			risks.CheckPartitions(b.replicas, b.clock.Now())
+			risks.CheckPartitions(b.replicas, b.image(), b.clock.Now())
 		}
 		img := b.quorum.Images().Image()
 		if self, ok := img.Broker(b.o.Node.NodeID); ok {

@@ -4,6 +4,8 @@ import (
 	"log/slog"
 	"time"
 
+	"weir/internal/base/meaning"
+	"weir/internal/metadata/image"
 	"weir/internal/replication"
 	"weir/internal/replication/mirrored"
 	"weir/internal/replication/partition"
@@ -24,14 +26,14 @@ type RiskReporter struct {
 }
 
 // CheckPartitions looks at the partitions that this broker leads.
-func (s *RiskReporter) CheckPartitions(replicas *replication.Manager, now time.Time) {
+func (s *RiskReporter) CheckPartitions(replicas *replication.Manager, img *image.Image, now time.Time) {
 	var hanging, weak partitionCount
 	replicas.Each(func(r *partition.Replica) {
 		h, leads := r.Health()
 		if leads && hasLateTransaction(replicas, r, now.UnixMilli()) {
 			hanging.add(r)
 		}
-		if leads && h.Replicas >= 3 && h.Need == 1 {
+		if leads && h.Need == 1 && hasGrown(img, r) {
 			weak.add(r)
 		}
 	})
@@ -41,8 +43,16 @@ func (s *RiskReporter) CheckPartitions(replicas *replication.Manager, now time.T
 	}
 	if s.isDue(weakAcksMessage, weak.n > 0) {
 		s.Logger.Info(weakAcksMessage, "partitions", weak.n, "example", weak.example,
-			"hint", "they have three replicas or more; set min.insync.replicas=2, or the failure of the last one in sync loses records")
+			"hint", "they have three replicas or more, and the failure of the last one in sync loses records; "+
+				"weir doctor prints the command that raises min.insync.replicas")
 	}
+}
+
+// hasGrown reports whether a partition has three replicas besides joining ones, and its topic's minimum is final.
+func hasGrown(img *image.Image, r *partition.Replica) bool {
+	p := img.Partition(image.PartitionID{Topic: r.TopicID(), Partition: r.ID()})
+	isLowered := img.Configs(image.ResourceTopic, r.Topic())["min.insync.replicas"] == meaning.LoweredMinISR
+	return p != nil && len(p.Replicas)-len(p.Adding) >= 3 && !isLowered
 }
 
 // hasLateTransaction avoids the log's lock where it can, because an append holds that while its disk hangs.

@@ -184,7 +184,12 @@ func TestDifferentDefaultsAreNamed(t *testing.T) {
 		}
 		var r Report
 		n := Node{Static: s, Config: &config.Node{Broker: true, Controller: true}}
-		r.checkDefaults(n, config.NewEffective(s, nil, nil))
+		r.checkDefaults(n)
+		r.checkMinimum(n, config.NewEffective(s, nil, nil))
 		requireFindings(t, &r, want...)
+
+		var withoutMetadata Report
+		withoutMetadata.checkBrokerConfigs(n, image.New())
+		requireFindings(t, &withoutMetadata, slices.DeleteFunc(want, func(s string) bool { return s == minimum })...)
 	}
 }

@@ -2,26 +2,31 @@ package adopt
 
 import "weir/internal/config"
 
+const titleDefaults = "Weir behaves differently by default"
+
 // checkDefaults reports where a node's settings mean something else on Weir than on Apache Kafka.
-func (r *Report) checkDefaults(n Node, effective *config.Effective) {
+func (r *Report) checkDefaults(n Node) {
 	const (
-		title      = "Weir behaves differently by default"
 		keyFactor  = "default.replication.factor"
 		keyAcksOne = "weir.acks.one.commit.enable"
 	)
 	if n.Config.Controller && n.Static.Automatic(keyFactor) {
-		r.add(Advice, title, "a new topic gets three replicas, or one on each broker if there are fewer, "+
+		r.add(Advice, titleDefaults, "a new topic gets three replicas, or one on each broker if there are fewer, "+
 			"unless its creator names a number; %s=1 keeps Kafka's default", keyFactor)
 	}
 	if !n.Config.Broker {
 		return
 	}
 	if _, isSet := n.Static.Raw(keyAcksOne); !isSet {
-		r.add(Advice, title, "acks=1 waits for the commit, as acks=all does, and is refused below %s; "+
+		r.add(Advice, titleDefaults, "acks=1 waits for the commit, as acks=all does, and is refused below %s; "+
 			"%s=false restores Kafka's meaning", keyMinISR, keyAcksOne)
 	}
-	if effective.Int(keyMinISR) == 1 {
-		r.add(Advice, title, "a new cluster has %s=2, but this one keeps 1, so one lost disk can lose "+
+}
+
+// checkMinimum reports that an existing cluster keeps a minimum that a new one would not get.
+func (r *Report) checkMinimum(n Node, effective *config.Effective) {
+	if n.Config.Broker && effective.Int(keyMinISR) == 1 {
+		r.add(Advice, titleDefaults, "a new cluster has %s=2, but this one keeps 1, so one lost disk can lose "+
 			"acknowledged records; weir doctor prints the command that raises it", keyMinISR)
 	}
 }

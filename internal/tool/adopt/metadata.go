@@ -72,7 +72,10 @@ func (r *Report) checkBrokerConfigs(n Node, img *image.Image) {
 	}
 	r.checkTelemetry(effective, img)
 	r.checkMirrors(img)
-	r.checkDefaults(n, effective)
+	r.checkDefaults(n)
+	if img.Features().Metadata != 0 { // otherwise the stored value is unknown
+		r.checkMinimum(n, effective)
+	}
 	for _, key := range n.Static.Names() {
 		if value, _ := n.Static.Raw(key); strings.HasSuffix(key, "interceptor.classes") && strings.TrimSpace(value) != "" {
 			r.add(Risk, "Java plug-ins that would not run", "%s", key)

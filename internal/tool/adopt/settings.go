@@ -78,7 +78,8 @@ func (r *Report) checkSettings(p *plan) {
 	for _, w := range config.NewEffective(p.Static, added, nil).Ignored() {
 		r.add(Broken, titleCannotConvert, "the file that the export was made with has an invalid %s: %s", w.Key, w.Message)
 	}
-	r.checkDefaults(p.Node, config.NewEffective(p.Static, p.clusterSettings(), nil))
+	r.checkDefaults(p.Node)
+	r.checkMinimum(p.Node, config.NewEffective(p.Static, p.clusterSettings(), nil))
 	if p.Config.Controller {
 		r.checkControllerKeys(p)
 		r.checkControllerPort(p)
