@@ -32,7 +32,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $value }} partitions of {{ $labels.topic }} are below min.insync.replicas and refuse writes with acks=all."
+          summary: "{{ $value }} partitions of {{ $labels.topic }} are below min.insync.replicas and refuse writes."
           action: "Bring back the brokers that kafka-topics --describe --under-min-isr-partitions shows outside the ISR."
       - alert: WeirUnderMinRacks
         expr: sum by (job) (weir_under_min_racks_partitions) > 0

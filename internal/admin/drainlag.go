@@ -124,11 +124,11 @@ func (c *Cluster) describeExposure(l DrainLag, rule racks.Rule) (clauses []strin
 		}
 	}
 	if waiting > 0 {
-		clauses = append(clauses, fmt.Sprintf("writes with acks=all to %s already wait for it, or for another replica",
+		clauses = append(clauses, fmt.Sprintf("writes to %s already wait for it, or for another replica",
 			countPartitions(waiting)))
 	}
 	if exposed > 0 {
-		clauses = append(clauses, fmt.Sprintf("if another broker fails, writes with acks=all to %s can stop %s",
+		clauses = append(clauses, fmt.Sprintf("if another broker fails, writes to %s can stop %s",
 			countPartitions(exposed), l.describeOutage()))
 	}
 	if rest := len(l.Behind) - waiting - exposed; rest > 0 {

@@ -10,7 +10,7 @@ const (
 	Healthy         Health = iota
 	Reassigning            // every replica is in sync, except those that a reassignment adds
 	UnderReplicated        // a replica is missing, but writes succeed or min.insync.replicas is unknown
-	BelowMinISR            // acks=all is refused
+	BelowMinISR            // writes are refused
 	LeaderSilent           // the leader does not respond, and has not been replaced yet
 	Leaderless
 )

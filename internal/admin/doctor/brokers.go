@@ -78,7 +78,7 @@ func (c *Cluster) describeOutage(id int32, o outage) (why []string) {
 		why = append(why, fmt.Sprintf("%s cannot be read or written, since no replica that may lead is alive: %s", count(n, "partition"), some(o.offline)))
 	}
 	if n := len(o.readOnly); n > 0 {
-		why = append(why, fmt.Sprintf("%s %s acks=all, since fewer than min.insync.replicas are in sync: %s",
+		why = append(why, fmt.Sprintf("%s %s writes, since fewer than min.insync.replicas are in sync: %s",
 			count(n, "partition"), verbFor(n, "refuses", "refuse"), some(o.readOnly)), stalledWatermark)
 	}
 	if n := len(o.short); n > 0 {

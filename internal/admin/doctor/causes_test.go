@@ -194,7 +194,8 @@ var nodeCauses = []cause{
 		c.Brokers[0].Clock.Verdict = clockguard.Verdict{State: clockguard.Stepped, AheadMs: 7_200_000}
 	},
 		Risk, "broker 1 has suspended deletion by time", "2h0m0s ahead"},
-	{func(c *Cluster) { c.Topics[0].Partitions[0].InSync = []int32{1} }, Broken, "1 partition of t refuses acks=all", "consumers do not see"},
+	{func(c *Cluster) { c.Topics[0].Partitions[0].InSync = []int32{1} },
+		Broken, "1 partition of t refuses writes", "consumers do not see"},
 	{func(c *Cluster) { c.Brokers[0].Dirs[0].Free = 10 }, Broken, "the disk below /data of broker 1 is 99 % full", "takes no more records"},
 	{func(c *Cluster) {
 		c.Brokers[0].Truncated = salvage.NewReport([]salvage.Copy{{Topic: "t", End: 5, Committed: 1}})

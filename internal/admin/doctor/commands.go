@@ -78,7 +78,7 @@ func (c *Cluster) electUnclean(offline []Partition) []Cure {
 	return out
 }
 
-// acceptFewer lets topics take acks=all again that have too few replicas in sync.
+// acceptFewer lets topics take writes again that have too few replicas in sync.
 func (c *Cluster) acceptFewer(readOnly []Partition) []Cure {
 	least := map[string]int{}
 	var topics []string

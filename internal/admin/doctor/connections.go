@@ -194,6 +194,6 @@ func (c *Cluster) risksToReplication(id int32) []string {
 	if len(stuck) == 0 {
 		return nil
 	}
-	const risk = "%s would refuse acks=all, because followers cannot open new connections to the next leader: %s"
+	const risk = "%s would refuse writes, because followers cannot open new connections to the next leader: %s"
 	return []string{fmt.Sprintf(risk, count(len(stuck), "partition"), some(stuck)) + seeDoctor}
 }

@@ -8,7 +8,7 @@ import (
 	"weir/internal/admin"
 )
 
-// unwritable returns the partitions of a topic that take no writes with acks=all.
+// unwritable returns the partitions of a topic that take no writes.
 func (c *Cluster) unwritable(t Topic) []Partition {
 	return slices.DeleteFunc(slices.Clone(t.Partitions), func(p Partition) bool { return c.Health(t, p) < admin.BelowMinISR })
 }

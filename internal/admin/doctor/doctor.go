@@ -52,7 +52,7 @@ var checks = []func(*Cluster) []Finding{
 	blockedGroups, stalledGroups, wrongAssignments, commitsBeyondEnd, expiringUnread, crowdedOutUnread,
 	findLoopingClients, leakedGroups, leakedProducerIDs, leakedTransactionalIDs,
 	votersByRack, replicasByRack, brokersWithoutRack, misspeltRacks,
-	singleReplicas, twoReplicas, noSpareReplica, weakAcks, uncleanAllowed, unflushedState,
+	singleReplicas, twoReplicas, noSpareReplica, weakAcks, uncommittedAcks, uncleanAllowed, unflushedState,
 	votelessControllers, singleController, evenControllers, strayLeaders,
 	slowMoves, crowdedRacks, unevenFactors, unfinishedBalancing, emptyBrokers, cordonedBrokers,
 	lostRecords, droppedRecords, repairedRecords, strayFolders, unreadDirs, disabledFeatures,

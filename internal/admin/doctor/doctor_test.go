@@ -60,7 +60,7 @@ func TestFindings(t *testing.T) {
 		{func(c *Cluster) { c.Quorum.Voters = c.Quorum.Voters[:2] }, "advice: there are 2 controllers, an even number"},
 		{func(c *Cluster) { c.Quorum.Voters[1].Seen = time.Now().Add(-time.Hour) }, "risk: controller 2 does not follow the quorum"},
 		{func(c *Cluster) { c.Topics[0].Partitions[0].InSync = []int32{1, 2} }, "risk: broker 3 does not keep up with 1 partition"},
-		{func(c *Cluster) { c.Topics[0].Partitions[0].InSync = []int32{1} }, "broken: 1 partition of t refuses acks=all"},
+		{func(c *Cluster) { c.Topics[0].Partitions[0].InSync = []int32{1} }, "broken: 1 partition of t refuses writes"},
 		{func(c *Cluster) {
 			c.Brokers[0].Dirs[0].Cordoned = true
 			c.Brokers = append(c.Brokers, Broker{ID: 4, State: admin.Up, Dirs: []Dir{{Cordoned: true}}})
@@ -154,7 +154,8 @@ func TestSafeToStop(t *testing.T) {
 	}
 	kill(c, 3, false)
 	c.Quorum.Voters[2].Seen = time.Now().Add(-time.Hour)
-	if r := c.RisksWithout(2); len(r) != 2 || !strings.Contains(r[0], "3 partitions would refuse acks=all") || !strings.Contains(r[1], "1 of 3 controllers would be left") {
+	if r := c.RisksWithout(2); len(r) != 2 || !strings.Contains(r[0], "3 partitions would refuse writes") ||
+		!strings.Contains(r[1], "1 of 3 controllers would be left") {
 		t.Errorf("got %q", r)
 	}
 	if r := c.RisksWithout(3); r != nil {

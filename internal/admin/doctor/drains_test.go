@@ -94,7 +94,7 @@ func TestSlowAndDrainedBrokers(t *testing.T) {
 		{harms: harms{drainThird, func(c *Cluster) { kill(c, 3, false) }}, titles: "risk: broker 3 is down"},
 		{ // it is needed, and has not rejoined
 			harms:  harms{drainThird, func(c *Cluster) { c.Topics[0].Partitions[0].InSync = []int32{1} }},
-			titles: "broken: 1 partition of t refuses acks=all", says: `waits for \[2 3\]`,
+			titles: "broken: 1 partition of t refuses writes", says: `waits for \[2 3\]`,
 		},
 		{ // another replica lags beside it
 			harms: harms{drainThird, func(c *Cluster) {

@@ -6,6 +6,7 @@ import (
 
 	"weir/internal/config"
 	"weir/internal/config/inforce"
+	"weir/internal/metadata/policy"
 )
 
 // userTopics returns the names of the topics, other than internal ones, that match.
@@ -19,12 +20,13 @@ func (c *Cluster) userTopics(match func(Topic) bool) (names []string) {
 }
 
 const (
-	weakAcksRisk  = "when only one replica is in sync, it alone acknowledges acks=all: if it fails then, acknowledged records are lost"
-	strictAckCost = "acks=all is refused while only one replica is in sync"
+	weakAcksRisk = "when only one replica is in sync, it alone acknowledges writes: " +
+		"if it fails then, acknowledged records are lost"
+	strictAckCost = "writes are refused while only one replica is in sync"
 	uncleanRisk   = "when those in sync are down, an unclean leader election discards acknowledged records automatically"
 )
 
-// weakAcks are replicated topics where one replica is enough for acks=all.
+// weakAcks are replicated topics where one replica is enough for a write.
 func weakAcks(c *Cluster) []Finding {
 	names := c.userTopics(func(t Topic) bool {
 		return t.MinSource && t.MinInSync == 1 && c.factorOf(t) >= config.DefaultReplicas
@@ -51,16 +53,55 @@ func weakDefaultAcks(c *Cluster) []Finding {
 	if names == nil || c.lacksWrittenProtection("min.insync.replicas") {
 		return nil
 	}
-	cost := strictAckCost
+	cost, when, command := strictAckCost, "then", c.setDefault("min.insync.replicas=2")
+	if c.defaultsToBuiltInMinimum() {
+		when = "under a controller older than Weir 0.9"
+		command = "weir cluster unset min.insync.replicas " + c.ConnectFlags
+	}
 	if pairs := c.userTopics(func(t Topic) bool { return inherits(t) && c.factorOf(t) == 2 }); pairs != nil {
-		cost += "; topics with two replicas then need both: " + some(pairs)
+		cost += "; " + when + ", topics with two replicas need both: " + some(pairs)
 	}
 	return []Finding{{
 		Severity: Advice, Title: "topics with three replicas or more inherit min.insync.replicas=1: " + some(names), Why: weakAcksRisk,
 		Cures: []Cure{
-			{What: "raise the cluster's default to 2", Cost: cost, Command: c.setDefault("min.insync.replicas=2")},
+			{What: "raise the cluster's default to 2", Cost: cost, Command: command},
 			{What: "or raise it for these topics only" + inParts(len(names), maxCommands), Cost: strictAckCost, Command: c.setTopics(names, "min.insync.replicas=2")},
 		},
+	}}
+}
+
+// defaultsToBuiltInMinimum reports whether unsetting the cluster's minimum gives 2, and 1 to small topics.
+func (c *Cluster) defaultsToBuiltInMinimum() bool {
+	prevents := func(n inforce.Node) bool { return !n.Weir || n.Values[inforce.File]["min.insync.replicas"] != "" }
+	least, _ := c.Policy.Rules.Bounds(policy.MinInSync)
+	return least < 2 && len(c.NodeSettings) > 0 && !slices.ContainsFunc(c.NodeSettings, prevents)
+}
+
+// uncommittedAcks reports brokers that acknowledge acks=1 before the commit.
+func uncommittedAcks(c *Cluster) []Finding {
+	const key = "weir.acks.one.commit.enable"
+	var brokers []int32
+	commands := []string{c.setDefault(key + "=true")} // it overrides the files too, without a restart
+	for _, n := range c.NodeSettings {
+		s, known := n.Effective(key)
+		if !known || !n.Weir || !n.Broker || s.Value != "false" {
+			continue
+		}
+		brokers = append(brokers, n.ID)
+		if s.Source == inforce.StoredForNode {
+			commands = append(commands, fmt.Sprintf("weir cluster unset %s --broker %d %s", key, n.ID, c.ConnectFlags))
+		}
+	}
+	if brokers == nil {
+		return nil
+	}
+	return []Finding{{
+		Severity: Risk, Title: key + "=false on " + nameNodes(inforce.Broker, brokers),
+		Why: "the leader alone acknowledges acks=1, so any change of leader can lose acknowledged records",
+		Cures: []Cure{{
+			What: "let acks=1 wait for the commit" + inParts(len(commands), maxCommands),
+			Cost: "such writes take as long as those with acks=all", Command: chain(commands),
+		}},
 	}}
 }
 
@@ -96,8 +137,8 @@ func unmetMinimum(c *Cluster) (out []Finding) {
 		}
 		f := Finding{
 			Severity: Advice, Title: fmt.Sprintf("%s has min.insync.replicas=%d, but only %s", t.Name, t.MinInSync, count(n, "replica")),
-			Why: "Weir acknowledges acks=all with the replicas that it has, so records have fewer copies than the setting promises; " +
-				"older versions of Apache Kafka refuse such writes",
+			Why: "Weir acknowledges writes with the replicas that it has, so records have fewer copies than " +
+				"the setting promises; older versions of Apache Kafka refuse such writes",
 		}
 		if len(c.Living()) > t.MinInSync {
 			few := slices.DeleteFunc(slices.Clone(t.Partitions), func(p Partition) bool {

@@ -31,6 +31,12 @@ var troubles = []trouble{
 	{name: "weak", cause: threeReplicas, step: advice.Step{Finding: "inherit min.insync.replicas=1: weak", Fix: "raise it for these topics only"}, works: takesWrites},
 	{name: "weak-default", cause: threeReplicas, step: advice.Step{Finding: "inherit min.insync.replicas=1: weak-default", Fix: "the cluster's default"}, works: takesWrites},
 	{
+		name: "uncommitted", step: advice.Step{Finding: "commit.enable=false on broker", Fix: "let acks=1 wait"},
+		cause: func(p *patient) {
+			p.weir("configs --alter --broker 2 --add-config weir.acks.one.commit.enable=false")
+		},
+	},
+	{
 		name: "pair", step: advice.Step{Finding: "two replicas only: pair", Fix: "give each partition"},
 		cause: func(p *patient) { p.rig.Topic(p.name, "1:2", "min.insync.replicas=1") }, works: takesWrites,
 	},

@@ -21,7 +21,20 @@ func (c *Cluster) setFiles(stored map[string]string, common string, files ...str
 
 const safeFile = "log.dirs=/data"
 
+const acksOneKey = "weir.acks.one.commit.enable"
+
 var settingCauses = []cause{
+	{func(c *Cluster) {
+		c.Topics[0].MinInSync = 1
+		c.setTopicKey("min.insync.replicas", "1")
+		c.setFiles(map[string]string{"min.insync.replicas": "1"}, safeFile, "", "", "")
+	}, Advice, "topics with three replicas or more inherit min.insync.replicas=1: t", "unset min.insync.replicas"},
+	{func(c *Cluster) { c.setFiles(map[string]string{acksOneKey: "false"}, safeFile, "", "", "") },
+		Risk, acksOneKey + "=false on brokers 1, 2, 3", "weir cluster set " + acksOneKey + "=true"},
+	{func(c *Cluster) { c.setFiles(nil, safeFile, "", acksOneKey+"=false", acksOneKey+"=true") },
+		Risk, acksOneKey + "=false on broker 2", "weir cluster set " + acksOneKey + "=true"},
+	{func(c *Cluster) { c.setFiles(nil, safeFile, "", "default.replication.factor=1", "") },
+		Risk, "default.replication.factor differs on controller 2", "the same value"},
 	{func(c *Cluster) {
 		c.Topics[0].MinInSync = 1
 		c.setTopicKey("min.insync.replicas", "1")

@@ -120,14 +120,14 @@ func replicasByRack(c *Cluster) (out []Finding) {
 			Why: "fewer sites acknowledge their writes than " + config.KeyMinRacks + " asks for: " + some(few), Cures: c.spreadOverSites(rule, few),
 		}
 		if rule.Strict {
-			f.Severity, f.Why = Broken, "the rule about racks is strict, so they refuse acks=all: "+some(few)
+			f.Severity, f.Why = Broken, "the rule about racks is strict, so they refuse writes: "+some(few)
 		}
 		out = append(out, f)
 	}
 	if len(fragile) > 0 {
 		survivors, site := rule.Survivors(fragile[0].Replicas)
 		out = append(out, Finding{
-			Severity: Risk, Title: count(len(fragile), "partition") + " would refuse acks=all after the loss of one site",
+			Severity: Risk, Title: count(len(fragile), "partition") + " would refuse writes after the loss of one site",
 			Why: fmt.Sprintf("fewer than min.insync.replicas would remain; %s keeps %s without rack %q: %s",
 				fragile[0], count(survivors, "replica"), site, some(fragile)),
 			Cures: c.spreadOverSites(rule, fragile),
@@ -179,8 +179,9 @@ func shortOfRacks(c *Cluster) []Finding {
 	return []Finding{{
 		Severity: Broken,
 		Nodes:    c.missingReplicas(stopped),
-		Title:    fmt.Sprintf("%s %s acks=all until another site is in sync", count(len(stopped), "partition"), verbFor(len(stopped), "refuses", "refuse")),
-		Why:      fmt.Sprintf("%s=%d is strict: %s; %s", config.KeyMinRacks, rule.Min, some(stopped), stalledWatermark),
+		Title: fmt.Sprintf("%s %s writes until another site is in sync",
+			count(len(stopped), "partition"), verbFor(len(stopped), "refuses", "refuse")),
+		Why: fmt.Sprintf("%s=%d is strict: %s; %s", config.KeyMinRacks, rule.Min, some(stopped), stalledWatermark),
 		Cures: []Cure{{What: "bring the other site back"}, {
 			What: "or let writes continue without it", Cost: "records that only the remaining site has are lost with it",
 			Command: c.setDefault(config.KeyMinRacksStrict + "=false"),
@@ -222,7 +223,7 @@ func (c *Cluster) lastOfRack(id int32) []string {
 	}
 	effect := "be acknowledged by too few sites"
 	if rule.Strict {
-		effect = "refuse acks=all"
+		effect = "refuse writes"
 	}
 	return []string{fmt.Sprintf("%s would %s (%s): %s", count(len(short), "partition"), effect, config.KeyMinRacks, some(short))}
 }

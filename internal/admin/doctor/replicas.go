@@ -70,7 +70,7 @@ func noSpareReplica(c *Cluster) []Finding {
 		}
 		f := Finding{
 			Severity: Risk, Title: fmt.Sprintf("%s needs all its replicas (min.insync.replicas=%d)", t.Name, t.MinInSync),
-			Why: "when one broker stops, even for a restart, acks=all is refused by " + some(tight) +
+			Why: "when one broker stops, even for a restart, writes are refused by " + some(tight) +
 				", and consumers see no new records there",
 		}
 		if len(c.Living()) > t.MinInSync {
@@ -89,7 +89,7 @@ func noSpareReplica(c *Cluster) []Finding {
 const stalledWatermark = "the high watermark does not advance either, so consumers do not see the latest records, " +
 	"and after a restart or weir recover-quorum they may see none"
 
-// shortOfInSync are partitions that refuse acks=all although all their brokers live.
+// shortOfInSync are partitions that refuse writes although all their brokers live.
 func shortOfInSync(c *Cluster) []Finding {
 	var short []Partition
 	var topics []string
@@ -105,7 +105,8 @@ func shortOfInSync(c *Cluster) []Finding {
 	check := Cure{What: fmt.Sprintf("check the logs and disks of brokers %v: they are running but lag behind", behind)}
 	return []Finding{{
 		Severity: Broken, Nodes: behind,
-		Title: fmt.Sprintf("%s of %s %s acks=all", count(len(short), "partition"), some(slices.Compact(topics)), verbFor(len(short), "refuses", "refuse")),
+		Title: fmt.Sprintf("%s of %s %s writes",
+			count(len(short), "partition"), some(slices.Compact(topics)), verbFor(len(short), "refuses", "refuse")),
 		Why: fmt.Sprintf("%d replicas must be in sync (min.insync.replicas); %s has %d, and waits for %v; %s",
 			c.Need(*c.Topic(p.Topic), p), p, len(p.InSync), c.blockers(p), stalledWatermark),
 		Cures: append([]Cure{check}, c.acceptFewer(short)...),

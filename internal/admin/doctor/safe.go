@@ -65,7 +65,9 @@ func (c *Cluster) RisksWithout(id int32) []string {
 		out = append(out, fmt.Sprintf("%s would be offline: no other replica is in sync: %s", count(len(offline), "partition"), some(offline)))
 	}
 	if len(readOnly) > 0 {
-		out = append(out, fmt.Sprintf("%s would refuse acks=all (min.insync.replicas) and show consumers no new records: %s", count(len(readOnly), "partition"), some(readOnly)))
+		out = append(out, fmt.Sprintf(
+			"%s would refuse writes (min.insync.replicas) and show consumers no new records: %s",
+			count(len(readOnly), "partition"), some(readOnly)))
 	}
 	out = append(out, c.risksToIntactCopies(id)...)
 	out = append(out, c.lastOfRack(id)...)

@@ -230,7 +230,7 @@ func ReviewCancel(ctx context.Context, c *client.Client, moves []Running) (warni
 	}
 	if len(below) > 0 {
 		warnings = append(warnings, fmt.Sprintf(
-			"%s will fall below %s, so writes with acks=all will fail until the old replicas have caught up.",
+			"%s will fall below %s, so writes will fail until the old replicas have caught up.",
 			cli.Some(below), minISRKey))
 	}
 	if len(unknown) > 0 {

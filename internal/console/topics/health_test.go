@@ -47,7 +47,7 @@ func TestPagesAndDoctorAgreeWhileATopicGrows(t *testing.T) {
 		t.Helper()
 		must(findings, err)
 		return slices.ContainsFunc(findings, func(f doctor.Finding) bool {
-			return f.Severity == doctor.Broken && f.Title == "1 partition of grows refuses acks=all"
+			return f.Severity == doctor.Broken && f.Title == "1 partition of grows refuses writes"
 		})
 	}
 	pages := []string{"/topics", "/topics/topic?name=grows", "/topics/partition?name=grows&partition=0"}

@@ -129,7 +129,7 @@ func (r *run) listMoves(ctx context.Context) ([]admin.Reassignment, error) {
 	}
 	req := kmsg.NewPtrListPartitionReassignmentsRequest()
 	req.TimeoutMillis = int32(requestTimeout.Milliseconds())
-	resp, err := askSource[*kmsg.ListPartitionReassignmentsResponse](ctx, r, req)
+	resp, err := r.askSource(ctx, *req)
 	if err != nil {
 		return nil, err
 	}
@@ -138,15 +138,14 @@ func (r *run) listMoves(ctx context.Context) ([]admin.Reassignment, error) {
 
 // askSource sends a request to the broker whose metadata is used, and then to others. Each gets its own copy, because
 // the library sets the version in it.
-func askSource[R kmsg.Response, Q any, P interface {
-	*Q
-	kmsg.Request
-}](ctx context.Context, r *run, req P) (R, error) {
+func (r *run) askSource(
+	ctx context.Context, req kmsg.ListPartitionReassignmentsRequest,
+) (*kmsg.ListPartitionReassignmentsResponse, error) {
 	var source string
 	r.update(func(*model, time.Time) { source = r.source })
 	resp, _, err := askWithin(ctx, &r.moves, r.candidates(source, false), time.Second,
-		func(ctx context.Context, address string) (R, error) {
-			return send[R](ctx, &r.moves, address, P(new(*req)))
+		func(ctx context.Context, address string) (*kmsg.ListPartitionReassignmentsResponse, error) {
+			return send[*kmsg.ListPartitionReassignmentsResponse](ctx, &r.moves, address, new(req))
 		})
 	return resp, err
 }

@@ -61,11 +61,14 @@ func TestNextStep(t *testing.T) {
 		"network policy":                 {newCluster("old:down old:blocked old:blocked"), "wait"},
 		"outside every ISR":              {newCluster("old:up old:behind old:up"), "repair [weir-1]"},
 		"needed for the quorum":          {newCluster("new:down old:behind new:up"), "1 of 3 controllers would be left"},
-		"needed as a leader":             {newCluster("old:up old:behind old:up").with("a", atMin, 1, 0, 2), "would refuse acks=all"},
-		"either may be the member":       {newCluster("old:up old:behind old:behind").with("a", atMin, 0, 1, 2), "would refuse acks=all"},
-		"replica on a removed broker":    {newCluster("old:up old:up old:up").with("a", atMin, 0, 2), "would refuse acks=all"},
-		"one replica":                    {newCluster("old:up old:up old:up").with("a", isr{1, 1, true, false}, 2), "evict [weir-2]"},
-		"one node":                       {newCluster("old:up"), "evict [weir-0]"},
+		"needed as a leader": {newCluster("old:up old:behind old:up").with("a", atMin, 1, 0, 2),
+			"would refuse writes"},
+		"either may be the member": {newCluster("old:up old:behind old:behind").with("a", atMin, 0, 1, 2),
+			"would refuse writes"},
+		"replica on a removed broker": {newCluster("old:up old:up old:up").with("a", atMin, 0, 2),
+			"would refuse writes"},
+		"one replica": {newCluster("old:up old:up old:up").with("a", isr{1, 1, true, false}, 2), "evict [weir-2]"},
+		"one node":    {newCluster("old:up"), "evict [weir-0]"},
 	} {
 		s := c.cluster.nextStep()
 		if got := fmt.Sprintf("%s %v %s", []string{"wait", "evict", "repair", "finish"}[s.action], s.pods, s.reason); !strings.Contains(got, c.want) {

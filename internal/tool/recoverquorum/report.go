@@ -85,7 +85,7 @@ Next steps (docs/operate/recovery.md, "Lost quorum")
   3. Partitions wait for all their replicas. For each broker whose records are permanently lost:
        weir cluster unregister --bootstrap-server HOST:PORT --id ID
   4. Add voters and brokers again, and run weir doctor. A partition with fewer replicas than
-     min.insync.replicas refuses acks=all and can look empty to consumers; lower the setting meanwhile.
+     min.insync.replicas refuses writes and can look empty to consumers; lower the setting meanwhile.
 
 Until this node has led, --undo restores the backup.
 `, setting)
