@@ -70,6 +70,7 @@ type Cluster struct {
 	Policy        admin.Policy
 	Unready       []Unready
 	Disabled      []string // features that are off although every live broker supports them
+	HasELR        bool
 	Disputes      []Dispute
 	Access        Access
 	OAuth         map[int32]sasl.OAuthStatus // of the live brokers that report it

@@ -74,7 +74,7 @@ func weakDefaultAcks(c *Cluster) []Finding {
 func (c *Cluster) defaultsToBuiltInMinimum() bool {
 	prevents := func(n inforce.Node) bool { return !n.Weir || n.Values[inforce.File]["min.insync.replicas"] != "" }
 	least, _ := c.Policy.Rules.Bounds(policy.MinInSync)
-	return least < 2 && len(c.NodeSettings) > 0 && !slices.ContainsFunc(c.NodeSettings, prevents)
+	return c.HasELR && least < 2 && len(c.NodeSettings) > 0 && !slices.ContainsFunc(c.NodeSettings, prevents)
 }
 
 // uncommittedAcks reports brokers that acknowledge acks=1 before the commit.

@@ -28,6 +28,9 @@ func (r *reader) features(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		for _, f := range res.FinalizedFeatures {
+			r.HasELR = r.HasELR || f.Name == image.FeatureELR && f.MaxVersionLevel > 0
+		}
 		for _, f := range res.SupportedFeatures {
 			enabled := func(final kmsg.ApiVersionsResponseFinalizedFeature) bool {
 				return final.Name == f.Name && final.MaxVersionLevel > 0

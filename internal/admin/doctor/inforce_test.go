@@ -28,6 +28,11 @@ var settingCauses = []cause{
 		c.Topics[0].MinInSync = 1
 		c.setTopicKey("min.insync.replicas", "1")
 		c.setFiles(map[string]string{"min.insync.replicas": "1"}, safeFile, "", "", "")
+	}, Advice, "topics with three replicas or more inherit min.insync.replicas=1: t", "set min.insync.replicas=2"},
+	{func(c *Cluster) {
+		c.Topics[0].MinInSync, c.HasELR = 1, true
+		c.setTopicKey("min.insync.replicas", "1")
+		c.setFiles(map[string]string{"min.insync.replicas": "1"}, safeFile, "", "", "")
 	}, Advice, "topics with three replicas or more inherit min.insync.replicas=1: t", "unset min.insync.replicas"},
 	{func(c *Cluster) { c.setFiles(map[string]string{acksOneKey: "false"}, safeFile, "", "", "") },
 		Risk, acksOneKey + "=false on brokers 1, 2, 3", "weir cluster set " + acksOneKey + "=true"},

@@ -2,21 +2,22 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strconv"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
 	"weir/internal/base/meaning"
 	"weir/internal/cli"
-	"weir/internal/config"
 	"weir/internal/config/inforce"
 	"weir/internal/tool/internal/short"
 )
 
 // prepareMinimum warns of a new min.insync.replicas for the cluster, or makes its reset store the built-in default.
-// That takes a Weir broker whose file does not set the key.
+// That takes the ELR, which forbids a removal, and a Weir broker whose file does not set the key.
 func prepareMinimum(ctx context.Context, s *short.Session, broker int32, edits []short.Edit) error {
 	i := slices.IndexFunc(edits, func(e short.Edit) bool { return e.Key == short.MinISRKey })
 	if i < 0 {
@@ -25,6 +26,10 @@ func prepareMinimum(ctx context.Context, s *short.Session, broker int32, edits [
 	if edits[i].Value != nil {
 		warnOfMinimum(ctx, s, *edits[i].Value)
 		return nil
+	}
+	refusal := s.Client.CheckAlter(ctx, brokerResource(AllBrokers), client.Unset(short.MinISRKey))
+	if !errors.Is(refusal, kerr.InvalidConfig) {
+		return nil // the removal itself reports any other error
 	}
 	req := inforce.NewRequest(broker)
 	resp, err := client.SendWhole[*kmsg.DescribeConfigsResponse](ctx, s.Client, "describeConfigs", broker, req)
@@ -68,7 +73,7 @@ func listTightTopics(ctx context.Context, c *client.Client, minimum int) (names 
 	}
 	var resources []client.Resource
 	for _, t := range topics {
-		if slices.ContainsFunc(t.Partitions, isTight) && !config.HasOwnMinISR(*t.Topic) {
+		if slices.ContainsFunc(t.Partitions, isTight) {
 			resources = append(resources, client.TopicResource(*t.Topic))
 		}
 	}

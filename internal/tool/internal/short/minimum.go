@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
-	"weir/internal/config"
 )
 
 // MinISRKey is the one setting whose default the controller stores, so that brokers describe it as the cluster's.
@@ -31,12 +30,7 @@ func SettingsToShow(ctx context.Context, c *client.Client, of client.Resource) (
 }
 
 func hasBuiltInSynonym(s Setting) bool {
-	for _, x := range s.ConfigSynonyms {
-		if config.IsBuiltInMinISR(config.Synonym{Name: x.Name, Value: x.Value, Source: int8(x.Source)}) {
-			return true
-		}
-	}
-	return false
+	return client.InheritsBuiltInMinISR(kmsg.DescribeConfigsResponseResource{Configs: []Setting{s}})
 }
 
 // isLowered reports whether a topic seems to inherit a minimum of 1 from a cluster that has another.
