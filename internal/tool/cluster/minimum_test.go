@@ -2,11 +2,14 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"weir/internal/admin/client"
 	"weir/internal/tool/internal/short"
 	"weir/internal/tool/internal/short/shorttest"
-	"weir/internal/tool/topic"
 	"weir/weirtest"
 )
 
@@ -18,9 +21,10 @@ func TestBuiltInMinimumIsShownAndRestored(t *testing.T) {
 	nodes := weirtest.Start(t, weirtest.Nodes(3), weirtest.Topic("triple", 1))
 	c := shorttest.Connect(t, nodes.Bootstrap())
 	var plain short.Session
-	create := func(name string, settings ...string) shorttest.Command {
+	create := func(name string, configs map[string]*string) shorttest.Command {
 		return func(ctx context.Context, s *short.Session) error {
-			return topic.Create(ctx, s, []string{name}, topic.New{Partitions: 1, Replicas: 2, Settings: settings})
+			_, err := kadm.NewClient(client.Library(s.Client)).CreateTopic(ctx, 1, 2, configs, name)
+			return err
 		}
 	}
 	set := func(value string) shorttest.Command {
@@ -29,9 +33,16 @@ func TestBuiltInMinimumIsShownAndRestored(t *testing.T) {
 		}
 	}
 	ofCluster := func(ctx context.Context, s *short.Session) error { return Config(ctx, s, AllBrokers, nil, false) }
-	ofPair := func(ctx context.Context, s *short.Session) error { return topic.Config(ctx, s, "pair", nil, false) }
-	c.Expect(plain, create("pair"), 0, `Created`)
-	c.Expect(plain, create("own", "min.insync.replicas=1"), 0, `Created`)
+	ofPair := func(ctx context.Context, s *short.Session) error {
+		settings, err := short.SettingsToShow(ctx, s.Client, client.TopicResource("pair"))
+		if err != nil {
+			return err
+		}
+		table, err := short.SettingsTable(settings, nil, false)
+		return errors.Join(err, s.Print(table))
+	}
+	c.Expect(plain, create("pair", nil), 0, ``)
+	c.Expect(plain, create("own", map[string]*string{short.MinISRKey: new("1")}), 0, ``)
 	c.Await(plain, ofCluster, 0, `min.insync.replicas 2 - default`)
 	c.Await(plain, ofPair, 0, `min.insync.replicas 1 - default`)
 
