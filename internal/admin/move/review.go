@@ -151,7 +151,7 @@ func (r *Review) explainWrites(c *balance.Cluster, moves []balance.Move) {
 	value := c.Throttles.Topics[m.Topic][minISRKey]
 	minISR, _ := strconv.Atoi(value) // 0 if it is unknown
 	if len(m.To) <= minISR && value != meaning.BuiltInMinISR {
-		r.notef("With %s=%d, writes with acks=all will fail while any one replica is down.", minISRKey, minISR)
+		r.notef("With %s=%d, writes will fail while any one replica is down.", minISRKey, minISR)
 	}
 }
 
