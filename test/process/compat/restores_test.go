@@ -33,6 +33,7 @@ func (r release) restoreIntoRunningCluster(t *testing.T, binary string) facts {
 	c := fixture{release: r, layout: backedUp}.restore(t, binary)
 	c.reformat(t, otherClusterID)
 	s := c.start(t)
+	c.broker.UseKafkasMinimum(t) // a restore keeps the target's own value, which was this when the facts were recorded
 	s.runTool("restore --point 1 --execute", c.backupFlags("--from", plainBackup)...)
 	return s.finishRestore()
 }

@@ -66,6 +66,7 @@ func startFixture(t *testing.T, kind tableKind, members ...testnode.Member) *fix
 		}
 	}
 	cluster.Start(t)
+	cluster.Nodes[0].UseKafkasMinimum(t)
 	f := &fixture{
 		t: t, users: users, byGroup: kind.byGroup,
 		clients: map[[2]string]*tableClient{}, topics: map[[16]byte]string{},
