@@ -154,6 +154,9 @@ func (l *ledger) needsWhole(n *node) bool {
 // the manual lists as undetected.
 func (l *ledger) pickByte(n *node, name string, raw []byte, bit uint) int {
 	w := l.w
+	if l.awaitsRewrite(n) {
+		return -1
+	}
 	var batches []batch.Batch
 	var starts []int
 	for b, rest, err := batch.Next(raw); err == nil; b, rest, err = batch.Next(rest) {
@@ -182,6 +185,16 @@ func (l *ledger) pickByte(n *node, name string, raw []byte, bit uint) int {
 		return -1
 	}
 	return starts[i] + at
+}
+
+// awaitsRewrite reports whether recovery has just read a log, which is then still in the page cache. A change at that
+// time looks like a write that never reached the disk, and rightly takes the directory offline.
+func (l *ledger) awaitsRewrite(n *node) bool {
+	if !n.up || n.dirs == nil {
+		return false
+	}
+	log, _ := n.dirs.Log(l.t.key())
+	return log != nil && log.AwaitsRewrite()
 }
 
 // checkpointedHighWatermark returns what a start would know to be committed of the log that holds a file.

@@ -31,6 +31,9 @@ func (n *node) addChecks(options any) {
 			if v := n.volumeOf(d.Path); !n.cut && n.w.set.Storage && (v == nil || !v.dead) {
 				n.w.fail("node %d takes the healthy directory %s offline: %v", n.id, d.Path, err)
 			}
+			if !n.w.set.Storage && n.up && n.replicas != nil { // they may have committed records since the last step
+				n.w.check.node(n)
+			}
 			offline(d, logs, err)
 		}
 	case *quorum.Options:

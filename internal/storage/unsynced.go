@@ -54,6 +54,9 @@ func (ld *loader) markRollUnsynced() error {
 	return ld.segments[i-1].MarkRollUnsynced()
 }
 
+// AwaitsRewrite reports whether WriteBehind has yet to rewrite what recovery has marked.
+func (l *Log) AwaitsRewrite() bool { return l.awaitsRewrite.Load() }
+
 // rewriteUnsynced rewrites the marked segments, once. What it leaves is rewritten by the next flush.
 func (l *Log) rewriteUnsynced() error {
 	isDue := l.awaitsRewrite.Swap(false)

@@ -53,7 +53,7 @@ func NewWriteBehind(o WriteBehindOptions) *WriteBehind {
 // Watch adds a log. It takes no lock of the log.
 func (w *WriteBehind) Watch(l *Log) {
 	l.behind.Store(w)
-	if l.awaitsRewrite.Load() {
+	if l.AwaitsRewrite() {
 		w.writes.add(l)
 	}
 	if w.countNewChunks(l) > 0 {

@@ -106,6 +106,9 @@ func travel(t *testing.T, j journey) {
 		s.leg, s.unproven = i, i > 0 && leg.system == testnode.Ours && j.legs[i-1].end == killed
 		n.Become(t, leg.system)
 		n.Start(t)
+		if i == 0 { // the two systems name different sources for the built-in minimum
+			n.UseKafkasMinimum(t)
+		}
 		if before != nil {
 			after := look(t, n)
 			if s.unproven { // it stores each offset again, so only the groups can be compared
