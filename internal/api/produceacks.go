@@ -8,7 +8,7 @@ import (
 	"weir/internal/replication/partition"
 )
 
-// minAcksOneTimeout is how long a write with acks=1 may wait at least. Kafka ignores its timeout, so clients may send 0.
+// minAcksOneTimeout is the least timeout of a write with acks=1. Kafka ignores that timeout, so clients may send 0.
 const minAcksOneTimeout = 30 * time.Second
 
 // chooseAcks returns what a request waits for. A record that only the leader has is lost in a failover, so acks=1

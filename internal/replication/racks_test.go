@@ -38,7 +38,9 @@ func TestLeadersFollowTheRuleAboutRacks(t *testing.T) {
 	}
 	e.replay(brokerSetting("", config.KeyMinRacksStrict, "true"), elect(t1, 1, 1))
 	for p := range int32(2) {
-		if err := write(p); !errors.As(err, new(*partition.NotEnoughReplicasError)) || !strings.Contains(err.Error(), "in 1 rack(s), a write needs 2") {
+		err := write(p)
+		isRefused := errors.As(err, new(*partition.NotEnoughReplicasError))
+		if !isRefused || !strings.Contains(err.Error(), "in 1 rack(s), a write needs 2") {
 			t.Errorf("strict, partition %d: %v", p, err)
 		}
 	}

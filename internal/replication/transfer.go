@@ -15,9 +15,9 @@ import (
 	"weir/internal/replication/partition"
 )
 
-// A transfer is a planned change of leader. The successor keeps fetching in the old leader epoch, and applies the change
-// only when its fetch is refused. To every other node, it merely seems to read the metadata late. That keeps the last
-// records of a leader that does not wait for their commit: those with acks=0, and on release 0.8 those with acks=1.
+// A transfer is a planned change of leader. The successor keeps fetching in the old leader epoch, and applies the
+// change only when its fetch is refused. To every other node, it merely seems to read the metadata late. That keeps the
+// last records of a leader that does not wait for their commit: those with acks=0, and with acks=1 on release 0.8.
 
 const (
 	// transferStall ends a wait in which no transfer makes progress.
@@ -133,8 +133,8 @@ func (m *Manager) listChangedReplicas(d *image.Delta) (changed []*partition.Repl
 	return changed
 }
 
-// AwaitElections follows a controlled shutdown. It waits a limited time until this broker has applied that shutdown, and
-// the elections of its successors.
+// AwaitElections follows a controlled shutdown. It waits a limited time until this broker has applied that shutdown,
+// and the elections of its successors.
 func (m *Manager) AwaitElections(ctx context.Context) {
 	ctx, cancel := clock.WithTimeout(ctx, m.o.Clock, m.transfers.transferTime(transferLimit))
 	defer cancel()

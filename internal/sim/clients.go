@@ -347,7 +347,7 @@ func (p *producer) batch(s *sending) []byte {
 		b.Append(p.w.clock.Now().UnixMilli(), nil, fmt.Appendf(nil, "%d/%d", p.pid, s.seq+i), nil)
 	}
 	built := b.Build()
-	s.crc = batch.Batch(built).CRC()
+	s.crc = built.CRC()
 	return built
 }
 

@@ -192,9 +192,12 @@ var specs = map[Kind]spec{
 		message: "a log was lost during its move; its unfinished copy takes its place and may lack the newest records",
 	},
 
-	RecordsLost:       loss("records are lost: the new leader lacks some or all of its log"),
-	ReplicasSkipped:   loss("leading after an unclean leader election; records that only absent replicas have are lost"),
-	TailUnverified:    {scope: Topic, message: "no replica is known to be complete; the newest records may be lost", level: slog.LevelWarn, crowded: true},
+	RecordsLost:     loss("records are lost: the new leader lacks some or all of its log"),
+	ReplicasSkipped: loss("leading after an unclean leader election; records that only absent replicas have are lost"),
+	TailUnverified: {
+		scope: Topic, level: slog.LevelWarn, crowded: true,
+		message: "no replica is known to be complete; the newest records may be lost",
+	},
 	StateTopicDeleted: loss("an internal topic was deleted, and with it all state of its coordinators"),
 	SegmentMissing:    {scope: Topic, message: "a segment file was removed or replaced", level: slog.LevelError},
 	RepairLacksSpace:  {scope: Topic, message: "a repair waits for disk space", level: slog.LevelWarn},

@@ -31,8 +31,9 @@ func TestResize(t *testing.T) {
 			[]Partition{on(1, 2, 3)}, 2, "[1 2]"},
 		"skips what is right": {racks("", ""), []Partition{on(1, 2), on(2)}, 2, "[2 1]"},
 		"too few brokers":     {racks("", ""), []Partition{on(1)}, 3, string(TooFewBrokers)},
-		"no space":            {racks("", ""), []Partition{{Bytes: 101, Leader: 1, Replicas: []int32{1}}}, 2, string(NoSpace)},
 		"no leader":           {racks("", ""), []Partition{{Leader: -1, Replicas: []int32{1, 2}}}, 1, string(NoLeader)},
+		"no space": {racks("", ""),
+			[]Partition{{Bytes: 101, Leader: 1, Replicas: []int32{1}}}, 2, string(NoSpace)},
 	} {
 		for i := range tc.partitions {
 			tc.partitions[i].ID = ID{Topic: "t", Partition: int32(i)}

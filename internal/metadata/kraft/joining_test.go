@@ -24,7 +24,8 @@ func newVoters(t *testing.T, seed uint64, n int32, isDynamic bool) *harness {
 	}
 	for id := int32(1); id <= n; id++ {
 		if isDynamic {
-			h.add(id, dirOf(id), VoterSet{}, []Control{{Offset: -1, Version: new(int16(1))}, {Offset: -1, Voters: &set}})
+			bootstrap := []Control{{Offset: -1, Version: new(int16(1))}, {Offset: -1, Voters: &set}}
+			h.add(id, dirOf(id), VoterSet{}, bootstrap)
 		} else {
 			h.add(id, dirOf(id), set, nil)
 		}

@@ -12,7 +12,8 @@ type CommitGroup struct {
 	done      chan struct{} // nil until the first commit is added
 }
 
-// Seal returns a channel that is closed when all commits have an outcome, or nil if there are none. Call it once, after the last append.
+// Seal returns a channel that is closed when all commits have an outcome, or nil if there are none.
+// Call it once, after the last append.
 func (g *CommitGroup) Seal() <-chan struct{} {
 	if g.done != nil {
 		g.countDown()

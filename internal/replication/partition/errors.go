@@ -48,10 +48,12 @@ func (e *NotEnoughReplicasError) Error() string {
 		after = "; the records were appended before the ISR shrank"
 	}
 	if e.NeedRacks > 0 {
-		return fmt.Sprintf("%s-%d: the in-sync replicas %v are in %d rack(s), a write needs %d (weir.min.insync.racks.strict)%s",
+		return fmt.Sprintf(
+			"%s-%d: the in-sync replicas %v are in %d rack(s), a write needs %d (weir.min.insync.racks.strict)%s",
 			e.Topic, e.Partition, e.ISR, e.Racks, e.NeedRacks, after)
 	}
-	return fmt.Sprintf("%s-%d: the in-sync replicas are %v, a write needs %d of them%s", e.Topic, e.Partition, e.ISR, e.Need, after)
+	return fmt.Sprintf("%s-%d: the in-sync replicas are %v, a write needs %d of them%s",
+		e.Topic, e.Partition, e.ISR, e.Need, after)
 }
 
 // OffsetNotAvailableError is the answer of a new leader that does not know the

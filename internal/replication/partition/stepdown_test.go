@@ -10,7 +10,8 @@ import (
 
 func (e *env) sendRecord(t *testing.T) *Commit {
 	t.Helper()
-	a, err := e.AppendAsLeader(AppendRequest{Records: oneBatch("x"), Version: 9, Acks: AcksAll, Commits: &CommitGroup{}})
+	req := AppendRequest{Records: oneBatch("x"), Version: 9, Acks: AcksAll, Commits: &CommitGroup{}}
+	a, err := e.AppendAsLeader(req)
 	if err != nil {
 		t.Fatal(err)
 	}

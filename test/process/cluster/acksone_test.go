@@ -80,9 +80,11 @@ func TestPlannedChangesStoreNothingTwiceWithKafkaAsSuccessor(t *testing.T) {
 // testPlannedChanges takes the leadership from broker 2 by an election, a move of its replica and a shutdown.
 func testPlannedChanges(t *testing.T, successor testnode.System) {
 	s := hire(t, testnode.ClusterOptions{
-		Members: []testnode.Member{controllerOnly, brokerOnly, {Roles: testnode.BrokerOnly, System: successor}, brokerOnly},
-		Props:   map[string]string{"replica.lag.time.max.ms": "600000"}, // so a cut shrinks no ISR
-		Wired:   true,
+		Members: []testnode.Member{
+			controllerOnly, brokerOnly, {Roles: testnode.BrokerOnly, System: successor}, brokerOnly,
+		},
+		Props: map[string]string{"replica.lag.time.max.ms": "600000"}, // so a cut shrinks no ISR
+		Wired: true,
 	})
 	s.Start(t)
 	s.place(t, "t", [][]int32{{2, 3, 4}}, "min.insync.replicas=2")

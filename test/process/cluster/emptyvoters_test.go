@@ -11,7 +11,8 @@ import (
 // startWithTopic starts three nodes with both roles. Wipe keeps the directory ids of a dynamic quorum.
 func startWithTopic(t *testing.T, dynamic bool) *testnode.Cluster {
 	t.Helper()
-	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: testnode.Nodes(3, testnode.Member{}), Dynamic: dynamic})
+	members := testnode.Nodes(3, testnode.Member{})
+	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: members, Dynamic: dynamic})
 	c.Start(t)
 	makeTopic(t, c, "early", 1, 3)
 	produceValues(t, c.Node(1), "early", "a")

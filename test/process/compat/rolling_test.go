@@ -113,7 +113,8 @@ func startLoad(t *testing.T, c *testnode.Cluster) upgradeLoad {
 		Client: c.Client(t, kgo.MetadataMinAge(100*time.Millisecond), kgo.StopProducerOnDataLossDetected()).Opts(),
 		Writers: []load.Writer{
 			{Sync: true},
-			{Plain: true, Options: []kgo.Opt{kgo.RequiredAcks(kgo.LeaderAck())}}, // the last release acknowledges it alone
+			// On the last release, the leader acknowledges these writes alone.
+			{Plain: true, Options: []kgo.Opt{kgo.RequiredAcks(kgo.LeaderAck())}},
 			{TransactionalID: "transactional", AbortEvery: 2, MayMissCoordinator: true},
 		},
 	})
