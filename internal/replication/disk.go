@@ -64,7 +64,7 @@ func newDisk(m *Manager, dir *dirs.Dir) *disk {
 // listTasks returns what the disk's goroutines run.
 func (d *disk) listTasks() []func(context.Context) {
 	tasks := []func(context.Context){d.proposals.run, d.runMoves, d.repairer.Run, d.repairer.RunScrub}
-	tasks = append(tasks, d.behind.RunWrites, d.behind.RunSyncs)
+	tasks = append(tasks, d.behind.RunWrites, d.behind.RunSyncs, d.runCheckpoints)
 	for _, duties := range d.duties(d.o.Clock.Now()) {
 		tasks = append(tasks, func(ctx context.Context) { d.runDuties(ctx, duties) })
 	}

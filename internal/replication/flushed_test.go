@@ -29,13 +29,16 @@ func newFlushedEnv(t *testing.T, replicas ...int32) (*env, *errfs.FS) {
 	return e, faults
 }
 
+// noJournal keeps a broker that starts from opening its journal, so that each log has to sync its own files.
+var noJournal = errfs.Rule{Op: errfs.SyncDir, Path: "__cluster_metadata-0", Err: syscall.EMFILE}
+
 // killedBeforeFlush restarts a broker whose only record was never flushed, and fails the flush at the start.
 func killedBeforeFlush(t *testing.T, replicas ...int32) *env {
 	e := newEnv(t)
 	e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1))
 	e.produce(e.get(t1, 0), "x")
 	faults := errfs.Wrap(e.fs)
-	faults.Set(errfs.Rule{Op: errfs.SyncDir, Path: "a-0", Err: syscall.EMFILE})
+	faults.Set(errfs.Rule{Op: errfs.SyncDir, Path: "a-0", Err: syscall.EMFILE}, noJournal)
 	e.restart(e.dirs.Crash, func() { e.disk = faults }, flushedTopic(1, replicas...)...)
 	faults.Set()
 	return e
@@ -170,7 +173,8 @@ func TestFollowerRepeatsAFailedFlushBeforeItFetches(t *testing.T) {
 		p.RecordBatches = singleRecord()
 		res := l.takeRequest().ResponseKind().(*kmsg.FetchResponse)
 		res.Topics = []kmsg.FetchResponseTopic{{TopicID: t1, Partitions: []kmsg.FetchResponseTopicPartition{p}}}
-		faults.Set(errfs.Rule{Op: errfs.SyncDir, Count: 1, Err: syscall.EMFILE})
+		faults.Set(errfs.Rule{Op: errfs.SyncDir, Path: "a-0", Count: 1, Err: syscall.EMFILE},
+			errfs.Rule{Op: errfs.Write, Path: ".weir-journal-*", Err: syscall.ENOSPC})
 		l.responses <- res
 		synctest.Wait()
 		e.wantCommitted(0, 1)

@@ -216,7 +216,7 @@ func (b *workBatch) open(img *image.Image, p *placement, c *config.Topic) (*part
 			"partition", name.String(), "err", err)
 	}
 	if log.AwaitsFlush() { // otherwise a new leader hides acknowledged records until the next tick
-		if err := log.Flush(-1); err != nil { // Tick retries, and acts on a failed disk
+		if err := log.SyncRecords(); err != nil { // Tick retries, and acts on a failed disk
 			b.o.Logger.Warn("cannot flush a recovered log; retrying", "partition", name.String(), "err", err)
 		}
 	}

@@ -48,6 +48,13 @@ func awaitTick(ctx context.Context, o *Options) bool {
 	return clock.WaitAtMost(ctx, o.Clock, nil, cmp.Or(o.Pace.Tick, upkeepEvery))
 }
 
+// runCheckpoints keeps the journal empty enough.
+func (d *disk) runCheckpoints(ctx context.Context) {
+	for d.dir.Online() && clock.WaitAtMost(ctx, d.o.Clock, d.dir.JournalFilled(), cmp.Or(d.o.Pace.Tick, upkeepEvery)) {
+		d.dir.CheckpointJournal(ctx)
+	}
+}
+
 // duties returns the periodic work of a disk, in one list for each goroutine. When many logs roll together, their
 // flushes take minutes. Neither the checkpoints nor the freeing of space may wait for that.
 func (d *disk) duties(now time.Time) [][]duty {

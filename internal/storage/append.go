@@ -44,7 +44,7 @@ func (l *Log) Append(b []byte, a Append) (Appended, error) {
 	switch end, interval := r.LastOffset+1, l.cfg.Load().FlushMessages; {
 	case interval == 1 && a.DeferSync:
 	case interval == 1:
-		return r, l.flusher.flush(end, allRecords)
+		return r, l.syncUpTo(end)
 	case end-l.flusher.recovery.Load() >= interval:
 		return r, l.flusher.flush(end, wholeLog)
 	}
@@ -196,6 +196,9 @@ func (l *Log) undoAppendLocked(in *incoming, cause error) error {
 	defer l.beginCritical()()
 	v := &l.draft
 	_, err := v.active().TruncateTo(in.first)
+	if err == nil { // a replay of the journal would not overwrite the batches
+		err = v.active().FlushRecords()
+	}
 	if err == nil {
 		err = l.producers.restoreLocked(v.segments, v.logStart, in.last+1, v.logEnd)
 	}

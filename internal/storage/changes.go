@@ -78,5 +78,5 @@ func (l *Log) noteChange() {
 func (l *Log) NeedsUpkeep() bool {
 	return l.view.Load().gone == nil &&
 		(l.flushDue(never) > l.RecoveryPoint() || l.deleter.dueMs.Load() != never || l.health.HasSuspects() ||
-			l.prefix.mode() == unsettled || l.prefix.awaitsStore.Load())
+			l.AwaitsFlush() || l.prefix.mode() == unsettled || l.prefix.awaitsStore.Load())
 }

@@ -198,6 +198,9 @@ func (c *Compaction) swapHeld(old []*segment.Segment, with *segment.Segment) (sw
 	if err := c.Check(); err != nil {
 		return false, err
 	}
+	if err := c.l.leaveJournalHeld(old[len(old)-1].BaseOffset() + 1); err != nil {
+		return false, err
+	}
 	for _, s := range old[1:] { // after a power cut, readSwapEnd compares them with the new segment
 		if err := s.FlushRecords(); err != nil {
 			return false, c.Error(s, s.BaseOffset(), err)

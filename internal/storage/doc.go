@@ -21,7 +21,7 @@
 //	logStart <= localStart <= highWatermark <= logEnd
 //	logStart <= lastStable    <= highWatermark
 //	recoveryPoint <= what is fsynced in log, indexes, snapshots, epoch file
-//	recoveryPoint <= CommitLimit, up to which flush.messages=1 has fsynced the records
+//	recoveryPoint <= CommitLimit, below which the records are in synced files or in the journal
 //
 // logStart and the recovery point are checkpointed by storage/dirs, which hands
 // them back to Open. A log start is stored before it takes effect (logstart.go).
@@ -39,6 +39,7 @@
 //	Health        health.go     suspected damage and repairs
 //	leaderEpochs  epochs.go     the epoch history
 //	flusher       flush.go      the recovery point, and what awaits an fsync
+//	journalState  journaled.go  what the directory's journal may hold of the log
 //	identity      identity.go   the topic id
 //	deleter       deleter.go    renamed files that await their removal
 //	auditor       audit.go      how the log differs from its past

@@ -21,23 +21,13 @@ import (
 // never is a time that Tick does not reach.
 const never = math.MaxInt64
 
-const (
-	// tailFlushMs is how long after the last sync Tick takes over the records that AwaitsFlush reports. Under load, they are synced
-	// more often, so Tick does not queue behind that.
-	tailFlushMs = 50
-	// busyFlushMs is how often SyncRecords flushes everything. Only below the recovery point can damage be told from a torn write.
-	busyFlushMs = 10_000
-	// idleFlushMs is when Tick does so instead. It is later, because Tick flushes one log at a time.
-	idleFlushMs = 30_000
-)
-
 // flushScope says how much a flush covers.
 type flushScope uint8
 
 const (
 	upToOffset flushScope = iota // all files, as far as requested
 	wholeLog                     // all files up to the log end, so that the callers in line have nothing left to do
-	allRecords                   // like wholeLog, but the indexes may be left out
+	allRecords                   // like wholeLog, but without what recovery can rebuild
 )
 
 // FlushesEveryRecord reports whether flush.messages is 1.
@@ -49,28 +39,12 @@ func (l *Log) CommitLimit() int64 {
 	if !l.FlushesEveryRecord() {
 		return math.MaxInt64
 	}
-	return max(l.flusher.reached(allRecords), l.LocalStart())
+	return max(l.flusher.durableEnd(), l.LocalStart())
 }
 
 // AwaitsFlush reports whether there are records beyond CommitLimit. Their sync is under way, or they are left by a killed process,
 // a failed flush or an earlier setting.
 func (l *Log) AwaitsFlush() bool { return l.CommitLimit() < l.LogEnd() }
-
-// flushMs is how long after the last flush Tick flushes the active segment.
-func (l *Log) flushMs() int64 {
-	ms, fl := l.cfg.Load().FlushMs, &l.flusher
-	if fl.syncedEnd.Load() > fl.recovery.Load() {
-		ms = min(ms, idleFlushMs)
-	}
-	if l.AwaitsFlush() {
-		ms = min(ms, max(fl.lastSyncMs.Load()-fl.lastFlushMs.Load(), 0)+tailFlushMs)
-	}
-	return ms
-}
-
-// SyncRecords makes all records survive a power cut, usually with one fsync. It need not raise the recovery point, above which
-// Weir and Apache Kafka rebuild the indexes and the producer state.
-func (l *Log) SyncRecords() error { return l.flusher.flush(l.LogEnd(), allRecords) }
 
 // Flush makes everything below upTo survive a power cut, and raises the
 // recovery point; upTo < 0 or above the log end means the log end. Many callers
@@ -92,13 +66,17 @@ type flusher struct {
 	recovery    atomic.Int64
 	syncedEnd   atomic.Int64 // of the records alone; see syncRecords. Invariant: syncedEnd <= logEnd
 	lastFlushMs atomic.Int64
-	lastSyncMs  atomic.Int64 // of the records alone
-	syncErr     error        // the first failed fsync, which every later flush returns
+	syncErr     error // the first failed fsync, which every later flush returns
 	// keptSnapshot is the offset of a snapshot that must be written again before its sync, or 0; see unsynced.go.
 	keptSnapshot int64
 	// resumeMark is that of the stored resume point, or nil if there is none.
 	// Invariant: the log end never falls below its Next; see checkTruncated.
 	resumeMark atomic.Pointer[segment.Mark]
+
+	// journaledEnd is written by the journal's rounds, and by a truncation while it keeps them away.
+	journaledEnd atomic.Int64
+	// noteSynced tells the journal that syncedEnd has risen.
+	noteSynced func()
 
 	// Guarded by mu. Other parts add to them when they write a snapshot, or create or rename a file.
 	unsyncedSnapshots []int64
@@ -112,6 +90,9 @@ func (fl *flusher) reached(scope flushScope) int64 {
 	}
 	return fl.recovery.Load()
 }
+
+// durableEnd returns the offset below which the records survive a power cut, in their own files or in the journal.
+func (fl *flusher) durableEnd() int64 { return max(fl.reached(allRecords), fl.journaledEnd.Load()) }
 
 // flush waits for its turn, and often finds that the one before has done its work.
 func (fl *flusher) flush(upTo int64, scope flushScope) error {
@@ -134,12 +115,7 @@ type flushWork struct {
 	topicID   uuid.UUID    // to be written; Zero when it is
 	newDir    bool         // the directory's own name is to be synced
 
-	recordsOnly bool // the indexes are left out
-}
-
-// onlyAppends reports whether nothing has changed but the ends of the segments' files.
-func (w *flushWork) onlyAppends() bool {
-	return !w.names && !w.newDir && w.topicID.IsZero() && w.epochs == nil && len(w.snapshots) == 0
+	recordsOnly bool // indexes, snapshots and epochs are left out
 }
 
 // flushHeld is flush by the holder of flushMu.
@@ -155,8 +131,8 @@ func (fl *flusher) flushHeld(upTo int64, scope flushScope) error {
 		}
 		return storageError(w.dir, "flush", err)
 	}
+	fl.markSynced(w)
 	if !w.recordsOnly {
-		fl.markSynced(w)
 		fl.recovery.Store(w.end) // the log cannot be truncated while flushMu is held
 		fl.lastFlushMs.Store(clock.Millis(fl.clock.Now()))
 	}
@@ -189,11 +165,13 @@ func (fl *flusher) capture(upTo int64, scope flushScope) (*flushWork, error) {
 			w.segments = append(w.segments, s)
 		}
 	}
-	w.snapshots, fl.unsyncedSnapshots = fl.unsyncedSnapshots, nil
 	w.topicID, w.newDir = fl.identity.unsyncedLocked()
 	fl.unsyncedNames = false
-	w.epochs = fl.epochs.PendingWrite(upTo)
-	w.recordsOnly = scope == allRecords && w.onlyAppends() && clock.Millis(fl.clock.Now()) < fl.lastFlushMs.Load()+busyFlushMs
+	w.recordsOnly = scope == allRecords
+	if !w.recordsOnly {
+		w.snapshots, fl.unsyncedSnapshots = fl.unsyncedSnapshots, nil
+		w.epochs = fl.epochs.PendingWrite(upTo)
+	}
 	return w, nil
 }
 
@@ -210,12 +188,13 @@ func (fl *flusher) restore(w *flushWork) {
 func (fl *flusher) truncateHeld(end int64) {
 	fl.recovery.Store(min(fl.recovery.Load(), end))
 	fl.syncedEnd.Store(min(fl.syncedEnd.Load(), end))
+	fl.journaledEnd.Store(min(fl.journaledEnd.Load(), end))
 }
 
 // checkTruncated asserts that nothing vouches for the records from end on. Others will take their offsets, and would
 // otherwise be acknowledged without an fsync, or skipped by a recovery.
 func (fl *flusher) checkTruncated(end int64) {
-	synced, mark := fl.syncedEnd.Load(), fl.resumeMark.Load()
+	synced, mark := fl.durableEnd(), fl.resumeMark.Load()
 	invariant.Check(synced <= end, "%s: truncated to %d, but counts as synced up to %d", fl.name, end, synced)
 	invariant.Check(mark == nil || mark.Next <= end, "%s: truncated to %d, below its resume point", fl.name, end)
 }
@@ -257,13 +236,13 @@ func (fl *flusher) syncRecords(w *flushWork) error {
 			return err
 		}
 	}
-	if !w.recordsOnly {
+	if w.names {
 		if err := fl.fs.SyncDir(w.dir); err != nil {
 			return syncError(err)
 		}
 	}
 	fl.syncedEnd.Store(max(fl.syncedEnd.Load(), w.end))
-	fl.lastSyncMs.Store(clock.Millis(fl.clock.Now()))
+	fl.noteSynced()
 	return nil
 }
 
@@ -336,11 +315,15 @@ func writeEpochs(fsys vfs.FS, dir string, entries []epoch.Entry) error {
 	return checkpoint.WriteEpochs(fsys, filepath.Join(dir, checkpoint.LeaderEpochFile), entries)
 }
 
-// Tick flushes rolled segments and, by flushMs, the active one, and deletes renamed files after file.delete.delay.ms. The owner
-// calls it periodically for as long as NeedsUpkeep says. It takes no lock when nothing is due.
+// Tick flushes rolled segments and, by flush.ms, the active one. It syncs the records that AwaitsFlush reports, and
+// deletes renamed files after file.delete.delay.ms. The owner calls it periodically for as long as NeedsUpkeep says. It
+// takes no lock when nothing is due.
 func (l *Log) Tick(now time.Time) error {
 	nowMs := clock.Millis(now)
 	err := l.flusher.flush(l.flushDue(nowMs), upToOffset)
+	if err == nil && l.AwaitsFlush() && l.view.Load().gone == nil {
+		err = l.SyncRecords()
+	}
 	if nowMs < l.deleter.dueMs.Load() {
 		return err
 	}
@@ -349,7 +332,7 @@ func (l *Log) Tick(now time.Time) error {
 
 // flushDue returns the offset up to which the log has to be flushed at a time.
 func (l *Log) flushDue(nowMs int64) int64 {
-	v, ms, lastMs := l.view.Load(), l.flushMs(), l.flusher.lastFlushMs.Load()
+	v, ms, lastMs := l.view.Load(), l.cfg.Load().FlushMs, l.flusher.lastFlushMs.Load()
 	switch {
 	case v.gone != nil:
 		return 0

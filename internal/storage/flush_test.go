@@ -9,31 +9,22 @@ import (
 )
 
 func TestRecoveryPointWaitsForTheIndexes(t *testing.T) {
-	for name, catchUp := range map[string]func(*env){
-		"busy": func(e *env) {
-			e.clock.Advance(busyFlushMs * time.Millisecond)
-			e.append(spec{})
-		},
-		"idle": func(e *env) { check(t, e.log.Tick(e.clock.Now().Add(idleFlushMs*time.Millisecond))) },
-		"roll": func(e *env) {
-			check(t, e.log.Roll())
-			e.append(spec{})
-		},
-	} {
-		e, f := faulty(t, func(c *config.Topic) { c.FlushMessages, c.IndexIntervalBytes = 1, 1 })
-		e.append(spec{})
-		syncs := 0
-		f.Set(errfs.Rule{Op: errfs.Sync, Before: func() { syncs++ }}, errfs.Rule{Op: errfs.SyncDir, Before: func() { syncs++ }})
-		e.append(spec{})
-		e.append(spec{})
-		check(t, e.log.Tick(e.clock.Now().Add(time.Second)))
-		if l := e.log; syncs != 2 || l.CommitLimit() != 3 || l.RecoveryPoint() != 1 || !l.NeedsUpkeep() {
-			t.Fatalf("%d fsyncs up to %d, recovery point %d, upkeep %t", syncs, l.CommitLimit(), l.RecoveryPoint(), l.NeedsUpkeep())
-		}
-		catchUp(e)
-		if l := e.log; l.RecoveryPoint() != l.LogEnd() || l.view.Load().segments[0].Dirty() || l.NeedsUpkeep() {
-			t.Errorf("%s: not all is flushed; recovery point %d of %d", name, l.RecoveryPoint(), l.LogEnd())
-		}
+	e, f := faulty(t, func(c *config.Topic) { c.FlushMessages, c.IndexIntervalBytes = 1, 1 })
+	e.append(spec{})
+	syncs := 0
+	count := func() { syncs++ }
+	f.Set(errfs.Rule{Op: errfs.Sync, Before: count}, errfs.Rule{Op: errfs.SyncDir, Before: count})
+	e.clock.Advance(time.Hour)
+	e.append(spec{})
+	e.append(spec{})
+	check(t, e.log.Tick(e.clock.Now().Add(time.Second)))
+	if l := e.log; syncs != 2 || l.CommitLimit() != 3 || l.RecoveryPoint() != 0 {
+		t.Fatalf("%d fsyncs up to %d, recovery point %d", syncs, l.CommitLimit(), l.RecoveryPoint())
+	}
+	check(t, e.log.Roll())
+	check(t, e.log.Tick(e.clock.Now()))
+	if l := e.log; l.RecoveryPoint() != l.LogEnd() || l.view.Load().segments[0].Dirty() || l.NeedsUpkeep() {
+		t.Errorf("not all is flushed; recovery point %d of %d", l.RecoveryPoint(), l.LogEnd())
 	}
 }
 

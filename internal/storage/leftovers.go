@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"weir/internal/storage/journal"
 	"weir/internal/storage/segment"
 )
 
@@ -74,7 +75,7 @@ func (ld *loader) settleLeftovers(entries []fs.DirEntry) error {
 	fsys, dir := ld.l.fs, ld.o.Dir
 	var files []logFile
 	for _, e := range entries {
-		if base, ext, suffix, ok := segment.ParseName(e.Name()); ok && !isResumePoint(e) {
+		if base, ext, suffix, ok := segment.ParseName(e.Name()); ok && !isResumePoint(e) && !journal.IsToken(e.Name()) {
 			files = append(files, logFile{base, ext, suffix})
 			if suffix != "" {
 				ld.retiring[base] = true

@@ -32,6 +32,7 @@ type Log struct {
 
 	boundaries boundaryFiles
 
+	journal  journalState
 	start    startState
 	watchers watchers
 	critical atomic.Int32 // changes in progress that wait for file descriptors
@@ -84,7 +85,8 @@ func newLog(o *Options) *Log {
 	}
 	s := &l.shared
 	l.health.shared, l.epochs.shared, l.identity.shared, l.retention.shared = s, s, s, s
-	l.flusher = flusher{shared: s, epochs: &l.epochs, identity: &l.identity}
+	l.flusher = flusher{shared: s, epochs: &l.epochs, identity: &l.identity, noteSynced: l.noteSynced}
+	l.journal.Journal = o.Journal
 	l.local = Local{shared: s, health: &l.health, epochs: &l.epochs, buffers: o.Buffers, batches: o.Batches, rand: o.Rand}
 	l.producers = Producers{
 		shared: s, health: &l.health, flusher: &l.flusher, local: &l.local, start: &l.start, state: producer.New(o.Producer),

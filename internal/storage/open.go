@@ -46,6 +46,9 @@ func Open(o Options) (*Log, error) {
 			return nil, errors.Join(err, l.drop())
 		}
 	}
+	if l.flusher.syncedEnd.Load() > l.RecoveryPoint() {
+		l.noteSynced()
+	}
 	// Many logs are opened and few are used at once.
 	if err := l.local.CloseIdle(); err != nil {
 		return nil, errors.Join(err, l.drop())
@@ -259,6 +262,7 @@ func (ld *loader) finish(end int64, rebuildEpochs bool) error {
 		point = end
 	}
 	l.flusher.recovery.Store(point)
+	l.flusher.syncedEnd.Store(min(ld.past.SyncedEnd, end))
 	l.boundaries.pruneLocked(v)
 	if rebuildEpochs || ld.epochsFall || ld.epochsChanged(v.localStart(), end) || ld.epochsMisplaced(v) ||
 		ld.epochsContradictBoundary(v) {

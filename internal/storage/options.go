@@ -12,6 +12,7 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/audit"
 	"weir/internal/storage/epoch"
+	"weir/internal/storage/journal"
 	"weir/internal/storage/producer"
 	"weir/internal/storage/segment"
 )
@@ -40,6 +41,8 @@ type Options struct {
 	Producer     producer.Config
 	Files        *FileLimiter // open files shared by all logs; nil: files stay open until CloseIdle
 
+	// Journal is that of the log directory. If it is nil, the log syncs its own files.
+	Journal *journal.Journal
 	// Gate refuses records on a nearly full disk. May be nil.
 	Gate *space.Gate
 	// Lowered is told, before Truncate returns, that the recovery point has
@@ -67,7 +70,7 @@ type Evidence struct {
 	// Checkpointed by storage/dirs; 0 when the checkpoint has no entry.
 	RecoveryPoint int64
 	LogStart      int64
-	// SyncedEnd is an offset below which the records are known to be on disk, for a log without a recovery point.
+	// SyncedEnd is an offset below which the records are known to be on disk, above the recovery point.
 	// Recovery still checks them, but they are not written again; see unsynced.go.
 	SyncedEnd int64
 	// LogStartCopy is the log start in the checksummed copy of its checkpoint; 0 when unknown.

@@ -31,7 +31,7 @@ import (
 // log start that fell with it; on a full disk, before the next append. The caller sees to it that nothing is
 // appended meanwhile. An error leaves the log unusable until it is opened
 // again, except for a *CorruptError about damage that hides the position: then
-// nothing has changed, and the call succeeds after the repair.
+// nothing has changed, and the call succeeds after the repair. A Transient error has changed nothing either.
 func (l *Log) Truncate(to int64) (bool, error) {
 	if to < 0 {
 		return false, fmt.Errorf("%s: truncation offset %d is below 0", l.name, to)
@@ -50,6 +50,13 @@ func (l *Log) truncate(end int64, all bool) (bool, error) {
 	l.flushMu.Lock()
 	defer l.flushMu.Unlock()
 	defer l.beginCritical()()
+	if all || end < l.LogEnd() {
+		l.journal.barred.Store(true)
+		defer l.journal.barred.Store(false)
+		if err := l.leaveJournalHeld(never); err != nil {
+			return false, err
+		}
+	}
 	before, startBefore := l.flusher.recovery.Load(), l.StoredLogStart()
 	if done, err := l.truncateHeld(end, all); err != nil || !done {
 		return done, err

@@ -30,6 +30,9 @@ func (ld *loader) findSyncedEnd() int64 {
 
 // markUnsynced follows the recovery of a segment that may be torn.
 func (ld *loader) markUnsynced(r *replay, known segment.Known) {
+	if r.unsyncedPos < 0 && r.next > max(ld.past.RecoveryPoint, known.Mark.Next) {
+		r.unsyncedPos = r.segment.Size() // the records are on disk, but their index entries may not be
+	}
 	if r.unsyncedPos < 0 {
 		return
 	}

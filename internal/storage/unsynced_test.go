@@ -2,13 +2,13 @@ package storage
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
 	"syscall"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"weir/internal/base/clock"
 	"weir/internal/base/rng"
@@ -80,7 +80,11 @@ func TestRefusedWritesAreStoredAfterARestart(t *testing.T) {
 		"CloseAll": func(e refusedEnv) error {
 			return (&closing{fs: e.fs, dir: "/data", threads: 1}).together([]*Log{e.log})
 		},
-		"SyncRecords": func(e refusedEnv) error { return e.log.SyncRecords() },
+		"SyncRecords": func(e refusedEnv) error {
+			err := e.log.SyncRecords()
+			e.expectAllOnDisk(segment.ExtLog)
+			return errors.Join(err, e.log.Flush(-1))
+		},
 		"a truncation": func(e refusedEnv) error {
 			if _, err := e.log.Truncate(e.log.LogEnd() - 3); err != nil {
 				return err
@@ -108,8 +112,8 @@ func TestRefusedRecordsAreStoredWithoutRoomForIndexes(t *testing.T) {
 		t.Fatalf("without room for the records, the sync returned %v", err)
 	}
 	e.faults.Set(errfs.Rule{Op: errfs.Write, Path: "*index", Err: syscall.ENOSPC})
-	if err := e.log.SyncRecords(); !Transient(err) {
-		t.Fatalf("the sync returned %v", err)
+	if err := e.log.Flush(-1); !Transient(err) {
+		t.Fatalf("the flush returned %v", err)
 	}
 	if e.log.AwaitsFlush() {
 		t.Error("the records are not committed")
@@ -246,20 +250,4 @@ func TestSegmentsBeforeTheResumePointAreNotRewritten(t *testing.T) {
 	faults.Set(errfs.Rule{Op: errfs.Write, Path: "*.log", Err: syscall.EIO})
 	e.openWith(true)
 	check(t, e.log.Close())
-}
-
-func TestFlushedLogGetsItsResumePointBeforeOthers(t *testing.T) {
-	runBehind(t, "behind a log that waits longer", func(t *testing.T, e behindEnv) {
-		e.append(spec{size: testChunkBytes})
-		time.Sleep(time.Second)
-		flushed := newEnv(t, func(c *config.Topic) { c.FlushMessages = 1 })
-		e.log.behind.Load().Watch(flushed.log)
-		flushed.append(spec{size: testChunkBytes})
-		time.Sleep(time.Minute/flushedSpeedup + maxSyncPause)
-		synctest.Wait()
-		if !flushed.hasResumePoint() || e.hasResumePoint() {
-			t.Errorf("resume points: flushed %v, other %v", flushed.hasResumePoint(), e.hasResumePoint())
-		}
-		e.expectPoint(true)
-	})
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"path/filepath"
-	"slices"
 	"sync"
 	"time"
 
@@ -17,10 +16,6 @@ const (
 	defaultChunkBytes = 4 << 20
 	// producersPerChunk makes the points of a log with many producers rarer, because each point stores all of them.
 	producersPerChunk = 2048
-
-	// flushedSpeedup divides the delay for a log that flushes every record. Its points are cheap, because the records
-	// are synced, and after a kill its first acknowledgement waits for the rewrite of all records above the point.
-	flushedSpeedup = 12
 
 	// The pause after the fsyncs of a segment leaves the disk to the metadata log and to other flushes.
 	minSyncPause = 5 * time.Millisecond
@@ -175,16 +170,7 @@ func (q *logQueue) add(l *Log) {
 		return
 	}
 	q.queued[l] = true
-	delay := q.delay
-	if l.FlushesEveryRecord() {
-		delay /= flushedSpeedup
-	}
-	entry := queuedLog{log: l, active: l.view.Load().active(), due: q.clock.Now().Add(delay)}
-	at := len(q.entries)
-	for at > 0 && q.entries[at-1].due.After(entry.due) {
-		at--
-	}
-	q.entries = slices.Insert(q.entries, at, entry)
+	q.entries = append(q.entries, queuedLog{log: l, active: l.view.Load().active(), due: q.clock.Now().Add(q.delay)})
 	wake.Signal(q.added)
 }
 
@@ -200,7 +186,7 @@ func (q *logQueue) take(ctx context.Context) (queuedLog, bool) {
 		if wait <= 0 {
 			return q.removeFirst(), true
 		}
-		clock.WaitAtMost(ctx, q.clock, q.added, wait) // a log that is added meanwhile may be due earlier
+		clock.Sleep(ctx, q.clock, wait)
 	}
 	return queuedLog{}, false
 }

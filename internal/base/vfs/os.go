@@ -27,7 +27,6 @@ func (o OSFile) ReadAt(p []byte, off int64) (int, error)  { return o.f.ReadAt(p,
 func (o OSFile) WriteAt(p []byte, off int64) (int, error) { return o.f.WriteAt(p, off) }
 func (o OSFile) Close() error                             { return o.f.Close() }
 func (o OSFile) Truncate(size int64) error                { return o.f.Truncate(size) }
-func (o OSFile) Sync() error                              { return o.f.Sync() }
 func (o OSFile) Stat() (fs.FileInfo, error)               { return o.f.Stat() }
 func (o OSFile) Name() string                             { return o.f.Name() }
 

@@ -32,3 +32,6 @@ func ReleasePreallocated(File) (bool, error) { return false, nil }
 
 // MeasureUnused knows of no space that FS.Free leaves out.
 func MeasureUnused(File) (uint64, error) { return 0, nil }
+
+// Sync implements File.
+func (o OSFile) Sync() error { return o.f.Sync() }

@@ -112,6 +112,9 @@ func (d *Dir) collectLocked(name string) checkpoint.Offsets {
 // forget removes what the checkpoint files of d still say of a partition's earlier log: of a topic of the same name that
 // was deleted, or of a move. After a crash the new log would be cut, or believed damaged, by the old one's offsets.
 func (d *Dir) forget(p checkpoint.TopicPartition) error {
+	if err := d.awaitRetired(); err != nil {
+		return err
+	}
 	for _, name := range checkpointFiles() {
 		if err := d.forgetIn(name, p); err != nil {
 			return err
@@ -203,6 +206,9 @@ func (d *Dir) close(logs []*storage.Log, brokerEpoch int64, broken bool) error {
 		}
 	}
 	if err == nil {
+		err = d.removeJournal()
+	}
+	if err == nil {
 		err = d.writeInventory(logs, brokerEpoch, broken)
 	}
 	if err == nil {
@@ -233,6 +239,7 @@ func (s *Set) Crash() error {
 	}
 	s.mu.Unlock()
 	for _, d := range s.dirs {
+		d.stopJournal()
 		d.abandonDeleted()
 	}
 	for _, l := range logs {

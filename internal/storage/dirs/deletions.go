@@ -105,6 +105,7 @@ func (d *Dir) abandonDeleted() {
 
 // retired sees to a log that has been renamed and is in the registry no more.
 func (d *Dir) retired(p checkpoint.TopicPartition, log *storage.Log, kind storage.Kind) error {
+	defer log.RetireFromJournal() // last, because a stray log keeps its records
 	d.mu.Lock()
 	d.renamed = true
 	d.mu.Unlock()
@@ -143,6 +144,7 @@ func (d *Dir) renameFailed(f Failure, kind storage.Kind) (string, error) {
 
 // removeOpenInPlace is removeInPlace for an open log that has left the registry.
 func (d *Dir) removeOpenInPlace(p checkpoint.TopicPartition, log *storage.Log) error {
+	defer log.RetireFromJournal()
 	log.Discard()
 	if err := d.removeInPlace(log.Dir()); err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 	"weir/internal/base/vfs/space"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/journal"
 )
 
 // Dir is one log directory. It owns its logs, checkpoints, deletions and reserve. The locks that are held during file
@@ -37,6 +38,8 @@ type Dir struct {
 	lock   io.Closer       // nil when offline from the start
 	linked map[string]bool // the paths of logs that are symbolic links, perhaps to another volume
 	gate   *space.Gate     // nil without a reserve
+
+	journal atomic.Pointer[journal.Journal] // nil until Find has replayed it
 
 	extents       extentFiles
 	retries       retries

@@ -12,6 +12,7 @@
 //	  .weir-session                      a hint of our own for a faster recovery, see hintFile
 //	  .weir-holders                      in the metadata directory: which broker incarnations have held it, see holdersFile
 //	  .weir-flushed                      the broker epoch that flushes every record, see flushMarkFile
+//	  .weir-journal-0, -1                copies of the records that their logs have not synced, see storage/journal
 //	  TOPIC-N/                           a partition's log: opened by Load, made by Create
 //	  TOPIC-N.UUID-future/               a copy on its way from another directory: opened by Load
 //	  TOPIC-N.UUID-delete/               removed after file.delete.delay.ms

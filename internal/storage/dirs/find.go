@@ -12,6 +12,7 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/journal"
 	"weir/internal/storage/salvage"
 )
 
@@ -38,6 +39,7 @@ type loading struct {
 	cleaned                 checkpoint.Offsets
 	startsCopy              checkpoint.Offsets // from the inventory
 	recorded                recordedExtents
+	synced                  journal.Synced
 	inventory               map[string]*storage.Inventory
 	listings                map[string]storage.Listing
 	committed               map[string]committedEpochs
@@ -119,6 +121,9 @@ func (l *loading) find() error {
 		checkpoint.RecoveryPointFile: l.recovery, checkpoint.LogStartFile: l.starts, checkpoint.HighWatermarkFile: l.highs,
 	}
 	d.writeMu.Unlock()
+	if err := l.openJournal(); err != nil {
+		return err
+	}
 	if err := l.scan(); err != nil {
 		return err
 	}

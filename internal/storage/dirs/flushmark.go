@@ -26,7 +26,7 @@ type consumedMark struct {
 // MarkFlushed stores the mark. The directory's logs must flush every record, and must have synced their earlier ones.
 func (d *Dir) MarkFlushed(brokerEpoch int64) {
 	text := strconv.AppendInt(nil, brokerEpoch, 10)
-	if err := vfs.WriteHint(d.o.FS, filepath.Join(d.Path, flushMarkFile), text); err != nil {
+	if err := d.writeFlushMark(text); err != nil {
 		d.log.Warn("cannot note that every record is flushed; after a power cut, partitions may wait for all replicas",
 			"dir", d.Path, "err", err)
 		return // an earlier mark is still true

@@ -131,6 +131,7 @@ func (s *Set) takeOffline(d *Dir, err error) {
 		}
 	}
 	s.mu.Unlock()
+	d.stopJournal()
 	s.log.Error("log directory is offline", "dir", d.Path, "logs", len(logs), "err", err)
 	if err := d.removeHint(); err != nil {
 		s.log.Error("the hint of a faster recovery stays: remove it before the next start",

@@ -219,6 +219,7 @@ func (l *loading) evidence(f found) storage.Evidence {
 	}
 	if f.kind == storage.Current {
 		e.Cleaned, e.HighWatermark, e.Listing = l.cleaned[f.p], l.highs[f.p], l.listings[f.p.String()]
+		e.SyncedEnd = l.synced[f.p.String()]
 		_, listed := l.recovery[f.p]
 		e.Unlisted, e.Committed = !listed, l.committed[f.p.String()]
 	}
@@ -236,7 +237,7 @@ func (l *loading) openAndEnter(f found, past storage.Evidence, progress func(sto
 	if err != nil {
 		return err
 	}
-	if log.LogEnd() < max(past.RecoveryPoint, past.HighWatermark) {
+	if log.LogEnd() < max(past.RecoveryPoint, past.HighWatermark, past.SyncedEnd) {
 		if err := l.dir.removeFlushMark(); err != nil {
 			return giveUp(log, err)
 		}
@@ -282,6 +283,7 @@ func (l *loading) openLog(o storage.Options) (*storage.Log, error) {
 			return nil, fmt.Errorf("cannot follow the symbolic link: %w", err)
 		}
 		o.Evidence.Intact = false // the session hint covers only the log directory's own volume
+		o.Journal = nil           // and so may the sync after a replay
 	}
 	return storage.Open(o)
 }
@@ -382,7 +384,7 @@ func (l *loading) keepEntries(p checkpoint.TopicPartition) {
 func (d *Dir) logOptions(p checkpoint.TopicPartition, path string) storage.Options {
 	o := d.set.options(p)
 	o.FS, o.Dir, o.Topic, o.Partition, o.Clock, o.Logger = d.o.FS, path, p.Topic, p.Partition, d.o.Clock, d.log
-	o.Extents, o.Gate = d.extents.recorder(p), d.gate
+	o.Extents, o.Gate, o.Journal = d.extents.recorder(p), d.gate, d.journal.Load()
 	o.Lowered = func(point int64) error { return d.joinLowered(p, point) }
 	o.SaveLogStart = func(start int64) error { return d.saveLogStart(p, start) }
 	o.SettingAside = d.removeFlushMark

@@ -20,6 +20,7 @@ import (
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/journal"
 )
 
 // Options opens a Set.
@@ -47,6 +48,8 @@ type Options struct {
 	Offline func(d *Dir, logs []*storage.Log, err error)
 	// ReserveBytes is the size of each log directory's reserve, up to 1 % of its volume. With 0 the logs may fill the volume.
 	ReserveBytes int64
+	// JournalPace is for simulations.
+	JournalPace journal.Pace
 	// Full is called when a directory refuses records for lack of space. It may be nil.
 	Full func(dir string)
 	// Loaded is told of each partition whose logs Load has opened, or given up, with no lock held. It may be nil.
@@ -378,6 +381,7 @@ func (s *Set) cordonedLocked(d *Dir) bool {
 func (s *Set) unlock() error {
 	var errs []error
 	for _, d := range s.dirs {
+		d.stopJournal()
 		if err := d.extents.close(); err != nil { // a hint on a failed disk must not fail the shutdown
 			s.log.Warn("cannot close the extents of logs", "dir", d.Path, "err", err)
 		}

@@ -57,6 +57,10 @@ func (d *Dir) takeUnsynced() (created []fresh, changed bool) {
 }
 
 func (d *Dir) syncCreated(created []fresh) error {
+	if err := d.awaitRetired(); err != nil {
+		d.failUnlessStopped(err)
+		return err
+	}
 	var logs []*storage.Log
 	for _, f := range created {
 		if f.e.log.IsNew() {

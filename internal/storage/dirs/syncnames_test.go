@@ -42,8 +42,9 @@ func TestSecureOnAFullDisk(t *testing.T) {
 	s.SyncNames()
 	n.fs.Set(errfs.Rule{Op: errfs.SyncDir, Before: func() { synced++ }})
 	s.SyncNames()
+	first := synced
 	s.SyncNames()
-	if synced != 1 {
-		t.Errorf("the directory with a renamed log was synced %d times", synced)
+	if first == 0 || synced != first {
+		t.Errorf("the directory with a renamed log was synced %d times, and then %d times", first, synced-first)
 	}
 }

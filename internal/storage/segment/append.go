@@ -40,14 +40,14 @@ func (s *Segment) Append(b []byte, largestOffset int64) (pos int64, err error) {
 	}
 	offsets, times = s.offsets.view.Load(), s.times.view.Load()
 	if s.mu.torn {
-		if err := s.log.truncate(pos); err != nil {
+		if err := s.log.cut(pos); err != nil {
 			return 0, err
 		}
 		s.mu.torn = false
 	}
 	if err := s.log.writeAt(b, pos, false); err != nil {
 		// Part of b may be in the file. A reader never looks there; the next append or start cuts it off if this fails.
-		s.mu.torn = s.log.truncate(pos) != nil
+		s.mu.torn = s.log.cut(pos) != nil
 		return 0, err
 	}
 	s.size.Store(pos + int64(len(b)))

@@ -244,6 +244,15 @@ func (h *handle) truncate(size int64) error {
 	return f.File().Truncate(size)
 }
 
+// cut truncates a log file durably. Otherwise a power cut could bring the old bytes back in the place of new records
+// that only the journal holds, and a replay overwrites nothing.
+func (h *handle) cut(size int64) error {
+	if err := h.truncate(size); err != nil {
+		return err
+	}
+	return h.sync()
+}
+
 // sync makes what was written before the call survive a power cut, if anything was.
 func (h *handle) sync() error {
 	h.syncMu.Lock()

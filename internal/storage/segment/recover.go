@@ -310,7 +310,7 @@ func (s *Segment) endRecovery(size int64, r Recovered) error {
 	if r.Cut == 0 {
 		return nil
 	}
-	return s.log.truncate(size)
+	return s.log.cut(size)
 }
 
 // SanityCheck looks for index files that are missing or broken: *CorruptIndexError, which Recover mends. Without deep

@@ -113,15 +113,15 @@ func (s *Segment) rewriteBatches(r *byteRange, buf *[]byte) error {
 		*buf = slices.Grow((*buf)[:0], size)[:size]
 		return nil // the next call reads the whole batch
 	}
-	n := measureIntact(raw)
+	n := MeasureIntact(raw)
 	if n == 0 {
 		return s.log.failSyncs(fmt.Errorf("%s has changed at position %d since its recovery", s.log.pathNow(), r.from))
 	}
 	return s.log.writeFirst(r, raw[:n])
 }
 
-// measureIntact returns the length of the whole batches with valid CRCs at the start of raw.
-func measureIntact(raw []byte) (n int) {
+// MeasureIntact returns the length of the whole batches with valid CRCs at the start of raw.
+func MeasureIntact(raw []byte) (n int) {
 	for {
 		e, _, err := batch.NextEntry(raw[n:])
 		if err != nil || !e.CheckCRC() {

@@ -1,0 +1,74 @@
+package dirs
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+
+	"weir/internal/base/vfs"
+	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/journal"
+)
+
+// openJournal replays the journal, before the folders of the logs are listed.
+func (l *loading) openJournal() error {
+	d, o := l.dir, l.dir.o
+	j, synced, err := journal.Open(journal.Options{
+		FS: o.FS, Dir: d.Path, DirID: d.ID, MetadataLog: filepath.Join(l.set.metadata.Path, metadataLogDir),
+		Clock: o.Clock, Rand: o.Rand, Logger: d.log, Intact: l.sameSession, Pace: o.JournalPace,
+		Incomplete:          d.removeFlushMark,
+		StoreRecoveryPoints: func() error { return d.refresh(checkpoint.RecoveryPointFile) },
+	})
+	l.synced = synced
+	d.journal.Store(j)
+	return err
+}
+
+// JournalFilled is signaled when CheckpointJournal should be called at once. The directory must be online.
+func (d *Dir) JournalFilled() <-chan struct{} { return d.journal.Load().Filled() }
+
+// CheckpointJournal flushes the logs whose records have been in the journal for long, or fill it. It may take many
+// seconds. One goroutine calls it about once a second.
+func (d *Dir) CheckpointJournal(ctx context.Context) {
+	err := d.journal.Load().Checkpoint(ctx)
+	if err != nil && ctx.Err() == nil {
+		d.failUnlessStopped(err)
+	}
+}
+
+func (d *Dir) failUnlessStopped(err error) {
+	if !errors.Is(err, journal.ErrStopped) {
+		d.set.Fail(d, err)
+	}
+}
+
+// writeFlushMark creates the journal first, because a start does not believe a mark that stands without one.
+func (d *Dir) writeFlushMark(text []byte) error {
+	if err := d.journal.Load().Create(); err != nil {
+		return err
+	}
+	return vfs.WriteHint(d.o.FS, filepath.Join(d.Path, flushMarkFile), text)
+}
+
+// awaitRetired waits until a replay cannot write a deleted log's records into a new log of the same name.
+func (d *Dir) awaitRetired() error {
+	if j := d.journal.Load(); j != nil {
+		return j.AwaitVoids()
+	}
+	return nil
+}
+
+// stopJournal precedes the abandoning of the logs, which a checkpoint would take for logs that were given up singly.
+func (d *Dir) stopJournal() {
+	if j := d.journal.Load(); j != nil {
+		j.Stop()
+	}
+}
+
+// removeJournal follows the clean closing of all logs.
+func (d *Dir) removeJournal() error {
+	if j := d.journal.Load(); j != nil {
+		return j.Remove()
+	}
+	return nil
+}

@@ -1,0 +1,21 @@
+// Package journal makes the small appends to all logs of a directory durable with one sync.
+//
+// A log is written as it would be without a journal. A round then copies the unsynced ends of the waiting logs to the
+// journal, and syncs only that. A checkpoint later syncs the logs themselves, and releases their copies. After an
+// unclean stop, Open writes the copies back to where they belong, before any log is recovered.
+//
+// The journal may decline any log: one with much to sync, or all of them when it is full. Such a log syncs its own
+// files. So nothing waits for a checkpoint, and a bulk load is written once.
+//
+// # What keeps a replay right
+//
+//   - A copy begins where the log is already durable, so what is durable is always a prefix of the log.
+//   - The copies of a segment are voided before it is cut or replaced, and before its log's name is used again.
+//   - The journal counts only while its token exists, which every other program removes; see token.go.
+//   - A replay fills in missing bytes, and never changes one that is there.
+//
+// # Files
+//
+// There are two files, which take turns: rounds go to one while a checkpoint empties the other. format.go has their
+// layout. They are created when they are first needed, and a clean stop removes them.
+package journal

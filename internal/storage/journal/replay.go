@@ -1,0 +1,180 @@
+package journal
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"weir/internal/base/vfs"
+	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/segment"
+)
+
+// errMismatch means that a log is not the one that the journal has copied from.
+var errMismatch = errors.New("the log has changed since")
+
+// replay writes copies back to their segments.
+type replay struct {
+	o       *Options
+	logs    map[string]*replayedLog // by folder
+	written written
+	bytes   int64
+
+	run, stored []byte // reused
+}
+
+type replayedLog struct {
+	end      int64
+	mismatch bool // none of its further copies is used
+}
+
+func newReplay(o *Options) *replay { return &replay{o: o, logs: map[string]*replayedLog{}} }
+
+func (r *replay) applyAll(copies []*segmentCopy) error {
+	for _, c := range copies {
+		if err := r.apply(c); err != nil {
+			return fmt.Errorf("replaying the journal into %s: %w", filepath.Join(r.o.Dir, c.folder), err)
+		}
+	}
+	return nil
+}
+
+func (r *replay) apply(c *segmentCopy) error {
+	log := r.logs[c.folder]
+	if log != nil && log.mismatch {
+		return nil
+	}
+	there, err := r.findFolder(c)
+	if err == nil && !there { // it was being deleted; if not, the checkpoints show that it is missing
+		return nil
+	}
+	if log == nil {
+		log = &replayedLog{}
+		r.logs[c.folder] = log
+	}
+	if err == nil {
+		err = r.fillSegment(c)
+	}
+	if errors.Is(err, errMismatch) {
+		r.o.Logger.Warn("cannot replay the journal into a log, which may lack its last records",
+			"partition", c.folder, "dir", r.o.Dir, "err", err)
+		log.mismatch = true
+		return nil
+	}
+	for _, e := range c.entries {
+		log.end = max(log.end, e.end)
+	}
+	return err
+}
+
+// findFolder checks the topic id of a log. It creates a new log that a power cut has taken.
+func (r *replay) findFolder(c *segmentCopy) (there bool, err error) {
+	folder := filepath.Join(r.o.Dir, c.folder)
+	path := filepath.Join(folder, checkpoint.PartitionFile)
+	stored, err := checkpoint.ReadPartitionMetadata(r.o.FS, path)
+	switch {
+	case errors.As(err, new(*checkpoint.Error)), err == nil && stored.TopicID != c.topicID:
+		return true, fmt.Errorf("%w: it has another topic id", errMismatch)
+	case !errors.Is(err, fs.ErrNotExist):
+		return true, err
+	}
+	there, err = vfs.Exists(r.o.FS, folder)
+	if err != nil || !there && (!c.isNew || r.o.Intact) {
+		return false, err
+	}
+	if !c.isNew {
+		return true, fmt.Errorf("%w: it has no topic id", errMismatch)
+	}
+	if err := r.o.FS.MkdirAll(folder, 0o755); err != nil {
+		return true, err
+	}
+	// Opening the log puts the file in place, together with those of other new logs.
+	r.written.files = append(r.written.files, vfs.StagedName(path))
+	r.written.folders = append(r.written.folders, folder, r.o.Dir)
+	return true, checkpoint.StagePartitionMetadata(r.o.FS, path, checkpoint.PartitionMetadata{TopicID: c.topicID})
+}
+
+func (r *replay) fillSegment(c *segmentCopy) (err error) {
+	entries := slices.DeleteFunc(slices.Clone(c.entries), func(e entry) bool { return len(e.bytes) == 0 })
+	if len(entries) == 0 {
+		return nil
+	}
+	folder := filepath.Join(r.o.Dir, c.folder)
+	f, err := r.openSegment(folder, c.base, entries[0].pos)
+	if f == nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	r.written.files = append(r.written.files, f.Name())
+	if entries[0].pos == 0 || c.isNew { // otherwise the sync of the bytes before has covered the name
+		r.written.folders = append(r.written.folders, folder)
+	}
+	for len(entries) > 0 {
+		pos := entries[0].pos
+		r.run = r.run[:0]
+		for len(entries) > 0 && entries[0].pos == pos+int64(len(r.run)) && len(r.run) < maxBlock {
+			r.run = append(r.run, entries[0].bytes...)
+			entries = entries[1:]
+		}
+		if err := r.fill(f, pos, r.run); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// openSegment returns nil for a segment that retention has deleted.
+func (r *replay) openSegment(folder string, base, firstPos int64) (vfs.File, error) {
+	path := segment.Path(folder, base, segment.ExtLog, "")
+	f, err := r.o.FS.Open(path, os.O_RDWR, 0)
+	if !errors.Is(err, fs.ErrNotExist) {
+		return f, err
+	}
+	bases, err := listSegments(r.o.FS, folder)
+	switch {
+	case err != nil, len(bases) > 0 && bases[0] > base:
+		return nil, err
+	case firstPos > 0 || r.o.Intact:
+		return nil, fmt.Errorf("%w: %s is missing", errMismatch, path)
+	}
+	return r.o.FS.Open(path, os.O_RDWR|os.O_CREATE, 0o644)
+}
+
+// fill also writes the bytes that are there already, because a failed sync may have left them only in the page cache.
+func (r *replay) fill(f vfs.File, pos int64, want []byte) error {
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	present := min(info.Size()-pos, int64(len(want)))
+	if present < 0 || r.o.Intact && present < int64(len(want)) {
+		return fmt.Errorf("%w: %s has become shorter", errMismatch, f.Name())
+	}
+	r.stored = slices.Grow(r.stored[:0], int(present))[:present]
+	if n, err := f.ReadAt(r.stored, pos); n < len(r.stored) {
+		return err
+	}
+	for i, b := range r.stored {
+		if b != want[i] && b != 0 { // what a power cut has taken reads as zeros
+			return fmt.Errorf("%w: %s differs at position %d", errMismatch, f.Name(), pos+int64(i))
+		}
+	}
+	r.bytes += int64(len(want))
+	_, err = f.WriteAt(want, pos)
+	return err
+}
+
+func (r *replay) report() (synced Synced, isWhole bool) {
+	synced, isWhole = Synced{}, true
+	for folder, log := range r.logs {
+		if log.mismatch {
+			isWhole = false
+			continue
+		}
+		synced[folder] = log.end
+	}
+	return synced, isWhole
+}

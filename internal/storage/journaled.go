@@ -1,0 +1,217 @@
+package storage
+
+import (
+	"errors"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+
+	"weir/internal/protocol/uuid"
+	"weir/internal/storage/journal"
+	"weir/internal/storage/segment"
+)
+
+// maxJournaledTail is the most that a log copies to the journal at once. Beyond it, writing the bytes twice costs more
+// than a sync of the log's own file.
+const maxJournaledTail = 256 << 10
+
+// journalState is a log's side of its directory's journal.
+type journalState struct {
+	*journal.Journal // may be nil
+
+	// entered is set by a round before it checks barred, and a truncation sets barred before it checks entered. So
+	// either the round leaves the log alone, or the truncation voids what the round writes.
+	entered, barred atomic.Bool
+	// written is view.written at the last sync of either kind.
+	written atomic.Int64
+}
+
+// SyncRecords makes all records survive a power cut, usually with one fsync that other logs share. It does not raise
+// the recovery point, above which Weir and Apache Kafka rebuild the indexes and the producer state.
+func (l *Log) SyncRecords() error { return l.syncUpTo(l.LogEnd()) }
+
+func (l *Log) syncUpTo(end int64) error {
+	if j := l.ChooseJournal(); j != nil && l.flusher.durableEnd() < end {
+		j.Sync([]journal.Log{(*journaledLog)(l)})
+	}
+	return l.SyncApart(end)
+}
+
+// ChooseJournal returns the journal that can sync the log's records together with those of other logs, or nil if the
+// log should use SyncApart. It does not touch the disk.
+func (l *Log) ChooseJournal() *journal.Journal {
+	if l.view.Load().written-l.journal.written.Load() > maxJournaledTail {
+		return nil
+	}
+	return l.journal.Journal
+}
+
+// SyncTogether syncs the records of logs for which ChooseJournal has returned j. It leaves out those that the journal
+// declines, and all after an error. SyncApart then syncs them, or returns that error.
+func SyncTogether(j *journal.Journal, logs []*Log) {
+	waiting := make([]journal.Log, 0, len(logs))
+	for _, l := range logs {
+		if l.journal.Journal == j && l.flusher.durableEnd() < l.LogEnd() {
+			waiting = append(waiting, (*journaledLog)(l))
+		}
+	}
+	if len(waiting) > 0 {
+		j.Sync(waiting)
+	}
+}
+
+// SyncApart syncs the log's own files, unless its records are already durable up to an offset.
+func (l *Log) SyncApart(end int64) error {
+	if l.flusher.durableEnd() >= end {
+		return nil
+	}
+	sync := func() error {
+		l.journal.written.Store(l.view.Load().written)
+		return l.flusher.flush(end, allRecords)
+	}
+	if l.journal.Journal == nil {
+		return sync()
+	}
+	if err := l.journal.Err(); err != nil {
+		return l.journalError(err)
+	}
+	return l.journal.SyncApart(sync)
+}
+
+func (l *Log) journalError(err error) error {
+	if errors.Is(err, journal.ErrStopped) { // the directory has failed or is closed, and its logs are about to follow
+		return ErrClosed
+	}
+	return diskError(l.Dir(), "flush", err)
+}
+
+func (l *Log) noteSynced() {
+	if l.journal.Journal != nil {
+		l.journal.NoteSynced((*journaledLog)(l))
+	}
+}
+
+// leaveJournalHeld precedes a change to the segments that begin below an offset, which a replay must not undo. It
+// syncs their records, and then voids their copies.
+func (l *Log) leaveJournalHeld(below int64) error {
+	v := l.view.Load()
+	if !l.journal.entered.Load() || v.gone != nil {
+		return nil
+	}
+	if l.flusher.reached(allRecords) < v.nextOffset(v.floor(below-1)) {
+		if err := l.flusher.flushHeld(v.logEnd, allRecords); err != nil {
+			return err
+		}
+	}
+	return l.journalError(l.journal.Void((*journaledLog)(l), below))
+}
+
+// RetireFromJournal follows the renaming or removal of the log's folder. Before another log takes its name, the caller
+// awaits that; see journal.Journal.AwaitVoids.
+func (l *Log) RetireFromJournal() {
+	if l.journal.Journal != nil {
+		l.journal.Retire((*journaledLog)(l))
+	}
+}
+
+// journaledLog is a Log as its journal sees it.
+type journaledLog Log
+
+// Describe implements journal.Log.
+func (j *journaledLog) Describe() (folder string, topicID uuid.UUID, isNew bool) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.name, j.identity.topicID, j.identity.topicIDUnsaved || j.identity.unsyncedDir
+}
+
+// enter returns the view from which a round may copy, or nil. A replay finds a log by its name and its topic id, so
+// the copy of a move and a log without an id stay out.
+func (j *journaledLog) enter() *view {
+	isFirst := !j.journal.entered.Load()
+	if isFirst && (*Log)(j).TopicID().IsZero() {
+		return nil
+	}
+	j.journal.entered.Store(true)
+	if j.journal.barred.Load() || filepath.Base(j.dir.Path()) != j.name {
+		return nil
+	}
+	if v := j.view.Load(); v.gone == nil {
+		return v
+	}
+	return nil
+}
+
+// FindSynced implements journal.Log.
+func (j *journaledLog) FindSynced() (base, end int64, ok bool) {
+	v := j.enter()
+	if v == nil {
+		return 0, 0, false
+	}
+	return v.active().BaseOffset(), j.flusher.reached(allRecords), true
+}
+
+// ReadTail implements journal.Log. It declines after any error, which the log's own sync then meets or not.
+func (j *journaledLog) ReadTail(t *journal.Tail) bool {
+	v := j.enter()
+	from := j.flusher.durableEnd()
+	if v == nil || from >= v.logEnd || from < v.segments[0].BaseOffset() {
+		return false
+	}
+	for i := v.floor(from); i < len(v.segments); i++ {
+		if !appendRun(t, v.segments[i], from, v.end(i)) {
+			return false
+		}
+	}
+	t.End = v.logEnd
+	j.journal.written.Store(v.written)
+	// A page that the disk has refused may have left the page cache, and must then never count as durable.
+	return len(t.Runs) > 0 && segment.MeasureIntact(t.Bytes) == len(t.Bytes)
+}
+
+// appendRun adds the batches of a segment from an offset on, up to a position. It reports whether that has worked.
+func appendRun(t *journal.Tail, s *segment.Segment, from, end int64) bool {
+	if end == 0 {
+		return true
+	}
+	read, found, err := s.Read(from, end, end, false)
+	if err != nil || !found {
+		return err == nil
+	}
+	region := read.Region
+	defer region.Release()
+	if int64(len(t.Bytes))+region.N > 2*maxJournaledTail { // more may have arrived since ChooseJournal
+		return false
+	}
+	t.Runs = append(t.Runs, journal.Run{Base: s.BaseOffset(), Pos: region.Off, Len: region.N})
+	t.Bytes, err = region.AppendTo(slices.Grow(t.Bytes, int(region.N)))
+	return err == nil
+}
+
+// MarkDurable implements journal.Log.
+func (j *journaledLog) MarkDurable(end int64) {
+	j.flusher.journaledEnd.Store(end)
+	j.changed()
+}
+
+// Flush implements journal.Log. The replica hears of an error through the log's WriteBehind.
+func (j *journaledLog) Flush(end int64, all bool) error {
+	l, scope := (*Log)(j), allRecords
+	if all {
+		scope = wholeLog
+	}
+	defer l.local.closeAgain([]*segment.Segment{l.view.Load().active()})()
+	err := l.flusher.flush(end, scope)
+	if !all { // so that a later checkpoint does the rest
+		l.noteSynced()
+	}
+	if w := l.behind.Load(); w != nil && !errors.Is(err, ErrClosed) {
+		w.report(l, err)
+	}
+	switch {
+	case err == nil, Transient(err) && l.flusher.reached(allRecords) >= end:
+		return nil
+	case Transient(err), DiskFailed(err):
+		return err
+	}
+	return journal.ErrGivenUp
+}
