@@ -13,6 +13,7 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/metalog"
+	"weir/internal/storage/journal"
 )
 
 // backupPath names the backup taken before a snapshot. It is a file because Apache Kafka refuses unknown folders in a log directory.
@@ -45,7 +46,8 @@ func writeAtomically(fsys vfs.FS, path string, mode fs.FileMode, write func(io.W
 	return fsys.SyncDir(filepath.Dir(path))
 }
 
-// listMetadata returns the files that a backup of dir holds, relative to dir.
+// listMetadata returns the files that a backup of dir holds, relative to dir. The journals' tokens describe the other
+// logs, which an undo leaves as they are.
 func listMetadata(fsys vfs.FS, dir string) ([]string, error) {
 	entries, err := fsys.ReadDir(filepath.Join(dir, metalog.PartitionDir))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // with --from, this node may never have run
@@ -53,7 +55,7 @@ func listMetadata(fsys vfs.FS, dir string) ([]string, error) {
 	}
 	var names []string
 	for _, e := range entries {
-		if !e.IsDir() && !strings.HasSuffix(e.Name(), ".part") {
+		if !e.IsDir() && !strings.HasSuffix(e.Name(), ".part") && !journal.IsToken(e.Name()) {
 			names = append(names, filepath.Join(metalog.PartitionDir, e.Name()))
 		}
 	}

@@ -404,6 +404,24 @@ func TestUndoAfterAStartWithoutLeading(t *testing.T) {
 	}
 }
 
+func TestUndoLeavesTheTokensOfJournals(t *testing.T) {
+	removed, added := partition+"/04611686018427387904.snapshot.deleted", partition+"/04611686018427387905.snapshot.deleted"
+	disk := survivor(t, false)
+	o := options(disk)
+	must(t, vfs.WriteFileAtomic(disk, removed, nil))
+	recoverOnce(t, &o)
+	must(t, disk.Remove(removed)) // by another program, so that journal is outdated
+	must(t, vfs.WriteFileAtomic(disk, added, nil))
+	must(t, undo(t, disk))
+	for path, want := range map[string]bool{removed: false, added: true} {
+		there, err := vfs.Exists(disk, path)
+		must(t, err)
+		if there != want {
+			t.Errorf("%s exists: %t", path, there)
+		}
+	}
+}
+
 func TestUndoRefusesATruncatedBackup(t *testing.T) {
 	disk := survivor(t, false)
 	o := options(disk)
