@@ -60,7 +60,7 @@ func (r *Registry) registerRequests(requests iter.Seq[Request]) {
 // RegisterFlushes exports the times that read returns at each scrape.
 func (r *Registry) RegisterFlushes(read func() Distribution) {
 	recent := newWindow(r.now(), Distribution{})
-	r.show([]desc{{flushTime, "Time of an fsync of a partition's segment, in ms; recent quantiles.", noLabels}}, func(e emitter) {
+	r.show([]desc{{flushTime, "Time of an fsync of a segment or a journal, in ms; recent quantiles.", noLabels}}, func(e emitter) {
 		first, last, _ := recent.advance(r.now(), read)
 		e.summary(flushTime, first, last)
 	})

@@ -73,6 +73,7 @@ func (d *disk) duties(now time.Time) [][]duty {
 	cleanup := []duty{
 		{do: d.cleanUp},
 		{do: d.recordSizes},
+		d.newSyncWaitDuty(now),
 		{every: in.Retention, next: now.Add(in.InitialDelay), do: byDeletionTime(d.retain)},
 		{every: in.Retention, next: now.Add(in.InitialDelay), do: byDeletionTime(d.expireCopies)},
 		{every: in.Producers, next: now.Add(in.Producers), do: byDeletionTime(d.expireProducers)},

@@ -54,6 +54,7 @@ const (
 	SegmentMissing    Kind = "segment_missing"
 	RepairLacksSpace  Kind = "repair_lacks_space"
 	TopicFillsDisk    Kind = "topic_fills_disk"
+	SyncsSlow         Kind = "syncs_slow"
 
 	CompactionFailed Kind = "compaction_failed"
 	CleanupSuspended Kind = "cleanup_suspended"
@@ -202,6 +203,7 @@ var specs = map[Kind]spec{
 	SegmentMissing:    {scope: Topic, message: "a segment file was removed or replaced", level: slog.LevelError},
 	RepairLacksSpace:  {scope: Topic, message: "a repair waits for disk space", level: slog.LevelWarn},
 	TopicFillsDisk:    warning(Topic, "a nearly full disk refuses a topic that is filling it"),
+	SyncsSlow:         {scope: Broker, message: "writes wait long for a disk", interval: time.Hour},
 
 	CompactionFailed: {scope: Topic, message: "a log cannot be compacted; skipping it until it is repaired", level: slog.LevelError, everyLine: true},
 	CleanupSuspended: {scope: Topic, message: "retention and compaction are suspended until the ignored setting is corrected", level: slog.LevelError},

@@ -13,6 +13,7 @@ import (
 	"weir/internal/network"
 	"weir/internal/network/peer"
 	"weir/internal/replication/watchdog"
+	"weir/internal/storage/journal"
 )
 
 // Counters are what a node measures only when it has a metrics listener.
@@ -63,7 +64,8 @@ func (c *Counters) TimeFlushes(fsys *watchdog.FS) {
 	fsys.TimeSyncs(&watchdog.SyncTimer{
 		// The metadata log is flushed at every commit, and would hide the partitions' flushes.
 		Applies: func(name string) bool {
-			return strings.HasSuffix(name, ".log") && filepath.Base(filepath.Dir(name)) != metalog.PartitionDir
+			isSegment := strings.HasSuffix(name, ".log") && filepath.Base(filepath.Dir(name)) != metalog.PartitionDir
+			return isSegment || strings.HasPrefix(filepath.Base(name), journal.FilePrefix)
 		},
 		Observe: c.flushes.Observe,
 	})

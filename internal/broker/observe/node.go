@@ -92,6 +92,7 @@ func (node *Node) Serve(address string, r *metrics.Registry, s *config.Static) (
 	if node.Broker {
 		r.RegisterCapacity(node.Replicas.ForecastDisks)
 		r.RegisterRefusedTopics(node.Replicas.VisitRefusals)
+		r.RegisterSyncWaits(node.Replicas.VisitSyncWaits)
 		node.cleanerMetrics(r)
 		node.damageMetrics(r)
 		r.RegisterSlowness(node.ID, node.Watchdog.Slowness, node.isDrained)

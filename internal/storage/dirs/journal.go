@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"time"
 
 	"weir/internal/base/vfs"
 	"weir/internal/storage/checkpoint"
@@ -34,6 +35,14 @@ func (d *Dir) CheckpointJournal(ctx context.Context) {
 	if err != nil && ctx.Err() == nil {
 		d.failUnlessStopped(err)
 	}
+}
+
+// SyncWaits returns how often acknowledgements have waited for the directory's disk, and for how long in all.
+func (d *Dir) SyncWaits() (count int64, total time.Duration) {
+	if j := d.journal.Load(); j != nil {
+		return j.Waits()
+	}
+	return 0, 0
 }
 
 func (d *Dir) failUnlessStopped(err error) {

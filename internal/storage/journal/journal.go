@@ -94,6 +94,8 @@ type Journal struct {
 	filled   chan struct{} // wakes the checkpoints
 	pressed  atomic.Bool   // the active file has filled up during a checkpoint
 
+	waits, waited atomic.Int64 // see Waits
+
 	w writer // only for the goroutine that runs a round
 
 	mu                sync.Mutex
@@ -121,6 +123,7 @@ type void struct {
 
 // Sync makes the records of logs durable, as far as the journal takes them. It calls MarkDurable for those.
 func (j *Journal) Sync(logs []Log) {
+	defer j.countWait(j.o.Clock.Now())
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.next.tails = append(j.next.tails, logs...)
@@ -129,6 +132,7 @@ func (j *Journal) Sync(logs []Log) {
 
 // SyncApart runs a sync of a log's own files, once the disk is not crowded with those.
 func (j *Journal) SyncApart(sync func() error) error {
+	defer j.countWait(j.o.Clock.Now())
 	j.ownSyncs <- struct{}{}
 	defer func() { <-j.ownSyncs }()
 	return sync()

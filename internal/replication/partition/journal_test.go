@@ -1,0 +1,138 @@
+package partition
+
+import (
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weir/internal/base/clock"
+	"weir/internal/base/rng"
+	"weir/internal/base/vfs/errfs"
+	"weir/internal/base/vfs/memfs"
+	"weir/internal/protocol/batch"
+	"weir/internal/protocol/uuid"
+	"weir/internal/storage"
+	"weir/internal/storage/journal"
+	"weir/internal/storage/storagetest"
+)
+
+// journaledDisk lets the journal's syncs pass, and holds those of segments until the test ends.
+type journaledDisk struct {
+	*testing.T
+	fs      *errfs.FS
+	clock   *clock.Manual
+	journal *journal.Journal
+	syncer  Syncer
+	logs    int32
+
+	rounds, ownSyncs atomic.Int32
+}
+
+func onJournaledDisk(t *testing.T, test func(*journaledDisk)) {
+	synctest.Test(t, func(t *testing.T) {
+		d := &journaledDisk{T: t, fs: errfs.Wrap(memfs.New()), clock: clock.NewManual(start)}
+		var err error
+		d.journal, _, err = journal.Open(journal.Options{
+			FS: d.fs, Dir: "/data", MetadataLog: "/data/metadata", Clock: d.clock, Rand: rng.New(1),
+			Logger:     slog.New(slog.DiscardHandler),
+			Incomplete: func() error { return nil }, StoreRecoveryPoints: func() error { return nil },
+		})
+		if err == nil {
+			err = d.journal.Create()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		release := make(chan struct{})
+		d.fs.Set(errfs.Rule{Op: errfs.Sync, Path: journal.FilePrefix + "*", Before: func() { d.rounds.Add(1) }},
+			errfs.Rule{Op: errfs.Sync, Path: "*.log", Before: func() {
+				d.ownSyncs.Add(1)
+				<-release
+			}})
+		defer synctest.Wait()
+		defer close(release)
+		test(d)
+	})
+}
+
+func (d *journaledDisk) newLeader() *Replica {
+	d.logs++
+	e, cfg := &env{clock: d.clock}, storagetest.Config()
+	cfg.FlushMessages, cfg.SegmentBytes = 1, 1<<30
+	log := storagetest.Open(d, storage.Options{
+		FS: d.fs, Dir: fmt.Sprint("/data/t-", d.logs), Topic: "t", Partition: d.logs, TopicID: uuid.UUID{1, 1},
+		Config: cfg, Clock: d.clock, Journal: d.journal,
+	})
+	e.Replica = New(Options{Topic: "t", Self: 1, Log: log, Clock: d.clock, Buffers: new(batch.Pool), Syncer: &d.syncer})
+	e.lead(1, 1)
+	return e.Replica
+}
+
+// write appends a record, and requests its sync unless it is quiet.
+func (d *journaledDisk) write(r *Replica, size int, quiet bool) {
+	d.Helper()
+	b := batch.NewBuilder(batch.NewOptions())
+	b.Append(start.UnixMilli(), nil, []byte(strings.Repeat("x", size)), nil)
+	_, err := r.AppendAsLeader(AppendRequest{Records: b.Build(), Version: 9, Acks: AcksAll, Quiet: quiet})
+	if err != nil {
+		d.Fatal(err)
+	}
+	synctest.Wait()
+}
+
+func TestOneSyncCommitsTheFirstRecordsOfManyLogs(t *testing.T) {
+	onJournaledDisk(t, func(d *journaledDisk) {
+		var all []*Replica
+		for range 300 {
+			all = append(all, d.newLeader())
+			d.write(all[len(all)-1], 5000, true)
+		}
+		SyncAll(d.clock, all)
+		for _, r := range all {
+			if r.Log().HighWatermark() != 1 {
+				t.Fatalf("%s is not committed", r.Log().Name())
+			}
+		}
+		if count, _ := d.journal.Waits(); d.rounds.Load() != 1 || d.ownSyncs.Load() != 0 || count != 1 {
+			t.Errorf("%d syncs of the journal, %d of logs, %d waits", d.rounds.Load(), d.ownSyncs.Load(), count)
+		}
+	})
+}
+
+func TestCrowdOfBulkLoadsDelaysNoSmallWrite(t *testing.T) {
+	onJournaledDisk(t, func(d *journaledDisk) {
+		for range 40 {
+			bulk := d.newLeader()
+			d.write(bulk, 300<<10, false)
+			if bulk.Log().HighWatermark() != 0 {
+				t.Fatal("a bulk load is committed before its own sync")
+			}
+		}
+		if d.rounds.Load() != 0 || d.ownSyncs.Load() != 8 {
+			t.Errorf("%d syncs of the journal, and %d of logs at once", d.rounds.Load(), d.ownSyncs.Load())
+		}
+		small := d.newLeader()
+		d.write(small, 100, false)
+		if small.Log().HighWatermark() != 1 {
+			t.Error("the small write waits")
+		}
+	})
+}
+
+func TestCheckpointDelaysNoWriteOfItsOwnLog(t *testing.T) {
+	onJournaledDisk(t, func(d *journaledDisk) {
+		r := d.newLeader()
+		d.write(r, 100, false)
+		d.clock.Advance(time.Minute)
+		go d.journal.Checkpoint(t.Context())
+		synctest.Wait()
+		d.write(r, 100, false)
+		if d.ownSyncs.Load() != 1 || r.Log().HighWatermark() != 2 {
+			t.Errorf("during %d syncs of the log, it is committed up to %d", d.ownSyncs.Load(), r.Log().HighWatermark())
+		}
+	})
+}
