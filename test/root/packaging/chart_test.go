@@ -265,6 +265,8 @@ const loadBalancers = secured + "external.type=LoadBalancer,external.host=k{n}"
 
 // valueSamples has the values for which the sample of their type is invalid, or has no effect without other values.
 var valueSamples = map[string]struct{ json, needs, objects string }{
+	"access.acls":                {json: `[{"principal":"User:sample","topic":"t","allow":["read"]}]`, needs: secured},
+	"access.users":               {json: `{"sample":{"secretName":"s"}}`, needs: secured},
 	"auth.adminName":             {needs: secured},
 	"auth.adminSecretName":       {needs: "tls.secretName=t"},
 	"auth.nodeSubject":           {json: `"CN=sample"`, needs: secured},
@@ -279,6 +281,8 @@ var valueSamples = map[string]struct{ json, needs, objects string }{
 	"backup.keep":                {json: `"7d"`, needs: backups},
 	"backup.extraArgs":           {json: `["--sample"]`, needs: backups},
 	"backup.to":                  {json: `"s3://sample/a/"`},
+	"console.connectSecretName":  {needs: signOn + ",console.connectUrl=http://c"},
+	"console.connectUrl":         {json: `"http://sample"`, needs: signOn},
 	"console.oidcAudience":       {needs: signOn},
 	"console.oidcCaSecretName":   {needs: signOn},
 	"console.oidcSecretName":     {needs: signOn},
