@@ -243,6 +243,9 @@ func (b *workBatch) setAside(p *placement, s state) error {
 		b.m.fail(s.replica, s.cause, fitness.Refilling)
 	}
 	if log != nil && s.reasons.Has(fitness.Unreadable) {
+		if err := log.Flush(-1); err != nil { // the journal will not keep the last records of a stray log
+			b.o.Logger.Warn("cannot flush a damaged log before it is set aside", "partition", name.String(), "err", err)
+		}
 		log.Abandon()
 	}
 	b.o.Logger.Error("setting aside a damaged log; fetching it again",

@@ -12,9 +12,10 @@ import (
 
 // identity owns a log's topic id, and knows whether that and the directory's name are durable. Its fields are guarded by mu.
 //
-// A new log is created without waiting for the disk. That loses nothing: a missing log is created again, one without an id is
-// given its own, and the first flush syncs both before any record. SyncNewLogs does so for logs that are not flushed. Until then
-// the id is in partition.metadata.tmp, where the successor of a killed process finds it.
+// A new log is created without waiting for the disk. That loses nothing: a missing log is created again, one without an
+// id is given its own, the journal stores both with the records, and the first flush syncs both before any record.
+// SyncNewLogs does so for the other logs. Until then the id is in partition.metadata.tmp, where the successor of a
+// killed process finds it.
 type identity struct {
 	*shared
 	topicID                     uuid.UUID

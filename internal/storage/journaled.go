@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/journal"
@@ -18,6 +19,8 @@ const maxJournaledTail = 256 << 10
 // journalState is a log's side of its directory's journal.
 type journalState struct {
 	*journal.Journal // may be nil
+
+	seenAt time.Time // see isPresent; only rounds use it
 
 	// entered is set by a round before it checks barred, and a truncation sets barred before it checks entered. So
 	// either the round leaves the log alone, or the truncation voids what the round writes.
@@ -127,8 +130,9 @@ func (j *journaledLog) Describe() (folder string, topicID uuid.UUID, isNew bool)
 // enter returns the view from which a round may copy, or nil. A replay finds a log by its name and its topic id, so
 // the copy of a move and a log without an id stay out.
 func (j *journaledLog) enter() *view {
+	// TopicID takes the log's lock, which a truncation may hold for long.
 	isFirst := !j.journal.entered.Load()
-	if isFirst && (*Log)(j).TopicID().IsZero() {
+	if isFirst && (j.journal.barred.Load() || (*Log)(j).TopicID().IsZero()) {
 		return nil
 	}
 	j.journal.entered.Store(true)
@@ -162,10 +166,27 @@ func (j *journaledLog) ReadTail(t *journal.Tail) bool {
 			return false
 		}
 	}
+	if !j.isPresent(v) {
+		return false
+	}
 	t.End = v.logEnd
 	j.journal.written.Store(v.written)
 	// A page that the disk has refused may have left the page cache, and must then never count as durable.
 	return len(t.Runs) > 0 && segment.MeasureIntact(t.Bytes) == len(t.Bytes)
+}
+
+// isPresent reports false if another program has removed the active segment, where a replay could not put records. It
+// looks once a second, because that costs as much as the copy.
+func (j *journaledLog) isPresent(v *view) bool {
+	now := j.clock.Now()
+	if now.Sub(j.journal.seenAt) < time.Second {
+		return true
+	}
+	if v.active().CheckPresent() != nil {
+		return false
+	}
+	j.journal.seenAt = now
+	return true
 }
 
 // appendRun adds the batches of a segment from an offset on, up to a position. It reports whether that has worked.
@@ -195,23 +216,24 @@ func (j *journaledLog) MarkDurable(end int64) {
 
 // Flush implements journal.Log. The replica hears of an error through the log's WriteBehind.
 func (j *journaledLog) Flush(end int64, all bool) error {
-	l, scope := (*Log)(j), allRecords
-	if all {
-		scope = wholeLog
-	}
+	l := (*Log)(j)
 	defer l.local.closeAgain([]*segment.Segment{l.view.Load().active()})()
-	err := l.flusher.flush(end, scope)
-	if !all { // so that a later checkpoint does the rest
+	err := l.flusher.flush(end, allRecords)
+	hasRecords := err == nil
+	if hasRecords && all {
+		err = l.flusher.flush(end, wholeLog)
+	}
+	if l.RecoveryPoint() < end { // so that a later checkpoint does the rest
 		l.noteSynced()
 	}
 	if w := l.behind.Load(); w != nil && !errors.Is(err, ErrClosed) {
 		w.report(l, err)
 	}
 	switch {
-	case err == nil, Transient(err) && l.flusher.reached(allRecords) >= end:
-		return nil
-	case Transient(err), DiskFailed(err):
+	case DiskFailed(err), Transient(err) && !hasRecords:
 		return err
+	case hasRecords:
+		return nil
 	}
 	return journal.ErrGivenUp
 }

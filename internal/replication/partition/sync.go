@@ -16,8 +16,8 @@ import (
 //
 // Logs with little to sync share a round of their directory's journal. The others sync their own files beside it.
 
-// maxSyncs limits the goroutines that sync single logs, for a log directory or a fetcher.
-const maxSyncs = 16
+// maxSyncs limits the goroutines that sync single logs, for a log directory or a fetcher. More would only wait.
+const maxSyncs = journal.MaxOwnSyncs
 
 // Syncer syncs the logs of leaders in the background. The zero value is ready, and an idle one has no goroutine.
 type Syncer struct {

@@ -283,7 +283,7 @@ func (l *loading) openLog(o storage.Options) (*storage.Log, error) {
 			return nil, fmt.Errorf("cannot follow the symbolic link: %w", err)
 		}
 		o.Evidence.Intact = false // the session hint covers only the log directory's own volume
-		o.Journal = nil           // and so may the sync after a replay
+		o.Journal = nil           // a replay may sync only that volume
 	}
 	return storage.Open(o)
 }

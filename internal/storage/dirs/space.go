@@ -11,6 +11,7 @@ import (
 	"weir/internal/config"
 	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/journal"
 	"weir/internal/storage/segment"
 )
 
@@ -117,6 +118,8 @@ func rankTopLevel(file string) (name, content int64) {
 	switch {
 	case strings.HasPrefix(file, extentsFile):
 		return 0, 0
+	case strings.HasPrefix(file, journal.FilePrefix): // the logs can do without more of it
+		return forUpkeep, 0
 	case strings.HasSuffix(strings.TrimSuffix(file, vfs.StagedName("")), "-checkpoint"):
 		return forDeletion, forDeletion
 	}

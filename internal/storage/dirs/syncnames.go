@@ -18,7 +18,7 @@ func (d *Dir) noteCreated(log fresh) {
 }
 
 // SyncNames makes what Create and Delete have done since the last call survive a power cut, many logs at once.
-// It waits for the disk, which neither of them does. What a full disk did not allow is left to the next call.
+// It waits for the disk, which those usually do not. What a full disk did not allow is left to the next call.
 func (d *Dir) SyncNames() {
 	created, changed := d.takeUnsynced()
 	if !changed {

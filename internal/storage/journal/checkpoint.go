@@ -75,7 +75,7 @@ func (j *Journal) flushMembers(ctx context.Context, c *plan) error {
 		}
 		n := 1
 		if j.pressed.Load() {
-			n = min(len(rest), maxOwnSyncs)
+			n = min(len(rest), MaxOwnSyncs)
 		}
 		errs := make([]error, n)
 		clock.All(j.o.Clock, n, n, func(i int) { errs[i] = j.flushMember(rest[i], c.isOld) })
@@ -95,7 +95,7 @@ func (j *Journal) flushMember(m member, all bool) error {
 	// The next start may open it again, and must then find what it has acknowledged.
 	name, _, _ := m.log.Describe()
 	folder := filepath.Join(j.o.Dir, name)
-	files := written{folders: []string{folder, j.o.Dir}}
+	files := syncList{folders: []string{folder, j.o.Dir}}
 	for _, d := range m.declared {
 		files.files = append(files.files, segment.Path(folder, d.base, segment.ExtLog, ""))
 	}

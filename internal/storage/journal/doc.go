@@ -12,7 +12,7 @@
 //   - A copy begins where the log is already durable, so what is durable is always a prefix of the log.
 //   - The copies of a segment are voided before it is cut or replaced, and before its log's name is used again.
 //   - The journal counts only while its token exists, which every other program removes; see token.go.
-//   - A replay fills in missing bytes, and never changes one that is there.
+//   - A replay fills in missing and damaged bytes, and never changes an intact batch.
 //
 // # Files
 //

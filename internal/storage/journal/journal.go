@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"weir/internal/base/clock"
@@ -23,9 +22,9 @@ const (
 	defaultCheckpointBytes = 32 << 20
 	// defaultCheckpointAge bounds how long the journal keeps a record that has left its log.
 	defaultCheckpointAge = time.Minute
-	// maxOwnSyncs is how many logs sync their own files at a time. More would not be faster, and everything else that
+	// MaxOwnSyncs is how many logs sync their own files at a time. More would not be faster, and everything else that
 	// needs the disk would wait behind them.
-	maxOwnSyncs = 8
+	MaxOwnSyncs = 8
 )
 
 // FilePrefix begins the names of the journal's files.
@@ -33,8 +32,6 @@ const FilePrefix = ".weir-journal-"
 
 // ErrStopped is the error of a journal after Stop.
 var ErrStopped = errors.New("the journal is closed")
-
-var errPostponed = fmt.Errorf("the journal has yet to void some entries: %w", syscall.ENOSPC)
 
 // Options opens a Journal.
 type Options struct {
@@ -102,8 +99,9 @@ type Journal struct {
 	ended             sync.Cond // of a round
 	started, finished uint64
 	next              requests
-	voiding           int   // voids that are requested, and not durable
-	shortage          error // what has last kept them from being written
+	voiding           int    // voids that are requested, and not durable
+	voided            uint64 // the last round that has written all of its voids
+	shortage          error  // what has last kept a round from doing so
 	failed            error
 }
 
@@ -169,8 +167,12 @@ func (j *Journal) AwaitVoids() error {
 	if j.voiding == 0 {
 		return nil
 	}
+	before := j.started
 	j.awaitRoundLocked()
-	return errors.Join(j.failed, j.shortage)
+	if j.failed == nil && j.voided <= before {
+		return j.shortage
+	}
+	return j.failed
 }
 
 // Create creates the files now, so that the next start takes their absence for a loss.
@@ -198,7 +200,7 @@ func (j *Journal) runChore(chore func() error) error {
 	case j.failed != nil:
 		return j.failed
 	case !ran:
-		return errPostponed
+		return j.shortage
 	}
 	return result
 }
@@ -222,10 +224,10 @@ func (j *Journal) runRoundLocked() {
 	err := j.w.runRound(work)
 	j.mu.Lock()
 	j.finished++
-	j.shortage = nil
 	switch {
 	case err == nil:
 		j.voiding -= len(work.voids)
+		j.voided = j.finished
 	case isShortage(err): // only the voids have been tried, and nothing may be written before them
 		j.shortage = err
 		j.next.voids = append(work.voids, j.next.voids...)

@@ -19,7 +19,7 @@ type Synced map[string]int64
 func Open(o Options) (*Journal, Synced, error) {
 	o.Pace.Bytes = cmp.Or(o.Pace.Bytes, defaultCheckpointBytes)
 	o.Pace.Age = cmp.Or(o.Pace.Age, defaultCheckpointAge)
-	j := &Journal{o: o, ownSyncs: make(chan struct{}, maxOwnSyncs), filled: make(chan struct{}, 1)}
+	j := &Journal{o: o, ownSyncs: make(chan struct{}, MaxOwnSyncs), filled: make(chan struct{}, 1)}
 	j.ended.L = &j.mu
 	j.w = writer{j: j, o: &j.o, seen: map[Log]bool{}}
 	found, err := findFiles(&j.o)
@@ -71,7 +71,8 @@ func findFiles(o *Options) ([]foundFile, error) {
 
 // replayFiles reports whether there was a journal, and the logs now have all that it held.
 func replayFiles(o *Options, found []foundFile) (synced Synced, isWhole bool, err error) {
-	if len(found) == 0 {
+	// One released file is left by a stop between the creation or the removal of the two.
+	if len(found) == 0 || len(found) == 1 && found[0].valid && found[0].generation == 0 {
 		return nil, false, nil
 	}
 	outdated, err := o.detectOtherProgram()
@@ -79,7 +80,10 @@ func replayFiles(o *Options, found []foundFile) (synced Synced, isWhole bool, er
 		return nil, false, err
 	}
 	if outdated {
-		o.Logger.Info("discarding the journal, because another program has run on this node since", "dir", o.Dir)
+		if found[len(found)-1].generation != 0 {
+			o.Logger.Warn("discarding the journal, because another program has run on this node since; "+
+				"after a power cut, that has cost the logs their last records", "dir", o.Dir)
+		}
 		return nil, false, nil
 	}
 	began := o.Clock.Now()

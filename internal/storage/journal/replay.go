@@ -20,7 +20,7 @@ var errMismatch = errors.New("the log has changed since")
 type replay struct {
 	o       *Options
 	logs    map[string]*replayedLog // by folder
-	written written
+	written syncList
 	bytes   int64
 
 	run, stored []byte // reused
@@ -36,6 +36,9 @@ func newReplay(o *Options) *replay { return &replay{o: o, logs: map[string]*repl
 func (r *replay) applyAll(copies []*segmentCopy) error {
 	for _, c := range copies {
 		if err := r.apply(c); err != nil {
+			if vfs.OutOfSpace(err) {
+				err = fmt.Errorf("%w; free 100 MB on this volume, and start again", err)
+			}
 			return fmt.Errorf("replaying the journal into %s: %w", filepath.Join(r.o.Dir, c.folder), err)
 		}
 	}
@@ -157,9 +160,9 @@ func (r *replay) fill(f vfs.File, pos int64, want []byte) error {
 	if n, err := f.ReadAt(r.stored, pos); n < len(r.stored) {
 		return err
 	}
-	for i, b := range r.stored {
-		if b != want[i] && b != 0 { // what a power cut has taken reads as zeros
-			return fmt.Errorf("%w: %s differs at position %d", errMismatch, f.Name(), pos+int64(i))
+	if !isTornCopy(r.stored, want) {
+		if err := checkNoOtherBatch(f, info.Size(), pos, want); err != nil {
+			return err
 		}
 	}
 	r.bytes += int64(len(want))

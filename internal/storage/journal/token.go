@@ -12,7 +12,7 @@ import (
 
 // Apache Kafka and earlier releases ignore the journal, so after they have run it is older than the logs. The token
 // shows that. It is an empty file in the metadata log's folder, named like the deleted snapshot of an offset that no
-// log reaches. Those programs remove it as a leftover when they open that log, before they can change any other.
+// log reaches. Those programs remove it as a leftover when they open that log, before they replicate any other.
 
 const firstTokenOffset = 1 << 62
 

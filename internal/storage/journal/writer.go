@@ -93,7 +93,7 @@ func (w *writer) create() error {
 		path := w.o.filePath(i)
 		there, err := vfs.Exists(w.o.FS, path)
 		if err == nil && !there {
-			err = vfs.WriteFileAtomic(w.o.FS, path, header{}.appendTo(nil))
+			err = vfs.WriteHint(w.o.FS, path, header{}.appendTo(nil))
 		}
 		if err == nil {
 			files[i], err = openFile(w.o.FS, path)
@@ -102,6 +102,10 @@ func (w *writer) create() error {
 			closeFiles(files[0])
 			return err
 		}
+	}
+	if err := w.o.FS.SyncDir(w.o.Dir); err != nil { // also for files whose creator has died before this
+		closeFiles(files[:]...)
+		return err
 	}
 	w.active, w.other = files[0], files[1]
 	return nil

@@ -19,10 +19,10 @@ const (
 	parallelSyncs = 32
 )
 
-// written lists the paths that are to be synced. They may repeat, or be missing.
-type written struct{ files, folders []string }
+// syncList has the paths that are to be synced. They may repeat, or be missing.
+type syncList struct{ files, folders []string }
 
-func (w *written) sync(o *Options) error {
+func (w *syncList) sync(o *Options) error {
 	files := slices.Compact(slices.Sorted(slices.Values(w.files)))
 	folders := slices.Compact(slices.Sorted(slices.Values(w.folders)))
 	if len(files) >= manyFiles {
