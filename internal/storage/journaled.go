@@ -27,6 +27,10 @@ type journalState struct {
 	entered, barred atomic.Bool
 	// written is view.written at the last sync of either kind.
 	written atomic.Int64
+	// mayBeCut keeps the log out until it has synced its own files. A killed process may have left a truncation
+	// unsynced, and a power cut would then bring back old records where a replay expects none. The journal held no
+	// copy of such a log.
+	mayBeCut atomic.Bool
 }
 
 // SyncRecords makes all records survive a power cut, usually with one fsync that other logs share. It does not raise
@@ -89,6 +93,7 @@ func (l *Log) journalError(err error) error {
 }
 
 func (l *Log) noteSynced() {
+	l.journal.mayBeCut.Store(false)
 	if l.journal.Journal != nil {
 		l.journal.NoteSynced((*journaledLog)(l))
 	}
@@ -136,7 +141,7 @@ func (j *journaledLog) enter() *view {
 		return nil
 	}
 	j.journal.entered.Store(true)
-	if j.journal.barred.Load() || filepath.Base(j.dir.Path()) != j.name {
+	if j.journal.barred.Load() || j.journal.mayBeCut.Load() || filepath.Base(j.dir.Path()) != j.name {
 		return nil
 	}
 	if v := j.view.Load(); v.gone == nil {

@@ -77,6 +77,9 @@ func (r *replay) apply(c *segmentCopy) error {
 func (r *replay) findFolder(c *segmentCopy) (there bool, err error) {
 	folder := filepath.Join(r.o.Dir, c.folder)
 	path := filepath.Join(folder, checkpoint.PartitionFile)
+	if c.isNew { // a killed process may have left the names unsynced
+		r.written.folders = append(r.written.folders, folder, r.o.Dir)
+	}
 	stored, err := checkpoint.ReadPartitionMetadata(r.o.FS, path)
 	switch {
 	case errors.As(err, new(*checkpoint.Error)), err == nil && stored.TopicID != c.topicID:
@@ -96,7 +99,6 @@ func (r *replay) findFolder(c *segmentCopy) (there bool, err error) {
 	}
 	// Opening the log puts the file in place, together with those of other new logs.
 	r.written.files = append(r.written.files, vfs.StagedName(path))
-	r.written.folders = append(r.written.folders, folder, r.o.Dir)
 	return true, checkpoint.StagePartitionMetadata(r.o.FS, path, checkpoint.PartitionMetadata{TopicID: c.topicID})
 }
 
@@ -112,7 +114,7 @@ func (r *replay) fillSegment(c *segmentCopy) (err error) {
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	r.written.files = append(r.written.files, f.Name())
-	if entries[0].pos == 0 || c.isNew { // otherwise the sync of the bytes before has covered the name
+	if entries[0].pos == 0 { // otherwise the sync of the bytes before has covered the name
 		r.written.folders = append(r.written.folders, folder)
 	}
 	for len(entries) > 0 {
