@@ -1,5 +1,7 @@
 package memfs
 
+import "slices"
+
 // nameChange puts a node (nil: nothing) under a name of a directory.
 type nameChange struct {
 	dir  *node
@@ -50,13 +52,22 @@ func set(m map[string]*node, c nameChange) {
 
 // syncNamesLocked makes the operations sure that touch a directory.
 func (f *FS) syncNamesLocked(dir *node) {
-	rest := f.journal[:0]
-	for _, op := range f.journal {
-		touches := false
+	due := make([]bool, len(f.journal))
+	var elsewhere []nameChange // the other ends of renames, which what came before must not undo
+	for i, op := range slices.Backward(f.journal) {
 		for _, c := range op {
-			touches = touches || c.dir == dir
+			precedes := func(later nameChange) bool { return later.dir == c.dir && later.name == c.name }
+			due[i] = due[i] || c.dir == dir || slices.ContainsFunc(elsewhere, precedes)
 		}
-		if !touches {
+		for _, c := range op {
+			if due[i] && c.dir != dir {
+				elsewhere = append(elsewhere, c)
+			}
+		}
+	}
+	rest := f.journal[:0]
+	for i, op := range f.journal {
+		if !due[i] {
 			rest = append(rest, op)
 			continue
 		}
