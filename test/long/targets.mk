@@ -178,9 +178,10 @@ fuzz:
 	  $(IDLE) $(GO) test -vet=off -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x "$${file%/*}" || failed=1; \
 	  test -z "$$failed"; done
 
-# 2,000 seeds of a whole cluster, and 200 of the power-cut and scenario tests.
+# 2,000 seeds of a whole cluster, 10,000 of one node's journals, and 200 of the power-cut and scenario tests.
 sim:
 	WEIR_SEEDS=2000 $(SIM) -run 'TestSeeds$$'
+	WEIR_SEEDS=10000 $(TEST) -timeout 60m -run TestJournalSimulation ./internal/storage/dirs
 	WEIR_SEEDS=200 $(TEST) -timeout 60m -run 'PowerCut|Scenario|Random|Simulation' ./internal/...
 
 # 10,000 seeds with tiered storage on a store that fails.
