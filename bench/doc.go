@@ -6,7 +6,7 @@
 //	run.go          starting a group's nodes and alternating the rounds
 //	warm.go         warming up, and keeping one round from affecting the next
 //	meter.go        what a round costs; proc.go reads it from the kernel
-//	floor.go        a server that only copies; floorsync.go makes it durable, and child.go runs it as a process
+//	floor.go        a server that only copies; floorsync.go syncs for it, and child.go runs it as a process
 //	bucket.go       an S3 store that only sends files
 //	gapwriter.go    writers that measure how long a fault stops writes
 //	report.go       results, ratios and goals

@@ -17,9 +17,9 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// The floor is a server that only copies. It reads requests of a fixed size, appends each batch to a file, passes it to the
-// followers with sendfile, and responds with one byte when they have done the same. It parses, checks and indexes nothing.
-// A durable floor also syncs the files before it responds.
+// The floor is a server that only copies and syncs. It reads requests of a fixed size, appends each to a file,
+// passes it to the followers with sendfile, and responds with one byte when all of them have synced it. It parses,
+// checks and indexes nothing. A connection's partitions share a file, since Weir does not need a sync for each either.
 
 // floorVariable makes the benchmark's binary a floor server.
 const floorVariable = "WEIR_BENCH_FLOOR"
@@ -29,11 +29,8 @@ const floorFiles = "weir-floor"
 
 // floorSetup is the first line on a connection.
 type floorSetup struct {
-	Batches    int // per request
-	BatchBytes int
-	Followers  []string
-	InFlight   int
-	Durable    bool
+	RequestBytes int
+	Followers    []string
 }
 
 // serveFloor prints its address and serves until it is killed.
@@ -56,7 +53,7 @@ func serveFloor() error {
 	}
 }
 
-// dialFloor returns when the server has its files and followers.
+// dialFloor returns when the server has its file and followers.
 func dialFloor(addr string, setup floorSetup) (net.Conn, error) {
 	nc, err := net.Dial("tcp", addr)
 	if err != nil {
@@ -78,22 +75,13 @@ func copyRequests(client net.Conn) (err error) {
 	if err := errors.Join(err, json.Unmarshal(line, &setup)); err != nil {
 		return err
 	}
-	var files []*os.File
-	for range setup.Batches {
-		f, createErr := os.CreateTemp("", floorFiles+"-")
-		if createErr != nil {
-			return createErr
-		}
-		defer func() { err = errors.Join(err, f.Close()) }()
-		if err := os.Remove(f.Name()); err != nil {
-			return err
-		}
-		if setup.Durable {
-			if err := f.Sync(); err != nil {
-				return err
-			}
-		}
-		files = append(files, f)
+	f, err := os.CreateTemp("", floorFiles+"-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	if err := errors.Join(os.Remove(f.Name()), f.Sync()); err != nil {
+		return err
 	}
 	var followers []net.Conn
 	following := setup
@@ -113,37 +101,25 @@ func copyRequests(client net.Conn) (err error) {
 	for _, nc := range followers {
 		replicas = append(replicas, nc)
 	}
-	done := io.Discard
-	if setup.Durable {
-		s := startSyncer(files, setup.InFlight)
-		defer func() { err = cmp.Or(s.stop(), err) }()
-		done, replicas = s, append(replicas, s)
-	}
-	if len(replicas) == 0 {
-		done = client
-	} else {
-		go relayResponses(client, replicas, setup.InFlight)
-	}
-	return appendRequests(client, files, followers, setup.BatchBytes, done)
+	s := startSyncer(f, inFlight)
+	defer func() { err = cmp.Or(s.stop(), err) }()
+	go relayResponses(client, append(replicas, s), inFlight)
+	return appendRequests(client, f, followers, setup.RequestBytes, s)
 }
 
 // appendRequests writes one byte to done for each request that it has appended and passed on.
-func appendRequests(client net.Conn, files []*os.File, followers []net.Conn, batchBytes int, done io.Writer) error {
-	request := make([]byte, len(files)*batchBytes)
-	for offset := int64(0); ; offset += int64(batchBytes) {
+func appendRequests(client net.Conn, f *os.File, followers []net.Conn, size int, done io.Writer) error {
+	request := make([]byte, size)
+	for offset := int64(0); ; offset += int64(size) {
 		if _, err := io.ReadFull(client, request); err != nil {
 			return err
 		}
-		for i, f := range files {
-			if _, err := f.Write(request[i*batchBytes:][:batchBytes]); err != nil {
-				return err
-			}
+		if _, err := f.Write(request); err != nil {
+			return err
 		}
 		for _, nc := range followers {
-			for _, f := range files {
-				if err := sendFile(nc, f, offset, batchBytes); err != nil {
-					return err
-				}
+			if err := sendFile(nc, f, offset, size); err != nil {
+				return err
 			}
 		}
 		if _, err := done.Write(request[:1]); err != nil {
@@ -214,8 +190,9 @@ func (p production) onFloor(b *Bench) func() {
 	connections := p.shape.clients * len(b.floor.addrs)
 	// The length of a real batch: appends that are aligned to pages cost the kernel about half as much.
 	batchBytes := len(p.sized(b).buildBatch(rand.New(rand.NewPCG(1, 1)), 0, 0))
-	setup := floorSetup{Batches: p.shape.partitions / connections, BatchBytes: batchBytes, InFlight: cmp.Or(p.floorInFlight, inFlight), Durable: p.durable}
-	request := make([]byte, setup.Batches*setup.BatchBytes)
+	batches := p.shape.partitions / connections // in a request
+	setup := floorSetup{RequestBytes: batches * batchBytes}
+	request := make([]byte, setup.RequestBytes)
 	each := max(1, int(amount(b, p.bytes, 2<<20))/connections/len(request))
 	return func() {
 		var conns []net.Conn
@@ -230,10 +207,10 @@ func (p production) onFloor(b *Bench) func() {
 			start := time.Now()
 			var senders errgroup.Group
 			for _, nc := range conns {
-				senders.Go(func() error { return sendToFloor(nc, request, each, setup.InFlight) })
+				senders.Go(func() error { return sendToFloor(nc, request, each, inFlight) })
 			}
 			b.check(senders.Wait())
-			return work{bytes: int64(each * connections * setup.Batches * p.sized(b).batchBytes), took: time.Since(start)}
+			return work{bytes: int64(each * connections * batches * p.sized(b).batchBytes), took: time.Since(start)}
 		})
 		for _, nc := range conns {
 			nc.Close()

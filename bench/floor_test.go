@@ -61,7 +61,7 @@ func TestFloorDoesNotAcknowledgeFailedSync(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, buf := startSyncer([]*os.File{f}, inFlight), make([]byte, inFlight)
+	s, buf := startSyncer(f, inFlight), make([]byte, inFlight)
 	s.Write(buf[:1])
 	if n, err := s.Read(buf); n != 1 || err != nil {
 		t.Errorf("%d requests are synced (%v), want 1", n, err)

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// syncer syncs the floor's files side by side while appends continue, and one sync covers all requests that wait.
+// syncer syncs a file of the floor while appends continue, and one sync covers all requests that wait.
 // It takes one byte for each appended request, and returns one for each synced request.
 type syncer struct {
 	appended chan int // numbers of requests
@@ -17,7 +17,7 @@ type syncer struct {
 }
 
 // startSyncer returns a syncer for at most depth unacknowledged requests.
-func startSyncer(files []*os.File, depth int) *syncer {
+func startSyncer(f *os.File, depth int) *syncer {
 	s := &syncer{appended: make(chan int, depth), synced: make(chan int, depth)}
 	s.running.Go(func() error {
 		defer close(s.synced)
@@ -25,11 +25,7 @@ func startSyncer(files []*os.File, depth int) *syncer {
 			for range len(s.appended) {
 				requests += <-s.appended
 			}
-			var syncs errgroup.Group
-			for _, f := range files {
-				syncs.Go(func() error { return unix.Fdatasync(int(f.Fd())) })
-			}
-			if err := syncs.Wait(); err != nil {
+			if err := unix.Fdatasync(int(f.Fd())); err != nil {
 				return err
 			}
 			s.synced <- requests

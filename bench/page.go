@@ -43,7 +43,7 @@ func renderDocs(root string, f resultFile) (map[string]string, error) {
 func (s side) title() string {
 	return map[side]string{
 		weirSide: "Weir", kafkaSide: "Apache Kafka", baselineSide: "the baseline",
-		unsyncedSide: "Weir without fsync", floorSide: "the minimal server",
+		unsyncedSide: "Weir without syncs", syncedKafkaSide: "synced Apache Kafka", floorSide: "the minimal server",
 	}[s]
 }
 
@@ -102,7 +102,7 @@ func (w workload) summaryRows(res *result, other side) (rows []*row) {
 func summarizeKafka(all results) string {
 	lines := [][]string{{"load", "measure", "Weir", "Apache Kafka", "ratio"}}
 	var cold strings.Builder
-	for _, w := range slices.Concat(clusterWorkloads(), tlsWorkloads(), singleWorkloads()) {
+	for _, w := range slices.Concat(clusterWorkloads(), syncWorkloads(), tlsWorkloads(), singleWorkloads()) {
 		res := all.find(w.name)
 		rows := w.summaryRows(res, kafkaSide)
 		if res == nil || !res.KafkaCPU.cold() {
@@ -125,15 +125,18 @@ func summarizeKafka(all results) string {
 	return markdown(lines, 2) + "\nThese loads are only in the full results, because compiling took too much of Apache Kafka's CPU time:\n\n" + cold.String()
 }
 
-// summarizeOthers tabulates the loads without Apache Kafka.
+// summarizeOthers tabulates the loads without Apache Kafka, and the sides that change whether a system syncs.
 func summarizeOthers(all results) string {
 	lines := [][]string{{"load", "measure", "compared with", "Weir", "the other", "ratio"}}
 	for _, w := range defaultWorkloads() {
 		res := all.find(w.name)
-		if res == nil || slices.Contains(res.others(), kafkaSide) {
+		if res == nil {
 			continue
 		}
 		for _, s := range res.others() {
+			if res.cold(s) || slices.Contains(res.others(), kafkaSide) && sideProperties[s] == nil {
+				continue
+			}
 			for _, r := range w.summaryRows(res, s) {
 				lines = append(lines, []string{w.title, r.Name, s.title(), r.medianCell(weirSide), r.medianCell(s), r.ratioCell(s)})
 			}
@@ -192,9 +195,10 @@ the rest lower. A ratio is marked as noisy if the rounds of the two overlap, so 
 ## Compared with Apache Kafka
 
 The two systems take turns, with the same ´server.properties´. The rows that name Java or librdkafka use those clients' default settings.
+Both keep their defaults for syncs, so **only Weir syncs each write to disk** before it acknowledges it.
 Except at its start, Apache Kafka is warm: its JVM spends less than 5 %% of its CPU time on compiling.
 %s
-Only the sustained writes, which come from a light test client, last long enough to wait for the disk.
+Only the sustained writes, which come from a light test client, last long enough for Apache Kafka to wait for the disk.
 The other loads fit in the page cache.
 
 Apache Kafka sends records unchecked. Weir [verifies them](../internals/damage.md#detection), unless they were appended
@@ -203,9 +207,9 @@ A first read of older records is slower than with Apache Kafka, and takes more C
 
 ## Durable writes and replication
 
-A durable write is synced on every replica before it is acknowledged (´flush.messages=1´).
-The minimal server has no protocol or checks.
-It only appends and replicates, and for durable writes also syncs.
+By default, Weir syncs a write on every replica before it acknowledges it. These rows compare that with Weir without syncs,
+and with an Apache Kafka that syncs too (´log.flush.interval.messages=1´).
+The minimal server has no protocol or checks. It only appends, replicates and syncs.
 %s
 ## Limits of these figures
 

@@ -151,3 +151,30 @@ func TestClientPausesShowErrorsAndUnfinishedWaits(t *testing.T) {
 		}
 	}
 }
+
+func TestEachKafkaIsWarmOrColdByItself(t *testing.T) {
+	res := exampleResult(0)
+	res.Name, res.SyncedKafkaCPU = "ack", usages{{100, 20}, {100, 0}}
+	res.row(rateRow).Samples[syncedKafkaSide] = []float64{5, 5}
+	res.row(rateRow).Samples[unsyncedSide] = []float64{40, 40}
+	pages := mustRender(t, resultFile{Results: results{res}})
+	for _, c := range []struct {
+		file, text string
+		want       bool
+	}{
+		{tablesFile, "× Apache Kafka (at worst 0.40, goal ≥ 2) | missed |", true},
+		{tablesFile, "× synced Apache Kafka (at worst 4.00, goal ≥ 4) | met, but Apache Kafka was not warm |", true},
+		{tablesFile, "10.0 % of synced Apache Kafka's CPU time in the measured rounds, so it was not warm", true},
+		{summaryFile, "| Rate | 25.0 MB/s | 50.0 MB/s |", true},
+		{summaryFile, "| Rate | Weir without syncs | 25.0 MB/s | 40.0 MB/s |", true},
+		{summaryFile, "| synced Apache Kafka |", false},
+	} {
+		if strings.Contains(pages[c.file], c.text) != c.want {
+			t.Errorf("%s should have %q: %v", c.file, c.text, c.want)
+		}
+	}
+	res.dropOldestRound()
+	if !strings.Contains(mustRender(t, resultFile{Results: results{res}})[summaryFile], "| synced Apache Kafka |") {
+		t.Error("a side that has become warm is not in the summary")
+	}
+}

@@ -34,11 +34,24 @@ type result struct {
 	OthersPercent float64 `json:"other_processes_cpu_percent"`
 	KafkaCPU      usages  `json:"kafka_cpu,omitempty"` // of the rounds in Rows
 	Rows          []*row  `json:"rows"`
+
+	SyncedKafkaCPU usages `json:"synced_kafka_cpu,omitempty"`
 }
+
+// compiling returns the CPU times of the sides that have compilers.
+func (r *result) compiling() map[side]*usages {
+	return map[side]*usages{kafkaSide: &r.KafkaCPU, syncedKafkaSide: &r.SyncedKafkaCPU}
+}
+
+func (r *result) cold(s side) bool { return s.isKafka() && r.compiling()[s].cold() }
 
 // dropOldestRound makes the first round of every side part of the warm-up.
 func (r *result) dropOldestRound() {
-	r.KafkaCPU = r.KafkaCPU[1:]
+	for _, rounds := range r.compiling() {
+		if len(*rounds) > 0 {
+			*rounds = (*rounds)[1:]
+		}
+	}
 	for _, row := range r.Rows {
 		for s, values := range row.Samples {
 			row.Samples[s] = values[1:]
@@ -48,7 +61,8 @@ func (r *result) dropOldestRound() {
 
 // others returns the sides that Weir was compared with.
 func (r *result) others() []side {
-	return slices.DeleteFunc([]side{kafkaSide, baselineSide, unsyncedSide, floorSide}, func(s side) bool {
+	all := []side{kafkaSide, syncedKafkaSide, baselineSide, unsyncedSide, floorSide}
+	return slices.DeleteFunc(all, func(s side) bool {
 		return !slices.ContainsFunc(r.Rows, func(w *row) bool { return len(w.Samples[s]) > 0 })
 	})
 }
@@ -189,7 +203,7 @@ func (g goal) judge(res *result, name func(side) string) (ratios, outcome string
 	if len(parts) == 0 {
 		return "", notMeasured
 	}
-	if res.KafkaCPU.cold() {
+	if slices.ContainsFunc(res.others(), func(s side) bool { return g.bounds[s] != 0 && res.cold(s) }) {
 		outcome += ", but Apache Kafka was not warm"
 	}
 	return strings.Join(parts, ", or "), outcome
@@ -233,16 +247,22 @@ func printResults(w io.Writer, selected []group, all results) error {
 	return nil
 }
 
-// compilerNote returns a line that says how warm Apache Kafka was, if that was measured.
+// compilerNote returns a line for each side of Apache Kafka, which says how warm it was.
 func (r *result) compilerNote() string {
-	if len(r.KafkaCPU) == 0 {
-		return ""
+	var note strings.Builder
+	for _, s := range r.others() {
+		rounds := r.compiling()[s]
+		if rounds == nil || len(*rounds) == 0 {
+			continue
+		}
+		fmt.Fprintf(&note, "Compiling took %.1f %% of %s's CPU time in the measured rounds",
+			rounds.compilerPercent(), s.title())
+		if rounds.cold() {
+			note.WriteString(", so it was not warm, and the ratios favour Weir")
+		}
+		note.WriteString(".\n")
 	}
-	note := fmt.Sprintf("Compiling took %.1f %% of Apache Kafka's CPU time in the measured rounds", r.KafkaCPU.compilerPercent())
-	if r.KafkaCPU.cold() {
-		note += ", so it was not warm, and the ratios favour Weir"
-	}
-	return note + ".\n"
+	return note.String()
 }
 
 // writeColumns pads each column to its widest cell; the first one is set flush left, the others flush right.

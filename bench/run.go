@@ -18,12 +18,21 @@ import (
 type side string
 
 const (
-	weirSide     side = "weir"
-	kafkaSide    side = "kafka"
-	baselineSide side = "baseline" // another Weir binary, which the options name
-	unsyncedSide side = "unsynced" // the nodes of weirSide, on a topic without flush.messages
-	floorSide    side = "floor"
+	weirSide        side = "weir"
+	kafkaSide       side = "kafka"
+	baselineSide    side = "baseline" // another Weir binary, which the options name
+	unsyncedSide    side = "unsynced" // Weir without syncs
+	syncedKafkaSide side = "synced-kafka"
+	floorSide       side = "floor"
 )
+
+func (s side) isKafka() bool { return s == kafkaSide || s == syncedKafkaSide }
+
+// sideProperties is what a side changes of its system's defaults.
+var sideProperties = map[side]map[string]string{
+	unsyncedSide:    {"log.flush.interval.messages": "9223372036854775807"},
+	syncedKafkaSide: {"log.flush.interval.messages": "1"},
+}
 
 // options select what to run.
 type options struct {
@@ -70,6 +79,7 @@ func (r *runner) run(t *testing.T, selected []group) {
 		t.Fatal(err)
 	}
 	r.binaries = map[side]string{weirSide: copyBinary(t, testnode.Binary(t))}
+	r.binaries[unsyncedSide] = r.binaries[weirSide]
 	if r.baseline != "" {
 		r.binaries[baselineSide] = copyBinary(t, r.baseline)
 	}
@@ -137,12 +147,18 @@ func (r *runner) runGroup(t *testing.T, g group, rest *[]workload) {
 			run(t)
 		})
 	}
-	cold := g.rival == kafkaSide
+	cold := slices.ContainsFunc(g.rivals, side.isKafka)
 	for i, w := range g.workloads {
 		*rest = g.workloads[i+1:]
 		if cold && !w.noWarmUp {
 			// If this fails, the workloads still run, and show which of them is at fault.
-			step("warm-up", func(*testing.T) { all[1].warmUpGroup(g.workloads[i:], g.warmLimit) })
+			step("warm-up", func(*testing.T) {
+				for _, b := range all {
+					if b.side.isKafka() {
+						b.warmUpGroup(g.workloads[i:], g.warmLimit)
+					}
+				}
+			})
 			cold = false
 		}
 		passed := step(w.name, func(t *testing.T) {
@@ -173,10 +189,6 @@ func (r *runner) measure(t *testing.T, w workload, all []*Bench, ownNodes bool) 
 	for _, b := range all {
 		add(b, b.prepare(w, ownNodes))
 	}
-	if w.durable {
-		b := &Bench{T: t, options: r.options, side: unsyncedSide, workload: w.name, System: all[0].System}
-		add(b, w.prepare(b))
-	}
 	if w.floor != nil {
 		b := &Bench{T: t, options: r.options, side: floorSide, workload: w.name}
 		add(b, w.floor(b))
@@ -191,8 +203,9 @@ func (r *runner) measure(t *testing.T, w workload, all []*Bench, ownNodes bool) 
 	for range r.roundsOf(w) {
 		runRound()
 	}
-	for deadline := time.Now().Add(workloadWarmLimit); !r.short && res.KafkaCPU.cold() && time.Now().Before(deadline); {
-		logf("%s: compiling took %.1f %%, so a new round replaces the oldest", w.name, res.KafkaCPU.compilerPercent())
+	deadline := time.Now().Add(workloadWarmLimit)
+	for !r.short && slices.ContainsFunc(res.others(), res.cold) && time.Now().Before(deadline) {
+		logf("%s: a new round replaces the oldest\n%s", w.name, res.compilerNote())
 		runRound()
 		res.dropOldestRound()
 	}
@@ -224,8 +237,8 @@ func (b *Bench) record(res *result, round func()) {
 	b.result, b.usage = res, nil
 	defer func() { b.result = nil }()
 	round()
-	if b.side == kafkaSide {
-		res.KafkaCPU = append(res.KafkaCPU, b.usage...)
+	if rounds := res.compiling()[b.side]; rounds != nil {
+		*rounds = append(*rounds, b.usage...)
 	}
 	if c, ok := b.System.(trio); ok {
 		for _, n := range c.Nodes {
@@ -263,7 +276,7 @@ func (b *Bench) progress(format string, args ...any) {
 }
 
 func (b *Bench) kind() testnode.System {
-	if b.side == kafkaSide {
+	if b.side.isKafka() {
 		return testnode.Apache
 	}
 	return testnode.Ours
@@ -283,6 +296,7 @@ func (b *Bench) properties(extra map[string]string) map[string]string {
 	all := Properties()
 	maps.Copy(all, extra)
 	maps.Copy(all, b.props)
+	maps.Copy(all, sideProperties[b.side])
 	return all
 }
 

@@ -104,17 +104,14 @@ func (b *Bench) kcat(tp topic, bytes int64, args ...string) (out []byte) {
 	return out
 }
 
-// withKcat has kcat write the production's bytes. Its batches have the default size unless the load has one.
+// withKcat has kcat write the production's bytes.
 func (p production) withKcat(b *Bench) func() {
 	lines := amount(b, p.bytes>>10, 2000)
 	path := b.payloadFile(lines)
 	return func() {
-		tp := b.topic(p.shape.partitions, p.shape.replicas, p.topicConfigs(b)...)
+		tp := b.topic(p.shape.partitions, p.shape.replicas)
 		written := b.fill(tp, defaultLoad, 1) // returns when the followers fetch the new topic
 		records, args := lines, []string{"-P"}
-		if p.load.batchBytes > 0 {
-			args = append(args, "-X", fmt.Sprint("batch.size=", p.load.batchBytes))
-		}
 		if b.smallRequests {
 			records /= 20
 			args = append(args, "-c", fmt.Sprint(records), "-X", "batch.num.messages=2", "-X", "sticky.partitioning.linger.ms=0")

@@ -22,12 +22,9 @@ var (
 
 // production is a round of producers that send as fast as they are acknowledged.
 type production struct {
-	shape   shape
-	load    load
-	bytes   int64 // all replicas of it stay below the kernel's threshold for writing back
-	durable bool
-	// floorInFlight replaces inFlight on the floor, to match a client that sends more.
-	floorInFlight int
+	shape shape
+	load  load
+	bytes int64 // all replicas of it stay below the kernel's threshold for writing back
 }
 
 // sized returns the load, in the short form with batches that are quick to build.
@@ -37,7 +34,7 @@ func (p production) sized(b *Bench) load {
 }
 
 func (p production) round(b *Bench) {
-	tp := b.topic(p.shape.partitions, p.shape.replicas, p.topicConfigs(b)...)
+	tp := b.topic(p.shape.partitions, p.shape.replicas)
 	ps := newProducers(b.T, tp, p.sized(b), p.shape.clients)
 	defer ps.close()
 	first := ps.run(b.T, 1) // returns when the followers fetch the new topic, which can take half a second
@@ -48,13 +45,6 @@ func (p production) round(b *Bench) {
 	})
 	b.ends(tp, first.records+w.records)
 	b.drop(tp)
-}
-
-func (p production) topicConfigs(b *Bench) []string {
-	if p.durable && b.side != unsyncedSide {
-		return []string{"flush.messages=1"}
-	}
-	return nil
 }
 
 // topic creates a topic with a new name. Each of configs is KEY=VALUE.

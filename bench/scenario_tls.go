@@ -15,14 +15,16 @@ import (
 	"weir/test/harness/testnode"
 )
 
+var replicatedCoordinators = map[string]string{
+	"offsets.topic.replication.factor":         "3",
+	"transaction.state.log.replication.factor": "3",
+	"transaction.state.log.min.isr":            "2",
+	"group.initial.rebalance.delay.ms":         "0",
+}
+
 // startTLS starts three nodes with mutual TLS on every listener, and replicated coordinators.
 func (b *Bench) startTLS() {
-	c := b.newTrio(&testnode.Security{Protocol: "SSL", NoAuthorizer: true}, map[string]string{
-		"offsets.topic.replication.factor":         "3",
-		"transaction.state.log.replication.factor": "3",
-		"transaction.state.log.min.isr":            "2",
-		"group.initial.rebalance.delay.ms":         "0",
-	})
+	c := b.newTrio(&testnode.Security{Protocol: "SSL", NoAuthorizer: true}, replicatedCoordinators)
 	b.System = c
 	c.Start(b.T)
 }
@@ -40,8 +42,8 @@ func (b *Bench) connectFranz(opts ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-// createTLSTopics creates topics that last as long as the nodes, and waits until their leaders respond.
-func (b *Bench) createTLSTopics(count int, partitions int32) (names []string) {
+// createLastingTopics creates topics that last as long as the nodes, and waits until their leaders respond.
+func (b *Bench) createLastingTopics(count int, partitions int32) (names []string) {
 	admin := kadm.NewClient(b.connectFranz())
 	defer admin.Close()
 	for range count {
@@ -78,47 +80,63 @@ func (all crowd) close() {
 // operation is what one client does once.
 type operation func(context.Context, *kgo.Client) error
 
-// repeat has each client run op count times, and returns the sorted latencies. With an interval, the operations are
-// spread evenly, and a latency counts from when its operation was due.
-func (all crowd) repeat(b *Bench, count int, interval time.Duration, op operation) []time.Duration {
+// pace says how often each client of a crowd runs an operation.
+type pace struct {
+	count  int
+	length time.Duration // a client goes on after count operations until this has passed
+	// An interval spreads the operations evenly, and a latency then counts from when its operation was due.
+	interval time.Duration
+}
+
+// repeat has each client run op, and returns the sorted latencies.
+func (all crowd) repeat(b *Bench, p pace, op operation) []time.Duration {
 	ctx, cancel := context.WithTimeout(b.Context(), clusterLimit)
 	defer cancel()
-	latencies := make([]time.Duration, len(all)*count)
+	latencies := make([][]time.Duration, len(all))
 	errs := make([]error, len(all))
 	start := time.Now()
 	var running sync.WaitGroup
 	for i, client := range all {
 		running.Go(func() {
-			for n := 0; n < count && errs[i] == nil; n++ {
+			for n := 0; (n < p.count || time.Since(start) < p.length) && errs[i] == nil; n++ {
 				turn := n*len(all) + i
 				due := time.Now()
-				if interval > 0 {
-					due = start.Add(interval * time.Duration(turn) / time.Duration(len(all)))
+				if p.interval > 0 {
+					due = start.Add(p.interval * time.Duration(turn) / time.Duration(len(all)))
 					<-time.After(time.Until(due))
 				}
 				errs[i] = op(ctx, client)
-				latencies[turn] = time.Since(due)
+				latencies[i] = append(latencies[i], time.Since(due))
 			}
 		})
 	}
 	running.Wait()
 	b.check(errors.Join(errs...))
-	slices.Sort(latencies)
-	return latencies
+	return slices.Sorted(slices.Values(slices.Concat(latencies...)))
 }
 
-// measure records the cost and the latency of an operation, and returns how many ended in a second.
-func (all crowd) measure(b *Bench, noun string, count int, interval time.Duration, op operation) float64 {
+// measure records the cost and the latency of an operation. It returns how many ran, and the seconds that they took.
+func (all crowd) measure(b *Bench, noun string, p pace, op operation) (count int, took float64) {
 	var latencies []time.Duration
-	var took float64
 	seconds := b.meter(func() {
-		took = timed(func() { latencies = all.repeat(b, count, interval, op) })
+		took = timed(func() { latencies = all.repeat(b, p, op) })
 	})
 	operations := float64(len(latencies))
 	b.put(figure{Name: cpuRow, Unit: "ms/" + noun}, 1000*seconds/operations)
 	b.put(figure{Name: p50Row, Unit: "ms"}, quantile(latencies, 0.50))
 	b.put(figure{Name: p99Row, Unit: "ms"}, quantile(latencies, 0.99))
-	return operations / took
+	return len(latencies), took
+}
+
+// measureRate opens the connections, and then also records the operation's rate. It returns how many ran in all.
+func (all crowd) measureRate(b *Bench, noun string, p pace, op operation) int {
+	if b.short {
+		p = pace{count: 5}
+	}
+	opening := all.repeat(b, pace{count: openingOperations}, op)
+	count, took := all.measure(b, noun, p, op)
+	b.put(figure{Name: rateRow, Unit: noun + "s/s", More: true}, float64(count)/took)
+	return len(opening) + count
 }
 
 // openingOperations is how often each client runs before the measurement, to open its connections.
@@ -131,7 +149,7 @@ func newSmallRecord() *kgo.Record {
 
 // smallClients has each client write a few records a second to a topic of its own, and read them in a group.
 func smallClients(b *Bench) func() {
-	topics := b.createTLSTopics(amount(b, 100, 3), members)
+	topics := b.createLastingTopics(amount(b, 100, 3), members)
 	return func() {
 		all := make(crowd, len(topics))
 		for i, name := range topics {
@@ -143,9 +161,9 @@ func smallClients(b *Bench) func() {
 		if b.smallRequests {
 			interval = 0
 		}
-		all.repeat(b, openingOperations, 0, echoRecord)
-		all.measure(b, "record", amount(b, 50, 2), interval, echoRecord)
-		all.repeat(b, 1, 0, func(ctx context.Context, client *kgo.Client) error {
+		all.repeat(b, pace{count: openingOperations}, echoRecord)
+		all.measure(b, "record", pace{count: amount(b, 50, 2), interval: interval}, echoRecord)
+		all.repeat(b, pace{count: 1}, func(ctx context.Context, client *kgo.Client) error {
 			return client.CommitUncommittedOffsets(ctx) // the next round continues here
 		})
 	}
@@ -174,21 +192,19 @@ func echoRecord(ctx context.Context, client *kgo.Client) error {
 const recordsPerTransaction = 3
 
 // transactions has producers commit small transactions at full speed.
-func transactions(b *Bench) func() {
-	name := b.createTLSTopics(1, partitions)[0]
-	written := 0
-	return func() {
-		all := make(crowd, amount(b, 16, 2))
-		for i := range all {
-			all[i] = b.connectFranz(kgo.DefaultProduceTopic(name), kgo.TransactionalID(fmt.Sprint("bench-", i)))
+func transactions(p pace) func(*Bench) func() {
+	return func(b *Bench) func() {
+		name := b.createLastingTopics(1, partitions)[0]
+		written := 0
+		return func() {
+			all := make(crowd, amount(b, 16, 2))
+			for i := range all {
+				all[i] = b.connectFranz(kgo.DefaultProduceTopic(name), kgo.TransactionalID(fmt.Sprint("bench-", i)))
+			}
+			defer all.close()
+			written += recordsPerTransaction * all.measureRate(b, "transaction", p, commitTransaction)
+			b.readCommitted(name, written)
 		}
-		defer all.close()
-		count := amount(b, 150, 5)
-		all.repeat(b, openingOperations, 0, commitTransaction)
-		rate := all.measure(b, "transaction", count, 0, commitTransaction)
-		b.put(figure{Name: rateRow, Unit: "transactions/s", More: true}, rate)
-		written += len(all) * (openingOperations + count) * recordsPerTransaction
-		b.readCommitted(name, written)
 	}
 }
 

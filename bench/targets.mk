@@ -1,5 +1,5 @@
 # The benchmarks, and the tests that hold durations to limits. All need an idle machine. The Makefile includes this file.
-.PHONY: bench bench-limits bench-groups bench-chart bench-console bench-registry bench-apply bench-add-broker bench-rebalance bench-rush bench-top bench-plan bench-backup bench-backup-age bench-scale bench-faults bench-slow-machine bench-clients soak-detector bench-go
+.PHONY: bench bench-limits bench-groups bench-chart bench-console bench-registry bench-apply bench-add-broker bench-rebalance bench-rush bench-slow-syncs bench-top bench-plan bench-backup bench-backup-age bench-scale bench-faults bench-slow-machine bench-clients soak-detector bench-go
 
 # make bench-faults bench-clients ROUNDS=10 repeats most faults more often.
 RUNS = $(if $(ROUNDS),-runs '$(ROUNDS)')
@@ -10,8 +10,8 @@ publish = rm -f $(1:%=test/out/%-pauses.json); $2 || failed=1; \
   cp $(1:%=test/out/%-pauses.json) bench/results/ || failed=1; \
   $(GO) test -count=1 -vet=off ./bench -run '^TestPage$$' -page && test -z "$$failed"
 
-# make bench ONLY=java,durable BASELINE=FILE SYSTEM=weir ROUNDS=9 SET=KEY=VALUE SMALL=1
-bench: build $(if $(BASELINE)$(filter weir,$(SYSTEM)),,kafka) ## run the same loads on Weir and Apache Kafka (about 50 minutes)
+# make bench ONLY=java,syncs BASELINE=FILE SYSTEM=weir ROUNDS=9 SET=KEY=VALUE SMALL=1
+bench: build $(if $(BASELINE)$(filter weir,$(SYSTEM)),,kafka) ## run the same loads on Weir and Apache Kafka (about 65 minutes)
 	@mkdir -p bin && $(GO) test -c -o bin/weir-bench ./bench
 	@data=$$(mktemp -d) && trap 'rm -rf "$$data"' EXIT && trap 'exit 130' INT TERM HUP && cd bench && \
 	  TMPDIR=$$data WEIR_BIN='$(abspath $(BIN))' $(if $(findstring site,$(ONLY)),WEIR_TIMED=1 WEIR_NAMESPACES=1 unshare --net --mount) \
@@ -74,6 +74,11 @@ bench-plan:
 # 6,000 TLS clients, or CLIENTS, connect at once to Weir and to Apache Kafka, beside an established producer.
 bench-rush: build kafka
 	WEIR_TIMED=1 WEIR_BIN='$(abspath $(BIN))' $(GO) test -count=1 -vet=off -v ./bench -run '^TestLoginRush$$' -rush $(or $(CLIENTS),6000)
+
+# Small records over 1,000 partitions on disks with slow syncs, for ten minutes or FOR=30s.
+bench-slow-syncs: build
+	$(if $(SMALL),,WEIR_TIMED=1) WEIR_BIN='$(abspath $(BIN))' $(GO) test -count=1 -vet=off -v -timeout 0 ./bench -run '^TestSlowSyncs$$' \
+	  -slow-syncs '$(or $(FOR),10m)' $(if $(SMALL),-small)
 
 # Restores after 10,000 runs of a backup against those after one; needs 3 GB of memory.
 bench-backup-age: build

@@ -102,7 +102,7 @@ func (b *Bench) favourCompilers() (restore func()) {
 // compilers returns the CPU seconds so far of each of the side's compiler threads, by thread id.
 func (b *Bench) compilers() map[int]float64 {
 	b.Helper()
-	if b.side != kafkaSide {
+	if !b.side.isKafka() {
 		return nil
 	}
 	threads, err := readCompilers(b.pids())

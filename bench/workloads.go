@@ -11,24 +11,19 @@ import (
 
 // group is a list of workloads that share their nodes.
 type group struct {
-	name  string
-	title string
-	rival side // takes turns with Weir; empty for none
+	name   string
+	title  string
+	rivals []side // take turns with Weir
 	// start starts a side's nodes. If it is nil, every round starts its own, and only one side runs at a time.
 	start     func(*Bench)
-	warmLimit time.Duration // of Apache Kafka's warm-up with all workloads
+	warmLimit time.Duration // of the warm-up with all workloads, for each side of Apache Kafka
 	workloads []workload
 }
 
-func (g group) sides() []side {
-	if g.rival == "" {
-		return []side{weirSide}
-	}
-	return []side{weirSide, g.rival}
-}
+func (g group) sides() []side { return append([]side{weirSide}, g.rivals...) }
 
 func hasRival(groups []group, s side) bool {
-	return slices.ContainsFunc(groups, func(g group) bool { return g.rival == s })
+	return slices.ContainsFunc(groups, func(g group) bool { return slices.Contains(g.rivals, s) })
 }
 
 // workload is one table of RESULTS.md.
@@ -44,7 +39,6 @@ type workload struct {
 
 	rounds      int    // five if 0
 	needs       string // a client program outside Go
-	durable     bool   // also runs as unsyncedSide
 	noWarmUp    bool
 	fewRequests bool // too few to warm a JVM up, so its rounds heed Bench.smallRequests
 }
@@ -64,20 +58,25 @@ func eachRound(round func(*Bench)) func(*Bench) func() {
 // groups returns the default loads in the order of a run.
 func groups() []group {
 	startTrio := func(b *Bench) { b.startTrio(nil) }
+	kafka := []side{kafkaSide}
 	return []group{{
 		name: "floors", title: "Three nodes, against a minimal server",
 		start: startTrio, workloads: floorWorkloads(),
 	}, {
-		name: "one", title: "One node, against Apache Kafka", rival: kafkaSide,
+		name: "one", title: "One node, against Apache Kafka", rivals: kafka,
 		start: (*Bench).startNode, warmLimit: 100 * time.Second, workloads: singleWorkloads(),
 	}, {
-		name: "three", title: "Three nodes, against Apache Kafka", rival: kafkaSide,
+		name: "three", title: "Three nodes, against Apache Kafka", rivals: kafka,
 		start: startTrio, warmLimit: 300 * time.Second, workloads: clusterWorkloads(),
 	}, {
-		name: "tls", title: "Three nodes with mutual TLS, against Apache Kafka", rival: kafkaSide,
+		name: "syncs", title: "Durable writes", rivals: []side{unsyncedSide, kafkaSide, syncedKafkaSide},
+		start:     func(b *Bench) { b.startTrio(replicatedCoordinators) },
+		warmLimit: 120 * time.Second, workloads: syncWorkloads(),
+	}, {
+		name: "tls", title: "Three nodes with mutual TLS, against Apache Kafka", rivals: kafka,
 		start: (*Bench).startTLS, warmLimit: 300 * time.Second, workloads: tlsWorkloads(),
 	}, {
-		name: "healing", title: "Healing three nodes, against Apache Kafka", rival: kafkaSide,
+		name: "healing", title: "Healing three nodes, against Apache Kafka", rivals: kafka,
 		start: startTrio, workloads: healingWorkloads(),
 	}, {
 		name: "store", title: "Tiered storage",
@@ -103,26 +102,11 @@ func groups() []group {
 func floorWorkloads() []workload {
 	small := production{shape: threeBrokers, load: defaultLoad, bytes: 0.25 * gb}
 	large := production{shape: threeBrokers, load: largeLoad, bytes: 0.5 * gb}
-	durable := production{shape: threeBrokers, load: defaultLoad, bytes: 0.25 * gb, durable: true}
-	const kcatQueue = 100_000 // records, all of which may be in flight
-	kcat := durable
-	kcat.shape, kcat.floorInFlight = shape{partitions, members, 1}, kcatQueue/defaultLoad.records()/partitions
 	copyGoals := []goal{{cpuRow, bounds{floorSide: 1.5}}}
-	durableGoals := []goal{{rateRow, bounds{unsyncedSide: 0.6, floorSide: 0.8}}}
 	return []workload{{
-		name: "durable", title: "Durable writes",
-		prepare: eachRound(durable.round), floor: durable.onFloor, durable: true, goals: durableGoals, summary: []string{rateRow},
-		about: "Six built-in producers write 0.25 GB in 16 KiB batches to 18 partitions with `flush.messages=1`, so that every replica " +
-			"syncs before the acknowledgement. The three nodes share one disk, and the result depends on how long it takes to sync.",
-	}, {
-		name: "durable-kcat", title: "Durable writes with librdkafka", needs: "kcat",
-		prepare: kcat.withKcat, floor: kcat.onFloor, durable: true, goals: durableGoals, summary: []string{rateRow},
-		about: "`kcat` with `batch.size=16384` writes 0.25 GB to 12 such partitions. " +
-			"It cannot talk to the minimal server, so a lighter client does, " +
-			"with as many connections, partitions and records in flight, but four batches per request instead of one.",
-	}, {
 		name: "cluster", title: "Replicating 16 KiB batches",
-		prepare: eachRound(small.round), floor: small.onFloor, goals: copyGoals, summary: []string{cpuRow},
+		prepare: eachRound(small.round), floor: small.onFloor, summary: []string{rateRow, cpuRow},
+		goals: append([]goal{{rateRow, bounds{floorSide: 0.8}}}, copyGoals...),
 		about: "Six built-in producers write 0.25 GB to 18 partitions, three batches per request.",
 	}, {
 		name: "cluster-large", title: "Replicating 512 KiB batches",
@@ -158,6 +142,7 @@ func singleWorkloads() []workload {
 // clusterWorkloads begin with those that send the most requests, which warm Apache Kafka up further for the others.
 func clusterWorkloads() []workload {
 	kcat := production{shape: shape{partitions, members, 1}, bytes: 300_000 << 10}
+	goals := []goal{{rateRow, bounds{kafkaSide: 1}}, {cpuRow, bounds{kafkaSide: 1}}}
 	return []workload{{
 		name: "latency", title: "franz-go at 1,000 records/s without linger",
 		prepare: eachRound(franzLatency), rounds: 3, summary: []string{p50Row, p99Row},
@@ -165,12 +150,12 @@ func clusterWorkloads() []workload {
 			"record is due until it is acknowledged, so a stall counts for every record that it delays.",
 	}, {
 		name: "java", title: "Java producer", needs: "java",
-		prepare: javaProducer, rounds: 3, summary: []string{rateRow, cpuRow, memoryRow},
+		prepare: javaProducer, rounds: 3, goals: goals, summary: []string{rateRow, cpuRow, memoryRow},
 		about: "`kafka-producer-perf-test` with its defaults writes 300,000 records from a payload file to 12 partitions. " +
 			"Each round starts a new JVM for the client.",
 	}, {
 		name: "kcat", title: "librdkafka producer", needs: "kcat", fewRequests: true,
-		prepare: kcat.withKcat, summary: []string{rateRow, cpuRow},
+		prepare: kcat.withKcat, goals: goals, summary: []string{rateRow, cpuRow},
 		about: "`kcat` with its defaults writes 300,000 lines of a file to 12 partitions.",
 	}, {
 		name: sustainedName, title: "Sustained writes",
@@ -181,10 +166,47 @@ func clusterWorkloads() []workload {
 	}}
 }
 
+// syncWorkloads show what syncs cost. All use franz-go without compression.
+func syncWorkloads() []workload {
+	cpuGoal, summary := goal{cpuRow, bounds{kafkaSide: 1}}, []string{rateRow, cpuRow}
+	rateGoals := func(kafka, syncedKafka float64) []goal {
+		return []goal{
+			{rateRow, bounds{unsyncedSide: 0.6}},
+			{rateRow, bounds{kafkaSide: kafka}},
+			{rateRow, bounds{syncedKafkaSide: syncedKafka}},
+		}
+	}
+	return []workload{{
+		name: "ack", title: "Waiting for each record",
+		prepare: awaitedWrites, rounds: 3, summary: summary, goals: rateGoals(2, 4),
+		about: "Sixteen franz-go producers write 300-byte records to 12 partitions for 2 s, and each waits for " +
+			"every acknowledgement. All nodes of this group share one disk, whose syncs decide much of the result.",
+	}, {
+		name: "txn", title: "Small transactions",
+		prepare: transactions(fullSpeed), rounds: 3, summary: summary, goals: rateGoals(2, 4),
+		about: "Sixteen franz-go producers commit transactions of three 300-byte records to 12 partitions for 2 s.",
+	}, {
+		name: "commits", title: "Offset commits",
+		prepare: offsetCommits, rounds: 3, summary: summary, goals: append(rateGoals(1, 4), cpuGoal),
+		about: "Each of 64 franz-go clients commits four offsets at a time to a group of its own, for 2 s.",
+	}, {
+		name: "stream", title: "A stream of 10 kB records", fewRequests: true,
+		prepare: eachRound(streamRecords), rounds: 3, summary: summary, goals: append(rateGoals(1, 1.5), cpuGoal),
+		about: "One franz-go producer writes 0.4 GB in keyed records to 12 partitions at full speed, " +
+			"and one consumer reads them meanwhile.",
+	}, {
+		name: "spread", title: "2,000 records/s over 1,000 partitions",
+		prepare: spreadRecords, rounds: 3, summary: []string{p50Row, cpuRow},
+		goals: []goal{{p50Row, bounds{unsyncedSide: 1.5}}, cpuGoal},
+		about: "One franz-go producer writes 200 keyed records of 300 bytes every 100 ms, for 3 s. " +
+			"A latency runs from when a record is due until a consumer has it.",
+	}}
+}
+
 func tlsWorkloads() []workload {
 	return []workload{{
 		name: "transactions", title: "Small transactions with TLS",
-		prepare: transactions, rounds: 3, summary: []string{rateRow, cpuRow},
+		prepare: transactions(pace{count: 150}), rounds: 3, summary: []string{rateRow, cpuRow},
 		about: "Sixteen franz-go producers each commit 150 transactions of three 300-byte records to 12 partitions. " +
 			"They may retry a refused write after 100 ms, instead of the default 5 s.",
 	}, {
@@ -247,10 +269,11 @@ func (o options) selectGroups() ([]group, error) {
 				kept = append(kept, w)
 			}
 		}
-		if o.alone {
-			g.rival = ""
-		} else if o.baseline != "" {
-			g.rival = baselineSide
+		if o.alone || o.baseline != "" {
+			g.rivals = slices.DeleteFunc(slices.Clone(g.rivals), side.isKafka)
+		}
+		if o.baseline != "" {
+			g.rivals = append(g.rivals, baselineSide)
 		}
 		if g.workloads = kept; len(kept) > 0 {
 			selected = append(selected, g)
