@@ -415,6 +415,9 @@ func (n *node) send(r *partition.Replica, m message) error {
 	}
 	b.Append(n.clock.Now().Add(m.at).UnixMilli(), key, value, nil)
 	_, err := r.AppendAsLeader(partition.AppendRequest{Records: b.Build(), Version: 9, Acks: partition.AcksAll})
+	if r.Log().FlushesEveryRecord() { // the commit waits for that
+		partition.SyncAll(n.clock, []*partition.Replica{r})
+	}
 	return err
 }
 

@@ -36,8 +36,14 @@ func logEffects() []effect {
 		{topic: "internal.segment.bytes", value: "1000", without: "1 segments", with: "3 segments", look: segmentsOf(600)},
 		{topic: "index.interval.bytes", broker: "log.index.interval.bytes", value: "100", without: "no entry", with: "entries", look: indexed},
 		{topic: "segment.index.bytes", broker: "log.index.size.max.bytes", value: "16", without: "1 segments", with: "", look: fullIndex},
-		{topic: "flush.messages", broker: "log.flush.interval.messages", value: "1", without: "durable: false", with: "durable: true", look: flushed(0)},
-		{topic: "flush.ms", broker: "log.flush.interval.ms", value: "1000", without: "durable: false", with: "durable: true", look: flushed(2 * time.Second)},
+		{
+			topic: "flush.messages", broker: "log.flush.interval.messages", value: "1000",
+			without: "durable: true", with: "durable: false", look: flushed(0),
+		},
+		{
+			topic: "flush.ms", broker: "log.flush.interval.ms", value: "1000", without: "durable: false",
+			with: "durable: true", look: flushed(2 * time.Second), base: map[string]string{"flush.messages": "1000"},
+		},
 		{topic: "file.delete.delay.ms", broker: "log.segment.delete.delay.ms", value: "1000", without: "1 waiting", with: "0 waiting", look: segmentGoes},
 		{broker: "log.segment.delete.delay.ms", value: "1000", without: "still there", with: "gone", look: topicGoes},
 	}
@@ -193,7 +199,8 @@ func flushed(after time.Duration) func(*node, *partition.Replica) string {
 		}
 		n.clock.Advance(after)
 		n.replicas.Tick(n.clock.Now())
-		return fmt.Sprintf("durable: %t", r.Log().RecoveryPoint() == r.Log().LogEnd())
+		isSynced := r.Log().FlushesEveryRecord() && !r.Log().AwaitsFlush() // that need not raise the recovery point
+		return fmt.Sprintf("durable: %t", isSynced || r.Log().RecoveryPoint() == r.Log().LogEnd())
 	}
 }
 

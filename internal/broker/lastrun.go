@@ -3,7 +3,7 @@ package broker
 import (
 	"slices"
 
-	"weir/internal/metadata/controller"
+	"weir/internal/base/topicset"
 	"weir/internal/metadata/format"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/policy"
@@ -41,8 +41,8 @@ func (b *Broker) listRegisteredFeatures() []image.FeatureRange {
 	if b.o.Static.Registry() {
 		features = append(features, policy.RegistryFeature())
 	}
-	if b.lostPowerWhileFlushing(img) {
-		features = append(features, controller.FlushedFeature())
+	if flushed, listed := image.FlushedFeature(b.findFlushedTopics(img)); listed {
+		features = append(features, flushed)
 	}
 	return features
 }
@@ -56,18 +56,21 @@ func (b *Broker) awaitsRecovery() bool {
 	return registered && hasPeers && !b.dirs.AllLoaded() && b.dirs.WasFlushed(last.Epoch, last.Dirs)
 }
 
-// lostPowerWhileFlushing reports whether the last run flushed every record, and nothing shows a later loss of files.
-func (b *Broker) lostPowerWhileFlushing(img *image.Image) bool {
+// findFlushedTopics returns the topics of which the last run had flushed every record when it lost power. There are
+// none if one of them shows a later loss of files.
+func (b *Broker) findFlushedTopics(img *image.Image) topicset.Set {
 	last, registered := img.Broker(b.o.Node.NodeID)
 	// After a controlled shutdown, the files of a running broker are more likely a backup.
-	if !registered || last.InControlledShutdown || !b.dirs.WasFlushed(last.Epoch, last.Dirs) {
-		return false
+	if !registered || last.InControlledShutdown {
+		return topicset.Set{}
 	}
+	flushed := b.dirs.FlushedTopics(last.Epoch, last.Dirs)
 	for id := range img.PartitionsOn(last.ID) {
 		t, _ := img.TopicByID(id.Topic)
-		if b.dirs.FormerEnd(checkpoint.TopicPartition{Topic: t.Name, Partition: id.Partition}, t.ID) > 0 {
-			return false
+		name := checkpoint.TopicPartition{Topic: t.Name, Partition: id.Partition}
+		if flushed.Has(t.Name) && b.dirs.FormerEnd(name, t.ID) > 0 {
+			return topicset.Set{}
 		}
 	}
-	return true
+	return flushed
 }

@@ -65,6 +65,9 @@ func compareEntries(t *testing.T, file string, entries []Entry, complete bool) {
 	for _, line := range strings.Split(strings.TrimSuffix(string(text), "\n"), "\n") {
 		name, _, _ := strings.Cut(line, "\t")
 		want[name] = line
+		if name == KeyFlushMessages || name == KeyBrokerFlushMessages { // Weir has another default
+			want[name] = strings.ReplaceAll(line, NeverFlush, "1")
+		}
 	}
 	seen := map[string]bool{}
 	last := ""

@@ -13,7 +13,8 @@ const referenceIntro = `# Configuration reference
 
 <!-- Generated from internal/config/keys.tsv by "go generate ./internal/config". -->
 
-Weir knows every key of Apache Kafka 4.4.0, with the same type and default.
+Weir knows every key of Apache Kafka 4.4.0, with the same type.
+[A few defaults differ](../start/concepts.md#the-defaults).
 [How settings apply](how-settings-apply.md) explains how to set them.
 
 - [Keys whose default should stay unwritten](#keys-whose-default-should-stay-unwritten)

@@ -40,7 +40,7 @@ func TestTableEqualsReference(t *testing.T) {
 		if k.Required {
 			def = "(required)"
 		} else if k.Default != nil {
-			def = *k.Default
+			def = *k.KafkaDefault()
 		}
 		want := strings.TrimPrefix(f[2], "class ")
 		if k.Type.String() != f[1] || def != want || k.Valid != f[3] {

@@ -68,11 +68,11 @@ func (m *Manager) buildView(before *view, img *image.Image, d *image.Delta) *vie
 	if len(configs) > 0 || len(d.ChangedBrokers()) > 0 {
 		now.racks = racks.Copy(img)
 	}
-	if len(configs) > 0 {
-		now.flushesAll = flushesAllTopics(img, m.TopicDefaults())
-	}
-	if before.flushesAll && !now.flushesAll {
-		now.flushLapses++
+	if len(configs) > 0 || len(d.DeletedTopics()) > 0 {
+		now.flushed = findFlushedTopics(img, now.settings)
+		if !now.flushed.Includes(before.flushed) || !before.flushed.Includes(now.flushed) {
+			now.flushChanges++
+		}
 	}
 	return &now
 }
@@ -162,9 +162,9 @@ func (p *plan) addSettings(before *view, d *image.Delta) {
 	if ofAll != 0 {
 		p.addAll(ofAll)
 	}
-	if p.view.flushLapses != before.flushLapses {
+	if p.view.flushChanges != before.flushChanges {
 		for _, disk := range p.m.disks {
-			p.batchOf(disk).revokesFlushMark = true
+			p.batchOf(disk).limitsFlushMark = true
 		}
 	}
 }

@@ -27,12 +27,12 @@ type workBatch struct {
 	index map[checkpoint.TopicPartition]int
 
 	// These fields change under dispatcher.mu, and only while the batch is pending.
-	view             *view
-	items            []workItem
-	stepDowns        []func()
-	removals         []image.PartitionID
-	jobs             []func(*view)
-	revokesFlushMark bool
+	view            *view
+	items           []workItem
+	stepDowns       []func()
+	removals        []image.PartitionID
+	jobs            []func(*view)
+	limitsFlushMark bool
 }
 
 type workItem struct {
@@ -102,8 +102,8 @@ func (b *workBatch) noteProgress() { b.disk.dir.Applying.Step() }
 func (b *workBatch) apply() {
 	b.noteProgress()
 	defer b.disk.dir.Applying.End()
-	if b.revokesFlushMark {
-		b.disk.revokeFlushMark()
+	if b.limitsFlushMark {
+		b.disk.limitFlushMark(b.view.flushed)
 	}
 	for _, stepDown := range b.stepDowns {
 		b.noteProgress()

@@ -191,7 +191,7 @@ func TestMoveKeepsProducersAndEpochsWithoutBatches(t *testing.T) {
 		o.ProducerID, o.ProducerEpoch, o.BaseSequence = 7, 0, 0
 		b := batch.NewBuilder(o)
 		b.Append(start.UnixMilli(), nil, []byte("x"), nil)
-		a, err := r.AppendAsLeader(partition.AppendRequest{Records: b.Build(), Version: 9, Acks: partition.AcksAll})
+		a, err := r.AppendAsLeader(partition.AppendRequest{Records: b.Build(), Version: 9, Acks: partition.AcksLeader})
 		e.noError(err)
 		return a.FirstOffset
 	}
@@ -228,7 +228,7 @@ func TestMoveDoesNotInheritASuspendedProducerState(t *testing.T) {
 		o.ProducerID, o.ProducerEpoch, o.BaseSequence = id, 0, 0
 		b := batch.NewBuilder(o)
 		b.Append(start.UnixMilli(), nil, []byte("x"), nil)
-		_, err := r.AppendAsLeader(partition.AppendRequest{Records: b.Build(), Version: 9, Acks: partition.AcksAll})
+		_, err := r.AppendAsLeader(partition.AppendRequest{Records: b.Build(), Version: 9, Acks: partition.AcksLeader})
 		e.noError(err)
 	}
 	e.noError(e.Move("a", 0, "/b"))

@@ -36,7 +36,7 @@ var noJournal = errfs.Rule{Op: errfs.SyncDir, Path: "__cluster_metadata-0", Err:
 func killedBeforeFlush(t *testing.T, replicas ...int32) *env {
 	e := newEnv(t)
 	e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1))
-	e.produce(e.get(t1, 0), "x")
+	e.produceWith(partition.AcksAll, e.get(t1, 0), "x")
 	faults := errfs.Wrap(e.fs)
 	faults.Set(errfs.Rule{Op: errfs.SyncDir, Path: "a-0", Err: syscall.EMFILE}, noJournal)
 	e.restart(e.dirs.Crash, func() { e.disk = faults }, flushedTopic(1, replicas...)...)
@@ -47,7 +47,7 @@ func killedBeforeFlush(t *testing.T, replicas ...int32) *env {
 func TestRestartedLeaderFlushesBeforeItServes(t *testing.T) {
 	e := newEnv(t)
 	e.replay(topic("a", t1), part(t1, 0, 1, 0, dirA, 1))
-	e.produce(e.get(t1, 0), "x")
+	e.produceWith(partition.AcksAll, e.get(t1, 0), "x")
 	e.restart(e.dirs.Crash, func() {}, flushedTopic(1, 1)...)
 	e.wantCommitted(1, 1)
 	e.wantAfterPowerCut(1)

@@ -5,49 +5,55 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"weir/internal/base/topicset"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/replication/partition"
 )
 
-// flushMark tracks a directory's mark, by which a broker knows after a power cut that it had flushed every record.
-// The marks count only if every directory has one, so each disk can remove its own without waiting for the others.
+// flushMark tracks a directory's mark, by which a broker knows after a power cut of which topics it had flushed every
+// record. A topic counts only if every directory's mark has it, so each disk can take it out without waiting for the
+// others.
 type flushMark struct {
-	mu     sync.Mutex // held while the file changes
-	stored atomic.Bool
+	mu      sync.Mutex   // held while the file changes
+	topics  topicset.Set // what the file says
+	current atomic.Int64 // the view.flushChanges for which it says all that it can; 0: none
 }
 
-// flushesAllTopics reports whether every record is flushed by default, and no topic is an exception.
-func flushesAllTopics(img *image.Image, defaults *config.Topic) bool {
-	if defaults.FlushMessages != 1 {
-		return false
-	}
+// findFlushedTopics returns the topics whose settings flush every record.
+func findFlushedTopics(img *image.Image, settings *config.Effective) topicset.Set {
+	overrides := map[string]string{}
 	for resource, values := range img.ConfigResources() {
-		interval, set := values["flush.messages"]
-		if set && resource.Type == image.ResourceTopic && config.Trim(interval) != "1" {
-			return false
+		if interval, set := values[config.KeyFlushMessages]; set && resource.Type == image.ResourceTopic {
+			overrides[resource.Name] = interval
 		}
 	}
-	return true
+	return settings.FlushedTopics(overrides)
 }
 
-// revokeFlushMark must come before the logs get settings that contradict the mark.
-func (d *disk) revokeFlushMark() {
-	d.flushMark.mu.Lock()
-	defer d.flushMark.mu.Unlock()
-	if d.flushMark.stored.Load() && d.dir.Online() {
-		d.dir.UnmarkFlushed()
-		d.flushMark.stored.Store(false)
+// limitFlushMark must come before the logs get settings that contradict the mark.
+func (d *disk) limitFlushMark(limit topicset.Set) {
+	mark := &d.flushMark
+	mark.mu.Lock()
+	defer mark.mu.Unlock()
+	mark.current.Store(0)
+	if limit.Includes(mark.topics) || !d.dir.Online() {
+		return
 	}
+	d.writeFlushMarkLocked(mark.topics.Intersect(limit))
 }
 
-// renewFlushMark stores the mark once the settings allow it, all logs have them, and the earlier records are synced.
+// renewFlushMark adds topics to the mark once all their logs have the settings, and their earlier records are synced.
 func (d *disk) renewFlushMark() {
 	v := d.m.dispatcher.view.Load()
-	if !v.flushesAll || d.flushMark.stored.Load() || !d.m.joined.Load() || !d.m.dispatcher.isIdle() {
+	isCurrent := d.flushMark.current.Load() == v.flushChanges
+	if isCurrent || !d.m.joined.Load() || !d.o.Dirs.AllLoaded() || !d.m.dispatcher.isIdle() {
 		return
 	}
 	for _, r := range d.listReplicas() {
+		if !v.flushed.Has(r.Topic()) {
+			continue
+		}
 		if err := r.Log().SyncRecords(); err != nil {
 			d.m.report(r, err)
 			return
@@ -56,20 +62,47 @@ func (d *disk) renewFlushMark() {
 	d.storeFlushMark(v)
 }
 
-// startFlushMark stores the mark of a new run at once. Opening the replicas has synced them.
+// startFlushMark stores the mark of a new run at once, if opening the replicas has synced them all. Otherwise it
+// removes that of the last run, whose settings may have been different.
 func (d *disk) startFlushMark(v *view) {
 	awaitsFlush := func(r *partition.Replica) bool { return r.Log().AwaitsFlush() }
-	if v.flushesAll && !slices.ContainsFunc(d.listReplicas(), awaitsFlush) {
-		d.storeFlushMark(v)
+	if v.flushed.IsEmpty() || !d.o.Dirs.AllLoaded() || slices.ContainsFunc(d.listReplicas(), awaitsFlush) {
+		d.dropFlushMark()
+		return
+	}
+	d.storeFlushMark(v)
+}
+
+func (d *disk) dropFlushMark() {
+	d.flushMark.mu.Lock()
+	defer d.flushMark.mu.Unlock()
+	d.flushMark.current.Store(0)
+	d.writeFlushMarkLocked(topicset.Set{})
+}
+
+// storeFlushMark does nothing if the settings have changed since the view in which the logs were synced.
+func (d *disk) storeFlushMark(synced *view) {
+	mark := &d.flushMark
+	mark.mu.Lock()
+	defer mark.mu.Unlock()
+	if d.m.dispatcher.view.Load().flushChanges != synced.flushChanges {
+		return
+	}
+	mark.current.Store(synced.flushChanges)
+	if !mark.topics.Includes(synced.flushed) {
+		d.writeFlushMarkLocked(synced.flushed)
 	}
 }
 
-// storeFlushMark does nothing if the settings have lapsed since the view in which the logs were synced.
-func (d *disk) storeFlushMark(synced *view) {
-	d.flushMark.mu.Lock()
-	defer d.flushMark.mu.Unlock()
-	if d.m.dispatcher.view.Load().flushLapses == synced.flushLapses {
-		d.dir.MarkFlushed(d.o.Epoch())
-		d.flushMark.stored.Store(true)
+// writeFlushMarkLocked leaves no mark if it cannot store this one.
+func (d *disk) writeFlushMarkLocked(topics topicset.Set) {
+	stored := false
+	if !topics.IsEmpty() {
+		stored = d.dir.MarkFlushed(d.o.Epoch(), topics)
 	}
+	if !stored {
+		d.dir.UnmarkFlushed()
+		topics = topicset.Set{}
+	}
+	d.flushMark.topics = topics
 }

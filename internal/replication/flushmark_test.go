@@ -1,8 +1,10 @@
 package replication
 
 import (
+	"strings"
 	"testing"
 
+	"weir/internal/base/topicset"
 	"weir/internal/base/vfs"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
@@ -14,27 +16,46 @@ func flushInterval(value string) *records.ConfigRecord {
 
 func TestFlushMarkFollowsTheSettings(t *testing.T) {
 	e := newEnv(t)
-	expect := func(when string, atOnce, afterTick bool) {
+	expect := func(when, atOnce, afterTick string) {
 		t.Helper()
-		for _, want := range []bool{atOnce, afterTick} {
-			marked, err := vfs.Exists(e.fs, "/a/.weir-flushed")
-			if err != nil || marked != want || marked && e.get(t1, 0).Log().AwaitsFlush() {
-				t.Fatalf("%s: marked %t, want %t with all records synced: %v", when, marked, want, err)
+		for _, want := range []string{atOnce, afterTick} {
+			text, err := vfs.ReadHint(e.fs, "/a/.weir-flushed")
+			e.noError(vfs.IgnoreMissing(err))
+			_, got, _ := strings.Cut(strings.TrimSpace(string(text)), " topics=")
+			if got != want || topicset.Parse(got).Has("t") && e.get(t1, 0).Log().AwaitsFlush() {
+				t.Fatalf("%s: the mark is %q, want %q with all their records synced", when, text, want)
 			}
 			e.Tick(e.clock.Now())
 		}
 	}
-	e.replay(topic("t", t1), part(t1, 0, self, 0, dirA, self))
-	e.produce(e.get(t1, 0), "not flushed")
-	expect("by default", false, false)
-	e.replay(flushInterval("1"))
-	expect("turned on", false, true)
-	e.replay(topicSetting("t", "retention.ms", "100000"))
-	expect("another setting", true, true)
-	e.replay(topicSetting("t", "flush.messages", "100"))
-	expect("a topic is an exception", false, false)
-	e.replay(topicSetting("t", "flush.messages", "1"))
-	expect("the exception has ended", false, true)
+	e.replay(topic("t", t1), part(t1, 0, self, 0, dirA, self), topic("u", t2), part(t2, 0, self, 0, dirA, self))
 	e.replay(flushInterval("100"))
-	expect("turned off", false, false)
+	e.produce(e.get(t1, 0), "not flushed")
+	expect("turned off", "", "")
+	e.replay(flushInterval("1"))
+	expect("turned on", "", "except:")
+	e.replay(topicSetting("t", "flush.ms", "100000"), topicSetting("u", "flush.messages", "none"))
+	expect("other settings, and an invalid one", "except:", "except:")
+	e.replay(topicSetting("t", "flush.messages", "100"))
+	expect("a topic opts out", "except:t", "except:t")
+	e.produce(e.get(t1, 0), "not flushed")
+	e.replay(topicSetting("t", "flush.messages", "1"), topicSetting("u", "flush.messages", "2"))
+	expect("another does so instead", "except:t,u", "except:u")
+	e.replay(flushInterval("100"))
+	expect("the cluster opts out", "only:t", "only:t")
+	e.replay(&records.RemoveTopicRecord{TopicID: t1})
+	expect("its only flushed topic is deleted", "", "")
+}
+
+func TestFlushMarkThatCannotBeNarrowedIsRemoved(t *testing.T) {
+	e := newEnv(t)
+	e.replay(flushInterval("1"), topic("t", t1), part(t1, 0, self, 0, dirA, self))
+	e.Tick(e.clock.Now())
+	_, err := e.fs.Stat("/a/.weir-flushed")
+	e.noError(err)
+	e.noError(e.fs.MkdirAll(vfs.StagedName("/a/.weir-flushed")+"/obstacle", 0o755))
+	e.replay(topicSetting("t", "flush.messages", "100"))
+	if marked, err := vfs.HintExists(e.fs, "/a/.weir-flushed"); marked || err != nil {
+		t.Fatalf("the mark remains: %v", err)
+	}
 }

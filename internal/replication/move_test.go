@@ -25,7 +25,7 @@ import (
 func numbered(r *partition.Replica, n int64, padding string) error {
 	b := batch.NewBuilder(batch.NewOptions())
 	b.Append(start.UnixMilli()+n, nil, fmt.Appendf(nil, "%d %s", n, padding), nil)
-	a, err := r.AppendAsLeader(partition.AppendRequest{Records: b.Build(), Version: 9, Acks: partition.AcksAll})
+	a, err := r.AppendAsLeader(partition.AppendRequest{Records: b.Build(), Version: 9, Acks: partition.AcksLeader})
 	if err == nil && a.FirstOffset != n {
 		err = fmt.Errorf("record %d got offset %d", n, a.FirstOffset)
 	}
@@ -195,7 +195,7 @@ func TestTheImageDecidesBetweenTopicsOfOneName(t *testing.T) {
 					t.Fatal(err)
 				}
 				for _, d := range list {
-					if d.IsDir() {
+					if strings.HasSuffix(d.Name(), "-delete") {
 						if err := e.fs.Rename(e.dirs.ByID(dir).Path+"/"+d.Name(), e.dirs.ByID(dir).Path+"/back"); err != nil {
 							t.Fatal(err)
 						}

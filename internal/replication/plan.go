@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"weir/internal/base/topicset"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/racks"
@@ -27,11 +28,11 @@ const (
 // view is an image with the settings that follow from it. It is immutable. A disk that is behind uses the settings of
 // its own view: a deposed leader must not commit under a weaker rule from a later image.
 type view struct {
-	image       *image.Image
-	settings    *config.Effective
-	racks       racks.Rule
-	flushesAll  bool // every topic flushes every record
-	flushLapses int  // how often that has ceased to be so
+	image        *image.Image
+	settings     *config.Effective
+	racks        racks.Rule
+	flushed      topicset.Set // the topics that flush every record
+	flushChanges int64        // rises with each change of them, from 1
 }
 
 // plan sorts work into the batches of the disks. Its methods run under dispatcher.mu and touch no disk.

@@ -274,9 +274,10 @@ func New(o Options) *Manager {
 	m.image.Store(image.New())
 	m.setEffective(config.NewEffective(o.Static, nil, nil))
 	m.dispatcher.view.Store(&view{
-		image:      m.image.Load(),
-		settings:   m.Effective(),
-		flushesAll: flushesAllTopics(m.image.Load(), m.TopicDefaults()),
+		image:        m.image.Load(),
+		settings:     m.Effective(),
+		flushed:      findFlushedTopics(m.image.Load(), m.Effective()),
+		flushChanges: 1,
 	})
 	m.common = partition.Options{
 		Self: o.NodeID, Clock: o.Clock, Buffers: o.Buffers, Failed: m.report, Due: m.isrs.add,

@@ -44,7 +44,7 @@ func (e *env) fill(settings ...records.Metadata) *partition.Replica {
 	for i := range 5 {
 		b := batch.NewBuilder(batch.NewOptions())
 		b.Append(start.UnixMilli(), []byte("k"), fmt.Append(nil, i), nil)
-		_, err := r.AppendAsLeader(partition.AppendRequest{Records: b.Build(), Version: 9})
+		_, err := r.AppendAsLeader(partition.AppendRequest{Records: b.Build(), Version: 9, Acks: partition.AcksLeader})
 		if e.noError(err); i%2 == 1 {
 			e.noError(r.Log().Roll())
 		}

@@ -12,7 +12,7 @@ import (
 // mayPassOver reports whether an unclean election may go ahead although a broker is eligible.
 func (c *checker) mayPassOver(t *truth, id int32) bool {
 	b, registered := c.meta.image.Broker(id)
-	if !c.w.set.Flushed || t.wild || registered && b.Active() {
+	if !c.w.set.flushes(t.topic) || t.wild || registered && b.Active() {
 		return false
 	}
 	c.w.count.Events.add("eligible replicas passed over after flushed writes")
@@ -23,10 +23,10 @@ func (c *checker) mayPassOver(t *truth, id int32) bool {
 // Only a rollback within one run of a broker can deceive it; docs/internals/unclean-recovery.md lists that limit.
 func (c *checker) checkAbsentRival(t *truth, rival *node, kept int64) {
 	w := c.w
-	if !w.set.Flushed || t.wild || len(t.losses) > 0 || w.count.Rollbacks > 0 {
+	if !w.set.flushes(t.topic) || t.wild || len(t.losses) > 0 || w.count.Rollbacks > 0 {
 		return
 	}
-	if !rival.up && !c.harmed[rival.id] && min(t.reached[rival.id-1], t.end()) > kept {
+	if !rival.up && !c.isHarmed(rival, t) && min(t.reached[rival.id-1], t.end()) > kept {
 		w.fail("%s keeps its committed records only below %d, but node %d has flushed more", t.name, kept, rival.id)
 	}
 }

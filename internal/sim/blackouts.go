@@ -69,7 +69,7 @@ func (w *World) blackout() {
 	w.count.Blackouts++
 	durableOnly := w.random().IntN(2) == 0
 	var late *node // it stays down long enough for the others to recover without it
-	if w.set.Flushed {
+	if w.set.flushes(safeTopic) {
 		late = w.anyNode()
 	}
 	for _, n := range w.nodes {

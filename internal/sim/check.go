@@ -18,14 +18,15 @@ type checker struct {
 	parts []*truth
 	byID  map[image.PartitionID]*truth
 
-	outcomes *outcomes // of the workers' transactions
-	offsets  offsets
-	shares   *deliveries    // nil without a share group
-	applied  moment         // see now
-	harmed   map[int32]bool // the nodes whose disks may have lost acknowledged records
-	meta     metaTruth
-	fork     *fork           // nil while there is one metadata history
-	leaders  map[int32]int32 // of the quorum, by epoch
+	outcomes  *outcomes // of the workers' transactions
+	offsets   offsets
+	shares    *deliveries    // nil without a share group
+	applied   moment         // see now
+	harmed    map[int32]bool // the nodes whose disks may have lost acknowledged records
+	lostPower map[int32]bool // those that may have lost the records of unflushed topics
+	meta      metaTruth
+	fork      *fork           // nil while there is one metadata history
+	leaders   map[int32]int32 // of the quorum, by epoch
 }
 
 // truth is what is known of one partition.
@@ -105,8 +106,9 @@ func (e entry) String() string {
 
 func newChecker(w *World) *checker {
 	return &checker{
-		w: w, harmed: map[int32]bool{}, offsets: offsets{w: w, floors: map[offsetKey][]floor{}, commits: map[offsetKey][]*offsetCommit{}},
-		byID: map[image.PartitionID]*truth{}, leaders: map[int32]int32{}, meta: newMetaTruth(),
+		w: w, harmed: map[int32]bool{}, lostPower: map[int32]bool{},
+		offsets: offsets{w: w, floors: map[offsetKey][]floor{}, commits: map[offsetKey][]*offsetCommit{}},
+		byID:    map[image.PartitionID]*truth{}, leaders: map[int32]int32{}, meta: newMetaTruth(),
 	}
 }
 
@@ -204,7 +206,7 @@ func (c *checker) replica(n *node, t *truth, r *partition.Replica) {
 	if s.Leading && v.log == log && o.HighWatermark > max(v.hw, log.CommitLimit()) {
 		c.w.fail("node %d: %s is committed up to %d, but flushed only up to %d", n.id, t.name, o.HighWatermark, log.CommitLimit())
 	}
-	if c.w.set.Flushed && s.Leading && v.log == log && v.epoch == s.LeaderEpoch && o.HighWatermark > v.hw {
+	if c.w.set.flushes(t.topic) && s.Leading && v.log == log && v.epoch == s.LeaderEpoch && o.HighWatermark > v.hw {
 		c.checkFollowersSynced(t, r)
 	}
 	v.stable = o.LastStable

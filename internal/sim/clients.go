@@ -181,6 +181,9 @@ func (w *World) createTopics() *kmsg.CreateTopicsRequest {
 		} else if !w.set.leavesMinISRUnset() || config.HasOwnMinISR(name) {
 			set("min.insync.replicas", fmt.Sprint(w.set.MinISR))
 		}
+		if interval := w.set.ownFlushInterval(name); interval != "" {
+			set(config.KeyFlushMessages, interval)
+		}
 		if w.set.Storage {
 			w.configureStorageTopic(&t)
 		}

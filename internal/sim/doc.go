@@ -20,6 +20,7 @@
 //	  tasks.go    the scheduler, and the clock of a process
 //	  faults.go   crashes, power cuts, network faults, pauses, failing disks, wall clock steps
 //	  blackouts.go  power cuts of the whole cluster; disks.go: wiped and rolled-back disks
+//	  flushing.go   which topics flush every record
 //	  absentee.go   a machine that stays down after a power cut, with flushed writes
 //	  voters.go   a single node, or voters that are added, removed or emptied
 //	  deletions.go  DeleteRecords at any offset

@@ -98,10 +98,16 @@ func (c *checker) lostSince(m moment) bool {
 
 // mayLose reports whether a fault so far permits the loss of committed records.
 func (c *checker) mayLose(t *truth) bool {
-	return t.wild || slices.ContainsFunc(c.w.nodes, func(n *node) bool { return c.harmed[n.id] && t.reached[n.id-1] > 0 })
+	mayHaveLost := func(n *node) bool { return c.isHarmed(n, t) && t.reached[n.id-1] > 0 }
+	return t.wild || slices.ContainsFunc(c.w.nodes, mayHaveLost)
 }
 
-func (c *checker) notePowerCut(n *node) { c.harmed[n.id] = c.harmed[n.id] || !c.w.set.Flushed }
+// isHarmed reports whether a fault may have taken records of a partition from a node.
+func (c *checker) isHarmed(n *node, t *truth) bool {
+	return c.harmed[n.id] || c.lostPower[n.id] && !c.w.set.flushes(t.topic)
+}
+
+func (c *checker) notePowerCut(n *node) { c.lostPower[n.id] = true }
 
 // lostIn reports whether any of some partitions has had a loss.
 func (c *checker) lostIn(since moment, ids ...image.PartitionID) bool {

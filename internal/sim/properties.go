@@ -119,8 +119,8 @@ func (s *Settings) setLogKeys(p *properties) {
 	if s.SmallFetches {
 		p.set(1024, "replica.fetch.max.bytes")
 	}
-	if s.Flushed {
-		p.set(1, "log.flush.interval.messages")
+	if !s.Flushed && s.OptOut != byTopics {
+		p.set(config.NeverFlush, config.KeyBrokerFlushMessages)
 	}
 	if s.Storage {
 		p.set(false, "transaction.partition.verification.enable")

@@ -120,7 +120,7 @@ func (n *node) scaleReplication(o *replication.Options) {
 	if n.w.set.hasSlowDisks() {
 		o.Pace.FollowerDelay = n.delayFollower(o.FS)
 	}
-	if n.w.set.Flushed { // faults and other nodes get their turn between an append and its fsync
+	if n.w.set.flushes(safeTopic) { // faults and other nodes get their turn between an append and its fsync
 		o.Pace.SyncDelay = func() { clock.Sleep(context.Background(), o.Clock, n.w.between(0, oneOf(n.w.random(), 2, 2, 2, 20))) }
 	}
 	if n.w.set.Storage {

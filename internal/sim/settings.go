@@ -48,9 +48,10 @@ type Settings struct {
 	Balance      bool // the controller moves replicas by itself
 	Sites        layout
 	Strict       strictness
-	Flushed      bool // log.flush.interval.messages=1
-	Cores        int  // what a broker sizes its fetchers, cleaners and files of extents for
-	SmallFetches bool // replica.fetch.max.bytes is so small that busy partitions move to the bulk lane
+	Flushed      bool   // every topic flushes every record, as by default
+	OptOut       optOut // how the others turn that off, if the safe topic keeps it
+	Cores        int    // what a broker sizes its fetchers, cleaners and files of extents for
+	SmallFetches bool   // replica.fetch.max.bytes is so small that busy partitions move to the bulk lane
 
 	Refuses       bool // the port of a dead broker refuses connections, so that it is fenced at once
 	DynamicQuorum bool // kraft.version 1: voters are added and removed
@@ -86,9 +87,6 @@ const (
 	endTiering  ending = "tiering off"
 )
 
-// flushedEvery is odd, so that every kind of run is sometimes flushed.
-const flushedEvery = 7
-
 // draw returns a seed's settings and the random source for the rest of its run. Even seeds are storage runs.
 func draw(seed uint64) (s Settings, d *rng.Source) {
 	switch d = rng.New(seed); {
@@ -108,7 +106,7 @@ func draw(seed uint64) (s Settings, d *rng.Source) {
 	s.Cores = oneOf(rng.New(^seed), 1, 1, 1, 1, 1, 1, 8, 16) // from a source of its own, which leaves the other choices as they are
 	s.SmallFetches = seed%5 == 2
 	s.Refuses = seed%3 == 0
-	s.Flushed = seed%flushedEvery == 0
+	s.drawFlushing(seed)
 	s.drawSingleStorage(seed)
 	s.drawPrefixRemoval(seed)
 	s.Backups = seed%backupsEvery == backupsRemainder && !s.Mirrored && !s.Detection.scripted()

@@ -48,7 +48,7 @@ func (n *node) forgetHeld() {
 
 // notePowerCut weakens the promise if the node was the last complete replica.
 func (l *ledger) notePowerCut(n *node) {
-	if l.w.set.Flushed || l.kind == copiesTopic { // acknowledged means on disk
+	if l.w.set.flushes(string(l.kind)) || l.kind == copiesTopic { // acknowledged means on disk
 		return
 	}
 	notes := l.notes(n)

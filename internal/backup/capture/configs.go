@@ -112,7 +112,7 @@ func isDefault(row configRow) bool {
 		return false
 	}
 	key, known := config.Lookup(config.ScopeTopic, row.Name)
-	return !known || textOf(key.Default) == textOf(row.Value)
+	return !known || textOf(key.Default) == textOf(row.Value) || textOf(key.KafkaDefault()) == textOf(row.Value)
 }
 
 // applyConfigs derives what the run needs to know from the topic's configs.

@@ -86,6 +86,7 @@ const (
 	RestoreOriginPrefix   = "restore-"      // in the value of AdoptedExport
 	RehearsalOriginPrefix = "rehearsal-"    // in the value of AdoptedExport
 	BackupSourcePrefix    = "backup-point-" // in the cluster id of a link's source
+	WitnessedLossSuffix   = ":witnessed"    // ends a loss; earlier releases ignore it
 	GrowingBroker         = -999            // the keys with GrowingPrefix belong to this broker id
 	BuiltInMinISR         = "02"            // as min.insync.replicas: 2, which nobody has chosen
 	LoweredMinISR         = "01"            // as a topic's min.insync.replicas: 1, while it has under three replicas
@@ -101,6 +102,7 @@ const (
 	FeatureDrain       = "weir.draining"
 
 	FeaturePartitionMemory = "weir.partition.mib"
+	FeatureFlushedPrefix   = "weir.flushed."
 )
 
 // The special values in requests.

@@ -75,7 +75,7 @@ func addKeys(to facts) {
 			if k.Required {
 				fallback = "(required)"
 			} else if k.Default != nil {
-				fallback = *k.Default
+				fallback = *k.KafkaDefault()
 			}
 			name := strings.ReplaceAll(scope.String(), " ", "-") + "-key " + k.Name
 			to[name] = fmt.Sprintf("%s default=%s valid=%s dynamic=%t internal=%t", k.Type, fallback, k.Valid, k.Dynamic, k.Internal)

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/meaning"
+	"weir/internal/base/topicset"
 	"weir/internal/metadata/drain"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
@@ -73,7 +74,11 @@ var commands = map[string]func(e *env, t *testing.T, d *datadriven.TestData){
 			x := kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MaxSupportedVersion: f.Max}
 			r.Features = append(r.Features, x)
 		}
-		if f := FlushedFeature(); a.has("flushed") {
+		flushed := topicset.Parse(a.str("flushed-topics", ""))
+		if a.has("flushed") {
+			flushed = topicset.AllExcept()
+		}
+		if f, listed := image.FlushedFeature(flushed); listed {
 			x := kmsg.BrokerRegistrationRequestFeature{Name: f.Name, MaxSupportedVersion: f.Max}
 			r.Features = append(r.Features, x)
 		}

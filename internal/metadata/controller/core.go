@@ -165,6 +165,7 @@ type Result struct {
 	Measurements []Measurement
 	Probes       []Probe
 	Compared     []image.PartitionID // elections among Records that compared every replica, or had a witness
+	Witnessed    []image.PartitionID // those whose winner has all that a witness has, and so every committed record
 }
 
 // Error is a refusal: Kafka's error code and the text for the client, "" for none.

@@ -171,6 +171,9 @@ func (c *Core) electRecovered(nowMs int64, img *image.Image, id image.PartitionI
 	if witnessed || complete && len(t.reported)+len(t.silent)+len(t.absent) == len(p.Replicas) {
 		res.Compared = append(res.Compared, id)
 	}
+	if c.hasWitness(img, id, t) {
+		res.Witnessed = append(res.Witnessed, id)
+	}
 	if len(t.reported) > 0 {
 		res.Notes = append(res.Notes, fmt.Sprintf("unclean recovery of %s-%d elects broker %d: %s", topic.Name, id.Partition, leader, r.list(p)))
 	}

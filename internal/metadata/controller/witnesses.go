@@ -4,23 +4,16 @@ import (
 	"maps"
 	"slices"
 
-	"weir/internal/base/meaning"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
 )
 
-// A witness is a replica that would be in the ELR but for a power cut, and that had flushed every record. It holds all
-// committed records, so unclean recovery need not wait for brokers that are down. It does not simply stay in the ELR,
-// because a restored snapshot of its disk looks like a power cut, and only the other logs can reveal that.
+// A witness is a replica that would be in the ELR but for a power cut, and that had flushed its topic. It holds
+// all committed records, so unclean recovery need not wait for brokers that are down. It does not simply stay in the
+// ELR, because a restored snapshot of its disk looks like a power cut, and only the other logs can reveal that.
 //
 // Counting reports against min.insync.replicas would prove nothing: the last records may be older than that setting,
 // than an added replica, or than a replaced disk.
-
-// FlushedFeature is listed by a registration whose broker had flushed every record when it lost power.
-// Like image.MirrorFeature, it is never finalized.
-func FlushedFeature() image.FeatureRange {
-	return image.FeatureRange{Name: meaning.FeatureFlushed, Max: 1}
-}
 
 // witnesses are those of one partition. They count in one partition epoch, so any change that does not carry them
 // forward ends them.
@@ -39,13 +32,16 @@ func (c *Core) witnessesOf(id image.PartitionID, p *image.Partition) []BrokerRef
 // addWitness notes the partitions of which a registering broker is a witness, before it leaves their ISR and ELR.
 func (c *Core) addWitness(img *image.Image, b *image.Broker) {
 	previous, known := img.Broker(b.ID)
-	_, flushed := image.SupportedRange(b.Features, FlushedFeature().Name)
+	flushed := b.FlushedTopics()
 	// Only the ELR feature makes leaders and the controller use the same min.insync.replicas.
-	if !known || !flushed || !img.Features().ELR() {
+	if !known || flushed.IsEmpty() || !img.Features().ELR() {
 		return
 	}
 	for id, p := range img.PartitionsOn(b.ID) {
 		t, _ := img.TopicByID(id.Topic)
+		if !flushed.Has(t.Name) {
+			continue
+		}
 		eligible := slices.Contains(p.ISR, b.ID) || slices.Contains(p.ELR, b.ID)
 		need := min(c.minISR(img, t), len(p.Replicas)-len(p.Adding)) // a leader does not wait for joining replicas
 		othersCanCommit := len(without(p.ISR, b.ID)) >= need
@@ -104,13 +100,19 @@ func (c *Core) dropWitnessesOfOldMinISR(img *image.Image, recs []records.Version
 // return, because they may hold records that a leader has acknowledged alone.
 func (c *Core) isWitnessed(img *image.Image, id image.PartitionID, t tally, nowMs int64) bool {
 	r := c.soft.recoveries[id]
-	if !img.Features().ELR() || len(t.reported) < 2 || t.expected || nowMs-r.sinceMs < c.o.SessionTimeoutMs {
+	if len(t.reported) < 2 || t.expected || nowMs-r.sinceMs < c.o.SessionTimeoutMs {
 		return false
 	}
 	live := slices.Collect(maps.Keys(r.replicas))
-	if !r.covers(t.reported, live) {
+	return r.covers(t.reported, live) && c.hasWitness(img, id, t)
+}
+
+// hasWitness reports whether a witness is among the replicas that have reported.
+func (c *Core) hasWitness(img *image.Image, id image.PartitionID, t tally) bool {
+	if !img.Features().ELR() {
 		return false
 	}
+	r := c.soft.recoveries[id]
 	hasRecords := func(broker int32) bool { return r.replicas[broker].end.Offset > 0 }
 	return slices.ContainsFunc(c.witnessesOf(id, img.Partition(id)), func(w BrokerRef) bool {
 		if !slices.Contains(t.reported, w.ID) || r.replicas[w.ID].brokerEpoch != w.Epoch {

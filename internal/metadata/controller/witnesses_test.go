@@ -105,3 +105,22 @@ func TestWitnessDoesNotPassOverALiveReplica(t *testing.T) {
 	e.holds(3, 0, 20)
 	e.expect(recoveryCheckMs, 3)
 }
+
+func TestWitnessCountsOnlyForTheTopicsThatItHadFlushed(t *testing.T) {
+	for topics, leader := range map[string]int32{"except:u": 1, "only:t": 1, "except:t": -1, "only:u": -1} {
+		t.Run(topics, func(t *testing.T) {
+			e := newRecoveryEnv(t, "")
+			e.do(createThree, setMinISR(2), "dead brokers=1", "dead brokers=2", "dead brokers=3")
+			if leader > 0 { // a change during the outage says nothing about the records
+				e.do("alter topic name=t\nset flush.messages=1000")
+			}
+			e.holds(1, 0, 20)
+			e.holds(2, 0, 10)
+			for id := 1; id <= 2; id++ {
+				e.do(fmt.Sprintf("register %d incarnation=%d flushed-topics=%s", id, 100+id, topics))
+				e.do(fmt.Sprintf("heartbeat brokers=%d", id))
+			}
+			e.expect(longMs, leader)
+		})
+	}
+}

@@ -33,7 +33,8 @@ func TestLossesAreKeptUntilTheirTopicIsDeleted(t *testing.T) {
 			t.Fatal("a loss shows before its election")
 		}
 		img = applyAt(t, img, 0, img.WithLosses(unclean, 10*ms)...) // by the next controller
-		if got, want := img.Losses(id), (Loss{img.Partition(id).LeaderEpoch, 10 * ms, 3000}); got.Last() != want || len(got) != min(int(ms)+1, maxLosses) {
+		want := Loss{Epoch: img.Partition(id).LeaderEpoch, TimeMs: 10 * ms, NextProducerID: 3000}
+		if got := img.Losses(id); got.Last() != want || len(got) != min(int(ms)+1, maxLosses) {
 			t.Fatalf("got %v, want a list that ends with %v", got, want)
 		}
 	}

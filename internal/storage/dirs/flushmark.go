@@ -2,20 +2,26 @@ package dirs
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"path/filepath"
 	"slices"
-	"strconv"
+	"strings"
 	"sync"
 
+	"weir/internal/base/topicset"
 	"weir/internal/base/vfs"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/checkpoint"
 )
 
-// flushMarkFile holds a broker epoch. While it exists, every record that the broker has acknowledged in that epoch or
-// before is on disk. The settings at the next start cannot show that, because they may have changed since.
+// flushMarkFile holds a broker epoch and a set of topics. While it exists, every record of them that the broker has
+// acknowledged in that epoch or before is on disk. The settings at the next start cannot show that, because they may
+// have changed since.
 const flushMarkFile = ".weir-flushed"
+
+// flushMarkHead precedes the topics. It must never be a bare number, which release 0.8 would trust.
+func flushMarkHead(brokerEpoch int64) string { return fmt.Sprintf("epoch=%d topics=", brokerEpoch) }
 
 // consumedMark is the text of a mark that counts only for this run; see consumeFlushMark.
 type consumedMark struct {
@@ -23,20 +29,27 @@ type consumedMark struct {
 	text string
 }
 
-// MarkFlushed stores the mark. The directory's logs must flush every record, and must have synced their earlier ones.
-func (d *Dir) MarkFlushed(brokerEpoch int64) {
-	text := strconv.AppendInt(nil, brokerEpoch, 10)
+// MarkFlushed stores the mark, for all topics that are within the limits. Their logs must flush every record, and must
+// have synced their earlier ones. If it reports false, an earlier mark may remain.
+func (d *Dir) MarkFlushed(brokerEpoch int64, limits ...topicset.Set) bool {
+	topics := topicset.AllExcept()
+	for _, limit := range limits {
+		topics = topics.Intersect(limit)
+	}
+	text := []byte(flushMarkHead(brokerEpoch) + topics.String() + "\n")
 	if err := d.writeFlushMark(text); err != nil {
 		d.log.Warn("cannot note that every record is flushed; after a power cut, partitions may wait for all replicas",
 			"dir", d.Path, "err", err)
-		return // an earlier mark is still true
+		return false
 	}
 	if err := d.o.FS.SyncDir(d.Path); err != nil {
 		d.set.Fail(d, err)
+		return false
 	}
+	return true
 }
 
-// UnmarkFlushed removes the mark. Call it before any log of the directory stops flushing every record.
+// UnmarkFlushed removes the mark.
 func (d *Dir) UnmarkFlushed() {
 	if err := d.removeFlushMark(); err != nil {
 		d.set.Fail(d, err)
@@ -83,28 +96,52 @@ func (d *Dir) removeFlushMarkFile() error {
 	return d.o.FS.SyncDir(d.Path)
 }
 
-// WasFlushed reports whether each of some directories is as a power cut leaves it, with the mark of a broker epoch.
-// After a clean stop or a kill it reports false, because Verdict then has better evidence. Call it after Find.
+// WasFlushed reports whether FlushedTopics has any.
 func (s *Set) WasFlushed(brokerEpoch int64, ids []uuid.UUID) bool {
+	return !s.FlushedTopics(brokerEpoch, ids).IsEmpty()
+}
+
+// FlushedTopics returns the topics that some directories all have in the mark of a broker epoch, after a power cut.
+// After a clean stop or a kill there are none, because Verdict then has better evidence. Call it after Find.
+func (s *Set) FlushedTopics(brokerEpoch int64, ids []uuid.UUID) topicset.Set {
 	s.mu.Lock()
 	loads := s.loads
 	s.mu.Unlock()
+	if len(ids) == 0 {
+		return topicset.Set{}
+	}
+	topics := topicset.AllExcept()
 	for _, id := range ids {
 		i := slices.IndexFunc(loads, func(l *loading) bool { return l.dir.ID == id })
-		if i < 0 || !loads[i].hasFlushMark(brokerEpoch) {
-			return false
+		if i < 0 {
+			return topicset.Set{}
 		}
+		topics = topics.Intersect(loads[i].readFlushedTopics(brokerEpoch))
 	}
-	return len(ids) > 0
+	return topics
 }
 
-func (l *loading) hasFlushMark(brokerEpoch int64) bool {
+func (l *loading) readFlushedTopics(brokerEpoch int64) topicset.Set {
 	if l.hadMarker || l.sameSession {
-		return false
+		return topicset.Set{}
 	}
 	l.dir.consumed.mu.Lock()
 	defer l.dir.consumed.mu.Unlock()
-	return l.dir.readFlushMarkLocked() == strconv.FormatInt(brokerEpoch, 10)
+	text := l.dir.readFlushMarkLocked()
+	if !strings.HasPrefix(text, flushMarkHead(brokerEpoch)) {
+		return topicset.Set{}
+	}
+	return parseFlushedTopics(text)
+}
+
+// parseFlushedTopics returns none for a mark that is cut short, because it may lack exceptions.
+func parseFlushedTopics(mark string) topicset.Set {
+	_, rest, _ := strings.Cut(mark, " topics=")
+	topics, isWhole := strings.CutSuffix(rest, "\n")
+	if !isWhole {
+		return topicset.Set{}
+	}
+	return topicset.Parse(topics)
 }
 
 // lacksFolder reports whether the last run had records of a partition that has no folder here now.

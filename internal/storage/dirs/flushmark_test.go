@@ -4,6 +4,8 @@ import (
 	"os"
 	"testing"
 
+	"weir/internal/base/topicset"
+	"weir/internal/base/vfs"
 	"weir/internal/protocol/uuid"
 )
 
@@ -60,5 +62,29 @@ func TestConsumedFlushMarkCanBeRevoked(t *testing.T) {
 	d.UnmarkFlushed()
 	if text := d.readFlushMarkLocked(); text != "" {
 		t.Errorf("the mark is still %q", text)
+	}
+}
+
+func TestFlushedTopicsAreThoseOfEveryDirectory(t *testing.T) {
+	for text, want := range map[string]string{
+		"epoch=7 topics=except:b\n":  "except:a,b",
+		"epoch=7 topics=only:a,b\n":  "only:b",
+		"epoch=70 topics=except:b\n": "only:",
+		"epoch=7 topics=except:b":    "only:", // cut short
+		"7":                          "only:", // by release 0.8
+	} {
+		n := newNode(t)
+		n.runInEpoch7()
+		n.set.MarkFlushed(7)
+		n.set.Dirs()[0].MarkFlushed(7, topicset.AllExcept("a"))
+		noError(t, vfs.WriteHint(n.disk, "/b/"+flushMarkFile, []byte(text)))
+		noError(t, n.disk.SyncVolume("/b"))
+		noError(t, n.set.Crash())
+		n.disk = n.disk.Crash(nil)
+		o := n.options()
+		o.FS = n.disk
+		if got := n.startWith(o).FlushedTopics(7, []uuid.UUID{idOfA, idOfB}); got.String() != want {
+			t.Errorf("%q: got %v, want %s", text, got, want)
+		}
 	}
 }

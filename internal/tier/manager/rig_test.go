@@ -168,6 +168,8 @@ func (r *rig) produce() {
 	b.Append(time.Now().UnixMilli(), nil, bytes.Repeat([]byte{'x'}, 930), nil)
 	_, err := r.replica.AppendAsLeader(partition.AppendRequest{Records: b.Build(), Version: 9})
 	r.check(err)
+	r.check(r.replica.Log().SyncRecords())
+	r.replica.CommitFlushed()
 }
 
 // fill closes segments of one record each. No time passes.

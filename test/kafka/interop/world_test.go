@@ -306,6 +306,13 @@ func (l *looker) configs(w *world, names []string) {
 }
 
 func configText(c kmsg.DescribeConfigsResponseResourceConfig) string {
+	isFlushInterval := c.Name == "flush.messages" || c.Name == "log.flush.interval.messages"
+	if isFlushInterval { // the two systems have different defaults
+		if c.Source == kmsg.ConfigSourceDefaultConfig {
+			return "the default"
+		}
+		c.ConfigSynonyms = nil
+	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s (%v, %v", orNull(c.Value), c.Source, c.ConfigType)
 	if c.ReadOnly {

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/test/harness/testnode"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the transcripts in testdata anew")
@@ -111,7 +113,7 @@ func runCase(t *testing.T, n *node, c testCase) {
 	if c.differs != "" && !n.kafka {
 		file = filepath.Join("testdata", c.name+".weir.txt")
 	}
-	got := s.out.String()
+	got := testnode.ShowKafkasFlushDefault(s.out.String())
 	if *rewrite && (n.kafka || c.weirOnly != "" || c.differs != "") {
 		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
 			t.Fatal(err)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/test/harness/loopfs"
 	"weir/test/harness/testnode"
 )
 
@@ -25,9 +26,8 @@ func (r *rig) expectTransactionSurvives(outage func()) {
 }
 
 func TestFlushingFencesNoProducer(t *testing.T) {
-	r := newRig(t, 1)
+	r := newRigOn(t, 1, loopfs.Ext4)
 	n := r.cluster.Nodes[0]
-	n.SetProp(t, "log.flush.interval.messages", "1")
 	r.expectTransactionSurvives(func() { // cutPower would sync the logs itself
 		n.Pause(t)
 		r.volumes[0].LosePower(t)

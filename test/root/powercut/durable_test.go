@@ -30,7 +30,6 @@ func TestDurableWrites(t *testing.T) {
 		t.Run(fmt.Sprint(c.recoverer, "-", c.kind, "-", c.nodes), func(t *testing.T) {
 			r := newRigOn(t, c.nodes, c.kind)
 			for _, n := range r.cluster.Nodes {
-				n.SetProp(t, "log.flush.interval.messages", "1")
 				n.SetProp(t, "log.flush.offset.checkpoint.interval.ms", "100")
 			}
 			r.start()

@@ -8,14 +8,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/test/harness/loopfs"
 	"weir/test/harness/testnode"
 )
 
 func TestTwoOfThreeFlushedReplicasRecover(t *testing.T) {
-	r := newRig(t, 3)
+	r := newRigOn(t, 3, loopfs.Ext4)
 	nodes := r.cluster.Nodes
 	for _, n := range nodes {
-		n.SetProp(t, "log.flush.interval.messages", "1")
 		n.SetProp(t, "min.insync.replicas", "2")
 		n.SetProp(t, "transaction.state.log.min.isr", "2")
 	}

@@ -36,7 +36,14 @@ type rig struct {
 	admin   *kadm.Client
 }
 
-func newRig(t *testing.T, nodes int) *rig { return newRigOn(t, nodes, loopfs.Ext4) }
+// newRig makes nodes that do not flush, so that a power cut can take acknowledged records.
+func newRig(t *testing.T, nodes int) *rig {
+	r := newRigOn(t, nodes, loopfs.Ext4)
+	for _, n := range r.cluster.Nodes {
+		n.SetProp(t, "log.flush.interval.messages", "9223372036854775807")
+	}
+	return r
+}
 
 func newRigOn(t *testing.T, nodes int, kind loopfs.Kind) *rig {
 	testnode.NeedsNamespaces(t)
