@@ -168,7 +168,7 @@ var dataCauses = []cause{
 		Advice, "topics with three replicas or more inherit min.insync.replicas=1: t", "weir cluster set min.insync.replicas=2"},
 	{func(c *Cluster) { c.Topics[0].MinInSync, c.Topics[0].MinSource = 1, true }, Advice, "min.insync.replicas=1 with three replicas or more: t", "=2"},
 	{func(c *Cluster) { c.setFlushing("1", "__transaction_state", "1000") },
-		Advice, "records are flushed, but offsets or transactions are not: t", "weir cluster set log.flush.interval.messages=1"},
+		Advice, "records are flushed, but offsets or transactions are not: t", "flush.messages=1"},
 	{func(c *Cluster) { c.setTopicKey(uncleanKey, "true") }, Advice, "topics inherit unclean.leader.election.enable=true: t", "weir cluster set"},
 	{func(c *Cluster) {
 		c.Brokers, c.Quorum.Voters = c.Brokers[:1], c.Quorum.Voters[:1]

@@ -16,7 +16,7 @@ var clientRules = []noticeRule{
 	{
 		kind: notice.TransactionResolved, title: "a hanging transaction in topic %s was ended",
 		effect: "it was aborted unless its commit was stored, and may have another outcome in other partitions",
-		fix:    "if transactions must survive a power cut whole, set log.flush.interval.messages=1 for all brokers",
+		fix:    "check the outcome of that transaction; " + flushAdvice,
 	},
 	{
 		kind: notice.TransactionsUnchecked, severity: Risk, title: "broker %s cannot check whether open transactions hang",

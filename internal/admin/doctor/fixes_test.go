@@ -119,10 +119,11 @@ var troubles = []trouble{
 		},
 	},
 	{
-		name: "flushed", step: advice.Step{Finding: "offsets or transactions are not: flushed", Fix: "flush all topics"}, works: resumesAt(2),
+		name: "flushed", step: advice.Step{Finding: "offsets or transactions are not: flushed", Fix: "flush them too"},
+		works: resumesAt(2),
 		props: map[string]string{"offsets.topic.num.partitions": "1"},
 		cause: func(p *patient) {
-			p.backlog(2, 0, "flush.messages=1")
+			p.backlog(2, 0)
 			p.weir("configs --alter --topic __consumer_offsets --add-config flush.messages=1000")
 		},
 	},

@@ -1,6 +1,9 @@
 package doctor
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 // setFlushing gives topic t and a new internal topic their flush.messages.
 func (c *Cluster) setFlushing(records, internalTopic, state string) {
@@ -28,6 +31,22 @@ func TestUnflushedStateIsFoundBesideAFlushedTopic(t *testing.T) {
 		c.setFlushing(x.records, x.topic, x.state)
 		if got := unflushedState(c); len(got) != x.findings {
 			t.Errorf("%+v: found %+v", x, got)
+		}
+	}
+}
+
+func TestPossibleLossNamesTheSettingThatAllowedIt(t *testing.T) {
+	for setting, want := range map[Setting]string{
+		{Value: "1"}:                   "",
+		{Value: "1000"}:                "log.flush.interval.messages of the brokers",
+		{Value: "1000", OfTopic: true}: "flush.messages of t",
+	} {
+		c := healthy()
+		c.TopicSettings = map[string]Settings{"t": {flushKey: setting}}
+		var f Finding
+		nameUnflushed(c, "t", &f)
+		if (len(f.Cures) == 0) != (want == "") || want != "" && !strings.Contains(f.Cures[0].What, want) {
+			t.Errorf("%+v: %+v", setting, f.Cures)
 		}
 	}
 }

@@ -74,7 +74,7 @@ var groupRules = []noticeRule{
 	{
 		kind: notice.GroupPositionLowered, title: "group %s had read records that a power cut or an unclean election took",
 		effect: "it continues with the first record that was written afterwards",
-		fix:    "if acknowledged records must survive a power cut, set log.flush.interval.messages=1 for all brokers",
+		fix:    "produce those records again if you need them; " + flushAdvice,
 	},
 	{
 		kind: notice.GroupOffsetsExpired, lasting: true, title: "the offsets of group %s have expired",

@@ -33,11 +33,11 @@ var lossRules = []noticeRule{
 		kind: notice.TailUnverified, lasting: true, together: true, title: "the newest records of %s may be lost",
 		effect: "no replica could show that its log was complete, as after a power cut, a lost disk or a restore; " +
 			"a transaction that was open then may have committed without its last records",
-		fix: "compare the last records with what the producers sent; " +
-			"log.flush.interval.messages=1 protects records and transactions against power cuts",
+		fix: "compare the last records with what the producers sent",
 		refine: func(c *Cluster, n Notice, f *Finding) bool {
 			_, skipped := c.Notices[notice.ReplicasSkipped][n.Subject]
 			repeats := skipped && n.Count == 0 // a later leader has only recalled that election
+			nameUnflushed(c, n.Subject, f)
 			return !repeats && lacksKnownLoss(c, n, f)
 		},
 	},

@@ -172,11 +172,15 @@ func TestDifferentDefaultsAreNamed(t *testing.T) {
 		factor  = title + "a new topic gets three replicas"
 		acks    = title + "acks=1 waits for the commit"
 		minimum = title + "a new cluster has min.insync.replicas=2, but this one keeps 1"
+		flushes = title + "a write is acknowledged only once it is on disk"
+		optsOut = title + "an acknowledged write is on disk, but log.flush.interval.messages=9"
 	)
 	for text, want := range map[string][]string{
-		"":                             {factor, acks, minimum},
-		"default.replication.factor=1": {acks, minimum},
-		"min.insync.replicas=2\nweir.acks.one.commit.enable=true": {factor},
+		"": {factor, acks, flushes, minimum},
+
+		"default.replication.factor=1\nlog.flush.interval.messages=9": {acks, optsOut, minimum},
+
+		"min.insync.replicas=2\nweir.acks.one.commit.enable=true\nlog.flush.interval.messages=1": {factor},
 	} {
 		s, _, err := config.Load("f", []byte(text), nil)
 		if err != nil {
@@ -185,6 +189,7 @@ func TestDifferentDefaultsAreNamed(t *testing.T) {
 		var r Report
 		n := Node{Static: s, Config: &config.Node{Broker: true, Controller: true}}
 		r.checkDefaults(n)
+		r.checkFlushing(n, config.NewEffective(s, nil, nil))
 		r.checkMinimum(n, config.NewEffective(s, nil, nil))
 		requireFindings(t, &r, want...)
 

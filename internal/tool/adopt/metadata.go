@@ -73,6 +73,7 @@ func (r *Report) checkBrokerConfigs(n Node, img *image.Image) {
 	r.checkTelemetry(effective, img)
 	r.checkMirrors(img)
 	r.checkDefaults(n)
+	r.checkFlushing(n, effective)
 	if img.Features().Metadata != 0 { // otherwise the stored value is unknown
 		r.checkMinimum(n, effective)
 	}

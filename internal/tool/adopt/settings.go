@@ -79,7 +79,9 @@ func (r *Report) checkSettings(p *plan) {
 		r.add(Broken, titleCannotConvert, "the file that the export was made with has an invalid %s: %s", w.Key, w.Message)
 	}
 	r.checkDefaults(p.Node)
-	r.checkMinimum(p.Node, config.NewEffective(p.Static, p.clusterSettings(), nil))
+	effective := config.NewEffective(p.Static, p.clusterSettings(), nil)
+	r.checkFlushing(p.Node, effective)
+	r.checkMinimum(p.Node, effective)
 	if p.Config.Controller {
 		r.checkControllerKeys(p)
 		r.checkControllerPort(p)
