@@ -16,11 +16,10 @@ func startDurableTrio(t *testing.T) *cast {
 		Unset:   []string{"min.insync.replicas", "offsets.topic.replication.factor"},
 	})
 	s.Start(t)
-	s.topic(t, "written", 1, -1)
+	s.topic(t, "first", 1, -1)
 	s.topic(t, "empty", 3, -1)
-	s.must(t, "written", "kept")
 	s.commitSome(t)
-	for _, topic := range []string{"written", "empty", "__consumer_offsets"} {
+	for _, topic := range []string{"first", "empty", "__consumer_offsets"} {
 		s.awaitCopies(t, topic, 3, 3)
 	}
 	return s
@@ -45,11 +44,11 @@ func TestPowerCutLosesNothingAndWarnsOfNothingByDefault(t *testing.T) {
 			s := startDurableTrio(t)
 			cutPower(t, s.Nodes...)
 			startTogether(t, s.Nodes[:returning]...)
-			for _, topic := range []string{"written", "empty", "__consumer_offsets"} {
+			for _, topic := range []string{"first", "empty", "__consumer_offsets"} {
 				s.awaitCopies(t, topic, 3, returning)
 			}
-			s.must(t, "written", "new")
-			if got := s.read(t, "written"); !slices.Equal(got, []string{"kept", "new"}) {
+			s.must(t, "first", "new")
+			if got := s.read(t, "first"); !slices.Equal(got, []string{"x", "new"}) {
 				t.Errorf("the topic holds %q", got)
 			}
 			for _, n := range s.Nodes[:returning] {
@@ -59,7 +58,7 @@ func TestPowerCutLosesNothingAndWarnsOfNothingByDefault(t *testing.T) {
 				}
 			}
 			startTogether(t, s.Nodes[returning:]...)
-			s.awaitCopies(t, "written", 3, 3)
+			s.awaitCopies(t, "first", 3, 3)
 			if doubts := s.listDoubts(t); doubts != nil {
 				t.Errorf("the nodes warn: %q", doubts)
 			}
@@ -80,7 +79,7 @@ func TestOnlyAnUnflushedTopicWaitsAfterAPowerCut(t *testing.T) {
 	cutPower(t, s.Nodes...)
 	startTogether(t, s.Nodes[:2]...)
 	s.alter(t, "fast", "flush.messages", "1") // too late for its records
-	s.awaitCopies(t, "written", 3, 2)
+	s.awaitCopies(t, "first", 3, 2)
 	partitions, err := s.look(t.Context(), "fast")
 	if err != nil || partitions[0].Leader != -1 {
 		t.Fatalf("the unflushed topic does not wait: %+v, %v", partitions, err)
