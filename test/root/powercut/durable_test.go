@@ -20,7 +20,7 @@ import (
 	"weir/test/harness/testnode"
 )
 
-// TestDurableWrites cuts the power under load, and lets each program recover what Weir has left.
+// TestDurableWrites cuts the power under load, and lets each program recover the logs after Weir's replay.
 func TestDurableWrites(t *testing.T) {
 	for _, c := range []struct {
 		recoverer string
@@ -123,7 +123,7 @@ func (r *rig) newOffsetStream(topic string) *stream {
 	return s
 }
 
-// cutPowerUnder cuts the power while the streams write, and leaves the nodes down.
+// cutPowerUnder cuts the power while the streams write, replays the journals, and leaves the nodes down.
 func (r *rig) cutPowerUnder(streams []*stream) {
 	ctx, cancel := context.WithCancel(r.newContext())
 	var cutting atomic.Bool
@@ -155,6 +155,9 @@ func (r *rig) cutPowerUnder(streams []*stream) {
 	r.cutAllPower()
 	cancel()
 	writers.Wait()
+	for _, n := range r.cluster.Nodes {
+		r.replayAlone(n)
+	}
 	for _, s := range streams {
 		if s.topic != "" {
 			r.expectOnEveryDisk(s.topic, s.acked.Load())
