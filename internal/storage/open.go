@@ -101,6 +101,8 @@ func (ld *loader) load() error {
 	if err != nil {
 		return err
 	}
+	// A creation that has failed or was killed leaves a folder without a topic id, whose name is not synced either.
+	l.identity.unsyncedDir = l.identity.unsyncedDir || l.identity.topicIDUnsaved
 	if err := ld.openSegments(files); err != nil {
 		return err
 	}

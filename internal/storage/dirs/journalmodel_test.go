@@ -152,7 +152,8 @@ func (s *simulation) checkPartition(p *modelPartition) (lost int64) {
 		return lost
 	}
 	p.log, p.dir, p.records, p.settledAt, p.promoted = log, dir.Path, found, log.LogEnd(), false
-	p.acked, p.committed = min(p.acked, log.LogEnd()), max(min(p.committed, log.LogEnd()), log.LogStart())
+	p.acked = min(p.acked, log.LogEnd())
+	p.committed = max(min(p.committed, log.LogEnd()), log.LogStart(), log.LocalStart())
 	return lost
 }
 
@@ -201,6 +202,6 @@ func (s *simulation) checkEpoch(log *storage.Log, b batch.Batch) {
 		}
 	}
 	if epoch != b.LeaderEpoch() {
-		s.fail("%s: offset %d is of epoch %d, but the epochs are %v", log.Dir(), b.BaseOffset(), b.LeaderEpoch(), log.Epochs())
+		s.fail("%s: offset %d has epoch %d, against %v", log.Dir(), b.BaseOffset(), b.LeaderEpoch(), log.Epochs())
 	}
 }

@@ -37,9 +37,9 @@ func TestJournalSimulation(t *testing.T) {
 	}
 	t.Log(counts)
 	for _, event := range []string{
-		"journaled", "declined", "wrapped", "overlap", "refused", "kill", "power cut", "fault in a start", "failed sync",
-		"vouched", "lost and not vouched", "other program", "damage", "compacted", "moved", "same id", "erased",
-		"replaced folder",
+		"journaled", "declined", "wrapped", "overlap", "refused", "kill", "power cut", "fault in a start",
+		"failed sync", "vouched", "lost and not vouched", "other program", "damage", "compacted", "moved", "same id",
+		"erased", "replaced folder",
 	} {
 		if len(seeds) >= 100 && counts[event] == 0 {
 			t.Errorf("no seed has had the event %q", event)

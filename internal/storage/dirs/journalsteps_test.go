@@ -133,6 +133,9 @@ func (s *simulation) liveBriefly() {
 		return
 	}
 	for range 2 {
+		if s.oneIn(4) {
+			s.fillDisks()
+		}
 		s.createLog(p, uuid.Random(s.dice))
 		if s.isBroken() || !s.appendTo(p, false) {
 			return
@@ -193,7 +196,7 @@ func (s *simulation) appendTo(p *modelPartition, deferSync bool) bool {
 
 func (s *simulation) buildBatch(offset int64, epoch int32, size int) []byte {
 	builder := batch.NewBuilder(batch.NewOptions())
-	value := append(fmt.Appendf(nil, "%s%06d", valuePrefix, s.serial), bytes.Repeat([]byte{byte(s.serial) | 1}, size)...)
+	value := fmt.Appendf(nil, "%s%06d%s", valuePrefix, s.serial, bytes.Repeat([]byte{byte(s.serial) | 1}, size))
 	builder.Append(s.clock.Now().UnixMilli(), nil, value, nil)
 	raw := builder.Build()
 	b, _, err := batch.Next(raw)

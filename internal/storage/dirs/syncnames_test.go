@@ -48,3 +48,15 @@ func TestSecureOnAFullDisk(t *testing.T) {
 		t.Errorf("the directory with a renamed log was synced %d times, and then %d times", first, synced-first)
 	}
 }
+
+func TestFlushSyncsTheFolderOfAFailedCreation(t *testing.T) {
+	n := newNode(t)
+	n.start()
+	noError(t, n.disk.MkdirAll("/a/t-0", 0o755))
+	l, _ := n.create(tp("t", 0), idOfA)
+	n.append(l, "x")
+	noError(t, l.Flush(-1))
+	if _, err := n.disk.Crash(nil).Stat("/a/t-0"); err != nil {
+		t.Errorf("a power cut has taken a flushed log: %v", err)
+	}
+}

@@ -16,7 +16,8 @@ func appendBlock(file, records []byte, roundStart int) []byte {
 }
 
 func encodeCopy(id int32, content string) []byte {
-	return entry{end: 1, bytes: []byte(content)}.appendTo(declaration{folder: "t-0", base: int64(id)}.appendTo(nil, id), id)
+	records := declaration{folder: "t-0", base: int64(id)}.appendTo(nil, id)
+	return entry{end: 1, bytes: []byte(content)}.appendTo(records, id)
 }
 
 func TestTornRoundAndDamage(t *testing.T) {

@@ -88,9 +88,8 @@ func replayFiles(o *Options, found []foundFile) (synced Synced, isWhole bool, er
 	}
 	began := o.Clock.Now()
 	r := newReplay(o)
-	damaged := len(found) < 2
+	r.damaged = len(found) < 2 || slices.ContainsFunc(found, func(f foundFile) bool { return !f.valid })
 	for i, f := range found {
-		damaged = damaged || !f.valid
 		if !f.valid || f.generation == 0 {
 			continue
 		}
@@ -100,7 +99,7 @@ func replayFiles(o *Options, found []foundFile) (synced Synced, isWhole bool, er
 		}
 		c := decodeFile(raw, f.header)
 		// Only the last round of the later file can be torn.
-		damaged = damaged || c.damaged || i+1 < len(found) && c.length < found[i+1].before
+		r.damaged = r.damaged || c.damaged || i+1 < len(found) && c.length < found[i+1].before
 		if err := r.applyAll(c.copies); err != nil {
 			return nil, false, err
 		}
@@ -112,7 +111,7 @@ func replayFiles(o *Options, found []foundFile) (synced Synced, isWhole bool, er
 		o.Logger.Info("replayed the journal", "dir", o.Dir, "logs", len(r.logs), "bytes", r.bytes,
 			"took", o.Clock.Now().Sub(began))
 	}
-	if damaged {
+	if r.damaged {
 		o.Logger.Error("the journal is damaged, so logs may lack their last records", "dir", o.Dir)
 		return nil, false, nil
 	}

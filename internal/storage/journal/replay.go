@@ -22,6 +22,7 @@ type replay struct {
 	logs    map[string]*replayedLog // by folder
 	written syncList
 	bytes   int64
+	damaged bool // some copies may be missing
 
 	run, stored []byte // reused
 }
@@ -142,6 +143,8 @@ func (r *replay) openSegment(folder string, base, firstPos int64) (vfs.File, err
 	switch {
 	case err != nil, len(bases) > 0 && bases[0] > base:
 		return nil, err
+	case r.damaged && base > 0: // the log would get a gap, which no follower fills
+		return nil, fmt.Errorf("%w: records before %s may be missing", errMismatch, path)
 	case firstPos > 0 || r.o.Intact:
 		return nil, fmt.Errorf("%w: %s is missing", errMismatch, path)
 	}
