@@ -63,6 +63,8 @@ type Counters struct {
 	Overlapping int // compactions
 	Resumed     int // logs
 
+	JournalReplays, JournalWraps int // journal files that a start has found in use, and in use for a second time
+
 	Compactions, Repairs, Reindexed, ScrubPasses, Moves int
 	Flips, LostDisks, Restores, Tripped                 int
 	Absences, WrongClocks                               int
@@ -156,6 +158,8 @@ func (c *Counters) clusterCounts() []named {
 		{"compactions", &c.Compactions},
 		{"compactions beside another", &c.Overlapping},
 		{"logs recovered from a resume point", &c.Resumed},
+		{"replays of a journal file", &c.JournalReplays},
+		{"replays of a journal that had wrapped", &c.JournalWraps},
 		{"repairs of records", &c.Repairs},
 		{"rebuilt indexes", &c.Reindexed},
 		{"passes of the scrub", &c.ScrubPasses},

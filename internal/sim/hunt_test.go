@@ -70,16 +70,18 @@ func (m mutation) hunt(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "overlay.json"), overlay, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	bin := filepath.Join(dir, "sim.test")
+	bin, pkg := filepath.Join(dir, "sim.test"), "."
+	if m.inJournal {
+		pkg = "../storage/dirs"
+	}
 	build := exec.CommandContext(t.Context(), "go", "test", "-c", "-vet=off", "-ldflags=-w",
-		"-overlay", filepath.Join(dir, "overlay.json"), "-o", bin, ".")
+		"-overlay", filepath.Join(dir, "overlay.json"), "-o", bin, pkg)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour) // the release check leaves it little processor time
 	defer cancel()
-	out, err := exec.CommandContext(ctx, bin, "-test.run", "^TestSeeds$", "-stop", "-from", strconv.Itoa(m.firstSeed()),
-		"-seeds", strconv.Itoa(m.rangeLength(t, huntSeeds)), "-only", m.only).CombinedOutput()
+	out, err := m.prepareSearch(ctx, t, bin).CombinedOutput()
 	var exit *exec.ExitError
 	switch found := verdict.FindSubmatch(out); {
 	case err == nil:
@@ -91,4 +93,15 @@ func (m mutation) hunt(t *testing.T) {
 	default:
 		t.Errorf("failed, but not by a seed's check: %.2000s", out)
 	}
+}
+
+// prepareSearch returns the command that runs seeds until one fails.
+func (m mutation) prepareSearch(ctx context.Context, t *testing.T, bin string) *exec.Cmd {
+	if m.inJournal {
+		cmd := exec.CommandContext(ctx, bin, "-test.run", "^TestJournalSimulation$", "-test.failfast")
+		cmd.Env = append(os.Environ(), "WEIR_SEEDS="+strconv.Itoa(huntSeeds))
+		return cmd
+	}
+	return exec.CommandContext(ctx, bin, "-test.run", "^TestSeeds$", "-stop", "-from", strconv.Itoa(m.firstSeed()),
+		"-seeds", strconv.Itoa(m.rangeLength(t, huntSeeds)), "-only", m.only)
 }

@@ -14,6 +14,7 @@ type mutation struct {
 	name, why string
 	edits     []edit
 	only      string // pattern of the settings in which the bug can show
+	inJournal bool   // TestJournalSimulation must find it, not the cluster
 }
 
 // edit replaces the text old of a file.
@@ -42,6 +43,8 @@ func mutations(t *testing.T) []mutation {
 			out = append(out, mutation{name: name, why: why, only: "^Storage:false"})
 		case strings.HasPrefix(line, "file "):
 			m.edits = append(m.edits, edit{file: line[5:]})
+		case line == "journal":
+			m.inJournal = true
 		case strings.HasPrefix(line, "only "):
 			m.only = line[5:]
 		case strings.HasPrefix(line, "-"):

@@ -44,6 +44,7 @@ func (n *node) scaleDown(options any) {
 	case *dirs.Options:
 		o.ReserveBytes = logReserveBytes
 		o.JournalPace = n.drawJournalPace()
+		n.countJournals(o.LogDirs)
 		configured := o.Log
 		o.Log = func(p checkpoint.TopicPartition) storage.Options {
 			log := configured(p)
