@@ -16,6 +16,7 @@ func (s *Settings) drawFlushing(seed uint64) {
 	s.Flushed = seed%period < flushed
 	if seed%period == flushed && !s.Mirrored { // a mirror does not copy the setting
 		s.OptOut = []optOut{byTopics, byTopics, byBrokers}[seed/period%3]
+		s.BatchBytes = max(s.BatchBytes, smallestBatch+200) // a registration then names topics
 	}
 }
 
