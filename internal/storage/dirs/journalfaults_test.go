@@ -35,6 +35,7 @@ type faults struct {
 
 	volumes     map[string]*memfs.Volume // nil unless the disks are full
 	copyOnWrite bool                     // a full disk does not even let the journal be overwritten
+	wereFull    bool                     // so the last block of a journal may be one that was refused
 }
 
 func (s *simulation) isBroken() bool { return s.dead || s.syncFailed }
@@ -165,6 +166,7 @@ func (s *simulation) findVolume(name string) *memfs.Volume {
 
 func (s *simulation) fillDisks() {
 	s.volumes, s.copyOnWrite = map[string]*memfs.Volume{}, s.oneIn(3)
+	s.wereFull = true
 	s.note("full disks", s.copyOnWrite)
 	for _, dir := range []string{"/a", "/b"} {
 		v := &memfs.Volume{Dirs: []string{dir}, Capacity: volumeBytes}
@@ -232,6 +234,9 @@ func (s *simulation) damageJournal() {
 	}
 	s.cutPower()
 	paths, content := s.readJournals()
+	if len(paths) < 4 {
+		s.fail("a running node has only the journal files %v", paths)
+	}
 	path := pick(s.dice, paths[:pick(s.dice, 2, 4)]...)
 	raw, sibling := content[path], paths[slices.Index(paths, path)^1]
 	length := headerLen
@@ -254,7 +259,7 @@ func (s *simulation) damageJournal() {
 		s.require(s.disk.FlipBit(path, int64(pos), uint(s.dice.IntN(8))))
 	}
 	s.mustVouch = false
-	s.restart(excuses{lossIn: filepath.Dir(path)})
+	s.restart(excuses{lossIn: filepath.Dir(path), distrusted: !s.wereFull})
 }
 
 // replaceFolder puts another log in the place of one that the journal knows, as an operator might.
@@ -322,5 +327,5 @@ func (s *simulation) runOtherProgram() {
 	s.require(s.disk.SyncVolume("/"))
 	s.cutPower()
 	s.mustVouch = false
-	s.restart(excuses{outdated: true})
+	s.restart(excuses{distrusted: true})
 }

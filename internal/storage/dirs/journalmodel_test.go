@@ -47,7 +47,7 @@ type modelRecord struct {
 type excuses struct {
 	lossIn       string // the logs below this path may have lost their ends
 	otherProgram bool   // this is the start of that program
-	outdated     bool   // it has run since
+	distrusted   bool   // it has run since, or the journal is damaged
 }
 
 // observe takes everything below CommitLimit as acknowledged.
@@ -95,8 +95,8 @@ func (s *simulation) checkStart(e excuses) {
 		}
 	}
 	switch {
-	case vouches && e.outdated:
-		s.fail("the directories vouch for logs that another program has changed")
+	case vouches && e.distrusted:
+		s.fail("the directories vouch for their logs, although a journal is outdated or damaged")
 	case vouches:
 		s.note("vouched")
 	case s.setAside: // whole batches after a torn one look like damage
