@@ -379,7 +379,7 @@ func otherValues(k *config.Key) [2]string {
 	case config.TypeInt, config.TypeLong, config.TypeShort:
 		var n int64
 		if k.Default != nil {
-			if _, err := fmt.Sscan(*k.Default, &n); err != nil {
+			if _, err := fmt.Sscan(*k.KafkaDefault(), &n); err != nil {
 				return [2]string{"1000", "2000"}
 			}
 		}

@@ -153,7 +153,12 @@ func consumerOffsetsRecords(s *session) {
 	s.ask(deleteGroups(g), 2)
 	simple := s.group("simple")
 	s.ask(commitSpots(simple, spot{t, id, 0, 1, nil}), 9)
+	const partitionOfSimple = 16
+	before := s.logEnd("__consumer_offsets", partitionOfSimple)
 	s.deleteTopic(t)
+	s.eventually("the tombstone is committed", func() bool {
+		return s.logEnd("__consumer_offsets", partitionOfSimple) > before
+	})
 	s.eventually("its offsets are gone", func() bool {
 		return len(s.ask(offsetsOf(simple), 9).(*kmsg.OffsetFetchResponse).Groups[0].Topics) == 0
 	})

@@ -354,7 +354,7 @@ func zstdByVersion(s *session) {
 
 func acksNone(s *session) {
 	t := s.topic("t")
-	s.create(t, 1)
+	s.create(t, 1, "flush.messages", "1000") // otherwise the record is committed only after the next request
 	c := s.dial()
 	var all []byte
 	none := produce(0, part{topic: t, records: plain(kv("k", "v"))})
