@@ -63,6 +63,17 @@ func (d *Dir) removeFlushMark() error {
 	return d.removeFlushMarkFile()
 }
 
+// removeFlushMarkOf follows a loss in a topic. It spares only a mark that is readable, and leaves that topic out.
+func (d *Dir) removeFlushMarkOf(topic string) error {
+	d.consumed.mu.Lock()
+	marked := parseFlushedTopics(d.readFlushMarkLocked())
+	d.consumed.mu.Unlock()
+	if !marked.IsEmpty() && !marked.Has(topic) {
+		return nil
+	}
+	return d.removeFlushMark()
+}
+
 // consumeFlushMark moves the mark into memory, because a log's folder is missing. This run can still tell whether
 // that log matters. The next one could not, because this one overwrites the checkpoints that show the loss.
 func (d *Dir) consumeFlushMark() error {

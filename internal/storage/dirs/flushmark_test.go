@@ -11,21 +11,24 @@ import (
 
 // The first start may end before it registers, and it overwrites the checkpoints that show what is missing.
 func TestFlushMarkDoesNotOutliveTheEvidenceOfALoss(t *testing.T) {
+	emptyLog := func(n *node) error {
+		f, err := n.disk.Open("/b/t-1/00000000000000000000.log", os.O_WRONLY|os.O_TRUNC, 0)
+		if err != nil {
+			return err
+		}
+		return f.Close()
+	}
 	for name, c := range map[string]struct {
+		unflushed  string
 		damage     func(n *node) error
 		wantFirst  bool
 		wantSecond bool
 	}{
-		"nothing is lost": {func(*node) error { return nil }, true, true},
+		"nothing is lost": {"u", func(*node) error { return nil }, true, true},
 		// It may have been deleted on purpose, which only the broker can tell.
-		"a folder is gone": {func(n *node) error { return n.disk.RemoveAll("/b/t-1") }, true, false},
-		"a log is emptied": {func(n *node) error {
-			f, err := n.disk.Open("/b/t-1/00000000000000000000.log", os.O_WRONLY|os.O_TRUNC, 0)
-			if err != nil {
-				return err
-			}
-			return f.Close()
-		}, false, false},
+		"a folder is gone":            {"u", func(n *node) error { return n.disk.RemoveAll("/b/t-1") }, true, false},
+		"a log is emptied":            {"u", emptyLog, false, false},
+		"an unflushed log is emptied": {"t", emptyLog, true, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t)
@@ -33,7 +36,9 @@ func TestFlushMarkDoesNotOutliveTheEvidenceOfALoss(t *testing.T) {
 			l, d := n.set.Log(tp("t", 1))
 			l.SetHighWatermark(l.LogEnd())
 			noError(t, d.WriteHighWatermarks())
-			n.set.MarkFlushed(7)
+			for _, d := range n.set.Dirs() {
+				d.MarkFlushed(7, topicset.AllExcept(c.unflushed))
+			}
 			noError(t, n.disk.SyncVolume("/b"))
 			startAfterPowerCut := func(damage func(*node) error) bool {
 				noError(t, n.set.Crash())

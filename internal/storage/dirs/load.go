@@ -238,7 +238,7 @@ func (l *loading) openAndEnter(f found, past storage.Evidence, progress func(sto
 		return err
 	}
 	if log.LogEnd() < max(past.RecoveryPoint, past.HighWatermark, past.SyncedEnd) {
-		if err := l.dir.removeFlushMark(); err != nil {
+		if err := l.dir.removeFlushMarkOf(f.p.Topic); err != nil {
 			return giveUp(log, err)
 		}
 	}
@@ -387,7 +387,7 @@ func (d *Dir) logOptions(p checkpoint.TopicPartition, path string) storage.Optio
 	o.Extents, o.Gate, o.Journal = d.extents.recorder(p), d.gate, d.journal.Load()
 	o.Lowered = func(point int64) error { return d.joinLowered(p, point) }
 	o.SaveLogStart = func(start int64) error { return d.saveLogStart(p, start) }
-	o.SettingAside = d.removeFlushMark
+	o.SettingAside = func() error { return d.removeFlushMarkOf(p.Topic) }
 	o.Deleting = func(remaining []int64) error { return d.withdrawListings(p, remaining) }
 	return o
 }
