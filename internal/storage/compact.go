@@ -86,6 +86,7 @@ type LastRecord struct {
 	// LastDataOffset is the last offset of the producer's newest batch of records; -1: only markers are known.
 	LastDataOffset int64
 	Epoch          int16
+	Recent         []int64 // see producer.Producer.ListRecent
 }
 
 // LastRecords are the newest batches of all known producers, by producer id.
@@ -95,7 +96,7 @@ func (c *Compaction) LastRecords() map[int64]LastRecord {
 	out := make(map[int64]LastRecord, c.l.producers.state.Len())
 	for p := range c.l.producers.state.All() {
 		last, _ := p.Last()
-		out[p.ID] = LastRecord{LastDataOffset: last.LastOffset, Epoch: p.Epoch}
+		out[p.ID] = LastRecord{LastDataOffset: last.LastOffset, Epoch: p.Epoch, Recent: p.ListRecent()}
 	}
 	return out
 }

@@ -143,7 +143,7 @@ func TestNewestBatchOfAProducerStays(t *testing.T) {
 	e.puts("a=3", "b=3")
 	e.roll()
 	e.clean()
-	e.expect("1-2[] 3-3[] 4-4[4:a=3] 5-5[5:b=3]")
+	e.expect("0-0[] 1-2[] 3-3[] 4-4[4:a=3] 5-5[5:b=3]")
 	e.log.Abandon()
 	for _, f := range e.files() {
 		if strings.HasSuffix(f, ".snapshot") {

@@ -33,9 +33,10 @@ type run struct {
 	isEarly  bool                   // see job
 
 	result
-	learned map[*segment.Segment]*fingerprint
-	scratch *batch.Buffers
-	unpaid  int // bytes read and written since the last pace
+	producers lastBatches
+	learned   map[*segment.Segment]*fingerprint
+	scratch   *batch.Buffers
+	unpaid    int // bytes read and written since the last pace
 }
 
 // clean learns the keys of the dirty range and replaces the segments below the frontier, which it leaves in r.end.
@@ -46,6 +47,7 @@ func (r *run) clean() error {
 		return err
 	}
 	aborts := sortAborts(entries)
+	r.producers = r.c.LastRecords()
 	if err := r.learn(segs[r.backlog.done:][:r.backlog.ready], aborts); err != nil {
 		return err
 	}
@@ -118,8 +120,12 @@ func (f *fingerprint) covers(e segment.Entry) bool { return e.Pos >= f.from && e
 
 func (r *run) learnBatch(seg *segment.Segment, e segment.Entry, aborts abortList) error {
 	r.indexBytes += int64(e.Len())
+	b, v2 := e.Batch()
+	if v2 {
+		r.producers.learn(b)
+	}
 	var err error
-	if b, v2 := e.Batch(); v2 && b.IsControl() {
+	if v2 && b.IsControl() {
 		_, err = controlTypeOf(e.Entry, r.scratch) // finds a damaged marker before any segment is replaced
 	} else if _, aborted := aborts.find(e.Entry); !aborted {
 		err = r.learnKeys(e.Entry)

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"weir/internal/protocol/batch"
-	"weir/internal/storage"
 	"weir/internal/storage/epoch"
 )
 
@@ -15,7 +14,7 @@ type sieve struct {
 	nowMs, retentionMs     int64 // retentionMs is delete.retention.ms
 	dirty, frontier, limit int64
 	newest                 *keyTable
-	producers              map[int64]storage.LastRecord
+	producers              lastBatches
 	fetched                int64 // no delete horizon passes from this offset on
 	epochs                 []epoch.Entry
 }
@@ -97,6 +96,8 @@ func (s *sieve) keepsHeader(e batch.Entry, r role) bool {
 	p, known := s.producers[b.ProducerID()]
 	switch {
 	case b.LastOffset() == s.limit-1 && r != abortedData, s.changesEpochAt(b.BaseOffset()), s.changesEpochAt(b.LastOffset() + 1):
+		return true
+	case s.producers.includes(b):
 		return true
 	case !known:
 		return false

@@ -23,7 +23,7 @@ type (
 		CoordinatorEpoch                      int32
 		Epoch                                 int16
 		Count                                 uint8
-		Recent                                [maxRecent]Written
+		Recent                                [MaxRecent]Written
 	}
 )
 
@@ -48,7 +48,7 @@ func (s *State) LoadCapture(c Capture) {
 	for _, p := range c.producers {
 		s.producers.put(&node{Producer: Producer{
 			ID: p.ID, TimestampMs: p.TimestampMs, TxnStart: p.TxnStart, epochStart: p.EpochStart,
-			CoordinatorEpoch: p.CoordinatorEpoch, Epoch: p.Epoch, count: min(p.Count, maxRecent), recent: p.Recent,
+			CoordinatorEpoch: p.CoordinatorEpoch, Epoch: p.Epoch, count: min(p.Count, MaxRecent), recent: p.Recent,
 		}})
 	}
 	for _, e := range c.ended {

@@ -1,12 +1,16 @@
 package producer
 
-import "weir/internal/protocol/batch"
+import (
+	"slices"
+
+	"weir/internal/protocol/batch"
+)
 
 // none is an epoch, offset or timestamp that is not known.
 const none = -1
 
-// maxRecent is how many batches a client has in flight at most.
-const maxRecent = 5
+// MaxRecent is how many batches a client has in flight at most.
+const MaxRecent = 5
 
 // Written describes a data batch in the log.
 type Written struct {
@@ -36,7 +40,7 @@ type Producer struct {
 
 	// recent[:count] are the last data batches of Epoch, newest first.
 	count  uint8
-	recent [maxRecent]Written
+	recent [MaxRecent]Written
 	// epochStart is the offset of the first batch of Epoch, or 0 if the producer comes from a snapshot.
 	epochStart int64
 	bookmark   *bookmark // nil unless a search of the log is unfinished
@@ -59,6 +63,15 @@ func (p *Producer) Last() (w Written, ok bool) {
 		return Written{LastOffset: none, TimestampMs: none, LastSequence: batch.NoSequence}, false
 	}
 	return p.recent[0], true
+}
+
+// ListRecent returns the last offsets of the newest data batches of the producer's epoch, in ascending order.
+func (p *Producer) ListRecent() []int64 {
+	offsets := make([]int64, 0, p.count)
+	for _, w := range slices.Backward(p.recent[:p.count]) {
+		offsets = append(offsets, w.LastOffset)
+	}
+	return offsets
 }
 
 // InTxn reports whether the producer has an open transaction.
