@@ -10,6 +10,7 @@ import (
 	"weir/internal/base/vfs"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
+	"weir/internal/storage/journal"
 )
 
 // count returns how many names in a directory end with suffix.
@@ -72,6 +73,7 @@ func TestDamagedLogGoesWithItsTopic(t *testing.T) {
 		e.produce(e.get(t1, 0), "x")
 		e.noError(errors.Join(e.get(t1, 0).Log().Flush(-1), e.diskA().dir.WriteRecoveryPoints(), e.dirs.Crash()))
 		e.noError(vfs.WriteFileAtomic(e.fs, "/a/a-0/00000000000000000000.log", []byte(strings.Repeat("damage", 20))))
+		e.noError(e.fs.Remove("/a/" + journal.FilePrefix + "0")) // its copy would mend the log
 		e.img = registered(e.epoch)
 		if e.open(); len(e.dirs.Failures()) != 1 {
 			t.Fatalf("failures: %v", e.dirs.Failures())

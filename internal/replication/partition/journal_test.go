@@ -66,6 +66,7 @@ func (d *journaledDisk) newLeader() *Replica {
 	log := storagetest.Open(d, storage.Options{
 		FS: d.fs, Dir: fmt.Sprint("/data/t-", d.logs), Topic: "t", Partition: d.logs, TopicID: uuid.UUID{1, 1},
 		Config: cfg, Clock: d.clock, Journal: d.journal,
+		Evidence: storage.Evidence{HadCleanShutdown: true}, // as for every new log
 	})
 	e.Replica = New(Options{Topic: "t", Self: 1, Log: log, Clock: d.clock, Buffers: new(batch.Pool), Syncer: &d.syncer})
 	e.lead(1, 1)
