@@ -110,11 +110,11 @@ func (l *Log) rollLocked(base int64, why string) error {
 	}
 	next, err := l.local.createSegment(base)
 	if err != nil {
-		return l.diskLocked("roll", err)
+		return l.abandonRollLocked(err)
 	}
 	// A full disk must not keep retention from freeing it, for the sake of an index that is about to be deleted.
 	if err := old.Deactivate(); err != nil && (why != rollForRetention || !diskFull(err)) {
-		return l.diskLocked("roll", errors.Join(err, next.Delete()))
+		return l.abandonRollLocked(errors.Join(err, next.Delete()))
 	}
 	l.producers.snapshotLocked(base)
 	v.segments, v.activeEnd = append(slices.Clip(v.segments), next), 0
@@ -123,4 +123,14 @@ func (l *Log) rollLocked(base int64, why string) error {
 	l.publishLocked()
 	l.logger.Info("started the next segment", "partition", l.name, "offset", base, "reason", why)
 	return nil
+}
+
+// abandonRollLocked syncs the removal of the new segment, if the log stays in use. The old one may still take a
+// smaller batch, and a power cut must not bring back an empty segment that claims its offsets.
+func (l *Log) abandonRollLocked(err error) error {
+	if shortage(err) {
+		l.flusher.unsyncedNames = true // in case that this sync gets no descriptor
+		err = errors.Join(err, syncError(l.fs.SyncDir(l.Dir())))
+	}
+	return l.diskLocked("roll", err)
 }
