@@ -113,6 +113,32 @@ func (s *simulation) failSync(name string) error {
 	return pick(s.dice, syscall.EIO, syscall.ENOSPC)
 }
 
+// tidyAway removes the journal's files or tokens under the running node. No fault strikes until they are back.
+func (s *simulation) tidyAway() {
+	s.freeSpace()
+	if s.refusedFile != "" {
+		return
+	}
+	s.fuse = 0
+	paths, _ := s.readJournals()
+	for _, name := range s.ls(simMetadataLog) {
+		if journal.IsToken(name) {
+			paths = append(paths, filepath.Join(simMetadataLog, name))
+		}
+	}
+	if len(paths) == 0 {
+		return
+	}
+	for _, d := range s.set.Dirs() {
+		s.require(d.journal.Load().Create())
+	}
+	path := pick(s.dice, paths...)
+	s.note("tidied", path)
+	s.require(s.disk.Remove(path))
+	s.require(s.disk.SyncDir(filepath.Dir(path)))
+	s.checkpointAll()
+}
+
 func (s *simulation) recoverFromFault() {
 	if !s.dead { // callers that have not heard of the failure try again
 		s.syncLogs(s.listLive())

@@ -56,7 +56,8 @@ func (s *simulation) observe() {
 		if p.log != nil && !s.dead {
 			p.acked = max(p.acked, p.log.CommitLimit())
 		}
-		if p.acked > p.settledAt {
+		settles := func(r modelRecord) bool { return r.offset >= p.settledAt && r.offset < p.acked && !r.leaving }
+		if slices.ContainsFunc(p.records, settles) {
 			p.unsettled = nil
 		}
 	}
@@ -141,6 +142,7 @@ func (s *simulation) checkPartition(p *modelPartition) (lost int64) {
 		case holds(found, r):
 		case r.leaving:
 			p.unsettled = append(p.unsettled, r)
+		case r.offset >= p.acked && s.wasUnlisted(p.name, dir): // recovery keeps such a log's gaps, and reports them
 		case !cameBack && len(found) > 0 && r.offset < found[len(found)-1].offset:
 			s.fail("%s lacks offset %d, but has later ones", p.name, r.offset)
 		case r.offset < p.acked:
@@ -155,6 +157,14 @@ func (s *simulation) checkPartition(p *modelPartition) (lost int64) {
 	p.acked = min(p.acked, log.LogEnd())
 	p.committed = max(min(p.committed, log.LogEnd()), log.LogStart(), log.LocalStart())
 	return lost
+}
+
+// wasUnlisted reports whether this start has found no recovery point of a log.
+func (s *simulation) wasUnlisted(name checkpoint.TopicPartition, dir *Dir) bool {
+	return slices.ContainsFunc(s.set.loads, func(l *loading) bool {
+		_, listed := l.recovery[name]
+		return l.dir == dir && !listed
+	})
 }
 
 func (p *modelPartition) forget() {

@@ -29,6 +29,7 @@ func (s *simulation) drawSteps() []func() {
 	}
 	for _, step := range []func(){
 		s.stopCleanly, s.rest, s.refuseWriteback, s.damageJournal, s.runOtherProgram, s.replaceFolder, s.liveBriefly,
+		s.tidyAway,
 	} {
 		if s.oneIn(3) {
 			steps = append(steps, step)

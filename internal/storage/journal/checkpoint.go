@@ -20,10 +20,18 @@ func (j *Journal) Filled() <-chan struct{} { return j.filled }
 // second and when Filled says so. After an error, the next call tries again.
 func (j *Journal) Checkpoint(ctx context.Context) error {
 	var due *plan
+	exists := false
 	err := j.runChore(func() error {
+		exists = j.w.active != nil
+		if !exists {
+			return nil
+		}
 		due = j.w.findDue()
-		return nil
+		return ignoreShortage(errors.Join(j.w.active.restore(&j.o), j.w.other.restore(&j.o)))
 	})
+	if err == nil && exists {
+		err = ignoreShortage(j.o.restoreToken())
+	}
 	if err != nil || due == nil {
 		return err
 	}
@@ -32,7 +40,7 @@ func (j *Journal) Checkpoint(ctx context.Context) error {
 	}
 	if due.isOld {
 		// The next start then needs no entry to know that these logs are synced.
-		if err := j.o.StoreRecoveryPoints(); err != nil && !isShortage(err) {
+		if err := ignoreShortage(j.o.StoreRecoveryPoints()); err != nil {
 			return err
 		}
 	}
@@ -47,9 +55,6 @@ type plan struct {
 }
 
 func (w *writer) findDue() *plan {
-	if w.active == nil {
-		return nil
-	}
 	isOld := func(f *file) bool { return !f.since.IsZero() && w.o.Clock.Now().Sub(f.since) >= w.o.Pace.Age }
 	if !w.other.isLive() && !isOld(w.other) {
 		if !isOld(w.active) {

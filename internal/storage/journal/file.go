@@ -19,6 +19,7 @@ const (
 type file struct {
 	vfs.File
 	header
+	path     string
 	size     int64
 	used     int64     // 0 while the file is released
 	since    time.Time // when the oldest bytes in the file were written, also released ones; zero if there are none
@@ -51,7 +52,7 @@ func openFile(fsys vfs.FS, path string) (*file, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &file{File: opened, size: int64(headerLen), members: map[Log]*member{}}, nil
+	return &file{File: opened, path: path, size: int64(headerLen), members: map[Log]*member{}}, nil
 }
 
 func (f *file) isLive() bool { return f.generation != 0 }
@@ -113,7 +114,7 @@ func (f *file) release(erase bool) error {
 	if err := f.sync(); err != nil {
 		return err
 	}
-	*f = file{File: f.File, size: f.size, since: f.since, members: map[Log]*member{}}
+	*f = file{File: f.File, path: f.path, size: f.size, since: f.since, members: map[Log]*member{}}
 	if !erase {
 		return nil
 	}

@@ -274,6 +274,14 @@ func judgeSync(err error) error {
 	return fmt.Errorf("%w: %w", segment.ErrWriteback, err)
 }
 
+// ignoreShortage is for work that the next checkpoint tries again.
+func ignoreShortage(err error) error {
+	if isShortage(err) {
+		return nil
+	}
+	return err
+}
+
 func isShortage(err error) bool {
 	return (vfs.OutOfSpace(err) || vfs.OutOfDescriptors(err)) && !errors.Is(err, segment.ErrWriteback)
 }

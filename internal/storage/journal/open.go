@@ -29,6 +29,8 @@ func Open(o Options) (*Journal, Synced, error) {
 	synced, isWhole, err := replayFiles(&j.o, found)
 	if err == nil && !isWhole {
 		err = o.Incomplete() // first, because the next start will find an empty journal in good order
+		// If this start ends between the two files, the later one alone would look whole, and leave gaps in the logs.
+		slices.Reverse(found)
 	}
 	if err == nil {
 		err = eraseFiles(&j.o, found)
@@ -81,14 +83,14 @@ func replayFiles(o *Options, found []foundFile) (synced Synced, isWhole bool, er
 	}
 	if outdated {
 		if found[len(found)-1].generation != 0 {
-			o.Logger.Warn("discarding the journal, because another program has run on this node since; "+
-				"after a power cut, that has cost the logs their last records", "dir", o.Dir)
+			o.Logger.Warn("discarding the journal, because another program has run on this node since",
+				"dir", o.Dir, "hint", "nothing is lost, unless that program was the first to start after a power cut")
 		}
 		return nil, false, nil
 	}
 	began := o.Clock.Now()
-	r := newReplay(o)
-	r.damaged = len(found) < 2 || slices.ContainsFunc(found, func(f foundFile) bool { return !f.valid })
+	logs := replays{}
+	damaged := len(found) < 2 || slices.ContainsFunc(found, func(f foundFile) bool { return !f.valid })
 	for i, f := range found {
 		if !f.valid || f.generation == 0 {
 			continue
@@ -99,27 +101,28 @@ func replayFiles(o *Options, found []foundFile) (synced Synced, isWhole bool, er
 		}
 		c := decodeFile(raw, f.header)
 		// Only the last round of the later file can be torn.
-		r.damaged = r.damaged || c.damaged || i+1 < len(found) && c.length < found[i+1].before
-		if err := r.applyAll(c.copies); err != nil {
+		damaged = damaged || c.damaged || i+1 < len(found) && c.length < found[i+1].before
+		if err := logs.apply(o, c.copies, damaged); err != nil {
 			return nil, false, err
 		}
 	}
-	if err := r.written.sync(o); err != nil {
+	bytes, err := logs.sync(o)
+	if err != nil {
 		return nil, false, err
 	}
-	if r.bytes > 0 {
-		o.Logger.Info("replayed the journal", "dir", o.Dir, "logs", len(r.logs), "bytes", r.bytes,
+	if bytes > 0 {
+		o.Logger.Info("replayed the journal", "dir", o.Dir, "logs", len(logs), "bytes", bytes,
 			"took", o.Clock.Now().Sub(began))
 	}
-	if r.damaged {
+	if damaged {
 		o.Logger.Error("the journal is damaged, so logs may lack their last records", "dir", o.Dir)
 		return nil, false, nil
 	}
-	synced, isWhole = r.report()
+	synced, isWhole = logs.report()
 	return synced, isWhole, nil
 }
 
-// eraseFiles releases the files, the oldest first, and leaves them as create would.
+// eraseFiles releases the files in the given order, and leaves them as create would.
 func eraseFiles(o *Options, found []foundFile) error {
 	for _, each := range found {
 		f, err := openFile(o.FS, each.path)

@@ -16,25 +16,22 @@ import (
 // errMismatch means that a log is not the one that the journal has copied from.
 var errMismatch = errors.New("the log has changed since")
 
-// replay writes copies back to their segments.
+// replay writes the copies of one log back to its segments.
 type replay struct {
 	o       *Options
-	logs    map[string]*replayedLog // by folder
-	written syncList
-	bytes   int64
 	damaged bool // some copies may be missing
+
+	found    bool // the log has a folder
+	mismatch bool // none of its further copies is used
+	end      int64
+	written  syncList
+	bytes    int64
 
 	run, stored []byte // reused
 }
 
-type replayedLog struct {
-	end      int64
-	mismatch bool // none of its further copies is used
-}
-
-func newReplay(o *Options) *replay { return &replay{o: o, logs: map[string]*replayedLog{}} }
-
 func (r *replay) applyAll(copies []*segmentCopy) error {
+	defer func() { r.run, r.stored = nil, nil }()
 	for _, c := range copies {
 		if err := r.apply(c); err != nil {
 			if vfs.OutOfSpace(err) {
@@ -47,29 +44,25 @@ func (r *replay) applyAll(copies []*segmentCopy) error {
 }
 
 func (r *replay) apply(c *segmentCopy) error {
-	log := r.logs[c.folder]
-	if log != nil && log.mismatch {
+	if r.mismatch {
 		return nil
 	}
 	there, err := r.findFolder(c)
 	if err == nil && !there { // it was being deleted; if not, the checkpoints show that it is missing
 		return nil
 	}
-	if log == nil {
-		log = &replayedLog{}
-		r.logs[c.folder] = log
-	}
+	r.found = true
 	if err == nil {
 		err = r.fillSegment(c)
 	}
 	if errors.Is(err, errMismatch) {
 		r.o.Logger.Warn("cannot replay the journal into a log, which may lack its last records",
 			"partition", c.folder, "dir", r.o.Dir, "err", err)
-		log.mismatch = true
+		r.mismatch = true
 		return nil
 	}
 	for _, e := range c.entries {
-		log.end = max(log.end, e.end)
+		r.end = max(r.end, e.end)
 	}
 	return err
 }
@@ -173,16 +166,4 @@ func (r *replay) fill(f vfs.File, pos int64, want []byte) error {
 	r.bytes += int64(len(want))
 	_, err = f.WriteAt(want, pos)
 	return err
-}
-
-func (r *replay) report() (synced Synced, isWhole bool) {
-	synced, isWhole = Synced{}, true
-	for folder, log := range r.logs {
-		if log.mismatch {
-			isWhole = false
-			continue
-		}
-		synced[folder] = log.end
-	}
-	return synced, isWhole
 }
