@@ -39,9 +39,12 @@ func isLowered(ctx context.Context, c *client.Client, minimum Setting) bool {
 	if !isOne(minimum) {
 		return false
 	}
+	if !c.HasClusterRight(ctx, kmsg.ACLOperationDescribeConfigs) { // asking would be logged as a denial
+		return false
+	}
 	cluster, err := Settings(ctx, c, client.Resource{Type: kmsg.ConfigResourceTypeBroker})
 	if err != nil {
-		return false // a topic's user may lack this right, and then sees the source that the broker has named
+		return false // the user then sees the source that the broker has named
 	}
 	return slices.ContainsFunc(cluster, func(s Setting) bool { return s.Name == MinISRKey && !isOne(s) })
 }
