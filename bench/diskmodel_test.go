@@ -195,7 +195,8 @@ func TestDiskModelLimitsTheRateOfChildProcesses(t *testing.T) {
 	if err := running.Wait(); err != nil {
 		t.Fatal(err)
 	}
-	if took, syncs := time.Since(start), d.syncs.Load(); syncs != children || took < (children-1)*time.Second/perSecond {
+	took, syncs := time.Since(start), d.syncs.Load()
+	if syncs != children || took < (children-1)*time.Second/perSecond {
 		t.Errorf("%d syncs took %v, want %d at %d a second", syncs, took, children, perSecond)
 	}
 }

@@ -207,8 +207,8 @@ A first read of older records is slower than with Apache Kafka, and takes more C
 
 ## Durable writes and replication
 
-By default, Weir syncs a write on every replica before it acknowledges it. These rows compare that with Weir without syncs,
-and with an Apache Kafka that syncs too (´log.flush.interval.messages=1´).
+By default, Weir syncs a write on every replica before it acknowledges it. These rows compare that with Weir without
+syncs, and with an Apache Kafka that syncs too (´log.flush.interval.messages=1´).
 The minimal server has no protocol or checks. It only appends, replicates and syncs.
 %s
 ## Limits of these figures

@@ -60,7 +60,8 @@ func (r *Registry) registerRequests(requests iter.Seq[Request]) {
 // RegisterFlushes exports the times that read returns at each scrape.
 func (r *Registry) RegisterFlushes(read func() Distribution) {
 	recent := newWindow(r.now(), Distribution{})
-	r.show([]desc{{flushTime, "Time of an fsync of a segment or a journal, in ms; recent quantiles.", noLabels}}, func(e emitter) {
+	const help = "Time of an fsync of a segment or a journal, in ms; recent quantiles."
+	r.show([]desc{{flushTime, help, noLabels}}, func(e emitter) {
 		first, last, _ := recent.advance(r.now(), read)
 		e.summary(flushTime, first, last)
 	})

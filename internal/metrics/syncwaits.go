@@ -15,7 +15,8 @@ func (r *Registry) RegisterSyncWaits(each func(visit func(dir string, count int6
 	table := []desc{{syncWait, "How long acknowledgements wait for a log directory's disk.", []string{"dir"}}}
 	r.show(table, func(e emitter) {
 		each(func(dir string, count int64, total time.Duration) {
-			e.ch <- prometheus.MustNewConstSummary(e.descs[syncWait], uint64(count), total.Seconds(), nil, escape.Name(dir))
+			label := escape.Name(dir)
+			e.ch <- prometheus.MustNewConstSummary(e.descs[syncWait], uint64(count), total.Seconds(), nil, label)
 		})
 	})
 }

@@ -13,7 +13,7 @@ ONLY_KAFKA := backup restore security wire
 SHORTENED := clients cluster endurance fuzz interop migration overload suites
 
 # The timed parts run alone, after the lanes. In a whole run, the lanes leave the tests of these parts out.
-TIMED := test-compare bench-faults bench-clients bench-limits test-resume test-addresses test-badapps bench-chart bench-console bench-registry bench-apply bench-rush bench-top bench-plan
+TIMED := test-compare bench-faults bench-clients bench-limits test-resume test-addresses test-badapps bench-chart bench-console bench-registry bench-apply bench-rush bench-slow-syncs bench-top bench-plan
 TIMED_LATER = $(if $(TIMED_APART),$(TIMED_NODES)|$(TIMED_PAGES)|$(TIMED_CHART))
 
 # The lanes of the long check run side by side. The third mostly computes, in the processor time that the others leave.

@@ -12,7 +12,8 @@ import (
 // snapshot of the producer state has only the newest, so after a restart only the log shows that the others are stored.
 type lastBatches map[int64]storage.LastRecord
 
-// mayRepeat reports whether the batch's producer is known, and has not moved on to another epoch or ended a transaction.
+// mayRepeat reports whether the batch is of a known producer's present epoch. Compaction reaches the batches of a
+// transaction only after its end, when nobody waits for them.
 func (l lastBatches) mayRepeat(b batch.Batch) bool {
 	p, known := l[b.ProducerID()]
 	return known && p.Epoch == b.ProducerEpoch() && !b.IsTransactional() && !b.IsControl()

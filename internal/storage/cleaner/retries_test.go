@@ -43,7 +43,8 @@ func TestRetryOfACompactedBatchIsADuplicateAfterARestart(t *testing.T) {
 			}
 			for sequence := int32(3); sequence < 8; sequence++ {
 				retry := build(numbered(sequence), e.clock.Now().UnixMilli())
-				got, err := e.log.Append(retry, storage.Append{Assign: true, LeaderEpoch: 4, Origin: producer.OriginClient})
+				asLeader := storage.Append{Assign: true, LeaderEpoch: 4, Origin: producer.OriginClient}
+				got, err := e.log.Append(retry, asLeader)
 				if err != nil || !got.Duplicate || got.FirstOffset != int64(sequence) {
 					t.Errorf("the retry of sequence %d: %+v, %v", sequence, got, err)
 				}
@@ -51,6 +52,18 @@ func TestRetryOfACompactedBatchIsADuplicateAfterARestart(t *testing.T) {
 			e.expect(c.want)
 		})
 	}
+}
+
+func TestNoHeaderStaysThatNobodyCanRepeat(t *testing.T) {
+	e := newEnv(t, nil)
+	e.produce(spec{id: 7, recs: []kv{{"a", "1"}}})
+	e.produce(spec{id: 7, epoch: 1, recs: []kv{{"a", "2"}}})
+	e.produce(spec{id: 8, txn: true, recs: []kv{{"b", "1"}}})
+	e.produce(spec{id: 8, txn: true, seq: 1, recs: []kv{{"b", "2"}}})
+	e.marker(8, 0, false)
+	e.roll()
+	e.clean()
+	e.expect("1-1[1:a=2] 3-3[3:b=2] 4-4(control)[4:commit]")
 }
 
 func TestOnlyFiveHeadersOfASlowProducerStay(t *testing.T) {

@@ -29,7 +29,8 @@ func newRewriter(r *run, pass *storage.Pass, sources []source, aborts abortList)
 		run: r, pass: pass, roles: newRoles(aborts), oldUntilMs: oldUntilMs(sources, r.backlog.dirty, r.topic.DeleteRetentionMs),
 		sieve: sieve{
 			nowMs: r.nowMs, retentionMs: r.topic.DeleteRetentionMs, frontier: r.end, limit: r.backlog.limit,
-			newest: r.keys, producers: r.producers, dirty: r.backlog.dirty, fetched: r.c.Fetched(), epochs: r.c.Epochs(),
+			newest: r.keys, producers: r.producers, dirty: r.backlog.dirty,
+			fetched: r.c.Fetched(), epochs: r.c.Epochs(),
 		},
 		pending: make([]byte, 0, min(int64(max(r.cfg.IOBufferBytes, 0))+paceBytes, r.backlog.cleanBytes+r.backlog.readyBytes)),
 	}

@@ -53,7 +53,9 @@ func (p *Producer) suggestSearch(b batch.Batch, refusal error) error {
 	if !precedes(b.LastSequence(), oldest.FirstSequence()) {
 		return refusal
 	}
-	e := &ForgottenError{From: p.epochStart, Below: oldest.FirstOffset(), Overtaken: p.count == MaxRecent, retry: b, refusal: refusal}
+	e := &ForgottenError{
+		From: p.epochStart, Below: oldest.FirstOffset(), Overtaken: p.count == MaxRecent, retry: b, refusal: refusal,
+	}
 	if p.bookmark.appliesTo(b) && !precedes(p.bookmark.sequence, b.BaseSequence()) {
 		e.Below = p.bookmark.offset
 	}

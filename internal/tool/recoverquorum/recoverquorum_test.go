@@ -405,7 +405,8 @@ func TestUndoAfterAStartWithoutLeading(t *testing.T) {
 }
 
 func TestUndoLeavesTheTokensOfJournals(t *testing.T) {
-	removed, added := partition+"/04611686018427387904.snapshot.deleted", partition+"/04611686018427387905.snapshot.deleted"
+	removed := partition + "/04611686018427387904.snapshot.deleted"
+	added := partition + "/04611686018427387905.snapshot.deleted"
 	disk := survivor(t, false)
 	o := options(disk)
 	must(t, vfs.WriteFileAtomic(disk, removed, nil))
