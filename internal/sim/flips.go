@@ -12,7 +12,9 @@ import (
 	"weir/internal/base/vfs/memfs"
 	"weir/internal/metadata/metalog"
 	"weir/internal/protocol/batch"
+	"weir/internal/storage"
 	"weir/internal/storage/checkpoint"
+	"weir/internal/storage/dirs"
 )
 
 // unverifiedFor is how long appends are assumed to stay in the page cache, so that no flip reaches them.
@@ -92,6 +94,9 @@ func (n *node) flipBit() {
 		pos = min(pos-pos%(ends[len(ends)-1]+1)+oneOf(w.random(), ends...), len(raw)-1)
 	}
 	l, records := w.ledgerOf(name), strings.Contains(path.Base(name), ".log") // also while it is being compacted
+	if records && n.awaitsRewrite(path.Dir(name)) {
+		return
+	}
 	if l != nil && records {
 		pos = l.pickByte(n, name, raw, bit)
 	}
@@ -154,9 +159,6 @@ func (l *ledger) needsWhole(n *node) bool {
 // the manual lists as undetected.
 func (l *ledger) pickByte(n *node, name string, raw []byte, bit uint) int {
 	w := l.w
-	if l.awaitsRewrite(n) {
-		return -1
-	}
 	var batches []batch.Batch
 	var starts []int
 	for b, rest, err := batch.Next(raw); err == nil; b, rest, err = batch.Next(rest) {
@@ -189,12 +191,15 @@ func (l *ledger) pickByte(n *node, name string, raw []byte, bit uint) int {
 
 // awaitsRewrite reports whether recovery has just read a log, which is then still in the page cache. A change at that
 // time looks like a write that never reached the disk, and rightly takes the directory offline.
-func (l *ledger) awaitsRewrite(n *node) bool {
+func (n *node) awaitsRewrite(folder string) (awaits bool) {
 	if !n.up || n.dirs == nil {
 		return false
 	}
-	log, _ := n.dirs.Log(l.t.key())
-	return log != nil && log.AwaitsRewrite()
+	n.dirs.Logs(func(_ checkpoint.TopicPartition, log *storage.Log, _ *dirs.Dir, _ bool) bool {
+		awaits = log.Dir() == folder && log.AwaitsRewrite()
+		return !awaits
+	})
+	return awaits
 }
 
 // checkpointedHighWatermark returns what a start would know to be committed of the log that holds a file.
