@@ -5,7 +5,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/test/harness/gauge"
 	"weir/test/harness/testnode"
@@ -23,15 +25,15 @@ func TestDefaultsLoseNoAcknowledgedRecord(t *testing.T) {
 func TestDefaultsLoseNoAcknowledgedRecordBesideKafka(t *testing.T) {
 	together(t)
 	m := startWithDefaults(t, testnode.Apache)
-	_, err := m.admin.CreateTopic(t.Context(), gapPartitions, 3, nil, gapTopic)
-	failOn(t, err)
-	var order kadm.AlterPartitionAssignmentsReq
+	topic := kmsg.CreateTopicsRequestTopic{Topic: gapTopic, NumPartitions: -1, ReplicationFactor: -1}
 	for p := range m.partitionCount {
-		order.Assign(gapTopic, p, []int32{p%2 + 1, (p+1)%2 + 1, 3})
+		topic.ReplicaAssignment = append(topic.ReplicaAssignment,
+			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: []int32{p%2 + 1, (p+1)%2 + 1, 3}})
 	}
-	results, err := m.admin.AlterPartitionAssignments(t.Context(), order)
+	request := &kmsg.CreateTopicsRequest{TimeoutMillis: 30_000, Topics: []kmsg.CreateTopicsRequestTopic{topic}}
+	response, err := request.RequestWith(t.Context(), m.Client(t))
 	failOn(t, err)
-	failOn(t, results.Error())
+	failOn(t, kerr.ErrorForCode(response.Topics[0].ErrorCode))
 	m.produceThroughFaults(t)
 }
 
