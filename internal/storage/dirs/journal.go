@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/internal/base/vfs"
+	"weir/internal/base/vfs/space"
 	"weir/internal/storage/checkpoint"
 	"weir/internal/storage/journal"
 )
@@ -15,8 +16,9 @@ import (
 func (l *loading) openJournal() error {
 	d, o := l.dir, l.dir.o
 	j, synced, err := journal.Open(journal.Options{
-		FS: o.FS, Dir: d.Path, DirID: d.ID, MetadataLog: filepath.Join(l.set.metadata.Path, metadataLogDir),
-		Clock: o.Clock, Rand: o.Rand, Logger: d.log, Intact: l.sameSession, Pace: o.JournalPace,
+		FS: space.Lend(o.FS, d.findReplayClaims), Dir: d.Path, DirID: d.ID,
+		MetadataLog: filepath.Join(l.set.metadata.Path, metadataLogDir),
+		Clock:       o.Clock, Rand: o.Rand, Logger: d.log, Intact: l.sameSession, Pace: o.JournalPace,
 		Incomplete:          d.removeFlushMark,
 		StoreRecoveryPoints: func() error { return d.refresh(checkpoint.RecoveryPointFile) },
 	})

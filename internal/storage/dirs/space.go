@@ -113,6 +113,14 @@ func (s *Set) findClaims(path string) (name, content space.Claim) {
 	return name, content
 }
 
+// findReplayClaims lets a replay take space for records, which an append may not, because they are acknowledged.
+func (d *Dir) findReplayClaims(path string) (name, content space.Claim) {
+	if _, isSegment := segment.ParseLogName(filepath.Base(path)); isSegment && d.gate != nil {
+		content = space.Claim{Reserve: d.gate.Reserve, Percent: forUploads}
+	}
+	return name, content
+}
+
 // rankTopLevel returns the claims of a hint, a checkpoint or the folder of a log.
 func rankTopLevel(file string) (name, content int64) {
 	switch {
