@@ -105,7 +105,7 @@ type placedBatch struct {
 	base, end int64
 
 	epoch          int32
-	continuesEpoch bool // the batch before it in its segment has the same
+	continuesEpoch bool // the batch before it has the same
 	listed         bool // the epoch file has an entry that begins with it
 }
 

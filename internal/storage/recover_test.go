@@ -172,6 +172,24 @@ func TestSegmentsOfALaterHistoryDoNotContinueABackup(t *testing.T) {
 	}
 }
 
+// The journal makes records durable before the epoch file, and a damaged checkpoint can suggest a lost tail.
+func TestPreviousSegmentConfirmsTheEpochOfTheLastBatch(t *testing.T) {
+	e := newEnv(t, nil)
+	e.append(spec{})
+	e.append(spec{leader: 1})
+	check(t, e.log.Roll())
+	e.append(spec{leader: 1})
+	e.log.Abandon()
+	o := e.options()
+	check(t, vfs.WriteFileAtomic(o.FS, o.Dir+"/"+checkpoint.LeaderEpochFile, []byte("0\n1\n0 0\n")))
+	o.Evidence.HighWatermark, o.Evidence.RanUnderWeir, o.Evidence.Committed = 10, true, []audit.Epoch{{}}
+	l, err := openLocal(o)
+	check(t, err)
+	if l.LogEnd() != 3 {
+		t.Errorf("the log ends at %d", l.LogEnd())
+	}
+}
+
 // An election would prefer the log with the damaged epoch to a complete one.
 func TestWrongEpochBeforeALostTailIsCut(t *testing.T) {
 	for _, c := range []struct {

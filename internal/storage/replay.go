@@ -67,9 +67,13 @@ func (r *replay) prepareCut(from, to int64) error {
 func (r *replay) place(b batch.Batch, pos int64) {
 	follows := r.next > r.segment.BaseOffset()
 	r.ld.holes = r.ld.holes || follows && b.BaseOffset() > r.next
+	continuesEpoch := b.LeaderEpoch() == r.last.epoch
+	if !follows { // the batch before it is in the previous segment, if recovery has read that
+		continuesEpoch = r.next > 0 && r.ld.lastEpochEnd == r.next && b.LeaderEpoch() == r.ld.lastEpoch
+	}
 	r.last = placedBatch{
 		pos: pos, expected: r.next, base: b.BaseOffset(), end: b.LastOffset() + 1,
-		epoch: b.LeaderEpoch(), continuesEpoch: follows && b.LeaderEpoch() == r.last.epoch,
+		epoch: b.LeaderEpoch(), continuesEpoch: continuesEpoch,
 	}
 	entry := epoch.Entry{Epoch: r.last.epoch, StartOffset: r.last.base}
 	r.last.listed = !r.last.continuesEpoch && slices.Contains(r.ld.l.epochs.History(), entry)
