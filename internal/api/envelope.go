@@ -49,7 +49,11 @@ func (h *Envelope) Handle(ctx context.Context, c *Call, r kmsg.Request) wire.Res
 		if err := c.reserveRow(m.Response); err != nil {
 			return wire.Fail{Err: err}
 		}
-		res.ResponseData = wire.AppendResponse(nil, header, m.Response)[4:] // without the size
+		frame := wire.AppendResponse(nil, header, m.Response)
+		if frame == nil {
+			return wire.Fail{Err: wire.ErrLongString}
+		}
+		res.ResponseData = frame[4:] // without the size
 	}
 	return reply(res)
 }

@@ -153,7 +153,14 @@ func (c *Conn) returnOutput(borrowed *buffer) {
 // writeMessage encodes a response and sends it, unless it may wait for the next one.
 func (c *Conn) writeMessage(h wire.Header, r kmsg.Response) error {
 	c.metering.errorCode = c.srv.stats.Errors.count(h.Key, r)
-	c.out = wire.AppendResponse(c.out, h, r)
+	out := wire.AppendResponse(c.out, h, r)
+	if out == nil {
+		if err := c.flush(); err != nil {
+			return err
+		}
+		return c.write(h, wire.Fail{Err: fmt.Errorf("the response to %s: %w", wire.Name(h.Key), wire.ErrLongString)})
+	}
+	c.out = out
 	if c.more && len(c.out) < keepOut/2 {
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -251,6 +252,26 @@ func TestFailClosesAfterEarlierAnswers(t *testing.T) {
 		b.commit(2, 1)
 		b.want("answers", b.answers, 1, 2)
 		if !b.closed || b.s.stats.Failed.Load() != 1 || b.logs.lines("NOT_LEADER_OR_FOLLOWER") != 1 {
+			t.Fatalf("closed %v, log %s", b.closed, b.logs.String())
+		}
+		b.stop()
+	})
+}
+
+func TestResponseThatCannotBeEncodedClosesItsConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBubble(t)
+		b.respond = func(ctx context.Context, h wire.Header) wire.Response {
+			if h.CorrelationID != 2 {
+				return b.hold(ctx, h)
+			}
+			topic := kmsg.ProduceResponseTopic{Topic: strings.Repeat("x", wire.MaxString+1)}
+			return wire.Message{Response: &kmsg.ProduceResponse{Version: 9, Topics: []kmsg.ProduceResponseTopic{topic}}}
+		}
+		b.send(produce(1), produce(2))
+		b.commit(1)
+		b.want("answers", b.answers, 1)
+		if !b.closed || b.logs.lines("a string exceeds") != 1 {
 			t.Fatalf("closed %v, log %s", b.closed, b.logs.String())
 		}
 		b.stop()

@@ -121,7 +121,11 @@ func (s *Server) serveRequest(ctx context.Context, conn *connection, stop contex
 		if err != nil {
 			return err
 		}
-		return conn.send(wire.AppendResponse(nil, header, resp))
+		frame := wire.AppendResponse(nil, header, resp)
+		if frame == nil {
+			return wire.ErrLongString
+		}
+		return conn.send(frame)
 	}
 	resp, reads := s.planFetch(fetch)
 	w := s.awaitWorkspace(ctx, fetch, len(reads) > 0)

@@ -60,7 +60,7 @@ func principalOf(ctx context.Context) principal.Principal {
 const innerID = 1
 
 // wrap makes the Envelope of a request (Kafka's ForwardingManager): the whole
-// request with its header, and who sent it.
+// request with its header, and who sent it. It returns nil if a string is too long.
 func wrap(from Origin, req kmsg.Request, version int16) *kmsg.EnvelopeRequest {
 	var opts []kmsg.RequestFormatterOpt
 	if from.ClientID != nil {
@@ -70,6 +70,9 @@ func wrap(from Origin, req kmsg.Request, version int16) *kmsg.EnvelopeRequest {
 	req.SetVersion(version)
 	frame := kmsg.NewRequestFormatter(opts...).AppendRequest(nil, req, innerID)
 	req.SetVersion(own)
+	if frame == nil {
+		return nil
+	}
 	e := kmsg.NewPtrEnvelopeRequest()
 	e.RequestData = frame[4:] // without the size
 	e.RequestPrincipal = encodePrincipal(from.Principal)

@@ -14,6 +14,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/base/limit"
 	"weir/internal/network/peer"
+	"weir/internal/protocol/wire"
 )
 
 // A controller executes the requests of a connection one after another, and the only way to stop waiting for one is to close the
@@ -82,7 +83,12 @@ func (n *Node) forward(ctx context.Context, leader int32, req kmsg.Request) (kms
 		release()
 		return nil, err
 	}
-	res, err := n.sendOnLane(ctx, c, wrap(from, req, v), release)
+	wrapped := wrap(from, req, v)
+	if wrapped == nil {
+		release()
+		return nil, fmt.Errorf("%w: %w", ErrTooLargeToForward, wire.ErrLongString)
+	}
+	res, err := n.sendOnLane(ctx, c, wrapped, release)
 	env, _ := res.(*kmsg.EnvelopeResponse)
 	switch {
 	case peer.KindOf(err) == peer.TooLarge:

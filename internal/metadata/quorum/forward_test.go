@@ -182,11 +182,21 @@ func TestClientThatLeavesDuringCatchUpCostsNoConnection(t *testing.T) {
 
 func TestEnvelopeThatIsTooLargeFailsOnce(t *testing.T) {
 	withForwardingRig(t, func(t *testing.T, r *forwardingRig) {
-		name := "0s-" + strings.Repeat("x", maxRequest)
-		if err := r.create(name, time.Hour); !errors.Is(err, ErrTooLargeToForward) || !strings.Contains(err.Error(), "socket.request.max.bytes") {
+		const name = "0s-large"
+		err := r.createFrom(Origin{Host: make([]byte, maxRequest)}, name, time.Hour)
+		if !errors.Is(err, ErrTooLargeToForward) || !strings.Contains(err.Error(), "socket.request.max.bytes") {
 			t.Error(err)
 		}
 		r.wantExecuted(name, 0)
+	})
+}
+
+func TestRequestWithALongStringIsNotForwarded(t *testing.T) {
+	withForwardingRig(t, func(t *testing.T, r *forwardingRig) {
+		err := r.create(strings.Repeat("x", 1<<15), time.Hour)
+		if !errors.Is(err, ErrTooLargeToForward) || !strings.Contains(err.Error(), "a string exceeds") {
+			t.Error(err)
+		}
 	})
 }
 

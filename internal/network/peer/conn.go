@@ -178,6 +178,9 @@ func (n *conn) prepare(req kmsg.Request) (q *call, frame []byte, err error) {
 	defer req.SetVersion(own)
 	q = &call{res: req.ResponseKind(), done: make(chan struct{}), started: n.client.o.Clock.Now()}
 	frame = n.client.format.AppendRequest(make([]byte, 0, usualRequest), req, 0)
+	if frame == nil {
+		return nil, nil, n.client.fail(TooLarge, n.addr, fmt.Errorf("%s: %w", wire.Name(req.Key()), wire.ErrLongString))
+	}
 	if size := len(frame) - 4; n.maxRequest > 0 && size > int(n.maxRequest) { // the peer would close the connection
 		why := fmt.Errorf("%s has %d bytes, and %s is %d there", wire.Name(req.Key()), size, keyMaxRequest, n.maxRequest)
 		return nil, nil, n.client.fail(TooLarge, n.addr, why)

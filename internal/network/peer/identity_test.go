@@ -250,6 +250,11 @@ func TestRequestAboveThePeersLimitIsNotSent(t *testing.T) {
 		if e := wantKind(t, err, TooLarge); e.Sent() || !strings.Contains(e.Error(), "socket.request.max.bytes is 1000") {
 			t.Error(e)
 		}
+		long := []kmsg.DescribeConfigsRequestResource{{ResourceName: strings.Repeat("x", 1<<15)}}
+		_, err = c.Do(t.Context(), &kmsg.DescribeConfigsRequest{Version: 4, Resources: long})
+		if e := wantKind(t, err, TooLarge); e.Sent() || !strings.Contains(e.Error(), "a string exceeds") {
+			t.Error(e)
+		}
 		if other.effects.Load() != 0 || !c.Connected() {
 			t.Errorf("%d requests arrived; connected: %t", other.effects.Load(), c.Connected())
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -166,8 +167,11 @@ func TestRequestLimitsAreExact(t *testing.T) {
 		{make([]string, MaxEntries), ""},
 		{make([]string, MaxEntries+1), "more than 500000"},
 	} {
-		req := &kmsg.DescribeGroupsRequest{Version: 5, Groups: c.groups}
-		_, err := ReadRequest(Header{Key: req.Key(), Version: 5}, req.AppendTo(nil))
+		body := kbin.AppendCompactArrayLen(nil, len(c.groups)) // kmsg refuses to encode the long string
+		for _, group := range c.groups {
+			body = kbin.AppendCompactBytes(body, []byte(group))
+		}
+		_, err := ReadRequest(Header{Key: int16(kmsg.DescribeGroups), Version: 5}, append(body, 0, 0))
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("got %v, want %q", err, c.want)
 		}

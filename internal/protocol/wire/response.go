@@ -49,12 +49,21 @@ func (Fail) isResponse()           {}
 func (Pending) isResponse()        {}
 func (*FetchResponse) isResponse() {}
 
+// ErrLongString is the reason when a message cannot be encoded.
+var ErrLongString = fmt.Errorf("a string exceeds the protocol's limit of %d bytes", MaxString)
+
 // AppendResponse appends a whole response frame, size prefix included, with the response header that belongs to the
-// request's API and the response's version.
+// request's API and the response's version. It returns nil if a string is too long.
 func AppendResponse(dst []byte, h Header, r kmsg.Response) []byte {
 	start := len(dst)
-	dst = appendResponseHeader(dst, h.CorrelationID, h.Key, r.GetVersion())
-	dst = r.AppendTo(dst)
+	header := appendResponseHeader(dst, h.CorrelationID, h.Key, r.GetVersion())
+	dst = r.AppendTo(header)
+	if configs, isConfigs := r.(*kmsg.DescribeConfigsResponse); dst == nil && isConfigs && r.IsFlexible() {
+		dst = appendLongValues(header, configs)
+	}
+	if dst == nil {
+		return nil
+	}
 	binary.BigEndian.PutUint32(dst[start:], uint32(len(dst)-start-4))
 	return dst
 }
