@@ -1,6 +1,6 @@
 # Weir on Debian, for start scripts that need a real shell (docs/operate/containers.md).
 #   docker build --build-arg VERSION=$(packaging/version) -t weir .
-ARG GO_IMAGE=golang:1.26-trixie
+ARG GO_IMAGE=golang:1.27-trixie
 ARG BASE_IMAGE=debian:trixie-slim
 
 FROM $GO_IMAGE AS build

@@ -113,10 +113,10 @@ SWEEPS := $(SWEEPS)|EqualsFullRecovery|ResumeIsRecovery|ResumeTornTail|LongSearc
 race:
 	CGO_ENABLED=1 WEIR_SEEDS=5 $(CACHED_TEST) -p $(JOBS) -short $(RACE) -skip '^TestLargeRecord|$(SWEEPS)' $(CONCURRENT)
 
-# Downloads Apache Kafka; needs Java 17 and Maven. The lock is for parts of the release check that begin together.
+# Downloads Apache Kafka; needs Java 25 and Maven. The lock is for parts of the release check that begin together.
 kafka:
 	@flock test/kafka sh -c '"$$WEIR_ORACLE" install && "$$WEIR_ORACLE" fast' || \
-	  { echo 'the Kafka runner $(WEIR_ORACLE) (WEIR_ORACLE) failed; the default, test/kafka/run, needs Java 17, Maven and unzip'; exit 1; }
+	  { echo 'the Kafka runner $(WEIR_ORACLE) (WEIR_ORACLE) failed; the default, test/kafka/run, needs Java 25, Maven and unzip'; exit 1; }
 
 # Also downloads the client libraries and older Kafka releases.
 interop-deps: kafka

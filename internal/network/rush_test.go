@@ -27,7 +27,7 @@ func newSlowSigner(t *testing.T, sign func()) *slowSigner {
 	p := &slowSigner{pki: newPKI(t)}
 	certificate := p.server.Certificates[0]
 	p.server.Certificates, p.server.SessionTicketsDisabled = nil, true
-	p.server.CurvePreferences = []tls.CurveID{tls.X25519}
+	p.server.CurvePreferences = []tls.CurveID{tls.CurveP384}
 	p.server.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 		p.signatures.Add(1)
 		sign()

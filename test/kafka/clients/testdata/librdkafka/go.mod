@@ -1,5 +1,5 @@
 module librdkafka
 
-go 1.26.0
+go 1.27.0
 
 require github.com/confluentinc/confluent-kafka-go v1.4.2
