@@ -302,6 +302,21 @@ groups:
         annotations:
           summary: "Retention may delete records of {{ $labels.topic }} that group {{ $labels.consumergroup }} has not read, in {{ $value | humanizeDuration }}."
           action: "Run weir doctor, which prints a command that keeps the records longer. Then start or speed up the group's consumers."
+      # A single offset is often the marker that ends a transaction.
+      - alert: WeirConsumerLostRecords
+        expr: >-
+          sum by (job, consumergroup, topic) (
+            weir_consumergroup_lost_records > 1 and delta(weir_consumergroup_lost_records[1d]) > 0
+          )
+          and on (job, consumergroup) (
+            max_over_time(kafka_consumergroup_members[1d]) > 0 or changes(kafka_consumergroup_current_offset[1d]) > 0
+          )
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} records of {{ $labels.topic }} were deleted before group {{ $labels.consumergroup }} had read them."
+          action: "Run weir doctor before the group starts again. It prints the command that keeps the group from skipping the remaining records too."
       # Many idle groups are abandoned, so they share one alert.
       - alert: WeirIdleGroupsLosingRecords
         expr: >-

@@ -22,7 +22,7 @@ func TestToolsShowNoDeadlineWhileCleanupIsSuspended(t *testing.T) {
 		}
 		p := client.Partition{Topic: "t"}
 		g := &group.Status{Positions: map[client.Partition]group.Position{p: {End: 1, Lag: 1}}}
-		err = group.MeasureTimes(t.Context(), c, []*group.Status{g}, group.Effort{Timeout: time.Minute, Bytes: 1 << 20})
+		err = group.Measure(t.Context(), c, []*group.Status{g}, group.Effort{Timeout: time.Minute, Bytes: 1 << 20})
 		if got := g.Times[p].Deadline; err != nil || got.Limit != want || got.Quality != lag.Complete {
 			t.Errorf("with %q: got %+v and the error %v", value, got, err)
 		}

@@ -1,6 +1,8 @@
-// Package lag expresses a group's lag as time: the age of its first unread record, and how long retention will leave
-// that record alone. The commands, the console, the doctor and the metrics share this arithmetic.
+// Package lag says how far a group is behind: which offsets it has lost or will never receive, the age of its first
+// unread record, and how long retention will leave that record alone. The commands, the console, the doctor and the
+// metrics share this arithmetic.
 //
+//	backlog.go  the unread offsets of one partition
 //	lag.go      the times of one partition, and those of several together
 //	record.go   finds the first unread record in batches
 //	text.go     how times are written
@@ -34,6 +36,7 @@ const (
 	NoLimit Limit = "" // retention deletes nothing that is unread
 	ByTime  Limit = "retention.ms"
 	BySize  Limit = "retention.bytes"
+	Lost    Limit = "lost" // unread records have been deleted already
 )
 
 // Deadline is the time until retention may delete the first unread record, if the group reads no further.
@@ -67,13 +70,6 @@ type Retention struct {
 // LimitsSize reports whether a deadline depends on the size of the log.
 func (r Retention) LimitsSize() bool { return r.Deletes && r.Bytes >= 0 }
 
-// Backlog is what a group has not read of one partition.
-type Backlog struct {
-	First          Record  // the result of the search from the group's offset
-	End            int64   // the high watermark
-	BytesPerOffset float64 // the log's average; 0 if it is unknown
-}
-
 const (
 	// minTimestampMs is in 1973. Smaller timestamps are missing, or count seconds or something else.
 	minTimestampMs = 100_000_000_000
@@ -88,14 +84,16 @@ const (
 
 // Measure returns the times of a backlog.
 func Measure(b Backlog, r Retention, nowMs int64) Times {
-	if b.First.Offset >= b.End {
-		return CaughtUp()
-	}
+	waits := b.First.Offset < b.End
 	var age Age
-	if ts := b.First.TimestampMs; b.First.Found && ts >= minTimestampMs && ts <= nowMs+maxSkewMs {
+	if ts := b.First.TimestampMs; waits && b.First.Found && ts >= minTimestampMs && ts <= nowMs+maxSkewMs {
 		age = Age{Ms: max(nowMs-ts, 0), Quality: Complete}
 	}
 	switch {
+	case b.CountLost() > 0: // the deleted records were older than the first that is left
+		return Times{older(age, Age{}), Deadline{Limit: Lost, Quality: Complete}}
+	case !waits:
+		return CaughtUp()
 	case !r.Known:
 		return Times{Age: age}
 	case !r.Deletes:
@@ -150,7 +148,7 @@ func older(a, b Age) Age {
 
 func earlier(a, b Deadline) Deadline {
 	first := a
-	if a.Limit == NoLimit || b.Limit != NoLimit && b.Ms < a.Ms {
+	if a.Limit == NoLimit || b.Limit == Lost || b.Limit != NoLimit && b.Ms < a.Ms {
 		first = b
 	}
 	first.Quality = combine(a.Quality, b.Quality, first.Limit != NoLimit)

@@ -4,11 +4,13 @@ import (
 	"log/slog"
 	"math"
 	"runtime"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"weir/internal/base/limit"
+	"weir/internal/protocol/aborted"
 	"weir/internal/protocol/batch"
 )
 
@@ -25,6 +27,8 @@ func TestMeasure(t *testing.T) {
 	keep := func(ms, bytes int64) Retention { return Retention{Known: true, Deletes: true, Ms: ms, Bytes: bytes} }
 	unsized := waiting(hourMs)
 	unsized.BytesPerOffset = 0
+	overtaken, lost := waiting(hourMs), Deadline{0, Lost, Complete}
+	overtaken.Start = 10
 	hourOld, never := Age{hourMs, Complete}, Deadline{Quality: Complete}
 	for name, c := range map[string]struct {
 		backlog   Backlog
@@ -50,6 +54,8 @@ func TestMeasure(t *testing.T) {
 		"in seconds":    {waiting(nowMs - nowMs/1000), keep(hourMs, -1), Age{}, Deadline{}},
 		"not found":     {Backlog{First: Record{Offset: 9}, End: 10}, keep(hourMs, -1), Age{}, Deadline{}},
 		"only markers":  {Backlog{First: Record{Offset: 10}, End: 10}, Retention{}, Age{0, Complete}, never},
+		"lost":          {overtaken, keep(3*hourMs, -1), Age{hourMs, Partial}, lost},
+		"all lost":      {Backlog{Start: 10, First: Record{Offset: 10}, End: 10}, Retention{}, Age{}, lost},
 	} {
 		if got := Measure(c.backlog, c.retention, nowMs); got != (Times{c.age, c.deadline}) {
 			t.Errorf("%s: got %+v, want %+v and %+v", name, got, c.age, c.deadline)
@@ -60,11 +66,14 @@ func TestMeasure(t *testing.T) {
 func TestWorst(t *testing.T) {
 	old := Times{Age{9000, Complete}, Deadline{7000, ByTime, Complete}}
 	urgent := Times{Age{2000, Complete}, Deadline{1000, BySize, Complete}}
+	due := Times{old.Age, Deadline{0, ByTime, Complete}}
+	lost := Times{old.Age, Deadline{0, Lost, Complete}}
 	for _, c := range []struct {
 		parts []Times
 		want  Times
 	}{
 		{nil, Times{}},
+		{[]Times{due, lost, due}, lost},
 		{[]Times{CaughtUp(), CaughtUp()}, CaughtUp()},
 		{[]Times{CaughtUp(), {}}, Times{}},
 		{[]Times{old, CaughtUp(), urgent}, Times{old.Age, urgent.Deadline}},
@@ -126,7 +135,34 @@ func TestFindRecord(t *testing.T) {
 		"garbled records":    {garbled, 11, Record{11, -1, true}},
 		"an old format":      {legacy, 10, Record{10, -1, true}},
 	} {
-		if got := FindRecord(c.data, c.from, nil); got != c.want {
+		if got := FindRecord(Batches{Data: c.data}, c.from, nil); got != c.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
+		}
+	}
+}
+
+func TestFindRecordSkipsAbortedRecords(t *testing.T) {
+	data := func(offset, producer int64) []byte {
+		return build(offset, func(o *batch.Options) { o.ProducerID, o.Transactional = producer, true }, 1000+offset)
+	}
+	marker := func(offset, producer int64) []byte {
+		return build(offset, func(o *batch.Options) { o.ProducerID, o.Control = producer, true }, 1)
+	}
+	first, second := aborted.Txn{ProducerID: 7, FirstOffset: 3}, aborted.Txn{ProducerID: 7, FirstOffset: 12}
+	mixed := slices.Concat(data(10, 7), data(11, 8))
+	twice := slices.Concat(data(10, 7), marker(11, 7), data(12, 7), marker(13, 7))
+	header := twice[:batch.HeaderLen]
+	for name, c := range map[string]struct {
+		read Batches
+		want Record
+	}{
+		"both aborted":       {Batches{Data: twice, Aborted: []aborted.Txn{second, first}}, Record{Offset: 14}},
+		"the next commits":   {Batches{Data: twice, Aborted: []aborted.Txn{first}}, Record{12, 1012, true}},
+		"a later one aborts": {Batches{Data: twice, Aborted: []aborted.Txn{second}}, Record{10, 1010, true}},
+		"only a header":      {Batches{Data: header, Aborted: []aborted.Txn{first}}, Record{Offset: 11}},
+		"another producer":   {Batches{Data: mixed, Aborted: []aborted.Txn{first}}, Record{11, 1011, true}},
+	} {
+		if got := FindRecord(c.read, 10, nil); got != c.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}
 	}
@@ -150,7 +186,7 @@ func TestFindRecordHoldsNoRecord(t *testing.T) {
 		for from, want := range map[int64]int64{1: 2000, 2: 3000, 3: 3000} { // the last lies too deep
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
-			got := FindRecord(data, from, nil)
+			got := FindRecord(Batches{Data: data}, from, nil)
 			runtime.ReadMemStats(&after)
 			if got != (Record{from, want, true}) {
 				t.Errorf("%s from %d: got %+v, want the timestamp %d", codec, from, got, want)
@@ -169,7 +205,7 @@ func TestFindRecordWaitsForThePool(t *testing.T) {
 		data := buildSized(batch.Gzip, 10, 10)
 		found := make(chan Record, 1)
 		for range batch.Batch(data).Records(pool.Get()) {
-			go func() { found <- FindRecord(data, 1, &pool) }()
+			go func() { found <- FindRecord(Batches{Data: data}, 1, &pool) }()
 			synctest.Wait()
 			if len(found) > 0 {
 				t.Error("the search did not wait for memory")

@@ -1,6 +1,17 @@
 package lag
 
-import "weir/internal/protocol/batch"
+import (
+	"weir/internal/protocol/aborted"
+	"weir/internal/protocol/batch"
+)
+
+// Batches is the result of a read.
+type Batches struct {
+	Data    []byte // may end within a batch, since a header is often enough
+	Aborted []aborted.Txn
+	// IsUnstable says that the read began at or after the last stable offset, where it is unknown what is aborted.
+	IsUnstable bool
+}
 
 // Record is the result of a search for the first record from some offset on.
 type Record struct {
@@ -16,10 +27,11 @@ const maxSpreadMs = 500
 // maxInflatedBytes bounds the time that one search spends in a batch, which may inflate to a thousand times its size.
 const maxInflatedBytes = 32 << 20
 
-// FindRecord searches batches for the first record at or after an offset. It skips transaction markers, which consumers
-// never receive. data may end within a batch, since a header is often enough. A record that cannot be decoded, or has a
-// format from before Kafka 0.11, is found without a timestamp. pool bounds the memory, and may be nil.
-func FindRecord(data []byte, from int64, pool *batch.Pool) Record {
+// FindRecord searches batches for the first record at or after an offset. It skips transaction markers and aborted
+// records. A record that cannot be decoded, or has a format from before Kafka 0.11, is found without a timestamp.
+// pool bounds the memory, and may be nil.
+func FindRecord(read Batches, from int64, pool *batch.Pool) Record {
+	data, transactions := read.Data, aborted.NewFilter(read.Aborted)
 	for {
 		size, magic, err := batch.EntryLen(data)
 		switch {
@@ -29,7 +41,8 @@ func FindRecord(data []byte, from int64, pool *batch.Pool) Record {
 			return Record{Offset: from}
 		}
 		b, isWhole := batch.Batch(data[:min(size, len(data))]), size <= len(data)
-		if !b.IsControl() && b.Count() > 0 && b.LastOffset() >= from {
+		isAborted := transactions.Advance(b)
+		if !isAborted && !b.IsControl() && b.Count() > 0 && b.LastOffset() >= from {
 			if r := findInHeader(b, from); r.Found || !isWhole {
 				return r
 			}

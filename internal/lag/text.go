@@ -29,6 +29,8 @@ func (s Style) FormatDeadline(d Deadline) string {
 		return NotMeasured
 	case d.Limit == NoLimit:
 		return s.NoDeadline
+	case d.Limit == Lost:
+		return "already lost"
 	case d.Quality == Partial && d.Seconds() > 0:
 		return s.AtMost + s.Seconds(d.Seconds())
 	}

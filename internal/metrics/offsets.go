@@ -58,6 +58,8 @@ type Commit struct {
 	Partial   bool // the limit cut off further partitions of this group and topic
 	Offset    int64
 	End       int64 // the partition's high watermark; may be Unknown
+	Lost      int64 // unread offsets that are deleted; may be Unknown
+	Skipped   int64 // unread offsets that are known to hold nothing to deliver
 
 	AgeSeconds           int64 // of the first unread record; may be Unknown
 	RetentionLeftSeconds int64 // until that record may be deleted; Unknown also if it never is
@@ -67,7 +69,7 @@ func (c *Commit) lag() int64 {
 	if c.End == Unknown {
 		return Unknown
 	}
-	return c.End - c.Offset
+	return c.End - c.Offset - c.Skipped
 }
 
 // Omitted counts what weir.metrics.offsets.limit has cut off.
@@ -100,7 +102,9 @@ var (
 	}
 	commitColumns = []column[Commit]{
 		{"kafka_consumergroup_current_offset", "Committed offset.", func(c *Commit) int64 { return c.Offset }},
-		{"kafka_consumergroup_lag", "High watermark minus committed offset; absent while the former is unknown.", (*Commit).lag},
+		{"kafka_consumergroup_lag", "Unread records; absent while the high watermark is unknown.", (*Commit).lag},
+		{"weir_consumergroup_lost_records", "Unread records that have been deleted; a part of the lag.",
+			func(c *Commit) int64 { return c.Lost }},
 		{"weir_consumergroup_lag_seconds", "Age of the first unread record; 0 without one, absent if not measured.",
 			func(c *Commit) int64 { return c.AgeSeconds }},
 		{"weir_consumergroup_retention_left_seconds", "Time until retention may delete the first unread record.",

@@ -52,6 +52,16 @@ func (c *Cluster) watch(committed int64) *group.Status {
 	return s
 }
 
+// skipTo makes the offsets of t-0 from the group's to the given one markers. As in an examination, only the second
+// reading knows that.
+func (c *Cluster) skipTo(next int64) {
+	s := *c.Groups[0].Status
+	at := s.Positions[part(0)]
+	at.Skipped, at.Lag = next-at.Offset, at.End-next
+	s.Positions = map[client.Partition]group.Position{part(0): at}
+	c.Groups[0].Status = &s
+}
+
 func (c *Cluster) setLog(log Log) { c.Logs = map[client.Partition]Log{part(0): log} }
 
 func (c *Cluster) holdAt(offset int64, age time.Duration) {
@@ -96,7 +106,7 @@ var groupCauses = []cause{
 	{func(c *Cluster) {
 		c.watch(4)
 		c.holdAt(5, time.Hour)
-		c.updateLog(part(0), func(l *Log) { l.AfterMarkers = map[int64]int64{4: 5} })
+		c.skipTo(5)
 	}, Risk, "group g waits for an open transaction on 1 partition", "forceTerminateTransaction --transactionalId='job 17'"},
 	{func(c *Cluster) { c.watch(5); c.holdAt(5, time.Hour); c.Open = nil },
 		Risk, "group g waits for an open transaction on 1 partition", "producer 7"},
@@ -107,7 +117,7 @@ var groupCauses = []cause{
 	},
 		Advice, "group g has committed no offset on 1 partition", "t-0, which holds 100 records"},
 	{func(c *Cluster) {
-		c.readOnce(6).Positions[part(0)] = group.Position{Offset: 6, End: 200}
+		c.readOnce(6).Positions[part(0)] = group.Position{Offset: 6, End: 200, Lag: 194}
 		c.Groups[0].Before = readerOf("classic", new(int64(5)))
 	}, Advice, "group g falls behind on 1 partition", "a lag of 194"},
 	{func(c *Cluster) { c.readOnce(100).Members[0].Subscription.Topics = []string{"t", "ordres"} },
@@ -148,7 +158,9 @@ var dataCauses = []cause{
 		Advice, "t keeps records much longer than its retention.ms", "--add-config segment.ms=900000"},
 	{func(c *Cluster) { c.setWritten(9000, 500, 500) }, Advice, "the writes to t are uneven", "t-0 got 90 %"},
 	{func(c *Cluster) { c.addIdleMember("t") }, Advice, "group g leaves members without partitions", "has 3"},
-	{func(c *Cluster) { c.readOnce(5); c.setLog(Log{Start: 20}) }, Advice, "group g has missed deleted records on 1 partition", "offset 5 of t-0, which now starts at 20"},
+	{func(c *Cluster) {
+		c.readOnce(5).Positions[part(0)] = group.Position{Offset: 5, End: 100, Lag: 95, Lost: 15}
+	}, Advice, "group g has missed deleted records on 1 partition", "offset 5 of t-0, which now starts at 20"},
 	{func(c *Cluster) { c.readOnce(500) }, Risk, "group g has an offset beyond the end on 1 partition", "offset 500 of t-0, which ends at 100"},
 	{func(c *Cluster) { c.readOnce(500).Members = nil }, Advice, "group g has an offset beyond the end on 1 partition", "--delete --group=g"},
 	{func(c *Cluster) {
@@ -262,7 +274,7 @@ func TestNormalStatesAreNoFinding(t *testing.T) {
 	for name, prepare := range map[string]func(c *Cluster){
 		"a group at the end":  func(c *Cluster) { c.watch(100) },
 		"a group read once":   func(c *Cluster) { c.readOnce(5) },
-		"a marker at the end": func(c *Cluster) { c.watch(99); c.setLog(Log{AfterMarkers: map[int64]int64{99: 100}}) },
+		"a marker at the end": func(c *Cluster) { c.watch(99); c.skipTo(100) },
 		"a new owner": func(c *Cluster) {
 			c.readOnce(5).Members[0].ID = "n"
 			c.Groups[0].Before = readerOf("classic", new(int64(5)))

@@ -81,7 +81,7 @@ func (r *reader) groups(quick bool, read func(string, func(context.Context) erro
 	}
 	read("the topics of groups", r.groupTopics)
 	read("unread records", r.unreadRecords)
-	read("the ages of unread records", r.measureEndangeredGroups)
+	read("the first unread records", r.measureSuspects)
 }
 
 func (c *Cluster) allServed() bool {

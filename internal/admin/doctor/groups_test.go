@@ -69,7 +69,7 @@ func TestStuckGroupsOfBothProtocolsAreFound(t *testing.T) {
 	readOne("seldom", "fresh")
 	for id, want := range map[string]bool{"finished": true, "classic": false} {
 		out := run("group describe " + id)
-		if out.Code != 0 || strings.Contains(out.Stdout, "1 transaction marker") != want {
+		if out.Code != 0 || strings.Contains(out.Stdout, "leaves out 1 offset of transaction markers") != want {
 			t.Errorf("%+v", out)
 		}
 	}

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -37,8 +35,6 @@ type Log struct {
 	WrittenLate int64
 	// Undated is set if timestamps are missing or in the future, so that they do not tell the age of records.
 	Undated bool
-	// AfterMarkers maps an offset that holds a transaction marker to the offset after the markers there.
-	AfterMarkers map[int64]int64
 }
 
 func (c *Cluster) updateLog(p client.Partition, change func(*Log)) {
@@ -68,27 +64,19 @@ func (c *Cluster) readable(at client.Partition) bool {
 
 // next returns the offset at which a group would go on reading.
 func (c *Cluster) next(s *group.Status, p client.Partition) int64 {
-	return max(s.Positions[p].Offset, c.Logs[p].Start)
+	return max(s.Positions[p].Next(), c.Logs[p].Start)
 }
 
 // backlog returns how many records of a partition a group has yet to read, or 0 if that is unknown.
 func (c *Cluster) backlog(s *group.Status, p client.Partition) int64 {
-	at, next := s.Positions[p], c.next(s, p)
+	at := s.Positions[p]
 	switch {
-	case s.OffsetsErr != nil || at.End < 0 || c.reaches(p, next, at.End):
+	case s.OffsetsErr != nil || at.End < 0:
 		return 0
-	case s.Kind() == group.ShareKind:
-		return max(at.Lag, 0)
-	case at.Offset < 0:
+	case at.Offset < 0 && s.Kind() != group.ShareKind:
 		return max(at.Retained, 0)
 	}
-	return max(at.End-next, 0)
-}
-
-// reaches reports whether no record lies between two offsets. Some clients commit the offset after the last record, and so
-// stay before the marker that ends a transaction.
-func (c *Cluster) reaches(p client.Partition, from, to int64) bool {
-	return from == to || from < to && to <= c.Logs[p].AfterMarkers[from]
+	return max(at.Lag-at.Lost, 0)
 }
 
 func (r *reader) logStarts(ctx context.Context) error {
@@ -144,35 +132,21 @@ func (c *Cluster) byLeader(ps []client.Partition) map[int32][]client.Partition {
 // unreadRecords reads what explains or endangers the records that groups have not read.
 func (r *reader) unreadRecords(ctx context.Context) error {
 	unread, stalled := map[client.Partition]bool{}, map[client.Partition]bool{}
-	positions := map[client.Partition]map[int64]bool{}
 	for _, g := range r.Groups {
 		for p, at := range g.Positions {
-			if !r.readable(p) || at.Offset < 0 || r.backlog(g.Status, p) == 0 {
-				continue
-			}
-			unread[p] = true
-			if next := r.next(g.Status, p); at.End-next <= group.MaxMarkers {
-				addOffset(positions, p, next)
+			if r.readable(p) && at.Offset >= 0 && r.backlog(g.Status, p) > 0 {
+				unread[p] = true
 			}
 		}
 		for _, s := range r.stalls(g) {
 			stalled[s.Partition] = true
-			addOffset(positions, s.Partition, r.next(g.Status, s.Partition))
 		}
 	}
 	return errors.Join(
-		r.findMarkers(ctx, positions),
 		r.recordAges(ctx, group.Sorted(unread)),
 		r.findOverdue(ctx, group.Sorted(stalled)),
 		r.findOpen(ctx, group.Sorted(stalled)),
 	)
-}
-
-func addOffset(offsets map[client.Partition]map[int64]bool, p client.Partition, offset int64) {
-	if offsets[p] == nil {
-		offsets[p] = map[int64]bool{}
-	}
-	offsets[p][offset] = true
 }
 
 // findOpen records the earliest open transaction of each partition.
@@ -237,33 +211,4 @@ func (r *reader) recordAges(ctx context.Context, ps []client.Partition) error {
 		r.listOffsets(ctx, compacted, func(t Topic) int64 { return ago(t.Cleanup.TombstoneMs) },
 			func(l *Log, offset, _ int64) { l.PastTombstones = orAll(offset) }),
 	)
-}
-
-// findMarkers records which of the given offsets hold transaction markers. It takes several rounds if groups are at
-// different offsets, because a request names each partition once.
-func (r *reader) findMarkers(ctx context.Context, offsets map[client.Partition]map[int64]bool) error {
-	var rounds []group.Offsets
-	for p, set := range offsets {
-		for i, offset := range slices.Sorted(maps.Keys(set)) {
-			if i == len(rounds) {
-				rounds = append(rounds, group.Offsets{})
-			}
-			rounds[i][p] = offset
-		}
-	}
-	for _, from := range rounds {
-		next, err := group.SkipMarkers(ctx, r.Client, from)
-		for p, offset := range next {
-			r.updateLog(p, func(l *Log) {
-				if l.AfterMarkers == nil {
-					l.AfterMarkers = map[int64]int64{}
-				}
-				l.AfterMarkers[from[p]] = offset
-			})
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -30,7 +29,7 @@ func (c *Cluster) findHits(check positionCheck, g Group) (hit []client.Partition
 	for p, at := range g.Positions {
 		// A group keeps the offsets of topics that it no longer reads.
 		isDropped := len(g.Members) > 0 && owned[p] == nil
-		if at.Offset < 0 || at.End < 0 || !c.readable(p) || isDropped || c.reaches(p, at.Offset, at.End) {
+		if at.Offset < 0 || at.End < 0 || !c.readable(p) || isDropped || at.Offset+at.Skipped == at.End {
 			continue
 		}
 		if c.isBeingRestored(p.Topic) { // the positions arrive before their records
@@ -77,10 +76,12 @@ func (c *Cluster) checkPositions(check positionCheck) (out []Finding) {
 func deletedUnread(c *Cluster) []Finding {
 	return c.checkPositions(positionCheck{
 		title:   "%s has missed deleted records on %s",
-		applies: func(_ Topic, at group.Position, log Log) bool { return at.Offset < log.Start },
+		applies: func(_ Topic, at group.Position, _ Log) bool { return at.Lost > 0 },
 		report: func(f *Finding, g Group, _ Topic, ps []client.Partition) {
+			at := g.Positions[ps[0]]
 			f.Why = fmt.Sprintf("it has committed offset %d of %s, which now starts at %d; "+
-				"its members go on where auto.offset.reset says, by default at the end", g.Positions[ps[0]].Offset, ps[0], c.Logs[ps[0]].Start)
+				"its members go on where auto.offset.reset says, by default at the end",
+				at.Offset, ps[0], at.Offset+at.Lost)
 			f.Cures = c.restartAtEarliest(g, ps, "")
 		},
 	})
@@ -115,15 +116,15 @@ func (c *Cluster) expiryCheck() positionCheck {
 	return positionCheck{
 		title: "retention.ms is about to overtake %s on %s", active: Risk,
 		applies: func(_ Topic, at group.Position, log Log) bool {
-			return !log.Oldest.IsZero() && log.Start <= at.Offset && at.Offset < min(log.Expiring, at.End)
+			return !log.Oldest.IsZero() && at.Lost == 0 && at.Next() < min(log.Expiring, at.End)
 		},
 		isSafe: func(t Topic, at group.Position, log Log, made lag.Progress) bool {
-			return made.CatchesUpInTime(min(log.Expiring, at.End)-at.Offset, lag.WarningMs(t.Cleanup.RetentionMs))
+			return made.CatchesUpInTime(min(log.Expiring, at.End)-at.Next(), lag.WarningMs(t.Cleanup.RetentionMs))
 		},
 		report: func(f *Finding, g Group, t Topic, ps []client.Partition) {
 			at, log, keep := g.Positions[ps[0]], c.Logs[ps[0]], t.Cleanup.RetentionMs
 			f.Why = fmt.Sprintf("it has not read offsets %d to %d of %s, which may be deleted within %s; the topic keeps %s, and its oldest record is from %s",
-				at.Offset, min(log.Expiring, at.End)-1, ps[0], span(lag.WarningMs(keep)), span(keep),
+				at.Next(), min(log.Expiring, at.End)-1, ps[0], span(lag.WarningMs(keep)), span(keep),
 				log.Oldest.Format(time.DateTime))
 			f.Why += g.describeTimes(ps[0])
 			f.Cures = c.keepLonger(g, t, fmt.Sprintf("retention.ms=%d", 2*max(keep, c.Now.Sub(log.Oldest).Milliseconds())))
@@ -137,7 +138,8 @@ func (c *Cluster) sizeLimitCheck() positionCheck {
 		title: "retention.bytes is about to overtake %s on %s", active: Risk,
 		applies: func(t Topic, at group.Position, log Log) bool {
 			limit := t.Cleanup.RetentionBytes
-			return t.Cleanup.Delete && limit >= 0 && log.Bytes >= limit-limit/10 && log.Start <= at.Offset && at.Offset-log.Start < (at.End-log.Start)/10
+			isFull := t.Cleanup.Delete && limit >= 0 && log.Bytes >= limit-limit/10
+			return isFull && at.Lost == 0 && at.Next()-log.Start < (at.End-log.Start)/10
 		},
 		isSafe: func(_ Topic, _ group.Position, _ Log, made lag.Progress) bool { return made.IsCatchingUp() },
 		report: func(f *Finding, g Group, t Topic, ps []client.Partition) {
@@ -148,22 +150,6 @@ func (c *Cluster) sizeLimitCheck() positionCheck {
 			f.Cures = c.keepLonger(g, t, fmt.Sprintf("retention.bytes=%d", 2*max(log.Bytes, t.Cleanup.RetentionBytes)))
 		},
 	}
-}
-
-// measureEndangeredGroups measures the times of the groups that retention is about to overtake.
-func (r *reader) measureEndangeredGroups(ctx context.Context) error {
-	var endangered []*group.Status
-	for _, g := range r.Groups {
-		if len(r.findHits(r.expiryCheck(), g))+len(r.findHits(r.sizeLimitCheck(), g)) > 0 {
-			endangered = append(endangered, g.Status)
-		}
-	}
-	// The findings stand without their times, which need more rights, so they only mention a failure.
-	err := group.MeasureTimes(ctx, r.Client, endangered, group.Effort{Timeout: 2 * time.Second, Bytes: 16 << 20})
-	for i := range r.Groups {
-		r.Groups[i].TimesErr = err
-	}
-	return nil
 }
 
 // describeTimes returns a clause to append to a reason. It may be empty.
@@ -182,11 +168,13 @@ func (g Group) describeTimes(p client.Partition) string {
 	return fmt.Sprintf("; its first unread record is %s old, and may be deleted %s", span(t.Age.Ms), when)
 }
 
-func missedTombstones(c *Cluster) []Finding {
-	return c.checkPositions(positionCheck{
+func missedTombstones(c *Cluster) []Finding { return c.checkPositions(c.tombstoneCheck()) }
+
+func (c *Cluster) tombstoneCheck() positionCheck {
+	return positionCheck{
 		title: "%s may miss deletions on %s",
 		applies: func(_ Topic, at group.Position, log Log) bool {
-			return !log.Oldest.IsZero() && log.Start < at.Offset && at.Offset < min(log.PastTombstones, at.End)
+			return !log.Oldest.IsZero() && log.Start < at.Offset && at.Next() < min(log.PastTombstones, at.End)
 		},
 		report: func(f *Finding, g Group, t Topic, ps []client.Partition) {
 			f.Why = fmt.Sprintf("its next record in %s, at offset %d, is older than delete.retention.ms (%s), so compaction may remove tombstones that it has not read",
@@ -194,7 +182,7 @@ func missedTombstones(c *Cluster) []Finding {
 			age := c.Now.Sub(c.Logs[ps[0]].Oldest).Milliseconds()
 			f.Cures = c.keepLonger(g, t, fmt.Sprintf("delete.retention.ms=%d", 2*max(t.Cleanup.TombstoneMs, age)))
 		},
-	})
+	}
 }
 
 func (c *Cluster) keepLonger(g Group, t Topic, setting string) []Cure {

@@ -9,6 +9,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/coordinator"
+	"weir/internal/lag"
 )
 
 // farBehind is how long records may wait for a group. Healthy applications commit as seldom as once a minute.
@@ -31,17 +32,27 @@ func (c *Cluster) stalls(g Group) (out []stall) {
 		if before[p] == nil || before[p].ID != now[p].ID && g.Kind() != group.ShareKind || !c.readable(p) {
 			continue
 		}
-		if was := c.backlog(g.Before, p); was > 0 && c.backlog(g.Status, p) >= was && g.Positions[p].Offset == g.Before.Positions[p].Offset {
+		if c.standsStill(g, p) {
 			out = append(out, stall{p, *now[p], g.Positions[p]})
 		}
 	}
 	return out
 }
 
+// standsStill reports whether a record has waited for a group all the time that it was watched.
+func (c *Cluster) standsStill(g Group, p client.Partition) bool {
+	was, known := g.Before.Positions[p]
+	at, waited := g.Positions[p], c.backlog(g.Before, p)
+	if !known || at.Offset != was.Offset || waited == 0 || at.Next() >= was.End {
+		return false
+	}
+	return c.backlog(g.Status, p)+at.Skipped >= waited // a share group's backlog shrinks even while its offset stays
+}
+
 // waitsForTransaction reports whether a group has read all that read_committed allows. One that is further does not use that level.
 func (c *Cluster) waitsForTransaction(g Group, p client.Partition) bool {
-	open := c.Logs[p].Open
-	return open != nil && c.reaches(p, c.next(g.Status, p), open.CurrentTxnStartOffset)
+	open, next := c.Logs[p].Open, c.next(g.Status, p)
+	return open != nil && next-g.Positions[p].Skipped <= open.CurrentTxnStartOffset && open.CurrentTxnStartOffset <= next
 }
 
 // stalledGroups reports the stalls that no transaction explains.
@@ -106,11 +117,14 @@ func (c *Cluster) judgeStall(g Group, s stall, memberIsActive bool) (Finding, bo
 	switch {
 	case log.Undated:
 		f.Why += "; the timestamps do not tell how long its records have waited"
-	case max(next, log.AfterMarkers[next]) < log.Overdue:
+	case next < log.Overdue:
 		f.Severity = Risk
 		f.Why += fmt.Sprintf("; its next record is more than %.0f minutes old", farBehind.Minutes())
 	case !memberIsActive:
 		return f, false
+	}
+	if g.TimesErr != nil && g.Times[s.Partition].Age.Quality == lag.Unmeasured {
+		f.Why += fmt.Sprintf("; it may be a transaction marker, because it was not read: %v", g.TimesErr)
 	}
 	if memberIsActive {
 		f.Why += "; meanwhile it advanced on other partitions"

@@ -33,10 +33,14 @@ func TestStallIsJudgedByTheAgeOfItsNextRecord(t *testing.T) {
 	expectNoFinding(t, c)
 	c.setLog(Log{Overdue: 6})
 	expectOnly(t, c, Risk, "more than 5 minutes old")
-	c.setLog(Log{Overdue: 8, AfterMarkers: map[int64]int64{5: 8}})
+	c.skipTo(8)
+	c.setLog(Log{Overdue: 8})
 	expectNoFinding(t, c)
-	c.setLog(Log{Overdue: 100, AfterMarkers: map[int64]int64{5: 100}})
+	c.setLog(Log{Overdue: 100})
+	expectOnly(t, c, Risk, "more than 5 minutes old")
+	c.skipTo(100)
 	expectNoFinding(t, c)
+	c.skipTo(5)
 	c.setLog(Log{Overdue: 100, Undated: true})
 	expectOnly(t, c, Advice, "timestamps do not tell")
 }
@@ -45,7 +49,7 @@ func TestOneStuckPartitionOfAnActiveMemberIsNamedAtOnce(t *testing.T) {
 	c := healthy()
 	now, before := c.readOnce(5), readerOf("classic", new(int64(5)))
 	c.Groups[0].Before = before
-	before.Positions[part(1)] = group.Position{Offset: 1, End: 9}
+	before.Positions[part(1)] = group.Position{Offset: 1, End: 9, Lag: 8}
 	now.Positions[part(1)] = group.Position{Offset: 9, End: 9}
 	expectOnly(t, c, Advice, "advanced on other partitions")
 

@@ -12,5 +12,5 @@
 //	share.go      share groups: members, start offsets and lag
 //	streams.go    streams groups, and internal topics of Kafka Streams applications
 //	survey.go     members and offsets of many groups of any type;  lag.go  their lag
-//	times.go      their lag in time;  allowance.go  how much may be fetched for that
+//	times.go      their first unread records;  allowance.go  how much may be fetched for that
 package group

@@ -6,8 +6,10 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"weir/internal/admin/client"
+	"weir/internal/lag"
 	"weir/internal/protocol/uuid"
 )
 
@@ -16,10 +18,16 @@ type Position struct {
 	Offset int64 // committed, or a share group's start offset
 	End    int64
 	Lag    int64 // without an offset it is unknown, unless the partition is empty
+	Lost   int64 // the part of Lag that has been deleted
+	// Skipped is how many offsets after the lost ones hold nothing to deliver. Measure takes them off Lag.
+	Skipped int64
 	// Retained is how many records a partition without an offset holds. The group reads all or none of them, depending on
 	// its consumers' auto.offset.reset. It is 0 for a partition with an offset.
 	Retained int64
 }
+
+// Next returns the offset of the first record that waits for the group, as far as it is known.
+func (at Position) Next() int64 { return at.Offset + at.Lost + at.Skipped }
 
 var noPosition = Position{Offset: -1, End: -1, Lag: -1, Retained: -1}
 
@@ -30,6 +38,14 @@ func (s *Status) Lag() int64 {
 		if p.Lag >= 0 {
 			sum = max(sum, 0) + p.Lag
 		}
+	}
+	return sum
+}
+
+// Lost returns how many of the group's unread records have been deleted.
+func (s *Status) Lost() (sum int64) {
+	for _, p := range s.Positions {
+		sum += p.Lost
 	}
 	return sum
 }
@@ -110,12 +126,10 @@ func (s survey) addPartitions(ctx context.Context) map[string]uuid.UUID {
 
 // readEnds comes last, so that a group that keeps up is not seen ahead of the log.
 func (s survey) readEnds(ctx context.Context) {
-	all, uncommitted := map[client.Partition]bool{}, map[client.Partition]bool{}
+	all := map[client.Partition]bool{}
 	for _, g := range s.groups {
-		for p, at := range g.Positions {
-			if all[p] = true; at.Offset < 0 {
-				uncommitted[p] = true
-			}
+		for p := range g.Positions {
+			all[p] = true
 		}
 	}
 	var starts Offsets
@@ -123,7 +137,7 @@ func (s survey) readEnds(ctx context.Context) {
 	var startsErr error
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		starts, noStart, startsErr = ListOffsets(ctx, s.c, slices.Collect(maps.Keys(uncommitted)), Earliest)
+		starts, noStart, startsErr = ListOffsets(ctx, s.c, slices.Collect(maps.Keys(all)), Earliest)
 	})
 	ends, noEnd, endsErr := ListOffsets(ctx, s.c, slices.Collect(maps.Keys(all)), Latest)
 	wg.Wait()
@@ -134,9 +148,12 @@ func (s survey) readEnds(ctx context.Context) {
 			if hasEnd {
 				at.End = end
 			}
+			if at.Offset >= 0 && hasStart && hasEnd {
+				at.Lost = lag.Backlog{Offset: at.Offset, Start: start, End: end}.CountLost()
+			}
 			switch {
 			case at.Offset >= 0 && g.Kind() == ShareKind: // its broker leaves out the records that are acknowledged
-			case at.Offset >= 0 && hasEnd:
+			case at.Offset >= 0 && hasStart && hasEnd:
 				at.Lag = max(0, end-at.Offset)
 			case hasStart && hasEnd:
 				if at.Retained = max(0, end-start); at.Retained == 0 {
@@ -146,6 +163,43 @@ func (s survey) readEnds(ctx context.Context) {
 				g.LagErr = cmp.Or(noEnd[p], noStart[p], endsErr, startsErr, ErrNoPartition)
 			}
 			g.Positions[p] = at
+		}
+	}
+}
+
+// confirmLosses reads the offsets of the groups with lost records again, because a group may have committed after they
+// were read. Kafka Streams deletes records right after their commit. Without a response, the loss stands.
+func (s survey) confirmLosses(ctx context.Context, timeout time.Duration) {
+	later := survey{c: s.c, groups: map[string]*Status{}, ids: map[Kind][]string{}}
+	for id, g := range s.groups {
+		if g.Lost() > 0 {
+			later.groups[id] = &Status{Positions: map[client.Partition]Position{}}
+			later.ids[g.Kind()] = append(later.ids[g.Kind()], id)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for kind, ids := range later.ids {
+		read := later.readCommits
+		if kind == ShareKind {
+			read = later.readStarts
+		}
+		for some := range slices.Chunk(ids, groupsAtOnce) {
+			if err := read(ctx, some); err != nil {
+				break
+			}
+		}
+	}
+	for id, g := range later.groups {
+		s.groups[id].dropPassedLosses(g.Positions)
+	}
+}
+
+// dropPassedLosses moves the positions to their logs' starts where later ones have reached those.
+func (s *Status) dropPassedLosses(later map[client.Partition]Position) {
+	for p, at := range s.Positions {
+		if now, ok := later[p]; ok && at.Lost > 0 && now.Offset >= at.Next() {
+			s.Positions[p] = Position{Offset: at.Next(), End: at.End, Lag: min(at.Lag, at.End-at.Next())}
 		}
 	}
 }

@@ -2,11 +2,14 @@ package group_test
 
 import (
 	"maps"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/weirtest"
@@ -47,5 +50,55 @@ func TestLagCoversPartitionsWithoutACommit(t *testing.T) {
 	readers := group.SurveyTopic(ctx, c, listed, "t", time.Minute)
 	if s := readers["g"]; len(readers) != 1 || len(s.Positions) != 3 || s.Lag() != 3 || !s.LagComplete() {
 		t.Errorf("%d readers, %+v", len(readers), s)
+	}
+}
+
+// purgeHook runs a function once, after the first response with offsets has arrived.
+type purgeHook struct {
+	once sync.Once
+	run  func()
+}
+
+func (h *purgeHook) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if key == kmsg.OffsetFetch.Int16() {
+		h.once.Do(h.run)
+	}
+}
+
+func TestPurgeAfterACommitIsNoLoss(t *testing.T) {
+	ctx, p := t.Context(), client.Partition{Topic: "t"}
+	cluster := weirtest.Start(t, weirtest.Topic("t", 1), weirtest.Setting("offsets.topic.num.partitions", "1"))
+	check := func(err error) {
+		if err != nil {
+			t.Error(err)
+		}
+	}
+	connect := func(more ...kgo.Opt) *client.Client {
+		c, err := client.Connect(client.Options{Bootstrap: cluster.Bootstrap()}, more...)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(c.Close)
+		return c
+	}
+	app := connect()
+	for range 5 {
+		check(app.ProduceSync(ctx, &kgo.Record{Topic: "t"}).FirstErr())
+	}
+	check(group.Store(ctx, app, "purges", group.Offsets{p: 1}))
+	check(group.Store(ctx, app, "stopped", group.Offsets{p: 1}))
+	viewer := connect(kgo.WithHooks(&purgeHook{run: func() {
+		check(group.Store(ctx, app, "purges", group.Offsets{p: 4}))
+		check(admin.DeleteRecords(ctx, app, map[client.Partition]int64{p: 4})[0].Err)
+	}}))
+
+	listed := []group.Listed{{ID: "purges", Type: "classic"}, {ID: "stopped", Type: "classic"}}
+	all := group.Survey(ctx, viewer, listed, time.Minute)
+	for id, want := range map[string]group.Position{
+		"purges": {Offset: 4, End: 5, Lag: 1}, "stopped": {Offset: 1, End: 5, Lag: 4, Lost: 3},
+	} {
+		if got := all[id].Positions[p]; got != want {
+			t.Errorf("%s: got %+v, want %+v", id, got, want)
+		}
 	}
 }

@@ -49,11 +49,14 @@ type Status struct {
 	LagErr     error                         // why a partition or its log could not be read
 	Unused     []string                      // restored copies that it has not moved to
 
-	Times map[client.Partition]lag.Times // set by MeasureTimes; a partition without an entry is not measured
+	Times map[client.Partition]lag.Times // set by Measure; a partition without an entry is not measured
 }
 
 // groupsAtOnce bounds a request, and so the memory and the time that a broker spends on it.
 const groupsAtOnce = 2000
+
+// confirmTimeout is short, because the coordinators have just responded.
+const confirmTimeout = 2 * time.Second
 
 var errNoResponse = errors.New("the coordinator has not described the group")
 
@@ -132,6 +135,7 @@ func (s survey) read(ctx context.Context, listed []Listed, timeout time.Duration
 	if !s.skipsUnused {
 		s.markUnused(leaders, topicIDs)
 	}
+	s.confirmLosses(ctx, min(timeout, confirmTimeout))
 	return s.groups
 }
 

@@ -27,18 +27,33 @@ type Effort struct {
 	Timeout time.Duration
 	Bytes   int64   // of records, from all brokers together
 	Memory  *Memory // of earlier measurements; may be nil
-	// UsesQuota allows reading until a quota delays the reads, and with them the applications that share it.
-	UsesQuota bool
+	Reach   Reach
+	// Only chooses the positions to measure. The others keep their results. With nil, all are measured.
+	Only func(*Status, client.Partition) bool
 }
+
+// Reach is how much a measurement may cost the applications that share its fetch quota.
+type Reach uint8
+
+// The reaches.
+const (
+	WithinQuota    Reach = iota // as much as delays no application
+	UntilThrottled              // until a quota delays the reads
+	// OneSmallRead is one read for each position, whatever the quota. That is enough to pass a few markers.
+	OneSmallRead
+	// OnlyFree reads nothing under a quota, and nothing from remote storage, so that a script may repeat it at any rate.
+	OnlyFree
+)
 
 var (
 	errMayNotReadSettings = errors.New("DESCRIBE_CONFIGS on the topic is needed for its retention")
-	errNotRead            = errors.New("the records were not read")
+	// ErrNotRead means that the time ran out.
+	ErrNotRead = errors.New("the records were not read")
 )
 
-// NeedsMoreEffort reports whether MeasureTimes has run out of time or bytes, or has spared a quota.
+// NeedsMoreEffort reports whether Measure has run out of time or bytes, or has spared a quota.
 func NeedsMoreEffort(err error) bool {
-	return errors.Is(err, errNotRead) || errors.Is(err, probe.ErrBudget) ||
+	return errors.Is(err, ErrNotRead) || errors.Is(err, probe.ErrBudget) ||
 		errors.Is(err, errSharedQuota) || errors.Is(err, errUnknownQuotas)
 }
 
@@ -57,50 +72,76 @@ func (s *Status) WorstTimes() lag.Times {
 	return lag.Worst(parts...)
 }
 
-// MeasureTimes fills in the Times of surveyed groups, by reading their first unread records. An error is one of the
-// reasons why some times are not measured; the others are valid.
-func MeasureTimes(ctx context.Context, c *client.Client, groups []*Status, effort Effort) error {
+// Measure reads the first unread records of surveyed groups. It fills in their Times, and takes what they will never
+// receive off their lags. An error is one of the reasons why some positions are not measured; the others are valid.
+func Measure(ctx context.Context, c *client.Client, groups []*Status, effort Effort) error {
 	ctx, cancel := context.WithTimeout(ctx, effort.Timeout)
 	defer cancel()
 	nowMs := time.Now().UnixMilli()
 	memory := cmp.Or(effort.Memory, new(Memory))
-	targets, targetsErr := findTargets(ctx, c, listTopicsWithBacklog(groups))
+	chosen := choosePositions(groups, effort.Only)
+	targets, targetsErr := findTargets(ctx, c, listTopicsWithBacklog(chosen))
 	byLeader := map[int32][]probe.Query{}
-	for _, g := range groups {
-		for p, at := range g.Positions {
-			if t, ok := targets[p]; ok && at.hasBacklog() {
-				byLeader[t.leader] = append(byLeader[t.leader], t.query(g, at))
-			}
+	for _, u := range chosen {
+		if t, ok := targets[u.partition]; ok && u.at.hasBacklog() {
+			byLeader[t.leader] = append(byLeader[t.leader], t.query(u.group, u.at))
 		}
 	}
 	memory.records.Trim(slices.Concat(slices.Collect(maps.Values(byLeader))...))
 	readErr := refreshLeaders(ctx, c, memory, byLeader, effort, nowMs)
-	for _, g := range groups {
-		g.Times = map[client.Partition]lag.Times{}
-		for p, at := range g.Positions {
-			if t, ok := targets[p]; ok && at.hasBacklog() {
-				g.Times[p] = memory.records.Times(t.query(g, at), nowMs)
-			} else if at.Lag == 0 && at.End >= 0 && at.Offset <= at.End {
-				g.Times[p] = lag.CaughtUp()
-			}
-		}
+	for _, u := range chosen {
+		u.store(&memory.records, targets[u.partition], nowMs)
 	}
 	err := cmp.Or(readErr, targetsErr)
 	if err != nil && ctx.Err() != nil {
-		return fmt.Errorf("%w within %s", errNotRead, effort.Timeout)
+		return fmt.Errorf("%w within %s", ErrNotRead, effort.Timeout)
 	}
 	return err
 }
 
+// unread is a position that is being measured.
+type unread struct {
+	group     *Status
+	partition client.Partition
+	at        Position
+}
+
+func choosePositions(groups []*Status, only func(*Status, client.Partition) bool) (chosen []unread) {
+	for _, g := range groups {
+		if g.Times == nil {
+			g.Times = map[client.Partition]lag.Times{}
+		}
+		for p, at := range g.Positions {
+			if only == nil || only(g, p) {
+				chosen = append(chosen, unread{g, p, at})
+			}
+		}
+	}
+	return chosen
+}
+
+// store gives the group its result. The target is zero if it was not found.
+func (u unread) store(records *probe.Memory, t target, nowMs int64) {
+	g, at := u.group, u.at
+	if !at.hasBacklog() {
+		if at.Lag == 0 && at.End >= 0 && at.Offset <= at.End {
+			g.Times[u.partition] = lag.CaughtUp()
+		}
+		return
+	}
+	q := t.query(g, at)
+	at.Skipped = max(at.Skipped, records.Backlog(q).CountSkipped())
+	at.Lag = min(at.Lag, at.End-at.Offset-at.Skipped) // a share group's may be smaller already
+	g.Positions[u.partition], g.Times[u.partition] = at, records.Times(q, nowMs)
+}
+
 func (at Position) hasBacklog() bool { return at.Offset >= 0 && at.Offset < at.End && at.Lag != 0 }
 
-func listTopicsWithBacklog(groups []*Status) []string {
+func listTopicsWithBacklog(positions []unread) []string {
 	names := map[string]bool{}
-	for _, g := range groups {
-		for p, at := range g.Positions {
-			if at.hasBacklog() {
-				names[p.Topic] = true
-			}
+	for _, u := range positions {
+		if u.at.hasBacklog() {
+			names[u.partition.Topic] = true
 		}
 	}
 	return slices.Sorted(maps.Keys(names))
@@ -115,7 +156,8 @@ type target struct {
 
 func (t target) query(g *Status, at Position) probe.Query {
 	return probe.Query{
-		Partition: t.partition, Policy: t.policy, Offset: at.Offset, End: at.End, IsLive: len(g.Members) > 0,
+		Partition: t.partition, Policy: t.policy, IsLive: len(g.Members) > 0,
+		Offset: at.Offset, Start: at.Offset + at.Lost, End: at.End,
 	}
 }
 
@@ -210,8 +252,11 @@ func refreshLeaders(
 		return nil
 	}
 	allowed, share := allowAll(), effort.Bytes/int64(len(byLeader))
-	if !effort.UsesQuota {
+	if effort.Reach == WithinQuota || effort.Reach == OnlyFree {
 		allowed = memory.findAllowance(ctx, c)
+	}
+	if effort.Reach == OnlyFree && allowed.reason != nil {
+		return allowed.reason
 	}
 	leaders := slices.Sorted(maps.Keys(byLeader))
 	failures := make([]error, len(leaders))
@@ -220,7 +265,10 @@ func refreshLeaders(
 		source := probe.Leader{Send: func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 			return client.SendTo[kmsg.Response](ctx, c, "readRecordTimes", leader, req)
 		}}
-		budget := probe.Budget{Bytes: min(share, allowed.bytes), Buffers: c.Buffers}
+		budget := probe.Budget{
+			Bytes: min(share, allowed.bytes), Buffers: c.Buffers,
+			LocalOnly: effort.Reach == OnlyFree, ReadsOnce: effort.Reach == OneSmallRead,
+		}
 		wg.Go(func() {
 			err := memory.records.Refresh(ctx, source, byLeader[leader], budget, nowMs)
 			switch {

@@ -2,17 +2,16 @@ package reader
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/protocol/aborted"
 	"weir/internal/protocol/batch"
 )
 
@@ -54,40 +53,21 @@ func (r *Record) Clone() *kgo.Record {
 	return out
 }
 
-// abortedSet tracks whose transactions are aborted at the current position in a response.
-type abortedSet struct {
-	upcoming  []kmsg.FetchResponseTopicPartitionAbortedTransaction // in order of their first offsets
-	producers map[int64]bool
-}
-
-func newAbortedSet(list []kmsg.FetchResponseTopicPartitionAbortedTransaction) *abortedSet {
-	slices.SortFunc(list, func(a, b kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
-		return cmp.Compare(a.FirstOffset, b.FirstOffset)
-	})
-	return &abortedSet{upcoming: list, producers: map[int64]bool{}}
-}
-
 // classify must see the batches in order.
-func (a *abortedSet) classify(e batch.Entry, unstable bool, buffers *batch.Buffers) Kind {
+func classify(e batch.Entry, transactions *aborted.Filter, unstable bool, buffers *batch.Buffers) Kind {
 	b, ok := e.Batch()
 	if !ok {
 		return Plain
 	}
-	for ; len(a.upcoming) > 0 && a.upcoming[0].FirstOffset <= b.LastOffset(); a.upcoming = a.upcoming[1:] {
-		a.producers[a.upcoming[0].ProducerID] = true
-	}
+	isAborted := transactions.Advance(b)
 	switch {
 	case b.IsControl():
-		k := controlKind(b, buffers)
-		if k == AbortMarker {
-			delete(a.producers, b.ProducerID())
-		}
-		return k
+		return controlKind(b, buffers)
 	case !b.IsTransactional():
 		return Plain
 	case unstable:
 		return Pending
-	case a.producers[b.ProducerID()]:
+	case isAborted:
 		return Aborted
 	}
 	return Committed
@@ -109,7 +89,7 @@ func controlKind(b batch.Batch, buffers *batch.Buffers) Kind {
 
 // decode visits the span's records in a response, inflating one at a time. It returns false if there was no whole batch.
 func (rd *Reader) decode(ctx context.Context, s *Span, p *kmsg.FetchResponseTopicPartition, visit Visitor) (found bool) {
-	transactions := newAbortedSet(p.AbortedTransactions)
+	transactions := aborted.NewFilter(p.AbortedTransactions)
 	buffers := rd.Client.Buffers.GetFor("a viewer of " + rd.Topic.Name)
 	defer rd.Client.Buffers.Put(buffers)
 	for rest := p.RecordBatches; len(rest) > 0 && !s.Done(); {
@@ -125,7 +105,7 @@ func (rd *Reader) decode(ctx context.Context, s *Span, p *kmsg.FetchResponseTopi
 			return true
 		}
 		rest = after
-		kind := transactions.classify(entry, s.unstable, buffers)
+		kind := classify(entry, transactions, s.unstable, buffers)
 		r := Record{Topic: rd.Topic.Name, Partition: s.Partition, Entry: entry, Kind: kind}
 		if entry.LastOffset() < s.Next {
 			continue

@@ -9,12 +9,14 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/config"
+	"weir/internal/coordinator/group"
 	"weir/internal/lag"
 	"weir/internal/lag/probe"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/policy"
 	"weir/internal/metrics"
 	"weir/internal/protocol/batch"
+	"weir/internal/storage/checkpoint"
 )
 
 const (
@@ -83,8 +85,10 @@ func (l *lagTimes) refresh(ctx context.Context, byBroker map[int32][]probe.Query
 	clock.Sleep(waiting, l.clock, lagTimesWait)
 }
 
-// setTimes fills in the times of the commits, whose ends must be set.
-func (s *offsetScrape) setTimes(ctx context.Context, times *lagTimes, settings *config.Effective, nowMs int64) {
+// readBacklogs returns a query for each commit, whose end must be set.
+func (s *offsetScrape) readBacklogs(
+	ctx context.Context, times *lagTimes, settings *config.Effective, nowMs int64,
+) []probe.Query {
 	policies := map[string]probe.Policy{}
 	queries := make([]probe.Query, len(s.Commits))
 	byBroker := map[int32][]probe.Query{}
@@ -109,9 +113,33 @@ func (s *offsetScrape) setTimes(ctx context.Context, times *lagTimes, settings *
 		byBroker[broker] = append(byBroker[broker], queries[i])
 	}
 	times.refresh(ctx, byBroker, nowMs)
-	for i := range s.Commits {
-		s.Commits[i].AgeSeconds, s.Commits[i].RetentionLeftSeconds = toSeconds(times.memory.Times(queries[i], nowMs))
+	return queries
+}
+
+// setBacklogs fills in the results of readBacklogs. The states must be newer than those results.
+func (s *offsetScrape) setBacklogs(queries []probe.Query, memory *probe.Memory, states []*group.State, nowMs int64) {
+	for i, q := range queries {
+		c := &s.Commits[i]
+		start, hasStart := memory.LogStart(q.Partition)
+		if start > c.Offset && !hasReached(states, c, start) {
+			q.Start = start
+		}
+		backlog := memory.Backlog(q)
+		c.Lost, c.Skipped = backlog.CountLost(), backlog.CountSkipped()
+		if c.End == metrics.Unknown || c.Offset < c.End && !hasStart {
+			c.Lost = metrics.Unknown
+		}
+		c.AgeSeconds, c.RetentionLeftSeconds = toSeconds(memory.Times(q, nowMs))
 	}
+}
+
+// hasReached reports whether a group has committed at least an offset by now. Kafka Streams deletes records right
+// after their commit, which may have come during the scrape.
+func hasReached(states []*group.State, c *metrics.Commit, offset int64) bool {
+	return slices.ContainsFunc(states, func(state *group.State) bool {
+		o := state.Offset(c.Group, checkpoint.TopicPartition{Topic: c.Topic, Partition: c.Partition})
+		return o != nil && o.Offset >= offset
+	})
 }
 
 // ResolveTopic returns the settings that a topic's logs follow on this broker.

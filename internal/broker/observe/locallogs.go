@@ -6,6 +6,7 @@ import (
 
 	"weir/internal/lag"
 	"weir/internal/lag/probe"
+	"weir/internal/protocol/aborted"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
 )
@@ -33,8 +34,8 @@ func (l localLogs) DescribeLogs(
 	return logs, failure
 }
 
-func (l localLogs) ReadBatches(ctx context.Context, reads []probe.Read) (map[probe.Partition][]byte, error) {
-	batches := map[probe.Partition][]byte{}
+func (l localLogs) ReadBatches(ctx context.Context, reads []probe.Read) (map[probe.Partition]lag.Batches, error) {
+	batches := map[probe.Partition]lag.Batches{}
 	var failure error
 	for _, q := range reads {
 		if ctx.Err() != nil {
@@ -51,25 +52,32 @@ func (l localLogs) ReadBatches(ctx context.Context, reads []probe.Read) (map[pro
 }
 
 // read copies a large batch only if it is the first of a round, and its header is not enough.
-func (l localLogs) read(q probe.Read, isFirst bool) ([]byte, error) {
+func (l localLogs) read(q probe.Read, isFirst bool) (lag.Batches, error) {
 	r, err := l.replicas.Replica(q.TopicID, q.Index)
 	if err != nil {
-		return nil, err
+		return lag.Batches{}, err
+	}
+	read := lag.Batches{IsUnstable: q.Offset >= r.Log().Offsets().LastStable}
+	isolation := partition.ReadCommitted
+	if read.IsUnstable {
+		isolation = partition.ReadLogEnd // a follower learns the high watermark late
 	}
 	got, err := r.Read(partition.ReadRequest{
-		Offset: q.Offset, MaxBytes: int(q.MaxBytes), MinOne: true,
-		AnyReplica: true, Isolation: partition.ReadLogEnd, // a follower learns the high watermark late
+		Offset: q.Offset, MaxBytes: int(q.MaxBytes), MinOne: true, AnyReplica: true, Isolation: isolation,
 		CurrentLeaderEpoch: q.LeaderEpoch, LastFetchedEpoch: partition.None,
 	})
 	defer got.Release()
 	if err != nil || len(got.Regions) == 0 {
-		return nil, err
+		return lag.Batches{}, err
+	}
+	for _, t := range got.Aborted {
+		read.Aborted = append(read.Aborted, aborted.Txn{ProducerID: t.ProducerID, FirstOffset: t.FirstOffset})
 	}
 	head := got.Regions[0]
 	head.N = min(head.N, int64(q.MaxBytes))
-	data, err := head.AppendTo(nil)
-	if err == nil && isFirst && lag.FindRecord(data, q.Offset, l.buffers) == (lag.Record{Offset: q.Offset}) {
-		return got.Regions[0].AppendTo(data[:0])
+	read.Data, err = head.AppendTo(nil)
+	if err == nil && isFirst && lag.FindRecord(read, q.Offset, l.buffers) == (lag.Record{Offset: q.Offset}) {
+		read.Data, err = got.Regions[0].AppendTo(read.Data[:0])
 	}
-	return data, err
+	return read, err
 }

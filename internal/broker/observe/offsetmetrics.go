@@ -47,7 +47,10 @@ func (m *offsetMetrics) read(ctx context.Context) metrics.Offsets {
 	node.fillEndOffsets(ctx, img, s.ends) // after the commits were read, so that none is ahead of its end
 	s.setLags(behind)
 	s.ID, s.DrainedLag = node.ID, node.measureDrainedLag(img, s.ends)
-	s.setTimes(ctx, m.times, node.Replicas.Effective(), node.Clock.Now().UnixMilli())
+	nowMs := node.Clock.Now().UnixMilli()
+	if queries := s.readBacklogs(ctx, m.times, node.Replicas.Effective(), nowMs); len(queries) > 0 {
+		s.setBacklogs(queries, &m.times.memory, node.Groups.CommittedStates(), nowMs)
+	}
 	if cut := s.Omitted != (metrics.Omitted{}); m.cutting.Swap(cut) != cut && cut {
 		node.Logger.Warn("some offsets are left out of the metrics: raise weir.metrics.offsets.limit to see them", "limit", m.limit,
 			"topics", s.Omitted.Topics, "partitions", s.Omitted.Partitions, "committed_offsets", s.Omitted.Commits)

@@ -15,6 +15,7 @@ import (
 	"weir/internal/lag"
 	"weir/internal/lag/probe"
 	"weir/internal/metadata/image"
+	"weir/internal/metrics"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
@@ -138,14 +139,14 @@ func (s slowSource) DescribeLogs(
 	return logs, nil
 }
 
-func (slowSource) ReadBatches(_ context.Context, reads []probe.Read) (map[probe.Partition][]byte, error) {
-	batches := map[probe.Partition][]byte{}
+func (slowSource) ReadBatches(_ context.Context, reads []probe.Read) (map[probe.Partition]lag.Batches, error) {
+	batches := map[probe.Partition]lag.Batches{}
 	for _, r := range reads {
 		o := batch.NewOptions()
 		o.BaseOffset = r.Offset
 		b := batch.NewBuilder(o)
 		b.Append(testNowMs-45_000, nil, nil, nil)
-		batches[r.Partition] = b.Build()
+		batches[r.Partition] = lag.Batches{Data: b.Build()}
 	}
 	return batches, nil
 }
@@ -184,4 +185,33 @@ func TestScrapeWaitsForNoSlowBrokerAndReadsNothingRemote(t *testing.T) {
 		}
 		time.Sleep(time.Hour)
 	})
+}
+
+// trimmedSource has a log that starts at offset 4.
+type trimmedSource struct{ slowSource }
+
+func (trimmedSource) DescribeLogs(
+	context.Context, map[probe.Partition]probe.Policy,
+) (map[probe.Partition]probe.Log, error) {
+	return map[probe.Partition]probe.Log{{}: {Start: 4, LocalStart: 4}}, nil
+}
+
+func TestPurgeDuringAScrapeIsNoLoss(t *testing.T) {
+	var memory probe.Memory
+	queries := []probe.Query{{End: 7}, {End: 7}, {Partition: probe.Partition{Index: 1}, End: 7}}
+	if err := memory.Refresh(t.Context(), trimmedSource{}, queries, probe.Budget{Bytes: 1}, testNowMs); err != nil {
+		t.Fatal(err)
+	}
+	var s offsetScrape
+	for _, id := range []string{"stopped", "purges", "unread"} {
+		s.Commits = append(s.Commits, metrics.Commit{Group: id, Topic: "t", End: 7})
+	}
+	later := slices.Concat(groupRecords("stopped", 0, 1, 0), groupRecords("purges", 1, 1, 0))
+	later[len(later)-1].Offset.Value.Offset = 4
+	s.setBacklogs(queries, &memory, []*group.State{group.NewState().Apply(0, later)}, testNowMs)
+	for i, want := range []int64{4, 0, metrics.Unknown} {
+		if c := s.Commits[i]; c.Lost != want {
+			t.Errorf("got %+v, want %d lost", c, want)
+		}
+	}
 }

@@ -57,7 +57,7 @@ func groupPage(r *web.Request) (web.Page, error) {
 	}
 	if w.Consumes() {
 		content = append(content, stats(w.Status), web.Incomplete("The lag is incomplete", w.LagErr), uncommittedNotice(w.Status),
-			timesNotice(w.timesErr), offsetsCard(r, w.Status), lagChart(w))
+			lossNotice(w.Status), timesNotice(w.timesErr), offsetsCard(r, w.Status), lagChart(w))
 	}
 	page.Body = ui.Live("group", r.LinkWith(), refresh, content, ui.Card("Members", membersTable(r, w.Status).Render(w.Members)))
 	return page, nil
@@ -85,6 +85,15 @@ func stats(s *group.Status) g.Node {
 	return ui.Stats(lag, age, deadline, members,
 		ui.Stat{Label: "Partitions", Value: ui.Number(len(s.Positions)), Note: "of " + ui.Count(len(topics), "topic")})
 }
+
+func lossNotice(s *group.Status) g.Node {
+	return g.If(s.Lost() > 0, ui.Notice(ui.Bad, "The group has lost "+ui.Count(s.Lost(), "unread record"),
+		h.P(g.Text("They were deleted before it had read them. "),
+			ui.Code("weir doctor"), g.Text(" says how to go on."))))
+}
+
+// lostNote follows a lag.
+func lostNote(lost int64) g.Node { return g.If(lost > 0, ui.Text(" ("+ui.Number(lost)+" lost)")) }
 
 func uncommittedNotice(s *group.Status) g.Node {
 	text, setting := uncommittedText(s), "auto.offset.reset"
@@ -125,7 +134,7 @@ func offsetsCard(r *web.Request, s *group.Status) g.Node {
 		if retained := s.Positions[p].Retained; retained > 0 {
 			return ui.Muted("up to " + ui.Number(retained))
 		}
-		return number(s.Positions[p].Lag)
+		return g.Group{number(s.Positions[p].Lag), lostNote(s.Positions[p].Lost)}
 	}
 	offset := "Committed"
 	if s.Kind() == group.ShareKind {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/console/pagetest"
@@ -65,5 +66,12 @@ func TestLagInTime(t *testing.T) {
 		t.Error(list)
 	}
 	c.Expect(c.Get(link(groupPath, "behind")), "1 d 6 h", "5 d 17 h", "by retention.ms")
-	c.ExpectNone(c.Get(link(groupPath, "undated")), ">0 s<")
+	c.ExpectNone(c.Get(link(groupPath, "undated")), ">0 s<", "lost")
+
+	if err := admin.DeleteRecords(t.Context(), c.Client, group.Offsets{{Topic: "orders"}: 1})[0].Err; err != nil {
+		t.Fatal(err)
+	}
+	c.Await(tablePath, "2 (1 lost)")
+	c.Await(link(groupPath, "behind"), "The group has lost 1 unread record")
+	c.Expect(c.Get(link(groupPath, "behind")), "already lost")
 }

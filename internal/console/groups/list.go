@@ -45,7 +45,7 @@ func listRegion(r *web.Request) (g.Node, error) {
 	if !slices.Contains([]string{"members", "lag", "behind", "loses-records-in"}, order) {
 		wanted = listTable(r, nil).Select(rows).Rows
 	}
-	all, err := surveyGroups(r, wanted, true)
+	all, err := surveyGroups(r, wanted)
 	if err != nil {
 		return nil, err
 	}
@@ -56,13 +56,11 @@ func listRegion(r *web.Request) (g.Node, error) {
 	}, nil
 }
 
-func surveyGroups(r *web.Request, wanted []group.Listed, withTimes bool) (statuses, error) {
-	key := fmt.Sprintf("groups.survey %t %x", withTimes, sha256.Sum256(fmt.Appendf(nil, "%q", wanted)))
+func surveyGroups(r *web.Request, wanted []group.Listed) (statuses, error) {
+	key := fmt.Sprintf("groups.survey %x", sha256.Sum256(fmt.Appendf(nil, "%q", wanted)))
 	return web.Cached(r, key, maxAge, func(ctx context.Context, c *client.Client) (statuses, error) {
 		all := group.Survey(ctx, c, wanted, brokerTimeout)
-		if withTimes {
-			_ = measureTimes(ctx, r.Identity, c, all) // a group's own page says why a time is not measured
-		}
+		_ = measureTimes(ctx, r.Identity, c, all) // a group's own page says why a time is not measured
 		return all, nil
 	})
 }
@@ -138,13 +136,14 @@ func membersCell(s *group.Status) g.Node {
 }
 
 func lagCell(s *group.Status) g.Node {
+	text := g.Group{ui.Text(lagText(s)), lostNote(s.Lost())}
 	for _, err := range []error{s.OffsetsErr, s.LagErr} {
 		if err != nil {
-			return h.Span(ui.Tooltip(err.Error()), ui.Muted(lagText(s)))
+			return h.Span(ui.Tooltip(err.Error()), ui.Muted(lagText(s)), lostNote(s.Lost()))
 		}
 	}
 	if note := uncommittedText(s); note != "" {
-		return h.Span(ui.Tooltip(note), ui.Text(lagText(s)))
+		return h.Span(ui.Tooltip(note), text)
 	}
-	return ui.Text(lagText(s))
+	return text
 }

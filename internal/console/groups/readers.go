@@ -40,7 +40,9 @@ func readersRegion(r *web.Request) (g.Node, error) {
 	}
 	all, err := web.Cached(r, "groups.readers "+topic, maxAge, func(ctx context.Context, c *client.Client) (statuses, error) {
 		consumers := slices.DeleteFunc(slices.Clone(l.ordinary), func(l group.Listed) bool { return !l.Consumes() })
-		return group.SurveyTopic(ctx, c, consumers, topic, brokerTimeout), nil
+		all := group.SurveyTopic(ctx, c, consumers, topic, brokerTimeout)
+		_ = measureTimes(ctx, r.Identity, c, all) // a group's own page says what is not measured
+		return all, nil
 	})
 	if err != nil {
 		return nil, err

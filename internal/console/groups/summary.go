@@ -30,7 +30,7 @@ func Summarize(r *web.Request, ids []string) (map[string]Summary, error) {
 			wanted = append(wanted, listed)
 		}
 	}
-	all, err := surveyGroups(r, wanted, false)
+	all, err := surveyGroups(r, wanted)
 	summaries := map[string]Summary{}
 	for id, s := range all {
 		if s.OffsetsErr == nil {

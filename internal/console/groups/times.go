@@ -30,7 +30,7 @@ const (
 func measureTimes(ctx context.Context, id *web.Identity, c *client.Client, all statuses) error {
 	memory := web.State(id, func() *group.Memory { return new(group.Memory) })
 	effort := group.Effort{Timeout: timesTimeout, Bytes: timesBytes, Memory: memory}
-	return group.MeasureTimes(ctx, c, slices.Collect(maps.Values(all)), effort)
+	return group.Measure(ctx, c, slices.Collect(maps.Values(all)), effort)
 }
 
 func formatSeconds(n int64) string {
@@ -50,10 +50,15 @@ func ageCell(t lag.Times) g.Node {
 }
 
 func deadlineCell(t lag.Times) g.Node {
-	if t.Deadline.Limit == lag.NoLimit {
-		return ui.Muted(timeStyle.FormatDeadline(t.Deadline))
+	text := timeStyle.FormatDeadline(t.Deadline)
+	switch t.Deadline.Limit {
+	case lag.NoLimit:
+		return ui.Muted(text)
+	case lag.Lost:
+		return ui.Badge(ui.Bad, text)
+	default:
+		return h.Span(ui.Tooltip("by "+string(t.Deadline.Limit)), ui.Text(text))
 	}
-	return h.Span(ui.Tooltip("by "+string(t.Deadline.Limit)), ui.Text(timeStyle.FormatDeadline(t.Deadline)))
 }
 
 // groupCell shows a group's worst times.
@@ -86,6 +91,8 @@ func timeStats(s *group.Status) (age, deadline ui.Stat) {
 	age = ui.Stat{Label: ageTitle, Value: timeStyle.FormatAge(t.Age), Note: "age of the first unread record"}
 	deadline = ui.Stat{Label: deadlineTitle, Value: timeStyle.FormatDeadline(t.Deadline)}
 	switch {
+	case t.Deadline.Limit == lag.Lost:
+		deadline.Note = "unread records have been deleted"
 	case t.Deadline.Limit != lag.NoLimit:
 		deadline.Note = "by " + string(t.Deadline.Limit) + ", if it stops reading"
 	case t.Deadline.Quality == lag.Complete:

@@ -9,6 +9,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/lag"
+)
+
+// The isolation levels of a fetch.
+const (
+	readUncommitted = 0
+	readCommitted   = 1
 )
 
 // The special timestamps of ListOffsets.
@@ -165,11 +173,28 @@ func (l Leader) readSizes(ctx context.Context, partitions []Partition) (map[topi
 	return sizes, kerr.ErrorForCode(described.ErrorCode)
 }
 
-// ReadBatches sends one fetch, which does not wait for records. It returns ErrThrottled once a quota applies, because
-// applications may share that quota.
-func (l Leader) ReadBatches(ctx context.Context, reads []Read) (map[Partition][]byte, error) {
+// ReadBatches sends a fetch, and a second one for the offsets that an open transaction holds back. Neither waits for
+// records. It returns ErrThrottled once a quota applies, because applications may share that quota.
+func (l Leader) ReadBatches(ctx context.Context, reads []Read) (map[Partition]lag.Batches, error) {
+	batches, err := l.fetch(ctx, reads, readCommitted)
+	if _, isPartial := errors.AsType[*ReadError](err); err != nil && !isPartial {
+		return batches, err
+	}
+	held := slices.DeleteFunc(slices.Clone(reads), func(r Read) bool { return !batches[r.Partition].IsUnstable })
+	if len(held) == 0 {
+		return batches, err
+	}
+	unstable, heldErr := l.fetch(ctx, held, readUncommitted)
+	for p, read := range unstable {
+		batches[p] = lag.Batches{Data: read.Data, IsUnstable: true}
+	}
+	return batches, cmp.Or(heldErr, err)
+}
+
+func (l Leader) fetch(ctx context.Context, reads []Read, isolation int8) (map[Partition]lag.Batches, error) {
 	req := kmsg.NewPtrFetchRequest()
-	index, names, asked := map[string]int{}, map[[16]byte]string{}, map[topicPartition]Partition{}
+	req.IsolationLevel = isolation
+	index, names, asked := map[string]int{}, map[[16]byte]string{}, map[topicPartition]Read{}
 	for _, r := range reads {
 		if _, isListed := index[r.Topic]; !isListed {
 			index[r.Topic], names[r.TopicID] = len(req.Topics), r.Topic
@@ -180,20 +205,23 @@ func (l Leader) ReadBatches(ctx context.Context, reads []Read) (map[Partition][]
 		row.FetchOffset, row.PartitionMaxBytes = r.Offset, r.MaxBytes
 		topic := &req.Topics[index[r.Topic]]
 		topic.Partitions = append(topic.Partitions, row)
-		asked[r.name()] = r.Partition
+		asked[r.name()] = r
 	}
 	res, err := l.Send(ctx, req)
 	if err != nil {
 		return nil, err
 	}
-	fetched, batches := res.(*kmsg.FetchResponse), map[Partition][]byte{}
+	fetched, batches := res.(*kmsg.FetchResponse), map[Partition]lag.Batches{}
 	for _, t := range fetched.Topics {
 		for _, p := range t.Partitions {
-			partition, isAsked := asked[topicPartition{cmp.Or(t.Topic, names[t.TopicID]), p.Partition}]
+			r, isAsked := asked[topicPartition{cmp.Or(t.Topic, names[t.TopicID]), p.Partition}]
 			if isAsked && p.ErrorCode == 0 {
-				batches[partition] = p.RecordBatches
+				batches[r.Partition] = lag.Batches{
+					Data: p.RecordBatches, Aborted: p.AbortedTransactions,
+					IsUnstable: len(p.RecordBatches) == 0 && r.Offset >= p.LastStableOffset,
+				}
 			} else if isAsked && err == nil {
-				err = &ReadError{partition, kerr.ErrorForCode(p.ErrorCode)}
+				err = &ReadError{r.Partition, kerr.ErrorForCode(p.ErrorCode)}
 			}
 		}
 	}

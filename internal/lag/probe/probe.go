@@ -33,6 +33,7 @@ type Query struct {
 	Partition
 	Policy Policy
 	Offset int64
+	Start  int64 // the log start by which records count as lost
 	End    int64
 	IsLive bool // such groups get the budget first
 }
@@ -57,14 +58,15 @@ type Source interface {
 	DescribeLogs(ctx context.Context, partitions map[Partition]Policy) (map[Partition]Log, error)
 	// ReadBatches gets each partition at most once, and leaves out those that fail. As in a fetch, a batch that exceeds
 	// MaxBytes is sure to arrive only if it is the first. With an error it still returns what has arrived.
-	// Any error but a *ReadError ends the refresh.
-	ReadBatches(ctx context.Context, reads []Read) (map[Partition][]byte, error)
+	// It reads committed records where it can. Any error but a *ReadError ends the refresh.
+	ReadBatches(ctx context.Context, reads []Read) (map[Partition]lag.Batches, error)
 }
 
 // Budget bounds one refresh, beside the deadline of its context.
 type Budget struct {
 	Bytes     int64       // of batches; the last one may exceed it
 	LocalOnly bool        // read nothing from remote storage
+	ReadsOnce bool        // one small read for each position, which is enough to pass a few markers
 	Buffers   *batch.Pool // bounds decompression; nil only outside a node
 }
 
@@ -84,6 +86,8 @@ type entry struct {
 	first  lag.Record
 	readMs int64
 	waits  int // refreshes that have wanted it since it was last read
+
+	isUnstable bool // the record may turn out to be aborted
 }
 
 type extent struct {
@@ -118,15 +122,30 @@ func (m *Memory) Times(q Query, nowMs int64) lag.Times {
 	if q.Offset < 0 || q.Offset > q.End {
 		return lag.Times{}
 	}
+	return lag.Measure(m.Backlog(q), q.Policy.Retention, nowMs)
+}
+
+// Backlog returns the offsets behind the result of Times.
+func (m *Memory) Backlog(q Query) lag.Backlog {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	backlog := lag.Backlog{First: m.findFirst(q), End: q.End, BytesPerOffset: m.logs[q.Partition].bytesPerOffset}
-	return lag.Measure(backlog, q.Policy.Retention, nowMs)
+	return lag.Backlog{
+		Offset: q.Offset, Start: q.Start, First: m.findFirst(q), End: q.End,
+		BytesPerOffset: m.logs[q.Partition].bytesPerOffset,
+	}
+}
+
+// LogStart returns where a partition began at the last refresh that could read it.
+func (m *Memory) LogStart(p Partition) (start int64, isKnown bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	log, isKnown := m.logs[p]
+	return log.Start, isKnown
 }
 
 // findFirst returns how far the search has come. It begins again at the log's start once that has passed it.
 func (m *Memory) findFirst(q Query) lag.Record {
-	from := max(q.Offset, m.logs[q.Partition].Start)
+	from := max(q.Offset, q.Start, m.logs[q.Partition].Start)
 	if e := m.entries[position{q.Partition, q.Offset}]; e.first.Offset >= from {
 		return e.first
 	}
@@ -146,7 +165,7 @@ func (m *Memory) Refresh(ctx context.Context, source Source, queries []Query, bu
 	logs, logsErr := source.DescribeLogs(ctx, partitions)
 	live, idle := m.planSearches(queries, logs, budget.LocalOnly, nowMs)
 	keep := func(s *search) { m.keep(s, nowMs) }
-	r := searcher{source: source, buffers: budget.Buffers, bytesLeft: budget.Bytes, keep: keep}
+	r := searcher{source: source, budget: budget, keep: keep}
 	err := r.run(ctx, live)
 	if err == nil {
 		err = r.run(ctx, idle)
@@ -181,7 +200,7 @@ func (m *Memory) planSearches(
 			continue
 		}
 		e, first := m.entries[at], m.findFirst(q)
-		isCurrent := first.Found && (!q.Policy.Compacted || nowMs-e.readMs < compactedMaxAgeMs)
+		isCurrent := first.Found && !e.isUnstable && (!q.Policy.Compacted || nowMs-e.readMs < compactedMaxAgeMs)
 		mayBeRemote := log.LocalStart < 0 || first.Offset < log.LocalStart
 		if isCurrent || first.Offset >= q.End || localOnly && mayBeRemote {
 			continue
@@ -215,5 +234,5 @@ func averageSize(log Log, end int64) float64 {
 func (m *Memory) keep(s *search, nowMs int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.entries[s.position] = entry{first: s.first, readMs: nowMs}
+	m.entries[s.position] = entry{first: s.first, readMs: nowMs, isUnstable: s.isUnstable}
 }

@@ -28,6 +28,7 @@ type fakeSource struct {
 	markersFrom int64 // 0 for none
 	moreRecords int64 // in each batch
 	isEmpty     bool
+	isUnstable  bool
 	reads       []Read
 	bytes       int
 }
@@ -40,8 +41,8 @@ func (f *fakeSource) DescribeLogs(_ context.Context, partitions map[Partition]Po
 	return logs, nil
 }
 
-func (f *fakeSource) ReadBatches(_ context.Context, reads []Read) (map[Partition][]byte, error) {
-	batches := map[Partition][]byte{}
+func (f *fakeSource) ReadBatches(_ context.Context, reads []Read) (map[Partition]lag.Batches, error) {
+	batches := map[Partition]lag.Batches{}
 	for i, r := range reads {
 		if _, isRepeated := batches[r.Partition]; isRepeated {
 			return nil, errors.New("a partition is named twice")
@@ -56,7 +57,7 @@ func (f *fakeSource) ReadBatches(_ context.Context, reads []Read) (map[Partition
 		if f.isEmpty || i > 0 && len(data) > int(r.MaxBytes) {
 			data = nil
 		}
-		batches[r.Partition] = data
+		batches[r.Partition] = lag.Batches{Data: data, IsUnstable: f.isUnstable}
 		f.bytes += len(data)
 	}
 	f.reads = append(f.reads, reads...)
@@ -132,6 +133,20 @@ func TestMarkersAreNoLagUntilARecordFollows(t *testing.T) {
 	expect(t, refresh(t, m, source, ample, q), 10)
 }
 
+func TestRecordOfAnOpenTransactionIsReadAgain(t *testing.T) {
+	m, source := new(Memory), &fakeSource{isUnstable: true}
+	expect(t, refresh(t, m, source, ample, at(0, 98)), 2)
+	source.isUnstable, source.markersFrom = false, 1
+	expect(t, refresh(t, m, source, ample, at(0, 98)), 0)
+}
+
+func TestOneReadForEachPosition(t *testing.T) {
+	m, source := new(Memory), &fakeSource{markersFrom: 1}
+	once := Budget{Bytes: ample.Bytes, ReadsOnce: true}
+	expect(t, refresh(t, m, source, once, at(0, 10), at(0, 99), at(1, 5)), -1, 0, -1)
+	expect(t, []int64{int64(len(source.reads)), m.Backlog(at(0, 10)).CountSkipped()}, 3, 1)
+}
+
 func TestLargeBatchesArrive(t *testing.T) {
 	for _, size := range []int{16_000, 2 << 20} {
 		source := &fakeSource{valueBytes: size}
@@ -186,7 +201,7 @@ func TestSearchEndsIfNothingArrives(t *testing.T) {
 // failingSource has a leader that refuses to read partition 0.
 type failingSource struct{ fakeSource }
 
-func (f *failingSource) ReadBatches(ctx context.Context, reads []Read) (map[Partition][]byte, error) {
+func (f *failingSource) ReadBatches(ctx context.Context, reads []Read) (map[Partition]lag.Batches, error) {
 	if reads[0].Index != 0 {
 		return f.fakeSource.ReadBatches(ctx, reads)
 	}

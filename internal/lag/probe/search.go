@@ -8,11 +8,10 @@ import (
 	"slices"
 
 	"weir/internal/lag"
-	"weir/internal/protocol/batch"
 )
 
 const (
-	// A read starts small, and grows while its batch does not fit. The second size holds a producer's default batch of
+	// A read starts small, and grows until a record is found. The second size holds a producer's default batch of
 	// 16 KiB, and the last one the largest batch that a topic accepts by default.
 	firstReadBytes = 2112
 	readGrowth     = 8
@@ -49,7 +48,8 @@ type search struct {
 	isLive     bool
 	waits      int
 	readBytes  int32
-	idleRounds int // in which no search advanced
+	idleRounds int  // in which no search advanced
+	isUnstable bool // see lag.Batches
 	isOver     bool
 }
 
@@ -61,17 +61,16 @@ func newSearch(at position, from int64, q Query, waits int) *search {
 }
 
 type searcher struct {
-	source    Source
-	buffers   *batch.Pool
-	bytesLeft int64
-	keep      func(*search) // is called when a search has advanced
-	skipped   error         // the first *ReadError
+	source  Source
+	budget  Budget        // what is left
+	keep    func(*search) // is called when a search has advanced
+	skipped error         // the first *ReadError
 }
 
 func (r *searcher) run(ctx context.Context, searches []*search) error {
 	for open := range slices.Chunk(searches, maxRoundReads) {
 		for len(open) > 0 {
-			if r.bytesLeft <= 0 {
+			if r.budget.Bytes <= 0 {
 				return ErrBudget
 			}
 			if err := r.readRound(ctx, open); err != nil {
@@ -85,7 +84,7 @@ func (r *searcher) run(ctx context.Context, searches []*search) error {
 
 // chooseRound returns at least one search, and at most one for each partition.
 func (r *searcher) chooseRound(open []*search) (round []*search) {
-	chosen, room := map[Partition]bool{}, min(r.bytesLeft, maxRoundBytes)
+	chosen, room := map[Partition]bool{}, min(r.budget.Bytes, maxRoundBytes)
 	for _, s := range open {
 		if chosen[s.Partition] {
 			continue
@@ -120,24 +119,24 @@ func (r *searcher) readRound(ctx context.Context, open []*search) error {
 		if s.first.Offset < readFrom[s.Partition] {
 			continue
 		}
-		if next := lag.FindRecord(batches[s.Partition], s.first.Offset, r.buffers); next != s.first {
+		read := batches[s.Partition]
+		if next := lag.FindRecord(read, s.first.Offset, r.budget.Buffers); next != s.first {
+			s.isUnstable = read.IsUnstable
 			s.first, s.isOver, hasAdvanced = next, next.Found || next.Offset >= s.end, true
 			r.keep(s)
 		}
 	}
 	for _, s := range round {
-		data, isRead := batches[s.Partition]
-		r.bytesLeft -= int64(len(data))
-		if s.first.Offset == readFrom[s.Partition] {
-			s.readBytes = min(s.readBytes*readGrowth, maxReadBytes)
-		}
+		read, isRead := batches[s.Partition]
+		r.budget.Bytes -= int64(len(read.Data))
+		s.readBytes = min(s.readBytes*readGrowth, maxReadBytes)
 		if !hasAdvanced {
 			s.idleRounds++
 		}
 		if s.idleRounds == maxIdleRounds {
 			r.skipped = cmp.Or[error](r.skipped, &ReadError{s.Partition, errNoRecords})
 		}
-		s.isOver = s.isOver || !isRead || s.idleRounds == maxIdleRounds
+		s.isOver = s.isOver || !isRead || r.budget.ReadsOnce || s.idleRounds == maxIdleRounds
 	}
 	return err
 }

@@ -79,7 +79,7 @@ func (o Options) List(ctx context.Context, s *short.Session) error {
 	}
 	table := cli.Table{Columns: []string{"group", "type", "state", "members", "topics", "lag"}}
 	if s.IsData() {
-		table.Columns = append(table.Columns, "lagComplete")
+		table.Columns = append(table.Columns, "lagComplete", "lost")
 	}
 	table.Columns = append(table.Columns, o.timeColumns(s)...)
 	ordinary, omitted := group.OmitCrowds(listed)
@@ -87,7 +87,7 @@ func (o Options) List(ctx context.Context, s *short.Session) error {
 	for part := range slices.Chunk(ordinary, group.MaxWithCrowds) {
 		maps.Copy(groups, group.Survey(ctx, s.Client, part, brokerTimeout))
 	}
-	o.measureTimes(ctx, s, ordinary, groups)
+	o.measure(ctx, s, ordinary, groups)
 	if omitted != nil && o.showsTimes(s) {
 		s.Hint("some times are not measured: %v", omitted)
 	}
@@ -109,12 +109,12 @@ func (o Options) List(ctx context.Context, s *short.Session) error {
 }
 
 func (o Options) listRow(s *short.Session, g *group.Status) []any {
-	row := []any{g.ID, g.Kind(), g.State, len(g.Members), topicsOf(g), lagText(g)}
+	row := []any{g.ID, g.Kind(), g.State, len(g.Members), topicsOf(g), lagCell(lagText(g), g.Lost())}
 	if g.MembersErr != nil {
 		row[3] = nil
 	}
 	if s.IsData() {
-		row = append(row[:5], short.Number(g.Lag()), g.LagComplete())
+		row = append(row[:5], short.Number(g.Lag()), g.LagComplete(), g.Lost())
 	}
 	return append(row, o.groupTimeCells(s, g)...)
 }
@@ -126,9 +126,9 @@ func (o Options) Describe(ctx context.Context, s *short.Session, ids []string) e
 		return err
 	}
 	groups := group.Survey(ctx, s.Client, listed, brokerTimeout)
-	o.measureTimes(ctx, s, listed, groups)
+	o.measure(ctx, s, listed, groups)
 	data := cli.Table{Columns: append([]string{
-		"group", "type", "state", "lag", "lagComplete", "partitions", "members", "unused",
+		"group", "type", "state", "lag", "lagComplete", "lost", "partitions", "members", "unused",
 	}, o.timeColumns(s)...)}
 	var failures []error
 	for i, l := range listed {
@@ -137,7 +137,7 @@ func (o Options) Describe(ctx context.Context, s *short.Session, ids []string) e
 		failures = append(failures, unknownPart(g))
 		if s.IsData() {
 			row := []any{
-				g.ID, g.Kind(), g.State, short.Number(g.Lag()), g.LagComplete(),
+				g.ID, g.Kind(), g.State, short.Number(g.Lag()), g.LagComplete(), g.Lost(),
 				short.Objects(partitions), short.Objects(members), append([]string{}, g.Unused...),
 			}
 			data.Add(append(row, o.groupTimeCells(s, g)...)...)
@@ -147,13 +147,7 @@ func (o Options) Describe(ctx context.Context, s *short.Session, ids []string) e
 			s.Println()
 		}
 		s.Printf("Group %s (%s): %s, %s, lag %s\n", g.ID, g.Kind(), g.State, short.Count(len(g.Members), "member"), lagText(g))
-		if n, records := g.Uncommitted(); n > 0 {
-			s.Printf("The lag leaves out %s in %s without an offset.\n", short.Count(records, "record"), short.Count(n, "partition"))
-		}
-		if len(g.Unused) > 0 {
-			s.Printf("The lag includes restored copies that the group has not used: %s.\n", cli.Some(g.Unused))
-		}
-		explainMarkers(ctx, s, g)
+		explainLag(s, g)
 		for _, table := range []cli.Table{partitions, members} {
 			if len(table.Rows) > 0 {
 				s.Println()
@@ -167,22 +161,44 @@ func (o Options) Describe(ctx context.Context, s *short.Session, ids []string) e
 	return short.Failures(failures...)
 }
 
-// explainMarkers says why a group that has read everything still shows a lag.
-func explainMarkers(ctx context.Context, s *short.Session, g *group.Status) {
-	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
-	defer cancel()
-	markers, err := group.CountMarkerLag(ctx, s.Client, g)
-	if err != nil {
-		s.Hint("the lag could not be checked for transaction markers: %v", err)
+// explainLag says what the lag includes and leaves out.
+func explainLag(s *short.Session, g *group.Status) {
+	if lost := g.Lost(); lost > 0 {
+		s.Printf("The group has lost %s to deletion; weir doctor says how to go on.\n",
+			short.Count(lost, "unread record"))
 	}
-	if markers > 0 {
-		s.Printf("The lag includes %s, which consumers never receive.\n", short.Count(markers, "transaction marker"))
+	if n, records := g.Uncommitted(); n > 0 {
+		s.Printf("The lag leaves out %s in %s without an offset.\n",
+			short.Count(records, "record"), short.Count(n, "partition"))
+	}
+	var skipped int64
+	for _, at := range g.Positions {
+		skipped += at.Skipped
+	}
+	if skipped > 0 {
+		s.Printf("The lag leaves out %s of transaction markers, aborted records or compacted records.\n",
+			short.Count(skipped, "offset"))
+	}
+	if len(g.Unused) > 0 {
+		s.Printf("The lag includes restored copies that the group has not used: %s.\n", cli.Some(g.Unused))
 	}
 }
 
+// lagCell shows the lost records beside a lag.
+func lagCell(lag string, lost int64) string {
+	if lost == 0 {
+		return lag
+	}
+	return fmt.Sprintf("%s (%d lost)", lag, lost)
+}
+
 func (o Options) tables(s *short.Session, g *group.Status) (partitions, members cli.Table) {
-	partitions.Columns = slices.Concat(
-		[]string{"topic", "partition", "offset", "end", "lag"}, o.timeColumns(s), []string{"members"})
+	showsLost := s.IsData() || g.Lost() > 0
+	partitions.Columns = []string{"topic", "partition", "offset", "end", "lag"}
+	if showsLost {
+		partitions.Columns = append(partitions.Columns, "lost")
+	}
+	partitions.Columns = slices.Concat(partitions.Columns, o.timeColumns(s), []string{"members"})
 	members.Columns = []string{"member", "client", "host", "instance", "partitions"}
 	owners := map[client.Partition][]string{} // a share group's partition has several
 	for _, m := range g.Members {
@@ -198,6 +214,9 @@ func (o Options) tables(s *short.Session, g *group.Status) (partitions, members 
 	for _, p := range group.Sorted(g.Positions) {
 		at := g.Positions[p]
 		row := []any{p.Topic, p.Partition, short.Number(at.Offset), short.Number(at.End), short.Number(at.Lag)}
+		if showsLost {
+			row = append(row, at.Lost)
+		}
 		partitions.Add(slices.Concat(row, o.timeCells(s, g.Times[p]), []any{short.List(owners[p])})...)
 	}
 	return partitions, members

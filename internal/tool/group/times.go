@@ -17,30 +17,29 @@ type Options struct {
 
 var timeStyle = lag.Style{Seconds: formatSeconds, AtLeast: "≥", AtMost: "≤", NoDeadline: "-"}
 
-// showsTimes is false for output that a script may read. Measuring fetches records, which takes time, and uses up a
-// quota that applications may share.
+// showsTimes is false for output that a script may read, which a script may also ask for at any rate.
 func (o Options) showsTimes(s *short.Session) bool {
 	return o.Times || !s.IsData() && (s.Terminal || s.Dialogue)
 }
 
-// measureTimes never fails the command, which is useful without the times.
-func (o Options) measureTimes(ctx context.Context, s *short.Session, listed []group.Listed, all statuses) {
-	if !o.showsTimes(s) {
-		return
-	}
+// measure never fails the command, which is useful without its results.
+func (o Options) measure(ctx context.Context, s *short.Session, listed []group.Listed, all statuses) {
 	effort, advice := group.Effort{Timeout: 2 * time.Second, Bytes: 16 << 20}, "; --time reads more, and waits longer"
-	if o.Times {
-		effort, advice = group.Effort{Timeout: brokerTimeout, Bytes: 256 << 20, UsesQuota: true}, ""
+	switch {
+	case o.Times:
+		effort, advice = group.Effort{Timeout: brokerTimeout, Bytes: 256 << 20, Reach: group.UntilThrottled}, ""
+	case !o.showsTimes(s):
+		effort.Reach = group.OnlyFree
 	}
 	groups := make([]*group.Status, len(listed))
 	for i, l := range listed {
 		groups[i] = all[l.ID]
 	}
-	err := group.MeasureTimes(ctx, s.Client, groups, effort)
+	err := group.Measure(ctx, s.Client, groups, effort)
 	if !group.NeedsMoreEffort(err) {
 		advice = ""
 	}
-	if err != nil {
+	if err != nil && o.showsTimes(s) { // otherwise the lag merely includes markers and aborted records, as with Kafka
 		s.Hint("some times are not measured: %v%s", err, advice)
 	}
 }
@@ -91,7 +90,7 @@ func timeData(t lag.Times) []any {
 
 // describeDeadline names the limit too.
 func describeDeadline(d lag.Deadline) string {
-	if d.Limit == lag.NoLimit {
+	if d.Limit == lag.NoLimit || d.Limit == lag.Lost {
 		return timeStyle.FormatDeadline(d)
 	}
 	return fmt.Sprintf("%s (%s)", timeStyle.FormatDeadline(d), d.Limit)

@@ -61,7 +61,7 @@ func TestLagInTime(t *testing.T) {
 	c.Expect(plain, timed.List, 0, `LAG BEHIND LOSES RECORDS IN .* aging 2 1d06h 5d17h \(retention.ms\) `+
 		`.* compacted 2 1d06h - .* full 2 1d06h 0s \(retention.bytes\)$`)
 	c.Expect(plain, Options{}.List, 0, `TOPICS LAG aging classic Empty 0 aging 2 compacted`)
-	c.Expect(asJSON, Options{}.List, 0, `"lagComplete": true ?} \]$`)
+	c.Expect(asJSON, Options{}.List, 0, `"lagComplete": true, "lost": 0 ?} \]$`)
 	c.Expect(plain, describe("aging"), 0, `LAG MEMBERS aging 0 1 3 2$`)
 	c.Expect(shorttest.Answer("", nil), describe("aging"), 0, `IN MEMBERS aging 0 1 3 2 1d06h 5d17h`)
 	c.Expect(asJSON, describeTimes("aging"), 0, `"lagSeconds":109\d\d\d,.*"lagSeconds": 109\d\d\d, `+
@@ -88,7 +88,48 @@ func TestLagInTime(t *testing.T) {
 	c.Check(transactional.ProduceSync(t.Context(), &kgo.Record{Topic: "marked"}).FirstErr())
 	c.Check(transactional.EndTransaction(t.Context(), kgo.TryCommit))
 	store("marked", group.Offsets{{Topic: "marked"}: 1})
-	c.Await(plain, describeTimes("marked"), 0, `marked 0 1 2 1 0s -`)
+	c.Await(plain, describeTimes("marked"), 0, `marked 0 1 2 0 0s -`)
+}
+
+func TestLostRecordsAreShown(t *testing.T) {
+	c := startAged(t, map[string][]string{"orders": nil})
+	trim := func(offset int64) {
+		c.Check(admin.DeleteRecords(t.Context(), c.Client, map[client.Partition]int64{{Topic: "orders"}: offset})[0].Err)
+	}
+	trim(1)
+	c.Expect(plain, describeTimes("orders"), 0, `lag 2 TOPIC .* orders 0 1 3 2 1d06h 5d17h`)
+	trim(2)
+	c.Expect(plain, describeTimes("orders"), 0,
+		`lag 2 The group has lost 1 unread record .* LAG LOST BEHIND .* orders 0 1 3 2 1 ≥10h3\dm already lost$`)
+	c.Expect(plain, Options{}.List, 0, `orders 2 \(1 lost\)$`)
+	c.Expect(asJSON, timed.List, 0, `"lag": 2, .*"lost": 1, .* "retentionLeftSeconds": 0, "retentionLimit": "lost"`)
+	trim(3)
+	c.Expect(plain, timed.List, 0, `orders 2 \(2 lost\) not measured already lost$`)
+}
+
+func TestAbortedRecordsAreNoLag(t *testing.T) {
+	c := startAged(t, nil, weirtest.Topic("t", 1), weirtest.Setting("transaction.state.log.num.partitions", "1"))
+	producer := client.Library(c.NewClient(kgo.TransactionalID("id"), kgo.ProducerBatchCompression(kgo.NoCompression())))
+	write := func(batches int, age time.Duration) {
+		c.Check(producer.BeginTransaction())
+		for range batches {
+			r := &kgo.Record{Topic: "t", Timestamp: time.Now().Add(-age), Value: make([]byte, 5000)}
+			c.Check(producer.ProduceSync(t.Context(), r).FirstErr())
+		}
+	}
+	write(1, 160*time.Hour)
+	c.Check(producer.EndTransaction(t.Context(), kgo.TryCommit))
+	write(40, 9630*time.Minute)
+	c.Check(group.Store(t.Context(), c.Client, "g", group.Offsets{{Topic: "t"}: 1}))
+	c.Await(plain, describeTimes("g"), 0, `t 0 1 42 40 6d16h 7h2\dm`) // an open transaction may still commit
+
+	c.Check(producer.EndTransaction(t.Context(), kgo.TryAbort))
+	c.Await(plain, describeTimes("g"), 0, `lag 0 The lag leaves out 42 offsets .* t 0 1 43 0 0s -$`)
+	c.Expect(asJSON, Options{}.List, 0, `"lag": 0,`)
+
+	write(1, 90*time.Minute)
+	c.Check(producer.EndTransaction(t.Context(), kgo.TryCommit))
+	c.Await(plain, describeTimes("g"), 0, `t 0 1 45 2 1h3\dm`)
 }
 
 func TestLagInTimeWithFewRights(t *testing.T) {
@@ -177,6 +218,7 @@ func listQuotas(ctx context.Context, s *short.Session) error {
 func TestMeasuringSparesASharedQuota(t *testing.T) {
 	c, fetched := startLimited(t)
 	c.Expect(shorttest.Answer("", nil), describe("busy"), 0, `busy 0 0 1 1 not measured .* use up a quota .* --time`)
+	c.Expect(asJSON, Options{}.List, 0, `"lag": 10,.*\]$`)
 	if n := fetched.bytes.Load(); n > 0 {
 		t.Errorf("%d bytes were fetched", n)
 	}
@@ -193,12 +235,17 @@ func TestMeasuringReadsLittleIfTheQuotasAreHidden(t *testing.T) {
 	c.Check(err)
 	c.Await(plain, listQuotas, 1, ``)
 
+	c.Expect(asJSON, Options{}.List, 0, `"lag": 10,.*\]$`)
+	if n := fetched.bytes.Load(); n > 0 {
+		t.Errorf("%d bytes were fetched for a script", n)
+	}
+
 	// As in the console, each measurement goes on where the last one has ended.
 	listed, err := group.ListAvailable(t.Context(), c.Client)
 	c.Check(err)
 	busy := []*group.Status{group.Survey(t.Context(), c.Client, listed, time.Minute)["busy"]}
 	effort := group.Effort{Timeout: time.Minute, Bytes: 1 << 30, Memory: new(group.Memory)}
-	measure := func() error { return group.MeasureTimes(t.Context(), c.Client, busy, effort) }
+	measure := func() error { return group.Measure(t.Context(), c.Client, busy, effort) }
 	if err := measure(); !group.NeedsMoreEffort(err) || fetched.bytes.Load() > 100_000 {
 		t.Fatalf("%d bytes were fetched, and the error is %v", fetched.bytes.Load(), err)
 	}

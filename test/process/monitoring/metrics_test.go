@@ -106,6 +106,45 @@ func (c *cluster) testLagInTime(t *testing.T) {
 	check(t, err)
 }
 
+// TestLostAndAbortedRecords uses partitions on the coordinator and on both other brokers. It deletes the one record of
+// each, and appends an aborted one.
+func TestLostAndAbortedRecords(t *testing.T) {
+	const lag, lost = "kafka_consumergroup_lag", "weir_consumergroup_lost_records"
+	c := startCluster(t, testnode.ClusterOptions{
+		Members: []testnode.Member{{}, {Roles: testnode.BrokerOnly}, {Roles: testnode.BrokerOnly}},
+		Props:   map[string]string{"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1"},
+	})
+	c.createTopic(t, "aged", 3, 1, nil)
+	c.commit(t, "behind", "aged", 3, 0)
+	c.commit(t, "current", "aged", 3, 1)
+	producer := c.Client(t, kgo.TransactionalID("aborts"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	check(t, producer.BeginTransaction())
+	var starts kadm.Offsets
+	for p := range int32(3) {
+		c.produce(t, "aged", p, 1)
+		starts.AddOffset("aged", p, 1, -1)
+		check(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "aged", Partition: p}).FirstErr())
+	}
+	deleted, err := c.admin.DeleteRecords(t.Context(), starts)
+	check(t, err)
+	check(t, deleted.Error())
+	expect := func(waiting float64) {
+		c.until(t, "the lost and the waiting records", c.Nodes, func(all scraped) (errs []error) {
+			for _, p := range []string{"0", "1", "2"} {
+				behind := []string{"consumergroup", "behind", "partition", p}
+				current := []string{"consumergroup", "current", "partition", p}
+				errs = append(errs, all.one(1, lost, behind...), all.one(1+waiting, lag, behind...),
+					all.one(0, "weir_consumergroup_retention_left_seconds", behind...),
+					all.one(0, lost, current...), all.one(waiting, lag, current...))
+			}
+			return errs
+		})
+	}
+	expect(1)
+	check(t, producer.EndTransaction(t.Context(), kgo.TryAbort))
+	expect(0)
+}
+
 func (c *cluster) testNames(t *testing.T) {
 	list, err := os.ReadFile("testdata/names.txt")
 	check(t, err)

@@ -76,6 +76,10 @@ tests:
       - {series: 'kafka_consumergroup_lag{job="b", consumergroup="abandoned", topic="t"}', values: "50x30"}
       - {series: 'kafka_consumergroup_current_offset{job="b", consumergroup="abandoned", topic="t"}', values: "7x30"}
       - {series: 'kafka_consumergroup_members{job="b", consumergroup="abandoned"}', values: "0x30"}
+      - {series: 'weir_consumergroup_lost_records{job="b", consumergroup="abandoned", topic="t"}', values: "0x9 40x20"}
+      - {series: 'weir_consumergroup_lost_records{job="b", consumergroup="overtaken", topic="t"}', values: "0x9 40x20"}
+      - {series: 'weir_consumergroup_lost_records{job="b", consumergroup="early", topic="t"}', values: "0x9 1x20"}
+      - {series: 'weir_consumergroup_lost_records{job="b", consumergroup="long", topic="t"}', values: "40x30"}
     promql_expr_test:
       - expr: count by (alertname, consumergroup) (ALERTS{alertstate="firing"})
         eval_time: 25m
@@ -83,6 +87,7 @@ tests:
           - {labels: '{alertname="WeirConsumerLosingRecords", consumergroup="stalled"}', value: 1}
           - {labels: '{alertname="WeirConsumerLosingRecords", consumergroup="slow"}', value: 1}
           - {labels: '{alertname="WeirConsumerLosingRecords", consumergroup="overtaken"}', value: 1}
+          - {labels: '{alertname="WeirConsumerLostRecords", consumergroup="overtaken"}', value: 1}
           - {labels: '{alertname="WeirIdleGroupsLosingRecords"}', value: 1}
     alert_rule_test:
       - alertname: WeirIdleGroupsLosingRecords
