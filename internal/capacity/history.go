@@ -103,3 +103,21 @@ func (t *topicHistory) record(nowMs int64, next Topic) (grown int64) {
 	t.add(nowMs, grown, written)
 	return grown
 }
+
+// Recall is what a History knows of a topic's earlier sizes.
+type Recall struct {
+	BelowPeak int64 // by how much the topic is smaller than it has been
+	// IsComplete is set if the history is long enough to include a weekly job.
+	IsComplete bool
+}
+
+// RecallPeak compares a topic's last size with its largest.
+func (h *History) RecallPeak(topic uuid.UUID) Recall {
+	t := h.topics[topic]
+	if t == nil {
+		return Recall{}
+	}
+	now := t.last()
+	peak := t.findPeak(t.points[0].atMs, now.atMs)
+	return Recall{BelowPeak: peak - now.size, IsComplete: t.lengthMs() >= historyMs}
+}

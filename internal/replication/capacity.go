@@ -12,7 +12,7 @@ import (
 
 // sizeHistory is a disk's history for the forecast.
 type sizeHistory struct {
-	// These belong to recordSizes.
+	// These belong to the goroutine of recordSizes and reclaim.
 	began, next time.Time
 	history     capacity.History
 

@@ -86,6 +86,7 @@ func (d *disk) readGrowth(replicas []*partition.Replica) (reading runaway.Disk) 
 		if len(reading.Topics) == 0 || reading.Topics[len(reading.Topics)-1].ID != r.TopicID() {
 			retention := findRetention(log.Config(), d.o.Intervals.Retention)
 			topic := runaway.Topic{ID: r.TopicID(), Name: r.Topic(), Retention: retention}
+			topic.Past = d.sizes.history.RecallPeak(topic.ID)
 			reading.Topics = append(reading.Topics, topic)
 		}
 		t := &reading.Topics[len(reading.Topics)-1]

@@ -294,3 +294,21 @@ func TestSteadyTopicOnANearlyFullDiskIsNotRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestReadingShowsAnEarlierPeak(t *testing.T) {
+	d := newCrampedDisk(t, topic("a", t1), part(t1, 0, 1, 0, dirA, 1))
+	r := d.e.get(t1, 0)
+	record := func() {
+		d.e.runFor(5 * time.Second)
+		d.e.diskOf(r).recordSizes(d.e.clock.Now())
+	}
+	record()
+	d.fill()
+	record()
+	peak := r.Log().Size()
+	d.e.replay(topicSetting("a", "retention.ms", "1"))
+	record()
+	if got := d.e.diskOf(r).readGrowth([]*partition.Replica{r}).Topics[0].Past; got.BelowPeak != peak {
+		t.Errorf("got %+v after the deletion of %d bytes", got, peak)
+	}
+}

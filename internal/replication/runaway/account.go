@@ -2,6 +2,7 @@ package runaway
 
 import (
 	"math"
+	"slices"
 
 	"weir/internal/capacity"
 )
@@ -9,12 +10,22 @@ import (
 // disproof is the multiple of its ceiling at which a growing topic shows that its retention does not work.
 const disproof = 1.25
 
+// These are parts of the room that a topic had before it grew.
+const (
+	// assumedPeak stands for the peak that an incomplete history may have missed.
+	assumedPeak = 3.0 / 4
+	// highestPeak keeps a load that does not fit from taking half of the remaining room each time it returns.
+	highestPeak = 7.0 / 8
+)
+
 // account is what a topic has done since the disk became nearly full.
 type account struct {
 	level    Level
 	replicas map[int32]replicaAccount
 	// writingMs is the time in which the rates are measured. A refusal stops it, or the topic would soon look harmless.
 	writingMs int64
+	// earlierPeak is the growth that takes the topic back to a size from which it has come down.
+	earlierPeak int64
 }
 
 type replicaAccount struct {
@@ -48,6 +59,8 @@ func (a *account) record(t Topic, elapsedMs int64) {
 		a.recordSurplus(&r, t.Retention, isComparable)
 		a.replicas[next.Partition] = r
 	}
+	// Growth is not added, or each deleted segment would make a runaway's own size its earlier peak.
+	a.earlierPeak = max(a.earlierPeak, t.Past.BelowPeak+min(a.sumGrowth(), 0))
 }
 
 func (r *replicaAccount) recordGrowth(next Replica, isComparable bool, level Level) {
@@ -133,4 +146,16 @@ func (a *account) levelsOffWithin(t Topic, room int64) bool {
 		remaining += max(ceiling-float64(replica.Size), 0)
 	}
 	return size > 0 && size <= disproof*ceilings && remaining <= float64(room)
+}
+
+// mayRepeatLoad reports whether the topic has outgrown its earlier peak by no more than the room.
+func (a *account) mayRepeatLoad(t Topic, grown, room int64) bool {
+	roomBefore := float64(grown + room)
+	peak := float64(a.earlierPeak)
+	hasDeleted := slices.ContainsFunc(t.Replicas, func(r Replica) bool { return r.HasDeleted })
+	if !t.Past.IsComplete && hasDeleted && t.Retention.Ms >= 0 {
+		peak = max(peak, assumedPeak*roomBefore)
+	}
+	peak = min(peak, highestPeak*roomBefore)
+	return grown-int64(peak) <= room
 }

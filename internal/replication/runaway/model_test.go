@@ -65,6 +65,11 @@ type modelTopic struct {
 	highest   Level
 }
 
+func (t *modelTopic) id() (id uuid.UUID) {
+	copy(id[:], t.name)
+	return id
+}
+
 func (t *modelTopic) setRate(rate int64) {
 	for _, l := range t.logs {
 		l.rate = rate / int64(len(t.logs))
@@ -74,6 +79,7 @@ func (t *modelTopic) setRate(rate int64) {
 // modelDisk drives a Judge as a broker does. Its size is unknown until leave is called.
 type modelDisk struct {
 	judge         Judge
+	history       capacity.History
 	nowMs         int64
 	total, others int64
 	topics        []*modelTopic
@@ -139,6 +145,7 @@ func (d *modelDisk) step() {
 		}
 	}
 	d.peak = max(d.peak, d.sumLogs()+d.deleting)
+	d.recordSizes()
 	d.judgeTopics()
 	for _, t := range d.topics {
 		for _, l := range t.logs {
@@ -150,6 +157,26 @@ func (d *modelDisk) step() {
 	if isShort || d.nowMs%(5*minuteMs) == minuteMs {
 		d.deleting = 0
 	}
+}
+
+func (d *modelDisk) restart() {
+	d.judge = Judge{}
+	d.history = capacity.History{}
+}
+
+func (d *modelDisk) recordSizes() {
+	topics := make([]capacity.Topic, len(d.topics))
+	for i, t := range d.topics {
+		topics[i].ID = t.id()
+		for _, l := range t.logs {
+			if !l.behind {
+				topics[i].InSync.Count++
+				topics[i].InSync.Size += l.size()
+				topics[i].InSync.Written += l.end()
+			}
+		}
+	}
+	d.history.Record(d.nowMs, 0, topics)
 }
 
 func (d *modelDisk) judgeTopics() {
@@ -168,8 +195,7 @@ func (d *modelDisk) judgeTopics() {
 func (d *modelDisk) read() Disk {
 	reading := Disk{Total: d.total, Room: d.room(), Logs: d.sumLogs()}
 	for _, t := range d.topics {
-		topic := Topic{Name: t.name, Retention: t.retention}
-		copy(topic.ID[:], t.name)
+		topic := Topic{ID: t.id(), Name: t.name, Retention: t.retention, Past: d.history.RecallPeak(t.id())}
 		for p, l := range t.logs {
 			topic.Replicas = append(topic.Replicas, d.readReplica(topic.ID, t, int32(p), l))
 		}

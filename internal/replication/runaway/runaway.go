@@ -4,6 +4,11 @@
 // each topic's growth. It refuses a topic that has grown by more than the room that is left, so one runaway stops at
 // about 2 %. It forgets the growth once the room is above 5 %.
 //
+// A periodic load, which retention deletes again, looks like a runaway while it lasts. So a topic's growth counts only
+// beyond the size that it has had before. Until the broker has a complete history, a topic that retention by age has
+// deleted from is assumed to have had most of the room, and stops at about 0.5 %. No earlier size lets a topic take
+// more than fifteen sixteenths of the room, which leaves about 0.25 %.
+//
 // Only leaders refuse. A follower that stopped copying would hold up acks=all writes and transaction markers until it
 // left the ISR, whereas a full one leaves at once.
 //
@@ -50,6 +55,7 @@ type Topic struct {
 	ID        uuid.UUID
 	Name      string
 	Retention capacity.Retention
+	Past      capacity.Recall
 	Replicas  []Replica
 }
 
@@ -151,7 +157,7 @@ func (j *Judge) findLevel(a *account, t Topic, d Disk) Level {
 		return Suspect
 	}
 	kept := min(grown-max(a.sumSurplusGrowth(), 0), taken)
-	if kept <= limit || a.levelsOffWithin(t, d.Room) {
+	if kept <= limit || a.levelsOffWithin(t, d.Room) || a.mayRepeatLoad(t, min(grown, taken), d.Room) {
 		return Suspect
 	}
 	return LeadersRefuse

@@ -191,16 +191,27 @@ func TestRefusalDoesNotMakeARunawayLookHarmless(t *testing.T) {
 }
 
 func TestSteadyTopicThatRunsAwayIsRefused(t *testing.T) {
-	d := newModelDisk()
-	d.addArchive(500 * gb)
-	topic := d.add("topic", 100, 10*mb, keep(-1, 4*hourMs))
-	d.run(9 * hourMs)
-	d.leave(volume, 6)
-	topic.setRate(60 * mb)
-	for topic.level < LeadersRefuse && d.room() > 0 {
-		d.step()
+	const rollMs = 1000 * gb / (mb / 10) // both cases begin in the same phase of the sawtooth
+	for name, c := range map[string]struct {
+		uptimeMs    int64
+		least, most float64
+	}{
+		"with a complete history": {9*hourMs + 75*rollMs, 0.5, 2},
+		"soon after a start":      {9 * hourMs, 0.4, 0.5},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newModelDisk()
+			d.addArchive(500 * gb)
+			topic := d.add("topic", 100, 10*mb, keep(-1, 4*hourMs))
+			d.run(c.uptimeMs)
+			d.leave(volume, 6)
+			topic.setRate(60 * mb)
+			for topic.level < LeadersRefuse && d.room() > 0 {
+				d.step()
+			}
+			requireStopped(t, d, c.least, c.most, topic)
+		})
 	}
-	requireStopped(t, d, 0.5, 2, topic)
 }
 
 func TestTopicWhoseRetentionIsStuckIsRefused(t *testing.T) {
@@ -230,7 +241,7 @@ func TestRestartHalvesTheRoomThatARunawayLeaves(t *testing.T) {
 	d := newFillingDisk()
 	runaway := d.add("runaway", 1, 20*mb, keep(-1, -1))
 	d.run(hourMs)
-	d.judge = Judge{}
+	d.restart()
 	d.run(hourMs)
 	requireStopped(t, d, 0.9, 1, runaway)
 }
@@ -270,7 +281,7 @@ func TestSteadyTopicsAreNeverRefused(t *testing.T) {
 		// At its peak the disk has between 4 % and 0.3 % of room.
 		d.total, d.others = volume, volume-d.peak-3*gb-random.Int64N(37*gb)
 		for range 3 {
-			d.judge = Judge{} // a restart
+			d.restart()
 			d.run(random.Int64N(hourMs))
 		}
 		highest := Free
