@@ -14,5 +14,5 @@
 //	schemas.go  the point's schemas, and those that a cluster lacks
 //	space.go    whether the records fit
 //	pace.go     --rate
-//	risks.go    faults, expiry and missing protections
+//	risks.go    faults, expiry and protections
 package restoreplan

@@ -42,7 +42,7 @@ func (p *Plan) WarnOfExpiry(ctx context.Context, h *backup.History, now time.Tim
 	return nil
 }
 
-// ListProtected returns the new names of the topics that were protected in the point.
+// ListProtected returns the new names of the topics that were protected in the point, except copies beside them.
 func (p *Plan) ListProtected() []string {
 	var old []policy.Protection
 	for _, s := range p.Point.Settings {
@@ -52,7 +52,7 @@ func (p *Plan) ListProtected() []string {
 	}
 	var names []string
 	for _, t := range p.Topics {
-		if len(policy.SelectCovering(old, t.Source.Name)) > 0 {
+		if !t.IsBeside && len(policy.SelectCovering(old, t.Source.Name)) > 0 {
 			names = append(names, t.Name)
 		}
 	}

@@ -78,6 +78,9 @@ func (p *configPolicy) accept(s Step, res image.Resource, changes []records.Vers
 	if !p.applies || len(changes) == 0 {
 		return nil
 	}
+	if err := p.checkHolds(changes); err != nil {
+		return violation(err)
+	}
 	d := image.NewDelta(p.accepted)
 	replay(d, nil, changes)
 	after := d.Image()
@@ -93,6 +96,19 @@ func (p *configPolicy) accept(s Step, res image.Resource, changes []records.Vers
 	return nil
 }
 
+func (p *configPolicy) checkHolds(changes []records.Versioned) error {
+	for _, v := range changes {
+		r, isConfig := v.Record.(*records.ConfigRecord)
+		if !isConfig || r.Value == nil {
+			continue
+		}
+		if err := policy.CheckHold(p.accepted, r.Name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (p *configPolicy) check(res image.Resource, values map[string]string) error {
 	c, before := p.core, p.accepted
 	if err := policy.CheckSettings(before, c.o.Config.Resolve, res, values); err != nil {
@@ -101,7 +117,7 @@ func (p *configPolicy) check(res image.Resource, values map[string]string) error
 	if res.Type != image.ResourceTopic || p.rules.IsEmpty() {
 		return nil
 	}
-	old := c.measureSettings(before, before.Configs(res.Type, res.Name))
+	old := c.measureSettings(before, policy.FindLastingOverrides(before, res.Name))
 	next := c.measureSettings(before, values)
 	if t, exists := before.Topic(res.Name); exists { // their lower bound depends on the cleanup policy
 		old[policy.Partitions], next[policy.Partitions] = int64(t.NumPartitions()), int64(t.NumPartitions())

@@ -40,7 +40,7 @@ type Hold struct {
 	Retention *Retention
 	// Tombstones keeps compaction from removing them.
 	Tombstones bool
-	// Starts are the positions that share groups have yet to get.
+	// Starts are the positions that share groups have yet to get. Only releases up to 0.8 store them.
 	Starts []Start
 }
 
@@ -86,6 +86,9 @@ func (h Hold) Keys(topic uuid.UUID) []string {
 
 // TopicPrefix returns the beginning of a topic's keys.
 func TopicPrefix(topic uuid.UUID) string { return Prefix + topic.String() + "." }
+
+// RetentionPrefix returns the beginning of the key that holds a topic's retention.
+func RetentionPrefix(topic uuid.UUID) string { return TopicPrefix(topic) + taskRetention + "." }
 
 // TombstonesKey returns the key that holds a topic's tombstones.
 func TombstonesKey(topic uuid.UUID) string { return TopicPrefix(topic) + taskTombstones }

@@ -193,7 +193,7 @@ func checkFloor(img *image.Image, defaults Defaults, topic string, after map[str
 		maps.Copy(all, overrides)
 		return cleanupOf(defaults, all)
 	}
-	return checkCleanup(img, topic, resolve(img.Configs(image.ResourceTopic, topic)), resolve(after))
+	return checkCleanup(img, topic, resolve(FindLastingOverrides(img, topic)), resolve(after))
 }
 
 // ListAffected returns the topics whose protection or floor a delta may have changed. A topic can appear twice.

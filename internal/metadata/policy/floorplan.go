@@ -81,7 +81,7 @@ func PlanFloors(img *image.Image, broker int32, defaults Defaults, topics []*ima
 		if !known {
 			continue
 		}
-		overrides := img.Configs(image.ResourceTopic, t.Name)
+		overrides := FindLastingOverrides(img, t.Name)
 		key := fmt.Sprintf("%q", overrides)
 		if _, found := resolved[key]; !found {
 			settings, _ := defaults.StoredTopic(overrides)

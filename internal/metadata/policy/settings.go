@@ -49,7 +49,7 @@ func CheckMirrorSettings(img *image.Image, topic string, after map[string]string
 }
 
 func checkOverrides(img *image.Image, resolve Resolve, topic string, after map[string]string) error {
-	before := img.Configs(image.ResourceTopic, topic)
+	before := FindLastingOverrides(img, topic)
 	if explainSchemas(img, topic) != "" && !IsRegistryEmpty(img) {
 		if err := checkRegistryConfigs(before, after); err != nil {
 			return err

@@ -49,9 +49,6 @@ func (s *session) execute(ctx context.Context) error {
 		s.Printf("Retention is off, so that old records stay. "+
 			"Once the consumers have caught up, run:\n  %s\n", s.formatFinish())
 	}
-	if !s.o.isWhole() {
-		s.warnOfUnprotected(ctx)
-	}
 	return nil
 }
 
@@ -97,9 +94,12 @@ func (s *session) runSteps(ctx context.Context, server *serve.Server, o serve.Op
 		return err
 	}
 	if s.o.isWhole() {
-		if err := s.restoreSettings(ctx); err != nil {
-			return err
-		}
+		err = s.restoreSettings(ctx)
+	} else {
+		err = s.restoreProtections(ctx)
+	}
+	if err != nil {
+		return err
 	}
 	return s.deleteLink(ctx)
 }

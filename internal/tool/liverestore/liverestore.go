@@ -11,7 +11,7 @@
 //	topics.go    creates, fills and opens the topics
 //	groups.go    the groups' positions
 //	running.go   the groups that have members
-//	settings.go  settings, quotas and ACLs
+//	settings.go  settings, protections, quotas and ACLs
 //	holds.go     stores and reads the work for --finish
 //	legacy.go    what brokers and restores of older releases need
 //	finish.go    --finish, and what it does for share groups

@@ -6,16 +6,13 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
-	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/backup/restoreplan"
 	"weir/internal/cli"
 	"weir/internal/metadata/hold"
-	"weir/internal/metadata/policy"
 	"weir/internal/tool/internal/short"
 )
 
@@ -25,8 +22,7 @@ type retention struct {
 	limits     *hold.Retention // nil if it had none
 	tombstones bool            // they were held
 	// edits is empty if the topic has been given a limit since the restore.
-	edits       []configEdit
-	protections []policy.Protection
+	edits []configEdit
 }
 
 func (s *session) restoreRetentions(ctx context.Context, held []heldTopic) error {
@@ -41,7 +37,6 @@ func (s *session) restoreRetentions(ctx context.Context, held []heldTopic) error
 	if err := s.previewRetentions(ctx, changes); err != nil {
 		return err
 	}
-	s.adviseOnProtections(changes)
 	if !s.o.Execute {
 		s.Printf("\nThis is a preview, and nothing was changed. Add --execute to finish the restore.\n")
 		return nil
@@ -66,10 +61,6 @@ func (s *session) planRetentions(ctx context.Context, held []heldTopic) (changes
 	if err != nil {
 		return nil, err
 	}
-	stored, err := admin.ReadPolicy(ctx, s.client)
-	if err != nil {
-		return nil, err
-	}
 	var names []string
 	for _, t := range held {
 		names = append(names, t.name)
@@ -79,11 +70,7 @@ func (s *session) planRetentions(ctx context.Context, held []heldTopic) (changes
 		return nil, err
 	}
 	for _, t := range held {
-		r := planRetention(t, current[t.name], cluster.Defaults)
-		if len(r.edits) > 0 && stored.Protects(t.name) {
-			r.protections = policy.SelectCovering(stored.Protections, t.name)
-		}
-		changes = append(changes, r)
+		changes = append(changes, planRetention(t, current[t.name], cluster.Defaults))
 	}
 	return changes, nil
 }
@@ -112,34 +99,6 @@ func (s *session) setRetention(ctx context.Context, r retention) error {
 		return nil
 	}
 	return s.client.Alter(ctx, client.TopicResource(r.topic), r.edits...)
-}
-
-// adviseOnProtections exempts only the restored topics. Protecting their prefixes again ends that.
-func (s *session) adviseOnProtections(changes []retention) {
-	var topics, prefixes, names []string
-	for _, r := range changes {
-		if len(r.protections) > 0 {
-			topics = append(topics, r.topic)
-		}
-		for _, p := range r.protections {
-			if p.IsPrefix {
-				prefixes = append(prefixes, "--prefix="+p.Name)
-			} else {
-				names = append(names, p.Name)
-			}
-		}
-	}
-	if len(topics) == 0 {
-		return
-	}
-	slices.Sort(prefixes)
-	arguments := slices.Compact(prefixes)
-	if len(names) > 0 {
-		arguments = slices.Concat(arguments, []string{"--"}, names)
-	}
-	s.Println("A protected topic cannot get a shorter retention. Run these commands before and after --execute:")
-	s.Printf("  weir topic unprotect %s --yes -- %s\n", s.o.Cluster.Flags(), strings.Join(topics, " "))
-	s.Printf("  weir topic protect %s %s\n", s.o.Cluster.Flags(), strings.Join(arguments, " "))
 }
 
 func (s *session) previewRetentions(ctx context.Context, changes []retention) error {

@@ -183,19 +183,31 @@ func (s *session) createACLs(ctx context.Context, entries []acl.Entry) error {
 	return nil
 }
 
-// warnOfUnprotected leaves the protection to the operator, because it would refuse --finish.
-func (s *session) warnOfUnprotected(ctx context.Context) {
+// restoreProtections protects the topics that were protected in the point.
+func (s *session) restoreProtections(ctx context.Context) error {
 	names := s.plan.ListProtected()
 	if len(names) == 0 {
-		return
+		return nil
 	}
 	current, err := admin.ReadPolicy(ctx, s.client)
 	if err != nil {
-		s.Printf("Warning: the cluster's protections cannot be read: %v\n", err)
+		return err
 	}
 	names = slices.DeleteFunc(names, current.Protects)
-	if len(names) > 0 {
-		s.Printf("Warning: the protection that the point has for %s is missing. When the restore is finished, run:\n"+
-			"  weir topic protect %s -- %s\n", cli.Some(names), s.o.Cluster.Flags(), strings.Join(names, " "))
+	if len(names) == 0 {
+		return nil
 	}
+	var protections []policy.Protection
+	for _, name := range names {
+		protections = append(protections, policy.Protection{Name: name})
+	}
+	err = admin.AddProtections(ctx, s.client, protections, nil)
+	if isRefusal(err) { // nothing else in the restore of a topic needs ALTER on the cluster
+		s.refused = append(s.refused, fmt.Errorf("the protection of %s: %w", cli.Some(names), err))
+		return nil
+	}
+	if err == nil {
+		s.Printf("These topics are protected, as they were in the point: %s.\n", cli.Some(names))
+	}
+	return err
 }

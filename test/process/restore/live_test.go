@@ -241,9 +241,9 @@ func testLiveProtection(_ *testing.T, f *liveFixture) {
 	altered, err := f.admin.AlterBrokerConfigs(f.t.Context(), []kadm.AlterConfig{edit})
 	check(f.t, err)
 	check(f.t, altered[0].Err)
-	text := f.restore(0, "--topic state,stamps --execute", "the point has for stamps is missing")
+	f.restore(0, "--topic state,stamps --execute", "protected, as they were in the point: stamps.")
 	f.finish(0, "--topic state,stamps --execute", "of 2 topics")
-	runPrinted(f.t, regexp.MustCompile(`topic protect .*`).FindString(text))
+	f.expectOverrides("stamps", "")
 	f.run(1, "topic delete stamps --yes", "is protected")
 	f.expectOverrides("state", "cleanup.policy=compact")
 
@@ -251,7 +251,8 @@ func testLiveProtection(_ *testing.T, f *liveFixture) {
 	f.restore(1, "--topic state --as state2 --execute", "unfinished")
 	putBack()
 	f.run(0, "topic unprotect state2 --yes", "is exempt")
-	f.restore(0, "--topic state --as state2 --execute", "the point has for state2 is missing")
+	f.restore(0, "--topic state --as state2 --execute")
+	f.run(0, "topic delete state2 --yes")
 }
 
 func testLiveUnreachable(t *testing.T, f *liveFixture) {
@@ -406,28 +407,13 @@ func TestLiveWholeCluster(t *testing.T) {
 		t.Error("a repeated restore has granted a revoked right")
 	}
 	f.run(0, "topic protect --prefix ord")
-	advice := regexp.MustCompile(`(?m)^  weir (topic .*)$`).FindAllStringSubmatch(f.finish(0, "", "is protected"), -1)
-	if len(advice) != 2 {
-		t.Fatalf("the preview has the commands %q, want one to unprotect and one to protect", advice)
-	}
-	f.finish(1, "--execute", "Not restored: the retention of topic orders")
-	f.expectOverrides("orders", noRetention)
-	// The topic had Kafka's default, which is longer than this cluster's.
 	protections := f.run(0, "topic protections", "orders")
+	f.run(1, "topic set --yes orders retention.ms=604799999", "is protected")
 	f.finish(1, "--force --execute", "cannot be used with --finish")
-	runPrinted(t, advice[0][1])
-	f.run(0, "topic protections", "exempt from the prefixes: orders")
 	f.finish(0, "--execute", "of 1 topic")
-	runPrinted(t, advice[1][1])
 	f.run(0, "topic protections", protections)
+	// The topic had Kafka's default, which is longer than this cluster's.
 	f.expectOverrides("orders", "retention.ms=604800000")
-}
-
-func runPrinted(t *testing.T, command string) {
-	t.Helper()
-	if out := testnode.Weir(t, "", strings.Fields(command)...); out.Code != 0 {
-		t.Fatalf("weir %s exits with %d: %s", command, out.Code, out.Stderr)
-	}
 }
 
 func TestApacheKafkaIsRebuiltAndFinishedButTakesNoLiveRestore(t *testing.T) {

@@ -1,0 +1,36 @@
+package policy
+
+import (
+	"testing"
+
+	"weir/internal/metadata/hold"
+	"weir/internal/metadata/image"
+	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
+)
+
+func TestFloorOfARestoredTopicIsItsHeldRetention(t *testing.T) {
+	resource := image.Resource{Type: image.ResourceTopic, Name: "t"}
+	override := func(value *string) []records.Versioned {
+		return []records.Versioned{
+			image.ConfigRecord(resource, "retention.ms", value), image.ConfigRecord(resource, "retention.bytes", value),
+		}
+	}
+	defaults := loadDefaults(t, "log.retention.ms=5000")
+	recs := append(protectedTopic(), override(new("-1"))...)
+	recs = append(recs, clusterRecord(hold.RetentionPrefix(uuid.UUID{1})+"i5000.i-1", hold.Value))
+	recs = settleFloors(t, recs, defaults, defaults)
+	img := buildImage(t, recs...)
+	if all, _ := ApplyFloor(img, defaults, "t"); all["retention.ms"] != "-1" {
+		t.Errorf("the held topic has %v", all)
+	}
+
+	resolve := func(_, _ map[string]string) Defaults { return defaults }
+	if err := CheckSettings(img, resolve, resource, nil); err != nil {
+		t.Error(err)
+	}
+	recs = settleFloors(t, append(recs, override(nil)...), defaults, defaults)
+	if _, replaced := ApplyFloor(buildImage(t, recs...), defaults, "t"); len(replaced) > 0 {
+		t.Errorf("after the restore, the floor imposes %v", replaced)
+	}
+}
