@@ -32,8 +32,7 @@ func (r *restoreFlags) registerLive(cmd *cobra.Command) {
 		"with -b: the `host:port` to serve the brokers on (default: a free port on the route to them)")
 	f.StringVar(&r.live.Advertise, "advertise", "",
 		"with -b: the `host:port` at which the brokers reach --listen, if it is forwarded")
-	f.BoolVar(&r.live.Finish, "finish", false,
-		"with -b: give restored topics their retention back, and share groups their positions")
+	f.BoolVar(&r.live.Finish, "finish", false, "with -b: give restored topics their retention back")
 }
 
 func refuseLiveFlags(cmd *cobra.Command) error {

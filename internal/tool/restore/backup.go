@@ -84,7 +84,7 @@ func (r *rebuild) run(ctx context.Context) error {
 		return err
 	}
 	r.deriveIDs(n.meta.ClusterID)
-	if err := r.addCommits(); err != nil {
+	if err := r.addPositions(); err != nil {
 		return err
 	}
 	finished, err := r.keepFinished(n)
@@ -218,9 +218,6 @@ func (r *rebuild) printOutcome() {
 		for _, setting := range r.listFileSettings() {
 			e.Printf("It also depends on %s.\n", setting)
 		}
-	}
-	if r.hasShareGroups {
-		e.Println("Before share groups start, run the next command once. It then only sets their start offsets.")
 	}
 	e.Println("No records expire for now. Once the consumers have caught up, give the topics their retention back:")
 	e.Println("  weir restore -b HOST:PORT --finish --execute")

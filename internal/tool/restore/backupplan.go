@@ -33,8 +33,7 @@ type pointPlan struct {
 	fileSettings map[string]string
 	origin       image.Origin
 
-	hasShareGroups bool
-	notes          []string
+	notes []string
 }
 
 // newTopic is a topic of the new cluster.

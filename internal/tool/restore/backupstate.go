@@ -4,77 +4,115 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 
 	"weir/internal/backup"
 	"weir/internal/backup/restoreplan"
 	"weir/internal/coordinator"
-	"weir/internal/metadata/hold"
+	"weir/internal/coordinator/group/share"
+	"weir/internal/coordinator/sharestate"
 	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
 	"weir/internal/registry"
 )
 
 const (
-	offsetsTopic         = "__consumer_offsets"
-	keyOffsetsPartitions = "offsets.topic.num.partitions"
-	// offsetsReplicas is not taken from the file, because those of controllers and brokers often differ in it.
-	offsetsReplicas = 3
+	offsetsTopic = "__consumer_offsets"
+	// stateReplicas is not taken from the file, because those of controllers and brokers often differ in it.
+	stateReplicas = 3
 	// schemaIDGap is as many ids as the registry skips after the failover of a mirror.
 	schemaIDGap = 100_000
 )
 
-// planGroups adds the topic of the groups' offsets, if a group has one in the planned topics.
+// planGroups adds the topics of the groups' state, if a group has a position in the planned topics.
 func (r *rebuild) planGroups() error {
 	if len(r.content.Groups) == 0 {
 		return nil
 	}
-	count := r.Static.Int(keyOffsetsPartitions)
-	source := &backup.Topic{Name: offsetsTopic, Replicas: offsetsReplicas}
+	err := r.placeStateTopic(offsetsTopic, "offsets.topic.", map[string]string{"cleanup.policy": "compact"})
+	if err != nil || !slices.ContainsFunc(r.content.Groups, func(g backup.Group) bool { return g.Share }) {
+		return err
+	}
+	const minISRKey = "share.coordinator.state.topic.min.isr"
+	minISR := r.Static.MinISRToStore(minISRKey)
+	if !r.Static.Automatic(minISRKey) {
+		r.fileSettings[minISRKey] = minISR
+	}
+	return r.placeStateTopic(sharestate.Topic, "share.coordinator.state.topic.", map[string]string{
+		"cleanup.policy":    "delete",
+		restoreplan.KeyAge:  restoreplan.Unlimited,
+		restoreplan.KeySize: restoreplan.Unlimited,
+		keyMinISR:           minISR,
+	})
+}
+
+// placeStateTopic adds a coordinator's topic, whose settings in the node's file begin with keyPrefix.
+func (r *rebuild) placeStateTopic(name, keyPrefix string, configs map[string]string) error {
+	countKey := keyPrefix + "num.partitions"
+	count := r.Static.Int(countKey)
+	r.fileSettings[countKey] = strconv.Itoa(int(count))
+	source := &backup.Topic{Name: name, Replicas: stateReplicas}
 	for i := range count {
 		source.Logs = append(source.Logs, backup.Log{Partition: i})
 	}
-	configs := map[string]string{
-		"cleanup.policy":   "compact",
-		"compression.type": "producer",
-		"segment.bytes":    strconv.Itoa(int(r.Static.Int("offsets.topic.segment.bytes"))),
-	}
-	r.fileSettings[keyOffsetsPartitions] = strconv.Itoa(int(count))
-	return r.placeTopic(restoreplan.Topic{Name: offsetsTopic, Source: source, Configs: configs})
+	configs["compression.type"] = "producer"
+	configs["segment.bytes"] = strconv.Itoa(int(r.Static.Int(keyPrefix + "segment.bytes")))
+	return r.placeTopic(restoreplan.Topic{Name: name, Source: source, Configs: configs})
 }
 
-// addCommits fills the topic of the groups' offsets. Those of share groups are left for --finish.
-func (p *pointPlan) addCommits() error {
+// addPositions fills the topics of the groups' state.
+func (p *pointPlan) addPositions() error {
 	topics := make(map[string]*newTopic)
 	for _, t := range p.topics {
 		topics[t.Name] = t
 	}
+	timeMs := p.point.Time.UnixMilli()
 	for _, g := range p.content.Groups {
 		for _, o := range g.Offsets {
-			if g.Share {
-				p.hasShareGroups = true
-				if err := topics[o.Topic].holdStart(g.ID, o); err != nil {
-					return err
-				}
-				continue
-			}
 			if max(len(g.ID), len(o.Metadata)) > math.MaxInt16 {
 				return fmt.Errorf("the id or the metadata of group %.100q is too long", g.ID)
 			}
-			parts := topics[offsetsTopic].partitions
-			part := parts[coordinator.PartitionOf(g.ID, int32(len(parts)))]
-			part.added = append(part.added, encodeCommit(g.ID, o, p.point.Time.UnixMilli()))
+			if !g.Share {
+				topics[offsetsTopic].addRecord(g.ID, encodeCommit(g.ID, o, timeMs))
+			}
+		}
+		if g.Share {
+			addShareGroup(topics, g, timeMs)
 		}
 	}
 	return nil
 }
 
-func (t *newTopic) holdStart(id string, o backup.Offset) error {
-	const maxLength = 24_000 // so that its encoding fits into a config's key
-	if len(id) > maxLength {
-		return fmt.Errorf("the id of group %.100q is too long", id)
+// addShareGroup stores what setting the group's start offsets in a running cluster would.
+func addShareGroup(topics map[string]*newTopic, g backup.Group, timeMs int64) {
+	partitions := share.Partitions{}
+	names := map[uuid.UUID]string{}
+	for _, o := range g.Offsets {
+		id := topics[o.Topic].id
+		partitions[id] = append(partitions[id], o.Partition)
+		names[id] = o.Topic
 	}
-	t.Hold.Starts = append(t.Hold.Starts, hold.Start{Group: id, Partition: o.Partition, Offset: o.Offset})
-	return nil
+	recs, epoch := share.Restore(g.ID, partitions, names)
+	for _, r := range recs {
+		key, value := r.Append(nil)
+		topics[offsetsTopic].addRecord(g.ID, keyValue{key, value})
+	}
+	for _, o := range g.Offsets {
+		r := sharestate.Record{
+			Kind:  sharestate.KindSnapshot,
+			Key:   sharestate.Key{Group: g.ID, Topic: topics[o.Topic].id, Partition: o.Partition},
+			Value: sharestate.Value{StateEpoch: epoch, StartOffset: o.Offset, CreatedMs: timeMs, WrittenMs: timeMs},
+		}
+		key, value := r.Append(nil)
+		topics[sharestate.Topic].addRecord(r.Key.String(), keyValue{key, value})
+	}
+}
+
+// addRecord appends a record to the partition whose coordinator is in charge of an id.
+func (t *newTopic) addRecord(id string, r keyValue) {
+	part := t.partitions[coordinator.PartitionOf(id, int32(len(t.partitions)))]
+	part.added = append(part.added, r)
 }
 
 // encodeCommit returns an offset that stays until its group commits again or is deleted. One that expired by the time

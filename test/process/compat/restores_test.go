@@ -39,7 +39,7 @@ func (r release) restoreIntoRunningCluster(t *testing.T, binary string) facts {
 }
 
 // writeUnfinishedRestores leaves a rebuilt cluster into which another topic was restored, and a backup of that cluster.
-// The topics still wait for their retention, and the share group for its position.
+// The topics still wait for their retention, and up to 0.8 the share group for its position.
 func (r release) writeUnfinishedRestores(t *testing.T, binary string) {
 	source := fixture{release: r, layout: backedUp}.restore(t, binary)
 	c := fixture{release: r, layout: restoring}.newCluster(t, binary)
@@ -73,7 +73,7 @@ func (s *session) finishRestore() (f facts) {
 	for _, line := range slices.DeleteFunc(s.topicState(), topicIDOrBookkeeping.MatchString) {
 		f.addf("unfinished: %s", leaderEpoch.ReplaceAllString(line, ""))
 	}
-	for range 2 { // after a rebuild, the first run only gives share groups their positions
+	for range 2 { // after a rebuild by 0.8 or earlier, the first run only gives share groups their positions
 		s.runTool("restore --finish --execute")
 	}
 	topics, err := s.admin.ListTopics(s.t.Context())

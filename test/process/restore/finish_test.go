@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"regexp"
@@ -12,6 +13,7 @@ import (
 
 	"weir/internal/backup"
 	"weir/internal/metadata/hold"
+	"weir/internal/protocol/uuid"
 	"weir/test/harness/advice"
 	"weir/test/harness/testnode"
 )
@@ -32,9 +34,7 @@ func TestFinishAfterOfflineRestore(t *testing.T) {
 		topics = append(topics, f.newTopic(name, 0))
 	}
 	f.addRecords(topics[0], 0, 0, 1, 2)
-	queue := groupAt("queue", "held", 2)
-	queue.Share = true
-	f.commit(backup.Point{Topics: topics, Groups: []backup.Group{queue}})
+	f.commit(backup.Point{Topics: topics})
 	for _, flag := range []string{"--at", "--topic", "--exclude"} {
 		restore(t, n, 1, flag+" is empty", "--from", f.dir, flag, "", "--execute")
 	}
@@ -43,6 +43,7 @@ func TestFinishAfterOfflineRestore(t *testing.T) {
 	n.Start(t)
 
 	f.finish(1, "--point 1", "needs only the cluster")
+	f.holdShareStart("held", hold.Start{Group: "queue", Offset: 2})
 	f.finishWithShareMember("queue")
 	f.finish(0, "--execute", "retention stays off", `"queue"`)
 	f.expectOverrides("held", noRetention)
@@ -73,6 +74,22 @@ func TestFinishAfterOfflineRestore(t *testing.T) {
 	for _, name := range []string{"held", "recreated", "unrelated"} {
 		f.expectOverrides(name, noRetention)
 	}
+}
+
+// holdShareStart leaves a share group's position for --finish, as a rebuild by Weir 0.8 did.
+func (f *liveFixture) holdShareStart(topic string, start hold.Start) {
+	topics, err := f.admin.ListTopics(f.t.Context(), topic)
+	check(f.t, err)
+	key := hold.Hold{Starts: []hold.Start{start}}.Keys(uuid.UUID(topics[topic].ID))[0]
+	altered, err := f.admin.AlterBrokerConfigs(f.t.Context(), []kadm.AlterConfig{{Name: key, Value: new(hold.Value)}})
+	check(f.t, err)
+	check(f.t, altered[0].Err)
+	testnode.Until(f.t, testnode.Patience, "the broker has the hold", func() error {
+		if text := f.finish(0, ""); !strings.Contains(text, "retention stays off") {
+			return errors.New(text)
+		}
+		return nil
+	})
 }
 
 // finishWithShareMember runs --finish while a member keeps a share group from getting its positions.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"weir/internal/protocol/records"
+	"weir/internal/protocol/uuid"
 )
 
 // Kind is the type of a record: the first two bytes of its key.
@@ -104,4 +105,21 @@ func currentValue(epoch, previous int32, assigned Partitions) records.Message {
 		v.AssignedPartitions = append(v.AssignedPartitions, row)
 	}
 	return v
+}
+
+// Restore returns the records of a group without members, and the epoch for the share state of its partitions.
+// The caller stores that state.
+func Restore(id string, partitions Partitions, names map[uuid.UUID]string) (_ []Record, stateEpoch int32) {
+	g := New(id)
+	l := g.ledger.clone()
+	for topic, ps := range partitions {
+		l.initialized.add(topic, ps)
+		l.names[topic] = names[topic]
+	}
+	target := &records.ShareGroupTargetAssignmentMetadataValue{AssignmentEpoch: g.assignmentEpoch}
+	return []Record{
+		{Kind: KindGroup, Group: id, Value: &records.ShareGroupMetadataValue{Epoch: g.Epoch}},
+		{Kind: KindTarget, Group: id, Value: target},
+		{Kind: KindLedger, Group: id, Value: l.value()},
+	}, g.Epoch
 }
