@@ -91,6 +91,9 @@ func (f *followerFetch) read(p *fetchPart, q partition.ReadRequest, previousSize
 		return readMore
 	}
 	outcome := f.fillRow(p, got)
+	if p.offset < got.HighWatermark && p.row.Size() > 0 { // a follower that is in sync sees the records arrive
+		p.row.Arrival = wire.Arrival(got.FindArrival())
+	}
 	f.countReplication(p, p.row.Size()-previousSize)
 	if q.NoRecords {
 		return readMore

@@ -114,8 +114,9 @@ func brokerEffects() []effect {
 }
 
 func aged(n *node, r *partition.Replica) string {
-	n.put(r, message{at: -10 * time.Minute})
+	n.put(r, message{})
 	n.roll(r)
+	n.clock.Advance(10 * time.Minute)
 	n.put(r, message{})
 	return n.retained(r)
 }

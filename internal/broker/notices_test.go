@@ -89,18 +89,18 @@ func TestRefusedAndDeletedRecordsAreReported(t *testing.T) {
 		}
 		n.want(c.kind, c.record.Topic, "cause", c.evidence)
 	}
-	if err := n.produce(&kgo.Record{Topic: "seconds", Timestamp: time.UnixMilli(1_700_000_000)}, "retention.ms", "604800000"); err != nil {
+	if err := n.produce(&kgo.Record{Topic: "tiny"}, "retention.bytes", "0"); err != nil {
 		t.Fatal(err)
 	}
-	n.want(notice.OldTimestampsDeleted, "seconds", "timestamp", "1970-01-20")
+	n.want(notice.RetentionBytesDeleted, "tiny", "setting", "retention.bytes=0")
 
 	consumer, err := kgo.NewClient(append(n.client.Opts(),
-		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"seconds": {0: kgo.NewOffset().At(0)}}))...)
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"tiny": {0: kgo.NewOffset().At(0)}}))...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer consumer.Close()
-	n.want(notice.OffsetOutOfRange, "seconds", "log_start", "1")
+	n.want(notice.OffsetOutOfRange, "tiny", "log_start", "1")
 }
 
 func TestRefusedMembersAndProducersAreReported(t *testing.T) {

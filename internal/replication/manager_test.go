@@ -83,6 +83,7 @@ func (f *fakeController) Do(_ context.Context, req kmsg.Request) (kmsg.Response,
 func newEnv(t *testing.T) *env {
 	t.Helper()
 	e := &env{t: t, fs: memfs.New(), clock: clock.NewManual(start), epoch: 9, ctl: &fakeController{}}
+	e.fs.SetNow(e.clock.Now)
 	e.disk, e.img = e.fs, registered(e.epoch)
 	for path, id := range map[string]uuid.UUID{"/a": dirA, "/b": dirB} {
 		if err := e.fs.MkdirAll(path, 0o755); err != nil {

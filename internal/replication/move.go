@@ -457,13 +457,14 @@ func copyChunk(from, to *storage.Log, buf *[]byte) (more bool, err error) {
 		}
 	}
 	*buf = b
-	a, err := appendCopy(to, b)
+	arrival := got.FindArrival()
+	a, err := appendCopy(to, b, arrival)
 	if early := new(storage.UnexpectedOffsetError); errors.As(err, &early) && early.First < at && to.LogStart() == at {
 		// The log starts inside this batch, as it may after DeleteRecords: the copy begins with the whole of it (KAFKA-6975).
 		if err := to.RestartAt(early.First); err != nil {
 			return false, err
 		}
-		a, err = appendCopy(to, b)
+		a, err = appendCopy(to, b, arrival)
 	}
 	if err == nil && a.LastOffset < at {
 		err = sourceError{fmt.Errorf("no whole batch at offset %d of %s", at, from.Dir())}
@@ -485,6 +486,8 @@ func copyPrefix(from, to *storage.Log) error {
 
 // appendCopy appends batches of the present log, which are believed whatever
 // their epoch; one that the read cut off is left for the next time.
-func appendCopy(to *storage.Log, b []byte) (storage.Appended, error) {
-	return to.Append(b, storage.Append{LeaderEpoch: math.MaxInt32, Origin: producer.OriginReplication, TxnVersion: -1})
+func appendCopy(to *storage.Log, b []byte, arrival storage.Arrival) (storage.Appended, error) {
+	return to.Append(b, storage.Append{
+		LeaderEpoch: math.MaxInt32, Origin: producer.OriginReplication, TxnVersion: -1, Arrival: arrival,
+	})
 }

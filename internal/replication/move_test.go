@@ -302,7 +302,7 @@ func copyBatch(t *testing.T, l *storage.Log, epoch int32, from, n int64) {
 	for i := range n {
 		b.Append(start.UnixMilli(), nil, fmt.Appendf(nil, "%d in %d", from+i, epoch), nil)
 	}
-	if _, err := appendCopy(l, b.Build()); err != nil {
+	if _, err := appendCopy(l, b.Build(), storage.Arrival{}); err != nil {
 		t.Fatal(err)
 	}
 }

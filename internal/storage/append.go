@@ -96,9 +96,13 @@ func (l *Log) appendLocked(b []byte, a Append) (Appended, error) {
 	if err := l.maybeRollLocked(&in); err != nil {
 		return Appended{}, err
 	}
+	if err := l.rollWithSourceLocked(a.Arrival); err != nil {
+		return Appended{}, err
+	}
 	if err := l.writeLocked(&in); err != nil {
 		return Appended{}, err
 	}
+	l.backdateLocked(a.Arrival)
 	l.retention.noteAppend(in.first, a.Assign)
 	return out, nil
 }

@@ -45,7 +45,7 @@
 //	auditor       audit.go      how the log differs from its past
 //	boundaryFiles boundaries.go what preceded each segment when it was written
 //
-// The hardest rules are explained at the top of logstart.go, audit.go, truncate.go and resumepoint.go.
+// The hardest rules are explained at the top of logstart.go, age.go, audit.go, truncate.go and resumepoint.go.
 //
 // # Damage
 //

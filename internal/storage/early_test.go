@@ -16,9 +16,8 @@ func TestOnlyEarlyDeletionsAreReported(t *testing.T) {
 		bytes           int64
 		want            notice.Kind
 	}{
-		"old on arrival":       {2 * week, time.Minute, -1, notice.OldTimestampsDeleted},
+		"old on arrival":       {2 * week, week + time.Minute, -1, ""},
 		"kept for its time":    {0, week + time.Minute, -1, ""},
-		"copied late":          {week - time.Minute, 2 * time.Minute, -1, ""},
 		"young, but too large": {0, time.Minute, 0, notice.RetentionBytesDeleted},
 		"too large for a day":  {0, 24 * time.Hour, 0, ""},
 	} {
@@ -41,7 +40,7 @@ func TestOnlyEarlyDeletionsAreReported(t *testing.T) {
 	}
 }
 
-// The leader deletes expired segments only at its next check, so a new replica can copy some.
+// Apache Kafka does not say when records have arrived, so its followers have new files.
 func TestDeletionOfCopiedRecordsIsNotReported(t *testing.T) {
 	const week = 7 * 24 * time.Hour
 	leader := newEnv(t, nil)
@@ -53,17 +52,17 @@ func TestDeletionOfCopiedRecordsIsNotReported(t *testing.T) {
 	}
 	for _, leads := range []bool{false, true} {
 		e := newEnv(t, func(cfg *config.Topic) {
-			cfg.RetentionMs, cfg.SegmentMs = week.Milliseconds(), time.Hour.Milliseconds()
+			cfg.RetentionBytes, cfg.SegmentMs = 0, time.Hour.Milliseconds()
 		})
 		journal := notice.NewJournal(e.clock.Now)
 		e.log.logger = journal.Attach(e.log.logger)
 		if _, err := e.log.Append(old, Append{LeaderEpoch: math.MaxInt32}); err != nil {
 			t.Fatal(err)
 		}
+		e.log.SetHighWatermark(e.log.LogEnd())
 		if leads {
 			e.append(spec{ts: start.UnixMilli()})
 		}
-		e.log.SetHighWatermark(e.log.LogEnd())
 		if n, err := e.log.Retain(e.clock.Now()); n != 1 || err != nil || journal.Notices() != nil {
 			t.Errorf("leads: %t: %d segments, %v, %v", leads, n, err, journal.Notices())
 		}

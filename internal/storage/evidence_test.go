@@ -33,7 +33,7 @@ func TestFailedFsyncOfADirectoryOrSnapshotIsNeverRetried(t *testing.T) {
 func TestRetentionKeepsRecordsThatAShortenedTimeIndexHides(t *testing.T) {
 	e := newEnv(t, func(c *config.Topic) { c.RetentionMs, c.IndexIntervalBytes = 1000, 1 })
 	for _, ts := range []int64{100, 200, 9000, 100, 100} {
-		e.append(spec{ts: ts})
+		e.append(spec{ts: start.UnixMilli() + ts})
 	}
 	if err := errors.Join(e.log.Roll(), e.log.Flush(-1)); err != nil {
 		t.Fatal(err)
@@ -48,7 +48,7 @@ func TestRetentionKeepsRecordsThatAShortenedTimeIndexHides(t *testing.T) {
 	e.reopen(true)
 	for want, now := range []int64{9500, 10500} {
 		e.log.SetHighWatermark(5)
-		if n, err := e.log.Retain(time.UnixMilli(now)); n != want || err != nil {
+		if n, err := e.log.Retain(time.UnixMilli(start.UnixMilli() + now)); n != want || err != nil {
 			t.Fatalf("at %d ms: deleted %d segments, want %d: %v", now, n, want, err)
 		}
 	}

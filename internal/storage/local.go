@@ -107,8 +107,9 @@ func (ls *Local) closeAgain(segments []*segment.Segment) func() {
 type LocalSegment struct {
 	Base, End int64 // End is the next segment's base offset, or the log end
 	Size      int64
-	// TimestampMs is the one that retention goes by. It is math.MaxInt64 while damage hides it.
+	// TimestampMs is the largest one, or ArrivedMs if the records have none. It is math.MaxInt64 while damage hides it.
 	TimestampMs int64
+	ArrivedMs   int64 // of the last record
 }
 
 // Describe lists the segments that reach above the log start, and always the active one, which is last.
@@ -116,14 +117,18 @@ func (ls *Local) Describe() ([]LocalSegment, error) {
 	return onView(&ls.view, func(v *view) (list []LocalSegment, err error) {
 		for i := v.floor(v.logStart); i < len(v.segments); i++ {
 			seg := v.segments[i]
-			ts, err := retentionTimestamp(seg)
+			s := LocalSegment{Base: seg.BaseOffset(), End: v.nextOffset(i), Size: v.end(i)}
+			s.TimestampMs, err = retentionTimestamp(seg)
+			if err == nil {
+				s.ArrivedMs, err = v.findArrivalMs(i)
+			}
 			if err != nil {
 				if err = ls.health.readError(seg, seg.BaseOffset(), err); !errors.As(err, new(*CorruptError)) {
 					return nil, err
 				}
-				ts = math.MaxInt64
+				s.TimestampMs = math.MaxInt64
 			}
-			list = append(list, LocalSegment{Base: seg.BaseOffset(), End: v.nextOffset(i), Size: v.end(i), TimestampMs: ts})
+			list = append(list, s)
 		}
 		return list, nil
 	})

@@ -139,6 +139,8 @@ type Append struct {
 	DeferSync bool
 	// FromSource is set by the leader of a mirror. See GrowthError.
 	FromSource bool
+	// Arrival is set for batches that have been in another replica for some time.
+	Arrival Arrival
 }
 
 // Appended is what an append did.

@@ -18,6 +18,8 @@ type retentionState struct {
 	producedFrom int64
 	produced     bool
 	arrivals     arrivals
+
+	backdatingFails bool // and that has been logged
 }
 
 func (r *retentionState) noteAppend(first int64, produced bool) {
@@ -39,6 +41,9 @@ func (l *Log) Retain(now time.Time) (int, error) {
 		return n, err
 	}
 	local, err := l.retainLocal(now)
+	if err == nil {
+		err = l.rollLate(now.UnixMilli())
+	}
 	return n + local, err
 }
 
@@ -171,8 +176,7 @@ func (v *view) planRetention(
 			if partial && v.hw <= max(v.logStart, s.BaseOffset()) {
 				break
 			}
-			end := v.nextOffset(p.total())
-			old, err := segmentExpired(s, now.forRecordsBelow(end), cfg.RetentionMs)
+			old, err := v.segmentExpired(p.total(), now, cfg.RetentionMs)
 			if err != nil {
 				p.expired = 0
 				return p, s, err
@@ -185,24 +189,6 @@ func (v *view) planRetention(
 		}
 	}
 	return p, nil, nil
-}
-
-// segmentExpired reports whether all records of a segment are older than limit. The time index alone can only keep it.
-func segmentExpired(s *segment.Segment, nowMs, limit int64) (bool, error) {
-	if t, err := s.LargestTimestamp(); err != nil || t.Timestamp >= 0 && nowMs-t.Timestamp <= limit {
-		return false, err
-	}
-	ts, err := retentionTimestamp(s)
-	return err == nil && nowMs-ts > limit, err
-}
-
-// retentionTimestamp returns the largest timestamp of a segment or, if its records have none, the time of its last change.
-func retentionTimestamp(s *segment.Segment) (int64, error) {
-	ts, err := s.RetentionTimestamp()
-	if err == nil && ts < 0 {
-		return s.LastModifiedMs()
-	}
-	return ts, err
 }
 
 // dropBelowStart removes the segments below the log start, and returns their number. plan says why, for the log message.

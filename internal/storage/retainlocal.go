@@ -69,10 +69,7 @@ func (rp *RemotePrefix) countLocallyDue(v *view, cfg *config.Topic, nowMs int64)
 		if cfg.LocalRetentionMs < 0 {
 			return i, nil
 		}
-		ts, err := retentionTimestamp(s)
-		if err == nil && ts > nowMs { // the records stay readable, so a producer's wrong clock need not fill the disk
-			ts, err = s.LastModifiedMs()
-		}
+		ts, err := rp.findLocalRetentionStart(v, i, nowMs)
 		if err != nil && slices.Contains(rp.local.Segments(), s) {
 			return i, rp.health.segmentError(rp.dir.Path(), "retention", s, s.BaseOffset(), err)
 		}
@@ -81,6 +78,23 @@ func (rp *RemotePrefix) countLocallyDue(v *view, cfg *config.Topic, nowMs int64)
 		}
 	}
 	return len(v.segments), nil
+}
+
+// findLocalRetentionStart returns the later of a segment's timestamp and its arrival. It ignores one that lies in the
+// future: the records stay readable, so a wrong clock need not fill the disk.
+func (rp *RemotePrefix) findLocalRetentionStart(v *view, i int, nowMs int64) (int64, error) {
+	ts, err := retentionTimestamp(v.segments[i])
+	if err != nil {
+		return 0, err
+	}
+	arrivedMs, err := v.findArrivalMs(i)
+	switch {
+	case ts > nowMs:
+		return arrivedMs, err
+	case arrivedMs > rp.clock.Now().Add(clockTolerance).UnixMilli():
+		return ts, err
+	}
+	return max(ts, arrivedMs), err
 }
 
 // DropDamaged removes the closed segment that holds a damaged offset, and all before it, if they all have a remote copy.

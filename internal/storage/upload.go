@@ -110,6 +110,9 @@ func (u *Upload) verify(ctx context.Context) error {
 	if u.from+u.verified.bytes < s.end { // the log start has passed the segment
 		return ErrChanged
 	}
+	if u.ArrivedMs, err = s.seg.LastModifiedMs(); err != nil {
+		return s.classify("upload", err)
+	}
 	if u.suffix != nil {
 		return s.classify("upload", u.describeSuffix())
 	}
@@ -145,8 +148,8 @@ func (u *Upload) take(e segment.Entry) error {
 func (u *Upload) describeSuffix() error {
 	txns, _, err := u.scan.seg.Aborted(u.Base, math.MaxInt64)
 	u.TxnIndex = segment.EncodeAborted(txns)
-	if u.OffsetIndex, u.TimeIndex, u.TimestampMs = u.suffix.Encode(); err == nil && u.TimestampMs < 0 {
-		u.TimestampMs, err = u.scan.seg.LastModifiedMs()
+	if u.OffsetIndex, u.TimeIndex, u.TimestampMs = u.suffix.Encode(); u.TimestampMs < 0 {
+		u.TimestampMs = u.ArrivedMs
 	}
 	return err
 }

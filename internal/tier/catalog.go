@@ -35,6 +35,7 @@ func (c *Catalog) Apply(record *Segment) bool {
 	old := l.segments[record.ID]
 	switch {
 	case old == nil && record.State == CopyStarted:
+		record.ArrivedMs = cmp.Or(record.ArrivedMs, record.EventTime)
 		if record.Partition == l.partition {
 			record.Partition = l.partition // all segments share one copy of the name
 		}

@@ -14,8 +14,8 @@ type Local struct {
 	// Next is the base offset of the following segment, or the log end.
 	Base, Next int64
 	Size       int64
-	// Timestamp is the one that retention goes by.
-	Timestamp int64
+	// Retention counts from the later of the largest timestamp and the arrival of the last record.
+	Timestamp, ArrivedMs int64
 }
 
 // Log is a leader's replica at one moment, together with its remote segments.

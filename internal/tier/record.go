@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 
+	"weir/internal/base/meaning"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 	"weir/internal/storage/epoch"
@@ -72,6 +73,10 @@ func AppendRecord(dst []byte, s *Segment) []byte {
 	}
 	p := &m.RemoteLogSegmentID.TopicIDPartition
 	m.RemoteLogSegmentID.ID, p.ID, p.Name, p.Partition = s.ID, s.Partition.TopicID, s.Partition.Topic, s.Partition.Index
+	if s.ArrivedMs > 0 && s.ArrivedMs < s.EventTime {
+		arrived := binary.BigEndian.AppendUint64(nil, uint64(s.ArrivedMs))
+		m.UnknownTags = []records.Tag{{Number: meaning.ArrivalTag, Data: arrived}}
+	}
 	for _, e := range s.Epochs {
 		m.SegmentLeaderEpochs = append(m.SegmentLeaderEpochs,
 			records.RemoteLogSegmentMetadataRecordSegmentLeaderEpoch{LeaderEpoch: e.Epoch, Offset: e.StartOffset})
@@ -120,6 +125,11 @@ func parseAdd(m *records.RemoteLogSegmentMetadataRecord) (*Segment, error) {
 		StartOffset: m.StartOffset, EndOffset: m.EndOffset, MaxTimestamp: m.MaxTimestampMs, Epochs: epoch.Build(entries),
 		Size: int64(m.SegmentSizeInBytes), TxnIndexEmpty: m.TxnIndexEmpty, Custom: slices.Clone(m.CustomMetadata),
 		Broker: m.BrokerID, EventTime: m.EventTimestampMs,
+	}
+	for _, tag := range m.UnknownTags {
+		if tag.Number == meaning.ArrivalTag && len(tag.Data) == 8 {
+			s.ArrivedMs = int64(binary.BigEndian.Uint64(tag.Data))
+		}
 	}
 	if s.EndOffset == math.MaxInt64 {
 		return nil, errors.New("no offset can follow the segment")

@@ -30,7 +30,8 @@ func (l *Log) Expire(retention Limits, nowMs int64) Expiry {
 		if p.Next > l.HighWatermark || active && p.Size == 0 {
 			break
 		}
-		if due := addTime(addTime(p.Timestamp, retention.Ms), 1); nowMs < due && (retention.Bytes < 0 || newer < retention.Bytes) {
+		due := addTime(addTime(max(p.Timestamp, p.ArrivedMs), retention.Ms), 1)
+		if nowMs < due && (retention.Bytes < 0 || newer < retention.Bytes) {
 			e.Due = due
 			break
 		}
@@ -47,7 +48,8 @@ func (l *Log) pieces() []Local {
 	var pieces []Local
 	end, local := l.Start, l.localStart()
 	for s := range l.Remote.From(l.Epochs, l.Start) {
-		p := Local{Base: max(s.StartOffset, end), Next: min(s.Last+1, local), Size: s.Size, Timestamp: s.MaxTimestamp}
+		p := Local{Base: max(s.StartOffset, end), Next: min(s.Last+1, local), Size: s.Size}
+		p.Timestamp, p.ArrivedMs = s.MaxTimestamp, s.ArrivedMs
 		if p.Base >= p.Next {
 			break
 		}
@@ -97,10 +99,10 @@ func (l *Log) Garbage(start, retentionMs, nowMs int64) (garbage []*Segment, due 
 			if s.State == CopyStarted && l.Remote.Covered(l.Epochs, max(s.StartOffset, start)) > agreed {
 				garbage = append(garbage, s)
 			}
-		case addTime(s.MaxTimestamp, retentionMs) < nowMs:
+		case addTime(s.RetainedFrom(), retentionMs) < nowMs:
 			garbage = append(garbage, s)
 		default:
-			due = min(due, addTime(addTime(s.MaxTimestamp, retentionMs), 1))
+			due = min(due, addTime(addTime(s.RetainedFrom(), retentionMs), 1))
 		}
 	}
 	return garbage, due

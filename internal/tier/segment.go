@@ -40,6 +40,9 @@ type Segment struct {
 	StartOffset, EndOffset int64
 	// MaxTimestamp is the largest timestamp, or the file's modification time if no record has one.
 	MaxTimestamp int64
+	// ArrivedMs is when the last record reached the partition. Apache Kafka does not record it, so a Catalog replaces 0
+	// by the start of the upload.
+	ArrivedMs int64
 	// Epochs are the leader epochs of the segment's offsets. The first may start above StartOffset, at the log start.
 	Epochs epoch.History
 	// Size is that of the log file, before any compression or encryption.
@@ -53,6 +56,9 @@ type Segment struct {
 	Broker    int32
 	EventTime int64
 }
+
+// RetainedFrom returns the time from which retention.ms counts.
+func (s *Segment) RetainedFrom() int64 { return max(s.MaxTimestamp, s.ArrivedMs) }
 
 // Agrees returns the last offset up to which the segment holds the records of a log with history h, or StartOffset-1 if it
 // holds none. Offsets below the start of either history cannot be compared: they agree unless the segment's epochs are

@@ -73,13 +73,6 @@ var troubles = []trouble{
 	{name: "tombstones", slow: true, step: advice.Step{Finding: "group tombstones may miss deletions", Fix: "longer, until"}, works: resumesAt(2), cause: func(p *patient) {
 		p.backlog(2, 48*time.Hour, "cleanup.policy=compact")
 	}},
-	{name: "seconds-stamped", cause: stampInSeconds, step: advice.Step{Finding: "new records of seconds-stamped were deleted", Fix: "let the broker"}, works: func(p *patient) {
-		r := &kgo.Record{Timestamp: time.UnixMilli(time.Now().Unix())}
-		p.check(p.produce(r))
-		p.commit(r.Offset)
-		resumesAt(r.Offset)(p)
-	}},
-	{name: "seconds-refused", slow: true, cause: stampInSeconds, step: advice.Step{Finding: "new records of seconds-refused were deleted", Fix: "refuse records"}, works: takesWrites},
 	{name: "future", step: advice.Step{Finding: "future refuses records because of their timestamps", Fix: "let the broker"}, cause: func(p *patient) {
 		threeReplicas(p)
 		if p.produce(tomorrow()) == nil {
@@ -159,11 +152,6 @@ func deleteUnread(p *patient) {
 	deleted, err := kadm.NewClient(p.client).DeleteRecords(p.Context(), to)
 	p.check(err)
 	p.check(deleted.Error())
-}
-
-func stampInSeconds(p *patient) {
-	threeReplicas(p)
-	p.check(p.produce(&kgo.Record{Timestamp: time.UnixMilli(time.Now().Unix())}))
 }
 
 func holdReader(p *patient) {

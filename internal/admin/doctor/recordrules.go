@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"fmt"
 	"strings"
 
 	"weir/internal/base/notice"
@@ -9,7 +8,6 @@ import (
 
 const (
 	timestampTypeKey = "message.timestamp.type"
-	timestampAgeKey  = "message.timestamp.before.max.ms"
 	maxBatchKey      = "max.message.bytes"
 )
 
@@ -23,11 +21,6 @@ var recordRules = []noticeRule{
 		kind: notice.ReplicaPromoted, severity: Risk, lasting: true, title: "a partition of %s may have lost its newest records",
 		effect: "its log was lost during a move between directories, and the unfinished copy took its place",
 		fix:    "unless another replica had them, produce them again; if the old disk can be read, weir dump-log prints them",
-	},
-	{
-		kind: notice.OldTimestampsDeleted, severity: Risk, lasting: true, title: "new records of %s were deleted because their timestamps are old",
-		effect: "retention.ms counts from a record's timestamp, and not from its arrival",
-		fix:    "make the producer send the time in milliseconds; for a backfill, raise retention.ms first", refine: refineOldTimestamps,
 	},
 	{
 		kind: notice.FutureTimestamps, state: true, title: "timestamps in the future delay the cleanup of %s",
@@ -99,14 +92,4 @@ func (c *Cluster) stampOnArrival(topic string) Cure {
 		What: "or let the broker set the timestamps", Cost: "the producers' timestamps are replaced",
 		Command: c.setTopic(topic, timestampTypeKey+"=LogAppendTime"),
 	}
-}
-
-func refineOldTimestamps(c *Cluster, n Notice, f *Finding) bool {
-	cleanup := c.Topic(n.Subject).Cleanup
-	f.Cures = append(f.Cures, c.stampOnArrival(n.Subject), Cure{
-		What: "or refuse records that are older than half the retention", Cost: "their producers get INVALID_TIMESTAMP",
-		Command: c.setTopic(n.Subject, fmt.Sprintf("%s=%d", timestampAgeKey, cleanup.RetentionMs/2)),
-	})
-	maxAge, limited := c.TopicSettings[n.Subject].number(timestampAgeKey)
-	return cleanup.Delete && cleanup.RetentionMs >= 0 && !c.stampsOnArrival(n.Subject) && (!limited || maxAge >= cleanup.RetentionMs)
 }

@@ -114,6 +114,7 @@ const (
 	GroupsTag           = 22354                     // a tagged field of an Envelope's principal
 	AvoidLeadingTag     = 22355                     // an empty tagged field of BrokerHeartbeat
 	SlownessTag         = 22356                     // a tagged field of BrokerHeartbeat, with JSON
+	ArrivalTag          = 22357                     // a tagged field of a fetched partition and of a remote segment
 	CompleteLogsEpoch   = 0                         // the previous epoch in a first BrokerRegistration
 	LoadingLogEnd       = -1                        // the offset in a Fetch that announces log ends
 	MissingPrefix       = -2                        // the log start there, and a timestamp in ListOffsets

@@ -33,7 +33,6 @@ const (
 	DeadLettersEmpty      Kind = "dead_letters_empty"
 	DeadLettersDisabled   Kind = "dead_letters_disabled"
 
-	OldTimestampsDeleted  Kind = "old_timestamps_deleted"
 	FutureTimestamps      Kind = "future_timestamps"
 	TimestampRefused      Kind = "timestamp_refused"
 	RetentionBytesDeleted Kind = "retention_bytes_deleted"
@@ -176,7 +175,6 @@ var specs = map[Kind]spec{
 	DeadLettersEmpty:      warning(Group, "records were written to the dead-letter queue without their key and value"),
 	DeadLettersDisabled:   warning(Group, "a dead-letter queue is not used because share.version is below 2"),
 
-	OldTimestampsDeleted:  warning(Topic, "retention deleted recently written records because their timestamps are old"),
 	FutureTimestamps:      {scope: Topic, message: "timestamps in the future delay retention or compaction", level: slog.LevelWarn, interval: time.Hour},
 	TimestampRefused:      warning(Topic, "records were refused because of their timestamps"),
 	RetentionBytesDeleted: {scope: Topic, message: "retention.bytes deleted recently written records", interval: time.Hour},

@@ -42,6 +42,8 @@ type FetchPartition struct {
 	DivergingEpoch EpochEndOffset
 	CurrentLeader  LeaderAndEpoch
 	SnapshotID     SnapshotID
+	// Arrival is a tagged field too, left out while it is zero.
+	Arrival Arrival
 	// AbortedTransactions (v4+) is null on the wire when nil, as Kafka sends it to READ_UNCOMMITTED readers.
 	AbortedTransactions  []AbortedTransaction
 	PreferredReadReplica int32 // v11+
@@ -303,8 +305,9 @@ func (e *fetchEncoder) partitionTags(p *FetchPartition) {
 	diverging := p.DivergingEpoch != EpochEndOffset{-1, -1}
 	leader := p.CurrentLeader != LeaderAndEpoch{-1, -1}
 	snapshot := p.SnapshotID != SnapshotID{-1, -1}
+	arrival := p.Arrival != Arrival{}
 	count := 0
-	for _, present := range [...]bool{diverging, leader, snapshot} {
+	for _, present := range [...]bool{diverging, leader, snapshot, arrival} {
 		if present {
 			count++
 		}
@@ -328,6 +331,9 @@ func (e *fetchEncoder) partitionTags(p *FetchPartition) {
 		e.int64(p.SnapshotID.EndOffset)
 		e.int32(p.SnapshotID.Epoch)
 		e.noTags()
+	}
+	if arrival {
+		e.arrival(p.Arrival)
 	}
 }
 

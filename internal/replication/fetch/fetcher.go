@@ -542,6 +542,7 @@ func (f *fetcher) changeLog(a follower.Action, p *copied) {
 	case follower.Append:
 		at, err = f.host.Append(p.replica, partition.FollowerAppend{
 			Records: a.Records, LeaderEpoch: a.LeaderEpoch, HighWatermark: a.HighWatermark, LogStart: a.LogStart,
+			Arrival: storage.Arrival(a.Arrival),
 		})
 		if err == nil && at.Offset < end {
 			f.o.Logger.Warn("fetching the whole log again: "+

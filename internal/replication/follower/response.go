@@ -5,6 +5,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/metadata/image"
+	"weir/internal/protocol/wire"
 )
 
 // Kind says what an Action asks for.
@@ -32,6 +33,7 @@ type Action struct {
 	LeaderEpoch int32 // of the request that was answered
 
 	Records       []byte // shared with the answer
+	Arrival       wire.Arrival
 	HighWatermark int64
 	LogStart      int64 // the leader's
 
@@ -114,7 +116,7 @@ func (c *Core) take(nowMs int64, p *part, rp *kmsg.FetchResponseTopicPartition) 
 			a.Kind, a.Epoch, a.Offset = Truncate, d.Epoch, d.EndOffset
 			break
 		}
-		a.Kind, a.Records = Append, rp.RecordBatches
+		a.Kind, a.Records, a.Arrival = Append, rp.RecordBatches, wire.FindArrival(rp)
 		if len(a.Records) >= int(c.o.PartitionMax)/2 {
 			p.heavyUntil = c.round + heavyRounds
 		}

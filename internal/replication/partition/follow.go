@@ -21,6 +21,7 @@ type FollowerAppend struct {
 	LeaderEpoch int32  // of the leadership they were asked in
 	// The leader's.
 	HighWatermark, LogStart int64
+	Arrival                 storage.Arrival
 }
 
 // StartFollowing prepares the log for a leader of leaderEpoch and returns where
@@ -146,6 +147,7 @@ func (r *Replica) appendFetched(log *storage.Log, q FollowerAppend) error {
 		n := fit(rest, int(log.Config().SegmentBytes))
 		_, err := log.Append(rest[:n], storage.Append{
 			LeaderEpoch: q.LeaderEpoch, Origin: producer.OriginReplication, TxnVersion: -1, DeferSync: true,
+			Arrival: q.Arrival,
 		})
 		if err != nil {
 			return err

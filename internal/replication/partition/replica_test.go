@@ -34,6 +34,7 @@ func newReplica(t *testing.T, change func(*config.Topic)) *env {
 		change(cfg)
 	}
 	e := &env{fs: memfs.New(), clock: clock.NewManual(start)}
+	e.fs.SetNow(e.clock.Now)
 	e.Replica = New(Options{
 		Topic: "t", ID: 0, Self: 1, Log: e.openLog(t, "/data/t-0", cfg), Clock: e.clock, Buffers: new(batch.Pool),
 		Failed: func(_ *Replica, err error) { e.failed = append(e.failed, err) },

@@ -175,12 +175,23 @@ func (r *run) measure(segs []*segment.Segment) ([]source, error) {
 		if s.modifiedMs, err = seg.LastModifiedMs(); err == nil {
 			s.offsetIndexBytes, s.timeIndexBytes, err = seg.IndexSizes()
 		}
+		if err == nil {
+			s.isLate, err = r.hasExpiredTimestamps(seg)
+		}
 		if err != nil {
 			return nil, r.c.Error(seg, s.base, err)
 		}
 		sources = append(sources, s)
 	}
 	return sources, nil
+}
+
+func (r *run) hasExpiredTimestamps(seg *segment.Segment) (bool, error) {
+	if !r.topic.CleanupDelete || r.topic.RetentionMs < 0 {
+		return false, nil
+	}
+	largest, err := seg.LargestTimestamp()
+	return largest.Timestamp >= 0 && r.nowMs-largest.Timestamp > r.topic.RetentionMs, err
 }
 
 // paceRead accounts for bytes that were read.

@@ -11,6 +11,8 @@ type source struct {
 	seg        *segment.Segment
 	base, end  int64 // end is the next segment's base offset
 	modifiedMs int64
+	// isLate means that only its arrival keeps it from expiring. A merge would renew that, again and again.
+	isLate bool
 
 	logBytes, offsetIndexBytes, timeIndexBytes int64
 }
@@ -22,7 +24,7 @@ func mergeCount(sources []source, maxLogBytes, maxIndexBytes int64) int {
 		log, offsetIndex, timeIndex = log+s.logBytes, offsetIndex+s.offsetIndexBytes, timeIndex+s.timeIndexBytes
 		tooLarge := log > maxLogBytes || max(offsetIndex, timeIndex) > maxIndexBytes
 		tooFar := s.logBytes > 0 && s.end-1-sources[0].base > math.MaxInt32
-		if i > 0 && (tooLarge || tooFar) {
+		if i > 0 && (tooLarge || tooFar || s.isLate || sources[0].isLate) {
 			return i
 		}
 	}

@@ -33,6 +33,7 @@ type smallNode struct {
 
 func newSmallNode(t *testing.T, reserve int64) *smallNode {
 	n := &smallNode{node: newNode(t), volume: memfs.Volume{Dirs: []string{"/a"}, Capacity: smallDisk}, reserve: reserve}
+	n.disk.SetNow(n.clock.Now)
 	n.boot(n.disk)
 	return n
 }

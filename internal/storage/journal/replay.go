@@ -165,5 +165,10 @@ func (r *replay) fill(f vfs.File, pos int64, want []byte) error {
 	}
 	r.bytes += int64(len(want))
 	_, err = f.WriteAt(want, pos)
+	// Retention counts from the modification time, which is stored together with the size. Without it, the segment
+	// only stays longer.
+	if present == int64(len(want)) {
+		_ = r.o.FS.SetModTime(f.Name(), info.ModTime())
+	}
 	return err
 }

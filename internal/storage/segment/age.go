@@ -1,5 +1,19 @@
 package segment
 
+// CreatedMs is the time of Create or Open.
+func (s *Segment) CreatedMs() int64 { return s.created.Load() }
+
+// keepAgeLocked makes a change to the log file that adds no record, and then restores its modification time. If it
+// cannot, as when another user owns the file, retention only keeps the segment longer.
+func (s *Segment) keepAgeLocked(change func() error) error {
+	modifiedMs, statErr := s.LastModifiedMs()
+	err := change()
+	if statErr == nil {
+		_ = s.SetLastModifiedMs(modifiedMs)
+	}
+	return err
+}
+
 // RetentionTimestamp returns the largest timestamp, even if the time index has lost its last entries. The first call reads
 // the batch headers after the batch that the index names. There are few unless timestamps are out of order.
 func (s *Segment) RetentionTimestamp() (int64, error) {

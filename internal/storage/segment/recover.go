@@ -41,7 +41,7 @@ func (s *Segment) TruncateAt(offset, size int64) (int64, error) {
 		return 0, err
 	}
 	if cut > 0 {
-		if err := s.log.truncate(size); err != nil {
+		if err := s.keepAgeLocked(func() error { return s.log.truncate(size) }); err != nil {
 			return 0, err
 		}
 	}
@@ -310,7 +310,7 @@ func (s *Segment) endRecovery(size int64, r Recovered) error {
 	if r.Cut == 0 {
 		return nil
 	}
-	return s.log.cut(size)
+	return s.keepAgeLocked(func() error { return s.log.cut(size) })
 }
 
 // SanityCheck looks for index files that are missing or broken: *CorruptIndexError, which Recover mends. Without deep

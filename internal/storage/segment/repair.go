@@ -217,5 +217,5 @@ func (s *Segment) Overwrite(pos int64, right []byte) error {
 	defer s.first.Store(nil) // both may have been read from the damaged bytes
 	defer s.hidden.Store(nil)
 	defer s.forgetIntact()
-	return s.log.writeAt(right, pos, false)
+	return s.keepAgeLocked(func() error { return s.log.writeAt(right, pos, false) })
 }

@@ -150,7 +150,7 @@ func (s *Segment) Suffix() string { return s.log.suffixNow() }
 // LogPath is the present path of the log file.
 func (s *Segment) LogPath() string { return s.log.pathNow() }
 
-// LastModifiedMs is the modification time of the log file, by which retention goes when there are no timestamps.
+// LastModifiedMs is the modification time of the log file, which is when its last record arrived.
 func (s *Segment) LastModifiedMs() (int64, error) {
 	info, err := s.log.stat()
 	if err != nil {

@@ -75,14 +75,17 @@ func (s *Segment) RewriteUnsynced() error {
 
 // rewriteRecords is RewriteUnsynced without the indexes.
 func (s *Segment) rewriteRecords() error {
-	switch u := s.unsynced.Load(); {
-	case u == nil:
+	u := s.unsynced.Load()
+	if u == nil {
 		return nil
-	case u.intact:
-		return s.rewriteRange(&u.log, s.rewriteBatches)
-	default:
-		return s.rewriteRange(&u.log, s.log.rewriteBytes)
 	}
+	step := s.log.rewriteBytes
+	if u.intact {
+		step = s.rewriteBatches
+	}
+	return s.rewriteRange(&u.log, func(r *byteRange, buf *[]byte) error {
+		return s.keepAgeLocked(func() error { return step(r, buf) })
+	})
 }
 
 // rewriteRange calls step until a range is empty. The lock keeps the file from changing during a step.

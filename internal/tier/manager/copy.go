@@ -111,6 +111,7 @@ func (m *Manager) copySegment(ctx context.Context, j *job, f *feed, u *storage.U
 	s := &tier.Segment{
 		Partition: j.name, StartOffset: u.Base, EndOffset: u.End - 1, MaxTimestamp: u.TimestampMs, Epochs: u.Epochs, Size: u.Size,
 		TxnIndexEmpty: len(u.TxnIndex) == 0, Broker: m.o.NodeID, EventTime: m.o.Clock.Now().UnixMilli(),
+		ArrivedMs: u.ArrivedMs,
 	}
 	if err := s.Check(); err != nil {
 		return err

@@ -52,7 +52,9 @@ func (m *Manager) snapshot(j *job) (*snapshot, error) {
 	s.Start, s.LastStable, s.HighWatermark, s.end = t.LogStart, t.LastStable, t.HighWatermark, t.LogEnd
 	s.LeaderEpoch, s.Epochs, s.HighestStart = j.epoch, t.Epochs, j.replica.HighestLogStart()
 	for _, l := range local {
-		s.Local = append(s.Local, tier.Local{Base: l.Base, Next: l.End, Size: l.Size, Timestamp: l.TimestampMs})
+		s.Local = append(s.Local, tier.Local{
+			Base: l.Base, Next: l.End, Size: l.Size, Timestamp: l.TimestampMs, ArrivedMs: l.ArrivedMs,
+		})
 	}
 	m.applyChecks(j.member, s)
 	return s, j.replica.CheckEpoch(j.epoch)
@@ -164,7 +166,7 @@ func (m *Manager) expire(j *job, s *snapshot, now time.Time) {
 	if !e.Roll {
 		return
 	}
-	// Records with old timestamps expire as they arrive, and must not get a segment each.
+	// With a very short retention, records expire as they arrive, and must not get a segment each.
 	if now.Before(j.nextRoll) {
 		j.reviewAt(j.nextRoll)
 		return

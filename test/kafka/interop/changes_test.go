@@ -383,6 +383,7 @@ func retainedByTime(s *scene) {
 		r.Timestamp = time.Now().Add(-2 * time.Hour)
 	}
 	s.produce(s.client(notIdempotent()), records...)
+	s.n.Backdate(s.T, topic, records[0].Timestamp)
 	s.until("retention of "+topic, func() error {
 		if start, end := s.offsets(topic, 0); start != end {
 			return fmt.Errorf("it holds %d to %d", start, end)

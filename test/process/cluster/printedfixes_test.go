@@ -60,6 +60,7 @@ func startWithOldRecords(t *testing.T, disk vfs.FS, wall clock.Clock, tiered boo
 		at := time.Now().Add(time.Duration(2*i-150) * time.Hour)
 		old := &kgo.Record{Topic: "t", Value: make([]byte, topicDiskBytes*9/10/count), Timestamp: at}
 		noError(t, writer.ProduceSync(t.Context(), old).FirstErr())
+		n.Backdate(t, "t", time.Now().Add(-150*time.Hour))
 	}
 	produceValues(t, n, "t", "new")
 	r := advice.New(t, n)

@@ -22,6 +22,7 @@ func produceOld(t *testing.T, n *testnode.Node, topic string) {
 	t.Helper()
 	record := &kgo.Record{Topic: topic, Timestamp: time.Now().AddDate(0, -1, 0)}
 	must(t, n.Client(t).ProduceSync(t.Context(), record).FirstErr())
+	n.Backdate(t, topic, record.Timestamp)
 }
 
 func awaitFloors(t *testing.T, n *testnode.Node) {
@@ -77,7 +78,7 @@ func TestRecordsSurviveAMoveToShorterDefaults(t *testing.T) {
 	moved, err := n.Admin(t).AlterPartitionAssignments(t.Context(), moves)
 	must(t, err)
 	must(t, moved.Error())
-	expectOnlyOrdersKept(t, n)
+	expectOnlyOrdersKept(t, c.Node(2))
 }
 
 func TestRecordsSurviveAnotherFile(t *testing.T) {

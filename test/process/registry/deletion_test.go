@@ -184,6 +184,7 @@ func TestEmptiedTopicGetsTheHighestID(t *testing.T) {
 	old := stored("a", 50)
 	old.Timestamp = time.Now().Add(-2 * time.Hour)
 	createTopic(t, n, 1, old)
+	n.Backdate(t, topic, old.Timestamp)
 	must(t, checkSchema(t, n, 50, "a"))
 	admin := n.Admin(t)
 	testnode.Until(t, testnode.Patience, "the deletion", func() error { // the registry may restore the policy in between
