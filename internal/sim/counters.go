@@ -33,6 +33,9 @@ type Counters struct {
 	Delays         int
 	ClockSteps     int
 	Deletions      int
+
+	ReplayedRecords int
+
 	Deposed        int
 	Standing       int
 	Lossless       int
@@ -129,6 +132,7 @@ func (c *Counters) clusterCounts() []named {
 		{"delayed links", &c.Delays},
 		{"wall clock steps", &c.ClockSteps},
 		{"DeleteRecords requests", &c.Deletions},
+		{"records with old timestamps", &c.ReplayedRecords},
 		{"coordinators deposed within a step", &c.Deposed},
 		{"standing faults", &c.Standing},
 		{"unclean recoveries that lost nothing", &c.Lossless},

@@ -87,6 +87,7 @@ func (l *ledger) notes(n *node) *replicaNotes { return &l.nodes[n.id-1] }
 func (l *ledger) noteWrite(n *node, raw []byte) {
 	for b, rest, err := batch.Next(slices.Clone(raw)); err == nil && b.CheckCRC(); b, rest, err = batch.Next(rest) {
 		l.notes(n).written[b.BaseOffset()] = writtenBatch{b, l.w.clock.Now(), n.run}
+		l.noteArrival(n, b)
 		if l.remote != nil {
 			l.remote.noteWrite(b)
 		}

@@ -27,6 +27,9 @@ type model struct {
 	forgotten map[int64]bool
 	rewound   bool // by an unclean election
 
+	arrivals     arrivals
+	sawSlowClock bool
+
 	mayStart  int64 // the highest log start that retention or DeleteRecords has justified
 	mustStart int64 // of the highest acknowledged DeleteRecords
 }
@@ -85,7 +88,7 @@ func newModel(p policy, first int64) *model {
 	return &model{
 		policy: p, first: first, byKey: map[string][]int64{}, open: map[int64][]*committedData{},
 		last: map[int64]*committedData{}, sent: map[sentBatch]int64{}, forgotten: map[int64]bool{},
-		ending: map[int64]visibility{},
+		ending: map[int64]visibility{}, arrivals: arrivals{},
 	}
 }
 
@@ -281,7 +284,7 @@ func (m *model) allowStart(start, size int64, now time.Time) bool {
 			limit = now.Add(-m.retention).UnixMilli()
 		}
 		for offset := max(m.mayStart, m.first); offset < start; offset++ {
-			if r, _ := m.at(offset); r.batch.timestampMs > limit && r.batch.visibility != marker && !m.mayLack(offset, now) {
+			if r, _ := m.at(offset); m.retainedFrom(r.batch) > limit && r.batch.visibility != marker && !m.mayLack(offset, now) {
 				return false
 			}
 		}

@@ -195,6 +195,7 @@ func (w *World) runStorage() {
 	if w.set.Tiered {
 		w.finishTiers()
 	}
+	w.awaitExpiry()
 	for _, l := range w.ledgers {
 		if w.isSingle() && !w.set.Tiered && l.allowsTrim() && l.retention == 0 {
 			l.damageOnlyReplica()
@@ -259,7 +260,6 @@ func (l *ledger) checkEach(check func(*node, *partition.Replica) error) error {
 func (l *ledger) checkBackgroundWork(n *node, r *partition.Replica, offset int64) error {
 	name, log := l.t.key(), r.Log()
 	cleaned, _ := n.dirs.Cleaned(name)
-	mayWaitForClock := l.w.badClock != nil || l.w.set.Tiered && l.w.controllerAwaitsWitness()
 	switch future, _ := n.dirs.FutureLog(name); {
 	case future != nil:
 		return errors.New("its move does not end")
@@ -267,7 +267,7 @@ func (l *ledger) checkBackgroundWork(n *node, r *partition.Replica, offset int64
 		return fmt.Errorf("it is compacted up to offset %d, not %d", cleaned, offset)
 	case l.retentionBytes > 0 && log.Size() > l.retentionBytes+2*int64(l.w.set.SegmentBytes):
 		return fmt.Errorf("retention leaves %d bytes", log.Size())
-	case l.retention > 0 && !mayWaitForClock && log.LogStart() == 0 && offset > 0:
+	case l.retention > 0 && !l.w.mayWaitForClock() && log.LogStart() == 0 && offset > 0:
 		return errors.New("retention deletes nothing")
 	}
 	return l.checkReadable(n, r, offset)

@@ -72,7 +72,7 @@ func (c *writer) build() pendingBatch {
 		if w.oneIn(4) {
 			value = nil
 		}
-		b.Append(w.clock.Now().UnixMilli(), key, value, nil)
+		b.Append(c.stamp(), key, value, nil)
 		c.next.seq++
 	}
 	return pendingBatch{id, b.Build()}
