@@ -17,7 +17,7 @@ func MeasureUnused(f File) (uint64, error) {
 	}
 	var s unix.Statfs_t
 	err := unix.Fstatfs(int(d.Fd()), &s)
-	return s.Bfree * uint64(s.Bsize), err
+	return s.Bfree * blockSize(&s), err
 }
 
 // CanAllocate reports whether f could grow by size bytes, by taking them for a moment. Nothing else may write to f meanwhile.
@@ -52,7 +52,7 @@ func ReleasePreallocated(f File) (bool, error) {
 	if err := unix.Fstatfs(int(d.Fd()), &s); err != nil || s.Type != unix.XFS_SUPER_MAGIC {
 		return false, err
 	}
-	_, err := CanAllocate(f, int64(s.Blocks*uint64(s.Bsize)))
+	_, err := CanAllocate(f, int64(s.Blocks*blockSize(&s)))
 	return true, err
 }
 

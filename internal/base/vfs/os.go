@@ -99,6 +99,6 @@ func (osFS) Free(dir string) (free, total uint64, err error) {
 	if err != nil {
 		return 0, 0, &fs.PathError{Op: "statfs", Path: dir, Err: err}
 	}
-	block := uint64(s.Bsize)
+	block := blockSize(&s)
 	return s.Bavail * block, s.Blocks * block, nil
 }
