@@ -238,6 +238,21 @@ func TestAutomaticCreationStopsOnlyForNodesThatItCannotAvoid(t *testing.T) {
 	expect(nil, 1, 0)
 }
 
+func TestLoopLeavesRoomBesideASmallBroker(t *testing.T) {
+	e := newRoomEnv(t)
+	e.shrink(2)
+	for i := 0; ; i++ {
+		if _, isFull := footprint.FindNearlyFull(e.img, nil, 1); isFull {
+			break
+		}
+		row := e.createAll(e.step(), newTopic(fmt.Sprint("loop-", i), 4, 1))[0]
+		if row.ErrorCode != 0 {
+			t.Fatalf("the loop has used all room with %d topics", i)
+		}
+	}
+	e.tryTopic(newTopic("deliberate", 1, 1), "")
+}
+
 func TestDedicatedControllerLimitsTheMetadata(t *testing.T) {
 	e := newRoomEnv(t)
 	small := image.Controller{ID: 9, Features: footprint.ListFeatures(smallLimit)}

@@ -122,7 +122,8 @@ func ListLimited(img *image.Image, voters []int32) []Node {
 // FindNearlyFull returns a node beyond FullPercent that a new topic with this replication factor cannot avoid.
 func FindNearlyFull(img *image.Image, voters []int32, factor int) (Node, bool) {
 	full := slices.DeleteFunc(ListLimited(img, voters), func(n Node) bool { return n.PercentUsed() < FullPercent })
-	if i := slices.IndexFunc(full, func(n Node) bool { return !n.IsBroker }); i >= 0 {
+	// Every topic takes memory on every node, and beyond its limit a broker has only the margin of Fits.
+	if i := slices.IndexFunc(full, func(n Node) bool { return !n.IsBroker || n.Used >= n.Max }); i >= 0 {
 		return full[i], true
 	}
 	if len(full) > 0 && img.NumBrokers()-len(full) < factor {
