@@ -9,17 +9,22 @@ import (
 	"weir/internal/traffic"
 )
 
-// markKind tells the meter if a connection belongs to a node or to one of Weir's tools. Mirrors and backups name the
-// software of a node, but do not have a node's client id.
-func (c *Call) markKind(handler Handler) {
+// markNode tells the meter if a connection belongs to a node. Mirrors and backups name the software of a node, but do
+// not have a node's client id.
+func (c *Call) markNode(handler Handler) {
 	if c.Conn.Meter() == nil || c.Conn.Kind() == traffic.Node {
 		return
 	}
 	claimsNode := isBetweenNodes(c, handler) || c.Conn.HasNodeClientID() && c.Conn.Quirks().Has(software.IsNode)
-	switch {
-	case claimsNode && c.permitsCluster(kmsg.ACLOperationClusterAction):
+	if claimsNode && c.permitsCluster(kmsg.ACLOperationClusterAction) {
 		c.Conn.SetKind(traffic.Node)
-	case c.Conn.Quirks().Has(software.ReportsOwnErrors):
+	}
+}
+
+// markTool tells the meter if a connection belongs to one of Weir's tools. It precedes the request, because after a
+// login the first one that the meter sees can be a fetch.
+func (c *Call) markTool() {
+	if c.Conn.Meter() != nil && c.Conn.Kind() != traffic.Node && c.Conn.Quirks().Has(software.ReportsOwnErrors) {
 		c.Conn.SetKind(traffic.Tool)
 	}
 }

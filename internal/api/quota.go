@@ -27,8 +27,9 @@ func (t *Table) dispatchWithQuotas(ctx context.Context, c *Call, handler Handler
 		c.work = &workCharge{timer: network.StartWorkTimer(ctx, t.clock), account: account}
 		ctx = c.work.timer
 	}
+	c.markTool()
 	res := t.dispatch(ctx, c, handler)
-	c.markKind(handler)
+	c.markNode(handler)
 	var throttleMs int32
 	if c.work != nil && !exemptFromRequestQuota(c, handler, res) {
 		throttleMs = c.work.charge()

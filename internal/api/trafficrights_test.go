@@ -145,7 +145,8 @@ func TestOnlyNodesAndToolsThatLookReadPassively(t *testing.T) {
 		r := newSecuredRig(t)
 		r.withMeteredCall(c.user, c.clientID, &kmsg.MetadataRequest{Version: 1}, func(call *Call) {
 			call.Conn.SetSoftware(c.software)
-			call.markKind(nil)
+			call.markTool()
+			call.markNode(nil)
 			if kind, isPassive := call.Conn.Kind(), call.readsPassively(); kind != c.want || isPassive != c.isPassive {
 				t.Errorf("%s: got the kind %v, and passive: %t", name, kind, isPassive)
 			}
