@@ -185,7 +185,7 @@ func parseTimeFlag(cmd *cobra.Command, flag string, now time.Time) (*time.Time, 
 	if err != nil {
 		return nil, fmt.Errorf("--%s: %w", flag, err)
 	}
-	if doubt := amount.CheckZone(cmd.Flag(flag).Value.String(), now); doubt != nil {
+	if doubt := amount.CheckFuture(cmd.Flag(flag).Value.String(), now); doubt != nil {
 		cmd.PrintErrln("hint:", doubt)
 	}
 	return &at, nil
@@ -205,7 +205,7 @@ func trimCommand() *cobra.Command {
 			case before.Offset < 0 || before.Offset == math.MaxInt64:
 				return errors.New("--offset is an offset within the partition; weir topic empty deletes all records")
 			}
-			if err := amount.CheckZone(cmd.Flag("before").Value.String(), time.Now()); err != nil {
+			if err := amount.CheckFuture(cmd.Flag("before").Value.String(), time.Now()); err != nil {
 				return fmt.Errorf("--before: %w", err)
 			}
 			before.Time, err = parseTimeFlag(cmd, "before", time.Now())

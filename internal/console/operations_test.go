@@ -119,6 +119,7 @@ func TestResetStoresWhatWasPreviewed(t *testing.T) {
 		o.wantCommitted(c.want)
 	}
 	for text, bad := range map[string]url.Values{
+		"in the future":       form("to-datetime", "time", "20260124200000"),
 		"after 1970":          form("to-datetime", "time", "1969-12-31T23:59:59.999"),
 		"Enter the offset":    form("to-offset", "offset", ""),
 		"whole number":        form("shift-by", "shift", "9223372036854775807"),
@@ -213,8 +214,11 @@ func TestPreviewsShowTheTimeAndTheGroups(t *testing.T) {
 	o := newOperator(t)
 	o.fillOrders(o.client, 10)
 	o.commit(4)
-	reset := o.plan(ui.URL("/groups/reset", "id", awkwardID), url.Values{"topic": {"orders"}, "to": {"to-datetime"}, "time": {"2999-01-01 02:00+02"}})
-	o.send(reset, nil).want(http.StatusOK, "2999-01-01 00:00:00 UTC", "days in the future")
+	tomorrow := time.Now().Add(24 * time.Hour)
+	typed := tomorrow.In(time.FixedZone("", 7200)).Format(time.RFC3339)
+	fields := url.Values{"topic": {"orders"}, "to": {"to-datetime"}, "time": {typed}}
+	reset := o.plan(ui.URL("/groups/reset", "id", awkwardID), fields)
+	o.send(reset, nil).want(http.StatusOK, tomorrow.UTC().Format(time.DateTime)+" UTC", "hours in the future")
 	grow := o.plan("/topics/add-partitions", url.Values{"name": {"orders"}, "partitions": {"20"}})
 	o.send(grow, nil).want(http.StatusOK, "Groups can miss records", "&lt;b&gt;")
 }

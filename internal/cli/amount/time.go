@@ -41,6 +41,20 @@ func CheckZone(text string, now time.Time) error {
 		text, distance(utc, now), local.Format(time.RFC3339Nano), utc.Format(time.RFC3339Nano))
 }
 
+// maxAhead covers any zone, and a clock that is wrong.
+const maxAhead = 48 * time.Hour
+
+// CheckFuture is CheckZone for a time before which records are deleted or skipped. It also returns an error for one
+// that lies far ahead, as a date without separators does.
+func CheckFuture(text string, now time.Time) error {
+	text = strings.TrimSpace(text)
+	if t, _ := parseTime(text, now, time.UTC); t.After(now.Add(maxAhead)) {
+		return fmt.Errorf("%s means %s; write a date as 2026-01-31T14:00:00Z, or now for the present",
+			text, DescribeTime(t, now))
+	}
+	return CheckZone(text, now)
+}
+
 // DescribeTime says how a time was understood: in UTC, in the zone of now if that differs, and by its age.
 func DescribeTime(t, now time.Time) string {
 	text, local := t.UTC().Format(time.DateTime)+" UTC", t.In(now.Location())

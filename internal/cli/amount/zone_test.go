@@ -5,6 +5,18 @@ import (
 	"time"
 )
 
+func TestTimeFarAheadIsRefused(t *testing.T) {
+	now := time.Date(2026, 1, 31, 20, 0, 0, 0, time.FixedZone("", 8*3600))
+	for text, refused := range map[string]bool{
+		"20260124200000": true, "2026013114": true, "2062-01-31T14:00:00Z": true, "2026-01-31T19:00:00": true,
+		"2026-02-01T20:00:00Z": false, "1769889600000": false, "now": false, "": false,
+	} {
+		if err := CheckFuture(text, now); (err != nil) != refused {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
 func TestOnlyAFutureTimeWithoutAZoneIsDoubted(t *testing.T) {
 	now := time.Date(2026, 1, 31, 20, 0, 0, 0, time.FixedZone("", 8*3600))
 	for text, doubted := range map[string]bool{

@@ -13,6 +13,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/cli"
+	"weir/internal/cli/amount"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
 )
@@ -110,6 +111,9 @@ func parseTarget(r *web.Request, l group.Listed) (*group.Target, []string, error
 		at, err := web.ParseTime(r.Value("time"), time.Now())
 		if err != nil {
 			return nil, nil, err
+		}
+		if doubt := amount.CheckFuture(r.Value("time"), time.Now().UTC()); doubt != nil {
+			return nil, nil, web.Invalid("%v.", doubt)
 		}
 		return group.NewTarget(name, at.UnixMilli()), []string{"--" + name, at.UTC().Format("2006-01-02T15:04:05.000")}, nil
 	case "shift-by":

@@ -48,7 +48,7 @@ func (m Move) target(s *short.Session, id string, before group.Offsets) (*group.
 	if err != nil {
 		return nil, cli.Misusef("the position is start, end or a time, and an offset needs --offset; %v", err)
 	}
-	if err := amount.CheckZone(m.To, now); err != nil {
+	if err := amount.CheckFuture(m.To, now); err != nil {
 		return nil, cli.Misuse(err.Error())
 	}
 	s.Errorf("The time is %s.", amount.DescribeTime(at, now))
