@@ -148,9 +148,10 @@ func withTabs(separator string) string { return strings.ReplaceAll(separator, `\
 // consumeFlags are the flags that need a conversion into consume.Options.
 type consumeFlags struct {
 	consume.Options
-	output  string
-	last    int
-	fromEnd bool
+	output    string
+	last      int
+	committed bool
+	fromEnd   bool
 }
 
 func consumeCommand() *cobra.Command {
@@ -188,7 +189,7 @@ A range begins and ends at each partition's first record of that time or later.`
 	f.StringP("since", "s", "", "begin at this `time`")
 	f.String("until", "", "end before this `time`")
 	addPartitionsFlag(cmd, &c.Partitions)
-	f.BoolVar(&c.Committed, "committed", false, "leave out aborted and open transactions, as isolation.level=read_committed does")
+	f.BoolVar(&c.committed, "committed", true, "leave out aborted and open transactions; --committed=false shows them")
 	f.StringVarP(&c.Group, "group", "g", "", "join this `group`, continue from its offsets, and commit what was read")
 	f.StringVarP(&c.KeySeparator, "key-separator", "K", "", "print the key and this `separator` before each value; \\t is a tab")
 	f.BoolVarP(&c.Verbose, "verbose", "v", false, "print the partition, offset, time, headers and key before each value")
@@ -236,6 +237,7 @@ func (c *consumeFlags) complete(cmd *cobra.Command, topics []string) error {
 	c.Topics, c.From.Time, c.Until, c.Last = topics, since, until, optional(cmd, "last", c.last)
 	c.JSON, c.KeySeparator, c.Terminal = c.output == "json", withTabs(c.KeySeparator), term.IsTerminal(int(os.Stdout.Fd()))
 	c.Decoding = func(flag string) string { return cmd.Flag(flag).Value.String() }
+	c.Committed = optional(cmd, "committed", c.committed)
 	c.Filter = c.Decoding(filter.Flag.Name)
 	return nil
 }

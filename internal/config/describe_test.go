@@ -68,6 +68,9 @@ func compareEntries(t *testing.T, file string, entries []Entry, complete bool) {
 		if name == KeyFlushMessages || name == KeyBrokerFlushMessages { // Weir has another default
 			want[name] = strings.ReplaceAll(line, NeverFlush, "1")
 		}
+		if name == KeyShareIsolation {
+			want[name] = strings.ReplaceAll(line, "read_uncommitted", "read_committed")
+		}
 	}
 	seen := map[string]bool{}
 	last := ""

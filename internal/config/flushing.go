@@ -11,14 +11,6 @@ const (
 // NeverFlush is Apache Kafka's default of those keys, which leaves writing to the kernel. Weir's is 1.
 const NeverFlush = "9223372036854775807"
 
-// KafkaDefault returns the key's default in Apache Kafka.
-func (k *Key) KafkaDefault() *string {
-	if k.Name == KeyFlushMessages || k.Name == KeyBrokerFlushMessages {
-		return new(NeverFlush)
-	}
-	return k.Default
-}
-
 // FlushedTopics returns the topics that flush every record, given the flush.messages of those that have their own.
 func (e *Effective) FlushedTopics(overrides map[string]string) topicset.Set {
 	key, _ := Lookup(ScopeTopic, KeyFlushMessages)

@@ -58,6 +58,9 @@ type part struct {
 	retryAt   time.Time
 	notified  bool
 	abandoned error
+
+	heldAt  int64 // see reportHeld
+	heldFor int
 }
 
 func (p *part) pending() bool { return p.abandoned == nil && (!p.located || p.Next < p.End) }
@@ -229,6 +232,9 @@ func (s *Stream) refresh(ctx context.Context) error {
 		for ; s.Follow && s.Grow && src.known < len(src.Topic.Partitions); src.known++ {
 			s.Add(src.Topic.Partitions[src.known].Name(), 0)
 		}
+		if s.Follow && len(failing) == 0 {
+			s.reportHeld(ctx, src)
+		}
 	}
 	s.reloaded = time.Now()
 	return nil
@@ -292,7 +298,7 @@ func (s *Stream) place(p *part, e Extent, end, written int64) {
 		p.Next = wanted // it may be beyond the last stable offset
 	}
 	if written > e.High && end == e.High && !s.Follow {
-		s.Notify("%s has an open transaction at offset %d, so its records from there on are not shown yet", p.name, e.High)
+		s.notifyOfTransaction(p, e.High)
 	}
 }
 

@@ -80,7 +80,7 @@ func (a *area) renderPage(r *web.Request, t *topics.Topic) (g.Node, error) {
 			ui.ButtonLink(ui.Plain, "Wait for new records", ui.URL("/records/follow", "topic", t.Name, "partition", r.Value("partition"))))
 	}
 	return g.Group{
-		limited, failures,
+		limited, failures, g.Iff(failures == nil, func() g.Node { return rd.renderHeld(r.Ctx, partitions) }),
 		g.If(p.timedOut, ui.Notice(ui.Warn, "Reading took too long", h.P(g.Text("This page is incomplete. The links below continue from it.")))),
 		table.Render(p.rows), renderPager(r, p, newestFirst), v.exportLinks(p.rows),
 	}, nil

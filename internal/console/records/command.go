@@ -110,8 +110,8 @@ func consumeCommand(r *web.Request, t *topics.Topic, partitions []topics.Partiti
 			flags = append(flags, "--"+part+"-format", format)
 		}
 	}
-	if r.Value("committed") != "" {
-		flags = append(flags, "--committed")
+	if showsUncommitted(r) {
+		flags = append(flags, "--committed=false")
 	}
 	return r.Command("consume", withWords(flags, t.Name)...)
 }

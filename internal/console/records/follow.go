@@ -37,7 +37,7 @@ func (a *area) followPage(r *web.Request) (web.Page, error) {
 	form := toolbar("/records/follow", t.Name, partitionField(r, t, "All"), formatFields(r), committedField(r), ui.Button(ui.Primary, "Follow"))
 	return t.Page(r, tableCard(form, ui.Stream("follow", "/records/follow/events?"+r.URL.Query().Encode(),
 		h.Div(h.Class("record-status"), h.Div(h.ID("status"), ui.Muted("Connecting…")), ui.StopButton("Stop")),
-		h.Div(h.ID("failures"), h.Class("region")),
+		h.Div(h.ID("failures"), h.Class("region")), h.Div(h.ID("held"), h.Class("region")),
 		v.table("rows").Render(nil),
 	))), nil
 }
@@ -81,6 +81,9 @@ func (a *area) follow(r *web.Request, stream *web.Stream) error {
 		clock.Sleep(r.Ctx, clock.System{}, followInterval)
 		if failures != nil || polls%pollsPerReload == 0 {
 			err = f.reload(r.Ctx)
+		}
+		if err == nil && failures == nil && polls%pollsPerReload == 0 {
+			err = stream.Send(ui.Replace("held"), f.renderHeld(r.Ctx, partitions))
 		}
 		if err := cmp.Or(r.Ctx.Err(), err); err != nil {
 			return err

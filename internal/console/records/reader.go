@@ -5,9 +5,13 @@ import (
 	"errors"
 	"time"
 
+	g "maragu.dev/gomponents"
+	h "maragu.dev/gomponents/html"
+
 	"weir/internal/admin"
 	"weir/internal/admin/reader"
 	"weir/internal/console/topics"
+	"weir/internal/console/ui"
 	"weir/internal/console/web"
 )
 
@@ -16,8 +20,19 @@ type topicReader struct{ *reader.Reader }
 
 func (a *area) newReader(r *web.Request, t *topics.Topic, retryFor time.Duration) topicReader {
 	return topicReader{&reader.Reader{
-		Client: r.Client, Topic: t.Topic, Fetches: a.fetches, Committed: r.Value("committed") != "", RetryFor: retryFor,
+		Client: r.Client, Topic: t.Topic, Fetches: a.fetches, Committed: !showsUncommitted(r), RetryFor: retryFor,
 	}}
+}
+
+// renderHeld names the open transactions that hide records, or returns nil.
+func (rd topicReader) renderHeld(ctx context.Context, partitions []topics.Partition) g.Node {
+	held := rd.FindHeld(ctx, partitions)
+	if len(held) == 0 {
+		return nil
+	}
+	return ui.Notice(ui.Info, "An open transaction holds back records in "+ui.Count(len(held), "partition"),
+		h.P(ui.Textf("Those of partition %d from offset %d on appear when it ends. To see them now, select “%s”.",
+			held[0].Partition, held[0].Offset, uncommittedLabel)))
 }
 
 func (rd topicReader) explain(err error) error {

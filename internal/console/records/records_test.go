@@ -160,9 +160,11 @@ func TestTransactions(t *testing.T) {
 	}
 	r.check(c.BeginTransaction())
 	r.produce(c, kgo.StringRecord("open"))
-	r.expectListed("/records?topic=t", "0/4", "0/3", "0/2", "0/1", "0/0")
-	r.expectListed("/records?topic=t&committed=1", "0/2")
-	r.expectListed("/records/search/events?topic=t&q=e&committed=1", "0/2")
+	r.expectListed("/records?topic=t&uncommitted=1", "0/4", "0/3", "0/2", "0/1", "0/0")
+	for _, address := range []string{"/records?topic=t", "/records/search/events?topic=t&q=e"} {
+		r.expectListed(address, "0/2")
+		r.Expect(r.Get(address), "partition 0 from offset 4 on")
+	}
 	for offset, want := range []string{"Aborted:", "Abort marker", "Committed", "Commit marker", "Pending"} {
 		r.Expect(r.Get(recordURL("t", 0, int64(offset))), want)
 	}

@@ -134,7 +134,8 @@ func (a *area) search(r *web.Request, stream *web.Stream) error {
 			return err
 		}
 	}
-	return cmp.Or(stream.Send(ui.Replace("status"), s.progress()), stream.Send(ui.Replace("outcome"), s.outcome(r, t)))
+	outcome := g.Group{s.outcome(r, t), rd.renderHeld(r.Ctx, s.partitions)}
+	return cmp.Or(stream.Send(ui.Replace("status"), s.progress()), stream.Send(ui.Replace("outcome"), outcome))
 }
 
 // begin returns the function that advances the search.

@@ -50,8 +50,12 @@ func partitionField(r *web.Request, t *topics.Topic, all string) g.Node {
 	return ui.Select(field, options...)
 }
 
+const uncommittedLabel = "Show aborted and open"
+
+func showsUncommitted(r *web.Request) bool { return r.Value("uncommitted") != "" }
+
 func committedField(r *web.Request) g.Node {
-	return ui.Checkbox("Committed only", "committed", "1", r.Value("committed") != "")
+	return ui.Checkbox(uncommittedLabel, "uncommitted", "1", showsUncommitted(r))
 }
 
 // startFields lets the viewer choose among the given starts, an offset and a time.

@@ -44,7 +44,7 @@ func groupSettingsOf(c config.Group) groupSettings {
 		DeliveryLimit: int16(c.Int("share.delivery.count.limit")),
 		MaxLocks:      int(c.Int("share.partition.max.record.locks")),
 		RenewEnabled:  c.Bool("share.renew.acknowledge.enable"),
-		ReadCommitted: c.String("share.isolation.level") == "read_committed",
+		ReadCommitted: c.String(config.KeyShareIsolation) == "read_committed",
 		Queue:         strings.TrimSpace(c.String(queueKey)),
 		CopyRecords:   c.Bool("errors.deadletterqueue.copy.record.enable"),
 	}

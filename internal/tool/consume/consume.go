@@ -32,7 +32,7 @@ type Options struct {
 	Last       *int  // read only so many of the newest records
 	Count      int64 // stop after so many records; 0 for no limit
 	Follow     bool
-	Committed  bool
+	Committed  *bool // nil: unless the client settings ask for read_uncommitted
 	Group      string
 	// FromBeginning is only for a hint: it is the default, and a group's offsets win.
 	FromBeginning bool
@@ -44,6 +44,13 @@ type Options struct {
 	Verbose      bool   // print the place, time, headers and key before each value
 	KeySeparator string // print the key and this before each value; "" for no key
 	Terminal     bool   // standard output is one, so record data must not control it
+}
+
+func (o Options) readsCommitted(isolation string) bool {
+	if o.Committed != nil {
+		return *o.Committed
+	}
+	return !strings.EqualFold(strings.TrimSpace(isolation), "read_uncommitted")
 }
 
 // Run prints records. It fails if a partition could not be read to its end.
@@ -63,7 +70,7 @@ func Run(ctx context.Context, e *cli.Env, cluster client.Options, o Options) err
 	}
 	stream := reader.NewStream(c, topics, reader.Range{
 		From: o.From, Until: o.Until, Follow: o.Follow, Grow: len(o.Partitions) == 0 && o.Group == "",
-		Committed: o.Committed || strings.EqualFold(strings.TrimSpace(c.Props["isolation.level"]), "read_committed"),
+		Committed: o.readsCommitted(c.Props["isolation.level"]),
 		Timeout:   c.Props.Duration("default.api.timeout.ms", retryTimeout), Notify: e.Hint,
 	})
 	if o.Follow && e.Live {

@@ -22,6 +22,7 @@ import (
 	"weir/internal/admin/group"
 	"weir/internal/admin/reader"
 	"weir/internal/cli"
+	"weir/internal/tool/internal/short"
 	"weir/internal/tool/internal/short/shorttest"
 	"weir/weirtest"
 )
@@ -173,7 +174,7 @@ func TestTransactions(t *testing.T) {
 	f.check(first.BeginTransaction())
 	f.write(first, "t", 0, 1)
 	f.check(first.EndTransaction(f.Context(), kgo.TryCommit))
-	f.await(Options{Committed: true, Last: new(1)}, "1") // the log ends in a marker
+	f.await(Options{Last: new(1)}, "1") // the log ends in a marker
 
 	// The stable part of the log ends in an aborted record whose marker lies beyond an open transaction.
 	f.check(first.BeginTransaction())
@@ -183,12 +184,31 @@ func TestTransactions(t *testing.T) {
 	f.check(first.EndTransaction(f.Context(), kgo.TryAbort))
 	f.check(first.BeginTransaction())
 	f.write(first, "t", 0, 4) // waits for the marker
-	f.expect(Options{Committed: true}, "1", "open transaction at offset 3")
-	f.expect(Options{Committed: true, Last: new(1)}, "1")
-	f.expect(Options{Committed: true, Group: "g"}, "1")
-	f.expect(Options{}, "1 2 3 4", "1 record of aborted transactions", "2 records whose transaction may still abort")
+	f.expect(Options{}, "1", "open transaction at offset 3")
+	f.expect(Options{Last: new(1)}, "1")
+	f.expect(Options{Group: "g"}, "1")
+	f.expect(Options{Committed: new(false)}, "1 2 3 4",
+		"1 record of aborted transactions", "2 records whose transaction may still abort")
 
-	next, _ := f.follow(Options{Committed: true, Follow: true})
+	following, stop := context.WithTimeout(f.Context(), 2*time.Minute)
+	defer stop()
+	var hint string
+	notify := func(format string, args ...any) {
+		hint = fmt.Sprintf(format, args...)
+		stop()
+	}
+	topics, err := short.FindTopics(following, f.c, "t")
+	f.check(err)
+	stream := reader.NewStream(f.c, topics, reader.Range{Follow: true, Committed: true, Notify: notify})
+	stream.Add(topics[0].Partitions[0].Name(), reader.NoOffset)
+	for err == nil {
+		_, err = stream.Step(following, func(*reader.Record) bool { return true })
+	}
+	if !strings.Contains(hint, "open transaction at offset 3") {
+		t.Errorf("a follower is told %q, and ends with %v", hint, err)
+	}
+
+	next, _ := f.follow(Options{Follow: true})
 	next("1")
 	f.check(second.EndTransaction(f.Context(), kgo.TryCommit))
 	next("3")

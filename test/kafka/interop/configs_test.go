@@ -69,7 +69,7 @@ func TestConfigs(t *testing.T) {
 				c := configurer{t: t, system: system, n: n, client: n.Client(t)}
 				datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 					c.t = t
-					return testnode.ShowKafkasFlushDefault(c.run(d))
+					return testnode.ShowKafkasDefaults(c.run(d))
 				})
 				n.Stop(t)
 			})

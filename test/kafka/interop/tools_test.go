@@ -210,7 +210,7 @@ func (s *stage) run(t *testing.T, d *datadriven.TestData) string {
 		for _, a := range s.apps {
 			a.heartbeat(t)
 		}
-		return testnode.ShowKafkasFlushDefault(s.tool(t, d))
+		return testnode.ShowKafkasDefaults(s.tool(t, d))
 	case "file":
 		if err := os.WriteFile(filepath.Join(s.nodes[0].Dir, d.CmdArgs[0].Key), []byte(s.given(d.Input)), 0o644); err != nil {
 			t.Fatal(err)

@@ -113,7 +113,7 @@ func runCase(t *testing.T, n *node, c testCase) {
 	if c.differs != "" && !n.kafka {
 		file = filepath.Join("testdata", c.name+".weir.txt")
 	}
-	got := testnode.ShowKafkasFlushDefault(s.out.String())
+	got := testnode.ShowKafkasDefaults(s.out.String())
 	if *rewrite && (n.kafka || c.weirOnly != "" || c.differs != "") {
 		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
 			t.Fatal(err)

@@ -1,0 +1,55 @@
+package reader
+
+import (
+	"context"
+	"slices"
+
+	"weir/internal/admin"
+)
+
+// Held is an open transaction, behind which a reader of committed records waits.
+type Held struct {
+	Partition int32
+	Offset    int64
+}
+
+// FindHeld returns the open transactions that hide records from the reader. It leaves out a partition that fails,
+// because reading it reports that.
+func (rd *Reader) FindHeld(ctx context.Context, partitions []admin.Partition) []Held {
+	if !rd.Committed {
+		return nil
+	}
+	written := (&Reader{Client: rd.Client}).Offsets(ctx, partitions, admin.HighWatermark) // first, because both rise
+	stable := rd.Offsets(ctx, partitions, admin.LastStable)
+	var held []Held
+	for _, p := range partitions {
+		w, s := written[p.ID], stable[p.ID]
+		if w.Err == nil && s.Err == nil && s.At < w.At {
+			held = append(held, Held{p.ID, s.At})
+		}
+	}
+	return held
+}
+
+// reportHeld tells a follower, once, of each transaction that has been open since the call before.
+func (s *Stream) reportHeld(ctx context.Context, src *source) {
+	waiting := src.filter(func(p *part) bool { return p.located && p.failing.IsZero() && !p.pending() })
+	held := src.FindHeld(ctx, src.describe(waiting))
+	for _, p := range waiting {
+		if !slices.Contains(held, Held{p.Partition, p.End}) {
+			p.heldFor = 0
+			continue
+		}
+		if p.heldAt != p.End {
+			p.heldAt, p.heldFor = p.End, 0
+		}
+		p.heldFor++
+		if p.heldFor == 2 {
+			s.notifyOfTransaction(p, p.End)
+		}
+	}
+}
+
+func (s *Stream) notifyOfTransaction(p *part, offset int64) {
+	s.Notify("%s has an open transaction at offset %d, so its records from there on are not shown yet", p.name, offset)
+}

@@ -1,0 +1,15 @@
+package config
+
+// KeyShareIsolation decides whether a share group gets the records of aborted and open transactions.
+const KeyShareIsolation = "share.isolation.level"
+
+// KafkaDefault returns the key's default in Apache Kafka.
+func (k *Key) KafkaDefault() *string {
+	switch k.Name {
+	case KeyFlushMessages, KeyBrokerFlushMessages:
+		return new(NeverFlush)
+	case KeyShareIsolation:
+		return new("read_uncommitted")
+	}
+	return k.Default
+}
