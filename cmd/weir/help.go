@@ -1,11 +1,9 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -97,15 +95,6 @@ func oneArg(cmd *cobra.Command, args []string) error {
 func hintAtFlag(cmd *cobra.Command, err error) error {
 	if words := cmd.Flags().Args(); cmd.Annotations[onlyCommands] != "" && len(words) > 0 {
 		return unknownCommand(cmd, words[0]) // the flag may be right for the command that was meant
-	}
-	if bad, ok := errors.AsType[*strconv.NumError](err); ok {
-		flag := strings.TrimSuffix(err.Error(), ": "+bad.Error())
-		if errors.Is(bad, strconv.ErrRange) {
-			return fmt.Errorf("%s: it is out of range", flag)
-		}
-		return fmt.Errorf("%s: it must be %s", flag, cmp.Or(map[string]string{
-			"ParseBool": "true or false", "ParseFloat": "a number", "ParseUint": "a whole number, 0 or more",
-		}[bad.Func], "a whole number"))
 	}
 	if missing, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		if reason := explainMissingFlag(cmd, missing.GetSpecifiedName()); reason != "" {

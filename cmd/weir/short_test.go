@@ -31,7 +31,7 @@ func TestShortCommandsRefuseBadLines(t *testing.T) {
 		"consume t -g g --last 5":          "weir group seek",
 		"consume t --group=":               "--group is empty",
 		"consume t -o yaml":                "json, text",
-		"consume t -l five":                "flag: it must be a whole number",
+		"consume t -l five":                "flag: must be an integer",
 		"consume --topic t":                "the topic needs no flag: weir consume TOPIC",
 		"produce t two words":              "needs quotes",
 		"produce t --tombstone":            "needs --key",
