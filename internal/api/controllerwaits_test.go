@@ -28,6 +28,8 @@ type slowControllerRig struct {
 	*securedRig
 	delay   atomic.Int64
 	changes atomic.Int32 // the requests that are under way
+
+	isCreated atomic.Bool
 }
 
 func withSlowController(t *testing.T, delay time.Duration, test func(r *slowControllerRig)) {
@@ -63,6 +65,10 @@ func (r *slowControllerRig) Do(ctx context.Context, req kmsg.Request) (kmsg.Resp
 	return topicCreator(func(name string) int16 {
 		if name != "new" {
 			return kerr.InvalidReplicationFactor.Code
+		}
+		existed := r.isCreated.Swap(true)
+		if existed { // a request can begin just as the one before it ends
+			return kerr.TopicAlreadyExists.Code
 		}
 		r.addLedTopic(name)
 		return 0
