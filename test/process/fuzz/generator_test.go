@@ -143,10 +143,7 @@ func (g *generator) extremeString() string {
 			"__transaction_state", "__cluster_metadata")
 	}
 	unit := pick(g, "a", "a", "a", "\xff", "é", "a,", "[a-z]{1000}", ".*", `\pL`)
-	length := pick(g, 249, 250, 255, 4096, wire.MaxString-27, wire.MaxString, wire.MaxString+1)
-	if !wire.FlexibleRequest(int16(g.api.key), g.api.version) {
-		length = min(length, wire.MaxString)
-	}
+	length := pick(g, 249, 250, 255, 4096, wire.MaxString-27, wire.MaxString)
 	return strings.Repeat(unit, length/len(unit))
 }
 

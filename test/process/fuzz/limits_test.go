@@ -1,6 +1,7 @@
 package fuzz
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -59,8 +61,16 @@ func startWithTopic(t *testing.T, configs map[string]*string) *target {
 	return n
 }
 
+// overlong adds a byte to the longest string of a flexible request, because kmsg refuses to encode such a string.
+type overlong struct{ kmsg.Request }
+
+func (r overlong) AppendTo(dst []byte) []byte {
+	encodeString := func(n int) []byte { return kbin.AppendCompactBytes(nil, bytes.Repeat([]byte("a"), n)) }
+	return bytes.Replace(r.Request.AppendTo(dst), encodeString(wire.MaxString), encodeString(wire.MaxString+1), 1)
+}
+
 func TestOverlongStringsCloseOnlyTheirConnection(t *testing.T) {
-	n, long := startWithTopic(t, nil), strings.Repeat("a", wire.MaxString+1)
+	n, long := startWithTopic(t, nil), strings.Repeat("a", wire.MaxString)
 	for _, req := range []kmsg.Request{
 		commitRequest(long, "", 1),
 		&kmsg.InitProducerIDRequest{Version: 2, TransactionalID: &long, TransactionTimeoutMillis: 1000},
@@ -70,7 +80,7 @@ func TestOverlongStringsCloseOnlyTheirConnection(t *testing.T) {
 			Configs:      list(kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: long, Value: new("1")}),
 		})},
 	} {
-		wantRefused(t, n, req, "a string of 32768 bytes exceeds the limit")
+		wantRefused(t, n, overlong{req}, "a string of 32768 bytes exceeds the limit")
 	}
 }
 
