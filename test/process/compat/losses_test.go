@@ -46,7 +46,10 @@ func (r release) addLoss(t *testing.T, binary string) facts {
 	topicID := uuid.UUID(s.topic("events").ID)
 	c.stop(t)
 
-	log, err := os.ReadFile(c.findFirstSegment(t, "__cluster_metadata-0"))
+	// A fixture's segment is closed once it is a week old.
+	segments, err := filepath.Glob(filepath.Join(c.broker.Dir, "*", "__cluster_metadata-0", "*.log"))
+	check(t, err)
+	log, err := os.ReadFile(slices.Max(segments))
 	check(t, err)
 	// The length of a config's value stands between its key and that value.
 	twoLosses := regexp.MustCompile(`(?s)weir\.loss\.` + topicID.String() + `\.0.(\d+):(\d+)[\d:-]*,\d+:`)
