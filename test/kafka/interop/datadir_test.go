@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weir/internal/storage"
+	"weir/internal/storage/journal"
 	"weir/test/harness/testnode"
 )
 
@@ -163,6 +164,9 @@ func tidied(t *testing.T, n *testnode.Node) {
 }
 
 func leftover(path string, _ fs.DirEntry, err error) error {
+	if journal.IsToken(filepath.Base(path)) { // it is in use while the node runs
+		return err
+	}
 	for _, suffix := range []string{"-delete", "-stray", "-future", ".deleted", ".cleaned", ".swap"} {
 		if err == nil && strings.HasSuffix(path, suffix) && filepath.Base(path) != storage.ResumePointFile {
 			return fmt.Errorf("%s is still there", path)

@@ -13,11 +13,11 @@ import (
 func TestResetFileForms(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "offsets.csv")
 	for text, hint := range map[string]string{
-		"\ufeffg,t,0,5\r":                      "",
-		"  \n,,\n t , 0 , 5 ,\n":               "",
-		"sep=;\nTopic;Partition;Offset\nt;0;5": "",
-		"t\t0.0\t5.0\n":                        "",
-		"offset,topic,partition\n5,t,0\n":      "",
+		"\ufeffg,t,0,5\r":                                            "",
+		"  \n,,\n t , 0 , 5 ,\n":                                     "",
+		"sep=;\nTopic;Partition;Offset\nt;0;5":                       "",
+		"t\t0.0\t5.0\n":                                              "",
+		"offset,topic,partition\n5,t,0\n":                            "",
 		"NEW-OFFSET,Group ID,Note,Partition,Topic,Lag\n5,g,x,0,t,\n": "",
 		"topic,partition,offset\ng,t,0,5\n":                          "",
 		"t,0,5\ntopic,partition,0,6\n":                               "group 'topic' is not being reset",
