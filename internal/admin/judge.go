@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"sync"
 
 	"weir/internal/admin/client"
+	"weir/internal/config"
 )
 
 // RiskKind is a way in which a change can do harm.
@@ -125,6 +127,9 @@ func (j Judge) logins() NodeLogins {
 // JudgeSetting judges a change of a topic's or a broker's setting. A nil value is a reset.
 func JudgeSetting(key, old string, value *string) []Risk {
 	if text := DataLossRisk(TopicKey(key), old, value); text != "" {
+		if tiny := config.ExplainTinyLimit(key, *cmp.Or(value, new(""))); tiny != "" {
+			text += " " + tiny + "."
+		}
 		return []Risk{{RiskDeletesRecords, text}}
 	}
 	if affectsConnections(key) {

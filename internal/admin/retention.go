@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"strings"
 	"time"
 
 	"weir/internal/cli/amount"
+	"weir/internal/config"
 )
 
 // Retention says when a topic's records are deleted by age. A segment takes records for segment.ms, and is deleted when
@@ -53,6 +55,19 @@ func (r Retention) Explain() string {
 	}
 	return fmt.Sprintf("Only whole segments are deleted, so records can stay %s beyond the retention of %s. "+
 		"Set segment.ms=%s to shorten that.", delay, formatMs(r.RetentionMs), formatMs(r.AdvisedSegmentMs()))
+}
+
+// ExplainTinyLimits says which of a topic's limits keep next to nothing.
+func ExplainTinyLimits(values map[string]string) (texts []string) {
+	if cleanup, isKnown := values["cleanup.policy"]; isKnown && !strings.Contains(cleanup, "delete") {
+		return nil
+	}
+	for _, key := range []string{"retention.ms", "retention.bytes"} {
+		if text := config.ExplainTinyLimit(key, values[key]); text != "" {
+			texts = append(texts, text)
+		}
+	}
+	return texts
 }
 
 func formatMs(ms int64) string {

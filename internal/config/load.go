@@ -194,6 +194,7 @@ func (l *loader) assemble(h Host, all []setting) *Static {
 	s := &Static{settings: l.settings, providers: l.providers, offline: l.offline, refused: refused}
 	s.resolveSettings()
 	l.warnOfGroupSettings(s)
+	l.warnOfTinyLimits()
 	return s
 }
 

@@ -14,6 +14,7 @@
 //	membership.go, progress.go, positions.go, share.go, streams.go    checks of groups: who reads, how fast, and what may be missed
 //	coordinators.go, statetopics.go, transactions.go, settings.go, features.go, tiering.go, mirrors.go, schemas.go    other checks
 //	spread.go, retention.go    how writes and work are spread, and records that outlast their retention
+//	tinylimits.go  limits that keep next to nothing;  lostsettings.go  removed settings that kept records
 //	restores.go   restored topics whose retention is still off
 //	inforce.go, listeners.go    lines of files that are not in force, and nodes that differ
 //	notices.go    events that brokers report;  grouprules.go, recordrules.go, clientrules.go  what each kind means
@@ -58,7 +59,7 @@ var checks = []func(*Cluster) []Finding{
 	lostRecords, droppedRecords, repairedRecords, strayFolders, unreadDirs, disabledFeatures,
 	weakDefaultAcks, unmetMinimum, slowFailover, unreachableSizes, uncreatableOffsets,
 	deletedUnread, missedTombstones, missingTopics, emptySubscriptions, slowRebalances, laggingGroups, idleMembers,
-	hotPartitions, outlastedRetention, unfinishedRestores, unenforcedPolicy, topicsOutsideRules,
+	tinyLimits, hotPartitions, outlastedRetention, unfinishedRestores, unenforcedPolicy, topicsOutsideRules,
 	differingSettings, ignoredLines, unsafeDefaults,
 	unknownNotices,
 }

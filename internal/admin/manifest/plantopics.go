@@ -96,8 +96,13 @@ func (p *Plan) planCreation(t Topic, created map[string]string) {
 	}
 	t.Config = maps.Clone(t.Config)
 	maps.DeleteFunc(t.Config, func(_ string, s Setting) bool { return s.Reset })
+	values := map[string]string{}
 	for _, key := range sortKeys(t.Config) {
-		details = append(details, key+"="+addUnit(key, t.Config[key].Value))
+		values[key] = t.Config[key].Value
+		details = append(details, key+"="+addUnit(key, values[key]))
+	}
+	for _, text := range admin.ExplainTinyLimits(values) {
+		p.warnf("topic %s: %s", t.Name, text)
 	}
 	p.addChange(Add, "topic", t.Name, cmp.Or(strings.Join(details, " "), "the brokers' defaults"))
 	p.Create = append(p.Create, t)

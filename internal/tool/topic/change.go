@@ -71,7 +71,7 @@ func Create(ctx context.Context, s *short.Session, names []string, n New) error 
 			s.Reportf("%s topic %s with %s and %s.",
 				verb, topic.Topic, short.Count(partitions, "partition"), short.Count(replicas, "replica"))
 		}
-		explainRetention(s, listCreatedSettings(created.Configs), edits)
+		explainNewRetention(s, listCreatedSettings(created.Configs), edits)
 	}
 	if err := s.PrintData(table); err != nil || !s.DryRun {
 		return err

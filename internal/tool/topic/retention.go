@@ -11,6 +11,10 @@ import (
 
 // readRetention applies edits to a topic's settings. The value after a reset is unknown.
 func readRetention(settings []short.Setting, edits []short.Edit) (admin.Retention, bool) {
+	return admin.ReadRetention(applyEdits(settings, edits))
+}
+
+func applyEdits(settings []short.Setting, edits []short.Edit) map[string]string {
 	values := map[string]string{}
 	for _, setting := range settings {
 		if setting.Value != nil {
@@ -23,7 +27,18 @@ func readRetention(settings []short.Setting, edits []short.Edit) (admin.Retentio
 			values[edit.Key] = *edit.Value
 		}
 	}
-	return admin.ReadRetention(values)
+	return values
+}
+
+// explainNewRetention warns of a new topic's limits that keep next to nothing, and otherwise explains its retention.
+func explainNewRetention(s *short.Session, settings []short.Setting, edits []short.Edit) {
+	texts := admin.ExplainTinyLimits(applyEdits(settings, edits))
+	for _, text := range texts {
+		s.Errorf("Warning: %s. A value may have a unit, as in 30d or 10GiB.", text)
+	}
+	if len(texts) == 0 {
+		explainRetention(s, settings, edits)
+	}
 }
 
 // explainRetention says when records will really be deleted, if the edits concern that.

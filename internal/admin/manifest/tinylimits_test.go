@@ -1,0 +1,18 @@
+package manifest
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestNewTopicWithATinyLimitGetsAWarning(t *testing.T) {
+	for value, warns := range map[string]bool{"30": true, "2592000000": false} {
+		var p Plan
+		topic := Topic{Name: "t", Config: map[string]Setting{"retention.ms": {Value: value}}}
+		p.planCreation(topic, map[string]string{})
+		if got := strings.Contains(fmt.Sprint(p.Warnings), "topic t: retention.ms=30 deletes"); got != warns {
+			t.Errorf("%s: got %q", value, p.Warnings)
+		}
+	}
+}
