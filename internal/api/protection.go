@@ -75,7 +75,8 @@ func isProtectionEdit(kv kmsg.IncrementalAlterConfigsRequestResourceConfig) bool
 // needsOperator is false for the edits that brokers make by themselves.
 func needsOperator(kv kmsg.IncrementalAlterConfigsRequestResourceConfig) bool {
 	isPlanned := policy.IsPlannedKey(kv.Name) && kv.Op == kmsg.IncrementalAlterConfigOpSet
-	return !isPlanned && kv.Name != policy.EmptyRegistryKey
+	isExpiry := policy.IsFormerKey(kv.Name) && kv.Op == kmsg.IncrementalAlterConfigOpDelete
+	return !isPlanned && !isExpiry && kv.Name != policy.EmptyRegistryKey
 }
 
 // checkProtectionEdits authorizes a resource for which changesProtection holds.

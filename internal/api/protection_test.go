@@ -24,12 +24,16 @@ func TestPermissionsForProtection(t *testing.T) {
 	for i, user := range []string{"admin", "operator", "broker"} {
 		lift := mirrorEditRequest(protect).(*kmsg.IncrementalAlterConfigsRequest)
 		lift.Resources[0].Configs[0].Op = kmsg.IncrementalAlterConfigOpDelete
+		former := policy.Former{Owner: "cluster", Setting: "log.retention.ms"}
+		expire := mirrorEditRequest(mirror.Edit{Key: former.Key()}).(*kmsg.IncrementalAlterConfigsRequest)
+		expire.Resources[0].Configs[0].Op = kmsg.IncrementalAlterConfigOpDelete
 		for what, x := range map[string]struct {
 			req     kmsg.Request
 			allowed string // for each user
 		}{
 			"protect":     {mirrorEditRequest(protect), "+--"},
 			"lift":        {lift, "+--"},
+			"expire":      {expire, "+-+"},
 			"declare":     {mirrorEditRequest(declare), "+-+"},
 			"floor":       {mirrorEditRequest(floor), "+-+"},
 			"exempt":      {mirrorEditRequest(floor, exempt), "+--"},

@@ -433,7 +433,9 @@ func (m *Manager) topicConfig(img *image.Image, topic string) *config.Topic {
 // topicConfig resolves a topic's stored configuration and logs what had to be skipped.
 func (v *view) topicConfig(topic string, logger *slog.Logger) *config.Topic {
 	img := v.image
-	overrides, _ := policy.ApplyFloor(img, v.settings, topic)
+	broker := v.settings.Int("node.id")
+	overrides, reprieve := policy.ApplyFloors(img, broker, v.settings, topic)
+	reportReprieve(logger, broker, topic, reprieve)
 	c, skipped := v.settings.StoredTopic(overrides)
 	for _, w := range skipped {
 		logger.Warn("ignoring a stored setting", "topic", topic, "key", w.Key, "reason", w.Message)
@@ -451,4 +453,14 @@ func (v *view) topicConfig(topic string, logger *slog.Logger) *config.Topic {
 		notice.Forget(logger, notice.CleanupSuspended, topic)
 	}
 	return c
+}
+
+// reportReprieve says that only removed settings keep a topic's records, or withdraws that if r is nil.
+func reportReprieve(logger *slog.Logger, broker int32, topic string, r *policy.Reprieve) {
+	if r == nil {
+		notice.Forget(logger, notice.SettingsLost, topic)
+		return
+	}
+	notice.Report(logger, notice.SettingsLost, topic, "owner", r.Owner, "former", strings.Join(r.Settings, " "),
+		"expires_at_ms", r.UntilMs, "restore", notice.LogOnly(r.Command(broker, topic)))
 }

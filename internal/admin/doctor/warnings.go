@@ -14,6 +14,12 @@ var warningRules = []noticeRule{
 		fix: `correct the topic's setting that the broker's log names after "ignoring a stored setting"`,
 	},
 	{
+		kind: notice.SettingsLost, state: true, title: "a removed setting will let %s lose records",
+		effect: "the default keeps less, so Weir follows the former value for a day, while the disks have space; " +
+			"a tool that replaces all settings removes those that it does not list",
+		refine: refineLostSettings,
+	},
+	{
 		kind: notice.TLSReloadFailed, severity: Risk, state: true, title: "listener %s cannot load its new TLS files",
 		effect: "it uses the previous ones, and the broker would not start again", fix: "correct the files or settings that the broker's log names",
 	},

@@ -89,6 +89,7 @@ func listConfigs() Section {
 			{"0.6", quotePrefix(ExemptTopicPrefix), "no prefix protects the topic with this name and id", ""},
 			{"0.6", quotePrefix(RetentionFloorPrefix), "[retention floors](deletion.md#retention-floors)", ""},
 			{"0.6", quotePrefix(CleanupDefaultsPrefix), "a broker's defaults, from which floors are derived", ""},
+			{"0.9", quotePrefix(FormerSettingPrefix), "the value of a removed setting, until the time in the key", ""},
 			{"0.5", quote(EmptyRegistry), "`_schemas` needs no protection", ""},
 			{"0.6", quotePrefix(RestoreHoldPrefix),
 				"a topic id and one task for `weir restore --finish` or unused positions, all in the key", ""},

@@ -71,6 +71,7 @@ const (
 	ExemptTopicPrefix     = "weir.protection.exempt."
 	RetentionFloorPrefix  = "weir.protection.floor."
 	CleanupDefaultsPrefix = "weir.protection.defaults."
+	FormerSettingPrefix   = "weir.protection.former."
 	EmptyRegistry         = "weir.protection.registry.empty"
 )
 

@@ -57,6 +57,7 @@ const (
 
 	CompactionFailed Kind = "compaction_failed"
 	CleanupSuspended Kind = "cleanup_suspended"
+	SettingsLost     Kind = "settings_lost"
 	TLSReloadFailed  Kind = "tls_reload_failed"
 	WarningRepeats   Kind = "warning_repeats"
 
@@ -207,6 +208,10 @@ var specs = map[Kind]spec{
 	CleanupSuspended: {scope: Topic, message: "retention and compaction are suspended until the ignored setting is corrected", level: slog.LevelError},
 	TLSReloadFailed:  {scope: Listener, message: "cannot reload TLS settings or files; keeping the previous ones", level: slog.LevelError},
 	WarningRepeats:   {scope: Warning, message: "a warning keeps repeating", interval: keep, crowded: true, persistent: true},
+	SettingsLost: {
+		scope: Topic, level: slog.LevelWarn, crowded: true,
+		message: "a setting was removed, and its default would delete records; keeping them for a day",
+	},
 
 	RemoteStoreUnusable:       {scope: Store, message: "the store of tiered storage cannot be used", level: slog.LevelError},
 	RemoteCopyFailed:          warning(Topic, "a segment cannot be copied to remote storage: retrying"),

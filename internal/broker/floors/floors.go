@@ -1,5 +1,5 @@
 // Package floors publishes a broker's cleanup defaults, and stores the retention floors of the protected topics that it
-// leads. Package policy decides them.
+// leads. It also ends the floors that removed settings leave. Package policy decides them.
 package floors
 
 import (
@@ -45,12 +45,18 @@ type Options struct {
 	Controller Controller
 	Clock      clock.Clock
 	Logger     *slog.Logger
+
+	// These are for RunExpiry.
+	DeletionTime    func() time.Time
+	ListShortTopics func() []string // those with a replica on a disk that is short of space
+	ExpiryInterval  time.Duration
 }
 
 // Recorder follows the metadata, and stores the floors that are missing or too low.
 type Recorder struct {
-	o    Options
-	wake chan struct{}
+	o          Options
+	wake       chan struct{}
+	wakeExpiry chan struct{}
 
 	mu      sync.Mutex
 	image   *image.Image
@@ -59,7 +65,9 @@ type Recorder struct {
 
 // New returns a Recorder, which must see every image.
 func New(o Options) *Recorder {
-	return &Recorder{o: o, wake: make(chan struct{}, 1), pending: map[uuid.UUID]bool{}}
+	return &Recorder{
+		o: o, wake: make(chan struct{}, 1), wakeExpiry: make(chan struct{}, 1), pending: map[uuid.UUID]bool{},
+	}
 }
 
 // Apply notes the topics whose protection, leaders or settings have changed.
@@ -69,6 +77,9 @@ func (r *Recorder) Apply(img *image.Image, d *image.Delta) {
 	r.mu.Unlock()
 	if img.Protections().Len() == 0 {
 		return
+	}
+	if hasFormer(img) {
+		wake.Signal(r.wakeExpiry)
 	}
 	isOwn := func(res image.Resource) bool {
 		return res.Type == image.ResourceBroker && (res.Name == "" || res.Name == r.nodeName())

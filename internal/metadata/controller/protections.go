@@ -14,9 +14,9 @@ import (
 
 func isProtectionOp(op configOp) bool { return policy.IsKey(op.key) }
 
-// changesCoverage is false for what brokers store by themselves.
+// changesCoverage is false for what brokers store or remove by themselves.
 func changesCoverage(op configOp) bool {
-	return op.key != policy.EmptyRegistryKey && !policy.IsPlannedKey(op.key)
+	return op.key != policy.EmptyRegistryKey && !policy.IsPlannedKey(op.key) && !policy.IsFormerKey(op.key)
 }
 
 // alterProtections returns the records that set and remove protections, exemptions and retention floors.

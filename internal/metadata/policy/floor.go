@@ -39,6 +39,22 @@ func limitKeys() []string {
 	}
 }
 
+// retentionKeys are the limits that apply to the policy delete.
+func retentionKeys() []string { return limitKeys()[:2] }
+
+func cleanupKeys() []string { return append(limitKeys(), policyKey) }
+
+// brokerCleanupKeys has the defaults of cleanupKeys, in the same order. Their other synonyms cannot be stored.
+func brokerCleanupKeys() []string {
+	return []string{
+		"log.retention.ms", "log.retention.bytes", "log.cleaner.delete.retention.ms",
+		"log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms", "log.cleanup.policy",
+	}
+}
+
+// IsCleanupKey reports whether a key of topics or brokers decides when records are deleted.
+func IsCleanupKey(key string) bool { return Former{Setting: key}.topicKey() != "" }
+
 // FloorKey returns the config that stores a topic's retention floor.
 func FloorKey(topic uuid.UUID) string { return meaning.RetentionFloorPrefix + topic.String() }
 
@@ -72,6 +88,22 @@ func (f floor) toCleanup() cleanup {
 		retentionMs: orUnlimited(f.limits[0]), retentionBytes: orUnlimited(f.limits[1]),
 		tombstoneMs: f.limits[2], minLagMs: f.limits[3], maxLagMs: f.limits[4],
 	}
+}
+
+func (f floor) limit(i int) int64 { return orUnlimited(f.limits[i]) }
+
+// with returns f with a value for one of cleanupKeys. It ignores other keys, and invalid values.
+func (f floor) with(key, value string) floor {
+	limit, err := strconv.ParseInt(config.Trim(value), 10, 64)
+	if i := slices.Index(limitKeys(), key); i >= 0 && err == nil {
+		f.limits[i] = max(limit, -1)
+	}
+	names := strings.Fields(strings.ReplaceAll(value, ",", " "))
+	slices.Sort(names)
+	if i := slices.Index(policyNames(), strings.Join(slices.Compact(names), ",")); i >= 0 && key == policyKey {
+		f.policy = cleanupPolicy(i)
+	}
+	return f
 }
 
 func (f floor) toConfigs() map[string]string {
@@ -170,15 +202,21 @@ func ApplyFloor(img *image.Image, defaults Defaults, topic string) (all, replace
 	}
 	resolved, _ := defaults.StoredTopic(overrides) // the replicas log invalid settings
 	own := floorOf(resolved)
-	kept := longerOf(own, stored).override(own, overrides)
+	return replaceShorter(overrides, own, longerOf(own, stored).override(own, overrides))
+}
+
+// replaceShorter returns overrides that turn own into kept, and the values that this needs. It changes nothing unless
+// own deletes records sooner.
+func replaceShorter(overrides map[string]string, own, kept floor) (all, replaced map[string]string) {
 	if findShortened(kept.toCleanup(), own.toCleanup()) == "" {
 		return overrides, nil
 	}
 	replaced = kept.toConfigs()
 	ownConfigs := own.toConfigs()
 	maps.DeleteFunc(replaced, func(key, value string) bool { return value == ownConfigs[key] })
-	all = maps.Clone(replaced)
+	all = map[string]string{}
 	maps.Copy(all, overrides)
+	maps.Copy(all, replaced)
 	return all, replaced
 }
 
@@ -196,15 +234,21 @@ func checkFloor(img *image.Image, defaults Defaults, topic string, after map[str
 	return checkCleanup(img, topic, resolve(FindLastingOverrides(img, topic)), resolve(after))
 }
 
-// ListAffected returns the topics whose protection or floor a delta may have changed. A topic can appear twice.
+// ListAffected returns the topics whose protection, floor or former settings a delta may have changed.
+// A topic can appear twice.
 func ListAffected(img *image.Image, d *image.Delta) []*image.Topic {
 	var topics []*image.Topic
 	for _, key := range d.ChangedProtections() {
 		p, isProtection := ParseKey(key)
-		if p.IsPrefix {
+		former, isFormer := parseFormer(key, "")
+		id, isOfTopic := strings.CutPrefix(former.Owner, topicOwner)
+		if p.IsPrefix || isFormer && !isOfTopic {
 			return slices.Collect(img.Topics())
 		}
 		t, found := findFloorTopic(img, key)
+		if isOfTopic {
+			t, found = findFloorTopic(img, meaning.RetentionFloorPrefix+id)
+		}
 		if isProtection {
 			t, found = img.Topic(p.Name)
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"weir/internal/base/meaning"
+	"weir/internal/config"
 	"weir/internal/metadata/image"
 )
 
@@ -38,19 +39,10 @@ func findDefaults(img *image.Image, broker int32) (floor, bool) {
 
 // applyStored returns f with the valid cleanup settings among stored broker configs.
 func (f floor) applyStored(configs map[string]string) floor {
-	brokerKeys := [len(f.limits)]string{
-		"log.retention.ms", "log.retention.bytes", "log.cleaner.delete.retention.ms",
-		"log.cleaner.min.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms",
-	}
-	for i, key := range brokerKeys {
-		if limit, err := strconv.ParseInt(configs[key], 10, 64); err == nil {
-			f.limits[i] = max(limit, -1)
+	for i, key := range brokerCleanupKeys() {
+		if value := config.Trim(configs[key]); value != "" {
+			f = f.with(cleanupKeys()[i], value)
 		}
-	}
-	names := strings.Fields(strings.ReplaceAll(configs["log.cleanup.policy"], ",", " "))
-	slices.Sort(names)
-	if i := slices.Index(policyNames(), strings.Join(names, ",")); i > 0 {
-		f.policy = cleanupPolicy(i)
 	}
 	return f
 }

@@ -164,6 +164,9 @@ func (n *Node) write(f step) statemachine.Write[*image.Image, records.Versioned]
 		if n.o.Log.DiskFull() && !slices.ContainsFunc(r.Records, changesState) {
 			r.Records = nil // the reserve is for records that free space
 		}
+		controller.ReviewSettings(v.State, &r)
+		untilMs := n.o.ClockGuard.Bounds().StampMs(v.Now) + n.o.FormerSettings.Milliseconds()
+		r.Records = n.o.Core.WithFormerSettings(v.State, r.Records, untilMs)
 		r.Records = n.o.Core.WithMinimums(v.State, r.Records)
 		r.Records = v.State.WithLosses(r.Records, v.Now.UnixMilli(), r.Witnessed...)
 		size, err := encodedSize(r.Records)

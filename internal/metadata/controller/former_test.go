@@ -1,0 +1,180 @@
+package controller
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"weir/internal/config"
+	"weir/internal/metadata/hold"
+	"weir/internal/metadata/image"
+	"weir/internal/metadata/policy"
+	"weir/internal/protocol/records"
+)
+
+// formerEnv completes each change of settings as the driver does.
+type formerEnv struct {
+	policyEnv
+	untilMs int64
+}
+
+// apply takes a resource in the form of policyEnv.send, and returns what the controller logs.
+func (e *formerEnv) apply(text string) string {
+	words := strings.Fields(text)
+	res := image.Resource{Type: image.ResourceTopic, Name: words[0]}
+	if name, isBroker := strings.CutPrefix(words[0], "@"); isBroker {
+		res = image.Resource{Type: image.ResourceBroker, Name: name}
+	}
+	var result Result
+	for _, word := range words[1:] {
+		record := image.ConfigRecord(res, word, nil)
+		if key, value, isSet := strings.Cut(word, "="); isSet {
+			record = image.ConfigRecord(res, key, &value)
+		}
+		result.Records = append(result.Records, record)
+	}
+	ReviewSettings(e.img, &result)
+	e.untilMs++
+	e.commit(Result{Records: e.core.WithFormerSettings(e.img, result.Records, e.untilMs)})
+	return strings.Join(slices.Concat(result.Notes, result.Warnings), "\n")
+}
+
+// describe returns what a topic follows on broker 2 beyond its own settings, and the command that restores that.
+func (e *formerEnv) describe(topic string) string {
+	cluster := e.img.Configs(image.ResourceBroker, "")
+	defaults := e.core.o.Config.Resolve(cluster, e.img.Configs(image.ResourceBroker, "2"))
+	all, reprieve := policy.ApplyFloors(e.img, 2, defaults, topic)
+	var words []string
+	for _, key := range slices.Sorted(maps.Keys(all)) {
+		if own, isSet := e.img.Configs(image.ResourceTopic, topic)[key]; !isSet || own != all[key] {
+			words = append(words, key+"="+all[key])
+		}
+	}
+	if reprieve != nil {
+		words = append(words, "|", reprieve.Command(2, topic))
+	}
+	return strings.Join(words, " ")
+}
+
+func TestRemovedSettingsKeepRecords(t *testing.T) {
+	const (
+		compact  = "own cleanup.policy=compact; "
+		restored = "| weir topic set own cleanup.policy=compact --yes"
+		stopped  = "cleanup.policy= " + restored
+		endless  = "retention.ms=-1 | weir topic set own retention.ms=-1 --yes"
+	)
+	for _, x := range []struct{ name, steps, want string }{
+		{"age", "own retention.ms=-1; own retention.ms", endless},
+		{"size", "@ log.retention.bytes=5; own retention.bytes=9; own retention.bytes",
+			"retention.bytes=9 | weir topic set own retention.bytes=9 --yes"},
+		{"policy", compact + "own cleanup.policy", stopped},
+		{"empty policy", "own cleanup.policy=; own cleanup.policy",
+			"cleanup.policy= | weir topic set own cleanup.policy= --yes"},
+		{"default that compacts", "@ log.cleanup.policy=compact; own cleanup.policy=delete; own cleanup.policy",
+			"cleanup.policy= | weir topic set own cleanup.policy=delete --yes"},
+		{"tombstones", compact + "own delete.retention.ms=999999999; own delete.retention.ms",
+			"delete.retention.ms=999999999 | weir topic set own delete.retention.ms=999999999 --yes"},
+		{"both policies", "own cleanup.policy=delete,compact retention.ms=-1; own cleanup.policy retention.ms",
+			"retention.ms=-1 | weir topic set own cleanup.policy=delete,compact retention.ms=-1 --yes"},
+		{"a short limit is not restored", compact + "own retention.ms=5; own cleanup.policy retention.ms", stopped},
+		{"removed twice", "own retention.ms=-1; own retention.ms; own retention.ms", endless},
+		{"another key is set", "own retention.ms=-1; own retention.ms; own cleanup.policy=delete", endless},
+		{"a default is set", "own retention.ms=-1; own retention.ms; @ log.retention.ms=5", endless},
+
+		{"cluster", "@ log.retention.ms=-1; @ log.retention.ms",
+			"retention.ms=-1 | weir cluster set log.retention.ms=-1 --yes"},
+		{"cluster, after a purge", "@ log.retention.ms=-1; own retention.ms=5; own retention.ms; @ log.retention.ms",
+			"retention.ms=-1 | weir cluster set log.retention.ms=-1 --yes"},
+		{"broker", "@2 log.retention.ms=-1; @2 log.retention.ms",
+			"retention.ms=-1 | weir cluster set log.retention.ms=-1 --broker 2 --yes"},
+		{"another broker", "@3 log.retention.ms=-1; @3 log.retention.ms", ""},
+		{"the broker overrides the cluster", "@ log.retention.ms=-1; @ log.retention.ms; @2 log.retention.ms=5", ""},
+		{"the topic overrides the cluster", "@ log.retention.ms=-1; @ log.retention.ms; own retention.ms=5", ""},
+		{"the cluster is set again", "@ log.retention.ms=-1; @ log.retention.ms; @ log.retention.ms=5", ""},
+
+		{"explicit value", "own retention.ms=-1; own retention.ms; own retention.ms=5", ""},
+		{"explicit policy", compact + "own cleanup.policy; own cleanup.policy=delete", ""},
+		{"purge", "own retention.ms=5; own retention.ms", ""},
+		{"purge after a loss", "own retention.ms=-1; own retention.ms; own retention.ms=5; own retention.ms", ""},
+		{"no effect under the policy", compact + "own retention.ms=-1; own retention.ms", ""},
+
+		{"purge of a compacted topic", compact + "own cleanup.policy retention.ms=5", ""},
+		{"the same in two steps", compact + "own cleanup.policy; own retention.ms=5", ""},
+		{"after that purge", compact + "own cleanup.policy retention.ms=5; own retention.ms", stopped},
+		{"a raised limit", compact + "own cleanup.policy retention.ms=999999999999", stopped},
+		{"a limit that was there", compact + "own retention.ms=5; own cleanup.policy", stopped},
+		{"only that limit acts", compact + "own cleanup.policy retention.bytes=5", "retention.ms=-1 " + restored},
+		{"the policy is lost again",
+			compact + "own cleanup.policy retention.ms=5; " + compact + "own cleanup.policy", stopped},
+		{"purge under the cluster's former policy",
+			"@ log.cleanup.policy=compact; @ log.cleanup.policy; own retention.ms=5", ""},
+	} {
+		e := formerEnv{policyEnv: newPolicyEnv(t)}
+		for step := range strings.SplitSeq(x.steps, ";") {
+			e.apply(step)
+		}
+		if got := e.describe("own"); got != x.want {
+			t.Errorf("%s: got %q, want %q", x.name, got, x.want)
+		}
+	}
+}
+
+func TestMirrorsAndInternalTopicsGetNoReprieve(t *testing.T) {
+	e := formerEnv{policyEnv: newPolicyEnv(t)}
+	e.commit(Result{Records: []records.Versioned{
+		{Record: &records.TopicRecord{Name: "__consumer_offsets", TopicID: [16]byte{7}}},
+	}})
+	e.apply("@ log.retention.ms=-1")
+	e.apply("@ log.retention.ms")
+	for _, topic := range []string{"m", "__consumer_offsets"} {
+		if got := e.describe(topic); got != "" {
+			t.Errorf("%s: got %q", topic, got)
+		}
+	}
+}
+
+func TestEndOfARestoreIsNoLoss(t *testing.T) {
+	e := formerEnv{policyEnv: newPolicyEnv(t)}
+	e.apply("own retention.ms=-1 retention.bytes=-1")
+	e.apply("@ " + hold.RetentionPrefix(e.own) + "i604800000.i-1=" + hold.Value)
+	e.apply("own retention.ms retention.bytes")
+	if got := e.describe("own"); got != "" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestLateExpiryLeavesANewerReprieve(t *testing.T) {
+	e := formerEnv{policyEnv: newPolicyEnv(t)}
+	var keys []string
+	for range 2 {
+		e.apply("own retention.ms=-1")
+		e.apply("own retention.ms")
+		for f := range policy.AllFormer(e.img) {
+			keys = append(keys, f.Key())
+		}
+	}
+	if len(keys) != 2 {
+		t.Fatalf("got %q", keys)
+	}
+	for i, key := range keys {
+		e.change("@ "+key, "")
+		if got := e.describe("own"); (got == "") != (i == 1) {
+			t.Errorf("without %s: got %q", key, got)
+		}
+	}
+}
+
+func TestRemovedAndTinyLimitsAreLogged(t *testing.T) {
+	e := formerEnv{policyEnv: newPolicyEnv(t)}
+	for _, x := range [][2]string{
+		{"own retention.ms=30", "topic own: " + config.ExplainTinyLimit("retention.ms", "30")},
+		{"own retention.ms", "topic own no longer has retention.ms=30"},
+		{"own retention.ms segment.ms=5 retention.bytes=-1", ""},
+		{"@2 log.retention.bytes=5", "broker 2: " + config.ExplainTinyLimit("log.retention.bytes", "5")},
+	} {
+		if got := e.apply(x[0]); got != x[1] {
+			t.Errorf("%s: got %q, want %q", x[0], got, x[1])
+		}
+	}
+}

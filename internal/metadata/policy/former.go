@@ -1,0 +1,246 @@
+package policy
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+	"strconv"
+	"strings"
+
+	"weir/internal/base/meaning"
+	"weir/internal/base/sorted"
+	"weir/internal/config"
+	"weir/internal/metadata/image"
+)
+
+// A client can remove a setting without meaning to, because AlterConfigs drops all that it does not list. So the
+// controller stores the former value of each removed cleanup setting, and for a while that is a floor for the topics
+// which inherit its replacement. Only brokers know their defaults, so they decide whether it has any effect.
+
+// Former is a stored value that a topic, a broker or the cluster no longer has.
+type Former struct {
+	Owner   string // "topic.ID", "broker.ID" or "cluster"
+	Setting string
+	Value   string
+	UntilMs int64 // since 1970
+}
+
+const (
+	topicOwner, brokerOwner, clusterOwner = "topic.", "broker.", "cluster"
+	formerSeparator                       = ":"
+
+	// loweredPrefix, before a limit's key in Former.Setting, marks a limit that somebody has lowered while a former
+	// policy was in force. That asks for deletion, as in a purge of a compacted topic.
+	loweredPrefix = "lowered."
+)
+
+// Key returns the config that stores f. It includes the time, so a late request to remove it cannot hit a newer one.
+func (f Former) Key() string {
+	fields := []string{f.Owner, f.Setting, strconv.FormatInt(f.UntilMs, 10)}
+	return meaning.FormerSettingPrefix + strings.Join(fields, formerSeparator)
+}
+
+// IsFormerKey reports whether a config stores a Former.
+func IsFormerKey(key string) bool { return strings.HasPrefix(key, meaning.FormerSettingPrefix) }
+
+// AllFormer returns the stored former settings.
+func AllFormer(img *image.Image) iter.Seq[Former] { return scanFormer(img, "") }
+
+func scanFormer(img *image.Image, prefix string) iter.Seq[Former] {
+	prefix = meaning.FormerSettingPrefix + prefix
+	return func(yield func(Former) bool) {
+		for key, value := range sorted.From(img.Protections(), prefix) {
+			if !strings.HasPrefix(key, prefix) {
+				return
+			}
+			f, valid := parseFormer(key, value)
+			if valid && !yield(f) {
+				return
+			}
+		}
+	}
+}
+
+func parseFormer(key, value string) (Former, bool) {
+	fields := strings.Split(strings.TrimPrefix(key, meaning.FormerSettingPrefix), formerSeparator)
+	if !IsFormerKey(key) || len(fields) != 3 {
+		return Former{}, false
+	}
+	untilMs, err := strconv.ParseInt(fields[2], 10, 64)
+	f := Former{Owner: fields[0], Setting: fields[1], Value: value, UntilMs: untilMs}
+	return f, err == nil && f.Key() == key
+}
+
+func listFormer(img *image.Image, owner string) []Former {
+	return slices.Collect(scanFormer(img, owner+formerSeparator))
+}
+
+// topicKey returns the key of topics that f is a value or a default for, or "" for a mark.
+func (f Former) topicKey() string {
+	if slices.Contains(cleanupKeys(), f.Setting) {
+		return f.Setting
+	}
+	if i := slices.Index(brokerCleanupKeys(), f.Setting); i >= 0 {
+		return cleanupKeys()[i]
+	}
+	return ""
+}
+
+// findOwner is false for a mirror, which follows its source, and for the topics whose cleanup brokers decide.
+func findOwner(img *image.Image, res image.Resource) (string, bool) {
+	switch {
+	case res == image.Resource{Type: image.ResourceBroker}:
+		return clusterOwner, true
+	case res.Type == image.ResourceBroker:
+		return brokerOwner + res.Name, true
+	}
+	t, exists := img.Topic(res.Name)
+	if res.Type != image.ResourceTopic || !exists || config.HoldsState(t.Name) || !img.MirrorOf(t.Name).Writable() {
+		return "", false
+	}
+	return topicOwner + t.ID.String(), true
+}
+
+// PlanFormer returns what to store and to remove together with changes of a resource's configs, in which nil is a
+// removal. It calls defaults only if it needs them.
+func PlanFormer(
+	img *image.Image, defaults func() Defaults, res image.Resource, changes map[string]*string, untilMs int64,
+) (stored, ended []Former) {
+	owner, found := findOwner(img, res)
+	if !found {
+		return nil, nil
+	}
+	keys, current := brokerCleanupKeys(), img.Configs(res.Type, res.Name)
+	if res.Type == image.ResourceTopic {
+		keys, current = cleanupKeys(), FindLastingOverrides(img, res.Name) // the end of a restore loses nothing
+	}
+	for _, key := range keys {
+		value, changed := changes[key]
+		if old, had := current[key]; had && changed && value == nil {
+			stored = append(stored, Former{owner, key, old, untilMs})
+		}
+	}
+	inForce := slices.Clone(stored)
+	_, changesPolicy := changes[policyKey]
+	for _, f := range listFormer(img, owner) {
+		if changes[f.Setting] != nil || changesPolicy && strings.HasPrefix(f.Setting, loweredPrefix) {
+			ended = append(ended, f)
+		} else {
+			inForce = append(inForce, f)
+		}
+	}
+	if res.Type != image.ResourceTopic {
+		return stored, ended
+	}
+	inForce = slices.AppendSeq(slices.AppendSeq(inForce, scanFormer(img, brokerOwner)), scanFormer(img, clusterOwner))
+	if !slices.ContainsFunc(inForce, func(f Former) bool { return f.topicKey() == policyKey }) {
+		return stored, ended
+	}
+	resolved, _ := defaults().StoredTopic(current) // the replicas log invalid settings
+	before := floorOf(resolved)
+	for i, key := range retentionKeys() {
+		if value := changes[key]; value != nil && before.with(key, *value).limit(i) < before.limit(i) {
+			stored = append(stored, Former{owner, loweredPrefix + key, *value, untilMs})
+		}
+	}
+	return stored, ended
+}
+
+// ListInherited returns the former settings that a topic would follow on a broker if they had not been removed, the
+// topic's own first. It includes the marks of the limits that the topic still has.
+func ListInherited(img *image.Image, broker int32, topic string) []Former {
+	if img.Protections().Len() == 0 {
+		return nil
+	}
+	owner, found := findOwner(img, image.Resource{Type: image.ResourceTopic, Name: topic})
+	if !found {
+		return nil
+	}
+	node := strconv.Itoa(int(broker))
+	all := slices.Concat(listFormer(img, owner), listFormer(img, brokerOwner+node), listFormer(img, clusterOwner))
+	overrides := img.Configs(image.ResourceTopic, topic)
+	return slices.DeleteFunc(all, func(f Former) bool {
+		if key, isMark := strings.CutPrefix(f.Setting, loweredPrefix); isMark {
+			return overrides[key] != f.Value
+		}
+		_, isSetByTopic := overrides[f.topicKey()]
+		_, isSetByBroker := img.Configs(image.ResourceBroker, node)[f.Setting]
+		return isSetByTopic || f.Owner == clusterOwner && isSetByBroker
+	})
+}
+
+// ApplyFloors returns the overrides that a topic's logs follow on a broker. They include its retention floor, and the
+// former settings that keep more than their replacements. If there are such settings, it describes them.
+func ApplyFloors(img *image.Image, broker int32, defaults Defaults, topic string) (map[string]string, *Reprieve) {
+	overrides, _ := ApplyFloor(img, defaults, topic)
+	former := ListInherited(img, broker, topic)
+	if len(former) == 0 {
+		return overrides, nil
+	}
+	resolved, _ := defaults.StoredTopic(overrides) // the replicas log invalid settings
+	own := floorOf(resolved)
+	kept := own
+	for _, f := range former {
+		kept = longerOf(kept, own.with(f.topicKey(), f.Value))
+	}
+	kept = kept.applyLowered(own, former)
+	all, replaced := replaceShorter(overrides, own, kept)
+	if replaced == nil {
+		return overrides, nil
+	}
+	return all, describeReprieve(own, former)
+}
+
+// applyLowered lets the limits that somebody has lowered, and no others, delete despite a former policy.
+func (f floor) applyLowered(own floor, former []Former) floor {
+	if f.policy&deletes == own.policy&deletes {
+		return f
+	}
+	lowered := f
+	for i, key := range retentionKeys() {
+		lowered.limits[i] = -1
+		if slices.ContainsFunc(former, func(mark Former) bool { return mark.Setting == loweredPrefix+key }) {
+			lowered.limits[i] = own.limits[i]
+			lowered.policy |= deletes
+		}
+	}
+	if lowered.policy == f.policy {
+		return f
+	}
+	return lowered
+}
+
+// Reprieve describes the former settings of one owner that keep a topic's records.
+type Reprieve struct {
+	Owner    string   // "topic", "broker" or "cluster"
+	Settings []string // as KEY=VALUE
+	UntilMs  int64    // when the first of them ends
+}
+
+// describeReprieve leaves out the limits that keep less than the defaults, because restoring those would delete.
+func describeReprieve(own floor, former []Former) *Reprieve {
+	keepsMore := func(f Former) bool { return longerOf(own, own.with(f.topicKey(), f.Value)) != own }
+	owner := former[slices.IndexFunc(former, keepsMore)].Owner
+	kind, _, _ := strings.Cut(owner, ".")
+	r := &Reprieve{Owner: kind, UntilMs: unlimited}
+	for _, f := range former {
+		isOtherPolicy := own.with(f.topicKey(), f.Value).policy != own.policy
+		if f.Owner == owner && (keepsMore(f) || isOtherPolicy) {
+			r.Settings = append(r.Settings, f.Setting+"="+strings.Join(strings.Fields(f.Value), ""))
+			r.UntilMs = min(r.UntilMs, f.UntilMs)
+		}
+	}
+	return r
+}
+
+// Command returns the command that restores the settings, without the flags for a connection.
+func (r Reprieve) Command(broker int32, topic string) string {
+	settings := strings.Join(r.Settings, " ")
+	switch r.Owner + "." {
+	case topicOwner:
+		return fmt.Sprintf("weir topic set %s %s --yes", topic, settings)
+	case brokerOwner:
+		return fmt.Sprintf("weir cluster set %s --broker %d --yes", settings, broker)
+	}
+	return fmt.Sprintf("weir cluster set %s --yes", settings)
+}

@@ -1,0 +1,123 @@
+package protection
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"weir/test/harness/advice"
+	"weir/test/harness/testnode"
+)
+
+const lostTitle = "a removed setting will let orders lose records"
+
+// briefProps has defaults that delete every record at once.
+func briefProps() map[string]string {
+	props := retentionProps("168")
+	delete(props, "log.retention.hours")
+	props["log.retention.ms"] = "1"
+	return props
+}
+
+// replaceSettings changes one setting of "orders" with AlterConfigs, which removes the others.
+func replaceSettings(t *testing.T, n *testnode.Node) {
+	t.Helper()
+	edit := []kadm.AlterConfig{{Name: "max.message.bytes", Value: new("2000000")}}
+	results, err := n.Admin(t).AlterTopicConfigsState(t.Context(), edit, "orders")
+	must(t, err)
+	must(t, results[0].Err)
+}
+
+// expectOrdersKept waits for two rounds of retention on the broker that leads "orders", which has just started or
+// applied a change.
+func expectOrdersKept(t *testing.T, n *testnode.Node, control string) {
+	t.Helper()
+	expect(t, n, "topic create "+control, 0, "")
+	for offset := range int64(2) {
+		produceOld(t, n, control)
+		awaitStart(t, n, control, offset+1)
+	}
+	awaitStart(t, n, "orders", 0)
+}
+
+func TestRemovedPolicyKeepsRecordsAcrossARestart(t *testing.T) {
+	t.Parallel()
+	n := startNode(t, briefProps())
+	expect(t, n, "topic create orders -c cleanup.policy=compact", 0, "")
+	expect(t, n, "produce orders --key account 100", 0, "")
+	replaceSettings(t, n)
+	await(t, n, "doctor --quick", 1, lostTitle)
+	expectOrdersKept(t, n, "before")
+	if log := n.LogText(t); !strings.Contains(log, "weir topic set orders cleanup.policy=compact") {
+		t.Errorf("the log lacks the command:\n%s", n.LogTail(20))
+	}
+	n.Kill(t)
+	n.Start(t)
+	n.WaitLeaders(t)
+	expectOrdersKept(t, n, "after")
+
+	r := advice.New(t, n)
+	r.Await(lostTitle)
+	expect(t, n, "topic set orders retention.ms=0 --yes", 0, "deletes records after only 0 ms")
+	awaitStart(t, n, "orders", 1)
+}
+
+func TestRemovedRetentionHoldsOnEveryLeader(t *testing.T) {
+	t.Parallel()
+	members := testnode.Nodes(3, testnode.Member{})
+	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: members, Props: briefProps()})
+	c.Start(t)
+	n := c.Node(1)
+	expect(t, n, "topics --create --topic orders --replica-assignment 3:2:1 --config retention.ms=-1", 0, "")
+	produceOld(t, n, "orders")
+	replaceSettings(t, n)
+	await(t, n, "doctor --quick", 1, lostTitle)
+	c.Node(3).Kill(t)
+	expect(t, n, "topics --create --topic free --replica-assignment 2:1", 0, "")
+	awaitStart(t, n, "orders", 0)
+	produceOld(t, n, "free")
+	expectOnlyOrdersKept(t, n)
+}
+
+func TestPurgeByALowRetention(t *testing.T) {
+	t.Parallel()
+	n := startNode(t, retentionProps("168"))
+	expect(t, n, "topic create orders -c retention.ms=-1", 0, "")
+	expect(t, n, "produce orders tea", 0, "")
+	expect(t, n, "topic set orders retention.ms=1 --yes", 0, "")
+	awaitStart(t, n, "orders", 1)
+	await(t, n, "doctor --quick", 0, "the retention of orders keeps next to nothing")
+	expect(t, n, "topic unset orders retention.ms --yes", 0, "")
+	r := advice.New(t, n)
+	r.AwaitGone("keeps next to nothing")
+	r.AwaitGone(lostTitle)
+}
+
+func TestNewTopicWithATinyLimitGetsAWarning(t *testing.T) {
+	t.Parallel()
+	n := startNode(t, nil)
+	expect(t, n, "topic create invoices -c retention.ms=30", 0, "Warning: retention.ms=30 deletes records")
+	expectNoWarning(t, n, "topic create orders -c retention.ms=30d")
+	expectNoWarning(t, n, "topic create states -c retention.ms=30 -c cleanup.policy=compact")
+	if !strings.Contains(n.LogText(t), "topic invoices: retention.ms=30 deletes records") {
+		t.Errorf("the log lacks the warning:\n%s", n.LogTail(20))
+	}
+}
+
+func TestRemovedRetentionEndsWhenAFollowerLacksSpace(t *testing.T) {
+	t.Parallel()
+	c := testnode.NewCluster(t, testnode.ClusterOptions{Members: advice.Brokers(2), Props: briefProps(), Faulty: true})
+	c.Start(t)
+	n := c.Node(1)
+	for _, line := range []string{"orders --replica-assignment 1:2", "local --replica-assignment 1"} {
+		expect(t, n, "topics --create --config retention.ms=-1 --topic "+line, 0, "")
+		topic, _, _ := strings.Cut(line, " ")
+		produceOld(t, n, topic)
+		expect(t, n, "topic unset "+topic+" retention.ms --yes", 0, "")
+	}
+	await(t, n, "doctor --quick", 1, lostTitle)
+	c.Node(2).Faults(t, "free * ENOSPC")
+	awaitStart(t, n, "orders", 1)
+	awaitStart(t, n, "local", 0)
+}
