@@ -186,6 +186,7 @@ func (w *World) createTopics() *kmsg.CreateTopicsRequest {
 		}
 		if w.set.Storage {
 			w.configureStorageTopic(&t)
+			w.pinRetention(&t)
 		}
 		if w.set.allowsUnclean(name) {
 			set("unclean.leader.election.enable", "true")

@@ -67,6 +67,8 @@ type Settings struct {
 	Drains    int  // how many brokers the operator drains at once, at most
 	AutoDrain bool // weir.auto.drain.enable
 
+	DropsSettings bool // a client removes settings, whose defaults keep less
+
 	Runaway   bool // one topic fills its disks
 	Protected bool // see protectTopics
 	Backups   bool // weir backup runs again and again
@@ -113,6 +115,7 @@ func draw(seed uint64) (s Settings, d *rng.Source) {
 	s.drawProtection(seed)
 	s.drawDrains(seed)
 	s.drawRunaway(seed)
+	s.drawLostSettings(seed)
 	return s, d
 }
 

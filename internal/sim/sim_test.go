@@ -33,7 +33,7 @@ const defaultSeeds = 200
 const defaultMirrorSeeds = 20
 
 // With -short, the seeds include each kind of run, but not each rare case.
-const shortSeeds, shortMirrorSeeds = 32, 5
+const shortSeeds, shortMirrorSeeds = 33, 5
 
 // TestSeed runs one seed with its log.
 func TestSeed(t *testing.T) {

@@ -314,7 +314,9 @@ func (w *World) live() {
 	}
 	w.floodAmidFaults()
 	if w.set.Storage {
+		w.dropSettings()
 		w.runStorage()
+		w.awaitDefaults()
 		return
 	}
 	if w.set.Detection.scripted() {
