@@ -109,6 +109,8 @@ type soft struct {
 
 	slowStates    map[int32]*slowState
 	nextVerdictMs int64
+
+	deleted deletedTopics
 }
 
 func newSoft(active bool) soft {

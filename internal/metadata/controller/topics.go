@@ -182,6 +182,9 @@ func (c *Core) createTopic(s Step, img *image.Image, rt *kmsg.CreateTopicsReques
 	}
 	recs = append(append(recs, records.Versioned{Record: &topic}), configRecords...)
 	for i, p := range parts {
+		if mirrored == nil { // a copy has its source's offsets, at which its consumers are to stay
+			p.LeaderEpoch = c.soft.deleted.firstEpoch(rt.Topic)
+		}
 		recs = append(recs, p.Record(image.PartitionID{Topic: id, Partition: int32(i)}, img.Features()))
 	}
 	leavesFactor := rt.ReplicationFactor == -1 && len(rt.ReplicaAssignment) == 0
@@ -441,7 +444,13 @@ func (c *Core) DeleteTopics(s Step, req *kmsg.DeleteTopicsRequest) Result {
 		}
 		resp.Topics = append(resp.Topics, answer)
 	}
-	return finishDeletion(s.Image, resp)
+	res := finishDeletion(s.Image, resp)
+	for _, row := range resp.Topics {
+		if t, exists := s.Image.TopicByID(row.TopicID); exists && row.ErrorCode == 0 {
+			c.soft.deleted.remember(t)
+		}
+	}
+	return res
 }
 
 // deletionDisabled answers under delete.topic.enable=false, as ControllerApis.deleteTopics does: by versions that do not
