@@ -315,7 +315,9 @@ func TestFirstRecordsSurviveAHandoverBetweenMembers(t *testing.T) {
 	for _, forget := range []bool{true, false} {
 		shareTest(t, 1, 0, func(r *shareRig, a, b *shareMember) {
 			r.store.starts[0] = -1
-			if r.expect(a.fetch(1, 0), ""); r.store.start(0) != -1 {
+			r.expect(a.fetch(1, 0), "")
+			synctest.Wait()
+			if r.store.start(0) != 0 { // the next leader would choose again
 				r.Errorf("the empty partition has the start offset %d", r.store.start(0))
 			}
 			if forget {

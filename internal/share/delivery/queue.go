@@ -138,8 +138,8 @@ func (q *queue) attach(sl *slot) bool {
 	return true
 }
 
-// detach removes a slot. The last one has the start offset stored even in an empty partition: otherwise the next member would
-// choose it again, and pass the records that arrive in between.
+// detach removes a slot. The last one has the start offset stored even if it has not read: otherwise the next member
+// would choose it again, and pass the records that arrive in between.
 func (q *queue) detach(sl *slot) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -110,9 +110,7 @@ func (q *queue) plan(f *fetch, sl *slot, row *Row) (storage.BatchQuery, *share.P
 		}
 		row.claim.SkipTo(o.LogStart)
 	}
-	if o.HighWatermark > 0 { // as in Kafka, a group has no offset in a partition that has never had a record
-		q.core.Anchor()
-	}
+	q.core.Anchor() // also in an empty partition, or the next leader would choose again, and pass the first records
 	if q.core.NeedsWrite() {
 		q.kickLocked()
 	}
