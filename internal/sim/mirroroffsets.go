@@ -96,6 +96,12 @@ func (s *side) learnOffset(at int64, r *group.OffsetRecord) error {
 		g.stored, g.lowest = -1, -1
 		return s.checkExpiry(l, g)
 	}
+	// The coordinator starts an added partition at offset 0, but never in place of a commit.
+	isStart := r.Key.Partition > 0 && v.Offset == 0 && v.LeaderEpoch < 0 && v.Metadata == ""
+	if isStart && g.stored < 0 && (l == nil || !l.mirror.active()) {
+		g.stored, g.sent = 0, max(g.sent, 0)
+		return nil
+	}
 	// After a possible loss the coordinator stores each offset again, lowered to where the log ended.
 	reconciled := l != nil && len(l.electedAt) > 0 && v.LeaderEpoch < 0 &&
 		(v.Offset == g.stored || v.Offset < g.stored && l.resumesAfterLoss(v.Offset))

@@ -97,6 +97,9 @@ func (p *Pool) Add(n int64) {
 // Used returns the sum of what was added.
 func (p *Pool) Used() int64 { return p.limit.Status().Used }
 
+// IsAbove reports whether more than a percentage of the limit is in use.
+func (p *Pool) IsAbove(percent int64) bool { return p != nil && p.Used() > p.spec.Max/100*percent }
+
 // HasFilled reports whether the use has ever reached the limit. Until then, a hot path need not ask for a single unit.
 func (p *Pool) HasFilled() bool { return p != nil && p.filled.Load() }
 

@@ -177,6 +177,9 @@ func (c *Core) deleteOffsets(s Step, id string, g reader, t kmsg.OffsetDeleteReq
 		case s.State.Offset(id, tp) != nil, s.State.Unstable(id, tp):
 			r.tombstone(id, tp)
 		}
+		if e.ErrorCode == 0 {
+			c.dropStartOf(s, id, tp)
+		}
 		row.Partitions = append(row.Partitions, e)
 	}
 	return row
@@ -194,6 +197,9 @@ func (r *Result) tombstoneGroup(id string) {
 
 // DeleteGroup deletes one group with its offsets, or says why it must not be.
 func (c *Core) DeleteGroup(s Step, id string) (Result, *kerr.Error) {
+	if _, isRunning := s.State.members.Get(id); !isRunning {
+		delete(c.soft.former, id)
+	}
 	if g := s.State.Consumer(id); g != nil {
 		return c.deleteConsumer(s, g)
 	}

@@ -59,6 +59,7 @@ type soft struct {
 	shares    softShares
 	streams   softStreams
 	starts    softStarts
+	former    formerTopics
 	timers    deadline.Queue[classic.Timer]
 	members   deadline.Queue[consumer.Timer]
 	expiry    time.Time // when offsets and groups are to be checked for their age, zero for never
@@ -82,7 +83,7 @@ func New(c *Config, rand io.Reader) *Core {
 func noSoft() soft {
 	return soft{
 		groups: map[string]*classic.Group{}, sizes: map[string]int64{}, consumers: map[string]*consumer.Soft{},
-		lowered: map[OffsetKey]*Offset{}, running: map[string]*classic.Group{},
+		lowered: map[OffsetKey]*Offset{}, running: map[string]*classic.Group{}, former: formerTopics{},
 	}
 }
 
@@ -124,6 +125,8 @@ type Result struct {
 	expired     []notice.Event // to be reported once Records are committed
 	// Resolve, when set, are regular expressions to look up; see Core.RegexResolved.
 	Resolve *consumer.Resolve
+	// StartShareGroup, when set, is a stopped share group that is to take the step InitializeAdded.
+	StartShareGroup string
 }
 
 // Stats is what the core did so far.
@@ -183,7 +186,9 @@ func (c *Core) Due(s Step) Result {
 	case at.IsZero() || at.After(s.Now):
 		return Result{}
 	case at.Equal(c.soft.expiry):
-		if c.soft.expiry = (time.Time{}); s.State.NumGroups() == 0 {
+		c.soft.expiry = time.Time{}
+		c.soft.former.prune(s.Now)
+		if s.State.NumGroups() == 0 && len(c.soft.former) == 0 {
 			return Result{} // the next group sets it again
 		}
 		c.scheduleExpiry(s.Now)

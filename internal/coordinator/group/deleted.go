@@ -82,6 +82,7 @@ func (c *Core) TopicsDeleted(s Step, topics []DeletedTopic) Result {
 			}
 		}
 		r.tombstone(o.Key.Group, o.Key.TopicPartition)
+		c.rememberTopic(s, o.Key.Group, o.Key.Topic, o.Value.TopicID)
 	}
 	for k, o := range sorted.All(s.State.offsets) {
 		forget(OffsetRecord{k, o})

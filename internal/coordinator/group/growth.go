@@ -34,6 +34,15 @@ const (
 type Growth struct {
 	Topic    uuid.UUID
 	From, To int32
+	AfterMs  int64 // the time of the last image without them
+}
+
+// Room decides whether starts may be stored.
+type Room struct {
+	// Admit decides whether a group may grow by some bytes.
+	Admit func(group string, bytes int64) error
+	// IsScarce says that only running groups may grow.
+	IsScarce bool
 }
 
 // start says that a group begins the partitions of a growth at offset 0.
@@ -77,8 +86,8 @@ func (all *softStarts) covers(group string, topic uuid.UUID, partition int32) bo
 	})
 }
 
-// AddStarts gives starts to the groups that read topics which have grown. Unless this coordinator has witnessed the
-// growth, a group may have begun after it. It then gets only the partitions that its stored assignment does not know.
+// AddStarts gives starts to the groups of topics that have grown. Unless this coordinator has witnessed the growth, a
+// group may have begun after it. A running one then gets only the partitions that its stored assignment does not know.
 func (c *Core) AddStarts(s Step, growths []Growth, witnessed bool) {
 	if len(growths) == 0 {
 		return
@@ -89,11 +98,17 @@ func (c *Core) AddStarts(s Step, growths []Growth, witnessed bool) {
 	)
 	for _, id := range ids {
 		for _, added := range growths {
-			if !c.isReading(s, id, added.Topic) {
+			t, exists := s.Image.TopicByID(added.Topic)
+			if !exists {
+				continue
+			}
+			if !c.isReading(s, id, t.ID) {
+				if c.isOwedStart(s, id, t, added, witnessed) {
+					c.soft.starts.add(id, added, s.Now)
+				}
 				continue
 			}
 			if !witnessed {
-				t, _ := s.Image.TopicByID(added.Topic)
 				known := s.State.knownPartitions(id, t)
 				if known == 0 || known >= added.To {
 					continue
@@ -141,11 +156,23 @@ func (s *State) knownPartitions(id string, t *image.Topic) int32 {
 	return 0
 }
 
-// DropIdleStarts forgets a group's starts in the topics that it has stopped reading. It precedes each of the group's
-// requests, so that no start outlives a deletion of offsets, or passes to a later run of the application.
+// DropIdleStarts forgets a group's starts in the topics that it neither reads nor has a position in. It precedes each
+// of the group's requests, so that no start passes to a later run of an application that does not commit.
 func (c *Core) DropIdleStarts(s Step, id string) {
 	for _, st := range slices.Clone(c.soft.starts.byGroup[id]) {
-		if !c.isReading(s, id, st.Topic) {
+		t, exists := s.Image.TopicByID(st.Topic)
+		if !exists || !c.isReading(s, id, t.ID) && !s.hasPosition(id, t) {
+			c.soft.starts.remove(st)
+		}
+	}
+}
+
+// dropStartOf forgets the start that covers a partition, whose offset is being deleted.
+func (c *Core) dropStartOf(s Step, id string, tp checkpoint.TopicPartition) {
+	delete(c.soft.former[id], tp.Topic)
+	for _, st := range slices.Clone(c.soft.starts.byGroup[id]) {
+		t, exists := s.Image.TopicByID(st.Topic)
+		if exists && t.Name == tp.Topic && st.From <= tp.Partition && tp.Partition < st.To {
 			c.soft.starts.remove(st)
 		}
 	}
@@ -154,8 +181,8 @@ func (c *Core) DropIdleStarts(s Step, id string) {
 // NextStartReview returns when ReviewStart has something to do, or zero.
 func (c *Core) NextStartReview() time.Time { return c.soft.starts.reviews.Next() }
 
-// ReviewStart stores, keeps or forgets the start that is due. admit decides whether a group may grow by some bytes.
-func (c *Core) ReviewStart(s Step, admit func(group string, bytes int64) error) Result {
+// ReviewStart stores, keeps or forgets the start that is due.
+func (c *Core) ReviewStart(s Step, room Room) Result {
 	starts := &c.soft.starts
 	st, due := starts.reviews.Pop(s.Now)
 	if !due {
@@ -170,9 +197,11 @@ func (c *Core) ReviewStart(s Step, admit func(group string, bytes int64) error) 
 	assigned := !st.expires.IsZero()
 	expired := assigned && s.Now.After(st.expires)
 	switch {
+	case !c.isReading(s, st.group, st.Topic):
+		return c.reviewStoppedStart(s, st, t, room)
 	case s.commitsTo(st.group, t):
-		return c.storeStart(s, st, t, admit)
-	case expired || !c.isReading(s, st.group, st.Topic):
+		return c.storeStart(s, st, t, s.stampTime().UnixMilli(), room)
+	case expired:
 		starts.remove(st)
 	case !assigned && s.State.knownPartitions(st.group, t) > st.From:
 		st.expires = s.Now.Add(startLifetime)
@@ -233,7 +262,7 @@ func (s *State) listCommits(group, topic string) iter.Seq2[checkpoint.TopicParti
 }
 
 // storeStart writes offset 0 for the partitions without an offset, and forgets the start once all have one.
-func (c *Core) storeStart(s Step, st *start, t *image.Topic, admit func(string, int64) error) Result {
+func (c *Core) storeStart(s Step, st *start, t *image.Topic, atMs int64, room Room) Result {
 	var r Result
 	var bytes int64
 	complete := true
@@ -246,7 +275,7 @@ func (c *Core) storeStart(s Step, st *start, t *image.Topic, admit func(string, 
 			complete = false
 			continue
 		}
-		commitMs := s.stampCommit(t.ID, p, s.stampTime().UnixMilli())
+		commitMs := s.stampCommit(t.ID, p, atMs)
 		record := &OffsetRecord{
 			Key:   OffsetKey{st.group, tp},
 			Value: &Offset{LeaderEpoch: -1, CommitMs: commitMs, ExpireMs: -1, TopicID: t.ID},
@@ -254,7 +283,7 @@ func (c *Core) storeStart(s Step, st *start, t *image.Topic, admit func(string, 
 		bytes += record.bytes()
 		r.Records = append(r.Records, Record{Producer: noProducer, Offset: record})
 	}
-	if err := admit(st.group, bytes); err != nil {
+	if err := room.Admit(st.group, bytes); err != nil {
 		return Result{} // the limit reports its refusals, and the next review tries again
 	}
 	r.Then = func(_ Step, failed *kerr.Error) Result {
@@ -262,6 +291,9 @@ func (c *Core) storeStart(s Step, st *start, t *image.Topic, admit func(string, 
 			return Result{}
 		}
 		c.soft.starts.remove(st)
+		if bytes == 0 {
+			return Result{}
+		}
 		const note = "group %s: stored offsets for the added partitions %d to %d of topic %s"
 		return Result{Notes: []string{fmt.Sprintf(note, st.group, st.From, st.To-1, t.Name)}}
 	}
@@ -275,15 +307,18 @@ func (c *Core) FindStarts(s Step, res *kmsg.OffsetFetchResponseGroup) []*kmsg.Of
 	commits := len(c.soft.starts.byGroup[res.Group]) > 0 && c.isCommitting(s, res.Group)
 	for _, row := range res.Topics {
 		t, exists := s.Image.Topic(row.Topic)
-		if !exists || s.State.isShareGroup(res.Group) || !c.isReading(s, res.Group, t.ID) {
+		if !exists || s.State.isShareGroup(res.Group) {
 			continue
 		}
+		isOwed := s.commitsTo(res.Group, t) || commits && c.isReading(s, res.Group, t.ID)
+		// Until a recreated topic is assigned, tools are to see that it has inherited no offset.
+		isRecreated := c.findFormer(s, res.Group, t) != nil && s.State.knownPartitions(res.Group, t) > 0
 		for i, p := range row.Partitions {
 			if p.ErrorCode != 0 || p.Offset >= 0 {
 				continue
 			}
 			o := s.State.Offset(res.Group, checkpoint.TopicPartition{Topic: t.Name, Partition: p.Partition})
-			startsAtZero := commits && c.soft.starts.covers(res.Group, t.ID, p.Partition)
+			startsAtZero := isRecreated || isOwed && c.soft.starts.covers(res.Group, t.ID, p.Partition)
 			if o != nil && !o.orphaned(s.Image) {
 				startsAtZero = o.Offset == 0
 			}

@@ -58,8 +58,14 @@ func (c *Core) StepShare(s Step, id string, lookup ShareLookup, decide func(*sha
 	c.DropIdleStarts(s, id)
 	var r Result
 	st := c.shareStep(s, g)
-	st.StartsAtZero = func(topic uuid.UUID, partition int32) bool { return c.soft.starts.covers(id, topic, partition) }
+	st.StartsAtZero = func(topic uuid.UUID, partition int32) bool {
+		t, exists := s.Image.TopicByID(topic)
+		return c.soft.starts.covers(id, topic, partition) || exists && c.findFormer(s, id, t) != nil
+	}
 	err := decide(st)
+	if st.Change != nil && st.Change.IsByOperator() {
+		delete(c.soft.former, id)
+	}
 	r.takeShare(c, id, st)
 	r.Atomic = len(r.Records) > 0
 	if len(r.Records) == 0 {
@@ -137,6 +143,11 @@ func (c *Core) forgetShareTopics(s Step, topics []DeletedTopic, r *Result) {
 		ids[i] = t.ID
 	}
 	for id, g := range sorted.All(s.State.shares) {
+		for _, topic := range ids {
+			if name, hasState := g.StateTopicName(topic); hasState {
+				c.rememberTopic(s, id, name, topic)
+			}
+		}
 		st := c.shareStep(s, g)
 		st.ForgetTopics(ids)
 		r.takeShare(c, id, st)

@@ -11,6 +11,9 @@ import (
 	"weir/internal/coordinator/group"
 )
 
+// scarcePercent is the use of the limit from which groups that may be abandoned give way to others.
+const scarcePercent = 80
+
 // openLedger starts to count a partition in the node's limit. It is a posted write, because a program that serves only
 // reads is activated too, but runs no write and is never told of its end.
 func (m *member) openLedger(v groupView) (groupResult, error) {

@@ -8,8 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/base/clock"
 	"weir/internal/base/limit"
 	"weir/internal/coordinator/group"
+	"weir/internal/coordinator/group/share"
 	"weir/internal/metadata/image"
 )
 
@@ -18,11 +20,6 @@ const (
 	maxGrowths   = 1024
 	maxGrowthAge = time.Hour
 )
-
-type pastGrowth struct {
-	group.Growth
-	afterMs int64 // the time of the last image without it
-}
 
 // findGrowths returns the existing topics to which a delta adds partitions.
 func findGrowths(img *image.Image, d *image.Delta) []group.Growth {
@@ -35,7 +32,7 @@ func findGrowths(img *image.Image, d *image.Delta) []group.Growth {
 		}
 		from, to := int32(old.NumPartitions()), int32(now.NumPartitions())
 		if 0 < from && from < to {
-			found = append(found, group.Growth{Topic: id, From: from, To: to})
+			found = append(found, group.Growth{Topic: id, From: from, To: to, AfterMs: d.Base().TimestampMs})
 		}
 	}
 	return found
@@ -45,8 +42,8 @@ func findGrowths(img *image.Image, d *image.Delta) []group.Growth {
 func (v *topicView) recentGrowths() []group.Growth {
 	var recent []group.Growth
 	for _, past := range v.grown {
-		if v.image.TimestampMs-past.afterMs <= maxGrowthAge.Milliseconds() {
-			recent = append(recent, past.Growth)
+		if v.image.TimestampMs-past.AfterMs <= maxGrowthAge.Milliseconds() {
+			recent = append(recent, past)
 		}
 	}
 	return recent
@@ -88,16 +85,31 @@ func (g *Groups) reviewStart(m *member, v groupView) (groupResult, error) {
 	admit := func(id string, bytes int64) error {
 		return m.ledger.Admit(limit.Client{ID: "group coordinator"}, id, bytes, v.Now)
 	}
-	return g.decide(m, v, func(s group.Step) group.Result { return m.core.ReviewStart(s, admit) })
+	room := group.Room{Admit: admit, IsScarce: g.o.Pool.IsAbove(scarcePercent)}
+	return g.decide(m, v, func(s group.Step) group.Result {
+		r := m.core.ReviewStart(s, room)
+		if id := r.StartShareGroup; id != "" {
+			clock.Go(g.o.Clock, func() { g.startShareGroup(id) })
+		}
+		return r
+	})
 }
 
-// fillStarts completes fetched offsets with the starts of added partitions that are not stored.
+// startShareGroup gives a stopped share group state in added partitions. After a failure, the next review repeats it.
+func (g *Groups) startShareGroup(id string) {
+	g.stepShare(id, group.ShareExisting, nil, (*share.Step).InitializeAdded, func(c *committedChange, _ *share.Error) {
+		g.initialize(id, c)
+	})
+}
+
+// fillStarts completes fetched offsets with the starts of new partitions that are not stored.
 func (g *Groups) fillStarts(ctx context.Context, res *kmsg.OffsetFetchResponseGroup) *kerr.Error {
 	type row = kmsg.OffsetFetchResponseGroupTopicPartition
 	incomplete := slices.ContainsFunc(res.Topics, func(t kmsg.OffsetFetchResponseGroupTopic) bool {
 		return slices.ContainsFunc(t.Partitions, func(p row) bool { return p.Offset < 0 })
 	})
-	if !incomplete || len(g.topics().grown) == 0 {
+	topics := g.topics()
+	if !incomplete || len(topics.grown) == 0 && !topics.hasDeleted {
 		return nil
 	}
 	rows, err := read(ctx, g, g.Partition(res.Group), func(c *group.Core, s group.Step) []*row {

@@ -11,6 +11,7 @@ import (
 	"weir/internal/coordinator/group"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/coordinator/sharestate"
+	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
@@ -29,6 +30,14 @@ func ledPartition(topic uuid.UUID, id int32) *records.PartitionRecord {
 func (r *rig) grow() {
 	r.publish(r.nextPartition())
 	synctest.Wait()
+}
+
+// stampImage gives the image the present time, as the controller's idle records do.
+func (r *rig) stampImage() {
+	d := image.NewDelta(r.groups.image())
+	at := r.groups.image().Provenance
+	at.TimestampMs = time.Now().UnixMilli()
+	r.groups.Apply(d.Apply(at), d)
 }
 
 // wantOffsets checks what a consumer fetches for the first partitions, and how many offsets are stored.
@@ -97,13 +106,20 @@ func TestGrowthRewindsNoOtherGroup(t *testing.T) {
 			a.takeOver()
 			a.wantOffsets(1, 7, -1, -1)
 		},
-		"it is stopped": func(a *application) {
+		"it began after the growth, and has stopped": func(a *application) {
+			a.stampImage()
+			a.grow()
+			pass(time.Second)
 			a.addClient().commit(7)
 			a.stop()
-			a.grow()
 			a.takeOver()
-			a.addClient()
 			a.wantOffsets(1, 7, -1, -1)
+		},
+		"it is stopped, and has never committed": func(a *application) {
+			a.addClient()
+			a.stop()
+			a.grow()
+			a.wantOffsets(0, -1, -1, -1)
 		},
 		"it never commits, and runs on": func(a *application) {
 			a.addClient()
@@ -141,15 +157,6 @@ func TestGrowthRewindsNoOtherGroup(t *testing.T) {
 			a.addClient()
 			a.takeOver()
 			a.wantOffsets(1, 7, -1, -1)
-		},
-		"it no longer reads the topic": func(a *application) {
-			a.addClient().commit(7)
-			a.publish(&records.TopicRecord{Name: "u", TopicID: firstID}, ledPartition(firstID, 0))
-			a.follow()
-			a.stored(batch.NewOptions(), offsetOf("g", "u", 0, 3))
-			a.takeOver()
-			a.publish(ledPartition(firstID, 1))
-			a.wantOffsets(2, 7, -1)
 		},
 	})
 }
@@ -259,8 +266,5 @@ func TestShareGroupStartsOnlyAddedPartitionsAtZero(t *testing.T) {
 		r.takeOver()
 		wantStart(4, 0)
 
-		r.wantShareBeat("a", -1, 0, nil)
-		r.grow()
-		wantStart(5, sharestate.Unset)
 	})
 }

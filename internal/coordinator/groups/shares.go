@@ -44,19 +44,26 @@ func (g *Groups) ShareHeartbeat(
 		res, err = s.Heartbeat(q, from)
 		return err
 	}, func(change *committedChange, err *share.Error) {
-		if change != nil {
-			g.carryOut(q.GroupID, change, func(err *share.Error) {
-				if err != nil && err.Kind != kerr.NotCoordinator {
-					g.o.Logger.Warn("group coordinator: initialized share partitions were not recorded", "group", q.GroupID, "err", err)
-				}
-			})
-		}
+		g.initialize(q.GroupID, change)
 		done <- err
 	})
 	if err := done.wait(ctx, g.o.Clock); err != nil {
 		return nil, err
 	}
 	return res, nil
+}
+
+// initialize carries out a Change for which no request waits. It may be nil.
+func (g *Groups) initialize(id string, change *committedChange) {
+	if change == nil {
+		return
+	}
+	g.carryOut(id, change, func(err *share.Error) {
+		if err != nil && err.Kind != kerr.NotCoordinator {
+			g.o.Logger.Warn("group coordinator: initialized share partitions were not recorded",
+				"group", id, "err", err)
+		}
+	})
 }
 
 // AlterShareOffsets sets the start offsets of a share group without members, and creates the group if it is missing.

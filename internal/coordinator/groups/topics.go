@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"weir/internal/coordinator/group"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 )
@@ -21,7 +22,8 @@ type topicView struct {
 	// created lists the topics that were created after the offset createdSince, oldest first.
 	created      []createdTopic
 	createdSince int64
-	grown        []pastGrowth // oldest first
+	grown        []group.Growth // oldest first
+	hasDeleted   bool           // whether any topic was deleted
 }
 
 type createdTopic struct {
@@ -50,6 +52,7 @@ func (v *topicView) next(img *image.Image, d *image.Delta) *topicView {
 	}
 	n := *v
 	n.image = img
+	n.hasDeleted = n.hasDeleted || len(d.DeletedTopics()) > 0
 	changed := len(d.DeletedTopics()) > 0 || slices.ContainsFunc(d.ChangedBrokers(), func(id int32) bool {
 		return rackOf(d.Base(), id) != rackOf(img, id)
 	})
@@ -63,9 +66,7 @@ func (v *topicView) next(img *image.Image, d *image.Delta) *topicView {
 	if changed {
 		n.changedAt = max(img.Offset, v.changedAt+1)
 	}
-	for _, added := range findGrowths(img, d) {
-		n.grown = append(n.grown, pastGrowth{added, d.Base().TimestampMs})
-	}
+	n.grown = append(n.grown, findGrowths(img, d)...)
 	n.grown = n.grown[max(len(n.grown)-maxGrowths, 0):]
 	if keep := max(minCreated, img.NumTopics()); len(n.created) > 2*keep {
 		drop := len(n.created) - keep

@@ -39,7 +39,11 @@ func TestPreviewsNameTheGroups(t *testing.T) {
 	c.Expect(yes, grow(true), 0, `auto.offset.reset=latest.* weir group seek billing start --topic t:1$`)
 	c.Expect(yes, grow(false), 0, `get offset 0 .*: billing.$`)
 	got, err := group.Committed(t.Context(), c.Client, "billing")
-	want := map[client.Partition]group.Commit{{Topic: "t"}: {Offset: 2, LeaderEpoch: -1}, {Topic: "t", Partition: 2}: {LeaderEpoch: -1}}
+	want := map[client.Partition]group.Commit{
+		{Topic: "t"}:               {Offset: 2, LeaderEpoch: -1},
+		{Topic: "t", Partition: 1}: {LeaderEpoch: -1}, // from the coordinator
+		{Topic: "t", Partition: 2}: {LeaderEpoch: -1},
+	}
 	if err != nil || !maps.Equal(got, want) {
 		t.Errorf("the offsets are %v (%v), want %v", got, err, want)
 	}

@@ -32,6 +32,9 @@ type Change struct {
 	losses      int64 // of the share state, if this change restores it
 }
 
+// IsByOperator reports whether the Change resets or deletes offsets.
+func (c *Change) IsByOperator() bool { return c.exclusive }
+
 // Failure returns the first result with an error, or nil.
 func (c *Change) Failure() *Error {
 	for _, r := range c.Results {
@@ -71,6 +74,34 @@ func (s *Step) beginInitialization(missing Partitions) {
 		}
 	}
 	s.begin(c, s.ledgerInitializing(missing))
+}
+
+// InitializeAdded begins to give the added partitions their state, in topics for which no heartbeat does that. It
+// does nothing while the group is busy, so the caller repeats it.
+func (s *Step) InitializeAdded() *Error {
+	if s.Soft.change != nil || s.Now.Before(s.Soft.retryAt) {
+		return nil
+	}
+	added := Partitions{}
+	for topic := range s.Group.ledger.initialized {
+		t, exists := s.Image.TopicByID(topic)
+		if !exists {
+			continue
+		}
+		for p := range int32(t.NumPartitions()) {
+			if !s.Group.HasState(topic, p) && s.StartsAtZero(topic, p) {
+				added[topic] = append(added[topic], p)
+			}
+		}
+	}
+	if len(added) == 0 {
+		return nil
+	}
+	if s.Group.ledger.attempted(added) {
+		s.raiseEpoch(s.Group.metadataHash)
+	}
+	s.beginInitialization(added)
+	return nil
 }
 
 func (s *Step) initAt(topic uuid.UUID, partition int32, offset int64) sharestate.Init {

@@ -70,8 +70,19 @@ func (g *Group) StateTopics() []uuid.UUID {
 	return slices.SortedFunc(maps.Keys(g.ledger.names), uuid.UUID.Compare)
 }
 
+// StateTopicName returns the name of one of StateTopics.
+func (g *Group) StateTopicName(id uuid.UUID) (name string, listed bool) {
+	name, listed = g.ledger.names[id]
+	return name, listed
+}
+
 // Subscribed reports whether any member reads a topic.
 func (g *Group) Subscribed(topic string) bool { return g.names.Has(topic) }
+
+// HasState reports whether a partition has share state.
+func (g *Group) HasState(topic uuid.UUID, partition int32) bool {
+	return g.ledger.initialized.has(topic, partition)
+}
 
 // KnownPartitions returns the number after the last partition of a topic that has share state, or 0.
 func (g *Group) KnownPartitions(t *image.Topic) int32 {

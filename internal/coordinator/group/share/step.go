@@ -65,7 +65,7 @@ type Step struct {
 	Hashes   *consumer.Hashes
 	Timers   *deadline.Queue[Timer]
 	Soft     *Soft
-	// StartsAtZero reports whether a partition was added while the group was reading its topic. It may be nil.
+	// StartsAtZero reports whether a partition is new in a topic that the group knows. It may be nil.
 	StartsAtZero func(topic uuid.UUID, partition int32) bool
 	// Group is the working copy, with Records applied. It is nil once the group is deleted.
 	Group *Group
