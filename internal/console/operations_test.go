@@ -220,5 +220,5 @@ func TestPreviewsShowTheTimeAndTheGroups(t *testing.T) {
 	reset := o.plan(ui.URL("/groups/reset", "id", awkwardID), fields)
 	o.send(reset, nil).want(http.StatusOK, tomorrow.UTC().Format(time.DateTime)+" UTC", "hours in the future")
 	grow := o.plan("/topics/add-partitions", url.Values{"name": {"orders"}, "partitions": {"20"}})
-	o.send(grow, nil).want(http.StatusOK, "Groups can miss records", "&lt;b&gt;")
+	o.send(grow, nil).want(http.StatusOK, "from its first record", "&lt;b&gt;")
 }

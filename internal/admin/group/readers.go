@@ -59,17 +59,10 @@ func SplitIdle(groups []*Status) (idle, running []*Status) {
 	return idle, running
 }
 
-// RunningNote says what new partitions mean for groups with members. The tools also work with other clusters.
-func RunningNote(groups []*Status) string {
-	return "these running groups read a new partition from its first record " +
-		"if they have committed offsets " +
+// StartNote says what new partitions mean for groups. The tools also work with other clusters.
+func StartNote(groups []*Status) string {
+	return "these groups read a new partition from its first record if they have committed offsets " +
 		"(with Apache Kafka or an older Weir, auto.offset.reset decides): " + cli.Some(IDs(groups))
-}
-
-// SkipWarning says what new partitions mean for groups that have no offset there.
-func SkipWarning(groups []*Status) string {
-	return "with auto.offset.reset=latest, the clients' default, these groups skip what is written to a new partition before they find it: " +
-		cli.Some(IDs(groups))
 }
 
 // IDs returns the ids of groups.

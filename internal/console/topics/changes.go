@@ -191,7 +191,7 @@ func planAddPartitions(r *web.Request) (*web.Change, error) {
 		Command: t.command(r, "--alter", "--partitions", ui.ID(total)),
 		Preview: g.Group{
 			ui.Facts(ui.Fact{Label: "Partitions", Value: ui.Text(ui.Number(len(t.Partitions)) + " → " + ui.Number(total))}),
-			renderSkippingGroups(r, t.Name),
+			renderGroupStarts(r, t.Name),
 		},
 		Run: func(r *web.Request) (web.Result, error) {
 			if _, err := t.Reload(r.Ctx, r.Client); err != nil {
@@ -204,15 +204,10 @@ func planAddPartitions(r *web.Request) (*web.Change, error) {
 	return change, nil
 }
 
-func renderSkippingGroups(r *web.Request, topic string) (notices g.Group) {
+func renderGroupStarts(r *web.Request, topic string) (notices g.Group) {
 	readers, err := group.Readers(r.Ctx, r.Client, topic)
-	idle, running := group.SplitIdle(readers)
-	if len(running) > 0 {
-		notices = append(notices, h.P(g.Text("Note that "+group.RunningNote(running)+".")))
-	}
-	if len(idle) > 0 {
-		notices = append(notices, ui.Notice(ui.Warn, "Groups can miss records",
-			h.P(g.Text("Note that "+group.SkipWarning(idle)+". The command weir topic add-partitions prevents that."))))
+	if len(readers) > 0 {
+		notices = append(notices, h.P(g.Text("Note that "+group.StartNote(readers)+".")))
 	}
 	if err != nil {
 		notices = append(notices, ui.Notice(ui.Warn, "Not all groups could be checked", h.P(g.Text(err.Error()))))

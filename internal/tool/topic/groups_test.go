@@ -36,7 +36,7 @@ func TestPreviewsNameTheGroups(t *testing.T) {
 	grow := func(leaveGroups bool) shorttest.Command {
 		return func(ctx context.Context, s *Session) error { return AddPartitions(ctx, s, "t", 1, leaveGroups) }
 	}
-	c.Expect(yes, grow(true), 0, `auto.offset.reset=latest.* weir group seek billing start --topic t:1$`)
+	c.Expect(yes, grow(true), 0, `from its first record .*: billing.`)
 	c.Expect(yes, grow(false), 0, `get offset 0 .*: billing.$`)
 	got, err := group.Committed(t.Context(), c.Client, "billing")
 	want := map[client.Partition]group.Commit{

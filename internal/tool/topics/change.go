@@ -145,12 +145,8 @@ func (t *tool) alter(ctx context.Context) error {
 	if err != nil {
 		t.Hint("not all groups that read the topics are known: %v", err)
 	}
-	idle, running := group.SplitIdle(readers)
-	if len(running) > 0 {
-		t.Hint("%s", group.RunningNote(running))
-	}
-	if len(idle) > 0 {
-		t.Hint("%s; weir group seek moves a stopped group to a partition's start", group.SkipWarning(idle))
+	if len(readers) > 0 {
+		t.Hint("%s", group.StartNote(readers))
 	}
 	return nil
 }

@@ -39,18 +39,18 @@ func (gr Growth) seekCommand(id string) string {
 	return fmt.Sprintf("weir group seek %s start --topic %s:%s", cli.Quote(id), gr.Topic, cli.Join(gr.ids(), ","))
 }
 
-// PreviewGroups returns the groups that are to get offsets. A running group gets them from its coordinator.
+// PreviewGroups returns the groups that are to get offsets from the command, because Apache Kafka's coordinator gives
+// them none. The others are left to their coordinators.
 func (gr Growth) PreviewGroups(ctx context.Context, s *Session, leave bool) []*group.Status {
-	idle, running := group.SplitIdle(FindReaders(ctx, s, gr.Topic))
-	if len(running) > 0 {
-		s.Errorf("Note that %s.", group.RunningNote(running))
+	readers := FindReaders(ctx, s, gr.Topic)
+	idle, others := group.SplitIdle(readers)
+	if leave {
+		idle, others = nil, readers
+	}
+	if len(others) > 0 {
+		s.Errorf("Note that %s.", group.StartNote(others))
 	}
 	if len(idle) == 0 {
-		return nil
-	}
-	if leave {
-		s.Errorf("Warning: %s.", group.SkipWarning(idle))
-		s.Hint("to read those records, run afterwards: %s", gr.seekCommand(idle[0].ID))
 		return nil
 	}
 	const note = "These groups get offset 0 in the new partitions, so that they skip no records: %s."
