@@ -71,6 +71,9 @@ func compareEntries(t *testing.T, file string, entries []Entry, complete bool) {
 		if name == KeyShareIsolation {
 			want[name] = strings.ReplaceAll(line, "read_uncommitted", "read_committed")
 		}
+		if name == KeyOffsetsRetention {
+			want[name] = strings.ReplaceAll(line, "10080", "2147483646")
+		}
 	}
 	seen := map[string]bool{}
 	last := ""

@@ -1,5 +1,7 @@
 package config
 
+import "strconv"
+
 // KeyShareIsolation decides whether a share group gets the records of aborted and open transactions.
 const KeyShareIsolation = "share.isolation.level"
 
@@ -10,6 +12,8 @@ func (k *Key) KafkaDefault() *string {
 		return new(NeverFlush)
 	case KeyShareIsolation:
 		return new("read_uncommitted")
+	case KeyOffsetsRetention:
+		return new(strconv.Itoa(int(KafkaOffsetsRetention.Minutes())))
 	}
 	return k.Default
 }

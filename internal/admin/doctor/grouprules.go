@@ -69,7 +69,8 @@ var groupRules = []noticeRule{
 	{
 		kind: notice.GroupOffsetsExpiring, state: true, title: "the offsets of group %s expire soon, and it has unread records",
 		effect: "it then starts where auto.offset.reset says, and skips or repeats records",
-		fix:    "start the group before then, or raise offsets.retention.minutes on all brokers and restart them", refine: refineExpiring,
+		fix:    "start the group before then, or raise the setting on all brokers and restart them",
+		refine: refineExpiring,
 	},
 	{
 		kind: notice.GroupPositionLowered, title: "group %s had read records that a power cut or an unclean election took",
@@ -80,7 +81,7 @@ var groupRules = []noticeRule{
 		kind: notice.GroupOffsetsExpired, lasting: true, title: "the offsets of group %s have expired",
 		effect: "it starts where auto.offset.reset says, and skips or repeats records",
 		fix: "if it is still used, set its position with weir consumer-groups --reset-offsets before it starts, " +
-			"and raise offsets.retention.minutes above its longest pause",
+			"and raise the setting, so that its offsets outlast its longest pause",
 	},
 	{
 		kind: notice.ShareDeliveryLimit, lasting: true, title: "share group %s has given up records",

@@ -38,7 +38,7 @@ func leakedGroups(c *Cluster) (out []Finding) {
 			continue
 		}
 		why := "an application probably invents a group id for each request or start; each group takes the brokers' " +
-			"memory until offsets.retention.minutes has passed"
+			"memory until its offsets expire or are deleted"
 		if len(crowd.Topics) > 0 {
 			why += "; they have offsets in " + some(crowd.Topics)
 		}

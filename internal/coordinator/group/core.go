@@ -25,6 +25,8 @@ type Config struct {
 	// Retention is offsets.retention.minutes, CheckEvery
 	// offsets.retention.check.interval.ms.
 	Retention, CheckEvery time.Duration
+	// ShortageRetention is the least Step.MaxAge. It is zero if the operator has chosen Retention.
+	ShortageRetention time.Duration
 	// MaxMetadata is offset.metadata.max.bytes: characters of a commit's metadata.
 	MaxMetadata int
 	Consumer    consumer.Config
@@ -99,6 +101,8 @@ type Step struct {
 	NewTopicsAt int64
 	// TracksEpochs says that the sender of an OffsetCommit gives the leader epoch of the last record that it has read.
 	TracksEpochs bool
+	// MaxAge replaces Config.Retention while the node's groups are short of memory. It is zero otherwise.
+	MaxAge time.Duration
 }
 
 // stampTime is the time to store with what expires.
@@ -219,6 +223,9 @@ func (c *Core) scheduleExpiry(now time.Time) {
 		c.soft.expiry = now.Add(c.config.CheckEvery)
 	}
 }
+
+// CheckExpiryAt moves the next check for what is too old.
+func (c *Core) CheckExpiryAt(at time.Time) { c.soft.expiry = at }
 
 func (c *Core) step(s Step) *classic.Step {
 	return &classic.Step{Now: s.Now, Wall: s.Wall, Rand: c.rand, Config: &c.config.Classic, Timers: &c.soft.timers}

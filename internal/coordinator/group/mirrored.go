@@ -88,7 +88,7 @@ func (c *Core) CommitMirrored(s Step, q *kmsg.OffsetCommitRequest, before *State
 			case old.isDropped(m, p.Partition):
 				p.Offset, p.Metadata = min(p.Offset, m.Start(p.Partition).Offset), nil
 				r.storeCopy(key, m.ID, commitOf(s, q, &t, &p))
-			case max(old.CommitMs, m.SinceMs, usedMs) <= max(s.Wall.DeletionMs(s.Now), 0)-c.config.Retention.Milliseconds():
+			case max(old.CommitMs, m.SinceMs, usedMs) <= max(s.Wall.DeletionMs(s.Now), 0)-c.retention(s).Milliseconds():
 				r.tombstone(key.Group, key.TopicPartition)
 				expired.add(key.TopicPartition, old.Offset)
 			}
@@ -97,7 +97,7 @@ func (c *Core) CommitMirrored(s Step, q *kmsg.OffsetCommitRequest, before *State
 	c.committed(s.Now, len(r.Records)-expired.count)
 	if expired.count > 0 {
 		c.stats.Expirations += int64(expired.count)
-		n := c.expiredNotice(q.Group, expired)
+		n := c.expiredNotice(s, q.Group, expired)
 		r.Then = func(_ Step, failed *kerr.Error) (r Result) {
 			if failed == nil {
 				r.Notices = append(r.Notices, n)

@@ -41,7 +41,11 @@ func (g *Groups) admit(ctx context.Context, m *member, v groupView, id string, q
 		return nil
 	}
 	m.newest = v.State
-	if m.ledger.Admit(client, id, m.core.Demand(g.step(v), id, q, client.ID), v.Now) == nil {
+	demand := m.core.Demand(g.step(v), id, q, client.ID)
+	if demand > 0 {
+		g.checkShortage(v.Now)
+	}
+	if m.ledger.Admit(client, id, demand, v.Now) == nil {
 		return nil
 	}
 	if q.Key() == kmsg.SyncGroup.Int16() {

@@ -67,6 +67,8 @@ type Groups struct {
 	// seen is the image that Apply was given last.
 	seen    atomic.Pointer[topicView]
 	matcher *matcher
+	// shortSince is when the groups' memory became short, or nil.
+	shortSince atomic.Pointer[time.Time]
 
 	reconciler *coordinator.Reconciler
 }
@@ -110,6 +112,8 @@ type member struct {
 	resign  context.CancelFunc
 	ledger  *limit.Ledger
 	newest  *group.State // for the ledger
+
+	makeRoomAt time.Time // zero for never
 
 	presence presence
 }
@@ -167,6 +171,7 @@ func (g *Groups) program(m *member) coordinator.Program[*member, *group.State, g
 	deadline := func(v groupView) (groupResult, error) { return g.decide(m, v, m.core.Due) }
 	reviewStart := func(v groupView) (groupResult, error) { return g.reviewStart(m, v) }
 	checkPresence := func(v groupView) (groupResult, error) { return g.checkPresence(m, v) }
+	makeRoom := func(v groupView) (groupResult, error) { return g.makeRoom(m, v) }
 	return coordinator.Program[*member, *group.State, group.Record]{
 		Core: m, Initial: group.NewState(),
 		Apply: func(s *group.State, b statemachine.Batch[group.Record]) (*group.State, error) {
@@ -176,6 +181,7 @@ func (g *Groups) program(m *member) coordinator.Program[*member, *group.State, g
 		},
 		Activate: func(v groupView) (groupResult, error) {
 			m.post("open the ledger", m.openLedger)
+			m.post(makeRoomWrite, makeRoom)
 			m.post(deleteOffsetsWrite, func(v groupView) (groupResult, error) { return g.deleteOrphans(m, v) })
 			if g.image().HasLosses() {
 				g.reconciler.Wake()
@@ -202,6 +208,9 @@ func (g *Groups) program(m *member) coordinator.Program[*member, *group.State, g
 			}
 			if w := m.presence.checks.Next(); isSooner(w, at) {
 				at, name, write = w, "check a member's connections", checkPresence
+			}
+			if isSooner(m.makeRoomAt, at) {
+				at, name, write = m.makeRoomAt, makeRoomWrite, makeRoom
 			}
 			if w := m.ledger.Next(); isSooner(w, at) {
 				return w, "settle the ledger", m.settleLedger
@@ -258,7 +267,10 @@ func (g *Groups) decide(m *member, v groupView, step func(group.Step) group.Resu
 // step is the moment of a view.
 func (g *Groups) step(v groupView) group.Step {
 	t := g.topics()
-	return group.Step{Now: v.Now, Wall: g.o.ClockGuard.Bounds(), State: v.State, Image: t.image, TopicsAt: t.changedAt, NewTopicsAt: t.createdAt}
+	return group.Step{
+		Now: v.Now, Wall: g.o.ClockGuard.Bounds(), State: v.State, MaxAge: g.reviewShortage(v.Now),
+		Image: t.image, TopicsAt: t.changedAt, NewTopicsAt: t.createdAt,
+	}
 }
 
 // log writes what a step has to say.

@@ -24,13 +24,16 @@ func (o Options) WithSettings(s *config.Static, current func() *config.Effective
 	o.Config = &group.Config{
 		Classic:    classic.Config{MaxSize: int(s.Int("group.max.size")), InitialDelay: s.Millis("group.initial.rebalance.delay.ms")},
 		MinSession: s.Millis("group.min.session.timeout.ms"), MaxSession: s.Millis("group.max.session.timeout.ms"),
-		Retention:  clock.Duration(s.Long("offsets.retention.minutes"), time.Minute),
+		Retention:  clock.Duration(s.Long(config.KeyOffsetsRetention), time.Minute),
 		CheckEvery: s.Millis("offsets.retention.check.interval.ms"), MaxMetadata: int(s.Int("offset.metadata.max.bytes")),
 		Consumer: consumerConfig(s), Settings: perGroup(current, consumerSettings), Streams: perGroup(current, streamsSettings),
 		Share: share.Config{
 			MaxSize: int(s.Int("group.share.max.size")), Settings: perGroup(current, shareSettings),
 			InitializeRetry: max(s.Millis("group.share.initialize.retry.interval.ms"), s.Millis("offsets.commit.timeout.ms")),
 		},
+	}
+	if s.Long(config.KeyOffsetsRetention) == config.KeepOffsets {
+		o.Config.ShortageRetention = config.KafkaOffsetsRetention
 	}
 	o.Partitions, o.Timeout = s.Int("offsets.topic.num.partitions"), s.Millis("offsets.commit.timeout.ms")
 	o.LoadBuffer = int(s.Int("offsets.load.buffer.size"))
