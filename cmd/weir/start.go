@@ -119,8 +119,11 @@ const (
 )
 
 func watchDaemon(cmd *exec.Cmd, serving func() bool, limit time.Duration) daemonState {
-	exited := make(chan error, 1)
-	go func() { exited <- cmd.Wait() }()
+	exited := make(chan struct{})
+	go func() {
+		_ = cmd.Wait() // the caller reports cmd.ProcessState
+		close(exited)
+	}()
 	for timeout := time.After(limit); !serving(); {
 		select {
 		case <-exited:

@@ -537,7 +537,8 @@ func TestMoveOfALogThatStartsInsideABatch(t *testing.T) {
 		for range 2 {
 			b.Append(start.UnixMilli(), nil, []byte(value), nil)
 		}
-		if _, err := r.AppendAsLeader(partition.AppendRequest{Records: b.Build(), Version: 9, Acks: partition.AcksLeader}); err != nil {
+		synced := partition.AppendRequest{Records: b.Build(), Version: 9, Acks: partition.AcksLeader}
+		if _, err := r.AppendAsLeader(synced); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -196,8 +196,8 @@ var abortKey = string(records.EndTxn{}.ControlKey())
 
 // outcomeOf returns what a marker makes of its transaction.
 func outcomeOf(marker batch.Batch) visibility {
-	for r := range marker.Records(nil) {
-		if string(r.Key) == abortKey {
+	for r, err := range marker.Records(nil) {
+		if err == nil && string(r.Key) == abortKey {
 			return aborted
 		}
 	}
@@ -284,7 +284,8 @@ func (m *model) allowStart(start, size int64, now time.Time) bool {
 			limit = now.Add(-m.retention).UnixMilli()
 		}
 		for offset := max(m.mayStart, m.first); offset < start; offset++ {
-			if r, _ := m.at(offset); m.retainedFrom(r.batch) > limit && r.batch.visibility != marker && !m.mayLack(offset, now) {
+			r, _ := m.at(offset)
+			if m.retainedFrom(r.batch) > limit && r.batch.visibility != marker && !m.mayLack(offset, now) {
 				return false
 			}
 		}

@@ -52,7 +52,8 @@ func (c *Cluster) standsStill(g Group, p client.Partition) bool {
 // waitsForTransaction reports whether a group has read all that read_committed allows. One that is further does not use that level.
 func (c *Cluster) waitsForTransaction(g Group, p client.Partition) bool {
 	open, next := c.Logs[p].Open, c.next(g.Status, p)
-	return open != nil && next-g.Positions[p].Skipped <= open.CurrentTxnStartOffset && open.CurrentTxnStartOffset <= next
+	return open != nil &&
+		next-g.Positions[p].Skipped <= open.CurrentTxnStartOffset && open.CurrentTxnStartOffset <= next
 }
 
 // stalledGroups reports the stalls that no transaction explains.

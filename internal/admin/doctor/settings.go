@@ -57,7 +57,8 @@ func brokerKeys() []string {
 const maxDecompressedKey = "max.decompressed.message.bytes"
 
 var topicKeys = []string{
-	"min.insync.replicas", uncleanKey, timestampTypeKey, "message.timestamp.after.max.ms", maxBatchKey, maxDecompressedKey,
+	"min.insync.replicas", uncleanKey, timestampTypeKey, "message.timestamp.after.max.ms",
+	maxBatchKey, maxDecompressedKey,
 	config.TieredKey, localRetentionKey, copyDisabledKey, flushKey, "segment.bytes", "segment.ms",
 }
 

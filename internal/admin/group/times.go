@@ -41,7 +41,7 @@ const (
 	UntilThrottled              // until a quota delays the reads
 	// OneSmallRead is one read for each position, whatever the quota. That is enough to pass a few markers.
 	OneSmallRead
-	// OnlyFree reads nothing under a quota, and nothing from remote storage, so that a script may repeat it at any rate.
+	// OnlyFree reads nothing under a quota, and nothing from remote storage, so a script may repeat it at any rate.
 	OnlyFree
 )
 

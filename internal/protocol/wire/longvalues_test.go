@@ -11,7 +11,9 @@ import (
 func describeOneValue(version int16, name, value string) *kmsg.DescribeConfigsResponse {
 	entry := kmsg.DescribeConfigsResponseResourceConfig{
 		Name: name, Value: &value, ReadOnly: true, Source: 5, ConfigType: 2, Documentation: new("doc"),
-		ConfigSynonyms: []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{{Name: "s", Value: new("v"), Source: 4}},
+		ConfigSynonyms: []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{
+			{Name: "s", Value: new("v"), Source: 4},
+		},
 	}
 	secret := kmsg.DescribeConfigsResponseResourceConfig{Name: "secret", IsSensitive: true}
 	return &kmsg.DescribeConfigsResponse{

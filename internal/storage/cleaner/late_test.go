@@ -19,7 +19,9 @@ func TestMergeDoesNotRenewTheArrivalOfOldTimestamps(t *testing.T) {
 		"recent and old": {true, []int64{recent, old}, 2},
 		"only compacted": {false, []int64{old, old}, 1},
 	} {
-		e := newEnv(t, func(cfg *config.Topic) { cfg.CleanupDelete, cfg.RetentionMs = c.deletes, time.Hour.Milliseconds() })
+		e := newEnv(t, func(cfg *config.Topic) {
+			cfg.CleanupDelete, cfg.RetentionMs = c.deletes, time.Hour.Milliseconds()
+		})
 		for i, timestamp := range c.timestamps {
 			e.replicate(build(spec{recs: []kv{{string(rune('a' + i)), "1"}}}, timestamp), int64(i), 2)
 			e.roll()

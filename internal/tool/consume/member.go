@@ -90,7 +90,7 @@ func readAsMember(ctx context.Context, cluster client.Options, c *client.Client,
 	}()
 	err = m.run(ctx, failed)
 	cancel()
-	<-failed
+	<-failed //nolint:errcheck // a poll that fails after the end changes nothing
 	if out.flush() != nil {
 		return err
 	}

@@ -94,7 +94,8 @@ func TestLagInTime(t *testing.T) {
 func TestLostRecordsAreShown(t *testing.T) {
 	c := startAged(t, map[string][]string{"orders": nil})
 	trim := func(offset int64) {
-		c.Check(admin.DeleteRecords(t.Context(), c.Client, map[client.Partition]int64{{Topic: "orders"}: offset})[0].Err)
+		starts := map[client.Partition]int64{{Topic: "orders"}: offset}
+		c.Check(admin.DeleteRecords(t.Context(), c.Client, starts)[0].Err)
 	}
 	trim(1)
 	c.Expect(plain, describeTimes("orders"), 0, `lag 2 TOPIC .* orders 0 1 3 2 1d06h 5d17h`)
@@ -109,7 +110,8 @@ func TestLostRecordsAreShown(t *testing.T) {
 
 func TestAbortedRecordsAreNoLag(t *testing.T) {
 	c := startAged(t, nil, weirtest.Topic("t", 1), weirtest.Setting("transaction.state.log.num.partitions", "1"))
-	producer := client.Library(c.NewClient(kgo.TransactionalID("id"), kgo.ProducerBatchCompression(kgo.NoCompression())))
+	uncompressed := kgo.ProducerBatchCompression(kgo.NoCompression())
+	producer := client.Library(c.NewClient(kgo.TransactionalID("id"), uncompressed))
 	write := func(batches int, age time.Duration) {
 		c.Check(producer.BeginTransaction())
 		for range batches {

@@ -99,7 +99,7 @@ func runWithCluster(e *cli.Env, o Options, signals <-chan os.Signal) (_ Outcome,
 	select {
 	case sig := <-signals:
 		cancel()
-		<-ready
+		<-ready //nolint:errcheck // the start was cancelled
 		return endedBy(sig.(syscall.Signal)), nil
 	case err := <-ready:
 		if err != nil {

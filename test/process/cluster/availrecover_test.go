@@ -26,7 +26,7 @@ func TestRecoveryIsToldOf(t *testing.T) {
 	t.Parallel()
 	s := hire(t, testnode.ClusterOptions{
 		Members: testnode.Nodes(3, testnode.Member{}), Faulty: true,
-		// A broker that flushes recovers all its logs first, because it claims at its registration to have every record.
+		// A broker that flushes recovers all its logs first, because its registration claims every record.
 		Props: map[string]string{"log.flush.interval.messages": "9223372036854775807"},
 	})
 	s.Start(t)

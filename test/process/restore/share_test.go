@@ -23,7 +23,9 @@ func TestShareGroupsContinueOnApacheKafkaAfterARebuild(t *testing.T) {
 }
 
 func expectShareGroupsAfterRebuild(t *testing.T, o testnode.Options) {
-	o.Props = map[string]string{"offsets.topic.num.partitions": "3", "share.coordinator.state.topic.num.partitions": "5"}
+	o.Props = map[string]string{
+		"offsets.topic.num.partitions": "3", "share.coordinator.state.topic.num.partitions": "5",
+	}
 	n := testnode.New(t, o)
 	f := newLiveFixture(t, n)
 	jobs, mail := f.newTopic("jobs", 0, 0), f.newTopic("mail", 0)
