@@ -173,14 +173,21 @@ func TestDifferentDefaultsAreNamed(t *testing.T) {
 		acks    = title + "acks=1 waits for the commit"
 		minimum = title + "a new cluster has min.insync.replicas=2, but this one keeps 1"
 		flushes = title + "a write is acknowledged only once it is on disk"
+		offsets = title + "a group's offsets do not expire"
+		arrival = title + "retention counts from a record's arrival"
+		aborted = title + "share groups skip aborted records"
 		optsOut = title + "an acknowledged write is on disk, but log.flush.interval.messages=9"
 	)
 	for text, want := range map[string][]string{
-		"": {factor, acks, flushes, minimum},
+		"": {factor, acks, offsets, arrival, aborted, flushes, minimum},
 
-		"default.replication.factor=1\nlog.flush.interval.messages=9": {acks, optsOut, minimum},
+		"default.replication.factor=1\nlog.flush.interval.messages=9\noffsets.retention.minutes=60": {
+			acks, arrival, aborted, optsOut, minimum,
+		},
 
-		"min.insync.replicas=2\nweir.acks.one.commit.enable=true\nlog.flush.interval.messages=1": {factor},
+		"min.insync.replicas=2\nweir.acks.one.commit.enable=true\nlog.flush.interval.messages=1": {
+			factor, offsets, arrival, aborted,
+		},
 	} {
 		s, _, err := config.Load("f", []byte(text), nil)
 		if err != nil {

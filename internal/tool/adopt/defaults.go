@@ -21,6 +21,14 @@ func (r *Report) checkDefaults(n Node) {
 		r.add(Advice, titleDefaults, "acks=1 waits for the commit, as acks=all does, and is refused below %s; "+
 			"%s=false restores Kafka's meaning", keyMinISR, keyAcksOne)
 	}
+	if _, isSet := n.Static.Raw(config.KeyOffsetsRetention); !isSet {
+		r.add(Advice, titleDefaults, "a group's offsets do not expire while their topic exists; "+
+			"%s=10080 restores Kafka's seven days", config.KeyOffsetsRetention)
+	}
+	r.add(Advice, titleDefaults, "retention counts from a record's arrival at least, so records with old timestamps "+
+		"take space for longer")
+	r.add(Advice, titleDefaults, "share groups skip aborted records and wait at an open transaction; "+
+		"%s=read_uncommitted on a group restores Kafka's behaviour", config.KeyShareIsolation)
 }
 
 // checkMinimum reports that an existing cluster keeps a minimum that a new one would not get.

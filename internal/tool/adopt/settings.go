@@ -119,7 +119,6 @@ type changedDefault struct{ key, now, before string }
 func changedDefaults() []changedDefault {
 	return []changedDefault{
 		{"delete.topic.enable", "true", "false before Kafka 1.0"},
-		{"offsets.retention.minutes", "10080", "1440 before Kafka 2.0"},
 		{keyHostCheck, "https", "empty before Kafka 2.0"},
 		{"group.max.session.timeout.ms", "1800000", "300000 before Kafka 2.3"},
 		{"message.max.bytes", "1048588", "1000012 before Kafka 2.5"},
