@@ -78,6 +78,13 @@ var groupRules = []noticeRule{
 		fix:    "produce those records again if you need them; " + flushAdvice,
 	},
 	{
+		kind: notice.GroupPositionKept, lasting: true, severity: Risk,
+		title:  "group %s has probably skipped the first records of a recreated topic",
+		effect: "a consumer has kept its position in the deleted topic",
+		fix: "stop the group, and move it to the topic's start with weir group seek; " +
+			"stop it too before you delete a topic again",
+	},
+	{
 		kind: notice.GroupOffsetsExpired, lasting: true, title: "the offsets of group %s have expired",
 		effect: "it starts where auto.offset.reset says, and skips or repeats records",
 		fix: "if it is still used, set its position with weir consumer-groups --reset-offsets before it starts, " +

@@ -25,6 +25,7 @@ const (
 	GroupOffsetsExpired   Kind = "group_offsets_expired"
 	GroupOffsetsExpiring  Kind = "group_offsets_expiring"
 	GroupPositionLowered  Kind = "group_position_lowered"
+	GroupPositionKept     Kind = "group_position_kept"
 	ShareDeliveryLimit    Kind = "share_delivery_limit"
 	ShareLocksExpired     Kind = "share_locks_expired"
 	ShareRecordsSkipped   Kind = "share_records_skipped"
@@ -175,6 +176,10 @@ var specs = map[Kind]spec{
 	DeadLettersDropped:    warning(Group, "records that waited for the dead-letter queue were dropped"),
 	DeadLettersEmpty:      warning(Group, "records were written to the dead-letter queue without their key and value"),
 	DeadLettersDisabled:   warning(Group, "a dead-letter queue is not used because share.version is below 2"),
+	GroupPositionKept: {
+		scope: Group, level: slog.LevelWarn, everyLine: true,
+		message: "a consumer has kept its position in a recreated topic, and has probably skipped records",
+	},
 
 	FutureTimestamps:      {scope: Topic, message: "timestamps in the future delay retention or compaction", level: slog.LevelWarn, interval: time.Hour},
 	TimestampRefused:      warning(Topic, "records were refused because of their timestamps"),

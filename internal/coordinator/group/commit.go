@@ -38,6 +38,7 @@ func (c *Core) Commit(s Step, q *kmsg.OffsetCommitRequest, to classic.Waiter) Re
 				key := OffsetKey{q.Group, checkpoint.TopicPartition{Topic: t.Topic, Partition: p.Partition}}
 				o := commitOf(s, q, t, p)
 				c.checkLateCommit(s, key, o)
+				c.checkKeptPosition(s, q.Generation, key, o, &r)
 				r.Records = append(r.Records, Record{
 					Producer: noProducer, Delta: int32(len(r.Records)),
 					Offset: &OffsetRecord{Key: key, Value: o},

@@ -67,6 +67,7 @@ func (c *Core) TopicsDeleted(s Step, topics []DeletedTopic) Result {
 	}
 	isDeleted := func(o OffsetRecord) bool { return deleted[DeletedTopic{Name: o.Key.Topic, ID: o.Value.TopicID}] }
 	decided := map[OffsetKey]bool{}
+	var forgotten []OffsetRecord
 	forget := func(o OffsetRecord) {
 		if !isDeleted(o) || decided[o.Key] {
 			return
@@ -83,6 +84,7 @@ func (c *Core) TopicsDeleted(s Step, topics []DeletedTopic) Result {
 		}
 		r.tombstone(o.Key.Group, o.Key.TopicPartition)
 		c.rememberTopic(s, o.Key.Group, o.Key.Topic, o.Value.TopicID)
+		forgotten = append(forgotten, o)
 	}
 	for k, o := range sorted.All(s.State.offsets) {
 		forget(OffsetRecord{k, o})
@@ -90,6 +92,7 @@ func (c *Core) TopicsDeleted(s Step, topics []DeletedTopic) Result {
 	for k, o := range sorted.All(s.State.open) {
 		forget(OffsetRecord{k.OffsetKey, o})
 	}
+	c.rememberPositions(forgotten)
 	c.stats.Deletions += int64(len(r.Records))
 	c.forgetShareTopics(s, topics, &r)
 	return r

@@ -1,9 +1,11 @@
 package group
 
 import (
+	"fmt"
 	"maps"
 	"time"
 
+	"weir/internal/base/notice"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
 )
@@ -18,6 +20,14 @@ const formerTopicLifetime = 24 * time.Hour
 type formerTopic struct {
 	id      uuid.UUID
 	expires time.Time
+	// A classic group's consumers keep their positions for as long as its generation lasts.
+	generation int32
+	positions  map[int32]position
+}
+
+type position struct {
+	offset int64
+	epoch  int32
 }
 
 // formerTopics holds them by group and name.
@@ -33,6 +43,43 @@ func (c *Core) rememberTopic(s Step, group, name string, id uuid.UUID) {
 	}
 	c.soft.former[group][name] = &formerTopic{id: id, expires: s.Now.Add(formerTopicLifetime)}
 	c.scheduleExpiry(s.Now)
+}
+
+// rememberPositions adds a classic group's offsets to the topics that it has just remembered.
+func (c *Core) rememberPositions(deleted []OffsetRecord) {
+	for _, o := range deleted {
+		former, g := c.soft.former[o.Key.Group][o.Key.Topic], c.soft.groups[o.Key.Group]
+		if former == nil || g == nil || o.Value.Offset <= 0 {
+			continue
+		}
+		if former.positions == nil {
+			former.generation, former.positions = g.Generation(), map[int32]position{}
+		}
+		former.positions[o.Key.Partition] = position{o.Value.Offset, o.Value.LeaderEpoch}
+	}
+}
+
+// checkKeptPosition reports a consumer whose first commit in a recreated topic continues its position in the old one.
+func (c *Core) checkKeptPosition(s Step, generation int32, key OffsetKey, o *Offset, r *Result) {
+	if c.soft.former[key.Group][key.Topic] == nil {
+		return
+	}
+	t, exists := s.Image.Topic(key.Topic)
+	if !exists {
+		return
+	}
+	former := c.findFormer(s, key.Group, t)
+	if former == nil {
+		return
+	}
+	old, had := former.positions[key.Partition]
+	delete(former.positions, key.Partition)
+	p, exists := t.Partition(key.Partition)
+	goesBack := exists && s.TracksEpochs && 0 <= old.epoch && old.epoch < p.LeaderEpoch
+	if had && !goesBack && generation == former.generation && o.Offset >= old.offset {
+		r.Notices = append(r.Notices, notice.New(notice.GroupPositionKept, key.Group,
+			"partition", fmt.Sprintf("%s-%d", key.Topic, key.Partition), "from", 0, "to", old.offset-1))
+	}
 }
 
 // findFormer returns the topic that t has replaced under a group, or nil. A mirror or a restored topic replaces none,

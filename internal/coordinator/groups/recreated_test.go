@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"weir/internal/coordinator/sharestate"
 	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/records"
+	"weir/internal/protocol/software"
 )
 
 // recreateTopic deletes t, and creates it again with two partitions.
@@ -79,6 +81,52 @@ func TestRunningGroupStartsARecreatedTopicAtZero(t *testing.T) {
 			a.wantOffsets(0, -1, -1)
 		},
 	})
+}
+
+func TestConsumerThatKeepsItsPositionIsReported(t *testing.T) {
+	for name, c := range map[string]struct {
+		quirks     software.Quirks
+		oldEpoch   int32
+		newEpoch   int32
+		rebalances bool
+		offset     int64
+		reports    int
+	}{
+		"it has no epochs":              {oldEpoch: -1, newEpoch: 1, offset: 20, reports: 1},
+		"its library ignores them":      {newEpoch: 1, offset: 20, reports: 1},
+		"its library is too old":        {quirks: software.TracksEpochs, oldEpoch: -1, offset: 20, reports: 1},
+		"the topic has no higher epoch": {quirks: software.TracksEpochs, offset: 20, reports: 1},
+		"its epoch sends it back":       {quirks: software.TracksEpochs, newEpoch: 1, offset: 20},
+		"it has rebalanced":             {rebalances: true, offset: 20},
+		"it has gone back":              {offset: 6},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inApplication(t, classicProtocol, func(a *application) {
+				member := a.addClient()
+				commit := func(offset int64, epoch int32) {
+					q := commitRequest(offset)
+					topic, _ := a.groups.image().Topic("t")
+					q.Topics[0].TopicID, q.Topics[0].Partitions[0].LeaderEpoch = topic.ID, epoch
+					q.MemberID, q.Generation = member.id, member.epoch
+					res := a.groups.Commit(WithQuirks(member.context(), c.quirks), q)
+					a.wantNoError(res.Topics[0].Partitions[0].ErrorCode)
+				}
+				commit(7, c.oldEpoch)
+				a.recreateTopic()
+				first := ledPartition(secondID, 0)
+				first.LeaderEpoch = c.newEpoch
+				a.publish(first)
+				if c.rebalances {
+					a.addClient()
+				}
+				commit(c.offset, -1)
+				commit(30, -1)
+				if got := strings.Count(a.text.String(), "group=g partition=t-0 from=0 to=6"); got != c.reports {
+					t.Errorf("%d reports, want %d:\n%s", got, c.reports, &a.text)
+				}
+			})
+		})
+	}
 }
 
 func TestRunningShareGroupStartsARecreatedTopicAtZero(t *testing.T) {
