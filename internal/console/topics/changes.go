@@ -134,12 +134,18 @@ func planCreate(r *web.Request) (*web.Change, error) {
 		{Label: "Partitions", Value: number(int64(max(topic.NumPartitions, checked.NumPartitions)))},
 		{Label: "Replication factor", Value: number(int64(max(topic.ReplicationFactor, checked.ReplicationFactor)))},
 	}
+	values := map[string]string{}
 	for _, c := range topic.Configs {
+		values[c.Name] = *c.Value
 		facts = append(facts, ui.Fact{Label: c.Name, Value: settings.Render(c.Name, c.Value)})
+	}
+	var preview g.Group
+	for _, text := range admin.ExplainTinyLimits(values) {
+		preview = append(preview, ui.Notice(ui.Warn, "This keeps next to nothing", h.P(ui.Text(text+"."))))
 	}
 	return &web.Change{
 		Title: "Create topic " + topic.Topic, Action: "Create topic", Back: "/topics",
-		Preview: ui.Facts(facts...), Command: r.Command("topics", args...),
+		Preview: append(preview, ui.Facts(facts...)), Command: r.Command("topics", args...),
 		Run: func(r *web.Request) (web.Result, error) {
 			_, err := createTopic(r, topic, false)
 			next := web.TopicURL(topic.Topic)

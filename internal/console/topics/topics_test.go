@@ -41,6 +41,7 @@ func TestChanges(t *testing.T) {
 	c.Expect(c.Post("/topics/create", "name", "a.b"), "Check your input", "already exists")
 	c.Expect(c.Post("/topics/create", "name", "c", "replicas", "4"), "Check your input", "eplication factor")
 	c.Expect(c.Post("/topics/create", "name", "c", "config", "retention.ms"), "one key=value per line, not")
+	c.Expect(c.Post("/topics/create", "name", "c", "config", "retention.ms=30"), "after only 30 ms")
 	c.Expect(c.Post("/topics/create", "name", "__transaction_state"), "The brokers create __transaction_state themselves")
 	c.Expect(c.Post("/topics/configure", "name", "a.b", "key", "min.insync.replicas", "value", "2"), "No replica to spare")
 	c.Expect(c.Post("/topics/add-partitions", "name", "a.b", "partitions", "99999999"), "refuses to add 99,999,997 partitions at once")
