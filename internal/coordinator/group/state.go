@@ -140,10 +140,11 @@ func (s *State) pending(k OffsetKey) []pendingKey {
 // unstableIn lists the offsets of a group that open transactions commit.
 func (s *State) unstableIn(group string) []checkpoint.TopicPartition {
 	var out []checkpoint.TopicPartition
-	for p := range sorted.All(s.open) {
-		if p.Group == group {
-			out = append(out, p.TopicPartition)
+	for p := range sorted.From(s.open, pendingKey{firstOf(group), math.MinInt64}) {
+		if p.Group != group {
+			break
 		}
+		out = append(out, p.TopicPartition)
 	}
 	return out
 }
