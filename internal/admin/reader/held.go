@@ -2,7 +2,6 @@ package reader
 
 import (
 	"context"
-	"slices"
 
 	"weir/internal/admin"
 )
@@ -19,7 +18,7 @@ func (rd *Reader) FindHeld(ctx context.Context, partitions []admin.Partition) []
 	if !rd.Committed {
 		return nil
 	}
-	written := (&Reader{Client: rd.Client}).Offsets(ctx, partitions, admin.HighWatermark) // first, because both rise
+	written := rd.uncommittedEnds(ctx, partitions) // first, because both rise
 	stable := rd.Offsets(ctx, partitions, admin.LastStable)
 	var held []Held
 	for _, p := range partitions {
@@ -31,12 +30,20 @@ func (rd *Reader) FindHeld(ctx context.Context, partitions []admin.Partition) []
 	return held
 }
 
+// uncommittedEnds returns the high watermarks, which a reader of committed records does not otherwise see.
+func (rd *Reader) uncommittedEnds(ctx context.Context, partitions []admin.Partition) map[int32]admin.Offset {
+	return (&Reader{Client: rd.Client}).Offsets(ctx, partitions, admin.HighWatermark)
+}
+
 // reportHeld tells a follower, once, of each transaction that has been open since the call before.
 func (s *Stream) reportHeld(ctx context.Context, src *source) {
 	waiting := src.filter(func(p *part) bool { return p.located && p.failing.IsZero() && !p.pending() })
-	held := src.FindHeld(ctx, src.describe(waiting))
+	isHeld := map[Held]bool{}
+	for _, held := range src.FindHeld(ctx, src.describe(waiting)) {
+		isHeld[held] = true
+	}
 	for _, p := range waiting {
-		if !slices.Contains(held, Held{p.Partition, p.End}) {
+		if !isHeld[Held{p.Partition, p.End}] {
 			p.heldFor = 0
 			continue
 		}

@@ -2,7 +2,7 @@
 // commits nothing and creates no topic.
 //
 //	reader.go   fetches ranges of offsets
-//	batches.go  batches and transactions
+//	batches.go  batches and transactions;  held.go  open transactions that hide records
 //	locate.go   where partitions begin and end
 //	merge.go    records of several partitions in order of time, forward or backward
 //	stream.go   partitions of several topics, to their ends or without end;  last.go  their last records

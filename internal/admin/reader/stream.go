@@ -240,11 +240,6 @@ func (s *Stream) refresh(ctx context.Context) error {
 	return nil
 }
 
-// uncommittedEnds returns the high watermarks, which a reader of committed records does not otherwise see.
-func (src *source) uncommittedEnds(ctx context.Context, partitions []admin.Partition) map[int32]admin.Offset {
-	return (&Reader{Client: src.Client}).Offsets(ctx, partitions, admin.HighWatermark)
-}
-
 // locate finds the start and the end of the partitions that lack them.
 func (s *Stream) locate(ctx context.Context, src *source) {
 	parts := src.filter(func(p *part) bool { return !p.located && p.due() && p.start != NoOffset })
