@@ -148,7 +148,8 @@ func (u *Upload) take(e segment.Entry) error {
 func (u *Upload) describeSuffix() error {
 	txns, _, err := u.scan.seg.Aborted(u.Base, math.MaxInt64)
 	u.TxnIndex = segment.EncodeAborted(txns)
-	if u.OffsetIndex, u.TimeIndex, u.TimestampMs = u.suffix.Encode(); u.TimestampMs < 0 {
+	u.OffsetIndex, u.TimeIndex, u.TimestampMs = u.suffix.Encode()
+	if u.TimestampMs < 0 {
 		u.TimestampMs = u.ArrivedMs
 	}
 	return err
