@@ -12,6 +12,7 @@
 //	readconnections.go, connections.go    the new connections that a failover would need
 //	replicas.go, durability.go, flushing.go, reassignments.go, damage.go, rack*.go    checks of partitions
 //	membership.go, progress.go, positions.go, share.go, streams.go    checks of groups: who reads, how fast, and what may be missed
+//	measure.go    reads the first unread records of the groups that those checks may name
 //	coordinators.go, statetopics.go, transactions.go, settings.go, features.go, tiering.go, mirrors.go, schemas.go    other checks
 //	spread.go, retention.go    how writes and work are spread, and records that outlast their retention
 //	tinylimits.go  limits that keep next to nothing;  lostsettings.go  removed settings that kept records
