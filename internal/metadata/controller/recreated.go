@@ -29,5 +29,5 @@ func (d *deletedTopics) remember(t *image.Topic) {
 	d.recent[t.Name] = next
 }
 
-// firstEpoch returns the leader epoch in which a new topic begins.
+// firstEpoch returns the leader epoch in which a topic's new partitions begin.
 func (d *deletedTopics) firstEpoch(name string) int32 { return cmp.Or(d.recent[name], d.older[name]) }

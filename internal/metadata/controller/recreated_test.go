@@ -50,3 +50,14 @@ func TestOnlyTheLatestDeletedTopicsAreRemembered(t *testing.T) {
 		}
 	}
 }
+
+func TestPartitionAddedToARecreatedTopicBeginsAboveItsFormerEpochs(t *testing.T) {
+	e := newMirrorEnv(t)
+	e.commit(e.core.DeleteTopics(e.step(), &kmsg.DeleteTopicsRequest{TopicNames: []string{"own"}}))
+	id := e.create("own", "", nil)
+	grow := []kmsg.CreatePartitionsRequestTopic{{Topic: "own", Count: 3}}
+	e.commit(e.core.CreatePartitions(e.step(), &kmsg.CreatePartitionsRequest{Topics: grow}))
+	if got := e.img.Partition(image.PartitionID{Topic: id, Partition: 2}).LeaderEpoch; got != 1 {
+		t.Errorf("the added partition begins in epoch %d, want 1", got)
+	}
+}
