@@ -53,6 +53,10 @@ var troubles = []trouble{
 	}},
 	{name: "missed", cause: deleteUnread, step: advice.Step{Finding: "group missed has missed deleted records", Fix: "oldest record", Moves: []string{"missed"}}, works: resumesAt(6)},
 	{name: "abandoned", slow: true, cause: deleteUnread, step: advice.Step{Finding: "group abandoned has missed deleted records", Fix: "delete the group", Loses: []string{"abandoned"}}},
+	{
+		name: "jumped", cause: jumpToTheEnd, works: resumesAt(6),
+		step: advice.Step{Finding: "group jumped has skipped records", Fix: "move it back", Moves: []string{"jumped"}},
+	},
 	{name: "beyond", step: advice.Step{Finding: "group beyond has an offset beyond the end", Fix: "oldest record", Moves: []string{"beyond"}}, works: resumesAt(0), cause: func(p *patient) {
 		p.backlog(500, 0)
 	}},
@@ -152,6 +156,23 @@ func deleteUnread(p *patient) {
 	deleted, err := kadm.NewClient(p.client).DeleteRecords(p.Context(), to)
 	p.check(err)
 	p.check(deleted.Error())
+}
+
+// jumpToTheEnd lets a member with the Java client's default find its offset deleted.
+func jumpToTheEnd(p *patient) {
+	deleteUnread(p)
+	member := p.member(kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
+	defer member.Close()
+	p.until("the member commits a new record", func() error {
+		p.check(p.produce(&kgo.Record{}))
+		ctx, cancel := context.WithTimeout(p.Context(), 200*time.Millisecond)
+		defer cancel()
+		fetches := member.PollFetches(ctx)
+		if fetches.NumRecords() == 0 {
+			return fmt.Errorf("no records: %w", fetches.Err())
+		}
+		return member.CommitRecords(p.Context(), fetches.Records()...)
+	})
 }
 
 func holdReader(p *patient) {

@@ -137,7 +137,7 @@ func (c *Cluster) judgeStall(g Group, s stall, memberIsActive bool) (Finding, bo
 	case g.Kind() == group.ShareKind:
 		f.Cures = []Cure{{What: "check the logs of its members: they do not poll, or hold records without acknowledging them; " +
 			"a held record is delivered again after share.record.lock.duration.ms"}}
-	case g.Kind() == group.StreamsKind || g.Assignor == "stream": // its own topics keep the timestamps of old input
+	case g.IsStreams(): // its own topics keep the timestamps of old input
 		f.Severity = Advice
 		f.Why += "; Kafka Streams commits only every commit.interval.ms (30 s), and not while it restores its state"
 	}

@@ -52,6 +52,9 @@ type Status struct {
 	Times map[client.Partition]lag.Times // set by Measure; a partition without an entry is not measured
 }
 
+// IsStreams reports whether the group is known to be a Kafka Streams application, of either protocol.
+func (s *Status) IsStreams() bool { return s.Kind() == StreamsKind || s.Assignor == "stream" }
+
 // groupsAtOnce bounds a request, and so the memory and the time that a broker spends on it.
 const groupsAtOnce = 2000
 

@@ -26,6 +26,7 @@ const (
 	GroupOffsetsExpiring  Kind = "group_offsets_expiring"
 	GroupPositionLowered  Kind = "group_position_lowered"
 	GroupPositionKept     Kind = "group_position_kept"
+	GroupSkipped          Kind = "group_skipped"
 	ShareDeliveryLimit    Kind = "share_delivery_limit"
 	ShareLocksExpired     Kind = "share_locks_expired"
 	ShareRecordsSkipped   Kind = "share_records_skipped"
@@ -169,6 +170,7 @@ var specs = map[Kind]spec{
 	GroupOffsetsExpired:   {scope: Group, message: "committed offsets have expired", everyLine: true, crowded: true},
 	GroupOffsetsExpiring:  {scope: Group, message: "committed offsets expire soon", interval: keep, crowded: true},
 	GroupPositionLowered:  {scope: Group, message: "a position in the lost tail of a log was lowered", level: slog.LevelWarn, everyLine: true},
+	GroupSkipped:          {scope: Group, message: "an offset moved from below the log start to near the end"},
 	ShareDeliveryLimit:    warning(Group, "Records reached the delivery limit and are given up"),
 	ShareLocksExpired:     routine(Group, "records were not acknowledged before their locks expired"),
 	ShareRecordsSkipped:   warning(Group, "records were deleted before a share group had finished them"),

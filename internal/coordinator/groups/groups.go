@@ -71,6 +71,7 @@ type Groups struct {
 	shortSince atomic.Pointer[time.Time]
 
 	reconciler *coordinator.Reconciler
+	skips      *skipFinder
 }
 
 // New makes a coordinator that leads nothing yet.
@@ -79,6 +80,7 @@ func New(o Options) *Groups {
 	g.reconciler = coordinator.NewReconciler(coordinator.ReconcilerOptions{
 		Reconcile: g.reconcileOffsets, Image: g.image, Connect: o.Connect, Timeout: o.Timeout, Clock: o.Clock, Logger: o.Logger,
 	})
+	g.skips = newSkipFinder(o, g.image)
 	dice := make(chan *rng.Source, 1) // whoever starts a partition takes its own dice out of it
 	dice <- o.Rand
 	g.rt = coordinator.New(coordinator.Options[*member, *group.State, group.Record]{
@@ -229,6 +231,7 @@ func (g *Groups) decide(m *member, v groupView, step func(group.Step) group.Resu
 	r := step(g.step(v))
 	m.count(v.State)
 	g.log(&r)
+	g.watchProgress(v.State, r.Records)
 	for i := range r.Records {
 		r.Records[i].Delta = int32(i)
 	}
@@ -326,6 +329,7 @@ func (g *Groups) LeadsNot(r *partition.Replica) { g.rt.LeadsNot(r) }
 // Stop ends everything.
 func (g *Groups) Stop() {
 	g.reconciler.Stop()
+	g.skips.job.Stop()
 	g.rt.Stop()
 }
 

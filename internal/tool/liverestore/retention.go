@@ -141,17 +141,9 @@ func (s *session) previewRetentions(ctx context.Context, changes []retention) er
 }
 
 func (s *session) warnOfLoss(g *group.Status, kept group.Offsets) {
-	var unread int64
-	var partitions []client.Partition
-	for _, p := range group.Sorted(g.Positions) {
-		if offset := g.Positions[p].Offset; offset >= 0 && offset < kept[p] {
-			unread += kept[p] - offset
-			partitions = append(partitions, p)
-		}
-	}
-	if unread > 0 {
+	if loss := g.PredictLoss(kept); loss.Deleted > 0 {
 		s.Printf("Warning: group %q could lose up to %s in %s.\n",
-			g.ID, short.Count(unread, "unread record"), cli.Some(partitions))
+			g.ID, short.Count(loss.Deleted+loss.Skipped, "unread record"), cli.Some(loss.Partitions))
 	}
 }
 

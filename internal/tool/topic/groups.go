@@ -17,15 +17,24 @@ const groupTimeout = 5 * time.Second
 
 // warnOfUnread names the groups that have yet to read records between the start of each extent and its position.
 func warnOfUnread(ctx context.Context, s *short.Session, topic string, deleted []reader.Extent) {
-	for _, g := range short.FindReaders(ctx, s, topic) {
-		var unread int64
-		for _, e := range deleted {
-			if e.Err == nil {
-				unread += max(e.At-max(e.Low, g.Offset(client.Partition{Topic: topic, Partition: e.Partition})), 0)
-			}
+	starts := group.Offsets{}
+	for _, e := range deleted {
+		if e.Err == nil {
+			starts[client.Partition{Topic: topic, Partition: e.Partition}] = e.At
 		}
-		if unread > 0 {
-			s.Errorf("Group %s loses up to %s.", g.ID, short.Count(unread, "unread record"))
+	}
+	for _, g := range short.FindReaders(ctx, s, topic) {
+		loss := g.PredictLoss(starts)
+		gone := loss.Deleted + loss.Uncommitted
+		total := short.Count(gone+loss.Skipped, "unread record")
+		switch {
+		case loss.Skipped > 0:
+			s.Errorf("Group %s loses up to %s: %d by the deletion, and the rest because it then jumps to the end, "+
+				"unless its auto.offset.reset is earliest.", g.ID, total, gone)
+			s.Hint("to prevent the jump, stop the group, and run after the deletion: %s",
+				group.FormatSeekToStart(g.ID, topic, client.ByTopic(loss.Jumps)[0].Partitions))
+		case gone > 0:
+			s.Errorf("Group %s loses up to %s.", g.ID, total)
 		}
 	}
 }

@@ -23,7 +23,8 @@ func TestPreviewsNameTheGroups(t *testing.T) {
 	c.Check(group.Store(t.Context(), c.Client, "audit", group.Offsets{{Topic: "other"}: 0}))
 
 	c.Expect(dryRun, trim("t", 2), 0, `0 0 2 5 Dry run`)
-	c.Expect(dryRun, trim("t", 4), 0, `5 Group billing loses up to 2 unread records. Dry run`)
+	c.Expect(dryRun, trim("t", 4), 0, `5 Group billing loses up to 3 unread records: 2 by the deletion, .* `+
+		`auto.offset.reset is earliest. hint: .* weir group seek billing start --topic t:0 Dry run`)
 	c.Expect(dryRun, remove("t"), 0,
 		`1 Last write to t: .* Last read of t: none .* Group billing, with 0 members, .* 3 unread records. Dry run`)
 	c.Expect(dryRun, func(ctx context.Context, s *Session) error {

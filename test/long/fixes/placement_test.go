@@ -57,7 +57,7 @@ func TestCommandsDuringAMoveAndWithADeadBroker(t *testing.T) {
 		`echo '{"version":1,"topics":[{"topic":"moving"}]}' | weir reassign-partitions $S --generate --topics-to-move-json-file /dev/stdin --broker-list 3`,
 		`copies 8 MB.*Proposed.*"replicas":\[3\]`,
 		"weir topic add-partitions moving 1 $S --yes", "get offset 0",
-		"weir topic trim moving --offset 7 -p 0 $S --dry-run", "reader loses up to 2 ",
+		"weir topic trim moving --offset 7 -p 0 $S --dry-run", "reader loses up to .*: 2 by the deletion",
 		"weir topics $S --alter --topic moving --partitions 3", "auto.offset.reset.*reader",
 		"weir topic list $S", "moving 3 1 ",
 	)

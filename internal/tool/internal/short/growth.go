@@ -3,7 +3,6 @@ package short
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -36,7 +35,7 @@ func (gr Growth) ids() (ids []int32) {
 }
 
 func (gr Growth) seekCommand(id string) string {
-	return fmt.Sprintf("weir group seek %s start --topic %s:%s", cli.Quote(id), gr.Topic, cli.Join(gr.ids(), ","))
+	return group.FormatSeekToStart(id, gr.Topic, gr.ids())
 }
 
 // PreviewGroups returns the groups that are to get offsets from the command, because Apache Kafka's coordinator gives
