@@ -56,7 +56,7 @@ var groupRules = []noticeRule{
 		kind: notice.GroupRebalancing, title: "group %s rebalances again and again", effect: "each time its members pause or move partitions",
 		fix: "find the member that restarts or changes its subscription; " +
 			"with group.instance.id a restart causes no rebalance",
-		refine: explainRestarts,
+		refine: refineRebalancing,
 	},
 	{
 		kind: notice.GroupCommitRefused, least: repeated, title: "commits of group %s are refused", effect: "its records are processed again",

@@ -15,7 +15,6 @@ import (
 	"weir/internal/admin/group"
 	"weir/internal/base/clock"
 	"weir/internal/base/escape"
-	"weir/internal/base/notice"
 )
 
 const (
@@ -175,8 +174,8 @@ func (r *reader) watchGroups(ctx context.Context) error {
 }
 
 func (c *Cluster) needsWatching(s *group.Status) bool {
-	if n, ok := c.Notices[notice.GroupRebalancing][s.ID]; ok && n.isRecent() && s.Lag() > 0 {
-		return true // its only member may be restarting
+	if _, isRestarting := c.findRestarts(s); isRestarting && s.Lag() > 0 {
+		return true
 	}
 	if len(s.Members) == 0 {
 		return false

@@ -55,13 +55,14 @@ func TestStuckGroupsOfBothProtocolsAreFound(t *testing.T) {
 	must(open.BeginTransaction())
 	must(open.ProduceSync(t.Context(), oldRecord("held")).FirstErr())
 	// Each group commits offset 1 of 2.
-	readOne := func(group, topic string, more ...kgo.Opt) {
+	readOne := func(group, topic string, more ...kgo.Opt) *kgo.Client {
 		member := n.Client(t, append(more, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit())...)
 		ctx, cancel := context.WithTimeout(t.Context(), testnode.Patience)
 		defer cancel()
 		fetches := member.PollRecords(ctx, 1)
 		must(fetches.Err())
 		must(member.CommitRecords(ctx, fetches.Records()...))
+		return member
 	}
 	readOne("classic", "plain")
 	readOne("modern", "plain", kgo.ServerSideBalancer(), kgo.Balancers(kgo.RangeBalancer()))
@@ -73,11 +74,22 @@ func TestStuckGroupsOfBothProtocolsAreFound(t *testing.T) {
 			t.Errorf("%+v", out)
 		}
 	}
+	readOne("crashing", "plain").Close()
+	for range 2 {
+		member := n.Client(t, kgo.ConsumerGroup("crashing"), kgo.ConsumeTopics("plain"), kgo.DisableAutoCommit())
+		must(member.PollRecords(t.Context(), 1).Err())
+		member.Close()
+	}
+	readOne("stopped", "plain").Close()
 	readOne("patient", "held", kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	if out := run("groups --list --group-type consumer"); !strings.Contains(out.Stdout, "modern") {
 		t.Fatalf("%+v", out)
 	}
 	out := run("doctor").IgnoreHostDisk()
+	if !strings.Contains(out.Stdout, "group crashing makes no progress") ||
+		strings.Contains(out.Stdout, "group stopped") {
+		t.Errorf("only the group that keeps restarting is stuck: %+v", out)
+	}
 	if strings.Contains(out.Stdout, "seldom") {
 		t.Errorf("a group between two commits is reported: %+v", out)
 	}

@@ -1,13 +1,16 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
+	"weir/internal/base/notice"
 	"weir/internal/coordinator"
 	"weir/internal/lag"
 )
@@ -15,10 +18,10 @@ import (
 // farBehind is how long records may wait for a group. Healthy applications commit as seldom as once a minute.
 const farBehind = 5 * time.Minute
 
-// stall is a partition with unread records on which a member made no progress while it was watched.
+// stall is a partition with unread records on which a group made no progress while it was watched.
 type stall struct {
 	client.Partition
-	Member group.Member
+	Member group.Member // zero if the group is between two restarts
 	At     group.Position
 }
 
@@ -27,13 +30,13 @@ func (c *Cluster) stalls(g Group) (out []stall) {
 		return nil
 	}
 	before, now := owners(g.Before), owners(g.Status)
-	for _, p := range group.Sorted(now) {
-		// All members of a share group may have the partition, and they acknowledge in any order.
-		if before[p] == nil || before[p].ID != now[p].ID && g.Kind() != group.ShareKind || !c.readable(p) {
-			continue
-		}
-		if c.standsStill(g, p) {
-			out = append(out, stall{p, *now[p], g.Positions[p]})
+	_, isRestarting := c.findRestarts(g.Status)
+	topics := slices.Concat(subscribed(g.Before), subscribed(g.Status))
+	for _, p := range group.Sorted(g.Positions) {
+		// A group keeps the offsets of topics that it no longer reads.
+		isWanted := isRestarting && g.Positions[p].Offset >= 0 && (len(topics) == 0 || slices.Contains(topics, p.Topic))
+		if (isWanted || before[p] != nil && now[p] != nil) && c.readable(p) && c.standsStill(g, p) {
+			out = append(out, stall{p, *cmp.Or(now[p], before[p], new(group.Member)), g.Positions[p]})
 		}
 	}
 	return out
@@ -81,9 +84,10 @@ func stalledGroups(c *Cluster) (out []Finding) {
 func (c *Cluster) judgeStalls(g Group, stalls []stall) []Finding {
 	active := findActiveMembers(g)
 	var found []Finding
+	var reported []stall
 	for _, s := range stalls {
 		if f, ok := c.judgeStall(g, s, active[s.Member.ID]); ok {
-			found = append(found, f)
+			found, reported = append(found, f), append(reported, s)
 		}
 	}
 	if len(found) == 0 {
@@ -91,7 +95,23 @@ func (c *Cluster) judgeStalls(g Group, stalls []stall) []Finding {
 	}
 	worst := slices.MinFunc(found, worstFirst)
 	worst.Title = fmt.Sprintf("%s makes no progress on %s", g, count(len(found), "partition"))
+	if len(reported) > 1 {
+		worst.Why += "; it stands at " + listOffsets(reported)
+	}
 	return []Finding{worst}
+}
+
+// listOffsets names enough partitions to find the one with a bad record, which need not be the first.
+func listOffsets(stalls []stall) string {
+	const most = 100
+	var names []string
+	for _, s := range stalls[:min(len(stalls), most)] {
+		names = append(names, fmt.Sprintf("offset %d of %s", s.At.Offset, s.Partition))
+	}
+	if len(stalls) > most {
+		names = append(names, fmt.Sprintf("and %d more", len(stalls)-most))
+	}
+	return strings.Join(names, ", ")
 }
 
 // findActiveMembers returns the ids of the members that advanced an offset while they were watched.
@@ -108,6 +128,11 @@ func findActiveMembers(g Group) map[string]bool {
 func (c *Cluster) judgeStall(g Group, s stall, memberIsActive bool) (Finding, bool) {
 	f := Finding{Why: fmt.Sprintf("%s has %s, and stayed at offset %d of %d for %s",
 		describeMember(s.Member), s.Partition, s.At.Offset, s.At.End, watched)}
+	restarts, isRestarting := c.findRestarts(g.Status)
+	if isRestarting {
+		f.Why = fmt.Sprintf("its members keep restarting (%s), and it stayed at offset %d of %d in %s for %s",
+			restarts.evidence(true), s.At.Offset, s.At.End, s.Partition, watched)
+	}
 	if cause := c.obstacle(g, s); cause != "" {
 		f.Severity = Risk
 		f.Why += "; " + cause
@@ -121,7 +146,7 @@ func (c *Cluster) judgeStall(g Group, s stall, memberIsActive bool) (Finding, bo
 	case next < log.Overdue:
 		f.Severity = Risk
 		f.Why += fmt.Sprintf("; its next record is more than %.0f minutes old", farBehind.Minutes())
-	case !memberIsActive:
+	case !memberIsActive && !isRestarting:
 		return f, false
 	}
 	if g.TimesErr != nil && g.Times[s.Partition].Age.Quality == lag.Unmeasured {
@@ -133,35 +158,18 @@ func (c *Cluster) judgeStall(g Group, s stall, memberIsActive bool) (Finding, bo
 	f.Why += c.seeAlso(g)
 	f.Cures = []Cure{{What: "check the member's log for a record that it cannot process, or a call that never returns; " +
 		"a restart gives its partitions to others"}}
+	if isRestarting {
+		f.Cures = []Cure{{What: restartsFix}}
+	}
 	switch {
 	case g.Kind() == group.ShareKind:
 		f.Cures = []Cure{{What: "check the logs of its members: they do not poll, or hold records without acknowledging them; " +
 			"a held record is delivered again after share.record.lock.duration.ms"}}
-	case g.IsStreams(): // its own topics keep the timestamps of old input
+	case g.IsStreams() && restarts.Kind != notice.GroupEmptied: // its own topics keep the timestamps of old input
 		f.Severity = Advice
 		f.Why += "; Kafka Streams commits only every commit.interval.ms (30 s), and not while it restores its state"
 	}
 	return f, true
-}
-
-// explainRestarts names the record at which a group stands while its members come and go.
-func explainRestarts(c *Cluster, n Notice, f *Finding) bool {
-	g, ok := c.group(n.Subject)
-	if !ok || g.Before == nil {
-		return true
-	}
-	for _, p := range group.Sorted(g.Positions) {
-		at := g.Positions[p]
-		if at.Offset < 0 || at.Offset != g.Before.Positions[p].Offset || c.backlog(g.Before, p) == 0 {
-			continue
-		}
-		f.Why = fmt.Sprintf("it stayed at offset %d of %d in %s for %s; %s", at.Offset, at.End, p, watched, f.Why)
-		f.Cures = slices.Insert(f.Cures, 0, Cure{
-			What: "if it stays there, check the members' logs for a record that makes them close and restart",
-		})
-		break
-	}
-	return true
 }
 
 // obstacle returns the fault of the cluster that keeps a member from reading or committing, if there is one.

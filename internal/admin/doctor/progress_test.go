@@ -76,19 +76,51 @@ func TestWaitingForACheckpointIsNoRisk(t *testing.T) {
 	expectOnly(t, c, Advice, "waits for an open transaction")
 }
 
-func TestRestartsAtOneOffsetAreNamed(t *testing.T) {
-	c := healthy()
-	s := c.watch(5)
-	s.Members, s.State = nil, "Empty"
-	expectNoFinding(t, c)
-	c.addNotice(notice.GroupRebalancing, "g", 10, time.Second)
-	if !c.needsWatching(s) {
-		t.Error("a group between two restarts is not watched")
-	}
-	expectOnly(t, c, Advice, "stayed at offset 5 of 100 in t-0")
+func TestGroupThatKeepsCrashingIsARisk(t *testing.T) {
+	for _, kind := range []notice.Kind{notice.GroupEmptied, notice.GroupRebalancing} {
+		c := healthy()
+		s := c.watch(5)
+		s.Members, s.State = nil, "Empty"
+		s.Positions[part(1)] = group.Position{Offset: 7, End: 9, Lag: 2}
+		s.Positions[part(2)] = group.Position{Offset: 9, End: 9}
+		expectNoFinding(t, c)
+		c.addNotice(kind, "g", 10, time.Second)
+		if !c.needsWatching(s) {
+			t.Error("a group between two restarts is not watched")
+		}
+		expectOnly(t, c, Risk, "group g makes no progress on 2 partitions")
+		expectOnly(t, c, Risk, "its members keep restarting")
+		expectOnly(t, c, Risk, "it stands at offset 5 of t-0, offset 7 of t-1")
+		c.setLog(Log{}) // the records are new
+		expectOnly(t, c, Advice, "it stands at offset 5 of t-0, offset 7 of t-1")
 
-	c.Groups[0].Before = readerOf("classic", new(int64(4)))
-	if found := fmt.Sprint(Check(c)); strings.Contains(found, "stayed") {
-		t.Errorf("a group that advances: %s", found)
+		c.Groups[0].Before = readerOf("classic", new(int64(4)))
+		if found := fmt.Sprint(Check(c)); strings.Contains(found, "stayed") {
+			t.Errorf("a group that advances: %s", found)
+		}
 	}
+}
+
+func TestStoppedGroupIsNoCrashLoop(t *testing.T) {
+	for name, n := range map[string]notice.Notice{
+		"stopped twice":   {Kind: notice.GroupEmptied, Count: 2},
+		"an hourly job":   {Kind: notice.GroupEmptied, Count: 9, AgeMs: farBehind.Milliseconds()},
+		"killed together": {Kind: notice.GroupMemberExpired, Count: 9},
+	} {
+		c := healthy()
+		s := c.watch(5)
+		s.Members, s.State, n.Subject = nil, "Empty", "g"
+		c.addNotices(1, []notice.Notice{n})
+		if found := stalledGroups(c); len(found) > 0 || c.needsWatching(s) {
+			t.Errorf("%s: %+v", name, found)
+		}
+	}
+}
+
+func TestStallOutlivesItsMember(t *testing.T) {
+	c := healthy()
+	c.watch(5)
+	c.Groups[0].Before = readerOf("classic", new(int64(5)))
+	c.Groups[0].Before.Members[0].ID = "earlier"
+	expectOnly(t, c, Risk, "stayed at offset 5 of 100")
 }

@@ -18,6 +18,11 @@ var progressRules = []noticeRule{
 		effect: "its offset had been deleted, and it went on near the end",
 		fix:    "set the clients' auto.offset.reset=earliest, which skips only what is deleted", refine: refineSkip,
 	},
+	{
+		kind: notice.GroupEmptied, least: repeated, title: "the members of group %s keep stopping without progress",
+		effect: "its records wait", refine: refineEmptied,
+		fix: "run weir doctor without --quick, which names the offsets",
+	},
 }
 
 // skip is the details of a notice.GroupSkipped. The offsets are those of the first partition.

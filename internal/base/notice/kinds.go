@@ -19,6 +19,7 @@ const (
 	GroupMemberExpired    Kind = "group_member_expired"
 	GroupMemberSlow       Kind = "group_member_slow"
 	GroupRebalancing      Kind = "group_rebalancing"
+	GroupEmptied          Kind = "group_emptied"
 	GroupPatternInvalid   Kind = "group_pattern_invalid"
 	GroupRequestRefused   Kind = "group_request_refused"
 	GroupCommitRefused    Kind = "group_commit_refused"
@@ -163,6 +164,7 @@ var specs = map[Kind]spec{
 	GroupMemberFenced:     routine(Group, "two processes use the same group.instance.id"),
 	GroupMemberExpired:    routine(Group, "a member was removed because its session timed out"),
 	GroupMemberSlow:       warning(Group, "a member lost its partitions because it did not poll in time"),
+	GroupEmptied:          everyday(Group, "a group lost its last member"),
 	GroupPatternInvalid:   warning(Group, "a member was refused because its topic pattern is invalid"),
 	GroupRequestRefused:   warning(Group, "a member's request was refused as invalid or too large"),
 	GroupCommitRefused:    routine(Group, "an offset commit was refused"),
