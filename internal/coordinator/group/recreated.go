@@ -16,6 +16,9 @@ import (
 // formerTopicLifetime is how long a group remembers a deleted topic.
 const formerTopicLifetime = 24 * time.Hour
 
+// maxFormerTopics bounds the memory of a group whose topics keep coming and going under new names.
+const maxFormerTopics = 10_000
+
 // formerTopic is a deleted topic in which a running group had a position.
 type formerTopic struct {
 	id      uuid.UUID
@@ -33,15 +36,22 @@ type position struct {
 // formerTopics holds them by group and name.
 type formerTopics map[string]map[string]*formerTopic
 
+func (all formerTopics) add(group, name string, t *formerTopic) {
+	if all[group] == nil {
+		all[group] = map[string]*formerTopic{}
+	}
+	topics := all[group]
+	if len(topics) < maxFormerTopics || topics[name] != nil {
+		topics[name] = t
+	}
+}
+
 // rememberTopic notes a deleted topic in which a group had a position, if the group has members.
 func (c *Core) rememberTopic(s Step, group, name string, id uuid.UUID) {
 	if _, isRunning := s.State.members.Get(group); !isRunning {
 		return
 	}
-	if c.soft.former[group] == nil {
-		c.soft.former[group] = map[string]*formerTopic{}
-	}
-	c.soft.former[group][name] = &formerTopic{id: id, expires: s.Now.Add(formerTopicLifetime)}
+	c.soft.former.add(group, name, &formerTopic{id: id, expires: s.Now.Add(formerTopicLifetime)})
 	c.scheduleExpiry(s.Now)
 }
 
