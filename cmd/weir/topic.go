@@ -168,7 +168,8 @@ func addPartitionsCommand() *cobra.Command {
 	}, func(ctx context.Context, s *session, args []string) error {
 		return topic.AddPartitions(ctx, s, args[0], int32(count), leaveGroups)
 	})
-	cmd.Flags().BoolVar(&leaveGroups, "leave-groups", false, "commit no offsets for the topic's groups without members")
+	cmd.Flags().BoolVar(&leaveGroups, "leave-groups", false,
+		"commit no offsets for stopped groups; Weir's coordinator still starts them at offset 0")
 	return cmd
 }
 
