@@ -23,7 +23,7 @@ const maxFormerTopics = 10_000
 type formerTopic struct {
 	id      uuid.UUID
 	expires time.Time
-	// A classic group's consumers keep their positions for as long as its generation lasts.
+	// A classic group's consumers keep their positions for as long as its generation lasts. Other groups have 0.
 	generation int32
 	positions  map[int32]position
 }
@@ -55,21 +55,26 @@ func (c *Core) rememberTopic(s Step, group, name string, id uuid.UUID) {
 	c.scheduleExpiry(s.Now)
 }
 
-// rememberPositions adds a classic group's offsets to the topics that it has just remembered.
+// rememberPositions adds a group's offsets to the topics that it has just remembered.
 func (c *Core) rememberPositions(deleted []OffsetRecord) {
 	for _, o := range deleted {
-		former, g := c.soft.former[o.Key.Group][o.Key.Topic], c.soft.groups[o.Key.Group]
-		if former == nil || g == nil || o.Value.Offset <= 0 {
+		former := c.soft.former[o.Key.Group][o.Key.Topic]
+		if former == nil || o.Value.Offset <= 0 {
 			continue
 		}
 		if former.positions == nil {
-			former.generation, former.positions = g.Generation(), map[int32]position{}
+			former.positions = map[int32]position{}
+		}
+		if g := c.soft.groups[o.Key.Group]; g != nil {
+			former.generation = g.Generation()
 		}
 		former.positions[o.Key.Partition] = position{o.Value.Offset, o.Value.LeaderEpoch}
 	}
 }
 
-// checkKeptPosition reports a consumer whose first commit in a recreated topic continues its position in the old one.
+// checkKeptPosition looks for a commit in a recreated topic that continues a position in the old one. Consumers send
+// those when they give up a partition, and would resume there. If the leader epoch proves it, offset 0 is stored
+// instead. Otherwise the group is reported.
 func (c *Core) checkKeptPosition(s Step, generation int32, key OffsetKey, o *Offset, r *Result) {
 	if c.soft.former[key.Group][key.Topic] == nil {
 		return
@@ -83,9 +88,13 @@ func (c *Core) checkKeptPosition(s Step, generation int32, key OffsetKey, o *Off
 		return
 	}
 	old, had := former.positions[key.Partition]
-	delete(former.positions, key.Partition)
 	p, exists := t.Partition(key.Partition)
 	goesBack := exists && s.TracksEpochs && 0 <= old.epoch && old.epoch < p.LeaderEpoch
+	if had && goesBack && 0 <= o.LeaderEpoch && o.LeaderEpoch <= old.epoch {
+		o.Offset, o.LeaderEpoch = 0, -1
+		return
+	}
+	delete(former.positions, key.Partition)
 	if had && !goesBack && generation == former.generation && o.Offset >= old.offset {
 		r.Notices = append(r.Notices, notice.New(notice.GroupPositionKept, key.Group,
 			"partition", fmt.Sprintf("%s-%d", key.Topic, key.Partition), "from", 0, "to", old.offset-1))

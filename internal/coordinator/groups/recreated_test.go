@@ -129,6 +129,49 @@ func TestConsumerThatKeepsItsPositionIsReported(t *testing.T) {
 	}
 }
 
+func TestPositionInADeletedTopicIsNotStoredForItsSuccessor(t *testing.T) {
+	type commit struct {
+		offset int64
+		epoch  int32
+	}
+	cases := map[string]func(a *application){}
+	for name, c := range map[string]struct {
+		quirks     software.Quirks
+		firstEpoch int32
+		commits    []commit
+		want       int64
+	}{
+		"it repeats its position":       {software.TracksEpochs, 1, []commit{{7, 0}}, 0},
+		"it finishes old records":       {software.TracksEpochs, 1, []commit{{8, 0}, {9, 0}}, 0},
+		"it reads the new topic":        {software.TracksEpochs, 1, []commit{{7, 0}, {7, 1}}, 7},
+		"it gives no epoch":             {software.TracksEpochs, 1, []commit{{7, -1}}, 7},
+		"its library ignores epochs":    {0, 1, []commit{{7, 0}}, 7},
+		"the topic has no higher epoch": {software.TracksEpochs, 0, []commit{{7, 0}}, 7},
+	} {
+		cases[name] = func(a *application) {
+			member := a.addClient()
+			send := func(at commit) {
+				q := commitRequest(at.offset)
+				topic, _ := a.groups.image().Topic("t")
+				q.Topics[0].TopicID, q.Topics[0].Partitions[0].LeaderEpoch = topic.ID, at.epoch
+				q.MemberID, q.Generation = member.id, member.epoch
+				res := a.groups.Commit(WithQuirks(member.context(), c.quirks), q)
+				a.wantNoError(res.Topics[0].Partitions[0].ErrorCode)
+			}
+			send(commit{7, 0})
+			a.recreateTopic()
+			first := ledPartition(secondID, 0)
+			first.LeaderEpoch = c.firstEpoch
+			a.publish(first)
+			for _, at := range c.commits {
+				send(at)
+			}
+			a.wantOffset(0, c.want)
+		}
+	}
+	runUnderEachProtocol(t, cases)
+}
+
 func TestRunningShareGroupStartsARecreatedTopicAtZero(t *testing.T) {
 	for isRunning, want := range map[bool]int64{true: 0, false: sharestate.Unset} {
 		inRig(t, func(r *rig) {
