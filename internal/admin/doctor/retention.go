@@ -48,7 +48,8 @@ func outlastedRetention(c *Cluster) (out []Finding) {
 	for _, t := range c.Topics {
 		r, misleading := c.findMisleadingRetention(t)
 		_, blocked := c.Notices[notice.RetentionBlocked][t.Name]
-		if !misleading || blocked {
+		_, isHeld := c.Notices[notice.SettingsLost][t.Name]
+		if !misleading || blocked || isHeld {
 			continue
 		}
 		for _, p := range t.Partitions {
@@ -68,7 +69,8 @@ func (c *Cluster) describeOutlasted(p Partition, oldest time.Time, r admin.Reten
 	return Finding{
 		Severity: Advice, Title: p.Topic + " keeps records much longer than its retention.ms",
 		Why: fmt.Sprintf("%s begins with a record from %s, although the retention is %s; "+
-			"a segment takes records for %s (segment.ms), and is deleted only when its newest one has expired",
+			"a segment takes records for %s (segment.ms), and is deleted only when its newest one has expired; "+
+			"nothing is wrong if that record was written late, because retention counts from its arrival",
 			p, oldest.Format(time.DateTime), span(r.RetentionMs), span(r.SegmentMs)),
 		Cures: []Cure{{
 			What: "begin new segments sooner; the present ones then go within one retention",

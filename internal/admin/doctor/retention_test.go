@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/internal/admin"
+	"weir/internal/base/notice"
 )
 
 func (c *Cluster) keepFor(retention, oldest time.Duration) {
@@ -25,5 +26,14 @@ func TestRetentionThatWorksIsNoFinding(t *testing.T) {
 		c := healthy()
 		c.keepFor(retention, oldest)
 		expectNoFinding(t, c)
+	}
+}
+
+func TestRecordsThatAFormerSettingKeepsAreNotOverdue(t *testing.T) {
+	c := healthy()
+	c.keepFor(time.Hour, 3*time.Hour)
+	c.addNotice(notice.SettingsLost, "t", 1, time.Minute)
+	if found := outlastedRetention(c); len(found) > 0 {
+		t.Errorf("want no finding, got %+v", found)
 	}
 }
