@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"cmp"
 	"context"
 
 	"weir/internal/admin"
@@ -33,6 +34,13 @@ func (rd *Reader) FindHeld(ctx context.Context, partitions []admin.Partition) []
 // uncommittedEnds returns the high watermarks, which a reader of committed records does not otherwise see.
 func (rd *Reader) uncommittedEnds(ctx context.Context, partitions []admin.Partition) map[int32]admin.Offset {
 	return (&Reader{Client: rd.Client}).Offsets(ctx, partitions, admin.HighWatermark)
+}
+
+// passOpenTransactions moves the positions of extents beyond their last stable offsets, if that is where from lies.
+func (rd *Reader) passOpenTransactions(ctx context.Context, ps []admin.Partition, from Position, extents []Extent) {
+	for i, e := range (&Reader{Client: rd.Client}).Locate(ctx, ps, from) {
+		extents[i].At, extents[i].Err = e.At, cmp.Or(extents[i].Err, e.Err)
+	}
 }
 
 // reportHeld tells a follower, once, of each transaction that has been open since the call before.

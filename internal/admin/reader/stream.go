@@ -261,6 +261,9 @@ func (s *Stream) locate(ctx context.Context, src *source) {
 	if s.Committed {
 		written = src.uncommittedEnds(ctx, partitions)
 	}
+	if s.Committed && s.Follow && from.Time != nil {
+		src.passOpenTransactions(ctx, partitions, from, extents)
+	}
 	for i, p := range parts {
 		e, end := extents[i], extents[i].High
 		if s.Until != nil && e.Err == nil {

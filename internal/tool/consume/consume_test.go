@@ -214,6 +214,37 @@ func TestTransactions(t *testing.T) {
 	next("3")
 }
 
+func TestFollowerBeginsAtATimeBehindAnOpenTransaction(t *testing.T) {
+	f := start(t, weirtest.Topic("t", 1))
+	open := f.connect(kgo.TransactionalID("a"), kgo.TransactionTimeout(10*time.Minute))
+	f.check(open.BeginTransaction())
+	f.write(open, "t", 0, 1)
+	f.write(f.c, "t", 0, 2, 3)
+	ctx, cancel := context.WithTimeout(f.Context(), 2*time.Minute)
+	defer cancel()
+	topics, err := short.FindTopics(ctx, f.c, "t")
+	f.check(err)
+	since := reader.Position{Time: f.at(3)}
+	stream := reader.NewStream(f.c, topics, reader.Range{From: since, Follow: true, Committed: true, Notify: t.Logf})
+	stream.Add(topics[0].Partitions[0].Name(), reader.NoOffset)
+	var offsets []int64
+	step := func() {
+		_, err := stream.Step(ctx, func(r *reader.Record) bool {
+			offsets = append(offsets, r.Offset)
+			return true
+		})
+		f.check(err)
+	}
+	step()
+	f.check(open.EndTransaction(ctx, kgo.TryCommit))
+	for len(offsets) == 0 {
+		step()
+	}
+	if offsets[0] != 2 {
+		t.Errorf("got the offsets %v, want only 2", offsets)
+	}
+}
+
 func TestCompactedTopic(t *testing.T) {
 	f := start(t, weirtest.Setting("log.cleaner.backoff.ms", "20"),
 		weirtest.Topic("t", 1, "cleanup.policy=compact", "segment.ms=500", "min.cleanable.dirty.ratio=0"))
