@@ -120,7 +120,7 @@ func PlanFormer(
 			stored = append(stored, Former{owner, key, old, untilMs})
 		}
 	}
-	inForce := slices.Clone(stored)
+	var inForce []Former
 	_, changesPolicy := changes[policyKey]
 	for _, f := range listFormer(img, owner) {
 		if changes[f.Setting] != nil || changesPolicy && strings.HasPrefix(f.Setting, loweredPrefix) {
@@ -129,7 +129,9 @@ func PlanFormer(
 			inForce = append(inForce, f)
 		}
 	}
-	if res.Type != image.ResourceTopic {
+	// A client that drops the policy while it lowers a limit most likely meant to change only that limit.
+	dropsPolicy := slices.ContainsFunc(stored, func(f Former) bool { return f.Setting == policyKey })
+	if res.Type != image.ResourceTopic || dropsPolicy {
 		return stored, ended
 	}
 	inForce = slices.AppendSeq(slices.AppendSeq(inForce, scanFormer(img, brokerOwner)), scanFormer(img, clusterOwner))
