@@ -71,7 +71,8 @@ func testLiveOffsets(t *testing.T, f *liveFixture) {
 	f.expectPosition("slow", "orders", 11, "old")
 	f.restore(1, "--execute", "does not look new")
 
-	preview := f.finish(0, "--topic orders", `group "slow" could lose up to 10 unread records`)
+	// Ten are deleted, and the group then jumps over the one that expectRecords has written.
+	preview := f.finish(0, "--topic orders", `group "slow" could lose up to 11 unread records`)
 	if strings.Contains(preview, `"done"`) {
 		t.Error("a group that has read everything is said to lose records")
 	}
