@@ -1,10 +1,11 @@
 package groups
 
 import (
-	"bytes"
 	"context"
 	"log/slog"
 	"runtime"
+	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -39,7 +40,7 @@ type rig struct {
 	minISR int32
 	parts  map[int32]*partition.Replica
 	groups *Groups
-	text   bytes.Buffer
+	text   logText
 	epoch  int32
 }
 
@@ -228,4 +229,22 @@ func unanswered[T any](r *rig, what string, c <-chan T) {
 		r.Fatalf("%s was answered: %+v", what, v)
 	default:
 	}
+}
+
+// logText is a log that a test may read while the coordinator writes.
+type logText struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (l *logText) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(p)
+}
+
+func (l *logText) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
 }

@@ -306,8 +306,8 @@ func (l *looker) configs(w *world, names []string) {
 }
 
 func configText(c kmsg.DescribeConfigsResponseResourceConfig) string {
-	isFlushInterval := c.Name == "flush.messages" || c.Name == "log.flush.interval.messages"
-	if isFlushInterval { // the two systems have different defaults
+	switch c.Name { // the two systems have different defaults
+	case "flush.messages", "log.flush.interval.messages", "offsets.retention.minutes", "share.isolation.level":
 		if c.Source == kmsg.ConfigSourceDefaultConfig {
 			return "the default"
 		}
