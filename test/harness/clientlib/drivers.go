@@ -1,6 +1,7 @@
 package clientlib
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -54,7 +55,10 @@ func FindModuleRelease(t *testing.T, path string, l gauge.Library) string {
 }
 
 // Installer finds installed libraries. A missing one fails the test, unless MayDownload is set.
-type Installer struct{ MayDownload bool }
+type Installer struct {
+	MayDownload bool
+	Interpreter string // of Python; by default the one that .python-version selects
+}
 
 // Driver returns the program that drives a library, as gauge.Driver describes.
 func (i Installer) Driver(t *testing.T, l gauge.Library, release string) *exec.Cmd {
@@ -93,8 +97,13 @@ func (i Installer) Python(t *testing.T, packages ...string) string {
 	t.Helper()
 	name := strings.ReplaceAll(strings.Join(packages, "+"), "==", "-")
 	bin := filepath.Join(Dir(t, name), "bin", "python")
+	// A version manager goes by the working directory, and the environment lies outside the repository.
+	base, err := exec.Command(cmp.Or(i.Interpreter, "python3"), "-c", "import sys; print(sys.executable)").Output()
+	if err != nil {
+		t.Fatalf("cannot run Python: %v", err)
+	}
 	i.Fetch(t, name, nil,
-		[]string{"python3", "-m", "venv", "."},
+		[]string{strings.TrimSpace(string(base)), "-m", "venv", "--clear", "."},
 		append([]string{bin, "-m", "pip", "install", "--quiet", "--disable-pip-version-check"}, packages...))
 	return bin
 }

@@ -65,7 +65,11 @@ func installer() clientlib.Installer { return clientlib.Installer{MayDownload: *
 // python is an interpreter that has these packages (NAME==VERSION), in a virtual environment of their own.
 func python(t *testing.T, packages ...string) string {
 	t.Helper()
-	return installer().Python(t, packages...)
+	i := installer()
+	if packages[0] == confluentKafkaTxn { // it has no build after Python 3.13
+		i.Interpreter = "/usr/bin/python3"
+	}
+	return i.Python(t, packages...)
 }
 
 // node is a Node.js command that finds one npm package.

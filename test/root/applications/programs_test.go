@@ -43,9 +43,7 @@ func install(t *testing.T) commands {
 	connect := clientlib.JavaLibraries(t, logger,
 		clientlib.Artifact{Group: "org.apache.kafka", Name: "connect-runtime", Version: connectVersion},
 		clientlib.Artifact{Group: "org.apache.kafka", Name: "connect-file", Version: connectVersion})
-	python := clientlib.Install(t, "confluent-kafka-"+clientlib.LibrdkafkaVersion, nil,
-		[]string{"python3", "-m", "venv", "."},
-		[]string{"bin/python", "-m", "pip", "install", "--quiet", "confluent-kafka==" + clientlib.LibrdkafkaVersion})
+	python := clientlib.Installer{MayDownload: true}.Python(t, "confluent-kafka=="+clientlib.LibrdkafkaVersion)
 	return commands{
 		flink:   clientlib.JavaProgram(t, flink, "FlinkCopy", []string{"testdata/FlinkCopy.java"}).Args,
 		streams: clientlib.JavaProgram(t, streams, "StreamsCount", []string{"testdata/StreamsCount.java"}).Args,
@@ -53,7 +51,7 @@ func install(t *testing.T) commands {
 			"java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-cp", filepath.Join(connect, "*"),
 			"org.apache.kafka.connect.cli.ConnectDistributed",
 		},
-		librdkafka: []string{filepath.Join(python, "bin", "python"), "testdata/transfers.py"},
+		librdkafka: []string{python, "testdata/transfers.py"},
 	}
 }
 
