@@ -47,6 +47,7 @@ func TestLagAndSeek(t *testing.T) {
 	commit(t, c, "billing", 4)
 	c.Expect(plain, describe("billing"), 0, `lag ≥1 The lag leaves out 3 records in 1 partition.* t 0 4 5 1 t 1 - 3 -`)
 	c.Expect(asJSON, Options{}.List, 0, `"topics": \["t"\], "lag": 1, "lagComplete": false`)
+	c.Expect(asJSON, describe("billing"), 0, `"lag":1,"lost":0,.*"lag":null,"lost":null`)
 
 	c.Expect(plain, seek("billing", Move{To: "start"}), 1, `t 0 4 0 -4 t 1 - 0 - The group will read up to 4 records again. Nothing was changed`)
 	c.Expect(yes, seek("biling", Move{To: "start"}), 1, `did you mean billing\?`)

@@ -114,7 +114,7 @@ func (o Options) listRow(s *short.Session, g *group.Status) []any {
 		row[3] = nil
 	}
 	if s.IsData() {
-		row = append(row[:5], short.Number(g.Lag()), g.LagComplete(), g.Lost())
+		row = append(row[:5], short.Number(g.Lag()), g.LagComplete(), lostCell(g.Lag(), g.Lost()))
 	}
 	return append(row, o.groupTimeCells(s, g)...)
 }
@@ -137,7 +137,7 @@ func (o Options) Describe(ctx context.Context, s *short.Session, ids []string) e
 		failures = append(failures, unknownPart(g))
 		if s.IsData() {
 			row := []any{
-				g.ID, g.Kind(), g.State, short.Number(g.Lag()), g.LagComplete(), g.Lost(),
+				g.ID, g.Kind(), g.State, short.Number(g.Lag()), g.LagComplete(), lostCell(g.Lag(), g.Lost()),
 				short.Objects(partitions), short.Objects(members), append([]string{}, g.Unused...),
 			}
 			data.Add(append(row, o.groupTimeCells(s, g)...)...)
@@ -184,6 +184,14 @@ func explainLag(s *short.Session, g *group.Status) {
 	}
 }
 
+// lostCell is empty where the lag is unknown, because the loss is then unknown too.
+func lostCell(lag, lost int64) any {
+	if lag < 0 && lost == 0 {
+		return nil
+	}
+	return lost
+}
+
 // lagCell shows the lost records beside a lag.
 func lagCell(lag string, lost int64) string {
 	if lost == 0 {
@@ -215,7 +223,7 @@ func (o Options) tables(s *short.Session, g *group.Status) (partitions, members 
 		at := g.Positions[p]
 		row := []any{p.Topic, p.Partition, short.Number(at.Offset), short.Number(at.End), short.Number(at.Lag)}
 		if showsLost {
-			row = append(row, at.Lost)
+			row = append(row, lostCell(at.Lag, at.Lost))
 		}
 		partitions.Add(slices.Concat(row, o.timeCells(s, g.Times[p]), []any{short.List(owners[p])})...)
 	}
