@@ -31,7 +31,7 @@ func (t *Topic) ProtectState(name string) (ignored []Warning) {
 		t.FlushMessages = 1 // replicas delete their segments because of its records, so a power cut must not take them back
 	}
 	const deletes = "retention would delete state that the coordinator needs"
-	if t.CleanupDelete && t.RetentionMs >= 0 {
+	if t.ExpiresByTime() {
 		ignored = append(ignored, Warning{Key: "retention.ms", Message: deletes})
 	}
 	if t.CleanupDelete && t.RetentionBytes >= 0 {

@@ -58,6 +58,9 @@ type Topic struct {
 // Compacts reports whether the cleaner may compact the topic's logs.
 func (t *Topic) Compacts() bool { return t.CleanupCompact && !t.CleanupSuspended }
 
+// ExpiresByTime reports whether retention.ms applies to the topic.
+func (t *Topic) ExpiresByTime() bool { return t.CleanupDelete && t.RetentionMs >= 0 }
+
 // newTopic fills a Topic from the value of every topic key.
 func newTopic(v map[string]value) *Topic {
 	t := &Topic{

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"math"
 
-	"weir/internal/config"
 	"weir/internal/storage/segment"
 )
 
@@ -30,13 +29,11 @@ func (r *ReadResult) FindArrival() Arrival {
 	return Arrival{SegmentBase: r.SegmentBase, TimeMs: timeMs}
 }
 
-func expiresByTime(cfg *config.Topic) bool { return cfg.CleanupDelete && cfg.RetentionMs >= 0 }
-
 // rollWithSourceLocked starts a segment where the source of a copy does. Otherwise the records before would take the
 // later arrival.
 func (l *Log) rollWithSourceLocked(a Arrival) error {
 	v := &l.draft
-	if a.TimeMs <= 0 || a.SegmentBase < v.logEnd || v.activeEnd == 0 || !expiresByTime(l.cfg.Load()) {
+	if a.TimeMs <= 0 || a.SegmentBase < v.logEnd || v.activeEnd == 0 || !l.cfg.Load().ExpiresByTime() {
 		return nil
 	}
 	return l.rollLocked(v.logEnd, "as the source")
@@ -112,7 +109,7 @@ func (l *Log) rollLate(nowMs int64) error {
 // isLateLocked reports whether rollLate is due. It leaves it to reads and appends to report an unreadable segment.
 func (l *Log) isLateLocked(v *view, nowMs int64) bool {
 	cfg, active := l.cfg.Load(), v.active()
-	if !expiresByTime(cfg) || cfg.CleanupSuspended || cfg.Mirrored || v.activeEnd == 0 {
+	if !cfg.ExpiresByTime() || cfg.CleanupSuspended || cfg.Mirrored || v.activeEnd == 0 {
 		return false
 	}
 	predatesOpen := active.BaseOffset() < l.prefix.endAtOpen // so its creation time is unknown

@@ -187,7 +187,7 @@ func (r *run) measure(segs []*segment.Segment) ([]source, error) {
 }
 
 func (r *run) hasExpiredTimestamps(seg *segment.Segment) (bool, error) {
-	if !r.topic.CleanupDelete || r.topic.RetentionMs < 0 {
+	if !r.topic.ExpiresByTime() {
 		return false, nil
 	}
 	largest, err := seg.LargestTimestamp()
