@@ -69,9 +69,6 @@ func newSkipFinder(o Options, current func() *image.Image) *skipFinder {
 
 // addCommit notes a change of a committed offset.
 func (f *skipFinder) addCommit(key group.OffsetKey, old, next *group.Offset) {
-	if next.Offset == old.Offset {
-		return
-	}
 	s := step{image.PartitionID{Topic: next.TopicID, Partition: key.Partition}, old.Offset, next.Offset}
 	f.mu.Lock()
 	defer f.mu.Unlock()

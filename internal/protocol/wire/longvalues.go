@@ -1,8 +1,6 @@
 package wire
 
 import (
-	"encoding/binary"
-
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -21,8 +19,7 @@ func appendLongValues(dst []byte, r *kmsg.DescribeConfigsResponse) []byte {
 			appendString(nil)
 			return
 		}
-		dst = binary.AppendUvarint(dst, uint64(len(*s))+1)
-		dst = append(dst, *s...)
+		dst = kbin.AppendCompactBytes(dst, []byte(*s)) // the same encoding, without the limit
 	}
 
 	dst = kbin.AppendInt32(dst, r.ThrottleMillis)
