@@ -125,7 +125,7 @@ func TestRemovedFileDoesNotShortenTheRetention(t *testing.T) {
 	e.retainAfter(0)
 	check(t, e.fs.Remove(firstFile(segment.ExtLog)))
 	if e.retainAfter(time.Minute) != 0 {
-		t.Error("the other replicas are told to delete their records")
+		t.Error("the log start has risen, so the other replicas delete their records")
 	}
 }
 

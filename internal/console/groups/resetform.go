@@ -112,8 +112,8 @@ func parseTarget(r *web.Request, l group.Listed) (*group.Target, []string, error
 		if err != nil {
 			return nil, nil, err
 		}
-		if doubt := amount.CheckFuture(r.Value("time"), time.Now().UTC()); doubt != nil {
-			return nil, nil, web.Invalid("%v.", doubt)
+		if err := amount.CheckFuture(r.Value("time"), time.Now().UTC()); err != nil {
+			return nil, nil, web.Invalid("%v.", err)
 		}
 		return group.NewTarget(name, at.UnixMilli()), []string{"--" + name, at.UTC().Format("2006-01-02T15:04:05.000")}, nil
 	case "shift-by":

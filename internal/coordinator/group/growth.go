@@ -103,7 +103,7 @@ func (c *Core) AddStarts(s Step, growths []Growth, witnessed bool) {
 				continue
 			}
 			if !c.isReading(s, id, t.ID) {
-				if c.isOwedStart(s, id, t, added, witnessed) {
+				if c.needsStart(s, id, t, added, witnessed) {
 					c.soft.starts.add(id, added, s.Now)
 				}
 				continue
@@ -310,7 +310,7 @@ func (c *Core) FindStarts(s Step, res *kmsg.OffsetFetchResponseGroup) []*kmsg.Of
 		if !exists || s.State.isShareGroup(res.Group) {
 			continue
 		}
-		isOwed := s.commitsTo(res.Group, t) || commits && c.isReading(s, res.Group, t.ID)
+		getsStarts := s.commitsTo(res.Group, t) || commits && c.isReading(s, res.Group, t.ID)
 		// Until a recreated topic is assigned, tools are to see that it has inherited no offset.
 		isRecreated := c.findFormer(s, res.Group, t) != nil && s.State.knownPartitions(res.Group, t) > 0
 		for i, p := range row.Partitions {
@@ -318,7 +318,7 @@ func (c *Core) FindStarts(s Step, res *kmsg.OffsetFetchResponseGroup) []*kmsg.Of
 				continue
 			}
 			o := s.State.Offset(res.Group, checkpoint.TopicPartition{Topic: t.Name, Partition: p.Partition})
-			startsAtZero := isRecreated || isOwed && c.soft.starts.covers(res.Group, t.ID, p.Partition)
+			startsAtZero := isRecreated || getsStarts && c.soft.starts.covers(res.Group, t.ID, p.Partition)
 			if o != nil && !o.orphaned(s.Image) {
 				startsAtZero = o.Offset == 0
 			}

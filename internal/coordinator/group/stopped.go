@@ -22,8 +22,8 @@ func (s Step) hasPosition(id string, t *image.Topic) bool {
 	return s.commitsTo(id, t)
 }
 
-// isOwedStart reports whether a group that does not read a topic now would read its added partitions later.
-func (c *Core) isOwedStart(s Step, id string, t *image.Topic, added Growth, witnessed bool) bool {
+// needsStart reports whether a group that does not read a topic now would read its added partitions later.
+func (c *Core) needsStart(s Step, id string, t *image.Topic, added Growth, witnessed bool) bool {
 	switch {
 	case !s.hasPosition(id, t):
 		return false

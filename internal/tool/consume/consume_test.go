@@ -205,7 +205,7 @@ func TestTransactions(t *testing.T) {
 		_, err = stream.Step(following, func(*reader.Record) bool { return true })
 	}
 	if !strings.Contains(hint, "open transaction at offset 3") {
-		t.Errorf("a follower is told %q, and ends with %v", hint, err)
+		t.Errorf("a follower gets the hint %q, and ends with %v", hint, err)
 	}
 
 	next, _ := f.follow(Options{Follow: true})
