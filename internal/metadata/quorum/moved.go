@@ -80,7 +80,13 @@ func (t *Transport) followMove(k linkKey, s kraft.Send, body kraft.ResponseBody,
 		if !misdirected && t.isStored(addr) {
 			continue
 		}
-		if r, ok := t.offerVote(addr, q); ok {
+		r, isVoter := t.offerVote(addr, q)
+		// Nodes check the epoch before the voter, so none can be identified until this node has learned theirs.
+		// The response may be another node's, so its code must not let an emptied voter count it as the voter's.
+		if r.Code == kraft.FencedLeaderEpoch {
+			body = kraft.VoteResponse{Head: kraft.Head{Code: kraft.BrokerNotAvailable, Leader: r.Leader}}
+		}
+		if isVoter {
 			t.o.Logger.Info("found a voter at a bootstrap server's address", "node", k.node, "stored", t.o.Book.storedAddress(k.node), "address", addr)
 			t.o.Book.setMoved(k.node, addr)
 			t.disconnect(linkKey{node: k.node})

@@ -60,10 +60,12 @@ func TestAllControllerAddressesChange(t *testing.T) {
 	for name, x := range map[string]struct {
 		voters          int
 		dynamic, rotate bool
+		late            int32 // a voter that starts after the election
 	}{
 		"static":                       {voters: 3},
 		"dynamic":                      {voters: 3, dynamic: true},
 		"dynamic, addresses exchanged": {voters: 3, dynamic: true, rotate: true},
+		"dynamic, one voter is late":   {voters: 3, dynamic: true, rotate: true, late: 2},
 		"dynamic, one voter":           {voters: 1, dynamic: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -80,9 +82,17 @@ func TestAllControllerAddressesChange(t *testing.T) {
 			for _, n := range c.Nodes {
 				n.SetProp(t, key, list)
 			}
-			c.Start(t)
 			broker := c.Nodes[x.voters]
+			for _, n := range c.Controllers() {
+				if n.ID != x.late {
+					n.Launch(t)
+				}
+			}
+			broker.Start(t)
 			wantValues(t, broker, "kept", "a")
+			if x.late != 0 {
+				c.Node(x.late).Launch(t)
+			}
 			testnode.Until(t, testnode.Patience, "the voter set has the new addresses", func() error {
 				out := testnode.Weir(t, "", "metadata-quorum", "--bootstrap-server", broker.Addr, "describe", "--status")
 				for _, n := range c.Controllers() {
