@@ -307,9 +307,9 @@ func truncates(t *testing.T, s *cast) {
 		s.Node(id).Pause(t)
 	}
 	// The first answers the fetches that the followers had under way; they find it when they wake.
-	for _, value := range []string{"under way", "lost"} {
-		s.leaveUncommitted(t, 1, "cut", value)
-	}
+	s.leaveUncommitted(t, 1, "cut", "under way")
+	time.Sleep(300 * time.Millisecond) // or those responses could include the second too
+	s.leaveUncommitted(t, 1, "cut", "lost")
 	s.Node(1).Kill(t)
 	for _, id := range []int32{2, 3} {
 		s.Node(id).Signal(t, syscall.SIGCONT)
