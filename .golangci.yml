@@ -1,5 +1,5 @@
 # golangci-lint v2: `make lint`. The rules of the architecture (layers, banned calls, sizes, docs) are not here but in
-# internal/lint, as Go tests.
+# test/lint, as Go tests.
 version: "2"
 
 run:
@@ -67,7 +67,7 @@ linters:
     staticcheck:
       checks:
         - all
-        - -ST1000 # internal/lint demands exactly one package comment
+        - -ST1000 # test/lint demands exactly one package comment
         - -ST1003 # generated structs keep Kafka's names
         - -ST1005 # texts that clients see begin and end as Kafka's do
         - -ST1016

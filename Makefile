@@ -31,7 +31,7 @@ CACHED_TEST := $(GO) tool -modfile=test/harness/tools.mod gotestsum --format pkg
 TEST := $(CACHED_TEST) -count=1
 # Links, routes and mounts of these tests end with the test process.
 IN_NAMESPACES := WEIR_NAMESPACES=1 $(GO) test -exec 'unshare --net --mount' -count=1 -vet=off -v -timeout 180m
-UNITS := ./cmd/... ./internal/... ./weirtest
+UNITS := ./cmd/... ./internal/... ./weirtest ./test/lint/... ./test/sim
 PKG   := ./test/quick $(UNITS) ./test/harness/load
 # Many tests wait, so more of them run at a time than there are cores.
 JOBS  ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2)
@@ -88,7 +88,7 @@ test-nodes: test-server
 
 # With -v, the simulation prints how many seeds of each kind it ran.
 test-seeds:
-	$(GO) test -vet=off -timeout 60m -v -run 'Seeds$$' ./internal/sim
+	$(GO) test -vet=off -timeout 60m -v -run 'Seeds$$' ./test/sim
 	$(CACHED_TEST) -timeout 60m -run 'Seeds$$|RandomSequences' ./internal/coordinator/group
 
 # Beyond its limit on renames, git shows moved files as new, and the linter would check old code.
@@ -104,7 +104,7 @@ lint: ## check the formatting, and run go vet and golangci-lint
 
 # Every package that starts goroutines, under the race detector; needs a C compiler.
 # Large records, the simulation and the SWEEPS take minutes there. The part race-faults of the release check has the last two.
-CONCURRENT = $$(grep -rlE --include='*.go' '^\s*go \w|\.(Go|AfterFunc)\(' ./cmd ./internal ./weirtest | xargs dirname | sort -u | grep -vx ./internal/sim)
+CONCURRENT = $$(grep -rlE --include='*.go' '^\s*go \w|\.(Go|AfterFunc)\(' ./cmd ./internal ./weirtest | xargs dirname | sort -u)
 # The ZooKeeper client library races with itself when a new session sets a watch, so its own code is not checked.
 RACE := -race '-gcflags=github.com/go-zookeeper/zk=-race=false -dwarf=false'
 # These tests repeat one scenario for each bit, write or tick of the clock. `make test` runs them without the detector.
@@ -132,7 +132,7 @@ interop-short: kafka
 include test/long/targets.mk bench/targets.mk
 
 generate: ## regenerate code and the references of keys, commands and APIs
-	$(GO) generate ./internal/... ./cmd/...
+	$(GO) generate ./internal/... ./cmd/... ./test/lint/...
 
 clean:
 	rm -rf bin dist test/out

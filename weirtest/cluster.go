@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/localcluster"
+	"weir/internal/broker/localcluster"
 )
 
 // Cluster is a set of nodes in this process.

@@ -1,6 +1,6 @@
 package weirtest
 
-import "weir/internal/localcluster"
+import "weir/internal/broker/localcluster"
 
 // Node is one broker and controller of a Cluster.
 type Node struct {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/localcluster"
+	"weir/internal/broker/localcluster"
 )
 
 // Option changes what Start starts.

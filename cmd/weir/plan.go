@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/internal/admin/client"
+	"weir/internal/admin/sizing"
 	"weir/internal/cli"
 	"weir/internal/cli/amount"
-	"weir/internal/sizing"
 	"weir/internal/tool/plan"
 )
 

@@ -10,7 +10,7 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
 	"weir/internal/network"
-	"weir/internal/prompt"
+	"weir/internal/network/prompt"
 	"weir/internal/protocol/software"
 	"weir/internal/protocol/wire"
 	"weir/internal/security/principal"

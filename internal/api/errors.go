@@ -6,12 +6,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/base/statemachine"
 	"weir/internal/metadata/quorum"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication"
 	"weir/internal/replication/mirrored"
 	"weir/internal/replication/partition"
-	"weir/internal/statemachine"
 	"weir/internal/storage"
 	"weir/internal/tier/reader"
 )

@@ -11,13 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/statemachine"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/wire"
 	"weir/internal/replication"
 	"weir/internal/replication/partition"
-	"weir/internal/statemachine"
 	"weir/internal/storage"
 	"weir/internal/tier/reader"
 )

@@ -9,7 +9,7 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
-	"weir/internal/prompt"
+	"weir/internal/network/prompt"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/wire"
 	"weir/internal/replication/partition"

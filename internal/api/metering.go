@@ -3,10 +3,10 @@ package api
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/measure/traffic"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/software"
 	"weir/internal/share/delivery"
-	"weir/internal/traffic"
 )
 
 // markNode tells the meter if a connection belongs to a node. Mirrors and backups name the software of a node, but do

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/metadata/image"
-	"weir/internal/prompt"
+	"weir/internal/network/prompt"
 	"weir/internal/protocol/wire"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/prompt"
+	"weir/internal/network/prompt"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/wire"
 	"weir/internal/quota"

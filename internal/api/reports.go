@@ -12,12 +12,12 @@ import (
 
 	"weir/internal/base/meaning"
 	"weir/internal/base/notice"
-	"weir/internal/capacity"
 	"weir/internal/config"
+	"weir/internal/measure/capacity"
+	"weir/internal/measure/traffic"
+	"weir/internal/measure/traffic/meter"
 	"weir/internal/metadata/footprint"
 	"weir/internal/metadata/image"
-	"weir/internal/traffic"
-	"weir/internal/traffic/meter"
 )
 
 // Report is a read-only key of DescribeConfigs through which a part of the node shows its state to weir doctor and other tools.

@@ -11,13 +11,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/capacity"
+	"weir/internal/measure/capacity"
+	"weir/internal/measure/traffic"
+	"weir/internal/measure/traffic/meter"
 	"weir/internal/metadata/footprint"
 	"weir/internal/network"
 	"weir/internal/protocol/software"
 	"weir/internal/protocol/wire"
-	"weir/internal/traffic"
-	"weir/internal/traffic/meter"
 )
 
 func (r *securedRig) newRecorder() *meter.Recorder {

@@ -31,6 +31,7 @@ import (
 	"weir/internal/coordinator/groups"
 	"weir/internal/coordinator/sharestore"
 	"weir/internal/coordinator/txns"
+	"weir/internal/measure/traffic/meter"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/lifecycle"
 	"weir/internal/metadata/liveness"
@@ -50,7 +51,6 @@ import (
 	"weir/internal/share/delivery"
 	"weir/internal/storage/cleaner"
 	"weir/internal/storage/dirs"
-	"weir/internal/traffic/meter"
 )
 
 // Options is what a Broker is made of.

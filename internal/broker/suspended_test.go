@@ -7,7 +7,7 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
-	"weir/internal/lag"
+	"weir/internal/measure/lag"
 )
 
 func TestToolsShowNoDeadlineWhileCleanupIsSuspended(t *testing.T) {

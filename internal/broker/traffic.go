@@ -3,10 +3,10 @@ package broker
 import (
 	"context"
 
+	"weir/internal/measure/traffic"
+	"weir/internal/measure/traffic/meter"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/uuid"
-	"weir/internal/traffic"
-	"weir/internal/traffic/meter"
 )
 
 // trafficPart counts the clients' requests, and remembers who uses each topic.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/base/statemachine"
 	"weir/internal/replication/partition"
-	"weir/internal/statemachine"
 	"weir/internal/storage"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/base/statemachine"
 	"weir/internal/protocol/batch"
-	"weir/internal/statemachine"
 	"weir/internal/storage"
 )
 

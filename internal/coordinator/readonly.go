@@ -3,7 +3,7 @@ package coordinator
 import (
 	"sync"
 
-	"weir/internal/statemachine"
+	"weir/internal/base/statemachine"
 )
 
 // readOnly serves reads of a partition that cannot finish loading: with fewer than min.insync.replicas in sync, the

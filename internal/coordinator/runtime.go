@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/statemachine"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
-	"weir/internal/statemachine"
 	"weir/internal/storage/producer"
 )
 

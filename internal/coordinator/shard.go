@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/statemachine"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/records"
 	"weir/internal/replication/partition"
-	"weir/internal/statemachine"
 	"weir/internal/storage"
 	"weir/internal/storage/producer"
 )

@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"weir/internal/base/escape"
-	"weir/internal/capacity"
+	"weir/internal/measure/capacity"
 )
 
 var capacityTable = [...]desc{

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/capacity"
+	"weir/internal/measure/capacity"
 )
 
 func TestCapacityIsExportedEvenWhileADiskIsHung(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"weir/internal/traffic"
+	"weir/internal/measure/traffic"
 )
 
 // maxClients is how many clients have series of their own.

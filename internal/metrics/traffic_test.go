@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"weir/internal/traffic"
+	"weir/internal/measure/traffic"
 )
 
 func TestClientSeriesAreBoundedAndAddUp(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/measure/traffic"
 	"weir/internal/protocol/wire"
-	"weir/internal/traffic"
 )
 
 // answer is a request that has been executed, and what it is to be answered with.

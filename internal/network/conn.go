@@ -18,7 +18,7 @@ import (
 	"weir/internal/base/escape"
 	"weir/internal/base/notice"
 	"weir/internal/network/accesslog"
-	"weir/internal/prompt"
+	"weir/internal/network/prompt"
 	"weir/internal/protocol/software"
 	"weir/internal/protocol/wire"
 	"weir/internal/security/principal"

@@ -4,9 +4,9 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/measure/traffic"
+	"weir/internal/measure/traffic/meter"
 	"weir/internal/protocol/wire"
-	"weir/internal/traffic"
-	"weir/internal/traffic/meter"
 )
 
 // metering is a connection's part in the accounting of traffic.

@@ -9,9 +9,9 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/base/limit"
+	"weir/internal/measure/traffic/meter"
 	"weir/internal/network/accesslog"
 	"weir/internal/quota"
-	"weir/internal/traffic/meter"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"weir/internal/base/vfs/space"
-	"weir/internal/capacity"
 	"weir/internal/config"
+	"weir/internal/measure/capacity"
 )
 
 // sizeHistory is a disk's history for the forecast.

@@ -29,7 +29,7 @@ GATE_LANES := 'release-cluster full-security' 'full-compat full-wire' 'full-back
 LAST_RELEASE = $(shell sed -n 's/^const Last = "\(.*\)"/\1/p' test/harness/released/released.go)
 
 FUZZTIME ?= 10000x
-SIM := $(IDLE) $(GO) test -count=1 -vet=off -timeout 240m -v ./internal/sim
+SIM := $(IDLE) $(GO) test -count=1 -vet=off -timeout 240m -v ./test/sim
 override WEIR_SUITES := $(call absolute,$(WEIR_SUITES))
 export WEIR_SUITES
 
@@ -67,7 +67,7 @@ $(NAMES:%=full-%): full-%:
 # The packages whose tests do more than in make test. The simulation has its own parts.
 full-internal: kafka
 	WEIR_FULL=1 $(TEST) -tags interop -timeout 60m $$(grep -rlE --include='*_test.go' \
-	  '^//go:build interop|WEIR_FULL|testing\.Short|test/harness/test' $(UNITS:/...=) | xargs dirname | sort -u | grep -vx ./internal/sim)
+	  '^//go:build interop|WEIR_FULL|testing\.Short|test/harness/test' $(UNITS:/...=) | xargs dirname | sort -u | grep -vx ./test/sim)
 
 RANDOM_FAULTS := '^Test(FaultRounds|PowerCuts|.*WithRaceDetector)$$'
 release-cluster: kafka
@@ -156,7 +156,7 @@ test-badapps: needs-root build
 # What the Kafka release KAFKA_VERSION has and Weir lacks; prints nothing if only documented differences remain.
 kafka-diff:
 	@$(PART_MAKE) -s --no-print-directory build && flock test/kafka "$$WEIR_ORACLE" install
-	@KAFKA_FAST=1 $(GO) run ./internal/lint/kafkadiff "$$WEIR_ORACLE" $(BIN)
+	@KAFKA_FAST=1 $(GO) run ./test/lint/kafkadiff "$$WEIR_ORACLE" $(BIN)
 
 # Transactions of the librdkafka release that can hang when a coordinator dies (docs/use/clients.md).
 newest-librdkafka: interop-deps
@@ -167,7 +167,7 @@ portable:
 	$(TEST) -short -tags portable ./internal/base/platform ./internal/base/vfs ./internal/network ./weirtest
 
 race-faults:
-	CGO_ENABLED=1 WEIR_SEEDS=5 $(IDLE) $(TEST) -short $(RACE) -timeout 120m ./internal/sim
+	CGO_ENABLED=1 WEIR_SEEDS=5 $(IDLE) $(TEST) -short $(RACE) -timeout 120m ./test/sim
 	CGO_ENABLED=1 WEIR_SEEDS=5 $(TEST) -short $(RACE) -timeout 60m -run '$(SWEEPS)' $(CONCURRENT)
 	CGO_ENABLED=1 $(TEST) -short $(RACE) -timeout 30m ./test/process/damage
 
@@ -196,6 +196,6 @@ sim-mirror:
 sim-sites:
 	$(SIM) -run 'TestSeeds$$' -only Sites:a -seeds 16000
 
-# Plants each bug of internal/sim/mutations.txt, or those that match ONLY, and lets the simulation find it.
+# Plants each bug of test/sim/mutations.txt, or those that match ONLY, and lets the simulation find it.
 sim-mutations:
 	$(SIM) -tags mutations -run 'TestMutations$$/($(or $(ONLY),.))'

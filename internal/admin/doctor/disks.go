@@ -13,8 +13,8 @@ import (
 	"weir/internal/admin/filling"
 	"weir/internal/admin/load"
 	"weir/internal/base/vfs/space"
-	"weir/internal/capacity"
 	"weir/internal/cli"
+	"weir/internal/measure/capacity"
 	"weir/internal/metadata/balance"
 )
 

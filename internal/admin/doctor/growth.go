@@ -9,8 +9,8 @@ import (
 	"weir/internal/admin/filling"
 	"weir/internal/admin/load"
 	"weir/internal/admin/waste"
-	"weir/internal/capacity"
 	"weir/internal/cli"
+	"weir/internal/measure/capacity"
 )
 
 const (

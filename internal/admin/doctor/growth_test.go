@@ -12,10 +12,10 @@ import (
 	"weir/internal/admin"
 	"weir/internal/admin/load"
 	"weir/internal/base/notice"
-	"weir/internal/capacity"
+	"weir/internal/measure/capacity"
+	"weir/internal/measure/traffic"
 	"weir/internal/metadata/balance"
 	"weir/internal/metadata/policy"
-	"weir/internal/traffic"
 )
 
 const mb = 1_000_000

@@ -8,7 +8,7 @@ import (
 	"weir/internal/admin/load"
 	"weir/internal/base/escape"
 	"weir/internal/cli"
-	"weir/internal/traffic"
+	"weir/internal/measure/traffic"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/admin/txn"
-	"weir/internal/lag"
+	"weir/internal/measure/lag"
 )
 
 // Log is what the checks of groups know of a partition's records. What was not read is zero.

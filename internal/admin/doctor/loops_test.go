@@ -16,7 +16,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/admin/load"
 	"weir/internal/admin/waste"
-	"weir/internal/traffic"
+	"weir/internal/measure/traffic"
 	"weir/test/harness/fakecluster"
 )
 

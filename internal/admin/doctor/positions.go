@@ -8,7 +8,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/cli"
-	"weir/internal/lag"
+	"weir/internal/measure/lag"
 )
 
 // positionCheck looks at a group's offsets. It reports the first partition that it applies to, and counts the others.

@@ -8,7 +8,7 @@ import (
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
-	"weir/internal/lag"
+	"weir/internal/measure/lag"
 )
 
 func TestRetentionWarnsUnlessTheGroupCatchesUp(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"weir/internal/admin/group"
 	"weir/internal/base/notice"
 	"weir/internal/coordinator"
-	"weir/internal/lag"
+	"weir/internal/measure/lag"
 )
 
 // farBehind is how long records may wait for a group. Healthy applications commit as seldom as once a minute.

@@ -14,8 +14,8 @@ import (
 	"weir/internal/admin/load"
 	"weir/internal/admin/txn"
 	"weir/internal/base/clock"
+	"weir/internal/measure/traffic"
 	"weir/internal/storage/producer"
-	"weir/internal/traffic"
 )
 
 // leakSample is how many ids of a crowd are described.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/capacity"
+	"weir/internal/measure/capacity"
 )
 
 func TestNoAdviceToGiveUpAnInternalTopicsRecords(t *testing.T) {

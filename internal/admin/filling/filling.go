@@ -10,9 +10,9 @@ import (
 
 	"weir/internal/admin/load"
 	"weir/internal/admin/waste"
-	"weir/internal/capacity"
 	"weir/internal/cli"
-	"weir/internal/traffic"
+	"weir/internal/measure/capacity"
+	"weir/internal/measure/traffic"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/base/meaning"
-	"weir/internal/lag/probe"
+	"weir/internal/measure/lag/probe"
 	"weir/internal/quota"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/internal/admin/client"
-	"weir/internal/lag"
+	"weir/internal/measure/lag"
 	"weir/internal/protocol/uuid"
 )
 

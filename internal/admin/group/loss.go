@@ -5,7 +5,7 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/cli"
-	"weir/internal/lag"
+	"weir/internal/measure/lag"
 )
 
 // Loss is the most that a deletion costs a group.

@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
-	"weir/internal/lag"
+	"weir/internal/measure/lag"
 )
 
 // Kind is a type of group.

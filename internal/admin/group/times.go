@@ -17,8 +17,8 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/base/meaning"
 	"weir/internal/config"
-	"weir/internal/lag"
-	"weir/internal/lag/probe"
+	"weir/internal/measure/lag"
+	"weir/internal/measure/lag/probe"
 	"weir/internal/metadata/mirror"
 )
 

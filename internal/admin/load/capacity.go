@@ -7,7 +7,7 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/base/meaning"
-	"weir/internal/capacity"
+	"weir/internal/measure/capacity"
 )
 
 // Forecast is a broker's report about its disks, or the reason why it is not measured.

@@ -15,7 +15,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/base/clock"
 	"weir/internal/base/meaning"
-	"weir/internal/traffic"
+	"weir/internal/measure/traffic"
 )
 
 // reportTimeout is how long a silent broker holds up the result.

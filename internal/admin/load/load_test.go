@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/traffic"
+	"weir/internal/measure/traffic"
 )
 
 func row(c traffic.Client, address string, now, before int64) *traffic.Row {

@@ -9,9 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"weir/internal/measure/traffic"
 	"weir/internal/protocol/software"
 	"weir/internal/protocol/wire"
-	"weir/internal/traffic"
 )
 
 // Rates is traffic.Counts for one second. Busy is in threads: 1 means that one was always at work.

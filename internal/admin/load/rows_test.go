@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"weir/internal/traffic"
+	"weir/internal/measure/traffic"
 )
 
 func TestWeirHasNoVersionAmongLibraries(t *testing.T) {

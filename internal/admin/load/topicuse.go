@@ -10,7 +10,7 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/base/meaning"
-	"weir/internal/traffic"
+	"weir/internal/measure/traffic"
 )
 
 // TopicUse is what all brokers know about the use of a topic. It covers clients' requests, and so not the records that

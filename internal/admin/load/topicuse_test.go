@@ -3,7 +3,7 @@ package load
 import (
 	"testing"
 
-	"weir/internal/traffic"
+	"weir/internal/measure/traffic"
 )
 
 func TestBrokerThatWasDownHidesNoLaterUse(t *testing.T) {

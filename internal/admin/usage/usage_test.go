@@ -11,9 +11,9 @@ import (
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
+	"weir/internal/measure/traffic"
 	"weir/internal/metadata/hold"
 	"weir/internal/metadata/mirror"
-	"weir/internal/traffic"
 )
 
 const day = 24 * time.Hour

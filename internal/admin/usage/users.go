@@ -8,7 +8,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/cli/amount"
-	"weir/internal/traffic"
+	"weir/internal/measure/traffic"
 )
 
 // Role is what a user does with a topic.

@@ -17,9 +17,9 @@ import (
 	"weir/internal/cli"
 	"weir/internal/cli/amount"
 	"weir/internal/config"
+	"weir/internal/measure/traffic"
 	"weir/internal/metadata/hold"
 	"weir/internal/metadata/mirror"
-	"weir/internal/traffic"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"weir/internal/admin"
+	"weir/internal/measure/traffic"
 	"weir/internal/quota"
-	"weir/internal/traffic"
 )
 
 // Anonymous is the user of every client that has not logged in.

@@ -6,7 +6,7 @@ import (
 
 	"weir/internal/admin/load"
 	"weir/internal/cli"
-	"weir/internal/traffic"
+	"weir/internal/measure/traffic"
 )
 
 // DescribeClient names a client in a sentence.

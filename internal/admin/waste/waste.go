@@ -12,7 +12,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/load"
-	"weir/internal/traffic"
+	"weir/internal/measure/traffic"
 )
 
 // Kind is what a client repeats.

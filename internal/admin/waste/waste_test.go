@@ -10,7 +10,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/load"
-	"weir/internal/traffic"
+	"weir/internal/measure/traffic"
 )
 
 // app is what a client does in each second. It is spinner of user shop unless a test changes that.

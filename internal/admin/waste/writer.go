@@ -6,7 +6,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/load"
-	"weir/internal/traffic"
+	"weir/internal/measure/traffic"
 )
 
 // WriteKey is the key of the quota that limits a writer. It applies on each broker.

@@ -6,7 +6,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/load"
-	"weir/internal/traffic"
+	"weir/internal/measure/traffic"
 )
 
 func TestQuotaForAFlood(t *testing.T) {

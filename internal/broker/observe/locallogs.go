@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 
-	"weir/internal/lag"
-	"weir/internal/lag/probe"
+	"weir/internal/measure/lag"
+	"weir/internal/measure/lag/probe"
 	"weir/internal/protocol/aborted"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"

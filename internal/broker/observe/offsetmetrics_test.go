@@ -12,8 +12,8 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/coordinator/group"
-	"weir/internal/lag"
-	"weir/internal/lag/probe"
+	"weir/internal/measure/lag"
+	"weir/internal/measure/lag/probe"
 	"weir/internal/metadata/image"
 	"weir/internal/metrics"
 	"weir/internal/protocol/batch"

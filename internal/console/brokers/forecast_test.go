@@ -7,8 +7,8 @@ import (
 	g "maragu.dev/gomponents"
 
 	clientload "weir/internal/admin/load"
-	"weir/internal/capacity"
-	"weir/internal/traffic"
+	"weir/internal/measure/capacity"
+	"weir/internal/measure/traffic"
 )
 
 func TestForecastOfADisk(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"weir/internal/admin/waste"
 	"weir/internal/base/clock"
 	"weir/internal/console/pagetest"
-	"weir/internal/traffic"
+	"weir/internal/measure/traffic"
 	"weir/test/harness/fakecluster"
 	"weir/weirtest"
 )

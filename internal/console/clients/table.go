@@ -13,7 +13,7 @@ import (
 	"weir/internal/admin/waste"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
-	"weir/internal/traffic"
+	"weir/internal/measure/traffic"
 )
 
 type column = ui.Column[*load.Row]

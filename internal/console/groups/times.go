@@ -14,7 +14,7 @@ import (
 	"weir/internal/admin/group"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
-	"weir/internal/lag"
+	"weir/internal/measure/lag"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"weir/internal/admin/usage"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
-	"weir/internal/traffic"
+	"weir/internal/measure/traffic"
 )
 
 const (

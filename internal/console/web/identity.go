@@ -15,9 +15,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"weir/internal/admin/client"
+	"weir/internal/measure/traffic"
 	"weir/internal/protocol/batch"
 	"weir/internal/security/principal"
-	"weir/internal/traffic"
 )
 
 // clientIdleTimeout is how long an unused Kafka client stays open. Once it is closed, the identity causes no load.

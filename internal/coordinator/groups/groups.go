@@ -17,13 +17,13 @@ import (
 	"weir/internal/base/limit"
 	"weir/internal/base/notice"
 	"weir/internal/base/rng"
+	"weir/internal/base/statemachine"
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/group"
 	"weir/internal/coordinator/group/classic"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
-	"weir/internal/statemachine"
 )
 
 // OffsetsTopic is where groups and committed offsets are kept.

@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/statemachine"
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/sharestate"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/protocol/uuid"
 	"weir/internal/replication/partition"
-	"weir/internal/statemachine"
 )
 
 // Topic holds the state of all share partitions.

@@ -14,12 +14,12 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/base/clockguard"
 	"weir/internal/base/limit"
+	"weir/internal/base/statemachine"
 	"weir/internal/coordinator"
 	"weir/internal/coordinator/txn"
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/batch"
 	"weir/internal/replication/partition"
-	"weir/internal/statemachine"
 	"weir/internal/storage/checkpoint"
 )
 

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/clock"
+	"weir/internal/base/statemachine"
 	"weir/internal/metadata/controller"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
@@ -17,7 +18,6 @@ import (
 	"weir/internal/protocol/logend"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
-	"weir/internal/statemachine"
 )
 
 // step is one call of the controller core.

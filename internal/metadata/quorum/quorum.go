@@ -24,13 +24,13 @@ import (
 	"weir/internal/base/clockguard"
 	"weir/internal/base/limit"
 	"weir/internal/base/rng"
+	"weir/internal/base/statemachine"
 	"weir/internal/metadata/controller"
 	"weir/internal/metadata/image"
 	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/metalog"
 	"weir/internal/network/peer"
 	"weir/internal/protocol/records"
-	"weir/internal/statemachine"
 )
 
 // Options is what a Node is made of.

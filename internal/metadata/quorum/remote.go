@@ -12,9 +12,9 @@ import (
 
 	"weir/internal/base/backoff"
 	"weir/internal/base/clock"
+	"weir/internal/base/statemachine"
 	"weir/internal/metadata/kraft"
 	"weir/internal/network/peer"
-	"weir/internal/statemachine"
 )
 
 // NotControllerError refuses what only the active controller may do. It is

@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"weir/internal/capacity"
+	"weir/internal/measure/capacity"
 )
 
 // disproof is the multiple of its ceiling at which a growing topic shows that its retention does not work.

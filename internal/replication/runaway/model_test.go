@@ -3,7 +3,7 @@ package runaway
 import (
 	"math"
 
-	"weir/internal/capacity"
+	"weir/internal/measure/capacity"
 	"weir/internal/protocol/uuid"
 )
 

@@ -22,7 +22,7 @@
 package runaway
 
 import (
-	"weir/internal/capacity"
+	"weir/internal/measure/capacity"
 	"weir/internal/protocol/uuid"
 )
 

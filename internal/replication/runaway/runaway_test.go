@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"weir/internal/base/rng"
-	"weir/internal/capacity"
+	"weir/internal/measure/capacity"
 )
 
 const volume = 1000 * gb

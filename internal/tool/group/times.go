@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"weir/internal/admin/group"
-	"weir/internal/lag"
+	"weir/internal/measure/lag"
 	"weir/internal/tool/internal/short"
 )
 

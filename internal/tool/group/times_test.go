@@ -15,7 +15,7 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/admin/load"
-	"weir/internal/lag/probe"
+	"weir/internal/measure/lag/probe"
 	"weir/internal/tool/internal/short"
 	"weir/internal/tool/internal/short/shorttest"
 	"weir/weirtest"

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"weir/internal/admin/client"
+	"weir/internal/admin/sizing"
 	"weir/internal/cli"
 	"weir/internal/cli/amount"
-	"weir/internal/sizing"
 )
 
 // Options describe a plan for a running cluster.

@@ -13,10 +13,10 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/load"
+	"weir/internal/admin/sizing"
 	"weir/internal/cli"
+	"weir/internal/measure/traffic"
 	"weir/internal/metadata/balance"
-	"weir/internal/sizing"
-	"weir/internal/traffic"
 )
 
 // sampleTwoBrokers samples 100 partitions that broker 1 leads and broker 2 follows.

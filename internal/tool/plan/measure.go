@@ -15,9 +15,9 @@ import (
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/load"
+	"weir/internal/admin/sizing"
 	"weir/internal/base/clock"
 	"weir/internal/metadata/balance"
-	"weir/internal/sizing"
 )
 
 const (

@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
+	"weir/internal/admin/sizing"
 	"weir/internal/base/meaning"
 	"weir/internal/metadata/balance"
-	"weir/internal/sizing"
 	"weir/test/harness/fakecluster"
 )
 

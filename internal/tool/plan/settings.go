@@ -10,12 +10,12 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/admin/sizing"
 	"weir/internal/base/meaning"
-	"weir/internal/capacity"
 	"weir/internal/cli"
 	"weir/internal/config"
+	"weir/internal/measure/capacity"
 	"weir/internal/metadata/racks"
-	"weir/internal/sizing"
 )
 
 const (

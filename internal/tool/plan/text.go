@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/admin/sizing"
 	"weir/internal/cli"
 	"weir/internal/cli/amount"
-	"weir/internal/sizing"
 )
 
 const (

@@ -18,8 +18,8 @@ import (
 	"syscall"
 
 	"weir/internal/admin/client"
+	"weir/internal/broker/localcluster"
 	"weir/internal/cli"
-	"weir/internal/localcluster"
 )
 
 // FailureCode is the exit code for a failure of the sandbox itself, as in env and timeout.

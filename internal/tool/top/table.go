@@ -10,7 +10,7 @@ import (
 	"weir/internal/admin/load"
 	"weir/internal/cli"
 	"weir/internal/cli/amount"
-	"weir/internal/traffic"
+	"weir/internal/measure/traffic"
 )
 
 // maxIDRunes keeps one long id from widening every line. JSON has it in full.

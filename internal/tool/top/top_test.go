@@ -12,7 +12,7 @@ import (
 
 	"weir/internal/admin/load"
 	"weir/internal/cli"
-	"weir/internal/traffic"
+	"weir/internal/measure/traffic"
 )
 
 // newCrowd returns 200 clients whose long ids differ only at the end. The first is the heaviest.

@@ -16,8 +16,8 @@ import (
 	"weir/internal/admin/usage"
 	"weir/internal/cli"
 	"weir/internal/cli/amount"
+	"weir/internal/measure/traffic"
 	"weir/internal/tool/internal/short"
-	"weir/internal/traffic"
 )
 
 // useTimeout is how long a silent broker holds up a command for which the use is only an addition.

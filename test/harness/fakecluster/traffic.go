@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/meaning"
-	"weir/internal/traffic"
+	"weir/internal/measure/traffic"
 )
 
 // Address returns that of broker 1.

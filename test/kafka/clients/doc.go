@@ -12,7 +12,7 @@
 // Confluent's serializers for Python, Go and JavaScript use the schema registry (serializers_test.go).
 //
 // `make test-resume` lets machines die under seven libraries, and `make bench-clients` measures their pauses. Both need root. To qualify
-// a release for prompts, add it to the ranges in internal/prompt, and run:
+// a release for prompts, add it to the ranges in internal/network/prompt, and run:
 //
 //	make test-resume RELEASES='-java 4.4.0 -librdkafka 2.16.1'
 //

@@ -7,7 +7,7 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/load"
-	"weir/internal/traffic"
+	"weir/internal/measure/traffic"
 )
 
 // writeTopicUses leaves a topic with a writer and a reader, and one that nobody has used.

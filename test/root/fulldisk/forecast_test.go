@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/base/meaning"
-	"weir/internal/capacity"
+	"weir/internal/measure/capacity"
 	"weir/test/harness/loopfs"
 )
 
