@@ -30,6 +30,16 @@ import (
 
 func newRouter(o web.Options, registry registrySource, connectClient *connect.Client) *web.Router {
 	r := web.NewRouter(o)
+	register(r, registry, connectClient)
+	return r
+}
+
+// Register adds every area to a router, as for a cluster with its own schema registry.
+func Register(r *web.Router, connectClient *connect.Client) {
+	register(r, registrySource{}, connectClient)
+}
+
+func register(r *web.Router, registry registrySource, connectClient *connect.Client) {
 	overview.Register(r)
 	topics.Register(r)
 	records.Register(r, registry.openDecoder, registry.forPages())
@@ -41,5 +51,4 @@ func newRouter(o web.Options, registry registrySource, connectClient *connect.Cl
 	connect.Register(r, connectClient)
 	brokers.Register(r)
 	security.Register(r)
-	return r
 }

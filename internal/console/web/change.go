@@ -66,6 +66,7 @@ type pendingChange struct {
 // input and modifies nothing, and then shows the preview. If plan fails, the form is rendered again below the error, with
 // the posted fields in Request.Form. The form is nil for a change that a button on another page posts.
 func (rt *Router) Change(path string, form PageFunc, plan func(*Request) (*Change, error)) {
+	rt.changePaths = append(rt.changePaths, path)
 	if form != nil {
 		rt.Page(path, func(r *Request) (Page, error) {
 			if r.ReadOnly {

@@ -51,6 +51,7 @@ type Router struct {
 	assets      map[string]asset
 	stylesheets []string
 	streamPaths []string
+	changePaths []string
 	streams     atomic.Int32
 	visible     map[string]func(*Request) bool // by the path of a navigation entry
 }
@@ -83,6 +84,9 @@ type PageFunc func(*Request) (Page, error)
 
 // Limits returns the set in which areas register their limits.
 func (rt *Router) Limits() *limit.Set { return rt.options.Limits }
+
+// ChangePaths returns the paths of the registered changes.
+func (rt *Router) ChangePaths() []string { return rt.changePaths }
 
 // Page serves a whole page. With an error, the page's title and section are still used if the handler returns them.
 func (rt *Router) Page(path string, page PageFunc) {
