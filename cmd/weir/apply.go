@@ -21,8 +21,7 @@ func applyCommand() *cobra.Command {
 A FILE can be a folder, or - for standard input. weir export shows the format.
 Strimzi's KafkaTopic and KafkaUser work too.
 
-It checks everything first, and asks before a risky change. A script needs --yes for one that
-can lose records, stop the cluster or undo a denial, and gets a warning of the others.
+It checks everything first, and asks before a risky change. A script needs --yes for that.
 It never deletes a topic or moves replicas. What the files do not name stays; the value
 default resets a setting or a limit.`,
 		Example: "  weir apply cluster.yaml --dry-run\n  weir apply kafka/ --prune-acls",

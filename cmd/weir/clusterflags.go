@@ -4,7 +4,6 @@ import (
 	"context"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -21,16 +20,6 @@ func addClusterFlags(cmd *cobra.Command) {
 	f.String(cli.ConfigFlag, "", "a `file` with settings of the client, for example for TLS and SASL")
 }
 
-// hadLocalDefault reports whether a command used 127.0.0.1:9092 before there were profiles.
-func hadLocalDefault(cmd *cobra.Command) bool {
-	switch strings.Fields(cmd.CommandPath())[1] {
-	case "doctor", "safe-to-stop", "rebalance", "decommission", "console":
-		return true
-	default:
-		return false
-	}
-}
-
 // findCluster returns the connection options for a command that has the flags of addClusterFlags.
 func findCluster(cmd *cobra.Command, e *cli.Env) (client.Options, error) {
 	values := map[string]string{}
@@ -44,7 +33,7 @@ func findCluster(cmd *cobra.Command, e *cli.Env) (client.Options, error) {
 	c, err := e.FindCluster(cli.ClusterFlags{
 		Bootstrap: values[cli.BootstrapFlag] + values[cli.ControllerFlag], Controllers: values[cli.ControllerFlag] != "",
 		Config: values[cli.ConfigFlag], Profile: values[cli.ProfileFlag],
-		TakesControllers: cmd.Flag(cli.ControllerFlag) != nil, LocalLogin: hadLocalDefault(cmd),
+		TakesControllers: cmd.Flag(cli.ControllerFlag) != nil,
 	})
 	return client.Options{Bootstrap: c.Bootstrap, Controllers: c.Controllers, Config: c.Config, Name: e.ClientID(), Env: e}, err
 }

@@ -1,11 +1,9 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -14,34 +12,54 @@ import (
 	"weir/internal/cli"
 )
 
-// The flags for preview and consent. A command reads either --yes or --execute, and completeGrammar adds the other.
+// The flags for preview and consent: --execute runs a plan, and --yes answers every question.
 const (
 	dryRunFlag  = "dry-run"
 	yesFlag     = "yes"
 	executeFlag = "execute"
 )
 
-const dryRunHelp = "show what would change, and change nothing"
+const (
+	dryRunHelp = "show what would change, and change nothing"
+	yesHelp    = "accept the warnings and do not ask; needed where there is no terminal to ask on"
+)
 
 // addAskingFlags is for a command that acts at once, but asks before a dangerous change.
+// It has no plan to run, so --execute does nothing there.
 func addAskingFlags(cmd *cobra.Command, s *session) {
-	cmd.Flags().BoolVarP(&s.Yes, yesFlag, "y", false, "do not ask; needed where there is no terminal to ask on")
-	cmd.Flags().BoolVar(&s.DryRun, dryRunFlag, false, dryRunHelp)
-}
-
-// addPlanFlags is for a command that only shows a plan unless execute is set.
-// It must call refuseDryRun for each flag with which it acts regardless.
-func addPlanFlags(cmd *cobra.Command, execute *bool, help string) {
-	cmd.Flags().BoolVar(execute, executeFlag, false, help)
-	cmd.Flags().Bool(dryRunFlag, false, dryRunHelp)
-}
-
-// refuseDryRun fails if --dry-run comes with one of the flags, which act without a preview.
-func refuseDryRun(cmd *cobra.Command, flags ...string) error {
-	for _, flag := range flags {
-		if isOn(cmd, dryRunFlag) && isOn(cmd, flag) {
-			return fmt.Errorf("--%s has no preview, so it cannot be used with --dry-run; nothing was changed", flag)
+	f := cmd.Flags()
+	f.BoolVarP(&s.Yes, yesFlag, "y", false, yesHelp)
+	f.BoolVar(&s.DryRun, dryRunFlag, false, dryRunHelp)
+	f.BoolFunc(executeFlag, "", func(value string) error {
+		if value != "true" {
+			return errors.New("it does not prevent this change; use --dry-run")
 		}
+		return nil
+	})
+	f.Lookup(executeFlag).Hidden = true
+}
+
+// addPlanFlags is for a command that only shows a plan unless execute is set. It must call checkPlanFlags.
+func addPlanFlags(cmd *cobra.Command, execute *bool, help string) {
+	f := cmd.Flags()
+	f.BoolVar(execute, executeFlag, false, help)
+	f.BoolP(yesFlag, "y", false, "with --execute: "+yesHelp)
+	f.Bool(dryRunFlag, false, dryRunHelp)
+}
+
+// checkPlanFlags refuses a line that would not do what it says. With one of the immediate flags, the command acts
+// without a plan.
+func checkPlanFlags(cmd *cobra.Command, immediate ...string) error {
+	yes, execute, dryRun := isOn(cmd, yesFlag), isOn(cmd, executeFlag), isOn(cmd, dryRunFlag)
+	given := slices.IndexFunc(immediate, func(flag string) bool { return isOn(cmd, flag) })
+	switch {
+	case dryRun && execute:
+		return errors.New("--dry-run and --execute contradict each other")
+	case dryRun && given >= 0:
+		const format = "--%s has no preview, so it cannot be used with --dry-run; nothing was changed"
+		return fmt.Errorf(format, immediate[given])
+	case yes && !execute && !dryRun && given < 0:
+		return errors.New("nothing was changed, because --yes only accepts warnings; add --execute to run the plan")
 	}
 	return nil
 }
@@ -49,49 +67,6 @@ func refuseDryRun(cmd *cobra.Command, flags ...string) error {
 func isOn(cmd *cobra.Command, flag string) bool {
 	f := cmd.Flags().Lookup(flag)
 	return f != nil && f.Value.String() == "true"
-}
-
-// completeGrammar lets the commands below parent take both spellings of consent.
-func completeGrammar(parent *cobra.Command) {
-	for _, cmd := range parent.Commands() {
-		completeGrammar(cmd)
-		f := cmd.Flags()
-		asks := f.Lookup(yesFlag) != nil
-		switch {
-		case asks:
-			f.Bool(executeFlag, false, "another name for --yes")
-		case f.Lookup(executeFlag) != nil:
-			f.BoolP(yesFlag, "y", false, "another name for --execute")
-		default:
-			continue
-		}
-		validate := cmd.Args
-		cmd.Args = func(cmd *cobra.Command, args []string) error {
-			if err := resolveConsent(cmd, asks); err != nil {
-				return cmd.FlagErrorFunc()(cmd, err)
-			}
-			if validate == nil {
-				return nil
-			}
-			return validate(cmd, args)
-		}
-	}
-}
-
-// resolveConsent gives --yes and --execute one value. Scripts add --dry-run to lines with --yes, so that is a dry run.
-func resolveConsent(cmd *cobra.Command, asks bool) error {
-	f := cmd.Flags()
-	yes, execute, dryRun := isOn(cmd, yesFlag), isOn(cmd, executeFlag), isOn(cmd, dryRunFlag)
-	switch {
-	case dryRun && execute:
-		return errors.New("--dry-run and --execute contradict each other")
-	case f.Changed(yesFlag) && f.Changed(executeFlag) && yes != execute:
-		return errors.New("the values of --yes and --execute contradict each other")
-	case asks && f.Changed(executeFlag) && !execute && !dryRun:
-		return errors.New("--execute=false does not prevent this change; use --dry-run")
-	}
-	consent := strconv.FormatBool((yes || execute) && !dryRun)
-	return cmp.Or(f.Lookup(yesFlag).Value.Set(consent), f.Lookup(executeFlag).Value.Set(consent))
 }
 
 // explainMissingFlag says why a command lacks a flag that others have, given by its name or letter, or returns "".

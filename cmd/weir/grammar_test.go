@@ -59,29 +59,38 @@ func TestExceptionsToTheGrammarAreKnown(t *testing.T) {
 	}
 }
 
-func TestConsentMeansTheSameEverywhere(t *testing.T) {
+func TestExecuteIsNoConsent(t *testing.T) {
+	for _, cmd := range listOwnCommands(rootCommand()) {
+		if cmd.Flag(dryRunFlag) == nil {
+			continue
+		}
+		if err := cmd.ParseFlags([]string{"--execute"}); err != nil {
+			t.Fatal(err)
+		}
+		if err := cmd.ValidateArgs(nil); isOn(cmd, yesFlag) {
+			t.Errorf("%s takes --execute for --yes: %v", cmd.CommandPath(), err)
+		}
+	}
+}
+
+func TestOnlyExecuteRunsAPlan(t *testing.T) {
 	for flags, want := range map[string]string{
-		"": "false", "--dry-run": "false", "--yes --dry-run": "false", "--dry-run -y": "false",
-		"--dry-run=false": "false", "--yes=false": "false",
-		"-y": "true", "--execute": "true", "--yes --execute": "true", "--execute --dry-run=false": "true",
-		"--execute --dry-run": "refused", "--yes --execute=false": "refused", "--yes=false --execute": "refused",
+		"": "plan", "--dry-run": "plan", "--yes --dry-run": "plan", "--yes=false": "plan", "--undo --yes": "plan",
+		"--execute": "run", "--yes --execute": "run", "--execute --dry-run=false": "run",
+		"--execute --dry-run": "refused", "--yes": "refused", "--yes --execute=false": "refused",
 	} {
-		for _, cmd := range listOwnCommands(rootCommand()) {
-			if cmd.Flag(dryRunFlag) == nil {
-				continue
-			}
-			if err := cmd.ParseFlags(strings.Fields(flags)); err != nil {
-				t.Fatal(err)
-			}
-			cmd.SetFlagErrorFunc(hintAtFlag) // some would exit
-			err := cmd.ValidateArgs(nil)
-			got := []string{cmd.Flag(yesFlag).Value.String(), cmd.Flag(executeFlag).Value.String()}
-			if err != nil && strings.Contains(err.Error(), "contradict") {
-				got = []string{"refused"}
-			}
-			if !slices.Equal(slices.Compact(got), []string{want}) {
-				t.Errorf("%s %s: consent is %v, want %s", cmd.CommandPath(), flags, got, want)
-			}
+		cmd, executes := new(cobra.Command), false
+		addPlanFlags(cmd, &executes, "")
+		cmd.Flags().Bool("undo", false, "")
+		if err := cmd.ParseFlags(strings.Fields(flags)); err != nil {
+			t.Fatal(err)
+		}
+		got := map[bool]string{false: "plan", true: "run"}[executes]
+		if checkPlanFlags(cmd, "undo") != nil {
+			got = "refused"
+		}
+		if got != want {
+			t.Errorf("%q: %s, want %s", flags, got, want)
 		}
 	}
 }
@@ -99,6 +108,11 @@ func TestLinesThatAreRefusedBeforeConnecting(t *testing.T) {
 		{"mirror pause --name a --dry-run", "--pause has no preview"},
 		{"mirror --resume --name a --dry-run", "--resume has no preview"},
 		{"mirror --promote --cancel --name a --dry-run", "--cancel has no preview"},
+		{"rebalance --yes", "add --execute"},
+		{"decommission 1 --yes", "add --execute"},
+		{"recover-quorum --yes", "add --execute"},
+		{"restore --from /b --yes", "add --execute"},
+		{"mirror failover --name a --yes", "add --execute"},
 		{"mirror list --delete", "exactly one"},
 		{"mirror delete a", "needs --name"},
 		{"topic create t --execute=false", "use --dry-run"},

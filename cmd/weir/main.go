@@ -73,7 +73,6 @@ func rootCommand() *cobra.Command {
 	refuseUnknownCommands(root)
 	addNameCompletion(root)
 	checkArguments(root)
-	completeGrammar(root)
 	root.SetFlagErrorFunc(hintAtFlag)
 	return root
 }

@@ -122,7 +122,8 @@ func completeMirrorOptions(cmd *cobra.Command, o *mirror.Options, throttle amoun
 	if !o.AcceptGaps {
 		immediate = append(immediate, "resume")
 	}
-	if err := refuseDryRun(cmd, immediate...); err != nil {
+	isReport := a.action == mirror.List || a.action == mirror.Describe
+	if err := checkPlanFlags(cmd, immediate...); err != nil && !isReport {
 		return err
 	}
 	text := func(flag string) *string { return optional(cmd, flag, f.Lookup(flag).Value.String()) }

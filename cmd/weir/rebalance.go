@@ -49,7 +49,7 @@ Shows the plan; --execute runs it. If the plan has warnings, a terminal is asked
 unless you use --yes. Ctrl-C reverts the moves in progress and removes the throttles.
 After an interruption or a kill, the same command continues the work.`
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
-		if err := refuseDryRun(cmd, "cancel"); err != nil {
+		if err := checkPlanFlags(cmd, "cancel"); err != nil {
 			return err
 		}
 		for _, arg := range args {
@@ -67,7 +67,7 @@ After an interruption or a kill, the same command continues the work.`
 		case o.SampleTime != 0 && o.SampleTime < time.Second:
 			return errors.New("--sample must be at least 1s, or 0 to ignore traffic")
 		}
-		o.Yes = cmd.Flags().Changed(yesFlag)
+		o.Yes = isOn(cmd, yesFlag)
 		o.IgnoreTraffic = o.SampleTime == 0
 		o.Rate, o.Tolerance = int64(rate), float64(tolerance)
 		o.Leaving = slices.Compact(slices.Sorted(slices.Values(o.Leaving)))

@@ -71,7 +71,7 @@ the highest epoch, then offset; that saves a copy first. See docs/operate/recove
 	addPlanFlags(cmd, &o.Execute, "run the plan")
 	f.BoolVar(&o.Force, "force", false, "continue although something accepts connections at another node's address")
 	f.BoolVar(&o.Undo, "undo", false, "restore the backup at once; possible until the recovered node has led")
-	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error { return refuseDryRun(cmd, "undo") }
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error { return checkPlanFlags(cmd, "undo") }
 	cmd.MarkFlagsMutuallyExclusive("undo", "from")
 	return cmd
 }

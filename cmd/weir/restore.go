@@ -64,7 +64,7 @@ func restoreCommand() *cobra.Command {
 			if len(args) > 0 {
 				return fmt.Errorf("unexpected argument %q: topics need --topic, and a properties file -c", args[0])
 			}
-			if err := r.parseLimits(); err != nil {
+			if err := errors.Join(checkPlanFlags(cmd), r.parseLimits()); err != nil {
 				return err
 			}
 			if cmd.Flags().Changed("from") && os.Getenv("GOGC") == "" {

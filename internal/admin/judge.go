@@ -15,7 +15,7 @@ import (
 // RiskKind is a way in which a change can do harm.
 type RiskKind int
 
-// The kinds of risk. The first two need consent everywhere.
+// The kinds of risk, the gravest first.
 const (
 	RiskDeletesRecords RiskKind = iota
 	RiskStopsCluster
@@ -34,54 +34,32 @@ const (
 	RiskCutsOff
 )
 
-// Tool is a set of the programs that ask a Judge.
-type Tool int
-
-// The tools.
-const (
-	ByApply Tool = 1 << iota
-	ByCommand
-	ByConsole
-
-	byAll = ByApply | ByCommand | ByConsole
-)
-
-// riskKinds says which tools need consent: --yes in a script, or a typed name in the console. Apart from the first two
-// kinds, only those that have always needed it do, so that released scripts keep working.
-var riskKinds = [...]struct {
-	title   string
-	consent Tool
-}{
-	RiskDeletesRecords: {"This can delete records for good", byAll},
-	RiskStopsCluster:   {"This can stop the cluster", byAll},
-	RiskAffectsNodes:   {"This may affect the nodes", 0},
-	RiskLocksOutCaller: {"This can lock you out", ByCommand | ByConsole},
-	RiskOpensToAll:     {"This opens the resource to everyone", ByCommand | ByConsole},
-	RiskClosesToAll:    {"This closes the resource to everyone", ByCommand | ByConsole},
-	RiskFirstACL:       {"This is the resource's first ACL", 0},
-	RiskLastACL:        {"This is the resource's last ACL", byAll},
-	RiskLiftsDeny:      {"This lifts a denial", ByApply | ByCommand},
-	RiskUselessDeny:    {"This ACL may have no effect", ByApply | ByCommand},
-	RiskLimitsAll:      {"This limits everyone", ByCommand | ByConsole},
-	RiskEndsLogin:      {"The old password stops working", ByCommand | ByConsole},
-	RiskMovesKeys:      {"This cannot be undone", ByCommand},
-	RiskEndsProtection: {"This ends the protection", ByApply},
-	RiskCutsOff:        {"This can lock you out", ByConsole},
+var riskTitles = [...]string{
+	RiskDeletesRecords: "This can delete records for good",
+	RiskStopsCluster:   "This can stop the cluster",
+	RiskAffectsNodes:   "This may affect the nodes",
+	RiskLocksOutCaller: "This can lock you out",
+	RiskOpensToAll:     "This opens the resource to everyone",
+	RiskClosesToAll:    "This closes the resource to everyone",
+	RiskFirstACL:       "This is the resource's first ACL",
+	RiskLastACL:        "This is the resource's last ACL",
+	RiskLiftsDeny:      "This lifts a denial",
+	RiskUselessDeny:    "This ACL may have no effect",
+	RiskLimitsAll:      "This limits everyone",
+	RiskEndsLogin:      "The old password stops working",
+	RiskMovesKeys:      "This cannot be undone",
+	RiskEndsProtection: "This ends the protection",
+	RiskCutsOff:        "This can lock you out",
 }
 
-// Risk is one way in which a change can do harm. A tool shows it and asks, unless it runs in a script.
+// Risk is one way in which a change can do harm. Each needs consent: a yes, --yes, or a name typed in the console.
 type Risk struct {
 	Kind RiskKind
 	Text string // whole sentences
 }
 
 // Title returns a heading for the text.
-func (r Risk) Title() string { return riskKinds[r.Kind].title }
-
-// NeedsConsent reports whether a tool must not go on with just a warning.
-func NeedsConsent(by Tool, risks ...Risk) bool {
-	return slices.ContainsFunc(risks, func(r Risk) bool { return riskKinds[r.Kind].consent&by != 0 })
-}
+func (r Risk) Title() string { return riskTitles[r.Kind] }
 
 // HaveSameKinds compares two verdicts. It ignores the texts, which may quote an error.
 func HaveSameKinds(a, b []Risk) bool {
@@ -178,7 +156,6 @@ func (j Judge) JudgePasswords(user string, mechanisms ...string) []Risk {
 			return append(risks, logins.gradeLockout(fmt.Sprintf(format, user)))
 		}
 	}
-	// This needs no consent, because the password can be set back while the nodes' connections last.
 	if !logins.IsComplete {
 		risks = append(risks, Risk{RiskAffectsNodes, "It is unknown as whom the nodes log in to each other. " +
 			"If it is this user, the cluster stops when they next connect."})

@@ -6,25 +6,6 @@ import (
 	"weir/internal/security/acl"
 )
 
-func TestWhichToolsNeedConsent(t *testing.T) {
-	const asking = ByCommand | ByConsole
-	want := map[RiskKind]Tool{
-		RiskDeletesRecords: byAll, RiskStopsCluster: byAll, RiskLastACL: byAll,
-		RiskLocksOutCaller: asking, RiskOpensToAll: asking, RiskClosesToAll: asking,
-		RiskLimitsAll: asking, RiskEndsLogin: asking,
-		RiskLiftsDeny: ByApply | ByCommand, RiskUselessDeny: ByApply | ByCommand,
-		RiskMovesKeys: ByCommand, RiskEndsProtection: ByApply, RiskCutsOff: ByConsole,
-	}
-	for kind := range RiskKind(len(riskKinds)) {
-		for _, tool := range []Tool{ByApply, ByCommand, ByConsole} {
-			risk := Risk{Kind: kind}
-			if got := NeedsConsent(tool, risk); got != (want[kind]&tool != 0) {
-				t.Errorf("%q needs consent in tool %d: %t", risk.Title(), tool, got)
-			}
-		}
-	}
-}
-
 func TestRisksOfSettingsAndQuotas(t *testing.T) {
 	checkKinds(t, "a shorter retention", JudgeSetting("retention.ms", "9", new("5")), RiskDeletesRecords)
 	checkKinds(t, "a longer one", JudgeSetting("retention.ms", "5", new("9")))

@@ -56,8 +56,8 @@ type Change struct {
 	Command            string // makes a change of a topic by hand
 }
 
-// NeedsConsent reports whether a script needs --yes for the change.
-func (c Change) NeedsConsent() bool { return admin.NeedsConsent(admin.ByApply, c.Risks...) }
+// NeedsConsent reports whether the change has a risk.
+func (c Change) NeedsConsent() bool { return len(c.Risks) > 0 }
 
 // Password is a credential to store.
 type Password struct {
@@ -170,10 +170,10 @@ func (p *Plan) planUser(u User, state *State) {
 		case old.Iterations != iterations:
 			detail := describeUpdate(mechanism+" iterations", old.Iterations, iterations)
 			p.addChange(Update, "user", u.Name, detail, risks...)
-		case old.Login == LoginUnknown && !state.CanConsent && admin.NeedsConsent(admin.ByApply, risks...):
+		case old.Login == LoginUnknown && !state.canAccept(risks):
 			// It is probably unchanged, so a refusal would fail every run of a harmless script.
-			p.warnf("%s: the %s password of user %q was not stored, because the nodes log in with it and "+
-				"it cannot be compared on this listener; if you have changed it, run weir apply with --yes",
+			p.warnf("%s: the %s password of user %q was not stored, because it cannot be compared on this "+
+				"listener; if you have changed it, run weir apply with --yes",
 				u.At, mechanism, u.Name)
 			continue
 		case old.Login == LoginUnknown:

@@ -26,11 +26,11 @@ func newProtectedState() *State {
 	}
 }
 
-func TestOnlyLossNeedsConsent(t *testing.T) {
+func TestWhichChangesOfATopicNeedConsent(t *testing.T) {
 	for fields, want := range map[string]bool{
 		"config: {retention.ms: 6d}": true, "config: {retention.bytes: 1TB}": true, "protected: no": true,
 		"config: {cleanup.policy: compact}": true, "config: {remote.storage.enable: off}": true,
-		"config: {retention.ms: 7d}": false, "config: {retention.ms: -1}": false, "partitions: 3": false,
+		"config: {retention.ms: 7d}": false, "config: {retention.ms: -1}": false, "partitions: 3": true,
 		"config: {local.retention.ms: 1h}": false,
 	} {
 		p := NewPlan(mustParse(t, "topics: {t: {"+fields+"}}"), newProtectedState(), false)
@@ -56,7 +56,7 @@ func TestRemovedOrIneffectiveDenyNeedsConsent(t *testing.T) {
 		"User:old, topic: a, deny: []": true, "'User: b', topic: a, deny: read": true,
 		"User:b, topic: a*, deny: read": true, "User:b, topic: 'a, b', deny: read": true,
 		"User:b*, topic: a, deny: read": true, "User:b, topicPrefix: '*', deny: read": true,
-		"User:b, topic: a, deny: read": false, "Group:b, topic: '*', deny: all": false,
+		"User:b, topic: a, deny: read": false, "Group:b, topic: a, deny: write": false,
 	} {
 		p := NewPlan(mustParse(t, "acls: [{principal: "+fields+"}]"), state, true)
 		if len(p.Changes) != 1 || p.Changes[0].NeedsConsent() != want {
@@ -210,7 +210,7 @@ func TestOnlyNewTopicsWaitForTheirProtection(t *testing.T) {
 	}
 }
 
-func TestNodesUncomparedPasswordIsStoredOnlyWithConsent(t *testing.T) {
+func TestUncomparedPasswordIsStoredOnlyWithConsent(t *testing.T) {
 	logins := admin.NodeLogins{Known: []acl.NodeLogin{{Principal: "User:nodes", Mechanism: defaultMechanism}}}
 	for name, c := range map[string]struct {
 		user                  string
@@ -221,9 +221,10 @@ func TestNodesUncomparedPasswordIsStoredOnlyWithConsent(t *testing.T) {
 		"with --yes":       {"nodes", Credential{4096, LoginUnknown}, true, false},
 		"a known change":   {"nodes", Credential{4096, LoginRejected}, false, false},
 		"other iterations": {"nodes", Credential{8192, LoginUnknown}, false, false},
-		"a client":         {"app", Credential{4096, LoginUnknown}, false, false},
+		"a client":         {"app", Credential{4096, LoginUnknown}, false, true},
 	} {
-		state := &State{Users: map[string]Credentials{c.user: {defaultMechanism: c.stored}}, CanConsent: c.canConsent}
+		state := &State{Users: map[string]Credentials{c.user: {defaultMechanism: c.stored}}}
+		state.CanAccept = func([]admin.Risk) bool { return c.canConsent }
 		state.Judge.ReadLogins = func() admin.NodeLogins { return logins }
 		user := User{Name: c.user, Password: "secret", Iterations: 4096}
 		p := NewPlan(&Spec{Users: map[string]User{c.user: user}}, state, false)

@@ -11,7 +11,7 @@ import (
 // NewJudge returns the judge of the viewer's changes.
 func (r *Request) NewJudge() admin.Judge { return admin.NewJudge(r.Ctx, r.Client, r.Identity.User()) }
 
-// ShowRisks puts risks above the preview. If one of them needs consent, the viewer must type the name.
+// ShowRisks puts risks above the preview. If there are any, the viewer must type the name.
 func (c *Change) ShowRisks(risks []admin.Risk, name string) {
 	var notices g.Group
 	for _, risk := range risks {
@@ -23,7 +23,7 @@ func (c *Change) ShowRisks(risks []admin.Risk, name string) {
 		notices = append(notices, ui.Notice(tone, risk.Title(), h.P(ui.Text(risk.Text))))
 	}
 	c.Preview = append(notices, c.Preview)
-	if admin.NeedsConsent(admin.ByConsole, risks...) {
+	if len(risks) > 0 {
 		c.Confirm = name
 	}
 }

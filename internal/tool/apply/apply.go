@@ -32,7 +32,7 @@ const driftCode = 2
 type Options struct {
 	Check      bool // change nothing, and make a difference an exit code
 	PruneACLs  bool // remove the other ACLs of the principals that the files name
-	RefuseLoss bool // for jobs: never ask for consent, but fail and name the command that gives it
+	RefuseLoss bool // for the chart's job, whose values stand for --yes: fail if a change is one that isLoss names
 }
 
 // Run makes a cluster match a Spec. It changes nothing unless every check passes.
@@ -62,7 +62,7 @@ func Run(ctx context.Context, s *short.Session, spec *manifest.Spec, o Options) 
 	problems := slices.Concat(plan.Conflicts, refusals)
 	if o.RefuseLoss {
 		for _, c := range plan.Changes {
-			if c.NeedsConsent() {
+			if slices.ContainsFunc(c.Risks, isLoss) {
 				problems = append(problems, explainRefusal(c))
 			}
 		}
@@ -88,6 +88,13 @@ func Run(ctx context.Context, s *short.Session, spec *manifest.Spec, o Options) 
 	return nil
 }
 
+// isLoss reports whether a risk can cost records, the cluster, or a guard that the user counts on.
+func isLoss(r admin.Risk) bool {
+	return slices.Contains([]admin.RiskKind{
+		admin.RiskDeletesRecords, admin.RiskStopsCluster, admin.RiskEndsProtection, admin.RiskUselessDeny,
+	}, r.Kind)
+}
+
 func explainRefusal(c manifest.Change) error {
 	if c.Command == "" {
 		return fmt.Errorf("%s %s: %s", c.Kind, c.Name, describeRisks(c))
@@ -110,7 +117,12 @@ func makePlan(ctx context.Context, s *short.Session, spec *manifest.Spec, o Opti
 	}
 	unread := r.readLeftovers(ctx, spec)
 	r.state.Judge = s.NewJudge(ctx)
-	r.state.CanConsent = (s.Yes || s.Dialogue) && !o.RefuseLoss
+	r.state.CanAccept = func(risks []admin.Risk) bool {
+		if o.RefuseLoss {
+			return !slices.ContainsFunc(risks, isLoss)
+		}
+		return s.Yes || s.Dialogue
+	}
 	plan := manifest.NewPlan(spec, &r.state, o.PruneACLs)
 	plan.Warnings = append(plan.Warnings, unread...)
 	return plan, nil
@@ -123,10 +135,7 @@ var signs = map[manifest.Action]string{
 func printPlan(s *short.Session, plan *manifest.Plan) error {
 	table := cli.Table{Columns: []string{"action", "kind", "name", "detail", "risk"}}
 	for _, c := range plan.Changes {
-		risk := ""
-		if c.NeedsConsent() {
-			risk = describeRisks(c)
-		}
+		risk := describeRisks(c)
 		if s.Output != "" {
 			table.Add(string(c.Action), c.Kind, c.Name, c.Detail, risk)
 			continue
@@ -136,7 +145,7 @@ func printPlan(s *short.Session, plan *manifest.Plan) error {
 			s.Printf("  ! %s\n", risk)
 		}
 	}
-	printWarnings(s, slices.Concat(listLesserRisks(plan), plan.Warnings))
+	printWarnings(s, plan.Warnings)
 	return s.PrintData(table)
 }
 
@@ -154,37 +163,16 @@ func describeRisks(c manifest.Change) string {
 	return strings.Join(texts, " ")
 }
 
-// listLesserRisks returns a line for each risk of the changes that need no consent, with the things that it concerns.
-func listLesserRisks(plan *manifest.Plan) (lines []string) {
-	var risks []admin.Risk
-	subjects := map[admin.Risk][]string{}
-	for _, c := range plan.Changes {
-		if c.NeedsConsent() {
-			continue
-		}
-		for _, risk := range c.Risks {
-			if subjects[risk] == nil {
-				risks = append(risks, risk)
-			}
-			subjects[risk] = append(subjects[risk], c.Kind+" "+c.Name)
-		}
-	}
-	for _, risk := range risks {
-		lines = append(lines, cli.Some(slices.Compact(subjects[risk]))+": "+risk.Text)
-	}
-	return lines
-}
-
 func isSameChange(a, b manifest.Change) bool {
 	return a.Action == b.Action && a.Kind == b.Kind && a.Name == b.Name && a.Detail == b.Detail &&
 		admin.HaveSameKinds(a.Risks, b.Risks)
 }
 
-// confirm asks about the risky changes, and ends a dry run. A script needs --yes only for some of them.
+// confirm asks about the risky changes, and ends a dry run.
 func confirm(ctx context.Context, s *short.Session, spec *manifest.Spec, o Options, shown *manifest.Plan) error {
 	risky := 0
 	for _, c := range shown.Changes {
-		if c.NeedsConsent() || len(c.Risks) > 0 && s.Dialogue && !o.RefuseLoss {
+		if c.NeedsConsent() && !o.RefuseLoss {
 			risky++
 		}
 	}

@@ -55,7 +55,7 @@ func TestRunThatIsRefusedChangesNothing(t *testing.T) {
 	cluster.Expect(short.Session{}, runWith("topics: {new: {}}", Options{Check: true}), driftCode, "differs")
 
 	for _, change := range []string{"topics: {" + longer + "}", "topics: {t: {partitions: 2}}"} {
-		meanwhile := func() { cluster.Expect(short.Session{}, applyText(change), 0, "Made") }
+		meanwhile := func() { cluster.Expect(yes, applyText(change), 0, "Made") }
 		cluster.Expect(shorttest.Answer("yes", meanwhile), applyText(shorter), 1, "has changed meanwhile")
 	}
 }

@@ -137,8 +137,7 @@ func Drain(ctx context.Context, s *short.Session, id int32) error {
 	if err := showPreview(s, d.Brokers, preview); err != nil {
 		return err
 	}
-	isStored := d.Drained[id] == drain.Manual
-	if err := s.ConfirmIf(ctx, s.Dialogue && !isStored, "drain broker %d", id); err != nil {
+	if err := s.ConfirmIfWarned(ctx, "drain broker %d", id); err != nil {
 		return err
 	}
 	s.AnnounceCluster()

@@ -36,7 +36,7 @@ func Start(ctx context.Context, s *short.Session, r move.Request, wait bool) err
 		s.Errorf("%s", note)
 	}
 	count := short.Count(len(plan.Moves)+len(plan.DirMoves), "move")
-	if err := s.ConfirmReview(ctx, plan.Warnings, plan.NeedsConsent, "start "+count); err != nil {
+	if err := s.ConfirmReview(ctx, plan.Warnings, "start "+count); err != nil {
 		return err
 	}
 	if !wait {
@@ -153,7 +153,7 @@ func Throttle(ctx context.Context, s *short.Session, rate int64) error {
 	if err := printMoves(s, change.Moves); err != nil {
 		return err
 	}
-	if err := s.ConfirmReview(ctx, change.Warnings, true, "change the throttle"); err != nil {
+	if err := s.ConfirmReview(ctx, change.Warnings, "change the throttle"); err != nil {
 		return err
 	}
 	if err := change.Apply(ctx, s.Client); err != nil {
@@ -215,7 +215,7 @@ func Cancel(ctx context.Context, s *short.Session, which Selection) error {
 			moves[i].Partition, moves[i].StartedBy))
 	}
 	count := short.Count(len(moves), "move")
-	if err := s.ConfirmReview(ctx, warnings, true, "cancel "+count); err != nil {
+	if err := s.ConfirmReview(ctx, warnings, "cancel "+count); err != nil {
 		return err
 	}
 	if err := move.Cancel(ctx, s.Client, moves); err != nil || len(moves) == 0 {

@@ -70,7 +70,7 @@ func run(ctx context.Context, e *cli.Env, o Options) error {
 		e.Errorf("%s", note)
 	}
 	s := short.Session{Env: e, Yes: o.Yes || !o.Execute}
-	if err := s.ConfirmReview(ctx, p.Review.Warnings, false, "run this plan"); err != nil {
+	if err := s.ConfirmReview(ctx, p.Review.Warnings, "run this plan"); err != nil {
 		return err
 	}
 	if !o.Execute {

@@ -30,11 +30,9 @@ type sameChange struct {
 	command shorttest.Command
 	form    []string // the console's path, then fields and values
 
-	risk    string     // a part of the text that every tool shows, or "" for a harmless change
-	consent admin.Tool // those that do not go on with a warning
+	risk    string // a part of the text that every tool shows, or "" for a harmless change
+	isGrave bool   // the later changes need the cluster without this one
 }
-
-const everywhere = admin.ByApply | admin.ByCommand | admin.ByConsole
 
 func applyText(text string) shorttest.Command { return applyWith(text, apply.Options{}) }
 
@@ -86,7 +84,8 @@ func (c sameChange) addACL(permission, who, operation, topic string) sameChange 
 }
 
 func (c sameChange) setPassword(user string) sameChange {
-	c.file = "users: {" + user + ": {password: {env: PATH}}}"
+	// The listener cannot compare passwords, so only the iterations show a change.
+	c.file = "users: {" + user + ": {password: {env: PATH}, iterations: 8192}}"
 	c.command = func(ctx context.Context, s *short.Session) error {
 		return access.SetPassword(ctx, s, user, access.Credentials{Password: access.PasswordSource{Variable: "PATH"}})
 	}
@@ -122,13 +121,13 @@ func (c sameChange) setRetention(value string) sameChange {
 	return c
 }
 
-// check leaves the cluster as a script's weir apply does.
+// check holds every tool to the rule of consent, and then makes the change unless it is grave.
 func (c sameChange) check(t *testing.T, cluster *shorttest.Cluster, console *pagetest.Console) {
 	t.Helper()
 	page := html.UnescapeString(console.Post(c.form[0], c.form[1:]...))
 	needsName := strings.Contains(page, `name="confirm"`)
 	isPreview := strings.Contains(page, `name="id" value="`)
-	if !isPreview || !strings.Contains(page, c.risk) || needsName != (c.consent&admin.ByConsole != 0) {
+	if !isPreview || !strings.Contains(page, c.risk) || needsName != (c.risk != "") {
 		t.Errorf("%s, in the console: %s", c.name, page)
 	}
 	run := func(s short.Session, command shorttest.Command, isRefused bool) {
@@ -145,16 +144,15 @@ func (c sameChange) check(t *testing.T, cluster *shorttest.Cluster, console *pag
 		run(shorttest.Answer("no", nil), c.command, false)
 		return
 	}
-	run(shorttest.Answer("no", nil), c.command, true)
-	if c.file == "" {
-		run(short.Session{}, c.command, c.consent&admin.ByCommand != 0)
-		return
+	commands := []shorttest.Command{c.command}
+	if c.file != "" {
+		commands = append(commands, applyWith(c.file, c.options))
 	}
-	run(shorttest.Answer("no", nil), applyWith(c.file, c.options), true)
-	if c.consent&admin.ByCommand != 0 {
-		run(short.Session{}, c.command, true)
+	for _, command := range commands {
+		run(shorttest.Answer("no", nil), command, true)
+		run(short.Session{}, command, true)
 	}
-	run(short.Session{}, applyWith(c.file, c.options), c.consent&admin.ByApply != 0)
+	run(short.Session{Yes: true, DryRun: c.isGrave}, commands[len(commands)-1], false)
 }
 
 func startSecured(t *testing.T, more ...weirtest.Option) (*weirtest.Cluster, *shorttest.Cluster, *pagetest.Console) {
@@ -190,24 +188,22 @@ func TestToolsAgreeOnRisksForNodes(t *testing.T) {
 		s.Reportf("%t", s.NewJudge(ctx).ReadLogins().IsComplete)
 		return nil
 	}, 0, "true")
-	password := sameChange{name: "the nodes' password", risk: `log in to each other as "nodes"`, consent: everywhere}.
+	password := sameChange{name: "the nodes' password", risk: `log in to each other as "nodes"`, isGrave: true}.
 		setPassword("nodes")
-	// This listener cannot compare passwords, so only the iterations show a change.
-	password.file = "users: {nodes: {password: {env: PATH}, iterations: 8192}}"
 	for _, c := range []sameChange{
 		password,
-		sameChange{name: "the cluster's first ACL", risk: "would lose CLUSTER_ACTION", consent: everywhere}.
+		sameChange{name: "the cluster's first ACL", risk: "would lose CLUSTER_ACTION", isGrave: true}.
 			addACL("ALLOW", "User:ANONYMOUS", "ALTER", ""),
 	} {
 		c.check(t, cluster, console)
 	}
-	uncompared := applyText(sameChange{}.setPassword("nodes").file)
+	uncompared := applyText("users: {nodes: {password: {env: PATH}}}")
 	cluster.Expect(short.Session{}, uncompared, 0, "1 password could not be compared.*was not stored.*--yes")
 	cluster.Expect(short.Session{Yes: true, DryRun: true}, uncompared, 0, "log in to each other.*Dry run")
 	const rights = "acls: [{principal: User:ANONYMOUS, cluster: true, allow: all}, " +
 		"{principal: User:nodes, cluster: true, allow: all}]"
-	cluster.Expect(short.Session{}, applyText(rights), 0, "Made 2 changes")
-	removal := sameChange{name: "the nodes' ACL", risk: "User:nodes, would lose CLUSTER_ACTION", consent: everywhere}
+	cluster.Expect(short.Session{Yes: true}, applyText(rights), 0, "Made 2 changes")
+	removal := sameChange{name: "the nodes' ACL", risk: "User:nodes, would lose CLUSTER_ACTION", isGrave: true}
 	removal.removeACL("ALLOW", "User:nodes", "ALL", "").check(t, cluster, console)
 }
 
@@ -216,35 +212,34 @@ func TestToolsAgreeOnRisksForClients(t *testing.T) {
 	_, cluster, console := startSecured(t,
 		weirtest.Topic("t", 1, "retention.ms=864000000"), weirtest.Setting("allow.everyone.if.no.acl.found", "true"))
 	createUser(t, cluster, "app")
-	const notApply = admin.ByCommand | admin.ByConsole
 	for _, c := range []sameChange{
-		sameChange{name: "a client's password", risk: "old password", consent: notApply}.setPassword("app"),
+		sameChange{name: "a client's password", risk: "old password"}.setPassword("app"),
 		sameChange{name: "a topic's first ACL", risk: "first ACL"}.addACL("ALLOW", "User:app", "READ", "u"),
 		sameChange{name: "its second ACL"}.addACL("ALLOW", "User:app", "WRITE", "u"),
 		sameChange{name: "a DENY"}.addACL("DENY", "User:guest", "WRITE", "u"),
-		sameChange{name: "its removal", risk: "Without this DENY", consent: admin.ByApply | admin.ByCommand}.
+		sameChange{name: "its removal", risk: "Without this DENY"}.
 			removeACL("DENY", "User:guest", "WRITE", "u"),
 		sameChange{name: "a topic's only ACL", risk: "first ACL"}.addACL("ALLOW", "User:solo", "READ", "w"),
-		sameChange{name: "its removal", risk: "opens it to everyone", consent: everywhere}.
+		sameChange{name: "its removal", risk: "opens it to everyone", isGrave: true}.
 			removeACL("ALLOW", "User:solo", "READ", "w"),
-		sameChange{name: "an ALLOW for all", risk: "access to every client", consent: notApply}.
+		sameChange{name: "an ALLOW for all", risk: "access to every client"}.
 			addACL("ALLOW", "User:*", "ALL", "u"),
-		sameChange{name: "a DENY for all", risk: "access from every client", consent: notApply}.
+		sameChange{name: "a DENY for all", risk: "access from every client"}.
 			addACL("DENY", "User:*", "DELETE", "u"),
 		sameChange{name: "a user's quota"}.setQuota(new("app")),
-		sameChange{name: "a default quota", risk: "limits every client", consent: notApply}.setQuota(nil),
-		sameChange{name: "less retention", risk: "will be deleted", consent: everywhere}.setRetention("9d"),
-		sameChange{name: "the default retention", risk: "will be deleted", consent: everywhere}.setRetention("default"),
+		sameChange{name: "a default quota", risk: "limits every client"}.setQuota(nil),
+		sameChange{name: "less retention", risk: "will be deleted", isGrave: true}.setRetention("9d"),
+		sameChange{name: "the default retention", risk: "will be deleted", isGrave: true}.setRetention("default"),
 		sameChange{name: "more retention"}.setRetention("40d"),
 		{
-			name: "a limit on connections", risk: "decides who can connect", consent: admin.ByConsole,
+			name: "a limit on connections", risk: "decides who can connect",
 			form: []string{"/brokers/configure", "id", "1", "key", "max.connections.per.ip", "value", "1000"},
 			command: func(ctx context.Context, s *short.Session) error {
 				return clustertool.Set(ctx, s, clustertool.AllBrokers, []string{"max.connections.per.ip=1000"})
 			},
 		},
 		{
-			name: "more partitions", risk: "map to other partitions", consent: admin.ByCommand,
+			name: "more partitions", risk: "map to other partitions",
 			file: "topics: {t: {partitions: 2, config: {retention.ms: 40d}}}",
 			form: []string{"/topics/add-partitions", "name", "t", "partitions", "2"},
 			command: func(ctx context.Context, s *short.Session) error {
@@ -256,9 +251,6 @@ func TestToolsAgreeOnRisksForClients(t *testing.T) {
 	}
 	lone := sameChange{name: "a single node's rights", risk: "once the cluster has a second node"}
 	lone.addACL("ALLOW", "User:ANONYMOUS", "ALTER", "").check(t, cluster, console)
-	// In a script, a short command goes on after a lesser risk too.
-	first := sameChange{}.addACL("ALLOW", "User:app", "READ", "v")
-	cluster.Expect(short.Session{}, first.command, 0, "Added 1 ACL.*first ACL")
 }
 
 func TestNodesThatAreSuperUsersNeedNoProtection(t *testing.T) {

@@ -133,7 +133,7 @@ func isInherited(s Setting, of client.Resource) bool {
 	}
 }
 
-// Configure makes all edits or none. It asks first if one of them is risky.
+// Configure makes all edits or none. It asks first if one of them is risky, or its caller has warned.
 func (s *Session) Configure(ctx context.Context, of client.Resource, subject string, current []Setting, edits []Edit) error {
 	t := cli.Table{Columns: []string{"key", "old", "new"}}
 	var changes []kmsg.IncrementalAlterConfigsRequestResourceConfig
@@ -170,7 +170,7 @@ func (s *Session) Configure(ctx context.Context, of client.Resource, subject str
 	if err := s.Print(t); err != nil {
 		return err
 	}
-	if len(risks) > 0 || s.DryRun {
+	if len(risks) > 0 || s.hasWarned || s.DryRun {
 		// A preview needs no right to make the change.
 		if err := s.Client.CheckAlter(ctx, of, changes...); err != nil && !client.IsUnauthorized(err) {
 			return err

@@ -22,6 +22,8 @@ type Session struct {
 	Output cli.Format
 	Yes    bool // do not ask
 	DryRun bool // show what would change, and change nothing
+
+	hasWarned bool
 }
 
 // Print prints rows in the chosen format, or as a table.
@@ -77,21 +79,26 @@ func (s *Session) Confirm(ctx context.Context, format string, args ...any) error
 	}
 }
 
-// ConfirmIf is Confirm for a change that needs consent only if it is dangerous.
-func (s *Session) ConfirmIf(ctx context.Context, isDangerous bool, format string, args ...any) error {
-	if !isDangerous && !s.DryRun {
+// Warnf prints a warning about a change that is still to be made. The change then needs consent.
+func (s *Session) Warnf(format string, args ...any) {
+	s.hasWarned = true
+	s.Errorf("Warning: "+format, args...)
+}
+
+// ConfirmIfWarned is Confirm for a change that needs consent only after a warning. It also ends a dry run.
+func (s *Session) ConfirmIfWarned(ctx context.Context, format string, args ...any) error {
+	if !s.hasWarned && !s.DryRun {
 		return nil
 	}
 	return s.Confirm(ctx, format, args...)
 }
 
-// ConfirmReview prints the warnings about a change, and asks about them on a terminal. A script goes on, unless they
-// need consent.
-func (s *Session) ConfirmReview(ctx context.Context, warnings []string, needsConsent bool, action string) error {
+// ConfirmReview prints the warnings about a change, and needs consent if there are any.
+func (s *Session) ConfirmReview(ctx context.Context, warnings []string, action string) error {
 	for _, warning := range warnings {
-		s.Errorf("Warning: %s", warning)
+		s.Warnf("%s", warning)
 	}
-	return s.ConfirmIf(ctx, len(warnings) > 0 && (needsConsent || s.Dialogue), "%s", action)
+	return s.ConfirmIfWarned(ctx, "%s", action)
 }
 
 // NewJudge returns the judge of this session's changes.
@@ -102,16 +109,14 @@ func (s *Session) NewJudge(ctx context.Context) admin.Judge {
 // Warn prints the risks of a change.
 func (s *Session) Warn(risks []admin.Risk) {
 	for _, risk := range risks {
-		s.Errorf("Warning: %s", risk.Text)
+		s.Warnf("%s", risk.Text)
 	}
 }
 
-// ConfirmRisks prints the risks of a change, and asks about them on a terminal. A script goes on, unless one of them
-// needs consent.
+// ConfirmRisks prints the risks of a change, and needs consent if there are any.
 func (s *Session) ConfirmRisks(ctx context.Context, risks []admin.Risk, format string, args ...any) error {
 	s.Warn(risks)
-	mustAsk := len(risks) > 0 && s.Dialogue || admin.NeedsConsent(admin.ByCommand, risks...)
-	return s.ConfirmIf(ctx, mustAsk, format, args...)
+	return s.ConfirmIfWarned(ctx, format, args...)
 }
 
 // EndDryRun ends a command successfully after its preview.
