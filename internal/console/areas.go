@@ -6,6 +6,7 @@
 //	subpath.go   serving below the path of a proxy's URL
 //	guard.go     headers, origin checks and limits
 //	signin.go    the sign-in form; session.go: sessions; throttle.go: slows down password guessing
+//	revoked.go   ends the sessions whose login is no longer valid
 //	registry.go  which schema registry viewers use
 //	connect.go   which Kafka Connect cluster they see
 //	areas.go     the list of areas

@@ -202,7 +202,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	}
 	defer gate.HoldRequest(r)()
 	r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
-	s.router.Serve(w, r, id)
+	s.router.Serve(&revocableWriter{ResponseWriter: w, server: s, request: r, identity: id}, r, id)
 }
 
 // serveHealth ignores the cluster, because the console is needed most when the cluster is in trouble.

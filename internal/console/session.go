@@ -143,6 +143,16 @@ func (all *sessions) end(cookie string) {
 	all.endLocked(keyOf(cookie))
 }
 
+func (all *sessions) endIdentity(id *web.Identity) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for key, s := range all.byKey {
+		if s.identity == id {
+			all.endLocked(key)
+		}
+	}
+}
+
 // signOut ends a session and revokes its grant. No other end revokes, because a provider may then also end the
 // user's sessions in other browsers.
 func (all *sessions) signOut(cookie string) {

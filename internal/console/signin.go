@@ -80,7 +80,7 @@ func (s *Server) identifySession(w http.ResponseWriter, r *http.Request) *web.Id
 		s.finishSSO(w, r)
 	case s.provider != nil && r.URL.Path == ssoEndPath:
 		s.endSSO(w, r, id != nil)
-	case id != nil:
+	case id != nil && !id.IsRevoked(r.Context()):
 		return s.renewSession(w, r, id)
 	default:
 		s.askToSignIn(w, r, "")
@@ -91,8 +91,14 @@ func (s *Server) identifySession(w http.ResponseWriter, r *http.Request) *web.Id
 // askToSignIn responds to a request that has no session.
 func (s *Server) askToSignIn(w http.ResponseWriter, r *http.Request, reason string) {
 	next := r.URL.RequestURI()
-	if r.Method == http.MethodPost {
+	switch {
+	case r.Method == http.MethodPost:
 		next, reason = "", "Your session has ended, so nothing was changed."
+	case reason == "" && s.cookie(r) != "":
+		reason = "Your session has ended."
+	}
+	if r.URL.Path == web.ChangePath { // a preview ends with its session
+		next = ""
 	}
 	s.showSignIn(w, signInForm{next: next}, refusal{http.StatusUnauthorized, reason})
 }
@@ -204,13 +210,14 @@ func (s *Server) startSession(
 		Bootstrap: s.cluster.Bootstrap, ConfigFile: s.cluster.configFile, Properties: s.cluster.props, Login: login,
 		Buffers: &s.buffers,
 	}
-	reported, groups, err := checkLogin(ctx, access)
+	reported, groups, err := checkLogin(ctx, &access)
 	if err != nil {
 		return "", "", err
 	}
 	access.Principal = cmp.Or(reported, claimed)
 	access.Groups = groups
 	id := web.NewIdentity(access, s.options.Logger)
+	s.watchLogin(id, grant)
 	id.Rights().Load(ctx)
 	if cookie, err = s.sessions.add(id, grant); err != nil {
 		id.Close()
@@ -218,9 +225,9 @@ func (s *Server) startSession(
 	return cookie, access.Principal, err
 }
 
-// checkLogin sends a request that needs a login but no right. For a token it also asks for the user's name and
-// groups, because only the brokers know which claims hold them. Apache Kafka and an older Weir report none.
-func checkLogin(ctx context.Context, access web.Access) (name string, groups []string, err error) {
+// checkLogin logs in, and adds the cluster's addresses to access. For a token it also asks for the user's name and
+// groups, because only the brokers know which claims hold them. Apache Kafka reports none.
+func checkLogin(ctx context.Context, access *web.Access) (name string, groups []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, signInTimeout)
 	defer cancel()
 	c, err := access.Open()
@@ -228,11 +235,14 @@ func checkLogin(ctx context.Context, access web.Access) (name string, groups []s
 		return "", nil, err
 	}
 	defer c.Close()
-	req := kmsg.NewPtrMetadataRequest()
-	req.Topics = []kmsg.MetadataRequestTopic{}
-	_, err = client.SendTo[*kmsg.MetadataResponse](ctx, c, "describeCluster", client.AnyNode, req)
-	if err != nil || access.Login.Name() != oauthBearer {
+	req := web.NewLoginRequest()
+	cluster, err := client.SendTo[*kmsg.MetadataResponse](ctx, c, "describeCluster", client.AnyNode, req)
+	if err != nil {
 		return "", nil, err
+	}
+	access.Brokers, access.Seeds = web.ListAddresses(cluster), c.Seeds()
+	if access.Login.Name() != oauthBearer {
+		return "", nil, nil
 	}
 	defaultBroker := client.Resource{Type: kmsg.ConfigResourceTypeBroker}
 	ask := client.ConfigsRequest([]string{meaning.ReportPrincipal, meaning.ReportGroups}, defaultBroker)

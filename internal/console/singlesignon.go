@@ -177,7 +177,7 @@ func (s *Server) renewSession(w http.ResponseWriter, r *http.Request, id *web.Id
 		s.router.ServeBare(w, http.StatusServiceUnavailable, title, ui.Card("", failure))
 		return nil
 	}
-	s.sessions.end(s.cookie(r))
-	s.askToSignIn(w, r, "Your sign-in at the identity provider has ended.")
+	id.Revoke()
+	s.askToSignIn(w, r, "")
 	return nil
 }

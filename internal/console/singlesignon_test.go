@@ -62,6 +62,8 @@ type identityProvider struct {
 	key       ed25519.PrivateKey
 	revoked   atomic.Bool
 	noRefresh atomic.Bool
+
+	extraSeconds atomic.Int64 // of a token's lifetime
 }
 
 func (p *identityProvider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -88,7 +90,8 @@ func (p *identityProvider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			p.t.Error(err)
 		}
 		body = map[string]any{
-			"id_token": id, "access_token": unsignedToken("admin"), "refresh_token": "refresh", "expires_in": 2,
+			"id_token": id, "access_token": unsignedToken("admin"), "refresh_token": "refresh",
+			"expires_in": 2 + p.extraSeconds.Load(),
 		}
 	}
 	if p.noRefresh.Load() {
@@ -144,7 +147,7 @@ func TestSessionEndsWhenTheProviderRevokesIt(t *testing.T) {
 	v.send(v.beginSSO(), nil).want(http.StatusSeeOther)
 	v.send("/security/users", nil).want(http.StatusOK)
 	provider.revoked.Store(true)
-	v.await("/security/users", "Your sign-in at the identity provider has ended.")
+	v.await("/security/users", "Your session has ended.")
 	v.send("/security/users", nil).want(http.StatusUnauthorized)
 }
 

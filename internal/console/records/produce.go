@@ -263,18 +263,21 @@ func produce(r *web.Request, t *topics.Topic, rec *kgo.Record) (web.Result, erro
 	if _, err := t.Reload(r.Ctx, r.Client); err != nil {
 		return web.Result{}, err
 	}
-	c, err := r.Identity.Open(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()),
-		kgo.ProducerLinger(0), kgo.AllowIdempotentProduceCancellation())
+	ctx, cancel := context.WithTimeout(r.Ctx, produceTimeout)
+	defer cancel()
+	attempt := &delivery{giveUp: cancel}
+	c, err := r.Identity.Open(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.AllowIdempotentProduceCancellation(),
+		kgo.WithHooks(attempt))
 	if err != nil {
 		return web.Result{}, err
 	}
 	defer c.Close()
-	ctx, cancel := context.WithTimeout(r.Ctx, produceTimeout)
-	defer cancel()
-	if err := c.ProduceSync(ctx, rec).FirstErr(); err != nil && ctx.Err() != nil {
-		return web.Result{}, fmt.Errorf("the record was not acknowledged within %s but may still be written; check partition %d",
-			ui.Duration(produceTimeout), rec.Partition)
-	} else if err != nil {
+	err = c.ProduceSync(ctx, rec).FirstErr()
+	if err != nil && ctx.Err() != nil {
+		return web.Result{}, attempt.explainSilence(rec.Partition)
+	}
+	if err != nil {
 		return web.Result{}, web.Needs(err, "WRITE on topic %s", t.Name)
 	}
 	result := web.Result{

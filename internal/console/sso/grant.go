@@ -1,6 +1,7 @@
 package sso
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -109,6 +110,25 @@ func (g *Grant) Token(ctx context.Context) (string, error) {
 			return "", ctx.Err()
 		}
 	}
+}
+
+// Confirm renews the token now, since only that shows whether the user may still sign in.
+// Without a refresh token, it can only check that the token has not expired.
+func (g *Grant) Confirm(ctx context.Context) error {
+	g.mu.Lock()
+	g.renewAt = time.Time{}
+	g.mu.Unlock()
+	if renewal := g.startRenewalIfDue(); renewal != nil {
+		select {
+		case <-renewal:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	_, err := g.current()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return cmp.Or(err, g.failure)
 }
 
 func (g *Grant) current() (string, error) {

@@ -109,3 +109,17 @@ func TestGrantWithoutRefreshTokenEnds(t *testing.T) {
 		wantToken(t, g, "", ErrEnded)
 	})
 }
+
+func TestConfirmationNeedsTheProvider(t *testing.T) {
+	var response error
+	g := newGrant(hourToken("a"), func(string) (*oauth2.Token, error) { return hourToken("b"), response },
+		slog.New(slog.DiscardHandler))
+	response = errors.New("no route")
+	wantError(t, g.Confirm(t.Context()), "no route")
+	wantToken(t, g, "a", nil)
+	response = nil
+	if err := g.Confirm(t.Context()); err != nil {
+		t.Error(err)
+	}
+	wantToken(t, g, "b", nil)
+}

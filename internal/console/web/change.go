@@ -17,8 +17,10 @@ import (
 	"weir/internal/console/ui"
 )
 
+// ChangePath is the address of previews and results.
+const ChangePath = "/change"
+
 const (
-	changePath        = "/change"
 	maxPendingChanges = 8                // for each identity; the oldest is dropped
 	maxPendingBytes   = 4 << 20          // of the forms that they were planned from
 	previewLifetime   = 10 * time.Minute // after that, the cluster may differ too much from what was previewed
@@ -95,7 +97,7 @@ func (rt *Router) Change(path string, form PageFunc, plan func(*Request) (*Chang
 		default:
 			p := &pendingChange{Change: change, id: rand.Text(), planned: time.Now(), size: formSize(r.Form)}
 			r.Identity.addChange(p)
-			redirect(w, ui.URL(changePath, "id", p.id))
+			redirect(w, ui.URL(ChangePath, "id", p.id))
 		}
 	})
 }
@@ -170,6 +172,11 @@ func (rt *Router) confirmChange(w http.ResponseWriter, r *Request) {
 		rt.writePage(w, r, http.StatusBadRequest, previewPage(p, "The name does not match, so nothing was changed."))
 		return
 	}
+	if err := r.Identity.confirmLogin(r.Ctx); err != nil && !p.confirmed.Load() {
+		refusal := "Your login could not be checked, so nothing was changed: " + ErrorText(err)
+		rt.writePage(w, r, http.StatusServiceUnavailable, previewPage(p, refusal))
+		return
+	}
 	// A repeated click waits on the result page, where it holds none of the few POST slots.
 	repeated := p.confirmed.Swap(true)
 	if !repeated {
@@ -178,7 +185,7 @@ func (rt *Router) confirmChange(w http.ResponseWriter, r *Request) {
 		p.ran, p.err = true, errInternal // stays if Run panics
 		p.result, p.err = rt.run(r, p.Change)
 	}
-	redirect(w, ui.URL(changePath, "id", p.id))
+	redirect(w, ui.URL(ChangePath, "id", p.id))
 }
 
 func (rt *Router) run(r *Request, change *Change) (Result, error) {

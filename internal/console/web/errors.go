@@ -120,6 +120,8 @@ func describeError(err error) problem {
 		p.status, p.title = http.StatusForbidden, "Not authorized"
 	case errors.Is(err, ErrClosed):
 		p.status, p.title = http.StatusUnauthorized, "Signed out"
+	case errors.Is(err, kerr.SaslAuthenticationFailed): // the hint of the commands is about their file
+		p.title, p.hint = "A broker refused the login", "Its log has the cause."
 	case client.IsRejection(err):
 		p.title = "The cluster refused the connection"
 	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.GroupIDNotFound), errors.Is(err, kerr.TransactionalIDNotFound):

@@ -36,7 +36,10 @@ type Access struct {
 	Login      sasl.Mechanism // of a user who signed in; otherwise nil
 	Buffers    *batch.Pool    // shared by all identities
 
-	rights *client.Rights // set by NewIdentity
+	Brokers, Seeds []string // the addresses at which a login can be checked
+
+	rights  *client.Rights // set by NewIdentity
+	options []kgo.Opt      // of every client; set by WatchLogin
 }
 
 // Identity holds everything that was obtained with one set of credentials. Identities share nothing.
@@ -48,6 +51,11 @@ type Identity struct {
 	active sync.WaitGroup // requests and background work
 
 	background atomic.Int32 // calls of Go in progress
+
+	login      *login // nil without sign-in
+	revoked    atomic.Bool
+	connected  context.Context // outlasts ctx while background work cleans up, unless the login is revoked
+	disconnect context.CancelFunc
 
 	mu      sync.Mutex
 	client  *client.Client // nil while idle
@@ -62,6 +70,7 @@ type Identity struct {
 func NewIdentity(a Access, logger *slog.Logger) *Identity {
 	id := &Identity{access: a, logger: logger, state: map[any]any{}, cache: map[string]*cacheEntry{}}
 	id.ctx, id.cancel = context.WithCancel(context.Background())
+	id.connected, id.disconnect = context.WithCancel(context.Background())
 	id.access.rights = client.NewRights(id.Go)
 	return id
 }
@@ -102,7 +111,8 @@ func (a Access) Open(more ...kgo.Opt) (*client.Client, error) {
 	o := client.Options{
 		Bootstrap: a.Bootstrap, Name: traffic.ConsoleClientID, Login: a.Login, Rights: a.rights, Buffers: a.Buffers,
 	}
-	return client.Open(o, maps.Clone(a.Properties), slices.Concat([]kgo.Opt{kgo.DisableClientMetrics()}, more)...)
+	opts := slices.Concat([]kgo.Opt{kgo.DisableClientMetrics()}, a.options, more)
+	return client.Open(o, maps.Clone(a.Properties), opts...)
 }
 
 // Go runs work that outlives a request. The context ends on sign-out and shutdown. Work that polls must return
@@ -128,6 +138,12 @@ func (id *Identity) Go(work func(ctx context.Context, c *client.Client)) error {
 
 // Working reports whether work that Go has started is still running.
 func (id *Identity) Working() bool { return id.background.Load() > 0 }
+
+func (id *Identity) isInUse() bool {
+	id.mu.Lock()
+	defer id.mu.Unlock()
+	return id.client != nil || id.users > 0
+}
 
 type stateKey[T any] struct{}
 
@@ -205,4 +221,5 @@ func (id *Identity) Close() {
 		c.Close() // first, because it also fails requests that wait for a frozen broker
 	}
 	id.active.Wait()
+	id.disconnect()
 }

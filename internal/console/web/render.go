@@ -135,7 +135,7 @@ func previewPage(p *pendingChange, refusal string) Page {
 	return Page{Title: p.Title, Section: p.Back, Body: g.Group{
 		ui.PageHeader(ui.Header{Title: p.Title, Subtitle: g.Text("Review the change. Nothing has been changed yet.")}),
 		ui.Confirm(ui.Confirmation{
-			Action: changePath, Hidden: ui.Hidden("id", p.id), Preview: p.Preview, Command: p.Command,
+			Action: ChangePath, Hidden: ui.Hidden("id", p.id), Preview: p.Preview, Command: p.Command,
 			Name: p.Confirm, Error: refusal, Button: p.Action, Cancel: p.Back,
 		}),
 	}}

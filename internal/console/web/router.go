@@ -4,6 +4,7 @@
 //	router.go    pages, regions, downloads and assets
 //	request.go   the request, links, and the demo's controls
 //	identity.go  a principal's Kafka client, background work and state
+//	login.go     whether its login is still valid; loginpoll.go: which brokers are asked
 //	rights.go    what the viewer is offered
 //	cache.go     results that the viewers of one identity share
 //	change.go    the only path for changes: preview, confirmation, result
@@ -71,8 +72,8 @@ func NewRouter(o Options) *Router {
 	if err := rt.addBaseAssets(); err != nil {
 		panic(err) // the files are embedded
 	}
-	rt.Page(changePath, showChange)
-	rt.handle("POST", changePath, requestTimeout, rt.confirmChange)
+	rt.Page(ChangePath, showChange)
+	rt.handle("POST", ChangePath, requestTimeout, rt.confirmChange)
 	rt.mux.HandleFunc("/", rt.adapt(requestTimeout, func(w http.ResponseWriter, r *Request) {
 		rt.writeErrorPage(w, r, NotFound("The console has no page at this address."))
 	}))

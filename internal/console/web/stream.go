@@ -19,10 +19,11 @@ const (
 	maxStreams         = 32 // each may hold a consumer and its buffers
 )
 
-// Events that the router sends after a stream's handler has returned. Both mean that the browser must not reconnect.
+// Events that the router sends after a stream's handler has returned. All mean that the browser must not reconnect.
 const (
 	EventDone   = "done"
 	EventFailed = "failed" // its data is the rendered error
+	eventEnded  = "ended"  // of the session
 )
 
 // Stream sends server-sent events whose data is HTML. It is safe for concurrent use until its handler returns.
@@ -40,6 +41,8 @@ func (rt *Router) Stream(path string, stream func(*Request, *Stream) error) {
 		s := &Stream{w: w}
 		err := rt.runStream(r, s, stream)
 		switch {
+		case r.Identity.ctx.Err() != nil, err != nil && r.Identity.IsRevoked(r.Ctx):
+			err = s.Send(eventEnded, nil)
 		case errors.Is(r.Ctx.Err(), context.Canceled):
 			return
 		case r.Ctx.Err() != nil:

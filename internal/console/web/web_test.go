@@ -146,7 +146,7 @@ func TestReadOnlyRefusesEveryStep(t *testing.T) {
 	s.request("GET", "/delete", nil, http.StatusForbidden, "read-only")
 	s.request("POST", "/delete", url.Values{"name": {"a"}}, http.StatusForbidden, "read-only")
 	s.request("POST", "/delete", url.Values{"name": {"a"}, "now": {"1"}}, http.StatusForbidden, "read-only")
-	s.request("POST", changePath, nil, http.StatusForbidden, "read-only")
+	s.request("POST", ChangePath, nil, http.StatusForbidden, "read-only")
 	if s.ran != 0 {
 		t.Error("a change ran")
 	}

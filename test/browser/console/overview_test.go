@@ -191,8 +191,6 @@ func TestOverviewPausesAndReportsConnection(t *testing.T) {
 	f.waitNoText("The console does not respond")
 
 	eval[bool](f.browser, `fetch("/sign-out", {method: "POST"}).then(r => r.ok)`)
-	f.waitText("Your session has ended")
-	f.click("Sign in again")
 	f.waitText("Use your Kafka credentials")
 }
 

@@ -11,19 +11,25 @@ const regions = new Map();
 const streams = new Map();
 let sessionEnded = false;
 
+/** Shows the sign-in form, which the server sends for this address. A reload could repeat a POST. */
+function endSession() {
+  if (!sessionEnded) location.replace(location.origin + location.pathname + location.search);
+  sessionEnded = true;
+}
+
 /**
  * Shows a problem above the page. An empty state hides it.
- * @param {"" | "unreachable" | "ended" | "refused"} state
+ * @param {"" | "unreachable" | "refused"} state
  */
 function setBanner(state, text = "") {
   const banner = document.getElementById("connection");
   if (!banner || (document.body.dataset.connection === state && state !== "refused")) return;
   document.body.dataset.connection = state;
   banner.textContent = text;
-  if (state === "ended" || state === "refused") {
+  if (state === "refused") {
     const button = Object.assign(document.createElement("button"), { className: "button compact" });
-    button.textContent = state === "ended" ? "Sign in again" : "Dismiss";
-    button.addEventListener("click", () => (state === "ended" ? location.reload() : setBanner("")));
+    button.textContent = "Dismiss";
+    button.addEventListener("click", () => setBanner(""));
     banner.append(button);
   }
 }
@@ -38,8 +44,7 @@ async function request(url, init) {
     const response = await fetch(url, { ...init, cache: "no-store", headers: { "Weir-Region": "1" } });
     if (response.status >= 500 && !response.headers.has("Weir-Console")) throw new Error("the proxy cannot reach the console");
     if (response.status === 401) {
-      sessionEnded = true;
-      setBanner("ended", "Your session has ended. This page no longer updates.");
+      endSession();
       return undefined;
     }
     if (document.body.dataset.connection === "unreachable") setBanner("");
@@ -173,7 +178,9 @@ function applyEvent(stream, lines) {
   if (!op) return;
   const content = parse(field("data: ").join("\n"));
   const target = document.getElementById(id);
-  if (op === "done" || op === "failed") {
+  if (op === "ended") {
+    endSession();
+  } else if (op === "done" || op === "failed") {
     stream.prepend(content);
     stream.dataset.state = op;
   } else if (target && op === "replace") {
