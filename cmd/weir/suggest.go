@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"weir/internal/base/spelling"
 	"weir/internal/cli"
 )
 
@@ -65,8 +66,8 @@ func suggestCommands(parent *cobra.Command, word string) []string {
 	}{
 		{children, same},
 		{grandchildren, same},
-		{children, func(name string) bool { return cli.WithinEdits(word, name, 1) }},
-		{children, func(name string) bool { return len(word) > 3 && cli.WithinEdits(word, name, 2) }},
+		{children, func(name string) bool { return spelling.IsWithin(word, name, 1) }},
+		{children, func(name string) bool { return len(word) > 3 && spelling.IsWithin(word, name, 2) }},
 		{children, func(name string) bool { return len(word) > 2 && strings.Contains(name, word) }},
 	} {
 		var paths []string

@@ -150,7 +150,7 @@ func (a *Argparse) Parse(e *Env, args []string) (*Parsed, error) {
 		var refusal *Failure
 		if errors.As(err, &refusal) && refusal.Text != "" {
 			for _, arg := range args {
-				if _, ok := pastedFlag(arg); ok {
+				if _, dashed := flagName(arg); dashed {
 					refusal.Hint = cmp.Or(refusal.Hint, lookalikeHint(arg))
 				}
 			}

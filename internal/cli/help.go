@@ -5,6 +5,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"weir/internal/base/spelling"
 )
 
 // The help of the flags that every command has.
@@ -70,20 +72,7 @@ func (j *Jopt) suggest(name string) string {
 
 // Similar says whether somebody who typed name may have meant other.
 func Similar(name, other string) bool {
-	return len(name) > 2 && (strings.HasPrefix(other, name) || strings.HasPrefix(name, other) || WithinEdits(name, other, 2))
-}
-
-// WithinEdits says whether a becomes b by at most so many inserted, removed or changed letters.
-func WithinEdits(a, b string, edits int) bool {
-	switch {
-	case edits < 0:
-		return false
-	case a == "" || b == "":
-		return len(a)+len(b) <= edits
-	case a[0] == b[0]:
-		return WithinEdits(a[1:], b[1:], edits)
-	}
-	return WithinEdits(a[1:], b, edits-1) || WithinEdits(a, b[1:], edits-1) || WithinEdits(a[1:], b[1:], edits-1)
+	return len(name) > 2 && (strings.HasPrefix(other, name) || strings.HasPrefix(name, other) || spelling.IsWithin(name, other, 2))
 }
 
 // Page implements Syntax.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode"
 
+	"weir/internal/base/spelling"
 	"weir/internal/base/textfile"
 )
 
@@ -15,7 +16,7 @@ func Suggest(name string, known []string) string {
 	name = strings.ToLower(strings.NewReplacer("_", ".", "-", ".", " ", ".").Replace(strings.TrimSpace(textfile.Plain(name))))
 	for edits := range min(3, len(name)/2) {
 		for _, k := range known {
-			if WithinEdits(name, strings.NewReplacer("_", ".", "-", ".").Replace(k), edits) {
+			if spelling.IsWithin(name, strings.NewReplacer("_", ".", "-", ".").Replace(k), edits) {
 				return "; did you mean " + k + "?"
 			}
 		}
@@ -133,12 +134,6 @@ func flagName(word string) (name string, dashed bool) {
 	return name, strings.HasPrefix(plain, "-")
 }
 
-// pastedFlag returns the name of a flag that was written with characters that only look like ASCII.
-func pastedFlag(word string) (string, bool) {
-	name, dashed := flagName(word)
-	return name, dashed && textfile.Lookalike(word) != ""
-}
-
 // lookalikeHint explains why a flag that looks right is not recognized. It returns "" for plain words.
 func lookalikeHint(word string) string {
 	flag, _, _ := strings.Cut(word, "=")
@@ -160,8 +155,8 @@ func hintLookalike(e *Env, flag string, values []string) {
 
 // HintEncoding warns that data, which goes into records unchanged, is not the plain text that its author probably expects.
 func (e *Env) HintEncoding(what string, data []byte) {
-	if name := textfile.WideEncoding(data); name != "" {
-		e.Hint("%s looks like %s, but its bytes are sent unchanged; convert it first: iconv -f %[2]s -t UTF-8", what, name)
+	if textfile.IsUTF16(data) {
+		e.Hint("%s looks like UTF-16, but its bytes are sent unchanged; convert it: iconv -f UTF-16 -t UTF-8", what)
 	} else if bytes.HasPrefix(data, []byte(textfile.BOM)) {
 		e.Hint("%s begins with a byte order mark (EF BB BF), which becomes part of the first record", what)
 	}

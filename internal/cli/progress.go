@@ -3,8 +3,9 @@ package cli
 import (
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
+
+	"weir/internal/cli/amount"
 )
 
 // Progress tells on a terminal how far long work has come, at which rate, and how long it will still take. Elsewhere it
@@ -37,17 +38,16 @@ func (p *Progress) At(done int64) {
 
 func (p *Progress) line(done int64, took time.Duration) string {
 	rate := float64(done) / max(took.Seconds(), 0.001)
-	amount, unit := func(n int64) string { return strconv.FormatInt(n, 10) }, " "+p.what
+	format, unit := func(n int64) string { return strconv.FormatInt(n, 10) }, " "+p.what
 	if p.what == "bytes" {
-		amount, unit = Size, ""
+		format, unit = Size, ""
 	}
 	if p.total <= 0 {
-		return fmt.Sprintf("%s%s, %s/s", amount(done), unit, amount(int64(rate)))
+		return fmt.Sprintf("%s%s, %s/s", format(done), unit, format(int64(rate)))
 	}
-	text := fmt.Sprintf("%3d %%  %s of %s%s, %s/s", done*100/p.total, amount(done), amount(p.total), unit, amount(int64(rate)))
+	text := fmt.Sprintf("%3d %%  %s of %s%s, %s/s", done*100/p.total, format(done), format(p.total), unit, format(int64(rate)))
 	if rate > 0 && done < p.total {
-		left := time.Duration(float64(p.total-done) / rate * float64(time.Second))
-		text += ", " + left.Round(time.Second).String() + " left"
+		text += ", " + amount.Roughly(float64(p.total-done)/rate) + " left"
 	}
 	return text
 }
@@ -67,12 +67,4 @@ func (e *Env) Status(text string) {
 }
 
 // Size is a number of bytes as people say it.
-func Size(bytes int64) string {
-	const unit = 1000
-	value, at := float64(bytes), 0
-	names := []string{"B", "kB", "MB", "GB", "TB", "PB"}
-	for value >= unit && at < len(names)-1 {
-		value, at = value/unit, at+1
-	}
-	return strings.TrimSuffix(fmt.Sprintf("%.1f", value), ".0") + " " + names[at]
-}
+func Size(bytes int64) string { return amount.FormatBytes(float64(bytes)) }

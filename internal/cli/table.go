@@ -7,7 +7,7 @@ import (
 	"reflect"
 	"regexp"
 	"strings"
-	"unicode/utf8"
+	"text/tabwriter"
 
 	"go.yaml.in/yaml/v3"
 
@@ -55,8 +55,7 @@ func (e *Env) Show(f Format, t Table) error {
 	case "yaml":
 		return t.yaml(e)
 	}
-	t.table(e)
-	return nil
+	return t.table(e)
 }
 
 // json is a list of objects whose keys stand in the order of the columns.
@@ -117,36 +116,28 @@ func (t *Table) yaml(e *Env) error {
 	return out.Close()
 }
 
-func (t *Table) table(e *Env) {
-	width := make([]int, len(t.Columns))
-	lines := [][]string{make([]string, len(t.Columns))}
-	for i, c := range t.Columns {
-		lines[0][i] = strings.ToUpper(c)
-	}
+func (t *Table) table(e *Env) error {
+	var aligned strings.Builder
+	w := tabwriter.NewWriter(&aligned, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, strings.ToUpper(strings.Join(t.Columns, "\t")))
 	for _, row := range t.Rows {
-		line := make([]string, len(row))
-		for i, value := range row {
-			line[i] = escape.Text(cell(value))
+		for _, value := range row {
+			fmt.Fprint(w, escape.Text(cell(value)), "\t")
 		}
-		lines = append(lines, line)
+		fmt.Fprintln(w)
 	}
-	for _, line := range lines {
-		for i, text := range line {
-			width[i] = max(width[i], utf8.RuneCountInString(text))
-		}
+	if err := w.Flush(); err != nil {
+		return err
 	}
-	for n, line := range lines {
-		var b strings.Builder
-		for i, text := range line {
-			fmt.Fprintf(&b, "%-*s  ", width[i], text)
-		}
-		text := strings.TrimRight(b.String(), " ")
-		if n == 0 && e.Terminal {
-			e.Printf("\x1b[1m%s\x1b[0m\n", text)
-			continue
-		}
-		e.Println(text)
+	format := "%s\n"
+	if e.Terminal {
+		format = "\x1b[1m%s\x1b[0m\n"
 	}
+	for line := range strings.Lines(aligned.String()) {
+		e.Printf(format, strings.TrimRight(line, " \n"))
+		format = "%s\n"
+	}
+	return nil
 }
 
 func cell(value any) string {

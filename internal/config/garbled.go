@@ -3,6 +3,8 @@ package config
 import (
 	"regexp"
 	"strings"
+
+	"weir/internal/base/spelling"
 )
 
 // assignment matches the rest of a line after its key, and captures the value. The separator may be a Unicode look-alike.
@@ -44,11 +46,10 @@ func checkGarbled(s setting) error {
 
 // resembles reports whether written is name apart from case, punctuation, invisible characters, a KAFKA_ prefix and a small typo.
 func resembles(written, name string) bool {
-	const tooFar = 3
 	if len(written) > 10*len(name) { // a key can be megabytes long
 		return false
 	}
-	return editDistance(strings.TrimPrefix(letters(written), "kafka"), letters(name), tooFar) < tooFar
+	return spelling.IsWithin(strings.TrimPrefix(letters(written), "kafka"), letters(name), 2)
 }
 
 func letters(s string) string {

@@ -10,7 +10,6 @@ func TestGarbledSafetySettingsAreRefused(t *testing.T) {
 		for name, text := range map[string]string{
 			"byte order mark and Latin-1": "\ufeff" + key + "=x.Y\n# caf\xe9",
 			"concatenated files":          "node.id=1\n\ufeff" + key + "=x.Y",
-			"appended as UTF-16":          "node.id=1\n" + strings.Join(strings.Split(key+"=x.Y\r\n", ""), "\x00"),
 			"no-break space":              key + "\u00a0=x.Y",
 			"environment variable":        "KAFKA_" + strings.ToUpper(strings.ReplaceAll(key, ".", "_")) + "=x.Y",
 			"full-width equals sign":      key + "＝x.Y",
@@ -38,5 +37,12 @@ func TestLinesThatSetNoSafetyPluginLoad(t *testing.T) {
 		if _, _, err := Load("f", []byte(text), nil); err != nil {
 			t.Errorf("%q: %v", text, err)
 		}
+	}
+}
+
+func TestLineAppendedAsUTF16IsRefused(t *testing.T) {
+	text := "node.id=1\n" + strings.Join(strings.Split("ssl.client.auth=required\r\n", ""), "\x00")
+	if _, _, err := Load("f", []byte(text), nil); err == nil || !strings.Contains(err.Error(), "line 2") {
+		t.Errorf("got %v", err)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"weir/internal/base/spelling"
 )
 
 // overridePlace stands for the file in errors about --override.
@@ -403,7 +405,7 @@ func nearest(name string) string {
 		if k.Internal || k.DynamicOnly {
 			continue
 		}
-		if d := editDistance(name, k.Name, bestDistance); d < bestDistance {
+		if d := spelling.Distance(name, k.Name, bestDistance); d < bestDistance {
 			best, bestDistance = k.Name, d
 		}
 	}
@@ -431,27 +433,4 @@ func nearestForListener(name, rest string) string {
 		}
 	}
 	return ""
-}
-
-// editDistance is Levenshtein's, except that it may return any number ≥ limit once the limit is reached.
-func editDistance(a, b string, limit int) int {
-	if len(a)-len(b) >= limit || len(b)-len(a) >= limit {
-		return limit
-	}
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := 1; i <= len(a); i++ {
-		diagonal := row[0]
-		row[0] = i
-		for j := 1; j <= len(b); j++ {
-			cost := diagonal
-			if a[i-1] != b[j-1] {
-				cost = 1 + min(diagonal, row[j], row[j-1])
-			}
-			diagonal, row[j] = row[j], cost
-		}
-	}
-	return row[len(b)]
 }

@@ -2,12 +2,12 @@ package client
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"strconv"
 	"strings"
 
 	"weir/internal/base/lazy"
-	"weir/internal/base/textfile"
 	"weir/internal/cli"
 )
 
@@ -61,11 +61,8 @@ func addresses(list string) ([]string, error) {
 }
 
 func invalidAddress(address string) error {
-	hint := "an address is host:port, such as localhost:9092"
-	switch found := textfile.Lookalike(address); {
-	case found != "":
-		hint = "the address has " + found
-	case strings.ContainsAny(address, " ;\n") && strings.Count(address, ":") > 1:
+	hint := fmt.Sprintf("an address is host:port, such as localhost:9092, but this is %+q", address)
+	if strings.ContainsAny(address, " ;\n") && strings.Count(address, ":") > 1 {
 		hint = "separate addresses with commas"
 	}
 	return &cli.Failure{Text: "Invalid url in bootstrap.servers: " + address, Hint: hint, Code: 1}

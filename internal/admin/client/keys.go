@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"weir/internal/base/lazy"
-	"weir/internal/base/textfile"
 	"weir/internal/cli"
 	"weir/internal/config"
 )
@@ -75,8 +74,6 @@ func (p Properties) hintUnknown(e *cli.Env, known []string) {
 		switch suggestion := cli.Suggest(key, known); {
 		case slices.Contains(known, successorOf(key)):
 			e.Hint("unknown setting %s is ignored; use %s instead", key, successorOf(key))
-		case suggestion != "" && textfile.Lookalike(key) != "":
-			e.Hint("unknown setting %s is ignored: it has %s%s", key, textfile.Lookalike(key), suggestion)
 		case suggestion != "", keyForm().MatchString(key) && p[key] != "":
 			e.Hint("unknown setting %s is ignored%s", key, suggestion)
 		default:

@@ -23,7 +23,7 @@ func compileAvro(main source, references []source) (schema, error) {
 	parse := func(s source) (*avro.Type, error) {
 		t, err := catalog.Add(s.text)
 		if err != nil {
-			return nil, explain(s, fmt.Errorf("%s: %w", s.name, err))
+			return nil, fmt.Errorf("%s: %w", s.name, err)
 		}
 		return t, nil
 	}

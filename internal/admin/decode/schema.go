@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"weir/internal/admin/schemas"
-	"weir/internal/base/textfile"
 )
 
 // Limits of one schema file together with all that it refers to.
@@ -123,12 +122,4 @@ func loadFiles(paths []string) (schema, error) {
 
 func formatOf(t sr.SchemaType) Format {
 	return [...]Format{sr.TypeAvro: Avro, sr.TypeProtobuf: Protobuf, sr.TypeJSON: JSONSchema}[t]
-}
-
-// explain adds to a syntax error the first character that only looks like ASCII.
-func explain(file source, err error) error {
-	if found := textfile.Lookalike(file.text); found != "" {
-		return fmt.Errorf("%w (the schema has %s)", err, found)
-	}
-	return err
 }

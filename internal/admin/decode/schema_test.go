@@ -151,7 +151,7 @@ func TestSchemaFilesReadNoOtherFiles(t *testing.T) {
 		{"loop.proto,loop.proto", "", "error: imports itself"},
 		{"a.avsc,b.avsc,c.avsc", "\x02a\x00", `avro [{"c":"YQ=="}]`},
 		{"a.avsc", "", `error: "B"`},
-		{"pasted.avsc", "", "error: typographic"},
+		{"pasted.avsc", "", "error: pasted.avsc"},
 		{"comment.json", "", "error: comment.json: line 2 is not JSON"},
 		{"empty.avsc", "", "error: empty.avsc is empty"},
 		{"s.json", "\x00\x00\x00\x00\x01{ }", "json-schema {}"},

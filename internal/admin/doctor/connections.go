@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"weir/internal/base/escape"
+	"weir/internal/cli"
 	"weir/internal/protocol/reach"
 )
 
@@ -98,7 +99,7 @@ func explainConnections(failed []reach.Attempt) Finding {
 
 // nameIDs returns "node 1" or "nodes 1, 2".
 func nameIDs(kind string, ids []int32) string {
-	return verbFor(len(ids), kind, kind+"s") + " " + some(ids)
+	return cli.Plural(len(ids), kind) + " " + some(ids)
 }
 
 // network predicts new connections to one kind of listener. Not every pair of nodes was tried, so a node that failed

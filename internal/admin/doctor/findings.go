@@ -154,13 +154,7 @@ func shorten(found []Finding) []Finding {
 // some names the first few of many.
 func some[T any](list []T) string { return cli.Some(list) }
 
-// count is "1 partition" or "7 partitions".
-func count(n int, what string) string {
-	if n == 1 {
-		return "1 " + what
-	}
-	return fmt.Sprintf("%d %ss", n, what)
-}
+func count(n int, what string) string { return cli.Count(n, what) }
 
 func verbFor(n int, singular, plural string) string {
 	if n == 1 {

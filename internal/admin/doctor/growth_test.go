@@ -92,7 +92,7 @@ const limitShipper = "weir quota set --user=shop --client-id=shipper producer_by
 func TestForecastIsOneRiskThatFailsNoHealthCheck(t *testing.T) {
 	c := withRunaway(300, 40*time.Minute)
 	f := findOnlyDiskFinding(t, c)
-	if f.Title != "the disks of brokers 1, 2, 3 will be full in about 40 minutes" ||
+	if f.Title != "the disks of brokers 1, 2, 3 will be full in about 40 min" ||
 		f.Severity != Risk || f.Unhealthy() {
 		t.Errorf("%+v", f)
 	}
@@ -122,7 +122,7 @@ func TestAdviceForATopicThatWasRefusedHoursAgo(t *testing.T) {
 	c.setWriters(newWriter("shipper", 0))
 	f := findOnlyDiskFinding(t, c)
 	want := []string{limitShipper, c.setTopic("debug", fmt.Sprint("retention.bytes=", 100*mb))}
-	if !strings.Contains(f.Why, "until 5 hours ago") || !slices.Equal(listCommands(f)[:2], want) {
+	if !strings.Contains(f.Why, "until 5 h ago") || !slices.Equal(listCommands(f)[:2], want) {
 		t.Errorf("%+v", f)
 	}
 

@@ -198,7 +198,7 @@ func (c *Cluster) connectAll(commands []string, k *config.Key, loss string) stri
 }
 
 func nameNodes(role inforce.Role, ids []int32) string {
-	return string(role) + verbFor(len(ids), " ", "s ") + some(ids)
+	return nameIDs(string(role), ids)
 }
 
 func asClause(sentences string) string {

@@ -60,9 +60,9 @@ func TestTimesCompareAsTimes(t *testing.T) {
 
 func TestErrorsNameThePosition(t *testing.T) {
 	for text, want := range map[string]string{
-		`status = “FAILED”`:                    "character 10: expected a value, but found a typographic",
-		`名字 = "x”`:                             "character 6: this quote is not closed; the text after it has a typographic",
-		"a =\u00a01":                           "character 4: expected a value, but found a no",
+		`status = “FAILED”`:                    `character 10: expected a value, but found "\u201cFAILED`,
+		`名字 = "x”`:                             `character 6: this quote is not closed: "\"x\u201d"`,
+		"a =\u00a01":                           `character 4: expected a value, but found "\u00a01"`,
 		`status`:                               "character 7: expected =, !=, <, <=, >, >= or contains, but the filter ends",
 		`a = 1 && b = 2`:                       `character 7: expected "and", "or" or the end`,
 		`(a = 1`:                               `character 7: expected "and", "or" or ")"`,

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
-
-	"weir/internal/base/textfile"
 )
 
 // Error is a mistake in a filter.
@@ -37,15 +35,11 @@ func (s *scanner) skipSpace() {
 // expected returns the error for whatever is at the current position.
 func (s *scanner) expected(what string) error {
 	rest := s.text[s.at:]
-	_, size := utf8.DecodeRuneInString(rest)
-	switch lookalike := textfile.Lookalike(rest[:size]); {
-	case rest == "":
+	if rest == "" {
 		return s.errorAt(s.at, "expected %s, but the filter ends", what)
-	case lookalike != "":
-		return s.errorAt(s.at, "expected %s, but found %s; type it again in plain ASCII", what, lookalike)
 	}
 	word, _, _ := strings.Cut(rest, " ")
-	return s.errorAt(s.at, "expected %s, but found %.30q", what, word)
+	return s.errorAt(s.at, "expected %s, but found %+.30q", what, word)
 }
 
 // take consumes the symbol if it is next, without skipping spaces.
@@ -93,10 +87,7 @@ func (s *scanner) quoted() (text string, found bool, err error) {
 		}
 	}
 	if s.at >= len(s.text) {
-		if lookalike := textfile.Lookalike(s.text[start:]); lookalike != "" {
-			return "", true, s.errorAt(start, "this quote is not closed; the text after it has %s", lookalike)
-		}
-		return "", true, s.errorAt(start, "this quote is not closed")
+		return "", true, s.errorAt(start, "this quote is not closed: %+.30q", s.text[start:])
 	}
 	if s.at++; quote == '\'' {
 		return s.text[start+1 : s.at-1], true, nil

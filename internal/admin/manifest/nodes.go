@@ -7,8 +7,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"weir/internal/base/spelling"
 	"weir/internal/base/textfile"
-	"weir/internal/cli"
 )
 
 type entry struct{ key, value *yaml.Node }
@@ -202,7 +202,7 @@ func suggest(word string, known []string) string {
 	folded := fold(word)
 	for edits := range min(3, len(folded)/2) {
 		for _, k := range known {
-			if fold(k) == synonyms[folded] || cli.WithinEdits(folded, fold(k), edits) {
+			if fold(k) == synonyms[folded] || spelling.IsWithin(folded, fold(k), edits) {
 				return "; did you mean " + k + "?"
 			}
 		}

@@ -167,7 +167,7 @@ func TestFilesAsEditorsSaveThem(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, text := range []string{
-		windows, wide, "\ufeff" + windows, windows + "\x1a", strings.TrimSpace(sample),
+		windows, wide, "\ufeff" + windows, strings.TrimSpace(sample),
 		strings.ReplaceAll(sample, "\n", "\r"), strings.ReplaceAll(sample, "\n", "  \n"),
 	} {
 		if !reflect.DeepEqual(mustParse(t, text), mustParse(t, sample)) {

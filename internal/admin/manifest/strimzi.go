@@ -7,7 +7,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"weir/internal/admin"
-	"weir/internal/cli"
+	"weir/internal/base/spelling"
 	"weir/internal/security/acl"
 )
 
@@ -69,7 +69,7 @@ func (p *parser) readResource(n *yaml.Node, f fields) {
 func (p *parser) skipResource(n *yaml.Node, f fields, kind string) {
 	p.requireName(n, f, "apiVersion")
 	for _, known := range []string{"KafkaTopic", "KafkaUser"} {
-		if cli.WithinEdits(fold(kind), fold(known), 1) {
+		if spelling.IsWithin(fold(kind), fold(known), 1) {
 			p.failf(f["kind"], "unknown kind %q; did you mean %s?", kind, known)
 		}
 	}

@@ -22,7 +22,6 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"weir/internal/admin/client"
-	"weir/internal/base/textfile"
 	"weir/internal/cli"
 	"weir/internal/security/tlsconfig"
 )
@@ -70,9 +69,6 @@ func newNamedClient(list string, props client.Properties, limits Limits) (*sr.Cl
 	var urls []string
 	var user *url.Userinfo
 	for text := range strings.SplitSeq(list, ",") {
-		if found := textfile.Lookalike(text); found != "" {
-			return nil, fmt.Errorf("the URL has %s", found)
-		}
 		u, err := url.Parse(strings.TrimSpace(text))
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.Contains(u.Path+u.RawQuery+u.Fragment, "@") {
 			return nil, errors.New("the URL must look like http://host:8081 or https://host, with any password in it percent-encoded")

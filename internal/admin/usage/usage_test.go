@@ -61,7 +61,7 @@ func TestMissingEvidenceIsNeverUnused(t *testing.T) {
 		{"newest record is unknown", func(t *Topic, _ *duties) { t.LogErr = silent }},
 		{"not all groups", func(t *Topic, _ *duties) { t.GroupsErr = silent }},
 		{"could not be checked", func(_ *Topic, d *duties) { *d = duties{err: silent} }},
-		{"only 6 days", func(t *Topic, _ *duties) { t.Use.WatchedMs = (6 * day).Milliseconds() }},
+		{"only 6 d", func(t *Topic, _ *duties) { t.Use.WatchedMs = (6 * day).Milliseconds() }},
 		{"future", func(t *Topic, _ *duties) { t.NewestRecord = now.Add(99 * day) }},
 		{"their state", func(t *Topic, _ *duties) { t.Internal = true }},
 		{"their state", func(t *Topic, _ *duties) { t.Name = "_schemas" }},
@@ -121,10 +121,10 @@ func TestLastUseClaimsOnlyWhatWasWatched(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
-	expect(ago(8*day), "8 days ago")
-	expect(ago(10*day), "10 days ago, or later")
-	expect(nil, "none in 9 days of watching")
+	expect(ago(8*day), "8 d ago")
+	expect(ago(10*day), "10 d ago, or later")
+	expect(nil, "none in 9 d of watching")
 	topic.UseErr = errors.New("silent")
-	expect(ago(8*day), "8 days ago, or later")
+	expect(ago(8*day), "8 d ago, or later")
 	expect(nil, "not measured")
 }

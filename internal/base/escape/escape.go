@@ -6,6 +6,7 @@ package escape
 import (
 	"fmt"
 	"io"
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
@@ -48,8 +49,16 @@ func Truncated(s string, maxBytes int) string {
 	return Text(s)
 }
 
-// ShellWord returns s in single quotes, so that a shell reads it as one word. Control characters stay as they are.
-func ShellWord(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
+// A shell may replace a[bc] with a file's name, and zsh =a with a program's path.
+var plainWord = regexp.MustCompile(`^[\w@%+:,./-][\w@%+=:,./-]*$`)
+
+// ShellWord quotes s if a shell would not read it back as one word. Control characters stay as they are.
+func ShellWord(s string) string {
+	if plainWord.MatchString(s) {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}
 
 // Name returns s if it is plain, else s quoted as in Go. Different names stay different.
 func Name(s string) string {

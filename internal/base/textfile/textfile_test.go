@@ -9,18 +9,12 @@ import (
 
 func TestDecode(t *testing.T) {
 	for name, c := range map[string]struct{ data, want string }{
-		"empty":            {"", ""},
-		"line endings":     {"a\r\nb\rc\nd", "a\nb\nc\nd"},
-		"marks":            {BOM + BOM + "a\r\n" + BOM + "b" + BOM, "a\nb" + BOM},
-		"Ctrl-Z":           {"a\r\n\x1a", "a\n"},
-		"Latin-1":          {"caf\xe9", "caf\xe9"},
-		"UTF-16LE":         {"\xff\xfea\x00\xe9\x00\r\x00\n\x00=\xd8\x00\xde", "aé\n😀"},
-		"UTF-16BE":         {"\xfe\xff\x00a\x00\xe9", "aé"},
-		"UTF-16LE no mark": {"a\x00=\x00\xe9\x00", "a=é"},
-		"UTF-16BE no mark": {"\x00a\x00=", "a="},
-		"UTF-32LE":         {"\xff\xfe\x00\x00a\x00\x00\x00", "a"},
-		"UTF-32BE":         {"\x00\x00\xfe\xff\x00\x00\x00a", "a"},
-		"UTF-32LE no mark": {"a\x00\x00\x00b\x00\x00\x00", "ab"},
+		"empty":        {"", ""},
+		"line endings": {"a\r\nb\rc\nd", "a\nb\nc\nd"},
+		"marks":        {BOM + BOM + "a\r\n" + BOM + "b" + BOM, "a\nb" + BOM},
+		"Latin-1":      {"caf\xe9", "caf\xe9"},
+		"UTF-16LE":     {"\xff\xfea\x00\xe9\x00\r\x00\n\x00=\xd8\x00\xde", "aé\n😀"},
+		"UTF-16BE":     {"\xfe\xff\x00a\x00\xe9", "aé"},
 	} {
 		if got, err := Decode([]byte(c.data)); err != nil || got != c.want {
 			t.Errorf("%s: got %q, %v; want %q", name, got, err, c.want)
@@ -30,11 +24,14 @@ func TestDecode(t *testing.T) {
 
 func TestDecodeNamesTheCause(t *testing.T) {
 	for data, want := range map[string]string{
-		"\xff\xfea\x00b":     "middle of a character",
-		"\xff\xfe=\xd8a\x00": "contains other data",
-		"PK\x03\x04":         "office document",
-		`{\rtf1\ansi a=1}`:   "Rich Text",
-		"\x1f\x8b\x08\x00":   "gzip",
+		"\xff\xfea\x00b":                "damaged",
+		"\xff\xfe=\xd8a\x00":            "damaged",
+		`{\rtf1\ansi a=1}`:              "formatting",
+		"a\x00=\x001\x00":               "line 1 has the byte 0x00",
+		"a=1\nb\x00=\x001\x00":          "line 2 has the byte 0x00",
+		"\xff\xfe\x00\x00a\x00\x00\x00": "plain text in UTF-8",
+		"PK\x03\x04\x14\x00":            "plain text in UTF-8",
+		"a=1\r\nb=2\x1a":                "line 2 has the byte 0x1a",
 	} {
 		if _, err := Decode([]byte(data)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", data, err, want)

@@ -3,6 +3,7 @@ package amount
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -116,19 +117,45 @@ func positive(text string) (float64, error) {
 // FormatBytes writes a size in units of a thousand.
 func FormatBytes(n float64) string {
 	for _, u := range units[5:] {
-		if n >= u.size {
-			return strconv.FormatFloat(round(n/u.size), 'f', -1, 64) + " " + u.name
+		if math.Abs(n) >= u.size {
+			return strings.TrimSuffix(fmt.Sprintf("%.1f", n/u.size), ".0") + " " + u.name
 		}
 	}
 	return "0 B"
 }
 
-func round(x float64) float64 { return float64(int64(x*100+0.5)) / 100 }
-
-// FormatSpan writes a duration, in days if it is at least one.
+// FormatSpan writes a number of seconds in its two largest units: 250 ms, 12 s, 3 min 5 s, 2 d 4 h.
 func FormatSpan(seconds float64) string {
-	if seconds >= 86400 {
-		return strconv.FormatFloat(round(seconds/86400), 'f', -1, 64) + " days"
+	ms := int64(min(math.Round(seconds*1000), 1<<62))
+	if ms == 0 {
+		return "0 s"
 	}
-	return time.Duration(seconds * float64(time.Second)).String()
+	for i, u := range spanUnits[:len(spanUnits)-1] {
+		if ms < u.ms {
+			continue
+		}
+		text, next := fmt.Sprint(ms/u.ms, " ", u.name), spanUnits[i+1]
+		if rest := ms % u.ms / next.ms; rest > 0 && next.ms > 1 {
+			text += fmt.Sprint(" ", rest, " ", next.name)
+		}
+		return text
+	}
+	return fmt.Sprint(ms, " ms")
 }
+
+// Roughly is FormatSpan for an estimate, which it rounds to the largest unit of which there are at least two.
+func Roughly(seconds float64) string {
+	unit := 1.0
+	for _, u := range spanUnits[:len(spanUnits)-1] {
+		unit = float64(u.ms / 1000)
+		if seconds >= 2*unit {
+			break
+		}
+	}
+	return FormatSpan(math.Round(seconds/unit) * unit)
+}
+
+var spanUnits = []struct {
+	name string
+	ms   int64
+}{{"d", 86_400_000}, {"h", 3_600_000}, {"min", 60_000}, {"s", 1000}, {"ms", 1}}

@@ -25,3 +25,17 @@ func TestPart(t *testing.T) {
 		}
 	}
 }
+
+func TestFormats(t *testing.T) {
+	for _, c := range []struct{ got, want string }{
+		{FormatSpan(0), "0 s"}, {FormatSpan(0.25), "250 ms"}, {FormatSpan(12.7), "12 s"},
+		{FormatSpan(185), "3 min 5 s"}, {FormatSpan(3601), "1 h"}, {FormatSpan(52 * 3600), "2 d 4 h"},
+		{Roughly(0.2), "0 s"}, {Roughly(90), "1 min 30 s"}, {Roughly(185), "3 min"}, {Roughly(52 * 3600), "2 d"},
+		{FormatBytes(0), "0 B"}, {FormatBytes(999), "999 B"}, {FormatBytes(1.56e6), "1.6 MB"},
+		{FormatBytes(-2000), "-2 kB"},
+	} {
+		if c.got != c.want {
+			t.Errorf("got %q, want %q", c.got, c.want)
+		}
+	}
+}

@@ -72,20 +72,6 @@ func distance(t, now time.Time) string {
 	return Roughly(seconds) + " ago"
 }
 
-// Roughly writes a number of seconds in the largest unit of which it has at least two.
-func Roughly(seconds float64) string {
-	const minute, hour, day = 60, 3600, 86400
-	switch {
-	case seconds >= 2*day:
-		return fmt.Sprintf("%.0f days", seconds/day)
-	case seconds >= 2*hour:
-		return fmt.Sprintf("%.0f hours", seconds/hour)
-	case seconds >= 2*minute:
-		return fmt.Sprintf("%.0f minutes", seconds/minute)
-	}
-	return fmt.Sprintf("%.0f s", seconds)
-}
-
 func parseTime(text string, now time.Time, assumed *time.Location) (time.Time, bool) {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
 		if n >= minEpochMillis {

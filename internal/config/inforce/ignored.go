@@ -3,7 +3,6 @@ package inforce
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 
 	"weir/internal/base/escape"
@@ -103,14 +102,14 @@ func (x Ignored) Reason() string {
 func (x Ignored) Commands() (commands []string) {
 	switch {
 	case x.Winner.Source == Topic && x.Key.CreatesKey != config.Partitions:
-		return []string{fmt.Sprintf("weir configs --alter --topic %s --add-config %s", x.Key.Creates, quote(x.Key.CreatesKey+"="+x.Line.Value))}
+		return []string{fmt.Sprintf("weir configs --alter --topic %s --add-config %s", x.Key.Creates, escape.ShellWord(x.Key.CreatesKey+"="+x.Line.Value))}
 	case x.Role == "" && x.Winner.Source == StoredForNode:
 		for _, id := range x.Nodes { // removing the value could uncover the cluster's
-			commands = append(commands, fmt.Sprintf("weir cluster set %s --broker %d", quote(x.Winner.Name+"="+x.Line.Value), id))
+			commands = append(commands, fmt.Sprintf("weir cluster set %s --broker %d", escape.ShellWord(x.Winner.Name+"="+x.Line.Value), id))
 		}
 		return commands
 	case x.Role == "" && x.Winner.Source == StoredForCluster && x.Key.Agreement == config.MayDiffer:
-		return []string{"weir cluster unset " + quote(x.Winner.Name)} // other nodes keep their own files' values
+		return []string{"weir cluster unset " + escape.ShellWord(x.Winner.Name)} // other nodes keep their own files' values
 	case x.Role == "" && x.Winner.Source == File, x.Winner.Source == StoredForNode:
 		return nil
 	}
@@ -132,16 +131,7 @@ func (x Ignored) Edit() string {
 
 func setForCluster(k *config.Key, value string) []string {
 	if first, _ := config.Lookup(config.ScopeBroker, k.Synonyms[0]); first.Update == config.ClusterWide {
-		return []string{"weir cluster set " + quote(first.Name+"="+value)}
+		return []string{"weir cluster set " + escape.ShellWord(first.Name+"="+value)}
 	}
 	return nil
-}
-
-var plainWord = regexp.MustCompile(`^[\w.,=-]+$`)
-
-func quote(word string) string {
-	if plainWord.MatchString(word) {
-		return word
-	}
-	return escape.ShellWord(word)
 }

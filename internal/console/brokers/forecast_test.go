@@ -27,7 +27,7 @@ func TestForecastOfADisk(t *testing.T) {
 		cell       string
 		namesCause bool
 	}{
-		{report(2_400_000), 500, "about 40 minutes", true},
+		{report(2_400_000), 500, "about 40 min", true},
 		{report(0), 500, "not expected", false},
 		{report(0), 1, "Full now", true},
 		{clientload.Forecast{Err: clientload.ErrNoReport}, 100, "not measured", false},

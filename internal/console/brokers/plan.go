@@ -139,23 +139,16 @@ func planMoves(r *web.Request, leaving []int32, tool string, args ...string) (*w
 		},
 	}
 	if len(leaving) > 0 {
-		change.Title = "Decommission " + nameBrokers(leaving)
+		change.Title = "Decommission " + cli.NameBrokers(leaving)
 	}
 	return change, nil
-}
-
-func nameBrokers(ids []int32) string {
-	if len(ids) == 1 {
-		return "broker " + ui.ID(ids[0])
-	}
-	return "brokers " + cli.Join(ids, ", ")
 }
 
 func describeRun(leaving []int32) string {
 	if len(leaving) == 0 {
 		return "A rebalance"
 	}
-	return "The decommission of " + nameBrokers(leaving)
+	return "The decommission of " + cli.NameBrokers(leaving)
 }
 
 func preview(p rebalance.Proposal, o rebalance.Options) g.Node {
@@ -168,7 +161,7 @@ func preview(p rebalance.Proposal, o rebalance.Options) g.Node {
 		g.If(!p.Unfinished.Empty(), ui.Notice(ui.Warn, "This takes over an unfinished run",
 			ui.Textf("Its %s will be finished first, and the rest is then planned again.", ui.Count(len(p.Unfinished.Moves), "move")))),
 		g.If(len(o.Leaving) > 0, ui.Notice(ui.Warn, "Nothing is stopped or unregistered",
-			ui.Textf("The run empties %s and sets a cordon, which keeps new partitions away until you lift it.", nameBrokers(o.Leaving)))),
+			ui.Textf("The run empties %s and sets a cordon, which keeps new partitions away until you lift it.", cli.NameBrokers(o.Leaving)))),
 		renderReview(p.Review), ui.Sentences(ui.Warn, listTrafficNotes(p)),
 		loadsTable(p), explainTraffic(p),
 		g.If(len(p.Plan.Moves) > 0, ui.Details(g.Text("Moves"), movesTable(p.Plan.Moves))),

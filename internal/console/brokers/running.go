@@ -113,8 +113,8 @@ func renderRoute(m move.Running) g.Node {
 
 func renderReplicas(from, to, joining, leaving []int32) g.Node {
 	return ui.Row(ui.Text(cli.Join(from, ", ")+" → "+cli.Join(to, ", ")),
-		g.If(len(joining) > 0, ui.Badge(ui.Info, "Joining: "+nameBrokers(joining))),
-		g.If(len(leaving) > 0, ui.Badge(ui.Neutral, "Leaving: "+nameBrokers(leaving))))
+		g.If(len(joining) > 0, ui.Badge(ui.Info, "Joining: "+cli.NameBrokers(joining))),
+		g.If(len(leaving) > 0, ui.Badge(ui.Neutral, "Leaving: "+cli.NameBrokers(leaving))))
 }
 
 func renderDisks(broker int32, from, to string) g.Node {

@@ -8,15 +8,11 @@ import (
 	"strings"
 
 	"weir/internal/admin/client"
-	"weir/internal/base/textfile"
 )
 
 const loginKey = "basic.auth.user.info"
 
 func parseAddress(address string) (*url.URL, error) {
-	if found := textfile.Lookalike(address); found != "" {
-		return nil, errors.New("the URL has " + found)
-	}
 	u, err := url.Parse(address)
 	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Hostname() != ""
 	// An unencoded "/", "?" or "#" in a password would move its rest into the address, which pages show.

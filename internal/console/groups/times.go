@@ -12,6 +12,7 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
+	"weir/internal/cli/amount"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
 	"weir/internal/measure/lag"
@@ -33,12 +34,7 @@ func measureTimes(ctx context.Context, id *web.Identity, c *client.Client, all s
 	return group.Measure(ctx, c, slices.Collect(maps.Values(all)), effort)
 }
 
-func formatSeconds(n int64) string {
-	if n == 0 {
-		return "0 s"
-	}
-	return ui.Duration(time.Duration(n) * time.Second)
-}
+func formatSeconds(n int64) string { return amount.FormatSpan(float64(n)) }
 
 var timeStyle = lag.Style{Seconds: formatSeconds, AtLeast: "≥ ", AtMost: "≤ ", NoDeadline: "–"}
 

@@ -116,7 +116,7 @@ func TestProduceEncodesEveryFormat(t *testing.T) {
 		_, err := r.registry.DeleteSubject(t.Context(), "t-value", sr.SoftDelete)
 		r.check(err)
 	}
-	r.Expect(r.Post(producePath, "topic", "t", "value-format", "schema", "value", "{\n“a”: 1}"), "line 2", "U+201C")
+	r.Expect(r.Post(producePath, "topic", "t", "value-format", "schema", "value", "{\n“a”: 1}"), "line 2")
 	r.Expect(r.Post(producePath, "topic", "t", "value-format", "schema", "value", "1"), `no subject "t-value"`)
 }
 

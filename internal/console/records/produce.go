@@ -159,9 +159,6 @@ func parsePart(r *web.Request, p part) ([]byte, error) {
 	}
 	if err := schemas.CheckJSON(text); err != nil {
 		hint := "A schema takes one JSON value, in which text needs double quotes."
-		if found := textfile.Lookalike(text); found != "" {
-			hint += fmt.Sprintf(" The %s has %s.", p, found)
-		}
 		return nil, web.Invalid("Cannot encode the %s: %v\n%s", p, err, hint)
 	}
 	var compact bytes.Buffer

@@ -75,9 +75,6 @@ func chooseType(name, text string) (sr.SchemaType, error) {
 }
 
 func explainInvalid(text string, err error) error {
-	if found := textfile.Lookalike(text); found != "" {
-		return web.Invalid("The schema is not valid: %v\nIt has %s.", err, found)
-	}
 	return web.Invalid("The schema is not valid: %v", err)
 }
 

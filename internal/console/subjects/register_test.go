@@ -77,7 +77,7 @@ func TestCheckAndRegister(t *testing.T) {
 func TestInvalidInputIsExplainedAndKept(t *testing.T) {
 	c := startConsole(t, weirtest.Start(t), Registry{})
 	for text, want := range map[string]string{
-		"{\n“type”: 1}": "U+201C", `"int"`: "Choose the format",
+		"{\n“type”: 1}": "line 2", `"int"`: "Choose the format",
 		order("7"): "read as AVRO", "// A comment.\n{}": "read as PROTOBUF", " ": "Enter a schema",
 	} {
 		c.Expect(c.Post(checkPath, "subject", "o", "schema", text), want, text+"</textarea>")

@@ -11,6 +11,7 @@ import (
 	h "maragu.dev/gomponents/html"
 
 	"weir/internal/cli"
+	"weir/internal/cli/amount"
 )
 
 // Integer is any of the integer types that Kafka's messages use.
@@ -30,13 +31,8 @@ func Number[N Integer](n N) string {
 	return s
 }
 
-// Count returns n and a noun whose plural ends in s: 1 topic, 2 topics.
-func Count[N Integer](n N, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return Number(n) + " " + noun
-}
+// Count returns n and a noun whose plural ends in s: 1 topic, 2,000 topics.
+func Count[N Integer](n N, noun string) string { return Number(n) + " " + cli.Plural(n, noun) }
 
 // Compact returns v in about three digits: 0.5, 950, 12.3k, 4M.
 func Compact(v float64) string {
@@ -81,29 +77,8 @@ func Percent(part, total int64) string {
 	return ID(percent) + "%"
 }
 
-// Duration returns d in its two largest units: 250 ms, 12 s, 3 min 5 s, 2 d 4 h.
-func Duration(d time.Duration) string {
-	const day = 24 * time.Hour
-	two := func(large time.Duration, largeName string, small time.Duration, smallName string) string {
-		s := Number(d/large) + " " + largeName
-		if rest := d % large / small; rest > 0 {
-			s += " " + ID(rest) + " " + smallName
-		}
-		return s
-	}
-	switch {
-	case d < time.Second:
-		return Number(d.Milliseconds()) + " ms"
-	case d < time.Minute:
-		return ID(d/time.Second) + " s"
-	case d < time.Hour:
-		return two(time.Minute, "min", time.Second, "s")
-	case d < day:
-		return two(time.Hour, "h", time.Minute, "min")
-	default:
-		return two(day, "d", time.Hour, "h")
-	}
-}
+// Duration returns d as the tools print it: 3 min 5 s.
+func Duration(d time.Duration) string { return amount.FormatSpan(d.Seconds()) }
 
 // Time shows a date and time with milliseconds, in UTC unless the viewer chooses local time.
 func Time(t time.Time) g.Node {

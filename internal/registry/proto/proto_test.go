@@ -220,7 +220,7 @@ func TestInvalidSchemas(t *testing.T) {
 		{`import "bad.proto";`, "bad.proto: line 1, column 9"},
 		{`import "near.proto"; message M { optional Gone f = 1; }`, "M.f: unknown type Gone"},
 		{`import "far.proto"; message Far {}`, "conflict"},
-		{`syntax = “proto3”;`, "typographic"},
+		{`syntax = “proto3”;`, "line 1, column 10"},
 		{`message M { optional int32 a = 1; optional int32 b = 1; }`, "conflicting fields"},
 		{`edition = "2023"; option features.message_encoding = 1.5;`, "option features"},
 		{"package a-b;\nmessage {", "line 2"},

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/protobuf/proto"
 	pb "google.golang.org/protobuf/types/descriptorpb"
 
-	"weir/internal/base/textfile"
 	"weir/internal/registry/schema"
 )
 
@@ -38,9 +37,6 @@ func (u *unit) parse(source schema.Reference) error {
 	}
 	if located, ok := errors.AsType[reporter.ErrorWithPos](err); ok {
 		err = fmt.Errorf("line %d, column %d: %w", located.GetPosition().Line, located.GetPosition().Col, located.Unwrap())
-		if found := textfile.Lookalike(source.Text); found != "" {
-			err = fmt.Errorf("%w (the schema has %s)", err, found)
-		}
 	}
 	return err
 }

@@ -3,9 +3,11 @@ package group
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"weir/internal/admin/group"
+	"weir/internal/cli/amount"
 	"weir/internal/measure/lag"
 	"weir/internal/tool/internal/short"
 )
@@ -96,16 +98,5 @@ func describeDeadline(d lag.Deadline) string {
 	return fmt.Sprintf("%s (%s)", timeStyle.FormatDeadline(d), d.Limit)
 }
 
-// formatSeconds uses the two largest units, as in 45s, 14m05s and 6d23h.
-func formatSeconds(n int64) string {
-	const minute, hour, day = 60, 3600, 86400
-	switch {
-	case n >= day:
-		return fmt.Sprintf("%dd%02dh", n/day, n%day/hour)
-	case n >= hour:
-		return fmt.Sprintf("%dh%02dm", n/hour, n%hour/minute)
-	case n >= minute:
-		return fmt.Sprintf("%dm%02ds", n/minute, n%minute)
-	}
-	return fmt.Sprintf("%ds", n)
-}
+// formatSeconds leaves out the spaces, so that a time is one field of its row: 45s, 14min5s, 6d23h.
+func formatSeconds(n int64) string { return strings.ReplaceAll(amount.FormatSpan(float64(n)), " ", "") }

@@ -58,12 +58,12 @@ func TestLagInTime(t *testing.T) {
 		"aging": nil, "compacted": {"cleanup.policy=compact"}, "full": {"retention.bytes=1"},
 	}, weirtest.Topic("two", 2), weirtest.Topic("marked", 1), weirtest.Topic("undated", 1),
 		weirtest.Setting("transaction.state.log.num.partitions", "1"))
-	c.Expect(plain, timed.List, 0, `LAG BEHIND LOSES RECORDS IN .* aging 2 1d06h 5d17h \(retention.ms\) `+
-		`.* compacted 2 1d06h - .* full 2 1d06h 0s \(retention.bytes\)$`)
+	c.Expect(plain, timed.List, 0, `LAG BEHIND LOSES RECORDS IN .* aging 2 1d6h 5d17h \(retention.ms\) `+
+		`.* compacted 2 1d6h - .* full 2 1d6h 0s \(retention.bytes\)$`)
 	c.Expect(plain, Options{}.List, 0, `TOPICS LAG aging classic Empty 0 aging 2 compacted`)
 	c.Expect(asJSON, Options{}.List, 0, `"lagComplete": true, "lost": 0 ?} \]$`)
 	c.Expect(plain, describe("aging"), 0, `LAG MEMBERS aging 0 1 3 2$`)
-	c.Expect(shorttest.Answer("", nil), describe("aging"), 0, `IN MEMBERS aging 0 1 3 2 1d06h 5d17h`)
+	c.Expect(shorttest.Answer("", nil), describe("aging"), 0, `IN MEMBERS aging 0 1 3 2 1d6h 5d17h`)
 	c.Expect(asJSON, describeTimes("aging"), 0, `"lagSeconds":109\d\d\d,.*"lagSeconds": 109\d\d\d, `+
 		`"retentionLeftSeconds": 49\d\d\d\d, "retentionLimit": "retention.ms", "timesComplete": true`)
 
@@ -77,7 +77,7 @@ func TestLagInTime(t *testing.T) {
 	c.Expect(asJSON, describeTimes("uncommitted"), 0,
 		`"lagSeconds": null, "retentionLeftSeconds": null, "retentionLimit": null, "timesComplete": false`)
 	store("uncommitted", group.Offsets{{Topic: "aging"}: 2})
-	c.Expect(plain, timed.List, 0, `aging,two ≥1 ≥10h3\dm ≤6d13h`)
+	c.Expect(plain, timed.List, 0, `aging,two ≥1 ≥10h3\dmin ≤6d13h`)
 
 	c.Check(c.ProduceSync(t.Context(), &kgo.Record{Topic: "undated", Timestamp: time.UnixMilli(5)}).FirstErr())
 	store("undated", group.Offsets{{Topic: "undated"}: 0})
@@ -98,10 +98,10 @@ func TestLostRecordsAreShown(t *testing.T) {
 		c.Check(admin.DeleteRecords(t.Context(), c.Client, starts)[0].Err)
 	}
 	trim(1)
-	c.Expect(plain, describeTimes("orders"), 0, `lag 2 TOPIC .* orders 0 1 3 2 1d06h 5d17h`)
+	c.Expect(plain, describeTimes("orders"), 0, `lag 2 TOPIC .* orders 0 1 3 2 1d6h 5d17h`)
 	trim(2)
 	c.Expect(plain, describeTimes("orders"), 0,
-		`lag 2 The group has lost 1 unread record .* LAG LOST BEHIND .* orders 0 1 3 2 1 ≥10h3\dm already lost$`)
+		`lag 2 The group has lost 1 unread record .* LAG LOST BEHIND .* orders 0 1 3 2 1 ≥10h3\dmin already lost$`)
 	c.Expect(plain, Options{}.List, 0, `orders 2 \(1 lost\)$`)
 	c.Expect(asJSON, timed.List, 0, `"lag": 2, .*"lost": 1, .* "retentionLeftSeconds": 0, "retentionLimit": "lost"`)
 	trim(3)
@@ -123,7 +123,7 @@ func TestAbortedRecordsAreNoLag(t *testing.T) {
 	c.Check(producer.EndTransaction(t.Context(), kgo.TryCommit))
 	write(40, 9630*time.Minute)
 	c.Check(group.Store(t.Context(), c.Client, "g", group.Offsets{{Topic: "t"}: 1}))
-	c.Await(plain, describeTimes("g"), 0, `t 0 1 42 40 6d16h 7h2\dm`) // an open transaction may still commit
+	c.Await(plain, describeTimes("g"), 0, `t 0 1 42 40 6d16h 7h2\dmin`) // an open transaction may still commit
 
 	c.Check(producer.EndTransaction(t.Context(), kgo.TryAbort))
 	c.Await(plain, describeTimes("g"), 0, `lag 0 The lag leaves out 42 offsets .* t 0 1 43 0 0s -$`)
@@ -131,7 +131,7 @@ func TestAbortedRecordsAreNoLag(t *testing.T) {
 
 	write(1, 90*time.Minute)
 	c.Check(producer.EndTransaction(t.Context(), kgo.TryCommit))
-	c.Await(plain, describeTimes("g"), 0, `t 0 1 45 2 1h3\dm`)
+	c.Await(plain, describeTimes("g"), 0, `t 0 1 45 2 1h3\dmin`)
 }
 
 func TestLagInTimeWithFewRights(t *testing.T) {
@@ -149,7 +149,7 @@ func TestLagInTimeWithFewRights(t *testing.T) {
 		c.Check(err)
 	}
 	c.Await(plain, describeTimes("described"), 0, `3 2 not measured not measured hint: .* READ on the topic is needed$`)
-	c.Expect(plain, describeTimes("read"), 0, `MEMBERS read 0 1 3 2 1d06h not measured hint: .* DESCRIBE_CONFIGS`)
+	c.Expect(plain, describeTimes("read"), 0, `MEMBERS read 0 1 3 2 1d6h not measured hint: .* DESCRIBE_CONFIGS`)
 	c.Expect(asJSON, describeTimes("described"), 0,
 		`"lag": 2, .* "lagSeconds": null, .*false} \] hint: .* READ on the topic is needed$`)
 }
@@ -165,7 +165,7 @@ func TestMeasuringLeavesATopicUnread(t *testing.T) {
 		}
 	}
 	c.Client = c.NewClient(kgo.ClientID("weir-group-list"))
-	c.Expect(plain, timed.List, 0, `abandoned 2 1d06h`)
+	c.Expect(plain, timed.List, 0, `abandoned 2 1d6h`)
 	expectReaders(0)
 
 	// A scrape fetches as a node, which may lack the right to be marked as one.

@@ -31,12 +31,11 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/backup"
 	"weir/internal/backup/restoreplan"
-	"weir/internal/base/clock"
+	"weir/internal/base/poll"
 	"weir/internal/base/vfs"
 	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/metadata/hold"
-	"weir/internal/mirror/cutover"
 	"weir/internal/mirror/survey"
 	"weir/internal/registry"
 )
@@ -166,27 +165,18 @@ func (s *session) readCluster(ctx context.Context) (err error) {
 
 // await reads the cluster until it meets a condition. It fails if the cluster stays unreadable.
 func (s *session) await(ctx context.Context, condition func() (bool, error)) error {
-	waitingSince := time.Now()
-	lastRead := waitingSince
-	for ctx.Err() == nil {
-		began := time.Now()
+	lastRead := time.Now()
+	return poll.Until(ctx, time.Second, func() (bool, error) {
 		view, err := s.reader.Read(ctx)
-		if err != nil && (survey.IsFinal(err) || time.Since(lastRead) > clusterTimeout) {
-			return err
-		}
-		pause := cutover.EagerPause(time.Since(waitingSince), pollInterval)
-		// A large cluster is read less often.
-		pause = min(max(pause, 4*time.Since(began)), time.Second)
 		if err == nil {
-			s.view = view
-			lastRead = time.Now()
-			if met, err := condition(); met || err != nil {
-				return err
-			}
+			s.view, lastRead = view, time.Now()
+			return condition()
 		}
-		clock.Sleep(ctx, clock.System{}, pause)
-	}
-	return context.Cause(ctx)
+		if survey.IsFinal(err) || time.Since(lastRead) > clusterTimeout {
+			return false, err
+		}
+		return false, nil
+	})
 }
 
 // retry repeats a change on a new view while a failover or an outdated view can explain its error.

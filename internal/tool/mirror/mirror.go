@@ -23,6 +23,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/base/poll"
 	"weir/internal/cli"
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/survey"
@@ -133,17 +134,13 @@ func (s *session) withTimeout(ctx context.Context) (context.Context, context.Can
 func (s *session) await(ctx context.Context, done func() bool) error {
 	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
-	for pause := pollInterval; ; pause = min(pause*5/4, time.Second) {
+	return poll.Until(ctx, time.Second, func() (bool, error) {
 		err := s.read(ctx)
-		if survey.IsFinal(err) || err == nil && done() {
-			return err
+		if survey.IsFinal(err) {
+			return false, err
 		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(pause):
-		}
-	}
+		return err == nil && done(), nil
+	})
 }
 
 // link returns the link that --name names.

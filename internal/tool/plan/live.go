@@ -141,19 +141,19 @@ func (r *result) explainBrokers() {
 	if r.o.Capacity > 0 {
 		r.assume("each broker has %s for its logs alone, as --broker-capacity states", bytes(r.o.Capacity))
 	} else if len(sizeless) > 0 {
-		r.m.addGap("the size of the disks of %s; --broker-capacity states it", nameBrokers(sizeless))
+		r.m.addGap("the size of the disks of %s; --broker-capacity states it", cli.NameBrokers(sizeless))
 	}
 	if len(down) > 0 {
-		r.assume("each loss comes on top of what is down now: %s", nameBrokers(down))
+		r.assume("each loss comes on top of what is down now: %s", cli.NameBrokers(down))
 	}
 	if len(r.m.DownVoters) > 0 {
 		r.assume("each loss comes on top of the controllers that are down now: %s", cli.Some(r.m.DownVoters))
 	}
 	if len(drained) > 0 {
-		r.assume("drained, and given no rebuilt replicas: %s", nameBrokers(drained))
+		r.assume("drained, and given no rebuilt replicas: %s", cli.NameBrokers(drained))
 	}
 	if len(sharing) > 0 {
-		r.assume("directories with the same free space share a disk: %s", nameBrokers(slices.Compact(sharing)))
+		r.assume("directories with the same free space share a disk: %s", cli.NameBrokers(slices.Compact(sharing)))
 	}
 	if slices.ContainsFunc(r.m.Partitions, func(p sizing.Partition) bool { return p.Reassigning() }) {
 		r.assume("the disks are shown as they will be after the moves under way")

@@ -63,7 +63,7 @@ func TestSampleSaysWhatItMissed(t *testing.T) {
 		want        []string
 	}{
 		"steady": {keep, steady, false, []string{
-			"writes 100 kB/s, reads not measured", "no retention, and 8.64 GB more each day", "disk in 115.74 days",
+			"writes 100 kB/s, reads not measured", "no retention, and 8.6 GB more each day", "disk in 115 d 17 h",
 		}},
 		"a silent leader": {func(m *measurement) { m.Brokers[0].Dirs = nil }, steady, false, []string{
 			"writes 100 kB/s",

@@ -17,6 +17,7 @@ import (
 	"weir/internal/admin/load"
 	"weir/internal/admin/sizing"
 	"weir/internal/base/clock"
+	"weir/internal/cli"
 	"weir/internal/metadata/balance"
 )
 
@@ -47,7 +48,7 @@ func (m *measurement) addBrokerGaps(what string, causes map[int32]error) {
 		byCause[causes[id].Error()] = append(byCause[causes[id].Error()], id)
 	}
 	for _, cause := range slices.Sorted(maps.Keys(byCause)) {
-		m.addGap("%s of %s: %s", what, nameBrokers(byCause[cause]), cause)
+		m.addGap("%s of %s: %s", what, cli.NameBrokers(byCause[cause]), cause)
 	}
 }
 
@@ -314,6 +315,6 @@ func (m *measurement) setReads(l load.Load) {
 		m.LacksReads = true
 		slices.Sort(cut)
 		m.addGap("the reads beyond the %d busiest topics of %s; --consumers states them",
-			reportedTopics, nameBrokers(cut))
+			reportedTopics, cli.NameBrokers(cut))
 	}
 }

@@ -123,7 +123,7 @@ func (r *result) tabulateLosses() cli.Table {
 	}
 	var single, zones [][]any
 	for _, l := range r.Losses {
-		row := []any{nameBrokers(l.Brokers), describeWrites(l), describeSurvivor(l), r.describeRebuild(l)}
+		row := []any{cli.NameBrokers(l.Brokers), describeWrites(l), describeSurvivor(l), r.describeRebuild(l)}
 		if r.o.Network > 0 {
 			row = append(row, describeNetwork(l))
 		}
@@ -277,13 +277,6 @@ func countPartitions(n int) string {
 		return "1 partition"
 	}
 	return fmt.Sprintf("%d partitions", n)
-}
-
-func nameBrokers(ids []int32) string {
-	if len(ids) == 1 {
-		return fmt.Sprintf("broker %d", ids[0])
-	}
-	return "brokers " + cli.Some(ids)
 }
 
 func qualify(text string, isLowerBound bool) string {

@@ -103,8 +103,8 @@ func (o Options) readLine(e *cli.Env, lines *bufio.Scanner, number int64, topic 
 	text, isJSON := lines.Bytes(), o.JSON || o.encoders.value != nil
 	switch {
 	case number > 1:
-	case textfile.WideEncoding(text) != "" && (isJSON || o.KeySeparator != "" && text[0] >= 0xfe): // without a byte order mark, a key may be binary
-		return nil, fmt.Errorf("the input looks like %s; convert it first: iconv -f %[1]s -t UTF-8", textfile.WideEncoding(text))
+	case textfile.IsUTF16(text) && (isJSON || o.KeySeparator != ""):
+		return nil, errors.New("the input looks like UTF-16; convert it first: iconv -f UTF-16 -t UTF-8")
 	case !isJSON:
 		e.HintEncoding("standard input", text)
 	default:

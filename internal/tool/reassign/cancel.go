@@ -35,7 +35,8 @@ func (t *tool) cancel(ctx context.Context) error {
 		if err := t.reassign(ctx, active, original); err != nil {
 			return err
 		}
-		t.Printf("Successfully cancelled partition reassignment%s for: %s\n", plural(active), cli.Join(partitions(active), ","))
+		t.Printf("Successfully cancelled partition %s for: %s\n",
+			cli.Plural(len(active), "reassignment"), cli.Join(partitions(active), ","))
 	}
 	if err := t.cancelDirs(ctx, wanted); err != nil || t.Has("preserve-throttles") {
 		return err
@@ -68,7 +69,8 @@ func (t *tool) cancelDirs(ctx context.Context, wanted []assignment) error {
 			return fmt.Errorf("Failed to alter dir for %s: %w", s, err) //nolint:staticcheck // Apache Kafka's words
 		}
 	}
-	t.Printf("Successfully cancelled log directory move%s for: %s\n", plural(stay), cli.Join(stay, ","))
+	t.Printf("Successfully cancelled log directory %s for: %s\n",
+		cli.Plural(len(stay), "move"), cli.Join(stay, ","))
 	return nil
 }
 

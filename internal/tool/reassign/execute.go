@@ -82,7 +82,8 @@ func (t *tool) execute(ctx context.Context) error {
 		}
 		return err
 	}
-	t.Printf("Successfully started partition reassignment%s for %s\n", plural(wanted), cli.Join(partitions(wanted), ","))
+	t.Printf("Successfully started partition %s for %s\n",
+		cli.Plural(len(wanted), "reassignment"), cli.Join(partitions(wanted), ","))
 	return t.moveDirs(ctx, dirMoves, time.Duration(timeout)*time.Millisecond)
 }
 

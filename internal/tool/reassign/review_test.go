@@ -33,7 +33,7 @@ func TestReview(t *testing.T) {
 		{[]int32{1, 5}, nil, gigabyte, "cordoned"},
 		{[]int32{1, 6}, nil, gigabyte, "fewer racks"},
 		{[]int32{1}, nil, gigabyte, "replication factor falls"},
-		{[]int32{1, 3}, nil, 10_000, "at least 10 days"},
+		{[]int32{1, 3}, nil, 10_000, "at least 10 d"},
 		{[]int32{1, 3}, nil, -1, "--throttle"},
 	} {
 		var out strings.Builder

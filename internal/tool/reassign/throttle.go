@@ -119,23 +119,18 @@ func (t *tool) unthrottle(ctx context.Context, assignments []assignment) error {
 	}
 	slices.Sort(brokers)
 	brokers = slices.Compact(brokers)
-	fmt.Fprintf(out, "Clearing broker-level throttles on broker%s %s\n", plural(brokers), cli.Join(brokers, ","))
+	fmt.Fprintf(out, "Clearing broker-level throttles on %s %s\n",
+		cli.Plural(len(brokers), "broker"), cli.Join(brokers, ","))
 	if err := t.alterBrokers(ctx, brokers, client.Unset(leaderRate), client.Unset(followerRate), client.Unset(dirRate)); err != nil {
 		return err
 	}
 	topics := topicsOf(assignments)
-	fmt.Fprintf(out, "Clearing topic-level throttles on topic%s %s\n", plural(topics), cli.Join(topics, ","))
+	fmt.Fprintf(out, "Clearing topic-level throttles on %s %s\n",
+		cli.Plural(len(topics), "topic"), cli.Join(topics, ","))
 	for _, name := range topics {
 		if err := t.Alter(ctx, client.TopicResource(name), client.Unset(leaderReplicas), client.Unset(followerReplicas)); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func plural[T any](list []T) string {
-	if len(list) == 1 {
-		return ""
-	}
-	return "s"
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"weir/internal/admin/schemas"
-	"weir/internal/base/textfile"
 	"weir/internal/cli"
 	"weir/internal/tool/internal/short"
 )
@@ -44,13 +43,10 @@ func (f File) read() (s sr.Schema, err error) {
 	return s, nil
 }
 
-// explain names the file of an invalid schema, and its first character that only looks like ASCII.
+// explain names the file of an invalid schema.
 func (f File) explain(s sr.Schema, err error) error {
 	if !schemas.HasCode(err, sr.ErrInvalidSchema) {
 		return schemas.Explain(err)
-	}
-	if found := textfile.Lookalike(s.Schema); found != "" {
-		return fmt.Errorf("%s, which has %s: %w", f.Path, found, schemas.Explain(err))
 	}
 	return fmt.Errorf("%s: %w", f.Path, schemas.Explain(err))
 }

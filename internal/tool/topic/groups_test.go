@@ -29,7 +29,7 @@ func TestPreviewsNameTheGroups(t *testing.T) {
 		`1 Last write to t: .* Last read of t: none .* Group billing, with 0 members, .* 3 unread records. Dry run`)
 	c.Expect(dryRun, func(ctx context.Context, s *Session) error {
 		return Trim(ctx, s, "t", nil, reader.Position{Time: new(time.Now().Add(7 * time.Hour))})
-	}, 0, `UTC.* 7 hours in the future. Group billing loses up to 3`)
+	}, 0, `UTC.* 7 h in the future. Group billing loses up to 3`)
 	c.Await(dryRun, func(ctx context.Context, s *Session) error { return Set(ctx, s, "t", []string{"retention.ms=7"}) },
 		0, `0 s ago. Group billing loses up to 3`)
 	c.Expect(plain, func(ctx context.Context, s *Session) error { return Unset(ctx, s, "t", []string{"retention.ms"}) }, 0, `is not set for topic t`)

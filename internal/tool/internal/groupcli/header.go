@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"weir/internal/base/textfile"
 )
 
 // header is where the columns of a --from-file CSV are.
@@ -16,7 +14,7 @@ type header struct {
 
 // columnName returns a title in lower case without separators, and the usual name for its synonyms.
 func columnName(title string) string {
-	name := strings.NewReplacer("-", "", "_", "", ".", "", " ", "").Replace(strings.ToLower(strings.TrimSpace(textfile.Plain(title))))
+	name := strings.NewReplacer("-", "", "_", "", ".", "", " ", "").Replace(strings.ToLower(strings.TrimSpace(title)))
 	switch name = strings.TrimPrefix(name, "new"); name {
 	case "groupid", "groupname", "consumergroup":
 		return "group"

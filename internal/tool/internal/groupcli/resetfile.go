@@ -110,10 +110,7 @@ type row struct {
 }
 
 func (r row) whyUnused() string {
-	why := fmt.Sprintf("not used, because group '%s' is not being reset", r.group)
-	if found := textfile.Lookalike(r.group); found != "" {
-		return why + "; the name has " + found
-	}
+	why := fmt.Sprintf("not used, because group %+q is not being reset", r.group)
 	if _, err := strconv.Atoi(r.partition.Topic); err == nil {
 		return why + "; a thousands separator in the offset would make the topic count as the group"
 	}
@@ -210,8 +207,5 @@ func parseWhole(text string, bits int) (int64, error) {
 }
 
 func invalidField(text, what string) error {
-	if found := textfile.Lookalike(text); found != "" {
-		return fmt.Errorf("\"%s\" is no %s: it has %s", text, what, found)
-	}
-	return fmt.Errorf("\"%s\" is no %s; rows are [group,]topic,partition,offset, with numbers as plain digits", text, what)
+	return fmt.Errorf("%+q is no %s; rows are [group,]topic,partition,offset, with numbers as plain digits", text, what)
 }

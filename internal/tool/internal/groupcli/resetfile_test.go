@@ -20,8 +20,8 @@ func TestResetFileForms(t *testing.T) {
 		"offset,topic,partition\n5,t,0\n":                            "",
 		"NEW-OFFSET,Group ID,Note,Partition,Topic,Lag\n5,g,x,0,t,\n": "",
 		"topic,partition,offset\ng,t,0,5\n":                          "",
-		"t,0,5\ntopic,partition,0,6\n":                               "group 'topic' is not being reset",
-		"t,0,5\n\nh,t,0,6\n":                                         "line 3: not used, because group 'h'",
+		"t,0,5\ntopic,partition,0,6\n":                               "group \"topic\" is not being reset",
+		"t,0,5\n\nh,t,0,6\n":                                         "line 3: not used, because group \"h\"",
 		"t,0,5\nt,0,1,200\n":                                         "thousands separator",
 		"t,0,4\nt,0,5\n":                                             "replaces offset 4",
 	} {

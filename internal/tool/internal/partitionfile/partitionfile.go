@@ -48,14 +48,9 @@ func Read(e *cli.Env, path, list string, fields ...string) (Object, error) {
 	}
 	note(out, []string{"version", list})
 	entries, _ := out[list].([]any)
-	hinted := false
 	for _, entry := range entries {
 		o, _ := entry.(map[string]any)
 		note(o, fields)
-		if topic, _ := o["topic"].(string); !hinted && textfile.Lookalike(topic) != "" {
-			hinted = true
-			e.Hint("%s: the topic \"%s\" has %s, which is taken literally", path, topic, textfile.Lookalike(topic))
-		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(unknown)) {
 		e.Hint("%s: unknown field \"%s\" is ignored%s", path, name, unknown[name])
@@ -144,9 +139,9 @@ func place(text string, err error) error {
 	}
 	line := 1 + strings.Count(text[:at], "\n")
 	r, _ := utf8.DecodeRuneInString(text[at:])
-	switch found := textfile.Lookalike(string(r)); {
-	case found != "":
-		return fmt.Errorf("line %d has %s; replace it with plain ASCII", line, found)
+	switch {
+	case r >= utf8.RuneSelf:
+		return fmt.Errorf("line %d has %+q; replace it with plain ASCII", line, r)
 	case r == '/' || r == '#':
 		return fmt.Errorf("line %d: JSON has no comments (%w)", line, err)
 	case (r == ']' || r == '}') && strings.HasSuffix(strings.TrimSpace(text[:at]), ","):

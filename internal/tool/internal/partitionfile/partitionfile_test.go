@@ -34,14 +34,13 @@ func TestLargeNumbers(t *testing.T) {
 func TestMistakesAreNamed(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "p.json")
 	for text, want := range map[string]string{
-		"\ufeff{\"topics\":[]}\r\n":         "",
-		`{"topic":[]}`:                      "did you mean topics?",
-		`{}`:                                `has no "topics"`,
-		`{"topics":[],"topics":[]}`:         "appears twice",
-		`{"topics":[{"Topic":"a"}]}`:        "did you mean topic?",
-		"{\n\u201ctopics\u201d:[]}":         "line 2 has a typographic quote",
-		`{"topics":[{"topic":"a\u2013b"}]}`: "has a typographic dash (U+2013)",
-		`{"topics":[{},]}`:                  "no comma before ']'",
+		"\ufeff{\"topics\":[]}\r\n":  "",
+		`{"topic":[]}`:               "did you mean topics?",
+		`{}`:                         `has no "topics"`,
+		`{"topics":[],"topics":[]}`:  "appears twice",
+		`{"topics":[{"Topic":"a"}]}`: "did you mean topic?",
+		"{\n\u201ctopics\u201d:[]}":  `line 2 has '\u201c'`,
+		`{"topics":[{},]}`:           "no comma before ']'",
 	} {
 		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 			t.Fatal(err)

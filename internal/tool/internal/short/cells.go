@@ -1,8 +1,6 @@
 package short
 
 import (
-	"fmt"
-
 	"weir/internal/admin"
 	"weir/internal/cli"
 )
@@ -30,13 +28,8 @@ func Number[T int32 | int64](n T) any {
 // List returns a cell that is an empty list, not null, without items.
 func List[T any](items []T) []T { return append([]T{}, items...) }
 
-// Count returns "1 record" or "2 records".
-func Count[T int | int16 | int32 | int64](n T, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
+// Count is cli.Count.
+func Count[T int | int16 | int32 | int64](n T, noun string) string { return cli.Count(n, noun) }
 
 // HealthName returns the word for the state of a partition.
 func HealthName(h admin.Health) string {

@@ -9,7 +9,6 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
-	"weir/internal/base/textfile"
 	"weir/internal/cli"
 )
 
@@ -25,10 +24,7 @@ func Unique(names []string) []string {
 
 // NotFound is the error for a name that is not among the known ones. It suggests a similar one, or else gives the advice.
 func NotFound(noun, name string, known []string, advice string) error {
-	text := fmt.Sprintf("there is no %s %q", noun, name)
-	if found := textfile.Lookalike(name); found != "" {
-		text += ", whose name has " + found
-	}
+	text := fmt.Sprintf("there is no %s %+q", noun, name)
 	if suggestion := Suggest(name, known); suggestion != "" {
 		return cli.Failf("%s%s", text, suggestion)
 	}
