@@ -55,7 +55,7 @@ func TestLagOfADrainedBroker(t *testing.T) {
 		"half the rate": {
 			leader: growing(20000, 500), drained: growing(0, 250), trend: FallsBehind, seconds: 3,
 			says: `20750 records behind in 1 partition \(t-0\); the lag grows.* write 500 .* copies 250; ` +
-				`if another broker fails, writes to 1 partition can stop .* about 83 s$`,
+				`if another broker fails, writes to 1 partition can stop .* about 1 min 23 s$`,
 		},
 		"twice the rate": {
 			leader: growing(20000, 500), drained: growing(0, 1000), trend: CatchesUp, seconds: 3,

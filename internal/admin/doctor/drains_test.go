@@ -89,7 +89,7 @@ func TestSlowAndDrainedBrokers(t *testing.T) {
 		},
 		{
 			harms: harms{drainThird, fallBehind}, titles: "risk: broker 3 is drained and behind its leaders",
-			says: "20000 records behind.*lag grows.*3 partitions can stop.*about 80 s.*stop no other broker",
+			says: "20000 records behind.*lag grows.*3 partitions can stop.*about 1 min 20 s.*stop no other broker",
 		},
 		{harms: harms{drainThird, func(c *Cluster) { kill(c, 3, false) }}, titles: "risk: broker 3 is down"},
 		{ // it is needed, and has not rejoined

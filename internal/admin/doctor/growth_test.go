@@ -210,7 +210,7 @@ func TestNoDeletionToPasteWithoutEvidence(t *testing.T) {
 		"protected":  {protected, "debug is protected"},
 		"no growth": {
 			withRunaway(10, 0, func(f *capacity.Forecast) { f.Growing, f.PeriodMs = nil, 0 }),
-			"hardly grown in the 7 days",
+			"hardly grown in the 7 d",
 		},
 		"settled": {
 			withRunaway(10, 0, func(f *capacity.Forecast) { f.Growing[0].IsSettled = true }), "no single topic",

@@ -4,13 +4,12 @@ package filling
 
 import (
 	"fmt"
-	"math"
 	"strings"
-	"time"
 
 	"weir/internal/admin/load"
 	"weir/internal/admin/waste"
 	"weir/internal/cli"
+	"weir/internal/cli/amount"
 	"weir/internal/measure/capacity"
 	"weir/internal/measure/traffic"
 )
@@ -118,16 +117,5 @@ func describeWriters(writers []Writer) string {
 	return "written by " + strings.Join(names, " and ")
 }
 
-// FormatTime rounds milliseconds to one unit, because a forecast is no more exact than that.
-func FormatTime(ms int64) string {
-	const day = 24 * time.Hour
-	for _, unit := range []struct {
-		length time.Duration
-		name   string
-	}{{day, "days"}, {time.Hour, "hours"}, {time.Minute, "minutes"}, {time.Second, "seconds"}} {
-		if n := float64(ms) / float64(unit.length.Milliseconds()); n >= 2 {
-			return fmt.Sprintf("%.0f %s", math.Round(n), unit.name)
-		}
-	}
-	return "2 seconds"
-}
+// FormatTime rounds milliseconds, because a forecast is no more exact than that.
+func FormatTime(ms int64) string { return amount.Roughly(max(float64(ms)/1000, 2)) }

@@ -22,7 +22,6 @@ type clusterID struct{ namespace, name string }
 type placed struct {
 	at        Position
 	namespace string
-	written   string // the namespace in its file
 	spec      string // from describeTree
 }
 
@@ -46,8 +45,7 @@ const separateAdvice = "; apply each namespace's files to its own cluster"
 // placeResource records a resource, and reports whether another namespace has declared it already. If the two differ,
 // that is a problem.
 func (p *parser) placeResource(n *yaml.Node, id resourceID, metadata fields, spec *yaml.Node) (isRepeated bool) {
-	written := readNamespace(metadata)
-	this := placed{p.locate(n), cmp.Or(p.place.Namespace, written), written, describeTree(spec)}
+	this := placed{p.locate(n), readNamespace(metadata), describeTree(spec)}
 	if this.namespace != "" {
 		p.namespaces.byKind[id.kind][this.namespace] = true
 	}
@@ -56,16 +54,13 @@ func (p *parser) placeResource(n *yaml.Node, id resourceID, metadata fields, spe
 	case !exists:
 		p.namespaces.resources[id] = this
 	case first.spec == this.spec:
-	case first.namespace == this.namespace && first.written != this.written:
-		p.failf(n, "%s %.80q differs from the one at %s, and a kustomization puts both into namespace %.80q",
-			id.kind, id.name, first.at, this.namespace)
 	case first.namespace == this.namespace:
 		p.warnf(n, "%s %q is also declared at %s, and Kubernetes would keep only one", id.kind, id.name, first.at)
 	default:
 		p.failf(n, "%s %.80q of namespace %.80q differs from that of namespace %.80q at %s"+separateAdvice,
 			id.kind, id.name, cmp.Or(this.namespace, "default"), cmp.Or(first.namespace, "default"), first.at)
 	}
-	return exists && (first.namespace != this.namespace || first.written != this.written)
+	return exists && first.namespace != this.namespace
 }
 
 func readNamespace(metadata fields) string {
@@ -79,8 +74,7 @@ func readNamespace(metadata fields) string {
 func (p *parser) noteCluster(f fields) {
 	metadata := indexEntries(p.peekEntries(f["metadata"]))
 	if metadata["name"] != nil {
-		namespace := cmp.Or(p.place.Namespace, readNamespace(metadata))
-		p.namespaces.clusters[clusterID{namespace, metadata["name"].Value}] = true
+		p.namespaces.clusters[clusterID{readNamespace(metadata), metadata["name"].Value}] = true
 	}
 }
 

@@ -28,25 +28,19 @@ const (
 
 // File is a name for messages, and the bytes as they were saved.
 type File struct {
-	Name  string
-	Data  []byte
-	Place Place
+	Name string
+	Data []byte
 }
-
-// Place overrides the namespace and the label strimzi.io/cluster of a file's resources, where it is not empty.
-type Place struct{ Namespace, Cluster string }
 
 // parser collects problems instead of stopping at the first.
 type parser struct {
 	spec           *Spec
 	file           string
-	place          Place // of the file
 	problems       []error
 	nodes          int
 	hasDocument    bool
 	strimziCluster string
 	namespaces     namespaces
-	resources      []Resource
 }
 
 func newParser() *parser {
@@ -58,13 +52,6 @@ func newParser() *parser {
 		},
 		namespaces: newNamespaces(),
 	}
-}
-
-// ListResources returns a file's KafkaTopic and KafkaUser resources, as far as it can be read.
-func ListResources(f File) []Resource {
-	p := newParser()
-	_ = p.readFile(f.Data) // Parse reports the problems of the files that are applied
-	return p.resources
 }
 
 // Parse reads files into one Spec. Its error has a line for each problem.
@@ -79,7 +66,6 @@ func Parse(files ...File) (*Spec, error) {
 	p := newParser()
 	for _, f := range files {
 		p.file = f.Name
-		p.place = f.Place
 		if err := p.readFile(f.Data); err != nil {
 			p.problems = append(p.problems, err)
 		}

@@ -31,13 +31,6 @@ type Spec struct {
 	Warnings   []string
 }
 
-// Resource is a KafkaTopic or a KafkaUser.
-type Resource struct {
-	Version, Kind, Name string
-	Labels              map[string]string
-	HasTopicName        bool // the topic is not named after the resource
-}
-
 // Position is a line of a file.
 type Position struct {
 	File string

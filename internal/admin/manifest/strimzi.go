@@ -32,7 +32,7 @@ func (p *parser) readResource(n *yaml.Node, f fields) {
 	}
 	p.hasDocument = true
 	apiVersion := p.requireName(n, f, "apiVersion")
-	version, isStrimzi := strings.CutPrefix(apiVersion, "kafka.strimzi.io/")
+	isStrimzi := strings.HasPrefix(apiVersion, "kafka.strimzi.io/")
 	if !isStrimzi {
 		p.failf(n, "a %s of %.60q is not supported, only one of kafka.strimzi.io", kind, apiVersion)
 		return
@@ -43,12 +43,6 @@ func (p *parser) readResource(n *yaml.Node, f fields) {
 	if name == "" {
 		return
 	}
-	hasTopicName := !isNull(indexEntries(p.peekEntries(f["spec"]))["topicName"])
-	labels := map[string]string{}
-	for _, e := range p.peekEntries(metadata["labels"]) {
-		labels[e.key.Value] = e.value.Value
-	}
-	p.resources = append(p.resources, Resource{version, kind, name, labels, hasTopicName})
 	if !p.readManaged(metadata) {
 		p.warnf(n, "skipped %s %q, which is paused or not managed", kind, name)
 		return
@@ -91,9 +85,6 @@ func (p *parser) readManaged(metadata fields) bool {
 // checkStrimziCluster keeps the rights that are meant for one cluster from being granted on another.
 func (p *parser) checkStrimziCluster(metadata fields) {
 	label := indexEntries(p.readEntries(metadata["labels"]))["strimzi.io/cluster"]
-	if p.place.Cluster != "" {
-		label = &yaml.Node{Value: p.place.Cluster, Line: metadata["name"].Line}
-	}
 	switch {
 	case label == nil:
 	case p.strimziCluster == "":

@@ -1,7 +1,6 @@
 // Package apply is weir apply and weir export. Package manifest has the format and decides what changes.
 //
 //	load.go      files, folders and passwords; sandbox.go: for weir sandbox
-//	kustomize.go which files a kustomization includes; harmless.go: which of its edits are accepted
 //	read.go      the cluster's state; login.go: comparing passwords
 //	apply.go     the course of a run
 //	validate.go  asking the cluster whether it would accept a plan

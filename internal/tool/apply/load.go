@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"weir/internal/admin/manifest"
+	"weir/internal/cli"
 	"weir/internal/tool/internal/short"
 )
 
@@ -32,6 +33,9 @@ func loadFiles(paths []string, stdin io.Reader) (*manifest.Spec, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := refuseKustomizations(names); err != nil {
+		return nil, err
+	}
 	var files []manifest.File
 	left := int64(manifest.MaxBytes + 1) // enough for the parser to refuse them
 	for _, name := range names {
@@ -47,14 +51,6 @@ func loadFiles(paths []string, stdin io.Reader) (*manifest.Spec, error) {
 		}
 		left -= int64(len(file.Data))
 		files = append(files, file)
-	}
-	if left > 0 { // otherwise a file is cut short, and the parser refuses them all
-		var unread []string
-		files, unread, err = resolveKustomizations(files)
-		if err != nil {
-			return nil, err
-		}
-		warnings = append(warnings, unread...)
 	}
 	spec, err := manifest.Parse(files...)
 	if err != nil {
@@ -94,7 +90,7 @@ func listFiles(paths []string) (names, warnings []string, _ error) {
 			case strings.HasPrefix(entry.Name(), "."):
 			case entry.IsDir():
 				warnings = append(warnings, "skipped the subfolder "+name)
-			case isKustomization(name),
+			case slices.Contains(kustomizationNames, entry.Name()),
 				slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(name))):
 				names = append(names, name)
 			}
@@ -104,6 +100,25 @@ func listFiles(paths []string) (names, warnings []string, _ error) {
 		}
 	}
 	return names, warnings, nil
+}
+
+var kustomizationNames = []string{"kustomization.yaml", "kustomization.yml", "Kustomization"}
+
+// refuseKustomizations also refuses a file that is given without the kustomization beside it, which may rename or patch
+// its resources.
+func refuseKustomizations(names []string) error {
+	for _, name := range names {
+		folder := filepath.Dir(name)
+		for _, base := range kustomizationNames {
+			_, err := os.Stat(filepath.Join(folder, base))
+			if err == nil && name != "-" {
+				const format = "%s has a kustomization, which this command does not render; " +
+					"run: kubectl kustomize %s | weir apply -"
+				return fmt.Errorf(format, folder, cli.Quote(folder))
+			}
+		}
+	}
+	return nil
 }
 
 func readAtMost(name string, limit int64) ([]byte, error) {

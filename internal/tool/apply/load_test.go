@@ -36,6 +36,30 @@ func TestLoadFolder(t *testing.T) {
 	}
 }
 
+func TestKustomizationIsRefused(t *testing.T) {
+	const topics = "topics: {t: {}}"
+	for _, name := range kustomizationNames {
+		t.Chdir(t.TempDir())
+		file := &fstest.MapFile{Data: []byte(topics)}
+		err := os.CopyFS("a b", fstest.MapFS{name: {}, "t.yaml": file, "sub/t.yaml": file})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, path := range []string{"a b", "a b/" + name, "a b/t.yaml"} {
+			_, err := Load([]string{path}, nil)
+			if !strings.HasSuffix(fmt.Sprint(err), "kubectl kustomize 'a b' | weir apply -") {
+				t.Errorf("%s with %s: %v", path, name, err)
+			}
+		}
+		t.Chdir("a b")
+		for _, path := range []string{"-", "sub"} {
+			if _, err := Load([]string{path}, strings.NewReader(topics)); err != nil {
+				t.Errorf("%s with %s: %v", path, name, err)
+			}
+		}
+	}
+}
+
 func TestPasswordErrors(t *testing.T) {
 	t.Setenv("WEIR_PASSWORD_A_B", "hunter2")
 	t.Setenv("WEIR_PASSWORD_C", "")

@@ -75,7 +75,7 @@ func TestFiles(t *testing.T) {
 	f.Expect(plain, f.register(":.test:o", f.write("o", importer)), 1, `c\.proto`)
 	f.Expect(plain, f.register(":.test:o", f.write("o", importer, "c.proto")), 1, `NAME=SUBJECT:VERSION`)
 	f.Expect(plain, f.register(":.test:o", f.write("o", importer, "c.proto=:.test:a/c:1")), 0, `version 1`)
-	f.Expect(plain, f.register("s", f.write("s.avsc", `{“type”:"string"}`)), 1, `s.avsc, which has`)
+	f.Expect(plain, f.register("s", f.write("s.avsc", `{“type”:"string"}`)), 1, `s.avsc: .*invalid character '“'`)
 	f.Expect(plain, f.register("s", f.write("s.json", "{\n,}")), 1, `line 2 is not JSON`)
 	f.Expect(plain, f.register("s", f.write("s.json", `{"type":"string"}`)), 1, `is unclear`)
 	f.Expect(short.Session{Output: "table"}, f.register("s", File{Path: "s.json", Type: "json"}), 0, `s 1 1 JSON`)
