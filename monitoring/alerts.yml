@@ -382,3 +382,11 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} leaves {{ $value }} {{ $labels.kind }} out of its metrics."
           action: "Raise weir.metrics.offsets.limit, or delete unused groups and topics."
+      - alert: WeirMetricsNamesHidden
+        expr: weir_metrics_names_hidden{reason="no_login"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} is scraped without a login, so alerts on topics and groups cannot fire."
+          action: "Give Prometheus a user with Describe on the cluster; see Logging in, in docs/operate/monitoring.md."

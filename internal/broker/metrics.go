@@ -38,8 +38,18 @@ func (b *Broker) openMetrics() error {
 	}
 	r.RegisterTLS(b.security.TLSMetrics)
 	b.telemetry.registerMetrics(r)
+	node := b.observed()
 	var err error
-	b.metrics, err = b.observed().Serve(l.String(), r, b.o.Static)
+	if b.o.Static.MetricsNeedLogin() {
+		node.Guard, err = observe.NewGuard(observe.GuardOptions{
+			Static: b.o.Static, Node: b.o.Node, Listeners: b.security, Authorizer: b.authorizer, CaughtUp: b.caughtUp,
+			Limits: b.limits, Logger: b.logger,
+		})
+		if err != nil {
+			return err
+		}
+	}
+	b.metrics, err = node.Serve(l.String(), r, b.o.Static)
 	return err
 }
 

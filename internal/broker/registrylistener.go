@@ -38,7 +38,7 @@ func (b *Broker) checkRegistryPort(Scope) []error {
 	if len(listeners) < len(b.o.Node.DataListeners()) {
 		return nil
 	}
-	_, err := registryport.ReadChoice(b.o.Static, b.o.Node).Choose(listeners)
+	_, err := registryport.Choose(registryport.ReadChoice(b.o.Static, b.o.Node), listeners)
 	return []error{err}
 }
 

@@ -31,6 +31,7 @@ type Routes struct {
 	Ready  Check // fails when it should get no traffic (still recovering, fenced, stopping)
 	InSync Check // fails while a rolling restart should not go on to the next node
 	Pprof  bool  // serve /debug/pprof/
+	Guard  Guard // nil: anybody may read everything, without TLS
 
 	Limits         *limit.Set // may be nil
 	MaxConnections int        // 0: 256
@@ -52,22 +53,25 @@ func Serve(addr string, r *Registry, routes Routes) (*Server, error) {
 		Name: "metrics_connections", Max: int64(cmp.Or(routes.MaxConnections, maxConnections)), Setting: "ulimit -n",
 		Effect: "idle connections to the metrics port are closed",
 	}))
+	if routes.Guard != nil {
+		ln = dualListener{ln, routes.Guard.TLS}
+	}
 	scrapes := routes.Limits.Register(limit.Spec{Name: "metrics_scrapes", Max: maxScrapes, Effect: "scrapes wait for each other"})
 	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", takeTurns(scrapes, r.Handler()))
+	mux.Handle("GET /metrics", guardNames(routes.Guard, takeTurns(scrapes, r.Handler())))
 	mux.HandleFunc("GET /livez", health(routes.Live))
 	mux.HandleFunc("GET /readyz", health(routes.Ready))
 	mux.HandleFunc("GET /insyncz", health(routes.InSync))
 	if routes.Pprof {
 		// Not pprof.Cmdline: an --override on the command line can hold a password.
-		mux.HandleFunc("GET /debug/pprof/", pprof.Index)
-		mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
-		mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
+		mux.Handle("GET /debug/pprof/", guardAll(routes.Guard, pprof.Index))
+		mux.Handle("GET /debug/pprof/profile", guardAll(routes.Guard, pprof.Profile))
+		mux.Handle("GET /debug/pprof/trace", guardAll(routes.Guard, pprof.Trace))
 	}
 	s := &Server{ln: ln, served: make(chan error, 1), http: http.Server{
 		DisableGeneralOptionsHandler: true, // it would read a body
 		Handler:                      refuseBodies(mux),
-		ConnContext:                  gate.ConnContext,
+		ConnContext:                  newConnContext,
 		ReadHeaderTimeout:            10 * time.Second,
 		WriteTimeout:                 writeTimeout,
 		IdleTimeout:                  time.Minute,

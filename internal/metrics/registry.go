@@ -9,6 +9,7 @@
 //	scrape.go    chooses a scrape's format and compression
 //	stream.go    writes the many series of partitions.go and offsets.go without holding them
 //	window.go    recent values from totals, for latency.go, raft.go and process.go
+//	guard.go     what a scrape without a login does not get
 //	http.go      the listener: /metrics /livez /readyz /insyncz /debug/pprof/
 package metrics
 

@@ -30,12 +30,16 @@ func (r *Registry) scrape(w http.ResponseWriter, req *http.Request) {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
 	}
+	hidden := hiddenFrom(req)
+	if hidden != "" {
+		families = dropNamed(families)
+	}
 	format := expfmt.NegotiateAccept(req.Header, expfmt.DefaultAcceptedFormats()...)
 	if format.FormatType() == expfmt.TypeTextPlain {
 		format = textFormat
 	}
 	write := func(to io.Writer) error {
-		series := seriesWriter{out: bufio.NewWriterSize(to, 32<<10), format: format}
+		series := seriesWriter{out: bufio.NewWriterSize(to, 32<<10), format: format, nameless: hidden != ""}
 		encoder := expfmt.NewEncoder(series.out, format)
 		for _, f := range families {
 			if err := encoder.Encode(f); err != nil {
@@ -44,6 +48,9 @@ func (r *Registry) scrape(w http.ResponseWriter, req *http.Request) {
 		}
 		for _, s := range r.streams {
 			s(req.Context(), &series)
+		}
+		if hidden != "" {
+			writeValues(&series, hiddenMetric, hiddenHelp, "reason", labeled{string(hidden), 1})
 		}
 		return errors.Join(series.err, series.out.Flush())
 	}

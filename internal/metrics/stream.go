@@ -30,18 +30,22 @@ type seriesWriter struct {
 	err    error
 	series []byte
 	family []byte // only for protobuf, which puts a family's length before it
+
+	nameless bool // leave out the series that name something
 }
 
 // labelSet is a series whose labels are being encoded.
 type labelSet struct {
 	encoded  []byte
 	protobuf bool
+	named    bool // see isName
 }
 
 var labelEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
 // appendLabel adds a label; in text, as name="value" and a comma. escape.Name leaves neither a newline nor invalid UTF-8.
 func appendLabel(l labelSet, name, value string) labelSet {
+	l.named = l.named || isName(name, value)
 	value = escape.Name(value)
 	if !l.protobuf {
 		value = labelEscaper.Replace(value)
@@ -71,11 +75,25 @@ func writeColumns[T any](w *seriesWriter, rows []T, labels func(labelSet, *T) la
 	if w.format == textFormat {
 		write = writeTextColumn[T]
 	}
+	if w.nameless {
+		rows = selectNameless(rows, labels)
+	}
 	for _, c := range columns {
 		if w.err == nil {
 			w.err = write(w, rows, labels, c)
 		}
 	}
+}
+
+func selectNameless[T any](rows []T, labels func(labelSet, *T) labelSet) (nameless []T) {
+	var l labelSet
+	for i := range rows {
+		l = labels(labelSet{encoded: l.encoded[:0]}, &rows[i])
+		if !l.named {
+			nameless = append(nameless, rows[i])
+		}
+	}
+	return nameless
 }
 
 func writeTextColumn[T any](w *seriesWriter, rows []T, labels func(labelSet, *T) labelSet, c column[T]) error {

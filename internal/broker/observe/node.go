@@ -38,7 +38,8 @@ type Node struct {
 
 	Limits         *limit.Set
 	Buffers        *batch.Pool
-	MaxConnections int // of the metrics port; 0: its default
+	MaxConnections int           // of the metrics port; 0: its default
+	Guard          metrics.Guard // of that port; may be nil
 
 	ClockGuard *clockguard.Guard
 	Counters   *Counters
@@ -105,6 +106,6 @@ func (node *Node) Serve(address string, r *metrics.Registry, s *config.Static) (
 		r.RegisterOffsets(metrics.ShareRead(offsets.read))
 	}
 	routes := metrics.Routes{Live: node.live, Ready: node.ready, InSync: node.newInSyncCheck(s.AddressWait()), Pprof: s.Bool("weir.metrics.pprof.enable")}
-	routes.Limits, routes.MaxConnections = node.Limits, node.MaxConnections
+	routes.Limits, routes.MaxConnections, routes.Guard = node.Limits, node.MaxConnections, node.Guard
 	return metrics.Serve(address, r, routes)
 }

@@ -16,6 +16,7 @@ import (
 
 	"weir/internal/api/adminlog"
 	"weir/internal/base/limit"
+	"weir/internal/broker/httplogin"
 	"weir/internal/config"
 	"weir/internal/network"
 	"weir/internal/network/accesslog"
@@ -43,7 +44,7 @@ type Listeners interface {
 // Options configures a Port.
 type Options struct {
 	Address   config.HostPort
-	Choice    Choice
+	Choice    httplogin.Choice
 	Listeners Listeners
 	Server    string // see Port.Server
 	// Hosts returns the names that the brokers advertise for a listener.
@@ -66,7 +67,7 @@ type Port struct {
 	server   http.Server
 	served   chan error // nil before Serve
 	peers    http.Transport
-	logins   *logins
+	logins   *httplogin.Logins
 	bodies   *limit.Limit
 
 	requests, refused, failed atomic.Int64
@@ -82,7 +83,7 @@ func (e *BindError) Unwrap() error { return e.Err }
 
 // Bind opens the socket. It accepts no connection before Serve.
 func Bind(o Options) (*Port, error) {
-	chosen, err := o.Choice.Choose(o.Listeners.ClientListeners())
+	chosen, err := Choose(o.Choice, o.Listeners.ClientListeners())
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +91,7 @@ func Bind(o Options) (*Port, error) {
 	if err != nil {
 		return nil, &BindError{Err: err}
 	}
-	p := &Port{o: o, logins: newLogins(o.Limits, o.Logger)}
+	p := &Port{o: o, logins: httplogin.New("schema registry", "registry_logins", o.Limits, o.Logger)}
 	p.listener.Store(&chosen.Name)
 	p.socket = gate.New(socket, o.Limits.Register(limit.Spec{
 		Name: "registry_connections", Max: int64(cmp.Or(o.MaxConnections, maxConnections)), Setting: "ulimit -n",
@@ -112,7 +113,7 @@ func Bind(o Options) (*Port, error) {
 
 // Serve starts accepting. It chooses the listener again, because the stored configuration may have secured one since Bind.
 func (p *Port) Serve() error {
-	chosen, err := p.o.Choice.Choose(p.o.Listeners.ClientListeners())
+	chosen, err := Choose(p.o.Choice, p.o.Listeners.ClientListeners())
 	if err != nil {
 		return err
 	}

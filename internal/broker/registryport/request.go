@@ -2,6 +2,7 @@ package registryport
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/netip"
 	"runtime/debug"
@@ -9,6 +10,7 @@ import (
 
 	"weir/internal/api/adminlog"
 	"weir/internal/base/limit"
+	"weir/internal/broker/httplogin"
 	"weir/internal/network/gate"
 	"weir/internal/registry"
 	"weir/internal/registry/rest"
@@ -113,21 +115,13 @@ func (p *Port) identify(w http.ResponseWriter, r *http.Request, host netip.Addr)
 	case (s.TLS != nil) != (r.TLS != nil):
 		w.Header().Set("Connection", "close")
 		return who, registry.Errorf(http.StatusServiceUnavailable, "The registry's security protocol has changed")
-	case len(s.Mechanisms) > 0:
-		if who, err = p.logins.authenticate(r, s, host); err != nil {
-			w.Header()["Www-Authenticate"] = challenges(s.Mechanisms)
-		}
-		return who, err
-	case r.TLS != nil && len(r.TLS.PeerCertificates) > 0 && s.TLSVerifiesClients:
-		if who, err = s.CertificatePrincipal(r.TLS.PeerCertificates[0]); err != nil {
-			p.logins.recordFailure(host, err)
-			return who, registry.Errorf(registry.Unauthenticated, "The client certificate maps to no user")
-		}
-		return who, nil
-	case s.RequiresLogin() || !p.o.Choice.admitsAnonymous():
-		return who, registry.Errorf(registry.Unauthenticated, "The registry does not serve anonymous clients")
 	}
-	return principal.Anonymous(), nil
+	who, err = p.logins.Identify(r, s, p.o.Choice, host)
+	if refusal, ok := errors.AsType[*httplogin.Error](err); ok {
+		w.Header()["Www-Authenticate"] = p.logins.Challenges(s)
+		return who, registry.Errorf(registry.Code(refusal.Status), "%s", refusal.Message)
+	}
+	return who, err
 }
 
 func acquire(ctx context.Context, l *limit.Limit, host netip.Addr, n int64) (release func(), err error) {

@@ -205,3 +205,28 @@ func TestDifferentDefaultsAreNamed(t *testing.T) {
 		requireFindings(t, &withoutMetadata, slices.DeleteFunc(want, func(s string) bool { return s == minimum })...)
 	}
 }
+
+func TestMetricsLoginIsNamed(t *testing.T) {
+	const authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n"
+	for _, c := range []struct {
+		settings string
+		listener *config.HostPort
+		want     bool
+	}{
+		{authorizer, &config.HostPort{}, true},
+		{authorizer, nil, false},
+		{"", &config.HostPort{}, false},
+		{authorizer + config.KeyMetricsAnonymous + "=true", &config.HostPort{}, false},
+	} {
+		s, _, err := config.Load("f", []byte(c.settings), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var r Report
+		r.checkDefaults(Node{Static: s, Config: &config.Node{Broker: true, MetricsListener: c.listener}})
+		named := slices.ContainsFunc(r.findings, func(f finding) bool { return strings.Contains(f.why, "need a login") })
+		if named != c.want {
+			t.Errorf("%q with the listener %v: named is %v", c.settings, c.listener, named)
+		}
+	}
+}

@@ -17,6 +17,11 @@ func (r *Report) checkDefaults(n Node) {
 	if !n.Config.Broker {
 		return
 	}
+	if n.Config.MetricsListener != nil && n.Static.MetricsNeedLogin() {
+		r.add(Advice, titleDefaults, "metrics that name topics, groups, users or client ids need a login with "+
+			"Describe on the cluster, so give the scraper one first, or alerts on them fall silent; "+
+			"%s=true shows them to anybody", config.KeyMetricsAnonymous)
+	}
 	if _, isSet := n.Static.Raw(keyAcksOne); !isSet {
 		r.add(Advice, titleDefaults, "acks=1 waits for the commit, as acks=all does, and is refused below %s; "+
 			"%s=false restores Kafka's meaning", keyMinISR, keyAcksOne)

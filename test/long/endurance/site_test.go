@@ -78,6 +78,7 @@ func startMain(t *testing.T, store string) *site {
 	maps.Copy(props, map[string]string{
 		"weir.remote.storage.url": "file://" + store, "remote.log.manager.task.interval.ms": "1000",
 		"weir.metrics.pprof.enable": "true", "weir.scrub.bytes.per.second": "16777216",
+		"weir.metrics.anonymous.enable": "true",
 	})
 	return startSite(t, "main", 3, testnode.ClusterOptions{
 		Members: append(testnode.Nodes(brokers, testnode.Member{Roles: testnode.BrokerOnly}),

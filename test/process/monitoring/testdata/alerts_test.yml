@@ -28,6 +28,17 @@ tests:
           - {labels: '{alertname="WeirMirrorLagging", link="dr"}', value: 1}
           - {labels: '{alertname="WeirMirrorCutoverUnfinished", link="dr"}', value: 1}
           - {labels: '{alertname="WeirMirrorIncomplete", link="clash"}', value: 1}
+  - name: scrapes without names
+    interval: 1m
+    input_series:
+      - {series: 'weir_metrics_names_hidden{job="b", instance="1", reason="no_login"}', values: "1x9"}
+      - {series: 'weir_metrics_names_hidden{job="b", instance="2", reason="starting"}', values: "1x9"}
+      - {series: 'weir_metrics_names_hidden{job="b", instance="3", reason="controller"}', values: "1x9"}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="WeirMetricsNamesHidden", instance="1"}', value: 1}
   - name: retention
     interval: 1m
     input_series:

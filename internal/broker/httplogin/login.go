@@ -1,9 +1,12 @@
-package registryport
+// Package httplogin gives the clients of a node's HTTP ports, the schema registry and the metrics, the principals that
+// they would have at one of its Kafka listeners.
+package httplogin
 
 import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -25,7 +28,6 @@ import (
 	"weir/internal/base/limit"
 	"weir/internal/base/loggers"
 	"weir/internal/network"
-	"weir/internal/registry"
 	"weir/internal/security/principal"
 	"weir/internal/security/sasl"
 	"weir/internal/security/sasl/oauth"
@@ -37,8 +39,10 @@ const (
 	maxLogins   = 4 // at a time
 	maxSessions = 10_000
 	maxGroups   = 200_000 // of all sessions together
+	// queueTimeout is how long a login waits for its turn.
+	queueTimeout = 10 * time.Second
 	// sessionTime is how long accepted credentials are not checked again, and so how long a revoked password still works.
-	sessionTime = 10 * time.Second
+	sessionTime = 3 * time.Second
 	// refusalTime is the same for wrong ones, so that many clients with one old password do not take all turns.
 	refusalTime = time.Second
 
@@ -46,56 +50,95 @@ const (
 	failureLogPerSecond = 1
 )
 
-// logins checks Authorization headers. Every request has one, and a SCRAM password takes milliseconds to check.
-type logins struct {
+// ErrNoLogin says that a request has no credentials of a kind that the listener checks.
+var ErrNoLogin = &Error{http.StatusUnauthorized, "Log in as a user of the cluster"}
+
+// Error is a refusal, for the client to read.
+type Error struct {
+	Status  int
+	Message string
+}
+
+func (e *Error) Error() string { return e.Message }
+
+// Logins checks the credentials of one port's requests. It remembers results, because every request has credentials,
+// and a SCRAM password takes milliseconds to check.
+type Logins struct {
+	realm    string
 	turns    *limit.Limit
 	salt     string
 	logger   *slog.Logger
 	limiter  *loggers.Limiter
-	failures atomic.Int64
+	Failures atomic.Int64
 
 	mu       sync.Mutex
 	sessions map[[sha256.Size]byte]sasl.Result // by the salted hash of the header
 	groups   int                               // in sessions
 }
 
-func newLogins(limits *limit.Set, logger *slog.Logger) *logins {
-	return &logins{
-		turns: limits.Register(limit.Spec{Name: "registry_logins", Max: maxLogins, Effect: "logins at the schema registry wait"}),
-		salt:  rand.Text(), logger: logger, limiter: loggers.NewLimiter(failureLogBurst, failureLogPerSecond),
+// New returns the logins of the port that messages call realm. It registers a limit of the given name.
+func New(realm, limitName string, limits *limit.Set, logger *slog.Logger) *Logins {
+	spec := limit.Spec{Name: limitName, Max: maxLogins, Effect: "logins at the " + realm + " wait"}
+	return &Logins{
+		realm: realm, turns: limits.Register(spec), salt: rand.Text(),
+		logger: logger, limiter: loggers.NewLimiter(failureLogBurst, failureLogPerSecond),
 		sessions: map[[sha256.Size]byte]sasl.Result{},
 	}
 }
 
-func (l *logins) authenticate(r *http.Request, s network.Security, host netip.Addr) (principal.Principal, error) {
+// Identify returns the principal that the request's credentials have at a listener, or an *Error. The caller must
+// have checked that the request is encrypted if the listener is.
+func (l *Logins) Identify(r *http.Request, s network.Security, c Choice, host netip.Addr) (principal.Principal, error) {
+	certified := r.TLS != nil && len(r.TLS.PeerCertificates) > 0 && s.TLSVerifiesClients
+	switch {
+	case s.TLS != nil && s.TLS().ClientAuth == tls.RequireAnyClientCert && !certified:
+		return principal.Principal{}, ErrNoLogin
+	case len(s.Mechanisms) > 0:
+		return l.authenticate(r, s, host)
+	case certified:
+		who, err := s.CertificatePrincipal(r.TLS.PeerCertificates[0])
+		if err != nil {
+			l.recordFailure(host, err)
+			return principal.Principal{}, &Error{http.StatusUnauthorized, "The client certificate maps to no user"}
+		}
+		return who, nil
+	case !c.admitsAnonymous():
+		return principal.Principal{}, ErrNoLogin
+	}
+	return principal.Anonymous(), nil
+}
+
+func (l *Logins) authenticate(r *http.Request, s network.Security, host netip.Addr) (principal.Principal, error) {
 	header := r.Header.Get("Authorization")
 	if header == "" {
-		return principal.Principal{}, registry.Errorf(registry.Unauthenticated, "Log in as a user of the cluster")
+		return principal.Principal{}, ErrNoLogin
 	}
 	session, err := l.check(r, s, host, sha256.Sum256([]byte(l.salt+header)))
 	if err == nil && !session.Done {
-		err = registry.Errorf(registry.Unauthenticated, "Invalid credentials%s", session.Reply)
+		err = &Error{http.StatusUnauthorized, "Invalid credentials" + string(session.Reply)}
 	}
 	return session.Principal, err
 }
 
 // check returns a result that is not done if the credentials are wrong. Its Reply then ends the error's text.
-func (l *logins) check(r *http.Request, s network.Security, host netip.Addr, key [sha256.Size]byte) (sasl.Result, error) {
+func (l *Logins) check(r *http.Request, s network.Security, host netip.Addr, key [sha256.Size]byte) (sasl.Result, error) {
 	if session, ok := l.recall(key); ok {
 		return session, nil
 	}
-	release, err := acquire(r.Context(), l.turns, host, 1)
-	if err != nil {
-		return sasl.Result{}, err
+	ctx, cancel := context.WithTimeout(r.Context(), queueTimeout)
+	defer cancel()
+	if l.turns.Acquire(ctx, host.String(), 1) != nil {
+		message := "The limit " + l.turns.Status().Name + " is reached; retry later"
+		return sasl.Result{}, &Error{http.StatusServiceUnavailable, message}
 	}
-	defer release()
+	defer l.turns.Release(host.String(), 1)
 	if session, ok := l.recall(key); ok {
 		return session, nil
 	}
 	session, err := verify(r, s.Mechanisms)
 	if errors.Is(err, sasl.ErrUnavailable) {
 		l.recordFailure(host, err)
-		return sasl.Result{}, registry.Errorf(http.StatusServiceUnavailable, "Tokens cannot be checked now")
+		return sasl.Result{}, &Error{http.StatusServiceUnavailable, "Tokens cannot be checked now"}
 	}
 	if err != nil {
 		l.recordFailure(host, err)
@@ -110,14 +153,14 @@ func (l *logins) check(r *http.Request, s network.Security, host netip.Addr, key
 	return session, nil
 }
 
-func (l *logins) recall(key [sha256.Size]byte) (sasl.Result, bool) {
+func (l *Logins) recall(key [sha256.Size]byte) (sasl.Result, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	session := l.sessions[key]
 	return session, time.Now().Before(session.Expires)
 }
 
-func (l *logins) remember(key [sha256.Size]byte, session sasl.Result) {
+func (l *Logins) remember(key [sha256.Size]byte, session sasl.Result) {
 	if end := time.Now().Add(sessionTime); session.Expires.IsZero() || end.Before(session.Expires) {
 		session.Expires = end
 	}
@@ -131,11 +174,11 @@ func (l *logins) remember(key [sha256.Size]byte, session sasl.Result) {
 	l.sessions[key] = session
 }
 
-func (l *logins) recordFailure(host netip.Addr, cause error) {
-	l.failures.Add(1)
+func (l *Logins) recordFailure(host netip.Addr, cause error) {
+	l.Failures.Add(1)
 	if dropped, ok := l.limiter.Admit(time.Now()); ok {
-		l.logger.Info("a login at the schema registry failed", "host", host.String(), "reason", escape.Text(cause.Error()),
-			"similar_lines_left_out", dropped)
+		l.logger.Info("a login at the "+l.realm+" failed", "host", host.String(),
+			"reason", escape.Text(cause.Error()), "similar_lines_left_out", dropped)
 	}
 }
 
@@ -150,9 +193,11 @@ func schemeOf(m sasl.Mechanism) string {
 	return ""
 }
 
-func challenges(mechanisms []sasl.Mechanism) (out []string) {
-	for _, m := range mechanisms {
-		if challenge := schemeOf(m) + ` realm="schema registry"`; schemeOf(m) != "" && !slices.Contains(out, challenge) {
+// Challenges returns the values of a refusal's WWW-Authenticate header.
+func (l *Logins) Challenges(s network.Security) (out []string) {
+	for _, m := range s.Mechanisms {
+		challenge := schemeOf(m) + ` realm="` + l.realm + `"`
+		if schemeOf(m) != "" && !slices.Contains(out, challenge) {
 			out = append(out, challenge)
 		}
 	}

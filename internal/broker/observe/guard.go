@@ -1,0 +1,191 @@
+package observe
+
+import (
+	"crypto/tls"
+	"errors"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/base/limit"
+	"weir/internal/broker/httplogin"
+	"weir/internal/config"
+	"weir/internal/metrics"
+	"weir/internal/network"
+	"weir/internal/security/acl"
+)
+
+const (
+	// hiddenPatience is how long a broker serves only scrapes without names before it warns.
+	hiddenPatience = 5 * time.Minute
+	warningPause   = time.Minute
+)
+
+// Listeners are a node's Kafka listeners; see secure.Security.
+type Listeners interface {
+	ClientListeners() []network.Listener
+	SecurityOf(listener string) (network.Security, bool)
+}
+
+// Authorizer decides by the cluster's ACLs, and logs a denial.
+type Authorizer interface {
+	Allows(who acl.Subject, op kmsg.ACLOperation, kind kmsg.ACLResourceType, name string) bool
+}
+
+// GuardOptions configures a Guard.
+type GuardOptions struct {
+	Static     *config.Static
+	Node       *config.Node
+	Listeners  Listeners
+	Authorizer Authorizer
+	CaughtUp   <-chan struct{} // closed once a broker has its users, ACLs and stored settings
+	Limits     *limit.Set
+	Logger     *slog.Logger
+}
+
+// Guard is the metrics.Guard of a node with an authorizer. Names need Describe on the cluster, with which Kafka's
+// requests also list all topics, groups and users.
+type Guard struct {
+	o      GuardOptions
+	choice httplogin.Choice
+	logins *httplogin.Logins
+
+	mu          sync.Mutex
+	nextWarning time.Time // zero unless the latest scrape had no login
+}
+
+// NewGuard fails only if the settings name a listener that cannot serve. A node without a usable login must still start.
+func NewGuard(o GuardOptions) (*Guard, error) {
+	g := &Guard{
+		o: o, choice: httplogin.ReadChoice(o.Static, o.Node, listenerNameKey),
+		logins: httplogin.New("metrics port", "metrics_logins", o.Limits, o.Logger),
+	}
+	if !o.Node.Broker {
+		g.choice.Name = "" // it may share its file with brokers
+	}
+	if g.choice.Name == "" {
+		return g, nil
+	}
+	named, err := g.chooseListener()
+	if err != nil {
+		return nil, err
+	}
+	return g, g.choice.Check(named)
+}
+
+// chooseListener runs for each request, because the dynamic configuration can change the listeners.
+func (g *Guard) chooseListener() (network.Listener, error) {
+	if g.o.Node.Broker {
+		return g.choice.Choose(g.o.Listeners.ClientListeners())
+	}
+	var all []network.Listener
+	for _, name := range g.o.Node.ControllerListeners {
+		if s, open := g.o.Listeners.SecurityOf(name); open {
+			all = append(all, network.Listener{Name: name, Security: s})
+		}
+	}
+	return g.choice.Choose(all)
+}
+
+// TLS returns the listener's configuration, but lets a client without a certificate read what needs no login.
+func (g *Guard) TLS() *tls.Config {
+	l, err := g.chooseListener()
+	if err != nil || l.Security.TLS == nil {
+		return nil
+	}
+	c := l.Security.TLS().Clone()
+	if c.ClientAuth == tls.RequireAnyClientCert {
+		c.ClientAuth = tls.RequestClientCert
+	}
+	return c
+}
+
+// Admit implements metrics.Guard.
+func (g *Guard) Admit(w http.ResponseWriter, r *http.Request) (metrics.Hidden, bool) {
+	l, err := g.chooseListener()
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return "", false
+	}
+	if l.Security.TLS != nil && r.TLS == nil && r.Header.Get("Authorization") != "" {
+		http.Error(w, "These credentials were sent unencrypted. Use https.", http.StatusForbidden)
+		return "", false
+	}
+	if !g.o.Node.Broker {
+		// One job scrapes all nodes, with a login that the controllers' listener need not know.
+		if g.authorize(r, l.Security) != nil {
+			return metrics.ControllerOnly, true
+		}
+		return "", true
+	}
+	select {
+	case <-g.o.CaughtUp:
+	default:
+		return metrics.NodeStarting, true
+	}
+	err = g.authorize(r, l.Security)
+	if errors.Is(err, httplogin.ErrNoLogin) {
+		g.noteHidden(l)
+		return metrics.NoLogin, true
+	}
+	if err != nil {
+		status := http.StatusInternalServerError
+		if refusal, ok := errors.AsType[*httplogin.Error](err); ok {
+			status = refusal.Status
+		}
+		w.Header()["Www-Authenticate"] = g.logins.Challenges(l.Security)
+		http.Error(w, err.Error(), status)
+		return "", false
+	}
+	g.noteShown()
+	return "", true
+}
+
+func (g *Guard) authorize(r *http.Request, s network.Security) error {
+	if s.TLS != nil && r.TLS == nil {
+		return httplogin.ErrNoLogin
+	}
+	remote, err := netip.ParseAddrPort(r.RemoteAddr)
+	if err != nil {
+		return err
+	}
+	who := acl.Subject{Host: remote.Addr().Unmap().WithZone("")}
+	who.Principal, err = g.logins.Identify(r, s, g.choice, who.Host)
+	if err != nil {
+		return err
+	}
+	if !g.o.Authorizer.Allows(who, kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeCluster, acl.ClusterName) {
+		return &httplogin.Error{Status: http.StatusForbidden, Message: "This login needs Describe on the cluster"}
+	}
+	return nil
+}
+
+func (g *Guard) noteShown() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.nextWarning = time.Time{}
+}
+
+// noteHidden warns while no scrape logs in, because alert rules from before the login would only fall silent.
+func (g *Guard) noteHidden(l network.Listener) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	now := time.Now()
+	if g.nextWarning.IsZero() {
+		g.nextWarning = now.Add(hiddenPatience)
+	}
+	if now.Before(g.nextWarning) {
+		return
+	}
+	g.nextWarning = now.Add(warningPause)
+	attrs := []any{"listener", l.Name, "protocol", l.Security.Protocol().String()}
+	if err := g.choice.Check(l); err != nil {
+		attrs = append(attrs, "problem", err.Error())
+	}
+	g.o.Logger.Warn("metrics are scraped without a login, so alerts on topics and groups cannot fire; "+
+		"give the scraper a user with Describe on the cluster", attrs...)
+}
