@@ -201,8 +201,8 @@ Except at its start, Apache Kafka is warm: its JVM spends less than 5 %% of its 
 Only the sustained writes, which come from a light test client, last long enough for Apache Kafka to wait for the disk.
 The other loads fit in the page cache.
 
-Apache Kafka sends records unchecked. Weir [verifies them](../internals/damage.md#detection), unless they were appended
-or verified [within about a minute](../internals/damage.md#recent-checks), as in these loads.
+Apache Kafka sends records unchecked. Weir verifies them, unless they were appended
+or verified within about a minute, as in these loads.
 A first read of older records is slower than with Apache Kafka, and takes more CPU time.
 
 ## Durable writes and replication

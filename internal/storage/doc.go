@@ -60,6 +60,23 @@
 // Open compares the log with the evidence of its past (audit.go, package audit). Recovery deletes no intact record: it
 // sets them aside (setaside.go).
 //
+// # Damage that goes unnoticed
+//
+//   - The checksum covers neither the base offset nor the leader epoch. A wrong offset can pass within a gap that
+//     compaction left, and after a crash a plausible value of either can pass in a segment's last batch.
+//   - After a crash, only the newest leader epochs are compared with the log. Where one batch contradicts their file,
+//     the wrong one of the two may be blamed. A tiered replica then keeps its local segments until it leads.
+//   - A batch that was verified recently is not verified again. Meanwhile a bit can flip in memory, its page can return
+//     from a damaged disk unseen, or another program can write the file without changing its times.
+//   - The scrub reads through the page cache, which can hide damage on the disk. So can the pages of a repair whose
+//     sync has failed. The scrub skips the metadata log and remote segments.
+//   - A producer snapshot with a valid checksum is believed, and a follower believes the gaps in its leader's offsets.
+//   - An old copy over a log passes if the next segment has no boundary file, if compaction has removed the epoch with
+//     which that segment began, if the copy has no epoch file, or if compaction could explain the gap after it. Apache
+//     Kafka, a full disk and a restart at the leader's log start leave no boundary file.
+//   - A partition's folder that is restored alone, without .weir-inventory, may count truncated records as committed
+//     until its first fetch.
+//
 // # Locks
 //
 // mu (the append lock) is held for memory work and page-cache writes: append,

@@ -20,7 +20,7 @@ func (c *checker) mayPassOver(t *truth, id int32) bool {
 }
 
 // checkAbsentRival fails if an election has lost committed records without waiting for a node that is down.
-// Only a rollback within one run of a broker can deceive it; docs/internals/unclean-recovery.md lists that limit.
+// Only a rollback within one run of a broker can deceive it; docs/internals/guarantees.md lists that limit.
 func (c *checker) checkAbsentRival(t *truth, rival *node, kept int64) {
 	w := c.w
 	if !w.set.flushes(t.topic) || t.wild || len(t.losses) > 0 || w.count.Rollbacks > 0 {

@@ -165,7 +165,7 @@ func (cs *copies) checkFinished(c *remoteCopy) error {
 var flippedEpoch = allowance{name: "a flipped leader epoch was uploaded", perSeed: 0.001, perMirrorSeed: 0.001}
 
 // hasFlippedEpoch reports whether a copy first differs from the model in one bit of a leader epoch, and not in the records.
-// Recovery cannot always notice that; docs/internals/damage.md lists the limit.
+// Recovery cannot always notice that; the comment of package storage lists the limit.
 func (l *ledger) hasFlippedEpoch(c *remoteCopy) bool {
 	offset := c.agreesUpTo(l.model)
 	r, ok := l.at(offset)

@@ -2,7 +2,7 @@ package sim
 
 import "slices"
 
-// A limit of docs/internals/lost-tails.md. A run ends when it has met it and a promise is broken.
+// A limit of docs/internals/guarantees.md. A run ends when it has met it and a promise is broken.
 var commitAhead = allowance{name: "an offset is dated after the loss that followed it", perSeed: 0.0002}
 
 // isDatedAhead reports whether a wrong clock has made the commit of an offset look newer than a loss that followed it.

@@ -21,7 +21,7 @@ const (
 )
 
 // Loss is an election whose winner may lack the tail of the partition's log, as after a power cut. Coordinators compare their
-// state with it (docs/internals/lost-tails.md).
+// state with it (docs/internals/guarantees.md).
 type Loss struct {
 	Epoch          int32 // the winner's leader epoch
 	TimeMs         int64

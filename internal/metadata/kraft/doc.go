@@ -37,4 +37,10 @@
 // The high watermark is the largest offset that a majority of the voters has
 // flushed, and it moves only once it passes the start of the leader's own
 // epoch: the leader appends a LeaderChange record there for that purpose.
+//
+// # Where joining is not enough
+//
+// A voter that is formatted again with its old initial voters asks only those, until it reaches a leader. After a
+// restart with a part of the log, it likewise asks only the voters of that part. A disk that is restored from an old
+// copy has a QuorumState, so its voter does not join at all.
 package kraft

@@ -32,4 +32,11 @@
 // [Log.Poll] does whatever is due and says when it wants to be called again;
 // [Log.Run] is the loop around it. While one flush runs, appends pile up in the
 // page cache and the next flush takes them all: group commit without a delay.
+//
+// # Two histories
+//
+// A node that meets another history stops (history.go). If each history has its own leader, both keep running, because
+// neither can tell which is wanted, and the active controller only reports it. That fails if neither knows the other
+// leader's address, or if both leaders have the same id and epoch. A node also misses a restored quorum that has
+// deleted its log up to the node's position, unless its snapshot contradicts the node.
 package metalog

@@ -2,7 +2,7 @@
 // allowed. The controller enforces the rules, brokers read the state from their image, and tools from DescribeConfigs.
 //
 // The state is stored in cluster-wide broker configs whose keys begin with [Prefix], because Apache Kafka keeps those in its
-// snapshots (docs/internals/format/mirror.md). The image keeps them apart from the other configs, as a [Set].
+// snapshots (docs/internals/formats.md). The image keeps them apart from the other configs, as a [Set].
 //
 //	keys.go      the keys and the limits
 //	link.go      Link, its selection of topics and groups, and its Source
@@ -14,6 +14,18 @@
 //	proposal.go  what a request asks for
 //	change.go    the checks of a change against the stored state
 //	status.go    what brokers report
+//
+// A topic goes through these states:
+//
+//	promote   mirroring → draining → stopping → aborting → syncing → ended
+//	failover  mirroring ───────────→ stopping → aborting ──────────→ ended
+//	reverse   an ordinary or ended topic → truncating → mirroring
+//	rejoin    ended → truncating → mirroring
+//
+// Kafka's plain requests would leave races, so mirroring gives its own meaning to a few values. A mirror is created in
+// one request, or it would be writable in between. It grows through a config, because CreatePartitions names no topic
+// id. Its offsets are released by a commit, because OffsetDelete has no generation and would delete those of clients
+// too.
 //
 // Values that a Set returns are shared and never change. To change one, copy it with Next and send its Edits.
 package mirror

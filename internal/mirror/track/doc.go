@@ -21,4 +21,14 @@
 // Compaction removes a tombstone or marker no earlier than delete.retention.ms after it was written. A hole in the source is
 // therefore harmless if it was written more recently, or if the copy began more recently (holes.go). An operator
 // can accept any other hole, unless it may hide the marker of a transaction that is open in the log (markers.go).
+//
+// # Differences that go unnoticed
+//
+//   - Compaction at the source can hide that it has lost records which the mirror has.
+//   - A source without topic ids shows only by its records that a topic was created again. If those below the mirror's
+//     end are gone, the mirror continues with the new topic and deletes the old records.
+//   - A mirror without records whose leader has changed cannot notice an unclean election at a source from Kafka 3.1
+//     on.
+//   - A hole looks harmless if the source has lowered delete.retention.ms while the link was down, or if its records
+//     have timestamps from the future.
 package track

@@ -8,6 +8,13 @@
 //
 // Time is counted in Ticks, so a period in which the process did not run counts once however long it was.
 // Package watchdog collects the evidence and carries out the plans.
+//
+// # What causes no early handover
+//
+//   - A stall of reads alone, or of a single file, because the probe is a write to a file of its own.
+//   - A network fault that already exists when one of the two brokers starts. It is left to replica.lag.time.max.ms.
+//   - A network fault during which a second broker fails. The broker that is cut off then returns to service, and a
+//     preferred election can choose it.
 package handover
 
 import "time"

@@ -12,5 +12,18 @@
 //	recall.go    recent batches that a snapshot has left out
 //	verify.go    pending verifications
 //	txns.go      open and unreleased transactions
-//	snapshot.go  the bytes of a snapshot (docs/internals/format/partition.md)
+//	snapshot.go  the bytes of a snapshot
+//
+// A snapshot has a version (int16, 1), the CRC-32C of all that follows, the number of entries (int32), and the entries.
+// In an entry, -1 stands for no batch, no marker or no open transaction:
+//
+//	offset  size  field
+//	     0     8  producer id
+//	     8     2  producer epoch
+//	    10     4  last sequence of the last batch
+//	    14     8  last offset of that batch
+//	    22     4  offset delta of that batch
+//	    26     8  timestamp of the last batch or marker
+//	    34     4  coordinator epoch of the last marker
+//	    38     8  first offset of the open transaction
 package producer

@@ -6,5 +6,14 @@
 // tests move one directory between Weir and Apache Kafka. Nothing sleeps: Start returns when the node answers as an
 // unfenced broker, Stop and Kill when the process has gone.
 //
-// docs/internals/hacking.md lists the environment variables.
+// The tests read these environment variables, and each package's comment lists its own:
+//
+//	WEIR_BIN        the binary to test; by default one is built with -tags faults, so that its disks can fail
+//	WEIR_ORACLE     the script that runs Apache Kafka; test/kafka/run by default
+//	WEIR_INTEROP=1  also runs the tests that need outside programs; see Interop
+//	WEIR_FULL=1     runs the exhaustive form
+//	WEIR_TIMED=1    enforces the limits of CheckDuration and CheckRatio
+//	WEIR_KEEP=1     keeps the nodes' directories
+//	WEIR_SEED       the first seed; WEIR_SEEDS is their number
+//	ORACLE_HOME     where unit tests with the tag interop find Kafka's jars
 package testnode

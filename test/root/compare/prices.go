@@ -20,7 +20,7 @@ const (
 	apacheKafka
 )
 
-// price is a way in which Weir may be worse than another system. docs/internals/testing.md prints its texts.
+// price is a way in which Weir may be worse than another system. docs/internals/hacking.md prints its texts.
 // What users see of it also belongs in docs/reference/known-limits.md.
 type price struct {
 	name                 string

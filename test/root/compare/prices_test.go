@@ -14,7 +14,7 @@ import (
 var rewrite = flag.Bool("rewrite", false, "write the accepted prices into the manual")
 
 func TestManualListsPrices(t *testing.T) {
-	const path = "../../../docs/internals/testing.md"
+	const path = "../../../docs/internals/hacking.md"
 	page, err := os.ReadFile(path)
 	failOn(t, err)
 	table := regexp.MustCompile(`(?m)^\| price \|.*\n(\|.*\n)*`)
