@@ -8,8 +8,6 @@ import (
 	"sync"
 
 	"golang.org/x/sys/unix"
-
-	"weir/internal/base/vfs"
 )
 
 // sendfile(2) moves a file's pages through a pipe of 64 KiB inside the kernel. With a larger pipe and splice(2), the kernel
@@ -39,7 +37,7 @@ type pipes struct {
 
 // take returns an empty pipe for sending n bytes, or nil. It never waits, because a slow peer can hold a pipe for long.
 func (ps *pipes) take(n int) *pipe {
-	if n < spliceMin || !vfs.MaySplice() {
+	if n < spliceMin {
 		return nil
 	}
 	ps.mu.Lock()

@@ -32,7 +32,7 @@ func findPages(fd uintptr, off, n int64) (cached, known bool) {
 	}
 	var s unix.Cachestat_t
 	span := unix.CachestatRange{Off: uint64(off), Len: uint64(n)}
-	if !mayCallCachestat() || unix.Cachestat(uint(fd), &span, &s, 0) != nil {
+	if unix.Cachestat(uint(fd), &span, &s, 0) != nil {
 		return false, false
 	}
 	page := int64(os.Getpagesize())
@@ -56,23 +56,18 @@ func isLoaded(f File, off, n int64) bool {
 
 // peek reads one byte, or returns unix.EAGAIN if that would wait for the disk.
 func peek(fd uintptr, off int64) error {
-	if !mayCallPreadv2() {
-		return errors.ErrUnsupported
-	}
 	_, err := unix.Preadv2(int(fd), [][]byte{{0}}, off, unix.RWF_NOWAIT)
 	return err
 }
 
 // AdviseSequential implements File. The kernel doubles its read-ahead window.
 func (o OSFile) AdviseSequential() {
-	if mayCallFadvise() {
-		_ = unix.Fadvise(int(o.f.Fd()), 0, 0, unix.FADV_SEQUENTIAL) // reads work without the advice
-	}
+	_ = unix.Fadvise(int(o.f.Fd()), 0, 0, unix.FADV_SEQUENTIAL) // reads work without the advice
 }
 
 // StartWriteback implements File with sync_file_range(2). It does not wait, which would take errors away from fsync.
 func (o OSFile) StartWriteback(n int64) error {
-	if n <= 0 || !mayCallSyncRange() { // the kernel takes a length of 0 for the whole file
+	if n <= 0 { // the kernel takes a length of 0 for the whole file
 		return nil
 	}
 	err := unix.SyncFileRange(int(o.f.Fd()), 0, n, unix.SYNC_FILE_RANGE_WRITE)
