@@ -74,7 +74,7 @@ func (bf *boundaryFiles) addLocked(b boundary) {
 	}
 	bf.byBase[b.base] = append(bf.byBase[b.base], b)
 	bf.flusher.unsyncedNames = true
-	f, err := bf.fs.Open(filepath.Join(bf.dir.Path(), b.name()), os.O_RDONLY|os.O_CREATE, 0o644)
+	f, err := bf.fs.Open(filepath.Join(bf.dir.Path(), b.name()), os.O_RDONLY|os.O_CREATE, vfs.FileMode)
 	if err != nil {
 		bf.logger.Warn("cannot record what precedes a segment; an old copy put over this log may go unnoticed",
 			"partition", bf.name, "segment", b.base, "err", err)

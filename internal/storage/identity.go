@@ -38,7 +38,7 @@ func (i *identity) open(id uuid.UUID) error {
 	}
 	switch {
 	case i.unsyncedDir:
-		if err := i.fs.MkdirAll(i.dir.Path(), 0o755); err != nil || id.IsZero() {
+		if err := i.fs.MkdirAll(i.dir.Path(), vfs.DirMode); err != nil || id.IsZero() {
 			return err
 		}
 		return i.stage(id)

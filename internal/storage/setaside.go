@@ -105,7 +105,7 @@ func (ld *loader) strayPath(base int64) (string, error) {
 		dir := filepath.Join(filepath.Dir(ld.o.Dir), RenamedDirName(l.topic, l.partition, Stray, names))
 		taken, err := vfs.Exists(l.fs, dir)
 		if err == nil && !taken {
-			err = l.fs.MkdirAll(dir, 0o755)
+			err = l.fs.MkdirAll(dir, vfs.DirMode)
 			ld.strayDir = dir
 		}
 		if err != nil {

@@ -54,7 +54,7 @@ func (ps *Producers) writeSnapshotLocked(offset int64) error {
 		return nil
 	}
 	path := snapshotPath(ps.dir.Path(), offset, "")
-	f, err := ps.fs.Open(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	f, err := ps.fs.Open(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, vfs.FileMode)
 	if err != nil {
 		return err
 	}

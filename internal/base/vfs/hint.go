@@ -45,14 +45,14 @@ func OpenHint(fsys FS, name string, flag int) (File, error) {
 // OpenOrReplace opens or creates a file for writing. It replaces one that a start as another user has left.
 func OpenOrReplace(fsys FS, name string, flag int) (File, error) {
 	flag |= os.O_WRONLY | os.O_CREATE
-	f, err := fsys.Open(name, flag, 0o644)
+	f, err := fsys.Open(name, flag, FileMode)
 	if !errors.Is(err, fs.ErrPermission) {
 		return f, err
 	}
 	if failure := IgnoreMissing(fsys.Remove(name)); failure != nil {
 		return nil, errors.Join(err, failure)
 	}
-	return fsys.Open(name, flag, 0o644)
+	return fsys.Open(name, flag, FileMode)
 }
 
 // WriteHint is WriteFileAtomic for a hint. The caller syncs the directory, because that failure concerns other
@@ -74,7 +74,7 @@ func RemoveHint(fsys FS, name string) error {
 	if err == nil {
 		return nil
 	}
-	mark, markErr := fsys.Open(name+voidSuffix, os.O_RDONLY|os.O_CREATE, 0o644)
+	mark, markErr := fsys.Open(name+voidSuffix, os.O_RDONLY|os.O_CREATE, FileMode)
 	if markErr != nil {
 		return errors.Join(err, markErr)
 	}

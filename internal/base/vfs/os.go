@@ -67,7 +67,7 @@ func (osFS) SyncDir(name string) error {
 
 // lockFile opens name and write-locks all of it with the given fcntl command.
 func lockFile(name string, command int) (io.Closer, error) {
-	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, 0o644)
+	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, FileMode)
 	if err != nil {
 		return nil, err
 	}

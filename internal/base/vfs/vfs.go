@@ -22,6 +22,13 @@ import (
 // ErrLocked is returned by FS.Lock when another process holds the lock.
 var ErrLocked = errors.New("locked by another process")
 
+// The modes of new files and folders that hold data. Records and credentials are closed to other users in any
+// directory, and stay readable for the node's group.
+const (
+	FileMode fs.FileMode = 0o640
+	DirMode  fs.FileMode = 0o750
+)
+
 // FS is a file system. Errors are *fs.PathError or *os.LinkError and wrap fs.ErrNotExist, fs.ErrExist or the
 // syscall.Errno. Names are slash-separated paths; relative ones start at the process's working directory.
 // All methods are safe for concurrent use.
@@ -162,7 +169,7 @@ func writeFile(fsys FS, name string, data []byte, sync bool) error {
 
 // WriteFrom writes content to a file and syncs it, but not its directory. If the write fails, it removes the file.
 func WriteFrom(fsys FS, name string, content io.Reader) error {
-	f, err := fsys.Open(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	f, err := fsys.Open(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, FileMode)
 	if err != nil {
 		return err
 	}

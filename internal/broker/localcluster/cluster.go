@@ -114,7 +114,7 @@ func (c *Cluster) nominateFirst() error {
 	}
 	for _, n := range c.nodes { // a voter without this file would first wait for all others
 		dir := filepath.Join(n.dir, metalog.PartitionDir)
-		if err := os.MkdirAll(dir, 0o755); err != nil {
+		if err := os.MkdirAll(dir, vfs.DirMode); err != nil {
 			return err
 		}
 		if err := checkpoint.WriteQuorumState(vfs.OS(), filepath.Join(dir, "quorum-state"), &state, 0); err != nil {

@@ -374,7 +374,7 @@ func IsLeftover(fsys vfs.FS, dir, name string) bool {
 
 // MakeDir makes a data directory and its parents and syncs the names of those that are new. A new data directory is
 // closed to other users, because it will hold records and credentials. An existing one keeps its mode.
-func MakeDir(fsys vfs.FS, path string) error { return makeDir(fsys, path, 0o750) }
+func MakeDir(fsys vfs.FS, path string) error { return makeDir(fsys, path, vfs.DirMode) }
 
 func makeDir(fsys vfs.FS, path string, perm fs.FileMode) error {
 	there, err := vfs.Exists(fsys, path)

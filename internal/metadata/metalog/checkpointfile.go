@@ -27,7 +27,7 @@ type Content struct {
 // that the name stands for a whole, durable file.
 func writeFile(fsys vfs.FS, name string, c Content, nowMs int64, maxBatch int32) error {
 	part := name + ".part"
-	f, err := fsys.Open(part, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	f, err := fsys.Open(part, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, vfs.FileMode)
 	if err != nil {
 		return err
 	}

@@ -36,7 +36,7 @@ func (l *Log) startInstall(id kraft.Position) error {
 		return nil // finishInstall will report its result, and the core then fetches again
 	}
 	l.dropInstall()
-	f, err := l.o.FS.Open(l.partPath(id), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
+	f, err := l.o.FS.Open(l.partPath(id), os.O_RDWR|os.O_CREATE|os.O_TRUNC, vfs.FileMode)
 	if noRoom(err) {
 		l.installLater(err)
 		return nil

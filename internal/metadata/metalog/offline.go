@@ -193,7 +193,7 @@ func SnapshotName(id kraft.Position) string { return filepath.Join(PartitionDir,
 // the next start, of Apache Kafka too, replaces the log with it.
 func InstallSnapshot(fsys vfs.FS, dir string, c Content, nowMs int64) error {
 	part := filepath.Join(dir, PartitionDir)
-	if err := fsys.MkdirAll(part, 0o755); err != nil {
+	if err := fsys.MkdirAll(part, vfs.DirMode); err != nil {
 		return err
 	}
 	if err := fsys.SyncDir(dir); err != nil {

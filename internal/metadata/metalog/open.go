@@ -29,7 +29,7 @@ func Open(o Options) (*Log, error) {
 	o.FS = fsys
 	l := &Log{o: o, reserve: reserve, dir: filepath.Join(o.Dir, PartitionDir), wake: make(chan struct{}, 1),
 		requests: map[uint64]func(kraft.ResponseBody, []vfs.Region){}, cleanAt: o.Clock.Now()}
-	if err := o.FS.MkdirAll(l.dir, 0o755); err != nil {
+	if err := o.FS.MkdirAll(l.dir, vfs.DirMode); err != nil {
 		return nil, err
 	}
 	if err := o.FS.SyncDir(o.Dir); err != nil {

@@ -76,7 +76,7 @@ func StagePartitionMetadata(fsys vfs.FS, path string, m PartitionMetadata) error
 // stage writes over the staged file without emptying it first. That file may hold the only copy of the topic id, which a
 // kill must not destroy.
 func (m PartitionMetadata) stage(fsys vfs.FS, path string, sync bool) (err error) {
-	f, err := fsys.Open(vfs.StagedName(path), os.O_WRONLY|os.O_CREATE, 0o644)
+	f, err := fsys.Open(vfs.StagedName(path), os.O_WRONLY|os.O_CREATE, vfs.FileMode)
 	if err != nil {
 		return err
 	}

@@ -28,7 +28,7 @@ func (f *file) restore(o *Options) error {
 		return err
 	}
 	staged := vfs.StagedName(f.path)
-	copied, err := o.FS.Open(staged, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
+	copied, err := o.FS.Open(staged, os.O_RDWR|os.O_CREATE|os.O_TRUNC, vfs.FileMode)
 	if err != nil {
 		return err
 	}

@@ -88,7 +88,7 @@ func (r *replay) findFolder(c *segmentCopy) (there bool, err error) {
 	if !c.isNew {
 		return true, fmt.Errorf("%w: it has no topic id", errMismatch)
 	}
-	if err := r.o.FS.MkdirAll(folder, 0o755); err != nil {
+	if err := r.o.FS.MkdirAll(folder, vfs.DirMode); err != nil {
 		return true, err
 	}
 	// Opening the log puts the file in place, together with those of other new logs.
@@ -141,7 +141,7 @@ func (r *replay) openSegment(folder string, base, firstPos int64) (vfs.File, err
 	case firstPos > 0 || r.o.Intact:
 		return nil, fmt.Errorf("%w: %s is missing", errMismatch, path)
 	}
-	return r.o.FS.Open(path, os.O_RDWR|os.O_CREATE, 0o644)
+	return r.o.FS.Open(path, os.O_RDWR|os.O_CREATE, vfs.FileMode)
 }
 
 // fill also writes the bytes that are there already, because a failed sync may have left them only in the page cache.

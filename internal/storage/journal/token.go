@@ -42,12 +42,12 @@ func (o *Options) detectOtherProgram() (bool, error) {
 func (o *Options) storeToken() error {
 	there, err := vfs.Exists(o.FS, o.MetadataLog)
 	if err == nil && !there {
-		err = errors.Join(o.FS.MkdirAll(o.MetadataLog, 0o755), o.FS.SyncDir(filepath.Dir(o.MetadataLog)))
+		err = errors.Join(o.FS.MkdirAll(o.MetadataLog, vfs.DirMode), o.FS.SyncDir(filepath.Dir(o.MetadataLog)))
 	}
 	if err != nil {
 		return err
 	}
-	f, err := o.FS.Open(o.tokenPath(), os.O_RDONLY|os.O_CREATE, 0o644)
+	f, err := o.FS.Open(o.tokenPath(), os.O_RDONLY|os.O_CREATE, vfs.FileMode)
 	if err != nil {
 		return err
 	}

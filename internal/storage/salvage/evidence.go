@@ -30,7 +30,7 @@ func (s *Store) KeepDamaged(topic string, partition int32, d *storage.Damage, p 
 	}
 	c.Time, c.Cause = s.Now().Round(0), d.Error()
 	c.Path = strayPath(dir, c, len(s.byDir[dir]))
-	err = s.FS.MkdirAll(c.Path, 0o755)
+	err = s.FS.MkdirAll(c.Path, vfs.DirMode)
 	if err == nil {
 		err = vfs.WriteFileAtomic(s.FS, filepath.Join(c.Path, fmt.Sprintf("%s.%d.damaged", d.File, p.Pos)), p.Damaged)
 	}

@@ -109,7 +109,7 @@ func (s *Store) room(dir string, refetch bool) (int64, error) {
 }
 
 func (s *Store) write(c *Copy, log *storage.Log, room int64) error {
-	if err := s.FS.MkdirAll(c.Path, 0o755); err != nil {
+	if err := s.FS.MkdirAll(c.Path, vfs.DirMode); err != nil {
 		return err
 	}
 	var bases []int64
@@ -142,7 +142,7 @@ func (s *Store) write(c *Copy, log *storage.Log, room int64) error {
 // starts, and logs an error for a segment without one. It then builds the index, so these need no sync and may fail.
 func (s *Store) addIndexes(dir string, bases []int64) {
 	for _, base := range bases {
-		f, err := s.FS.Open(segment.Path(dir, base, segment.ExtIndex, ""), os.O_WRONLY|os.O_CREATE, 0o644)
+		f, err := s.FS.Open(segment.Path(dir, base, segment.ExtIndex, ""), os.O_WRONLY|os.O_CREATE, vfs.FileMode)
 		if err == nil {
 			err = f.Close()
 		}

@@ -116,7 +116,7 @@ func (h *handle) createEmpty() error { return h.openNew(os.O_RDWR | os.O_CREATE 
 
 func (h *handle) openNew(flag int) error {
 	err := h.at(func(path string) error {
-		f, err := h.seg.fs.Open(path, flag, 0o644)
+		f, err := h.seg.fs.Open(path, flag, vfs.FileMode)
 		if err == nil {
 			h.shared.Store(vfs.NewShared(f))
 			h.dirty.Store(true)
@@ -158,7 +158,7 @@ func (h *handle) acquireSlow(create bool) (s *vfs.Shared, opened bool, err error
 		if h.gone {
 			return &fs.PathError{Op: "open", Path: path, Err: fs.ErrClosed}
 		}
-		f, err = h.seg.fs.Open(path, flag, 0o644)
+		f, err = h.seg.fs.Open(path, flag, vfs.FileMode)
 		return err
 	})
 	if err != nil {

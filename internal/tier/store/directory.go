@@ -106,8 +106,8 @@ func (d *Directory) syncParents(key string) error {
 // create makes a file and its parents. It retries, because Delete removes directories that are empty.
 func (d *Directory) create(name string) (f vfs.File, err error) {
 	for range 3 {
-		if err = d.fs.MkdirAll(path.Dir(name), 0o755); err == nil {
-			f, err = d.fs.Open(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+		if err = d.fs.MkdirAll(path.Dir(name), vfs.DirMode); err == nil {
+			f, err = d.fs.Open(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, vfs.FileMode)
 		}
 		if !errors.Is(err, fs.ErrNotExist) {
 			break

@@ -108,7 +108,7 @@ func (j *journal) write(lines []byte) error {
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	file, err := j.fs.Open(j.path, os.O_CREATE|os.O_WRONLY, 0o644)
+	file, err := j.fs.Open(j.path, os.O_CREATE|os.O_WRONLY, vfs.FileMode)
 	if err != nil {
 		return err
 	}

@@ -101,7 +101,7 @@ func (l *localLog) append(o batch.Options, key, value []byte, nowMs int64) {
 }
 
 func (l *localLog) write(fsys vfs.FS, dir string) error {
-	if err := fsys.MkdirAll(dir, 0o755); err != nil {
+	if err := fsys.MkdirAll(dir, vfs.DirMode); err != nil {
 		return err
 	}
 	epochs := checkpoint.EncodeEpochs(l.epochs.From(l.start))

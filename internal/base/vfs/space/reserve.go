@@ -144,7 +144,7 @@ func (r *Reserve) createSpares() error {
 		_, err := r.fs.Stat(r.nameSpare(i))
 		if errors.Is(err, fs.ErrNotExist) {
 			var f vfs.File
-			if f, err = r.fs.Open(r.nameSpare(i), os.O_CREATE|os.O_WRONLY, 0o644); err == nil {
+			if f, err = r.fs.Open(r.nameSpare(i), os.O_CREATE|os.O_WRONLY, vfs.FileMode); err == nil {
 				r.hasNewFiles.Store(true)
 				err = f.Close()
 			}
