@@ -31,8 +31,6 @@ var macDigests = map[string]func() hash.Hash{
 	"2.16.840.1.101.3.4.2.5": sha512.New512_224, "2.16.840.1.101.3.4.2.6": sha512.New512_256,
 }
 
-var errUnknownMAC = errors.New("it cannot be verified")
-
 // verifyMAC needs a password: without one, only what is encrypted stays closed, as in Java.
 func verifyMAC(der, content []byte, password string) error {
 	if der == nil || password == "" {
@@ -75,5 +73,6 @@ func (m macData) deriveKey(password string) (digest func() hash.Hash, key []byte
 			return digest, key, err
 		}
 	}
-	return nil, nil, fmt.Errorf("the MAC of type %s: %w", algorithm.Algorithm, errUnknownMAC)
+	return nil, nil, fmt.Errorf("its MAC of type %s cannot be verified; export the store again with a MAC of SHA-256",
+		algorithm.Algorithm)
 }

@@ -96,10 +96,7 @@ func readPKCS12(text []byte, password string) (store, error) {
 	if err != nil {
 		return store{}, errors.New("it is not a complete JKS, PKCS12 or PEM file")
 	}
-	var s store
-	if err := verifyMAC(file.MAC.FullBytes, content, password); errors.Is(err, errUnknownMAC) {
-		s.skipped = []string{err.Error()} // earlier versions of Weir loaded such a store
-	} else if err != nil {
+	if err := verifyMAC(file.MAC.FullBytes, content, password); err != nil {
 		return store{}, err
 	}
 	bags, err := listBags(content, password)
@@ -109,6 +106,7 @@ func readPKCS12(text []byte, password string) (store, error) {
 	if err != nil {
 		return store{}, err
 	}
+	var s store
 	for i, bag := range bags {
 		switch bag.Type.String() {
 		case oidKeyBag:

@@ -150,7 +150,7 @@ func TestEveryMACOfOpenSSLIsVerified(t *testing.T) {
 		}
 	}
 	w.run(export + password + " -macalg sha3-256")
-	if _, skipped, err := w.file("s.p12", password).Trusted(); err != nil || len(skipped) != 1 || !strings.Contains(skipped[0], "MAC") {
-		t.Errorf("an unknown MAC: skipped %q, %v", skipped, err)
+	if _, _, err := w.file("s.p12", password).Trusted(); err == nil || !strings.Contains(err.Error(), "MAC of type") {
+		t.Errorf("an unknown MAC: %v", err)
 	}
 }
