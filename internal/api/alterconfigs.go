@@ -149,9 +149,13 @@ func (h *AlterConfigs) checkBroker(kind kmsg.ConfigResourceType, name string, af
 			return refuse(kerr.InvalidRequest, fmt.Sprintf("Unexpected broker id, expected %d, but received %d", h.NodeID, id))
 		}
 	}
-	values, err := after(h.Images.Image().Configs(image.ResourceBroker, name))
+	stored := h.Images.Image().Configs(image.ResourceBroker, name)
+	values, err := after(stored)
 	if err == nil && values != nil {
-		err = h.Configs.Effective().ValidateOwn(values, name != "", h.Cores)
+		err = config.RefuseFileOnly(stored, values) // a controller of Apache Kafka would store it
+		if err == nil {
+			err = h.Configs.Effective().ValidateOwn(values, name != "", h.Cores)
+		}
 		if err == nil && h.ValidateSecurity != nil {
 			err = h.ValidateSecurity(values, name != "")
 		}

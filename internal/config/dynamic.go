@@ -50,14 +50,11 @@ func ValidateBroker(overrides map[string]string, perBroker bool) error {
 			oneBroker = append(oneBroker, name)
 		}
 	}
-	refuse := func(why string, names []string) error {
-		return &Invalid{Message: why + ": [" + strings.Join(names, ", ") + "]", Request: true}
-	}
 	switch {
 	case len(static) > 0:
-		return refuse("Cannot update these configs dynamically", static)
+		return refuseKeys(notDynamic, static)
 	case len(security) > 0:
-		return refuse("These security configs can be dynamically updated only per-listener using the listener prefix", security)
+		return refuseKeys("These security configs can be dynamically updated only per-listener using the listener prefix", security)
 	}
 	for _, name := range names {
 		k, _, ok := BaseKey(name)
@@ -75,9 +72,15 @@ func ValidateBroker(overrides map[string]string, perBroker bool) error {
 		return err
 	}
 	if !perBroker && len(oneBroker) > 0 {
-		return refuse("Cannot update these configs at default cluster level, broker id must be specified", oneBroker)
+		return refuseKeys("Cannot update these configs at default cluster level, broker id must be specified", oneBroker)
 	}
 	return nil
+}
+
+const notDynamic = "Cannot update these configs dynamically"
+
+func refuseKeys(why string, names []string) error {
+	return &Invalid{Message: why + ": [" + strings.Join(names, ", ") + "]", Request: true}
 }
 
 // needsListener tells whether the key can be changed while running only for a single listener
@@ -194,7 +197,7 @@ func checkCordoned(cordoned, dirs []string) string {
 // apply if the old or the new value is not the number in use.
 func (e *Effective) checkThreads(next *Effective) string {
 	for _, key := range []string{
-		"num.network.threads", "num.io.threads", "num.replica.fetchers", "num.recovery.threads.per.data.dir", "background.threads",
+		"num.network.threads", "num.io.threads", "num.replica.fetchers", "background.threads",
 	} {
 		was, want := e.Int(key), next.Int(key)
 		var how string

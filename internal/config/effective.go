@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 )
@@ -55,7 +56,8 @@ func (e *Effective) overlay(dynamic map[string]string) {
 func (e *Effective) usable(dynamic map[string]string, perBroker bool) map[string]string {
 	kept := maps.Clone(dynamic)
 	for _, name := range slices.Sorted(maps.Keys(dynamic)) {
-		if err := ValidateBroker(map[string]string{name: dynamic[name]}, perBroker); err != nil {
+		one := map[string]string{name: dynamic[name]}
+		if err := cmp.Or(ValidateBroker(one, perBroker), RefuseFileOnly(nil, one)); err != nil {
 			e.ignored = append(e.ignored, Warning{Key: name, Message: "dynamic broker config ignored: " + err.Error()})
 			delete(kept, name)
 		}

@@ -34,6 +34,8 @@ func NotTaken(name string) string {
 		return ""
 	case strings.HasPrefix(name, meaning.MovePrefix), name == KeyUncleanFromFiles, name == KeyAdoptedExport:
 		return ""
+	case IsFileOnly(name):
+		return fileOnlyReason
 	case !ok && strings.HasPrefix(name, "weir."):
 		if near := nearest(name); near != "" {
 			return "unknown key; did you mean " + near + "?"
@@ -52,7 +54,7 @@ func NotTaken(name string) string {
 	case name == "sasl.enabled.mechanisms", name == "sasl.kerberos.principal.to.local.rules":
 		return "a running listener keeps its login settings"
 	case k.atStartOnly:
-		return "it is read at start only, from the configuration file"
+		return fileOnlyReason
 	}
 	return ""
 }

@@ -220,10 +220,15 @@ func Set(ctx context.Context, s *short.Session, broker int32, args []string) err
 		if strings.HasPrefix(edit.Key, policy.RulePrefix) && !slices.Contains(rules, edit.Key) {
 			return short.NotFound("rule", edit.Key, rules, "the rules are "+strings.Join(rules, ", "))
 		}
+		if config.IsFileOnly(edit.Key) { // Apache Kafka would store it
+			return &cli.Failure{Text: "only a file can set " + edit.Key, Hint: editFiles, Code: 1}
+		}
 		hintAtFileKey(s, edit)
 	}
 	return configure(ctx, s, broker, edits)
 }
+
+const editFiles = "edit each node's file, and restart the nodes one at a time"
 
 // hintAtFileKey says how to change a key that only a file can set. The broker decides, since its version may differ.
 func hintAtFileKey(s *short.Session, edit short.Edit) {
@@ -234,7 +239,7 @@ func hintAtFileKey(s *short.Session, edit short.Edit) {
 	if first, _ := config.Lookup(config.ScopeBroker, k.Synonyms[0]); first.Update != config.ReadOnly {
 		s.Hint("only a file can set %s; use %s=%s", k.Name, first.Name, k.Normalize(*edit.Value))
 	} else {
-		s.Hint("only a file can set %s; edit each node's file, and restart the nodes one at a time", k.Name)
+		s.Hint("only a file can set %s; %s", k.Name, editFiles)
 	}
 }
 
@@ -262,7 +267,8 @@ func configure(ctx context.Context, s *short.Session, broker int32, edits []shor
 		}
 	}
 	for _, edit := range edits { // brokers do not list every key until it is set
-		if _, known := config.Lookup(config.ScopeBroker, edit.Key); known || strings.HasPrefix(edit.Key, "listener.name.") {
+		_, known := config.Lookup(config.ScopeBroker, edit.Key)
+		if known || strings.HasPrefix(edit.Key, "listener.name.") || config.IsFileOnly(edit.Key) {
 			current = append(current, short.Setting{Name: edit.Key})
 		}
 	}

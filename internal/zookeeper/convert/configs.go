@@ -144,7 +144,7 @@ func (c *converter) convertBrokerConfig(res image.Resource, name, key, value str
 			"write each into the broker's file, and delete it with kafka-configs.sh")
 	case !known:
 		c.report(Risk, titleUnknown, owner, key+" is left out")
-	case !k.Dynamic, k.Update == config.PerBroker && !perBroker:
+	case !k.Dynamic, config.IsFileOnly(key), k.Update == config.PerBroker && !perBroker:
 		c.report(Risk, "settings that cannot be stored in the cluster", owner, key+" is left out; if it is needed, write it into the broker's file")
 	default:
 		one := map[string]string{key: value}
