@@ -49,7 +49,8 @@ type job struct {
 	machine
 	*cli.Env
 	*cli.Parsed
-	text []byte // of the configuration file, which may be a pipe
+	text   []byte // of the configuration file, which may be a pipe
+	static *config.Static
 }
 
 func syntax() *cli.Argparse {
@@ -129,6 +130,7 @@ func (j *job) node() (*config.Node, error) {
 			j.Hint("%s", w)
 		}
 	}
+	j.static = static
 	node, err := static.Node()
 	if err == nil {
 		format.LocateMetadata(j.fs, static, node)
@@ -139,6 +141,9 @@ func (j *job) node() (*config.Node, error) {
 func (j *job) format() error {
 	node, err := j.node()
 	if err != nil {
+		return err
+	}
+	if err := format.RefuseDefaultDir(j.fs, j.static, node); err != nil {
 		return err
 	}
 	o := format.Options{

@@ -239,3 +239,29 @@ func TestFormatWarnsOfPastedDirectory(t *testing.T) {
 		t.Errorf("exit code %d and %q", code, errs)
 	}
 }
+
+func TestFormatRefusesTheDefaultDirectory(t *testing.T) {
+	h := newHost(t)
+	file := strings.Replace(staticConfig, "log.dirs=/x/a,/x/b", "controller.quorum.voters=1@127.0.0.1:19093", 1)
+	controller := strings.NewReplacer("broker,controller", "controller", "PLAINTEXT://127.0.0.1:19092,", "").Replace(file)
+	for _, c := range []struct {
+		name, file string
+		refused    bool
+	}{
+		{"no directory", file, true},
+		{"records only", file + "metadata.log.dir=/meta", true},
+		{"metadata only", controller, true},
+		{"a controller with a directory of its own", controller + "metadata.log.dir=/meta", false},
+		{"asked for", file + "log.dir=/tmp/kafka-logs", false},
+		{"formatted already", file, false},
+	} {
+		h.write("/t.properties", c.file)
+		code, _, errs := h.run(line("format -gt # -c /t.properties")...)
+		if (code != 0) != c.refused || strings.Contains(errs, "log.dirs is not set") != c.refused {
+			t.Errorf("%s: exit code %d, %s", c.name, code, errs)
+		}
+		if _, err := h.fs.Stat("/tmp/kafka-logs"); c.refused && err == nil {
+			t.Errorf("%s: the directory was made", c.name)
+		}
+	}
+}

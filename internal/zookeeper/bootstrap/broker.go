@@ -33,6 +33,9 @@ func (b Bootstrap) Broker(ctx context.Context, static *config.Static) (*config.S
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := format.RefuseDefaultDir(b.FS, static, node); err != nil {
+		return nil, nil, err
+	}
 	if id, given := static.BrokerID(); given && stored.dir != "" && id != stored.nodeID {
 		reason := fmt.Sprintf("%s belongs to broker %d; give each broker its own log.dirs", stored.dir, stored.nodeID)
 		return nil, nil, static.Refuse("broker.id", reason)
