@@ -21,6 +21,7 @@ type sourceTopic struct {
 	partitions int
 	end        int64 // of each partition
 	retention  string
+	minISR     string
 	denied     bool
 }
 
@@ -157,6 +158,7 @@ func (s *fakeSource) configs(req *kmsg.DescribeConfigsRequest) *kmsg.DescribeCon
 		} else {
 			row.Configs = []kmsg.DescribeConfigsResponseResourceConfig{
 				{Name: "cleanup.policy", Value: new("delete"), IsDefault: true}, {Name: "retention.ms", Value: new(t.retention), IsDefault: true},
+				{Name: "min.insync.replicas", Value: new(t.minISR)},
 			}
 		}
 		res.Resources = append(res.Resources, row)

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
 	"weir/internal/mirror/plan"
 	"weir/internal/mirror/source"
@@ -97,7 +98,7 @@ func (r *runner) createTopics(ctx context.Context, x *round) error {
 				r.sendCreate(ctx, rows, &failed)
 				rows, partitions = nil, len(t.Partitions)
 			}
-			rows = append(rows, r.newTopic(x, t, p.Edits))
+			rows = append(rows, r.newTopic(x, t, p.Edits, configs))
 		}
 		r.sendCreate(ctx, rows, &failed)
 	}
@@ -105,10 +106,15 @@ func (r *runner) createTopics(ctx context.Context, x *round) error {
 	return failed.err()
 }
 
-func (r *runner) newTopic(x *round, t *kmsg.MetadataResponseTopic, configs []mirror.Edit) kmsg.CreateTopicsRequestTopic {
+func (r *runner) newTopic(
+	x *round, t *kmsg.MetadataResponseTopic, configs []mirror.Edit, source sourceConfigs,
+) kmsg.CreateTopicsRequestTopic {
 	row := kmsg.CreateTopicsRequestTopic{
 		Topic: *t.Topic, NumPartitions: int32(len(t.Partitions)), ReplicationFactor: plan.ReplicationFactor(x.img, r.o.ReplicationFactor, t),
 	}
+	local := x.img.Configs(image.ResourceBroker, "")[plan.KeyMinISR]
+	minimum := plan.MinISR(local, row.ReplicationFactor, t, source.topics[row.Topic].Configs, source.version)
+	configs = append(configs, minimum...)
 	create := mirror.CreateValue(r.name, t.TopicID)
 	for _, e := range append(configs, mirror.Edit{Key: mirror.CreateKey, Value: &create}) {
 		row.Configs = append(row.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: e.Key, Value: e.Value})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/metadata/image"
 	"weir/internal/metadata/mirror"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
@@ -42,6 +43,18 @@ func TestTopicsAreCreatedButNeverTakenOverOrDeleted(t *testing.T) {
 		r.src.change(func() { clear(r.src.topics) })
 		if s = r.status(); s.Matched != 0 || r.topic("orders").NumPartitions() != 4 || r.retention("orders") != "7000" {
 			t.Errorf("orders has not followed its source: %+v", s)
+		}
+	})
+}
+
+func TestMinimumIsCopiedOnlyAtCreation(t *testing.T) {
+	inRig(t, func(r *rig) {
+		r.src.topics["orders"].minISR = "3"
+		r.start(mirror.Link{Topics: ".*"})
+		r.src.change(func() { r.src.topics["orders"].minISR = "1" })
+		r.settle()
+		if got := r.image().Configs(image.ResourceTopic, "orders")["min.insync.replicas"]; got != "3" {
+			t.Errorf("the mirror's minimum is %q", got)
 		}
 	})
 }

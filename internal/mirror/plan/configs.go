@@ -11,8 +11,8 @@ import (
 	"weir/internal/metadata/mirror"
 )
 
-// configRule says how one topic config follows the source. Keys without a rule are never copied: placement, throttles, tiering,
-// min.insync.replicas and unclean elections are decisions about this cluster.
+// configRule says how one topic config follows the source. Keys without a rule are never copied: placement, throttles, tiering
+// and unclean elections are decisions about this cluster. For min.insync.replicas, see MinISR.
 type configRule struct {
 	key string
 	// tuning keys are copied only where the source's topic overrides them. All others are set to the source's effective value,
@@ -54,7 +54,7 @@ var configRules = []configRule{
 
 // ConfigNames returns the keys to ask the source for.
 func ConfigNames() []string {
-	names := []string{keyDifference}
+	names := []string{keyDifference, KeyMinISR}
 	for _, r := range configRules {
 		names = append(names, r.key)
 	}

@@ -1,0 +1,40 @@
+package plan
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func TestNewMirrorIsAsDurableAsItsSource(t *testing.T) {
+	for _, c := range []struct {
+		source         string // + marks an override
+		sourceReplicas int
+		local          string
+		replicas       int16
+		want           string
+	}{
+		{"+min.insync.replicas=3", 3, "02", 3, "3"},
+		{"min.insync.replicas=3", 5, "", 5, "3"},
+		{"min.insync.replicas=2", 3, "1", 3, "2"},
+		{"min.insync.replicas=2", 3, "1", -1, "2"},
+		{"+min.insync.replicas=2", 2, "02", 2, "2"},
+		{"min.insync.replicas=2", 3, "02", 3, ""},
+		{"+min.insync.replicas=1", 3, "02", 3, ""},
+		{"+min.insync.replicas=2", 3, "3", 4, ""},
+		{"+min.insync.replicas=3", 5, "1", 3, "2"},
+		{"+min.insync.replicas=2", 3, "1", 2, ""},
+		{"min.insync.replicas=2", 1, "1", -1, ""},
+		{"retention.ms=1", 3, "1", 3, ""},
+	} {
+		partition := kmsg.MetadataResponseTopicPartition{Replicas: make([]int32, c.sourceReplicas)}
+		topic := &kmsg.MetadataResponseTopic{Partitions: []kmsg.MetadataResponseTopicPartition{partition}}
+		got := ""
+		for _, e := range MinISR(c.local, c.replicas, topic, entries(4, c.source), 4) {
+			got = *e.Value
+		}
+		if got != c.want {
+			t.Errorf("%+v: got %q", c, got)
+		}
+	}
+}
