@@ -31,6 +31,7 @@ func (r *run) readACLs(ctx context.Context) {
 	// The right to read ACLs is also the right to list all groups.
 	if !r.checkCode("ACLs, and any topics and groups that they hide,", res.ErrorCode) {
 		r.mayHideTopics = true
+		r.checkHiddenTopics(ctx, nil)
 		return
 	}
 	for _, resource := range res.Resources {
@@ -49,6 +50,13 @@ func (r *run) readACLs(ctx context.Context) {
 func (r *run) checkHiddenTopics(ctx context.Context, resources []kmsg.DescribeACLsResponseResource) {
 	const unusedName = "any-other-topic"
 	patterns := map[string]string{unusedName: "*"}
+	for _, prefix := range r.TopicPrefixes {
+		for name, shown := range map[string]string{prefix: prefix, prefix + unusedName: prefix + "*"} {
+			if r.selects(name) && config.InvalidTopicName(name) == "" && r.topics[name] == nil {
+				patterns[name] = shown
+			}
+		}
+	}
 	for _, resource := range resources {
 		switch name := resource.ResourceName; {
 		case resource.ResourceType != kmsg.ACLResourceTypeTopic:
@@ -63,10 +71,13 @@ func (r *run) checkHiddenTopics(ctx context.Context, resources []kmsg.DescribeAC
 		return
 	}
 	for _, row := range res.Topics {
-		if row.ErrorCode == kerr.TopicAuthorizationFailed.Code {
-			r.mayHideTopics = true
-			r.omissions.add("Any topics that this client may not describe are left out", patterns[textOf(row.Topic)])
+		if row.ErrorCode != kerr.TopicAuthorizationFailed.Code {
+			continue
 		}
+		name := textOf(row.Topic)
+		r.mayHideTopics = true
+		r.omissions.add("Any topics that this client may not describe are left out", patterns[name])
+		r.lacksTopics = r.lacksTopics || r.selects(name)
 	}
 }
 

@@ -72,7 +72,7 @@ func (r *run) assemble(c *cut) *Result {
 			r.previous.Number), "")
 	}
 	result := &Result{Point: &r.point, CopiedBytes: r.copiedBytes, Notes: r.notes.list()}
-	result.MayHideTopics = r.mayHideTopics
+	result.MayHideTopics, result.LacksTopics = r.mayHideTopics, r.lacksTopics
 	var faults remarks
 	wasSelected := map[string]bool{}
 	for _, t := range r.previous.Topics {

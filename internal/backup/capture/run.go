@@ -43,6 +43,8 @@ type Options struct {
 
 	// Topics selects topics, or all if it is nil. Exclude and Recopy match none if they are nil.
 	Topics, Exclude, Recopy *regexp.Regexp
+	// TopicPrefixes are the literal beginnings of the patterns in Topics. The run checks its rights to them.
+	TopicPrefixes []string
 	// BytesPerSecond limits the fetches, unless it is 0.
 	BytesPerSecond int64
 	// Keep is how long points are kept, and about how long new ones may repeat removed records. 0 means for ever.
@@ -71,6 +73,8 @@ type Result struct {
 	RecopyPending bool
 	// MayHideTopics is set if ACLs may keep the client from seeing all topics.
 	MayHideTopics bool
+	// LacksTopics is set if they hide names that the options select.
+	LacksTopics bool
 }
 
 type run struct {
@@ -98,6 +102,7 @@ type run struct {
 
 	omissions, notes remarks
 	mayHideTopics    bool
+	lacksTopics      bool
 
 	mu          sync.Mutex
 	copiedBytes int64

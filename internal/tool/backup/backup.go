@@ -127,6 +127,8 @@ var (
 	errIncomplete = errors.New("the point is incomplete, so restoring the topics with faults needs --allow-gaps")
 	errExpiry     = errors.New("old points could not be deleted")
 	errNoTopics   = errors.New("no topic was backed up")
+	errHidden     = errors.New("the point lacks the topics that this client may not describe; " +
+		"allow it DESCRIBE on them, or leave them out with --topics or --exclude-topics")
 )
 
 // repeat ends only with ctx, or for another cluster or writer.
@@ -140,7 +142,8 @@ func repeat(ctx context.Context, e *cli.Env, every time.Duration, run func(conte
 		case errors.Is(err, backup.ErrLocked), errors.Is(err, backup.ErrOtherCluster),
 			errors.Is(err, source.ErrOtherCluster), errors.Is(err, errOtherMetadata):
 			return err
-		case errors.Is(err, errIncomplete), errors.Is(err, errNoTopics), errors.Is(err, errExpiry):
+		case errors.Is(err, errIncomplete), errors.Is(err, errNoTopics), errors.Is(err, errHidden),
+			errors.Is(err, errExpiry):
 			e.Errorf("%v", err)
 		default:
 			wait = min(every, retryDelay)
@@ -179,11 +182,14 @@ func (s *session) runOnce(ctx context.Context) (err error) {
 	return topicsErr
 }
 
-// checkTopics keeps a mistake that leaves out all topics from passing for a backup. A cluster may have none, though.
+// checkTopics keeps a mistake that leaves out topics from passing for a backup. A cluster may have none, though.
 func (s *session) checkTopics(result *capture.Result) error {
 	topics := result.Point.Topics
 	if len(topics) == 0 && result.MayHideTopics {
 		return fmt.Errorf("%w, and this client lacks rights; weir backup --help lists them", errNoTopics)
+	}
+	if result.LacksTopics {
+		return errHidden
 	}
 	if s.o.Topics.union != nil && !matchesAny(s.o.Topics.union, topics) {
 		return fmt.Errorf("%w, because --topics selects none", errNoTopics)
@@ -195,7 +201,7 @@ func (s *session) buildOptions(c *source.Client) capture.Options {
 	return capture.Options{
 		Client: c, Repository: s.repository, Clock: clock.System{},
 		Topics: s.o.Topics.union, Exclude: s.o.Exclude.union, Recopy: s.o.Recopy.union,
-		BytesPerSecond: s.o.BytesPerSecond, Keep: s.o.Retention.Keep,
+		TopicPrefixes: s.o.Topics.prefixes, BytesPerSecond: s.o.BytesPerSecond, Keep: s.o.Retention.Keep,
 	}
 }
 

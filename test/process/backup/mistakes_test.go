@@ -50,7 +50,7 @@ func (o operator) verify(point string) {
 
 func TestMistakes(t *testing.T) {
 	t.Parallel()
-	node := testnode.New(t, testnode.Options{Security: &testnode.Security{Users: []string{"app"}}})
+	node := testnode.New(t, testnode.Options{Security: &testnode.Security{Users: []string{"app", "shop"}}})
 	node.Start(t)
 	newOperator := func(t *testing.T) operator {
 		return operator{T: t, node: node, user: testnode.AdminUser, dir: testnode.TempDir(t)}
@@ -63,6 +63,7 @@ func TestMistakes(t *testing.T) {
 	for name, test := range map[string]func(operator){
 		"patterns":       mistypePatterns,
 		"credentials":    useWrongCredentials,
+		"hidden topics":  hideTopics,
 		"log directory":  writeIntoLogDirectory,
 		"lost objects":   loseObjects,
 		"failing writes": shortenKeepWhileWritesFail,
@@ -89,6 +90,19 @@ func useWrongCredentials(o operator) {
 	o.backUp(1, "", "lacks rights", "ACLs may hide topics")
 	o.user = ""
 	o.backUp(1, "", "--command-config")
+}
+
+func hideTopics(o operator) {
+	const allow = "acls --add --allow-principal User:shop --operation Read --operation DescribeConfigs "
+	o.run(0, allow+"--topic ord --resource-pattern-type prefixed")
+	o.user = "shop"
+	const lacks = "the point lacks the topics that this client may not describe"
+	o.backUp(1, "", lacks, "1 topic")
+	o.backUp(1, "--topics orders,users", lacks)
+	o.backUp(1, "--topics orders,us.*", lacks)
+	o.backUp(0, "--topics orders")
+	o.backUp(0, "--topics ord.*")
+	o.backUp(0, "--exclude-topics [^o].*")
 }
 
 func writeIntoLogDirectory(o operator) {
