@@ -46,6 +46,8 @@ connection.failed.authentication.delay.ms=0
 sasl.enabled.mechanisms=PLAIN,OAUTHBEARER
 listener.name.users.plain.sasl.jaas.config=PlainLoginModule required user_jo="MARKER-old";
 listener.name.users.oauthbearer.sasl.jaas.config=OAuthBearerLoginModule required;
+listener.name.users.oauthbearer.sasl.server.callback.handler.class=\
+org.apache.kafka.common.security.oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler
 `
 
 func exchangeRequest(conn net.Conn, req kmsg.Request) (kmsg.Response, error) {

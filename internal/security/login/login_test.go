@@ -97,12 +97,17 @@ func TestServerRefusesWhatCannotWork(t *testing.T) {
 		{"PLAIN", settings{plainKey: users, "plain." + serverHandlerKey: "com.example.Ldap"}, serverHandlerKey + "=com.example.Ldap"},
 		{"GSSAPI", settings{"gssapi." + jaasKey: users}, "Krb5LoginModule"},
 		{"OAUTHBEARER", settings{oauthKey: users}, "found 0 modules of class OAuthBearerLoginModule"},
-		{"OAUTHBEARER", settings{oauthKey: oauthLine + ";", jwksKey: "file:///keys"}, "no validator is"},
+		{"OAUTHBEARER", settings{oauthKey: oauthLine + ";", jwksKey: "file:///keys"}, "has no validator"},
+		{"OAUTHBEARER", settings{oauthKey: oauthLine + ";"}, "has no validator"},
+		{"OAUTHBEARER", settings{oauthKey: oauthLine + ";", handler: " "}, "has no validator"},
 		{"OAUTHBEARER", settings{oauthKey: oauthLine + ";", handler: signed}, jwksKey + " must be set"},
 		{"OAUTHBEARER", settings{oauthKey: oauthLine + ";", handler: signed, jwksKey: "file:///other"}, "not listed in -D" + allowedURLs},
 		{"OAUTHBEARER", settings{oauthKey: oauthLine + ";", handler: signed, jwksKey: "file:///keys"}, "no such file"},
 		{"OAUTHBEARER", settings{oauthKey: oauthLine + ";", handler: signed, validatorKey: kafkaSecurity + clientValidator}, "no signature"},
-		{"OAUTHBEARER", settings{oauthKey: oauthLine + "unsecuredValidatorAllowableClockSkewMs=-1;"}, "a whole number"},
+		{"OAUTHBEARER", settings{
+			oauthKey: oauthLine + "unsecuredValidatorAllowableClockSkewMs=-1;",
+			handler:  kafkaSecurity + unsecuredValidator,
+		}, "a whole number"},
 	} {
 		c.settings["sasl.enabled.mechanisms"] = c.mechanisms
 		_, err := Server("L", c.settings, newEnvironment(settings{allowedURLs: "file:///keys"}))
@@ -118,6 +123,7 @@ func TestUnsecuredTokens(t *testing.T) {
 	env.Logger = slog.New(slog.NewTextHandler(&log, nil))
 	servers, err := Server("L", settings{
 		"sasl.enabled.mechanisms": "OAUTHBEARER",
+		serverHandlerKey:          kafkaSecurity + unsecuredValidator,
 		"oauthbearer." + jaasKey:  oauthLine + `unsecuredValidatorPrincipalClaimName=who unsecuredValidatorRequiredScope="a b";`,
 	}, env)
 	check(t, err)

@@ -37,10 +37,10 @@ func oauthServer(s *setup) (sasl.Mechanism, error) {
 	if handler == signedValidator || handler == signedValidatorOld {
 		return s.signedServer(options)
 	}
-	// Kafka ignores the URL here and accepts unsigned tokens, which whoever set it cannot have meant.
-	if handler == "" && valueOr(s.settings, jwksKey, "") != "" {
-		return nil, fmt.Errorf("%s is set, but no validator is: set oauthbearer.%s for this listener to %s, or for unsigned tokens to %s",
-			jwksKey, serverHandlerKey, kafkaSecurity+signedValidator, kafkaSecurity+unsecuredValidator)
+	if handler == "" { // Kafka would accept unsigned tokens
+		return nil, fmt.Errorf("OAUTHBEARER has no validator, so any client could log in as any user: "+
+			"set oauthbearer.%s for this listener to %s, with %s; in a test, unsigned tokens need %s",
+			serverHandlerKey, kafkaSecurity+signedValidator, jwksKey, kafkaSecurity+unsecuredValidator)
 	}
 	v := values{from: options}
 	validator := oauth.Unsecured{

@@ -73,6 +73,8 @@ func startTeam(t *testing.T) *team {
 			listener + "sasl.enabled.mechanisms":      "PLAIN,OAUTHBEARER",
 			listener + "oauthbearer.sasl.jaas.config": module + " required;",
 			"weir.sasl.oauthbearer.groups.claim.name": "groups",
+			listener + "oauthbearer.sasl.server.callback.handler.class": "org.apache.kafka.common.security." +
+				"oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler",
 		},
 	})
 	settings := cluster.Secured.ClientProperties(testnode.AdminUser)

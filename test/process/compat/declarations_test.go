@@ -88,6 +88,8 @@ func (r release) keepDeclarations(t *testing.T, binary string) facts {
 	c.broker.SetProp(t, "sasl.enabled.mechanisms", c.broker.Prop("sasl.enabled.mechanisms")+",OAUTHBEARER")
 	c.broker.SetProp(t, "listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config",
 		"org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;")
+	c.broker.SetProp(t, "listener.name.sasl_plaintext.oauthbearer.sasl.server.callback.handler.class",
+		"org.apache.kafka.common.security.oauthbearer.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler")
 	s := c.start(t)
 	s.runTool("apply --check", writeApplyFile(t), "--prune-acls")
 	s.runTool("apply --check", r.testdata(exportedYAML), "--prune-acls")

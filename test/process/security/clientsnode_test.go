@@ -33,6 +33,8 @@ const (
 	shortSessionMs = "3000"
 	oauthPackage   = "org.apache.kafka.common.security.oauthbearer."
 	oauthModule    = oauthPackage + "OAuthBearerLoginModule"
+
+	unsecuredValidator = oauthPackage + "internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler"
 )
 
 // loginRealm is a KDC that knows loginUser, the node's service, and a service whose key the node lacks.
@@ -164,6 +166,7 @@ func (n *loginNode) listenerSettings(c loginCase) map[string]string {
 			"scram-sha-512.sasl.jaas.config": testnode.JAAS("SCRAM-SHA-512", "unused", "unused"),
 			"oauthbearer.sasl.jaas.config": oauthModule + ` required unsecuredValidatorRequiredScope="kafka"` +
 				` unsecuredLoginStringClaim_sub="unused";`,
+			"oauthbearer.sasl.server.callback.handler.class": unsecuredValidator,
 		})
 		if n.realm != nil {
 			settings["sasl.enabled.mechanisms"] += ",GSSAPI"

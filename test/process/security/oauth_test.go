@@ -40,6 +40,7 @@ func acceptTokens(t *testing.T, n *testnode.Node, listeners ...string) {
 	for _, name := range listeners {
 		n.SetProp(t, "listener.name."+name+".sasl.enabled.mechanisms", "PLAIN,OAUTHBEARER")
 		n.SetProp(t, "listener.name."+name+".oauthbearer.sasl.jaas.config", oauthClasses+"LoginModule required;")
+		n.SetProp(t, "listener.name."+name+".oauthbearer.sasl.server.callback.handler.class", unsecuredValidator)
 	}
 }
 
