@@ -92,6 +92,7 @@ func (b *Broker) openQuorum() error {
 	o.SharedClock, o.PartitionLimit = b.o.SharedClock, b.state.partitions
 	b.quorum = quorum.New(adjust(b, o.WithSettings(s)))
 	b.security.Attach(b.dirs.ClusterID(), b.metalog, b.quorum.Images())
+	b.quorum.Subscribe(b.security) // first, so that no disk delays a revocation
 	b.quorum.Subscribe(quotas.Updater{Quotas: b.quotas, Logger: b.logger})
 	b.quorum.Subscribe(b.silence)
 	b.quorum.Subscribe(b.state.tokens)
@@ -116,7 +117,7 @@ func (b *Broker) controllerCore() (*controller.Core, error) {
 		NodeID: n.NodeID, ClusterID: b.dirs.ClusterID(), BrokerHere: n.Broker,
 		Supported: b.served(), Bootstrap: bootstrap, BootstrapSource: "the formatted directory", BootstrapLost: lost,
 		Tokens: controller.TokenOptions{Random: rand.Reader, Limit: b.state.tokens.Limit}, Raise: statetopics.Raised(s),
-		PartitionLimit: b.state.partitions.Limit,
+		PartitionLimit: b.state.partitions.Limit, NodeUsers: b.security.PeerUsers(),
 	}, s))), nil
 }
 

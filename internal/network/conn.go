@@ -66,6 +66,8 @@ type Conn struct {
 	produces   atomic.Bool  // its latest request was a Produce
 	muteUntil  atomic.Int64 // clock.Nanos: nothing is read or executed before (throttle)
 
+	altersUsers atomic.Bool // its latest request was an AlterUserScramCredentials
+
 	handlerCtx context.Context         // ctx, but ends also when memory is reclaimed; the reader then replaces it
 	interrupt  context.CancelCauseFunc // of handlerCtx; guarded by mu
 	progress   atomic.Uint64           // counts reads, writes and grants of memory
@@ -92,6 +94,7 @@ type Conn struct {
 	running      charge   // of the request inside Handle
 	session      *session // nil without SASL
 	loginMemory  loginMemory
+	stopWatch    func() bool // see watchGrant
 
 	// writing
 	out           []byte // encoded responses that are not sent yet
@@ -215,6 +218,7 @@ func (c *Conn) SetSoftware(s Software) {
 
 // serve is the connection's goroutine.
 func (c *Conn) serve() {
+	defer c.unwatchGrant()
 	err := c.serveWatched()
 	if c.life.Err() == nil { // else whoever cut the connection has said why
 		c.report(err)
@@ -304,6 +308,8 @@ func (c *Conn) execute(f frame) error {
 			return c.reauthenticate(h, body)
 		case refuseExpired:
 			err = errSessionExpired
+		case refuseRevoked:
+			err = errRevoked
 		}
 	}
 	if err == nil {
@@ -356,6 +362,9 @@ func (c *Conn) noteFirstRequest(h wire.Header) {
 // noteUse records what the client would lose if the server closed its connection.
 func (c *Conn) noteUse(key kmsg.Key) {
 	c.produces.Store(key == kmsg.Produce)
+	if alters := key == kmsg.AlterUserSCRAMCredentials; alters != c.altersUsers.Load() {
+		c.altersUsers.Store(alters)
+	}
 	if !c.needsDisk.Load() && key != kmsg.Metadata && key != kmsg.ApiVersions {
 		c.needsDisk.Store(true)
 	}
@@ -481,6 +490,8 @@ func (c *Conn) report(err error) {
 		notice.Remember(s.o.Logger, notice.TokenExpired, c.Principal().String(), "listener", c.listener, "host", c.Address())
 		s.loginLog.log(slog.LevelInfo, notice.TokenExpired.Message(),
 			"listener", c.listener, "peer", c.RemoteAddr(), "principal", escape.Name(c.Principal().String()))
+	case errors.Is(err, errRevoked):
+		c.reportRevoked()
 	case isTLSAlert(err):
 		s.stats.BadFrames.Add(1)
 		s.warn.warn("Connection closed: TLS error", "listener", c.listener, "peer", c.RemoteAddr(), "reason", err)

@@ -16,7 +16,7 @@ func (s *Server) DisconnectDiskUsers() {
 			continue // librdkafka's admin client would wait for the fenced broker until its call times out
 		}
 		c.severed.Store(true)
-		go c.sever()
+		go c.sever(errStopping)
 	}
 }
 
@@ -35,7 +35,7 @@ func (s *Server) DisconnectSlowProducers() {
 	for c := range s.mu.conns {
 		if c.upload.Load() == stillUploading {
 			c.severed.Store(true)
-			go c.sever()
+			go c.sever(errStopping)
 		}
 		c.upload.CompareAndSwap(uploading, stillUploading)
 	}
@@ -43,14 +43,14 @@ func (s *Server) DisconnectSlowProducers() {
 
 // sever may block, because closing a socket waits for its sendfile, which may wait for a disk. A shutdown does not
 // wait, so it comes first.
-func (c *Conn) sever() {
+func (c *Conn) sever(cause error) {
 	c.mu.Lock()
-	c.cut(errStopping)
+	c.cut(cause)
 	c.mu.Unlock()
 	if tcp, ok := c.socket.(*net.TCPConn); ok {
 		_ = tcp.CloseWrite() // it fails only if the connection has ended already
 	}
-	c.kill(errStopping)
+	c.kill(cause)
 }
 
 // Severed reports whether DisconnectDiskUsers or DisconnectSlowProducers has closed the connection.

@@ -160,6 +160,7 @@ func (c *Conn) completeSASL() error {
 		}
 	}
 	c.principal.Store(new(c.session.principal))
+	c.watchGrant()
 	c.recordLogin()
 	return nil
 }

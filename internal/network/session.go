@@ -48,6 +48,7 @@ type session struct {
 	reauth     bool      // a login has succeeded before the current one
 	expires    time.Time // zero: never
 	lastReauth time.Time
+	grant      context.Context // see sasl.Result
 }
 
 // outcome is what the connection must do after a login message: respond, if there is a response or token, then close, if err is set.
@@ -63,6 +64,7 @@ type verdict uint8
 
 const (
 	refuseExpired verdict = iota
+	refuseRevoked
 	beginReauth
 	serveRequest
 )
@@ -72,6 +74,8 @@ func (s *session) admit(key int16, now time.Time) verdict {
 	switch {
 	case s.state != authenticated:
 		return refuseExpired
+	case s.grant != nil && s.grant.Err() != nil:
+		return refuseRevoked
 	case s.expires.IsZero():
 		return serveRequest
 	case key == int16(kmsg.SASLHandshake) && (s.lastReauth.IsZero() || now.Sub(s.lastReauth) >= minReauthInterval):
@@ -205,6 +209,7 @@ func (s *session) step(ctx context.Context, message []byte, now time.Time) ([]by
 		return nil, &sasl.Refusal{Message: text, Reason: text}
 	}
 	s.state, s.principal, s.exchange, s.expires = authenticated, result.Principal, nil, time.Time{}
+	s.grant = result.Grant
 	if limit := s.security.maxSession(s.mechanism); limit > 0 {
 		s.expires = now.Add(limit)
 	}

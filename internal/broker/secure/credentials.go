@@ -2,7 +2,7 @@ package secure
 
 import (
 	"fmt"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"weir/internal/metadata/image"
@@ -20,9 +20,14 @@ type credentialImages interface {
 // credentials is the scram.Store of a node.
 type credentials struct {
 	images credentialImages
+
+	mu sync.Mutex
+	// applied is the image up to which grants are revoked. Logins must not use images, which get it a little later.
+	applied       *image.Image
+	users, tokens grants
 	// local replaces the image on a controller that is starting: controllers must log in to each other before any of them learns
 	// what is committed.
-	local atomic.Pointer[localCredentials]
+	local *localCredentials
 }
 
 type credentialKey struct {
@@ -63,28 +68,64 @@ func (c *credentials) loadLocal(log *metalog.Log) error {
 			apply(v)
 		}
 	}
-	c.local.Store(local)
+	c.setLocal(local)
 	return nil
 }
 
-func (c *credentials) Credential(user string, mechanism int8) (scram.Credential, bool) {
-	img := c.images.Image()
-	if local := c.local.Load(); local != nil {
-		if img.IsEmpty() || img.Provenance.Offset < local.end-1 && !c.images.Current(img) {
-			found, ok := local.users[credentialKey{user, mechanism}]
-			return found, ok
-		}
-		c.local.Store(nil)
+func (c *credentials) setLocal(local *localCredentials) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.local = local
+}
+
+func (c *credentials) hasLocal() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.local != nil
+}
+
+// image returns the newest committed metadata. The caller holds mu.
+func (c *credentials) image() *image.Image {
+	if c.applied != nil {
+		return c.applied
 	}
-	r, ok := img.ScramCredential(user, mechanism)
-	return scram.Credential{Salt: r.Salt, StoredKey: r.StoredKey, ServerKey: r.ServerKey, Iterations: r.Iterations}, ok
+	return c.images.Image()
+}
+
+// dropLocalIfPassed turns to the image once it is no older than the local log was. The caller holds mu.
+func (c *credentials) dropLocalIfPassed() {
+	img := c.image()
+	if c.local == nil || img.IsEmpty() || img.Provenance.Offset < c.local.end-1 && !c.images.Current(img) {
+		return
+	}
+	c.local = nil
+	c.revokeMissingUsers()
+}
+
+func (c *credentials) Credential(user string, mechanism int8) (found scram.Credential, ok bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.dropLocalIfPassed()
+	if c.local != nil {
+		found, ok = c.local.users[credentialKey{user, mechanism}]
+	} else {
+		var r image.ScramCredential
+		r, ok = c.image().ScramCredential(user, mechanism)
+		found = scram.Credential{Salt: r.Salt, StoredKey: r.StoredKey, ServerKey: r.ServerKey, Iterations: r.Iterations}
+	}
+	if ok {
+		found.Grant = c.users.open(user)
+	}
+	return found, ok
 }
 
 func (c *credentials) Token(id string) (scram.Token, bool) {
-	img := c.images.Image()
-	if local := c.local.Load(); local != nil && img.Provenance.Offset < local.end-1 && !c.images.Current(img) {
-		return scram.Token{}, false // an old snapshot may hold a token that was revoked since
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.dropLocalIfPassed()
+	t, ok := c.image().DelegationToken(id)
+	if !ok || c.local != nil { // an old snapshot may hold a token that was revoked since
+		return scram.Token{}, false
 	}
-	t, ok := img.DelegationToken(id)
-	return scram.Token{Owner: t.Owner, Expires: time.UnixMilli(t.ExpiresMs)}, ok
+	return scram.Token{Owner: t.Owner, Expires: time.UnixMilli(t.ExpiresMs), Grant: c.tokens.open(id)}, true
 }

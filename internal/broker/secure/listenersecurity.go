@@ -138,7 +138,7 @@ func (sec *Security) WarnIfOpen(l network.Listener, bound net.Addr) {
 // CheckListeners loads the keys and login settings that the file gives each listener. Offline, it contacts no identity provider.
 func (sec *Security) CheckListeners(offline bool) []error {
 	sec.logins.prepare.Do(func() { sec.logins.saltKey, sec.logins.saltErr = scram.NewSaltKey("", "", rand.Reader) })
-	sec.logins.credentials.local.Store(new(localCredentials)) // no client logs in
+	sec.logins.credentials.setLocal(new(localCredentials)) // no client logs in
 	file := sec.o.Config()
 	var errs []error
 	sec.checked, sec.offline = map[string]network.Security{}, offline

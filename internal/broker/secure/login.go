@@ -20,6 +20,7 @@ import (
 type logins struct {
 	credentials credentials
 	replays     login.Replays
+	peerUsers   sync.Map // its keys are names
 
 	prepare sync.Once
 	saltKey []byte
@@ -58,7 +59,7 @@ func (sec *Security) serverMechanisms(c *config.Effective, listener string, why 
 	}
 	hasSCRAM := slices.ContainsFunc(mechanisms, func(m sasl.Mechanism) bool { return strings.HasPrefix(m.Name(), "SCRAM-") })
 	// Controller listeners are opened only before the metadata log runs, as loadLocal requires.
-	if hasSCRAM && slices.Contains(sec.o.Node.ControllerListeners, listener) && store.local.Load() == nil {
+	if hasSCRAM && slices.Contains(sec.o.Node.ControllerListeners, listener) && !store.hasLocal() {
 		if err := store.loadLocal(sec.metalog); err != nil {
 			return nil, err
 		}
@@ -72,7 +73,18 @@ func (sec *Security) PeerLogin(listener, mechanism string) (kgosasl.Mechanism, e
 	if err != nil {
 		return nil, fmt.Errorf("login at listener %s of other nodes: %w", listener, err)
 	}
+	if scramLogin, ok := m.(login.ScramLogin); ok {
+		sec.logins.peerUsers.Store(scramLogin.User, true)
+	}
 	return m, nil
+}
+
+// PeerUsers returns the SCRAM users of the logins that PeerLogin has made.
+func (sec *Security) PeerUsers() (users []string) {
+	for user := range sec.logins.peerUsers.Range {
+		users = append(users, user.(string))
+	}
+	return users
 }
 
 func (sec *Security) loginEnvironment(listener string) login.Environment {

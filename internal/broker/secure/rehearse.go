@@ -57,7 +57,7 @@ func (sec *Security) Rehearse(l config.Listener, as peer.Security, users func() 
 		return who, ErrNeedsServer
 	}
 	sec.logins.credentials.images = fixedImage{users()}
-	sec.logins.credentials.local.Store(nil)
+	sec.logins.credentials.setLocal(nil)
 	who, err := logIn(as.SASL, server.Mechanisms[i].Begin(), l.Host)
 	if err != nil {
 		err = fmt.Errorf("%w; a new cluster gets its %s users from weir storage format --add-scram", err, name)

@@ -186,7 +186,7 @@ func planDeleteUser(r *web.Request) (*web.Change, error) {
 		Title: "Delete user " + user, Action: "Delete user", Back: usersPath, Confirm: user, Command: strings.Join(commands, "\n"),
 		Preview: g.Group{
 			warning(ui.Warn, "The user can no longer log in with "+strings.Join(mechanisms, " or "),
-				"Open connections continue. The user's ACLs and quotas stay, and apply to a later user of the same name."),
+				admin.UserDeletionEffects),
 			selfWarning(r, user, "You are locked out, and cannot undo this."),
 		},
 		Run: func(r *web.Request) (web.Result, error) {

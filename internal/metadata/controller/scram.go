@@ -4,12 +4,14 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"crypto/sha512"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/metadata/image"
 	"weir/internal/protocol/records"
+	"weir/internal/security/principal"
 )
 
 const (
@@ -40,8 +42,9 @@ func ScramRecord(u kmsg.AlterUserSCRAMCredentialsRequestUpsertion) *records.User
 
 // scramChange is what a request does to one user: a record, or an error.
 type scramChange struct {
-	record records.Metadata
-	err    *Error
+	record      records.Metadata
+	deletesUser bool // it removes the last credential
+	err         *Error
 }
 
 // AlterUserScramCredentials sets and deletes credentials. A request may change each user once.
@@ -57,13 +60,14 @@ func (c *Core) AlterUserScramCredentials(s Step, req *kmsg.AlterUserSCRAMCredent
 		}
 	}
 	for _, d := range req.Deletions {
-		add(d.Name, deleteScram(s.Image, d))
+		add(d.Name, c.deleteScram(s.Image, d))
 	}
 	for _, u := range req.Upsertions {
 		add(u.Name, upsertScram(s.Image, u))
 	}
 	res := req.ResponseKind().(*kmsg.AlterUserSCRAMCredentialsResponse)
 	var recs []records.Versioned
+	deleted := map[string]bool{}
 	for _, user := range users {
 		row, change := kmsg.AlterUserSCRAMCredentialsResponseResult{User: user}, changes[user]
 		if len(users) > maxRecordsPerRequest {
@@ -73,10 +77,29 @@ func (c *Core) AlterUserScramCredentials(s Step, req *kmsg.AlterUserSCRAMCredent
 			row.ErrorCode, row.ErrorMessage = change.err.Code, change.err.text()
 		} else {
 			recs = append(recs, records.Versioned{Record: change.record})
+			if change.deletesUser {
+				deleted[user] = true
+			}
 		}
 		res.Results = append(res.Results, row)
 	}
+	recs = append(recs, removeTokensOf(s.Image, deleted)...)
 	return Result{Records: recs, Response: res, Atomic: true}
+}
+
+// removeTokensOf removes the tokens that deleted users own or have requested. They know the passwords of both kinds,
+// and would otherwise keep their access.
+func removeTokensOf(img *image.Image, users map[string]bool) (recs []records.Versioned) {
+	if len(users) == 0 {
+		return nil
+	}
+	isDeleted := func(p principal.Principal) bool { return p.Type == principal.UserType && users[p.Name] }
+	for t := range img.DelegationTokens() {
+		if isDeleted(t.Owner) || isDeleted(t.Requester) {
+			recs = append(recs, removeToken(t.ID))
+		}
+	}
+	return recs
 }
 
 func checkScramTarget(img *image.Image, user string, mechanism int8) *Error {
@@ -91,14 +114,21 @@ func checkScramTarget(img *image.Image, user string, mechanism int8) *Error {
 	return nil
 }
 
-func deleteScram(img *image.Image, d kmsg.AlterUserSCRAMCredentialsRequestDeletion) scramChange {
+func (c *Core) deleteScram(img *image.Image, d kmsg.AlterUserSCRAMCredentialsRequestDeletion) scramChange {
 	if err := checkScramTarget(img, d.Name, d.Mechanism); err != nil {
 		return scramChange{err: err}
 	}
 	if _, ok := img.ScramCredential(d.Name, d.Mechanism); !ok {
 		return scramChange{err: refuse(kerr.ResourceNotFound, "Attempt to delete a user credential that does not exist")}
 	}
-	return scramChange{record: &records.RemoveUserScramCredentialRecord{Name: d.Name, Mechanism: d.Mechanism}}
+	_, hasOther := img.ScramCredential(d.Name, image.ScramSHA256+image.ScramSHA512-d.Mechanism)
+	if !hasOther && slices.Contains(c.o.NodeUsers, d.Name) {
+		// The nodes would close their connections to each other, and nobody could create the user again.
+		return scramChange{err: refuse(kerr.PolicyViolation,
+			"The nodes log in to each other as this user. Give them another one first, and restart them.")}
+	}
+	removal := &records.RemoveUserScramCredentialRecord{Name: d.Name, Mechanism: d.Mechanism}
+	return scramChange{record: removal, deletesUser: !hasOther}
 }
 
 func upsertScram(img *image.Image, u kmsg.AlterUserSCRAMCredentialsRequestUpsertion) scramChange {

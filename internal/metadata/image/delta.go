@@ -34,7 +34,8 @@ type changes struct {
 	features bool
 	quotas   bool
 
-	protections []string // keys
+	protections  []string // keys
+	deletedUsers []string
 }
 
 // bitmap is a set of partition numbers. A key is the first number that its word covers.
@@ -58,7 +59,7 @@ func (c *changes) clone() *changes {
 	n.deleted, n.configs = maps.Clone(c.deleted), maps.Clone(c.configs)
 	n.brokers = maps.Clone(c.brokers)
 	n.mirrors = maps.Clone(c.mirrors)
-	n.protections = slices.Clip(c.protections)
+	n.protections, n.deletedUsers = slices.Clip(c.protections), slices.Clip(c.deletedUsers)
 	return &n
 }
 

@@ -319,6 +319,9 @@ func (d *Delta) store(v records.Versioned) {
 		next.scram = next.scram.Set(scramKey{r.Mechanism, r.Name}, v)
 	case *records.RemoveUserScramCredentialRecord:
 		next.scram = next.scram.Delete(scramKey{r.Mechanism, r.Name})
+		if !next.HasScramUser(r.Name) {
+			d.changed.deletedUsers = append(d.changed.deletedUsers, r.Name)
+		}
 	case *records.DelegationTokenRecord:
 		next.countToken(r.TokenID, -1)
 		next.tokens = next.tokens.Set(r.TokenID, v)

@@ -41,6 +41,17 @@ func (i *Image) ScramCredential(user string, mechanism int8) (ScramCredential, b
 	return scramCredential(v), true
 }
 
+// HasScramUser reports whether a user has a credential for any mechanism.
+func (i *Image) HasScramUser(user string) bool {
+	_, has256 := i.scram.Get(scramKey{ScramSHA256, user})
+	_, has512 := i.scram.Get(scramKey{ScramSHA512, user})
+	return has256 || has512
+}
+
+// DeletedUsers returns those whose last credential a record has removed, even if a later record has stored a new one.
+// It does not cover the part of the log that a snapshot skips.
+func (d *Delta) DeletedUsers() []string { return d.changed.deletedUsers }
+
 // ScramCredentials yields all credentials, ordered by mechanism and user.
 func (i *Image) ScramCredentials() iter.Seq[ScramCredential] {
 	return func(yield func(ScramCredential) bool) {

@@ -51,9 +51,15 @@ func scramClient(s *setup) (kgosasl.Mechanism, error) {
 	}
 	auth := kgoscram.Auth{User: options["username"], Pass: options["password"], IsToken: strings.EqualFold(options["tokenauth"], "true")}
 	if s.name == scram.SHA256 {
-		return auth.AsSha256Mechanism(), nil
+		return ScramLogin{auth.AsSha256Mechanism(), auth.User}, nil
 	}
-	return auth.AsSha512Mechanism(), nil
+	return ScramLogin{auth.AsSha512Mechanism(), auth.User}, nil
+}
+
+// ScramLogin is the client's side of SCRAM, with the name that it logs in as.
+type ScramLogin struct {
+	kgosasl.Mechanism
+	User string
 }
 
 // passwordOptions returns the options with the client's user name. Kafka takes them from either password module, whatever

@@ -39,7 +39,12 @@ type Result struct {
 	Principal principal.Principal
 	// Expires is when the credential ends; zero if it does not.
 	Expires time.Time
+	// Grant ends when the credential is revoked; nil if the node cannot learn of that.
+	Grant context.Context
 }
+
+// IsRevoked reports whether the credential has been revoked since the login.
+func (r Result) IsRevoked() bool { return r.Grant != nil && r.Grant.Err() != nil }
 
 // Refusal is a failed authentication. Neither text may contain a secret.
 type Refusal struct {

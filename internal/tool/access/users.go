@@ -161,6 +161,8 @@ func storePassword(ctx context.Context, s *short.Session, name string, c Credent
 		s.Reportf("Created user %s.", name)
 	} else {
 		s.Reportf("Set the password of %s.", name)
+		s.Errorf("Open connections and delegation tokens stay valid. To cut them off, run weir user delete, " +
+			"and then weir user create.")
 	}
 	return nil
 }
@@ -175,7 +177,7 @@ func DeleteUsers(ctx context.Context, s *short.Session, names []string) error {
 	if err := s.Print(tabulateUsers(users)); err != nil {
 		return err
 	}
-	s.Errorf("Open connections continue. ACLs and quotas stay, and apply to a later user of the same name.")
+	s.Errorf("%s", admin.UserDeletionEffects)
 	judge := s.NewJudge(ctx)
 	var risks []admin.Risk
 	for _, name := range names {

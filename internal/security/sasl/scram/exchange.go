@@ -96,7 +96,12 @@ func (e *exchange) verify(message string) (sasl.Result, error) {
 	case !valid:
 		return refuse(fmt.Sprintf("wrong password or malformed final SCRAM message for %q", e.conversation.Username()))
 	}
-	return sasl.Result{Reply: []byte(reply), Done: true, Principal: e.account.principal, Expires: e.account.expires}, nil
+	a := e.account
+	result := sasl.Result{Reply: []byte(reply), Done: true, Principal: a.principal, Expires: a.expires, Grant: a.grant}
+	if result.IsRevoked() {
+		return refuse(fmt.Sprintf("%q was revoked during the login", e.conversation.Username()))
+	}
+	return result, nil
 }
 
 func refuse(reason string) (sasl.Result, error) { return sasl.Result{}, &sasl.Refusal{Reason: reason} }

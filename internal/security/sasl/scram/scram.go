@@ -3,6 +3,7 @@
 package scram
 
 import (
+	"context"
 	"crypto/hmac"
 	"crypto/pbkdf2"
 	"crypto/sha256"
@@ -68,12 +69,16 @@ type Credential struct {
 	StoredKey  []byte
 	ServerKey  []byte
 	Iterations int32
+	// Grant ends when the user is deleted. A new password does not end it.
+	Grant context.Context
 }
 
 // Token is a delegation token.
 type Token struct {
 	Owner   principal.Principal
 	Expires time.Time
+	// Grant ends when the token has expired or is removed.
+	Grant context.Context
 }
 
 // Store holds the current credentials. It is safe for concurrent use.
@@ -130,6 +135,7 @@ type account struct {
 	credential xdg.StoredCredentials
 	principal  principal.Principal
 	expires    time.Time
+	grant      context.Context
 	// unusable says why no password is accepted. The exchange goes on regardless, so the client cannot tell.
 	unusable string
 }
@@ -143,6 +149,7 @@ func (s *server) findUser(name string) account {
 	return account{
 		credential: xdg.StoredCredentials{KeyFactors: factors, StoredKey: c.StoredKey, ServerKey: c.ServerKey},
 		principal:  principal.User(name),
+		grant:      c.Grant,
 	}
 }
 
@@ -161,7 +168,7 @@ func (s *server) findToken(id string) (account, error) {
 	if err != nil {
 		return account{}, err
 	}
-	a := account{principal: token.Owner, expires: token.Expires}
+	a := account{principal: token.Owner, expires: token.Expires, grant: token.Grant}
 	a.principal.Token = true
 	a.credential, err = client.GetStoredCredentialsWithError(factors)
 	return a, err
