@@ -37,8 +37,15 @@ OAuth, Kerberos or certificates. weir acl gives users their rights.`,
 		askingCommand(&cobra.Command{
 			Use: "delete USER...", Short: "Delete users, and keep their ACLs and quotas", Args: arguments(1, -1),
 		}, access.DeleteUsers),
+		userSettingsCommand(),
 	)
 	return cmd
+}
+
+func addPasswordFlags(cmd *cobra.Command, p *access.PasswordSource) {
+	f := cmd.Flags()
+	f.StringVar(&p.File, "password-file", "", "read the password from this `file`; - for standard input")
+	f.StringVar(&p.Variable, "password-env", "", "read the password from this environment `variable`")
 }
 
 func addCredentialFlags(cmd *cobra.Command, defaultMechanisms, defaultIterations string) *access.Credentials {
@@ -46,8 +53,7 @@ func addCredentialFlags(cmd *cobra.Command, defaultMechanisms, defaultIterations
 	cmd.Long = cmd.Short + ". It asks for the password, unless a flag says where that is."
 	mechanisms := strings.Join(admin.SCRAMMechanisms, " or ")
 	f := cmd.Flags()
-	f.StringVar(&c.Password.File, "password-file", "", "read the password from this `file`; - for standard input")
-	f.StringVar(&c.Password.Variable, "password-env", "", "read the password from this environment `variable`")
+	addPasswordFlags(cmd, &c.Password)
 	f.StringVar(&c.Mechanism, "mechanism", "", "the `mechanism`: "+mechanisms+" (default: "+defaultMechanisms+")")
 	f.IntVar(&c.Iterations, "iterations", 0, "the `number` of hashing rounds (default: "+defaultIterations+")")
 	cmd.Args = cobra.MatchAll(arguments(1, 1), func(cmd *cobra.Command, _ []string) error {

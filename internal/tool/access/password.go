@@ -15,6 +15,14 @@ import (
 type PasswordSource struct {
 	File     string // "-" for standard input
 	Variable string
+
+	once bool // do not ask for it again
+}
+
+// ReadExisting returns a password that a login will check, so it is typed only once.
+func (p PasswordSource) ReadExisting(ctx context.Context, e *cli.Env) (string, error) {
+	p.once = true
+	return p.read(ctx, e)
 }
 
 // read names neither the file nor the variable in an error, because the user may have typed the password there.
@@ -27,7 +35,7 @@ func (p PasswordSource) read(ctx context.Context, e *cli.Env) (password string, 
 			return "", cli.Misusef("--password-env needs the name of an exported variable that is not empty")
 		}
 	case (p.File == "" || p.File == "-") && isFile && term.IsTerminal(int(stdin.Fd())):
-		password, err = askPassword(ctx, e, int(stdin.Fd()))
+		password, err = p.ask(ctx, e, int(stdin.Fd()))
 	case p.File == "-":
 		return readUntilCanceled(ctx, func() (string, error) { return short.ReadPassword(e.Stdin) })
 	case p.File != "":
@@ -41,7 +49,7 @@ func (p PasswordSource) read(ctx context.Context, e *cli.Env) (password string, 
 	return short.ParsePassword(password)
 }
 
-func askPassword(ctx context.Context, e *cli.Env, terminal int) (string, error) {
+func (p PasswordSource) ask(ctx context.Context, e *cli.Env, terminal int) (string, error) {
 	state, err := term.GetState(terminal)
 	if err != nil {
 		return "", err
@@ -55,6 +63,9 @@ func askPassword(ctx context.Context, e *cli.Env, terminal int) (string, error) 
 		})
 		if err != nil { // Ctrl-C would leave the echo off
 			return "", errors.Join(err, term.Restore(terminal, state))
+		}
+		if p.once {
+			return answer, nil
 		}
 		answers = append(answers, answer)
 	}

@@ -29,7 +29,7 @@ func TestDownload(t *testing.T) {
 	if t.Failed() {
 		return
 	}
-	for _, packages := range [][]string{kafkaPython, pykafka, {confluentKafka}, {confluentKafkaTxn}} {
+	for _, packages := range [][]string{kafkaPython, pykafka, {confluentKafka}, {confluentKafkaTxn}, settingsPython} {
 		python(t, packages...)
 	}
 	python(t, "kazoo==2.10.0")      // for test/process/zookeeper
