@@ -98,10 +98,22 @@ func (g *Guard) TLS() *tls.Config {
 		return nil
 	}
 	c := l.Security.TLS().Clone()
+	if s, ok := g.findNodeLogins(l.Security); ok {
+		nodes := s.TLS()
+		c.ClientAuth, c.ClientCAs, c.VerifyConnection = nodes.ClientAuth, nodes.ClientCAs, nodes.VerifyConnection
+	}
 	if c.ClientAuth == tls.RequireAnyClientCert {
 		c.ClientAuth = tls.RequestClientCert
 	}
 	return c
+}
+
+// findNodeLogins returns the listener between brokers if its certificates may log in beside the passwords of the chosen
+// one. Tools that run with a node's rights have no password, and must work before any user is loaded.
+func (g *Guard) findNodeLogins(chosen network.Security) (network.Security, bool) {
+	s, open := g.o.Listeners.SecurityOf(g.o.Node.InterBroker)
+	return s, open && s.Protocol() == network.SSL && s.RequiresLogin() &&
+		chosen.Protocol() == network.SASLSSL && chosen.TLS().ClientAuth == tls.NoClientCert
 }
 
 // Admit implements metrics.Guard.
@@ -115,19 +127,13 @@ func (g *Guard) Admit(w http.ResponseWriter, r *http.Request) (metrics.Hidden, b
 		http.Error(w, "These credentials were sent unencrypted. Use https.", http.StatusForbidden)
 		return "", false
 	}
-	if !g.o.Node.Broker {
-		// One job scrapes all nodes, with a login that the controllers' listener need not know.
-		if g.authorize(r, l.Security) != nil {
-			return metrics.ControllerOnly, true
-		}
-		return "", true
-	}
-	select {
-	case <-g.o.CaughtUp:
-	default:
+	err = g.authorize(r, l.Security)
+	switch {
+	case err != nil && !g.o.Node.Broker: // one job scrapes all nodes, with a login that controllers need not know
+		return metrics.ControllerOnly, true
+	case err != nil && !g.hasCaughtUp(): // so far the authorizer admits only super users
 		return metrics.NodeStarting, true
 	}
-	err = g.authorize(r, l.Security)
 	if errors.Is(err, httplogin.ErrNoLogin) {
 		g.noteHidden(l)
 		return metrics.NoLogin, true
@@ -149,6 +155,13 @@ func (g *Guard) authorize(r *http.Request, s network.Security) error {
 	if s.TLS != nil && r.TLS == nil {
 		return httplogin.ErrNoLogin
 	}
+	if nodes, ok := g.findNodeLogins(s); ok && r.Header.Get("Authorization") == "" {
+		// The connection may be older than these settings.
+		if err := nodes.TLS().VerifyConnection(*r.TLS); err != nil {
+			return &httplogin.Error{Status: http.StatusUnauthorized, Message: "The client certificate is not trusted"}
+		}
+		s = nodes
+	}
 	remote, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {
 		return err
@@ -162,6 +175,15 @@ func (g *Guard) authorize(r *http.Request, s network.Security) error {
 		return &httplogin.Error{Status: http.StatusForbidden, Message: "This login needs Describe on the cluster"}
 	}
 	return nil
+}
+
+func (g *Guard) hasCaughtUp() bool {
+	select {
+	case <-g.o.CaughtUp:
+		return true
+	default:
+		return false
+	}
 }
 
 func (g *Guard) noteShown() {

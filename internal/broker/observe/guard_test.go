@@ -81,10 +81,10 @@ func TestOpenListenerShowsNamesOnlyIfItIsNamed(t *testing.T) {
 	}
 }
 
-func TestStartingBrokerAdmitsNobodyAndRefusesNobody(t *testing.T) {
+func TestStartingBrokerRefusesNoScrape(t *testing.T) {
 	o := guardOptions(t, "", withPassword())
 	o.CaughtUp = make(chan struct{})
-	requireHidden(t, mustGuard(t, o), "a", metrics.NodeStarting)
+	requireHidden(t, mustGuard(t, o), "a", "")
 	requireHidden(t, mustGuard(t, o), "not loaded yet", metrics.NodeStarting)
 }
 

@@ -102,6 +102,14 @@ func (c *cluster) awaitNames(t *testing.T, v visitor) {
 	})
 }
 
+func (c *cluster) withCertificate(ca *testcert.CA, user string) visitor {
+	own := ca.Issue(testcert.Spec{Name: user}).TLS()
+	return visitor{tls: &tls.Config{
+		RootCAs:              c.Secured.CA.Pool(),
+		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &own, nil },
+	}}
+}
+
 func TestNamesNeedAPassword(t *testing.T) {
 	t.Parallel()
 	c := startSecured(t, testnode.ClusterOptions{
@@ -151,20 +159,39 @@ func TestNamesNeedACertificate(t *testing.T) {
 	c := startSecured(t, testnode.ClusterOptions{
 		Members: []testnode.Member{{}}, Props: map[string]string{}, Security: &testnode.Security{Protocol: "SSL"},
 	})
-	holder := func(ca *testcert.CA, user string) visitor {
-		own := ca.Issue(testcert.Spec{Name: user}).TLS()
-		return visitor{tls: &tls.Config{
-			RootCAs:              c.Secured.CA.Pool(),
-			GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &own, nil },
-		}}
-	}
 	n := c.Node(1)
-	c.awaitNames(t, holder(c.Secured.CA, scraper))
+	c.awaitNames(t, c.withCertificate(c.Secured.CA, scraper))
 	check(t,
 		visitor{}.expectNoNames(n, "no_login"),
 		visitor{tls: &tls.Config{RootCAs: c.Secured.CA.Pool()}}.expectNoNames(n, "no_login"),
-		holder(c.Secured.CA, "app").expect(n, "/metrics", http.StatusForbidden))
-	if holder(testcert.NewCA(t, "another"), scraper).expect(n, "/metrics", http.StatusOK) == nil {
+		c.withCertificate(c.Secured.CA, "app").expect(n, "/metrics", http.StatusForbidden))
+	if c.withCertificate(testcert.NewCA(t, "another"), scraper).expect(n, "/metrics", http.StatusOK) == nil {
+		t.Error("a certificate of another authority was accepted")
+	}
+}
+
+// The Helm chart's Jobs have only the certificate with which the nodes reach each other.
+func TestNodeCertificateWorksBesidePasswords(t *testing.T) {
+	t.Parallel()
+	c := startSecured(t, testnode.ClusterOptions{
+		Members: []testnode.Member{{}}, Props: map[string]string{}, Security: &testnode.Security{Protocol: "SSL"},
+	})
+	n, clients := c.Node(1), ",CLIENT://"+freeAddress(t)
+	for key, added := range map[string]string{
+		"listeners": clients, "listener.security.protocol.map": ",CLIENT:SASL_SSL",
+		"listener.name.client.sasl.enabled.mechanisms": "PLAIN",
+		"listener.name.client.plain.sasl.jaas.config":  testnode.JAAS("PLAIN", "unused", "unused", scraper),
+	} {
+		n.SetProp(t, key, n.Prop(key)+added)
+	}
+	n.Restart(t)
+	trust := &tls.Config{RootCAs: c.Secured.CA.Pool()}
+	c.awaitNames(t, c.withCertificate(c.Secured.CA, testnode.NodeUser))
+	c.awaitNames(t, visitor{trust, scraper, testnode.Password(scraper)})
+	check(t,
+		visitor{tls: trust}.expectNoNames(n, "no_login"),
+		c.withCertificate(c.Secured.CA, "app").expect(n, "/metrics", http.StatusForbidden))
+	if c.withCertificate(testcert.NewCA(t, "another"), testnode.NodeUser).expect(n, "/metrics", http.StatusOK) == nil {
 		t.Error("a certificate of another authority was accepted")
 	}
 }
