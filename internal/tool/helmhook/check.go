@@ -1,7 +1,6 @@
 package helmhook
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -55,6 +54,9 @@ func (r *release) check(ctx context.Context, change Change) error {
 	if err != nil || o.set == nil {
 		return err
 	}
+	if err := r.checkMetricsAccess(o, change); err != nil {
+		return err
+	}
 	if err := r.checkPatch(ctx, change.Patch); err != nil {
 		return err
 	}
@@ -72,6 +74,18 @@ func (r *release) observeReachable(ctx context.Context) (observation, error) {
 			return o, err
 		}
 	}
+}
+
+// checkMetricsAccess refuses an update that Roll could begin but not finish.
+func (r *release) checkMetricsAccess(o observation, change Change) error {
+	if r.asNode == nil && change.Getenv(container.PodSuperUserVariable) != "" {
+		return errors.New("with auth, the Jobs need the nodes' certificate, which this chart does not give them; " +
+			"use the chart of the image's release")
+	}
+	if hiding := filter(o.pods, func(p pod) bool { return p.healthy() && p.hidesReplicas() }); len(hiding) > 0 {
+		return fmt.Errorf("%s. The nodes' certificate needs Describe on the cluster", listProblems(hiding))
+	}
+	return nil
 }
 
 func (o observation) checkFixed(fixed []string) error {
@@ -112,11 +126,7 @@ func (r *release) checkPeers(o observation, change Change) error {
 	}
 	for _, p := range filter(o.pods, pod.healthy) {
 		getenv := o.objects[p.id].environment(change.Getenv)
-		text := cmp.Or(getenv(container.PodPropertiesVariable), o.installed[p.name+".properties"]) // the first chart had a file for each pod
-		if text == "" {
-			continue // an unfinished upgrade, which made this comparison, has removed the file
-		}
-		running, err := parseSettings(text, getenv)
+		running, err := parseSettings(getenv(container.PodPropertiesVariable), getenv)
 		if err != nil {
 			return fmt.Errorf("%s: %w", p, err)
 		}

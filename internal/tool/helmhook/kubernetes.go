@@ -77,6 +77,7 @@ type release struct {
 	server          string
 	client          *http.Client
 	readToken       func() ([]byte, error) // the kubelet renews it
+	asNode          *http.Client           // has the nodes' certificate; nil without the chart's tls
 }
 
 func connect(name string) (*release, error) {
@@ -93,7 +94,7 @@ func connect(name string) (*release, error) {
 		return nil, errors.New(accountDir + "ca.crt has no certificate")
 	}
 	return &release{
-		name: name, namespace: string(namespace),
+		name: name, namespace: string(namespace), asNode: newNodeClient(os.Getenv(tlsNameVariable)),
 		server:    "https://" + net.JoinHostPort(os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")),
 		client:    &http.Client{Timeout: requestTimeout, Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}},
 		readToken: func() ([]byte, error) { return os.ReadFile(accountDir + "token") },
@@ -133,7 +134,7 @@ func (r *release) call(ctx context.Context, method, path string, body, result an
 	default:
 		req.Header.Set("Content-Type", "application/merge-patch+json")
 	}
-	code, data, err := r.send(req)
+	code, data, err := send(r.client, req)
 	switch {
 	case err != nil:
 		return err
@@ -149,8 +150,8 @@ func (r *release) call(ctx context.Context, method, path string, body, result an
 	return json.Unmarshal(data, result)
 }
 
-func (r *release) send(req *http.Request) (code int, body []byte, err error) {
-	resp, err := r.client.Do(req)
+func send(client *http.Client, req *http.Request) (code int, body []byte, err error) {
+	resp, err := client.Do(req)
 	if err != nil {
 		return 0, nil, err
 	}

@@ -3,6 +3,7 @@ package helmhook
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -84,23 +85,19 @@ func (r *release) probe(ctx context.Context, id int32, found podObject) pod {
 
 // readNode also returns the problem to show if the pod turns out not to be healthy.
 func (r *release) readNode(ctx context.Context, ip string) (n *node, problem string) {
-	get := func(route string) (int, []byte, error) {
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+net.JoinHostPort(ip, metricsPort)+route, nil)
-		if err != nil {
-			return 0, nil, err
-		}
-		return r.send(req)
-	}
-	code, body, err := get("/metrics")
+	address := net.JoinHostPort(ip, metricsPort)
+	n, err := readMetrics(ctx, r.client, "http://"+address)
 	if err != nil {
 		return nil, err.Error()
-	} else if code != http.StatusOK {
-		return nil, "/metrics: " + http.StatusText(code)
 	}
-	if n, err = parseMetrics(string(body)); err != nil {
-		return nil, err.Error()
+	if n.hidden != nil && r.asNode != nil {
+		if full, err := readMetrics(ctx, r.asNode, "https://"+address); err != nil {
+			n.hidden = fmt.Errorf("%w: %w", n.hidden, err) // not silent, which would mean that it is down
+		} else {
+			n = full
+		}
 	}
-	code, body, err = get("/insyncz")
+	code, body, err := get(ctx, r.client, "http://"+address+"/insyncz")
 	switch n.inSync = code == http.StatusOK; {
 	case err != nil:
 		return nil, err.Error()
@@ -108,8 +105,29 @@ func (r *release) readNode(ctx context.Context, ip string) (n *node, problem str
 		return n, "it knows no leader of the quorum"
 	case !n.inSync:
 		return n, strings.TrimSpace(string(body))
+	case n.hidden != nil:
+		return n, n.hidden.Error()
 	}
 	return n, "not ready yet"
+}
+
+func get(ctx context.Context, client *http.Client, url string) (code int, body []byte, err error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+	if err != nil {
+		return 0, nil, err
+	}
+	return send(client, req)
+}
+
+func readMetrics(ctx context.Context, client *http.Client, server string) (*node, error) {
+	code, body, err := get(ctx, client, server+"/metrics")
+	if err != nil {
+		return nil, err
+	}
+	if code != http.StatusOK {
+		return nil, errors.New("/metrics: " + http.StatusText(code))
+	}
+	return parseMetrics(string(body))
 }
 
 func parseMetrics(text string) (*node, error) {
@@ -125,6 +143,8 @@ func parseMetrics(text string) (*node, error) {
 			n.partitions = int(value)
 		case name == "kafka_server_replicamanager_offlinereplicacount":
 			n.offline = int(value)
+		case name == "weir_metrics_names_hidden":
+			n.hidden = errors.New("its metrics do not show its replicas to this Job")
 		case name == "weir_broker_drained":
 			n.drained = value == 1
 		case name == "weir_log_incomplete_replicas":

@@ -21,8 +21,9 @@ type node struct {
 	partitions int  // in the whole cluster
 	offline    int  // replicas in failed directories
 	drained    bool
-	incomplete bool // some replica lacks its oldest segments
-	damaged    bool // some replica has a damaged segment
+	incomplete bool  // some replica lacks its oldest segments
+	damaged    bool  // some replica has a damaged segment
+	hidden     error // why hosts and leads are unknown
 	hosts      map[client.Partition]bool
 	leads      map[client.Partition]isr
 }
@@ -59,6 +60,9 @@ func (c cluster) eachPartition(visit func(name client.Partition, leader pod, sta
 
 // stopRisks returns the objections of weir safe-to-stop, except the unavoidable ones, or "".
 func (c cluster) stopRisks(stopping pod) string {
+	if hiding := filter(c.pods, pod.hidesReplicas); len(hiding) > 0 {
+		return fmt.Sprintf("%s: %v", hiding[0], hiding[0].node.hidden)
+	}
 	model := doctor.Cluster{Quorum: doctor.Quorum{Leader: -1, Lost: !slices.ContainsFunc(c.pods, pod.hasLeader)}}
 	for _, p := range c.pods {
 		model.Brokers = append(model.Brokers, p.describeBroker())
@@ -153,7 +157,7 @@ func (c cluster) checkScaleDown(replicas int32, namespace string) error {
 	var reasons []string
 	for _, p := range c.pods[replicas:] {
 		ids = append(ids, p.id)
-		if !p.inSync() && !staying.hostsEverything() {
+		if (!p.inSync() || p.hidesReplicas()) && !staying.hostsEverything() {
 			reasons = append(reasons, listProblems([]pod{p})+" may have replicas")
 		} else if p.inSync() && len(p.node.hosts)+p.node.offline > 0 {
 			reasons = append(reasons, fmt.Sprintf("%s still has replicas (%d)", p, len(p.node.hosts)+p.node.offline))
@@ -162,7 +166,7 @@ func (c cluster) checkScaleDown(replicas int32, namespace string) error {
 	if len(reasons) == 0 {
 		return nil
 	}
-	return fmt.Errorf("replicas cannot go down to %d: %s. Move them first:\n  kubectl -n %s exec %s -- weir decommission %s --execute",
+	return fmt.Errorf("replicas cannot go down to %d: %s. Move them first:\n  kubectl -n %s exec -it %s -- weir decommission %s --execute",
 		replicas, strings.Join(reasons, ", "), namespace, c.pods[0], cli.Join(ids, " "))
 }
 

@@ -26,6 +26,7 @@ type fakeRelease struct {
 	stops            []string
 	onStop           func()
 	revoked, deleted bool
+	secured, denies  bool      // replicas need the certificate; it is refused
 	undoAt           time.Time // when the revision becomes "old" again
 }
 
@@ -50,6 +51,11 @@ func (f *fakeRelease) RoundTrip(req *http.Request) (*http.Response, error) {
 		http.Error(w, "invalid resources", http.StatusUnprocessableEntity)
 	case f.pods[req.URL.Hostname()] == "bad":
 		return nil, errors.New("connection refused")
+	case req.URL.Scheme == "https" && f.denies:
+		w.WriteHeader(http.StatusForbidden)
+	case req.URL.Port() == metricsPort && f.secured && req.URL.Scheme == "http":
+		fmt.Fprint(w, "weir_quorum_has_leader 1\n", "kafka_controller_kafkacontroller_globalpartitioncount 1\n",
+			`weir_metrics_names_hidden{reason="no_login"} 1`)
 	case req.URL.Port() == metricsPort:
 		fmt.Fprint(w, "weir_quorum_has_leader 1\n", `kafka_log_log_size{partition="0",topic="a"} 1e+06`)
 	case req.Method == http.MethodPatch:
@@ -64,13 +70,14 @@ func (f *fakeRelease) RoundTrip(req *http.Request) (*http.Response, error) {
 	case name == "weir-volumes":
 		fmt.Fprint(w, `{"data": {"protocol": "SSL"}}`)
 	case strings.Contains(req.URL.Path, "configmaps"):
-		fmt.Fprint(w, `{"data": {"controllers": "3", "weir-0.properties": "listeners=PLAINTEXT://:9092"}}`)
+		fmt.Fprint(w, `{"data": {"controllers": "3"}}`)
 	case name == "weir":
 		fmt.Fprintf(w, `{"metadata": {"resourceVersion": "1", "annotations": {%q: %q}}, "spec": {"replicas": 3, "minReadySeconds": 10},
 			"status": {"updateRevision": %q}}`, pausedBy, f.pausedBy, f.revision)
 	default:
 		ready := map[bool]string{true: "True", false: "False"}[f.pods[name] != "bad"]
 		fmt.Fprintf(w, `{"metadata": {"uid": %q, "labels": {"controller-revision-hash": %q}},
+			"spec": {"containers": [{"env": [{"name": "WEIR_POD_PROPERTIES", "value": "listeners=PLAINTEXT://:9092"}]}]},
 			"status": {"podIP": %q, "conditions": [{"type": "Ready", "status": %q}]}}`, name, f.pods[name], name, ready)
 	}
 	return w.Result(), nil
@@ -125,6 +132,7 @@ func TestCheckPausesOnlyIfItPasses(t *testing.T) {
 		"turn off tls or auth":      func(c *Change, _ map[string]string) { c.Fixed = []string{"protocol=PLAINTEXT"} },
 		"invalid resources":         func(c *Change, _ map[string]string) { c.Patch = "[]" },
 		"weir-2 still has replicas": func(c *Change, _ map[string]string) { c.Replicas = 2 },
+		"use the chart of":          func(_ *Change, env map[string]string) { env[container.PodSuperUserVariable] = "true" },
 		"weir-0 would not work":     func(c *Change, _ map[string]string) { c.CheckSettings = errors.New },
 		"weir-0 does not accept":    func(_ *Change, env map[string]string) { env["KAFKA_LISTENER_SECURITY_PROTOCOL_MAP"] = "CONTROLLER:SSL" },
 	} {
@@ -138,5 +146,40 @@ func TestCheckPausesOnlyIfItPasses(t *testing.T) {
 		if err := r.check(t.Context(), change); !strings.Contains(fmt.Sprint(err), want) || (f.pausedBy != "") != (err == nil) {
 			t.Errorf("want %s: error %v, paused by %q", want, err, f.pausedBy)
 		}
+	}
+}
+
+func TestHiddenReplicasAreNotTakenForNone(t *testing.T) {
+	for _, c := range []struct {
+		certificate, denies bool
+		stops               int
+		scaleDown, update   string
+	}{
+		{true, false, 3, "weir-2 still has replicas", "<nil>"},
+		{true, true, 0, "may have replicas", "Forbidden"},
+		{false, false, 0, "may have replicas", "do not show its replicas"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f, r := newFake("new")
+			f.secured, f.denies = true, c.denies
+			if c.certificate {
+				r.asNode = r.client
+			}
+			env := map[string]string{container.PodPropertiesVariable: "listeners=PLAINTEXT://:9092"}
+			for replicas, want := range map[int32]string{2: c.scaleDown, 3: c.update} {
+				err := r.check(t.Context(), Change{
+					Replicas: replicas, Getenv: func(name string) string { return env[name] },
+					CheckSettings: func(string) error { return nil },
+				})
+				if !strings.Contains(fmt.Sprint(err), want) {
+					t.Errorf("%+v: with %d replicas: %v", c, replicas, err)
+				}
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute+time.Second)
+			defer cancel()
+			if err := (&roller{release: r, printf: t.Logf}).run(ctx); len(f.stops) != c.stops || (err == nil) != (c.stops > 0) {
+				t.Errorf("%+v: stops %v, error %v", c, f.stops, err)
+			}
+		})
 	}
 }

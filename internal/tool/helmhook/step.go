@@ -23,12 +23,13 @@ type pod struct {
 	problem  string // why it is not healthy
 }
 
-func (p pod) inSync() bool      { return p.node != nil && p.node.inSync }
-func (p pod) hasLeader() bool   { return p.node != nil && p.node.hasLeader }
-func (p pod) healthy() bool     { return p.ready && p.inSync() && p.hasLeader() }
-func (p pod) silent() bool      { return p.node == nil }
-func (p pod) unreachable() bool { return p.ready && p.silent() }
-func (p pod) String() string    { return p.name }
+func (p pod) inSync() bool        { return p.node != nil && p.node.inSync }
+func (p pod) hasLeader() bool     { return p.node != nil && p.node.hasLeader }
+func (p pod) healthy() bool       { return p.ready && p.inSync() && p.hasLeader() }
+func (p pod) silent() bool        { return p.node == nil }
+func (p pod) unreachable() bool   { return p.ready && p.silent() }
+func (p pod) hidesReplicas() bool { return p.node != nil && p.node.hidden != nil }
+func (p pod) String() string      { return p.name }
 
 func filter(pods []pod, keep func(pod) bool) []pod {
 	return slices.DeleteFunc(slices.Clone(pods), func(p pod) bool { return !keep(p) })

@@ -42,6 +42,9 @@ auth:
   # `super.users` in `config` adds to these two.
   nodeSubject: CN=weir
 
+# Needed without `auth` or other logins in `config`, because everyone who can reach the pods then has full access.
+allowAnonymous: false
+
 # Under `helm template` and Argo CD, a node does not start if its volume had `tls` or `auth`
 # and these values do not. Set this to open such data on purpose.
 allowWeakerSecurity: false
@@ -51,7 +54,7 @@ allowWeakerSecurity: false
 # and the log of the Job NAME-provision then says what to do. A topic or setting that you remove here stays in the cluster.
 topics: {}
 
-# Users and their rights, which each upgrade applies. They need `auth`, and an image of 0.6.0 or later.
+# Users and their rights, which each upgrade applies. They need `auth`.
 # A user or ACL that you remove here stays in the cluster.
 access:
   # For example, shop: {secretName: shop-kafka}. The password is the secret's key `password`, or the one in secretKey.
@@ -84,7 +87,7 @@ console:
   # Reach it with: kubectl port-forward deployment/NAME-console 9080
   enabled: false
   # The https:// address of your ingress. It adds the Service NAME-console, with plain HTTP on port 9080, and needs `auth`.
-  # It may have a path, such as https://tools.example.com/kafka, with an image of 0.6.0 or later.
+  # It may have a path, such as https://tools.example.com/kafka.
   url: ""
   readOnly: false
   resources: {}
@@ -135,13 +138,14 @@ backup:
 podMonitor:
   enabled: false
   labels: {}
+  # Needed with `auth`: a secret with the key `password`, without a line break at its end. The chart gives that password
+  # to the user weir-metrics, who may describe the cluster, and Prometheus logs in with it over TLS.
+  secretName: ""
 
 # The Jobs that check an upgrade or rollback, and then replace the pods one by one.
 hooks:
   enabled: true
-  # A release that began with chart 0.1 gets the Jobs once you set this or hooks.image. You must be allowed to create Roles.
-  adopt: false
-  # Their image. Set it if `image` is older than this chart, or nothing is checked.
+  # Their image, if not `image`. Set it to this chart's release when you take `image` back to an older one.
   image: ""
 
 # While this is true, a pod that starts waits without its node, so that tools can work on its volume. Running nodes stay up.

@@ -2,7 +2,11 @@ package kubernetes
 
 import (
 	"crypto/tls"
+	"errors"
+	"io"
+	"net/http"
 	"path/filepath"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
@@ -47,4 +51,27 @@ func addAccessToReleasedChart(r *release) {
 	r.must(r.upgrade("--set=access.users.shop.secretKey=b",
 		`--set-json=access.acls=[{"principal": "User:shop", "topic": "audit", "allow": ["read"]}]`))
 	checkPartitions("shop", "next", map[string]int{"orders": 3, "audit": 1})
+
+	r.checkMetricsLogin()
+}
+
+// checkMetricsLogin scrapes as the PodMonitor says. The upgrade also makes the Jobs read a pod that hides its names.
+func (r *release) checkMetricsLogin() {
+	r.run("kubectl", "apply", "-f", "testdata/podmonitors.yaml")
+	r.run("kubectl", "wait", "--for=condition=Established", "crd/podmonitors.monitoring.coreos.com")
+	r.run("kubectl", "create", "secret", "generic", "scraper", "--from-literal=password=scrape")
+	r.must(r.upgrade(`--set=podMonitor.enabled=true,podMonitor.secretName=scraper,config.num\.partitions=2`))
+	serverName := r.run("kubectl", "get", "podmonitor/weir", "-o", "jsonpath={..tlsConfig.serverName}")
+	user := r.run("kubectl", "get", "secret/weir-metrics-user", "-o", "go-template={{base64decode .data.username}}")
+	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: r.ca.Pool(), ServerName: serverName}}
+	client := http.Client{Transport: transport, Timeout: waitLimit}
+	defer client.CloseIdleConnections()
+	for start, named := range map[string]bool{"http://": false, "https://" + user + ":scrape@": true} {
+		response, err := client.Get(start + r.listPods(".status.podIP")[0] + ":9404/metrics")
+		r.must(err)
+		body, err := io.ReadAll(response.Body)
+		r.must(errors.Join(err, response.Body.Close()))
+		r.checkEqual(start+" status", http.StatusOK, response.StatusCode)
+		r.checkEqual(start+" names a topic", named, strings.Contains(string(body), `topic="audit"`))
+	}
 }

@@ -113,7 +113,8 @@ func upgradeReleasedChart(r *release) {
 		r.checkEqual("cluster id, brokers, topic id and claims", before, identify())
 		r.awaitCertificate(cert)
 	}
-	r.step("upgrade", func() { r.must(r.upgrade("--set=image=" + currentImage)) })
+	r.checkRefusal("the Jobs read the pods' metrics", "--set=image="+currentImage)
+	r.step("upgrade", func() { r.must(r.upgrade(`--set=config.weir\.metrics\.anonymous\.enable=true,image=` + currentImage)) })
 	checkRelease(currentImage)
 	r.stepInPlace("renew the certificate", func() {
 		cert = r.issueCertificate(cert.Leaf.DNSNames...)
@@ -132,7 +133,8 @@ func upgradeReleasedChart(r *release) {
 }
 
 func measureUpdates(r *release, stable bool) {
-	r.run("helm", "install", "weir", chart, "--set=image="+currentImage, fmt.Sprint("--set=stableAddresses=", stable), "--wait")
+	r.run("helm", "install", "weir", chart, "--set=allowAnonymous=true,image="+currentImage,
+		fmt.Sprint("--set=stableAddresses=", stable), "--wait")
 	r.createTopic()
 	r.startClients(gauge.Java, gauge.Librdkafka, gauge.FranzGo)
 	r.updateSetting()

@@ -12,6 +12,6 @@ func installWithNamedRights(r *release) {
 		r.run("kubectl", "create", "rolebinding", role, "--role="+role, "--user=pipeline")
 	}
 	r.run("helm", "install", "weir", chart, "--kube-as-user=pipeline",
-		"--set=replicas=1,controllers=1,image="+currentImage)
+		"--set=replicas=1,controllers=1,allowAnonymous=true,image="+currentImage)
 	r.awaitPods()
 }

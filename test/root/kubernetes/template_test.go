@@ -13,7 +13,7 @@ import (
 // reinstallFromTemplate acts as a pipeline that applies rendered manifests, and forgets its values.
 func reinstallFromTemplate(r *release) {
 	const (
-		values  = "--set=replicas=1,controllers=1,image=" + currentImage
+		values  = "--set=replicas=1,controllers=1,allowAnonymous=true,image=" + currentImage
 		secured = "--set=tls.secretName=weir-tls,auth.adminSecretName=weir-admin"
 	)
 	manifest := filepath.Join(r.t.TempDir(), "manifest.yaml")

@@ -43,10 +43,20 @@ func (c podContainer) variable(name string) string {
 	return ""
 }
 
+// openChart returns a copy of the chart in which allowAnonymous is on, so that tests of other values need no auth.
+func openChart(t *testing.T) string {
+	t.Helper()
+	chart := newDir(t) + "/weir"
+	local.run(t, "cp", "-r", source(t, "packaging/helm/weir"), chart)
+	values := read(t, chart+"/values.yaml")
+	write(t, chart+"/values.yaml", strings.Replace(values, "\nallowAnonymous: false", "\nallowAnonymous: true", 1))
+	return chart
+}
+
 // renderChart returns the ConfigMap's data and the pods' container, for the release "weir" in the namespace "ns".
 func renderChart(t *testing.T, flags ...string) (data map[string]string, pod podContainer) {
 	t.Helper()
-	text := local.run(t, append([]string{"helm", "template", "weir", source(t, "packaging/helm/weir"), "-n", "ns"}, flags...)...)
+	text := local.run(t, append([]string{"helm", "template", "weir", openChart(t), "-n", "ns"}, flags...)...)
 	for decoder := yaml.NewDecoder(strings.NewReader(text)); ; {
 		var object struct {
 			Kind     string
@@ -74,14 +84,12 @@ func renderChart(t *testing.T, flags ...string) (data map[string]string, pod pod
 
 func TestChartValues(t *testing.T) {
 	needsSandbox(t)
-	chart := source(t, "packaging/helm/weir")
+	chart := openChart(t)
 	local.run(t, "helm", "lint", "--strict", chart)
 	local.run(t, "helm", "lint", "--strict", chart, "-f", chart+"/samples/secured.yaml", "--set", allFeatures)
 	data, pod := renderChart(t, "--set-json", `config={"log.retention.bytes":10737418240,"log.cleanup.policy":["compact","delete"],"x":"$$$(A)"}`)
-	for _, text := range []string{data["weir-0.properties"], pod.variable("WEIR_POD_PROPERTIES")} {
-		wantText(t, text, "log.retention.bytes=10737418240\n")
-		wantText(t, text, "log.cleanup.policy=compact,delete\n")
-	}
+	wantText(t, pod.variable("WEIR_POD_PROPERTIES"), "log.retention.bytes=10737418240\n")
+	wantText(t, pod.variable("WEIR_POD_PROPERTIES"), "log.cleanup.policy=compact,delete\n")
 	wantText(t, pod.variable("WEIR_POD_PROPERTIES"), `x=\u0024\u0024\u0024(A)`)
 	// Installed clusters depend on this derivation.
 	if want := local.sh(t, "printf ns/weir | sha256sum")[:21] + "A"; data["clusterId"] != want {
@@ -117,14 +125,13 @@ const (
 	backups     = "backup.to=s3://b/a/"
 	signOn      = secured + "console.enabled=true,console.oidcIssuer=https://i,console.oidcClientId=c"
 	allFeatures = secured + "stableAddresses=true,rackFromZone=true,topics.t.partitions=2,external.type=NodePort,console.enabled=true," +
-		"console.url=https://c,podMonitor.enabled=true,serviceAccount.create=true,commonLabels.a=b,podLabels.c=d,schemaRegistry.enabled=true"
+		"console.url=https://c,serviceAccount.create=true,commonLabels.a=b,podLabels.c=d,schemaRegistry.enabled=true," +
+		"podMonitor.enabled=true,podMonitor.secretName=m"
 )
-
-const firstChartObjects = `ConfigMap: {weir: {data: {clusterId: old, controllers: "3"}}}`
 
 func TestChartRefusesInvalidValues(t *testing.T) {
 	needsSandbox(t)
-	chart := source(t, "packaging/helm/weir")
+	chart := openChart(t)
 	for value, want := range map[string]string{
 		"image.tag=1":                                  "schema",
 		"topics.t.replicas=4":                          "more replicas than there are pods",
@@ -157,7 +164,7 @@ func TestChartRefusesInvalidValues(t *testing.T) {
 
 func TestChartWarnsOfBitnamiVariables(t *testing.T) {
 	needsSandbox(t)
-	notes := local.run(t, "helm", "install", "weir", source(t, "packaging/helm/weir"), "--dry-run=client", "--set", "extraEnv[0].name=KAFKA_CFG_X")
+	notes := local.run(t, "helm", "install", "weir", openChart(t), "--dry-run=client", "--set", "extraEnv[0].name=KAFKA_CFG_X")
 	wantText(t, notes, "KAFKA_CFG_X has no effect")
 }
 
@@ -193,7 +200,7 @@ func TestChartPassesSingleSignOnToTheConsole(t *testing.T) {
 	needsSandbox(t)
 	const values = allFeatures + ",console.oidcIssuer=https://i,console.oidcClientId=c,console.oidcSecretName=s," +
 		"console.oidcCaSecretName=authority,console.oidcScopes={a,b},console.oidcAudience=k"
-	text := local.run(t, "helm", "template", source(t, "packaging/helm/weir"), "--set", values)
+	text := local.run(t, "helm", "template", openChart(t), "--set", values)
 	for _, want := range []string{
 		"--oidc-issuer=https://i", "--oidc-client-id=c", "--oidc-scopes=a,b", "--oidc-audience=k",
 		"--oidc-ca=/run/weir/oidc/ca.crt", `secretName: "authority"`, `{name: "s", key: client-secret}`,
@@ -205,18 +212,14 @@ func TestChartPassesSingleSignOnToTheConsole(t *testing.T) {
 func TestChartAddsConsoleProbesOnlyWithURL(t *testing.T) {
 	needsSandbox(t)
 	render := func(url string) string {
-		return local.run(t, "helm", "template", source(t, "packaging/helm/weir"), "-s", "templates/console.yaml",
+		return local.run(t, "helm", "template", openChart(t), "-s", "templates/console.yaml",
 			"--set", secured+"console.enabled=true,console.url="+url)
 	}
 	if strings.Contains(render(""), "Probe") {
 		t.Error("a console that listens on loopback has probes")
 	}
-	for url, path := range map[string]string{"https://c": "", "https://c:1/": "", "https://c/a/b/": "/a/b"} {
-		// Older images would refuse /livez, and be restarted forever.
-		want := `httpGet: {path: "` + path + `/assets/icon.svg", port: 9080}`
-		if text := render(url); strings.Count(text, want) != 2 {
-			t.Errorf("console.url=%s does not give two probes with %s:\n%s", url, want, text)
-		}
+	for _, route := range []string{"/livez", "/readyz"} {
+		wantText(t, render("https://c/a/b/"), "httpGet: {path: "+route+", port: 9080}")
 	}
 }
 
@@ -224,7 +227,7 @@ func TestChartPassesConnectToTheConsole(t *testing.T) {
 	needsSandbox(t)
 	for _, base := range []string{"console.enabled=true", allFeatures} {
 		values := base + ",console.connectUrl=https://c:8083,console.connectSecretName=login"
-		text := local.run(t, "helm", "template", source(t, "packaging/helm/weir"), "--set", values)
+		text := local.run(t, "helm", "template", openChart(t), "--set", values)
 		for _, want := range []string{
 			"--connect=https://c:8083", "--connect-config=/run/weir/connect/connect.properties",
 			"mountPath: /run/weir/connect,", `secretName: "login"`,
@@ -236,7 +239,7 @@ func TestChartPassesConnectToTheConsole(t *testing.T) {
 
 func TestChartSchedulesBackupsOnlyWhenAsked(t *testing.T) {
 	needsSandbox(t)
-	helm := []string{"helm", "template", source(t, "packaging/helm/weir"), "--set", allFeatures, "--set"}
+	helm := []string{"helm", "template", openChart(t), "--set", allFeatures, "--set"}
 	// These are another chart's values.
 	if strings.Contains(local.run(t, append(helm, "backup.enabled=true,backup.keep=3")...), "weir-backup") {
 		t.Error("the chart takes backups without backup.to")
@@ -252,19 +255,10 @@ func TestChartSchedulesBackupsOnlyWhenAsked(t *testing.T) {
 	}
 }
 
-func TestChartKeepsTheFilesOfReleasedPods(t *testing.T) {
-	needsSandbox(t)
-	data, _ := renderChart(t, "--set", "replicas=4,stableAddresses=true")
-	wantText(t, data["weir-2.properties"], "\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n")
-	wantText(t, data["weir-2.properties"], "\nprocess.roles=broker,controller\n")
-	wantText(t, data["weir-3.properties"], "\nprocess.roles=broker\n")
-	wantText(t, data["weir-3.properties"], "=PLAINTEXT://weir-3.weir.ns.svc.cluster.local:9092\n")
-}
-
 const loadBalancers = secured + "external.type=LoadBalancer,external.host=k{n}"
 
 // valueSamples has the values for which the sample of their type is invalid, or has no effect without other values.
-var valueSamples = map[string]struct{ json, needs, objects string }{
+var valueSamples = map[string]struct{ json, needs string }{
 	"access.acls":                {json: `[{"principal":"User:sample","topic":"t","allow":["read"]}]`, needs: secured},
 	"access.users":               {json: `{"sample":{"secretName":"s"}}`, needs: secured},
 	"auth.adminName":             {needs: secured},
@@ -296,7 +290,7 @@ var valueSamples = map[string]struct{ json, needs, objects string }{
 	"external.host":              {needs: allFeatures},
 	"external.sourceRanges":      {json: `["sample"]`, needs: loadBalancers},
 	"external.type":              {json: `"NodePort"`, needs: secured},
-	"hooks.adopt":                {needs: "clusterId=old", objects: firstChartObjects},
+	"podMonitor.secretName":      {needs: secured + `podMonitor.enabled=true,config.weir\.metrics\.anonymous\.enable=true`},
 	"hooks.enabled":              {json: "false"},
 	"podMonitor.labels":          {needs: allFeatures},
 	"serviceAccount.annotations": {needs: allFeatures},
@@ -314,7 +308,7 @@ func TestChartRendersReleasedValues(t *testing.T) {
 	reused := newDir(t) + "/weir"
 	local.run(t, "cp", "-r", source(t, folder), reused)
 	write(t, reused+"/values.yaml", read(t, file))
-	for _, values := range []string{"replicas=3", allFeatures} {
+	for _, values := range []string{"allowAnonymous=true", allFeatures} {
 		want := local.run(t, "helm", "template", source(t, folder), "-f", file, "--set", values)
 		if local.run(t, "helm", "template", reused, "--set", values) != want {
 			t.Errorf("with %s, the manifests depend on a newer default", values)
@@ -329,13 +323,12 @@ func TestChartValuesReachTheManifests(t *testing.T) {
 	}
 	// With five replicas, the sample is valid for both numbers.
 	helm := []string{"helm", "template", "weir", "--set-json", "replicas=5"}
-	for name, kind := range listChartValues(t, source(t, "packaging/helm/weir")) {
-		sample := cmp.Or(valueSamples[name].json, samples[kind])
-		chart := source(t, "packaging/helm/weir")
-		if objects := valueSamples[name].objects; objects != "" {
-			chart = chartWithObjects(t, objects)
+	for name, kind := range listChartValues(t, openChart(t)) {
+		if name == "allowAnonymous" { // it only lifts a refusal; see TestChartIsOpenOnlyOnRequest
+			continue
 		}
-		base := append(slices.Clone(helm), chart, "--set="+valueSamples[name].needs)
+		sample := cmp.Or(valueSamples[name].json, samples[kind])
+		base := append(slices.Clone(helm), openChart(t), "--set="+valueSamples[name].needs)
 		unchanged := local.run(t, base...)
 		text := local.run(t, append(base, "--set-json", name+"="+sample)...)
 		if text == unchanged || strings.Contains(sample, "sample") && !strings.Contains(text, "sample") {
@@ -390,17 +383,14 @@ func TestChartCluster(t *testing.T) {
 func startPod(t *testing.T, c container, spec podContainer) (stop func()) {
 	t.Helper()
 	name, _, _ := strings.Cut(c.name, ".")
-	var env, command []string
+	var env []string
 	for _, e := range spec.Env {
 		if e.Name == "POD_NAME" {
 			e.Value = name
 		}
 		env = append(env, e.Name+"="+e.Value)
 	}
-	for _, arg := range spec.Command {
-		command = append(command, strings.ReplaceAll(arg, "$(POD_NAME)", name))
-	}
-	return c.with(env...).start(t, command...)
+	return c.with(env...).start(t, spec.Command...)
 }
 
 // awaitProbe waits until the status code and body start with want.

@@ -11,8 +11,7 @@ import (
 // chartWithObjects returns a copy of the chart whose lookups find the objects, which are YAML by kind and name. The name of a list is "".
 func chartWithObjects(t *testing.T, objects string) string {
 	t.Helper()
-	chart := newDir(t) + "/weir"
-	local.run(t, "cp", "-r", source(t, "packaging/helm/weir"), chart)
+	chart := openChart(t)
 	write(t, chart+"/objects.yaml", objects)
 	path := chart + "/templates/_lookups.tpl"
 	lookup := regexp.MustCompile(`lookup "\S+" ("\w+") \S+ (\([^)]*\)|[^ )]+)`)
@@ -23,7 +22,7 @@ func chartWithObjects(t *testing.T, objects string) string {
 func TestChartChecksWhatIsInstalled(t *testing.T) {
 	needsSandbox(t)
 	const (
-		running     = `{StatefulSet: {weir: {kind: StatefulSet}}, ConfigMap: {weir: {data: {clusterId: old, controllers: "3"}}}}`
+		running     = `{StatefulSet: {weir: {kind: StatefulSet}}, ConfigMap: {weir: {data: {clusterId: old, controllers: "3", protocol: PLAINTEXT}}}}`
 		record      = `{data: {clusterId: old, controllers: "3", protocol: SASL_SSL}}`
 		stopped     = "ConfigMap: {weir: " + record + ", weir-volumes: " + record + "}"
 		confirmed   = "ConfigMap: {weir: " + record + "}"
@@ -37,6 +36,7 @@ func TestChartChecksWhatIsInstalled(t *testing.T) {
 		{running, "replicas=5,controllers=5", "controllers cannot change from 3 to 5"},
 		{running, "tls.secretName=t", "cannot be turned on or off"},
 		{running, "clusterId=new", "clusterId cannot change from old to new"},
+		{strings.Replace(running, ", protocol: PLAINTEXT", "", 1), "replicas=3", "upgrade it to chart 0.8 first"},
 		{stopped, "tls.secretName=t", "turn off tls or auth"},
 		{confirmed, "tls.secretName=t", "<nil>"},
 		{uninstalled, secured, "<nil>"},

@@ -9,7 +9,7 @@ import (
 
 func TestChartIgnoresLeftoverValues(t *testing.T) {
 	needsSandbox(t)
-	chart := source(t, "packaging/helm/weir")
+	chart := openChart(t)
 	plain := local.run(t, "helm", "template", chart)
 	if strings.Contains(plain, "Warning") {
 		t.Errorf("the defaults give a warning:\n%s", plain)
@@ -77,7 +77,7 @@ func TestChartRefusesOnlySecurityThatIsMissing(t *testing.T) {
 		{"topics.auth.partition=1,tls.disabled=true,securityContext.runAsNonRoot=true", warning},
 	} {
 		t.Run(c.values, func(t *testing.T) {
-			text, err := local.try("helm", "template", source(t, "packaging/helm/weir"), "--set", c.values)
+			text, err := local.try("helm", "template", openChart(t), "--set", c.values)
 			wantText(t, fmt.Sprint(text, err), c.want)
 		})
 	}

@@ -29,7 +29,7 @@ func TestArchive(t *testing.T) {
 	dir := newDir(t)
 	local.run(t, "tar", "-xzf", artifact(t, "*.tar.gz"), "--strip-components=1", "-C", dir)
 	wantText(t, serveFrom(t, dir+"/bin").run(t, "weir", "version"), testVersion)
-	local.run(t, "helm", "lint", dir+"/packaging/helm/weir")
+	local.run(t, "helm", "lint", dir+"/packaging/helm/weir", "--set=allowAnonymous=true")
 	checkManual(t, dir)
 	checkShellSupport(t, dir+"/share")
 

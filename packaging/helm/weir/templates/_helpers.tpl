@@ -13,6 +13,15 @@
 {{ if contains "/charts/" .Template.BasePath }}true{{ end }}
 {{- end -}}
 
+{{- define "weir.runsJobs" -}}
+{{ if dig "enabled" true (.Values.hooks | default dict) }}true{{ end }}
+{{- end -}}
+
+{{/* The user that the chart creates for the PodMonitor, if it needs one. */}}
+{{- define "weir.metricsUser" -}}
+{{ if and (.Values.podMonitor).enabled (.Values.auth).adminSecretName (.Values.podMonitor).secretName }}weir-metrics{{ end }}
+{{- end -}}
+
 {{/* The selector of the nodes' pods. */}}
 {{- define "weir.labels" -}}
 app.kubernetes.io/name: weir

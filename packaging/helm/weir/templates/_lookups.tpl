@@ -22,13 +22,16 @@
 {{- end }}
 
 {{- with $old := $installed | default $kept }}
+  {{- if not $old.protocol }}
+    {{- fail "this release is too old to be upgraded directly; upgrade it to chart 0.8 first" }}
+  {{- end }}
   {{- /* Other voters could form a majority that lacks some or all of the metadata. */}}
   {{- range $key := list "clusterId" "controllers" }}
     {{- if ne (get $old $key) (get $new $key) }}
       {{- fail (printf "%s cannot change from %s to %s, because the volumes data-%s-N were set up with it" $key (get $old $key) (get $new $key) $name) }}
     {{- end }}
   {{- end }}
-  {{- if and (ne ($old.protocol | default "PLAINTEXT") $new.protocol) (lookup "apps/v1" "StatefulSet" $namespace $name) }}
+  {{- if and (ne $old.protocol $new.protocol) (lookup "apps/v1" "StatefulSet" $namespace $name) }}
     {{- $stop := printf "kubectl -n %s delete statefulset %s --cascade=foreground" $namespace $name }}
     {{- fail (printf "tls and auth cannot be turned on or off while the cluster runs. This stops it and keeps its volumes: %s" $stop) }}
   {{- end }}
@@ -55,6 +58,7 @@
 {{- $secrets := list
   (dict "value" "tls.secretName" "name" (.Values.tls).secretName "keys" (list "tls.key" "tls.crt" "ca.crt"))
   (dict "value" "auth.adminSecretName" "name" (.Values.auth).adminSecretName "keys" (list "password"))
+  (dict "value" "podMonitor.secretName" "name" (.Values.podMonitor).secretName "keys" (list "password"))
 }}
 {{- range $name, $user := (.Values.access).users }}
   {{- $keys := list ($user.secretKey | default "password") }}
@@ -98,22 +102,4 @@
 {{/* The certificates in a secret's ca.crt, as JSON. */}}
 {{- define "weir.authorities" -}}
 {{ regexFindAll "BEGINCERTIFICATE-+[^-]+" (dig "data" "ca.crt" "" . | b64dec | nospace) -1 | default list | uniq | toJson }}
-{{- end -}}
-
-{{/*
-Whoever upgrades a release of chart 0.1 may lack the right to create Roles. A template cannot ask, because a forbidden
-lookup ends the upgrade. So such a release runs no Jobs until hooks.adopt is set, and its ConfigMap records that.
-*/}}
-{{- define "weir.predatesJobs" -}}
-{{- with (lookup "v1" "ConfigMap" .Release.Namespace (include "weir.name" $)).data }}
-  {{- if and (or .predatesJobs (not .protocol)) (not ($.Values.hooks).adopt) (not ($.Values.hooks).image) }}true{{ end }}
-{{- end }}
-{{- end -}}
-
-{{- define "weir.reasonToSkipJobs" -}}
-{{- if not (dig "enabled" true (.Values.hooks | default dict)) -}}
-hooks.enabled is false
-{{- else if include "weir.predatesJobs" . -}}
-this release began with chart 0.1, and hooks.adopt (which needs the right to create Roles) is not set
-{{- end }}
 {{- end -}}

@@ -53,7 +53,16 @@
 {{- end }}
 {{- end -}}
 
-{{/* The protections that clients get, as words. Users of chart 0.1 set them up in config and extraEnv. */}}
+{{/* Nobody gets an open cluster without asking for one. */}}
+{{- define "weir.checkLogins" -}}
+{{- $external := .Values.external | default dict }}
+{{- $allowed := or .Values.allowAnonymous (and $external.type $external.allowAnonymous) }}
+{{- if and (has "anonymous" (include "weir.protections" . | splitList " ")) (not $allowed) }}
+  {{- fail "set auth.adminSecretName, or allowAnonymous=true to admit everyone who can reach the pods" }}
+{{- end }}
+{{- end -}}
+
+{{/* The protections that clients get, as words, with "anonymous" for a listener without a login. They may be set up in config and extraEnv. */}}
 {{- define "weir.protections" -}}
 {{- $settings := dict }}
 {{- range include "weir.properties" . | trim | splitList "\n" }}
@@ -78,8 +87,8 @@
   {{- if eq $protocol "SSL" }}
     {{- $clientAuth = $clientAuth | default (get $settings "ssl.client.auth") }}
   {{- end }}
-  {{- if hasPrefix "SASL" $protocol }} login{{ end }}
+  {{- if hasPrefix "SASL" $protocol }} login{{ else if or (ne $protocol "SSL") (ne $clientAuth "required") }} anonymous{{ end }}
   {{- if hasSuffix "SSL" $protocol }} tls{{ if eq $clientAuth "required" }} mtls login{{ end }}{{ end }}
 {{- end }}
-{{- if get $settings "authorizer.class.name" }} acl{{ end }}
+{{- if get $settings "authorizer.class.name" }} acl{{ if ne (get $settings "weir.metrics.anonymous.enable" | lower) "true" }} metrics-login{{ end }}{{ end }}
 {{- end -}}

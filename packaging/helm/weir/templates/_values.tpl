@@ -1,11 +1,11 @@
-{{/* Chart 0.1 ignored every value that it did not know, so such values only warn, unless they ask for security. */}}
+{{/* Values files often keep the keys of other charts, so unknown values only warn, unless they ask for security. */}}
 
 {{- define "weir.knownValues" -}}
 single: [
   image, imagePullPolicy, imagePullSecrets, replicas, controllers, clusterId, clusterDomain, config, stableAddresses,
   rackFromZone, maintenance, resources, goMemLimit, extraEnv, extraVolumes, extraVolumeMounts, serviceAccountName,
   commonLabels, podLabels, podAnnotations, nodeSelector, tolerations, affinity, topologySpreadConstraints,
-  podSecurityContext, allowWeakerSecurity, global, enabled]
+  podSecurityContext, allowAnonymous, allowWeakerSecurity, global, enabled]
 groups:
   tls: [secretName]
   auth: [adminSecretName, adminName, nodeSubject]
@@ -15,8 +15,8 @@ groups:
   schemaRegistry: [enabled]
   console: [enabled, url, readOnly, resources, oidcIssuer, oidcClientId, oidcSecretName, oidcCaSecretName, oidcScopes, oidcAudience, connectUrl, connectSecretName]
   backup: [to, claimName, secretName, serviceAccountName, every, keep, paused, extraArgs, extraEnv, resources]
-  podMonitor: [enabled, labels]
-  hooks: [enabled, adopt, image]
+  podMonitor: [enabled, labels, secretName]
+  hooks: [enabled, image, adopt] # --reuse-values keeps adopt, which is gone, in every upgraded release
   storage: [size, className]
   serviceAccount: [create, annotations]
 {{- end -}}
@@ -96,6 +96,7 @@ Warning: the value {{ quote $path }} has no effect. `helm show values` lists the
   (list "the values of backup need backup.to" (or $backup.claimName $backup.secretName $backup.serviceAccountName $backup.keep $backup.paused $backup.extraArgs) $backup.to)
   (list "no backups are taken while backup.paused is set" (and $backup.to $backup.paused) false)
   (list "podMonitor.labels needs podMonitor.enabled" (.Values.podMonitor).labels (.Values.podMonitor).enabled)
+  (list "podMonitor.secretName needs podMonitor.enabled and auth" (.Values.podMonitor).secretName (include "weir.metricsUser" .))
   (list "serviceAccount.annotations needs serviceAccount.create" (.Values.serviceAccount).annotations (.Values.serviceAccount).create)
   (list "enabled=false needs a condition in a parent chart" (include "weir.isDisabled" .Values) false)
 }}
@@ -120,8 +121,8 @@ Warning: the chart sets the label {{ $key }} itself.
 Warning: {{ .name }} has no effect. Put the setting in `config`.
   {{- end }}
 {{- end }}
-{{- with include "weir.reasonToSkipJobs" . }}
-Warning: {{ . }}, so upgrades lack these checks:
+{{- if not (include "weir.runsJobs" .) }}
+Warning: hooks.enabled is false, so upgrades lack these checks:
   - that the new image, settings and certificate work, and that old and new pods can connect to each other
   - that a broker which you remove has no replicas
   - that all other pods are in sync before one stops; Kubernetes only waits for readiness

@@ -6,9 +6,6 @@ metadata:
   labels: {{- include "weir.objectLabels" . | nindent 4 }}
 data:
   {{- include "weir.fixed" . | nindent 2 }}
-  {{- if include "weir.predatesJobs" . }}
-  predatesJobs: "true"
-  {{- end }}
   {{- if include "weir.guardsVolumes" . }}
   guardVolumes: "true"
   {{- end }}
@@ -28,12 +25,4 @@ data:
   client.properties: |
     security.protocol: {{ include "weir.protocol" . }}
     {{- include "weir.truststore" . | nindent 4 }}
-  {{- else }}
-  # Pods and images of chart 0.1 read these files, and may restart during an upgrade or a rollback.
-  {{- $text := include "weir.properties" (dict "Release" .Release "Values" (pick .Values "replicas" "controllers" "clusterDomain" "config")) }}
-  {{- range $i := until (int .Values.replicas) }}
-  {{- $ifController := lt $i (int $.Values.controllers) | ternary "${1}" "" }}
-  {{ include "weir.name" $ }}-{{ $i }}.properties: |
-    {{- regexReplaceAll "\\$\\{pod:controller:([^}]*)}" $text $ifController | replace "${pod:number}" (toString $i) | trim | nindent 4 }}
-  {{- end }}
   {{- end }}

@@ -64,18 +64,16 @@ spec:
                 secretKeyRef: {name: {{ quote . }}, key: client-secret}
           {{- end }}
           {{- /* Without a URL the console listens on loopback, which probes cannot reach. */}}
-          {{- with .Values.console.url }}
-          {{- $probed := print (trimSuffix "/" (urlParse .).path) "/assets/icon.svg" }}
+          {{- if .Values.console.url }}
           ports:
             - {name: http, containerPort: 9080}
-          # Images before 0.6.0 lack /livez and /readyz. Every image serves this file under the same conditions.
           livenessProbe:
-            httpGet: {path: {{ quote $probed }}, port: 9080}
+            httpGet: {path: /livez, port: 9080}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: {{ quote $probed }}, port: 9080}
+            httpGet: {path: /readyz, port: 9080}
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 6

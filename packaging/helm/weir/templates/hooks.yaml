@@ -48,7 +48,7 @@ resources:
   limits: {{ (.Values.resources).limits | default dict | toJson }}
 {{- end }}
 
-{{- if and (not (include "weir.reasonToSkipJobs" .)) (not .Values.maintenance) }}
+{{- if and (include "weir.runsJobs" .) (not .Values.maintenance) }}
 {{- $name := include "weir.name" . }}
 {{- $set := (include (print .Template.BasePath "/statefulset.yaml") . | fromYaml).spec }}
 {{- $node := first $set.template.spec.containers }}
@@ -56,11 +56,7 @@ resources:
 {{- range until (int .Values.replicas) }}
   {{- $pods = append $pods (printf "%s-%d" $name .) }}
 {{- end }}
-{{- /* An image without helm-hook succeeds at the first form, and Kubernetes then replaces the pods. */}}
-{{- $command := list "/usr/bin/weir" "help" "helm-hook" "--" }}
-{{- if has "/these-values-need-a-newer-image" $node.command }}
-  {{- $command = list "/usr/bin/weir" "helm-hook" }}
-{{- end }}
+{{- $command := list "/usr/bin/weir" "helm-hook" }}
 {{- $checkEvents := "pre-upgrade,pre-rollback" }}
 {{- /* A wrong certificate would only make the installation time out. A parent chart may not have created the secrets yet. */}}
 {{- if and (.Values.tls).secretName (not (include "weir.isSubchart" .)) }}
@@ -132,6 +128,9 @@ spec:
             - {{ toJson $variable }}
             {{- end }}
             {{- end }}
+            {{- if (.Values.tls).secretName }}
+            - {name: WEIR_POD_TLS_NAME, value: {{ include "weir.domain" . }}}
+            {{- end }}
             {{- with (.Values.auth).adminSecretName }}
             # Unused here, but a wrong name then stops the upgrade before it begins.
             - {name: ADMIN_PASSWORD, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: password}}}
@@ -170,4 +169,13 @@ spec:
         - name: weir
           {{- include "weir.hookContainer" . | nindent 10 }}
           command: {{ concat $command (list "roll" $name) | toJson }}
+      {{- with (.Values.tls).secretName }}
+          env:
+            - {name: WEIR_POD_TLS_NAME, value: {{ include "weir.domain" $ }}}
+          volumeMounts:
+            - {name: weir-tls, mountPath: /run/weir/tls, readOnly: true}
+      volumes:
+        - name: weir-tls
+          secret: {secretName: {{ quote . }}}
+      {{- end }}
 {{- end }}

@@ -11,7 +11,13 @@
 {{- $access := .Values.access | default dict }}
 {{- $users := dict }}
 {{- $passwords := dict }}
-{{- range $name, $user := $access.users }}
+{{- $declared := deepCopy ($access.users | default dict) }}
+{{- $acls := $access.acls | default list }}
+{{- with include "weir.metricsUser" . }}
+  {{- $_ := set $declared . (dict "secretName" $.Values.podMonitor.secretName) }}
+  {{- $acls = append $acls (dict "principal" (print "User:" .) "cluster" true "allow" (list "describe")) }}
+{{- end }}
+{{- range $name, $user := $declared }}
   {{- $variable := print "WEIR_PASSWORD_" (len $users) }}
   {{- $_ := set $users $name (dict "password" (dict "env" $variable) "mechanisms" (list "SCRAM-SHA-512")) }}
   {{- $_ := set $passwords $variable (dict "name" $user.secretName "key" ($user.secretKey | default "password")) }}
@@ -47,9 +53,9 @@ spec:
             - provision
             - --brokers={{ int .Values.replicas }}
             - {{ print "--topics=" (toJson $topics) | quote }}
-            {{- /* Images before 0.6.0 lack this flag. Kubernetes would expand a $ in a name. */}}
-            {{- if or $users $access.acls }}
-            - {{ print "--access=" (toJson (dict "users" $users "acls" ($access.acls | default list))) | replace "$" "\\u0024" | quote }}
+            {{- /* Kubernetes would expand a $ in a name. */}}
+            {{- if or $users $acls }}
+            - {{ print "--access=" (toJson (dict "users" $users "acls" $acls)) | replace "$" "\\u0024" | quote }}
             {{- end }}
             {{- if (.Values.tls).secretName }}
             - --command-config=/run/weir/profiles/node.properties

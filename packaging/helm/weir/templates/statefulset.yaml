@@ -3,6 +3,7 @@
 {{- include "weir.checkSecrets" . }}
 {{- include "weir.checkAuthority" . }}
 {{- include "weir.checkChange" . }}
+{{- include "weir.checkLogins" . }}
 {{- /* helm template shows no notes. */}}
 {{- include "weir.warnings" . | replace "\n" "\n# " }}
 apiVersion: apps/v1
@@ -57,12 +58,7 @@ spec:
       containers:
         - name: weir
           {{- include "weir.container" . | nindent 10 }}
-          # Only images older than this chart read the file. Newer ones read WEIR_POD_PROPERTIES, which is part of the pod's revision.
-          {{- if or (.Values.tls).secretName (.Values.external).type .Values.stableAddresses .Values.rackFromZone }}
-          command: [/usr/bin/weir, server, --from-env, /these-values-need-a-newer-image]
-          {{- else }}
-          command: [/usr/bin/weir, server, --from-env, /etc/weir/$(POD_NAME).properties]
-          {{- end }}
+          command: [/usr/bin/weir, server, --from-env]
           env:
             - name: POD_NAME
               valueFrom:
