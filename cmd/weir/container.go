@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"log/slog"
@@ -22,7 +23,7 @@ import (
 
 func findVolumes(fsys vfs.FS, logger *slog.Logger) container.Volumes {
 	v := container.Volumes{
-		FS: fsys, Mounts: map[string]string{}, Logger: logger, Hold: holdFile, User: currentUser(),
+		FS: fsys, Mounts: map[string]string{}, Logger: logger, User: currentUser(),
 		CanWrite: func(dir string) bool { return unix.Access(dir, unix.W_OK|unix.X_OK) == nil },
 	}
 	mounts, err := procfs.GetMounts()
@@ -54,24 +55,10 @@ func addVolumeHint(err error) error {
 	return addHint(err, "%s", currentUser().OwnerHint())
 }
 
-// holdFile leaves its descriptor open, so that the lock lasts as long as the process.
-func holdFile(name string) error {
-	fd, err := unix.Open(name, unix.O_RDWR|unix.O_CREAT|unix.O_CLOEXEC, 0o664)
-	if err != nil {
-		return &fs.PathError{Op: "open", Path: name, Err: err}
-	}
-	if err = unix.Flock(fd, unix.LOCK_EX|unix.LOCK_NB); err == nil {
-		return nil
-	} else if errors.Is(err, unix.EWOULDBLOCK) {
-		err = vfs.ErrLocked
-	}
-	return errors.Join(&fs.PathError{Op: "lock", Path: name, Err: err}, unix.Close(fd))
-}
-
-// checkEnvironment reads either all KAFKA_CFG_* variables or none.
-func checkEnvironment(in config.Input, readOnly bool, logger *slog.Logger) (report *config.Report, err error) {
-	usesBitnami := container.UsesBitnami(in)
-	if usesBitnami {
+// checkInContainer returns the report of a Kafka node that is configured by its environment.
+func checkInContainer(given config.Input, logger *slog.Logger) (report *config.Report, err error) {
+	in := given
+	if container.HasBitnami(in.Environ) {
 		logger.Info("KAFKA_CFG_* variables are read as KAFKA_*, and Bitnami's cluster id as " + clusterIDVariable)
 		in.Environ, err = readBitnami(in)
 		if err != nil {
@@ -82,25 +69,34 @@ func checkEnvironment(in config.Input, readOnly bool, logger *slog.Logger) (repo
 	for _, warning := range variables.CommandWarnings() {
 		logger.Warn(warning)
 	}
-	report = client.Host().Check(in)
-	report.CheckVariables(in.Environ)
+	check := func(in config.Input) *config.Report {
+		report := client.Host().Check(in)
+		report.CheckVariables(in.Environ)
+		container.RestoreBitnamiNames(report, given.Environ)
+		return report
+	}
+	report = check(in)
 	if report.Static == nil {
 		return report, nil
 	}
-	if err := container.CheckSecurity(in, report, usesBitnami); err != nil {
+	if err := container.CheckSecurity(given, report); err != nil {
 		return nil, err
 	}
+	serviceErr := container.CheckService(in)
 	if !report.Static.HasLogDir() {
-		report, err = chooseDirectory(report, in, readOnly, logger)
-		if err != nil || report.Static == nil {
-			return report, err
+		dir, err := findVolumes(openDisk(), logger).KafkaDir(report.Node.LogDirs[0])
+		if err != nil {
+			return nil, cmp.Or(serviceErr, addVolumeHint(err))
 		}
+		in.Overrides = append(slices.Clone(in.Overrides), "log.dirs="+dir)
+		report = check(in)
 	}
-	if err := container.CheckService(in); err != nil {
+	if serviceErr != nil && report.Node != nil {
 		if isUnformatted(openDisk(), report.Node) {
-			return nil, err
+			return nil, serviceErr
 		}
-		logger.Warn("this node starts only because it has data; check whether applications use it", "problem", err)
+		logger.Warn("this node starts only because it has data; check whether applications use it",
+			"problem", serviceErr)
 	}
 	return report, nil
 }
@@ -110,33 +106,14 @@ func readBitnami(in config.Input) ([]string, error) {
 	if err := container.RefuseBitnamiFile(vfs.OS(), in.Name); err != nil {
 		return nil, addVolumeHint(err)
 	}
+	if err := container.CheckBitnami(client.Host(), in); err != nil {
+		return nil, err
+	}
 	environ, err := container.TranslateBitnami(in.Environ)
 	if err != nil {
 		return nil, err
 	}
 	return environ, os.Setenv(clusterIDVariable, container.Read(environ)[clusterIDVariable])
-}
-
-// chooseDirectory gives a directory to a node whose settings name none, and returns its new report.
-func chooseDirectory(
-	report *config.Report, in config.Input, readOnly bool, logger *slog.Logger,
-) (*config.Report, error) {
-	id := report.Node.NodeID
-	if _, given := report.Static.BrokerID(); report.Static.JoinsByZooKeeper() && !given {
-		id = container.NoNodeID
-	}
-	volumes := findVolumes(openDisk(), logger)
-	if readOnly {
-		volumes.Hold = nil
-	}
-	dir, err := volumes.KafkaDir(report.Node.LogDirs[0], id)
-	if err != nil {
-		return nil, addVolumeHint(err)
-	}
-	in.Overrides = append(slices.Clone(in.Overrides), "log.dirs="+dir)
-	report = client.Host().Check(in)
-	report.CheckVariables(in.Environ)
-	return report, nil
 }
 
 // isZooKeeperService reports whether the variables are those of a ZooKeeper service, and nothing says that this is a Kafka node.
@@ -152,7 +129,7 @@ func isZooKeeperService(fsys vfs.FS, logger *slog.Logger) bool {
 		reason = "KAFKA_* variables describe a Kafka node"
 	case err == nil:
 		reason = config.ImageFile + " describes a Kafka node"
-	case container.Volumes{FS: fsys}.IsFormatted(config.ImageLogDir): // earlier builds ran such a service as a single node
+	case container.Volumes{FS: fsys}.IsFormatted(config.ImageLogDir):
 		reason = config.ImageLogDir + " holds a Kafka node's data"
 	default:
 		return true

@@ -20,14 +20,14 @@ func loadContainer(t *testing.T, variables string) (*config.Report, string, erro
 	t.Setenv(clusterIDVariable, "")
 	var log strings.Builder
 	in := config.Input{Environ: strings.Fields(variables)}
-	report, err := checkInContainer(in, true, slog.New(slog.NewTextHandler(&log, nil)))
+	report, err := checkInContainer(in, slog.New(slog.NewTextHandler(&log, nil)))
 	if err == nil {
 		err = report.Err()
 	}
 	return report, log.String(), err
 }
 
-func TestBitnamiVariablesDescribeOnlyANodeWithoutAnotherRole(t *testing.T) {
+func TestBitnamiVariablesDescribeANode(t *testing.T) {
 	const bitnami = "KAFKA_CFG_NODE_ID=0 KAFKA_CFG_PROCESS_ROLES=broker,controller KAFKA_KRAFT_CLUSTER_ID=c " +
 		"KAFKA_CFG_CONTROLLER_LISTENER_NAMES=C KAFKA_CFG_LISTENERS=PLAINTEXT://:9192,C://:9193 " +
 		"KAFKA_CFG_CONTROLLER_QUORUM_VOTERS=0@localhost:9193 KAFKA_CFG_LOG_DIRS=/new "
@@ -36,8 +36,6 @@ func TestBitnamiVariablesDescribeOnlyANodeWithoutAnotherRole(t *testing.T) {
 		{bitnami, `0 [/new] 9192 "c"`},
 		{bitnami + "KAFKA_NODE_ID=0 KAFKA_LOG_DIRS= KAFKA_CLUSTER_ID=", `0 [/new] 9192 "c"`},
 		{old + "KAFKA_CFG_LOG_DIRS= CLUSTER_ID=d", `1 [/old] 9092 "d"`},
-		{old + bitnami + nodeWithRole, `2 [/old] 9092 ""`},
-		{old + bitnami + "KAFKA_ZOOKEEPER_CONNECT=localhost KAFKA_BROKER_ID=3", `3 [/old] 9092 ""`},
 		{old + "KAFKA_KRAFT_CLUSTER_ID=c KAFKA_CFG_SERVICE_HOST=localhost", `1 [/old] 9092 ""`},
 	} {
 		report, _, err := loadContainer(t, c.variables)
@@ -102,36 +100,49 @@ func checkRefusal(t *testing.T, variables, want string) {
 	}
 }
 
-func TestUnreadSettingIsRefusedOnlyIfItWouldProtect(t *testing.T) {
-	const (
-		refused  = "rename it to KAFKA_"
-		everyone = "ALLOW_EVERYONE_IF_NO_ACL_FOUND="
-		mapping  = "LISTENER_SECURITY_PROTOCOL_MAP="
-	)
-	for _, c := range []struct{ node, unread, want string }{
-		{"", authorizer, refused},
-		{"KAFKA_" + authorizer, "AUTHORIZER_CLASS_NAME=kafka.security.authorizer.AclAuthorizer", ""},
-		{"KAFKA_" + authorizer, everyone + "false", ""},
-		{"KAFKA_" + authorizer + "KAFKA_" + everyone + "true", everyone + "false", refused},
-		{"", "LISTENERS=SASL_SSL://:9092", refused},
-		{withTLS, "LISTENERS=SASL_SSL://:9092", refused},
-		{withTLS, "LISTENERS=SSL://:9092", ""},
-		{"", "ADVERTISED_LISTENERS=PLAINTEXT://ssl:9092", ""},
-		{"", mapping + "A:SSL", refused},
-		{"", mapping + "A:PLAINTEXT,SSL:SSL,SASL_SSL:SASL_SSL", ""},
-		{withTLS, mapping + "A:SSL", ""},
-		{withTLS, mapping + "A:SSL,C:SSL", refused},
-		{"", "SECURITY_INTER_BROKER_PROTOCOL=SSL", refused},
-		{withTLS, "SECURITY_INTER_BROKER_PROTOCOL=SSL", ""},
-		{"", "SSL_CLIENT_AUTH=required", ""},
-		{withTLS, "SSL_CLIENT_AUTH=required", refused},
-		{withTLS, "LISTENER_NAME_A_SSL_CLIENT_AUTH=required", refused},
-		{"", "SSL_ENABLED_PROTOCOLS=TLSv1.3", ""},
-		{withTLS, "SSL_ENABLED_PROTOCOLS=TLSv1.3", refused},
-		{withSASL, "SASL_OAUTHBEARER_EXPECTED_AUDIENCE=a", refused},
-		{withSASL, "NUM_PARTITIONS=2", ""},
+func TestMixedSpellingsAreReadAtEveryStart(t *testing.T) {
+	const joining = "KAFKA_ZOOKEEPER_CONNECT=localhost "
+	for _, c := range []struct{ variables, key, want string }{
+		{joining + "KAFKA_CFG_BROKER_ID=2", "broker.id", "2"},
+		{joining + "KAFKA_BROKER_RACK= KAFKA_CFG_BROKER_RACK=east", "broker.rack", "east"},
+		{nodeWithRole + withSASL + "KAFKA_CFG_LOG_RETENTION_HOURS=-1", "log.retention.hours", "-1"},
+		{nodeWithRole + "KAFKA_LOG_RETENTION_MS=9 KAFKA_CFG_LOG_RETENTION_MS=9", "log.retention.ms", "9"},
+		{nodeWithRole + "KAFKA_CFG_LISTENERS=PLAINTEXT://:9192", "listeners", "PLAINTEXT://:9192"},
+		{nodeWithRole + withTLS + "KAFKA_CFG_SSL_CLIENT_AUTH=required", "ssl.client.auth", "required"},
+		{strings.Replace(nodeWithRole, "KAFKA_NODE_ID", "KAFKA_CFG_NODE_ID", 1), "node.id", "2"},
+		{"KAFKA_CFG_ZOOKEEPER_CONNECT=localhost KAFKA_CFG_LOG_RETENTION_MS=9", "log.retention.ms", "9"},
 	} {
-		checkRefusal(t, nodeWithRole+c.node+" KAFKA_CFG_"+c.unread, c.want)
+		variables := c.variables + " KAFKA_CFG_LOG_DIRS=" + t.TempDir()
+		for start := range 2 {
+			report, _, err := loadContainer(t, variables)
+			if err != nil {
+				t.Fatalf("%s: %v", variables, err)
+			}
+			if got, _ := report.Static.Raw(c.key); got != c.want {
+				t.Errorf("%s: at start %d, %s is %q", variables, start, c.key, got)
+			}
+			err = formatEmpty(openDisk(), report.Static, report.Node, "", nil, slog.New(slog.DiscardHandler))
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+}
+
+func TestRefusalOfMixedSpellingsNamesTheVariable(t *testing.T) {
+	for _, c := range []struct{ plain, bitnami string }{
+		{"KAFKA_BROKER_RACK=west", "KAFKA_CFG_BROKER_RACK=east"},
+		{"KAFKA_LOG_RETENTION_HOURS=9", "KAFKA_CFG_LOG_RETENTION_MS=-1"},
+		{"", "KAFKA_CFG_LOG_DIR=/other"},
+		{"", "KAFKA_CFG_NUM_PARTITIONS=many"},
+		{"", "KAFKA_CFG_LOG_RETENTION_HOURS=1"},
+		{"", "KAFKA_CFG_LOG_CLEANUP_POLICY=compact"},
+		{"KAFKA_" + authorizer, "KAFKA_CFG_SUPER_USERS=User:a"},
+		{"KAFKA_" + authorizer, "KAFKA_CFG_ALLOW_EVERYONE_IF_NO_ACL_FOUND=true"},
+		{withSASL, "KAFKA_CFG_LISTENERS=A://:9092,CONTROLLER://:9094"},
+	} {
+		name, _, _ := strings.Cut(c.bitnami, "=")
+		checkRefusal(t, nodeWithRole+c.plain+" "+c.bitnami, name+": ")
 	}
 }
 

@@ -54,8 +54,8 @@ func awaitPodLimit(ctx context.Context, variables container.Variables, logger *s
 	}
 }
 
-// guardPodVolume keeps a chart that could not see the earlier release from opening secured data.
-// The broker's last registration shows how that release served it.
+// guardPodVolume keeps a chart that could not see its last installation from opening secured data.
+// The broker's last registration shows how that one served it.
 func guardPodVolume(fsys vfs.FS, static *config.Static, node *config.Node, logger *slog.Logger) error {
 	file := os.Getenv(container.PodGuardVariable)
 	if file == "" {

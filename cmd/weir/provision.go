@@ -22,7 +22,7 @@ import (
 
 const adminPasswordVariable = "WEIR_ADMIN_PASSWORD"
 
-// chartValues holds the inputs of weir provision. A chart may run an older or a newer image, so their forms must stay.
+// chartValues holds the inputs of weir provision.
 type chartValues struct {
 	admin         string
 	adminPassword string
@@ -96,7 +96,7 @@ func applyDocument(ctx context.Context, s *session, name string, document any) e
 	return apply.Run(ctx, s, spec, apply.Options{RefuseLoss: true})
 }
 
-// applyAdmin takes passwords that a file's user cannot have, such as wrapped base64, because released charts do.
+// applyAdmin takes passwords that a file's user cannot have, such as wrapped base64, because a secret may hold them.
 func applyAdmin(ctx context.Context, s *session, name, password string) error {
 	password = strings.TrimRight(password, "\r\n") // a secret made from a file often ends in a line break
 	if password == "" {

@@ -38,15 +38,12 @@ func readConfig(f serverFlags, args []string, logger *slog.Logger) (*config.Stat
 	}
 	var report *config.Report
 	if f.fromEnv {
-		report, err = checkInContainer(in, f.check != "", logger)
+		report, err = checkInContainer(in, logger)
 	} else {
 		report = client.Host().Check(in)
 	}
 	if err != nil {
 		return nil, nil, err
-	}
-	if container.UsesBitnami(in) {
-		container.RestoreBitnamiNames(report, in.Environ)
 	}
 	for _, w := range report.Warnings {
 		logger.Warn(w.String())

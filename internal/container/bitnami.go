@@ -23,10 +23,11 @@ func plainName(name string) string {
 	return "KAFKA_" + strings.TrimPrefix(name, bitnamiPrefix)
 }
 
-// UsesBitnami reports whether all KAFKA_CFG_* variables are read. For a node that gets its role elsewhere, see Mixed.
-func UsesBitnami(in config.Input) bool {
-	return slices.ContainsFunc(in.Environ, isBitnamiSetting) && !maySet(in, roleKeys...)
-}
+// HasBitnami reports whether there is a KAFKA_CFG_* variable.
+func HasBitnami(environ []string) bool { return slices.ContainsFunc(environ, isBitnamiSetting) }
+
+// maySetRole reports whether a file, an override or a plain variable gives the node's role.
+func maySetRole(in config.Input) bool { return maySet(in, "process.roles", "zookeeper.connect") }
 
 // maySet reports whether one of the keys is set, or the input is malformed, which loading it reports.
 func maySet(in config.Input, keys ...string) bool {

@@ -10,11 +10,18 @@ import (
 	"weir/internal/config"
 )
 
-func TestFileWithARoleLeavesBitnamiVariablesUnread(t *testing.T) {
-	for text, want := range map[string]bool{"num.partitions=2": true, "process.roles=broker": false} {
-		in := config.Input{Name: "file", Text: []byte(text), Environ: []string{"KAFKA_CFG_NODE_ID=7"}}
-		if UsesBitnami(in) != want {
-			t.Errorf("%s: want %v", text, want)
+func TestBitnamiVariableMustAgreeWithTheFile(t *testing.T) {
+	for text, isRefused := range map[string]bool{
+		"process.roles=broker":     true,
+		"log.retention.hours=-1":   true,
+		"log.retention.minutes=1":  true,
+		"log.retention.hours=1":    false,
+		"log.retention.bytes=1000": false,
+	} {
+		in := config.Input{Name: "file", Text: []byte(text), Environ: []string{"KAFKA_CFG_LOG_RETENTION_HOURS=1"}}
+		err := CheckBitnami(config.Host{}, in)
+		if strings.HasPrefix(fmt.Sprint(err), "KAFKA_CFG_LOG_RETENTION_HOURS") != isRefused {
+			t.Errorf("%s: %v", text, err)
 		}
 	}
 }
@@ -49,7 +56,7 @@ func TestBitnamiFileThatMayExistIsRefused(t *testing.T) {
 func TestUnwritableVolumeNamesTheUser(t *testing.T) {
 	v, _ := newVolumes(t, "/bitnami", "", "/bitnami")
 	v.User = User{UID: 1001, GID: 7}
-	_, err := v.KafkaDir(config.ImageLogDir, 1)
+	_, err := v.KafkaDir(config.ImageLogDir)
 	if !strings.Contains(fmt.Sprint(err), "chown -R 1001:7 ") {
 		t.Error(err)
 	}

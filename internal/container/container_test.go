@@ -1,6 +1,7 @@
 package container
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"path"
@@ -20,10 +21,6 @@ func newVolumes(t testing.TB, mounts, files, readOnly string) (Volumes, *strings
 	v := Volumes{
 		FS: memfs.New(), Mounts: map[string]string{}, Logger: slog.New(slog.NewTextHandler(log, nil)),
 		CanWrite: func(dir string) bool { return !slices.Contains(strings.Fields(readOnly), dir) },
-	}
-	v.Hold = func(name string) error {
-		_, err := v.FS.Lock(name)
-		return err
 	}
 	for mount := range strings.FieldsSeq(mounts) {
 		dir, kind, _ := strings.Cut(mount, "=")
@@ -51,74 +48,35 @@ func TestKafkaDir(t *testing.T) {
 		want                    string // empty for an error
 		says                    string // in the error or a warning; empty for no warning
 	}{
-		"no container":           {mounts: "/ /var", want: tmp, says: "lost with the container"},
-		"new volume":             {mounts: declared, want: declared},
-		"recreated container":    {mounts: declared, files: declared + meta, want: declared},
-		"earlier build's data":   {mounts: declared, files: tmp + meta, want: tmp, says: "lost with the container"},
-		"damaged earlier data":   {mounts: declared, files: tmp + "/orders-0/0.log", want: tmp, says: "lost with the container"},
-		"earlier build's first":  {mounts: declared + " " + tmp, files: tmp + meta + declared + meta, want: tmp, says: "unused=[" + declared},
-		"volume in tmp":          {mounts: declared + " " + tmp, want: tmp},
-		"volume at tmp":          {mounts: declared + " /tmp", want: tmp},
-		"memory at tmp":          {mounts: declared + " /tmp=tmpfs", want: declared},
-		"other default in tmp":   {mounts: declared + " /tmp/kraft-combined-logs", want: "/tmp/kraft-combined-logs"},
-		"another node in tmp":    {mounts: "/tmp", files: "/tmp/kraft-combined-logs" + meta, want: tmp},
-		"wurstmeister":           {mounts: declared + " /kafka", want: "/kafka/weir"},
-		"wurstmeister's data":    {mounts: "/kafka", files: "/kafka/kafka-logs-a" + meta, want: "/kafka/weir", says: "migration.md"},
-		"bitnami":                {mounts: declared + " /bitnami", want: bitnami},
-		"unfinished restore":     {mounts: declared + " /kafka", files: declared + parked, want: declared},
-		"data before new":        {mounts: declared + " /kafka", files: declared + meta, want: declared},
-		"read-only volume":       {mounts: declared, readOnly: declared, says: "cannot write"},
-		"read-only, data in tmp": {mounts: declared, readOnly: declared, files: tmp + meta, want: tmp, says: "cannot write"},
-		"read-only, data beside": {mounts: declared + " /kafka", readOnly: "/kafka", files: declared + meta, want: declared, says: "cannot write"},
-		"read-only parent":       {mounts: declared + " /kafka", readOnly: "/kafka", says: "cannot write to /kafka"},
-		"volume in other use":    {mounts: declared, files: declared + "/log" + meta, want: tmp, says: "cannot be used"},
-		"two with data":          {mounts: declared + " /bitnami/kafka", files: declared + meta + bitnami + meta, says: "each hold"},
-		"data without a volume":  {files: declared + meta, says: declared + " holds a node's data"},
+		"no container":            {mounts: "/ /var", says: "no volume is mounted"},
+		"new volume":              {mounts: declared, want: declared},
+		"recreated container":     {mounts: declared, files: declared + meta, want: declared},
+		"data in tmp":             {mounts: declared, files: tmp + meta, want: tmp, says: "lost with the container"},
+		"damaged data in tmp":     {mounts: declared, files: tmp + "/orders-0/0.log", want: tmp, says: "lost with the container"},
+		"data in tmp first":       {mounts: declared + " " + tmp, files: tmp + meta + declared + meta, want: tmp, says: "unused=[" + declared},
+		"volume in tmp":           {mounts: declared + " " + tmp, want: tmp},
+		"volume at tmp":           {mounts: declared + " /tmp", want: tmp},
+		"memory at tmp":           {mounts: declared + " /tmp=tmpfs", want: declared},
+		"other default in tmp":    {mounts: declared + " /tmp/kraft-combined-logs", want: "/tmp/kraft-combined-logs"},
+		"another node in tmp":     {mounts: "/tmp", files: "/tmp/kraft-combined-logs" + meta, want: tmp},
+		"wurstmeister":            {mounts: declared + " /kafka", want: "/kafka/weir"},
+		"wurstmeister's data":     {mounts: "/kafka", files: "/kafka/kafka-logs-a" + meta, want: "/kafka/weir", says: "migration.md"},
+		"bitnami":                 {mounts: declared + " /bitnami", want: bitnami},
+		"unfinished restore":      {mounts: declared + " /kafka", files: declared + parked, want: declared},
+		"data before new":         {mounts: declared + " /kafka", files: declared + meta, want: declared},
+		"read-only volume":        {mounts: declared, readOnly: declared, says: "cannot write"},
+		"read-only, data in tmp":  {mounts: declared, readOnly: declared, files: tmp + meta, want: tmp, says: "cannot write"},
+		"read-only, data beside":  {mounts: declared + " /kafka", readOnly: "/kafka", files: declared + meta, want: declared, says: "cannot write"},
+		"read-only parent":        {mounts: declared + " /kafka", readOnly: "/kafka", says: "cannot write to /kafka"},
+		"volume in other use":     {mounts: declared, files: declared + "/log" + meta, want: declared},
+		"meta.properties is lost": {mounts: declared + " /kafka", files: declared + "/orders-0/0.log", want: declared},
+		"two with data":           {mounts: declared + " /bitnami/kafka", files: declared + meta + bitnami + meta, says: "each hold"},
+		"data without a volume":   {files: declared + meta, says: declared + " holds a node's data"},
 	} {
 		v, log := newVolumes(t, c.mounts, c.files, c.readOnly)
-		got, err := v.KafkaDir(tmp, 1)
+		got, err := v.KafkaDir(tmp)
 		if got != c.want || (err != nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err, log), c.says) ||
 			c.says == "" && strings.Contains(log.String(), "WARN") {
-			t.Errorf("%s: %q, %v, log:\n%s", name, got, err, log)
-		}
-	}
-}
-
-func TestNodesThatShareAVolume(t *testing.T) {
-	const tmp, volume = "/tmp/kafka-logs", "/var/lib/kafka/data"
-	const claim, logs = volume + "/" + claimFile + " ", volume + "/orders-0/0.log "
-	for name, c := range map[string]struct {
-		files     string
-		formatted bool // for node 1
-		running   bool
-		id        int32
-		want      string
-	}{
-		"started together":          {running: true, id: 2, want: tmp},
-		"the first is formatting":   {files: claim + logs, running: true, id: 2, want: tmp},
-		"the first runs":            {files: claim, formatted: true, running: true, id: 2, want: tmp},
-		"the owner is not back yet": {files: claim, formatted: true, id: 2, want: tmp},
-		"the owner returns":         {files: claim, formatted: true, id: 1, want: volume},
-		"its predecessor runs":      {files: claim, formatted: true, running: true, id: 1, want: volume},
-		"no id, and the first runs": {files: claim, formatted: true, running: true, id: NoNodeID, want: tmp},
-		"no id, and none runs":      {files: claim, formatted: true, id: NoNodeID, want: volume},
-		"a first start has failed":  {files: claim, id: 2, want: volume},
-		"meta.properties is lost":   {files: claim + logs, id: 1, want: volume},
-		"another image's data":      {formatted: true, id: 2, want: volume},
-	} {
-		v, log := newVolumes(t, volume, c.files, "")
-		if c.formatted {
-			if err := vfs.WriteFileAtomic(v.FS, volume+"/meta.properties", []byte("version=1\nnode.id=1\ncluster.id="+config.ImageClusterID)); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if c.running {
-			if first, err := v.KafkaDir(tmp, 1); first != volume || err != nil {
-				t.Fatalf("%s: the first node gets %q, %v", name, first, err)
-			}
-		}
-		got, err := v.KafkaDir(tmp, c.id)
-		if got != c.want || err != nil || strings.Contains(log.String(), "lost with the container") != (got == tmp) {
 			t.Errorf("%s: %q, %v, log:\n%s", name, got, err, log)
 		}
 	}
@@ -163,7 +121,7 @@ func TestZooKeeperService(t *testing.T) {
 		{environ: "ZOO_CFG_EXTRA=requireClientAuthScheme=sasl", says: "no TLS or authentication"},
 		{environ: "KAFKA_OPTS=-Dzookeeper.authProvider.1=Sasl", says: "no TLS or authentication"},
 	} {
-		volumes, _ := newVolumes(t, c.mounts, c.files, "")
+		volumes, _ := newVolumes(t, cmp.Or(c.mounts, "/var/lib/zookeeper"), c.files, "")
 		e, warnings, err := LoadZooKeeperService(config.Host{}, strings.Split(c.environ, "|"), nil, volumes)
 		if (err != nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err, warnings), c.says) {
 			t.Errorf("%s: error %v, warnings %v", c.environ, err, warnings)

@@ -3,9 +3,8 @@
 //
 //	variables.go the environment, and warnings about the parts of it that cannot work
 //	bitnami.go   Bitnami's names for the variables
-//	mixed.go     Bitnami's names beside a plain variable for the role
+//	conflicts.go Bitnami's variables that contradict the other settings
 //	security.go  Bitnami's variables that ask for security
-//	unread.go    whether a node is less secure without a KAFKA_CFG_* variable
 //	services.go  the variables of servers that are not Kafka nodes
 //	volumes.go   which directory holds the data when no variable names one
 //	zookeeper.go the variables of a ZooKeeper service, as the settings of a controller

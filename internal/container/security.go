@@ -21,10 +21,11 @@ var (
 )
 
 // CheckSecurity refuses each of Bitnami's variables that asks for security which the node would not get.
-// translated says that the environment comes from TranslateBitnami. Other nodes may carry leftover passwords, or those
-// of a client. In Bitnami's image too, these secure nothing unless a listener asks for them.
-func CheckSecurity(in config.Input, report *config.Report, translated bool) error {
+// A node that gets its role in another spelling may carry leftover passwords, or those of a client. In Bitnami's image
+// too, these secure nothing unless a listener asks for them.
+func CheckSecurity(in config.Input, report *config.Report) error {
 	v, static, node := Read(in.Environ), report.Static, report.Node
+	isBitnami := HasBitnami(in.Environ) && !maySetRole(in)
 	var problems []error
 	refuse := func(fix string, names ...string) {
 		reason := "this variable of Bitnami's image asks for security, but is not read; " + fix +
@@ -34,7 +35,7 @@ func CheckSecurity(in config.Input, report *config.Report, translated bool) erro
 		}
 	}
 	const loginFix = "remove it, and put the users into sasl.jaas.config of a SASL listener"
-	if translated {
+	if isBitnami {
 		refuse(loginFix, v.matching(loginVariable())...)
 		refuse("remove it, and set ssl.keystore.* and ssl.truststore.*", v.matching(tlsVariable())...)
 		if v["KAFKA_TLS_CLIENT_AUTH"] == "" {
@@ -49,7 +50,7 @@ func CheckSecurity(in config.Input, report *config.Report, translated bool) erro
 	}
 	for _, name := range v.matching(clientAuthVariable()) {
 		listener := clientAuthVariable().FindStringSubmatch(name)[1]
-		lacksTLS := translated && v[name] != "none" && !slices.ContainsFunc(node.Listeners, config.Listener.TLS)
+		lacksTLS := isBitnami && v[name] != "none" && !slices.ContainsFunc(node.Listeners, config.Listener.TLS)
 		if lacksTLS || lacksClientAuth(static, node, listener, v[name]) {
 			refuse("remove it, and set "+clientAuthKey(listener)+" for a TLS listener", name)
 		}
@@ -57,11 +58,6 @@ func CheckSecurity(in config.Input, report *config.Report, translated bool) erro
 	const zooKeeperProtocol = "KAFKA_ZOOKEEPER_PROTOCOL"
 	if static.JoinsByZooKeeper() && isWeaker("PLAINTEXT", v[zooKeeperProtocol]) {
 		refuse("remove it, because Weir's ZooKeeper listener has no TLS or authentication", zooKeeperProtocol)
-	}
-	for _, name := range v.matching(bitnamiVariable()) {
-		if v[plainName(name)] != v[name] && missesProtection(static, node, name, v[name]) {
-			refuse("rename it to "+plainName(name)+", or remove it", name)
-		}
 	}
 	return errors.Join(problems...)
 }

@@ -162,12 +162,6 @@ func TestChartRefusesInvalidValues(t *testing.T) {
 	}
 }
 
-func TestChartWarnsOfBitnamiVariables(t *testing.T) {
-	needsSandbox(t)
-	notes := local.run(t, "helm", "install", "weir", openChart(t), "--dry-run=client", "--set", "extraEnv[0].name=KAFKA_CFG_X")
-	wantText(t, notes, "KAFKA_CFG_X has no effect")
-}
-
 func TestChartKeepsItsPodsWhenOnlyOtherObjectsChange(t *testing.T) {
 	needsSandbox(t)
 	_, before := renderChart(t, "--set", allFeatures)

@@ -81,33 +81,24 @@ func TestDeclaredVolume(t *testing.T) {
 	}
 }
 
-// Earlier builds left the declared volume unused, so a compose file could give the same one to every node.
-func TestNodesShareAVolume(t *testing.T) {
+func TestSecondNodeOnAVolumeFails(t *testing.T) {
 	needsSandbox(t)
 	volume := newDir(t)
-	for _, name := range []string{"new", "recreated"} {
-		t.Run(name, func(t *testing.T) {
-			all := newContainers(t, "kafka1", "kafka2")
-			var logs []string
-			for i, c := range all {
-				c.mountVolume(t, volume, "/var/lib/kafka/data")
-				_, log := c.with(fmt.Sprint("KAFKA_NODE_ID=", i+1), "KAFKA_PROCESS_ROLES=broker,controller",
-					"KAFKA_LISTENERS=PLAINTEXT://"+c.name+":9092,CONTROLLER://"+c.name+":9093", "KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER",
-					fmt.Sprintf("KAFKA_CONTROLLER_QUORUM_VOTERS=%d@%s:9093", i+1, c.name)).startLogged(t, c.image.Cmd...)
-				logs = append(logs, log)
-			}
-			for _, log := range logs {
-				awaitLog(t, log, "Kafka Server started")
-			}
-			both := read(t, logs[0]) + read(t, logs[1])
-			wantText(t, both, "the data is stored in a mounted volume")
-			wantText(t, both, "lost with the container")
-		})
+	all := newContainers(t, "kafka1", "kafka2")
+	for _, c := range all {
+		c.mountVolume(t, volume, "/var/lib/kafka/data")
 	}
+	all[0].with().start(t, all[0].image.Cmd...)
+	all[0].with().produceAndConsume(t, "localhost:9092")
+	for _, id := range []string{"1", "2"} {
+		_, err := all[1].with("KAFKA_NODE_ID=" + id).try(all[1].image.Cmd...)
+		wantText(t, fmt.Sprint(err), "/var/lib/kafka/data")
+	}
+	all[1].with().sh(t, `test -z "$(ls -A /tmp/kraft-combined-logs)"`)
+	all[0].with().consume(t, "localhost:9092")
 }
 
-// Earlier builds stored the data in /tmp, and ran a ZooKeeper service as a single Kafka node.
-func TestDataOfEarlierBuilds(t *testing.T) {
+func TestStoredDataInTmpIsUsed(t *testing.T) {
 	needsSandbox(t)
 	c := newContainers(t, "kafka")[0]
 	stop := c.with("KAFKA_LOG_DIRS=/tmp/kraft-combined-logs").start(t, c.image.Cmd...)

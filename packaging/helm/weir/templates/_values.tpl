@@ -116,11 +116,6 @@ Warning: the value {{ print "global." $key | quote }} has no effect{{ with get $
 Warning: the chart sets the label {{ $key }} itself.
   {{- end }}
 {{- end }}
-{{- range .Values.extraEnv | default list }}
-  {{- if hasPrefix "KAFKA_CFG_" .name }}
-Warning: {{ .name }} has no effect. Put the setting in `config`.
-  {{- end }}
-{{- end }}
 {{- if not (include "weir.runsJobs" .) }}
 Warning: hooks.enabled is false, so upgrades lack these checks:
   - that the new image, settings and certificate work, and that old and new pods can connect to each other
