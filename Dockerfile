@@ -1,4 +1,4 @@
-# Weir on Debian, for start scripts that need a real shell (docs/operate/containers.md).
+# Weir's image (docs/operate/containers.md).
 #   docker build --build-arg VERSION=$(packaging/version) -t weir .
 ARG GO_IMAGE=golang:1.27-trixie
 ARG BASE_IMAGE=debian:trixie-slim
@@ -19,7 +19,11 @@ RUN ln -sf bash /bin/sh \
   && { getent passwd 1000 || echo 'appuser:x:1000:1000::/var/lib/kafka:/bin/bash' >> /etc/passwd; }
 COPY --from=build /layer/ /
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/kafka/bin
+ARG VERSION
+LABEL org.opencontainers.image.title=Weir org.opencontainers.image.version=$VERSION
+# The user is numeric, as Kubernetes needs for runAsNonRoot.
 USER 1000:1000
 EXPOSE 9092
 VOLUME /var/lib/kafka/data
+# There is no entry point, so that a compose file's command can name any tool.
 CMD ["/usr/bin/weir", "server", "--from-env"]

@@ -1,32 +1,18 @@
 package main
 
 import (
-	"bytes"
 	"encoding/pem"
 	"errors"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
-	"strings"
 
-	"github.com/google/go-containerregistry/pkg/name"
-	v1 "github.com/google/go-containerregistry/pkg/v1"
-	"github.com/google/go-containerregistry/pkg/v1/empty"
-	"github.com/google/go-containerregistry/pkg/v1/layout"
-	"github.com/google/go-containerregistry/pkg/v1/mutate"
-	"github.com/google/go-containerregistry/pkg/v1/tarball"
-	"github.com/google/go-containerregistry/pkg/v1/types"
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 )
 
-// The user is that of Apache Kafka's image, so that its volumes stay writable.
-const (
-	imageUID = 1000
-	passwd   = "root:x:0:0:root:/:/bin/sh\nappuser:x:1000:1000::/var/lib/kafka:/bin/sh\n"
-	group    = "root:x:0:\nappuser:x:1000:\n"
-)
+// imageUID is the user of Apache Kafka's image, so that its volumes stay writable.
+const imageUID = 1000
 
 const launchScript = "#!/bin/sh\nexec /usr/bin/weir server --from-env\n"
 
@@ -34,87 +20,27 @@ const rootsNotice = `/etc/ssl/certs/ca-certificates.crt holds root certificates 
 golang.org/x/crypto/x509roots. They are subject to the Mozilla Public License 2.0: https://mozilla.org/MPL/2.0/
 `
 
-// writeImage writes one platform's image in the format of `docker save`.
-func (r *release) writeImage(t target, weir program) (v1.Image, error) {
-	files, err := r.imageFiles(t, weir)
+// writeLayer writes the files that the Dockerfile adds to its base image, for this machine's architecture.
+// It needs neither git nor an earlier build.
+func (r *release) writeLayer() error {
+	t := target{"linux", runtime.GOARCH}
+	weir, err := r.compile(t, r.root, "./cmd/weir")
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var archive bytes.Buffer
-	if err := files.writeTar(&archive, r.time); err != nil {
-		return nil, err
-	}
-	open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(archive.Bytes())), nil }
-	layer, err := tarball.LayerFromOpener(open, tarball.WithMediaType(types.OCILayer), tarball.WithCompressedCaching)
+	probe, err := r.compile(t, filepath.Join(r.root, "packaging"), "./probe")
 	if err != nil {
-		return nil, err
+		return err
 	}
-	base := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
-	if base, err = mutate.ConfigFile(base, r.imageConfig(t)); err != nil {
-		return nil, err
-	}
-	image, err := mutate.Append(base, mutate.Addendum{Layer: layer, History: v1.History{Created: v1.Time{Time: r.time}}})
-	if err != nil {
-		return nil, err
-	}
-	tag, err := name.NewTag("weir:" + r.version)
-	if err != nil {
-		return nil, err
-	}
-	return image, r.write("weir-"+r.version+"-"+t.String()+".image.tar", func(w io.Writer) error { return tarball.Write(tag, image, w) })
-}
-
-// imageConfig has no entry point, so that a compose file's command can name any tool.
-func (r *release) imageConfig(t target) *v1.ConfigFile {
-	return &v1.ConfigFile{
-		OS:           t.os,
-		Architecture: t.arch,
-		Created:      v1.Time{Time: r.time},
-		RootFS:       v1.RootFS{Type: "layers"},
-		Config: v1.Config{
-			User:         "1000:1000", // numeric, as Kubernetes needs for runAsNonRoot
-			Cmd:          []string{"/usr/bin/weir", "server", "--from-env"},
-			Env:          []string{"PATH=/usr/bin:/bin:/opt/kafka/bin"},
-			WorkingDir:   "/",
-			ExposedPorts: map[string]struct{}{"9092/tcp": {}},
-			Volumes:      map[string]struct{}{"/var/lib/kafka/data": {}},
-			Labels: map[string]string{
-				"org.opencontainers.image.title":       "Weir",
-				"org.opencontainers.image.description": summary,
-				"org.opencontainers.image.version":     r.version,
-				"org.opencontainers.image.licenses":    "Apache-2.0",
-			},
-		},
-	}
-}
-
-// imageFiles returns the whole file system: there is no base image.
-func (r *release) imageFiles(t target, weir program) (tree, error) {
-	shell, err := r.compile(t, filepath.Join(r.root, "packaging"), "./shell")
-	if err != nil {
-		return nil, err
-	}
-	files, err := r.commonImageFiles(weir, shell)
-	if err != nil {
-		return nil, err
-	}
-	files["usr/bin/sh"] = executable(shell.binary)
-	files["bin"] = symlink("usr/bin")
-	files["usr/sbin"] = directory(0o755, 0)
-	files["etc/passwd"] = file([]byte(passwd))
-	files["etc/group"] = file([]byte(group))
-	return files, r.addShellCommands(files)
-}
-
-// commonImageFiles returns what both the small image and the Dockerfile's image hold.
-func (r *release) commonImageFiles(weir, shell program) (tree, error) {
 	files := tree{
+		"usr/bin/cub":                       executable(probe.binary),
+		"opt/kafka/bin/nc":                  symlink("/usr/bin/cub"), // an nc that the user installs comes earlier in PATH
 		"usr/bin/weir":                      executable(weir.binary),
 		"etc/ssl/certs/ca-certificates.crt": file(rootCertificates()),
 		"etc/kafka/docker/run":              executable([]byte(launchScript)),
 		"opt/bitnami/kafka/bin":             symlink("../../kafka/bin"),
 		"tmp":                               directory(0o1777, 0),
-		"usr/share/weir/SHELL-LICENSES":     file(shell.licenses),
+		"usr/share/weir/CUB-LICENSES":       file(probe.licenses),
 		"usr/share/weir/CA-ROOTS-NOTICE":    file([]byte(rootsNotice)),
 	}
 	// A new volume takes the owner of its mount point. Group 0 may write too, for platforms that assign an arbitrary user.
@@ -125,29 +51,21 @@ func (r *release) commonImageFiles(weir, shell program) (tree, error) {
 	} {
 		files[dir] = directory(0o775, imageUID)
 	}
-	err := errors.Join(r.addTools(files), r.addConfluentScripts(files), r.addLicenses(files, "usr/share/weir", weir))
-	return files, err
-}
-
-// addShellCommands links the names of the shell's commands.
-func (r *release) addShellCommands(files tree) error {
-	host := target{runtime.GOOS, runtime.GOARCH}
-	names, err := output(filepath.Join(r.root, "packaging"), host.env(), "go", "run", "-buildvcs=false", "./shell", "--list")
+	err = errors.Join(
+		r.addTools(files, weir),
+		r.addConfluentScripts(files),
+		r.addLicenses(files, "usr/share/weir", weir),
+	)
 	if err != nil {
 		return err
 	}
-	for name := range strings.FieldsSeq(names) {
-		if name != "sh" {
-			files["usr/bin/"+name] = symlink("sh")
-		}
-	}
-	return nil
+	return r.write("layer.tar", func(w io.Writer) error { return files.writeTar(w, r.time) })
 }
 
 // addTools links the names of Kafka's tools where Apache's and Confluent's images have them.
-func (r *release) addTools(files tree) error {
+func (r *release) addTools(files tree, weir program) error {
 	links := filepath.Join(r.work, "tools")
-	if _, err := output(r.work, nil, r.hostBinary, "install-tools", links); err != nil {
+	if _, err := output(r.work, nil, weir.path, "install-tools", links); err != nil {
 		return err
 	}
 	tools, err := os.ReadDir(links)
@@ -188,38 +106,4 @@ func rootCertificates() (text []byte) {
 		}
 	}
 	return text
-}
-
-// writeImageIndex writes an OCI layout with one multi-platform image, for copying to a registry.
-func (r *release) writeImageIndex(images []v1.Image) error {
-	var index v1.ImageIndex = empty.Index
-	for _, image := range images {
-		config, err := image.ConfigFile()
-		if err != nil {
-			return err
-		}
-		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: image, Descriptor: v1.Descriptor{Platform: config.Platform()}})
-	}
-	dir := filepath.Join(r.work, "oci")
-	path, err := layout.Write(dir, empty.Index)
-	if err != nil {
-		return err
-	}
-	reference := layout.WithAnnotations(map[string]string{"org.opencontainers.image.ref.name": "weir:" + r.version})
-	if err := path.AppendIndex(index, reference); err != nil {
-		return err
-	}
-	files := tree{}
-	err = fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
-		}
-		data, err := os.ReadFile(filepath.Join(dir, name))
-		files[name] = file(data)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	return r.write("weir-"+r.version+".oci.tar", func(w io.Writer) error { return files.writeTar(w, r.time) })
 }

@@ -1,4 +1,5 @@
-// Packaging builds what `make dist` delivers: archives, deb and rpm packages, container images and their checksums.
+// Packaging builds what `make dist` delivers: archives, deb and rpm packages, and their checksums.
+// It also builds the files that the Dockerfile adds to Debian.
 // It is a module of its own, so that Weir does not depend on the packaging libraries.
 //
 // The output depends only on the commit and the Go version: times, owners, modes and order are fixed.
@@ -19,8 +20,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	v1 "github.com/google/go-containerregistry/pkg/v1"
 )
 
 const summary = "Event streaming server compatible with Apache Kafka"
@@ -42,7 +41,7 @@ func main() {
 	r := &release{sums: map[string][]byte{}}
 	flag.StringVar(&r.root, "root", "..", "the repository")
 	flag.StringVar(&r.out, "out", "../dist", "the output directory")
-	flag.StringVar(&r.hostBinary, "weir", "../bin/weir", "a binary for this machine, which lists the tools' names")
+	flag.StringVar(&r.hostBinary, "weir", "../bin/weir", "a binary for this machine, which writes the man pages and completions")
 	flag.StringVar(&r.version, "version", "", "the version, as packaging/version prints it")
 	flag.StringVar(&r.maintainer, "maintainer", "The Weir authors", "the maintainer in deb and rpm packages")
 	flag.BoolVar(&r.onlyLayer, "layer", false, "write only layer.tar, which the Dockerfile unpacks")
@@ -84,37 +83,24 @@ func (r *release) writeAll(platforms []string) error {
 	if r.time, err = commitTime(r.root); err != nil {
 		return err
 	}
-	var images []v1.Image
 	for _, t := range targets {
-		image, err := r.writeTarget(t)
-		if err != nil {
+		if err := r.writeTarget(t); err != nil {
 			return fmt.Errorf("%s/%s: %w", t.os, t.arch, err)
-		}
-		if image != nil {
-			images = append(images, image)
-		}
-	}
-	if len(images) > 0 {
-		if err := r.writeImageIndex(images); err != nil {
-			return err
 		}
 	}
 	return r.writeChecksums()
 }
 
-// writeTarget writes the files of one platform, and returns its image if it has one.
-func (r *release) writeTarget(t target) (v1.Image, error) {
+// writeTarget writes the files of one platform.
+func (r *release) writeTarget(t target) error {
 	weir, err := r.compile(t, r.root, "./cmd/weir")
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if err := r.writeArchive(t, weir); err != nil || t.os != "linux" {
-		return nil, err
+		return err
 	}
-	if err := r.writePackages(t, weir); err != nil {
-		return nil, err
-	}
-	return r.writeImage(t, weir)
+	return r.writePackages(t, weir)
 }
 
 // write creates a file in the output directory and records its checksum.

@@ -101,7 +101,6 @@ needs-root:
 # Installs and runs the archive, rpm, image, samples and chart; needs root (go doc ./test/root/packaging).
 test-packaging: needs-root build
 	$(GO) -C packaging vet ./...
-	$(GO) -C packaging test -vet=off ./shell
 	WEIR_PACKAGING=1 WEIR_BIN='$(abspath $(BIN))' $(IN_NAMESPACES) ./test/root/packaging
 
 # The deb under systemd and the images under Docker, in emulated machines; needs root (go doc ./test/root/deploy).

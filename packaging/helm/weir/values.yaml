@@ -1,6 +1,6 @@
 # NAME is the release's name, followed by -weir unless it contains "weir".
 
-# The image that `make dist` builds, under the name and tag that you gave it in your registry.
+# The image that the Dockerfile builds, under the name and tag that you gave it in your registry.
 image: weir
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []

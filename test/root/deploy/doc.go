@@ -1,4 +1,4 @@
-// Package deploy runs the deb under systemd, and both images under Docker, Compose and Testcontainers.
+// Package deploy runs the deb under systemd, and the image under Docker, Compose and Testcontainers.
 // All of that happens in emulated machines (go doc ./test/harness/guest). It also needs pip and the git history.
 //
 // `make test-deploy` runs everything, and `make test-deploy ONLY=TestService/upgrade` runs one case.

@@ -81,8 +81,8 @@ func TestTestcontainers(t *testing.T) {
 			all := newContainers(t, "kafka", "client")
 			c, client := all[0], all[1].with()
 			_, log := c.with(m.env...).startLogged(t, "sh", "-c", "while [ ! -f "+m.path+" ]; do sleep 0.1; done; "+m.runner+" "+m.path)
-			check(t, os.WriteFile(c.root+"/staged", []byte("#!/bin/bash\n"+strings.Join(m.steps, "\n")), m.mode))
-			check(t, os.Rename(c.root+"/staged", c.root+m.path))
+			check(t, os.WriteFile(c.root+m.path+".new", []byte("#!/bin/bash\n"+strings.Join(m.steps, "\n")), m.mode))
+			check(t, os.Rename(c.root+m.path+".new", c.root+m.path))
 			awaitLog(t, log, m.phrase)
 			// A test uses the node as soon as the phrase appears, so the first command has no retry.
 			bootstrap := c.ip + ":" + m.port

@@ -7,7 +7,7 @@ goroot=$(go env GOROOT) modules=$(go env GOMODCACHE) cache=$(go env GOCACHE)
 
 list_packages() {
   go -C "$source" list -deps "$@" ./cmd/weir
-  go -C "$source/packaging" list -deps "$@" . ./shell
+  go -C "$source/packaging" list -deps "$@" . ./probe
 }
 
 list_sources() {

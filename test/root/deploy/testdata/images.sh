@@ -10,11 +10,6 @@ start_over() {
   rm -rf /mnt/data
 }
 
-load_image() {
-  quietly docker load -i dist/*.image.tar
-  docker tag "weir:$version" weir
-}
-
 build_image() {
   quietly docker import essential.tar local-base
   quietly docker import -c 'ENV PATH=/usr/local/go/bin:/usr/bin GOPROXY=off GOGC=400' go.tar local-go

@@ -1,4 +1,4 @@
-# A user's start script, with commands that the small image lacks.
+# A user's start script, which needs a real shell.
 set -euo pipefail
 ulimit -n 4096
 date | tr -d ' ' > /app/started

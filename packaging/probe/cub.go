@@ -11,19 +11,19 @@ import (
 )
 
 // cub waits for a cluster, with the arguments that the command has in Confluent's images. It asks through Weir's tools.
-func cub(ctx context.Context, args []string) error {
+func cub(args []string) error {
 	flags := newFlags("cub zk-ready CONNECT SECONDS, and cub kafka-ready (-b SERVERS [-c FILE] | -z CONNECT) BROKERS SECONDS")
 	servers := flags.StringP("bootstrap_broker_list", "b", "", "the brokers")
 	connect := flags.StringP("zookeeper_connect", "z", "", "ZooKeeper's address, if the brokers are not given")
 	file := flags.StringP("config", "c", "", "the client's properties")
-	if err := flags.parse(args, 3, 3); err != nil {
+	if err := flags.parse(args, 3); err != nil {
 		return err
 	}
-	limit, err := parseDuration(flags.Arg(2))
+	limit, err := time.ParseDuration(flags.Arg(2) + "s")
 	if err != nil {
-		return err
+		return flags.misuse()
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	if flags.Arg(0) == "zk-ready" && flags.NFlag() == 0 {
 		addresses, _, _ := strings.Cut(flags.Arg(1), "/") // the first broker creates the chroot
