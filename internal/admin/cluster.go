@@ -9,7 +9,8 @@
 //	drainwatch.go     measures how far a drained broker is behind; drainlag.go: what that means
 //	topics.go, logdirs.go, offsets.go, remote.go, mirrors.go, reassignments.go, acls.go, users.go    small operations
 //
-// Larger operations are packages below it: client (connections), doctor, group, move, reader, rebalance and txn.
+// Larger operations are packages below it: client (connections), doctor, group, move, reader, rebalance,
+// setting, topic and txn.
 package admin
 
 import (

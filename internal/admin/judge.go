@@ -19,6 +19,11 @@ type RiskKind int
 const (
 	RiskDeletesRecords RiskKind = iota
 	RiskStopsCluster
+	RiskStopsWrites
+	RiskSkipsRecords
+	RiskGroupInUse
+	RiskBreaksRule
+	RiskNoEffect
 	RiskAffectsNodes // it takes a lesser right from the nodes, or may stop them for all that can be read
 	RiskLocksOutCaller
 	RiskOpensToAll
@@ -37,6 +42,11 @@ const (
 var riskTitles = [...]string{
 	RiskDeletesRecords: "This can delete records for good",
 	RiskStopsCluster:   "This can stop the cluster",
+	RiskStopsWrites:    "This can stop writes",
+	RiskSkipsRecords:   "A group is affected",
+	RiskGroupInUse:     "The group is in use",
+	RiskBreaksRule:     "This conflicts with the rule",
+	RiskNoEffect:       "This has no effect",
 	RiskAffectsNodes:   "This may affect the nodes",
 	RiskLocksOutCaller: "This can lock you out",
 	RiskOpensToAll:     "This opens the resource to everyone",

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
+	"weir/internal/config"
 	"weir/internal/tier"
 )
 
@@ -63,6 +64,24 @@ func NewTopic(name string, described kmsg.MetadataResponseTopic) Topic {
 	slices.SortFunc(t.Partitions, Partition.Compare)
 	return t
 }
+
+// SelectPartitions returns the partitions with these numbers, or all for none.
+func (t Topic) SelectPartitions(ids []int32) ([]Partition, error) {
+	if len(ids) == 0 {
+		return t.Partitions, nil
+	}
+	var chosen []Partition
+	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
+		if id < 0 || int(id) >= len(t.Partitions) {
+			return nil, Refusef("topic %s has no partition %d: it has 0 to %d", t.Name, id, len(t.Partitions)-1)
+		}
+		chosen = append(chosen, t.Partitions[id])
+	}
+	return chosen, nil
+}
+
+// IsSystem reports whether a topic holds the state of the brokers or of the schema registry. Lists leave it out.
+func (t Topic) IsSystem() bool { return t.Internal || t.Name == config.RegistryTopic }
 
 // ReplicationFactor returns the fewest replicas that any partition has once the given reassignments, which are in order, have ended.
 func (t Topic) ReplicationFactor(moves ...Reassignment) (factor int) {

@@ -125,7 +125,7 @@ func TestResetStoresWhatWasPreviewed(t *testing.T) {
 		"whole number":        form("shift-by", "shift", "9223372036854775807"),
 		"cannot be reset":     form("from-file", "file", "x"),
 		"numbers with commas": form("to-latest", "partitions-orders", "0 1"),
-		"does not exist":      form("to-latest", "other", "missing"),
+		"there is no topic":   form("to-latest", "other", "missing"),
 	} {
 		o.send(reset, bad).want(http.StatusBadRequest, text)
 	}
@@ -220,5 +220,5 @@ func TestPreviewsShowTheTimeAndTheGroups(t *testing.T) {
 	reset := o.plan(ui.URL("/groups/reset", "id", awkwardID), fields)
 	o.send(reset, nil).want(http.StatusOK, tomorrow.UTC().Format(time.DateTime)+" UTC", "hours in the future")
 	grow := o.plan("/topics/add-partitions", url.Values{"name": {"orders"}, "partitions": {"20"}})
-	o.send(grow, nil).want(http.StatusOK, "from its first record", "&lt;b&gt;")
+	o.send(grow, nil).want(http.StatusOK, "get offset 0", "&lt;b&gt;")
 }

@@ -8,24 +8,19 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 )
 
-// ActiveError means that a group cannot be changed, because it has members.
-type ActiveError struct{ Members int }
-
-func (e ActiveError) Error() string {
-	return fmt.Sprintf("the group has members (%d); stop them first, because only a group without members can be changed", e.Members)
-}
-
-// ReadIdle reads a group that is about to be changed. It returns an ActiveError if the group has members.
+// ReadIdle reads a group that is about to be changed. It refuses a group with members.
 func ReadIdle(ctx context.Context, c *client.Client, l Listed, timeout time.Duration) (*Status, error) {
 	s := Survey(ctx, c, []Listed{l}, timeout)[l.ID]
 	if err := cmp.Or(s.MembersErr, s.OffsetsErr); err != nil {
 		return nil, err
 	}
 	if len(s.Members) > 0 {
-		return nil, ActiveError{len(s.Members)}
+		return nil, admin.Refusef("the group has members (%d); stop them first, because only a group without members "+
+			"can be changed", len(s.Members))
 	}
 	return s, nil
 }
@@ -38,17 +33,12 @@ func (s *Status) Offset(p client.Partition) int64 {
 	return -1
 }
 
-// Reset stores previewed offsets for a group of any kind, provided that s, just read, still has the offsets of the preview.
-func (s *Status) Reset(ctx context.Context, c *client.Client, before, after Offsets) error {
-	for _, p := range Sorted(before) {
-		if s.Offset(p) != before[p] {
-			return fmt.Errorf("the offset of %s has changed since the preview, so nothing was reset", p)
-		}
+// Store stores offsets for a group of any kind.
+func (l Listed) Store(ctx context.Context, c *client.Client, offsets Offsets) error {
+	if l.Kind() == ShareKind {
+		return StoreShared(ctx, c, l.ID, offsets)
 	}
-	if s.Kind() == ShareKind {
-		return StoreShared(ctx, c, s.ID, after)
-	}
-	return Store(ctx, c, s.ID, after)
+	return Store(ctx, c, l.ID, offsets)
 }
 
 // Delete deletes a group of any kind that the caller has seen without members.

@@ -6,7 +6,8 @@
 //	offsets.go    first and last offsets of partitions, and those of times; what groups have committed
 //	scope.go      --topic t:0,1 and --all-topics
 //	target.go     --to-earliest, --shift-by and the other ways to say where offsets go
-//	change.go     resets and deletes a group of any type that has no members
+//	change.go     changes a group of any type that has no members;  reset.go, deletion.go  with a preview
+//	blocked.go    where a group waits for a transaction
 //	list.go       lists of groups
 //	crowds.go     very many groups with generated ids;  activity.go  which groups are in use
 //	share.go      share groups: members, start offsets and lag

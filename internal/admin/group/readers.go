@@ -62,7 +62,7 @@ func SplitIdle(groups []*Status) (idle, running []*Status) {
 // StartNote says what new partitions mean for groups. The tools also work with other clusters.
 func StartNote(groups []*Status) string {
 	return "these groups read a new partition from its first record if they have committed offsets " +
-		"(with Apache Kafka or an older Weir, auto.offset.reset decides): " + cli.Some(IDs(groups))
+		"(with Apache Kafka, auto.offset.reset decides): " + cli.Some(IDs(groups))
 }
 
 // IDs returns the ids of groups.

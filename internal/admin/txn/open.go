@@ -88,8 +88,8 @@ func listTopics(ps []client.Partition) (names []string) {
 	return names
 }
 
-// ReadReports returns what a broker reports about the producers of topics. Apache Kafka and older releases report
-// nothing. With an error it still returns the reports of the other topics.
+// ReadReports returns what a broker reports about the producers of topics. Apache Kafka reports nothing.
+// With an error it still returns the reports of the other topics.
 func ReadReports(
 	ctx context.Context, c *client.Client, broker int32, topics []string,
 ) (map[string]*producer.Report, error) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 )
 
@@ -120,7 +121,7 @@ func VerifyHanging(ctx context.Context, c *client.Client, at client.Partition, s
 		}
 		return nil, err
 	}
-	return nil, fmt.Errorf("%s does not exist or has no leader", at)
+	return nil, admin.Refusef("%s does not exist or has no leader", at)
 }
 
 // leaders returns the partitions of each leader, and under -1 those that have none.

@@ -111,6 +111,15 @@ func Setting(key, value string) (string, error) {
 	return n.Num().String(), nil
 }
 
+// Unit returns what a setting's plain number counts, such as "milliseconds", or "" if it is no size or time.
+func Unit(key, value string) string {
+	m, ok := measureOf(key)
+	if n, err := strconv.ParseInt(value, 10, 64); !ok || err != nil || n <= 0 {
+		return ""
+	}
+	return m.noun
+}
+
 // Meaning returns the value of a setting with a unit, as Setting reads it, or "unlimited". It returns "" if that would not be
 // easier to read than the number.
 func Meaning(key, value string) string {

@@ -69,7 +69,7 @@ func planConfigure(r *web.Request) (*web.Change, error) {
 	if forAll {
 		target.Name = ""
 	}
-	change, _, err := owner.Plan(r, e, target)
+	change, err := owner.Plan(r, e, target)
 	if err != nil {
 		return nil, err
 	}

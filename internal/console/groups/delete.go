@@ -14,11 +14,11 @@ func planDelete(r *web.Request) (*web.Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := readIdle(r, l)
+	plan, err := group.PlanDeletion(r.Ctx, r.Client, []group.Listed{l}, changeTimeout)
 	if err != nil {
-		return nil, err
+		return nil, web.Needs(err, "DESCRIBE on group %s", l.ID)
 	}
-	restart := "auto.offset.reset"
+	s, restart := plan.Groups[0], "auto.offset.reset"
 	if l.Kind() == group.ShareKind {
 		restart = "share.auto.offset.reset"
 	}
@@ -28,7 +28,7 @@ func planDelete(r *web.Request) (*web.Change, error) {
 			stored++
 		}
 	}
-	return &web.Change{
+	change := &web.Change{
 		Title: "Delete group " + l.ID, Action: "Delete group", Confirm: confirmation(l.ID), Back: link(groupPath, l.ID),
 		Command: r.Command(tool(l), append([]string{"--delete"}, web.Flag("--group", l.ID)...)...),
 		Preview: g.Group{
@@ -39,10 +39,12 @@ func planDelete(r *web.Request) (*web.Change, error) {
 				ui.Fact{Label: "Lag", Value: lagCell(s)}),
 		},
 		Run: func(r *web.Request) (web.Result, error) {
-			if err := group.Delete(r.Ctx, r.Client, l.ID); err != nil {
+			if _, err := plan.Run(r.Ctx, r.Client); err != nil {
 				return web.Result{}, web.Needs(err, "DELETE on group %s", l.ID)
 			}
 			return web.Result{Text: "The group was deleted.", Next: listPath, NextLabel: "Go to the groups"}, nil
 		},
-	}, nil
+	}
+	change.ShowPreview(plan.Preview, change.Confirm)
+	return change, nil
 }

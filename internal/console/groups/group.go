@@ -20,10 +20,18 @@ type watched struct {
 	*group.Status
 	lag      []ui.Point
 	timesErr error // why some times are not measured
+
+	isCommitting bool // without members
+	blockages    []group.Blockage
+	blockagesErr error
 }
 
 func watchGroup(r *web.Request, id string) (watched, error) {
 	l, err := findGroup(r, id)
+	if err != nil {
+		return watched{}, err
+	}
+	commits, err := findCommitWatch(r, id)
 	if err != nil {
 		return watched{}, err
 	}
@@ -34,11 +42,17 @@ func watchGroup(r *web.Request, id string) (watched, error) {
 		if s.MembersErr != nil {
 			return watched{}, web.Needs(s.MembersErr, "DESCRIBE on group %s", id)
 		}
-		timesErr := measureTimes(ctx, r.Identity, c, statuses{id: s})
+		w := watched{Status: s, timesErr: measureTimes(ctx, r.Identity, c, statuses{id: s})}
+		w.isCommitting = commits.observe(s, time.Now())
 		if s.Lag() < 0 || s.LagErr != nil { // a partial sum would look like progress
-			return watched{s, lags.add(id), timesErr}, nil
+			w.lag = lags.add(id)
+			return w, nil
 		}
-		return watched{s, lags.add(id, ui.Point{At: time.Now(), Value: float64(s.Lag())}), timesErr}, nil
+		w.lag = lags.add(id, ui.Point{At: time.Now(), Value: float64(s.Lag())})
+		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+		defer cancel()
+		w.blockages, w.blockagesErr = s.FindBlockages(ctx, c)
+		return w, nil
 	})
 }
 
@@ -57,7 +71,8 @@ func groupPage(r *web.Request) (web.Page, error) {
 	}
 	if w.Consumes() {
 		content = append(content, stats(w.Status), web.Incomplete("The lag is incomplete", w.LagErr), uncommittedNotice(w.Status),
-			lossNotice(w.Status), timesNotice(w.timesErr), offsetsCard(r, w.Status), lagChart(w))
+			lossNotice(w.Status), renderCommitting(w), renderBlockages(w), timesNotice(w.timesErr),
+			offsetsCard(r, w.Status), lagChart(w))
 	}
 	page.Body = ui.Live("group", r.LinkWith(), refresh, content, ui.Card("Members", membersTable(r, w.Status).Render(w.Members)))
 	return page, nil
@@ -90,6 +105,22 @@ func lossNotice(s *group.Status) g.Node {
 	return g.If(s.Lost() > 0, ui.Notice(ui.Bad, "The group has lost "+ui.Count(s.Lost(), "unread record"),
 		h.P(g.Text("They were deleted before it had read them. "),
 			ui.Code("weir doctor"), g.Text(" says how to go on."))))
+}
+
+func renderCommitting(w watched) g.Node {
+	return g.If(w.isCommitting, ui.Notice(ui.Warn, "The group has no members, but its offsets are moving",
+		h.P(g.Text("A consumer that assigns itself partitions may be using it."))))
+}
+
+func renderBlockages(w watched) g.Node {
+	notices := g.Map(w.blockages, func(b group.Blockage) g.Node {
+		next := ui.ButtonLink(ui.Small, "Show the transactions", ui.URL("/transactions", "q", b.Name))
+		if b.Link != "" {
+			next = ui.ButtonLink(ui.Small, "Show the link", "/mirrors")
+		}
+		return ui.Notice(ui.Warn, "A transaction may be holding the group up", h.P(ui.Text(b.Explain())), next)
+	})
+	return g.Group{notices, web.Incomplete("It is unknown whether the group waits for a transaction", w.blockagesErr)}
 }
 
 // lostNote follows a lag.
@@ -170,7 +201,7 @@ func membersTable(r *web.Request, s *group.Status) ui.Table[group.Member] {
 		URL: r.URL, Prefix: "m-", Noun: "members", Sort: "client", PageSize: 25,
 		Search: func(m group.Member) string { return m.ID + " " + m.Client + " " + m.Host },
 		RowID:  func(m group.Member) string { return m.ID },
-		Empty:  ui.Empty("No members", "Nothing reads with this group now."),
+		Empty:  ui.Empty("No members", "A consumer that assigns itself partitions can commit without being one."),
 		Columns: []ui.Column[group.Member]{
 			{
 				Title: "Client", Cell: func(m group.Member) g.Node { return ui.Name(m.Client) },

@@ -4,7 +4,7 @@
 //	group.go    one group: members, offsets and lag
 //	readers.go  the groups of one topic
 //	times.go    lag as an age, and the time that retention leaves
-//	history.go  lag over time
+//	history.go  lag over time;  commits.go  commits without members
 //	summary.go  a group on another area's page
 //	reset.go    the offset reset;  resetform.go  its form
 //	delete.go   the deletion
@@ -13,7 +13,6 @@ package groups
 import (
 	"cmp"
 	"context"
-	"errors"
 	"sync/atomic"
 	"time"
 
@@ -38,6 +37,7 @@ const (
 	maxAge        = refresh * 3 / 4
 	brokerTimeout = 3 * time.Second // then a page shows what the other brokers have returned
 	probeTimeout  = time.Second
+	changeTimeout = 2 * brokerTimeout
 
 	// A list of more than longList groups is costly for the brokers, so it is kept for longListAge.
 	longList    = 50_000
@@ -112,16 +112,6 @@ func findGroup(r *web.Request, id string) (group.Listed, error) {
 		return found, nil
 	}
 	return group.Listed{}, cmp.Or(err, l.incomplete, web.NotFound("The group %s does not exist, or you lack DESCRIBE on it.", escape.Name(id)))
-}
-
-// readIdle reads a group that is about to be changed, without the cache, and fails if it has members.
-func readIdle(r *web.Request, l group.Listed) (*group.Status, error) {
-	s, err := group.ReadIdle(r.Ctx, r.Client, l, 2*brokerTimeout)
-	if active, ok := errors.AsType[group.ActiveError](err); ok {
-		return nil, web.Invalid("The group has %s. Stop them first: only a group without members can be changed.",
-			ui.Count(active.Members, "member"))
-	}
-	return s, web.Needs(err, "DESCRIBE on group %s", l.ID)
 }
 
 // tool returns the command for a group's type.

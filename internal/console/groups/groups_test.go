@@ -75,3 +75,17 @@ func TestLagInTime(t *testing.T) {
 	c.Await(link(groupPath, "behind"), "The group has lost 1 unread record")
 	c.Expect(c.Get(link(groupPath, "behind")), "already lost")
 }
+
+func TestFilterFindsTheGroupsOfATopic(t *testing.T) {
+	cluster := weirtest.Start(t, weirtest.Topic("orders", 1), weirtest.Topic("other", 1),
+		weirtest.Setting("offsets.topic.num.partitions", "1"))
+	c := pagetest.New(t, cluster.Bootstrap(), Register)
+	for id, topic := range map[string]string{"billing": "orders", "audit": "other"} {
+		if err := group.Store(t.Context(), c.Client, id, group.Offsets{{Topic: topic}: 0}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	page := c.Get(tablePath + "?q=orders")
+	c.Expect(page, "billing")
+	c.ExpectNone(page, "audit")
+}

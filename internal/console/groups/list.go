@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -25,7 +26,7 @@ func listPage(r *web.Request) (web.Page, error) {
 	brief, cancel := r.Briefly()
 	defer cancel()
 	if l, err := listGroups(brief); err == nil { // otherwise the region reports the error
-		placeholder = append(placeholder, ui.Card("", listTable(r, nil).Render(ofType(r, l))))
+		placeholder = append(placeholder, ui.Card("", listTable(r, nil, nil).Render(ofType(r, l))))
 	}
 	return web.Page{Title: "Groups", Body: g.Group{
 		ui.PageHeader(ui.Header{Title: "Groups"}),
@@ -42,8 +43,12 @@ func listRegion(r *web.Request) (g.Node, error) {
 	rows := ofType(r, l)
 	wanted := rows
 	order := strings.TrimPrefix(r.Value("sort"), "-")
+	topics, err := readTopics(r, rows)
+	if err != nil {
+		return nil, err
+	}
 	if !slices.Contains([]string{"members", "lag", "behind", "loses-records-in"}, order) {
-		wanted = listTable(r, nil).Select(rows).Rows
+		wanted = listTable(r, nil, topics.byGroup).Select(rows).Rows
 	}
 	all, err := surveyGroups(r, wanted)
 	if err != nil {
@@ -52,8 +57,35 @@ func listRegion(r *web.Request) (g.Node, error) {
 	return g.Group{
 		web.Incomplete("Some groups may be missing", l.incomplete),
 		web.Incomplete("There are too many groups to show", l.omitted),
-		ui.Card("", listTable(r, all).Render(rows)),
+		web.Incomplete("The filter may miss the topics of some groups", topics.incomplete),
+		ui.Card("", listTable(r, all, topics.byGroup).Render(rows)),
 	}, nil
+}
+
+// topicNames are what the filter searches besides a group's id and state.
+type topicNames struct {
+	byGroup    map[string]string
+	incomplete error
+}
+
+// readTopics reads nothing without a filter, because it needs the offsets of all groups.
+func readTopics(r *web.Request, rows []group.Listed) (topicNames, error) {
+	if strings.TrimSpace(r.Value("q")) == "" {
+		return topicNames{}, nil
+	}
+	read := func(ctx context.Context, c *client.Client) (topicNames, error) {
+		names := topicNames{byGroup: map[string]string{}}
+		for id, s := range group.Survey(ctx, c, rows, brokerTimeout) {
+			for _, t := range client.ByTopic(group.Sorted(s.Positions)) {
+				names.byGroup[id] += " " + t.Name
+			}
+			if !web.IsDenied(s.OffsetsErr) {
+				names.incomplete = cmp.Or(names.incomplete, s.OffsetsErr)
+			}
+		}
+		return names, nil
+	}
+	return web.Cached(r, "groups.topics "+r.Value("type"), readersRefresh, read)
 }
 
 func surveyGroups(r *web.Request, wanted []group.Listed) (statuses, error) {
@@ -71,7 +103,7 @@ func ofType(r *web.Request, l listing) []group.Listed {
 	return slices.DeleteFunc(slices.Clone(l.ordinary), isOther)
 }
 
-func listTable(r *web.Request, all statuses) ui.Table[group.Listed] {
+func listTable(r *web.Request, all statuses, topics map[string]string) ui.Table[group.Listed] {
 	cell := func(show func(*group.Status) g.Node) func(group.Listed) g.Node {
 		return func(l group.Listed) g.Node {
 			if s := all[l.ID]; s != nil {
@@ -91,7 +123,7 @@ func listTable(r *web.Request, all statuses) ui.Table[group.Listed] {
 	}
 	return ui.Table[group.Listed]{
 		URL: &url.URL{Path: listPath, RawQuery: r.URL.RawQuery}, Noun: "groups", Sort: "group",
-		Search: func(l group.Listed) string { return l.ID + " " + l.State },
+		Search: func(l group.Listed) string { return l.ID + " " + l.State + topics[l.ID] },
 		RowID:  func(l group.Listed) string { return l.ID },
 		Params: []string{"type"},
 		Filters: h.Select(h.Class("group-type"), h.Name("type"), h.Aria("label", "Type"), g.Map(types, func(o ui.Option) g.Node {

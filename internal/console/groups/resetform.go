@@ -13,16 +13,12 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/admin/group"
 	"weir/internal/cli"
-	"weir/internal/cli/amount"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
 )
 
 //go:embed groups.css
 var stylesheet []byte
-
-// maxOffset keeps the sum of an offset and a shift from overflowing.
-const maxOffset = 1 << 61
 
 // targets returns the choices that the group's tool has, under the names of its flags.
 func targets(l group.Listed) []ui.Option {
@@ -42,7 +38,7 @@ func targets(l group.Listed) []ui.Option {
 // resettable returns the topics that a group has a position in; of a streams group, only the input with committed offsets.
 func resettable(s *group.Status) []group.Topic {
 	return slices.DeleteFunc(client.ByTopic(group.Sorted(s.Positions)), func(t group.Topic) bool {
-		return s.Kind() == group.StreamsKind && !slices.Contains(s.Inputs, t.Name)
+		return !s.IsInput(t.Name)
 	})
 }
 
@@ -97,33 +93,35 @@ func topicFields(r *web.Request, s *group.Status) g.Node {
 	}
 }
 
-// parseTarget returns where the form moves the offsets, and the tool's flags for it.
-func parseTarget(r *web.Request, l group.Listed) (*group.Target, []string, error) {
+// parseMove reads the form.
+func parseMove(r *web.Request, s *group.Status) (move group.Move, err error) {
 	name := r.Value("to")
-	if !slices.ContainsFunc(targets(l), func(o ui.Option) bool { return o.Value == name }) {
-		return nil, nil, web.Invalid("A %s group cannot be reset with %q.", l.Kind(), name)
+	if !slices.ContainsFunc(targets(s.Listed), func(o ui.Option) bool { return o.Value == name }) {
+		return move, web.Invalid("A %s group cannot be reset with %q.", s.Kind(), name)
 	}
-	field, least := "offset", int64(0)
 	switch name {
-	case "to-earliest", "to-latest":
-		return group.NewTarget(name, 0), []string{"--" + name}, nil
 	case "to-datetime":
-		at, err := web.ParseTime(r.Value("time"), time.Now())
-		if err != nil {
-			return nil, nil, err
-		}
-		if err := amount.CheckFuture(r.Value("time"), time.Now().UTC()); err != nil {
-			return nil, nil, web.Invalid("%v.", err)
-		}
-		return group.NewTarget(name, at.UnixMilli()), []string{"--" + name, at.UTC().Format("2006-01-02T15:04:05.000")}, nil
+		move.To = r.Value("time")
+		_, err = web.ParseTime(move.To, time.Now()) // so that the error names no flag
 	case "shift-by":
-		field, least = "shift", -maxOffset
+		move.Shift, err = parseNumber(r, "shift", -group.MaxShift)
+	case "to-offset":
+		move.Offset, err = parseNumber(r, "offset", 0)
+	default:
+		move.To = strings.TrimPrefix(name, "to-")
 	}
+	if err == nil {
+		move.Topics, err = parseTopics(r, s)
+	}
+	return move, err
+}
+
+func parseNumber(r *web.Request, field string, least int64) (*int64, error) {
 	if strings.TrimSpace(r.Value(field)) == "" {
-		return nil, nil, web.Invalid("Enter the %s.", field)
+		return nil, web.Invalid("Enter the %s.", field)
 	}
-	n, err := r.Int(field, 0, least, maxOffset)
-	return group.NewTarget(name, n), []string{"--" + name, ui.ID(n)}, err
+	n, err := r.Int(field, 0, least, group.MaxShift)
+	return &n, err
 }
 
 // parseTopics returns the chosen topics as values of the tool's --topic.

@@ -13,6 +13,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/cli"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
 	"weir/internal/metadata/mirror"
@@ -47,7 +48,7 @@ func linksRegion(r *web.Request) (g.Node, error) {
 	})
 	switch {
 	case errors.Is(err, survey.ErrUnsupported):
-		return ui.Empty("This cluster cannot mirror", "Mirroring needs a current release of Weir on all nodes."), nil
+		return ui.Empty("This cluster cannot mirror", "Mirroring needs Weir on all nodes."), nil
 	case err != nil:
 		return nil, web.Needs(err, "DESCRIBE_CONFIGS on the cluster")
 	case v.State.NumLinks() == 0:
@@ -67,16 +68,39 @@ func linkSection(r *web.Request, v *survey.View, link *mirror.Link) g.Node {
 	if sum.Stopped > 0 {
 		stopped.Tone = ui.Bad
 	}
-	records, ms := sum.KnownLag()
+	records, ms := v.KnownLag(topics...)
+	lag := ui.Stat{Label: "Lag", Value: ui.Number(records), Note: "records"}
+	if records < 0 && sum.Partitions+sum.Unknown > 0 {
+		lag.Value, lag.Note = "unknown", "the source may have more records"
+	} else if records < 0 { // nothing is mirrored
+		lag.Value = ui.NumberOrDash(records)
+	}
 	return g.Group{
 		ui.Stats(ui.Stat{Label: "Link " + link.Name, Value: v.LinkPhase(link), Note: "from " + link.Bootstrap},
-			ui.Stat{Label: "Lag", Value: ui.NumberOrDash(records), Note: "records"},
-			ui.Stat{Label: "Behind by", Value: durationOrDash(ms), Note: "the slowest partition"}, stopped),
+			lag, ui.Stat{Label: "Behind by", Value: durationOrDash(ms), Note: "the slowest partition"}, stopped),
 		g.Map(v.Problems(link), func(problem string) g.Node {
 			return ui.Notice(ui.Warn, "Link "+link.Name+" does not copy everything", h.P(h.Class("wrap"), ui.Text(problem)))
 		}),
+		renderOpen(link, topics),
 		ui.Card("Topics of "+link.Name, topicTable(r, v, link.Name).Render(topics)),
 	}
+}
+
+// renderOpen names the source's open transactions, which no page of this cluster can end.
+func renderOpen(link *mirror.Link, topics []survey.Topic) g.Node {
+	var places []string
+	for _, t := range topics {
+		for _, p := range t.Partitions {
+			if !t.Mirror.State.HasCuts() && p.Status != nil && len(p.Status.Open) > 0 {
+				places = append(places, t.Name+"-"+ui.ID(p.ID))
+			}
+		}
+	}
+	if places == nil {
+		return nil
+	}
+	return h.P(h.Class("muted wrap"), ui.Textf("Transactions of the source are open in %s. Consumers that read only "+
+		"committed records wait until they end there, at %s.", cli.Some(places), link.Bootstrap))
 }
 
 func durationOrDash(ms int64) string {
@@ -87,8 +111,8 @@ func durationOrDash(ms int64) string {
 }
 
 func topicTable(r *web.Request, v *survey.View, link string) ui.Table[survey.Topic] {
-	records := func(t survey.Topic) int64 { n, _ := survey.Summarize(t).KnownLag(); return n }
-	ms := func(t survey.Topic) int64 { _, n := survey.Summarize(t).KnownLag(); return n }
+	records := func(t survey.Topic) int64 { n, _ := v.KnownLag(t); return n }
+	ms := func(t survey.Topic) int64 { _, n := v.KnownLag(t); return n }
 	return ui.Table[survey.Topic]{
 		URL: &url.URL{Path: pagePath, RawQuery: r.URL.RawQuery}, Prefix: link + "-", Noun: "topics", Sort: "topic", PageSize: 25,
 		Search: survey.Topic.String, RowID: func(t survey.Topic) string { return t.ID.String() },

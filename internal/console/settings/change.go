@@ -3,7 +3,6 @@ package settings
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,6 +12,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/admin/setting"
 	"weir/internal/cli/amount"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
@@ -33,7 +33,7 @@ func (o Owner) FindEditable(r *web.Request) (Entry, error) {
 
 // Form returns the form that changes a key, with further fields.
 func (o Owner) Form(r *web.Request, e Entry, more ...g.Node) g.Node {
-	field := ui.Field{Label: "New value", Name: "value", Value: Value(e)}
+	field := ui.Field{Label: "New value", Name: "value", Value: setting.Value(e)}
 	if meaning := amount.Meaning(e.Name, field.Value); meaning != "" && meaning != "unlimited" {
 		field.Value = meaning
 	}
@@ -56,74 +56,48 @@ func (o Owner) Form(r *web.Request, e Entry, more ...g.Node) g.Node {
 		ui.Form("post", o.EditURL(e.Name), ui.Input(field, h.AutoFocus()), g.Group(more), ui.FormButtons(o.ListURL)))
 }
 
-// Parse returns a value as brokers expect it, without a unit.
-func Parse(key, text string) (string, error) {
-	// The tools' flags cannot carry these. No valid value of a topic has them.
-	if strings.ContainsFunc(text, func(c rune) bool { return c < ' ' || c > '~' || strings.ContainsRune(`[]='"`, c) }) {
-		return "", web.Invalid("A value cannot contain brackets, quotes, equals signs, control characters or characters outside ASCII.")
-	}
-	value, err := amount.Setting(key, text)
-	if err != nil {
-		return "", web.Invalid("%v.", err)
-	}
-	return value, nil
-}
-
-// Plan returns the change that a request asks for, and the new value, which is nil for a reset. The change is stored in
-// target: the owner, or for a broker also the cluster's defaults, whose name is "".
-func (o Owner) Plan(r *web.Request, e Entry, target client.Resource) (*web.Change, *string, error) {
-	edit, after, action := client.Unset(e.Name), o.renderDefault(e), "Reset"
+// Plan returns the change that a request asks for. It is stored in target: the owner, or for a broker also the
+// cluster's defaults, whose name is "".
+func (o Owner) Plan(r *web.Request, e Entry, target client.Resource) (*web.Change, error) {
+	edits, after, action := []setting.Edit{{Key: e.Name}}, o.renderDefault(e), "Reset"
 	if r.Value("reset") == "" {
-		value, err := Parse(e.Name, strings.TrimSpace(r.Value("value")))
-		if err != nil {
-			return nil, nil, err
+		var err error
+		if edits, err = setting.ParseEdits([]string{e.Name + "=" + strings.TrimSpace(r.Value("value"))}); err != nil {
+			return nil, err
 		}
-		edit, after, action = client.Set(e.Name, value), Render(e.Name, &value), "Set"
+		after, action = Render(e.Name, edits[0].Value), "Set"
 	}
-	if err := o.explainRefusal(r.Client.CheckAlter(r.Ctx, target, edit)); err != nil {
-		return nil, nil, err
+	current, err := setting.ReadToShow(r.Ctx, r.Client, o.Resource)
+	if err != nil {
+		return nil, web.Needs(err, "%s", o.right(kmsg.ACLOperationDescribeConfigs))
 	}
-	name, label := o.Name, o.Name
-	if target != o.Resource {
-		name, label = "all brokers", "all brokers"
-	} else if !o.isTopic() {
-		label = "broker " + o.Name
+	plan, err := setting.Plan(r.Ctx, r.Client, target, o.Resource, current, edits)
+	if err == nil {
+		err = o.explainRefusal(plan.Check(r.Ctx, r.Client))
+	}
+	if err != nil {
+		return nil, err
 	}
 	ignored := o.ignoredByWeir(e)
 	change := &web.Change{
-		Title: action + " " + e.Name + " of " + label, Action: action + " " + e.Name, Back: o.ListURL, Command: command(r, target, edit),
+		Title: action + " " + e.Name + " of " + plan.Subject(), Action: action + " " + e.Name, Back: o.ListURL,
+		Command: command(r, target, plan.Requests[0]),
 		Preview: g.Group{
 			ui.Facts(ui.Fact{Label: "Now", Value: renderEntry(e)}, ui.Fact{Label: "Afterwards", Value: after}),
 			g.If(ignored != "", ui.Notice(ui.Info, ignored)),
 		},
 		Run: func(r *web.Request) (web.Result, error) {
 			// The preview judged the risk by the old value.
-			if now, err := o.Find(r, e.Name); err != nil || Value(now) != Value(e) {
-				return web.Result{}, cmp.Or(err, fmt.Errorf("%s has become %q since the preview, so nothing was changed", e.Name, Value(now)))
+			if now, err := o.Find(r, e.Name); err != nil || setting.Value(now) != setting.Value(e) {
+				const stale = "%s has become %q since the preview, so nothing was changed"
+				return web.Result{}, cmp.Or(err, admin.Refusef(stale, e.Name, setting.Value(now)))
 			}
-			return web.Result{Text: e.Name + " was " + strings.ToLower(action) + "."}, o.explainRefusal(r.Client.Alter(r.Ctx, target, edit))
+			result := web.Result{Text: e.Name + " was " + strings.ToLower(action) + "."}
+			return result, o.explainRefusal(plan.Run(r.Ctx, r.Client))
 		},
 	}
-	change.ShowRisks(o.judge(e, target, edit.Value), name)
-	return change, edit.Value, nil
-}
-
-// judge returns the risks of a change. A broker's key has those of the topics' key whose default it is.
-func (o Owner) judge(e Entry, target client.Resource, value *string) []admin.Risk {
-	if o.isTopic() {
-		return admin.JudgeSetting(e.Name, Value(e), value)
-	}
-	old := Value(e)
-	if target != o.Resource && e.Source != kmsg.ConfigSourceDynamicDefaultBrokerConfig {
-		old = "" // the other brokers may have other values
-	}
-	risks := admin.JudgeSetting(e.Name, old, value)
-	for i := range risks {
-		if risks[i].Kind == admin.RiskDeletesRecords {
-			risks[i].Text += " This applies to every topic that does not set " + admin.TopicKey(e.Name) + " itself."
-		}
-	}
-	return risks
+	change.ShowPreview(plan.Preview, cmp.Or(target.Name, plan.Subject()))
+	return change, nil
 }
 
 func command(r *web.Request, target client.Resource, edit kmsg.IncrementalAlterConfigsRequestResourceConfig) string {
@@ -137,14 +111,26 @@ func command(r *web.Request, target client.Resource, edit kmsg.IncrementalAlterC
 	switch {
 	case edit.Value == nil:
 		return line + " --delete-config " + web.Quote(edit.Name)
-	case *edit.Value == "" || strings.Contains(*edit.Value, ","): // always quoted, because shells expand brackets
-		return line + " --add-config '" + edit.Name + "=[" + *edit.Value + "]'"
+	case strings.ContainsAny(*edit.Value, "[]="): // the flag of weir configs cannot carry these
+		return formatShort(r, target, edit.Name+"="+*edit.Value)
+	case *edit.Value == "" || strings.Contains(*edit.Value, ","):
+		return line + " --add-config " + web.Quote(edit.Name+"=["+*edit.Value+"]")
 	}
 	return line + " --add-config " + web.Quote(edit.Name+"="+*edit.Value)
 }
 
+func formatShort(r *web.Request, target client.Resource, pair string) string {
+	switch {
+	case target.Type == kmsg.ConfigResourceTypeTopic:
+		return r.Command("topic set", "--", target.Name, pair)
+	case target.Name == "":
+		return r.Command("cluster set", pair)
+	}
+	return r.Command("cluster set", "--broker", target.Name, pair)
+}
+
 func (o Owner) explainRefusal(err error) error {
-	if errors.Is(err, kerr.InvalidConfig) || errors.Is(err, kerr.InvalidRequest) {
+	if errors.Is(err, kerr.InvalidRequest) {
 		return web.Invalid("%v", err)
 	}
 	return web.Needs(err, "%s", o.right(kmsg.ACLOperationAlterConfigs))

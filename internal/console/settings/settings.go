@@ -15,13 +15,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin/client"
+	"weir/internal/admin/setting"
 	"weir/internal/config"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
 )
 
 // Entry is a key with its value and source.
-type Entry = kmsg.DescribeConfigsResponseResourceConfig
+type Entry = setting.Entry
 
 // Owner is a topic or a broker.
 type Owner struct {
@@ -35,18 +36,16 @@ func (o Owner) isTopic() bool { return o.Type == kmsg.ConfigResourceTypeTopic }
 
 // Load returns all keys, sorted. The values of secrets are nil.
 func (o Owner) Load(r *web.Request) ([]Entry, error) {
-	described, err := r.Client.Configs(r.Ctx, true, o.Resource)
+	entries, err := setting.Read(r.Ctx, r.Client, o.Resource)
 	if err != nil {
 		return nil, web.Needs(err, "%s", o.right(kmsg.ACLOperationDescribeConfigs))
 	}
-	result := described[0]
-	for i, e := range result.Configs {
+	for i, e := range entries {
 		if key := o.key(e.Name); e.IsSensitive || key != nil && key.Sensitive {
-			result.Configs[i] = Entry{Name: e.Name, Source: e.Source, ReadOnly: e.ReadOnly, IsSensitive: true}
+			entries[i] = Entry{Name: e.Name, Source: e.Source, ReadOnly: e.ReadOnly, IsSensitive: true}
 		}
 	}
-	slices.SortFunc(result.Configs, ui.By(func(e Entry) string { return e.Name }))
-	return result.Configs, nil
+	return entries, nil
 }
 
 func (o Owner) right(operation kmsg.ACLOperation) web.Right {
@@ -64,9 +63,6 @@ func (o Owner) Find(r *web.Request, key string) (Entry, error) {
 	}
 	return Entry{}, cmp.Or(err, web.NotFound("There is no configuration key %q.", key))
 }
-
-// Value returns an entry's value, or "" for none.
-func Value(e Entry) string { return *cmp.Or(e.Value, new("")) }
 
 // key returns nil for a key that Weir does not know.
 func (o Owner) key(name string) *config.Key {

@@ -7,6 +7,7 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
+	"weir/internal/admin/setting"
 	"weir/internal/cli/amount"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
@@ -30,7 +31,7 @@ func Render(key string, value *string) g.Node {
 	case *value == "":
 		return ui.Muted("(empty)")
 	}
-	meaning := amount.Meaning(key, *value)
+	meaning := cmp.Or(amount.Meaning(key, *value), amount.Unit(key, *value))
 	return g.Group{ui.Code(*value), g.If(meaning != "", g.Group{g.Text(" "), h.Span(h.Class("muted nowrap"), ui.Text("("+meaning+")"))})}
 }
 
@@ -79,7 +80,7 @@ func (o Owner) Table(r *web.Request) g.Node {
 	}
 	return ui.Card("", ui.Table[Entry]{
 		URL: r.URL, Noun: "keys", Sort: "source", PageSize: 100,
-		Search: func(e Entry) string { return e.Name + " " + Value(e) },
+		Search: func(e Entry) string { return e.Name + " " + setting.Value(e) },
 		Columns: []ui.Column[Entry]{
 			{Title: "Key", Compare: ui.By(func(e Entry) string { return e.Name }), Cell: func(e Entry) g.Node {
 				return g.Group{ui.Name(e.Name), h.Div(h.Class("description"), ui.Text(o.description(e)),

@@ -2,7 +2,6 @@ package subjects
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"unicode/utf8"
@@ -124,33 +123,19 @@ func (d *draft) compare(ctx context.Context, registry *sr.Client) (err error) {
 		}
 		d.before = normalize(ctx, registry, d.latest)
 	}
-	d.verdict, err = registry.CheckCompatibility(sr.WithParams(ctx, sr.Verbose), d.subject, schemas.ByLevel, d.schema)
 	entered := sr.SubjectSchema{Subject: d.subject, Schema: d.schema}
-	if d.latest.Version == 0 && errors.Is(schemas.Explain(err), schemas.ErrNotFound) {
-		// Some registries check nothing for a new subject.
-		d.verdict.Is = true
-		if _, err := parse(ctx, registry, entered); err != nil {
-			d.verdict = sr.CheckCompatibilityResult{Messages: []string{err.Error()}}
-		}
-	} else if err != nil {
+	d.verdict, err = schemas.CheckCompatible(ctx, registry, entered, schemas.ByLevel, d.latest.Version == 0)
+	if err != nil {
 		return err
 	}
 	d.after = normalize(ctx, registry, entered)
 	return nil
 }
 
-func parse(ctx context.Context, registry *sr.Client, s sr.SubjectSchema) (schema.Schema, error) {
-	source, err := schemas.Resolve(ctx, registry, s)
-	if err != nil {
-		return nil, err
-	}
-	return schemas.Parse(s.Type, source)
-}
-
 // normalize returns a schema as a registry stores it, so that the writer's layout does not count as a difference.
 // Another registry may accept a schema that Weir cannot parse, which keeps its layout.
 func normalize(ctx context.Context, registry *sr.Client, s sr.SubjectSchema) string {
-	if parsed, err := parse(ctx, registry, s); err == nil {
+	if parsed, err := schemas.Load(ctx, registry, s); err == nil {
 		s.Schema.Schema = parsed.Text()
 	}
 	return withReferences(s.Schema)

@@ -7,7 +7,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,29 +14,12 @@ import (
 	h "maragu.dev/gomponents/html"
 
 	"weir/internal/admin"
-	"weir/internal/admin/group"
-	"weir/internal/admin/usage"
-	"weir/internal/base/lazy"
+	"weir/internal/admin/setting"
+	"weir/internal/admin/topic"
 	"weir/internal/console/settings"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
 )
-
-const maxConfigLines = 100
-
-var configKey = lazy.Regexp(`^[\w.-]+$`)
-
-// refusal returns the error in a response: as the right that is missing, or as a problem with the input.
-func refusal(err error, right string) error {
-	for _, input := range []error{
-		kerr.InvalidConfig, kerr.InvalidPartitions, kerr.InvalidReplicationFactor, kerr.InvalidTopicException, kerr.TopicAlreadyExists,
-	} {
-		if errors.Is(err, input) {
-			return web.Invalid("%v", err)
-		}
-	}
-	return web.Needs(err, "%s", right)
-}
 
 // command returns a weir topics command for this topic alone: --topic takes a regular expression.
 func (t *Topic) command(r *web.Request, action string, more ...string) string {
@@ -63,95 +45,75 @@ func createForm(r *web.Request) (web.Page, error) {
 }
 
 // parseNewTopic returns the topic that the form describes, and the same as flags of weir topics.
-func parseNewTopic(r *web.Request) (topic kmsg.CreateTopicsRequestTopic, args []string, err error) {
-	if topic.Topic = strings.TrimSpace(r.Value("name")); topic.Topic == "" || len(topic.Topic) > maxNameLength {
-		return topic, nil, web.Invalid("A topic's name has 1 to %d characters.", maxNameLength)
+func parseNewTopic(r *web.Request) (request kmsg.CreateTopicsRequestTopic, args []string, err error) {
+	if request.Topic = strings.TrimSpace(r.Value("name")); request.Topic == "" || len(request.Topic) > maxNameLength {
+		return request, nil, web.Invalid("A topic's name has 1 to %d characters.", maxNameLength)
 	}
 	partitions, err := r.Int("partitions", -1, 1, math.MaxInt32)
 	if err != nil {
-		return topic, nil, err
+		return request, nil, err
 	}
 	replicas, err := r.Int("replicas", -1, 1, math.MaxInt16)
 	if err != nil {
-		return topic, nil, err
+		return request, nil, err
 	}
-	topic.NumPartitions, topic.ReplicationFactor = int32(partitions), int16(replicas)
-	args = append([]string{"--create"}, web.Flag("--topic", topic.Topic)...)
+	request.NumPartitions, request.ReplicationFactor = int32(partitions), int16(replicas)
+	args = append([]string{"--create"}, web.Flag("--topic", request.Topic)...)
 	if partitions > 0 {
 		args = append(args, "--partitions", ui.ID(partitions))
 	}
 	if replicas > 0 {
 		args = append(args, "--replication-factor", ui.ID(replicas))
 	}
+	var lines []string
 	for line := range strings.Lines(r.Value("config")) {
-		if line = strings.TrimSpace(line); line == "" {
-			continue
+		if line = strings.TrimSpace(line); line != "" {
+			lines = append(lines, line)
 		}
-		key, value, _ := strings.Cut(line, "=")
-		key, value = strings.TrimSpace(key), strings.TrimSpace(value)
-		value, err := settings.Parse(key, value)
-		switch {
-		case err != nil:
-			return topic, nil, err
-		case !configKey().MatchString(key) || value == "" || len(line) > math.MaxInt16:
-			return topic, nil, web.Invalid("Write the configuration as one key=value per line, not as %.100q.", line)
-		case len(topic.Configs) == maxConfigLines:
-			return topic, nil, web.Invalid("The configuration has more than %d lines.", maxConfigLines)
-		case slices.ContainsFunc(topic.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == key }):
-			return topic, nil, web.Invalid("The configuration sets %s twice.", key)
-		}
-		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
-		args = append(args, "--config", key+"="+value)
 	}
-	return topic, args, nil
-}
-
-func createTopic(r *web.Request, topic kmsg.CreateTopicsRequestTopic, validateOnly bool) (kmsg.CreateTopicsResponseTopic, error) {
-	result, err := admin.CreateTopic(r.Ctx, r.Client, topic, validateOnly)
-	return result, refusal(err, "CREATE on topic "+topic.Topic)
+	edits, err := setting.ParseEdits(lines)
+	for _, edit := range edits {
+		value := strings.TrimSpace(*edit.Value)
+		request.Configs = append(request.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: edit.Key, Value: &value})
+		args = append(args, "--config", edit.Key+"="+value)
+	}
+	return request, args, err
 }
 
 func planCreate(r *web.Request) (*web.Change, error) {
-	topic, args, err := parseNewTopic(r)
+	request, args, err := parseNewTopic(r)
 	if err != nil {
 		return nil, err
 	}
-	if admin.InternalContent(topic.Topic) != "" {
-		return nil, web.Invalid("The brokers create %s themselves, with the partitions and configuration that it needs.", topic.Topic)
-	}
-	checked, err := createTopic(r, topic, true)
+	name := request.Topic
+	plan, err := topic.PlanCreation(r.Ctx, r.Client, request)
 	if err != nil {
-		return nil, err
+		return nil, web.Needs(err, "CREATE on topic %s", name)
 	}
 	number := func(n int64) g.Node {
-		if n <= 0 { // brokers report their defaults only to those who may describe the configuration
+		if n <= 0 {
 			return ui.Muted("Broker default")
 		}
 		return ui.Text(ui.Number(n))
 	}
 	facts := []ui.Fact{
-		{Label: "Name", Value: ui.Name(topic.Topic)},
-		{Label: "Partitions", Value: number(int64(max(topic.NumPartitions, checked.NumPartitions)))},
-		{Label: "Replication factor", Value: number(int64(max(topic.ReplicationFactor, checked.ReplicationFactor)))},
+		{Label: "Name", Value: ui.Name(name)},
+		{Label: "Partitions", Value: number(int64(plan.Partitions))},
+		{Label: "Replication factor", Value: number(int64(plan.Replicas))},
 	}
-	values := map[string]string{}
-	for _, c := range topic.Configs {
-		values[c.Name] = *c.Value
+	for _, c := range request.Configs {
 		facts = append(facts, ui.Fact{Label: c.Name, Value: settings.Render(c.Name, c.Value)})
 	}
-	var preview g.Group
-	for _, text := range admin.ExplainTinyLimits(values) {
-		preview = append(preview, ui.Notice(ui.Warn, "This keeps next to nothing", h.P(ui.Text(text+"."))))
-	}
-	return &web.Change{
-		Title: "Create topic " + topic.Topic, Action: "Create topic", Back: "/topics",
-		Preview: append(preview, ui.Facts(facts...)), Command: r.Command("topics", args...),
+	change := &web.Change{
+		Title: "Create topic " + name, Action: "Create topic", Back: "/topics",
+		Preview: ui.Facts(facts...), Command: r.Command("topics", args...),
 		Run: func(r *web.Request) (web.Result, error) {
-			_, err := createTopic(r, topic, false)
-			next := web.TopicURL(topic.Topic)
-			return web.Result{Text: "Topic " + topic.Topic + " was created.", Next: next, NextLabel: "Open the topic"}, err
+			result := web.Result{Text: "Topic " + name + " was created.", Next: web.TopicURL(name), NextLabel: "Open the topic"}
+			return result, web.Needs(plan.Run(r.Ctx, r.Client), "CREATE on topic %s", name)
 		},
-	}, nil
+	}
+	change.ShowPreview(plan.Preview, name)
+	return change, nil
 }
 
 func addPartitionsForm(r *web.Request) (web.Page, error) {
@@ -167,58 +129,37 @@ func addPartitionsForm(r *web.Request) (web.Page, error) {
 		ui.Input(field, h.Min(ui.ID(len(t.Partitions)+1)), h.AutoFocus()), ui.FormButtons(t.URL())))), nil
 }
 
-func (t *Topic) addPartitions(r *web.Request, total int32, validateOnly bool) error {
-	return refusal(admin.AddPartitions(r.Ctx, r.Client, t.Name, total, validateOnly), "ALTER on topic "+t.Name)
-}
-
 func planAddPartitions(r *web.Request) (*web.Change, error) {
 	t, err := Load(r.Ctx, r.Client, r.Value("name"))
 	if err != nil {
 		return nil, err
 	}
-	if t.Internal {
-		return nil, web.Invalid("Coordinators find their state by the number of partitions of %s, so it must not change.", t.Name)
-	}
 	total, err := r.Int("partitions", 0, 1, math.MaxInt32)
 	if err != nil {
 		return nil, err
 	}
-	if total <= int64(len(t.Partitions)) {
-		return nil, web.Invalid("The total must be more than %d: partitions cannot be removed.", len(t.Partitions))
-	}
-	if err := t.addPartitions(r, int32(total), true); err != nil {
-		if errors.Is(err, kerr.PolicyViolation) {
-			return nil, web.Invalid("The cluster refuses to add %s at once: %v", ui.Count(total-int64(len(t.Partitions)), "partition"), err)
-		}
-		return nil, err
+	plan, err := topic.PlanGrowth(r.Ctx, r.Client, t.Topic, int32(total), false)
+	if err != nil {
+		return nil, web.Needs(err, "ALTER on topic %s", t.Name)
 	}
 	change := &web.Change{
 		Title: "Add partitions to " + t.Name, Action: "Add partitions", Back: t.URL(),
 		Command: t.command(r, "--alter", "--partitions", ui.ID(total)),
-		Preview: g.Group{
-			ui.Facts(ui.Fact{Label: "Partitions", Value: ui.Text(ui.Number(len(t.Partitions)) + " → " + ui.Number(total))}),
-			renderGroupStarts(r, t.Name),
-		},
+		Preview: ui.Facts(ui.Fact{Label: "Partitions", Value: ui.Text(ui.Number(plan.From) + " → " + ui.Number(total))}),
 		Run: func(r *web.Request) (web.Result, error) {
 			if _, err := t.Reload(r.Ctx, r.Client); err != nil {
 				return web.Result{}, err
 			}
-			return web.Result{Text: "Topic " + t.Name + " has " + ui.Count(total, "partition") + " now."}, t.addPartitions(r, int32(total), false)
+			if err := admin.AddPartitions(r.Ctx, r.Client, t.Name, plan.To, false); err != nil {
+				return web.Result{}, web.Needs(err, "ALTER on topic %s", t.Name)
+			}
+			warnings := plan.StartGroups(r.Ctx, r.Client)
+			text := "Topic " + t.Name + " has " + ui.Count(total, "partition") + " now."
+			return web.Result{Text: text, Details: ui.Sentences(ui.Warn, warnings)}, nil
 		},
 	}
-	change.ShowRisks(admin.JudgeGrowth(), t.Name)
+	change.ShowPreview(plan.Preview, t.Name)
 	return change, nil
-}
-
-func renderGroupStarts(r *web.Request, topic string) (notices g.Group) {
-	readers, err := group.Readers(r.Ctx, r.Client, topic)
-	if len(readers) > 0 {
-		notices = append(notices, h.P(g.Text("Note that "+group.StartNote(readers)+".")))
-	}
-	if err != nil {
-		notices = append(notices, ui.Notice(ui.Warn, "Not all groups could be checked", h.P(g.Text(err.Error()))))
-	}
-	return notices
 }
 
 func planDelete(r *web.Request) (*web.Change, error) {
@@ -226,35 +167,29 @@ func planDelete(r *web.Request) (*web.Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := admin.CheckDeletion(r.Ctx, r.Client, t.Name); err != nil {
-		return nil, web.Invalid("%v", err)
-	}
-	if t.ID.IsZero() {
-		return nil, errors.New("this cluster has no topic ids, without which the console does not delete topics")
-	}
 	ctx, cancel := context.WithTimeout(r.Ctx, refreshWait)
 	defer cancel()
-	var use *usage.Topic
-	var wg sync.WaitGroup
-	wg.Go(func() { use = t.readUsage(ctx, r.Client) })
 	starts := admin.LeaderOffsets(ctx, r.Client, t.Partitions, admin.LogStart)
 	records := offsetSpan(starts, admin.LeaderOffsets(ctx, r.Client, t.Partitions, admin.HighWatermark))
-	wg.Wait()
-	internal := admin.InternalContent(t.Name)
-	return &web.Change{
+	plan, err := topic.PlanDeletion(r.Ctx, r.Client, t.Topic)
+	if err != nil {
+		return nil, err
+	}
+	change := &web.Change{
 		Title: "Delete topic " + t.Name, Action: "Delete topic", Back: t.URL(), Confirm: t.Name, Command: t.command(r, "--delete"),
 		Preview: g.Group{
-			ui.Notice(ui.Bad, "The topic and all its records will be deleted for good",
-				g.If(internal != "", h.P(ui.Text("This is an internal topic. Afterwards, "+internal+".")))),
 			ui.Facts(ui.Fact{Label: "Topic id", Value: ui.Code(t.ID.String())},
 				ui.Fact{Label: "Partitions", Value: ui.Text(ui.Number(len(t.Partitions)))},
 				ui.Fact{Label: "Records, at most", Value: ui.Text(ui.NumberOrDash(records))}),
-			h.H2(g.Text("Who uses it")), ui.Facts(listLastUses(use)...), renderGaps(use), renderUsers(use),
+			h.H2(g.Text("Who uses it")), renderUsers(plan.Uses[0]),
 		},
 		Run: func(r *web.Request) (web.Result, error) {
 			return web.Result{Text: "Topic " + t.Name + " was deleted.", Next: "/topics", NextLabel: "Go to topics"}, t.deleteByID(r)
 		},
-	}, nil
+	}
+	change.ShowPreview(plan.Preview, t.Name)
+	change.Preview = g.Group{ui.Notice(ui.Bad, "The topic and all its records will be deleted for good"), change.Preview}
+	return change, nil
 }
 
 func (t *Topic) deleteByID(r *web.Request) error {
@@ -262,5 +197,5 @@ func (t *Topic) deleteByID(r *web.Request) error {
 	if errors.Is(err, kerr.UnknownTopicID) {
 		return web.NotFound("The topic with id %s no longer exists. If another topic has the name %s now, it was left alone.", t.ID, t.Name)
 	}
-	return refusal(err, "DELETE on topic "+t.Name)
+	return web.Needs(err, "DELETE on topic %s", t.Name)
 }

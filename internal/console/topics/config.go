@@ -1,15 +1,12 @@
 package topics
 
 import (
-	"maps"
-	"slices"
-	"strconv"
-
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/admin/setting"
 	"weir/internal/console/settings"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
@@ -25,7 +22,7 @@ func (t *Topic) settings() settings.Owner {
 // Setting returns the value of a configuration key.
 func (t *Topic) Setting(r *web.Request, key string) (string, error) {
 	e, err := t.settings().Find(r, key)
-	return settings.Value(e), err
+	return setting.Value(e), err
 }
 
 func configPage(r *web.Request) (web.Page, error) {
@@ -33,17 +30,16 @@ func configPage(r *web.Request) (web.Page, error) {
 	if err != nil {
 		return web.Page{}, err
 	}
-	return t.Page(r, g.Group{renderRetention(r, t, nil), t.settings().Table(r)}), nil
+	return t.Page(r, g.Group{renderRetention(r, t), t.settings().Table(r)}), nil
 }
 
-// renderRetention warns if, after some edits, records can stay much longer than retention.ms says.
-func renderRetention(r *web.Request, t *Topic, edits map[string]string) g.Node {
+// renderRetention warns if records can stay much longer than retention.ms says.
+func renderRetention(r *web.Request, t *Topic) g.Node {
 	configs, err := r.Client.TopicConfigs(r.Ctx, client.AnyNode, []string{t.Name}, admin.RetentionKeys()...)
 	values := configs[t.Name]
 	if err != nil || values == nil { // the table or the form shows why settings cannot be read
 		return nil
 	}
-	maps.Copy(values, edits)
 	retention, expires := admin.ReadRetention(values)
 	if !expires || !retention.IsMisleading() {
 		return nil
@@ -73,17 +69,9 @@ func planConfigure(r *web.Request) (*web.Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	change, value, err := t.settings().Plan(r, e, t.settings().Resource)
+	change, err := t.settings().Plan(r, e, t.settings().Resource)
 	if err != nil {
 		return nil, err
-	}
-	if value != nil && e.Name == "min.insync.replicas" {
-		if minISR, err := strconv.Atoi(*value); err == nil {
-			change.Preview = g.Group{change.Preview, renderNoSpare(t.loadFactors(r).least, minISR)}
-		}
-	}
-	if value != nil && slices.Contains(admin.RetentionKeys(), e.Name) {
-		change.Preview = g.Group{change.Preview, renderRetention(r, t, map[string]string{e.Name: *value})}
 	}
 	alter := change.Run
 	change.Run = func(r *web.Request) (web.Result, error) {

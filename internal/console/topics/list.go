@@ -75,7 +75,7 @@ func listPage(r *web.Request) (web.Page, error) {
 		if row.worst >= admin.UnderReplicated {
 			unhealthy++
 		}
-		if show := r.Value("show"); show == "all" || show == "unhealthy" && row.worst >= admin.UnderReplicated || show == "" && !t.Internal {
+		if show := r.Value("show"); show == "all" || show == "unhealthy" && row.worst >= admin.UnderReplicated || show == "" && !t.IsSystem() {
 			rows = append(rows, row)
 		}
 	}
@@ -127,7 +127,7 @@ func topicTable(r *web.Request, all details) ui.Table[topicRow] {
 			ui.Option{Label: "Without internal"}, ui.Option{Value: "all", Label: "All"}, ui.Option{Value: "unhealthy", Label: "Unhealthy"}),
 		Columns: slices.Concat([]ui.Column[topicRow]{
 			{Title: "Name", Compare: ui.By(func(t topicRow) string { return t.Name }), Cell: func(t topicRow) g.Node {
-				return ui.Row(ui.NameLink(t.URL(), t.Name), g.If(t.Internal, ui.Badge(ui.Neutral, "Internal")))
+				return ui.Row(ui.NameLink(t.URL(), t.Name), g.If(t.IsSystem(), ui.Badge(ui.Neutral, "Internal")))
 			}},
 			{Title: "Health", Wide: true, Compare: ui.By(func(t topicRow) admin.Health { return -t.worst }), Cell: func(t topicRow) g.Node {
 				return ui.Row(healthBadge(t.worst), g.If(t.worst != admin.Healthy, ui.Muted(ui.Number(t.affected)+" of "+ui.Number(len(t.Partitions)))))

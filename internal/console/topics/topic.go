@@ -107,19 +107,19 @@ func (t *Topic) actions(r *web.Request) []g.Node {
 	mayDelete := r.May(t.right(kmsg.ACLOperationDelete)) || r.May(web.OnCluster(kmsg.ACLOperationDelete))
 	refusesDeletion, refusesTrim := findRefusals(r, t)
 	return []g.Node{
-		r.Offer(g.If(!t.Internal, produce), t.right(kmsg.ACLOperationWrite)),
-		r.Offer(grow, t.right(kmsg.ACLOperationAlter)),
+		r.Offer(g.If(!t.IsSystem(), produce), t.right(kmsg.ACLOperationWrite)),
+		r.Offer(g.If(!t.IsSystem(), grow), t.right(kmsg.ACLOperationAlter)),
 		r.Offer(replicate, web.OnCluster(kmsg.ACLOperationAlter)),
 		r.Offer(ui.ButtonLink(ui.Plain, "Move", t.link(web.MovePath)), t.listMoveRights()...),
 		r.Offer(g.If(!t.Internal && !refusesTrim, empty), t.right(kmsg.ACLOperationDelete)),
-		r.Offer(g.If(mayDelete && !refusesDeletion, remove)),
+		r.Offer(g.If(mayDelete && !t.Internal && !refusesDeletion, remove)),
 	}
 }
 
 // Page returns a page with the topic's header and tabs.
 func (t *Topic) Page(r *web.Request, content ...g.Node) web.Page {
 	header := ui.Header{Crumbs: t.Crumbs()[:1], Title: t.Name}
-	if t.Internal {
+	if t.IsSystem() {
 		header.Badges = []g.Node{ui.Badge(ui.Neutral, "Internal")}
 	}
 	header.Actions = t.actions(r)

@@ -40,11 +40,11 @@ func TestChanges(t *testing.T) {
 	create()
 	c.Expect(c.Post("/topics/create", "name", "a.b"), "Check your input", "already exists")
 	c.Expect(c.Post("/topics/create", "name", "c", "replicas", "4"), "Check your input", "eplication factor")
-	c.Expect(c.Post("/topics/create", "name", "c", "config", "retention.ms"), "one key=value per line, not")
+	c.Expect(c.Post("/topics/create", "name", "c", "config", "retention.ms"), "not of the form KEY=VALUE")
 	c.Expect(c.Post("/topics/create", "name", "c", "config", "retention.ms=30"), "after only 30 ms")
-	c.Expect(c.Post("/topics/create", "name", "__transaction_state"), "The brokers create __transaction_state themselves")
+	c.Expect(c.Post("/topics/create", "name", "__transaction_state"), "brokers create __transaction_state themselves")
 	c.Expect(c.Post("/topics/configure", "name", "a.b", "key", "min.insync.replicas", "value", "2"), "No replica to spare")
-	c.Expect(c.Post("/topics/add-partitions", "name", "a.b", "partitions", "99999999"), "refuses to add 99,999,997 partitions at once")
+	c.Expect(c.Post("/topics/add-partitions", "name", "a.b", "partitions", "99999999"), "refuses to add 99999997 partitions")
 
 	raise := c.Post("/topics/configure", "name", "a.b", "key", "retention.ms", "value", "70000")
 	stale := c.Post("/topics/configure", "name", "a.b", "key", "retention.ms", "value", "65000")
@@ -54,7 +54,7 @@ func TestChanges(t *testing.T) {
 	c.Expect(c.Post("/topics/configure", "name", "a.b", "key", "retention.ms", "value", "soon"), "Check your input")
 
 	c.Expect(c.Post("/topics/add-partitions", "name", "a.b", "partitions", "2"), "must be more than 2")
-	c.Expect(c.Confirm(c.Post("/topics/add-partitions", "name", "a.b", "partitions", "3"), ""), "has 3 partitions now")
+	c.Expect(c.Confirm(c.Post("/topics/add-partitions", "name", "a.b", "partitions", "3"), "a.b"), "has 3 partitions now")
 	c.Await("/topics/partition?name=a.b&partition=2", "2 of 2")
 
 	c.Expect(c.Post("/topics/replication", "name", "a.b", "replicas", "4"), "too few live")
@@ -89,7 +89,7 @@ func TestEmptyDeletesOnlyThePreviewedRecords(t *testing.T) {
 	cluster := weirtest.Start(t, weirtest.Topic("t", 1), weirtest.Topic("compacted", 1, "cleanup.policy=compact"))
 	c := pagetest.New(t, cluster.Bootstrap(), Register)
 	c.Expect(c.Post("/topics/empty?name=t"), "is empty already")
-	c.Expect(c.Post("/topics/empty?name=compacted"), "Set it to compact,delete first")
+	c.Expect(c.Post("/topics/empty?name=compacted"), "set it to compact,delete first")
 	produce(t, c, "t", 3)
 	preview, stale := c.Post("/topics/empty?name=t"), c.Post("/topics/empty?name=t")
 	c.Expect(preview, "Up to 3 records in 1 partition", `{"topic": "t", "partition": 0, "offset": 3}`)
@@ -119,6 +119,7 @@ func TestListAndSettings(t *testing.T) {
 	c.Expect(c.Get("/topics/configure?name=a&key=retention.ms"), `value="7d"`, "such as 7d")
 	c.Expect(c.Post("/topics/configure", "name", "a", "key", "retention.bytes", "value", "10GiB"), "retention.bytes=10737418240", "(10GiB)")
 	c.Expect(c.Post("/topics/configure", "name", "a", "key", "retention.ms", "value", "1h"), "This can delete records", typeName)
+	c.Expect(c.Post("/topics/configure", "name", "a", "key", "retention.ms", "value", "7"), "(milliseconds)")
 	c.Expect(c.Post("/topics/configure", "name", "a", "key", "retention.ms", "value", "1M"), "takes a number of milliseconds")
 }
 
@@ -145,4 +146,13 @@ func TestProtectedTopicOffersNoDeletion(t *testing.T) {
 	c.Await("/topics/topic?name=kept", "This topic cannot be deleted")
 	c.ExpectNone(c.Get("/topics/topic?name=kept&refresh=1"), "/topics/empty", "/topics/delete")
 	c.Expect(c.Get("/topics/topic?name=free"), "/topics/empty", "/topics/delete")
+}
+
+func TestSchemasAreNoOrdinaryTopic(t *testing.T) {
+	cluster := weirtest.Start(t, weirtest.Topic("_schemas", 1), weirtest.Topic("_own", 1))
+	c := pagetest.New(t, cluster.Bootstrap(), Register)
+	c.Expect(c.Get("/topics"), "_own")
+	c.ExpectNone(c.Get("/topics"), "_schemas")
+	c.Expect(c.Get("/topics?show=all"), "_schemas", "Internal")
+	c.ExpectNone(c.Get("/topics/topic?name=_schemas"), "/topics/add-partitions")
 }

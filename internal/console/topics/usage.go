@@ -38,7 +38,9 @@ func usageRegion(r *web.Request) (g.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	read := func(ctx context.Context, c *client.Client) (*usage.Topic, error) { return t.readUsage(ctx, c), nil }
+	read := func(ctx context.Context, c *client.Client) (*usage.Topic, error) {
+		return usage.Read(ctx, c, []admin.Topic{t.Topic}, refreshWait)[0], nil
+	}
 	use, err := web.Cached(r, "topics/usage "+t.Name+" "+t.ID.String(), refreshInterval, read)
 	if err != nil {
 		return nil, err
@@ -50,10 +52,6 @@ func usageRegion(r *web.Request) (g.Node, error) {
 		ui.Card("Writers and readers", renderUsers(use)),
 		h.P(h.Class("muted small"), g.Text(note)),
 	}, nil
-}
-
-func (t *Topic) readUsage(ctx context.Context, c *client.Client) *usage.Topic {
-	return usage.Read(ctx, c, []admin.Topic{t.Topic}, refreshWait)[0]
 }
 
 func listLastUses(t *usage.Topic) []ui.Fact {

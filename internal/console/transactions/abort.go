@@ -2,13 +2,13 @@ package transactions
 
 import (
 	"cmp"
-	"errors"
 	"math"
 	"time"
 
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/txn"
 	"weir/internal/base/escape"
@@ -53,7 +53,7 @@ func planAbort(r *web.Request) (*web.Change, error) {
 				return web.Result{}, err
 			}
 			if now.ProducerID != o.ProducerID || now.Epoch != o.Epoch || !now.Started.Equal(o.Started) {
-				return web.Result{}, errors.New("the previewed transaction has ended and another has begun, so nothing was aborted")
+				return web.Result{}, admin.Refusef("the previewed transaction has ended and another has begun, so nothing was aborted")
 			}
 			if err := txn.Terminate(r.Ctx, r.Client, o.ID); err != nil {
 				return web.Result{}, web.Needs(err, "WRITE on transactional id %s", o.ID)

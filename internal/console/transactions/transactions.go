@@ -89,8 +89,10 @@ func openRegion(r *web.Request) (g.Node, error) {
 	age := func(o txn.Open) time.Duration { return max(0, now.Sub(o.Started)) }
 	id := func(o txn.Open) string { return o.ID }
 	return g.Group{web.Incomplete("Some transactions may be missing", open.incomplete), ui.Table[txn.Open]{
-		URL: pageURL(r), Noun: "transactions", Sort: "-open-for", PageSize: 25, Search: id, RowID: id,
-		Empty: ui.Empty("No open transactions", "Only transactional ids that you may describe are listed."),
+		URL: pageURL(r), Noun: "transactions", Sort: "-open-for", PageSize: 25, RowID: id,
+		Search: func(o txn.Open) string { return o.ID + " " + o.State + " " + cli.Join(o.Partitions, " ") },
+		Empty: ui.Empty("No open transactions", "Only transactional ids that you may describe are listed. "+
+			"The transactions in a mirror belong to its source, and are shown under Mirrors."),
 		Columns: []ui.Column[txn.Open]{
 			{Title: "Transactional id", Compare: ui.By(id), Cell: func(o txn.Open) g.Node { return ui.Name(o.ID) }},
 			{Title: "State", Cell: func(o txn.Open) g.Node { return ui.Badge(ui.Info, o.State) }},

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	g "maragu.dev/gomponents"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/cli"
 )
@@ -85,7 +86,7 @@ var inputErrors = []error{
 }
 
 func isBadInput(err error) bool {
-	return errors.As(err, new(cli.Misuse)) ||
+	return errors.As(err, new(cli.Misuse)) || errors.As(err, new(admin.Refusal)) ||
 		slices.ContainsFunc(inputErrors, func(refusal error) bool { return errors.Is(err, refusal) })
 }
 

@@ -8,11 +8,33 @@ import (
 
 func TestLagTimeIsKnownWithoutTheSource(t *testing.T) {
 	topic := Topic{Mirror: &mirror.Topic{State: mirror.Mirroring}, Partitions: []Partition{{Status: &mirror.Status{SourceEnd: -1, LagMs: 9000}}}}
-	if records, ms := Summarize(topic).KnownLag(); records != -1 || ms != 9000 {
+	if records, ms := new(View).KnownLag(topic); records != -1 || ms != 9000 {
 		t.Errorf("the lag is %d records and %d ms", records, ms)
 	}
 	topic.Partitions = append(topic.Partitions, Partition{Err: ErrNoLeader})
-	if records, ms := Summarize(topic).KnownLag(); records != -1 || ms != -1 {
+	if records, ms := new(View).KnownLag(topic); records != -1 || ms != -1 {
 		t.Errorf("with a partition without a leader, the lag is %d records and %d ms", records, ms)
+	}
+}
+
+func TestLagIsUnknownWhileTheSourceIsNotRead(t *testing.T) {
+	problem := mirror.Problem{Cause: mirror.Unreachable}
+	for name, c := range map[string]struct {
+		state  mirror.State
+		status mirror.Status
+		want   int64
+	}{
+		"copying":  {mirror.Mirroring, mirror.Status{ContactAgeMs: 500}, 3},
+		"slow":     {mirror.Mirroring, mirror.Status{ContactAgeMs: 9000}, 3},
+		"silent":   {mirror.Mirroring, mirror.Status{ContactAgeMs: 11_000}, -1},
+		"retrying": {mirror.Mirroring, mirror.Status{Retry: problem}, -1},
+		"stopped":  {mirror.Mirroring, mirror.Status{Stop: problem}, -1},
+		"paused":   {mirror.Paused, mirror.Status{}, -1},
+	} {
+		c.status.SourceEnd = 3
+		topic := Topic{Mirror: &mirror.Topic{State: c.state}, Partitions: []Partition{{Status: &c.status}}}
+		if records, _ := new(View).KnownLag(topic); records != c.want {
+			t.Errorf("%s: the lag is %d, want %d", name, records, c.want)
+		}
 	}
 }

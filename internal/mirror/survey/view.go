@@ -128,13 +128,33 @@ type Summary struct {
 	LagMs      int64 // the highest
 }
 
-// KnownLag returns Lag and LagMs, each -1 unless all partitions have reported it. A leader knows the time without the source.
-func (s Summary) KnownLag() (records, ms int64) {
+// maxSilence is how old the source's last response may be for its end to count as current.
+const maxSilence = 10 * time.Second
+
+// CurrentLag is a partition's Lag, or -1 if its leader does not see the source's writes now.
+func (v *View) CurrentLag(t Topic, p Partition) int64 {
+	problem, _ := p.Problem()
 	switch {
-	case s.Unreported > 0 || s.Partitions == 0:
+	case p.Status == nil || problem.Cause != "" || v.State.Summarize(t.Mirror).State == mirror.Paused:
+		return -1
+	case p.Status.ContactAgeMs > maxSilence.Milliseconds():
+		return -1
+	}
+	return p.Lag()
+}
+
+// KnownLag returns how far some mirrors are behind, in records and in time. Each is -1 unless it is known for all
+// partitions. A leader knows the time without the source.
+func (v *View) KnownLag(topics ...Topic) (records, ms int64) {
+	s := Summarize(topics...)
+	if s.Unreported > 0 || s.Partitions == 0 {
 		return -1, -1
-	case s.Unknown > 0:
-		return -1, s.LagMs
+	}
+	for _, t := range topics {
+		isUnknown := func(p Partition) bool { return v.CurrentLag(t, p) < 0 }
+		if !t.Mirror.Writable() && slices.ContainsFunc(t.Partitions, isUnknown) {
+			return -1, s.LagMs
+		}
 	}
 	return s.Lag, s.LagMs
 }

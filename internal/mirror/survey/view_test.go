@@ -9,7 +9,7 @@ import (
 func TestAMirrorThatTheClientMayNotDescribeIsNotTakenForAbsent(t *testing.T) {
 	state := &mirror.Topic{Link: "dr", State: mirror.Mirroring}
 	hidden, visible := Topic{Mirror: state}, Topic{Name: "orders", Mirror: state, Partitions: []Partition{{Status: &mirror.Status{}}}}
-	if records, ms := Summarize(hidden, visible).KnownLag(); records != -1 || ms != -1 {
+	if records, ms := new(View).KnownLag(hidden, visible); records != -1 || ms != -1 {
 		t.Errorf("the lag is %d records and %d ms", records, ms)
 	}
 	v := &View{Topics: []Topic{hidden}}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/admin"
+	"weir/internal/admin/setting"
 	"weir/internal/cli"
 	"weir/internal/tool/internal/short"
 )
@@ -126,7 +127,7 @@ func SetQuotas(ctx context.Context, s *short.Session, entity Entity, args []stri
 		}
 		settings = append(settings, strings.TrimSuffix(arg, "/s"))
 	}
-	edits, err := short.ParseEdits(settings)
+	edits, err := setting.ParseEdits(settings)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/manifest"
+	"weir/internal/admin/topic"
 	"weir/internal/cli"
 	"weir/internal/metadata/policy"
 	"weir/internal/security/acl"
@@ -144,13 +145,19 @@ func (e executor) configure(ctx context.Context, t manifest.Topic) error {
 }
 
 func (e executor) grow(ctx context.Context, g manifest.Growth) error {
-	added := short.Growth{Topic: g.Name, From: g.From, To: g.Partitions}
-	idle := added.PreviewGroups(ctx, e.Session, false)
-	added.PrintRecovery(e.Session, idle)
+	added := topic.Growth{Topic: g.Name, From: g.From, To: g.Partitions}
+	added.FindGroups(ctx, e.Client, false)
+	e.ShowPreview(added.Preview)
+	// A later run cannot tell an interruption from a group that leaves partitions out on purpose.
+	for _, idle := range added.Idle {
+		e.Hint("if this run is interrupted after adding the partitions, run: %s", added.FormatSeek(idle.ID))
+	}
 	if err := admin.AddPartitions(ctx, e.Client, g.Name, g.Partitions, false); err != nil {
 		return locateError(g.Topic, err)
 	}
-	added.StartGroups(ctx, e.Session, idle)
+	for _, warning := range added.StartGroups(ctx, e.Client) {
+		e.Errorf("Warning: %s", warning)
+	}
 	return nil
 }
 
@@ -162,7 +169,7 @@ func (e executor) unprotect(ctx context.Context, u manifest.Unprotection) (err e
 	var exempt []admin.Topic
 	if u.NeedsExemption {
 		exempt = make([]admin.Topic, 1)
-		short.Await(ctx, func() bool { // the broker may not know a new topic yet
+		admin.Await(ctx, func() bool { // the broker may not know a new topic yet
 			exempt[0], err = admin.DescribeTopic(ctx, e.Client, u.Topic)
 			return !errors.Is(err, admin.ErrNoTopic)
 		})

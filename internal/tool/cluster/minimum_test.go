@@ -8,13 +8,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"weir/internal/admin/client"
+	"weir/internal/admin/setting"
 	"weir/internal/tool/internal/short"
 	"weir/internal/tool/internal/short/shorttest"
 	"weir/weirtest"
 )
 
 func unsetMinimum(ctx context.Context, s *short.Session) error {
-	return Unset(ctx, s, AllBrokers, []string{short.MinISRKey})
+	return Unset(ctx, s, AllBrokers, []string{setting.MinISRKey})
 }
 
 func TestBuiltInMinimumIsShownAndRestored(t *testing.T) {
@@ -29,12 +30,12 @@ func TestBuiltInMinimumIsShownAndRestored(t *testing.T) {
 	}
 	set := func(value string) shorttest.Command {
 		return func(ctx context.Context, s *short.Session) error {
-			return Set(ctx, s, AllBrokers, []string{short.MinISRKey + "=" + value})
+			return Set(ctx, s, AllBrokers, []string{setting.MinISRKey + "=" + value})
 		}
 	}
 	ofCluster := func(ctx context.Context, s *short.Session) error { return Config(ctx, s, AllBrokers, nil, false) }
 	ofPair := func(ctx context.Context, s *short.Session) error {
-		settings, err := short.SettingsToShow(ctx, s.Client, client.TopicResource("pair"))
+		settings, err := setting.ReadToShow(ctx, s.Client, client.TopicResource("pair"))
 		if err != nil {
 			return err
 		}
@@ -42,23 +43,23 @@ func TestBuiltInMinimumIsShownAndRestored(t *testing.T) {
 		return errors.Join(err, s.Print(table))
 	}
 	c.Expect(plain, create("pair", nil), 0, ``)
-	c.Expect(plain, create("own", map[string]*string{short.MinISRKey: new("1")}), 0, ``)
+	c.Expect(plain, create("own", map[string]*string{setting.MinISRKey: new("1")}), 0, ``)
 	c.Await(plain, ofCluster, 0, `min.insync.replicas 2 - default`)
 	c.Await(plain, ofPair, 0, `min.insync.replicas 1 - default`)
 
 	c.Await(short.Session{DryRun: true}, set("2"), 0, `2 \(default\) 2 .*one replica is down: pair Dry run`)
-	c.Expect(plain, set("2"), 0, `Changed`)
+	c.Expect(short.Session{Yes: true}, set("2"), 0, `Changed`)
 	c.Await(plain, ofCluster, 0, `min.insync.replicas 2 - cluster`)
 	c.Await(plain, ofPair, 0, `min.insync.replicas 2 - cluster`)
 	c.Expect(plain, set("1"), 0, `Changed`)
 	c.Await(plain, ofPair, 0, `min.insync.replicas 1 - cluster`)
 
-	c.Expect(plain, unsetMinimum, 0, `the default is 2`)
+	c.Expect(plain, unsetMinimum, 0, `The default is 2`)
 	c.Await(plain, ofCluster, 0, `min.insync.replicas 2 - default`)
 	c.Await(plain, ofPair, 0, `min.insync.replicas 1 - default`)
 }
 
 func TestUnsetDoesNotOverrideTheMinimumOfTheFile(t *testing.T) {
-	nodes := weirtest.Start(t, weirtest.Setting(short.MinISRKey, "3"))
+	nodes := weirtest.Start(t, weirtest.Setting(setting.MinISRKey, "3"))
 	shorttest.Connect(t, nodes.Bootstrap()).Expect(short.Session{}, unsetMinimum, 1, `cannot be removed`)
 }

@@ -15,6 +15,7 @@ import (
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/doctor"
+	"weir/internal/admin/setting"
 	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/metadata/drain"
@@ -181,7 +182,7 @@ func brokerSettings(ctx context.Context, c *client.Client, broker int32) ([]shor
 	case !slices.Contains(up, broker):
 		return nil, 0, cli.Failf("broker %d is not among those that are up: %s", broker, cli.Join(up, ", "))
 	}
-	settings, err := short.SettingsToShow(ctx, c, brokerResource(broker))
+	settings, err := setting.ReadToShow(ctx, c, brokerResource(broker))
 	return settings, broker, err
 }
 
@@ -211,7 +212,7 @@ func Config(ctx context.Context, s *short.Session, broker int32, keys []string, 
 
 // Set changes dynamic settings, given as KEY=VALUE, of one broker or of AllBrokers.
 func Set(ctx context.Context, s *short.Session, broker int32, args []string) error {
-	edits, err := short.ParseEdits(args)
+	edits, err := setting.ParseEdits(args)
 	if err != nil {
 		return err
 	}
@@ -231,7 +232,7 @@ func Set(ctx context.Context, s *short.Session, broker int32, args []string) err
 const editFiles = "edit each node's file, and restart the nodes one at a time"
 
 // hintAtFileKey says how to change a key that only a file can set. The broker decides, since its version may differ.
-func hintAtFileKey(s *short.Session, edit short.Edit) {
+func hintAtFileKey(s *short.Session, edit setting.Edit) {
 	k, known := config.Lookup(config.ScopeBroker, edit.Key)
 	if !known || k.Update != config.ReadOnly {
 		return
@@ -248,23 +249,10 @@ func Unset(ctx context.Context, s *short.Session, broker int32, keys []string) e
 	return configure(ctx, s, broker, short.Resets(keys))
 }
 
-func configure(ctx context.Context, s *short.Session, broker int32, edits []short.Edit) error {
+func configure(ctx context.Context, s *short.Session, broker int32, edits []setting.Edit) error {
 	current, read, err := brokerSettings(ctx, s.Client, broker)
 	if err != nil {
 		return err
-	}
-	subject := "broker " + strconv.Itoa(int(broker))
-	if broker == AllBrokers {
-		previewRules(ctx, s, current, edits)
-		if err := prepareMinimum(ctx, s, read, edits); err != nil {
-			return err
-		}
-		subject = "all brokers"
-		for i, setting := range current {
-			if setting.Source == kmsg.ConfigSourceDynamicBrokerConfig || setting.Source == kmsg.ConfigSourceStaticBrokerConfig {
-				current[i].Value = nil // other brokers may have another value, so a change counts as a risk
-			}
-		}
 	}
 	for _, edit := range edits { // brokers do not list every key until it is set
 		_, known := config.Lookup(config.ScopeBroker, edit.Key)
@@ -272,11 +260,5 @@ func configure(ctx context.Context, s *short.Session, broker int32, edits []shor
 			current = append(current, short.Setting{Name: edit.Key})
 		}
 	}
-	for _, edit := range edits {
-		k, known := config.Lookup(config.ScopeBroker, edit.Key)
-		if known && k.Decider == config.ByCluster && broker != AllBrokers && edit.Value != nil {
-			s.Errorf("Warning: %s counts only for the whole cluster. Leave out --broker.", k.Name)
-		}
-	}
-	return s.Configure(ctx, brokerResource(broker), subject, current, edits)
+	return s.Configure(ctx, brokerResource(broker), brokerResource(read), current, edits)
 }

@@ -22,7 +22,7 @@ func TestShortCommands(t *testing.T) {
 	c.Expect(plain, Info, 0, `3 brokers, 1 topic, 3 partitions`)
 	c.Await(asJSON, Health, 0, `"healthy": true.*"brokersUp": \[1,2,3\], "brokersDown": \[\]`)
 
-	c.Expect(plain, set(AllBrokers, "log.retention.ms=1h"), 1, `may apply: .*will be deleted.*--yes`)
+	c.Expect(plain, set(AllBrokers, "log.retention.ms=1h"), 1, `will be deleted.*--yes`)
 	c.Expect(plain, set(AllBrokers, "log.retention.hours=200"), 1, `use log.retention.ms=720000000`)
 	c.Expect(plain, set(AllBrokers, "auto.create.topics.enable=false"), 1, `edit each node's file`)
 	c.Expect(plain, set(AllBrokers, "mesage.max.bytes=1"), 1, `did you mean message.max.bytes\?`)
@@ -33,7 +33,7 @@ func TestShortCommands(t *testing.T) {
 	c.Await(plain, show, 0, `2097152 2MiB cluster`)
 	c.Expect(plain, set(2, "message.max.bytes=3MB"), 0, `broker 2`)
 	c.Await(plain, show, 0, `3000000 3MB broker`)
-	c.Expect(plain, set(2, "weir.remote.storage.keep.objects=false"), 0, `Leave out --broker`)
+	c.Expect(plain, set(2, "weir.remote.storage.keep.objects=false"), 1, `Set it for all brokers.*--yes`)
 
 	nodes.Node(3).Stop()
 	c.Await(asJSON, Health, 1, `"healthy": false.*"brokersDown": \[3\].*broker 3 is down.*weir doctor`)

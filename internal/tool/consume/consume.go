@@ -90,7 +90,7 @@ func Run(ctx context.Context, e *cli.Env, cluster client.Options, o Options) err
 
 func read(ctx context.Context, topics []admin.Topic, stream *reader.Stream, out *printer) error {
 	for _, t := range topics {
-		partitions, err := short.Partitions(t, out.Partitions)
+		partitions, err := t.SelectPartitions(out.Partitions)
 		if err != nil {
 			return err
 		}

@@ -146,8 +146,13 @@ func (o Options) Describe(ctx context.Context, s *short.Session, ids []string) e
 		if i > 0 {
 			s.Println()
 		}
-		s.Printf("Group %s (%s): %s, %s, lag %s\n", g.ID, g.Kind(), g.State, short.Count(len(g.Members), "member"), lagText(g))
+		count := cli.Count(len(g.Members), "member")
+		if g.MembersErr != nil {
+			count = "members unknown"
+		}
+		s.Printf("Group %s (%s): %s, %s, lag %s\n", g.ID, g.Kind(), g.State, count, lagText(g))
 		explainLag(s, g)
+		hintAtTransactions(ctx, s, g)
 		for _, table := range []cli.Table{partitions, members} {
 			if len(table.Rows) > 0 {
 				s.Println()
@@ -181,6 +186,25 @@ func explainLag(s *short.Session, g *group.Status) {
 	}
 	if len(g.Unused) > 0 {
 		s.Printf("The lag includes restored copies that the group has not used: %s.\n", cli.Some(g.Unused))
+	}
+}
+
+func hintAtTransactions(ctx context.Context, s *short.Session, g *group.Status) {
+	const timeout = 3 * time.Second
+	if g.LagErr != nil { // a leader may be silent, and that is reported already
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	blockages, err := g.FindBlockages(ctx, s.Client)
+	if err != nil {
+		s.Hint("it is unknown whether the group waits for a transaction: %v", err)
+	}
+	for _, b := range blockages {
+		s.Errorf("%s", b.Explain())
+		if b.Link == "" {
+			s.Hint("weir transactions list shows the transactions, and weir doctor those that hang")
+		}
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
+	"weir/internal/admin/setting"
 	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/metadata/mirror"
@@ -179,7 +180,7 @@ func (s *session) readTails(ctx context.Context, plan []cutover.Reversal) (tails
 			continue
 		}
 		partitions := s.listPartitions(r.Topic)
-		settings, err := short.Settings(ctx, s.Client, client.TopicResource(r.Topic))
+		settings, err := setting.Read(ctx, s.Client, client.TopicResource(r.Topic))
 		has := func(key, word string) bool {
 			return slices.ContainsFunc(settings, func(x short.Setting) bool {
 				return x.Name == key && x.Value != nil && strings.Contains(strings.ToLower(*x.Value), word)

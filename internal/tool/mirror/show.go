@@ -17,7 +17,7 @@ func (s *session) list(context.Context) error {
 	for link := range s.view.State.Links() {
 		topics := s.view.Mirrors(link.Name)
 		sum := survey.Summarize(topics...)
-		lag, lagMs := sum.KnownLag()
+		lag, lagMs := s.view.KnownLag(topics...)
 		t.Add(link.Name, link.Bootstrap, s.view.LinkPhase(link), countActive(topics), sum.Partitions, sum.Stopped,
 			short.Number(lag), s.durationCell(lagMs), len(s.view.Problems(link))+len(partitionProblems(topics)))
 	}
@@ -115,8 +115,8 @@ func (s *session) partitionTable(topics []survey.Topic) cli.Table {
 			} else if t.Mirror.Err != nil {
 				trouble = t.Mirror.Err.Error()
 			}
-			table.Add(t.Name, p.ID, state, short.Number(status.End), short.Number(status.SourceEnd), short.Number(p.Lag()),
-				s.durationCell(status.LagMs), optional(trouble))
+			table.Add(t.Name, p.ID, state, short.Number(status.End), short.Number(status.SourceEnd),
+				short.Number(s.view.CurrentLag(t, p)), s.durationCell(status.LagMs), optional(trouble))
 		}
 	}
 	return table

@@ -73,7 +73,7 @@ func checkExists(ctx context.Context, s *short.Session, topic string, partitions
 	if err != nil {
 		return err
 	}
-	_, err = short.Partitions(t, partitions)
+	_, err = t.SelectPartitions(partitions)
 	return err
 }
 

@@ -22,6 +22,7 @@ import (
 	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/admin/schemas"
+	"weir/internal/admin/setting"
 	"weir/internal/base/clock"
 	"weir/internal/cli"
 	"weir/internal/tool/internal/short"
@@ -90,7 +91,7 @@ func (o *Options) prepare(ctx context.Context, cluster client.Options) (admin.To
 	defer c.Close()
 	topic, err := short.FindTopic(ctx, c, o.Topic)
 	if err == nil && o.Partition != nil {
-		_, err = short.Partitions(topic, []int32{*o.Partition})
+		_, err = topic.SelectPartitions([]int32{*o.Partition})
 	}
 	if err == nil {
 		o.encoders, err = newEncoders(ctx, c, *o)
@@ -116,7 +117,7 @@ func readSizeLimit(ctx context.Context, c *client.Client, topic string) (limit i
 	if hidesSettings(ctx, c, topic) { // brokers would log the attempt as a denial
 		return 0, false
 	}
-	settings, err := short.Settings(ctx, c, client.TopicResource(topic))
+	settings, err := setting.Read(ctx, c, client.TopicResource(topic))
 	if err != nil {
 		return 0, false
 	}

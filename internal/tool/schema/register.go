@@ -82,13 +82,15 @@ func (s Session) Check(ctx context.Context, subject string, version int, f File)
 	if err != nil {
 		return err
 	}
-	if _, err := s.Registry.SubjectVersions(ctx, subject); schemas.HasCode(err, sr.ErrSubjectNotFound) && version == 0 {
+	_, err = s.Registry.SubjectVersions(ctx, subject)
+	isNew := schemas.HasCode(err, sr.ErrSubjectNotFound) && version == 0
+	if isNew {
 		s.Hint("any valid schema passes, because %v", s.explain(ctx, subject, err))
 	} else if err != nil {
 		return s.explain(ctx, subject, err)
 	}
-	version = cmp.Or(version, schemas.ByLevel)
-	result, err := s.Registry.CheckCompatibility(sr.WithParams(ctx, sr.Verbose), subject, version, schema)
+	draft := sr.SubjectSchema{Subject: subject, Schema: schema}
+	result, err := schemas.CheckCompatible(ctx, s.Registry, draft, cmp.Or(version, schemas.ByLevel), isNew)
 	if err != nil {
 		return f.explain(schema, err)
 	}

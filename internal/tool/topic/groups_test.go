@@ -22,23 +22,23 @@ func TestPreviewsNameTheGroups(t *testing.T) {
 	c.Check(group.Store(t.Context(), c.Client, "billing", group.Offsets{{Topic: "t"}: 2}))
 	c.Check(group.Store(t.Context(), c.Client, "audit", group.Offsets{{Topic: "other"}: 0}))
 
-	c.Expect(dryRun, trim("t", 2), 0, `0 0 2 5 Dry run`)
-	c.Expect(dryRun, trim("t", 4), 0, `5 Group billing loses up to 3 unread records: 2 by the deletion, .* `+
-		`auto.offset.reset is earliest. hint: .* weir group seek billing start --topic t:0 Dry run`)
+	c.Expect(dryRun, trim("t", 2), 0, `0 0 2 5 Last write to t: .* Groups of t: billing. Dry run`)
+	c.Expect(dryRun, trim("t", 4), 0, `Group billing loses up to 3 unread records: 2 by the deletion, .* `+
+		`auto.offset.reset is earliest. .* weir group seek billing start --topic t:0 Dry run`)
 	c.Expect(dryRun, remove("t"), 0,
 		`1 Last write to t: .* Last read of t: none .* Group billing, with 0 members, .* 3 unread records. Dry run`)
 	c.Expect(dryRun, func(ctx context.Context, s *Session) error {
 		return Trim(ctx, s, "t", nil, reader.Position{Time: new(time.Now().Add(7 * time.Hour))})
-	}, 0, `UTC.* 7 h in the future. Group billing loses up to 3`)
+	}, 0, `UTC.* 7 h in the future. .* Group billing loses up to 3`)
 	c.Await(dryRun, func(ctx context.Context, s *Session) error { return Set(ctx, s, "t", []string{"retention.ms=7"}) },
-		0, `0 s ago. Group billing loses up to 3`)
+		0, `0 s ago. .* Group billing loses up to 3`)
 	c.Expect(plain, func(ctx context.Context, s *Session) error { return Unset(ctx, s, "t", []string{"retention.ms"}) }, 0, `is not set for topic t`)
 
 	grow := func(leaveGroups bool) shorttest.Command {
 		return func(ctx context.Context, s *Session) error { return AddPartitions(ctx, s, "t", 1, leaveGroups) }
 	}
 	c.Expect(yes, grow(true), 0, `from its first record .*: billing.`)
-	c.Expect(yes, grow(false), 0, `get offset 0 .*: billing.$`)
+	c.Expect(yes, grow(false), 0, `get offset 0 .*: billing. Warning: [^:]*$`)
 	got, err := group.Committed(t.Context(), c.Client, "billing")
 	want := map[client.Partition]group.Commit{
 		{Topic: "t"}:               {Offset: 2, LeaderEpoch: -1},

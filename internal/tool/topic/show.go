@@ -12,8 +12,9 @@ import (
 
 	"weir/internal/admin"
 	"weir/internal/admin/client"
-	"weir/internal/admin/group"
 	"weir/internal/admin/reader"
+	"weir/internal/admin/setting"
+	"weir/internal/admin/topic"
 	"weir/internal/admin/usage"
 	"weir/internal/cli"
 	"weir/internal/config"
@@ -45,7 +46,9 @@ func readTopics(ctx context.Context, s *short.Session, internal bool) ([]admin.T
 	}
 	var topics []admin.Topic
 	for _, described := range all {
-		topics = append(topics, admin.NewTopic(*described.Topic, described))
+		if t := admin.NewTopic(*described.Topic, described); internal || !t.IsSystem() {
+			topics = append(topics, t)
+		}
 	}
 	return topics, nil
 }
@@ -89,7 +92,7 @@ func Describe(ctx context.Context, s *short.Session, names []string, showsUse bo
 	}}
 	moves := readMoves(ctx, s, topics)
 	for i, t := range topics {
-		all, err := short.SettingsToShow(ctx, s.Client, client.TopicResource(t.Name))
+		all, err := setting.ReadToShow(ctx, s.Client, client.TopicResource(t.Name))
 		if err != nil {
 			failures = append(failures, fmt.Errorf("the settings of %s are unknown: %w", t.Name, err))
 		}
@@ -126,7 +129,7 @@ func Describe(ctx context.Context, s *short.Session, names []string, showsUse bo
 		if protection != "" {
 			s.Printf("%s\n", protection)
 		}
-		if retention, expires := readRetention(all, nil); expires && retention.IsMisleading() {
+		if retention, expires := admin.ReadRetention(setting.Values(all)); expires && retention.IsMisleading() {
 			s.Println(retention.Explain())
 		}
 		s.Println()
@@ -159,7 +162,7 @@ func partitionTable(ctx context.Context, s *short.Session, t admin.Topic, moves 
 	cluster := admin.Cluster{Reassignments: moves}
 	table := cli.Table{Columns: []string{"partition", "leader", "replicas", "isr", "start", "end", "health"}}
 	var failure error
-	for i, e := range locate(ctx, s, t, t.Partitions, reader.Position{}) {
+	for i, e := range topic.Locate(ctx, s.Client, t, t.Partitions, reader.Position{}) {
 		p := t.Partitions[i]
 		if e.Err != nil {
 			e.Low, e.High = -1, -1
@@ -169,39 +172,6 @@ func partitionTable(ctx context.Context, s *short.Session, t admin.Topic, moves 
 		table.Add(p.ID, short.Number(p.Leader), short.List(p.Replicas), short.List(p.InSync), short.Number(e.Low), short.Number(e.High), health)
 	}
 	return table, failure
-}
-
-// locate retries briefly, because the leaders of a new topic refuse requests until they have opened their logs. After a failover
-// it updates partitions.
-func locate(ctx context.Context, s *short.Session, t admin.Topic, partitions []admin.Partition, at reader.Position) (extents []reader.Extent) {
-	rd := reader.Reader{Client: s.Client, Topic: t}
-	var failed []client.Partition
-	read := func() bool {
-		extents, failed = rd.Locate(ctx, partitions, at), nil
-		for i, e := range extents {
-			if e.Err != nil && partitions[i].Leader >= 0 {
-				failed = append(failed, partitions[i].Name())
-			}
-		}
-		if failed == nil {
-			return true
-		}
-		now, err := admin.ReloadTopic(ctx, s.Client, t)
-		for i, p := range partitions {
-			if err == nil && int(p.ID) < len(now.Partitions) {
-				partitions[i] = now.Partitions[p.ID]
-			}
-		}
-		return false
-	}
-	if short.Await(ctx, read); failed == nil {
-		return extents
-	}
-	if _, err := group.Known(ctx, s.Client, failed, group.Latest); err != nil { // this request follows the leaders
-		return extents
-	}
-	short.Await(ctx, read)
-	return extents
 }
 
 // Config prints a topic's settings: the given keys, those that are not defaults, or all.
@@ -224,5 +194,5 @@ func loadSettings(ctx context.Context, s *short.Session, name string) ([]short.S
 	if _, err := short.FindTopic(ctx, s.Client, name); err != nil {
 		return nil, err
 	}
-	return short.SettingsToShow(ctx, s.Client, client.TopicResource(name))
+	return setting.ReadToShow(ctx, s.Client, client.TopicResource(name))
 }

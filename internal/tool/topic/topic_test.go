@@ -32,6 +32,13 @@ func trim(name string, offset int64, ids ...int32) shorttest.Command {
 
 func list(ctx context.Context, s *Session) error { return List(ctx, s, false) }
 
+func TestListLeavesOutTheSchemas(t *testing.T) {
+	t.Parallel()
+	c := shorttest.Connect(t, weirtest.Start(t, weirtest.Topic("_schemas", 1), weirtest.Topic("_own", 1)).Bootstrap())
+	c.Expect(plain, list, 0, `REPLICAS _own 1 1$`)
+	c.Expect(plain, func(ctx context.Context, s *Session) error { return List(ctx, s, true) }, 0, `_schemas`)
+}
+
 func TestSettings(t *testing.T) {
 	t.Parallel()
 	c := shorttest.Connect(t, weirtest.Start(t).Bootstrap())

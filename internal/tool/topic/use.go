@@ -3,7 +3,6 @@ package topic
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"time"
 
 	"weir/internal/admin"
-	"weir/internal/admin/group"
 	"weir/internal/admin/load"
 	"weir/internal/admin/usage"
 	"weir/internal/cli"
@@ -159,45 +157,4 @@ func encodeLast(last *traffic.Last) *time.Time {
 		return nil
 	}
 	return new(time.UnixMilli(last.WallMs).UTC())
-}
-
-// warnOfUsers names the clients and groups of topics that are about to be deleted. If no question follows, it leaves
-// the clients out, so that a script waits for nothing more.
-func warnOfUsers(ctx context.Context, s *short.Session, topics []admin.Topic, names []string) {
-	if s.Yes && !s.DryRun {
-		warnOfReaders(s, short.FindReaders(ctx, s, names...))
-		return
-	}
-	groups := map[string]*group.Status{}
-	var gaps []string
-	for _, t := range usage.Read(ctx, s.Client, topics, useTimeout) {
-		s.Errorf("Last write to %s: %s%s.", t.Name, t.DescribeLast(t.Use.Writes), nameClients(t, t.Use.Writes))
-		s.Errorf("Last read of %s: %s%s.", t.Name, t.DescribeLast(t.Use.Reads), nameClients(t, t.Use.Reads))
-		if t.Use.Writes.Last == nil && !t.NewestRecord.IsZero() {
-			s.Errorf("Newest record of %s: %s.", t.Name, t.DescribeNewestRecord())
-		}
-		for _, g := range t.Groups {
-			groups[g.ID] = g
-		}
-		gaps = append(gaps, t.ListGaps()...)
-	}
-	for _, gap := range short.Unique(gaps) {
-		s.Hint("%s", gap)
-	}
-	byID := func(a, b *group.Status) int { return cmp.Compare(a.ID, b.ID) }
-	warnOfReaders(s, slices.SortedFunc(maps.Values(groups), byID))
-}
-
-// nameClients returns the end of a sentence, with the most recent clients first.
-func nameClients(t *usage.Topic, activity traffic.Activity) string {
-	byAge := func(a, b traffic.User) int { return cmp.Compare(b.Last.WallMs, a.Last.WallMs) }
-	var names []string
-	for _, u := range slices.SortedFunc(slices.Values(activity.Users), byAge) {
-		id, user := load.DescribeID(u.Client), load.DescribeUser(u.Client)
-		names = append(names, fmt.Sprintf("%s (%s, %s)", id, user, t.DescribeAge(u.Last)))
-	}
-	if names == nil {
-		return ""
-	}
-	return ". Clients: " + cli.Some(names)
 }

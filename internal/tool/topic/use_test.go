@@ -47,7 +47,7 @@ func TestUse(t *testing.T) {
 	c.Await(plain, listUnused(time.Millisecond), 0,
 		`LAST READ idle 1 [^:]*judge kept: groups .*: audit. Cannot judge dlq.a: it takes the dead letters[^:]*$`)
 	c.Expect(asJSON, listUnused(time.Hour), 0, `^\[ ?\] .*Cannot judge idle: the brokers have watched it for only`)
-	c.Expect(yes, remove("idle"), 0, ` 1 Deleted topic idle.$`)
+	c.Expect(yes, remove("idle"), 0, ` 1 Deleted topic idle. Last write to idle: none`)
 }
 
 func TestJobThatPollsEmptyTopicsReadsEach(t *testing.T) {

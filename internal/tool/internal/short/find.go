@@ -71,18 +71,3 @@ func FindTopic(ctx context.Context, c *client.Client, name string) (admin.Topic,
 	}
 	return topics[0], nil
 }
-
-// Partitions returns the partitions of a topic with these numbers, or all for none.
-func Partitions(t admin.Topic, ids []int32) ([]admin.Partition, error) {
-	if len(ids) == 0 {
-		return t.Partitions, nil
-	}
-	var chosen []admin.Partition
-	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {
-		if id < 0 || int(id) >= len(t.Partitions) {
-			return nil, cli.Failf("topic %s has no partition %d: it has 0 to %d", t.Name, id, len(t.Partitions)-1)
-		}
-		chosen = append(chosen, t.Partitions[id])
-	}
-	return chosen, nil
-}

@@ -1,4 +1,4 @@
-package cluster
+package setting
 
 import (
 	"context"
@@ -9,17 +9,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/admin"
 	"weir/internal/admin/client"
 	"weir/internal/cli"
 	"weir/internal/config"
 	"weir/internal/metadata/policy"
-	"weir/internal/tool/internal/short"
 )
 
-// previewRules warns of new rules for topics that the defaults, or the names of existing topics, break.
-func previewRules(ctx context.Context, s *short.Session, current []short.Setting, edits []short.Edit) {
+// judgeRules warns of new rules for topics that the defaults, or the names of existing topics, break.
+func (plan *Change) judgeRules(ctx context.Context, c *client.Client) {
 	values := map[string]string{}
-	for _, edit := range edits {
+	for _, edit := range plan.edits {
 		if edit.Value != nil {
 			values[edit.Key] = *edit.Value
 		}
@@ -30,21 +30,21 @@ func previewRules(ctx context.Context, s *short.Session, current []short.Setting
 	}
 	const leastAge, leastSize = "weir.topic.rule.min.retention.ms", "weir.topic.rule.min.retention.bytes"
 	if values[leastAge] != "" && values[leastSize] == "" {
-		s.Hint("retention.bytes can delete records sooner than this rule says; %s bounds it", leastSize)
+		plan.Notef("A limit on the size can delete records sooner than this rule says; %s bounds it.", leastSize)
 	}
-	for _, d := range listDefaults(current, values) {
+	for _, d := range listDefaults(plan.current, values) {
 		if d.isAutomatic {
 			_, most := rules.Bounds(d.measure)
-			d.value = min(config.DefaultReplicas, most, int64(len(client.Library(s.Client).DiscoveredBrokers())))
+			d.value = min(config.DefaultReplicas, most, int64(len(client.Library(c).DiscoveredBrokers())))
 		}
 		if rules.CheckChange("", nil, policy.Measures{d.measure: d.value}) != nil {
-			s.Errorf("Warning: the default of %s breaks the rule. New topics without their own value will be "+
-				"refused, also automatic ones, until you change %s.", d.measure, d.key)
+			plan.Warnf(admin.RiskBreaksRule, "The default of %s breaks the rule. New topics without their own value "+
+				"will be refused, also automatic ones, until you change %s.", d.measure, d.key)
 		}
 	}
-	topics, err := s.Client.AllTopics(ctx, false)
+	topics, err := c.AllTopics(ctx, false)
 	if err != nil {
-		s.Hint("the names of existing topics could not be checked: %v", err)
+		plan.Notef("The names of existing topics could not be checked: %v", err)
 	}
 	var outside []string
 	for _, t := range topics {
@@ -53,8 +53,8 @@ func previewRules(ctx context.Context, s *short.Session, current []short.Setting
 		}
 	}
 	if len(outside) > 0 {
-		s.Errorf("Warning: the pattern is a regular expression for the whole name, and does not match these "+
-			"topics, which keep working: %s", cli.Some(outside))
+		plan.Warnf(admin.RiskBreaksRule, "The pattern is a regular expression for the whole name, and does not match "+
+			"these topics, which keep working: %s", cli.Some(outside))
 	}
 }
 
@@ -68,7 +68,7 @@ type topicDefault struct {
 }
 
 // listDefaults returns the defaults that one broker's settings reveal, after the edits.
-func listDefaults(current []short.Setting, edited map[string]string) []topicDefault {
+func listDefaults(current []Entry, edited map[string]string) []topicDefault {
 	values := map[string]string{}
 	var written []string
 	for _, setting := range current {

@@ -1,0 +1,72 @@
+package group
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/cli"
+	"weir/internal/measure/lag"
+)
+
+// briefWait is how long a group may wait for a transaction in the normal course of things.
+const briefWait = 5 * time.Second
+
+// Blockage is the partitions of a topic in which a group has read up to the start of an open transaction.
+type Blockage struct {
+	Topic
+	Link string // that mirrors the topic, or ""
+}
+
+// Explain says what the group waits for, and where that can be ended.
+func (b Blockage) Explain() string {
+	text := fmt.Sprintf("The group has reached an open transaction in %s:%s, where consumers that read only committed "+
+		"records wait.", b.Name, cli.Join(b.Partitions, ","))
+	if b.Link != "" {
+		return text + " The topic is a mirror, so the transaction must end on the source of link " + b.Link + "."
+	}
+	return text
+}
+
+// FindBlockages returns where the group waits for transactions. Call Measure first, so that markers and young
+// transactions do not count.
+func (s *Status) FindBlockages(ctx context.Context, c *client.Client) (all []Blockage, _ error) {
+	var waiting, blocked []client.Partition
+	for p, at := range s.Positions {
+		age := s.Times[p].Age
+		isBrief := age.Quality == lag.Complete && age.Ms < briefWait.Milliseconds()
+		if at.Offset >= 0 && at.Lag > 0 && !isBrief {
+			waiting = append(waiting, p)
+		}
+	}
+	if len(waiting) == 0 {
+		return nil, nil
+	}
+	const readCommitted = 1
+	req := admin.OffsetsRequest(waiting, Latest)
+	req.IsolationLevel, req.TimeoutMillis = readCommitted, c.TimeoutMs()
+	err := eachShard(ctx, c, "listOffsets", req, func(resp *kmsg.ListOffsetsResponse) {
+		for _, t := range resp.Topics {
+			for _, stable := range t.Partitions {
+				p := client.Partition{Topic: t.Topic, Partition: stable.Partition}
+				if at := s.Positions[p]; stable.ErrorCode == 0 && stable.Offset == at.Next() && stable.Offset < at.End {
+					blocked = append(blocked, p)
+				}
+			}
+		}
+	})
+	for _, t := range client.ByTopic(InOrder(blocked)) {
+		b := Blockage{Topic: t}
+		mirrors, mirrorsErr := admin.ReadMirrors(ctx, c, t.Name)
+		if m := mirrors[t.Name]; m != nil {
+			b.Link = m.Link
+		}
+		all, err = append(all, b), cmp.Or(err, mirrorsErr)
+	}
+	return all, err
+}

@@ -1,0 +1,102 @@
+package setting
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/admin"
+	"weir/internal/admin/client"
+	"weir/internal/config"
+)
+
+const surveyTimeout = 3 * time.Second
+
+// judgeBrokers judges each edit against the values in force, which other keys and each broker's file may decide.
+func (plan *Change) judgeBrokers(ctx context.Context, c *client.Client) {
+	for _, edit := range plan.listEffective() {
+		olds := []string{findInForce(plan.current, edit.Key)}
+		isShared := find(plan.current, edit.Key).Source == kmsg.ConfigSourceDynamicDefaultBrokerConfig
+		if plan.Of.Name == "" && !isShared && canDelete(edit.Key) {
+			olds = surveyInForce(ctx, c, edit.Key)
+		}
+		var risks []admin.Risk
+		var isKnown bool
+		for _, old := range olds {
+			if found := admin.JudgeSetting(edit.Key, old, edit.Value); len(found) > 0 && !isKnown {
+				risks, isKnown = found, old != ""
+			}
+		}
+		for _, risk := range risks {
+			if risk.Kind == admin.RiskDeletesRecords {
+				risk.Text += " This applies to every topic that does not set " + admin.TopicKey(edit.Key) + " itself."
+			}
+			if risk.Kind == admin.RiskDeletesRecords && !isKnown {
+				risk.Text = "A broker's old value is unknown, so this may apply: " + risk.Text
+			}
+			plan.Risks = append(plan.Risks, risk)
+		}
+	}
+}
+
+// canDelete reports whether any change of a topic's or a broker's key can delete records.
+func canDelete(key string) bool { return admin.DataLossRisk(admin.TopicKey(key), "", nil) != "" }
+
+// findInForce returns a broker's value for a key and its synonyms, in the unit of the first, or "" for none.
+func findInForce(entries []Entry, key string) string {
+	k, known := config.Lookup(config.ScopeBroker, key)
+	if !known {
+		return Value(find(entries, key))
+	}
+	for _, name := range k.Synonyms {
+		if e := find(entries, name); e.Value != nil {
+			synonym, _ := config.Lookup(config.ScopeBroker, name)
+			return synonym.Normalize(*e.Value)
+		}
+	}
+	return ""
+}
+
+// surveyInForce is findInForce for each broker. It has "" for a broker that cannot be read, as one that is down.
+func surveyInForce(ctx context.Context, c *client.Client, key string) []string {
+	const firstVersionWithFenced = 2
+	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+	defer cancel()
+	if !c.HasClusterRight(ctx, kmsg.ACLOperationDescribeConfigs) { // asking would be logged as a denial
+		return []string{""}
+	}
+	cluster, err := c.Cluster(ctx, "describeCluster", true)
+	if err != nil || cluster.Version < firstVersionWithFenced || len(cluster.Brokers) == 0 {
+		return []string{""}
+	}
+	values := make([]string, len(cluster.Brokers))
+	var wg sync.WaitGroup
+	for i, b := range cluster.Brokers {
+		if b.IsFenced {
+			continue
+		}
+		wg.Go(func() {
+			if entries, err := Read(ctx, c, client.BrokerResource(b.NodeID)); err == nil {
+				values[i] = findInForce(entries, key)
+			}
+		})
+	}
+	wg.Wait()
+	return values
+}
+
+// findDefault returns what a reset of a topic's key leads to. That is nil unless all brokers are seen to agree.
+func findDefault(ctx context.Context, c *client.Client, key string) *string {
+	k, known := config.Lookup(config.ScopeTopic, key)
+	if !known || len(k.Synonyms) == 0 {
+		return nil
+	}
+	values := slices.Compact(surveyInForce(ctx, c, k.Synonyms[0]))
+	if len(values) > 1 || values[0] == "" {
+		return nil
+	}
+	return &values[0]
+}
