@@ -61,8 +61,22 @@ func measureOf(key string) (measure, bool) {
 
 var (
 	sizeKey = lazy.Regexp(`\.bytes(\.|$)|_byte_rate$|\.throttled\.rate$|\.(buffer|receive)\.size$`)
-	term    = lazy.Regexp(`^(\d{1,20}(?:\.\d{1,20})?) ?([A-Za-z]+) ?`)
+	rateKey = lazy.Regexp(`rate$|\.per\.sec`)
+	// retentionKey matches the keys for which -1 lifts the limit.
+	retentionKey = lazy.Regexp(`^(log\.)?(local\.)?retention\.[a-z]+$`)
+	grouped      = lazy.Regexp(`^-?[1-9]\d{0,2}(,\d{3})+$`)
+	term         = lazy.Regexp(`^(\d{1,20}(?:\.\d{1,20})?) ?([A-Za-z]+) ?`)
 )
+
+const unlimited = "unlimited"
+
+// Ungroup removes the commas from a whole number such as 12,345. It returns any other text unchanged, such as 1,5.
+func Ungroup(text string) string {
+	if !grouped().MatchString(text) {
+		return text
+	}
+	return strings.ReplaceAll(text, ",", "")
+}
 
 // sum adds terms such as "1d12h", exactly. Units are case-sensitive, because 1M may mean a month and 1Gb a gigabit.
 func (m measure) sum(text string) (*big.Rat, bool) {
@@ -92,10 +106,22 @@ func (m measure) sum(text string) (*big.Rat, bool) {
 }
 
 // Setting converts a value with a unit, such as 7d for retention.ms or 10GiB for retention.bytes, into the number that brokers
-// expect. A plain number, a value that does not begin with a digit and the value of any other key are returned unchanged.
+// expect. It also reads what pages print: 1,000, unlimited, and 1MB/s for a rate.
+// A plain number, any other word and the value of any other key are returned unchanged.
 func Setting(key, value string) (string, error) {
 	m, ok := measureOf(key)
 	text := strings.TrimSpace(value)
+	if rate, isRate := strings.CutSuffix(text, "/s"); ok && isRate && rateKey().MatchString(key) {
+		text, value = rate, rate
+	}
+	switch {
+	case ok && text != Ungroup(text):
+		return Ungroup(text), nil
+	case ok && text == unlimited && retentionKey().MatchString(key):
+		return "-1", nil
+	case ok && text == unlimited:
+		return strconv.FormatInt(math.MaxInt64, 10), nil
+	}
 	if _, err := strconv.ParseFloat(text, 64); !ok || err == nil || text == "" || text[0] < '0' || text[0] > '9' {
 		return value, nil
 	}
@@ -129,7 +155,7 @@ func Meaning(key, value string) string {
 	case !ok || err != nil:
 		return ""
 	case n == math.MaxInt64, n == -1 && strings.Contains(key, "retention."):
-		return "unlimited"
+		return unlimited
 	case n <= 0 || n > math.MaxInt64/m.unit:
 		return ""
 	}

@@ -13,6 +13,10 @@ func TestSetting(t *testing.T) {
 		"retention.bytes=10GiB": "10737418240", "max.message.bytes=1.1MB": "1100000", "log.retention.hours=2d": "48",
 		"producer_byte_rate=1MiB": "1048576", "weir.scrub.bytes.per.second=5MB": "5000000",
 		"retention.ms=-1": "-1", "retention.ms=9223372036854775807": "9223372036854775807", "retention.ms=": "", "retention.ms=${env:R}": "${env:R}",
+		"retention.ms=1,000": "1000", "retention.bytes=unlimited": "-1", "flush.ms=unlimited": "9223372036854775807",
+		"delete.retention.ms=unlimited": "9223372036854775807", "cleanup.policy=unlimited": "unlimited",
+		"leader.replication.throttled.rate=1.5 MB/s": "1500000", "producer_byte_rate=1,000/s": "1000",
+		"controller.quorum.voters=1,000": "1,000", "log.retention.check.interval.ms=unlimited": "9223372036854775807",
 		"cleanup.policy=7d": "7d", "group.max.size=1kB": "1kB", "log.cleaner.io.max.bytes.per.second=1.0E7": "1.0E7",
 	} {
 		key, value, _ := strings.Cut(line, "=")
@@ -23,6 +27,8 @@ func TestSetting(t *testing.T) {
 	for line, want := range map[string]string{
 		"retention.ms=1M": "a duration", "retention.ms=10GiB": "a duration", "retention.ms=1d12": "a duration", "retention.ms=1,5d": "a duration",
 		"retention.bytes=7d": "a size", "retention.bytes=10G": "a size", "retention.bytes=10Gb": "a size",
+		"retention.ms=1,5": "a duration", "retention.ms=0,500": "a duration", "retention.ms=1,0000": "a duration",
+		"retention.bytes=1,000MB": "a size", "retention.bytes=1MB/s": "a size",
 		"log.retention.hours=90m": "whole number of hours", "retention.bytes=99999PiB": "too large",
 	} {
 		key, value, _ := strings.Cut(line, "=")
@@ -48,6 +54,7 @@ func TestTime(t *testing.T) {
 	now := time.Date(2026, 1, 31, 15, 0, 0, 0, time.UTC)
 	for _, text := range []string{
 		"1h", "-60m", "2026-01-31T14:00:00Z", "2026-01-31 14:00", "2026-01-31T15:00:00.000+01:00", "1769868000", "1769868000000",
+		"2026-01-31 15:00:00 +01:00", "2026-01-31T14:00:00 Z", "2026-01-31 09:00 -0500",
 	} {
 		if got, err := Time(text, now); err != nil || !got.Equal(now.Add(-time.Hour)) {
 			t.Errorf("%s: %v, %v", text, got, err)

@@ -89,9 +89,8 @@ func parseTime(text string, now time.Time, assumed *time.Location) (time.Time, b
 	if date, ok := strings.CutSuffix(text, " UTC"); ok {
 		text, assumed = date, time.UTC
 	}
-	text = strings.Replace(text, " ", "T", 1)
-	for _, clock := range []string{"T15:04:05", "T15:04", ""} {
-		for _, zone := range []string{"", "Z07:00", "Z0700", "Z07"} {
+	for _, clock := range []string{"T15:04:05", "T15:04", " 15:04:05", " 15:04", ""} {
+		for _, zone := range []string{"", "Z07:00", "Z0700", "Z07", " Z07:00", " Z0700", " Z07"} {
 			if t, err := time.ParseInLocation(time.DateOnly+clock+zone, text, assumed); err == nil {
 				return t, true
 			}
