@@ -133,7 +133,8 @@ func TestRevocationStopsStreamsAndBackgroundWork(t *testing.T) {
 		_, err := work.DeleteTopic(t.Context(), "orders")
 		cleanup <- err
 	}))
-	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, r.base+"/records/follow/events?topic=orders", nil)
+	address := r.base + "/records/follow/events?topic=orders"
+	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, address, nil)
 	check(t, err)
 	req.Header.Set("Weir-Region", "1")
 	stream, err := r.client.Do(req)

@@ -34,7 +34,7 @@ func createForm(r *web.Request) (web.Page, error) {
 	return web.Page{Title: "Create topic", Body: g.Group{
 		ui.PageHeader(ui.Header{Crumbs: []ui.Link{{Label: "Topics", URL: "/topics"}}, Title: "Create topic"}),
 		ui.Card("", ui.Form("post", "/topics/create",
-			ui.Input(name, h.AutoFocus(), h.AutoComplete("off")),
+			ui.Input(name, h.AutoFocus()),
 			ui.Fields(number("Partitions", "partitions"), number("Replication factor", "replicas")),
 			ui.TextArea(ui.Field{
 				Label: "Configuration", Name: "config", Value: r.Value("config"), Placeholder: "retention.ms=7d",

@@ -65,10 +65,13 @@ func verbatim() g.Node {
 	return g.Group{g.Attr("spellcheck", "false"), g.Attr("autocapitalize", "off")}
 }
 
-// Input returns a field of one line.
+// Input returns a field of one line. In a posted form, do not turn autocomplete off: Back would empty the field.
 func Input(f Field, attrs ...g.Node) g.Node {
-	if f.Type == "" {
+	switch f.Type {
+	case "":
 		f.Type = "text"
+	case "number": // a browser's own field refuses 1,000, or reads it as 1
+		f.Type, attrs = "text", append(attrs, g.Attr("inputmode", "numeric"))
 	}
 	return f.wrap(h.Input, h.Type(f.Type), h.Value(f.Value), g.Group(attrs), verbatim())
 }
@@ -152,6 +155,9 @@ func FormButtons(cancelURL string) g.Node {
 // The text of an error response is shown in a banner. On a link to another view of the same page, it keeps scroll position and focus.
 func InPlace() g.Node { return h.Data("in-place", "") }
 
+// Address makes the script give a page another address, so that Back and Reload do not repeat the post that led to it.
+func Address(url string) g.Node { return h.A(h.ID("page-address"), h.Href(url), g.Attr("hidden")) }
+
 // ConfirmField is the name of the field in which a destructive change is confirmed.
 const ConfirmField = "confirm"
 
@@ -164,6 +170,7 @@ type Confirmation struct {
 	Name    string // what must be typed; set for destructive changes only
 	Error   string // why the last attempt was refused
 	Button  string
+	More    g.Node // further buttons; may be nil
 	Cancel  string // a URL
 }
 
@@ -181,6 +188,6 @@ func Confirm(c Confirmation) g.Node {
 			h.Span(g.Text("Type "), h.Code(h.Class("confirm-name"), g.El("bdi", Text(c.Name))), g.Text(" to confirm")),
 			h.Input(h.Type("text"), h.Name(ConfirmField), h.Required(), h.AutoComplete("off"), verbatim()),
 		)),
-		Row(Button(style, c.Button), g.If(c.Cancel != "", ButtonLink(Plain, "Cancel", c.Cancel))),
+		Row(Button(style, c.Button), c.More, g.If(c.Cancel != "", ButtonLink(Plain, "Cancel", c.Cancel))),
 	)
 }

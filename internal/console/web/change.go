@@ -3,10 +3,7 @@ package web
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"net/http"
-	"net/url"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,11 +17,8 @@ import (
 // ChangePath is the address of previews and results.
 const ChangePath = "/change"
 
-const (
-	maxPendingChanges = 8                // for each identity; the oldest is dropped
-	maxPendingBytes   = 4 << 20          // of the forms that they were planned from
-	previewLifetime   = 10 * time.Minute // after that, the cluster may differ too much from what was previewed
-)
+// previewLifetime bounds how much the cluster may differ from what was previewed.
+const previewLifetime = 10 * time.Minute
 
 // Change is a planned modification. The server keeps it between preview and confirmation, so what runs is what was shown,
 // and it runs at most once.
@@ -35,6 +29,8 @@ type Change struct {
 	Command string // the equivalent command, from Request.Command; may have several lines
 	// Confirm makes the change destructive: the viewer must type this name, as escape.Text shows it.
 	Confirm string
+	// Variant, unless it is zero, is a button that posts to its address, for the preview of a related change.
+	Variant ui.Link
 	// Immediate skips the preview and the result page. It is for the demo's controls only.
 	Immediate bool
 	Back      string // where Cancel leads, and the result unless it says otherwise
@@ -52,9 +48,6 @@ type Result struct {
 
 type pendingChange struct {
 	*Change
-	id      string
-	planned time.Time
-	size    int // of its form
 
 	confirmed atomic.Bool
 
@@ -66,7 +59,8 @@ type pendingChange struct {
 
 // Change serves a change at path. GET renders the form, which posts to the same path. POST calls plan, which checks the
 // input and modifies nothing, and then shows the preview. If plan fails, the form is rendered again below the error, with
-// the posted fields in Request.Form. The form is nil for a change that a button on another page posts.
+// the posted fields in Request.Form, and likewise for the preview's Edit button.
+// The form is nil for a change that a button on another page posts.
 func (rt *Router) Change(path string, form PageFunc, plan func(*Request) (*Change, error)) {
 	rt.changePaths = append(rt.changePaths, path)
 	if form != nil {
@@ -84,10 +78,8 @@ func (rt *Router) Change(path string, form PageFunc, plan func(*Request) (*Chang
 		}
 		change, err := plan(r)
 		switch {
-		case err != nil && form != nil:
-			rt.servePage(w, r, form, err)
 		case err != nil:
-			rt.writeErrorPage(w, r, err)
+			rt.serveRefusal(w, r, form, err)
 		case change.Immediate:
 			if _, err := rt.run(r, change); err != nil {
 				rt.writeErrorPage(w, r, err)
@@ -95,9 +87,8 @@ func (rt *Router) Change(path string, form PageFunc, plan func(*Request) (*Chang
 			}
 			redirect(w, change.Back)
 		default:
-			p := &pendingChange{Change: change, id: rand.Text(), planned: time.Now(), size: formSize(r.Form)}
-			r.Identity.addChange(p)
-			redirect(w, ui.URL(ChangePath, "id", p.id))
+			d := r.saveDraft(&draft{form: form, change: &pendingChange{Change: change}})
+			redirect(w, d.address())
 		}
 	})
 }
@@ -111,56 +102,19 @@ func redirect(w http.ResponseWriter, to string) {
 	w.WriteHeader(http.StatusSeeOther)
 }
 
-func formSize(form url.Values) (size int) {
-	for name, values := range form {
-		for _, value := range values {
-			size += len(name) + len(value)
-		}
-	}
-	return size
-}
+func (d *draft) hasExpired() bool { return d.change == nil || time.Since(d.posted) > previewLifetime }
 
-func (id *Identity) addChange(p *pendingChange) {
-	id.mu.Lock()
-	defer id.mu.Unlock()
-	total := p.size
-	for _, earlier := range id.changes {
-		total += earlier.size
+func (d *draft) showChange() Page {
+	d.change.mu.Lock()
+	defer d.change.mu.Unlock()
+	if d.change.ran {
+		return resultPage(d)
 	}
-	for len(id.changes) >= maxPendingChanges || len(id.changes) > 0 && total > maxPendingBytes {
-		total -= id.changes[0].size
-		id.changes = slices.Delete(id.changes, 0, 1)
-	}
-	id.changes = append(id.changes, p)
-}
-
-func (id *Identity) findChange(changeID string) (*pendingChange, error) {
-	id.mu.Lock()
-	defer id.mu.Unlock()
-	id.changes = slices.DeleteFunc(id.changes, func(p *pendingChange) bool { return time.Since(p.planned) > previewLifetime })
-	for _, p := range id.changes {
-		if p.id == changeID {
-			return p, nil
-		}
-	}
-	return nil, newError(http.StatusGone, "This preview has expired", "Start the change again to see a current preview.")
-}
-
-func showChange(r *Request) (Page, error) {
-	p, err := r.Identity.findChange(r.Value("id"))
-	if err != nil {
-		return Page{}, err
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.ran {
-		return resultPage(p), nil
-	}
-	return previewPage(p, ""), nil
+	return previewPage(d, "")
 }
 
 func (rt *Router) confirmChange(w http.ResponseWriter, r *Request) {
-	p, err := r.Identity.findChange(r.Value("id"))
+	d, err := r.Identity.findDraft(r.Value("id"))
 	if r.ReadOnly {
 		err = readOnlyError()
 	}
@@ -168,13 +122,19 @@ func (rt *Router) confirmChange(w http.ResponseWriter, r *Request) {
 		rt.writeErrorPage(w, r, err)
 		return
 	}
+	if d.hasExpired() {
+		rt.serveExpired(w, r, d)
+		return
+	}
+	p := d.change
+	r.address = d.address()
 	if name := escape.Text(p.Confirm); name != "" && r.Value(ui.ConfirmField) != name {
-		rt.writePage(w, r, http.StatusBadRequest, previewPage(p, "The name does not match, so nothing was changed."))
+		rt.writePage(w, r, http.StatusBadRequest, previewPage(d, "The name does not match, so nothing was changed."))
 		return
 	}
 	if err := r.Identity.confirmLogin(r.Ctx); err != nil && !p.confirmed.Load() {
 		refusal := "Your login could not be checked, so nothing was changed: " + ErrorText(err)
-		rt.writePage(w, r, http.StatusServiceUnavailable, previewPage(p, refusal))
+		rt.writePage(w, r, http.StatusServiceUnavailable, previewPage(d, refusal))
 		return
 	}
 	// A repeated click waits on the result page, where it holds none of the few POST slots.
@@ -185,7 +145,7 @@ func (rt *Router) confirmChange(w http.ResponseWriter, r *Request) {
 		p.ran, p.err = true, errInternal // stays if Run panics
 		p.result, p.err = rt.run(r, p.Change)
 	}
-	redirect(w, ui.URL(ChangePath, "id", p.id))
+	redirect(w, d.address())
 }
 
 func (rt *Router) run(r *Request, change *Change) (Result, error) {

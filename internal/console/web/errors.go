@@ -83,6 +83,7 @@ func IsDenied(err error) bool {
 var inputErrors = []error{
 	kerr.InvalidReplicationFactor, kerr.InvalidReplicaAssignment, kerr.InvalidPartitions, kerr.InvalidTopicException,
 	kerr.TopicAlreadyExists, kerr.InvalidConfig, kerr.InvalidGroupID, kerr.MessageTooLarge, kerr.InvalidRecord,
+	kerr.PolicyViolation, kerr.UnacceptableCredential, kerr.InvalidPrincipalType, kerr.RecordListTooLarge,
 }
 
 func isBadInput(err error) bool {
@@ -127,6 +128,8 @@ func describeError(err error) problem {
 		p.title = "The cluster refused the connection"
 	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.GroupIDNotFound), errors.Is(err, kerr.TransactionalIDNotFound):
 		p.status, p.title = http.StatusNotFound, "Not found"
+	case errors.Is(err, admin.ErrRecreated):
+		p.status, p.title = http.StatusConflict, "This is out of date"
 	case isBadInput(err):
 		p.status, p.title = http.StatusBadRequest, "Check your input"
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, new(net.Error)), errors.As(err, new(client.NoResponseError)):

@@ -57,13 +57,13 @@ type Identity struct {
 	connected  context.Context // outlasts ctx while background work cleans up, unless the login is revoked
 	disconnect context.CancelFunc
 
-	mu      sync.Mutex
-	client  *client.Client // nil while idle
-	users   int
-	idle    *time.Timer
-	state   map[any]any
-	cache   map[string]*cacheEntry
-	changes []*pendingChange // oldest first
+	mu     sync.Mutex
+	client *client.Client // nil while idle
+	users  int
+	idle   *time.Timer
+	state  map[any]any
+	cache  map[string]*cacheEntry
+	drafts []*draft // oldest first
 }
 
 // NewIdentity returns an identity that connects on first use. Close it.

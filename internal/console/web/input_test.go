@@ -45,6 +45,8 @@ func FuzzParseTime(f *testing.F) {
 func TestIntNamesTheViolatedBound(t *testing.T) {
 	for text, want := range map[string]string{
 		"x":                     `Partitions must be a whole number, not "x".`,
+		"1,5":                   `Partitions must be a whole number, not "1,5".`,
+		"-1,000":                `Partitions must be a whole number of at least 1, not "-1,000".`,
 		"0":                     `Partitions must be a whole number of at least 1, not "0".`,
 		"-99999999999999999999": `Partitions must be a whole number of at least 1, not "-99999999999999999999".`,
 		"2147483648":            `Partitions must be a whole number of at most 2,147,483,647, not "2147483648".`,

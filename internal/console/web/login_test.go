@@ -77,7 +77,7 @@ func TestLoginVerdicts(t *testing.T) {
 	type states = [3]brokerState
 	const young, old = time.Duration(0), time.Minute
 	all := states{accepting, accepting, accepting}
-	first := states{accepting, down, down}
+	first, none := states{accepting, down, down}, states{down, down, down}
 	for name, c := range map[string]struct {
 		before    states
 		age       time.Duration
@@ -92,7 +92,7 @@ func TestLoginVerdicts(t *testing.T) {
 		"revoked beside a stale one":    {all, young, states{accepting, refusing, refusing}, true, false},
 		"revoked, only newcomers reply": {first, old, states{down, refusing, refusing}, true, false},
 		"revoked, the witness frozen":   {first, old, states{frozen, refusing, refusing}, true, false},
-		"revoked before any check":      {states{down, down, down}, young, states{refusing, refusing, refusing}, true, false},
+		"revoked before any check":      {none, young, states{refusing, refusing, refusing}, true, false},
 		"two brokers behind":            {first, old, states{accepting, refusing, refusing}, false, true},
 		"behind, and the witness down":  {first, young, states{down, refusing, refusing}, false, false},
 		"all down":                      {all, old, states{down, down, down}, false, false},
@@ -112,7 +112,8 @@ func TestLoginVerdicts(t *testing.T) {
 						t.Errorf("%s: after five seconds, ended is %t", name, !c.ends)
 					}
 				}
-				if err := l.confirmLogin(t.Context()); (err == nil) != c.mayChange || errors.Is(err, ErrRevoked) != c.ends {
+				err := l.confirmLogin(t.Context())
+				if (err == nil) != c.mayChange || errors.Is(err, ErrRevoked) != c.ends {
 					t.Errorf("%s: a change gets %v", name, err)
 				}
 			})

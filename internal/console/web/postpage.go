@@ -9,9 +9,10 @@ func (rt *Router) PostPage(path string, form, result PageFunc) {
 	rt.handle("POST", path, requestTimeout, func(w http.ResponseWriter, r *Request) {
 		page, err := result(r)
 		if err != nil {
-			rt.servePage(w, r, form, err)
+			rt.serveRefusal(w, r, form, err)
 			return
 		}
+		r.address = r.saveDraft(&draft{form: form, reply: result}).address()
 		rt.writePage(w, r, http.StatusOK, page)
 	})
 }

@@ -96,7 +96,7 @@ func (rt *Router) writePage(w http.ResponseWriter, r *Request, status int, page 
 	if a.Login != nil {
 		f.SignOut = h.Form(h.Method("post"), h.Action(SignOutPath), ui.Button(ui.Small, "Sign out"))
 	}
-	rt.writeHTML(w, status, ui.Document(f, page.Body))
+	rt.writeHTML(w, status, ui.Document(f, page.Body, g.If(r.address != "", ui.Address(r.address))))
 }
 
 // ServeBare renders a page without navigation, for somebody who has no identity yet.
@@ -131,21 +131,26 @@ func errorNotice(p problem) g.Node {
 	return ui.Notice(ui.Bad, p.title, h.Role("alert"), lines, g.If(p.hint != "", h.P(ui.Muted(p.hint))))
 }
 
-func previewPage(p *pendingChange, refusal string) Page {
+func previewPage(d *draft, refusal string) Page {
+	p := d.change
+	variant := ui.Button(ui.Plain, p.Variant.Label, h.FormAction(p.Variant.URL), h.FormNoValidate())
 	return Page{Title: p.Title, Section: p.Back, Body: g.Group{
 		ui.PageHeader(ui.Header{Title: p.Title, Subtitle: g.Text("Review the change. Nothing has been changed yet.")}),
 		ui.Confirm(ui.Confirmation{
-			Action: ChangePath, Hidden: ui.Hidden("id", p.id), Preview: p.Preview, Command: p.Command,
+			Action: ChangePath, Hidden: ui.Hidden("id", d.id), Preview: p.Preview, Command: p.Command,
 			Name: p.Confirm, Error: refusal, Button: p.Action, Cancel: p.Back,
+			More: g.Group{g.If(p.Variant.URL != "", variant), d.renderEditButton()},
 		}),
 	}}
 }
 
-func resultPage(p *pendingChange) Page {
+func resultPage(d *draft) Page {
+	p := d.change
 	outcome := ui.Notice(ui.Good, p.result.Text, h.Role("status"))
 	next := ui.ButtonLink(ui.Primary, cmp.Or(p.result.NextLabel, "Continue"), cmp.Or(p.result.Next, p.Back, "/"))
 	if p.err != nil {
-		outcome, next = errorNotice(describeFailedChange(p.err)), ui.ButtonLink(ui.Plain, "Back", cmp.Or(p.Back, "/"))
+		outcome = errorNotice(describeFailedChange(p.err))
+		next = g.Group{d.renderEditButton(), ui.ButtonLink(ui.Plain, "Back", cmp.Or(p.Back, "/"))}
 	}
 	command := h.Div(h.Class("field"), h.Span(h.Class("field-label"), g.Text("Equivalent command")), ui.Command(p.Command))
 	return Page{Title: p.Title, Section: p.Back, Body: g.Group{

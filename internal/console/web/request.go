@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"weir/internal/admin/client"
+	"weir/internal/cli/amount"
 	"weir/internal/console/ui"
 )
 
@@ -22,8 +23,9 @@ type Request struct {
 	ReadOnly bool       // leave out the controls for changes; the change path refuses them anyway
 	Demo     Demo       // nil outside weir demo
 
-	remote string
-	posted bool
+	remote  string
+	posted  bool
+	address string // of a page that shows the response to a post again
 }
 
 // Address returns the viewer's IP address.
@@ -41,7 +43,7 @@ func (r *Request) Int(name string, fallback, least, most int64) (int64, error) {
 	if text == "" {
 		return fallback, nil
 	}
-	n, err := strconv.ParseInt(text, 10, 64)
+	n, err := strconv.ParseInt(amount.Ungroup(text), 10, 64)
 	var bound string
 	switch {
 	case errors.Is(err, strconv.ErrSyntax):

@@ -8,6 +8,7 @@
 //	rights.go    what the viewer is offered
 //	cache.go     results that the viewers of one identity share
 //	change.go    the only path for changes: preview, confirmation, result
+//	draft.go     posted forms, which are kept for Edit and Back
 //	postpage.go  posted forms that change nothing
 //	command.go   the equivalent command of a change
 //	stream.go    server-sent events
@@ -72,7 +73,7 @@ func NewRouter(o Options) *Router {
 	if err := rt.addBaseAssets(); err != nil {
 		panic(err) // the files are embedded
 	}
-	rt.Page(ChangePath, showChange)
+	rt.handle("GET", ChangePath, requestTimeout, rt.serveDraft)
 	rt.handle("POST", ChangePath, requestTimeout, rt.confirmChange)
 	rt.mux.HandleFunc("/", rt.adapt(requestTimeout, func(w http.ResponseWriter, r *Request) {
 		rt.writeErrorPage(w, r, NotFound("The console has no page at this address."))

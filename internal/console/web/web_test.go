@@ -3,10 +3,12 @@ package web
 import (
 	"context"
 	"errors"
+	"html"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -128,11 +130,11 @@ func TestPreviewsAreBoundedAndExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, false)
 		first := s.plan("a")
-		for range maxPendingChanges {
+		for range maxDrafts {
 			s.plan("b")
 		}
 		s.request("GET", first, nil, http.StatusGone)
-		large := strings.Repeat("x", maxPendingBytes/2)
+		large := strings.Repeat("x", maxDraftBytes/2)
 		first, second := s.plan(large), s.plan(large)
 		s.request("GET", first, nil, http.StatusGone)
 		s.request("GET", second, nil, http.StatusOK)
@@ -283,4 +285,37 @@ func TestChangeWithUnknownOutcomeSaysSo(t *testing.T) {
 			t.Errorf("%s: %s", name, result)
 		}
 	}
+}
+
+func TestFormKeepsItsInput(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSite(t, false)
+		form := func(r *Request) (Page, error) { return Page{Body: g.Text("form of " + r.Value("name"))}, nil }
+		s.Change("/edited", form, func(r *Request) (*Change, error) {
+			if r.Value("name") == "bad" {
+				return nil, Invalid("It is bad.")
+			}
+			return &Change{Run: func(*Request) (Result, error) { return Result{}, Invalid("It has failed.") }}, nil
+		})
+		post := func(name string, status int) *httptest.ResponseRecorder {
+			return s.request("POST", "/edited", url.Values{"name": {name}}, status)
+		}
+		link := func(page *httptest.ResponseRecorder, pattern string) string {
+			return html.UnescapeString(regexp.MustCompile(pattern).FindStringSubmatch(page.Body.String())[1])
+		}
+		const edit = `href="([^"]*)">Edit<`
+		failed := post("first", http.StatusSeeOther).Header().Get("Location")
+		s.request("GET", link(s.request("GET", failed, nil, http.StatusOK), edit), nil, http.StatusOK, "form of first")
+		s.request("POST", failed, nil, http.StatusSeeOther)
+		result := s.request("GET", failed, nil, http.StatusOK, "It has failed.")
+		s.request("GET", link(result, edit), nil, http.StatusOK, "form of first")
+
+		refused := link(post("bad", http.StatusBadRequest), `id="page-address" href="([^"]*)"`)
+		s.request("GET", refused, nil, http.StatusOK, "form of bad")
+		s.request("POST", refused, nil, http.StatusGone)
+
+		late := post("late", http.StatusSeeOther).Header().Get("Location")
+		time.Sleep(previewLifetime + time.Second)
+		s.request("POST", late, nil, http.StatusGone, "has expired", "form of late")
+	})
 }

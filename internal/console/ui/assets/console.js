@@ -147,5 +147,7 @@ document.addEventListener("submit", (event) => {
 
 document.addEventListener("visibilitychange", wakeRegions);
 addEventListener("popstate", () => navigate(location.href, "replaceState"));
+const address = document.getElementById("page-address");
+if (address instanceof HTMLAnchorElement) history.replaceState(null, "", address.href);
 showTimes(document);
 scan();
