@@ -46,6 +46,7 @@ func (a *area) fillFromRecord(r *web.Request) (g.Node, error) {
 		return nil, err
 	}
 	maps.Copy(r.Form, fields)
+	r.Form.Set("partition", ui.ID(at.partition.ID)+originalMark+hashKey(rec.Key))
 	if r.Value("raw") != "" {
 		return nil, nil
 	}

@@ -9,6 +9,7 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
+	"weir/internal/admin/reader"
 	"weir/internal/console/topics"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
@@ -44,7 +45,7 @@ func (a *area) renderPage(r *web.Request, t *topics.Topic) (g.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	v, err := a.newView(r)
+	v, err := a.newView(r, t)
 	if err != nil {
 		return nil, err
 	}
@@ -70,17 +71,28 @@ func (a *area) renderPage(r *web.Request, t *topics.Topic) (g.Node, error) {
 		slices.Reverse(p.rows)
 	}
 	failures := renderFailures(t, p.spans)
+	var held g.Node
+	if failures == nil {
+		held = rd.renderHeld(r.Ctx, partitions)
+	}
 	table := v.table("")
 	table.Empty = ui.Empty("No records here", "")
 	if p.older != nil && p.newer == nil && failures == nil {
 		table.Empty = ui.Empty("No records here", "This position is at or beyond the end of the log. Older shows the last records.")
 	}
 	if p.older == nil && p.newer == nil && failures == nil {
-		table.Empty = ui.Empty("No records", "Nothing has been written here, or it has been deleted.",
+		text := "Nothing has been written here, or it has been deleted."
+		if slices.ContainsFunc(extents, func(e reader.Extent) bool { return e.Low < e.High }) {
+			text = "The log has only records that were aborted or compacted away, and markers of transactions."
+		}
+		table.Empty = ui.Empty("No records", text,
 			ui.ButtonLink(ui.Plain, "Wait for new records", ui.URL("/records/follow", "topic", t.Name, "partition", r.Value("partition"))))
 	}
+	if held != nil {
+		table.Empty = ui.Empty("No committed records here", "")
+	}
 	return g.Group{
-		limited, failures, g.Iff(failures == nil, func() g.Node { return rd.renderHeld(r.Ctx, partitions) }),
+		limited, failures, held,
 		g.If(p.timedOut, ui.Notice(ui.Warn, "Reading took too long", h.P(g.Text("This page is incomplete. The links below continue from it.")))),
 		table.Render(p.rows), renderPager(r, p, newestFirst), v.exportLinks(p.rows),
 	}, nil

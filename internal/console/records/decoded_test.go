@@ -40,7 +40,7 @@ func TestDecodedRecordsAreShownSearchedAndExported(t *testing.T) {
 	r.Expect(page, `{"name":"张伟","status":"FAILED","amount":101}`, "int64</span>12345", `Jos\xe9`, "00 00 00 00 07 02 61", "schema 7: no schema registry")
 	r.Expect(r.Get("/records/expand?topic=t&partition=0&offset=0"), `>"张伟"<`, "trace", "abc", "Produce again")
 	r.Expect(r.Get(recordURL("t", 0, 4)), "Not decoded", "00000000  00 00 00 00 07")
-	r.Expect(r.Get("/records?topic=t&value-as=hex"), "00 00 30 39", "offset=2&partition=0&topic=t&value-as=hex")
+	r.Expect(r.Get("/records?topic=t&value-as=hex"), "00 00 30 39", "offset=2&partition=0&topic=t&topic-id=", "&value-as=hex")
 	r.expectListed("/records?topic=t&start=time&at=1769868001")
 
 	found := func(address string) []string { // without the link to the undecodable record
@@ -99,6 +99,8 @@ func TestExportedTextIsNoFormula(t *testing.T) {
 	for cell, want := range map[string]string{
 		"=1": "'=1", "+a": "'+a", "-1+1": "'-1+1", "@a": "'@a", "\t=1": "\t'=1", " \u200b=1": " \u200b'=1", "＝1": "'＝1",
 		`a;"=1`: `a;"'=1`, "a\n\n=1;=2": "a\n\n'=1;'=2", "-12.5": "-12.5", "a=b": "a=b", `{"n":-1}`: `{"n":-1}`,
+		"{\n  \"@type\": [\n  -1]\n}": `{"@type":[-1]}`, `{"a":"x;=1"}`: `{"a":"x\u003b=1"}`, `{"a;=1`: `{"a;'=1`,
+		`"=1"`: `"'=1"`,
 	} {
 		if got := defuse(cell); got != want {
 			t.Errorf("%q became %q, want %q", cell, got, want)
@@ -107,10 +109,13 @@ func TestExportedTextIsNoFormula(t *testing.T) {
 }
 
 func TestHeadersTakeColons(t *testing.T) {
-	got, err := parseHeaders("a: b\nurl: http://x?q=1\nce:type=t\nc:d\ne=f: g\nnull", "")
+	got, err := parseHeaders("a: b\nurl: http://x?q=1\nce:type=t\nc:d\ne=f: g\nnull\n"+
+		"a = b\nContent-Type:a; charset=b\nurl:http://x?q=1\nmy name=x", "")
 	want := []kgo.RecordHeader{
 		{Key: "a", Value: []byte("b")}, {Key: "url", Value: []byte("http://x?q=1")}, {Key: "ce:type", Value: []byte("t")},
 		{Key: "c", Value: []byte("d")}, {Key: "e", Value: []byte("f: g")}, {Key: "null"},
+		{Key: "a", Value: []byte("b")}, {Key: "Content-Type", Value: []byte("a; charset=b")},
+		{Key: "url", Value: []byte("http://x?q=1")}, {Key: "my name", Value: []byte("x")},
 	}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %q, %v", got, err)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/csv"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -68,7 +69,7 @@ func (a *area) export(r *web.Request) (name string, data []byte, err error) {
 	if err != nil {
 		return "", nil, err
 	}
-	v, err := a.newView(r)
+	v, err := a.newView(r, t)
 	if err != nil {
 		return "", nil, err
 	}
@@ -181,6 +182,13 @@ var (
 func defuse(cell string) string {
 	if cell = strings.ToValidUTF8(cell, "\uFFFD"); plainNumber().MatchString(cell) {
 		return cell
+	}
+	// An apostrophe would change JSON. Without line breaks and semicolons it needs none.
+	var compact bytes.Buffer
+	isNested := strings.IndexAny(strings.TrimSpace(cell), "{[") == 0
+	if isNested && formulaStart().MatchString(cell) && json.Valid([]byte(cell)) {
+		_ = json.Compact(&compact, []byte(cell)) // it is valid
+		return strings.ReplaceAll(compact.String(), ";", `\u003b`)
 	}
 	return formulaStart().ReplaceAllString(cell, "$1$2'$3")
 }

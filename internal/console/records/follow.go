@@ -30,7 +30,7 @@ func (a *area) followPage(r *web.Request) (web.Page, error) {
 	if err != nil {
 		return web.Page{}, err
 	}
-	v, err := a.newView(r)
+	v, err := a.newView(r, t)
 	if err != nil {
 		return web.Page{}, err
 	}
@@ -56,7 +56,7 @@ func (a *area) follow(r *web.Request, stream *web.Stream) error {
 	if err != nil {
 		return err
 	}
-	v, err := a.newView(r)
+	v, err := a.newView(r, t)
 	if err != nil {
 		return err
 	}

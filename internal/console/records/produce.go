@@ -18,6 +18,7 @@ import (
 
 	"weir/internal/admin/client"
 	"weir/internal/admin/schemas"
+	"weir/internal/base/lazy"
 	"weir/internal/base/textfile"
 	"weir/internal/console/topics"
 	"weir/internal/console/ui"
@@ -78,14 +79,14 @@ func (a *area) produceForm(r *web.Request) (web.Page, error) {
 	}
 	return t.SubPage("Produce a record", ui.Card("", ui.Form("post", "/records/produce", ui.Hidden("topic", t.Name),
 		found.renderFailure(), notes,
-		ui.Input(field("Key", "key", "Leave it blank for a null key."), h.AutoFocus(), h.AutoComplete("off")),
+		ui.Input(field("Key", "key", "Leave it blank for a null key."), h.AutoFocus()),
 		ui.TextArea(field("Value", "value", ""), 8),
 		ui.TextArea(field("Headers", "headers", "One name=value or name: value per line. A name alone has a null value."), 3),
 		ui.Fields(
 			ui.Select(field("Key format", "key-format", ""), keyFormats...),
 			ui.Select(field("Value format", "value-format", ""), valueFormats...),
 			ui.Select(field("Header values", "headers-format", ""), text, asHex),
-			partitionField(r, t, "By key")),
+			targetField(r, t)),
 		schemaFields, g.If(r.Form.Has(originalField), ui.Hidden(originalField, r.Value(originalField))),
 		ui.FormButtons(backURL(r, t))))), nil
 }
@@ -113,13 +114,16 @@ func parsePayload(what, text, format string) ([]byte, error) {
 	return nil, web.Invalid("The %s cannot have the format %.40q.", what, format)
 }
 
-// cutHeader splits at the first "=" or ": ". A colon without a space may be part of a name, so it counts only without either.
+// headerName matches what stands before an equals sign, if that is a name. It may have colons, as in ce:type.
+var headerName = lazy.Regexp(`^([^:]*|\s*[\pL\pN_.:-]+\s*)$`)
+
+// cutHeader splits at the first equals sign if a name precedes it, and otherwise at a colon.
 func cutHeader(line string) (name, value string, hasValue bool) {
 	name, value, hasValue = strings.Cut(line, "=")
 	switch {
 	case strings.Contains(name, ": "):
 		return strings.Cut(line, ": ")
-	case !hasValue:
+	case !hasValue || !headerName().MatchString(name):
 		return strings.Cut(line, ":")
 	}
 	return name, value, true
@@ -131,6 +135,7 @@ func parseHeaders(text, format string) (headers []kgo.RecordHeader, err error) {
 			continue
 		}
 		name, value, hasValue := cutHeader(line)
+		name, value = strings.Trim(name, " \t"), strings.Trim(value, " \t")
 		header := kgo.RecordHeader{Key: name}
 		if hasValue {
 			if header.Value, err = parsePayload("value of a header", value, format); err != nil {
@@ -186,12 +191,16 @@ func parseRecord(r *web.Request, t *topics.Topic) (*kgo.Record, error) {
 }
 
 func choosePartition(r *web.Request, t *topics.Topic, rec *kgo.Record) (int32, error) {
+	chosen, keyHash, isOriginal := strings.Cut(strings.TrimSpace(r.Value("partition")), originalMark)
 	switch {
 	case len(t.Partitions) == 0:
 		return 0, web.NotFound("Topic %s has no partitions yet.", t.Name)
-	case r.Value("partition") != "":
-		p, err := t.Partition(r.Value("partition"))
-		return p.ID, err
+	case chosen != "" && (!isOriginal || keyHash == hashKey(rec.Key)):
+		p, err := t.Partition(chosen)
+		if err != nil {
+			return 0, web.Invalid("%v", err)
+		}
+		return p.ID, nil
 	case rec.Key != nil: // the hash of Apache Kafka's producers
 		return int32(kgo.StickyKeyPartitioner(nil).ForTopic(t.Name).Partition(rec, len(t.Partitions))), nil
 	}

@@ -84,7 +84,7 @@ func (a *area) recordPage(r *web.Request) (web.Page, error) {
 	if err != nil {
 		return web.Page{}, err
 	}
-	v, err := a.newView(r)
+	v, err := a.newView(r, at.topic)
 	if err != nil {
 		return web.Page{}, err
 	}
@@ -110,7 +110,8 @@ func produceAgainLink(r *web.Request, at address, rec *reader.Record, style ui.S
 		return nil
 	}
 	return g.If(!r.ReadOnly && !at.topic.Internal && !rec.Kind.IsControl(), ui.ButtonLink(style, "Produce again",
-		ui.URL("/records/produce", "topic", at.topic.Name, "partition", ui.ID(at.partition.ID), "offset", ui.ID(at.offset))))
+		ui.URL("/records/produce", "topic", at.topic.Name, topicIDParam, formatTopicID(at.topic),
+			"partition", ui.ID(at.partition.ID), "offset", ui.ID(at.offset))))
 }
 
 // expand returns what a row shows when it is opened.
@@ -119,7 +120,7 @@ func (a *area) expand(r *web.Request) (body g.Node, err error) {
 	if err != nil {
 		return nil, err
 	}
-	v, err := a.newView(r)
+	v, err := a.newView(r, at.topic)
 	if err != nil {
 		return nil, err
 	}

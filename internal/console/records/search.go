@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -24,7 +23,7 @@ const (
 	progressInterval = 100 * time.Millisecond
 )
 
-// A search from the newest record buffers matches of each partition to put them in order.
+// A search buffers matches of each partition to put them in order.
 const (
 	maxBufferedMatches = 10_000
 	minPartitionBuffer = 16
@@ -43,9 +42,9 @@ type search struct {
 
 	extents     []reader.Extent
 	spans       []*reader.Span
-	merge       *reader.Merge[*row] // if newestFirst
-	exhausted   bool                // the merge has ended
-	scanned     int64               // records; the merge reads some twice
+	merge       *reader.Merge[*row]
+	exhausted   bool  // the merge has ended
+	scanned     int64 // records; a search from the newest reads some twice
 	bytes       int64
 	matches     []row
 	undecodable *row // the first such record
@@ -64,7 +63,7 @@ func (a *area) parseSearch(r *web.Request, t *topics.Topic) (s *search, err erro
 	if r.Value("q") != "" || s.filter == nil {
 		s.matcher, matchErr = newMatcher(r.Value("q"), r.Value("match"), r.Value("in"))
 	}
-	s.view, viewErr = a.newView(r)
+	s.view, viewErr = a.newView(r, t)
 	s.partitions, partitionErr = selectPartitions(t, r.Value("partition"))
 	s.from, startErr = parseStart(r, r.Value("after"), 0)
 	return s, cmp.Or(matchErr, viewErr, partitionErr, startErr)
@@ -114,12 +113,12 @@ func (a *area) search(r *web.Request, stream *web.Stream) error {
 	}
 	defer a.searches.release()
 	rd := a.newReader(r, t, searchRetryTime)
-	step := s.begin(r.Ctx, rd)
+	s.begin(r.Ctx, rd)
 	table := s.view.table("")
 	var reported time.Time
-	for len(s.matches) < maxMatches && s.unfinished() {
+	for len(s.matches) < maxMatches && !s.exhausted {
 		sent := len(s.matches)
-		err := step(r.Ctx, rd)
+		err := s.step(r.Ctx, rd)
 		if err != nil {
 			return err
 		}
@@ -127,7 +126,7 @@ func (a *area) search(r *web.Request, stream *web.Stream) error {
 		if len(rows) > 0 {
 			err = stream.Send(ui.Append("rows", 0), g.Map(rows, table.Row))
 		}
-		if time.Since(reported) >= progressInterval || len(rows) > 0 && !s.newestFirst {
+		if time.Since(reported) >= progressInterval {
 			reported, err = time.Now(), cmp.Or(err, stream.Send(ui.Replace("status"), s.progress()))
 		}
 		if err != nil {
@@ -138,22 +137,17 @@ func (a *area) search(r *web.Request, stream *web.Stream) error {
 	return cmp.Or(stream.Send(ui.Replace("status"), s.progress()), stream.Send(ui.Replace("outcome"), outcome))
 }
 
-// begin returns the function that advances the search.
-func (s *search) begin(ctx context.Context, rd topicReader) func(context.Context, topicReader) error {
+func (s *search) begin(ctx context.Context, rd topicReader) {
 	s.extents = rd.Locate(ctx, s.partitions, s.from)
-	if !s.newestFirst {
-		for _, e := range s.extents {
-			s.spans = append(s.spans, &reader.Span{Partition: e.Partition, Next: e.At, End: e.High, Err: e.Err, Bulk: true})
-		}
-		return s.stepForward
-	}
 	size := min(maxMatches, max(minPartitionBuffer, maxBufferedMatches/max(1, len(s.extents))))
-	s.merge = reader.NewMerge(rd.Reader, s.extents, true, size, func(rec *reader.Record) (*row, bool) {
+	s.merge = reader.NewMerge(rd.Reader, s.extents, s.newestFirst, size, func(rec *reader.Record) (*row, bool) {
 		found := s.examine(ctx, rec)
 		return found, found != nil || s.scanned%placeholderInterval == 0
 	})
 	s.spans = s.merge.Spans()
-	return s.stepBackward
+	for _, span := range s.spans {
+		span.Bulk = !s.newestFirst
+	}
 }
 
 // examine returns the record's row if it matches.
@@ -175,19 +169,7 @@ func (s *search) examine(ctx context.Context, rec *reader.Record) *row {
 	return nil
 }
 
-func (s *search) stepForward(ctx context.Context, rd topicReader) error {
-	return rd.read(ctx, s.spans, func(_ *reader.Span, rec *reader.Record) bool {
-		if len(s.matches) == maxMatches {
-			return false
-		}
-		if found := s.examine(ctx, rec); found != nil {
-			s.matches = append(s.matches, *found)
-		}
-		return true
-	})
-}
-
-func (s *search) stepBackward(ctx context.Context, rd topicReader) error {
+func (s *search) step(ctx context.Context, rd topicReader) error {
 	if err := s.merge.Fill(ctx); err != nil {
 		return rd.explain(err)
 	}
@@ -198,35 +180,20 @@ func (s *search) stepBackward(ctx context.Context, rd topicReader) error {
 	return nil
 }
 
-func (s *search) unfinished() bool {
-	if s.newestFirst {
-		return !s.exhausted
-	}
-	return slices.ContainsFunc(s.spans, func(s *reader.Span) bool { return !s.Done() })
-}
-
-// position returns where the search would continue in the i-th partition.
-func (s *search) position(i int) int64 {
-	if s.newestFirst {
-		return s.merge.Boundary(i)
-	}
-	return s.spans[i].Next
-}
-
 func (s *search) progress() g.Node {
 	var done, total int64 // offsets
 	for i, e := range s.extents {
 		if s.newestFirst {
-			done, total = done+max(0, e.At-s.position(i)), total+max(0, e.At-e.Low)
+			done, total = done+max(0, e.At-s.merge.Boundary(i)), total+max(0, e.At-e.Low)
 		} else {
-			done, total = done+max(0, s.position(i)-e.At), total+max(0, e.High-e.At)
+			done, total = done+max(0, s.merge.Boundary(i)-e.At), total+max(0, e.High-e.At)
 		}
 	}
 	matches := ui.Number(len(s.matches)) + " matches"
 	if len(s.matches) == 1 {
 		matches = "1 match"
 	}
-	read := ui.Count(s.scanned, "record") + " (" + ui.Size(s.bytes) + ")"
+	read := ui.Count(s.scanned, "record") + " (" + ui.Size(s.bytes) + "), oldest first"
 	if s.newestFirst {
 		read = ui.Count(done, "offset") + ", newest first"
 	}
@@ -246,7 +213,7 @@ func (s *search) outcome(r *web.Request, t *topics.Topic) g.Node {
 			h.P(g.Text("Only their bytes were searched, and no condition on their fields holds.")), h.P(link, ui.Textf(": %.300s", first.problem))))
 	}
 	switch {
-	case s.unfinished():
+	case !s.exhausted:
 		nodes = append(nodes, ui.Notice(ui.Info, "Stopped at "+ui.Number(maxMatches)+" matches", s.continuation(r)))
 	case len(s.matches) == 0 && failures == nil:
 		nodes = append(nodes, ui.Notice(ui.Neutral, "No record matches"))
@@ -265,7 +232,7 @@ func (s *search) continuation(r *web.Request) g.Node {
 	}
 	cursor := make([]int64, len(s.spans))
 	for i := range cursor {
-		cursor[i] = s.position(i)
+		cursor[i] = s.merge.Boundary(i)
 	}
 	query := r.URL.Query()
 	query.Set("after", formatCursor(cursor))

@@ -2,6 +2,7 @@ package records
 
 import (
 	"cmp"
+	"encoding/base64"
 	"math"
 	"strconv"
 	"strings"
@@ -10,7 +11,9 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
+	"weir/internal/admin"
 	"weir/internal/admin/reader"
+	"weir/internal/cli/amount"
 	"weir/internal/console/topics"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
@@ -20,8 +23,17 @@ import (
 const maxPagedPartitions = 200
 
 func loadTopic(r *web.Request) (*topics.Topic, error) {
-	return topics.Load(r.Ctx, r.Client, r.Value("topic"))
+	t, err := topics.Load(r.Ctx, r.Client, r.Value("topic"))
+	if err == nil && r.Value(topicIDParam) != "" && r.Value(topicIDParam) != formatTopicID(t) {
+		return nil, admin.ErrRecreated
+	}
+	return t, err
 }
+
+// topicIDParam ties the offsets in an address to one topic of that name.
+const topicIDParam = "topic-id"
+
+func formatTopicID(t *topics.Topic) string { return base64.RawURLEncoding.EncodeToString(t.ID[:]) }
 
 // selectPartitions understands "" for all, "3" and "200-399".
 func selectPartitions(t *topics.Topic, text string) ([]topics.Partition, error) {
@@ -89,7 +101,7 @@ func parseStart(r *web.Request, cursor string, fallback int64) (reader.Position,
 	case "oldest":
 		return reader.Position{}, nil
 	case "offset":
-		offset, err := strconv.ParseInt(strings.ReplaceAll(strings.TrimSpace(r.Value("at")), ",", ""), 10, 64)
+		offset, err := strconv.ParseInt(amount.Ungroup(strings.TrimSpace(r.Value("at"))), 10, 64)
 		if err != nil || offset < 0 {
 			return reader.Position{}, web.Invalid("An offset is a whole number from 0, not %.40q.", r.Value("at"))
 		}

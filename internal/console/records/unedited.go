@@ -4,9 +4,13 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/base64"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	g "maragu.dev/gomponents"
 
+	"weir/internal/console/topics"
+	"weir/internal/console/ui"
 	"weir/internal/console/web"
 )
 
@@ -34,4 +38,31 @@ func restoreOriginal(r *web.Request, rec *kgo.Record) (restored bool, err error)
 	}
 	rec.Value = original
 	return true, nil
+}
+
+// originalMark separates a copied record's partition from the hash of its key. Another key belongs elsewhere.
+const originalMark = ":"
+
+func hashKey(key []byte) string {
+	if key == nil {
+		return ""
+	}
+	sum := sha256.Sum256(key)
+	return base64.RawURLEncoding.EncodeToString(sum[:])
+}
+
+// targetField chooses the partition to write to.
+func targetField(r *web.Request, t *topics.Topic) g.Node {
+	field := ui.Field{Label: "Partition", Name: "partition", Value: r.Value("partition")}
+	original, _, isOriginal := strings.Cut(field.Value, originalMark)
+	if !isOriginal {
+		return partitionField(r, t, "By key")
+	}
+	options := []ui.Option{{Value: field.Value, Label: original + ", or by key if that is edited"}, {Label: "By key"}}
+	for _, p := range t.Partitions {
+		if id := ui.ID(p.ID); len(t.Partitions) <= maxPagedPartitions || id == original {
+			options = append(options, ui.Option{Value: id, Label: id})
+		}
+	}
+	return ui.Select(field, options...)
 }

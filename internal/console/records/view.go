@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/admin/decode"
 	"weir/internal/admin/reader"
+	"weir/internal/console/topics"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
 )
@@ -24,7 +25,7 @@ type view struct {
 	params  []string // the choices, as pairs for links
 }
 
-func (a *area) newView(r *web.Request) (view, error) {
+func (a *area) newView(r *web.Request, t *topics.Topic) (view, error) {
 	key, keyErr := decode.ParseFormat(r.Value("key-as"))
 	value, valueErr := decode.ParseFormat(r.Value("value-as"))
 	if err := cmp.Or(keyErr, valueErr); err != nil {
@@ -34,7 +35,9 @@ func (a *area) newView(r *web.Request) (view, error) {
 	if err != nil {
 		return view{}, err
 	}
-	params := []string{"topic", r.Value("topic"), "key-as", r.Value("key-as"), "value-as", r.Value("value-as")}
+	params := []string{
+		"topic", t.Name, topicIDParam, formatTopicID(t), "key-as", r.Value("key-as"), "value-as", r.Value("value-as"),
+	}
 	return view{topic: r.Value("topic"), decoder: decoder.WithFormats(key, value), params: params}, nil
 }
 
