@@ -26,6 +26,8 @@ OAuth, Kerberos or certificates. weir acl gives users their rights.`,
 	ifNotExists := create.Flags().Bool("if-not-exists", false, "leave a user who exists unchanged, without an error")
 	set := &cobra.Command{Use: "set-password USER", Short: "Replace a user's password"}
 	next := addCredentialFlags(set, "those that the user has", "as before")
+	remove := &cobra.Command{Use: "delete USER...", Short: "Delete users", Args: arguments(1, -1)}
+	purge := remove.Flags().Bool("purge", false, "also delete the ACLs and quotas that name them")
 	cmd.AddCommand(
 		adminCommand(list, func(ctx context.Context, s *session, _ []string) error { return access.ListUsers(ctx, s) }),
 		askingCommand(create, func(ctx context.Context, s *session, args []string) error {
@@ -34,9 +36,9 @@ OAuth, Kerberos or certificates. weir acl gives users their rights.`,
 		askingCommand(set, func(ctx context.Context, s *session, args []string) error {
 			return access.SetPassword(ctx, s, args[0], *next)
 		}),
-		askingCommand(&cobra.Command{
-			Use: "delete USER...", Short: "Delete users, and keep their ACLs and quotas", Args: arguments(1, -1),
-		}, access.DeleteUsers),
+		askingCommand(remove, func(ctx context.Context, s *session, args []string) error {
+			return access.DeleteUsers(ctx, s, args, *purge)
+		}),
 		userSettingsCommand(),
 	)
 	return cmd

@@ -34,6 +34,7 @@ const (
 	RiskUselessDeny
 	RiskLimitsAll
 	RiskEndsLogin
+	RiskKeepsPassword
 	RiskMovesKeys
 	RiskEndsProtection
 	RiskCutsOff
@@ -57,6 +58,7 @@ var riskTitles = [...]string{
 	RiskUselessDeny:    "This ACL may have no effect",
 	RiskLimitsAll:      "This limits everyone",
 	RiskEndsLogin:      "The old password stops working",
+	RiskKeepsPassword:  "Another password keeps working",
 	RiskMovesKeys:      "This cannot be undone",
 	RiskEndsProtection: "This ends the protection",
 	RiskCutsOff:        "This can lock you out",

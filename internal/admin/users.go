@@ -21,7 +21,7 @@ var SCRAMMechanisms = []string{"SCRAM-SHA-256", "SCRAM-SHA-512"}
 
 // UserDeletionEffects is shown before a SCRAM user is deleted.
 const UserDeletionEffects = "Weir's nodes close the user's connections and end its delegation tokens; " +
-	"Apache Kafka's do not. ACLs and quotas stay, and apply to a later user of the same name."
+	"Apache Kafka's do not."
 
 // SCRAMUser is a user who has SCRAM credentials.
 type SCRAMUser struct {

@@ -84,15 +84,20 @@ func (l *limits) findClientLimit(c traffic.Client) (float64, bool) {
 	return found.Limit, isLimited
 }
 
+func (l *limits) findAddressLimit(address string) (float64, bool) {
+	limit, isLimited := l.connects[address]
+	if !isLimited {
+		limit, isLimited = l.connects[""]
+	}
+	return limit, isLimited
+}
+
 func (l *limits) holdsDown(s sample, kind Kind) bool {
 	if kind != Reconnects {
 		_, isLimited := l.findClientLimit(s.Client)
 		return isLimited && s.Now.Throttled > 0
 	}
-	limit, isLimited := l.connects[s.Address]
-	if !isLimited {
-		limit, isLimited = l.connects[""]
-	}
+	limit, isLimited := l.findAddressLimit(s.Address)
 	const nearLimit = 0.8 // refused connections are not counted
 	return isLimited && s.perSecond(s.Now.Connects) >= nearLimit*limit
 }

@@ -73,18 +73,19 @@ func showPage(r *web.Request) (web.Page, error) {
 type measurement struct {
 	load.Load
 	loops     []waste.Loop
-	quotasErr error // why the loops were judged without the quotas
+	quotas    []admin.Quota
+	quotasErr error // why they are unknown
 }
 
 func measure(ctx context.Context, c *client.Client) (measurement, error) {
 	l, err := load.Read(ctx, c)
-	if err != nil || len(waste.Find(l, nil)) == 0 {
+	if err != nil || len(l.Reports) == 0 {
 		return measurement{Load: l}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, refresh)
 	defer cancel()
 	quotas, quotasErr := admin.ReadQuotas(ctx, c)
-	return measurement{l, waste.Find(l, quotas), quotasErr}, nil
+	return measurement{l, waste.Find(l, quotas), quotas, quotasErr}, nil
 }
 
 func showTable(r *web.Request) (g.Node, error) {
@@ -112,7 +113,7 @@ func showTable(r *web.Request) (g.Node, error) {
 	if by == load.ByTopic {
 		return append(content, newTopicTable(address).Render(m.GroupByTopic())), nil
 	}
-	return append(content, showRows(r, address, by, m.Group(by))), nil
+	return append(content, showRows(r, address, by, m)), nil
 }
 
 func showUnmeasured(brokers []load.Unmeasured) g.Node {

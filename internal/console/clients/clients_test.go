@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/admin"
 	"weir/internal/admin/load"
 	"weir/internal/admin/waste"
 	"weir/internal/base/clock"
@@ -40,6 +41,31 @@ func TestClientIDsStayText(t *testing.T) {
 		}
 	}
 	c.Expect(c.Get(pagePath+"?view=other"), "The view must be")
+}
+
+func TestLimitedClientShowsItsQuota(t *testing.T) {
+	cluster := weirtest.Start(t, weirtest.Topic("orders", 1))
+	c := pagetest.New(t, cluster.Bootstrap(), Register)
+	entry := admin.NewQuotaEntry(admin.QuotaEntity{"client-id": new("till")})
+	entry.Ops = []admin.QuotaEdit{{Key: "producer_byte_rate", Value: 1_500_000}}
+	if err := admin.AlterQuotas(t.Context(), c.Client, entry, false); err != nil {
+		t.Fatal(err)
+	}
+	for _, id := range []string{"till", "shop"} {
+		app, err := kgo.NewClient(kgo.SeedBrokers(cluster.Bootstrap()), kgo.ClientID(id))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer app.Close()
+		if err := app.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.Await(tablePath+"?q=till", "client-id=till&key=producer_byte_rate&user=ANONYMOUS&value=1500000")
+	c.Expect(c.Get(tablePath+"?q=till"), ">1.5 MB/s<")
+	other := c.Get(tablePath + "?q=shop")
+	c.Expect(other, "client-id=shop")
+	c.ExpectNone(other, ">1.5 MB/s<", "value=1500000")
 }
 
 func TestNoQuotaIsProposedForSomeoneElse(t *testing.T) {

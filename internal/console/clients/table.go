@@ -2,6 +2,7 @@ package clients
 
 import (
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
+	"weir/internal/admin"
 	"weir/internal/admin/load"
 	"weir/internal/admin/waste"
 	"weir/internal/console/ui"
@@ -25,7 +27,9 @@ func newNumberColumn[T any](title string, value func(T) float64, format func(flo
 
 func formatBytes(perSecond float64) string { return ui.Size(int64(perSecond)) }
 
-func showRows(r *web.Request, address *url.URL, by load.By, rows []*load.Row) g.Node {
+func showRows(r *web.Request, address *url.URL, by load.By, m measurement) g.Node {
+	rows := m.Group(by)
+	applied := waste.NewQuotaIndex(m.quotas)
 	columns := append(listNameColumns(by),
 		newNumberColumn("Conns", func(r *load.Row) float64 { return float64(r.Connections) }, ui.Compact),
 		newNumberColumn("Req/s", func(r *load.Row) float64 { return r.Now.Requests }, ui.Compact),
@@ -35,8 +39,19 @@ func showRows(r *web.Request, address *url.URL, by load.By, rows []*load.Row) g.
 		column{Title: "Errors/s", Numeric: true, Compare: ui.By(readErrorRate), Cell: showErrors},
 		column{Title: "Change", Cell: showChange},
 		column{Title: "Mostly", Cell: func(r *load.Row) g.Node { return ui.EscapedName(r.DescribeMostly()) }},
+		column{Title: "Quota", Cell: func(row *load.Row) g.Node {
+			if m.quotasErr != nil {
+				return h.Span(ui.Tooltip("The quotas could not be read"), ui.Muted("?"))
+			}
+			return showLimits(findLimits(applied, row, by))
+		}},
 		column{Cell: func(row *load.Row) g.Node {
 			q, canLimit := proposeQuota(row, by, rows)
+			limits := findLimits(applied, row, by)
+			if _, isLimited := limits[q.Key]; !isLimited && len(limits) > 0 {
+				q.Key = slices.Min(slices.Collect(maps.Keys(limits)))
+			}
+			q.Value = limits[q.Key]
 			return g.If(canLimit, offerQuota(r, "Limit", q))
 		}},
 	)
@@ -48,6 +63,29 @@ func showRows(r *web.Request, address *url.URL, by load.By, rows []*load.Row) g.
 			return strings.Join(append(words, r.DescribeMostly()), " ")
 		},
 	}.Render(rows)
+}
+
+// findLimits returns the quotas that apply to a row, by key. For a user, they are those that name no client id.
+func findLimits(applied waste.QuotaIndex, row *load.Row, by load.By) map[string]float64 {
+	c := row.Client
+	switch {
+	case row.Kind == traffic.Node:
+		return nil
+	case by == load.ByAddress:
+		return applied.FindForAddress(row.Address)
+	case by == load.ByUser:
+		c.ManyIDs = true
+	}
+	return applied.FindForClient(c)
+}
+
+func showLimits(limits map[string]float64) g.Node {
+	if len(limits) == 0 {
+		return ui.None()
+	}
+	return g.Map(slices.Sorted(maps.Keys(limits)), func(key string) g.Node {
+		return h.Div(ui.Tooltip(key+", on each broker"), ui.Badge(ui.Info, admin.FormatLimit(key, limits[key])))
+	})
 }
 
 func readErrorRate(r *load.Row) float64 { return r.Now.Errors }

@@ -2,7 +2,6 @@ package security
 
 import (
 	"cmp"
-	"errors"
 	"net/url"
 	"slices"
 	"strings"
@@ -14,7 +13,6 @@ import (
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
 	"weir/internal/security/acl"
-	"weir/internal/security/principal"
 )
 
 // resourceFlags are the flags of weir acls for the types of resource.
@@ -86,18 +84,19 @@ func parseACLs(r *web.Request) (all []admin.Binding, _ error) {
 	if b.ResourceType == "CLUSTER" {
 		b.Name, b.PatternType = acl.ClusterName, "LITERAL"
 	}
-	switch who, _ := principal.Parse(b.Principal); {
+	who, err := admin.ParsePrincipal(b.Principal)
+	if err != nil {
+		return nil, err
+	}
+	b.Principal, b.Host = who.String(), admin.NormalizeHost(b.Host)
+	switch {
 	case !slices.Contains(resourceTypes, b.ResourceType), b.PatternType != "LITERAL" && b.PatternType != "PREFIXED",
 		b.PermissionType != "ALLOW" && b.PermissionType != "DENY":
 		return nil, web.Invalid("Choose a permission, a type of resource and a pattern.")
-	case who.Type == "" || who.Name == "":
-		return nil, web.Invalid("Write the principal as User:NAME or Group:NAME, not as %.100q.", b.Principal)
 	case b.Host == "":
 		return nil, web.Invalid("Enter a host, or * for all.")
 	case b.Name == "":
 		return nil, web.Invalid("Enter the name of the %s, or * for all.", resourceKind(b.ResourceType))
-	case b.Name == acl.Wildcard && b.PatternType == "PREFIXED":
-		return nil, web.Invalid(`The name * stands for all only with "is named".`)
 	}
 	supported := admin.ACLOperationsOf[b.Entry().ResourceType]
 	for _, b.Operation = range operations {
@@ -113,7 +112,8 @@ func parseACLs(r *web.Request) (all []admin.Binding, _ error) {
 	if all == nil {
 		return nil, web.Invalid("Choose at least one operation.")
 	}
-	return all, checkLengths(b.Principal, b.Host, b.Name)
+	mistake := admin.CheckACL(all[0], `choose "starts with"`, "give each topic its own ACL")
+	return all, cmp.Or(checkLengths(b.Principal, b.Host, b.Name), mistake)
 }
 
 func planSetACL(r *web.Request) (*web.Change, error) {
@@ -139,49 +139,21 @@ func planDeleteACL(r *web.Request) (*web.Change, error) {
 	return planACLs(r, "Delete", nil, []admin.Binding{old})
 }
 
-// aclChange is a previewed change of ACLs.
-type aclChange struct {
-	add, remove []admin.Binding
-	risks       []admin.Risk
-}
-
-func entries(bindings []admin.Binding) (out []acl.Entry) {
-	for _, b := range bindings {
-		out = append(out, b.Entry())
-	}
-	return out
-}
-
-// newACLChange compares a change with the cluster's ACLs. Only ACLs that exist are removed, so none can act as a wider filter.
-func newACLChange(r *web.Request, add, remove []admin.Binding) (c aclChange, _ error) {
-	current, err := admin.AllACLs(r.Ctx, r.Client)
-	if err != nil {
-		return c, web.Needs(err, "DESCRIBE on the cluster")
-	}
-	exists := func(b admin.Binding) bool { return slices.Contains(current, b) }
-	c.add, c.remove = slices.DeleteFunc(slices.Clone(add), exists), remove
-	switch {
-	case slices.ContainsFunc(remove, func(b admin.Binding) bool { return !exists(b) }):
-		return c, web.NotFound("The ACL no longer exists.")
-	case len(c.add)+len(c.remove) == 0:
-		return c, web.Invalid("These ACLs exist already.")
-	}
-	c.risks = r.NewJudge().JudgeACLs(entries(current), entries(c.add), entries(c.remove)).List()
-	return c, nil
-}
-
 func planACLs(r *web.Request, verb string, add, remove []admin.Binding) (*web.Change, error) {
-	c, err := newACLChange(r, add, remove)
+	plan, err := admin.PlanACLs(r.Ctx, r.Client, r.NewJudge(), add, remove)
 	if err != nil {
-		return nil, err
+		return nil, web.Needs(err, "DESCRIBE on the cluster")
+	}
+	if len(plan.Missing)+len(remove) == 0 {
+		return nil, web.Invalid("These ACLs exist already.")
 	}
 	var commands, descriptions []string
-	preview := c.renderMistakes()
+	preview := g.Map(plan.Hints, func(hint string) g.Node { return h.P(ui.Muted(ui.Capitalize(hint) + ".")) })
 	for _, part := range []struct {
 		heading  string
 		flags    []string
 		bindings []admin.Binding
-	}{{"Added", []string{"--add"}, c.add}, {"Deleted", []string{"--remove", "--force"}, c.remove}} {
+	}{{"Added", []string{"--add"}, plan.Missing}, {"Deleted", []string{"--remove", "--force"}, remove}} {
 		if len(part.bindings) > 0 {
 			commands = append(commands, aclCommand(r, part.flags, part.bindings))
 			descriptions = append(descriptions, describeACLs(part.bindings))
@@ -190,9 +162,17 @@ func planACLs(r *web.Request, verb string, add, remove []admin.Binding) (*web.Ch
 	}
 	change := &web.Change{
 		Title: verb + " ACL: " + strings.Join(descriptions, " instead of "), Action: verb + " ACL", Back: aclsPath,
-		Command: strings.Join(commands, "\n"), Preview: preview, Run: c.run,
+		Command: strings.Join(commands, "\n"), Preview: preview,
+		Run: func(r *web.Request) (web.Result, error) {
+			err := web.Needs(plan.Apply(r.Ctx, r.Client, r.NewJudge()), "ALTER on the cluster")
+			return web.Result{Text: "The ACLs were changed."}, err
+		},
 	}
-	change.ShowRisks(c.risks, slices.Concat(c.add, c.remove)[0].Principal)
+	name := slices.Concat(add, remove)[0].Principal
+	if len(remove) > 0 {
+		change.Confirm = name
+	}
+	change.ShowRisks(plan.Risks, name)
 	return change, nil
 }
 
@@ -239,37 +219,4 @@ func aclFlags(all []admin.Binding) []string {
 		flags = append(flags, "--resource-pattern-type", "prefixed")
 	}
 	return flags
-}
-
-// renderMistakes leaves a DENY to the judge, if that has found a mistake too.
-func (c aclChange) renderMistakes() (notices g.Group) {
-	isUseless := func(r admin.Risk) bool { return r.Kind == admin.RiskUselessDeny }
-	if len(c.add) == 0 || slices.ContainsFunc(c.risks, isUseless) {
-		return nil
-	}
-	for _, mistake := range admin.ACLMistakes(c.add[0].Entry(), `choose "starts with"`) {
-		notices = append(notices, warning(ui.Warn, "This ACL may have no effect", mistake))
-	}
-	return notices
-}
-
-// run adds before it deletes, so that an edit never leaves the resource without the ACL.
-func (c aclChange) run(r *web.Request) (web.Result, error) {
-	if now, err := newACLChange(r, c.add, c.remove); err != nil || !admin.HaveSameKinds(now.risks, c.risks) {
-		return web.Result{}, cmp.Or(err, errors.New("other ACLs have changed since the preview and alter its warnings, so nothing was changed"))
-	}
-	if len(c.add) > 0 {
-		refusals, err := admin.CreateACLs(r.Ctx, r.Client, entries(c.add))
-		if err := cmp.Or(err, cmp.Or(refusals...)); err != nil {
-			return web.Result{}, web.Needs(err, "ALTER on the cluster")
-		}
-	}
-	for _, e := range entries(c.remove) {
-		if err := admin.DeleteACLs(r.Ctx, r.Client, admin.ExactACL(e)); err != nil && len(c.add) > 0 {
-			return web.Result{}, partialFailure("the new ACL was added, but the old one was not deleted", err)
-		} else if err != nil {
-			return web.Result{}, web.Needs(err, "ALTER on the cluster")
-		}
-	}
-	return web.Result{Text: "The ACLs were changed."}, nil
 }

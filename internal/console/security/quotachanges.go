@@ -2,21 +2,16 @@ package security
 
 import (
 	"cmp"
-	"errors"
 	"maps"
-	"math"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 	g "maragu.dev/gomponents"
 	h "maragu.dev/gomponents/html"
 
 	"weir/internal/admin"
-	"weir/internal/cli/amount"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
 )
@@ -57,24 +52,7 @@ func parseQuota(r *web.Request) (quota, error) {
 			q.entity[part.kind] = nil
 		}
 	}
-	switch _, isIP := q.entity["ip"]; {
-	case len(q.entity) == 0, isIP && len(q.entity) > 1:
-		return q, web.Invalid("A quota applies to a user, a client id, both together, or an IP address.")
-	case isIP && !slices.Contains(admin.IPQuotaKeys, q.key):
-		return q, web.Invalid("An IP address has only the quota %s.", strings.Join(admin.IPQuotaKeys, ", "))
-	case !isIP && !slices.Contains(admin.ClientQuotaKeys, q.key):
-		return q, web.Invalid("Users and client ids have the quotas %s.", strings.Join(admin.ClientQuotaKeys, ", "))
-	}
 	return q, nil
-}
-
-// find returns the quota with q's entity and key, or nil.
-func (q quota) find(r *web.Request) (*quota, error) {
-	all, err := loadQuotas(r)
-	if i := slices.IndexFunc(all, func(other quota) bool { return other.url("") == q.url("") }); i >= 0 {
-		return &all[i], nil
-	}
-	return nil, web.Needs(err, "DESCRIBE_CONFIGS on the cluster")
 }
 
 func findNamedQuota(r *web.Request) (*quota, error) {
@@ -82,11 +60,16 @@ func findNamedQuota(r *web.Request) (*quota, error) {
 	if err != nil {
 		return nil, err
 	}
-	found, err := q.find(r)
-	if found == nil {
-		return nil, cmp.Or(err, web.NotFound("The quota no longer exists."))
+	limits, err := admin.ReadLimits(r.Ctx, r.Client, q.entity)
+	if err != nil {
+		return nil, web.Needs(err, "DESCRIBE_CONFIGS on the cluster")
 	}
-	return found, nil
+	limit, exists := limits[q.key]
+	if !exists {
+		return nil, web.NotFound("The quota no longer exists.")
+	}
+	q.value = limit
+	return &q, nil
 }
 
 func (q quota) facts(more ...ui.Fact) g.Node {
@@ -116,7 +99,7 @@ func quotaForm(r *web.Request) (web.Page, error) {
 	}
 	var entity g.Group
 	for _, part := range entityParts {
-		entity = append(entity, h.Div(ui.Input(ui.Field{Label: part.label, Name: part.kind, Value: r.Value(part.kind)}, h.AutoComplete("off")),
+		entity = append(entity, h.Div(ui.Input(ui.Field{Label: part.label, Name: part.kind, Value: r.Value(part.kind)}),
 			ui.Checkbox("Default for all", part.kind+"-default", "1", r.Value(part.kind+"-default") != "")))
 	}
 	var keys []ui.Option
@@ -129,16 +112,15 @@ func quotaForm(r *web.Request) (web.Page, error) {
 	), nil
 }
 
-func parseLimit(key, text string) (float64, error) {
-	text, err := amount.Setting(key, strings.TrimSpace(text))
-	if err != nil {
-		return 0, web.Invalid("%v", err)
+func (q quota) plan(r *web.Request, edit admin.QuotaEdit) (*admin.QuotaPlan, error) {
+	plan, err := admin.PlanQuotas(r.Ctx, r.Client, q.entity, []admin.QuotaEdit{edit})
+	return plan, web.Needs(err, "DESCRIBE_CONFIGS and ALTER_CONFIGS on the cluster")
+}
+
+func runQuotaPlan(plan *admin.QuotaPlan, result string) func(*web.Request) (web.Result, error) {
+	return func(r *web.Request) (web.Result, error) {
+		return web.Result{Text: result}, web.Needs(plan.Apply(r.Ctx, r.Client), "ALTER_CONFIGS on the cluster")
 	}
-	value, err := strconv.ParseFloat(text, 64)
-	if err != nil || math.IsNaN(value) || math.IsInf(value, 0) || value <= 0 {
-		return 0, web.Invalid("The limit must be a number above 0, not %.40q.", text)
-	}
-	return value, nil
 }
 
 func planSetQuota(r *web.Request) (*web.Change, error) {
@@ -146,16 +128,18 @@ func planSetQuota(r *web.Request) (*web.Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	if q.value, err = parseLimit(q.key, r.Value("value")); err != nil {
+	edit, err := admin.ParseLimit(q.key, r.Value("value"))
+	if err != nil {
 		return nil, err
 	}
-	old, err := q.find(r)
-	if err := cmp.Or(err, q.alter(r, false, true)); err != nil {
+	plan, err := q.plan(r, edit)
+	if err != nil {
 		return nil, err
 	}
+	q.value = edit.Value
 	now := ui.None()
-	if old != nil {
-		now = limitCell(*old)
+	if old, exists := plan.Old[q.key]; exists {
+		now = limitCell(quota{key: q.key, value: old})
 	}
 	_, isIP := q.entity["ip"]
 	change := &web.Change{
@@ -165,16 +149,18 @@ func planSetQuota(r *web.Request) (*web.Change, error) {
 			q.facts(ui.Fact{Label: "Now", Value: now}, ui.Fact{Label: "Afterwards", Value: limitCell(q)}),
 			g.If(isIP || q.key == "request_percentage", h.P(ui.Muted("If the limit applies to the console too, a low one can lock you out."))),
 		},
-		Run: func(r *web.Request) (web.Result, error) {
-			return web.Result{Text: "The quota was set."}, q.alter(r, false, false)
-		},
+		Run: runQuotaPlan(plan, "The quota was set."),
 	}
-	change.ShowRisks(admin.JudgeQuota(q.entity), q.key)
+	change.ShowRisks(plan.Risks, q.key)
 	return change, nil
 }
 
 func planDeleteQuota(r *web.Request) (*web.Change, error) {
 	q, err := findNamedQuota(r)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := q.plan(r, admin.QuotaEdit{Key: q.key, Remove: true})
 	if err != nil {
 		return nil, err
 	}
@@ -184,9 +170,7 @@ func planDeleteQuota(r *web.Request) (*web.Change, error) {
 			q.facts(ui.Fact{Label: "Limit", Value: limitCell(*q)}),
 			h.P(ui.Muted("Afterwards a more general quota applies, if there is one.")),
 		},
-		Run: func(r *web.Request) (web.Result, error) {
-			return web.Result{Text: "The quota was deleted."}, q.alter(r, true, false)
-		},
+		Run: runQuotaPlan(plan, "The quota was deleted."),
 	}, nil
 }
 
@@ -204,16 +188,4 @@ func (q quota) command(r *web.Request, more ...string) string {
 		}
 	}
 	return r.Command("configs", append(args, more...)...)
-}
-
-func (q quota) alter(r *web.Request, remove, validateOnly bool) error {
-	entry := kmsg.AlterClientQuotasRequestEntry{Ops: []kmsg.AlterClientQuotasRequestEntryOp{{Key: q.key, Value: q.value, Remove: remove}}}
-	for kind, name := range q.entity {
-		entry.Entity = append(entry.Entity, kmsg.AlterClientQuotasRequestEntryEntity{Type: kind, Name: name})
-	}
-	err := admin.AlterQuotas(r.Ctx, r.Client, entry, validateOnly)
-	if errors.Is(err, kerr.InvalidRequest) {
-		return web.Invalid("%v", err)
-	}
-	return web.Needs(err, "ALTER_CONFIGS on the cluster")
 }

@@ -10,7 +10,6 @@ import (
 	h "maragu.dev/gomponents/html"
 
 	"weir/internal/admin"
-	"weir/internal/cli"
 	"weir/internal/console/ui"
 	"weir/internal/console/web"
 )
@@ -40,18 +39,14 @@ func (q quota) text() string {
 }
 
 func loadQuotas(r *web.Request) ([]quota, error) {
-	entries, err := admin.Quotas(r.Ctx, r.Client, kmsg.NewPtrDescribeClientQuotasRequest())
+	stored, err := admin.ReadQuotas(r.Ctx, r.Client)
 	if err != nil {
 		return nil, err
 	}
 	var all []quota
-	for _, e := range entries {
-		entity := map[string]*string{}
-		for _, part := range e.Entity {
-			entity[part.Type] = part.Name
-		}
-		for _, v := range e.Values {
-			all = append(all, quota{entity: entity, key: v.Key, value: v.Value})
+	for _, q := range stored {
+		for key, value := range q.Limits {
+			all = append(all, quota{entity: q.Entity, key: key, value: value})
 		}
 	}
 	slices.SortFunc(all, ui.By(quota.text))
@@ -92,12 +87,9 @@ func entityName(name *string) g.Node {
 }
 
 func limitCell(q quota) g.Node {
-	exact := strings.TrimSuffix(cli.Decimal(q.value, 64), ".0")
-	switch {
-	case strings.HasSuffix(q.key, "_byte_rate") && q.value < 1<<62:
-		return h.Span(ui.Tooltip(exact+" bytes per second"), ui.Text(ui.Size(int64(q.value))+"/s"))
-	case strings.HasSuffix(q.key, "_percentage"):
-		return ui.Text(exact + "%")
+	text := ui.Text(admin.FormatLimit(q.key, q.value))
+	if strings.HasSuffix(q.key, "_byte_rate") {
+		return h.Span(ui.Tooltip(q.plainValue()+" bytes per second"), text)
 	}
-	return ui.Text(exact + "/s")
+	return text
 }

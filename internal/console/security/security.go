@@ -126,6 +126,3 @@ func checkLengths(names ...string) error {
 	}
 	return nil
 }
-
-// partialFailure reports a change that stopped halfway. It does not wrap err, because pages show only the cause of a wrapped refusal.
-func partialFailure(what string, err error) error { return errors.New(what + ": " + err.Error()) }

@@ -2,7 +2,6 @@ package security
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -43,36 +42,16 @@ func userTable(r *web.Request) (g.Node, error) {
 	}.Render(users), nil
 }
 
-// mechanismsOf returns the mechanisms for which a user has a password, sorted.
-func mechanismsOf(r *web.Request, user string) (mechanisms []string, _ error) {
-	found, err := admin.SCRAMUsers(r.Ctx, r.Client, user)
-	for _, u := range found {
-		for _, c := range u.Credentials {
-			mechanisms = append(mechanisms, c.Mechanism)
-		}
-	}
-	slices.Sort(mechanisms)
-	return mechanisms, web.Needs(err, "DESCRIBE on the cluster")
-}
-
-// checkMechanisms fails if the user's passwords are no longer those that a preview was based on.
-func checkMechanisms(r *web.Request, user string, previewed []string) error {
-	now, err := mechanismsOf(r, user)
-	if err == nil && !slices.Equal(now, previewed) {
-		return errors.New("the user has changed since the preview, so nothing was changed")
-	}
-	return err
-}
-
 // userForm never fills in the password fields, so that no page contains a password.
 func userForm(r *web.Request) (web.Page, error) {
 	title, action, chosen := "Add user", setUserPath, admin.SCRAMMechanisms
-	name := ui.Input(ui.Field{Label: "Name", Name: "name", Value: r.Value("name"), Required: true}, h.AutoFocus(), h.AutoComplete("off"))
+	name := ui.Input(ui.Field{Label: "Name", Name: "name", Value: r.Value("name"), Required: true}, h.AutoFocus())
 	if user := r.Value("user"); user != "" {
-		var err error
-		if chosen, err = mechanismsOf(r, user); err != nil {
-			return web.Page{}, err
+		users, err := admin.ReadPasswords(r.Ctx, r.Client, user)
+		if err != nil {
+			return web.Page{}, web.Needs(err, "DESCRIBE on the cluster")
 		}
+		chosen = users[user].Mechanisms()
 		title, action, name = "Set password", ui.URL(setUserPath, "user", user), ui.Facts(ui.Fact{Label: "User", Value: ui.Name(user)})
 	}
 	if r.Form.Has("mechanism") {
@@ -87,128 +66,129 @@ func userForm(r *web.Request) (web.Page, error) {
 			admin.SCRAMMechanisms, chosen),
 		ui.Input(ui.Field{
 			Label: "Iterations", Name: "iterations", Value: r.Value("iterations"), Type: "number", Placeholder: ui.ID(admin.MinSCRAMIterations),
-		}, h.Min(ui.ID(admin.MinSCRAMIterations)), h.Max(ui.ID(admin.MaxSCRAMIterations))),
+		}),
 	), nil
 }
 
-// parsePasswords hashes the password at once, so that a pending change does not hold it.
-func parsePasswords(r *web.Request) (passwords []admin.SCRAMPassword, _ error) {
-	iterations, err := r.Int("iterations", admin.MinSCRAMIterations, admin.MinSCRAMIterations, admin.MaxSCRAMIterations)
+// takePassword removes the password from the form, which is kept for Edit.
+func takePassword(r *web.Request) (string, error) {
+	password, again := r.Value("password"), r.Value("again")
+	r.Form.Del("password")
+	r.Form.Del("again")
 	switch {
-	case err != nil:
+	case password == "":
+		return "", web.Invalid("Enter a password.")
+	case password != again:
+		return "", web.Invalid("The two passwords differ.")
+	}
+	return password, nil
+}
+
+func parseMechanisms(r *web.Request) (admin.Passwords, error) {
+	iterations, err := r.Int("iterations", admin.MinSCRAMIterations, admin.MinSCRAMIterations, admin.MaxSCRAMIterations)
+	if err != nil {
 		return nil, err
-	case r.Value("password") == "":
-		return nil, web.Invalid("Enter a password.")
-	case r.Value("password") != r.Value("again"):
-		return nil, web.Invalid("The two passwords differ.")
 	}
+	chosen := admin.Passwords{}
 	for _, mechanism := range admin.SCRAMMechanisms {
-		if !slices.Contains(r.Form["mechanism"], mechanism) {
-			continue
+		if slices.Contains(r.Form["mechanism"], mechanism) {
+			chosen[mechanism] = int(iterations)
 		}
-		p, err := admin.HashPassword(mechanism, r.Value("password"), int(iterations))
-		if err != nil {
-			return nil, err
-		}
-		passwords = append(passwords, p)
 	}
-	if passwords == nil {
+	if len(chosen) == 0 {
 		return nil, web.Invalid("Choose at least one mechanism.")
 	}
-	return passwords, nil
+	return chosen, nil
 }
 
-func userCommand(r *web.Request, user string, more ...string) string {
-	return r.Command("configs", slices.Concat([]string{"--alter"}, web.Flag("--user", user), more)...)
+func renderAccess(title string, access admin.UserAccess) g.Node {
+	lines := g.Map(access.List(), func(line string) g.Node { return h.P(ui.Text(line)) })
+	return g.If(!access.IsEmpty(), ui.Notice(ui.Info, title, lines))
 }
 
-func selfWarning(r *web.Request, user, consequence string) g.Node {
-	return g.If(user == r.Identity.User(), warning(ui.Bad, "This is your own user", consequence))
+func renderUser(user string, passwords admin.Passwords) g.Node {
+	return ui.Facts(ui.Fact{Label: "User", Value: ui.Name(user)},
+		ui.Fact{Label: "Mechanisms", Value: ui.Text(strings.Join(passwords.Mechanisms(), ", "))})
 }
 
 func planSetUser(r *web.Request) (*web.Change, error) {
 	user := cmp.Or(r.Value("user"), strings.TrimSpace(r.Value("name")))
+	password, passwordErr := takePassword(r)
+	chosen, mechanismErr := parseMechanisms(r)
 	if user == "" {
 		return nil, web.Invalid("Enter the user's name.")
 	}
-	passwords, err := parsePasswords(r)
-	if err := cmp.Or(checkLengths(user), err); err != nil {
+	if err := cmp.Or(checkLengths(user), passwordErr, mechanismErr); err != nil {
 		return nil, err
 	}
-	existing, err := mechanismsOf(r, user)
+	plan, err := admin.PlanPassword(r.Ctx, r.Client, r.NewJudge(), user, password, chosen)
 	if err != nil {
-		return nil, err
+		return nil, web.Needs(err, "DESCRIBE on the cluster")
 	}
-	var mechanisms, commands []string
-	for _, p := range passwords {
-		mechanisms = append(mechanisms, p.Mechanism)
-		// A placeholder would become the password if the line were pasted as it is. With an unset variable, the shell stops.
-		commands = append(commands,
-			userCommand(r, user)+fmt.Sprintf(` --add-config "%s=[iterations=%d,password=${PASSWORD:?}]"`, p.Mechanism, p.Iterations))
+	var commands []string
+	alter := r.Command("configs", append([]string{"--alter"}, web.Flag("--user", user)...)...)
+	for _, mechanism := range chosen.Mechanisms() {
+		// A placeholder would become the password if the line were pasted. With an unset variable, the shell stops.
+		const format = `%s --add-config "%s=[iterations=%d,password=${PASSWORD:?}]"`
+		commands = append(commands, fmt.Sprintf(format, alter, mechanism, chosen[mechanism]))
 	}
-	kept := slices.DeleteFunc(slices.Clone(existing), func(m string) bool { return slices.Contains(mechanisms, m) })
-	change := &web.Change{Title: "Add user " + user, Action: "Add user", Back: usersPath, Command: strings.Join(commands, "\n")}
-	if existing != nil {
-		change.Title, change.Action, change.Confirm = "Set the password of "+user, "Set password", user
+	change := &web.Change{
+		Title: "Add user " + user, Action: "Add user", Back: usersPath, Command: strings.Join(commands, "\n"),
+		Preview: g.Group{
+			renderUser(user, chosen), renderAccess(admin.InheritedAccess, plan.Inherited),
+			g.If(user == r.Identity.User(), warning(ui.Warn, "This is your own user",
+				"You will have to sign in again, or to start the console with the new password.")),
+		},
+		Run: func(r *web.Request) (web.Result, error) {
+			err := web.Needs(plan.Apply(r.Ctx, r.Client), "ALTER on the cluster")
+			return web.Result{Text: "The password of " + user + " was set."}, err
+		},
 	}
-	change.Preview = g.Group{
-		ui.Facts(ui.Fact{Label: "User", Value: ui.Name(user)}, ui.Fact{Label: "Mechanisms", Value: ui.Text(strings.Join(mechanisms, ", "))}),
-		g.If(strings.HasPrefix(user, "User:"), warning(ui.Warn, "The name begins with User:", "That prefix belongs in ACLs, not in a login name.")),
-		g.If(len(kept) > 0, warning(ui.Warn, "The password for "+strings.Join(kept, ", ")+" stays valid", "Choose that mechanism too to replace it.")),
-		selfWarning(r, user, "The console keeps using the old password, and is locked out until you sign in or start it with the new one."),
+	if plan.Old != nil {
+		change.Title, change.Action = "Set the password of "+user, "Set password"
 	}
-	replaced := slices.DeleteFunc(slices.Clone(existing), func(m string) bool { return slices.Contains(kept, m) })
-	change.ShowRisks(r.NewJudge().JudgePasswords(user, replaced...), user)
-	change.Run = func(r *web.Request) (web.Result, error) {
-		if err := checkMechanisms(r, user, existing); err != nil {
-			return web.Result{}, err
-		}
-		err := eachMechanism(mechanisms, func(i int) error { return admin.AlterSCRAM(r.Ctx, r.Client, user, passwords[i:i+1], nil) })
-		return web.Result{Text: "The password of " + user + " was set."}, err
-	}
+	change.ShowRisks(plan.Risks, user)
 	return change, nil
 }
 
 func planDeleteUser(r *web.Request) (*web.Change, error) {
-	user := r.Value("user")
+	user, purge := r.Value("user"), r.Value("purge") != ""
 	if err := checkLengths(user); err != nil {
 		return nil, err
 	}
-	mechanisms, err := mechanismsOf(r, user)
-	if err != nil || mechanisms == nil {
-		return nil, cmp.Or(err, web.NotFound("There is no SCRAM user %s.", user))
+	users, err := admin.ReadPasswords(r.Ctx, r.Client, user)
+	if err != nil || users[user] == nil {
+		return nil, cmp.Or(web.Needs(err, "DESCRIBE on the cluster"), web.NotFound("There is no SCRAM user %s.", user))
 	}
-	var commands []string
-	for _, mechanism := range mechanisms {
-		commands = append(commands, userCommand(r, user, "--delete-config", mechanism))
+	plan, err := admin.PlanUserDeletion(r.Ctx, r.Client, r.NewJudge(), users, purge)
+	if err != nil {
+		return nil, web.Needs(err, "ALTER_CONFIGS on the cluster")
+	}
+	args := []string{user}
+	if strings.HasPrefix(user, "-") {
+		args = []string{"--", user}
 	}
 	change := &web.Change{
-		Title: "Delete user " + user, Action: "Delete user", Back: usersPath, Confirm: user, Command: strings.Join(commands, "\n"),
+		Title: "Delete user " + user, Action: "Delete user", Back: usersPath, Confirm: user,
+		Command: r.Command("user delete", args...),
 		Preview: g.Group{
-			warning(ui.Warn, "The user can no longer log in with "+strings.Join(mechanisms, " or "),
-				admin.UserDeletionEffects),
-			selfWarning(r, user, "You are locked out, and cannot undo this."),
+			renderUser(user, users[user]), h.P(ui.Text(admin.UserDeletionEffects)),
+			renderAccess(plan.DescribeAccess(), plan.Access),
 		},
 		Run: func(r *web.Request) (web.Result, error) {
-			if err := checkMechanisms(r, user, mechanisms); err != nil {
-				return web.Result{}, err
-			}
-			err := eachMechanism(mechanisms, func(i int) error { return admin.AlterSCRAM(r.Ctx, r.Client, user, nil, mechanisms[i:i+1]) })
-			return web.Result{Text: "User " + user + " was deleted."}, err
+			err := plan.Apply(r.Ctx, r.Client, r.NewJudge(), func(string) {})
+			return web.Result{Text: "User " + user + " was deleted."}, web.Needs(err, "ALTER on the cluster")
 		},
 	}
-	change.ShowRisks(r.NewJudge().JudgePasswords(user, mechanisms...), user)
-	return change, nil
-}
-
-// eachMechanism makes one change after the other, because brokers refuse two changes of a user in one request.
-func eachMechanism(mechanisms []string, alter func(i int) error) error {
-	for i, mechanism := range mechanisms {
-		if err := alter(i); err != nil && i > 0 {
-			return partialFailure(mechanisms[i-1]+" was changed, but "+mechanism+" was not", err)
-		} else if err != nil {
-			return web.Needs(err, "ALTER on the cluster")
-		}
+	switch {
+	case purge:
+		change.Title += " with its ACLs and quotas"
+		change.Command = r.Command("user delete", append([]string{"--purge"}, args...)...)
+		change.Variant = ui.Link{Label: "Keep its ACLs and quotas", URL: ui.URL(deleteUserPath, "user", user)}
+	case !plan.Access.IsEmpty():
+		address := ui.URL(deleteUserPath, "user", user, "purge", "1")
+		change.Variant = ui.Link{Label: "Delete its ACLs and quotas too", URL: address}
 	}
-	return nil
+	change.ShowRisks(plan.Risks, user)
+	return change, nil
 }

@@ -128,7 +128,7 @@ func describeError(err error) problem {
 		p.title = "The cluster refused the connection"
 	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.GroupIDNotFound), errors.Is(err, kerr.TransactionalIDNotFound):
 		p.status, p.title = http.StatusNotFound, "Not found"
-	case errors.Is(err, admin.ErrRecreated):
+	case errors.Is(err, admin.ErrRecreated), errors.Is(err, admin.ErrStalePlan), errors.Is(err, admin.ErrNoACL):
 		p.status, p.title = http.StatusConflict, "This is out of date"
 	case isBadInput(err):
 		p.status, p.title = http.StatusBadRequest, "Check your input"

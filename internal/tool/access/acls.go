@@ -55,69 +55,40 @@ func AddACLs(ctx context.Context, s *short.Session, permission string, sel Selec
 	if err != nil {
 		return err
 	}
-	current, err := readACLs(ctx, s)
+	judge := s.NewJudge(ctx)
+	plan, err := admin.PlanACLs(ctx, s.Client, judge, wanted, nil)
 	if err != nil {
-		return err
-	}
-	matchRanges, err := readRangeSupport(ctx, s, wanted)
-	if err != nil {
-		return err
-	}
-	if hasRange(wanted) && !matchRanges {
-		return cli.Failf("a CIDR range matches no client below metadata.version 4.4-IV1; give single addresses")
+		return explainRefusal(err, "DESCRIBE")
 	}
 	if err := s.Print(tabulateACLs(wanted)); err != nil {
 		return err
 	}
-	for _, caveat := range admin.ACLMistakes(wanted[0].Entry(), "") {
-		s.Hint("%s", caveat)
+	for _, hint := range plan.Hints {
+		s.Hint("%s", hint)
 	}
-	if lacksGroup(wanted, current) {
-		s.Hint("to read as a member of a group, the principal also needs --group or --group-prefix")
-	}
-	missing := subtract(wanted, current)
-	risks := s.NewJudge(ctx).JudgeACLs(toEntries(current), toEntries(missing), nil).List()
 	if permission == "DENY" && reachesOtherTopics(wanted) {
-		s.Warn(risks)
-		s.Errorf(otherTopicsWarning)
-		err = s.Confirm(ctx, "add %s", short.Count(len(missing), "ACL"))
-	} else {
-		err = s.ConfirmRisks(ctx, risks, "add %s", short.Count(len(missing), "ACL"))
+		s.Warnf(otherTopicsWarning)
 	}
-	if err != nil {
+	if err := s.ConfirmRisks(ctx, plan.Risks, "add %s", short.Count(len(plan.Missing), "ACL")); err != nil {
 		return err
 	}
-	// All are sent, because the listing may not show a recent deletion yet.
-	refusals, err := admin.CreateACLs(ctx, s.Client, toEntries(wanted))
-	for i, refusal := range refusals {
-		if refusal != nil {
-			err = errors.Join(err, fmt.Errorf("%s was not added: %w", describeACL(wanted[i]), refusal))
-		}
-	}
-	if err != nil {
+	if err := plan.Apply(ctx, s.Client, judge); err != nil {
 		return explainRefusal(err, "ALTER")
 	}
 	awaitACLs(ctx, s, wanted, 0)
-	if len(missing) == 0 {
+	if len(plan.Missing) == 0 {
 		s.Reportf("These ACLs exist already.")
 		return nil
 	}
-	s.Reportf("Added %s.", short.Count(len(missing), "ACL"))
+	s.Reportf("Added %s.", short.Count(len(plan.Missing), "ACL"))
 	return nil
 }
 
-const otherTopicsWarning = "Warning: the loss of a group or a transactional id also stops its use with other topics."
+const otherTopicsWarning = "the loss of a group or a transactional id also stops its use with other topics."
 
 // reachesOtherTopics reports whether resources seem to be limited to a topic, although no ACL pairs them.
 func reachesOtherTopics(resources []admin.Binding) bool {
 	return hasType(resources, "TOPIC") && (hasType(resources, "GROUP") || hasType(resources, "TRANSACTIONAL_ID"))
-}
-
-// lacksGroup reports whether a principal gets to read topics, but has no ACL on any group.
-func lacksGroup(wanted, current []admin.Binding) bool {
-	reads := func(b admin.Binding) bool { return b.Operation == "READ" && b.PermissionType == "ALLOW" }
-	isOnGroup := func(b admin.Binding) bool { return b.ResourceType == "GROUP" && b.Principal == wanted[0].Principal }
-	return slices.ContainsFunc(wanted, reads) && !slices.ContainsFunc(slices.Concat(wanted, current), isOnGroup)
 }
 
 // DeleteACLs shows the selected ACLs with the permission ALLOW or DENY, asks, and deletes exactly those.
@@ -144,18 +115,19 @@ func DeleteACLs(ctx context.Context, s *short.Session, permission string, sel Se
 	if err := s.Print(tabulateACLs(selected)); err != nil {
 		return err
 	}
-	s.Warn(s.NewJudge(ctx).JudgeACLs(toEntries(current), nil, toEntries(selected)).List())
+	judge := s.NewJudge(ctx)
+	plan, err := admin.PlanACLs(ctx, s.Client, judge, nil, selected)
+	if err != nil {
+		return err
+	}
+	s.Warn(plan.Risks)
 	if permission == "ALLOW" && reachesOtherTopics(sel.Resources) {
-		s.Errorf(otherTopicsWarning)
+		s.Warnf(otherTopicsWarning)
 	}
 	if err := s.Confirm(ctx, "delete %s", short.Count(len(selected), "ACL")); err != nil {
 		return err
 	}
-	var filters []acl.Filter
-	for _, b := range selected {
-		filters = append(filters, admin.ExactACL(b.Entry()))
-	}
-	if err := admin.DeleteACLs(ctx, s.Client, filters...); err != nil {
+	if err := plan.Apply(ctx, s.Client, judge); err != nil {
 		return explainRefusal(err, "ALTER")
 	}
 	awaitACLs(ctx, s, selected, len(selected))
@@ -205,26 +177,10 @@ func subtract[T comparable](all, others []T) []T {
 	return slices.DeleteFunc(slices.Clone(all), func(item T) bool { return slices.Contains(others, item) })
 }
 
-func toEntries(all []admin.Binding) []acl.Entry {
-	var entries []acl.Entry
-	for _, b := range all {
-		entries = append(entries, b.Entry())
-	}
-	return entries
-}
-
 func tabulateACLs(all []admin.Binding) cli.Table {
 	table := cli.Table{Columns: []string{"principal", "permission", "operation", "resource", "pattern", "name", "host"}}
 	for _, b := range all {
 		table.Add(b.Principal, b.PermissionType, b.Operation, b.ResourceType, b.PatternType, b.Name, b.Host)
 	}
 	return table
-}
-
-func describeACL(b admin.Binding) string {
-	text := fmt.Sprintf("%s %s %s on %s", b.PermissionType, b.Principal, b.Operation, describeResource(b))
-	if b.Host != acl.Wildcard {
-		text += " from " + b.Host
-	}
-	return text
 }

@@ -5,13 +5,9 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"weir/internal/admin"
-	"weir/internal/admin/client"
 	"weir/internal/cli"
 	"weir/internal/config"
-	"weir/internal/metadata/image"
 	"weir/internal/security/acl"
 	"weir/internal/security/principal"
 	"weir/internal/tool/internal/short"
@@ -37,14 +33,14 @@ func Explain(ctx context.Context, s *short.Session, sel Selection, groups []stri
 	if err != nil {
 		return err
 	}
-	matchRanges, err := readRangeSupport(ctx, s, all)
+	matchRanges, err := admin.ReadRangeSupport(ctx, s.Client, all)
 	if err != nil {
 		return err
 	}
 	table := cli.Table{Columns: []string{
 		"operation", "resource", "name", "allowed", "reason", "acls", "overridden", "possible",
 	}}
-	entries := toEntries(all)
+	entries := admin.ToEntries(all)
 	var decisions []acl.Decision
 	for _, b := range requests {
 		e := b.Entry()
@@ -74,7 +70,7 @@ func Explain(ctx context.Context, s *short.Session, sel Selection, groups []stri
 }
 
 func (sel Selection) parseSubject(groups []string) (who acl.Subject, err error) {
-	who.Principal, err = parsePrincipal(sel.Principal)
+	who.Principal, err = admin.ParsePrincipal(sel.Principal)
 	if err != nil {
 		return who, err
 	}
@@ -96,32 +92,13 @@ func (sel Selection) parseSubject(groups []string) (who acl.Subject, err error) 
 	return who, cli.Wrap("--member-of: ", err)
 }
 
-// readRangeSupport reports whether some of the ACLs have CIDR ranges, and the cluster lets those match.
-func readRangeSupport(ctx context.Context, s *short.Session, all []admin.Binding) (bool, error) {
-	if !hasRange(all) {
-		return false, nil
-	}
-	req := client.VersionsRequest()
-	resp, err := client.Send[*kmsg.ApiVersionsResponse](ctx, s.Client, "describeFeatures", req)
-	if err != nil {
-		return false, err
-	}
-	var features image.Features
-	for _, f := range resp.FinalizedFeatures {
-		if f.Name == image.FeatureMetadata {
-			features.Metadata = f.MaxVersionLevel
-		}
-	}
-	return features.CIDRHosts(), nil
-}
-
 // formatACLs returns a cell with objects for a document, and with sentences for a table.
 func formatACLs(s *short.Session, entries []acl.Entry) any {
 	var bindings []admin.Binding
 	var texts []string
 	for _, e := range entries {
 		bindings = append(bindings, toBinding(e))
-		texts = append(texts, describeACL(toBinding(e)))
+		texts = append(texts, toBinding(e).Describe())
 	}
 	if s.IsData() {
 		return short.Objects(tabulateACLs(bindings))
@@ -144,14 +121,14 @@ func printExplanation(s *short.Session, request admin.Binding, x admin.ACLExplan
 	if x.Decision != acl.Allowed {
 		verdict = "denied: " + x.Decision.String()
 	}
-	s.Printf("%s on %s is %s\n", request.Operation, describeResource(request), verdict)
+	s.Printf("%s on %s is %s\n", request.Operation, request.DescribeResource(), verdict)
 	for _, e := range x.Deciding {
-		s.Printf("  by       %s\n", describeACL(toBinding(e)))
+		s.Printf("  by       %s\n", toBinding(e).Describe())
 	}
 	for _, e := range x.Overridden {
-		s.Printf("  despite  %s\n", describeACL(toBinding(e)))
+		s.Printf("  despite  %s\n", toBinding(e).Describe())
 	}
 	for _, e := range x.Possible {
-		s.Printf("  unless   %s applies; add --host or --member-of\n", describeACL(toBinding(e)))
+		s.Printf("  unless   %s applies; add --host or --member-of\n", toBinding(e).Describe())
 	}
 }

@@ -2,14 +2,12 @@
 package access
 
 import (
-	"net/netip"
 	"slices"
 	"strings"
 
 	"weir/internal/admin"
 	"weir/internal/cli"
 	"weir/internal/security/acl"
-	"weir/internal/security/principal"
 	"weir/internal/tool/internal/short"
 )
 
@@ -25,21 +23,6 @@ type Selection struct {
 var roles = map[string]map[string]string{
 	"CONSUME": {"TOPIC": "READ", "GROUP": "READ"},
 	"PRODUCE": {"TOPIC": "WRITE", "TRANSACTIONAL_ID": "WRITE"},
-}
-
-// parsePrincipal takes a name without a type for a user's.
-func parsePrincipal(text string) (principal.Principal, error) {
-	who, isTyped := principal.Parse(text)
-	if !isTyped {
-		who = principal.User(text)
-	}
-	switch {
-	case strings.TrimSpace(who.Name) == "":
-		return who, cli.Misusef("the principal's name is empty")
-	case !isTyped && strings.Contains(text, ",") && !strings.Contains(text, "="): // a certificate's name has both
-		return who, cli.Misusef("give one principal at a time; if %q is one name, put User: before it", text)
-	}
-	return who, nil
 }
 
 // parseOperations returns the protocol's names of the operations, and the roles.
@@ -87,7 +70,7 @@ func (sel Selection) pairOperations() ([]admin.Binding, error) {
 	for _, b := range sel.Resources {
 		if !slices.ContainsFunc(names, func(name string) bool { return resolveOperation(name, b) != "" }) {
 			return nil, cli.Misusef("%s does not apply to %s; choose from %s",
-				spell(names...), describeResource(b), spell(admin.ACLOperationsOf[b.Entry().ResourceType]...))
+				spell(names...), b.DescribeResource(), spell(admin.ACLOperationsOf[b.Entry().ResourceType]...))
 		}
 		for _, name := range names {
 			b.Operation = resolveOperation(name, b)
@@ -108,21 +91,17 @@ func (sel Selection) pairOperations() ([]admin.Binding, error) {
 	return pairs, nil
 }
 
-// normalizeHosts spells addresses in the only way that brokers match.
 func normalizeHosts(hosts []string) []string {
 	var out []string
 	for _, host := range hosts {
-		if addr, err := netip.ParseAddr(host); err == nil {
-			host = acl.FormatHost(addr)
-		}
-		out = append(out, host)
+		out = append(out, admin.NormalizeHost(host))
 	}
 	return short.Unique(out)
 }
 
 // buildACLs returns the ACLs to add.
 func (sel Selection) buildACLs(permission string) ([]admin.Binding, error) {
-	who, err := parsePrincipal(sel.Principal)
+	who, err := admin.ParsePrincipal(sel.Principal)
 	if err != nil {
 		return nil, err
 	}
@@ -141,7 +120,8 @@ func (sel Selection) buildACLs(permission string) ([]admin.Binding, error) {
 	for _, b := range pairs {
 		for _, host := range hosts {
 			b.PermissionType, b.Principal, b.Host = permission, who.String(), host
-			if err := checkEffective(b); err != nil {
+			askForPrefix := "use --" + spell(b.ResourceType) + "-prefix"
+			if err := admin.CheckACL(b, askForPrefix, "repeat the flag for each name"); err != nil {
 				return nil, err
 			}
 			all = append(all, b)
@@ -150,19 +130,9 @@ func (sel Selection) buildACLs(permission string) ([]admin.Binding, error) {
 	return all, nil
 }
 
-// checkEffective refuses an ACL that brokers would store although it cannot do what it seems to.
-func checkEffective(b admin.Binding) error {
-	askForPrefix := "use --" + spell(b.ResourceType) + "-prefix"
-	mistakes := admin.LikelyACLMistakes(b.Entry(), askForPrefix, "repeat the flag for each name")
-	if len(mistakes) > 0 {
-		return cli.Misuse(mistakes[0])
-	}
-	return nil
-}
-
 // selectExact returns a principal's ACLs that have the given patterns, operations and hosts, where any are given.
 func (sel Selection) selectExact(all []admin.Binding) ([]admin.Binding, error) {
-	who, err := parsePrincipal(sel.Principal)
+	who, err := admin.ParsePrincipal(sel.Principal)
 	if err != nil {
 		return nil, err
 	}
@@ -195,7 +165,7 @@ func (sel Selection) findUnmatched(selected []admin.Binding) []string {
 		}
 	}
 	for _, r := range sel.Resources {
-		try(describeResource(r), Selection{Resources: []admin.Binding{r}})
+		try(r.DescribeResource(), Selection{Resources: []admin.Binding{r}})
 	}
 	for _, list := range sel.Operations {
 		for word := range strings.SplitSeq(list, ",") {
@@ -210,19 +180,4 @@ func (sel Selection) findUnmatched(selected []admin.Binding) []string {
 
 func hasType(all []admin.Binding, resourceType string) bool {
 	return slices.ContainsFunc(all, func(b admin.Binding) bool { return b.ResourceType == resourceType })
-}
-
-func hasRange(all []admin.Binding) bool {
-	return slices.ContainsFunc(all, func(b admin.Binding) bool { return acl.IsRange(b.Host) })
-}
-
-func describeResource(b admin.Binding) string {
-	kind := strings.ToLower(strings.ReplaceAll(b.ResourceType, "_", " "))
-	switch {
-	case b.ResourceType == "CLUSTER":
-		return "the cluster"
-	case b.PatternType == "PREFIXED":
-		return kind + "s starting with " + b.Name
-	}
-	return kind + " " + b.Name
 }

@@ -3,12 +3,11 @@ package access
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"weir/internal/admin"
+	"weir/internal/base/escape"
 	"weir/internal/cli"
 	"weir/internal/tool/internal/short"
 )
@@ -23,30 +22,18 @@ type Credentials struct {
 	Iterations int    // 0 for those that the user has, or the minimum
 }
 
-// iterationsByMechanism is what brokers reveal about a user.
-type iterationsByMechanism map[string]int
-
-func (m iterationsByMechanism) mechanisms() []string { return slices.Sorted(maps.Keys(m)) }
-
-func readUsers(ctx context.Context, s *short.Session, names ...string) (map[string]iterationsByMechanism, error) {
-	found, err := admin.SCRAMUsers(ctx, s.Client, names...)
-	users := map[string]iterationsByMechanism{}
-	for _, u := range found {
-		users[u.Name] = iterationsByMechanism{}
-		for _, c := range u.Credentials {
-			users[u.Name][c.Mechanism] = int(c.Iterations)
-		}
-	}
+func readUsers(ctx context.Context, s *short.Session, names ...string) (map[string]admin.Passwords, error) {
+	users, err := admin.ReadPasswords(ctx, s.Client, names...)
 	return users, explainRefusal(err, "DESCRIBE")
 }
 
 // findUsers fails unless all the users exist.
-func findUsers(ctx context.Context, s *short.Session, names ...string) (map[string]iterationsByMechanism, error) {
+func findUsers(ctx context.Context, s *short.Session, names ...string) (map[string]admin.Passwords, error) {
 	all, err := readUsers(ctx, s)
 	if err != nil {
 		return nil, err
 	}
-	found := map[string]iterationsByMechanism{}
+	found := map[string]admin.Passwords{}
 	for _, name := range names {
 		if all[name] == nil {
 			return nil, short.NotFound("SCRAM user", name, slices.Sorted(maps.Keys(all)), "weir user list shows all")
@@ -56,10 +43,10 @@ func findUsers(ctx context.Context, s *short.Session, names ...string) (map[stri
 	return found, nil
 }
 
-func tabulateUsers(users map[string]iterationsByMechanism) cli.Table {
+func tabulateUsers(users map[string]admin.Passwords) cli.Table {
 	table := cli.Table{Columns: []string{"user", "mechanisms"}}
 	for _, name := range slices.Sorted(maps.Keys(users)) {
-		table.Add(name, users[name].mechanisms())
+		table.Add(name, users[name].Mechanisms())
 	}
 	return table
 }
@@ -73,19 +60,9 @@ func ListUsers(ctx context.Context, s *short.Session) error {
 	return s.Print(tabulateUsers(users))
 }
 
-func checkUserName(name string) error {
-	switch {
-	case name == "" || name != strings.TrimSpace(name):
-		return cli.Misusef("the user's name is empty, or begins or ends with a space")
-	case strings.HasPrefix(name, "User:"), strings.HasPrefix(name, "Group:"):
-		return cli.Misusef("give the name that the user logs in with; User: and Group: belong only in ACLs")
-	}
-	return nil
-}
-
 // CreateUser adds a SCRAM user. It leaves one that exists as it is.
 func CreateUser(ctx context.Context, s *short.Session, name string, c Credentials, ifNotExists bool) error {
-	if err := checkUserName(name); err != nil {
+	if err := admin.CheckUserName(name); err != nil {
 		return err
 	}
 	users, err := readUsers(ctx, s, name)
@@ -98,9 +75,9 @@ func CreateUser(ctx context.Context, s *short.Session, name string, c Credential
 		return &cli.Failure{Text: "user " + name + " exists already", Hint: "see weir user set-password", Code: 1}
 	}
 	s.Reportf("User %s exists already with %s, and was left as it is.",
-		name, cli.Join(users[name].mechanisms(), " and "))
+		name, cli.Join(users[name].Mechanisms(), " and "))
 	if wanted := cmp.Or(c.Mechanism, DefaultMechanism); users[name][wanted] == 0 {
-		s.Errorf("Warning: the user has no password for %s; weir user set-password --mechanism adds one.", wanted)
+		s.Errorf("Note: the user has no password for %s; weir user set-password --mechanism adds one.", wanted)
 	}
 	return s.PrintData(tabulateUsers(users))
 }
@@ -115,48 +92,43 @@ func SetPassword(ctx context.Context, s *short.Session, name string, c Credentia
 }
 
 // choose returns what to store for a user who has the old credentials.
-func (c Credentials) choose(old iterationsByMechanism) iterationsByMechanism {
+func (c Credentials) choose(old admin.Passwords) admin.Passwords {
 	mechanisms := []string{DefaultMechanism}
 	if c.Mechanism != "" {
 		mechanisms = []string{c.Mechanism}
 	} else if old != nil {
-		mechanisms = old.mechanisms()
+		mechanisms = old.Mechanisms()
 	}
-	chosen := iterationsByMechanism{}
+	chosen := admin.Passwords{}
 	for _, mechanism := range mechanisms {
 		chosen[mechanism] = cmp.Or(c.Iterations, old[mechanism], admin.MinSCRAMIterations)
 	}
 	return chosen
 }
 
-func storePassword(ctx context.Context, s *short.Session, name string, c Credentials, old iterationsByMechanism) error {
+func storePassword(ctx context.Context, s *short.Session, name string, c Credentials, old admin.Passwords) error {
 	password, err := c.Password.read(ctx, s.Env)
 	if err != nil {
 		return err
 	}
-	chosen := c.choose(old)
-	if err := s.Print(tabulateUsers(map[string]iterationsByMechanism{name: chosen})); err != nil {
-		return err
-	}
-	kept := subtract(old.mechanisms(), chosen.mechanisms())
-	for _, mechanism := range kept {
-		s.Errorf("Warning: the old password stays valid for %s.", mechanism)
-	}
-	risks := s.NewJudge(ctx).JudgePasswords(name, subtract(old.mechanisms(), kept)...)
-	if err := s.ConfirmRisks(ctx, risks, "replace the password of %s", name); err != nil {
-		return err
-	}
-	err = alterEach(name, chosen.mechanisms(), func(mechanism string) error {
-		hashed, err := admin.HashPassword(mechanism, password, chosen[mechanism])
-		if err != nil {
-			return err
-		}
-		return admin.AlterSCRAM(ctx, s.Client, name, []admin.SCRAMPassword{hashed}, nil)
-	})
+	plan, err := admin.PlanPassword(ctx, s.Client, s.NewJudge(ctx), name, password, c.choose(old))
 	if err != nil {
+		return explainRefusal(err, "DESCRIBE")
+	}
+	if old == nil && plan.Old != nil {
+		return cli.Failf("user %s was created in the meantime, so nothing was changed", name)
+	}
+	if err := s.Print(tabulateUsers(map[string]admin.Passwords{name: plan.New})); err != nil {
 		return err
 	}
-	awaitMechanisms(ctx, s, name, len(kept)+len(chosen))
+	printAccess(s, admin.InheritedAccess, plan.Inherited)
+	if err := s.ConfirmRisks(ctx, plan.Risks, "replace the password of %s", name); err != nil {
+		return err
+	}
+	if err := plan.Apply(ctx, s.Client); err != nil {
+		return explainRefusal(err, "ALTER")
+	}
+	awaitMechanisms(ctx, s, name, len(short.Unique(append(old.Mechanisms(), plan.New.Mechanisms()...))))
 	if old == nil {
 		s.Reportf("Created user %s.", name)
 	} else {
@@ -167,51 +139,48 @@ func storePassword(ctx context.Context, s *short.Session, name string, c Credent
 	return nil
 }
 
-// DeleteUsers asks, and deletes all passwords of the users.
-func DeleteUsers(ctx context.Context, s *short.Session, names []string) error {
-	names = short.Unique(names)
+func printAccess(s *short.Session, title string, access admin.UserAccess) {
+	if access.IsEmpty() {
+		return
+	}
+	s.Errorf("%s:", title)
+	for _, line := range access.List() {
+		s.Errorf("  %s", escape.Text(line))
+	}
+}
+
+// DeleteUsers asks, and deletes all passwords of the users. With purge it also deletes their ACLs and quotas.
+func DeleteUsers(ctx context.Context, s *short.Session, names []string, purge bool) error {
 	users, err := findUsers(ctx, s, names...)
 	if err != nil {
 		return err
+	}
+	judge := s.NewJudge(ctx)
+	plan, err := admin.PlanUserDeletion(ctx, s.Client, judge, users, purge)
+	if err != nil {
+		return explainRefusal(err, "ALTER_CONFIGS")
 	}
 	if err := s.Print(tabulateUsers(users)); err != nil {
 		return err
 	}
 	s.Errorf("%s", admin.UserDeletionEffects)
-	judge := s.NewJudge(ctx)
-	var risks []admin.Risk
-	for _, name := range names {
-		risks = append(risks, subtract(judge.JudgePasswords(name, users[name].mechanisms()...), risks)...)
+	printAccess(s, plan.DescribeAccess(), plan.Access)
+	if !purge && !plan.Access.IsEmpty() {
+		s.Hint("--purge deletes them too")
 	}
-	s.Warn(risks)
-	if err := s.Confirm(ctx, "delete %s", short.Count(len(names), "user")); err != nil {
+	s.Warn(plan.Risks)
+	if err := s.Confirm(ctx, "delete %s", short.Count(len(users), "user")); err != nil {
 		return err
 	}
-	for _, name := range names {
-		err := alterEach(name, users[name].mechanisms(), func(mechanism string) error {
-			return admin.AlterSCRAM(ctx, s.Client, name, nil, []string{mechanism})
-		})
-		if err != nil {
-			return err
-		}
+	err = plan.Apply(ctx, s.Client, judge, func(name string) {
 		awaitMechanisms(ctx, s, name, 0)
 		s.Reportf("Deleted user %s.", name)
+	})
+	if err == nil && purge && !plan.Access.IsEmpty() {
+		awaitACLs(ctx, s, plan.Access.ACLs, len(plan.Access.ACLs))
+		s.Reportf("Deleted the ACLs and quotas.")
 	}
-	return nil
-}
-
-// alterEach makes one change after the other, because brokers refuse two changes of a user in one request.
-func alterEach(user string, mechanisms []string, alter func(mechanism string) error) error {
-	for i, mechanism := range mechanisms {
-		err := alter(mechanism)
-		if err != nil && i > 0 {
-			err = fmt.Errorf("%s of %s was changed, but %s failed: %w", mechanisms[i-1], user, mechanism, err)
-		}
-		if err != nil {
-			return explainRefusal(err, "ALTER")
-		}
-	}
-	return nil
+	return explainRefusal(err, "ALTER")
 }
 
 // awaitMechanisms lets the next command of a script see the change.

@@ -36,9 +36,14 @@ func TestSignIn(t *testing.T) {
 	}
 }
 
-func TestRevokedUserLosesLivePages(t *testing.T) {
+func TestRevokedUserLosesLivePages(t *testing.T) { checkRevocation(t, testnode.Ours) }
+
+// Apache Kafka closes no connection of a deleted user.
+func TestRevokedUserLosesLivePagesKafka(t *testing.T) { checkRevocation(t, testnode.Apache) }
+
+func checkRevocation(t *testing.T, system testnode.System) {
 	options := securedWithAlice()
-	options.Members = testnode.Nodes(1, testnode.Member{})
+	options.Members = testnode.Nodes(1, testnode.Member{System: system})
 	f := start(t, options)
 	_, err := f.admin.CreateTopic(t.Context(), 1, 1, nil, "orders")
 	f.check(err)
