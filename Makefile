@@ -107,6 +107,8 @@ lint: ## check the formatting, and run go vet and golangci-lint
 CONCURRENT = $$(grep -rlE --include='*.go' '^\s*go \w|\.(Go|AfterFunc)\(' ./cmd ./internal ./weirtest | xargs dirname | sort -u)
 # The ZooKeeper client library races with itself when a new session sets a watch, so its own code is not checked.
 RACE := -race '-gcflags=github.com/go-zookeeper/zk=-race=false -dwarf=false'
+# Unchecked code would call allocators that do not tell the detector about reused memory, which then reports false races.
+race race-faults: export GOEXPERIMENT := nosizespecializedmalloc
 # These tests repeat one scenario for each bit, write or tick of the clock. `make test` runs them without the detector.
 SWEEPS := PowerCut|FlippedB|CrashAtEvery|NodeOfAnotherHistory|EmptyVoters|ManyAppends|Restarted.*Clock
 SWEEPS := $(SWEEPS)|EqualsFullRecovery|ResumeIsRecovery|ResumeTornTail|LongSearch|HolesStopOnly|LargeFencing
