@@ -146,6 +146,9 @@ func runServer(ctx context.Context, f serverFlags, args []string) error {
 		if err == nil {
 			err = advise(checkBeforeStart(static, node, f.formatsItself(static, args), logger), node, args)
 		}
+		if err == nil {
+			err = advise(formatReplacement(fsys, static, node, release, logger), node, args)
+		}
 		switch {
 		case err != nil:
 			return nil, nil, err
