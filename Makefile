@@ -125,7 +125,7 @@ interop-deps: kafka
 	flock test/kafka $(GO) test -count=1 -vet=off -timeout 30m ./test/kafka/clients -run '^TestDownload$$' -download $(RELEASES)
 
 # The comparisons with Apache Kafka that do not depend on other projects' timing; needs kcat.
-SHORT_INTEROP := DataDirectory|JavaProducer|KcatLines|KcatKeysAndHeaders|ClientLoginsShort|(Tour|Concepts|FirstCluster|Security)Page
+SHORT_INTEROP := DataDirectory|JavaProducer|KcatLines|KcatKeysAndHeaders|ClientLoginsShort|(Tour|Concepts|FirstCluster|SecuredCluster)Page
 interop-short: kafka
 	$(TEST) -tags interop -run Interop ./internal/protocol/records
 	$(TEST) ./test/kafka/migration ./test/kafka/interop ./test/process/security ./test/kafka/clients \

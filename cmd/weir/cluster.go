@@ -40,7 +40,7 @@ func clusterCommands() []*cobra.Command {
 	for _, cmd := range []*cobra.Command{set, unset} {
 		cmd.Flags().Uint32Var(&id, "broker", 0, "change only the broker with this `id`")
 	}
-	return []*cobra.Command{
+	return append(bundleCommands(),
 		show("info", "Show the cluster's id, size and brokers", cluster.Info),
 		show("brokers", "List the brokers with their leaders and replicas", cluster.Brokers),
 		show("health", "Exit with 1 if a node is down, a replica lags or something is broken", cluster.Health),
@@ -54,7 +54,7 @@ func clusterCommands() []*cobra.Command {
 			return cluster.Unset(ctx, s, broker(unset), keys)
 		}),
 		haproxyCommand(),
-	}
+	)
 }
 
 func haproxyCommand() *cobra.Command {

@@ -11,6 +11,7 @@ getent passwd weir >/dev/null || useradd --system --gid weir --home-dir /var/lib
 config=/etc/weir/server.properties
 if [ ! -e $config ] && [ ! -L $config ]; then
   install -m 0640 -g weir /usr/share/weir/config/single.properties $config
+  echo "For a secured cluster, begin with: weir cluster init HOST..."
   echo "To start a single node on 127.0.0.1:9092:"
   echo "  sudo -u weir weir storage format -c $config -t \$(weir storage random-uuid) --standalone"
   echo "  sudo systemctl enable --now weir"

@@ -21,23 +21,30 @@ func wantOutput(t *testing.T, output string, patterns ...string) {
 	}
 }
 
-// TestFirstClusterPage runs steps 2 to 6 of the page. Loopback addresses stand for the machines, and background processes for systemd.
+// TestFirstClusterPage builds the open cluster of the page. Loopback addresses stand for the machines, and background processes for systemd.
 func TestFirstClusterPage(t *testing.T) {
 	testnode.NeedsInterop(t) // bash
 	t.Parallel()
 	properties := regexp.MustCompile("(?s)```properties\n(.*?)```").FindStringSubmatch(readPage(t, "operate/cluster.md"))
 	blocks := readBlocks(t, "cluster.md")
-	if properties == nil || len(blocks) != 4 {
+	if properties == nil || len(blocks) != 5 {
 		t.Fatalf("the page has the file %q and %d shell blocks", properties, len(blocks))
 	}
 	own, shared, _ := strings.Cut(properties[1], "\n\n")
-	ids, format, start, verify := blocks[0], blocks[1], blocks[2], blocks[3]
+	ids, start := blocks[3], blocks[4]
+	const verify = `export WEIR_BOOTSTRAP_SERVER=node1:9092,node2:9092,node3:9092
+		weir metadata-quorum describe --replication
+		weir topic create orders --partitions 3
+		weir produce orders hello
+		weir consume orders
+		weir doctor --quick
+`
 
 	script := ids
 	for _, n := range []string{"1", "2", "3"} {
 		dir := "node" + n
 		file := strings.NewReplacer("node.id=1", "node.id="+n, "node1", dir).Replace(own) + "\n" + shared
-		steps := fmt.Sprintf("mkdir %s\ncat > /etc/weir/server.properties <<EOF\n%sEOF\n%s%s", dir, file, format, start)
+		steps := fmt.Sprintf("mkdir %s\ncat > /etc/weir/server.properties <<EOF\n%sEOF\n%s", dir, file, start)
 		script += strings.NewReplacer("/etc/weir", dir, "/var/lib/weir", dir, "sudo -u weir ", "",
 			"sudo systemctl enable --now --no-block weir", fmt.Sprintf("weir server %s/server.properties 2> %[1]s/log &", dir)).Replace(steps)
 	}

@@ -15,13 +15,13 @@ import (
 	"weir/test/harness/testnode"
 )
 
-// readSteps returns the shell blocks of docs/operate/security.md.
+// readSteps returns the shell blocks of docs/operate/cluster.md.
 func readSteps(t *testing.T) (steps []string) {
 	root, err := testnode.Root()
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile(filepath.Join(root, "docs", "operate", "security.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "operate", "cluster.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,17 +31,25 @@ func readSteps(t *testing.T) (steps []string) {
 	return steps
 }
 
-// TestSecurityPage runs the page as written, except that it uses free ports.
-func TestSecurityPage(t *testing.T) {
-	testnode.NeedsInterop(t) // openssl
-	steps := readSteps(t)
-	if len(steps) != 9 {
-		t.Fatalf("the page has %d steps", len(steps))
-	}
+// freePorts returns the value of --port for a cluster of weir cluster init.
+func freePorts(t *testing.T) string {
 	var ports []string
-	for _, port := range []string{":9092", ":9093", ":9094"} {
-		ports = append(ports, port, ":"+strconv.Itoa(testnode.FreePort(t)))
+	for _, name := range []string{"client", "controller", "broker", "registry", "metrics"} {
+		ports = append(ports, name+"="+strconv.Itoa(testnode.FreePort(t)))
 	}
+	return strings.Join(ports, ",")
+}
+
+// TestSecuredClusterPage runs the page as written for one machine, except that it uses free ports.
+func TestSecuredClusterPage(t *testing.T) {
+	testnode.NeedsInterop(t) // openssl
+	t.Parallel()
+	steps := readSteps(t)
+	check, connect, start := steps[0], steps[1], steps[2]
+	script := strings.Replace(start, "cluster init", "cluster init --port "+freePorts(t), 1) + check + connect + `
+		weir topic delete orders --yes --command-config alice.properties || echo refused
+		weir schema list
+		kill -9 $(jobs -p)`
 	bin, dir := t.TempDir(), testnode.TempDir(t)
 	if err := os.Symlink(testnode.Binary(t), filepath.Join(bin, "weir")); err != nil {
 		t.Fatal(err)
@@ -53,7 +61,7 @@ func TestSecurityPage(t *testing.T) {
 	defer transcript.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
-	shell := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail", "-c", strings.NewReplacer(ports...).Replace(strings.Join(steps, "")))
+	shell := exec.CommandContext(ctx, "bash", "-e", "-o", "pipefail", "-c", script)
 	shell.Dir, shell.Stdout, shell.Stderr = dir, transcript, transcript
 	shell.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "WEIR_CONFIG_DIR="+filepath.Join(dir, "config"))
 	shell.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -63,11 +71,11 @@ func TestSecurityPage(t *testing.T) {
 	if err = shell.Wait(); err != nil {
 		_ = syscall.Kill(-shell.Process.Pid, syscall.SIGKILL) // the nodes that the steps did not stop
 	}
-	output, logs := readFiles(t, transcript.Name()), readFiles(t, filepath.Join(dir, "node*", "log"))
+	output, logs := readFiles(t, transcript.Name()), readFiles(t, filepath.Join(dir, "127.*", "log"))
 	if err != nil {
 		t.Fatalf("%v\n%s\n%s", err, output, logs)
 	}
-	for _, want := range []string{"\nhello\n", "\nrefused\n", "ADVICE  requests of User:alice are denied"} {
+	for _, want := range []string{"\nhello\n", "\nrefused\n", "Nothing is wrong"} {
 		if !strings.Contains(output, want) {
 			t.Errorf("the output lacks %q:\n%s", want, output)
 		}
@@ -75,7 +83,8 @@ func TestSecurityPage(t *testing.T) {
 	if !regexp.MustCompile(`request denied.*principal=User:alice.*operation=DELETE.*resource=orders`).MatchString(logs) {
 		t.Errorf("no audit line:\n%s", logs)
 	}
-	for password := range strings.FieldsSeq(readFiles(t, filepath.Join(dir, "*.password"))) {
+	admin := regexp.MustCompile(`password="(.+)"`).FindStringSubmatch(readFiles(t, filepath.Join(dir, "*/admin.properties")))
+	for _, password := range []string{admin[1], strings.TrimSpace(readFiles(t, filepath.Join(dir, "alice.password")))} {
 		if strings.Contains(logs+output, password) {
 			t.Errorf("a password was printed:\n%s\n%s", output, logs)
 		}

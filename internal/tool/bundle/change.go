@@ -1,0 +1,134 @@
+package bundle
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/admin/profile"
+	"weir/internal/cli"
+)
+
+// AddNodes writes the bundles of further nodes.
+func AddNodes(ctx context.Context, e *cli.Env, o Options, roles []string) error {
+	template := Node{
+		Broker: slices.Contains(roles, "broker"), Controller: slices.Contains(roles, "controller"), DataDirs: o.DataDirs,
+	}
+	if len(roles) == 0 || len(template.listRoles()) != len(roles) {
+		return errors.New("--roles can be broker, controller or broker,controller")
+	}
+	var hosts, controllers []string
+	var added []Node
+	err := changeFolder(o, func(f *folder) (err error) {
+		controllers = f.layout.listAddresses("controller", isController)
+		hosts, err = f.layout.addNodes(o.Hosts, template)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(f.checkOwnCertificates(), f.describeHosts(ctx, hosts)); err != nil {
+			return err
+		}
+		added = f.layout.Nodes[len(f.layout.Nodes)-len(hosts):]
+		for _, node := range added {
+			if err := f.addBundle(node); err != nil {
+				return err
+			}
+		}
+		return f.updateControllers(controllers)
+	})
+	if err != nil {
+		return err
+	}
+	for _, node := range added {
+		e.Printf("%s.\n", node.describe())
+	}
+	printSteps(e, o.Dir, hosts)
+	if template.Controller && len(controllers) == 1 {
+		e.Hint("the running nodes know only %s; copy the bundles' new %s to their files", controllers[0], controllersKey)
+	}
+	if template.Broker {
+		e.Println("A new broker holds no replicas. When it runs, weir rebalance gives it some.")
+	}
+	return nil
+}
+
+// updateControllers puts new controllers into the other bundles, so that a replaced machine finds them.
+// It leaves alone a list that somebody has edited, and a bundle that was deleted.
+func (f *folder) updateControllers(former []string) error {
+	line := func(addresses []string) []byte {
+		return []byte(profile.Format(map[string]string{controllersKey: strings.Join(addresses, ",")}))
+	}
+	current := f.layout.listAddresses("controller", isController)
+	if slices.Equal(former, current) {
+		return nil
+	}
+	for _, host := range f.layout.listHosts() {
+		name := filepath.Join(host, settingsFile)
+		if f.pending[name] != nil {
+			continue
+		}
+		text, err := os.ReadFile(filepath.Join(f.Dir, name))
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		} else if err != nil {
+			return err
+		}
+		f.pending[name] = bytes.Replace(text, line(former), line(current), 1)
+	}
+	return nil
+}
+
+// Renew gives the bundles of some hosts, or of all, new keys and certificates.
+func Renew(e *cli.Env, o Options) error {
+	var hosts []string
+	err := changeFolder(o, func(f *folder) error {
+		all := f.layout.listHosts()
+		wanted := o.Hosts
+		if len(wanted) == 0 {
+			wanted = all
+		}
+		var nodes []*Node
+		for _, host := range wanted {
+			node, err := f.layout.findNode(host, all)
+			if err != nil {
+				return err
+			}
+			nodes = append(nodes, node)
+			hosts = append(hosts, node.Host)
+		}
+		if err := f.checkOwnCertificates(); err != nil {
+			return err
+		}
+		if err := f.applyNames(hosts); err != nil {
+			return err
+		}
+		for _, node := range nodes {
+			if err := f.addCertificates(*node); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	e.Printf("The nodes' new certificates are valid until %s.\n", o.Now.Add(o.ValidFor).Format(time.DateOnly))
+	printSteps(e, o.Dir, hosts)
+	e.Println("A running node uses them within seconds, without a restart.")
+	return nil
+}
+
+// checkOwnCertificates refuses a change of authority, after which existing clients could not connect.
+func (f *folder) checkOwnCertificates() error {
+	if f.Certificates != "" && f.layout.Certificates == "" {
+		return fmt.Errorf("--certificates: the clients of this cluster trust only its own authority, %s", authorityFile)
+	}
+	return nil
+}
