@@ -54,7 +54,8 @@ var clientRules = []noticeRule{
 	},
 	{
 		kind: notice.CertificateExpiring, state: true, title: "a certificate of listener %s expires soon",
-		effect: "after that, new TLS connections fail", fix: "replace the keystore; docs/operate/security.md shows how",
+		effect: "after that, new TLS connections fail",
+		fix:    "replace the keystore; for a bundle, run weir cluster renew (docs/operate/cluster.md)",
 		refine: func(c *Cluster, n Notice, f *Finding) bool {
 			at, ok := n.expiry()
 			if ok && at.Sub(c.Now) < 24*time.Hour {

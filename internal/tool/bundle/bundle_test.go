@@ -191,7 +191,8 @@ func TestControllersAreSpreadOverRacks(t *testing.T) {
 		o.Hosts = []string{"node1", "node2", "node3", "node4", "node5"}
 		o.Racks = []string{"node1=a", "node2=a", "node3=b", "node4=b", "node5=c"}
 	}))
-	if text := s.read("cluster/node2/server.properties"); !strings.Contains(text, "=node1:9093,node3:9093,node5:9093\n") {
+	text := s.read("cluster/node2/server.properties")
+	if !strings.Contains(text, "=node1:9093,node3:9093,node5:9093\n") {
 		t.Error(text)
 	}
 }
@@ -254,7 +255,8 @@ func TestFirstControllerIsNotFormattedTwice(t *testing.T) {
 	s.check(s.init(func(o *InitOptions) { o.Hosts = o.Hosts[:1] }))
 	s.check(s.install("cluster/node1", "node1"))
 	s.check(AddNodes(t.Context(), s.env(), s.options("node2", "node3"), []string{"broker", "controller"}))
-	if text := s.read("cluster/node1/server.properties"); !strings.Contains(text, "=node1:9093,node2:9093,node3:9093\n") {
+	text := s.read("cluster/node1/server.properties")
+	if !strings.Contains(text, "=node1:9093,node2:9093,node3:9093\n") {
 		t.Errorf("a replacement would not find the new controllers:\n%s", text)
 	}
 	s.check(errors.Join(os.RemoveAll(s.path("node1/a")), os.RemoveAll(s.path("node1/b"))))

@@ -19,7 +19,9 @@ import (
 // AddNodes writes the bundles of further nodes.
 func AddNodes(ctx context.Context, e *cli.Env, o Options, roles []string) error {
 	template := Node{
-		Broker: slices.Contains(roles, "broker"), Controller: slices.Contains(roles, "controller"), DataDirs: o.DataDirs,
+		Broker:     slices.Contains(roles, "broker"),
+		Controller: slices.Contains(roles, "controller"),
+		DataDirs:   o.DataDirs,
 	}
 	if len(roles) == 0 || len(template.listRoles()) != len(roles) {
 		return errors.New("--roles can be broker, controller or broker,controller")
@@ -51,7 +53,7 @@ func AddNodes(ctx context.Context, e *cli.Env, o Options, roles []string) error 
 	}
 	printSteps(e, o.Dir, hosts)
 	if template.Controller && len(controllers) == 1 {
-		e.Hint("the running nodes know only %s; copy the bundles' new %s to their files", controllers[0], controllersKey)
+		e.Hint("the running nodes know only one controller; copy the new %s to their files", controllersKey)
 	}
 	if template.Broker {
 		e.Println("A new broker holds no replicas. When it runs, weir rebalance gives it some.")

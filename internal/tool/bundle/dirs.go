@@ -56,7 +56,8 @@ func (in *installation) inspectDirs() (isEmpty bool, err error) {
 		return true, nil
 	}
 	for _, dir := range empty {
-		in.remarks = append(in.remarks, dir+` is empty and stays so; mount it, or see "Replace a disk" in docs/operate/routine.md`)
+		const advice = `mount it, or see "Replace a disk" in docs/operate/routine.md`
+		in.remarks = append(in.remarks, dir+" is empty and stays so; "+advice)
 	}
 	return false, nil
 }

@@ -85,11 +85,9 @@ func (f *folder) applyNames(hosts []string) (err error) {
 
 // describeHosts applies the options to hosts that have just been added, and checks their names.
 func (f *folder) describeHosts(ctx context.Context, hosts []string) error {
-	if err := errors.Join(checkDirs(f.DataDirs...), f.layout.setRacks(f.Racks, hosts), f.applyNames(hosts)); err != nil {
+	err := errors.Join(checkDirs(f.DataDirs...), f.layout.setRacks(f.Racks, hosts), f.applyNames(hosts))
+	if err != nil || f.NoHostCheck {
 		return err
-	}
-	if f.NoHostCheck {
-		return nil
 	}
 	return f.Network.checkKnown(ctx, hosts)
 }

@@ -49,7 +49,7 @@ func (n Network) checkKnown(ctx context.Context, hosts []string) error {
 
 // checkLocal refuses a bundle that belongs to another machine.
 func (n Network) checkLocal(ctx context.Context, host string) error {
-	const hint = "copy this machine's own bundle here; if other machines reach this one through NAT, add --no-host-check"
+	const hint = "copy this machine's own bundle here; if it is behind NAT, add --no-host-check"
 	addresses, err := n.LookUp(ctx, host)
 	if err != nil {
 		return failf(hint, "this bundle is for %s, whose address cannot be found: %v", host, err)
@@ -67,7 +67,7 @@ func (n Network) checkLocal(ctx context.Context, host string) error {
 			return nil
 		}
 	}
-	return failf(hint, "this bundle is for %s, but this machine does not have its address, %s", host, addresses[0].Unmap())
+	return failf(hint, "this bundle is for %s, but this machine lacks its address, %s", host, addresses[0].Unmap())
 }
 
 func failf(hint, format string, args ...any) error {

@@ -57,7 +57,7 @@ func (o InitOptions) checkUnused() error {
 		return err
 	}
 	if len(entries) > 0 {
-		return failf("weir cluster add-node extends a cluster; for another cluster, give another --dir and --save-profile",
+		return failf("weir cluster add-node extends a cluster; another cluster needs its own --dir",
 			"%s exists already and is not empty", o.Dir)
 	}
 	_, err = o.Profiles.Read(o.Profile)

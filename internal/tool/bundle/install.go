@@ -150,7 +150,8 @@ func (in *installation) compareSettings() error {
 	}
 	report := readSettings(path, text)
 	if err := report.Err(); err != nil {
-		return failf("correct that file, or move it away if no node uses it", "cannot tell which node %s is for: %v", path, err)
+		return failf("correct that file, or move it away if no node uses it",
+			"cannot tell which node %s is for: %v", path, err)
 	}
 	installed := identity{report.Static.String(config.KeyClusterID), report.Node.NodeID}
 	if installed == in.identity {
@@ -224,7 +225,8 @@ func (in *installation) compareCertificate(name, trustName string) error {
 		return err
 	}
 	if err := verify(pair, authorities, []string{in.host}, in.Now); err != nil {
-		return failf("check this machine's clock and "+trustPath+"; weir cluster renew makes new certificates", "%s: %v", path, err)
+		return failf("check this machine's clock and "+trustPath+"; weir cluster renew makes new certificates",
+			"%s: %v", path, err)
 	}
 	return nil
 }

@@ -134,7 +134,7 @@ func (l *Layout) setRacks(pairs, hosts []string) error {
 	hasRacks := slices.ContainsFunc(l.Nodes, func(n Node) bool { return n.Broker && n.Rack != "" })
 	for _, node := range l.Nodes {
 		if hasRacks && node.Broker && node.Rack == "" {
-			return fmt.Errorf("%s has no rack, but other brokers have one; give --rack HOST=RACK for all or none", node.Host)
+			return fmt.Errorf("%s has no rack; give --rack HOST=RACK for all brokers or for none", node.Host)
 		}
 	}
 	return nil

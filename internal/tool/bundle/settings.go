@@ -143,10 +143,6 @@ func readSettings(name string, text []byte) *config.Report {
 
 // makeAdminSettings embeds the authority, so that the settings work on any machine.
 func (l *Layout) makeAdminSettings(password string, authority []byte) map[string]string {
-	var registries []string
-	for _, address := range l.listAddresses("registry", isBroker) {
-		registries = append(registries, "https://"+address)
-	}
 	return map[string]string{
 		"bootstrap.servers":           strings.Join(l.listAddresses("client", isBroker), ","),
 		"security.protocol":           "SASL_SSL",
@@ -154,6 +150,5 @@ func (l *Layout) makeAdminSettings(password string, authority []byte) map[string
 		"ssl.truststore.certificates": string(authority),
 		"sasl.mechanism":              mechanism,
 		"sasl.jaas.config":            fmt.Sprintf("%s username=%q password=%q;", loginModule, adminUser, password),
-		"schema.registry.url":         strings.Join(registries, ","),
 	}
 }

@@ -137,8 +137,7 @@ func (b *bundled) trust() *tls.Config {
 
 func (b *bundled) startLoad() *load.Load {
 	b.run("topic", "create", "orders", "--partitions", "6")
-	settings := readFiles(b.t, filepath.Join(b.dir, "weir-cluster/admin.properties"))
-	login := scram.Auth{User: "admin", Pass: regexp.MustCompile(`password="(.+)"`).FindStringSubmatch(settings)[1]}
+	login := scram.Auth{User: "admin", Pass: readAdminPassword(b.t, b.dir)}
 	l := load.Start(b.t, load.Config{Topic: "orders", Partitions: 6, Client: []kgo.Opt{
 		kgo.SeedBrokers("127.0.0.1:"+b.port, "127.0.0.2:"+b.port),
 		kgo.DialTLSConfig(b.trust()), kgo.SASL(login.AsSha512Mechanism()),

@@ -83,12 +83,17 @@ func TestSecuredClusterPage(t *testing.T) {
 	if !regexp.MustCompile(`request denied.*principal=User:alice.*operation=DELETE.*resource=orders`).MatchString(logs) {
 		t.Errorf("no audit line:\n%s", logs)
 	}
-	admin := regexp.MustCompile(`password="(.+)"`).FindStringSubmatch(readFiles(t, filepath.Join(dir, "*/admin.properties")))
-	for _, password := range []string{admin[1], strings.TrimSpace(readFiles(t, filepath.Join(dir, "alice.password")))} {
+	alice := strings.TrimSpace(readFiles(t, filepath.Join(dir, "alice.password")))
+	for _, password := range []string{readAdminPassword(t, dir), alice} {
 		if strings.Contains(logs+output, password) {
 			t.Errorf("a password was printed:\n%s\n%s", output, logs)
 		}
 	}
+}
+
+func readAdminPassword(t *testing.T, dir string) string {
+	settings := readFiles(t, filepath.Join(dir, "weir-cluster/admin.properties"))
+	return regexp.MustCompile(`password="(.+)"`).FindStringSubmatch(settings)[1]
 }
 
 func readFiles(t *testing.T, pattern string) (text string) {
