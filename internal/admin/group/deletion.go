@@ -49,7 +49,9 @@ func PlanDeletion(ctx context.Context, c *client.Client, listed []Listed, timeou
 	return plan, nil
 }
 
-func readAllIdle(ctx context.Context, c *client.Client, listed []Listed, timeout time.Duration) (all []*Status, _ error) {
+func readAllIdle(
+	ctx context.Context, c *client.Client, listed []Listed, timeout time.Duration,
+) (all []*Status, _ error) {
 	for _, l := range listed {
 		g, err := ReadIdle(ctx, c, l, timeout)
 		if err != nil {

@@ -61,7 +61,9 @@ type Change struct {
 
 // Plan judges edits. current is what Read has returned for the resource, or for all brokers what it has for one of
 // them, which is source.
-func Plan(ctx context.Context, c *client.Client, of, source client.Resource, current []Entry, edits []Edit) (*Change, error) {
+func Plan(
+	ctx context.Context, c *client.Client, of, source client.Resource, current []Entry, edits []Edit,
+) (*Change, error) {
 	plan := &Change{Of: of, edits: edits, current: current}
 	for _, edit := range edits {
 		request := client.Unset(edit.Key)

@@ -82,7 +82,9 @@ func renderOffsets(c *group.Reset) g.Node {
 		{Title: "Topic", Cell: func(p client.Partition) g.Node { return ui.Name(p.Topic) }},
 		{Title: "Partition", Numeric: true, Cell: func(p client.Partition) g.Node { return ui.Text(ui.ID(p.Partition)) }},
 		{Title: "Old offset", Numeric: true, Cell: func(p client.Partition) g.Node { return number(c.Before[p]) }},
-		{Title: "New offset", Numeric: true, Cell: func(p client.Partition) g.Node { return h.Strong(number(c.After[p])) }},
+		{Title: "New offset", Numeric: true, Cell: func(p client.Partition) g.Node {
+			return h.Strong(number(c.After[p]))
+		}},
 		{Title: "Change", Numeric: true, Cell: func(p client.Partition) g.Node {
 			switch distance := c.After[p] - c.Before[p]; {
 			case c.Before[p] < 0:

@@ -108,7 +108,8 @@ func planCreate(r *web.Request) (*web.Change, error) {
 		Title: "Create topic " + name, Action: "Create topic", Back: "/topics",
 		Preview: ui.Facts(facts...), Command: r.Command("topics", args...),
 		Run: func(r *web.Request) (web.Result, error) {
-			result := web.Result{Text: "Topic " + name + " was created.", Next: web.TopicURL(name), NextLabel: "Open the topic"}
+			text := "Topic " + name + " was created."
+			result := web.Result{Text: text, Next: web.TopicURL(name), NextLabel: "Open the topic"}
 			return result, web.Needs(plan.Run(r.Ctx, r.Client), "CREATE on topic %s", name)
 		},
 	}
@@ -142,10 +143,11 @@ func planAddPartitions(r *web.Request) (*web.Change, error) {
 	if err != nil {
 		return nil, web.Needs(err, "ALTER on topic %s", t.Name)
 	}
+	counts := ui.Number(plan.From) + " → " + ui.Number(total)
 	change := &web.Change{
 		Title: "Add partitions to " + t.Name, Action: "Add partitions", Back: t.URL(),
 		Command: t.command(r, "--alter", "--partitions", ui.ID(total)),
-		Preview: ui.Facts(ui.Fact{Label: "Partitions", Value: ui.Text(ui.Number(plan.From) + " → " + ui.Number(total))}),
+		Preview: ui.Facts(ui.Fact{Label: "Partitions", Value: ui.Text(counts)}),
 		Run: func(r *web.Request) (web.Result, error) {
 			if _, err := t.Reload(r.Ctx, r.Client); err != nil {
 				return web.Result{}, err

@@ -1,7 +1,6 @@
 package topics
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"strings"
@@ -37,7 +36,7 @@ func planEmpty(r *web.Request) (*web.Change, error) {
 		Run: func(r *web.Request) (web.Result, error) {
 			done, err := plan.Run(r.Ctx, r.Client)
 			if err != nil && done > 0 { // not wrapped, because a page would show only the cause
-				err = errors.New(ui.Count(done, "partition") + " of " + ui.Number(len(extents)) + " were emptied. " + err.Error())
+				err = fmt.Errorf("%d of %d partitions were emptied; %s", done, len(extents), err.Error())
 			}
 			text := "The previewed records of " + t.Name + " were deleted."
 			return web.Result{Text: text}, web.Needs(err, "DELETE on topic %s", t.Name)

@@ -75,7 +75,8 @@ func listPage(r *web.Request) (web.Page, error) {
 		if row.worst >= admin.UnderReplicated {
 			unhealthy++
 		}
-		if show := r.Value("show"); show == "all" || show == "unhealthy" && row.worst >= admin.UnderReplicated || show == "" && !t.IsSystem() {
+		show := r.Value("show")
+		if show == "all" || show == "unhealthy" && row.worst >= admin.UnderReplicated || show == "" && !t.IsSystem() {
 			rows = append(rows, row)
 		}
 	}

@@ -44,7 +44,8 @@ func TestChanges(t *testing.T) {
 	c.Expect(c.Post("/topics/create", "name", "c", "config", "retention.ms=30"), "after only 30 ms")
 	c.Expect(c.Post("/topics/create", "name", "__transaction_state"), "brokers create __transaction_state themselves")
 	c.Expect(c.Post("/topics/configure", "name", "a.b", "key", "min.insync.replicas", "value", "2"), "No replica to spare")
-	c.Expect(c.Post("/topics/add-partitions", "name", "a.b", "partitions", "99999999"), "refuses to add 99999997 partitions")
+	c.Expect(c.Post("/topics/add-partitions", "name", "a.b", "partitions", "99999999"),
+		"refuses to add 99999997 partitions")
 
 	raise := c.Post("/topics/configure", "name", "a.b", "key", "retention.ms", "value", "70000")
 	stale := c.Post("/topics/configure", "name", "a.b", "key", "retention.ms", "value", "65000")
@@ -54,7 +55,8 @@ func TestChanges(t *testing.T) {
 	c.Expect(c.Post("/topics/configure", "name", "a.b", "key", "retention.ms", "value", "soon"), "Check your input")
 
 	c.Expect(c.Post("/topics/add-partitions", "name", "a.b", "partitions", "2"), "must be more than 2")
-	c.Expect(c.Confirm(c.Post("/topics/add-partitions", "name", "a.b", "partitions", "3"), "a.b"), "has 3 partitions now")
+	c.Expect(c.Confirm(c.Post("/topics/add-partitions", "name", "a.b", "partitions", "3"), "a.b"),
+		"has 3 partitions now")
 	c.Await("/topics/partition?name=a.b&partition=2", "2 of 2")
 
 	c.Expect(c.Post("/topics/replication", "name", "a.b", "replicas", "4"), "too few live")

@@ -53,7 +53,8 @@ func planAbort(r *web.Request) (*web.Change, error) {
 				return web.Result{}, err
 			}
 			if now.ProducerID != o.ProducerID || now.Epoch != o.Epoch || !now.Started.Equal(o.Started) {
-				return web.Result{}, admin.Refusef("the previewed transaction has ended and another has begun, so nothing was aborted")
+				const stale = "the previewed transaction has ended and another has begun, so nothing was aborted"
+				return web.Result{}, admin.Refusal(stale)
 			}
 			if err := txn.Terminate(r.Ctx, r.Client, o.ID); err != nil {
 				return web.Result{}, web.Needs(err, "WRITE on transactional id %s", o.ID)

@@ -223,9 +223,12 @@ func (s *session) reportStart(ctx context.Context) error {
 	if missing != nil {
 		return missing
 	}
-	sum := survey.Summarize(topics...)
+	sum, lag := survey.Summarize(topics...), "not known yet"
+	if records, _ := s.view.KnownLag(topics...); records >= 0 {
+		lag = cli.Count(records, "record")
+	}
 	s.Reportf("It mirrors %s with %s; the lag is %s.", short.Count(countActive(topics), "topic"),
-		short.Count(sum.Partitions, "partition"), short.Count(sum.Lag, "record"))
+		short.Count(sum.Partitions, "partition"), lag)
 	if status.Matched == 0 && status.Topics.Problem.Cause == "" {
 		s.Errorf("The selection %s matches no topic that the link may describe on the source. Later ones will be mirrored.",
 			cli.Quote(selection(link.Topics, link.ExcludeTopics)))

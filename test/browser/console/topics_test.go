@@ -81,7 +81,7 @@ func (f *fixture) changeTopic(name string, apply func(confirm string)) {
 	f.click("Add partitions")
 	f.fill("partitions", "3")
 	f.click("Preview")
-	apply("")
+	apply(name)
 	f.waitShape(name, 3, 1)
 	f.appendRecords(name, 3, 20, 1000)
 	for _, factor := range []int{3, 2} {
@@ -105,7 +105,7 @@ func (f *fixture) changeTopic(name string, apply func(confirm string)) {
 	shot("topic-config")
 	f.open(config + "&q=86400000+retention.ms&sort=source")
 	f.click("Reset")
-	apply(name)
+	apply("") // the default is longer
 	f.reloadUntil(config, "604800000")
 
 	f.open(page)

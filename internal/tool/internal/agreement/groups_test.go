@@ -54,7 +54,8 @@ func keepCommitting(s *scene) {
 	wg.Go(func() {
 		ctx, tick := s.t.Context(), time.Tick(50*time.Millisecond)
 		for offset := int64(1); ctx.Err() == nil; offset++ {
-			if err := group.Store(ctx, s.Client, "g", group.Offsets{{Topic: "t"}: offset}); err != nil && ctx.Err() == nil {
+			err := group.Store(ctx, s.Client, "g", group.Offsets{{Topic: "t"}: offset})
+			if err != nil && ctx.Err() == nil {
 				s.t.Error(err)
 			}
 			<-tick
@@ -99,6 +100,7 @@ func listGroupRows() []row {
 
 		row{name: "idle", cluster: one, prepare: fill(1, 5, 0), want: asks, omits: moving}.deleteGroup(),
 		row{name: "committing", cluster: one, prepare: keepCommitting, want: asks, says: moving}.deleteGroup(),
-		row{name: "members", cluster: one, prepare: joinGroup, want: refuses, says: []string{"has members"}}.deleteGroup(),
+		row{name: "members", cluster: one, prepare: joinGroup, want: refuses, says: []string{"has members"}}.
+			deleteGroup(),
 	}
 }

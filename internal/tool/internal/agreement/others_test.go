@@ -74,7 +74,8 @@ func listOtherRows() []row {
 		row{name: "compatible", want: proceeds}.register(formatOrder(`{"name":"n","type":"int","default":0}`)),
 		row{name: "incompatible", want: refuses, says: []string{"default"}}.
 			register(formatOrder(`{"name":"n","type":"int"}`)),
-		row{name: "invalid", want: refuses, says: []string{"whole"}}.register(formatOrder(`{"name":"n","type":"whole"}`)),
+		row{name: "invalid", want: refuses, says: []string{"whole"}}.
+			register(formatOrder(`{"name":"n","type":"whole"}`)),
 
 		row{name: "open", want: asks}.abort("/transactions/abort", []string{"id", "checkout"},
 			"forceTerminateTransaction", "--transactionalId", "checkout"),

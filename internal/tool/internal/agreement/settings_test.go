@@ -35,17 +35,18 @@ func (r row) setBrokers(broker int32, key, value string) row {
 }
 
 func listSettingRows() []row {
-	const all, retention, racks = cluster.AllBrokers, "log.retention.ms", "weir.min.insync.racks"
+	const all, retention, keep = cluster.AllBrokers, "log.retention.ms", "weir.remote.storage.keep.objects"
 	deletion, one := []string{"will be deleted"}, withTopic("t", 1)
+	daily, unknown := withTopic("t", 1, "retention.ms=86400000"), []string{"unknown, so"}
 	three := append(withTopic("t", 1), weirtest.Nodes(3))
 	stopThird := func(s *scene) { s.nodes.Node(3).Stop() }
 	lengthenThird := func(s *scene) {
 		s.Expect(short.Session{}, row{}.setBrokers(3, retention, "90d").command, 0, "Changed")
 		s.console.Await("/brokers/config?id=3&q="+retention, "90d")
 	}
-	listRacks := func(s *scene) { // brokers describe the key once it is set
-		s.Expect(short.Session{}, row{}.setBrokers(all, racks, "1").command, 0, "Changed")
-		s.console.Await("/brokers/config?id=1&q="+racks, "key="+racks)
+	listKey := func(s *scene) { // brokers describe the key once it is set
+		s.Expect(short.Session{}, row{}.setBrokers(all, keep, "true").command, 0, "Changed")
+		s.console.Await("/brokers/config?id=1&q="+keep, "key="+keep)
 	}
 	return []row{
 		row{name: "longer", cluster: one, want: proceeds, omits: deletion}.setTopic("retention.ms", "30d"),
@@ -53,7 +54,7 @@ func listSettingRows() []row {
 			name: "without a unit", cluster: one, prepare: useTopic, want: asks,
 			says: []string{"after only 7 ms", "billing loses up to 291"},
 		}.setTopic("retention.ms", "7"),
-		row{name: "reset to longer", cluster: withTopic("t", 1, "retention.ms=86400000"), want: proceeds, omits: deletion}.
+		row{name: "reset to longer", cluster: daily, want: proceeds, omits: deletion}.
 			setTopic("retention.ms", ""),
 		row{
 			name: "reset to shorter", cluster: withTopic("t", 1, "retention.ms=-1"), want: asks,
@@ -69,15 +70,15 @@ func listSettingRows() []row {
 
 		row{name: "longer on one", want: proceeds, omits: deletion}.setBrokers(1, retention, "30d"),
 		row{name: "longer on all", cluster: three, want: proceeds, omits: deletion}.setBrokers(all, retention, "30d"),
-		row{name: "shorter on all", want: asks, says: deletion, omits: []string{"unknown, so"}}.
+		row{name: "shorter on all", want: asks, says: deletion, omits: unknown}.
 			setBrokers(all, retention, "1d"),
 		row{name: "shorter than one broker's", cluster: three, prepare: lengthenThird, want: asks, says: deletion}.
 			setBrokers(all, retention, "30d"),
-		row{name: "beside a stopped broker", cluster: three, prepare: stopThird, want: asks, says: []string{"unknown, so"}}.
+		row{name: "beside a stopped broker", cluster: three, prepare: stopThird, want: asks, says: unknown}.
 			setBrokers(all, retention, "30d"),
 		row{name: "a tight minimum", cluster: three, want: asks, says: []string{"one replica is down: t"}}.
 			setBrokers(all, "min.insync.replicas", "3"),
-		row{name: "a cluster's key on one", prepare: listRacks, want: asks, says: []string{"only for the whole"}}.
-			setBrokers(1, racks, "1"),
+		row{name: "a cluster's key on one", prepare: listKey, want: asks, says: []string{"only for the whole"}}.
+			setBrokers(1, keep, "true"),
 	}
 }

@@ -95,7 +95,8 @@ func listTopicRows() []row {
 			name: "compacted", cluster: withTopic("t", 1, "cleanup.policy=compact"), want: refuses,
 			prepare: func(s *scene) { s.Write("t", 0, 1) }, says: []string{"compact,delete first"},
 		}.empty("t"),
-		row{name: "protected", cluster: one, prepare: protectTopic, want: refuses, says: []string{"unprotect"}}.empty("t"),
+		row{name: "protected", cluster: one, prepare: protectTopic, want: refuses, says: []string{"unprotect"}}.
+			empty("t"),
 		row{
 			name: "schemas", cluster: registry, want: asks, says: []string{"cannot be decoded"},
 			prepare: func(s *scene) { s.Write("_schemas", 0, 1) },

@@ -79,7 +79,9 @@ func sourceName(source kmsg.ConfigSource) string {
 }
 
 // Configure makes all edits or none, and asks first if one of them is risky. See setting.Plan for the arguments.
-func (s *Session) Configure(ctx context.Context, of, source client.Resource, current []Setting, edits []setting.Edit) error {
+func (s *Session) Configure(
+	ctx context.Context, of, source client.Resource, current []Setting, edits []setting.Edit,
+) error {
 	t := cli.Table{Columns: []string{"key", "old", "new"}}
 	for _, edit := range edits {
 		old, err := FindSetting(current, edit.Key)
