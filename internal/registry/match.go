@@ -21,8 +21,7 @@ type Formats interface {
 type Fingerprint struct {
 	text, normalized [sha256.Size]byte
 	resolved         [sha256.Size]byte // of the normalized text without references; zero if there is no such text
-	legacy, imported [sha256.Size]byte // see schema.Keys
-	isLegacy         bool
+	imported         [sha256.Size]byte // see schema.Keys
 }
 
 // NewFingerprint returns the fingerprint of a schema.
@@ -67,7 +66,7 @@ type candidate struct {
 	parsed   schema.Schema
 	parseErr error
 
-	ignoresBuiltIns, acceptsLegacy bool // see matchGenerated
+	ignoresBuiltIns bool // see matchGenerated
 }
 
 func (s *State) prepare(r Request) (*candidate, error) {
@@ -187,8 +186,6 @@ func (c *candidate) matchParsed(versions []*Version) *Version {
 		sameReferences := c.hasReferencesOf(v)
 		switch {
 		case sameReferences && got.hasTextOf(want, r.Normalize):
-			return v
-		case sameReferences && c.acceptsLegacy && got.isLegacy && got.legacy == want.legacy:
 			return v
 		case equivalent != nil:
 		case v.Format() == schema.Avro:

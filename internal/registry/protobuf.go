@@ -14,9 +14,7 @@ func fingerprintKeys(keys schema.Keys) Fingerprint {
 	return Fingerprint{
 		text:       sha256.Sum256([]byte(keys.Exact)),
 		normalized: sha256.Sum256([]byte(keys.Normalized)),
-		legacy:     sha256.Sum256([]byte(keys.Legacy)),
 		imported:   sha256.Sum256([]byte(keys.Imported)),
-		isLegacy:   keys.IsLegacy,
 	}
 }
 
@@ -92,12 +90,6 @@ func (c *candidate) matchGenerated(versions []*Version) *Version {
 		})
 	}
 	c.request.Normalize, c.ignoresBuiltIns = true, true
-	if v := c.match(versions); v != nil {
-		return v
-	}
-	// Weir c8268af matched descriptors with its printed texts even if nested messages had other indexes. Refusing them
-	// now would stop producers at the upgrade, most of which write only top-level messages.
-	c.acceptsLegacy = true
 	return c.match(versions)
 }
 

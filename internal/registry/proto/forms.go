@@ -65,9 +65,7 @@ func (s *Schema) Keys() schema.Keys {
 	return schema.Keys{
 		Exact:      s.key(false),
 		Normalized: s.key(true),
-		Legacy:     cmp.Or(s.unit.print(style{normalize: true, entries: foldInPlace}), s.source),
 		Imported:   describeImported(s.Descriptor),
-		IsLegacy:   s.isPrinted(),
 	}
 }
 

@@ -53,7 +53,9 @@ func TestPrintedProtobufKeepsItsID(t *testing.T) {
 	wantPrinted(t, must(client.CreateSchema(ctx, "events", protobuf(eventFile))).ID, "1")
 	wantPrinted(t, must(client.CreateSchema(ctx, "events", protobuf(qualify(eventFile)))).ID, "2")
 	wantPrinted(t, must(client.CreateSchema(ctx, "other", protobuf(qualify(eventFile)))).ID, "2")
-	wantPrinted(t, must(client.LookupSchema(ctx, "events", protobuf(eventSpelled))).ID, "2")
+	if found, err := client.LookupSchema(ctx, "events", protobuf(eventSpelled)); err == nil {
+		t.Errorf("schema %d matches, although its nested messages have other indexes", found.ID)
+	}
 	wantPrinted(t, must(client.CreateSchema(ctx, "events", protobuf(eventSpelled))).ID, "3")
 	wantPrinted(t, must(client.LookupSchema(ctx, "events", protobuf(eventSpelled))).ID, "3")
 }

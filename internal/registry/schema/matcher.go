@@ -18,7 +18,4 @@ type Keys struct {
 	Exact, Normalized string
 	// Imported describes the types that fields take from other files.
 	Imported string
-	// Legacy is what the lookups of Weir c8268af compared. IsLegacy reports whether the text has that version's layout.
-	Legacy   string
-	IsLegacy bool
 }
