@@ -83,10 +83,22 @@ func (r *Report) checkBrokerConfigs(n Node, img *image.Image) {
 		}
 	}
 	for _, w := range effective.Ignored() {
-		r.add(Risk, "stored broker settings that are invalid", "%s: %s", w.Key, w.Message)
+		if !config.IsFileOnly(w.Key) {
+			r.add(Risk, "stored broker settings that are invalid", "%s: %s", w.Key, w.Message)
+		}
+	}
+	for range img.ScramCredentials() {
+		r.add(Advice, "deleting a SCRAM user closes its connections and ends its delegation tokens",
+			"rotate a password by setting the new one, not by deleting the user first")
+		break
 	}
 	for _, values := range []map[string]string{defaults, own} {
 		for _, key := range slices.Sorted(maps.Keys(values)) {
+			if config.IsFileOnly(key) {
+				r.add(Risk, "stored settings that Weir takes only from the file",
+					"%s: check the file's value, then delete the stored one", key)
+				continue
+			}
 			why := config.NotTaken(key)
 			if _, _, known := config.BaseKey(key); !known && !strings.HasPrefix(key, "weir.") {
 				why = "unknown or retired key"
