@@ -15,8 +15,8 @@ import (
 	"weir/internal/protocol/wire"
 )
 
-// DeleteTopics forwards deletions. It checks for protected topics first, because the controller may run Apache Kafka
-// or an older Weir, and learns only after a moment whether the registry's topic holds schemas.
+// DeleteTopics forwards deletions. It checks for protected topics first, because the controller may run Apache Kafka,
+// and learns only after a moment whether the registry's topic holds schemas.
 type DeleteTopics struct {
 	*Forward
 	// IsRegistryEmpty reads the registry's topic to its end. It is nil on a node without a registry.

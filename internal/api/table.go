@@ -165,7 +165,7 @@ func (t *Table) dispatch(ctx context.Context, call *Call, handler Handler) wire.
 	}
 	if quorum.Forwardable(kmsg.Key(h.Key)) {
 		ctx = quorum.OnBehalf(ctx, call.origin())
-		// A controller of Apache Kafka or an older Weir would miss a group's DENY, so the broker decides too.
+		// A controller of Apache Kafka would miss a group's DENY, so the broker decides too.
 		call.delegated = t.brokerOnly && !call.isInDeniedGroup(t.images)
 	}
 	return t.serve(ctx, call, req)

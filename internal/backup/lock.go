@@ -28,7 +28,7 @@ const (
 	checkEvery = 10 * time.Second
 	// challenge takes the place of the renewal's number, to ask whether the holder still runs.
 	challenge = -1
-	// onRequest follows that number. It is missing in the lease of release 0.5, which expects steady renewals.
+	// onRequest follows that number. Release 0.8 would overwrite a lease that lacks it.
 	onRequest = " on request\n"
 	// LeaseTerm is how long a holder has to respond before another writer takes its lease. No clocks are compared.
 	LeaseTerm = 3 * checkEvery
@@ -195,8 +195,7 @@ func (r *Repository) checkLease(ctx context.Context, holder string, renewal int)
 	if err != nil {
 		return nil // an outage of the store must not end the writer, whose runs report it
 	}
-	// Release 0.5 takes an unchanged lease without asking, but cannot continue this backup.
-	if current.holder != holder && current.holder != "" && strings.HasSuffix(current.renewal, onRequest) {
+	if current.holder != holder && current.holder != "" {
 		return r.refuse(current)
 	}
 	if current.holder != holder || current.isChallenged() {

@@ -182,29 +182,6 @@ func TestLeaseIsWrittenOnlyWhenNeeded(t *testing.T) {
 			r.Errorf("the lease was written %d times", s.puts.Load())
 		}
 	})
-	runPatiently(t, "release 0.5 takes it, and then the bucket is full", func(r *rig) {
-		s := r.intercept()
-		var isFull atomic.Bool
-		s.fail = func(method, _ string) error {
-			if method == "put" && isFull.Load() {
-				return store.ErrFull
-			}
-			return nil
-		}
-		r.ok(r.WithLock(r.Context(), "me", nil, func(ctx context.Context) error {
-			_, err := s.Put(ctx, lockKey, strings.NewReader("old\n0\n"))
-			r.ok(err)
-			time.Sleep(LeaseTerm)
-			isFull.Store(true)
-			if err := r.WithLock(ctx, "second", nil, nil); !errors.Is(err, ErrMayBeLocked) {
-				r.Errorf("a second writer got %v", err)
-			}
-			return ctx.Err()
-		}))
-		if err := r.WithLock(r.Context(), "next", nil, nil); errors.Is(err, ErrMayBeLocked) {
-			r.Errorf("the lease was not released: %v", err)
-		}
-	})
 	runPatiently(t, "a full bucket", func(r *rig) {
 		s := r.intercept()
 		s.failWith(store.ErrFull, "put")

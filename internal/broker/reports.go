@@ -130,7 +130,7 @@ func (b *Broker) countLibraries() software.Connections {
 	return nil
 }
 
-// controllerReports is what controller listeners serve. Some keys are null there, as in released versions.
+// controllerReports is what controller listeners serve.
 func (b *Broker) controllerReports() []api.Report {
 	table := []api.Report{
 		obstacleReport(b.peers.FindObstacles), usageReport(func() []tier.Usage { return nil }),
@@ -140,11 +140,8 @@ func (b *Broker) controllerReports() []api.Report {
 		return append(table, b.loginsReport())
 	}
 	for _, r := range b.reports() {
-		switch r.Key {
-		case salvage.ReportKey, salvage.DamageKey:
+		if r.Key == salvage.ReportKey || r.Key == salvage.DamageKey {
 			table = append(table, r)
-		case clockguard.ReportKey, limit.ReportKey, notice.ReportKey:
-			table = append(table, report(r.Key, r.Doc, func() any { return nil }))
 		}
 	}
 	return table

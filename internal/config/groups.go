@@ -103,7 +103,7 @@ func (g Group) Bool(key string) bool { return g.Broker.groupSetting(key, g.overr
 // String returns the value of a STRING group key.
 func (g Group) String(key string) string { return g.Broker.groupSetting(key, g.overrides).text }
 
-// warnOfGroupSettings reports what Apache Kafka refuses to start with. Earlier releases of Weir accepted it, so it is no error.
+// warnOfGroupSettings reports what Apache Kafka refuses to start with. A safe value counts instead, so it is no error.
 func (l *loader) warnOfGroupSettings(s *Static) {
 	warn := func(message string, keys ...string) {
 		for _, key := range keys {

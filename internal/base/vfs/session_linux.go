@@ -80,7 +80,7 @@ const uniqueInodesMajor, uniqueInodesMinor = 5, 5
 // identifyMount returns names that change whenever the file system's page cache is dropped, the most lasting one first.
 //
 // A new container or systemd sandbox has new mounts of a file system that stayed mounted. But its folder in sysfs lasts from the
-// first mount to the last unmount, as the page cache does. Earlier releases stored the mount's id.
+// first mount to the last unmount, as the page cache does.
 func identifyMount(st *unix.Statx_t) (names []string) {
 	device, err := os.Readlink(fmt.Sprintf("/sys/dev/block/%d:%d", st.Dev_major, st.Dev_minor))
 	if err == nil && strconv.IntSize == 64 && kernelAtLeast(uniqueInodesMajor, uniqueInodesMinor) {

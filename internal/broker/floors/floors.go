@@ -19,7 +19,6 @@ import (
 	"weir/internal/base/wake"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
-	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/policy"
 	"weir/internal/protocol/uuid"
 )
@@ -28,14 +27,11 @@ const (
 	floorsPerRequest = 500
 	requestTimeout   = 10 * time.Second
 	retryInterval    = 500 * time.Millisecond
-	// A controller of Weir 0.5 refuses floors, and logs each attempt.
-	refusedInterval = 10 * time.Minute
 )
 
 // Controller reaches the active controller.
 type Controller interface {
 	Do(ctx context.Context, req kmsg.Request) (kmsg.Response, error)
-	Leader() kraft.LeaderAndEpoch
 }
 
 // Options configures a Recorder.
@@ -135,26 +131,14 @@ func (r *Recorder) Run(ctx context.Context) {
 	failing := false
 	for ctx.Err() == nil && clock.Wait(ctx, r.o.Clock, r.wake) {
 		img, topics := r.takePending()
-		controller := r.o.Controller.Leader()
 		err := r.record(ctx, img, topics)
 		if err != nil && !failing && ctx.Err() == nil {
-			r.o.Logger.Warn("cannot store the retention floors of protected topics; retrying", "err", err,
-				"needs", "a controller of Weir 0.6 or later")
+			r.o.Logger.Warn("cannot store the retention floors of protected topics; retrying", "err", err)
 		}
 		failing = err != nil
 		if failing {
 			r.addPending(topics)
-			r.awaitRetry(ctx, controller, err)
-		}
-	}
-}
-
-func (r *Recorder) awaitRetry(ctx context.Context, controller kraft.LeaderAndEpoch, err error) {
-	isRefusal := errors.As(err, new(*kerr.Error)) && !kerr.IsRetriable(err)
-	for range refusedInterval / retryInterval {
-		clock.Sleep(ctx, r.o.Clock, retryInterval)
-		if !isRefusal || ctx.Err() != nil || r.o.Controller.Leader() != controller {
-			return
+			clock.Sleep(ctx, r.o.Clock, retryInterval)
 		}
 	}
 }

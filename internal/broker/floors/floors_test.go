@@ -14,32 +14,27 @@ import (
 	"weir/internal/base/clock"
 	"weir/internal/config"
 	"weir/internal/metadata/image"
-	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/policy"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
 )
 
-// oldController loses the first request, and refuses the others until its epoch changes.
-type oldController struct{ epoch, requests atomic.Int32 }
+// failingController loses the first request, and refuses the second.
+type failingController struct{ requests atomic.Int32 }
 
-func (c *oldController) Leader() kraft.LeaderAndEpoch {
-	return kraft.LeaderAndEpoch{Epoch: c.epoch.Load()}
-}
-
-func (c *oldController) Do(context.Context, kmsg.Request) (kmsg.Response, error) {
+func (c *failingController) Do(context.Context, kmsg.Request) (kmsg.Response, error) {
 	count := c.requests.Add(1)
 	if count == 1 {
 		return nil, context.DeadlineExceeded
 	}
 	rows := make([]kmsg.IncrementalAlterConfigsResponseResource, 1)
-	if c.epoch.Load() == 0 {
+	if count == 2 {
 		rows[0].ErrorCode = kerr.InvalidConfig.Code
 	}
 	return &kmsg.IncrementalAlterConfigsResponse{Resources: rows}, nil
 }
 
-func TestRefusedFloorWaitsForTheNextController(t *testing.T) {
+func TestFloorIsSentUntilItIsStored(t *testing.T) {
 	const file = "node.id=1\nprocess.roles=controller\ncontroller.listener.names=CONTROLLER"
 	static, _, err := config.Load("test", []byte(file), nil)
 	if err != nil {
@@ -58,17 +53,14 @@ func TestRefusedFloorWaitsForTheNextController(t *testing.T) {
 		}
 	}
 	synctest.Test(t, func(t *testing.T) {
-		c := new(oldController)
+		c := new(failingController)
 		logger := slog.New(slog.DiscardHandler)
 		r := New(Options{NodeID: 1, Static: static, Controller: c, Clock: clock.System{}, Logger: logger})
 		r.Apply(d.Image(), d)
 		go r.Run(t.Context())
-		for epoch, want := range []int32{2, 3, 3} {
-			c.epoch.Store(int32(epoch))
-			time.Sleep(time.Minute)
-			if got := c.requests.Load(); got != want {
-				t.Errorf("epoch %d: %d requests, want %d", epoch, got, want)
-			}
+		time.Sleep(time.Minute)
+		if got := c.requests.Load(); got != 3 {
+			t.Errorf("%d requests, want 3", got)
 		}
 	})
 }

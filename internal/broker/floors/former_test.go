@@ -13,7 +13,6 @@ import (
 
 	"weir/internal/base/clock"
 	"weir/internal/metadata/image"
-	"weir/internal/metadata/kraft"
 	"weir/internal/metadata/policy"
 	"weir/internal/protocol/records"
 	"weir/internal/protocol/uuid"
@@ -25,8 +24,6 @@ type listingController struct {
 	requests int
 	removed  []string
 }
-
-func (*listingController) Leader() kraft.LeaderAndEpoch { return kraft.LeaderAndEpoch{} }
 
 func (c *listingController) Do(_ context.Context, req kmsg.Request) (kmsg.Response, error) {
 	c.mu.Lock()

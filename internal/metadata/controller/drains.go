@@ -47,8 +47,8 @@ func checkDrain(s Step, id int32, op configOp) *Error {
 		return refuse(kerr.BrokerIDNotRegistered, "No broker with id %d is registered.", id)
 	}
 	if unable := drain.ListUnable(s.Image, s.Quorum.Voters); len(unable) > 0 {
-		return refuse(kerr.InvalidConfig, "Nodes %v run Apache Kafka or an older Weir, which ignore a drain: "+
-			"upgrade them, or unregister those that are gone.", unable)
+		return refuse(kerr.InvalidConfig, "Nodes %v run Apache Kafka, which ignores a drain: "+
+			"replace them with Weir, or unregister those that are gone.", unable)
 	}
 	return nil
 }

@@ -119,7 +119,7 @@ func TestBadDrainsAreRefused(t *testing.T) {
 		"alter broker\nset weir.drain.one=manual":                            "a broker's id",
 		"alter broker\nset weir.drain.1=manual\nset min.insync.replicas=2":   "nothing else",
 		"alter broker name=1\nset weir.drain.1=manual":                       "use weir drain",
-		"register 5;" + drainFirst:                                           "Nodes [5] run Apache Kafka or an older",
+		"register 5;" + drainFirst:                                           "Nodes [5] run Apache Kafka",
 		"alter broker\nset weir.drain.1=manual\nset weir.drain.9=manual":     "No broker with id 9",
 		"alter broker validate-only\nset weir.drain.1=manual\nset weir.x=on": "nothing else",
 	} {

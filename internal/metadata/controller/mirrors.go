@@ -174,7 +174,7 @@ func admitToMirrors(img *image.Image, b *image.Broker) *Error {
 	if set := img.Mirrors(); image.SupportsMirrors(b.Features) || set.NumLinks() == 0 && set.NumActive() == 0 {
 		return nil
 	}
-	return refuse(kerr.UnsupportedVersion, "Broker %d is Apache Kafka or an older Weir, and would accept writes to mirror topics. "+
+	return refuse(kerr.UnsupportedVersion, "Broker %d is Apache Kafka, and would accept writes to mirror topics. "+
 		"It cannot register: end the mirrors and delete the links first.", b.ID)
 }
 

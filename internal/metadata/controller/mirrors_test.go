@@ -338,7 +338,7 @@ func TestNodesThatCannotMirror(t *testing.T) {
 	if err := e.join(2, false); err != nil {
 		t.Errorf("the way back: %v", err)
 	}
-	e.alter("", kerr.PolicyViolation, "broker 2 is Apache Kafka or an older Weir", e.link("east").Edits()...)
+	e.alter("", kerr.PolicyViolation, "broker 2 is Apache Kafka", e.link("east").Edits()...)
 	e.commit(e.core.UnregisterBroker(e.step(), &kmsg.UnregisterBrokerRequest{BrokerID: 2}))
 	e.commit(e.core.RegisterController(e.step(), &kmsg.ControllerRegistrationRequest{ControllerID: 1}))
 	e.alter("", kerr.PolicyViolation, "controller 1 is", e.link("east").Edits()...)

@@ -91,7 +91,7 @@ func TestLeaderThatIgnoresTheRuleLeavesNoSiteEligible(t *testing.T) {
 	e := newSitesEnv(t, "aabb")
 	e.do(strictOn, "register 5 rack=a", "heartbeat brokers=5", "create t assign0=(5,1,3)\nmin.insync.replicas=2", "dead brokers=3")
 	e.expectState(5, []int32{5, 1}, nil)
-	e.expectOutput(twoRacks, "Broker 5 is Apache Kafka or an older Weir")
+	e.expectOutput(twoRacks, "Broker 5 is Apache Kafka")
 }
 
 func TestReassignmentWaitsForASecondRack(t *testing.T) {

@@ -61,7 +61,7 @@ func SupportsMirrors(ranges []FeatureRange) bool {
 
 // CheckMirrorSupport returns an error if a node is registered without MirrorFeature, or is a controller that cannot register.
 func (i *Image) CheckMirrorSupport(node int32) error {
-	const why = "is Apache Kafka or an older Weir, which cannot mirror; upgrade it, or unregister it if it is gone"
+	const why = "is Apache Kafka, which cannot mirror; replace it with Weir, or unregister it if it is gone"
 	b, isBroker := i.Broker(node)
 	if isBroker && !SupportsMirrors(b.Features) {
 		return fmt.Errorf("broker %d %s", node, why)

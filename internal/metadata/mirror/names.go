@@ -8,7 +8,7 @@ import (
 )
 
 // The state of an ended topic is deleted with the topic. Its name then stays out of the link's reach as a quoted alternative at the
-// start of ExcludeTopics, which earlier releases obey too, and which an operator can see and remove.
+// start of ExcludeTopics, which an operator can see and remove.
 const quoteStart, quoteEnd = `\Q`, `\E`
 
 // SplitExclusions divides ExcludeTopics into the names that this cluster has taken over and deleted, and the operator's pattern.

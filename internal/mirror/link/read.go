@@ -163,7 +163,7 @@ func (r *runner) fetchAllOffsets(ctx context.Context, broker int32, names []stri
 			return all, cmp.Or(errs...)
 		}
 	}
-	if len(all) < len(names) { // an older release has replaced the broker
+	if len(all) < len(names) { // an older release of Kafka has replaced the broker
 		return all, errAgain
 	}
 	return all, nil

@@ -55,7 +55,7 @@ func writeExport(fsys vfs.FS, path string, e *convert.Export, connect string) er
 	case errors.Is(err, fs.ErrNotExist):
 	case err != nil:
 		return fmt.Errorf("the file is not replaced: %w", err)
-	case !e.Repeats(old):
+	case e.Digest() != old.Digest():
 		return fmt.Errorf("%s holds a different export, with which nodes may have been converted; undo those, then choose another name", path)
 	default:
 		return fsys.SyncDir(filepath.Dir(path))

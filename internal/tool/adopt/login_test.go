@@ -60,19 +60,12 @@ func TestCheckAsksForTheControllersLogin(t *testing.T) {
 	}
 }
 
-func TestExportOfAnEarlierBuildCanBeRepeated(t *testing.T) {
-	const path = "/earlier.export"
-	fsys, e := newStoppedBroker().build(t)
-	e.Settings = map[string]string{}
-	digest := e.Digest()
-	must(t, writeExport(fsys, path, e, ""))
-	e.Settings[keyPeerMechanism] = "PLAIN"
-	must(t, writeExport(fsys, path, e, ""))
-	kept, err := ReadExport(fsys, path)
-	if must(t, err); kept.Digest() != digest {
-		t.Error("the export was replaced")
-	}
-	if e.Settings[keyMinISR] = "2"; writeExport(fsys, path, e, "") == nil {
-		t.Error("a different export is accepted")
-	}
+func TestCheckNamesStoredSuperUsersAndRevocation(t *testing.T) {
+	d := image.NewDelta(image.New())
+	must(t, d.Replay(image.ConfigRecord(image.Resource{Type: image.ResourceBroker}, keySuperUsers, new("User:a"))))
+	must(t, d.Replay(records.Versioned{Record: &records.UserScramCredentialRecord{Name: "a", Mechanism: 1}}))
+	var r Report
+	r.checkBrokerConfigs(loadNode(t, nil, controllerFile), d.Image())
+	requireFinding(t, &r, "advice: rotate a password")
+	requireFinding(t, &r, "risk: super.users: check the file's value")
 }

@@ -33,7 +33,7 @@ type Export struct {
 	Choices
 }
 
-// listenerKeys serve only to check a dedicated controller's login. The exports of earlier builds lack them.
+// listenerKeys serve only to check a dedicated controller's login.
 var listenerKeys = []string{
 	"inter.broker.listener.name", "security.inter.broker.protocol", "listener.security.protocol.map", "sasl.mechanism.inter.broker.protocol",
 }
@@ -163,17 +163,6 @@ func (c *Choices) FormatLeaderEpochs() (texts []string) {
 		texts = append(texts, fmt.Sprintf("%s=%d", topic, c.LeaderEpochs[topic]))
 	}
 	return texts
-}
-
-// Repeats reports whether e equals old, apart from the settings that an earlier build did not export.
-func (e *Export) Repeats(old *Export) bool {
-	earlier := *e
-	earlier.Settings = maps.Clone(e.Settings)
-	for _, key := range listenerKeys {
-		delete(earlier.Settings, key)
-	}
-	digest := old.Digest()
-	return digest == e.Digest() || digest == earlier.Digest()
 }
 
 // Digest identifies the export: it is the SHA-256 of its records, in hexadecimal.
