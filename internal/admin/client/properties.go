@@ -105,6 +105,9 @@ func (p Properties) Protocol() string {
 // Inline returns the settings with the contents of their key stores, for use on another machine.
 func (p Properties) Inline() (Properties, error) { return tlsconfig.Inline(p) }
 
+// Authorities returns the trusted certificates as PEM, or "" if the settings name none.
+func (p Properties) Authorities() (string, error) { return tlsconfig.Authorities(p) }
+
 func (p Properties) tls() (*tls.Config, error) {
 	return tlsconfig.Tool(p, tlsconfig.Environment{JavaProperties: Host().Properties, Logger: stderrLogger()})
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // ErrNotForLogins means that a user's password for the cluster must not be sent to the registry.
-var ErrNotForLogins = errors.New("the registry is not the cluster's own, or would get the password with less protection")
+var ErrNotForLogins = errors.New("it is not the cluster's own, or would get the password with less protection")
 
 // FindForLogin returns the URLs, without credentials, at which a user of c's listener logs in with a mechanism:
 // schema.registry.url, or else those of the brokers. bootstrap are the host names by which c knows the cluster.

@@ -20,11 +20,12 @@ type Choice struct {
 
 // ReadChoice returns the Choice of a node's settings, in which key may name a listener.
 func ReadChoice(s *config.Static, n *config.Node, key string) Choice {
-	return Choice{Key: key, Name: strings.TrimSpace(s.String(key)), InterBroker: n.InterBroker, Authorizer: s.Authorizer()}
+	name := strings.TrimSpace(s.String(key))
+	return Choice{Key: key, Name: name, InterBroker: n.InterBroker, Authorizer: s.Authorizer()}
 }
 
-// admitsAnonymous is false by default with an authorizer: User:ANONYMOUS is often a super user, for the sake of a private
-// listener between the nodes.
+// admitsAnonymous is false by default with an authorizer: User:ANONYMOUS is often a super user, for the sake of a
+// private listener between the nodes.
 func (c Choice) admitsAnonymous() bool { return c.Name != "" || !c.Authorizer }
 
 // Choose returns the named listener, or else the first of the best secured ones.
@@ -52,7 +53,9 @@ func (c Choice) Check(l network.Listener) error {
 }
 
 func (c Choice) rank(l network.Listener) (rank int) {
-	byImportance := []bool{l.Security.RequiresLogin(), worksOverHTTP(l.Security), l.Security.TLS != nil, l.Name != c.InterBroker}
+	byImportance := []bool{
+		l.Security.RequiresLogin(), worksOverHTTP(l.Security), l.Security.TLS != nil, l.Name != c.InterBroker,
+	}
 	for _, good := range byImportance {
 		if rank *= 2; good {
 			rank++
@@ -62,5 +65,6 @@ func (c Choice) rank(l network.Listener) (rank int) {
 }
 
 func worksOverHTTP(s network.Security) bool {
-	return len(s.Mechanisms) == 0 || slices.ContainsFunc(s.Mechanisms, func(m sasl.Mechanism) bool { return schemeOf(m) != "" })
+	return len(s.Mechanisms) == 0 ||
+		slices.ContainsFunc(s.Mechanisms, func(m sasl.Mechanism) bool { return schemeOf(m) != "" })
 }

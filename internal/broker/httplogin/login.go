@@ -121,7 +121,9 @@ func (l *Logins) authenticate(r *http.Request, s network.Security, host netip.Ad
 }
 
 // check returns a result that is not done if the credentials are wrong. Its Reply then ends the error's text.
-func (l *Logins) check(r *http.Request, s network.Security, host netip.Addr, key [sha256.Size]byte) (sasl.Result, error) {
+func (l *Logins) check(
+	r *http.Request, s network.Security, host netip.Addr, key [sha256.Size]byte,
+) (sasl.Result, error) {
 	if session, ok := l.recall(key); ok {
 		return session, nil
 	}

@@ -34,7 +34,8 @@ func withTLS(c *tls.Config) network.Security {
 
 func TestChoose(t *testing.T) {
 	open, password := network.Security{}, withSASL(plain.New(nil))
-	optional, mutual := withTLS(&tls.Config{ClientAuth: tls.RequestClientCert}), withTLS(&tls.Config{ClientAuth: tls.RequireAnyClientCert})
+	optional := withTLS(&tls.Config{ClientAuth: tls.RequestClientCert})
+	mutual := withTLS(&tls.Config{ClientAuth: tls.RequireAnyClientCert})
 	for i, x := range []struct {
 		choice         Choice
 		nodes, clients network.Security
@@ -52,11 +53,13 @@ func TestChoose(t *testing.T) {
 		{Choice{Name: "OTHER"}, open, open, "", "not one of"},
 	} {
 		x.choice.InterBroker = "NODES"
-		got, err := x.choice.Choose([]network.Listener{{Name: "NODES", Security: x.nodes}, {Name: "CLIENTS", Security: x.clients}})
+		all := []network.Listener{{Name: "NODES", Security: x.nodes}, {Name: "CLIENTS", Security: x.clients}}
+		got, err := x.choice.Choose(all)
 		if err == nil {
 			err = x.choice.Check(got)
 		}
-		if err == nil && got.Name != x.want || err != nil && (x.refusal == "" || !strings.Contains(err.Error(), x.refusal)) {
+		if err == nil && got.Name != x.want ||
+			err != nil && (x.refusal == "" || !strings.Contains(err.Error(), x.refusal)) {
 			t.Errorf("case %d: got %s, %v", i, got.Name, err)
 		}
 	}

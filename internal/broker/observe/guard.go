@@ -58,7 +58,7 @@ type Guard struct {
 	nextWarning time.Time // zero unless the latest scrape had no login
 }
 
-// NewGuard fails only if the settings name a listener that cannot serve. A node without a usable login must still start.
+// NewGuard fails only if the settings name a listener that cannot serve. A node without logins must still start.
 func NewGuard(o GuardOptions) (*Guard, error) {
 	g := &Guard{
 		o: o, choice: httplogin.ReadChoice(o.Static, o.Node, listenerNameKey),

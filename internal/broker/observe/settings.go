@@ -17,7 +17,8 @@ func ShowsClientNames(s *config.Static) bool { return s.Bool(clientNamesKey) }
 // WarnOfUnusedSettings logs the settings of metrics on a node that serves none.
 func WarnOfUnusedSettings(s *config.Static, logger *slog.Logger) {
 	for _, key := range []string{
-		clientNamesKey, listenerNameKey, config.KeyMetricsAnonymous, "weir.metrics.offsets.limit", "weir.metrics.pprof.enable",
+		clientNamesKey, listenerNameKey, config.KeyMetricsAnonymous,
+		"weir.metrics.offsets.limit", "weir.metrics.pprof.enable",
 	} {
 		if _, set := s.Raw(key); set {
 			logger.Warn("this setting has no effect without weir.metrics.listener", "key", key)

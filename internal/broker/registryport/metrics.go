@@ -24,7 +24,8 @@ func (p *Port) RegisterMetrics(r *metrics.Registry, status func() service.Status
 	counter("weir_registry_requests_total", "Requests to the schema registry, including those from other brokers.", &p.requests)
 	counter("weir_registry_refused_requests_total", "Responses of the schema registry with a 4xx status.", &p.refused)
 	counter("weir_registry_failed_requests_total", "Responses of the schema registry with a 5xx status.", &p.failed)
-	counter("weir_registry_failed_logins_total", "Failed checks of credentials at the schema registry.", &p.logins.Failures)
+	counter("weir_registry_failed_logins_total", "Failed checks of credentials at the schema registry.",
+		&p.logins.Failures)
 	r.Gauge("weir_registry_subjects", "Subjects in the schema registry.", func() float64 { return float64(status().Subjects) })
 	r.Gauge("weir_registry_schemas", "Schemas in the schema registry.", func() float64 { return float64(status().Schemas) })
 	r.Gauge("weir_registry_offset", "The next offset of _schemas that this broker reads.", func() float64 { return float64(status().Offset) })

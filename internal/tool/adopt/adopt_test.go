@@ -224,7 +224,9 @@ func TestMetricsLoginIsNamed(t *testing.T) {
 		}
 		var r Report
 		r.checkDefaults(Node{Static: s, Config: &config.Node{Broker: true, MetricsListener: c.listener}})
-		named := slices.ContainsFunc(r.findings, func(f finding) bool { return strings.Contains(f.why, "need a login") })
+		named := slices.ContainsFunc(r.findings, func(f finding) bool {
+			return strings.Contains(f.why, "need a login")
+		})
 		if named != c.want {
 			t.Errorf("%q with the listener %v: named is %v", c.settings, c.listener, named)
 		}

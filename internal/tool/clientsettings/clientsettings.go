@@ -19,7 +19,6 @@ import (
 	"weir/internal/admin/client"
 	"weir/internal/admin/schemas"
 	"weir/internal/cli"
-	"weir/internal/security/tlsconfig"
 )
 
 // Request says whose settings are wanted, and in which form.
@@ -30,7 +29,7 @@ type Request struct {
 	ReadPassword func(context.Context, *cli.Env) (string, error)
 }
 
-// login is all that the output may hold. It is built value by value, so that nothing else of the profile can get into it.
+// login is all that the output may hold. Nothing else of the profile can get into it.
 type login struct {
 	servers        []string
 	protocol       string
@@ -104,7 +103,7 @@ func readProfile(c *client.Client) (l login, err error) {
 		}
 	}
 	if l.usesTLS() {
-		l.authority, err = tlsconfig.Authorities(c.Props)
+		l.authority, err = c.Props.Authorities()
 	}
 	return l, err
 }
@@ -148,7 +147,8 @@ func findMechanisms(ctx context.Context, c *client.Client, user string) (mechani
 	return mechanisms, nil
 }
 
-// chooseMechanism returns the first with which the login works. The listener may lack one, and each has its own password.
+// chooseMechanism returns the first with which the login works. The listener may lack one, and each
+// has its own password.
 func chooseMechanism(ctx context.Context, clientID string, l login, mechanisms []string) (string, error) {
 	refusal := cli.Failf("the listener takes none of the mechanisms of %s: %s", l.user, strings.Join(mechanisms, ", "))
 	for _, l.mechanism = range mechanisms {
@@ -196,7 +196,8 @@ func findRegistry(ctx context.Context, e *cli.Env, c *client.Client, l login) ([
 		return nil, nil
 	}
 	switch {
-	case errors.Is(err, schemas.ErrNotForLogins), errors.Is(err, schemas.ErrOutOfReach), errors.Is(err, schemas.ErrUndisclosed):
+	case errors.Is(err, schemas.ErrNotForLogins), errors.Is(err, schemas.ErrOutOfReach),
+		errors.Is(err, schemas.ErrUndisclosed):
 		e.Errorf("Warning: the schema registry is left out: %v.", err)
 		return nil, nil
 	case errors.Is(err, schemas.ErrNoRegistry):

@@ -55,14 +55,15 @@ func (l login) javaSettings() []setting {
 	}
 	trust := func(prefix string) {
 		if l.authority != "" {
-			settings = append(settings,
-				setting{prefix + "ssl.truststore.type", "PEM"}, setting{prefix + "ssl.truststore.certificates", l.authority})
+			settings = append(settings, setting{prefix + "ssl.truststore.type", "PEM"},
+				setting{prefix + "ssl.truststore.certificates", l.authority})
 		}
 	}
 	trust("")
 	if l.registry != nil {
 		settings = append(settings, setting{"schema.registry.url", strings.Join(l.registry, ",")},
-			setting{"basic.auth.credentials.source", "USER_INFO"}, setting{"basic.auth.user.info", l.user + ":" + l.password})
+			setting{"basic.auth.credentials.source", "USER_INFO"},
+			setting{"basic.auth.user.info", l.user + ":" + l.password})
 		trust("schema.registry.")
 	}
 	return settings
@@ -127,13 +128,13 @@ func (l login) formatLibrdkafka(authorityFile string) (string, error) {
 		line := s.key + "=" + s.value
 		if len(line) > maxKcatLine || strings.Trim(s.value, cSpace) != s.value || strings.Contains(s.value, "\n") ||
 			strings.Contains(s.value, `\:`) || strings.Contains(s.value, `\=`) {
-			return "", cli.Failf(`kcat would misread %s: its file takes no value that ends with a space, has \: or \=, `+
-				"or makes a line of over %d bytes", s.key, maxKcatLine)
+			return "", cli.Failf(`kcat would misread %s: its file takes no value that ends with a space, `+
+				`has \: or \=, or makes a line of over %d bytes`, s.key, maxKcatLine)
 		}
 		text.WriteString(line + "\n")
 	}
 	if l.registry != nil {
-		text.WriteString("# librdkafka has no registry client. Give yours the same user, password and authority, and:\n")
+		text.WriteString("# librdkafka has no registry client. Give yours the same login and authority, and:\n")
 		for _, url := range l.registry {
 			text.WriteString("# " + url + "\n")
 		}
@@ -197,7 +198,8 @@ func (l login) formatPython(usage string, imports []string, kafka []setting) str
 		return text.String()
 	}
 	registry := []setting{
-		{"url", quotePython(strings.Join(l.registry, ","))}, {"basic.auth.user.info", quotePython(l.user + ":" + l.password)},
+		{"url", quotePython(strings.Join(l.registry, ","))},
+		{"basic.auth.user.info", quotePython(l.user + ":" + l.password)},
 	}
 	if l.authority != "" {
 		text.WriteString("\n# The registry's client reads an authority only from a file.\n" +
@@ -247,7 +249,8 @@ func (l login) formatFranzGo() string {
 	writeIf(hasRegistry, "\t}\n}")
 
 	writeIf(l.usesTLS(), "\nfunc kafkaTLS() *tls.Config {\n\tconfig := &tls.Config{}")
-	writeIf(hasAuthority, "\tconfig.RootCAs = x509.NewCertPool()\n\tconfig.RootCAs.AppendCertsFromPEM([]byte(kafkaAuthority))")
+	writeIf(hasAuthority, "\tconfig.RootCAs = x509.NewCertPool()")
+	writeIf(hasAuthority, "\tconfig.RootCAs.AppendCertsFromPEM([]byte(kafkaAuthority))")
 	writeIf(l.usesTLS(), "\treturn config\n}")
 	writeIf(hasAuthority, "\nconst kafkaAuthority = `%s`", l.authority)
 	return text.String()

@@ -24,7 +24,8 @@ func TestJavaKeepsAnyPassword(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := jaas.FindOptions(props["sasl.jaas.config"]); got["password"] != password || got["username"] != "zoë" {
+		got := jaas.FindOptions(props["sasl.jaas.config"])
+		if got["password"] != password || got["username"] != "zoë" {
 			t.Errorf("%q became %q", password, got)
 		}
 		if got := props["basic.auth.user.info"]; got != "zoë:"+password {

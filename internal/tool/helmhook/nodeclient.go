@@ -15,7 +15,7 @@ const (
 	tlsNameVariable = "WEIR_POD_TLS_NAME"
 )
 
-// newNodeClient returns nil without a name. It reads the files for each connection, since a roll may wait for their renewal.
+// newNodeClient returns nil without a name. It reads the files for each connection, since they may be renewed.
 func newNodeClient(serverName string) *http.Client {
 	if serverName == "" {
 		return nil

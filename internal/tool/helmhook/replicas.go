@@ -166,7 +166,8 @@ func (c cluster) checkScaleDown(replicas int32, namespace string) error {
 	if len(reasons) == 0 {
 		return nil
 	}
-	return fmt.Errorf("replicas cannot go down to %d: %s. Move them first:\n  kubectl -n %s exec -it %s -- weir decommission %s --execute",
+	return fmt.Errorf("replicas cannot go down to %d: %s. Move them first:\n"+
+		"  kubectl -n %s exec -it %s -- weir decommission %s --execute",
 		replicas, strings.Join(reasons, ", "), namespace, c.pods[0], cli.Join(ids, " "))
 }
 

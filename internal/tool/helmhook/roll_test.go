@@ -77,7 +77,8 @@ func (f *fakeRelease) RoundTrip(req *http.Request) (*http.Response, error) {
 	default:
 		ready := map[bool]string{true: "True", false: "False"}[f.pods[name] != "bad"]
 		fmt.Fprintf(w, `{"metadata": {"uid": %q, "labels": {"controller-revision-hash": %q}},
-			"spec": {"containers": [{"env": [{"name": "WEIR_POD_PROPERTIES", "value": "listeners=PLAINTEXT://:9092"}]}]},
+			"spec": {"containers": [{"env": [
+				{"name": "WEIR_POD_PROPERTIES", "value": "listeners=PLAINTEXT://:9092"}]}]},
 			"status": {"podIP": %q, "conditions": [{"type": "Ready", "status": %q}]}}`, name, f.pods[name], name, ready)
 	}
 	return w.Result(), nil
@@ -132,9 +133,11 @@ func TestCheckPausesOnlyIfItPasses(t *testing.T) {
 		"turn off tls or auth":      func(c *Change, _ map[string]string) { c.Fixed = []string{"protocol=PLAINTEXT"} },
 		"invalid resources":         func(c *Change, _ map[string]string) { c.Patch = "[]" },
 		"weir-2 still has replicas": func(c *Change, _ map[string]string) { c.Replicas = 2 },
-		"use the chart of":          func(_ *Change, env map[string]string) { env[container.PodSuperUserVariable] = "true" },
-		"weir-0 would not work":     func(c *Change, _ map[string]string) { c.CheckSettings = errors.New },
-		"weir-0 does not accept":    func(_ *Change, env map[string]string) { env["KAFKA_LISTENER_SECURITY_PROTOCOL_MAP"] = "CONTROLLER:SSL" },
+		"use the chart of": func(_ *Change, env map[string]string) {
+			env[container.PodSuperUserVariable] = "true"
+		},
+		"weir-0 would not work":  func(c *Change, _ map[string]string) { c.CheckSettings = errors.New },
+		"weir-0 does not accept": func(_ *Change, env map[string]string) { env["KAFKA_LISTENER_SECURITY_PROTOCOL_MAP"] = "CONTROLLER:SSL" },
 	} {
 		f, r := newFake("old")
 		env := map[string]string{container.PodPropertiesVariable: "listeners=PLAINTEXT://:9092"}
@@ -177,7 +180,8 @@ func TestHiddenReplicasAreNotTakenForNone(t *testing.T) {
 			}
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute+time.Second)
 			defer cancel()
-			if err := (&roller{release: r, printf: t.Logf}).run(ctx); len(f.stops) != c.stops || (err == nil) != (c.stops > 0) {
+			err := (&roller{release: r, printf: t.Logf}).run(ctx)
+			if len(f.stops) != c.stops || (err == nil) != (c.stops > 0) {
 				t.Errorf("%+v: stops %v, error %v", c, f.stops, err)
 			}
 		})

@@ -108,7 +108,8 @@ func TestScaleDown(t *testing.T) {
 		"never started":               {withFourth(nil, 1), false},
 	} {
 		err := c.cluster.checkScaleDown(3, "prod")
-		if (err != nil) != c.refused || c.refused && !strings.Contains(err.Error(), "-n prod exec -it weir-0 -- weir decommission 3 --execute") {
+		const advice = "-n prod exec -it weir-0 -- weir decommission 3 --execute"
+		if (err != nil) != c.refused || c.refused && !strings.Contains(err.Error(), advice) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -43,14 +43,16 @@ func TestUserSettings(t *testing.T) {
 	}
 	weir := func(t *testing.T, args ...string) string {
 		t.Helper()
-		return run(t, written, password, append(append([]string{testnode.Binary(t)}, args...), "-b", n.Addr, "--command-config", profile)...)
+		args = append(args, "-b", n.Addr, "--command-config", profile)
+		return run(t, written, password, append([]string{testnode.Binary(t)}, args...)...)
 	}
 	weir(t, "user", "create", user, "--password-file", "-")
 	root, err := testnode.Root()
 	failOn(t, err)
 	usePython := func(library string) func(*testing.T, string, string) string {
 		return func(t *testing.T, _, topic string) string {
-			return run(t, dir, "", python(t, settingsPython...), clientlib.SourcePath(t, "settings/use.py"), library, topic)
+			script := clientlib.SourcePath(t, "settings/use.py")
+			return run(t, dir, "", python(t, settingsPython...), script, library, topic)
 		}
 	}
 	for _, c := range []struct {
@@ -59,12 +61,14 @@ func TestUserSettings(t *testing.T) {
 		use                 func(t *testing.T, file, topic string) string
 	}{
 		{"java", "java", "settings.properties", true, func(t *testing.T, file, topic string) string {
-			register := clientlib.JavaProgram(t, flinkAvroLibraries(t), "Register", []string{"testdata/settings/Register.java"})
+			sources := []string{"testdata/settings/Register.java"}
+			register := clientlib.JavaProgram(t, flinkAvroLibraries(t), "Register", sources)
 			run(t, dir, "", append(register.Args, file, topic+"-value")...)
 			common := []string{"--bootstrap-server", n.Addr, "--command-config", file, "--topic", topic}
 			run(t, dir, "hello\n", append([]string{testnode.Oracle(t), "kafka-console-producer"}, common...)...)
 			return run(t, dir, "", append([]string{
-				testnode.Oracle(t), "kafka-console-consumer", "--group", topic, "--from-beginning", "--max-messages", "1",
+				testnode.Oracle(t), "kafka-console-consumer", "--group", topic,
+				"--from-beginning", "--max-messages", "1",
 			}, common...)...)
 		}},
 		{"kcat", "librdkafka", "settings.conf", false, func(t *testing.T, file, topic string) string {

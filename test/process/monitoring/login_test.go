@@ -54,7 +54,7 @@ func (v visitor) expect(n *testnode.Node, route string, status int, parts ...str
 	body, err := io.ReadAll(res.Body)
 	errs := []error{err, res.Body.Close()}
 	if res.StatusCode != status {
-		errs = append(errs, fmt.Errorf("%s as %q: status %d, want %d: %.200s", req.URL, v.user, res.StatusCode, status, body))
+		errs = append(errs, fmt.Errorf("%s as %q: %s, want %d: %.200s", req.URL, v.user, res.Status, status, body))
 	}
 	for _, part := range parts {
 		if text, absent := strings.CutPrefix(part, "!"); strings.Contains(string(body), text) == absent {
@@ -147,7 +147,8 @@ func TestNamesNeedAPassword(t *testing.T) {
 		visitor{nil, scraper, prometheus.password}.expect(broker, "/metrics", http.StatusForbidden, "Use https"))
 
 	check(t, prometheus.expect(broker, "/metrics", http.StatusOK))
-	deleted, err := c.admin.AlterUserSCRAMs(t.Context(), []kadm.DeleteSCRAM{{User: scraper, Mechanism: kadm.ScramSha512}}, nil)
+	deletion := []kadm.DeleteSCRAM{{User: scraper, Mechanism: kadm.ScramSha512}}
+	deleted, err := c.admin.AlterUserSCRAMs(t.Context(), deletion, nil)
 	check(t, err, deleted.Error())
 	testnode.Until(t, 5*time.Second, "the end of a deleted user's access", func() error {
 		return prometheus.expect(broker, "/metrics", http.StatusUnauthorized)

@@ -25,8 +25,9 @@ func TestUserSettingsHoldOnlyTheUsersSecret(t *testing.T) {
 	settings := func(password string, more map[string]string, args ...string) testnode.Output {
 		props := map[string]string{
 			"security.protocol": "SASL_SSL", "sasl.mechanism": "SCRAM-SHA-256",
-			"sasl.jaas.config":    testnode.JAAS("SCRAM-SHA-256", testnode.AdminUser, secret),
-			"ssl.truststore.type": "PEM", "ssl.truststore.certificates": strings.ReplaceAll(string(ca.ChainPEM()), "\n", " "),
+			"sasl.jaas.config":            testnode.JAAS("SCRAM-SHA-256", testnode.AdminUser, secret),
+			"ssl.truststore.type":         "PEM",
+			"ssl.truststore.certificates": strings.ReplaceAll(string(ca.ChainPEM()), "\n", " "),
 		}
 		maps.Copy(props, more)
 		var text strings.Builder
@@ -38,13 +39,15 @@ func TestUserSettingsHoldOnlyTheUsersSecret(t *testing.T) {
 		return testnode.Weir(t, password, append(common, args...)...)
 	}
 	// The listener lacks the stronger of the user's mechanisms.
-	added := testnode.Weir(t, testnode.Password(user), "user", "set-password", user, "--mechanism", "SCRAM-SHA-512", "--yes",
-		"--password-file", "-", "-b", n.Addr, "--command-config", n.Secured.ClientProperties(testnode.AdminUser))
+	added := testnode.Weir(t, testnode.Password(user), "user", "set-password", user,
+		"--mechanism", "SCRAM-SHA-512", "--yes", "--password-file", "-",
+		"-b", n.Addr, "--command-config", n.Secured.ClientProperties(testnode.AdminUser))
 	if added.Code != 0 {
 		t.Fatal(added.Stderr)
 	}
 
 	own := "https://" + n.RegistryAddr()
+	withLogin := "https://admin:" + secret + "@" + n.RegistryAddr()
 	key := ca.Issue(testcert.Spec{Name: testnode.AdminUser}).Keystore(testcert.PEM)
 	for name, c := range map[string]struct {
 		profile  map[string]string
@@ -53,7 +56,7 @@ func TestUserSettingsHoldOnlyTheUsersSecret(t *testing.T) {
 		"inline authority":  {nil, own},
 		"authority file":    {ca.Truststore(testcert.PKCS12), own},
 		"client key":        {key, own},
-		"password in a URL": {map[string]string{"schema.registry.url": "https://admin:" + secret + "@" + n.RegistryAddr()}, own},
+		"password in a URL": {map[string]string{"schema.registry.url": withLogin}, own},
 		"foreign registry":  {map[string]string{"schema.registry.url": "https://registry.invalid"}, ""},
 	} {
 		out := settings(testnode.Password(user), c.profile, user, "--client", "java")
@@ -61,7 +64,8 @@ func TestUserSettingsHoldOnlyTheUsersSecret(t *testing.T) {
 		if err != nil || out.Code != 0 {
 			t.Fatalf("%s: %v: %s", name, err, out.Stderr)
 		}
-		if got["sasl.mechanism"] != "SCRAM-SHA-256" || got["ssl.truststore.certificates"]+"\n" != string(ca.ChainPEM()) ||
+		if got["sasl.mechanism"] != "SCRAM-SHA-256" ||
+			got["ssl.truststore.certificates"]+"\n" != string(ca.ChainPEM()) ||
 			got["schema.registry.url"] != c.registry || strings.Contains(out.Stderr, "left out") != (c.registry == "") {
 			t.Errorf("%s:\n%s%s", name, out.Stdout, out.Stderr)
 		}
@@ -75,7 +79,8 @@ func TestUserSettingsHoldOnlyTheUsersSecret(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "app.properties")
 	refuse := func(want, password string, args ...string) {
 		t.Helper()
-		if out := settings(password, nil, args...); out.Code == 0 || out.Stdout != "" || !strings.Contains(out.Stderr, want) {
+		out := settings(password, nil, args...)
+		if out.Code == 0 || out.Stdout != "" || !strings.Contains(out.Stderr, want) {
 			t.Errorf("%v: code %d, want %q:\n%s%s", args, out.Code, want, out.Stdout, out.Stderr)
 		}
 	}

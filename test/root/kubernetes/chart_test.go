@@ -114,7 +114,9 @@ func upgradeReleasedChart(r *release) {
 		r.awaitCertificate(cert)
 	}
 	r.checkRefusal("the Jobs read the pods' metrics", "--set=image="+currentImage)
-	r.step("upgrade", func() { r.must(r.upgrade(`--set=config.weir\.metrics\.anonymous\.enable=true,image=` + currentImage)) })
+	r.step("upgrade", func() {
+		r.must(r.upgrade(`--set=config.weir\.metrics\.anonymous\.enable=true,image=` + currentImage))
+	})
 	checkRelease(currentImage)
 	r.stepInPlace("renew the certificate", func() {
 		cert = r.issueCertificate(cert.Leaf.DNSNames...)

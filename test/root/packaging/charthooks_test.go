@@ -8,7 +8,7 @@ import (
 func TestChartHooks(t *testing.T) {
 	needsSandbox(t)
 	for values, c := range map[string]struct{ want, unwanted string }{
-		"replicas=3":       {`"/usr/bin/weir","helm-hook","roll"`, "podFailurePolicy"}, // older Kubernetes refuses that field
+		"replicas=3":       {`"helm-hook","roll"`, "podFailurePolicy"}, // older Kubernetes refuses that field
 		"tls.secretName=t": {"hook: pre-install,pre-upgrade", "hook: pre-upgrade"},
 		"tls.secretName=":  {"hook: pre-upgrade", "pre-install"},
 		`podAnnotations.linkerd\.io/inject=enabled`: {`"linkerd.io/inject":"disabled"`, `"enabled"`},

@@ -22,7 +22,8 @@ func chartWithObjects(t *testing.T, objects string) string {
 func TestChartChecksWhatIsInstalled(t *testing.T) {
 	needsSandbox(t)
 	const (
-		running     = `{StatefulSet: {weir: {kind: StatefulSet}}, ConfigMap: {weir: {data: {clusterId: old, controllers: "3", protocol: PLAINTEXT}}}}`
+		running = `{StatefulSet: {weir: {kind: StatefulSet}},
+  ConfigMap: {weir: {data: {clusterId: old, controllers: "3", protocol: PLAINTEXT}}}}`
 		record      = `{data: {clusterId: old, controllers: "3", protocol: SASL_SSL}}`
 		stopped     = "ConfigMap: {weir: " + record + ", weir-volumes: " + record + "}"
 		confirmed   = "ConfigMap: {weir: " + record + "}"
